@@ -36,7 +36,8 @@
  * of them
  */
 #define BUFFER (24 << 20)
-#define TAP_QUEUE 50000 /* length of the TAP device's queue, frames */
+/* length of the TAP device's queue, frames; Linux 7.3 refuses more */
+#define TAP_QUEUE 32767
 #define SEGMENTS 64 /* the kernel may count this many lost datagrams as one */
 #define DESCRIPTORS 64 /* an engine's UDP sockets have descriptors below 64 */
 
