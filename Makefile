@@ -113,9 +113,8 @@ PIE	= -pie
 ALL_LDFLAGS = $(PIE) -Wl,-z,relro,-z,now,-z,noexecstack,--as-needed \
 	  $(SANFLAGS) $(CFLAGS) $(LDFLAGS)
 
-LIB_SRC	:= $(filter-out %/main.c weaved/bpf/%,$(wildcard common/*.c weavectl/*.c \
-	  weave-net/*.c) \
-	  $(shell find weaved -name '*.c'))
+LIB_SRC	:= $(filter-out %/main.c weaved/bpf/%,\
+	  $(sort $(shell find common weaved weavectl weave-net -name '*.c')))
 # With NEEDED="%/NAME.c ...", the library has only these sources.
 ifneq ($(NEEDED),)
 LIB_SRC	:= $(filter $(NEEDED),$(LIB_SRC))
@@ -170,7 +169,7 @@ $(BASE)/version.h: FORCE
 
 # The programs that run in the kernel. Only clang compiles for BPF, so
 # CC has no effect on them.
-$(BASE)/fast_program.h: weaved/bpf/fast.c common/fast.h
+$(BASE)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	@mkdir -p $(@D)
 	@echo "  BPF   $@"
 	$Qheaders=$$($(CC) -print-sysroot 2>/dev/null || :)/usr/include && \

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 
 #define FIRST 8
 

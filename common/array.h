@@ -1,6 +1,6 @@
 /* Arrays that grow by doubling, for the lists of this layer. */
-#ifndef ENGINE_IPAM_ARRAY_H
-#define ENGINE_IPAM_ARRAY_H
+#ifndef COMMON_ARRAY_H
+#define COMMON_ARRAY_H
 
 #include <stddef.h>
 

@@ -2,7 +2,7 @@
 #ifndef WEAVE_NET_CALL_H
 #define WEAVE_NET_CALL_H
 
-#include "common/ctlip.h"
+#include "common/client/ctlip.h"
 #include "common/podid.h"
 #include "weave-net/env.h"
 #include "weave-net/netconf.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/expose.h"
+#include "common/client/expose.h"
 #include "weave-net/addresses.h"
 #include "weave-net/command.h"
 #include "weave-net/policy.h"

@@ -12,7 +12,7 @@
 #include <stddef.h>
 
 #include "common/addr.h"
-#include "common/pod.h"
+#include "common/net/pod.h"
 #include "weave-net/env.h"
 #include "weave-net/error.h"
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/ctlclient.h"
-#include "common/output.h"
+#include "common/client/ctlclient.h"
+#include "common/output/output.h"
 
 enum {
 	EXIT_DONE,

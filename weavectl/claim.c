@@ -3,8 +3,8 @@
 #include <jansson.h>
 
 #include "common/addr.h"
-#include "common/ctlip.h"
-#include "common/output.h"
+#include "common/client/ctlip.h"
+#include "common/output/output.h"
 #include "common/podid.h"
 #include "weavectl/command.h"
 #include "weavectl/results.h"

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/netlink.h"
-#include "common/output.h"
-#include "common/pod.h"
-#include "common/text.h"
+#include "common/net/netlink.h"
+#include "common/output/output.h"
+#include "common/net/pod.h"
+#include "common/output/text.h"
 #include "weavectl/command.h"
 #include "weavectl/results.h"
 #include "weavectl/weave_api.h"

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "common/output.h"
+#include "common/output/output.h"
 #include "weavectl/call.h"
 
 /* Carries out a command and returns the exit status. */

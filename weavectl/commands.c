@@ -1,4 +1,4 @@
-#include "common/map.h"
+#include "common/output/map.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor.h"
 #include "weavectl/pods.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "weavectl/doctor.h"
-#include "common/output.h"
-#include "common/text.h"
+#include "common/output/output.h"
+#include "common/output/text.h"
 
 static enum cause find_peer(struct doctor *);
 static void find_gone(struct doctor *);

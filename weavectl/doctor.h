@@ -14,7 +14,7 @@
 #include <stdio.h>
 
 #include "common/addr.h"
-#include "common/report.h"
+#include "common/output/report.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
 #define DOCTOR_PARTS                                               \

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "weavectl/doctor.h"
-#include "common/output_keys.h"
-#include "common/pod.h"
-#include "common/text.h"
+#include "common/output/keys.h"
+#include "common/net/pod.h"
+#include "common/output/text.h"
 
 /* clocks that differ by this many ms make logs hard to compare */
 #define CLOCK_APART 5000

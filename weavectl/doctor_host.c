@@ -6,7 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weavectl/doctor.h"
 
 /*

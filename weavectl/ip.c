@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/expose.h"
-#include "common/netcheck.h"
-#include "common/text.h"
+#include "common/client/expose.h"
+#include "common/net/netcheck.h"
+#include "common/output/text.h"
 #include "weavectl/command.h"
 
 static bool address_parse(const char *, uint32_t *, uint8_t *);

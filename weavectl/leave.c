@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/pod.h"
+#include "common/net/pod.h"
 #include "weavectl/command.h"
 
 #define RESET_SECONDS 70

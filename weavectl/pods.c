@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/ctlip.h"
-#include "common/output.h"
+#include "common/client/ctlip.h"
+#include "common/output/output.h"
 #include "common/podid.h"
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weavectl/pods.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */

@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "common/ctlclient.h"
-#include "common/pod.h"
+#include "common/client/ctlclient.h"
+#include "common/net/pod.h"
 
 #define PODS_IFNAME "ethwe" /* interface in the pod, as in Weave Net */
 

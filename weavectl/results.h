@@ -5,7 +5,7 @@
 #ifndef WEAVECTL_RESULTS_H
 #define WEAVECTL_RESULTS_H
 
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 #include "common/ipnet.h"
 
 struct results_address {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/addr.h"
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weavectl/command.h"
 #include "weavectl/rotate.h"
 

@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/pod.h"
+#include "common/net/pod.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor.h"
 

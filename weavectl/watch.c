@@ -6,7 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/text.h"
+#include "common/output/text.h"
 #include "version.h"
 #include "weavectl/command.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weavectl/weave_api.h"
 
 #define ADDRESS "127.0.0.1:6784"

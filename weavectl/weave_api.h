@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 #include "common/addr.h"
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 
 struct weave_api {
 	struct endpoint address;

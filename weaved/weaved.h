@@ -11,7 +11,7 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 
 #define WEAVED_USER "_weaved"
 #define WEAVED_UID_FALLBACK 64783

@@ -11,7 +11,7 @@
 
 #include "common/clock.h"
 #include "common/ctl.h"
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 #include "common/encode.h"
 #include "common/imsg.h"
 

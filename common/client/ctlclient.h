@@ -1,6 +1,6 @@
 /* A client's connection to weaved: one request at a time, with a time limit. */
-#ifndef COMMON_CTLCLIENT_H
-#define COMMON_CTLCLIENT_H
+#ifndef COMMON_CLIENT_CTLCLIENT_H
+#define COMMON_CLIENT_CTLCLIENT_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -2,7 +2,7 @@
 #include <net/if.h>
 #include <string.h>
 
-#include "common/ctlip.h"
+#include "common/client/ctlip.h"
 
 struct answer {
 	bool has;

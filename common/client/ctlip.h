@@ -3,8 +3,8 @@
  * sends one or two requests. On failure, it returns -1 with the reason in
  * "error".
  */
-#ifndef COMMON_CTLIP_H
-#define COMMON_CTLIP_H
+#ifndef COMMON_CLIENT_CTLIP_H
+#define COMMON_CLIENT_CTLIP_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 #include "common/ipnet.h"
 
 #define CTLIP_WAIT_MS 30000 /* longest wait for an address */

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "common/expose.h"
+#include "common/client/expose.h"
 
 struct known {
 	bool ipam; /* IPAM is on */

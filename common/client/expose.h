@@ -3,13 +3,13 @@
  * plugin. If IPAM is on, it assigns that address. The daemon puts the address
  * on the bridge.
  */
-#ifndef COMMON_EXPOSE_H
-#define COMMON_EXPOSE_H
+#ifndef COMMON_CLIENT_EXPOSE_H
+#define COMMON_CLIENT_EXPOSE_H
 
 #include <stdint.h>
 
 #include "common/ctl.h"
-#include "common/ctlip.h"
+#include "common/client/ctlip.h"
 
 /*
  * Gives this host an address. If wanted->addr and wanted->len are 0, the host

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/announce.h"
-#include "common/netlink.h"
+#include "common/net/announce.h"
+#include "common/net/netlink.h"
 
 /* neighbour discovery ignores packets with any other hop limit */
 #define HOP_LIMIT 255

@@ -4,11 +4,11 @@
  * 4861). Otherwise they would send to the former MAC address until their
  * neighbour entry expires.
  */
-#ifndef COMMON_ANNOUNCE_H
-#define COMMON_ANNOUNCE_H
+#ifndef COMMON_NET_ANNOUNCE_H
+#define COMMON_NET_ANNOUNCE_H
 
 #include "common/ipnet.h"
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 
 /*
  * Announces the address on this link. The link is in the network namespace ns,

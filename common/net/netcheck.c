@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/netcheck.h"
+#include "common/net/netcheck.h"
 
 struct search {
 	struct ipnet range;

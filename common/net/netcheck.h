@@ -2,14 +2,14 @@
  * Checks whether an address range is free for the overlay, as far as this host
  * knows.
  */
-#ifndef COMMON_NETCHECK_H
-#define COMMON_NETCHECK_H
+#ifndef COMMON_NET_NETCHECK_H
+#define COMMON_NET_NETCHECK_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include "common/addr.h"
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 
 #define NETCHECK_BRIDGE "weave" /* default name of the bridge */
 

@@ -19,7 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 
 /* Definitions that older C library headers lack. */
 #ifndef NETLINK_GET_STRICT_CHK

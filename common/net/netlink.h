@@ -4,8 +4,8 @@
  * errno. Each list is a consistent snapshot; listing fails with EAGAIN if the
  * entries keep changing.
  */
-#ifndef COMMON_NETLINK_H
-#define COMMON_NETLINK_H
+#ifndef COMMON_NET_NETLINK_H
+#define COMMON_NET_NETLINK_H
 
 #include <net/if.h>
 #include <stdbool.h>

@@ -14,8 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/announce.h"
-#include "common/pod.h"
+#include "common/net/announce.h"
+#include "common/net/pod.h"
 
 /* longest wait until the bridge forwards packets from a new port, ms */
 #define FORWARDS_MS 1000

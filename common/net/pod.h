@@ -4,15 +4,15 @@
  * port's alias contains the pod's id in IPAM, so that an incomplete pair can be
  * found and removed.
  */
-#ifndef COMMON_POD_H
-#define COMMON_POD_H
+#ifndef COMMON_NET_POD_H
+#define COMMON_NET_POD_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "common/ctl.h"
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 
 #define POD_ADDRESSES_MAX 16
 #define POD_ROUTES_MAX 64

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 
 /* Definitions that older C library headers lack. */
 #ifndef SOL_NETLINK

@@ -9,8 +9,8 @@
  * Each function that returns int returns 0, or -1 with the kernel's errno.
  * Addresses and SPIs are in host byte order.
  */
-#ifndef COMMON_XFRM_H
-#define COMMON_XFRM_H
+#ifndef COMMON_NET_XFRM_H
+#define COMMON_NET_XFRM_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,10 +1,10 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "common/output_compliance.h"
-#include "common/output_keys.h"
-#include "common/output_policy.h"
-#include "common/text.h"
+#include "common/output/compliance.h"
+#include "common/output/keys.h"
+#include "common/output/policy.h"
+#include "common/output/text.h"
 
 static void line(FILE *, const char *, const char *);
 static uint64_t age_of(const struct report *, uint64_t);

@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 void output_compliance_text(const struct report *report, FILE *out);
 struct json_t *output_compliance_json(const struct report *report);

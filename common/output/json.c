@@ -1,12 +1,12 @@
 #include <inttypes.h>
 #include <jansson.h>
 
-#include "common/output_compliance.h"
-#include "common/output_keys.h"
-#include "common/output_mesh.h"
-#include "common/output.h"
-#include "common/output_policy.h"
-#include "common/text.h"
+#include "common/output/compliance.h"
+#include "common/output/keys.h"
+#include "common/output/mesh.h"
+#include "common/output/output.h"
+#include "common/output/policy.h"
+#include "common/output/text.h"
 
 typedef json_t *json_view(const struct report *);
 typedef json_t *json_row(const struct report *, const void *);

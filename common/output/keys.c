@@ -1,5 +1,5 @@
-#include "common/output_keys.h"
-#include "common/text.h"
+#include "common/output/keys.h"
+#include "common/output/text.h"
 
 static const char *keys_rekey(
     const struct ctl_connection *, char[TEXT_AGE_MAX + 32]);

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "common/report.h"
-#include "common/text.h"
+#include "common/output/report.h"
+#include "common/output/text.h"
 
 void output_keys_text(const struct report *report, FILE *out);
 /* Returns the name of the password that the peer has, such as "primary". */

@@ -1,8 +1,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/map.h"
-#include "common/text.h"
+#include "common/output/map.h"
+#include "common/output/text.h"
 
 #define WORD_BITS 64
 

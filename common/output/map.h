@@ -2,13 +2,13 @@
  * A map of the mesh, made from a report: which hosts are connected directly,
  * and which host relays between two that are not.
  */
-#ifndef COMMON_MAP_H
-#define COMMON_MAP_H
+#ifndef COMMON_OUTPUT_MAP_H
+#define COMMON_OUTPUT_MAP_H
 
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 /* The parts of a report that a map needs. */
 #define MAP_PARTS \

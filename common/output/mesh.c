@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/output_mesh.h"
-#include "common/text.h"
+#include "common/output/mesh.h"
+#include "common/output/text.h"
 
 #define LINES_MAX 20 /* maximum number of lines in a section */
 #define NAMES_MAX 8 /* maximum number of hosts in a line */

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 
-#include "common/map.h"
-#include "common/report.h"
+#include "common/output/map.h"
+#include "common/output/report.h"
 
 void output_mesh_text(const struct report *report, FILE *out);
 struct json_t *output_mesh_json(const struct report *report);

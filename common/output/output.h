@@ -1,10 +1,10 @@
 /* Prints the views of a report, as text or as JSON. */
-#ifndef COMMON_OUTPUT_H
-#define COMMON_OUTPUT_H
+#ifndef COMMON_OUTPUT_OUTPUT_H
+#define COMMON_OUTPUT_OUTPUT_H
 
 #include <stdio.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 enum output_view {
 	OUTPUT_NOTHING,

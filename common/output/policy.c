@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/output_policy.h"
-#include "common/text.h"
+#include "common/output/policy.h"
+#include "common/output/text.h"
 
 static bool allowed(const struct report *);
 static void describe_end(const struct ctl_opinion *, char *, size_t);

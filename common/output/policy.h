@@ -4,7 +4,7 @@
 
 #include <stdio.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 struct json_t;
 

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 static bool rows_add(struct rows *, const void *, size_t);
 static const char *add_warning(struct report *, const char *);

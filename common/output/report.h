@@ -1,6 +1,6 @@
 /* Collects the rows with which weaved answers a request (ctl.h). */
-#ifndef COMMON_REPORT_H
-#define COMMON_REPORT_H
+#ifndef COMMON_OUTPUT_REPORT_H
+#define COMMON_OUTPUT_REPORT_H
 
 #include <stdbool.h>
 #include <stddef.h>

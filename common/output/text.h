@@ -2,8 +2,8 @@
  * Converts values from the daemon's answers to text, for the text and JSON
  * output. The text is safe to print on a terminal.
  */
-#ifndef COMMON_TEXT_H
-#define COMMON_TEXT_H
+#ifndef COMMON_OUTPUT_TEXT_H
+#define COMMON_OUTPUT_TEXT_H
 
 #include <stdbool.h>
 #include <stddef.h>

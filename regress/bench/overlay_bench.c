@@ -22,7 +22,7 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "regress/lib/fake_mesh.h"
 #include "weaved/engine/overlay/aegis.h"
 #include "weaved/engine/overlay/inet.h"

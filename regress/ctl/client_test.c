@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "common/ctl.h"
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 #include "common/imsg.h"
-#include "common/report.h"
+#include "common/output/report.h"
 #include "version.h"
 
 #define CLIENT_SOFTWARE "weavectl " VERSION

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/output.h"
-#include "common/text.h"
+#include "common/output/output.h"
+#include "common/output/text.h"
 #include "regress/lib/golden.h"
 #include "regress/lib/sample.h"
 

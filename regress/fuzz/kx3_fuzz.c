@@ -9,7 +9,7 @@
 
 #include <sodium.h>
 
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "weaved/parent/keys/handles.h"
 #include "weaved/parent/keys/kx3.h"
 

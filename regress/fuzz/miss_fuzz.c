@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "common/fast.h"
+#include "weaved/shared/fast.h"
 #include "common/log.h"
 #include "regress/lib/fake_mesh.h"
 #include "weaved/engine/overlay/overlay.h"

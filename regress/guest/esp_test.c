@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/watch.h"
 #include "regress/lib/weaver.h"

@@ -1,5 +1,5 @@
 /*
- * Tests the ESP policies and keys that netcfg gives the kernel (common/xfrm.h).
+ * Tests the ESP policies and keys that netcfg gives the kernel (common/net/xfrm.h).
  * Two hosts send each other UDP packets to the VXLAN port, from ordinary
  * sockets instead of VXLAN devices.
  */
@@ -14,7 +14,7 @@
 #include "regress/lib/net.h"
 #include "regress/lib/traffic.h"
 #include "regress/lib/watch.h"
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 
 #define PORT 6784
 #define ARRIVES_MS 5000 /* long, because the tests run in a slow emulator */

@@ -6,7 +6,7 @@
 #ifndef REGRESS_HTTPD_H
 #define REGRESS_HTTPD_H
 
-#include "common/report.h"
+#include "common/output/report.h"
 #include "regress/lib/net.h"
 
 /*

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/hello.h"
-#include "common/hkdf.h"
-#include "common/keylabel.h"
-#include "common/kx3.h"
+#include "weaved/shared/hello.h"
+#include "weaved/shared/hkdf.h"
+#include "weaved/shared/keylabel.h"
+#include "weaved/shared/kx3.h"
 #include "regress/lib/member.h"
 #include "regress/lib/traffic.h"
 #include "weaved/engine/mesh/features.h"

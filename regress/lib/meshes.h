@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 #include "regress/lib/causes.h"
 #include "weaved/engine/mesh/mesh.h"
 

@@ -4,7 +4,7 @@
 
 #include <stddef.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 #define SAMPLE_NAME(i) (UINT64_C(0x8a3e00000000) + (i))
 

@@ -9,7 +9,7 @@
 
 #include <sodium.h>
 
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 #include "common/log.h"
 #include "regress/lib/simulator.h"
 #include "weaved/parent/dial.h"

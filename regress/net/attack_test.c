@@ -23,7 +23,7 @@
 
 #include <sodium.h>
 
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "common/imsg.h"
 #include "regress/lib/net.h"
 #include "regress/lib/process.h"

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 #include "regress/lib/member.h"
 
 #define PEERS 60

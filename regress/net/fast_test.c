@@ -15,8 +15,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/fast.h"
-#include "common/xfrm.h"
+#include "weaved/shared/fast.h"
+#include "common/net/xfrm.h"
 #include "regress/lib/causes.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/process.h"
@@ -132,7 +132,7 @@ ATF_TC_BODY(pod_moves, tc)
 }
 
 /*
- * The fast path's table (common/fast.h) is empty after the engine has ended,
+ * The fast path's table (weaved/shared/fast.h) is empty after the engine has ended,
  * until the next engine fills it. A killed daemon leaves the VXLAN device, and
  * the next daemon replaces it. A daemon that ends normally removes the device.
  */

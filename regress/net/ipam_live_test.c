@@ -17,7 +17,7 @@
 #include "regress/lib/process.h"
 #include "regress/lib/weaver.h"
 #include "common/ctl.h"
-#include "common/ctlclient.h"
+#include "common/client/ctlclient.h"
 
 #define HOSTS 5
 #define IDS 40 /* number of clients that ask each host for addresses */

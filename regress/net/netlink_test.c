@@ -18,7 +18,7 @@
 
 #include <atf-c.h>
 
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 #include "weaved/netcfg/links.h"
 
 #define LINKS 3 /* number of links: lo and both ends of a veth pair */

@@ -12,7 +12,7 @@
 
 #include <atf-c.h>
 
-#include "common/pod.h"
+#include "common/net/pod.h"
 
 #define IPV4 "10.40.0.9"
 #define IPV6 "fd00::9"

@@ -17,8 +17,8 @@
 
 #include <sodium.h>
 
-#include "common/hello.h"
-#include "common/kx3.h"
+#include "weaved/shared/hello.h"
+#include "weaved/shared/kx3.h"
 #include "regress/lib/net.h"
 #include "regress/lib/traffic.h"
 #include "weaved/engine/mesh/wire.h"

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "common/log.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/process.h"

@@ -15,7 +15,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/mesh/news.h"
 #include "weaved/engine/mesh/wire.h"
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "weaved/parent/keys/kx3.h"
 
 #define STRANGER (MESHES_NET + 50)

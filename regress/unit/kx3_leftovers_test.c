@@ -7,7 +7,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "common/keylabel.h"
+#include "weaved/shared/keylabel.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
 #include "weaved/parent/keys/kx3_server.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "weaved/parent/keys/handles.h"
 #include "weaved/parent/keys/kx3.h"
 #include "weaved/parent/keys/penalty.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
 #include "weaved/parent/keys/cpace.h"

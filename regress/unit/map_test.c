@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "common/map.h"
-#include "common/text.h"
+#include "common/output/map.h"
+#include "common/output/text.h"
 #include "regress/lib/peers.h"
 #include "regress/lib/sample.h"
 #include "regress/lib/vectors.h"

@@ -6,7 +6,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 #include "weaved/parent/keys/handles.h"
 #include "weaved/parent/keys/kx3.h"
 #include "weaved/parent/keys/session.h"

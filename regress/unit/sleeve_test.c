@@ -33,7 +33,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "regress/lib/inet_frames.h"
 #include "weaved/engine/overlay/checksum.h"
 #include "weaved/engine/overlay/overlay.h"

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 #include "regress/lib/vectors.h"
 #include "weaved/parent/keys/kx2.h"
 

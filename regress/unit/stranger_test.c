@@ -18,9 +18,9 @@
 #include <atf-c.h>
 #include <sodium.h>
 
-#include "common/hello.h"
-#include "common/hkdf.h"
-#include "common/keylabel.h"
+#include "weaved/shared/hello.h"
+#include "weaved/shared/hkdf.h"
+#include "weaved/shared/keylabel.h"
 #include "common/log.h"
 #include "regress/lib/meshes.h"
 #include "weaved/engine/mesh/wire.h"

@@ -1,7 +1,7 @@
 /*
  * The fast path's programs, which run in the kernel. They pass frames between
  * pods of this host and pods of other hosts if the engine has entered both MAC
- * addresses and the peer into the table (common/fast.h). The engine gets all
+ * addresses and the peer into the table (weaved/shared/fast.h). The engine gets all
  * other frames.
  *
  *	pod -> bridge -> TAP -- fast_out --> VXLAN device -> peer
@@ -20,7 +20,7 @@
 #include <bpf/bpf_endian.h>
 #include <bpf/bpf_helpers.h>
 
-#include "common/fast.h"
+#include "weaved/shared/fast.h"
 
 /* Before Linux 6.0, struct bpf_tunnel_key ends here. */
 #define KEY_OLD offsetof(struct bpf_tunnel_key, local_ipv4)

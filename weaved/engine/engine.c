@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/overlay/aegis.h"

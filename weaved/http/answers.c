@@ -7,8 +7,8 @@
 
 #include "common/ctl.h"
 #include "common/log.h"
-#include "common/report.h"
-#include "common/text.h"
+#include "common/output/report.h"
+#include "common/output/text.h"
 #include "weaved/child.h"
 #include "weaved/ctlpipe.h"
 #include "weaved/http/answers.h"

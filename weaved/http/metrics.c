@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/views.h"
 

@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 /* maximum number of peers with their own time series */
 #define METRICS_PEERS_MAX 1024

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/map.h"
-#include "common/output_mesh.h"
-#include "common/text.h"
+#include "common/output/map.h"
+#include "common/output/mesh.h"
+#include "common/output/text.h"
 #include "weaved/http/page.h"
 #include "weaved/http/views.h"
 

@@ -7,7 +7,7 @@
 
 #include <stdio.h>
 
-#include "common/report.h"
+#include "common/output/report.h"
 
 /* Prints the page, and returns the HTTP status code. */
 int page_print(const struct report *report, FILE *out);

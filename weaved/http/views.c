@@ -1,7 +1,7 @@
 #include <string.h>
 
-#include "common/map.h"
-#include "common/text.h"
+#include "common/output/map.h"
+#include "common/output/text.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/page.h"
 #include "weaved/http/views.h"

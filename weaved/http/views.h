@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "common/output.h"
+#include "common/output/output.h"
 
 struct view {
 	const char *path;

@@ -13,7 +13,7 @@
 
 #include "common/addr.h"
 #include "common/log.h"
-#include "common/text.h"
+#include "common/output/text.h"
 #include "weaved/child.h"
 #include "weaved/ctlpipe.h"
 #include "weaved/kube/announce.h"

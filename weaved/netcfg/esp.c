@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 #include "weaved/child.h"
 #include "weaved/netcfg/esp.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 #include "weaved/netcfg/fastlinks.h"
 
 #define PROGRAM_NAME "weaved"
@@ -291,7 +291,7 @@ keep_up(const char *name)
 
 /*
  * Sets up the VXLAN device. If its packets must be encrypted, first sets up the
- * guard (common/xfrm.h), which blocks unencrypted packets on the device's UDP
+ * guard (common/net/xfrm.h), which blocks unencrypted packets on the device's UDP
  * port. If one of these steps fails, removes the guard. Another program may be
  * using the port, and the guard would block that program's packets.
  */

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 #include "weaved/weaved.h"
 
 /*

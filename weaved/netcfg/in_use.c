@@ -4,7 +4,7 @@
 
 #include "common/ctl.h"
 #include "common/log.h"
-#include "common/pod.h"
+#include "common/net/pod.h"
 #include "weaved/netcfg/in_use.h"
 
 /*

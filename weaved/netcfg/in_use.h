@@ -8,7 +8,7 @@
 #define NETCFG_IN_USE_H
 
 #include "common/addr.h"
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 #include "weaved/weaved.h"
 
 struct in_use {

@@ -12,9 +12,9 @@
 
 #include "common/addr.h"
 #include "common/log.h"
-#include "common/netcheck.h"
-#include "common/netlink.h"
-#include "common/pod.h"
+#include "common/net/netcheck.h"
+#include "common/net/netlink.h"
+#include "common/net/pod.h"
 #include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/links.h"
 

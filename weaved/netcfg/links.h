@@ -11,7 +11,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "common/netlink.h"
+#include "common/net/netlink.h"
 #include "weaved/weaved.h"
 
 struct links_conf {

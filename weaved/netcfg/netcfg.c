@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "common/xfrm.h"
+#include "common/net/xfrm.h"
 #include "weaved/child.h"
 #include "weaved/owned_ranges.h"
 #include "weaved/netcfg/esp.h"

@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
 

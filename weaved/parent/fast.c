@@ -10,10 +10,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "common/fast.h"
+#include "weaved/shared/fast.h"
 #include "common/log.h"
-#include "common/netlink.h"
-#include "common/xfrm.h"
+#include "common/net/netlink.h"
+#include "common/net/xfrm.h"
 #include "weaved/parent/fast.h"
 #include "weaved/parent/parent_internal.h"
 

@@ -2,7 +2,7 @@
  * The fast path: the kernel passes frames between the pods of two hosts without
  * the engine. The parent loads the programs (weaved/bpf/fast.c), netcfg
  * attaches them to devices, and the engine fills in their table
- * (common/fast.h).
+ * (weaved/shared/fast.h).
  */
 #ifndef PARENT_FAST_H
 #define PARENT_FAST_H

@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/netcheck.h"
+#include "common/net/netcheck.h"
 #include "version.h"
 #include "weaved/child.h"
 #include "weaved/parent/detach.h"

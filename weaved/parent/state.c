@@ -14,7 +14,7 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/keys/rotation_protocol.h"
-#include "weaved/parent/replace.h"
+#include "weaved/shared/replace.h"
 #include "weaved/parent/state.h"
 
 #define STATE_NAME "name"

@@ -8,8 +8,8 @@
  * The table says to which peer a pod's frame goes, but not through which
  * device. The devices are in struct fast_links, which the engine cannot change.
  */
-#ifndef COMMON_FAST_H
-#define COMMON_FAST_H
+#ifndef SHARED_FAST_H
+#define SHARED_FAST_H
 
 #include <linux/types.h>
 

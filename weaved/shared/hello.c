@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/hello.h"
+#include "weaved/shared/hello.h"
 
 #define WORD_LEN 2
 #define ROLE_AT WORD_LEN

@@ -8,8 +8,8 @@
  *	| "W3" | role | nonce    | name   | flags   | tail, ignored|
  *	+------+------+----------+--------+---------+--------------+
  */
-#ifndef HELLO_H
-#define HELLO_H
+#ifndef SHARED_HELLO_H
+#define SHARED_HELLO_H
 
 #include <stdbool.h>
 #include <stddef.h>

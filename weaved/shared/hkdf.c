@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 
 _Static_assert(HKDF_KEY_LEN == crypto_auth_hmacsha256_BYTES, "HMAC-SHA-256");
 

@@ -1,6 +1,6 @@
 /* HKDF-SHA-256 (RFC 5869) over libsodium's HMAC. */
-#ifndef HKDF_H
-#define HKDF_H
+#ifndef SHARED_HKDF_H
+#define SHARED_HKDF_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 #include <string.h>
 
-#include "common/hkdf.h"
-#include "common/keylabel.h"
+#include "weaved/shared/hkdf.h"
+#include "weaved/shared/keylabel.h"
 
 _Static_assert(KEYLABEL_LEN == HKDF_KEY_LEN, "keys");
 

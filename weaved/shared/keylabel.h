@@ -1,6 +1,6 @@
 /* Derives keys of protocol version 3 from labels (docs/protocol.md 3). */
-#ifndef KEYLABEL_H
-#define KEYLABEL_H
+#ifndef SHARED_KEYLABEL_H
+#define SHARED_KEYLABEL_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -5,8 +5,8 @@
  * if this side opened the connection. Frames come without their length field.
  * All structures have a fixed size and no pointers.
  */
-#ifndef KX3_H
-#define KX3_H
+#ifndef SHARED_KX3_H
+#define SHARED_KX3_H
 
 #include <stdint.h>
 

@@ -1,4 +1,4 @@
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 
 #include <string.h>
 

@@ -3,8 +3,8 @@
  * ones the descriptors support, the engine uses them, and the status shows
  * them.
  */
-#ifndef COMMON_OFFLOAD_H
-#define COMMON_OFFLOAD_H
+#ifndef SHARED_OFFLOAD_H
+#define SHARED_OFFLOAD_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "weaved/parent/replace.h"
+#include "weaved/shared/replace.h"
 
 #define TEMPORARY ".new"
 

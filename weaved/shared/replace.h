@@ -1,6 +1,6 @@
 /* Replaces files so that they are never incomplete. */
-#ifndef PARENT_REPLACE_H
-#define PARENT_REPLACE_H
+#ifndef SHARED_REPLACE_H
+#define SHARED_REPLACE_H
 
 #include <stddef.h>
 

@@ -6,7 +6,7 @@
 #include "common/podid.h"
 #include "common/sort.h"
 #include "weaved/engine/ipam/allocator_internal.h"
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 #include "weaved/engine/ipam/store.h"
 
 #define SAVE_RETRY_MS 5000

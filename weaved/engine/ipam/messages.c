@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 #include "weaved/engine/ipam/messages.h"
 
 #define NFIELDS(fields) (sizeof(fields) / sizeof((fields)[0]))

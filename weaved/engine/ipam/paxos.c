@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 #include "weaved/engine/ipam/paxos.h"
 
 static int node_compare(const struct paxos_node *, const struct paxos_node *);

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 #include "weaved/engine/ipam/ring.h"
 
 /* added to the version of transferred ranges (docs/protocol-weave.md 10.7) */

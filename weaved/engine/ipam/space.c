@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/ipam/array.h"
+#include "common/array.h"
 #include "weaved/engine/ipam/space.h"
 
 #define MAX(a, b) ((a) > (b) ? (a) : (b))

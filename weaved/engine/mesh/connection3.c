@@ -3,7 +3,7 @@
 
 #include <sodium.h>
 
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 #include "weaved/engine/mesh/connection_internal.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 

@@ -8,7 +8,7 @@
 #include <sodium.h>
 
 #include "weaved/engine/mesh/mesh_internal.h"
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 
 #define ROUTES_IDLE 10 /* ms from a change until routes are computed */
 /* minimum pause between two computations of routes, ms */

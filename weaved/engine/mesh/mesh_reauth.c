@@ -3,7 +3,7 @@
  * re-authentication, and messages to the peer's parent process.
  */
 
-#include "common/kx3.h"
+#include "weaved/shared/kx3.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static struct connection *of_session(struct mesh *, uint32_t);

@@ -2,9 +2,9 @@
 
 #include <sodium.h>
 
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 #include "weaved/engine/mesh/rekey.h"
-#include "common/keylabel.h"
+#include "weaved/shared/keylabel.h"
 
 #define EPOCH_LEN 4
 #define JITTER_PART 40 /* the jitter is a 40th of the interval: 3 s of 120 s */

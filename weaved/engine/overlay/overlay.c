@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "weaved/engine/overlay/segment.h"
 #include "weaved/engine/overlay/udp.h"
 

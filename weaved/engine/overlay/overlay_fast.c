@@ -1,5 +1,5 @@
 /*
- * The fast path (common/fast.h): keeps the kernel's table equal to what the
+ * The fast path (weaved/shared/fast.h): keeps the kernel's table equal to what the
  * engine knows of MAC addresses, peers and routes, exchanges heartbeats, and
  * handles the frames that the kernel does not pass.
  *

@@ -179,7 +179,7 @@ void overlay_fast_free(struct overlay *overlay);
 void overlay_fast_changed(struct overlay *overlay);
 /*
  * Updates the table by which the kernel forwards frames on the fast path
- * (common/fast.h), if routes or short ids have changed.
+ * (weaved/shared/fast.h), if routes or short ids have changed.
  */
 void overlay_fast_renew(struct overlay *overlay, uint64_t now);
 /*

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "common/offload.h"
+#include "weaved/shared/offload.h"
 #include "weaved/engine/overlay/udp.h"
 
 #define WAITING_MAX 96 /* maximum number of packets that wait for a socket */

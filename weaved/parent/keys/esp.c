@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "weaved/parent/keys/esp.h"
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 
 void
 esp_derive_key(struct esp_key *key,

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "common/hello.h"
-#include "common/keylabel.h"
+#include "weaved/shared/hello.h"
+#include "weaved/shared/keylabel.h"
 #include "weaved/parent/keys/kx3_internal.h"
 
 #define LABEL KEYLABEL

@@ -8,7 +8,7 @@
 
 #include <sodium.h>
 
-#include "common/hkdf.h"
+#include "weaved/shared/hkdf.h"
 #include "weaved/parent/keys/cpace.h"
 #include "weaved/parent/keys/handles.h"
 #include "weaved/parent/keys/kx3.h"

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "common/keylabel.h"
+#include "weaved/shared/keylabel.h"
 #include "weaved/parent/keys/kx3_internal.h"
 
 #define COUNT_LEN 4

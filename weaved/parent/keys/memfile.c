@@ -13,7 +13,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/keys/memfile.h"
-#include "weaved/parent/replace.h"
+#include "weaved/shared/replace.h"
 
 struct memfile {
 	int directory;
