@@ -286,7 +286,7 @@ expand(const struct matrix *matrix, uint32_t from, uint32_t one,
 /*
  * Sets relays[i] to the first hop on the way from host "from" to host i, or to
  * MAP_NOBODY if there is no way. Chooses the same way as weaved
- * (weaved/engine/mesh/routes.c): the shortest, and if several are equally
+ * (weaved/engine/topology/routes.c): the shortest, and if several are equally
  * short, the one over peers with lower names.
  */
 static bool

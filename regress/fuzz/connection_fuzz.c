@@ -17,9 +17,9 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/engine/mesh/features.h"
+#include "weaved/engine/connection/features.h"
 #include "weaved/engine/mesh/mesh.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/weaved.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

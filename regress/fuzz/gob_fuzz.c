@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "weaved/engine/mesh/envelope.h"
-#include "weaved/engine/mesh/features.h"
+#include "weaved/engine/connection/features.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

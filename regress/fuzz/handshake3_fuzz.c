@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/handshake3.h"
+#include "weaved/engine/connection/handshake3.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

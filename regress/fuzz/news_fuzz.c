@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "weaved/engine/mesh/news.h"
+#include "weaved/engine/topology/news.h"
 
 #define NAME UINT64_C(0x0a0000000001)
 

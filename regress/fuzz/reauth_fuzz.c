@@ -10,7 +10,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/reauth.h"
+#include "weaved/engine/connection/reauth.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

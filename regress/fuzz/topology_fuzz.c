@@ -4,7 +4,7 @@
  */
 #include <stdlib.h>
 
-#include "weaved/engine/mesh/routes.h"
+#include "weaved/engine/topology/routes.h"
 
 #define NEIGHBOUR UINT64_C(0x0a0000000002)
 

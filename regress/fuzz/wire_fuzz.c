@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -12,7 +12,7 @@
 #include "weaved/shared/kx3.h"
 #include "regress/lib/member.h"
 #include "regress/lib/traffic.h"
-#include "weaved/engine/mesh/features.h"
+#include "weaved/engine/connection/features.h"
 #include "weaved/parent/keys/cpace.h"
 #include "weaved/parent/keys/kdf.h"
 #include "weaved/parent/keys/kx3.h"

@@ -12,8 +12,8 @@
 #include <stdint.h>
 
 #include "regress/lib/net.h"
-#include "weaved/engine/mesh/record.h"
-#include "weaved/engine/mesh/rekey.h"
+#include "weaved/engine/connection/record.h"
+#include "weaved/engine/connection/rekey.h"
 
 #define MEMBER_KEY 32
 

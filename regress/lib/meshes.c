@@ -11,8 +11,8 @@
 #include <sodium.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/features.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/features.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/parent/keys/kx3.h"
 
 #define HANDLES 1024

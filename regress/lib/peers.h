@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/topology.h"
 
 /* A predictable "random" function that counts up from 0. arg may be NULL. */
 uint32_t peers_random(void *arg, uint32_t bound);

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "regress/lib/streams.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 #define FIRST_FD (1 << 24) /* first fake descriptor; the kernel's are lower */
 /* bytes that a peer may leave unread before send() fails with EAGAIN */

@@ -21,7 +21,7 @@
 #include "weaved/shared/kx3.h"
 #include "regress/lib/net.h"
 #include "regress/lib/traffic.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 #define TRIES 200
 #define SOURCES 200

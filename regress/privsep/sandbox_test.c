@@ -21,8 +21,8 @@
 #include <unistd.h>
 
 #include "regress/lib/process.h"
-#include "weaved/engine/mesh/routes.h"
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/routes.h"
+#include "weaved/engine/topology/topology.h"
 #include "weaved/child.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/sandbox.h"

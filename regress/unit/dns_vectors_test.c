@@ -9,7 +9,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 #define ENTRIES_MAX 8
 #define TEXT_MAX 256

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/reauth.h"
-#include "weaved/engine/mesh/rekey.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/reauth.h"
+#include "weaved/engine/connection/rekey.h"
+#include "weaved/engine/connection/wire.h"
 
 #define RAW 7 /* number of the peer that the test plays */
 

@@ -5,7 +5,7 @@
 #include "common/addr.h"
 #include "regress/lib/vectors.h"
 #include "weaved/engine/mesh/envelope.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 static uint8_t
 tag_of(const char *kind)

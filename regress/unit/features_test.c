@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/features.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/connection/features.h"
+#include "weaved/engine/gob/gob.h"
 
 static const struct gob_schema map_schema = {
     .kind = GOB_MAP, .key = &gob_string, .elem = &gob_string};

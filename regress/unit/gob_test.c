@@ -5,8 +5,8 @@
 #include <time.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/gob.h"
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/gob/gob.h"
+#include "weaved/engine/topology/topology.h"
 
 static const struct gob_schema *
 schema_of(const char *kind)

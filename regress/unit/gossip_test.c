@@ -8,7 +8,7 @@
 #include <atf-c.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/connection.h"
+#include "weaved/engine/connection/connection.h"
 
 static struct meshes net;
 

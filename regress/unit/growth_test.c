@@ -9,7 +9,7 @@
 
 #include "common/log.h"
 #include "regress/lib/simulator.h"
-#include "weaved/engine/mesh/routes.h"
+#include "weaved/engine/topology/routes.h"
 
 #define SMALL 16
 #define LARGE 32

@@ -6,7 +6,7 @@
 #include <atf-c.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/handshake3.h"
+#include "weaved/engine/connection/handshake3.h"
 
 #define OURS UINT64_C(0x0a0000000001)
 #define THEIRS UINT64_C(0x0a0000000002)

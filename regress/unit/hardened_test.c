@@ -11,10 +11,10 @@
 #include <sodium.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/features.h"
+#include "weaved/engine/connection/features.h"
 #include "weaved/engine/mesh/mesh_internal.h"
-#include "weaved/engine/mesh/news.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/topology/news.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/shared/hello.h"
 #include "weaved/parent/keys/kx3.h"
 

@@ -9,8 +9,8 @@
 #include <sodium.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/features.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/features.h"
+#include "weaved/engine/connection/wire.h"
 
 #define INTRO (7 + 1 + 32) /* header, flag, key */
 

@@ -6,7 +6,7 @@
 
 #include "regress/lib/meshes.h"
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 static struct meshes net;
 

@@ -16,8 +16,8 @@
 #include "regress/lib/meshes.h"
 #include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/mesh/gossip.h"
-#include "weaved/engine/mesh/topology.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/topology/topology.h"
+#include "weaved/engine/connection/wire.h"
 
 /* node_join_raw() simulates a peer with the name RAW_NAME + "number" */
 #define RAW_NAME UINT64_C(0x0b0000000000)

@@ -8,8 +8,8 @@
 
 #include <atf-c.h>
 
-#include "weaved/engine/mesh/news.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/topology/news.h"
+#include "weaved/engine/connection/wire.h"
 
 #define NODES 8
 #define NAME UINT64_C(0x0a0000000001)

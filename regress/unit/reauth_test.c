@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/reauth.h"
-#include "weaved/engine/mesh/rekey.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/reauth.h"
+#include "weaved/engine/connection/rekey.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/parent/keys/kx3.h"
 
 #define SOON (REAUTH_JITTER + 1000)

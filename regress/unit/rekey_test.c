@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/rekey.h"
-#include "weaved/engine/mesh/record.h"
+#include "weaved/engine/connection/rekey.h"
+#include "weaved/engine/connection/record.h"
 
 static const uint8_t chain[REKEY_KEY_LEN] = {4}, th[REKEY_HASH_LEN] = {5};
 static struct rekey a, b;

@@ -3,7 +3,7 @@
 
 #include "regress/lib/peers.h"
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/routes.h"
+#include "weaved/engine/topology/routes.h"
 
 static void
 check_unicast(const struct routes *routes, enum routes_graph graph,

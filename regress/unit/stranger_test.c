@@ -23,7 +23,7 @@
 #include "weaved/shared/keylabel.h"
 #include "common/log.h"
 #include "regress/lib/meshes.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 #include "weaved/parent/keys/cpace.h"
 #include "weaved/parent/keys/kx3.h"
 

@@ -10,7 +10,7 @@
 
 #include "regress/lib/peers.h"
 #include "weaved/engine/mesh/nameset.h"
-#include "weaved/engine/mesh/news.h"
+#include "weaved/engine/topology/news.h"
 
 #define NODES 4
 /* name of the first node; the other nodes' names follow it */

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 /* Gets the session key with which the messages in the vectors are encrypted. */
 static void

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/buffer.h"
+#include "weaved/engine/connection/buffer.h"
 
 /*
  * An empty buffer keeps at most this much memory, bytes. Larger memory is

@@ -2,8 +2,8 @@
  * Bytes on their way into or out of a connection: appended at the end, consumed
  * at the start. The code that appends bytes must limit their number.
  */
-#ifndef ENGINE_MESH_BUFFER_H
-#define ENGINE_MESH_BUFFER_H
+#ifndef ENGINE_CONNECTION_BUFFER_H
+#define ENGINE_CONNECTION_BUFFER_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/engine/mesh/connection_internal.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/connection_internal.h"
+#include "weaved/engine/connection/wire.h"
 
 #define READ_CHUNK 16384
 #define READS_MAX 4 /* maximum number of reads each time the socket is ready */

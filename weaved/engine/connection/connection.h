@@ -22,8 +22,8 @@
  * Version 3 (docs/protocol.md 4) has other states between the header and the
  * features: SHAKE3, and WAIT3 while the parent works. See handshake3.h.
  */
-#ifndef ENGINE_MESH_CONNECTION_H
-#define ENGINE_MESH_CONNECTION_H
+#ifndef ENGINE_CONNECTION_CONNECTION_H
+#define ENGINE_CONNECTION_CONNECTION_H
 
 #include <sys/queue.h>
 #include <sys/tree.h>
@@ -34,13 +34,13 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
-#include "weaved/engine/mesh/buffer.h"
-#include "weaved/engine/mesh/features.h"
+#include "weaved/engine/connection/buffer.h"
+#include "weaved/engine/connection/features.h"
 #include "weaved/engine/mesh/mesh.h"
-#include "weaved/engine/mesh/news.h"
-#include "weaved/engine/mesh/reauth.h"
-#include "weaved/engine/mesh/record.h"
-#include "weaved/engine/mesh/rekey.h"
+#include "weaved/engine/topology/news.h"
+#include "weaved/engine/connection/reauth.h"
+#include "weaved/engine/connection/record.h"
+#include "weaved/engine/connection/rekey.h"
 
 /* ms for the handshake, which lasts until the peer's features have arrived */
 #define CONNECTION_HANDSHAKE 10000

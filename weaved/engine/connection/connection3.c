@@ -4,7 +4,7 @@
 #include <sodium.h>
 
 #include "weaved/shared/kx3.h"
-#include "weaved/engine/mesh/connection_internal.h"
+#include "weaved/engine/connection/connection_internal.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define NONCE_RANDOM 16

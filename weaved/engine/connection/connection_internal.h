@@ -1,9 +1,9 @@
 /* Functions shared by the files that implement a connection. */
-#ifndef ENGINE_MESH_CONNECTION_INTERNAL_H
-#define ENGINE_MESH_CONNECTION_INTERNAL_H
+#ifndef ENGINE_CONNECTION_CONNECTION_INTERNAL_H
+#define ENGINE_CONNECTION_CONNECTION_INTERNAL_H
 
-#include "weaved/engine/mesh/connection.h"
-#include "weaved/engine/mesh/handshake3.h"
+#include "weaved/engine/connection/connection.h"
+#include "weaved/engine/connection/handshake3.h"
 
 void connection_update_watch(struct connection *conn);
 /* Handles the received bytes in the input buffer. */

@@ -3,7 +3,7 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/engine/mesh/connection_internal.h"
+#include "weaved/engine/connection/connection_internal.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*

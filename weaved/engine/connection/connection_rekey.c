@@ -1,5 +1,5 @@
 #include "common/log.h"
-#include "weaved/engine/mesh/connection_internal.h"
+#include "weaved/engine/connection/connection_internal.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */

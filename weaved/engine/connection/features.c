@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/encode.h"
-#include "weaved/engine/mesh/features.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/connection/features.h"
+#include "weaved/engine/gob/gob.h"
 
 /* bytes of a value, including the NUL; longer values are cut */
 #define VALUE_MAX 512

@@ -2,8 +2,8 @@
  * The features map: a peer's name and what it supports, sent at the end of the
  * handshake (docs/protocol-weave.md 1.4).
  */
-#ifndef ENGINE_MESH_FEATURES_H
-#define ENGINE_MESH_FEATURES_H
+#ifndef ENGINE_CONNECTION_FEATURES_H
+#define ENGINE_CONNECTION_FEATURES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "weaved/engine/mesh/handshake3.h"
+#include "weaved/engine/connection/handshake3.h"
 
 #define REJECT_LEN 2
 #define REJECT_MARK 0xff

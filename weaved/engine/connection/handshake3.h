@@ -11,8 +11,8 @@
  *
  * Any event that a state does not expect leads to CLOSED, with a reason.
  */
-#ifndef ENGINE_MESH_HANDSHAKE3_H
-#define ENGINE_MESH_HANDSHAKE3_H
+#ifndef ENGINE_CONNECTION_HANDSHAKE3_H
+#define ENGINE_CONNECTION_HANDSHAKE3_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/reauth.h"
+#include "weaved/engine/connection/reauth.h"
 
 #define REJECT_MARK 0xff
 #define REJECT_LEN 2

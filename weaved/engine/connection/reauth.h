@@ -19,8 +19,8 @@
  * follows. This code does no I/O. Times are in ms of CLOCK_BOOTTIME, like the
  * age of keys.
  */
-#ifndef ENGINE_MESH_REAUTH_H
-#define ENGINE_MESH_REAUTH_H
+#ifndef ENGINE_CONNECTION_REAUTH_H
+#define ENGINE_CONNECTION_REAUTH_H
 
 #include <stdbool.h>
 #include <stddef.h>

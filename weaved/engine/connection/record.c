@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/record.h"
+#include "weaved/engine/connection/record.h"
 
 /*
  * Nonce of version 3, with the offset of each field in bytes:

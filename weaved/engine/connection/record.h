@@ -4,14 +4,14 @@
  * them unencrypted. In version 3, each direction has its own key, and the
  * bodies sent with one key are numbered from 0.
  */
-#ifndef ENGINE_MESH_RECORD_H
-#define ENGINE_MESH_RECORD_H
+#ifndef ENGINE_CONNECTION_RECORD_H
+#define ENGINE_CONNECTION_RECORD_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 /* State of a connection's encryption. All zero means no encryption. */
 struct record {

@@ -3,7 +3,7 @@
 #include <sodium.h>
 
 #include "weaved/shared/hkdf.h"
-#include "weaved/engine/mesh/rekey.h"
+#include "weaved/engine/connection/rekey.h"
 #include "weaved/shared/keylabel.h"
 
 #define EPOCH_LEN 4

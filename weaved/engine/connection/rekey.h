@@ -16,8 +16,8 @@
  * memory, without the tag in their first byte. Times are in ms of
  * CLOCK_BOOTTIME, because keys age while the host sleeps.
  */
-#ifndef ENGINE_MESH_REKEY_H
-#define ENGINE_MESH_REKEY_H
+#ifndef ENGINE_CONNECTION_REKEY_H
+#define ENGINE_CONNECTION_REKEY_H
 
 #include <stdbool.h>
 #include <stddef.h>

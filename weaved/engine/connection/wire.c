@@ -2,7 +2,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 _Static_assert(WIRE_KEY_LEN == crypto_secretbox_KEYBYTES, "key");
 _Static_assert(WIRE_NONCE_LEN == crypto_secretbox_NONCEBYTES, "nonce");

@@ -2,8 +2,8 @@
  * How a TCP connection carries messages: header, framing and encrypted bodies
  * (docs/protocol-weave.md 1.1, 1.3).
  */
-#ifndef ENGINE_MESH_WIRE_H
-#define ENGINE_MESH_WIRE_H
+#ifndef ENGINE_CONNECTION_WIRE_H
+#define ENGINE_CONNECTION_WIRE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 /*
  * Field numbers of Go's wireType. Each stands for one kind of type definition

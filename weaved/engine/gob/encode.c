@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 /* first id for types of ours; lower ids belong to Go's own types */
 #define FIRST_ID 65

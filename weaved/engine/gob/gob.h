@@ -7,8 +7,8 @@
  * and kinds (5.5), and skips fields that the schema does not have. It copies
  * and allocates nothing: strings and bytes point into the input.
  */
-#ifndef ENGINE_MESH_GOB_H
-#define ENGINE_MESH_GOB_H
+#ifndef ENGINE_GOB_GOB_H
+#define ENGINE_GOB_GOB_H
 
 #include <stdbool.h>
 #include <stddef.h>

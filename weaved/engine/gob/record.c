@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 static bool read_number(struct gob_decoder *, const struct gob_field *, void *);
 static bool read_bytes(struct gob_decoder *, const struct gob_field *, void *);

@@ -22,7 +22,7 @@
 #include "common/addr.h"
 #include "weaved/engine/ipam/paxos.h"
 #include "weaved/engine/ipam/ring.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 struct ipam_nickname {
 	uint64_t peer;

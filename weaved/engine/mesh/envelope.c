@@ -2,7 +2,7 @@
 
 #include "common/addr.h"
 #include "weaved/engine/mesh/envelope.h"
-#include "weaved/engine/mesh/wire.h"
+#include "weaved/engine/connection/wire.h"
 
 static bool next_value(struct gob_decoder *, const struct gob_schema *);
 static bool next_name(struct gob_decoder *, uint64_t *, struct envelope *);

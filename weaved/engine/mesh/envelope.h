@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 /* maximum size of a channel's name with NUL, bytes */
 #define ENVELOPE_CHANNEL_MAX 64

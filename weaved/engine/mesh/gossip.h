@@ -15,7 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/mesh/connection.h"
+#include "weaved/engine/connection/connection.h"
 #include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/mesh/nameset.h"
 #include "weaved/engine/mesh/surrogate.h"

@@ -9,12 +9,12 @@
 
 #include "common/log.h"
 #include "weaved/engine/mesh/admit.h"
-#include "weaved/engine/mesh/connection.h"
+#include "weaved/engine/connection/connection.h"
 #include "weaved/engine/mesh/dialer.h"
 #include "weaved/engine/mesh/gossip.h"
 #include "weaved/engine/mesh/mesh.h"
-#include "weaved/engine/mesh/routes.h"
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/routes.h"
+#include "weaved/engine/topology/topology.h"
 
 /* maximum number of accepted connections that are still in the handshake */
 #define MESH_HALF_OPEN_MAX 128

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/engine/mesh/news.h"
+#include "weaved/engine/topology/news.h"
 
 /*
  * A record begins with its entry, the four fields "name", "UID", "version" and

@@ -4,14 +4,14 @@
  * A host that lacks the rest of the record asks for it. The records and the
  * rules by which they are merged are those of topology.h.
  */
-#ifndef ENGINE_MESH_NEWS_H
-#define ENGINE_MESH_NEWS_H
+#ifndef ENGINE_TOPOLOGY_NEWS_H
+#define ENGINE_TOPOLOGY_NEWS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/topology.h"
 
 #define NEWS_DIGEST_LEN 16
 

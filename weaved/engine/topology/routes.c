@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/routes.h"
+#include "weaved/engine/topology/routes.h"
 
 /*
  * Peers are numbered in ascending order of their names, so that peers sorted by

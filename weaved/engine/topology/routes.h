@@ -2,14 +2,14 @@
  * Unicast and broadcast routes over the topology (docs/protocol-weave.md 4.6),
  * and the choice of random neighbours for gossip (4.3).
  */
-#ifndef ENGINE_MESH_ROUTES_H
-#define ENGINE_MESH_ROUTES_H
+#ifndef ENGINE_TOPOLOGY_ROUTES_H
+#define ENGINE_TOPOLOGY_ROUTES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/topology.h"
 
 enum routes_graph {
 	/* for frames: connections that both ends call established */

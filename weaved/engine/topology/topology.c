@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/topology_internal.h"
+#include "weaved/engine/topology/topology_internal.h"
 
 #define SHORT_ID_DRAWS 10
 /* ms until a new record has reached nearly all peers */

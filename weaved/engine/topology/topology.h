@@ -3,8 +3,8 @@
  * its merge rules, short ids and garbage collection (docs/protocol-weave.md
  * 2.2, 2.3, 4.5). routes.h computes routes from it.
  */
-#ifndef ENGINE_MESH_TOPOLOGY_H
-#define ENGINE_MESH_TOPOLOGY_H
+#ifndef ENGINE_TOPOLOGY_TOPOLOGY_H
+#define ENGINE_TOPOLOGY_TOPOLOGY_H
 
 #include <sys/tree.h>
 
@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
-#include "weaved/engine/mesh/gob.h"
+#include "weaved/engine/gob/gob.h"
 
 /* maximum number of peers, the same as MESH_PEERS_MAX */
 #define TOPOLOGY_PEERS_MAX 4096

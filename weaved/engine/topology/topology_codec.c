@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/sort.h"
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/topology.h"
 
 static const struct gob_field peer_fields[] = {
     {"NameByte", &gob_bytes, GOB_AT(topology_record, name)},

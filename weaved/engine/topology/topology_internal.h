@@ -5,12 +5,12 @@
  *   topology_merge.c  merges the records that a neighbour sent
  *   topology_reach.c  finds out which peers can be reached, and removes others
  */
-#ifndef ENGINE_MESH_TOPOLOGY_INTERNAL_H
-#define ENGINE_MESH_TOPOLOGY_INTERNAL_H
+#ifndef ENGINE_TOPOLOGY_TOPOLOGY_INTERNAL_H
+#define ENGINE_TOPOLOGY_TOPOLOGY_INTERNAL_H
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/topology.h"
+#include "weaved/engine/topology/topology.h"
 
 RB_HEAD(peer_tree, topology_peer);
 

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/topology_internal.h"
+#include "weaved/engine/topology/topology_internal.h"
 
 /*
  * A peer raises its version by one with each change, so a real version never

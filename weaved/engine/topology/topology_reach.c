@@ -1,7 +1,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#include "weaved/engine/mesh/topology_internal.h"
+#include "weaved/engine/topology/topology_internal.h"
 
 /* A search for peers that can be reached. */
 struct search {
