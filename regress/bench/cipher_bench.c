@@ -9,7 +9,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 
 #define BATCH 45
 #define STRIDE 1434

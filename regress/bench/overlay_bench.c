@@ -24,8 +24,8 @@
 #include "common/log.h"
 #include "weaved/shared/offload.h"
 #include "regress/lib/fake_mesh.h"
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/inet.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/overlay.h"
 
 #ifndef UDP_GRO

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "regress/lib/plain_aegis.h"
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 
 #define PACKETS 80
 #define LENGTH_MAX 2047

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/frame.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

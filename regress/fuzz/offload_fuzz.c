@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/coalesce.h"
-#include "weaved/engine/overlay/segment.h"
+#include "weaved/engine/frame/coalesce.h"
+#include "weaved/engine/frame/segment.h"
 
 #define FRAMES_MAX 256
 #define FRAME_MAX 65600

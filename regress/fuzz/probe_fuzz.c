@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "weaved/engine/overlay/probe.h"
+#include "weaved/engine/overlay/bench.h"
 
 #define PEER 7
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/engine/overlay/sleeve.h"
+#include "weaved/engine/sleeve/sleeve.h"
 
 #define OURS UINT64_C(0x0a0000000002)
 #define PEER UINT64_C(0x0a0000000001)

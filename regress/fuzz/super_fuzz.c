@@ -11,10 +11,10 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/partial.h"
-#include "weaved/engine/overlay/segment.h"
-#include "weaved/engine/overlay/sleeve.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/segment.h"
+#include "weaved/engine/sleeve/sleeve.h"
 
 #define OURS UINT64_C(0x0a0000000001)
 #define PEER UINT64_C(0x0a0000000002)

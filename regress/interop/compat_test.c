@@ -13,7 +13,7 @@
 #include "regress/lib/cni.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/weaver.h"
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 
 #define OLD "be8d0bc"
 #define OUTPUT_MAX (1 << 20)

@@ -6,7 +6,7 @@
 #ifndef REGRESS_EMULATED_AEGIS_H
 #define REGRESS_EMULATED_AEGIS_H
 
-#include "weaved/engine/overlay/aegis_code.h"
+#include "weaved/engine/cipher/aegis_code.h"
 
 extern const struct aegis_code emulated_aegis256;
 extern const struct aegis_code emulated_aegis512;
@@ -43,7 +43,7 @@ emulated_round(emulated_vector a, emulated_vector b)
 	return a;
 }
 
-#include "weaved/engine/overlay/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_lanes.h"
 
 const struct aegis_code EMULATED = {
     .name = "emulated",

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "regress/lib/pair.h"
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 
 static uint64_t keys_number(struct host *, const char *);
 static bool output_keys_text(struct host *, const char *, const char *);

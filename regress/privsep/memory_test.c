@@ -17,7 +17,7 @@
 
 #include "regress/lib/member.h"
 #include "regress/lib/process.h"
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 #include "weaved/weaved.h"
 
 #define PASSWORD "a password that is looked for, 8c1d"

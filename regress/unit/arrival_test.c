@@ -5,7 +5,7 @@
  */
 #include <atf-c.h>
 
-#include "weaved/engine/overlay/arrival.h"
+#include "weaved/engine/sleeve/liveness.h"
 
 static struct {
 	struct arrival arrival;

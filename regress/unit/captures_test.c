@@ -17,9 +17,9 @@
 #include "weaved/engine/gob/gob.h"
 #include "weaved/engine/topology/topology.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/engine/overlay/frame.h"
-#include "weaved/engine/overlay/sleeve.h"
-#include "weaved/engine/overlay/sleeve_packet.h"
+#include "weaved/engine/frame/frame.h"
+#include "weaved/engine/sleeve/sleeve.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
 #include "weaved/engine/overlay/switch.h"
 
 #define FLOWS_MAX 16

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/overlay/cipher.h"
+#include "weaved/engine/cipher/cipher.h"
 
 #define LENGTH_MAX 9000
 #define BATCH_MAX 64

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "regress/lib/inet_frames.h"
-#include "weaved/engine/overlay/coalesce.h"
-#include "weaved/engine/overlay/partial.h"
-#include "weaved/engine/overlay/segment.h"
+#include "weaved/engine/frame/coalesce.h"
+#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/segment.h"
 
 #define DF 0x4000
 #define MF 0x2000

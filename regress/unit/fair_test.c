@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/inet_frames.h"
-#include "weaved/engine/overlay/fair.h"
+#include "weaved/engine/frame/fair.h"
 
 #define DF 0x4000
 #define MF 0x2000

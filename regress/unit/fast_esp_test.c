@@ -15,7 +15,7 @@
 
 #include "weaved/shared/fast.h"
 #include "regress/lib/fake_mesh.h"
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/overlay.h"
 #include "weaved/engine/overlay/switch.h"
 #include "weaved/engine/overlay/vxlan.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "weaved/engine/overlay/forward.h"
-#include "weaved/engine/overlay/probe.h"
+#include "weaved/engine/overlay/bench.h"
 
 #define OURS 1
 #define OTHER 2

@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/frame.h"
 
 static uint8_t *decode(struct frame *, const char *);
 static enum frame_class class_of(const char *);

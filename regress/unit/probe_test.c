@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/probe.h"
+#include "weaved/engine/overlay/bench.h"
 
 #define PEER_A 0xa
 #define PEER_B 0xb

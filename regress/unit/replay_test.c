@@ -9,7 +9,7 @@
 
 #include "regress/lib/process.h"
 #include "regress/lib/vectors.h"
-#include "weaved/engine/overlay/replay.h"
+#include "weaved/engine/sleeve/replay.h"
 
 #define HALF (UINT64_C(1) << REPLAY_HALF_BITS)
 #define PEERS 200

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "regress/lib/inet_frames.h"
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/partial.h"
-#include "weaved/engine/overlay/segment.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/segment.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5

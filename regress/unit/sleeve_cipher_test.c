@@ -8,8 +8,8 @@
 
 #include "common/addr.h"
 #include "regress/lib/plain_aegis.h"
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/sleeve_cipher.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/sleeve/sleeve_cipher.h"
 
 #define NAME UINT64_C(0x0a0000000001)
 #define LEN 64

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/replay.h"
-#include "weaved/engine/overlay/sleeve_packet.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/sleeve/replay.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
 
 #define OURS UINT64_C(0x0a0000000001)
 

@@ -35,11 +35,11 @@
 #include "common/log.h"
 #include "weaved/shared/offload.h"
 #include "regress/lib/inet_frames.h"
-#include "weaved/engine/overlay/checksum.h"
+#include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/overlay/overlay.h"
-#include "weaved/engine/overlay/pmtu.h"
-#include "weaved/engine/overlay/segment.h"
-#include "weaved/engine/overlay/sleeve.h"
+#include "weaved/engine/sleeve/pmtu.h"
+#include "weaved/engine/frame/segment.h"
+#include "weaved/engine/sleeve/sleeve.h"
 
 #define NODES 3
 #define PORT 6783

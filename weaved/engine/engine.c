@@ -10,8 +10,8 @@
 #include "weaved/shared/offload.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/cipher.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/cipher/cipher.h"
 
 /*
  * The overlays that we support, the preferred one first, with and without the

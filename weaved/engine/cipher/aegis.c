@@ -1,8 +1,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/aegis_code.h"
-#include "weaved/engine/overlay/cipher_attribute.h"
+#include "weaved/engine/cipher/aegis_code.h"
+#include "weaved/engine/cipher/cipher_attribute.h"
 
 #define GROUP 64 /* maximum number of packets sorted by length at a time */
 

@@ -7,10 +7,10 @@
  * The time taken depends only on the number and lengths of the packets, and on
  * which of them were authentic.
  */
-#ifndef ENGINE_OVERLAY_AEGIS_H
-#define ENGINE_OVERLAY_AEGIS_H
+#ifndef ENGINE_CIPHER_AEGIS_H
+#define ENGINE_CIPHER_AEGIS_H
 
-#include "weaved/engine/overlay/cipher.h"
+#include "weaved/engine/cipher/cipher.h"
 
 /*
  * Returns the name of the i-th implementation that this CPU supports, the

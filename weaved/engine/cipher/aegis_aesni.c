@@ -8,7 +8,7 @@
 #define ROUND(a, b) ((vector)_mm_aesenc_si128((__m128i)(a), (__m128i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+x"(v))
 
-#include "weaved/engine/overlay/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_lanes.h"
 
 static bool supported(void);
 

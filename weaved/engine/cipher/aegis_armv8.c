@@ -15,7 +15,7 @@
 	((vector)vaesmcq_u8(vaeseq_u8((uint8x16_t)(a), vdupq_n_u8(0))) ^ (b))
 #define IN_REGISTER(v) __asm__("" : "+w"(v))
 
-#include "weaved/engine/overlay/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_lanes.h"
 
 static bool supported(void);
 

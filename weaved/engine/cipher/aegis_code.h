@@ -2,10 +2,10 @@
  * The interface of an implementation of AEGIS-256, which handles as many
  * packets at once as its vectors have lanes. aegis.c calls it.
  */
-#ifndef ENGINE_OVERLAY_AEGIS_CODE_H
-#define ENGINE_OVERLAY_AEGIS_CODE_H
+#ifndef ENGINE_CIPHER_AEGIS_CODE_H
+#define ENGINE_CIPHER_AEGIS_CODE_H
 
-#include "weaved/engine/overlay/aegis.h"
+#include "weaved/engine/cipher/aegis.h"
 
 #define AEGIS_BLOCK 16 /* length of an AES block, bytes */
 

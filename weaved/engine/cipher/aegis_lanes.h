@@ -16,8 +16,8 @@
  */
 #include <string.h>
 
-#include "weaved/engine/overlay/aegis_code.h"
-#include "weaved/engine/overlay/cipher_attribute.h"
+#include "weaved/engine/cipher/aegis_code.h"
+#include "weaved/engine/cipher/cipher_attribute.h"
 
 #define BLOCK AEGIS_BLOCK
 #define WORDS 6 /* number of AES blocks in a state of AEGIS-256 */

@@ -9,7 +9,7 @@
 #define ROUND(a, b) ((vector)_mm256_aesenc_epi128((__m256i)(a), (__m256i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+x"(v))
 
-#include "weaved/engine/overlay/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_lanes.h"
 
 static bool supported(void);
 

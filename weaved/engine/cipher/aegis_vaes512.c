@@ -8,7 +8,7 @@
 #define ROUND(a, b) ((vector)_mm512_aesenc_epi128((__m512i)(a), (__m512i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+v"(v))
 
-#include "weaved/engine/overlay/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_lanes.h"
 
 static bool supported(void);
 

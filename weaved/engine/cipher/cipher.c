@@ -1,10 +1,10 @@
-#include "weaved/engine/overlay/cipher.h"
+#include "weaved/engine/cipher/cipher.h"
 
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/aegis.h"
-#include "weaved/engine/overlay/cipher_code.h"
+#include "weaved/engine/cipher/aegis.h"
+#include "weaved/engine/cipher/cipher_code.h"
 
 #define PREFIX_LEN 16 /* how many bytes of the nonce go into HSalsa20 */
 #define NONCE_LEN crypto_secretbox_NONCEBYTES

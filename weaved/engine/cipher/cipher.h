@@ -9,8 +9,8 @@
  * The time taken depends only on the number and lengths of the packets, and on
  * which of them were authentic.
  */
-#ifndef ENGINE_OVERLAY_CIPHER_H
-#define ENGINE_OVERLAY_CIPHER_H
+#ifndef ENGINE_CIPHER_CIPHER_H
+#define ENGINE_CIPHER_CIPHER_H
 
 #include <stdbool.h>
 #include <stddef.h>

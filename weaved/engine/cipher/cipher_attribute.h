@@ -1,6 +1,6 @@
 /* Compiler attributes for functions that encrypt. */
-#ifndef ENGINE_OVERLAY_CIPHER_ATTRIBUTE_H
-#define ENGINE_OVERLAY_CIPHER_ATTRIBUTE_H
+#ifndef ENGINE_CIPHER_CIPHER_ATTRIBUTE_H
+#define ENGINE_CIPHER_CIPHER_ATTRIBUTE_H
 
 /*
  * Keeps the compiler from zeroing variables that are always written before they

@@ -11,8 +11,8 @@
 #define LIMBS 5 /* number of limbs of a 130-bit number, 26 bits each */
 #define TARGET __attribute__((target("avx2")))
 
-#include "weaved/engine/overlay/cipher_salsa.h"
-#include "weaved/engine/overlay/cipher_poly.h"
+#include "weaved/engine/cipher/cipher_salsa.h"
+#include "weaved/engine/cipher/cipher_poly.h"
 
 /* Multiplies the lower 32 bits of each 64-bit number in a by those in b. */
 #define PRODUCT(a, b) ((pairs)_mm256_mul_epu32((__m256i)(a), (__m256i)(b)))

@@ -11,8 +11,8 @@
 #define LIMBS 3 /* number of limbs of a 130-bit number: 44, 44 and 42 bits */
 #define TARGET __attribute__((target("avx512f,avx512ifma")))
 
-#include "weaved/engine/overlay/cipher_salsa.h"
-#include "weaved/engine/overlay/cipher_poly.h"
+#include "weaved/engine/cipher/cipher_salsa.h"
+#include "weaved/engine/cipher/cipher_poly.h"
 
 /*
  * Add the lower or the upper 52 bits of a * b to sum. Only the lower 52 bits of

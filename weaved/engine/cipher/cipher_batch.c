@@ -6,8 +6,8 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/cipher_attribute.h"
-#include "weaved/engine/overlay/cipher_code.h"
+#include "weaved/engine/cipher/cipher_attribute.h"
+#include "weaved/engine/cipher/cipher_code.h"
 
 /* maximum number of packets in a struct group; the struct is on the stack */
 #define GROUP 64

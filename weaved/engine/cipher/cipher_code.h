@@ -4,10 +4,10 @@
  * vectors have lanes; the blocks may belong to different packets. It also
  * computes the tags of several packets at once.
  */
-#ifndef ENGINE_OVERLAY_CIPHER_CODE_H
-#define ENGINE_OVERLAY_CIPHER_CODE_H
+#ifndef ENGINE_CIPHER_CIPHER_CODE_H
+#define ENGINE_CIPHER_CIPHER_CODE_H
 
-#include "weaved/engine/overlay/cipher.h"
+#include "weaved/engine/cipher/cipher.h"
 
 #define CIPHER_BLOCK 64 /* bytes in a block of Salsa20 */
 #define CIPHER_LANES_MAX 16

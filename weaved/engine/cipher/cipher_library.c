@@ -2,7 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/cipher_code.h"
+#include "weaved/engine/cipher/cipher_code.h"
 
 #define NONCE_LEN crypto_stream_salsa20_NONCEBYTES
 /* Bytes of the Poly1305 key, which is the start of the key stream. */

@@ -5,7 +5,7 @@
 #define LANES 4
 #define TARGET
 
-#include "weaved/engine/overlay/cipher_salsa.h"
+#include "weaved/engine/cipher/cipher_salsa.h"
 
 static bool supported(void);
 

@@ -6,8 +6,8 @@
  */
 #include <string.h>
 
-#include "weaved/engine/overlay/cipher_attribute.h"
-#include "weaved/engine/overlay/cipher_code.h"
+#include "weaved/engine/cipher/cipher_attribute.h"
+#include "weaved/engine/cipher/cipher_code.h"
 
 #define WORDS 16
 /* number of vectors that hold one block after salsa_transpose() */

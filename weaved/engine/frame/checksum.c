@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/checksum.h"
+#include "weaved/engine/frame/checksum.h"
 
 #include <arpa/inet.h>
 #include <string.h>

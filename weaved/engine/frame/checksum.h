@@ -3,8 +3,8 @@
  * So store a folded sum without swapping its bytes, and convert numbers to
  * network order before adding them.
  */
-#ifndef ENGINE_OVERLAY_CHECKSUM_H
-#define ENGINE_OVERLAY_CHECKSUM_H
+#ifndef ENGINE_FRAME_CHECKSUM_H
+#define ENGINE_FRAME_CHECKSUM_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,12 +1,12 @@
-#include "weaved/engine/overlay/coalesce.h"
+#include "weaved/engine/frame/coalesce.h"
 
 #include <linux/virtio_net.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/inet.h"
-#include "weaved/engine/overlay/partial.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/inet.h"
+#include "weaved/engine/frame/partial.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5 /* since Linux 6.2 */

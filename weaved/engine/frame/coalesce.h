@@ -10,8 +10,8 @@
  * The order within a flow is kept. Joined frames stay in the caller's buffers
  * until coalesce_flush().
  */
-#ifndef ENGINE_OVERLAY_COALESCE_H
-#define ENGINE_OVERLAY_COALESCE_H
+#ifndef ENGINE_FRAME_COALESCE_H
+#define ENGINE_FRAME_COALESCE_H
 
 #include <sys/uio.h>
 

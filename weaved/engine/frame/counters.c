@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/counters.h"
+#include "weaved/engine/frame/counters.h"
 
 const char *
 overlay_drop_name(enum overlay_drop drop)

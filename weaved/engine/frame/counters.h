@@ -2,8 +2,8 @@
  * Counters of frames and packets, for CTL_SHOW_COUNTERS. Each dropped frame or
  * packet is counted under one reason.
  */
-#ifndef ENGINE_OVERLAY_COUNTERS_H
-#define ENGINE_OVERLAY_COUNTERS_H
+#ifndef ENGINE_FRAME_COUNTERS_H
+#define ENGINE_FRAME_COUNTERS_H
 
 #include <stdint.h>
 

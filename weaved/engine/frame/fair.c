@@ -1,11 +1,11 @@
-#include "weaved/engine/overlay/fair.h"
+#include "weaved/engine/frame/fair.h"
 
 #include <sys/queue.h>
 
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/inet.h"
+#include "weaved/engine/frame/inet.h"
 
 #define FLOWS 1024 /* number of queues, a power of two */
 /*

@@ -8,15 +8,15 @@
  * The overlay has one instance for frames from the TAP and one for frames to
  * the TAP.
  */
-#ifndef ENGINE_OVERLAY_FAIR_H
-#define ENGINE_OVERLAY_FAIR_H
+#ifndef ENGINE_FRAME_FAIR_H
+#define ENGINE_FRAME_FAIR_H
 
 #include <linux/virtio_net.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/packet.h"
+#include "weaved/engine/frame/packet.h"
 
 /*
  * longest frame that is copied into a queue, bytes; a longer frame waits in the

@@ -1,8 +1,8 @@
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/frame.h"
 
 #include <string.h>
 
-#include "weaved/engine/overlay/checksum.h"
+#include "weaved/engine/frame/checksum.h"
 
 #define ETHERTYPE_IPV4 0x0800
 #define ETHERTYPE_IPV6 0x86dd

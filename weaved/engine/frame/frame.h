@@ -3,8 +3,8 @@
  * 7.2, 7.6 to 7.8): their class, "fragmentation needed" answers, and IPv4
  * fragments.
  */
-#ifndef ENGINE_OVERLAY_FRAME_H
-#define ENGINE_OVERLAY_FRAME_H
+#ifndef ENGINE_FRAME_FRAME_H
+#define ENGINE_FRAME_FRAME_H
 
 #include <stdbool.h>
 #include <stddef.h>

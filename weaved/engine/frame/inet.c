@@ -1,7 +1,7 @@
-#include "weaved/engine/overlay/inet.h"
+#include "weaved/engine/frame/inet.h"
 
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/frame.h"
 
 #define ETHERTYPE 12
 #define ETHERTYPE_IPV4 0x0800

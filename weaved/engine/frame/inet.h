@@ -3,8 +3,8 @@
  * and joining frames (segment.h, coalesce.h). Offsets count from the start of
  * the frame.
  */
-#ifndef ENGINE_OVERLAY_INET_H
-#define ENGINE_OVERLAY_INET_H
+#ifndef ENGINE_FRAME_INET_H
+#define ENGINE_FRAME_INET_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/packet.h"
+#include "weaved/engine/frame/packet.h"
 
 #include <stdlib.h>
 

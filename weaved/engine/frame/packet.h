@@ -2,8 +2,8 @@
  * A pool of packet buffers. Its size is fixed, so that no memory is allocated
  * per packet. Each buffer has headroom, because headers are added last.
  */
-#ifndef ENGINE_OVERLAY_PACKET_H
-#define ENGINE_OVERLAY_PACKET_H
+#ifndef ENGINE_FRAME_PACKET_H
+#define ENGINE_FRAME_PACKET_H
 
 #include <sys/queue.h>
 

@@ -1,9 +1,9 @@
-#include "weaved/engine/overlay/partial.h"
+#include "weaved/engine/frame/partial.h"
 
 #include <string.h>
 
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/frame.h"
 
 static uint16_t pseudo_sum(const uint8_t *, size_t, const struct inet *);
 

@@ -10,14 +10,14 @@
  * the sum of the pseudo header is taken for a partial one. The kernel then
  * computes the checksum again, and gets the same result.
  */
-#ifndef ENGINE_OVERLAY_PARTIAL_H
-#define ENGINE_OVERLAY_PARTIAL_H
+#ifndef ENGINE_FRAME_PARTIAL_H
+#define ENGINE_FRAME_PARTIAL_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/inet.h"
+#include "weaved/engine/frame/inet.h"
 
 /*
  * Returns true if a frame with these headers may have a partial checksum: it

@@ -1,10 +1,10 @@
-#include "weaved/engine/overlay/segment.h"
+#include "weaved/engine/frame/segment.h"
 
 #include <arpa/inet.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/checksum.h"
-#include "weaved/engine/overlay/partial.h"
+#include "weaved/engine/frame/checksum.h"
+#include "weaved/engine/frame/partial.h"
 
 #ifndef VIRTIO_NET_HDR_GSO_UDP_L4
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5 /* since Linux 6.2 */

@@ -8,15 +8,15 @@
  * and PSH, only the first has CWR, and each frame has its own lengths and
  * checksums.
  */
-#ifndef ENGINE_OVERLAY_SEGMENT_H
-#define ENGINE_OVERLAY_SEGMENT_H
+#ifndef ENGINE_FRAME_SEGMENT_H
+#define ENGINE_FRAME_SEGMENT_H
 
 #include <linux/virtio_net.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/inet.h"
+#include "weaved/engine/frame/inet.h"
 
 struct segments {
 	const uint8_t *data; /* the super-frame, owned by the caller */

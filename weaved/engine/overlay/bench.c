@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/probe.h"
+#include "weaved/engine/overlay/bench.h"
 
 #include <endian.h>
 #include <stdlib.h>

@@ -25,8 +25,8 @@
  * receiver answers with an echo of PROBE_FRAME_MIN bytes. The echo has the same
  * "sequence" and "stamp", and the two counts in "frames" and "bytes".
  */
-#ifndef ENGINE_OVERLAY_PROBE_H
-#define ENGINE_OVERLAY_PROBE_H
+#ifndef ENGINE_OVERLAY_BENCH_H
+#define ENGINE_OVERLAY_BENCH_H
 
 #include <stdbool.h>
 #include <stddef.h>

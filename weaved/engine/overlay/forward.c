@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "weaved/engine/overlay/probe.h"
+#include "weaved/engine/overlay/bench.h"
 
 static void forward_drop(struct forward *, enum overlay_drop);
 static void forward_towards(

@@ -9,8 +9,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/counters.h"
-#include "weaved/engine/overlay/frame.h"
+#include "weaved/engine/frame/counters.h"
+#include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/mactable.h"
 
 struct forward_ops {

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "weaved/shared/offload.h"
-#include "weaved/engine/overlay/segment.h"
+#include "weaved/engine/frame/segment.h"
 #include "weaved/engine/overlay/udp.h"
 
 #define MACS_MAX 16384

@@ -14,17 +14,17 @@
 
 #include <sys/queue.h>
 
-#include "weaved/engine/overlay/coalesce.h"
-#include "weaved/engine/overlay/counters.h"
-#include "weaved/engine/overlay/fair.h"
+#include "weaved/engine/frame/coalesce.h"
+#include "weaved/engine/frame/counters.h"
+#include "weaved/engine/frame/fair.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/engine/overlay/fasttable.h"
 #include "weaved/engine/overlay/forward.h"
 #include "weaved/engine/overlay/mactable.h"
 #include "weaved/engine/overlay/overlay.h"
-#include "weaved/engine/overlay/packet.h"
-#include "weaved/engine/overlay/probe.h"
-#include "weaved/engine/overlay/sleeve.h"
+#include "weaved/engine/frame/packet.h"
+#include "weaved/engine/overlay/bench.h"
+#include "weaved/engine/sleeve/sleeve.h"
 #include "weaved/engine/overlay/switch.h"
 #include "weaved/engine/overlay/tap.h"
 

@@ -10,7 +10,7 @@
 #include <linux/virtio_net.h>
 #include <stdbool.h>
 
-#include "weaved/engine/overlay/packet.h"
+#include "weaved/engine/frame/packet.h"
 
 struct tap {
 	int fd; /* -1 if there is no TAP */

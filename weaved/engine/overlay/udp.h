@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/packet.h"
+#include "weaved/engine/frame/packet.h"
 
 /* An error that the network or the kernel reported for an earlier packet. */
 struct udp_error {

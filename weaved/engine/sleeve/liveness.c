@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/arrival.h"
+#include "weaved/engine/sleeve/liveness.h"
 
 #include <string.h>
 

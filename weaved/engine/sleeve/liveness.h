@@ -12,8 +12,8 @@
  * broken only while the peer still answers other messages over TCP, and does
  * not tell us there that more of our packets have arrived.
  */
-#ifndef ENGINE_OVERLAY_ARRIVAL_H
-#define ENGINE_OVERLAY_ARRIVAL_H
+#ifndef ENGINE_SLEEVE_LIVENESS_H
+#define ENGINE_SLEEVE_LIVENESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/pmtu.h"
+#include "weaved/engine/sleeve/pmtu.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
  * An overlay MTU limits the IP packets inside the overlay. A path MTU limits
  * the larger packets between the hosts, in which those IP packets travel.
  */
-#ifndef ENGINE_OVERLAY_PMTU_H
-#define ENGINE_OVERLAY_PMTU_H
+#ifndef ENGINE_SLEEVE_PMTU_H
+#define ENGINE_SLEEVE_PMTU_H
 
 #include <stdbool.h>
 #include <stdint.h>

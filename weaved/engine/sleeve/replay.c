@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/replay.h"
+#include "weaved/engine/sleeve/replay.h"
 
 #include <sys/mman.h>
 

@@ -4,8 +4,8 @@
  * remembers at least the last 2^20 sequence numbers, and refuses numbers that
  * are too old to be remembered.
  */
-#ifndef ENGINE_OVERLAY_REPLAY_H
-#define ENGINE_OVERLAY_REPLAY_H
+#ifndef ENGINE_SLEEVE_REPLAY_H
+#define ENGINE_SLEEVE_REPLAY_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,7 +3,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/overlay/sleeve_internal.h"
+#include "weaved/engine/sleeve/sleeve_internal.h"
 
 /*
  * Times are in ms. We send a heartbeat at least every HEARTBEAT_FAST ms until

@@ -6,8 +6,8 @@
  * without. After calling any function that takes the current time, the caller
  * must flush and call sleeve_tick() again.
  */
-#ifndef ENGINE_OVERLAY_SLEEVE_H
-#define ENGINE_OVERLAY_SLEEVE_H
+#ifndef ENGINE_SLEEVE_SLEEVE_H
+#define ENGINE_SLEEVE_SLEEVE_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,10 +15,10 @@
 
 #include "common/addr.h"
 #include "common/cause.h"
-#include "weaved/engine/overlay/counters.h"
-#include "weaved/engine/overlay/frame.h"
-#include "weaved/engine/overlay/packet.h"
-#include "weaved/engine/overlay/sleeve_packet.h"
+#include "weaved/engine/frame/counters.h"
+#include "weaved/engine/frame/frame.h"
+#include "weaved/engine/frame/packet.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
  * Tags of control messages (docs/protocol-weave.md 3.2). Only the last of these

@@ -2,7 +2,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/sleeve_cipher.h"
+#include "weaved/engine/sleeve/sleeve_cipher.h"
 
 /*
  * The nonce of a packet in protocol version 3. If two packets have the same

@@ -9,14 +9,14 @@
  *
  * Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef ENGINE_OVERLAY_SLEEVE_CIPHER_H
-#define ENGINE_OVERLAY_SLEEVE_CIPHER_H
+#ifndef ENGINE_SLEEVE_SLEEVE_CIPHER_H
+#define ENGINE_SLEEVE_SLEEVE_CIPHER_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/replay.h"
-#include "weaved/engine/overlay/sleeve_packet.h"
+#include "weaved/engine/sleeve/replay.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
  * Old keys expire SLEEVE_EPOCH_HEARD ms after the first packet under new keys,

@@ -4,14 +4,14 @@
  *   sleeve.c       received packets, heartbeats and the state of the connection
  *   sleeve_send.c  frames and packets to be sent
  */
-#ifndef ENGINE_OVERLAY_SLEEVE_INTERNAL_H
-#define ENGINE_OVERLAY_SLEEVE_INTERNAL_H
+#ifndef ENGINE_SLEEVE_SLEEVE_INTERNAL_H
+#define ENGINE_SLEEVE_SLEEVE_INTERNAL_H
 
 #include "common/log.h"
-#include "weaved/engine/overlay/arrival.h"
-#include "weaved/engine/overlay/pmtu.h"
-#include "weaved/engine/overlay/sleeve.h"
-#include "weaved/engine/overlay/sleeve_cipher.h"
+#include "weaved/engine/sleeve/liveness.h"
+#include "weaved/engine/sleeve/pmtu.h"
+#include "weaved/engine/sleeve/sleeve.h"
+#include "weaved/engine/sleeve/sleeve_cipher.h"
 
 #define SLEEVE_UDP_IP_HEADER 28
 

@@ -1,9 +1,9 @@
-#include "weaved/engine/overlay/sleeve_packet.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
 
 #include <endian.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/cipher_attribute.h"
+#include "weaved/engine/cipher/cipher_attribute.h"
 
 #define SEQ_LEN 8
 

@@ -12,15 +12,15 @@
  * A struct packet collects several datagrams before it is sent. Each datagram
  * begins with room for its header, which is written last.
  */
-#ifndef ENGINE_OVERLAY_SLEEVE_PACKET_H
-#define ENGINE_OVERLAY_SLEEVE_PACKET_H
+#ifndef ENGINE_SLEEVE_SLEEVE_PACKET_H
+#define ENGINE_SLEEVE_SLEEVE_PACKET_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/engine/overlay/cipher.h"
-#include "weaved/engine/overlay/packet.h"
+#include "weaved/engine/cipher/cipher.h"
+#include "weaved/engine/frame/packet.h"
 
 #define SLEEVE_PLAIN_HEADER 6
 #define SLEEVE_SEALED_HEADER 30

@@ -4,9 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "weaved/engine/overlay/partial.h"
-#include "weaved/engine/overlay/segment.h"
-#include "weaved/engine/overlay/sleeve_internal.h"
+#include "weaved/engine/frame/partial.h"
+#include "weaved/engine/frame/segment.h"
+#include "weaved/engine/sleeve/sleeve_internal.h"
 
 #define AGGREGATE_MAX 100 /* maximum number of frames in a datagram */
 #define NONDF_PAYLOAD_MAX 65507
