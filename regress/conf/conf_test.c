@@ -10,7 +10,7 @@
 
 #include <atf-c.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 #define TEXT_MAX (4 * CONF_FILE_MAX)
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

@@ -10,8 +10,8 @@
 #include <sodium.h>
 
 #include "weaved/shared/hello.h"
-#include "weaved/parent/keys/handles.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/handles.h"
+#include "weaved/parent/exchange/kx3.h"
 
 #define HANDLES 4
 

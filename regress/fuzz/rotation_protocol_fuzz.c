@@ -11,7 +11,7 @@
 
 #include <sodium.h>
 
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

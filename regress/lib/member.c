@@ -13,9 +13,9 @@
 #include "regress/lib/member.h"
 #include "regress/lib/traffic.h"
 #include "weaved/engine/connection/features.h"
-#include "weaved/parent/keys/cpace.h"
-#include "weaved/parent/keys/kdf.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/cpace.h"
+#include "weaved/parent/password/kdf.h"
+#include "weaved/parent/exchange/kx3.h"
 
 #define BODY_MAX 65536
 #define MESH "weave"

@@ -13,7 +13,7 @@
 #include "regress/lib/meshes.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/kx3.h"
 
 #define HANDLES 1024
 

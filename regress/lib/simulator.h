@@ -17,7 +17,7 @@
 
 #include "regress/lib/streams.h"
 #include "weaved/engine/mesh/mesh.h"
-#include "weaved/parent/keys/handles.h"
+#include "weaved/parent/exchange/handles.h"
 
 #define SIM_TARGETS_MAX 8
 #define SIM_NET UINT32_C(0x0a000000) /* host N has address 10.0.0.0 + N */

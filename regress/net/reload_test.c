@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "regress/lib/pair.h"
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 #include "regress/lib/web.h"
 #include "weaved/weaved.h"
 

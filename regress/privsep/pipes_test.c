@@ -17,7 +17,7 @@
 #include "regress/lib/pair.h"
 #include "regress/lib/process.h"
 #include "regress/lib/takeover.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/kx3.h"
 #include "weaved/policy.h"
 #include "weaved/weaved.h"
 

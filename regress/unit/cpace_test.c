@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/parent/keys/cpace.h"
+#include "weaved/parent/exchange/cpace.h"
 
 #define PRS "50617373776f7264"
 #define CI "0b415f696e69746961746f720b425f726573706f6e646572"

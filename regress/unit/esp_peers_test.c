@@ -5,7 +5,7 @@
 #include <atf-c.h>
 #include <sodium.h>
 
-#include "weaved/parent/keys/esp_peers.h"
+#include "weaved/parent/exchange/esp_peers.h"
 
 #define CONN 5
 #define TRUSTED 0x0a000063

@@ -6,7 +6,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/vectors.h"
-#include "weaved/parent/keys/esp.h"
+#include "weaved/parent/exchange/esp.h"
 
 static uint8_t *bytes_of(const json_t *, const char *, size_t);
 static void expect_bytes(const json_t *, const char *, const void *, size_t);

@@ -14,7 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/former.h"
+#include "weaved/parent/password/former.h"
 
 #define SOCKET "run/weaved.sock"
 #define FILE_PATH "run/weaved.sock.password"

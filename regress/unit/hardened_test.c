@@ -16,7 +16,7 @@
 #include "weaved/engine/topology/news.h"
 #include "weaved/engine/connection/wire.h"
 #include "weaved/shared/hello.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/kx3.h"
 
 #define STRANGER (MESHES_NET + 50)
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/parent/keys/kdf.h"
+#include "weaved/parent/password/kdf.h"
 
 static void expect(const struct kdf_input *, const uint8_t *, uint32_t);
 static void expect_result(const struct kdf_input *, const uint8_t *, uint32_t);

@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/keyfile.h"
+#include "weaved/parent/password/keyfile.h"
 
 #define SOCKET "run/weaved.sock"
 #define FILE_PATH "run/weaved.sock.key"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "regress/lib/vectors.h"
-#include "weaved/parent/keys/kx2.h"
-#include "weaved/parent/keys/penalty.h"
+#include "weaved/parent/exchange/kx2.h"
+#include "weaved/parent/exchange/penalty.h"
 #include "weaved/weaved.h"
 
 static struct password *

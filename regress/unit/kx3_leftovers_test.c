@@ -11,7 +11,7 @@
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
 #include "weaved/parent/keys/kx3_server.h"
-#include "weaved/parent/keys/kx3_internal.h"
+#include "weaved/parent/exchange/kx3_internal.h"
 
 #define TEXT "a password that must not linger"
 

@@ -9,9 +9,9 @@
 
 #include "common/addr.h"
 #include "weaved/shared/hello.h"
-#include "weaved/parent/keys/handles.h"
-#include "weaved/parent/keys/kx3.h"
-#include "weaved/parent/keys/penalty.h"
+#include "weaved/parent/exchange/handles.h"
+#include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/exchange/penalty.h"
 
 #define NAME_A UINT64_C(0x0a0000000001)
 #define NAME_B UINT64_C(0x0a0000000002)

@@ -11,13 +11,13 @@
 #include "weaved/shared/hkdf.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
-#include "weaved/parent/keys/cpace.h"
-#include "weaved/parent/keys/kdf.h"
-#include "weaved/parent/keys/kx2.h"
+#include "weaved/parent/exchange/cpace.h"
+#include "weaved/parent/password/kdf.h"
+#include "weaved/parent/exchange/kx2.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/keys/password_files.h"
+#include "weaved/parent/password/password_files.h"
 #include "weaved/parent/keys/passwords.h"
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/session.h"
 
 #define TEXT "a password that must not linger"
 

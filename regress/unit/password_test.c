@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 
 /* Makes a file in the test's own directory, which has no files at first. */
 static char *

@@ -11,7 +11,7 @@
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/rekey.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/kx3.h"
 
 #define SOON (REAUTH_JITTER + 1000)
 #define CONN 1 /* the number that a mesh gives to its first connection */

@@ -17,11 +17,11 @@
 #include "regress/lib/causes.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
-#include "weaved/parent/keys/former.h"
+#include "weaved/parent/password/former.h"
 #include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state.h"
 
 #define OLD "the password that all have now\n"

@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 
 #define NODES 5
 #define STEP 100 /* ms */

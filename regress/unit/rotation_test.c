@@ -21,8 +21,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/password_files.h"
-#include "weaved/parent/keys/rotation.h"
+#include "weaved/parent/password/password_files.h"
+#include "weaved/parent/password/keyring.h"
 
 #define CRASHED 42
 #define OLD "the old one"

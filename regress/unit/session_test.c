@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "weaved/shared/hello.h"
-#include "weaved/parent/keys/handles.h"
-#include "weaved/parent/keys/kx3.h"
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/handles.h"
+#include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/exchange/session.h"
 
 #define NAME_A UINT64_C(0x0a0000000001)
 #define NAME_B UINT64_C(0x0a0000000002)

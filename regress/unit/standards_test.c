@@ -9,7 +9,7 @@
 
 #include "weaved/shared/hkdf.h"
 #include "regress/lib/vectors.h"
-#include "weaved/parent/keys/kx2.h"
+#include "weaved/parent/exchange/kx2.h"
 
 typedef void (*standards_case)(const json_t *, const json_t *);
 

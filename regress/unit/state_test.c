@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state.h"
 
 static struct state *

@@ -24,8 +24,8 @@
 #include "common/log.h"
 #include "regress/lib/meshes.h"
 #include "weaved/engine/connection/wire.h"
-#include "weaved/parent/keys/cpace.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/exchange/cpace.h"
+#include "weaved/parent/exchange/kx3.h"
 
 /*
  * How many times the stranger tries to get in if SOAK_OPERATIONS is not set.

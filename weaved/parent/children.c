@@ -19,7 +19,7 @@
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/kubernetes.h"
-#include "weaved/parent/output.h"
+#include "weaved/parent/logging.h"
 #include "weaved/parent/parent_internal.h"
 
 #define STOP_MS 700 /* children that take longer to end are killed, ms */

@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 struct descriptors {
 	int tcp; /* listening TCP socket */

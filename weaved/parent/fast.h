@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#include "weaved/parent/conf.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/conf/conf.h"
+#include "weaved/parent/spawn.h"
 #include "weaved/weaved.h"
 
 /*

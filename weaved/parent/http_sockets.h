@@ -8,8 +8,8 @@
 
 #include <sys/types.h>
 
-#include "weaved/parent/conf.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/conf/conf.h"
+#include "weaved/parent/spawn.h"
 
 /*
  * Opens the sockets of a new configuration that are not open yet. Returns false

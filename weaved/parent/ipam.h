@@ -6,9 +6,9 @@
 #ifndef PARENT_IPAM_H
 #define PARENT_IPAM_H
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 #include "weaved/parent/state.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 
 /*
  * Sends a new engine all that IPAM needs, after IMSG_CONF_END. Does nothing if

@@ -7,9 +7,9 @@
 #ifndef PARENT_KUBERNETES_H
 #define PARENT_KUBERNETES_H
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 #include "weaved/parent/state.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 #include "weaved/weaved.h"
 
 /* Sends a new kube process its configuration. */

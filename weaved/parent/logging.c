@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/output.h"
+#include "weaved/parent/logging.h"
 
 static void output_stderr(void *, enum log_level, const char *);
 static void output_journal(void *, enum log_level, const char *);

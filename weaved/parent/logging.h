@@ -1,6 +1,6 @@
 /* Sends the log to standard error with -d, and to syslog without it. */
-#ifndef PARENT_OUTPUT_H
-#define PARENT_OUTPUT_H
+#ifndef PARENT_LOGGING_H
+#define PARENT_LOGGING_H
 
 #include <stdbool.h>
 

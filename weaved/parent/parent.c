@@ -18,7 +18,7 @@
 #include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/output.h"
+#include "weaved/parent/logging.h"
 #include "weaved/parent/parent_internal.h"
 
 #define WEAK_BITS 80 /* warn of passwords with fewer bits of entropy */

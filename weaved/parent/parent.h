@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 struct parent_options {
 	struct conf_source source;

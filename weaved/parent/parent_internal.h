@@ -9,15 +9,15 @@
 
 #include <event2/event.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
-#include "weaved/parent/keys/kx2.h"
+#include "weaved/parent/exchange/kx2.h"
 #include "weaved/parent/parent.h"
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 #include "weaved/parent/state.h"
 #include "weaved/parent/targets.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 
 /*
  * maximum number of neighbours that are remembered for the next engine process

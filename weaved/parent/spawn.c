@@ -11,7 +11,7 @@
 #include "common/encode.h"
 #include "common/log.h"
 #include "weaved/child.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 
 /* A child that ran at least this long is restarted without delay. */
 #define SPAWN_STEADY_MS 10000

@@ -13,7 +13,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "common/ipnet.h"
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 #include "weaved/shared/replace.h"
 #include "weaved/parent/state.h"
 

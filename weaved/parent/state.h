@@ -13,7 +13,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 #define STATE_SECRET_LEN 32
 #define STATE_MACHINE_LEN 32

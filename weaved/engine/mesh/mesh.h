@@ -129,7 +129,7 @@ struct mesh_ops {
 	void (*kx_cancel)(void *arg, uint32_t conn, uint32_t handle);
 	/*
 	 * Start, finish and cancel key exchanges of protocol version 3; see
-	 * parent/keys/kx3.h.
+	 * parent/exchange/kx3.h.
 	 */
 	void (*kx3_start)(void *arg, const struct imsg_kx3_start *start);
 	void (*kx3_finish)(void *arg, const struct imsg_kx3_finish *finish);

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "common/encode.h"
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 static struct conf *conf_new(char[CONF_ERROR_MAX]);
 static int conf_finish(

@@ -3,8 +3,8 @@
  * the file and the defaults, in this order of precedence. A new configuration
  * is read and checked as a whole before it replaces the old one.
  */
-#ifndef PARENT_CONF_H
-#define PARENT_CONF_H
+#ifndef PARENT_CONF_CONF_H
+#define PARENT_CONF_CONF_H
 
 #include <stdbool.h>
 #include <stddef.h>

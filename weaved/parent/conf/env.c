@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 #define BLANKS " \t\n"
 #define SEPARATORS ", \t\n" /* separators of lists in a variable */

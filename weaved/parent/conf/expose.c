@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "common/ipnet.h"
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 static bool expose_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);

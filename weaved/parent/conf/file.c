@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 static int file_check(int, const char *, char[CONF_ERROR_MAX]);
 static int file_read_all(

@@ -5,7 +5,7 @@
  */
 #include <string.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 #define LINE_MAX_LEN 255
 

@@ -3,7 +3,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 /* shortest prefix length; leaves 2^24 addresses, so 32-bit counts suffice */
 #define RANGE_MIN 8

@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 /*
  * A name that differs from a key by at most this many edits counts as misspelt.

@@ -10,7 +10,7 @@
 #include <stdint.h>
 #include <stdio.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 /* longest reason why a value is refused, with its NUL */
 #define CONF_CAUSE_MAX 384

@@ -2,7 +2,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 static bool server_check(const char *, char[CONF_CAUSE_MAX]);
 

@@ -8,7 +8,7 @@
 
 #include "common/ctl.h"
 #include "common/ipnet.h"
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 #define HOST_MAX 253 /* longest host name, without the last dot (RFC 1035) */
 #define LABEL_MAX 63

@@ -8,7 +8,7 @@
 
 #include <yaml.h>
 
-#include "weaved/parent/conf_key.h"
+#include "weaved/parent/conf/key.h"
 
 struct reader {
 	yaml_parser_t parser;

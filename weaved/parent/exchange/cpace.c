@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "weaved/parent/keys/cpace.h"
+#include "weaved/parent/exchange/cpace.h"
 
 #define DSI "CPaceRistretto255"
 #define DSI_ISK "CPaceRistretto255_ISK"

@@ -3,8 +3,8 @@
  * of initiator and responder (docs/protocol.md 3). Generators, scalars and
  * results are secret: the caller must keep them in locked memory and wipe them.
  */
-#ifndef KEYS_CPACE_H
-#define KEYS_CPACE_H
+#ifndef PARENT_EXCHANGE_CPACE_H
+#define PARENT_EXCHANGE_CPACE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 #include <endian.h>
 #include <string.h>
 
-#include "weaved/parent/keys/esp.h"
+#include "weaved/parent/exchange/esp.h"
 #include "weaved/shared/hkdf.h"
 
 void

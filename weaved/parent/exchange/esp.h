@@ -3,8 +3,8 @@
  * 8.4). For each direction, the receiver sends a nonce and its SPI, and both
  * peers derive that direction's key from the nonce.
  */
-#ifndef KEYS_ESP_H
-#define KEYS_ESP_H
+#ifndef PARENT_EXCHANGE_ESP_H
+#define PARENT_EXCHANGE_ESP_H
 
 #include <stdbool.h>
 #include <stddef.h>

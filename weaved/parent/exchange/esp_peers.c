@@ -5,8 +5,8 @@
 
 #include "common/addr.h"
 #include "common/log.h"
-#include "weaved/parent/keys/esp.h"
-#include "weaved/parent/keys/esp_peers.h"
+#include "weaved/parent/exchange/esp.h"
+#include "weaved/parent/exchange/esp_peers.h"
 
 /*
  * Seconds for which a key between two hosts with weaved is valid. New keys

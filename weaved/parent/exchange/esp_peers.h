@@ -10,14 +10,14 @@
  *	    |  ESP_MESSAGE ------>|  ESP_KEY, outbound ------>|
  *	    |<--------- ESP_READY |<---------- ESP_INSTALLED  |
  */
-#ifndef KEYS_ESP_PEERS_H
-#define KEYS_ESP_PEERS_H
+#ifndef PARENT_EXCHANGE_ESP_PEERS_H
+#define PARENT_EXCHANGE_ESP_PEERS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/session.h"
 #include "weaved/weaved.h"
 
 struct esp_peers;

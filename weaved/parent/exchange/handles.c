@@ -1,6 +1,6 @@
 #include <sodium.h>
 
-#include "weaved/parent/keys/handles.h"
+#include "weaved/parent/exchange/handles.h"
 
 static struct handle *handle_at(const struct handles *, size_t);
 static struct handle *handle_by_id(const struct handles *, uint32_t);

@@ -5,14 +5,14 @@
  * penalty.h limits how often exchanges may begin and fail. Times are
  * milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_HANDLES_H
-#define KEYS_HANDLES_H
+#ifndef PARENT_EXCHANGE_HANDLES_H
+#define PARENT_EXCHANGE_HANDLES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/parent/keys/penalty.h"
+#include "weaved/parent/exchange/penalty.h"
 
 #define HANDLE_MS 5000
 #define HANDLES_MAX 1024

@@ -1,7 +1,7 @@
 #include <sodium.h>
 #include <stdlib.h>
 
-#include "weaved/parent/keys/kx2.h"
+#include "weaved/parent/exchange/kx2.h"
 #include "weaved/weaved.h"
 
 /* An unfinished key exchange. */

@@ -3,16 +3,16 @@
  * keeps X25519 secrets by handle (see handles.h) and makes session keys with
  * the password. Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_KX2_H
-#define KEYS_KX2_H
+#ifndef PARENT_EXCHANGE_KX2_H
+#define PARENT_EXCHANGE_KX2_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "common/cause.h"
-#include "weaved/parent/keys/handles.h"
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/exchange/handles.h"
+#include "weaved/parent/password/password.h"
 
 #define KX2_LEN 32
 

@@ -7,7 +7,7 @@
 #include "common/addr.h"
 #include "weaved/shared/hello.h"
 #include "weaved/shared/keylabel.h"
-#include "weaved/parent/keys/kx3_internal.h"
+#include "weaved/parent/exchange/kx3_internal.h"
 
 #define LABEL KEYLABEL
 

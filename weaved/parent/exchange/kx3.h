@@ -6,14 +6,14 @@
  * scalars never leave the parent. Nor do the keys that the engine does not
  * need. Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_KX3_H
-#define KEYS_KX3_H
+#ifndef PARENT_EXCHANGE_KX3_H
+#define PARENT_EXCHANGE_KX3_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/session.h"
 #include "weaved/weaved.h"
 
 #define KX3_PRS_LEN 32

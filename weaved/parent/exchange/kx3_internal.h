@@ -3,16 +3,16 @@
  * re-authentication in kx3_reauth.c. The steps that both have in common, with
  * CPace and its tags, are in kx3.c.
  */
-#ifndef KEYS_KX3_INTERNAL_H
-#define KEYS_KX3_INTERNAL_H
+#ifndef PARENT_EXCHANGE_KX3_INTERNAL_H
+#define PARENT_EXCHANGE_KX3_INTERNAL_H
 
 #include <sodium.h>
 
 #include "weaved/shared/hkdf.h"
-#include "weaved/parent/keys/cpace.h"
-#include "weaved/parent/keys/handles.h"
-#include "weaved/parent/keys/kx3.h"
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/cpace.h"
+#include "weaved/parent/exchange/handles.h"
+#include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/exchange/session.h"
 
 #define KX3_SID_LEN 32
 #define KX3_MESH_MAX 63

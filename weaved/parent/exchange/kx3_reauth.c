@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "weaved/shared/keylabel.h"
-#include "weaved/parent/keys/kx3_internal.h"
+#include "weaved/parent/exchange/kx3_internal.h"
 
 #define COUNT_LEN 4
 

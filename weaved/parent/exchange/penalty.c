@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "weaved/parent/keys/penalty.h"
+#include "weaved/parent/exchange/penalty.h"
 
 #define INTERVAL (1000 / PENALTY_RATE)
 /*

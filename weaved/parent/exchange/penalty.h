@@ -18,8 +18,8 @@
  * the failures of its guesses at version 3's password. Times are milliseconds
  * of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_PENALTY_H
-#define KEYS_PENALTY_H
+#ifndef PARENT_EXCHANGE_PENALTY_H
+#define PARENT_EXCHANGE_PENALTY_H
 
 #include <stdbool.h>
 #include <stdint.h>

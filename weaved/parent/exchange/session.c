@@ -1,7 +1,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/session.h"
 
 #define INDEX_MASK (SESSIONS_MAX - 1)
 #define COUNT_LEN 4

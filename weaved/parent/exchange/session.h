@@ -9,8 +9,8 @@
  * which makes the peer a neighbour. A neighbour has only one session that is
  * up. Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_SESSION_H
-#define KEYS_SESSION_H
+#ifndef PARENT_EXCHANGE_SESSION_H
+#define PARENT_EXCHANGE_SESSION_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,7 +1,7 @@
 /*
  * Connects the keys for ESP (keys/esp_peers.h) with the engine and netcfg.
  */
-#include "weaved/parent/keys/esp_peers.h"
+#include "weaved/parent/exchange/esp_peers.h"
 #include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/parent_internal.h"
 

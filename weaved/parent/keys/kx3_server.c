@@ -5,11 +5,11 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/parent/keys/kx3_server.h"
-#include "weaved/parent/keys/kdf.h"
-#include "weaved/parent/keys/keyfile.h"
-#include "weaved/parent/keys/kx3.h"
+#include "weaved/parent/password/kdf.h"
+#include "weaved/parent/password/keyfile.h"
+#include "weaved/parent/exchange/kx3.h"
 #include "weaved/parent/keys/refusals.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 
 /*
  * The key stretched from a password, or an intermediate result while the key is

@@ -11,12 +11,12 @@
 #include <stdint.h>
 
 #include "common/imsg.h"
-#include "weaved/parent/conf.h"
-#include "weaved/parent/keys/password.h"
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/conf/conf.h"
+#include "weaved/parent/password/password.h"
+#include "weaved/parent/exchange/session.h"
 #include "weaved/parent/state.h"
 #include "weaved/parent/targets.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/spawn.h"
 
 /* Keeps the pointer to targets. Returns false if there is no memory. */
 bool kx3_server_init(

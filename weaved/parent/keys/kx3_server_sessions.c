@@ -8,8 +8,8 @@
 
 #include "weaved/child.h"
 #include "weaved/parent/keys/kx3_server.h"
-#include "weaved/parent/keys/kx3.h"
-#include "weaved/spawn.h"
+#include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/spawn.h"
 
 static struct {
 	kx3_server_receive *receive;

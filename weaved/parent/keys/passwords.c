@@ -7,9 +7,9 @@
 #include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/keys/former.h"
+#include "weaved/parent/password/former.h"
 #include "weaved/parent/keys/passwords.h"
-#include "weaved/parent/keys/rotation.h"
+#include "weaved/parent/password/keyring.h"
 
 static struct {
 	/*

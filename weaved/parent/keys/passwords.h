@@ -11,8 +11,8 @@
 
 #include "common/cause.h"
 #include "common/imsg.h"
-#include "weaved/parent/conf.h"
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/conf/conf.h"
+#include "weaved/parent/password/password.h"
 #include "weaved/parent/state.h"
 
 /*

@@ -9,7 +9,7 @@
 #include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state.h"
 
 /*

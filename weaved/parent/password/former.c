@@ -4,8 +4,8 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/former.h"
-#include "weaved/parent/keys/memfile.h"
+#include "weaved/parent/password/former.h"
+#include "weaved/parent/password/memfile.h"
 
 /*
  * Two passwords are saved: the last one in use, and the one before it. After a

@@ -6,14 +6,14 @@
  * (memfile.h). It is encrypted, and the key is derived from the secret in the
  * state directory. Times are milliseconds of CLOCK_BOOTTIME.
  */
-#ifndef KEYS_FORMER_H
-#define KEYS_FORMER_H
+#ifndef PARENT_PASSWORD_FORMER_H
+#define PARENT_PASSWORD_FORMER_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 #include "weaved/parent/state.h"
 
 /*

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "weaved/parent/keys/kdf.h"
-#include "weaved/parent/keys/kdf_sha.h"
+#include "weaved/parent/password/kdf.h"
+#include "weaved/parent/password/kdf_sha.h"
 
 #define BLOCK_LEN crypto_auth_hmacsha256_BYTES
 

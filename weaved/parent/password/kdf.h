@@ -2,8 +2,8 @@
  * PBKDF2-HMAC-SHA-256 (RFC 8018), computed in slices so that an event loop can
  * run between them. A derivation is kept in locked memory and wiped when freed.
  */
-#ifndef KEYS_KDF_H
-#define KEYS_KDF_H
+#ifndef PARENT_PASSWORD_KDF_H
+#define PARENT_PASSWORD_KDF_H
 
 #include <stdbool.h>
 #include <stddef.h>

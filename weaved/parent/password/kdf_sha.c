@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "weaved/parent/keys/kdf_sha.h"
+#include "weaved/parent/password/kdf_sha.h"
 
 #if defined(__x86_64__)
 #include <cpuid.h>

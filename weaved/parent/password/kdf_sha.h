@@ -1,6 +1,6 @@
 /* Computes the rounds of PBKDF2 with the CPU's instructions for SHA-256. */
-#ifndef KEYS_KDF_SHA_H
-#define KEYS_KDF_SHA_H
+#ifndef PARENT_PASSWORD_KDF_SHA_H
+#define PARENT_PASSWORD_KDF_SHA_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/keyfile.h"
-#include "weaved/parent/keys/kx3.h"
-#include "weaved/parent/keys/memfile.h"
+#include "weaved/parent/password/keyfile.h"
+#include "weaved/parent/exchange/kx3.h"
+#include "weaved/parent/password/memfile.h"
 
 /*
  * Rounds of PBKDF2 for the key that encrypts a box (keyfile.h). The daemon

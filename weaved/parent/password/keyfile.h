@@ -9,13 +9,13 @@
  * daemon cannot mistake another password's key for the right one, and the file
  * alone is useless.
  */
-#ifndef KEYS_KEYFILE_H
-#define KEYS_KEYFILE_H
+#ifndef PARENT_PASSWORD_KEYFILE_H
+#define PARENT_PASSWORD_KEYFILE_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "weaved/parent/keys/kdf.h"
+#include "weaved/parent/password/kdf.h"
 #include "weaved/parent/state.h"
 
 /* number of keys in the file, one for each password that can be in use */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/password_files.h"
-#include "weaved/parent/keys/rotation.h"
+#include "weaved/parent/password/password_files.h"
+#include "weaved/parent/password/keyring.h"
 
 /*
  * The sessions of a revoked password continue for a while. This is the maximum

@@ -16,15 +16,15 @@
  * a crash. Each step may be repeated, and may have been taken already by
  * another daemon with the same file. Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_ROTATION_H
-#define KEYS_ROTATION_H
+#ifndef PARENT_PASSWORD_KEYRING_H
+#define PARENT_PASSWORD_KEYRING_H
 
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "common/cause.h"
 #include "common/ctl.h"
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 
 /* After a password is revoked, its sessions are kept for this long, ms. */
 #define ROTATION_GRACE 600000

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/memfile.h"
+#include "weaved/parent/password/memfile.h"
 #include "weaved/shared/replace.h"
 
 struct memfile {

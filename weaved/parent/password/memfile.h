@@ -3,8 +3,8 @@
  * directory of the control socket, and are written only if that directory is in
  * memory, so that the secrets never reach a disk.
  */
-#ifndef KEYS_MEMFILE_H
-#define KEYS_MEMFILE_H
+#ifndef PARENT_PASSWORD_MEMFILE_H
+#define PARENT_PASSWORD_MEMFILE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 
 static struct password *password_check_file(int, const char *, char *);
 static bool password_candidate(

@@ -3,15 +3,15 @@
  * one: -o password-file, WEAVE_PASSWORD, $CREDENTIALS_DIRECTORY/password,
  * password-file of the configuration, /etc/weaved/password.
  */
-#ifndef KEYS_PASSWORD_H
-#define KEYS_PASSWORD_H
+#ifndef PARENT_PASSWORD_PASSWORD_H
+#define PARENT_PASSWORD_PASSWORD_H
 
 #include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/parent/conf.h"
+#include "weaved/parent/conf/conf.h"
 
 #define PASSWORD_PATH "/etc/weaved/password"
 #define PASSWORD_MAX 1024

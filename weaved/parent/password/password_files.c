@@ -10,7 +10,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "weaved/parent/keys/password_files.h"
+#include "weaved/parent/password/password_files.h"
 
 #define TEMPORARY ".tmp"
 /*

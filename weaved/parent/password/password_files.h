@@ -5,11 +5,11 @@
  * files are as before the step or as after it. A function that reports success
  * has written its change to disk. Several daemons may use the same files.
  */
-#ifndef KEYS_PASSWORD_FILES_H
-#define KEYS_PASSWORD_FILES_H
+#ifndef PARENT_PASSWORD_PASSWORD_FILES_H
+#define PARENT_PASSWORD_PASSWORD_FILES_H
 
 #include "common/cause.h"
-#include "weaved/parent/keys/password.h"
+#include "weaved/parent/password/password.h"
 
 /*
  * size of the longest suffix that is appended to the path of the password file,

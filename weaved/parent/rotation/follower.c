@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/parent/keys/rotation_protocol_internal.h"
+#include "weaved/parent/rotation/internal.h"
 
 /*
  * If our operator began a rotation on this node alone, a leader can take

@@ -4,13 +4,13 @@
  *   rotation_protocol.c         what each node does: obey a leader
  *   rotation_protocol_leader.c  what the leader does: command all nodes
  */
-#ifndef KEYS_ROTATION_PROTOCOL_INTERNAL_H
-#define KEYS_ROTATION_PROTOCOL_INTERNAL_H
+#ifndef PARENT_ROTATION_INTERNAL_H
+#define PARENT_ROTATION_INTERNAL_H
 
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/parent/keys/rotation_protocol.h"
+#include "weaved/parent/rotation/rotation.h"
 
 /*
  * length of the random number by which a leader recognises answers to its own

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "weaved/parent/keys/rotation_protocol_internal.h"
+#include "weaved/parent/rotation/internal.h"
 
 #define STATUS_WAIT 5000 /* longest wait for the state of all nodes, ms */
 /*

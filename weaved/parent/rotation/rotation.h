@@ -31,15 +31,15 @@
  *
  * Times are milliseconds of CLOCK_MONOTONIC.
  */
-#ifndef KEYS_ROTATION_PROTOCOL_H
-#define KEYS_ROTATION_PROTOCOL_H
+#ifndef PARENT_ROTATION_ROTATION_H
+#define PARENT_ROTATION_ROTATION_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "common/cause.h"
-#include "weaved/parent/keys/session.h"
+#include "weaved/parent/exchange/session.h"
 
 #define ROTATION_PROTOCOL_PEERS_MAX 1024
 #define ROTATION_PROTOCOL_WAIT 60000 /* longest wait for missing nodes, ms */
