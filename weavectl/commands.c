@@ -1,6 +1,6 @@
 #include "common/output/map.h"
 #include "weavectl/command.h"
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 #include "weavectl/pods.h"
 #include "weavectl/rotate.h"
 

@@ -8,7 +8,7 @@
 
 #include "common/net/pod.h"
 #include "weavectl/command.h"
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 
 static bool ask(struct call *, struct report *);
 static bool is_supported(struct call *);

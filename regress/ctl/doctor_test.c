@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/golden.h"
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 
 #define NAME1 UINT64_C(0x8a3e00000001)
 #define NAME2 UINT64_C(0x8a3e00000002)

@@ -2,7 +2,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 #include "common/output/keys.h"
 #include "common/net/pod.h"
 #include "common/output/text.h"

@@ -6,7 +6,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
 

@@ -6,8 +6,8 @@
  *
  * 	doctor_find() -> doctor_probe() -> doctor_examine() -> doctor_text()
  */
-#ifndef WEAVECTL_DOCTOR_H
-#define WEAVECTL_DOCTOR_H
+#ifndef WEAVECTL_DOCTOR_DOCTOR_H
+#define WEAVECTL_DOCTOR_DOCTOR_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/output/text.h"
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 
 /*
  * Maximum number of unconnected peers to examine from this host, because each

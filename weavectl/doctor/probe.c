@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "weavectl/doctor.h"
+#include "weavectl/doctor/doctor.h"
 
 #define HEADER_LEN 7 /* bytes: "weave", lowest version, highest version */
 #define ECHO_LEN 8
