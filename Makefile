@@ -133,7 +133,8 @@ endif
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
 # for libFuzzer, and the test NAME_fuzz_test, which runs the corpus.
 TESTLIB	:= $(OUT)/libtest.a
-TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/*/*_test.c))
+TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/*/*_test.c \
+	  regress/*/*/*_test.c))
 TESTS	:= $(TESTS_C) $(patsubst %.sh,$(OUT)/%,$(wildcard regress/*/*_test.sh))
 FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 MANUALS	:= $(wildcard *.5 man/*.8)
@@ -225,7 +226,7 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 
 # regress/lib/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
-$(OUT)/regress/unit/growth_test $(OUT)/regress/unit/large_mesh_test \
+$(OUT)/regress/unit/mesh/growth_test $(OUT)/regress/unit/mesh/large_mesh_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
 $(OUT)/regress/bench/mesh_bench: $(BASE)/obj/regress/bench/mesh_bench.o \
@@ -295,9 +296,9 @@ endif
 
 # What regress/etc/causes_test.sh runs.
 altered: all $(filter $(OUT)/regress/ctl/%,$(TESTS_C)) \
-	  $(addprefix $(OUT)/regress/,unit/ipam_allocator_test \
-	  unit/rotation_test net/attach_test net/bench_test net/expose_test \
-	  net/ipam_test)
+	  $(addprefix $(OUT)/regress/,unit/ipam/ipam_allocator_test \
+	  unit/parent/keyring_test net/pods/attach_test net/traffic/bench_test net/pods/expose_test \
+	  net/pods/ipam_test)
 
 # Debug information takes time to compile.
 ifeq ($(SANITIZE)$(origin CFLAGS),file)
@@ -335,7 +336,7 @@ bench:
 	@etc/deps.sh $(DEPS_BENCH)
 	@$(MAKE) --no-print-directory all $(OUT)/regress/bench/packets \
 	    $(OUT)/regress/bench/cost \
-	    $(OUT)/regress/net/policy_size_test \
+	    $(OUT)/regress/net/kube/policy_size_test \
 	    $(OUT)/regress/bench/cipher_bench $(OUT)/regress/bench/mesh_bench
 	@regress/bench/bench.sh $(OUT)
 
@@ -359,7 +360,7 @@ lint:
 	echo "lint passed"
 
 tidy: $(patsubst %.c,$(BASE)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c \
-	  regress/*/*.c))
+	  regress/*/*.c regress/*/*/*.c))
 
 # Depends on the object, which depends on the headers, so that only files that
 # changed are checked. The log has a count of warnings in system headers, too;

@@ -19,9 +19,9 @@ release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 # how to run one for arm64.
 emulate() {
 	rm -rf "$build/emulated"
-	mkdir -p "$build/emulated/regress/unit"
-	for program in "$build"/regress/unit/*_test; do
-		script=$build/emulated/regress/unit/${program##*/}
+	for program in "$build"/regress/unit/*/*_test; do
+		script=$build/emulated/${program#"$build"/}
+		mkdir -p "${script%/*}"
 		printf '#!/bin/sh\nexec qemu-aarch64-static -L %s %s "$@"\n' \
 		    "$root" "$program" >"$script"
 		chmod +x "$script"

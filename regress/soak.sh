@@ -27,30 +27,30 @@ none='offload-tap=no offload-udp-send=no offload-udp-receive=no coalesce=no'
 
 # name, program, case, description; or name, "suite", options, description
 soaks="\
-large-star	net/large_test	star	many hosts that know one: its memory, and its time at rest
-large-full	net/large_test	full	the same with hosts that all know each other
-fair	net/fair_test	control	connections come and go under a flood of small packets
-churn	net/soak_test	churn	five nodes under random kills and restarts
-faults	net/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
-stalled-connected	net/attack_test	stalled_connected	2000 connections that say nothing
-stalled-header	net/attack_test	stalled_header	2000 that stop after the header
-stalled-hello	net/attack_test	stalled_hello	2000 that stop after HELLO
-stalled-share	net/attack_test	stalled_share	2000 that stop after their share
-stalled-old	net/attack_test	stalled_old	2000 that stop at version 2
-stranger-dials	unit/stranger_test	dials_hardened	a stranger dials a node and guesses its password
-stranger-dialled	unit/stranger_test	listens_hardened	a node dials a stranger, who guesses its password
-stranger-dials-old	unit/stranger_test	dials_mixed	a stranger dials a node in mixed mode with version 2
-stranger-dialled-old	unit/stranger_test	listens_mixed	a node in mixed mode dials a stranger with version 2
-rekey	net/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
-rekey-none	net/rekey_soak_test	one_key	the same with one key for two minutes
-rekey-lossy	net/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection
-grace	net/rotate_test	grace	a session with a revoked password ends after ten minutes
-flood	net/flood_test	garbage	garbage at the UDP port beside an honest flow
-garbage	net/garbage_test	udp	ten million malformed packets at the UDP port
-policies	net/policies_test	nothing_is_lost	allowed connections notice nothing while the API server is away
-addresses	net/ipam_live_test	of_weaved	random requests for addresses
-cni	net/cni_soak_test	leaks	pods come and go while plugins and daemons are killed
-addresses-real	net/ipam_live_test	with_real	the same with real routers
+large-star	net/mesh/large_test	star	many hosts that know one: its memory, and its time at rest
+large-full	net/mesh/large_test	full	the same with hosts that all know each other
+fair	net/traffic/fair_test	control	connections come and go under a flood of small packets
+churn	net/soak/soak_test	churn	five nodes under random kills and restarts
+faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
+stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
+stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
+stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
+stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
+stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
+stranger-dials	unit/connection/stranger_test	dials_hardened	a stranger dials a node and guesses its password
+stranger-dialled	unit/connection/stranger_test	listens_hardened	a node dials a stranger, who guesses its password
+stranger-dials-old	unit/connection/stranger_test	dials_mixed	a stranger dials a node in mixed mode with version 2
+stranger-dialled-old	unit/connection/stranger_test	listens_mixed	a node in mixed mode dials a stranger with version 2
+rekey	net/soak/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
+rekey-none	net/soak/rekey_soak_test	one_key	the same with one key for two minutes
+rekey-lossy	net/soak/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection
+grace	net/security/rotate_test	grace	a session with a revoked password ends after ten minutes
+flood	net/security/flood_test	garbage	garbage at the UDP port beside an honest flow
+garbage	net/security/garbage_test	udp	ten million malformed packets at the UDP port
+policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
+addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
+cni	net/soak/cni_soak_test	leaks	pods come and go while plugins and daemons are killed
+addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
 load-real	interop/load_test	both_ways	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	both_ways_plain	the same without encryption
 no-tap	suite	offload-tap=no	the network tests without virtio headers
@@ -66,7 +66,7 @@ one() {			# program case; or "suite" options
 		# runs have lines of their own in the list.
 		env -u SOAK_SECONDS -u SOAK_OPERATIONS NET_OPTIONS="$2" \
 		    "$WEAVED_SRCDIR/regress/check.sh" "$build" net
-	elif [ "$1" = net/large_test ]; then
+	elif [ "$1" = net/mesh/large_test ]; then
 		SOAK_HOSTS=$hosts "$build/regress/$1" "$2"
 	else
 		"$build/regress/$1" "$2"

@@ -62,7 +62,7 @@ for round in $(seq 9); do
 done
 $here/report.sh "$build"
 
-"$build/regress/net/policy_size_test" -r /dev/null sizes 2>/dev/null |
+"$build/regress/net/kube/policy_size_test" -r /dev/null sizes 2>/dev/null |
     grep '^policies' >"$out/policies.txt"
 cat "$out/policies.txt"
 $here/meshes.sh "$build"

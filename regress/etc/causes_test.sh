@@ -27,12 +27,12 @@ altered_body() {
 	for program in "$WEAVED_BUILDDIR"/regress/ctl/*_test; do
 		run "ctl/${program##*/}"
 	done
-	run unit/ipam_allocator_test
-	run unit/rotation_test
-	run net/attach_test without_ipam
-	run net/bench_test refusals
-	run net/expose_test refused
-	run net/ipam_test reasons
+	run unit/ipam/ipam_allocator_test
+	run unit/parent/keyring_test
+	run net/pods/attach_test without_ipam
+	run net/traffic/bench_test refusals
+	run net/pods/expose_test refused
+	run net/pods/ipam_test reasons
 }
 
 atf_init_test_cases() {

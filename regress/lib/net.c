@@ -340,7 +340,7 @@ net_set_build(const char *directory)
 	other_build = directory;
 }
 
-/* Tests are in BUILD/regress/DIRECTORY/, programs in BUILD. */
+/* Tests are below BUILD/regress/, programs in BUILD. */
 const char *
 net_program(const char *name)
 {
@@ -355,8 +355,9 @@ net_program(const char *name)
 	n = readlink("/proc/self/exe", self, sizeof(self) - 1);
 	ATF_REQUIRE(n > 0);
 	self[n] = '\0';
-	snprintf(
-	    path, sizeof(path), "%s/%s", dirname(dirname(dirname(self))), name);
+	while (strcmp(basename(self), "regress") != 0)
+		ATF_REQUIRE(strcmp(dirname(self), "/") != 0);
+	snprintf(path, sizeof(path), "%s/%s", dirname(self), name);
 	return path;
 }
 
