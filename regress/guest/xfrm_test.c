@@ -1,7 +1,7 @@
 /*
- * Tests the ESP policies and keys that netcfg gives the kernel (common/net/xfrm.h).
- * Two hosts send each other UDP packets to the VXLAN port, from ordinary
- * sockets instead of VXLAN devices.
+ * Tests the ESP policies and keys that netcfg gives the kernel
+ * (common/net/xfrm.h). Two hosts send each other UDP packets to the VXLAN port,
+ * from ordinary sockets instead of VXLAN devices.
  */
 #include <sys/socket.h>
 

@@ -1,8 +1,8 @@
 /*
  * The fast path's programs, which run in the kernel. They pass frames between
  * pods of this host and pods of other hosts if the engine has entered both MAC
- * addresses and the peer into the table (weaved/shared/fast.h). The engine gets all
- * other frames.
+ * addresses and the peer into the table (weaved/shared/fast.h). The engine gets
+ * all other frames.
  *
  *	pod -> bridge -> TAP -- fast_out --> VXLAN device -> peer
  *	                               '--> engine

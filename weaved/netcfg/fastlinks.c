@@ -291,9 +291,9 @@ keep_up(const char *name)
 
 /*
  * Sets up the VXLAN device. If its packets must be encrypted, first sets up the
- * guard (common/net/xfrm.h), which blocks unencrypted packets on the device's UDP
- * port. If one of these steps fails, removes the guard. Another program may be
- * using the port, and the guard would block that program's packets.
+ * guard (common/net/xfrm.h), which blocks unencrypted packets on the device's
+ * UDP port. If one of these steps fails, removes the guard. Another program may
+ * be using the port, and the guard would block that program's packets.
  */
 static void
 start_vxlan(struct imsg_netcfg_fast *state)

@@ -382,8 +382,8 @@ ATF_TC_BODY(killed_then_back, tc)
 
 /*
  * If a host is down, the rotation's error names it, and --force goes on without
- * it. unit/parent/rotation_protocol_test checks that without --force the rotation
- * waits for a minute and then stops.
+ * it. unit/parent/rotation_protocol_test checks that without --force the
+ * rotation waits for a minute and then stops.
  */
 ATF_TC_WITHOUT_HEAD(missing);
 ATF_TC_BODY(missing, tc)

@@ -132,9 +132,10 @@ ATF_TC_BODY(pod_moves, tc)
 }
 
 /*
- * The fast path's table (weaved/shared/fast.h) is empty after the engine has ended,
- * until the next engine fills it. A killed daemon leaves the VXLAN device, and
- * the next daemon replaces it. A daemon that ends normally removes the device.
+ * The fast path's table (weaved/shared/fast.h) is empty after the engine has
+ * ended, until the next engine fills it. A killed daemon leaves the VXLAN
+ * device, and the next daemon replaces it. A daemon that ends normally removes
+ * the device.
  */
 ATF_TC_WITHOUT_HEAD(restarts);
 ATF_TC_BODY(restarts, tc)

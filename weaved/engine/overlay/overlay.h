@@ -108,9 +108,9 @@ void overlay_set_udp(struct overlay *overlay, int df, int nodf);
 void overlay_set_tap(struct overlay *overlay, int tap);
 /*
  * Hands over what the fast path needs: a descriptor to be mapped as struct fast
- * (weaved/shared/fast.h), and a TAP device without virtio headers, from which we read
- * the frames that the kernel does not forward itself. Returns false if this
- * fails. The fast path is off until overlay_use_fast() turns it on.
+ * (weaved/shared/fast.h), and a TAP device without virtio headers, from which
+ * we read the frames that the kernel does not forward itself. Returns false if
+ * this fails. The fast path is off until overlay_use_fast() turns it on.
  */
 bool overlay_set_fast(struct overlay *overlay, int table, int miss);
 void overlay_use_fast(struct overlay *overlay, bool on);

@@ -1,7 +1,7 @@
 /*
- * The fast path (weaved/shared/fast.h): keeps the kernel's table equal to what the
- * engine knows of MAC addresses, peers and routes, exchanges heartbeats, and
- * handles the frames that the kernel does not pass.
+ * The fast path (weaved/shared/fast.h): keeps the kernel's table equal to what
+ * the engine knows of MAC addresses, peers and routes, exchanges heartbeats,
+ * and handles the frames that the kernel does not pass.
  *
  * The kernel passes only frames between this host and its neighbours. The
  * engine sends all others by sleeve: broadcasts, frames that another peer must
