@@ -39,22 +39,25 @@ enum proc_id {
 };
 
 /*
- * Message types, grouped by direction, each with its payload. Every child may
- * send IMSG_LOG, and sends IMSG_READY once its sandbox is in place. The http
- * and kube processes also send requests to the control process; those are
- * messages of ctl.h (see ctlpipe.h).
+ * Message types, by pipe and direction, each with its payload. The numbers may
+ * change, because parent and children are always the same program. The http and
+ * kube processes also send requests to the control process; those are messages
+ * of ctl.h (see ctlpipe.h).
  */
 enum imsg_type {
 	/* from any child to the parent */
 	IMSG_LOG = 1, /* uint32 with the log level, then text without NUL */
-	IMSG_READY, /* struct imsg_ready */
+	IMSG_READY, /* struct imsg_ready: the sandbox is in place */
+	IMSG_DISTRUST, /* struct imsg_pipe: the child that misbehaved */
 
 	/* from the parent to any child */
 	IMSG_START, /* struct imsg_start: the first message to a child */
 	IMSG_PIPE, /* struct imsg_pipe, fd: a pipe to another child */
+	/* struct imsg_pipe, fd: a second pipe, on which kube answers control */
+	IMSG_SERVICE,
 	IMSG_LOG_LEVEL, /* struct imsg_log_level */
 
-	/* from the parent to the engine */
+	/* from the parent to the engine: configuration and descriptors */
 	IMSG_CONF, /* struct imsg_conf: begins a configuration */
 	IMSG_CONF_SUBNET, /* struct imsg_subnet */
 	IMSG_CONF_END, /* no data: use the new configuration */
@@ -63,58 +66,66 @@ enum imsg_type {
 	IMSG_SOCKETS_DF,
 	IMSG_SOCKETS_NODF, /* no data, fd: UDP socket for output without DF */
 	IMSG_SOCKETS_TAP, /* no data, fd: the TAP */
+	IMSG_FAST_TABLE, /* no data, fd: memory that holds a struct fast */
+	/* no data, fd: TAP for the frames that the fast path leaves to it */
+	IMSG_FAST_MISS,
+	IMSG_PROCESS, /* struct ctl_process, hdr.id: enum proc_id */
+	/*
+	 * struct imsg_log_lines: how many lines the log has now. After several
+	 * new lines the engine logs the mesh's state again, to keep it among
+	 * the last lines.
+	 */
+	IMSG_LOG_LINES,
+	/* dialling */
 	IMSG_TARGET_ADD, /* struct imsg_target */
 	IMSG_TARGET_REMOVE, /* struct imsg_target_id */
 	IMSG_REDIAL, /* struct imsg_neighbour: dial this former neighbour */
 	IMSG_DIALLED, /* struct imsg_dialled, fd: connected socket */
 	IMSG_DIAL_FAILED, /* struct imsg_dialled with error, no fd */
-	/* struct imsg_resolved; also from the resolver process to the parent */
-	IMSG_RESOLVED,
+	/* keys */
 	IMSG_KX2_STARTED, /* struct imsg_kx2_started */
 	IMSG_KX2_FINISHED, /* struct imsg_kx2_finished */
-	IMSG_PROCESS, /* struct ctl_process, hdr.id: enum proc_id */
-
-	/* from a child to the parent */
-	IMSG_DISTRUST, /* struct imsg_pipe: the child that misbehaved */
-
-	/* from the engine to the parent */
-	IMSG_DIAL, /* struct imsg_dial */
-	IMSG_RESOLVE, /* struct imsg_target_id */
-	IMSG_NEIGHBOUR, /* struct imsg_neighbour */
-	IMSG_KX2_START, /* struct imsg_kx2_start */
-	IMSG_KX2_FINISH, /* struct imsg_kx2_finish */
-	IMSG_KX2_CANCEL, /* struct imsg_kx2_cancel */
-
-	/* from the parent to the resolver */
-	IMSG_LOOKUP, /* struct imsg_lookup; answered by IMSG_RESOLVED */
-
-	/* from the parent to the control process */
-	IMSG_SOCKETS_CONTROL, /* no data, fd: listening UNIX socket */
-
-	/*
-	 * from the control process to the engine; hdr.id says to which request
-	 * an answer belongs
-	 */
-	IMSG_SHOW, /* struct ctl_show; answered by IMSG_ROW, IMSG_END */
-	IMSG_SHOW_CANCEL, /* no data: the client of request hdr.id has gone */
-
-	/* from the control process to the parent; answered by IMSG_END */
-	IMSG_CONNECT, /* struct ctl_target */
-	IMSG_FORGET, /* struct ctl_target */
-	IMSG_RELOAD, /* no data */
-	IMSG_SET_LOG_LEVEL, /* struct ctl_log_level */
-
-	/*
-	 * from the parent to the engine, after the first IMSG_CONF_END, if IPAM
-	 * is on
-	 */
+	IMSG_KX3_STARTED, /* struct imsg_kx3_started */
+	IMSG_KX3_FINISHED, /* struct imsg_kx3_finished */
+	IMSG_REAUTH_STARTED, /* struct imsg_reauth_started */
+	IMSG_REAUTH_FINISHED, /* struct imsg_reauth_finished */
+	IMSG_REAUTH_ALL, /* no data: reauthenticate all sessions soon */
+	IMSG_PASSWORDS, /* struct imsg_passwords */
+	IMSG_PASSWORD_GONE, /* struct imsg_password_gone */
+	IMSG_PEERS, /* no data: which peers are in the mesh? */
+	/* struct imsg_esp_conn: packets to the peer are encrypted now */
+	IMSG_ESP_READY,
+	/* address allocation, after the first IMSG_CONF_END */
 	IMSG_IPAM_CONF, /* struct imsg_ipam_conf */
 	IMSG_IPAM_SEED, /* struct imsg_ipam_seed */
 	IMSG_IPAM_STATE, /* part of the state file, at most IMSG_DATA_MAX */
 	IMSG_IPAM_STATE_END, /* no data: the file is complete */
 	IMSG_IPAM_SAVED, /* struct imsg_ipam_saved */
+	/* struct imsg_ipam_members, if imsg_ipam_conf.await was set */
+	IMSG_IPAM_MEMBERS,
+	IMSG_IN_USE_END, /* no data: end of the list of addresses in use */
 
-	/* from the engine to the parent */
+	/* from the engine to the parent: dialling */
+	IMSG_DIAL, /* struct imsg_dial */
+	IMSG_RESOLVE, /* struct imsg_target_id */
+	IMSG_NEIGHBOUR, /* struct imsg_neighbour */
+	/* keys */
+	IMSG_KX2_START, /* struct imsg_kx2_start */
+	IMSG_KX2_FINISH, /* struct imsg_kx2_finish */
+	IMSG_KX2_CANCEL, /* struct imsg_kx2_cancel */
+	IMSG_KX3_START, /* struct imsg_kx3_start */
+	IMSG_KX3_FINISH, /* struct imsg_kx3_finish */
+	IMSG_KX3_CANCEL, /* struct imsg_kx3_cancel */
+	IMSG_SESSION_UP, /* struct imsg_session */
+	IMSG_SESSION_END, /* struct imsg_session */
+	IMSG_REAUTH_START, /* struct imsg_reauth_start */
+	IMSG_REAUTH_FINISH, /* struct imsg_kx3_finish */
+	IMSG_REAUTH_VERDICT, /* struct imsg_reauth_verdict */
+	IMSG_PEERS_PART, /* struct imsg_peers, any number: answers IMSG_PEERS */
+	IMSG_PEERS_END, /* no data */
+	IMSG_ESP_START, /* struct imsg_esp_start */
+	IMSG_ESP_END, /* struct imsg_esp_conn */
+	/* address allocation */
 	IMSG_IPAM_SAVE, /* part of the state file, at most IMSG_DATA_MAX */
 	/* no data: write the state file; answered by IMSG_IPAM_SAVED */
 	IMSG_IPAM_SAVE_END,
@@ -126,215 +137,111 @@ enum imsg_type {
 	 * sent only if imsg_ipam_conf.expose was set
 	 */
 	IMSG_IPAM_HOST,
+	IMSG_IPAM_LOOK, /* no data; answered by IMSG_IN_USE, IMSG_IN_USE_END */
 
-	/*
-	 * from the control process to the engine; answered by IMSG_ROW and
-	 * IMSG_END
-	 */
-	IMSG_IP_ALLOCATE, /* struct ctl_ip */
-	IMSG_IP_CLAIM, /* struct ctl_ip */
-	IMSG_IP_RELEASE, /* struct ctl_ip */
-	IMSG_RMPEER, /* struct ctl_target */
-	IMSG_RESET, /* no data */
+	/* between the parents of two peers, through their engines */
+	IMSG_PARENT_MESSAGE, /* struct imsg_parent_message */
+	IMSG_ESP_MESSAGE, /* struct imsg_esp_message: sets up ESP */
 
-	/* answers to the control process, with hdr.id as in the request */
-	IMSG_ROW, /* uint32: type of the row (ctl.h), then the row */
-	IMSG_END, /* struct reason: end of the answer, CAUSE_NONE on success */
+	/* from the parent to the resolver */
+	IMSG_LOOKUP, /* struct imsg_lookup */
 
-	/*
-	 * from the control process to the engine, one request at a time;
-	 * answered by IMSG_ROW and IMSG_END
-	 */
-	IMSG_BENCH, /* struct ctl_bench */
-	/*
-	 * key exchange of protocol version 3: from the engine to the parent,
-	 * and the parent's answers
-	 */
-	IMSG_KX3_START, /* struct imsg_kx3_start */
-	IMSG_KX3_STARTED, /* struct imsg_kx3_started */
-	IMSG_KX3_FINISH, /* struct imsg_kx3_finish */
-	IMSG_KX3_FINISHED, /* struct imsg_kx3_finished */
-	IMSG_KX3_CANCEL, /* struct imsg_kx3_cancel */
+	/* from the resolver through the parent to the engine */
+	IMSG_RESOLVED, /* struct imsg_resolved */
 
-	/* from the control process to the parent; answered by IMSG_END */
-	IMSG_EXPOSE, /* struct ctl_expose */
-	IMSG_HIDE, /* struct ctl_expose */
-	IMSG_ERASE, /* no data: remove bridge, rules and state, then exit */
-
-	/* from the parent to the netcfg process */
+	/* from the parent to netcfg */
 	IMSG_NETCFG_CONF, /* struct imsg_netcfg_conf: begins a configuration */
 	IMSG_NETCFG_ADDRESS, /* struct ctl_expose: address of the bridge */
 	IMSG_NETCFG_LOCAL, /* struct imsg_owned_ranges: may come at any time */
+	IMSG_NETCFG_FAST_OUT, /* no data, fd: the program fast_out */
+	IMSG_NETCFG_FAST_IN, /* no data, fd: the program fast_in */
 	/* no data: apply the configuration; answered by IMSG_NETCFG_DONE */
 	IMSG_NETCFG_END,
 	IMSG_NETCFG_EXPOSE, /* struct ctl_expose; answered by IMSG_END */
 	IMSG_NETCFG_HIDE, /* struct ctl_expose; answered by IMSG_END */
 	IMSG_NETCFG_ERASE, /* no data; answered by IMSG_END */
+	IMSG_NETCFG_SCAN, /* struct imsg_scan: list the addresses in use */
+	/* struct imsg_bypassed: do this host's pods bypass the firewall? */
+	IMSG_NETCFG_BYPASSED,
+	IMSG_ESP_KEY, /* struct imsg_esp_key; answered by IMSG_ESP_INSTALLED */
+	IMSG_ESP_CLEAR, /* struct imsg_esp_peer: let packets pass in clear */
+	IMSG_ESP_REMOVE, /* struct imsg_esp_remove */
 
-	/* from the netcfg process to the parent */
+	/* from netcfg to the parent */
 	IMSG_NETCFG_DONE, /* struct imsg_netcfg_done */
 	/* struct ctl_expose: an address that the bridge already had */
 	IMSG_NETCFG_ADOPTED,
 	IMSG_NETCFG_NO_RA, /* struct imsg_netcfg_link: set accept_ra to 0 */
+	IMSG_NETCFG_FAST, /* struct imsg_netcfg_fast */
+	IMSG_ESP_INSTALLED, /* struct imsg_esp_installed */
 	/*
-	 * requests of the kube process, which the control process passes on to
-	 * the parent; answered by IMSG_END
+	 * The answer to IMSG_NETCFG_SCAN. The parent forwards each IMSG_IN_USE
+	 * to the engine; after the last one it sends IMSG_IPAM_STATE_END if the
+	 * engine is starting, otherwise IMSG_IN_USE_END.
 	 */
-	IMSG_NODE_ADD, /* struct ctl_target */
-	IMSG_NODE_REMOVE, /* struct ctl_target */
+	IMSG_IN_USE, /* struct imsg_in_use, any number of messages */
+	IMSG_NETCFG_SCANNED, /* struct imsg_scanned: end of the answer */
+	IMSG_HOST_WARNING, /* struct imsg_host_warning */
 
-	/* from the parent to the kube process */
+	/* from the parent to kube */
 	IMSG_KUBE_CONF, /* struct imsg_kube_conf: the answer to IMSG_READY */
 	IMSG_KUBE_CA, /* no data, fd: file with CA certificates */
 	IMSG_KUBE_TOKEN, /* no data, fd: token file, sent after the CA file */
 	IMSG_KUBE_NO_ACCOUNT, /* struct imsg_kube_no_account */
 	/*
-	 * a message without data; it says that this host no longer uses address
-	 * ranges that other peers have taken over, so the kube process can add
-	 * this host to the cluster's list of peers
+	 * no data: this host no longer uses address ranges that other peers
+	 * have taken over, so kube can add it to the cluster's list of peers
 	 */
 	IMSG_KUBE_CLEARED,
 	/* no data: this host has its overlay address, or needs none */
 	IMSG_KUBE_EXPOSED,
 
-	/* from the kube process to the parent */
+	/* from kube to the parent */
 	IMSG_KUBE_ACCOUNT, /* no data: open the service account's files again */
 	IMSG_KUBE_MEMBER, /* struct imsg_kube_member */
+	IMSG_POLICIES, /* struct ctl_netpol: state of the network policies */
 
-	/* from the parent to the engine, if imsg_ipam_conf.await was set */
-	IMSG_IPAM_MEMBERS, /* struct imsg_ipam_members */
-
-	/*
-	 * from the parent to the engine: how many lines the log has now. After
-	 * several new lines the engine logs the mesh's state again, to keep it
-	 * among the last lines.
-	 */
-	IMSG_LOG_LINES, /* struct imsg_log_lines */
-
-	/*
-	 * sessions of protocol version 3: from the engine to the parent, and
-	 * the parent's answers
-	 */
-	IMSG_SESSION_UP, /* struct imsg_session */
-	IMSG_SESSION_END, /* struct imsg_session */
-	IMSG_REAUTH_START, /* struct imsg_reauth_start */
-	IMSG_REAUTH_STARTED, /* struct imsg_reauth_started */
-	IMSG_REAUTH_FINISH, /* struct imsg_kx3_finish */
-	IMSG_REAUTH_FINISHED, /* struct imsg_reauth_finished */
-	IMSG_REAUTH_VERDICT, /* struct imsg_reauth_verdict */
-	/* to the engine: reauthenticate all sessions within seconds */
-	IMSG_REAUTH_ALL, /* no data */
-	/*
-	 * IMSG_PEERS, from the parent, asks the engine which peers are in the
-	 * mesh. The other two messages are the answer.
-	 */
-	IMSG_PEERS, /* no data */
-	IMSG_PEERS_PART, /* struct imsg_peers, any number of messages */
-	IMSG_PEERS_END, /* no data */
-	/* between the parents of two peers, through their engines */
-	IMSG_PARENT_MESSAGE, /* struct imsg_parent_message */
-
-	/* from the parent to the http process */
+	/* from the parent to http */
 	IMSG_HTTP_LISTEN, /* struct imsg_http, fd: listening socket */
 	IMSG_HTTP_CLOSE, /* struct imsg_http: close the listening socket */
 
-	/*
-	 * from the control process to the parent; answered by IMSG_ROW and
-	 * IMSG_END
-	 */
+	/* from the parent to control */
+	IMSG_SOCKETS_CONTROL, /* no data, fd: listening UNIX socket */
+
+	/* from control to the engine */
+	IMSG_SHOW, /* struct ctl_show */
+	IMSG_SHOW_CANCEL, /* no data: the client of request hdr.id has gone */
+	IMSG_IP_ALLOCATE, /* struct ctl_ip */
+	IMSG_IP_CLAIM, /* struct ctl_ip */
+	IMSG_IP_RELEASE, /* struct ctl_ip */
+	IMSG_RMPEER, /* struct ctl_target */
+	IMSG_RESET, /* no data */
+	IMSG_BENCH, /* struct ctl_bench; one request at a time */
+
+	/* from control to the parent */
+	IMSG_CONNECT, /* struct ctl_target */
+	IMSG_FORGET, /* struct ctl_target */
+	IMSG_NODE_ADD, /* struct ctl_target, which kube has named */
+	IMSG_NODE_REMOVE, /* struct ctl_target, which kube has named */
+	IMSG_RELOAD, /* no data */
+	IMSG_SET_LOG_LEVEL, /* struct ctl_log_level */
+	IMSG_EXPOSE, /* struct ctl_expose */
+	IMSG_HIDE, /* struct ctl_expose */
+	IMSG_ERASE, /* no data: remove bridge, rules and state, then exit */
 	IMSG_ROTATE, /* struct ctl_rotate */
+	IMSG_POD_CLOSE, /* struct ctl_pod_close; passed on to netcfg */
 
-	/* from the parent to the engine */
-	IMSG_PASSWORDS, /* struct imsg_passwords */
-	IMSG_PASSWORD_GONE, /* struct imsg_password_gone */
-
-	/* from the parent to netcfg: list the addresses in use */
-	IMSG_NETCFG_SCAN, /* struct imsg_scan */
-	/*
-	 * netcfg's answer to IMSG_NETCFG_SCAN. The parent forwards each
-	 * IMSG_IN_USE to the engine; after the last one it sends
-	 * IMSG_IPAM_STATE_END if the engine is starting, otherwise
-	 * IMSG_IN_USE_END.
-	 */
-	IMSG_IN_USE, /* struct imsg_in_use, any number of messages */
-	IMSG_NETCFG_SCANNED, /* struct imsg_scanned: end of the answer */
-
-	/* from netcfg through the parent to the engine, for the status */
-	IMSG_HOST_WARNING, /* struct imsg_host_warning */
-
-	/* from the engine to the parent: which addresses are in use? */
-	IMSG_IPAM_LOOK, /* no data; answered by IMSG_IN_USE, IMSG_IN_USE_END */
-	/* from the parent to the engine */
-	IMSG_IN_USE_END, /* no data: end of the list of addresses in use */
-
-	/*
-	 * from the parent to netcfg: whether packets between pods of this host
-	 * bypass the firewall rules
-	 */
-	IMSG_NETCFG_BYPASSED, /* struct imsg_bypassed */
-
-	/*
-	 * from the control process through the parent to netcfg; answered by
-	 * IMSG_END
-	 */
-	IMSG_POD_CLOSE, /* struct ctl_pod_close */
-	/*
-	 * from the parent, struct imsg_pipe: gives the control process and the
-	 * kube process a second pipe to each other, on which the kube process
-	 * answers requests
-	 */
-	IMSG_SERVICE,
-	/*
-	 * from the control process to the kube process; answered by IMSG_ROW
-	 * and IMSG_END
-	 */
+	/* from control to kube */
 	IMSG_EXPLAIN, /* struct ctl_explain */
 	IMSG_POD, /* struct ctl_pod */
 	IMSG_DENIED, /* no data */
-	/*
-	 * state of the network policies: from the kube process through the
-	 * parent to the engine, which shows this state to clients
-	 */
-	IMSG_POLICIES, /* struct ctl_netpol */
 
 	/*
-	 * The fast path (weaved/parent/fast.h). From the parent to netcfg: the
-	 * programs for the devices in struct imsg_netcfg_conf.
+	 * The answer to each request of control: any number of rows and the
+	 * end, with hdr.id as in the request.
 	 */
-	IMSG_NETCFG_FAST_OUT, /* no data, fd: the program fast_out */
-	IMSG_NETCFG_FAST_IN, /* no data, fd: the program fast_in */
-	/* from netcfg to the parent */
-	IMSG_NETCFG_FAST, /* struct imsg_netcfg_fast */
-	/* from the parent to the engine */
-	IMSG_FAST_TABLE, /* no data, fd: memory that holds a struct fast */
-	/*
-	 * no data, fd: TAP device from which the engine reads the frames that
-	 * the fast path leaves to it
-	 */
-	IMSG_FAST_MISS,
-
-	/*
-	 * ESP on the fast path of an encrypted connection: from the engine to
-	 * the parent
-	 */
-	IMSG_ESP_START, /* struct imsg_esp_start */
-	IMSG_ESP_END, /* struct imsg_esp_conn */
-	/*
-	 * struct imsg_esp_message: a message by which the parent and the peer
-	 * set up ESP; the engine passes it on, in both directions
-	 */
-	IMSG_ESP_MESSAGE,
-	/*
-	 * struct imsg_esp_conn, from the parent to the engine: packets to the
-	 * peer are encrypted now
-	 */
-	IMSG_ESP_READY,
-	/* from the parent to netcfg */
-	IMSG_ESP_KEY, /* struct imsg_esp_key; answered by IMSG_ESP_INSTALLED */
-	IMSG_ESP_CLEAR, /* struct imsg_esp_peer: let packets pass in clear */
-	IMSG_ESP_REMOVE, /* struct imsg_esp_remove */
-	/* from netcfg to the parent */
-	IMSG_ESP_INSTALLED, /* struct imsg_esp_installed */
+	IMSG_ROW, /* uint32: type of the row (ctl.h), then the row */
+	IMSG_END, /* struct reason: CAUSE_NONE on success */
 
 	IMSG_TYPE_MAX
 };
