@@ -1,12 +1,11 @@
 # weaved. Needs GNU make, pkg-config, and gcc or clang.
 #
 # Targets: all (default) install uninstall clean
-#          deb image
-#          check check-arm64 check-guest demo soak fuzz lint bench deps deps-dev
+#          deps deb image
+# regress/tests.mk has the targets that test, check and measure.
 #
 # Objects and programs are built in build/, sanitized ones
 # (SANITIZE=address,undefined) in build/sanitize/. V=1 shows the commands.
-# SOAKS="NAME..." selects what "make soak" runs.
 
 VERSION	= 0.1.0
 BUILD	?= build
@@ -41,28 +40,17 @@ PKGS	= $(foreach l,$(LIBRARIES),$(firstword $(subst :, ,$(l))))
 LIBRARY_PACKAGES = libc6-dev \
 	  $(foreach l,$(LIBRARIES),$(lastword $(subst :, ,$(l))))
 DEPS	= clang gcc pkg-config $(LIBRARY_PACKAGES)
-DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
-DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
-	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
-	  python3-yaml busybox-static mmdebstrap podman runc systemd-container
 DEPS_DEB = clang gcc make mmdebstrap pkg-config $(if $(filter aarch64,$(shell uname -m)),\
 	  gcc-x86-64-linux-gnu,gcc-aarch64-linux-gnu)
 DEPS_IMAGE = dpkg-dev golang-go golang-github-containernetworking-plugins-dev \
 	  golang-github-mattn-go-shellwords-dev
-DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
-	  qemu-user-static
-DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
-	  libssl-dev nftables procps qemu-system-x86
-DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
-DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
-DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
-	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
-	  openssl libatf-dev libssl-dev nftables
 
 # Only targets that compile check for libraries. The others first install
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
-ifneq ($(filter-out deps deps-dev print-deps clean uninstall deb image check check-arm64 check-guest demo soak fuzz lint bench,$(GOALS)),)
+INDIRECT = deps deps-dev print-deps clean uninstall deb image check check-% \
+	  demo soak fuzz lint bench
+ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 ifeq ($(shell command -v $(PKG_CONFIG)),)
 $(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)
 endif
@@ -129,14 +117,6 @@ ifeq ($(CAUSES),altered)
 LIB_OBJ	:= $(LIB_OBJ:%/cause.o=%/cause.altered.o)
 endif
 
-# Each test program has one source file, NAME_test.c or NAME_test.sh; shared
-# code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
-# for libFuzzer, and the test NAME_fuzz_test, which runs the corpus.
-TESTLIB	:= $(OUT)/libtest.a
-TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/*/*_test.c \
-	  regress/*/*/*_test.c))
-TESTS	:= $(TESTS_C) $(patsubst %.sh,$(OUT)/%,$(wildcard regress/*/*_test.sh))
-FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 MANUALS	:= $(wildcard *.5 man/*.8)
 
 all: $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net
@@ -154,8 +134,7 @@ $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net: $(OUT)/%: $(BASE)/obj/%/main.o $
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 $(LIB): $(LIB_OBJ)
-$(TESTLIB): $(patsubst %.c,$(BASE)/obj/%.o,$(wildcard regress/lib/*.c))
-$(LIB) $(TESTLIB):
+$(OUT)/%.a:
 	@mkdir -p $(@D)
 	@rm -f $@
 	$Q$(AR) rcs $@ $^
@@ -190,195 +169,10 @@ $(BASE)/obj/%.altered.o: %.c | $(BASE)/version.h
 	@echo "  CC    $@"
 	$Q$(CC) $(ALL_CFLAGS) -DCAUSES_ALTERED -c -o $@ $<
 
-$(OUT)/regress/%_test: $(BASE)/obj/regress/%_test.o $(TESTLIB) $(LIB)
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
-
-$(OUT)/regress/%_test: regress/%_test.sh
-	@mkdir -p $(@D)
-	$Qprintf '#!%s\n' "$$($(PKG_CONFIG) --variable=interpreter atf-sh)" | \
-	    cat - $< >$@ && chmod +x $@
-
-$(OUT)/regress/bench/packets $(OUT)/regress/bench/cost: \
-	  $(OUT)/regress/bench/%: $(BASE)/obj/regress/bench/%.o
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
-
-$(OUT)/regress/fuzz/%_fuzz_test: $(BASE)/obj/regress/fuzz/%_fuzz.o \
-	    $(BASE)/obj/regress/fuzz/corpus_main.o $(LIB)
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -latf-c
-
-$(OUT)/regress/fuzz/%_fuzz: $(BASE)/obj/regress/fuzz/%_fuzz.o $(LIB)
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) -fsanitize=fuzzer $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
-
-$(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
-	  $(BASE)/obj/regress/lib/plain_aegis.o
-
-$(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
-	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
-	  $(BASE)/obj/regress/lib/fake_mesh.o
-
-# regress/lib/streams.c replaces these functions of the kernel.
-STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
-$(OUT)/regress/unit/mesh/growth_test $(OUT)/regress/unit/mesh/large_mesh_test \
-$(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
-
-$(OUT)/regress/bench/mesh_bench: $(BASE)/obj/regress/bench/mesh_bench.o \
-	    $(BASE)/obj/regress/lib/simulator.o \
-	    $(BASE)/obj/regress/lib/streams.o $(LIB)
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
-
-# These functions with wide vectors are static, so their ABI is irrelevant.
-$(BASE)/obj/regress/lib/emulated_aegis%.o: WARN += -Wno-psabi
-
-# Most tests take longer to compile than to run. Their shared code
-# does the work.
-$(BASE)/obj/regress/%_test.o: OPT = -O0
-$(BASE)/obj/regress/lib/%.o: OPT = -O1
-ifeq ($(SANITIZE),)
-$(BASE)/obj/regress/%_fuzz.o: OPT = -O0
-endif
-
-# Benchmarks to run by hand; no other target needs them.
-$(OUT)/regress/bench/%_bench: $(BASE)/obj/regress/bench/%_bench.o $(LIB)
-	@mkdir -p $(@D)
-	@echo "  LINK  $@"
-	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
-
-$(BASE)/obj/regress/fuzz/%_fuzz.o $(BASE)/obj/regress/fuzz/%_fuzz.tidy: \
-	  WARN += -Wno-missing-prototypes
-
-programs: all $(TESTS_C)
-guest: all $(filter $(OUT)/regress/guest/%,$(TESTS_C))
-fuzzers: $(FUZZ)
-corpora: $(FUZZ:%=%_test)
-
-# Which sources the corpora need: half of the library. "ld -t -t" names the
-# members that it takes from an archive. One of them may be cause.altered.o.
-$(BASE)/corpora.needed: $(FUZZ:$(OUT)/%=$(BASE)/obj/%.o) $(LIB)
-	$Q$(LD) -r -S -z muldefs -t -t -o $@.o $^ | \
-	    sed -n 's,.*libweaved\.a)\([^.]*\).*\.o$$,%/\1.c,p' >$@
-
-# The programs of the first release, which the tests of compatibility run beside
-# those of today. A shallow clone lacks their sources and skips these tests.
-RELEASED := be8d0bc
-$(OUT)/$(RELEASED):
-	@mkdir -p $@.new
-	$Qif git cat-file -e $(RELEASED)^{commit} 2>/dev/null; then \
-	    git archive $(RELEASED) | tar -x -C $@.new && \
-	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= CAUSES= \
-	    BUILD=build all; fi
-	@mv $@.new $@
-
-# Corpora always run with sanitizers, even if the other tests do not.
-tests: all $(TESTS) $(OUT)/$(RELEASED)
-ifeq ($(SANITIZE),)
-tests: $(BASE)/corpora.needed
-	@$(MAKE) --no-print-directory SANITIZE=address,undefined OPT=-O0 \
-	    CFLAGS=-g1 CAUSES= NEEDED="$$(cat $(BASE)/corpora.needed)" corpora
-	@mkdir -p $(OUT)/regress
-	@rm -rf $(OUT)/regress/fuzz # a directory if built by hand
-	ln -sr $(BASE)/sanitize/regress/fuzz $(OUT)/regress/fuzz
-else
-tests: corpora
-endif
-ifeq ($(CAUSES),)
-	@$(MAKE) --no-print-directory CAUSES=altered altered
-endif
-
-# What regress/etc/causes_test.sh runs.
-altered: all $(filter $(OUT)/regress/ctl/%,$(TESTS_C)) \
-	  $(addprefix $(OUT)/regress/,unit/ipam/ipam_allocator_test \
-	  unit/parent/keyring_test net/pods/attach_test net/traffic/bench_test net/pods/expose_test \
-	  net/pods/ipam_test)
-
-# Debug information takes time to compile.
-ifeq ($(SANITIZE)$(origin CFLAGS),file)
-check: NO_DEBUG = CFLAGS=
-endif
-check:
-	@etc/deps.sh $(DEPS_CHECK)
-	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests
-	@regress/check.sh $(OUT)
-
-# Compiles all for arm64 and runs the unit tests in an emulator. Debian's
-# libraries for arm64 are unpacked below build/, so the host stays as it is.
-check-arm64:
-	@etc/deps.sh $(DEPS_ARM64)
-	@regress/arm64.sh $(BUILD)/arm64 libatf-dev libssl-dev \
-	    $(LIBRARY_PACKAGES)
-
-# Runs the tests of regress/guest in an emulator, under a kernel that has ESP.
-check-guest:
-	@etc/deps.sh $(DEPS_GUEST)
-	@$(MAKE) --no-print-directory $(JOBS) guest
-	@regress/guest.sh $(OUT)
-
-demo:
-	@etc/deps.sh $(DEPS_DEMO)
-	@$(MAKE) --no-print-directory all
-	@regress/demo.sh $(OUT)
-
-soak:
-	@etc/deps.sh $(DEPS_CHECK)
-	@$(MAKE) --no-print-directory tests
-	@regress/soak.sh $(OUT) $(SOAKS)
-
-bench:
-	@etc/deps.sh $(DEPS_BENCH)
-	@$(MAKE) --no-print-directory all $(OUT)/regress/bench/packets \
-	    $(OUT)/regress/bench/cost \
-	    $(OUT)/regress/net/kube/policy_size_test \
-	    $(OUT)/regress/bench/cipher_bench $(OUT)/regress/bench/mesh_bench
-	@regress/bench/bench.sh $(OUT)
-
-fuzz:
-	@etc/deps.sh $(DEPS_FUZZ)
-	@$(MAKE) --no-print-directory CC=clang BUILD=$(BUILD)/fuzz \
-	    SANITIZE=fuzzer-no-link,address,undefined fuzzers
-	@regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
-
-# Runs every check, whatever fails first. The last line names those that failed.
-lint:
-	@etc/deps.sh $(sort $(DEPS_LINT) $(DEPS_CHECK))
-	@$(MAKE) --no-print-directory $(JOBS) programs
-	@failed=; \
-	$(MAKE) --no-print-directory -k $(JOBS) CC=clang BUILD=$(BUILD)/clang \
-	    all || failed="$$failed clang"; \
-	$(MAKE) --no-print-directory -k $(JOBS) tidy || \
-	    failed="$$failed clang-tidy"; \
-	regress/lint.sh $(OUT) || failed="$$failed regress/lint.sh"; \
-	[ -z "$$failed" ] || { echo "lint failed:$$failed"; exit 1; }; \
-	echo "lint passed"
-
-tidy: $(patsubst %.c,$(BASE)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c \
-	  regress/*/*.c regress/*/*/*.c))
-
-# Depends on the object, which depends on the headers, so that only files that
-# changed are checked. The log has a count of warnings in system headers, too;
-# show it only after a failure.
-$(BASE)/obj/%.tidy: $(BASE)/obj/%.o .clang-tidy regress/.clang-tidy
-	@echo "  TIDY  $*.c"
-	$Qclang-tidy --quiet $*.c -- $(LANGUAGE) $(WARN) 2>$@.log || \
-	    { cat $@.log; exit 1; }
-	@mv $@.log $@
-
 # Installs the packages needed to build, as hosts that run the daemon have no
 # use for the others.
 deps:
 	@etc/deps.sh $(DEPS)
-
-# Installs the packages that all targets together need.
-deps-dev:
-	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
 # Prints the packages needed to build.
 print-deps:
@@ -436,7 +230,8 @@ uninstall:
 clean:
 	rm -rf $(BUILD)
 
+include regress/tests.mk
 -include $(shell find $(BASE)/obj -name '*.d' 2>/dev/null)
 
-.PHONY: FORCE print-deps all programs altered guest tests corpora fuzzers check check-arm64 check-guest demo soak fuzz lint tidy bench deps deps-dev deb image install uninstall clean
+.PHONY: FORCE all clean deb deps image install print-deps uninstall
 .SECONDARY:

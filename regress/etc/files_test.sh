@@ -74,7 +74,7 @@ readme_body() {
 	atf_check test "$(wc -l <README.md)" -le 140
 	for target in demo check; do
 		atf_check -o ignore grep "^    make $target " README.md
-		atf_check -o ignore grep "^$target:" Makefile
+		atf_check -o ignore grep "^$target:" Makefile regress/tests.mk
 	done
 }
 

@@ -5,7 +5,7 @@
  *
  * The code under test calls send(), recv(), shutdown(), getsockopt() and
  * close() as usual. A program that uses this file must be linked with
- * STREAMS_WRAP of the Makefile, which replaces these functions by ours. For
+ * STREAMS_WRAP of tests.mk, which replaces these functions by ours. For
  * descriptors of the kernel, they call the real functions.
  */
 #ifndef REGRESS_STREAMS_H
