@@ -27,6 +27,11 @@ struct pods_row {
 };
 
 /*
+ * Fails unless the caller is root, because the kernel does not tell other users
+ * which pods are attached to the bridge.
+ */
+int pods_check_root(char error[CTLCLIENT_ERROR_MAX]);
+/*
  * "arguments" is [ADDRESS...] NETNS, followed by NULL. Addresses have the form
  * "10.32.0.1/12", "ip:...", "net:10.32.0.0/12" or "net:default". Prints the
  * addresses that were added or removed. On failure, returns -1 and writes the

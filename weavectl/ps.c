@@ -1,0 +1,222 @@
+/* "weavectl ps": the pods of this host, with their addresses. */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/client/ctlip.h"
+#include "common/output/output.h"
+#include "common/output/text.h"
+#include "weavectl/pods.h"
+
+/* length of a container's id, and how much of it is shown */
+#define CONTAINER_LEN 64
+#define CONTAINER_SHOWN 12
+
+struct listing {
+	struct pods_row *list;
+	size_t n;
+	bool full;
+	char *const *ids;
+};
+
+static bool is_asked(char *const *, const char *);
+static struct pods_row *new_row(struct listing *, const char *);
+static void keep_pod(void *, const struct pod_row *);
+static void keep_allocated(void *, const struct ctl_address *);
+static int keep_bridge(struct listing *, const char *, char *);
+static int compare_rows(const void *, const void *);
+static void print_json(const struct pods_row *, size_t, FILE *);
+static void print_text(const struct pods_row *, FILE *);
+
+int
+pods_check_root(char error[CTLCLIENT_ERROR_MAX])
+{
+	if (geteuid() == 0)
+		return 0;
+	return ctlclient_refuse(
+	    error, &(const struct reason){CAUSE_DENIED, "see and change pods"});
+}
+
+static bool
+is_asked(char *const *ids, const char *id)
+{
+	if (*ids == NULL)
+		return true;
+	for (; *ids != NULL; ids++)
+		if (strncmp(*ids, id, strlen(*ids)) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Adds a row for this id. Returns NULL if the user did not ask for this id, or
+ * if there is no memory.
+ */
+static struct pods_row *
+new_row(struct listing *rows, const char *id)
+{
+	struct pods_row *moved;
+
+	if (!is_asked(rows->ids, id))
+		return NULL;
+	moved = reallocarray(rows->list, rows->n + 1, sizeof(*moved));
+	if (moved == NULL) {
+		rows->full = true;
+		return NULL;
+	}
+	rows->list = moved;
+	moved = &rows->list[rows->n++];
+	memset(moved, 0, sizeof(*moved));
+	strlcpy(moved->id, id, sizeof(moved->id));
+	return moved;
+}
+
+static void
+keep_pod(void *arg, const struct pod_row *from)
+{
+	struct pods_row *row = new_row(arg, from->id);
+
+	if (row == NULL)
+		return;
+	strlcpy(row->port, from->port.name, sizeof(row->port));
+	row->has_mac = from->inside.index != 0;
+	memcpy(row->mac, from->inside.mac, sizeof(row->mac));
+	strlcpy(row->ifname, from->inside.name, sizeof(row->ifname));
+	memcpy(row->addresses, from->addresses, sizeof(row->addresses));
+	row->naddresses = from->naddresses;
+}
+
+/*
+ * Adds to the list an address that IPAM has allocated. If the interface of its
+ * pod was found, the list already has all addresses of that pod, so nothing is
+ * added.
+ */
+static void
+keep_allocated(void *arg, const struct ctl_address *from)
+{
+	struct listing *rows = arg;
+	struct pods_row *row = NULL;
+
+	for (size_t i = 0; i < rows->n; i++)
+		if (strcmp(rows->list[i].id, from->id) == 0)
+			row = &rows->list[i];
+	if (row != NULL && row->has_mac)
+		return;
+	if (row == NULL && (row = new_row(rows, from->id)) == NULL)
+		return;
+	if (row->naddresses < POD_ADDRESSES_MAX)
+		row->addresses[row->naddresses++] =
+		    ipnet_from_ipv4(from->addr, from->len);
+}
+
+static int
+keep_bridge(struct listing *rows, const char *bridge, char *error)
+{
+	struct ipnet list[POD_ADDRESSES_MAX];
+	struct netlink *netlink;
+	struct netlink_link link;
+	struct pods_row *row;
+	int n = pod_bridge_addresses(bridge, list, error);
+
+	if (n <= 0 || (row = new_row(rows, CTL_EXPOSE_ID)) == NULL)
+		return n;
+	memcpy(row->addresses, list, sizeof(row->addresses));
+	row->naddresses = (size_t)n;
+	strlcpy(row->ifname, bridge, sizeof(row->ifname));
+	netlink = netlink_open(-1);
+	if (netlink != NULL && netlink_get_link(netlink, bridge, &link) == 0) {
+		row->has_mac = true;
+		memcpy(row->mac, link.mac, sizeof(row->mac));
+	}
+	netlink_close(netlink);
+	return n;
+}
+
+int
+pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
+    char error[CTLCLIENT_ERROR_MAX])
+{
+	struct ctlip_status status;
+	struct listing rows = {.ids = ids};
+	int result = -1;
+
+	if (pods_check_root(error) == -1 ||
+	    ctlip_status(client, &status, error) == -1 ||
+	    keep_bridge(&rows, status.status.bridge, error) == -1 ||
+	    pod_list(status.status.bridge, keep_pod, &rows, error) == -1 ||
+	    ctlip_list(client, keep_allocated, &rows, error) == -1)
+		;
+	else if (rows.full)
+		ctlclient_fail(error, "no memory");
+	else {
+		pods_print(rows.list, rows.n, json, out);
+		result = 0;
+	}
+	free(rows.list);
+	return result;
+}
+
+static int
+compare_rows(const void *left, const void *right)
+{
+	const struct pods_row *a = left, *b = right;
+	bool exposed_a = strcmp(a->id, CTL_EXPOSE_ID) == 0;
+	bool exposed_b = strcmp(b->id, CTL_EXPOSE_ID) == 0;
+
+	if (exposed_a != exposed_b)
+		return exposed_b - exposed_a;
+	return strcmp(a->id, b->id);
+}
+
+static void
+print_json(const struct pods_row *rows, size_t n, FILE *out)
+{
+	json_t *list = json_array(), *addresses;
+	char text[IPNET_STRLEN], mac[PEERNAME_STRLEN];
+
+	for (size_t i = 0; i < n; i++) {
+		const struct pods_row *row = &rows[i];
+
+		addresses = json_array();
+		for (size_t j = 0; j < row->naddresses; j++)
+			json_array_append_new(addresses,
+			    json_string(
+				ipnet_format(&row->addresses[j], text)));
+		peername_format(peername_get(row->mac), mac);
+		json_array_append_new(list,
+		    json_pack("{s:s, s:s, s:s, s:s, s:o}", "ID", row->id, "MAC",
+			row->has_mac ? mac : "", "Interface", row->ifname,
+			"Port", row->port, "Addresses", addresses));
+	}
+	output_json_print(list, out);
+}
+
+/* Prints a row in the format of Weave Net: ID MAC ADDRESS... */
+static void
+print_text(const struct pods_row *row, FILE *out)
+{
+	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN], mac[PEERNAME_STRLEN];
+	size_t len = strlen(row->id);
+	bool container = len == CONTAINER_LEN &&
+	    strspn(row->id, "0123456789abcdef") == CONTAINER_LEN;
+
+	text_clean(row->id, clean);
+	fprintf(out, "%.*s %s",
+	    container ? CONTAINER_SHOWN : (int)sizeof(clean), clean,
+	    row->has_mac ? peername_format(peername_get(row->mac), mac) : "-");
+	for (size_t i = 0; i < row->naddresses; i++)
+		fprintf(out, " %s", ipnet_format(&row->addresses[i], text));
+	fputc('\n', out);
+}
+
+void
+pods_print(struct pods_row *rows, size_t n, bool json, FILE *out)
+{
+	if (n > 1)
+		qsort(rows, n, sizeof(*rows), compare_rows);
+	if (json)
+		print_json(rows, n, out);
+	for (size_t i = 0; i < n && !json; i++)
+		print_text(&rows[i], out);
+}
