@@ -1,3 +1,4 @@
+/* "weavectl claim": records the addresses of pods that run already. */
 #include <sys/socket.h>
 
 #include <jansson.h>

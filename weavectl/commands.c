@@ -1,3 +1,4 @@
+/* The table of commands, in the order in which the help lists them. */
 #include "common/output/map.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"

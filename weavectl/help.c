@@ -1,3 +1,4 @@
+/* "weavectl help": the list of commands, and how to use one. */
 #include <string.h>
 
 #include "weavectl/parse.h"

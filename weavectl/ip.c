@@ -1,3 +1,4 @@
+/* Commands for the addresses of containers and of this host. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,3 +1,4 @@
+/* "weavectl rmpeer" and "reset": hosts that leave the mesh. */
 #include <string.h>
 
 #include "common/addr.h"

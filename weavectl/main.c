@@ -1,3 +1,4 @@
+/* weavectl, the command for operators: options and exit status. */
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>

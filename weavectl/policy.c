@@ -1,3 +1,4 @@
+/* Commands that ask what network policies allow and have refused. */
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>

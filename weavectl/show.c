@@ -1,3 +1,4 @@
+/* Commands that show what weaved knows or measures. */
 #include <sys/wait.h>
 
 #include <spawn.h>

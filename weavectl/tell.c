@@ -1,3 +1,4 @@
+/* Commands that change what weaved does: connect, forget, reload and log. */
 #include "common/log.h"
 #include "weavectl/command.h"
 

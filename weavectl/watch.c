@@ -1,3 +1,4 @@
+/* "--watch": prints the output of a command again whenever it changes. */
 #include <sys/ioctl.h>
 
 #include <poll.h>

@@ -1,3 +1,4 @@
+/* Prints the views of a report as JSON. */
 #include <inttypes.h>
 #include <jansson.h>
 

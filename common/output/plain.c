@@ -1,3 +1,4 @@
+/* Prints the views of a report as text for people. */
 #include <stdarg.h>
 #include <string.h>
 

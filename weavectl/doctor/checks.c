@@ -1,3 +1,4 @@
+/* The checks of "weavectl doctor PEER", each with its finding and advice. */
 #include <errno.h>
 #include <stdarg.h>
 #include <string.h>

@@ -1,3 +1,4 @@
+/* Tests whether TCP, UDP and ICMP reach a peer, for "weavectl doctor". */
 #include <sys/socket.h>
 
 #include <errno.h>
