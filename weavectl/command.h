@@ -34,6 +34,8 @@ struct command {
 	/* true if the command removes something, so it must be typed in full */
 	bool removes;
 	command_local *local; /* the function that call_local() runs, or NULL */
+	/* title of the group that this command begins in the help, or NULL */
+	const char *heading;
 };
 
 /* Returns the i-th command, or NULL after the last one. */
@@ -41,7 +43,7 @@ const struct command *command_at(size_t i);
 
 /* help.c */
 command_run help_run;
-/* Lists all commands. Shell completion reads this list. */
+/* Lists all commands, in groups. Shell completion reads this list. */
 void help_usage(FILE *out);
 /* Shows usage, purpose and an example of the command that args begin with. */
 int help_show(char *const *args);

@@ -26,11 +26,13 @@ help_usage(FILE *out)
 {
 	const struct command *command;
 
-	fprintf(out,
-	    "usage: weavectl [-hjV] [-s socket] [-w seconds] command\n"
-	    "commands:\n");
-	for (size_t i = 0; (command = command_at(i)) != NULL; i++)
+	fprintf(
+	    out, "usage: weavectl [-hjV] [-s socket] [-w seconds] command\n");
+	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
+		if (command->heading != NULL)
+			fprintf(out, "\n%s:\n", command->heading);
 		print_line(command, out);
+	}
 }
 
 int

@@ -73,7 +73,7 @@ ATF_TC_BODY(words, tc)
 	    {"rotate-key commit --hardened", "rotate-key commit", NULL},
 	    {"rotate-key st", NULL, "st can mean status or stage"},
 	    {"", NULL, "no command given; weavectl -h lists all"},
-	    {"re", NULL, "re can mean report, reload or reset"},
+	    {"re", NULL, "re can mean report, reset or reload"},
 	    {"statusx", NULL,
 		"unknown command: statusx; weavectl -h lists all"},
 	    {"ip", NULL, "ip: use one of allocate, claim, release or list"},

@@ -19,7 +19,7 @@ commands_head() {
 	atf_set descr "bash completes words and options of commands"
 }
 commands_body() {
-	offer "report reload reset" re
+	offer "report reset reload" re
 	offer "allocate claim release list" ip ""
 	offer "claim" -s /run/blue.sock ip cl
 	offer "connections" status c
