@@ -352,7 +352,7 @@ parent_ready(struct spawn *spawn)
 	if (spawn == parent.procs[PROC_KUBE]) {
 		kubernetes_start(spawn, parent.conf, parent.name);
 		parent_keep_state_line();
-		parent_tell_exposed();
+		exposed_tell_kube();
 	}
 	if (spawn == parent.procs[PROC_CONTROL] && parent.engine_started)
 		parent_link(PROC_ENGINE, PROC_CONTROL);
@@ -577,7 +577,7 @@ parent_handle_kube_member(void *arg, struct imsg *imsg)
 
 	warn_of_full_list(message->room);
 	if (kubernetes_handle_member(message, parent.conf, parent.state)) {
-		parent_lost_ranges();
+		exposed_lost();
 		spawn_kill(parent.procs[PROC_ENGINE]);
 	}
 	if (message->missing) {

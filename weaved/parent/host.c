@@ -1,9 +1,13 @@
 /*
- * Warns about settings of this host that keep pods from communicating. They may
- * be intended, so weaved does not change them. The log and the status show each
- * warning, with the command that changes the setting.
+ * The kernel's settings in /proc/sys, and warnings about this host. weaved
+ * changes only those settings that protect pods and host: it turns off
+ * accept_ra on its own links, and turns on what network policies need. Others
+ * may be intended, so log and status show the command that changes them.
  */
+#include <errno.h>
 #include <fcntl.h>
+#include <net/if.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -190,4 +194,38 @@ parent_watch_host(bool exposed)
 		warnings.timer = evtimer_new(parent.base, look, NULL);
 	if (warnings.timer != NULL)
 		look(-1, 0, NULL);
+}
+
+/* Keeps a pod's router advertisement from changing the host's routes. */
+void
+parent_handle_netcfg_no_ra(void *arg, struct imsg *imsg)
+{
+	static bool logged;
+	const struct imsg_netcfg_link *message = imsg->data;
+	char link[IF_NAMESIZE], path[128];
+	int fd;
+
+	if (if_indextoname(message->index, link) == NULL)
+		return;
+	snprintf(
+	    path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra", link);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	/*
+	 * If the host has no IPv6, the file is missing and there is nothing to
+	 * do.
+	 */
+	if (fd == -1 && errno == ENOENT)
+		return;
+	/*
+	 * This is usual in a container, and the rule is enough. Log it only
+	 * once, because the reason is the same for all links.
+	 */
+	if ((fd == -1 || write(fd, "0", 1) != 1) && !logged) {
+		log_info("cannot write to %s: %s; a packet filter rule drops "
+			 "IPv6 router advertisements instead",
+		    path, strerror(errno));
+		logged = true;
+	}
+	if (fd != -1)
+		close(fd);
 }

@@ -1,10 +1,8 @@
-/* Requests of the parent to netcfg, and of netcfg to the parent. */
-#include <errno.h>
-#include <fcntl.h>
-#include <net/if.h>
-#include <stdio.h>
+/*
+ * Configures netcfg, and passes requests to it one after the other, of which a
+ * reset is the last.
+ */
 #include <string.h>
-#include <unistd.h>
 
 #include "common/log.h"
 #include "weaved/owned_ranges.h"
@@ -14,44 +12,10 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
-/*
- * A request that netcfg has not answered yet. netcfg answers in the order of
- * the requests.
- */
-struct asked {
-	/*
-	 * id that the control process gave this request, or 0 if the request
-	 * comes from the parent itself
-	 */
-	uint32_t id;
-	/*
-	 * type of the request: IMSG_EXPOSE, IMSG_HIDE, IMSG_ERASE or
-	 * IMSG_POD_CLOSE
-	 */
-	uint32_t type;
-	struct ctl_expose address;
-};
-
 static struct {
-	struct ctl_expose exposed[CTL_EXPOSE_MAX];
-	size_t n;
-	/*
-	 * no exposed addresses were ever saved, so take over those that the
-	 * bridge has
-	 */
-	bool adopt;
-	/* the log says that accept_ra cannot be written */
-	bool logged;
-	struct asked asked[CLIENTS_MAX + 1 + CTL_EXPOSE_MAX];
+	/* unanswered requests; netcfg answers them in this order */
+	struct netcfg_request asked[CLIENTS_MAX + 1 + CTL_EXPOSE_MAX];
 	size_t nasked;
-	/*
-	 * remove this host's addresses in IPAM's range, because other peers own
-	 * them now
-	 */
-	bool lost;
-	/* address from IPAM for this host; own.addr is 0 if there is none */
-	struct ctl_expose own;
-	bool hidden; /* the operator has removed the address in "own" */
 	/* netcfg has not reported yet that it is configured */
 	bool configuring;
 	bool again; /* configure netcfg again after its current requests */
@@ -60,43 +24,15 @@ static struct {
 } host;
 
 static void ask(const struct imsg *, uint32_t);
-static void ask_ourselves(uint32_t, const struct ctl_expose *);
-static void expose_own(void);
-static void hide_lost(void);
-static bool is_exposed(uint32_t);
 static void erase(uint32_t);
-static void keep(const struct asked *);
-static bool save(void);
 static void send_local(void);
 static void send_again(void);
-static void forget(uint32_t);
-
-void
-parent_load_exposed(void)
-{
-	const struct asked configured = {
-	    .type = IMSG_EXPOSE, .address = parent.conf->expose};
-
-	host.adopt =
-	    state_load_exposed(parent.state, host.exposed, &host.n) == -1;
-	if (configured.address.addr != 0)
-		keep(&configured);
-}
-
-static bool
-save(void)
-{
-	if (state_save_exposed(parent.state, host.exposed, host.n) == 0)
-		return true;
-	log_warn_errno("cannot save the addresses of this host");
-	return false;
-}
 
 static void
 ask(const struct imsg *imsg, uint32_t type)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
-	struct asked *asked = &host.asked[host.nasked];
+	struct netcfg_request *asked = &host.asked[host.nasked];
 
 	if (!parent.host_ready || spawn_pipe(netcfg) == NULL ||
 	    host.nasked >= CLIENTS_MAX) {
@@ -147,21 +83,8 @@ parent_handle_pod_close(void *arg, struct imsg *imsg)
 		parent_answer_id(imsg->hdr.id, REASON(NONE));
 }
 
-static bool
-is_exposed(uint32_t addr)
-{
-	for (size_t i = 0; i < host.n; i++)
-		if (host.exposed[i].addr == addr)
-			return true;
-	return false;
-}
-
-/*
- * Sends netcfg a request that comes from the parent itself, not from a client.
- * The type is IMSG_EXPOSE or IMSG_HIDE.
- */
-static void
-ask_ourselves(uint32_t type, const struct ctl_expose *address)
+void
+parent_ask_netcfg(uint32_t type, const struct ctl_expose *address)
 {
 	for (size_t i = 0; i < host.nasked; i++)
 		if (host.asked[i].id == 0 && host.asked[i].type == type &&
@@ -170,83 +93,10 @@ ask_ourselves(uint32_t type, const struct ctl_expose *address)
 	if (host.nasked == sizeof(host.asked) / sizeof(host.asked[0]))
 		return;
 	host.asked[host.nasked++] =
-	    (struct asked){.type = type, .address = *address};
+	    (struct netcfg_request){.type = type, .address = *address};
 	spawn_send(parent.procs[PROC_NETCFG],
 	    type == IMSG_HIDE ? IMSG_NETCFG_HIDE : IMSG_NETCFG_EXPOSE, 0, -1,
 	    address, sizeof(*address));
-}
-
-/*
- * Exposes the address that IPAM assigned to this host. If the netcfg process
- * ends before it has answered, its successor is asked again.
- */
-static void
-expose_own(void)
-{
-	if (host.own.addr != 0 && !is_exposed(host.own.addr) &&
-	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
-		ask_ourselves(IMSG_EXPOSE, &host.own);
-}
-
-/*
- * Removes this host's addresses in IPAM's range if other peers own them now,
- * but keeps the address that the operator configured.
- */
-static void
-hide_lost(void)
-{
-	const struct conf *conf = parent.conf;
-
-	if (!host.lost || spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
-		return;
-	host.lost = false;
-	for (size_t i = 0; i < host.n; i++)
-		if (subnet_contains(
-			conf->ipalloc_range, host.exposed[i].addr) &&
-		    host.exposed[i].addr != conf->expose.addr)
-			ask_ourselves(IMSG_HIDE, &host.exposed[i]);
-}
-
-void
-parent_lost_ranges(void)
-{
-	host.lost = true;
-	hide_lost();
-}
-
-void
-parent_handle_ipam_host(void *arg, struct imsg *imsg)
-{
-	const struct ctl_expose *address = imsg->data;
-
-	if (!parent.conf->kubernetes || !ctl_expose_ok(address) ||
-	    !subnet_contains(parent.conf->ipalloc_range, address->addr)) {
-		spawn_distrust(arg);
-		return;
-	}
-	if (!host.hidden)
-		host.own = *address;
-	expose_own();
-	parent_tell_exposed();
-}
-
-/*
- * Tells the kube process that this host no longer waits for its overlay
- * address. Does nothing if the host still waits. If IPAM is off or the key
- * "expose" gives the address, the host waits until the bridge has been set up.
- * Otherwise it waits until the bridge has the address that IPAM assigned, or
- * until the operator has removed that address.
- */
-void
-parent_tell_exposed(void)
-{
-	const struct conf *conf = parent.conf;
-
-	if (conf->ipalloc_range.len == 0 || conf->expose.addr != 0
-		? parent.host_ready
-		: host.hidden || is_exposed(host.own.addr))
-		spawn_send(
-		    parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1, NULL, 0);
 }
 
 /*
@@ -270,30 +120,11 @@ erase(uint32_t id)
 	parent_stop();
 }
 
-/* Removes an address from the exposed ones, or all of them if addr is 0. */
-static void
-forget(uint32_t addr)
-{
-	for (size_t i = host.n; i-- > 0;)
-		if (addr == 0 || host.exposed[i].addr == addr)
-			host.exposed[i] = host.exposed[--host.n];
-}
-
-static void
-keep(const struct asked *asked)
-{
-	forget(asked->address.addr);
-	if (asked->type == IMSG_EXPOSE && host.n < CTL_EXPOSE_MAX)
-		host.exposed[host.n++] = asked->address;
-}
-
 void
 parent_handle_netcfg_end(void *arg, struct imsg *imsg)
 {
-	char text[CAUSE_TEXT_MAX];
-	struct asked asked;
+	struct netcfg_request asked;
 	struct reason why;
-	bool done;
 
 	memcpy(&why, imsg->data, sizeof(why));
 	if (!reason_valid(&why) || host.nasked == 0 ||
@@ -304,39 +135,14 @@ parent_handle_netcfg_end(void *arg, struct imsg *imsg)
 	asked = host.asked[0];
 	memmove(
 	    host.asked, host.asked + 1, --host.nasked * sizeof(host.asked[0]));
-	done = why.cause == CAUSE_NONE;
-	if (done && asked.type == IMSG_ERASE) {
+	if (asked.type == IMSG_ERASE && why.cause == CAUSE_NONE) {
 		erase(asked.id);
 		return;
 	}
-	if (asked.type == IMSG_POD_CLOSE) {
-		parent_answer_id(asked.id, &why);
-		send_again();
-		return;
-	}
-	if (done)
-		keep(&asked);
-	if (done && asked.type == IMSG_HIDE &&
-	    (asked.address.addr == 0 || asked.address.addr == host.own.addr)) {
-		host.own.addr = 0;
-		host.hidden = asked.id != 0;
-	}
-	parent_watch_host(host.n > 0);
-	if (done && !save())
-		reason_set(&why, CAUSE_NOT_SAVED);
-	if (asked.id != 0)
-		parent_answer_id(asked.id, &why);
-	else if (why.cause != CAUSE_NONE)
-		log_error("cannot change the address by which this host "
-			  "reaches pods: %s",
-		    reason_text(&why, text));
+	if (asked.type == IMSG_EXPOSE || asked.type == IMSG_HIDE)
+		exposed_answered(&asked, &why);
 	else
-		log_info(asked.type == IMSG_HIDE
-			? "removed address %s of this host, because another "
-			  "peer owns it now"
-			: "this host uses the address %s to reach pods",
-		    ipv4_format(asked.address.addr, text));
-	parent_tell_exposed();
+		parent_answer_id(asked.id, &why);
 	send_again();
 }
 
@@ -348,28 +154,11 @@ parent_netcfg_gone(void)
 			parent_answer_id(
 			    host.asked[i].id, REASON(NETCFG_ENDED));
 		else if (host.asked[i].type == IMSG_HIDE)
-			host.lost = true;
+			exposed_lost();
 	host.nasked = 0;
 	host.configuring = host.again = false;
 	parent_enable_esp(false);
 	in_use_netcfg_gone();
-}
-
-void
-parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
-{
-	struct asked adopted = {.type = IMSG_EXPOSE};
-	char text[IPV4_STRLEN];
-
-	memcpy(&adopted.address, imsg->data, sizeof(adopted.address));
-	if (!host.adopt || !ctl_expose_ok(&adopted.address)) {
-		spawn_distrust(arg);
-		return;
-	}
-	keep(&adopted);
-	log_info("keeping the address %s, which bridge %s already had, as if "
-		 "weavectl expose had added it",
-	    ipv4_format(adopted.address.addr, text), parent.conf->bridge);
 }
 
 static void
@@ -435,7 +224,7 @@ parent_send_netcfg(void)
 		log_error("%s", error);
 	message.name = parent.name;
 	message.mtu = parent.conf->mtu;
-	message.adopt = host.adopt;
+	message.adopt = exposed_adopts();
 	message.policies = parent_wants_policies();
 	message.accept = parent.conf->kubernetes;
 	/*
@@ -453,9 +242,7 @@ parent_send_netcfg(void)
 	parent_send_bypassed();
 	spawn_send(netcfg, IMSG_NETCFG_CONF, 0, -1, &message, sizeof(message));
 	fast_send_programs(netcfg);
-	for (size_t i = 0; i < host.n; i++)
-		spawn_send(netcfg, IMSG_NETCFG_ADDRESS, 0, -1, &host.exposed[i],
-		    sizeof(host.exposed[i]));
+	exposed_send(netcfg);
 	send_local();
 	spawn_send(netcfg, IMSG_NETCFG_END, 0, -1, NULL, 0);
 }
@@ -468,14 +255,9 @@ parent_handle_netcfg_done(void *arg, struct imsg *imsg)
 	message->error[sizeof(message->error) - 1] = '\0';
 	host.configuring = false;
 	if (message->error[0] == '\0') {
-		if (host.adopt && save())
-			host.adopt = false;
-		parent_watch_host(host.n > 0);
 		parent_host_ready();
-		hide_lost();
+		exposed_configured();
 		in_use_netcfg_ready();
-		expose_own();
-		parent_tell_exposed();
 	} else {
 		log_error("%s", message->error);
 		parent_host_failed();
@@ -495,37 +277,4 @@ parent_handle_netcfg_fast(void *arg, struct imsg *imsg)
 	if (fast_attached(message))
 		parent_send_conf();
 	parent_enable_esp(fast_usable());
-}
-
-/* Keeps a pod's router advertisement from changing the host's routes. */
-void
-parent_handle_netcfg_no_ra(void *arg, struct imsg *imsg)
-{
-	const struct imsg_netcfg_link *message = imsg->data;
-	char link[IF_NAMESIZE], path[128];
-	int fd;
-
-	if (if_indextoname(message->index, link) == NULL)
-		return;
-	snprintf(
-	    path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra", link);
-	fd = open(path, O_WRONLY | O_CLOEXEC);
-	/*
-	 * If the host has no IPv6, the file is missing and there is nothing to
-	 * do.
-	 */
-	if (fd == -1 && errno == ENOENT)
-		return;
-	/*
-	 * This is usual in a container, and the rule is enough. Log it only
-	 * once, because the reason is the same for all links.
-	 */
-	if ((fd == -1 || write(fd, "0", 1) != 1) && !host.logged) {
-		log_info("cannot write to %s: %s; a packet filter rule drops "
-			 "IPv6 router advertisements instead",
-		    path, strerror(errno));
-		host.logged = true;
-	}
-	if (fd != -1)
-		close(fd);
 }

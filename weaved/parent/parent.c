@@ -384,7 +384,7 @@ parent_setup(char *error)
 		return false;
 	fast_remove_former(parent.conf);
 	fast_load(parent.conf);
-	parent_load_exposed();
+	exposed_load();
 	nkept = state_load_targets(parent.state, &kept);
 	for (size_t i = 0; i < nkept; i++) {
 		struct target *target = targets_add(&parent.targets, kept[i]);

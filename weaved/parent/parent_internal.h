@@ -1,9 +1,4 @@
-/*
- * Shared by the main files of the parent: parent.c (start and configuration),
- * children.c (messages from and to the children), and engine_requests.c,
- * control_requests.c and netcfg_requests.c (requests between the parent and the
- * child in the file's name).
- */
+/* What the files of the parent share: its state, and each other's functions. */
 #ifndef PARENT_INTERNAL_H
 #define PARENT_INTERNAL_H
 
@@ -167,12 +162,12 @@ dispatch_handler parent_handle_ipam_look, parent_handle_in_use,
     parent_handle_netcfg_scanned;
 
 /*
- * host_warnings.c: problems of this host, which are logged once and shown in
+ * host.c: problems of this host, which are logged once and shown in
  * the status until they are fixed
  */
 void parent_warn_host(enum host_warning which, const struct reason *warning);
 void parent_send_host_warnings(void);
-dispatch_handler parent_handle_host_warning;
+dispatch_handler parent_handle_host_warning, parent_handle_netcfg_no_ra;
 /*
  * Tells netcfg whether packets between pods bypass the network policies. They
  * do if the kernel is set not to show bridged packets to firewall rules.
@@ -206,28 +201,47 @@ dispatch_handler parent_handle_esp_start, parent_handle_esp_message,
     parent_handle_esp_end, parent_handle_esp_installed;
 
 /* netcfg_requests.c */
+struct netcfg_request {
+	/* id from the control process, or 0 if the parent itself asks */
+	uint32_t id;
+	/* IMSG_EXPOSE, IMSG_HIDE, IMSG_ERASE or IMSG_POD_CLOSE */
+	uint32_t type;
+	struct ctl_expose address;
+};
 void parent_send_netcfg(void);
+/* Asks for IMSG_EXPOSE or IMSG_HIDE in the parent's own name. */
+void parent_ask_netcfg(uint32_t type, const struct ctl_expose *address);
 /*
  * Call this when the netcfg process has ended. Answers all pending requests to
  * it with an error.
  */
 void parent_netcfg_gone(void);
-void parent_load_exposed(void);
+dispatch_handler parent_handle_ipam_owned, parent_handle_expose,
+    parent_handle_hide, parent_handle_erase, parent_handle_pod_close,
+    parent_handle_netcfg_end, parent_handle_netcfg_done,
+    parent_handle_netcfg_fast;
+
+/* exposed.c */
+void exposed_load(void);
+/* Returns true if the addresses that the bridge has are to be taken over. */
+bool exposed_adopts(void);
+/* Sends the addresses as a part of netcfg's configuration. */
+void exposed_send(struct spawn *netcfg);
+/* Called when netcfg has applied its configuration. */
+void exposed_configured(void);
+/* Takes netcfg's answer to IMSG_EXPOSE or IMSG_HIDE, and passes it on. */
+void exposed_answered(const struct netcfg_request *request, struct reason *why);
 /*
  * Removes this host's addresses in IPAM's range from the bridge, because other
  * peers own them now. Must be called before the engine starts again, so that
  * IPAM does not find them in use.
  */
-void parent_lost_ranges(void);
+void exposed_lost(void);
 /*
  * Tells the kube process that this host can reach pods, unless the host still
  * waits for its address.
  */
-void parent_tell_exposed(void);
-dispatch_handler parent_handle_ipam_owned, parent_handle_ipam_host,
-    parent_handle_expose, parent_handle_hide, parent_handle_erase,
-    parent_handle_pod_close, parent_handle_netcfg_end,
-    parent_handle_netcfg_adopted, parent_handle_netcfg_done,
-    parent_handle_netcfg_no_ra, parent_handle_netcfg_fast;
+void exposed_tell_kube(void);
+dispatch_handler parent_handle_ipam_host, parent_handle_netcfg_adopted;
 
 #endif

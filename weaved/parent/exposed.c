@@ -1,0 +1,226 @@
+/*
+ * This host's own addresses on the bridge: those of the key "expose" and of
+ * weavectl expose, and the one that IPAM assigns to a node of Kubernetes.
+ */
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/parent/parent_internal.h"
+
+static struct {
+	struct ctl_expose exposed[CTL_EXPOSE_MAX];
+	size_t n;
+	/*
+	 * no exposed addresses were ever saved, so take over those that the
+	 * bridge has
+	 */
+	bool adopt;
+	/*
+	 * remove this host's addresses in IPAM's range, because other peers own
+	 * them now
+	 */
+	bool lost;
+	/* address from IPAM for this host; own.addr is 0 if there is none */
+	struct ctl_expose own;
+	bool hidden; /* the operator has removed the address in "own" */
+} host;
+
+static bool save(void);
+static bool is_exposed(uint32_t);
+static void forget(uint32_t);
+static void keep(const struct ctl_expose *);
+static void expose_own(void);
+static void hide_lost(void);
+
+void
+exposed_load(void)
+{
+	host.adopt =
+	    state_load_exposed(parent.state, host.exposed, &host.n) == -1;
+	if (parent.conf->expose.addr != 0)
+		keep(&parent.conf->expose);
+}
+
+static bool
+save(void)
+{
+	if (state_save_exposed(parent.state, host.exposed, host.n) == 0)
+		return true;
+	log_warn_errno("cannot save the addresses of this host");
+	return false;
+}
+
+static bool
+is_exposed(uint32_t addr)
+{
+	for (size_t i = 0; i < host.n; i++)
+		if (host.exposed[i].addr == addr)
+			return true;
+	return false;
+}
+
+/* Removes an address from the exposed ones, or all of them if addr is 0. */
+static void
+forget(uint32_t addr)
+{
+	for (size_t i = host.n; i-- > 0;)
+		if (addr == 0 || host.exposed[i].addr == addr)
+			host.exposed[i] = host.exposed[--host.n];
+}
+
+static void
+keep(const struct ctl_expose *address)
+{
+	forget(address->addr);
+	if (host.n < CTL_EXPOSE_MAX)
+		host.exposed[host.n++] = *address;
+}
+
+/*
+ * Exposes the address that IPAM assigned to this host. If the netcfg process
+ * ends before it has answered, its successor is asked again.
+ */
+static void
+expose_own(void)
+{
+	if (host.own.addr != 0 && !is_exposed(host.own.addr) &&
+	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
+		parent_ask_netcfg(IMSG_EXPOSE, &host.own);
+}
+
+/*
+ * Removes this host's addresses in IPAM's range if other peers own them now,
+ * but keeps the address that the operator configured.
+ */
+static void
+hide_lost(void)
+{
+	const struct conf *conf = parent.conf;
+
+	if (!host.lost || spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
+		return;
+	host.lost = false;
+	for (size_t i = 0; i < host.n; i++)
+		if (subnet_contains(
+			conf->ipalloc_range, host.exposed[i].addr) &&
+		    host.exposed[i].addr != conf->expose.addr)
+			parent_ask_netcfg(IMSG_HIDE, &host.exposed[i]);
+}
+
+void
+exposed_lost(void)
+{
+	host.lost = true;
+	hide_lost();
+}
+
+void
+parent_handle_ipam_host(void *arg, struct imsg *imsg)
+{
+	const struct ctl_expose *address = imsg->data;
+
+	if (!parent.conf->kubernetes || !ctl_expose_ok(address) ||
+	    !subnet_contains(parent.conf->ipalloc_range, address->addr)) {
+		spawn_distrust(arg);
+		return;
+	}
+	if (!host.hidden)
+		host.own = *address;
+	expose_own();
+	exposed_tell_kube();
+}
+
+/*
+ * Tells the kube process that this host no longer waits for its overlay
+ * address. Does nothing if the host still waits. If IPAM is off or the key
+ * "expose" gives the address, the host waits until the bridge has been set up.
+ * Otherwise it waits until the bridge has the address that IPAM assigned, or
+ * until the operator has removed that address.
+ */
+void
+exposed_tell_kube(void)
+{
+	const struct conf *conf = parent.conf;
+
+	if (conf->ipalloc_range.len == 0 || conf->expose.addr != 0
+		? parent.host_ready
+		: host.hidden || is_exposed(host.own.addr))
+		spawn_send(
+		    parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1, NULL, 0);
+}
+
+void
+parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
+{
+	struct ctl_expose adopted;
+	char text[IPV4_STRLEN];
+
+	memcpy(&adopted, imsg->data, sizeof(adopted));
+	if (!host.adopt || !ctl_expose_ok(&adopted)) {
+		spawn_distrust(arg);
+		return;
+	}
+	keep(&adopted);
+	log_info("keeping the address %s, which bridge %s already had, as if "
+		 "weavectl expose had added it",
+	    ipv4_format(adopted.addr, text), parent.conf->bridge);
+}
+
+bool
+exposed_adopts(void)
+{
+	return host.adopt;
+}
+
+void
+exposed_send(struct spawn *netcfg)
+{
+	for (size_t i = 0; i < host.n; i++)
+		spawn_send(netcfg, IMSG_NETCFG_ADDRESS, 0, -1, &host.exposed[i],
+		    sizeof(host.exposed[i]));
+}
+
+void
+exposed_configured(void)
+{
+	if (host.adopt && save())
+		host.adopt = false;
+	parent_watch_host(host.n > 0);
+	hide_lost();
+	expose_own();
+	exposed_tell_kube();
+}
+
+void
+exposed_answered(const struct netcfg_request *request, struct reason *why)
+{
+	uint32_t addr = request->address.addr;
+	bool done = why->cause == CAUSE_NONE;
+	char text[CAUSE_TEXT_MAX];
+
+	if (done && request->type == IMSG_EXPOSE)
+		keep(&request->address);
+	else if (done) {
+		forget(addr);
+		if (addr == 0 || addr == host.own.addr) {
+			host.own.addr = 0;
+			host.hidden = request->id != 0;
+		}
+	}
+	parent_watch_host(host.n > 0);
+	if (done && !save())
+		reason_set(why, CAUSE_NOT_SAVED);
+	if (request->id != 0)
+		parent_answer_id(request->id, why);
+	else if (why->cause != CAUSE_NONE)
+		log_error("cannot change the address by which this host "
+			  "reaches pods: %s",
+		    reason_text(why, text));
+	else
+		log_info(request->type == IMSG_HIDE
+			? "removed address %s of this host, because another "
+			  "peer owns it now"
+			: "this host uses the address %s to reach pods",
+		    ipv4_format(addr, text));
+	exposed_tell_kube();
+}
