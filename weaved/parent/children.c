@@ -452,7 +452,7 @@ parent_started(void)
 	parent.started = true;
 	if (parent.options->foreground)
 		return;
-	output_to_syslog();
+	logging_to_syslog();
 	detach_done();
 }
 
@@ -465,7 +465,7 @@ parent_gone(struct spawn *spawn)
 		parent.engine_started = false;
 		fast_stop();
 		parent_end_esp();
-		dial_cancel_all(parent.dialler);
+		dial_cancel_all(parent.connector);
 		sessions_clear(kx3_server_sessions());
 		rotation_driver_start_engine();
 	}

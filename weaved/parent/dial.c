@@ -12,13 +12,13 @@
 
 struct dial {
 	LIST_ENTRY(dial) entry;
-	struct dialler *dialler;
+	struct connector *connector;
 	struct event *event;
 	uint32_t id;
 	int fd;
 };
 
-struct dialler {
+struct connector {
 	struct event_base *base;
 	uint32_t source;
 	dial_done done;
@@ -30,49 +30,50 @@ struct dialler {
 	uint32_t starts;
 };
 
-static int dial_connect(struct dialler *, struct endpoint);
-static bool dial_within_limits(struct dialler *, uint64_t);
+static int dial_connect(struct connector *, struct endpoint);
+static bool dial_within_limits(struct connector *, uint64_t);
 static void dial_finished(evutil_socket_t, short, void *);
 static void dial_free(struct dial *);
-static void dial_fail(struct dialler *, uint32_t, int);
+static void dial_fail(struct connector *, uint32_t, int);
 
-struct dialler *
+struct connector *
 dial_new(struct event_base *base, uint32_t source, dial_done done, void *arg)
 {
-	struct dialler *dialler = calloc(1, sizeof(*dialler));
+	struct connector *connector = calloc(1, sizeof(*connector));
 
-	if (dialler == NULL)
+	if (connector == NULL)
 		return NULL;
-	dialler->base = base;
-	dialler->source = source;
-	dialler->done = done;
-	dialler->arg = arg;
-	LIST_INIT(&dialler->dials);
-	return dialler;
+	connector->base = base;
+	connector->source = source;
+	connector->done = done;
+	connector->arg = arg;
+	LIST_INIT(&connector->dials);
+	return connector;
 }
 
 static bool
-dial_within_limits(struct dialler *dialler, uint64_t now)
+dial_within_limits(struct connector *connector, uint64_t now)
 {
-	if (now - dialler->window >= 1000) {
-		dialler->window = now;
-		dialler->starts = 0;
+	if (now - connector->window >= 1000) {
+		connector->window = now;
+		connector->starts = 0;
 	}
-	return dialler->ndials < DIAL_MAX && ++dialler->starts <= DIAL_PER_S;
+	return connector->ndials < DIAL_MAX &&
+	    ++connector->starts <= DIAL_PER_S;
 }
 
 static void
-dial_fail(struct dialler *dialler, uint32_t id, int error)
+dial_fail(struct connector *connector, uint32_t id, int error)
 {
-	dialler->done(dialler->arg, id, -1, error, (struct endpoint){0, 0});
+	connector->done(connector->arg, id, -1, error, (struct endpoint){0, 0});
 }
 
 /* Returns a socket that is connecting, or -1 with errno. */
 static int
-dial_connect(struct dialler *dialler, struct endpoint to)
+dial_connect(struct connector *connector, struct endpoint to)
 {
 	struct sockaddr_in from = {
-	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(dialler->source)};
+	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(connector->source)};
 	struct sockaddr_in sin = {.sin_family = AF_INET,
 	    .sin_port = htons(to.port),
 	    .sin_addr.s_addr = htonl(to.addr)};
@@ -82,7 +83,7 @@ dial_connect(struct dialler *dialler, struct endpoint to)
 	if (fd == -1)
 		return -1;
 	descriptors_setup_stream(fd);
-	if ((dialler->source != 0 &&
+	if ((connector->source != 0 &&
 		bind(fd, (struct sockaddr *)&from, sizeof(from)) == -1) ||
 	    (connect(fd, (struct sockaddr *)&sin, sizeof(sin)) == -1 &&
 		errno != EINPROGRESS)) {
@@ -96,36 +97,36 @@ dial_connect(struct dialler *dialler, struct endpoint to)
 }
 
 void
-dial_start(struct dialler *dialler, uint32_t id, struct endpoint to, bool given,
-    uint64_t now)
+dial_start(struct connector *connector, uint32_t id, struct endpoint to,
+    bool given, uint64_t now)
 {
 	const struct timeval timeout = {DIAL_TIMEOUT_S, 0};
 	struct dial *dial;
 
 	if (to.port == 0 || (!given && !ipv4_is_dialable(to.addr))) {
-		dial_fail(dialler, id, EPERM);
+		dial_fail(connector, id, EPERM);
 		return;
 	}
-	if (!dial_within_limits(dialler, now)) {
-		dial_fail(dialler, id, EAGAIN);
+	if (!dial_within_limits(connector, now)) {
+		dial_fail(connector, id, EAGAIN);
 		return;
 	}
 	if ((dial = calloc(1, sizeof(*dial))) == NULL) {
-		dial_fail(dialler, id, ENOMEM);
+		dial_fail(connector, id, ENOMEM);
 		return;
 	}
-	dial->dialler = dialler;
+	dial->connector = connector;
 	dial->id = id;
-	LIST_INSERT_HEAD(&dialler->dials, dial, entry);
-	dialler->ndials++;
-	if ((dial->fd = dial_connect(dialler, to)) == -1 ||
-	    (dial->event = event_new(dialler->base, dial->fd, EV_WRITE,
+	LIST_INSERT_HEAD(&connector->dials, dial, entry);
+	connector->ndials++;
+	if ((dial->fd = dial_connect(connector, to)) == -1 ||
+	    (dial->event = event_new(connector->base, dial->fd, EV_WRITE,
 		 dial_finished, dial)) == NULL ||
 	    event_add(dial->event, &timeout) == -1) {
 		int error = errno;
 
 		dial_free(dial);
-		dial_fail(dialler, id, error);
+		dial_fail(connector, id, error);
 	}
 }
 
@@ -133,7 +134,7 @@ static void
 dial_free(struct dial *dial)
 {
 	LIST_REMOVE(dial, entry);
-	dial->dialler->ndials--;
+	dial->connector->ndials--;
 	if (dial->event != NULL)
 		event_free(dial->event);
 	if (dial->fd != -1)
@@ -145,7 +146,7 @@ static void
 dial_finished(evutil_socket_t fd, short what, void *arg)
 {
 	struct dial *dial = arg;
-	struct dialler *dialler = dial->dialler;
+	struct connector *connector = dial->connector;
 	struct sockaddr_in sin = {0};
 	struct endpoint local;
 	socklen_t len = sizeof(int);
@@ -163,19 +164,19 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 		dial->fd = -1; /* keep the socket open for done() */
 	dial_free(dial);
 	if (error != 0) {
-		dial_fail(dialler, id, error);
+		dial_fail(connector, id, error);
 		return;
 	}
 	local.addr = ntohl(sin.sin_addr.s_addr);
 	local.port = ntohs(sin.sin_port);
-	dialler->done(dialler->arg, id, fd, 0, local);
+	connector->done(connector->arg, id, fd, 0, local);
 }
 
 void
-dial_cancel_all(struct dialler *dialler)
+dial_cancel_all(struct connector *connector)
 {
 	struct dial *dial;
 
-	while ((dial = LIST_FIRST(&dialler->dials)) != NULL)
+	while ((dial = LIST_FIRST(&connector->dials)) != NULL)
 		dial_free(dial);
 }

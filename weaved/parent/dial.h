@@ -20,7 +20,7 @@
 #define DIAL_PER_S 256
 #define DIAL_TIMEOUT_S 10
 
-struct dialler;
+struct connector;
 
 /*
  * Called with the result of a dial. fd is the connected socket, which this
@@ -30,16 +30,16 @@ typedef void (*dial_done)(
     void *arg, uint32_t dial, int fd, int error, struct endpoint local);
 
 /* source: local address to dial from, or 0 to let the routes decide. */
-struct dialler *dial_new(
+struct connector *dial_new(
     struct event_base *base, uint32_t source, dial_done done, void *arg);
 /*
  * Dials a peer. "given" is true if the operator named this address. done() gets
  * the result, perhaps before this function returns. The error is EPERM if the
  * address is not allowed, and EAGAIN if there are too many attempts.
  */
-void dial_start(struct dialler *dialler, uint32_t dial, struct endpoint to,
+void dial_start(struct connector *connector, uint32_t dial, struct endpoint to,
     bool given, uint64_t now);
 /* Ends all attempts without calling done(), because the engine has ended. */
-void dial_cancel_all(struct dialler *dialler);
+void dial_cancel_all(struct connector *connector);
 
 #endif

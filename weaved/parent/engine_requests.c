@@ -20,7 +20,7 @@ parent_handle_dial(void *arg, struct imsg *imsg)
 
 	to.addr = message->addr;
 	to.port = message->port;
-	dial_start(parent.dialler, message->dial, to,
+	dial_start(parent.connector, message->dial, to,
 	    targets_gave(&parent.targets, to.addr), proc_now());
 }
 

@@ -7,10 +7,10 @@
 #include "common/log.h"
 #include "weaved/parent/logging.h"
 
-static void output_stderr(void *, enum log_level, const char *);
-static void output_journal(void *, enum log_level, const char *);
-static void output_syslog(void *, enum log_level, const char *);
-static void output_both(void *, enum log_level, const char *);
+static void logging_stderr(void *, enum log_level, const char *);
+static void logging_journal(void *, enum log_level, const char *);
+static void logging_syslog(void *, enum log_level, const char *);
+static void logging_both(void *, enum log_level, const char *);
 
 static const int priorities[] = {
     [LOGLEVEL_DEBUG] = LOG_DEBUG,
@@ -20,7 +20,7 @@ static const int priorities[] = {
 };
 
 static void
-output_stderr(void *arg, enum log_level level, const char *line)
+logging_stderr(void *arg, enum log_level level, const char *line)
 {
 	struct timespec now;
 	struct tm tm;
@@ -34,41 +34,41 @@ output_stderr(void *arg, enum log_level level, const char *line)
 }
 
 static void
-output_journal(void *arg, enum log_level level, const char *line)
+logging_journal(void *arg, enum log_level level, const char *line)
 {
 	dprintf(STDERR_FILENO, "<%d>%s\n", priorities[level], line);
 }
 
 static void
-output_syslog(void *arg, enum log_level level, const char *line)
+logging_syslog(void *arg, enum log_level level, const char *line)
 {
 	syslog(priorities[level], "%s", line);
 }
 
 static void
-output_both(void *arg, enum log_level level, const char *line)
+logging_both(void *arg, enum log_level level, const char *line)
 {
-	output_stderr(arg, level, line);
-	output_syslog(arg, level, line);
+	logging_stderr(arg, level, line);
+	logging_syslog(arg, level, line);
 }
 
 void
-output_to_stderr(void)
+logging_to_stderr(void)
 {
 	log_init(
-	    getenv("JOURNAL_STREAM") != NULL ? output_journal : output_stderr,
+	    getenv("JOURNAL_STREAM") != NULL ? logging_journal : logging_stderr,
 	    NULL);
 }
 
 void
-output_to_both(void)
+logging_to_both(void)
 {
 	openlog("weaved", LOG_PID | LOG_NDELAY, LOG_DAEMON);
-	log_init(output_both, NULL);
+	log_init(logging_both, NULL);
 }
 
 void
-output_to_syslog(void)
+logging_to_syslog(void)
 {
-	log_init(output_syslog, NULL);
+	log_init(logging_syslog, NULL);
 }

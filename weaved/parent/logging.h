@@ -9,17 +9,17 @@
  * reads standard error (JOURNAL_STREAM is set), each line has its priority
  * instead.
  */
-void output_to_stderr(void);
+void logging_to_stderr(void);
 /*
  * Logs to both standard error and syslog. A daemon that will go to the
  * background does this until it has started: its user reads standard error, and
  * everybody else can see in syslog why it did not start.
  */
-void output_to_both(void);
+void logging_to_both(void);
 /*
- * From now on, logs only to syslog. Call this after output_to_both(), once
+ * From now on, logs only to syslog. Call this after logging_to_both(), once
  * nobody reads standard error any more.
  */
-void output_to_syslog(void);
+void logging_to_syslog(void);
 
 #endif

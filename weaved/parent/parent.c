@@ -1,3 +1,4 @@
+/* Starts and ends the daemon, and loads and reloads its configuration. */
 #include <errno.h>
 #include <pwd.h>
 #include <signal.h>
@@ -417,7 +418,7 @@ parent_run(void)
 
 	signal(SIGPIPE, SIG_IGN);
 	if ((parent.base = event_base_new()) == NULL ||
-	    (parent.dialler = dial_new(parent.base, parent.conf->listen,
+	    (parent.connector = dial_new(parent.base, parent.conf->listen,
 		 parent_dialled, NULL)) == NULL)
 		fatal("cannot start the event loop");
 	rotation_driver_start();
@@ -467,9 +468,9 @@ parent_main(const struct parent_options *options)
 	parent.options = options;
 	TAILQ_INIT(&parent.targets);
 	if (options->foreground)
-		output_to_stderr();
+		logging_to_stderr();
 	else
-		output_to_both();
+		logging_to_both();
 	log_set_origin(proc_name(PROC_PARENT));
 	if (!parent_prepare(options))
 		return 1;

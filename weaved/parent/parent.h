@@ -1,7 +1,7 @@
 /*
  * The parent process. It holds the passwords, opens all sockets and devices,
- * and starts and supervises the children. It never parses data that a peer or
- * client wrote.
+ * and starts and supervises the children. Of what a peer or client wrote it
+ * reads only fields of fixed size.
  */
 #ifndef PARENT_PARENT_H
 #define PARENT_PARENT_H

@@ -27,7 +27,7 @@ struct parent {
 	struct conf *conf;
 	struct kx2 *keys;
 	struct state *state;
-	struct dialler *dialler;
+	struct connector *connector;
 	struct descriptors fds;
 	struct targets targets;
 	struct endpoint neighbours[NEIGHBOURS_MAX];
