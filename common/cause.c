@@ -8,27 +8,42 @@ struct row {
 	const char *word; /* the cause's word in metrics */
 	enum cause_topic topic;
 	const char *sentence;
-	const char *sentence1; /* the cause's sentence in control protocol 1 */
 	const char *advice;
 };
 
-/*
- * "make check CAUSES=altered" replaces the sentence of every cause, to find
- * tests that compare sentences instead of causes.
- */
-#ifdef CAUSES_ALTERED
-#define SENTENCE(name, sentence) "altered " #name " (%s) (%s) (%s)"
-#else
-#define SENTENCE(name, sentence) sentence
-#endif
-
-#define CHANGED(number, name, word, topic, sentence, sentence1, advice)        \
-	[number] = {#word, TOPIC_##topic, SENTENCE(name, sentence), sentence1, \
-	    advice},
+#define ROW(number, name, word, topic, sentence, advice) \
+	[number] = {#word, TOPIC_##topic, sentence, advice},
 
 static const struct row rows[CAUSE_MAX] = {
-    [CAUSE_NONE] = {"other", TOPIC_NONE, "", "", ""},
+    [CAUSE_NONE] = {"other", TOPIC_NONE, "", ""},
 #include "common/cause_table.h"
+};
+
+/*
+ * Control protocol 1 has no numbers for causes. These phrases of its daemons
+ * identify the causes on which a client acts; the first match counts. Its
+ * clients search for those up to "password" in the sentences of today.
+ */
+static const struct {
+	const char *text;
+	enum cause cause;
+} phrases[] = {
+    {"connection limit", CAUSE_LIMIT},
+    {"names collision", CAUSE_NAME},
+    {"UDP heartbeat", CAUSE_OVERLAY},
+    {"possible downgrade", CAUSE_DOWNGRADE},
+    {"incompatible versions", CAUSE_VERSIONS},
+    {"too many failed handshakes", CAUSE_FAILURES},
+    {"not set here", CAUSE_PASSWORD_THERE},
+    {"not at the peer", CAUSE_PASSWORD_HERE},
+    {"password", CAUSE_PASSWORD},
+    {"ourself", CAUSE_OURSELF},
+    {"multiple connections to", CAUSE_DUPLICATE},
+    {"a neighbour that is connected", CAUSE_NEIGHBOUR},
+    {"is no subnet of the range", CAUSE_IPAM_SUBNET},
+    {"is not exposed", CAUSE_NOT_EXPOSED},
+    {"done, but it can not be kept", CAUSE_NOT_SAVED},
+    {"netcfg ended", CAUSE_NETCFG_ENDED},
 };
 
 /* Numbers in the gaps between the parts of the table have no cause. */
@@ -96,47 +111,15 @@ reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX])
 	    row_of(reason->cause)->sentence, reason->detail, buf);
 }
 
-const char *
-reason_text1(const struct reason *reason, char buf[CAUSE_TEXT_MAX])
-{
-	return cause_print(
-	    row_of(reason->cause)->sentence1, reason->detail, buf);
-}
-
-/*
- * Returns true if "text" equals "sentence" after each %s in "sentence" is
- * replaced by some string.
- */
-static bool
-fits(const char *sentence, const char *text)
-{
-	const char *place = strstr(sentence, "%s");
-	size_t before;
-
-	if (place == NULL)
-		return strcmp(sentence, text) == 0;
-	before = (size_t)(place - sentence);
-	if (strncmp(sentence, text, before) != 0)
-		return false;
-	for (text += before; !fits(place + 2, text); text++)
-		if (*text == '\0')
-			return false;
-	return true;
-}
-
 enum cause
 cause_find1(const char *text)
 {
-	/* CAUSE_OTHER fits every text, so prefer any other cause that fits. */
-	enum cause best = CAUSE_OTHER;
-
 	if (text[0] == '\0')
 		return CAUSE_NONE;
-	for (unsigned i = 1; i < CAUSE_MAX; i++)
-		if (is_known((enum cause)i) && fits(rows[i].sentence1, text) &&
-		    strlen(rows[i].sentence1) > strlen(rows[best].sentence1))
-			best = (enum cause)i;
-	return best;
+	for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
+		if (strstr(text, phrases[i].text) != NULL)
+			return phrases[i].cause;
+	return CAUSE_OTHER;
 }
 
 enum cause

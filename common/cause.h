@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 /* clang-format off */
-#define CHANGED(number, name, ...) CAUSE_##name = number,
+#define ROW(number, name, ...) CAUSE_##name = number,
 
 enum cause {
 	CAUSE_NONE = 0,
@@ -80,14 +80,8 @@ enum cause_topic cause_topic(enum cause cause);
 const char *cause_advice(enum cause cause);
 
 /*
- * Returns the sentence that describes the cause in control protocol 1, with the
- * details filled in. This protocol sends no numbers for causes. Its clients
- * recognise a cause by its sentence, so these sentences never change.
- */
-const char *reason_text1(const struct reason *reason, char buf[CAUSE_TEXT_MAX]);
-/*
- * Returns the cause that control protocol 1 describes by this sentence, or
- * CAUSE_OTHER if the sentence is unknown.
+ * Returns the cause of a sentence from a daemon of control protocol 1, or
+ * CAUSE_OTHER if no client acts on that cause.
  */
 enum cause cause_find1(const char *text);
 

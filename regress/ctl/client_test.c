@@ -283,7 +283,7 @@ serve_refusal(int fd)
 static void
 serve_refusal1(int fd)
 {
-	const struct ctl_end end = {1, "host1 is this host itself"};
+	const struct ctl_end end = {1, "10.32.0.1/12 is not exposed"};
 	uint32_t id = greet(fd);
 
 	put(fd, CTL_END, id, &end, sizeof(end));
@@ -293,7 +293,8 @@ serve_refusal1(int fd)
 static void
 serve_refusal2(int fd)
 {
-	const struct ctl_cause cause = {CAUSE_THIS_HOST, CTL_END, "new words"};
+	const struct ctl_cause cause = {
+	    CAUSE_NOT_EXPOSED, CTL_END, "new words"};
 	const struct ctl_end end = {1, "new words"};
 	uint32_t id = greet(fd);
 
@@ -467,7 +468,7 @@ ATF_TC_BODY(refusal, tc)
 		ATF_CHECK_EQ(-1,
 		    ctlclient_ask(
 			link, CTL_RELOAD, NULL, 0, NULL, NULL, error));
-		ATF_CHECK_EQ(CAUSE_THIS_HOST, ctlclient_refusal(link));
+		ATF_CHECK_EQ(CAUSE_NOT_EXPOSED, ctlclient_refusal(link));
 		ctlclient_close(link);
 		daemon_stop(pid);
 	}

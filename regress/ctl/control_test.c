@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/causes.h"
 #include "common/cause.h"
 #include "common/ctl.h"
 #include "common/imsg.h"
@@ -465,7 +466,7 @@ ATF_TC_BODY(version, tc)
 	world_run(&world);
 	peer_expect_end1(&peer,
 	    "the client speaks control protocol 3, weaved " VERSION
-	    " speaks 2");
+	    " speaks 2; upgrade the older program");
 	ATF_CHECK(peer_closed(&peer));
 	ATF_CHECK_EQ(0, world_watched(&world));
 	imsgbuf_free(peer.buf);
@@ -473,8 +474,8 @@ ATF_TC_BODY(version, tc)
 }
 
 /*
- * Clients of control protocol 1 get causes as sentences that never change, not
- * as numbers. They get only the kinds of rows that they know.
+ * Clients of control protocol 1 get causes as sentences, not as numbers. They
+ * get only the kinds of rows that they know.
  */
 ATF_TC_WITHOUT_HEAD(causes);
 ATF_TC_BODY(causes, tc)
@@ -510,8 +511,7 @@ ATF_TC_BODY(causes, tc)
 		if (version == 1) {
 			peer_send(&peer, CTL_SHOW, 10, &none, sizeof(none));
 			world_run(&world);
-			peer_expect_end1(
-			    &peer, "there is no such part to show");
+			peer_expect_end1(&peer, cause_words(CAUSE_NO_PART));
 		}
 		imsgbuf_free(peer.buf);
 		clients_free(world.clients);

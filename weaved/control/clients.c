@@ -525,16 +525,11 @@ client_end(struct clients *clients, struct client *client, uint32_t id,
 	struct ctl_end end = {.status = refused};
 	struct ctl_cause cause = {.cause = why->cause, .of = CTL_END};
 
-	if (client->version < CTL_VERSION)
-		reason_text1(why, end.text);
-	else {
-		reason_text(why, end.text);
-		memcpy(cause.text, end.text, sizeof(cause.text));
-		if (refused &&
-		    !client_send(clients, client, CTL_CAUSE, id, &cause,
-			sizeof(cause), now))
-			return false;
-	}
+	memcpy(cause.text, reason_text(why, end.text), sizeof(cause.text));
+	if (refused && client->version > CTL_VERSION_OLD &&
+	    !client_send(
+		clients, client, CTL_CAUSE, id, &cause, sizeof(cause), now))
+		return false;
 	return client_send(
 	    clients, client, CTL_END, id, &end, sizeof(end), now);
 }

@@ -138,7 +138,7 @@ engine_show_status(void)
 			continue;
 		if (status.warning[0] != '\0')
 			strlcat(status.warning, "; ", sizeof(status.warning));
-		strlcat(status.warning, reason_text1(&engine.warnings[i], text),
+		strlcat(status.warning, reason_text(&engine.warnings[i], text),
 		    sizeof(status.warning));
 	}
 	engine_emit(NULL, CTL_STATUS, &status, sizeof(status));
@@ -157,7 +157,7 @@ engine_show_status(void)
 
 		if (engine.warnings[i].cause == CAUSE_NONE)
 			continue;
-		reason_text1(&engine.warnings[i], row.text);
+		reason_text(&engine.warnings[i], row.text);
 		engine_emit(NULL, CTL_WARNING, &row, sizeof(row));
 		engine_explain(CTL_WARNING, &engine.warnings[i]);
 	}

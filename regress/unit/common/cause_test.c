@@ -1,6 +1,6 @@
 /*
  * Tests common/cause_table.h, which lists the causes of failures, and the
- * sentences by which clients and daemons of control protocol 1 recognise these
+ * phrases by which clients and daemons of control protocol 1 recognise these
  * causes.
  */
 #include <atf-c.h>
@@ -10,7 +10,7 @@
 
 /*
  * weavectl 0.1.0 chooses its advice by words that it finds in the daemon's
- * messages, so control protocol 1 must keep these words.
+ * messages, so the sentences must keep these words.
  */
 ATF_TC_WITHOUT_HEAD(old_client);
 ATF_TC_BODY(old_client, tc)
@@ -35,42 +35,42 @@ ATF_TC_BODY(old_client, tc)
 	    {CAUSE_PASSWORD_HERE, "not at the peer"},
 	    {CAUSE_FAILURES, "too many failed handshakes"},
 	    {CAUSE_REFUSED_A_WHILE, "too many failed handshakes"},
-	    {CAUSE_FAILURES_PEER, "too many failed handshakes"},
-	    {CAUSE_OURSELF, "ourself"}};
+	    {CAUSE_FAILURES_PEER, "too many failed handshakes"}};
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
 		reason_set_detail(&reason, known[i].cause, "detail");
 		ATF_CHECK_MSG(
-		    strstr(reason_text1(&reason, text), known[i].words) != NULL,
+		    strstr(reason_text(&reason, text), known[i].words) != NULL,
 		    "%s", text);
 	}
 }
 
-/*
- * An old daemon does not send the cause, only its sentence, by which the client
- * looks up the cause. Some causes share a sentence, so the client may find
- * another cause than the daemon meant, but only one with the same sentence.
- */
+/* A daemon of control protocol 1 sends these sentences, and no numbers. */
 ATF_TC_WITHOUT_HEAD(old_daemon);
 ATF_TC_BODY(old_daemon, tc)
 {
-	char text[CAUSE_TEXT_MAX], again[CAUSE_TEXT_MAX];
-	struct reason reason;
+	static const struct {
+		enum cause cause;
+		const char *text;
+	} known[] = {{CAUSE_LIMIT, "connection limit reached (3)"},
+	    {CAUSE_PASSWORD, "password mismatch (or another mesh name)"},
+	    {CAUSE_PASSWORD_HERE, "password set here, but not at the peer"},
+	    {CAUSE_PASSWORD_THERE, "password not set here, but at the peer"},
+	    {CAUSE_OURSELF, "cannot connect to ourself"},
+	    {CAUSE_IPAM_SUBNET,
+		"10.33.0.0/24 is no subnet of the range 10.32.0.0/24, or "
+		"longer than /30"},
+	    {CAUSE_NOT_EXPOSED, "10.32.0.1/12 is not exposed"},
+	    {CAUSE_NOT_SAVED, "done, but it can not be kept on disk"},
+	    {CAUSE_NETCFG_ENDED, "netcfg ended, try again"},
+	    {CAUSE_OTHER, "the state of IPAM can not be kept on disk: full"},
+	    {CAUSE_OTHER, "connect: no route to host"}, {CAUSE_NONE, ""}};
 
-	for (unsigned i = 1; i < CAUSE_MAX; i++) {
-		reason_set_detail(&reason, (enum cause)i, "detail");
-		reason_text1(&reason, text);
-		reason_set_detail(&reason, cause_find1(text), "detail");
-		ATF_CHECK_STREQ(text, reason_text1(&reason, again));
-	}
-	ATF_CHECK_EQ(CAUSE_LIMIT, cause_find1("connection limit reached (3)"));
-	ATF_CHECK_EQ(CAUSE_IPAM_SUBNET,
-	    cause_find1("10.33.0.0/24 is no subnet of the range 10.32.0.0/24, "
-			"or longer than /30"));
-	ATF_CHECK_EQ(CAUSE_OTHER, cause_find1("connect: no route to host"));
-	ATF_CHECK_EQ(CAUSE_NONE, cause_find1(""));
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		ATF_CHECK_EQ_MSG(known[i].cause, cause_find1(known[i].text),
+		    "%s", known[i].text);
 }
 
 /* Tabs separate details. The last detail may contain tabs itself. */
@@ -80,21 +80,15 @@ ATF_TC_BODY(details, tc)
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
-	reason_set_detail(&reason, CAUSE_IPAM_CONSENSUS, "2\t1");
-	ATF_CHECK_STREQ("no ring yet: awaiting consensus (quorum: 2, known: 1)",
-	    reason_text1(&reason, text));
-	reason_set_detail(&reason, CAUSE_IPAM_CONSENSUS, "2\t1\tx");
-	ATF_CHECK_STREQ(
-	    "no ring yet: awaiting consensus (quorum: 2, known: 1\tx)",
-	    reason_text1(&reason, text));
-	reason_set_detail(&reason, CAUSE_IPAM_CONSENSUS, "2");
-	ATF_CHECK_STREQ("no ring yet: awaiting consensus (quorum: 2, known: )",
-	    reason_text1(&reason, text));
+	ATF_CHECK_STREQ("2 of 1", cause_print("%s of %s", "2\t1", text));
+	ATF_CHECK_STREQ("2 of 1\tx", cause_print("%s of %s", "2\t1\tx", text));
+	ATF_CHECK_STREQ("2 of ", cause_print("%s of %s", "2", text));
+	reason_set(&reason, CAUSE_IPAM_CONSENSUS);
 	memset(reason.detail, 'x', sizeof(reason.detail));
 	ATF_CHECK(!reason_valid(&reason));
 	reason.detail[sizeof(reason.detail) - 1] = '\0';
 	ATF_CHECK(reason_valid(&reason));
-	ATF_CHECK_EQ(CAUSE_TEXT_MAX - 1, strlen(reason_text1(&reason, text)));
+	ATF_CHECK_EQ(CAUSE_TEXT_MAX - 1, strlen(reason_text(&reason, text)));
 }
 
 ATF_TC_WITHOUT_HEAD(rows);

@@ -196,7 +196,7 @@ show_failure(const struct show *show, struct ctl_connection *row,
 	char text[CAUSE_TEXT_MAX];
 
 	neighbour_print(
-	    row->cause, sizeof(row->cause), reason_text1(reason, text));
+	    row->cause, sizeof(row->cause), reason_text(reason, text));
 	show->emit(show->arg, CTL_CONNECTION, row, sizeof(*row));
 	if (reason->cause == CAUSE_NONE)
 		return;
@@ -460,7 +460,7 @@ show_warning(const struct show *show, const struct reason *warning)
 	struct ctl_cause cause = {.cause = warning->cause, .of = CTL_WARNING};
 	struct ctl_warning row;
 
-	reason_text1(warning, row.text);
+	reason_text(warning, row.text);
 	reason_text(warning, cause.text);
 	show->emit(show->arg, CTL_WARNING, &row, sizeof(row));
 	show->emit(show->arg, CTL_CAUSE, &cause, sizeof(cause));
