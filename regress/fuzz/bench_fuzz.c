@@ -13,7 +13,7 @@ static void fuzz_send(void *, uint64_t, const uint8_t *, size_t, uint64_t);
 static bool fuzz_busy(void *);
 static uint64_t fuzz_clock(void *);
 
-static const struct probe_ops ops = {fuzz_send, fuzz_busy, fuzz_clock};
+static const struct bench_ops ops = {fuzz_send, fuzz_busy, fuzz_clock};
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -21,9 +21,9 @@ static void
 fuzz_send(
     void *arg, uint64_t peer, const uint8_t *data, size_t len, uint64_t now)
 {
-	struct probe_frame frame;
+	struct bench_frame frame;
 
-	if (peer != PEER || !probe_decode(data, len, &frame))
+	if (peer != PEER || !bench_decode(data, len, &frame))
 		abort();
 }
 
@@ -43,26 +43,26 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	uint64_t now = 1000;
-	struct probe *probe = probe_new(&ops, &now);
+	struct bench *bench = bench_new(&ops, &now);
 	struct ctl_bench_result row;
 	size_t part;
 
-	if (probe == NULL)
+	if (bench == NULL)
 		return 0;
-	probe_start(probe, PEER, 0, 100, 1, 1, now);
+	bench_start(bench, PEER, 0, 100, 1, 1, now);
 	while (len > 0) {
 		part = *data++;
 		len--;
 		if (part > len)
 			part = len;
-		probe_receive(probe, PEER, data, part, now);
+		bench_receive(bench, PEER, data, part, now);
 		data += part;
 		len -= part;
-		probe_tick(probe, now += 20);
+		bench_tick(bench, now += 20);
 	}
-	probe_tick(probe, now + 2000);
-	if (probe_result(probe, &row) && row.received > row.sent)
+	bench_tick(bench, now + 2000);
+	if (bench_result(bench, &row) && row.received > row.sent)
 		abort();
-	probe_free(probe);
+	bench_free(bench);
 	return 0;
 }

@@ -20,8 +20,9 @@ struct search {
 
 static bool search_matches(const struct search *, uint64_t, const char *);
 static void search_row(void *, uint32_t, const void *, size_t);
-static enum cause bench_find(const char *, struct ctl_connection *, uint64_t);
-static enum cause bench_start(const struct ctl_bench *);
+static enum cause find_neighbour(
+    const char *, struct ctl_connection *, uint64_t);
+static enum cause start_measuring(const struct ctl_bench *);
 
 static bool
 search_matches(const struct search *search, uint64_t name, const char *nickname)
@@ -56,7 +57,7 @@ search_row(void *arg, uint32_t type, const void *row, size_t len)
  * possible.
  */
 static enum cause
-bench_find(const char *text, struct ctl_connection *peer, uint64_t now)
+find_neighbour(const char *text, struct ctl_connection *peer, uint64_t now)
 {
 	struct search search = {.text = text};
 
@@ -77,7 +78,7 @@ bench_find(const char *text, struct ctl_connection *peer, uint64_t now)
 }
 
 static enum cause
-bench_start(const struct ctl_bench *bench)
+start_measuring(const struct ctl_bench *bench)
 {
 	uint64_t session, now = proc_now();
 	struct ctl_connection peer;
@@ -85,11 +86,11 @@ bench_start(const struct ctl_bench *bench)
 
 	if (engine.mesh == NULL)
 		return CAUSE_STARTING;
-	if ((cause = bench_find(bench->peer, &peer, now)) != CAUSE_NONE)
+	if ((cause = find_neighbour(bench->peer, &peer, now)) != CAUSE_NONE)
 		return cause;
 	randombytes_buf(&session, sizeof(session));
 	cause =
-	    overlay_probe_start(engine.overlay, peer.peer, session, bench, now);
+	    overlay_bench_start(engine.overlay, peer.peer, session, bench, now);
 	if (cause == CAUSE_NONE)
 		memcpy(engine.bench_nickname, peer.nickname,
 		    sizeof(engine.bench_nickname));
@@ -103,7 +104,7 @@ engine_handle_bench(void *arg, struct imsg *imsg)
 	struct reason why;
 
 	bench->peer[sizeof(bench->peer) - 1] = '\0';
-	reason_set_detail(&why, bench_start(bench), "%s", bench->peer);
+	reason_set_detail(&why, start_measuring(bench), "%s", bench->peer);
 	if (why.cause != CAUSE_NONE)
 		engine_end(imsg->hdr.id, &why);
 	else
@@ -117,7 +118,7 @@ engine_bench_finish(void)
 	uint32_t id = engine.bench_id;
 	struct ctl_bench_result row;
 
-	if (id == 0 || !overlay_probe_result(engine.overlay, &row))
+	if (id == 0 || !overlay_bench_result(engine.overlay, &row))
 		return;
 	engine.bench_id = 0;
 	if (row.sent == 0) {
@@ -136,5 +137,5 @@ engine_bench_cancel(void)
 	if (engine.bench_id == 0)
 		return;
 	engine.bench_id = 0;
-	overlay_probe_cancel(engine.overlay);
+	overlay_bench_cancel(engine.overlay);
 }

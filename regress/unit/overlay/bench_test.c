@@ -18,7 +18,7 @@ struct flying {
 	uint64_t arrives; /* us */
 	uint64_t from;
 	size_t len;
-	uint8_t data[PROBE_FRAME_MIN];
+	uint8_t data[BENCH_FRAME_MIN];
 };
 
 /*
@@ -34,8 +34,8 @@ struct path {
 	size_t first;
 	size_t count;
 	struct flying flying[PATH_MAX_FRAMES];
-	struct probe *a;
-	struct probe *b;
+	struct bench *a;
+	struct bench *b;
 };
 
 static void path_put(struct path *, uint64_t, const uint8_t *, size_t);
@@ -47,7 +47,7 @@ static void path_free(struct path *);
 static void path_step(struct path *);
 static struct ctl_bench_result path_measure(struct path *, uint32_t, uint32_t);
 
-static const struct probe_ops ops = {path_send, path_busy, path_clock};
+static const struct bench_ops ops = {path_send, path_busy, path_clock};
 
 static void
 path_put(struct path *path, uint64_t from, const uint8_t *data, size_t len)
@@ -95,8 +95,8 @@ path_new(unsigned room)
 	ATF_REQUIRE(path != NULL);
 	path->us = 5000000;
 	path->room_max = room;
-	path->a = probe_new(&ops, path);
-	path->b = probe_new(&ops, path);
+	path->a = bench_new(&ops, path);
+	path->b = bench_new(&ops, path);
 	ATF_REQUIRE(path->a != NULL && path->b != NULL);
 	return path;
 }
@@ -104,8 +104,8 @@ path_new(unsigned room)
 static void
 path_free(struct path *path)
 {
-	probe_free(path->a);
-	probe_free(path->b);
+	bench_free(path->a);
+	bench_free(path->b);
 	free(path);
 }
 
@@ -124,10 +124,10 @@ path_step(struct path *path)
 
 		path->first = (path->first + 1) % PATH_MAX_FRAMES;
 		path->count--;
-		probe_receive(copy.from == PEER_A ? path->b : path->a,
+		bench_receive(copy.from == PEER_A ? path->b : path->a,
 		    copy.from, copy.data, copy.len, now);
 	}
-	probe_tick(path->a, now);
+	bench_tick(path->a, now);
 	path->us += 100;
 }
 
@@ -137,35 +137,35 @@ path_measure(struct path *path, uint32_t seconds, uint32_t mbits)
 	struct ctl_bench_result row;
 	uint64_t end = path->us + (seconds + 1) * UINT64_C(1000000);
 
-	ATF_REQUIRE(probe_start(
+	ATF_REQUIRE(bench_start(
 	    path->a, PEER_B, SESSION, FRAME, seconds, mbits, path->us / 1000));
-	ATF_CHECK(!probe_start(
+	ATF_CHECK(!bench_start(
 	    path->a, PEER_B, SESSION, FRAME, seconds, mbits, path->us / 1000));
-	while (!probe_result(path->a, &row)) {
+	while (!bench_result(path->a, &row)) {
 		ATF_REQUIRE(path->us < end);
 		path_step(path);
 	}
-	ATF_CHECK(!probe_result(path->a, &row));
-	ATF_CHECK_EQ(UINT64_MAX, probe_tick(path->a, path->us / 1000));
+	ATF_CHECK(!bench_result(path->a, &row));
+	ATF_CHECK_EQ(UINT64_MAX, bench_tick(path->a, path->us / 1000));
 	return row;
 }
 
 ATF_TC_WITHOUT_HEAD(codec);
 ATF_TC_BODY(codec, tc)
 {
-	const struct probe_frame frame = {
-	    PROBE_ECHO, true, 1, 2, 3, 4, UINT64_C(0x0102030405060708)};
-	struct probe_frame back;
-	uint8_t bytes[PROBE_FRAME_MIN];
+	const struct bench_frame frame = {
+	    BENCH_ECHO, true, 1, 2, 3, 4, UINT64_C(0x0102030405060708)};
+	struct bench_frame back;
+	uint8_t bytes[BENCH_FRAME_MIN];
 	const uint8_t tail[] = {1, 2, 3, 4, 5, 6, 7, 8};
 
-	probe_encode(&frame, bytes);
-	ATF_CHECK(probe_is(bytes, sizeof(bytes)));
+	bench_encode(&frame, bytes);
+	ATF_CHECK(bench_is_frame(bytes, sizeof(bytes)));
 	/* The destination is a locally administered unicast address. */
 	ATF_CHECK_EQ(2, bytes[0] & 3);
 	ATF_CHECK_EQ(0, memcmp(bytes + 62, tail, sizeof(tail)));
-	ATF_REQUIRE(probe_decode(bytes, sizeof(bytes), &back));
-	ATF_CHECK_EQ(PROBE_ECHO, back.kind);
+	ATF_REQUIRE(bench_decode(bytes, sizeof(bytes), &back));
+	ATF_CHECK_EQ(BENCH_ECHO, back.kind);
 	ATF_CHECK(back.asks);
 	ATF_CHECK_EQ(1, back.session);
 	ATF_CHECK_EQ(2, back.sequence);
@@ -173,16 +173,16 @@ ATF_TC_BODY(codec, tc)
 	ATF_CHECK_EQ(4, back.frames);
 	ATF_CHECK_EQ(frame.bytes, back.bytes);
 	for (size_t len = 0; len < sizeof(bytes); len++)
-		ATF_CHECK(!probe_decode(bytes, len, &back));
+		ATF_CHECK(!bench_decode(bytes, len, &back));
 	for (size_t i = 0; i < 20; i++) {
 		bytes[i] ^= 0x40;
 		ATF_CHECK_MSG(
-		    !probe_decode(bytes, sizeof(bytes), &back), "byte %zu", i);
+		    !bench_decode(bytes, sizeof(bytes), &back), "byte %zu", i);
 		bytes[i] ^= 0x40;
 	}
-	ATF_CHECK(!probe_is(bytes, 13));
+	ATF_CHECK(!bench_is_frame(bytes, 13));
 	bytes[5]++;
-	ATF_CHECK(!probe_is(bytes, sizeof(bytes)));
+	ATF_CHECK(!bench_is_frame(bytes, sizeof(bytes)));
 }
 
 ATF_TC_WITHOUT_HEAD(limits);
@@ -190,13 +190,13 @@ ATF_TC_BODY(limits, tc)
 {
 	struct path *path = path_new(1000);
 
-	ATF_CHECK(!probe_start(path->a, 1, 1, FRAME, 0, 1, 1));
-	ATF_CHECK(!probe_start(path->a, 1, 1, FRAME, 31, 1, 1));
-	ATF_CHECK(!probe_start(path->a, 1, 1, FRAME, 1, 0, 1));
-	ATF_CHECK(!probe_start(path->a, 1, 1, FRAME, 1, 1001, 1));
-	ATF_CHECK(!probe_start(path->a, 1, 1, PROBE_FRAME_MIN - 1, 1, 1, 1));
-	ATF_CHECK(!probe_start(path->a, 1, 1, PROBE_FRAME_MAX + 1, 1, 1, 1));
-	ATF_CHECK(!probe_running(path->a));
+	ATF_CHECK(!bench_start(path->a, 1, 1, FRAME, 0, 1, 1));
+	ATF_CHECK(!bench_start(path->a, 1, 1, FRAME, 31, 1, 1));
+	ATF_CHECK(!bench_start(path->a, 1, 1, FRAME, 1, 0, 1));
+	ATF_CHECK(!bench_start(path->a, 1, 1, FRAME, 1, 1001, 1));
+	ATF_CHECK(!bench_start(path->a, 1, 1, BENCH_FRAME_MIN - 1, 1, 1, 1));
+	ATF_CHECK(!bench_start(path->a, 1, 1, BENCH_FRAME_MAX + 1, 1, 1, 1));
+	ATF_CHECK(!bench_running(path->a));
 	path_free(path);
 }
 
@@ -222,7 +222,7 @@ ATF_TC_BODY(wide, tc)
 }
 
 /*
- * On a slow path, lost frames show the probe how much the path can carry, and
+ * On a slow path, lost frames show the sender how much the path can carry, and
  * the path is not overloaded for long.
  */
 ATF_TC_WITHOUT_HEAD(narrow);
@@ -263,7 +263,7 @@ ATF_TC_BODY(yields, tc)
 
 	path->busy = true;
 	path_measure(path, 1, 1000);
-	ATF_CHECK(path->sent < 100 * PROBE_FRAME_MIN);
+	ATF_CHECK(path->sent < 100 * BENCH_FRAME_MIN);
 	path_free(path);
 }
 
@@ -273,11 +273,11 @@ ATF_TC_BODY(cancelled, tc)
 	struct path *path = path_new(1000);
 	struct ctl_bench_result row;
 
-	ATF_REQUIRE(probe_start(path->a, PEER_B, SESSION, FRAME, 1, 1, 1));
-	probe_cancel(path->a);
-	ATF_CHECK(!probe_running(path->a));
-	ATF_CHECK(!probe_result(path->a, &row));
-	ATF_CHECK_EQ(UINT64_MAX, probe_tick(path->a, 2));
+	ATF_REQUIRE(bench_start(path->a, PEER_B, SESSION, FRAME, 1, 1, 1));
+	bench_cancel(path->a);
+	ATF_CHECK(!bench_running(path->a));
+	ATF_CHECK(!bench_result(path->a, &row));
+	ATF_CHECK_EQ(UINT64_MAX, bench_tick(path->a, 2));
 	path_free(path);
 }
 
@@ -289,26 +289,26 @@ ATF_TC_WITHOUT_HEAD(bounded_answers);
 ATF_TC_BODY(bounded_answers, tc)
 {
 	struct path *path = path_new(PATH_MAX_FRAMES);
-	struct probe_frame frame = {.kind = PROBE_DATA, .asks = true};
-	uint8_t bytes[PROBE_FRAME_MIN];
+	struct bench_frame frame = {.kind = BENCH_DATA, .asks = true};
+	uint8_t bytes[BENCH_FRAME_MIN];
 
 	path->room = PATH_MAX_FRAMES;
-	for (int i = 0; i < 3 * PROBE_ECHOES; i++) {
-		probe_encode(&frame, bytes);
-		probe_receive(path->b, PEER_A, bytes, sizeof(bytes), 5000);
+	for (int i = 0; i < 3 * BENCH_ECHOES; i++) {
+		bench_encode(&frame, bytes);
+		bench_receive(path->b, PEER_A, bytes, sizeof(bytes), 5000);
 	}
-	ATF_CHECK_EQ(PROBE_ECHOES, path->count);
+	ATF_CHECK_EQ(BENCH_ECHOES, path->count);
 	path->count = 0;
-	for (int i = 0; i < 2 * PROBE_SESSIONS; i++) {
+	for (int i = 0; i < 2 * BENCH_SESSIONS; i++) {
 		frame.session++;
-		probe_encode(&frame, bytes);
-		probe_receive(path->b, PEER_A, bytes, sizeof(bytes), 6000);
+		bench_encode(&frame, bytes);
+		bench_receive(path->b, PEER_A, bytes, sizeof(bytes), 6000);
 	}
-	ATF_CHECK_EQ(PROBE_SESSIONS - 1, path->count);
-	frame.kind = PROBE_ECHO;
-	probe_encode(&frame, bytes);
-	probe_receive(path->b, PEER_A, bytes, sizeof(bytes), 7000);
-	ATF_CHECK_EQ(PROBE_SESSIONS - 1, path->count);
+	ATF_CHECK_EQ(BENCH_SESSIONS - 1, path->count);
+	frame.kind = BENCH_ECHO;
+	bench_encode(&frame, bytes);
+	bench_receive(path->b, PEER_A, bytes, sizeof(bytes), 7000);
+	ATF_CHECK_EQ(BENCH_SESSIONS - 1, path->count);
 	path_free(path);
 }
 
@@ -319,28 +319,28 @@ ATF_TC_BODY(bounded_answers, tc)
 ATF_TC_WITHOUT_HEAD(forged_echoes);
 ATF_TC_BODY(forged_echoes, tc)
 {
-	const struct probe_frame forged[] = {
-	    {PROBE_ECHO, false, SESSION + 1, 0, 5000000, 1, 70},
-	    {PROBE_ECHO, false, SESSION, 1, 5000000, 1, 70},
-	    {PROBE_ECHO, false, SESSION, 0, UINT64_MAX, 1, 70},
-	    {PROBE_ECHO, false, SESSION, 0, 0, 2, 70},
-	    {PROBE_ECHO, false, SESSION, 0, 5000000, 1, UINT64_MAX},
+	const struct bench_frame forged[] = {
+	    {BENCH_ECHO, false, SESSION + 1, 0, 5000000, 1, 70},
+	    {BENCH_ECHO, false, SESSION, 1, 5000000, 1, 70},
+	    {BENCH_ECHO, false, SESSION, 0, UINT64_MAX, 1, 70},
+	    {BENCH_ECHO, false, SESSION, 0, 0, 2, 70},
+	    {BENCH_ECHO, false, SESSION, 0, 5000000, 1, UINT64_MAX},
 	};
 	struct path *path = path_new(0);
 	struct ctl_bench_result row;
-	uint8_t bytes[PROBE_FRAME_MIN];
+	uint8_t bytes[BENCH_FRAME_MIN];
 	uint64_t now = 5000;
 
-	ATF_REQUIRE(probe_start(path->a, PEER_B, SESSION, FRAME, 1, 1, now));
-	probe_tick(path->a, now);
+	ATF_REQUIRE(bench_start(path->a, PEER_B, SESSION, FRAME, 1, 1, now));
+	bench_tick(path->a, now);
 	for (size_t i = 0; i < sizeof(forged) / sizeof(forged[0]); i++) {
-		probe_encode(&forged[i], bytes);
-		probe_receive(path->a, PEER_B, bytes, sizeof(bytes), now);
-		probe_encode(&forged[0], bytes);
-		probe_receive(path->a, PEER_A, bytes, sizeof(bytes), now);
+		bench_encode(&forged[i], bytes);
+		bench_receive(path->a, PEER_B, bytes, sizeof(bytes), now);
+		bench_encode(&forged[0], bytes);
+		bench_receive(path->a, PEER_A, bytes, sizeof(bytes), now);
 	}
-	probe_tick(path->a, now + 2000);
-	ATF_REQUIRE(probe_result(path->a, &row));
+	bench_tick(path->a, now + 2000);
+	ATF_REQUIRE(bench_result(path->a, &row));
 	ATF_CHECK_EQ(0, row.sent);
 	ATF_CHECK_EQ(0, row.rest_samples);
 	path_free(path);

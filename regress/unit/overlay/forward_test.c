@@ -16,7 +16,7 @@ struct seen {
 	unsigned sent;
 	unsigned unrouted;
 	unsigned injected;
-	unsigned probes;
+	unsigned test_frames;
 };
 
 static bool seen_peer_known(void *, uint64_t);
@@ -25,8 +25,8 @@ static size_t seen_broadcast_hops(void *, uint64_t, const uint64_t **);
 static void seen_send(void *, uint64_t, const struct frame *, uint64_t);
 static void seen_send_unrouted(void *, struct frame *, uint64_t);
 static void seen_inject(void *, const struct frame *);
-static void seen_probe(void *, const struct frame *, uint64_t);
-static struct frame probe_frame(uint8_t[PROBE_FRAME_MIN]);
+static void seen_bench(void *, const struct frame *, uint64_t);
+static struct frame bench_frame(uint8_t[BENCH_FRAME_MIN]);
 
 static const struct forward_ops ops = {.peer_known = seen_peer_known,
     .next_hop = seen_next_hop,
@@ -34,7 +34,7 @@ static const struct forward_ops ops = {.peer_known = seen_peer_known,
     .send = seen_send,
     .send_unrouted = seen_send_unrouted,
     .inject = seen_inject,
-    .probe = seen_probe};
+    .bench = seen_bench};
 
 static bool
 seen_peer_known(void *arg, uint64_t peer)
@@ -78,25 +78,25 @@ seen_inject(void *arg, const struct frame *frame)
 }
 
 static void
-seen_probe(void *arg, const struct frame *frame, uint64_t now)
+seen_bench(void *arg, const struct frame *frame, uint64_t now)
 {
 	ATF_CHECK_EQ(OTHER, frame->first);
-	((struct seen *)arg)->probes++;
+	((struct seen *)arg)->test_frames++;
 }
 
 static struct frame
-probe_frame(uint8_t bytes[PROBE_FRAME_MIN])
+bench_frame(uint8_t bytes[BENCH_FRAME_MIN])
 {
-	const struct probe_frame probe = {.kind = PROBE_DATA, .asks = true};
-	struct frame frame = {.data = bytes, .len = PROBE_FRAME_MIN};
+	const struct bench_frame bench = {.kind = BENCH_DATA, .asks = true};
+	struct frame frame = {.data = bytes, .len = BENCH_FRAME_MIN};
 
-	probe_encode(&probe, bytes);
+	bench_encode(&bench, bytes);
 	frame_decode(&frame);
 	return frame;
 }
 
-ATF_TC_WITHOUT_HEAD(probes);
-ATF_TC_BODY(probes, tc)
+ATF_TC_WITHOUT_HEAD(test_frames);
+ATF_TC_BODY(test_frames, tc)
 {
 	struct overlay_counters counters = {0};
 	struct seen seen = {0};
@@ -105,8 +105,8 @@ ATF_TC_BODY(probes, tc)
 	    .counters = &counters,
 	    .ops = &ops,
 	    .arg = &seen};
-	uint8_t bytes[PROBE_FRAME_MIN];
-	struct frame frame = probe_frame(bytes);
+	uint8_t bytes[BENCH_FRAME_MIN];
+	struct frame frame = bench_frame(bytes);
 	uint64_t owner;
 
 	ATF_REQUIRE(forward.macs != NULL);
@@ -117,7 +117,7 @@ ATF_TC_BODY(probes, tc)
 	frame.first = OTHER;
 	frame.last = OURS;
 	forward_remote(&forward, OTHER, &frame, 1000);
-	ATF_CHECK_EQ(1, seen.probes);
+	ATF_CHECK_EQ(1, seen.test_frames);
 	owner = mactable_lookup(forward.macs, bytes + FRAME_MAC, 1000);
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, owner);
 
@@ -130,7 +130,7 @@ ATF_TC_BODY(probes, tc)
 	frame.first = frame.last = OURS;
 	forward_remote(&forward, OTHER, &frame, 1000);
 	ATF_CHECK_EQ(1, counters.drop[DROP_OWN_FRAME]);
-	ATF_CHECK_EQ(1, seen.probes);
+	ATF_CHECK_EQ(1, seen.test_frames);
 	ATF_CHECK_EQ(0, seen.injected);
 	mactable_free(forward.macs);
 }
@@ -188,7 +188,7 @@ ATF_TC_BODY(claimed, tc)
 
 ATF_TP_ADD_TCS(tp)
 {
-	ATF_TP_ADD_TC(tp, probes);
+	ATF_TP_ADD_TC(tp, test_frames);
 	ATF_TP_ADD_TC(tp, claimed);
 	return atf_no_error();
 }

@@ -8,7 +8,7 @@
 #include "weaved/engine/sleeve/liveness.h"
 
 static struct {
-	struct arrival arrival;
+	struct liveness liveness;
 	uint64_t now;
 	uint64_t beat; /* time of our next heartbeat */
 	uint64_t received;
@@ -36,7 +36,7 @@ path_start(void)
 	path.now = 1000;
 	path.beat = path.now + 10000;
 	path.most = 2;
-	arrival_start(&path.arrival, path.now);
+	liveness_start(&path.liveness, path.now);
 }
 
 /*
@@ -46,32 +46,32 @@ path_start(void)
 static void
 path_run(uint64_t time)
 {
-	struct arrival_work work;
+	struct liveness_work work;
 	uint64_t end = path.now + time;
 
 	for (; path.now < end; path.now += 20) {
 		if (path.now >= path.beat) {
 			path.beat += 10000;
 			path.received += !path.silent;
-			arrival_heartbeat(
-			    &path.arrival, path.received, path.now);
+			liveness_heartbeat(
+			    &path.liveness, path.received, path.now);
 		}
 		path.received += path.talks && !path.silent;
-		work = arrival_tick(
-		    &path.arrival, path.busy, true, path.received, path.now);
+		work = liveness_tick(
+		    &path.liveness, path.busy, true, path.received, path.now);
 		path.holes += work.hole;
 		path.tests += work.large + work.small;
 		path.blamed = path.blamed ||
-		    path.arrival.cause == CAUSE_UDP_SENT ||
-		    path.arrival.cause == CAUSE_UDP_RECEIVED;
+		    path.liveness.cause == CAUSE_UDP_SENT ||
+		    path.liveness.cause == CAUSE_UDP_RECEIVED;
 		if (work.small)
-			arrival_heard(&path.arrival,
+			liveness_heard(&path.liveness,
 			    path.mute != 0 && path.now - path.mute >= 1000,
 			    path.reached);
 		if (work.large && path.most >= 2 && path.mute == 0)
-			arrival_answered(&path.arrival, true, path.now + 20);
+			liveness_answered(&path.liveness, true, path.now + 20);
 		if (work.small && path.most >= 1 && path.mute == 0)
-			arrival_answered(&path.arrival, false, path.now + 20);
+			liveness_answered(&path.liveness, false, path.now + 20);
 		path.received += work.small && path.most >= 1 && path.answers &&
 		    !path.silent;
 	}
@@ -82,7 +82,7 @@ path_until(enum cause cause, uint64_t limit)
 {
 	for (uint64_t end = path.now + limit; path.now < end;) {
 		path_run(20);
-		if (path.arrival.cause == cause)
+		if (path.liveness.cause == cause)
 			return true;
 	}
 	return false;
@@ -97,7 +97,7 @@ ATF_TC_BODY(good, tc)
 	path.busy = true;
 	path_run(100000);
 	ATF_CHECK(path.tests > 90 && path.tests < 120);
-	ATF_CHECK_EQ(CAUSE_NONE, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
 	ATF_CHECK_EQ(0, path.holes);
 }
 
@@ -110,13 +110,13 @@ ATF_TC_BODY(sent, tc)
 	path.most = 0;
 	ATF_CHECK(path_until(CAUSE_UDP_SENT, 4500));
 	path_run(30000);
-	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
 	/* A single answer does not prove that packets arrive again. */
 	path.most = 2;
 	path_run(600);
 	path.most = 0;
 	path_run(10000);
-	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
 	path.most = 2;
 	ATF_CHECK(path_until(CAUSE_NONE, 2500));
 	path.busy = false;
@@ -133,7 +133,7 @@ ATF_TC_BODY(received, tc)
 	path.silent = true;
 	ATF_CHECK(path_until(CAUSE_UDP_RECEIVED, 31000));
 	path_run(30000);
-	ATF_CHECK_EQ(CAUSE_UDP_RECEIVED, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_UDP_RECEIVED, path.liveness.cause);
 	path.silent = false;
 	ATF_CHECK(path_until(CAUSE_NONE, 11000));
 }
@@ -148,7 +148,7 @@ ATF_TC_BODY(quiet, tc)
 	path_start();
 	path.busy = path.talks = true;
 	path_run(15000);
-	ATF_CHECK_EQ(CAUSE_NONE, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
 	path.silent = true;
 	ATF_CHECK(path_until(CAUSE_UDP_RECEIVED, 5000));
 	path.silent = false;
@@ -184,7 +184,7 @@ ATF_TC_BODY(hole, tc)
 	path.most = 1;
 	path_run(4000);
 	ATF_CHECK_EQ(1, path.holes);
-	ATF_CHECK_EQ(CAUSE_NONE, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
 }
 
 /*
@@ -250,7 +250,7 @@ ATF_TC_BODY(queue, tc)
 	for (int i = 0; i < 100; i++) {
 		path.reached += 10;
 		path_run(100);
-		ATF_REQUIRE_EQ(CAUSE_NONE, path.arrival.cause);
+		ATF_REQUIRE_EQ(CAUSE_NONE, path.liveness.cause);
 	}
 	ATF_CHECK_EQ(0, path.holes);
 	ATF_CHECK(path_until(CAUSE_UDP_SENT, 4500));
@@ -259,10 +259,10 @@ ATF_TC_BODY(queue, tc)
 static bool
 path_told(uint64_t limit)
 {
-	arrival_ask(&path.arrival, path.received, path.now);
+	liveness_ask(&path.liveness, path.received, path.now);
 	for (uint64_t end = path.now + limit; path.now < end;) {
 		path_run(20);
-		if (arrival_told(&path.arrival, path.received))
+		if (liveness_told(&path.liveness, path.received))
 			return true;
 	}
 	return false;
@@ -277,14 +277,14 @@ ATF_TC_BODY(asked, tc)
 	ATF_CHECK(!path_told(3000));
 	path.answers = true;
 	ATF_CHECK(path_told(600));
-	ATF_CHECK_EQ(CAUSE_NONE, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
 	path.tests = 0;
 	for (int i = 0; i < 100; i++)
 		path_told(20);
 	ATF_CHECK(path.tests <= 2 * 5);
 	path.most = 0;
 	ATF_CHECK(path_told(3000));
-	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.arrival.cause);
+	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
 }
 
 ATF_TP_ADD_TCS(tp)

@@ -1,3 +1,4 @@
+/* Allocates, claims and frees addresses for the clients of this host. */
 #include <stdlib.h>
 #include <string.h>
 

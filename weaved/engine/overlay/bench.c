@@ -19,7 +19,7 @@
 #define SAMPLES_MAX 16384
 #define SESSION_IDLE_MS 2000
 
-struct probe_session {
+struct bench_session {
 	uint64_t peer;
 	uint64_t session;
 	/* when the last frame came, ms; 0 if this entry is free */
@@ -28,7 +28,7 @@ struct probe_session {
 	uint64_t bytes;
 };
 
-struct probe_samples {
+struct bench_samples {
 	size_t count;
 	uint32_t us[SAMPLES_MAX];
 };
@@ -37,7 +37,7 @@ struct probe_samples {
  * An echo from the peer. "frames" and "bytes" say how much the peer had
  * received when it sent the echo.
  */
-struct probe_mark {
+struct bench_mark {
 	uint64_t at; /* when the echo arrived, in microseconds */
 	/* how many frames we sent up to and including the echoed one */
 	uint64_t sent;
@@ -45,10 +45,10 @@ struct probe_mark {
 	uint64_t bytes;
 };
 
-struct probe {
-	const struct probe_ops *ops;
+struct bench {
+	const struct bench_ops *ops;
 	void *arg;
-	struct probe_session sessions[PROBE_SESSIONS];
+	struct bench_session sessions[BENCH_SESSIONS];
 	/* start of the one-second period that "echoes" covers, s */
 	uint64_t echo_second;
 	uint32_t echoes;
@@ -78,17 +78,17 @@ struct probe {
 	/* highest round trip since the rate was last decided, microseconds */
 	uint64_t worst_rtt;
 	uint32_t rest_rtt; /* median round trip without load, us */
-	struct probe_mark last;
-	struct probe_mark decided;
+	struct bench_mark last;
+	struct bench_mark decided;
 	/*
 	 * The throughput is computed from two echoes: the last one before the
 	 * time "half", and the last one before the time "stop".
 	 */
-	struct probe_mark half_mark;
-	struct probe_mark stop_mark;
-	struct probe_samples rest;
-	struct probe_samples loaded;
-	uint8_t out[PROBE_FRAME_MAX];
+	struct bench_mark half_mark;
+	struct bench_mark stop_mark;
+	struct bench_samples rest;
+	struct bench_samples loaded;
+	uint8_t out[BENCH_FRAME_MAX];
 };
 
 static const uint8_t header[] = {0x02, 'W', 'e', 'a', 'v', 'e', 0x02, 'W', 'e',
@@ -97,17 +97,17 @@ _Static_assert(sizeof(header) + 12 == HEADER, "kind, asks and zeros");
 
 static void put64(uint8_t *, uint64_t);
 static uint64_t get64(const uint8_t *);
-static void probe_send(struct probe *, size_t, bool, uint64_t);
-static void probe_load(struct probe *, uint64_t);
-static void probe_decide(struct probe *, uint64_t);
-static void probe_echoed(struct probe *, const struct probe_frame *, uint64_t);
-static bool probe_may_echo(struct probe *, uint64_t);
-static struct probe_session *probe_session(
-    struct probe *, uint64_t, uint64_t, uint64_t);
-static void probe_data(
-    struct probe *, uint64_t, const struct probe_frame *, size_t, uint64_t);
-static void samples_sort(struct probe_samples *);
-static uint32_t samples_part(struct probe_samples *, unsigned);
+static void bench_send(struct bench *, size_t, bool, uint64_t);
+static void bench_load(struct bench *, uint64_t);
+static void bench_decide(struct bench *, uint64_t);
+static void bench_echoed(struct bench *, const struct bench_frame *, uint64_t);
+static bool bench_may_echo(struct bench *, uint64_t);
+static struct bench_session *bench_session(
+    struct bench *, uint64_t, uint64_t, uint64_t);
+static void bench_data(
+    struct bench *, uint64_t, const struct bench_frame *, size_t, uint64_t);
+static void samples_sort(struct bench_samples *);
+static uint32_t samples_part(struct bench_samples *, unsigned);
 
 static void
 put64(uint8_t *out, uint64_t value)
@@ -125,34 +125,34 @@ get64(const uint8_t *in)
 	return be64toh(value);
 }
 
-struct probe *
-probe_new(const struct probe_ops *ops, void *arg)
+struct bench *
+bench_new(const struct bench_ops *ops, void *arg)
 {
-	struct probe *probe = calloc(1, sizeof(*probe));
+	struct bench *bench = calloc(1, sizeof(*bench));
 
-	if (probe == NULL)
+	if (bench == NULL)
 		return NULL;
-	probe->ops = ops;
-	probe->arg = arg;
-	return probe;
+	bench->ops = ops;
+	bench->arg = arg;
+	return bench;
 }
 
 void
-probe_free(struct probe *probe)
+bench_free(struct bench *bench)
 {
-	free(probe);
+	free(bench);
 }
 
 bool
-probe_is(const uint8_t *data, size_t len)
+bench_is_frame(const uint8_t *data, size_t len)
 {
 	return len >= 14 && memcmp(data, header, 6) == 0;
 }
 
 void
-probe_encode(const struct probe_frame *frame, uint8_t out[PROBE_FRAME_MIN])
+bench_encode(const struct bench_frame *frame, uint8_t out[BENCH_FRAME_MIN])
 {
-	memset(out, 0, PROBE_FRAME_MIN);
+	memset(out, 0, BENCH_FRAME_MIN);
 	memcpy(out, header, sizeof(header));
 	out[sizeof(header)] = frame->kind;
 	out[sizeof(header) + 1] = frame->asks;
@@ -164,15 +164,15 @@ probe_encode(const struct probe_frame *frame, uint8_t out[PROBE_FRAME_MIN])
 }
 
 bool
-probe_decode(const uint8_t *data, size_t len, struct probe_frame *frame)
+bench_decode(const uint8_t *data, size_t len, struct bench_frame *frame)
 {
 	const uint8_t *kind = data + sizeof(header);
 
-	if (len < PROBE_FRAME_MIN || memcmp(data, header, sizeof(header)) != 0)
+	if (len < BENCH_FRAME_MIN || memcmp(data, header, sizeof(header)) != 0)
 		return false;
-	if ((kind[0] != PROBE_DATA && kind[0] != PROBE_ECHO) || kind[1] > 1)
+	if ((kind[0] != BENCH_DATA && kind[0] != BENCH_ECHO) || kind[1] > 1)
 		return false;
-	*frame = (struct probe_frame){.kind = kind[0],
+	*frame = (struct bench_frame){.kind = kind[0],
 	    .asks = kind[1],
 	    .session = get64(data + HEADER),
 	    .sequence = get64(data + HEADER + 8),
@@ -187,63 +187,63 @@ probe_decode(const uint8_t *data, size_t len, struct probe_frame *frame)
  */
 
 bool
-probe_start(struct probe *probe, uint64_t peer, uint64_t session, size_t len,
+bench_start(struct bench *bench, uint64_t peer, uint64_t session, size_t len,
     uint32_t seconds, uint32_t mbits, uint64_t now)
 {
-	if (probe->running || len < PROBE_FRAME_MIN || len > PROBE_FRAME_MAX ||
+	if (bench->running || len < BENCH_FRAME_MIN || len > BENCH_FRAME_MAX ||
 	    seconds == 0 || seconds > CTL_BENCH_SECONDS_MAX || mbits == 0 ||
 	    mbits > CTL_BENCH_MBITS_MAX)
 		return false;
-	probe->running = true;
-	probe->done = false;
-	probe->peer = peer;
-	probe->session = session;
-	probe->len = len;
-	probe->start = now;
-	probe->load = now + seconds * 200;
-	probe->half = now + seconds * 600;
-	probe->stop = now + seconds * 1000;
-	probe->end = probe->stop + DRAIN_MS;
-	probe->sequence = 0;
-	probe->rate_max = mbits * UINT64_C(125000);
-	probe->rate =
-	    RATE_FIRST < probe->rate_max ? RATE_FIRST : probe->rate_max;
-	probe->tokens = 0;
-	probe->last_filled = probe->load;
-	probe->next_ping = now;
-	probe->last_asked = 0;
-	probe->next_decision = probe->load + DECIDE_MS;
-	probe->worst_rtt = 0;
-	probe->rest_rtt = 0;
-	probe->last = probe->decided = (struct probe_mark){0};
-	probe->half_mark = probe->stop_mark = (struct probe_mark){0};
-	probe->rest.count = probe->loaded.count = 0;
+	bench->running = true;
+	bench->done = false;
+	bench->peer = peer;
+	bench->session = session;
+	bench->len = len;
+	bench->start = now;
+	bench->load = now + seconds * 200;
+	bench->half = now + seconds * 600;
+	bench->stop = now + seconds * 1000;
+	bench->end = bench->stop + DRAIN_MS;
+	bench->sequence = 0;
+	bench->rate_max = mbits * UINT64_C(125000);
+	bench->rate =
+	    RATE_FIRST < bench->rate_max ? RATE_FIRST : bench->rate_max;
+	bench->tokens = 0;
+	bench->last_filled = bench->load;
+	bench->next_ping = now;
+	bench->last_asked = 0;
+	bench->next_decision = bench->load + DECIDE_MS;
+	bench->worst_rtt = 0;
+	bench->rest_rtt = 0;
+	bench->last = bench->decided = (struct bench_mark){0};
+	bench->half_mark = bench->stop_mark = (struct bench_mark){0};
+	bench->rest.count = bench->loaded.count = 0;
 	return true;
 }
 
 void
-probe_cancel(struct probe *probe)
+bench_cancel(struct bench *bench)
 {
-	probe->running = probe->done = false;
+	bench->running = bench->done = false;
 }
 
 bool
-probe_running(const struct probe *probe)
+bench_running(const struct bench *bench)
 {
-	return probe->running;
+	return bench->running;
 }
 
 static void
-probe_send(struct probe *probe, size_t len, bool asks, uint64_t now)
+bench_send(struct bench *bench, size_t len, bool asks, uint64_t now)
 {
-	struct probe_frame frame = {.kind = PROBE_DATA,
+	struct bench_frame frame = {.kind = BENCH_DATA,
 	    .asks = asks,
-	    .session = probe->session,
-	    .sequence = probe->sequence++,
-	    .stamp = probe->ops->clock(probe->arg)};
+	    .session = bench->session,
+	    .sequence = bench->sequence++,
+	    .stamp = bench->ops->clock(bench->arg)};
 
-	probe_encode(&frame, probe->out);
-	probe->ops->send(probe->arg, probe->peer, probe->out, len, now);
+	bench_encode(&frame, bench->out);
+	bench->ops->send(bench->arg, bench->peer, bench->out, len, now);
 }
 
 /*
@@ -251,75 +251,75 @@ probe_send(struct probe *probe, size_t len, bool asks, uint64_t now)
  * times show no long queue on the path. Otherwise lowers the rate.
  */
 static void
-probe_decide(struct probe *probe, uint64_t now)
+bench_decide(struct bench *bench, uint64_t now)
 {
-	uint64_t sent = probe->last.sent - probe->decided.sent;
-	uint64_t frames = probe->last.frames - probe->decided.frames;
+	uint64_t sent = bench->last.sent - bench->decided.sent;
+	uint64_t frames = bench->last.frames - bench->decided.frames;
 	bool lost = sent > frames && (sent - frames) * 200 > sent;
 
-	if (now < probe->next_decision)
+	if (now < bench->next_decision)
 		return;
-	probe->next_decision = now + DECIDE_MS;
+	bench->next_decision = now + DECIDE_MS;
 	if (lost || sent == 0 ||
-	    probe->worst_rtt > (uint64_t)probe->rest_rtt * 2 + QUEUE_US)
-		probe->rate = probe->rate * 7 / 10;
+	    bench->worst_rtt > (uint64_t)bench->rest_rtt * 2 + QUEUE_US)
+		bench->rate = bench->rate * 7 / 10;
 	else
-		probe->rate = probe->rate * 3 / 2;
-	if (probe->rate > probe->rate_max)
-		probe->rate = probe->rate_max;
-	if (probe->rate < RATE_LEAST)
-		probe->rate = RATE_LEAST;
-	probe->decided = probe->last;
-	probe->worst_rtt = 0;
+		bench->rate = bench->rate * 3 / 2;
+	if (bench->rate > bench->rate_max)
+		bench->rate = bench->rate_max;
+	if (bench->rate < RATE_LEAST)
+		bench->rate = RATE_LEAST;
+	bench->decided = bench->last;
+	bench->worst_rtt = 0;
 }
 
 /*
- * Sends test frames at the current rate. After a delay, at most PROBE_BURST
+ * Sends test frames at the current rate. After a delay, at most BENCH_BURST
  * frames are sent to catch up.
  */
 static void
-probe_load(struct probe *probe, uint64_t now)
+bench_load(struct bench *bench, uint64_t now)
 {
-	uint64_t cost = probe->len * 1000,
-		 clock = probe->ops->clock(probe->arg);
+	uint64_t cost = bench->len * 1000,
+		 clock = bench->ops->clock(bench->arg);
 	bool asks;
 
-	if (probe->rest_rtt == 0)
-		probe->rest_rtt = samples_part(&probe->rest, 50);
-	probe_decide(probe, now);
-	probe->tokens += (now - probe->last_filled) * probe->rate;
-	probe->last_filled = now;
-	if (probe->tokens > cost * PROBE_BURST)
-		probe->tokens = cost * PROBE_BURST;
-	if (probe->ops->busy(probe->arg))
+	if (bench->rest_rtt == 0)
+		bench->rest_rtt = samples_part(&bench->rest, 50);
+	bench_decide(bench, now);
+	bench->tokens += (now - bench->last_filled) * bench->rate;
+	bench->last_filled = now;
+	if (bench->tokens > cost * BENCH_BURST)
+		bench->tokens = cost * BENCH_BURST;
+	if (bench->ops->busy(bench->arg))
 		return;
-	for (; probe->tokens >= cost; probe->tokens -= cost) {
-		asks = clock - probe->last_asked >= ASK_US;
+	for (; bench->tokens >= cost; bench->tokens -= cost) {
+		asks = clock - bench->last_asked >= ASK_US;
 		if (asks)
-			probe->last_asked = clock;
-		probe_send(probe, probe->len, asks, now);
+			bench->last_asked = clock;
+		bench_send(bench, bench->len, asks, now);
 	}
 }
 
 uint64_t
-probe_tick(struct probe *probe, uint64_t now)
+bench_tick(struct bench *bench, uint64_t now)
 {
-	if (!probe->running)
+	if (!bench->running)
 		return UINT64_MAX;
-	if (now >= probe->end) {
-		probe->running = false;
-		probe->done = true;
+	if (now >= bench->end) {
+		bench->running = false;
+		bench->done = true;
 		return UINT64_MAX;
 	}
-	if (now >= probe->load && now < probe->stop) {
-		probe_load(probe, now);
+	if (now >= bench->load && now < bench->stop) {
+		bench_load(bench, now);
 		return now + 1;
 	}
-	if (now >= probe->next_ping) {
-		probe->next_ping = now + PING_MS;
-		probe_send(probe, PROBE_FRAME_MIN, true, now);
+	if (now >= bench->next_ping) {
+		bench->next_ping = now + PING_MS;
+		bench_send(bench, BENCH_FRAME_MIN, true, now);
 	}
-	return probe->next_ping;
+	return bench->next_ping;
 }
 
 /*
@@ -328,30 +328,30 @@ probe_tick(struct probe *probe, uint64_t now)
  * counters are outdated.
  */
 static void
-probe_echoed(struct probe *probe, const struct probe_frame *frame, uint64_t now)
+bench_echoed(struct bench *bench, const struct bench_frame *frame, uint64_t now)
 {
-	uint64_t clock = probe->ops->clock(probe->arg);
+	uint64_t clock = bench->ops->clock(bench->arg);
 	uint64_t us = clock - frame->stamp;
-	struct probe_samples *samples =
-	    now < probe->load ? &probe->rest : &probe->loaded;
+	struct bench_samples *samples =
+	    now < bench->load ? &bench->rest : &bench->loaded;
 
-	if (!probe->running || frame->session != probe->session ||
-	    frame->sequence >= probe->sequence ||
-	    frame->frames > probe->sequence || frame->stamp > clock ||
-	    us > UINT32_MAX || frame->sequence < probe->last.sent ||
-	    frame->frames < probe->last.frames ||
-	    frame->bytes < probe->last.bytes ||
-	    frame->bytes > probe->sequence * probe->len)
+	if (!bench->running || frame->session != bench->session ||
+	    frame->sequence >= bench->sequence ||
+	    frame->frames > bench->sequence || frame->stamp > clock ||
+	    us > UINT32_MAX || frame->sequence < bench->last.sent ||
+	    frame->frames < bench->last.frames ||
+	    frame->bytes < bench->last.bytes ||
+	    frame->bytes > bench->sequence * bench->len)
 		return;
-	probe->last = (struct probe_mark){
+	bench->last = (struct bench_mark){
 	    clock, frame->sequence + 1, frame->frames, frame->bytes};
-	if (now < probe->half)
-		probe->half_mark = probe->last;
-	if (us > probe->worst_rtt)
-		probe->worst_rtt = us;
-	if (now >= probe->stop)
+	if (now < bench->half)
+		bench->half_mark = bench->last;
+	if (us > bench->worst_rtt)
+		bench->worst_rtt = us;
+	if (now >= bench->stop)
 		return;
-	probe->stop_mark = probe->last;
+	bench->stop_mark = bench->last;
 	if (samples->count < SAMPLES_MAX)
 		samples->us[samples->count++] = (uint32_t)us;
 }
@@ -361,27 +361,27 @@ probe_echoed(struct probe *probe, const struct probe_frame *frame, uint64_t now)
  */
 
 static bool
-probe_may_echo(struct probe *probe, uint64_t now)
+bench_may_echo(struct bench *bench, uint64_t now)
 {
-	if (now / 1000 != probe->echo_second) {
-		probe->echo_second = now / 1000;
-		probe->echoes = 0;
+	if (now / 1000 != bench->echo_second) {
+		bench->echo_second = now / 1000;
+		bench->echoes = 0;
 	}
-	return probe->echoes++ < PROBE_ECHOES;
+	return bench->echoes++ < BENCH_ECHOES;
 }
 
 /*
  * Returns the counters of this peer's measurement with the id "session", or
  * NULL if too many peers are measuring.
  */
-static struct probe_session *
-probe_session(
-    struct probe *probe, uint64_t peer, uint64_t session, uint64_t now)
+static struct bench_session *
+bench_session(
+    struct bench *bench, uint64_t peer, uint64_t session, uint64_t now)
 {
-	struct probe_session *found = NULL;
+	struct bench_session *found = NULL;
 
-	for (size_t i = 0; i < PROBE_SESSIONS; i++) {
-		struct probe_session *s = &probe->sessions[i];
+	for (size_t i = 0; i < BENCH_SESSIONS; i++) {
+		struct bench_session *s = &bench->sessions[i];
 
 		if (s->seen != 0 && s->peer == peer && s->session == session)
 			return s;
@@ -390,46 +390,46 @@ probe_session(
 	}
 	if (found != NULL)
 		*found =
-		    (struct probe_session){.peer = peer, .session = session};
+		    (struct bench_session){.peer = peer, .session = session};
 	return found;
 }
 
 static void
-probe_data(struct probe *probe, uint64_t peer, const struct probe_frame *frame,
+bench_data(struct bench *bench, uint64_t peer, const struct bench_frame *frame,
     size_t len, uint64_t now)
 {
-	struct probe_session *session =
-	    probe_session(probe, peer, frame->session, now);
-	uint8_t out[PROBE_FRAME_MIN];
-	struct probe_frame echo = *frame;
+	struct bench_session *session =
+	    bench_session(bench, peer, frame->session, now);
+	uint8_t out[BENCH_FRAME_MIN];
+	struct bench_frame echo = *frame;
 
 	if (session == NULL)
 		return;
 	session->seen = now;
 	session->frames++;
 	session->bytes += len;
-	if (!frame->asks || !probe_may_echo(probe, now))
+	if (!frame->asks || !bench_may_echo(bench, now))
 		return;
-	echo.kind = PROBE_ECHO;
+	echo.kind = BENCH_ECHO;
 	echo.asks = false;
 	echo.frames = session->frames;
 	echo.bytes = session->bytes;
-	probe_encode(&echo, out);
-	probe->ops->send(probe->arg, peer, out, sizeof(out), now);
+	bench_encode(&echo, out);
+	bench->ops->send(bench->arg, peer, out, sizeof(out), now);
 }
 
 void
-probe_receive(struct probe *probe, uint64_t peer, const uint8_t *data,
+bench_receive(struct bench *bench, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now)
 {
-	struct probe_frame frame;
+	struct bench_frame frame;
 
-	if (!probe_decode(data, len, &frame))
+	if (!bench_decode(data, len, &frame))
 		return;
-	if (frame.kind == PROBE_DATA)
-		probe_data(probe, peer, &frame, len, now);
-	else if (peer == probe->peer)
-		probe_echoed(probe, &frame, now);
+	if (frame.kind == BENCH_DATA)
+		bench_data(bench, peer, &frame, len, now);
+	else if (peer == bench->peer)
+		bench_echoed(bench, &frame, now);
 }
 
 /*
@@ -441,7 +441,7 @@ probe_receive(struct probe *probe, uint64_t peer, const uint8_t *data,
  * forbids.
  */
 static void
-samples_sort(struct probe_samples *samples)
+samples_sort(struct bench_samples *samples)
 {
 	uint32_t *us = samples->us, value;
 	size_t j;
@@ -458,7 +458,7 @@ samples_sort(struct probe_samples *samples)
 
 /* Returns this percentile of the samples. */
 static uint32_t
-samples_part(struct probe_samples *samples, unsigned percent)
+samples_part(struct bench_samples *samples, unsigned percent)
 {
 	if (samples->count == 0)
 		return 0;
@@ -467,29 +467,29 @@ samples_part(struct probe_samples *samples, unsigned percent)
 }
 
 bool
-probe_result(struct probe *probe, struct ctl_bench_result *row)
+bench_result(struct bench *bench, struct ctl_bench_result *row)
 {
-	const struct probe_mark *from = &probe->half_mark;
-	const struct probe_mark *to = &probe->stop_mark, *all = &probe->last;
+	const struct bench_mark *from = &bench->half_mark;
+	const struct bench_mark *to = &bench->stop_mark, *all = &bench->last;
 
-	if (!probe->done)
+	if (!bench->done)
 		return false;
-	probe->done = false;
+	bench->done = false;
 	memset(row, 0, sizeof(*row));
-	row->peer = probe->peer;
-	row->frame = (uint32_t)probe->len;
-	row->seconds = (uint32_t)((probe->stop - probe->start) / 1000);
-	row->mbits = (uint32_t)(probe->rate_max / 125000);
+	row->peer = bench->peer;
+	row->frame = (uint32_t)bench->len;
+	row->seconds = (uint32_t)((bench->stop - bench->start) / 1000);
+	row->mbits = (uint32_t)(bench->rate_max / 125000);
 	row->sent = all->sent;
 	row->received = all->frames < all->sent ? all->frames : all->sent;
 	if (to->at > from->at)
 		row->throughput = (to->bytes - from->bytes) * 8 * 1000000 /
 		    (to->at - from->at);
-	row->rest_samples = (uint32_t)probe->rest.count;
-	row->load_samples = (uint32_t)probe->loaded.count;
-	row->rest_median = samples_part(&probe->rest, 50);
-	row->rest_99 = samples_part(&probe->rest, 99);
-	row->load_median = samples_part(&probe->loaded, 50);
-	row->load_99 = samples_part(&probe->loaded, 99);
+	row->rest_samples = (uint32_t)bench->rest.count;
+	row->load_samples = (uint32_t)bench->loaded.count;
+	row->rest_median = samples_part(&bench->rest, 50);
+	row->rest_99 = samples_part(&bench->rest, 99);
+	row->load_median = samples_part(&bench->loaded, 50);
+	row->load_99 = samples_part(&bench->loaded, 99);
 	return true;
 }

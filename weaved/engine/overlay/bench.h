@@ -22,7 +22,7 @@
  *
  * Zeros follow, up to the size to be tested. The receiver counts the data
  * frames of each session, and their bytes. If "asks" is 1 in a data frame, the
- * receiver answers with an echo of PROBE_FRAME_MIN bytes. The echo has the same
+ * receiver answers with an echo of BENCH_FRAME_MIN bytes. The echo has the same
  * "sequence" and "stamp", and the two counts in "frames" and "bytes".
  */
 #ifndef ENGINE_OVERLAY_BENCH_H
@@ -34,22 +34,22 @@
 
 #include "common/ctl.h"
 
-#define PROBE_FRAME_MIN 70
-#define PROBE_FRAME_MAX 9014
+#define BENCH_FRAME_MIN 70
+#define BENCH_FRAME_MAX 9014
 /* maximum number of echoes that we send per second, to all peers together */
-#define PROBE_ECHOES 1000
+#define BENCH_ECHOES 1000
 /* We answer at most this many measurements by other peers at a time. */
-#define PROBE_SESSIONS 4
-/* Maximum number of frames that one probe_tick() sends. */
-#define PROBE_BURST 100
+#define BENCH_SESSIONS 4
+/* Maximum number of frames that one bench_tick() sends. */
+#define BENCH_BURST 100
 
-enum probe_kind {
-	PROBE_DATA = 1,
-	PROBE_ECHO
+enum bench_kind {
+	BENCH_DATA = 1,
+	BENCH_ECHO
 };
 
-struct probe_frame {
-	uint8_t kind; /* enum probe_kind */
+struct bench_frame {
+	uint8_t kind; /* enum bench_kind */
 	bool asks;
 	uint64_t session;
 	uint64_t sequence; /* number of the frame in its session, from 0 */
@@ -62,7 +62,7 @@ struct probe_frame {
 	uint64_t bytes;
 };
 
-struct probe_ops {
+struct bench_ops {
 	/*
 	 * Sends a frame to a peer of the mesh. data is valid only during
 	 * the call.
@@ -78,46 +78,46 @@ struct probe_ops {
 	uint64_t (*clock)(void *arg);
 };
 
-struct probe;
+struct bench;
 
 /* Returns NULL if out of memory. */
-struct probe *probe_new(const struct probe_ops *ops, void *arg);
-void probe_free(struct probe *probe);
+struct bench *bench_new(const struct bench_ops *ops, void *arg);
+void bench_free(struct bench *bench);
 
 /* Returns true if the frame's destination is the MAC address of test frames. */
-bool probe_is(const uint8_t *data, size_t len);
-/* Writes PROBE_FRAME_MIN bytes. */
-void probe_encode(
-    const struct probe_frame *frame, uint8_t out[PROBE_FRAME_MIN]);
+bool bench_is_frame(const uint8_t *data, size_t len);
+/* Writes BENCH_FRAME_MIN bytes. */
+void bench_encode(
+    const struct bench_frame *frame, uint8_t out[BENCH_FRAME_MIN]);
 /* Returns false if the frame is malformed. */
-bool probe_decode(const uint8_t *data, size_t len, struct probe_frame *frame);
+bool bench_decode(const uint8_t *data, size_t len, struct bench_frame *frame);
 
 /*
  * Starts to measure the path to a peer for the given number of seconds. In the
  * first fifth of this time, round trips are measured without load. After that,
- * probe_tick() sends frames of len bytes (PROBE_FRAME_MIN to PROBE_FRAME_MAX)
+ * bench_tick() sends frames of len bytes (BENCH_FRAME_MIN to BENCH_FRAME_MAX)
  * as fast as the path carries them without loss or queueing, but at most mbits
  * megabits per second. Returns false if an argument is out of range or a
  * measurement is running.
  */
-bool probe_start(struct probe *probe, uint64_t peer, uint64_t session,
+bool bench_start(struct bench *bench, uint64_t peer, uint64_t session,
     size_t len, uint32_t seconds, uint32_t mbits, uint64_t now);
-void probe_cancel(struct probe *probe);
-bool probe_running(const struct probe *probe);
+void bench_cancel(struct bench *bench);
+bool bench_running(const struct bench *bench);
 /*
- * Handles a frame for which probe_is() is true. "peer" is the name of the peer
- * whose host sent the frame.
+ * Handles a frame for which bench_is_frame() is true. "peer" is the name of the
+ * peer whose host sent the frame.
  */
-void probe_receive(struct probe *probe, uint64_t peer, const uint8_t *data,
+void bench_receive(struct bench *bench, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now);
 /* Sends what is due. Returns when to call again, or UINT64_MAX for never. */
-uint64_t probe_tick(struct probe *probe, uint64_t now);
+uint64_t bench_tick(struct bench *bench, uint64_t now);
 /*
  * The first call after the end of a measurement returns true, and sets all of
  * *row except the nickname. Any other call returns false. row->sent counts the
  * test frames up to the last one that the peer echoed, so it is 0 if no echo
  * arrived.
  */
-bool probe_result(struct probe *probe, struct ctl_bench_result *row);
+bool bench_result(struct bench *bench, struct ctl_bench_result *row);
 
 #endif

@@ -95,7 +95,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	 * send them, other peers would take them for frames of this peer.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
-	    mac_is_group(src) || probe_is(frame->data, frame->len)) {
+	    mac_is_group(src) || bench_is_frame(frame->data, frame->len)) {
 		forward_drop(forward, DROP_LOCAL_BAD);
 		return;
 	}
@@ -159,8 +159,8 @@ forward_deliver(
 		forward_drop(forward, DROP_OWN_FRAME);
 		return;
 	}
-	if (probe_is(frame->data, frame->len)) {
-		forward->ops->probe(forward->arg, frame, now);
+	if (bench_is_frame(frame->data, frame->len)) {
+		forward->ops->bench(forward->arg, frame, now);
 		return;
 	}
 	if (!forward_learn(forward, frame, now))

@@ -100,10 +100,10 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 		    fair_new(overlay->pool, 0, REMOTE_PARTS, seed);
 	}
 	overlay->coalesce = coalesce_new(&joining);
-	overlay->probe = probe_new(&overlay_probe_ops, overlay);
+	overlay->bench = bench_new(&overlay_bench_ops, overlay);
 	if (overlay->pool == NULL || overlay->macs == NULL ||
 	    overlay->local == NULL || overlay->remote == NULL ||
-	    overlay->coalesce == NULL || overlay->probe == NULL) {
+	    overlay->coalesce == NULL || overlay->bench == NULL) {
 		overlay_free(overlay);
 		return NULL;
 	}
@@ -136,7 +136,7 @@ overlay_free(struct overlay *overlay)
 		close(overlay->tap.fd);
 	overlay_fast_free(overlay);
 	coalesce_free(overlay->coalesce);
-	probe_free(overlay->probe);
+	bench_free(overlay->bench);
 	mactable_free(overlay->macs);
 	fair_free(overlay->local);
 	fair_free(overlay->remote);
@@ -499,7 +499,7 @@ overlay_tick(struct overlay *overlay, uint64_t now)
 		}
 		overlay_end_turn(overlay, now);
 	}
-	next = probe_tick(overlay->probe, now);
+	next = bench_tick(overlay->bench, now);
 	overlay_end_turn(overlay, now);
 	if (!fair_empty(overlay->local) || !fair_empty(overlay->remote))
 		return now;

@@ -170,14 +170,14 @@ void overlay_deliver(struct overlay *overlay);
 uint64_t overlay_tick(struct overlay *overlay, uint64_t now);
 
 /*
- * Starts a measurement towards a neighbour (probe.h). Returns CAUSE_NONE, or
- * why it cannot start. After the measurement has ended, overlay_probe_result()
+ * Starts a measurement towards a neighbour (bench.h). Returns CAUSE_NONE, or
+ * why it cannot start. After the measurement has ended, overlay_bench_result()
  * returns true once.
  */
-enum cause overlay_probe_start(struct overlay *overlay, uint64_t peer,
+enum cause overlay_bench_start(struct overlay *overlay, uint64_t peer,
     uint64_t session, const struct ctl_bench *bench, uint64_t now);
-void overlay_probe_cancel(struct overlay *overlay);
-bool overlay_probe_result(
+void overlay_bench_cancel(struct overlay *overlay);
+bool overlay_bench_result(
     struct overlay *overlay, struct ctl_bench_result *row);
 
 /*

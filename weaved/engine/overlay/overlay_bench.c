@@ -1,18 +1,19 @@
+/* Connects the measurements of bench.h to the overlay's connections. */
 #include "common/clock.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 
-static void probe_op_send(void *, uint64_t, const uint8_t *, size_t, uint64_t);
-static bool probe_op_busy(void *);
-static uint64_t probe_op_clock(void *);
+static void bench_op_send(void *, uint64_t, const uint8_t *, size_t, uint64_t);
+static bool bench_op_busy(void *);
+static uint64_t bench_op_clock(void *);
 
-const struct probe_ops overlay_probe_ops = {
-    .send = probe_op_send,
-    .busy = probe_op_busy,
-    .clock = probe_op_clock,
+const struct bench_ops overlay_bench_ops = {
+    .send = bench_op_send,
+    .busy = bench_op_busy,
+    .clock = bench_op_clock,
 };
 
 static void
-probe_op_send(
+bench_op_send(
     void *arg, uint64_t peer, const uint8_t *data, size_t len, uint64_t now)
 {
 	struct overlay *overlay = arg;
@@ -30,7 +31,7 @@ probe_op_send(
 }
 
 static bool
-probe_op_busy(void *arg)
+bench_op_busy(void *arg)
 {
 	struct overlay *overlay = arg;
 
@@ -38,40 +39,40 @@ probe_op_busy(void *arg)
 }
 
 static uint64_t
-probe_op_clock(void *arg)
+bench_op_clock(void *arg)
 {
 	return clock_us(CLOCK_MONOTONIC);
 }
 
 enum cause
-overlay_probe_start(struct overlay *overlay, uint64_t peer, uint64_t session,
+overlay_bench_start(struct overlay *overlay, uint64_t peer, uint64_t session,
     const struct ctl_bench *bench, uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, peer);
 	uint32_t mtu = overlay->conf.mtu;
 
-	if (probe_running(overlay->probe))
+	if (bench_running(overlay->bench))
 		return CAUSE_BENCH_RUNNING;
 	if (conn == NULL || sleeve_mtu(conn->sleeve) == 0)
 		return CAUSE_BENCH_OVERLAY;
 	if (sleeve_mtu(conn->sleeve) < mtu)
 		mtu = sleeve_mtu(conn->sleeve);
-	if (mtu > PROBE_FRAME_MAX - FRAME_ETHERNET)
-		mtu = PROBE_FRAME_MAX - FRAME_ETHERNET;
-	return probe_start(overlay->probe, peer, session, mtu + FRAME_ETHERNET,
+	if (mtu > BENCH_FRAME_MAX - FRAME_ETHERNET)
+		mtu = BENCH_FRAME_MAX - FRAME_ETHERNET;
+	return bench_start(overlay->bench, peer, session, mtu + FRAME_ETHERNET,
 		   bench->seconds, bench->mbits, now)
 	    ? CAUSE_NONE
 	    : CAUSE_NO_BENCH;
 }
 
 void
-overlay_probe_cancel(struct overlay *overlay)
+overlay_bench_cancel(struct overlay *overlay)
 {
-	probe_cancel(overlay->probe);
+	bench_cancel(overlay->bench);
 }
 
 bool
-overlay_probe_result(struct overlay *overlay, struct ctl_bench_result *row)
+overlay_bench_result(struct overlay *overlay, struct ctl_bench_result *row)
 {
-	return probe_result(overlay->probe, row);
+	return bench_result(overlay->bench, row);
 }

@@ -1,3 +1,4 @@
+/* Creates, finds and ends the overlay's connections to neighbours. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <stdio.h>

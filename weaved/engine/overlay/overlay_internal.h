@@ -6,7 +6,7 @@
  *   overlay_route.c   passes frames from the TAP to connections and back
  *   overlay_socket.c  sends packets
  *   overlay_fast.c    lets the kernel pass frames
- *   overlay_probe.c   measures the throughput to a neighbour
+ *   overlay_bench.c   measures the throughput to a neighbour
  *   overlay_show.c    emits rows for the control protocol
  */
 #ifndef ENGINE_OVERLAY_OVERLAY_INTERNAL_H
@@ -130,7 +130,7 @@ struct overlay {
 	struct mactable *macs;
 	struct overlay_fast *fast; /* NULL without a fast path */
 	struct forward forward;
-	struct probe *probe;
+	struct bench *bench;
 	struct overlay_counters counters;
 	/* earliest time at which a connection's timer is due, ms */
 	uint64_t due;
@@ -142,7 +142,7 @@ extern const struct sleeve_ops overlay_sleeve_ops;
 /* arg of these functions is a struct overlay */
 extern const struct forward_ops overlay_forward_ops;
 /* arg of these functions is a struct overlay */
-extern const struct probe_ops overlay_probe_ops;
+extern const struct bench_ops overlay_bench_ops;
 
 /* overlay.c */
 void overlay_drop(struct overlay *overlay, enum overlay_drop drop);

@@ -1,3 +1,4 @@
+/* Passes frames from the TAP to connections and back, as forward.h decides. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 /*
@@ -17,7 +18,7 @@ static size_t route_broadcast_hops(void *, uint64_t, const uint64_t **);
 static void route_send_unrouted(void *, struct frame *, uint64_t);
 static size_t route_buffers(const struct virtio_net_hdr *, size_t);
 static void route_inject(void *, const struct frame *);
-static void route_probe(void *, const struct frame *, uint64_t);
+static void route_bench(void *, const struct frame *, uint64_t);
 
 const struct forward_ops overlay_forward_ops = {
     .peer_known = route_peer_known,
@@ -26,7 +27,7 @@ const struct forward_ops overlay_forward_ops = {
     .send = overlay_route_send,
     .send_unrouted = route_send_unrouted,
     .inject = route_inject,
-    .probe = route_probe,
+    .bench = route_bench,
 };
 
 static bool
@@ -155,10 +156,10 @@ overlay_write(void *arg, const struct iovec *iov, int count, size_t frames)
 }
 
 static void
-route_probe(void *arg, const struct frame *frame, uint64_t now)
+route_bench(void *arg, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
 
-	probe_receive(
-	    overlay->probe, frame->first, frame->data, frame->len, now);
+	bench_receive(
+	    overlay->bench, frame->first, frame->data, frame->len, now);
 }

@@ -1,3 +1,4 @@
+/* Shows the overlay as rows of the control protocol. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <stdio.h>

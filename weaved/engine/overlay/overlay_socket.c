@@ -1,3 +1,4 @@
+/* Sends packets, queues them while a socket is full, and reads its errors. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #include <errno.h>

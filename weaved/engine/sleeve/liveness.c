@@ -38,28 +38,28 @@
  */
 #define QUIET 3
 
-static void arrival_speaks(struct arrival *);
-static void arrival_judge(struct arrival *, uint64_t, bool);
-static void arrival_listen(struct arrival *, uint64_t, bool);
+static void liveness_speaks(struct liveness *);
+static void liveness_judge(struct liveness *, uint64_t, bool);
+static void liveness_listen(struct liveness *, uint64_t, bool);
 
 void
-arrival_start(struct arrival *arrival, uint64_t now)
+liveness_start(struct liveness *liveness, uint64_t now)
 {
-	memset(arrival, 0, sizeof(*arrival));
-	arrival->tested = now;
-	arrival->due = UINT64_MAX;
+	memset(liveness, 0, sizeof(*liveness));
+	liveness->tested = now;
+	liveness->due = UINT64_MAX;
 }
 
 void
-arrival_heartbeat(struct arrival *arrival, uint64_t received, uint64_t now)
+liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
 {
-	arrival->silent =
-	    received == arrival->received ? arrival->silent + 1 : 0;
-	arrival->received = received;
-	if (arrival->due == UINT64_MAX &&
-	    (arrival->silent > 0 ||
-		arrival->heartbeats++ % IDLE_HEARTBEATS == 0))
-		arrival->due = now;
+	liveness->silent =
+	    received == liveness->received ? liveness->silent + 1 : 0;
+	liveness->received = received;
+	if (liveness->due == UINT64_MAX &&
+	    (liveness->silent > 0 ||
+		liveness->heartbeats++ % IDLE_HEARTBEATS == 0))
+		liveness->due = now;
 }
 
 /*
@@ -68,64 +68,64 @@ arrival_heartbeat(struct arrival *arrival, uint64_t received, uint64_t now)
  * say nothing about UDP.
  */
 static void
-arrival_speaks(struct arrival *arrival)
+liveness_speaks(struct liveness *liveness)
 {
-	if (arrival->mute)
-		arrival->small = arrival->quiet = arrival->silent = 0;
-	arrival->mute = false;
+	if (liveness->mute)
+		liveness->small = liveness->quiet = liveness->silent = 0;
+	liveness->mute = false;
 }
 
 void
-arrival_heard(struct arrival *arrival, bool mute, uint64_t reached)
+liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
 {
 	if (mute) {
-		arrival->mute = true;
+		liveness->mute = true;
 		return;
 	}
-	arrival_speaks(arrival);
-	if (arrival->small <= 1) {
-		arrival->reached = 0;
+	liveness_speaks(liveness);
+	if (liveness->small <= 1) {
+		liveness->reached = 0;
 		return;
 	}
 	/*
 	 * Packets reach the peer, so the tests only wait in its socket. Count
 	 * only the test that was just sent.
 	 */
-	if (arrival->reached != 0 && reached != arrival->reached)
-		arrival->small = 1;
-	arrival->reached = reached;
+	if (liveness->reached != 0 && reached != liveness->reached)
+		liveness->small = 1;
+	liveness->reached = reached;
 }
 
 void
-arrival_answered(struct arrival *arrival, bool large, uint64_t now)
+liveness_answered(struct liveness *liveness, bool large, uint64_t now)
 {
-	arrival_speaks(arrival);
-	arrival->small = 0;
+	liveness_speaks(liveness);
+	liveness->small = 0;
 	if (large) {
-		arrival->large = 0;
-		arrival->asked = false;
+		liveness->large = 0;
+		liveness->asked = false;
 	}
-	arrival->answers++;
-	if (arrival->large == 0 && !arrival->lost)
-		arrival->due = UINT64_MAX;
+	liveness->answers++;
+	if (liveness->large == 0 && !liveness->lost)
+		liveness->due = UINT64_MAX;
 }
 
 void
-arrival_ask(struct arrival *arrival, uint64_t received, uint64_t now)
+liveness_ask(struct liveness *liveness, uint64_t received, uint64_t now)
 {
-	arrival->asked = true;
-	arrival->heard = received;
+	liveness->asked = true;
+	liveness->heard = received;
 	/* Any local user may request tests at any time, so limit their rate. */
-	arrival->due = now < arrival->tested + ANSWER_WAIT
-	    ? arrival->tested + ANSWER_WAIT
+	liveness->due = now < liveness->tested + ANSWER_WAIT
+	    ? liveness->tested + ANSWER_WAIT
 	    : now;
 }
 
 bool
-arrival_told(const struct arrival *arrival, uint64_t received)
+liveness_told(const struct liveness *liveness, uint64_t received)
 {
-	return arrival->cause != CAUSE_NONE ||
-	    (!arrival->asked && received != arrival->heard);
+	return liveness->cause != CAUSE_NONE ||
+	    (!liveness->asked && received != liveness->heard);
 }
 
 /*
@@ -133,65 +133,66 @@ arrival_told(const struct arrival *arrival, uint64_t received)
  * is true if the peer's time to answer the last test has passed.
  */
 static void
-arrival_judge(struct arrival *arrival, uint64_t received, bool over)
+liveness_judge(struct liveness *liveness, uint64_t received, bool over)
 {
 	bool silent =
-	    arrival->silent >= SILENT && received == arrival->received;
-	bool quiet = arrival->quiet >= QUIET && received == arrival->seen;
-	bool late = arrival->mute && received != arrival->seen;
+	    liveness->silent >= SILENT && received == liveness->received;
+	bool quiet = liveness->quiet >= QUIET && received == liveness->seen;
+	bool late = liveness->mute && received != liveness->seen;
 
-	if (over && arrival->small >= (late ? LOST_MUTE : LOST)) {
-		arrival->lost = true;
-		arrival->answers = 0;
-		arrival->cause = arrival->mute ? CAUSE_SILENT : CAUSE_UDP_SENT;
-	} else if (!arrival->lost || arrival->answers >= BACK) {
-		arrival->lost = false;
-		arrival->cause = CAUSE_NONE;
+	if (over && liveness->small >= (late ? LOST_MUTE : LOST)) {
+		liveness->lost = true;
+		liveness->answers = 0;
+		liveness->cause =
+		    liveness->mute ? CAUSE_SILENT : CAUSE_UDP_SENT;
+	} else if (!liveness->lost || liveness->answers >= BACK) {
+		liveness->lost = false;
+		liveness->cause = CAUSE_NONE;
 		if (silent || quiet)
-			arrival->cause =
-			    arrival->mute ? CAUSE_SILENT : CAUSE_UDP_RECEIVED;
+			liveness->cause =
+			    liveness->mute ? CAUSE_SILENT : CAUSE_UDP_RECEIVED;
 	}
 }
 
 /*
  * Must be called before each test. If a peer that had been sending frames falls
- * silent, counts in arrival->quiet how many times no packet arrived between two
- * tests. If the first packet after the silence is only a heartbeat, the path is
- * good, and the peer just has no frames to send. From then on, its silence is
- * not counted until it sends frames again.
+ * silent, counts in liveness->quiet how many times no packet arrived between
+ * two tests. If the first packet after the silence is only a heartbeat, the
+ * path is good, and the peer just has no frames to send. From then on, its
+ * silence is not counted until it sends frames again.
  */
 static void
-arrival_listen(struct arrival *arrival, uint64_t received, bool busy)
+liveness_listen(struct liveness *liveness, uint64_t received, bool busy)
 {
-	uint64_t packets = received - arrival->seen;
+	uint64_t packets = received - liveness->seen;
 
-	arrival->seen = received;
+	liveness->seen = received;
 	if (packets == 0) {
-		arrival->quiet += busy && arrival->talks;
+		liveness->quiet += busy && liveness->talks;
 		return;
 	}
-	arrival->talks = (busy && packets >= TALK) ||
-	    (arrival->talks && arrival->quiet == 0);
-	arrival->quiet = 0;
+	liveness->talks = (busy && packets >= TALK) ||
+	    (liveness->talks && liveness->quiet == 0);
+	liveness->quiet = 0;
 }
 
-struct arrival_work
-arrival_tick(struct arrival *arrival, bool busy, bool large, uint64_t received,
-    uint64_t now)
+struct liveness_work
+liveness_tick(struct liveness *liveness, bool busy, bool large,
+    uint64_t received, uint64_t now)
 {
-	struct arrival_work work = {0};
+	struct liveness_work work = {0};
 
-	if (busy && arrival->due > arrival->tested + BUSY_INTERVAL)
-		arrival->due = arrival->tested + BUSY_INTERVAL;
+	if (busy && liveness->due > liveness->tested + BUSY_INTERVAL)
+		liveness->due = liveness->tested + BUSY_INTERVAL;
 	if (!large)
-		arrival->large = 0;
-	arrival_judge(arrival, received, now >= arrival->due);
-	if (now < arrival->due)
+		liveness->large = 0;
+	liveness_judge(liveness, received, now >= liveness->due);
+	if (now < liveness->due)
 		return work;
-	arrival_listen(arrival, received, busy);
-	work.hole = arrival->large >= HOLE && arrival->small == 0;
+	liveness_listen(liveness, received, busy);
+	work.hole = liveness->large >= HOLE && liveness->small == 0;
 	if (work.hole)
-		arrival->large = 0;
+		liveness->large = 0;
 	work.large = large && !work.hole;
 	/*
 	 * If the last large test got no answer, also send a small one, to see
@@ -199,11 +200,11 @@ arrival_tick(struct arrival *arrival, bool busy, bool large, uint64_t received,
 	 * getting lost, send a small test, too, because a peer that runs weaved
 	 * then tests the path to us.
 	 */
-	work.small = !work.large || arrival->large > 0 || arrival->asked ||
-	    arrival->quiet > 0;
-	arrival->small += work.small;
-	arrival->large += work.large;
-	arrival->tested = now;
-	arrival->due = now + ANSWER_WAIT;
+	work.small = !work.large || liveness->large > 0 || liveness->asked ||
+	    liveness->quiet > 0;
+	liveness->small += work.small;
+	liveness->large += work.large;
+	liveness->tested = now;
+	liveness->due = now + ANSWER_WAIT;
 	return work;
 }

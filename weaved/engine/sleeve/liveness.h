@@ -24,9 +24,9 @@
  * length of a small test packet without its Ethernet header, bytes; such a
  * packet fits every path
  */
-#define ARRIVAL_SMALL 16
+#define LIVENESS_SMALL 16
 
-struct arrival {
+struct liveness {
 	/*
 	 * why packets do not pass: CAUSE_UDP_SENT, CAUSE_UDP_RECEIVED, or
 	 * CAUSE_SILENT if the peer does not answer over TCP either; CAUSE_NONE
@@ -34,10 +34,10 @@ struct arrival {
 	 */
 	enum cause cause;
 	bool lost; /* our packets count as lost */
-	bool mute; /* see arrival_heard() */
+	bool mute; /* see liveness_heard() */
 	/*
-	 * value of "reached" in the last call of arrival_heard(), or 0 if it is
-	 * too old
+	 * value of "reached" in the last call of liveness_heard(), or 0 if it
+	 * is too old
 	 */
 	uint64_t reached;
 	/* small tests sent since the peer last answered a test of any size */
@@ -63,54 +63,54 @@ struct arrival {
 	 */
 	unsigned quiet;
 	/*
-	 * true from arrival_ask() until the peer answers a test of the MTU in
+	 * true from liveness_ask() until the peer answers a test of the MTU in
 	 * use
 	 */
 	bool asked;
-	/* number of packets received before arrival_ask() was called */
+	/* number of packets received before liveness_ask() was called */
 	uint64_t heard;
 };
 
-/* What arrival_tick() asks its caller to do. */
-struct arrival_work {
-	bool small; /* send a test of ARRIVAL_SMALL bytes */
+/* What liveness_tick() asks its caller to do. */
+struct liveness_work {
+	bool small; /* send a test of LIVENESS_SMALL bytes */
 	bool large; /* send a test as large as the current MTU */
 	/* only large packets get lost, so search for a smaller MTU */
 	bool hole;
 };
 
 /* Call this when the connection is established. */
-void arrival_start(struct arrival *arrival, uint64_t now);
+void liveness_start(struct liveness *liveness, uint64_t now);
 /*
  * Call this with each heartbeat that we send. "received" is the number of
  * packets that have come so far.
  */
-void arrival_heartbeat(
-    struct arrival *arrival, uint64_t received, uint64_t now);
+void liveness_heartbeat(
+    struct liveness *liveness, uint64_t received, uint64_t now);
 /*
  * Call this when the peer has answered a test. "large" says that the test was
  * at least as large as the MTU in use.
  */
-void arrival_answered(struct arrival *arrival, bool large, uint64_t now);
+void liveness_answered(struct liveness *liveness, bool large, uint64_t now);
 /*
  * Call this after each small test. "mute" must be true if the peer has not
  * answered anything over TCP for a while. "reached" is how many of our packets
  * had reached the peer when it last said so, or 0 if it never did.
  */
-void arrival_heard(struct arrival *arrival, bool mute, uint64_t reached);
+void liveness_heard(struct liveness *liveness, bool mute, uint64_t reached);
 /*
  * Sends a large and a small test now. If the peer runs weaved, the small test
  * makes it test the path in the other direction, too.
  */
-void arrival_ask(struct arrival *arrival, uint64_t received, uint64_t now);
-/* Returns true if the tests that arrival_ask() started have a result. */
-bool arrival_told(const struct arrival *arrival, uint64_t received);
+void liveness_ask(struct liveness *liveness, uint64_t received, uint64_t now);
+/* Returns true if the tests that liveness_ask() started have a result. */
+bool liveness_told(const struct liveness *liveness, uint64_t received);
 /*
  * Returns the tests to send now. "busy" must be true if we have sent frames
  * since the last test. "large" must be true if a test packet can be as large as
- * the MTU in use. Call this function again at arrival->due.
+ * the MTU in use. Call this function again at liveness->due.
  */
-struct arrival_work arrival_tick(struct arrival *arrival, bool busy, bool large,
-    uint64_t received, uint64_t now);
+struct liveness_work liveness_tick(struct liveness *liveness, bool busy,
+    bool large, uint64_t received, uint64_t now);
 
 #endif

@@ -40,7 +40,7 @@ static void sleeve_peer_hears(struct sleeve *, uint64_t);
 static void sleeve_mtu_changed(struct sleeve *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
-static void sleeve_tick_arrival(struct sleeve *, uint64_t);
+static void sleeve_tick_liveness(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
 
 struct sleeve *
@@ -113,8 +113,8 @@ sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 	sleeve_send_special(sleeve, PATH_DF, frame, sizeof(frame), now);
 	if (sleeve->established) {
 		sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
-		arrival_heartbeat(
-		    &sleeve->arrival, sleeve_received(sleeve), now);
+		liveness_heartbeat(
+		    &sleeve->liveness, sleeve_received(sleeve), now);
 	} else if (sleeve->heartbeats < sizeof(first) / sizeof(first[0]))
 		sleeve->heartbeat_due = now + first[sleeve->heartbeats];
 	else
@@ -233,7 +233,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		 * A peer sends a test of this small size when it doubts that
 		 * the path works. So test the path from this end soon, too.
 		 */
-		if (frame->len == ARRIVAL_SMALL + FRAME_ETHERNET)
+		if (frame->len == LIVENESS_SMALL + FRAME_ETHERNET)
 			sleeve->busy = true;
 		sleeve_answer(
 		    sleeve, SLEEVE_MTU_VERIFIED, mtu, sizeof(mtu), now);
@@ -339,7 +339,7 @@ sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
 		return;
 	sleeve->established = true;
 	sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
-	arrival_start(&sleeve->arrival, now);
+	liveness_start(&sleeve->liveness, now);
 	sleeve->ops->established(sleeve->arg, now);
 	if (sleeve->conf.remote.addr == 0)
 		sleeve->probe_due = now;
@@ -386,7 +386,7 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 static void
 sleeve_test_answered(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {
-	arrival_answered(&sleeve->arrival, mtu >= sleeve->pmtu.mtu, now);
+	liveness_answered(&sleeve->liveness, mtu >= sleeve->pmtu.mtu, now);
 	if (pmtu_acknowledged(&sleeve->pmtu, mtu, now))
 		sleeve_mtu_changed(sleeve, now);
 }
@@ -420,11 +420,12 @@ sleeve_received(const struct sleeve *sleeve)
 
 /* Tests whether packets still arrive at both ends, and reports a change. */
 static void
-sleeve_tick_arrival(struct sleeve *sleeve, uint64_t now)
+sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 {
-	enum cause before = sleeve->arrival.cause;
-	struct arrival_work work = arrival_tick(&sleeve->arrival, sleeve->busy,
-	    pmtu_settled(&sleeve->pmtu), sleeve_received(sleeve), now);
+	enum cause before = sleeve->liveness.cause;
+	struct liveness_work work =
+	    liveness_tick(&sleeve->liveness, sleeve->busy,
+		pmtu_settled(&sleeve->pmtu), sleeve_received(sleeve), now);
 	uint64_t reached = 0;
 	bool mute;
 
@@ -436,15 +437,15 @@ sleeve_tick_arrival(struct sleeve *sleeve, uint64_t now)
 		sleeve_send_special(sleeve, PATH_DF, NULL,
 		    sleeve->pmtu.mtu + FRAME_ETHERNET, now);
 	if (work.small) {
-		sleeve_send_special(
-		    sleeve, PATH_DF, NULL, ARRIVAL_SMALL + FRAME_ETHERNET, now);
+		sleeve_send_special(sleeve, PATH_DF, NULL,
+		    LIVENESS_SMALL + FRAME_ETHERNET, now);
 		mute = sleeve->ops->silent(sleeve->arg, &reached, now);
-		arrival_heard(&sleeve->arrival, mute, reached);
+		liveness_heard(&sleeve->liveness, mute, reached);
 	}
 	if (work.large || work.small)
 		sleeve->busy = false;
-	if (sleeve->arrival.cause != before)
-		sleeve->ops->suspect(sleeve->arg, sleeve->arrival.cause, now);
+	if (sleeve->liveness.cause != before)
+		sleeve->ops->suspect(sleeve->arg, sleeve->liveness.cause, now);
 }
 
 static uint64_t
@@ -511,8 +512,8 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 		sleeve_probe(sleeve, now);
 	sleeve_tick_pmtu(sleeve, now);
 	if (sleeve->established) {
-		sleeve_tick_arrival(sleeve, now);
-		due = min_time(due, sleeve->arrival.due);
+		sleeve_tick_liveness(sleeve, now);
+		due = min_time(due, sleeve->liveness.due);
 	}
 	due = min_time(due, sleeve->heartbeat_due);
 	due = min_time(due, sleeve->probe_due);
@@ -529,7 +530,7 @@ void
 sleeve_test(struct sleeve *sleeve, uint64_t now)
 {
 	if (sleeve->established)
-		arrival_ask(&sleeve->arrival, sleeve_received(sleeve), now);
+		liveness_ask(&sleeve->liveness, sleeve_received(sleeve), now);
 }
 
 bool
@@ -537,7 +538,7 @@ sleeve_tested(const struct sleeve *sleeve)
 {
 	return !sleeve->established ||
 	    (pmtu_settled(&sleeve->pmtu) &&
-		arrival_told(&sleeve->arrival, sleeve_received(sleeve)));
+		liveness_told(&sleeve->liveness, sleeve_received(sleeve)));
 }
 
 struct endpoint

@@ -53,7 +53,7 @@ struct sleeve {
 	uint64_t silence_due;
 	uint64_t probe_due;
 	struct pmtu pmtu;
-	struct arrival arrival;
+	struct liveness liveness;
 	bool busy; /* frames were sent since the last test of the path */
 	/*
 	 * start of the one-second interval in which "answers" counts our
