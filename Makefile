@@ -9,8 +9,7 @@
 
 VERSION	= 0.1.0
 BUILD	?= build
-BASE	:= $(BUILD)$(if $(SANITIZE),/sanitize)
-OUT	:= $(BASE)$(if $(CAUSES),/$(CAUSES))
+OUT	:= $(BUILD)$(if $(SANITIZE),/sanitize)
 
 PREFIX	?= /usr/local
 SBINDIR	?= $(PREFIX)/sbin
@@ -94,7 +93,7 @@ Q	= $(if $(V),,@)
 # "make check" and "make lint" use all processors unless -j says otherwise.
 JOBS	= $(if $(filter -j%,$(MAKEFLAGS)),,-j$(shell nproc))
 LANGUAGE = -std=c17 -D_GNU_SOURCE -DLIBBSD_OPENBSD_VIS= \
-	  -I. -I$(BASE) $(LIB_CFLAGS)
+	  -I. -I$(OUT) $(LIB_CFLAGS)
 ALL_CFLAGS = $(LANGUAGE) $(OPT) $(WARN) $(HARDEN) $(SANFLAGS) $(CFLAGS) \
 	  $(CPPFLAGS) -MMD -MP
 PIE	= -pie
@@ -107,15 +106,8 @@ LIB_SRC	:= $(filter-out %/main.c weaved/bpf/%,\
 ifneq ($(NEEDED),)
 LIB_SRC	:= $(filter $(NEEDED),$(LIB_SRC))
 endif
-# With CAUSES=altered, all is linked below build/altered, with every sentence of
-# common/cause_table.h changed, except for clients of control protocol 1. That
-# nothing depends on the sentences is proved for all tests by "make check
-# CAUSES=altered", and for some by regress/etc/causes_test.sh in each run.
 LIB	:= $(OUT)/lib$(if $(NEEDED),needed,weaved).a
-LIB_OBJ	:= $(LIB_SRC:%.c=$(BASE)/obj/%.o)
-ifeq ($(CAUSES),altered)
-LIB_OBJ	:= $(LIB_OBJ:%/cause.o=%/cause.altered.o)
-endif
+LIB_OBJ	:= $(LIB_SRC:%.c=$(OUT)/obj/%.o)
 
 MANUALS	:= $(wildcard *.5 man/*.8)
 
@@ -129,7 +121,7 @@ $(OUT)/weave-net: LIBS = $(shell $(PKG_CONFIG) --static --libs \
 	  libsodium jansson libbsd-overlay libnl-3.0)
 endif
 
-$(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net: $(OUT)/%: $(BASE)/obj/%/main.o $(LIB)
+$(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net: $(OUT)/%: $(OUT)/obj/%/main.o $(LIB)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
@@ -140,7 +132,7 @@ $(OUT)/%.a:
 	$Q$(AR) rcs $@ $^
 
 # Two builds of a repository tell themselves apart: "0.1.0+be8d0bc".
-$(BASE)/version.h: FORCE
+$(OUT)/version.h: FORCE
 	@mkdir -p $(@D)
 	@commit=$$([ ! -e .git ] || git --no-optional-locks describe --always \
 	    --dirty --exclude='*' 2>/dev/null); \
@@ -149,7 +141,7 @@ $(BASE)/version.h: FORCE
 
 # The programs that run in the kernel. Only clang compiles for BPF, so
 # CC has no effect on them.
-$(BASE)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
+$(OUT)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	@mkdir -p $(@D)
 	@echo "  BPF   $@"
 	$Qheaders=$$($(CC) -print-sysroot 2>/dev/null || :)/usr/include && \
@@ -158,16 +150,12 @@ $(BASE)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	    -c -o $(@:.h=.o) $<
 	$Qod -An -v -tx1 $(@:.h=.o) | sed 's/ \(..\)/0x\1,/g' >$@
 
-$(BASE)/obj/weaved/parent/fast.o: $(BASE)/fast_program.h
+$(OUT)/obj/weaved/parent/fast.o: $(OUT)/fast_program.h
 
-$(BASE)/obj/%.o: %.c | $(BASE)/version.h
+$(OUT)/obj/%.o: %.c | $(OUT)/version.h
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
 	$Q$(CC) $(ALL_CFLAGS) -c -o $@ $<
-
-$(BASE)/obj/%.altered.o: %.c | $(BASE)/version.h
-	@echo "  CC    $@"
-	$Q$(CC) $(ALL_CFLAGS) -DCAUSES_ALTERED -c -o $@ $<
 
 # Installs the packages needed to build, as hosts that run the daemon have no
 # use for the others.
@@ -231,7 +219,7 @@ clean:
 	rm -rf $(BUILD)
 
 include regress/tests.mk
--include $(shell find $(BASE)/obj -name '*.d' 2>/dev/null)
+-include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
 .PHONY: FORCE all clean deb deps image install print-deps uninstall
 .SECONDARY:

@@ -26,9 +26,9 @@ case $WEAVED_BUILDDIR in
 	export LSAN_OPTIONS="print_suppressions=0:suppressions=$supp"
 	;;
 esac
-# "make CAUSES=altered check" exports these. For a test that runs
-# "make install", they would name a directory below WEAVED_BUILDDIR.
-unset CAUSES SANITIZE
+# "make SANITIZE=... check" exports this. For a test that runs
+# "make install", it would name a directory below WEAVED_BUILDDIR.
+unset SANITIZE
 shift
 
 again_max=${AGAIN_MAX-5}

@@ -27,9 +27,9 @@ TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/*/*_test.c \
 TESTS	:= $(TESTS_C) $(patsubst %.sh,$(OUT)/%,$(wildcard regress/*/*_test.sh))
 FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 
-$(TESTLIB): $(patsubst %.c,$(BASE)/obj/%.o,$(wildcard regress/lib/*.c))
+$(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(wildcard regress/lib/*.c))
 
-$(OUT)/regress/%_test: $(BASE)/obj/regress/%_test.o $(TESTLIB) $(LIB)
+$(OUT)/regress/%_test: $(OUT)/obj/regress/%_test.o $(TESTLIB) $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
@@ -40,59 +40,59 @@ $(OUT)/regress/%_test: regress/%_test.sh
 	    cat - $< >$@ && chmod +x $@
 
 $(OUT)/regress/bench/packets $(OUT)/regress/bench/cost: \
-	  $(OUT)/regress/bench/%: $(BASE)/obj/regress/bench/%.o
+	  $(OUT)/regress/bench/%: $(OUT)/obj/regress/bench/%.o
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(OUT)/regress/fuzz/%_fuzz_test: $(BASE)/obj/regress/fuzz/%_fuzz.o \
-	    $(BASE)/obj/regress/fuzz/corpus_main.o $(LIB)
+$(OUT)/regress/fuzz/%_fuzz_test: $(OUT)/obj/regress/fuzz/%_fuzz.o \
+	    $(OUT)/obj/regress/fuzz/corpus_main.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -latf-c
 
-$(OUT)/regress/fuzz/%_fuzz: $(BASE)/obj/regress/fuzz/%_fuzz.o $(LIB)
+$(OUT)/regress/fuzz/%_fuzz: $(OUT)/obj/regress/fuzz/%_fuzz.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) -fsanitize=fuzzer $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 $(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
-	  $(BASE)/obj/regress/lib/plain_aegis.o
+	  $(OUT)/obj/regress/lib/plain_aegis.o
 
 $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
-	  $(BASE)/obj/regress/lib/fake_mesh.o
+	  $(OUT)/obj/regress/lib/fake_mesh.o
 
 # regress/lib/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/mesh/growth_test $(OUT)/regress/unit/mesh/large_mesh_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
-$(OUT)/regress/bench/mesh_bench: $(BASE)/obj/regress/bench/mesh_bench.o \
-	    $(BASE)/obj/regress/lib/simulator.o \
-	    $(BASE)/obj/regress/lib/streams.o $(LIB)
+$(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \
+	    $(OUT)/obj/regress/lib/simulator.o \
+	    $(OUT)/obj/regress/lib/streams.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 # These functions with wide vectors are static, so their ABI is irrelevant.
-$(BASE)/obj/regress/lib/emulated_aegis%.o: WARN += -Wno-psabi
+$(OUT)/obj/regress/lib/emulated_aegis%.o: WARN += -Wno-psabi
 
 # Most tests take longer to compile than to run. Their shared code
 # does the work.
-$(BASE)/obj/regress/%_test.o: OPT = -O0
-$(BASE)/obj/regress/lib/%.o: OPT = -O1
+$(OUT)/obj/regress/%_test.o: OPT = -O0
+$(OUT)/obj/regress/lib/%.o: OPT = -O1
 ifeq ($(SANITIZE),)
-$(BASE)/obj/regress/%_fuzz.o: OPT = -O0
+$(OUT)/obj/regress/%_fuzz.o: OPT = -O0
 endif
 
 # Benchmarks to run by hand; no other target needs them.
-$(OUT)/regress/bench/%_bench: $(BASE)/obj/regress/bench/%_bench.o $(LIB)
+$(OUT)/regress/bench/%_bench: $(OUT)/obj/regress/bench/%_bench.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(BASE)/obj/regress/fuzz/%_fuzz.o $(BASE)/obj/regress/fuzz/%_fuzz.tidy: \
+$(OUT)/obj/regress/fuzz/%_fuzz.o $(OUT)/obj/regress/fuzz/%_fuzz.tidy: \
 	  WARN += -Wno-missing-prototypes
 
 programs: all $(TESTS_C)
@@ -101,8 +101,8 @@ fuzzers: $(FUZZ)
 corpora: $(FUZZ:%=%_test)
 
 # Which sources the corpora need: half of the library. "ld -t -t" names the
-# members that it takes from an archive. One of them may be cause.altered.o.
-$(BASE)/corpora.needed: $(FUZZ:$(OUT)/%=$(BASE)/obj/%.o) $(LIB)
+# members that it takes from an archive.
+$(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 	$Q$(LD) -r -S -z muldefs -t -t -o $@.o $^ | \
 	    sed -n 's,.*libweaved\.a)\([^.]*\).*\.o$$,%/\1.c,p' >$@
 
@@ -113,31 +113,22 @@ $(RELEASED):
 	@mkdir -p $@.new
 	$Qif git cat-file -e $(@F)^{commit} 2>/dev/null; then \
 	    git archive $(@F) | tar -x -C $@.new && \
-	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= CAUSES= \
+	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= \
 	    BUILD=build all; fi
 	@mv $@.new $@
 
 # Corpora always run with sanitizers, even if the other tests do not.
 tests: all $(TESTS) $(RELEASED)
 ifeq ($(SANITIZE),)
-tests: $(BASE)/corpora.needed
+tests: $(OUT)/corpora.needed
 	@$(MAKE) --no-print-directory SANITIZE=address,undefined OPT=-O0 \
-	    CFLAGS=-g1 CAUSES= NEEDED="$$(cat $(BASE)/corpora.needed)" corpora
+	    CFLAGS=-g1 NEEDED="$$(cat $(OUT)/corpora.needed)" corpora
 	@mkdir -p $(OUT)/regress
 	@rm -rf $(OUT)/regress/fuzz # a directory if built by hand
-	ln -sr $(BASE)/sanitize/regress/fuzz $(OUT)/regress/fuzz
+	ln -sr $(OUT)/sanitize/regress/fuzz $(OUT)/regress/fuzz
 else
 tests: corpora
 endif
-ifeq ($(CAUSES),)
-	@$(MAKE) --no-print-directory CAUSES=altered altered
-endif
-
-# What regress/etc/causes_test.sh runs.
-altered: all $(filter $(OUT)/regress/ctl/%,$(TESTS_C)) \
-	  $(addprefix $(OUT)/regress/,unit/ipam/ipam_allocator_test \
-	  unit/parent/keyring_test net/pods/attach_test net/traffic/bench_test net/pods/expose_test \
-	  net/pods/ipam_test)
 
 # Debug information takes time to compile.
 ifeq ($(SANITIZE)$(origin CFLAGS),file)
@@ -198,13 +189,13 @@ lint:
 	[ -z "$$failed" ] || { echo "lint failed:$$failed"; exit 1; }; \
 	echo "lint passed"
 
-tidy: $(patsubst %.c,$(BASE)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c \
+tidy: $(patsubst %.c,$(OUT)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c \
 	  regress/*/*.c regress/*/*/*.c))
 
 # Depends on the object, which depends on the headers, so that only files that
 # changed are checked. The log has a count of warnings in system headers, too;
 # show it only after a failure.
-$(BASE)/obj/%.tidy: $(BASE)/obj/%.o .clang-tidy regress/.clang-tidy
+$(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 	@echo "  TIDY  $*.c"
 	$Qclang-tidy --quiet $*.c -- $(LANGUAGE) $(WARN) 2>$@.log || \
 	    { cat $@.log; exit 1; }
@@ -214,5 +205,5 @@ $(BASE)/obj/%.tidy: $(BASE)/obj/%.o .clang-tidy regress/.clang-tidy
 deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
-.PHONY: altered bench check check-arm64 check-guest corpora demo deps-dev fuzz \
+.PHONY: bench check check-arm64 check-guest corpora demo deps-dev fuzz \
 	  fuzzers guest lint programs soak tests tidy
