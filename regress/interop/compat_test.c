@@ -1,7 +1,7 @@
 /*
- * Tests the programs of the previous release (OLD) with today's. Each weavectl
- * and CNI plugin works with each daemon, and today's JSON output has all keys
- * that OLD printed. OLD is built from the history of this repository.
+ * Tests the programs of each release with today's. Each weavectl and CNI plugin
+ * works with each daemon, and today's JSON output has all keys that the release
+ * printed. The releases are built from the history of this repository.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -15,9 +15,22 @@
 #include "regress/lib/weaver.h"
 #include "weaved/engine/cipher/aegis.h"
 
-#define OLD "be8d0bc"
+#define FIRST "be8d0bc"
+#define SECOND "173ffb0b"
 #define OUTPUT_MAX (1 << 20)
 #define STEPS_MAX 80
+
+/* Defines the cases NAME_first and NAME_second, one for each release. */
+#define WITH_RELEASE(name, suffix, commit)    \
+	ATF_TC_WITHOUT_HEAD(name##_##suffix); \
+	ATF_TC_BODY(name##_##suffix, tc)      \
+	{                                     \
+		find_old(commit);             \
+		name();                       \
+	}
+#define WITH_RELEASES(name)              \
+	WITH_RELEASE(name, first, FIRST) \
+	WITH_RELEASE(name, second, SECOND)
 
 /* The result of one step. */
 struct result {
@@ -31,7 +44,7 @@ struct results {
 	size_t n;
 };
 
-static void find_old(void);
+static void find_old(const char *);
 static void add_result(struct results *, const char *, int, json_t *);
 static void run_command(struct results *, struct host *, const char *);
 static void run_plugin(
@@ -44,7 +57,7 @@ static void compare(
 
 static char old_build[512];
 
-/* All commands of the old release. The shell replaces $NETNS and $RESULTS. */
+/* The first release's commands. The shell replaces $NETNS and $RESULTS. */
 static const char *const commands[] = {
     "status",
     "status connections",
@@ -84,6 +97,15 @@ static const char *const commands[] = {
     NULL,
 };
 
+/* The commands that the second release added. */
+static const char *const added_commands[] = {
+    "compliance",
+    "status mesh",
+    "policy",
+    "doctor",
+    NULL,
+};
+
 /* Commands that rotate the password, or show how far the rotation is. */
 static const char *const rotations[] = {
     "rotate-key status",
@@ -103,12 +125,12 @@ static const char *const rotations[] = {
 
 /* Finds the programs of the old release, which "make tests" has built. */
 static void
-find_old(void)
+find_old(const char *commit)
 {
-	snprintf(old_build, sizeof(old_build), "%s", net_program(OLD "/build"));
+	snprintf(old_build, sizeof(old_build), "%s/build", net_program(commit));
 	if (access(old_build, F_OK) != 0)
 		atf_tc_skip(
-		    "the history has no commit " OLD " to compare with");
+		    "the history has no commit %s to compare with", commit);
 }
 
 static void
@@ -185,7 +207,8 @@ run_all(struct net *net, const char *daemon, const char *client)
 	char output[1024];
 
 	printf("\nweaved of %s, weavectl of %s\n",
-	    daemon == NULL ? "today" : OLD, client == NULL ? "today" : OLD);
+	    daemon == NULL ? "today" : "the release",
+	    client == NULL ? "today" : "the release");
 	net_set_build(daemon);
 	for (struct host *host = a; host <= b; host++) {
 		host_option(host, "ipalloc-range", "10.32.0.0/16");
@@ -201,6 +224,9 @@ run_all(struct net *net, const char *daemon, const char *client)
 	setenv("RESULTS", a->directory, 1);
 	for (size_t i = 0; commands[i] != NULL; i++)
 		run_command(&results, a, commands[i]);
+	if (strstr(old_build, SECOND "/build") != NULL)
+		for (size_t i = 0; added_commands[i] != NULL; i++)
+			run_command(&results, a, added_commands[i]);
 	for (size_t i = 0; i < 2; i++)
 		for (size_t j = 0; j < sizeof(calls) / sizeof(calls[0]); j++)
 			run_plugin(&results, a, plugins[i], calls[j], ns);
@@ -255,13 +281,12 @@ compare(const char *where, const struct results *old, const struct results *now)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(commands);
-ATF_TC_BODY(commands, tc)
+static void
+all_commands(void)
 {
 	struct results old, now;
 	struct net *net;
 
-	find_old();
 	net = net_new(NET_ENCRYPTED);
 	old = run_all(net, old_build, old_build);
 	now = run_all(net, old_build, NULL);
@@ -271,6 +296,7 @@ ATF_TC_BODY(commands, tc)
 	now = run_all(net, NULL, NULL);
 	compare("new weavectl, new weaved", &old, &now);
 }
+WITH_RELEASES(all_commands)
 
 /* Returns the name that the daemon of this host has. */
 static uint64_t
@@ -287,17 +313,17 @@ name_of(struct host *host)
 /*
  * A mesh is upgraded host by host, and each host must keep its name and its
  * addresses. A host whose UUID differs from the saved one would get new ones,
- * because it could be a copy of another host. But the old daemon saved no UUID.
+ * because it could be a copy of another host. But the old daemon saved no UUID:
+ * the first release never does, and the second one finds none here.
  */
-ATF_TC_WITHOUT_HEAD(upgrade);
-ATF_TC_BODY(upgrade, tc)
+static void
+upgrade(void)
 {
 	char output[1024], address[3][64];
 	uint64_t names[3];
 	struct host *hosts;
 	struct net *net;
 
-	find_old();
 	net = net_new(NET_ENCRYPTED);
 	hosts = net->hosts;
 	net_set_build(old_build);
@@ -337,20 +363,20 @@ ATF_TC_BODY(upgrade, tc)
 	}
 	net_check(net);
 }
+WITH_RELEASES(upgrade)
 
 /*
  * If UDP stops passing between a host with the current programs and one with
  * the old release, a third host with the old release relays their packets. The
  * current "weavectl doctor" works with a daemon of the old release.
  */
-ATF_TC_WITHOUT_HEAD(udp_stops);
-ATF_TC_BODY(udp_stops, tc)
+static void
+udp_stops(void)
 {
 	struct host *hosts[3];
 	struct net *net;
 	char output[4096];
 
-	find_old();
 	net = net_new(NET_ENCRYPTED);
 	for (int i = 0; i < 3; i++) {
 		hosts[i] = net_host(net);
@@ -374,12 +400,13 @@ ATF_TC_BODY(udp_stops, tc)
 	}
 	net_check(net);
 }
+WITH_RELEASES(udp_stops)
 
 /*
  * A host that has reached its connection-limit ends the connection to a dead
- * peer to make room for another peer. The dead peer ran the old release, which
- * does not answer probes, so only missing TCP acknowledgements show that it is
- * dead.
+ * peer to make room for another peer. The dead peer ran the first release,
+ * which does not answer probes, so only missing TCP acknowledgements show that
+ * it is dead.
  */
 ATF_TC_WITHOUT_HEAD(makes_room);
 ATF_TC_BODY(makes_room, tc)
@@ -387,7 +414,7 @@ ATF_TC_BODY(makes_room, tc)
 	struct host *a, *b, *c;
 	struct net *net;
 
-	find_old();
+	find_old(FIRST);
 	net = net_new(NET_ENCRYPTED);
 	a = net_host(net);
 	b = net_host(net);
@@ -414,12 +441,11 @@ ATF_TC_BODY(makes_room, tc)
  * that starts last knows only the address of a host that already has two
  * connections, but still becomes part of the mesh.
  */
-ATF_TC_WITHOUT_HEAD(more_than_limit);
-ATF_TC_BODY(more_than_limit, tc)
+static void
+more_than_limit(void)
 {
 	struct net *net;
 
-	find_old();
 	net = net_new(NET_ENCRYPTED);
 	for (size_t i = 0; i < 4; i++) {
 		struct host *host = net_host(net);
@@ -443,18 +469,18 @@ ATF_TC_BODY(more_than_limit, tc)
 		net_pod(&net->hosts[i], 1376);
 	NET_WAIT(60, net_pings_all(net));
 }
+WITH_RELEASES(more_than_limit)
 
 /*
  * A host that was restarted with a new password still accepts the old one, so a
  * host with the old release and the old password can connect to it.
  */
-ATF_TC_WITHOUT_HEAD(new_password);
-ATF_TC_BODY(new_password, tc)
+static void
+new_password(void)
 {
 	struct host *a, *b;
 	struct net *net;
 
-	find_old();
 	net = net_new(NET_ENCRYPTED);
 	a = net_host(net);
 	b = net_host(net);
@@ -481,6 +507,7 @@ ATF_TC_BODY(new_password, tc)
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
+WITH_RELEASES(new_password)
 
 static bool
 uses_cipher(struct host *host, const struct host *peer, const char *cipher)
@@ -499,8 +526,8 @@ uses_cipher(struct host *host, const struct host *peer, const char *cipher)
 /*
  * Two hosts use AEGIS-256 with each other, but XSalsa20-Poly1305 with the rest
  * of the mesh. The rest is a host that behaves as if its CPU had no AES
- * instructions, a host with the old release and, if WEAVER is set, an original
- * Weave router.
+ * instructions, a host with the first release and, if WEAVER is set, an
+ * original Weave router.
  */
 ATF_TC_WITHOUT_HEAD(ciphers);
 ATF_TC_BODY(ciphers, tc)
@@ -511,7 +538,7 @@ ATF_TC_BODY(ciphers, tc)
 	struct host *hosts;
 	struct net *net;
 
-	find_old();
+	find_old(FIRST);
 	net = net_new(NET_ENCRYPTED);
 	hosts = net->hosts;
 	for (size_t i = 0; i < 4; i++)
@@ -541,11 +568,16 @@ ATF_TC_BODY(ciphers, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, makes_room);
-	ATF_TP_ADD_TC(tp, more_than_limit);
-	ATF_TP_ADD_TC(tp, upgrade);
-	ATF_TP_ADD_TC(tp, commands);
-	ATF_TP_ADD_TC(tp, udp_stops);
-	ATF_TP_ADD_TC(tp, new_password);
+	ATF_TP_ADD_TC(tp, more_than_limit_first);
+	ATF_TP_ADD_TC(tp, more_than_limit_second);
+	ATF_TP_ADD_TC(tp, upgrade_first);
+	ATF_TP_ADD_TC(tp, upgrade_second);
+	ATF_TP_ADD_TC(tp, all_commands_first);
+	ATF_TP_ADD_TC(tp, all_commands_second);
+	ATF_TP_ADD_TC(tp, udp_stops_first);
+	ATF_TP_ADD_TC(tp, udp_stops_second);
+	ATF_TP_ADD_TC(tp, new_password_first);
+	ATF_TP_ADD_TC(tp, new_password_second);
 	ATF_TP_ADD_TC(tp, ciphers);
 	return atf_no_error();
 }
