@@ -39,7 +39,7 @@ struct task {
 	uint32_t handle;
 	struct endpoint to;
 	bool outbound;
-	uint8_t key[MESH_KEY_LEN];
+	uint8_t key[WIRE_KEY_LEN];
 	bool has_frame;
 	uint8_t frame[2048];
 	size_t len;
@@ -110,14 +110,14 @@ op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound)
 
 static void
 op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], bool outbound, const uint8_t *frame,
+    const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
     size_t len)
 {
 	struct task *task = task_new(arg, TASK_KX_FINISH, conn);
 
 	task->handle = handle;
 	task->outbound = outbound;
-	memcpy(task->key, key, MESH_KEY_LEN);
+	memcpy(task->key, key, WIRE_KEY_LEN);
 	task->has_frame = frame != NULL;
 	ATF_REQUIRE(len <= sizeof(task->frame));
 	if (frame != NULL)
@@ -268,7 +268,7 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 
 static void
 op_rekey(struct overlay *overlay, uint32_t conn,
-    const uint8_t keys[2][MESH_KEY_LEN], uint64_t now)
+    const uint8_t keys[2][WIRE_KEY_LEN], uint64_t now)
 {
 	struct node *node = (void *)overlay;
 
@@ -320,27 +320,27 @@ static const struct mesh_ops ops = {
     .watch = op_watch,
     .dial = op_dial,
     .resolve = op_resolve,
-    .kx_start = op_kx_start,
-    .kx_finish = op_kx_finish,
-    .kx_cancel = op_kx_cancel,
-    .kx3_start = op_kx3_start,
-    .kx3_finish = op_kx3_finish,
-    .kx3_cancel = op_kx3_cancel,
-    .reauth_start = op_reauth_start,
-    .reauth_finish = op_reauth_finish,
-    .reauth_verdict = op_reauth_verdict,
-    .session = op_session,
-    .parent_message = op_parent_message,
+    .services.kx_start = op_kx_start,
+    .services.kx_finish = op_kx_finish,
+    .services.kx_cancel = op_kx_cancel,
+    .services.kx3_start = op_kx3_start,
+    .services.kx3_finish = op_kx3_finish,
+    .services.kx3_cancel = op_kx3_cancel,
+    .services.reauth_start = op_reauth_start,
+    .services.reauth_finish = op_reauth_finish,
+    .services.reauth_verdict = op_reauth_verdict,
+    .services.session = op_session,
+    .services.parent_message = op_parent_message,
     .neighbour = op_neighbour,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
     .overlay_stop = op_stop,
-    .overlay_rekey = op_rekey,
-    .overlay_switch = op_switch,
-    .overlay_hold = op_hold,
-    .overlay_volume = op_volume,
-    .overlay_settled = op_settled,
+    .services.overlay_rekey = op_rekey,
+    .services.overlay_switch = op_switch,
+    .services.overlay_hold = op_hold,
+    .services.overlay_volume = op_volume,
+    .services.overlay_settled = op_settled,
     .overlay_heard = op_heard,
     .overlay_describe = op_describe,
     .overlay_peers_gone = op_peers_gone,
@@ -549,7 +549,7 @@ do_dial(struct meshes *meshes, struct task *task)
 static void
 do_kx_start(struct task *task)
 {
-	uint8_t key[MESH_KEY_LEN];
+	uint8_t key[WIRE_KEY_LEN];
 	uint32_t handle = ++last_handle % HANDLES;
 
 	task->node->kx_started++;

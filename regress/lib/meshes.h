@@ -57,7 +57,7 @@ struct node {
 	bool aegis; /* the overlay's last keys were for AEGIS-256 */
 	bool partial; /* ... and its last connection has partial checksums */
 	/* UDP keys last given to the overlay */
-	uint8_t udp_keys[2][MESH_KEY_LEN];
+	uint8_t udp_keys[2][WIRE_KEY_LEN];
 	/* what the fake overlay answers to overlay_volume, overlay_heard */
 	uint64_t volume, received;
 	bool unsettled; /* makes the fake overlay_settled return false */

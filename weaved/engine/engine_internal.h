@@ -118,7 +118,7 @@ dispatch_handler engine_handle_kx2_started, engine_handle_kx2_finished,
     engine_handle_peers, engine_handle_reauth_all, engine_handle_parent_message;
 void engine_op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound);
 void engine_op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], bool outbound, const uint8_t *frame,
+    const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
     size_t len);
 void engine_op_kx_cancel(void *arg, uint32_t conn, uint32_t handle);
 void engine_op_kx3_start(void *arg, const struct imsg_kx3_start *start);

@@ -124,7 +124,7 @@ engine_op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound)
 
 void
 engine_op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], bool outbound, const uint8_t *frame,
+    const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
     size_t len)
 {
 	struct imsg_kx2_finish message = {

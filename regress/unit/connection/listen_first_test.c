@@ -193,7 +193,7 @@ ATF_TC_BODY(mute_on_rubbish, tc)
 ATF_TC_WITHOUT_HEAD(mute_on_long_frame);
 ATF_TC_BODY(mute_on_long_frame, tc)
 {
-	static const uint8_t text[MESH_FIRST_FRAME_MAX];
+	static const uint8_t text[WIRE_FIRST_FRAME_MAX];
 	uint8_t key[32];
 	int fd;
 

@@ -228,7 +228,7 @@ same_keys(void)
 ATF_TC_WITHOUT_HEAD(by_time);
 ATF_TC_BODY(by_time, tc)
 {
-	uint8_t first[2][MESH_KEY_LEN];
+	uint8_t first[2][WIRE_KEY_LEN];
 	unsigned dials;
 
 	connect_pair(REKEY_INTERVAL);

@@ -61,7 +61,7 @@ static ssize_t input_read(struct connection *conn);
 static void output_body(struct connection *conn, uint8_t tag, bool has_tag,
     const uint8_t *body, size_t len);
 static void output_finish(struct connection *conn);
-static void send_flag(struct connection *conn, const uint8_t key[MESH_KEY_LEN]);
+static void send_flag(struct connection *conn, const uint8_t key[WIRE_KEY_LEN]);
 static size_t body_limit(const struct connection *conn);
 static bool pauses(const struct connection *conn);
 static bool is_unacknowledged(const struct connection *conn);
@@ -208,11 +208,10 @@ connection_fail(struct connection *conn, uint64_t now)
 	soft = connection_shaking(conn);
 	mute = soft && conn->listen_first && conn->encrypted &&
 	    conn->state >= CONNECTION_FRAME && !conn->sent_features;
-	if (conn->has_handle)
-		conn->ops->kx_cancel(conn->arg, conn);
-	conn->has_handle = false;
+	connection_kx_cancel(conn);
 	if (conn->session != 0)
-		conn->ops->session(conn->arg, conn->session, false);
+		conn->services->session(
+		    conn->services_arg, conn->session, false);
 	conn->session = 0;
 	conn->ops->ended(conn->arg, conn, now);
 	wipe(conn);
@@ -495,7 +494,8 @@ step_header(struct connection *conn, uint64_t now)
 		return true;
 	}
 	conn->state = CONNECTION_KEY;
-	conn->ops->kx_start(conn->arg, conn);
+	conn->services->kx_start(
+	    conn->services_arg, conn->id, conn->remote.addr, conn->outbound);
 	return false;
 }
 
@@ -523,19 +523,19 @@ agree(struct connection *conn, uint8_t low, uint8_t high, uint64_t now)
 }
 
 static void
-send_flag(struct connection *conn, const uint8_t key[MESH_KEY_LEN])
+send_flag(struct connection *conn, const uint8_t key[WIRE_KEY_LEN])
 {
 	uint8_t flag = key == NULL ? FLAG_PLAIN : FLAG_ENCRYPTED;
 
 	connection_put(conn, &flag, sizeof(flag));
 	if (key != NULL)
-		connection_put(conn, key, MESH_KEY_LEN);
+		connection_put(conn, key, WIRE_KEY_LEN);
 	conn->state = CONNECTION_FLAG;
 }
 
 void
 connection_kx_started(struct connection *conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], enum cause refusal, uint64_t now)
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now)
 {
 	if (conn->state != CONNECTION_KEY ||
 	    (refusal == CAUSE_BUSY && connection3_wait(conn, now)))
@@ -555,7 +555,7 @@ static bool
 step_flag(struct connection *conn, uint64_t now)
 {
 	const uint8_t *in = buffer_bytes(&conn->in);
-	uint8_t key[MESH_KEY_LEN];
+	uint8_t key[WIRE_KEY_LEN];
 	struct reason reason;
 
 	if (buffer_len(&conn->in) == 0)
@@ -577,10 +577,10 @@ step_flag(struct connection *conn, uint64_t now)
 		conn->state = CONNECTION_FEATURES;
 		return conn->look || connection_send_features(conn, now);
 	}
-	if (buffer_len(&conn->in) < 1 + MESH_KEY_LEN)
+	if (buffer_len(&conn->in) < 1 + WIRE_KEY_LEN)
 		return false;
 	memcpy(key, in + 1, sizeof(key));
-	buffer_consume(&conn->in, 1 + MESH_KEY_LEN);
+	buffer_consume(&conn->in, 1 + WIRE_KEY_LEN);
 	if (conn->listen_first) {
 		memcpy(conn->peer_key, key, sizeof(key));
 		conn->state = CONNECTION_FRAME;
@@ -588,7 +588,8 @@ step_flag(struct connection *conn, uint64_t now)
 	}
 	conn->state = CONNECTION_SECRET;
 	conn->has_handle = false;
-	conn->ops->kx_finish(conn->arg, conn, key, NULL, 0);
+	conn->services->kx_finish(conn->services_arg, conn->id, conn->handle,
+	    key, conn->outbound, NULL, 0);
 	return false;
 }
 
@@ -612,12 +613,13 @@ step_frame(struct connection *conn, uint64_t now)
 	}
 	conn->state = CONNECTION_SECRET;
 	conn->has_handle = false;
-	conn->ops->kx_finish(conn->arg, conn, conn->peer_key, body, len);
+	conn->services->kx_finish(conn->services_arg, conn->id, conn->handle,
+	    conn->peer_key, conn->outbound, body, len);
 	return false;
 }
 
 void
-connection_kx_finished(struct connection *conn, const uint8_t key[MESH_KEY_LEN],
+connection_kx_finished(struct connection *conn, const uint8_t key[WIRE_KEY_LEN],
     enum cause refusal, uint64_t now)
 {
 	if (conn->state != CONNECTION_SECRET)
@@ -677,7 +679,7 @@ body_limit(const struct connection *conn)
 	if (conn->shake != NULL)
 		return handshake3_limit(conn->shake);
 	if (conn->listen_first && conn->encrypted)
-		return MESH_FIRST_FRAME_MAX;
+		return WIRE_FIRST_FRAME_MAX;
 	return CONNECTION_FEATURES_MAX;
 }
 
@@ -774,7 +776,8 @@ connection_join(struct connection *conn, uint64_t now)
 	conn->deadline = now + CONNECTION_SILENCE;
 	conn->heartbeat = now + CONNECTION_HEARTBEAT;
 	if (conn->session != 0)
-		conn->ops->session(conn->arg, conn->session, true);
+		conn->services->session(
+		    conn->services_arg, conn->session, true);
 	conn->ops->drained(conn->arg, conn);
 	return true;
 }

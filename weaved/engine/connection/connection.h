@@ -36,11 +36,10 @@
 #include "common/ctl.h"
 #include "weaved/engine/connection/buffer.h"
 #include "weaved/engine/connection/features.h"
-#include "weaved/engine/mesh/mesh.h"
-#include "weaved/engine/topology/news.h"
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/record.h"
 #include "weaved/engine/connection/rekey.h"
+#include "weaved/engine/connection/services.h"
 
 /* ms for the handshake, which lasts until the peer's features have arrived */
 #define CONNECTION_HANDSHAKE 10000
@@ -59,6 +58,7 @@
 #define CONNECTION_NONCE_KEY 32
 /* if fewer bytes than this wait for the peer, more gossip is encoded */
 #define CONNECTION_OUTPUT_LOW 65536
+#define CONNECTION_STRLEN (ENDPOINT_STRLEN + PEERNAME_STRLEN + 200)
 
 enum connection_state {
 	/* waits until the peer has said which protocol versions it supports */
@@ -94,6 +94,7 @@ enum connection_state {
 };
 
 struct handshake3;
+struct topology_peer;
 
 struct gossip_item;
 TAILQ_HEAD(gossip_queue, gossip_item);
@@ -111,6 +112,9 @@ struct connection {
 	enum connection_state state;
 	const struct connection_ops *ops;
 	void *arg;
+	const struct connection_services *services;
+	void *services_arg;
+	struct overlay *overlay;
 	bool outbound;
 	bool encrypted;
 	bool listen_first;
@@ -132,6 +136,7 @@ struct connection {
 	uint8_t version;
 	/* if outbound: id of the dial that made this connection */
 	uint32_t dial;
+	bool second; /* if outbound: use our second password */
 	struct endpoint local;
 	struct endpoint remote;
 	char offered[FEATURES_OVERLAYS_MAX]; /* overlays that we offer */
@@ -177,7 +182,7 @@ struct connection {
 	/*
 	 * version 2: the peer's public key, kept until the session key is known
 	 */
-	uint8_t peer_key[MESH_KEY_LEN];
+	uint8_t peer_key[WIRE_KEY_LEN];
 	/* version 3: handshake, kept until the peer's features have arrived */
 	struct handshake3 *shake;
 	uint64_t again; /* when to ask a busy parent again, or 0 */
@@ -192,7 +197,7 @@ struct connection {
 	bool old_gossip;
 	bool news; /* version 3: both sides understand topology news */
 	/* version 3: keys for UDP, wiped once the overlay has got them */
-	uint8_t udp[2][MESH_KEY_LEN];
+	uint8_t udp[2][WIRE_KEY_LEN];
 	struct record record;
 	struct rekey rekey; /* version 3 */
 	uint64_t rekey_interval;
@@ -255,14 +260,6 @@ struct connection {
 	uint64_t told;
 	/* when to send the whole topology again, even without changes */
 	uint64_t tell;
-	/* records for which we have to ask the peer */
-	struct news_wants wants;
-	/*
-	 * hash of all records that the peer has, until we have compared it with
-	 * ours
-	 */
-	bool has_digest;
-	uint8_t digest[NEWS_DIGEST_LEN];
 	/*
 	 * Rate limit for our answers when the peer asks for topology news. Each
 	 * answer moves this time ahead by ANSWER_PAUSE. While it is more than
@@ -295,17 +292,6 @@ struct connection_ops {
 	void (*changed)(void *arg, struct connection *conn);
 	void (*watch)(
 	    void *arg, struct connection *conn, bool read, bool write);
-	void (*kx_start)(void *arg, struct connection *conn);
-	void (*kx_finish)(void *arg, struct connection *conn,
-	    const uint8_t key[MESH_KEY_LEN], const uint8_t *frame, size_t len);
-	/* cancels a key exchange of any protocol version */
-	void (*kx_cancel)(void *arg, struct connection *conn);
-	/*
-	 * Called with "up" true when the connection of this session has come
-	 * up, and with "up" false when the session has ended. A session can
-	 * also end before its connection has come up.
-	 */
-	void (*session)(void *arg, uint32_t session, bool up);
 	/*
 	 * Called only on a connection that we opened just to learn which peer
 	 * has the address that we dialled. Reports that peer, and returns true
@@ -333,6 +319,14 @@ struct connection_ops {
 	 */
 	bool (*message)(void *arg, struct connection *conn, const uint8_t *body,
 	    size_t len, struct reason *reason, uint64_t now);
+	/* Called when the overlay has got the keys of the next epoch. */
+	void (*rekeyed)(void *arg);
+	/*
+	 * Called after a re-authentication. "failure" says why it failed, or is
+	 * NULL if it succeeded.
+	 */
+	void (*reauthenticated)(void *arg, struct connection *conn,
+	    const char *failure, uint64_t now);
 	/* Called when the peer has answered a probe. */
 	void (*answered)(void *arg);
 	/*
@@ -348,8 +342,8 @@ struct connection_ops {
 };
 
 /*
- * Before this call, zero conn and fill in the fields that connection_new() in
- * mesh.c sets.
+ * Before this call, zero conn and fill in the fields that
+ * mesh_connection_new() sets.
  */
 void connection_start(struct connection *conn, uint64_t now);
 /* Closes the descriptor and wipes all keys. Calls no callbacks. */
@@ -369,9 +363,9 @@ uint64_t connection_tick(struct connection *conn, uint64_t now);
  * success.
  */
 void connection_kx_started(struct connection *conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], enum cause refusal, uint64_t now);
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now);
 void connection_kx_finished(struct connection *conn,
-    const uint8_t key[MESH_KEY_LEN], enum cause refusal, uint64_t now);
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now);
 
 /*
  * Returns false if the connection does not wait for this answer. The caller
@@ -399,6 +393,11 @@ void connection_reauth_finished(struct connection *conn,
  * CLOCK_BOOTTIME, which continues while the host sleeps.
  */
 uint64_t connection_key_time(const struct connection *conn, uint64_t now);
+/* Makes text from a peer printable, for the log and status reports. */
+void connection_print(char *out, size_t size, const char *text);
+/* Returns "->[1.2.3.4:6783|name(nick)]" for the log. */
+const char *connection_format(
+    const struct connection *conn, char buf[CONNECTION_STRLEN]);
 /* Returns true if the connection has not ended. */
 bool connection_live(const struct connection *conn);
 /* Returns true until the handshake is complete. */

@@ -5,7 +5,6 @@
 
 #include "weaved/shared/kx3.h"
 #include "weaved/engine/connection/connection_internal.h"
-#include "weaved/engine/mesh/mesh_internal.h"
 
 #define NONCE_RANDOM 16
 /*
@@ -151,29 +150,26 @@ shake_frame(struct connection *conn)
 static void
 shake_ask_start(struct connection *conn)
 {
-	struct mesh *mesh = conn->arg;
 	struct imsg_kx3_start start;
 
 	handshake3_start(conn->shake, &start);
 	start.conn = conn->id;
 	start.addr = conn->remote.addr;
-	start.secondary =
-	    conn->outbound && dialer_is_second(mesh->dialer, conn->dial);
+	start.secondary = conn->second;
 	conn->state = CONNECTION_WAIT3;
-	mesh->ops->kx3_start(mesh->arg, &start);
+	conn->services->kx3_start(conn->services_arg, &start);
 }
 
 static void
 shake_ask_finish(struct connection *conn, const uint8_t *body, size_t len)
 {
-	struct mesh *mesh = conn->arg;
 	struct imsg_kx3_finish finish = {
 	    .conn = conn->id, .handle = conn->handle, .len = (uint32_t)len};
 
 	memcpy(finish.frame, body, len);
 	conn->has_handle = false;
 	conn->state = CONNECTION_WAIT3;
-	mesh->ops->kx3_finish(mesh->arg, &finish);
+	conn->services->kx3_finish(conn->services_arg, &finish);
 }
 
 /*
@@ -191,6 +187,17 @@ connection3_wait(struct connection *conn, uint64_t now)
 	return true;
 }
 
+void
+connection_kx_cancel(struct connection *conn)
+{
+	if (conn->has_handle && conn->version == WIRE_VERSION_NEW)
+		conn->services->kx3_cancel(conn->services_arg, conn->handle);
+	else if (conn->has_handle)
+		conn->services->kx_cancel(
+		    conn->services_arg, conn->id, conn->handle);
+	conn->has_handle = false;
+}
+
 uint64_t
 connection3_tick(struct connection *conn, uint64_t now)
 {
@@ -203,7 +210,8 @@ connection3_tick(struct connection *conn, uint64_t now)
 						    : conn->deadline;
 	conn->again = 0;
 	if (old)
-		conn->ops->kx_start(conn->arg, conn);
+		conn->services->kx_start(conn->services_arg, conn->id,
+		    conn->remote.addr, conn->outbound);
 	else
 		shake_ask_start(conn);
 	return conn->deadline;

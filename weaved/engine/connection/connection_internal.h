@@ -24,6 +24,9 @@ bool connection_look_ends(struct connection *conn, uint64_t peer, uint64_t now);
 int connection_body(
     struct connection *conn, uint8_t **body, size_t *len, uint64_t now);
 
+/* Cancels the key exchange of version 2 or 3, if one is in progress. */
+void connection_kx_cancel(struct connection *conn);
+
 /* Continues a handshake of protocol version 3 after the peer's header. */
 void connection3_begin(
     struct connection *conn, const uint8_t *header, uint64_t now);

@@ -2,9 +2,7 @@
 
 #include <sodium.h>
 
-#include "common/log.h"
 #include "weaved/engine/connection/connection_internal.h"
-#include "weaved/engine/mesh/mesh_internal.h"
 
 /*
  * On average, the peer may send our parent one message in this many ms. Each
@@ -21,7 +19,6 @@
 static bool act(struct connection *, unsigned, uint64_t);
 static void ask_start(struct connection *);
 static void ask_finish(struct connection *);
-static void report(struct connection *, const char *, uint64_t);
 static void done(struct connection *, uint64_t);
 static void failed(struct connection *, uint64_t);
 static void close_badly(struct connection *, uint64_t);
@@ -45,7 +42,6 @@ connection_reauth_message(
 static bool
 act(struct connection *conn, unsigned todo, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
 	struct reauth *reauth = &conn->reauth;
 
 	if (todo & REAUTH_ASK_START)
@@ -58,7 +54,7 @@ act(struct connection *conn, unsigned todo, uint64_t now)
 		struct imsg_reauth_verdict verdict = {
 		    conn->session, reauth->count, reauth->result};
 
-		mesh->ops->reauth_verdict(mesh->arg, &verdict);
+		conn->services->reauth_verdict(conn->services_arg, &verdict);
 	}
 	if (todo & REAUTH_DONE)
 		done(conn, now);
@@ -70,54 +66,24 @@ act(struct connection *conn, unsigned todo, uint64_t now)
 static void
 ask_start(struct connection *conn)
 {
-	struct mesh *mesh = conn->arg;
 	struct imsg_reauth_start start = {.conn = conn->id,
 	    .session = conn->session,
 	    .count = conn->reauth.count};
 
 	memcpy(start.share, conn->reauth.body, conn->reauth.len);
-	mesh->ops->reauth_start(mesh->arg, &start);
+	conn->services->reauth_start(conn->services_arg, &start);
 }
 
 static void
 ask_finish(struct connection *conn)
 {
-	struct mesh *mesh = conn->arg;
 	struct imsg_kx3_finish finish = {.conn = conn->id,
 	    .handle = conn->handle,
 	    .len = (uint32_t)conn->reauth.len};
 
 	memcpy(finish.frame, conn->reauth.body, conn->reauth.len);
 	conn->has_handle = false;
-	mesh->ops->reauth_finish(mesh->arg, &finish);
-}
-
-/*
- * Counts and logs a re-authentication. "failure" says why it failed, or is NULL
- * if it succeeded. For peers that dialled us, the number of log lines is
- * limited, because such peers can re-authenticate as often as they like.
- */
-static void
-report(struct connection *conn, const char *failure, uint64_t now)
-{
-	struct mesh *mesh = conn->arg;
-	char buf[MESH_CONNECTION_STRLEN];
-	uint32_t suppressed;
-
-	if (failure == NULL)
-		mesh->reauths++;
-	else
-		mesh->reauths_failed++;
-	if (!conn->outbound &&
-	    !log_limit_pass(&mesh->log_inbound, now, &suppressed))
-		return;
-	neighbour_format(conn, buf);
-	if (failure == NULL)
-		log_info("%s: authenticated again", buf);
-	else
-		log_warn("%s: cannot authenticate again, so the previous keys "
-			 "remain in use: %s",
-		    buf, failure);
+	conn->services->reauth_finish(conn->services_arg, &finish);
 }
 
 /*
@@ -132,16 +98,15 @@ done(struct connection *conn, uint64_t now)
 	rekey_strengthen(&conn->rekey, conn->reauth.key, conn->authenticated);
 	sodium_memzero(conn->reauth.key, sizeof(conn->reauth.key));
 	conn->serial = conn->reauth.serial;
-	report(conn, NULL, now);
+	conn->ops->reauthenticated(conn->arg, conn, NULL, now);
 }
 
 static void
 failed(struct connection *conn, uint64_t now)
 {
-	if (conn->has_handle)
-		conn->ops->kx_cancel(conn->arg, conn);
-	conn->has_handle = false;
-	report(conn, reauth_text(&conn->reauth), now);
+	connection_kx_cancel(conn);
+	conn->ops->reauthenticated(
+	    conn->arg, conn, reauth_text(&conn->reauth), now);
 }
 
 static void
@@ -212,12 +177,11 @@ void
 connection_parent_message(
     struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
-
 	if (len > KX3_MESSAGE_MAX || conn->messages_paid > now + MESSAGE_CREDIT)
 		return;
 	if (conn->messages_paid < now)
 		conn->messages_paid = now;
 	conn->messages_paid += MESSAGE_PAUSE;
-	mesh->ops->parent_message(mesh->arg, conn->session, body, len);
+	conn->services->parent_message(
+	    conn->services_arg, conn->session, body, len);
 }

@@ -1,6 +1,5 @@
 #include "common/log.h"
 #include "weaved/engine/connection/connection_internal.h"
-#include "weaved/engine/mesh/mesh_internal.h"
 
 #define VOLUME_POLL 5000 /* ms between two checks of the traffic volume */
 #define SETTLE_POLL 10
@@ -42,13 +41,12 @@ connection_rekey_message(
 static bool
 may_change(struct connection *conn, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
 	uint64_t at = connection_key_time(conn, now);
 
 	if (conn->rekey.waits == 0)
 		conn->rekey.waits = at;
 	if (at < conn->rekey.waits + REKEY_SETTLE &&
-	    !mesh->ops->overlay_settled(mesh->overlay, conn->id))
+	    !conn->services->overlay_settled(conn->overlay, conn->id))
 		return false;
 	conn->rekey.waits = 0;
 	return true;
@@ -68,11 +66,9 @@ take_rekey(
 static void
 receive_with_next(struct connection *conn, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
-
-	mesh->rekeys++;
-	mesh->ops->overlay_rekey(
-	    mesh->overlay, conn->id, conn->rekey.next.udp, now);
+	conn->ops->rekeyed(conn->arg);
+	conn->services->overlay_rekey(
+	    conn->overlay, conn->id, conn->rekey.next.udp, now);
 }
 
 /*
@@ -96,7 +92,6 @@ answer(struct connection *conn, uint64_t now)
 static bool
 take_ok(struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
 	struct rekey *rekey = &conn->rekey;
 	uint8_t done[REKEY_DONE_LEN];
 
@@ -105,12 +100,12 @@ take_ok(struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 		return false;
 	record_next_epoch(&conn->record.receive, rekey->next.tcp[THEIRS(conn)]);
 	receive_with_next(conn, now);
-	mesh->ops->overlay_switch(mesh->overlay, conn->id, now);
+	conn->services->overlay_switch(conn->overlay, conn->id, now);
 	connection_send(conn, WIRE_REKEY_DONE, done, sizeof(done));
 	record_next_epoch(&conn->record.send, rekey->next.tcp[OURS(conn)]);
 	rekey_used(rekey);
 	conn->held = false;
-	conn->volume = mesh->ops->overlay_volume(mesh->overlay, conn->id);
+	conn->volume = conn->services->overlay_volume(conn->overlay, conn->id);
 	return true;
 }
 
@@ -118,13 +113,12 @@ static bool
 take_done(
     struct connection *conn, const uint8_t *body, size_t len, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
 	struct rekey *rekey = &conn->rekey;
 
 	if (!rekey_done(rekey, body, len))
 		return false;
 	record_next_epoch(&conn->record.receive, rekey->next.tcp[THEIRS(conn)]);
-	mesh->ops->overlay_switch(mesh->overlay, conn->id, now);
+	conn->services->overlay_switch(conn->overlay, conn->id, now);
 	rekey_used(rekey);
 	conn->held = false;
 	return true;
@@ -133,10 +127,9 @@ take_done(
 static bool
 is_due(const struct connection *conn, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
-
 	return connection_key_time(conn, now) >= conn->rekey.due ||
-	    mesh->ops->overlay_volume(mesh->overlay, conn->id) - conn->volume >=
+	    conn->services->overlay_volume(conn->overlay, conn->id) -
+		conn->volume >=
 	    REKEY_VOLUME;
 }
 
@@ -155,9 +148,8 @@ earlier(uint64_t a, uint64_t b)
 uint64_t
 connection_rekey_tick(struct connection *conn, uint64_t now)
 {
-	struct mesh *mesh = conn->arg;
 	struct rekey *rekey = &conn->rekey;
-	char buf[MESH_CONNECTION_STRLEN];
+	char buf[CONNECTION_STRLEN];
 	uint64_t age = connection_key_time(conn, now) - rekey->since;
 	uint64_t next = now + REKEY_CLOSE - age;
 
@@ -171,8 +163,8 @@ connection_rekey_tick(struct connection *conn, uint64_t now)
 		conn->held = true;
 		log_warn("%s: stopped sending, because the keys are too old "
 			 "and the peer does not renew them",
-		    neighbour_format(conn, buf));
-		mesh->ops->overlay_hold(mesh->overlay, conn->id);
+		    connection_format(conn, buf));
+		conn->services->overlay_hold(conn->overlay, conn->id);
 	}
 	if (!conn->held)
 		next = earlier(next, now + REKEY_HOLD - age);

@@ -20,6 +20,11 @@
 #define WIRE_LENGTH_LEN 4
 /* longest body on the wire, including its tag, bytes */
 #define WIRE_BODY_MAX 10485760u
+/*
+ * maximum size of the peer's encrypted features, bytes; applies if we let the
+ * peer send its features first (see listen_first)
+ */
+#define WIRE_FIRST_FRAME_MAX 1024
 
 /* First byte of a message (docs/protocol-weave.md 3). */
 enum wire_message {

@@ -202,7 +202,7 @@ gossip_queue_free(struct connection *conn)
 		item_free(item);
 	}
 	conn->queued = 0;
-	news_wants_free(&conn->wants);
+	news_wants_free(&neighbour_of(conn)->wants);
 }
 
 /*

@@ -19,6 +19,7 @@
 #include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/mesh/nameset.h"
 #include "weaved/engine/mesh/surrogate.h"
+#include "weaved/engine/topology/news.h"
 
 #define GOSSIP_INTERVAL 30000
 /* ms until we repeat an unchanged topology to a neighbour */

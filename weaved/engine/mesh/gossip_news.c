@@ -132,12 +132,14 @@ knows_more(struct mesh *mesh, struct connection *conn)
 {
 	if (conn->state != CONNECTION_UP || conn->doom != CAUSE_NONE)
 		return false;
-	if (conn->has_digest && update_digest(mesh) &&
-	    memcmp(conn->digest, mesh->gossip.digest, NEWS_DIGEST_LEN) == 0)
-		conn->has_digest = false;
-	if (conn->has_digest || news_wants_any(mesh->topology, &conn->wants))
+	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
+	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
+		NEWS_DIGEST_LEN) == 0)
+		neighbour_of(conn)->has_digest = false;
+	if (neighbour_of(conn)->has_digest ||
+	    news_wants_any(mesh->topology, &neighbour_of(conn)->wants))
 		return true;
-	news_wants_free(&conn->wants);
+	news_wants_free(&neighbour_of(conn)->wants);
 	return false;
 }
 
@@ -178,9 +180,10 @@ take_records(struct mesh *mesh, struct connection *conn, const uint8_t *data,
 
 	reason_set(reason, CAUSE_BAD_TOPOLOGY);
 	if (!news_merge(mesh->topology, conn->features.name, data, len, &update,
-		&conn->wants, reason->detail, sizeof(reason->detail)))
+		&neighbour_of(conn)->wants, reason->detail,
+		sizeof(reason->detail)))
 		return false;
-	if (conn->wants.list != NULL)
+	if (neighbour_of(conn)->wants.list != NULL)
 		set_ahead(mesh, conn);
 	gossip_learnt(mesh, &update, now);
 	names.names = update.fresh;
@@ -197,8 +200,8 @@ take_digest(struct mesh *mesh, struct connection *conn, const uint8_t *digest,
 {
 	if (len != NEWS_DIGEST_LEN)
 		return;
-	conn->has_digest = true;
-	memcpy(conn->digest, digest, NEWS_DIGEST_LEN);
+	neighbour_of(conn)->has_digest = true;
+	memcpy(neighbour_of(conn)->digest, digest, NEWS_DIGEST_LEN);
 	set_ahead(mesh, conn);
 }
 
@@ -252,8 +255,8 @@ take_answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return false;
 	after = peername_get(body);
 	if (after == PEERNAME_UNKNOWN) {
-		conn->has_digest = false;
-		news_wants_free(&conn->wants);
+		neighbour_of(conn)->has_digest = false;
+		news_wants_free(&neighbour_of(conn)->wants);
 	}
 	if (!take_records(mesh, conn, body + PEERNAME_LEN, len - PEERNAME_LEN,
 		reason, now))

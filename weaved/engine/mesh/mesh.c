@@ -64,13 +64,12 @@ static void half_open_evict(struct mesh *, uint64_t);
 
 static void tell_watch(struct mesh *, struct connection *, bool, bool);
 static void on_watch(void *, struct connection *, bool, bool);
-static void on_kx_start(void *, struct connection *);
-static void on_kx_finish(void *, struct connection *,
-    const uint8_t[MESH_KEY_LEN], const uint8_t *, size_t);
-static void on_kx_cancel(void *, struct connection *);
 static bool on_seen(void *, struct connection *, uint64_t);
 static bool on_message(void *, struct connection *, const uint8_t *, size_t,
     struct reason *, uint64_t);
+static void on_rekeyed(void *);
+static void on_reauthenticated(
+    void *, struct connection *, const char *, uint64_t);
 static void on_drained(void *, struct connection *);
 static void on_dial(void *, uint32_t, struct endpoint, bool);
 static void on_resolve(void *, uint32_t, const char *);
@@ -79,14 +78,12 @@ static void on_full(void *, uint64_t);
 static const struct connection_ops connection_ops = {
     .changed = mesh_connection_changed,
     .watch = on_watch,
-    .kx_start = on_kx_start,
-    .kx_finish = on_kx_finish,
-    .kx_cancel = on_kx_cancel,
-    .session = reauth_on_session,
     .seen = on_seen,
     .features = neighbour_features,
     .join = neighbour_join,
     .message = on_message,
+    .rekeyed = on_rekeyed,
+    .reauthenticated = on_reauthenticated,
     .answered = rivals_changed,
     .drained = on_drained,
     .ended = neighbour_leave,
@@ -452,6 +449,7 @@ mesh_dialled(struct mesh *mesh, uint32_t dial, int fd, struct endpoint local,
 		return;
 	}
 	conn->dial = dial;
+	conn->second = dialer_is_second(mesh->dialer, dial);
 	conn->look = dialer_looks(mesh->dialer, at);
 	conn->listen_first |= conn->look;
 	connection_start(conn, now);
@@ -471,7 +469,7 @@ static struct connection *
 connection_new(struct mesh *mesh, int fd, struct endpoint local,
     struct endpoint remote, bool outbound, uint64_t now)
 {
-	struct connection *conn = calloc(1, sizeof(*conn));
+	struct connection *conn = calloc(1, sizeof(struct neighbour));
 
 	if (conn == NULL) {
 		close(fd);
@@ -483,6 +481,9 @@ connection_new(struct mesh *mesh, int fd, struct endpoint local,
 	conn->fd = fd;
 	conn->ops = &connection_ops;
 	conn->arg = mesh;
+	conn->services = &mesh->ops->services;
+	conn->services_arg = mesh->arg;
+	conn->overlay = mesh->overlay;
 	conn->local = local;
 	conn->remote = remote;
 	conn->outbound = outbound;
@@ -661,19 +662,19 @@ mesh_writable(struct mesh *mesh, uint32_t conn, uint64_t now)
 
 void
 mesh_kx_started(struct mesh *mesh, uint32_t conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], enum cause refusal, uint64_t now)
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now)
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
 
 	if (found != NULL && found->state == CONNECTION_KEY)
 		connection_kx_started(found, handle, key, refusal, now);
 	else if (refusal == CAUSE_NONE)
-		mesh->ops->kx_cancel(mesh->arg, conn, handle);
+		mesh->ops->services.kx_cancel(mesh->arg, conn, handle);
 }
 
 void
 mesh_kx_finished(struct mesh *mesh, uint32_t conn,
-    const uint8_t key[MESH_KEY_LEN], uint32_t serial, enum cause refusal,
+    const uint8_t key[WIRE_KEY_LEN], uint32_t serial, enum cause refusal,
     uint64_t now)
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
@@ -692,7 +693,7 @@ mesh_kx3_started(
 
 	if ((found == NULL || !connection_kx3_started(found, started, now)) &&
 	    started->handle != 0)
-		mesh->ops->kx3_cancel(mesh->arg, started->handle);
+		mesh->ops->services.kx3_cancel(mesh->arg, started->handle);
 }
 
 void
@@ -705,7 +706,8 @@ mesh_kx3_finished(
 		found->serial = finished->serial;
 	if ((found == NULL || !connection_kx3_finished(found, finished, now)) &&
 	    finished->session != 0)
-		mesh->ops->session(mesh->arg, finished->session, false);
+		mesh->ops->services.session(
+		    mesh->arg, finished->session, false);
 }
 
 void
@@ -894,36 +896,6 @@ mesh_write_output(struct mesh *mesh, uint64_t now)
 	}
 }
 
-static void
-on_kx_start(void *arg, struct connection *conn)
-{
-	struct mesh *mesh = arg;
-
-	mesh->ops->kx_start(
-	    mesh->arg, conn->id, conn->remote.addr, conn->outbound);
-}
-
-static void
-on_kx_finish(void *arg, struct connection *conn,
-    const uint8_t key[MESH_KEY_LEN], const uint8_t *frame, size_t len)
-{
-	struct mesh *mesh = arg;
-
-	mesh->ops->kx_finish(
-	    mesh->arg, conn->id, conn->handle, key, conn->outbound, frame, len);
-}
-
-static void
-on_kx_cancel(void *arg, struct connection *conn)
-{
-	struct mesh *mesh = arg;
-
-	if (conn->version == WIRE_VERSION_NEW)
-		mesh->ops->kx3_cancel(mesh->arg, conn->handle);
-	else
-		mesh->ops->kx_cancel(mesh->arg, conn->id, conn->handle);
-}
-
 static bool
 on_seen(void *arg, struct connection *conn, uint64_t peer)
 {
@@ -975,6 +947,42 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	default:
 		return true;
 	}
+}
+
+static void
+on_rekeyed(void *arg)
+{
+	struct mesh *mesh = arg;
+
+	mesh->rekeys++;
+}
+
+/*
+ * For peers that dialled us, the number of log lines is limited, because such
+ * peers can re-authenticate as often as they like.
+ */
+static void
+on_reauthenticated(
+    void *arg, struct connection *conn, const char *failure, uint64_t now)
+{
+	struct mesh *mesh = arg;
+	char buf[CONNECTION_STRLEN];
+	uint32_t suppressed;
+
+	if (failure == NULL)
+		mesh->reauths++;
+	else
+		mesh->reauths_failed++;
+	if (!conn->outbound &&
+	    !log_limit_pass(&mesh->log_inbound, now, &suppressed))
+		return;
+	connection_format(conn, buf);
+	if (failure == NULL)
+		log_info("%s: authenticated again", buf);
+	else
+		log_warn("%s: cannot authenticate again, so the previous keys "
+			 "remain in use: %s",
+		    buf, failure);
 }
 
 static void

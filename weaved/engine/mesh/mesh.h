@@ -18,28 +18,14 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "weaved/engine/connection/services.h"
 
-#define MESH_KEY_LEN 32
 #define MESH_TARGETS_MAX 1024 /* maximum number of direct peers */
 /* maximum number of addresses of one host name */
 #define MESH_TARGET_ADDRS_MAX 16
 #define MESH_PEERS_MAX 4096 /* maximum number of peers in the topology */
-/*
- * maximum size of the peer's encrypted features, bytes; applies if we let the
- * peer send its features first (see listen_first)
- */
-#define MESH_FIRST_FRAME_MAX 1024
 
 struct mesh;
-struct overlay;
-struct imsg_kx3_start;
-struct imsg_kx3_started;
-struct imsg_kx3_finish;
-struct imsg_kx3_finished;
-struct imsg_reauth_start;
-struct imsg_reauth_started;
-struct imsg_reauth_finished;
-struct imsg_reauth_verdict;
 
 struct mesh_conf {
 	uint64_t name; /* our own name, never PEERNAME_UNKNOWN */
@@ -88,7 +74,7 @@ struct mesh_link {
 	 * The side that dialled encrypts with keys[0], the other side with
 	 * keys[1]. With protocol version 2, both keys are equal.
 	 */
-	uint8_t keys[2][MESH_KEY_LEN];
+	uint8_t keys[2][WIRE_KEY_LEN];
 	/* addresses of both ends of the TCP connection */
 	struct endpoint local;
 	struct endpoint remote;
@@ -104,6 +90,8 @@ struct mesh_link {
 };
 
 struct mesh_ops {
+	struct connection_services services;
+
 	/*
 	 * Watch fd of this connection. If both flags are false, stop watching
 	 * it.
@@ -113,49 +101,6 @@ struct mesh_ops {
 	void (*dial)(void *arg, uint32_t dial, struct endpoint to, bool direct);
 	/* Look up the host name of a target, then call mesh_resolved(). */
 	void (*resolve)(void *arg, uint32_t target, const char *host);
-
-	/*
-	 * Ask the parent for a key exchange (docs/protocol.md 8). When the
-	 * parent has answered, call mesh_kx_started() or mesh_kx_finished().
-	 * "frame" is the peer's first encrypted body if we let the peer send
-	 * first, otherwise NULL.
-	 */
-	void (*kx_start)(
-	    void *arg, uint32_t conn, uint32_t addr, bool outbound);
-	void (*kx_finish)(void *arg, uint32_t conn, uint32_t handle,
-	    const uint8_t key[MESH_KEY_LEN], bool outbound,
-	    const uint8_t *frame, size_t len);
-	/* Cancel a key exchange whose connection ended before kx_finish. */
-	void (*kx_cancel)(void *arg, uint32_t conn, uint32_t handle);
-	/*
-	 * Start, finish and cancel key exchanges of protocol version 3; see
-	 * parent/exchange/kx3.h.
-	 */
-	void (*kx3_start)(void *arg, const struct imsg_kx3_start *start);
-	void (*kx3_finish)(void *arg, const struct imsg_kx3_finish *finish);
-	void (*kx3_cancel)(void *arg, uint32_t handle);
-	/*
-	 * Ask the parent to authenticate a connection's peer again. When the
-	 * parent has answered reauth_start, call mesh_reauth_started(). When it
-	 * has answered reauth_finish, call mesh_reauth_finished().
-	 * reauth_verdict tells the parent whether the peer accepted us, and
-	 * gets no answer.
-	 */
-	void (*reauth_start)(void *arg, const struct imsg_reauth_start *start);
-	void (*reauth_finish)(void *arg, const struct imsg_kx3_finish *finish);
-	void (*reauth_verdict)(
-	    void *arg, const struct imsg_reauth_verdict *verdict);
-	/*
-	 * Tell the parent that a neighbour now uses the keys of this session,
-	 * or that the session has ended.
-	 */
-	void (*session)(void *arg, uint32_t session, bool up);
-	/*
-	 * Give our parent process a message from the peer's parent process; len
-	 * is at most KX3_MESSAGE_MAX.
-	 */
-	void (*parent_message)(
-	    void *arg, uint32_t session, const uint8_t *bytes, size_t len);
 
 	/*
 	 * Tell the parent that a connection to a neighbour was established or
@@ -176,24 +121,6 @@ struct mesh_ops {
 	void (*overlay_control)(struct overlay *overlay, uint32_t conn,
 	    uint8_t tag, const uint8_t *body, size_t len, uint64_t now);
 	void (*overlay_stop)(struct overlay *overlay, uint32_t conn);
-	/*
-	 * For version 3. overlay_rekey() makes the overlay receive with these
-	 * keys from now on, and overlay_switch() makes it send with them.
-	 * overlay_hold() stops it from sending, because the keys are too old.
-	 * overlay_volume() returns the number of bytes carried so far.
-	 */
-	void (*overlay_rekey)(struct overlay *overlay, uint32_t conn,
-	    const uint8_t keys[2][MESH_KEY_LEN], uint64_t now);
-	void (*overlay_switch)(
-	    struct overlay *overlay, uint32_t conn, uint64_t now);
-	void (*overlay_hold)(struct overlay *overlay, uint32_t conn);
-	uint64_t (*overlay_volume)(struct overlay *overlay, uint32_t conn);
-	/*
-	 * Returns true once we have read a packet that was encrypted with the
-	 * current keys. By then, we have also read all packets that arrived
-	 * before it.
-	 */
-	bool (*overlay_settled)(struct overlay *overlay, uint32_t conn);
 	/* Returns how many packets of the peer have come by UDP. */
 	uint64_t (*overlay_heard)(struct overlay *overlay, uint32_t conn);
 	void (*overlay_describe)(
@@ -321,13 +248,13 @@ void mesh_resolved(struct mesh *mesh, uint32_t target, const uint32_t *addrs,
  * the parent again, unless the connection cannot wait.
  */
 void mesh_kx_started(struct mesh *mesh, uint32_t conn, uint32_t handle,
-    const uint8_t key[MESH_KEY_LEN], enum cause refusal, uint64_t now);
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now);
 /*
  * On success, "refusal" is CAUSE_NONE, "key" is the session key, and "serial"
  * is the serial number of the password that matched.
  */
 void mesh_kx_finished(struct mesh *mesh, uint32_t conn,
-    const uint8_t key[MESH_KEY_LEN], uint32_t serial, enum cause refusal,
+    const uint8_t key[WIRE_KEY_LEN], uint32_t serial, enum cause refusal,
     uint64_t now);
 
 /*

@@ -13,6 +13,7 @@
 #include "weaved/engine/mesh/dialer.h"
 #include "weaved/engine/mesh/gossip.h"
 #include "weaved/engine/mesh/mesh.h"
+#include "weaved/engine/topology/news.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
 
@@ -30,7 +31,6 @@
 #define MESH_REFUSAL_AGE 120000
 /* ms between two announcements of topology records, on average */
 #define MESH_UPDATE_PAUSE 1000
-#define MESH_CONNECTION_STRLEN (ENDPOINT_STRLEN + PEERNAME_STRLEN + 200)
 
 RB_HEAD(connection_tree, connection);
 TAILQ_HEAD(connection_list, connection);
@@ -54,6 +54,21 @@ struct refusal {
 	uint64_t at;
 	struct reason reason;
 };
+
+/* A connection, and what its peer has told us by topology news. */
+struct neighbour {
+	struct connection conn; /* must be first, see neighbour_of() */
+	struct news_wants wants; /* records for which we have to ask the peer */
+	/* hash of all the peer's records, until we have compared it with ours */
+	bool has_digest;
+	uint8_t digest[NEWS_DIGEST_LEN];
+};
+
+static inline struct neighbour *
+neighbour_of(struct connection *conn)
+{
+	return (struct neighbour *)conn;
+}
 
 struct mesh {
 	struct mesh_conf conf;
@@ -210,9 +225,6 @@ void mesh_announce(struct mesh *mesh, uint64_t peer, uint64_t now);
  */
 bool mesh_may_log_dial(struct mesh *mesh, struct endpoint at, uint64_t now);
 
-/* In mesh_reauth.c: implements session() of struct connection_ops. */
-void reauth_on_session(void *arg, uint32_t session, bool up);
-
 /*
  * In neighbours.c: the functions of struct connection_ops that concern our
  * topology record.
@@ -243,11 +255,6 @@ size_t neighbour_features(
 /* Ends the connections that the current configuration no longer trusts. */
 void neighbour_withdraw_trust(struct mesh *mesh);
 /*
- * Returns "->[1.2.3.4:6783|name(nick)]" for the log, with nick made printable.
- */
-const char *neighbour_format(
-    const struct connection *conn, char buf[MESH_CONNECTION_STRLEN]);
-/*
  * Remembers that a connection with this address was refused or ended, so that
  * the status can show it. peer is PEERNAME_UNKNOWN if the connection was never
  * up.
@@ -263,8 +270,6 @@ bool neighbour_has_other_range(const struct mesh *mesh,
 /* Returns the address at which to dial this neighbour. */
 struct endpoint neighbour_dial_address(
     const struct mesh *mesh, const struct connection *conn);
-/* Makes text from the network printable, for the log and status reports. */
-void neighbour_print(char *out, size_t size, const char *text);
 
 /*
  * The functions in found.c. found_list() fills mesh->found with the addresses

@@ -56,7 +56,7 @@ mesh_reauth_started(
 	if ((found == NULL ||
 		!connection_reauth_started(found, started, now)) &&
 	    started->handle != 0)
-		mesh->ops->kx3_cancel(mesh->arg, started->handle);
+		mesh->ops->services.kx3_cancel(mesh->arg, started->handle);
 }
 
 void
@@ -98,13 +98,4 @@ mesh_parent_send(
 		return;
 	connection_send(conn, WIRE_PARENT, bytes, len);
 	mesh->urgent = true;
-}
-
-void
-reauth_on_session(void *arg, uint32_t session, bool up)
-{
-	struct mesh *mesh = arg;
-
-	if (session != 0)
-		mesh->ops->session(mesh->arg, session, up);
 }

@@ -79,7 +79,7 @@ mesh_show_status(
 	status->protocol_min = mesh->conf.version_min;
 	status->protocol_max = mesh->conf.version_max;
 	status->name = mesh->conf.name;
-	neighbour_print(
+	connection_print(
 	    status->nickname, sizeof(status->nickname), mesh->conf.nickname);
 	status->port = mesh->conf.port;
 	status->encryption = mesh->conf.encrypted;
@@ -175,7 +175,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.has_peer = 1;
 	endpoint_format(conn->remote, row.address);
 	row.peer = conn->features.name;
-	neighbour_print(
+	connection_print(
 	    row.nickname, sizeof(row.nickname), conn->features.nickname);
 	row.version = conn->version;
 	row.age = (uint32_t)((show->now - conn->since) / 1000);
@@ -195,12 +195,12 @@ show_failure(const struct show *show, struct ctl_connection *row,
 	struct ctl_cause cause = {.cause = reason->cause, .of = CTL_CONNECTION};
 	char text[CAUSE_TEXT_MAX];
 
-	neighbour_print(
+	connection_print(
 	    row->cause, sizeof(row->cause), reason_text(reason, text));
 	show->emit(show->arg, CTL_CONNECTION, row, sizeof(*row));
 	if (reason->cause == CAUSE_NONE)
 		return;
-	neighbour_print(
+	connection_print(
 	    cause.text, sizeof(cause.text), reason_text(reason, text));
 	show->emit(show->arg, CTL_CAUSE, &cause, sizeof(cause));
 }
@@ -271,7 +271,7 @@ show_peer(const struct show *show, const struct topology_peer *peer)
 
 	memset(&row, 0, sizeof(row));
 	row.name = peer->name;
-	neighbour_print(row.nickname, sizeof(row.nickname), peer->nickname);
+	connection_print(row.nickname, sizeof(row.nickname), peer->nickname);
 	row.uid = peer->uid;
 	row.version = peer->version;
 	row.short_id = peer->short_id;
@@ -292,9 +292,10 @@ show_peer_connections(const struct show *show, const struct topology_peer *peer)
 
 		memset(&link, 0, sizeof(link));
 		link.peer = conn->peer;
-		neighbour_print(link.nickname, sizeof(link.nickname),
+		connection_print(link.nickname, sizeof(link.nickname),
 		    far == NULL ? "" : far->nickname);
-		neighbour_print(link.address, sizeof(link.address), conn->addr);
+		connection_print(
+		    link.address, sizeof(link.address), conn->addr);
 		link.outbound = conn->outbound;
 		link.established = conn->established;
 		show->emit(show->arg, CTL_PEER_CONNECTION, &link, sizeof(link));

@@ -3,7 +3,6 @@
 
 #include <sodium.h>
 
-#include "common/encode.h"
 #include "version.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -40,30 +39,6 @@ static void remove_added(
 static void log_end(
     struct mesh *mesh, const struct connection *conn, uint64_t now);
 static void count_end(struct mesh *mesh, const struct connection *conn);
-
-void
-neighbour_print(char *out, size_t size, const char *text)
-{
-	encode_text(
-	    out, size, text, VIS_NL | VIS_TAB | VIS_NOSLASH | VIS_CSTYLE);
-}
-
-const char *
-neighbour_format(
-    const struct connection *conn, char buf[MESH_CONNECTION_STRLEN])
-{
-	char at[ENDPOINT_STRLEN], name[PEERNAME_STRLEN], nick[160];
-
-	endpoint_format(conn->remote, at);
-	if (conn->features.name == PEERNAME_UNKNOWN) {
-		snprintf(buf, MESH_CONNECTION_STRLEN, "->[%s]", at);
-		return buf;
-	}
-	neighbour_print(nick, sizeof(nick), conn->features.nickname);
-	snprintf(buf, MESH_CONNECTION_STRLEN, "->[%s|%s(%s)]", at,
-	    peername_format(conn->features.name, name), nick);
-	return buf;
-}
 
 struct endpoint
 neighbour_dial_address(const struct mesh *mesh, const struct connection *conn)
@@ -165,8 +140,8 @@ check_overlay(struct mesh *mesh, struct connection *conn, struct reason *reason)
 		link.partial = conn->partial;
 		memcpy(link.keys, conn->udp, sizeof(link.keys));
 	} else if (link.has_key) {
-		memcpy(link.keys[0], conn->record.send.key, MESH_KEY_LEN);
-		memcpy(link.keys[1], conn->record.send.key, MESH_KEY_LEN);
+		memcpy(link.keys[0], conn->record.send.key, WIRE_KEY_LEN);
+		memcpy(link.keys[1], conn->record.send.key, WIRE_KEY_LEN);
 	}
 	explicit_bzero(conn->udp, sizeof(conn->udp));
 	strlcpy(link.overlays, conn->features.overlays, sizeof(link.overlays));
@@ -287,7 +262,7 @@ neighbour_has_other_range(const struct mesh *mesh,
 	    (peer->range.len == mesh->range.len &&
 		peer->range.addr == mesh->range.addr))
 		return false;
-	neighbour_print(nickname, sizeof(nickname), peer->nickname);
+	connection_print(nickname, sizeof(nickname), peer->nickname);
 	reason_set_detail(warning, CAUSE_OTHER_RANGE, "%s\t%s\t%s(%.64s)",
 	    subnet_format(mesh->range, ours),
 	    subnet_format(peer->range, theirs),
@@ -301,7 +276,7 @@ neighbour_join(
 {
 	struct mesh *mesh = arg;
 	const struct topology_peer *known;
-	char buf[MESH_CONNECTION_STRLEN], text[CAUSE_TEXT_MAX];
+	char buf[CONNECTION_STRLEN], text[CAUSE_TEXT_MAX];
 	struct reason warning;
 	bool fresh, restarted;
 
@@ -321,7 +296,7 @@ neighbour_join(
 	if (!add(mesh, conn, reason, now))
 		return false;
 	log_info("%s: connection ready; using protocol version %d",
-	    neighbour_format(conn, buf), conn->version);
+	    connection_format(conn, buf), conn->version);
 	log_info("%s: connection added%s", buf,
 	    restarted   ? " (restarted peer)"
 		: fresh ? " (new peer)"
@@ -350,7 +325,7 @@ announce_state(struct mesh *mesh, struct connection *conn, uint64_t now)
 void
 neighbour_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	char buf[MESH_CONNECTION_STRLEN];
+	char buf[CONNECTION_STRLEN];
 
 	if (!conn->added || !connection_live(conn) ||
 	    !topology_establish(mesh->topology, conn->features.name, true))
@@ -360,7 +335,7 @@ neighbour_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->encrypted)
 		admit_befriend(&mesh->admit, conn->remote.addr, now);
 	log_info(
-	    "%s: connection fully established", neighbour_format(conn, buf));
+	    "%s: connection fully established", connection_format(conn, buf));
 	if (conn->encrypted && conn->trusted)
 		log_info(
 		    "%s: frames are not encrypted, because both hosts trust "
@@ -379,7 +354,7 @@ neighbour_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 void
 neighbour_suspend(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	char buf[MESH_CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
+	char buf[CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
 	struct reason reason;
 
 	conn->suspended = conn->suspicion;
@@ -388,7 +363,7 @@ neighbour_suspend(struct mesh *mesh, struct connection *conn, uint64_t now)
 		conn->suspended == CAUSE_NONE))
 		return;
 	conn->since = now;
-	neighbour_format(conn, buf);
+	connection_format(conn, buf);
 	reason_set(&reason, conn->suspended);
 	if (conn->suspended == CAUSE_NONE)
 		log_info("%s: UDP packets pass again", buf);
@@ -433,7 +408,7 @@ static void
 remove_added(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	struct endpoint at = neighbour_dial_address(mesh, conn);
-	char buf[MESH_CONNECTION_STRLEN];
+	char buf[CONNECTION_STRLEN];
 
 	conn->added = false;
 	RB_REMOVE(neighbour_tree, &mesh->neighbours, conn);
@@ -446,16 +421,16 @@ remove_added(struct mesh *mesh, struct connection *conn, uint64_t now)
 	mesh_announce(mesh, PEERNAME_UNKNOWN, now);
 	if (conn->established)
 		mesh->ops->neighbour(mesh->arg, at, false);
-	log_info("%s: connection deleted", neighbour_format(conn, buf));
+	log_info("%s: connection deleted", connection_format(conn, buf));
 }
 
 static void
 log_end(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
-	char buf[MESH_CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
+	char buf[CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
 	uint32_t suppressed;
 
-	neighbour_format(conn, buf);
+	connection_format(conn, buf);
 	reason_text(&conn->reason, why);
 	if (conn->added)
 		log_info(

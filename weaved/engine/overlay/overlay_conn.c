@@ -201,7 +201,7 @@ overlay_stop(struct overlay *overlay, uint32_t id)
 
 void
 overlay_rekey(struct overlay *overlay, uint32_t id,
-    const uint8_t keys[2][MESH_KEY_LEN], uint64_t now)
+    const uint8_t keys[2][WIRE_KEY_LEN], uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_find(overlay, id);
 

@@ -1,0 +1,28 @@
+/* How a connection and its peer are named in the log. */
+#include <stdio.h>
+
+#include "common/encode.h"
+#include "weaved/engine/connection/connection.h"
+
+void
+connection_print(char *out, size_t size, const char *text)
+{
+	encode_text(
+	    out, size, text, VIS_NL | VIS_TAB | VIS_NOSLASH | VIS_CSTYLE);
+}
+
+const char *
+connection_format(const struct connection *conn, char buf[CONNECTION_STRLEN])
+{
+	char at[ENDPOINT_STRLEN], name[PEERNAME_STRLEN], nick[160];
+
+	endpoint_format(conn->remote, at);
+	if (conn->features.name == PEERNAME_UNKNOWN) {
+		snprintf(buf, CONNECTION_STRLEN, "->[%s]", at);
+		return buf;
+	}
+	connection_print(nick, sizeof(nick), conn->features.nickname);
+	snprintf(buf, CONNECTION_STRLEN, "->[%s|%s(%s)]", at,
+	    peername_format(conn->features.name, name), nick);
+	return buf;
+}
