@@ -10,7 +10,6 @@
  *   engine_bench.c      measurements for these clients
  *   engine_ipam.c       IPAM, between mesh, disk and these clients
  *   engine_keys.c       key exchange and sessions, between mesh and parent
- *   engine_passwords.c  which passwords are accepted
  */
 #ifndef ENGINE_INTERNAL_H
 #define ENGINE_INTERNAL_H
@@ -112,7 +111,8 @@ dispatch_handler engine_handle_esp_message, engine_handle_esp_ready;
  * engine_keys.c: the parent does key exchanges for the mesh. The handlers take
  * the parent's answers, and the other functions send requests to the parent.
  */
-dispatch_handler engine_handle_kx2_started, engine_handle_kx2_finished,
+dispatch_handler engine_handle_passwords, engine_handle_password_gone,
+    engine_handle_kx2_started, engine_handle_kx2_finished,
     engine_handle_kx3_started, engine_handle_kx3_finished,
     engine_handle_reauth_started, engine_handle_reauth_finished,
     engine_handle_peers, engine_handle_reauth_all, engine_handle_parent_message;
@@ -149,9 +149,6 @@ void engine_ipam_cancel(uint32_t request);
 /* Called when the control process has ended, and its clients are gone. */
 void engine_ipam_cancel_all(void);
 void engine_ipam_show(uint32_t parts, mesh_emit emit, uint64_t now);
-
-/* engine_passwords.c */
-dispatch_handler engine_handle_passwords, engine_handle_password_gone;
 
 /* engine_show.c */
 /*

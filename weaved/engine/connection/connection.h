@@ -159,7 +159,7 @@ struct connection {
 	 * answered a probe, or 0 if it did not say so
 	 */
 	uint64_t reached;
-	/* total time that this host has been suspended, ms; set by mesh.c */
+	/* total time that this host has been suspended, ms */
 	uint64_t slept;
 	/*
 	 * when the peer last authenticated, on the clock of

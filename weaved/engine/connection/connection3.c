@@ -1,3 +1,4 @@
+/* The handshake of protocol version 3, on a connection. */
 #include <stdlib.h>
 #include <string.h>
 

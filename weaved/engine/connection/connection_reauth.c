@@ -1,3 +1,4 @@
+/* Re-authentication of the peer, on a connection of version 3. */
 #include <string.h>
 
 #include <sodium.h>

@@ -1,3 +1,4 @@
+/* Renews the keys of a connection of version 3. */
 #include "common/log.h"
 #include "weaved/engine/connection/connection_internal.h"
 

@@ -1,3 +1,4 @@
+/* Decodes Go's gob format, within limits. */
 #include <string.h>
 
 #include "weaved/engine/gob/gob.h"

@@ -1,3 +1,4 @@
+/* Encodes values in Go's gob format. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -344,8 +344,8 @@ dialer_refused(struct dialer *dialer, uint32_t dial,
 }
 
 void
-dialer_put_off(struct dialer *dialer, uint32_t dial,
-    const struct reason *reason, uint64_t now)
+dialer_defer(struct dialer *dialer, uint32_t dial, const struct reason *reason,
+    uint64_t now)
 {
 	struct attempt *attempt = attempt_by_dial(dialer, dial);
 	bool second = attempt != NULL && attempt->second;

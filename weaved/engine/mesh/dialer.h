@@ -222,7 +222,7 @@ void dialer_refused(struct dialer *dialer, uint32_t dial,
  * Call this when the connection ended before this dial's password was checked.
  * The next dial uses that password again.
  */
-void dialer_put_off(struct dialer *dialer, uint32_t dial,
+void dialer_defer(struct dialer *dialer, uint32_t dial,
     const struct reason *reason, uint64_t now);
 /* Returns true if this dial must use the second password. */
 bool dialer_is_second(const struct dialer *dialer, uint32_t dial);

@@ -45,7 +45,8 @@
  * connections of each peer.
  */
 #define CONNS_LOOKED 4
-#define GOAL_MIN 4 /* lowest found_goal(), unless connection-limit is lower */
+#define GOAL_MIN \
+	4 /* lowest discovery_goal(), unless connection-limit is lower */
 
 static bool dials_first(uint64_t, uint64_t);
 static bool has_enough(const struct mesh *);
@@ -58,7 +59,7 @@ static void add_placeholder(struct mesh *, const struct topology_peer *);
 static void add_unknown(struct mesh *, const struct topology_peer *);
 
 size_t
-found_limit(const struct mesh *mesh)
+discovery_limit(const struct mesh *mesh)
 {
 	return mesh->conf.limit == 0 || mesh->conf.limit > TOPOLOGY_CONNS_MAX
 	    ? TOPOLOGY_CONNS_MAX
@@ -66,9 +67,9 @@ found_limit(const struct mesh *mesh)
 }
 
 size_t
-found_goal(const struct mesh *mesh)
+discovery_goal(const struct mesh *mesh)
 {
-	size_t limit = found_limit(mesh);
+	size_t limit = discovery_limit(mesh);
 
 	if (limit < GOAL_MIN)
 		return limit;
@@ -76,13 +77,13 @@ found_goal(const struct mesh *mesh)
 }
 
 bool
-found_is_crowded(const struct mesh *mesh)
+discovery_is_crowded(const struct mesh *mesh)
 {
-	return topology_count(mesh->topology) - 1 > found_limit(mesh);
+	return topology_count(mesh->topology) - 1 > discovery_limit(mesh);
 }
 
 uint32_t
-found_spread(const struct mesh *mesh)
+discovery_spread(const struct mesh *mesh)
 {
 	size_t peers = topology_count(mesh->topology) - 1;
 
@@ -112,14 +113,15 @@ dials_first(uint64_t self, uint64_t peer)
 static uint32_t
 wait_for(const struct mesh *mesh, const struct topology_peer *peer)
 {
-	uint32_t spread = found_spread(mesh);
+	uint32_t spread = discovery_spread(mesh);
 	uint32_t wait = spread > 0 ? randombytes_uniform(spread) : 0;
 
-	if (found_seek(mesh) == 0 || (has_enough(mesh) && !is_far(mesh, peer)))
+	if (discovery_seek(mesh) == 0 ||
+	    (has_enough(mesh) && !is_far(mesh, peer)))
 		return DIALER_REST;
-	if (found_is_crowded(mesh))
-		return peer->nconns < found_limit(mesh) ? wait
-							: wait + FULL_WAIT;
+	if (discovery_is_crowded(mesh))
+		return peer->nconns < discovery_limit(mesh) ? wait
+							    : wait + FULL_WAIT;
 	return dials_first(mesh->conf.name, peer->name)
 	    ? wait
 	    : spread + HEAD_START + wait;
@@ -154,7 +156,7 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 static void
 add_peer(struct mesh *mesh, const struct topology_peer *peer, bool neighbours)
 {
-	bool any = found_is_crowded(mesh);
+	bool any = discovery_is_crowded(mesh);
 	size_t most = any ? CONNS_LOOKED : peer->nconns;
 	uint32_t wait = wait_for(mesh, peer);
 
@@ -207,14 +209,14 @@ add_unknown(struct mesh *mesh, const struct topology_peer *neighbour)
 }
 
 /*
- * Returns true if the mesh has more peers than found_limit(), and this host
- * already has at least found_goal() connections.
+ * Returns true if the mesh has more peers than discovery_limit(), and this host
+ * already has at least discovery_goal() connections.
  */
 static bool
 has_enough(const struct mesh *mesh)
 {
-	return found_is_crowded(mesh) &&
-	    topology_self(mesh->topology)->nconns >= found_goal(mesh);
+	return discovery_is_crowded(mesh) &&
+	    topology_self(mesh->topology)->nconns >= discovery_goal(mesh);
 }
 
 /*
@@ -224,7 +226,7 @@ has_enough(const struct mesh *mesh)
 static bool
 is_far(const struct mesh *mesh, const struct topology_peer *peer)
 {
-	size_t reached = 1, goal = found_goal(mesh);
+	size_t reached = 1, goal = discovery_goal(mesh);
 	unsigned hops = 1;
 
 	while (goal > 1 && reached < topology_count(mesh->topology)) {
@@ -248,15 +250,15 @@ any_far(struct mesh *mesh)
 }
 
 size_t
-found_seek(const struct mesh *mesh)
+discovery_seek(const struct mesh *mesh)
 {
 	size_t held = topology_self(mesh->topology)->nconns;
 
-	if (!found_is_crowded(mesh))
+	if (!discovery_is_crowded(mesh))
 		return SIZE_MAX;
 	if (!has_enough(mesh))
-		return found_goal(mesh) - held;
-	return mesh->far && held < found_limit(mesh) ? 1 : 0;
+		return discovery_goal(mesh) - held;
+	return mesh->far && held < discovery_limit(mesh) ? 1 : 0;
 }
 
 /*
@@ -267,7 +269,7 @@ found_seek(const struct mesh *mesh)
  * every n ms.
  */
 uint64_t
-found_list(struct mesh *mesh, uint64_t now)
+discovery_list(struct mesh *mesh, uint64_t now)
 {
 	const struct topology_peer *self = topology_self(mesh->topology), *peer;
 	uint64_t changes = topology_changes(mesh->topology);
@@ -282,7 +284,8 @@ found_list(struct mesh *mesh, uint64_t now)
 	mesh->far = mesh->conf.discovery && has_enough(mesh) && any_far(mesh);
 	if (!mesh->conf.discovery ||
 	    topology_count(mesh->topology) == self->nconns + 1 ||
-	    (found_seek(mesh) == 0 && dialer_target_count(mesh->dialer) == 0))
+	    (discovery_seek(mesh) == 0 &&
+		dialer_target_count(mesh->dialer) == 0))
 		return UINT64_MAX;
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	     peer = topology_next(peer)) {
@@ -297,7 +300,7 @@ found_list(struct mesh *mesh, uint64_t now)
 			add_peer(mesh, peer, true);
 	}
 	for (peer = topology_first(mesh->topology);
-	     peer != NULL && !found_is_crowded(mesh);
+	     peer != NULL && !discovery_is_crowded(mesh);
 	     peer = topology_next(peer))
 		if (peer != self && peer->held == 0)
 			add_peer(mesh, peer, false);

@@ -1,9 +1,4 @@
-/*
- * Declarations shared by the files of the mesh: mesh.c (the interface),
- * mesh_tick.c (timers), mesh_reauth.c (sessions), neighbours.c (connections in
- * our own topology record), found.c (addresses to dial), rivals.c (connections
- * that compete for a name or for room), gossip.c and mesh_show.c (status).
- */
+/* Declarations shared by the files of the mesh. */
 #ifndef ENGINE_MESH_MESH_INTERNAL_H
 #define ENGINE_MESH_MESH_INTERNAL_H
 
@@ -17,15 +12,6 @@
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
 
-/* maximum number of accepted connections that are still in the handshake */
-#define MESH_HALF_OPEN_MAX 128
-/*
- * To make room, we can close connections that are still in the handshake. If a
- * peer has authenticated from an address lately, we close no connection from
- * that address while at most this many connections from there are in the
- * handshake.
- */
-#define MESH_HALF_OPEN_FRIEND 2
 /* maximum number of failed connections kept for status */
 #define MESH_REFUSALS_MAX 16
 #define MESH_REFUSAL_AGE 120000
@@ -59,7 +45,7 @@ struct refusal {
 struct neighbour {
 	struct connection conn; /* must be first, see neighbour_of() */
 	struct news_wants wants; /* records for which we have to ask the peer */
-	/* hash of all the peer's records, until we have compared it with ours */
+	/* hash of the peer's records, until we have compared it with ours */
 	bool has_digest;
 	uint8_t digest[NEWS_DIGEST_LEN];
 };
@@ -186,7 +172,9 @@ struct mesh {
 	struct log_limit log_removed;
 };
 
-/* These are in mesh.c. */
+/* In mesh_connections.c. Takes ownership of fd, even on failure. */
+struct connection *mesh_connection_new(struct mesh *mesh, int fd,
+    struct endpoint local, struct endpoint remote, bool outbound, uint64_t now);
 struct connection *mesh_connection(const struct mesh *mesh, uint32_t id);
 /*
  * Like mesh_connection(), but also makes the next mesh_tick() handle the
@@ -204,7 +192,8 @@ struct connection *mesh_connection_to(const struct mesh *mesh, uint64_t peer);
 void mesh_write_output(struct mesh *mesh, uint64_t now);
 /* Stops watching the connection, closes it and frees it. */
 void mesh_connection_delete(struct mesh *mesh, struct connection *conn);
-/* Returns the number of connections in our topology record. */
+
+/* In mesh.c. Returns the number of connections in our topology record. */
 size_t mesh_held(const struct mesh *mesh);
 void mesh_routes_changed(struct mesh *mesh, uint64_t now);
 void mesh_collect_later(struct mesh *mesh, uint64_t now);
@@ -272,31 +261,31 @@ struct endpoint neighbour_dial_address(
     const struct mesh *mesh, const struct connection *conn);
 
 /*
- * The functions in found.c. found_list() fills mesh->found with the addresses
- * to dial, if the topology has changed since the last call. Returns when to
+ * In discovery.c. discovery_list() fills mesh->found with the addresses to
+ * dial, if the topology has changed since the last call. Returns when to
  * call again if it is too early for a new list, otherwise UINT64_MAX.
  */
-uint64_t found_list(struct mesh *mesh, uint64_t now);
+uint64_t discovery_list(struct mesh *mesh, uint64_t now);
 /*
  * Returns how many more connections this host looks for: SIZE_MAX if it tries
  * to connect to all peers.
  */
-size_t found_seek(const struct mesh *mesh);
+size_t discovery_seek(const struct mesh *mesh);
 /* Returns how many connections this host may have. */
-size_t found_limit(const struct mesh *mesh);
+size_t discovery_limit(const struct mesh *mesh);
 /*
  * Returns how many connections a host tries to have if the mesh has more peers
- * than found_limit().
+ * than discovery_limit().
  */
-size_t found_goal(const struct mesh *mesh);
-/* Returns true if the mesh has more peers than found_limit(). */
-bool found_is_crowded(const struct mesh *mesh);
+size_t discovery_goal(const struct mesh *mesh);
+/* Returns true if the mesh has more peers than discovery_limit(). */
+bool discovery_is_crowded(const struct mesh *mesh);
 /*
  * If many peers want to dial the same host, they spread their dials over some
  * time, so that they do not all dial it at once. Returns this time, ms, which
  * is 0 in a small mesh.
  */
-uint32_t found_spread(const struct mesh *mesh);
+uint32_t discovery_spread(const struct mesh *mesh);
 
 /*
  * The functions in rivals.c. Like join() of struct connection_ops, they return

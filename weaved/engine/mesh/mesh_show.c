@@ -502,11 +502,11 @@ show_relayed(const struct show *show)
 	const struct mesh *mesh = show->mesh;
 	struct reason reason;
 
-	if (!found_is_crowded(mesh))
+	if (!discovery_is_crowded(mesh))
 		return;
 	reason_set_detail(&reason, CAUSE_RELAYED, "%zu\t%zu\t%zu",
 	    mesh_held(mesh), topology_count(mesh->topology) - 1,
-	    found_limit(mesh));
+	    discovery_limit(mesh));
 	show_note(show, &reason);
 }
 

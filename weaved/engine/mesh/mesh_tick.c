@@ -213,7 +213,7 @@ list_held(const struct mesh *mesh, size_t *count)
 static uint64_t
 tick_dialer(struct mesh *mesh, uint64_t now)
 {
-	struct dialer_view view = {.limit = (uint32_t)found_limit(mesh)};
+	struct dialer_view view = {.limit = (uint32_t)discovery_limit(mesh)};
 	struct dialer_held *held;
 	uint64_t list_due;
 
@@ -225,11 +225,11 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	mesh->dial_news = false;
 	mesh->dial_last = now;
 	held = list_held(mesh, &view.nheld);
-	list_due = found_list(mesh, now);
+	list_due = discovery_list(mesh, now);
 	view.held = held;
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
-	view.seek = found_seek(mesh);
+	view.seek = discovery_seek(mesh);
 	view.full = rivals_full(mesh, now);
 	view.spare = view.full && rivals_spare(mesh, 0) != NULL;
 	mesh->dial_next =

@@ -1,3 +1,4 @@
+/* Adds connections to our own topology record, and removes them. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +10,7 @@
 /*
  * How long we wait before a redial, ms: REDIAL_MIN and a random part. Both ends
  * redial, but because of the random part they seldom do so at the same time. In
- * a large mesh, found_spread() makes the random part longer, because when a
+ * a large mesh, discovery_spread() makes the random part longer, because when a
  * host restarts, all its peers redial.
  */
 #define REDIAL_MIN 10
@@ -515,7 +516,7 @@ neighbour_leave(void *arg, struct connection *conn, uint64_t now)
 	    mesh->passwords.version3[1] != 0)
 		dialer_refused(mesh->dialer, conn->dial, &conn->reason, now);
 	else if (conn->outbound && kind == CAUSE_FAILURES)
-		dialer_put_off(mesh->dialer, conn->dial, &conn->reason, now);
+		dialer_defer(mesh->dialer, conn->dial, &conn->reason, now);
 	else if (conn->outbound)
 		dialer_ended(
 		    mesh->dialer, conn->dial, &conn->reason, conn->never, now);
@@ -524,7 +525,8 @@ neighbour_leave(void *arg, struct connection *conn, uint64_t now)
 		dialer_redial(mesh->dialer, neighbour_dial_address(mesh, conn),
 		    conn->features.name,
 		    REDIAL_MIN +
-			randombytes_uniform(REDIAL_SPREAD + found_spread(mesh)),
+			randombytes_uniform(
+			    REDIAL_SPREAD + discovery_spread(mesh)),
 		    now);
 	rivals_changed(mesh);
 	mesh->dial_news = true;

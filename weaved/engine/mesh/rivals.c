@@ -176,7 +176,7 @@ find_silent(const struct mesh *mesh, uint64_t now)
 bool
 rivals_full(const struct mesh *mesh, uint64_t now)
 {
-	size_t held = mesh_held(mesh), limit = found_limit(mesh);
+	size_t held = mesh_held(mesh), limit = discovery_limit(mesh);
 
 	return held >= limit &&
 	    (held > limit || find_silent(mesh, now) == NULL);
@@ -225,15 +225,15 @@ connections_of(const struct mesh *mesh, uint64_t name)
 static bool
 give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
-	uint32_t limit = htobe32((uint32_t)found_limit(mesh));
+	uint32_t limit = htobe32((uint32_t)discovery_limit(mesh));
 	size_t count = connections_of(mesh, conn->features.name);
 	struct connection *spare;
 
-	if (mesh_held(mesh) > found_limit(mesh))
+	if (mesh_held(mesh) > discovery_limit(mesh))
 		return false;
 	if (!topology_reaches(mesh->topology, conn->features.name))
 		count = 0;
-	if (count >= found_goal(mesh) ||
+	if (count >= discovery_goal(mesh) ||
 	    (spare = rivals_spare(mesh, count)) == NULL)
 		return false;
 	if (spare->features.answers)
@@ -269,7 +269,7 @@ bool
 rivals_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
-	size_t held = mesh_held(mesh), most = found_limit(mesh);
+	size_t held = mesh_held(mesh), most = discovery_limit(mesh);
 	uint32_t limit = htobe32((uint32_t)most);
 	bool waited = conn->state == CONNECTION_HELD;
 	struct connection *silent;

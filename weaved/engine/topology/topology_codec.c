@@ -1,3 +1,4 @@
+/* Topology records in the format of Weave Net's gossip. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

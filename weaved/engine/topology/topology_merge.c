@@ -1,3 +1,4 @@
+/* Merges the records that gossip brings into the topology. */
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>

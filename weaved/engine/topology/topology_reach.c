@@ -1,3 +1,4 @@
+/* Finds the peers that we can reach, and removes the others. */
 #include <limits.h>
 #include <stdlib.h>
 

@@ -1,13 +1,81 @@
 /*
- * What version 3 connections need from the parent process: sessions,
- * re-authentication, and messages to the peer's parent process.
+ * Gives the connections what the parent process sends: answers in key
+ * exchanges, changes of passwords, and messages for the peer's parent process.
  */
 
-#include "weaved/shared/kx3.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static struct connection *of_session(struct mesh *, uint32_t);
 static void request(struct mesh *, struct connection *, uint64_t);
+
+void
+mesh_kx_started(struct mesh *mesh, uint32_t conn, uint32_t handle,
+    const uint8_t key[WIRE_KEY_LEN], enum cause refusal, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found != NULL && found->state == CONNECTION_KEY)
+		connection_kx_started(found, handle, key, refusal, now);
+	else if (refusal == CAUSE_NONE)
+		mesh->ops->services.kx_cancel(mesh->arg, conn, handle);
+}
+
+void
+mesh_kx_finished(struct mesh *mesh, uint32_t conn,
+    const uint8_t key[WIRE_KEY_LEN], uint32_t serial, enum cause refusal,
+    uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	found->serial = serial;
+	connection_kx_finished(found, key, refusal, now);
+}
+
+void
+mesh_kx3_started(
+    struct mesh *mesh, const struct imsg_kx3_started *started, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, started->conn);
+
+	if ((found == NULL || !connection_kx3_started(found, started, now)) &&
+	    started->handle != 0)
+		mesh->ops->services.kx3_cancel(mesh->arg, started->handle);
+}
+
+void
+mesh_kx3_finished(
+    struct mesh *mesh, const struct imsg_kx3_finished *finished, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, finished->conn);
+
+	if (found != NULL)
+		found->serial = finished->serial;
+	if ((found == NULL || !connection_kx3_finished(found, finished, now)) &&
+	    finished->session != 0)
+		mesh->ops->services.session(
+		    mesh->arg, finished->session, false);
+}
+
+void
+mesh_set_passwords(struct mesh *mesh, const struct mesh_passwords *passwords)
+{
+	mesh->passwords = *passwords;
+}
+
+void
+mesh_password_gone(struct mesh *mesh, uint32_t serial)
+{
+	struct connection *conn;
+
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		if (serial == 0 || conn->serial != serial)
+			continue;
+		connection_doom(conn, CAUSE_RETIRED);
+		mesh->urgent = true;
+	}
+}
 
 static struct connection *
 of_session(struct mesh *mesh, uint32_t session)

@@ -1,0 +1,132 @@
+/* Accepts connections, and limits those that are still in the handshake. */
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/*
+ * maximum number of connections in any state, including those that are ending
+ */
+#define CONNECTIONS_MAX 4096
+/* maximum number of accepted connections that are still in the handshake */
+#define HALF_OPEN_MAX 128
+/*
+ * To make room, we can close connections that are still in the handshake. If a
+ * peer has authenticated from an address lately, we close no connection from
+ * that address while at most this many connections from there are in the
+ * handshake.
+ */
+#define HALF_OPEN_FRIEND 2
+
+static bool half_open(const struct connection *);
+static size_t half_open_count(const struct mesh *);
+static size_t half_open_from(const struct mesh *, uint32_t);
+static void half_open_evict(struct mesh *, uint64_t);
+
+/*
+ * Returns true if the peer has dialled us and the handshake has not ended yet.
+ * Even strangers can open such connections, so we limit how many there are.
+ */
+static bool
+half_open(const struct connection *conn)
+{
+	return !conn->outbound && conn->state != CONNECTION_UP &&
+	    conn->state != CONNECTION_DEAD;
+}
+
+static size_t
+half_open_count(const struct mesh *mesh)
+{
+	struct connection_tree tree = mesh->connections;
+	struct connection *conn;
+	size_t count = 0;
+
+	RB_FOREACH(conn, connection_tree, &tree)
+		count += half_open(conn);
+	return count;
+}
+
+static size_t
+half_open_from(const struct mesh *mesh, uint32_t addr)
+{
+	struct connection_tree tree = mesh->connections;
+	struct connection *conn;
+	size_t count = 0;
+
+	RB_FOREACH(conn, connection_tree, &tree)
+		count += half_open(conn) && conn->remote.addr == addr;
+	return count;
+}
+
+/*
+ * Makes room by closing a connection that is still in the handshake. Chooses
+ * the address that has most such connections, or among equals the one that
+ * tried to connect most often lately, and closes a random one of its
+ * connections. An honest peer has only one connection in the handshake, and
+ * only for milliseconds.
+ */
+static void
+half_open_evict(struct mesh *mesh, uint64_t now)
+{
+	struct connection *conn, *victim = NULL;
+	uint64_t count, most = 0;
+	uint32_t ties = 0;
+
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		if (!half_open(conn))
+			continue;
+		count = half_open_from(mesh, conn->remote.addr);
+		/* Keep connections from addresses that authenticated lately. */
+		if (count <= HALF_OPEN_FRIEND &&
+		    admit_is_friend(&mesh->admit, conn->remote.addr, now))
+			continue;
+		count = count << 32 |
+		    (uint32_t)admit_tried(&mesh->admit, conn->remote.addr, now);
+		if (count < most)
+			continue;
+		if (count > most)
+			ties = 0;
+		most = count;
+		if (randombytes_uniform(++ties) == 0)
+			victim = conn;
+	}
+	if (victim == NULL)
+		return;
+	connection_end(victim, CAUSE_HALF_OPEN, now);
+	victim->state = CONNECTION_DEAD;
+	mesh_connection_changed(mesh, victim);
+	mesh->evicted++;
+}
+
+bool
+mesh_may_accept(struct mesh *mesh, uint64_t now)
+{
+	return mesh->nconnections < CONNECTIONS_MAX;
+}
+
+void
+mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
+    struct endpoint remote, uint64_t now)
+{
+	struct connection *conn;
+	char at[ENDPOINT_STRLEN];
+	uint32_t suppressed;
+
+	if (!admit_allow(&mesh->admit, remote.addr, now)) {
+		mesh->refused++;
+		if (log_limit_pass(&mesh->log_refused, now, &suppressed))
+			log_warn("->[%s] refused: too many connections (%u "
+				 "similar lines left out)",
+			    endpoint_format(remote, at), suppressed);
+		close(fd);
+		return;
+	}
+	if (half_open_count(mesh) >= HALF_OPEN_MAX)
+		half_open_evict(mesh, now);
+	conn = mesh_connection_new(mesh, fd, local, remote, false, now);
+	if (conn == NULL)
+		return;
+	log_debug("->[%s] connection accepted", endpoint_format(remote, at));
+	connection_start(conn, now);
+}

@@ -1,0 +1,344 @@
+/* The mesh's connections: their life, and the callbacks that they make. */
+#include <endian.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "weaved/engine/mesh/mesh_internal.h"
+
+static void tell_watch(struct mesh *, struct connection *, bool, bool);
+static void on_watch(void *, struct connection *, bool, bool);
+static bool on_seen(void *, struct connection *, uint64_t);
+static bool on_message(void *, struct connection *, const uint8_t *, size_t,
+    struct reason *, uint64_t);
+static void on_rekeyed(void *);
+static void on_reauthenticated(
+    void *, struct connection *, const char *, uint64_t);
+static void on_drained(void *, struct connection *);
+
+static const struct connection_ops connection_ops = {
+    .changed = mesh_connection_changed,
+    .watch = on_watch,
+    .seen = on_seen,
+    .features = neighbour_features,
+    .join = neighbour_join,
+    .message = on_message,
+    .rekeyed = on_rekeyed,
+    .reauthenticated = on_reauthenticated,
+    .answered = rivals_changed,
+    .drained = on_drained,
+    .ended = neighbour_leave,
+};
+
+RB_GENERATE(connection_tree, connection, entry, connection_compare)
+RB_GENERATE(due_tree, connection, by_due, due_compare)
+RB_GENERATE(neighbour_tree, connection, by_peer, neighbour_compare)
+
+int
+connection_compare(const struct connection *a, const struct connection *b)
+{
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+int
+due_compare(const struct connection *a, const struct connection *b)
+{
+	if (a->due != b->due)
+		return a->due < b->due ? -1 : 1;
+	return connection_compare(a, b);
+}
+
+int
+neighbour_compare(const struct connection *a, const struct connection *b)
+{
+	return (a->features.name > b->features.name) -
+	    (a->features.name < b->features.name);
+}
+
+struct connection *
+mesh_connection(const struct mesh *mesh, uint32_t id)
+{
+	struct connection *conn = RB_ROOT(&mesh->connections);
+
+	while (conn != NULL && conn->id != id)
+		conn = id < conn->id ? RB_LEFT(conn, entry)
+				     : RB_RIGHT(conn, entry);
+	return conn;
+}
+
+struct connection *
+mesh_connection_to(const struct mesh *mesh, uint64_t peer)
+{
+	struct connection *conn = RB_ROOT(&mesh->neighbours);
+
+	while (conn != NULL && conn->features.name != peer)
+		conn = peer < conn->features.name ? RB_LEFT(conn, by_peer)
+						  : RB_RIGHT(conn, by_peer);
+	return conn;
+}
+
+void
+mesh_connection_changed(void *arg, struct connection *conn)
+{
+	struct mesh *mesh = arg;
+
+	mesh->urgent = true;
+	if (conn->changed)
+		return;
+	conn->changed = true;
+	TAILQ_INSERT_TAIL(&mesh->changed, conn, change);
+}
+
+struct connection *
+mesh_connection_touch(struct mesh *mesh, uint32_t id)
+{
+	struct connection *conn = mesh_connection(mesh, id);
+
+	if (conn != NULL)
+		mesh_connection_changed(mesh, conn);
+	return conn;
+}
+
+struct connection *
+mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
+    struct endpoint remote, bool outbound, uint64_t now)
+{
+	struct connection *conn = calloc(1, sizeof(struct neighbour));
+
+	if (conn == NULL) {
+		close(fd);
+		return NULL;
+	}
+	do {
+		conn->id = ++mesh->last_id;
+	} while (conn->id == 0 || mesh_connection(mesh, conn->id) != NULL);
+	conn->fd = fd;
+	conn->ops = &connection_ops;
+	conn->arg = mesh;
+	conn->services = &mesh->ops->services;
+	conn->services_arg = mesh->arg;
+	conn->overlay = mesh->overlay;
+	conn->local = local;
+	conn->remote = remote;
+	conn->outbound = outbound;
+	conn->encrypted = mesh->conf.encrypted;
+	/*
+	 * If we have two passwords, let the dialling peer send first, because
+	 * that shows which of them it has.
+	 */
+	conn->listen_first = mesh->conf.listen_first ||
+	    (!outbound && mesh->passwords.version2[1] != 0);
+	conn->nonce_key = mesh->nonce_key;
+	conn->name = mesh->conf.name;
+	conn->version_min = mesh->conf.version_min;
+	conn->version_max = mesh->conf.version_max;
+	conn->offers_aegis = mesh->conf.aegis;
+	conn->offers_partial = mesh->conf.partial;
+	conn->old_gossip = mesh->conf.old_gossip;
+	conn->rekey_interval = mesh->conf.rekey_interval;
+	conn->reauth_interval = mesh->conf.reauth_interval;
+	randombytes_buf(&conn->conn_id, sizeof(conn->conn_id));
+	conn->since = now;
+	conn->slept = mesh->slept;
+	TAILQ_INIT(&conn->queue);
+	conn->due = UINT64_MAX;
+	RB_INSERT(connection_tree, &mesh->connections, conn);
+	RB_INSERT(due_tree, &mesh->due, conn);
+	mesh->nconnections++;
+	mesh_connection_changed(mesh, conn);
+	return conn;
+}
+
+void
+mesh_connection_delete(struct mesh *mesh, struct connection *conn)
+{
+	RB_REMOVE(connection_tree, &mesh->connections, conn);
+	RB_REMOVE(due_tree, &mesh->due, conn);
+	mesh->nconnections--;
+	if (conn->changed)
+		TAILQ_REMOVE(&mesh->changed, conn, change);
+	if (conn->has_output)
+		TAILQ_REMOVE(&mesh->output, conn, output);
+	if (conn->is_ahead)
+		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
+	mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
+	gossip_queue_free(conn);
+	connection_close(conn);
+	free(conn);
+}
+
+void
+mesh_readable(struct mesh *mesh, uint32_t conn, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	connection_readable(found, now);
+}
+
+void
+mesh_writable(struct mesh *mesh, uint32_t conn, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	connection_writable(found, now);
+}
+
+/*
+ * The caller computes "slept", the total time for which this host was
+ * suspended, as the difference between two clocks. It can be a little lower
+ * than last time, because the clocks are not read at exactly the same time. In
+ * that case, this function keeps the old value.
+ */
+void
+mesh_set_slept(struct mesh *mesh, uint64_t slept)
+{
+	struct connection *conn;
+
+	if (slept <= mesh->slept)
+		return;
+	mesh->slept = slept;
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		conn->slept = slept;
+		mesh_connection_changed(mesh, conn);
+	}
+}
+
+static void
+tell_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
+{
+	if (read == conn->told_read && write == conn->told_write)
+		return;
+	conn->told_read = read;
+	conn->told_write = write;
+	mesh->ops->watch(mesh->arg, conn->id, conn->fd, read, write);
+}
+
+static void
+on_watch(void *arg, struct connection *conn, bool read, bool write)
+{
+	struct mesh *mesh = arg;
+
+	if (write && conn->state == CONNECTION_UP && !conn->told_write) {
+		write = false;
+		if (!conn->has_output)
+			TAILQ_INSERT_TAIL(&mesh->output, conn, output);
+		conn->has_output = true;
+		mesh->urgent |= !mesh->ticking;
+	}
+	tell_watch(mesh, conn, read, write);
+}
+
+void
+mesh_write_output(struct mesh *mesh, uint64_t now)
+{
+	struct connection *conn;
+
+	while ((conn = TAILQ_FIRST(&mesh->output)) != NULL) {
+		TAILQ_REMOVE(&mesh->output, conn, output);
+		conn->has_output = false;
+		connection_writable(conn, now);
+		if (conn->state == CONNECTION_UP && conn->watch_write)
+			tell_watch(mesh, conn, conn->watch_read, true);
+	}
+}
+
+static bool
+on_seen(void *arg, struct connection *conn, uint64_t peer)
+{
+	struct mesh *mesh = arg;
+
+	dialer_met(mesh->dialer, conn->dial, peer);
+	return mesh_connection_to(mesh, peer) != NULL;
+}
+
+static bool
+on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
+    struct reason *reason, uint64_t now)
+{
+	struct mesh *mesh = arg;
+	uint64_t received;
+
+	switch (body[0]) {
+	case WIRE_ESTABLISHED:
+	case WIRE_FRAGMENTATION:
+	case WIRE_PMTU:
+	case WIRE_OVERLAY:
+		mesh->ops->overlay_control(
+		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
+		return true;
+	case WIRE_GOSSIP:
+	case WIRE_GOSSIP_UNICAST:
+	case WIRE_GOSSIP_BROADCAST:
+		return gossip_receive(mesh, conn, body, len, reason, now);
+	case WIRE_NEWS:
+		return !conn->news ||
+		    gossip_news(mesh, conn, body + 1, len - 1, reason, now);
+	case WIRE_PROBE:
+		received =
+		    htobe64(mesh->ops->overlay_heard(mesh->overlay, conn->id));
+		connection_send(conn, WIRE_PROBE_ANSWER,
+		    (const uint8_t *)&received, sizeof(received));
+		return true;
+	case WIRE_PROBE_ANSWER:
+		if (len - 1 == sizeof(received)) {
+			memcpy(&received, body + 1, sizeof(received));
+			conn->reached = be64toh(received);
+		}
+		return true;
+	case WIRE_COLLISION:
+		return rivals_collided(
+		    mesh, conn, body + 1, len - 1, reason, now);
+	case WIRE_FULL:
+		return rivals_refused(conn, body + 1, len - 1, reason);
+	default:
+		return true;
+	}
+}
+
+static void
+on_rekeyed(void *arg)
+{
+	struct mesh *mesh = arg;
+
+	mesh->rekeys++;
+}
+
+/*
+ * For peers that dialled us, the number of log lines is limited, because such
+ * peers can re-authenticate as often as they like.
+ */
+static void
+on_reauthenticated(
+    void *arg, struct connection *conn, const char *failure, uint64_t now)
+{
+	struct mesh *mesh = arg;
+	char buf[CONNECTION_STRLEN];
+	uint32_t suppressed;
+
+	if (failure == NULL)
+		mesh->reauths++;
+	else
+		mesh->reauths_failed++;
+	if (!conn->outbound &&
+	    !log_limit_pass(&mesh->log_inbound, now, &suppressed))
+		return;
+	connection_format(conn, buf);
+	if (failure == NULL)
+		log_info("%s: authenticated again", buf);
+	else
+		log_warn("%s: cannot authenticate again, so the previous keys "
+			 "remain in use: %s",
+		    buf, failure);
+}
+
+static void
+on_drained(void *arg, struct connection *conn)
+{
+	gossip_drain(arg, conn);
+}

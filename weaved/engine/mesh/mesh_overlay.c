@@ -1,0 +1,116 @@
+/* What the overlay asks of the mesh, and what it reports. */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/*
+ * ms without an answer over TCP after which the overlay learns that the peer is
+ * silent
+ */
+#define SILENT 1000
+
+void
+mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
+    const uint8_t *body, size_t len, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	connection_send(found, tag, body, len);
+}
+
+void
+mesh_overlay_established(struct mesh *mesh, uint32_t conn, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	found->overlay_up = true;
+}
+
+void
+mesh_overlay_suspect(
+    struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now)
+{
+	struct connection *found;
+
+	found = mesh_connection_touch(mesh, conn);
+	if (found == NULL)
+		return;
+	found->suspicion = cause;
+}
+
+bool
+mesh_overlay_silent(
+    struct mesh *mesh, uint32_t conn, uint64_t *reached, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return false;
+	*reached = found->reached;
+	connection_probe(found, now);
+	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
+}
+
+void
+mesh_overlay_failed(
+    struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now)
+{
+	struct connection *found = mesh_connection_touch(mesh, conn);
+
+	if (found == NULL)
+		return;
+	connection_doom(found, cause);
+}
+
+bool
+mesh_peer_known(const struct mesh *mesh, uint64_t peer)
+{
+	return topology_find(mesh->topology, peer) != NULL;
+}
+
+uint64_t
+mesh_next_hop(const struct mesh *mesh, uint64_t peer)
+{
+	return routes_unicast(mesh->routes, ROUTES_ESTABLISHED, peer);
+}
+
+size_t
+mesh_broadcast_hops(
+    const struct mesh *mesh, uint64_t source, const uint64_t **hops)
+{
+	return routes_broadcast(mesh->routes, ROUTES_ESTABLISHED, source, hops);
+}
+
+bool
+mesh_trusts(const struct mesh *mesh, uint32_t addr)
+{
+	for (size_t i = 0; i < mesh->conf.ntrusted; i++)
+		if (subnet_contains(mesh->conf.trusted[i], addr))
+			return true;
+	return false;
+}
+
+uint32_t
+mesh_short_id(const struct mesh *mesh, uint64_t peer)
+{
+	const struct topology_peer *found = topology_find(mesh->topology, peer);
+
+	if (found == NULL || !found->has_short_id ||
+	    topology_short_id_owner(mesh->topology, found->short_id) != peer)
+		return SHORT_ID_MAX + 1;
+	return found->short_id;
+}
+
+uint64_t
+mesh_short_id_owner(const struct mesh *mesh, uint16_t short_id)
+{
+	return topology_short_id_owner(mesh->topology, short_id);
+}
+
+uint64_t
+mesh_routes_version(const struct mesh *mesh)
+{
+	return mesh->routes_version;
+}
