@@ -1,5 +1,5 @@
 /*
- * Follows "Move from Weave Net" of docs/kubernetes.md, as far as its steps
+ * Follows docs/migrate-kubernetes.md, as far as its steps
  * concern the nodes: a mesh of original Weave routers changes to weaved, host
  * by host, while the pods keep running, and finally drops the old protocol.
  */
@@ -199,7 +199,7 @@ ATF_TC_BODY(node_by_node, tc)
 	}
 	NET_WAIT(30, net_pings_all(net));
 
-	/* Do what docs/kubernetes.md says in "Move each node". */
+	/* Do what the guide says in "Move each node". */
 	for (size_t i = 0; i < HOSTS; i++) {
 		host = &net->hosts[i];
 		host_kill(host, SIGTERM);
@@ -218,7 +218,7 @@ ATF_TC_BODY(node_by_node, tc)
 		    net_try(host->ns,
 			"ip link show vethwe-bridge >/dev/null 2>&1") != 0);
 	}
-	/* Do what docs/kubernetes.md says in "Finish". */
+	/* Do what the guide says in "Finish". */
 	for (size_t i = 0; i < HOSTS; i++) {
 		host = &net->hosts[i];
 		host_stop(host);
@@ -231,7 +231,7 @@ ATF_TC_BODY(node_by_node, tc)
 }
 
 /*
- * Does what docs/kubernetes.md says in "Go back to Weave Net". Afterwards, each
+ * Does what the guide says in "Go back to Weave Net". Afterwards, each
  * container must still have the address that weaved assigned to it, even if
  * Weave Net had assigned this address to a container that no longer exists.
  */
