@@ -20,39 +20,6 @@ sources() {
 	find "$@" -name '*.[ch]' | sort
 }
 
-# refuse_include FILES PATTERN MESSAGE: fails if a file includes a header that
-# matches the pattern.
-refuse_include() {
-	for file in $1; do
-		found=$(grep -nE "^#[[:space:]]*include[[:space:]]*[<\"]($2)" \
-		    "$file") && wrong "$file: $3: $found"
-	done
-}
-
-check_includes() {
-	refuse_include "$(sources common)" 'weaved/|weavectl/|weave-net/' \
-	    "common uses what is not common"
-	refuse_include "$(sources weavectl)" 'weaved/|weave-net/' \
-	    "weavectl sees the inside of others"
-	refuse_include "$(sources weave-net)" 'weaved/|weavectl/' \
-	    "weave-net sees the inside of others"
-	for process in $processes; do
-		others=$(echo "$processes" | tr ' ' '\n' |
-		    grep -vx "$process" | grep . | paste -sd '|')
-		refuse_include "$(sources "weaved/$process")" \
-		    "weaved/($others)/|(\.\./)+($others)/" \
-		    "uses another process"
-	done
-	# The layers below the engine's main file work on bytes and a clock.
-	# They must not use events or pipes.
-	refuse_include "$(sources weaved/engine/mesh weaved/engine/overlay)" \
-	    'event|common/imsg\.h|weaved/[a-z_]*\.h|weaved/engine/[a-z_]*\.h' \
-	    "a layer uses what belongs to the process"
-	refuse_include "$(sources weaved/kube/policy)" \
-	    'event|common/imsg\.h|weaved/(child|ctlpipe|dispatch|weaved)\.h' \
-	    "a layer uses what belongs to the process"
-}
-
 # clang-format does not wrap comments.
 check_comments() {
 	for file in $(sources common weaved weavectl weave-net regress); do
@@ -101,7 +68,7 @@ check_links() {
 	    "$build/obj/weavectl" "$build/obj/weave-net"
 }
 
-check_includes
+regress/lint_includes.sh || failed=1
 check_comments
 check_links
 regress/lint_docs.sh || failed=1

@@ -87,6 +87,7 @@ registered_body() {
 	    --kyuafile="$WEAVED_SRCDIR/regress/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/regress"
 	for source in "$WEAVED_SRCDIR"/regress/*/*_test.* \
+	    "$WEAVED_SRCDIR"/regress/*/*/*_test.* \
 	    "$WEAVED_SRCDIR"/regress/fuzz/*_fuzz.c; do
 		name=${source#"$WEAVED_SRCDIR/regress/"}
 		name=${name%.*}
@@ -97,6 +98,26 @@ registered_body() {
 	atf_check comm -23 sources known
 }
 
+atf_test_case includes
+includes_head() {
+	atf_set descr "lint refuses what regress/includes forbids"
+}
+includes_body() {
+	lint=$WEAVED_SRCDIR/regress/lint_includes.sh
+	mkdir -p regress common weavectl weave-net weaved/engine/ipam
+	cp "$WEAVED_SRCDIR/regress/includes" regress
+	echo '#include "weaved/engine/mesh/mesh.h"' >weaved/engine/ipam/a.c
+	atf_check "$lint" .
+	for header in '"weaved/engine/mesh/gossip.h"' '"../mesh/gossip.h"' \
+	    '<event2/event.h>' '"common/imsg.h"' '"common/net/pod.h"'; do
+		echo "#include $header" >weaved/engine/ipam/a.c
+		atf_check -s exit:1 -o match:'a.c:1: .* forbids' "$lint" .
+	done
+	mkdir weaved/new
+	mv weaved/engine/ipam/a.c weaved/new
+	atf_check -s exit:1 -o match:'weaved/new: this folder' "$lint" .
+}
+
 atf_init_test_cases() {
 	atf_add_test_case manuals
 	atf_add_test_case scripts
@@ -105,4 +126,5 @@ atf_init_test_cases() {
 	atf_add_test_case init
 	atf_add_test_case readme
 	atf_add_test_case registered
+	atf_add_test_case includes
 }
