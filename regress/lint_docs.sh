@@ -1,7 +1,7 @@
 #!/bin/sh
 # Checks the documentation: links and anchors in README.md and docs/ lead
-# somewhere, files that the pages name exist, and so do the sections of the
-# pages that comments cite, such as "docs/protocol.md 4 and 8".
+# somewhere, files and tests that the pages name exist, and so do the sections of
+# the pages that comments cite, such as "docs/protocol.md 4 and 8".
 set -u
 export LC_ALL=C
 
@@ -47,6 +47,17 @@ check_files() {		# page
 	done
 }
 
+# Tests that a page names in backquotes: a program, perhaps with a case after a
+# colon.
+check_tests() {		# page
+	tr '`' '\n' <"$1" | grep -xE '[a-z/]+/[a-z0-9_]+_test(:[a-z0-9_]+)?' |
+	    grep -v '^build/\|^regress/' | sort -u | while IFS=: read -r program case; do
+		cat "regress/$program".* 2>/dev/null |
+		    grep -qE "(ADD_TC\(tp, |atf_add_test_case )${case:-.*}\b" ||
+		    echo "$1: there is no test $program${case:+:$case}"
+	done
+}
+
 # Prints page and number of each section that a comment cites.
 citations() {
 	find common weaved weavectl weave-net regress -name '*.[ch]' \
@@ -65,7 +76,7 @@ check_citations() {
 }
 
 for page in $pages; do
-	found=$(check_links "$page"; check_files "$page")
+	found=$(check_links "$page"; check_files "$page"; check_tests "$page")
 	[ -z "$found" ] || wrong "$found"
 done
 found=$(check_citations)
