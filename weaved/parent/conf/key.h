@@ -1,6 +1,6 @@
 /*
  * The table of configuration keys and the types of their values. Only for the
- * files conf*.c.
+ * files of this folder.
  */
 #ifndef PARENT_CONF_KEY_H
 #define PARENT_CONF_KEY_H

@@ -1,3 +1,4 @@
+/* Reads and prints common values: numbers, words, texts, lists. */
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <inttypes.h>

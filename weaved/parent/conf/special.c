@@ -1,8 +1,14 @@
+/*
+ * Values with a syntax of their own: the host's address, IPAM's ranges and
+ * first division, and the address of Kubernetes' API server.
+ */
+#include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "common/ipnet.h"
 #include "weaved/parent/conf/key.h"
 
 /* shortest prefix length; leaves 2^24 addresses, so 32-bit counts suffice */
@@ -10,6 +16,10 @@
 #define RANGE_MAX 30 /* longest prefix length, which leaves four addresses */
 #define COUNT_MAX 1024
 
+static bool expose_read(
+    const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
+static void expose_print(
+    const struct conf_key *, const struct conf *, size_t, FILE *);
 static bool subnet_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void subnet_print(
@@ -24,11 +34,54 @@ static bool count_read(
     struct conf_ipalloc_init *, const char *, char[CONF_CAUSE_MAX]);
 static void init_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
+static bool server_check(const char *, char[CONF_CAUSE_MAX]);
 
+const struct conf_type conf_type_expose = {
+    .parse = expose_read, .print = expose_print};
 const struct conf_type conf_type_subnet = {
     .parse = subnet_read, .print = subnet_print};
 const struct conf_type conf_type_init = {
     .parse = init_read, .print = init_print};
+
+static bool
+expose_read(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
+{
+	struct ctl_expose expose = {0};
+	struct ipnet net;
+
+	if (text[0] != '\0') {
+		if (ipv4_parse(text, &expose.addr))
+			return conf_cause(cause,
+			    "\"%s\" needs a prefix length, as in %s/12", text,
+			    text);
+		if (!ipnet_parse(text, &net) || net.family != AF_INET)
+			return conf_cause(cause,
+			    "\"%.64s\" is not an IPv4 address with prefix "
+			    "length (example: 10.32.0.1/12)",
+			    text);
+		expose.addr = ipnet_ipv4(&net);
+		expose.len = net.len;
+		if (!ctl_expose_ok(&expose))
+			return conf_cause(cause,
+			    "%.64s is reserved; hosts cannot use it", text);
+	}
+	memcpy((char *)conf + key->offset, &expose, sizeof(expose));
+	return true;
+}
+
+static void
+expose_print(
+    const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
+{
+	struct ctl_expose expose;
+	char text[IPNET_STRLEN];
+	struct ipnet net;
+
+	memcpy(&expose, (const char *)conf + key->offset, sizeof(expose));
+	net = ipnet_from_ipv4(expose.addr, expose.len);
+	fputs(expose.addr == 0 ? "\"\"" : ipnet_format(&net, text), out);
+}
 
 static bool
 subnet_read(const struct conf_key *key, struct conf *conf, const char *text,
@@ -168,4 +221,83 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 	    "ipalloc-default-subnet: %s is not within ipalloc-range %s",
 	    subnet_format(conf->ipalloc_subnet, subnet),
 	    subnet_format(conf->ipalloc_range, range));
+}
+
+/*
+ * Checks the API server's host and port by the same rules as the host and port
+ * of a peer.
+ */
+static bool
+server_check(const char *text, char cause[CONF_CAUSE_MAX])
+{
+	char error[CONF_ERROR_MAX];
+
+	if (conf_check_peer(text, error))
+		return true;
+	return conf_cause(cause, "%.300s", error);
+}
+
+/*
+ * Accepts "host:port", "1.2.3.4:port" and "[ipv6]:port". Also accepts an empty
+ * text, which means that no server is set.
+ */
+bool
+conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX])
+{
+	const char *end = strrchr(text, ']');
+	char host[INET6_ADDRSTRLEN], peer[CTL_TEXT_MAX];
+	struct in6_addr addr;
+	size_t len;
+
+	if (text[0] == '\0')
+		return true;
+	if (text[0] != '[') {
+		if (strchr(text, ':') == NULL)
+			return conf_cause(cause,
+			    "\"%.64s\" lacks a port (example: host:6443)",
+			    text);
+		return server_check(text, cause);
+	}
+	len = end == NULL ? 0 : (size_t)(end - text - 1);
+	if (end == NULL || end[1] != ':' || len >= sizeof(host))
+		return conf_cause(
+		    cause, "\"%.64s\" is not of the form [ADDRESS]:PORT", text);
+	memcpy(host, text + 1, len);
+	host[len] = '\0';
+	if (inet_pton(AF_INET6, host, &addr) != 1)
+		return conf_cause(
+		    cause, "\"%.64s\" is not an IPv6 address", host);
+	snprintf(peer, sizeof(peer), "server%s", end + 1);
+	return server_check(peer, cause);
+}
+
+/*
+ * If kubernetes-api is not set, takes the API server's address from the
+ * environment variables that Kubernetes sets in each pod.
+ */
+int
+conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
+    char error[CONF_ERROR_MAX])
+{
+	const struct conf_key *key = conf_key_find("kubernetes-api");
+	const char *host =
+	    conf_environment_get(source, "KUBERNETES_SERVICE_HOST");
+	const char *port =
+	    conf_environment_get(source, "KUBERNETES_SERVICE_PORT");
+	char text[CTL_TEXT_MAX], cause[CONF_CAUSE_MAX];
+	bool ipv6;
+
+	if (!conf->kubernetes || conf->kubernetes_api[0] != '\0')
+		return 0;
+	if (host == NULL || port == NULL)
+		return conf_error(error,
+		    "kubernetes: the API server is unknown; set "
+		    "kubernetes-api, or KUBERNETES_SERVICE_HOST and "
+		    "KUBERNETES_SERVICE_PORT");
+	ipv6 = strchr(host, ':') != NULL;
+	snprintf(text, sizeof(text), "%s%s%s:%s", ipv6 ? "[" : "", host,
+	    ipv6 ? "]" : "", port);
+	if (key->type->parse(key, conf, text, cause))
+		return 0;
+	return conf_error(error, "KUBERNETES_SERVICE_HOST or _PORT: %s", cause);
 }
