@@ -136,7 +136,7 @@ parent_warn(void)
 		log_info(
 		    "Encryption enabled, password from %s", passwords_source());
 		if (conf->protocol != CONF_PROTOCOL_HARDENED &&
-		    password_bits(passwords_primary(PASSWORDS_COMMON)) <
+		    password_bits(passwords_primary(PASSWORD_COMMON)) <
 			WEAK_BITS)
 			weak = conf->protocol == CONF_PROTOCOL_WEAVE
 			    ? CAUSE_WEAK_WEAVE
@@ -189,9 +189,9 @@ parent_send_conf(void)
 	strlcpy(message.tap, parent.fds.tap_name, sizeof(message.tap));
 	strlcpy(message.password_source, passwords_source(),
 	    sizeof(message.password_source));
-	for (int i = 0; i < PASSWORDS_RINGS; i++)
+	for (int i = 0; i < PASSWORD_KINDS; i++)
 		passwords_describe(
-		    (enum passwords_ring)i, &message.passwords[i]);
+		    (enum password_kind)i, &message.passwords[i]);
 	spawn_send(engine, IMSG_CONF, 0, -1, &message, sizeof(message));
 	for (size_t i = 0; i < conf->ntrusted; i++) {
 		struct imsg_subnet subnet = {

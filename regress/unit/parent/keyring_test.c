@@ -37,18 +37,18 @@ static void write_file(const char *, const char *);
 static bool file_has(const char *, const char *);
 static bool exists(const char *);
 static struct password *password_of(const char *);
-static bool has(const struct rotation *, size_t, const char *);
-static struct rotation *start(enum password_kind);
-static struct rotation *restart(struct rotation *);
-static bool stage(struct rotation *, const char *, struct reason *);
-static void require_stage(struct rotation *, const char *);
-static void require_commit(struct rotation *);
-static void require_finish(struct rotation *);
-static void require_abort(struct rotation *);
-static void check_state(const struct rotation *, enum ctl_rotation_step,
-    const char *, const char *);
+static bool has(const struct keyring *, size_t, const char *);
+static struct keyring *start(enum password_origin);
+static struct keyring *restart(struct keyring *);
+static bool stage(struct keyring *, const char *, struct reason *);
+static void require_stage(struct keyring *, const char *);
+static void require_commit(struct keyring *);
+static void require_finish(struct keyring *);
+static void require_abort(struct keyring *);
+static void check_state(
+    const struct keyring *, enum ctl_rotation_step, const char *, const char *);
 static void check_files(const char *, const char *, const char *);
-static bool reload(struct rotation *, bool, struct reason *);
+static bool reload(struct keyring *, bool, struct reason *);
 static void set_read_only(const char *, bool);
 static void mount_read_only(const char *);
 
@@ -144,9 +144,9 @@ password_of(const char *text)
 }
 
 static bool
-has(const struct rotation *rotate, size_t index, const char *text)
+has(const struct keyring *keyring, size_t index, const char *text)
 {
-	struct password_slot slot = rotation_slot(rotate, index);
+	struct password_slot slot = keyring_slot(keyring, index);
 	struct password *want;
 	bool same;
 
@@ -160,30 +160,30 @@ has(const struct rotation *rotate, size_t index, const char *text)
 }
 
 /*
- * Reads the password file and makes a struct rotation with that password, as
+ * Reads the password file and makes a struct keyring with that password, as
  * the daemon does when it starts.
  */
-static struct rotation *
-start(enum password_kind kind)
+static struct keyring *
+start(enum password_origin origin)
 {
-	struct password_place place = {.kind = kind};
+	struct password_place place = {.origin = origin};
 	char error[CONF_ERROR_MAX];
 	struct password *password;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	ATF_REQUIRE(sodium_init() >= 0);
 	ATF_REQUIRE(realpath(".", place.path) != NULL);
 	strlcat(place.path, "/password", sizeof(place.path));
 	password = password_read(place.path, error);
 	ATF_REQUIRE_MSG(password != NULL, "%s", error);
-	ATF_REQUIRE((rotate = rotation_new(&place, password)) != NULL);
-	return rotate;
+	ATF_REQUIRE((keyring = keyring_new(&place, password)) != NULL);
+	return keyring;
 }
 
-static struct rotation *
-restart(struct rotation *rotate)
+static struct keyring *
+restart(struct keyring *keyring)
 {
-	rotation_free(rotate);
+	keyring_free(keyring);
 	return start(PASSWORD_FILE);
 }
 
@@ -196,69 +196,69 @@ said(const struct reason *why)
 }
 
 static bool
-stage(struct rotation *rotate, const char *text, struct reason *why)
+stage(struct keyring *keyring, const char *text, struct reason *why)
 {
 	struct password *password = password_of(text);
-	bool done = rotation_stage(rotate, password, false, why);
+	bool done = keyring_stage(keyring, password, false, why);
 
 	password_free(password);
 	return done;
 }
 
 static void
-require_stage(struct rotation *rotate, const char *text)
+require_stage(struct keyring *keyring, const char *text)
 {
 	struct reason why;
 
-	ATF_REQUIRE_MSG(stage(rotate, text, &why), "%s", said(&why));
+	ATF_REQUIRE_MSG(stage(keyring, text, &why), "%s", said(&why));
 }
 
 static void
-require_commit(struct rotation *rotate)
+require_commit(struct keyring *keyring)
 {
 	struct reason why;
 
-	ATF_REQUIRE_MSG(rotation_commit(rotate, &why), "%s", said(&why));
+	ATF_REQUIRE_MSG(keyring_commit(keyring, &why), "%s", said(&why));
 }
 
 static void
-require_finish(struct rotation *rotate)
+require_finish(struct keyring *keyring)
 {
 	struct reason why;
 
-	ATF_REQUIRE_MSG(rotation_finish(rotate, 0, &why), "%s", said(&why));
+	ATF_REQUIRE_MSG(keyring_finish(keyring, 0, &why), "%s", said(&why));
 }
 
 static void
-require_abort(struct rotation *rotate)
+require_abort(struct keyring *keyring)
 {
 	struct reason why;
 
-	ATF_REQUIRE_MSG(rotation_abort(rotate, 0, &why), "%s", said(&why));
+	ATF_REQUIRE_MSG(keyring_abort(keyring, 0, &why), "%s", said(&why));
 }
 
 static bool
-reload(struct rotation *rotate, bool automatic, struct reason *why)
+reload(struct keyring *keyring, bool automatic, struct reason *why)
 {
 	struct password *password =
-	    password_read(rotation_place(rotate)->path, why->detail);
-	struct password_place place = *rotation_place(rotate);
+	    password_read(keyring_place(keyring)->path, why->detail);
+	struct password_place place = *keyring_place(keyring);
 	bool done;
 
 	ATF_REQUIRE_MSG(password != NULL, "%s", why->detail);
-	done = rotation_reload(rotate, &place, password, automatic, 0, why);
+	done = keyring_reload(keyring, &place, password, automatic, 0, why);
 	password_free(password);
 	return done;
 }
 
 static void
-check_state(const struct rotation *rotate, enum ctl_rotation_step step,
+check_state(const struct keyring *keyring, enum ctl_rotation_step step,
     const char *first, const char *second)
 {
-	ATF_CHECK_EQ_MSG(step, rotation_step(rotate), "step %d in place of %d",
-	    (int)rotation_step(rotate), (int)step);
-	ATF_CHECK(has(rotate, 0, first));
-	ATF_CHECK(has(rotate, 1, second));
+	ATF_CHECK_EQ_MSG(step, keyring_step(keyring), "step %d in place of %d",
+	    (int)keyring_step(keyring), (int)step);
+	ATF_CHECK(has(keyring, 0, first));
+	ATF_CHECK(has(keyring, 1, second));
 }
 
 static void
@@ -273,80 +273,80 @@ check_files(const char *now, const char *next, const char *prev)
 ATF_TC_WITHOUT_HEAD(steps);
 ATF_TC_BODY(steps, tc)
 {
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD "\n");
-	rotate = start(PASSWORD_FILE);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-	require_stage(rotate, NEW);
-	check_state(rotate, CTL_ROTATION_STAGED, OLD, NEW);
+	keyring = start(PASSWORD_FILE);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	require_stage(keyring, NEW);
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
 	check_files(OLD, NEW, NULL);
-	require_stage(rotate, NEW);
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_STAGED, OLD, NEW);
-	require_commit(rotate);
-	require_commit(rotate);
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	require_stage(keyring, NEW);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
+	require_commit(keyring);
+	require_commit(keyring);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	check_files(NEW, NULL, OLD);
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
-	require_abort(rotate);
-	check_state(rotate, CTL_ROTATION_STAGED, OLD, NEW);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+	require_abort(keyring);
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
 	check_files(OLD, NEW, NULL);
-	require_commit(rotate);
-	require_finish(rotate);
-	check_state(rotate, CTL_ROTATION_BEFORE, NEW, NULL);
+	require_commit(keyring);
+	require_finish(keyring);
+	check_state(keyring, CTL_ROTATION_BEFORE, NEW, NULL);
 	check_files(NEW, NULL, NULL);
-	require_stage(rotate, OLD);
-	require_abort(rotate);
-	check_state(rotate, CTL_ROTATION_BEFORE, NEW, NULL);
+	require_stage(keyring, OLD);
+	require_abort(keyring);
+	check_state(keyring, CTL_ROTATION_BEFORE, NEW, NULL);
 	check_files(NEW, NULL, NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 /* A newline at the end of a password is not lost. */
 ATF_TC_WITHOUT_HEAD(newline);
 ATF_TC_BODY(newline, tc)
 {
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	require_stage(rotate, "ends in a line\n");
-	require_commit(rotate);
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_COMMITTED, "ends in a line\n", OLD);
-	rotation_free(rotate);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, "ends in a line\n");
+	require_commit(keyring);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_COMMITTED, "ends in a line\n", OLD);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(wrong_order);
 ATF_TC_BODY(wrong_order, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	ATF_CHECK(!rotation_commit(rotate, &why));
+	keyring = start(PASSWORD_FILE);
+	ATF_CHECK(!keyring_commit(keyring, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_NOT_STAGED, why.cause);
-	ATF_CHECK(!rotation_finish(rotate, 0, &why));
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_NO_FINISH, why.cause);
-	ATF_CHECK(!rotation_abort(rotate, 0, &why));
+	ATF_CHECK(!keyring_abort(keyring, 0, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_NO_ABORT, why.cause);
-	ATF_CHECK(!stage(rotate, OLD, &why));
+	ATF_CHECK(!stage(keyring, OLD, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_SAME, why.cause);
 	check_files(OLD, NULL, NULL);
-	require_stage(rotate, NEW);
-	ATF_CHECK(!rotation_finish(rotate, 0, &why));
+	require_stage(keyring, NEW);
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_NOT_COMMITTED, why.cause);
-	ATF_CHECK(!stage(rotate, THIRD, &why));
+	ATF_CHECK(!stage(keyring, THIRD, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_STAGED, why.cause);
-	require_commit(rotate);
-	ATF_CHECK(!stage(rotate, THIRD, &why));
+	require_commit(keyring);
+	ATF_CHECK(!stage(keyring, THIRD, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_UNFINISHED, why.cause);
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	check_files(NEW, NULL, OLD);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 /*
@@ -386,33 +386,33 @@ static const struct {
 static void
 crash_prepare(enum crash_step step)
 {
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	unlink("password.next");
 	unlink("password.prev");
 	write_file("password", OLD "\n");
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	if (crash_steps[step].from >= CTL_ROTATION_STAGED)
-		require_stage(rotate, NEW);
+		require_stage(keyring, NEW);
 	if (crash_steps[step].from == CTL_ROTATION_COMMITTED)
-		require_commit(rotate);
-	rotation_free(rotate);
+		require_commit(keyring);
+	keyring_free(keyring);
 }
 
 static bool
-crash_do(struct rotation *rotate, enum crash_step step, struct reason *why)
+crash_do(struct keyring *keyring, enum crash_step step, struct reason *why)
 {
 	switch (step) {
 	case CRASH_STAGE:
-		return stage(rotate, NEW, why);
+		return stage(keyring, NEW, why);
 	case CRASH_COMMIT:
-		return rotation_commit(rotate, why);
+		return keyring_commit(keyring, why);
 	case CRASH_FINISH:
-		return rotation_finish(rotate, 0, why);
+		return keyring_finish(keyring, 0, why);
 	case CRASH_RELOAD:
-		return reload(rotate, true, why);
+		return reload(keyring, true, why);
 	default:
-		return rotation_abort(rotate, 0, why);
+		return keyring_abort(keyring, 0, why);
 	}
 }
 
@@ -424,7 +424,7 @@ static bool
 crash_run(enum crash_step step, unsigned at)
 {
 	struct reason why;
-	struct rotation *rotate = start(PASSWORD_FILE);
+	struct keyring *keyring = start(PASSWORD_FILE);
 	int status;
 	pid_t pid;
 
@@ -433,11 +433,11 @@ crash_run(enum crash_step step, unsigned at)
 	ATF_REQUIRE((pid = fork()) != -1);
 	if (pid == 0) {
 		crash_at = at;
-		_exit(crash_do(rotate, step, &why) ? 0 : 1);
+		_exit(crash_do(keyring, step, &why) ? 0 : 1);
 	}
 	ATF_REQUIRE(waitpid(pid, &status, 0) == pid && WIFEXITED(status));
 	ATF_REQUIRE(WEXITSTATUS(status) == 0 || WEXITSTATUS(status) == CRASHED);
-	rotation_free(rotate);
+	keyring_free(keyring);
 	return WEXITSTATUS(status) == CRASHED;
 }
 
@@ -448,29 +448,29 @@ crash_run(enum crash_step step, unsigned at)
 static void
 crash_check(enum crash_step step, bool forward)
 {
-	struct rotation *rotate = start(PASSWORD_FILE);
-	bool after = rotation_step(rotate) == crash_steps[step].to;
+	struct keyring *keyring = start(PASSWORD_FILE);
+	bool after = keyring_step(keyring) == crash_steps[step].to;
 
-	check_state(rotate,
+	check_state(keyring,
 	    after ? crash_steps[step].to : crash_steps[step].from,
 	    crash_steps[step].first[after], crash_steps[step].second[after]);
 	ATF_CHECK(!exists("password.tmp"));
 	ATF_CHECK(!exists("password.next") || !exists("password.prev"));
-	if (forward && rotation_step(rotate) == CTL_ROTATION_BEFORE &&
-	    has(rotate, 0, OLD))
-		require_stage(rotate, NEW);
-	if (forward && rotation_step(rotate) != CTL_ROTATION_BEFORE) {
-		require_commit(rotate);
-		require_finish(rotate);
+	if (forward && keyring_step(keyring) == CTL_ROTATION_BEFORE &&
+	    has(keyring, 0, OLD))
+		require_stage(keyring, NEW);
+	if (forward && keyring_step(keyring) != CTL_ROTATION_BEFORE) {
+		require_commit(keyring);
+		require_finish(keyring);
 	}
-	while (!forward && rotation_step(rotate) != CTL_ROTATION_BEFORE)
-		require_abort(rotate);
+	while (!forward && keyring_step(keyring) != CTL_ROTATION_BEFORE)
+		require_abort(keyring);
 	check_files(forward || (step == CRASH_FINISH && after) ||
 		    (step == CRASH_RELOAD && !after)
 		? NEW
 		: OLD,
 	    NULL, NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(crashes);
@@ -502,14 +502,14 @@ ATF_TC_BODY(crashes, tc)
 ATF_TC_WITHOUT_HEAD(torn);
 ATF_TC_BODY(torn, tc)
 {
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
 	write_file("password.tmp", "the n");
-	rotate = start(PASSWORD_FILE);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
+	keyring = start(PASSWORD_FILE);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
 	check_files(OLD, NULL, NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 /* If the files match no step of a rotation, only the password file is used. */
@@ -517,27 +517,27 @@ ATF_TC_WITHOUT_HEAD(nonsense);
 ATF_TC_BODY(nonsense, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
 	write_file("password.next", NEW);
 	write_file("password.prev", THIRD);
-	rotate = start(PASSWORD_FILE);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-	ATF_CHECK(!stage(rotate, NEW, &why));
+	keyring = start(PASSWORD_FILE);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	ATF_CHECK(!stage(keyring, NEW, &why));
 	ATF_CHECK_EQ(CAUSE_PREV_LEFT, why.cause);
 	unlink("password.prev");
-	ATF_CHECK(!stage(rotate, THIRD, &why));
+	ATF_CHECK(!stage(keyring, THIRD, &why));
 	ATF_CHECK_EQ(CAUSE_NEXT_OTHER, why.cause);
-	require_stage(rotate, NEW);
+	require_stage(keyring, NEW);
 	ATF_REQUIRE(chmod("password.next", 0644) == 0);
-	ATF_CHECK(!rotation_commit(rotate, &why));
+	ATF_CHECK(!keyring_commit(keyring, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION, why.cause);
-	check_state(rotate, CTL_ROTATION_STAGED, OLD, NEW);
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
 	/* The daemon starts although the files fit no possible state. */
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-	rotation_free(rotate);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	keyring_free(keyring);
 }
 
 /*
@@ -548,7 +548,7 @@ ATF_TC_WITHOUT_HEAD(shared);
 ATF_TC_BODY(shared, tc)
 {
 	struct reason why;
-	struct rotation *a, *b;
+	struct keyring *a, *b;
 
 	write_file("password", OLD);
 	a = start(PASSWORD_FILE);
@@ -557,7 +557,7 @@ ATF_TC_BODY(shared, tc)
 	ATF_CHECK(!stage(b, THIRD, &why));
 	require_stage(b, NEW);
 	require_commit(a);
-	ATF_CHECK(!rotation_abort(b, 0, &why));
+	ATF_CHECK(!keyring_abort(b, 0, &why));
 	ATF_CHECK_EQ(CAUSE_ROTATION_COMMITTED, why.cause);
 	require_commit(b);
 	check_files(NEW, NULL, OLD);
@@ -568,14 +568,14 @@ ATF_TC_BODY(shared, tc)
 	require_finish(b);
 	require_commit(a);
 	check_files(NEW, NULL, NULL);
-	ATF_CHECK(!rotation_abort(a, 0, &why));
+	ATF_CHECK(!keyring_abort(a, 0, &why));
 	ATF_CHECK_EQ(CAUSE_PREV_GONE, why.cause);
 	require_finish(a);
 	check_state(a, CTL_ROTATION_BEFORE, NEW, NULL);
 	check_state(b, CTL_ROTATION_BEFORE, NEW, NULL);
 	check_files(NEW, NULL, NULL);
-	rotation_free(a);
-	rotation_free(b);
+	keyring_free(a);
+	keyring_free(b);
 }
 
 /*
@@ -586,24 +586,24 @@ ATF_TC_WITHOUT_HEAD(locked);
 ATF_TC_BODY(locked, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	int fd;
 
 	write_file("password", OLD);
 	ATF_REQUIRE((fd = open(".", O_RDONLY)) != -1);
 	ATF_REQUIRE(flock(fd, LOCK_EX) == 0);
-	rotate = start(PASSWORD_FILE);
-	require_stage(rotate, NEW);
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_STAGED, OLD, NEW);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_STAGED, OLD, NEW);
 	close(fd);
 	ATF_REQUIRE((fd = open("password", O_RDONLY)) != -1);
 	ATF_REQUIRE(flock(fd, LOCK_EX) == 0);
-	ATF_CHECK(!rotation_commit(rotate, &why));
+	ATF_CHECK(!keyring_commit(keyring, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_LOCKED, why.cause);
 	close(fd);
-	require_commit(rotate);
-	rotation_free(rotate);
+	require_commit(keyring);
+	keyring_free(keyring);
 }
 
 /*
@@ -616,10 +616,10 @@ start_often(void)
 	bool same = true;
 
 	for (int i = 0; i < 300; i++) {
-		struct rotation *rotate = start(PASSWORD_FILE);
+		struct keyring *keyring = start(PASSWORD_FILE);
 
-		same = same && rotation_step(rotate) == CTL_ROTATION_STAGED;
-		rotation_free(rotate);
+		same = same && keyring_step(keyring) == CTL_ROTATION_STAGED;
+		keyring_free(keyring);
 	}
 	return same;
 }
@@ -648,62 +648,62 @@ ATF_TC_BODY(shared_reload, tc)
 {
 	struct reason why;
 	uint32_t serial;
-	struct rotation *a, *b;
+	struct keyring *a, *b;
 
 	write_file("password", OLD);
 	a = start(PASSWORD_FILE);
 	b = start(PASSWORD_FILE);
-	serial = rotation_slot(b, 0).serial;
+	serial = keyring_slot(b, 0).serial;
 	require_stage(a, NEW);
 	ATF_CHECK(reload(b, false, &why));
 	check_state(b, CTL_ROTATION_STAGED, OLD, NEW);
-	ATF_CHECK_EQ(serial, rotation_slot(b, 0).serial);
+	ATF_CHECK_EQ(serial, keyring_slot(b, 0).serial);
 	require_commit(a);
 	ATF_CHECK(reload(b, true, &why));
 	check_state(b, CTL_ROTATION_COMMITTED, NEW, OLD);
-	ATF_CHECK_EQ(serial, rotation_slot(b, 1).serial);
+	ATF_CHECK_EQ(serial, keyring_slot(b, 1).serial);
 	require_finish(a);
 	ATF_CHECK(reload(b, true, &why));
 	check_state(b, CTL_ROTATION_BEFORE, NEW, NULL);
-	ATF_CHECK(rotation_next(b) == ROTATION_GRACE);
-	rotation_free(a);
-	rotation_free(b);
+	ATF_CHECK(keyring_next(b) == KEYRING_GRACE);
+	keyring_free(a);
+	keyring_free(b);
 }
 
 ATF_TC_WITHOUT_HEAD(held);
 ATF_TC_BODY(held, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	struct password *password;
 
 	write_file("target", OLD);
 	ATF_REQUIRE(symlink("target", "password") == 0);
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	password = password_of(NEW);
-	ATF_CHECK(!rotation_stage(rotate, password, true, &why));
+	ATF_CHECK(!keyring_stage(keyring, password, true, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_GENERATED, why.cause);
 	password_free(password);
-	require_stage(rotate, NEW);
-	require_commit(rotate);
-	ATF_CHECK(!rotation_finish(rotate, 0, &why));
+	require_stage(keyring, NEW);
+	require_commit(keyring);
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_OLD, why.cause);
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	check_files(OLD, NULL, NULL);
 	/*
 	 * A reload does not undo the commit, although the file still has the
 	 * old password.
 	 */
-	ATF_CHECK(reload(rotate, true, &why));
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	ATF_CHECK(reload(keyring, true, &why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	write_file("target", NEW);
-	require_finish(rotate);
-	check_state(rotate, CTL_ROTATION_BEFORE, NEW, NULL);
-	require_stage(rotate, THIRD);
+	require_finish(keyring);
+	check_state(keyring, CTL_ROTATION_BEFORE, NEW, NULL);
+	require_stage(keyring, THIRD);
 	write_file("target", THIRD);
-	ATF_CHECK(reload(rotate, false, &why));
-	check_state(rotate, CTL_ROTATION_COMMITTED, THIRD, NEW);
-	rotation_free(rotate);
+	ATF_CHECK(reload(keyring, false, &why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, THIRD, NEW);
+	keyring_free(keyring);
 }
 
 /*
@@ -718,20 +718,20 @@ ATF_TC_BODY(taken_back, tc)
 	struct reason why;
 
 	for (int automatic = 0; automatic < 2; automatic++) {
-		struct rotation *rotate;
+		struct keyring *keyring;
 
 		write_file("password", NEW);
-		rotate = start(PASSWORD_FILE);
-		ATF_REQUIRE(rotation_accept_old(rotate, old));
-		ATF_CHECK(reload(rotate, automatic, &why));
-		check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+		keyring = start(PASSWORD_FILE);
+		ATF_REQUIRE(keyring_accept_old(keyring, old));
+		ATF_CHECK(reload(keyring, automatic, &why));
+		check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 		write_file("password", OLD);
-		ATF_CHECK(reload(rotate, automatic, &why));
+		ATF_CHECK(reload(keyring, automatic, &why));
 		if (automatic)
-			check_state(rotate, CTL_ROTATION_COMMITTED, OLD, NEW);
+			check_state(keyring, CTL_ROTATION_COMMITTED, OLD, NEW);
 		else
-			check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-		rotation_free(rotate);
+			check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+		keyring_free(keyring);
 	}
 	password_free(old);
 }
@@ -773,26 +773,26 @@ ATF_TC_HEAD(read_only, tc)
 ATF_TC_BODY(read_only, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	mount_read_only(".");
-	require_stage(rotate, NEW);
-	require_commit(rotate);
+	require_stage(keyring, NEW);
+	require_commit(keyring);
 	check_files(OLD, NULL, NULL);
-	ATF_CHECK(!rotation_finish(rotate, 0, &why));
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
 	/*
 	 * The operator makes the directory writable and reloads the password.
 	 * The password file still has the old password, but the daemon must
 	 * keep the new one.
 	 */
 	set_read_only(".", false);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	write_file("password", NEW);
-	require_finish(rotate);
-	rotation_free(rotate);
+	require_finish(keyring);
+	keyring_free(keyring);
 }
 
 /* The state that the completed steps must have led to. */
@@ -802,7 +802,7 @@ struct expected {
 };
 
 static bool
-do_step(struct rotation *rotate, unsigned which, const char *text,
+do_step(struct keyring *keyring, unsigned which, const char *text,
     struct expected *after)
 {
 	const struct expected before = *after;
@@ -812,12 +812,12 @@ do_step(struct rotation *rotate, unsigned which, const char *text,
 	case 0:
 		*after = (struct expected){
 		    CTL_ROTATION_STAGED, {before.password[0], text}};
-		return stage(rotate, text, &why);
+		return stage(keyring, text, &why);
 	case 1:
 		*after = (struct expected){CTL_ROTATION_COMMITTED,
 		    {before.password[before.step == CTL_ROTATION_STAGED],
 			before.password[before.step != CTL_ROTATION_STAGED]}};
-		return rotation_commit(rotate, &why);
+		return keyring_commit(keyring, &why);
 	case 2:
 		*after = (struct expected){
 		    CTL_ROTATION_BEFORE, {before.password[0], NULL}};
@@ -826,28 +826,28 @@ do_step(struct rotation *rotate, unsigned which, const char *text,
 		 */
 		if (before.step == CTL_ROTATION_COMMITTED)
 			write_file("password", before.password[0]);
-		return rotation_finish(rotate, 0, &why);
+		return keyring_finish(keyring, 0, &why);
 	default:
 		*after = before.step == CTL_ROTATION_STAGED
 		    ? (struct expected){CTL_ROTATION_BEFORE,
 			  {before.password[0], NULL}}
 		    : (struct expected){CTL_ROTATION_STAGED,
 			  {before.password[1], before.password[0]}};
-		return rotation_abort(rotate, 0, &why);
+		return keyring_abort(keyring, 0, &why);
 	}
 }
 
 /* Restarts the daemon. A state that was only in memory is lost. */
-static struct rotation *
-restart_at_times(struct rotation *rotate, struct expected *now)
+static struct keyring *
+restart_at_times(struct keyring *keyring, struct expected *now)
 {
 	struct ctl_rotation row;
 
-	rotation_describe(rotate, 0, &row);
+	keyring_describe(keyring, 0, &row);
 	if (row.held)
 		*now = (struct expected){CTL_ROTATION_BEFORE,
 		    {now->password[now->step == CTL_ROTATION_COMMITTED], NULL}};
-	return restart(rotate);
+	return restart(keyring);
 }
 
 /*
@@ -866,36 +866,37 @@ ATF_TC_BODY(read_only_at_times, tc)
 	static const char *const texts[] = {OLD, NEW, THIRD};
 	struct expected now = {CTL_ROTATION_BEFORE, {OLD, NULL}}, after;
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	bool read_only = true;
 
 	write_file("password", OLD);
 	mount_read_only(".");
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	srandom(1);
 	for (int i = 0; i < 2000; i++) {
 		unsigned which = (unsigned)random() % 7;
 
 		after = now;
 		if (which == 6)
-			rotate = restart_at_times(rotate, &now);
+			keyring = restart_at_times(keyring, &now);
 		else if (which == 5)
 			set_read_only(".", read_only = !read_only);
 		else if (which == 4)
 			ATF_CHECK_MSG(
-			    reload(rotate, false, &why), "%s", said(&why));
-		else if (do_step(rotate, which, texts[random() % 3], &after))
+			    reload(keyring, false, &why), "%s", said(&why));
+		else if (do_step(keyring, which, texts[random() % 3], &after))
 			now = after;
-		check_state(rotate, now.step, now.password[0], now.password[1]);
+		check_state(
+		    keyring, now.step, now.password[0], now.password[1]);
 	}
 	set_read_only(".", false);
-	while (rotation_abort(rotate, 0, &why))
+	while (keyring_abort(keyring, 0, &why))
 		;
-	require_stage(rotate, "a last one");
-	require_commit(rotate);
+	require_stage(keyring, "a last one");
+	require_commit(keyring);
 	write_file("password", "a last one");
-	require_finish(rotate);
-	rotation_free(rotate);
+	require_finish(keyring);
+	keyring_free(keyring);
 }
 
 ATF_TC(mounted);
@@ -906,16 +907,16 @@ ATF_TC_HEAD(mounted, tc)
 ATF_TC_BODY(mounted, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
 	mount_read_only("password");
-	rotate = start(PASSWORD_FILE);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	require_stage(rotate, NEW);
-	require_commit(rotate);
+	keyring = start(PASSWORD_FILE);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	require_stage(keyring, NEW);
+	require_commit(keyring);
 	check_files(OLD, NULL, NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 static void
@@ -947,78 +948,78 @@ ATF_TC_HEAD(immutable, tc)
 ATF_TC_BODY(immutable, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	bool reloaded, staged, committed;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	set_immutable("password", true);
-	reloaded = reload(rotate, false, &why);
-	staged = stage(rotate, NEW, &why);
-	committed = staged && rotation_commit(rotate, &why);
+	reloaded = reload(keyring, false, &why);
+	staged = stage(keyring, NEW, &why);
+	committed = staged && keyring_commit(keyring, &why);
 	set_immutable("password", false);
 	ATF_CHECK_MSG(reloaded && staged && committed, "%s", said(&why));
 	check_files(OLD, NULL, NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(credential);
 ATF_TC_BODY(credential, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_CREDENTIAL);
-	require_stage(rotate, NEW);
-	require_commit(rotate);
+	keyring = start(PASSWORD_CREDENTIAL);
+	require_stage(keyring, NEW);
+	require_commit(keyring);
 	check_files(OLD, NULL, NULL);
-	ATF_CHECK(!rotation_finish(rotate, 0, &why));
+	ATF_CHECK(!keyring_finish(keyring, 0, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_CREDENTIAL, why.cause);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(environment);
 ATF_TC_BODY(environment, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_ENVIRONMENT);
-	ATF_CHECK(!stage(rotate, NEW, &why));
+	keyring = start(PASSWORD_ENVIRONMENT);
+	ATF_CHECK(!stage(keyring, NEW, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_ENVIRONMENT, why.cause);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-	rotation_free(rotate);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(reload_at_once);
 ATF_TC_BODY(reload_at_once, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	uint32_t serial;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	serial = rotation_slot(rotate, 0).serial;
+	keyring = start(PASSWORD_FILE);
+	serial = keyring_slot(keyring, 0).serial;
 	write_file("password", NEW);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_BEFORE, NEW, NULL);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, NEW, NULL);
 	/*
-	 * Peers that have only the old password are disconnected ROTATION_GRACE
+	 * Peers that have only the old password are disconnected KEYRING_GRACE
 	 * ms after the reload.
 	 */
-	ATF_CHECK_EQ(ROTATION_GRACE, rotation_next(rotate));
-	ATF_CHECK_EQ(serial, rotation_expire(rotate, ROTATION_GRACE));
+	ATF_CHECK_EQ(KEYRING_GRACE, keyring_next(keyring));
+	ATF_CHECK_EQ(serial, keyring_expire(keyring, KEYRING_GRACE));
 	check_files(NEW, NULL, NULL);
-	require_stage(rotate, OLD);
+	require_stage(keyring, OLD);
 	write_file("password", THIRD);
-	ATF_CHECK(!reload(rotate, false, &why));
-	ATF_CHECK(!reload(rotate, true, &why));
+	ATF_CHECK(!reload(keyring, false, &why));
+	ATF_CHECK(!reload(keyring, true, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD, why.cause);
-	check_state(rotate, CTL_ROTATION_STAGED, NEW, OLD);
-	rotation_free(rotate);
+	check_state(keyring, CTL_ROTATION_STAGED, NEW, OLD);
+	keyring_free(keyring);
 }
 
 /*
@@ -1029,21 +1030,21 @@ ATF_TC_WITHOUT_HEAD(put_in_place);
 ATF_TC_BODY(put_in_place, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	for (int automatic = 0; automatic < 2; automatic++) {
 		write_file("password", OLD);
-		rotate = start(PASSWORD_FILE);
-		require_stage(rotate, NEW);
+		keyring = start(PASSWORD_FILE);
+		require_stage(keyring, NEW);
 		write_file("password", NEW);
 		ATF_CHECK_MSG(
-		    reload(rotate, automatic, &why), "%s", said(&why));
-		check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+		    reload(keyring, automatic, &why), "%s", said(&why));
+		check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 		check_files(NEW, NULL, OLD);
-		rotate = restart(rotate);
-		check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
-		require_finish(rotate);
-		rotation_free(rotate);
+		keyring = restart(keyring);
+		check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+		require_finish(keyring);
+		keyring_free(keyring);
 	}
 }
 
@@ -1055,58 +1056,58 @@ ATF_TC_WITHOUT_HEAD(written_over);
 ATF_TC_BODY(written_over, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	require_stage(rotate, NEW);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
 	write_file("password", THIRD);
-	ATF_CHECK(!reload(rotate, false, &why));
+	ATF_CHECK(!reload(keyring, false, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD, why.cause);
-	require_abort(rotate);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_BEFORE, THIRD, NULL);
-	require_stage(rotate, NEW);
-	require_commit(rotate);
+	require_abort(keyring);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
+	require_stage(keyring, NEW);
+	require_commit(keyring);
 	write_file("password", OLD);
-	ATF_CHECK(!reload(rotate, false, &why));
+	ATF_CHECK(!reload(keyring, false, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD_PREV, why.cause);
 	ATF_REQUIRE(rename("password.prev", "password") == 0);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_BEFORE, THIRD, NULL);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
 	write_file("password", OLD);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	rotation_free(rotate);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(reload_automatic);
 ATF_TC_BODY(reload_automatic, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	uint32_t serial;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	serial = rotation_slot(rotate, 0).serial;
+	keyring = start(PASSWORD_FILE);
+	serial = keyring_slot(keyring, 0).serial;
 	write_file("password", NEW);
-	ATF_CHECK_MSG(reload(rotate, true, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
+	ATF_CHECK_MSG(reload(keyring, true, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
 	check_files(NEW, NULL, OLD);
-	ATF_CHECK(rotation_next(rotate) == ROTATION_NEVER);
-	rotate = restart(rotate);
-	check_state(rotate, CTL_ROTATION_COMMITTED, NEW, OLD);
-	serial = rotation_slot(rotate, 1).serial;
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+	serial = keyring_slot(keyring, 1).serial;
 	/*
 	 * The password file changes again before the first rotation is
 	 * finished.
 	 */
 	write_file("password", THIRD);
-	ATF_CHECK_MSG(reload(rotate, true, &why), "%s", said(&why));
-	check_state(rotate, CTL_ROTATION_COMMITTED, THIRD, NEW);
+	ATF_CHECK_MSG(reload(keyring, true, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, THIRD, NEW);
 	check_files(THIRD, NULL, NEW);
-	ATF_CHECK_EQ(serial, rotation_expire(rotate, ROTATION_GRACE));
-	rotation_free(rotate);
+	ATF_CHECK_EQ(serial, keyring_expire(keyring, KEYRING_GRACE));
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(grace);
@@ -1114,36 +1115,36 @@ ATF_TC_BODY(grace, tc)
 {
 	struct reason why;
 	struct ctl_rotation row;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	uint32_t old, new;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	old = rotation_slot(rotate, 0).serial;
-	require_stage(rotate, NEW);
-	new = rotation_slot(rotate, 1).serial;
+	keyring = start(PASSWORD_FILE);
+	old = keyring_slot(keyring, 0).serial;
+	require_stage(keyring, NEW);
+	new = keyring_slot(keyring, 1).serial;
 	ATF_CHECK(old != 0 && new != 0 && old != new);
-	require_commit(rotate);
-	ATF_CHECK_EQ(new, rotation_slot(rotate, 0).serial);
-	ATF_CHECK_EQ(old, rotation_slot(rotate, 1).serial);
-	ATF_CHECK(rotation_next(rotate) == ROTATION_NEVER);
-	ATF_CHECK(rotation_finish(rotate, 5000, &why));
-	ATF_CHECK_EQ(5000 + ROTATION_GRACE, rotation_next(rotate));
-	rotation_describe(rotate, 5000, &row);
+	require_commit(keyring);
+	ATF_CHECK_EQ(new, keyring_slot(keyring, 0).serial);
+	ATF_CHECK_EQ(old, keyring_slot(keyring, 1).serial);
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_finish(keyring, 5000, &why));
+	ATF_CHECK_EQ(5000 + KEYRING_GRACE, keyring_next(keyring));
+	keyring_describe(keyring, 5000, &row);
 	ATF_CHECK_EQ(600, row.expires);
-	ATF_CHECK_EQ(0, rotation_expire(rotate, 4999 + ROTATION_GRACE));
-	ATF_CHECK_EQ(old, rotation_expire(rotate, 5000 + ROTATION_GRACE));
-	ATF_CHECK_EQ(0, rotation_expire(rotate, 5000 + ROTATION_GRACE));
-	ATF_CHECK(rotation_next(rotate) == ROTATION_NEVER);
+	ATF_CHECK_EQ(0, keyring_expire(keyring, 4999 + KEYRING_GRACE));
+	ATF_CHECK_EQ(old, keyring_expire(keyring, 5000 + KEYRING_GRACE));
+	ATF_CHECK_EQ(0, keyring_expire(keyring, 5000 + KEYRING_GRACE));
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
 	/*
 	 * A password that was staged and then revoked also expires at the end
 	 * of the grace period.
 	 */
-	require_stage(rotate, THIRD);
-	new = rotation_slot(rotate, 1).serial;
-	require_abort(rotate);
-	ATF_CHECK_EQ(new, rotation_expire(rotate, ROTATION_GRACE));
-	rotation_free(rotate);
+	require_stage(keyring, THIRD);
+	new = keyring_slot(keyring, 1).serial;
+	require_abort(keyring);
+	ATF_CHECK_EQ(new, keyring_expire(keyring, KEYRING_GRACE));
+	keyring_free(keyring);
 }
 
 /*
@@ -1154,26 +1155,26 @@ ATF_TC_WITHOUT_HEAD(comes_back);
 ATF_TC_BODY(comes_back, tc)
 {
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 	uint32_t old, new;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	old = rotation_slot(rotate, 0).serial;
+	keyring = start(PASSWORD_FILE);
+	old = keyring_slot(keyring, 0).serial;
 	write_file("password", NEW);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	new = rotation_slot(rotate, 0).serial;
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	new = keyring_slot(keyring, 0).serial;
 	write_file("password", OLD);
-	ATF_CHECK_MSG(reload(rotate, false, &why), "%s", said(&why));
-	ATF_CHECK_EQ(old, rotation_slot(rotate, 0).serial);
-	require_stage(rotate, NEW);
-	ATF_CHECK_EQ(new, rotation_slot(rotate, 1).serial);
-	ATF_CHECK(rotation_next(rotate) == ROTATION_NEVER);
-	require_abort(rotate);
-	ATF_CHECK_EQ(new, rotation_expire(rotate, ROTATION_GRACE));
-	require_stage(rotate, NEW);
-	ATF_CHECK(new != rotation_slot(rotate, 1).serial);
-	rotation_free(rotate);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	ATF_CHECK_EQ(old, keyring_slot(keyring, 0).serial);
+	require_stage(keyring, NEW);
+	ATF_CHECK_EQ(new, keyring_slot(keyring, 1).serial);
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	require_abort(keyring);
+	ATF_CHECK_EQ(new, keyring_expire(keyring, KEYRING_GRACE));
+	require_stage(keyring, NEW);
+	ATF_CHECK(new != keyring_slot(keyring, 1).serial);
+	keyring_free(keyring);
 }
 
 /*
@@ -1185,28 +1186,28 @@ ATF_TC_BODY(many_drops, tc)
 {
 	char text[16];
 	uint32_t serial, given_up = 0, heard[32] = {0};
-	struct rotation *rotate;
+	struct keyring *keyring;
 	size_t n = 0;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	for (size_t i = 1; i <= 20; i++) {
 		snprintf(text, sizeof(text), "%zu", i);
-		require_stage(rotate, text);
-		require_commit(rotate);
-		given_up += rotation_slot(rotate, 1).serial;
-		require_finish(rotate);
-		while ((serial = rotation_expire(rotate, 0)) != 0)
+		require_stage(keyring, text);
+		require_commit(keyring);
+		given_up += keyring_slot(keyring, 1).serial;
+		require_finish(keyring);
+		while ((serial = keyring_expire(keyring, 0)) != 0)
 			heard[n++] = serial;
 	}
 	ATF_CHECK(n > 0 && n < 20);
-	while ((serial = rotation_expire(rotate, ROTATION_GRACE)) != 0)
+	while ((serial = keyring_expire(keyring, KEYRING_GRACE)) != 0)
 		heard[n++] = serial;
 	ATF_CHECK_EQ(20, n);
 	for (size_t i = 0; i < n; i++)
 		given_up -= heard[i];
 	ATF_CHECK_EQ(0, given_up);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 /*
@@ -1217,22 +1218,22 @@ ATF_TC_WITHOUT_HEAD(moved_in_vain);
 ATF_TC_BODY(moved_in_vain, tc)
 {
 	struct password_place place = {
-	    .kind = PASSWORD_FILE, .path = "elsewhere"};
+	    .origin = PASSWORD_FILE, .path = "elsewhere"};
 	struct password *password = password_of(NEW);
 	struct reason why;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
+	keyring = start(PASSWORD_FILE);
 	write_file("elsewhere", NEW);
 	write_file("elsewhere.next", "");
-	ATF_CHECK(!rotation_reload(rotate, &place, password, false, 0, &why));
-	ATF_CHECK(strstr(rotation_place(rotate)->path, "elsewhere") == NULL);
-	check_state(rotate, CTL_ROTATION_BEFORE, OLD, NULL);
-	require_stage(rotate, THIRD);
+	ATF_CHECK(!keyring_reload(keyring, &place, password, false, 0, &why));
+	ATF_CHECK(strstr(keyring_place(keyring)->path, "elsewhere") == NULL);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	require_stage(keyring, THIRD);
 	check_files(OLD, THIRD, NULL);
 	password_free(password);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 /*
@@ -1243,43 +1244,43 @@ ATF_TC_BODY(moved_in_vain, tc)
 ATF_TC_WITHOUT_HEAD(foreign_temporary);
 ATF_TC_BODY(foreign_temporary, tc)
 {
-	struct rotation *rotate;
+	struct keyring *keyring;
 	char byte;
 	int fd;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	require_stage(rotate, NEW);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
 	write_file("password.tmp", "");
 	ATF_REQUIRE((fd = open("password.tmp", O_RDONLY)) != -1);
-	require_commit(rotate);
+	require_commit(keyring);
 	check_files(NEW, NULL, OLD);
 	ATF_CHECK_EQ(0, read(fd, &byte, 1));
 	close(fd);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 ATF_TC_WITHOUT_HEAD(describe);
 ATF_TC_BODY(describe, tc)
 {
 	struct ctl_rotation row;
-	struct rotation *rotate;
+	struct keyring *keyring;
 
 	write_file("password", OLD);
-	rotate = start(PASSWORD_FILE);
-	rotation_describe(rotate, 0, &row);
+	keyring = start(PASSWORD_FILE);
+	keyring_describe(keyring, 0, &row);
 	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, row.step);
-	ATF_CHECK_STREQ(rotation_place(rotate)->path, row.source);
+	ATF_CHECK_STREQ(keyring_place(keyring)->path, row.source);
 	ATF_CHECK_STREQ("", row.other);
-	require_stage(rotate, NEW);
-	rotation_describe(rotate, 0, &row);
+	require_stage(keyring, NEW);
+	keyring_describe(keyring, 0, &row);
 	ATF_CHECK_EQ(CTL_ROTATION_STAGED, row.step);
 	ATF_CHECK(strstr(row.other, "/password.next") != NULL);
-	require_commit(rotate);
-	rotation_describe(rotate, 0, &row);
+	require_commit(keyring);
+	keyring_describe(keyring, 0, &row);
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, row.step);
 	ATF_CHECK(strstr(row.other, "/password.prev") != NULL);
-	rotation_free(rotate);
+	keyring_free(keyring);
 }
 
 ATF_TP_ADD_TCS(tp)

@@ -165,7 +165,7 @@ ATF_TC_BODY(stray_ends, tc)
 		"carriage return,"},
 	};
 	char warning[PASSWORD_WARNING_MAX], error[CONF_ERROR_MAX];
-	struct password_place place = {.kind = PASSWORD_FILE};
+	struct password_place place = {.origin = PASSWORD_FILE};
 
 	ATF_REQUIRE(sodium_init() >= 0);
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {

@@ -71,7 +71,7 @@ reload(struct reason *why)
 static bool
 both_are(const char *text)
 {
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++) {
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		const struct password *password = passwords_primary(i);
 
 		if (password->len != strlen(text) ||

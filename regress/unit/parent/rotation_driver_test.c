@@ -276,7 +276,7 @@ ATF_TC_BODY(finished, tc)
 	}
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
-	ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, passwords_step(PASSWORDS_COMMON));
+	ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, passwords_step(PASSWORD_COMMON));
 	ATF_REQUIRE(!passwords_accepts(session->keys.serial));
 	sent = session->sent;
 	say_body(ROTATE_MESH_FINISH, "its run.", 8);
@@ -419,11 +419,11 @@ ATF_TC_BODY(old_ends, tc)
 {
 	setup_after("the one of the last daemon", 500);
 	tell(kx3_server_handle_session_up, session);
-	while (passwords_step(PASSWORDS_COMMON) != CTL_ROTATION_BEFORE ||
+	while (passwords_step(PASSWORD_COMMON) != CTL_ROTATION_BEFORE ||
 	    passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
-	ATF_CHECK_EQ(0, passwords_old_left(PASSWORDS_COMMON));
-	ATF_CHECK(passwords_slot(PASSWORDS_COMMON, 1) == NULL);
+	ATF_CHECK_EQ(0, passwords_old_left(PASSWORD_COMMON));
+	ATF_CHECK(passwords_slot(PASSWORD_COMMON, 1) == NULL);
 }
 
 /* The old password is accepted until all peers have the new one. */
@@ -439,10 +439,10 @@ ATF_TC_BODY(old_is_needed, tc)
 	tell(kx3_server_handle_session_up, session);
 	tell(kx3_server_handle_session_up, second);
 	list();
-	ATF_CHECK(passwords_has_old(PASSWORDS_COMMON));
+	ATF_CHECK(passwords_has_old(PASSWORD_COMMON));
 	second->keys.serial = FIRST;
 	list();
-	ATF_CHECK(!passwords_has_old(PASSWORDS_COMMON));
+	ATF_CHECK(!passwords_has_old(PASSWORD_COMMON));
 }
 
 static void
@@ -500,7 +500,7 @@ ATF_TC_BODY(rotation_is_left, tc)
 	setup_after("the one of the last daemon", 3600000);
 	tell(kx3_server_handle_session_up, session);
 	list();
-	ATF_REQUIRE(!passwords_has_old(PASSWORDS_COMMON));
+	ATF_REQUIRE(!passwords_has_old(PASSWORD_COMMON));
 	ATF_REQUIRE(rename("password", "target") == 0);
 	ATF_REQUIRE(symlink("target", "password") == 0);
 	step(CTL_ROTATE_STAGE);
@@ -510,7 +510,7 @@ ATF_TC_BODY(rotation_is_left, tc)
 	ATF_CHECK(is_left(0, NULL));
 	ATF_CHECK(is_left(1, old));
 
-	while (!passwords_is_primary(PASSWORDS_COMMON, ++keys.serial))
+	while (!passwords_is_primary(PASSWORD_COMMON, ++keys.serial))
 		;
 	session_propose(session, &keys, verdict.count);
 	verdict.session = session->id;

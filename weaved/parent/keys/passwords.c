@@ -16,16 +16,16 @@ static struct {
 	 * state of each password's rotation, or NULL if that password is not
 	 * needed
 	 */
-	struct rotation *ring[PASSWORDS_RINGS];
+	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
-	struct former *former[PASSWORDS_RINGS];
+	struct former *former[PASSWORD_KINDS];
 	/* serial of the last password that a peer has accepted, or 0 */
-	uint32_t accepted[PASSWORDS_RINGS];
+	uint32_t accepted[PASSWORD_KINDS];
 	/*
 	 * when this daemon stops accepting the old password that the previous
 	 * daemon left, ms of CLOCK_BOOTTIME
 	 */
-	uint64_t ends[PASSWORDS_RINGS];
+	uint64_t ends[PASSWORD_KINDS];
 	struct event *expiry;
 	/*
 	 * Serials of the passwords for protocol version 3, kept to notice when
@@ -44,22 +44,22 @@ static struct {
 	 * exchanges use the changed password, or 0 if no request waits
 	 */
 	uint32_t request;
-	enum passwords_ring asked; /* which password "request" is about */
+	enum password_kind asked; /* which password "request" is about */
 	/*
 	 * When the file of each password in use was written, seconds since
 	 * 1970, or 0 if unknown. Saved here, because the file may have been
 	 * written again since we read it.
 	 */
-	uint64_t written[PASSWORDS_RINGS];
+	uint64_t written[PASSWORD_KINDS];
 } passwords;
 
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
-static struct password_slot slot_of(enum passwords_ring, size_t);
-static enum passwords_ring ring_of_version3(void);
+static struct password_slot slot_of(enum password_kind, size_t);
+static enum password_kind kind_of_version3(void);
 static uint64_t written_at(const struct password_place *);
-static void recall(enum passwords_ring);
-static void keep(enum passwords_ring);
+static void recall(enum password_kind);
+static void keep(enum password_kind);
 static void apply(void);
 static void applied(void);
 static void announce(void);
@@ -67,9 +67,9 @@ static void reauthenticate(void);
 static void watch_expiry(void);
 static void expire(evutil_socket_t, short, void *);
 static bool rotate_new_password(
-    struct rotation *, const struct ctl_rotate *, struct reason *);
+    struct keyring *, const struct ctl_rotate *, struct reason *);
 static bool rotate_do(
-    struct rotation *, const struct ctl_rotate *, struct reason *);
+    struct keyring *, const struct ctl_rotate *, struct reason *);
 static enum cause rotate_refuse(const struct ctl_rotate *);
 static bool rotate_by_hand(const struct ctl_rotate *, struct reason *);
 
@@ -97,15 +97,15 @@ bool
 passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX])
 {
-	struct password_place *place = &read->place[PASSWORDS_HARDENED];
+	struct password_place *place = &read->place[PASSWORD_HARDENED];
 	const char *variable = conf->kubernetes
 	    ? "create the Secret that the manifest names for WEAVE_PASSWORD"
 	    : "set WEAVE_PASSWORD";
 
 	memset(read, 0, sizeof(*read));
 	if (needs_common(conf) &&
-	    (read->password[PASSWORDS_COMMON] = password_load(
-		 conf, &read->place[PASSWORDS_COMMON], error)) == NULL) {
+	    (read->password[PASSWORD_COMMON] = password_load(
+		 conf, &read->place[PASSWORD_COMMON], error)) == NULL) {
 		if (error[0] == '\0')
 			snprintf(error, CONF_ERROR_MAX,
 			    "no password: write one to %s (mode 0600), %s, or "
@@ -115,10 +115,10 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
 	}
 	if (!needs_hardened(conf))
 		return true;
-	place->kind = PASSWORD_FILE;
+	place->origin = PASSWORD_FILE;
 	strlcpy(place->path, conf->password_hardened, sizeof(place->path));
-	read->password[PASSWORDS_HARDENED] = password_read(place->path, error);
-	if (read->password[PASSWORDS_HARDENED] != NULL)
+	read->password[PASSWORD_HARDENED] = password_read(place->path, error);
+	if (read->password[PASSWORD_HARDENED] != NULL)
 		return true;
 	passwords_unread(read);
 	return false;
@@ -137,23 +137,23 @@ note_stray(const struct password *password, const struct password_place *place,
 void
 passwords_read_stray(const struct passwords_read *read, struct reason *warning)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		note_stray(read->password[i], &read->place[i], warning);
 }
 
 void
 passwords_stray(struct reason *warning)
 {
-	for (int i = 0; i < PASSWORDS_RINGS; i++)
-		if (passwords.ring[i] != NULL)
-			note_stray(passwords_primary((enum passwords_ring)i),
-			    rotation_place(passwords.ring[i]), warning);
+	for (int i = 0; i < PASSWORD_KINDS; i++)
+		if (passwords.keyring[i] != NULL)
+			note_stray(passwords_primary((enum password_kind)i),
+			    keyring_place(passwords.keyring[i]), warning);
 }
 
 void
 passwords_unread(struct passwords_read *read)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		password_free(read->password[i]);
 		read->password[i] = NULL;
 	}
@@ -165,12 +165,12 @@ passwords_keep(const struct conf *conf, const struct state *state)
 	bool wanted =
 	    conf->kubernetes || conf->password_reload == CONF_PASSWORD_ROTATE;
 
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		passwords.former[i] = former_new(
-		    conf->control_socket, state, i == PASSWORDS_HARDENED);
+		    conf->control_socket, state, i == PASSWORD_HARDENED);
 	if (!wanted || conf->encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
-	else if (passwords.former[PASSWORDS_COMMON] == NULL)
+	else if (passwords.former[PASSWORD_COMMON] == NULL)
 		log_warn(
 		    "the directory of %s is not a tmpfs, so weaved does not "
 		    "save its password there; after a restart with a new "
@@ -181,7 +181,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 void
 passwords_forget(void)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		former_remove(passwords.former[i]);
 		former_free(passwords.former[i]);
 		passwords.former[i] = NULL;
@@ -193,48 +193,48 @@ passwords_forget(void)
  * has changed since then, the old one is still accepted for a while.
  */
 static void
-recall(enum passwords_ring ring)
+recall(enum password_kind kind)
 {
 	struct former_entry entries[FORMER_MAX];
 	const struct password *old;
 	bool known;
 
-	former_load(passwords.former[ring], entries);
-	old = former_choose(entries, passwords_primary(ring), former_now(),
-	    &passwords.ends[ring], &known);
+	former_load(passwords.former[kind], entries);
+	old = former_choose(entries, passwords_primary(kind), former_now(),
+	    &passwords.ends[kind], &known);
 	if (known)
-		passwords.accepted[ring] = slot_of(ring, 0).serial;
-	if (old != NULL && rotation_accept_old(passwords.ring[ring], old))
+		passwords.accepted[kind] = slot_of(kind, 0).serial;
+	if (old != NULL && keyring_accept_old(passwords.keyring[kind], old))
 		log_info("password changed: the old one is still accepted, "
 			 "until all peers have the new one, for at most %u "
 			 "h",
-		    (unsigned)(passwords_old_left(ring) / 3600000 + 1));
+		    (unsigned)(passwords_old_left(kind) / 3600000 + 1));
 	for (size_t i = 0; i < FORMER_MAX; i++)
 		password_free(entries[i].password);
 }
 
 /*
- * Saves the passwords of this ring, which recall() reads after a restart.
+ * Saves the passwords of this kind, which recall() reads after a restart.
  * Leaves out a new password that no peer has accepted, because it may be a
  * mistake.
  */
 static void
-keep(enum passwords_ring ring)
+keep(enum password_kind kind)
 {
 	struct former_entry entries[FORMER_MAX] = {{NULL, 0}};
-	struct rotation *rotate = passwords.ring[ring];
+	struct keyring *keyring = passwords.keyring[kind];
 	const struct password *old;
 
-	if (rotate == NULL || passwords.former[ring] == NULL)
+	if (keyring == NULL || passwords.former[kind] == NULL)
 		return;
-	if (passwords.accepted[ring] == rotation_slot(rotate, 0).serial)
-		entries[0].password = password_copy(passwords_primary(ring));
-	if ((old = rotation_old_held(rotate)) != NULL) {
+	if (passwords.accepted[kind] == keyring_slot(keyring, 0).serial)
+		entries[0].password = password_copy(passwords_primary(kind));
+	if ((old = keyring_old_held(keyring)) != NULL) {
 		entries[1].password = password_copy(old);
-		if (rotation_from_start(rotate))
-			entries[1].ends = passwords.ends[ring];
+		if (keyring_from_start(keyring))
+			entries[1].ends = passwords.ends[kind];
 	}
-	former_save(passwords.former[ring], entries);
+	former_save(passwords.former[kind], entries);
 	for (size_t i = 0; i < FORMER_MAX; i++)
 		password_free(entries[i].password);
 }
@@ -242,7 +242,7 @@ keep(enum passwords_ring ring)
 void
 passwords_accepted(uint32_t serial)
 {
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++)
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords_is_primary(i, serial) &&
 		    serial != passwords.accepted[i]) {
 			passwords.accepted[i] = serial;
@@ -251,16 +251,16 @@ passwords_accepted(uint32_t serial)
 }
 
 bool
-passwords_has_old(enum passwords_ring ring)
+passwords_has_old(enum password_kind kind)
 {
-	return passwords.ring[ring] != NULL &&
-	    rotation_from_start(passwords.ring[ring]);
+	return passwords.keyring[kind] != NULL &&
+	    keyring_from_start(passwords.keyring[kind]);
 }
 
 uint64_t
-passwords_old_left(enum passwords_ring ring)
+passwords_old_left(enum password_kind kind)
 {
-	uint64_t now = former_now(), ends = passwords.ends[ring];
+	uint64_t now = former_now(), ends = passwords.ends[kind];
 
 	return ends > now ? ends - now : 0;
 }
@@ -268,14 +268,14 @@ passwords_old_left(enum passwords_ring ring)
 void
 passwords_start(struct passwords_read *read)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		if (read->password[i] == NULL)
 			continue;
-		passwords.ring[i] =
-		    rotation_new(&read->place[i], read->password[i]);
-		if (passwords.ring[i] == NULL)
+		passwords.keyring[i] =
+		    keyring_new(&read->place[i], read->password[i]);
+		if (passwords.keyring[i] == NULL)
 			fatalx("no memory for the password");
-		recall((enum passwords_ring)i);
+		recall((enum password_kind)i);
 	}
 	apply();
 }
@@ -285,29 +285,29 @@ passwords_reload(
     struct passwords_read *read, const struct conf *conf, struct reason *why)
 {
 	bool automatic = conf->password_reload == CONF_PASSWORD_ROTATE;
-	struct rotation *next[PASSWORDS_RINGS] = {NULL};
+	struct keyring *next[PASSWORD_KINDS] = {NULL};
 	bool done = true, changed = false;
 
 	if (passwords.request != 0) {
 		reason_set(why, CAUSE_ROTATION_RUNNING);
 		done = false;
 	}
-	for (size_t i = 0; done && i < PASSWORDS_RINGS; i++) {
-		if (passwords.ring[i] == NULL)
+	for (size_t i = 0; done && i < PASSWORD_KINDS; i++) {
+		if (passwords.keyring[i] == NULL)
 			continue;
-		next[i] = rotation_copy(passwords.ring[i], why);
+		next[i] = keyring_copy(passwords.keyring[i], why);
 		done = next[i] != NULL &&
-		    rotation_reload(next[i], &read->place[i], read->password[i],
+		    keyring_reload(next[i], &read->place[i], read->password[i],
 			automatic, proc_now(), why);
 	}
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		if (!done || next[i] == NULL) {
-			rotation_free(next[i]);
+			keyring_free(next[i]);
 			continue;
 		}
-		if (rotation_found_finished(passwords.ring[i], next[i]))
-			rotation_driver_finishing((enum passwords_ring)i, true);
-		if (rotation_take_over(&passwords.ring[i], next[i]))
+		if (keyring_found_finished(passwords.keyring[i], next[i]))
+			rotation_driver_finishing((enum password_kind)i, true);
+		if (keyring_take_over(&passwords.keyring[i], next[i]))
 			changed = true;
 	}
 	passwords_unread(read);
@@ -321,42 +321,42 @@ passwords_free(void)
 {
 	if (passwords.expiry != NULL)
 		event_free(passwords.expiry);
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
-		rotation_free(passwords.ring[i]);
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		keyring_free(passwords.keyring[i]);
 		former_free(passwords.former[i]);
 	}
 	memset(&passwords, 0, sizeof(passwords));
 }
 
 static struct password_slot
-slot_of(enum passwords_ring ring, size_t index)
+slot_of(enum password_kind kind, size_t index)
 {
 	const struct password_slot none = {NULL, 0};
 
-	return passwords.ring[ring] == NULL
+	return passwords.keyring[kind] == NULL
 	    ? none
-	    : rotation_slot(passwords.ring[ring], index);
+	    : keyring_slot(passwords.keyring[kind], index);
 }
 
-static enum passwords_ring
-ring_of_version3(void)
+static enum password_kind
+kind_of_version3(void)
 {
-	return passwords.ring[PASSWORDS_HARDENED] != NULL ? PASSWORDS_HARDENED
-							  : PASSWORDS_COMMON;
+	return passwords.keyring[PASSWORD_HARDENED] != NULL ? PASSWORD_HARDENED
+							    : PASSWORD_COMMON;
 }
 
 const struct password *
-passwords_primary(enum passwords_ring ring)
+passwords_primary(enum password_kind kind)
 {
-	return slot_of(ring, 0).password;
+	return slot_of(kind, 0).password;
 }
 
 const char *
 passwords_source(void)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
-		if (passwords.ring[i] != NULL)
-			return rotation_place(passwords.ring[i])->path;
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
+		if (passwords.keyring[i] != NULL)
+			return keyring_place(passwords.keyring[i])->path;
 	return "";
 }
 
@@ -370,21 +370,21 @@ written_at(const struct password_place *place)
 {
 	struct stat st;
 
-	return place->kind == PASSWORD_FILE && stat(place->path, &st) == 0 &&
+	return place->origin == PASSWORD_FILE && stat(place->path, &st) == 0 &&
 		st.st_mtime > 0
 	    ? (uint64_t)st.st_mtime
 	    : 0;
 }
 
 void
-passwords_describe(enum passwords_ring ring, struct ctl_password *row)
+passwords_describe(enum password_kind kind, struct ctl_password *row)
 {
 	memset(row, 0, sizeof(*row));
-	if (passwords.ring[ring] == NULL)
+	if (passwords.keyring[kind] == NULL)
 		return;
-	row->written = passwords.written[ring];
-	row->hardened = ring == PASSWORDS_HARDENED;
-	strlcpy(row->source, rotation_place(passwords.ring[ring])->path,
+	row->written = passwords.written[kind];
+	row->hardened = kind == PASSWORD_HARDENED;
+	strlcpy(row->source, keyring_place(passwords.keyring[kind])->path,
 	    sizeof(row->source));
 }
 
@@ -397,16 +397,16 @@ apply(void)
 {
 	static const struct password_slot none[PASSWORD_SLOTS];
 	enum conf_protocol protocol = parent.conf->protocol;
-	enum passwords_ring ring = ring_of_version3();
+	enum password_kind kind = kind_of_version3();
 	const struct password_slot common[PASSWORD_SLOTS] = {
-	    slot_of(PASSWORDS_COMMON, 0), slot_of(PASSWORDS_COMMON, 1)};
+	    slot_of(PASSWORD_COMMON, 0), slot_of(PASSWORD_COMMON, 1)};
 	const struct password_slot hardened[PASSWORD_SLOTS] = {
-	    slot_of(ring, 0), slot_of(ring, 1)};
+	    slot_of(kind, 0), slot_of(kind, 1)};
 
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++) {
-		passwords.written[i] = passwords.ring[i] == NULL
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
+		passwords.written[i] = passwords.keyring[i] == NULL
 		    ? 0
-		    : written_at(rotation_place(passwords.ring[i]));
+		    : written_at(keyring_place(passwords.keyring[i]));
 		/*
 		 * Replace the saved passwords, so that the next daemon does not
 		 * accept one that was revoked.
@@ -436,8 +436,8 @@ applied(void)
 	passwords.busy = false;
 	passwords.request = 0;
 	if (parent.base == NULL) {
-		passwords.primary = slot_of(ring_of_version3(), 0).serial;
-		passwords.second = slot_of(ring_of_version3(), 1).serial;
+		passwords.primary = slot_of(kind_of_version3(), 0).serial;
+		passwords.second = slot_of(kind_of_version3(), 1).serial;
 		return;
 	}
 	announce();
@@ -454,15 +454,15 @@ applied(void)
  * If this host now dials with another password, or no longer accepts its second
  * password, re-authenticates all sessions with the password that it dials with.
  * If a peer does not accept that password yet, the engine tries again later. A
- * session that still uses a revoked password ends ROTATION_GRACE after the
+ * session that still uses a revoked password ends KEYRING_GRACE after the
  * password was revoked.
  */
 static void
 reauthenticate(void)
 {
-	enum passwords_ring ring = ring_of_version3();
-	uint32_t primary = slot_of(ring, 0).serial;
-	uint32_t second = slot_of(ring, 1).serial;
+	enum password_kind kind = kind_of_version3();
+	uint32_t primary = slot_of(kind, 0).serial;
+	uint32_t second = slot_of(kind, 1).serial;
 	bool gone = passwords.second != 0 && passwords.second != primary &&
 	    passwords.second != second;
 
@@ -485,8 +485,8 @@ announce(void)
 	if (!parent.engine_started)
 		return;
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
-		message.version2[i] = slot_of(PASSWORDS_COMMON, i).serial;
-		message.version3[i] = slot_of(ring_of_version3(), i).serial;
+		message.version2[i] = slot_of(PASSWORD_COMMON, i).serial;
+		message.version3[i] = slot_of(kind_of_version3(), i).serial;
 	}
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_PASSWORDS, 0, -1, &message,
 	    sizeof(message));
@@ -507,13 +507,13 @@ passwords_start_control(void)
 static void
 watch_expiry(void)
 {
-	uint64_t next = ROTATION_NEVER, now = proc_now();
+	uint64_t next = KEYRING_NEVER, now = proc_now();
 
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
-		if (passwords.ring[i] != NULL &&
-		    rotation_next(passwords.ring[i]) < next)
-			next = rotation_next(passwords.ring[i]);
-	if (next == ROTATION_NEVER)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
+		if (passwords.keyring[i] != NULL &&
+		    keyring_next(passwords.keyring[i]) < next)
+			next = keyring_next(passwords.keyring[i]);
+	if (next == KEYRING_NEVER)
 		return;
 	if (passwords.expiry == NULL &&
 	    (passwords.expiry = evtimer_new(parent.base, expire, NULL)) == NULL)
@@ -526,10 +526,10 @@ expire(evutil_socket_t fd, short what, void *arg)
 {
 	struct imsg_password_gone message;
 
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
-		while (passwords.ring[i] != NULL &&
-		    (message.serial = rotation_expire(
-			 passwords.ring[i], proc_now())) != 0)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
+		while (passwords.keyring[i] != NULL &&
+		    (message.serial = keyring_expire(
+			 passwords.keyring[i], proc_now())) != 0)
 			if (parent.engine_started)
 				spawn_send(parent.procs[PROC_ENGINE],
 				    IMSG_PASSWORD_GONE, 0, -1, &message,
@@ -549,7 +549,7 @@ rotate_refuse(const struct ctl_rotate *message)
 		return CAUSE_NONE;
 	if (passwords.busy)
 		return CAUSE_PASSWORD_CHANGING;
-	if (passwords.ring[message->hardened] != NULL)
+	if (passwords.keyring[message->hardened] != NULL)
 		return CAUSE_NONE;
 	if (parent.conf->encryption == CONF_ENCRYPTION_NONE)
 		return CAUSE_ROTATION_PLAIN;
@@ -557,7 +557,7 @@ rotate_refuse(const struct ctl_rotate *message)
 }
 
 static bool
-rotate_new_password(struct rotation *rotate, const struct ctl_rotate *message,
+rotate_new_password(struct keyring *keyring, const struct ctl_rotate *message,
     struct reason *why)
 {
 	bool generated = message->length == 0, done = false;
@@ -575,43 +575,43 @@ rotate_new_password(struct rotation *rotate, const struct ctl_rotate *message,
 	if (memchr(password->bytes, '\0', password->len) != NULL)
 		reason_set(why, CAUSE_PASSWORD_NUL);
 	else
-		done = rotation_stage(rotate, password, generated, why);
+		done = keyring_stage(keyring, password, generated, why);
 	password_free(password);
 	return done;
 }
 
 static bool
-rotate_do(struct rotation *rotate, const struct ctl_rotate *message,
+rotate_do(struct keyring *keyring, const struct ctl_rotate *message,
     struct reason *why)
 {
 	switch (message->action) {
 	case CTL_ROTATE_STAGE:
-		return rotate_new_password(rotate, message, why);
+		return rotate_new_password(keyring, message, why);
 	case CTL_ROTATE_COMMIT:
-		return rotation_commit(rotate, why);
+		return keyring_commit(keyring, why);
 	case CTL_ROTATE_FINISH:
-		return rotation_finish(rotate, proc_now(), why);
+		return keyring_finish(keyring, proc_now(), why);
 	default:
-		return rotation_abort(rotate, proc_now(), why);
+		return keyring_abort(keyring, proc_now(), why);
 	}
 }
 
 bool
-passwords_has(enum passwords_ring ring)
+passwords_has(enum password_kind kind)
 {
-	return passwords.ring[ring] != NULL;
+	return passwords.keyring[kind] != NULL;
 }
 
 bool
-passwords_may_finish(enum passwords_ring ring)
+passwords_may_finish(enum password_kind kind)
 {
-	return rotation_may_finish(passwords.ring[ring]);
+	return keyring_may_finish(passwords.keyring[kind]);
 }
 
 bool
-passwords_may_generate(enum passwords_ring ring, struct reason *why)
+passwords_may_generate(enum password_kind kind, struct reason *why)
 {
-	return rotation_may_generate(passwords.ring[ring], why);
+	return keyring_may_generate(passwords.keyring[kind], why);
 }
 
 bool
@@ -621,33 +621,33 @@ passwords_changing(void)
 }
 
 enum ctl_rotation_step
-passwords_step(enum passwords_ring ring)
+passwords_step(enum password_kind kind)
 {
-	return passwords.ring[ring] == NULL
+	return passwords.keyring[kind] == NULL
 	    ? CTL_ROTATION_BEFORE
-	    : rotation_step(passwords.ring[ring]);
+	    : keyring_step(passwords.keyring[kind]);
 }
 
 const struct password *
-passwords_slot(enum passwords_ring ring, size_t index)
+passwords_slot(enum password_kind kind, size_t index)
 {
-	return slot_of(ring, index).password;
+	return slot_of(kind, index).password;
 }
 
 bool
-passwords_is_primary(enum passwords_ring ring, uint32_t serial)
+passwords_is_primary(enum password_kind kind, uint32_t serial)
 {
-	return serial != 0 && serial == slot_of(ring, 0).serial;
+	return serial != 0 && serial == slot_of(kind, 0).serial;
 }
 
 bool
 passwords_accepts(uint32_t serial)
 {
-	enum passwords_ring ring = ring_of_version3();
+	enum password_kind kind = kind_of_version3();
 
 	return serial != 0 &&
-	    (serial == slot_of(ring, 0).serial ||
-		serial == slot_of(ring, 1).serial);
+	    (serial == slot_of(kind, 0).serial ||
+		serial == slot_of(kind, 1).serial);
 }
 
 bool
@@ -655,7 +655,7 @@ passwords_rotate(const struct ctl_rotate *message, struct reason *why)
 {
 	reason_set(why, rotate_refuse(message));
 	if (why->cause != CAUSE_NONE ||
-	    !rotate_do(passwords.ring[message->hardened], message, why))
+	    !rotate_do(passwords.keyring[message->hardened], message, why))
 		return false;
 	apply();
 	return true;
@@ -664,16 +664,16 @@ passwords_rotate(const struct ctl_rotate *message, struct reason *why)
 static bool
 rotate_by_hand(const struct ctl_rotate *message, struct reason *why)
 {
-	enum passwords_ring ring = (enum passwords_ring)message->hardened;
+	enum password_kind kind = (enum password_kind)message->hardened;
 	bool finish = message->action == CTL_ROTATE_FINISH &&
-	    passwords_step(ring) == CTL_ROTATION_COMMITTED;
+	    passwords_step(kind) == CTL_ROTATION_COMMITTED;
 	bool done;
 
 	if (finish)
-		rotation_driver_finishing(ring, true);
-	done = rotate_do(passwords.ring[ring], message, why);
+		rotation_driver_finishing(kind, true);
+	done = rotate_do(passwords.keyring[kind], message, why);
 	if (finish && !done)
-		rotation_driver_finishing(ring, false);
+		rotation_driver_finishing(kind, false);
 	return done;
 }
 
@@ -690,34 +690,33 @@ passwords_handle_rotate(void *arg, struct imsg *imsg)
 	else if (message->mesh)
 		rotation_driver_handle(id, message);
 	else if (message->action == CTL_ROTATE_STATUS) {
-		for (size_t i = 0; i < PASSWORDS_RINGS; i++)
-			if (passwords.ring[i] != NULL)
-				passwords_answer_row(
-				    id, (enum passwords_ring)i);
+		for (size_t i = 0; i < PASSWORD_KINDS; i++)
+			if (passwords.keyring[i] != NULL)
+				passwords_answer_row(id, (enum password_kind)i);
 		parent_answer_id(id, REASON(NONE));
 	} else if (rotate_by_hand(message, &why)) {
 		passwords.request = id;
-		passwords.asked = (enum passwords_ring)message->hardened;
+		passwords.asked = (enum password_kind)message->hardened;
 		apply();
 	} else
 		parent_answer_id(id, &why);
 }
 
 void
-passwords_answer_row(uint32_t id, enum passwords_ring ring)
+passwords_answer_row(uint32_t id, enum password_kind kind)
 {
 	struct {
 		uint32_t type;
 		struct ctl_rotation row;
 	} message = {.type = CTL_ROTATION};
 
-	rotation_describe(passwords.ring[ring], proc_now(), &message.row);
-	message.row.hardened = ring == PASSWORDS_HARDENED;
-	if (passwords_has_old(ring)) {
-		strlcpy(message.row.other, former_path(passwords.former[ring]),
+	keyring_describe(passwords.keyring[kind], proc_now(), &message.row);
+	message.row.hardened = kind == PASSWORD_HARDENED;
+	if (passwords_has_old(kind)) {
+		strlcpy(message.row.other, former_path(passwords.former[kind]),
 		    sizeof(message.row.other));
 		message.row.expires =
-		    (uint32_t)((passwords_old_left(ring) + ROTATION_GRACE) /
+		    (uint32_t)((passwords_old_left(kind) + KEYRING_GRACE) /
 			1000);
 	}
 	spawn_send(parent.procs[PROC_CONTROL], IMSG_ROW, id, -1, &message,

@@ -16,21 +16,21 @@
 #include "weaved/parent/state.h"
 
 /*
- * A ring holds one password of the mesh or, while that password is being
+ * Each kind has one password of the mesh or, while that password is being
  * changed, both the old and the new one.
  */
-enum passwords_ring {
-	PASSWORDS_COMMON,
-	PASSWORDS_HARDENED, /* optional password for protocol version 3 only */
-	PASSWORDS_RINGS
+enum password_kind {
+	PASSWORD_COMMON,
+	PASSWORD_HARDENED, /* optional password for protocol version 3 only */
+	PASSWORD_KINDS
 };
 
 /*
  * The passwords as read from their sources. Those that are not needed are NULL.
  */
 struct passwords_read {
-	struct password *password[PASSWORDS_RINGS];
-	struct password_place place[PASSWORDS_RINGS];
+	struct password *password[PASSWORD_KINDS];
+	struct password_place place[PASSWORD_KINDS];
 };
 
 /*
@@ -77,18 +77,18 @@ void passwords_free(void);
  * Returns the password to dial with, or NULL if none is needed, as in a mesh
  * without encryption.
  */
-const struct password *passwords_primary(enum passwords_ring ring);
+const struct password *passwords_primary(enum password_kind kind);
 /*
- * Returns the source of the password in PASSWORDS_COMMON or, if that ring has
- * none, of the one in PASSWORDS_HARDENED. Returns an empty string if no
+ * Returns the source of the password in PASSWORD_COMMON or, if that kind has
+ * none, of the one in PASSWORD_HARDENED. Returns an empty string if no
  * password is used.
  */
 const char *passwords_source(void);
 /*
- * Describes the password of this ring in *row. If the ring has none, leaves
+ * Describes the password of this kind in *row. If the kind has none, leaves
  * row->source empty.
  */
-void passwords_describe(enum passwords_ring ring, struct ctl_password *row);
+void passwords_describe(enum password_kind kind, struct ctl_password *row);
 
 /* Call this when a peer has proved to have the password with this serial. */
 void passwords_accepted(uint32_t serial);
@@ -97,31 +97,31 @@ void passwords_accepted(uint32_t serial);
  * the old one. passwords_old_left() returns for how long the old password may
  * still be accepted, ms.
  */
-bool passwords_has_old(enum passwords_ring ring);
-uint64_t passwords_old_left(enum passwords_ring ring);
+bool passwords_has_old(enum password_kind kind);
+uint64_t passwords_old_left(enum password_kind kind);
 
 /*
  * The functions up to passwords_answer_row() are for rotations that change the
  * password on all hosts of the mesh. passwords_changing() returns true while a
  * changed password is not in use yet.
  */
-bool passwords_has(enum passwords_ring ring);
+bool passwords_has(enum password_kind kind);
 bool passwords_changing(void);
-enum ctl_rotation_step passwords_step(enum passwords_ring ring);
+enum ctl_rotation_step passwords_step(enum password_kind kind);
 /*
- * These two functions call rotation_may_finish() and rotation_may_generate()
- * (rotation.h) for the rotation of this ring's password. The ring must have a
+ * These two functions call keyring_may_finish() and keyring_may_generate()
+ * (keyring.h) for the rotation of this kind's password. The kind must have a
  * password.
  */
-bool passwords_may_finish(enum passwords_ring ring);
-bool passwords_may_generate(enum passwords_ring ring, struct reason *why);
+bool passwords_may_finish(enum password_kind kind);
+bool passwords_may_generate(enum password_kind kind, struct reason *why);
 /*
  * Returns the password to dial with (index 0), or the other one that is
  * accepted (index 1). Returns NULL if there is none.
  */
-const struct password *passwords_slot(enum passwords_ring ring, size_t index);
+const struct password *passwords_slot(enum password_kind kind, size_t index);
 /* Returns true if this is the serial of the password to dial with. */
-bool passwords_is_primary(enum passwords_ring ring, uint32_t serial);
+bool passwords_is_primary(enum password_kind kind, uint32_t serial);
 /*
  * Returns true if peers of protocol version 3 may now use the password with
  * this serial.
@@ -132,7 +132,7 @@ bool passwords_accepts(uint32_t serial);
  * returns false and sets *why to the reason.
  */
 bool passwords_rotate(const struct ctl_rotate *message, struct reason *why);
-void passwords_answer_row(uint32_t request, enum passwords_ring ring);
+void passwords_answer_row(uint32_t request, enum password_kind kind);
 
 /*
  * Called when the engine or the control process has been restarted. The new

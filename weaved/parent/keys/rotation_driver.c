@@ -14,7 +14,7 @@
 
 /*
  * bit set in the "kind" of messages that rotate version 3's own password
- * (PASSWORDS_HARDENED), not the common one
+ * (PASSWORD_HARDENED), not the common one
  */
 #define RING_BIT 0x40
 #define LIST_MS 1000 /* time between requests for the engine's list of peers */
@@ -57,7 +57,7 @@ struct known {
 };
 
 static struct {
-	struct rotation_protocol *ring[PASSWORDS_RINGS];
+	struct rotation_protocol *ring[PASSWORD_KINDS];
 	struct event *timer;
 	struct event *keep; /* timer for saving the known peers */
 	/* timer for checking whether an old password can be given up */
@@ -70,7 +70,7 @@ static struct {
 	uint64_t listed;
 	bool waiting; /* the engine's first list of peers is not complete yet */
 	uint64_t renewed; /* when sessions were last told to re-authenticate */
-	enum passwords_ring leading;
+	enum password_kind leading;
 	/* id of the control process's request to rotate the password, or 0 */
 	uint32_t request;
 	struct ctl_rotation_node nodes[ROTATION_PROTOCOL_PEERS_MAX + 1];
@@ -79,9 +79,9 @@ static struct {
 
 /*
  * In the callbacks of rotation_protocol.h, arg is not a pointer here but an
- * enum passwords_ring, which says which password is being rotated.
+ * enum password_kind, which says which password is being rotated.
  */
-#define RING(arg) ((enum passwords_ring)(uintptr_t)(arg))
+#define RING(arg) ((enum password_kind)(uintptr_t)(arg))
 #define ARG(ring) ((void *)(uintptr_t)(ring))
 
 static bool known_matters_less(const struct known *, const struct known *);
@@ -91,8 +91,8 @@ static bool is_remembered(const struct known *, time_t);
 static void keep_known(bool);
 static void on_keep(evutil_socket_t, short, void *);
 static void on_old(evutil_socket_t, short, void *);
-static bool all_have_new(enum passwords_ring);
-static void give_up_old(enum passwords_ring);
+static bool all_have_new(enum password_kind);
+static void give_up_old(enum password_kind);
 static void view(void);
 static void tick(void);
 static void on_timer(evutil_socket_t, short, void *);
@@ -100,7 +100,7 @@ static void receive(
     void *, const struct session *, const struct session_body *);
 static void send_row(const struct ctl_rotation_node *);
 static bool is_put_out(const struct session *);
-static bool may_say(const struct session *, enum passwords_ring, uint8_t);
+static bool may_say(const struct session *, enum password_kind, uint8_t);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum rotation_protocol_step op_step(void *);
 static bool rotate(void *, enum ctl_rotate_action, const uint8_t *, size_t);
@@ -109,7 +109,7 @@ static bool op_commit(void *);
 static bool op_finish(void *);
 static bool op_abort(void *);
 static bool op_may_finish(void *);
-static bool is_password(enum passwords_ring, size_t, const uint8_t *, size_t);
+static bool is_password(enum password_kind, size_t, const uint8_t *, size_t);
 static bool op_is_primary(void *, const uint8_t *, size_t);
 static bool op_is_new(void *, const uint8_t *, size_t);
 static size_t op_new_password(void *, uint8_t[SESSION_PASSWORD_MAX]);
@@ -150,7 +150,7 @@ is_put_out(const struct session *session)
  * repeats that command until we answer.
  */
 static bool
-may_say(const struct session *session, enum passwords_ring ring, uint8_t kind)
+may_say(const struct session *session, enum password_kind ring, uint8_t kind)
 {
 	bool put_out = is_put_out(session);
 
@@ -171,7 +171,7 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	    (body->kind == ROTATE_MESH_STAGE && is_put_out(session)))
 		return;
 	copy = *body;
-	if (RING(arg) == PASSWORDS_HARDENED)
+	if (RING(arg) == PASSWORD_HARDENED)
 		copy.kind |= RING_BIT;
 	kx3_server_send(parent.procs[PROC_ENGINE], peer, &copy);
 	sodium_memzero(&copy, sizeof(copy));
@@ -195,7 +195,7 @@ rotate(void *arg, enum ctl_rotate_action action, const uint8_t *password,
     size_t len)
 {
 	struct ctl_rotate message = {.action = action,
-	    .hardened = RING(arg) == PASSWORDS_HARDENED,
+	    .hardened = RING(arg) == PASSWORD_HARDENED,
 	    .length = (uint16_t)len};
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
@@ -244,7 +244,7 @@ op_may_finish(void *arg)
 
 static bool
 is_password(
-    enum passwords_ring ring, size_t index, const uint8_t *bytes, size_t len)
+    enum password_kind ring, size_t index, const uint8_t *bytes, size_t len)
 {
 	const struct password *password = passwords_slot(ring, index);
 
@@ -282,7 +282,7 @@ static void
 op_keep(void *arg, const struct rotation_protocol_record *record)
 {
 	if (state_save_rotation(
-		parent.state, RING(arg) == PASSWORDS_HARDENED, record) == -1)
+		parent.state, RING(arg) == PASSWORD_HARDENED, record) == -1)
 		log_warn_errno("cannot save the state of the mesh's password "
 			       "rotation");
 }
@@ -396,9 +396,9 @@ rotation_driver_start(void)
 	struct rotation_protocol_record record;
 	size_t n;
 
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++) {
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
 		state_load_rotation(
-		    parent.state, i == PASSWORDS_HARDENED, &record);
+		    parent.state, i == PASSWORD_HARDENED, &record);
 		rotation.ring[i] =
 		    rotation_protocol_new(parent.name, &record, &ops, ARG(i));
 		if (rotation.ring[i] == NULL)
@@ -425,7 +425,7 @@ rotation_driver_start(void)
 void
 rotation_driver_free(void)
 {
-	for (size_t i = 0; i < PASSWORDS_RINGS; i++)
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
 		rotation_protocol_free(rotation.ring[i]);
 	if (rotation.timer != NULL)
 		event_free(rotation.timer);
@@ -443,7 +443,7 @@ rotation_driver_free(void)
 void
 rotation_driver_configure(void)
 {
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++)
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		rotation_protocol_set_deaf(rotation.ring[i],
 		    !parent.conf->mesh_rotation || !passwords_has(i));
 }
@@ -567,7 +567,7 @@ on_old(evutil_socket_t fd, short what, void *arg)
 {
 	uint64_t wait = UINT64_MAX, left;
 
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++) {
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		if (!passwords_has_old(i))
 			continue;
 		left = passwords_old_left(i);
@@ -593,7 +593,7 @@ on_old(evutil_socket_t fd, short what, void *arg)
  * protocol, which Weave routers do not speak.
  */
 static bool
-all_have_new(enum passwords_ring ring)
+all_have_new(enum password_kind ring)
 {
 	struct sessions *sessions = kx3_server_sessions();
 	time_t now = time(NULL);
@@ -621,10 +621,10 @@ all_have_new(enum passwords_ring ring)
  * later.
  */
 static void
-give_up_old(enum passwords_ring ring)
+give_up_old(enum password_kind ring)
 {
-	const struct ctl_rotate message = {.action = CTL_ROTATE_FINISH,
-	    .hardened = ring == PASSWORDS_HARDENED};
+	const struct ctl_rotate message = {
+	    .action = CTL_ROTATE_FINISH, .hardened = ring == PASSWORD_HARDENED};
 	struct reason why;
 
 	rotation_driver_finishing(ring, true);
@@ -682,9 +682,8 @@ static void
 receive(void *arg, const struct session *from, const struct session_body *body)
 {
 	struct known *known;
-	enum passwords_ring ring = (body->kind & RING_BIT) != 0
-	    ? PASSWORDS_HARDENED
-	    : PASSWORDS_COMMON;
+	enum password_kind ring =
+	    (body->kind & RING_BIT) != 0 ? PASSWORD_HARDENED : PASSWORD_COMMON;
 	struct session_body copy = *body;
 
 	copy.kind &= (uint8_t)~RING_BIT;
@@ -734,7 +733,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 			    rotation.known[i].left = false;
 		rotation.known[i].fresh = false;
 	}
-	for (enum passwords_ring i = 0; i < PASSWORDS_RINGS; i++)
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords_has_old(i) && all_have_new(i))
 			give_up_old(i);
 	rotation.waiting = false;
@@ -756,7 +755,7 @@ rotation_driver_leave(void)
 }
 
 void
-rotation_driver_finishing(enum passwords_ring ring, bool finishing)
+rotation_driver_finishing(enum password_kind ring, bool finishing)
 {
 	rotation_protocol_finishing(rotation.ring[ring], finishing);
 }
@@ -802,15 +801,15 @@ password_of(const struct ctl_rotate *message)
 void
 rotation_driver_handle(uint32_t request, const struct ctl_rotate *message)
 {
-	enum passwords_ring ring = (enum passwords_ring)message->hardened;
+	enum password_kind ring = (enum password_kind)message->hardened;
 	struct password *password = password_of(message);
 	struct reason why;
 	bool begun = false;
 
 	if (parent.conf->protocol == CONF_PROTOCOL_WEAVE)
 		reason_set(&why, CAUSE_MESH_VERSION);
-	else if (rotation_protocol_leading(rotation.ring[PASSWORDS_COMMON]) ||
-	    rotation_protocol_leading(rotation.ring[PASSWORDS_HARDENED]))
+	else if (rotation_protocol_leading(rotation.ring[PASSWORD_COMMON]) ||
+	    rotation_protocol_leading(rotation.ring[PASSWORD_HARDENED]))
 		reason_set(&why, CAUSE_MESH_LEADING);
 	else if (message->generate && !passwords_may_generate(ring, &why))
 		;

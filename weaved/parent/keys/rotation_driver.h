@@ -33,7 +33,7 @@ void rotation_driver_start_control(void);
  */
 void rotation_driver_leave(void);
 /* Calls rotation_protocol_finishing() for the rotation of this password. */
-void rotation_driver_finishing(enum passwords_ring ring, bool finishing);
+void rotation_driver_finishing(enum password_kind ring, bool finishing);
 /*
  * Begins the rotation that the message asks for; message->mesh must be 1. The
  * request is answered when the rotation has ended.

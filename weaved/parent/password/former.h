@@ -19,7 +19,7 @@
 /*
  * Longest time for which an old password is accepted after a restart, ms: 23
  * hours and 50 minutes. Its last sessions end ten minutes later
- * (ROTATION_GRACE), which is 24 hours after the restart.
+ * (KEYRING_GRACE), which is 24 hours after the restart.
  */
 #define FORMER_MOST 85800000
 /* maximum number of saved passwords: the one in use, and the one before it */

@@ -29,7 +29,7 @@ struct drop {
 	uint8_t mark[crypto_shorthash_BYTES]; /* hash of the password */
 };
 
-struct rotation {
+struct keyring {
 	struct password_place place;
 	/* the password's source is read-only, so rotate only in memory */
 	bool held;
@@ -52,47 +52,47 @@ struct found {
 	const struct password *second; /* NULL if there is none */
 };
 
-typedef bool files_step(const struct rotation *, struct password_files *,
+typedef bool files_step(const struct keyring *, struct password_files *,
     const struct password *, struct reason *);
 
 static bool fail(struct reason *, enum cause, const char *);
 static uint32_t next_serial(void);
 static void make_mark(const struct password *, uint8_t[crypto_shorthash_BYTES]);
-static uint32_t serial_of(struct rotation *, const struct password *);
+static uint32_t serial_of(struct keyring *, const struct password *);
 static bool is_held(const struct password_place *);
 static struct found files_say(const struct password_files *);
-static void swap(struct rotation *);
-static void drop(struct rotation *, size_t, uint64_t);
-static void give_up_old(struct rotation *, uint64_t);
+static void swap(struct keyring *);
+static void drop(struct keyring *, size_t, uint64_t);
+static void give_up_old(struct keyring *, uint64_t);
 static bool set_second(
-    struct rotation *, const struct password *, struct reason *);
+    struct keyring *, const struct password *, struct reason *);
 static bool adopt(
-    struct rotation *, const struct found *, uint64_t, struct reason *);
+    struct keyring *, const struct found *, uint64_t, struct reason *);
 static bool may_stage(
-    const struct rotation *, const struct password *, bool, struct reason *);
-static bool with_files(const struct rotation *, files_step *,
+    const struct keyring *, const struct password *, bool, struct reason *);
+static bool with_files(const struct keyring *, files_step *,
     const struct password *, struct reason *);
 static files_step stage_files, commit_files, undo_files, unstage_files,
     finish_files;
-static bool source_holds_new(const struct rotation *, struct reason *);
+static bool source_holds_new(const struct keyring *, struct reason *);
 static bool move_over(struct password_files *, enum password_file,
     enum password_file, const struct password *, struct reason *);
-static void recover(struct rotation *);
+static void recover(struct keyring *);
 static void leave_start(
-    struct rotation *, const struct password *, bool, uint64_t);
-static bool is_ours(const struct rotation *, const struct password *);
-static bool reload_files(struct rotation *, bool, uint64_t, struct reason *);
+    struct keyring *, const struct password *, bool, uint64_t);
+static bool is_ours(const struct keyring *, const struct password *);
+static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
 static bool was_put_in_place(
-    const struct rotation *, const struct password_files *);
+    const struct keyring *, const struct password_files *);
 static bool commit_put_in_place(
-    struct rotation *, struct password_files *, struct reason *);
-static bool reload_held(struct rotation *, const struct password *, bool,
-    uint64_t, struct reason *);
-static bool may_replace(const struct rotation *, bool, struct reason *);
+    struct keyring *, struct password_files *, struct reason *);
+static bool reload_held(
+    struct keyring *, const struct password *, bool, uint64_t, struct reason *);
+static bool may_replace(const struct keyring *, bool, struct reason *);
 static bool replace(
-    struct rotation *, const struct password *, uint64_t, struct reason *);
+    struct keyring *, const struct password *, uint64_t, struct reason *);
 static bool replace_slowly(
-    struct rotation *, const struct password *, uint64_t, struct reason *);
+    struct keyring *, const struct password *, uint64_t, struct reason *);
 
 static bool
 fail(struct reason *why, enum cause cause, const char *path)
@@ -127,18 +127,18 @@ make_mark(const struct password *password, uint8_t mark[crypto_shorthash_BYTES])
 }
 
 static uint32_t
-serial_of(struct rotation *rotate, const struct password *password)
+serial_of(struct keyring *keyring, const struct password *password)
 {
 	uint8_t mark[crypto_shorthash_BYTES];
 
 	make_mark(password, mark);
 	for (size_t i = 0; i < DROPS_MAX; i++) {
-		uint32_t serial = rotate->drops[i].serial;
+		uint32_t serial = keyring->drops[i].serial;
 
 		if (serial == 0 ||
-		    memcmp(rotate->drops[i].mark, mark, sizeof(mark)) != 0)
+		    memcmp(keyring->drops[i].mark, mark, sizeof(mark)) != 0)
 			continue;
-		rotate->drops[i].serial = 0;
+		keyring->drops[i].serial = 0;
 		return serial;
 	}
 	return next_serial();
@@ -147,7 +147,7 @@ serial_of(struct rotation *rotate, const struct password *password)
 static bool
 is_held(const struct password_place *place)
 {
-	return place->kind != PASSWORD_FILE ||
+	return place->origin != PASSWORD_FILE ||
 	    !password_files_writable(place->path);
 }
 
@@ -175,30 +175,30 @@ files_say(const struct password_files *files)
 	return found;
 }
 
-struct rotation *
-rotation_new(const struct password_place *place, struct password *password)
+struct keyring *
+keyring_new(const struct password_place *place, struct password *password)
 {
-	struct rotation *rotate = calloc(1, sizeof(*rotate));
+	struct keyring *keyring = calloc(1, sizeof(*keyring));
 
-	if (rotate == NULL)
+	if (keyring == NULL)
 		return NULL;
-	rotate->place = *place;
-	rotate->held = is_held(place);
-	rotate->password[0] = password;
-	rotate->serial[0] = next_serial();
-	if (place->kind == PASSWORD_FILE)
-		recover(rotate);
-	return rotate;
+	keyring->place = *place;
+	keyring->held = is_held(place);
+	keyring->password[0] = password;
+	keyring->serial[0] = next_serial();
+	if (place->origin == PASSWORD_FILE)
+		recover(keyring);
+	return keyring;
 }
 
 void
-rotation_free(struct rotation *rotate)
+keyring_free(struct keyring *keyring)
 {
-	if (rotate == NULL)
+	if (keyring == NULL)
 		return;
-	password_free(rotate->password[0]);
-	password_free(rotate->password[1]);
-	free(rotate);
+	password_free(keyring->password[0]);
+	password_free(keyring->password[1]);
+	free(keyring);
 }
 
 /*
@@ -207,18 +207,18 @@ rotation_free(struct rotation *rotate)
  * rotation.
  */
 static void
-recover(struct rotation *rotate)
+recover(struct keyring *keyring)
 {
 	struct password_files files;
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 	struct found found;
 
-	if (!password_files_open(&files, rotate->place.path, &why)) {
+	if (!password_files_open(&files, keyring->place.path, &why)) {
 		log_warn("password rotation: %s", reason_text(&why, text));
 		return;
 	}
-	if (!rotate->held && !password_files_clean(&files, &why))
+	if (!keyring->held && !password_files_clean(&files, &why))
 		log_warn("password rotation: %s", reason_text(&why, text));
 	found = files_say(&files);
 	if (found.step == CTL_ROTATION_BEFORE &&
@@ -226,108 +226,108 @@ recover(struct rotation *rotate)
 	    files.file[PASSWORD_PREV] != NULL)
 		log_warn("password rotation: %s.next and %s.prev both exist, "
 			 "but no rotation needs them; remove both files",
-		    rotate->place.path, rotate->place.path);
-	if (!password_equal(found.first, rotate->password[0]))
+		    keyring->place.path, keyring->place.path);
+	if (!password_equal(found.first, keyring->password[0]))
 		log_warn(
 		    "password rotation: %s changed while weaved started; run "
 		    "weavectl reload",
-		    rotate->place.path);
+		    keyring->place.path);
 	else if (found.step != CTL_ROTATION_BEFORE &&
-	    set_second(rotate, found.second, &why)) {
-		rotate->step = found.step;
+	    set_second(keyring, found.second, &why)) {
+		keyring->step = found.step;
 		/*
 		 * The earlier daemon began this rotation in the password files,
 		 * so we must continue it there, not only in memory. If we may
 		 * no longer write to the files, the operator must make the
 		 * remaining changes.
 		 */
-		rotate->held = false;
+		keyring->held = false;
 		log_info("password rotation continues: %s",
-		    rotation_step_text(found.step));
+		    keyring_step_text(found.step));
 	}
 	password_files_close(&files);
 }
 
 bool
-rotation_accept_old(struct rotation *rotate, const struct password *old)
+keyring_accept_old(struct keyring *keyring, const struct password *old)
 {
 	struct reason why;
 
-	if (rotate->step != CTL_ROTATION_BEFORE ||
-	    !set_second(rotate, old, &why))
+	if (keyring->step != CTL_ROTATION_BEFORE ||
+	    !set_second(keyring, old, &why))
 		return false;
-	rotate->step = CTL_ROTATION_COMMITTED;
-	rotate->held = rotate->from_start = true;
+	keyring->step = CTL_ROTATION_COMMITTED;
+	keyring->held = keyring->from_start = true;
 	return true;
 }
 
 bool
-rotation_from_start(const struct rotation *rotate)
+keyring_from_start(const struct keyring *keyring)
 {
-	return rotate->from_start;
+	return keyring->from_start;
 }
 
 const struct password *
-rotation_old_held(const struct rotation *rotate)
+keyring_old_held(const struct keyring *keyring)
 {
-	return rotate->held && rotate->step == CTL_ROTATION_COMMITTED
-	    ? rotate->password[1]
+	return keyring->held && keyring->step == CTL_ROTATION_COMMITTED
+	    ? keyring->password[1]
 	    : NULL;
 }
 
 enum ctl_rotation_step
-rotation_step(const struct rotation *rotate)
+keyring_step(const struct keyring *keyring)
 {
-	return rotate->step;
+	return keyring->step;
 }
 
 struct password_slot
-rotation_slot(const struct rotation *rotate, size_t index)
+keyring_slot(const struct keyring *keyring, size_t index)
 {
 	struct password_slot slot = {
-	    rotate->password[index], rotate->serial[index]};
+	    keyring->password[index], keyring->serial[index]};
 
 	return slot;
 }
 
 const struct password_place *
-rotation_place(const struct rotation *rotate)
+keyring_place(const struct keyring *keyring)
 {
-	return &rotate->place;
+	return &keyring->place;
 }
 
 static void
-swap(struct rotation *rotate)
+swap(struct keyring *keyring)
 {
-	struct password *password = rotate->password[0];
-	uint32_t serial = rotate->serial[0];
+	struct password *password = keyring->password[0];
+	uint32_t serial = keyring->serial[0];
 
-	rotate->password[0] = rotate->password[1];
-	rotate->serial[0] = rotate->serial[1];
-	rotate->password[1] = password;
-	rotate->serial[1] = serial;
+	keyring->password[0] = keyring->password[1];
+	keyring->serial[0] = keyring->serial[1];
+	keyring->password[1] = password;
+	keyring->serial[1] = serial;
 }
 
 /*
  * Revokes a password. The sessions that it authenticated may continue for
- * ROTATION_GRACE. At most DROPS_WAITING revoked passwords may have such
+ * KEYRING_GRACE. At most DROPS_WAITING revoked passwords may have such
  * sessions. If there are more, the sessions of the password that was revoked
  * first end now.
  *
  * The array "drops" always has a free entry. Each step of a rotation revokes at
  * most two passwords, so two steps need at most four entries. After two steps
- * at the latest, rotation_expire() frees the entries of all passwords whose
+ * at the latest, keyring_expire() frees the entries of all passwords whose
  * sessions must end. At most DROPS_WAITING (4) of the DROPS_MAX (8) entries
  * then remain in use, so at least four are free for the next two steps.
  */
 static void
-drop(struct rotation *rotate, size_t index, uint64_t now)
+drop(struct keyring *keyring, size_t index, uint64_t now)
 {
-	struct drop *each, *place = &rotate->drops[0], *first = NULL;
+	struct drop *each, *place = &keyring->drops[0], *first = NULL;
 	size_t waiting = 0;
 
 	for (size_t i = 0; i < DROPS_MAX; i++) {
-		each = &rotate->drops[i];
+		each = &keyring->drops[i];
 		if (each->serial == 0)
 			place = each;
 		else if (each->at > now) {
@@ -338,68 +338,68 @@ drop(struct rotation *rotate, size_t index, uint64_t now)
 	}
 	if (waiting == DROPS_WAITING)
 		first->at = now;
-	place->serial = rotate->serial[index];
-	place->at = now + ROTATION_GRACE;
-	make_mark(rotate->password[index], place->mark);
-	password_free(rotate->password[index]);
-	rotate->password[index] = NULL;
-	rotate->serial[index] = 0;
+	place->serial = keyring->serial[index];
+	place->at = now + KEYRING_GRACE;
+	make_mark(keyring->password[index], place->mark);
+	password_free(keyring->password[index]);
+	keyring->password[index] = NULL;
+	keyring->serial[index] = 0;
 }
 
 static bool
-set_second(struct rotation *rotate, const struct password *password,
+set_second(struct keyring *keyring, const struct password *password,
     struct reason *why)
 {
-	rotate->password[1] = password_copy(password);
-	if (rotate->password[1] == NULL)
+	keyring->password[1] = password_copy(password);
+	if (keyring->password[1] == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	rotate->serial[1] = serial_of(rotate, password);
+	keyring->serial[1] = serial_of(keyring, password);
 	return true;
 }
 
 bool
-rotation_may_generate(const struct rotation *rotate, struct reason *why)
+keyring_may_generate(const struct keyring *keyring, struct reason *why)
 {
-	return !is_held(&rotate->place) ||
-	    fail(why, CAUSE_PASSWORD_GENERATED, rotate->place.path);
+	return !is_held(&keyring->place) ||
+	    fail(why, CAUSE_PASSWORD_GENERATED, keyring->place.path);
 }
 
 static bool
-may_stage(const struct rotation *rotate, const struct password *password,
+may_stage(const struct keyring *keyring, const struct password *password,
     bool generated, struct reason *why)
 {
-	const char *path = rotate->place.path;
+	const char *path = keyring->place.path;
 
-	if (rotate->place.kind == PASSWORD_ENVIRONMENT)
+	if (keyring->place.origin == PASSWORD_ENVIRONMENT)
 		return fail(why, CAUSE_PASSWORD_ENVIRONMENT, path);
-	if (generated && !rotation_may_generate(rotate, why))
+	if (generated && !keyring_may_generate(keyring, why))
 		return false;
-	if (rotate->step == CTL_ROTATION_COMMITTED)
+	if (keyring->step == CTL_ROTATION_COMMITTED)
 		return fail(why, CAUSE_ROTATION_UNFINISHED, "");
-	if (rotate->step == CTL_ROTATION_STAGED &&
-	    !password_equal(password, rotate->password[1]))
+	if (keyring->step == CTL_ROTATION_STAGED &&
+	    !password_equal(password, keyring->password[1]))
 		return fail(why, CAUSE_ROTATION_STAGED, "");
-	if (password_equal(password, rotate->password[0]))
+	if (password_equal(password, keyring->password[0]))
 		return fail(why, CAUSE_PASSWORD_SAME, "");
 	return true;
 }
 
 bool
-rotation_stage(struct rotation *rotate, const struct password *password,
+keyring_stage(struct keyring *keyring, const struct password *password,
     bool generated, struct reason *why)
 {
 	/* Check again whether we can write to the password's file. */
-	if (rotate->step == CTL_ROTATION_BEFORE)
-		rotate->held = is_held(&rotate->place);
-	if (!may_stage(rotate, password, generated, why))
+	if (keyring->step == CTL_ROTATION_BEFORE)
+		keyring->held = is_held(&keyring->place);
+	if (!may_stage(keyring, password, generated, why))
 		return false;
-	if (!rotate->held && !with_files(rotate, stage_files, password, why))
+	if (!keyring->held && !with_files(keyring, stage_files, password, why))
 		return false;
-	if (rotate->step == CTL_ROTATION_STAGED)
+	if (keyring->step == CTL_ROTATION_STAGED)
 		return true;
-	if (!set_second(rotate, password, why))
+	if (!set_second(keyring, password, why))
 		return false;
-	rotate->step = CTL_ROTATION_STAGED;
+	keyring->step = CTL_ROTATION_STAGED;
 	return true;
 }
 
@@ -408,26 +408,26 @@ rotation_stage(struct rotation *rotate, const struct password *password,
  * password in use, this step may need another one, which is given in "other".
  */
 static bool
-with_files(const struct rotation *rotate, files_step *step,
+with_files(const struct keyring *keyring, files_step *step,
     const struct password *other, struct reason *why)
 {
 	struct password_files files;
 	bool done;
 
-	if (!password_files_open(&files, rotate->place.path, why))
+	if (!password_files_open(&files, keyring->place.path, why))
 		return false;
-	done = step(rotate, &files, other, why);
+	done = step(keyring, &files, other, why);
 	password_files_close(&files);
 	return done;
 }
 
 static bool
-stage_files(const struct rotation *rotate, struct password_files *files,
+stage_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
-	const char *path = rotate->place.path;
+	const char *path = keyring->place.path;
 
-	if (!password_equal(files->file[PASSWORD_NOW], rotate->password[0]))
+	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
 		return fail(why, CAUSE_PASSWORD_NOT_USED, path);
 	if (!password_files_clean(files, why))
 		return false;
@@ -461,17 +461,17 @@ move_over(struct password_files *files, enum password_file keep,
 }
 
 bool
-rotation_commit(struct rotation *rotate, struct reason *why)
+keyring_commit(struct keyring *keyring, struct reason *why)
 {
-	if (rotate->step == CTL_ROTATION_BEFORE)
+	if (keyring->step == CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_ROTATION_NOT_STAGED, "");
-	if (rotate->step == CTL_ROTATION_COMMITTED)
+	if (keyring->step == CTL_ROTATION_COMMITTED)
 		return true;
-	if (!rotate->held &&
-	    !with_files(rotate, commit_files, rotate->password[1], why))
+	if (!keyring->held &&
+	    !with_files(keyring, commit_files, keyring->password[1], why))
 		return false;
-	swap(rotate);
-	rotate->step = CTL_ROTATION_COMMITTED;
+	swap(keyring);
+	keyring->step = CTL_ROTATION_COMMITTED;
 	log_info("password changed: the new one is in use, the old one is "
 		 "still accepted");
 	return true;
@@ -482,14 +482,14 @@ rotation_commit(struct rotation *rotate, struct reason *why)
  * committed them already.
  */
 static bool
-commit_files(const struct rotation *rotate, struct password_files *files,
+commit_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
-	const char *path = rotate->place.path;
+	const char *path = keyring->place.path;
 
 	if (password_equal(files->file[PASSWORD_NOW], new))
 		return true;
-	if (!password_equal(files->file[PASSWORD_NOW], rotate->password[0]))
+	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
 		return fail(why, CAUSE_PASSWORD_NEITHER, path);
 	if (files->file[PASSWORD_NEXT] != NULL &&
 	    !password_equal(files->file[PASSWORD_NEXT], new))
@@ -498,16 +498,16 @@ commit_files(const struct rotation *rotate, struct password_files *files,
 }
 
 bool
-rotation_abort(struct rotation *rotate, uint64_t now, struct reason *why)
+keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 {
-	switch (rotate->step) {
+	switch (keyring->step) {
 	case CTL_ROTATION_STAGED:
-		if (!rotate->held &&
+		if (!keyring->held &&
 		    !with_files(
-			rotate, unstage_files, rotate->password[1], why))
+			keyring, unstage_files, keyring->password[1], why))
 			return false;
-		drop(rotate, 1, now);
-		rotate->step = CTL_ROTATION_BEFORE;
+		drop(keyring, 1, now);
+		keyring->step = CTL_ROTATION_BEFORE;
 		log_info("password rotation aborted: the new password is "
 			 "forgotten");
 		return true;
@@ -517,13 +517,13 @@ rotation_abort(struct rotation *rotate, uint64_t now, struct reason *why)
 		 * to the old one: a peer that has only the old one may have
 		 * sent this request, and must not undo the operator's change.
 		 */
-		if (rotate->from_start)
+		if (keyring->from_start)
 			return fail(why, CAUSE_ROTATION_NO_ABORT, "");
-		if (!rotate->held &&
-		    !with_files(rotate, undo_files, rotate->password[1], why))
+		if (!keyring->held &&
+		    !with_files(keyring, undo_files, keyring->password[1], why))
 			return false;
-		swap(rotate);
-		rotate->step = CTL_ROTATION_STAGED;
+		swap(keyring);
+		keyring->step = CTL_ROTATION_STAGED;
 		log_info("password changed back to the old one; the new one is "
 			 "still accepted");
 		return true;
@@ -533,24 +533,24 @@ rotation_abort(struct rotation *rotate, uint64_t now, struct reason *why)
 }
 
 static bool
-unstage_files(const struct rotation *rotate, struct password_files *files,
+unstage_files(const struct keyring *keyring, struct password_files *files,
     const struct password *new, struct reason *why)
 {
 	if (password_equal(files->file[PASSWORD_NOW], new))
-		return fail(why, CAUSE_ROTATION_COMMITTED, rotate->place.path);
+		return fail(why, CAUSE_ROTATION_COMMITTED, keyring->place.path);
 	return !password_equal(files->file[PASSWORD_NEXT], new) ||
 	    password_files_remove(files, PASSWORD_NEXT, why);
 }
 
 static bool
-undo_files(const struct rotation *rotate, struct password_files *files,
+undo_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
-	const char *path = rotate->place.path;
+	const char *path = keyring->place.path;
 
 	if (password_equal(files->file[PASSWORD_NOW], old))
 		return true;
-	if (!password_equal(files->file[PASSWORD_NOW], rotate->password[0]))
+	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
 		return fail(why, CAUSE_PASSWORD_NEITHER, path);
 	if (files->file[PASSWORD_PREV] == NULL)
 		return fail(why, CAUSE_PREV_GONE, path);
@@ -560,39 +560,39 @@ undo_files(const struct rotation *rotate, struct password_files *files,
 }
 
 static void
-give_up_old(struct rotation *rotate, uint64_t now)
+give_up_old(struct keyring *keyring, uint64_t now)
 {
-	drop(rotate, 1, now);
-	rotate->step = CTL_ROTATION_BEFORE;
-	rotate->from_start = false;
+	drop(keyring, 1, now);
+	keyring->step = CTL_ROTATION_BEFORE;
+	keyring->from_start = false;
 }
 
 bool
-rotation_finish(struct rotation *rotate, uint64_t now, struct reason *why)
+keyring_finish(struct keyring *keyring, uint64_t now, struct reason *why)
 {
-	if (rotate->step == CTL_ROTATION_STAGED)
+	if (keyring->step == CTL_ROTATION_STAGED)
 		return fail(why, CAUSE_ROTATION_NOT_COMMITTED, "");
-	if (rotate->step == CTL_ROTATION_BEFORE)
+	if (keyring->step == CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_ROTATION_NO_FINISH, "");
-	if (!(rotate->held ? source_holds_new(rotate, why)
-			   : with_files(rotate, finish_files,
-				 rotate->password[1], why)))
+	if (!(keyring->held ? source_holds_new(keyring, why)
+			    : with_files(keyring, finish_files,
+				  keyring->password[1], why)))
 		return false;
-	give_up_old(rotate, now);
+	give_up_old(keyring, now);
 	log_info("password changed: the old one is not accepted any more");
 	return true;
 }
 
 bool
-rotation_may_finish(const struct rotation *rotate)
+keyring_may_finish(const struct keyring *keyring)
 {
 	struct reason why;
 
-	return !rotate->held || source_holds_new(rotate, &why);
+	return !keyring->held || source_holds_new(keyring, &why);
 }
 
 static bool
-source_holds_new(const struct rotation *rotate, struct reason *why)
+source_holds_new(const struct keyring *keyring, struct reason *why)
 {
 	struct password *source;
 	bool same;
@@ -601,28 +601,28 @@ source_holds_new(const struct rotation *rotate, struct reason *why)
 	 * When the daemon started, it read the new password from its source, a
 	 * file or a variable. So the source already holds the new password.
 	 */
-	if (rotate->from_start)
+	if (keyring->from_start)
 		return true;
 	reason_set(why, CAUSE_ROTATION);
-	source = password_read(rotate->place.path, why->detail);
+	source = password_read(keyring->place.path, why->detail);
 	if (source == NULL)
 		return false;
-	same = password_equal(source, rotate->password[0]);
+	same = password_equal(source, keyring->password[0]);
 	password_free(source);
 	return same ||
 	    fail(why,
-		rotate->place.kind == PASSWORD_CREDENTIAL
+		keyring->place.origin == PASSWORD_CREDENTIAL
 		    ? CAUSE_PASSWORD_CREDENTIAL
 		    : CAUSE_PASSWORD_OLD,
-		rotate->place.path);
+		keyring->place.path);
 }
 
 static bool
-finish_files(const struct rotation *rotate, struct password_files *files,
+finish_files(const struct keyring *keyring, struct password_files *files,
     const struct password *old, struct reason *why)
 {
-	if (!password_equal(files->file[PASSWORD_NOW], rotate->password[0]))
-		return fail(why, CAUSE_PASSWORD_NOT_NEW, rotate->place.path);
+	if (!password_equal(files->file[PASSWORD_NOW], keyring->password[0]))
+		return fail(why, CAUSE_PASSWORD_NOT_NEW, keyring->place.path);
 	return !password_equal(files->file[PASSWORD_PREV], old) ||
 	    password_files_remove(files, PASSWORD_PREV, why);
 }
@@ -633,88 +633,89 @@ finish_files(const struct rotation *rotate, struct password_files *files,
  * the rotation from A to B.
  *
  * If the source holds A again, the daemon dials with A again. It still accepts
- * B if "automatic" is true (see rotation_reload()), otherwise it revokes B. If
+ * B if "automatic" is true (see keyring_reload()), otherwise it revokes B. If
  * the source holds a third password, the daemon revokes A.
  */
 static void
-leave_start(struct rotation *rotate, const struct password *password,
+leave_start(struct keyring *keyring, const struct password *password,
     bool automatic, uint64_t now)
 {
-	bool back = password_equal(password, rotate->password[1]);
+	bool back = password_equal(password, keyring->password[1]);
 
 	if (back)
-		swap(rotate);
+		swap(keyring);
 	if (back && automatic)
-		rotate->from_start = false;
+		keyring->from_start = false;
 	else
-		give_up_old(rotate, now);
+		give_up_old(keyring, now);
 }
 
 bool
-rotation_reload(struct rotation *rotate, const struct password_place *place,
+keyring_reload(struct keyring *keyring, const struct password_place *place,
     const struct password *password, bool automatic, uint64_t now,
     struct reason *why)
 {
-	bool moved = place->kind != rotate->place.kind ||
-	    strcmp(place->path, rotate->place.path) != 0;
-	struct password_place before = rotate->place;
-	bool held = rotate->held, done;
+	bool moved = place->origin != keyring->place.origin ||
+	    strcmp(place->path, keyring->place.path) != 0;
+	struct password_place before = keyring->place;
+	bool held = keyring->held, done;
 
-	if (rotate->from_start &&
-	    !password_equal(password, rotate->password[0]))
-		leave_start(rotate, password, automatic, now);
-	if (moved && rotate->step != CTL_ROTATION_BEFORE)
+	if (keyring->from_start &&
+	    !password_equal(password, keyring->password[0]))
+		leave_start(keyring, password, automatic, now);
+	if (moved && keyring->step != CTL_ROTATION_BEFORE)
 		return fail(why, CAUSE_PASSWORD_MOVED, place->path);
-	rotate->place = *place;
+	keyring->place = *place;
 	/*
-	 * rotate->held says that passwords are rotated only in memory. Do not
+	 * keyring->held says that passwords are rotated only in memory. Do not
 	 * change it during a rotation, because a rotation that began in memory
 	 * cannot be continued from the files.
 	 */
-	if (rotate->step == CTL_ROTATION_BEFORE)
-		rotate->held = is_held(place);
-	done = rotate->held ? reload_held(rotate, password, automatic, now, why)
-			    : reload_files(rotate, automatic, now, why);
+	if (keyring->step == CTL_ROTATION_BEFORE)
+		keyring->held = is_held(place);
+	done = keyring->held
+	    ? reload_held(keyring, password, automatic, now, why)
+	    : reload_files(keyring, automatic, now, why);
 	if (!done) {
-		rotate->place = before;
-		rotate->held = held;
+		keyring->place = before;
+		keyring->held = held;
 	}
 	return done;
 }
 
 static bool
-is_ours(const struct rotation *rotate, const struct password *password)
+is_ours(const struct keyring *keyring, const struct password *password)
 {
-	return password_equal(password, rotate->password[0]) ||
-	    password_equal(password, rotate->password[1]);
+	return password_equal(password, keyring->password[0]) ||
+	    password_equal(password, keyring->password[1]);
 }
 
 static bool
 reload_files(
-    struct rotation *rotate, bool automatic, uint64_t now, struct reason *why)
+    struct keyring *keyring, bool automatic, uint64_t now, struct reason *why)
 {
 	struct password_files files;
 	struct found found;
 	bool done;
 
-	if (!password_files_open(&files, rotate->place.path, why))
+	if (!password_files_open(&files, keyring->place.path, why))
 		return false;
 	found = files_say(&files);
-	if (rotate->step == CTL_ROTATION_STAGED &&
-	    was_put_in_place(rotate, &files))
-		done = commit_put_in_place(rotate, &files, why);
-	else if (is_ours(rotate, found.first) ||
+	if (keyring->step == CTL_ROTATION_STAGED &&
+	    was_put_in_place(keyring, &files))
+		done = commit_put_in_place(keyring, &files, why);
+	else if (is_ours(keyring, found.first) ||
 	    (found.step != CTL_ROTATION_BEFORE &&
-		rotate->step == CTL_ROTATION_BEFORE))
-		done = adopt(rotate, &found, now, why);
-	else if (!may_replace(rotate, automatic, why))
+		keyring->step == CTL_ROTATION_BEFORE))
+		done = adopt(keyring, &found, now, why);
+	else if (!may_replace(keyring, automatic, why))
 		done = false;
 	else if (!automatic)
-		done = replace(rotate, found.first, now, why);
+		done = replace(keyring, found.first, now, why);
 	else
 		done = password_files_write(
-			   &files, PASSWORD_PREV, rotate->password[0], why) &&
-		    replace_slowly(rotate, found.first, now, why);
+			   &files, PASSWORD_PREV, keyring->password[0], why) &&
+		    replace_slowly(keyring, found.first, now, why);
 	password_files_close(&files);
 	return done;
 }
@@ -726,23 +727,23 @@ reload_files(
  */
 static bool
 was_put_in_place(
-    const struct rotation *rotate, const struct password_files *files)
+    const struct keyring *keyring, const struct password_files *files)
 {
 	return files->file[PASSWORD_PREV] == NULL &&
-	    password_equal(files->file[PASSWORD_NOW], rotate->password[1]) &&
-	    password_equal(files->file[PASSWORD_NEXT], rotate->password[1]);
+	    password_equal(files->file[PASSWORD_NOW], keyring->password[1]) &&
+	    password_equal(files->file[PASSWORD_NEXT], keyring->password[1]);
 }
 
 static bool
 commit_put_in_place(
-    struct rotation *rotate, struct password_files *files, struct reason *why)
+    struct keyring *keyring, struct password_files *files, struct reason *why)
 {
 	if (!password_files_write(
-		files, PASSWORD_PREV, rotate->password[0], why) ||
+		files, PASSWORD_PREV, keyring->password[0], why) ||
 	    !password_files_remove(files, PASSWORD_NEXT, why))
 		return false;
-	swap(rotate);
-	rotate->step = CTL_ROTATION_COMMITTED;
+	swap(keyring);
+	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
 }
 
@@ -752,48 +753,48 @@ commit_put_in_place(
  * rotation, because the operator may update the source later.
  */
 static bool
-reload_held(struct rotation *rotate, const struct password *password,
+reload_held(struct keyring *keyring, const struct password *password,
     bool automatic, uint64_t now, struct reason *why)
 {
-	if (rotate->step == CTL_ROTATION_STAGED &&
-	    password_equal(password, rotate->password[1])) {
-		swap(rotate);
-		rotate->step = CTL_ROTATION_COMMITTED;
+	if (keyring->step == CTL_ROTATION_STAGED &&
+	    password_equal(password, keyring->password[1])) {
+		swap(keyring);
+		keyring->step = CTL_ROTATION_COMMITTED;
 		return true;
 	}
-	if (is_ours(rotate, password))
+	if (is_ours(keyring, password))
 		return true;
-	if (!may_replace(rotate, automatic, why))
+	if (!may_replace(keyring, automatic, why))
 		return false;
-	return automatic ? replace_slowly(rotate, password, now, why)
-			 : replace(rotate, password, now, why);
+	return automatic ? replace_slowly(keyring, password, now, why)
+			 : replace(keyring, password, now, why);
 }
 
 static bool
-may_replace(const struct rotation *rotate, bool automatic, struct reason *why)
+may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
 {
-	if (rotate->step == CTL_ROTATION_BEFORE ||
-	    (rotate->step == CTL_ROTATION_COMMITTED && automatic))
+	if (keyring->step == CTL_ROTATION_BEFORE ||
+	    (keyring->step == CTL_ROTATION_COMMITTED && automatic))
 		return true;
 	/*
 	 * While the file has neither the old nor the new password, all steps of
 	 * the rotation fail, even "abort".
 	 */
 	return fail(why,
-	    rotate->step == CTL_ROTATION_COMMITTED && !rotate->held
+	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->held
 		? CAUSE_PASSWORD_THIRD_PREV
 		: CAUSE_PASSWORD_THIRD,
-	    rotate->place.path);
+	    keyring->place.path);
 }
 
 static bool
-replace(struct rotation *rotate, const struct password *password, uint64_t now,
+replace(struct keyring *keyring, const struct password *password, uint64_t now,
     struct reason *why)
 {
-	if (!set_second(rotate, password, why))
+	if (!set_second(keyring, password, why))
 		return false;
-	swap(rotate);
-	drop(rotate, 1, now);
+	swap(keyring);
+	drop(keyring, 1, now);
 	return true;
 }
 
@@ -803,19 +804,19 @@ replace(struct rotation *rotate, const struct password *password, uint64_t now,
  * finished, revokes that rotation's old password.
  */
 static bool
-replace_slowly(struct rotation *rotate, const struct password *password,
+replace_slowly(struct keyring *keyring, const struct password *password,
     uint64_t now, struct reason *why)
 {
 	struct password *copy = password_copy(password);
 
 	if (copy == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	if (rotate->step == CTL_ROTATION_COMMITTED)
-		drop(rotate, 1, now);
-	rotate->password[1] = copy;
-	rotate->serial[1] = serial_of(rotate, copy);
-	swap(rotate);
-	rotate->step = CTL_ROTATION_COMMITTED;
+	if (keyring->step == CTL_ROTATION_COMMITTED)
+		drop(keyring, 1, now);
+	keyring->password[1] = copy;
+	keyring->serial[1] = serial_of(keyring, copy);
+	swap(keyring);
+	keyring->step = CTL_ROTATION_COMMITTED;
 	return true;
 }
 
@@ -824,7 +825,7 @@ replace_slowly(struct rotation *rotate, const struct password *password,
  * their serials.
  */
 static bool
-adopt(struct rotation *rotate, const struct found *found, uint64_t now,
+adopt(struct keyring *keyring, const struct found *found, uint64_t now,
     struct reason *why)
 {
 	struct password *copy[2] = {password_copy(found->first),
@@ -840,119 +841,121 @@ adopt(struct rotation *rotate, const struct found *found, uint64_t now,
 		if (copy[i] == NULL)
 			continue;
 		for (size_t j = 0; j < 2; j++)
-			if (password_equal(copy[i], rotate->password[j]))
-				serial[i] = rotate->serial[j];
+			if (password_equal(copy[i], keyring->password[j]))
+				serial[i] = keyring->serial[j];
 		if (serial[i] == 0)
-			serial[i] = serial_of(rotate, copy[i]);
+			serial[i] = serial_of(keyring, copy[i]);
 	}
 	for (size_t j = 0; j < 2; j++) {
-		uint32_t old = rotate->serial[j];
+		uint32_t old = keyring->serial[j];
 
 		if (old != 0 && old != serial[0] && old != serial[1])
-			drop(rotate, j, now);
-		password_free(rotate->password[j]);
+			drop(keyring, j, now);
+		password_free(keyring->password[j]);
 	}
-	memcpy(rotate->password, copy, sizeof(copy));
-	memcpy(rotate->serial, serial, sizeof(serial));
-	rotate->step = found->step;
+	memcpy(keyring->password, copy, sizeof(copy));
+	memcpy(keyring->serial, serial, sizeof(serial));
+	keyring->step = found->step;
 	return true;
 }
 
-struct rotation *
-rotation_copy(const struct rotation *rotate, struct reason *why)
+struct keyring *
+keyring_copy(const struct keyring *keyring, struct reason *why)
 {
-	struct rotation *copy = malloc(sizeof(*copy));
+	struct keyring *copy = malloc(sizeof(*copy));
 
 	if (copy != NULL) {
-		*copy = *rotate;
-		copy->password[0] = password_copy(rotate->password[0]);
-		if (rotate->password[1] != NULL)
-			copy->password[1] = password_copy(rotate->password[1]);
+		*copy = *keyring;
+		copy->password[0] = password_copy(keyring->password[0]);
+		if (keyring->password[1] != NULL)
+			copy->password[1] = password_copy(keyring->password[1]);
 		if (copy->password[0] != NULL &&
-		    (copy->password[1] != NULL || rotate->password[1] == NULL))
+		    (copy->password[1] != NULL || keyring->password[1] == NULL))
 			return copy;
 	}
-	rotation_free(copy);
+	keyring_free(copy);
 	fail(why, CAUSE_ROTATION_MEMORY, "");
 	return NULL;
 }
 
 bool
-rotation_take_over(struct rotation **rotate, struct rotation *next)
+keyring_take_over(struct keyring **keyring, struct keyring *next)
 {
-	struct rotation *before = *rotate;
+	struct keyring *before = *keyring;
 	bool changed =
 	    memcmp(before->serial, next->serial, sizeof(next->serial)) != 0;
 
 	if (next->step != before->step)
 		log_info("password changed; state of the rotation: %s",
-		    rotation_step_text(next->step));
+		    keyring_step_text(next->step));
 	else if (next->serial[0] != before->serial[0])
 		log_info("password changed: new connections use the new one");
-	*rotate = next;
-	rotation_free(before);
+	*keyring = next;
+	keyring_free(before);
 	return changed;
 }
 
 bool
-rotation_found_finished(
-    const struct rotation *rotate, const struct rotation *next)
+keyring_found_finished(
+    const struct keyring *keyring, const struct keyring *next)
 {
-	size_t new = rotate->step == CTL_ROTATION_STAGED ? 1 : 0;
+	size_t new = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
 
-	return rotate->step != CTL_ROTATION_BEFORE &&
+	return keyring->step != CTL_ROTATION_BEFORE &&
 	    next->step == CTL_ROTATION_BEFORE &&
-	    next->serial[0] == rotate->serial[new];
+	    next->serial[0] == keyring->serial[new];
 }
 
 uint32_t
-rotation_expire(struct rotation *rotate, uint64_t now)
+keyring_expire(struct keyring *keyring, uint64_t now)
 {
 	for (size_t i = 0; i < DROPS_MAX; i++) {
-		uint32_t serial = rotate->drops[i].serial;
+		uint32_t serial = keyring->drops[i].serial;
 
-		if (serial == 0 || rotate->drops[i].at > now)
+		if (serial == 0 || keyring->drops[i].at > now)
 			continue;
-		rotate->drops[i].serial = 0;
+		keyring->drops[i].serial = 0;
 		return serial;
 	}
 	return 0;
 }
 
 uint64_t
-rotation_next(const struct rotation *rotate)
+keyring_next(const struct keyring *keyring)
 {
-	uint64_t next = ROTATION_NEVER;
+	uint64_t next = KEYRING_NEVER;
 
 	for (size_t i = 0; i < DROPS_MAX; i++)
-		if (rotate->drops[i].serial != 0 && rotate->drops[i].at < next)
-			next = rotate->drops[i].at;
+		if (keyring->drops[i].serial != 0 &&
+		    keyring->drops[i].at < next)
+			next = keyring->drops[i].at;
 	return next;
 }
 
 void
-rotation_describe(
-    const struct rotation *rotate, uint64_t now, struct ctl_rotation *row)
+keyring_describe(
+    const struct keyring *keyring, uint64_t now, struct ctl_rotation *row)
 {
-	uint64_t next = rotation_next(rotate);
+	uint64_t next = keyring_next(keyring);
 	char path[PATH_MAX + PASSWORD_FILES_SUFFIX_MAX];
 
 	memset(row, 0, sizeof(*row));
-	row->step = (uint32_t)rotate->step;
-	row->held = rotate->held;
-	if (next != ROTATION_NEVER && next > now)
+	row->step = (uint32_t)keyring->step;
+	row->held = keyring->held;
+	if (next != KEYRING_NEVER && next > now)
 		row->expires = (uint32_t)((next - now + 999) / 1000);
-	strlcpy(row->source, rotate->place.path, sizeof(row->source));
-	if (rotate->held || rotate->step == CTL_ROTATION_BEFORE)
+	strlcpy(row->source, keyring->place.path, sizeof(row->source));
+	if (keyring->held || keyring->step == CTL_ROTATION_BEFORE)
 		return;
-	password_files_path(rotate->place.path,
-	    rotate->step == CTL_ROTATION_STAGED ? PASSWORD_NEXT : PASSWORD_PREV,
+	password_files_path(keyring->place.path,
+	    keyring->step == CTL_ROTATION_STAGED ? PASSWORD_NEXT
+						 : PASSWORD_PREV,
 	    path, sizeof(path));
 	strlcpy(row->other, path, sizeof(row->other));
 }
 
 const char *
-rotation_step_text(enum ctl_rotation_step step)
+keyring_step_text(enum ctl_rotation_step step)
 {
 	static const char *const texts[] = {
 	    [CTL_ROTATION_BEFORE] = "no rotation under way",

@@ -27,10 +27,10 @@
 #include "weaved/parent/password/password.h"
 
 /* After a password is revoked, its sessions are kept for this long, ms. */
-#define ROTATION_GRACE 600000
-#define ROTATION_NEVER UINT64_MAX
+#define KEYRING_GRACE 600000
+#define KEYRING_NEVER UINT64_MAX
 
-struct rotation;
+struct keyring;
 
 /*
  * Makes the structure, which then owns the password. *place says where the
@@ -38,59 +38,59 @@ struct rotation;
  * rotation, tidies them up and continues that rotation. Returns NULL if there
  * is no memory.
  */
-struct rotation *rotation_new(
+struct keyring *keyring_new(
     const struct password_place *place, struct password *password);
-/* Wipes the passwords. rotate may be NULL. */
-void rotation_free(struct rotation *rotate);
+/* Wipes the passwords. keyring may be NULL. */
+void keyring_free(struct keyring *keyring);
 /*
  * Begins a rotation in the step "committed", because the daemon was started
  * with another password than before. The old password is accepted, too, until
- * rotation_finish(). This rotation cannot be aborted. Returns false if an
+ * keyring_finish(). This rotation cannot be aborted. Returns false if an
  * earlier rotation continues, or if there is no memory.
  */
-bool rotation_accept_old(struct rotation *rotate, const struct password *old);
-/* Returns true if rotation_accept_old() began the current rotation. */
-bool rotation_from_start(const struct rotation *rotate);
+bool keyring_accept_old(struct keyring *keyring, const struct password *old);
+/* Returns true if keyring_accept_old() began the current rotation. */
+bool keyring_from_start(const struct keyring *keyring);
 /*
  * Returns the old password if the rotation is in the step "committed" and keeps
  * that password only in memory, otherwise NULL.
  */
-const struct password *rotation_old_held(const struct rotation *rotate);
+const struct password *keyring_old_held(const struct keyring *keyring);
 
-enum ctl_rotation_step rotation_step(const struct rotation *rotate);
-const char *rotation_step_text(enum ctl_rotation_step step);
+enum ctl_rotation_step keyring_step(const struct keyring *keyring);
+const char *keyring_step_text(enum ctl_rotation_step step);
 /*
  * Returns the password to dial with (index 0), or the other one that is
  * accepted (index 1).
  */
-struct password_slot rotation_slot(const struct rotation *rotate, size_t index);
-const struct password_place *rotation_place(const struct rotation *rotate);
+struct password_slot keyring_slot(const struct keyring *keyring, size_t index);
+const struct password_place *keyring_place(const struct keyring *keyring);
 
 /*
  * The steps of a rotation. A step that fails returns false with the reason in
  * *why, and has changed nothing in this process. "generated" is true if weaved
- * has made up the password; rotation_may_generate() says when that is allowed.
+ * has made up the password; keyring_may_generate() says when that is allowed.
  */
-bool rotation_stage(struct rotation *rotate, const struct password *password,
+bool keyring_stage(struct keyring *keyring, const struct password *password,
     bool generated, struct reason *why);
-bool rotation_commit(struct rotation *rotate, struct reason *why);
+bool keyring_commit(struct keyring *keyring, struct reason *why);
 /*
- * rotation_finish() revokes the old password. rotation_abort() goes back by one
+ * keyring_finish() revokes the old password. keyring_abort() goes back by one
  * step; from the step "staged", that revokes the new password.
  */
-bool rotation_finish(struct rotation *rotate, uint64_t now, struct reason *why);
-bool rotation_abort(struct rotation *rotate, uint64_t now, struct reason *why);
+bool keyring_finish(struct keyring *keyring, uint64_t now, struct reason *why);
+bool keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why);
 /*
- * Call this in the step "committed". Returns false if rotation_finish() would
+ * Call this in the step "committed". Returns false if keyring_finish() would
  * fail because the password's source does not hold the new password.
  */
-bool rotation_may_finish(const struct rotation *rotate);
+bool keyring_may_finish(const struct keyring *keyring);
 /*
  * Returns true if weaved may generate a random password. That needs a writable
  * password file, because people can learn this password only from there.
  * Otherwise returns false with the reason in "why".
  */
-bool rotation_may_generate(const struct rotation *rotate, struct reason *why);
+bool keyring_may_generate(const struct keyring *keyring, struct reason *why);
 /*
  * Call this when the configuration has been read again. "password" is the
  * password that was read, and *place says where. The caller still owns both. If
@@ -98,44 +98,43 @@ bool rotation_may_generate(const struct rotation *rotate, struct reason *why);
  * that step.
  *
  * If this node does not accept "password" yet, or if "password" is the old one
- * that was given to rotation_accept_old(), the node dials with "password" from
+ * that was given to keyring_accept_old(), the node dials with "password" from
  * now on. If "automatic" is true, the node still accepts the password that it
- * dialled with before, until rotation_finish(). Otherwise, that password is
+ * dialled with before, until keyring_finish(). Otherwise, that password is
  * revoked now.
  */
-bool rotation_reload(struct rotation *rotate,
-    const struct password_place *place, const struct password *password,
-    bool automatic, uint64_t now, struct reason *why);
+bool keyring_reload(struct keyring *keyring, const struct password_place *place,
+    const struct password *password, bool automatic, uint64_t now,
+    struct reason *why);
 /*
- * To keep the rotation unchanged if rotation_reload() fails, make a copy of it
- * and reload the copy. After success, call rotation_take_over(), which replaces
- * the original with the copy. rotation_take_over() returns true if the copy
+ * To keep the rotation unchanged if keyring_reload() fails, make a copy of it
+ * and reload the copy. After success, call keyring_take_over(), which replaces
+ * the original with the copy. keyring_take_over() returns true if the copy
  * accepts other passwords than the original, or dials with another one.
  */
-struct rotation *rotation_copy(
-    const struct rotation *rotate, struct reason *why);
-bool rotation_take_over(struct rotation **rotate, struct rotation *next);
+struct keyring *keyring_copy(const struct keyring *keyring, struct reason *why);
+bool keyring_take_over(struct keyring **keyring, struct keyring *next);
 /*
  * Returns true if another daemon, which uses the same password file, has
- * finished the rotation. "next" must be a copy of "rotate" for which
- * rotation_reload() has succeeded.
+ * finished the rotation. "next" must be a copy of "keyring" for which
+ * keyring_reload() has succeeded.
  */
-bool rotation_found_finished(
-    const struct rotation *rotate, const struct rotation *next);
+bool keyring_found_finished(
+    const struct keyring *keyring, const struct keyring *next);
 
 /*
  * Returns the serial of a revoked password whose sessions must end now, or 0 if
  * there is none. Each serial is returned once.
  */
-uint32_t rotation_expire(struct rotation *rotate, uint64_t now);
+uint32_t keyring_expire(struct keyring *keyring, uint64_t now);
 /*
- * Returns the time when rotation_expire() must be called again, or
- * ROTATION_NEVER.
+ * Returns the time when keyring_expire() must be called again, or
+ * KEYRING_NEVER.
  */
-uint64_t rotation_next(const struct rotation *rotate);
+uint64_t keyring_next(const struct keyring *keyring);
 
 /* Fills in *row, but leaves the field "hardened" to the caller. */
-void rotation_describe(
-    const struct rotation *rotate, uint64_t now, struct ctl_rotation *row);
+void keyring_describe(
+    const struct keyring *keyring, uint64_t now, struct ctl_rotation *row);
 
 #endif

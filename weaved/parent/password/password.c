@@ -177,12 +177,12 @@ password_candidate(const struct conf *conf, size_t rank,
 
 	*must = true;
 	path[0] = '\0';
-	place->kind = PASSWORD_FILE;
+	place->origin = PASSWORD_FILE;
 	if (rank == 0 && conf->password_file_option)
 		strlcpy(path, conf->password_file, sizeof(place->path));
 	else if (rank == 1 && directory != NULL && directory[0] != '\0') {
 		*must = false;
-		place->kind = PASSWORD_CREDENTIAL;
+		place->origin = PASSWORD_CREDENTIAL;
 		snprintf(path, sizeof(place->path), "%s/password", directory);
 	} else if (rank == 2 && conf->password_file != NULL &&
 	    !conf->password_file_option)
@@ -197,7 +197,7 @@ password_candidate(const struct conf *conf, size_t rank,
 static struct password *
 password_take_environment(struct password_place *place, char *error)
 {
-	place->kind = PASSWORD_ENVIRONMENT;
+	place->origin = PASSWORD_ENVIRONMENT;
 	strlcpy(place->path, "WEAVE_PASSWORD", sizeof(place->path));
 	if (from_environment->len == 0)
 		password_error(error, place->path, "has only a newline");
@@ -225,7 +225,7 @@ password_load(const struct conf *conf, struct password_place *place,
 			continue;
 		return password_read(place->path, error);
 	}
-	place->kind = PASSWORD_NONE;
+	place->origin = PASSWORD_NONE;
 	return NULL;
 }
 
@@ -295,7 +295,7 @@ password_has_stray(const struct password *password,
 	    first == NULL ? "" : first,
 	    first == NULL || last == NULL ? "" : " and ",
 	    last == NULL ? "" : "ends with ", last == NULL ? "" : last);
-	if (place->kind == PASSWORD_FILE) {
+	if (place->origin == PASSWORD_FILE) {
 		strlcat(warning, STRAY_REMOVE, PASSWORD_WARNING_MAX);
 		strlcat(warning, place->path, PASSWORD_WARNING_MAX);
 	} else

@@ -27,7 +27,7 @@ struct password {
 	bool newline;
 };
 
-enum password_kind {
+enum password_origin {
 	PASSWORD_NONE,
 	PASSWORD_FILE,
 	/* systemd's copy of a password file, made when the service starts */
@@ -47,7 +47,7 @@ struct password_slot {
 
 /* Where a password comes from. */
 struct password_place {
-	enum password_kind kind;
+	enum password_origin origin;
 	/* path of the file, or name of the environment variable */
 	char path[PATH_MAX];
 };
