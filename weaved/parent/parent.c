@@ -375,7 +375,6 @@ parent_setup(char *error)
 		strlcpy(error, "no memory for keys", CONF_ERROR_MAX);
 		return false;
 	}
-	kx3_server_keep(parent.conf->control_socket, parent.state);
 	passwords_keep(parent.conf, parent.state);
 	passwords_start(&read);
 	parent_warn();

@@ -204,19 +204,19 @@ state_forget_addresses(const struct state *state)
 }
 
 int
-state_secret(const struct state *state, uint8_t secret[STATE_SECRET_LEN])
+state_secret(const struct state *state, uint8_t *secret, size_t size)
 {
 	FILE *file = state_read(state, STATE_SECRET);
 	size_t len = 0;
 
 	if (file != NULL) {
-		len = fread(secret, 1, STATE_SECRET_LEN, file);
+		len = fread(secret, 1, size, file);
 		fclose(file);
 	}
-	if (len == STATE_SECRET_LEN)
+	if (len == size)
 		return 0;
-	randombytes_buf(secret, STATE_SECRET_LEN);
-	return replace_file(state->dir, STATE_SECRET, secret, STATE_SECRET_LEN);
+	randombytes_buf(secret, size);
+	return replace_file(state->dir, STATE_SECRET, secret, size);
 }
 
 size_t

@@ -15,7 +15,6 @@
 #include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
 
-#define STATE_SECRET_LEN 32
 #define STATE_MACHINE_LEN 32
 
 struct state;
@@ -48,7 +47,7 @@ int state_forget_addresses(const struct state *state);
  * Gets random bytes that stay the same until the state is erased. Returns -1
  * with errno if they cannot be kept.
  */
-int state_secret(const struct state *state, uint8_t secret[STATE_SECRET_LEN]);
+int state_secret(const struct state *state, uint8_t *secret, size_t size);
 
 /*
  * Loads the saved targets, one from each line, except for those that

@@ -12,6 +12,7 @@
 
 /* Rounds of PBKDF2 that stretch a password (docs/protocol.md 3). */
 #define KDF_ROUNDS 600000
+#define KX3_PRS_LEN 32 /* length of the result, bytes */
 
 #define KX3_HEADER_LEN 7
 #define KX3_SHARE_LEN 32

@@ -21,7 +21,6 @@
 #define HOUR UINT64_C(3600000)
 #define NOW (100 * HOUR)
 
-static struct state *state_new(const char *);
 static struct password *password_of(const char *);
 static struct former *setup(void);
 static void save(struct former *);
@@ -29,15 +28,9 @@ static bool finds(struct former *);
 static const char *choose(
     const char *, uint64_t, const char *, uint64_t, const char *);
 
-static struct state *
-state_new(const char *directory)
-{
-	char error[CONF_ERROR_MAX];
-	struct state *state = state_open(directory, error);
-
-	ATF_REQUIRE_MSG(state != NULL, "%s", error);
-	return state;
-}
+/* the secrets of two state directories */
+static const uint8_t secret[MEMFILE_SECRET_LEN] = "ours",
+		     another[MEMFILE_SECRET_LEN] = "theirs";
 
 static struct password *
 password_of(const char *text)
@@ -61,7 +54,7 @@ setup(void)
 	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("tmpfs", "run", "tmpfs", 0, NULL) == 0);
-	former = former_new(SOCKET, state_new("state"), false);
+	former = former_new(SOCKET, secret, false);
 	ATF_REQUIRE(former != NULL);
 	return former;
 }
@@ -118,9 +111,9 @@ ATF_TC_BODY(kept, tc)
 	 * if somebody renames the file to the name that is used for the
 	 * passwords of the option password-hardened.
 	 */
-	ATF_CHECK(!finds(former_new(SOCKET, state_new("another"), false)));
+	ATF_CHECK(!finds(former_new(SOCKET, another, false)));
 	ATF_REQUIRE(rename(FILE_PATH, "run/weaved.sock.hardened") == 0);
-	ATF_CHECK(!finds(former_new(SOCKET, state_new("state2"), true)));
+	ATF_CHECK(!finds(former_new(SOCKET, another, true)));
 	save(former);
 	/* A file that others can read, or a damaged one, is not used. */
 	ATF_REQUIRE(chmod(FILE_PATH, 0644) == 0);

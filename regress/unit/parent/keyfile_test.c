@@ -25,7 +25,10 @@
 
 static const uint8_t key[KEY_LEN] = "the key stretched from it, here";
 
-static struct state *state_new(const char *);
+/* the secrets of two state directories */
+static const uint8_t secret[MEMFILE_SECRET_LEN] = "ours",
+		     another[MEMFILE_SECRET_LEN] = "theirs";
+
 static struct keyfile *setup(void);
 static struct kdf_input input_of(const char *, const char *);
 static struct keyfile_entry lookup(
@@ -34,16 +37,6 @@ static bool finds(struct keyfile *, const char *, const char *);
 static void save(struct keyfile *, const char *, const char *);
 static size_t read_file(uint8_t *, size_t);
 static void write_file(const uint8_t *, size_t);
-
-static struct state *
-state_new(const char *directory)
-{
-	char error[CONF_ERROR_MAX];
-	struct state *state = state_open(directory, error);
-
-	ATF_REQUIRE_MSG(state != NULL, "%s", error);
-	return state;
-}
 
 /* Mounts a file system in memory, which disappears when this process ends. */
 static struct keyfile *
@@ -56,7 +49,7 @@ setup(void)
 	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("tmpfs", "run", "tmpfs", 0, NULL) == 0);
-	file = keyfile_new(SOCKET, state_new("state"));
+	file = keyfile_new(SOCKET, secret);
 	ATF_REQUIRE(file != NULL);
 	return file;
 }
@@ -168,7 +161,7 @@ ATF_TC_BODY(anything_else, tc)
 	ATF_REQUIRE((entry.kdf = kdf_new(&input)) != NULL);
 	ATF_REQUIRE(keyfile_find(file, &input, &entry));
 	ATF_CHECK(kdf_result(entry.kdf) == NULL);
-	other = keyfile_new(SOCKET, state_new("another"));
+	other = keyfile_new(SOCKET, another);
 	ATF_CHECK(!finds(other, PASSWORD, "mesh"));
 	ATF_CHECK(finds(file, PASSWORD, "mesh"));
 }
@@ -250,7 +243,7 @@ ATF_TC_BODY(disk, tc)
 
 	keyfile_free(file);
 	ATF_REQUIRE(umount("run") == 0);
-	file = keyfile_new(SOCKET, state_new("another"));
+	file = keyfile_new(SOCKET, another);
 	if (file != NULL)
 		atf_tc_skip("this test runs on a file system in memory");
 	entry = lookup(file, PASSWORD, "mesh");

@@ -33,6 +33,7 @@
 
 static void setup(void);
 static void setup_after(const char *, uint64_t);
+static struct former *former_of(const struct conf *);
 static void keep_old(const struct conf *, const char *, uint64_t);
 static void say(void);
 static void say_body(enum rotation_protocol_kind, const char *, size_t);
@@ -55,6 +56,15 @@ setup(void)
 	setup_after(NULL, 0);
 }
 
+static struct former *
+former_of(const struct conf *conf)
+{
+	uint8_t secret[MEMFILE_SECRET_LEN];
+
+	ATF_REQUIRE_EQ(0, state_secret(parent.state, secret, sizeof(secret)));
+	return former_new(conf->control_socket, secret, false);
+}
+
 /*
  * Saves a password as if an earlier daemon had used it, so that the next daemon
  * can still accept it for "left" ms.
@@ -69,7 +79,7 @@ keep_old(const struct conf *conf, const char *old, uint64_t left)
 	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mount("tmpfs", "run", "tmpfs", 0, NULL) == 0);
-	former = former_new(conf->control_socket, parent.state, false);
+	former = former_of(conf);
 	ATF_REQUIRE((entries[0].password = password_new()) != NULL);
 	entries[0].password->len = strlen(old);
 	strlcpy(entries[0].password->bytes, old, PASSWORD_MAX);
@@ -470,8 +480,7 @@ step(enum ctl_rotate_action action)
 static bool
 is_left(size_t i, const char *text)
 {
-	struct former *former =
-	    former_new(parent.conf->control_socket, parent.state, false);
+	struct former *former = former_of(parent.conf);
 	struct former_entry entries[FORMER_MAX];
 
 	former_load(former, entries);

@@ -16,8 +16,6 @@
 #include "weaved/parent/exchange/session.h"
 #include "weaved/weaved.h"
 
-#define KX3_PRS_LEN 32
-
 struct kx3;
 
 /* name is this node's name; mesh is the name of the network, 1 to 63 bytes. */

@@ -63,9 +63,9 @@ kx3_server_free(void)
 }
 
 void
-kx3_server_keep(const char *control_socket, const struct state *state)
+kx3_server_keep(const char *control_socket, const uint8_t *secret)
 {
-	hardened.file = keyfile_new(control_socket, state);
+	hardened.file = keyfile_new(control_socket, secret);
 }
 
 void

@@ -26,7 +26,7 @@ bool kx3_server_init(
  * that an earlier run of the daemon saved there. Call this before the first
  * passwords are set.
  */
-void kx3_server_keep(const char *control_socket, const struct state *state);
+void kx3_server_keep(const char *control_socket, const uint8_t *secret);
 /* Deletes the key file (keyfile.h). No keys are saved from now on. */
 void kx3_server_forget(void);
 /*

@@ -164,10 +164,15 @@ passwords_keep(const struct conf *conf, const struct state *state)
 {
 	bool wanted =
 	    conf->kubernetes || conf->password_reload == CONF_PASSWORD_ROTATE;
+	uint8_t secret[MEMFILE_SECRET_LEN];
 
-	for (size_t i = 0; i < PASSWORD_KINDS; i++)
-		passwords.former[i] = former_new(
-		    conf->control_socket, state, i == PASSWORD_HARDENED);
+	if (state_secret(state, secret, sizeof(secret)) == 0) {
+		kx3_server_keep(conf->control_socket, secret);
+		for (size_t i = 0; i < PASSWORD_KINDS; i++)
+			passwords.former[i] = former_new(conf->control_socket,
+			    secret, i == PASSWORD_HARDENED);
+	}
+	explicit_bzero(secret, sizeof(secret));
 	if (!wanted || conf->encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
 	else if (passwords.former[PASSWORD_COMMON] == NULL)

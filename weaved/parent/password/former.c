@@ -5,7 +5,6 @@
 
 #include "common/log.h"
 #include "weaved/parent/password/former.h"
-#include "weaved/parent/password/memfile.h"
 
 /*
  * Two passwords are saved: the last one in use, and the one before it. After a
@@ -46,23 +45,22 @@ static bool is_better(
     const struct former_entry *, const struct former_entry *, uint64_t);
 
 struct former *
-former_new(const char *control_socket, const struct state *state, bool hardened)
+former_new(const char *control_socket, const uint8_t secret[MEMFILE_SECRET_LEN],
+    bool hardened)
 {
 	const uint8_t label[] = LABEL;
 	struct former *former = calloc(1, sizeof(*former));
-	uint8_t secret[STATE_SECRET_LEN];
 
 	if (former == NULL)
 		return NULL;
 	former->file =
 	    memfile_new(control_socket, hardened ? ".hardened" : ".password");
-	if (former->file == NULL || state_secret(state, secret) == -1) {
+	if (former->file == NULL) {
 		former_free(former);
 		return NULL;
 	}
 	crypto_generichash(former->key, sizeof(former->key), label,
-	    sizeof(label), secret, sizeof(secret));
-	sodium_memzero(secret, sizeof(secret));
+	    sizeof(label), secret, MEMFILE_SECRET_LEN);
 	return former;
 }
 

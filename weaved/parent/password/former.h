@@ -13,8 +13,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "weaved/parent/password/memfile.h"
 #include "weaved/parent/password/password.h"
-#include "weaved/parent/state.h"
 
 /*
  * Longest time for which an old password is accepted after a restart, ms: 23
@@ -41,11 +41,10 @@ struct former_entry {
  * There is one file for the passwords of the option password-hardened, which is
  * used if "hardened" is true, and another one for all other passwords. Returns
  * NULL if the control socket's directory is not on a file system in memory,
- * such as tmpfs. Also returns NULL if the secret from which the file's key is
- * derived can be neither read nor created. All functions accept NULL.
+ * such as tmpfs. All functions accept NULL.
  */
-struct former *former_new(
-    const char *control_socket, const struct state *state, bool hardened);
+struct former *former_new(const char *control_socket,
+    const uint8_t secret[MEMFILE_SECRET_LEN], bool hardened);
 void former_free(struct former *former);
 /* The caller must free the passwords. */
 void former_load(

@@ -4,8 +4,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/password/keyfile.h"
-#include "weaved/parent/exchange/kx3.h"
-#include "weaved/parent/password/memfile.h"
+#include "weaved/shared/kx3.h"
 
 /*
  * Rounds of PBKDF2 for the key that encrypts a box (keyfile.h). The daemon
@@ -24,21 +23,22 @@ struct box {
 
 struct keyfile {
 	struct memfile *file;
-	uint8_t secret[STATE_SECRET_LEN];
+	uint8_t secret[MEMFILE_SECRET_LEN];
 };
 
 static size_t make_salt(
     const struct keyfile *, const struct kdf_input *, uint8_t[BOX_SALT_MAX]);
 
 struct keyfile *
-keyfile_new(const char *control_socket, const struct state *state)
+keyfile_new(
+    const char *control_socket, const uint8_t secret[MEMFILE_SECRET_LEN])
 {
 	struct keyfile *file = calloc(1, sizeof(*file));
 
 	if (file == NULL)
 		return NULL;
-	file->file = memfile_new(control_socket, SUFFIX);
-	if (file->file != NULL && state_secret(state, file->secret) == 0)
+	memcpy(file->secret, secret, sizeof(file->secret));
+	if ((file->file = memfile_new(control_socket, SUFFIX)) != NULL)
 		return file;
 	keyfile_free(file);
 	return NULL;

@@ -16,7 +16,7 @@
 #include <stddef.h>
 
 #include "weaved/parent/password/kdf.h"
-#include "weaved/parent/state.h"
+#include "weaved/parent/password/memfile.h"
 
 /* number of keys in the file, one for each password that can be in use */
 #define KEYFILE_BOXES 2
@@ -38,11 +38,10 @@ struct keyfile_entry {
 
 /*
  * The key file is kept in the control socket's directory. Returns NULL if that
- * directory is on a disk instead of in memory, or if the state directory has no
- * secret. All functions accept NULL.
+ * directory is on a disk instead of in memory. All functions accept NULL.
  */
 struct keyfile *keyfile_new(
-    const char *control_socket, const struct state *state);
+    const char *control_socket, const uint8_t secret[MEMFILE_SECRET_LEN]);
 void keyfile_free(struct keyfile *file);
 /*
  * Looks in the file for the key that entry->kdf derives from input. If the key

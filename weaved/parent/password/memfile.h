@@ -8,6 +8,10 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
+
+/* length of the state directory's secret, which encrypts these files, bytes */
+#define MEMFILE_SECRET_LEN 32
 
 struct memfile;
 
