@@ -1,22 +1,40 @@
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/array.h"
 
-#define FIRST 8
+#define FIRST 8 /* elements for which a new array has room */
 
-void *
+bool
 array_reserve(void *items, size_t *size, size_t want, size_t elem, size_t max)
 {
 	size_t room = *size < FIRST ? FIRST : *size;
-	void *moved;
+	void *array;
 
-	if (want > max)
-		return NULL;
-	if (want <= *size && items != NULL)
-		return items;
+	if (want > max || want > SIZE_MAX / 2)
+		return false;
+	memcpy(&array, items, sizeof(array));
+	if (want <= *size && array != NULL)
+		return true;
 	while (room < want)
 		room *= 2;
-	if ((moved = reallocarray(items, room, elem)) != NULL)
-		*size = room;
-	return moved;
+	if ((array = reallocarray(array, room, elem)) == NULL)
+		return false;
+	memcpy(items, &array, sizeof(array));
+	*size = room;
+	return true;
+}
+
+void *
+array_append(void *items, size_t *n, size_t elem, size_t max)
+{
+	size_t size = FIRST;
+	char *array;
+
+	while (size < *n)
+		size *= 2;
+	if (!array_reserve(items, &size, *n + 1, elem, max))
+		return NULL;
+	memcpy(&array, items, sizeof(array));
+	return memset(array + (*n)++ * elem, 0, elem);
 }

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weave-net/addresses.h"
 #include "weave-net/delegate.h"
 #include "weave-net/policy.h"
@@ -302,17 +303,14 @@ static void
 collect(void *arg, const struct ctl_address *row)
 {
 	struct garbage *garbage = arg;
-	struct ctl_address *moved;
+	struct ctl_address *kept;
 
 	if (addresses_keep(garbage->call, row->id))
 		return;
-	moved = reallocarray(garbage->rows, garbage->n + 1, sizeof(*moved));
-	if (moved == NULL) {
+	if ((kept = ARRAY_APPEND(garbage->rows, garbage->n, SIZE_MAX)) == NULL)
 		garbage->full = true;
-		return;
-	}
-	garbage->rows = moved;
-	garbage->rows[garbage->n++] = *row;
+	else
+		*kept = *row;
 }
 
 int

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/client/ctlip.h"
 #include "common/podid.h"
 #include "weavectl/pods.h"
@@ -193,15 +194,12 @@ static void
 keep_namespace(void *arg, const struct ctl_address *row)
 {
 	struct gone *gone = arg;
-	char(*moved)[CTL_IP_ID_MAX];
 
 	if (strncmp(row->id, PODID_NETNS, strlen(PODID_NETNS)) != 0 ||
 	    (gone->n > 0 && strcmp(gone->ids[gone->n - 1], row->id) == 0) ||
-	    (moved = reallocarray(gone->ids, gone->n + 1, sizeof(*moved))) ==
-		NULL)
+	    ARRAY_APPEND(gone->ids, gone->n, SIZE_MAX) == NULL)
 		return;
-	gone->ids = moved;
-	strlcpy(moved[gone->n++], row->id, sizeof(*moved));
+	strlcpy(gone->ids[gone->n - 1], row->id, sizeof(*gone->ids));
 }
 
 static void

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/client/ctlip.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
@@ -56,20 +57,15 @@ is_asked(char *const *ids, const char *id)
 static struct pods_row *
 new_row(struct listing *rows, const char *id)
 {
-	struct pods_row *moved;
+	struct pods_row *row;
 
 	if (!is_asked(rows->ids, id))
 		return NULL;
-	moved = reallocarray(rows->list, rows->n + 1, sizeof(*moved));
-	if (moved == NULL) {
+	if ((row = ARRAY_APPEND(rows->list, rows->n, SIZE_MAX)) == NULL)
 		rows->full = true;
-		return NULL;
-	}
-	rows->list = moved;
-	moved = &rows->list[rows->n++];
-	memset(moved, 0, sizeof(*moved));
-	strlcpy(moved->id, id, sizeof(moved->id));
-	return moved;
+	else
+		strlcpy(row->id, id, sizeof(row->id));
+	return row;
 }
 
 static void

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/output/text.h"
 #include "weavectl/weave_api.h"
 
@@ -50,19 +51,12 @@ static char *
 read_all(int s)
 {
 	size_t len = 0, room = 0;
-	char *text = NULL, *moved;
+	char *text = NULL;
 	ssize_t n = 1;
 
-	while (n > 0 && len < ANSWER_MAX) {
-		if (len + 1 >= room) {
-			room = room == 0 ? 4096 : room * 2;
-			if ((moved = realloc(text, room)) == NULL)
-				break;
-			text = moved;
-		}
+	while (n > 0 && ARRAY_RESERVE(text, room, len + 2, ANSWER_MAX + 1))
 		if ((n = read(s, text + len, room - len - 1)) > 0)
 			len += (size_t)n;
-	}
 	if (n == 0 && text != NULL) {
 		text[len] = '\0';
 		return text;

@@ -19,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/net/netlink.h"
 
 /* Definitions that older C library headers lack. */
@@ -339,20 +340,11 @@ hold(struct nlmsghdr *hdr, void *arg)
 {
 	size_t len = (size_t)NLMSG_ALIGN(hdr->nlmsg_len);
 	struct held *held = arg;
-	size_t room = held->room == 0 ? 16384 : held->room;
 
-	while (room < held->len + len)
-		room *= 2;
-	if (room != held->room) {
-		uint8_t *moved =
-		    room > DUMP_MAX ? NULL : realloc(held->bytes, room);
-
-		if (moved == NULL) {
-			held->full = true;
-			return;
-		}
-		held->bytes = moved;
-		held->room = room;
+	if (!ARRAY_RESERVE(
+		held->bytes, held->room, held->len + len, DUMP_MAX)) {
+		held->full = true;
+		return;
 	}
 	memset(held->bytes + held->len, 0, len);
 	memcpy(held->bytes + held->len, hdr, hdr->nlmsg_len);

@@ -14,6 +14,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/net/announce.h"
 #include "common/net/pod.h"
 
@@ -700,20 +701,17 @@ static void
 keep_port(void *arg, const struct netlink_link *link)
 {
 	struct ports *ports = arg;
-	struct netlink_link *moved;
+	struct netlink_link *kept;
 
 	if (strcmp(link->kind, "veth") != 0 ||
 	    (!is_ours(link) &&
 		(ports->bridge == 0 || link->master != ports->bridge ||
 		    link->nsid == NETLINK_NSID_NONE)))
 		return;
-	moved = reallocarray(ports->links, ports->n + 1, sizeof(*moved));
-	if (moved == NULL) {
+	if ((kept = ARRAY_APPEND(ports->links, ports->n, SIZE_MAX)) == NULL)
 		ports->full = true;
-		return;
-	}
-	ports->links = moved;
-	ports->links[ports->n++] = *link;
+	else
+		*kept = *link;
 }
 
 static void

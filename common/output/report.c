@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/output/report.h"
 
 static bool rows_add(struct rows *, const void *, size_t);
@@ -18,17 +19,12 @@ static int compare_numbers(uint64_t, uint64_t);
 static bool
 rows_add(struct rows *rows, const void *row, size_t len)
 {
-	if (rows->count == rows->room) {
-		size_t room = rows->room == 0 ? 16 : rows->room * 2;
-		void *data = reallocarray(rows->data, room, len);
+	void *added = array_append(&rows->data, &rows->count, len, SIZE_MAX);
 
-		if (data == NULL)
-			return false;
-		rows->data = data;
-		rows->room = room;
-		rows->size = len;
-	}
-	memcpy((char *)rows->data + rows->count++ * len, row, len);
+	if (added == NULL)
+		return false;
+	rows->size = len;
+	memcpy(added, row, len);
 	return true;
 }
 

@@ -16,7 +16,6 @@
 struct rows {
 	void *data;
 	size_t count;
-	size_t room; /* how many rows fit in the allocated data */
 	size_t size; /* size of a row, bytes, or 0 if there are no rows */
 };
 

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
@@ -160,22 +161,20 @@ void
 engine_ipam_handle_in_use(void *arg, struct imsg *imsg)
 {
 	struct imsg_in_use *message = imsg->data;
-	struct ipam_in_use *moved;
+	struct ipam_in_use *item;
 
 	message->id[sizeof(message->id) - 1] = '\0';
 	if (engine_ipam.nin_use == IN_USE_MAX || message->len > 32 ||
 	    !owners_valid_id(message->id))
 		fatal_bug("the parent process sent an invalid item for the "
 			  "list of addresses in use");
-	moved = reallocarray(
-	    engine_ipam.in_use, engine_ipam.nin_use + 1, sizeof(*moved));
-	if (moved == NULL)
+	item =
+	    ARRAY_APPEND(engine_ipam.in_use, engine_ipam.nin_use, IN_USE_MAX);
+	if (item == NULL)
 		fatalx("no memory for IPAM");
-	engine_ipam.in_use = moved;
-	moved += engine_ipam.nin_use++;
-	moved->addr = message->addr;
-	moved->len = message->len;
-	memcpy(moved->id, message->id, sizeof(moved->id));
+	item->addr = message->addr;
+	item->len = message->len;
+	memcpy(item->id, message->id, sizeof(item->id));
 }
 
 static void

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/kube/watch.h"
 
@@ -208,19 +209,11 @@ watcher_append(struct watcher *watcher, const char *data, size_t len)
 {
 	size_t max =
 	    watcher->state == WATCH_LISTING ? WATCH_PAGE_MAX : WATCH_LINE_MAX;
-	size_t room = watcher->room == 0 ? 16384 : watcher->room;
-	char *moved;
 
-	if (len > max - watcher->len)
+	if (len > max - watcher->len ||
+	    !ARRAY_RESERVE(
+		watcher->buf, watcher->room, watcher->len + len, max))
 		return false;
-	while (room < watcher->len + len)
-		room *= 2;
-	if (room != watcher->room) {
-		if ((moved = realloc(watcher->buf, room)) == NULL)
-			return false;
-		watcher->buf = moved;
-		watcher->room = room;
-	}
 	memcpy(watcher->buf + watcher->len, data, len);
 	watcher->len += len;
 	return true;

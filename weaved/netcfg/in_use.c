@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/ctl.h"
 #include "common/log.h"
 #include "common/net/pod.h"
@@ -61,7 +62,7 @@ static void
 keep_port(void *arg, const struct netlink_link *link)
 {
 	struct scan *scan = arg;
-	struct port *moved;
+	struct port *port;
 
 	/* List a pod's port even if somebody has taken it out of the bridge. */
 	if ((link->master != scan->in_use->bridge &&
@@ -69,13 +70,10 @@ keep_port(void *arg, const struct netlink_link *link)
 		    sizeof(POD_ALIAS_PREFIX) - 1) != 0) ||
 	    strcmp(link->name, scan->in_use->tap) == 0)
 		return;
-	moved = reallocarray(scan->ports, scan->nports + 1, sizeof(*moved));
-	if (moved == NULL) {
+	if ((port = ARRAY_APPEND(scan->ports, scan->nports, SIZE_MAX)) == NULL)
 		scan->full = true;
-		return;
-	}
-	scan->ports = moved;
-	scan->ports[scan->nports++] = (struct port){.link = *link};
+	else
+		port->link = *link;
 }
 
 static bool
@@ -146,21 +144,19 @@ static void
 keep_learnt(void *arg, const uint8_t mac[6], int index)
 {
 	struct scan *scan = arg;
-	struct learnt *moved;
+	struct learnt *learnt;
 
 	for (size_t i = 0; i < scan->nports; i++) {
 		if (scan->ports[i].link.index != index ||
 		    !scan->ports[i].hidden)
 			continue;
-		moved = reallocarray(
-		    scan->learnt, scan->nlearnt + 1, sizeof(*moved));
-		if (moved == NULL) {
+		learnt = ARRAY_APPEND(scan->learnt, scan->nlearnt, SIZE_MAX);
+		if (learnt == NULL) {
 			scan->full = true;
 			return;
 		}
-		scan->learnt = moved;
-		scan->learnt[scan->nlearnt].port = &scan->ports[i];
-		memcpy(scan->learnt[scan->nlearnt++].mac, mac, 6);
+		learnt->port = &scan->ports[i];
+		memcpy(learnt->mac, mac, 6);
 	}
 }
 

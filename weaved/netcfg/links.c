@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/addr.h"
 #include "common/log.h"
 #include "common/net/netcheck.h"
@@ -386,14 +387,11 @@ ports_have(const struct ports *ports, int index)
 static bool
 add_port(struct ports *ports, const struct netlink_link *link)
 {
-	struct port *moved =
-	    reallocarray(ports->list, ports->n + 1, sizeof(*moved));
+	struct port *port = ARRAY_APPEND(ports->list, ports->n, SIZE_MAX);
 
-	if (moved == NULL)
-		return false;
-	ports->list = moved;
-	ports->list[ports->n++] = (struct port){link->index, link->hairpin};
-	return true;
+	if (port != NULL)
+		*port = (struct port){link->index, link->hairpin};
+	return port != NULL;
 }
 
 static void

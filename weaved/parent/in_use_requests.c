@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -26,7 +27,7 @@ static struct {
 	 */
 	unsigned asked;
 	struct imsg_in_use *list;
-	size_t n, room;
+	size_t n;
 } request;
 
 static void ask(void);
@@ -38,7 +39,7 @@ clear(void)
 {
 	free(request.list);
 	request.list = NULL;
-	request.n = request.room = 0;
+	request.n = 0;
 }
 
 static void
@@ -90,18 +91,12 @@ in_use_netcfg_ready(void)
 static bool
 keep(const struct imsg_in_use *address)
 {
-	struct imsg_in_use *moved;
+	struct imsg_in_use *kept =
+	    ARRAY_APPEND(request.list, request.n, IN_USE_MAX);
 
-	if (request.n == request.room) {
-		request.room = request.room == 0 ? 64 : 2 * request.room;
-		moved =
-		    reallocarray(request.list, request.room, sizeof(*moved));
-		if (moved == NULL)
-			return false;
-		request.list = moved;
-	}
-	request.list[request.n++] = *address;
-	return true;
+	if (kept != NULL)
+		*kept = *address;
+	return kept != NULL;
 }
 
 void

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/parent/ipam.h"
@@ -69,19 +70,9 @@ incoming_clear(void)
 static bool
 incoming_append(const void *data, size_t len)
 {
-	size_t room = incoming.room == 0 ? IMSG_MAX : incoming.room;
-	uint8_t *moved;
-
-	if (len > IPAM_FILE_MAX - incoming.len)
+	if (!ARRAY_RESERVE(incoming.data, incoming.room, incoming.len + len,
+		IPAM_FILE_MAX))
 		return false;
-	while (room < incoming.len + len)
-		room *= 2;
-	if (room != incoming.room) {
-		if ((moved = realloc(incoming.data, room)) == NULL)
-			return false;
-		incoming.data = moved;
-		incoming.room = room;
-	}
 	memcpy(incoming.data + incoming.len, data, len);
 	incoming.len += len;
 	return true;

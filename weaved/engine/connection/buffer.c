@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/engine/connection/buffer.h"
 
 /*
@@ -24,25 +25,13 @@ buffer_bytes(const struct buffer *buf)
 bool
 buffer_reserve(struct buffer *buf, size_t len)
 {
-	uint8_t *data;
-	size_t size;
-
 	if (buf->start > 0 && buf->size - buf->end < len) {
 		memmove(buf->data, buf->data + buf->start, buffer_len(buf));
 		buf->end -= buf->start;
 		buf->start = 0;
 	}
-	if (buf->size - buf->end >= len)
-		return true;
-	size = buf->size == 0 ? 1024 : buf->size;
-	while (size - buf->end < len)
-		size *= 2;
-	data = realloc(buf->data, size);
-	if (data == NULL)
-		return false;
-	buf->data = data;
-	buf->size = size;
-	return true;
+	return buf->size - buf->end >= len ||
+	    ARRAY_RESERVE(buf->data, buf->size, buf->end + len, SIZE_MAX);
 }
 
 void

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/engine/gob/gob.h"
 
 /* first id for types of ours; lower ids belong to Go's own types */
@@ -33,24 +34,9 @@ gob_encode_free(struct gob_encoder *enc)
 static bool
 reserve(struct gob_encoder *enc, size_t len)
 {
-	size_t size = enc->size == 0 ? 256 : enc->size;
-	uint8_t *data;
-
-	if (enc->failed || len > enc->max - enc->len) {
-		enc->failed = true;
-		return false;
-	}
-	if (len <= enc->size - enc->len)
-		return true;
-	while (size - enc->len < len)
-		size *= 2;
-	if ((data = realloc(enc->data, size)) == NULL) {
-		enc->failed = true;
-		return false;
-	}
-	enc->data = data;
-	enc->size = size;
-	return true;
+	enc->failed = enc->failed || len > enc->max - enc->len ||
+	    !ARRAY_RESERVE(enc->data, enc->size, enc->len + len, enc->max);
+	return !enc->failed;
 }
 
 void

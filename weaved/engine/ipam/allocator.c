@@ -264,12 +264,10 @@ set_nickname(struct ipam *ipam, uint64_t peer, const char *text)
 	struct ipam_nickname *nicknames;
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer) {
-		nicknames = array_reserve(ipam->nicknames,
-		    &ipam->nicknames_size, ipam->nnicknames + 1,
-		    sizeof(*nicknames), MESH_PEERS_MAX);
-		if (nicknames == NULL)
+		if (!ARRAY_RESERVE(ipam->nicknames, ipam->nicknames_size,
+			ipam->nnicknames + 1, MESH_PEERS_MAX))
 			return;
-		ipam->nicknames = nicknames;
+		nicknames = ipam->nicknames;
 		memmove(nicknames + i + 1, nicknames + i,
 		    (ipam->nnicknames++ - i) * sizeof(*nicknames));
 		memset(&nicknames[i], 0, sizeof(nicknames[i]));
@@ -478,15 +476,11 @@ ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast)
 	for (i = 0; i < ipam->nannouncements; i++)
 		if (list[i].peer == peer && list[i].broadcast == broadcast)
 			break;
-	if (i == ipam->nannouncements) {
-		list = array_reserve(list, &ipam->announcements_size, i + 1,
-		    sizeof(*list), (size_t)2 * MESH_PEERS_MAX);
-		if (list == NULL)
-			return;
-		ipam->announcements = list;
-		ipam->nannouncements++;
-	}
-	list[i] = (struct announcement){peer, ipam->generation, broadcast};
+	if (i < ipam->nannouncements ||
+	    ARRAY_APPEND(ipam->announcements, ipam->nannouncements,
+		(size_t)2 * MESH_PEERS_MAX) != NULL)
+		ipam->announcements[i] =
+		    (struct announcement){peer, ipam->generation, broadcast};
 }
 
 static void

@@ -146,7 +146,7 @@ struct ipam {
 	 */
 	struct gob_encoder unpublished;
 	struct announcement *announcements;
-	size_t nannouncements, announcements_size;
+	size_t nannouncements;
 
 	struct conflict conflicts[CONFLICTS_MAX];
 	struct log_limit log_bad;

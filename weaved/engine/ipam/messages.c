@@ -178,16 +178,14 @@ read_entries(struct gob_decoder *dec, const struct gob_ref *ref, void *ring)
 static bool
 read_nickname(struct gob_decoder *dec, struct ipam_state *state)
 {
-	struct ipam_nickname *nicknames, *nickname;
+	struct ipam_nickname *nickname;
 	const uint8_t *text;
 	size_t len;
 
-	nicknames = array_reserve(state->nicknames, &state->nicknames_size,
-	    state->nnicknames + 1, sizeof(*nicknames), MESH_PEERS_MAX);
-	if (nicknames == NULL)
+	if (!ARRAY_RESERVE(state->nicknames, state->nicknames_size,
+		state->nnicknames + 1, MESH_PEERS_MAX))
 		return gob_decode_refuse(dec, "too many peers have nicknames");
-	state->nicknames = nicknames;
-	nickname = &nicknames[state->nnicknames++];
+	nickname = &state->nicknames[state->nnicknames++];
 	memset(nickname, 0, sizeof(*nickname));
 	if (!read_name(dec, &nickname->peer) ||
 	    !gob_decode_bytes(dec, &text, &len))

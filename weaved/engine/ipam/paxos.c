@@ -83,28 +83,18 @@ paxos_table_free(struct paxos_table *table)
 struct paxos_claims *
 paxos_table_append(struct paxos_table *table)
 {
-	struct paxos_claims *claims;
-
-	claims = array_reserve(table->claims, &table->size, table->n + 1,
-	    sizeof(*claims), PAXOS_NODES_MAX);
-	if (claims == NULL)
+	if (!ARRAY_RESERVE(
+		table->claims, table->size, table->n + 1, PAXOS_NODES_MAX))
 		return NULL;
-	table->claims = claims;
-	claims += table->n++;
-	memset(claims, 0, sizeof(*claims));
-	return claims;
+	return memset(&table->claims[table->n++], 0, sizeof(*table->claims));
 }
 
 bool
 paxos_claims_append(struct paxos_claims *claims, uint64_t name)
 {
-	uint64_t *value;
-
-	value = array_reserve(claims->value, &claims->value_size,
-	    claims->nvalue + 1, sizeof(*value), PAXOS_NODES_MAX);
-	if (value == NULL)
+	if (!ARRAY_RESERVE(claims->value, claims->value_size,
+		claims->nvalue + 1, PAXOS_NODES_MAX))
 		return false;
-	claims->value = value;
 	claims->value[claims->nvalue++] = name;
 	return true;
 }
@@ -190,15 +180,12 @@ paxos_propose(struct paxos *paxos)
 static bool
 accept_value(struct paxos_claims *own, const struct paxos_claims *other)
 {
-	uint64_t *value;
-
 	if (other->nvalue > 0) {
-		value = array_reserve(own->value, &own->value_size,
-		    other->nvalue, sizeof(*value), PAXOS_NODES_MAX);
-		if (value == NULL)
+		if (!ARRAY_RESERVE(own->value, own->value_size, other->nvalue,
+			PAXOS_NODES_MAX))
 			return false;
-		own->value = value;
-		memmove(value, other->value, other->nvalue * sizeof(*value));
+		memmove(own->value, other->value,
+		    other->nvalue * sizeof(*own->value));
 	}
 	own->nvalue = other->nvalue;
 	own->origin = other->origin;

@@ -105,14 +105,7 @@ ring_free(struct ring *ring)
 static bool
 reserve(struct ring *ring, size_t want)
 {
-	struct ring_entry *entries;
-
-	entries = array_reserve(ring->entries, &ring->size, want,
-	    sizeof(*entries), RING_ENTRIES_MAX);
-	if (entries == NULL)
-		return false;
-	ring->entries = entries;
-	return true;
+	return ARRAY_RESERVE(ring->entries, ring->size, want, RING_ENTRIES_MAX);
 }
 
 bool
@@ -127,13 +120,9 @@ ring_append(struct ring *ring, const struct ring_entry *entry)
 bool
 ring_append_seed(struct ring *ring, uint64_t peer)
 {
-	uint64_t *seeds;
-
-	seeds = array_reserve(ring->seeds, &ring->seeds_size, ring->nseeds + 1,
-	    sizeof(*seeds), RING_SEEDS_MAX);
-	if (seeds == NULL)
+	if (!ARRAY_RESERVE(ring->seeds, ring->seeds_size, ring->nseeds + 1,
+		RING_SEEDS_MAX))
 		return false;
-	ring->seeds = seeds;
 	ring->seeds[ring->nseeds++] = peer;
 	return true;
 }

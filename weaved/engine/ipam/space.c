@@ -24,14 +24,7 @@ static bool choose_block(
 static bool
 list_reserve(struct range_list *list, size_t want)
 {
-	struct ip_range *items;
-
-	items = array_reserve(
-	    list->items, &list->size, want, sizeof(*items), SPACE_RANGES_MAX);
-	if (items == NULL)
-		return false;
-	list->items = items;
-	return true;
+	return ARRAY_RESERVE(list->items, list->size, want, SPACE_RANGES_MAX);
 }
 
 static bool

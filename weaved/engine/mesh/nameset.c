@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/engine/mesh/nameset.h"
 
 static size_t
@@ -21,21 +22,11 @@ nameset_place(const struct nameset *set, uint64_t name)
 void
 nameset_add(struct nameset *set, uint64_t name)
 {
-	uint64_t *names;
-	size_t at;
+	size_t at = nameset_place(set, name);
 
-	at = nameset_place(set, name);
-	if (at < set->count && set->names[at] == name)
+	if ((at < set->count && set->names[at] == name) ||
+	    !ARRAY_RESERVE(set->names, set->size, set->count + 1, SIZE_MAX))
 		return;
-	if (set->count == set->size) {
-		size_t size = set->size == 0 ? 8 : set->size * 2;
-
-		names = reallocarray(set->names, size, sizeof(*names));
-		if (names == NULL)
-			return;
-		set->names = names;
-		set->size = size;
-	}
 	memmove(set->names + at + 1, set->names + at,
 	    (set->count - at) * sizeof(*set->names));
 	set->names[at] = name;

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/sort.h"
+
 #define HEADER 30 /* bytes of a test frame before the session number */
 #define DRAIN_MS 300 /* ms to wait for the last echoes */
 #define PING_MS 10 /* ms between frames while there is no load */
@@ -106,7 +108,7 @@ static struct bench_session *bench_session(
     struct bench *, uint64_t, uint64_t, uint64_t);
 static void bench_data(
     struct bench *, uint64_t, const struct bench_frame *, size_t, uint64_t);
-static void samples_sort(struct bench_samples *);
+static int samples_compare(const void *, const void *);
 static uint32_t samples_part(struct bench_samples *, unsigned);
 
 static void
@@ -436,24 +438,12 @@ bench_receive(struct bench *bench, uint64_t peer, const uint8_t *data,
  * Results.
  */
 
-/*
- * A Shell sort, because qsort(3) may need system calls that the sandbox
- * forbids.
- */
-static void
-samples_sort(struct bench_samples *samples)
+static int
+samples_compare(const void *a, const void *b)
 {
-	uint32_t *us = samples->us, value;
-	size_t j;
+	const uint32_t *x = a, *y = b;
 
-	for (size_t gap = SAMPLES_MAX / 2; gap > 0; gap /= 2) {
-		for (size_t i = gap; i < samples->count; i++) {
-			value = us[i];
-			for (j = i; j >= gap && us[j - gap] > value; j -= gap)
-				us[j] = us[j - gap];
-			us[j] = value;
-		}
-	}
+	return (*x > *y) - (*x < *y);
 }
 
 /* Returns this percentile of the samples. */
@@ -462,7 +452,8 @@ samples_part(struct bench_samples *samples, unsigned percent)
 {
 	if (samples->count == 0)
 		return 0;
-	samples_sort(samples);
+	sort_array(
+	    samples->us, samples->count, sizeof(*samples->us), samples_compare);
 	return samples->us[(samples->count - 1) * percent / 100];
 }
 

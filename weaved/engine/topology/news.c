@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/sort.h"
 #include "weaved/engine/topology/news.h"
 
@@ -42,11 +43,7 @@
  * asks for what it lacks, and so gets it once and not from all its neighbours.
  */
 #define CHANGES_MAX 8
-/*
- * For each neighbour, we list which records it has and we lack. The list has
- * room for WANTS_FIRST entries at first, and grows up to WANTS_MAX entries.
- */
-#define WANTS_FIRST 8
+/* Most records of which we note that one neighbour has them and we do not. */
 #define WANTS_MAX 512
 
 _Static_assert(TOPOLOGY_ADDR_MAX - 1 <= STATE_LENGTH, "length of an address");
@@ -76,7 +73,6 @@ struct merging {
 	uint64_t from;
 	struct topology_record *records;
 	size_t count;
-	size_t size;
 	size_t nconns; /* number of connections in all records */
 	struct news_wants *wants;
 };
@@ -110,7 +106,6 @@ static bool is_same(
     struct topology *, const struct topology_peer *, const struct news_entry *);
 static bool lacks(
     struct topology *, const struct topology_peer *, const struct news_entry *);
-static bool wants_grow(struct news_wants *);
 static void want(struct merging *, const struct news_entry *);
 static bool add_record(struct merging *, struct topology_record *);
 static bool conns_new(
@@ -435,29 +430,14 @@ lacks(struct topology *topo, const struct topology_peer *peer,
 	return entry->uid >= peer->uid && !is_same(topo, peer, entry);
 }
 
-static bool
-wants_grow(struct news_wants *wants)
-{
-	size_t size = wants->size == 0 ? WANTS_FIRST : wants->size * 2;
-	struct news_entry *list;
-
-	if (size > WANTS_MAX)
-		return false;
-	list = reallocarray(wants->list, size, sizeof(*list));
-	if (list == NULL)
-		return false;
-	wants->list = list;
-	wants->size = size;
-	return true;
-}
-
 /* Notes that the neighbour has a record that we lack. */
 static void
 want(struct merging *merging, const struct news_entry *entry)
 {
 	struct news_wants *wants = merging->wants;
 
-	if (wants->count < wants->size || wants_grow(wants))
+	if (ARRAY_RESERVE(
+		wants->list, wants->size, wants->count + 1, WANTS_MAX))
 		wants->list[wants->count++] = *entry;
 	else
 		wants->more = true;
@@ -490,20 +470,11 @@ news_wants_free(struct news_wants *wants)
 static bool
 add_record(struct merging *merging, struct topology_record *record)
 {
-	struct topology_record *records;
-	size_t size = merging->size == 0 ? 16 : merging->size * 2;
-
-	if (merging->count == merging->size) {
-		records =
-		    reallocarray(merging->records, size, sizeof(*records));
-		if (records == NULL) {
-			merging->in.error = "out of memory";
-			return false;
-		}
-		merging->records = records;
-		merging->size = size;
+	if (ARRAY_APPEND(merging->records, merging->count, SIZE_MAX) == NULL) {
+		merging->in.error = "out of memory";
+		return false;
 	}
-	merging->records[merging->count++] = *record;
+	merging->records[merging->count - 1] = *record;
 	record->conns = NULL;
 	return true;
 }

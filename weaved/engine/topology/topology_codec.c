@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "common/sort.h"
 #include "weaved/engine/topology/topology.h"
 
@@ -38,7 +39,6 @@ struct reading {
 	struct gob_decoder dec;
 	struct topology_record *records;
 	size_t count;
-	size_t size;
 	size_t nconns; /* number of connections in all records */
 };
 
@@ -121,25 +121,12 @@ conns_sort(struct topology_record *record)
 static struct topology_record *
 record_new(struct reading *reading)
 {
-	struct topology_record *records;
+	struct topology_record *record = ARRAY_APPEND(
+	    reading->records, reading->count, TOPOLOGY_RECORDS_MAX);
 
-	if (reading->count == TOPOLOGY_RECORDS_MAX)
-		return NULL;
-	if (reading->count == reading->size) {
-		size_t size = reading->size == 0 ? 16 : reading->size * 2;
-
-		records =
-		    reallocarray(reading->records, size, sizeof(*records));
-		if (records == NULL) {
-			gob_decode_refuse(&reading->dec, "out of memory");
-			return NULL;
-		}
-		reading->records = records;
-		reading->size = size;
-	}
-	records = &reading->records[reading->count++];
-	memset(records, 0, sizeof(*records));
-	return records;
+	if (record == NULL && reading->count < TOPOLOGY_RECORDS_MAX)
+		gob_decode_refuse(&reading->dec, "out of memory");
+	return record;
 }
 
 /*
@@ -182,7 +169,7 @@ topology_decode(const uint8_t *data, size_t len,
 		return false;
 	}
 	reading.records = NULL;
-	reading.count = reading.size = reading.nconns = 0;
+	reading.count = reading.nconns = 0;
 	gob_decode_init(&reading.dec, data, len);
 	decode_all(&reading);
 	if (reading.dec.error != NULL) {

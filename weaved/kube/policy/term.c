@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/kube/policy/term.h"
 
 #define BUCKETS_MIN 256 /* least number of buckets; must be a power of two */
@@ -18,7 +19,6 @@ static size_t content_len(const struct term *);
 static uint32_t content_hash(const struct terms *, const struct term *);
 static void terms_grow(struct terms *);
 static struct term *terms_enter(struct terms *, struct term *);
-static bool make_room(void **, size_t *, size_t, size_t);
 static int compare_parts(const void *, const void *);
 
 struct terms *
@@ -174,50 +174,27 @@ term_string(const struct term *term)
 	return term_data(term);
 }
 
-/* Makes the array large enough for n elements of "size" bytes each. */
-static bool
-make_room(void **array, size_t *room, size_t n, size_t size)
-{
-	size_t more = *room == 0 ? 16 : *room;
-	void *moved;
-
-	while (more < n)
-		more *= 2;
-	if (more == *room)
-		return true;
-	if ((moved = reallocarray(*array, more, size)) == NULL)
-		return false;
-	*array = moved;
-	*room = more;
-	return true;
-}
-
 void
 draft_add(struct draft *draft, struct term *part)
 {
-	void *parts = draft->parts;
-
 	if (part == NULL ||
-	    !make_room(&parts, &draft->parts_room, draft->nparts + 1,
-		sizeof(void *))) {
+	    !array_reserve(&draft->parts, &draft->parts_room, draft->nparts + 1,
+		sizeof(void *), SIZE_MAX)) {
 		term_drop(draft->terms, part);
 		draft->failed = true;
 		return;
 	}
-	draft->parts = parts;
 	draft->parts[draft->nparts++] = part;
 }
 
 void
 draft_add_data(struct draft *draft, const void *data, size_t len)
 {
-	void *all = draft->data;
-
-	if (!make_room(&all, &draft->data_room, draft->len + len, 1)) {
+	if (!ARRAY_RESERVE(
+		draft->data, draft->data_room, draft->len + len, SIZE_MAX)) {
 		draft->failed = true;
 		return;
 	}
-	draft->data = all;
 	memcpy(draft->data + draft->len, data, len);
 	draft->len += len;
 }

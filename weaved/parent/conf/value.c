@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/array.h"
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "weaved/parent/conf/key.h"
@@ -610,7 +611,7 @@ static bool
 peers_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	char **peers;
+	char *peer;
 
 	if (!peer_check(text, cause))
 		return false;
@@ -619,13 +620,12 @@ peers_parse(const struct conf_key *key, struct conf *conf, const char *text,
 			return true;
 	if (conf->npeers == CONF_PEERS_MAX)
 		return conf_cause(cause, "more than %u peers", CONF_PEERS_MAX);
-	peers = reallocarray(conf->peers, conf->npeers + 1, sizeof(*peers));
-	if (peers == NULL)
+	if ((peer = strdup(text)) == NULL ||
+	    ARRAY_APPEND(conf->peers, conf->npeers, CONF_PEERS_MAX) == NULL) {
+		free(peer);
 		return conf_cause(cause, "out of memory");
-	conf->peers = peers;
-	if ((peers[conf->npeers] = strdup(text)) == NULL)
-		return conf_cause(cause, "out of memory");
-	conf->npeers++;
+	}
+	conf->peers[conf->npeers - 1] = peer;
 	return true;
 }
 

@@ -1,0 +1,49 @@
+/* Tests common/array.c, arrays that grow by doubling. */
+#include <atf-c.h>
+#include <malloc.h>
+#include <stdlib.h>
+
+#include "common/array.h"
+
+/* The array grows, shrinks by its count, and grows again up to its limit. */
+ATF_TC_WITHOUT_HEAD(append);
+ATF_TC_BODY(append, tc)
+{
+	static const size_t ends[] = {100, 1000};
+	size_t *items = NULL, *item, n = 0;
+
+	for (size_t round = 0; round < 2; round++) {
+		n /= 3;
+		while ((item = ARRAY_APPEND(items, n, ends[round])) != NULL) {
+			ATF_REQUIRE(
+			    malloc_usable_size(items) >= n * sizeof(*items));
+			ATF_REQUIRE_EQ(0, *item);
+			*item = n;
+		}
+		ATF_REQUIRE_EQ(ends[round], n);
+		for (size_t i = 0; i < n; i++)
+			ATF_REQUIRE_EQ(i + 1, items[i]);
+	}
+	free(items);
+}
+
+ATF_TC_WITHOUT_HEAD(reserve);
+ATF_TC_BODY(reserve, tc)
+{
+	uint64_t *items = NULL;
+	size_t size = 0;
+
+	ATF_REQUIRE(ARRAY_RESERVE(items, size, 0, 10) && items != NULL);
+	ATF_REQUIRE(ARRAY_RESERVE(items, size, 100, 100));
+	ATF_CHECK(!ARRAY_RESERVE(items, size, 101, 100));
+	ATF_CHECK(!ARRAY_RESERVE(items, size, SIZE_MAX, SIZE_MAX));
+	ATF_CHECK(size == 128 && items != NULL);
+	free(items);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, append);
+	ATF_TP_ADD_TC(tp, reserve);
+	return atf_no_error();
+}
