@@ -69,7 +69,6 @@ enum imsg_type {
 	IMSG_FAST_TABLE, /* no data, fd: memory that holds a struct fast */
 	/* no data, fd: TAP for the frames that the fast path leaves to it */
 	IMSG_FAST_MISS,
-	IMSG_PROCESS, /* struct ctl_process, hdr.id: enum proc_id */
 	/*
 	 * struct imsg_log_lines: how many lines the log has now. After several
 	 * new lines the engine logs the mesh's state again, to keep it among
@@ -199,7 +198,6 @@ enum imsg_type {
 	/* from kube to the parent */
 	IMSG_KUBE_ACCOUNT, /* no data: open the service account's files again */
 	IMSG_KUBE_MEMBER, /* struct imsg_kube_member */
-	IMSG_POLICIES, /* struct ctl_netpol: state of the network policies */
 
 	/* from the parent to http */
 	IMSG_HTTP_LISTEN, /* struct imsg_http, fd: listening socket */
@@ -236,8 +234,16 @@ enum imsg_type {
 	IMSG_POD, /* struct ctl_pod */
 	IMSG_DENIED, /* no data */
 
+	/* The status: control asks each process for its own part. */
+	IMSG_STATUS, /* no data; to the parent and to kube */
+	/* struct imsg_host_status: from the parent, after IMSG_HOST_WARNINGs */
+	IMSG_HOST_STATUS,
+	IMSG_POLICIES, /* struct ctl_netpol: from kube */
+	/* struct imsg_mesh_status: begins the engine's answer to IMSG_SHOW */
+	IMSG_MESH_STATUS,
+
 	/*
-	 * The answer to each request of control: any number of rows and the
+	 * The answer to other requests of control: any number of rows and the
 	 * end, with hdr.id as in the request.
 	 */
 	IMSG_ROW, /* uint32: type of the row (ctl.h), then the row */
@@ -299,9 +305,24 @@ struct imsg_conf {
 	uint8_t fast_always;
 	char bridge[16];
 	char tap[16];
+};
+
+struct imsg_host_status {
+	struct imsg_conf conf;
+	/* the name is empty if the configuration does not need the process */
+	struct ctl_process processes[PROC_MAX];
 	char password_source[CTL_TEXT_MAX];
 	/* the passwords in use; in unused entries, "source" is empty */
 	struct ctl_password passwords[2];
+	uint32_t policies; /* 1 if network policies have to be enforced */
+	uint32_t ntrusted;
+	struct ctl_subnet trusted[SUBNETS_MAX];
+};
+
+struct imsg_mesh_status {
+	/* control replaces the fields about version, password and warnings */
+	struct ctl_status status;
+	uint64_t aegis; /* 1 if AEGIS-256 is allowed and works on this CPU */
 };
 
 struct imsg_subnet {

@@ -19,6 +19,7 @@
 #include "common/log.h"
 #include "version.h"
 #include "weaved/control/clients.h"
+#include "weaved/control/status.h"
 #include "weaved/weaved.h"
 
 #define ASKED_MAX 64
@@ -72,7 +73,7 @@ static void row_send(struct world *, uint32_t);
 
 static const struct clients_ops ops = {
     .watch = world_watch, .distrust = world_distrust, .ask = world_ask};
-static const struct ctl_show show = {.parts = CTL_SHOW_ALL};
+static const struct ctl_show show = {.parts = CTL_SHOW_TARGETS};
 
 static void
 world_open(struct world *world)
@@ -961,8 +962,104 @@ ATF_TC_BODY(servers, tc)
 	clients_free(world.clients);
 }
 
+/* Reads the rows of an answer up to the first one of this type. */
+static const void *
+peer_row(struct world *world, struct peer *peer, uint32_t type)
+{
+	world_run(world);
+	do
+		ATF_REQUIRE_MSG(peer_get(peer), "no row of type %u", type);
+	while (peer->imsg.hdr.type != type);
+	return peer->imsg.data;
+}
+
+/*
+ * The parent and kube are asked once for all clients, and the engine after
+ * them. What the engine says about their parts does not count.
+ */
+ATF_TC_WITHOUT_HEAD(status_parts);
+ATF_TC_BODY(status_parts, tc)
+{
+	static const struct imsg_host_status host = {.policies = 1,
+	    .processes[PROC_KUBE] = {.name = "kube", .sandbox = "none"}};
+	const struct imsg_mesh_status mesh = {
+	    {.peers = 7, .encryption = 1, .warning = "forged"}};
+	const struct ctl_netpol policies = {.state = CTL_NETPOL_REFUSED};
+	const struct ctl_show ask = {CTL_SHOW_STATUS};
+	const struct {
+		uint32_t type;
+		struct ctl_process row;
+	} forged = {CTL_PROCESS};
+	const struct ctl_status *status;
+	const struct ctl_process *process;
+	const struct ctl_netpol *netpol;
+	struct peer peers[2];
+	struct world world;
+
+	world_open(&world);
+	for (size_t i = 0; i < 2; i++) {
+		peers[i] = peer_ready(&world, 1000);
+		peer_send(&peers[i], CTL_SHOW, 5, &ask, sizeof(ask));
+		world_run(&world);
+	}
+	status_set_host(clients_status(world.clients), &host);
+	clients_tick(world.clients, world.now);
+	ATF_REQUIRE_EQ(2, world.nasked);
+	ATF_CHECK_EQ(CLIENTS_PARENT, world.asked[0].server);
+	ATF_CHECK_EQ(CLIENTS_POLICIES, world.asked[1].server);
+	status_set_policies(clients_status(world.clients), &policies);
+	clients_tick(world.clients, world.now);
+	ATF_REQUIRE_EQ(4, world.nasked);
+	for (size_t i = 2; i < 4; i++)
+		ATF_CHECK(clients_mesh_status(
+		    world.clients, world.asked[i].id, &mesh, world.now));
+	ATF_CHECK(!clients_row(world.clients, CLIENTS_ENGINE, world.asked[2].id,
+	    &forged, sizeof(forged), world.now));
+	for (size_t i = 0; i < 2; i++) {
+		status = peer_row(&world, &peers[i], CTL_STATUS);
+		ATF_CHECK(status->peers == 7 && !status->encryption);
+		ATF_CHECK_STREQ("", status->warning);
+		process = peer_row(&world, &peers[i], CTL_PROCESS);
+		ATF_CHECK_STREQ("none", process->sandbox);
+		netpol = peer_row(&world, &peers[i], CTL_NETPOL);
+		ATF_CHECK_EQ(CTL_NETPOL_REFUSED, netpol->state);
+		imsgbuf_free(peers[i].buf);
+	}
+	clients_free(world.clients);
+}
+
+/* Processes that do not answer delay only the first request. */
+ATF_TC_WITHOUT_HEAD(status_late);
+ATF_TC_BODY(status_late, tc)
+{
+	const struct ctl_show ask = {CTL_SHOW_STATUS};
+	struct peer first, second;
+	struct world world;
+
+	world_open(&world);
+	first = peer_ready(&world, 0);
+	second = peer_ready(&world, 0);
+	peer_send(&first, CTL_SHOW, 5, &ask, sizeof(ask));
+	world_run(&world);
+	ATF_CHECK_EQ(
+	    world.now + STATUS_WAIT_MS, clients_tick(world.clients, world.now));
+	ATF_CHECK_EQ(2, world.nasked);
+	world.now += STATUS_WAIT_MS;
+	clients_tick(world.clients, world.now);
+	peer_send(&second, CTL_SHOW, 5, &ask, sizeof(ask));
+	world_run(&world);
+	ATF_REQUIRE_EQ(4, world.nasked);
+	ATF_CHECK_EQ(IMSG_SHOW, world.asked[2].type);
+	ATF_CHECK_EQ(IMSG_SHOW, world.asked[3].type);
+	imsgbuf_free(first.buf);
+	imsgbuf_free(second.buf);
+	clients_free(world.clients);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, status_parts);
+	ATF_TP_ADD_TC(tp, status_late);
 	ATF_TP_ADD_TC(tp, rights);
 	ATF_TP_ADD_TC(tp, ids);
 	ATF_TP_ADD_TC(tp, new_ids);

@@ -11,6 +11,8 @@
 #include "common/log.h"
 #include "version.h"
 #include "weaved/control/clients.h"
+#include "weaved/control/rights.h"
+#include "weaved/control/status.h"
 #include "weaved/weaved.h"
 
 /*
@@ -53,6 +55,9 @@ struct client {
 	/* our id for the client's present request, or 0 if there is none */
 	uint32_t id;
 	enum clients_server server; /* process that handles this request */
+	uint32_t parts; /* what this request shows, if it is a CTL_SHOW */
+	bool
+	    gathering; /* the request waits for the parent's and kube's parts */
 	struct request requests[CLIENTS_REQUESTS_MAX];
 	size_t nrequests; /* waiting requests; the first may be in progress */
 	TAILQ_HEAD(, answer) out;
@@ -72,30 +77,18 @@ struct clients {
 	 */
 	size_t others_bytes;
 	struct log_limit limit;
+	struct status status;
 	/* the last two slots are for the processes http and kube */
 	struct client slots[CLIENTS_SLOTS];
 };
 
-/* Returns what is wrong with the data of a request, or CAUSE_NONE. */
-typedef enum cause request_check(const void *data);
-
-struct request_kind {
-	uint32_t type; /* enum ctl_type */
-	unsigned who; /* enum clients_who: which clients may make the request */
-	enum clients_server server;
-	/*
-	 * enum imsg_type: the control process passes the request on to "server"
-	 * as a message of this type
-	 */
-	uint32_t relayed;
-	request_check *check;
-	const char *action;
+/* Where client_emit() sends a row. */
+struct receiver {
+	struct clients *clients;
+	struct client *client;
+	uint64_t now;
 };
 
-static request_check check_show, check_target, check_log_level, check_ip,
-    check_claim, check_bench, check_expose, check_hide, check_rotate,
-    check_explain, check_pod;
-static const struct request_kind *request_find(uint32_t, enum clients_who);
 static struct client *client_by_id(
     struct clients *, enum clients_server, uint32_t);
 static unsigned client_slot(const struct clients *, const struct client *);
@@ -117,206 +110,11 @@ static bool client_fill(struct clients *, struct client *);
 static const char *client_hello(
     struct clients *, struct client *, const struct imsg *, uint64_t);
 static const char *client_request(struct client *, const struct imsg *);
+static bool client_gathers(struct clients *, struct client *, uint64_t);
+static status_emit client_emit;
 static void client_next(struct clients *, struct client *, uint64_t);
 static void client_start(struct clients *, struct client *, struct reason *);
 static enum clients_server row_server(uint32_t);
-
-/*
- * Who may do what: each request, the clients that may make it, and the process
- * that handles it.
- */
-static const struct request_kind kinds[] = {
-    {CTL_SHOW, CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_HTTP | CLIENTS_KUBE,
-	CLIENTS_ENGINE, IMSG_SHOW, check_show, "show"},
-    {CTL_CONNECT, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_CONNECT, check_target,
-	"connect peers"},
-    {CTL_FORGET, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_FORGET, check_target,
-	"forget peers"},
-    {CTL_CONNECT, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_ADD, check_target,
-	"report nodes"},
-    {CTL_FORGET, CLIENTS_KUBE, CLIENTS_PARENT, IMSG_NODE_REMOVE, check_target,
-	"report nodes"},
-    {CTL_RELOAD, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_RELOAD, NULL,
-	"reload the configuration"},
-    {CTL_LOG_LEVEL, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_SET_LOG_LEVEL,
-	check_log_level, "set the log level"},
-    {CTL_IP_ALLOCATE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_IP_ALLOCATE, check_ip,
-	"allocate addresses"},
-    {CTL_IP_CLAIM, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_IP_CLAIM, check_claim,
-	"claim addresses"},
-    {CTL_IP_RELEASE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_IP_RELEASE, check_ip,
-	"release addresses"},
-    {CTL_RMPEER, CLIENTS_ROOT | CLIENTS_KUBE, CLIENTS_ENGINE, IMSG_RMPEER,
-	check_target, "remove peers"},
-    {CTL_RESET, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_RESET, NULL,
-	"give the addresses away"},
-    {CTL_BENCH, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_BENCH, check_bench,
-	"measure paths"},
-    {CTL_EXPOSE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_EXPOSE, check_expose,
-	"expose the host"},
-    {CTL_HIDE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_HIDE, check_hide,
-	"hide the host"},
-    {CTL_ERASE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_ERASE, NULL,
-	"remove what weaved made"},
-    {CTL_ROTATE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_ROTATE, check_rotate,
-	"rotate the password"},
-    {CTL_POD_CLOSE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_POD_CLOSE, NULL,
-	"attach pods"},
-    {CTL_EXPLAIN, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_EXPLAIN, check_explain,
-	"ask about network policies"},
-    {CTL_POD, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_POD, check_pod,
-	"report pods"},
-    {CTL_DENIED, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_DENIED, NULL,
-	"list refused connections"},
-};
-
-static enum cause
-check_show(const void *data)
-{
-	const struct ctl_show *show = data;
-
-	if ((show->parts & CTL_SHOW_PARTS) == 0 ||
-	    (show->parts & ~(CTL_SHOW_PARTS | CTL_SHOW_TEST)) != 0)
-		return CAUSE_NO_PART;
-	return CAUSE_NONE;
-}
-
-static enum cause
-check_target(const void *data)
-{
-	const char *address = data;
-
-	if (*address == '\0')
-		return CAUSE_ADDRESS_EMPTY;
-	for (; *address != '\0'; address++)
-		if (*address <= ' ' || *address > '~')
-			return CAUSE_ADDRESS_CHARACTERS;
-	return CAUSE_NONE;
-}
-
-static enum cause
-check_log_level(const void *data)
-{
-	const struct ctl_log_level *message = data;
-
-	return message->level > LOGLEVEL_ERROR ? CAUSE_NO_LOG_LEVEL
-					       : CAUSE_NONE;
-}
-
-static enum cause
-check_ip(const void *data)
-{
-	const struct ctl_ip *message = data;
-
-	if (message->id[0] == '\0')
-		return CAUSE_ID_EMPTY;
-	for (const char *id = message->id; *id != '\0'; id++)
-		if (*id <= ' ' || *id > '~')
-			return CAUSE_ID_CHARACTERS;
-	if (message->len > 32)
-		return CAUSE_PREFIX_LENGTH;
-	if (message->wait == 0 || message->wait > CTL_IP_WAIT_MAX)
-		return CAUSE_WAIT_RANGE;
-	return CAUSE_NONE;
-}
-
-static enum cause
-check_claim(const void *data)
-{
-	const struct ctl_ip *message = data;
-
-	if (message->addr == 0 || message->len == 0)
-		return CAUSE_CLAIM_NOTHING;
-	return check_ip(data);
-}
-
-static enum cause
-check_bench(const void *data)
-{
-	const struct ctl_bench *message = data;
-	enum cause cause = check_target(data);
-
-	if (cause != CAUSE_NONE)
-		return cause;
-	if (message->seconds == 0 || message->seconds > CTL_BENCH_SECONDS_MAX)
-		return CAUSE_BENCH_SECONDS;
-	if (message->mbits == 0 || message->mbits > CTL_BENCH_MBITS_MAX)
-		return CAUSE_BENCH_RATE;
-	return CAUSE_NONE;
-}
-
-static enum cause
-check_expose(const void *data)
-{
-	return ctl_expose_ok(data) ? CAUSE_NONE : CAUSE_NOT_FOR_HOSTS;
-}
-
-static enum cause
-check_hide(const void *data)
-{
-	const struct ctl_expose *message = data;
-
-	return message->addr == 0 ? CAUSE_NONE : check_expose(data);
-}
-
-static enum cause
-check_rotate(const void *data)
-{
-	const struct ctl_rotate *message = data;
-
-	if (message->action >= CTL_ROTATE_ACTION_MAX ||
-	    (message->action == CTL_ROTATE_RUN && message->mesh == 0))
-		return CAUSE_NO_ROTATION_STEP;
-	if (message->hardened > 1)
-		return CAUSE_NO_SUCH_PASSWORD;
-	if (message->length > CTL_PASSWORD_MAX)
-		return CAUSE_PASSWORD_LENGTH;
-	return CAUSE_NONE;
-}
-
-static enum cause
-check_explain(const void *data)
-{
-	const struct ctl_explain *message = data;
-
-	return check_target(message->client) != CAUSE_NONE ||
-		check_target(message->server) != CAUSE_NONE ||
-		(message->port != 0 && message->protocol == 0)
-	    ? CAUSE_POD_SYNTAX
-	    : CAUSE_NONE;
-}
-
-static enum cause
-check_pod(const void *data)
-{
-	const struct ctl_pod *message = data;
-
-	return message->addr == 0 || message->gone > 1 ||
-		check_target(message->namespace) != CAUSE_NONE ||
-		check_target(message->name) != CAUSE_NONE
-	    ? CAUSE_POD_SYNTAX
-	    : CAUSE_NONE;
-}
-
-/*
- * Finds the entry in "kinds" for a request of this type from this client. If
- * only other clients are allowed to make such a request, returns their entry,
- * so that the error message can name the denied action. Returns NULL if the
- * type is unknown.
- */
-static const struct request_kind *
-request_find(uint32_t type, enum clients_who who)
-{
-	const struct request_kind *found = NULL;
-
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-		if (kinds[i].type != type)
-			continue;
-		if (found == NULL || (kinds[i].who & who) != 0)
-			found = &kinds[i];
-	}
-	return found;
-}
 
 struct clients *
 clients_new(const struct clients_ops *ops, void *arg)
@@ -345,6 +143,12 @@ clients_free(struct clients *clients)
 		if (clients->slots[i].state != CLIENT_FREE)
 			client_close(clients, &clients->slots[i]);
 	free(clients);
+}
+
+struct status *
+clients_status(struct clients *clients)
+{
+	return &clients->status;
 }
 
 static unsigned
@@ -641,12 +445,31 @@ client_start(struct clients *clients, struct client *client, struct reason *why)
 		explicit_bzero(request->data, request->len);
 }
 
+/*
+ * If the client's first request is for the status, asks the parent and kube for
+ * their parts, before the engine is asked. Returns true while it has to wait.
+ */
+static bool
+client_gathers(struct clients *clients, struct client *client, uint64_t now)
+{
+	const struct ctl_show *show = (const void *)client->requests[0].data;
+
+	client->parts = client->requests[0].type == CTL_SHOW ? show->parts : 0;
+	if ((client->parts & STATUS_PARTS) == 0)
+		return false;
+	if (!client->gathering)
+		status_ask(&clients->status, clients->ops, clients->arg, now);
+	client->gathering = status_wait(&clients->status) > now;
+	return client->gathering;
+}
+
 static void
 client_next(struct clients *clients, struct client *client, uint64_t now)
 {
 	struct reason why;
 
-	while (client->nrequests > 0 && client->id == 0) {
+	while (client->nrequests > 0 && client->id == 0 &&
+	    !client_gathers(clients, client, now)) {
 		client_start(clients, client, &why);
 		if (why.cause == CAUSE_NONE ||
 		    !client_finish(clients, client, &why, now))
@@ -752,8 +575,12 @@ clients_tick(struct clients *clients, uint64_t now)
 	for (size_t i = 0; i < CLIENTS_SLOTS; i++) {
 		struct client *client = &clients->slots[i];
 
+		if (client->gathering)
+			client_next(clients, client, now);
 		if (client->state == CLIENT_FREE)
 			continue;
+		if (client->gathering && status_wait(&clients->status) < next)
+			next = status_wait(&clients->status);
 		if (client->deadline <= now)
 			client_drop(clients, client,
 			    client->state == CLIENT_NEW
@@ -766,11 +593,19 @@ clients_tick(struct clients *clients, uint64_t now)
 	return next;
 }
 
-/* Returns the process that may send rows of this type. */
+/* Returns the process that may send such rows, or CLIENTS_SERVERS if none. */
 static enum clients_server
 row_server(uint32_t type)
 {
 	switch (type) {
+	case CTL_STATUS:
+	case CTL_PROCESS:
+	case CTL_SUBNET:
+	case CTL_NETPOL:
+	case CTL_SECURITY:
+	case CTL_PASSWORD:
+	case CTL_ALGORITHM:
+		return CLIENTS_SERVERS;
 	case CTL_ROTATION:
 	case CTL_ROTATION_NODE:
 		return CLIENTS_PARENT;
@@ -783,12 +618,40 @@ row_server(uint32_t type)
 	}
 }
 
+/* Sends a row, if the client is still there and knows rows of this type. */
+static void
+client_emit(void *arg, uint32_t type, const void *row, size_t len)
+{
+	const struct receiver *to = arg;
+	struct client *client = to->client;
+
+	if (client != NULL && client->state != CLIENT_FREE &&
+	    (type < CTL_CAUSE || client->version > CTL_VERSION_OLD))
+		client_send(to->clients, client, type,
+		    client->requests[0].their_id, row, len, to->now);
+}
+
+bool
+clients_mesh_status(struct clients *clients, uint32_t id,
+    const struct imsg_mesh_status *mesh, uint64_t now)
+{
+	struct receiver to = {
+	    clients, client_by_id(clients, CLIENTS_ENGINE, id), now};
+
+	if (!ctl_valid(CTL_STATUS, &mesh->status, sizeof(mesh->status)))
+		return false;
+	if (to.client != NULL)
+		status_show(
+		    &clients->status, mesh, to.client->parts, client_emit, &to);
+	return true;
+}
+
 bool
 clients_row(struct clients *clients, enum clients_server server, uint32_t id,
     const void *data, size_t len, uint64_t now)
 {
+	struct receiver to = {clients, client_by_id(clients, server, id), now};
 	const uint8_t *row = data;
-	struct client *client;
 	uint32_t type;
 
 	if (len < sizeof(type))
@@ -797,11 +660,7 @@ clients_row(struct clients *clients, enum clients_server server, uint32_t id,
 	if (type < CTL_STATUS || server != row_server(type) ||
 	    !ctl_valid(type, row + sizeof(type), len - sizeof(type)))
 		return false;
-	client = client_by_id(clients, server, id);
-	if (client != NULL &&
-	    (type < CTL_CAUSE || client->version >= CTL_VERSION))
-		client_send(clients, client, type, client->requests[0].their_id,
-		    row + sizeof(type), len - sizeof(type), now);
+	client_emit(&to, type, row + sizeof(type), len - sizeof(type));
 	return true;
 }
 
@@ -829,6 +688,8 @@ clients_server_gone(
 	    ? REASON(ENGINE_RESTARTED)
 	    : REASON(KUBE_RESTARTED);
 
+	if (server == CLIENTS_POLICIES)
+		status_kube_gone(&clients->status);
 	for (size_t i = 0; i < CLIENTS_SLOTS; i++) {
 		struct client *client = &clients->slots[i];
 

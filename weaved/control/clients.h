@@ -39,6 +39,7 @@
 #define CLIENTS_OTHERS_OUT_MAX (2 * CLIENTS_OUT_MAX)
 
 struct clients;
+struct status;
 
 enum clients_server {
 	CLIENTS_ENGINE,
@@ -81,6 +82,8 @@ struct clients_ops {
 /* Returns NULL if there is no memory. */
 struct clients *clients_new(const struct clients_ops *ops, void *arg);
 void clients_free(struct clients *clients);
+/* Returns where to put the answers to IMSG_STATUS (status.h). */
+struct status *clients_status(struct clients *clients);
 
 /* Returns true if no slot is free, so that no client can be accepted. */
 bool clients_full(const struct clients *clients);
@@ -99,8 +102,9 @@ void clients_set_process(
 void clients_readable(struct clients *clients, unsigned slot, uint64_t now);
 void clients_writable(struct clients *clients, unsigned slot, uint64_t now);
 /*
- * Drops clients that missed their deadline. Returns when to call this function
- * again, or UINT64_MAX if no client has a deadline.
+ * Drops clients that missed their deadline, and continues requests that have
+ * waited for parts of the status. Returns when to call this function again, or
+ * UINT64_MAX if no client has a deadline.
  */
 uint64_t clients_tick(struct clients *clients, uint64_t now);
 
@@ -111,6 +115,8 @@ uint64_t clients_tick(struct clients *clients, uint64_t now);
  */
 bool clients_row(struct clients *clients, enum clients_server server,
     uint32_t id, const void *data, size_t len, uint64_t now);
+bool clients_mesh_status(struct clients *clients, uint32_t id,
+    const struct imsg_mesh_status *mesh, uint64_t now);
 bool clients_end(struct clients *clients, enum clients_server server,
     uint32_t id, const void *data, size_t len, uint64_t now);
 /*

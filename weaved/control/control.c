@@ -10,6 +10,7 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/control/clients.h"
+#include "weaved/control/status.h"
 
 /*
  * Requests are refused while more messages than this wait for a process.
@@ -20,7 +21,9 @@
 #define ACCEPT_PAUSE_MS 1000 /* pause when no descriptor is free */
 
 static dispatch_handler control_handle_pipe, control_handle_service,
-    control_handle_socket, control_handle_row, control_handle_end;
+    control_handle_socket, control_handle_row, control_handle_end,
+    control_handle_warning, control_handle_host, control_handle_policies,
+    control_handle_mesh;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
 static void control_server_ended(void *, enum pipe_end);
@@ -48,18 +51,28 @@ static struct {
 #define SERVER(server) ((void *)(uintptr_t)(server))
 
 /* IMSG_ROW may have any length here, because clients_row() checks the row. */
+#define ANSWER_DISPATCH                                    \
+	{IMSG_ROW, sizeof(uint32_t), IMSG_DATA_MAX, false, \
+	    control_handle_row},                           \
+	    DISPATCH(IMSG_END, struct reason, control_handle_end)
+
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
+    ANSWER_DISPATCH,
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, control_handle_pipe),
     DISPATCH_WITH_FD(IMSG_SERVICE, struct imsg_pipe, control_handle_service),
     DISPATCH_FD(IMSG_SOCKETS_CONTROL, control_handle_socket),
-    {IMSG_ROW, sizeof(uint32_t), IMSG_DATA_MAX, false, control_handle_row},
-    DISPATCH(IMSG_END, struct reason, control_handle_end),
+    DISPATCH(
+	IMSG_HOST_WARNING, struct imsg_host_warning, control_handle_warning),
+    DISPATCH(IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host),
 };
 
-static const struct dispatch_entry server_table[] = {
-    {IMSG_ROW, sizeof(uint32_t), IMSG_DATA_MAX, false, control_handle_row},
-    DISPATCH(IMSG_END, struct reason, control_handle_end),
+static const struct dispatch_entry server_tables[CLIENTS_SERVERS][3] = {
+    [CLIENTS_ENGINE] = {ANSWER_DISPATCH,
+	DISPATCH(
+	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
+    [CLIENTS_POLICIES] = {ANSWER_DISPATCH,
+	DISPATCH(IMSG_POLICIES, struct ctl_netpol, control_handle_policies)},
 };
 
 static const struct clients_ops clients_ops = {
@@ -100,9 +113,10 @@ static void
 control_connect(enum clients_server server, int fd)
 {
 	pipe_free(control.servers[server]);
-	control.servers[server] = pipe_new(child_base(), fd, server_table,
-	    sizeof(server_table) / sizeof(server_table[0]),
-	    control_server_ended, SERVER(server));
+	control.servers[server] =
+	    pipe_new(child_base(), fd, server_tables[server],
+		sizeof(server_tables[0]) / sizeof(server_tables[0][0]),
+		control_server_ended, SERVER(server));
 	if (control.servers[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
 	clients_server_gone(control.clients, server, proc_now());
@@ -142,6 +156,34 @@ control_handle_end(void *arg, struct imsg *imsg)
 		imsg->len, proc_now()))
 		control_malformed(server);
 	control_settle();
+}
+
+static void
+control_handle_warning(void *arg, struct imsg *imsg)
+{
+	status_set_warning(clients_status(control.clients), imsg->data);
+}
+
+static void
+control_handle_host(void *arg, struct imsg *imsg)
+{
+	status_set_host(clients_status(control.clients), imsg->data);
+	control_settle();
+}
+
+static void
+control_handle_policies(void *arg, struct imsg *imsg)
+{
+	status_set_policies(clients_status(control.clients), imsg->data);
+	control_settle();
+}
+
+static void
+control_handle_mesh(void *arg, struct imsg *imsg)
+{
+	if (!clients_mesh_status(
+		control.clients, imsg->hdr.id, imsg->data, proc_now()))
+		control_malformed(CLIENTS_ENGINE);
 }
 
 static void

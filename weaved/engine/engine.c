@@ -30,7 +30,7 @@ struct engine engine = {.tcp_fd = -1,
 static dispatch_handler engine_handle_pipe, engine_handle_conf,
     engine_handle_subnet, engine_handle_conf_end, engine_handle_target_add,
     engine_handle_target_remove, engine_handle_redial, engine_handle_dialled,
-    engine_handle_resolved, engine_handle_process, engine_handle_policies;
+    engine_handle_resolved;
 
 static const struct dispatch_entry parent_table[] = {
     CHILD_DISPATCH,
@@ -73,11 +73,7 @@ static const struct dispatch_entry parent_table[] = {
     DISPATCH(IMSG_PASSWORDS, struct imsg_passwords, engine_handle_passwords),
     DISPATCH(IMSG_PASSWORD_GONE, struct imsg_password_gone,
 	engine_handle_password_gone),
-    DISPATCH(
-	IMSG_HOST_WARNING, struct imsg_host_warning, engine_handle_warning),
     DISPATCH(IMSG_LOG_LINES, struct imsg_log_lines, engine_handle_log_lines),
-    DISPATCH(IMSG_PROCESS, struct ctl_process, engine_handle_process),
-    DISPATCH(IMSG_POLICIES, struct ctl_netpol, engine_handle_policies),
     DISPATCH(IMSG_IPAM_CONF, struct imsg_ipam_conf, engine_ipam_handle_conf),
     DISPATCH(IMSG_IPAM_SEED, struct imsg_ipam_seed, engine_ipam_handle_seed),
     DISPATCH(IMSG_IPAM_MEMBERS, struct imsg_ipam_members,
@@ -353,21 +349,6 @@ engine_handle_resolved(void *arg, struct imsg *imsg)
 	    message->naddrs, message->error[0] == '\0' ? NULL : message->error,
 	    proc_now());
 	engine_tick();
-}
-
-static void
-engine_handle_process(void *arg, struct imsg *imsg)
-{
-	if (imsg->hdr.id >= PROC_MAX)
-		fatal_bug("the parent process named an unknown process");
-	memcpy(&engine.processes[imsg->hdr.id], imsg->data,
-	    sizeof(struct ctl_process));
-}
-
-static void
-engine_handle_policies(void *arg, struct imsg *imsg)
-{
-	memcpy(&engine.policies, imsg->data, sizeof(engine.policies));
 }
 
 static void

@@ -6,7 +6,6 @@
  *   engine_mesh.c       callbacks from the mesh
  *   engine_overlay.c    callbacks from the overlay
  *   engine_show.c       answers to clients of the control process
- *   engine_security.c   how the mesh is protected, for these clients
  *   engine_bench.c      measurements for these clients
  *   engine_ipam.c       IPAM, between mesh, disk and these clients
  *   engine_keys.c       key exchange and sessions, between mesh and parent
@@ -52,9 +51,6 @@ struct engine {
 	struct imsg_conf message;
 	/* the configuration allows AEGIS-256, and it works on this CPU */
 	bool aegis;
-	struct reason warnings[HOST_WARNINGS];
-	struct ctl_process processes[PROC_MAX];
-	struct ctl_netpol policies;
 	uint64_t started; /* ms */
 	struct event *timer;
 	struct event *accept;
@@ -158,8 +154,8 @@ void engine_ipam_show(uint32_t parts, mesh_emit emit, uint64_t now);
 void engine_emit(void *arg, uint32_t type, const void *row, size_t len);
 /* Ends the answer to a request. "why" is NULL if the request succeeded. */
 void engine_end(uint32_t id, const struct reason *why);
-dispatch_handler engine_handle_log_lines, engine_handle_warning,
-    engine_handle_show, engine_handle_show_cancel;
+dispatch_handler engine_handle_log_lines, engine_handle_show,
+    engine_handle_show_cancel;
 /*
  * Answers the requests that wait for tests of the paths, if these tests have
  * ended or take too long. Returns when to call this function again.
@@ -175,9 +171,6 @@ void engine_show_cancel_all(void);
  * it the next part of the answers that wait.
  */
 void engine_control_drained(void *arg);
-
-/* engine_security.c: emits the rows of CTL_SHOW_SECURITY. */
-void engine_show_security(void);
 
 /* engine_bench.c */
 dispatch_handler engine_handle_bench;

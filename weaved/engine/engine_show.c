@@ -6,7 +6,6 @@
 
 #include "common/log.h"
 #include "weaved/shared/offload.h"
-#include "version.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
 
@@ -33,8 +32,7 @@ static struct {
 } tests[TESTS_MAX];
 
 static void engine_reply(uint32_t, uint32_t, const void *, size_t);
-static void engine_explain(uint32_t, const struct reason *);
-static void engine_show_status(void);
+static void engine_show_status(uint32_t);
 static void count_connection(void *, uint32_t, const void *, size_t);
 static void engine_show(uint32_t, uint32_t, uint64_t);
 static bool engine_show_later(uint32_t, uint32_t, uint64_t);
@@ -101,85 +99,30 @@ engine_control_drained(void *arg)
 	}
 }
 
-/*
- * Emits a warning about the previous row. Does nothing if warning->cause is
- * CAUSE_NONE.
- */
+/* Sends the engine's part of the status; the control process adds the rest. */
 static void
-engine_explain(uint32_t of, const struct reason *warning)
-{
-	struct ctl_cause row = {.cause = warning->cause, .of = of};
-
-	if (warning->cause == CAUSE_NONE)
-		return;
-	reason_text(warning, row.text);
-	engine_emit(NULL, CTL_CAUSE, &row, sizeof(row));
-}
-
-static void
-engine_show_status(void)
+engine_show_status(uint32_t parts)
 {
 	const struct imsg_conf *conf = &engine.message;
-	struct ctl_status status = {0};
-	char text[CAUSE_TEXT_MAX];
+	struct imsg_mesh_status message = {.aegis = engine.aegis};
+	struct ctl_status *status = &message.status;
+	struct ctl_cause note = {.of = CTL_NOTE};
 	struct reason fast;
 
-	strlcpy(status.version, VERSION, sizeof(status.version));
-	mesh_show_status(engine.mesh, &status, proc_now());
-	status.mtu = conf->mtu;
-	status.uptime = (proc_now() - engine.started) / 1000;
-	strlcpy(status.bridge, conf->bridge, sizeof(status.bridge));
-	strlcpy(status.tap, conf->tap, sizeof(status.tap));
-	offload_format(overlay_offloads(engine.overlay), status.offloads);
-	strlcpy(status.password_source, conf->password_source,
-	    sizeof(status.password_source));
-	for (size_t i = 0; i < HOST_FORWARDING; i++) {
-		if (engine.warnings[i].cause == CAUSE_NONE)
-			continue;
-		if (status.warning[0] != '\0')
-			strlcat(status.warning, "; ", sizeof(status.warning));
-		strlcat(status.warning, reason_text(&engine.warnings[i], text),
-		    sizeof(status.warning));
-	}
-	engine_emit(NULL, CTL_STATUS, &status, sizeof(status));
-	for (size_t i = 0; i < HOST_FORWARDING; i++)
-		engine_explain(CTL_STATUS, &engine.warnings[i]);
-	for (int i = 0; i < PROC_MAX; i++)
-		if (engine.processes[i].name[0] != '\0')
-			engine_emit(NULL, CTL_PROCESS, &engine.processes[i],
-			    sizeof(engine.processes[i]));
-	engine_explain(CTL_NOTE, &engine.warnings[HOST_MOVED]);
-	engine_explain(CTL_NOTE, &engine.warnings[HOST_FAST]);
+	mesh_show_status(engine.mesh, status, proc_now());
+	status->mtu = conf->mtu;
+	status->uptime = (proc_now() - engine.started) / 1000;
+	strlcpy(status->bridge, conf->bridge, sizeof(status->bridge));
+	strlcpy(status->tap, conf->tap, sizeof(status->tap));
+	offload_format(overlay_offloads(engine.overlay), status->offloads);
+	engine_reply(
+	    engine.show_id, IMSG_MESH_STATUS, &message, sizeof(message));
 	overlay_fast_problem(engine.overlay, &fast, proc_now());
-	engine_explain(CTL_NOTE, &fast);
-	for (size_t i = HOST_FORWARDING; i < HOST_MOVED; i++) {
-		struct ctl_warning row;
-
-		if (engine.warnings[i].cause == CAUSE_NONE)
-			continue;
-		reason_text(&engine.warnings[i], row.text);
-		engine_emit(NULL, CTL_WARNING, &row, sizeof(row));
-		engine_explain(CTL_WARNING, &engine.warnings[i]);
-	}
-	if (engine.policies.state != CTL_NETPOL_OFF)
-		engine_emit(NULL, CTL_NETPOL, &engine.policies,
-		    sizeof(engine.policies));
-	for (size_t i = 0; i < engine.conf.ntrusted; i++) {
-		struct ctl_subnet row = {
-		    engine.conf.trusted[i].addr, engine.conf.trusted[i].len};
-
-		engine_emit(NULL, CTL_SUBNET, &row, sizeof(row));
-	}
-}
-
-void
-engine_handle_warning(void *arg, struct imsg *imsg)
-{
-	const struct imsg_host_warning *message = imsg->data;
-
-	if (message->which >= HOST_WARNINGS)
-		fatal_bug("the parent process sent an unknown warning");
-	engine.warnings[message->which] = message->warning;
+	if ((parts & CTL_SHOW_STATUS) == 0 || fast.cause == CAUSE_NONE)
+		return;
+	note.cause = fast.cause;
+	reason_text(&fast, note.text);
+	engine_emit(NULL, CTL_CAUSE, &note, sizeof(note));
 }
 
 static void
@@ -232,13 +175,11 @@ engine_show(uint32_t id, uint32_t parts, uint64_t now)
 	engine.show_id = id;
 	engine.rows_lost = false;
 	if (engine.mesh != NULL) {
-		if (parts & CTL_SHOW_STATUS)
-			engine_show_status();
+		if (parts & (CTL_SHOW_STATUS | CTL_SHOW_SECURITY))
+			engine_show_status(parts);
 		mesh_show(engine.mesh, parts, engine_emit, NULL, now);
 		overlay_show(engine.overlay, parts, engine_emit, NULL, now);
 		engine_ipam_show(parts, engine_emit, now);
-		if (parts & CTL_SHOW_SECURITY)
-			engine_show_security();
 	}
 	engine_end(id,
 	    engine.mesh == NULL    ? REASON(STARTING)

@@ -14,7 +14,6 @@
  * sends no more.
  */
 #define PENDING_MAX 1000
-#define TELL_MS 1000
 
 #define QUESTIONS_MAX 64 /* how many questions can wait; others are refused */
 
@@ -32,8 +31,6 @@ static struct {
 	struct enforcer *enforcer; /* NULL before netcfg first connects */
 	struct api_call *calls[ENFORCER_LISTS];
 	struct policy_state netcfg; /* the state that netcfg last reported */
-	struct ctl_netpol told; /* the state that the parent was last told */
-	uint64_t tell_at; /* earliest time to tell the parent a new state, ms */
 	struct pipe *service; /* pipe to the control process, or NULL */
 	/*
 	 * ids of the questions that netcfg is answering; each asks which
@@ -43,10 +40,10 @@ static struct {
 	struct questions waiting; /* ids of questions not sent to netcfg yet */
 } policies;
 
-static dispatch_handler handle_explain, handle_pod, handle_denied;
+static dispatch_handler handle_status, handle_explain, handle_pod,
+    handle_denied;
 
 static void policies_begin(void);
-static uint64_t policies_tell(uint64_t);
 static void policies_timer(evutil_socket_t, short, void *);
 static void list_get(void *, enum enforcer_list, const char *, unsigned);
 static void list_cancel(void *, enum enforcer_list);
@@ -77,6 +74,7 @@ static const struct enforcer_ops enforcer_ops = {
 };
 
 static const struct dispatch_entry service_table[] = {
+    DISPATCH_EMPTY(IMSG_STATUS, handle_status),
     DISPATCH(IMSG_EXPLAIN, struct ctl_explain, handle_explain),
     DISPATCH(IMSG_POD, struct ctl_pod, handle_pod),
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
@@ -131,49 +129,15 @@ policies_begin(void)
 void
 policies_settle(void)
 {
-	uint64_t now = proc_now(), next, due;
+	uint64_t now = proc_now(), next;
 
 	if (policies.enforcer == NULL || !api_has_account(policies.api))
 		return;
 	next = enforcer_tick(policies.enforcer, now);
-	if ((due = policies_tell(now)) < next)
-		next = due;
 	event_del(policies.timer);
 	if (next != UINT64_MAX &&
 	    event_after(policies.timer, next <= now ? 1 : next - now) == -1)
 		fatal("cannot set a timer");
-}
-
-/*
- * Tells the parent the state of policies if it has changed, at most once a
- * second. Returns the time when this function must be called again, or
- * UINT64_MAX if that is not necessary before the next event.
- */
-static uint64_t
-policies_tell(uint64_t now)
-{
-	const struct policy_state *netcfg = &policies.netcfg;
-	struct ctl_netpol state = {
-	    .closed = netcfg->closed,
-	    .errors = netcfg->refused,
-	    .restored = netcfg->restored,
-	    .blocked = netcfg->blocked,
-	};
-
-	enforcer_describe(policies.enforcer, netcfg, &state);
-	if ((state.state == CTL_NETPOL_ENFORCED ||
-		state.state == CTL_NETPOL_INCOMPLETE ||
-		state.state == CTL_NETPOL_NO_ROOM) &&
-	    netcfg->bypassed)
-		state.state = CTL_NETPOL_BYPASSED;
-	if (memcmp(&state, &policies.told, sizeof(state)) == 0)
-		return UINT64_MAX;
-	if (now < policies.tell_at)
-		return policies.tell_at;
-	policies.tell_at = now + TELL_MS;
-	policies.told = state;
-	child_send(IMSG_POLICIES, 0, &state, sizeof(state));
-	return UINT64_MAX;
 }
 
 static void
@@ -338,6 +302,29 @@ service_row(void *arg, uint32_t type, const void *row, size_t len)
 	memcpy(message + sizeof(type), row, len);
 	pipe_send(
 	    policies.service, IMSG_ROW, *id, -1, message, sizeof(type) + len);
+}
+
+static void
+handle_status(void *arg, struct imsg *imsg)
+{
+	const struct policy_state *netcfg = &policies.netcfg;
+	struct ctl_netpol state = {
+	    .state = CTL_NETPOL_READING,
+	    .closed = netcfg->closed,
+	    .errors = netcfg->refused,
+	    .restored = netcfg->restored,
+	    .blocked = netcfg->blocked,
+	};
+
+	if (policies.enforcer != NULL)
+		enforcer_describe(policies.enforcer, netcfg, &state);
+	if ((state.state == CTL_NETPOL_ENFORCED ||
+		state.state == CTL_NETPOL_INCOMPLETE ||
+		state.state == CTL_NETPOL_NO_ROOM) &&
+	    netcfg->bypassed)
+		state.state = CTL_NETPOL_BYPASSED;
+	pipe_send(
+	    policies.service, IMSG_POLICIES, 0, -1, &state, sizeof(state));
 }
 
 static void

@@ -27,9 +27,8 @@
 static void parent_ready(struct spawn *);
 static void parent_gone(struct spawn *);
 static dispatch_handler parent_handle_distrust, parent_handle_kube_account,
-    parent_handle_kube_member, parent_handle_policies;
+    parent_handle_kube_member;
 static void warn_of_full_list(uint32_t);
-static bool parent_wants(enum proc_id);
 static void parent_prepare_engine(void);
 static const char *parent_peers_key(char[STATE_KEY_STRLEN]);
 static void parent_redial(const struct endpoint *, size_t);
@@ -81,6 +80,7 @@ static const struct dispatch_entry engine_table[] = {
 static const struct dispatch_entry control_table[] = {
     SPAWN_DISPATCH,
     DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
+    DISPATCH_EMPTY(IMSG_STATUS, parent_handle_status),
     DISPATCH(IMSG_CONNECT, struct ctl_target, parent_handle_connect),
     DISPATCH(IMSG_FORGET, struct ctl_target, parent_handle_forget),
     DISPATCH_EMPTY(IMSG_RELOAD, parent_handle_reload),
@@ -134,7 +134,6 @@ static const struct dispatch_entry kube_table[] = {
     DISPATCH_EMPTY(IMSG_KUBE_ACCOUNT, parent_handle_kube_account),
     DISPATCH(
 	IMSG_KUBE_MEMBER, struct imsg_kube_member, parent_handle_kube_member),
-    DISPATCH(IMSG_POLICIES, struct ctl_netpol, parent_handle_policies),
 };
 
 #define OPS(table)                                                       \
@@ -178,37 +177,11 @@ parent_start_children(void)
 			    proc_name((enum proc_id)i));
 }
 
-/* Returns true if the configuration needs this process. */
-static bool
+bool
 parent_wants(enum proc_id proc)
 {
 	return (proc != PROC_HTTP || http_sockets_wanted()) &&
 	    (proc != PROC_KUBE || parent.conf->kubernetes);
-}
-
-/*
- * Sends the engine one row for each process, with the state of that process. If
- * the configuration does not need a process, the name in its row is empty.
- */
-void
-parent_send_processes(void)
-{
-	struct ctl_process row = {.pid = (uint32_t)getpid()};
-
-	strlcpy(row.name, proc_name(PROC_PARENT), sizeof(row.name));
-	strlcpy(row.sandbox, "root, six capabilities", sizeof(row.sandbox));
-	row.resident = process_resident(getpid());
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_PROCESS, PROC_PARENT, -1,
-	    &row, sizeof(row));
-	for (uint32_t i = PROC_ENGINE; i < PROC_MAX; i++) {
-		memset(&row, 0, sizeof(row));
-		if (parent_wants((enum proc_id)i)) {
-			spawn_describe(parent.procs[i], &row);
-			row.resident = process_resident((pid_t)row.pid);
-		}
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_PROCESS, i, -1, &row,
-		    sizeof(row));
-	}
 }
 
 static void
@@ -270,8 +243,6 @@ parent_start_engine(void)
 		log_error("%s", error);
 	parent_send_conf();
 	passwords_start_engine();
-	parent_send_host_warnings();
-	parent_send_policies();
 	ipam_start_engine(engine, parent.conf, parent.state);
 	spawn_send(engine, IMSG_SOCKETS_DF, 0, dup(parent.fds.df), NULL, 0);
 	spawn_send(engine, IMSG_SOCKETS_NODF, 0, dup(parent.fds.nodf), NULL, 0);
@@ -326,7 +297,6 @@ parent_apply_http(void)
 {
 	struct spawn *http = parent.procs[PROC_HTTP];
 
-	http_sockets_watch(parent.base);
 	if (!http_sockets_wanted()) {
 		spawn_stop(http);
 		spawn_kill(http);
@@ -334,7 +304,6 @@ parent_apply_http(void)
 		http_sockets_send(http);
 	else
 		spawn_start_or_retry(http);
-	parent_send_processes();
 }
 
 static void
@@ -344,9 +313,11 @@ parent_ready(struct spawn *spawn)
 		parent_prepare_engine();
 	if (spawn == parent.procs[PROC_NETCFG])
 		parent_send_netcfg();
-	if (spawn == parent.procs[PROC_CONTROL])
+	if (spawn == parent.procs[PROC_CONTROL]) {
+		parent_handle_status(spawn, NULL);
 		spawn_send(spawn, IMSG_SOCKETS_CONTROL, 0,
 		    dup(parent.fds.control), NULL, 0);
+	}
 	if (spawn == parent.procs[PROC_HTTP])
 		http_sockets_send(spawn);
 	if (spawn == parent.procs[PROC_KUBE]) {
@@ -367,7 +338,6 @@ parent_ready(struct spawn *spawn)
 		parent_link_policies();
 	else if (spawn == parent.procs[PROC_CONTROL])
 		parent_link_questions();
-	parent_send_processes();
 	if (!parent.started)
 		parent_started();
 }
@@ -418,7 +388,6 @@ parent_host_ready(void)
 	parent_link(PROC_HTTP, PROC_CONTROL);
 	parent_link(PROC_KUBE, PROC_CONTROL);
 	parent_link_policies();
-	parent_send_processes();
 	if (!parent.started)
 		parent_started();
 }
@@ -477,7 +446,6 @@ parent_gone(struct spawn *spawn)
 		parent_resolver_gone();
 	if (spawn == parent.procs[PROC_NETCFG])
 		parent_netcfg_gone();
-	parent_send_processes();
 	/*
 	 * If a process cannot start while the daemon itself starts, the daemon
 	 * stops. For example, the kernel may lack the confinement that the
@@ -523,25 +491,6 @@ static void
 parent_handle_kube_account(void *arg, struct imsg *imsg)
 {
 	kubernetes_handle_account(arg, parent.conf);
-}
-
-/*
- * Keeps the state of network policies, which an engine that starts later needs.
- */
-static void
-parent_handle_policies(void *arg, struct imsg *imsg)
-{
-	memcpy(&parent.policies, imsg->data, sizeof(parent.policies));
-	parent.policies.refused[sizeof(parent.policies.refused) - 1] = '\0';
-	parent_send_policies();
-}
-
-void
-parent_send_policies(void)
-{
-	if (parent.engine_started)
-		spawn_send(parent.procs[PROC_ENGINE], IMSG_POLICIES, 0, -1,
-		    &parent.policies, sizeof(parent.policies));
 }
 
 /*

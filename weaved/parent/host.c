@@ -43,22 +43,10 @@ static struct {
 	struct event *timer;
 } warnings;
 
-static void send_warning(enum host_warning);
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
 static void look_for_bypass(void);
 static void look(evutil_socket_t, short, void *);
-
-static void
-send_warning(enum host_warning which)
-{
-	const struct imsg_host_warning message = {which, warnings.list[which]};
-
-	if (!parent.engine_started)
-		return;
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_HOST_WARNING, 0, -1,
-	    &message, sizeof(message));
-}
 
 void
 parent_warn_host(enum host_warning which, const struct reason *warning)
@@ -74,15 +62,19 @@ parent_warn_host(enum host_warning which, const struct reason *warning)
 	else
 		log_info("resolved: %s", reason_text(known, text));
 	*known = *warning;
-	send_warning(which);
 }
 
 void
 parent_send_host_warnings(void)
 {
-	for (int i = 0; i < HOST_WARNINGS; i++)
-		if (warnings.list[i].cause != CAUSE_NONE)
-			send_warning((enum host_warning)i);
+	for (uint32_t i = 0; i < HOST_WARNINGS; i++) {
+		const struct imsg_host_warning message = {i, warnings.list[i]};
+
+		if (message.warning.cause != CAUSE_NONE)
+			spawn_send(parent.procs[PROC_CONTROL],
+			    IMSG_HOST_WARNING, 0, -1, &message,
+			    sizeof(message));
+	}
 }
 
 void
@@ -97,10 +89,9 @@ parent_handle_host_warning(void *arg, struct imsg *imsg)
 		warnings.drop = message->warning;
 		if (warnings.timer != NULL)
 			look(-1, 0, NULL);
-	} else if (message->which == HOST_MOVED) {
+	} else if (message->which == HOST_MOVED) /* netcfg has logged it */
 		warnings.list[HOST_MOVED] = message->warning;
-		send_warning(HOST_MOVED); /* netcfg has logged the details */
-	} else
+	else
 		parent_warn_host(
 		    (enum host_warning)message->which, &message->warning);
 }

@@ -1,17 +1,12 @@
 #include <sys/socket.h>
 
-#include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/log.h"
 #include "weaved/parent/http_sockets.h"
 #include "weaved/parent/parent_internal.h"
-
-/* ms between updates of the memory use of all processes */
-#define PROCESSES_INTERVAL 10000
 
 struct http_socket {
 	struct endpoint address; /* its port is 0 if there is no socket */
@@ -21,7 +16,6 @@ struct http_socket {
 static struct {
 	struct http_socket now[HTTP_ENDPOINTS];
 	struct http_socket next[HTTP_ENDPOINTS];
-	struct event *timer;
 } http;
 
 static const char *const keys[HTTP_ENDPOINTS] = {"metrics", "status"};
@@ -29,7 +23,6 @@ static const char *const keys[HTTP_ENDPOINTS] = {"metrics", "status"};
 static bool http_is_open(struct endpoint, int *);
 static void http_discard(size_t);
 static bool http_share_port(uint16_t, int);
-static void http_tick(evutil_socket_t, short, void *);
 
 /*
  * If we already have a socket with this address, stores it in *fd and returns
@@ -154,45 +147,4 @@ http_sockets_send(struct spawn *spawn)
 		spawn_send(spawn, IMSG_HTTP_LISTEN, 0, dup(http.now[i].fd),
 		    &message, sizeof(message));
 	}
-}
-
-static void
-http_tick(evutil_socket_t fd, short what, void *arg)
-{
-	parent_send_processes();
-}
-
-void
-http_sockets_watch(struct event_base *base)
-{
-	if (http.timer == NULL)
-		http.timer = event_new(base, -1, EV_PERSIST, http_tick, NULL);
-	if (http.timer == NULL)
-		fatal("out of memory");
-	if (http_sockets_wanted())
-		event_after(http.timer, PROCESSES_INTERVAL);
-	else
-		event_del(http.timer);
-}
-
-/* Reads the second number of statm, which is the number of resident pages. */
-uint32_t
-process_resident(pid_t pid)
-{
-	char path[64], text[128];
-	unsigned long long pages;
-	ssize_t len;
-	int fd;
-
-	snprintf(path, sizeof(path), "/proc/%d/statm", (int)pid);
-	if (pid <= 0 || (fd = open(path, O_RDONLY | O_CLOEXEC)) == -1)
-		return 0;
-	len = read(fd, text, sizeof(text) - 1);
-	close(fd);
-	if (len <= 0)
-		return 0;
-	text[len] = '\0';
-	if (sscanf(text, "%*u %llu", &pages) != 1)
-		return 0;
-	return (uint32_t)(pages * (unsigned long)sysconf(_SC_PAGESIZE) / 1024);
 }

@@ -1,12 +1,9 @@
 /*
  * The parent's part of the HTTP server. Keeps the listening sockets while the
- * http process restarts, and reads how much memory each process uses, because
- * no child is allowed to.
+ * http process restarts.
  */
 #ifndef PARENT_HTTP_SOCKETS_H
 #define PARENT_HTTP_SOCKETS_H
-
-#include <sys/types.h>
 
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/spawn.h"
@@ -36,10 +33,5 @@ bool http_sockets_wanted(void);
  * all others.
  */
 void http_sockets_send(struct spawn *spawn);
-/* Calls parent_send_processes() regularly while the http process is needed. */
-void http_sockets_watch(struct event_base *base);
-
-/* Returns the memory use of a process in KiB, or 0 if it is unknown. */
-uint32_t process_resident(pid_t pid);
 
 #endif

@@ -155,6 +155,37 @@ parent_passwords_changed(void)
 }
 
 void
+parent_fill_conf(struct imsg_conf *message)
+{
+	const struct conf *conf = parent.conf;
+
+	message->name = parent.name;
+	strlcpy(message->nickname, conf->nickname, sizeof(message->nickname));
+	message->connection_limit = conf->connection_limit;
+	message->rekey_interval = conf->rekey_interval;
+	message->reauth_interval = conf->reauth_interval;
+	message->mtu = conf->mtu;
+	message->offloads = parent.fds.offloads;
+	message->port = conf->port;
+	message->encrypted = conf->encryption != CONF_ENCRYPTION_NONE;
+	message->version_min = message->version_max = 2;
+	/* Without encryption there is no password, which version 3 needs. */
+	if (message->encrypted && conf->protocol == CONF_PROTOCOL_HARDENED)
+		message->version_min = 3;
+	if (message->encrypted && conf->protocol != CONF_PROTOCOL_WEAVE)
+		message->version_max = 3;
+	message->listen_first = conf->protocol == CONF_PROTOCOL_MIXED;
+	message->discovery = conf->discovery;
+	message->cipher_library = conf->cipher == CONF_CIPHER_LIBRARY;
+	message->cipher_aegis = conf->cipher == CONF_CIPHER_AUTO;
+	message->fast_offered = fast_offered();
+	message->fast = fast_usable();
+	message->fast_always = conf->fast_path == CONF_FAST_YES;
+	strlcpy(message->bridge, conf->bridge, sizeof(message->bridge));
+	strlcpy(message->tap, parent.fds.tap_name, sizeof(message->tap));
+}
+
+void
 parent_send_conf(void)
 {
 	struct spawn *engine = parent.procs[PROC_ENGINE];
@@ -163,35 +194,7 @@ parent_send_conf(void)
 
 	if (!parent.engine_started)
 		return;
-	message.name = parent.name;
-	strlcpy(message.nickname, conf->nickname, sizeof(message.nickname));
-	message.connection_limit = conf->connection_limit;
-	message.rekey_interval = conf->rekey_interval;
-	message.reauth_interval = conf->reauth_interval;
-	message.mtu = conf->mtu;
-	message.offloads = parent.fds.offloads;
-	message.port = conf->port;
-	message.encrypted = conf->encryption != CONF_ENCRYPTION_NONE;
-	message.version_min = message.version_max = 2;
-	/* Without encryption there is no password, which version 3 needs. */
-	if (message.encrypted && conf->protocol == CONF_PROTOCOL_HARDENED)
-		message.version_min = 3;
-	if (message.encrypted && conf->protocol != CONF_PROTOCOL_WEAVE)
-		message.version_max = 3;
-	message.listen_first = conf->protocol == CONF_PROTOCOL_MIXED;
-	message.discovery = conf->discovery;
-	message.cipher_library = conf->cipher == CONF_CIPHER_LIBRARY;
-	message.cipher_aegis = conf->cipher == CONF_CIPHER_AUTO;
-	message.fast_offered = fast_offered();
-	message.fast = fast_usable();
-	message.fast_always = conf->fast_path == CONF_FAST_YES;
-	strlcpy(message.bridge, conf->bridge, sizeof(message.bridge));
-	strlcpy(message.tap, parent.fds.tap_name, sizeof(message.tap));
-	strlcpy(message.password_source, passwords_source(),
-	    sizeof(message.password_source));
-	for (int i = 0; i < PASSWORD_KINDS; i++)
-		passwords_describe(
-		    (enum password_kind)i, &message.passwords[i]);
+	parent_fill_conf(&message);
 	spawn_send(engine, IMSG_CONF, 0, -1, &message, sizeof(message));
 	for (size_t i = 0; i < conf->ntrusted; i++) {
 		struct imsg_subnet subnet = {
@@ -306,8 +309,6 @@ parent_reload(struct reason *why)
 	if (warn) {
 		parent_warn();
 		parent_link_policies();
-		memset(&parent.policies, 0, sizeof(parent.policies));
-		parent_send_policies();
 	}
 	/*
 	 * Restart the kube process in two cases: our nickname has changed,
@@ -430,7 +431,6 @@ parent_run(void)
 	}
 	parent_make_children();
 	parent_merge_targets();
-	http_sockets_watch(parent.base);
 	parent_start_children();
 	event_base_dispatch(parent.base);
 }

@@ -44,8 +44,6 @@ struct parent {
 	/* used instead of spawn_conf for netcfg, which runs as another user */
 	struct spawn_conf netcfg_conf;
 	uint64_t name;
-	/* state of the network policies, as the kube process reported it */
-	struct ctl_netpol policies;
 	bool engine_started; /* the engine has its configuration and sockets */
 	bool host_ready; /* bridge and TAP have been set up */
 	bool started; /* all children have been ready once */
@@ -63,11 +61,8 @@ void parent_start_children(void);
  * ends the event loop.
  */
 void parent_reap_children(void);
-/*
- * Tells the engine about all processes, because the engine answers requests for
- * the status.
- */
-void parent_send_processes(void);
+/* Returns true if the configuration needs this process. */
+bool parent_wants(enum proc_id proc);
 /*
  * Gives a new engine its configuration and sockets. Called when the addresses
  * in use on this host are known, or when IPAM is off and they do not matter.
@@ -83,8 +78,6 @@ bool parent_wants_policies(void);
  * network policies.
  */
 void parent_link_policies(void);
-/* Sends the engine the state of network policies, to be shown to clients. */
-void parent_send_policies(void);
 /* Ends all children, and then the event loop. */
 void parent_stop(void);
 /*
@@ -94,6 +87,7 @@ void parent_stop(void);
 void parent_apply_http(void);
 
 /* parent.c */
+void parent_fill_conf(struct imsg_conf *message);
 void parent_send_conf(void);
 /*
  * Sends a target to the engine. Does nothing before the engine has started,
@@ -145,6 +139,9 @@ void parent_answer_id(uint32_t id, const struct reason *why);
 dispatch_handler parent_handle_connect, parent_handle_forget,
     parent_handle_log_level, parent_handle_reload, parent_handle_node_add,
     parent_handle_node_remove;
+
+/* status.c: sends the control process the parent's part of the status */
+dispatch_handler parent_handle_status;
 
 /* in_use_requests.c */
 /*

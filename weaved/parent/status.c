@@ -1,0 +1,63 @@
+/* The parent's part of the status: processes, warnings and configuration. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weaved/child.h"
+#include "weaved/parent/keys/passwords.h"
+#include "weaved/parent/parent_internal.h"
+
+static uint32_t resident(uint32_t);
+
+/*
+ * Returns the memory use of a process in KiB, or 0 if it is unknown. No child
+ * is allowed to read it. The second number of statm counts resident pages.
+ */
+static uint32_t
+resident(uint32_t pid)
+{
+	char path[64], text[128];
+	unsigned long long pages;
+	ssize_t len;
+	int fd;
+
+	snprintf(path, sizeof(path), "/proc/%u/statm", pid);
+	if (pid == 0 || (fd = open(path, O_RDONLY | O_CLOEXEC)) == -1)
+		return 0;
+	len = read(fd, text, sizeof(text) - 1);
+	close(fd);
+	if (len <= 0)
+		return 0;
+	text[len] = '\0';
+	if (sscanf(text, "%*u %llu", &pages) != 1)
+		return 0;
+	return (uint32_t)(pages * (unsigned long)sysconf(_SC_PAGESIZE) / 1024);
+}
+
+void
+parent_handle_status(void *arg, struct imsg *imsg)
+{
+	const struct conf *conf = parent.conf;
+	struct imsg_host_status host = {.policies = parent_wants_policies(),
+	    .ntrusted = (uint32_t)conf->ntrusted,
+	    .processes[PROC_PARENT] = {.name = "parent",
+		.pid = (uint32_t)getpid(),
+		.sandbox = "root, six capabilities"}};
+
+	parent_fill_conf(&host.conf);
+	for (size_t i = 0; i < conf->ntrusted; i++)
+		host.trusted[i] = (struct ctl_subnet){
+		    conf->trusted[i].addr, conf->trusted[i].len};
+	strlcpy(host.password_source, passwords_source(),
+	    sizeof(host.password_source));
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
+		passwords_describe(i, &host.passwords[i]);
+	for (enum proc_id i = 0; i < PROC_MAX; i++) {
+		if (i != PROC_PARENT && parent_wants(i))
+			spawn_describe(parent.procs[i], &host.processes[i]);
+		host.processes[i].resident = resident(host.processes[i].pid);
+	}
+	parent_send_host_warnings();
+	spawn_send(arg, IMSG_HOST_STATUS, 0, -1, &host, sizeof(host));
+}
