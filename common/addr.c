@@ -4,6 +4,8 @@
 
 #include "common/addr.h"
 
+#define IPV4_AT 12 /* where struct ipaddr has the bytes of an IPv4 address */
+
 static int hex_digit(char);
 static int name_group(const char **, uint8_t *);
 static int name_groups(const char **, uint8_t *, int);
@@ -185,11 +187,71 @@ ipv4_format(uint32_t addr, char buf[IPV4_STRLEN])
 }
 
 bool
-ipv4_is_dialable(uint32_t addr)
+ipaddr_is_ipv4(struct ipaddr addr)
 {
-	uint32_t net = addr >> 24;
+	static const struct ipaddr mapped = IPADDR4(0);
 
-	return net != 0 && net != 127 && net < 224 && addr >> 16 != 0xa9fe;
+	return memcmp(addr.bytes, mapped.bytes, IPV4_AT) == 0;
+}
+
+uint32_t
+ipaddr_ipv4(struct ipaddr addr)
+{
+	uint32_t low;
+
+	memcpy(&low, addr.bytes + IPV4_AT, sizeof(low));
+	return ipaddr_is_ipv4(addr) ? be32toh(low) : 0;
+}
+
+bool
+ipaddr_is_set(struct ipaddr addr)
+{
+	return !ipaddr_equal(addr, (struct ipaddr){0}) &&
+	    !ipaddr_equal(addr, ipaddr_from_ipv4(0));
+}
+
+bool
+ipaddr_is_loopback(struct ipaddr addr)
+{
+	return ipaddr_ipv4(addr) >> 24 == 127;
+}
+
+bool
+ipaddr_is_dialable(struct ipaddr addr)
+{
+	uint32_t four = ipaddr_ipv4(addr), net = four >> 24;
+
+	return net != 0 && net != 127 && net < 224 && four >> 16 != 0xa9fe;
+}
+
+uint32_t
+ipaddr_hash(struct ipaddr addr, uint64_t seed)
+{
+	uint64_t hash = seed;
+	uint32_t word;
+
+	for (size_t i = 0; i < sizeof(addr.bytes); i += sizeof(word)) {
+		memcpy(&word, addr.bytes + i, sizeof(word));
+		hash = (hash ^ hash >> 32 ^ be32toh(word)) * (seed | 1);
+	}
+	return (uint32_t)(hash >> 40);
+}
+
+bool
+ipaddr_parse(const char *text, struct ipaddr *addr)
+{
+	uint32_t four;
+
+	if (!ipv4_parse(text, &four))
+		return false;
+	*addr = ipaddr_from_ipv4(four);
+	return true;
+}
+
+const char *
+ipaddr_format(struct ipaddr addr, char buf[IPADDR_STRLEN])
+{
+	return ipv4_format(ipaddr_ipv4(addr), buf);
 }
 
 bool
@@ -206,7 +268,7 @@ endpoint_parse(const char *text, struct endpoint *ep)
 	}
 	if (*text != '\0')
 		return false;
-	ep->addr = addr;
+	ep->addr = ipaddr_from_ipv4(addr);
 	ep->port = (uint16_t)port;
 	return true;
 }
@@ -214,17 +276,17 @@ endpoint_parse(const char *text, struct endpoint *ep)
 const char *
 endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN])
 {
-	char addr[IPV4_STRLEN];
+	char addr[IPADDR_STRLEN];
 
-	snprintf(
-	    buf, ENDPOINT_STRLEN, "%s:%u", ipv4_format(ep.addr, addr), ep.port);
+	snprintf(buf, ENDPOINT_STRLEN, "%s:%u", ipaddr_format(ep.addr, addr),
+	    ep.port);
 	return buf;
 }
 
 bool
 endpoint_equal(struct endpoint a, struct endpoint b)
 {
-	return a.addr == b.addr && a.port == b.port;
+	return ipaddr_equal(a.addr, b.addr) && a.port == b.port;
 }
 
 static uint32_t

@@ -1,6 +1,6 @@
 /*
- * Peer names, IPv4 endpoints and subnets: the kinds of address that all parts
- * of the suite use.
+ * Peer names, addresses of hosts, and the IPv4 addresses and subnets of pods:
+ * the kinds of address that all parts of the suite use.
  */
 #ifndef COMMON_ADDR_H
 #define COMMON_ADDR_H
@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /*
  * A peer name is a 48 bit number, written like a MAC (docs/protocol-weave.md
@@ -32,28 +33,70 @@ void peername_put(uint64_t name, uint8_t bytes[PEERNAME_LEN]);
  */
 bool peername_is_mac(uint64_t name);
 
-/*
- * IPv4 address and port, both in host byte order. If addr is 0, the structure
- * holds no endpoint.
- */
-struct endpoint {
-	uint32_t addr;
-	uint16_t port;
-};
-
-#define ENDPOINT_STRLEN 22 /* "255.255.255.255:65535" and NUL */
 #define IPV4_STRLEN 16
 
 /* Accepts only a dotted quad without leading zeros. */
 bool ipv4_parse(const char *text, uint32_t *addr);
 const char *ipv4_format(uint32_t addr, char buf[IPV4_STRLEN]);
+
+/*
+ * The address of a host, in network byte order. An IPv4 address is held as
+ * ::ffff:a.b.c.d. A zeroed structure holds no address.
+ */
+struct ipaddr {
+	uint8_t bytes[16];
+};
+
+#define IPADDR_STRLEN 46
+/* initialiser for an IPv4 address, given in host byte order */
+/* clang-format off */
+#define IPADDR4(a) {{[10] = 0xff, 0xff, (uint8_t)((uint32_t)(a) >> 24), \
+	(uint8_t)((a) >> 16), (uint8_t)((a) >> 8), (uint8_t)(a)}}
+/* clang-format on */
+
+static inline struct ipaddr
+ipaddr_from_ipv4(uint32_t addr)
+{
+	return (struct ipaddr)IPADDR4(addr);
+}
+
+static inline int
+ipaddr_compare(struct ipaddr a, struct ipaddr b)
+{
+	return memcmp(a.bytes, b.bytes, sizeof(a.bytes));
+}
+
+static inline bool
+ipaddr_equal(struct ipaddr a, struct ipaddr b)
+{
+	return ipaddr_compare(a, b) == 0;
+}
+
+bool ipaddr_is_ipv4(struct ipaddr addr);
+/* Returns the IPv4 address in host byte order, or 0 if addr is none. */
+uint32_t ipaddr_ipv4(struct ipaddr addr);
+/* Returns false for :: and for 0.0.0.0. */
+bool ipaddr_is_set(struct ipaddr addr);
+bool ipaddr_is_loopback(struct ipaddr addr);
 /*
  * Returns true if we may connect to this address although the operator has not
  * named it. False for loopback addresses, where this host's own services
  * listen, for link-local ones, where a cloud hands out the host's credentials,
  * and for addresses that no host can have.
  */
-bool ipv4_is_dialable(uint32_t addr);
+bool ipaddr_is_dialable(struct ipaddr addr);
+/* Without the seed, nobody can choose addresses that have the same hash. */
+uint32_t ipaddr_hash(struct ipaddr addr, uint64_t seed);
+bool ipaddr_parse(const char *text, struct ipaddr *addr);
+const char *ipaddr_format(struct ipaddr addr, char buf[IPADDR_STRLEN]);
+
+struct endpoint {
+	struct ipaddr addr;
+	uint16_t port; /* host byte order */
+};
+
+#define ENDPOINT_STRLEN (IPADDR_STRLEN + 8) /* with brackets and port */
+
 /* Parses "a.b.c.d" or "a.b.c.d:port". A missing port becomes 0. */
 bool endpoint_parse(const char *text, struct endpoint *ep);
 const char *endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN]);

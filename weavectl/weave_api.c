@@ -10,6 +10,7 @@
 
 #include "common/array.h"
 #include "common/output/text.h"
+#include "common/sockaddr.h"
 #include "weavectl/weave_api.h"
 
 #define ADDRESS "127.0.0.1:6784"
@@ -28,16 +29,15 @@ static int
 connect_to(const struct weave_api *api)
 {
 	const struct timeval limit = {.tv_sec = api->seconds};
-	const struct sockaddr_in to = {.sin_family = AF_INET,
-	    .sin_port = htons(api->address.port),
-	    .sin_addr.s_addr = htonl(api->address.addr)};
-	int s = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	union sockaddr_ip to;
+	socklen_t len = sockaddr_put(api->address, &to);
+	int s = socket(to.sa.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
 	if (s == -1)
 		return -1;
 	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 	setsockopt(s, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
-	if (connect(s, (const struct sockaddr *)&to, sizeof(to)) == 0)
+	if (connect(s, &to.sa, len) == 0)
 		return s;
 	close(s);
 	return -1;

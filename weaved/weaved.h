@@ -364,8 +364,7 @@ struct imsg_peers {
  * or, if "up" is 0, forgets it.
  */
 struct imsg_neighbour {
-	uint32_t addr;
-	uint16_t port;
+	struct endpoint at;
 	uint8_t up;
 	uint8_t pad;
 };
@@ -565,8 +564,7 @@ struct imsg_log_lines {
 
 struct imsg_dial {
 	uint32_t dial; /* the engine's id for this attempt to connect */
-	uint32_t addr;
-	uint16_t port;
+	struct endpoint to;
 	uint16_t pad;
 };
 
@@ -574,8 +572,7 @@ struct imsg_dialled {
 	uint32_t dial;
 	/* errno if connecting failed, or 0 if the message carries the socket */
 	uint32_t error;
-	uint32_t local_addr;
-	uint16_t local_port;
+	struct endpoint local;
 	uint16_t pad;
 };
 
@@ -587,13 +584,13 @@ struct imsg_lookup {
 struct imsg_resolved {
 	uint32_t target;
 	uint32_t naddrs; /* number of addresses, at most 16 */
-	uint32_t addrs[16];
+	struct ipaddr addrs[16];
 	char error[128]; /* why the lookup failed, or empty on success */
 };
 
 struct imsg_kx2_start {
 	uint32_t conn;
-	uint32_t addr; /* address of the peer */
+	struct ipaddr addr; /* address of the peer */
 	uint32_t outbound; /* 1 if this side dialled */
 };
 
@@ -730,9 +727,9 @@ _Static_assert(sizeof(struct imsg_ipam_conf) == 20, "no padding");
 _Static_assert(
     sizeof(struct imsg_kube_conf) == 16 + NICKNAME_MAX + CTL_TEXT_MAX,
     "no padding");
-_Static_assert(sizeof(struct imsg_dial) == 12, "no padding");
-_Static_assert(sizeof(struct imsg_dialled) == 16, "no padding");
-_Static_assert(sizeof(struct imsg_neighbour) == 8, "no padding");
+_Static_assert(sizeof(struct imsg_dial) == 24, "no padding");
+_Static_assert(sizeof(struct imsg_dialled) == 28, "no padding");
+_Static_assert(sizeof(struct imsg_neighbour) == 20, "no padding");
 _Static_assert(
     sizeof(struct imsg_kx2_finish) == 44 + KX2_FRAME_MAX, "no padding");
 #endif

@@ -241,7 +241,7 @@ on_broadcast_hops(
 }
 
 static bool
-on_trusts(const struct mesh *mesh, uint32_t addr)
+on_trusts(const struct mesh *mesh, struct ipaddr addr)
 {
 	return true;
 }
@@ -281,8 +281,8 @@ start_node(unsigned i, bool sealed, bool aegis)
 	    .version = 3,
 	    .aegis = aegis,
 	    .partial = sealed,
-	    .local = {ADDRESS(i), PORT},
-	    .remote = {ADDRESS(1 - i), PORT},
+	    .local = {IPADDR4(ADDRESS(i)), PORT},
+	    .remote = {IPADDR4(ADDRESS(1 - i)), PORT},
 	    .has_overlays = true,
 	    .offered = "sleeve",
 	    .overlays = "sleeve"};

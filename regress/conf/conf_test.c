@@ -266,7 +266,7 @@ ATF_TC_BODY(defaults, tc)
 	ATF_CHECK_EQ(CONF_PROTOCOL_HARDENED, conf->protocol);
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, conf->name);
 	ATF_CHECK_STREQ(host, conf->nickname);
-	ATF_CHECK_EQ(0, conf->listen);
+	ATF_CHECK_EQ(0, ipaddr_ipv4(conf->listen));
 	ATF_CHECK_EQ(6783, conf->port);
 	ATF_CHECK_EQ(0, conf->npeers);
 	ATF_CHECK(conf->discovery);

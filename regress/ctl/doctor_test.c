@@ -337,7 +337,8 @@ ATF_TC_BODY(gone, tc)
 	row.peer = NAME4;
 	report = report_of(&row);
 	ADD(&report, CTL_IPAM_PEER, left);
-	ATF_CHECK_EQ(0xc0a84d0e, find(&report, "8a:3e:00:00:00:04").at.addr);
+	ATF_CHECK_EQ(0xc0a84d0e,
+	    ipaddr_ipv4(find(&report, "8a:3e:00:00:00:04").at.addr));
 	doctor = find(&report, "host4");
 	doctor.probe.tried_ports = true;
 	doctor.probe.tcp_error = ETIMEDOUT;
@@ -372,7 +373,8 @@ ATF_TC_BODY(bad_port, tc)
 {
 	struct report report = report_of(NULL);
 
-	ATF_CHECK_EQ(0, find(&report, "192.168.77.14:99999").at.addr);
+	ATF_CHECK_EQ(
+	    0, ipaddr_ipv4(find(&report, "192.168.77.14:99999").at.addr));
 	ATF_CHECK_EQ(7000, find(&report, "192.168.77.14:7000").at.port);
 	report_free(&report);
 }

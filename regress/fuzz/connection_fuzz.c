@@ -211,7 +211,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    .version_min = 2,
 	    .version_max = 2,
 	    .discovery = true};
-	struct endpoint local = {0x0a000001, 6783}, remote = {0x0a000002, 99};
+	struct endpoint local = {IPADDR4(0x0a000001), 6783},
+			remote = {IPADDR4(0x0a000002), 99};
 	struct fake fake = {0};
 	uint8_t intro[12 + FEATURES_MAX];
 	int fds[2], large = 1 << 20;

@@ -92,7 +92,7 @@ make_overlay(struct overlay **overlay)
 	    .has_overlays = true,
 	    .overlays = "fastdp sleeve",
 	    .offered = "fastdp sleeve",
-	    .remote = {INADDR_LOOPBACK, 6783}};
+	    .remote = {IPADDR4(INADDR_LOOPBACK), 6783}};
 	int table = memfd_create("fast", 0), pair[2];
 
 	if (sodium_init() == -1 ||

@@ -81,8 +81,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	    .peer = PEER,
 	    .uid = UINT64_C(0x1122334455667788),
 	    .pod_mtu = &pod_mtu,
-	    .remote = {0x7f000001, 6783}};
-	struct sleeve_datagram datagram = {.from = {0x7f000001, 6784}};
+	    .remote = {IPADDR4(0x7f000001), 6783}};
+	struct sleeve_datagram datagram = {.from = {IPADDR4(0x7f000001), 6784}};
 	struct cipher_key key;
 	struct sleeve *sleeve;
 	struct packet *packet;

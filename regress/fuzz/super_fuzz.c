@@ -112,7 +112,7 @@ connect_sleeve(uint64_t from, uint64_t to, uint8_t flags)
 	    .aegis = (flags & AEGIS) != 0 && aegis_name(0) != NULL,
 	    .partial = (flags & PARTIAL) != 0,
 	    .pod_mtu = &pod_mtu,
-	    .remote = {1, 1}};
+	    .remote = {IPADDR4(1), 1}};
 	struct sleeve *sleeve = sleeve_new(&conf, &ops, NULL, pool, &counters);
 
 	if (sleeve == NULL)

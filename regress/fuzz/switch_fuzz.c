@@ -58,7 +58,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	    .outbound = true,
 	    .has_overlays = true,
 	    .offered = "fastdp sleeve",
-	    .remote = {0x7f000001, 6783}};
+	    .remote = {IPADDR4(0x7f000001), 6783}};
 	const uint8_t *end = memchr(data, 0, len);
 	size_t n;
 

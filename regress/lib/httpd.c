@@ -13,6 +13,7 @@
 #include "common/addr.h"
 #include "common/imsg.h"
 #include "common/log.h"
+#include "common/sockaddr.h"
 #include "regress/lib/httpd.h"
 #include "weaved/sandbox.h"
 #include "weaved/weaved.h"
@@ -39,18 +40,19 @@ run_http(struct host *host, int fd)
 static int
 listen_at(struct host *host, const char *address)
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET};
+	union sockaddr_ip name;
 	struct endpoint endpoint;
+	socklen_t len;
 	int fd;
 
 	ATF_REQUIRE(endpoint_parse(address, &endpoint));
-	sin.sin_addr.s_addr = htonl(endpoint.addr);
-	sin.sin_port = htons(endpoint.port);
+	len = sockaddr_put(endpoint, &name);
 	net_enter(host->ns);
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = socket(
+	    name.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	net_leave(host->net);
 	ATF_REQUIRE(fd != -1);
-	ATF_REQUIRE(bind(fd, (struct sockaddr *)&sin, sizeof(sin)) == 0);
+	ATF_REQUIRE(bind(fd, &name.sa, len) == 0);
 	ATF_REQUIRE(listen(fd, 16) == 0);
 	return fd;
 }

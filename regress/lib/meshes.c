@@ -103,7 +103,7 @@ op_resolve(void *arg, uint32_t target, const char *host)
 }
 
 static void
-op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound)
+op_kx_start(void *arg, uint32_t conn, struct ipaddr addr, bool outbound)
 {
 	task_new(arg, TASK_KX_START, conn);
 }
@@ -508,7 +508,8 @@ pair(int fds[2])
 static struct endpoint
 ephemeral(struct meshes *meshes, uint32_t addr)
 {
-	struct endpoint at = {.addr = addr, .port = meshes->ephemeral++};
+	struct endpoint at = {
+	    .addr = IPADDR4(addr), .port = meshes->ephemeral++};
 
 	return at;
 }
@@ -521,14 +522,14 @@ do_dial(struct meshes *meshes, struct task *task)
 	size_t a = (size_t)(from - meshes->nodes), b;
 	int fds[2];
 
-	if (task->to.addr == meshes->raw_listen) {
+	if (ipaddr_ipv4(task->to.addr) == meshes->raw_listen) {
 		pair(fds);
 		meshes->raw_accepted = fds[1];
 		mesh_dialled(
 		    from->mesh, task->id, fds[0], local, 0, meshes->now);
 		return;
 	}
-	b = task->to.addr - MESHES_NET - 1;
+	b = ipaddr_ipv4(task->to.addr) - MESHES_NET - 1;
 	if (b >= MESHES_MAX || task->to.port != MESHES_PORT ||
 	    meshes->nodes[b].mesh == NULL || meshes->cut[a][b] ||
 	    meshes->silent[a][b]) {
@@ -606,8 +607,9 @@ do_kx3_start(struct task *task)
 	struct imsg_kx3_started started;
 
 	node->kx_started++;
-	kx3_start(node->kx3, &task->start, task->start.addr == node->known,
-	    node->meshes->now, &started);
+	kx3_start(node->kx3, &task->start,
+	    ipaddr_ipv4(task->start.addr) == node->known, node->meshes->now,
+	    &started);
 	mesh_kx3_started(node->mesh, &started, node->meshes->now);
 }
 
@@ -808,7 +810,8 @@ int
 node_raw(struct meshes *meshes, size_t index, uint32_t from)
 {
 	struct node *node = &meshes->nodes[index];
-	struct endpoint local = {.addr = node->addr, .port = MESHES_PORT};
+	struct endpoint local = {
+	    .addr = IPADDR4(node->addr), .port = MESHES_PORT};
 	int fds[2];
 
 	pair(fds);

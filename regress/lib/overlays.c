@@ -24,7 +24,7 @@
 #endif
 
 struct world world;
-const struct endpoint proxy_endpoint = {PROXY, PORT};
+const struct endpoint proxy_endpoint = {IPADDR4(PROXY), PORT};
 
 static void on_control(
     struct mesh *, uint32_t, uint8_t, const uint8_t *, size_t, uint64_t);
@@ -36,7 +36,7 @@ static bool on_peer_known(const struct mesh *, uint64_t);
 static uint64_t on_next_hop(const struct mesh *, uint64_t);
 static size_t on_broadcast_hops(
     const struct mesh *, uint64_t, const uint64_t **);
-static bool on_trusts(const struct mesh *, uint32_t);
+static bool on_trusts(const struct mesh *, struct ipaddr);
 static void on_watch_write(struct mesh *, int, bool);
 static void on_give_way(struct mesh *);
 
@@ -144,9 +144,9 @@ on_broadcast_hops(
 }
 
 static bool
-on_trusts(const struct mesh *mesh, uint32_t addr)
+on_trusts(const struct mesh *mesh, struct ipaddr addr)
 {
-	return addr != STRANGER;
+	return ipaddr_ipv4(addr) != STRANGER;
 }
 
 static void
@@ -266,16 +266,16 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 	memset(link.keys, 0x42, sizeof(link.keys));
 	link.peer = NAME(b);
 	link.outbound = true;
-	link.local = (struct endpoint){LOOPBACK + (uint32_t)a, 40000};
-	link.remote = (struct endpoint){LOOPBACK + (uint32_t)b, PORT};
+	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)a), 40000};
+	link.remote = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)b), PORT};
 	if (through != NULL)
 		link.remote = *through;
 	ATF_REQUIRE(overlay_prepare(world.nodes[a].overlay, (uint32_t)b,
 			&link) == CAUSE_NONE);
 	link.peer = NAME(a);
 	link.outbound = false;
-	link.local = (struct endpoint){LOOPBACK + (uint32_t)b, PORT};
-	link.remote = (struct endpoint){LOOPBACK + (uint32_t)a, 40000};
+	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)b), PORT};
+	link.remote = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)a), 40000};
 	ATF_REQUIRE(overlay_prepare(world.nodes[b].overlay, (uint32_t)a,
 			&link) == CAUSE_NONE);
 	/* Node a's first heartbeat arrives before node b is ready. */

@@ -194,7 +194,7 @@ op_resolve(void *arg, uint32_t target, const char *name)
 }
 
 static void
-op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound)
+op_kx_start(void *arg, uint32_t conn, struct ipaddr addr, bool outbound)
 {
 	errx(1, "the mesh uses protocol version 2");
 }
@@ -373,7 +373,8 @@ static const struct mesh_ops ops = {
 static void
 dialled(struct sim_host *host, uint32_t dial, int fd, int error)
 {
-	struct endpoint local = {host->addr, (uint16_t)(32768 + dial % 16384)};
+	struct endpoint local = {
+	    IPADDR4(host->addr), (uint16_t)(32768 + dial % 16384)};
 
 	host->dials--;
 	mesh_dialled(host->mesh, dial, fd, local, error, host->sim->now);
@@ -384,7 +385,7 @@ static void
 do_dial(struct sim_host *host, const struct sim_task *task)
 {
 	struct sim *sim = host->sim;
-	size_t index = task->to.addr - SIM_NET - 1;
+	size_t index = ipaddr_ipv4(task->to.addr) - SIM_NET - 1;
 	struct sim_host *to = &sim->hosts[index < sim->count ? index : 0];
 	struct sim_task *accepted;
 	int fds[2];
@@ -408,7 +409,7 @@ do_dial(struct sim_host *host, const struct sim_task *task)
 	streams_connect(&host->streams, &to->streams, fds);
 	accepted = task_new(to, TASK_ACCEPT, 0, 0);
 	accepted->fd = fds[1];
-	accepted->to = (struct endpoint){host->addr, 32768};
+	accepted->to = (struct endpoint){IPADDR4(host->addr), 32768};
 	host_wake(&to->streams, sim->now);
 	dialled(host, task->id, fds[0], 0);
 }
@@ -422,7 +423,7 @@ do_timeout(struct sim_host *host, const struct sim_task *task)
 static void
 do_accept(struct sim_host *host, const struct sim_task *task)
 {
-	struct endpoint local = {host->addr, PORT};
+	struct endpoint local = {IPADDR4(host->addr), PORT};
 
 	if (mesh_may_accept(host->mesh, host->sim->now))
 		mesh_accepted(
@@ -432,10 +433,11 @@ do_accept(struct sim_host *host, const struct sim_task *task)
 }
 
 static bool
-is_target(const struct sim_host *host, uint32_t addr)
+is_target(const struct sim_host *host, struct ipaddr addr)
 {
 	for (size_t i = 0; i < host->ntargets; i++)
-		if (host->sim->hosts[host->targets[i]].addr == addr)
+		if (host->sim->hosts[host->targets[i]].addr ==
+		    ipaddr_ipv4(addr))
 			return true;
 	return false;
 }

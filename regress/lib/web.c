@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/addr.h"
+#include "common/sockaddr.h"
 #include "regress/lib/web.h"
 
 #define REPLY_MS 30000
@@ -15,18 +16,18 @@
 int
 web_connect(struct host *host, const char *address)
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET};
+	union sockaddr_ip name;
 	struct endpoint endpoint;
+	socklen_t len;
 	int fd;
 
 	ATF_REQUIRE(endpoint_parse(address, &endpoint));
-	sin.sin_addr.s_addr = htonl(endpoint.addr);
-	sin.sin_port = htons(endpoint.port);
+	len = sockaddr_put(endpoint, &name);
 	net_enter(host->ns);
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	fd = socket(name.sa.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	net_leave(host->net);
 	ATF_REQUIRE(fd != -1);
-	if (connect(fd, (struct sockaddr *)&sin, sizeof(sin)) == 0)
+	if (connect(fd, &name.sa, len) == 0)
 		return fd;
 	close(fd);
 	return -1;

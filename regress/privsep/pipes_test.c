@@ -502,7 +502,8 @@ drained(struct imsgbuf *pipe)
 static void
 flood_start(struct takeover *engine, struct host *host, uint32_t n)
 {
-	struct imsg_kx3_start start = {.conn = n, .addr = 0x0a000000u + n};
+	struct imsg_kx3_start start = {
+	    .conn = n, .addr = IPADDR4(0x0a000000u + n)};
 	uint8_t nonce[HELLO_NONCE_LEN];
 	uint64_t name;
 
@@ -610,7 +611,7 @@ static void
 flood_start_old(struct takeover *engine, uint32_t n)
 {
 	const struct imsg_kx2_start start = {
-	    .conn = n, .addr = 0x0a000000u + n, .outbound = 1};
+	    .conn = n, .addr = IPADDR4(0x0a000000u + n), .outbound = 1};
 
 	ATF_REQUIRE(takeover_send(
 	    engine->parent, IMSG_KX2_START, &start, sizeof(start)));

@@ -136,7 +136,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 {
 	char peer[TEXT_PEER_MAX], at[ENDPOINT_STRLEN], clean[TEXT_CLEAN_MAX];
 
-	if (doctor->at.addr == 0)
+	if (!ipaddr_is_set(doctor->at.addr))
 		strlcpy(at, "an unknown address", sizeof(at));
 	else
 		endpoint_format(doctor->at, at);
@@ -153,7 +153,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 		    text_clean(doctor->text, clean));
 	} else if (doctor->target)
 		say(check, DOCTOR_OK, "%s, which this host dials", at);
-	else if (doctor->at.addr != 0) {
+	else if (ipaddr_is_set(doctor->at.addr)) {
 		say(check, DOCTOR_PROBLEM,
 		    "this host knows no peer at %s and does not dial it", at);
 		advise(check, "weavectl connect %s",
@@ -226,10 +226,10 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	const struct doctor_probe *probe = &doctor->probe;
-	char at[IPV4_STRLEN];
+	char at[IPADDR_STRLEN];
 
-	ipv4_format(doctor->at.addr, at);
-	if (doctor->at.addr == 0)
+	ipaddr_format(doctor->at.addr, at);
+	if (!ipaddr_is_set(doctor->at.addr))
 		say(check, DOCTOR_UNKNOWN, "no address is known");
 	else if (probe->has_echo)
 		say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms", at,
@@ -508,7 +508,7 @@ examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
 
 	if (!doctor->probe.tried_icmp)
 		say(check, DOCTOR_UNKNOWN, "%s",
-		    doctor->at.addr == 0 ? "no address is known"
+		    !ipaddr_is_set(doctor->at.addr) ? "no address is known"
 			: doctor->probe.lacks_raw
 			? "not checked; this needs CAP_NET_RAW"
 			: "not checked; run as root");

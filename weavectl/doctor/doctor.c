@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <string.h>
 
+#include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
@@ -95,7 +96,7 @@ look_up(const char *text, struct endpoint *at)
 	const char *error = NULL;
 	char host[CTL_TEXT_MAX];
 	struct addrinfo *found;
-	struct sockaddr_in sin;
+	union sockaddr_ip name = {0};
 
 	if (endpoint_parse(text, at))
 		return true;
@@ -107,8 +108,8 @@ look_up(const char *text, struct endpoint *at)
 	if (error != NULL || host[0] == '\0' ||
 	    getaddrinfo(host, NULL, &hints, &found) != 0)
 		return false;
-	memcpy(&sin, found->ai_addr, sizeof(sin));
-	at->addr = ntohl(sin.sin_addr.s_addr);
+	memcpy(&name, found->ai_addr, found->ai_addrlen);
+	at->addr = sockaddr_get(&name).addr;
 	freeaddrinfo(found);
 	return true;
 }
@@ -133,7 +134,7 @@ address_told(struct doctor *doctor)
 		if (row->outbound)
 			doctor->at.port = at.port;
 	}
-	return doctor->at.addr != 0;
+	return ipaddr_is_set(doctor->at.addr);
 }
 
 /*
@@ -150,7 +151,7 @@ find_peer_at(struct doctor *doctor)
 
 	REPORT_FOREACH(told, doctor->report, CTL_PEER_CONNECTION) {
 		if (!endpoint_parse(told->address, &at) ||
-		    at.addr != doctor->at.addr)
+		    !ipaddr_equal(at.addr, doctor->at.addr))
 			continue;
 		if (name != PEERNAME_UNKNOWN && name != told->peer)
 			return false;
@@ -173,7 +174,7 @@ find_address(struct doctor *doctor)
 		doctor->at.addr = at.addr;
 		if (doctor->connection->outbound && at.port != 0)
 			doctor->at.port = at.port;
-	} else if (doctor->at.addr == 0 && !address_told(doctor) &&
+	} else if (!ipaddr_is_set(doctor->at.addr) && !address_told(doctor) &&
 	    !peername_parse(doctor->text, &name))
 		look_up(doctor->text, &doctor->at);
 	if (doctor->at.port == 0)
@@ -188,9 +189,9 @@ is_target(const struct doctor *doctor)
 
 	REPORT_FOREACH(row, doctor->report, CTL_TARGET)
 		if (strcmp(row->address, doctor->text) == 0 ||
-		    (doctor->at.addr != 0 &&
+		    (ipaddr_is_set(doctor->at.addr) &&
 			endpoint_parse(row->address, &at) &&
-			at.addr == doctor->at.addr))
+			ipaddr_equal(at.addr, doctor->at.addr)))
 			return true;
 	return doctor->connection != NULL && doctor->connection->direct;
 }
@@ -205,8 +206,9 @@ row_fits(const struct doctor *doctor, const struct ctl_connection *row)
 	if (strcmp(row->address, doctor->text) == 0 ||
 	    (doctor->gone != NULL && row->peer == doctor->gone->peer))
 		return true;
-	return doctor->at.addr != 0 && endpoint_parse(row->address, &at) &&
-	    at.addr == doctor->at.addr &&
+	return ipaddr_is_set(doctor->at.addr) &&
+	    endpoint_parse(row->address, &at) &&
+	    ipaddr_equal(at.addr, doctor->at.addr) &&
 	    (at.port == 0 || !row->outbound || doctor->at.port == 0 ||
 		at.port == doctor->at.port);
 }
@@ -266,9 +268,9 @@ doctor_find(
 		find_gone(doctor);
 	find_connection(doctor);
 	find_address(doctor);
-	if (doctor->connection == NULL && doctor->at.addr != 0)
+	if (doctor->connection == NULL && ipaddr_is_set(doctor->at.addr))
 		find_connection(doctor);
-	if (doctor->peer == NULL && doctor->at.addr != 0 &&
+	if (doctor->peer == NULL && ipaddr_is_set(doctor->at.addr) &&
 	    (doctor->connection == NULL || !doctor->connection->has_peer) &&
 	    find_peer_at(doctor))
 		find_connection(doctor);
@@ -295,7 +297,7 @@ doctor_run(struct report *report, const char *text, bool json)
 		fprintf(stderr, "weavectl: %s\n", reason_text(&why, error));
 		return 2;
 	}
-	if (doctor.at.addr != 0)
+	if (ipaddr_is_set(doctor.at.addr))
 		doctor_probe(doctor.at,
 		    !doctor_established(&doctor) && !doctor_pending(&doctor),
 		    &doctor.probe);
@@ -352,7 +354,7 @@ doctor_json(
 	    peer == PEERNAME_UNKNOWN ? json_null()
 				     : json_string(peername_format(peer, name)),
 	    "Address",
-	    doctor->at.addr == 0
+	    !ipaddr_is_set(doctor->at.addr)
 		? json_null()
 		: json_string(endpoint_format(doctor->at, address)),
 	    "Result", doctor_ill(checks) ? "problem" : "ok", "Checks", list);

@@ -65,7 +65,7 @@ struct doctor {
 	/* the peer if it left the mesh but still owns addresses, or NULL */
 	const struct ctl_ipam_peer *gone;
 	bool target; /* weaved was told to connect to the peer */
-	/* address to test; its addr is 0 if the address is unknown */
+	/* address to test; its addr is unset if the address is unknown */
 	struct endpoint at;
 	struct doctor_probe probe;
 };
@@ -92,7 +92,7 @@ struct doctor_checks {
  * Finds the peer that the user means by "text", which can be a peer name, a
  * nickname, an address with or without a port, or a target as it was given to
  * weaved. Returns CAUSE_NONE, or why the peer cannot be examined. A peer that
- * weaved does not know can be examined, too, but doctor->at.addr may then be 0.
+ * weaved does not know can be examined, too, but doctor->at.addr may be unset.
  */
 enum cause doctor_find(
     const struct report *report, const char *text, struct doctor *doctor);

@@ -196,7 +196,7 @@ tell_connection(struct host *host, const struct ctl_connection *row)
 	 * may be at fault. In other cases, such as a wrong password, the result
 	 * would only confuse.
 	 */
-	if (!up && row->outbound != 0 && doctor.at.addr != 0 &&
+	if (!up && row->outbound != 0 && ipaddr_is_set(doctor.at.addr) &&
 	    (topic == TOPIC_NONE || topic == TOPIC_UDP) &&
 	    host->probes++ < PROBES_MAX)
 		doctor_probe(

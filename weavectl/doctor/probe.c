@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 
 #define HEADER_LEN 7 /* bytes: "weave", lowest version, highest version */
@@ -30,7 +31,8 @@ enum {
 };
 
 struct trial {
-	struct sockaddr_in to;
+	union sockaddr_ip to;
+	socklen_t to_len;
 	struct pollfd waits[WAITS]; /* an fd is -1 once its test is over */
 	bool connected;
 	uint8_t header[HEADER_LEN];
@@ -82,8 +84,7 @@ begin_tcp(struct trial *trial)
 	    socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	wait->events = POLLOUT;
 	if (wait->fd == -1 ||
-	    (connect(wait->fd, (struct sockaddr *)&trial->to,
-		 sizeof(trial->to)) == -1 &&
+	    (connect(wait->fd, &trial->to.sa, trial->to_len) == -1 &&
 		errno != EINPROGRESS)) {
 		trial->probe->tcp_error = errno;
 		over(trial, WAIT_TCP);
@@ -104,8 +105,7 @@ begin_udp(struct trial *trial)
 	    socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	wait->events = POLLIN;
 	if (wait->fd == -1 ||
-	    connect(wait->fd, (struct sockaddr *)&trial->to,
-		sizeof(trial->to)) == -1 ||
+	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1 ||
 	    send(wait->fd, NULL, 0, 0) == -1) {
 		trial->probe->udp_error = errno;
 		over(trial, WAIT_UDP);
@@ -115,13 +115,12 @@ begin_udp(struct trial *trial)
 uint32_t
 doctor_path_mtu(struct endpoint at)
 {
-	struct sockaddr_in to = {.sin_family = AF_INET,
-	    .sin_port = htons(at.port),
-	    .sin_addr.s_addr = htonl(at.addr)};
+	union sockaddr_ip to;
+	socklen_t to_len = sockaddr_put(at, &to);
 	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), mtu = 0;
 	socklen_t len = sizeof(mtu);
 
-	if (fd == -1 || connect(fd, (struct sockaddr *)&to, sizeof(to)) == -1 ||
+	if (fd == -1 || connect(fd, &to.sa, to_len) == -1 ||
 	    getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &len) == -1)
 		mtu = 0;
 	if (fd != -1)
@@ -144,8 +143,7 @@ begin_icmp(struct trial *trial)
 	trial->probe->tried_icmp = wait->fd != -1;
 	trial->probe->lacks_raw = wait->fd == -1 && geteuid() == 0;
 	if (wait->fd == -1 ||
-	    connect(wait->fd, (struct sockaddr *)&trial->to,
-		sizeof(trial->to)) == -1) {
+	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1) {
 		over(trial, WAIT_ICMP);
 		return;
 	}
@@ -293,11 +291,9 @@ doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe)
 	uint64_t end = clock_us(CLOCK_MONOTONIC) +
 	    DOCTOR_PROBE_MS * UINT64_C(1000),
 		 now;
-	struct trial trial = {.to = {.sin_family = AF_INET,
-				  .sin_port = htons(at.port),
-				  .sin_addr.s_addr = htonl(at.addr)},
-	    .probe = probe};
+	struct trial trial = {.probe = probe};
 
+	trial.to_len = sockaddr_put(at, &trial.to);
 	for (int i = 0; i < WAITS; i++)
 		trial.waits[i].fd = -1;
 	probe->tried_ports = ports;

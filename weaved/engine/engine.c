@@ -314,8 +314,7 @@ engine_handle_redial(void *arg, struct imsg *imsg)
 {
 	const struct imsg_neighbour *message = imsg->data;
 
-	mesh_redial(engine_mesh(),
-	    (struct endpoint){message->addr, message->port}, proc_now());
+	mesh_redial(engine_mesh(), message->at, proc_now());
 	engine_tick();
 }
 
@@ -323,12 +322,9 @@ static void
 engine_handle_dialled(void *arg, struct imsg *imsg)
 {
 	const struct imsg_dialled *message = imsg->data;
-	struct endpoint local;
 	int fd = imsg_take_fd(imsg);
 
-	local.addr = message->local_addr;
-	local.port = message->local_port;
-	mesh_dialled(engine_mesh(), message->dial, fd, local,
+	mesh_dialled(engine_mesh(), message->dial, fd, message->local,
 	    fd == -1 && message->error == 0 ? EIO : (int)message->error,
 	    proc_now());
 	engine_tick();

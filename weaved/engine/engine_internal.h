@@ -112,7 +112,8 @@ dispatch_handler engine_handle_passwords, engine_handle_password_gone,
     engine_handle_kx3_started, engine_handle_kx3_finished,
     engine_handle_reauth_started, engine_handle_reauth_finished,
     engine_handle_peers, engine_handle_reauth_all, engine_handle_parent_message;
-void engine_op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound);
+void engine_op_kx_start(
+    void *arg, uint32_t conn, struct ipaddr addr, bool outbound);
 void engine_op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
     const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
     size_t len);

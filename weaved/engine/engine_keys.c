@@ -135,7 +135,7 @@ engine_handle_parent_message(void *arg, struct imsg *imsg)
  * do not ask it, and the connection ends at its deadline.
  */
 void
-engine_op_kx_start(void *arg, uint32_t conn, uint32_t addr, bool outbound)
+engine_op_kx_start(void *arg, uint32_t conn, struct ipaddr addr, bool outbound)
 {
 	struct imsg_kx2_start message = {
 	    .conn = conn, .addr = addr, .outbound = outbound};

@@ -138,8 +138,7 @@ mesh_op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 static void
 mesh_op_dial(void *arg, uint32_t dial, struct endpoint to, bool direct)
 {
-	struct imsg_dial message = {
-	    .dial = dial, .addr = to.addr, .port = to.port};
+	struct imsg_dial message = {.dial = dial, .to = to};
 
 	child_send(IMSG_DIAL, 0, &message, sizeof(message));
 }
@@ -156,7 +155,7 @@ mesh_op_resolve(void *arg, uint32_t target, const char *host)
 static void
 mesh_op_neighbour(void *arg, struct endpoint at, bool up)
 {
-	struct imsg_neighbour message = {at.addr, at.port, up, 0};
+	struct imsg_neighbour message = {at, up, 0};
 
 	child_send(IMSG_NEIGHBOUR, 0, &message, sizeof(message));
 }

@@ -77,8 +77,8 @@ overlay_op_esp_start(
 	struct imsg_esp_start message = {.peer = link->peer,
 	    .conn = conn,
 	    .session = link->session,
-	    .local = link->local.addr,
-	    .remote = link->remote.addr,
+	    .local = ipaddr_ipv4(link->local.addr),
+	    .remote = ipaddr_ipv4(link->remote.addr),
 	    .trusted = link->trusted};
 
 	if (link->session == 0)

@@ -5,12 +5,12 @@
 #include <sys/epoll.h>
 #include <sys/socket.h>
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/sockaddr.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
 
@@ -110,11 +110,10 @@ engine_accept_again(evutil_socket_t fd, short what, void *arg)
 static bool
 engine_accept_one(uint64_t now)
 {
-	struct sockaddr_in sin = {0}, own = {0};
-	struct endpoint local, remote;
-	socklen_t len = sizeof(sin);
-	int fd = accept4(engine.tcp_fd, (struct sockaddr *)&sin, &len,
-	    SOCK_NONBLOCK | SOCK_CLOEXEC);
+	union sockaddr_ip from = {0}, own = {0};
+	socklen_t len = sizeof(from);
+	int fd = accept4(
+	    engine.tcp_fd, &from.sa, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
 	if (fd == -1) {
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
@@ -123,15 +122,12 @@ engine_accept_one(uint64_t now)
 		return false;
 	}
 	len = sizeof(own);
-	if (getsockname(fd, (struct sockaddr *)&own, &len) == -1) {
+	if (getsockname(fd, &own.sa, &len) == -1) {
 		close(fd);
 		return true;
 	}
-	local.addr = ntohl(own.sin_addr.s_addr);
-	local.port = ntohs(own.sin_port);
-	remote.addr = ntohl(sin.sin_addr.s_addr);
-	remote.port = ntohs(sin.sin_port);
-	mesh_accepted(engine.mesh, fd, local, remote, now);
+	mesh_accepted(
+	    engine.mesh, fd, sockaddr_get(&own), sockaddr_get(&from), now);
 	return true;
 }
 

@@ -219,8 +219,7 @@ static void
 parent_redial(const struct endpoint *list, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		const struct imsg_neighbour message = {
-		    .addr = list[i].addr, .port = list[i].port, .up = 1};
+		const struct imsg_neighbour message = {.at = list[i], .up = 1};
 
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_REDIAL, 0, -1,
 		    &message, sizeof(message));

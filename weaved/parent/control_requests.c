@@ -100,7 +100,7 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 
 /*
  * Adds a node to our targets, because the API server lists it. The request must
- * give the node's IP address, not a host name, and ipv4_is_dialable() must
+ * give the node's IP address, not a host name, and ipaddr_is_dialable() must
  * accept this address.
  */
 void
@@ -108,10 +108,10 @@ parent_handle_node_add(void *arg, struct imsg *imsg)
 {
 	char text[CTL_TEXT_MAX], error[CONF_ERROR_MAX] = "";
 	struct target *target;
-	uint32_t addr;
+	struct ipaddr addr;
 
 	if (!parent_copy_target(imsg, text, error) ||
-	    !ipv4_parse(text, &addr) || !ipv4_is_dialable(addr)) {
+	    !ipaddr_parse(text, &addr) || !ipaddr_is_dialable(addr)) {
 		parent_answer(imsg, REASON(NODE_ADDRESS));
 		return;
 	}

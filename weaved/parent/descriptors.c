@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/sockaddr.h"
 #include "weaved/shared/offload.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
@@ -70,7 +71,7 @@
 
 static int descriptors_fail(char *, const char *, const char *);
 static bool descriptors_be_patient(int *);
-static int descriptors_bind(int, const struct sockaddr_in *);
+static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_tcp(const struct conf *, char *);
 static int descriptors_await_udp(const struct conf *, char *);
 static int descriptors_open_udp(const struct conf *, int, char *);
@@ -123,11 +124,13 @@ descriptors_be_patient(int *tries)
 }
 
 static int
-descriptors_bind(int fd, const struct sockaddr_in *sin)
+descriptors_bind(int fd, struct endpoint at)
 {
+	union sockaddr_ip name;
+	socklen_t len = sockaddr_put(at, &name);
 	int tries = 0;
 
-	while (bind(fd, (const struct sockaddr *)sin, sizeof(*sin)) == -1)
+	while (bind(fd, &name.sa, len) == -1)
 		if (errno != EADDRINUSE || !descriptors_be_patient(&tries))
 			return -1;
 	return 0;
@@ -136,9 +139,7 @@ descriptors_bind(int fd, const struct sockaddr_in *sin)
 static int
 descriptors_open_tcp(const struct conf *conf, char *error)
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET,
-	    .sin_port = htons(conf->port),
-	    .sin_addr.s_addr = htonl(conf->listen)};
+	const struct endpoint at = {conf->listen, conf->port};
 	int fd, on = 1;
 
 	fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -146,9 +147,9 @@ descriptors_open_tcp(const struct conf *conf, char *error)
 		return descriptors_fail(error, "TCP", "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	descriptors_setup_stream(fd);
-	if (descriptors_bind(fd, &sin) == -1 ||
+	if (descriptors_bind(fd, at) == -1 ||
 	    listen(fd, LISTEN_BACKLOG) == -1) {
-		char address[IPV4_STRLEN];
+		char address[IPADDR_STRLEN];
 
 		if (errno == EADDRINUSE)
 			snprintf(error, CONF_ERROR_MAX,
@@ -158,7 +159,7 @@ descriptors_open_tcp(const struct conf *conf, char *error)
 			    conf->port);
 		else
 			descriptors_fail(error, "listen",
-			    ipv4_format(conf->listen, address));
+			    ipaddr_format(conf->listen, address));
 		close(fd);
 		return -1;
 	}
@@ -169,9 +170,6 @@ int
 descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
     char error[CONF_ERROR_MAX])
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET,
-	    .sin_port = htons(endpoint.port),
-	    .sin_addr.s_addr = htonl(endpoint.addr)};
 	char address[ENDPOINT_STRLEN];
 	int fd, on = 1, off = 0;
 
@@ -180,7 +178,7 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 		return descriptors_fail(error, key, "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &shared, sizeof(shared));
-	if (descriptors_bind(fd, &sin) == -1 ||
+	if (descriptors_bind(fd, endpoint) == -1 ||
 	    listen(fd, LISTEN_BACKLOG) == -1) {
 		descriptors_fail(
 		    error, key, endpoint_format(endpoint, address));
@@ -215,15 +213,13 @@ descriptors_steer(int fd)
 static int
 descriptors_await_udp(const struct conf *conf, char *error)
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET,
-	    .sin_port = htons(conf->port),
-	    .sin_addr.s_addr = htonl(conf->listen)};
+	const struct endpoint at = {conf->listen, conf->port};
 	int fd, bound;
 
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
-	bound = descriptors_bind(fd, &sin);
+	bound = descriptors_bind(fd, at);
 	if (bound == -1 && errno == EADDRINUSE)
 		snprintf(error, CONF_ERROR_MAX,
 		    "UDP port %u in use: stop the program that has it, or "
@@ -238,9 +234,7 @@ descriptors_await_udp(const struct conf *conf, char *error)
 static int
 descriptors_open_udp(const struct conf *conf, int discover, char *error)
 {
-	struct sockaddr_in sin = {.sin_family = AF_INET,
-	    .sin_port = htons(conf->port),
-	    .sin_addr.s_addr = htonl(conf->listen)};
+	const struct endpoint at = {conf->listen, conf->port};
 	int buffer = UDP_BUFFER, fd, on = 1;
 
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
@@ -259,7 +253,7 @@ descriptors_open_udp(const struct conf *conf, int discover, char *error)
 	}
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof(buffer));
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer, sizeof(buffer));
-	if (bind(fd, (struct sockaddr *)&sin, sizeof(sin)) == -1) {
+	if (descriptors_bind(fd, at) == -1) {
 		if (errno == EADDRINUSE)
 			snprintf(error, CONF_ERROR_MAX,
 			    "UDP port %u in use: stop the program that has it, "

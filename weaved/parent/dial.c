@@ -1,12 +1,12 @@
 #include <sys/queue.h>
 #include <sys/socket.h>
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "common/sockaddr.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
 
@@ -20,7 +20,7 @@ struct dial {
 
 struct connector {
 	struct event_base *base;
-	uint32_t source;
+	struct ipaddr source;
 	dial_done done;
 	void *arg;
 	LIST_HEAD(, dial) dials;
@@ -37,7 +37,8 @@ static void dial_free(struct dial *);
 static void dial_fail(struct connector *, uint32_t, int);
 
 struct connector *
-dial_new(struct event_base *base, uint32_t source, dial_done done, void *arg)
+dial_new(
+    struct event_base *base, struct ipaddr source, dial_done done, void *arg)
 {
 	struct connector *connector = calloc(1, sizeof(*connector));
 
@@ -65,28 +66,27 @@ dial_within_limits(struct connector *connector, uint64_t now)
 static void
 dial_fail(struct connector *connector, uint32_t id, int error)
 {
-	connector->done(connector->arg, id, -1, error, (struct endpoint){0, 0});
+	connector->done(connector->arg, id, -1, error, (struct endpoint){0});
 }
 
 /* Returns a socket that is connecting, or -1 with errno. */
 static int
 dial_connect(struct connector *connector, struct endpoint to)
 {
-	struct sockaddr_in from = {
-	    .sin_family = AF_INET, .sin_addr.s_addr = htonl(connector->source)};
-	struct sockaddr_in sin = {.sin_family = AF_INET,
-	    .sin_port = htons(to.port),
-	    .sin_addr.s_addr = htonl(to.addr)};
+	union sockaddr_ip from, name;
+	socklen_t from_len =
+	    sockaddr_put((struct endpoint){connector->source, 0}, &from);
+	socklen_t len = sockaddr_put(to, &name);
 	int fd;
 
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = socket(
+	    name.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return -1;
 	descriptors_setup_stream(fd);
-	if ((connector->source != 0 &&
-		bind(fd, (struct sockaddr *)&from, sizeof(from)) == -1) ||
-	    (connect(fd, (struct sockaddr *)&sin, sizeof(sin)) == -1 &&
-		errno != EINPROGRESS)) {
+	if ((ipaddr_is_set(connector->source) &&
+		bind(fd, &from.sa, from_len) == -1) ||
+	    (connect(fd, &name.sa, len) == -1 && errno != EINPROGRESS)) {
 		int saved_errno = errno;
 
 		close(fd);
@@ -103,7 +103,7 @@ dial_start(struct connector *connector, uint32_t id, struct endpoint to,
 	const struct timeval timeout = {DIAL_TIMEOUT_S, 0};
 	struct dial *dial;
 
-	if (to.port == 0 || (!given && !ipv4_is_dialable(to.addr))) {
+	if (to.port == 0 || (!given && !ipaddr_is_dialable(to.addr))) {
 		dial_fail(connector, id, EPERM);
 		return;
 	}
@@ -147,8 +147,7 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 {
 	struct dial *dial = arg;
 	struct connector *connector = dial->connector;
-	struct sockaddr_in sin = {0};
-	struct endpoint local;
+	union sockaddr_ip local = {0};
 	socklen_t len = sizeof(int);
 	uint32_t id = dial->id;
 	int error = 0;
@@ -157,8 +156,8 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 		error = ETIMEDOUT;
 	else if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &len) == -1)
 		error = errno;
-	len = sizeof(sin);
-	if (error == 0 && getsockname(fd, (struct sockaddr *)&sin, &len) == -1)
+	len = sizeof(local);
+	if (error == 0 && getsockname(fd, &local.sa, &len) == -1)
 		error = errno;
 	if (error == 0)
 		dial->fd = -1; /* keep the socket open for done() */
@@ -167,9 +166,7 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 		dial_fail(connector, id, error);
 		return;
 	}
-	local.addr = ntohl(sin.sin_addr.s_addr);
-	local.port = ntohs(sin.sin_port);
-	connector->done(connector->arg, id, fd, 0, local);
+	connector->done(connector->arg, id, fd, 0, sockaddr_get(&local));
 }
 
 void

@@ -31,7 +31,7 @@ typedef void (*dial_done)(
 
 /* source: local address to dial from, or 0 to let the routes decide. */
 struct connector *dial_new(
-    struct event_base *base, uint32_t source, dial_done done, void *arg);
+    struct event_base *base, struct ipaddr source, dial_done done, void *arg);
 /*
  * Dials a peer. "given" is true if the operator named this address. done() gets
  * the result, perhaps before this function returns. The error is EPERM if the

@@ -16,22 +16,17 @@ void
 parent_handle_dial(void *arg, struct imsg *imsg)
 {
 	const struct imsg_dial *message = imsg->data;
-	struct endpoint to;
 
-	to.addr = message->addr;
-	to.port = message->port;
-	dial_start(parent.connector, message->dial, to,
-	    targets_gave(&parent.targets, to.addr), proc_now());
+	dial_start(parent.connector, message->dial, message->to,
+	    targets_gave(&parent.targets, message->to.addr), proc_now());
 }
 
 void
 parent_dialled(
     void *arg, uint32_t dial, int fd, int error, struct endpoint local)
 {
-	struct imsg_dialled message = {.dial = dial,
-	    .error = (uint32_t)error,
-	    .local_addr = local.addr,
-	    .local_port = local.port};
+	struct imsg_dialled message = {
+	    .dial = dial, .error = (uint32_t)error, .local = local};
 
 	spawn_send(parent.procs[PROC_ENGINE],
 	    fd == -1 ? IMSG_DIAL_FAILED : IMSG_DIALLED, 0, fd, &message,
@@ -113,7 +108,7 @@ void
 parent_handle_neighbour(void *arg, struct imsg *imsg)
 {
 	const struct imsg_neighbour *message = imsg->data;
-	const struct endpoint at = {message->addr, message->port};
+	const struct endpoint at = message->at;
 	size_t i;
 
 	for (i = 0; i < parent.nneighbours; i++)

@@ -59,7 +59,7 @@ targets_find_id(const struct targets *targets, uint32_t id)
 }
 
 void
-targets_set_addrs(struct target *target, const uint32_t *addrs, size_t n)
+targets_set_addrs(struct target *target, const struct ipaddr *addrs, size_t n)
 {
 	if (n > TARGETS_ADDRS_MAX)
 		n = TARGETS_ADDRS_MAX;
@@ -68,13 +68,13 @@ targets_set_addrs(struct target *target, const uint32_t *addrs, size_t n)
 }
 
 bool
-targets_gave(const struct targets *targets, uint32_t addr)
+targets_gave(const struct targets *targets, struct ipaddr addr)
 {
 	struct target *target;
 
 	TAILQ_FOREACH(target, targets, entry)
 		for (size_t i = 0; i < target->naddrs; i++)
-			if (target->addrs[i] == addr)
+			if (ipaddr_equal(target->addrs[i], addr))
 				return true;
 	return false;
 }

@@ -3,7 +3,7 @@
  * while the daemon was running, and the nodes of Kubernetes. The parent keeps
  * them, so that it can tell each new engine about them. It also keeps the IP
  * addresses to which their names resolve. The parent may dial all of these
- * addresses, but any other address only if ipv4_is_dialable() accepts it.
+ * addresses, but any other address only if ipaddr_is_dialable() accepts it.
  */
 #ifndef PARENT_TARGETS_H
 #define PARENT_TARGETS_H
@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "common/addr.h"
 #include <sys/queue.h>
 
 #include "weaved/parent/conf/conf.h"
@@ -24,7 +26,7 @@ struct target {
 	bool configured;
 	bool added; /* added by the operator, and so kept on disk */
 	bool discovered; /* found as a node of Kubernetes */
-	uint32_t addrs[TARGETS_ADDRS_MAX];
+	struct ipaddr addrs[TARGETS_ADDRS_MAX];
 	size_t naddrs;
 	bool resolving; /* the resolver has not yet answered for this target */
 };
@@ -39,8 +41,9 @@ struct target *targets_add(struct targets *targets, const char *text);
 void targets_remove(struct targets *targets, struct target *target);
 struct target *targets_find(const struct targets *targets, const char *text);
 struct target *targets_find_id(const struct targets *targets, uint32_t id);
-void targets_set_addrs(struct target *target, const uint32_t *addrs, size_t n);
+void targets_set_addrs(
+    struct target *target, const struct ipaddr *addrs, size_t n);
 /* Returns true if a target has this address, either directly or by its name. */
-bool targets_gave(const struct targets *targets, uint32_t addr);
+bool targets_gave(const struct targets *targets, struct ipaddr addr);
 
 #endif

@@ -4,11 +4,10 @@
  */
 #include <sys/socket.h>
 
-#include <arpa/inet.h>
 #include <netdb.h>
-#include <netinet/in.h>
 #include <string.h>
 
+#include "common/sockaddr.h"
 #include "weaved/child.h"
 
 static dispatch_handler resolver_handle_lookup;
@@ -25,13 +24,12 @@ resolver_collect(const struct addrinfo *list, struct imsg_resolved *answer)
 	const size_t max = sizeof(answer->addrs) / sizeof(answer->addrs[0]);
 
 	for (; list != NULL && answer->naddrs < max; list = list->ai_next) {
-		struct sockaddr_in sin;
+		union sockaddr_ip found = {0};
 
-		if (list->ai_family != AF_INET ||
-		    list->ai_addrlen != sizeof(sin))
+		if (list->ai_addrlen > sizeof(found))
 			continue;
-		memcpy(&sin, list->ai_addr, sizeof(sin));
-		answer->addrs[answer->naddrs++] = ntohl(sin.sin_addr.s_addr);
+		memcpy(&found, list->ai_addr, list->ai_addrlen);
+		answer->addrs[answer->naddrs++] = sockaddr_get(&found).addr;
 	}
 }
 

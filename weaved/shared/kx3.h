@@ -10,6 +10,8 @@
 
 #include <stdint.h>
 
+#include "common/addr.h"
+
 /* Rounds of PBKDF2 that stretch a password (docs/protocol.md 3). */
 #define KDF_ROUNDS 600000
 #define KX3_PRS_LEN 32 /* length of the result, bytes */
@@ -49,7 +51,7 @@ enum kx3_result {
 
 struct imsg_kx3_start {
 	uint32_t conn;
-	uint32_t addr; /* address of the peer */
+	struct ipaddr addr; /* address of the peer */
 	uint8_t outbound;
 	uint8_t secondary; /* if we dialled: 1 to use the second password */
 	uint16_t hello_len[2];
@@ -173,7 +175,7 @@ struct imsg_parent_message {
 };
 
 _Static_assert(
-    sizeof(struct imsg_kx3_start) == 14 + 2 * 519 + 32, "no padding");
+    sizeof(struct imsg_kx3_start) == 26 + 2 * 519 + 32, "no padding");
 _Static_assert(sizeof(struct imsg_kx3_started) == 148, "no padding");
 _Static_assert(sizeof(struct imsg_kx3_finish) == 144, "no padding");
 _Static_assert(sizeof(struct imsg_kx3_finished) == 60 + 224, "no padding");

@@ -60,7 +60,7 @@ ATF_TC_BODY(endpoints, tc)
 	char buf[ENDPOINT_STRLEN];
 
 	ATF_REQUIRE(endpoint_parse("10.66.0.2:6783", &ep));
-	ATF_CHECK_EQ(ep.addr, 0x0a420002);
+	ATF_CHECK_EQ(ipaddr_ipv4(ep.addr), 0x0a420002);
 	ATF_CHECK_EQ(ep.port, 6783);
 	ATF_CHECK_STREQ(endpoint_format(ep, buf), "10.66.0.2:6783");
 	ATF_REQUIRE(endpoint_parse("10.66.0.2", &other));
@@ -70,7 +70,7 @@ ATF_TC_BODY(endpoints, tc)
 	ATF_CHECK_STREQ(endpoint_format(ep, buf), "255.255.255.255:65535");
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
 		ATF_CHECK_MSG(!endpoint_parse(bad[i], &ep), "%s", bad[i]);
-	ATF_CHECK(!ipv4_parse("1.2.3.4:5", &ep.addr));
+	ATF_CHECK(!ipaddr_parse("1.2.3.4:5", &ep.addr));
 }
 
 ATF_TC_WITHOUT_HEAD(subnets);

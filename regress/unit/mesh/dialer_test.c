@@ -219,7 +219,7 @@ ATF_TC_BODY(never_until_asked, tc)
 ATF_TC_WITHOUT_HEAD(inbound_suffices);
 ATF_TC_BODY(inbound_suffices, tc)
 {
-	struct dialer_held held = {{0x0a000001, 40000}, false, 7};
+	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 7};
 
 	setup();
 	view.held = &held;
@@ -245,7 +245,7 @@ ATF_TC_BODY(inbound_suffices, tc)
 ATF_TC_WITHOUT_HEAD(peer_held_elsewhere);
 ATF_TC_BODY(peer_held_elsewhere, tc)
 {
-	struct dialer_held held = {{0x0a000002, 40000}, false, 7};
+	struct dialer_held held = {{IPADDR4(0x0a000002), 40000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
 	uint64_t wait = DIALER_LOOK_FIRST;
 
@@ -279,7 +279,7 @@ ATF_TC_BODY(peer_held_elsewhere, tc)
 ATF_TC_WITHOUT_HEAD(held_is_not_dialled);
 ATF_TC_BODY(held_is_not_dialled, tc)
 {
-	struct dialer_held held = {{0x0a000001, PORT}, true, 7};
+	struct dialer_held held = {{IPADDR4(0x0a000001), PORT}, true, 7};
 
 	setup();
 	view.held = &held;
@@ -293,16 +293,17 @@ ATF_TC_BODY(held_is_not_dialled, tc)
 ATF_TC_WITHOUT_HEAD(discovered);
 ATF_TC_BODY(discovered, tc)
 {
-	struct dialer_found found[] = {{{0x0a000001, PORT}},
-	    {{0x7f000001, PORT}}, {{0xe0000001, PORT}}, {{0, PORT}},
-	    {{0xffffffff, PORT}}, {{0xa9fe0001, PORT}}, {{0x0a000002, 0}}};
+	struct dialer_found found[] = {{{IPADDR4(0x0a000001), PORT}},
+	    {{IPADDR4(0x7f000001), PORT}}, {{IPADDR4(0xe0000001), PORT}},
+	    {{IPADDR4(0), PORT}}, {{IPADDR4(0xffffffff), PORT}},
+	    {{IPADDR4(0xa9fe0001), PORT}}, {{IPADDR4(0x0a000002), 0}}};
 
 	setup();
 	view.found = found;
 	view.nfound = sizeof(found) / sizeof(found[0]);
 	run();
 	ATF_CHECK_EQ(1, seen.count);
-	ATF_CHECK_EQ(0x0a000001, seen.to.addr);
+	ATF_CHECK_EQ(0x0a000001, ipaddr_ipv4(seen.to.addr));
 	ATF_CHECK(!seen.direct);
 	ATF_CHECK(!dialer_may_introduce(dialer, seen.dial));
 	dialer_ended(dialer, seen.dial, &ended, false, now);
@@ -318,7 +319,7 @@ ATF_TC_BODY(discovered, tc)
 ATF_TC_WITHOUT_HEAD(found_waits);
 ATF_TC_BODY(found_waits, tc)
 {
-	struct dialer_found found = {{0x0a000001, PORT}, 7, 1000};
+	struct dialer_found found = {{IPADDR4(0x0a000001), PORT}, 7, 1000};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
 	uint64_t waited;
 
@@ -345,7 +346,7 @@ ATF_TC_BODY(seeks_few, tc)
 
 	setup();
 	for (uint32_t i = 0; i < 20; i++)
-		found[i].at = (struct endpoint){0x0a000100 + i, PORT};
+		found[i].at = (struct endpoint){IPADDR4(0x0a000100 + i), PORT};
 	view.found = found;
 	view.nfound = 20;
 	view.seek = 3;
@@ -370,7 +371,8 @@ ATF_TC_BODY(seeks_few, tc)
 ATF_TC_WITHOUT_HEAD(rests);
 ATF_TC_BODY(rests, tc)
 {
-	struct dialer_found found = {{0x0a000001, PORT}, 7, DIALER_REST};
+	struct dialer_found found = {
+	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_REST};
 
 	setup();
 	view.found = &found;
@@ -392,7 +394,7 @@ ATF_TC_BODY(rests, tc)
 ATF_TC_WITHOUT_HEAD(yields);
 ATF_TC_BODY(yields, tc)
 {
-	struct dialer_held held = {{0x0a000001, 40000}, false, 0};
+	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 0};
 
 	setup();
 	view.held = &held;
@@ -410,7 +412,7 @@ ATF_TC_BODY(limits, tc)
 
 	setup();
 	for (i = 0; i < 200; i++) {
-		found[i].at.addr = 0x0a000100 + (uint32_t)i;
+		found[i].at.addr = ipaddr_from_ipv4(0x0a000100 + (uint32_t)i);
 		found[i].at.port = PORT;
 	}
 	view.found = found;
@@ -454,7 +456,7 @@ ATF_TC_BODY(found_leave_room, tc)
 
 	setup();
 	for (i = 0; i < DIALER_ADDRS_MAX; i++) {
-		found[i].at.addr = 0x0a010000 + (uint32_t)i;
+		found[i].at.addr = ipaddr_from_ipv4(0x0a010000 + (uint32_t)i);
 		found[i].at.port = PORT;
 	}
 	view.found = found;
@@ -464,7 +466,7 @@ ATF_TC_BODY(found_leave_room, tc)
 	add(1, "10.0.0.1");
 	run();
 	ATF_CHECK(seen.direct);
-	ATF_CHECK_EQ(0x0a000001, seen.to.addr);
+	ATF_CHECK_EQ(0x0a000001, ipaddr_ipv4(seen.to.addr));
 	dialer_free(dialer);
 }
 
@@ -475,7 +477,7 @@ ATF_TC_BODY(found_leave_room, tc)
 ATF_TC_WITHOUT_HEAD(partly_ourself);
 ATF_TC_BODY(partly_ourself, tc)
 {
-	uint32_t addrs[] = {0x0a000001, 0x0a000002};
+	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
 	setup();
 	add(9, "all.example");
@@ -496,12 +498,12 @@ ATF_TC_BODY(partly_ourself, tc)
 	setup();
 	add(9, "own.example");
 	run();
-	addrs[0] = 0x7f000101;
+	addrs[0] = ipaddr_from_ipv4(0x7f000101);
 	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
 	run();
 	ATF_CHECK_EQ(0, dialer_targets_self(dialer));
-	dialer_ended(
-	    dialer, seen.dial - (seen.to.addr != addrs[1]), &ended, true, now);
+	dialer_ended(dialer, seen.dial - !ipaddr_equal(seen.to.addr, addrs[1]),
+	    &ended, true, now);
 	ATF_CHECK_EQ(1, dialer_targets_self(dialer));
 	dialer_free(dialer);
 }
@@ -509,7 +511,7 @@ ATF_TC_BODY(partly_ourself, tc)
 ATF_TC_WITHOUT_HEAD(by_name);
 ATF_TC_BODY(by_name, tc)
 {
-	uint32_t addrs[] = {0x0a000001, 0x0a000002};
+	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
 	setup();
 	add(9, "node.example:77");
@@ -532,7 +534,7 @@ ATF_TC_BODY(by_name, tc)
 	dialer_resolved(dialer, 9, addrs + 1, 1, NULL, now);
 	run();
 	ATF_CHECK_EQ(2, seen.count);
-	ATF_CHECK_EQ(0x0a000002, seen.to.addr);
+	ATF_CHECK_EQ(0x0a000002, ipaddr_ipv4(seen.to.addr));
 
 	/* If the lookup fails, the previous address is used. */
 	dialer_ended(dialer, seen.dial, &ended, false, now);
@@ -566,8 +568,8 @@ ATF_TC_BODY(unresolved_backs_off, tc)
 ATF_TC_WITHOUT_HEAD(redial);
 ATF_TC_BODY(redial, tc)
 {
-	struct endpoint at = {0x0a000005, PORT};
-	struct dialer_held held = {{0x0a000005, 40000}, false, 7};
+	struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	struct dialer_held held = {{IPADDR4(0x0a000005), 40000}, false, 7};
 
 	setup();
 	dialer_redial(dialer, at, 7, 20, now);
@@ -599,7 +601,7 @@ ATF_TC_WITHOUT_HEAD(peer_restarts);
 ATF_TC_BODY(peer_restarts, tc)
 {
 	const struct reason refused = {CAUSE_DIAL, "connection refused"};
-	struct endpoint at = {0x0a000005, PORT};
+	struct endpoint at = {IPADDR4(0x0a000005), PORT};
 	uint64_t lost;
 	unsigned i;
 
@@ -657,7 +659,7 @@ ATF_TC_BODY(age, tc)
 ATF_TC_WITHOUT_HEAD(age_after_inbound);
 ATF_TC_BODY(age_after_inbound, tc)
 {
-	struct dialer_held held = {{0x0a000001, 50000}, false, 7};
+	struct dialer_held held = {{IPADDR4(0x0a000001), 50000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
 
 	setup();

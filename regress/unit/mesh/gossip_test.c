@@ -345,7 +345,7 @@ ATF_TC_BODY(restart_with_other_uid, tc)
 	node_stop(&net, 0);
 	net.nodes[0].uid = 77777;
 	node_start(&net, 0);
-	at.addr = net.nodes[1].addr;
+	at.addr = ipaddr_from_ipv4(net.nodes[1].addr);
 	mesh_redial(net.nodes[0].mesh, at, net.now);
 	meshes_run(&net, 3000);
 	ATF_CHECK(meshes_full(&net, 3));

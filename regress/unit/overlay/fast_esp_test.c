@@ -128,7 +128,7 @@ link_to(const char *overlays)
 	    .version = 2,
 	    .has_overlays = true,
 	    .offered = "fastdp sleeve",
-	    .remote = {0x7f000001, 6783}};
+	    .remote = {IPADDR4(0x7f000001), 6783}};
 
 	strlcpy(link.overlays, overlays, sizeof(link.overlays));
 	return link;

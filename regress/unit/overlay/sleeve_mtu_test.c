@@ -188,8 +188,10 @@ ATF_TC_BODY(falling_mtu, tc)
 {
 	static const uint32_t pod_mtu = 1376;
 	const struct sleeve_ops none = {.send = discard};
-	const struct sleeve_conf conf = {
-	    .ours = 1, .peer = 2, .pod_mtu = &pod_mtu, .remote = {1, 1}};
+	const struct sleeve_conf conf = {.ours = 1,
+	    .peer = 2,
+	    .pod_mtu = &pod_mtu,
+	    .remote = {IPADDR4(1), 1}};
 	struct overlay_counters counters = {0};
 	struct packet_pool *pool = packet_pool_new(8);
 	struct sleeve *sleeve = sleeve_new(&conf, &none, pool, pool, &counters);

@@ -105,8 +105,8 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	    .has_overlays = true,
 	    .overlays = "sleeve",
 	    .offered = "sleeve",
-	    .local = {0x0a000001, PORT},
-	    .remote = {0x0a000002, PORT}};
+	    .local = {IPADDR4(0x0a000001), PORT},
+	    .remote = {IPADDR4(0x0a000002), PORT}};
 	struct node *node = &world.nodes[1];
 	uint8_t frame[2000];
 	unsigned seen = 0;
@@ -260,8 +260,8 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 	    .has_overlays = true,
 	    .overlays = "sleeve",
 	    .offered = "sleeve",
-	    .local = {0x0a000001, PORT},
-	    .remote = {0x0a000002, PORT}};
+	    .local = {IPADDR4(0x0a000001), PORT},
+	    .remote = {IPADDR4(0x0a000002), PORT}};
 	struct node *node = &world.nodes[1];
 	const size_t around = 28 + SLEEVE_PLAIN_HEADER + SLEEVE_FRAME_HEADER;
 	const size_t heartbeat = around + FRAME_ETHERNET + 8;

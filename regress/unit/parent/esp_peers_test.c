@@ -144,7 +144,7 @@ set_up(bool version3)
 			continue;
 		side->session = sessions_add(side->sessions);
 		side->session->peer = 2 - i;
-		side->session->addr = (uint32_t)(11 - i);
+		side->session->addr = ipaddr_from_ipv4((uint32_t)(11 - i));
 		memset(side->session->keys.esp, 0x11, SESSION_KEY_LEN);
 	}
 }
@@ -266,9 +266,9 @@ ATF_TC_WITHOUT_HEAD(lies);
 ATF_TC_BODY(lies, tc)
 {
 	set_up(true);
-	sides[0].session->addr++;
+	sides[0].session->addr.bytes[15]++;
 	start(0, false);
-	sides[0].session->addr--;
+	sides[0].session->addr.bytes[15]--;
 	sides[0].session->peer++;
 	start(0, false);
 	sides[0].session->peer--;

@@ -44,7 +44,7 @@ static enum cause
 dial(struct kx2 *keys, uint64_t now, uint32_t *handle, uint8_t key[KX2_LEN])
 {
 	const struct kx_remote remote = {
-	    .addr = 0x0a000001, .outbound = true, .known = true};
+	    .addr = IPADDR4(0x0a000001), .outbound = true, .known = true};
 
 	return kx2_start(keys, now, &remote, handle, key);
 }
@@ -54,7 +54,7 @@ static enum cause
 admit(struct kx2 *keys, uint64_t now, uint32_t addr, uint32_t *handle,
     uint8_t key[KX2_LEN])
 {
-	const struct kx_remote remote = {.addr = addr};
+	const struct kx_remote remote = {.addr = IPADDR4(addr)};
 
 	return kx2_start(keys, now, &remote, handle, key);
 }
@@ -323,18 +323,21 @@ ATF_TC_BODY(strangers_displace_no_friend, tc)
 	uint32_t charged = 0;
 
 	penalty_init(&penalty, 12345);
-	penalty_take_back(&penalty, 1, false, now);
+	penalty_take_back(&penalty, ipaddr_from_ipv4(1), false, now);
 	for (uint32_t addr = 2; charged < 10 * PENALTY_SETS * PENALTY_WAYS;
 	     addr++) {
 		now += 1000 / PENALTY_RATE;
 		charged +=
-		    penalty_charge(&penalty, addr, false,
-			penalty_is_stranger(&penalty, addr, false, false, now),
+		    penalty_charge(&penalty, ipaddr_from_ipv4(addr), false,
+			penalty_is_stranger(&penalty, ipaddr_from_ipv4(addr),
+			    false, false, now),
 			now) == PENALTY_NONE;
 	}
-	ATF_CHECK(!penalty_is_stranger(&penalty, 1, false, false, now));
+	ATF_CHECK(!penalty_is_stranger(
+	    &penalty, ipaddr_from_ipv4(1), false, false, now));
 	now += PENALTY_FRIEND;
-	ATF_CHECK(penalty_is_stranger(&penalty, 1, false, false, now));
+	ATF_CHECK(penalty_is_stranger(
+	    &penalty, ipaddr_from_ipv4(1), false, false, now));
 }
 
 /*

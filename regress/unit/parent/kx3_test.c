@@ -47,7 +47,7 @@ frames(bool outbound)
 	struct imsg_kx3_start start = {.conn = 7, .outbound = outbound};
 	uint8_t nonce[HELLO_NONCE_LEN] = {9};
 
-	start.addr = outbound ? ADDR_B : ADDR_A;
+	start.addr = ipaddr_from_ipv4(outbound ? ADDR_B : ADDR_A);
 	memcpy(start.header[0], "weave\3\3", KX3_HEADER_LEN);
 	memcpy(start.header[1], "weave\2\3", KX3_HEADER_LEN);
 	hello_put(start.hello[0], HELLO_INITIATOR, NAME_A, nonce);
@@ -369,10 +369,10 @@ ATF_TC_BODY(penalties, tc)
 	/*
 	 * Other addresses need not wait, and a new password clears the penalty.
 	 */
-	start.addr = ADDR_A + 1;
+	start.addr = ipaddr_from_ipv4(ADDR_A + 1);
 	kx3_start(b, &start, true, now, &started);
 	ATF_CHECK_EQ(KX3_DONE, started.result);
-	start.addr = ADDR_A;
+	start.addr = ipaddr_from_ipv4(ADDR_A);
 	kx3_set_slots(b, prs[1], NULL);
 	kx3_start(b, &start, true, now, &started);
 	ATF_CHECK_EQ(KX3_DONE, started.result);
@@ -440,7 +440,8 @@ ATF_TC_BODY(unfinished, tc)
 	now += 60000;
 	for (int stranger = 1; stranger >= 0; stranger--)
 		for (int i = 0; i < 100; i++) {
-			start.addr++;
+			start.addr =
+			    ipaddr_from_ipv4(ipaddr_ipv4(start.addr) + 1);
 			kx3_start(b, &start, !stranger, now, &started);
 			done[stranger] += started.result == KX3_DONE;
 		}

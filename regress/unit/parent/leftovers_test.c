@@ -167,7 +167,7 @@ static const char features[] =
 static void
 run_begin(void)
 {
-	const struct kx_remote remote = {.addr = 1, .outbound = true};
+	const struct kx_remote remote = {.addr = IPADDR4(1), .outbound = true};
 	const uint8_t peer[KX2_LEN] = {7}, nonce[24] = {0x40};
 	uint8_t key[KX2_LEN];
 

@@ -40,7 +40,8 @@ static void
 handshake(void)
 {
 	struct imsg_kx3_start start[2] = {
-	    {.addr = ADDR_B, .outbound = 1}, {.addr = ADDR_A}};
+	    {.addr = IPADDR4(ADDR_B), .outbound = 1},
+	    {.addr = IPADDR4(ADDR_A)}};
 	struct imsg_kx3_started started[2];
 	struct imsg_kx3_finished finished[2];
 	struct imsg_kx3_finish finish[2] = {0};
@@ -168,7 +169,7 @@ ATF_TC_BODY(begins, tc)
 	setup();
 	ATF_CHECK_EQ(NAME_B, at_a->peer);
 	ATF_CHECK_EQ(NAME_A, at_b->peer);
-	ATF_CHECK_EQ(ADDR_B, at_a->addr);
+	ATF_CHECK_EQ(ADDR_B, ipaddr_ipv4(at_a->addr));
 	ATF_CHECK(at_a->outbound && !at_b->outbound);
 	ATF_CHECK_EQ(now, at_a->authenticated);
 	ATF_CHECK(memcmp(&at_a->keys, &at_b->keys, sizeof(at_a->keys)) == 0);
@@ -225,7 +226,8 @@ ATF_TC_BODY(full, tc)
 	struct imsg_kx3_finish finish = {0};
 	struct imsg_kx3_started started[2];
 	struct imsg_kx3_start start[2] = {
-	    {.addr = ADDR_B, .outbound = 1}, {.addr = ADDR_A}};
+	    {.addr = IPADDR4(ADDR_B), .outbound = 1},
+	    {.addr = IPADDR4(ADDR_A)}};
 	uint8_t nonce[HELLO_NONCE_LEN] = {9};
 
 	setup();

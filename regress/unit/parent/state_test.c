@@ -90,16 +90,18 @@ ATF_TC_WITHOUT_HEAD(neighbours_are_taken);
 ATF_TC_BODY(neighbours_are_taken, tc)
 {
 	const struct timespec old[2] = {{time(NULL) - 700}, {time(NULL) - 700}};
-	struct endpoint list[3] = {{0x0a000001, 6783}, {0xffffffff, 65535}};
+	struct endpoint list[3] = {
+	    {IPADDR4(0x0a000001), 6783}, {IPADDR4(0xffffffff), 65535}};
 	struct state *state = open_state();
 
 	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
 	ATF_REQUIRE(state_save_neighbours(state, "key", list, 2) == 0);
 	memset(list, 0, sizeof(list));
 	ATF_REQUIRE_EQ(2, state_take_neighbours(state, "key", list, 3));
-	ATF_CHECK(endpoint_equal(list[0], (struct endpoint){0x0a000001, 6783}));
-	ATF_CHECK(
-	    endpoint_equal(list[1], (struct endpoint){0xffffffff, 65535}));
+	ATF_CHECK(endpoint_equal(
+	    list[0], (struct endpoint){IPADDR4(0x0a000001), 6783}));
+	ATF_CHECK(endpoint_equal(
+	    list[1], (struct endpoint){IPADDR4(0xffffffff), 65535}));
 	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
 	ATF_REQUIRE(state_save_neighbours(state, "other", list, 2) == 0);
 	ATF_CHECK_EQ(0, state_take_neighbours(state, "key", list, 3));
@@ -109,7 +111,7 @@ ATF_TC_BODY(neighbours_are_taken, tc)
 	write_file(
 	    "a/b/neighbours", "key\n10.0.0.1:1\n10.0.0.2\n?\n10.0.0.3:3\n");
 	ATF_REQUIRE_EQ(2, state_take_neighbours(state, "key", list, 3));
-	ATF_CHECK_EQ(0x0a000003, list[1].addr);
+	ATF_CHECK_EQ(0x0a000003, ipaddr_ipv4(list[1].addr));
 	write_file("a/b/neighbours", "key\n10.0.0.1:1\n10.0.0.2:2\n");
 	ATF_CHECK_EQ(1, state_take_neighbours(state, "key", list, 1));
 }
@@ -213,7 +215,7 @@ ATF_TC_BODY(erased, tc)
 ATF_TC_WITHOUT_HEAD(erased_for_good);
 ATF_TC_BODY(erased_for_good, tc)
 {
-	const struct endpoint neighbour = {0x0a000001, 6783};
+	const struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
 	struct state *state = open_state();
 
 	write_file("a/b/other", "");

@@ -59,7 +59,8 @@ change(struct topology **node, uint64_t *uid)
 		return;
 	} else if (topology_conn_find(topology_self(*node), peer) == NULL) {
 		endpoint_format(
-		    (struct endpoint){.addr = chance(NULL, 9), .port = 6783},
+		    (struct endpoint){.addr = ipaddr_from_ipv4(chance(NULL, 9)),
+			.port = 6783},
 		    addr);
 		topology_connect(*node, peer, addr, chance(NULL, 2) == 0);
 	} else if (chance(NULL, 2) == 0) {

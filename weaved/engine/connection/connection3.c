@@ -128,7 +128,8 @@ shake_event(struct connection *conn, enum handshake3_event event,
 		 * HELLO back to us. Therefore check also that both ends of the
 		 * connection have the same address.
 		 */
-		conn->never = ours && conn->remote.addr == conn->local.addr;
+		conn->never =
+		    ours && ipaddr_equal(conn->remote.addr, conn->local.addr);
 		connection_end(conn,
 		    ours ? CAUSE_OURSELF
 			 : handshake3_cause(conn->shake->reason),

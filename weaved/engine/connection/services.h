@@ -6,6 +6,7 @@
 #ifndef ENGINE_CONNECTION_SERVICES_H
 #define ENGINE_CONNECTION_SERVICES_H
 
+#include "common/addr.h"
 #include "weaved/engine/connection/wire.h"
 #include "weaved/shared/kx3.h"
 
@@ -19,7 +20,7 @@ struct connection_services {
 	 * first, otherwise NULL.
 	 */
 	void (*kx_start)(
-	    void *arg, uint32_t conn, uint32_t addr, bool outbound);
+	    void *arg, uint32_t conn, struct ipaddr addr, bool outbound);
 	void (*kx_finish)(void *arg, uint32_t conn, uint32_t handle,
 	    const uint8_t key[WIRE_KEY_LEN], bool outbound,
 	    const uint8_t *frame, size_t len);

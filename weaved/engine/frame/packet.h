@@ -39,7 +39,7 @@ struct packet {
 	const uint8_t *rest[PACKET_DATAGRAMS];
 	uint16_t head[PACKET_DATAGRAMS];
 	struct endpoint to;
-	uint32_t local;
+	struct ipaddr local;
 	/*
 	 * Id of the connection that sends the packet. Used only while the
 	 * packet waits for a socket.

@@ -2,21 +2,21 @@
 
 #include "weaved/engine/mesh/admit.h"
 
-static size_t set_of(const struct admit *, uint32_t);
-static struct admit_source *source_find(struct admit *, uint32_t);
+static size_t set_of(const struct admit *, struct ipaddr);
+static struct admit_source *source_find(struct admit *, struct ipaddr);
 static uint64_t tried_by(const struct admit_source *, uint64_t);
 
 void
 admit_init(struct admit *admit, uint64_t seed)
 {
 	memset(admit, 0, sizeof(*admit));
-	admit->seed = seed | 1;
+	admit->seed = seed;
 }
 
 static size_t
-set_of(const struct admit *admit, uint32_t addr)
+set_of(const struct admit *admit, struct ipaddr addr)
 {
-	return ((addr + 1) * admit->seed >> 40) % ADMIT_SETS;
+	return ipaddr_hash(addr, admit->seed) % ADMIT_SETS;
 }
 
 /*
@@ -24,14 +24,14 @@ set_of(const struct admit *admit, uint32_t addr)
  * that has been idle for the longest time in the set to which addr belongs.
  */
 static struct admit_source *
-source_find(struct admit *admit, uint32_t addr)
+source_find(struct admit *admit, struct ipaddr addr)
 {
 	struct admit_source *set, *oldest;
 
 	set = admit->sources[set_of(admit, addr)];
 	oldest = &set[0];
 	for (size_t i = 0; i < ADMIT_WAYS; i++) {
-		if (set[i].addr == addr)
+		if (ipaddr_equal(set[i].addr, addr))
 			return &set[i];
 		if (set[i].busy < oldest->busy)
 			oldest = &set[i];
@@ -50,18 +50,18 @@ tried_by(const struct admit_source *source, uint64_t now)
 }
 
 uint64_t
-admit_tried(const struct admit *admit, uint32_t addr, uint64_t now)
+admit_tried(const struct admit *admit, struct ipaddr addr, uint64_t now)
 {
 	const struct admit_source *set = admit->sources[set_of(admit, addr)];
 
 	for (size_t i = 0; i < ADMIT_WAYS; i++)
-		if (set[i].addr == addr)
+		if (ipaddr_equal(set[i].addr, addr))
 			return tried_by(&set[i], now);
 	return 0;
 }
 
 bool
-admit_allow(struct admit *admit, uint32_t addr, uint64_t now)
+admit_allow(struct admit *admit, struct ipaddr addr, uint64_t now)
 {
 	struct admit_source *source = source_find(admit, addr);
 
@@ -79,12 +79,12 @@ admit_allow(struct admit *admit, uint32_t addr, uint64_t now)
 }
 
 void
-admit_befriend(struct admit *admit, uint32_t addr, uint64_t now)
+admit_befriend(struct admit *admit, struct ipaddr addr, uint64_t now)
 {
 	struct admit_friend *oldest = admit->friends;
 
 	for (size_t i = 0; i < ADMIT_FRIENDS; i++) {
-		if (admit->friends[i].addr == addr) {
+		if (ipaddr_equal(admit->friends[i].addr, addr)) {
 			oldest = &admit->friends[i];
 			break;
 		}
@@ -96,10 +96,10 @@ admit_befriend(struct admit *admit, uint32_t addr, uint64_t now)
 }
 
 bool
-admit_is_friend(const struct admit *admit, uint32_t addr, uint64_t now)
+admit_is_friend(const struct admit *admit, struct ipaddr addr, uint64_t now)
 {
 	for (size_t i = 0; i < ADMIT_FRIENDS; i++)
-		if (admit->friends[i].addr == addr)
+		if (ipaddr_equal(admit->friends[i].addr, addr))
 			return now - admit->friends[i].seen <= ADMIT_FRIEND;
 	return false;
 }

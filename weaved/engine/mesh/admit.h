@@ -8,6 +8,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/addr.h"
+
 #define ADMIT_BURST 20 /* connections that an address may open at once */
 #define ADMIT_INTERVAL 50 /* ms until a bucket gets its next token */
 #define ADMIT_HALF 8000 /* ms until an attempt counts only half as much */
@@ -24,7 +26,7 @@ struct admit {
 	 */
 	uint64_t seed;
 	struct admit_source {
-		uint32_t addr;
+		struct ipaddr addr;
 		/*
 		 * Each connection that we allow moves this time ahead by
 		 * ADMIT_INTERVAL. While it is too far ahead of the clock, we
@@ -39,7 +41,7 @@ struct admit {
 		uint64_t at;
 	} sources[ADMIT_SETS][ADMIT_WAYS];
 	struct admit_friend {
-		uint32_t addr; /* 0 if the entry is free */
+		struct ipaddr addr; /* unset if the entry is free */
 		uint64_t seen;
 	} friends[ADMIT_FRIENDS];
 };
@@ -49,21 +51,23 @@ void admit_init(struct admit *admit, uint64_t seed);
  * Takes a token from the bucket of addr. Returns false if connections from addr
  * come too fast. now is in ms.
  */
-bool admit_allow(struct admit *admit, uint32_t addr, uint64_t now);
+bool admit_allow(struct admit *admit, struct ipaddr addr, uint64_t now);
 /*
  * Returns how often addr has tried to connect lately. An address that floods us
  * has a higher count than an honest peer.
  */
-uint64_t admit_tried(const struct admit *admit, uint32_t addr, uint64_t now);
+uint64_t admit_tried(
+    const struct admit *admit, struct ipaddr addr, uint64_t now);
 /*
  * Remembers that a peer at addr has authenticated. If the table is full,
  * forgets the address that was seen least recently.
  */
-void admit_befriend(struct admit *admit, uint32_t addr, uint64_t now);
+void admit_befriend(struct admit *admit, struct ipaddr addr, uint64_t now);
 /*
  * Returns true if a peer at addr has authenticated in the last ADMIT_FRIEND ms.
  * Hosts that have not authenticated cannot change the result.
  */
-bool admit_is_friend(const struct admit *admit, uint32_t addr, uint64_t now);
+bool admit_is_friend(
+    const struct admit *admit, struct ipaddr addr, uint64_t now);
 
 #endif

@@ -35,7 +35,7 @@ static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
 static void find_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now);
-static bool inbound_from(const struct dialer_view *view, uint32_t addr);
+static bool inbound_from(const struct dialer_view *view, struct ipaddr addr);
 static const struct dialer_held *peer_held(
     const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
@@ -49,8 +49,8 @@ RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
 int
 attempt_compare(const struct attempt *a, const struct attempt *b)
 {
-	if (a->at.addr != b->at.addr)
-		return a->at.addr < b->at.addr ? -1 : 1;
+	if (!ipaddr_equal(a->at.addr, b->at.addr))
+		return ipaddr_compare(a->at.addr, b->at.addr);
 	return (a->at.port > b->at.port) - (a->at.port < b->at.port);
 }
 
@@ -258,7 +258,7 @@ attempt_look(
 		return;
 	if (!attempt->wanted || !attempt->direct ||
 	    attempt->try_at == DIALER_NEVER ||
-	    held->remote.addr == attempt->at.addr) {
+	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
 		attempt->wanted = false;
 		attempt->look_at = 0;
 	} else if (attempt->look_at == 0) {
@@ -367,12 +367,12 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
 }
 
 static bool
-inbound_from(const struct dialer_view *view, uint32_t addr)
+inbound_from(const struct dialer_view *view, struct ipaddr addr)
 {
 	for (size_t i = 0; i < view->nheld; i++) {
 		if (!view->held[i].outbound &&
 		    view->held[i].peer != PEERNAME_UNKNOWN &&
-		    view->held[i].remote.addr == addr)
+		    ipaddr_equal(view->held[i].remote.addr, addr))
 			return true;
 	}
 	return false;
@@ -453,7 +453,7 @@ want_found(struct dialer *dialer, const struct dialer_found *found,
 {
 	struct attempt *attempt = dialer_attempt_at(dialer, found->at);
 
-	if (!ipv4_is_dialable(found->at.addr) || found->at.port == 0)
+	if (!ipaddr_is_dialable(found->at.addr) || found->at.port == 0)
 		return;
 	if (found->wait == DIALER_REST) {
 		if (attempt != NULL)
@@ -589,7 +589,7 @@ attempt_yields(
 	for (size_t i = 0; i < view->nheld; i++) {
 		if (view->held[i].outbound ||
 		    view->held[i].peer != PEERNAME_UNKNOWN ||
-		    view->held[i].remote.addr != attempt->at.addr)
+		    !ipaddr_equal(view->held[i].remote.addr, attempt->at.addr))
 			continue;
 		attempt->yields++;
 		attempt->try_at = now + DIALER_YIELD;

@@ -164,7 +164,7 @@ const char *dialer_target_text(const struct dialer *dialer, size_t index);
  * lookup failed, "error" says why; otherwise it is NULL.
  */
 void dialer_resolved(struct dialer *dialer, uint32_t target,
-    const uint32_t *addrs, size_t naddrs, const char *error, uint64_t now);
+    const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now);
 /*
  * Dials an address after "wait" ms, unless "peer" is given (not
  * PEERNAME_UNKNOWN) and is connected by then. The peer that answers is accepted

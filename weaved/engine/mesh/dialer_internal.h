@@ -29,7 +29,7 @@ struct direct {
 	/* host name, or empty if "text" is an address */
 	char host[CTL_TEXT_MAX];
 	uint16_t port; /* port given in "text", or 0 if there is none */
-	uint32_t addrs[MESH_TARGET_ADDRS_MAX];
+	struct ipaddr addrs[MESH_TARGET_ADDRS_MAX];
 	size_t naddrs;
 	/* the operator added this target again, so dial without a pause */
 	bool restart;

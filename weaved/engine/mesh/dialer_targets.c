@@ -136,7 +136,8 @@ dialer_targets_self(const struct dialer *dialer)
 			 * Skip loopback addresses, which /etc/hosts may have
 			 * for the host's own name.
 			 */
-			if (direct->host[0] != '\0' && at.addr >> 24 == 127)
+			if (direct->host[0] != '\0' &&
+			    ipaddr_is_loopback(at.addr))
 				continue;
 			attempt = dialer_attempt_at(dialer, at);
 			all = all && attempt != NULL &&
@@ -160,8 +161,8 @@ dialer_target_text(const struct dialer *dialer, size_t index)
 }
 
 void
-dialer_resolved(struct dialer *dialer, uint32_t target, const uint32_t *addrs,
-    size_t naddrs, const char *error, uint64_t now)
+dialer_resolved(struct dialer *dialer, uint32_t target,
+    const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now)
 {
 	struct direct *direct = direct_find(dialer, target);
 

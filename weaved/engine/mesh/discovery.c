@@ -138,7 +138,7 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 		return;
 	if (!conn->outbound || at.port == 0)
 		at.port = mesh->conf.port;
-	if (mesh->nfound > 0 && found[-1].at.addr == at.addr &&
+	if (mesh->nfound > 0 && ipaddr_equal(found[-1].at.addr, at.addr) &&
 	    found[-1].at.port == at.port)
 		return;
 	found->at = at;

@@ -339,7 +339,7 @@ mesh_dialled(struct mesh *mesh, uint32_t dial, int fd, struct endpoint local,
 }
 
 void
-mesh_resolved(struct mesh *mesh, uint32_t target, const uint32_t *addrs,
+mesh_resolved(struct mesh *mesh, uint32_t target, const struct ipaddr *addrs,
     size_t naddrs, const char *error, uint64_t now)
 {
 	dialer_resolved(mesh->dialer, target, addrs, naddrs, error, now);

@@ -241,8 +241,8 @@ void mesh_redial(struct mesh *mesh, struct endpoint at, uint64_t now);
  */
 void mesh_dialled(struct mesh *mesh, uint32_t dial, int fd,
     struct endpoint local, int error, uint64_t now);
-void mesh_resolved(struct mesh *mesh, uint32_t target, const uint32_t *addrs,
-    size_t naddrs, const char *error, uint64_t now);
+void mesh_resolved(struct mesh *mesh, uint32_t target,
+    const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now);
 /*
  * On success, "refusal" is CAUSE_NONE. If it is CAUSE_BUSY, the mesh soon asks
  * the parent again, unless the connection cannot wait.
@@ -358,7 +358,7 @@ uint64_t mesh_next_hop(const struct mesh *mesh, uint64_t peer);
 size_t mesh_broadcast_hops(
     const struct mesh *mesh, uint64_t source, const uint64_t **hops);
 /* Returns true if addr is in one of our trusted subnets. */
-bool mesh_trusts(const struct mesh *mesh, uint32_t addr);
+bool mesh_trusts(const struct mesh *mesh, struct ipaddr addr);
 /*
  * Returns the short id of a peer or of this node. Returns a number above
  * SHORT_ID_MAX if the peer is unknown, has no short id, or announces one that

@@ -21,7 +21,7 @@
 
 static bool half_open(const struct connection *);
 static size_t half_open_count(const struct mesh *);
-static size_t half_open_from(const struct mesh *, uint32_t);
+static size_t half_open_from(const struct mesh *, struct ipaddr);
 static void half_open_evict(struct mesh *, uint64_t);
 
 /*
@@ -48,14 +48,15 @@ half_open_count(const struct mesh *mesh)
 }
 
 static size_t
-half_open_from(const struct mesh *mesh, uint32_t addr)
+half_open_from(const struct mesh *mesh, struct ipaddr addr)
 {
 	struct connection_tree tree = mesh->connections;
 	struct connection *conn;
 	size_t count = 0;
 
 	RB_FOREACH(conn, connection_tree, &tree)
-		count += half_open(conn) && conn->remote.addr == addr;
+		count +=
+		    half_open(conn) && ipaddr_equal(conn->remote.addr, addr);
 	return count;
 }
 

@@ -34,7 +34,7 @@ RB_PROTOTYPE(neighbour_tree, connection, by_peer, neighbour_compare)
  * until the peer is connected again.
  */
 struct refusal {
-	uint32_t addr; /* 0 if the entry is free */
+	struct ipaddr addr; /* unset if the entry is free */
 	/* the peer, if the connection was up; otherwise PEERNAME_UNKNOWN */
 	uint64_t peer;
 	uint64_t at;
@@ -248,7 +248,7 @@ void neighbour_withdraw_trust(struct mesh *mesh);
  * the status can show it. peer is PEERNAME_UNKNOWN if the connection was never
  * up.
  */
-void neighbour_refused(struct mesh *mesh, uint32_t addr, uint64_t peer,
+void neighbour_refused(struct mesh *mesh, struct ipaddr addr, uint64_t peer,
     const struct reason *reason, uint64_t now);
 /*
  * Returns true if this neighbour has another ipalloc-range than this host, and

@@ -84,10 +84,10 @@ mesh_broadcast_hops(
 }
 
 bool
-mesh_trusts(const struct mesh *mesh, uint32_t addr)
+mesh_trusts(const struct mesh *mesh, struct ipaddr addr)
 {
 	for (size_t i = 0; i < mesh->conf.ntrusted; i++)
-		if (subnet_contains(mesh->conf.trusted[i], addr))
+		if (subnet_contains(mesh->conf.trusted[i], ipaddr_ipv4(addr)))
 			return true;
 	return false;
 }

@@ -226,7 +226,8 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 static bool
 refusal_shown(const struct refusal *refusal, uint64_t now)
 {
-	return refusal->addr != 0 && now <= refusal->at + MESH_REFUSAL_AGE;
+	return ipaddr_is_set(refusal->addr) &&
+	    now <= refusal->at + MESH_REFUSAL_AGE;
 }
 
 static void
@@ -241,7 +242,7 @@ show_refusals(const struct show *show)
 			continue;
 		memset(&row, 0, sizeof(row));
 		row.state = CTL_FAILED;
-		ipv4_format(refusal->addr, row.address);
+		ipaddr_format(refusal->addr, row.address);
 		strlcpy(row.overlay, "none", sizeof(row.overlay));
 		row.age = (uint32_t)((show->now - refusal->at) / 1000);
 		row.peer = refusal->peer;

@@ -445,7 +445,7 @@ log_end(struct mesh *mesh, const struct connection *conn, uint64_t now)
 }
 
 void
-neighbour_refused(struct mesh *mesh, uint32_t addr, uint64_t peer,
+neighbour_refused(struct mesh *mesh, struct ipaddr addr, uint64_t peer,
     const struct reason *reason, uint64_t now)
 {
 	struct refusal *refusal, *slot = &mesh->refusals[0];
@@ -464,7 +464,8 @@ neighbour_refused(struct mesh *mesh, uint32_t addr, uint64_t peer,
 		return;
 	for (i = 0; i < MESH_REFUSALS_MAX; i++) {
 		refusal = &mesh->refusals[i];
-		if (refusal->addr == addr && refusal->peer == peer) {
+		if (ipaddr_equal(refusal->addr, addr) &&
+		    refusal->peer == peer) {
 			slot = refusal;
 			break;
 		}

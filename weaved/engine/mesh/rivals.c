@@ -20,9 +20,9 @@
 
 static bool must_wait(const struct connection *, uint64_t);
 static size_t known_at(const struct mesh *, const struct connection *);
-static void send_collision(struct connection *, bool, uint32_t);
+static void send_collision(struct connection *, bool, struct ipaddr);
 static void set_collision(
-    struct mesh *, uint32_t, uint32_t, struct reason *, uint64_t);
+    struct mesh *, struct ipaddr, struct ipaddr, struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
 static size_t connections_of(const struct mesh *, uint64_t);
 static bool give_up_for(struct mesh *, const struct connection *, uint64_t);
@@ -101,20 +101,20 @@ known_at(const struct mesh *mesh, const struct connection *conn)
 
 		n += peer != topology_self(mesh->topology) && link != NULL &&
 		    link->established && endpoint_parse(link->addr, &at) &&
-		    at.addr == conn->remote.addr;
+		    ipaddr_equal(at.addr, conn->remote.addr);
 	}
 	return n;
 }
 
 static void
-send_collision(struct connection *to, bool stays, uint32_t other)
+send_collision(struct connection *to, bool stays, struct ipaddr other)
 {
+	uint32_t four = htobe32(ipaddr_ipv4(other));
 	uint8_t body[COLLISION_LEN] = {stays};
 
 	if (!to->features.answers)
 		return;
-	other = htobe32(other);
-	memcpy(body + 1, &other, sizeof(other));
+	memcpy(body + 1, &four, sizeof(four));
 	connection_send(to, WIRE_COLLISION, body, sizeof(body));
 }
 
@@ -123,13 +123,13 @@ send_collision(struct connection *to, bool stays, uint32_t other)
  * once in LOG_PAUSE.
  */
 static void
-set_collision(struct mesh *mesh, uint32_t first, uint32_t second,
+set_collision(struct mesh *mesh, struct ipaddr first, struct ipaddr second,
     struct reason *reason, uint64_t now)
 {
-	char a[IPV4_STRLEN], b[IPV4_STRLEN], text[CAUSE_TEXT_MAX];
+	char a[IPADDR_STRLEN], b[IPADDR_STRLEN], text[CAUSE_TEXT_MAX];
 
 	reason_set_detail(reason, CAUSE_NAME_TWICE, "%s and %s",
-	    ipv4_format(first, a), ipv4_format(second, b));
+	    ipaddr_format(first, a), ipaddr_format(second, b));
 	if (now < mesh->collision_due)
 		return;
 	mesh->collision_due = now + LOG_PAUSE;
@@ -141,12 +141,13 @@ bool
 rivals_collided(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
-	uint32_t other;
+	struct ipaddr other;
+	uint32_t four;
 
 	if (len != COLLISION_LEN)
 		return true;
-	memcpy(&other, body + 1, sizeof(other));
-	other = be32toh(other);
+	memcpy(&four, body + 1, sizeof(four));
+	other = ipaddr_from_ipv4(be32toh(four));
 	if (body[0] == 0) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
 		return false;

@@ -472,7 +472,8 @@ overlay_udp_readable(struct overlay *overlay, uint64_t now)
 	overlay_received(overlay, count);
 	/* Errors make receiving fail, or wake us when there is no packet. */
 	if (failed || count == 0)
-		overlay_read_errors(overlay, overlay->df.fd, 0, now);
+		overlay_read_errors(
+		    overlay, overlay->df.fd, (struct ipaddr){0}, now);
 	overlay_end_turn(overlay, now);
 }
 

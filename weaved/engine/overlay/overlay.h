@@ -58,7 +58,7 @@ struct overlay_ops {
 	size_t (*broadcast_hops)(
 	    const struct mesh *mesh, uint64_t source, const uint64_t **hops);
 	/* See mesh_trusts(). */
-	bool (*trusts)(const struct mesh *mesh, uint32_t addr);
+	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*
 	 * For the fast path: see mesh_short_id(), mesh_short_id_owner() and
 	 * mesh_routes_version().

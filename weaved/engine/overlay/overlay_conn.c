@@ -13,7 +13,7 @@ static void on_suspect(void *, enum cause, uint64_t);
 static bool on_silent(void *, uint64_t *, uint64_t);
 static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
-static bool on_trusts(void *, uint32_t);
+static bool on_trusts(void *, struct ipaddr);
 static void on_answer(void *, struct frame *, uint64_t);
 
 const struct sleeve_ops overlay_sleeve_ops = {
@@ -383,7 +383,7 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 }
 
 static bool
-on_trusts(void *arg, uint32_t addr)
+on_trusts(void *arg, struct ipaddr addr)
 {
 	struct overlay_conn *conn = arg;
 

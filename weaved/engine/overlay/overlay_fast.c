@@ -251,7 +251,8 @@ update_hop(struct overlay_conn *conn, uint64_t now)
 	conn->fast_id = id;
 	if (id != FAST_IDS)
 		fasttable_set_hop(overlay->fast->table, id,
-		    conn->fast_remote.addr, conn->fast_local);
+		    ipaddr_ipv4(conn->fast_remote.addr),
+		    ipaddr_ipv4(conn->fast_local));
 }
 
 void
@@ -431,11 +432,13 @@ conn_at(struct overlay *overlay, uint32_t addr, uint64_t first)
 {
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, first);
 
-	if (conn != NULL && conn->fastdp.on && conn->fast_remote.addr == addr)
+	if (conn != NULL && conn->fastdp.on &&
+	    ipaddr_ipv4(conn->fast_remote.addr) == addr)
 		return conn;
 	for (int i = 0; i < OVERLAY_BUCKETS; i++)
 		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer)
-			if (conn->fastdp.on && conn->fast_remote.addr == addr)
+			if (conn->fastdp.on &&
+			    ipaddr_ipv4(conn->fast_remote.addr) == addr)
 				return conn;
 	return NULL;
 }
@@ -455,8 +458,8 @@ take_heartbeat(struct overlay_conn *conn, const struct packet *packet,
 		overlay_drop(conn->overlay, DROP_BAD_SPECIAL);
 		return;
 	}
-	if (conn->fast_remote.addr != from) {
-		conn->fast_remote.addr = from;
+	if (ipaddr_ipv4(conn->fast_remote.addr) != from) {
+		conn->fast_remote.addr = ipaddr_from_ipv4(from);
 		conn->fast_works = false;
 	}
 	if (fastdp_heard(&conn->fastdp, now))

@@ -71,7 +71,7 @@ struct overlay_conn {
 	 */
 	uint32_t fast_id;
 	struct endpoint fast_remote; /* where the peer receives VXLAN packets */
-	uint32_t fast_local;
+	struct ipaddr fast_local;
 	struct fasttable_counts fast_counts;
 };
 
@@ -208,7 +208,7 @@ void overlay_socket_send(void *arg, bool df, struct packet *packet,
  * addr, or 0.
  */
 uint32_t overlay_read_errors(
-    struct overlay *overlay, int fd, uint32_t addr, uint64_t now);
+    struct overlay *overlay, int fd, struct ipaddr addr, uint64_t now);
 
 /* overlay_route.c; arg is an overlay */
 uint64_t overlay_route_next_hop(void *arg, uint64_t peer);

@@ -140,7 +140,8 @@ socket_path_mtu(struct overlay *overlay, struct udp_error error, uint64_t now)
 
 	for (int i = 0; i < OVERLAY_BUCKETS; i++) {
 		LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
-			if (sleeve_remote(conn->sleeve).addr != error.to.addr)
+			if (!ipaddr_equal(sleeve_remote(conn->sleeve).addr,
+				error.to.addr))
 				continue;
 			sleeve_path_mtu(conn->sleeve, error.path_mtu, now);
 			overlay_conn_touch(conn);
@@ -150,17 +151,17 @@ socket_path_mtu(struct overlay *overlay, struct udp_error error, uint64_t now)
 
 uint32_t
 overlay_read_errors(
-    struct overlay *overlay, int fd, uint32_t addr, uint64_t now)
+    struct overlay *overlay, int fd, struct ipaddr addr, uint64_t now)
 {
 	struct udp_error error;
 	uint32_t path_mtu = 0;
 
 	for (int i = 0; i < ERRORS_BATCH && udp_receive_error(fd, &error);
 	     i++) {
-		if (error.path_mtu == 0 || error.to.addr == 0)
+		if (error.path_mtu == 0 || !ipaddr_is_set(error.to.addr))
 			continue;
 		socket_path_mtu(overlay, error, now);
-		if (error.to.addr == addr)
+		if (ipaddr_equal(error.to.addr, addr))
 			path_mtu = error.path_mtu;
 	}
 	return path_mtu;

@@ -10,6 +10,8 @@
 #include <netinet/udp.h>
 #include <string.h>
 
+#include "common/sockaddr.h"
+
 #ifndef UDP_SEGMENT
 #define UDP_SEGMENT 103
 #endif
@@ -26,32 +28,6 @@
 
 static void control_add(struct msghdr *, int, int, const void *, size_t);
 static size_t control_segment(struct msghdr *);
-static struct sockaddr_in address_of(struct endpoint);
-static struct endpoint endpoint_of(const struct sockaddr_in *);
-
-static struct sockaddr_in
-address_of(struct endpoint ep)
-{
-	struct sockaddr_in sin;
-
-	memset(&sin, 0, sizeof(sin));
-	sin.sin_family = AF_INET;
-	sin.sin_addr.s_addr = htonl(ep.addr);
-	sin.sin_port = htons(ep.port);
-	return sin;
-}
-
-static struct endpoint
-endpoint_of(const struct sockaddr_in *sin)
-{
-	struct endpoint ep = {0, 0};
-
-	if (sin->sin_family == AF_INET) {
-		ep.addr = ntohl(sin->sin_addr.s_addr);
-		ep.port = ntohs(sin->sin_port);
-	}
-	return ep;
-}
 
 /* Appends a control message to msg, which must have room for it. */
 static void
@@ -76,16 +52,17 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 		uint8_t buf[CMSG_SPACE(sizeof(struct in_pktinfo)) +
 		    CMSG_SPACE(sizeof(uint16_t))];
 	} control;
-	struct sockaddr_in sin = address_of(packet->to);
+	union sockaddr_ip to;
 	struct iovec iov = {packet->data, len};
-	struct msghdr msg = {.msg_name = &sin,
-	    .msg_namelen = sizeof(sin),
+	struct msghdr msg = {.msg_name = &to,
+	    .msg_namelen = sockaddr_put(packet->to, &to),
 	    .msg_iov = &iov,
 	    .msg_iovlen = 1,
 	    .msg_control = &control};
-	struct in_pktinfo info = {.ipi_spec_dst.s_addr = htonl(packet->local)};
+	struct in_pktinfo info = {
+	    .ipi_spec_dst.s_addr = htonl(ipaddr_ipv4(packet->local))};
 
-	if (packet->local != 0)
+	if (ipaddr_is_set(packet->local))
 		control_add(&msg, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info));
 	if (count > 1)
 		control_add(&msg, IPPROTO_UDP, UDP_SEGMENT,
@@ -115,10 +92,10 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 		struct cmsghdr hdr;
 		uint8_t buf[128]; /* control messages IP_PKTINFO and UDP_GRO */
 	} control;
-	struct sockaddr_in sin = {0};
+	union sockaddr_ip name = {0};
 	struct iovec iov;
-	struct msghdr msg = {.msg_name = &sin,
-	    .msg_namelen = sizeof(sin),
+	struct msghdr msg = {.msg_name = &name,
+	    .msg_namelen = sizeof(name),
 	    .msg_iov = &iov,
 	    .msg_iovlen = 1,
 	    .msg_control = &control,
@@ -132,7 +109,7 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 		return errno == EAGAIN || errno == EINTR ? 0 : -1;
 	packet->len = (size_t)n;
 	packet->segment = control_segment(&msg);
-	*from = endpoint_of(&sin);
+	*from = sockaddr_get(&name);
 	return 1;
 }
 
@@ -143,11 +120,11 @@ udp_receive_error(int fd, struct udp_error *error)
 		struct cmsghdr hdr;
 		uint8_t buf[512];
 	} control;
-	struct sockaddr_in sin = {0};
+	union sockaddr_ip name = {0};
 	uint8_t data[1];
 	struct iovec iov = {data, sizeof(data)};
-	struct msghdr msg = {.msg_name = &sin,
-	    .msg_namelen = sizeof(sin),
+	struct msghdr msg = {.msg_name = &name,
+	    .msg_namelen = sizeof(name),
 	    .msg_iov = &iov,
 	    .msg_iovlen = 1,
 	    .msg_control = &control,
@@ -156,7 +133,7 @@ udp_receive_error(int fd, struct udp_error *error)
 
 	if (recvmsg(fd, &msg, MSG_ERRQUEUE | MSG_DONTWAIT) == -1)
 		return false;
-	error->to = endpoint_of(&sin);
+	error->to = sockaddr_get(&name);
 	error->path_mtu = 0;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&msg); c != NULL;
 	     c = CMSG_NXTHDR(&msg, c)) {

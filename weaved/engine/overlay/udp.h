@@ -13,14 +13,14 @@
 
 /* An error that the network or the kernel reported for an earlier packet. */
 struct udp_error {
-	/* destination of the packet; the address is 0 if unknown */
+	/* destination of the packet; the address is unset if unknown */
 	struct endpoint to;
 	uint32_t path_mtu; /* 0 if the error does not contain one */
 };
 
 /*
  * Sends the next "count" datagrams that *packet contains, len bytes in total.
- * They go from packet->local (0: any address) to packet->to. If count is above
+ * They go from packet->local (unset: any) to packet->to. If count is above
  * 1, count and len must come from packet_run(). Returns 0 or errno.
  */
 int udp_send(int fd, const struct packet *packet, unsigned count, size_t len);

@@ -172,7 +172,7 @@ sleeve_move(struct sleeve *sleeve, struct endpoint from, uint64_t now)
 {
 	char before[ENDPOINT_STRLEN], after[ENDPOINT_STRLEN];
 	char peer[PEERNAME_STRLEN];
-	bool known = sleeve->conf.remote.addr != 0;
+	bool known = ipaddr_is_set(sleeve->conf.remote.addr);
 	uint32_t suppressed;
 
 	if (known) {
@@ -341,7 +341,7 @@ sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
 	sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
 	liveness_start(&sleeve->liveness, now);
 	sleeve->ops->established(sleeve->arg, now);
-	if (sleeve->conf.remote.addr == 0)
+	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		sleeve->probe_due = now;
 	else
 		sleeve_probe(sleeve, now);
@@ -503,7 +503,7 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 	}
 	due = min_time(
 	    sleeve->silence_due, sleeve_cipher_tick(&sleeve->cipher, now));
-	if (sleeve->conf.remote.addr == 0)
+	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		return due;
 	if (sleeve->heartbeat_due <=
 	    now + (sleeve->established ? SLEEVE_SLACK : 0))

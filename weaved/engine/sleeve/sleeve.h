@@ -56,7 +56,7 @@ struct sleeve_conf {
 	 * other side's.
 	 */
 	uint8_t keys[2][CIPHER_KEY_LEN];
-	uint32_t local; /* source address of the packets that we send */
+	struct ipaddr local; /* source address of the packets that we send */
 	/* Address of the peer, 0 if it must be learnt from a heartbeat. */
 	struct endpoint remote;
 };
@@ -104,7 +104,7 @@ struct sleeve_ops {
 	 * frame->last are unchecked.
 	 */
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
-	bool (*trusts)(void *arg, uint32_t addr);
+	bool (*trusts)(void *arg, struct ipaddr addr);
 	/*
 	 * "frame" contains an ICMP error about another frame, which was too
 	 * big. Delivers the error to the sender of that other frame

@@ -485,7 +485,7 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 		return;
 	}
 	sleeve_keep_order(sleeve, frame, now);
-	if (!sleeve->confirmed || sleeve->conf.remote.addr == 0)
+	if (!sleeve->confirmed || !ipaddr_is_set(sleeve->conf.remote.addr))
 		sleeve_drop(sleeve, DROP_NO_ADDRESS);
 	else if (frame->segments != NULL)
 		sleeve_send_segments(sleeve, frame, now);

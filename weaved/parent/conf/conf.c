@@ -123,8 +123,9 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		return -1;
 	if (conf->metrics.port != 0 &&
 	    conf->metrics.port == conf->status.port &&
-	    (conf->metrics.addr == conf->status.addr ||
-		conf->metrics.addr == 0 || conf->status.addr == 0))
+	    (ipaddr_equal(conf->metrics.addr, conf->status.addr) ||
+		!ipaddr_is_set(conf->metrics.addr) ||
+		!ipaddr_is_set(conf->status.addr)))
 		return conf_error(error,
 		    "the settings metrics and status have the same address; "
 		    "status also serves the metrics, so remove metrics, or "

@@ -79,7 +79,7 @@ struct conf {
 	uint64_t name; /* this peer's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	/* address to listen on, in host byte order; 0 means all */
-	uint32_t listen;
+	struct ipaddr listen;
 	uint16_t port; /* 1 to 65534, because fastdp uses port + 1 */
 	char **peers; /* direct peers, each "host[:port]", without duplicates */
 	size_t npeers;

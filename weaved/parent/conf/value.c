@@ -342,7 +342,7 @@ listen_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	if (addr != 0 && (addr >> 28 >= 14 || addr >> 24 == 0))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
-	*(uint32_t *)field(key, conf) = addr;
+	*(struct ipaddr *)field(key, conf) = ipaddr_from_ipv4(addr);
 	return true;
 }
 
@@ -350,10 +350,10 @@ static void
 listen_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	const uint32_t *addr = field_const(key, conf);
-	char buf[IPV4_STRLEN];
+	const struct ipaddr *addr = field_const(key, conf);
+	char buf[IPADDR_STRLEN];
 
-	fputs(ipv4_format(*addr, buf), out);
+	fputs(ipaddr_format(*addr, buf), out);
 }
 
 const struct conf_type conf_type_listen = {
@@ -379,7 +379,7 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
 	if (ipv6_refuse(text, cause))
 		return false;
-	snprintf(full, sizeof(full), "%s%.21s", text[0] == ':' ? "0.0.0.0" : "",
+	snprintf(full, sizeof(full), "%s%.46s", text[0] == ':' ? "0.0.0.0" : "",
 	    text);
 	if (strlen(text) >= sizeof(full) || !endpoint_parse(full, &got) ||
 	    got.port == 0)
@@ -387,7 +387,8 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 		    "\"%.64s\" is not an IPv4 address and port (example: "
 		    "127.0.0.1:6782)",
 		    text);
-	if (got.addr != 0 && (got.addr >> 28 >= 14 || got.addr >> 24 == 0))
+	if (ipaddr_is_set(got.addr) &&
+	    (got.addr.bytes[12] >= 224 || got.addr.bytes[12] == 0))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
 	*endpoint = got;

@@ -146,7 +146,8 @@ esp_peers_start(struct esp_peers *peers, const struct imsg_esp_start *start)
 	if (find(peers, start->conn) != NULL ||
 	    (!start->trusted && start->session != 0 &&
 		(session == NULL || session->peer != start->peer ||
-		    session->addr != start->remote)))
+		    !ipaddr_equal(
+			session->addr, ipaddr_from_ipv4(start->remote)))))
 		return false;
 	/*
 	 * Ignore a request to trust a peer outside trusted-subnets. The engine

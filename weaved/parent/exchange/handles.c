@@ -6,7 +6,7 @@ static struct handle *handle_at(const struct handles *, size_t);
 static struct handle *handle_by_id(const struct handles *, uint32_t);
 static void handle_wipe(const struct handles *, struct handle *);
 static void handles_expire(struct handles *, uint64_t);
-static size_t handles_unfinished(const struct handles *, uint32_t);
+static size_t handles_unfinished(const struct handles *, struct ipaddr);
 static struct handle *handles_place(struct handles *, const struct handle *);
 
 bool
@@ -72,13 +72,13 @@ handles_expire(struct handles *handles, uint64_t now)
 
 /* Counts the unfinished key exchanges of an address that dialled us. */
 static size_t
-handles_unfinished(const struct handles *handles, uint32_t addr)
+handles_unfinished(const struct handles *handles, struct ipaddr addr)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < HANDLES_INBOUND_MAX; i++)
 		n += handle_at(handles, i)->id != 0 &&
-		    handle_at(handles, i)->addr == addr;
+		    ipaddr_equal(handle_at(handles, i)->addr, addr);
 	return n;
 }
 

@@ -29,7 +29,7 @@
 
 /* The other side of an exchange. */
 struct kx_remote {
-	uint32_t addr;
+	struct ipaddr addr;
 	bool outbound; /* we dialled the peer */
 	bool known; /* the address belongs to a direct peer (targets.h) */
 };
@@ -37,7 +37,7 @@ struct kx_remote {
 /* First member of the structure in which a key exchange keeps its data. */
 struct handle {
 	uint32_t id; /* id of the exchange, or 0 if the place is free */
-	uint32_t addr;
+	struct ipaddr addr;
 	bool outbound;
 	bool stranger;
 	bool charged; /* the exchange counts as failed until it succeeds */

@@ -82,7 +82,7 @@ struct run {
  * the session are derived from it. The caller must wipe it.
  */
 struct outcome {
-	uint32_t addr;
+	struct ipaddr addr;
 	uint64_t peer;
 	bool outbound;
 	bool aegis; /* the cipher for packets is AEGIS-256 */

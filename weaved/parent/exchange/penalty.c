@@ -9,10 +9,11 @@
  */
 #define BURST (PENALTY_RATE * INTERVAL)
 
-static struct penalty_source *source_set(struct penalty *, uint32_t, bool);
-static struct penalty_source *source_find(struct penalty *, uint32_t, bool);
+static struct penalty_source *source_set(struct penalty *, struct ipaddr, bool);
+static struct penalty_source *source_find(
+    struct penalty *, struct ipaddr, bool);
 static struct penalty_source *source_get(
-    struct penalty *, uint32_t, bool, uint64_t);
+    struct penalty *, struct ipaddr, bool, uint64_t);
 static bool source_is_friend(const struct penalty_source *, uint64_t);
 static bool source_is_older(
     const struct penalty_source *, const struct penalty_source *, uint64_t);
@@ -23,7 +24,7 @@ void
 penalty_init(struct penalty *penalty, uint64_t seed)
 {
 	memset(penalty, 0, sizeof(*penalty));
-	penalty->seed = seed | 1;
+	penalty->seed = seed;
 }
 
 static uint64_t
@@ -35,21 +36,22 @@ source_used(const struct penalty_source *source)
 
 /* Returns the PENALTY_WAYS entries of which one may be that of this address. */
 static struct penalty_source *
-source_set(struct penalty *penalty, uint32_t addr, bool outbound)
+source_set(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
-	uint64_t hash = ((uint64_t)addr << 1 | outbound) + 1;
+	uint32_t hash = ipaddr_hash(addr, penalty->seed) + outbound;
 
-	return penalty->sources[(hash * penalty->seed >> 40) % PENALTY_SETS];
+	return penalty->sources[hash % PENALTY_SETS];
 }
 
 /* Returns the entry of this address, or NULL. */
 static struct penalty_source *
-source_find(struct penalty *penalty, uint32_t addr, bool outbound)
+source_find(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
 	struct penalty_source *set = source_set(penalty, addr, outbound);
 
 	for (size_t i = 0; i < PENALTY_WAYS; i++)
-		if (set[i].addr == addr && set[i].outbound == outbound)
+		if (ipaddr_equal(set[i].addr, addr) &&
+		    set[i].outbound == outbound)
 			return &set[i];
 	return NULL;
 }
@@ -80,7 +82,8 @@ source_is_older(const struct penalty_source *a, const struct penalty_source *b,
 
 /* Like source_find(), but makes an entry if there is none. */
 static struct penalty_source *
-source_get(struct penalty *penalty, uint32_t addr, bool outbound, uint64_t now)
+source_get(
+    struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source = source_find(penalty, addr, outbound);
 	struct penalty_source *set = source_set(penalty, addr, outbound);
@@ -98,7 +101,7 @@ source_get(struct penalty *penalty, uint32_t addr, bool outbound, uint64_t now)
 }
 
 bool
-penalty_is_stranger(struct penalty *penalty, uint32_t addr, bool outbound,
+penalty_is_stranger(struct penalty *penalty, struct ipaddr addr, bool outbound,
     bool known, uint64_t now)
 {
 	const struct penalty_source *source =
@@ -142,7 +145,7 @@ source_wait(const struct penalty_source *source, uint64_t now)
 }
 
 enum penalty_verdict
-penalty_charge(struct penalty *penalty, uint32_t addr, bool outbound,
+penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
     bool stranger, uint64_t now)
 {
 	struct penalty_source *source =
@@ -175,7 +178,7 @@ penalty_charge(struct penalty *penalty, uint32_t addr, bool outbound,
 
 void
 penalty_take_back(
-    struct penalty *penalty, uint32_t addr, bool outbound, uint64_t now)
+    struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source =
 	    source_get(penalty, addr, outbound, now);

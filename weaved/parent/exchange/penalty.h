@@ -24,6 +24,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/addr.h"
+
 #define PENALTY_FREE 3 /* number of failures before an address has to wait */
 #define PENALTY_FIRST 5000 /* first wait after too many failures, ms */
 #define PENALTY_MOST 600000 /* longest time that an address has to wait, ms */
@@ -79,7 +81,7 @@ struct penalty {
 	uint64_t throttled;
 	bool two; /* two passwords are accepted */
 	struct penalty_source {
-		uint32_t addr;
+		struct ipaddr addr;
 		bool outbound;
 		uint32_t failures;
 		uint64_t failed; /* time of the last failure */
@@ -100,8 +102,8 @@ void penalty_init(struct penalty *penalty, uint64_t seed);
  * true, only key exchanges for which we dialled addr count, otherwise only
  * those for which addr dialled us.
  */
-bool penalty_is_stranger(struct penalty *penalty, uint32_t addr, bool outbound,
-    bool known, uint64_t now);
+bool penalty_is_stranger(struct penalty *penalty, struct ipaddr addr,
+    bool outbound, bool known, uint64_t now);
 /*
  * Returns true if one more key exchange may begin, and counts it. Returns false
  * if too many have begun in this second.
@@ -113,14 +115,14 @@ bool penalty_may_start(struct penalty *penalty, bool stranger, uint64_t now);
  * to wait as soon as the failures of all addresses together use up half of
  * PENALTY_RATE, or a quarter of it if the stranger has failed before.
  */
-enum penalty_verdict penalty_charge(struct penalty *penalty, uint32_t addr,
+enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool stranger, uint64_t now);
 /*
  * Call this when a key exchange with addr has succeeded. Takes back the failure
  * that penalty_charge() counted when the exchange began.
  */
 void penalty_take_back(
-    struct penalty *penalty, uint32_t addr, bool outbound, uint64_t now);
+    struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now);
 /*
  * Forgets all failures, because the passwords have changed. "two" says whether
  * two passwords are accepted now.

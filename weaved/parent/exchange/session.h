@@ -61,7 +61,7 @@ struct session_keys {
 
 struct session {
 	uint32_t id; /* 0 if the entry is free */
-	uint32_t addr; /* address of the peer */
+	struct ipaddr addr; /* address of the peer */
 	uint64_t peer; /* name of the peer, authenticated */
 	uint64_t authenticated; /* time of the last authentication */
 	bool outbound; /* we dialled */
