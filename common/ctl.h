@@ -627,6 +627,7 @@ enum ctl_rotation_step {
 	CTL_ROTATION_STAGED, /* a new password is accepted too */
 	/* the new password is used, and the old one is still accepted */
 	CTL_ROTATION_COMMITTED,
+	CTL_ROTATION_FINISHED, /* only in struct ctl_rotation_node */
 	CTL_ROTATION_STEP_MAX
 };
 
@@ -653,18 +654,10 @@ struct ctl_rotation {
 	char other[CTL_TEXT_MAX];
 };
 
-enum ctl_rotation_node_step {
-	CTL_NODE_BEFORE,
-	CTL_NODE_STAGED,
-	CTL_NODE_COMMITTED,
-	CTL_NODE_FINISHED,
-	CTL_NODE_STEP_MAX
-};
-
 /* A node's answer during a rotation on the whole mesh. */
 struct ctl_rotation_node {
 	uint64_t peer;
-	uint32_t step; /* enum ctl_rotation_node_step */
+	uint32_t step; /* enum ctl_rotation_step */
 	uint32_t progress; /* 1 for an interim answer, 0 for the final one */
 };
 

@@ -623,7 +623,7 @@ json_rotation_nodes(const struct report *report)
 static json_t *
 json_rotation(const struct report *report)
 {
-	static const char *const steps[CTL_ROTATION_STEP_MAX] = {
+	static const char *const steps[CTL_ROTATION_FINISHED] = {
 	    "before", "staged", "committed"};
 	const struct ctl_rotation *row;
 	json_t *array = json_array();
@@ -633,7 +633,7 @@ json_rotation(const struct report *report)
 		    json_pack("{s:b, s:o, s:s, s:o, s:b, s:o, s:o*}",
 			"Hardened", row->hardened, "Source",
 			json_text(row->source), "Step",
-			row->step < CTL_ROTATION_STEP_MAX ? steps[row->step]
+			row->step < CTL_ROTATION_FINISHED ? steps[row->step]
 							  : "",
 			"Other", json_text(row->other), "SourceWritable",
 			!row->held, "FormerSessionsEndIn",

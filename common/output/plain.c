@@ -337,18 +337,18 @@ text_rotation_nodes(const struct report *report, FILE *out)
 static void
 text_rotation(const struct report *report, FILE *out)
 {
-	static const char *const steps[CTL_ROTATION_STEP_MAX] = {
+	static const char *const steps[CTL_ROTATION_FINISHED] = {
 	    "no rotation under way",
 	    "staged: the old password is used, the new one accepted, too",
 	    "committed: the new password is used, the old one still accepted"};
-	static const char *const labels[CTL_ROTATION_STEP_MAX] = {
+	static const char *const labels[CTL_ROTATION_FINISHED] = {
 	    "", "New", "Old"};
 	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
 	const struct ctl_rotation *row;
 
 	REPORT_FOREACH(row, report, CTL_ROTATION) {
 		uint32_t step =
-		    row->step < CTL_ROTATION_STEP_MAX ? row->step : 0;
+		    row->step < CTL_ROTATION_FINISHED ? row->step : 0;
 
 		if (row != report->rows[CTL_ROTATION].data)
 			fputc('\n', out);

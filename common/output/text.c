@@ -127,10 +127,10 @@ text_state(uint32_t state)
 const char *
 text_node_step(uint32_t step)
 {
-	static const char *const names[CTL_NODE_STEP_MAX] = {
+	static const char *const names[CTL_ROTATION_STEP_MAX] = {
 	    "before", "staged", "committed", "finished"};
 
-	return step < CTL_NODE_STEP_MAX ? names[step] : "unknown";
+	return step < CTL_ROTATION_STEP_MAX ? names[step] : "unknown";
 }
 
 const char *

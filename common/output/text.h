@@ -42,7 +42,7 @@ const char *text_age(uint64_t seconds, char buf[TEXT_AGE_MAX]);
 const char *text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX]);
 uint64_t text_delay_round(uint32_t delay);
 const char *text_state(uint32_t state);
-/* Returns the name of an enum ctl_rotation_node_step. */
+/* Returns the name of an enum ctl_rotation_step. */
 const char *text_node_step(uint32_t step);
 /*
  * Describes a connection by its overlay and peer, if the peer is known. If the

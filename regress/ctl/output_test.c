@@ -605,9 +605,9 @@ ATF_TC_BODY(rotation_of_mesh, tc)
 	    .source = "/etc/weaved/password",
 	    .other = "/etc/weaved/password.next"};
 	const struct ctl_rotation_node nodes[] = {
-	    {UINT64_C(0x5a0000000001), CTL_NODE_STAGED, 0},
-	    {UINT64_C(0x5a0000000002), CTL_NODE_BEFORE, 0},
-	    {UINT64_C(0x5a0000000003), CTL_NODE_STEP_MAX, 0}};
+	    {UINT64_C(0x5a0000000001), CTL_ROTATION_STAGED, 0},
+	    {UINT64_C(0x5a0000000002), CTL_ROTATION_BEFORE, 0},
+	    {UINT64_C(0x5a0000000003), CTL_ROTATION_STEP_MAX, 0}};
 	const struct ctl_peer peer = {
 	    .name = UINT64_C(0x5a0000000002), .nickname = "host2"};
 	struct report report = {0};

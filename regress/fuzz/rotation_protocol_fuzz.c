@@ -16,10 +16,10 @@
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 struct fuzz {
-	struct rotation_protocol *mesh;
-	enum rotation_protocol_step step;
+	struct rotation *rotation;
+	enum ctl_rotation_step step;
 	uint8_t primary, second;
-	bool deaf;
+	bool disabled;
 };
 
 static void
@@ -29,55 +29,10 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 		abort();
 }
 
-static enum rotation_protocol_step
+static enum ctl_rotation_step
 op_step(void *arg)
 {
 	return ((struct fuzz *)arg)->step;
-}
-
-static bool
-op_stage(void *arg, const uint8_t *password, size_t len)
-{
-	struct fuzz *fuzz = arg;
-
-	if (fuzz->step != ROTATE_MESH_BEFORE || fuzz->deaf ||
-	    len > SESSION_PASSWORD_MAX)
-		abort();
-	fuzz->second = len > 0 ? password[0] : 0;
-	fuzz->step = ROTATE_MESH_STAGED;
-	return true;
-}
-
-static void
-swap(struct fuzz *fuzz)
-{
-	uint8_t password = fuzz->primary;
-
-	fuzz->primary = fuzz->second;
-	fuzz->second = password;
-}
-
-static bool
-op_commit(void *arg)
-{
-	struct fuzz *fuzz = arg;
-
-	if (fuzz->step != ROTATE_MESH_STAGED || fuzz->deaf)
-		abort();
-	swap(fuzz);
-	fuzz->step = ROTATE_MESH_COMMITTED;
-	return true;
-}
-
-static bool
-op_finish(void *arg)
-{
-	struct fuzz *fuzz = arg;
-
-	if (fuzz->step != ROTATE_MESH_COMMITTED || fuzz->deaf)
-		abort();
-	fuzz->step = ROTATE_MESH_BEFORE;
-	return true;
 }
 
 static bool
@@ -85,67 +40,63 @@ op_may_finish(void *arg)
 {
 	const struct fuzz *fuzz = arg;
 
-	if (fuzz->step != ROTATE_MESH_COMMITTED)
+	if (fuzz->step != CTL_ROTATION_COMMITTED)
 		abort();
 	return fuzz->primary % 4 != 0;
 }
 
 static bool
-op_abort(void *arg)
+op_change(void *arg, enum ctl_rotate_action action, const uint8_t *password,
+    size_t len)
 {
 	struct fuzz *fuzz = arg;
+	const struct fuzz was = *fuzz;
 
-	if (fuzz->step == ROTATE_MESH_BEFORE || fuzz->deaf)
+	/* Each action but CTL_ROTATE_ABORT fits only one step. */
+	if (fuzz->disabled || len > SESSION_PASSWORD_MAX ||
+	    (action == CTL_ROTATE_ABORT ? was.step == CTL_ROTATION_BEFORE
+					: action - CTL_ROTATE_STAGE !=
+			was.step - CTL_ROTATION_BEFORE))
 		abort();
-	if (fuzz->step == ROTATE_MESH_COMMITTED)
-		swap(fuzz);
-	fuzz->step = fuzz->step == ROTATE_MESH_COMMITTED ? ROTATE_MESH_STAGED
-							 : ROTATE_MESH_BEFORE;
+	fuzz->step = (was.step + (action == CTL_ROTATE_ABORT ? 2 : 1)) % 3;
+	if (action == CTL_ROTATE_STAGE)
+		fuzz->second = len > 0 ? password[0] : 0;
+	else if (was.step != CTL_ROTATION_BEFORE &&
+	    fuzz->step != CTL_ROTATION_BEFORE) {
+		fuzz->primary = was.second;
+		fuzz->second = was.primary;
+	}
 	return true;
 }
 
-static bool
-op_is_primary(void *arg, const uint8_t *password, size_t len)
+static const uint8_t *
+op_password(void *arg, size_t slot, size_t *len)
 {
-	return len > 0 && password[0] == ((struct fuzz *)arg)->primary;
-}
+	const struct fuzz *fuzz = arg;
 
-static bool
-op_is_new(void *arg, const uint8_t *password, size_t len)
-{
-	return len > 0 && password[0] == ((struct fuzz *)arg)->second;
-}
-
-static size_t
-op_new_password(void *arg, uint8_t password[SESSION_PASSWORD_MAX])
-{
-	password[0] = ((struct fuzz *)arg)->second;
-	return 1;
+	if (slot == 1 && fuzz->step == CTL_ROTATION_BEFORE)
+		abort();
+	*len = 1;
+	return slot == 0 ? &fuzz->primary : &fuzz->second;
 }
 
 static void
-op_keep(void *arg, const struct rotation_protocol_record *record)
+op_keep(void *arg, const struct rotation_record *record)
 {
-}
-
-static bool
-op_may_lead(void *arg, uint64_t peer)
-{
-	return peer % 4 != 3;
 }
 
 /* Writes the longest description that fits into "text". */
 static void
-op_describe(void *arg, uint64_t peer, char text[ROTATION_PROTOCOL_PEER])
+op_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
 {
-	memset(text, 'x', ROTATION_PROTOCOL_PEER - 1);
-	text[ROTATION_PROTOCOL_PEER - 1] = '\0';
+	memset(text, 'x', ROTATION_NAME_MAX - 1);
+	text[ROTATION_NAME_MAX - 1] = '\0';
 }
 
 static void
-op_progress(void *arg, uint64_t peer, enum rotation_protocol_step step)
+op_progress(const struct ctl_rotation_node *node)
 {
-	if (step > ROTATE_MESH_FINISHED)
+	if (node->step > CTL_ROTATION_FINISHED)
 		abort();
 }
 
@@ -156,19 +107,13 @@ op_ended(void *arg, const struct reason *why, const char *step)
 		abort();
 }
 
-static const struct rotation_protocol_ops ops = {
+static const struct rotation_ops ops = {
     .send = op_send,
     .step = op_step,
-    .stage = op_stage,
-    .commit = op_commit,
-    .finish = op_finish,
-    .abort = op_abort,
+    .password = op_password,
+    .change = op_change,
     .may_finish = op_may_finish,
-    .is_primary = op_is_primary,
-    .is_new = op_is_new,
-    .new_password = op_new_password,
     .keep = op_keep,
-    .may_lead = op_may_lead,
     .describe = op_describe,
     .progress = op_progress,
     .ended = op_ended,
@@ -189,24 +134,24 @@ static void
 step(struct fuzz *fuzz, uint8_t what, const uint8_t *data, size_t len,
     uint64_t *now)
 {
-	static const struct rotation_protocol_peer peers[] = {
+	static const struct rotation_peer peers[] = {
 	    {2, true}, {3, true}, {4, false}};
+	uint64_t peer = (uint64_t)(what >> 3) % 6;
 	struct session_body body = {0};
 	struct reason why;
 
 	switch (what & 7) {
 	case 0:
 		*now += (uint64_t)what << 6;
-		rotation_protocol_tick(fuzz->mesh, *now);
+		rotation_tick(fuzz->rotation, *now);
 		break;
 	case 1:
-		rotation_protocol_lead(fuzz->mesh,
-		    (enum rotation_protocol_goal)((what >> 3) % 5),
+		rotation_lead(fuzz->rotation,
+		    (enum ctl_rotate_action)(((what >> 3) + 1) % 5),
 		    len > 0 ? data : NULL, len, what >> 7, *now, &why);
 		break;
 	case 2:
-		rotation_protocol_view(
-		    fuzz->mesh, peers, (what >> 3) % 4, *now);
+		rotation_view(fuzz->rotation, peers, (what >> 3) % 4, *now);
 		break;
 	case 3:
 		box(data, len);
@@ -224,29 +169,28 @@ step(struct fuzz *fuzz, uint8_t what, const uint8_t *data, size_t len,
 				body.len = SESSION_PASSWORD_MAX;
 			memcpy(body.password, data + 4, body.len);
 		}
-		rotation_protocol_receive(
-		    fuzz->mesh, (uint64_t)(what >> 3) % 6, &body, *now);
+		rotation_receive(fuzz->rotation, peer, peer == 3, &body, *now);
 	}
 }
 
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct rotation_protocol_record record = {0};
+	struct rotation_record record = {0};
 	struct fuzz fuzz = {.primary = 1, .second = 2};
 	uint64_t now = 1000000;
 	size_t at = 1, len;
 
 	if (size == 0 || sodium_init() == -1)
 		return 0;
-	fuzz.step = (enum rotation_protocol_step)(data[0] % 3);
-	fuzz.deaf = data[0] & 0x80;
+	fuzz.step = (enum ctl_rotation_step)(data[0] % 3);
+	fuzz.disabled = data[0] & 0x80;
 	record.id[0] = data[0] >> 2 & 7;
 	record.generation = 3;
-	fuzz.mesh = rotation_protocol_new(1, &record, &ops, &fuzz);
-	if (fuzz.mesh == NULL)
+	fuzz.rotation = rotation_new(1, &record, &ops, &fuzz);
+	if (fuzz.rotation == NULL)
 		abort();
-	rotation_protocol_set_deaf(fuzz.mesh, fuzz.deaf);
+	rotation_set_disabled(fuzz.rotation, fuzz.disabled);
 	/*
 	 * With mesh-rotation off, this node must not obey other nodes: the test
 	 * aborts if the node takes a step of a rotation. Its own operator could
@@ -259,10 +203,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		at += 2;
 		if (len > size - at)
 			len = size - at;
-		if (!fuzz.deaf || (what & 7) != 1)
+		if (!fuzz.disabled || (what & 7) != 1)
 			step(&fuzz, what, data + at, len, &now);
 		at += len;
 	}
-	rotation_protocol_free(fuzz.mesh);
+	rotation_free(fuzz.rotation);
 	return 0;
 }

@@ -15,7 +15,7 @@
 #include "weaved/parent/fast.h"
 #include "weaved/parent/http_sockets.h"
 #include "weaved/parent/ipam.h"
-#include "weaved/parent/keys/kx3_server.h"
+#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/kubernetes.h"
@@ -54,22 +54,20 @@ static const struct dispatch_entry engine_table[] = {
     DISPATCH(
 	IMSG_IPAM_OWNED, struct imsg_owned_ranges, parent_handle_ipam_owned),
     DISPATCH(IMSG_IPAM_HOST, struct ctl_expose, parent_handle_ipam_host),
-    DISPATCH(IMSG_KX3_START, struct imsg_kx3_start, kx3_server_handle_start),
-    DISPATCH(IMSG_KX3_FINISH, struct imsg_kx3_finish, kx3_server_handle_finish),
-    DISPATCH(IMSG_KX3_CANCEL, struct imsg_kx3_cancel, kx3_server_handle_cancel),
-    DISPATCH(
-	IMSG_SESSION_UP, struct imsg_session, kx3_server_handle_session_up),
-    DISPATCH(
-	IMSG_SESSION_END, struct imsg_session, kx3_server_handle_session_end),
+    DISPATCH(IMSG_KX3_START, struct imsg_kx3_start, parent_handle_kx3_start),
+    DISPATCH(IMSG_KX3_FINISH, struct imsg_kx3_finish, parent_handle_kx3_finish),
+    DISPATCH(IMSG_KX3_CANCEL, struct imsg_kx3_cancel, parent_handle_kx3_cancel),
+    DISPATCH(IMSG_SESSION_UP, struct imsg_session, parent_handle_session_up),
+    DISPATCH(IMSG_SESSION_END, struct imsg_session, parent_handle_session_end),
     DISPATCH(IMSG_REAUTH_START, struct imsg_reauth_start,
-	kx3_server_handle_reauth_start),
+	parent_handle_reauth_start),
     DISPATCH(IMSG_REAUTH_FINISH, struct imsg_kx3_finish,
-	kx3_server_handle_reauth_finish),
+	parent_handle_reauth_finish),
     DISPATCH(IMSG_REAUTH_VERDICT, struct imsg_reauth_verdict,
-	kx3_server_handle_reauth_verdict),
-    DISPATCH(IMSG_PARENT_MESSAGE, struct imsg_parent_message,
-	kx3_server_handle_message),
-    DISPATCH(IMSG_PEERS_PART, struct imsg_peers, rotation_driver_handle_peers),
+	parent_handle_reauth_verdict),
+    DISPATCH(
+	IMSG_PARENT_MESSAGE, struct imsg_parent_message, parent_handle_message),
+    DISPATCH(IMSG_PEERS_PART, struct imsg_peers, members_handle_part),
     DISPATCH_EMPTY(IMSG_PEERS_END, rotation_driver_handle_peers_end),
     DISPATCH(IMSG_ESP_START, struct imsg_esp_start, parent_handle_esp_start),
     DISPATCH(
@@ -90,7 +88,7 @@ static const struct dispatch_entry control_table[] = {
     DISPATCH(IMSG_SET_LOG_LEVEL, struct ctl_log_level, parent_handle_log_level),
     DISPATCH(IMSG_NODE_ADD, struct ctl_target, parent_handle_node_add),
     DISPATCH(IMSG_NODE_REMOVE, struct ctl_target, parent_handle_node_remove),
-    DISPATCH(IMSG_ROTATE, struct ctl_rotate, passwords_handle_rotate),
+    DISPATCH(IMSG_ROTATE, struct ctl_rotate, rotation_driver_handle),
     DISPATCH(IMSG_POD_CLOSE, struct ctl_pod_close, parent_handle_pod_close),
 };
 
@@ -241,7 +239,7 @@ parent_start_engine(void)
 	if (descriptors_renew_tap(&parent.fds, parent.conf, error) == -1)
 		log_error("%s", error);
 	parent_send_conf();
-	passwords_start_engine();
+	passwords_announce();
 	ipam_start_engine(engine, parent.conf, parent.state);
 	spawn_send(engine, IMSG_SOCKETS_DF, 0, dup(parent.fds.df), NULL, 0);
 	spawn_send(engine, IMSG_SOCKETS_NODF, 0, dup(parent.fds.nodf), NULL, 0);
@@ -434,13 +432,11 @@ parent_gone(struct spawn *spawn)
 		fast_stop();
 		parent_end_esp();
 		dial_cancel_all(parent.connector);
-		sessions_clear(kx3_server_sessions());
-		rotation_driver_start_engine();
+		sessions_clear(parent.sessions);
+		rotation_driver_engine_gone();
 	}
-	if (spawn == parent.procs[PROC_CONTROL]) {
-		passwords_start_control();
-		rotation_driver_start_control();
-	}
+	if (spawn == parent.procs[PROC_CONTROL])
+		rotation_driver_control_gone();
 	if (spawn == parent.procs[PROC_RESOLVER])
 		parent_resolver_gone();
 	if (spawn == parent.procs[PROC_NETCFG])

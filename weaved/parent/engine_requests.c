@@ -1,16 +1,9 @@
-/*
- * Does what the engine asks of the parent: dials peers, looks up host names,
- * and exchanges keys.
- */
+/* Dials peers and looks up their names for the engine. */
 #include <string.h>
 
 #include "weaved/child.h"
 #include "weaved/parent/ipam.h"
 #include "weaved/parent/parent_internal.h"
-#include "weaved/parent/keys/passwords.h"
-#include "weaved/parent/keys/refusals.h"
-
-static struct refusals refusals; /* refused key exchanges of version 2 */
 
 void
 parent_handle_dial(void *arg, struct imsg *imsg)
@@ -118,58 +111,6 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 		parent.neighbours[parent.nneighbours++] = at;
 	if (!message->up && i < parent.nneighbours)
 		parent.neighbours[i] = parent.neighbours[--parent.nneighbours];
-}
-
-void
-parent_handle_kx2_start(void *arg, struct imsg *imsg)
-{
-	struct imsg_kx2_started answer = {0};
-	const struct imsg_kx2_start *message = imsg->data;
-	struct kx_remote remote = {0};
-
-	remote.addr = message->addr;
-	remote.outbound = message->outbound != 0;
-	remote.known = targets_gave(&parent.targets, message->addr);
-	answer.conn = message->conn;
-	answer.refusal = kx2_start(
-	    parent.keys, proc_now(), &remote, &answer.handle, answer.key);
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_STARTED, 0, -1, &answer,
-	    sizeof(answer));
-	refusals_report(&refusals, kx2_throttled(parent.keys));
-}
-
-void
-parent_handle_kx2_finish(void *arg, struct imsg *imsg)
-{
-	struct imsg_kx2_finished answer = {0};
-	const struct imsg_kx2_finish *message = imsg->data;
-	struct kx2_peer peer = {0};
-
-	if (message->frame_len > sizeof(message->frame)) {
-		spawn_distrust(arg);
-		return;
-	}
-	peer.key = message->key;
-	peer.outbound = message->outbound;
-	peer.frame = message->has_frame ? message->frame : NULL;
-	peer.frame_len = message->frame_len;
-	answer.conn = message->conn;
-	answer.refusal = kx2_finish(parent.keys, proc_now(), message->handle,
-	    &peer, answer.key, &answer.serial);
-	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
-		passwords_accepted(answer.serial);
-	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_FINISHED, 0, -1, &answer,
-	    sizeof(answer));
-	explicit_bzero(&answer, sizeof(answer));
-	refusals_report(&refusals, kx2_throttled(parent.keys));
-}
-
-void
-parent_handle_kx2_cancel(void *arg, struct imsg *imsg)
-{
-	const struct imsg_kx2_cancel *message = imsg->data;
-
-	kx2_cancel(parent.keys, message->handle);
 }
 
 void

@@ -7,9 +7,8 @@
 #include "common/log.h"
 #include "weaved/owned_ranges.h"
 #include "weaved/parent/fast.h"
-#include "weaved/parent/keys/kx3_server.h"
-#include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
 
 static struct {
@@ -110,7 +109,7 @@ erase(uint32_t id)
 
 	log_info("reset: removed the bridge, the rules and the saved state");
 	rotation_driver_leave();
-	kx3_server_forget();
+	stretch_forget();
 	passwords_forget();
 	state_erase(parent.state, parent.conf->state_directory);
 	parent.gave_up_peer = true;

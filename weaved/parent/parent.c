@@ -16,7 +16,6 @@
 #include "weaved/parent/detach.h"
 #include "weaved/parent/fast.h"
 #include "weaved/parent/http_sockets.h"
-#include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/logging.h"
@@ -136,8 +135,9 @@ parent_warn(void)
 		log_info(
 		    "Encryption enabled, password from %s", passwords_source());
 		if (conf->protocol != CONF_PROTOCOL_HARDENED &&
-		    password_bits(passwords_primary(PASSWORD_COMMON)) <
-			WEAK_BITS)
+		    password_bits(
+			keyring_slot(passwords_keyring(PASSWORD_COMMON), 0)
+			    .password) < WEAK_BITS)
 			weak = conf->protocol == CONF_PROTOCOL_WEAVE
 			    ? CAUSE_WEAK_WEAVE
 			    : CAUSE_WEAK_MIXED;
@@ -371,8 +371,7 @@ parent_setup(char *error)
 		return false;
 	http_sockets_commit();
 	parent_choose_name();
-	if (!kx3_server_init(parent.name, parent.conf, &parent.targets) ||
-	    !parent_start_esp()) {
+	if (!parent_start_exchanges() || !parent_start_esp()) {
 		strlcpy(error, "no memory for keys", CONF_ERROR_MAX);
 		return false;
 	}
@@ -450,8 +449,7 @@ parent_prepare(const struct parent_options *options)
 		perror("weaved: cannot start a process in the background");
 		return false;
 	}
-	if (sandbox_hide_parent() == -1 || sodium_init() == -1 ||
-	    (parent.keys = kx2_new()) == NULL) {
+	if (sandbox_hide_parent() == -1 || sodium_init() == -1) {
 		perror("weaved: cannot allocate memory for keys");
 		return false;
 	}
@@ -484,9 +482,9 @@ parent_main(const struct parent_options *options)
 	parent_run();
 	fast_end();
 	unlink(parent.conf->control_socket);
-	kx2_free(parent.keys);
+	kx2_free(parent.kx2);
+	kx3_free(parent.kx3);
 	rotation_driver_free();
-	kx3_server_free();
 	passwords_free();
 	log_info("stopped");
 	return parent.failed ? 1 : 0;

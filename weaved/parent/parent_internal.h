@@ -8,6 +8,7 @@
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
 #include "weaved/parent/exchange/kx2.h"
+#include "weaved/parent/exchange/kx3.h"
 #include "weaved/parent/parent.h"
 #include "weaved/parent/password/password.h"
 #include "weaved/parent/state.h"
@@ -25,7 +26,9 @@ struct parent {
 	struct event *signals[4];
 	struct event *stop_timer;
 	struct conf *conf;
-	struct kx2 *keys;
+	struct kx2 *kx2;
+	struct kx3 *kx3;
+	struct sessions *sessions; /* those of kx3 */
 	struct state *state;
 	struct connector *connector;
 	struct descriptors fds;
@@ -126,9 +129,7 @@ dispatch_handler parent_handle_resolve, parent_handle_resolved;
  * has ended.
  */
 void parent_resolver_gone(void);
-dispatch_handler parent_handle_neighbour, parent_handle_kx2_start,
-    parent_handle_kx2_finish, parent_handle_kx2_cancel,
-    parent_handle_ipam_damaged;
+dispatch_handler parent_handle_neighbour, parent_handle_ipam_damaged;
 
 /* control_requests.c */
 /*
@@ -184,6 +185,16 @@ void parent_watch_host(bool exposed);
  */
 void parent_keep_state_line(void);
 
+/* exchange_requests.c */
+/* Returns false if there is no memory. */
+bool parent_start_exchanges(void);
+dispatch_handler parent_handle_kx2_start, parent_handle_kx2_finish,
+    parent_handle_kx2_cancel, parent_handle_kx3_start, parent_handle_kx3_finish,
+    parent_handle_kx3_cancel, parent_handle_session_up,
+    parent_handle_session_end, parent_handle_reauth_start,
+    parent_handle_reauth_finish, parent_handle_reauth_verdict,
+    parent_handle_message;
+
 /* esp_requests.c */
 /* Returns false if there is no memory. */
 bool parent_start_esp(void);
@@ -192,6 +203,8 @@ bool parent_start_esp(void);
  * must be running and must have set up the fast path.
  */
 void parent_enable_esp(bool enabled);
+/* Renews the keys of a session that was re-authenticated. */
+void parent_renew_esp(const struct session *session);
 /* Removes all keys of the fast path, because the engine has ended. */
 void parent_end_esp(void);
 dispatch_handler parent_handle_esp_start, parent_handle_esp_message,

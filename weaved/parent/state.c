@@ -373,12 +373,12 @@ state_rotation_file(bool hardened)
 }
 
 /*
- * The file has one line: all fields of struct rotation_protocol_record in their
+ * The file has one line: all fields of struct rotation_record in their
  * order, the ids in hexadecimal.
  */
 void
-state_load_rotation(const struct state *state, bool hardened,
-    struct rotation_protocol_record *record)
+state_load_rotation(
+    const struct state *state, bool hardened, struct rotation_record *record)
 {
 	FILE *file = state_read(state, state_rotation_file(hardened));
 	char id[2 * SESSION_ROTATION_LEN + 1];
@@ -405,7 +405,7 @@ state_load_rotation(const struct state *state, bool hardened,
 
 int
 state_save_rotation(const struct state *state, bool hardened,
-    const struct rotation_protocol_record *record)
+    const struct rotation_record *record)
 {
 	char id[2 * SESSION_ROTATION_LEN + 1];
 	char finished[2 * SESSION_ROTATION_LEN + 1], text[160];
@@ -430,7 +430,7 @@ state_load_members(const struct state *state, struct state_member *members)
 
 	if (file == NULL)
 		return 0;
-	while (n < ROTATION_PROTOCOL_PEERS_MAX &&
+	while (n < ROTATION_PEERS_MAX &&
 	    fscanf(file, "%17s %lld", name, &met) == 2)
 		if (peername_parse(name, &members[n].name))
 			members[n++].met = (time_t)met;
@@ -442,7 +442,7 @@ int
 state_save_members(
     const struct state *state, const struct state_member *members, size_t n)
 {
-	char text[ROTATION_PROTOCOL_PEERS_MAX * 40], name[PEERNAME_STRLEN];
+	char text[ROTATION_PEERS_MAX * 40], name[PEERNAME_STRLEN];
 	size_t len = 0;
 
 	for (size_t i = 0; i < n; i++)

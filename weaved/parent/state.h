@@ -18,7 +18,7 @@
 #define STATE_MACHINE_LEN 32
 
 struct state;
-struct rotation_protocol_record;
+struct rotation_record;
 
 /*
  * Creates the directory (mode 0700) if it is missing, and locks it. On failure,
@@ -87,10 +87,10 @@ int state_save_exposed(
  * Loads the record of a password rotation over the mesh. Sets *record to zeros
  * if there is no valid file.
  */
-void state_load_rotation(const struct state *state, bool hardened,
-    struct rotation_protocol_record *record);
+void state_load_rotation(
+    const struct state *state, bool hardened, struct rotation_record *record);
 int state_save_rotation(const struct state *state, bool hardened,
-    const struct rotation_protocol_record *record);
+    const struct rotation_record *record);
 
 /*
  * A peer that was connected with protocol version 3, and the wall-clock time
@@ -101,7 +101,7 @@ struct state_member {
 	time_t met;
 };
 /*
- * Loads at most ROTATION_PROTOCOL_PEERS_MAX peers. Returns their number, which
+ * Loads at most ROTATION_PEERS_MAX peers. Returns their number, which
  * is 0 if there is no file.
  */
 size_t state_load_members(

@@ -10,10 +10,8 @@
 #include "weaved/shared/keylabel.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
-#include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/exchange/kx3_internal.h"
-
-#define TEXT "a password that must not linger"
+#include "weaved/parent/parent_internal.h"
 
 static void setup(void);
 static void make_secrets(void);
@@ -54,16 +52,17 @@ static struct {
 static void
 setup(void)
 {
-	static const struct conf conf = {.mesh = "weave"};
-	static struct targets targets = TAILQ_HEAD_INITIALIZER(targets);
+	static struct conf conf = {.mesh = "weave"};
 
 	leftovers_init();
 	engine = leftovers_child();
-	ATF_REQUIRE(kx3_server_init(1, &conf, &targets));
-	kx3_set_slots(kx3_server_kx3(), prs, NULL);
+	parent.name = 1;
+	parent.conf = &conf;
+	ATF_REQUIRE(parent_start_exchanges());
+	kx3_set_slots(parent.kx3, prs, NULL);
 	it.run.peer = 2;
 	it.run.share = secret.share;
-	kx3_run_channel(kx3_server_kx3(), &it.run);
+	kx3_run_channel(parent.kx3, &it.run);
 	memset(it.run.sid, 's', sizeof(it.run.sid));
 	crypto_hash_sha512_init(&it.run.transcript);
 	make_secrets();
@@ -119,18 +118,17 @@ check_secrets(void)
 static void
 begin(void)
 {
-	it.result =
-	    kx3_run_begin(kx3_server_kx3(), &it.run, proc_now(), &it.opening);
+	it.result = kx3_run_begin(parent.kx3, &it.run, proc_now(), &it.opening);
 }
 
 static void
 end(void)
 {
-	struct exchange *exchange = kx3_exchange(kx3_server_kx3(),
-	    it.finish.handle, it.run.session != 0, proc_now());
+	struct exchange *exchange = kx3_exchange(
+	    parent.kx3, it.finish.handle, it.run.session != 0, proc_now());
 
-	it.result = kx3_run_end(kx3_server_kx3(), exchange, &it.finish,
-	    proc_now(), &it.outcome, it.confirmation);
+	it.result = kx3_run_end(parent.kx3, exchange, &it.finish, proc_now(),
+	    &it.outcome, it.confirmation);
 }
 
 static void
@@ -138,7 +136,7 @@ finish(void)
 {
 	static struct imsg_kx3_finished finished;
 
-	kx3_finish(kx3_server_kx3(), &it.finish, proc_now(), &finished);
+	kx3_finish(parent.kx3, &it.finish, proc_now(), &finished);
 	it.result = finished.result;
 }
 
@@ -147,7 +145,7 @@ finish_again(void)
 {
 	static struct imsg_reauth_finished finished;
 
-	kx3_reauth_finish(kx3_server_kx3(), &it.finish, proc_now(), &finished);
+	kx3_reauth_finish(parent.kx3, &it.finish, proc_now(), &finished);
 	it.result = finished.result;
 }
 
@@ -156,7 +154,7 @@ handle_finish(void)
 {
 	struct imsg imsg = {.data = &it.finish, .len = sizeof(it.finish)};
 
-	kx3_server_handle_finish(engine, &imsg);
+	parent_handle_kx3_finish(engine, &imsg);
 }
 
 static void
@@ -164,7 +162,7 @@ handle_finish_again(void)
 {
 	struct imsg imsg = {.data = &it.finish, .len = sizeof(it.finish)};
 
-	kx3_server_handle_reauth_finish(engine, &imsg);
+	parent_handle_reauth_finish(engine, &imsg);
 }
 
 /* Runs the key exchange until the dialling end has received the answer. */
@@ -212,7 +210,7 @@ ATF_TC_BODY(handshake, tc)
 	exchange_tags();
 	leftovers_run(handle_finish);
 	check_secrets();
-	ATF_CHECK_EQ(0, kx3_handles(kx3_server_kx3()));
+	ATF_CHECK_EQ(0, kx3_handles(parent.kx3));
 }
 
 /* If the peer's tag was wrong, the right tag must not be left on the stack. */
@@ -242,7 +240,7 @@ ATF_TC_BODY(reauthentication, tc)
 	struct session *session;
 
 	setup();
-	session = sessions_add(kx3_server_sessions());
+	session = sessions_add(parent.sessions);
 	ATF_REQUIRE(session != NULL);
 	it.run.session = session->id;
 	exchange_tags();
@@ -259,47 +257,10 @@ ATF_TC_BODY(reauthentication, tc)
 	check_secrets();
 }
 
-static struct imsg_parent_message message = {.len = SESSION_MESSAGE_LEN};
-static bool received;
-
-static void
-receive(
-    void *arg, const struct session *session, const struct session_body *body)
-{
-	received = body->len == sizeof(TEXT);
-}
-
-static void
-handle_message(void)
-{
-	struct imsg imsg = {.data = &message, .len = sizeof(message)};
-
-	kx3_server_handle_message(NULL, &imsg);
-}
-
-ATF_TC_WITHOUT_HEAD(message_of_a_parent);
-ATF_TC_BODY(message_of_a_parent, tc)
-{
-	const struct session_body body = {
-	    .len = sizeof(TEXT), .password = TEXT};
-	struct session from = {.outbound = true}, *to;
-
-	setup();
-	ATF_REQUIRE((to = sessions_add(kx3_server_sessions())) != NULL);
-	to->up = true;
-	message.session = to->id;
-	ATF_REQUIRE(session_seal(&from, &body, message.bytes));
-	kx3_server_on_message(receive, NULL, NULL);
-	leftovers_run(handle_message);
-	ATF_REQUIRE(received);
-	leftovers_check("a password that came", TEXT);
-}
-
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, handshake);
 	ATF_TP_ADD_TC(tp, wrong_tags);
 	ATF_TP_ADD_TC(tp, reauthentication);
-	ATF_TP_ADD_TC(tp, message_of_a_parent);
 	return atf_no_error();
 }

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/keys/passwords.h"
 
@@ -52,8 +51,7 @@ setup(void)
 	write_both("old");
 	TAILQ_INIT(&parent.targets);
 	parent.conf = &conf;
-	ATF_REQUIRE((parent.keys = kx2_new()) != NULL);
-	ATF_REQUIRE(kx3_server_init(1, &conf, &parent.targets));
+	ATF_REQUIRE(parent_start_exchanges());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
 	passwords_start(&read);
 }
@@ -72,7 +70,8 @@ static bool
 both_are(const char *text)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
-		const struct password *password = passwords_primary(i);
+		const struct password *password =
+		    keyring_slot(passwords_keyring(i), 0).password;
 
 		if (password->len != strlen(text) ||
 		    memcmp(password->bytes, text, password->len) != 0)

@@ -18,7 +18,7 @@
 #include "regress/lib/leftovers.h"
 #include "weaved/child.h"
 #include "weaved/parent/password/former.h"
-#include "weaved/parent/keys/kx3_server.h"
+#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/rotation/rotation.h"
@@ -36,7 +36,7 @@ static void setup_after(const char *, uint64_t);
 static struct former *former_of(const struct conf *);
 static void keep_old(const struct conf *, const char *, uint64_t);
 static void say(void);
-static void say_body(enum rotation_protocol_kind, const char *, size_t);
+static void say_body(enum rotation_kind, const char *, size_t);
 static void begin(void);
 static void list(void);
 static void loop(void);
@@ -46,6 +46,7 @@ static void step(enum ctl_rotate_action);
 static bool is_left(size_t, const char *);
 
 static struct session peer = {.outbound = true}, *session;
+static struct keyring *keyring;
 static struct session_body body;
 static unsigned lines;
 static char last[LOG_LINE_MAX];
@@ -116,19 +117,19 @@ setup_after(const char *old, uint64_t left)
 	parent.name = 1;
 	parent.state = state_open(directory, error);
 	ATF_REQUIRE(parent.state != NULL);
-	ATF_REQUIRE((parent.keys = kx2_new()) != NULL);
-	ATF_REQUIRE(kx3_server_init(parent.name, &conf, &parent.targets));
+	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
 	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
 	if (old != NULL) {
 		keep_old(&conf, old, left);
 		passwords_keep(&conf, parent.state);
 	}
 	passwords_start(&read);
+	keyring = passwords_keyring(PASSWORD_COMMON);
 	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
 	parent.procs[PROC_ENGINE] = leftovers_child();
 	parent.procs[PROC_CONTROL] = leftovers_child();
 	rotation_driver_start();
-	ATF_REQUIRE((session = sessions_add(kx3_server_sessions())) != NULL);
+	ATF_REQUIRE((session = sessions_add(parent.sessions)) != NULL);
 	session->peer = PEER;
 	session->up = true;
 	session->keys.serial = FIRST;
@@ -143,11 +144,11 @@ say(void)
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
 
 	ATF_REQUIRE(session_seal(&peer, &body, message.bytes));
-	kx3_server_handle_message(parent.procs[PROC_ENGINE], &imsg);
+	parent_handle_message(parent.procs[PROC_ENGINE], &imsg);
 }
 
 static void
-say_body(enum rotation_protocol_kind kind, const char *text, size_t len)
+say_body(enum rotation_kind kind, const char *text, size_t len)
 {
 	body.kind = (uint8_t)kind;
 	body.len = (uint16_t)len;
@@ -176,7 +177,7 @@ begin(void)
 	    .password = NEW};
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
 
-	passwords_handle_rotate(NULL, &imsg);
+	rotation_driver_handle(NULL, &imsg);
 }
 
 static void
@@ -212,7 +213,7 @@ ATF_TC_WITHOUT_HEAD(leads);
 ATF_TC_BODY(leads, tc)
 {
 	setup();
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	leftovers_run(begin);
 	leftovers_check("a password to be staged", NEW);
 	leftovers_run(list);
@@ -229,12 +230,12 @@ ATF_TC_BODY(leads, tc)
  * A peer that has only a revoked password stays connected for ten minutes. In
  * that time it can neither set nor learn the next password.
  */
-ATF_TC_WITHOUT_HEAD(put_out);
-ATF_TC_BODY(put_out, tc)
+ATF_TC_WITHOUT_HEAD(revoked);
+ATF_TC_BODY(revoked, tc)
 {
 	setup();
 	session->keys.serial = GIVEN_UP;
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
@@ -268,12 +269,12 @@ ATF_TC_BODY(put_out, tc)
 ATF_TC_WITHOUT_HEAD(finished);
 ATF_TC_BODY(finished, tc)
 {
-	static const enum rotation_protocol_kind commands[] = {
+	static const enum rotation_kind commands[] = {
 	    ROTATE_MESH_COMMIT, ROTATE_MESH_FINISH};
 	uint64_t sent;
 
 	setup();
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	memset(body.rotation, 'r', sizeof(body.rotation));
 	body.generation = 1;
 	say_body(ROTATE_MESH_ASK, "its run.", 8);
@@ -286,7 +287,7 @@ ATF_TC_BODY(finished, tc)
 	}
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
-	ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, passwords_step(PASSWORD_COMMON));
+	ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, keyring_step(keyring));
 	ATF_REQUIRE(!passwords_accepts(session->keys.serial));
 	sent = session->sent;
 	say_body(ROTATE_MESH_FINISH, "its run.", 8);
@@ -302,14 +303,14 @@ ATF_TC_WITHOUT_HEAD(crowd);
 ATF_TC_BODY(crowd, tc)
 {
 	setup();
-	tell(kx3_server_handle_session_up, session);
-	for (uint64_t i = 1; i <= ROTATION_PROTOCOL_PEERS_MAX; i++) {
-		struct session *other = sessions_add(kx3_server_sessions());
+	tell(parent_handle_session_up, session);
+	for (uint64_t i = 1; i <= ROTATION_PEERS_MAX; i++) {
+		struct session *other = sessions_add(parent.sessions);
 
 		ATF_REQUIRE(other != NULL);
 		other->peer = PEER + i;
-		tell(kx3_server_handle_session_up, other);
-		tell(kx3_server_handle_session_end, other);
+		tell(parent_handle_session_up, other);
+		tell(parent_handle_session_end, other);
 	}
 	begin();
 	list();
@@ -329,7 +330,7 @@ ATF_TC_BODY(remembered, tc)
 	ATF_REQUIRE_EQ(0, state_save_members(parent.state, &member, 1));
 	rotation_driver_free();
 	rotation_driver_start();
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	begin();
 	list();
 	ATF_REQUIRE_EQ(1, session->sent);
@@ -351,7 +352,7 @@ ATF_TC_BODY(generated, tc)
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
 
 	setup();
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	for (uint64_t led = 0; led < 2; led++) {
 		if (led == 1) {
 			ATF_REQUIRE_EQ(0, unlink("password"));
@@ -360,7 +361,7 @@ ATF_TC_BODY(generated, tc)
 			ATF_REQUIRE_EQ(0, rename("password", "target"));
 			ATF_REQUIRE_EQ(0, symlink("target", "password"));
 		}
-		passwords_handle_rotate(NULL, &imsg);
+		rotation_driver_handle(NULL, &imsg);
 		list();
 		ATF_CHECK_EQ(led, session->sent);
 	}
@@ -387,9 +388,9 @@ ATF_TC_BODY(led_by, tc)
 
 	setup();
 	log_init(count, NULL);
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	begin();
-	rotation_driver_handle_peers(NULL, &imsg);
+	members_handle_part(NULL, &imsg);
 	list();
 	memcpy(refusal, leftovers_random, 8);
 	peername_put(PEER, refusal + 8);
@@ -428,12 +429,12 @@ ATF_TC_WITHOUT_HEAD(old_ends);
 ATF_TC_BODY(old_ends, tc)
 {
 	setup_after("the one of the last daemon", 500);
-	tell(kx3_server_handle_session_up, session);
-	while (passwords_step(PASSWORD_COMMON) != CTL_ROTATION_BEFORE ||
+	tell(parent_handle_session_up, session);
+	while (keyring_step(keyring) != CTL_ROTATION_BEFORE ||
 	    passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	ATF_CHECK_EQ(0, passwords_old_left(PASSWORD_COMMON));
-	ATF_CHECK(passwords_slot(PASSWORD_COMMON, 1) == NULL);
+	ATF_CHECK(keyring_slot(keyring, 1).password == NULL);
 }
 
 /* The old password is accepted until all peers have the new one. */
@@ -443,33 +444,31 @@ ATF_TC_BODY(old_is_needed, tc)
 	struct session *second;
 
 	setup_after("the one of the last daemon", 3600000);
-	ATF_REQUIRE((second = sessions_add(kx3_server_sessions())) != NULL);
+	ATF_REQUIRE((second = sessions_add(parent.sessions)) != NULL);
 	second->peer = PEER + 1;
 	second->keys.serial = FIRST + 1;
-	tell(kx3_server_handle_session_up, session);
-	tell(kx3_server_handle_session_up, second);
+	tell(parent_handle_session_up, session);
+	tell(parent_handle_session_up, second);
 	list();
-	ATF_CHECK(passwords_has_old(PASSWORD_COMMON));
+	ATF_CHECK(keyring_from_start(keyring));
 	second->keys.serial = FIRST;
 	list();
-	ATF_CHECK(!passwords_has_old(PASSWORD_COMMON));
+	ATF_CHECK(!keyring_from_start(keyring));
 }
 
 static void
 step(enum ctl_rotate_action action)
 {
-	struct ctl_rotate message = {.action = action};
+	struct password *password = password_of(NEW, strlen(NEW));
 	char text[CAUSE_TEXT_MAX];
 	struct reason why;
 
-	if (action == CTL_ROTATE_STAGE) {
-		message.length = (uint16_t)strlen(NEW);
-		memcpy(message.password, NEW, strlen(NEW));
-	}
 	while (passwords_changing())
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	ATF_REQUIRE_MSG(
-	    passwords_rotate(&message, &why), "%s", reason_text(&why, text));
+	    passwords_change(PASSWORD_COMMON, action, password, false, &why),
+	    "%s", reason_text(&why, text));
+	password_free(password);
 }
 
 /*
@@ -507,9 +506,9 @@ ATF_TC_BODY(rotation_is_left, tc)
 	int fd;
 
 	setup_after("the one of the last daemon", 3600000);
-	tell(kx3_server_handle_session_up, session);
+	tell(parent_handle_session_up, session);
 	list();
-	ATF_REQUIRE(!passwords_has_old(PASSWORD_COMMON));
+	ATF_REQUIRE(!keyring_from_start(keyring));
 	ATF_REQUIRE(rename("password", "target") == 0);
 	ATF_REQUIRE(symlink("target", "password") == 0);
 	step(CTL_ROTATE_STAGE);
@@ -519,11 +518,10 @@ ATF_TC_BODY(rotation_is_left, tc)
 	ATF_CHECK(is_left(0, NULL));
 	ATF_CHECK(is_left(1, old));
 
-	while (!passwords_is_primary(PASSWORD_COMMON, ++keys.serial))
-		;
+	keys.serial = keyring_slot(keyring, 0).serial;
 	session_propose(session, &keys, verdict.count);
 	verdict.session = session->id;
-	kx3_server_handle_reauth_verdict(NULL, &imsg);
+	parent_handle_reauth_verdict(NULL, &imsg);
 	ATF_CHECK(is_left(0, NEW));
 	ATF_CHECK(is_left(1, old));
 
@@ -539,7 +537,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, led);
 	ATF_TP_ADD_TC(tp, leads);
-	ATF_TP_ADD_TC(tp, put_out);
+	ATF_TP_ADD_TC(tp, revoked);
 	ATF_TP_ADD_TC(tp, finished);
 	ATF_TP_ADD_TC(tp, crowd);
 	ATF_TP_ADD_TC(tp, remembered);

@@ -23,16 +23,16 @@
 
 /* Passwords are numbers from 1; 0 means none. */
 struct state {
-	enum rotation_protocol_step step;
+	enum ctl_rotation_step step;
 	uint8_t primary;
 	uint8_t second;
 };
 
 struct sim_node {
-	struct rotation_protocol *mesh; /* NULL if not running */
+	struct rotation *rotation; /* NULL if not running */
 	uint64_t name;
 	/* stored on disk, like the password files */
-	struct rotation_protocol_record record;
+	struct rotation_record record;
 	struct state files;
 	struct state live; /* passwords that are in effect */
 	/* when the passwords on disk take effect, or 0 if they already have */
@@ -44,8 +44,6 @@ struct sim_node {
 	 */
 	bool held;
 	bool unknown; /* no other node knows this node yet */
-	/* a peer whose password this node no longer accepts */
-	uint64_t put_out;
 	/*
 	 * number of actions until the node is killed; 0: never, -1: it was
 	 * killed
@@ -105,7 +103,7 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	struct message *message;
 
 	if (!does(node) || to >= NODES || !links[from][to] ||
-	    nodes[to].mesh == NULL || chance(100) < loss)
+	    nodes[to].rotation == NULL || chance(100) < loss)
 		return;
 	message = &messages[sent++ % MESSAGES];
 	ATF_REQUIRE(message->from == -1);
@@ -119,12 +117,12 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	last_at[from][to] = message->at;
 }
 
-static enum rotation_protocol_step
+static enum ctl_rotation_step
 op_step(void *arg)
 {
 	const struct sim_node *node = arg;
 
-	return node->apply != 0 ? ROTATE_MESH_CHANGING : node->live.step;
+	return node->apply != 0 ? ROTATION_CHANGING : node->live.step;
 }
 
 static bool
@@ -138,36 +136,30 @@ change(struct sim_node *node, struct state to)
 }
 
 static bool
-op_stage(void *arg, const uint8_t *password, size_t len)
+op_change(void *arg, enum ctl_rotate_action action, const uint8_t *password,
+    size_t len)
 {
 	struct sim_node *node = arg;
+	const struct state was = node->files;
+	struct state to = {CTL_ROTATION_BEFORE, was.primary, 0};
 
-	ATF_REQUIRE_EQ(4, len);
-	ATF_REQUIRE_EQ(ROTATE_MESH_BEFORE, node->files.step);
-	return change(node,
-	    (struct state){
-		ROTATE_MESH_STAGED, node->files.primary, password[0]});
-}
-
-static bool
-op_commit(void *arg)
-{
-	struct sim_node *node = arg;
-
-	ATF_REQUIRE_EQ(ROTATE_MESH_STAGED, node->files.step);
-	return change(node,
-	    (struct state){ROTATE_MESH_COMMITTED, node->files.second,
-		node->files.primary});
-}
-
-static bool
-op_finish(void *arg)
-{
-	struct sim_node *node = arg;
-
-	ATF_REQUIRE_EQ(ROTATE_MESH_COMMITTED, node->files.step);
-	return change(
-	    node, (struct state){ROTATE_MESH_BEFORE, node->files.primary, 0});
+	if (action == CTL_ROTATE_STAGE) {
+		ATF_REQUIRE_EQ(4, len);
+		ATF_REQUIRE_EQ(CTL_ROTATION_BEFORE, was.step);
+		to = (struct state){
+		    CTL_ROTATION_STAGED, was.primary, password[0]};
+	} else if (action == CTL_ROTATE_COMMIT) {
+		ATF_REQUIRE_EQ(CTL_ROTATION_STAGED, was.step);
+		to = (struct state){
+		    CTL_ROTATION_COMMITTED, was.second, was.primary};
+	} else if (action == CTL_ROTATE_FINISH)
+		ATF_REQUIRE_EQ(CTL_ROTATION_COMMITTED, was.step);
+	else if (was.step == CTL_ROTATION_COMMITTED)
+		to = (struct state){
+		    CTL_ROTATION_STAGED, was.second, was.primary};
+	else
+		ATF_REQUIRE_EQ(CTL_ROTATION_STAGED, was.step);
+	return change(node, to);
 }
 
 static bool
@@ -176,49 +168,20 @@ op_may_finish(void *arg)
 	return !((const struct sim_node *)arg)->held;
 }
 
-static bool
-op_abort(void *arg)
-{
-	struct sim_node *node = arg;
-	struct state to = {ROTATE_MESH_BEFORE, node->files.primary, 0};
-
-	ATF_REQUIRE(node->files.step != ROTATE_MESH_BEFORE);
-	if (node->files.step == ROTATE_MESH_COMMITTED)
-		to = (struct state){ROTATE_MESH_STAGED, node->files.second,
-		    node->files.primary};
-	return change(node, to);
-}
-
-static bool
-op_is_primary(void *arg, const uint8_t *password, size_t len)
+static const uint8_t *
+op_password(void *arg, size_t slot, size_t *len)
 {
 	const struct sim_node *node = arg;
+	static uint8_t bytes[4];
 
-	return len == 4 && password[0] == node->files.primary;
-}
-
-static bool
-op_is_new(void *arg, const uint8_t *password, size_t len)
-{
-	const struct sim_node *node = arg;
-
-	return len == 4 && password[0] == node->files.second;
-}
-
-static size_t
-op_new_password(void *arg, uint8_t password[SESSION_PASSWORD_MAX])
-{
-	const struct sim_node *node = arg;
-
-	memset(password,
-	    node->files.step == ROTATE_MESH_STAGED ? node->files.second
-						   : node->files.primary,
-	    4);
-	return 4;
+	*len = sizeof(bytes);
+	return memset(bytes,
+	    slot == 0 ? node->files.primary : node->files.second,
+	    sizeof(bytes));
 }
 
 static void
-op_keep(void *arg, const struct rotation_protocol_record *record)
+op_keep(void *arg, const struct rotation_record *record)
 {
 	struct sim_node *node = arg;
 
@@ -226,23 +189,17 @@ op_keep(void *arg, const struct rotation_protocol_record *record)
 		node->record = *record;
 }
 
-static bool
-op_may_lead(void *arg, uint64_t peer)
-{
-	return peer != ((const struct sim_node *)arg)->put_out;
-}
-
 static void
-op_describe(void *arg, uint64_t peer, char text[ROTATION_PROTOCOL_PEER])
+op_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
 {
 	peername_format(peer, text);
 }
 
 static void
-op_progress(void *arg, uint64_t peer, enum rotation_protocol_step step)
+op_progress(const struct ctl_rotation_node *node)
 {
-	ATF_CHECK(peer > 0 && peer <= NODES);
-	ATF_CHECK(step <= ROTATE_MESH_FINISHED);
+	ATF_CHECK(node->peer > 0 && node->peer <= NODES);
+	ATF_CHECK(node->step <= CTL_ROTATION_FINISHED);
 }
 
 static void
@@ -270,19 +227,13 @@ check_why(int i, enum cause cause, const char *detail)
 	ATF_CHECK_STREQ(detail, nodes[i].why.detail);
 }
 
-static const struct rotation_protocol_ops ops = {
+static const struct rotation_ops ops = {
     .send = op_send,
     .step = op_step,
-    .stage = op_stage,
-    .commit = op_commit,
-    .finish = op_finish,
-    .abort = op_abort,
+    .password = op_password,
+    .change = op_change,
     .may_finish = op_may_finish,
-    .is_primary = op_is_primary,
-    .is_new = op_is_new,
-    .new_password = op_new_password,
     .keep = op_keep,
-    .may_lead = op_may_lead,
     .describe = op_describe,
     .progress = op_progress,
     .ended = op_ended,
@@ -293,14 +244,13 @@ node_start(int i)
 {
 	struct sim_node *node = &nodes[i];
 
-	if (node->mesh != NULL)
+	if (node->rotation != NULL)
 		return;
 	node->crash = 0;
 	node->apply = 0;
 	node->live = node->files;
-	node->mesh =
-	    rotation_protocol_new(node->name, &node->record, &ops, node);
-	ATF_REQUIRE(node->mesh != NULL);
+	node->rotation = rotation_new(node->name, &node->record, &ops, node);
+	ATF_REQUIRE(node->rotation != NULL);
 }
 
 static void
@@ -318,8 +268,8 @@ forget_messages(int i, int j)
 static void
 node_kill(int i)
 {
-	rotation_protocol_free(nodes[i].mesh);
-	nodes[i].mesh = NULL;
+	rotation_free(nodes[i].rotation);
+	nodes[i].rotation = NULL;
 	nodes[i].apply = 0;
 	nodes[i].live = nodes[i].files;
 	forget_messages(i, -1);
@@ -347,7 +297,7 @@ setup(uint64_t seed)
 	memset(last_at, 0, sizeof(last_at));
 	for (int i = 0; i < NODES; i++) {
 		nodes[i].name = (uint64_t)i + 1;
-		nodes[i].files = (struct state){ROTATE_MESH_BEFORE, 1, 0};
+		nodes[i].files = (struct state){CTL_ROTATION_BEFORE, 1, 0};
 		node_start(i);
 		for (int j = 0; j < NODES; j++)
 			links[i][j] = true;
@@ -380,11 +330,9 @@ check(uint64_t seed)
 				atf_tc_fail("seed %llu: %d (%s) is locked out "
 					    "by %d (%s)",
 				    (unsigned long long)seed, i + 1,
-				    rotation_protocol_step_text(
-					nodes[i].live.step),
+				    rotation_step_text(nodes[i].live.step),
 				    j + 1,
-				    rotation_protocol_step_text(
-					nodes[j].live.step));
+				    rotation_step_text(nodes[j].live.step));
 }
 
 static void
@@ -394,7 +342,7 @@ settle_node(int i, uint64_t seed)
 
 	if (node->crash == -1)
 		node_kill(i);
-	if (node->mesh != NULL && node->apply != 0 && now >= node->apply) {
+	if (node->rotation != NULL && node->apply != 0 && now >= node->apply) {
 		node->apply = 0;
 		node->live = node->files;
 	}
@@ -404,15 +352,14 @@ settle_node(int i, uint64_t seed)
 static void
 view(int i)
 {
-	struct rotation_protocol_peer peers[NODES];
+	struct rotation_peer peers[NODES];
 	size_t n = 0;
 
 	for (int j = 0; j < NODES; j++)
 		if (j != i && (!nodes[j].unknown || links[i][j]))
-			peers[n++] =
-			    (struct rotation_protocol_peer){nodes[j].name,
-				links[i][j] && nodes[j].mesh != NULL};
-	rotation_protocol_view(nodes[i].mesh, peers, n, now);
+			peers[n++] = (struct rotation_peer){nodes[j].name,
+			    links[i][j] && nodes[j].rotation != NULL};
+	rotation_view(nodes[i].rotation, peers, n, now);
 }
 
 static void
@@ -429,10 +376,10 @@ deliver(uint64_t seed)
 			continue;
 		copy = *m;
 		m->from = m->to = -1;
-		if (nodes[copy.to].mesh == NULL)
+		if (nodes[copy.to].rotation == NULL)
 			continue;
-		rotation_protocol_receive(nodes[copy.to].mesh,
-		    nodes[copy.from].name, &copy.body, now);
+		rotation_receive(nodes[copy.to].rotation, nodes[copy.from].name,
+		    false, &copy.body, now);
 		settle_node(copy.to, seed);
 	}
 }
@@ -448,26 +395,26 @@ run_step(uint64_t seed)
 	deliver(seed);
 	for (int i = 0; i < NODES; i++) {
 		settle_node(i, seed);
-		if (nodes[i].mesh != NULL && now % 500 == 0)
+		if (nodes[i].rotation != NULL && now % 500 == 0)
 			view(i);
 		settle_node(i, seed);
-		if (nodes[i].mesh != NULL)
-			rotation_protocol_tick(nodes[i].mesh, now);
+		if (nodes[i].rotation != NULL)
+			rotation_tick(nodes[i].rotation, now);
 		settle_node(i, seed);
 	}
 }
 
 static bool
-lead(int i, enum rotation_protocol_goal goal, uint8_t password, bool force)
+lead(int i, enum ctl_rotate_action goal, uint8_t password, bool force)
 {
 	uint8_t bytes[4];
 	bool begun;
 
 	memset(bytes, password, sizeof(bytes));
 	nodes[i].ended = nodes[i].good = false;
-	begun = rotation_protocol_lead(nodes[i].mesh, goal,
-	    password == 0 ? NULL : bytes, sizeof(bytes), force, now,
-	    &nodes[i].why);
+	begun =
+	    rotation_lead(nodes[i].rotation, goal, password == 0 ? NULL : bytes,
+		sizeof(bytes), force, now, &nodes[i].why);
 	if (begun)
 		view(i);
 	settle_node(i, 0);
@@ -481,17 +428,17 @@ lead(int i, enum rotation_protocol_goal goal, uint8_t password, bool force)
 static bool
 finish_leading(int i, uint64_t seed)
 {
-	for (int n = 0; n < 6000 && nodes[i].mesh != NULL && !nodes[i].ended;
-	     n++)
+	for (int n = 0;
+	     n < 6000 && nodes[i].rotation != NULL && !nodes[i].ended; n++)
 		run_step(seed);
-	return nodes[i].mesh != NULL && nodes[i].ended && nodes[i].good;
+	return nodes[i].rotation != NULL && nodes[i].ended && nodes[i].good;
 }
 
 static bool
-all_are(enum rotation_protocol_step step, uint8_t primary)
+all_are(enum ctl_rotation_step step, uint8_t primary)
 {
 	for (int i = 0; i < NODES; i++)
-		if (nodes[i].mesh == NULL || nodes[i].live.step != step ||
+		if (nodes[i].rotation == NULL || nodes[i].live.step != step ||
 		    nodes[i].live.primary != primary)
 			return false;
 	return true;
@@ -501,7 +448,7 @@ static bool
 in_rotation(void)
 {
 	for (int i = 0; i < NODES; i++)
-		if (nodes[i].live.step != ROTATE_MESH_BEFORE ||
+		if (nodes[i].live.step != CTL_ROTATION_BEFORE ||
 		    nodes[i].live.primary != nodes[0].live.primary)
 			return true;
 	return false;
@@ -514,8 +461,8 @@ in_rotation(void)
 static void
 recover(uint64_t seed, bool abort)
 {
-	enum rotation_protocol_goal goal =
-	    abort ? ROTATE_MESH_TO_ABORT : ROTATE_MESH_TO_FINISH;
+	enum ctl_rotate_action goal =
+	    abort ? CTL_ROTATE_ABORT : CTL_ROTATE_FINISH;
 
 	loss = 0;
 	for (int i = 0; i < NODES; i++) {
@@ -529,17 +476,17 @@ recover(uint64_t seed, bool abort)
 		run_step(seed);
 	for (int tries = 0; tries < 8 && in_rotation(); tries++)
 		for (int i = 0; i < NODES && in_rotation(); i++) {
-			if (!rotation_protocol_leading(nodes[i].mesh) &&
-			    lead(i, tries < 4 ? goal : ROTATE_MESH_TO_ABORT, 0,
+			if (!rotation_leading(nodes[i].rotation) &&
+			    lead(i, tries < 4 ? goal : CTL_ROTATE_ABORT, 0,
 				false))
 				finish_leading(i, seed);
 			if (tries == 1)
-				goal = ROTATE_MESH_TO_FINISH;
+				goal = CTL_ROTATE_FINISH;
 		}
 	if (in_rotation())
 		for (int i = 0; i < NODES; i++)
 			fprintf(stderr, "%d: %s %u/%u: %s\n", i + 1,
-			    rotation_protocol_step_text(nodes[i].live.step),
+			    rotation_step_text(nodes[i].live.step),
 			    nodes[i].live.primary, nodes[i].live.second,
 			    said(i));
 	ATF_REQUIRE_MSG(
@@ -550,16 +497,16 @@ ATF_TC_WITHOUT_HEAD(all_the_way);
 ATF_TC_BODY(all_the_way, tc)
 {
 	setup(1);
-	ATF_REQUIRE(lead(2, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(2, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(finish_leading(2, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	/* The next rotation has a higher generation. */
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 8, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 8, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 8));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 8));
 	ATF_CHECK_EQ(2, nodes[4].record.finished_generation);
 	/* The new password must differ from the current one. */
-	ATF_CHECK(!lead(0, ROTATE_MESH_TO_FINISH, 8, false));
+	ATF_CHECK(!lead(0, CTL_ROTATE_FINISH, 8, false));
 	teardown();
 }
 
@@ -567,27 +514,27 @@ ATF_TC_WITHOUT_HEAD(step_by_step);
 ATF_TC_BODY(step_by_step, tc)
 {
 	setup(1);
-	ATF_CHECK(!lead(0, ROTATE_MESH_TO_COMMIT, 0, false));
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_STAGE, 7, false));
+	ATF_CHECK(!lead(0, CTL_ROTATE_COMMIT, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_STAGED, 1));
-	ATF_CHECK(!lead(1, ROTATE_MESH_TO_STAGE, 8, false));
+	ATF_CHECK(all_are(CTL_ROTATION_STAGED, 1));
+	ATF_CHECK(!lead(1, CTL_ROTATE_STAGE, 8, false));
 	/* Any node can continue the rotation. */
-	ATF_REQUIRE(lead(3, ROTATE_MESH_TO_COMMIT, 0, false));
+	ATF_REQUIRE(lead(3, CTL_ROTATE_COMMIT, 0, false));
 	ATF_CHECK(finish_leading(3, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_COMMITTED, 7));
-	ATF_REQUIRE(lead(2, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_CHECK(all_are(CTL_ROTATION_COMMITTED, 7));
+	ATF_REQUIRE(lead(2, CTL_ROTATE_ABORT, 0, false));
 	ATF_CHECK(finish_leading(2, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 1));
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_COMMIT, 7, false));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 1));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_REQUIRE(lead(4, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(4, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(4, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	/* An abort without a rotation in progress succeeds. */
-	ATF_REQUIRE(lead(1, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_REQUIRE(lead(1, CTL_ROTATE_ABORT, 0, false));
 	ATF_CHECK(finish_leading(1, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	teardown();
 }
 
@@ -603,22 +550,22 @@ ATF_TC_BODY(missing, tc)
 	setup(2);
 	node_kill(3);
 	begun = now;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(!finish_leading(0, 1));
-	ATF_CHECK(now - begun >= ROTATION_PROTOCOL_WAIT);
-	ATF_CHECK(now - begun < ROTATION_PROTOCOL_WAIT + 5000);
+	ATF_CHECK(now - begun >= ROTATION_WAIT);
+	ATF_CHECK(now - begun < ROTATION_WAIT + 5000);
 	check_why(0, CAUSE_MESH_FORCE, "00:00:00:00:00:04");
 	for (int i = 0; i < NODES; i++)
-		ATF_CHECK_EQ(ROTATE_MESH_BEFORE, nodes[i].live.step);
+		ATF_CHECK_EQ(CTL_ROTATION_BEFORE, nodes[i].live.step);
 	/*
 	 * A node that the leader cannot reach counts as missing, even if other
 	 * nodes reach it.
 	 */
 	node_start(3);
 	link_set(0, 3, false);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(!finish_leading(0, 1));
-	ATF_CHECK_EQ(ROTATE_MESH_BEFORE, nodes[1].live.step);
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, nodes[1].live.step);
 	teardown();
 }
 
@@ -634,16 +581,16 @@ run_forced(void)
 			if (m->from == -1 || m->at > now)
 				continue;
 			m->from = m->to = -1;
-			rotation_protocol_receive(nodes[copy.to].mesh,
-			    nodes[copy.from].name, &copy.body, now);
+			rotation_receive(nodes[copy.to].rotation,
+			    nodes[copy.from].name, false, &copy.body, now);
 		}
 		for (int i = 0; i < NODES; i++) {
 			if (nodes[i].apply != 0 && now >= nodes[i].apply) {
 				nodes[i].apply = 0;
 				nodes[i].live = nodes[i].files;
 			}
-			if (nodes[i].mesh != NULL)
-				rotation_protocol_tick(nodes[i].mesh, now);
+			if (nodes[i].rotation != NULL)
+				rotation_tick(nodes[i].rotation, now);
 		}
 	}
 }
@@ -653,8 +600,8 @@ ATF_TC_BODY(forced, tc)
 {
 	setup(1);
 	node_kill(3);
-	rotation_protocol_set_deaf(nodes[4].mesh, true);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, true));
+	rotation_set_disabled(nodes[4].rotation, true);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
 	run_forced();
 	/*
 	 * "mesh-rotation no" is the decision of that node's operator, which
@@ -663,8 +610,8 @@ ATF_TC_BODY(forced, tc)
 	ATF_CHECK(nodes[0].ended && !nodes[0].good);
 	check_why(
 	    0, CAUSE_MESH_MISSING, "00:00:00:00:00:05 (mesh-rotation no)");
-	rotation_protocol_set_deaf(nodes[4].mesh, false);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, true));
+	rotation_set_disabled(nodes[4].rotation, false);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
 	run_forced();
 	ATF_CHECK(nodes[0].ended && nodes[0].good);
 	for (int i = 0; i < NODES; i++)
@@ -678,27 +625,27 @@ ATF_TC_BODY(failures, tc)
 {
 	setup(1);
 	nodes[2].broken = true;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(!finish_leading(0, 1));
 	check_why(0, CAUSE_MESH_FAILED, "00:00:00:00:00:03");
 	nodes[2].broken = false;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	/*
 	 * A rotation that fails on its own leader does not begin on any other
 	 * node, even if it is forced.
 	 */
 	nodes[1].broken = true;
-	ATF_REQUIRE(lead(1, ROTATE_MESH_TO_FINISH, 8, true));
+	ATF_REQUIRE(lead(1, CTL_ROTATE_FINISH, 8, true));
 	ATF_CHECK(!finish_leading(1, 1));
 	for (int i = 0; i < NODES; i++)
-		ATF_CHECK_EQ(ROTATE_MESH_BEFORE, nodes[i].live.step);
+		ATF_CHECK_EQ(CTL_ROTATION_BEFORE, nodes[i].live.step);
 	/*
 	 * A forced rotation goes on without a node that cannot take part or
 	 * claims that it cannot.
 	 */
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 9, true));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 9, true));
 	run_forced();
 	ATF_CHECK_MSG(nodes[0].good, "%s", said(0));
 	for (int i = 0; i < NODES; i++)
@@ -712,8 +659,8 @@ ATF_TC_BODY(two_rotations, tc)
 	setup(1);
 	/* The operator of node 3 has staged another password by hand. */
 	nodes[3].files = nodes[3].live =
-	    (struct state){ROTATE_MESH_STAGED, 1, 9};
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	    (struct state){CTL_ROTATION_STAGED, 1, 9};
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(!finish_leading(0, 1));
 	check_why(0, CAUSE_MESH_OTHER, "00:00:00:00:00:04");
 	/*
@@ -722,15 +669,15 @@ ATF_TC_BODY(two_rotations, tc)
 	 * passwords are equal, node 2 can take part in the rotation that node 3
 	 * leads.
 	 */
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_ABORT, 0, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK_EQ(ROTATE_MESH_STAGED, nodes[3].live.step);
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, nodes[3].live.step);
 	nodes[2].files = nodes[2].live =
-	    (struct state){ROTATE_MESH_STAGED, 1, 9};
+	    (struct state){CTL_ROTATION_STAGED, 1, 9};
 	nodes[2].crash = 0;
-	ATF_REQUIRE(lead(3, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(3, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(3, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 9));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 9));
 	teardown();
 }
 
@@ -747,17 +694,17 @@ ATF_TC_BODY(by_hand, tc)
 	struct sim_node *node = &nodes[1];
 
 	setup(1);
-	for (int step = ROTATE_MESH_STAGED; step <= ROTATE_MESH_COMMITTED;
+	for (int step = CTL_ROTATION_STAGED; step <= CTL_ROTATION_COMMITTED;
 	     step++) {
-		node->files = node->live = step == ROTATE_MESH_STAGED
-		    ? (struct state){ROTATE_MESH_STAGED, 1, 99}
-		    : (struct state){ROTATE_MESH_COMMITTED, 99, 1};
+		node->files = node->live = step == CTL_ROTATION_STAGED
+		    ? (struct state){CTL_ROTATION_STAGED, 1, 99}
+		    : (struct state){CTL_ROTATION_COMMITTED, 99, 1};
 		for (int kind = ROTATE_MESH_ASK; kind <= ROTATE_MESH_UNSTAGE;
 		     kind++) {
 			if (kind == ROTATE_MESH_STAGE)
 				continue;
 			say.kind = (uint8_t)kind;
-			rotation_protocol_receive(node->mesh, 4, &say, now);
+			rotation_receive(node->rotation, 4, false, &say, now);
 			ATF_CHECK_EQ_MSG(
 			    step, (int)node->files.step, "%d", kind);
 		}
@@ -766,7 +713,7 @@ ATF_TC_BODY(by_hand, tc)
 		memset(say.rotation, 'r', sizeof(say.rotation));
 		for (int guess = 1; guess < 100; guess++) {
 			memset(say.password, guess, say.len);
-			rotation_protocol_receive(node->mesh, 4, &say, now);
+			rotation_receive(node->rotation, 4, false, &say, now);
 		}
 		ATF_CHECK(
 		    sodium_is_zero(node->record.id, sizeof(node->record.id)));
@@ -774,14 +721,14 @@ ATF_TC_BODY(by_hand, tc)
 		say.len = 8;
 	}
 	say.kind = ROTATE_MESH_RELEASE;
-	rotation_protocol_receive(node->mesh, 4, &say, now);
+	rotation_receive(node->rotation, 4, false, &say, now);
 	/*
 	 * A leader cannot undo a rotation that was begun by hand on one node,
 	 * even if that node otherwise obeys the leader. The leader's operator
 	 * is told the name of that node.
 	 */
 	unchecked = true;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_ABORT, 0, false));
 	ATF_CHECK(!finish_leading(0, 1));
 	check_why(0, CAUSE_MESH_OTHER, "00:00:00:00:00:02");
 	unchecked = false;
@@ -795,11 +742,11 @@ ATF_TC_WITHOUT_HEAD(two_leaders);
 ATF_TC_BODY(two_leaders, tc)
 {
 	setup(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_COMMIT, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_REQUIRE(lead(1, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_REQUIRE(lead(1, CTL_ROTATE_ABORT, 0, false));
 	run_step(1);
-	ATF_REQUIRE(lead(2, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(2, CTL_ROTATE_FINISH, 0, false));
 	finish_leading(1, 1);
 	finish_leading(2, 1);
 	recover(1, false);
@@ -818,7 +765,7 @@ ATF_TC_BODY(one_wins, tc)
 		uint64_t begun;
 
 		setup(seed);
-		ATF_REQUIRE(lead(first, ROTATE_MESH_TO_FINISH, 7, false));
+		ATF_REQUIRE(lead(first, CTL_ROTATE_FINISH, 7, false));
 		for (uint64_t n = 0; n < seed / 8; n++)
 			run_step(seed);
 		begun = now;
@@ -826,14 +773,14 @@ ATF_TC_BODY(one_wins, tc)
 		 * lead() fails if the second host has already staged the
 		 * password of the first host's rotation.
 		 */
-		if (lead(second, ROTATE_MESH_TO_FINISH, 8, false)) {
+		if (lead(second, CTL_ROTATE_FINISH, 8, false)) {
 			while (!nodes[0].ended && !nodes[1].ended)
 				run_step(seed);
 			loser = nodes[0].ended ? 0 : 1;
 			check_why(loser, CAUSE_MESH_LED,
 			    loser == 0 ? "00:00:00:00:00:02"
 				       : "00:00:00:00:00:01");
-			ATF_CHECK(now - begun < ROTATION_PROTOCOL_WAIT / 2);
+			ATF_CHECK(now - begun < ROTATION_WAIT / 2);
 			ATF_CHECK_MSG(finish_leading(1 - loser, seed),
 			    "seed %llu: %s", (unsigned long long)seed,
 			    said(1 - loser));
@@ -854,10 +801,10 @@ ATF_TC_BODY(held, tc)
 
 	setup(1);
 	node_kill(3);
-	rotation_protocol_receive(nodes[1].mesh, 4, &ask, now);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	rotation_receive(nodes[1].rotation, 4, false, &ask, now);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	while (!nodes[0].ended) {
-		rotation_protocol_receive(nodes[1].mesh, 4, &ask, now);
+		rotation_receive(nodes[1].rotation, 4, false, &ask, now);
 		run_step(1);
 	}
 	ATF_CHECK(!nodes[0].good);
@@ -870,19 +817,18 @@ ATF_TC_BODY(held, tc)
  * A member whose password is no longer accepted cannot delay a rotation by
  * trying to lead the nodes itself.
  */
-ATF_TC_WITHOUT_HEAD(put_out);
-ATF_TC_BODY(put_out, tc)
+ATF_TC_WITHOUT_HEAD(revoked);
+ATF_TC_BODY(revoked, tc)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 8};
 
 	setup(1);
 	node_kill(3);
-	rotation_protocol_receive(nodes[1].mesh, 4, &ask, now);
-	nodes[1].put_out = 4;
+	rotation_receive(nodes[1].rotation, 4, false, &ask, now);
 	nodes[3].unknown = true;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, true));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
 	while (!nodes[0].ended) {
-		rotation_protocol_receive(nodes[1].mesh, 4, &ask, now);
+		rotation_receive(nodes[1].rotation, 4, true, &ask, now);
 		run_step(1);
 	}
 	ATF_CHECK_MSG(nodes[0].good, "%s", said(0));
@@ -897,7 +843,7 @@ static bool
 all_staged(void)
 {
 	for (int i = 0; i < 4; i++)
-		if (nodes[i].files.step == ROTATE_MESH_BEFORE)
+		if (nodes[i].files.step == CTL_ROTATION_BEFORE)
 			return false;
 	return true;
 }
@@ -916,7 +862,7 @@ ATF_TC_BODY(newcomer, tc)
 		nodes[4].unknown = true;
 		for (int i = 0; i < 4; i++)
 			link_set(i, 4, false);
-		ATF_REQUIRE(lead(0, ROTATE_MESH_TO_COMMIT, 7, false));
+		ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
 		for (uint64_t n = 0; n < when && !nodes[0].ended; n++)
 			run_step(when);
 		/*
@@ -931,9 +877,9 @@ ATF_TC_BODY(newcomer, tc)
 		nodes[4].unknown = false;
 		view(0);
 		finish_leading(0, when);
-		ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, false));
+		ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
 		ATF_CHECK(finish_leading(0, when));
-		ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+		ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 		unchecked = false;
 		teardown();
 	}
@@ -947,7 +893,7 @@ ATF_TC_BODY(stale, tc)
 	struct session_body body = {.kind = ROTATE_MESH_COMMIT};
 
 	setup(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_STAGE, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
 	memcpy(body.rotation, nodes[2].record.id, sizeof(body.rotation));
 	for (int n = 0; n < 200; n++)
@@ -956,12 +902,12 @@ ATF_TC_BODY(stale, tc)
 	 * Peer 5 does not lead this rotation, so its request to commit is
 	 * ignored.
 	 */
-	rotation_protocol_receive(nodes[2].mesh, 5, &body, now);
-	ATF_CHECK_EQ(ROTATE_MESH_STAGED, nodes[2].files.step);
+	rotation_receive(nodes[2].rotation, 5, false, &body, now);
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, nodes[2].files.step);
 	for (int kind = 0; kind < 256; kind++) {
 		body.kind = (uint8_t)kind;
 		body.step = (uint8_t)kind;
-		rotation_protocol_receive(nodes[2].mesh, 99, &body, now);
+		rotation_receive(nodes[2].rotation, 99, false, &body, now);
 	}
 	forget_messages(2, -1);
 	/*
@@ -969,31 +915,31 @@ ATF_TC_BODY(stale, tc)
 	 * leader.
 	 */
 	link_set(0, 2, false);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_COMMIT, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 0, false));
 	body.kind = ROTATE_MESH_STATE;
-	body.step = ROTATE_MESH_STAGED;
+	body.step = CTL_ROTATION_STAGED;
 	body.len = 8;
 	for (int n = 0; n < 6000 && !nodes[0].ended; n++) {
-		rotation_protocol_receive(nodes[0].mesh, 3, &body, now);
+		rotation_receive(nodes[0].rotation, 3, false, &body, now);
 		run_step(1);
 	}
 	ATF_CHECK(nodes[0].ended && !nodes[0].good);
-	ATF_CHECK_EQ(ROTATE_MESH_STAGED, nodes[1].live.step);
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, nodes[1].live.step);
 	link_set(0, 2, true);
 	/*
 	 * A rotation's number, its generation, must be higher than those of all
 	 * finished rotations. Here node 3 has finished number 50, so the next
 	 * rotation must get number 51.
 	 */
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(0, 1));
 	nodes[3].record.finished_generation = 50;
 	node_kill(3);
 	node_start(3);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 8, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 8, false));
 	ATF_CHECK(finish_leading(0, 1));
 	ATF_CHECK_EQ(51, nodes[1].record.finished_generation);
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 8));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 8));
 	teardown();
 }
 
@@ -1013,7 +959,7 @@ ATF_TC_BODY(far_generations, tc)
 		nodes[3].record.finished_generation = claims[i];
 		node_kill(3);
 		node_start(3);
-		ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+		ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 		ATF_CHECK_EQ(i > 0, finish_leading(0, 1));
 		if (i == 0)
 			check_why(0, CAUSE_MESH_LATER, "00:00:00:00:00:04");
@@ -1033,26 +979,26 @@ ATF_TC_BODY(raised_generations, tc)
 	struct session_body body = {.kind = ROTATE_MESH_ASK, .len = 8};
 
 	setup(1);
-	rotation_protocol_receive(nodes[1].mesh, 4, &body, now);
+	rotation_receive(nodes[1].rotation, 4, false, &body, now);
 	body.kind = ROTATE_MESH_STAGE;
 	body.len = 4;
 	memset(body.password, nodes[1].files.primary, body.len);
 	for (int i = 1; i < 100; i++) {
 		body.generation = UINT64_MAX;
 		memset(body.rotation, i, sizeof(body.rotation));
-		rotation_protocol_receive(nodes[1].mesh, 4, &body, now);
+		rotation_receive(nodes[1].rotation, 4, false, &body, now);
 		body.generation = (uint64_t)i << 32;
 		memset(body.rotation, 100 + i, sizeof(body.rotation));
-		rotation_protocol_receive(nodes[1].mesh, 4, &body, now);
+		rotation_receive(nodes[1].rotation, 4, false, &body, now);
 	}
 	body.kind = ROTATE_MESH_RELEASE;
-	rotation_protocol_receive(nodes[1].mesh, 4, &body, now);
+	rotation_receive(nodes[1].rotation, 4, false, &body, now);
 	forget_messages(1, -1);
 	for (int i = 0; i < 3; i++) {
 		ATF_REQUIRE(
-		    lead(i, ROTATE_MESH_TO_FINISH, (uint8_t)(7 + i), false));
+		    lead(i, CTL_ROTATE_FINISH, (uint8_t)(7 + i), false));
 		ATF_CHECK_MSG(finish_leading(i, 1), "%s", said(i));
-		ATF_CHECK(all_are(ROTATE_MESH_BEFORE, (uint8_t)(7 + i)));
+		ATF_CHECK(all_are(CTL_ROTATION_BEFORE, (uint8_t)(7 + i)));
 	}
 	teardown();
 }
@@ -1065,8 +1011,8 @@ ATF_TC_WITHOUT_HEAD(blind);
 ATF_TC_BODY(blind, tc)
 {
 	setup(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
-	rotation_protocol_wait_view(nodes[0].mesh);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
+	rotation_wait_view(nodes[0].rotation);
 	run_forced();
 	ATF_CHECK(nodes[0].ended && !nodes[0].good);
 	check_why(0, CAUSE_MESH_BLIND, "");
@@ -1081,18 +1027,18 @@ ATF_TC_BODY(blind, tc)
 ATF_TC_WITHOUT_HEAD(never_done);
 ATF_TC_BODY(never_done, tc)
 {
-	const enum rotation_protocol_goal goals[] = {
-	    ROTATE_MESH_TO_FINISH, ROTATE_MESH_TO_ABORT};
+	const enum ctl_rotate_action goals[] = {
+	    CTL_ROTATE_FINISH, CTL_ROTATE_ABORT};
 	struct session_body says = {.kind = ROTATE_MESH_STATE};
 	const struct session_body led = {
 	    .kind = ROTATE_MESH_REFUSE, .step = ROTATE_MESH_LED};
 
 	for (size_t i = 0; i < sizeof(goals) / sizeof(goals[0]); i++) {
 		setup(1);
-		ATF_REQUIRE(lead(0, ROTATE_MESH_TO_STAGE, 7, false));
+		ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
 		ATF_CHECK(finish_leading(0, 1));
 		node_kill(3);
-		says.step = i == 0 ? ROTATE_MESH_BEFORE : ROTATE_MESH_STAGED;
+		says.step = i == 0 ? CTL_ROTATION_BEFORE : CTL_ROTATION_STAGED;
 		memcpy(
 		    says.rotation, nodes[0].record.id, sizeof(says.rotation));
 		ATF_REQUIRE(lead(0, goals[i], 0, false));
@@ -1105,9 +1051,11 @@ ATF_TC_BODY(never_done, tc)
 					    messages[m].body.password,
 					    says.len);
 				}
-			rotation_protocol_receive(nodes[0].mesh, 4, &says, now);
+			rotation_receive(
+			    nodes[0].rotation, 4, false, &says, now);
 			run_step(1);
-			rotation_protocol_receive(nodes[0].mesh, 4, &led, now);
+			rotation_receive(
+			    nodes[0].rotation, 4, false, &led, now);
 		}
 		ATF_CHECK(nodes[0].ended && !nodes[0].good);
 		check_why(0, CAUSE_MESH_TURNS, "00:00:00:00:00:04");
@@ -1126,7 +1074,7 @@ ATF_TC_BODY(silent, tc)
 		setup(1);
 		nodes[3].apply = UINT64_MAX;
 		now += (uint64_t)phase * STEP;
-		ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, true));
+		ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
 		/*
 		 * Node 3 has not even staged the new password, so it is locked
 		 * out.
@@ -1147,7 +1095,7 @@ ATF_TC_BODY(killed_at_every_step, tc)
 	int most;
 
 	setup(3);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_REQUIRE(finish_leading(0, 3));
 	most = things;
 	teardown();
@@ -1158,7 +1106,7 @@ ATF_TC_BODY(killed_at_every_step, tc)
 				setup(3);
 				nodes[who].crash = at;
 				ATF_REQUIRE(
-				    lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+				    lead(0, CTL_ROTATE_FINISH, 7, false));
 				for (int n = 0; n < 300; n++)
 					run_step(3);
 				if (back)
@@ -1181,23 +1129,23 @@ step_by_hand(int i, unsigned which, uint8_t password)
 	uint8_t bytes[4];
 
 	memset(bytes, password, sizeof(bytes));
-	if (node->mesh == NULL || node->apply != 0)
+	if (node->rotation == NULL || node->apply != 0)
 		return false;
-	if (node->files.step == ROTATE_MESH_BEFORE)
+	if (node->files.step == CTL_ROTATION_BEFORE)
 		return which == 0 && password != node->files.primary &&
-		    op_stage(node, bytes, sizeof(bytes));
-	if (which == 1 && node->files.step == ROTATE_MESH_STAGED)
-		return op_commit(node);
+		    op_change(node, CTL_ROTATE_STAGE, bytes, sizeof(bytes));
+	if (which == 1 && node->files.step == CTL_ROTATION_STAGED)
+		return op_change(node, CTL_ROTATE_COMMIT, NULL, 0);
 	if (which == 2) {
-		rotation_protocol_finishing(node->mesh, true);
-		if (!node->held && node->files.step == ROTATE_MESH_COMMITTED &&
-		    op_finish(node))
+		rotation_finishing(node->rotation, true);
+		if (!node->held && node->files.step == CTL_ROTATION_COMMITTED &&
+		    op_change(node, CTL_ROTATE_FINISH, NULL, 0))
 			return true;
 		if (node->crash != -1)
-			rotation_protocol_finishing(node->mesh, false);
+			rotation_finishing(node->rotation, false);
 		return false;
 	}
-	return which == 3 && op_abort(node);
+	return which == 3 && op_change(node, CTL_ROTATE_ABORT, NULL, 0);
 }
 
 static void
@@ -1233,8 +1181,8 @@ meddle(uint64_t seed)
 			node_kill(i);
 		if (chance(30) == 0)
 			node_start(i);
-		if (chance(100) == 0 && nodes[i].mesh != NULL)
-			lead(i, (enum rotation_protocol_goal)chance(4),
+		if (chance(100) == 0 && nodes[i].rotation != NULL)
+			lead(i, (enum ctl_rotate_action)chance(4),
 			    chance(3) == 0 ? (uint8_t)(2 + chance(3)) : 0,
 			    chance(4) == 0);
 	}
@@ -1247,14 +1195,14 @@ meddle(uint64_t seed)
 	all_by_hand(3, 0, seed);
 	for (unsigned which = 0; which < 3; which++)
 		all_by_hand(which, 9, seed);
-	ATF_REQUIRE(all_are(ROTATE_MESH_BEFORE, 9));
+	ATF_REQUIRE(all_are(CTL_ROTATION_BEFORE, 9));
 	unchecked = false;
 	for (int i = 0; i < NODES; i++) {
 		ATF_REQUIRE(
-		    lead(i, ROTATE_MESH_TO_FINISH, (uint8_t)(10 + i), false));
+		    lead(i, CTL_ROTATE_FINISH, (uint8_t)(10 + i), false));
 		ATF_CHECK_MSG(finish_leading(i, seed), "seed %llu: %s",
 		    (unsigned long long)seed, said(i));
-		ATF_CHECK(all_are(ROTATE_MESH_BEFORE, (uint8_t)(10 + i)));
+		ATF_CHECK(all_are(CTL_ROTATION_BEFORE, (uint8_t)(10 + i)));
 	}
 	teardown();
 }
@@ -1280,12 +1228,12 @@ chaos(uint64_t seed)
 		run_step(seed);
 		if (chance(150) == 0 && i != j)
 			link_set(i, j, !links[i][j] || chance(3) != 0);
-		if (chance(400) == 0 && nodes[i].mesh != NULL)
+		if (chance(400) == 0 && nodes[i].rotation != NULL)
 			nodes[i].crash = 1 + (int)chance(40);
 		if (chance(60) == 0)
 			node_start(i);
-		if (chance(100) == 0 && nodes[i].mesh != NULL)
-			lead(i, (enum rotation_protocol_goal)chance(4),
+		if (chance(100) == 0 && nodes[i].rotation != NULL)
+			lead(i, (enum ctl_rotate_action)chance(4),
 			    chance(3) == 0 ? (uint8_t)(2 + chance(3)) : 0,
 			    false);
 	}
@@ -1312,21 +1260,21 @@ ATF_TC_WITHOUT_HEAD(finished_by_hand);
 ATF_TC_BODY(finished_by_hand, tc)
 {
 	setup(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_COMMIT, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
 	ATF_REQUIRE(step_by_hand(1, 2, 0));
 	for (int n = 0; n < 20; n++)
 		run_step(1);
 	for (int i = 0; i < 3; i++) {
-		ATF_REQUIRE(lead(i, ROTATE_MESH_TO_ABORT, 0, false));
+		ATF_REQUIRE(lead(i, CTL_ROTATE_ABORT, 0, false));
 		ATF_CHECK(!finish_leading(i, 1));
 		check_why(i, CAUSE_MESH_NO_ABORT, "");
 	}
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	/* A rotation that all nodes have finished cannot be finished again. */
-	ATF_REQUIRE(lead(2, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(2, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(!finish_leading(2, 1));
 	check_why(2, CAUSE_MESH_ALL_FINISHED, "");
 	teardown();
@@ -1340,15 +1288,15 @@ ATF_TC_WITHOUT_HEAD(refused_by_hand);
 ATF_TC_BODY(refused_by_hand, tc)
 {
 	setup(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_STAGE, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
 	ATF_CHECK(finish_leading(0, 1));
 	ATF_CHECK(!step_by_hand(1, 2, 0));
 	ATF_CHECK(step_by_hand(1, 3, 0));
 	for (int n = 0; n < 20; n++)
 		run_step(1);
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_ABORT, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_ABORT, 0, false));
 	ATF_CHECK_MSG(finish_leading(0, 1), "%s", said(0));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 1));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 1));
 	teardown();
 }
 
@@ -1361,18 +1309,18 @@ ATF_TC_BODY(one_waits, tc)
 {
 	setup(1);
 	nodes[3].held = true;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 7, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
 	ATF_CHECK(!finish_leading(0, 1));
 	check_why(0, CAUSE_MESH_SOURCE, "00:00:00:00:00:04");
-	ATF_CHECK(all_are(ROTATE_MESH_COMMITTED, 7));
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, true));
+	ATF_CHECK(all_are(CTL_ROTATION_COMMITTED, 7));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, true));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK_EQ(ROTATE_MESH_COMMITTED, nodes[3].live.step);
-	ATF_CHECK_EQ(ROTATE_MESH_BEFORE, nodes[4].live.step);
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, nodes[3].live.step);
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, nodes[4].live.step);
 	nodes[3].held = false;
-	ATF_REQUIRE(lead(0, ROTATE_MESH_TO_FINISH, 0, false));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 0, false));
 	ATF_CHECK(finish_leading(0, 1));
-	ATF_CHECK(all_are(ROTATE_MESH_BEFORE, 7));
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 7));
 	teardown();
 }
 
@@ -1391,7 +1339,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, two_leaders);
 	ATF_TP_ADD_TC(tp, one_wins);
 	ATF_TP_ADD_TC(tp, held);
-	ATF_TP_ADD_TC(tp, put_out);
+	ATF_TP_ADD_TC(tp, revoked);
 	ATF_TP_ADD_TC(tp, newcomer);
 	ATF_TP_ADD_TC(tp, stale);
 	ATF_TP_ADD_TC(tp, far_generations);

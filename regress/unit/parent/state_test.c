@@ -131,18 +131,17 @@ ATF_TC_BODY(damaged_targets_are_skipped, tc)
 ATF_TC_WITHOUT_HEAD(members_are_kept);
 ATF_TC_BODY(members_are_kept, tc)
 {
-	static struct state_member members[ROTATION_PROTOCOL_PEERS_MAX];
-	static struct state_member got[ROTATION_PROTOCOL_PEERS_MAX];
+	static struct state_member members[ROTATION_PEERS_MAX];
+	static struct state_member got[ROTATION_PEERS_MAX];
 	struct state *state = open_state();
 
 	ATF_CHECK_EQ(0, state_load_members(state, got));
-	for (size_t i = 0; i < ROTATION_PROTOCOL_PEERS_MAX; i++)
+	for (size_t i = 0; i < ROTATION_PEERS_MAX; i++)
 		members[i] = (struct state_member){
 		    UINT64_C(0xfffffffff000) + i, 4000000000 + (time_t)i};
 	ATF_REQUIRE_EQ(
-	    0, state_save_members(state, members, ROTATION_PROTOCOL_PEERS_MAX));
-	ATF_CHECK_EQ(
-	    ROTATION_PROTOCOL_PEERS_MAX, state_load_members(state, got));
+	    0, state_save_members(state, members, ROTATION_PEERS_MAX));
+	ATF_CHECK_EQ(ROTATION_PEERS_MAX, state_load_members(state, got));
 	ATF_CHECK(memcmp(members, got, sizeof(got)) == 0);
 	write_file("a/b/members",
 	    "00:00:00:00:00:02 7\nnonsense 8\n00:00:00:00:00:03 9\n"
@@ -189,7 +188,7 @@ ATF_TC_WITHOUT_HEAD(erased);
 ATF_TC_BODY(erased, tc)
 {
 	static const char *const targets[] = {"10.1.2.3"};
-	static const struct rotation_protocol_record record;
+	static const struct rotation_record record;
 	static const struct ctl_expose address = {.addr = 1, .len = 8};
 	struct state *state = open_state();
 	struct stat st;

@@ -1,3 +1,4 @@
+/* Reads the configuration file, if its owner, mode and size are right. */
 #include <sys/stat.h>
 
 #include <errno.h>

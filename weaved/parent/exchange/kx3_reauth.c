@@ -1,3 +1,4 @@
+/* Re-authenticates a live session of version 3, which gives it new keys. */
 #include <string.h>
 
 #include "weaved/shared/keylabel.h"

@@ -1,8 +1,5 @@
-/*
- * Connects the keys for ESP (keys/esp_peers.h) with the engine and netcfg.
- */
+/* Connects the keys for ESP (esp_peers.h) with the engine and netcfg. */
 #include "weaved/parent/exchange/esp_peers.h"
-#include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/parent_internal.h"
 
 static struct esp_peers *peers;
@@ -10,7 +7,6 @@ static struct esp_peers *peers;
 static void to_engine(enum imsg_type, const void *, size_t);
 static void to_netcfg(enum imsg_type, const void *, size_t);
 static bool trusts(uint32_t);
-static void renew(const struct session *);
 
 static const struct esp_peers_ops ops = {
     .engine = to_engine,
@@ -21,13 +17,12 @@ static const struct esp_peers_ops ops = {
 bool
 parent_start_esp(void)
 {
-	peers = esp_peers_new(&ops, parent.name, kx3_server_sessions());
-	kx3_server_on_renewal(renew);
+	peers = esp_peers_new(&ops, parent.name, parent.sessions);
 	return peers != NULL;
 }
 
-static void
-renew(const struct session *session)
+void
+parent_renew_esp(const struct session *session)
 {
 	esp_peers_renew(peers, session);
 }

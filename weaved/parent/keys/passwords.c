@@ -4,18 +4,13 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
-#include "weaved/parent/keys/kx3_server.h"
 #include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/former.h"
-#include "weaved/parent/keys/passwords.h"
-#include "weaved/parent/password/keyring.h"
 
 static struct {
-	/*
-	 * state of each password's rotation, or NULL if that password is not
-	 * needed
-	 */
+	/* NULL if that password is not needed */
 	struct keyring *keyring[PASSWORD_KINDS];
 	/* saves passwords for the next daemon, or NULL if none are saved */
 	struct former *former[PASSWORD_KINDS];
@@ -34,17 +29,8 @@ static struct {
 	 */
 	uint32_t primary;
 	uint32_t second;
-	/*
-	 * the last change of the passwords has not reached the key exchanges
-	 * yet
-	 */
+	/* the last change has not reached the key exchanges yet */
 	bool busy;
-	/*
-	 * id of the control process's request that waits until the key
-	 * exchanges use the changed password, or 0 if no request waits
-	 */
-	uint32_t request;
-	enum password_kind asked; /* which password "request" is about */
 	/*
 	 * When the file of each password in use was written, seconds since
 	 * 1970, or 0 if unknown. Saved here, because the file may have been
@@ -55,23 +41,15 @@ static struct {
 
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
-static struct password_slot slot_of(enum password_kind, size_t);
-static enum password_kind kind_of_version3(void);
+static struct keyring *version3(void);
 static uint64_t written_at(const struct password_place *);
 static void recall(enum password_kind);
 static void keep(enum password_kind);
 static void apply(void);
 static void applied(void);
-static void announce(void);
 static void reauthenticate(void);
 static void watch_expiry(void);
 static void expire(evutil_socket_t, short, void *);
-static bool rotate_new_password(
-    struct keyring *, const struct ctl_rotate *, struct reason *);
-static bool rotate_do(
-    struct keyring *, const struct ctl_rotate *, struct reason *);
-static enum cause rotate_refuse(const struct ctl_rotate *);
-static bool rotate_by_hand(const struct ctl_rotate *, struct reason *);
 
 /*
  * The common password is not needed if only version 3 of the protocol is in use
@@ -146,7 +124,8 @@ passwords_stray(struct reason *warning)
 {
 	for (int i = 0; i < PASSWORD_KINDS; i++)
 		if (passwords.keyring[i] != NULL)
-			note_stray(passwords_primary((enum password_kind)i),
+			note_stray(
+			    keyring_slot(passwords.keyring[i], 0).password,
 			    keyring_place(passwords.keyring[i]), warning);
 }
 
@@ -167,7 +146,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
 	if (state_secret(state, secret, sizeof(secret)) == 0) {
-		kx3_server_keep(conf->control_socket, secret);
+		stretch_keep(conf->control_socket, secret);
 		for (size_t i = 0; i < PASSWORD_KINDS; i++)
 			passwords.former[i] = former_new(conf->control_socket,
 			    secret, i == PASSWORD_HARDENED);
@@ -205,10 +184,12 @@ recall(enum password_kind kind)
 	bool known;
 
 	former_load(passwords.former[kind], entries);
-	old = former_choose(entries, passwords_primary(kind), former_now(),
+	old = former_choose(entries,
+	    keyring_slot(passwords.keyring[kind], 0).password, former_now(),
 	    &passwords.ends[kind], &known);
 	if (known)
-		passwords.accepted[kind] = slot_of(kind, 0).serial;
+		passwords.accepted[kind] =
+		    keyring_slot(passwords.keyring[kind], 0).serial;
 	if (old != NULL && keyring_accept_old(passwords.keyring[kind], old))
 		log_info("password changed: the old one is still accepted, "
 			 "until all peers have the new one, for at most %u "
@@ -233,7 +214,8 @@ keep(enum password_kind kind)
 	if (keyring == NULL || passwords.former[kind] == NULL)
 		return;
 	if (passwords.accepted[kind] == keyring_slot(keyring, 0).serial)
-		entries[0].password = password_copy(passwords_primary(kind));
+		entries[0].password = password_copy(
+		    keyring_slot(passwords.keyring[kind], 0).password);
 	if ((old = keyring_old_held(keyring)) != NULL) {
 		entries[1].password = password_copy(old);
 		if (keyring_from_start(keyring))
@@ -248,18 +230,11 @@ void
 passwords_accepted(uint32_t serial)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
-		if (passwords_is_primary(i, serial) &&
-		    serial != passwords.accepted[i]) {
+		if (serial != 0 && serial != passwords.accepted[i] &&
+		    serial == keyring_slot(passwords.keyring[i], 0).serial) {
 			passwords.accepted[i] = serial;
 			keep(i);
 		}
-}
-
-bool
-passwords_has_old(enum password_kind kind)
-{
-	return passwords.keyring[kind] != NULL &&
-	    keyring_from_start(passwords.keyring[kind]);
 }
 
 uint64_t
@@ -293,7 +268,7 @@ passwords_reload(
 	struct keyring *next[PASSWORD_KINDS] = {NULL};
 	bool done = true, changed = false;
 
-	if (passwords.request != 0) {
+	if (rotation_driver_waits()) {
 		reason_set(why, CAUSE_ROTATION_RUNNING);
 		done = false;
 	}
@@ -311,7 +286,7 @@ passwords_reload(
 			continue;
 		}
 		if (keyring_found_finished(passwords.keyring[i], next[i]))
-			rotation_driver_finishing((enum password_kind)i, true);
+			rotation_driver_finishing((enum password_kind)i);
 		if (keyring_take_over(&passwords.keyring[i], next[i]))
 			changed = true;
 	}
@@ -331,29 +306,22 @@ passwords_free(void)
 		former_free(passwords.former[i]);
 	}
 	memset(&passwords, 0, sizeof(passwords));
+	stretch_free();
 }
 
-static struct password_slot
-slot_of(enum password_kind kind, size_t index)
+struct keyring *
+passwords_keyring(enum password_kind kind)
 {
-	const struct password_slot none = {NULL, 0};
-
-	return passwords.keyring[kind] == NULL
-	    ? none
-	    : keyring_slot(passwords.keyring[kind], index);
+	return passwords.keyring[kind];
 }
 
-static enum password_kind
-kind_of_version3(void)
+/* Returns the passwords of protocol version 3. */
+static struct keyring *
+version3(void)
 {
-	return passwords.keyring[PASSWORD_HARDENED] != NULL ? PASSWORD_HARDENED
-							    : PASSWORD_COMMON;
-}
-
-const struct password *
-passwords_primary(enum password_kind kind)
-{
-	return slot_of(kind, 0).password;
+	return passwords.keyring[passwords.keyring[PASSWORD_HARDENED] != NULL
+		? PASSWORD_HARDENED
+		: PASSWORD_COMMON];
 }
 
 const char *
@@ -402,11 +370,11 @@ apply(void)
 {
 	static const struct password_slot none[PASSWORD_SLOTS];
 	enum conf_protocol protocol = parent.conf->protocol;
-	enum password_kind kind = kind_of_version3();
 	const struct password_slot common[PASSWORD_SLOTS] = {
-	    slot_of(PASSWORD_COMMON, 0), slot_of(PASSWORD_COMMON, 1)};
+	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 0),
+	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 1)};
 	const struct password_slot hardened[PASSWORD_SLOTS] = {
-	    slot_of(kind, 0), slot_of(kind, 1)};
+	    keyring_slot(version3(), 0), keyring_slot(version3(), 1)};
 
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++) {
 		passwords.written[i] = passwords.keyring[i] == NULL
@@ -424,35 +392,26 @@ apply(void)
 	 * encrypted frame, which proves that the peer knows the password. Load
 	 * only passwords that the protocol uses.
 	 */
-	kx2_require_frame(parent.keys, protocol != CONF_PROTOCOL_WEAVE);
-	if (!kx2_set_passwords(parent.keys,
-		protocol == CONF_PROTOCOL_HARDENED ? none : common))
+	kx2_require_frame(parent.kx2, protocol != CONF_PROTOCOL_WEAVE);
+	if (!kx2_set_passwords(
+		parent.kx2, protocol == CONF_PROTOCOL_HARDENED ? none : common))
 		fatalx("no memory for the password");
 	passwords.busy = true;
-	kx3_server_set_passwords(parent.base,
+	stretch_passwords(
 	    protocol == CONF_PROTOCOL_WEAVE ? none : hardened, applied);
 }
 
 static void
 applied(void)
 {
-	uint32_t request = passwords.request;
-
 	passwords.busy = false;
-	passwords.request = 0;
-	if (parent.base == NULL) {
-		passwords.primary = slot_of(kind_of_version3(), 0).serial;
-		passwords.second = slot_of(kind_of_version3(), 1).serial;
-		return;
-	}
-	announce();
+	passwords_announce();
 	reauthenticate();
+	if (parent.base == NULL)
+		return;
 	watch_expiry();
 	parent_passwords_changed();
-	if (request == 0)
-		return;
-	passwords_answer_row(request, passwords.asked);
-	parent_answer_id(request, REASON(NONE));
+	rotation_driver_applied();
 }
 
 /*
@@ -465,48 +424,33 @@ applied(void)
 static void
 reauthenticate(void)
 {
-	enum password_kind kind = kind_of_version3();
-	uint32_t primary = slot_of(kind, 0).serial;
-	uint32_t second = slot_of(kind, 1).serial;
+	uint32_t primary = keyring_slot(version3(), 0).serial;
+	uint32_t second = keyring_slot(version3(), 1).serial;
 	bool gone = passwords.second != 0 && passwords.second != primary &&
 	    passwords.second != second;
 
 	if ((passwords.primary != primary || gone) && passwords.primary != 0 &&
 	    parent.engine_started)
-		kx3_server_reauthenticate(parent.procs[PROC_ENGINE]);
+		spawn_send(
+		    parent.procs[PROC_ENGINE], IMSG_REAUTH_ALL, 0, -1, NULL, 0);
 	passwords.primary = primary;
 	passwords.second = second;
 }
 
-static void
-announce(void)
+void
+passwords_announce(void)
 {
 	struct imsg_passwords message = {0};
 
-	/*
-	 * If the engine is not ready yet, passwords_start_engine() will send it
-	 * the passwords' serials later, after its configuration.
-	 */
 	if (!parent.engine_started)
 		return;
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
-		message.version2[i] = slot_of(PASSWORD_COMMON, i).serial;
-		message.version3[i] = slot_of(kind_of_version3(), i).serial;
+		message.version2[i] =
+		    keyring_slot(passwords.keyring[PASSWORD_COMMON], i).serial;
+		message.version3[i] = keyring_slot(version3(), i).serial;
 	}
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_PASSWORDS, 0, -1, &message,
 	    sizeof(message));
-}
-
-void
-passwords_start_engine(void)
-{
-	announce();
-}
-
-void
-passwords_start_control(void)
-{
-	passwords.request = 0;
 }
 
 static void
@@ -542,169 +486,38 @@ expire(evutil_socket_t fd, short what, void *arg)
 	watch_expiry();
 }
 
-/* Returns why the request is refused now, or CAUSE_NONE. */
-static enum cause
-rotate_refuse(const struct ctl_rotate *message)
-{
-	if (message->action >= CTL_ROTATE_ACTION_MAX || message->hardened > 1 ||
-	    (message->action == CTL_ROTATE_RUN && !message->mesh) ||
-	    message->length > sizeof(message->password))
-		return CAUSE_ROTATION_MALFORMED;
-	if (message->action == CTL_ROTATE_STATUS && !message->mesh)
-		return CAUSE_NONE;
-	if (passwords.busy)
-		return CAUSE_PASSWORD_CHANGING;
-	if (passwords.keyring[message->hardened] != NULL)
-		return CAUSE_NONE;
-	if (parent.conf->encryption == CONF_ENCRYPTION_NONE)
-		return CAUSE_ROTATION_PLAIN;
-	return message->hardened ? CAUSE_NO_HARDENED : CAUSE_ONLY_HARDENED;
-}
-
-static bool
-rotate_new_password(struct keyring *keyring, const struct ctl_rotate *message,
-    struct reason *why)
-{
-	bool generated = message->length == 0, done = false;
-	struct password *password =
-	    generated ? password_generate() : password_new();
-
-	if (password == NULL) {
-		reason_set(why, CAUSE_ROTATION_MEMORY);
-		return false;
-	}
-	if (!generated) {
-		password->len = message->length;
-		memcpy(password->bytes, message->password, password->len);
-	}
-	if (memchr(password->bytes, '\0', password->len) != NULL)
-		reason_set(why, CAUSE_PASSWORD_NUL);
-	else
-		done = keyring_stage(keyring, password, generated, why);
-	password_free(password);
-	return done;
-}
-
-static bool
-rotate_do(struct keyring *keyring, const struct ctl_rotate *message,
-    struct reason *why)
-{
-	switch (message->action) {
-	case CTL_ROTATE_STAGE:
-		return rotate_new_password(keyring, message, why);
-	case CTL_ROTATE_COMMIT:
-		return keyring_commit(keyring, why);
-	case CTL_ROTATE_FINISH:
-		return keyring_finish(keyring, proc_now(), why);
-	default:
-		return keyring_abort(keyring, proc_now(), why);
-	}
-}
-
-bool
-passwords_has(enum password_kind kind)
-{
-	return passwords.keyring[kind] != NULL;
-}
-
-bool
-passwords_may_finish(enum password_kind kind)
-{
-	return keyring_may_finish(passwords.keyring[kind]);
-}
-
-bool
-passwords_may_generate(enum password_kind kind, struct reason *why)
-{
-	return keyring_may_generate(passwords.keyring[kind], why);
-}
-
 bool
 passwords_changing(void)
 {
 	return passwords.busy;
 }
 
-enum ctl_rotation_step
-passwords_step(enum password_kind kind)
-{
-	return passwords.keyring[kind] == NULL
-	    ? CTL_ROTATION_BEFORE
-	    : keyring_step(passwords.keyring[kind]);
-}
-
-const struct password *
-passwords_slot(enum password_kind kind, size_t index)
-{
-	return slot_of(kind, index).password;
-}
-
-bool
-passwords_is_primary(enum password_kind kind, uint32_t serial)
-{
-	return serial != 0 && serial == slot_of(kind, 0).serial;
-}
-
 bool
 passwords_accepts(uint32_t serial)
 {
-	enum password_kind kind = kind_of_version3();
-
 	return serial != 0 &&
-	    (serial == slot_of(kind, 0).serial ||
-		serial == slot_of(kind, 1).serial);
+	    (serial == keyring_slot(version3(), 0).serial ||
+		serial == keyring_slot(version3(), 1).serial);
 }
 
 bool
-passwords_rotate(const struct ctl_rotate *message, struct reason *why)
+passwords_change(enum password_kind kind, enum ctl_rotate_action action,
+    const struct password *password, bool generated, struct reason *why)
 {
-	reason_set(why, rotate_refuse(message));
-	if (why->cause != CAUSE_NONE ||
-	    !rotate_do(passwords.keyring[message->hardened], message, why))
-		return false;
-	apply();
-	return true;
-}
-
-static bool
-rotate_by_hand(const struct ctl_rotate *message, struct reason *why)
-{
-	enum password_kind kind = (enum password_kind)message->hardened;
-	bool finish = message->action == CTL_ROTATE_FINISH &&
-	    passwords_step(kind) == CTL_ROTATION_COMMITTED;
+	struct keyring *keyring = passwords.keyring[kind];
 	bool done;
 
-	if (finish)
-		rotation_driver_finishing(kind, true);
-	done = rotate_do(passwords.keyring[kind], message, why);
-	if (finish && !done)
-		rotation_driver_finishing(kind, false);
-	return done;
-}
-
-void
-passwords_handle_rotate(void *arg, struct imsg *imsg)
-{
-	uint32_t id = imsg->hdr.id;
-	struct ctl_rotate *message = imsg->data;
-	struct reason why;
-
-	reason_set(&why, rotate_refuse(message));
-	if (why.cause != CAUSE_NONE)
-		parent_answer_id(id, &why);
-	else if (message->mesh)
-		rotation_driver_handle(id, message);
-	else if (message->action == CTL_ROTATE_STATUS) {
-		for (size_t i = 0; i < PASSWORD_KINDS; i++)
-			if (passwords.keyring[i] != NULL)
-				passwords_answer_row(id, (enum password_kind)i);
-		parent_answer_id(id, REASON(NONE));
-	} else if (rotate_by_hand(message, &why)) {
-		passwords.request = id;
-		passwords.asked = (enum password_kind)message->hardened;
+	if (action == CTL_ROTATE_STAGE)
+		done = keyring_stage(keyring, password, generated, why);
+	else if (action == CTL_ROTATE_COMMIT)
+		done = keyring_commit(keyring, why);
+	else if (action == CTL_ROTATE_FINISH)
+		done = keyring_finish(keyring, proc_now(), why);
+	else
+		done = keyring_abort(keyring, proc_now(), why);
+	if (done)
 		apply();
-	} else
-		parent_answer_id(id, &why);
+	return done;
 }
 
 void
@@ -717,7 +530,7 @@ passwords_answer_row(uint32_t id, enum password_kind kind)
 
 	keyring_describe(passwords.keyring[kind], proc_now(), &message.row);
 	message.row.hardened = kind == PASSWORD_HARDENED;
-	if (passwords_has_old(kind)) {
+	if (keyring_from_start(passwords.keyring[kind])) {
 		strlcpy(message.row.other, former_path(passwords.former[kind]),
 		    sizeof(message.row.other));
 		message.row.expires =

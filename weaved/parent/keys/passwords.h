@@ -2,7 +2,7 @@
  * The passwords of the mesh, in the parent: the one from password-file or
  * another source, and the one of password-hardened, each with its rotation.
  * This code passes the accepted passwords to the key exchanges of version 2
- * (kx2.h) and version 3 (kx3_server.h). The engine knows only their serials.
+ * (kx2.h) and version 3 (stretch.h). The engine knows only their serials.
  */
 #ifndef KEYS_PASSWORDS_H
 #define KEYS_PASSWORDS_H
@@ -10,15 +10,10 @@
 #include <stdbool.h>
 
 #include "common/cause.h"
-#include "common/imsg.h"
 #include "weaved/parent/conf/conf.h"
-#include "weaved/parent/password/password.h"
+#include "weaved/parent/password/keyring.h"
 #include "weaved/parent/state.h"
 
-/*
- * Each kind has one password of the mesh or, while that password is being
- * changed, both the old and the new one.
- */
 enum password_kind {
 	PASSWORD_COMMON,
 	PASSWORD_HARDENED, /* optional password for protocol version 3 only */
@@ -73,75 +68,34 @@ bool passwords_reload(
     struct passwords_read *read, const struct conf *conf, struct reason *why);
 void passwords_free(void);
 
-/*
- * Returns the password to dial with, or NULL if none is needed, as in a mesh
- * without encryption.
- */
-const struct password *passwords_primary(enum password_kind kind);
-/*
- * Returns the source of the password in PASSWORD_COMMON or, if that kind has
- * none, of the one in PASSWORD_HARDENED. Returns an empty string if no
- * password is used.
- */
+/* Returns NULL if no password of this kind is needed. */
+struct keyring *passwords_keyring(enum password_kind kind);
+/* Returns the source of the first password in use, or an empty string. */
 const char *passwords_source(void);
-/*
- * Describes the password of this kind in *row. If the kind has none, leaves
- * row->source empty.
- */
+/* Leaves row->source empty if there is no password of this kind. */
 void passwords_describe(enum password_kind kind, struct ctl_password *row);
+/* Tells the engine the passwords' serials, if it has started. */
+void passwords_announce(void);
 
 /* Call this when a peer has proved to have the password with this serial. */
 void passwords_accepted(uint32_t serial);
+/* Returns true if peers of version 3 may use the password with this serial. */
+bool passwords_accepts(uint32_t serial);
 /*
- * Returns true if the daemon was started with a new password and still accepts
- * the old one. passwords_old_left() returns for how long the old password may
- * still be accepted, ms.
+ * Returns for how long the old password of the previous daemon may still be
+ * accepted, ms.
  */
-bool passwords_has_old(enum password_kind kind);
 uint64_t passwords_old_left(enum password_kind kind);
 
 /*
- * The functions up to passwords_answer_row() are for rotations that change the
- * password on all hosts of the mesh. passwords_changing() returns true while a
- * changed password is not in use yet.
+ * Takes a step of a rotation (keyring.h); only CTL_ROTATE_STAGE has a password.
+ * passwords_changing() is then true until the change is in use. Meanwhile no
+ * other step may be taken.
  */
-bool passwords_has(enum password_kind kind);
+bool passwords_change(enum password_kind kind, enum ctl_rotate_action action,
+    const struct password *password, bool generated, struct reason *why);
 bool passwords_changing(void);
-enum ctl_rotation_step passwords_step(enum password_kind kind);
-/*
- * These two functions call keyring_may_finish() and keyring_may_generate()
- * (keyring.h) for the rotation of this kind's password. The kind must have a
- * password.
- */
-bool passwords_may_finish(enum password_kind kind);
-bool passwords_may_generate(enum password_kind kind, struct reason *why);
-/*
- * Returns the password to dial with (index 0), or the other one that is
- * accepted (index 1). Returns NULL if there is none.
- */
-const struct password *passwords_slot(enum password_kind kind, size_t index);
-/* Returns true if this is the serial of the password to dial with. */
-bool passwords_is_primary(enum password_kind kind, uint32_t serial);
-/*
- * Returns true if peers of protocol version 3 may now use the password with
- * this serial.
- */
-bool passwords_accepts(uint32_t serial);
-/*
- * Takes the step of a rotation that the control process requests. On failure,
- * returns false and sets *why to the reason.
- */
-bool passwords_rotate(const struct ctl_rotate *message, struct reason *why);
+/* Sends the control process the state of a password's rotation. */
 void passwords_answer_row(uint32_t request, enum password_kind kind);
-
-/*
- * Called when the engine or the control process has been restarted. The new
- * engine gets the passwords' serials. A request from the former control process
- * is dropped.
- */
-void passwords_start_engine(void);
-void passwords_start_control(void);
-/* Handles a request from the control process to take a step of a rotation. */
-dispatch_handler passwords_handle_rotate;
 
 #endif

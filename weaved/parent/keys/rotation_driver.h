@@ -1,46 +1,39 @@
 /*
- * Rotation of passwords over the whole mesh, in the parent (docs/protocol.md
- * 7). Runs the protocol of rotation_protocol.h separately for each password:
- * exchanges its messages with the peers, changes the password, and answers the
- * control process.
+ * Changes passwords on request, on this host or on the whole mesh
+ * (docs/protocol.md 7). Runs the protocol of rotation.h for each kind of
+ * password, and gives up the old password that the previous daemon left.
  */
-#ifndef KEYS_ROTATION_DRIVER_H
-#define KEYS_ROTATION_DRIVER_H
+#ifndef PARENT_KEYS_ROTATION_DRIVER_H
+#define PARENT_KEYS_ROTATION_DRIVER_H
 
-#include "common/imsg.h"
+#include "weaved/dispatch.h"
+#include "weaved/parent/exchange/session.h"
 #include "weaved/parent/keys/passwords.h"
 
-/*
- * Must be called after passwords_start(), and after the event base parent.base
- * has been created.
- */
+/* Needs passwords_start() and parent.base. */
 void rotation_driver_start(void);
 void rotation_driver_free(void);
-/*
- * Applies the configured value of "mesh-rotation", at start and at each reload.
- */
+/* Applies the setting "mesh-rotation" after a reload. */
 void rotation_driver_configure(void);
-/*
- * Called when the engine or the control process has been restarted. The first
- * function forgets which peers the former engine had, the second one forgets
- * the request of the former control process.
- */
-void rotation_driver_start_engine(void);
-void rotation_driver_start_control(void);
+void rotation_driver_engine_gone(void);
+void rotation_driver_control_gone(void);
+/* Called when a session has come up, was re-authenticated, or is to end. */
+void rotation_driver_meet(const struct session *session);
+/* Takes a message from the peer's parent. */
+void rotation_driver_receive(
+    const struct session *from, struct session_body *body);
 /*
  * Tells the neighbours that this host leaves the mesh for good, so that later
  * rotations do not wait for it. Call this before the engine is stopped.
  */
 void rotation_driver_leave(void);
-/* Calls rotation_protocol_finishing() for the rotation of this password. */
-void rotation_driver_finishing(enum password_kind ring, bool finishing);
-/*
- * Begins the rotation that the message asks for; message->mesh must be 1. The
- * request is answered when the rotation has ended.
- */
-void rotation_driver_handle(uint32_t request, const struct ctl_rotate *message);
+/* Notes that another daemon with the same password file has finished. */
+void rotation_driver_finishing(enum password_kind kind);
+/* A client that has changed a password waits until the change is applied. */
+bool rotation_driver_waits(void);
+void rotation_driver_applied(void);
 
-/* Handle messages from the engine. */
-dispatch_handler rotation_driver_handle_peers, rotation_driver_handle_peers_end;
+/* For IMSG_ROTATE from control, and IMSG_PEERS_END from the engine. */
+dispatch_handler rotation_driver_handle, rotation_driver_handle_peers_end;
 
 #endif

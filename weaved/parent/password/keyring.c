@@ -264,7 +264,7 @@ keyring_accept_old(struct keyring *keyring, const struct password *old)
 bool
 keyring_from_start(const struct keyring *keyring)
 {
-	return keyring->from_start;
+	return keyring != NULL && keyring->from_start;
 }
 
 const struct password *
@@ -278,16 +278,16 @@ keyring_old_held(const struct keyring *keyring)
 enum ctl_rotation_step
 keyring_step(const struct keyring *keyring)
 {
-	return keyring->step;
+	return keyring == NULL ? CTL_ROTATION_BEFORE : keyring->step;
 }
 
 struct password_slot
 keyring_slot(const struct keyring *keyring, size_t index)
 {
-	struct password_slot slot = {
-	    keyring->password[index], keyring->serial[index]};
-
-	return slot;
+	return keyring == NULL
+	    ? (struct password_slot){NULL, 0}
+	    : (struct password_slot){
+		  keyring->password[index], keyring->serial[index]};
 }
 
 const struct password_place *

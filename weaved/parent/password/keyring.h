@@ -30,6 +30,10 @@
 #define KEYRING_GRACE 600000
 #define KEYRING_NEVER UINT64_MAX
 
+/*
+ * NULL stands for a password that is not needed. keyring_free(),
+ * keyring_step(), keyring_slot() and keyring_from_start() accept it.
+ */
 struct keyring;
 
 /*
@@ -40,7 +44,7 @@ struct keyring;
  */
 struct keyring *keyring_new(
     const struct password_place *place, struct password *password);
-/* Wipes the passwords. keyring may be NULL. */
+/* Wipes the passwords. */
 void keyring_free(struct keyring *keyring);
 /*
  * Begins a rotation in the step "committed", because the daemon was started

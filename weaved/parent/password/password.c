@@ -48,6 +48,18 @@ password_copy(const struct password *password)
 }
 
 struct password *
+password_of(const void *bytes, size_t len)
+{
+	struct password *password = password_new();
+
+	if (password != NULL) {
+		memcpy(password->bytes, bytes, len);
+		password->len = len;
+	}
+	return password;
+}
+
+struct password *
 password_generate(void)
 {
 	uint8_t bytes[GENERATED_LEN];

@@ -70,11 +70,12 @@ struct password *password_load(const struct conf *conf,
  */
 struct password *password_read(const char *path, char error[CONF_ERROR_MAX]);
 /*
- * password_new() returns an empty password, password_copy() a copy. Both return
- * NULL if there is no memory.
+ * password_new() returns an empty password, the others a copy. All return NULL
+ * if there is no memory. "len" must be at most PASSWORD_MAX.
  */
 struct password *password_new(void);
 struct password *password_copy(const struct password *password);
+struct password *password_of(const void *bytes, size_t len);
 /* Returns 256 random bits as 43 characters, or NULL if there is no memory. */
 struct password *password_generate(void);
 void password_free(struct password *password);

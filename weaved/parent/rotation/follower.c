@@ -1,3 +1,4 @@
+/* What each node does in a rotation of the mesh: it obeys a leader. */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,73 +20,91 @@
  */
 #define GENERATION_JUMP (UINT64_C(1) << 20)
 
-static void keep(struct rotation_protocol *);
-static void count_finished(struct rotation_protocol_record *);
-static bool follows(struct rotation_protocol *, uint64_t, uint64_t);
-static bool insists(const struct rotation_protocol *, uint64_t);
-static void name_leader(const struct rotation_protocol *, uint64_t,
+static void keep(struct rotation *);
+static bool change(struct rotation *, enum ctl_rotate_action);
+static void count_finished(struct rotation_record *);
+static bool follows(struct rotation *, uint64_t, bool, uint64_t);
+static bool insists(const struct rotation *, uint64_t);
+static void name_leader(const struct rotation *, uint64_t,
     const struct session_body *, struct session_body *);
-static bool began_by_hand(const struct rotation_protocol *);
-static bool may_join(struct rotation_protocol *, const struct session_body *);
-static uint8_t obey(struct rotation_protocol *, const struct session_body *);
-static uint8_t obey_stage(
-    struct rotation_protocol *, const struct session_body *);
-static uint8_t obey_finish(struct rotation_protocol *);
-static void answer(struct rotation_protocol *, const struct session_body *,
-    uint8_t, struct session_body *);
+static bool began_by_hand(const struct rotation *);
+static bool may_join(struct rotation *, const struct session_body *);
+static uint8_t obey(struct rotation *, const struct session_body *);
+static uint8_t obey_stage(struct rotation *, const struct session_body *);
+static uint8_t obey_finish(struct rotation *);
+static void answer(struct rotation *, const struct session_body *, uint8_t,
+    struct session_body *);
 
-struct rotation_protocol *
-rotation_protocol_new(uint64_t name,
-    const struct rotation_protocol_record *record,
-    const struct rotation_protocol_ops *ops, void *arg)
+struct rotation *
+rotation_new(uint64_t name, const struct rotation_record *record,
+    const struct rotation_ops *ops, void *arg)
 {
-	struct rotation_protocol *mesh = calloc(1, sizeof(*mesh));
+	struct rotation *rotation = calloc(1, sizeof(*rotation));
 
-	if (mesh == NULL)
+	if (rotation == NULL)
 		return NULL;
-	if ((mesh->password = sodium_malloc(SESSION_PASSWORD_MAX)) == NULL) {
-		free(mesh);
+	if ((rotation->password = sodium_malloc(SESSION_PASSWORD_MAX)) ==
+	    NULL) {
+		free(rotation);
 		return NULL;
 	}
-	mesh->name = name;
-	mesh->record = *record;
-	mesh->ops = ops;
-	mesh->arg = arg;
-	return mesh;
+	rotation->name = name;
+	rotation->record = *record;
+	rotation->ops = ops;
+	rotation->arg = arg;
+	return rotation;
 }
 
 void
-rotation_protocol_free(struct rotation_protocol *mesh)
+rotation_free(struct rotation *rotation)
 {
-	if (mesh == NULL)
+	if (rotation == NULL)
 		return;
-	sodium_free(mesh->password);
-	free(mesh);
+	sodium_free(rotation->password);
+	free(rotation);
 }
 
 void
-rotation_protocol_finishing(struct rotation_protocol *mesh, bool finishing)
+rotation_finishing(struct rotation *rotation, bool finishing)
 {
-	if (same(mesh->record.id, none) || mesh->record.finishing == finishing)
+	if (same(rotation->record.id, none) ||
+	    rotation->record.finishing == finishing)
 		return;
-	mesh->record.finishing = finishing;
-	keep(mesh);
+	rotation->record.finishing = finishing;
+	keep(rotation);
 }
 
 void
-rotation_protocol_set_deaf(struct rotation_protocol *mesh, bool deaf)
+rotation_set_disabled(struct rotation *rotation, bool disabled)
 {
-	mesh->deaf = deaf;
+	rotation->disabled = disabled;
 }
 
 static void
-keep(struct rotation_protocol *mesh)
+keep(struct rotation *rotation)
 {
-	mesh->ops->keep(mesh->arg, &mesh->record);
+	rotation->ops->keep(rotation->arg, &rotation->record);
+}
+
+static bool
+change(struct rotation *rotation, enum ctl_rotate_action action)
+{
+	return rotation->ops->change(rotation->arg, action, NULL, 0);
+}
+
+bool
+rotation_has_password(const struct rotation *rotation, size_t slot,
+    const uint8_t *password, size_t len)
+{
+	size_t our_len;
+	const uint8_t *ours =
+	    rotation->ops->password(rotation->arg, slot, &our_len);
+
+	return len == our_len && sodium_memcmp(ours, password, len) == 0;
 }
 
 static void
-count_finished(struct rotation_protocol_record *record)
+count_finished(struct rotation_record *record)
 {
 	uint64_t last = record->finished_generation;
 
@@ -97,20 +116,20 @@ count_finished(struct rotation_protocol_record *record)
 }
 
 void
-rotation_protocol_settle(struct rotation_protocol *mesh)
+rotation_settle(struct rotation *rotation)
 {
-	struct rotation_protocol_record *record = &mesh->record;
+	struct rotation_record *record = &rotation->record;
 
-	enum rotation_protocol_step step = mesh->ops->step(mesh->arg);
+	enum ctl_rotation_step step = step_of(rotation);
 
-	if (step == ROTATE_MESH_BEFORE)
-		mesh->guesses = 0;
-	if (same(record->id, none) || step == ROTATE_MESH_CHANGING ||
-	    (step != ROTATE_MESH_BEFORE && !record->finishing))
+	if (step == CTL_ROTATION_BEFORE)
+		rotation->guesses = 0;
+	if (same(record->id, none) || step == ROTATION_CHANGING ||
+	    (step != CTL_ROTATION_BEFORE && !record->finishing))
 		return;
-	if (step != ROTATE_MESH_BEFORE) {
+	if (step != CTL_ROTATION_BEFORE) {
 		record->finishing = false;
-		keep(mesh);
+		keep(rotation);
 		return;
 	}
 	if (record->finishing) {
@@ -119,7 +138,7 @@ rotation_protocol_settle(struct rotation_protocol *mesh)
 	}
 	record->finishing = false;
 	memset(record->id, 0, sizeof(record->id));
-	keep(mesh);
+	keep(rotation);
 }
 
 /*
@@ -129,15 +148,15 @@ rotation_protocol_settle(struct rotation_protocol *mesh)
  * our state.
  */
 static bool
-follows(struct rotation_protocol *mesh, uint64_t peer, uint64_t now)
+follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
 {
-	if (mesh->leader != 0 && mesh->leader != peer &&
-	    now < mesh->leader_until)
+	if (rotation->leader != 0 && rotation->leader != peer &&
+	    now < rotation->leader_until)
 		return false;
-	if (peer != mesh->name && !mesh->ops->may_lead(mesh->arg, peer))
+	if (revoked)
 		return true;
-	mesh->leader = peer;
-	mesh->leader_until = now + ROTATION_PROTOCOL_LEASE;
+	rotation->leader = peer;
+	rotation->leader_until = now + ROTATION_LEASE;
 	return true;
 }
 
@@ -147,10 +166,11 @@ follows(struct rotation_protocol *mesh, uint64_t peer, uint64_t now)
  * the lower name continues.
  */
 static bool
-insists(const struct rotation_protocol *mesh, uint64_t peer)
+insists(const struct rotation *rotation, uint64_t peer)
 {
-	return mesh->phase != PHASE_NONE && mesh->goal != ROTATE_MESH_TO_ASK &&
-	    peer != mesh->name && (mesh->granted || mesh->name < peer);
+	return rotation->phase != PHASE_NONE &&
+	    rotation->goal != CTL_ROTATE_STATUS && peer != rotation->name &&
+	    (rotation->granted || rotation->name < peer);
 }
 
 /*
@@ -158,14 +178,15 @@ insists(const struct rotation_protocol *mesh, uint64_t peer)
  * the peer, adds our own name, which tells the peer to stop trying to lead.
  */
 static void
-name_leader(const struct rotation_protocol *mesh, uint64_t peer,
+name_leader(const struct rotation *rotation, uint64_t peer,
     const struct session_body *body, struct session_body *out)
 {
-	uint64_t leader = mesh->leader == mesh->name ? 0 : mesh->leader;
+	uint64_t leader =
+	    rotation->leader == rotation->name ? 0 : rotation->leader;
 
 	memcpy(out->password, body->password, RUN_LEN);
-	peername_put(
-	    insists(mesh, peer) ? mesh->name : leader, out->password + RUN_LEN);
+	peername_put(insists(rotation, peer) ? rotation->name : leader,
+	    out->password + RUN_LEN);
 	out->len = REFUSAL_LEN;
 }
 
@@ -176,9 +197,10 @@ name_leader(const struct rotation_protocol *mesh, uint64_t peer,
  * whole mesh may control our rotation only if it knows our new password.
  */
 static bool
-began_by_hand(const struct rotation_protocol *mesh)
+began_by_hand(const struct rotation *rotation)
 {
-	return same(mesh->record.id, none) && mesh->leader != mesh->name;
+	return same(rotation->record.id, none) &&
+	    rotation->leader != rotation->name;
 }
 
 /*
@@ -189,16 +211,15 @@ began_by_hand(const struct rotation_protocol *mesh)
  * they cannot guess our new password.
  */
 static bool
-may_join(struct rotation_protocol *mesh, const struct session_body *body)
+may_join(struct rotation *rotation, const struct session_body *body)
 {
-	bool staged = mesh->ops->step(mesh->arg) == ROTATE_MESH_STAGED;
+	bool staged = step_of(rotation) == CTL_ROTATION_STAGED;
 
-	if (began_by_hand(mesh) && mesh->guesses == GUESSES_FREE)
+	if (began_by_hand(rotation) && rotation->guesses == GUESSES_FREE)
 		return false;
-	if ((staged ? mesh->ops->is_new : mesh->ops->is_primary)(
-		mesh->arg, body->password, body->len))
+	if (rotation_has_password(rotation, staged, body->password, body->len))
 		return true;
-	mesh->guesses += began_by_hand(mesh);
+	rotation->guesses += began_by_hand(rotation);
 	return false;
 }
 
@@ -207,33 +228,34 @@ may_join(struct rotation_protocol *mesh, const struct session_body *body)
  * same password file, has done so already.
  */
 static uint8_t
-obey_stage(struct rotation_protocol *mesh, const struct session_body *body)
+obey_stage(struct rotation *rotation, const struct session_body *body)
 {
-	struct rotation_protocol_record *record = &mesh->record;
-	enum rotation_protocol_step step = mesh->ops->step(mesh->arg);
+	struct rotation_record *record = &rotation->record;
+	enum ctl_rotation_step step = step_of(rotation);
 	bool done;
 
-	if (step == ROTATE_MESH_BEFORE &&
+	if (step == CTL_ROTATION_BEFORE &&
 	    !same(body->rotation, record->finished)) {
 		if (body->generation <= record->finished_generation)
 			return ROTATE_MESH_OLD;
 		memcpy(record->id, body->rotation, sizeof(record->id));
 		record->generation = body->generation;
-		record->finishing =
-		    mesh->ops->is_primary(mesh->arg, body->password, body->len);
-		keep(mesh);
+		record->finishing = rotation_has_password(
+		    rotation, 0, body->password, body->len);
+		keep(rotation);
 		done = record->finishing ||
-		    mesh->ops->stage(mesh->arg, body->password, body->len);
-		rotation_protocol_settle(mesh);
+		    rotation->ops->change(rotation->arg, CTL_ROTATE_STAGE,
+			body->password, body->len);
+		rotation_settle(rotation);
 		return done ? 0 : ROTATE_MESH_FAILED;
 	}
-	if (step == ROTATE_MESH_BEFORE || same(body->rotation, record->id))
+	if (step == CTL_ROTATION_BEFORE || same(body->rotation, record->id))
 		return 0;
-	if (!same(record->id, none) || !may_join(mesh, body))
+	if (!same(record->id, none) || !may_join(rotation, body))
 		return ROTATE_MESH_OTHER;
 	memcpy(record->id, body->rotation, sizeof(record->id));
 	record->generation = body->generation;
-	keep(mesh);
+	keep(rotation);
 	return 0;
 }
 
@@ -242,16 +264,16 @@ obey_stage(struct rotation_protocol *mesh, const struct session_body *body)
  * crash, this node must know whether the rotation was finished or aborted.
  */
 static uint8_t
-obey_finish(struct rotation_protocol *mesh)
+obey_finish(struct rotation *rotation)
 {
-	mesh->record.finishing = true;
-	keep(mesh);
-	if (mesh->ops->finish(mesh->arg)) {
-		rotation_protocol_settle(mesh);
+	rotation->record.finishing = true;
+	keep(rotation);
+	if (change(rotation, CTL_ROTATE_FINISH)) {
+		rotation_settle(rotation);
 		return 0;
 	}
-	mesh->record.finishing = false;
-	keep(mesh);
+	rotation->record.finishing = false;
+	keep(rotation);
 	return ROTATE_MESH_FAILED;
 }
 
@@ -260,131 +282,139 @@ obey_finish(struct rotation_protocol *mesh)
  * nothing, and our answer then tells the leader which step we are in.
  */
 static uint8_t
-obey(struct rotation_protocol *mesh, const struct session_body *body)
+obey(struct rotation *rotation, const struct session_body *body)
 {
-	enum rotation_protocol_step step = mesh->ops->step(mesh->arg);
+	enum ctl_rotation_step step = step_of(rotation);
 	bool done = true;
 
 	if (body->kind == ROTATE_MESH_STAGE)
-		return obey_stage(mesh, body);
-	if (step == ROTATE_MESH_BEFORE)
+		return obey_stage(rotation, body);
+	if (step == CTL_ROTATION_BEFORE)
 		return 0;
-	if (!same(body->rotation, mesh->record.id) || began_by_hand(mesh))
+	if (!same(body->rotation, rotation->record.id) ||
+	    began_by_hand(rotation))
 		return ROTATE_MESH_OTHER;
-	if (body->kind == ROTATE_MESH_COMMIT && step == ROTATE_MESH_STAGED)
-		done = mesh->ops->commit(mesh->arg);
+	if (body->kind == ROTATE_MESH_COMMIT && step == CTL_ROTATION_STAGED)
+		done = change(rotation, CTL_ROTATE_COMMIT);
 	else if (body->kind == ROTATE_MESH_FINISH &&
-	    step == ROTATE_MESH_COMMITTED)
-		return obey_finish(mesh);
+	    step == CTL_ROTATION_COMMITTED)
+		return obey_finish(rotation);
 	else if ((body->kind == ROTATE_MESH_UNCOMMIT &&
-		     step == ROTATE_MESH_COMMITTED) ||
-	    (body->kind == ROTATE_MESH_UNSTAGE && step == ROTATE_MESH_STAGED))
-		done = mesh->ops->abort(mesh->arg);
-	rotation_protocol_settle(mesh);
+		     step == CTL_ROTATION_COMMITTED) ||
+	    (body->kind == ROTATE_MESH_UNSTAGE && step == CTL_ROTATION_STAGED))
+		done = change(rotation, CTL_ROTATE_ABORT);
+	rotation_settle(rotation);
 	return done ? 0 : ROTATE_MESH_FAILED;
 }
 
 static void
-answer(struct rotation_protocol *mesh, const struct session_body *body,
+answer(struct rotation *rotation, const struct session_body *body,
     uint8_t refusal, struct session_body *out)
 {
-	const struct rotation_protocol_record *record = &mesh->record;
+	const struct rotation_record *record = &rotation->record;
 
 	memset(out, 0, sizeof(*out));
 	out->kind = refusal != 0 ? ROTATE_MESH_REFUSE : ROTATE_MESH_STATE;
 	out->step = refusal;
 	out->len = RUN_LEN;
-	memcpy(out->password, mesh->leader_run, RUN_LEN);
+	memcpy(out->password, rotation->leader_run, RUN_LEN);
 	memcpy(out->rotation, record->id, sizeof(out->rotation));
 	out->generation = record->generation;
 	if (refusal != 0)
 		return;
-	out->step = (uint8_t)mesh->ops->step(mesh->arg);
-	if (out->step == ROTATE_MESH_COMMITTED &&
+	out->step = (uint8_t)step_of(rotation);
+	if (out->step == CTL_ROTATION_COMMITTED &&
 	    body->kind != ROTATE_MESH_STAGE && body->len == RUN_LEN + 1 &&
-	    !mesh->ops->may_finish(mesh->arg))
+	    !rotation->ops->may_finish(rotation->arg))
 		out->password[out->len++] = 1;
-	if (out->step != ROTATE_MESH_BEFORE)
+	if (out->step != CTL_ROTATION_BEFORE)
 		return;
 	out->generation = record->finished_generation;
 	if (!same(body->rotation, none) &&
 	    same(body->rotation, record->finished)) {
-		out->step = ROTATE_MESH_FINISHED;
+		out->step = CTL_ROTATION_FINISHED;
 		memcpy(out->rotation, body->rotation, sizeof(out->rotation));
 	}
 }
 
 bool
-rotation_protocol_serve(struct rotation_protocol *mesh, uint64_t peer,
+rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now, struct session_body *out)
 {
 	uint8_t refusal = 0;
 
-	if (mesh->deaf && peer != mesh->name) {
-		answer(mesh, body, ROTATE_MESH_DEAF, out);
+	if (rotation->disabled && peer != rotation->name) {
+		answer(rotation, body, ROTATE_MESH_DISABLED, out);
 		return true;
 	}
 	if (body->kind == ROTATE_MESH_RELEASE) {
-		if (mesh->leader == peer)
-			mesh->leader = 0;
+		if (rotation->leader == peer)
+			rotation->leader = 0;
 		return false;
 	}
-	if (mesh->ops->step(mesh->arg) == ROTATE_MESH_CHANGING)
+	if (step_of(rotation) == ROTATION_CHANGING)
 		return false;
-	rotation_protocol_settle(mesh);
+	rotation_settle(rotation);
 	/*
 	 * A peer can become our leader by sending ROTATE_MESH_ASK. All other
 	 * messages here are commands, which we obey only if their sender is our
 	 * leader already.
 	 */
-	if (body->kind != ROTATE_MESH_ASK && mesh->leader != peer)
+	if (body->kind != ROTATE_MESH_ASK && rotation->leader != peer)
 		refusal = ROTATE_MESH_LED;
-	else if ((body->kind == ROTATE_MESH_ASK && insists(mesh, peer)) ||
-	    !follows(mesh, peer, now))
+	else if ((body->kind == ROTATE_MESH_ASK && insists(rotation, peer)) ||
+	    !follows(rotation, peer, revoked, now))
 		refusal = ROTATE_MESH_LED;
 	else if (body->kind != ROTATE_MESH_ASK)
-		refusal = obey(mesh, body);
+		refusal = obey(rotation, body);
 	else
-		memcpy(mesh->leader_run, body->password, RUN_LEN);
-	if (refusal == 0 && mesh->ops->step(mesh->arg) == ROTATE_MESH_CHANGING)
+		memcpy(rotation->leader_run, body->password, RUN_LEN);
+	if (refusal == 0 && step_of(rotation) == ROTATION_CHANGING)
 		return false;
-	answer(mesh, body, refusal, out);
+	answer(rotation, body, refusal, out);
 	if (refusal == ROTATE_MESH_LED && body->kind == ROTATE_MESH_ASK)
-		name_leader(mesh, peer, body, out);
+		name_leader(rotation, peer, body, out);
 	return true;
 }
 
 void
-rotation_protocol_receive(struct rotation_protocol *mesh, uint64_t peer,
+rotation_receive(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now)
 {
 	struct session_body out;
 
+	/* Ignore peers with our name, because rotation_serve() trusts it. */
+	if (peer == rotation->name)
+		return;
 	/*
-	 * ignore other peers that use our name, because
-	 * rotation_protocol_serve() trusts that name
+	 * With a revoked password nobody can begin a rotation. The other
+	 * commands are taken only outside a rotation. They change nothing then,
+	 * but need an answer: the last one may have revoked the session's
+	 * password, and the leader repeats it until we answer.
 	 */
-	if (peer == mesh->name)
+	if (revoked && body->kind >= ROTATE_MESH_STAGE &&
+	    body->kind <= ROTATE_MESH_UNSTAGE &&
+	    (body->kind == ROTATE_MESH_STAGE ||
+		step_of(rotation) != CTL_ROTATION_BEFORE))
 		return;
 	if (body->kind == ROTATE_MESH_STATE || body->kind == ROTATE_MESH_REFUSE)
-		rotation_protocol_take_answer(mesh, peer, body, now);
+		rotation_take_answer(rotation, peer, body, now);
 	else if (body->kind >= ROTATE_MESH_ASK &&
 	    body->kind <= ROTATE_MESH_RELEASE &&
-	    rotation_protocol_serve(mesh, peer, body, now, &out))
-		mesh->ops->send(mesh->arg, peer, &out);
-	if (mesh->phase != PHASE_NONE)
-		rotation_protocol_drive(mesh, now);
+	    rotation_serve(rotation, peer, revoked, body, now, &out))
+		rotation->ops->send(rotation->arg, peer, &out);
+	if (rotation->phase != PHASE_NONE)
+		rotation_drive(rotation, now);
 }
 
 const char *
-rotation_protocol_step_text(enum rotation_protocol_step step)
+rotation_step_text(enum ctl_rotation_step step)
 {
-	static const char *const words[ROTATE_MESH_STEP_MAX] = {
-	    [ROTATE_MESH_BEFORE] = "before",
-	    [ROTATE_MESH_STAGED] = "staged",
-	    [ROTATE_MESH_COMMITTED] = "committed",
-	    [ROTATE_MESH_FINISHED] = "finished",
-	    [ROTATE_MESH_CHANGING] = "changing",
+	static const char *const words[CTL_ROTATION_STEP_MAX] = {
+	    [CTL_ROTATION_BEFORE] = "before",
+	    [CTL_ROTATION_STAGED] = "staged",
+	    [CTL_ROTATION_COMMITTED] = "committed",
+	    [CTL_ROTATION_FINISHED] = "finished",
 	};
 
 	return words[step];

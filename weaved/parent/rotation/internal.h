@@ -1,9 +1,4 @@
-/*
- * Shared by the files that work on struct rotation_protocol:
- *
- *   rotation_protocol.c         what each node does: obey a leader
- *   rotation_protocol_leader.c  what the leader does: command all nodes
- */
+/* What follower.c and leader.c share. */
 #ifndef PARENT_ROTATION_INTERNAL_H
 #define PARENT_ROTATION_INTERNAL_H
 
@@ -41,27 +36,27 @@ struct member {
 	 * came at the time "answered_at"
 	 */
 	bool answered;
-	uint64_t answered_at;
+	uint64_t answered_at; /* 0 if it has never answered */
 	uint64_t sent_at;
-	/* why the node refused, an enum rotation_protocol_refusal, or 0 */
+	/* why the node refused, an enum rotation_refusal, or 0 */
 	uint8_t refused;
 	/*
 	 * if the node refused because it has another leader: the name of that
 	 * leader, or 0 if the node did not say
 	 */
 	uint64_t leader;
-	enum rotation_protocol_step step;
+	enum ctl_rotation_step step;
 	bool waits; /* the node has committed and cannot finish yet */
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;
 };
 
-struct rotation_protocol {
+struct rotation {
 	uint64_t name;
-	const struct rotation_protocol_ops *ops;
+	const struct rotation_ops *ops;
 	void *arg;
-	bool deaf;
-	struct rotation_protocol_record record;
+	bool disabled;
+	struct rotation_record record;
 	uint64_t leader; /* node that may command this one, or 0 */
 	uint64_t leader_until;
 	/* random number that our leader sent, and that our answers repeat */
@@ -71,20 +66,20 @@ struct rotation_protocol {
 
 	/* The fields below are used while this node leads. */
 	enum phase phase;
-	enum rotation_protocol_goal goal;
+	enum ctl_rotate_action goal;
 	bool force;
 	bool blind; /* the other nodes are not known yet */
 	bool granted; /* all nodes have accepted us as leader at least once */
 	bool finished; /* this node has finished the rotation that it leads */
 	bool acted; /* this node has sent a command as leader */
 	uint8_t run[RUN_LEN];
-	enum rotation_protocol_kind command;
+	enum rotation_kind command;
 	uint64_t deadline;
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;
 	size_t len; /* length of the new password, or 0 if there is none */
 	uint8_t *password; /* the new password, in locked memory */
-	struct member members[ROTATION_PROTOCOL_PEERS_MAX + 1];
+	struct member members[ROTATION_PEERS_MAX + 1];
 	size_t nmembers;
 };
 
@@ -98,24 +93,33 @@ same(const uint8_t *a, const uint8_t *b)
 	return memcmp(a, b, SESSION_ROTATION_LEN) == 0;
 }
 
+static inline enum ctl_rotation_step
+step_of(const struct rotation *rotation)
+{
+	return rotation->ops->step(rotation->arg);
+}
+
+/* Returns true if this is the password in the slot (see ops->password). */
+bool rotation_has_password(const struct rotation *rotation, size_t slot,
+    const uint8_t *password, size_t len);
 /*
  * Corrects the record after a crash, or after steps that were taken by hand. If
  * the record and the password files differ, the files are right.
  */
-void rotation_protocol_settle(struct rotation_protocol *mesh);
+void rotation_settle(struct rotation *rotation);
 /*
  * Handles a message from a leader. Returns true if it has written an answer to
  * *out. Returns false if the message needs no answer, or if this node cannot
  * answer before its current step has ended.
  */
-bool rotation_protocol_serve(struct rotation_protocol *mesh, uint64_t peer,
+bool rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now, struct session_body *out);
 
-/* In rotation_protocol_leader.c. */
+/* In leader.c. */
 /* Notes what a node has answered. Does nothing if this node does not lead. */
-void rotation_protocol_take_answer(struct rotation_protocol *mesh,
-    uint64_t peer, const struct session_body *body, uint64_t now);
+void rotation_take_answer(struct rotation *rotation, uint64_t peer,
+    const struct session_body *body, uint64_t now);
 /* Sends what is due and, if all nodes have answered, begins the next step. */
-void rotation_protocol_drive(struct rotation_protocol *mesh, uint64_t now);
+void rotation_drive(struct rotation *rotation, uint64_t now);
 
 #endif

@@ -1,3 +1,4 @@
+/* What the leader does in a rotation of the mesh: it commands all nodes. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,85 +20,87 @@
 /* maximum length of the text that names missing nodes, bytes */
 #define MISSING_MAX 471
 
-static struct member *member_find(struct rotation_protocol *, uint64_t);
-static void send_to(struct rotation_protocol *, struct member *,
-    enum rotation_protocol_kind, uint64_t);
-static bool counts(const struct rotation_protocol *, const struct member *);
+static bool goes_forward(enum ctl_rotate_action);
+static struct member *member_find(struct rotation *, uint64_t);
+static void send_to(
+    struct rotation *, struct member *, enum rotation_kind, uint64_t);
+static bool counts(const struct rotation *, const struct member *);
 static bool is_fresh(const struct member *, uint64_t);
-static enum rotation_protocol_step target(enum rotation_protocol_kind);
-static bool is_due(const struct rotation_protocol *, const struct member *);
-static void ask(struct rotation_protocol *, uint64_t);
-static enum cause fault(
-    const struct rotation_protocol *, const struct member *);
-static void drive_asking(struct rotation_protocol *, uint64_t);
-static void drive_acting(struct rotation_protocol *, uint64_t);
-static void decide(struct rotation_protocol *, uint64_t);
-static void decide_forward(
-    struct rotation_protocol *, enum rotation_protocol_step, uint64_t);
-static bool all_may_finish(struct rotation_protocol *);
-static void decide_abort(
-    struct rotation_protocol *, enum rotation_protocol_step, uint64_t);
-static bool join_rotation(struct rotation_protocol *);
-static bool choose_rotation(struct rotation_protocol *);
-static void act(
-    struct rotation_protocol *, enum rotation_protocol_kind, uint64_t);
-static void late(struct rotation_protocol *, uint64_t);
-static void stop(
-    struct rotation_protocol *, const struct reason *, const char *);
-static void stop_for(
-    struct rotation_protocol *, const struct member *, enum cause);
+static enum ctl_rotation_step target(enum rotation_kind);
+static bool is_due(const struct rotation *, const struct member *);
+static void ask(struct rotation *, uint64_t);
+static enum cause fault(const struct rotation *, const struct member *);
+static void drive_asking(struct rotation *, uint64_t);
+static void drive_acting(struct rotation *, uint64_t);
+static void decide(struct rotation *, uint64_t);
+static void decide_forward(struct rotation *, enum ctl_rotation_step, uint64_t);
+static bool all_may_finish(struct rotation *);
+static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
+static bool join_rotation(struct rotation *);
+static bool choose_rotation(struct rotation *);
+static void act(struct rotation *, enum rotation_kind, uint64_t);
+static void late(struct rotation *, uint64_t);
+static void stop(struct rotation *, const struct reason *, const char *);
+static void stop_for(struct rotation *, const struct member *, enum cause);
 static size_t put_name(char *, size_t, uint64_t, size_t);
 static size_t put_leader(
-    const struct rotation_protocol *, const struct member *, char *, size_t);
+    const struct rotation *, const struct member *, char *, size_t);
+
+static bool
+goes_forward(enum ctl_rotate_action goal)
+{
+	return goal != CTL_ROTATE_STATUS && goal != CTL_ROTATE_ABORT;
+}
 
 static struct member *
-member_find(struct rotation_protocol *mesh, uint64_t name)
+member_find(struct rotation *rotation, uint64_t name)
 {
-	for (size_t i = 0; i < mesh->nmembers; i++)
-		if (mesh->members[i].name == name)
-			return &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++)
+		if (rotation->members[i].name == name)
+			return &rotation->members[i];
 	return NULL;
 }
 
 void
-rotation_protocol_take_answer(struct rotation_protocol *mesh, uint64_t peer,
+rotation_take_answer(struct rotation *rotation, uint64_t peer,
     const struct session_body *body, uint64_t now)
 {
-	struct member *member = member_find(mesh, peer);
+	struct member *member = member_find(rotation, peer);
 
-	if (mesh->phase == PHASE_NONE || member == NULL)
+	if (rotation->phase == PHASE_NONE || member == NULL)
 		return;
 	if (body->kind == ROTATE_MESH_REFUSE) {
-		member->turns += mesh->phase == PHASE_ACTING;
+		member->turns += rotation->phase == PHASE_ACTING;
 		member->answered = false;
 		member->refused =
 		    body->step > 0 && body->step < ROTATE_MESH_REFUSAL_MAX
 		    ? body->step
 		    : ROTATE_MESH_FAILED;
 		member->leader = body->len == REFUSAL_LEN &&
-			memcmp(body->password, mesh->run, RUN_LEN) == 0
+			memcmp(body->password, rotation->run, RUN_LEN) == 0
 		    ? peername_get(body->password + RUN_LEN)
 		    : 0;
 		return;
 	}
-	if (body->step > ROTATE_MESH_FINISHED || body->len < RUN_LEN ||
+	if (body->step > CTL_ROTATION_FINISHED || body->len < RUN_LEN ||
 	    body->len > RUN_LEN + 1 ||
-	    memcmp(body->password, mesh->run, RUN_LEN) != 0)
+	    memcmp(body->password, rotation->run, RUN_LEN) != 0)
 		return;
 	if (!member->answered || member->step != body->step)
-		mesh->ops->progress(
-		    mesh->arg, peer, (enum rotation_protocol_step)body->step);
+		rotation->ops->progress(
+		    &(struct ctl_rotation_node){peer, body->step, 1});
 	member->turns +=
 	    member->step != body->step || !same(member->id, body->rotation);
 	member->answered = true;
 	member->answered_at = now;
 	member->refused = 0;
-	member->step = (enum rotation_protocol_step)body->step;
+	member->step = (enum ctl_rotation_step)body->step;
 	/*
 	 * An answer to ROTATE_MESH_STAGE does not say whether the node can
 	 * finish the rotation, so "waits" keeps its value.
 	 */
-	if (mesh->phase != PHASE_ACTING || mesh->command != ROTATE_MESH_STAGE)
+	if (rotation->phase != PHASE_ACTING ||
+	    rotation->command != ROTATE_MESH_STAGE)
 		member->waits = body->len > RUN_LEN;
 	memcpy(member->id, body->rotation, sizeof(member->id));
 	member->generation = body->generation;
@@ -108,26 +111,27 @@ rotation_protocol_take_answer(struct rotation_protocol *mesh, uint64_t peer,
  * call.
  */
 static void
-send_to(struct rotation_protocol *mesh, struct member *member,
-    enum rotation_protocol_kind kind, uint64_t now)
+send_to(struct rotation *rotation, struct member *member,
+    enum rotation_kind kind, uint64_t now)
 {
 	struct session_body body = {
-	    .kind = (uint8_t)kind, .generation = mesh->generation};
+	    .kind = (uint8_t)kind, .generation = rotation->generation};
 	struct session_body out;
 
-	memcpy(body.rotation, mesh->id, sizeof(body.rotation));
+	memcpy(body.rotation, rotation->id, sizeof(body.rotation));
 	if (kind == ROTATE_MESH_STAGE) {
-		body.len = (uint16_t)mesh->len;
-		memcpy(body.password, mesh->password, mesh->len);
+		body.len = (uint16_t)rotation->len;
+		memcpy(body.password, rotation->password, rotation->len);
 	} else {
 		body.len = RUN_LEN + 1;
-		memcpy(body.password, mesh->run, RUN_LEN);
+		memcpy(body.password, rotation->run, RUN_LEN);
 	}
 	member->sent_at = now;
-	if (member->name != mesh->name)
-		mesh->ops->send(mesh->arg, member->name, &body);
-	else if (rotation_protocol_serve(mesh, member->name, &body, now, &out))
-		rotation_protocol_take_answer(mesh, member->name, &out, now);
+	if (member->name != rotation->name)
+		rotation->ops->send(rotation->arg, member->name, &body);
+	else if (rotation_serve(
+		     rotation, member->name, false, &body, now, &out))
+		rotation_take_answer(rotation, member->name, &out, now);
 	sodium_memzero(&body, sizeof(body));
 }
 
@@ -136,33 +140,32 @@ send_to(struct rotation_protocol *mesh, struct member *member,
  * rotation ignores nodes that take part in another one.
  */
 static bool
-counts(const struct rotation_protocol *mesh, const struct member *member)
+counts(const struct rotation *rotation, const struct member *member)
 {
 	return !member->skipped &&
-	    !(mesh->goal == ROTATE_MESH_TO_ABORT && member->answered &&
-		member->step != ROTATE_MESH_BEFORE &&
-		!same(member->id, mesh->id));
+	    !(rotation->goal == CTL_ROTATE_ABORT && member->answered &&
+		member->step != CTL_ROTATION_BEFORE &&
+		!same(member->id, rotation->id));
 }
 
 static bool
 is_fresh(const struct member *member, uint64_t now)
 {
-	return member->answered &&
-	    now - member->answered_at < ROTATION_PROTOCOL_FRESH;
+	return member->answered && now - member->answered_at < ROTATION_FRESH;
 }
 
-static enum rotation_protocol_step
-target(enum rotation_protocol_kind command)
+static enum ctl_rotation_step
+target(enum rotation_kind command)
 {
 	switch (command) {
 	case ROTATE_MESH_COMMIT:
-		return ROTATE_MESH_COMMITTED;
+		return CTL_ROTATION_COMMITTED;
 	case ROTATE_MESH_FINISH:
-		return ROTATE_MESH_FINISHED;
+		return CTL_ROTATION_FINISHED;
 	case ROTATE_MESH_UNSTAGE:
-		return ROTATE_MESH_BEFORE;
+		return CTL_ROTATION_BEFORE;
 	default:
-		return ROTATE_MESH_STAGED;
+		return CTL_ROTATION_STAGED;
 	}
 }
 
@@ -171,86 +174,88 @@ target(enum rotation_protocol_kind command)
  * member that joined late, because we do not know its state yet.
  */
 static bool
-is_due(const struct rotation_protocol *mesh, const struct member *member)
+is_due(const struct rotation *rotation, const struct member *member)
 {
-	enum rotation_protocol_step step = member->step,
-				    to = target(mesh->command);
+	enum ctl_rotation_step step = member->step,
+			       to = target(rotation->command);
 
-	if (!counts(mesh, member) || !member->answered)
+	if (!counts(rotation, member) || !member->answered)
 		return false;
-	if (mesh->goal == ROTATE_MESH_TO_ABORT)
-		return step > to && step != ROTATE_MESH_FINISHED;
+	if (rotation->goal == CTL_ROTATE_ABORT)
+		return step > to && step != CTL_ROTATION_FINISHED;
 	return step < to ||
-	    (mesh->command == ROTATE_MESH_STAGE && !same(member->id, mesh->id));
+	    (rotation->command == ROTATE_MESH_STAGE &&
+		!same(member->id, rotation->id));
 }
 
 bool
-rotation_protocol_leading(const struct rotation_protocol *mesh)
+rotation_leading(const struct rotation *rotation)
 {
-	return mesh->phase != PHASE_NONE;
+	return rotation->phase != PHASE_NONE;
 }
 
 bool
-rotation_protocol_lead(struct rotation_protocol *mesh,
-    enum rotation_protocol_goal goal, const uint8_t *password, size_t len,
-    bool force, uint64_t now, struct reason *why)
+rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
+    const uint8_t *password, size_t len, bool force, uint64_t now,
+    struct reason *why)
 {
-	enum rotation_protocol_step step = mesh->ops->step(mesh->arg);
+	enum ctl_rotation_step step = step_of(rotation);
 	enum cause cause = CAUSE_NONE;
 
-	if (mesh->phase != PHASE_NONE)
+	if (rotation->phase != PHASE_NONE)
 		cause = CAUSE_MESH_LEADING;
-	else if (step == ROTATE_MESH_CHANGING)
+	else if (step == ROTATION_CHANGING)
 		cause = CAUSE_PASSWORD_CHANGING;
-	else if (password != NULL && step != ROTATE_MESH_BEFORE)
+	else if (password != NULL && step != CTL_ROTATION_BEFORE)
 		cause = CAUSE_MESH_UNDER_WAY;
 	else if (password != NULL && (len == 0 || len > SESSION_PASSWORD_MAX))
 		cause = CAUSE_MESH_LENGTH;
 	else if (password != NULL &&
-	    mesh->ops->is_primary(mesh->arg, password, len))
+	    rotation_has_password(rotation, 0, password, len))
 		cause = CAUSE_MESH_SAME;
-	else if (password == NULL && step == ROTATE_MESH_BEFORE &&
-	    goal < ROTATE_MESH_TO_ABORT &&
-	    (goal != ROTATE_MESH_TO_FINISH ||
-		same(mesh->record.finished, none)))
+	else if (password == NULL && step == CTL_ROTATION_BEFORE &&
+	    goes_forward(goal) &&
+	    (goal != CTL_ROTATE_FINISH ||
+		same(rotation->record.finished, none)))
 		cause = CAUSE_MESH_NOTHING;
 	reason_set(why, cause);
 	if (cause != CAUSE_NONE)
 		return false;
-	rotation_protocol_settle(mesh);
-	mesh->goal = goal;
-	mesh->force = force;
-	mesh->blind = mesh->granted = mesh->acted = false;
-	mesh->len = 0;
-	if (password != NULL) {
-		memcpy(mesh->password, password, len);
-		mesh->len = len;
-	} else
-		mesh->len = mesh->ops->new_password(mesh->arg, mesh->password);
-	memcpy(mesh->id, mesh->record.id, sizeof(mesh->id));
-	mesh->generation = mesh->record.generation;
+	rotation_settle(rotation);
+	rotation->goal = goal;
+	rotation->force = force;
+	rotation->blind = rotation->granted = rotation->acted = false;
+	memcpy(rotation->id, rotation->record.id, sizeof(rotation->id));
+	rotation->generation = rotation->record.generation;
 	/*
 	 * If we have already finished the last rotation, some other nodes may
 	 * still be in it. Lead that rotation, so that they finish it,
 	 * too.
 	 */
-	mesh->finished = password == NULL && step == ROTATE_MESH_BEFORE &&
-	    goal == ROTATE_MESH_TO_FINISH;
-	if (mesh->finished) {
-		memcpy(mesh->id, mesh->record.finished, sizeof(mesh->id));
-		mesh->generation = mesh->record.finished_generation;
+	rotation->finished = password == NULL && step == CTL_ROTATION_BEFORE &&
+	    goal == CTL_ROTATE_FINISH;
+	if (rotation->finished) {
+		memcpy(rotation->id, rotation->record.finished,
+		    sizeof(rotation->id));
+		rotation->generation = rotation->record.finished_generation;
 	}
-	randombytes_buf(mesh->run, sizeof(mesh->run));
-	mesh->members[0] = (struct member){.name = mesh->name, .up = true};
-	mesh->nmembers = 1;
-	ask(mesh, now);
+	if (password == NULL)
+		password = rotation->ops->password(
+		    rotation->arg, step == CTL_ROTATION_STAGED, &len);
+	rotation->len = len <= SESSION_PASSWORD_MAX ? len : 0;
+	memcpy(rotation->password, password, rotation->len);
+	randombytes_buf(rotation->run, sizeof(rotation->run));
+	rotation->members[0] =
+	    (struct member){.name = rotation->name, .up = true};
+	rotation->nmembers = 1;
+	ask(rotation, now);
 	return true;
 }
 
 void
-rotation_protocol_wait_view(struct rotation_protocol *mesh)
+rotation_wait_view(struct rotation *rotation)
 {
-	mesh->blind = true;
+	rotation->blind = true;
 }
 
 /*
@@ -258,25 +263,25 @@ rotation_protocol_wait_view(struct rotation_protocol *mesh)
  * member, because the rotation must still reach it.
  */
 void
-rotation_protocol_view(struct rotation_protocol *mesh,
-    const struct rotation_protocol_peer *peers, size_t count, uint64_t now)
+rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
+    size_t count, uint64_t now)
 {
 	struct member *member;
 
-	if (mesh->phase == PHASE_NONE)
+	if (rotation->phase == PHASE_NONE)
 		return;
-	mesh->blind = false;
-	for (size_t i = 1; i < mesh->nmembers; i++) {
-		mesh->members[i].was_up = mesh->members[i].up;
-		mesh->members[i].up = false;
+	rotation->blind = false;
+	for (size_t i = 1; i < rotation->nmembers; i++) {
+		rotation->members[i].was_up = rotation->members[i].up;
+		rotation->members[i].up = false;
 	}
 	for (size_t i = 0; i < count; i++) {
-		if (peers[i].name == mesh->name)
+		if (peers[i].name == rotation->name)
 			continue;
-		member = member_find(mesh, peers[i].name);
+		member = member_find(rotation, peers[i].name);
 		if (member == NULL &&
-		    mesh->nmembers <= ROTATION_PROTOCOL_PEERS_MAX) {
-			member = &mesh->members[mesh->nmembers++];
+		    rotation->nmembers <= ROTATION_PEERS_MAX) {
+			member = &rotation->members[rotation->nmembers++];
 			memset(member, 0, sizeof(*member));
 			member->name = peers[i].name;
 		}
@@ -289,25 +294,24 @@ rotation_protocol_view(struct rotation_protocol *mesh,
 		member->skipped =
 		    member->skipped && (member->was_up || !member->up);
 	}
-	rotation_protocol_drive(mesh, now);
+	rotation_drive(rotation, now);
 }
 
 static void
-ask(struct rotation_protocol *mesh, uint64_t now)
+ask(struct rotation *rotation, uint64_t now)
 {
-	mesh->phase = PHASE_ASKING;
-	mesh->deadline = now +
-	    (mesh->goal == ROTATE_MESH_TO_ASK ? STATUS_WAIT
-					      : ROTATION_PROTOCOL_WAIT);
+	rotation->phase = PHASE_ASKING;
+	rotation->deadline = now +
+	    (rotation->goal == CTL_ROTATE_STATUS ? STATUS_WAIT : ROTATION_WAIT);
 }
 
 uint64_t
-rotation_protocol_tick(struct rotation_protocol *mesh, uint64_t now)
+rotation_tick(struct rotation *rotation, uint64_t now)
 {
-	if (mesh->phase != PHASE_NONE)
-		rotation_protocol_drive(mesh, now);
-	return mesh->phase == PHASE_NONE ? UINT64_MAX
-					 : now + ROTATION_PROTOCOL_RESEND / 2;
+	if (rotation->phase != PHASE_NONE)
+		rotation_drive(rotation, now);
+	return rotation->phase == PHASE_NONE ? UINT64_MAX
+					     : now + ROTATION_RESEND / 2;
 }
 
 /*
@@ -315,7 +319,7 @@ rotation_protocol_tick(struct rotation_protocol *mesh, uint64_t now)
  * Otherwise returns CAUSE_NONE.
  */
 static enum cause
-fault(const struct rotation_protocol *mesh, const struct member *member)
+fault(const struct rotation *rotation, const struct member *member)
 {
 	/*
 	 * Do not wait for a node that keeps changing its answer, because it
@@ -323,83 +327,82 @@ fault(const struct rotation_protocol *mesh, const struct member *member)
 	 */
 	if (member->turns > TURNS_MAX)
 		return CAUSE_MESH_TURNS;
-	if (!counts(mesh, member))
+	if (!counts(rotation, member))
 		return CAUSE_NONE;
 	if (member->refused == ROTATE_MESH_FAILED)
 		return CAUSE_MESH_FAILED;
 	if (member->refused == ROTATE_MESH_OLD)
 		return CAUSE_MESH_LATER;
 	if (member->refused == ROTATE_MESH_OTHER &&
-	    (mesh->goal < ROTATE_MESH_TO_ABORT || same(mesh->id, none)))
+	    (goes_forward(rotation->goal) || same(rotation->id, none)))
 		return CAUSE_MESH_OTHER;
 	if (member->refused == ROTATE_MESH_LED &&
-	    member->leader == member->name && !mesh->granted &&
-	    mesh->goal != ROTATE_MESH_TO_ASK)
+	    member->leader == member->name && !rotation->granted &&
+	    rotation->goal != CTL_ROTATE_STATUS)
 		return CAUSE_MESH_LED;
 	return CAUSE_NONE;
 }
 
 void
-rotation_protocol_drive(struct rotation_protocol *mesh, uint64_t now)
+rotation_drive(struct rotation *rotation, uint64_t now)
 {
 	enum cause why;
 
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
 
 		if (member->skipped ||
-		    (why = fault(mesh, member)) == CAUSE_NONE)
+		    (why = fault(rotation, member)) == CAUSE_NONE)
 			continue;
 		/*
 		 * With --force, the rotation continues without a node that
 		 * failed or keeps changing its answers. If the rotation stopped
 		 * instead, such a node could prevent its own exclusion.
 		 */
-		if (!mesh->force || i == 0 ||
+		if (!rotation->force || i == 0 ||
 		    (member->refused != ROTATE_MESH_FAILED &&
 			member->turns <= TURNS_MAX)) {
-			stop_for(mesh, member, why);
+			stop_for(rotation, member, why);
 			return;
 		}
 		member->skipped = true;
 	}
-	if (mesh->phase == PHASE_ACTING)
-		drive_acting(mesh, now);
-	if (mesh->phase == PHASE_ASKING)
-		drive_asking(mesh, now);
+	if (rotation->phase == PHASE_ACTING)
+		drive_acting(rotation, now);
+	if (rotation->phase == PHASE_ASKING)
+		drive_asking(rotation, now);
 }
 
 static void
-drive_asking(struct rotation_protocol *mesh, uint64_t now)
+drive_asking(struct rotation *rotation, uint64_t now)
 {
 	bool complete = true;
 
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
 
-		if (!counts(mesh, member))
+		if (!counts(rotation, member))
 			continue;
-		if (member->up &&
-		    now >= member->sent_at + ROTATION_PROTOCOL_RESEND &&
+		if (member->up && now >= member->sent_at + ROTATION_RESEND &&
 		    (!member->answered || now - member->answered_at >= REASK))
-			send_to(mesh, member, ROTATE_MESH_ASK, now);
-		if (mesh->force && !member->up)
+			send_to(rotation, member, ROTATE_MESH_ASK, now);
+		if (rotation->force && !member->up)
 			continue;
 		complete = complete && is_fresh(member, now);
 	}
-	if (complete && !mesh->blind)
-		decide(mesh, now);
-	else if (now >= mesh->deadline)
-		late(mesh, now);
+	if (complete && !rotation->blind)
+		decide(rotation, now);
+	else if (now >= rotation->deadline)
+		late(rotation, now);
 }
 
 static void
-drive_acting(struct rotation_protocol *mesh, uint64_t now)
+drive_acting(struct rotation *rotation, uint64_t now)
 {
 	bool complete = true;
 
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
 
 		/*
 		 * This member has refused our command, because we are not its
@@ -408,26 +411,26 @@ drive_acting(struct rotation_protocol *mesh, uint64_t now)
 		 */
 		if (member->refused == ROTATE_MESH_LED) {
 			member->refused = 0;
-			mesh->phase = PHASE_ASKING;
+			rotation->phase = PHASE_ASKING;
 			return;
 		}
-		if (!is_due(mesh, member))
+		if (!is_due(rotation, member))
 			continue;
 		complete = false;
-		if (member->up &&
-		    now >= member->sent_at + ROTATION_PROTOCOL_RESEND)
-			send_to(mesh, member, mesh->command, now);
+		if (member->up && now >= member->sent_at + ROTATION_RESEND)
+			send_to(rotation, member, rotation->command, now);
 		/*
 		 * Do not command others to do what this node itself has not
 		 * done.
 		 */
-		if (i == 0 && (is_due(mesh, member) || member->refused != 0))
+		if (i == 0 &&
+		    (is_due(rotation, member) || member->refused != 0))
 			break;
 	}
 	if (complete)
-		ask(mesh, now);
-	else if (now >= mesh->deadline)
-		late(mesh, now);
+		ask(rotation, now);
+	else if (now >= rotation->deadline)
+		late(rotation, now);
 }
 
 /*
@@ -436,33 +439,33 @@ drive_acting(struct rotation_protocol *mesh, uint64_t now)
  * depends on the step of the node that is furthest ahead.
  */
 static void
-decide(struct rotation_protocol *mesh, uint64_t now)
+decide(struct rotation *rotation, uint64_t now)
 {
-	enum rotation_protocol_step low = ROTATE_MESH_FINISHED;
-	enum rotation_protocol_step high = ROTATE_MESH_BEFORE;
+	enum ctl_rotation_step low = CTL_ROTATION_FINISHED;
+	enum ctl_rotation_step high = CTL_ROTATION_BEFORE;
 
-	if (mesh->goal == ROTATE_MESH_TO_ASK) {
-		stop(mesh, REASON(NONE), "all nodes have answered");
+	if (rotation->goal == CTL_ROTATE_STATUS) {
+		stop(rotation, REASON(NONE), "all nodes have answered");
 		return;
 	}
-	mesh->granted = true;
-	if (mesh->goal == ROTATE_MESH_TO_ABORT ? !join_rotation(mesh)
-					       : !choose_rotation(mesh))
+	rotation->granted = true;
+	if (rotation->goal == CTL_ROTATE_ABORT ? !join_rotation(rotation)
+					       : !choose_rotation(rotation))
 		return;
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		const struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		const struct member *member = &rotation->members[i];
 
-		if (!counts(mesh, member) || !member->answered)
+		if (!counts(rotation, member) || !member->answered)
 			continue;
 		if (member->step < low)
 			low = member->step;
 		if (member->step > high)
 			high = member->step;
 	}
-	if (mesh->goal == ROTATE_MESH_TO_ABORT)
-		decide_abort(mesh, high, now);
+	if (rotation->goal == CTL_ROTATE_ABORT)
+		decide_abort(rotation, high, now);
 	else
-		decide_forward(mesh, low, now);
+		decide_forward(rotation, low, now);
 }
 
 /*
@@ -473,26 +476,26 @@ decide(struct rotation_protocol *mesh, uint64_t now)
  * which of them have finished it and which never began it.
  */
 static bool
-join_rotation(struct rotation_protocol *mesh)
+join_rotation(struct rotation *rotation)
 {
-	if (!same(mesh->id, none))
+	if (!same(rotation->id, none))
 		return true;
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		const struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		const struct member *member = &rotation->members[i];
 
 		if (member->answered && !member->skipped &&
-		    (member->step == ROTATE_MESH_STAGED ||
-			member->step == ROTATE_MESH_COMMITTED) &&
-		    (same(mesh->id, none) ||
-			member->generation > mesh->generation)) {
-			memcpy(mesh->id, member->id, sizeof(mesh->id));
-			mesh->generation = member->generation;
+		    (member->step == CTL_ROTATION_STAGED ||
+			member->step == CTL_ROTATION_COMMITTED) &&
+		    (same(rotation->id, none) ||
+			member->generation > rotation->generation)) {
+			memcpy(rotation->id, member->id, sizeof(rotation->id));
+			rotation->generation = member->generation;
 		}
 	}
-	if (same(mesh->id, none))
+	if (same(rotation->id, none))
 		return true;
-	for (size_t i = 0; i < mesh->nmembers; i++)
-		mesh->members[i].answered = false;
+	for (size_t i = 0; i < rotation->nmembers; i++)
+		rotation->members[i].answered = false;
 	return false;
 }
 
@@ -502,28 +505,29 @@ join_rotation(struct rotation_protocol *mesh)
  * rotation, or the password is too long, ends the attempt and returns false.
  */
 static bool
-choose_rotation(struct rotation_protocol *mesh)
+choose_rotation(struct rotation *rotation)
 {
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		const struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		const struct member *member = &rotation->members[i];
 
-		if (!counts(mesh, member) || !member->answered)
+		if (!counts(rotation, member) || !member->answered)
 			continue;
-		if ((member->step == ROTATE_MESH_STAGED ||
-			member->step == ROTATE_MESH_COMMITTED) &&
-		    !same(member->id, none) && !same(member->id, mesh->id)) {
-			stop_for(mesh, member, CAUSE_MESH_OTHER);
+		if ((member->step == CTL_ROTATION_STAGED ||
+			member->step == CTL_ROTATION_COMMITTED) &&
+		    !same(member->id, none) &&
+		    !same(member->id, rotation->id)) {
+			stop_for(rotation, member, CAUSE_MESH_OTHER);
 			return false;
 		}
-		if (same(mesh->id, none) &&
-		    member->generation >= mesh->generation &&
+		if (same(rotation->id, none) &&
+		    member->generation >= rotation->generation &&
 		    member->generation < UINT64_MAX)
-			mesh->generation = member->generation + 1;
+			rotation->generation = member->generation + 1;
 	}
-	if (same(mesh->id, none))
-		randombytes_buf(mesh->id, sizeof(mesh->id));
-	if (mesh->len == 0) {
-		stop(mesh, REASON(MESH_TOO_LONG), "");
+	if (same(rotation->id, none))
+		randombytes_buf(rotation->id, sizeof(rotation->id));
+	if (rotation->len == 0) {
+		stop(rotation, REASON(MESH_TOO_LONG), "");
 		return false;
 	}
 	return true;
@@ -534,31 +538,32 @@ choose_rotation(struct rotation_protocol *mesh)
  * all other nodes have already taken.
  */
 static void
-decide_forward(struct rotation_protocol *mesh, enum rotation_protocol_step low,
-    uint64_t now)
+decide_forward(
+    struct rotation *rotation, enum ctl_rotation_step low, uint64_t now)
 {
 	bool adopted = true;
 
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		const struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		const struct member *member = &rotation->members[i];
 
-		if (counts(mesh, member) && member->answered &&
-		    member->step != ROTATE_MESH_BEFORE &&
-		    !same(member->id, mesh->id))
+		if (counts(rotation, member) && member->answered &&
+		    member->step != CTL_ROTATION_BEFORE &&
+		    !same(member->id, rotation->id))
 			adopted = false;
 	}
-	if (low == ROTATE_MESH_BEFORE || !adopted)
-		act(mesh, ROTATE_MESH_STAGE, now);
-	else if (low == ROTATE_MESH_STAGED && mesh->goal > ROTATE_MESH_TO_STAGE)
-		act(mesh, ROTATE_MESH_COMMIT, now);
-	else if (low == ROTATE_MESH_COMMITTED &&
-	    mesh->goal > ROTATE_MESH_TO_COMMIT) {
-		if (all_may_finish(mesh))
-			act(mesh, ROTATE_MESH_FINISH, now);
-	} else if (mesh->finished && !mesh->acted)
-		stop(mesh, REASON(MESH_ALL_FINISHED), "");
+	if (low == CTL_ROTATION_BEFORE || !adopted)
+		act(rotation, ROTATE_MESH_STAGE, now);
+	else if (low == CTL_ROTATION_STAGED &&
+	    rotation->goal > CTL_ROTATE_STAGE)
+		act(rotation, ROTATE_MESH_COMMIT, now);
+	else if (low == CTL_ROTATION_COMMITTED &&
+	    rotation->goal > CTL_ROTATE_COMMIT) {
+		if (all_may_finish(rotation))
+			act(rotation, ROTATE_MESH_FINISH, now);
+	} else if (rotation->finished && !rotation->acted)
+		stop(rotation, REASON(MESH_ALL_FINISHED), "");
 	else
-		stop(mesh, REASON(NONE), rotation_protocol_step_text(low));
+		stop(rotation, REASON(NONE), rotation_step_text(low));
 }
 
 /*
@@ -567,16 +572,16 @@ decide_forward(struct rotation_protocol *mesh, enum rotation_protocol_step low,
  * password.
  */
 static bool
-all_may_finish(struct rotation_protocol *mesh)
+all_may_finish(struct rotation *rotation)
 {
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
 
-		if (!counts(mesh, member) || !member->answered ||
+		if (!counts(rotation, member) || !member->answered ||
 		    !member->waits)
 			continue;
-		if (!mesh->force || i == 0) {
-			stop_for(mesh, member, CAUSE_MESH_SOURCE);
+		if (!rotation->force || i == 0) {
+			stop_for(rotation, member, CAUSE_MESH_SOURCE);
 			return false;
 		}
 		member->skipped = true;
@@ -585,30 +590,29 @@ all_may_finish(struct rotation_protocol *mesh)
 }
 
 static void
-decide_abort(struct rotation_protocol *mesh, enum rotation_protocol_step high,
-    uint64_t now)
+decide_abort(
+    struct rotation *rotation, enum ctl_rotation_step high, uint64_t now)
 {
-	if (high == ROTATE_MESH_FINISHED)
-		stop(mesh, REASON(MESH_NO_ABORT), "");
-	else if (high == ROTATE_MESH_COMMITTED)
-		act(mesh, ROTATE_MESH_UNCOMMIT, now);
-	else if (high == ROTATE_MESH_STAGED)
-		act(mesh, ROTATE_MESH_UNSTAGE, now);
+	if (high == CTL_ROTATION_FINISHED)
+		stop(rotation, REASON(MESH_NO_ABORT), "");
+	else if (high == CTL_ROTATION_COMMITTED)
+		act(rotation, ROTATE_MESH_UNCOMMIT, now);
+	else if (high == CTL_ROTATION_STAGED)
+		act(rotation, ROTATE_MESH_UNSTAGE, now);
 	else
-		stop(mesh, REASON(NONE), rotation_protocol_step_text(high));
+		stop(rotation, REASON(NONE), rotation_step_text(high));
 }
 
 static void
-act(struct rotation_protocol *mesh, enum rotation_protocol_kind command,
-    uint64_t now)
+act(struct rotation *rotation, enum rotation_kind command, uint64_t now)
 {
-	mesh->phase = PHASE_ACTING;
-	mesh->acted = true;
-	mesh->command = command;
-	mesh->deadline = now + ROTATION_PROTOCOL_WAIT;
-	for (size_t i = 0; i < mesh->nmembers; i++)
-		mesh->members[i].sent_at = 0;
-	drive_acting(mesh, now);
+	rotation->phase = PHASE_ACTING;
+	rotation->acted = true;
+	rotation->command = command;
+	rotation->deadline = now + ROTATION_WAIT;
+	for (size_t i = 0; i < rotation->nmembers; i++)
+		rotation->members[i].sent_at = 0;
+	drive_acting(rotation, now);
 }
 
 /*
@@ -616,43 +620,45 @@ act(struct rotation_protocol *mesh, enum rotation_protocol_kind command,
  * them, or continues without them if --force was given.
  */
 static void
-late(struct rotation_protocol *mesh, uint64_t now)
+late(struct rotation *rotation, uint64_t now)
 {
-	bool acting = mesh->phase == PHASE_ACTING, force_helps = !mesh->force;
+	bool acting = rotation->phase == PHASE_ACTING,
+	     force_helps = !rotation->force;
 	char text[MISSING_MAX];
 	size_t count = 0, len = 0;
 	struct reason why;
 
-	for (size_t i = 0; i < mesh->nmembers; i++) {
-		struct member *member = &mesh->members[i];
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
 
-		if (!counts(mesh, member) ||
-		    !(acting ? is_due(mesh, member) : !is_fresh(member, now)))
+		if (!counts(rotation, member) ||
+		    !(acting ? is_due(rotation, member)
+			     : !is_fresh(member, now)))
 			continue;
-		if (mesh->force && i > 0 && member->refused == 0) {
+		if (rotation->force && i > 0 && member->refused == 0) {
 			member->skipped = true;
 			continue;
 		}
 		force_helps = force_helps && i > 0 && member->refused == 0;
 		len += put_name(
 		    text + len, sizeof(text) - len, member->name, count++);
-		if (member->refused == ROTATE_MESH_DEAF)
+		if (member->refused == ROTATE_MESH_DISABLED)
 			len += strlcpy(text + len, " (mesh-rotation no)",
 			    sizeof(text) - len);
 		else if (member->refused == ROTATE_MESH_LED)
 			len += put_leader(
-			    mesh, member, text + len, sizeof(text) - len);
+			    rotation, member, text + len, sizeof(text) - len);
 		if (len > sizeof(text) - 64)
 			break;
 	}
 	reason_set_detail(&why,
 	    force_helps ? CAUSE_MESH_FORCE : CAUSE_MESH_MISSING, "%s", text);
 	if (count > 0)
-		stop(mesh, &why, "");
-	else if (!acting && mesh->blind)
-		stop(mesh, REASON(MESH_BLIND), "");
+		stop(rotation, &why, "");
+	else if (!acting && rotation->blind)
+		stop(rotation, REASON(MESH_BLIND), "");
 	else
-		ask(mesh, now);
+		ask(rotation, now);
 }
 
 static size_t
@@ -667,28 +673,28 @@ put_name(char *out, size_t size, uint64_t name, size_t before)
 
 /* Appends the name of the leader that the node follows instead of us. */
 static size_t
-put_leader(const struct rotation_protocol *mesh, const struct member *member,
+put_leader(const struct rotation *rotation, const struct member *member,
     char *out, size_t size)
 {
-	char name[ROTATION_PROTOCOL_PEER] = "another node";
+	char name[ROTATION_NAME_MAX] = "another node";
 	int len;
 
 	if (member->leader != 0)
-		mesh->ops->describe(mesh->arg, member->leader, name);
+		rotation->ops->describe(member->leader, name);
 	len = snprintf(out, size, " (led by %s)", name);
 	return len < 0 ? 0 : (size_t)len;
 }
 
 static void
-stop_for(struct rotation_protocol *mesh, const struct member *member,
-    enum cause cause)
+stop_for(
+    struct rotation *rotation, const struct member *member, enum cause cause)
 {
-	char name[ROTATION_PROTOCOL_PEER];
+	char name[ROTATION_NAME_MAX];
 	struct reason why;
 
-	mesh->ops->describe(mesh->arg, member->name, name);
+	rotation->ops->describe(member->name, name);
 	reason_set_detail(&why, cause, "%s", name);
-	stop(mesh, &why, "");
+	stop(rotation, &why, "");
 }
 
 /*
@@ -696,15 +702,20 @@ stop_for(struct rotation_protocol *mesh, const struct member *member,
  * before our lease ends.
  */
 static void
-stop(struct rotation_protocol *mesh, const struct reason *why, const char *step)
+stop(struct rotation *rotation, const struct reason *why, const char *step)
 {
-	for (size_t i = 0; i < mesh->nmembers; i++)
-		if (mesh->members[i].up)
-			send_to(
-			    mesh, &mesh->members[i], ROTATE_MESH_RELEASE, 0);
-	mesh->phase = PHASE_NONE;
-	mesh->nmembers = 0;
-	sodium_memzero(mesh->password, SESSION_PASSWORD_MAX);
-	mesh->len = 0;
-	mesh->ops->ended(mesh->arg, why, step);
+	for (size_t i = 0; i < rotation->nmembers; i++) {
+		struct member *member = &rotation->members[i];
+
+		if (member->up)
+			send_to(rotation, member, ROTATE_MESH_RELEASE, 0);
+		if (member->answered_at != 0)
+			rotation->ops->progress(&(struct ctl_rotation_node){
+			    member->name, member->step, 0});
+	}
+	rotation->phase = PHASE_NONE;
+	rotation->nmembers = 0;
+	sodium_memzero(rotation->password, SESSION_PASSWORD_MAX);
+	rotation->len = 0;
+	rotation->ops->ended(rotation->arg, why, step);
 }

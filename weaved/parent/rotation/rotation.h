@@ -2,7 +2,7 @@
  * The protocol between parents that rotates a password on all nodes of a mesh
  * (docs/protocol.md 7, --mesh). It has no sockets, files or clock of its own.
  *
- * Each node takes three steps (rotation.h): "stage" makes it accept the new
+ * Each node takes three steps (keyring.h): "stage" makes it accept the new
  * password, too, "commit" makes it dial with the new password, and "finish"
  * makes it give up the old one.
  *
@@ -39,34 +39,25 @@
 #include <stdint.h>
 
 #include "common/cause.h"
+#include "common/ctl.h"
 #include "weaved/parent/exchange/session.h"
 
-#define ROTATION_PROTOCOL_PEERS_MAX 1024
-#define ROTATION_PROTOCOL_WAIT 60000 /* longest wait for missing nodes, ms */
+#define ROTATION_PEERS_MAX 1024
+#define ROTATION_WAIT 60000 /* longest wait for missing nodes, ms */
 /* time between two tries to send a message, ms */
-#define ROTATION_PROTOCOL_RESEND 1000
+#define ROTATION_RESEND 1000
 /* maximum age of the nodes' answers when a rotation's next step begins, ms */
-#define ROTATION_PROTOCOL_FRESH 10000
+#define ROTATION_FRESH 10000
 /* how long a leader must be silent before a node accepts another one, ms */
-#define ROTATION_PROTOCOL_LEASE 45000
+#define ROTATION_LEASE 45000
 /* size of the buffer that ops->describe() fills with a peer's name, bytes */
-#define ROTATION_PROTOCOL_PEER 100
+#define ROTATION_NAME_MAX 100
 
-enum rotation_protocol_step {
-	ROTATE_MESH_BEFORE,
-	ROTATE_MESH_STAGED,
-	ROTATE_MESH_COMMITTED,
-	ROTATE_MESH_FINISHED,
-	/*
-	 * only returned by ops->step: the node does not use the new password
-	 * yet, so ask again
-	 */
-	ROTATE_MESH_CHANGING,
-	ROTATE_MESH_STEP_MAX
-};
+/* from ops->step(): the last step is not in effect yet, so ask again */
+#define ROTATION_CHANGING CTL_ROTATION_STEP_MAX
 
 /* Kind of a message's body. */
-enum rotation_protocol_kind {
+enum rotation_kind {
 	ROTATE_MESH_ASK = 1, /* the leader asks for the node's state */
 	/* command to stage the new password, which the message contains */
 	ROTATE_MESH_STAGE,
@@ -79,14 +70,14 @@ enum rotation_protocol_kind {
 	ROTATE_MESH_STATE,
 	/*
 	 * answer: the node refuses, and the field "step" says why, as an enum
-	 * rotation_protocol_refusal
+	 * rotation_refusal
 	 */
 	ROTATE_MESH_REFUSE,
 	ROTATE_MESH_LEAVE, /* the node leaves the mesh for good */
 	ROTATE_MESH_KIND_MAX
 };
 
-enum rotation_protocol_refusal {
+enum rotation_refusal {
 	ROTATE_MESH_LED = 1, /* the node follows another leader */
 	ROTATE_MESH_OTHER, /* the node is in another rotation */
 	/*
@@ -95,21 +86,13 @@ enum rotation_protocol_refusal {
 	 */
 	ROTATE_MESH_OLD,
 	/* the node's configuration forbids rotations by others */
-	ROTATE_MESH_DEAF,
+	ROTATE_MESH_DISABLED,
 	ROTATE_MESH_FAILED, /* the step failed; the node's log says why */
 	ROTATE_MESH_REFUSAL_MAX
 };
 
-enum rotation_protocol_goal {
-	ROTATE_MESH_TO_STAGE,
-	ROTATE_MESH_TO_COMMIT,
-	ROTATE_MESH_TO_FINISH,
-	ROTATE_MESH_TO_ABORT,
-	ROTATE_MESH_TO_ASK /* only ask all nodes for their state */
-};
-
 /* What a node keeps on disk. An id of zeros means that there is no rotation. */
-struct rotation_protocol_record {
+struct rotation_record {
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;
 	/* id of the last rotation that was finished */
@@ -119,121 +102,102 @@ struct rotation_protocol_record {
 };
 
 /* A node that the rotation has to reach. */
-struct rotation_protocol_peer {
+struct rotation_peer {
 	uint64_t name;
 	bool up; /* the node is a neighbour that speaks version 3 */
 };
 
 /*
  * Functions that the protocol calls to rotate the password of this host. A step
- * takes time: while it runs, ops->step returns ROTATE_MESH_CHANGING, and
+ * takes time: while it runs, ops->step returns ROTATION_CHANGING, and
  * afterwards the step that was reached.
  */
-struct rotation_protocol_ops {
+struct rotation_ops {
 	/*
 	 * Sends a message to a peer. The message is lost if the peer has no
 	 * session.
 	 */
 	void (*send)(void *arg, uint64_t peer, const struct session_body *body);
-	enum rotation_protocol_step (*step)(void *arg);
+	enum ctl_rotation_step (*step)(void *arg);
+	/* Returns the password to dial with (slot 0), or the second one. */
+	const uint8_t *(*password)(void *arg, size_t slot, size_t *len);
 	/*
-	 * Begin a step of the rotation. Return false if that is impossible; the
-	 * log then says why.
+	 * Begins a step; only CTL_ROTATE_STAGE has a password. Returns false if
+	 * that is impossible; the log then says why.
 	 */
-	bool (*stage)(void *arg, const uint8_t *password, size_t len);
-	bool (*commit)(void *arg);
-	bool (*finish)(void *arg);
-	bool (*abort)(void *arg); /* goes back by one step of the rotation */
-	/* In the step "committed", returns true if finish() can succeed. */
+	bool (*change)(void *arg, enum ctl_rotate_action action,
+	    const uint8_t *password, size_t len);
+	/* In the step "committed", returns true if finishing can succeed. */
 	bool (*may_finish)(void *arg);
-	/*
-	 * is_primary() returns true if this is the password to dial with,
-	 * is_new() if it is the new one that is staged.
-	 */
-	bool (*is_primary)(void *arg, const uint8_t *password, size_t len);
-	bool (*is_new)(void *arg, const uint8_t *password, size_t len);
-	/*
-	 * Copies the newest password that we have. Returns its length, or 0 if
-	 * it is too long to be sent.
-	 */
-	size_t (*new_password)(
-	    void *arg, uint8_t password[SESSION_PASSWORD_MAX]);
-	void (*keep)(void *arg, const struct rotation_protocol_record *record);
-	/*
-	 * Returns false if the password of the peer's session was revoked. Such
-	 * a peer learns our step if it asks, but does not become our leader.
-	 */
-	bool (*may_lead)(void *arg, uint64_t peer);
+	void (*keep)(void *arg, const struct rotation_record *record);
 	/* Writes a peer's name and nickname for the operator. */
-	void (*describe)(
-	    void *arg, uint64_t peer, char text[ROTATION_PROTOCOL_PEER]);
+	void (*describe)(uint64_t peer, char text[ROTATION_NAME_MAX]);
 	/*
-	 * The leader calls progress() when it has learned the step of a peer,
-	 * and ended() when it stops leading. After success, the cause in "why"
-	 * is CAUSE_NONE, and "step" says which step all nodes have taken.
+	 * The leader calls progress() when it has learned the step of a node,
+	 * and for each of them before it calls ended(). After success, "step"
+	 * says which step all nodes have taken.
 	 */
-	void (*progress)(
-	    void *arg, uint64_t peer, enum rotation_protocol_step step);
+	void (*progress)(const struct ctl_rotation_node *node);
 	void (*ended)(void *arg, const struct reason *why, const char *step);
 };
 
-struct rotation_protocol;
+struct rotation;
 
 /*
  * "record" must have the content that ops->keep() saved last, or be all zeros
  * if nothing was saved. Returns NULL if there is no memory.
  */
-struct rotation_protocol *rotation_protocol_new(uint64_t name,
-    const struct rotation_protocol_record *record,
-    const struct rotation_protocol_ops *ops, void *arg);
-/* Frees the structure and wipes the password in it. "mesh" can be NULL. */
-void rotation_protocol_free(struct rotation_protocol *mesh);
+struct rotation *rotation_new(uint64_t name,
+    const struct rotation_record *record, const struct rotation_ops *ops,
+    void *arg);
+/* Frees the structure and wipes the password in it. It can be NULL. */
+void rotation_free(struct rotation *rotation);
 /*
  * Call this with true before this node revokes the old password without a
  * command from a leader. If a leader then wants to abort the rotation, it is
  * told that this node has already finished it. Call this with false if the old
  * password was kept after all.
  */
-void rotation_protocol_finishing(
-    struct rotation_protocol *mesh, bool finishing);
+void rotation_finishing(struct rotation *rotation, bool finishing);
 /*
- * If deaf is true, as with "mesh-rotation: no", this node refuses all commands
- * and requests of other nodes.
+ * If disabled is true, as with "mesh-rotation: no", this node refuses all
+ * commands and requests of other nodes.
  */
-void rotation_protocol_set_deaf(struct rotation_protocol *mesh, bool deaf);
+void rotation_set_disabled(struct rotation *rotation, bool disabled);
 
 /*
- * Begins to lead all nodes to the goal; ops->ended() is called at the end. If
- * password is NULL, continues the current rotation. Otherwise begins a new one
- * with this password, which has 1 to SESSION_PASSWORD_MAX bytes. On failure,
- * returns false with the reason in "why".
+ * Begins to lead all nodes to the goal; ops->ended() is called at the end.
+ * CTL_ROTATE_STATUS only asks for their state. If password is NULL, continues
+ * the current rotation. Otherwise begins a new one with this password, which
+ * has 1 to SESSION_PASSWORD_MAX bytes. On failure, returns false and sets *why.
  */
-bool rotation_protocol_lead(struct rotation_protocol *mesh,
-    enum rotation_protocol_goal goal, const uint8_t *password, size_t len,
-    bool force, uint64_t now, struct reason *why);
-bool rotation_protocol_leading(const struct rotation_protocol *mesh);
+bool rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
+    const uint8_t *password, size_t len, bool force, uint64_t now,
+    struct reason *why);
+bool rotation_leading(const struct rotation *rotation);
 /*
- * Call this after rotation_protocol_lead() to delay the first step until the
- * next rotation_protocol_view().
+ * Call this after rotation_lead() to delay the first step until the
+ * next rotation_view().
  */
-void rotation_protocol_wait_view(struct rotation_protocol *mesh);
+void rotation_wait_view(struct rotation *rotation);
 /*
  * If this node leads a rotation, adds "peers" to the nodes that the rotation
  * has to reach, and notes which nodes are up.
  */
-void rotation_protocol_view(struct rotation_protocol *mesh,
-    const struct rotation_protocol_peer *peers, size_t count, uint64_t now);
+void rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
+    size_t count, uint64_t now);
 /*
  * Handles a message from the peer's parent process. The message may be
- * malformed or hostile.
+ * malformed or hostile. If the password of its session was "revoked", the peer
+ * can learn our step, but can neither lead us nor change anything.
  */
-void rotation_protocol_receive(struct rotation_protocol *mesh, uint64_t peer,
+void rotation_receive(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now);
 /*
  * Sends what is due. Returns the time of the next call, or UINT64_MAX if this
  * node does not lead.
  */
-uint64_t rotation_protocol_tick(struct rotation_protocol *mesh, uint64_t now);
-const char *rotation_protocol_step_text(enum rotation_protocol_step step);
+uint64_t rotation_tick(struct rotation *rotation, uint64_t now);
+const char *rotation_step_text(enum ctl_rotation_step step);
 
 #endif

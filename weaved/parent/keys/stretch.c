@@ -4,12 +4,10 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
-#include "weaved/parent/keys/kx3_server.h"
+#include "weaved/parent/keys/stretch.h"
+#include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/kdf.h"
 #include "weaved/parent/password/keyfile.h"
-#include "weaved/parent/exchange/kx3.h"
-#include "weaved/parent/keys/refusals.h"
-#include "weaved/parent/spawn.h"
 
 /*
  * The key stretched from a password, or an intermediate result while the key is
@@ -21,16 +19,12 @@ struct stretched {
 };
 
 static struct {
-	struct kx3 *kx3;
 	struct stretched stretched[PASSWORD_SLOTS];
 	/* the keys are still being computed, so log when they are ready */
 	bool worked;
 	void (*done)(void); /* called when the new passwords are in use */
 	struct event *slice;
-	const struct targets *targets;
 	struct keyfile *file;
-	char mesh[64];
-	struct refusals refusals;
 } hardened;
 
 static struct stretched stretch(
@@ -40,46 +34,29 @@ static bool work(uint32_t);
 static void take_results(void);
 static void run_slice(evutil_socket_t, short, void *);
 
-bool
-kx3_server_init(
-    uint64_t name, const struct conf *conf, const struct targets *targets)
-{
-	strlcpy(hardened.mesh, conf->mesh, sizeof(hardened.mesh));
-	hardened.targets = targets;
-	hardened.kx3 = kx3_new(name, conf->mesh);
-	return hardened.kx3 != NULL;
-}
-
 void
-kx3_server_free(void)
+stretch_free(void)
 {
 	if (hardened.slice != NULL)
 		event_free(hardened.slice);
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		stretched_free(&hardened.stretched[i]);
 	keyfile_free(hardened.file);
-	kx3_free(hardened.kx3);
 	memset(&hardened, 0, sizeof(hardened));
 }
 
 void
-kx3_server_keep(const char *control_socket, const uint8_t *secret)
+stretch_keep(const char *control_socket, const uint8_t *secret)
 {
 	hardened.file = keyfile_new(control_socket, secret);
 }
 
 void
-kx3_server_forget(void)
+stretch_forget(void)
 {
 	keyfile_remove(hardened.file);
 	keyfile_free(hardened.file);
 	hardened.file = NULL;
-}
-
-struct kx3 *
-kx3_server_kx3(void)
-{
-	return hardened.kx3;
 }
 
 /*
@@ -102,7 +79,7 @@ stretch(const struct password_slot *slot, const struct stretched *before)
 	input.password = (const uint8_t *)slot->password->bytes;
 	input.password_len = slot->password->len;
 	input.salt = salt;
-	input.salt_len = kx3_salt(hardened.mesh, salt, sizeof(salt));
+	input.salt_len = kx3_salt(parent.conf->mesh, salt, sizeof(salt));
 	if ((stretched.key.kdf = kdf_new(&input)) == NULL ||
 	    !keyfile_find(hardened.file, &input, &stretched.key))
 		fatalx("no memory for the password");
@@ -117,7 +94,7 @@ stretched_free(struct stretched *stretched)
 }
 
 void
-kx3_server_set_passwords(struct event_base *base,
+stretch_passwords(
     const struct password_slot slots[PASSWORD_SLOTS], void (*done)(void))
 {
 	struct stretched before[PASSWORD_SLOTS];
@@ -130,14 +107,15 @@ kx3_server_set_passwords(struct event_base *base,
 		    before[i].key.kdf != hardened.stretched[1].key.kdf)
 			stretched_free(&before[i]);
 	hardened.done = done;
-	if (base == NULL) {
+	if (parent.base == NULL) {
 		while (!work(UINT32_MAX))
 			;
 		take_results();
 		return;
 	}
 	if (hardened.slice == NULL &&
-	    (hardened.slice = evtimer_new(base, run_slice, NULL)) == NULL)
+	    (hardened.slice = evtimer_new(parent.base, run_slice, NULL)) ==
+		NULL)
 		fatalx("out of memory");
 	event_after(hardened.slice, 0);
 }
@@ -163,19 +141,16 @@ take_results(void)
 {
 	struct keyfile_entry keys[PASSWORD_SLOTS];
 	const uint8_t *prs[PASSWORD_SLOTS];
-	void (*done)(void) = hardened.done;
 
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++) {
 		keys[i] = hardened.stretched[i].key;
 		prs[i] = keys[i].kdf == NULL ? NULL : kdf_result(keys[i].kdf);
 	}
 	keyfile_save(hardened.file, keys);
-	kx3_set_slots(hardened.kx3, prs[0], prs[1]);
-	kx3_set_serials(hardened.kx3, hardened.stretched[0].serial,
+	kx3_set_slots(parent.kx3, prs[0], prs[1]);
+	kx3_set_serials(parent.kx3, hardened.stretched[0].serial,
 	    hardened.stretched[1].serial);
-	hardened.done = NULL;
-	if (done != NULL)
-		done();
+	hardened.done();
 }
 
 static void
@@ -191,46 +166,4 @@ run_slice(evutil_socket_t fd, short what, void *arg)
 			 "connections use that key");
 	hardened.worked = false;
 	take_results();
-}
-
-void
-kx3_server_report(void)
-{
-	refusals_report(&hardened.refusals, kx3_throttled(hardened.kx3));
-}
-
-void
-kx3_server_handle_start(void *arg, struct imsg *imsg)
-{
-	struct imsg_kx3_started started;
-	const struct imsg_kx3_start *start = imsg->data;
-
-	kx3_start(hardened.kx3, start,
-	    targets_gave(hardened.targets, start->addr), proc_now(), &started);
-	spawn_send(arg, IMSG_KX3_STARTED, 0, -1, &started, sizeof(started));
-	kx3_server_report();
-}
-
-void
-kx3_server_handle_finish(void *arg, struct imsg *imsg)
-{
-	struct imsg_kx3_finished finished;
-	const struct imsg_kx3_finish *finish = imsg->data;
-
-	if (finish->len > sizeof(finish->frame)) {
-		spawn_distrust(arg);
-		return;
-	}
-	kx3_finish(hardened.kx3, finish, proc_now(), &finished);
-	spawn_send(arg, IMSG_KX3_FINISHED, 0, -1, &finished, sizeof(finished));
-	sodium_memzero(&finished, sizeof(finished));
-	kx3_server_report();
-}
-
-void
-kx3_server_handle_cancel(void *arg, struct imsg *imsg)
-{
-	const struct imsg_kx3_cancel *message = imsg->data;
-
-	kx3_cancel(hardened.kx3, message->handle);
 }

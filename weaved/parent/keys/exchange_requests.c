@@ -1,0 +1,236 @@
+/*
+ * Answers the engine's requests for key exchanges of both protocol versions,
+ * and follows the sessions of version 3.
+ */
+#include <sodium.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+
+static void report_refusals(void);
+static void renewed(const struct session *);
+
+/* Logs now and then how many key exchanges were refused as too many. */
+static void
+report_refusals(void)
+{
+	static struct log_limit limit;
+	static uint64_t logged;
+	uint64_t count = kx2_throttled(parent.kx2) + kx3_throttled(parent.kx3);
+	uint32_t suppressed;
+
+	if (count == logged || !log_limit_pass(&limit, proc_now(), &suppressed))
+		return;
+	log_warn(
+	    "other hosts begin too many key exchanges that fail or are never "
+	    "finished; this host refused %llu",
+	    (unsigned long long)(count - logged));
+	logged = count;
+}
+
+bool
+parent_start_exchanges(void)
+{
+	if ((parent.kx2 = kx2_new()) == NULL ||
+	    (parent.kx3 = kx3_new(parent.name, parent.conf->mesh)) == NULL)
+		return false;
+	parent.sessions = kx3_sessions(parent.kx3);
+	return true;
+}
+
+void
+parent_handle_kx2_start(void *arg, struct imsg *imsg)
+{
+	struct imsg_kx2_started answer = {0};
+	const struct imsg_kx2_start *message = imsg->data;
+	struct kx_remote remote = {0};
+
+	remote.addr = message->addr;
+	remote.outbound = message->outbound != 0;
+	remote.known = targets_gave(&parent.targets, message->addr);
+	answer.conn = message->conn;
+	answer.refusal = kx2_start(
+	    parent.kx2, proc_now(), &remote, &answer.handle, answer.key);
+	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_STARTED, 0, -1, &answer,
+	    sizeof(answer));
+	report_refusals();
+}
+
+void
+parent_handle_kx2_finish(void *arg, struct imsg *imsg)
+{
+	struct imsg_kx2_finished answer = {0};
+	const struct imsg_kx2_finish *message = imsg->data;
+	struct kx2_peer peer = {0};
+
+	if (message->frame_len > sizeof(message->frame)) {
+		spawn_distrust(arg);
+		return;
+	}
+	peer.key = message->key;
+	peer.outbound = message->outbound;
+	peer.frame = message->has_frame ? message->frame : NULL;
+	peer.frame_len = message->frame_len;
+	answer.conn = message->conn;
+	answer.refusal = kx2_finish(parent.kx2, proc_now(), message->handle,
+	    &peer, answer.key, &answer.serial);
+	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
+		passwords_accepted(answer.serial);
+	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_FINISHED, 0, -1, &answer,
+	    sizeof(answer));
+	sodium_memzero(&answer, sizeof(answer));
+	report_refusals();
+}
+
+void
+parent_handle_kx2_cancel(void *arg, struct imsg *imsg)
+{
+	const struct imsg_kx2_cancel *message = imsg->data;
+
+	kx2_cancel(parent.kx2, message->handle);
+}
+
+void
+parent_handle_kx3_start(void *arg, struct imsg *imsg)
+{
+	struct imsg_kx3_started started;
+	const struct imsg_kx3_start *start = imsg->data;
+
+	kx3_start(parent.kx3, start, targets_gave(&parent.targets, start->addr),
+	    proc_now(), &started);
+	spawn_send(arg, IMSG_KX3_STARTED, 0, -1, &started, sizeof(started));
+	report_refusals();
+}
+
+void
+parent_handle_kx3_finish(void *arg, struct imsg *imsg)
+{
+	struct imsg_kx3_finished finished;
+	const struct imsg_kx3_finish *finish = imsg->data;
+
+	if (finish->len > sizeof(finish->frame)) {
+		spawn_distrust(arg);
+		return;
+	}
+	kx3_finish(parent.kx3, finish, proc_now(), &finished);
+	spawn_send(arg, IMSG_KX3_FINISHED, 0, -1, &finished, sizeof(finished));
+	sodium_memzero(&finished, sizeof(finished));
+	report_refusals();
+}
+
+void
+parent_handle_kx3_cancel(void *arg, struct imsg *imsg)
+{
+	const struct imsg_kx3_cancel *message = imsg->data;
+
+	kx3_cancel(parent.kx3, message->handle);
+}
+
+/*
+ * Handles the message that a session's connection is in use. Marks an earlier
+ * session of the same peer as no longer up, because the engine keeps only one
+ * connection to each peer and will end the other one.
+ */
+void
+parent_handle_session_up(void *arg, struct imsg *imsg)
+{
+	struct session *session, *former;
+	const struct imsg_session *message = imsg->data;
+
+	session = sessions_find(parent.sessions, message->session);
+	if (session == NULL)
+		return;
+	former = sessions_of_peer(parent.sessions, session->peer);
+	if (former != NULL)
+		former->up = false;
+	session->up = true;
+	rotation_driver_meet(session);
+}
+
+void
+parent_handle_session_end(void *arg, struct imsg *imsg)
+{
+	const struct imsg_session *message = imsg->data;
+	struct session *session;
+	bool up;
+
+	session = sessions_find(parent.sessions, message->session);
+	if (session == NULL)
+		return;
+	up = session->up;
+	session->up = false;
+	if (up)
+		rotation_driver_meet(session);
+	session_end(session);
+}
+
+void
+parent_handle_reauth_start(void *arg, struct imsg *imsg)
+{
+	struct imsg_reauth_started started;
+
+	kx3_reauth_start(parent.kx3, imsg->data, proc_now(), &started);
+	spawn_send(arg, IMSG_REAUTH_STARTED, 0, -1, &started, sizeof(started));
+	report_refusals();
+}
+
+/* After a re-authentication the peer may use another password. */
+static void
+renewed(const struct session *session)
+{
+	if (session == NULL || !session->up)
+		return;
+	rotation_driver_meet(session);
+	parent_renew_esp(session);
+}
+
+void
+parent_handle_reauth_finish(void *arg, struct imsg *imsg)
+{
+	const struct session *session;
+	struct imsg_reauth_finished finished;
+	const struct imsg_kx3_finish *finish = imsg->data;
+
+	if (finish->len > sizeof(finish->frame)) {
+		spawn_distrust(arg);
+		return;
+	}
+	session = kx3_reauth_finish(parent.kx3, finish, proc_now(), &finished);
+	spawn_send(
+	    arg, IMSG_REAUTH_FINISHED, 0, -1, &finished, sizeof(finished));
+	sodium_memzero(&finished, sizeof(finished));
+	renewed(session);
+	report_refusals();
+}
+
+void
+parent_handle_reauth_verdict(void *arg, struct imsg *imsg)
+{
+	renewed(kx3_reauth_verdict(parent.kx3, imsg->data, proc_now()));
+}
+
+/*
+ * Drops messages that cannot be decrypted, because the engine may have forged
+ * them.
+ */
+void
+parent_handle_message(void *arg, struct imsg *imsg)
+{
+	const struct imsg_parent_message *message = imsg->data;
+	struct session_body body;
+	struct session *session;
+
+	if (message->len > sizeof(message->bytes)) {
+		spawn_distrust(arg);
+		return;
+	}
+	session = sessions_find(parent.sessions, message->session);
+	if (session == NULL || !session->up ||
+	    !session_may_speak(session, proc_now()) ||
+	    !session_open(session, message->bytes, message->len, &body))
+		return;
+	rotation_driver_receive(session, &body);
+	sodium_memzero(&body, sizeof(body));
+}

@@ -1,0 +1,253 @@
+#include <string.h>
+#include <time.h>
+
+#include "common/encode.h"
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/parent/keys/members.h"
+#include "weaved/parent/parent_internal.h"
+
+/* a rotation must reach all peers connected in the last REMEMBERED seconds */
+#define REMEMBERED 86400
+/*
+ * delay before a changed list of peers is saved, ms; often several peers
+ * connect at once, and one save is enough for all of them
+ */
+#define KEEP_SOON 10000
+/*
+ * time between saves of the list of peers while no peer comes or goes, ms; each
+ * save updates the times when the peers were last connected
+ */
+#define KEEP_EVERY 3600000
+
+/*
+ * A peer that we know because the engine reported it, because we had a session
+ * with it, or because an earlier run of the daemon saved it.
+ */
+struct known {
+	uint64_t name;
+	/* when the session with the peer last came up or ended, or 0 */
+	time_t met;
+	bool up; /* the peer is a neighbour now */
+	/*
+	 * the peer has said that it leaves the mesh for good; reset when the
+	 * engine's list no longer has it, because it may come back
+	 */
+	bool left;
+	/* the peer is in the engine's list, and is no router of Weave Net */
+	bool listed;
+	/* the peer is in the engine's list, and is a router of Weave Net */
+	bool weave;
+	bool fresh; /* the peer is in the list that the engine is sending */
+	char nickname[IMSG_NICKNAME_MAX]; /* as sent by the peer, unchecked */
+};
+
+static struct {
+	struct known known[ROTATION_PEERS_MAX];
+	size_t nknown;
+	struct event *keep; /* timer for saving the list */
+	bool keep_soon; /* the timer is set to KEEP_SOON, not to KEEP_EVERY */
+} members;
+
+static bool known_matters_less(const struct known *, const struct known *);
+static struct known *known_find(uint64_t);
+static bool is_remembered(const struct known *, time_t);
+static void keep_known(bool);
+static void on_keep(evutil_socket_t, short, void *);
+
+void
+members_start(void)
+{
+	struct state_member saved[ROTATION_PEERS_MAX];
+	size_t n = state_load_members(parent.state, saved);
+
+	for (size_t i = 0; i < n; i++)
+		known_find(saved[i].name)->met = saved[i].met;
+	if ((members.keep = evtimer_new(parent.base, on_keep, NULL)) == NULL)
+		fatalx("out of memory");
+}
+
+void
+members_free(void)
+{
+	if (members.keep != NULL)
+		event_free(members.keep);
+	memset(&members, 0, sizeof(members));
+}
+
+/*
+ * Returns true if peer "a" should be forgotten before peer "b" when there are
+ * too many. A new rotation does not include a forgotten peer, which may then be
+ * left with the old password.
+ */
+static bool
+known_matters_less(const struct known *a, const struct known *b)
+{
+	if (a->up != b->up)
+		return b->up;
+	if (a->listed != b->listed)
+		return b->listed;
+	return a->met < b->met;
+}
+
+static struct known *
+known_find(uint64_t name)
+{
+	struct known *least = &members.known[0], *known;
+
+	for (size_t i = 0; i < members.nknown; i++) {
+		known = &members.known[i];
+		if (known->name == name)
+			return known;
+		if (known_matters_less(known, least))
+			least = known;
+	}
+	if (members.nknown < ROTATION_PEERS_MAX)
+		least = &members.known[members.nknown++];
+	*least = (struct known){.name = name};
+	return least;
+}
+
+static bool
+is_remembered(const struct known *known, time_t now)
+{
+	return known->met != 0 && now - known->met < REMEMBERED;
+}
+
+/*
+ * Saves which peers were connected recently, and when each of them was last
+ * connected. If "settled" is true, we trust this host's clock. Then a time that
+ * lies in the future must be wrong, and the present time replaces it.
+ */
+static void
+keep_known(bool settled)
+{
+	struct state_member saved[ROTATION_PEERS_MAX];
+	time_t now = time(NULL);
+	size_t n = 0;
+
+	for (size_t i = 0; i < members.nknown; i++) {
+		struct known *known = &members.known[i];
+
+		if (known->up || (settled && known->met > now))
+			known->met = now;
+		if (is_remembered(known, now))
+			saved[n++] =
+			    (struct state_member){known->name, known->met};
+	}
+	if (state_save_members(parent.state, saved, n) == -1)
+		log_warn_errno("cannot save the list of the mesh's peers");
+}
+
+static void
+on_keep(evutil_socket_t fd, short what, void *arg)
+{
+	keep_known(!members.keep_soon);
+	members.keep_soon = false;
+	event_after(members.keep, KEEP_EVERY);
+}
+
+void
+members_handle_part(void *arg, struct imsg *imsg)
+{
+	struct imsg_peers *message = imsg->data;
+	struct known *known;
+
+	if (message->n > IMSG_PEERS_MAX) {
+		spawn_distrust(arg);
+		return;
+	}
+	for (size_t i = 0; i < message->n; i++) {
+		if (message->peers[i].name == parent.name)
+			continue;
+		message->peers[i].nickname[IMSG_NICKNAME_MAX - 1] = '\0';
+		known = known_find(message->peers[i].name);
+		known->fresh = true;
+		/*
+		 * Weave routers take no part in rotations, because they cannot
+		 * change their password without a restart.
+		 */
+		known->listed = message->peers[i].version != 2 && !known->left;
+		known->weave = message->peers[i].version == 2;
+		strlcpy(known->nickname, message->peers[i].nickname,
+		    sizeof(known->nickname));
+	}
+}
+
+void
+members_end_list(void)
+{
+	for (size_t i = 0; i < members.nknown; i++) {
+		struct known *known = &members.known[i];
+
+		if (!known->fresh)
+			known->listed = known->weave = known->left = false;
+		known->fresh = false;
+	}
+}
+
+void
+members_engine_gone(void)
+{
+	for (size_t i = 0; i < members.nknown; i++) {
+		struct known *known = &members.known[i];
+
+		known->up = known->listed = known->weave = known->fresh = false;
+	}
+}
+
+void
+members_meet(uint64_t name, bool up)
+{
+	struct known *known = known_find(name);
+
+	known->up = up;
+	known->left &= !up;
+	known->met = known->left ? 0 : time(NULL);
+	if (!members.keep_soon)
+		event_after(members.keep, KEEP_SOON);
+	members.keep_soon = true;
+}
+
+void
+members_left(uint64_t name)
+{
+	struct known *known = known_find(name);
+
+	known->left = true;
+	known->listed = false;
+}
+
+size_t
+members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave)
+{
+	time_t now = time(NULL);
+	size_t n = 0;
+
+	for (size_t i = 0; i < members.nknown; i++) {
+		const struct known *known = &members.known[i];
+
+		if (known->up || known->listed || (weave && known->weave) ||
+		    is_remembered(known, now))
+			peers[n++] =
+			    (struct rotation_peer){known->name, known->up};
+	}
+	return n;
+}
+
+void
+members_describe(uint64_t peer, char text[ROTATION_NAME_MAX])
+{
+	char name[PEERNAME_STRLEN], nickname[ROTATION_NAME_MAX / 2];
+
+	strlcpy(text, peername_format(peer, name), ROTATION_NAME_MAX);
+	for (size_t i = 0; i < members.nknown; i++) {
+		const struct known *known = &members.known[i];
+
+		if (known->name != peer || known->nickname[0] == '\0')
+			continue;
+		encode_text(nickname, sizeof(nickname), known->nickname,
+		    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
+		snprintf(text, ROTATION_NAME_MAX, "%s(%s)", name, nickname);
+	}
+}

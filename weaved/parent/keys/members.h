@@ -1,0 +1,26 @@
+/*
+ * The peers that a rotation must reach: those in the mesh, and those that were
+ * connected in the last 24 hours, also before a restart of the daemon.
+ */
+#ifndef PARENT_KEYS_MEMBERS_H
+#define PARENT_KEYS_MEMBERS_H
+
+#include "weaved/dispatch.h"
+#include "weaved/parent/rotation/rotation.h"
+
+void members_start(void);
+void members_free(void);
+/* The engine sends its list of peers in parts. */
+dispatch_handler members_handle_part;
+void members_end_list(void);
+void members_engine_gone(void);
+/* Notes that a session with the peer is up, or has ended. */
+void members_meet(uint64_t name, bool up);
+/* Notes that the peer has said that it leaves the mesh for good. */
+void members_left(uint64_t name);
+/* Lists the members, with Weave Net's routers if "weave" is true. */
+size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);
+/* Writes a peer's name and nickname for the operator. */
+void members_describe(uint64_t peer, char text[ROTATION_NAME_MAX]);
+
+#endif
