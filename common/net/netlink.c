@@ -1,4 +1,3 @@
-#include <sys/endian.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -8,7 +7,6 @@
 #include <linux/ip.h>
 #include <linux/if_link.h>
 #include <linux/net_namespace.h>
-#include <linux/neighbour.h>
 #include <linux/rtnetlink.h>
 #include <linux/veth.h>
 #include <netlink/attr.h>
@@ -20,7 +18,7 @@
 #include <unistd.h>
 
 #include "common/array.h"
-#include "common/net/netlink.h"
+#include "common/net/netlink_message.h"
 
 /* Definitions that older C library headers lack. */
 #ifndef NETLINK_GET_STRICT_CHK
@@ -32,8 +30,6 @@
 
 #define DUMP_TRIES 64 /* attempts to dump a list that keeps changing */
 #define DUMP_MAX ((size_t)64 << 20) /* maximum length of a dump, bytes */
-
-typedef void (*netlink_parse)(struct nlmsghdr *, void *);
 
 struct netlink {
 	struct nl_sock *sock;
@@ -56,15 +52,13 @@ struct held {
 /* Which entries of a dump are wanted, and the function to call for each. */
 struct list {
 	/*
-	 * index of the link whose addresses or neighbours are wanted; the
-	 * kernel may list those of other links, too
+	 * index of the link whose addresses are wanted; the kernel may list
+	 * those of other links, too
 	 */
 	int index;
 	union {
 		void (*link)(void *, const struct netlink_link *);
 		void (*address)(void *, const struct ipnet *);
-		void (*neighbour)(void *, uint32_t, const uint8_t[6]);
-		void (*learnt)(void *, const uint8_t[6], int);
 		void (*route)(void *, const struct netlink_route *);
 	} found;
 	void *arg;
@@ -76,12 +70,9 @@ static int handle_interrupted(struct nl_msg *, void *);
 static int handle_valid(struct nl_msg *, void *);
 static int handle_done(struct nl_msg *, void *);
 static int handle_error(struct sockaddr_nl *, struct nlmsgerr *, void *);
-static struct nl_msg *message(int, int, const void *, size_t);
-static int request(struct netlink *, struct nl_msg *, netlink_parse, void *);
 static void hold(struct nlmsghdr *, void *);
 static int request_whole(
     struct netlink *, struct nl_msg *, netlink_parse, void *, struct held *);
-static int dump(struct netlink *, struct nl_msg *, netlink_parse, void *);
 static void copy_string(char *, size_t, const struct nlattr *);
 static void parse_linkinfo(struct nlattr *, struct netlink_link *);
 static void parse_link(struct nlmsghdr *, void *);
@@ -94,10 +85,6 @@ static void parse_nsid(struct nlmsghdr *, void *);
 static bool put_ipnet(struct nl_msg *, int, const struct ipnet *);
 static int change_address(
     struct netlink *, int, int, int, const struct ipnet *);
-static struct nl_msg *link_message(int, uint8_t, int);
-
-#define MESSAGE(type, flags, head) \
-	message((type), (flags), &(head), sizeof(head))
 
 int
 netlink_enter(int ns)
@@ -281,8 +268,8 @@ handle_error(struct sockaddr_nl *from, struct nlmsgerr *error, void *arg)
 	return NL_STOP;
 }
 
-static struct nl_msg *
-message(int type, int flags, const void *head, size_t len)
+struct nl_msg *
+netlink_message(int type, int flags, const void *head, size_t len)
 {
 	struct nl_msg *msg = nlmsg_alloc_simple(type, NLM_F_REQUEST | flags);
 
@@ -295,13 +282,8 @@ message(int type, int flags, const void *head, size_t len)
 	return msg;
 }
 
-/*
- * Sends a request and waits until the kernel has answered it. Asks the kernel
- * to acknowledge each request, so that there always is an answer. Frees msg. If
- * msg is NULL, because there was no memory for it, fails with ENOMEM.
- */
-static int
-request(
+int
+netlink_ask(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
 	int error = 0;
@@ -332,7 +314,7 @@ request(
 int
 netlink_request(struct netlink *netlink, struct nl_msg *msg)
 {
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 static void
@@ -367,7 +349,7 @@ request_whole(struct netlink *netlink, struct nl_msg *msg, netlink_parse parse,
 			held->len = 0;
 		if (msg != NULL)
 			nlmsg_get(msg);
-		result = request(netlink, msg, parse, arg);
+		result = netlink_ask(netlink, msg, parse, arg);
 		if (result == -1 || !netlink->interrupted)
 			break;
 		errno = EAGAIN;
@@ -377,8 +359,8 @@ request_whole(struct netlink *netlink, struct nl_msg *msg, netlink_parse parse,
 	return result;
 }
 
-static int
-dump(
+int
+netlink_dump(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
 	struct held held = {0};
@@ -473,7 +455,7 @@ request_link(
     struct netlink *netlink, struct nl_msg *msg, struct netlink_link *link)
 {
 	link->index = 0;
-	if (request(netlink, msg, parse_link, link) == -1)
+	if (netlink_ask(netlink, msg, parse_link, link) == -1)
 		return -1;
 	if (link->index != 0)
 		return 0;
@@ -486,7 +468,7 @@ netlink_get_link(
     struct netlink *netlink, const char *name, struct netlink_link *link)
 {
 	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg = MESSAGE(RTM_GETLINK, 0, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETLINK, 0, head);
 
 	if (msg != NULL)
 		nla_put_string(msg, IFLA_IFNAME, name);
@@ -497,7 +479,8 @@ int
 netlink_get_link_of(
     struct netlink *netlink, int nsid, int index, struct netlink_link *link)
 {
-	struct nl_msg *msg = link_message(RTM_GETLINK, AF_UNSPEC, index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_GETLINK, AF_UNSPEC, index);
 
 	if (msg != NULL && nsid != NETLINK_NSID_NONE)
 		nla_put_s32(msg, IFLA_TARGET_NETNSID, nsid);
@@ -521,12 +504,12 @@ int
 netlink_get_nsid(struct netlink *netlink, int ns, int *nsid)
 {
 	const struct rtgenmsg head = {.rtgen_family = AF_UNSPEC};
-	struct nl_msg *msg = MESSAGE(RTM_GETNSID, 0, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNSID, 0, head);
 
 	*nsid = NETLINK_NSID_NONE;
 	if (msg != NULL)
 		nla_put_u32(msg, NETNSA_FD, (uint32_t)ns);
-	return request(netlink, msg, parse_nsid, nsid);
+	return netlink_ask(netlink, msg, parse_nsid, nsid);
 }
 
 int
@@ -536,8 +519,9 @@ netlink_list_links(struct netlink *netlink,
 	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
 	struct list list = {.found.link = found, .arg = arg};
 
-	return dump(netlink, MESSAGE(RTM_GETLINK, NLM_F_DUMP, head),
-	    parse_listed_link, &list);
+	return netlink_dump(netlink,
+	    NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, head), parse_listed_link,
+	    &list);
 }
 
 int
@@ -546,7 +530,7 @@ netlink_make_bridge(
 {
 	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
 	struct nl_msg *msg =
-	    MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
 	struct nlattr *info;
 
 	if (msg != NULL && nla_put_string(msg, IFLA_IFNAME, name) == 0 &&
@@ -555,7 +539,7 @@ netlink_make_bridge(
 		nla_put_string(msg, IFLA_INFO_KIND, "bridge");
 		nla_nest_end(msg, info);
 	}
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 int
@@ -563,7 +547,7 @@ netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
 {
 	struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
 	struct nl_msg *msg =
-	    MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
 	struct nlattr *info, *data, *peer;
 
 	if (msg == NULL || nla_put_string(msg, IFLA_IFNAME, veth->name) != 0 ||
@@ -585,36 +569,38 @@ netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
 	nla_nest_end(msg, peer);
 	nla_nest_end(msg, data);
 	nla_nest_end(msg, info);
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
-static struct nl_msg *
-link_message(int type, uint8_t family, int index)
+struct nl_msg *
+netlink_link_message(int type, uint8_t family, int index)
 {
 	const struct ifinfomsg head = {
 	    .ifi_family = family, .ifi_index = index};
 
-	return MESSAGE(type, 0, head);
+	return NETLINK_MESSAGE(type, 0, head);
 }
 
 int
 netlink_set_port(
     struct netlink *netlink, int index, int master, const char *alias)
 {
-	struct nl_msg *msg = link_message(RTM_NEWLINK, AF_UNSPEC, index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
 	if (msg != NULL) {
 		if (alias != NULL)
 			nla_put_string(msg, IFLA_IFALIAS, alias);
 		nla_put_u32(msg, IFLA_MASTER, (uint32_t)master);
 	}
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 int
 netlink_set_hairpin(struct netlink *netlink, int index, bool on)
 {
-	struct nl_msg *msg = link_message(RTM_SETLINK, AF_BRIDGE, index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_SETLINK, AF_BRIDGE, index);
 	struct nlattr *port;
 
 	if (msg != NULL &&
@@ -623,7 +609,7 @@ netlink_set_hairpin(struct netlink *netlink, int index, bool on)
 		nla_put_u8(msg, IFLA_BRPORT_MODE, on);
 		nla_nest_end(msg, port);
 	}
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 int
@@ -634,33 +620,37 @@ netlink_set_up(struct netlink *netlink, int index)
 	    .ifi_flags = IFF_UP,
 	    .ifi_change = IFF_UP};
 
-	return request(netlink, MESSAGE(RTM_NEWLINK, 0, head), NULL, NULL);
+	return netlink_ask(
+	    netlink, NETLINK_MESSAGE(RTM_NEWLINK, 0, head), NULL, NULL);
 }
 
 int
 netlink_set_mtu(struct netlink *netlink, int index, uint32_t mtu)
 {
-	struct nl_msg *msg = link_message(RTM_NEWLINK, AF_UNSPEC, index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
 	if (msg != NULL)
 		nla_put_u32(msg, IFLA_MTU, mtu);
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 int
 netlink_set_mac(struct netlink *netlink, int index, const uint8_t mac[6])
 {
-	struct nl_msg *msg = link_message(RTM_NEWLINK, AF_UNSPEC, index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
 	if (msg != NULL)
 		nla_put(msg, IFLA_ADDRESS, 6, mac);
-	return request(netlink, msg, NULL, NULL);
+	return netlink_ask(netlink, msg, NULL, NULL);
 }
 
 int
 netlink_announce(struct netlink *netlink, const struct netlink_link *link)
 {
-	struct nl_msg *msg = link_message(RTM_NEWLINK, AF_UNSPEC, link->index);
+	struct nl_msg *msg =
+	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, link->index);
 	struct nlattr *families, *family, *conf;
 
 	if (msg != NULL &&
@@ -672,7 +662,7 @@ netlink_announce(struct netlink *netlink, const struct netlink_link *link)
 		nla_nest_end(msg, family);
 		nla_nest_end(msg, families);
 	}
-	if (request(netlink, msg, NULL, NULL) == -1)
+	if (netlink_ask(netlink, msg, NULL, NULL) == -1)
 		return -1;
 	return netlink_set_mac(netlink, link->index, link->mac);
 }
@@ -680,8 +670,8 @@ netlink_announce(struct netlink *netlink, const struct netlink_link *link)
 int
 netlink_delete_link(struct netlink *netlink, int index)
 {
-	return request(
-	    netlink, link_message(RTM_DELLINK, AF_UNSPEC, index), NULL, NULL);
+	return netlink_ask(netlink,
+	    netlink_link_message(RTM_DELLINK, AF_UNSPEC, index), NULL, NULL);
 }
 
 static bool
@@ -698,7 +688,7 @@ change_address(struct netlink *netlink, int type, int flags, int index,
 	    .ifa_prefixlen = address->len,
 	    .ifa_index = (unsigned)index,
 	    .ifa_flags = address->family == AF_INET6 ? IFA_F_NODAD : 0};
-	struct nl_msg *msg = MESSAGE(type, flags, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(type, flags, head);
 	struct ipnet broadcast = *address;
 	bool ok = msg != NULL && put_ipnet(msg, IFA_LOCAL, address) &&
 	    put_ipnet(msg, IFA_ADDRESS, address);
@@ -711,7 +701,7 @@ change_address(struct netlink *netlink, int type, int flags, int index,
 		ok = put_ipnet(msg, IFA_BROADCAST, &broadcast);
 	}
 	if (ok)
-		return request(netlink, msg, NULL, NULL);
+		return netlink_ask(netlink, msg, NULL, NULL);
 	nlmsg_free(msg);
 	errno = ENOMEM;
 	return -1;
@@ -761,75 +751,11 @@ netlink_list_addresses(struct netlink *netlink, int nsid, int index,
 	const struct ifaddrmsg head = {
 	    .ifa_family = AF_UNSPEC, .ifa_index = (unsigned)index};
 	struct list list = {index, {.address = found}, arg};
-	struct nl_msg *msg = MESSAGE(RTM_GETADDR, NLM_F_DUMP, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head);
 
 	if (msg != NULL && nsid != NETLINK_NSID_NONE)
 		nla_put_s32(msg, IFA_TARGET_NETNSID, nsid);
-	return dump(netlink, msg, parse_address, &list);
-}
-
-static void
-parse_neighbour(struct nlmsghdr *hdr, void *arg)
-{
-	const struct list *list = arg;
-	const struct ndmsg *head = nlmsg_data(hdr);
-	struct nlattr *in[NDA_MAX + 1];
-
-	if (hdr->nlmsg_type != RTM_NEWNEIGH ||
-	    nlmsg_parse(hdr, sizeof(*head), in, NDA_MAX, NULL) != 0 ||
-	    head->ndm_family != AF_INET || head->ndm_ifindex != list->index ||
-	    (head->ndm_state & (NUD_INCOMPLETE | NUD_FAILED | NUD_NOARP)) != 0)
-		return;
-	if (in[NDA_DST] != NULL && nla_len(in[NDA_DST]) == 4 &&
-	    in[NDA_LLADDR] != NULL && nla_len(in[NDA_LLADDR]) == 6)
-		list->found.neighbour(list->arg, be32dec(nla_data(in[NDA_DST])),
-		    nla_data(in[NDA_LLADDR]));
-}
-
-int
-netlink_list_neighbours(struct netlink *netlink, int index,
-    void (*found)(void *, uint32_t, const uint8_t[6]), void *arg)
-{
-	const struct ndmsg head = {.ndm_family = AF_INET};
-	struct list list = {index, {.neighbour = found}, arg};
-	struct nl_msg *msg = MESSAGE(RTM_GETNEIGH, NLM_F_DUMP, head);
-
-	if (msg != NULL)
-		nla_put_u32(msg, NDA_IFINDEX, (uint32_t)index);
-	return dump(netlink, msg, parse_neighbour, &list);
-}
-
-/*
- * Reports an entry of the bridge's MAC table, unless the entry is permanent:
- * permanent entries are the ports' own MACs, which the bridge has not learnt.
- */
-static void
-parse_learnt(struct nlmsghdr *hdr, void *arg)
-{
-	const struct list *list = arg;
-	const struct ndmsg *head = nlmsg_data(hdr);
-	struct nlattr *in[NDA_MAX + 1];
-
-	if (hdr->nlmsg_type == RTM_NEWNEIGH &&
-	    nlmsg_parse(hdr, sizeof(*head), in, NDA_MAX, NULL) == 0 &&
-	    head->ndm_family == AF_BRIDGE &&
-	    (head->ndm_state & NUD_PERMANENT) == 0 && in[NDA_LLADDR] != NULL &&
-	    nla_len(in[NDA_LLADDR]) == 6)
-		list->found.learnt(
-		    list->arg, nla_data(in[NDA_LLADDR]), head->ndm_ifindex);
-}
-
-int
-netlink_list_learnt(struct netlink *netlink, int bridge,
-    void (*found)(void *, const uint8_t[6], int), void *arg)
-{
-	const struct ndmsg head = {.ndm_family = AF_BRIDGE};
-	struct list list = {.found.learnt = found, .arg = arg};
-	struct nl_msg *msg = MESSAGE(RTM_GETNEIGH, NLM_F_DUMP, head);
-
-	if (msg != NULL)
-		nla_put_u32(msg, NDA_MASTER, (uint32_t)bridge);
-	return dump(netlink, msg, parse_learnt, &list);
+	return netlink_dump(netlink, msg, parse_address, &list);
 }
 
 int
@@ -845,7 +771,7 @@ netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
 						      : RT_SCOPE_LINK),
 	    .rtm_type = RTN_UNICAST};
 	struct nl_msg *msg =
-	    MESSAGE(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, head);
+	    NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, head);
 	struct nlattr *metrics;
 	bool ok = msg != NULL &&
 	    (route->dst.len == 0 || put_ipnet(msg, RTA_DST, &route->dst)) &&
@@ -869,7 +795,7 @@ netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
 		errno = ENOMEM;
 		return -1;
 	}
-	if (request(netlink, msg, NULL, NULL) == 0 || errno == EEXIST)
+	if (netlink_ask(netlink, msg, NULL, NULL) == 0 || errno == EEXIST)
 		return 0;
 	return -1;
 }
@@ -913,6 +839,7 @@ netlink_list_routes(struct netlink *netlink,
 	const struct rtmsg head = {.rtm_family = AF_UNSPEC};
 	struct list list = {.found.route = found, .arg = arg};
 
-	return request_whole(netlink, MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head),
-	    parse_route, &list, NULL);
+	return request_whole(netlink,
+	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route, &list,
+	    NULL);
 }
