@@ -1,0 +1,49 @@
+/*
+ * The IPv6 addresses of pods. Each is the "twin" of an IPv4 address, which IPAM
+ * has made unique: the IPv6 prefix of ipalloc-range, followed by as many low
+ * bits of the IPv4 address as fit. With 10.32.0.0/12,fd00:32::/64:
+ *
+ *	10.40.0.7/12  ->  fd00:32::a28:7/108
+ *
+ * Only addresses in the IPv4 range have twins.
+ */
+#ifndef COMMON_TWIN_H
+#define COMMON_TWIN_H
+
+#include "common/addr.h"
+#include "common/ipnet.h"
+
+/* Part of messages. If it is zeroed, there are no twins. */
+struct twins {
+	uint32_t range_addr; /* the IPv4 range */
+	uint8_t range_len;
+	/* 1 if IPv4 addresses are mere numbers: interfaces get only twins */
+	uint8_t only;
+	struct ipnet prefix; /* its family is 0 if there are no twins */
+};
+_Static_assert(sizeof(struct twins) == 24, "no padding");
+
+/* Returns true if each address of the range has its own twin, or none has. */
+bool twins_valid(const struct twins *twins);
+/*
+ * Returns the twin of an IPv4 address. Its prefix length is 96 + len, but not
+ * shorter than the prefix. Its family is 0 if the address has no twin.
+ */
+struct ipnet twin_of(const struct twins *twins, uint32_t addr, uint8_t len);
+/* Returns the subnet of all twins. Its family is 0 if there are none. */
+struct ipnet twins_subnet(const struct twins *twins);
+/*
+ * If *net is a twin, replaces it by its IPv4 address and returns true.
+ * Otherwise does not change it.
+ */
+bool twin_undo(const struct twins *twins, struct ipnet *net);
+/*
+ * Writes what an interface gets for an IPv4 address: the address, its twin, or
+ * both in this order. Returns how many these are.
+ */
+size_t twin_expand(
+    const struct twins *twins, uint32_t addr, uint8_t len, struct ipnet out[2]);
+/* Returns the address by which people know addr: with IPv6 alone, its twin. */
+struct ipnet twin_shown(const struct twins *twins, uint32_t addr, uint8_t len);
+
+#endif
