@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/twin.h"
 
 #define STRINGS_MAX 8
 
@@ -87,6 +88,8 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_SELECTING] = {sizeof(struct ctl_selecting),
 	{STRING(ctl_selecting, policy)}},
     [CTL_NETPOL] = {sizeof(struct ctl_netpol), {STRING(ctl_netpol, refused)}},
+    [CTL_SUBNET6] = {sizeof(struct ipnet), {{0, 0}}},
+    [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}},
     [CTL_DENIED] = {0, {{0, 0}}},
     [CTL_DENIAL] = {sizeof(struct ctl_denial),
 	{STRING(ctl_denial, client), STRING(ctl_denial, server)}},

@@ -9,7 +9,8 @@
  *
  * Version 2 adds CTL_IP_PENDING, CTL_SHOW_TEST, CTL_POD_CLOSE and CTL_CAUSE,
  * which says by number why something failed. Clients of version 1 do not get
- * CTL_CAUSE; they recognise a cause by its text.
+ * CTL_CAUSE; they recognise a cause by its text. Version 3 adds the rows from
+ * CTL_ROWS_3 on.
  */
 #ifndef COMMON_CTL_H
 #define COMMON_CTL_H
@@ -18,8 +19,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CTL_VERSION 2
-#define CTL_VERSION_OLD 1 /* older version, which weaved still supports */
+#define CTL_VERSION 3
+#define CTL_VERSION_OLD 1 /* oldest version that weaved supports */
 #define CTL_SOCKET_PATH "/run/weaved/weaved.sock"
 
 enum ctl_type {
@@ -94,14 +95,19 @@ enum ctl_type {
 	CTL_SELECTING,
 	CTL_DENIAL, /* struct ctl_denial */
 	CTL_NETPOL, /* struct ctl_netpol: part of CTL_SHOW_STATUS */
+	/* Only clients of control protocol 3 get rows of the types below. */
+	CTL_SUBNET6, /* struct ipnet: one trusted IPv6 subnet */
+	CTL_TWINS, /* struct twins: the IPv6 range of pods, if there is one */
 	CTL_TYPE_MAX
 };
+
+#define CTL_ROWS_3 CTL_SUBNET6
 
 #define CTL_TEXT_MAX 256
 #define CTL_CAUSE_MAX 512
 
 struct ctl_hello {
-	uint32_t version; /* CTL_VERSION or CTL_VERSION_OLD */
+	uint32_t version; /* CTL_VERSION_OLD to CTL_VERSION */
 	char software[64]; /* "weaved 0.1.0" */
 };
 

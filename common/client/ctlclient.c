@@ -269,20 +269,22 @@ ctlclient_try(const char *path, const char *software, int timeout_ms,
 }
 
 /*
- * Tries the older version of the protocol if the daemon ends the connection,
- * because an older daemon does not know the newer version.
+ * Tries older versions of the protocol if the daemon ends the connection,
+ * because an older daemon does not know the newer ones.
  */
 struct ctlclient *
 ctlclient_open(const char *path, const char *software, int timeout_ms,
     char error[CTLCLIENT_ERROR_MAX])
 {
-	bool refused = false;
-	struct ctlclient *client = ctlclient_try(
-	    path, software, timeout_ms, CTL_VERSION, &refused, error);
+	uint32_t version = CTL_VERSION;
+	struct ctlclient *client;
+	bool refused;
 
-	if (client == NULL && refused)
-		client = ctlclient_try(path, software, timeout_ms,
-		    CTL_VERSION_OLD, &refused, error);
+	do {
+		refused = false;
+		client = ctlclient_try(
+		    path, software, timeout_ms, version, &refused, error);
+	} while (client == NULL && refused && --version >= CTL_VERSION_OLD);
 	return client;
 }
 

@@ -372,7 +372,7 @@ client_hello(struct clients *clients, struct client *client,
 	if (imsg->hdr.type != CTL_HELLO || imsg->len < sizeof(version))
 		return "it did not begin with a greeting";
 	memcpy(&version, imsg->data, sizeof(version));
-	if (version != CTL_VERSION && version != CTL_VERSION_OLD) {
+	if (version < CTL_VERSION_OLD || version > CTL_VERSION) {
 		reason_set_detail(&why, CAUSE_CONTROL_VERSION, "%u\t%s\t%u",
 		    version, VERSION, CTL_VERSION);
 		client->state = CLIENT_LEAVING;
@@ -601,6 +601,8 @@ row_server(uint32_t type)
 	case CTL_STATUS:
 	case CTL_PROCESS:
 	case CTL_SUBNET:
+	case CTL_SUBNET6:
+	case CTL_TWINS:
 	case CTL_NETPOL:
 	case CTL_SECURITY:
 	case CTL_PASSWORD:
@@ -626,7 +628,9 @@ client_emit(void *arg, uint32_t type, const void *row, size_t len)
 	struct client *client = to->client;
 
 	if (client != NULL && client->state != CLIENT_FREE &&
-	    (type < CTL_CAUSE || client->version > CTL_VERSION_OLD))
+	    client->version >= (type >= CTL_ROWS_3         ? 3u
+				       : type >= CTL_CAUSE ? 2u
+							   : 1u))
 		client_send(to->clients, client, type,
 		    client->requests[0].their_id, row, len, to->now);
 }
