@@ -16,6 +16,7 @@
  */
 #include <string.h>
 
+#include "common/vector.h"
 #include "weaved/engine/cipher/aegis_code.h"
 #include "weaved/engine/cipher/cipher_attribute.h"
 
@@ -43,12 +44,13 @@ join(const single part[LANES])
 #if LANES == 1
 	return part[0];
 #elif LANES == 2
-	return __builtin_shufflevector(part[0], part[1], 0, 1, 2, 3);
+	return VECTOR_JOIN(vector, part[0], part[1], 0, 1, 2, 3);
 #else
-	return __builtin_shufflevector(
-	    __builtin_shufflevector(part[0], part[1], 0, 1, 2, 3),
-	    __builtin_shufflevector(part[2], part[3], 0, 1, 2, 3), 0, 1, 2, 3,
-	    4, 5, 6, 7);
+	typedef uint64_t half __attribute__((vector_size(2 * BLOCK)));
+	half low = VECTOR_JOIN(half, part[0], part[1], 0, 1, 2, 3);
+	half high = VECTOR_JOIN(half, part[2], part[3], 0, 1, 2, 3);
+
+	return VECTOR_JOIN(vector, low, high, 0, 1, 2, 3, 4, 5, 6, 7);
 #endif
 }
 
@@ -82,13 +84,12 @@ store(vector v, uint8_t *const at[LANES], size_t offset)
 #if LANES == 1
 	single part[] = {v};
 #elif LANES == 2
-	single part[] = {__builtin_shufflevector(v, v, 0, 1),
-	    __builtin_shufflevector(v, v, 2, 3)};
+	single part[] = {
+	    VECTOR_PART(single, v, 0, 1), VECTOR_PART(single, v, 2, 3)};
 #else
-	single part[] = {__builtin_shufflevector(v, v, 0, 1),
-	    __builtin_shufflevector(v, v, 2, 3),
-	    __builtin_shufflevector(v, v, 4, 5),
-	    __builtin_shufflevector(v, v, 6, 7)};
+	single part[] = {VECTOR_PART(single, v, 0, 1),
+	    VECTOR_PART(single, v, 2, 3), VECTOR_PART(single, v, 4, 5),
+	    VECTOR_PART(single, v, 6, 7)};
 #endif
 
 #pragma GCC unroll 4

@@ -55,7 +55,7 @@ poly_load2(const uint8_t *a, const uint8_t *b)
 
 	memcpy(&x, a, sizeof(x));
 	memcpy(&y, b, sizeof(y));
-	return __builtin_shufflevector(x, y, 0, 1, 2, 3);
+	return VECTOR_JOIN(four, x, y, 0, 1, 2, 3);
 }
 
 INLINE struct poly_words
@@ -72,7 +72,7 @@ poly_load(const uint8_t *const at[PACKETS], size_t offset)
 		four a = poly_load2(lane[0] + offset, lane[1] + offset);
 		four b = poly_load2(lane[2] + offset, lane[3] + offset);
 
-		half[i] = __builtin_shufflevector(a, b, 0, 1, 2, 3, 4, 5, 6, 7);
+		half[i] = VECTOR_JOIN(pairs, a, b, 0, 1, 2, 3, 4, 5, 6, 7);
 #endif
 	}
 	return (struct poly_words){

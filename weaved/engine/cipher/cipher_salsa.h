@@ -6,6 +6,7 @@
  */
 #include <string.h>
 
+#include "common/vector.h"
 #include "weaved/engine/cipher/cipher_attribute.h"
 #include "weaved/engine/cipher/cipher_code.h"
 
@@ -41,7 +42,7 @@ _Static_assert(sizeof(struct block) == CIPHER_BLOCK, "block of Salsa20");
  * the whole vector a before the same half of b. FOURTHS_* put the even or odd
  * fourths of a before those of b.
  */
-#define SHUFFLE(a, b, ...) ((vector)__builtin_shufflevector(a, b, __VA_ARGS__))
+#define SHUFFLE(a, b, ...) ((vector)VECTOR_SHUFFLE(a, b, __VA_ARGS__))
 #define SHUFFLE2(a, b, ...) SHUFFLE((pairs)(a), (pairs)(b), __VA_ARGS__)
 #if LANES == 4
 #define WORDS_LOW(a, b) SHUFFLE(a, b, 0, 4, 1, 5)

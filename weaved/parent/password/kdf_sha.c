@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "common/vector.h"
 #include "weaved/parent/password/kdf_sha.h"
 
 #if defined(__x86_64__)
@@ -59,8 +60,8 @@ kdf_sha_supported(void)
 INLINE struct state
 arrange(words abcd, words efgh)
 {
-	return (struct state){{__builtin_shufflevector(abcd, efgh, 5, 4, 1, 0),
-	    __builtin_shufflevector(abcd, efgh, 7, 6, 3, 2)}};
+	return (struct state){{VECTOR_SHUFFLE(abcd, efgh, 5, 4, 1, 0),
+	    VECTOR_SHUFFLE(abcd, efgh, 7, 6, 3, 2)}};
 }
 
 INLINE void
@@ -68,8 +69,8 @@ restore(struct state state, words hash[2])
 {
 	words feba = state.half[0], hgdc = state.half[1];
 
-	hash[0] = __builtin_shufflevector(feba, hgdc, 3, 2, 7, 6);
-	hash[1] = __builtin_shufflevector(feba, hgdc, 1, 0, 5, 4);
+	hash[0] = VECTOR_SHUFFLE(feba, hgdc, 3, 2, 7, 6);
+	hash[1] = VECTOR_SHUFFLE(feba, hgdc, 1, 0, 5, 4);
 }
 
 /*
@@ -80,7 +81,7 @@ INLINE void
 four_rounds(struct state *state, words sum)
 {
 	__m128i feba = (__m128i)state->half[0], hgdc = (__m128i)state->half[1];
-	words rest = __builtin_shufflevector(sum, sum, 2, 3, 2, 3);
+	words rest = VECTOR_SHUFFLE(sum, sum, 2, 3, 2, 3);
 
 	hgdc = _mm_sha256rnds2_epu32(hgdc, feba, (__m128i)sum);
 	feba = _mm_sha256rnds2_epu32(feba, hgdc, (__m128i)rest);
@@ -92,7 +93,7 @@ INLINE words
 schedule(words a, words b, words c, words d)
 {
 	words sum = (words)_mm_sha256msg1_epu32((__m128i)a, (__m128i)b) +
-	    __builtin_shufflevector(c, d, 1, 2, 3, 4);
+	    VECTOR_SHUFFLE(c, d, 1, 2, 3, 4);
 
 	return (words)_mm_sha256msg2_epu32((__m128i)sum, (__m128i)d);
 }
