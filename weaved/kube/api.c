@@ -59,6 +59,7 @@ struct api_call {
 static int socket_cb(CURL *, curl_socket_t, int, void *, void *);
 static int timer_cb(CURLM *, long, void *);
 static curl_socket_t open_cb(void *, curlsocktype, struct curl_sockaddr *);
+static CURLcode trust_cb(CURL *, void *, void *);
 static size_t write_cb(char *, size_t, size_t, void *);
 static void api_event(evutil_socket_t, short, void *);
 static void api_timeout(evutil_socket_t, short, void *);
@@ -400,6 +401,16 @@ call_set_headers(struct api_call *call, const char *type)
 		   call->easy, CURLOPT_HTTPHEADER, call->headers) == CURLE_OK;
 }
 
+static CURLcode
+trust_cb(CURL *easy, void *context, void *arg)
+{
+	const struct api *api = arg;
+
+	return curl_library_trust(&api->curl, context, api->ca, api->ca_len)
+	    ? CURLE_OK
+	    : CURLE_SSL_CACERT_BADFILE;
+}
+
 #define SET(option, value) \
 	good &= curl->easy_setopt(call->easy, (option), (value)) == CURLE_OK
 
@@ -413,7 +424,6 @@ call_set(struct api_call *call, const char *method, const char *path,
 {
 	const struct curl_library *curl = &call->api->curl;
 	const struct api *api = call->api;
-	struct curl_blob ca = {api->ca, api->ca_len, CURL_BLOB_COPY};
 	bool good = call_set_headers(call, type);
 	char url[URL_MAX];
 
@@ -423,7 +433,6 @@ call_set(struct api_call *call, const char *method, const char *path,
 		return false;
 	SET(CURLOPT_URL, url);
 	SET(CURLOPT_CUSTOMREQUEST, method);
-	SET(CURLOPT_PROTOCOLS_STR, "https");
 	SET(CURLOPT_PROXY, "");
 	SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
@@ -431,7 +440,8 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_SSL_VERIFYHOST, 2L);
 	SET(CURLOPT_CAINFO, NULL);
 	SET(CURLOPT_CAPATH, NULL);
-	SET(CURLOPT_CAINFO_BLOB, &ca);
+	SET(CURLOPT_SSL_CTX_FUNCTION, trust_cb);
+	SET(CURLOPT_SSL_CTX_DATA, call->api);
 	SET(CURLOPT_NOSIGNAL, 1L);
 	SET(CURLOPT_TIMEOUT, (long)seconds);
 	SET(CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);

@@ -10,6 +10,12 @@
 	{                                                          \
 		"curl_" #name, offsetof(struct curl_library, name) \
 	}
+#define OPENSSL(name)                                      \
+	{                                                  \
+#name, offsetof(struct curl_library, name) \
+	}
+/* X509_V_FLAG_PARTIAL_CHAIN: an intermediate CA can be trusted, too */
+#define PARTIAL_CHAIN 0x80000
 
 static const struct {
 	const char *name;
@@ -30,6 +36,14 @@ static const struct {
     FUNCTION(multi_remove_handle),
     FUNCTION(multi_socket_action),
     FUNCTION(multi_info_read),
+    OPENSSL(BIO_new_mem_buf),
+    OPENSSL(BIO_free),
+    OPENSSL(PEM_read_bio_X509),
+    OPENSSL(X509_free),
+    OPENSSL(X509_STORE_new),
+    OPENSSL(X509_STORE_add_cert),
+    OPENSSL(X509_STORE_set_flags),
+    OPENSSL(SSL_CTX_set_cert_store),
 };
 
 bool
@@ -53,4 +67,26 @@ curl_library_load(struct curl_library *library, char *error, size_t size)
 		    sizeof(function));
 	}
 	return true;
+}
+
+bool
+curl_library_trust(const struct curl_library *library, void *context,
+    const char *pem, size_t len)
+{
+	void *store = library->X509_STORE_new(), *text, *certificate;
+	bool any = false;
+
+	if (store == NULL)
+		return false;
+	library->SSL_CTX_set_cert_store(context, store);
+	library->X509_STORE_set_flags(store, PARTIAL_CHAIN);
+	if ((text = library->BIO_new_mem_buf(pem, (int)len)) == NULL)
+		return false;
+	while ((certificate = library->PEM_read_bio_X509(
+		    text, NULL, NULL, NULL)) != NULL) {
+		any |= library->X509_STORE_add_cert(store, certificate) == 1;
+		library->X509_free(certificate);
+	}
+	library->BIO_free(text);
+	return any;
 }
