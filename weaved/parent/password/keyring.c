@@ -5,69 +5,13 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/parent/password/password_files.h"
-#include "weaved/parent/password/keyring.h"
-
-/*
- * The sessions of a revoked password continue for a while. This is the maximum
- * number of revoked passwords that have such sessions.
- */
-#define DROPS_WAITING 4
-/*
- * size of the array "drops": DROPS_WAITING passwords whose sessions may
- * continue for a while, and as many whose sessions must end now
- */
-#define DROPS_MAX (2 * DROPS_WAITING)
-
-/*
- * A revoked password. The sessions that it authenticated end at a fixed time,
- * unless the password is accepted again before that.
- */
-struct drop {
-	uint32_t serial; /* serial of the password, or 0 if the entry is free */
-	uint64_t at;
-	uint8_t mark[crypto_shorthash_BYTES]; /* hash of the password */
-};
-
-struct keyring {
-	struct password_place place;
-	/* the password's source is read-only, so rotate only in memory */
-	bool held;
-	/* the rotation began when the daemon started with a new password */
-	bool from_start;
-	enum ctl_rotation_step step;
-	/*
-	 * the password to dial with, and a second one that peers may also use;
-	 * each is NULL if there is none
-	 */
-	struct password *password[2];
-	uint32_t serial[2];
-	struct drop drops[DROPS_MAX];
-};
-
-/* What the password files show: the step of the rotation, and the passwords. */
-struct found {
-	enum ctl_rotation_step step;
-	const struct password *first;
-	const struct password *second; /* NULL if there is none */
-};
+#include "weaved/parent/password/keyring_internal.h"
 
 typedef bool files_step(const struct keyring *, struct password_files *,
     const struct password *, struct reason *);
 
-static bool fail(struct reason *, enum cause, const char *);
 static uint32_t next_serial(void);
 static void make_mark(const struct password *, uint8_t[crypto_shorthash_BYTES]);
-static uint32_t serial_of(struct keyring *, const struct password *);
-static bool is_held(const struct password_place *);
-static struct found files_say(const struct password_files *);
-static void swap(struct keyring *);
-static void drop(struct keyring *, size_t, uint64_t);
-static void give_up_old(struct keyring *, uint64_t);
-static bool set_second(
-    struct keyring *, const struct password *, struct reason *);
-static bool adopt(
-    struct keyring *, const struct found *, uint64_t, struct reason *);
 static bool may_stage(
     const struct keyring *, const struct password *, bool, struct reason *);
 static bool with_files(const struct keyring *, files_step *,
@@ -78,28 +22,6 @@ static bool source_holds_new(const struct keyring *, struct reason *);
 static bool move_over(struct password_files *, enum password_file,
     enum password_file, const struct password *, struct reason *);
 static void recover(struct keyring *);
-static void leave_start(
-    struct keyring *, const struct password *, bool, uint64_t);
-static bool is_ours(const struct keyring *, const struct password *);
-static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
-static bool was_put_in_place(
-    const struct keyring *, const struct password_files *);
-static bool commit_put_in_place(
-    struct keyring *, struct password_files *, struct reason *);
-static bool reload_held(
-    struct keyring *, const struct password *, bool, uint64_t, struct reason *);
-static bool may_replace(const struct keyring *, bool, struct reason *);
-static bool replace(
-    struct keyring *, const struct password *, uint64_t, struct reason *);
-static bool replace_slowly(
-    struct keyring *, const struct password *, uint64_t, struct reason *);
-
-static bool
-fail(struct reason *why, enum cause cause, const char *path)
-{
-	reason_set_detail(why, cause, "%.300s", path);
-	return false;
-}
 
 static uint32_t
 next_serial(void)
@@ -126,8 +48,8 @@ make_mark(const struct password *password, uint8_t mark[crypto_shorthash_BYTES])
 	    mark, (const uint8_t *)password->bytes, password->len, key);
 }
 
-static uint32_t
-serial_of(struct keyring *keyring, const struct password *password)
+uint32_t
+keyring_serial_of(struct keyring *keyring, const struct password *password)
 {
 	uint8_t mark[crypto_shorthash_BYTES];
 
@@ -144,8 +66,8 @@ serial_of(struct keyring *keyring, const struct password *password)
 	return next_serial();
 }
 
-static bool
-is_held(const struct password_place *place)
+bool
+keyring_is_held(const struct password_place *place)
 {
 	return place->origin != PASSWORD_FILE ||
 	    !password_files_writable(place->path);
@@ -155,8 +77,8 @@ is_held(const struct password_place *place)
  * Returns the step and the passwords that the files show. Ignores FILE.next or
  * FILE.prev if it has the same password as FILE.
  */
-static struct found
-files_say(const struct password_files *files)
+struct found
+keyring_files_say(const struct password_files *files)
 {
 	const struct password *now = files->file[PASSWORD_NOW];
 	const struct password *next = files->file[PASSWORD_NEXT];
@@ -183,7 +105,7 @@ keyring_new(const struct password_place *place, struct password *password)
 	if (keyring == NULL)
 		return NULL;
 	keyring->place = *place;
-	keyring->held = is_held(place);
+	keyring->held = keyring_is_held(place);
 	keyring->password[0] = password;
 	keyring->serial[0] = next_serial();
 	if (place->origin == PASSWORD_FILE)
@@ -220,7 +142,7 @@ recover(struct keyring *keyring)
 	}
 	if (!keyring->held && !password_files_clean(&files, &why))
 		log_warn("password rotation: %s", reason_text(&why, text));
-	found = files_say(&files);
+	found = keyring_files_say(&files);
 	if (found.step == CTL_ROTATION_BEFORE &&
 	    files.file[PASSWORD_NEXT] != NULL &&
 	    files.file[PASSWORD_PREV] != NULL)
@@ -233,7 +155,7 @@ recover(struct keyring *keyring)
 		    "weavectl reload",
 		    keyring->place.path);
 	else if (found.step != CTL_ROTATION_BEFORE &&
-	    set_second(keyring, found.second, &why)) {
+	    keyring_set_second(keyring, found.second, &why)) {
 		keyring->step = found.step;
 		/*
 		 * The earlier daemon began this rotation in the password files,
@@ -254,7 +176,7 @@ keyring_accept_old(struct keyring *keyring, const struct password *old)
 	struct reason why;
 
 	if (keyring->step != CTL_ROTATION_BEFORE ||
-	    !set_second(keyring, old, &why))
+	    !keyring_set_second(keyring, old, &why))
 		return false;
 	keyring->step = CTL_ROTATION_COMMITTED;
 	keyring->held = keyring->from_start = true;
@@ -296,18 +218,6 @@ keyring_place(const struct keyring *keyring)
 	return &keyring->place;
 }
 
-static void
-swap(struct keyring *keyring)
-{
-	struct password *password = keyring->password[0];
-	uint32_t serial = keyring->serial[0];
-
-	keyring->password[0] = keyring->password[1];
-	keyring->serial[0] = keyring->serial[1];
-	keyring->password[1] = password;
-	keyring->serial[1] = serial;
-}
-
 /*
  * Revokes a password. The sessions that it authenticated may continue for
  * KEYRING_GRACE. At most DROPS_WAITING revoked passwords may have such
@@ -320,8 +230,8 @@ swap(struct keyring *keyring)
  * sessions must end. At most DROPS_WAITING (4) of the DROPS_MAX (8) entries
  * then remain in use, so at least four are free for the next two steps.
  */
-static void
-drop(struct keyring *keyring, size_t index, uint64_t now)
+void
+keyring_drop(struct keyring *keyring, size_t index, uint64_t now)
 {
 	struct drop *each, *place = &keyring->drops[0], *first = NULL;
 	size_t waiting = 0;
@@ -346,21 +256,21 @@ drop(struct keyring *keyring, size_t index, uint64_t now)
 	keyring->serial[index] = 0;
 }
 
-static bool
-set_second(struct keyring *keyring, const struct password *password,
+bool
+keyring_set_second(struct keyring *keyring, const struct password *password,
     struct reason *why)
 {
 	keyring->password[1] = password_copy(password);
 	if (keyring->password[1] == NULL)
 		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	keyring->serial[1] = serial_of(keyring, password);
+	keyring->serial[1] = keyring_serial_of(keyring, password);
 	return true;
 }
 
 bool
 keyring_may_generate(const struct keyring *keyring, struct reason *why)
 {
-	return !is_held(&keyring->place) ||
+	return !keyring_is_held(&keyring->place) ||
 	    fail(why, CAUSE_PASSWORD_GENERATED, keyring->place.path);
 }
 
@@ -390,14 +300,14 @@ keyring_stage(struct keyring *keyring, const struct password *password,
 {
 	/* Check again whether we can write to the password's file. */
 	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = is_held(&keyring->place);
+		keyring->held = keyring_is_held(&keyring->place);
 	if (!may_stage(keyring, password, generated, why))
 		return false;
 	if (!keyring->held && !with_files(keyring, stage_files, password, why))
 		return false;
 	if (keyring->step == CTL_ROTATION_STAGED)
 		return true;
-	if (!set_second(keyring, password, why))
+	if (!keyring_set_second(keyring, password, why))
 		return false;
 	keyring->step = CTL_ROTATION_STAGED;
 	return true;
@@ -506,7 +416,7 @@ keyring_abort(struct keyring *keyring, uint64_t now, struct reason *why)
 		    !with_files(
 			keyring, unstage_files, keyring->password[1], why))
 			return false;
-		drop(keyring, 1, now);
+		keyring_drop(keyring, 1, now);
 		keyring->step = CTL_ROTATION_BEFORE;
 		log_info("password rotation aborted: the new password is "
 			 "forgotten");
@@ -559,10 +469,10 @@ undo_files(const struct keyring *keyring, struct password_files *files,
 	return move_over(files, PASSWORD_NEXT, PASSWORD_PREV, old, why);
 }
 
-static void
-give_up_old(struct keyring *keyring, uint64_t now)
+void
+keyring_give_up_old(struct keyring *keyring, uint64_t now)
 {
-	drop(keyring, 1, now);
+	keyring_drop(keyring, 1, now);
 	keyring->step = CTL_ROTATION_BEFORE;
 	keyring->from_start = false;
 }
@@ -578,7 +488,7 @@ keyring_finish(struct keyring *keyring, uint64_t now, struct reason *why)
 			    : with_files(keyring, finish_files,
 				  keyring->password[1], why)))
 		return false;
-	give_up_old(keyring, now);
+	keyring_give_up_old(keyring, now);
 	log_info("password changed: the old one is not accepted any more");
 	return true;
 }
@@ -625,285 +535,6 @@ finish_files(const struct keyring *keyring, struct password_files *files,
 		return fail(why, CAUSE_PASSWORD_NOT_NEW, keyring->place.path);
 	return !password_equal(files->file[PASSWORD_PREV], old) ||
 	    password_files_remove(files, PASSWORD_PREV, why);
-}
-
-/*
- * The daemon was started with a new password, B, and still accepts the old one,
- * A. Call this when the password's source no longer holds B. This function ends
- * the rotation from A to B.
- *
- * If the source holds A again, the daemon dials with A again. It still accepts
- * B if "automatic" is true (see keyring_reload()), otherwise it revokes B. If
- * the source holds a third password, the daemon revokes A.
- */
-static void
-leave_start(struct keyring *keyring, const struct password *password,
-    bool automatic, uint64_t now)
-{
-	bool back = password_equal(password, keyring->password[1]);
-
-	if (back)
-		swap(keyring);
-	if (back && automatic)
-		keyring->from_start = false;
-	else
-		give_up_old(keyring, now);
-}
-
-bool
-keyring_reload(struct keyring *keyring, const struct password_place *place,
-    const struct password *password, bool automatic, uint64_t now,
-    struct reason *why)
-{
-	bool moved = place->origin != keyring->place.origin ||
-	    strcmp(place->path, keyring->place.path) != 0;
-	struct password_place before = keyring->place;
-	bool held = keyring->held, done;
-
-	if (keyring->from_start &&
-	    !password_equal(password, keyring->password[0]))
-		leave_start(keyring, password, automatic, now);
-	if (moved && keyring->step != CTL_ROTATION_BEFORE)
-		return fail(why, CAUSE_PASSWORD_MOVED, place->path);
-	keyring->place = *place;
-	/*
-	 * keyring->held says that passwords are rotated only in memory. Do not
-	 * change it during a rotation, because a rotation that began in memory
-	 * cannot be continued from the files.
-	 */
-	if (keyring->step == CTL_ROTATION_BEFORE)
-		keyring->held = is_held(place);
-	done = keyring->held
-	    ? reload_held(keyring, password, automatic, now, why)
-	    : reload_files(keyring, automatic, now, why);
-	if (!done) {
-		keyring->place = before;
-		keyring->held = held;
-	}
-	return done;
-}
-
-static bool
-is_ours(const struct keyring *keyring, const struct password *password)
-{
-	return password_equal(password, keyring->password[0]) ||
-	    password_equal(password, keyring->password[1]);
-}
-
-static bool
-reload_files(
-    struct keyring *keyring, bool automatic, uint64_t now, struct reason *why)
-{
-	struct password_files files;
-	struct found found;
-	bool done;
-
-	if (!password_files_open(&files, keyring->place.path, why))
-		return false;
-	found = files_say(&files);
-	if (keyring->step == CTL_ROTATION_STAGED &&
-	    was_put_in_place(keyring, &files))
-		done = commit_put_in_place(keyring, &files, why);
-	else if (is_ours(keyring, found.first) ||
-	    (found.step != CTL_ROTATION_BEFORE &&
-		keyring->step == CTL_ROTATION_BEFORE))
-		done = adopt(keyring, &found, now, why);
-	else if (!may_replace(keyring, automatic, why))
-		done = false;
-	else if (!automatic)
-		done = replace(keyring, found.first, now, why);
-	else
-		done = password_files_write(
-			   &files, PASSWORD_PREV, keyring->password[0], why) &&
-		    replace_slowly(keyring, found.first, now, why);
-	password_files_close(&files);
-	return done;
-}
-
-/*
- * Returns true if somebody has written the new password to FILE by hand. Then
- * FILE.next still exists and FILE.prev does not. After a commit by a daemon, it
- * is the other way round.
- */
-static bool
-was_put_in_place(
-    const struct keyring *keyring, const struct password_files *files)
-{
-	return files->file[PASSWORD_PREV] == NULL &&
-	    password_equal(files->file[PASSWORD_NOW], keyring->password[1]) &&
-	    password_equal(files->file[PASSWORD_NEXT], keyring->password[1]);
-}
-
-static bool
-commit_put_in_place(
-    struct keyring *keyring, struct password_files *files, struct reason *why)
-{
-	if (!password_files_write(
-		files, PASSWORD_PREV, keyring->password[0], why) ||
-	    !password_files_remove(files, PASSWORD_NEXT, why))
-		return false;
-	swap(keyring);
-	keyring->step = CTL_ROTATION_COMMITTED;
-	return true;
-}
-
-/*
- * Reloads the password from a source that weaved cannot change. During a
- * rotation, the source may still have the old password. That does not end the
- * rotation, because the operator may update the source later.
- */
-static bool
-reload_held(struct keyring *keyring, const struct password *password,
-    bool automatic, uint64_t now, struct reason *why)
-{
-	if (keyring->step == CTL_ROTATION_STAGED &&
-	    password_equal(password, keyring->password[1])) {
-		swap(keyring);
-		keyring->step = CTL_ROTATION_COMMITTED;
-		return true;
-	}
-	if (is_ours(keyring, password))
-		return true;
-	if (!may_replace(keyring, automatic, why))
-		return false;
-	return automatic ? replace_slowly(keyring, password, now, why)
-			 : replace(keyring, password, now, why);
-}
-
-static bool
-may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
-{
-	if (keyring->step == CTL_ROTATION_BEFORE ||
-	    (keyring->step == CTL_ROTATION_COMMITTED && automatic))
-		return true;
-	/*
-	 * While the file has neither the old nor the new password, all steps of
-	 * the rotation fail, even "abort".
-	 */
-	return fail(why,
-	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->held
-		? CAUSE_PASSWORD_THIRD_PREV
-		: CAUSE_PASSWORD_THIRD,
-	    keyring->place.path);
-}
-
-static bool
-replace(struct keyring *keyring, const struct password *password, uint64_t now,
-    struct reason *why)
-{
-	if (!set_second(keyring, password, why))
-		return false;
-	swap(keyring);
-	drop(keyring, 1, now);
-	return true;
-}
-
-/*
- * Makes the new password primary, but still accepts the one that was primary
- * until now, as after a rotation's step "commit". If an earlier rotation is not
- * finished, revokes that rotation's old password.
- */
-static bool
-replace_slowly(struct keyring *keyring, const struct password *password,
-    uint64_t now, struct reason *why)
-{
-	struct password *copy = password_copy(password);
-
-	if (copy == NULL)
-		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	if (keyring->step == CTL_ROTATION_COMMITTED)
-		drop(keyring, 1, now);
-	keyring->password[1] = copy;
-	keyring->serial[1] = serial_of(keyring, copy);
-	swap(keyring);
-	keyring->step = CTL_ROTATION_COMMITTED;
-	return true;
-}
-
-/*
- * Uses the passwords found in the files. Passwords that are already in use keep
- * their serials.
- */
-static bool
-adopt(struct keyring *keyring, const struct found *found, uint64_t now,
-    struct reason *why)
-{
-	struct password *copy[2] = {password_copy(found->first),
-	    found->second == NULL ? NULL : password_copy(found->second)};
-	uint32_t serial[2] = {0, 0};
-
-	if (copy[0] == NULL || (found->second != NULL && copy[1] == NULL)) {
-		password_free(copy[0]);
-		password_free(copy[1]);
-		return fail(why, CAUSE_ROTATION_MEMORY, "");
-	}
-	for (size_t i = 0; i < 2; i++) {
-		if (copy[i] == NULL)
-			continue;
-		for (size_t j = 0; j < 2; j++)
-			if (password_equal(copy[i], keyring->password[j]))
-				serial[i] = keyring->serial[j];
-		if (serial[i] == 0)
-			serial[i] = serial_of(keyring, copy[i]);
-	}
-	for (size_t j = 0; j < 2; j++) {
-		uint32_t old = keyring->serial[j];
-
-		if (old != 0 && old != serial[0] && old != serial[1])
-			drop(keyring, j, now);
-		password_free(keyring->password[j]);
-	}
-	memcpy(keyring->password, copy, sizeof(copy));
-	memcpy(keyring->serial, serial, sizeof(serial));
-	keyring->step = found->step;
-	return true;
-}
-
-struct keyring *
-keyring_copy(const struct keyring *keyring, struct reason *why)
-{
-	struct keyring *copy = malloc(sizeof(*copy));
-
-	if (copy != NULL) {
-		*copy = *keyring;
-		copy->password[0] = password_copy(keyring->password[0]);
-		if (keyring->password[1] != NULL)
-			copy->password[1] = password_copy(keyring->password[1]);
-		if (copy->password[0] != NULL &&
-		    (copy->password[1] != NULL || keyring->password[1] == NULL))
-			return copy;
-	}
-	keyring_free(copy);
-	fail(why, CAUSE_ROTATION_MEMORY, "");
-	return NULL;
-}
-
-bool
-keyring_take_over(struct keyring **keyring, struct keyring *next)
-{
-	struct keyring *before = *keyring;
-	bool changed =
-	    memcmp(before->serial, next->serial, sizeof(next->serial)) != 0;
-
-	if (next->step != before->step)
-		log_info("password changed; state of the rotation: %s",
-		    keyring_step_text(next->step));
-	else if (next->serial[0] != before->serial[0])
-		log_info("password changed: new connections use the new one");
-	*keyring = next;
-	keyring_free(before);
-	return changed;
-}
-
-bool
-keyring_found_finished(
-    const struct keyring *keyring, const struct keyring *next)
-{
-	size_t new = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
-
-	return keyring->step != CTL_ROTATION_BEFORE &&
-	    next->step == CTL_ROTATION_BEFORE &&
-	    next->serial[0] == keyring->serial[new];
 }
 
 uint32_t

@@ -1,0 +1,303 @@
+/* Follows a password's source when the configuration is read again. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/parent/password/keyring_internal.h"
+
+static void leave_start(
+    struct keyring *, const struct password *, bool, uint64_t);
+static bool is_ours(const struct keyring *, const struct password *);
+static bool reload_files(struct keyring *, bool, uint64_t, struct reason *);
+static bool was_put_in_place(
+    const struct keyring *, const struct password_files *);
+static bool commit_put_in_place(
+    struct keyring *, struct password_files *, struct reason *);
+static bool reload_held(
+    struct keyring *, const struct password *, bool, uint64_t, struct reason *);
+static bool may_replace(const struct keyring *, bool, struct reason *);
+static bool replace(
+    struct keyring *, const struct password *, uint64_t, struct reason *);
+static bool replace_slowly(
+    struct keyring *, const struct password *, uint64_t, struct reason *);
+static bool adopt(
+    struct keyring *, const struct found *, uint64_t, struct reason *);
+
+/*
+ * The daemon was started with a new password, B, and still accepts the old one,
+ * A. Call this when the password's source no longer holds B. This function ends
+ * the rotation from A to B.
+ *
+ * If the source holds A again, the daemon dials with A again. It still accepts
+ * B if "automatic" is true (see keyring_reload()), otherwise it revokes B. If
+ * the source holds a third password, the daemon revokes A.
+ */
+static void
+leave_start(struct keyring *keyring, const struct password *password,
+    bool automatic, uint64_t now)
+{
+	bool back = password_equal(password, keyring->password[1]);
+
+	if (back)
+		swap(keyring);
+	if (back && automatic)
+		keyring->from_start = false;
+	else
+		keyring_give_up_old(keyring, now);
+}
+
+bool
+keyring_reload(struct keyring *keyring, const struct password_place *place,
+    const struct password *password, bool automatic, uint64_t now,
+    struct reason *why)
+{
+	bool moved = place->origin != keyring->place.origin ||
+	    strcmp(place->path, keyring->place.path) != 0;
+	struct password_place before = keyring->place;
+	bool held = keyring->held, done;
+
+	if (keyring->from_start &&
+	    !password_equal(password, keyring->password[0]))
+		leave_start(keyring, password, automatic, now);
+	if (moved && keyring->step != CTL_ROTATION_BEFORE)
+		return fail(why, CAUSE_PASSWORD_MOVED, place->path);
+	keyring->place = *place;
+	/*
+	 * keyring->held says that passwords are rotated only in memory. Do not
+	 * change it during a rotation, because a rotation that began in memory
+	 * cannot be continued from the files.
+	 */
+	if (keyring->step == CTL_ROTATION_BEFORE)
+		keyring->held = keyring_is_held(place);
+	done = keyring->held
+	    ? reload_held(keyring, password, automatic, now, why)
+	    : reload_files(keyring, automatic, now, why);
+	if (!done) {
+		keyring->place = before;
+		keyring->held = held;
+	}
+	return done;
+}
+
+static bool
+is_ours(const struct keyring *keyring, const struct password *password)
+{
+	return password_equal(password, keyring->password[0]) ||
+	    password_equal(password, keyring->password[1]);
+}
+
+static bool
+reload_files(
+    struct keyring *keyring, bool automatic, uint64_t now, struct reason *why)
+{
+	struct password_files files;
+	struct found found;
+	bool done;
+
+	if (!password_files_open(&files, keyring->place.path, why))
+		return false;
+	found = keyring_files_say(&files);
+	if (keyring->step == CTL_ROTATION_STAGED &&
+	    was_put_in_place(keyring, &files))
+		done = commit_put_in_place(keyring, &files, why);
+	else if (is_ours(keyring, found.first) ||
+	    (found.step != CTL_ROTATION_BEFORE &&
+		keyring->step == CTL_ROTATION_BEFORE))
+		done = adopt(keyring, &found, now, why);
+	else if (!may_replace(keyring, automatic, why))
+		done = false;
+	else if (!automatic)
+		done = replace(keyring, found.first, now, why);
+	else
+		done = password_files_write(
+			   &files, PASSWORD_PREV, keyring->password[0], why) &&
+		    replace_slowly(keyring, found.first, now, why);
+	password_files_close(&files);
+	return done;
+}
+
+/*
+ * Returns true if somebody has written the new password to FILE by hand. Then
+ * FILE.next still exists and FILE.prev does not. After a commit by a daemon, it
+ * is the other way round.
+ */
+static bool
+was_put_in_place(
+    const struct keyring *keyring, const struct password_files *files)
+{
+	return files->file[PASSWORD_PREV] == NULL &&
+	    password_equal(files->file[PASSWORD_NOW], keyring->password[1]) &&
+	    password_equal(files->file[PASSWORD_NEXT], keyring->password[1]);
+}
+
+static bool
+commit_put_in_place(
+    struct keyring *keyring, struct password_files *files, struct reason *why)
+{
+	if (!password_files_write(
+		files, PASSWORD_PREV, keyring->password[0], why) ||
+	    !password_files_remove(files, PASSWORD_NEXT, why))
+		return false;
+	swap(keyring);
+	keyring->step = CTL_ROTATION_COMMITTED;
+	return true;
+}
+
+/*
+ * Reloads the password from a source that weaved cannot change. During a
+ * rotation, the source may still have the old password. That does not end the
+ * rotation, because the operator may update the source later.
+ */
+static bool
+reload_held(struct keyring *keyring, const struct password *password,
+    bool automatic, uint64_t now, struct reason *why)
+{
+	if (keyring->step == CTL_ROTATION_STAGED &&
+	    password_equal(password, keyring->password[1])) {
+		swap(keyring);
+		keyring->step = CTL_ROTATION_COMMITTED;
+		return true;
+	}
+	if (is_ours(keyring, password))
+		return true;
+	if (!may_replace(keyring, automatic, why))
+		return false;
+	return automatic ? replace_slowly(keyring, password, now, why)
+			 : replace(keyring, password, now, why);
+}
+
+static bool
+may_replace(const struct keyring *keyring, bool automatic, struct reason *why)
+{
+	if (keyring->step == CTL_ROTATION_BEFORE ||
+	    (keyring->step == CTL_ROTATION_COMMITTED && automatic))
+		return true;
+	/*
+	 * While the file has neither the old nor the new password, all steps of
+	 * the rotation fail, even "abort".
+	 */
+	return fail(why,
+	    keyring->step == CTL_ROTATION_COMMITTED && !keyring->held
+		? CAUSE_PASSWORD_THIRD_PREV
+		: CAUSE_PASSWORD_THIRD,
+	    keyring->place.path);
+}
+
+static bool
+replace(struct keyring *keyring, const struct password *password, uint64_t now,
+    struct reason *why)
+{
+	if (!keyring_set_second(keyring, password, why))
+		return false;
+	swap(keyring);
+	keyring_drop(keyring, 1, now);
+	return true;
+}
+
+/*
+ * Makes the new password primary, but still accepts the one that was primary
+ * until now, as after a rotation's step "commit". If an earlier rotation is not
+ * finished, revokes that rotation's old password.
+ */
+static bool
+replace_slowly(struct keyring *keyring, const struct password *password,
+    uint64_t now, struct reason *why)
+{
+	struct password *copy = password_copy(password);
+
+	if (copy == NULL)
+		return fail(why, CAUSE_ROTATION_MEMORY, "");
+	if (keyring->step == CTL_ROTATION_COMMITTED)
+		keyring_drop(keyring, 1, now);
+	keyring->password[1] = copy;
+	keyring->serial[1] = keyring_serial_of(keyring, copy);
+	swap(keyring);
+	keyring->step = CTL_ROTATION_COMMITTED;
+	return true;
+}
+
+/*
+ * Uses the passwords found in the files. Passwords that are already in use keep
+ * their serials.
+ */
+static bool
+adopt(struct keyring *keyring, const struct found *found, uint64_t now,
+    struct reason *why)
+{
+	struct password *copy[2] = {password_copy(found->first),
+	    found->second == NULL ? NULL : password_copy(found->second)};
+	uint32_t serial[2] = {0, 0};
+
+	if (copy[0] == NULL || (found->second != NULL && copy[1] == NULL)) {
+		password_free(copy[0]);
+		password_free(copy[1]);
+		return fail(why, CAUSE_ROTATION_MEMORY, "");
+	}
+	for (size_t i = 0; i < 2; i++) {
+		if (copy[i] == NULL)
+			continue;
+		for (size_t j = 0; j < 2; j++)
+			if (password_equal(copy[i], keyring->password[j]))
+				serial[i] = keyring->serial[j];
+		if (serial[i] == 0)
+			serial[i] = keyring_serial_of(keyring, copy[i]);
+	}
+	for (size_t j = 0; j < 2; j++) {
+		uint32_t old = keyring->serial[j];
+
+		if (old != 0 && old != serial[0] && old != serial[1])
+			keyring_drop(keyring, j, now);
+		password_free(keyring->password[j]);
+	}
+	memcpy(keyring->password, copy, sizeof(copy));
+	memcpy(keyring->serial, serial, sizeof(serial));
+	keyring->step = found->step;
+	return true;
+}
+
+struct keyring *
+keyring_copy(const struct keyring *keyring, struct reason *why)
+{
+	struct keyring *copy = malloc(sizeof(*copy));
+
+	if (copy != NULL) {
+		*copy = *keyring;
+		copy->password[0] = password_copy(keyring->password[0]);
+		if (keyring->password[1] != NULL)
+			copy->password[1] = password_copy(keyring->password[1]);
+		if (copy->password[0] != NULL &&
+		    (copy->password[1] != NULL || keyring->password[1] == NULL))
+			return copy;
+	}
+	keyring_free(copy);
+	fail(why, CAUSE_ROTATION_MEMORY, "");
+	return NULL;
+}
+
+bool
+keyring_take_over(struct keyring **keyring, struct keyring *next)
+{
+	struct keyring *before = *keyring;
+	bool changed =
+	    memcmp(before->serial, next->serial, sizeof(next->serial)) != 0;
+
+	if (next->step != before->step)
+		log_info("password changed; state of the rotation: %s",
+		    keyring_step_text(next->step));
+	else if (next->serial[0] != before->serial[0])
+		log_info("password changed: new connections use the new one");
+	*keyring = next;
+	keyring_free(before);
+	return changed;
+}
+
+bool
+keyring_found_finished(
+    const struct keyring *keyring, const struct keyring *next)
+{
+	size_t new = keyring->step == CTL_ROTATION_STAGED ? 1 : 0;
+
+	return keyring->step != CTL_ROTATION_BEFORE &&
+	    next->step == CTL_ROTATION_BEFORE &&
+	    next->serial[0] == keyring->serial[new];
+}
