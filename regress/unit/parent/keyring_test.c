@@ -36,7 +36,7 @@ static void crash_point(void);
 static void write_file(const char *, const char *);
 static bool file_has(const char *, const char *);
 static bool exists(const char *);
-static struct password *password_of(const char *);
+static struct password *password_from(const char *);
 static bool has(const struct keyring *, size_t, const char *);
 static struct keyring *start(enum password_origin);
 static struct keyring *restart(struct keyring *);
@@ -124,7 +124,7 @@ file_has(const char *name, const char *text)
 		return text == NULL && !exists(name);
 	ATF_CHECK(stat(name, &st) == 0 && (st.st_mode & 0777) == 0600);
 	password = password_read(name, error);
-	want = password_of(text);
+	want = password_from(text);
 	same = password_equal(password, want);
 	password_free(password);
 	password_free(want);
@@ -132,7 +132,7 @@ file_has(const char *name, const char *text)
 }
 
 static struct password *
-password_of(const char *text)
+password_from(const char *text)
 {
 	struct password *password;
 
@@ -153,7 +153,7 @@ has(const struct keyring *keyring, size_t index, const char *text)
 	ATF_CHECK((slot.password == NULL) == (slot.serial == 0));
 	if (text == NULL || slot.password == NULL)
 		return text == NULL && slot.password == NULL;
-	want = password_of(text);
+	want = password_from(text);
 	same = password_equal(slot.password, want);
 	password_free(want);
 	return same;
@@ -198,7 +198,7 @@ said(const struct reason *why)
 static bool
 stage(struct keyring *keyring, const char *text, struct reason *why)
 {
-	struct password *password = password_of(text);
+	struct password *password = password_from(text);
 	bool done = keyring_stage(keyring, password, false, why);
 
 	password_free(password);
@@ -680,7 +680,7 @@ ATF_TC_BODY(held, tc)
 	write_file("target", OLD);
 	ATF_REQUIRE(symlink("target", "password") == 0);
 	keyring = start(PASSWORD_FILE);
-	password = password_of(NEW);
+	password = password_from(NEW);
 	ATF_CHECK(!keyring_stage(keyring, password, true, &why));
 	ATF_CHECK_EQ(CAUSE_PASSWORD_GENERATED, why.cause);
 	password_free(password);
@@ -714,7 +714,7 @@ ATF_TC_BODY(held, tc)
 ATF_TC_WITHOUT_HEAD(taken_back);
 ATF_TC_BODY(taken_back, tc)
 {
-	struct password *old = password_of(OLD);
+	struct password *old = password_from(OLD);
 	struct reason why;
 
 	for (int automatic = 0; automatic < 2; automatic++) {
@@ -1219,7 +1219,7 @@ ATF_TC_BODY(moved_in_vain, tc)
 {
 	struct password_place place = {
 	    .origin = PASSWORD_FILE, .path = "elsewhere"};
-	struct password *password = password_of(NEW);
+	struct password *password = password_from(NEW);
 	struct reason why;
 	struct keyring *keyring;
 
