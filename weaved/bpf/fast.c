@@ -10,6 +10,8 @@
  *	        engine <- other TAP <--'
  *
  * They are compiled for BPF, and weaved/parent/fast.c contains the result.
+ * Without CAP_PERFMON, older kernels refuse every comparison of two pointers.
+ * So the programs copy what they need of a frame, and never use skb->data.
  */
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
@@ -22,8 +24,18 @@
 
 #include "weaved/shared/fast.h"
 
-/* Before Linux 6.0, struct bpf_tunnel_key ends here. */
-#define KEY_OLD offsetof(struct bpf_tunnel_key, local_ipv4)
+/* struct bpf_tunnel_key of Linux 6.0, which older headers lack */
+struct key {
+	__u32 tunnel_id;
+	__u32 remote_ipv4, remote_rest[3];
+	__u8 tunnel_tos;
+	__u8 tunnel_ttl;
+	__u16 tunnel_flags;
+	__u32 tunnel_label;
+	__u32 local_ipv4, local_rest[3];
+};
+
+#define KEY_OLD offsetof(struct key, local_ipv4) /* its size before 6.0 */
 #define KEY_FLAGS (BPF_F_ZERO_CSUM_TX | BPF_F_DONT_FRAGMENT)
 #define KEY_TTL 64
 #define ID_BITS 12
@@ -51,11 +63,11 @@ mac_read(const unsigned char *p)
 }
 
 /*
- * Returns the short id of the peer that has the MAC address at p, or FAST_IDS
- * if the address is unknown.
+ * Returns the short id of the peer that has the MAC address at p, and sets
+ * *found to its slot. Returns FAST_IDS if the address is unknown.
  */
 static __always_inline __u32
-mac_find(const unsigned char *p, struct fast_mac **found)
+mac_find(const unsigned char *p, __u32 *found)
 {
 	__u64 mac = mac_read(p);
 	__u32 slot = fast_slot(mac);
@@ -64,11 +76,11 @@ mac_find(const unsigned char *p, struct fast_mac **found)
 		return FAST_IDS;
 #pragma unroll
 	for (int i = 0; i < FAST_WAYS; i++) {
-		struct fast_mac *m = &fast.macs[(slot + i) & (FAST_SLOTS - 1)];
-		__u64 entry = *(volatile __u64 *)&m->entry;
+		__u32 at = (slot + i) & (FAST_SLOTS - 1);
+		__u64 entry = *(volatile __u64 *)&fast.macs[at].entry;
 
 		if (entry >> 16 == mac) {
-			*found = m;
+			*found = at;
 			return entry & (FAST_IDS - 1);
 		}
 	}
@@ -76,10 +88,10 @@ mac_find(const unsigned char *p, struct fast_mac **found)
 }
 
 static __always_inline void
-count(struct __sk_buff *skb, struct fast_mac *source, __u64 *packets,
-    __u64 *bytes)
+count(struct __sk_buff *skb, __u32 slot, __u64 *packets, __u64 *bytes)
 {
 	__u64 now = bpf_ktime_get_ns() >> FAST_TIME_SHIFT;
+	struct fast_mac *source = &fast.macs[slot & (FAST_SLOTS - 1)];
 
 	if (source->used != now)
 		source->used = now;
@@ -132,19 +144,17 @@ SEC("tc")
 int
 fast_out(struct __sk_buff *skb)
 {
-	unsigned char *data = (void *)(long)skb->data;
-	struct bpf_tunnel_key key = {.tunnel_ttl = KEY_TTL};
-	struct fast_mac *source = NULL, *unused = NULL;
+	unsigned char data[ETH_HLEN];
+	struct key key = {.tunnel_ttl = KEY_TTL};
+	__u32 source = 0, unused;
 	__u32 zero = 0, self = fast.self, id;
 	struct fast_links *to = bpf_map_lookup_elem(&links, &zero);
 	struct fast_peer *peer;
 	__u64 hop;
 
-	if (to == NULL ||
-	    (void *)(data + ETH_HLEN) > (void *)(long)skb->data_end ||
+	if (to == NULL || bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0 ||
 	    self >= FAST_IDS || (data[0] & 1) != 0 || skb->vlan_present ||
-	    is_too_long(skb) || mac_find(data + ETH_ALEN, &source) != self ||
-	    source == NULL)
+	    is_too_long(skb) || mac_find(data + ETH_ALEN, &source) != self)
 		return TC_ACT_OK;
 	id = mac_find(data, &unused);
 	if (id >= FAST_IDS || id == self)
@@ -156,8 +166,9 @@ fast_out(struct __sk_buff *skb)
 	key.tunnel_id = id << ID_BITS | self;
 	key.remote_ipv4 = hop >> 32;
 	key.local_ipv4 = (__u32)hop;
-	if (bpf_skb_set_tunnel_key(skb, &key, sizeof(key), KEY_FLAGS) != 0 &&
-	    bpf_skb_set_tunnel_key(skb, &key, KEY_OLD, KEY_FLAGS) != 0)
+	if (bpf_skb_set_tunnel_key(skb, (void *)&key, sizeof(key), KEY_FLAGS) !=
+		0 &&
+	    bpf_skb_set_tunnel_key(skb, (void *)&key, KEY_OLD, KEY_FLAGS) != 0)
 		return TC_ACT_OK;
 	count(skb, source, &peer->packets_out, &peer->bytes_out);
 	return bpf_redirect(to->vxlan, 0);
@@ -168,9 +179,9 @@ SEC("tc")
 int
 fast_in(struct __sk_buff *skb)
 {
-	unsigned char *data = (void *)(long)skb->data;
-	struct fast_mac *source = NULL, *unused = NULL;
-	struct bpf_tunnel_key key = {0};
+	unsigned char data[ETH_HLEN];
+	__u32 source = 0, unused;
+	struct key key = {0};
 	struct fast_miss miss = {0};
 	__u32 zero = 0, self = fast.self, id;
 	struct fast_links *to = bpf_map_lookup_elem(&links, &zero);
@@ -180,15 +191,16 @@ fast_in(struct __sk_buff *skb)
 	 * This also drops packets that came by IPv6, because
 	 * bpf_skb_get_tunnel_key() fails for them.
 	 */
-	if (to == NULL || bpf_skb_get_tunnel_key(skb, &key, KEY_OLD, 0) != 0 ||
-	    (void *)(data + ETH_HLEN) > (void *)(long)skb->data_end)
+	if (to == NULL ||
+	    bpf_skb_get_tunnel_key(skb, (void *)&key, KEY_OLD, 0) != 0 ||
+	    bpf_skb_load_bytes(skb, 0, data, sizeof(data)) != 0)
 		return TC_ACT_SHOT;
 	id = key.tunnel_id & (FAST_IDS - 1);
 	peer = &fast.peers[id];
 	if (key.tunnel_id >> ID_BITS == self && (data[0] & 1) == 0 &&
 	    *(volatile __u64 *)&peer->hop >> 32 == key.remote_ipv4 &&
 	    mac_find(data, &unused) == self &&
-	    mac_find(data + ETH_ALEN, &source) == id && source != NULL) {
+	    mac_find(data + ETH_ALEN, &source) == id) {
 		count(skb, source, &peer->packets_in, &peer->bytes_in);
 		return bpf_redirect(to->tap, BPF_F_INGRESS);
 	}
