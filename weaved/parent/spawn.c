@@ -118,9 +118,9 @@ spawn_exec(enum proc_id proc, int fd)
 	for (int i = 0; i < PROC_PIPE_FD; i++)
 		if (dup2(null, i) == -1)
 			_exit(1);
-	if (dup2(fd, PROC_PIPE_FD) == -1 ||
-	    close_range(PROC_PIPE_FD + 1, ~0U, 0) == -1)
+	if (dup2(fd, PROC_PIPE_FD) == -1)
 		_exit(1);
+	closefrom(PROC_PIPE_FD + 1);
 	execve("/proc/self/exe", argv, envp);
 	_exit(1);
 }
