@@ -21,7 +21,7 @@
 #define HOUR UINT64_C(3600000)
 #define NOW (100 * HOUR)
 
-static struct password *password_of(const char *);
+static struct password *password_from(const char *);
 static struct former *setup(void);
 static void save(struct former *);
 static bool finds(struct former *);
@@ -33,7 +33,7 @@ static const uint8_t secret[MEMFILE_SECRET_LEN] = "ours",
 		     another[MEMFILE_SECRET_LEN] = "theirs";
 
 static struct password *
-password_of(const char *text)
+password_from(const char *text)
 {
 	struct password *password = password_new();
 
@@ -63,8 +63,8 @@ static void
 save(struct former *former)
 {
 	const struct former_entry entries[FORMER_MAX] = {
-	    {password_of("the present one"), 0},
-	    {password_of("the old one"), 7}};
+	    {password_from("the present one"), 0},
+	    {password_from("the old one"), 7}};
 
 	former_save(former, entries);
 }
@@ -78,9 +78,9 @@ finds(struct former *former)
 	if (entries[0].password == NULL)
 		return false;
 	ATF_CHECK(password_equal(
-	    entries[0].password, password_of("the present one")));
+	    entries[0].password, password_from("the present one")));
 	ATF_CHECK(
-	    password_equal(entries[1].password, password_of("the old one")));
+	    password_equal(entries[1].password, password_from("the old one")));
 	ATF_CHECK_EQ(0, entries[0].ends);
 	ATF_CHECK_EQ(7, entries[1].ends);
 	return true;
@@ -142,13 +142,14 @@ choose(const char *present, uint64_t ends, const char *old, uint64_t old_ends,
     const char *first)
 {
 	const struct former_entry entries[FORMER_MAX] = {
-	    {present == NULL ? NULL : password_of(present), ends},
-	    {old == NULL ? NULL : password_of(old), old_ends}};
+	    {present == NULL ? NULL : password_from(present), ends},
+	    {old == NULL ? NULL : password_from(old), old_ends}};
 	static char text[64];
 	const struct password *chosen;
 	bool known;
 
-	chosen = former_choose(entries, password_of(first), NOW, &ends, &known);
+	chosen =
+	    former_choose(entries, password_from(first), NOW, &ends, &known);
 	if (chosen == NULL)
 		snprintf(text, sizeof(text), "none%s", known ? " known" : "");
 	else
