@@ -139,40 +139,21 @@ ATF_TC_BODY(received, tc)
 }
 
 /*
- * If both hosts send frames, we notice within seconds that the peer's packets
- * get lost. Otherwise we have to wait until heartbeats are missing.
+ * A peer that stops sending frames owes us no packet before its next heartbeat.
+ * Weave Net's routers send none, however much we send to them.
  */
 ATF_TC_WITHOUT_HEAD(quiet);
 ATF_TC_BODY(quiet, tc)
 {
 	path_start();
-	path.busy = path.talks = true;
-	path_run(15000);
-	ATF_CHECK_EQ(CAUSE_NONE, path.liveness.cause);
-	path.silent = true;
-	ATF_CHECK(path_until(CAUSE_UDP_RECEIVED, 5000));
-	path.silent = false;
-	ATF_CHECK(path_until(CAUSE_NONE, 100));
-	/*
-	 * When a peer has nothing more to send, we may mistake its silence for
-	 * lost packets until its next heartbeat arrives. After that, we do not
-	 * report its silence again.
-	 */
-	path.talks = false;
-	path_until(CAUSE_UDP_RECEIVED, 5000);
-	ATF_CHECK(path_until(CAUSE_NONE, 11000));
-	ATF_CHECK(!path_until(CAUSE_UDP_RECEIVED, 60000));
-	/*
-	 * A peer that runs weaved sends a packet whenever it gets one of our
-	 * small test packets. So its packets keep arriving even if it has
-	 * nothing else to send, and we never conclude that its packets get
-	 * lost.
-	 */
-	path.talks = true;
-	path_run(15000);
-	path.talks = false;
-	path.answers = true;
-	ATF_CHECK(!path_until(CAUSE_UDP_RECEIVED, 60000));
+	path.busy = true;
+	for (uint64_t talk = 100; talk < 12000; talk += 700) {
+		path.talks = true;
+		path_run(talk);
+		path.talks = false;
+		path_run(30000);
+	}
+	ATF_CHECK(!path.blamed);
 }
 
 ATF_TC_WITHOUT_HEAD(hole);

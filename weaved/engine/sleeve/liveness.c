@@ -27,20 +27,9 @@
  * assume that the peer's packets get lost.
  */
 #define SILENT 2
-/*
- * A peer "talks", that is, sends frames, if at least this many packets arrive
- * from it between two tests. Heartbeats alone would be fewer.
- */
-#define TALK 3
-/*
- * If a peer had been sending frames, and then no packet arrives from it during
- * this many tests, we assume that its packets get lost.
- */
-#define QUIET 3
 
 static void liveness_speaks(struct liveness *);
 static void liveness_judge(struct liveness *, uint64_t, bool);
-static void liveness_listen(struct liveness *, uint64_t, bool);
 
 void
 liveness_start(struct liveness *liveness, uint64_t now)
@@ -71,7 +60,7 @@ static void
 liveness_speaks(struct liveness *liveness)
 {
 	if (liveness->mute)
-		liveness->small = liveness->quiet = liveness->silent = 0;
+		liveness->small = liveness->silent = 0;
 	liveness->mute = false;
 }
 
@@ -137,7 +126,6 @@ liveness_judge(struct liveness *liveness, uint64_t received, bool over)
 {
 	bool silent =
 	    liveness->silent >= SILENT && received == liveness->received;
-	bool quiet = liveness->quiet >= QUIET && received == liveness->seen;
 	bool late = liveness->mute && received != liveness->seen;
 
 	if (over && liveness->small >= (late ? LOST_MUTE : LOST)) {
@@ -148,32 +136,10 @@ liveness_judge(struct liveness *liveness, uint64_t received, bool over)
 	} else if (!liveness->lost || liveness->answers >= BACK) {
 		liveness->lost = false;
 		liveness->cause = CAUSE_NONE;
-		if (silent || quiet)
+		if (silent)
 			liveness->cause =
 			    liveness->mute ? CAUSE_SILENT : CAUSE_UDP_RECEIVED;
 	}
-}
-
-/*
- * Must be called before each test. If a peer that had been sending frames falls
- * silent, counts in liveness->quiet how many times no packet arrived between
- * two tests. If the first packet after the silence is only a heartbeat, the
- * path is good, and the peer just has no frames to send. From then on, its
- * silence is not counted until it sends frames again.
- */
-static void
-liveness_listen(struct liveness *liveness, uint64_t received, bool busy)
-{
-	uint64_t packets = received - liveness->seen;
-
-	liveness->seen = received;
-	if (packets == 0) {
-		liveness->quiet += busy && liveness->talks;
-		return;
-	}
-	liveness->talks = (busy && packets >= TALK) ||
-	    (liveness->talks && liveness->quiet == 0);
-	liveness->quiet = 0;
 }
 
 struct liveness_work
@@ -189,19 +155,16 @@ liveness_tick(struct liveness *liveness, bool busy, bool large,
 	liveness_judge(liveness, received, now >= liveness->due);
 	if (now < liveness->due)
 		return work;
-	liveness_listen(liveness, received, busy);
+	liveness->seen = received;
 	work.hole = liveness->large >= HOLE && liveness->small == 0;
 	if (work.hole)
 		liveness->large = 0;
 	work.large = large && !work.hole;
 	/*
 	 * If the last large test got no answer, also send a small one, to see
-	 * whether only large packets get lost. If the peer's packets may be
-	 * getting lost, send a small test, too, because a peer that runs weaved
-	 * then tests the path to us.
+	 * whether only large packets get lost.
 	 */
-	work.small = !work.large || liveness->large > 0 || liveness->asked ||
-	    liveness->quiet > 0;
+	work.small = !work.large || liveness->large > 0 || liveness->asked;
 	liveness->small += work.small;
 	liveness->large += work.large;
 	liveness->tested = now;

@@ -5,8 +5,8 @@
  * normally has the size of the MTU in use, so that it also finds a path that
  * loses only large packets. The peer's packets count as lost if none has come
  * while we sent two heartbeats, because the peer sends heartbeats as often as
- * we do. While both ends send frames, the peer's packets count as lost after
- * only a few seconds without one.
+ * we do. A shorter silence proves nothing, because the peer may have nothing to
+ * send. A peer that runs weaved notices sooner, by its own tests.
  *
  * A busy peer or a slow TCP connection delays the answers. So UDP counts as
  * broken only while the peer still answers other messages over TCP, and does
@@ -57,11 +57,6 @@ struct liveness {
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
 	uint64_t seen; /* number of packets received up to the last test */
-	bool talks; /* the peer sent more than heartbeats lately */
-	/*
-	 * how many tests we have sent since the peer stopped sending frames
-	 */
-	unsigned quiet;
 	/*
 	 * true from liveness_ask() until the peer answers a test of the MTU in
 	 * use
