@@ -3,6 +3,7 @@
  * reach it.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "regress/lib/net.h"
 #include "regress/lib/traffic.h"
@@ -91,9 +92,67 @@ ATF_TC_BODY(exposed_elsewhere, tc)
 	net_check(net);
 }
 
+/*
+ * Two hosts have a pod with the same MAC address, as two VRRP routers have, or
+ * a virtual machine before and after it migrates. Each pod hears the other, and
+ * a third host follows every announcement. No frame is sent twice, so a MAC
+ * address that is held at its former place fails the test.
+ */
+static void
+shared_mac(enum net_cipher cipher)
+{
+	static const uint8_t all[6] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+	struct traffic_frame announcement = {all, 0x88b5, 0, 100}, unicast;
+	struct net *net = net_new(cipher);
+	struct pod *pods[3];
+
+	for (int i = 0; i < 3; i++) {
+		struct host *host = net_host(net);
+
+		if (i > 0)
+			host_peer(host, net->hosts[0].address);
+		host_start(host);
+		pods[i] = net_pod(host, 1376);
+		net_run(pods[i]->ns,
+		    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1");
+	}
+	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(20, net_pings_all(net));
+	for (int i = 0; i < 3 && cipher == NET_PLAIN; i++)
+		host_await_fast(&net->hosts[i]);
+	for (int i = 0; i < 3; i++)
+		net_run(pods[i]->ns, "ip address flush dev eth0");
+	memcpy(pods[1]->mac, pods[0]->mac, sizeof(pods[1]->mac));
+	net_run(pods[1]->ns, "ip link set eth0 address 0a:58:0a:20:00:01");
+	unicast = (struct traffic_frame){pods[0]->mac, 0x88b5, 0, 100};
+	for (int i = 0; i < 10; i++) {
+		struct pod *master = pods[i % 2], *backup = pods[1 - i % 2];
+
+		/* Equal frames from both places would look like a loop. */
+		announcement.type = (uint16_t)(0x88b5 + i % 2);
+		ATF_REQUIRE(pod_sends_frame(master, backup, &announcement));
+		ATF_REQUIRE(pod_sends_frame(master, pods[2], &announcement));
+		ATF_REQUIRE(pod_sends_frame(pods[2], master, &unicast));
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(shared_mac_sleeve);
+ATF_TC_BODY(shared_mac_sleeve, tc)
+{
+	shared_mac(NET_ENCRYPTED);
+}
+
+ATF_TC_WITHOUT_HEAD(shared_mac_fast);
+ATF_TC_BODY(shared_mac_fast, tc)
+{
+	shared_mac(NET_PLAIN);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, pod);
 	ATF_TP_ADD_TC(tp, exposed_elsewhere);
+	ATF_TP_ADD_TC(tp, shared_mac_sleeve);
+	ATF_TP_ADD_TC(tp, shared_mac_fast);
 	return atf_no_error();
 }

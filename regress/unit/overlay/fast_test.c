@@ -257,8 +257,7 @@ copy_used(void *arg, const uint8_t *mac)
 
 /*
  * A MAC address stays in use even if only the kernel sees its frames: it does
- * not expire, and no other peer can take it over until MACTABLE_HOLD ms after
- * the last frame.
+ * not expire.
  */
 ATF_TC_WITHOUT_HEAD(use);
 ATF_TC_BODY(use, tc)
@@ -267,12 +266,12 @@ ATF_TC_BODY(use, tc)
 	    copy_put, copy_remove, copy_used};
 	const uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 	struct mactable *table = mactable_new(4);
-	uint64_t before, now = 1000000;
+	uint64_t now = 1000000;
 	struct copy copy = {0};
 
 	mactable_set_mirror(table, &mirror, &copy);
-	ATF_CHECK_EQ(OURS, mactable_add(table, mac, OURS, now, &before));
-	mactable_add(table, mac, OURS, now + 1, &before);
+	mactable_learn(table, mac, OURS, now);
+	mactable_learn(table, mac, OURS, now + 1);
 	ATF_CHECK_EQ(OURS, copy.peer);
 	ATF_CHECK_EQ(1, copy.puts);
 
@@ -280,13 +279,9 @@ ATF_TC_BODY(use, tc)
 	 * The kernel may report that the MAC was last used slightly after
 	 * "now".
 	 */
-	now += 5000;
+	now += MACTABLE_AGE + 5000;
 	copy.used = now + 1;
-	ATF_CHECK_EQ(MACTABLE_OURS,
-	    mactable_claim(table, mac, THEIRS, OURS, now, &before));
-	now += MACTABLE_HOLD + 1;
-	ATF_CHECK_EQ(MACTABLE_TAKEN,
-	    mactable_claim(table, mac, THEIRS, OURS, now, &before));
+	ATF_CHECK_EQ(OURS, mactable_learn(table, mac, THEIRS, now));
 	ATF_CHECK_EQ(THEIRS, copy.peer);
 
 	/*

@@ -1,6 +1,6 @@
 /*
  * The daemons' test frames are accepted from neighbours, but never from pods.
- * Another peer cannot take over the MAC of a local pod.
+ * MAC addresses move at once, but not by a loop behind the bridge.
  */
 #include <atf-c.h>
 #include <string.h>
@@ -135,60 +135,79 @@ ATF_TC_BODY(test_frames, tc)
 	mactable_free(forward.macs);
 }
 
-/*
- * If a peer sends from the MAC of a local pod that is active, the frame is
- * dropped.
- */
-ATF_TC_WITHOUT_HEAD(claimed);
-ATF_TC_BODY(claimed, tc)
-{
-	struct overlay_counters counters = {0};
-	struct seen seen = {0};
-	struct forward forward = {.ours = OURS,
-	    .macs = mactable_new(16),
-	    .counters = &counters,
-	    .ops = &ops,
-	    .arg = &seen};
-	uint8_t bytes[60] = {2, 0, 0, 0, 0, 1, 2, 0, 0, 0, 0, 2, 8, 0};
-	struct frame frame = {.data = bytes, .len = sizeof(bytes)};
-	uint64_t owner;
+static struct overlay_counters counted;
+static struct seen saw;
+static struct forward host = {
+    .ours = OURS, .counters = &counted, .ops = &ops, .arg = &saw};
 
+/* Hands the host a frame that entered the mesh at the peer "first". */
+static void
+give(uint64_t first, const uint8_t bytes[60], uint64_t now)
+{
+	struct frame frame = {
+	    .data = bytes, .len = 60, .first = first, .last = OURS};
+
+	if (host.macs == NULL)
+		host.macs = mactable_new(16);
 	frame_decode(&frame);
-	forward_local(&forward, &frame, 1000);
-	ATF_CHECK_EQ(2, seen.sent);
-	ATF_CHECK_EQ(1, seen.unrouted);
-	frame.first = OTHER;
-	frame.last = OURS;
-	forward_remote(&forward, OTHER, &frame, 1500);
-	ATF_CHECK_EQ(0, seen.injected);
-	ATF_CHECK_EQ(2, seen.sent);
-	ATF_CHECK_EQ(1, counters.drop[DROP_MAC_OURS]);
-	owner = mactable_lookup(forward.macs, bytes + FRAME_MAC, 1500);
-	ATF_CHECK_EQ(OURS, owner);
-	/*
-	 * Now the pod has been silent for a while, so it may have moved to the
-	 * peer OTHER. The same frame from that peer is accepted.
-	 */
-	forward_remote(&forward, OTHER, &frame, 2000);
-	ATF_CHECK_EQ(1, seen.injected);
-	ATF_CHECK_EQ(1, counters.local_mac_moves);
-	/*
-	 * The MAC cannot move on to a third peer at once, so that it does not
-	 * flap between peers.
-	 */
-	frame.first = THIRD;
-	frame.last = OURS;
-	forward_remote(&forward, THIRD, &frame, 2100);
-	ATF_CHECK_EQ(1, counters.mac_held);
-	ATF_CHECK_EQ(2, seen.injected);
-	owner = mactable_lookup(forward.macs, bytes + FRAME_MAC, 2100);
-	ATF_CHECK_EQ(OTHER, owner);
-	mactable_free(forward.macs);
+	if (first == OURS)
+		forward_local(&host, &frame, now);
+	else
+		forward_remote(&host, first, &frame, now);
+}
+
+/* Routers with one virtual MAC address hear each other, however often. */
+ATF_TC_WITHOUT_HEAD(moves);
+ATF_TC_BODY(moves, tc)
+{
+	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 0, 0, 0x5e, 0, 1, 7, 8, 0};
+
+	for (uint8_t i = 0; i < 30; i++) {
+		uint64_t at = OURS + i % 3u;
+
+		bytes[29] = (uint8_t)at;
+		give(at, bytes, 1000 + i);
+		ATF_CHECK_EQ(at,
+		    mactable_lookup(host.macs, bytes + FRAME_MAC, 1000 + i));
+	}
+	ATF_CHECK_EQ(20, saw.injected);
+	ATF_CHECK_EQ(10, saw.unrouted);
+	ATF_CHECK_EQ(29, counted.mac_moves);
+	ATF_CHECK_EQ(10, counted.local_mac_moves);
+}
+
+ATF_TC_WITHOUT_HEAD(echo);
+ATF_TC_BODY(echo, tc)
+{
+	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 2, 0, 0, 0, 0, 2, 8, 0};
+
+	for (bytes[19] = 0; bytes[19] < 20; bytes[19]++)
+		give(OTHER, bytes, 1000);
+	for (bytes[19] = 0; bytes[19] < 20; bytes[19]++)
+		give(OURS, bytes, 1001);
+	ATF_CHECK_EQ(20, counted.drop[DROP_LOCAL_CONFLICT]);
+	ATF_CHECK_EQ(0, counted.mac_moves);
+	/* Later, the same frame means that its sender has moved here. */
+	bytes[19] = 0;
+	give(OURS, bytes, 1000 + FORWARD_ECHO_TIME);
+	ATF_CHECK_EQ(1, counted.mac_moves);
+}
+
+ATF_TC_WITHOUT_HEAD(bridge_stays);
+ATF_TC_BODY(bridge_stays, tc)
+{
+	const uint8_t bytes[60] = {2, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, OURS, 8, 0};
+
+	give(OTHER, bytes, 1000);
+	ATF_CHECK_EQ(1, counted.drop[DROP_MAC_OURS]);
+	ATF_CHECK_EQ(0, saw.injected);
 }
 
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, test_frames);
-	ATF_TP_ADD_TC(tp, claimed);
+	ATF_TP_ADD_TC(tp, moves);
+	ATF_TP_ADD_TC(tp, echo);
+	ATF_TP_ADD_TC(tp, bridge_stays);
 	return atf_no_error();
 }

@@ -208,9 +208,8 @@ OVERLAY_TEST(line, "a middle node relays unicast and floods")
 	settle();
 	ATF_CHECK_EQ(1, counter(2, "overlay.drop.local_conflict"));
 	/*
-	 * A second after node 3 last sent a frame of this pod, node 2 no longer
-	 * drops the pod's frames that come from node 2's bridge. Then all nodes
-	 * accept that the pod has moved from node 3 to node 2.
+	 * If the frame comes much later, all nodes accept that the pod has
+	 * moved from node 3 to node 2.
 	 */
 	run_for(1000);
 	tap_send(2, frame, len);

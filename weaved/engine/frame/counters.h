@@ -26,11 +26,11 @@ enum overlay_drop {
 	 */
 	DROP_BAD_SPECIAL,
 	DROP_OWN_FRAME, /* the frame claims that it entered the mesh here */
-	DROP_MAC_OURS, /* the source MAC is in use by a pod of this host */
+	DROP_MAC_OURS, /* the source MAC is that of this host's bridge */
 	/* Reasons to drop frames from the TAP: */
 	/* the frame is malformed, or looks like one that only peers may send */
 	DROP_LOCAL_BAD,
-	DROP_LOCAL_CONFLICT, /* the source MAC is in use at another peer */
+	DROP_LOCAL_CONFLICT, /* a loop has returned a frame of a peer */
 	/* the destination is 01:80:c2:00:00:00, to which only bridges send */
 	DROP_LOCAL_CONTROL,
 	/* The queue was full, and this frame's flow filled most of it. */
@@ -67,7 +67,7 @@ struct overlay_counters {
 	uint64_t drop[OVERLAY_DROP_MAX];
 	uint64_t mac_moves; /* MACs that moved from one peer to another */
 	uint64_t local_mac_moves; /* MACs that moved away from this host */
-	uint64_t mac_held; /* refused moves of MACs that had just moved */
+	uint64_t mac_held; /* frames that were not allowed to move their MAC */
 	uint64_t tap_frames_in;
 	uint64_t tap_frames_out;
 	uint64_t relayed;

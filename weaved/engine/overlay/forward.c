@@ -4,12 +4,16 @@
 
 #include "weaved/engine/overlay/bench.h"
 
+/* Bytes that tell frames apart: the headers of Ethernet, and of ARP or IP. */
+#define DIGEST_LEN 54
+
 static void forward_drop(struct forward *, enum overlay_drop);
 static void forward_towards(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
-static void forward_count_move(struct forward *, uint64_t, uint64_t);
-static bool forward_learn(struct forward *, const struct frame *, uint64_t);
+static void forward_learn(struct forward *, const struct frame *, uint64_t);
+static uint64_t frame_digest(const struct frame *);
+static bool forward_is_echo(struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
@@ -67,28 +71,62 @@ forward_flood(
 		forward->ops->send_unrouted(forward->arg, frame, now);
 }
 
+/* Learns that the frame's source is at the peer frame->first. */
 static void
-forward_count_move(struct forward *forward, uint64_t before, uint64_t after)
+forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
 {
-	if (before == PEERNAME_UNKNOWN || before == after)
+	uint64_t before = mactable_learn(
+	    forward->macs, frame->data + FRAME_MAC, frame->first, now);
+
+	if (before == PEERNAME_UNKNOWN || before == frame->first)
 		return;
 	forward->counters->mac_moves++;
 	if (before == forward->ours)
 		forward->counters->local_mac_moves++;
 }
 
+/* FNV-1a. A collision does no harm, so the hash needs no key. */
+static uint64_t
+frame_digest(const struct frame *frame)
+{
+	uint64_t digest = UINT64_C(0xcbf29ce484222325);
+
+	for (size_t i = 0; i < frame->len && i < DIGEST_LEN; i++)
+		digest = (digest ^ frame->data[i]) * UINT64_C(0x100000001b3);
+	return digest;
+}
+
+/*
+ * Returns true if we have just written this frame to the bridge, and a loop
+ * behind the bridge has sent it back. Its sender has not moved here, and with
+ * such loops on two hosts, the frame would circle for ever.
+ */
+static bool
+forward_is_echo(
+    struct forward *forward, const struct frame *frame, uint64_t now)
+{
+	const struct forward_echo *echo;
+	uint64_t digest;
+
+	if (mactable_lookup(forward->macs, frame->data + FRAME_MAC, now) ==
+	    forward->ours)
+		return false;
+	digest = frame_digest(frame);
+	echo = &forward->echoes[digest % FORWARD_ECHOES];
+	return echo->digest == digest && now < echo->until;
+}
+
 /*
  * Weave Net drops a frame from the TAP as long as the MAC table assigns its
  * source MAC to another peer (docs/protocol-weave.md 9). This function accepts
- * the frame if that peer has not used the MAC in the last MACTABLE_HOLD ms,
- * because the pod may have moved here.
+ * the frame, because virtual machines and virtual routers move.
  */
 void
 forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 {
 	static const uint8_t bridge_control[] = {0x01, 0x80, 0xc2, 0, 0, 0};
 	const uint8_t *dst = frame->data, *src = frame->data + FRAME_MAC;
-	uint64_t peer, before;
+	uint64_t peer;
 
 	/*
 	 * Only peers may send special frames and test frames. If a pod could
@@ -99,17 +137,17 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		forward_drop(forward, DROP_LOCAL_BAD);
 		return;
 	}
-	if (mactable_add(forward->macs, src, forward->ours, now, &before) !=
-	    forward->ours) {
+	if (forward_is_echo(forward, frame, now)) {
+		forward->counters->mac_held++;
 		forward_drop(forward, DROP_LOCAL_CONFLICT);
 		return;
 	}
-	forward_count_move(forward, before, forward->ours);
+	frame->first = forward->ours;
+	forward_learn(forward, frame, now);
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0) {
 		forward_drop(forward, DROP_LOCAL_CONTROL);
 		return;
 	}
-	frame->first = forward->ours;
 	frame->broadcast = false;
 	peer = mactable_lookup(forward->macs, dst, now);
 	if (peer == forward->ours) {
@@ -122,39 +160,13 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 }
 
-/*
- * Learns that the source MAC of a frame is at the remote peer that sent the
- * frame. The MAC may have been at another peer before, because pods can move;
- * mactable_claim() says which moves are accepted. Returns false if the MAC
- * belongs to a pod on our bridge. Such a frame must be dropped, or the bridge
- * would no longer deliver to that pod.
- */
-static bool
-forward_learn(struct forward *forward, const struct frame *frame, uint64_t now)
-{
-	const uint8_t *src = frame->data + FRAME_MAC;
-	uint64_t before;
-
-	if (mac_is_group(src))
-		return true;
-	switch (mactable_claim(
-	    forward->macs, src, frame->first, forward->ours, now, &before)) {
-	case MACTABLE_OURS:
-		forward_drop(forward, DROP_MAC_OURS);
-		return false;
-	case MACTABLE_HELD:
-		forward->counters->mac_held++;
-		return true;
-	default:
-		forward_count_move(forward, before, frame->first);
-		return true;
-	}
-}
-
 static void
 forward_deliver(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now)
 {
+	const uint8_t *src = frame->data + FRAME_MAC;
+	uint64_t digest;
+
 	if (frame->first == forward->ours) {
 		forward_drop(forward, DROP_OWN_FRAME);
 		return;
@@ -163,11 +175,21 @@ forward_deliver(
 		forward->ops->bench(forward->arg, frame, now);
 		return;
 	}
-	if (!forward_learn(forward, frame, now))
+	/* The bridge's own address is our name, and cannot move. */
+	if (peername_get(src) == forward->ours) {
+		forward->counters->mac_held++;
+		forward_drop(forward, DROP_MAC_OURS);
 		return;
+	}
+	if (!mac_is_group(src))
+		forward_learn(forward, frame, now);
 	forward->ops->inject(forward->arg, frame);
-	if (mactable_lookup(forward->macs, frame->data, now) != forward->ours)
-		forward_flood(forward, from, frame, now);
+	if (mactable_lookup(forward->macs, frame->data, now) == forward->ours)
+		return;
+	digest = frame_digest(frame);
+	forward->echoes[digest % FORWARD_ECHOES] =
+	    (struct forward_echo){digest, now + FORWARD_ECHO_TIME};
+	forward_flood(forward, from, frame, now);
 }
 
 static bool

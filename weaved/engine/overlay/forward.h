@@ -13,6 +13,10 @@
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/mactable.h"
 
+/* How long a frame that the bridge floods may take to come back from it, ms. */
+#define FORWARD_ECHO_TIME 250
+#define FORWARD_ECHOES 256 /* number of such frames that we remember */
+
 struct forward_ops {
 	bool (*peer_known)(void *arg, uint64_t peer);
 	uint64_t (*next_hop)(void *arg, uint64_t peer);
@@ -44,6 +48,13 @@ struct forward {
 	 * copies, except for the first copy of each frame.
 	 */
 	size_t copies;
+	/*
+	 * Frames that we have written to the bridge, indexed by their digest.
+	 */
+	struct forward_echo {
+		uint64_t digest;
+		uint64_t until; /* ms */
+	} echoes[FORWARD_ECHOES];
 };
 
 /*

@@ -18,10 +18,6 @@ struct mac_entry {
 	uint8_t mac[6];
 	uint64_t peer;
 	uint64_t seen;
-	/* when mactable_claim() last moved the MAC, ms, or 0 if never */
-	uint64_t moved;
-	/* the peer that had the MAC before mactable_claim() moved it */
-	uint64_t former;
 	bool left_out; /* the mirror could not take the MAC */
 };
 
@@ -53,16 +49,14 @@ static struct mac_chain *mac_chain(const struct mactable *, const uint8_t *);
 static struct mac_entry **mac_recent(struct mactable *, const uint8_t *);
 static struct mac_entry *mac_find(struct mactable *, const uint8_t *);
 static uint64_t mac_used(const struct mactable *, const struct mac_entry *);
-static bool mac_idle(
-    const struct mactable *, const struct mac_entry *, uint64_t, uint64_t);
+static bool mac_expired(
+    const struct mactable *, const struct mac_entry *, uint64_t);
 static void mac_put(const struct mactable *, struct mac_entry *);
 static void mac_remove(struct mactable *, struct mac_entry *);
 static void mac_make_room(struct mactable *);
 static void mac_insert(struct mactable *, const uint8_t *, uint64_t, uint64_t);
 static void mac_touch(struct mactable *, struct mac_entry *, uint64_t);
 static int peer_compare(const void *, const void *);
-static uint64_t mac_learn(
-    struct mactable *, const uint8_t *, uint64_t, uint64_t, uint64_t);
 
 struct mactable *
 mactable_new(size_t max)
@@ -170,15 +164,15 @@ mac_used(const struct mactable *table, const struct mac_entry *entry)
 }
 
 /*
- * Returns true if the address has not been used for this many ms. mac_used()
- * may return a time after "now", so do not subtract that time from "now": the
- * unsigned difference would be huge.
+ * mac_used() may return a time after "now", so do not subtract that time from
+ * "now": the unsigned difference would be huge.
  */
 static bool
-mac_idle(const struct mactable *table, const struct mac_entry *entry,
-    uint64_t ms, uint64_t now)
+mac_expired(
+    const struct mactable *table, const struct mac_entry *entry, uint64_t now)
 {
-	return entry->seen + ms <= now && mac_used(table, entry) + ms <= now;
+	return entry->seen + MACTABLE_AGE <= now &&
+	    mac_used(table, entry) + MACTABLE_AGE <= now;
 }
 
 static void
@@ -237,7 +231,6 @@ mac_insert(
 	memcpy(entry->mac, mac, 6);
 	entry->peer = peer;
 	entry->seen = now;
-	entry->moved = 0;
 	LIST_INSERT_HEAD(mac_chain(table, mac), entry, chain);
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
 	mac_put(table, entry);
@@ -251,65 +244,25 @@ mac_touch(struct mactable *table, struct mac_entry *entry, uint64_t now)
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
 }
 
-/*
- * Records that the MAC address is now at this peer, unless another peer used it
- * less than "hold" ms ago. Returns the peer that had the address before, or
- * PEERNAME_UNKNOWN.
- */
-static uint64_t
-mac_learn(struct mactable *table, const uint8_t *mac, uint64_t peer,
-    uint64_t hold, uint64_t now)
+uint64_t
+mactable_learn(
+    struct mactable *table, const uint8_t mac[6], uint64_t peer, uint64_t now)
 {
 	struct mac_entry *entry = mac_find(table, mac);
 	uint64_t before;
-	bool back, moved;
 
 	if (entry == NULL) {
 		mac_insert(table, mac, peer, now);
 		return PEERNAME_UNKNOWN;
 	}
-	before = entry->peer;
-	back = entry->moved != 0 && entry->former == peer &&
-	    now - entry->moved >= MACTABLE_HOLD;
-	if (mac_idle(table, entry, MACTABLE_AGE, now))
-		before = PEERNAME_UNKNOWN;
-	else if (before != peer && !back && !mac_idle(table, entry, hold, now))
-		return before;
-	moved = entry->peer != peer;
-	entry->peer = peer;
+	before =
+	    mac_expired(table, entry, now) ? PEERNAME_UNKNOWN : entry->peer;
 	mac_touch(table, entry, now);
-	if (moved)
+	if (entry->peer != peer) {
+		entry->peer = peer;
 		mac_put(table, entry);
-	return before;
-}
-
-uint64_t
-mactable_add(struct mactable *table, const uint8_t mac[6], uint64_t peer,
-    uint64_t now, uint64_t *before)
-{
-	*before = mac_learn(table, mac, peer, MACTABLE_HOLD, now);
-	return mactable_lookup(table, mac, now);
-}
-
-enum mactable_claim
-mactable_claim(struct mactable *table, const uint8_t mac[6], uint64_t peer,
-    uint64_t ours, uint64_t now, uint64_t *before)
-{
-	struct mac_entry *entry = mac_find(table, mac);
-
-	*before = PEERNAME_UNKNOWN;
-	if (entry != NULL && entry->peer != peer &&
-	    !mac_idle(table, entry, MACTABLE_AGE, now)) {
-		if (entry->peer == ours &&
-		    !mac_idle(table, entry, MACTABLE_HOLD, now))
-			return MACTABLE_OURS;
-		if (entry->moved != 0 && now - entry->moved < MACTABLE_HOLD)
-			return MACTABLE_HELD;
-		entry->moved = now;
-		entry->former = entry->peer;
 	}
-	*before = mac_learn(table, mac, peer, 0, now);
-	return MACTABLE_TAKEN;
+	return before;
 }
 
 uint64_t
@@ -317,7 +270,7 @@ mactable_lookup(struct mactable *table, const uint8_t mac[6], uint64_t now)
 {
 	const struct mac_entry *entry = mac_find(table, mac);
 
-	if (entry == NULL || mac_idle(table, entry, MACTABLE_AGE, now))
+	if (entry == NULL || mac_expired(table, entry, now))
 		return PEERNAME_UNKNOWN;
 	return entry->peer;
 }
@@ -350,7 +303,7 @@ mactable_sweep(struct mactable *table, uint64_t now)
 
 	while ((entry = TAILQ_FIRST(&table->used)) != NULL &&
 	    entry->seen + MACTABLE_AGE <= now) {
-		if (mac_idle(table, entry, MACTABLE_AGE, now))
+		if (mac_expired(table, entry, now))
 			mac_remove(table, entry);
 		else
 			mac_touch(table, entry, mac_used(table, entry));

@@ -13,12 +13,6 @@
 #include "common/addr.h"
 
 #define MACTABLE_AGE 600000 /* ms without use until an entry expires */
-/*
- * After a frame from a MAC address, the address stays at the same peer for this
- * time, ms. Otherwise, a frame that we write to the bridge and that loops back
- * to us would look as if its sender had moved to this host.
- */
-#define MACTABLE_HOLD 1000
 
 struct mactable;
 
@@ -54,36 +48,12 @@ void mactable_set_mirror(
 void mactable_renew_mirror(struct mactable *table);
 
 /*
- * Gives the MAC to "peer", unless another peer has used it in the last
- * MACTABLE_HOLD ms. There is one exception: if mactable_claim() took the MAC
- * from "peer" at least MACTABLE_HOLD ms ago, "peer" gets it back in any case.
- * Returns the peer that has the MAC after the call. Sets *before to the peer
- * that had it before the call, or to PEERNAME_UNKNOWN.
+ * Records that a frame with this source came from "peer". As in a bridge, the
+ * address moves at once. Returns the peer that had it before, or
+ * PEERNAME_UNKNOWN.
  */
-uint64_t mactable_add(struct mactable *table, const uint8_t mac[6],
-    uint64_t peer, uint64_t now, uint64_t *before);
-/*
- * Results of mactable_claim(). Call that function when a remote peer has sent a
- * frame with the source address "mac". The pod with this MAC may have moved to
- * that peer, so the function gives the MAC to the peer. It refuses if this host
- * used the MAC in the last MACTABLE_HOLD ms, or if an earlier call gave the MAC
- * to another peer in that time. The parameter "ours" is the name of this host.
- */
-enum mactable_claim {
-	/*
-	 * the peer has the MAC now; *before is the peer that had it before the
-	 * call, or PEERNAME_UNKNOWN
-	 */
-	MACTABLE_TAKEN,
-	MACTABLE_HELD, /* refused: the address stays at another remote peer */
-	/*
-	 * Refused: the address is on this host, so the frame is forged or in a
-	 * loop.
-	 */
-	MACTABLE_OURS
-};
-enum mactable_claim mactable_claim(struct mactable *table, const uint8_t mac[6],
-    uint64_t peer, uint64_t ours, uint64_t now, uint64_t *before);
+uint64_t mactable_learn(
+    struct mactable *table, const uint8_t mac[6], uint64_t peer, uint64_t now);
 /* Returns PEERNAME_UNKNOWN if mac is not known. */
 uint64_t mactable_lookup(
     struct mactable *table, const uint8_t mac[6], uint64_t now);
