@@ -17,6 +17,7 @@ static struct ipam_state state_of(const struct ipam *);
 static bool encode_state(const struct ipam *, struct gob_encoder *);
 static void save(struct ipam *);
 static void publish(struct ipam *);
+static size_t count_full(const struct ring *);
 static void flush(struct ipam *);
 static void announce_now(struct ipam *, const struct announcement *);
 static void propose(struct ipam *, uint64_t);
@@ -450,11 +451,27 @@ publish(struct ipam *ipam)
 	ipam->unpublished = old;
 }
 
+/* Returns how many entries have no free address. */
+static size_t
+count_full(const struct ring *ring)
+{
+	size_t full = 0;
+
+	for (size_t i = 0; i < ring->nentries; i++)
+		full += ring->entries[i].free == 0;
+	return full;
+}
+
 void
 ipam_settle(struct ipam *ipam, uint64_t now)
 {
+	size_t full = count_full(&ipam->ring);
+
 	if (ipam_has_ring(ipam) && ring_count_free(&ipam->ring, &ipam->space))
 		ipam_changed(ipam);
+	/* Nobody asks for addresses of an entry that is known to be full. */
+	if (count_full(&ipam->ring) < full)
+		ipam_announce(ipam, ipam->conf.name, true);
 	if (ipam->saving == 0 && ipam->saved != ipam->generation &&
 	    now >= ipam->save_next)
 		save(ipam);
@@ -679,7 +696,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 		break;
 	case IPAM_SPACE_DENIED:
 		ipam->counters.denials_received++;
-		requests_denied(ipam, source, unicast.range);
+		requests_denied(ipam, source, unicast.range, now);
 		conflict_denied(ipam, source, unicast.range, now);
 		break;
 	}
@@ -838,6 +855,7 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 		    space_count_free(&ipam->space,
 			ipam_host_addresses(ipam->conf.subnet)) == 0)
 			reclaim_look(ipam, now);
+		ipam->ndenials = 0;
 		requests_try(ipam, now);
 		conflict_reclaim(ipam);
 	}

@@ -35,6 +35,7 @@
  * peers for them: for at most this many addresses in one tick.
  */
 #define RECLAIMS_AT_ONCE 16
+#define DENIALS_MAX 64 /* maximum number of denials that are remembered */
 
 enum request_kind {
 	REQUEST_ALLOCATE,
@@ -116,6 +117,15 @@ struct ipam {
 	struct requests waiting;
 	struct requests decided;
 	size_t nrequests;
+	/*
+	 * Peers that had no free address in a range, since the last tick or new
+	 * request. Waiting requests ask other peers.
+	 */
+	struct denial {
+		uint64_t peer;
+		struct ip_range range;
+	} denials[DENIALS_MAX];
+	size_t ndenials;
 	uint64_t next_tick;
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
@@ -213,7 +223,8 @@ void requests_try(struct ipam *ipam, uint64_t now);
  * start. Returns when to call this again.
  */
 uint64_t requests_retry(struct ipam *ipam, uint64_t now);
-void requests_denied(struct ipam *ipam, uint64_t from, struct ip_range range);
+void requests_denied(
+    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
 void requests_saved(struct ipam *ipam);
 /*
  * Fails all requests that wait for the disk, and frees the addresses that they

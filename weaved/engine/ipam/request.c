@@ -48,6 +48,7 @@ static void try_allocate(struct ipam *, struct request *, struct round *);
 static void find_space(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
 static bool covers(const struct ring *, size_t, struct ip_range);
+static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
 static size_t list_candidates(
     struct ipam *, struct ip_range, struct candidate *);
 static int candidate_compare(const void *, const void *);
@@ -403,6 +404,7 @@ ipam_allocate(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 		return;
 	request->subnet = subnet;
 	request->asker = asker;
+	ipam->ndenials = 0;
 	requests_try(ipam, now);
 	ipam_settle(ipam, now);
 }
@@ -492,6 +494,17 @@ covers(const struct ring *ring, size_t i, struct ip_range range)
 	    (to > ring->end && range.start < ring->start + (to - ring->end));
 }
 
+static bool
+has_denied(const struct ipam *ipam, uint64_t peer, struct ip_range range)
+{
+	for (size_t i = 0; i < ipam->ndenials; i++)
+		if (ipam->denials[i].peer == peer &&
+		    ipam->denials[i].range.start == range.start &&
+		    ipam->denials[i].range.end == range.end)
+			return true;
+	return false;
+}
+
 /*
  * Lists the other peers that we can ask for an address in the wanted range.
  * Each of these peers owns a range that overlaps the wanted one and has free
@@ -508,7 +521,8 @@ list_candidates(
 		const struct ring_entry *entry = &ipam->ring.entries[i];
 
 		if (entry->free == 0 || entry->peer == ipam->conf.name ||
-		    !covers(&ipam->ring, i, range))
+		    !covers(&ipam->ring, i, range) ||
+		    has_denied(ipam, entry->peer, range))
 			continue;
 		list[n].peer = entry->peer;
 		list[n++].weight = (uint64_t)entry->free *
@@ -659,10 +673,11 @@ claim_elsewhere(
  * Called when the peer "from" has told us that it has no free address in this
  * range, which is a single address or a whole subnet. If a waiting request
  * claims an address in this range, and "from" owns that address, the address is
- * in use at that peer, so the request fails.
+ * in use at that peer, so the request fails. Other requests ask the next peer.
  */
 void
-requests_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
+requests_denied(
+    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now)
 {
 	struct request *request, *next;
 	char text[IPAM_PEER_TEXT];
@@ -677,6 +692,11 @@ requests_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
 		    ipam_peer_text(ipam, from, text, sizeof(text)));
 		fail_waiting(ipam, request, &why);
 	}
+	if (range.end - range.start == 1 || ipam->ndenials == DENIALS_MAX ||
+	    has_denied(ipam, from, range))
+		return;
+	ipam->denials[ipam->ndenials++] = (struct denial){from, range};
+	requests_try(ipam, now);
 }
 
 void
