@@ -140,6 +140,8 @@ dispatch_handler engine_ipam_handle_conf, engine_ipam_handle_seed,
     engine_ipam_handle_in_use_end, engine_ipam_handle_saved,
     engine_ipam_handle_request;
 void engine_ipam_set_nickname(void);
+/* See overlay_ops.address_owner. */
+uint64_t engine_ipam_owner(uint32_t addr);
 /* Returns when to call this function again, or UINT64_MAX if IPAM is off. */
 uint64_t engine_ipam_tick(uint64_t now);
 void engine_ipam_cancel(uint32_t request);

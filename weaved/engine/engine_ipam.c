@@ -294,6 +294,13 @@ request(const struct imsg *imsg, uint64_t now)
 	}
 }
 
+uint64_t
+engine_ipam_owner(uint32_t addr)
+{
+	return engine_ipam.ipam == NULL ? PEERNAME_UNKNOWN
+					: ipam_owner(engine_ipam.ipam, addr);
+}
+
 void
 engine_ipam_set_nickname(void)
 {

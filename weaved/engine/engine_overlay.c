@@ -27,6 +27,7 @@ const struct overlay_ops engine_overlay_ops = {
     .peer_known = mesh_peer_known,
     .next_hop = mesh_next_hop,
     .broadcast_hops = mesh_broadcast_hops,
+    .address_owner = engine_ipam_owner,
     .trusts = mesh_trusts,
     .short_id = mesh_short_id,
     .short_id_owner = mesh_short_id_owner,

@@ -1,10 +1,12 @@
 /*
  * The daemons' test frames are accepted from neighbours, but never from pods.
- * MAC addresses move at once, but not by a loop behind the bridge.
+ * MAC addresses move at once, but not by a loop behind the bridge. Floods are
+ * avoided or limited where that is possible.
  */
 #include <atf-c.h>
 #include <string.h>
 
+#include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/forward.h"
 #include "weaved/engine/overlay/bench.h"
 
@@ -14,6 +16,7 @@
 
 struct seen {
 	unsigned sent;
+	uint64_t last; /* neighbour that got the latest frame */
 	unsigned unrouted;
 	unsigned injected;
 	unsigned test_frames;
@@ -22,6 +25,7 @@ struct seen {
 static bool seen_peer_known(void *, uint64_t);
 static uint64_t seen_next_hop(void *, uint64_t);
 static size_t seen_broadcast_hops(void *, uint64_t, const uint64_t **);
+static uint64_t seen_address_owner(void *, uint32_t);
 static void seen_send(void *, uint64_t, const struct frame *, uint64_t);
 static void seen_send_unrouted(void *, struct frame *, uint64_t);
 static void seen_inject(void *, const struct frame *);
@@ -31,6 +35,7 @@ static struct frame bench_frame(uint8_t[BENCH_FRAME_MIN]);
 static const struct forward_ops ops = {.peer_known = seen_peer_known,
     .next_hop = seen_next_hop,
     .broadcast_hops = seen_broadcast_hops,
+    .address_owner = seen_address_owner,
     .send = seen_send,
     .send_unrouted = seen_send_unrouted,
     .inject = seen_inject,
@@ -45,7 +50,14 @@ seen_peer_known(void *arg, uint64_t peer)
 static uint64_t
 seen_next_hop(void *arg, uint64_t peer)
 {
-	return peer;
+	return peer <= THIRD ? peer : PEERNAME_UNKNOWN;
+}
+
+/* Peer N owns 10.0.N.0/24. */
+static uint64_t
+seen_address_owner(void *arg, uint32_t addr)
+{
+	return addr >> 8 & 0xff;
 }
 
 static size_t
@@ -62,6 +74,7 @@ seen_send(
     void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now)
 {
 	((struct seen *)arg)->sent++;
+	((struct seen *)arg)->last = neighbour;
 }
 
 static void
@@ -203,11 +216,74 @@ ATF_TC_BODY(bridge_stays, tc)
 	ATF_CHECK_EQ(0, saw.injected);
 }
 
+/* Returns how many copies of an ARP request are sent. */
+static unsigned
+ask(uint64_t first, uint32_t sender, uint32_t target, uint64_t now)
+{
+	uint8_t bytes[60] = {255, 255, 255, 255, 255, 255, 2, 0, 0, 0, 0,
+	    (uint8_t)first, 8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
+
+	inet_put32(bytes + 28, sender);
+	inet_put32(bytes + 38, target);
+	saw.sent = 0;
+	give(first, bytes, now);
+	return saw.sent;
+}
+
+ATF_TC_WITHOUT_HEAD(arp);
+ATF_TC_BODY(arp, tc)
+{
+	ATF_CHECK_EQ(1, ask(OURS, 0x0a000101, 0x0a000201, 1000));
+	ATF_CHECK_EQ(OTHER, saw.last);
+	ATF_CHECK_EQ(1, ask(OURS, 0x0a000102, 0x0a000201, 1000));
+	for (uint64_t now = 2000; now <= 10000; now += 1000)
+		ATF_CHECK_EQ(2, ask(OURS, 0x0a000101, 0x0a000201, now));
+	ATF_CHECK_EQ(1, ask(OURS, 0x0a000101, 0x0a000201, 10000 + ARP_REPEAT));
+	/* An address of this host */
+	ATF_CHECK_EQ(0, ask(OURS, 0x0a000101, 0x0a000109, 20000));
+	ATF_CHECK_EQ(2, ask(OURS, 0x0a000101, 0x0a000109, 21000));
+	/* No owner, no route to the owner, an announcement and a probe */
+	ATF_CHECK_EQ(2, ask(OURS, 0x0a000101, 0x0a000001, 30000));
+	ATF_CHECK_EQ(2, ask(OURS, 0x0a000101, 0x0a000901, 30000));
+	ATF_CHECK_EQ(2, ask(OURS, 0x0a000201, 0x0a000201, 30000));
+	ATF_CHECK_EQ(2, ask(OURS, 0, 0x0a000201, 30000));
+	/* In a partial mesh, only the owner keeps a first request to itself. */
+	ATF_CHECK_EQ(0, ask(OTHER, 0x0a000201, 0x0a000101, 40000));
+	ATF_CHECK_EQ(1, saw.injected);
+	ATF_CHECK_EQ(1, ask(OTHER, 0x0a000201, 0x0a000101, 41000));
+	ATF_CHECK_EQ(1, ask(OTHER, 0x0a000201, 0x0a000202, 41000));
+	ATF_CHECK_EQ(THIRD, saw.last);
+	/* However many requests there are, a repeated one reaches all. */
+	for (uint32_t i = 1; i < 100000; i++)
+		ask(OURS, i, 0x0a000203, 50000);
+	for (uint32_t i = 1; i < 100000; i++)
+		ATF_REQUIRE_EQ(2, ask(OURS, i, 0x0a000203, 51000));
+}
+
+ATF_TC_WITHOUT_HEAD(unknown_unicast);
+ATF_TC_BODY(unknown_unicast, tc)
+{
+	uint8_t bytes[60] = {2, 0, 0, 0, 0, 9, 2, 0, 0, 0, 0, 2, 8, 0};
+
+	for (int i = 0; i < FORWARD_UNKNOWN_RATE + 7; i++)
+		give(OURS, bytes, 1000);
+	ATF_CHECK_EQ(7, counted.drop[DROP_LOCAL_FLOOD]);
+	for (int i = 0; i < FORWARD_UNKNOWN_RATE / 10 + 1; i++)
+		give(OURS, bytes, 1100);
+	ATF_CHECK_EQ(8, counted.drop[DROP_LOCAL_FLOOD]);
+	/* Another pod has a budget of its own. */
+	bytes[11] = 3;
+	give(OURS, bytes, 1100);
+	ATF_CHECK_EQ(8, counted.drop[DROP_LOCAL_FLOOD]);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, test_frames);
 	ATF_TP_ADD_TC(tp, moves);
 	ATF_TP_ADD_TC(tp, echo);
 	ATF_TP_ADD_TC(tp, bridge_stays);
+	ATF_TP_ADD_TC(tp, arp);
+	ATF_TP_ADD_TC(tp, unknown_unicast);
 	return atf_no_error();
 }

@@ -18,6 +18,7 @@ overlay_drop_name(enum overlay_drop drop)
 	    [DROP_LOCAL_CONTROL] = "local_control",
 	    [DROP_LOCAL_FULL] = "local_full",
 	    [DROP_LOCAL_LOCAL] = "local_local",
+	    [DROP_LOCAL_FLOOD] = "local_flood",
 	    [DROP_NO_ROUTE] = "no_route",
 	    [DROP_LOOP] = "loop",
 	    [DROP_NO_CONNECTION] = "no_connection",

@@ -36,6 +36,8 @@ enum overlay_drop {
 	/* The queue was full, and this frame's flow filled most of it. */
 	DROP_LOCAL_FULL,
 	DROP_LOCAL_LOCAL, /* the destination is on this host's bridge */
+	/* The source has sent too many frames to unknown unicast addresses. */
+	DROP_LOCAL_FLOOD,
 	/* Reasons to drop frames on their way to another peer: */
 	DROP_NO_ROUTE,
 	DROP_LOOP, /* the next hop is where the frame came from */

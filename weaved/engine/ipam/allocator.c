@@ -46,6 +46,12 @@ ipam_has_ring(const struct ipam *ipam)
 	return ipam->ring.nentries > 0;
 }
 
+uint64_t
+ipam_owner(const struct ipam *ipam, uint32_t addr)
+{
+	return ring_owner(&ipam->ring, addr);
+}
+
 struct ipam *
 ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
     const uint8_t *stored, size_t len, const char **damaged, uint64_t now)

@@ -245,6 +245,8 @@ void ipam_reset(struct ipam *ipam, uint32_t request, uint64_t now);
 void ipam_cancel(struct ipam *ipam, uint32_t request, uint64_t now);
 void ipam_cancel_all(struct ipam *ipam, uint64_t now);
 
+/* Returns the peer that owns the address, or PEERNAME_UNKNOWN. */
+uint64_t ipam_owner(const struct ipam *ipam, uint32_t addr);
 /*
  * Returns the address ranges that we own. The result is valid until a function
  * is called that may change *ipam. *changes counts how often our ranges have

@@ -14,6 +14,8 @@ static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
 static void forward_learn(struct forward *, const struct frame *, uint64_t);
 static uint64_t frame_digest(const struct frame *);
 static bool forward_is_echo(struct forward *, const struct frame *, uint64_t);
+static bool forward_to_owner(struct forward *, struct frame *, uint64_t);
+static bool forward_may_flood(struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
@@ -117,6 +119,47 @@ forward_is_echo(
 }
 
 /*
+ * Sends the first ARP request for an address to the peer that owns the address.
+ * If we are the owner, our bridge has it already. Returns false if the frame
+ * must be flooded instead.
+ */
+static bool
+forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
+{
+	struct arp_request request;
+	uint64_t owner;
+
+	if (!arp_decode(frame, &request))
+		return false;
+	owner = forward->ops->address_owner(forward->arg, request.target);
+	if (owner == forward->ours)
+		return arp_is_first(&forward->asked, request, now);
+	if (owner == PEERNAME_UNKNOWN || frame->first != forward->ours ||
+	    forward->ops->next_hop(forward->arg, owner) == PEERNAME_UNKNOWN ||
+	    !arp_is_first(&forward->asked, request, now))
+		return false;
+	frame->last = owner;
+	forward_towards(forward, PEERNAME_UNKNOWN, frame, now);
+	return true;
+}
+
+static bool
+forward_may_flood(
+    struct forward *forward, const struct frame *frame, uint64_t now)
+{
+	const uint64_t *hops;
+	size_t count;
+
+	if (mac_is_group(frame->data))
+		return true;
+	count =
+	    forward->ops->broadcast_hops(forward->arg, forward->ours, &hops);
+	return count <= 1 ||
+	    mactable_spend(forward->macs, frame->data + FRAME_MAC,
+		(count - 1) * (1000000 / FORWARD_UNKNOWN_RATE), now);
+}
+
+/*
  * Weave Net drops a frame from the TAP as long as the MAC table assigns its
  * source MAC to another peer (docs/protocol-weave.md 9). This function accepts
  * the frame, because virtual machines and virtual routers move.
@@ -155,7 +198,9 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	} else if (peer != PEERNAME_UNKNOWN) {
 		frame->last = peer;
 		forward_towards(forward, PEERNAME_UNKNOWN, frame, now);
-	} else {
+	} else if (!forward_may_flood(forward, frame, now)) {
+		forward_drop(forward, DROP_LOCAL_FLOOD);
+	} else if (!forward_to_owner(forward, frame, now)) {
 		forward_flood(forward, PEERNAME_UNKNOWN, frame, now);
 	}
 }
@@ -189,7 +234,8 @@ forward_deliver(
 	digest = frame_digest(frame);
 	forward->echoes[digest % FORWARD_ECHOES] =
 	    (struct forward_echo){digest, now + FORWARD_ECHO_TIME};
-	forward_flood(forward, from, frame, now);
+	if (!forward_to_owner(forward, frame, now))
+		forward_flood(forward, from, frame, now);
 }
 
 static bool

@@ -11,17 +11,24 @@
 
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
+#include "weaved/engine/overlay/arp.h"
 #include "weaved/engine/overlay/mactable.h"
 
 /* How long a frame that the bridge floods may take to come back from it, ms. */
 #define FORWARD_ECHO_TIME 250
 #define FORWARD_ECHOES 256 /* number of such frames that we remember */
+/*
+ * Extra copies per second that one source may cause by sending to unknown
+ * unicast addresses. The bridge's rules cannot tell such frames from others.
+ */
+#define FORWARD_UNKNOWN_RATE 50000
 
 struct forward_ops {
 	bool (*peer_known)(void *arg, uint64_t peer);
 	uint64_t (*next_hop)(void *arg, uint64_t peer);
 	size_t (*broadcast_hops)(
 	    void *arg, uint64_t source, const uint64_t **hops);
+	uint64_t (*address_owner)(void *arg, uint32_t addr);
 	/* Sends a frame to a neighbour. */
 	void (*send)(void *arg, uint64_t neighbour, const struct frame *frame,
 	    uint64_t now);
@@ -55,6 +62,7 @@ struct forward {
 		uint64_t digest;
 		uint64_t until; /* ms */
 	} echoes[FORWARD_ECHOES];
+	struct arp_history asked;
 };
 
 /*

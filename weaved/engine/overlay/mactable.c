@@ -18,6 +18,7 @@ struct mac_entry {
 	uint8_t mac[6];
 	uint64_t peer;
 	uint64_t seen;
+	uint64_t spent; /* when the credit is complete again, us */
 	bool left_out; /* the mirror could not take the MAC */
 };
 
@@ -231,6 +232,7 @@ mac_insert(
 	memcpy(entry->mac, mac, 6);
 	entry->peer = peer;
 	entry->seen = now;
+	entry->spent = 0;
 	LIST_INSERT_HEAD(mac_chain(table, mac), entry, chain);
 	TAILQ_INSERT_TAIL(&table->used, entry, age);
 	mac_put(table, entry);
@@ -263,6 +265,22 @@ mactable_learn(
 		mac_put(table, entry);
 	}
 	return before;
+}
+
+bool
+mactable_spend(
+    struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now)
+{
+	struct mac_entry *entry = mac_find(table, mac);
+
+	if (entry == NULL)
+		return false;
+	if (entry->spent < now * 1000)
+		entry->spent = now * 1000;
+	if (entry->spent + us > (now + 1000) * 1000)
+		return false;
+	entry->spent += us;
+	return true;
 }
 
 uint64_t

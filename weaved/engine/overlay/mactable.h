@@ -54,6 +54,12 @@ void mactable_renew_mirror(struct mactable *table);
  */
 uint64_t mactable_learn(
     struct mactable *table, const uint8_t mac[6], uint64_t peer, uint64_t now);
+/*
+ * Each known address earns one second of credit per second, and saves at most
+ * that much. Takes "us" microseconds of it. Returns false if it has too little.
+ */
+bool mactable_spend(
+    struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now);
 /* Returns PEERNAME_UNKNOWN if mac is not known. */
 uint64_t mactable_lookup(
     struct mactable *table, const uint8_t mac[6], uint64_t now);

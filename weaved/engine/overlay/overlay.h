@@ -57,6 +57,11 @@ struct overlay_ops {
 	uint64_t (*next_hop)(const struct mesh *mesh, uint64_t peer);
 	size_t (*broadcast_hops)(
 	    const struct mesh *mesh, uint64_t source, const uint64_t **hops);
+	/*
+	 * Returns the peer that owns this IPv4 address of a pod, or
+	 * PEERNAME_UNKNOWN. May be NULL.
+	 */
+	uint64_t (*address_owner)(uint32_t addr);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*

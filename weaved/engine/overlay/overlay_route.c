@@ -15,6 +15,7 @@
 
 static bool route_peer_known(void *, uint64_t);
 static size_t route_broadcast_hops(void *, uint64_t, const uint64_t **);
+static uint64_t route_address_owner(void *, uint32_t);
 static void route_send_unrouted(void *, struct frame *, uint64_t);
 static size_t route_buffers(const struct virtio_net_hdr *, size_t);
 static void route_inject(void *, const struct frame *);
@@ -24,6 +25,7 @@ const struct forward_ops overlay_forward_ops = {
     .peer_known = route_peer_known,
     .next_hop = overlay_route_next_hop,
     .broadcast_hops = route_broadcast_hops,
+    .address_owner = route_address_owner,
     .send = overlay_route_send,
     .send_unrouted = route_send_unrouted,
     .inject = route_inject,
@@ -88,6 +90,16 @@ route_broadcast_hops(void *arg, uint64_t source, const uint64_t **hops)
 	struct overlay *overlay = arg;
 
 	return overlay->ops->broadcast_hops(overlay->mesh, source, hops);
+}
+
+static uint64_t
+route_address_owner(void *arg, uint32_t addr)
+{
+	const struct overlay *overlay = arg;
+
+	return overlay->ops->address_owner == NULL
+	    ? PEERNAME_UNKNOWN
+	    : overlay->ops->address_owner(addr);
 }
 
 void

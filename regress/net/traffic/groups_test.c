@@ -1,0 +1,69 @@
+/* Broadcasts and multicasts reach the hosts that need them. */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <linux/if_ether.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/cni.h"
+#include "regress/lib/pair.h"
+
+/* Returns how many ARP requests for the address have come to the socket. */
+static unsigned
+requests(int s, const char *address)
+{
+	in_addr_t target = inet_addr(address);
+	uint8_t frame[128];
+	unsigned count = 0;
+
+	while (recv(s, frame, sizeof(frame), MSG_DONTWAIT) >= 42)
+		count += frame[21] == 1 && memcmp(frame + 38, &target, 4) == 0;
+	return count;
+}
+
+/*
+ * A third host does not see the request for a pod's address, but the request
+ * for an address that is in use away from its owner.
+ */
+ATF_TC_WITHOUT_HEAD(arp_to_owner);
+ATF_TC_BODY(arp_to_owner, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct pod *pods[3];
+	int third;
+
+	for (int i = 0; i < 3; i++) {
+		struct host *host = net_host(net);
+
+		host_option(host, "ipalloc-range", "10.32.0.0/16");
+		host_option(host, "ipalloc-init", "seed=%s,%s,%s",
+		    "5a:00:00:00:00:01", "5a:00:00:00:00:02",
+		    "5a:00:00:00:00:03");
+		if (i > 0)
+			host_peer(host, net->hosts[0].address);
+		host_start(host);
+	}
+	NET_WAIT(30, net_full_mesh(net));
+	pods[0] = cni_pod(&net->hosts[0], "asks");
+	pods[1] = cni_pod(&net->hosts[1], "answers");
+	pods[2] = net_pod(&net->hosts[2], 1376);
+	net_run(pods[2]->ns, "ip address flush dev eth0");
+	strlcpy(pods[2]->address, "10.32.100.1", sizeof(pods[2]->address));
+	net_run(pods[2]->ns, "ip address add 10.32.100.1/16 dev eth0");
+	third = traffic_socket(
+	    net, pods[2]->ns, AF_PACKET, SOCK_RAW, htons(ETH_P_ARP));
+	NET_WAIT(30, pod_pings(pods[1], pods[2], 56));
+	NET_WAIT(30, pod_pings(pods[0], pods[2], 56));
+	ATF_CHECK(requests(third, pods[2]->address) >= 2);
+	NET_WAIT(30, pod_pings(pods[0], pods[1], 56));
+	NET_WAIT(30, pod_pings(pods[0], pods[2], 56));
+	ATF_CHECK_EQ(0, requests(third, pods[1]->address));
+	close(third);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, arp_to_owner);
+	return atf_no_error();
+}

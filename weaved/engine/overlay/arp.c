@@ -1,0 +1,39 @@
+#include "weaved/engine/overlay/arp.h"
+
+#include <string.h>
+
+#include "weaved/engine/frame/inet.h"
+
+#define SENDER 28 /* offsets of the IP addresses in the frame */
+#define TARGET 38
+
+bool
+arp_decode(const struct frame *frame, struct arp_request *request)
+{
+	/* Ethernet type, hardware, protocol, their lengths, operation */
+	static const uint8_t head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
+	static const uint8_t all[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
+
+	if (frame->len < TARGET + 4 ||
+	    memcmp(frame->data, all, sizeof(all)) != 0 ||
+	    memcmp(frame->data + 12, head, sizeof(head)) != 0)
+		return false;
+	request->sender = inet_get32(frame->data + SENDER);
+	request->target = inet_get32(frame->data + TARGET);
+	return request->sender != 0 && request->sender != request->target;
+}
+
+bool
+arp_is_first(
+    struct arp_history *history, struct arp_request request, uint64_t now)
+{
+	uint64_t both = (uint64_t)request.sender << 32 | request.target;
+	struct arp_entry *entry =
+	    &history->entries[both * UINT64_C(0x9e3779b97f4a7c15) >>
+		(64 - ARP_BITS)];
+	bool first = now >= entry->until;
+
+	if (first || memcmp(&entry->request, &request, sizeof(request)) == 0)
+		*entry = (struct arp_entry){request, now + ARP_REPEAT};
+	return first;
+}

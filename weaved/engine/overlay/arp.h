@@ -1,0 +1,42 @@
+/*
+ * Recognises ARP requests, and tells a first request from a repeated one. The
+ * first can go to the owner of the address alone. A repeated one must go to all
+ * hosts, because the address may be in use elsewhere.
+ */
+#ifndef ENGINE_OVERLAY_ARP_H
+#define ENGINE_OVERLAY_ARP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "weaved/engine/frame/frame.h"
+
+/* An equal request within this time is a repetition, ms. Linux waits 1 s. */
+#define ARP_REPEAT 5000
+#define ARP_BITS 12 /* 2^ARP_BITS requests are remembered */
+
+struct arp_request {
+	uint32_t sender;
+	uint32_t target;
+};
+
+struct arp_history {
+	struct arp_entry {
+		struct arp_request request;
+		uint64_t until; /* ms */
+	} entries[1 << ARP_BITS];
+};
+
+/*
+ * Returns true if the frame is a broadcast that asks for another's address.
+ * Returns false for announcements and probes (RFC 5227), which concern all.
+ */
+bool arp_decode(const struct frame *frame, struct arp_request *request);
+/*
+ * Remembers the request. Returns false if it is repeated, or if there is no
+ * room to remember it.
+ */
+bool arp_is_first(
+    struct arp_history *history, struct arp_request request, uint64_t now);
+
+#endif
