@@ -69,6 +69,41 @@ LINE_CASE(weaved_between_plain, NET_PLAIN, "rwr")
 LINE_CASE(weaved_at_the_end, NET_ENCRYPTED, "wwr")
 LINE_CASE(real_at_the_end, NET_ENCRYPTED, "rrw")
 
+/*
+ * Our packets do not reach the router, and no other host can relay. The router
+ * must keep its route to us, so that its pod's datagrams still arrive. Once a
+ * third host has come, it relays.
+ */
+ATF_TC_WITHOUT_HEAD(suspected);
+ATF_TC_BODY(suspected, tc)
+{
+	struct host *router, *ours;
+	struct net *net;
+
+	weaver_required();
+	net = net_new(NET_ENCRYPTED);
+	line_add(net, 'r');
+	line_add(net, 'w');
+	line_add(net, 'w');
+	router = &net->hosts[0];
+	ours = &net->hosts[1];
+	host_peer(ours, router->address);
+	host_peer(&net->hosts[2], router->address);
+	host_peer(&net->hosts[2], ours->address);
+	for (struct host *host = router; host <= ours; host++) {
+		host_start(host);
+		net_pod(host, 1376);
+	}
+	NET_WAIT(30, net_pings_all(net));
+	net_cut_udp(ours, router);
+	NET_WAIT(30,
+	    !pod_pings(&net->pods[1], &net->pods[0], 56) &&
+		host_connections(ours, "pending", router) == 1);
+	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[0], &net->pods[1], 20));
+	host_start(&net->hosts[2]);
+	NET_WAIT(30, net_pings_all(net));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, real_between);
@@ -77,5 +112,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, weaved_between_plain);
 	ATF_TP_ADD_TC(tp, weaved_at_the_end);
 	ATF_TP_ADD_TC(tp, real_at_the_end);
+	ATF_TP_ADD_TC(tp, suspected);
 	return atf_no_error();
 }

@@ -329,6 +329,44 @@ ATF_TC_BODY(unknown, tc)
 	topology_free(topo);
 }
 
+static bool
+all_but(void *arg, uint64_t neighbour)
+{
+	return neighbour != *(uint64_t *)arg;
+}
+
+/* A detour exists if a route remains without the two unusable connections. */
+ATF_TC_WITHOUT_HEAD(detours);
+ATF_TC_BODY(detours, tc)
+{
+	struct topology *nodes[NODES];
+	unsigned found = 0;
+
+	for (uint64_t seed = 1; seed <= 200; seed++) {
+		struct routes *routes = routes_new();
+		uint64_t peer = 2, bad = 3;
+		bool detour;
+
+		state = seed;
+		for (size_t i = 0; i < NODES; i++)
+			nodes[i] = topology_new(i + 1, "", 1, chance, NULL);
+		for (int i = 0; i < 6 * NODES * NODES; i++)
+			change(nodes[chance(NULL, NODES)], nodes[0]);
+		ATF_REQUIRE(routes_compute(routes, nodes[0]));
+		detour = routes_detour(routes, peer, all_but, &bad);
+		found += detour;
+		topology_establish(nodes[0], peer, false);
+		topology_establish(nodes[0], bad, false);
+		ATF_REQUIRE(routes_compute(routes, nodes[0]));
+		ATF_CHECK_EQ(
+		    routes_reaches(routes, ROUTES_ESTABLISHED, peer), detour);
+		routes_free(routes);
+		for (size_t i = 0; i < NODES; i++)
+			topology_free(nodes[i]);
+	}
+	ATF_CHECK_MSG(found > 10 && found < 190, "%u detours", found);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, vectors);
@@ -336,5 +374,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, many_sources);
 	ATF_TP_ADD_TC(tp, same_as_new);
 	ATF_TP_ADD_TC(tp, unknown);
+	ATF_TP_ADD_TC(tp, detours);
 	return atf_no_error();
 }

@@ -80,7 +80,8 @@ tick_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 	if (conn->overlay_up && !conn->established)
 		neighbour_established(mesh, conn, now);
-	if (conn->established && conn->suspicion != conn->suspended)
+	if (conn->established &&
+	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
 		neighbour_suspend(mesh, conn, now);
 	due = connection_tick(conn, now);
 	if (conn->state == CONNECTION_DEAD) {

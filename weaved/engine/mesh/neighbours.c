@@ -347,34 +347,57 @@ neighbour_established(struct mesh *mesh, struct connection *conn, uint64_t now)
 	    mesh->arg, neighbour_dial_address(mesh, conn), true);
 }
 
-/*
- * Announces the connection as not established while UDP packets get lost on it.
- * All peers, also Weave Net's routers, then avoid the connection, because they
- * use it only while both ends announce it as established.
- */
-void
-neighbour_suspend(struct mesh *mesh, struct connection *conn, uint64_t now)
+static bool
+is_unsuspected(void *arg, uint64_t peer)
+{
+	const struct connection *conn = mesh_connection_to(arg, peer);
+
+	return conn != NULL && conn->suspicion == CAUSE_NONE;
+}
+
+static void
+log_suspicion(const struct connection *conn)
 {
 	char buf[CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
 	struct reason reason;
 
-	conn->suspended = conn->suspicion;
-	if (!conn->added || !connection_live(conn) ||
-	    !topology_establish(mesh->topology, conn->features.name,
-		conn->suspended == CAUSE_NONE))
-		return;
-	conn->since = now;
 	connection_format(conn, buf);
-	reason_set(&reason, conn->suspended);
-	if (conn->suspended == CAUSE_NONE)
+	reason_set(&reason, conn->suspicion);
+	if (conn->suspicion == CAUSE_NONE)
 		log_info("%s: UDP packets pass again", buf);
 	else
 		log_warn("%s: %s, so other peers relay the traffic if they "
 			 "can",
 		    buf, reason_text(&reason, why));
-	if (conn->suspended != CAUSE_NONE)
-		connection_probe(conn, now);
-	announce_state(mesh, conn, now);
+}
+
+/*
+ * Announces the connection as not established while UDP packets get lost on it.
+ * All peers, also Weave Net's routers, then avoid the connection, because they
+ * use it only while both ends announce it as established. Without any other
+ * route, weaved still tries the connection, but a router would drop all frames.
+ * So a router's connection stays established unless there is a detour.
+ */
+void
+neighbour_suspend(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	bool good = conn->suspicion == CAUSE_NONE;
+	bool changed = good != (conn->suspended == CAUSE_NONE);
+	uint64_t peer = conn->features.name;
+
+	conn->suspended = conn->suspicion;
+	if (!conn->added || !connection_live(conn))
+		return;
+	if (changed) {
+		conn->since = now;
+		log_suspicion(conn);
+		if (!good)
+			connection_probe(conn, now);
+	}
+	if (!good && conn->features.software[0] == '\0')
+		good = !routes_detour(mesh->routes, peer, is_unsuspected, mesh);
+	if (topology_establish(mesh->topology, peer, good))
+		announce_state(mesh, conn, now);
 }
 
 void

@@ -534,6 +534,32 @@ routes_broadcast(struct routes *routes, enum routes_graph g, uint64_t source,
 }
 
 bool
+routes_detour(const struct routes *routes, uint64_t name,
+    bool (*usable)(void *, uint64_t), void *arg)
+{
+	const struct table *table = routes->table;
+	struct search search;
+	uint32_t peer;
+	bool found;
+
+	if (table == NULL || (peer = table_find(table, name)) == NOBODY ||
+	    !search_begin(&search, table, &table->graphs[ROUTES_ESTABLISHED],
+		table->self))
+		return false;
+	search_expand(&search, table->self);
+	for (uint32_t i = set_next(search.next, table->words, 0); i != NOBODY;
+	     i = set_next(search.next, table->words, i + 1)) {
+		if (i != peer && usable(arg, table->names[i]))
+			continue;
+		set_remove(search.seen, i);
+		set_remove(search.next, i);
+	}
+	found = search_next_level(&search) && search_until(&search, peer);
+	search_end(&search);
+	return found;
+}
+
+bool
 routes_reaches(const struct routes *routes, enum routes_graph g, uint64_t name)
 {
 	const struct table *table = routes->table;

@@ -50,6 +50,12 @@ bool routes_reaches(
 uint64_t routes_unicast(
     const struct routes *routes, enum routes_graph graph, uint64_t name);
 /*
+ * Returns true if frames can reach the peer "name" by way of another neighbour.
+ * Tries only the neighbours for which usable() returns true.
+ */
+bool routes_detour(const struct routes *routes, uint64_t name,
+    bool (*usable)(void *arg, uint64_t neighbour), void *arg);
+/*
  * Finds the neighbours to which we must pass on a broadcast. "source" is the
  * peer that first sent it. *hops lists the neighbours in ascending order and is
  * valid until the next routes_compute(). The result is computed at the first
