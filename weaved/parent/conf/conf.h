@@ -141,6 +141,8 @@ struct conf {
 	bool no_masq_local;
 	/* the operator expects network policies to be enforced */
 	bool expect_npc;
+	bool guard;
+	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
 };
 
 /* Where the configuration comes from. The strings belong to the caller. */
