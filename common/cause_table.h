@@ -477,6 +477,9 @@ FAST(426, FAST_ID,
 FAST(427, FAST_ESP_SILENT,
     "IP protocol 50 (ESP) or UDP port %s is not open in both directions with "
     "%s")
+REFUSAL(428, GUARD_FAILED,
+    "the guard is not in force: %s; it needs Linux 5.5 with nftables for "
+    "bridges, and weaved tries again; \"guard: no\" turns it off")
 
 /* Notes about this host, which are no problems. */
 REFUSAL(450, MOVED,

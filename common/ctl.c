@@ -90,6 +90,11 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_NETPOL] = {sizeof(struct ctl_netpol), {STRING(ctl_netpol, refused)}},
     [CTL_SUBNET6] = {sizeof(struct ipnet), {{0, 0}}},
     [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}},
+    [CTL_GUARD] = {sizeof(struct ctl_guard_ask), {{0, 0}}},
+    [CTL_GUARD_STATE] = {sizeof(struct ctl_guard), {{0, 0}}},
+    [CTL_PORT] = {sizeof(struct ctl_port),
+	{STRING(ctl_port, port), STRING(ctl_port, id), STRING(ctl_port, name),
+	    STRING(ctl_port, address), STRING(ctl_port, claimed)}},
     [CTL_DENIED] = {0, {{0, 0}}},
     [CTL_DENIAL] = {sizeof(struct ctl_denial),
 	{STRING(ctl_denial, client), STRING(ctl_denial, server)}},
@@ -97,6 +102,15 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	{STRING(ctl_pod, namespace), STRING(ctl_pod, name)}},
     [CTL_BENCH_RESULT] = {sizeof(struct ctl_bench_result),
 	{STRING(ctl_bench_result, nickname)}},
+};
+
+const struct ctl_refusal_name ctl_refusals[CTL_REFUSALS] = {
+    [CTL_REFUSED_MAC] = {"mac", "from another MAC address"},
+    [CTL_REFUSED_ADDRESS] = {"address", "from another IP address"},
+    [CTL_REFUSED_NEIGHBOUR] = {"neighbour", "false ARP or neighbour discovery"},
+    [CTL_REFUSED_ROUTER] = {"router", "router advertisements or redirects"},
+    [CTL_REFUSED_PROTOCOL] = {"protocol", "VLAN tags or other protocols"},
+    [CTL_REFUSED_BROADCAST] = {"broadcast", "broadcasts over its budget"},
 };
 
 bool

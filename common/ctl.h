@@ -55,6 +55,8 @@ enum ctl_type {
 	CTL_EXPLAIN, /* struct ctl_explain; root only; answer: CTL_OPINION */
 	CTL_POD, /* struct ctl_pod; root only */
 	CTL_DENIED, /* no data; root only; answer: CTL_DENIAL */
+	/* struct ctl_guard_ask; root only; version 3; answer: CTL_PORT */
+	CTL_GUARD,
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -98,6 +100,8 @@ enum ctl_type {
 	/* Only clients of control protocol 3 get rows of the types below. */
 	CTL_SUBNET6, /* struct ipnet: one trusted IPv6 subnet */
 	CTL_TWINS, /* struct twins: the IPv6 range of pods, if there is one */
+	CTL_GUARD_STATE, /* struct ctl_guard: part of CTL_SHOW_STATUS */
+	CTL_PORT, /* struct ctl_port */
 	CTL_TYPE_MAX
 };
 
@@ -788,6 +792,60 @@ struct ctl_pod {
 	uint32_t gone; /* 1: the pod has lost the address */
 	char namespace[64];
 	char name[256];
+};
+
+/* With the value "no" on a namespace, exempts its pods from the guard. */
+#define CTL_GUARD_ANNOTATION "weaved/guard"
+
+/* Why the guard refuses a frame. */
+enum ctl_refusal {
+	CTL_REFUSED_MAC,
+	CTL_REFUSED_ADDRESS,
+	CTL_REFUSED_NEIGHBOUR,
+	CTL_REFUSED_ROUTER,
+	CTL_REFUSED_PROTOCOL,
+	CTL_REFUSED_BROADCAST,
+	CTL_REFUSALS
+};
+
+extern const struct ctl_refusal_name {
+	const char *word; /* for JSON and metrics */
+	const char *text; /* what such frames are */
+} ctl_refusals[CTL_REFUSALS];
+
+struct ctl_guard {
+	uint32_t on; /* the setting "guard" */
+	uint32_t in_force;
+	/* numbers of the bridge's ports; valid while the guard is on */
+	uint32_t guarded;
+	uint32_t unguarded;
+	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
+};
+
+/* Has the guard apply the ports' records (common/net/port.h) now. */
+struct ctl_guard_ask {
+	uint32_t port; /* index of the port to show, or 0 for all */
+};
+
+enum ctl_port_state {
+	CTL_PORT_FOREIGN, /* neither weaved nor Weave Net made the port */
+	CTL_PORT_OFF, /* would be guarded if the guard were on */
+	CTL_PORT_GUARDED,
+	CTL_PORT_EXEMPT, /* by whoever attached the pod */
+	CTL_PORT_ANNOTATED, /* exempt by CTL_GUARD_ANNOTATION */
+	CTL_PORT_STATES
+};
+
+/* A port of the bridge. Texts that are not known are empty. */
+struct ctl_port {
+	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
+	uint32_t ago[CTL_REFUSALS]; /* seconds since the last of them */
+	uint32_t state; /* enum ctl_port_state */
+	char port[16];
+	char id[CTL_IP_ID_MAX];
+	char name[164]; /* "NAMESPACE/NAME" in Kubernetes */
+	char address[64]; /* the pod's first address */
+	char claimed[64]; /* the last address that it used without right */
 };
 
 /*
