@@ -64,7 +64,7 @@ struct list {
 	void *arg;
 };
 
-static int connect_in(struct netlink *, int);
+static int connect_in(struct netlink *, int, int);
 static int handle_any(struct nl_msg *, void *);
 static int handle_interrupted(struct nl_msg *, void *);
 static int handle_valid(struct nl_msg *, void *);
@@ -139,12 +139,12 @@ netlink_socket(int ns, int domain, int type, int protocol)
 
 /* Returns 0 or an errno. */
 static int
-connect_in(struct netlink *netlink, int ns)
+connect_in(struct netlink *netlink, int ns, int protocol)
 {
 	const struct sockaddr_nl any = {.nl_family = AF_NETLINK};
 	int fd;
 
-	if ((fd = netlink_socket(ns, AF_NETLINK, SOCK_RAW, 0)) == -1)
+	if ((fd = netlink_socket(ns, AF_NETLINK, SOCK_RAW, protocol)) == -1)
 		return errno;
 	if (bind(fd, (const struct sockaddr *)&any, sizeof(any)) == -1) {
 		int error = errno;
@@ -154,7 +154,7 @@ connect_in(struct netlink *netlink, int ns)
 	}
 	/* nl_socket_set_fd() takes over the descriptor only on success. */
 	if ((netlink->sock = nl_socket_alloc()) == NULL ||
-	    nl_socket_set_fd(netlink->sock, NETLINK_ROUTE, fd) != 0) {
+	    nl_socket_set_fd(netlink->sock, protocol, fd) != 0) {
 		close(fd);
 		return ENOMEM;
 	}
@@ -165,12 +165,18 @@ connect_in(struct netlink *netlink, int ns)
 struct netlink *
 netlink_open(int ns)
 {
+	return netlink_open_protocol(ns, NETLINK_ROUTE);
+}
+
+struct netlink *
+netlink_open_protocol(int ns, int protocol)
+{
 	struct netlink *netlink = calloc(1, sizeof(*netlink));
 	int error, on = 1;
 
 	if (netlink == NULL)
 		return NULL;
-	if ((error = connect_in(netlink, ns)) != 0) {
+	if ((error = connect_in(netlink, ns, protocol)) != 0) {
 		netlink_close(netlink);
 		errno = error;
 		return NULL;
@@ -182,6 +188,9 @@ netlink_open(int ns)
 	 */
 	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
 	    NETLINK_GET_STRICT_CHK, &on, sizeof(on));
+	/* A refused request must not come back, because it may contain keys. */
+	setsockopt(nl_socket_get_fd(netlink->sock), SOL_NETLINK,
+	    NETLINK_CAP_ACK, &on, sizeof(on));
 	nl_cb_set(
 	    netlink->cb, NL_CB_SEQ_CHECK, NL_CB_CUSTOM, handle_any, netlink);
 	nl_cb_set(netlink->cb, NL_CB_DUMP_INTR, NL_CB_CUSTOM,

@@ -67,6 +67,8 @@ struct netlink_route {
  * the caller's own if ns is -1. The caller stays in its own namespace.
  */
 struct netlink *netlink_open(int ns);
+/* The same for another protocol than NETLINK_ROUTE, for netlink_request(). */
+struct netlink *netlink_open_protocol(int ns, int protocol);
 void netlink_close(struct netlink *netlink); /* may be NULL */
 
 /*

@@ -5,15 +5,13 @@
 #include <linux/netlink.h>
 #include <linux/xfrm.h>
 #include <netinet/in.h>
+#include <netlink/attr.h>
+#include <netlink/msg.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "common/net/netlink_message.h"
 #include "common/net/xfrm.h"
-
-/* Definitions that older C library headers lack. */
-#ifndef SOL_NETLINK
-#define SOL_NETLINK 270
-#endif
 
 /*
  * Priorities of our IPsec policies. If several policies match a packet, the
@@ -25,18 +23,16 @@
 
 #define REPLAY_WINDOW 256 /* packets */
 #define TEST_SPI 0x7765
-#define REMOVALS_MAX 64 /* policies or keys that are removed at a time */
 
 static struct {
-	int fd;
-	uint32_t seq; /* number of the last request */
+	struct netlink *requests;
+	/*
+	 * Lists are read from this socket without libnl, because they contain
+	 * keys, and libnl does not wipe its buffers.
+	 */
+	int lists;
 	uint16_t port; /* the VXLAN port */
-} xfrm = {.fd = -1};
-
-struct request {
-	struct nlmsghdr hdr;
-	uint8_t bytes[1024]; /* a structure of the kernel, then attributes */
-};
+} xfrm = {.lists = -1};
 
 static const struct xfrm_lifetime_cfg unlimited = {
     .soft_byte_limit = XFRM_INF,
@@ -45,10 +41,8 @@ static const struct xfrm_lifetime_cfg unlimited = {
     .hard_packet_limit = XFRM_INF,
 };
 
-static void start_request(struct request *, uint16_t, const void *, size_t);
-static void put(struct request *, uint16_t, const void *, size_t);
-static ssize_t receive(void *, size_t);
-static int ask(struct request *);
+static struct nl_msg *put(struct nl_msg *, int, const void *, size_t);
+static int ask(struct nl_msg *);
 static uint32_t reqid_of(const struct xfrm_peer *);
 static void set_ends(
     const struct xfrm_peer *, xfrm_address_t *, xfrm_address_t *);
@@ -59,24 +53,18 @@ static int install_policy(
 static int remove_policy(const struct xfrm_selector *, uint8_t);
 static int install_guard(uint8_t);
 static int install_key(const struct xfrm_sa *);
-static bool start_removal(struct nlmsghdr *, struct request *);
-static int find_ours(uint16_t, struct request[REMOVALS_MAX]);
+static void remove_if_ours(struct nlmsghdr *);
 static void remove_ours(uint16_t);
 
 bool
 xfrm_open(void)
 {
-	const int on = 1;
-
-	xfrm.fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_XFRM);
-	if (xfrm.fd == -1)
-		return false;
-	/*
-	 * If the kernel refuses a request, it must not send the request back to
-	 * us, because the request contains keys.
-	 */
-	setsockopt(xfrm.fd, SOL_NETLINK, NETLINK_CAP_ACK, &on, sizeof(on));
-	return true;
+	netlink_close(xfrm.requests);
+	if (xfrm.lists != -1)
+		close(xfrm.lists);
+	xfrm.requests = netlink_open_protocol(-1, NETLINK_XFRM);
+	xfrm.lists = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_XFRM);
+	return xfrm.requests != NULL && xfrm.lists != -1;
 }
 
 int
@@ -118,65 +106,32 @@ xfrm_flushed(int fd)
 	return flushed;
 }
 
-static void
-start_request(
-    struct request *request, uint16_t type, const void *head, size_t len)
+/* Adds an attribute. If that fails, frees the request and returns NULL. */
+static struct nl_msg *
+put(struct nl_msg *msg, int type, const void *data, size_t len)
 {
-	memset(request, 0, sizeof(*request));
-	request->hdr.nlmsg_type = type;
-	request->hdr.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK;
-	request->hdr.nlmsg_len = (uint32_t)NLMSG_LENGTH(len);
-	if (len != 0)
-		memcpy(request->bytes, head, len);
+	if (msg == NULL || nla_put(msg, type, (int)len, data) == 0)
+		return msg;
+	nlmsg_free(msg);
+	return NULL;
 }
 
-static void
-put(struct request *request, uint16_t type, const void *data, size_t len)
-{
-	const struct nlattr attr = {(uint16_t)(NLA_HDRLEN + len), type};
-	uint8_t *to = (uint8_t *)request + NLMSG_ALIGN(request->hdr.nlmsg_len);
-
-	memcpy(to, &attr, sizeof(attr));
-	memcpy(to + NLA_HDRLEN, data, len);
-	request->hdr.nlmsg_len =
-	    NLMSG_ALIGN(request->hdr.nlmsg_len) + attr.nla_len;
-}
-
-/* Returns the length of the next message from the kernel, or -1. */
-static ssize_t
-receive(void *buf, size_t size)
-{
-	struct sockaddr_nl from = {0};
-	socklen_t len;
-	ssize_t n;
-
-	do {
-		len = sizeof(from);
-		n = recvfrom(
-		    xfrm.fd, buf, size, 0, (struct sockaddr *)&from, &len);
-	} while (n == -1 ? errno == EINTR : from.nl_pid != 0);
-	return n;
-}
-
-/* Sends a request, wipes it, and waits for the kernel's answer. */
+/* Sends a request, which may be NULL, waits for the answer, and wipes it. */
 static int
-ask(struct request *request)
+ask(struct nl_msg *msg)
 {
-	struct {
-		struct nlmsghdr hdr;
-		struct nlmsgerr error;
-	} answer = {0};
-	ssize_t n;
+	int result = -1;
 
-	request->hdr.nlmsg_seq = ++xfrm.seq;
-	n = send(xfrm.fd, request, request->hdr.nlmsg_len, 0);
-	explicit_bzero(request, sizeof(*request));
-	while (n != -1 && answer.hdr.nlmsg_seq != xfrm.seq)
-		n = receive(&answer, sizeof(answer));
-	if (n == -1)
+	errno = msg == NULL ? ENOMEM : EBADF;
+	if (msg == NULL)
 		return -1;
-	errno = -answer.error.error;
-	return errno == 0 ? 0 : -1;
+	if (xfrm.requests != NULL) {
+		nlmsg_get(msg);
+		result = netlink_request(xfrm.requests, msg);
+	}
+	explicit_bzero(nlmsg_hdr(msg), nlmsg_hdr(msg)->nlmsg_len);
+	nlmsg_free(msg);
+	return result;
 }
 
 /*
@@ -224,13 +179,13 @@ packets_of(const struct xfrm_peer *peer)
 static int
 install_policy(struct xfrm_userpolicy_info *policy, struct xfrm_user_tmpl *esp)
 {
-	struct request request;
+	struct nl_msg *msg;
 
 	policy->lft = unlimited;
-	start_request(&request, XFRM_MSG_UPDPOLICY, policy, sizeof(*policy));
+	msg = netlink_message(XFRM_MSG_UPDPOLICY, 0, policy, sizeof(*policy));
 	if (esp != NULL)
-		put(&request, XFRMA_TMPL, esp, sizeof(*esp));
-	return ask(&request);
+		msg = put(msg, XFRMA_TMPL, esp, sizeof(*esp));
+	return ask(msg);
 }
 
 static int
@@ -238,10 +193,8 @@ remove_policy(const struct xfrm_selector *packets, uint8_t direction)
 {
 	const struct xfrm_userpolicy_id id = {
 	    .sel = *packets, .dir = direction};
-	struct request request;
 
-	start_request(&request, XFRM_MSG_DELPOLICY, &id, sizeof(id));
-	return ask(&request);
+	return ask(netlink_message(XFRM_MSG_DELPOLICY, 0, &id, sizeof(id)));
 }
 
 static int
@@ -274,7 +227,7 @@ install_key(const struct xfrm_sa *sa)
 		uint8_t bytes[sizeof(struct xfrm_replay_state_esn) +
 		    REPLAY_WINDOW / 8];
 	} replay;
-	struct request request;
+	struct nl_msg *msg;
 
 	set_ends(&sa->peer, &info.saddr, &info.id.daddr);
 	info.lft.hard_add_expires_seconds = sa->life;
@@ -282,11 +235,11 @@ install_key(const struct xfrm_sa *sa)
 	memset(&replay, 0, sizeof(replay));
 	replay.head.bmp_len = REPLAY_WINDOW / 32;
 	replay.head.replay_window = REPLAY_WINDOW;
-	start_request(&request, XFRM_MSG_NEWSA, &info, sizeof(info));
-	put(&request, XFRMA_ALG_AEAD, &aead, sizeof(aead));
-	put(&request, XFRMA_REPLAY_ESN_VAL, &replay, sizeof(replay));
+	msg = netlink_message(XFRM_MSG_NEWSA, 0, &info, sizeof(info));
+	msg = put(msg, XFRMA_REPLAY_ESN_VAL, &replay, sizeof(replay));
+	msg = put(msg, XFRMA_ALG_AEAD, &aead, sizeof(aead));
 	explicit_bzero(&aead, sizeof(aead));
-	return ask(&request);
+	return ask(msg);
 }
 
 int
@@ -323,11 +276,9 @@ xfrm_delete(const struct xfrm_peer *peer, uint32_t spi)
 	struct xfrm_usersa_id id = {
 	    .spi = htonl(spi), .family = AF_INET, .proto = IPPROTO_ESP};
 	xfrm_address_t from;
-	struct request request;
 
 	set_ends(peer, &from, &id.daddr);
-	start_request(&request, XFRM_MSG_DELSA, &id, sizeof(id));
-	return ask(&request);
+	return ask(netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
 }
 
 int
@@ -398,93 +349,53 @@ xfrm_test(struct reason *why)
 	return false;
 }
 
-/*
- * "hdr" is a policy or key from the kernel's list. If this daemon installed it
- * for a peer, makes the request that removes it. Otherwise returns false.
- */
-static bool
-start_removal(struct nlmsghdr *hdr, struct request *request)
+/* Removes a listed policy or key if this daemon installed it for a peer. */
+static void
+remove_if_ours(struct nlmsghdr *hdr)
 {
-	const struct xfrm_userpolicy_info *policy = NLMSG_DATA(hdr);
-	const struct xfrm_usersa_info *sa = NLMSG_DATA(hdr);
+	const struct xfrm_userpolicy_info *policy = nlmsg_data(hdr);
+	const struct xfrm_usersa_info *sa = nlmsg_data(hdr);
 
 	if (hdr->nlmsg_type == XFRM_MSG_NEWPOLICY &&
-	    hdr->nlmsg_len >= NLMSG_LENGTH(sizeof(*policy)) &&
+	    nlmsg_valid_hdr(hdr, sizeof(*policy)) &&
 	    policy->priority == PRIORITY_PEER &&
-	    policy->sel.dport == htons(xfrm.port)) {
-		const struct xfrm_userpolicy_id id = {
-		    .sel = policy->sel, .dir = policy->dir};
-
-		start_request(request, XFRM_MSG_DELPOLICY, &id, sizeof(id));
-		return true;
-	}
+	    policy->sel.dport == htons(xfrm.port))
+		remove_policy(&policy->sel, policy->dir);
 	if (hdr->nlmsg_type == XFRM_MSG_NEWSA &&
-	    hdr->nlmsg_len >= NLMSG_LENGTH(sizeof(*sa)) &&
-	    sa->id.proto == IPPROTO_ESP && sa->reqid >> 16 == xfrm.port) {
+	    nlmsg_valid_hdr(hdr, sizeof(*sa)) && sa->id.proto == IPPROTO_ESP &&
+	    sa->reqid >> 16 == xfrm.port) {
 		const struct xfrm_usersa_id id = {.daddr = sa->id.daddr,
 		    .spi = sa->id.spi,
 		    .family = sa->family,
 		    .proto = IPPROTO_ESP};
 
-		start_request(request, XFRM_MSG_DELSA, &id, sizeof(id));
-		return true;
+		ask(netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
 	}
-	return false;
-}
-
-/*
- * Lists all policies (XFRM_MSG_GETPOLICY) or keys (XFRM_MSG_GETSA). For each
- * one that we installed for a peer, writes the request that would remove it to
- * "removals". Returns the number of these requests, or -1.
- */
-static int
-find_ours(uint16_t type, struct request removals[REMOVALS_MAX])
-{
-	static uint8_t buf[32768] __attribute__((aligned(8)));
-	struct request request;
-	int found = 0;
-	bool done = false;
-	ssize_t n;
-
-	start_request(&request, type, NULL, 0);
-	request.hdr.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-	request.hdr.nlmsg_seq = ++xfrm.seq;
-	n = send(xfrm.fd, &request, request.hdr.nlmsg_len, 0);
-	while (n != -1 && !done) {
-		struct nlmsghdr *hdr = (void *)buf;
-
-		n = receive(buf, sizeof(buf));
-		for (ssize_t left = n; !done && NLMSG_OK(hdr, left);
-		     hdr = NLMSG_NEXT(hdr, left)) {
-			done = hdr->nlmsg_type == NLMSG_DONE ||
-			    hdr->nlmsg_type == NLMSG_ERROR;
-			if (found < REMOVALS_MAX &&
-			    start_removal(hdr, &removals[found]))
-				found++;
-		}
-	}
-	explicit_bzero(buf, sizeof(buf)); /* buf may contain secret keys */
-	return n == -1 ? -1 : found;
 }
 
 /*
  * Removes the policies (XFRM_MSG_GETPOLICY) or keys (XFRM_MSG_GETSA) that we
- * installed for peers. Lists them again after each round of removals, and ends
- * after a round in which no removal succeeded. Does not wait until the list is
- * empty, because another program may have an entry that looks like ours, but
- * cannot be removed like ours.
+ * installed for peers. The kernel keeps its place in the list meanwhile.
  */
 static void
 remove_ours(uint16_t type)
 {
-	static struct request removals[REMOVALS_MAX];
-	int n, removed;
+	static uint8_t buf[32768] __attribute__((aligned(8)));
+	const struct nlmsghdr request = {.nlmsg_len = sizeof(request),
+	    .nlmsg_type = type,
+	    .nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP};
+	bool done = send(xfrm.lists, &request, sizeof(request), 0) == -1;
 
-	do {
-		n = find_ours(type, removals);
-		removed = 0;
-		for (int i = 0; i < n; i++)
-			if (ask(&removals[i]) == 0)
-				removed++;
-	} while (removed > 0);
+	while (!done) {
+		int left = (int)recv(xfrm.lists, buf, sizeof(buf), 0);
+
+		done = left == -1 && errno != EINTR;
+		for (struct nlmsghdr *hdr = (void *)buf; nlmsg_ok(hdr, left);
+		     hdr = nlmsg_next(hdr, &left)) {
+			done |= hdr->nlmsg_type == NLMSG_DONE ||
+			    hdr->nlmsg_type == NLMSG_ERROR;
+			remove_if_ours(hdr);
+		}
+	}
+	explicit_bzero(buf, sizeof(buf));
 }

@@ -180,7 +180,7 @@ ATF_TC_BODY(leftovers, tc)
 	net_run(ns, "ip xfrm policy add src 192.0.2.1 dst 192.0.2.2 dir out");
 	use(link.hosts[0]);
 	ATF_REQUIRE_EQ(0, xfrm_start(PORT));
-	/* Make more policies than xfrm_stop() removes at a time. */
+	/* Make more policies than the kernel lists at a time. */
 	for (int i = 0; i < 200; i++) {
 		peer.remote++;
 		ATF_REQUIRE_EQ(0, xfrm_allow_clear(&peer));
