@@ -480,6 +480,8 @@ FAST(427, FAST_ESP_SILENT,
 REFUSAL(428, GUARD_FAILED,
     "the guard is not in force: %s; it needs Linux 5.5 with nftables for "
     "bridges, and weaved tries again; \"guard: no\" turns it off")
+REFUSAL(429, IPTABLES_DROPS,
+    "chain %s drops forwarded packets, including those of pods on %s; run: %s")
 
 /* Notes about this host, which are no problems. */
 REFUSAL(450, MOVED,
