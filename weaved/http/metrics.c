@@ -164,6 +164,8 @@ static const struct counter_family counter_families[] = {
 	"(out)."},
     {"overlay.relayed", "weaved_relayed_frames_total", "counter", NULL,
 	"Frames that this host passed on between other hosts."},
+    {"overlay.flows", "weave_flows", "gauge", NULL,
+	"MAC addresses at other peers that this host forwards frames to, on either data path."},
     {"overlay.mac.moves", "weaved_mac_moves_total", "counter", NULL,
 	"MAC addresses that moved from one peer to another."},
     {"overlay.address_changes", "weaved_peer_address_changes_total", "counter",
@@ -704,7 +706,6 @@ metrics_print(const struct report *report, FILE *out)
 	    (double)report->status.terminations);
 	print_weave_ipam(report, out);
 	single(out, "weave_dns_entries", "gauge", "Number of DNS entries.", 0);
-	single(out, "weave_flows", "gauge", "Number of FastDP flows.", 0);
 	print_build(report, out);
 	print_node(report, out);
 	print_policies(report, out);

@@ -218,6 +218,8 @@ ATF_TC_BODY(traffic, tc)
 	    web_metric(web_get(pair.b, METRICS, "/metrics"), sent) >=
 		before + 20);
 	ATF_CHECK_EQ(1, web_metric(web_get(pair.b, METRICS, "/metrics"), up));
+	ATF_CHECK(web_metric(web_get(pair.b, METRICS, "/metrics"),
+		      "weave_flows") >= 1);
 	ATF_CHECK_EQ(1,
 	    web_metric(web_get(pair.b, METRICS, "/metrics"),
 		"weave_connections{state=\"established\",type=\"sleeve\","

@@ -111,8 +111,6 @@ ATF_TC_BODY(nothing, tc)
 	    "weave_max_ips 0",
 	    "# HELP weave_dns_entries Number of DNS entries.",
 	    "weave_dns_entries 0",
-	    "# HELP weave_flows Number of FastDP flows.",
-	    "weave_flows 0",
 	    "# HELP weave_ipam_unreachable_count Number of unreachable peers.",
 	    "weave_ipam_unreachable_count 0",
 	    "# HELP weave_ipam_unreachable_percentage Percentage of IP "
@@ -262,7 +260,8 @@ ATF_TC_BODY(counters, tc)
 	const struct ctl_counter rows[] = {{"overlay.drop.no_route", 3},
 	    {"mesh.handshake.failed", 9}, {"mesh.handshake.failed.password", 8},
 	    {"mesh.ended.overlay", 4}, {"overlay.tap.frames_in", 5},
-	    {"overlay.relayed", 6}, {"what.comes.later", 7}};
+	    {"overlay.relayed", 6}, {"overlay.flows", 2},
+	    {"what.comes.later", 7}};
 	char *text;
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -275,6 +274,7 @@ ATF_TC_BODY(counters, tc)
 	    text, "weaved_connections_ended_total{cause=\"overlay\"} 4");
 	require_line(text, "weaved_tap_frames_total{direction=\"in\"} 5");
 	require_line(text, "weaved_relayed_frames_total 6");
+	require_line(text, "weave_flows 2");
 	require_line(text, "weaved_events_total{event=\"what.comes.later\"} 7");
 	ATF_CHECK(strstr(text, "} 9\n") == NULL);
 	free(text);

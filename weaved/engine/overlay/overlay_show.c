@@ -10,6 +10,12 @@ struct show_arg {
 	uint64_t now;
 };
 
+struct flows {
+	uint64_t ours; /* name of this peer */
+	uint64_t count;
+};
+
+static void count_flow(void *, const uint8_t[6], uint64_t, uint64_t);
 static void show_mac(void *, const uint8_t[6], uint64_t, uint64_t);
 static void show_counter(const struct show_arg *, const char *, uint64_t);
 static void show_counters(const struct overlay *, const struct show_arg *);
@@ -25,6 +31,15 @@ show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
 	show->emit(show->arg, CTL_MAC, &row, sizeof(row));
 }
 
+/* A flow is a MAC address for which we know the other peer that has it. */
+static void
+count_flow(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
+{
+	struct flows *flows = arg;
+
+	flows->count += peer != flows->ours;
+}
+
 static void
 show_counter(const struct show_arg *show, const char *name, uint64_t value)
 {
@@ -38,8 +53,11 @@ static void
 show_counters(const struct overlay *overlay, const struct show_arg *show)
 {
 	const struct overlay_counters *counters = &overlay->counters;
+	struct flows flows = {.ours = overlay->forward.ours};
 	char name[48];
 
+	mactable_walk(overlay->macs, show->now, count_flow, &flows);
+	show_counter(show, "flows", flows.count);
 	show_counter(show, "tap.frames_in", counters->tap_frames_in);
 	show_counter(show, "tap.frames_out", counters->tap_frames_out);
 	show_counter(show, "relayed", counters->relayed);
