@@ -539,6 +539,8 @@ struct imsg_kube_no_account {
 
 /* size of a buffer for the UID of the cluster's list of peers, bytes */
 #define KUBE_LIST_MAX 40
+/* longest text in the key weave-net-config of the ConfigMap, bytes */
+#define KUBE_CONFIG_MAX 4096
 
 /*
  * Tells the parent whether the cluster's list of peers contains this host. If

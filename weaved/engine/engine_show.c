@@ -160,7 +160,9 @@ engine_handle_log_lines(void *arg, struct imsg *imsg)
 	mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, count_connection, &counts,
 	    proc_now());
 	snprintf(text, sizeof(text),
-	    "mesh: established connections: %u, of these encrypted: %u",
+	    "mesh: Encryption %s, established connections: %u, of these "
+	    "encrypted: %u",
+	    engine.message.encrypted ? "enabled" : "disabled",
 	    counts.established, counts.encrypted);
 	if (strcmp(text, last) == 0 && message->count - logged <= STATE_LINES)
 		return;

@@ -3,6 +3,7 @@
 
 #include "common/addr.h"
 #include "common/log.h"
+#include "weaved/kube/guide_config.h"
 #include "weaved/kube/reclaim.h"
 
 #define MAPS "/api/v1/namespaces/kube-system/configmaps"
@@ -486,6 +487,7 @@ reclaim_done(struct reclaim *reclaim, unsigned status, const char *data,
 		    now);
 		return;
 	}
+	guide_config_tell(reclaim->peers.map);
 	switch (was) {
 	case RECLAIM_NOTING:
 		/* If the peer has come back meanwhile, it keeps its ranges. */

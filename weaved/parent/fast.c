@@ -15,6 +15,7 @@
 #include "common/net/netlink.h"
 #include "common/net/xfrm.h"
 #include "weaved/parent/fast.h"
+#include "weaved/parent/guide_config.h"
 #include "weaved/parent/parent_internal.h"
 
 /* the object file that "make" compiles from weaved/bpf/fast.c */
@@ -23,6 +24,7 @@ static const uint8_t program[] __attribute__((aligned(8))) = {
 };
 
 static struct {
+	bool always; /* is wanted for all peers */
 	bool loaded;
 	bool encrypted; /* packets need ESP */
 	bool attached; /* the netcfg process has set up the devices */
@@ -53,6 +55,7 @@ static enum cause load_programs(void);
 static bool open_miss(void);
 static void remove_vxlan(const char *);
 static bool is_wanted(const struct conf *);
+static void tell_outcome(const struct reason *);
 
 static int
 ignore_message(enum libbpf_print_level level, const char *fmt, va_list ap)
@@ -143,14 +146,53 @@ open_miss(void)
 /*
  * When packets are encrypted, the engine is mostly as fast as the kernel. So
  * by default, the fast path is then used only for Weave Net's routers.
+ *
+ * Guides for Weave Net have people search the log for "fastdp", and expect
+ * "Fastdp enabled". So each line about the outcome has both spellings.
  */
 static bool
 is_wanted(const struct conf *conf)
 {
-	if (conf->fast_path == CONF_FAST_AUTO &&
-	    conf->encryption != CONF_ENCRYPTION_NONE)
-		return conf->protocol != CONF_PROTOCOL_HARDENED;
-	return conf->fast_path != CONF_FAST_NO;
+	enum conf_fast_path choice = guide_config_fast_path();
+
+	if (conf->fast_path != CONF_FAST_AUTO) {
+		if (choice != CONF_FAST_AUTO && choice != conf->fast_path)
+			log_warn("weaved does not use \"fastdp\" of the "
+				 "ConfigMap weave-net, because the setting "
+				 "fast-path is not auto");
+		choice = conf->fast_path;
+	}
+	fast.always = choice == CONF_FAST_YES;
+	if (choice == CONF_FAST_NO) {
+		log_info("Fastdp disabled by %s; to get fastdp, change that",
+		    conf->fast_path == CONF_FAST_NO
+			? "the setting fast-path: no"
+			: "\"fastdp\": false in the ConfigMap weave-net");
+		return false;
+	}
+	if (fast.always || conf->encryption == CONF_ENCRYPTION_NONE ||
+	    conf->protocol != CONF_PROTOCOL_HARDENED)
+		return true;
+	log_info("Fastdp disabled, because with a password weaved is mostly as "
+		 "fast as the kernel; to get fastdp, set fast-path: yes%s",
+	    conf->kubernetes ? " (in the Helm chart, fastPath=true)" : "");
+	return false;
+}
+
+static void
+tell_outcome(const struct reason *why)
+{
+	char text[CAUSE_TEXT_MAX];
+
+	if (why->cause != CAUSE_NONE)
+		log_info("Fastdp disabled: %s; weaved.conf(5) says under "
+			 "fast-path what fastdp needs",
+		    reason_text(why, text));
+	else
+		log_info("Fastdp enabled%s; \"weavectl status connections\" "
+			 "shows which connections use fastdp",
+		    fast.encrypted && !fast.always ? " for Weave Net's routers"
+						   : "");
 }
 
 void
@@ -173,6 +215,8 @@ fast_load(const struct conf *conf)
 	fast.loaded = why.cause == CAUSE_NONE;
 	if (fast.loaded)
 		fast.table->self = FAST_IDS;
+	else
+		tell_outcome(&why);
 	parent_warn_host(HOST_FAST, &why);
 }
 
@@ -186,6 +230,12 @@ bool
 fast_offered(void)
 {
 	return fast.was_attached;
+}
+
+bool
+fast_always(void)
+{
+	return fast.always;
 }
 
 static void
@@ -241,6 +291,8 @@ fast_attached(const struct imsg_netcfg_fast *message)
 
 	if (!fast.loaded)
 		return false;
+	if (!fast.configured || before != (message->why.cause == CAUSE_NONE))
+		tell_outcome(&message->why);
 	fast.configured = true;
 	fast.links->tap = message->tap;
 	fast.links->vxlan = message->vxlan;

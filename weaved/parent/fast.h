@@ -34,6 +34,8 @@ void fast_load(const struct conf *conf);
  */
 bool fast_usable(void);
 bool fast_offered(void);
+/* Returns true if the operator wants the fast path for all peers. */
+bool fast_always(void);
 
 /*
  * fast_configure() adds the devices' names to a configuration for the netcfg

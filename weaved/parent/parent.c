@@ -180,7 +180,7 @@ parent_fill_conf(struct imsg_conf *message)
 	message->cipher_aegis = conf->cipher == CONF_CIPHER_AUTO;
 	message->fast_offered = fast_offered();
 	message->fast = fast_usable();
-	message->fast_always = conf->fast_path == CONF_FAST_YES;
+	message->fast_always = fast_always();
 	strlcpy(message->bridge, conf->bridge, sizeof(message->bridge));
 	strlcpy(message->tap, parent.fds.tap_name, sizeof(message->tap));
 }

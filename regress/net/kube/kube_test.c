@@ -841,7 +841,8 @@ log_ends_with(struct host *host, const char *text)
 ATF_TC_WITHOUT_HEAD(state_is_repeated);
 ATF_TC_BODY(state_is_repeated, tc)
 {
-	static const char state[] = "connections: 1, of these encrypted: 1";
+	static const char state[] =
+	    "Encryption enabled, established connections: 1, of these encrypted: 1";
 	struct kubeapi *api;
 	struct host *host;
 	struct net *net;
@@ -858,6 +859,36 @@ ATF_TC_BODY(state_is_repeated, tc)
 		    0, host_ctl(host, output, sizeof(output), "reload"));
 	NET_WAIT(30, log_ends_with(host, state));
 	ATF_CHECK(count_log(host, state) > n);
+}
+
+/* The log names what has no effect in the ConfigMap of Weave Net's guides. */
+ATF_TC_WITHOUT_HEAD(unused_settings_are_named);
+ATF_TC_BODY(unused_settings_are_named, tc)
+{
+	static const char *const texts[][2] = {
+	    {"{\"fastdp\": true, \"encryption\": false, \"mtu\": 1}",
+		"does not use \"encryption\", \"mtu\";"},
+	    {"{\"fastdp\": \"yes\"}", "does not use \"fastdp\";"},
+	    {"fastdp: true", "does not use the text"},
+	};
+	struct kubeapi *api;
+	struct host *host;
+	struct net *net;
+
+	api = cluster(&net, 1);
+	host = &net->hosts[1];
+	set_nodes(api, net);
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		kubeapi_set_map(api,
+		    json_pack("{s:s, s:{s:s}, s:{s:s}}", "kind", "ConfigMap",
+			"metadata", "name", "weave-net", "data",
+			"weave-net-config", texts[i][0]));
+		host_start(host);
+		NET_WAIT(60, allocate(host, "x") != 0);
+		ATF_CHECK_EQ(1, count_log(host, texts[i][1]));
+		ATF_CHECK(!host_log_has(host, "Encryption disabled"));
+		host_stop(host);
+	}
 }
 
 static struct kubeapi *contested;
@@ -1156,6 +1187,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, others_take);
 	ATF_TP_ADD_TC(tp, list_is_nearly_full);
 	ATF_TP_ADD_TC(tp, state_is_repeated);
+	ATF_TP_ADD_TC(tp, unused_settings_are_named);
 	ATF_TP_ADD_TC(tp, conflicts_are_retried);
 	ATF_TP_ADD_TC(tp, running_pods_are_claimed);
 	ATF_TP_ADD_TC(tp, engine_is_away);

@@ -1,0 +1,53 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/kube/guide_config.h"
+#include "weaved/weaved.h"
+
+#define UNUSED_MAX 400
+
+static void list_unused(const json_t *, char[UNUSED_MAX]);
+
+/* Writes what has no effect in the JSON text "value", or an empty string. */
+static void
+list_unused(const json_t *value, char unused[UNUSED_MAX])
+{
+	json_t *settings = NULL, *setting;
+	char quoted[64];
+	const char *key;
+
+	if (json_string_length(value) <= KUBE_CONFIG_MAX)
+		settings = json_loadb(json_string_value(value),
+		    json_string_length(value), 0, NULL);
+	if (!json_is_object(settings))
+		snprintf(unused, UNUSED_MAX,
+		    "the text, which is no JSON object of at most %d bytes",
+		    KUBE_CONFIG_MAX);
+	json_object_foreach(settings, key, setting) {
+		if (strcmp(key, "fastdp") == 0 && json_is_boolean(setting))
+			continue;
+		snprintf(quoted, sizeof(quoted), "%s\"%.40s\"",
+		    unused[0] == '\0' ? "" : ", ", key);
+		strlcat(unused, quoted, UNUSED_MAX);
+	}
+	json_decref(settings);
+}
+
+void
+guide_config_tell(const json_t *map)
+{
+	static char told[UNUSED_MAX];
+	const json_t *value =
+	    json_object_get(json_object_get(map, "data"), "weave-net-config");
+	char unused[UNUSED_MAX] = "";
+
+	if (json_is_string(value))
+		list_unused(value, unused);
+	if (unused[0] != '\0' && strcmp(unused, told) != 0)
+		log_warn("ConfigMap weave-net, weave-net-config: weaved does "
+			 "not use %s; it takes only \"fastdp\": true or false "
+			 "from there, when it starts",
+		    unused);
+	strlcpy(told, unused, sizeof(told));
+}
