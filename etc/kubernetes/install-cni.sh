@@ -4,11 +4,20 @@
 #
 # An existing configuration is kept, as with Weave Net, and so are the host's
 # other plugins. portmap and loopback are installed if the host lacks them.
+#
+#   install-cni [stay]
+#
+# The kubelet reports its node as Ready as soon as there is a configuration. So
+# with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
+# address. weaved gives it one when it has reached the API server and its peers,
+# and can assign addresses to pods.
 set -eu
 
 host=${HOST_ROOT:-/host}
 bin=$host/opt/cni/bin
 conf=$host/etc/cni/net.d
+ours=$conf/10-weave.conflist
+new=$conf/.10-weave.conflist.new
 from=${CNI_FROM:-/opt/cni/bin}
 others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
@@ -23,6 +32,35 @@ place() {
 	mv -f "$2.new" "$2"
 }
 
+network_is_up() {
+	ip -o address show dev "$WAIT_FOR_BRIDGE" scope global 2>/dev/null |
+	    grep -q .
+}
+
+# After a reboot the configuration is there before the network. It is set aside
+# meanwhile, unless the runtime would then use another network's.
+wait_for_network() {
+	foreign=$(find "$conf" -maxdepth 1 ! -name 10-weave.conflist \
+	    \( -name '*.conf' -o -name '*.conflist' -o -name '*.json' \))
+	[ -n "$foreign" ] || [ ! -e "$ours" ] || mv -f "$ours" "$ours.waiting"
+	echo "waiting until weaved has given $WAIT_FOR_BRIDGE an address;" \
+	    "if it does not, see the log of the container weave"
+	until network_is_up; do sleep 1; done
+	echo "the network is up"
+}
+
+# The runtime tells the plugin of a pod's limits on bandwidth only if the
+# configuration asks for them. Those of Weave Net and of weaved 0.1 do not.
+ask_for_bandwidth() {
+	! grep -q bandwidth "$ours" || return 0
+	edit='s/"capabilities": {"ips": true, "mac": true/&, "bandwidth": true/'
+	grep capabilities "$ours" | grep -qv portMappings ||
+	    edit='s/"type": "weave-net",/& "capabilities": {"bandwidth": true},/'
+	sed "$edit" "$ours" >"$new"
+	cmp -s "$ours" "$new" || mv -f "$new" "$ours"
+	rm -f "$new"
+}
+
 # Weave Net's plugins are links to weave-plugin-VERSION, which is removed.
 for name in weave-net weave-ipam; do
 	place "$from/weave-net" "$bin/$name"
@@ -34,15 +72,19 @@ for name in portmap loopback; do
 done
 
 rm -f "$conf/10-weave.conf"
-if [ ! -s "$conf/10-weave.conflist" ]; then
+[ -z "${WAIT_FOR_BRIDGE:-}" ] || network_is_up || wait_for_network
+[ -s "$ours" ] || [ ! -e "$ours.waiting" ] || mv -f "$ours.waiting" "$ours"
+rm -f "$ours.waiting"
+if [ ! -s "$ours" ]; then
 	hairpin=true
 	case ${HAIRPIN_MODE:-} in
 	false | no | 0) hairpin=false ;;
 	esac
 	sed "s/\"hairpinMode\": true/\"hairpinMode\": $hairpin/" "$conflist" \
-	    >"$conf/.10-weave.conflist.new"
-	mv -f "$conf/.10-weave.conflist.new" "$conf/10-weave.conflist"
+	    >"$new"
+	mv -f "$new" "$ours"
 fi
+ask_for_bandwidth
 
 if [ "${1:-}" = stay ]; then
 	trap 'kill $!; exit 0' TERM

@@ -1,12 +1,12 @@
-# Runs weaved as the network of a Kubernetes cluster. The DaemonSet has the names
-# of Weave Net's and replaces it: kubectl apply -f weaved.yaml
+# Runs weaved as the network of a Kubernetes cluster, without Helm. The DaemonSet
+# has the names of Weave Net's and replaces it.
 #
-# First build an image (make image) and create the password, at least 16
+# Name your image in kustomization.yaml, and create the password, at least 16
 # random bytes:
 #   kubectl -n kube-system create secret generic weave-passwd \
 #       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
-# docs/kubernetes.md explains how to install it, and how to replace a running
-# Weave Net node by node.
+#   kubectl apply -k etc/kubernetes
+# docs/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
 ---
 apiVersion: v1
 kind: ServiceAccount
@@ -84,6 +84,26 @@ subjects:
     name: weave-net
     namespace: kube-system
 ---
+# For a Prometheus that discovers endpoints, and for a ServiceMonitor.
+apiVersion: v1
+kind: Service
+metadata:
+  name: weave-net-metrics
+  namespace: kube-system
+  labels:
+    name: weave-net
+spec:
+  clusterIP: None
+  # A node that is not ready is the one to look at.
+  publishNotReadyAddresses: true
+  selector:
+    name: weave-net
+  ports:
+    - name: metrics
+      port: 6782
+      targetPort: 6782
+      protocol: TCP
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -106,8 +126,8 @@ spec:
     metadata:
       labels:
         name: weave-net
-      # for kubectl logs and kubectl exec without -c
       annotations:
+        # for kubectl logs and kubectl exec without -c
         kubectl.kubernetes.io/default-container: weave
     spec:
       serviceAccountName: weave-net
@@ -126,9 +146,15 @@ spec:
         - operator: Exists
       containers:
         - name: weave
-          image: weaved:latest
+          image: "weaved:0.2.0"
           imagePullPolicy: IfNotPresent
-          command: [/usr/sbin/weaved, -d, -o, kubernetes=yes]
+          command:
+            - /usr/sbin/weaved
+            - -d
+            - -o
+            - "guard=yes"
+            - -o
+            - "kubernetes=yes"
           env:
             - name: HOSTNAME
               valueFrom:
@@ -137,13 +163,13 @@ spec:
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:
-                  name: weave-passwd
-                  key: weave-passwd
+                  name: "weave-passwd"
+                  key: "weave-passwd"
                   optional: true # the daemon reports a missing password
             - name: IPALLOC_RANGE
-              value: 10.32.0.0/12
+              value: "10.32.0.0/12"
             - name: WEAVE_METRICS_ADDR
-              value: 0.0.0.0:6782
+              value: "0.0.0.0:6782"
             - name: WEAVE_STATUS_ADDR
               value: 127.0.0.1:6784
             # On, as in Weave Net, where only 0 turns it off.
@@ -152,6 +178,8 @@ spec:
             # Enforce network policies.
             - name: EXPECT_NPC
               value: "1"
+            - name: WEAVE_NET_CONFIG
+              value: /etc/weave-net/weave-net-config
           lifecycle:
             postStart:
               exec:
@@ -205,10 +233,9 @@ spec:
               type: RuntimeDefault
             capabilities:
               drop: [ALL]
-              # The parent's capabilities; see weaved(8), PROCESSES. Add BPF
-              # with encryption=none, with fast-path=yes, or while other nodes
-              # run Weave Net, so that the kernel can carry the pods' packets.
-              add: [NET_ADMIN, SETUID, SETGID, SETPCAP, SYS_CHROOT, KILL]
+              # The parent's capabilities; see weaved(8), PROCESSES. BPF is for
+              # the fast path, and is given up after the start.
+              add: [NET_ADMIN, SETUID, SETGID, SETPCAP, SYS_CHROOT, KILL, BPF]
           volumeMounts:
             - name: tun
               mountPath: /dev/net/tun
@@ -219,16 +246,22 @@ spec:
             - name: cni-results
               mountPath: /var/lib/cni
               readOnly: true
+            - name: weave-net-config
+              mountPath: /etc/weave-net
+              readOnly: true
         # Installs the CNI plugin in the host's /opt/cni/bin and its
         # configuration in /etc/cni/net.d. It is no init container, because in
         # an update the pods would wait for that, too.
         - name: weave-cni
-          image: weaved:latest
+          image: "weaved:0.2.0"
           imagePullPolicy: IfNotPresent
           command: [/usr/lib/weaved/install-cni, stay]
           env:
             - name: HAIRPIN_MODE
               value: "true"
+            # The node becomes Ready only when this bridge has an address.
+            - name: WAIT_FOR_BRIDGE
+              value: "weave"
           resources:
             requests:
               cpu: 1m
@@ -262,32 +295,20 @@ spec:
             type: DirectoryOrCreate
         - name: cni-bin
           hostPath:
-            path: /opt/cni/bin
+            path: "/opt/cni/bin"
             type: DirectoryOrCreate
         - name: cni-conf
           hostPath:
-            path: /etc/cni/net.d
+            path: "/etc/cni/net.d"
             type: DirectoryOrCreate
         - name: cni-results
           hostPath:
             path: /var/lib/cni
             type: DirectoryOrCreate
----
-# For a Prometheus that discovers endpoints. For the Prometheus operator use
-# servicemonitor.yaml.
-apiVersion: v1
-kind: Service
-metadata:
-  name: weave-net-metrics
-  namespace: kube-system
-  labels:
-    name: weave-net
-spec:
-  clusterIP: None
-  selector:
-    name: weave-net
-  ports:
-    - name: metrics
-      port: 6782
-      targetPort: 6782
-      protocol: TCP
+        - name: weave-net-config
+          configMap:
+            name: weave-net
+            optional: true
+            items:
+              - key: weave-net-config
+                path: weave-net-config

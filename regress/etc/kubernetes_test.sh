@@ -76,24 +76,18 @@ known_variables_body() {
 	done
 }
 
-# The daemon runs with the manifest's environment and exactly its capabilities,
-# in a network namespace of its own. Without one of these it ends at the start.
-atf_test_case runs cleanup
-runs_head() {
-	atf_set require.progs "python3 setpriv unshare"
-	atf_set require.user root
-	atf_set timeout 120
-}
-runs_body() {
+# Starts the daemon with the manifest's options, environment and exactly its
+# capabilities, in a network namespace of its own. There is no API server.
+start_daemon() {	# option...
 	caps=$(query "','.join('+' + c.lower() for c in
 	    main['securityContext']['capabilities']['add'])")
 	cat >start <<END
 ip link set lo up
 exec setpriv --bounding-set=-all,$caps --inh-caps=-all --no-new-privs \
-    "$WEAVED_BUILDDIR/weaved" -d -o control-socket="$PWD/ctl" \
-    -o state-directory="$PWD/state"
+    "$WEAVED_BUILDDIR/weaved" $(query "' '.join(main['command'][1:])") \
+    -o kubernetes=no -o control-socket="$PWD/ctl" -o state-directory="$PWD/state" $*
 END
-	environment >environment.txt
+	environment | sed "s,=/etc/weave-net/,=$PWD/," >environment.txt
 	set --
 	while IFS= read -r line; do
 		set -- "$@" "$line"
@@ -102,25 +96,69 @@ END
 	echo $! >pid
 	for _ in $(seq 300); do
 		"$WEAVED_BUILDDIR/weavectl" -s "$PWD/ctl" status >out 2>&1 &&
-		    break
+		    grep -q Fastdp log && break
 		kill -0 "$(cat pid)" 2>/dev/null ||
 		    atf_fail "weaved ended: $(cat log)"
-		sleep 0.2
+		sleep 0.1
 	done
+}
+
+# Without one of the manifest's capabilities the daemon ends at the start.
+atf_test_case runs cleanup
+runs_head() {
+	atf_set require.progs "python3 setpriv unshare"
+	atf_set require.user root
+	atf_set timeout 120
+}
+runs_body() {
+	start_daemon
 	atf_check -o match:'Name: .*\(node-a\)' -o match:'Encryption: enabled' \
 	    -o match:'Range: 10.32.0.0/12' cat out
 	atf_check -o not-match:'has no effect' -o not-match:' error ' cat log
-	# The parent process uses all capabilities that the manifest grants. Any
-	# that is not listed here sets bit 63, which no process has.
+	# The parent process keeps all capabilities that the manifest grants, but
+	# for BPF. Any that is not listed here sets bit 63, which no process has.
 	wanted=$(query "'%016x' % sum(1 << {'KILL': 5, 'SETGID': 6,
 	    'SETUID': 7, 'SETPCAP': 8, 'NET_ADMIN': 12, 'SYS_CHROOT': 18}.get(
-	    c, 63) for c in main['securityContext']['capabilities']['add'])")
+	    c, 63) for c in main['securityContext']['capabilities']['add']
+	    if c != 'BPF')")
 	parent=$(pgrep -P "$(cat pid)" -x weaved || cat pid)
 	atf_check -o match:"CapEff:.$wanted" -o match:"CapBnd:.$wanted" \
 	    cat "/proc/$parent/status"
 }
 runs_cleanup() {
 	[ ! -e pid ] || kill "$(cat pid)" 2>/dev/null || :
+}
+
+# fastdp_is LINE CONFIG OPTION...: "grep fastdp" finds this line in the log if
+# the ConfigMap has that text.
+fastdp_is() {
+	wanted=$1
+	printf %s "$2" >weave-net-config
+	shift 2
+	start_daemon "$@"
+	atf_check -o match:"$wanted" grep fastdp log
+	atf_check -o match:'Encryption: enabled' cat out
+	kill "$(cat pid)"
+	wait
+}
+
+atf_test_case fastdp cleanup
+fastdp_head() {
+	runs_head
+}
+fastdp_body() {
+	auto='Fastdp disabled, because .* set fast-path: yes'
+	fastdp_is "$auto" ''
+	fastdp_is "$auto" '{"fastdp": truely}'
+	fastdp_is "$auto" "{\"fastdp\": true$(printf %5000s '}')"
+	fastdp_is 'Fastdp disabled by "fastdp": false' '{"fastdp":false}'
+	fastdp_is 'Fastdp disabled by the setting' '{"fastdp": true}' -o fast-path=no
+	atf_check -o match:'does not use "fastdp"' cat log
+	fastdp_is 'Fastdp (enabled;|disabled: fast path not usable)' '{
+	    "encryption": false, "fastdp" : true }'
+}
+fastdp_cleanup() {
+	runs_cleanup
 }
 
 atf_test_case install_cni
@@ -163,6 +201,69 @@ install_cni_body() {
 	atf_check kill -0 $!
 	kill $!
 	wait $! || atf_fail "ended with $?"
+}
+
+# Prepares a host for install-cni. Its bridge has an address while the file
+# "address" exists.
+fake_host() {
+	mkdir -p host/opt/cni/bin host/etc/cni/net.d from bin
+	echo plugin >from/weave-net
+	printf '#!/bin/sh\ncat %s/address\n' "$PWD" >bin/ip
+	chmod +x bin/ip
+	export HOST_ROOT="$PWD/host" CNI_FROM="$PWD/from" CNI_OTHERS=/nonexistent \
+	    CNI_CONFLIST="$WEAVED_SRCDIR/etc/cni/10-weave.conflist" PATH="$PWD/bin:$PATH"
+	install="$WEAVED_SRCDIR/etc/kubernetes/install-cni.sh"
+	conf=host/etc/cni/net.d/10-weave.conflist
+}
+
+# while_waiting COMMAND...: the command succeeds while the network is not up.
+while_waiting() {
+	rm -f address said
+	WAIT_FOR_BRIDGE=weave sh "$install" >said &
+	until grep -qs waiting said; do
+		kill -0 $! || atf_fail "install-cni did not wait"
+		sleep 0.05
+	done
+	atf_check "$@"
+	echo 'inet 10.32.0.1/12' >address
+	wait $! || atf_fail "ended with $?"
+}
+
+# The node is Ready when it has a configuration, which must wait for the network.
+atf_test_case not_ready
+not_ready_body() {
+	fake_host
+	says "True" "{'name': 'WAIT_FOR_BRIDGE', 'value': 'weave'} in cni['env']"
+	while_waiting test ! -e $conf
+	atf_check -o match:weave-net cat $conf
+	# After a reboot, the operator's file comes back.
+	echo mine >$conf
+	while_waiting test ! -e $conf
+	atf_check -o inline:'mine\n' cat $conf
+	atf_check -o inline:'10-weave.conflist\n' ls -A "${conf%/*}"
+	# No pod may get into another network meanwhile.
+	echo theirs >"${conf%/*}/87-podman.conflist"
+	while_waiting test -e $conf
+}
+
+# A configuration of Weave Net or weaved 0.1 gets the capability "bandwidth", and
+# stays the same otherwise.
+atf_test_case older_configuration
+older_configuration_body() {
+	fake_host
+	for ours in '"hairpinMode": false' \
+	    '"hairpinMode": false, "capabilities": {"ips": true, "mac": true}'; do
+		cat >before <<-END
+		{"cniVersion": "0.3.0", "plugins": [{"type": "weave-net",
+		$ours},
+		{"type": "portmap", "capabilities": {"portMappings": true}}]}
+		END
+		cp before $conf
+		atf_check sh "$install"
+		atf_check sh "$install"
+		atf_check -o inline:"$(jq -S '.plugins[0].capabilities.bandwidth = true' \
+		    before)\n" jq -S . $conf
+	done
 }
 
 # The host's directories may belong to another user. The manifest grants the
@@ -222,7 +323,10 @@ atf_init_test_cases() {
 	atf_add_test_case wellformed
 	atf_add_test_case known_variables
 	atf_add_test_case runs
+	atf_add_test_case fastdp
 	atf_add_test_case install_cni
+	atf_add_test_case not_ready
+	atf_add_test_case older_configuration
 	atf_add_test_case other_owner
 	atf_add_test_case alone
 	atf_add_test_case old_name

@@ -1,0 +1,21 @@
+#!/bin/sh
+# Prints the plain manifest, which is what the chart gives by default without
+# its Secret. After a change of the chart:
+#
+#   etc/helm/manifest.sh >etc/kubernetes/weaved.yaml
+set -eu
+
+manifest=$(helm template weaved "$(dirname "$0")/weaved" -n kube-system \
+    --set password.secret=weave-passwd)
+cat <<'END'
+# Runs weaved as the network of a Kubernetes cluster, without Helm. The DaemonSet
+# has the names of Weave Net's and replaces it.
+#
+# Name your image in kustomization.yaml, and create the password, at least 16
+# random bytes:
+#   kubectl -n kube-system create secret generic weave-passwd \
+#       --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)"
+#   kubectl apply -k etc/kubernetes
+# docs/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
+END
+printf '%s\n' "$manifest" | grep -v -e '^# Source: ' -e '^$'

@@ -1,0 +1,10 @@
+apiVersion: v2
+name: weaved
+description: An encrypted pod network with network policies, the successor of Weave Net
+type: application
+# Both are VERSION of the Makefile.
+version: 0.2.0
+appVersion: 0.2.0
+# Helm wants an icon. This one draws three connected nodes.
+icon: "data:image/svg+xml,%3Csvg xmlns='http://www.w3.org/2000/svg' viewBox='0 0 16 16'%3E%3Cpath d='M8 2l6 12H2z' fill='none' stroke='teal'/%3E%3C/svg%3E"
+keywords: [cni, network, encryption, weave]

@@ -1,0 +1,193 @@
+# Alerts for operators of weaved. Check them with promtool check rules;
+# weaved.rules.test.yml tests them.
+groups:
+  - name: weaved
+    rules:
+      - alert: WeavedDown
+        expr: up{job=~".*weave.*"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "weaved on {{ $labels.instance }} does not answer"
+          description: "The daemon, its http process or the way to it is down; pods may still reach each other."
+
+      - alert: WeavedNotReady
+        expr: weaved_ready == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no established peer"
+          description: "Its pods reach no other host. weavectl status connections says why."
+
+      - alert: WeavedPeerDown
+        expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot connect to a peer"
+          description: "weavectl status connections and weavectl doctor PEER say why."
+
+      - alert: WeavedPartialMesh
+        expr: weaved_known_peers < on (job) group_left () max by (job) (weaved_known_peers)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} knows fewer peers than others do"
+          description: "The mesh is parted, or this peer is just joining."
+
+      - alert: WeavedConnectionsFlap
+        expr: rate(weave_connection_terminations_total[15m]) * 900 > 10
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Connections of {{ $labels.instance }} come and go"
+          description: "{{ $value | humanize }} ended in a quarter of an hour."
+
+      - alert: WeavedConnectionLimit
+        expr: weaved_connection_limit > 0 and on (instance) sum by (instance) (weave_connections{state="established"}) >= on (instance) 0.9 * weaved_connection_limit
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is close to its connection limit"
+          description: "In a mesh of more hosts than connection-limit allows connections, other hosts relay a part of the traffic."
+
+      - alert: WeavedWrongPassword
+        expr: increase(weaved_handshake_failures_total{cause="password"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Somebody has another password than {{ $labels.instance }}"
+          description: "A host was left out when the password changed, or a stranger tries."
+
+      - alert: WeavedForgedPackets
+        expr: rate(weaved_peer_authentication_failures_total[5m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gets packets in the name of {{ $labels.peer }} that do not authenticate"
+          description: "Forged, or damaged on the way: {{ $value | humanize }} a second."
+
+      - alert: WeavedReplays
+        expr: rate(weaved_peer_replays_total[5m]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} gets packets of {{ $labels.peer }} again"
+          description: "Replayed, or doubled by the network: {{ $value | humanize }} a second."
+
+      - alert: WeavedKeysOld
+        expr: weaved_peer_key_age_seconds > 180 and on (instance, peer) weaved_peer_info{protocol="3"}
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} and {{ $labels.peer }} get no new keys"
+          description: "Keys older than three minutes carry no data; the connection ends at four."
+
+      - alert: WeavedNotEncrypted
+        expr: weaved_peer_up == 1 and on (instance, peer) weaved_peer_encrypted == 0 and on (instance) weaved_node_info{encryption="yes"}
+        for: 1m
+        labels: {severity: info}
+        annotations:
+          summary: "Frames between {{ $labels.instance }} and {{ $labels.peer }} are not encrypted"
+          description: "Both ends list each other in trusted-subnets."
+
+      - alert: WeavedDrops
+        expr: sum by (instance, reason) (rate(weaved_drops_total{reason=~"no_route|no_connection|no_buffer|socket_full|send_error|tap_error"}[5m])) > 10
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} drops {{ $value | humanize }} packets a second: {{ $labels.reason }}"
+          description: "Pods see loss."
+
+      - alert: WeavedProcessRestarts
+        expr: increase(weaved_process_restarts_total[1h]) > 2
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.process }} process on {{ $labels.instance }} keeps dying"
+          description: "The log says how; report it."
+
+      - alert: WeavedProcessDown
+        expr: weaved_process_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The {{ $labels.process }} process on {{ $labels.instance }} does not start"
+          description: "The log says why."
+
+      - alert: WeavedMemory
+        expr: weaved_process_resident_memory_bytes > 512 * 1024 * 1024
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.process }} process on {{ $labels.instance }} uses {{ $value | humanize1024 }}B"
+          description: "A router is not expected to; report it."
+
+      - alert: WeavedWarning
+        expr: weaved_warning == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "weaved on {{ $labels.instance }} has a warning"
+          description: "weavectl status shows it."
+
+      - alert: WeavedAddressesShort
+        expr: weaved_ipam_state{state=~"waiting|unreachable"} == 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has no addresses for new pods ({{ $labels.state }})"
+          description: "weavectl status ipam shows who has them; weavectl rmpeer takes those of dead peers."
+
+      - alert: WeavedAddressesUsedUp
+        expr: weave_max_ips > 0 and on (instance) weave_ips > on (instance) 0.9 * weaved_ipam_owned_ips and on (instance) weaved_ipam_owned_ips > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: "{{ $labels.instance }} has given out nearly all addresses that it owns"
+          description: "It asks others for more."
+
+      - alert: WeavedAddressesUnreachable
+        expr: weave_ipam_unreachable_percentage > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
+          description: "If they do not come back, weavectl rmpeer."
+
+      - alert: WeavedAllocationsWait
+        expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Pods on {{ $labels.instance }} wait for addresses"
+          description: "weavectl status says for what."
+
+      - alert: WeavedAddressConflict
+        expr: weaved_ipam_conflicts > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Peers contradict each other about addresses"
+          description: "weavectl status ipam on {{ $labels.instance }} says who."
+
+      - alert: WeavedAddressesUnsaved
+        expr: weaved_ipam_unsaved == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write the state of its addresses"
+          description: "It gives out none until it can."
+
+      - alert: WeavedPoliciesNotEnforced
+        expr: weaved_policies_enforced == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Network policies are not in force on {{ $labels.instance }}"
+          description: "weavectl policy says why."
+
+      - alert: WeavedPoliciesOutdated
+        expr: weaved_policies_outdated_timestamp_seconds > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Network policies may be outdated on {{ $labels.instance }}"
+          description: "It cannot read changes from the API server. weavectl policy says since when."

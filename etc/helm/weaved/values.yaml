@@ -1,0 +1,65 @@
+# Settings of the chart. docs/kubernetes.md explains them.
+
+# The image, as "make push" prints it. Empty means weaved:VERSION, the name of
+# an archive from "make image" that was imported on the nodes.
+image: ""
+imagePullPolicy: IfNotPresent
+# Names of Secrets in kube-system.
+imagePullSecrets: []
+
+# Addresses for pods: an IPv4 range, an IPv6 range, or both, as a list or with a
+# comma. They must not overlap the nodes' network or the Services.
+range: 10.32.0.0/12
+# MTU of pods: a number, or auto for the largest that fits the node's link.
+# Empty means 1376.
+mtu: ""
+# Whether the kernel carries packets between nodes: auto, true or false.
+fastPath: auto
+# Enforce network policies.
+policies: true
+# Let a pod send only from its own addresses.
+guard: true
+# Let a pod reach itself through a Service.
+hairpin: true
+
+encryption: true
+password:
+  # An existing Secret in kube-system. If empty, the chart makes the Secret
+  # weave-passwd and keeps it at upgrades.
+  secret: ""
+  key: weave-passwd
+  # The password for the chart's own Secret. If empty, the present password
+  # stays, and a new cluster gets a random one.
+  value: ""
+
+metrics:
+  # Serve /metrics on this port of each node, without authentication.
+  enabled: true
+  port: 6782
+  # A ServiceMonitor and a PrometheusRule for the Prometheus operator.
+  serviceMonitor: false
+  alerts: false
+  # A ConfigMap that Grafana's sidecar loads.
+  dashboard: false
+  # Labels for these three, such as those by which Prometheus selects them.
+  labels: {}
+
+# While nodes still run Weave Net: speak its protocol, too, and replace a node's
+# pod only when it is deleted. See docs/migrate-kubernetes.md.
+fromWeaveNet: false
+
+# Any other setting of weaved.conf(5), such as {connection-limit: 500}.
+settings: {}
+
+# Where the nodes' container runtime looks for CNI plugins and configuration.
+cni:
+  binDir: /opt/cni/bin
+  confDir: /etc/cni/net.d
+nodeSelector:
+  kubernetes.io/os: linux
+tolerations:
+  - operator: Exists
+resources:
+  requests:
+    cpu: 50m
+    memory: 64Mi
