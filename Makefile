@@ -1,7 +1,7 @@
 # weaved. Needs GNU make, pkg-config, and gcc or clang.
 #
 # Targets: all (default) install uninstall clean
-#          deps deb image
+#          deps deb image push
 # regress/tests.mk has the targets that test, check and measure.
 #
 # Objects and programs are built in build/, sanitized ones
@@ -39,16 +39,21 @@ PKGS	= $(foreach l,$(LIBRARIES),$(firstword $(subst :, ,$(l))))
 LIBRARY_PACKAGES = libc6-dev \
 	  $(foreach l,$(LIBRARIES),$(lastword $(subst :, ,$(l))))
 DEPS	= clang gcc pkg-config $(LIBRARY_PACKAGES)
-DEPS_DEB = clang gcc make mmdebstrap pkg-config $(if $(filter aarch64,$(shell uname -m)),\
-	  gcc-x86-64-linux-gnu,gcc-aarch64-linux-gnu)
+# The processors that "make deb" and "make image" build for.
+ARCHITECTURES ?= amd64 arm64
+NATIVE	:= $(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
+CROSS_amd64 = gcc-x86-64-linux-gnu
+CROSS_arm64 = gcc-aarch64-linux-gnu
+DEPS_DEB = clang gcc make mmdebstrap pkg-config \
+	  $(foreach a,$(filter-out $(NATIVE),$(ARCHITECTURES)),$(CROSS_$a))
 DEPS_IMAGE = dpkg-dev golang-go golang-github-containernetworking-plugins-dev \
 	  golang-github-mattn-go-shellwords-dev
 
 # Only targets that compile check for libraries. The others first install
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
-INDIRECT = deps deps-dev print-deps clean uninstall deb image check check-% \
-	  demo soak fuzz lint bench
+INDIRECT = deps deps-dev print-deps clean uninstall deb image push check \
+	  check-% demo soak fuzz lint bench
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 ifeq ($(shell command -v $(PKG_CONFIG)),)
 $(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)
@@ -166,15 +171,23 @@ deps:
 print-deps:
 	@echo $(DEPS)
 
-# Packages for Debian 12 and 13, for amd64 and arm64, in build/packages.
+# Packages for Debian 12 and 13, in build/packages.
 deb:
 	@etc/deps.sh $(DEPS_DEB)
-	@etc/debian/build.sh $(BUILD) $(VERSION) $(LIBRARY_PACKAGES)
+	@etc/debian/build.sh $(BUILD) $(VERSION) "$(ARCHITECTURES)" \
+	    $(LIBRARY_PACKAGES)
 
-# The container image for both, build/weaved-image.tar.
+# The container image, build/weaved-image.tar.
 image: deb
 	@etc/deps.sh $(DEPS_IMAGE)
-	@etc/image/build.sh $(BUILD)
+	@etc/image/build.sh $(BUILD) $(VERSION)
+
+# Pushes the image to REGISTRY, and prints the command that installs it.
+# PUSHFLAGS are options of "skopeo copy".
+push: $(if $(REGISTRY),image)
+	$(if $(REGISTRY),,$(error name the registry: make push REGISTRY=HOST/PATH))
+	@etc/deps.sh ca-certificates skopeo
+	@etc/image/push.sh $(BUILD) "$(REGISTRY)" $(PUSHFLAGS)
 
 install: all
 	install -d $(DESTDIR)$(SBINDIR) $(DESTDIR)$(BINDIR) \
@@ -182,6 +195,7 @@ install: all
 	    $(DESTDIR)$(CNIBINDIR)
 	install $(OUT)/weaved $(DESTDIR)$(SBINDIR)
 	install $(OUT)/weavectl $(DESTDIR)$(BINDIR)
+	install etc/kubernetes/kubectl-weave.sh $(DESTDIR)$(BINDIR)/kubectl-weave
 	install $(OUT)/weave-net $(DESTDIR)$(CNIBINDIR)
 	ln -sf weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam
 	for page in $(MANUALS); do install -D -m 644 $$page \
@@ -205,6 +219,7 @@ install: all
 # Keeps the operator's files: a changed weaved.conf, the password, the state.
 uninstall:
 	rm -f $(DESTDIR)$(SBINDIR)/weaved $(DESTDIR)$(BINDIR)/weavectl \
+	    $(DESTDIR)$(BINDIR)/kubectl-weave \
 	    $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam \
 	    $(DESTDIR)$(UNITDIR)/weaved.service $(DESTDIR)$(INITDIR)/weaved \
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
@@ -221,5 +236,5 @@ clean:
 include regress/tests.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
-.PHONY: FORCE all clean deb deps image install print-deps uninstall
+.PHONY: FORCE all clean deb deps image push install print-deps uninstall
 .SECONDARY:

@@ -1,16 +1,15 @@
 #!/bin/sh
-# Builds the packages for amd64 and arm64 in BUILD/packages, and prints their
-# names.
+# Builds the packages in BUILD/packages, and prints their names.
 #
-#   build.sh BUILD VERSION LIBRARY...
+#   build.sh BUILD VERSION "ARCHITECTURE..." LIBRARY...
 #
 # They are compiled for Debian 12. Debian 13 has the same libraries, although it
 # calls two of them otherwise.
 set -eu
 
 cd "$(dirname "$0")/../.."
-where=$1/packages version=$2 build=$1/debian
-shift 2
+where=$1/packages version=$2 architectures=$3 build=$1/debian
+shift 3
 
 # The time makes later builds upgrades of earlier ones.
 commit=$([ ! -e .git ] || TZ=UTC0 git log -1 --format=%cd.%h \
@@ -20,14 +19,14 @@ commit=$([ ! -e .git ] || TZ=UTC0 git log -1 --format=%cd.%h \
     version=$version.dirty
 
 rm -rf "$where"
-for architecture in amd64 arm64; do
+for architecture in $architectures; do
 	root=$build/$architecture/package
 	rm -rf "$root"
-	etc/cross.sh "$build/$architecture" bookworm $architecture "$*" \
-	    CFLAGS= LDFLAGS=-s PREFIX=/usr DESTDIR="$(realpath -m "$root")" \
+	etc/cross.sh "$build/$architecture" bookworm "$architecture" "$*" \
+	    -s CFLAGS= LDFLAGS=-s PREFIX=/usr DESTDIR="$(realpath -m "$root")" \
 	    ZSHDIR=/usr/share/zsh/vendor-completions install
 done
-for architecture in amd64 arm64; do
-	etc/debian/package.sh "$build/$architecture/package" $architecture \
+for architecture in $architectures; do
+	etc/debian/package.sh "$build/$architecture/package" "$architecture" \
 	    "$version" "$where"
 done

@@ -1,25 +1,42 @@
 #!/bin/sh
-# Makes the container image for amd64 and arm64 from the packages in
-# BUILD/packages: the OCI archive BUILD/weaved-image.tar. Prints its name.
+# Makes the container image weaved:VERSION, the OCI archive
+# BUILD/weaved-image.tar, for each processor that has a package in
+# BUILD/packages. Prints the archive's name.
 #
-#   build.sh BUILD
+#   build.sh BUILD VERSION
 set -eu
 
 cd "$(dirname "$0")/../.."
-build=$(realpath "$1") work=$build/image archive=$build/weaved-image.tar
+build=$(realpath "$1") version=$2
+work=$build/image archive=$build/weaved-image.tar
 release=bookworm
+set -- "$build"/packages/weaved_*.deb
+packages=$(
+	dpkg-deb -f "$1" Depends | tr ',' '\n' | sed -n 's/^ *\(lib[^ ]*\).*/\1/p'
+	echo busybox iproute2 libcurl4 netcat-openbsd
+)
+packages=$(echo "$packages" | tr ' ' '\n' | paste -sd ,)
 
 # Unpacks the libraries that weaved needs and tools for the people who look into
-# its containers.
-unpack() {		# architecture directory
-	libraries=$(dpkg-deb -f "$build"/packages/weaved_*_"$1".deb Depends |
-	    tr ',' '\n' | sed -n 's/^ *\(lib[^ ]*\).*/\1/p' | paste -sd ,)
-	rm -rf "$2"
-	mkdir -p "$2"
-	mmdebstrap --quiet --arch="$1" --variant=extract --include="$libraries" \
-	    --include=busybox,iproute2,libcurl4,netcat-openbsd $release "$2"
-	dpkg-deb -x "$build"/packages/weaved_*_"$1".deb "$2"
-	(cd "$2/usr" && find share lib/*/gconv -not -type d -not -name copyright \
+# its containers. They are fetched again after some hours, so that a new image
+# has Debian's security updates.
+unpack() {		# architecture
+	base=$work/base-$1
+	[ -z "$(find "$base.packages" -mmin -360 2>/dev/null)" ] ||
+	    [ "$(cat "$base.packages")" != "$packages" ] || return 0
+	rm -rf "$base" "$base.packages"
+	mkdir -p "$base"
+	mmdebstrap --quiet --arch="$1" --variant=extract --include="$packages" \
+	    $release "$base"
+	echo "$packages" >"$base.packages"
+}
+
+make_root() {		# architecture package directory
+	unpack "$1"
+	rm -rf "$3"
+	cp -a "$work/base-$1" "$3"
+	dpkg-deb -x "$2" "$3"
+	(cd "$3/usr" && find share lib/*/gconv -not -type d -not -name copyright \
 	    -not -path 'share/weaved/*' -delete && find . -type d -empty -delete)
 }
 
@@ -54,7 +71,7 @@ source_of_plugins() {
 	[ ! -d "$source/plugins" ] || return 0
 	rm -rf "$work/source"
 	mkdir -p "$work/source/lists/partial" "$source"
-	sed -n 's/^deb /deb-src /p' "$work/amd64/etc/apt/sources.list" \
+	sed -n 's/^deb /deb-src /p' "$native/etc/apt/sources.list" \
 	    >"$work/source/sources.list"
 	(
 		cd "$work/source"
@@ -80,16 +97,19 @@ make_plugins() {	# architecture directory
 	)
 }
 
-for architecture in amd64 arm64; do
-	unpack $architecture "$work/$architecture"
-done
-applets=$(chroot "$work/$(dpkg --print-architecture)" /bin/busybox --list-full)
+native=$work/base-$(dpkg --print-architecture)
+unpack "${native##*-}"
+applets=$(chroot "$native" /bin/busybox --list-full)
 source_of_plugins
-for architecture in amd64 arm64; do
+config='"Entrypoint":["/usr/sbin/weaved","-d"],"Env":["PATH=/usr/sbin:/usr/bin:/sbin:/bin"]'
+config=$config',"Labels":{"org.opencontainers.image.version":"'$(dpkg-deb -f "$1" Version)'"}'
+for package; do
+	shift
+	architecture=$(dpkg-deb -f "$package" Architecture)
+	make_root "$architecture" "$package" "$work/$architecture"
 	complete_root "$work/$architecture"
-	make_plugins $architecture "$work/$architecture"
+	make_plugins "$architecture" "$work/$architecture"
+	set -- "$@" "$architecture=$work/$architecture"
 done
-etc/image/archive.sh "$archive" weaved:latest \
-    '{"Entrypoint":["/usr/sbin/weaved","-d"],"Env":["PATH=/usr/sbin:/usr/bin:/sbin:/bin"]}' \
-    amd64="$work/amd64" arm64="$work/arm64"
+etc/image/archive.sh "$archive" "weaved:$version" "{$config}" "$@"
 echo "$archive"
