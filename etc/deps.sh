@@ -30,6 +30,7 @@ services=
 for package in $missing; do
 	case $package in
 	openvpn | prometheus | tinc) services="$services $package" ;;
+	etcd-server) services="$services etcd" ;;
 	esac
 done
 [ -d /run/systemd/system ] || services=

@@ -1,17 +1,25 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
-# Targets: check check-arm64 check-guest demo soak fuzz lint bench deps-dev
+# Targets: check check-arm64 check-guest check-cluster
+#          demo soak fuzz lint bench deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
 DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
 DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
-	  python3-yaml busybox-static mmdebstrap podman runc systemd-container
+	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86
+DEPS_CLUSTER = busybox-static conntrack containerd etcd-server git iproute2 \
+	  iptables jq kmod nftables openssl procps runc
+# Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
+TOOLS_CHECK = helm:kubernetes-helm
+TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
+	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
+	  kubectl:kubernetes-client=1.34
 DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
@@ -136,6 +144,8 @@ check: NO_DEBUG = CFLAGS=
 endif
 check:
 	@etc/deps.sh $(DEPS_CHECK)
+	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
+	    echo "the tests of the Helm chart are skipped"
 	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests
 	@regress/check.sh $(OUT)
 
@@ -151,6 +161,14 @@ check-guest:
 	@etc/deps.sh $(DEPS_GUEST)
 	@$(MAKE) --no-print-directory $(JOBS) guest
 	@regress/guest.sh $(OUT)
+
+# Tests image and chart on a real Kubernetes cluster in network namespaces.
+# PROXY=nftables and STACK=46, 64 or 6 choose other kinds of cluster.
+check-cluster:
+	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
+	@etc/deps.sh $(DEPS_CLUSTER)
+	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
+	@regress/cluster/check.sh $(BUILD) $(STEPS)
 
 demo:
 	@etc/deps.sh $(DEPS_DEMO)
@@ -205,5 +223,5 @@ $(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
-.PHONY: bench check check-arm64 check-guest corpora demo deps-dev fuzz \
-	  fuzzers guest lint programs soak tests tidy
+.PHONY: bench check check-arm64 check-cluster check-guest corpora demo \
+	  deps-dev fuzz fuzzers guest lint programs soak tests tidy

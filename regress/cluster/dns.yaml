@@ -1,0 +1,37 @@
+# The name server of the test cluster. check.sh fills in what is between @s.
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: coredns}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata: {name: coredns}
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: view}
+subjects: [{kind: ServiceAccount, name: coredns, namespace: kube-system}]
+---
+apiVersion: v1
+kind: Service
+metadata: {name: kube-dns}
+spec:
+  clusterIP: "@ADDRESS@"
+  selector: {app: coredns}
+  ports: [{port: 53, protocol: UDP}]
+---
+apiVersion: v1
+kind: Pod
+metadata: {name: coredns, labels: {app: coredns}}
+spec:
+  nodeName: node2
+  serviceAccountName: coredns
+  containers:
+    - name: coredns
+      image: "@IMAGE@"
+      imagePullPolicy: Never
+      command:
+        - sh
+        - -c
+        - |
+          printf '. {\n kubernetes cluster.local\n}\n' >/tmp/Corefile
+          exec /coredns -conf /tmp/Corefile
+      volumeMounts: [{name: program, mountPath: /coredns}]
+  volumes: [{name: program, hostPath: {path: "@PROGRAM@", type: File}}]

@@ -1,0 +1,29 @@
+#!/bin/sh
+# Makes the image of an earlier commit, for this host's processor alone, and
+# keeps it with that commit's manifest in a directory.
+#
+#   old_image.sh COMMIT DIRECTORY GOCACHE
+set -eu
+
+commit=$1 where=$2 cache=$3
+[ ! -e "$where/image.tar" ] || exit 0
+cd "$(dirname "$0")/../.."
+git cat-file -e "$commit" 2>/dev/null || {
+	echo "the upgrade is tested from commit $commit, which needs a clone" \
+	    "with the whole history" >&2
+	exit 1
+}
+echo "making the image of $commit, once"
+source=$where/source here=$(dpkg --print-architecture)
+rm -rf "$where"
+mkdir -p "$source/build/image" "$cache"
+git archive "$commit" | tar -C "$source" -x
+ln -s "$cache" "$source/build/image/cache"
+sed -i "s/ in amd64 arm64;/ in $here;/; s,work/amd64/etc,work/$here/etc,
+    s,amd64=.*arm64\",$here=\"\$work/$here\"," \
+    "$source/etc/debian/build.sh" "$source/etc/image/build.sh"
+MAKEFLAGS='' make -s -C "$source" DEPS_DEB= image >"$where/log" 2>&1 ||
+    { cat "$where/log"; exit 1; }
+cp "$source/etc/kubernetes/weaved.yaml" "$where/"
+mv "$source/build/weaved-image.tar" "$where/image.tar"
+rm -rf "$source"
