@@ -171,6 +171,8 @@ enum imsg_type {
 	/* struct ctl_expose: an address that the bridge already had */
 	IMSG_NETCFG_ADOPTED,
 	IMSG_NETCFG_NO_RA, /* struct imsg_netcfg_link: set accept_ra to 0 */
+	IMSG_GUARD_STATE, /* struct ctl_guard, after each change */
+	IMSG_GUARD_PORT, /* struct ctl_port: a row that answers IMSG_GUARD */
 	IMSG_NETCFG_FAST, /* struct imsg_netcfg_fast */
 	IMSG_ESP_INSTALLED, /* struct imsg_esp_installed */
 	/*
@@ -194,9 +196,11 @@ enum imsg_type {
 	IMSG_KUBE_CLEARED,
 	/* no data: this host has its overlay address, or needs none */
 	IMSG_KUBE_EXPOSED,
+	IMSG_KUBE_GUARD, /* no data: send IMSG_EXEMPT now and after changes */
 
 	/* from kube to the parent */
 	IMSG_KUBE_ACCOUNT, /* no data: open the service account's files again */
+	IMSG_EXEMPT, /* struct imsg_exempt; passed on to netcfg */
 	IMSG_KUBE_MEMBER, /* struct imsg_kube_member */
 
 	/* from the parent to http */
@@ -227,6 +231,7 @@ enum imsg_type {
 	IMSG_HIDE, /* struct ctl_expose */
 	IMSG_ERASE, /* no data: remove bridge, rules and state, then exit */
 	IMSG_ROTATE, /* struct ctl_rotate */
+	IMSG_GUARD, /* struct ctl_guard_ask; passed on to netcfg */
 	IMSG_POD_CLOSE, /* struct ctl_pod_close; passed on to netcfg */
 
 	/* from control to kube */
@@ -314,6 +319,7 @@ struct imsg_host_status {
 	char password_source[CTL_TEXT_MAX];
 	/* the passwords in use; in unused entries, "source" is empty */
 	struct ctl_password passwords[2];
+	struct ctl_guard guard;
 	uint32_t policies; /* 1 if network policies have to be enforced */
 	uint32_t ntrusted;
 	struct ctl_subnet trusted[SUBNETS_MAX];
@@ -391,6 +397,8 @@ struct imsg_netcfg_conf {
 	uint8_t vxlan_new;
 	/* the VXLAN device may send and receive only what ESP protects */
 	uint8_t vxlan_guard;
+	uint32_t guard; /* the settings guard and guard-broadcasts */
+	uint32_t guard_broadcasts;
 	char bridge[16];
 	char tap[16];
 	char vxlan[16];
@@ -452,6 +460,7 @@ enum host_warning {
 	HOST_INPUT,
 	HOST_WEAVE_FILTER,
 	HOST_WEAVE_NAT,
+	HOST_GUARD, /* the guard is not in force */
 	HOST_ENFORCEMENT, /* network policies are not in force */
 	HOST_MOVED, /* not a problem: netcfg has removed Weave Net's rules */
 	HOST_FAST, /* says why the fast path is not used; not a problem */
@@ -530,6 +539,14 @@ struct imsg_kube_conf {
 	uint16_t port;
 	uint8_t ipam; /* IPAM is on */
 	uint8_t pad[5];
+};
+
+#define EXEMPT_MAX 250
+
+/* The namespaces whose annotation exempts their pods from the guard. */
+struct imsg_exempt {
+	uint32_t n;
+	char namespaces[EXEMPT_MAX][64];
 };
 
 struct imsg_kube_no_account {
@@ -631,7 +648,7 @@ struct imsg_kx2_cancel {
 	uint32_t handle;
 };
 
-_Static_assert(sizeof(struct imsg_netcfg_conf) == 88, "no padding");
+_Static_assert(sizeof(struct imsg_netcfg_conf) == 96, "no padding");
 _Static_assert(
     sizeof(struct imsg_peers) == 8 + (16 + IMSG_NICKNAME_MAX) * IMSG_PEERS_MAX,
     "no padding");

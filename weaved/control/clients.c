@@ -604,12 +604,14 @@ row_server(uint32_t type)
 	case CTL_SUBNET6:
 	case CTL_TWINS:
 	case CTL_NETPOL:
+	case CTL_GUARD_STATE:
 	case CTL_SECURITY:
 	case CTL_PASSWORD:
 	case CTL_ALGORITHM:
 		return CLIENTS_SERVERS;
 	case CTL_ROTATION:
 	case CTL_ROTATION_NODE:
+	case CTL_PORT:
 		return CLIENTS_PARENT;
 	case CTL_OPINION:
 	case CTL_SELECTING:

@@ -46,6 +46,8 @@ static const struct request_kind kinds[] = {
 	"rotate the password"},
     {CTL_POD_CLOSE, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_POD_CLOSE, NULL,
 	"attach pods"},
+    {CTL_GUARD, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_GUARD, NULL,
+	"see and guard pods"},
     {CTL_EXPLAIN, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_EXPLAIN, check_explain,
 	"ask about network policies"},
     {CTL_POD, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_POD, check_pod,

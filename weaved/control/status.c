@@ -150,6 +150,8 @@ show_host(const struct show *show)
 	for (size_t i = HOST_FORWARDING; i < HOST_WARNINGS; i++)
 		show_reason(show, i < HOST_MOVED ? CTL_WARNING : CTL_NOTE,
 		    &show->status->warnings[i]);
+	show->emit(
+	    show->arg, CTL_GUARD_STATE, &host->guard, sizeof(host->guard));
 	if (policies.state == CTL_NETPOL_OFF)
 		policies.state = CTL_NETPOL_READING;
 	if (host->policies)

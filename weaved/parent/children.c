@@ -89,6 +89,7 @@ static const struct dispatch_entry control_table[] = {
     DISPATCH(IMSG_NODE_ADD, struct ctl_target, parent_handle_node_add),
     DISPATCH(IMSG_NODE_REMOVE, struct ctl_target, parent_handle_node_remove),
     DISPATCH(IMSG_ROTATE, struct ctl_rotate, rotation_driver_handle),
+    DISPATCH(IMSG_GUARD, struct ctl_guard_ask, parent_handle_guard),
     DISPATCH(IMSG_POD_CLOSE, struct ctl_pod_close, parent_handle_pod_close),
 };
 
@@ -105,6 +106,8 @@ static const struct dispatch_entry netcfg_table[] = {
 	IMSG_NETCFG_ADOPTED, struct ctl_expose, parent_handle_netcfg_adopted),
     DISPATCH(
 	IMSG_NETCFG_DONE, struct imsg_netcfg_done, parent_handle_netcfg_done),
+    DISPATCH(IMSG_GUARD_STATE, struct ctl_guard, parent_handle_guard_state),
+    DISPATCH(IMSG_GUARD_PORT, struct ctl_port, parent_handle_guard_port),
     DISPATCH(IMSG_IN_USE, struct imsg_in_use, parent_handle_in_use),
     DISPATCH(IMSG_HOST_WARNING, struct imsg_host_warning,
 	parent_handle_host_warning),
@@ -129,6 +132,7 @@ static const struct dispatch_entry http_table[] = {
 static const struct dispatch_entry kube_table[] = {
     SPAWN_DISPATCH,
     DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
+    DISPATCH(IMSG_EXEMPT, struct imsg_exempt, parent_handle_exempt),
     DISPATCH_EMPTY(IMSG_KUBE_ACCOUNT, parent_handle_kube_account),
     DISPATCH(
 	IMSG_KUBE_MEMBER, struct imsg_kube_member, parent_handle_kube_member),

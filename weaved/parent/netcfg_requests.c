@@ -69,6 +69,12 @@ parent_handle_erase(void *arg, struct imsg *imsg)
 	ask(imsg, IMSG_NETCFG_ERASE);
 }
 
+void
+parent_handle_guard(void *arg, struct imsg *imsg)
+{
+	ask(imsg, IMSG_GUARD);
+}
+
 /*
  * Asks netcfg to block or unblock the address of a new pod. Without network
  * policies, no address needs to be blocked, so the request succeeds at once.
@@ -224,6 +230,8 @@ parent_send_netcfg(void)
 	message.name = parent.name;
 	message.mtu = parent.conf->mtu;
 	message.adopt = exposed_adopts();
+	message.guard = parent.conf->guard;
+	message.guard_broadcasts = parent.conf->guard_broadcasts;
 	message.policies = parent_wants_policies();
 	message.accept = parent.conf->kubernetes;
 	/*

@@ -227,9 +227,9 @@ void parent_ask_netcfg(uint32_t type, const struct ctl_expose *address);
  */
 void parent_netcfg_gone(void);
 dispatch_handler parent_handle_ipam_owned, parent_handle_expose,
-    parent_handle_hide, parent_handle_erase, parent_handle_pod_close,
-    parent_handle_netcfg_end, parent_handle_netcfg_done,
-    parent_handle_netcfg_fast;
+    parent_handle_hide, parent_handle_erase, parent_handle_guard,
+    parent_handle_pod_close, parent_handle_netcfg_end,
+    parent_handle_netcfg_done, parent_handle_netcfg_fast;
 
 /* exposed.c */
 void exposed_load(void);
@@ -253,5 +253,12 @@ void exposed_lost(void);
  */
 void exposed_tell_kube(void);
 dispatch_handler parent_handle_ipam_host, parent_handle_netcfg_adopted;
+
+/* guard.c */
+dispatch_handler parent_handle_guard_state, parent_handle_guard_port,
+    parent_handle_exempt;
+void parent_describe_guard(struct ctl_guard *row);
+/* If the guard is on, has kube tell netcfg which namespaces are exempt. */
+void parent_ask_exempt(void);
 
 #endif

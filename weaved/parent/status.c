@@ -46,6 +46,7 @@ parent_handle_status(void *arg, struct imsg *imsg)
 		.sandbox = "root, six capabilities"}};
 
 	parent_fill_conf(&host.conf);
+	parent_describe_guard(&host.guard);
 	for (size_t i = 0; i < conf->ntrusted; i++)
 		host.trusted[i] = (struct ctl_subnet){
 		    conf->trusted[i].addr, conf->trusted[i].len};
