@@ -19,6 +19,7 @@
 #include "weaved/kube/announce.h"
 #include "weaved/kube/answer.h"
 #include "weaved/kube/api.h"
+#include "weaved/kube/exempt.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policies.h"
@@ -150,6 +151,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_KUBE_NO_ACCOUNT, struct imsg_kube_no_account,
 	kube_handle_no_account),
     DISPATCH_EMPTY(IMSG_KUBE_CLEARED, kube_handle_cleared),
+    DISPATCH_EMPTY(IMSG_KUBE_GUARD, exempt_handle_guard),
     DISPATCH_EMPTY(IMSG_KUBE_EXPOSED, kube_handle_exposed),
 };
 
@@ -238,6 +240,7 @@ kube_handle_token(void *arg, struct imsg *imsg)
 		log_warn("cannot read the service account: %s", error);
 	close(fd);
 	policies_settle();
+	exempt_settle();
 	kube_settle();
 }
 
@@ -742,6 +745,7 @@ kube_main(void)
 		fatal("kube: cannot start");
 	if ((kube.api = api_new(child_base(), error)) == NULL)
 		fatalx("kube: %s", error);
+	exempt_init(kube.api);
 	policies_init(kube.api, kube_renew_account);
 	child_run();
 }

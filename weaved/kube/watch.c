@@ -321,7 +321,8 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher->incomplete = watcher->page_incomplete;
 		watcher_succeed(watcher, now);
 		watcher->synced = true;
-		watcher->ops->synced(watcher->arg);
+		if (watcher->ops->synced != NULL)
+			watcher->ops->synced(watcher->arg);
 	}
 	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
@@ -363,11 +364,12 @@ event_object(struct watcher *watcher, const char *type, const json_t *object)
 		return "the API server sent a change without a resourceVersion";
 	if (strcmp(type, "DELETED") == 0) {
 		watcher->freed |= watcher->incomplete && watcher->kind->refill;
-		if (watcher->kind->remove(watcher->store, object))
+		if (watcher->kind->remove(watcher->store, object) &&
+		    watcher->ops->changed != NULL)
 			watcher->ops->changed(watcher->arg, true);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
-	    watcher_put(watcher, object))
+	    watcher_put(watcher, object) && watcher->ops->changed != NULL)
 		watcher->ops->changed(watcher->arg, false);
 	return NULL; /* A BOOKMARK changes only the version. */
 }

@@ -63,11 +63,11 @@ struct watcher_ops {
 	 */
 	void (*get)(void *arg, const char *path, unsigned seconds);
 	void (*cancel)(void *arg);
-	/* called when a list has been read completely */
+	/* called when a list has been read completely; may be NULL */
 	void (*synced)(void *arg);
 	/*
 	 * Called when an object was added, changed, deleted or left out. "went"
-	 * is true if it was deleted.
+	 * is true if it was deleted. May be NULL.
 	 */
 	void (*changed)(void *arg, bool went);
 	uint32_t (*random)(void *arg, uint32_t bound);
