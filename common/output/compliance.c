@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/output/compliance.h"
+#include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/policy.h"
 #include "common/output/text.h"
@@ -186,7 +187,7 @@ output_compliance_text(const struct report *report, FILE *out)
 {
 	const struct ctl_status *status = &report->status;
 	char clean[TEXT_CLEAN_MAX], peer[TEXT_PEER_MAX], when[TEXT_TIME_MAX];
-	char policies[OUTPUT_POLICIES_MAX];
+	char policies[OUTPUT_POLICIES_MAX], guard[OUTPUT_GUARD_MAX];
 
 	line(out, "Host", text_peer(status->name, status->nickname, peer));
 	line(out, "Version", text_clean(status->version, clean));
@@ -197,6 +198,9 @@ output_compliance_text(const struct report *report, FILE *out)
 	text_subnets(report, out);
 	line(out, "NetworkPolicies",
 	    output_policies_sentence(report->rows[CTL_NETPOL].data, policies));
+	line(out, "Guard", output_guard_sentence(report, guard));
+	fprintf(
+	    out, "%18s%s\n", "", "(pods of other hosts: ask each of those)");
 	for (uint32_t version = status->protocol_max;
 	     version >= status->protocol_min && version > 0; version--)
 		text_algorithms(report, version, out);
@@ -311,7 +315,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I}",
+			 "s:I, s:o}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -320,5 +324,6 @@ output_compliance_json(const struct report *report)
 	    json_subnets(report), "NetworkPolicies",
 	    policies == NULL ? "off" : output_policies_state(policies),
 	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
-	    (json_int_t)count_relayed(report));
+	    (json_int_t)count_relayed(report), "Guard",
+	    output_guard_state(report));
 }

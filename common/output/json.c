@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "common/output/compliance.h"
+#include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
 #include "common/output/output.h"
@@ -21,9 +22,10 @@ static json_t *json_attributes(const struct ctl_connection *);
 static json_row json_connection, json_target, json_subnet, json_process,
     json_mac, json_ipam_peer, json_ipam_conflict, json_ring_entry, json_address;
 static json_t *json_drops(const struct report *, const struct ctl_connection *);
-static json_view json_peers, json_counters, json_router, json_status,
-    json_connections, json_targets, json_report, json_ipam, json_addresses,
-    json_bench, json_keys, json_rotation_nodes, json_rotation;
+static json_view json_guard, json_policies, json_peers, json_counters,
+    json_router, json_status, json_connections, json_targets, json_report,
+    json_ipam, json_addresses, json_bench, json_keys, json_rotation_nodes,
+    json_rotation;
 static json_t *json_unicast(const struct report *, uint32_t);
 static json_t *json_broadcast(const struct report *, uint32_t);
 static json_t *json_root(const struct report *, json_t *, json_t *);
@@ -45,8 +47,9 @@ static json_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_ROTATION] = json_rotation,
     [OUTPUT_MESH] = output_mesh_json,
     [OUTPUT_COMPLIANCE] = output_compliance_json,
-    [OUTPUT_POLICIES] = output_policies_json,
+    [OUTPUT_POLICIES] = json_policies,
     [OUTPUT_OPINIONS] = output_opinions_json,
+    [OUTPUT_GUARD] = output_guard_json,
     [OUTPUT_DENIALS] = output_denials_json,
 };
 
@@ -330,6 +333,24 @@ json_router(const struct report *report)
 	    "Uptime", json_number(status->uptime));
 }
 
+/* Returns NULL for an older daemon. */
+static json_t *
+json_guard(const struct report *report)
+{
+	return report->rows[CTL_GUARD_STATE].count > 0
+	    ? output_guard_state(report)
+	    : NULL;
+}
+
+static json_t *
+json_policies(const struct report *report)
+{
+	json_t *root = output_policies_json(report);
+
+	json_object_set_new(root, "Guard", json_guard(report));
+	return root;
+}
+
 /*
  * Leaves out counters if they are NULL, IPAM if it is off, and notes if there
  * are none. The key "Ready" means that the daemon has started, as in Weave Net;
@@ -344,7 +365,7 @@ json_root(const struct report *report, json_t *router, json_t *counters)
 	    : json_list(report, CTL_WARNING, json_warning);
 
 	return json_pack(
-	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o, s:o*, s:o*, s:o*}",
+	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o, s:o*, s:o*, s:o*, s:o*}",
 	    "Ready", report->status.tap[0] != '\0', "Version",
 	    json_text(report->status.version), "Warning",
 	    json_text(report->status.warning), "Warnings",
@@ -353,7 +374,8 @@ json_root(const struct report *report, json_t *router, json_t *counters)
 	    "Router", router, "Processes",
 	    json_list(report, CTL_PROCESS, json_process), "Counters", counters,
 	    "IPAM", json_ipam_object(report, counters != NULL), "Policy",
-	    policies ? output_policies_json(report) : NULL);
+	    policies ? output_policies_json(report) : NULL, "Guard",
+	    json_guard(report));
 }
 
 static json_t *

@@ -23,6 +23,7 @@ enum output_view {
 	OUTPUT_POLICIES,
 	OUTPUT_OPINIONS,
 	OUTPUT_DENIALS,
+	OUTPUT_GUARD,
 	OUTPUT_DOCTOR, /* only weavectl prints this view */
 	OUTPUT_VIEWS
 };

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/output/compliance.h"
+#include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
 #include "common/output/output.h"
@@ -13,10 +14,10 @@ typedef void text_view(const struct report *, FILE *);
 
 static void text_line(FILE *, const char *, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static text_view text_status, text_status_subnets, text_status_processes,
-    text_connections, text_peers, text_targets, text_status_ipam,
-    text_ipam_peers, text_addresses, text_bench, text_rotation,
-    text_rotation_nodes;
+static text_view text_guard, text_policies, text_status, text_status_subnets,
+    text_status_processes, text_connections, text_peers, text_targets,
+    text_status_ipam, text_ipam_peers, text_addresses, text_bench,
+    text_rotation, text_rotation_nodes;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
 static void text_round_trip(FILE *, const char *, uint32_t, uint32_t, uint32_t);
@@ -33,8 +34,9 @@ static text_view *const views[OUTPUT_VIEWS] = {
     [OUTPUT_ROTATION] = text_rotation,
     [OUTPUT_MESH] = output_mesh_text,
     [OUTPUT_COMPLIANCE] = output_compliance_text,
-    [OUTPUT_POLICIES] = output_policies_text,
+    [OUTPUT_POLICIES] = text_policies,
     [OUTPUT_OPINIONS] = output_opinions_text,
+    [OUTPUT_GUARD] = output_guard_text,
     [OUTPUT_DENIALS] = output_denials_text,
 };
 
@@ -49,6 +51,24 @@ text_line(FILE *out, const char *label, const char *fmt, ...)
 	vfprintf(out, fmt, ap);
 	va_end(ap);
 	fputc('\n', out);
+}
+
+static void
+text_guard(const struct report *report, FILE *out)
+{
+	char sentence[OUTPUT_GUARD_MAX];
+
+	if (report->rows[CTL_GUARD_STATE].count > 0)
+		text_line(out, "Guard", "%s",
+		    output_guard_sentence(report, sentence));
+}
+
+/* Policies trust the source addresses, which only the guard checks. */
+static void
+text_policies(const struct report *report, FILE *out)
+{
+	output_policies_text(report, out);
+	text_guard(report, out);
 }
 
 static void
@@ -81,6 +101,7 @@ text_status(const struct report *report, FILE *out)
 		text_line(out, "TrustedSubnets", "none");
 	else
 		text_status_subnets(report, out);
+	text_guard(report, out);
 	text_line(out, "Offloads", "%s", text_clean(status->offloads, clean));
 	REPORT_FOREACH(warning, report, CTL_CAUSE)
 		text_line(

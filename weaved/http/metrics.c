@@ -67,6 +67,7 @@ static void print_processes(const struct report *, FILE *);
 static void print_ipam(const struct report *, FILE *);
 static const struct counter_family *counter_family_of(const char *);
 static void print_policies(const struct report *, FILE *);
+static void print_guard(const struct report *, FILE *);
 static void print_counters(const struct report *, FILE *);
 static void print_peer_info(const struct peers *, FILE *);
 static bool peer_is_listed(const struct peers *, uint64_t);
@@ -428,6 +429,33 @@ print_policies(const struct report *report, FILE *out)
 	    (double)row->outdated_since);
 }
 
+static void
+print_guard(const struct report *report, FILE *out)
+{
+	static const char refused[] = "weaved_guard_refused_frames_total";
+	const struct ctl_guard *row = report->rows[CTL_GUARD_STATE].data;
+
+	if (row == NULL)
+		return;
+	single(out, "weaved_guard_enabled", "gauge",
+	    "Whether the setting guard is on.", row->on);
+	if (!row->on)
+		return;
+	single(out, "weaved_guard_in_force", "gauge",
+	    "Whether the kernel has the guard's rules.", row->in_force);
+	single(out, "weaved_guard_unguarded_ports", "gauge",
+	    "Ports of the bridge that are exempt from the guard or not pods.",
+	    row->unguarded);
+	family(out, refused, "counter",
+	    "Frames of this host's pods that the guard refused.");
+	for (size_t i = 0; i < CTL_REFUSALS; i++) {
+		fputs(refused, out);
+		label(out, '{', "reason", ctl_refusals[i].word);
+		fputc('}', out);
+		value(out, (double)row->refused[i]);
+	}
+}
+
 static double
 number_of(const void *row, const struct number_family *family)
 {
@@ -709,6 +737,7 @@ metrics_print(const struct report *report, FILE *out)
 	print_build(report, out);
 	print_node(report, out);
 	print_policies(report, out);
+	print_guard(report, out);
 	print_processes(report, out);
 	print_ipam(report, out);
 	print_counters(report, out);
