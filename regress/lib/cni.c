@@ -172,6 +172,13 @@ cni_pod(struct host *host, const char *container)
 struct pod *
 cni_pod_named(struct host *host, const char *container, const char *name)
 {
+	return cni_pod_with(host, container, "shop", name, CNI_CONF);
+}
+
+struct pod *
+cni_pod_with(struct host *host, const char *container, const char *namespace,
+    const char *name, const char *conf)
+{
 	char args[256];
 	struct net *net = host->net;
 	const struct cni_answer *got;
@@ -179,7 +186,7 @@ cni_pod_named(struct host *host, const char *container, const char *name)
 	    .command = "ADD",
 	    .container = container,
 	    .ifname = "eth0",
-	    .conf = CNI_CONF};
+	    .conf = conf};
 	struct pod *pod;
 
 	ATF_REQUIRE(net->npods < NET_PODS_MAX);
@@ -191,8 +198,8 @@ cni_pod_named(struct host *host, const char *container, const char *name)
 	pod->ns = net_namespace(net);
 	call.netns = cni_netns(pod->ns);
 	snprintf(args, sizeof(args),
-	    "CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=%s",
-	    name);
+	    "CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=%s;K8S_POD_NAME=%s",
+	    namespace, name);
 	if (name != NULL)
 		call.more[0] = args;
 	got = cni_run(&call);

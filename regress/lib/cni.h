@@ -57,6 +57,9 @@ struct pod *cni_pod(struct host *host, const char *container);
 /* Like cni_pod(), for the pod "name" in the Kubernetes namespace "shop". */
 struct pod *cni_pod_named(
     struct host *host, const char *container, const char *name);
+/* Like cni_pod_named(), with another namespace and network configuration. */
+struct pod *cni_pod_with(struct host *host, const char *container,
+    const char *namespace, const char *name, const char *conf);
 /*
  * Returns the member of an answer at a path such as "ips.0.address", or NULL if
  * there is none.
