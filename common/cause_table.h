@@ -482,6 +482,18 @@ REFUSAL(428, GUARD_FAILED,
     "bridges, and weaved tries again; \"guard: no\" turns it off")
 REFUSAL(429, IPTABLES_DROPS,
     "chain %s drops forwarded packets, including those of pods on %s; run: %s")
+REFUSAL(445, PROCESS_SILENT,
+    "weaved's %s process does not answer; if that lasts, restart weaved")
+REFUSAL(446, PROCESS_DYING, "weaved's %s process keeps dying; see the log")
+REFUSAL(447, WATCH_STUCK,
+    "weaved cannot read changes of the cluster's %s: %s")
+REFUSAL(448, OBJECT_IGNORED,
+    "the list of %s is incomplete, because %s is invalid or too large, or "
+    "there are too many; %s")
+REFUSAL(449, POD_UNKNOWN,
+    "pod %s can have no connections, because its network policies are unknown: "
+    "the API server does not list it; if it is a static pod, see in the "
+    "kubelet's log why it has no mirror pod")
 
 /* Notes about this host, which are no problems. */
 REFUSAL(450, MOVED,

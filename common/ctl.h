@@ -228,7 +228,10 @@ struct ctl_status {
  */
 #define CTL_STARTING "starting"
 
-/* One row for each of weaved's processes, with a description of its sandbox. */
+/*
+ * One row for each of weaved's processes, with a description of its sandbox. If
+ * the process does not answer or keeps dying, a CTL_WARNING follows its row.
+ */
 struct ctl_process {
 	char name[16];
 	uint32_t pid;
@@ -686,6 +689,8 @@ enum ctl_netpol_state {
 	CTL_NETPOL_INCOMPLETE,
 	/* in force, except in the namespaces that the field "refused" names */
 	CTL_NETPOL_NO_ROOM,
+	/* the last change may not have reached the kernel */
+	CTL_NETPOL_UNCONFIRMED,
 	CTL_NETPOL_STATES
 };
 
@@ -706,7 +711,7 @@ struct ctl_netpol {
 	uint64_t blocked; /* refused packets since the daemon's start */
 	/*
 	 * since when weaved has not been able to read changes from the API
-	 * server, seconds since 1970; 0 if it can, or failed only for minutes
+	 * server, seconds since 1970; 0 if it can
 	 */
 	uint64_t outdated_since;
 	/*

@@ -56,6 +56,7 @@ enum imsg_type {
 	/* struct imsg_pipe, fd: a second pipe, on which kube answers control */
 	IMSG_SERVICE,
 	IMSG_LOG_LEVEL, /* struct imsg_log_level */
+	IMSG_PING, /* no data; the child sends it back */
 
 	/* from the parent to the engine: configuration and descriptors */
 	IMSG_CONF, /* struct imsg_conf: begins a configuration */
@@ -243,7 +244,7 @@ enum imsg_type {
 	IMSG_STATUS, /* no data; to the parent and to kube */
 	/* struct imsg_host_status: from the parent, after IMSG_HOST_WARNINGs */
 	IMSG_HOST_STATUS,
-	IMSG_POLICIES, /* struct ctl_netpol: from kube */
+	IMSG_POLICIES, /* struct imsg_kube_status: from kube */
 	/* struct imsg_mesh_status: begins the engine's answer to IMSG_SHOW */
 	IMSG_MESH_STATUS,
 
@@ -316,6 +317,8 @@ struct imsg_host_status {
 	struct imsg_conf conf;
 	/* the name is empty if the configuration does not need the process */
 	struct ctl_process processes[PROC_MAX];
+	/* CAUSE_PROCESS_SILENT, CAUSE_PROCESS_DYING or CAUSE_NONE */
+	uint32_t faults[PROC_MAX];
 	char password_source[CTL_TEXT_MAX];
 	/* the passwords in use; in unused entries, "source" is empty */
 	struct ctl_password passwords[2];
@@ -323,6 +326,18 @@ struct imsg_host_status {
 	uint32_t policies; /* 1 if network policies have to be enforced */
 	uint32_t ntrusted;
 	struct ctl_subnet trusted[SUBNETS_MAX];
+};
+
+enum kube_warning {
+	KUBE_STUCK, /* a watch fails */
+	KUBE_IGNORED, /* an object was left out */
+	KUBE_UNKNOWN, /* a pod of this host is not in the API server's list */
+	KUBE_WARNINGS
+};
+
+struct imsg_kube_status {
+	struct ctl_netpol policies;
+	struct reason warnings[KUBE_WARNINGS];
 };
 
 struct imsg_mesh_status {

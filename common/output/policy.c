@@ -62,6 +62,9 @@ static const struct {
     [CTL_NETPOL_NO_ROOM] = {"no-room",
 	"in force, except in namespaces whose policies need too much room; "
 	"isolated pods there can have no connections"},
+    [CTL_NETPOL_UNCONFIRMED] = {"unconfirmed",
+	"not confirmed: the last change may not have reached the kernel, and "
+	"older rules may apply; see the warnings of weavectl status"},
 };
 
 const char *
