@@ -244,6 +244,7 @@ descriptors_open_udp(const struct conf *conf, int discover, char *error)
 	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
 		sizeof(discover)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||
+	    setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof(on)) == -1 ||
 	    (discover == IP_PMTUDISC_DO &&
 		setsockopt(fd, IPPROTO_IP, IP_RECVERR, &on, sizeof(on)) ==
 		    -1)) {

@@ -25,6 +25,7 @@ enum key {
 	KEY_OVERLAYS,
 	KEY_WEAVED,
 	KEY_PROBE,
+	KEY_EXTENDED,
 	KEY_RANGE,
 	KEYS
 };
@@ -42,6 +43,7 @@ static const struct {
     [KEY_OVERLAYS] = {"Overlays", false},
     [KEY_WEAVED] = {"Weaved", false},
     [KEY_PROBE] = {"Probe", false},
+    [KEY_EXTENDED] = {"SleeveExtended", false},
     [KEY_RANGE] = {"Range", false}};
 
 struct values {
@@ -222,6 +224,7 @@ parse_values(const struct values *values, struct features *features,
 	strlcpy(features->software, values->text[KEY_WEAVED],
 	    sizeof(features->software));
 	features->answers = values->there[KEY_PROBE];
+	features->extended = values->there[KEY_EXTENDED];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
 	return true;
@@ -251,7 +254,7 @@ put_map(struct gob_encoder *enc, const struct features *features)
 	gob_encode_count(enc,
 	    6u + features->has_short_id + features->has_overlays +
 		(features->software[0] != '\0') + features->answers +
-		(features->range.len != 0));
+		features->extended + (features->range.len != 0));
 	put_text(enc, KEY_FLAVOUR, "mac");
 	put_text(enc, KEY_NAME, peername_format(features->name, name));
 	put_text(enc, KEY_NICKNAME, features->nickname);
@@ -266,6 +269,8 @@ put_map(struct gob_encoder *enc, const struct features *features)
 		put_text(enc, KEY_WEAVED, features->software);
 	if (features->answers)
 		put_text(enc, KEY_PROBE, "true");
+	if (features->extended)
+		put_text(enc, KEY_EXTENDED, "true");
 	if (features->range.len != 0)
 		put_text(enc, KEY_RANGE, subnet_format(features->range, range));
 }

@@ -43,6 +43,8 @@ struct features {
 	char software[FEATURES_SOFTWARE_MAX];
 	/* the peer knows the messages WIRE_PROBE and WIRE_COLLISION */
 	bool answers;
+	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
+	bool extended;
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;
 };

@@ -25,6 +25,8 @@ enum overlay_drop {
 	 * UID of another connection.
 	 */
 	DROP_BAD_SPECIAL,
+	/* The packet was marked as congested, but the frame cannot be. */
+	DROP_CONGESTED,
 	DROP_OWN_FRAME, /* the frame claims that it entered the mesh here */
 	DROP_MAC_OURS, /* the source MAC is that of this host's bridge */
 	/* Reasons to drop frames from the TAP: */
@@ -35,6 +37,7 @@ enum overlay_drop {
 	DROP_LOCAL_CONTROL,
 	/* The queue was full, and this frame's flow filled most of it. */
 	DROP_LOCAL_FULL,
+	DROP_LOCAL_MESH, /* the host has routed a packet of the mesh to us */
 	DROP_LOCAL_LOCAL, /* the destination is on this host's bridge */
 	/* The source has sent too many frames to unknown unicast addresses. */
 	DROP_LOCAL_FLOOD,

@@ -81,6 +81,7 @@ packet_reset(struct packet *packet)
 	packet->len = 0;
 	packet->count = packet->next = 0;
 	packet->ended = 0;
+	packet->ecn = 0;
 	packet->urgent = false;
 	packet->segment = 0;
 }

@@ -45,6 +45,7 @@ struct packet {
 	 * packet waits for a socket.
 	 */
 	uint32_t owner;
+	uint8_t ecn; /* ECN field of all datagrams (ecn.h) */
 	bool urgent; /* sent before other waiting packets */
 	/*
 	 * In a received packet: length of each datagram except the last, or 0

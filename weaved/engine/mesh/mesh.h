@@ -86,6 +86,7 @@ struct mesh_link {
 	char overlays[64]; /* overlays of the peer, such as "fastdp sleeve" */
 	char offered[64]; /* overlays that we have offered to the peer */
 	uint32_t session; /* id of the session in the parent, or 0 */
+	bool extended; /* see struct features */
 	bool weaved; /* the peer runs weaved, not a router of Weave Net */
 };
 

@@ -77,6 +77,7 @@ neighbour_features(
 	    .has_short_id = self->has_short_id,
 	    .has_overlays = true,
 	    .answers = true,
+	    .extended = true,
 	    .range = mesh->range};
 
 	conn->trusted = mesh_trusts(mesh, conn->remote.addr);
@@ -130,6 +131,7 @@ check_overlay(struct mesh *mesh, struct connection *conn, struct reason *reason)
 	    .remote = conn->remote,
 	    .has_overlays = conn->features.has_overlays,
 	    .session = conn->session,
+	    .extended = conn->features.extended,
 	    .weaved = conn->features.answers};
 
 	conn->trusted = conn->trusted && conn->features.trusted;

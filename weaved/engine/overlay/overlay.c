@@ -362,7 +362,7 @@ static void
 overlay_receive(struct overlay *overlay, struct packet *packet,
     struct endpoint from, uint64_t now)
 {
-	struct sleeve_datagram datagram = {.from = from};
+	struct sleeve_datagram datagram = {.from = from, .ecn = packet->ecn};
 	size_t segment = packet->segment;
 
 	if (packet->len >= PACKET_DATA_MAX) {

@@ -112,6 +112,7 @@ overlay_prepare(
 	    .outbound = link->outbound,
 	    .has_key = link->has_key,
 	    .trusted = link->trusted,
+	    .extended = link->extended,
 	    .pod_mtu = &overlay->conf.mtu,
 	    .local = link->local.addr};
 	struct overlay_conn *conn = calloc(1, sizeof(*conn));

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "common/sockaddr.h"
+#include "weaved/engine/frame/ecn.h"
 
 #ifndef UDP_SEGMENT
 #define UDP_SEGMENT 103
@@ -27,7 +28,7 @@
 #define ICMP_PATH_MIN 552
 
 static void control_add(struct msghdr *, int, int, const void *, size_t);
-static size_t control_segment(struct msghdr *);
+static void control_read(struct msghdr *, struct packet *);
 
 /* Appends a control message to msg, which must have room for it. */
 static void
@@ -50,7 +51,7 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	union {
 		struct cmsghdr hdr;
 		uint8_t buf[CMSG_SPACE(sizeof(struct in_pktinfo)) +
-		    CMSG_SPACE(sizeof(uint16_t))];
+		    CMSG_SPACE(sizeof(uint16_t)) + CMSG_SPACE(sizeof(int))];
 	} control;
 	union sockaddr_ip to;
 	struct iovec iov = {packet->data, len};
@@ -61,28 +62,40 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	    .msg_control = &control};
 	struct in_pktinfo info = {
 	    .ipi_spec_dst.s_addr = htonl(ipaddr_ipv4(packet->local))};
+	int ecn = packet->ecn;
 
 	if (ipaddr_is_set(packet->local))
 		control_add(&msg, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info));
+	if (ecn != ECN_NONE && ipaddr_is_ipv4(packet->to.addr))
+		control_add(&msg, IPPROTO_IP, IP_TOS, &ecn, sizeof(ecn));
+	else if (ecn != ECN_NONE)
+		control_add(&msg, IPPROTO_IPV6, IPV6_TCLASS, &ecn, sizeof(ecn));
 	if (count > 1)
 		control_add(&msg, IPPROTO_UDP, UDP_SEGMENT,
 		    &packet->lens[packet->next], sizeof(uint16_t));
 	return sendmsg(fd, &msg, MSG_DONTWAIT) == -1 ? errno : 0;
 }
 
-/* Returns the segment length from UDP_GRO, or 0 if there is no valid one. */
-static size_t
-control_segment(struct msghdr *msg)
+/* Sets packet->segment and packet->ecn, if the kernel has told them. */
+static void
+control_read(struct msghdr *msg, struct packet *packet)
 {
-	int segment = 0;
-
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(msg); c != NULL;
 	     c = CMSG_NXTHDR(msg, c)) {
+		int value = 0;
+
+		if (c->cmsg_len == CMSG_LEN(sizeof(value)))
+			memcpy(&value, CMSG_DATA(c), sizeof(value));
+		else if (c->cmsg_len == CMSG_LEN(1))
+			value = *CMSG_DATA(c);
 		if (c->cmsg_level == IPPROTO_UDP && c->cmsg_type == UDP_GRO &&
-		    c->cmsg_len >= CMSG_LEN(sizeof(segment)))
-			memcpy(&segment, CMSG_DATA(c), sizeof(segment));
+		    value > 0)
+			packet->segment = (size_t)value;
+		if ((c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_TOS) ||
+		    (c->cmsg_level == IPPROTO_IPV6 &&
+			c->cmsg_type == IPV6_TCLASS))
+			packet->ecn = (uint8_t)(value & ECN_MASK);
 	}
-	return segment > 0 ? (size_t)segment : 0;
 }
 
 int
@@ -90,7 +103,7 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 {
 	union {
 		struct cmsghdr hdr;
-		uint8_t buf[128]; /* control messages IP_PKTINFO and UDP_GRO */
+		uint8_t buf[160]; /* the address, the ECN field, UDP_GRO */
 	} control;
 	union sockaddr_ip name = {0};
 	struct iovec iov;
@@ -108,7 +121,7 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 	if (n == -1)
 		return errno == EAGAIN || errno == EINTR ? 0 : -1;
 	packet->len = (size_t)n;
-	packet->segment = control_segment(&msg);
+	control_read(&msg, packet);
 	*from = sockaddr_get(&name);
 	return 1;
 }

@@ -3,6 +3,8 @@
 
 #include <sodium.h>
 
+#include "weaved/engine/frame/ecn.h"
+#include "weaved/engine/frame/inet.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
 /*
@@ -41,6 +43,7 @@ static void sleeve_mtu_changed(struct sleeve *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
+static void sleeve_tell_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
 
 struct sleeve *
@@ -274,6 +277,9 @@ sleeve_receive_one(
 		frame_decode(&frame);
 		if (frame.class == FRAME_SPECIAL)
 			sleeve_special(sleeve, &in, datagram->from, now);
+		else if (!ecn_decapsulate(
+			     datagram->data - in.len, in.len, datagram->ecn))
+			sleeve_drop(sleeve, DROP_CONGESTED);
 		else if (frame.class != FRAME_BAD)
 			sleeve->ops->frame(sleeve->arg, &frame, now);
 		else if (frame.len != 0)
@@ -357,6 +363,8 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 		sleeve_peer_hears(sleeve, now);
 	} else if (tag == SLEEVE_FRAGMENTED) {
 		sleeve->stack_fragments = true;
+	} else if (tag == SLEEVE_POD_MTU && len >= 2) {
+		sleeve->peer_mtu = inet_get16(body);
 	} else if (tag == SLEEVE_MTU_VERIFIED && len >= 2) {
 		sleeve_test_answered(
 		    sleeve, (uint32_t)body[0] << 8 | body[1], now);
@@ -448,6 +456,19 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		sleeve->ops->suspect(sleeve->arg, sleeve->liveness.cause, now);
 }
 
+static void
+sleeve_tell_mtu(struct sleeve *sleeve, uint64_t now)
+{
+	uint8_t body[2];
+
+	if (!sleeve->conf.extended || sleeve->told_mtu == *sleeve->conf.pod_mtu)
+		return;
+	sleeve->told_mtu = *sleeve->conf.pod_mtu;
+	inet_put16(body, sleeve->told_mtu);
+	sleeve->ops->control(
+	    sleeve->arg, SLEEVE_POD_MTU, body, sizeof(body), now);
+}
+
 static uint64_t
 min_time(uint64_t a, uint64_t b)
 {
@@ -512,6 +533,7 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 		sleeve_probe(sleeve, now);
 	sleeve_tick_pmtu(sleeve, now);
 	if (sleeve->established) {
+		sleeve_tell_mtu(sleeve, now);
 		sleeve_tick_liveness(sleeve, now);
 		due = min_time(due, sleeve->liveness.due);
 	}
@@ -557,6 +579,12 @@ uint32_t
 sleeve_mtu(const struct sleeve *sleeve)
 {
 	return sleeve->pmtu.mtu;
+}
+
+uint32_t
+sleeve_peer_mtu(const struct sleeve *sleeve)
+{
+	return sleeve->peer_mtu;
 }
 
 const struct sleeve_stats *

@@ -21,12 +21,13 @@
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
- * Tags of control messages (docs/protocol-weave.md 3.2). Only the last of these
- * messages has a body.
+ * Tags of control messages (docs/protocol-weave.md 3.2). The first two of these
+ * messages have no body.
  */
 #define SLEEVE_ESTABLISHED 1 /* the peer's heartbeat arrived */
 #define SLEEVE_FRAGMENTED 2 /* all fragments of a test packet arrived */
 #define SLEEVE_MTU_VERIFIED 3 /* body: the MTU tested, u16 */
+#define SLEEVE_POD_MTU 4 /* body: the MTU of the sender's new pods, u16 */
 
 /*
  * Work that is not urgent is done up to this many ms early if something else is
@@ -46,6 +47,8 @@ struct sleeve_conf {
 	/* Accept packets only from addresses that ops->trusts() accepts. */
 	bool trusted;
 	const uint32_t *pod_mtu; /* MTU of new pods, which may change */
+	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
+	bool extended;
 	uint8_t version; /* 3 for protocol version 3, otherwise 2 */
 	bool aegis; /* keys are for AEGIS-256, not for XSalsa20 */
 	/* frames in both directions may have partial checksums (partial.h) */
@@ -184,6 +187,8 @@ struct endpoint sleeve_remote(const struct sleeve *sleeve);
 /* Returns the cipher's name, as users see it. */
 const char *sleeve_cipher_name(const struct sleeve *sleeve);
 uint32_t sleeve_mtu(const struct sleeve *sleeve);
+/* Returns the MTU of the peer's new pods, or 0 if it has not told it. */
+uint32_t sleeve_peer_mtu(const struct sleeve *sleeve);
 /*
  * Returns how many valid packets have come from the peer. Bad packets and
  * replays do not count, because somebody else may have sent them.

@@ -53,6 +53,8 @@ struct sleeve {
 	uint64_t silence_due;
 	uint64_t probe_due;
 	struct pmtu pmtu;
+	uint32_t told_mtu; /* what we last sent as SLEEVE_POD_MTU */
+	uint32_t peer_mtu; /* what the peer last sent as SLEEVE_POD_MTU */
 	struct liveness liveness;
 	bool busy; /* frames were sent since the last test of the path */
 	/*

@@ -40,6 +40,7 @@ struct sleeve_datagram {
 	uint8_t *data;
 	size_t len;
 	struct endpoint from;
+	uint8_t ecn;
 	/* The fields below are set by sleeve_datagrams_open(). */
 	uint64_t seqdf;
 	bool ok;

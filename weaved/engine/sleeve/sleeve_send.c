@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/partial.h"
 #include "weaved/engine/frame/segment.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"
@@ -128,6 +129,9 @@ sleeve_begin_datagram(
  * Makes room in a datagram for a new frame of len bytes, which has the same
  * source and destination peers as "frame". Returns where to write the new
  * frame, or NULL if it was dropped.
+ *
+ * The datagram gets the frame's ECN field, unless the peer would lose the marks
+ * that routers then set (RFC 6040, 4.1).
  */
 static uint8_t *
 sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
@@ -138,7 +142,12 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 	size_t payload = pmtu_payload(&sleeve->pmtu);
 	size_t most = path == PATH_DF ? payload : NONDF_PAYLOAD_MAX;
 	size_t size = header + need > payload ? header + need : payload;
+	uint8_t ecn =
+	    sleeve->conf.extended ? ecn_get(frame->data, frame->len) : ECN_NONE;
 
+	if (sleeve->path[path].packet != NULL &&
+	    sleeve->path[path].packet->ecn != ecn)
+		sleeve_flush_path(sleeve, path, now);
 	if (sleeve->path[path].open + need > payload ||
 	    sleeve->path[path].frames >= AGGREGATE_MAX)
 		sleeve_close_datagram(sleeve, path);
@@ -152,6 +161,7 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 			return NULL;
 		}
 	}
+	sleeve->path[path].packet->ecn = ecn;
 	sleeve->path[path].open += need;
 	sleeve->path[path].frames++;
 	return sleeve_packet_add(
