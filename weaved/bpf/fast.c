@@ -100,6 +100,44 @@ count(struct __sk_buff *skb, __u32 slot, __u64 *packets, __u64 *bytes)
 }
 
 /*
+ * Returns the protocol of the frame's IP packet, or 0 if it has none. Sets *at
+ * to the offset of that protocol's header.
+ */
+static __always_inline __u8
+find_transport(struct __sk_buff *skb, __u32 *at)
+{
+	__u8 protocol = 0, length = 0;
+
+	*at = ETH_HLEN;
+	if (skb->protocol == bpf_htons(ETH_P_IP)) {
+		bpf_skb_load_bytes(skb, IPV4_PROTOCOL, &protocol, 1);
+		bpf_skb_load_bytes(skb, ETH_HLEN, &length, 1);
+		*at += (length & 0xf) * 4;
+	} else if (skb->protocol == bpf_htons(ETH_P_IPV6)) {
+		bpf_skb_load_bytes(skb, IPV6_NEXT, &protocol, 1);
+		*at += IPV6_HEADER;
+	}
+	return protocol;
+}
+
+/* Returns true if this host may have sent the packet to a peer of the mesh. */
+static __always_inline int
+may_be_own(struct __sk_buff *skb)
+{
+	__be16 ports[2];
+	__u8 protocol;
+	__u32 at;
+
+	if (skb->ingress_ifindex != 0)
+		return 0;
+	protocol = find_transport(skb, &at);
+	return (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP) &&
+	    bpf_skb_load_bytes(skb, at, ports, sizeof(ports)) == 0 &&
+	    (bpf_ntohs(ports[0]) == fast.port ||
+		bpf_ntohs(ports[1]) == fast.port + (protocol == IPPROTO_UDP));
+}
+
+/*
  * Returns the length of the headers of a super-frame, or a large number if that
  * length is unknown. Each frame that is cut from the super-frame gets headers
  * of the same length.
@@ -107,17 +145,9 @@ count(struct __sk_buff *skb, __u32 slot, __u64 *packets, __u64 *bytes)
 static __always_inline __u32
 headers_len(struct __sk_buff *skb)
 {
-	__u8 protocol = 0, length = 0;
-	__u32 at = ETH_HLEN;
+	__u32 at;
+	__u8 protocol = find_transport(skb, &at), length = 0;
 
-	if (skb->protocol == bpf_htons(ETH_P_IP)) {
-		bpf_skb_load_bytes(skb, IPV4_PROTOCOL, &protocol, 1);
-		bpf_skb_load_bytes(skb, ETH_HLEN, &length, 1);
-		at += (length & 0xf) * 4;
-	} else if (skb->protocol == bpf_htons(ETH_P_IPV6)) {
-		bpf_skb_load_bytes(skb, IPV6_NEXT, &protocol, 1);
-		at += IPV6_HEADER;
-	}
 	if (protocol == IPPROTO_UDP)
 		return at + UDP_HEADER;
 	if (protocol != IPPROTO_TCP ||
@@ -157,7 +187,7 @@ fast_out(struct __sk_buff *skb)
 	    is_too_long(skb) || mac_find(data + ETH_ALEN, &source) != self)
 		return TC_ACT_OK;
 	id = mac_find(data, &unused);
-	if (id >= FAST_IDS || id == self)
+	if (id >= FAST_IDS || id == self || may_be_own(skb))
 		return TC_ACT_OK;
 	peer = &fast.peers[id];
 	hop = *(volatile __u64 *)&peer->hop;
@@ -199,7 +229,7 @@ fast_in(struct __sk_buff *skb)
 	peer = &fast.peers[id];
 	if (key.tunnel_id >> ID_BITS == self && (data[0] & 1) == 0 &&
 	    *(volatile __u64 *)&peer->hop >> 32 == key.remote_ipv4 &&
-	    mac_find(data, &unused) == self &&
+	    !is_too_long(skb) && mac_find(data, &unused) == self &&
 	    mac_find(data + ETH_ALEN, &source) == id) {
 		count(skb, source, &peer->packets_in, &peer->bytes_in);
 		return bpf_redirect(to->tap, BPF_F_INGRESS);

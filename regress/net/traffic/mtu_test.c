@@ -210,6 +210,55 @@ ATF_TC_BODY(weave_pods, tc)
 	net_run(hosts[2]->ns, "ip -o link show weave | grep -q 'mtu 1376'");
 }
 
+/*
+ * The pod with the larger MTU is told what the other host takes, and its other
+ * packets arrive in fragments.
+ */
+static void
+differ(enum net_cipher cipher)
+{
+	struct pair pair = pair_new(cipher);
+
+	host_option(pair.b, "mtu", "1300");
+	host_start(pair.a);
+	host_start(pair.b);
+	pair.x = net_pod(pair.a, 1376);
+	pair.y = net_pod(pair.b, 1300);
+	pair_require(&pair);
+	if (cipher == NET_PLAIN) {
+		host_await_fast(pair.a);
+		host_await_fast(pair.b);
+	}
+	NET_WAIT(30, pod_pings(pair.x, pair.y, 1376 - PING));
+	NET_WAIT(30, pod_pings(pair.x, pair.y, 4000));
+	NET_WAIT(
+	    30, pod_sends_group(pair.x, pair.y, "224.0.0.99", 1376 - PING));
+	ATF_CHECK_EQ(1376, pod_path_mtu(pair.x, pair.y));
+	NET_WAIT(30, mtu_too_big(pair.x, pair.y, 1300));
+	net_run(pair.x->ns,
+	    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0 && "
+	    "ip address add fd00::1/64 dev eth0 nodad");
+	net_run(pair.y->ns,
+	    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0 && "
+	    "ip address add fd00::2/64 dev eth0 nodad");
+	NET_WAIT(30,
+	    net_try(pair.x->ns, "ping -qc1 -W1 -s 1320 fd00::2 >/dev/null") ==
+		0);
+	net_check(pair.net);
+}
+
+ATF_TC_WITHOUT_HEAD(hosts_differ);
+ATF_TC_BODY(hosts_differ, tc)
+{
+	differ(NET_ENCRYPTED);
+}
+
+ATF_TC_WITHOUT_HEAD(hosts_differ_fast);
+ATF_TC_BODY(hosts_differ_fast, tc)
+{
+	differ(NET_PLAIN);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, mtu_576);
@@ -223,5 +272,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, silent_hole);
 	ATF_TP_ADD_TC(tp, lowered);
 	ATF_TP_ADD_TC(tp, weave_pods);
+	ATF_TP_ADD_TC(tp, hosts_differ);
+	ATF_TP_ADD_TC(tp, hosts_differ_fast);
 	return atf_no_error();
 }

@@ -28,7 +28,7 @@ static size_t seen_broadcast_hops(void *, uint64_t, const uint64_t **);
 static uint64_t seen_address_owner(void *, uint32_t);
 static void seen_send(void *, uint64_t, const struct frame *, uint64_t);
 static void seen_send_unrouted(void *, struct frame *, uint64_t);
-static void seen_inject(void *, const struct frame *);
+static void seen_inject(void *, const struct frame *, uint64_t);
 static void seen_bench(void *, const struct frame *, uint64_t);
 static struct frame bench_frame(uint8_t[BENCH_FRAME_MIN]);
 
@@ -85,7 +85,7 @@ seen_send_unrouted(void *arg, struct frame *frame, uint64_t now)
 }
 
 static void
-seen_inject(void *arg, const struct frame *frame)
+seen_inject(void *arg, const struct frame *frame, uint64_t now)
 {
 	((struct seen *)arg)->injected++;
 }

@@ -228,7 +228,7 @@ forward_deliver(
 	}
 	if (!mac_is_group(src))
 		forward_learn(forward, frame, now);
-	forward->ops->inject(forward->arg, frame);
+	forward->ops->inject(forward->arg, frame, now);
 	if (mactable_lookup(forward->macs, frame->data, now) == forward->ours)
 		return;
 	digest = frame_digest(frame);

@@ -39,7 +39,7 @@ struct forward_ops {
 	 */
 	void (*send_unrouted)(void *arg, struct frame *frame, uint64_t now);
 	/* Writes a frame to the bridge. */
-	void (*inject)(void *arg, const struct frame *frame);
+	void (*inject)(void *arg, const struct frame *frame, uint64_t now);
 	/* Handles a test frame that was sent to this host (bench.h). */
 	void (*bench)(void *arg, const struct frame *frame, uint64_t now);
 };

@@ -164,8 +164,15 @@ overlay_set_tap(struct overlay *overlay, int tap)
 void
 overlay_set_mtu(struct overlay *overlay, uint32_t mtu)
 {
+	struct overlay_conn *conn;
+
 	overlay->conf.mtu = mtu;
 	overlay_fast_changed(overlay);
+	/* The next tick tells the peers. */
+	overlay->due = 0;
+	for (int i = 0; i < OVERLAY_BUCKETS; i++)
+		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
+			conn->due = 0;
 }
 
 uint32_t
@@ -239,6 +246,10 @@ overlay_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
 	}
 	if (!good) {
 		overlay_drop(overlay, DROP_LOCAL_BAD);
+		return bytes;
+	}
+	if (overlay_is_own(overlay, &frame, now)) {
+		overlay_drop(overlay, DROP_LOCAL_MESH);
 		return bytes;
 	}
 	frame_decode(&frame);

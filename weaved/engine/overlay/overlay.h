@@ -62,6 +62,9 @@ struct overlay_ops {
 	 * PEERNAME_UNKNOWN. May be NULL.
 	 */
 	uint64_t (*address_owner)(uint32_t addr);
+	/* See mesh_own_packet(). May be NULL. */
+	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
+	    struct endpoint to, uint64_t now);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*

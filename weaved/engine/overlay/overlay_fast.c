@@ -157,6 +157,7 @@ renew(struct overlay *overlay, uint64_t now)
 	for (int i = 0; i < OVERLAY_BUCKETS; i++)
 		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer)
 			update_hop(conn, now);
+	fast->table->port = overlay->conf.port;
 	fast->table->mtu = overlay->conf.mtu;
 	fast->table->self = fast->on ? self : FAST_IDS;
 }

@@ -4,6 +4,7 @@
  *   overlay.c         reads descriptors, and handles timers
  *   overlay_conn.c    creates, finds and ends connections
  *   overlay_route.c   passes frames from the TAP to connections and back
+ *   overlay_edge.c    keeps out frames that do not fit where they are going
  *   overlay_socket.c  sends packets
  *   overlay_fast.c    lets the kernel pass frames
  *   overlay_bench.c   measures the throughput to a neighbour
@@ -127,6 +128,8 @@ struct overlay {
 	struct sleeve_datagram batch[PACKET_DATAGRAMS];
 	size_t nbatch;
 	uint64_t batch_name;
+	/* IPv4 identification for the next received packet whose DF we clear */
+	uint16_t next_ip_id;
 	struct mactable *macs;
 	struct overlay_fast *fast; /* NULL without a fast path */
 	struct forward forward;
@@ -196,6 +199,17 @@ void overlay_fast_control(struct overlay_conn *conn,
 /* Does what is due. Returns when to call again, or UINT64_MAX for never. */
 uint64_t overlay_fast_tick(struct overlay_conn *conn, uint64_t now);
 const struct fasttable_counts *overlay_fast_counts(struct overlay_conn *conn);
+
+/* overlay_edge.c */
+/* Returns true if this frame from the TAP has a packet of our own mesh. */
+bool overlay_is_own(
+    struct overlay *overlay, const struct frame *frame, uint64_t now);
+/*
+ * Handles a received frame that is too large for this host's pods: tells its
+ * sender, or writes it in fragments. Returns false if neither is possible.
+ */
+bool overlay_too_large(
+    struct overlay *overlay, const struct frame *frame, uint64_t now);
 
 /* overlay_socket.c */
 void overlay_socket_init(struct overlay_socket *sock);

@@ -18,7 +18,7 @@ static size_t route_broadcast_hops(void *, uint64_t, const uint64_t **);
 static uint64_t route_address_owner(void *, uint32_t);
 static void route_send_unrouted(void *, struct frame *, uint64_t);
 static size_t route_buffers(const struct virtio_net_hdr *, size_t);
-static void route_inject(void *, const struct frame *);
+static void route_inject(void *, const struct frame *, uint64_t);
 static void route_bench(void *, const struct frame *, uint64_t);
 
 const struct forward_ops overlay_forward_ops = {
@@ -120,11 +120,14 @@ overlay_route_send(
 }
 
 static void
-route_inject(void *arg, const struct frame *frame)
+route_inject(void *arg, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
 	struct packet *packet = NULL;
 
+	if (frame->len > overlay->conf.mtu + FRAME_ETHERNET &&
+	    overlay_too_large(overlay, frame, now))
+		return;
 	if (overlay->queueing)
 		packet = packet_find(overlay->pool, frame->data);
 	if (packet == NULL) {
