@@ -32,7 +32,7 @@ PKG_CONFIG ?= pkg-config
 LIBRARIES = libevent:libevent-dev libsodium:libsodium-dev \
 	  yaml-0.1:libyaml-dev jansson:libjansson-dev \
 	  libbsd-overlay:libbsd-dev libseccomp:libseccomp-dev \
-	  libnl-3.0:libnl-3-dev libnftables:libnftables-dev \
+	  libnl-3.0:libnl-3-dev libnftnl:libnftnl-dev libmnl:libmnl-dev \
 	  libcurl:libcurl4-openssl-dev libbpf:libbpf-dev
 PKGS	= $(foreach l,$(LIBRARIES),$(firstword $(subst :, ,$(l))))
 

@@ -8,7 +8,8 @@
 DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
 DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
-	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container
+	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
+	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
@@ -125,6 +126,14 @@ $(RELEASED):
 	    BUILD=build all; fi
 	@mv $@.new $@
 
+# Firewalls to run the daemon beside. They are only unpacked, because installing
+# them would change the firewall of this machine.
+$(OUT)/firewalls:
+	@rm -rf $@.new && mkdir -p $@.new
+	$Qcd $@.new && apt-get -qq download firewalld ufw && \
+	    for deb in *.deb; do dpkg -x $$deb . && rm $$deb; done
+	@mv $@.new $@
+
 # Corpora always run with sanitizers, even if the other tests do not.
 tests: all $(TESTS) $(RELEASED)
 ifeq ($(SANITIZE),)
@@ -146,6 +155,8 @@ check:
 	@etc/deps.sh $(DEPS_CHECK)
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"
+	@$(MAKE) --no-print-directory $(OUT)/firewalls || \
+	    echo "the tests beside ufw and firewalld will be skipped"
 	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests
 	@regress/check.sh $(OUT)
 

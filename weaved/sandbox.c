@@ -79,16 +79,12 @@ static const char *const resolver_calls[] = {CALLS_COMMON,
     "getpeername", "setsockopt", "getsockopt", "ioctl", "time", "rt_sigaction",
     "statx", "fstatfs", "statfs", "fadvise64", "geteuid", NULL};
 
-/*
- * libnl and libnftables use netlink sockets that were opened before the
- * sandbox. For a rule made by iptables(8), libnftables also looks for the
- * library that decodes the rule's match, which needs stat(2). It does not find
- * the library, because the root directory of the netcfg process is empty. So it
- * complains on stderr, which needs write(2).
- */
+/* All sockets of the netcfg process were opened before the sandbox. */
 static const char *const netcfg_calls[] = {CALLS_COMMON,
-    CALLS_SANITIZE "sendto", "recvfrom", "select", "pselect6", "getsockopt",
-    "setsockopt", "stat", "newfstatat", "write", NULL};
+    CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
+    "getsockopt", "setsockopt", /* the tables of iptables-legacy */
+    NULL};
+
 /*
  * The kube process looks up names, as the resolver process does, and speaks TLS
  * to the API server.

@@ -133,10 +133,7 @@ enforce(struct node *node, int fd)
 	struct event *rules;
 
 	net_enter(node->self.ns);
-	/*
-	 * Free the low descriptors, because nft_open() looks for its socket
-	 * only among them.
-	 */
+	/* Keep none of the test's sockets open. */
 	fd = dup2(fd, 3);
 	closefrom(4);
 	base = event_base_new();

@@ -66,16 +66,9 @@ static const struct {
      * see the call if the child is killed before that
      */
     {NULL, "exit_group"},
-    /* libc makes one of these two calls, depending on the architecture */
-    {"netcfg", "select"},
-    {"netcfg", "pselect6"},
-    /*
-     * libnftables makes these calls only if it finds rules of iptables(8), as
-     * in host_test:rules_of_weave_net
-     */
-    {"netcfg", "stat"},
-    {"netcfg", "newfstatat"},
-    {"netcfg", "write"},
+    /* only with iptables-legacy, as in host_test:rules_legacy */
+    {"netcfg", "getsockopt"},
+    {"netcfg", "setsockopt"},
     /*
      * NULL stands for all system calls. Which ones these processes make depends
      * on /etc/nsswitch.conf, its modules, and the versions of libc and, for the

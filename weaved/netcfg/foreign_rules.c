@@ -1,139 +1,57 @@
-#include <stdlib.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "common/log.h"
 #include "weaved/netcfg/foreign_rules.h"
+#include "weaved/netcfg/nft.h"
 
-#define LINE_MAX_LEN 4096
+/* We look at this many chains that drop by default. A host has a few. */
+#define DROPPING_MAX 32
 
-/*
- * Reads a listing of nft(8) line by line. "chain" is the name of the chain that
- * contains the current line.
- */
-struct reader {
-	const char *rest;
-	char line[LINE_MAX_LEN];
-	char chain[FOREIGN_RULES_NAME_MAX];
-	bool head; /* the current line is the first one of its chain */
+struct dropping {
+	const struct foreign_needs *needs;
+	struct foreign_chain chains[DROPPING_MAX];
+	size_t n;
 };
 
-static bool next_line(struct reader *);
+/* What the rules of one chain do with packets of the bridge. */
+struct survey {
+	const char *bridge;
+	unsigned passes;
+	/* a rule without further conditions accepts: */
+	bool from; /* all packets from the bridge */
+	bool to; /* all packets to the bridge */
+	bool replies; /* packets of known connections to the bridge */
+	bool to_weave; /* a rule jumps to a chain of Weave Net */
+	/* firewalld: the chain of the bridge's zone, or of the default zone */
+	char zone[FOREIGN_NAME_MAX];
+	bool own_zone; /* the bridge was added to that zone */
+};
+
+/* The removal of Weave Net's rules from one table. */
+struct removal {
+	struct nft_batch batch;
+	const char *table, *bridge;
+	bool all;
+	bool found;
+	void (*each_chain)(struct nft_batch *, const char *);
+};
+
 static bool is_word(const char *);
-static bool goes_to_weave(const char *);
-static bool is_about(const char *, const char *, const char *);
-static bool is_last_of_weave(const char *, const char *);
-static bool must_be_removed(const struct reader *, const char *, bool);
+static void note_dropping(const struct nlmsghdr *, void *);
+static void note_rule(const struct nlmsghdr *, void *);
+static bool survey(
+    struct survey *, const char *, uint8_t, const char *, const char *);
+static void accept_in(const struct foreign_needs *, uint8_t);
+static const char *program_for(const struct foreign_chain *);
+static void look_for_firewalld(const char *, struct reason *);
+static void look_for_weave(const char *, struct reason[HOST_WARNINGS]);
+static bool must_go(const struct foreign_rule *, bool);
+static void remove_rule(const struct nlmsghdr *, void *);
+static void remove_chain(const struct nlmsghdr *, void *);
+static bool remove_from(uint8_t, const char *, const char *, bool);
 
-static bool
-next_line(struct reader *reader)
-{
-	size_t len = strcspn(reader->rest, "\n");
-
-	if (*reader->rest == '\0')
-		return false;
-	snprintf(
-	    reader->line, sizeof(reader->line), "%.*s", (int)len, reader->rest);
-	reader->rest += len + (reader->rest[len] == '\n');
-	reader->head =
-	    sscanf(reader->line, "\tchain %127[^ ] {", reader->chain) == 1;
-	return true;
-}
-
-bool
-foreign_rules_find_drop(const char *chains, const char *hook, size_t number,
-    struct foreign_rules_chain *found)
-{
-	struct reader reader = {.rest = chains};
-	char word[32];
-
-	memset(found, 0, sizeof(*found));
-	snprintf(word, sizeof(word), " hook %s ", hook);
-	while (next_line(&reader)) {
-		if (sscanf(reader.line, "table %15s %127s", found->family,
-			found->table) == 2 ||
-		    reader.head)
-			continue;
-		if ((strcmp(found->family, "ip") != 0 &&
-			strcmp(found->family, "inet") != 0) ||
-		    strstr(reader.line, word) == NULL ||
-		    strstr(reader.line, "policy drop;") == NULL ||
-		    !is_word(found->table) || !is_word(reader.chain) ||
-		    number-- > 0)
-			continue;
-		memcpy(found->name, reader.chain, sizeof(found->name));
-		return true;
-	}
-	return false;
-}
-
-/*
- * Returns true if this line of a rule names the bridge as an interface. If
- * "direction" is "iifname", only the input interface counts. If it is "ifname",
- * which is a part of both "iifname" and "oifname", the output interface counts,
- * too.
- */
-static bool
-is_about(const char *line, const char *direction, const char *bridge)
-{
-	char text[64];
-
-	snprintf(text, sizeof(text), "%s \"%s\"", direction, bridge);
-	return strstr(line, text) != NULL;
-}
-
-bool
-foreign_rules_accept(const char *chain, const char *bridge)
-{
-	struct reader reader = {.rest = chain};
-
-	while (next_line(&reader))
-		if (is_about(reader.line, "iifname", bridge) &&
-		    strstr(reader.line, "oifname") == NULL &&
-		    strstr(reader.line, " accept") != NULL)
-			return true;
-	return false;
-}
-
-void
-foreign_rules_remove_accept(const char *listing,
-    const struct foreign_rules_chain *chain, const char *bridge, FILE *out)
-{
-	struct reader reader = {.rest = listing};
-	unsigned long handle;
-	char name[16];
-
-	while (next_line(&reader))
-		if (sscanf(reader.line,
-			" %*1[io]ifname \"%15[^\"]\" counter packets %*u "
-			"bytes %*u accept # handle %lu",
-			name, &handle) == 2 &&
-		    strcmp(name, bridge) == 0)
-			fprintf(out, "delete rule %s %s %s handle %lu\n",
-			    chain->family, chain->table, chain->name, handle);
-}
-
-/*
- * Looks for rules that jump to the chain of a firewalld zone. Such a chain is
- * called filter_FWD_ZONE, or filter_FWDI_ZONE before version 1.0 of firewalld.
- */
-bool
-foreign_rules_firewalld(const char *chain, const char *bridge)
-{
-	struct reader reader = {.rest = chain};
-	const char *to, *zone;
-
-	while (next_line(&reader)) {
-		if ((to = strstr(reader.line, "goto filter_FWD")) == NULL ||
-		    (zone = strrchr(to, '_')) == NULL)
-			continue;
-		if (is_about(reader.line, "iifname", bridge))
-			return false;
-		if (strspn(reader.line, "\t") == (size_t)(to - reader.line))
-			return strcmp(zone, "_trusted") != 0;
-	}
-	return false;
-}
-
-/* Returns true if the name has no character that is special to nft(8). */
+/* Returns true if the name has no character that a shell or nft interprets. */
 static bool
 is_word(const char *name)
 {
@@ -150,89 +68,344 @@ foreign_rules_is_weave(const char *name)
 	    (name[5] == '\0' || name[5] == '-') && is_word(name);
 }
 
-static bool
-goes_to_weave(const char *line)
+/*
+ * A rule for packets from the bridge counts also if it has further conditions,
+ * because its author has then decided what pods may do.
+ */
+unsigned
+foreign_rules_passes(const struct foreign_rule *rule)
 {
-	char name[FOREIGN_RULES_NAME_MAX];
-	const char *verb = strstr(line, "jump ");
+	static const unsigned from_bridge[] = {
+	    [LINK_ANY] = PASSES_BRIDGED | PASSES_OUTWARD,
+	    [LINK_BRIDGE] = PASSES_BRIDGED,
+	    [LINK_NOT_BRIDGE] = PASSES_OUTWARD,
+	    [LINK_OTHER] = PASSES_OUTWARD};
 
-	if (verb == NULL)
-		verb = strstr(line, "goto ");
-	return verb != NULL && sscanf(verb + 5, "%127s", name) == 1 &&
-	    foreign_rules_is_weave(name);
+	if (rule->verdict != VERDICT_ACCEPT)
+		return 0;
+	if (rule->in == LINK_BRIDGE)
+		return from_bridge[rule->out];
+	return rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
+		!rule->state && !rule->more
+	    ? PASSES_BRIDGED
+	    : 0;
 }
 
-bool
-foreign_rules_jump(const char *chain)
+static void
+note_dropping(const struct nlmsghdr *hdr, void *arg)
 {
-	struct reader reader = {.rest = chain};
+	struct dropping *dropping = arg;
+	struct foreign_chain chain;
 
-	while (next_line(&reader))
-		if (goes_to_weave(reader.line))
-			return true;
-	return false;
+	if (foreign_chain_parse(hdr, &chain) && chain.drops &&
+	    (chain.hook == NF_INET_FORWARD || chain.hook == NF_INET_LOCAL_IN) &&
+	    (chain.family == NFPROTO_IPV4 || chain.family == NFPROTO_INET ||
+		(chain.family == NFPROTO_IPV6 && dropping->needs->ipv6)) &&
+	    dropping->n < DROPPING_MAX)
+		dropping->chains[dropping->n++] = chain;
 }
 
 /*
- * Returns true for the two rules by which Weave Net logs and drops what its
- * chains did not accept. In the sandbox, libnftables cannot always decode the
- * rule that logs, and then shows only the name of its target, "NFLOG".
+ * The chain of a firewalld zone is called filter_FWD_ZONE, or filter_FWDI_ZONE
+ * before version 1.0 of firewalld. The rule for the default zone is the last.
+ */
+static void
+note_rule(const struct nlmsghdr *hdr, void *arg)
+{
+	struct survey *survey = arg;
+	struct foreign_rule rule;
+
+	if (!foreign_rule_parse(hdr, survey->bridge, &rule))
+		return;
+	survey->passes |= foreign_rules_passes(&rule);
+	survey->to_weave |= foreign_rules_is_weave(rule.target);
+	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
+		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
+			survey->from |= !rule.state;
+		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE)
+			*(rule.state ? &survey->replies : &survey->to) = true;
+	}
+	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
+	    survey->zone[0] == '\0' &&
+	    (rule.in == LINK_BRIDGE || (rule.in == LINK_ANY && !rule.more))) {
+		memcpy(survey->zone, rule.target, sizeof(survey->zone));
+		survey->own_zone = rule.in == LINK_BRIDGE;
+	}
+}
+
+/*
+ * Returns false if the rules changed meanwhile. The kernel then reports that
+ * change, and netcfg looks again.
  */
 static bool
-is_last_of_weave(const char *line, const char *bridge)
+survey(struct survey *result, const char *bridge, uint8_t family,
+    const char *table, const char *chain)
 {
-	char name[16], verdict[8];
+	*result = (struct survey){bridge};
+	return nft_dump(
+	    NFT_MSG_GETRULE, family, table, chain, note_rule, result);
+}
 
-	if (sscanf(line, " oifname \"%15[^\"]\"", name) != 1 ||
-	    strcmp(name, bridge) != 0)
-		return false;
-	return strstr(line, "log group 86") != NULL ||
-	    strstr(line, "\"NFLOG\"") != NULL ||
-	    (sscanf(line,
-		 " oifname \"%*15[^\"]\" counter packets %*u bytes %*u %7s",
-		 verdict) == 1 &&
-		strcmp(verdict, "drop") == 0);
+/*
+ * The rules are at the end of the chain, so that they accept only packets that
+ * its other rules have not dropped. iptables-nft must be able to read them;
+ * otherwise it would refuse to work on the whole table.
+ */
+static void
+accept_in(const struct foreign_needs *needs, uint8_t family)
+{
+	struct dropping dropping = {needs};
+	char said[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct survey has;
+	struct reason why;
+	bool to;
+
+	nft_get_chain(family, "filter", "FORWARD", note_dropping, &dropping);
+	if (dropping.n == 0 ||
+	    !survey(&has, needs->bridge, family, "filter", "FORWARD"))
+		return;
+	to = !has.to && (needs->inbound || (needs->exposed && !has.replies));
+	if (has.from && !to)
+		return;
+	nft_begin(&batch, family, "filter");
+	if (!has.from)
+		nft_add_rule(&batch, "FORWARD", "iifname \"%s\" counter accept",
+		    needs->bridge);
+	if (to)
+		nft_add_rule(&batch, "FORWARD",
+		    "oifname \"%s\" %s counter accept", needs->bridge,
+		    needs->inbound ? "" : "xt ct state established,related");
+	if (nft_commit(&batch, &why))
+		log_info("iptables drops forwarded packets; added rules to its "
+			 "chain FORWARD that accept those of pods");
+	else
+		log_warn("%s", reason_text(&why, said));
+}
+
+void
+foreign_rules_accept(const struct foreign_needs *needs)
+{
+	accept_in(needs, NFPROTO_IPV4);
+	if (needs->ipv6)
+		accept_in(needs, NFPROTO_IPV6);
+}
+
+/* Returns the iptables(8) that makes chains with these names, or NULL. */
+static const char *
+program_for(const struct foreign_chain *chain)
+{
+	const char *name = chain->hook == NF_INET_FORWARD ? "FORWARD" : "INPUT";
+
+	if (chain->family == NFPROTO_INET || strcmp(chain->name, name) != 0 ||
+	    (strcmp(chain->table, "filter") != 0 &&
+		strcmp(chain->table, "mangle") != 0 &&
+		strcmp(chain->table, "security") != 0))
+		return NULL;
+	return chain->family == NFPROTO_IPV4 ? "iptables-nft" : "ip6tables-nft";
+}
+
+/*
+ * No rule in our own table can help: a packet that one table drops is lost,
+ * even if another accepts it. Operators paste the command into a shell, so
+ * there is no warning about a chain whose names a shell would interpret.
+ */
+void
+foreign_rules_warn(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes, const char *program,
+    struct reason found[HOST_WARNINGS])
+{
+	const bool forward = chain->hook == NF_INET_FORWARD;
+	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
+	    (needs->exposed ? PASSES_OUTWARD : 0);
+	struct reason *warning = &found[forward ? HOST_DROP : HOST_INPUT];
+	const char *bridge = needs->bridge;
+	const char *family = chain->family == NFPROTO_INET ? "inet"
+	    : chain->family == NFPROTO_IPV4                ? "ip"
+							   : "ip6";
+	char where[160], insert[160];
+
+	if ((passes & needed) == needed || warning->cause != CAUSE_NONE ||
+	    !is_word(chain->table) || !is_word(chain->name))
+		return;
+	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
+	    family, chain->table);
+	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
+	    chain->table, chain->name);
+	if (!forward && program == NULL)
+		reason_set_detail(warning, CAUSE_INPUT_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept", where, bridge, insert,
+		    bridge);
+	else if (program == NULL)
+		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
+		    "ct state established,related accept",
+		    where, bridge, insert, bridge, insert, bridge);
+	else
+		reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
+		    "%s of %s\t%s\t%s -t %s -A FORWARD -i %s -j ACCEPT && "
+		    "%s -t %s -A FORWARD -o %s %s-j ACCEPT",
+		    chain->name, program, bridge, program, chain->table, bridge,
+		    program, chain->table, bridge,
+		    needs->inbound
+			? ""
+			: "-m conntrack --ctstate ESTABLISHED,RELATED ");
+}
+
+/*
+ * firewalld rejects packets from the bridge if the bridge was not added to a
+ * zone, and the default zone is not "trusted".
+ */
+static void
+look_for_firewalld(const char *bridge, struct reason *warning)
+{
+	struct survey has;
+
+	survey(&has, bridge, NFPROTO_INET, "firewalld", "filter_FORWARD_ZONES");
+	if (has.zone[0] == '\0')
+		survey(&has, bridge, NFPROTO_INET, "firewalld",
+		    "filter_FORWARD_IN_ZONES");
+	if (has.zone[0] != '\0' && !has.own_zone &&
+	    strcmp(strrchr(has.zone, '_'), "_trusted") != 0)
+		reason_set_detail(
+		    warning, CAUSE_FIREWALLD, "%s\t%s", bridge, bridge);
+}
+
+static void
+look_for_weave(const char *bridge, struct reason found[HOST_WARNINGS])
+{
+	static const struct {
+		enum host_warning which;
+		enum cause cause;
+		const char *table, *chain;
+	} places[] = {
+	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
+	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
+	    {HOST_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
+	};
+	struct survey has;
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		survey(&has, bridge, NFPROTO_IPV4, places[i].table,
+		    places[i].chain);
+		if (has.to_weave)
+			reason_set_detail(&found[places[i].which],
+			    places[i].cause,
+			    "iptables -t %s -S | sed -n '/-[io] "
+			    "weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs "
+			    "-rL1 iptables -t %s",
+			    places[i].table, places[i].table);
+	}
+}
+
+/* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
+void
+foreign_rules_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+{
+	struct dropping dropping = {needs};
+	struct survey has;
+
+	memset(found, 0, HOST_WARNINGS * sizeof(found[0]));
+	look_for_firewalld(needs->bridge, &found[HOST_DROP]);
+	nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL, NULL, note_dropping,
+	    &dropping);
+	for (size_t i = 0; i < dropping.n; i++) {
+		const struct foreign_chain *chain = &dropping.chains[i];
+
+		survey(&has, needs->bridge, chain->family, chain->table,
+		    chain->name);
+		foreign_rules_warn(needs, chain, has.passes,
+		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
+		    found);
+	}
+	look_for_weave(needs->bridge, found);
 }
 
 static bool
-must_be_removed(const struct reader *reader, const char *bridge, bool all)
+must_go(const struct foreign_rule *rule, bool all)
 {
-	bool forward = strcmp(reader->chain, "FORWARD") == 0;
+	bool forward = strcmp(rule->chain, "FORWARD") == 0;
 
-	if (foreign_rules_is_weave(reader->chain))
+	if (foreign_rules_is_weave(rule->chain))
 		return false;
-	if (goes_to_weave(reader->line))
+	if (foreign_rules_is_weave(rule->target))
 		return true;
-	return all ? (forward || strcmp(reader->chain, "INPUT") == 0) &&
-		is_about(reader->line, "ifname", bridge)
-		   : forward && is_last_of_weave(reader->line, bridge);
+	if (all)
+		return (forward || strcmp(rule->chain, "INPUT") == 0) &&
+		    (rule->in == LINK_BRIDGE || rule->out == LINK_BRIDGE);
+	/* Weave Net logs and drops what its chains did not accept. */
+	return forward && rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
+	    (rule->nflog ||
+		(rule->verdict == VERDICT_DROP && !rule->state && !rule->more));
+}
+
+static void
+remove_rule(const struct nlmsghdr *hdr, void *arg)
+{
+	struct removal *removal = arg;
+	struct foreign_rule rule;
+
+	if (foreign_rule_parse(hdr, removal->bridge, &rule) &&
+	    must_go(&rule, removal->all)) {
+		nft_delete_rule(&removal->batch, rule.chain, rule.handle);
+		removal->found = true;
+	}
+}
+
+static void
+remove_chain(const struct nlmsghdr *hdr, void *arg)
+{
+	struct removal *removal = arg;
+	struct foreign_chain chain;
+
+	if (foreign_chain_parse(hdr, &chain) &&
+	    strcmp(chain.table, removal->table) == 0 &&
+	    foreign_rules_is_weave(chain.name)) {
+		removal->each_chain(&removal->batch, chain.name);
+		removal->found = true;
+	}
+}
+
+/* The kernel deletes a chain only after all rules that jump to it. */
+static bool
+remove_from(uint8_t family, const char *table, const char *bridge, bool all)
+{
+	struct removal removal = {.table = table, .bridge = bridge, .all = all};
+	char said[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	nft_begin(&removal.batch, family, table);
+	removal.each_chain = nft_flush_chain;
+	nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain, &removal);
+	if (removal.found || all) {
+		nft_dump(NFT_MSG_GETRULE, family, table, NULL, remove_rule,
+		    &removal);
+		removal.each_chain = nft_delete_chain;
+		nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain,
+		    &removal);
+	}
+	if (!nft_commit(&removal.batch, &why)) {
+		log_warn(
+		    "cannot remove the rules of Weave Net from table %s: %s",
+		    table, reason_text(&why, said));
+		return false;
+	}
+	if (removal.found)
+		log_info("removed the rules of Weave Net from table %s %s",
+		    family == NFPROTO_IPV4 ? "ip" : "ip6", table);
+	return removal.found;
 }
 
 bool
-foreign_rules_remove_weave(const char *listing, const char *table,
-    const char *bridge, bool all, FILE *out)
+foreign_rules_remove_weave(const char *bridge, bool all)
 {
-	struct reader reader = {.rest = listing};
-	const char *handle;
-	bool found = false;
+	static const char *const tables[] = {"filter", "nat", "mangle"};
+	bool removed = false;
 
-	while (next_line(&reader)) {
-		handle = strstr(reader.line, " # handle ");
-		if (reader.head && foreign_rules_is_weave(reader.chain)) {
-			fprintf(
-			    out, "flush chain ip %s %s\n", table, reader.chain);
-			found = true;
-		} else if (!reader.head && handle != NULL &&
-		    must_be_removed(&reader, bridge, all)) {
-			fprintf(out, "delete rule ip %s %s handle %lu\n", table,
-			    reader.chain, strtoul(handle + 10, NULL, 10));
-			found |= all;
-		}
-	}
-	reader = (struct reader){.rest = listing};
-	while (found && next_line(&reader))
-		if (reader.head && foreign_rules_is_weave(reader.chain))
-			fprintf(out, "delete chain ip %s %s\n", table,
-			    reader.chain);
-	return found;
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+		removed |= remove_from(NFPROTO_IPV4, tables[i], bridge, all);
+	if (all)
+		removed |= remove_from(NFPROTO_IPV6, "filter", bridge, all);
+	return removed;
 }

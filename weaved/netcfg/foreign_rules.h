@@ -1,59 +1,64 @@
 /*
- * Parses rules that other programs made, as nft(8) lists them: rules that block
- * pods' traffic, and rules that Weave Net made with iptables(8) and left
- * behind. This file only handles text.
+ * Deals with rules that other programs made in nftables: those that block the
+ * traffic of pods, and those that Weave Net left behind.
  */
 #ifndef NETCFG_FOREIGN_RULES_H
 #define NETCFG_FOREIGN_RULES_H
 
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdio.h>
 
-#define FOREIGN_RULES_NAME_MAX 128
+#include "weaved/netcfg/foreign_rule.h"
+#include "weaved/weaved.h"
 
-struct foreign_rules_chain {
-	char family[16];
-	char table[FOREIGN_RULES_NAME_MAX];
-	char name[FOREIGN_RULES_NAME_MAX];
+/* What must be able to pass the host's firewall. */
+struct foreign_needs {
+	const char *bridge;
+	/* pods can reach the host, and other networks by way of the host */
+	bool exposed;
+	/*
+	 * other networks can connect to pods, as the services of a cluster do
+	 */
+	bool inbound;
+	bool ipv6; /* pods have IPv6 addresses */
+};
+
+/* Bits for the packets from the bridge that a chain accepts. */
+enum {
+	PASSES_BRIDGED = 1, /* those to other pods */
+	PASSES_OUTWARD = 2 /* all others */
 };
 
 /*
- * Finds an IPv4 chain of this hook, "forward" or "input", that drops packets by
- * default. If there are several, "number" selects one of them, counted from 0.
- * Returns false if there is no such chain.
+ * If the chain FORWARD of iptables-nft drops packets by default, as it does on
+ * hosts with Docker, appends rules to it that accept what is needed.
  */
-bool foreign_rules_find_drop(const char *chains, const char *hook,
-    size_t number, struct foreign_rules_chain *found);
-/* Returns true if a rule in this chain accepts all packets from the bridge. */
-bool foreign_rules_accept(const char *chain, const char *bridge);
+void foreign_rules_accept(const struct foreign_needs *needs);
 /*
- * Writes commands that remove from the chain the rules that accept all packets
- * from the bridge or to it. "listing" is the text of the chain as nft(8) lists
- * it with handles.
+ * Looks for other programs' rules that block what is needed. Fills the array
+ * "found", whose index is an enum host_warning: each entry describes such a
+ * rule, or is CAUSE_NONE if there is none.
  */
-void foreign_rules_remove_accept(const char *listing,
-    const struct foreign_rules_chain *chain, const char *bridge, FILE *out);
+void foreign_rules_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS]);
 /*
- * Returns true if firewalld rejects packets from the bridge. That happens if
- * the bridge was not added to a zone, and the default zone is not "trusted".
- * chain is the firewalld chain that selects the zone.
+ * Removes from the tables filter, nat and mangle Weave Net's chains, the rules
+ * that jump to them, and the rules that log and drop what they did not accept.
+ * If "all" is true, also removes all other rules about the bridge from FORWARD
+ * and INPUT, whoever made them. Returns true if rules were removed.
  */
-bool foreign_rules_firewalld(const char *chain, const char *bridge);
+bool foreign_rules_remove_weave(const char *bridge, bool all);
+
+/* Returns the PASSES_ bits for what this rule accepts. */
+unsigned foreign_rules_passes(const struct foreign_rule *rule);
+/*
+ * Describes a chain that drops by default, with the command that mends it,
+ * unless "passes" says that the chain accepts what is needed. "program" is the
+ * iptables(8) that manages the chain, or NULL for nft(8).
+ */
+void foreign_rules_warn(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes, const char *program,
+    struct reason found[HOST_WARNINGS]);
 /* Returns true if a chain with this name belongs to Weave Net. */
 bool foreign_rules_is_weave(const char *chain);
-/* Returns true if a rule in this chain jumps to a chain of Weave Net. */
-bool foreign_rules_jump(const char *chain);
-/*
- * Writes commands that clean a table of family ip. The commands remove Weave
- * Net's chains, the rules that jump to these chains, and the rules that log and
- * drop what these chains did not accept. If "all" is true, they also remove all
- * other rules about the bridge in FORWARD and INPUT, also those that other
- * programs have made. The table must have been listed with handles. Returns
- * false if there is nothing to remove; if "all" is false, that is so whenever
- * the table has no chain of Weave Net.
- */
-bool foreign_rules_remove_weave(const char *listing, const char *table,
-    const char *bridge, bool all, FILE *out);
 
 #endif

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/netcfg/foreign_rules.h"
 #include "weaved/netcfg/legacy.h"
 
 /*
@@ -69,6 +68,8 @@ static unsigned move_rules(struct table *);
 static void restore_counters(const struct table *, struct xt_counters_info *);
 static bool write_table(struct table *);
 static int remove_from(const char *, const char *, bool);
+static enum foreign_link link_of(const char *, bool, const char *);
+static unsigned forward_passes(const struct table *);
 
 void
 legacy_open(void)
@@ -446,4 +447,60 @@ legacy_remove_weave(const char *bridge, bool all)
 		removed |= result == 1;
 	}
 	return removed;
+}
+
+static enum foreign_link
+link_of(const char *name, bool negated, const char *bridge)
+{
+	if (name[0] == '\0')
+		return LINK_ANY;
+	if (strncmp(name, bridge, IFNAMSIZ) != 0)
+		return LINK_OTHER;
+	return negated ? LINK_NOT_BRIDGE : LINK_BRIDGE;
+}
+
+/* Returns the PASSES_ bits for what the rules of the chain FORWARD accept. */
+static unsigned
+forward_passes(const struct table *table)
+{
+	unsigned passes = 0;
+
+	for (size_t i = 0; i < table->nrules; i++) {
+		struct ipt_entry *entry =
+		    entry_at(table, table->rules[i].offset);
+		const struct ipt_ip *ip = &entry->ip;
+		const int *verdict = verdict_of(entry);
+
+		if (!is_in(table, &table->rules[i], NF_INET_FORWARD) ||
+		    verdict == NULL || *verdict != -NF_ACCEPT - 1)
+			continue;
+		passes |= foreign_rules_passes(&(struct foreign_rule){
+		    .in = link_of(ip->iniface, ip->invflags & IPT_INV_VIA_IN,
+			table->bridge),
+		    .out = link_of(ip->outiface, ip->invflags & IPT_INV_VIA_OUT,
+			table->bridge),
+		    .more = !has_only_output(table, entry) ||
+			entry->target_offset != sizeof(*entry),
+		    .verdict = VERDICT_ACCEPT});
+	}
+	return passes;
+}
+
+bool
+legacy_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+{
+	static const struct foreign_chain chain = {
+	    NFPROTO_IPV4, "filter", "FORWARD", true, NF_INET_FORWARD};
+	struct table table = {.bridge = needs->bridge};
+
+	if (!legacy.has[0] || legacy.socket == -1)
+		return false;
+	if (read_table(&table, chain.table) && list_rules(&table) &&
+	    drops_by_default(&table, NF_INET_FORWARD))
+		foreign_rules_warn(needs, &chain, forward_passes(&table),
+		    "iptables-legacy", found);
+	free(table.rules);
+	free(table.entries);
+	return true;
 }

@@ -11,12 +11,14 @@
 #include "weaved/owned_ranges.h"
 #include "weaved/netcfg/esp.h"
 #include "weaved/netcfg/fastlinks.h"
+#include "weaved/netcfg/foreign_rules.h"
 #include "weaved/netcfg/legacy.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/rules.h"
 
 /*
  * After links or rules have changed, we wait this long before we repair them,
@@ -34,6 +36,8 @@
  * them again, ms.
  */
 #define WARN_AGAIN_MS 2000
+/* Interval for reading iptables-legacy, which reports no changes, ms. */
+#define LEGACY_AGAIN_MS 5000
 #define WEAVE_BRIDGE "weave" /* the bridge of Weave Net */
 
 static struct {
@@ -42,7 +46,7 @@ static struct {
 	/* the configuration is in force, so we undo other programs' changes */
 	bool done;
 	bool policies; /* true to enforce network policies */
-	bool accept; /* make other programs' chains accept pods' packets */
+	bool inbound; /* see struct foreign_needs */
 	char bridge[16];
 	char table[RULES_TABLE_MAX];
 	struct imsg_owned_ranges local;
@@ -142,7 +146,7 @@ handle_conf(void *arg, struct imsg *imsg)
 	    message->range_len > 32)
 		fatal_bug("the parent process sent an invalid configuration");
 	memset(&netcfg.next, 0, sizeof(netcfg.next));
-	netcfg.accept = message->accept;
+	netcfg.inbound = message->accept;
 	netcfg.next.name = message->name;
 	netcfg.next.mtu = message->mtu;
 	netcfg.next.adopt = message->adopt;
@@ -257,7 +261,7 @@ apply_rules(struct reason *why)
 	strlcpy(rules.bridge, netcfg.bridge, sizeof(rules.bridge));
 	rules.exposed = links_exposed(&rules.nexposed);
 	rules.local = &netcfg.local;
-	return nft_apply(&rules, why);
+	return rules_apply(&rules, why);
 }
 
 static bool
@@ -285,7 +289,7 @@ remove_weave(void)
 
 	if (strcmp(netcfg.bridge, WEAVE_BRIDGE) != 0)
 		return;
-	removed = nft_remove_weave(netcfg.bridge, false);
+	removed = foreign_rules_remove_weave(netcfg.bridge, false);
 	if (!legacy_remove_weave(netcfg.bridge, false) && !removed)
 		return;
 	reason_set(&message.warning, CAUSE_MOVED);
@@ -301,12 +305,15 @@ send_new_warnings(void)
 {
 	struct imsg_host_warning message;
 	struct reason found[HOST_WARNINGS];
+	struct foreign_needs needs = {netcfg.bridge, .inbound = netcfg.inbound};
 	size_t exposed;
 
 	links_exposed(&exposed);
-	if (netcfg.accept)
-		nft_accept(netcfg.bridge);
-	nft_look(netcfg.bridge, exposed > 0, found);
+	needs.exposed = exposed > 0;
+	foreign_rules_accept(&needs);
+	foreign_rules_look(&needs, found);
+	if (legacy_look(&needs, found))
+		event_after(netcfg.warn_again, LEGACY_AGAIN_MS);
 	filter_problem(&found[HOST_ENFORCEMENT]);
 	for (uint32_t i = HOST_DROP; i < HOST_MOVED; i++) {
 		if (netcfg.warned &&
@@ -378,11 +385,9 @@ handle_erase(void *arg, struct imsg *imsg)
 	if (netcfg.done && links_erase(&why)) {
 		netcfg.policies = false;
 		apply_policies();
-		nft_remove_weave(netcfg.bridge, true);
+		foreign_rules_remove_weave(netcfg.bridge, true);
 		legacy_remove_weave(netcfg.bridge, true);
-		if (netcfg.accept)
-			nft_remove_accept(netcfg.bridge);
-		if (nft_remove(netcfg.bridge, &why))
+		if (rules_remove(netcfg.bridge, &why))
 			reason_set(&why, CAUSE_NONE);
 	}
 	netcfg.done = false;
@@ -493,8 +498,8 @@ repair(evutil_socket_t fd, short what, void *arg)
 /*
  * Restores our table after another program has changed it. The kernel reports
  * such changes, but drops reports if there are too many, for example when
- * kube-proxy changes much in its own tables. If reports were dropped and no
- * other report named our table, first checks whether our table has changed.
+ * kube-proxy changes much in its own tables. The table is then made again, too,
+ * but without a message if it is still there.
  */
 static void
 reapply(evutil_socket_t fd, short what, void *arg)
@@ -505,9 +510,8 @@ reapply(evutil_socket_t fd, short what, void *arg)
 		return;
 	netcfg.disturbed = false;
 	netcfg.reapplied = proc_now();
-	if (!disturbed && nft_intact(netcfg.bridge))
-		return;
-	if (apply_rules_or_log())
+	disturbed = disturbed || !rules_exist(netcfg.bridge);
+	if (apply_rules_or_log() && disturbed)
 		log_info("another program changed table %s; restored it",
 		    netcfg.table);
 }

@@ -1,13 +1,15 @@
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/rules.h"
 
-static void write_input(FILE *, const struct rules *);
-static void write_local(FILE *, const struct imsg_owned_ranges *);
-static void write_postrouting(FILE *, const struct rules *);
+#define PRIORITY_SRCNAT 100
+
+static void write_input(struct nft_batch *, const struct rules *);
+static void write_local(struct nft_batch *, const struct imsg_owned_ranges *);
+static void write_postrouting(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
 bool
@@ -33,14 +35,11 @@ rules_table(const char *bridge, char buf[RULES_TABLE_MAX])
  * them. But it does so only later, and on some hosts it cannot.
  */
 static void
-write_input(FILE *out, const struct rules *rules)
+write_input(struct nft_batch *batch, const struct rules *rules)
 {
-	fprintf(out,
-	    "\tchain input {\n"
-	    "\t\ttype filter hook input priority filter; policy accept;\n"
-	    "\t\tiifname \"%s\" icmpv6 type nd-router-advert drop\n"
-	    "\t}\n",
-	    rules->bridge);
+	nft_add_hook(batch, "input", "filter", NF_INET_LOCAL_IN, 0);
+	nft_add_rule(batch, "input",
+	    "iifname \"%s\" icmpv6 type nd-router-advert drop", rules->bridge);
 }
 
 static bool
@@ -53,22 +52,15 @@ masquerades(const struct rules *rules)
 }
 
 static void
-write_local(FILE *out, const struct imsg_owned_ranges *local)
+write_local(struct nft_batch *batch, const struct imsg_owned_ranges *local)
 {
-	char first[IPV4_STRLEN], last[IPV4_STRLEN];
-
-	fputs("\tset local {\n"
-	      "\t\ttype ipv4_addr\n"
-	      "\t\tflags interval\n",
-	    out);
+	nft_add_set(batch, "local", "ipv4_addr", NFT_SET_INTERVAL, 0);
 	for (size_t i = 0; i < local->n; i++) {
-		fprintf(out, "%s%s", i == 0 ? "\t\telements = { " : ", ",
-		    ipv4_format(local->ranges[i].start, first));
-		if (local->ranges[i].end - local->ranges[i].start > 1)
-			fprintf(out, "-%s",
-			    ipv4_format(local->ranges[i].end - 1, last));
+		const struct nft_key first = nft_ipv4(local->ranges[i].start);
+		const struct nft_key last = nft_ipv4(local->ranges[i].end - 1);
+
+		nft_add_range(batch, "local", &first, &last);
 	}
-	fprintf(out, "%s\t}\n", local->n > 0 ? " }\n" : "");
 }
 
 /*
@@ -82,15 +74,14 @@ write_local(FILE *out, const struct imsg_owned_ranges *local)
  * at the same time.
  */
 static void
-write_postrouting(FILE *out, const struct rules *rules)
+write_postrouting(struct nft_batch *batch, const struct rules *rules)
 {
 	char net[SUBNET_STRLEN];
 
-	fputs("\tchain postrouting {\n"
-	      "\t\ttype nat hook postrouting priority srcnat; policy accept;\n",
-	    out);
+	nft_add_hook(
+	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
 	if (rules->local->on)
-		fputs("\t\tip daddr @local return\n", out);
+		nft_add_rule(batch, "postrouting", "ip daddr @local return");
 	for (size_t i = 0; i < rules->nexposed; i++) {
 		const struct ctl_expose *exposed = &rules->exposed[i];
 		struct subnet subnet = {
@@ -100,39 +91,49 @@ write_postrouting(FILE *out, const struct rules *rules)
 		if (exposed->no_masquerade)
 			continue;
 		subnet_format(subnet, net);
-		fprintf(out,
-		    "\t\tip saddr %s ip daddr 224.0.0.0/3 return\n"
-		    "\t\tip saddr != %s ip daddr %s masquerade fully-random\n"
-		    "\t\tip saddr %s ip daddr != %s masquerade fully-random\n",
-		    net, net, net, net, net);
+		nft_add_rule(batch, "postrouting",
+		    "ip saddr %s ip daddr 224.0.0.0/3 return", net);
+		nft_add_rule(batch, "postrouting",
+		    "ip saddr != %s ip daddr %s masquerade fully-random", net,
+		    net);
+		nft_add_rule(batch, "postrouting",
+		    "ip saddr %s ip daddr != %s masquerade fully-random", net,
+		    net);
 	}
-	fputs("\t}\n", out);
 }
 
-char *
-rules_format(const struct rules *rules)
+bool
+rules_apply(const struct rules *rules, struct reason *why)
 {
-	char table[RULES_TABLE_MAX], *text = NULL;
-	size_t len;
-	FILE *out = open_memstream(&text, &len);
+	char table[RULES_TABLE_MAX];
+	struct nft_batch batch;
 
-	if (out == NULL)
-		return NULL;
-	rules_table(rules->bridge, table);
-	fprintf(out,
-	    "add table inet %s\n"
-	    "delete table inet %s\n"
-	    "table inet %s {\n",
-	    table, table, table);
-	write_input(out, rules);
+	nft_begin(&batch, NFPROTO_INET, rules_table(rules->bridge, table));
+	nft_replace_table(&batch);
+	write_input(&batch, rules);
 	if (masquerades(rules)) {
 		if (rules->local->on)
-			write_local(out, rules->local);
-		write_postrouting(out, rules);
+			write_local(&batch, rules->local);
+		write_postrouting(&batch, rules);
 	}
-	fputs("}\n", out);
-	if (fclose(out) == 0)
-		return text;
-	free(text);
-	return NULL;
+	return nft_commit(&batch, why);
+}
+
+bool
+rules_exist(const char *bridge)
+{
+	char table[RULES_TABLE_MAX];
+
+	return nft_has_chain(NFPROTO_INET, rules_table(bridge, table), "input");
+}
+
+bool
+rules_remove(const char *bridge, struct reason *why)
+{
+	char table[RULES_TABLE_MAX];
+	struct nft_batch batch;
+
+	nft_begin(&batch, NFPROTO_INET, rules_table(bridge, table));
+	nft_remove_table(&batch);
+	return nft_commit(&batch, why) || why->cause == CAUSE_NO_NFTABLES;
 }

@@ -1,7 +1,4 @@
-/*
- * The rule set of one bridge, as text for nft(8). Each bridge has its own
- * table.
- */
+/* The firewall rules of one bridge. Each bridge has its own table. */
 #ifndef NETCFG_RULES_H
 #define NETCFG_RULES_H
 
@@ -28,9 +25,12 @@ bool rules_name_ok(const char *bridge);
 /* Writes the table's name ("weaved-weave") to buf and returns buf. */
 const char *rules_table(const char *bridge, char buf[RULES_TABLE_MAX]);
 /*
- * Returns one transaction that replaces the whole table. The caller frees the
- * text. Returns NULL if there is no memory.
+ * Replaces the whole table. On failure, changes nothing and returns false with
+ * the reason in "why".
  */
-char *rules_format(const struct rules *rules);
+bool rules_apply(const struct rules *rules, struct reason *why);
+bool rules_exist(const char *bridge);
+/* Succeeds also if there is no table. */
+bool rules_remove(const char *bridge, struct reason *why);
 
 #endif

@@ -444,7 +444,7 @@ ATF_TC_BODY(not_forwarded, tc)
 	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
 	ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_NO_FORWARDING)));
 	net_run(pair.a->ns,
-	    "nft 'table ip filter { chain FORWARD { type filter hook forward "
+	    "nft 'table ip first { chain forward { type filter hook forward "
 	    "priority filter; policy drop; }; }; table inet other { chain "
 	    "forward { type filter hook forward priority filter; policy drop; "
 	    "}; }'");
@@ -454,7 +454,7 @@ ATF_TC_BODY(not_forwarded, tc)
 	/* The status shows a command that solves the problem. Run it. */
 	NET_WAIT(10, warns(pair.a, CAUSE_NO_FORWARDING, ""));
 	NET_WAIT(10,
-	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip filter FORWARD"));
+	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip first forward"));
 	mend_rule(pair.a);
 	/*
 	 * The table "inet other" drops packets too, so the daemon now warns
@@ -557,11 +557,11 @@ ATF_TC_BODY(not_bridged, tc)
 		atf_tc_skip("no br_netfilter");
 	pair_start(&pair, PAIR_MTU);
 	net_run(pair.a->ns,
-	    "nft 'table ip filter { chain FORWARD { type filter hook forward "
+	    "nft 'table ip first { chain forward { type filter hook forward "
 	    "priority filter; policy drop; }; }'");
 	ATF_CHECK(!pings(pair.x->ns, pair.y->address));
 	NET_WAIT(10,
-	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip filter FORWARD"));
+	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip first forward"));
 	mend_rule(pair.a);
 	NET_WAIT(20, !warns(pair.a, CAUSE_NONE, ""));
 	pair_require(&pair);

@@ -711,12 +711,7 @@ ATF_TC_BODY(rules_of_weave_net, tc)
 	    "oifname \"weave\" counter drop; tcp dport 7 drop; }; }; "
 	    "table ip nat { chain WEAVE { masquerade; }; chain POSTROUTING { "
 	    "type nat hook postrouting priority srcnat; jump WEAVE; }; }'");
-	/*
-	 * Add a rule that uses an extension of iptables. When netcfg lists it,
-	 * libnftables tries to load the extension's library, which it cannot
-	 * open in netcfg's sandbox. netcfg must find Weave Net's rules
-	 * nevertheless.
-	 */
+	/* A rule that uses an extension of iptables must not hide them. */
 	net_run(host->ns,
 	    "iptables-nft -A WEAVE-NPC -m mark --mark 0x40000/0x40000 "
 	    "-m comment --comment weave -j RETURN");
@@ -770,30 +765,8 @@ ATF_TC_BODY(lost_messages, tc)
 	net_run(host->ns, "nft list table inet weaved-weave >/dev/null");
 }
 
-/*
- * The netcfg process can list firewall rules that match protocols such as TCP,
- * although its sandbox hides /etc/protocols, which has the protocols' names.
- */
-ATF_TC_WITHOUT_HEAD(protocols);
-ATF_TC_BODY(protocols, tc)
-{
-	struct net *net = net_new(NET_PLAIN);
-	struct host *host = net_host(net);
-	pid_t netcfg;
-
-	host_start(host);
-	netcfg = host_process(host, "netcfg");
-	net_run(host->ns,
-	    "nft 'table ip other { chain forward { type filter hook forward "
-	    "priority 0; policy drop; ip protocol tcp accept; "
-	    "meta l4proto { udp, 50 } accept; }; }'");
-	NET_WAIT(30, host_log_has(host, cause_words(CAUSE_CHAIN_DROPS)));
-	ATF_CHECK_EQ(netcfg, host_process(host, "netcfg"));
-}
-
 ATF_TP_ADD_TCS(tp)
 {
-	ATF_TP_ADD_TC(tp, protocols);
 	ATF_TP_ADD_TC(tp, believed);
 	ATF_TP_ADD_TC(tp, advertisement);
 	ATF_TP_ADD_TC(tp, read_only);

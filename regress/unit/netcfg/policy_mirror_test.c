@@ -1,8 +1,6 @@
 /*
  * Tests the mirror, which is netcfg's copy of the kernel's policy rules. The
- * mirror must refuse messages that do not fit these rules. For each message
- * that it accepts, script_change() must write an nft(8) script that makes the
- * same change in the kernel.
+ * mirror must refuse messages that do not fit these rules.
  */
 #include <atf-c.h>
 #include <errno.h>
@@ -10,30 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/mirror.h"
-#include "weaved/netcfg/policy/script.h"
 
 #define POD 0x0a200001
 
 static struct mirror *mirror;
-
-/* Applies a message to the mirror and returns the nft(8) script for it. */
-static const char *
-script(uint32_t type, const void *data)
-{
-	static char *text;
-	size_t len;
-	FILE *out;
-
-	free(text);
-	text = NULL;
-	ATF_REQUIRE((out = open_memstream(&text, &len)) != NULL);
-	script_change(out, "t", "weave", mirror, type, data);
-	ATF_REQUIRE(fclose(out) == 0);
-	ATF_CHECK_EQ(0, mirror_apply(mirror, type, data));
-	return text;
-}
 
 static int
 apply(uint32_t type, uint32_t a, uint32_t b, uint32_t c)
@@ -164,92 +143,10 @@ ATF_TC_BODY(limits, tc)
 	mirror_free(mirror);
 }
 
-ATF_TC_WITHOUT_HEAD(scripts);
-ATF_TC_BODY(scripts, tc)
-{
-	const struct policy_members members = {
-	    .set = 2, .n = 2, .members = {{1, 1, 80}, {POD, POD, 443}}};
-	const struct policy_rules rules = {.chain = 7,
-	    .n = 2,
-	    .egress = 1,
-	    .rules = {{1, 0, 6, 2, {0}, {{80, 80}, {90, 99}}}, {0, 2, 17}}};
-	const struct policy_pod pod = {POD, 0, 7}, open = {.addr = POD};
-
-	mirror = mirror_new();
-	ATF_CHECK_STREQ(
-	    "add set inet t s1 { type ipv4_addr; flags interval; }\n",
-	    script(POLICY_SET, &(struct policy_set){1, POLICY_NETWORKS}));
-	script(POLICY_SET, &(struct policy_set){2, POLICY_ADDRESS_PORTS});
-	ATF_CHECK_STREQ("add element inet t s2 { 0.0.0.1 . 80, "
-			"10.32.0.1 . 443 }\n",
-	    script(POLICY_MEMBERS, &members));
-	ATF_CHECK_STREQ(
-	    "add chain inet t c7\n"
-	    "add rule inet t c7 goto refuse\n"
-	    "insert rule inet t c7 meta l4proto 6 ct reply ip saddr @s1 ct reply "
-	    "proto-src { 80, 90-99 } return\n"
-	    "insert rule inet t c7 meta l4proto 17 ct reply ip saddr . ct reply "
-	    "proto-src @s2 return\n",
-	    script(POLICY_RULES, &rules));
-	ATF_CHECK_STREQ(
-	    "add element inet t egress { 10.32.0.1 : jump c7 }\n"
-	    "add element inet t isolated { 10.32.0.1 }\n"
-	    "add element inet t itself { 10.32.0.1 . 10.32.0.1 }\n"
-	    "add rule inet t ipv6 oifname \"weave\" meta l4proto { 6, 17, 132 } "
-	    "fib saddr type != local counter drop\n",
-	    script(POLICY_POD, &pod));
-	ATF_CHECK_STREQ(
-	    "delete element inet t egress { 10.32.0.1 }\n"
-	    "delete element inet t isolated { 10.32.0.1 }\n"
-	    "delete element inet t itself { 10.32.0.1 . 10.32.0.1 }\n"
-	    "flush chain inet t ipv6\n",
-	    script(POLICY_POD, &open));
-	ATF_CHECK_STREQ("delete chain inet t c7\n",
-	    script(POLICY_CHAIN_GONE, &(struct policy_number){7}));
-	ATF_CHECK_STREQ("delete set inet t s2\n",
-	    script(POLICY_SET_GONE, &(struct policy_number){2}));
-	mirror_free(mirror);
-}
-
-static struct policy_denied seen[4];
-static size_t nseen;
-
-static void
-found(const struct policy_denied *denied)
-{
-	ATF_REQUIRE(nseen < 4);
-	seen[nseen++] = *denied;
-}
-
-ATF_TC_WITHOUT_HEAD(denied);
-ATF_TC_BODY(denied, tc)
-{
-	denied_parse(
-	    "table inet t {\n\tset denied {\n\t\tsize 2048\n"
-	    "\t\telements = { 10.32.1.1 . 10.32.1.2 . 6 . 80 counter "
-	    "packets 3 bytes 180 timeout 10m expires 9m58s900ms,\n"
-	    "\t\t\t     garbage, 10.32.1.1 . 10.32.1.3 . 17 . 53 expires "
-	    "500ms counter packets 12345678901 bytes 1 }\n\t}\n}\n",
-	    found);
-	ATF_REQUIRE_EQ(2, nseen);
-	ATF_CHECK_EQ(0x0a200101, seen[0].client);
-	ATF_CHECK_EQ(0x0a200102, seen[0].server);
-	ATF_CHECK_EQ(6, seen[0].protocol);
-	ATF_CHECK_EQ(80, seen[0].port);
-	ATF_CHECK_EQ(3, seen[0].packets);
-	ATF_CHECK_EQ(2, seen[0].ago);
-	ATF_CHECK_EQ(DENIED_SECONDS, seen[1].ago);
-	ATF_CHECK(seen[1].packets == 12345678901);
-	denied_parse("table inet t {\n}\n", found);
-	ATF_CHECK_EQ(2, nseen);
-}
-
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, references);
 	ATF_TP_ADD_TC(tp, members);
 	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, scripts);
-	ATF_TP_ADD_TC(tp, denied);
 	return atf_no_error();
 }

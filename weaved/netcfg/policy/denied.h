@@ -1,6 +1,4 @@
-/*
- * Reads which connections the rules have refused lately, as nft(8) lists them.
- */
+/* Reads from the kernel what the rules in a table have refused. */
 #ifndef POLICY_DENIED_H
 #define POLICY_DENIED_H
 
@@ -8,11 +6,10 @@
 
 #define DENIED_SECONDS 600 /* how long a refused connection is remembered, s */
 
-/*
- * Calls the function "found" for each element in a listing of the set "denied".
- * Ignores what it does not understand.
- */
-void denied_parse(
-    const char *listing, void (*found)(const struct policy_denied *denied));
+/* Calls "found" for each connection that was refused lately. */
+void denied_list(
+    const char *table, void (*found)(const struct policy_denied *denied));
+/* Returns how many packets of new connections were refused. */
+uint64_t denied_count(const char *table);
 
 #endif

@@ -3,17 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/addr.h"
 #include "common/log.h"
 #include "weaved/child.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/script.h"
 
 /*
- * A new table is built in several transactions, because libnftables needs much
- * memory for each member of a set and for each rule. One transaction adds about
- * SLICE_MAX members; a rule counts as RULE_WEIGHT members.
+ * A new table is built in several transactions, so that netcfg can answer other
+ * requests between them. One transaction adds about SLICE_MAX members; a rule
+ * counts as RULE_WEIGHT members.
  */
 #define SLICE_MAX 1600
 #define RULE_WEIGHT 8
@@ -41,11 +40,10 @@ struct place {
 	size_t j; /* index of a member in the set, or of a rule in the chain */
 };
 
-/* The nft commands of one transaction. */
-struct script {
-	FILE *out;
-	char *text;
-	size_t len;
+/* What read_waiting() was given. */
+struct reading {
+	const struct mirror *next;
+	bool old;
 };
 
 /*
@@ -77,17 +75,17 @@ static struct {
 } filter;
 
 static const char *name(int, char[SCRIPT_TABLE_MAX]);
-static bool script_begin(struct script *);
-static bool script_run(struct script *);
+static void begin(struct nft_batch *, int);
+static bool remove_table(int);
 static bool has_chain(int, const char *);
-static uint64_t read_blocked(int);
 static void close_pods(void);
+static void note_waiting(const struct nft_element *, void *);
 static void read_waiting(const char *, const struct mirror *, bool);
 static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
-static void write_set(FILE *, const char *, size_t *);
-static void write_chain(FILE *, const char *, size_t *);
-static void write_slice(FILE *, const char *);
+static void write_set(struct nft_batch *, size_t *);
+static void write_chain(struct nft_batch *, size_t *);
+static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
 static void fail(void);
@@ -107,83 +105,65 @@ name(int table, char buf[SCRIPT_TABLE_MAX])
 	return script_table_name(filter.bridge, (unsigned)table, buf);
 }
 
-static bool
-script_begin(struct script *script)
+/* Begins a transaction for the table with this number. */
+static void
+begin(struct nft_batch *batch, int table)
 {
-	script->text = NULL;
-	script->out = open_memstream(&script->text, &script->len);
-	if (script->out == NULL)
-		reason_set(&filter.problem, CAUSE_NO_MEMORY);
-	return script->out != NULL;
+	char buf[SCRIPT_TABLE_MAX];
+
+	nft_begin(batch, NFPROTO_INET, name(table, buf));
 }
 
 static bool
-script_run(struct script *script)
+remove_table(int table)
 {
-	bool done = false;
+	struct nft_batch batch;
 
-	if (fclose(script->out) != 0)
-		reason_set(&filter.problem, CAUSE_NO_MEMORY);
-	else
-		done = nft_run(script->text, &filter.problem);
-	free(script->text);
-	return done;
+	begin(&batch, table);
+	nft_remove_table(&batch);
+	return nft_commit(&batch, &filter.problem);
 }
 
-/*
- * Looks for the chain in a list of all chains, because listing a single chain
- * makes libnftables read all sets.
- */
 static bool
 has_chain(int table, const char *chain)
 {
-	char head[SCRIPT_TABLE_MAX + 16], buf[SCRIPT_TABLE_MAX], line[64];
-	const char *found, *listing = nft_list("chains inet"), *end;
+	char buf[SCRIPT_TABLE_MAX];
 
-	snprintf(head, sizeof(head), "table inet %s {\n", name(table, buf));
-	snprintf(line, sizeof(line), "\tchain %s {\n", chain);
-	if (listing == NULL || (found = strstr(listing, head)) == NULL)
-		return false;
-	end = strstr(found, "\n}");
-	found = strstr(found, line);
-	return found != NULL && (end == NULL || found < end);
-}
-
-/*
- * The counter of blocked packets is in a set, because libnftables can list a
- * single set quickly. To list a counter outside a set, it would first read the
- * rules of all tables, which can take seconds.
- */
-static uint64_t
-read_blocked(int table)
-{
-	char what[SCRIPT_TABLE_MAX + 32], buf[SCRIPT_TABLE_MAX];
-	const char *packets = NULL, *listing;
-
-	snprintf(what, sizeof(what), "set inet %s blocked", name(table, buf));
-	if ((listing = nft_list(what)) != NULL)
-		packets = strstr(listing, "packets ");
-	return packets == NULL
-	    ? 0
-	    : strtoull(packets + strlen("packets "), NULL, 10);
+	return nft_has_chain(NFPROTO_INET, name(table, buf), chain);
 }
 
 static void
 close_pods(void)
 {
-	char table[SCRIPT_TABLE_MAX];
-	struct script script;
+	struct nft_batch batch;
 
-	if (!script_begin(&script))
-		return;
-	script_closed(script.out, name(0, table), filter.bridge);
-	if (script_run(&script)) {
+	begin(&batch, 0);
+	script_closed(&batch, filter.bridge);
+	if (nft_commit(&batch, &filter.problem)) {
 		filter.live = 0;
 		filter.closed = true;
 		log_info(
 		    "new connections of pods are refused until the network "
 		    "policies are known");
 	}
+}
+
+static void
+note_waiting(const struct nft_element *element, void *arg)
+{
+	const struct reading *reading = arg;
+	bool noted = element->comment != NULL &&
+	    strcmp(element->comment, SCRIPT_OLD) == 0;
+	uint32_t addr;
+
+	memcpy(&addr, element->key.data, sizeof(addr));
+	addr = ntohl(addr);
+	if (filter.nwaiting < WAITING_MAX &&
+	    (reading->next == NULL ||
+		mirror_pod(reading->next, addr) == NULL) &&
+	    find_waiting(addr) == filter.nwaiting)
+		filter.waiting[filter.nwaiting++] =
+		    (struct waiting){addr, .old = reading->old || noted};
 }
 
 /*
@@ -194,32 +174,10 @@ close_pods(void)
 static void
 read_waiting(const char *set, const struct mirror *next, bool old)
 {
-	char what[SCRIPT_TABLE_MAX + 32], table[SCRIPT_TABLE_MAX];
-	char text[IPV4_STRLEN];
-	const char *rest;
-	uint32_t addr;
-	bool noted;
-	int len;
+	char table[SCRIPT_TABLE_MAX];
 
-	snprintf(what, sizeof(what), "set inet %s %s", name(filter.live, table),
-	    set);
-	if ((rest = nft_list(what)) == NULL ||
-	    (rest = strstr(rest, "elements = {")) == NULL)
-		return;
-	rest += strlen("elements = {");
-	while (filter.nwaiting < WAITING_MAX &&
-	    sscanf(rest, " %15[0-9.]%n", text, &len) == 1 &&
-	    ipv4_parse(text, &addr)) {
-		rest += len;
-		noted = strncmp(rest, SCRIPT_OLD, strlen(SCRIPT_OLD)) == 0;
-		if (noted)
-			rest += strlen(SCRIPT_OLD);
-		rest += *rest == ',';
-		if ((next == NULL || mirror_pod(next, addr) == NULL) &&
-		    find_waiting(addr) == filter.nwaiting)
-			filter.waiting[filter.nwaiting++] =
-			    (struct waiting){addr, .old = old || noted};
-	}
+	nft_each_element(NFPROTO_INET, name(filter.live, table), set,
+	    note_waiting, &(struct reading){next, old});
 }
 
 void
@@ -251,11 +209,8 @@ find_waiting(uint32_t addr)
 bool
 filter_close(uint32_t addr, bool closed, struct reason *why)
 {
-	char table[SCRIPT_TABLE_MAX], *text = NULL;
 	size_t i = find_waiting(addr);
-	bool done = true;
-	size_t len;
-	FILE *out;
+	struct nft_batch batch;
 
 	/* A new pod gets the address, so it must not be an old one any more. */
 	if (closed && i < filter.nwaiting && filter.waiting[i].old) {
@@ -271,15 +226,12 @@ filter_close(uint32_t addr, bool closed, struct reason *why)
 	if (closed && filter.nwaiting == WAITING_MAX)
 		return false;
 	if (filter.live != -1 && !filter.closed) {
-		if ((out = open_memstream(&text, &len)) == NULL)
+		begin(&batch, filter.live);
+		script_waiting(
+		    &batch, addr, closed, false, filter.nwaiting - !closed);
+		if (!nft_commit(&batch, why))
 			return false;
-		script_waiting(out, name(filter.live, table), addr, closed,
-		    false, filter.nwaiting - !closed);
-		done = fclose(out) == 0 && nft_run(text, why);
-		free(text);
 	}
-	if (!done)
-		return false;
 	reason_set(why, CAUSE_NONE);
 	if (closed)
 		filter.waiting[filter.nwaiting++] = (struct waiting){addr};
@@ -289,7 +241,7 @@ filter_close(uint32_t addr, bool closed, struct reason *why)
 }
 
 void
-filter_known(uint32_t addr, FILE *script)
+filter_known(uint32_t addr, struct nft_batch *batch)
 {
 	for (size_t i = filter.nwaiting; i-- > 0;) {
 		const struct waiting waiting = filter.waiting[i];
@@ -297,9 +249,9 @@ filter_known(uint32_t addr, FILE *script)
 		if (addr == 0 ? !waiting.old : waiting.addr != addr)
 			continue;
 		filter.waiting[i] = filter.waiting[--filter.nwaiting];
-		if (script != NULL)
-			script_waiting(script, filter_table(), waiting.addr,
-			    false, false, filter.nwaiting);
+		if (batch != NULL)
+			script_waiting(
+			    batch, waiting.addr, false, false, filter.nwaiting);
 	}
 }
 
@@ -329,16 +281,11 @@ filter_start(const char *bridge)
 void
 filter_stop(const char *bridge)
 {
-	char table[SCRIPT_TABLE_MAX];
-	struct script script;
-
 	event_del(filter.step);
 	strlcpy(filter.bridge, bridge, sizeof(filter.bridge));
 	for (int i = 0; i < SCRIPT_TABLES; i++)
-		if (has_chain(i, "enforce") && script_begin(&script)) {
-			script_remove(script.out, name(i, table));
-			script_run(&script);
-		}
+		if (has_chain(i, "enforce"))
+			remove_table(i);
 	mirror_free(filter.mirror);
 	filter.mirror = NULL;
 	filter.bridge[0] = '\0';
@@ -352,13 +299,7 @@ filter_stop(const char *bridge)
 void
 filter_open(void)
 {
-	char table[SCRIPT_TABLE_MAX];
-	struct script script;
-
-	if (!filter.closed || !script_begin(&script))
-		return;
-	script_remove(script.out, name(filter.live, table));
-	if (!script_run(&script))
+	if (!filter.closed || !remove_table(filter.live))
 		return;
 	filter.live = -1;
 	filter.closed = false;
@@ -388,7 +329,7 @@ build_after(uint64_t ms)
  * *left of them. Subtracts the number of written members from *left.
  */
 static void
-write_set(FILE *out, const char *table, size_t *left)
+write_set(struct nft_batch *batch, size_t *left)
 {
 	struct place *place = &filter.place;
 	const struct mirror_set *set = &filter.mirror->sets[place->i];
@@ -396,9 +337,9 @@ write_set(FILE *out, const char *table, size_t *left)
 	size_t n = set->n - place->j < *left ? set->n - place->j : *left;
 
 	if (place->j == 0)
-		script_set(out, table, &make);
+		script_set(batch, &make);
 	if (n > 0)
-		script_members(out, table, set, place->j, place->j + n);
+		script_members(batch, set, place->j, place->j + n);
 	*left -= n;
 	place->j += n;
 	if (place->j == set->n) {
@@ -408,7 +349,7 @@ write_set(FILE *out, const char *table, size_t *left)
 }
 
 static void
-write_chain(FILE *out, const char *table, size_t *left)
+write_chain(struct nft_batch *batch, size_t *left)
 {
 	struct place *place = &filter.place;
 	const struct mirror_chain *chain = &filter.mirror->chains[place->i];
@@ -416,8 +357,8 @@ write_chain(FILE *out, const char *table, size_t *left)
 	size_t n = chain->n - place->j < most ? chain->n - place->j : most;
 
 	if (place->j == 0)
-		script_chain(out, table, chain->number);
-	script_rules(out, table, chain, place->j, place->j + n);
+		script_chain(batch, chain->number);
+	script_rules(batch, chain, place->j, place->j + n);
 	*left -= n * RULE_WEIGHT < *left ? n * RULE_WEIGHT : *left;
 	place->j += n;
 	if (place->j == chain->n) {
@@ -428,14 +369,14 @@ write_chain(FILE *out, const char *table, size_t *left)
 
 /* Writes the next of the transactions that build the new table. */
 static void
-write_slice(FILE *out, const char *table)
+write_slice(struct nft_batch *batch)
 {
 	const struct mirror *mirror = filter.mirror;
 	struct place *place = &filter.place;
 	size_t left = SLICE_MAX;
 
 	if (place->at == PLACE_TABLE) {
-		script_table(out, table);
+		script_table(batch);
 		place->at++;
 	}
 	/*
@@ -444,19 +385,19 @@ write_slice(FILE *out, const char *table)
 	 */
 	for (; place->at == PLACE_SETS && left > 0; left -= left > 0) {
 		if (place->i < mirror->nsets)
-			write_set(out, table, &left);
+			write_set(batch, &left);
 		else
 			*place = (struct place){.at = PLACE_CHAINS};
 	}
 	for (; place->at == PLACE_CHAINS && left > 0; left -= left > 0) {
 		if (place->i < mirror->nchains)
-			write_chain(out, table, &left);
+			write_chain(batch, &left);
 		else
 			*place = (struct place){.at = PLACE_PODS};
 	}
 	for (; place->at == PLACE_PODS && left > 0; left--) {
 		if (place->i < mirror->npods)
-			script_pod(out, table, filter.bridge, NULL,
+			script_pod(batch, filter.bridge, NULL,
 			    &mirror->pods[place->i], place->i);
 		else
 			place->at = PLACE_END;
@@ -465,9 +406,9 @@ write_slice(FILE *out, const char *table)
 	if (place->at != PLACE_END)
 		return;
 	for (size_t i = 0; i < filter.nwaiting; i++)
-		script_waiting(out, table, filter.waiting[i].addr, true,
+		script_waiting(batch, filter.waiting[i].addr, true,
 		    filter.waiting[i].old, i);
-	script_enforce(out, table);
+	script_enforce(batch);
 }
 
 /*
@@ -477,9 +418,8 @@ write_slice(FILE *out, const char *table)
 static void
 step(evutil_socket_t fd, short what, void *arg)
 {
-	char table[SCRIPT_TABLE_MAX];
 	int next = filter.live == 0 ? 1 : 0;
-	struct script script;
+	struct nft_batch batch;
 
 	filter.building = true;
 	if (filter.mirror == NULL) {
@@ -501,12 +441,9 @@ step(evutil_socket_t fd, short what, void *arg)
 		filter.ops->idle(0);
 		return;
 	}
-	if (!script_begin(&script)) {
-		fail();
-		return;
-	}
-	write_slice(script.out, name(next, table));
-	if (!script_run(&script))
+	begin(&batch, next);
+	write_slice(&batch);
+	if (!nft_commit(&batch, &filter.problem))
 		fail();
 	else if (filter.place.at != PLACE_END)
 		event_after(filter.step, 0);
@@ -517,15 +454,9 @@ step(evutil_socket_t fd, short what, void *arg)
 static void
 finish(int live)
 {
-	char table[SCRIPT_TABLE_MAX];
-	struct script script;
-
-	if (filter.live != -1 && !filter.closed)
-		filter.blocked += read_blocked(filter.live);
-	if (script_begin(&script)) {
-		script_remove(script.out, name(!live, table));
-		script_run(&script);
-	}
+	if (filter_table() != NULL)
+		filter.blocked += denied_count(filter_table());
+	remove_table(!live);
 	filter.live = live;
 	filter.closed = filter.building = false;
 	if (filter.restoring) {
@@ -536,8 +467,9 @@ finish(int live)
 	filter.restoring = false;
 	reason_set(&filter.problem, CAUSE_NONE);
 	/*
-	 * libnftables leaves free memory between the used parts of the heap.
-	 * free() does not return such memory to the kernel, so do it here.
+	 * The former mirror leaves free memory between the used parts of the
+	 * heap. free() does not return such memory to the kernel, so do it
+	 * here.
 	 */
 	malloc_trim(0);
 	filter.ops->changed();
@@ -579,16 +511,17 @@ filter_mirror(void)
 }
 
 void
-filter_change(const char *script)
+filter_change(struct nft_batch *batch)
 {
-	bool exact = filter.problem.cause == CAUSE_NONE;
 	char text[CAUSE_TEXT_MAX];
 
-	if (exact && script != NULL && nft_run(script, &filter.problem)) {
-		filter.ops->idle(0);
-		return;
-	}
-	if (exact && script != NULL) {
+	if (batch != NULL && filter.problem.cause != CAUSE_NONE)
+		nft_cancel(batch);
+	else if (batch != NULL) {
+		if (nft_commit(batch, &filter.problem)) {
+			filter.ops->idle(0);
+			return;
+		}
 		filter.refused++;
 		log_warn("the kernel refused a change of the rules for network "
 			 "policies (%s); weaved builds all these rules again",
@@ -645,7 +578,7 @@ filter_state(struct policy_state *state)
 	state->restored = filter.restored;
 	state->blocked = filter.blocked;
 	if (filter_table() != NULL)
-		state->blocked += read_blocked(filter.live);
+		state->blocked += denied_count(filter_table());
 }
 
 void

@@ -10,9 +10,9 @@
 #include <event2/event.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <stdio.h>
 
 #include "common/cause.h"
+#include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 struct filter_ops {
@@ -67,11 +67,10 @@ void filter_replace(struct mirror *mirror);
 struct mirror *filter_mirror(void);
 /*
  * Brings the kernel's rules up to date after the caller has changed the copy of
- * the policies that filter_mirror() returns. Runs the nft script as one
- * transaction. If script is NULL or the kernel refuses the transaction, builds
- * a new table instead.
+ * the policies that filter_mirror() returns. Commits the transaction. If
+ * "batch" is NULL or the kernel refuses it, builds a new table instead.
  */
-void filter_change(const char *script);
+void filter_change(struct nft_batch *batch);
 
 /*
  * Blocks the address of a new pod until the kube process has decided which
@@ -91,11 +90,11 @@ void filter_keep_closed(const struct mirror *next);
 /*
  * Stops blocking the pod with this address, if it was blocked. If addr is 0,
  * does so for all addresses that filter_keep_closed() has blocked, except those
- * that a new pod has got since. Writes the commands for this to "script", which
- * filter_change() will run. If "script" is NULL, writes none, because a new
+ * that a new pod has got since. Writes the changes to "batch", which
+ * filter_change() will commit. If "batch" is NULL, writes none, because a new
  * table will replace the present one.
  */
-void filter_known(uint32_t addr, FILE *script);
+void filter_known(uint32_t addr, struct nft_batch *batch);
 
 /* Returns the name of the table in force, or NULL if there is none. */
 const char *filter_table(void);

@@ -1,5 +1,4 @@
 #include <errno.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,8 +12,8 @@
 
 /*
  * Maximum number of set members and rules that one transaction changes. For a
- * larger change a new table is built step by step, because libnftables would
- * need much memory for such a transaction.
+ * larger change a new table is built step by step, so that netcfg can answer
+ * other requests meanwhile.
  */
 #define SCRIPT_MAX 5000
 #define STAGED_MAX (16u << 20) /* maximum size of one change, bytes */
@@ -69,7 +68,7 @@ static void kube_ended(void *, enum pipe_end);
 static void forget_change(void);
 static bool check(bool, const struct imsg *);
 static int stage(const struct imsg *);
-static int apply_staged(FILE *);
+static int apply_staged(struct nft_batch *);
 static void commit(void);
 static void answer(uint32_t);
 static void report_denied(const struct policy_denied *);
@@ -248,11 +247,11 @@ handle_commit(void *arg, struct imsg *imsg)
 }
 
 /*
- * Applies the change to the mirror and writes commands that make the same
- * change in the kernel. Returns 0 or an errno.
+ * Applies the change to the mirror and, unless "batch" is NULL, writes the same
+ * change for the kernel. Returns 0 or an errno.
  */
 static int
-apply_staged(FILE *out)
+apply_staged(struct nft_batch *batch)
 {
 	struct mirror *mirror = filter_mirror();
 	struct staged head;
@@ -265,12 +264,12 @@ apply_staged(FILE *out)
 
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
-			filter_known(known->number, out);
+			filter_known(known->number, batch);
 			continue;
 		}
-		if (out != NULL)
-			script_change(out, filter_table(), filter_bridge(),
-			    mirror, head.type, data);
+		if (batch != NULL)
+			script_change(
+			    batch, filter_bridge(), mirror, head.type, data);
 		error = mirror_apply(mirror, head.type, data);
 	}
 	return error;
@@ -285,9 +284,7 @@ static void
 commit(void)
 {
 	struct mirror *next = kube.next;
-	char *text = NULL;
-	FILE *out = NULL;
-	size_t len;
+	struct nft_batch changes, *batch = NULL;
 
 	if (kube.refusal != 0) {
 		answer((uint32_t)kube.refusal);
@@ -302,17 +299,18 @@ commit(void)
 		filter_replace(next);
 		return;
 	}
-	if (kube.lines <= SCRIPT_MAX && filter_table() != NULL)
-		out = open_memstream(&text, &len);
-	kube.refusal = apply_staged(out);
-	if (out != NULL && (fclose(out) != 0 || kube.refusal != 0)) {
-		free(text);
-		text = NULL;
+	if (kube.lines <= SCRIPT_MAX && filter_table() != NULL) {
+		batch = &changes;
+		nft_begin(batch, NFPROTO_INET, filter_table());
+	}
+	kube.refusal = apply_staged(batch);
+	if (batch != NULL && kube.refusal != 0) {
+		nft_cancel(batch);
+		batch = NULL;
 	}
 	if (kube.refusal == EINVAL)
 		kube_ended(NULL, PIPE_BROKEN);
-	filter_change(text);
-	free(text);
+	filter_change(batch);
 }
 
 static void
@@ -381,17 +379,9 @@ report_denied(const struct policy_denied *denied)
 static void
 handle_denied_ask(void *arg, struct imsg *imsg)
 {
-	char what[SCRIPT_TABLE_MAX + 32];
-	const char *listing = NULL;
-
 	if (!check(true, imsg))
 		return;
-	if (filter_table() != NULL) {
-		snprintf(
-		    what, sizeof(what), "set inet %s denied", filter_table());
-		listing = nft_list(what);
-	}
-	if (listing != NULL)
-		denied_parse(listing, report_denied);
+	if (filter_table() != NULL)
+		denied_list(filter_table(), report_denied);
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
 }

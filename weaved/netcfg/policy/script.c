@@ -1,25 +1,25 @@
 #include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "common/addr.h"
+#include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/script.h"
 
-/*
- * Protocols with ports. They are given as numbers, because nft(8) would look up
- * their names in /etc/protocols.
- */
-#define WITH_PORTS "{ 6, 17, 132 }"
+#define WITH_PORTS "{ tcp, udp, sctp }"
+#define PRIORITY 95 /* of our hooks: just before source addresses change */
+#define DENIED_MAX 2048 /* number of refused connections that are remembered */
+#define NAME_SIZE 16 /* of a numbered set or chain, bytes */
 
-static const char *const set_types[POLICY_KINDS] = {
-    [POLICY_ADDRESSES] = "type ipv4_addr;",
-    [POLICY_NETWORKS] = "type ipv4_addr; flags interval;",
-    [POLICY_ADDRESS_PORTS] = "type ipv4_addr . inet_service;",
-};
-
-static void write_member(FILE *, const struct policy_member *, const char *);
-static void write_rule(FILE *, const struct policy_rule *, bool);
+static const char *set_name(uint32_t, char[NAME_SIZE]);
+static const char *chain_name(uint32_t, char[NAME_SIZE]);
+static void write_element(
+    struct nft_batch *, const char *, struct nft_key, bool);
+static void write_member(struct nft_batch *, const struct mirror_set *,
+    const struct policy_member *, bool);
+static void write_rule(
+    struct nft_batch *, uint32_t, const struct policy_rule *, bool);
 static void write_entry(
-    FILE *, const char *, const char *, uint32_t, uint32_t, uint32_t);
+    struct nft_batch *, const char *, uint32_t, uint32_t, uint32_t);
 
 const char *
 script_table_name(const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX])
@@ -29,45 +29,61 @@ script_table_name(const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX])
 	return buf;
 }
 
+static const char *
+set_name(uint32_t number, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "s%u", number);
+	return buf;
+}
+
+static const char *
+chain_name(uint32_t number, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "c%u", number);
+	return buf;
+}
+
 /*
  * The chains of pods, "c1" and so on, end by going to the chain "refuse". Every
  * pod may talk to its own host, and to itself by way of a service. The chain
  * "refuse" lets these packets pass and drops all others.
  */
 void
-script_table(FILE *out, const char *table)
+script_table(struct nft_batch *batch)
 {
-	script_remove(out, table);
-	fprintf(out,
-	    "table inet %s {\n"
-	    "map egress { type ipv4_addr : verdict; }\n"
-	    "map ingress { type ipv4_addr : verdict; }\n"
-	    "set isolated { type ipv4_addr; }\n"
-	    "set waiting { type ipv4_addr; }\n"
-	    "set itself { type ipv4_addr . ipv4_addr; }\n"
-	    "set denied { type ipv4_addr . ipv4_addr . inet_proto . inet_service; "
-	    "size 2048; flags dynamic,timeout; }\n"
-	    "set blocked { type ether_type; size 2; flags dynamic; }\n"
-	    "chain refuse {\n"
-	    "fib saddr type local return\n"
-	    "ct original ip saddr . ct reply ip saddr @itself return\n"
+	nft_replace_table(batch);
+	nft_add_set(batch, "egress", "ipv4_addr : verdict", 0, 0);
+	nft_add_set(batch, "ingress", "ipv4_addr : verdict", 0, 0);
+	nft_add_set(batch, "isolated", "ipv4_addr", 0, 0);
+	nft_add_set(batch, "waiting", "ipv4_addr", 0, 0);
+	nft_add_set(batch, "itself", "ipv4_addr . ipv4_addr", 0, 0);
+	nft_add_set(batch, "denied",
+	    "ipv4_addr . ipv4_addr . inet_proto . inet_service",
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, DENIED_MAX);
+	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
+
+	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse", "fib saddr type local return");
+	nft_add_rule(batch, "refuse",
+	    "ct original ip saddr . ct reply ip saddr @itself return");
+	nft_add_rule(batch, "refuse",
 	    "ct direction original meta l4proto " WITH_PORTS " update @denied "
-	    "{ ip saddr . ip daddr . meta l4proto . th dport timeout 10m counter "
-	    "}\n"
-	    "ct state new update @blocked { meta protocol counter }\n"
-	    "drop\n"
-	    "}\n"
-	    "chain stateless {\n"
-	    "fib saddr type local return\n"
-	    "ip saddr @isolated drop\n"
-	    "ip daddr @isolated drop\n"
-	    "ip saddr @waiting drop\n"
-	    "ip daddr @waiting drop\n"
-	    "}\n"
-	    "chain ipv6 { }\n"
-	    "chain wait { }\n"
-	    "}\n",
-	    table);
+	    "{ ip saddr . ip daddr . meta l4proto . th dport timeout %dm "
+	    "counter }",
+	    DENIED_SECONDS / 60);
+	nft_add_rule(batch, "refuse",
+	    "ct state new update @blocked { meta protocol counter }");
+	nft_add_rule(batch, "refuse", "drop");
+
+	nft_add_chain(batch, "stateless");
+	nft_add_rule(batch, "stateless", "fib saddr type local return");
+	nft_add_rule(batch, "stateless", "ip saddr @isolated drop");
+	nft_add_rule(batch, "stateless", "ip daddr @isolated drop");
+	nft_add_rule(batch, "stateless", "ip saddr @waiting drop");
+	nft_add_rule(batch, "stateless", "ip daddr @waiting drop");
+
+	nft_add_chain(batch, "ipv6");
+	nft_add_chain(batch, "wait");
 }
 
 /*
@@ -77,21 +93,17 @@ script_table(FILE *out, const char *table)
  * rules applies at once to existing connections, too.
  */
 void
-script_enforce(FILE *out, const char *table)
+script_enforce(struct nft_batch *batch)
 {
-	fprintf(out,
-	    "table inet %s {\n"
-	    "chain enforce {\n"
-	    "type filter hook postrouting priority 95; policy accept;\n"
-	    "ct state related accept\n"
-	    "ct state invalid,untracked jump stateless\n"
-	    "jump wait\n"
-	    "ct original ip saddr vmap @egress\n"
-	    "ct reply ip saddr vmap @ingress\n"
-	    "meta nfproto ipv6 jump ipv6\n"
-	    "}\n"
-	    "}\n",
-	    table);
+	nft_add_hook(
+	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(batch, "enforce", "ct state related accept");
+	nft_add_rule(
+	    batch, "enforce", "ct state invalid,untracked jump stateless");
+	nft_add_rule(batch, "enforce", "jump wait");
+	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
+	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
+	nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump ipv6");
 }
 
 /*
@@ -99,87 +111,100 @@ script_enforce(FILE *out, const char *table)
  * packets pass, because IPv6 has no other way to find neighbours.
  */
 void
-script_closed(FILE *out, const char *table, const char *bridge)
+script_closed(struct nft_batch *batch, const char *bridge)
 {
-	script_remove(out, table);
-	fprintf(out,
-	    "table inet %s {\n"
-	    "chain closed {\n"
-	    "ct state established,related return\n"
-	    "fib saddr type local return\n"
-	    "meta l4proto 58 return\n"
-	    "counter drop\n"
-	    "}\n"
-	    "chain enforce {\n"
-	    "type filter hook postrouting priority 95; policy accept;\n"
-	    "oifname \"%s\" jump closed\n"
-	    "}\n"
-	    "chain outward {\n"
-	    "type filter hook forward priority 95; policy accept;\n"
-	    "iifname \"%s\" jump closed\n"
-	    "}\n"
-	    "}\n",
-	    table, bridge, bridge);
+	nft_replace_table(batch);
+	nft_add_chain(batch, "closed");
+	nft_add_rule(batch, "closed", "ct state established,related return");
+	nft_add_rule(batch, "closed", "fib saddr type local return");
+	nft_add_rule(batch, "closed", "meta l4proto icmpv6 return");
+	nft_add_rule(batch, "closed", "counter drop");
+	nft_add_hook(
+	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
+	nft_add_rule(batch, "enforce", "oifname \"%s\" jump closed", bridge);
+	nft_add_hook(batch, "outward", "filter", NF_INET_FORWARD, PRIORITY);
+	nft_add_rule(batch, "outward", "iifname \"%s\" jump closed", bridge);
 }
 
 void
-script_remove(FILE *out, const char *table)
+script_set(struct nft_batch *batch, const struct policy_set *set)
 {
-	fprintf(out, "add table inet %s\ndelete table inet %s\n", table, table);
-}
+	char name[NAME_SIZE];
 
-void
-script_set(FILE *out, const char *table, const struct policy_set *set)
-{
-	fprintf(out, "add set inet %s s%u { %s }\n", table, set->set,
-	    set_types[set->kind]);
+	nft_add_set(batch, set_name(set->set, name),
+	    set->kind == POLICY_ADDRESS_PORTS ? "ipv4_addr . inet_service"
+					      : "ipv4_addr",
+	    set->kind == POLICY_NETWORKS ? NFT_SET_INTERVAL : 0, 0);
 }
 
 static void
-write_member(
-    FILE *out, const struct policy_member *member, const char *separator)
+write_element(
+    struct nft_batch *batch, const char *set, struct nft_key key, bool add)
 {
-	char text[IPV4_STRLEN];
+	if (add)
+		nft_add_element(batch, set, &(struct nft_element){key});
+	else
+		nft_delete_element(batch, set, &key);
+}
 
-	fprintf(out, "%s%s", separator, ipv4_format(member->first, text));
-	if (member->last != member->first)
-		fprintf(out, "-%s", ipv4_format(member->last, text));
-	if (member->port != 0)
-		fprintf(out, " . %u", member->port);
+/* A set of networks never loses members. */
+static void
+write_member(struct nft_batch *batch, const struct mirror_set *set,
+    const struct policy_member *member, bool add)
+{
+	struct nft_key key = nft_ipv4(member->first);
+	const struct nft_key last = nft_ipv4(member->last);
+	const uint16_t port = htons(member->port);
+	char name[NAME_SIZE];
+
+	set_name(set->number, name);
+	if (set->kind == POLICY_ADDRESS_PORTS)
+		nft_key_add(&key, &port, sizeof(port));
+	if (set->kind == POLICY_NETWORKS)
+		nft_add_range(batch, name, &key, &last);
+	else
+		write_element(batch, name, key, add);
 }
 
 void
-script_members(FILE *out, const char *table, const struct mirror_set *set,
+script_members(struct nft_batch *batch, const struct mirror_set *set,
     size_t from, size_t end)
 {
-	struct policy_member member;
-
-	fprintf(out, "add element inet %s s%u ", table, set->number);
 	for (size_t i = from; i < end; i++) {
-		member = mirror_member(set, i);
-		write_member(out, &member, i == from ? "{ " : ", ");
+		const struct policy_member member = mirror_member(set, i);
+
+		write_member(batch, set, &member, true);
 	}
-	fputs(" }\n", out);
 }
 
 static void
-write_rule(FILE *out, const struct policy_rule *rule, bool egress)
+write_rule(struct nft_batch *batch, uint32_t chain,
+    const struct policy_rule *rule, bool egress)
 {
+	char protocol[24] = "", peers[48] = "", servers[64] = "";
+	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
+	char name[NAME_SIZE];
+	bool list = rule->nports > 1;
+
 	if (rule->protocol != 0)
-		fprintf(out, "meta l4proto %u ", rule->protocol);
+		snprintf(protocol, sizeof(protocol), "meta l4proto %u ",
+		    rule->protocol);
 	if (rule->peers != 0)
-		fprintf(out, "ct %s ip saddr @s%u ",
+		snprintf(peers, sizeof(peers), "ct %s ip saddr @s%u ",
 		    egress ? "reply" : "original", rule->peers);
 	if (rule->servers != 0)
-		fprintf(out, "ct reply ip saddr . ct reply proto-src @s%u ",
+		snprintf(servers, sizeof(servers),
+		    "ct reply ip saddr . ct reply proto-src @s%u ",
 		    rule->servers);
-	for (size_t i = 0; i < rule->nports; i++) {
-		fputs(i > 0 ? ", " : "ct reply proto-src { ", out);
-		fprintf(out, "%u", rule->ports[i].first);
-		if (rule->ports[i].last != rule->ports[i].first)
-			fprintf(out, "-%u", rule->ports[i].last);
-	}
-	fputs(rule->nports > 0 ? " } return\n" : "return\n", out);
+	if (rule->nports > 0)
+		snprintf(ports, sizeof(ports), "ct reply proto-src %s",
+		    list ? "{ " : "");
+	for (size_t i = 0, len = strlen(ports); i < rule->nports; i++)
+		len += (size_t)snprintf(ports + len, sizeof(ports) - len,
+		    "%u-%u%s", rule->ports[i].first, rule->ports[i].last,
+		    i + 1 < rule->nports ? ", " : " ");
+	nft_insert_rule(batch, chain_name(chain, name), "%s%s%s%s%sreturn",
+	    protocol, peers, servers, ports, list ? "} " : "");
 }
 
 /*
@@ -189,29 +214,27 @@ write_rule(FILE *out, const struct policy_rule *rule, bool egress)
  * them first.
  */
 void
-script_rules(FILE *out, const char *table, const struct mirror_chain *chain,
+script_rules(struct nft_batch *batch, const struct mirror_chain *chain,
     size_t from, size_t end)
 {
 	const struct policy_rule *rules = chain->rules;
 
 	for (int plain = 0; plain < 2; plain++)
 		for (size_t i = from; i < end; i++) {
-			if ((rules[i].peers == 0 && rules[i].servers == 0) !=
+			if ((rules[i].peers == 0 && rules[i].servers == 0) ==
 			    (plain == 1))
-				continue;
-			fprintf(out, "insert rule inet %s c%u ", table,
-			    chain->number);
-			write_rule(out, &rules[i], chain->egress != 0);
+				write_rule(batch, chain->number, &rules[i],
+				    chain->egress != 0);
 		}
 }
 
 void
-script_chain(FILE *out, const char *table, uint32_t chain)
+script_chain(struct nft_batch *batch, uint32_t chain)
 {
-	fprintf(out,
-	    "add chain inet %s c%u\n"
-	    "add rule inet %s c%u goto refuse\n",
-	    table, chain, table, chain);
+	char name[NAME_SIZE];
+
+	nft_add_chain(batch, chain_name(chain, name));
+	nft_add_rule(batch, name, "goto refuse");
 }
 
 /*
@@ -219,20 +242,19 @@ script_chain(FILE *out, const char *table, uint32_t chain)
  * Chain 0 means that the map has no entry for the address.
  */
 static void
-write_entry(FILE *out, const char *table, const char *map, uint32_t addr,
+write_entry(struct nft_batch *batch, const char *map, uint32_t addr,
     uint32_t before, uint32_t after)
 {
-	char text[IPV4_STRLEN];
+	char name[NAME_SIZE];
+	const struct nft_element entry = {
+	    nft_ipv4(addr), chain_name(after, name)};
 
 	if (before == after)
 		return;
-	ipv4_format(addr, text);
 	if (before != 0)
-		fprintf(out, "delete element inet %s %s { %s }\n", table, map,
-		    text);
+		nft_delete_element(batch, map, &entry.key);
 	if (after != 0)
-		fprintf(out, "add element inet %s %s { %s : jump c%u }\n",
-		    table, map, text, after);
+		nft_add_element(batch, map, &entry);
 }
 
 /*
@@ -242,38 +264,36 @@ write_entry(FILE *out, const char *table, const char *map, uint32_t addr,
  * still pass.
  */
 void
-script_pod(FILE *out, const char *table, const char *bridge,
+script_pod(struct nft_batch *batch, const char *bridge,
     const struct policy_pod *before, const struct policy_pod *after,
     size_t others)
 {
 	static const struct policy_pod none;
 	bool was = before != NULL;
 	bool is = after->ingress != 0 || after->egress != 0;
-	char text[IPV4_STRLEN];
+	const struct nft_key key = nft_ipv4(after->addr);
+	struct nft_key twice = key;
 
 	if (before == NULL)
 		before = &none;
 	write_entry(
-	    out, table, "egress", after->addr, before->egress, after->egress);
-	write_entry(out, table, "ingress", after->addr, before->ingress,
-	    after->ingress);
+	    batch, "egress", after->addr, before->egress, after->egress);
+	write_entry(
+	    batch, "ingress", after->addr, before->ingress, after->ingress);
 	if (was == is)
 		return;
-	ipv4_format(after->addr, text);
-	fprintf(out,
-	    "%s element inet %s isolated { %s }\n"
-	    "%s element inet %s itself { %s . %s }\n",
-	    is ? "add" : "delete", table, text, is ? "add" : "delete", table,
-	    text, text);
+	nft_key_add(&twice, key.data, key.len);
+	write_element(batch, "isolated", key, is);
+	write_element(batch, "itself", twice, is);
 	if (others > 0)
 		return;
 	if (is)
-		fprintf(out,
-		    "add rule inet %s ipv6 oifname \"%s\" meta l4proto " WITH_PORTS
-		    " fib saddr type != local counter drop\n",
-		    table, bridge);
+		nft_add_rule(batch, "ipv6",
+		    "oifname \"%s\" meta l4proto " WITH_PORTS
+		    " fib saddr type != local counter drop",
+		    bridge);
 	else
-		fprintf(out, "flush chain inet %s ipv6\n", table);
+		nft_flush_chain(batch, "ipv6");
 }
 
 /*
@@ -281,70 +301,65 @@ script_pod(FILE *out, const char *table, const char *bridge,
  * empty, so that packets pass it quickly.
  */
 void
-script_waiting(FILE *out, const char *table, uint32_t addr, bool closed,
-    bool old, size_t others)
+script_waiting(struct nft_batch *batch, uint32_t addr, bool closed, bool old,
+    size_t others)
 {
-	char text[IPV4_STRLEN];
+	const struct nft_element element = {
+	    nft_ipv4(addr), .comment = old ? SCRIPT_OLD : NULL};
 
-	ipv4_format(addr, text);
-	fprintf(out, "add element inet %s waiting { %s%s }\n", table, text,
-	    old ? SCRIPT_OLD : "");
-	/* The kernel only deletes what is there, hence the command above. */
+	nft_add_element(batch, "waiting", &element);
+	/* The kernel only deletes what is there, hence the addition above. */
 	if (!closed)
-		fprintf(out, "delete element inet %s waiting { %s }\n", table,
-		    text);
+		nft_delete_element(batch, "waiting", &element.key);
 	if (others > 0)
 		return;
-	if (closed)
-		fprintf(out,
-		    "add rule inet %s wait ct original ip saddr @waiting jump "
-		    "refuse\n"
-		    "add rule inet %s wait ct reply ip saddr @waiting jump "
-		    "refuse\n",
-		    table, table);
-	else
-		fprintf(out, "flush chain inet %s wait\n", table);
+	if (closed) {
+		nft_add_rule(
+		    batch, "wait", "ct original ip saddr @waiting jump refuse");
+		nft_add_rule(
+		    batch, "wait", "ct reply ip saddr @waiting jump refuse");
+	} else
+		nft_flush_chain(batch, "wait");
 }
 
 void
-script_change(FILE *out, const char *table, const char *bridge,
+script_change(struct nft_batch *batch, const char *bridge,
     const struct mirror *mirror, uint32_t type, const void *data)
 {
 	const struct policy_members *members = data;
 	const struct policy_number *number = data;
 	const struct policy_rules *rules = data;
 	const struct policy_pod *pod = data, *before;
+	const struct mirror_set *set;
 	struct mirror_chain chain;
+	char name[NAME_SIZE];
 
 	switch (type) {
 	case POLICY_SET:
-		script_set(out, table, data);
+		script_set(batch, data);
 		break;
 	case POLICY_SET_GONE:
-		fprintf(out, "delete set inet %s s%u\n", table, number->number);
+		nft_delete_set(batch, set_name(number->number, name));
 		break;
 	case POLICY_MEMBERS:
-		fprintf(out, "%s element inet %s s%u ",
-		    members->gone ? "delete" : "add", table, members->set);
-		for (size_t i = 0; i < members->n; i++)
+		set = mirror_set(mirror, members->set);
+		for (size_t i = 0; set != NULL && i < members->n; i++)
 			write_member(
-			    out, &members->members[i], i == 0 ? "{ " : ", ");
-		fputs(" }\n", out);
+			    batch, set, &members->members[i], !members->gone);
 		break;
 	case POLICY_RULES:
 		if (mirror_chain(mirror, rules->chain) == NULL)
-			script_chain(out, table, rules->chain);
+			script_chain(batch, rules->chain);
 		chain = (struct mirror_chain){rules->chain, rules->egress,
 		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules};
-		script_rules(out, table, &chain, 0, rules->n);
+		script_rules(batch, &chain, 0, rules->n);
 		break;
 	case POLICY_CHAIN_GONE:
-		fprintf(
-		    out, "delete chain inet %s c%u\n", table, number->number);
+		nft_delete_chain(batch, chain_name(number->number, name));
 		break;
 	default:
 		before = mirror_pod(mirror, pod->addr);
-		script_pod(out, table, bridge, before, pod,
+		script_pod(batch, bridge, before, pod,
 		    mirror->npods - (before != NULL));
 		break;
 	}

@@ -1,6 +1,6 @@
 /*
- * Writes the rules of network policies as text for nft(8). The kube process
- * supplies only numbers for this text, and policy_valid() has checked them.
+ * Writes the rules of network policies into a transaction. The kube process
+ * supplies only numbers for them, and policy_valid() has checked these.
  *
  * Two tables take turns: while one is in force, its successor is built in small
  * transactions. The last of these adds the chain "enforce", and then the former
@@ -11,8 +11,8 @@
 #define POLICY_SCRIPT_H
 
 #include <stdbool.h>
-#include <stdio.h>
 
+#include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 #define SCRIPT_TABLES 2
@@ -27,52 +27,51 @@
 const char *script_table_name(
     const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX]);
 /* Makes the table with empty sets and maps, without the chain "enforce". */
-void script_table(FILE *out, const char *table);
+void script_table(struct nft_batch *batch);
 /* Puts the table in force. */
-void script_enforce(FILE *out, const char *table);
+void script_enforce(struct nft_batch *batch);
 /*
  * Makes a table that refuses all new connections of pods on the bridge, except
  * those between a pod and this host.
  */
-void script_closed(FILE *out, const char *table, const char *bridge);
-void script_remove(FILE *out, const char *table);
+void script_closed(struct nft_batch *batch, const char *bridge);
 
-void script_set(FILE *out, const char *table, const struct policy_set *set);
+void script_set(struct nft_batch *batch, const struct policy_set *set);
 /* Writes the set's members with the indexes "from" to "end" - 1. */
-void script_members(FILE *out, const char *table, const struct mirror_set *set,
+void script_members(struct nft_batch *batch, const struct mirror_set *set,
     size_t from, size_t end);
 /*
  * Makes a chain that lets a pod talk only with its own host and with itself,
  * until script_rules() adds rules to the chain.
  */
-void script_chain(FILE *out, const char *table, uint32_t chain);
+void script_chain(struct nft_batch *batch, uint32_t chain);
 /* Adds the rules with the indexes "from" to "end" - 1 to the chain. */
-void script_rules(FILE *out, const char *table,
-    const struct mirror_chain *chain, size_t from, size_t end);
+void script_rules(struct nft_batch *batch, const struct mirror_chain *chain,
+    size_t from, size_t end);
 /*
  * Changes the entries of a pod. "before" is NULL if the table has no entries of
  * this pod yet. "others" is the number of other isolated pods in the table.
  */
-void script_pod(FILE *out, const char *table, const char *bridge,
+void script_pod(struct nft_batch *batch, const char *bridge,
     const struct policy_pod *before, const struct policy_pod *after,
     size_t others);
 
-/* follows an address in the set "waiting" if it is an old one, see filter.c */
-#define SCRIPT_OLD " comment \"old\""
+/* the comment of an old address in the set "waiting", see filter.c */
+#define SCRIPT_OLD "old"
 /*
  * Blocks the connections of a new pod, or ends this block if "closed" is false.
  * If "old" is true, marks the address with SCRIPT_OLD. "others" is the number
  * of other addresses that the table blocks.
  */
-void script_waiting(FILE *out, const char *table, uint32_t addr, bool closed,
+void script_waiting(struct nft_batch *batch, uint32_t addr, bool closed,
     bool old, size_t others);
 
 /*
- * Writes the commands that apply this message to the table. They depend on what
+ * Writes the changes that apply this message to the table. They depend on what
  * the mirror contained before the message, so call this before mirror_apply()
  * with the same message.
  */
-void script_change(FILE *out, const char *table, const char *bridge,
+void script_change(struct nft_batch *batch, const char *bridge,
     const struct mirror *mirror, uint32_t type, const void *data);
 
 #endif

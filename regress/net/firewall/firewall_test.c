@@ -1,0 +1,255 @@
+/*
+ * The daemon beside other programs' firewalls (rulesets.sh). It neither crashes
+ * nor harms them, and each command that it prints as a cure does cure.
+ */
+#include <sys/mount.h>
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/pair.h"
+
+#define GATEWAY "10.32.9.1"
+#define CURES_MAX 4
+
+/* Loads a rule set, or starts the program that makes it. */
+static void
+load(struct host *host, const char *name)
+{
+	char script[512];
+
+	snprintf(script, sizeof(script), "%s/regress/net/firewall/rulesets.sh",
+	    getenv("WEAVED_SRCDIR"));
+	/* Without this, the firewall would not see packets between pods. */
+	net_run(host->ns,
+	    "sysctl -qw net.bridge.bridge-nf-call-iptables=1 "
+	    "net.ipv4.ip_forward=1");
+	if (strcmp(name, "firewalld") != 0) {
+		net_run(host->ns, "%s %s %s", script, name, host->directory);
+		return;
+	}
+	if (net_fork() == 0) {
+		net_enter(host->ns);
+		execlp("unshare", "unshare", "--pid", "--kill-child", script,
+		    name, host->directory, NULL);
+		_exit(1);
+	}
+	NET_WAIT(60, net_try(host->ns, "firewall-cmd -q --state") == 0);
+}
+
+/*
+ * Gives the host the files of ufw and firewalld. They are not installed,
+ * because they would then change the firewall of the machine itself.
+ */
+static void
+unpack(struct host *host)
+{
+	char text[4096];
+
+	if (net_try(host->ns, "cp -a %s/firewalls/. %s",
+		getenv("WEAVED_BUILDDIR"), host->directory) != 0)
+		atf_tc_skip("make check unpacks ufw and firewalld");
+	ATF_REQUIRE(mount("tmpfs", "/run", "tmpfs", 0, NULL) == 0);
+	snprintf(text, sizeof(text), "%s/usr/bin:%s", host->directory,
+	    getenv("PATH"));
+	setenv("PATH", text, 1);
+	setenv("DBUS_SYSTEM_BUS_ADDRESS", "unix:path=/run/bus", 1);
+}
+
+/* Writes the other programs' rules to a file. */
+static void
+describe(const struct host *host, const char *file)
+{
+	net_run(host->ns,
+	    "{ nft list chains | sed -n 's/^\\(table.*\\) {/\\1/p' | "
+	    "grep -v ' weaved-\\| other$' | while read -r t; do "
+	    "nft -s list $t || exit; done; iptables-nft -S; } | "
+	    "grep -v 'ifname \"weave\" counter accept\\|[io] weave -j ACCEPT' "
+	    ">%s/%s",
+	    host->directory, file);
+}
+
+/* Returns false if the status has no warning with a command. */
+static bool
+find_cure(struct host *host, char command[CAUSE_TEXT_MAX])
+{
+	json_t *root = host_show(host, "status"), *text;
+	const char *found;
+	size_t i;
+
+	ATF_REQUIRE(root != NULL);
+	command[0] = '\0';
+	json_array_foreach(json_object_get(root, "Warnings"), i, text)
+		if ((found = strstr(json_string_value(text), "run: ")) != NULL)
+			strlcpy(command, found + 5, CAUSE_TEXT_MAX);
+	json_decref(root);
+	return command[0] != '\0';
+}
+
+/* Runs the commands that the status recommends, and returns their number. */
+static int
+cure(struct host *host)
+{
+	char command[CAUSE_TEXT_MAX], next[CAUSE_TEXT_MAX];
+	int n = 0;
+
+	for (; find_cure(host, command); n++) {
+		ATF_REQUIRE_MSG(n < CURES_MAX, "%s", command);
+		net_run(host->ns, "%s", command);
+		NET_WAIT(
+		    20, (find_cure(host, next), strcmp(next, command) != 0));
+	}
+	return n;
+}
+
+/*
+ * A node with network policies starts beside a firewall. After this many cures
+ * its pods communicate, until a policy forbids it.
+ */
+static void
+beside(const char *name, int cures)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	struct host *host = net_host(net);
+	struct pod *x, *y;
+
+	if (strcmp(name, "ufw") == 0 || strcmp(name, "firewalld") == 0)
+		unpack(host);
+	load(host, name);
+	describe(host, "before");
+	kubeapi_option(api, host);
+	kubeapi_node(api, "host2", host->address);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "expose", GATEWAY "/16");
+	host_start(host);
+	NET_WAIT(20, kubeapi_available(api, "host2"));
+	x = net_pod(host, PAIR_MTU);
+	y = net_pod(host, PAIR_MTU);
+	describe(host, "after");
+	net_run(host->ns, "cd %s && test -s before && diff before after >&2",
+	    host->directory);
+	ATF_CHECK_EQ(cures, cure(host));
+	NET_WAIT(20, pod_sends_udp(x, y, 100));
+	net_run(x->ns, "ping -qc1 -W20 " GATEWAY " >/dev/null");
+	objects_put(kubeapi_objects(api), "pods",
+	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s}}", "metadata",
+		"namespace", "shop", "name", "y", "spec", "nodeName", "host2",
+		"status", "podIP", y->address));
+	objects_put(kubeapi_objects(api), "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:{}}}", "metadata", "namespace",
+		"shop", "name", "closed", "spec", "podSelector"));
+	NET_WAIT(20, !pod_sends_udp(x, y, 100));
+	ATF_CHECK(pod_sends_udp(y, x, 100));
+	net_run(host->ns, "iptables-nft -S >/dev/null");
+	ATF_CHECK(!host_log_has(host, "killed by signal"));
+}
+
+#define BESIDE(name, cures)             \
+	ATF_TC_WITHOUT_HEAD(name);      \
+	ATF_TC_BODY(name, tc)           \
+	{                               \
+		beside(#name, (cures)); \
+	}
+
+BESIDE(debian, 1)
+BESIDE(firewalld, 1)
+BESIDE(ufw, 1)
+BESIDE(docker, 0)
+BESIDE(docker_legacy, 1)
+BESIDE(proxy_iptables, 0)
+BESIDE(proxy_nftables, 0)
+BESIDE(expressions, 2)
+BESIDE(newer_nft, 0)
+
+/*
+ * Without Kubernetes, pods on a host with Docker reach each other and the
+ * outside, but the outside still cannot reach them. The firewall comes later
+ * than the daemon, as when Docker is installed.
+ */
+ATF_TC_WITHOUT_HEAD(docker_alone);
+ATF_TC_BODY(docker_alone, tc)
+{
+	struct pair pair = pair_new(NET_PLAIN);
+	struct host *outside = net_host(pair.net);
+	char output[1024];
+
+	pair_start(&pair, PAIR_MTU);
+	load(pair.a, "docker");
+	pair_require(&pair);
+	ATF_REQUIRE_EQ(0,
+	    host_ctl(pair.a, output, sizeof(output), "expose " GATEWAY "/16"));
+	net_run(pair.x->ns, "ip route add default via " GATEWAY);
+	net_run(
+	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
+	NET_WAIT(20,
+	    net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
+		outside->address) == 0);
+	ATF_CHECK(net_try(outside->ns, "ping -qc1 -W1 %s >/dev/null",
+		      pair.x->address) != 0);
+	ATF_CHECK_EQ(0, cure(pair.a));
+	/* A restart adds no rule a second time. */
+	host_stop(pair.a);
+	host_start(pair.a);
+	net_run(pair.a->ns,
+	    "test \"$(iptables-nft -S FORWARD | grep weave)\" = '"
+	    "-A FORWARD -i weave -j ACCEPT\n"
+	    "-A FORWARD -o weave -m conntrack --ctstate RELATED,ESTABLISHED "
+	    "-j ACCEPT'");
+	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "reset"));
+	net_run(pair.a->ns, "! iptables-nft -S | grep weave");
+}
+
+/* The daemon adds no rules to a table other than "filter". */
+ATF_TC_WITHOUT_HEAD(mangle);
+ATF_TC_BODY(mangle, tc)
+{
+	struct pair pair = pair_new(NET_PLAIN);
+
+	pair_start(&pair, PAIR_MTU);
+	load(pair.a, "proxy_iptables");
+	net_run(pair.a->ns, "iptables-nft -t mangle -P FORWARD DROP");
+	NET_WAIT(20, host_has_cause(pair.a, CAUSE_IPTABLES_DROPS));
+	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
+	ATF_CHECK_EQ(1, cure(pair.a));
+	pair_require(&pair);
+}
+
+/* Rules of Weave Net that appear while the daemon runs. */
+ATF_TC_WITHOUT_HEAD(weave);
+ATF_TC_BODY(weave, tc)
+{
+	struct pair pair = pair_new(NET_PLAIN);
+
+	pair_start(&pair, PAIR_MTU);
+	load(pair.a, "proxy_iptables");
+	net_run(pair.a->ns,
+	    "set -e; i=iptables; $i -N WEAVE-NPC; $i -A FORWARD -o weave -m "
+	    "comment --comment \"NOTE: this must go before '-j KUBE-FORWARD'\" "
+	    "-j WEAVE-NPC; $i -A FORWARD -o weave -j DROP; $i -t nat -N WEAVE; "
+	    "$i -t nat -A POSTROUTING -j WEAVE");
+	NET_WAIT(20, host_has_cause(pair.a, CAUSE_WEAVE_NAT));
+	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
+	ATF_CHECK_EQ(2, cure(pair.a));
+	pair_require(&pair);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, debian);
+	ATF_TP_ADD_TC(tp, firewalld);
+	ATF_TP_ADD_TC(tp, ufw);
+	ATF_TP_ADD_TC(tp, docker);
+	ATF_TP_ADD_TC(tp, docker_legacy);
+	ATF_TP_ADD_TC(tp, proxy_iptables);
+	ATF_TP_ADD_TC(tp, proxy_nftables);
+	ATF_TP_ADD_TC(tp, expressions);
+	ATF_TP_ADD_TC(tp, newer_nft);
+	ATF_TP_ADD_TC(tp, docker_alone);
+	ATF_TP_ADD_TC(tp, mangle);
+	ATF_TP_ADD_TC(tp, weave);
+	return atf_no_error();
+}

@@ -1,0 +1,192 @@
+/* What netcfg finds in the rules of other programs, and what it removes. */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/net.h"
+#include "weaved/netcfg/foreign_rules.h"
+#include "weaved/netcfg/nft.h"
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define DROPS "type filter hook forward priority 0; policy drop; "
+
+static int ns;
+
+static void
+start(void)
+{
+	struct net *net = net_new(NET_PLAIN);
+
+	ns = net_namespace(net);
+	net_enter(ns);
+	ATF_REQUIRE(nft_open());
+	net_leave(net);
+}
+
+/* Returns the warning about forwarded packets that these rules cause. */
+static enum cause
+warning(const struct foreign_needs *needs, const char *rules)
+{
+	struct reason found[HOST_WARNINGS];
+
+	net_run(ns, "nft 'flush ruleset; %s'", rules);
+	foreign_rules_look(needs, found);
+	return found[HOST_DROP].cause;
+}
+
+ATF_TC_WITHOUT_HEAD(chains);
+ATF_TC_BODY(chains, tc)
+{
+	struct foreign_needs needs = {"weave"};
+
+	start();
+	ATF_CHECK_EQ(CAUSE_NONE,
+	    warning(&needs,
+		"table ip a { chain c { type filter hook forward priority 0; }; "
+		"chain d { type filter hook input priority 0; policy drop; }; }; "
+		"table ip6 b { chain c { " DROPS "}; }; "
+		"table bridge c { chain c { " DROPS "}; }"));
+	needs.ipv6 = true;
+	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS,
+	    warning(&needs, "table ip6 b { chain c { " DROPS "}; }"));
+	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS,
+	    warning(
+		&needs, "table inet fire_wall-2 { chain c { " DROPS "}; }"));
+	ATF_CHECK_EQ(CAUSE_IPTABLES_DROPS,
+	    warning(&needs, "table ip mangle { chain FORWARD { " DROPS "}; }"));
+}
+
+/* A chain that drops is no problem if it accepts what the pods need. */
+ATF_TC_WITHOUT_HEAD(accepts);
+ATF_TC_BODY(accepts, tc)
+{
+	static const struct {
+		const char *rules;
+		bool bridged, routed;
+	} cases[] = {
+	    {"iifname weave counter accept", true, true},
+	    {"iifname weave ip daddr != 192.0.2.1 accept", true, true},
+	    {"iifname weave oifname weave accept", true, false},
+	    {"oifname weave accept", true, false},
+	    /* as Weave Net has it */
+	    {"iifname weave oifname weave accept; "
+	     "iifname weave oifname != weave accept",
+		true, true},
+	    {"iifname weave oifname != weave accept"},
+	    {"oifname weave ct state established accept"},
+	    {"iifname weave2 accept; iifname != weave accept"},
+	    {"iifname weave drop"},
+	};
+	char text[256];
+
+	start();
+	for (size_t i = 0; i < 2 * COUNT(cases); i++) {
+		const struct foreign_needs needs = {"weave", i % 2 == 1};
+
+		snprintf(text, sizeof(text),
+		    "table inet t { chain c { " DROPS "%s; }; }",
+		    cases[i / 2].rules);
+		ATF_CHECK_EQ_MSG(
+		    needs.exposed ? cases[i / 2].routed : cases[i / 2].bridged,
+		    warning(&needs, text) == CAUSE_NONE, "%zu: %s", i, text);
+	}
+}
+
+/*
+ * Operators paste the command in a warning into a shell. So there is no warning
+ * about a chain whose names a shell would interpret.
+ */
+ATF_TC_WITHOUT_HEAD(names);
+ATF_TC_BODY(names, tc)
+{
+	static const char *const names[] = {
+	    "a';id;'", "$(id)", "`id`", "-f", "a\033[2J", "a;b"};
+	const struct foreign_needs needs = {"weave"};
+
+	for (size_t i = 0; i < 2 * COUNT(names); i++) {
+		struct foreign_chain chain = {
+		    NFPROTO_IPV4, "t", "c", true, NF_INET_FORWARD};
+		struct reason found[HOST_WARNINGS] = {0};
+
+		strlcpy(i % 2 ? chain.name : chain.table, names[i / 2],
+		    FOREIGN_NAME_MAX);
+		foreign_rules_warn(&needs, &chain, 0, NULL, found);
+		ATF_CHECK_EQ_MSG(CAUSE_NONE, found[HOST_DROP].cause, "%zu", i);
+	}
+}
+
+#define ZONES(chain, rules)                                            \
+	"table inet firewalld { chain filter_FWD_public { }; "         \
+	"chain filter_FWD_trusted { }; chain filter_FWDI_public { }; " \
+	"chain " chain " { " rules "; }; }"
+
+/* Rules as firewalld 1.3 and 0.9 write them. */
+ATF_TC_WITHOUT_HEAD(firewalld);
+ATF_TC_BODY(firewalld, tc)
+{
+	const struct foreign_needs needs = {"weave"};
+
+	start();
+	ATF_CHECK_EQ(CAUSE_FIREWALLD,
+	    warning(&needs,
+		ZONES("filter_FORWARD_ZONES",
+		    "iifname weaver goto filter_FWD_trusted; "
+		    "ip saddr 192.0.2.1 goto filter_FWD_trusted; "
+		    "goto filter_FWD_public")));
+	ATF_CHECK_EQ(CAUSE_FIREWALLD,
+	    warning(&needs,
+		ZONES("filter_FORWARD_IN_ZONES", "goto filter_FWDI_public")));
+	ATF_CHECK_EQ(CAUSE_NONE,
+	    warning(&needs,
+		ZONES("filter_FORWARD_ZONES",
+		    "iifname weave goto filter_FWD_trusted; "
+		    "goto filter_FWD_public")));
+	ATF_CHECK_EQ(CAUSE_NONE,
+	    warning(&needs,
+		ZONES("filter_FORWARD_ZONES", "goto filter_FWD_trusted")));
+}
+
+static void
+require_left(const char *rules)
+{
+	net_run(ns,
+	    "s=$(nft list table ip filter | tr -d '\\t\"' | tr -s '\\n' ' '); "
+	    "echo \"$s\" >&2; test \"$s\" = 'table ip filter { chain WEAVELIKE { } "
+	    "chain FORWARD { %s } } '",
+	    rules);
+}
+
+/*
+ * Weave Net's rules are removed. Other programs' rules about the bridge are
+ * removed only if "all" is true. All other rules remain.
+ */
+ATF_TC_WITHOUT_HEAD(weave);
+ATF_TC_BODY(weave, tc)
+{
+	start();
+	net_run(ns,
+	    "nft 'table ip filter { chain WEAVELIKE { }; chain WEAVE-NPC { }; "
+	    "chain WEAVE-NPC-EGRESS { jump WEAVE-NPC; }; chain FORWARD { "
+	    "iifname weave jump WEAVE-NPC-EGRESS; oifname weaver drop; "
+	    "oifname weave ct state new log group 86; "
+	    "oifname weave counter drop; jump WEAVELIKE; "
+	    "oifname weave ip saddr 192.0.2.1 drop; }; }'");
+	ATF_CHECK(foreign_rules_remove_weave("weave", false));
+	/* Without chains of Weave Net, this rule belongs to somebody else. */
+	net_run(ns, "nft add rule ip filter FORWARD oifname weave drop");
+	ATF_CHECK(!foreign_rules_remove_weave("weave", false));
+	require_left(
+	    "oifname weaver drop jump WEAVELIKE "
+	    "oifname weave ip saddr 192.0.2.1 drop oifname weave drop");
+	ATF_CHECK(foreign_rules_remove_weave("weave", true));
+	require_left("oifname weaver drop jump WEAVELIKE");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, chains);
+	ATF_TP_ADD_TC(tp, accepts);
+	ATF_TP_ADD_TC(tp, names);
+	ATF_TP_ADD_TC(tp, firewalld);
+	ATF_TP_ADD_TC(tp, weave);
+	return atf_no_error();
+}
