@@ -124,7 +124,7 @@ find_transport(struct __sk_buff *skb, __u32 *at)
 static __always_inline int
 may_be_own(struct __sk_buff *skb)
 {
-	__be16 ports[2];
+	__be16 ports[2] = {0};
 	__u8 protocol;
 	__u32 at;
 
@@ -174,7 +174,7 @@ SEC("tc")
 int
 fast_out(struct __sk_buff *skb)
 {
-	unsigned char data[ETH_HLEN];
+	unsigned char data[ETH_HLEN] = {0};
 	struct key key = {.tunnel_ttl = KEY_TTL};
 	__u32 source = 0, unused;
 	__u32 zero = 0, self = fast.self, id;
@@ -209,7 +209,7 @@ SEC("tc")
 int
 fast_in(struct __sk_buff *skb)
 {
-	unsigned char data[ETH_HLEN];
+	unsigned char data[ETH_HLEN] = {0};
 	__u32 source = 0, unused;
 	struct key key = {0};
 	struct fast_miss miss = {0};
