@@ -283,6 +283,23 @@ endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN])
 	return buf;
 }
 
+void
+endpoint_put(struct endpoint ep, uint8_t bytes[ENDPOINT_LEN])
+{
+	memcpy(bytes, ep.addr.bytes, sizeof(ep.addr.bytes));
+	bytes[16] = (uint8_t)(ep.port >> 8);
+	bytes[17] = (uint8_t)ep.port;
+}
+
+struct endpoint
+endpoint_get(const uint8_t bytes[ENDPOINT_LEN])
+{
+	struct endpoint ep = {.port = (uint16_t)(bytes[16] << 8 | bytes[17])};
+
+	memcpy(ep.addr.bytes, bytes, sizeof(ep.addr.bytes));
+	return ep;
+}
+
 bool
 endpoint_equal(struct endpoint a, struct endpoint b)
 {

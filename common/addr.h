@@ -102,6 +102,11 @@ bool endpoint_parse(const char *text, struct endpoint *ep);
 const char *endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN]);
 bool endpoint_equal(struct endpoint a, struct endpoint b);
 
+#define ENDPOINT_LEN 18 /* on the wire: address, then port, bytes */
+
+void endpoint_put(struct endpoint ep, uint8_t bytes[ENDPOINT_LEN]);
+struct endpoint endpoint_get(const uint8_t bytes[ENDPOINT_LEN]);
+
 struct subnet {
 	uint32_t addr; /* host byte order; bits beyond len are 0 */
 	uint8_t len; /* 0 to 32 */

@@ -174,6 +174,48 @@ ROW(72, ROOM, limit, NONE,
     "ended to make room for a host with fewer connections; other hosts now "
     "relay the traffic to this peer", "")
 
+/* Why frames take no direct path to a peer. */
+ROW(100, PATH_UNUSED, other, NONE,
+    "no frames have gone to this peer lately", "")
+ROW(101, PATH_TRYING, other, NONE, "weaved is looking for a direct path", "")
+ROW(102, PATH_PROTOCOL, other, NONE,
+    "sealed and direct paths need a password and protocol version 3",
+    "set a password, and protocol: hardened or mixed")
+ROW(103, PATH_OLD, other, NONE,
+    "the peer does not answer through the relay; it may be an older weaved or "
+    "a Weave Net router", "upgrade the peer")
+ROW(104, PATH_LIMIT, limit, NONE,
+    "this host has sealed or direct paths to 256 other peers already",
+    "raise connection-limit")
+ROW(105, PATH_CLOSED, closed, NONE,
+    "the peer has refused to agree on keys through the relay",
+    "run weavectl doctor on the peer")
+ROW(106, PATH_STREAM, lost, NONE, "messages got lost at a relay", "")
+ROW(107, PATH_REPLACED, duplicate, NONE,
+    "a newer connection to the peer has replaced this one", "")
+ROW(108, PATH_OFF_HERE, other, NONE,
+    "discovery is off on this host, or it has no address to offer",
+    "set discovery: yes")
+ROW(109, PATH_OFF_THERE, other, NONE,
+    "discovery is off at the peer, or it has no address to offer",
+    "set discovery: yes at the peer")
+ROW(110, PATH_NAT_HERE, other, NONE,
+    "the NAT in front of this host changes ports, and lets no packet of the "
+    "peer in",
+    "let that NAT forward weaved's TCP and UDP port to this host")
+ROW(111, PATH_NAT_THERE, other, NONE,
+    "the NAT in front of the peer changes ports, and lets no packet of this "
+    "host in",
+    "let that NAT forward weaved's TCP and UDP port to the peer")
+ROW(112, PATH_BLOCKED, other, NONE,
+    "no UDP packet passes between the hosts, probably because of a firewall",
+    "let UDP packets from weaved's port leave both networks")
+ROW(113, PATH_BROKEN, other, NONE,
+    "the direct path has stopped working; weaved will try again", "")
+ROW(114, PATH_UDP, other, NONE,
+    "UDP packets do not pass between the hosts",
+    "open weaved's UDP port in both directions")
+
 /* Refused requests. */
 REFUSAL(200, DENIED, "permission denied: only root may %s")
 REFUSAL(201, CONTROL_VERSION,
@@ -494,6 +536,9 @@ REFUSAL(449, POD_UNKNOWN,
     "pod %s can have no connections, because its network policies are unknown: "
     "the API server does not list it; if it is a static pod, see in the "
     "kubelet's log why it has no mirror pod")
+REFUSAL(440, BY_TCP,
+    "frames to %s go by TCP, which is slow, because UDP packets do not pass; "
+    "open UDP port %s in both directions")
 
 /* Notes about this host, which are no problems. */
 REFUSAL(450, MOVED,

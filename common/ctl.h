@@ -102,6 +102,7 @@ enum ctl_type {
 	CTL_TWINS, /* struct twins: the IPv6 range of pods, if there is one */
 	CTL_GUARD_STATE, /* struct ctl_guard: part of CTL_SHOW_STATUS */
 	CTL_PORT, /* struct ctl_port */
+	CTL_PATH, /* struct ctl_path: part of CTL_SHOW_CONNECTIONS */
 	CTL_TYPE_MAX
 };
 
@@ -315,6 +316,33 @@ struct ctl_connection {
 	 * rekey
 	 */
 	uint32_t rekey_in;
+};
+
+/* The way that this host's unicast frames take to a peer. */
+enum ctl_path_kind {
+	CTL_PATH_NONE, /* there is none */
+	CTL_PATH_DIRECT,
+	CTL_PATH_SEALED, /* through relays, which cannot read the frames */
+	CTL_PATH_READABLE, /* through relays, which can */
+	CTL_PATH_TCP, /* inside the TCP connection to the peer */
+	CTL_PATH_KINDS
+};
+
+/* One row for each other peer of the mesh. */
+struct ctl_path {
+	uint64_t peer;
+	uint64_t via; /* the first relay, or 0 */
+	/* of the connection or shortcut, if the peer can use all paths */
+	uint64_t bytes_sent;
+	uint64_t bytes_received;
+	uint32_t kind; /* enum ctl_path_kind */
+	uint32_t cause; /* enum cause: why the path is not direct */
+	uint32_t mtu; /* 0 if unknown */
+	uint32_t neighbour; /* 1 if a CTL_CONNECTION tells more */
+	char address[56]; /* where a direct path leads, or empty if unknown */
+	char nickname[64];
+	char via_nickname[64];
+	char why[160]; /* the sentence of "cause" */
 };
 
 /*

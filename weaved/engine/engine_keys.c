@@ -101,8 +101,14 @@ void
 engine_handle_peers(void *arg, struct imsg *imsg)
 {
 	struct imsg_peers message = {0};
+	bool reached;
 
 	if (engine.mesh == NULL) /* not configured yet; the parent asks again */
+		return;
+	/* The parent needs a session with each peer, also with distant ones. */
+	reached = mesh_reach_all(engine.mesh, proc_now());
+	engine_tick();
+	if (!reached)
 		return;
 	mesh_each_peer(engine.mesh, collect_peer, &message);
 	if (message.n > 0)

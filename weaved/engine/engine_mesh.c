@@ -52,6 +52,9 @@ const struct mesh_ops engine_mesh_ops = {
     .services.overlay_settled = overlay_settled,
     .overlay_heard = overlay_heard,
     .overlay_describe = mesh_op_describe,
+    .overlay_punch = overlay_punch,
+    .overlay_forget_path = overlay_forget_path,
+    .overlay_describe_path = overlay_describe_path,
     .overlay_peers_gone = overlay_peers_gone,
 };
 

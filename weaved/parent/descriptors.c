@@ -100,6 +100,9 @@ descriptors_setup_stream(int fd)
 
 	/* Send small gossip messages at once. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	/* Frames that go by TCP must not queue up in the kernel. */
+	setsockopt(
+	    fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){128 << 10}, sizeof(int));
 	/* This limits the size of the segments that both ends send. */
 	setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &segment, sizeof(segment));
 	setsockopt(fd, IPPROTO_TCP, TCP_RTO_MAX_MS, &retry, sizeof(retry));

@@ -331,8 +331,10 @@ connection_writable(struct connection *conn, uint64_t now)
 
 	while (buffer_len(&conn->out) > 0 && conn->broken == 0 &&
 	    conn->state != CONNECTION_DEAD) {
-		n = send(conn->fd, buffer_bytes(&conn->out),
-		    buffer_len(&conn->out), MSG_NOSIGNAL | MSG_DONTWAIT);
+		n = conn->shortcut
+		    ? (ssize_t)conn->ops->write(conn->arg, conn)
+		    : send(conn->fd, buffer_bytes(&conn->out),
+			  buffer_len(&conn->out), MSG_NOSIGNAL | MSG_DONTWAIT);
 		if (n == -1 && errno == EINTR)
 			continue;
 		if (n == -1 && (errno == EAGAIN || errno == EWOULDBLOCK))

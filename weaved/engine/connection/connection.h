@@ -106,6 +106,7 @@ struct connection {
 	RB_ENTRY(connection) by_peer;
 	uint32_t id;
 	int fd;
+	bool shortcut; /* no socket: see ops->write() and connection_feed() */
 	/* link in the mesh's tree, which is sorted by the time "due" */
 	RB_ENTRY(connection) by_due;
 	uint64_t due; /* when to call connection_tick() */
@@ -238,6 +239,7 @@ struct connection {
 	 */
 	bool prepared;
 	bool overlay_up; /* the overlay reports that packets pass */
+	bool by_tcp; /* announced as established, although UDP does not pass */
 	/* the overlay works, and we have announced the connection */
 	bool established;
 	/* why packets do not pass, as the overlay reports, or CAUSE_NONE */
@@ -292,6 +294,8 @@ struct connection_ops {
 	void (*changed)(void *arg, struct connection *conn);
 	void (*watch)(
 	    void *arg, struct connection *conn, bool read, bool write);
+	/* For a shortcut: sends some of conn->out. Returns how many bytes. */
+	size_t (*write)(void *arg, struct connection *conn);
 	/*
 	 * Called only on a connection that we opened just to learn which peer
 	 * has the address that we dialled. Reports that peer, and returns true
@@ -351,6 +355,9 @@ void connection_close(struct connection *conn);
 
 void connection_readable(struct connection *conn, uint64_t now);
 void connection_writable(struct connection *conn, uint64_t now);
+/* Handles bytes that have come for a shortcut. */
+void connection_feed(
+    struct connection *conn, const uint8_t *data, size_t len, uint64_t now);
 /*
  * Does what is due, such as sending a heartbeat. Ends the connection if it has
  * missed a deadline or connection_doom() was called. Returns when to call

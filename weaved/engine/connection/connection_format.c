@@ -1,5 +1,6 @@
 /* How a connection and its peer are named in the log. */
 #include <stdio.h>
+#include <string.h>
 
 #include "common/encode.h"
 #include "weaved/engine/connection/connection.h"
@@ -16,7 +17,10 @@ connection_format(const struct connection *conn, char buf[CONNECTION_STRLEN])
 {
 	char at[ENDPOINT_STRLEN], name[PEERNAME_STRLEN], nick[160];
 
-	endpoint_format(conn->remote, at);
+	if (conn->shortcut)
+		strlcpy(at, "shortcut", sizeof(at));
+	else
+		endpoint_format(conn->remote, at);
 	if (conn->features.name == PEERNAME_UNKNOWN) {
 		snprintf(buf, CONNECTION_STRLEN, "->[%s]", at);
 		return buf;

@@ -65,7 +65,12 @@ enum wire_message {
 	 * topology news, if both sides have offered them in HELLO
 	 * (docs/protocol.md 10)
 	 */
-	WIRE_NEWS
+	WIRE_NEWS,
+	/* The messages below find and use other paths (docs/protocol.md 11). */
+	WIRE_SEEN, /* from which address the receiver's UDP packets come */
+	WIRE_PUNCH,
+	/* a sleeve datagram; if empty: the sender accepts carried datagrams */
+	WIRE_DATAGRAM
 };
 
 /* Writes a header that offers this range of versions. */

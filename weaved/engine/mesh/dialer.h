@@ -126,6 +126,8 @@ struct dialer_row {
 	uint32_t retry_in; /* seconds until the next dial, or CTL_RETRY_NEVER */
 	/* the peer that last answered at this address, or PEERNAME_UNKNOWN */
 	uint64_t peer;
+	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
+	uint64_t expected;
 	const struct reason *reason;
 };
 

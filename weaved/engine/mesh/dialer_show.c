@@ -25,6 +25,7 @@ show_attempt(
 	struct dialer_row row = {.direct = attempt->direct,
 	    .age = (uint32_t)((now - attempt->since) / 1000),
 	    .peer = attempt->peer,
+	    .expected = attempt->expected,
 	    .reason = &attempt->reason};
 
 	if (attempt->state == ATTEMPT_CONNECTED ||

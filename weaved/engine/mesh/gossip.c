@@ -495,8 +495,8 @@ gossip_broadcast(struct mesh *mesh, uint64_t source)
 }
 
 bool
-gossip_unicast(
-    struct mesh *mesh, uint64_t peer, const uint8_t *data, size_t len)
+gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
+    const uint8_t *data, size_t len)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
 	    .source = mesh->conf.name,
@@ -511,7 +511,7 @@ gossip_unicast(
 	if (hop == PEERNAME_UNKNOWN ||
 	    (conn = mesh_connection_to(mesh, hop)) == NULL)
 		return false;
-	strlcpy(env.channel, mesh->gossip.local.name, sizeof(env.channel));
+	strlcpy(env.channel, channel, sizeof(env.channel));
 	ok = envelope_encode(&enc, &env);
 	if (ok)
 		connection_send(conn, enc.data[0], enc.data + 1, enc.len - 1);
@@ -685,7 +685,10 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 	if (unicast_harmful(body, len, env)) {
 		why = "malformed";
 	} else if (env->destination == mesh->conf.name) {
-		if (gossip->local.local &&
+		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
+			shortcut_receive(
+			    mesh, env->source, env->data, env->len, now);
+		else if (gossip->local.local &&
 		    strcmp(env->channel, gossip->local.name) == 0)
 			gossip->ops->unicast(
 			    gossip->arg, env->source, env->data, env->len, now);

@@ -169,12 +169,9 @@ bool gossip_receive(struct mesh *mesh, struct connection *conn,
 void gossip_send_all(struct mesh *mesh, struct connection *conn);
 /* Does the work of mesh_broadcast(), which mesh.h describes. */
 void gossip_broadcast(struct mesh *mesh, uint64_t source);
-/*
- * Sends a message to one peer, over the gossip channel that this node handles.
- * Returns false if there is no route to the peer.
- */
-bool gossip_unicast(
-    struct mesh *mesh, uint64_t peer, const uint8_t *data, size_t len);
+/* Sends a message to one peer. Returns false if there is no route to it. */
+bool gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
+    const uint8_t *data, size_t len);
 /*
  * Sends these records of the topology to random neighbours, but not to the peer
  * "except".

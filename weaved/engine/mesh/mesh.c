@@ -120,6 +120,7 @@ mesh_free(struct mesh *mesh)
 		return;
 	while ((conn = RB_ROOT(&mesh->connections)) != NULL)
 		mesh_connection_delete(mesh, conn);
+	shortcuts_free(mesh);
 	gossip_free(&mesh->gossip);
 	nameset_free(&mesh->update);
 	dialer_free(mesh->dialer);
@@ -157,7 +158,7 @@ bool
 mesh_unicast(struct mesh *mesh, uint64_t peer, const uint8_t *data, size_t len)
 {
 	mesh->urgent = true;
-	return gossip_unicast(mesh, peer, data, len);
+	return gossip_unicast(mesh, mesh->gossip.local.name, peer, data, len);
 }
 
 void

@@ -64,6 +64,11 @@ struct mesh_link {
 	uint64_t uid; /* UID of the connection, equal at both ends */
 	bool outbound;
 	bool has_key; /* frames are encrypted with the keys below */
+	/*
+	 * the peer is no neighbour, and has no known address: only frames
+	 * between both ends may use the connection (shortcut.h)
+	 */
+	bool shortcut;
 	/* frames are not encrypted, because both ends trust each other */
 	bool trusted;
 	uint8_t version; /* protocol version */
@@ -116,8 +121,8 @@ struct mesh_ops {
 	void (*overlay_confirm)(
 	    struct overlay *overlay, uint32_t conn, uint64_t now);
 	/*
-	 * A control message (docs/protocol-weave.md 3, 3.1): tag 1, 2, 3 or 7,
-	 * and the payload, which has not been checked.
+	 * A control message (docs/protocol-weave.md 3, 3.1): tag 1, 2, 3, 7 or
+	 * WIRE_DATAGRAM, and the payload, which has not been checked.
 	 */
 	void (*overlay_control)(struct overlay *overlay, uint32_t conn,
 	    uint8_t tag, const uint8_t *body, size_t len, uint64_t now);
@@ -126,6 +131,14 @@ struct mesh_ops {
 	uint64_t (*overlay_heard)(struct overlay *overlay, uint32_t conn);
 	void (*overlay_describe)(
 	    struct overlay *overlay, uint32_t conn, struct ctl_connection *row);
+	/* For shortcuts: send a heartbeat there; stop using any address. */
+	void (*overlay_punch)(struct overlay *overlay, uint32_t conn,
+	    struct endpoint to, uint8_t ttl, uint64_t now);
+	void (*overlay_forget_path)(
+	    struct overlay *overlay, uint32_t conn, uint64_t now);
+	/* Corrects the row, for a peer that has sent WIRE_DATAGRAM. */
+	void (*overlay_describe_path)(
+	    struct overlay *overlay, uint32_t conn, struct ctl_path *row);
 	/*
 	 * These peers were removed from the topology: forget their MAC
 	 * addresses. The array "peers" is in ascending order.
@@ -278,6 +291,11 @@ void mesh_reauth_all(struct mesh *mesh, uint64_t now);
 /* Does the same for one connection. */
 void mesh_reauth(struct mesh *mesh, uint32_t conn, uint64_t now);
 /*
+ * Opens shortcuts to all peers that are not neighbours, unless they are too
+ * many. Returns false while some of them are likely to be up in a moment.
+ */
+bool mesh_reach_all(struct mesh *mesh, uint64_t now);
+/*
  * Calls emit() for every other peer in the topology. "version" is the protocol
  * version of our connection to the peer, or 0 if there is no connection.
  */
@@ -334,6 +352,14 @@ void mesh_overlay_suspect(
  */
 bool mesh_overlay_silent(
     struct mesh *mesh, uint32_t conn, uint64_t *reached, uint64_t now);
+/*
+ * Reports frames between this host and a peer that is no neighbour. Opens a
+ * shortcut to that peer, or keeps it open.
+ */
+void mesh_overlay_want(struct mesh *mesh, uint64_t peer, uint64_t now);
+/* Returns true if the shortcut to this peer may send UDP to this address. */
+bool mesh_overlay_may_answer(
+    const struct mesh *mesh, uint64_t peer, struct endpoint from);
 /* Ends the connection at the next mesh_tick(). */
 void mesh_overlay_failed(
     struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now);

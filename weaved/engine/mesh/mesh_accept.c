@@ -31,8 +31,8 @@ static void half_open_evict(struct mesh *, uint64_t);
 static bool
 half_open(const struct connection *conn)
 {
-	return !conn->outbound && conn->state != CONNECTION_UP &&
-	    conn->state != CONNECTION_DEAD;
+	return !conn->outbound && !conn->shortcut &&
+	    conn->state != CONNECTION_UP && conn->state != CONNECTION_DEAD;
 }
 
 static size_t

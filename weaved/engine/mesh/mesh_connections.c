@@ -13,6 +13,8 @@ static void on_watch(void *, struct connection *, bool, bool);
 static bool on_seen(void *, struct connection *, uint64_t);
 static bool on_message(void *, struct connection *, const uint8_t *, size_t,
     struct reason *, uint64_t);
+static bool on_shortcut_message(void *, struct connection *, const uint8_t *,
+    size_t, struct reason *, uint64_t);
 static void on_rekeyed(void *);
 static void on_reauthenticated(
     void *, struct connection *, const char *, uint64_t);
@@ -30,6 +32,20 @@ static const struct connection_ops connection_ops = {
     .answered = rivals_changed,
     .drained = on_drained,
     .ended = neighbour_leave,
+};
+
+static const struct connection_ops shortcut_ops = {
+    .changed = mesh_connection_changed,
+    .watch = on_watch,
+    .write = shortcut_write,
+    .features = neighbour_features,
+    .join = shortcut_join,
+    .message = on_shortcut_message,
+    .rekeyed = on_rekeyed,
+    .reauthenticated = on_reauthenticated,
+    .answered = rivals_changed,
+    .drained = on_drained,
+    .ended = shortcut_ended,
 };
 
 RB_GENERATE(connection_tree, connection, entry, connection_compare)
@@ -115,7 +131,8 @@ mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
 		conn->id = ++mesh->last_id;
 	} while (conn->id == 0 || mesh_connection(mesh, conn->id) != NULL);
 	conn->fd = fd;
-	conn->ops = &connection_ops;
+	conn->shortcut = fd == -1;
+	conn->ops = conn->shortcut ? &shortcut_ops : &connection_ops;
 	conn->arg = mesh;
 	conn->services = &mesh->ops->services;
 	conn->services_arg = mesh->arg;
@@ -163,7 +180,8 @@ mesh_connection_delete(struct mesh *mesh, struct connection *conn)
 		TAILQ_REMOVE(&mesh->output, conn, output);
 	if (conn->is_ahead)
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
-	mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
+	if (!conn->shortcut)
+		mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
 	gossip_queue_free(conn);
 	connection_close(conn);
 	free(conn);
@@ -212,7 +230,8 @@ mesh_set_slept(struct mesh *mesh, uint64_t slept)
 static void
 tell_watch(struct mesh *mesh, struct connection *conn, bool read, bool write)
 {
-	if (read == conn->told_read && write == conn->told_write)
+	if (conn->shortcut ||
+	    (read == conn->told_read && write == conn->told_write))
 		return;
 	conn->told_read = read;
 	conn->told_write = write;
@@ -224,7 +243,8 @@ on_watch(void *arg, struct connection *conn, bool read, bool write)
 {
 	struct mesh *mesh = arg;
 
-	if (write && conn->state == CONNECTION_UP && !conn->told_write) {
+	if (write && (conn->state == CONNECTION_UP || conn->shortcut) &&
+	    !conn->told_write) {
 		write = false;
 		if (!conn->has_output)
 			TAILQ_INSERT_TAIL(&mesh->output, conn, output);
@@ -272,6 +292,17 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		mesh->ops->overlay_control(
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;
+	case WIRE_DATAGRAM:
+		if (conn->version != WIRE_VERSION_NEW)
+			return true;
+		neighbour_of(conn)->carries = true;
+		mesh->ops->overlay_control(
+		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
+		return true;
+	case WIRE_SEEN:
+		if (len - 1 == ENDPOINT_LEN)
+			neighbour_of(conn)->seen = endpoint_get(body + 1);
+		return true;
 	case WIRE_GOSSIP:
 	case WIRE_GOSSIP_UNICAST:
 	case WIRE_GOSSIP_BROADCAST:
@@ -299,6 +330,21 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	default:
 		return true;
 	}
+}
+
+/* A shortcut is not in the topology, so it carries no gossip. */
+static bool
+on_shortcut_message(void *arg, struct connection *conn, const uint8_t *body,
+    size_t len, struct reason *reason, uint64_t now)
+{
+	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+
+	if (body[0] == WIRE_OVERLAY || body[0] == WIRE_DATAGRAM ||
+	    body[0] == WIRE_PROBE || body[0] == WIRE_PROBE_ANSWER)
+		return on_message(arg, conn, body, len, reason, now);
+	if (body[0] == WIRE_PUNCH && shortcut != NULL)
+		punch_message(arg, shortcut, body + 1, len - 1, now);
+	return true;
 }
 
 static void

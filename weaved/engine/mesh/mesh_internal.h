@@ -8,6 +8,7 @@
 #include "weaved/engine/mesh/dialer.h"
 #include "weaved/engine/mesh/gossip.h"
 #include "weaved/engine/mesh/mesh.h"
+#include "weaved/engine/mesh/shortcut.h"
 #include "weaved/engine/topology/news.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
@@ -41,13 +42,16 @@ struct refusal {
 	struct reason reason;
 };
 
-/* A connection, and what its peer has told us by topology news. */
+/* A connection, and what only the mesh needs to know about it. */
 struct neighbour {
 	struct connection conn; /* must be first, see neighbour_of() */
 	struct news_wants wants; /* records for which we have to ask the peer */
 	/* hash of the peer's records, until we have compared it with ours */
 	bool has_digest;
 	uint8_t digest[NEWS_DIGEST_LEN];
+	bool carries; /* the peer has sent WIRE_DATAGRAM */
+	struct endpoint seen; /* its last WIRE_SEEN; port 0 if there was none */
+	struct shortcut *shortcut; /* NULL unless this is a live shortcut */
 };
 
 static inline struct neighbour *
@@ -94,6 +98,7 @@ struct mesh {
 	struct topology *topology;
 	struct routes *routes;
 	struct gossip gossip;
+	struct shortcuts shortcuts;
 
 	bool urgent; /* mesh_tick() has work to do at once */
 	/* when mesh_tick() next has work to do, unless "urgent" is set */
@@ -107,7 +112,7 @@ struct mesh {
 	/* addresses to dial that discovery found in the topology */
 	struct dialer_found found[DIALER_ADDRS_MAX];
 	size_t nfound;
-	bool far; /* a peer is so many hops away that we seek a shortcut */
+	bool far; /* a peer is so many hops away that we dial one more */
 	/*
 	 * value of topology_changes() when the array "found" was filled, or 0
 	 * if it must be filled again
@@ -153,6 +158,8 @@ struct mesh {
 	 * channel name, or because there are too many channels
 	 */
 	uint64_t channels_refused;
+	/* datagrams that were not sent by TCP, because too many bytes waited */
+	uint64_t datagrams_dropped;
 	uint64_t failed; /* number of failed handshakes */
 	uint64_t rekeys; /* rekeyings of all connections */
 	uint64_t reauths; /* successful re-authentications */
@@ -170,9 +177,14 @@ struct mesh {
 	struct log_limit log_found;
 	struct log_limit log_caps;
 	struct log_limit log_removed;
+	struct log_limit log_shortcuts;
+	struct log_limit log_punches;
 };
 
-/* In mesh_connections.c. Takes ownership of fd, even on failure. */
+/*
+ * In mesh_connections.c. Takes ownership of fd, even on failure. For a
+ * shortcut, fd is -1.
+ */
 struct connection *mesh_connection_new(struct mesh *mesh, int fd,
     struct endpoint local, struct endpoint remote, bool outbound, uint64_t now);
 struct connection *mesh_connection(const struct mesh *mesh, uint32_t id);
@@ -220,6 +232,9 @@ bool mesh_may_log_dial(struct mesh *mesh, struct endpoint at, uint64_t now);
  */
 bool neighbour_join(
     void *arg, struct connection *conn, struct reason *reason, uint64_t now);
+/* Gives the overlay the keys. Returns false, with a reason, if it refuses. */
+bool neighbour_prepare_overlay(
+    struct mesh *mesh, struct connection *conn, struct reason *reason);
 void neighbour_leave(void *arg, struct connection *conn, uint64_t now);
 void neighbour_established(
     struct mesh *mesh, struct connection *conn, uint64_t now);
@@ -259,6 +274,16 @@ bool neighbour_has_other_range(const struct mesh *mesh,
 /* Returns the address at which to dial this neighbour. */
 struct endpoint neighbour_dial_address(
     const struct mesh *mesh, const struct connection *conn);
+
+/*
+ * In paths.c. path_lacks_udp() returns true for a neighbour whose frames could
+ * go by TCP, and cannot go by UDP. path_tick() sets conn->by_tcp, and returns
+ * when to call it again; also call it after the routes have changed.
+ */
+bool path_lacks_udp(struct connection *conn);
+uint64_t path_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+void path_describe(
+    const struct mesh *mesh, uint64_t peer, struct ctl_path *row);
 
 /*
  * In discovery.c. discovery_list() fills mesh->found with the addresses to

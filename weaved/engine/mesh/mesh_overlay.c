@@ -6,6 +6,11 @@
  * silent
  */
 #define SILENT 1000
+/*
+ * Datagrams are dropped while more bytes wait in a connection, so that gossip
+ * and probes do not wait long behind them.
+ */
+#define DATAGRAMS_WAITING (256u << 10)
 
 void
 mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
@@ -15,7 +20,11 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
 
 	if (found == NULL)
 		return;
-	connection_send(found, tag, body, len);
+	if (tag == WIRE_DATAGRAM && len > 0 &&
+	    connection_pending(found) > DATAGRAMS_WAITING)
+		mesh->datagrams_dropped++;
+	else
+		connection_send(found, tag, body, len);
 }
 
 void

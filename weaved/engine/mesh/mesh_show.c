@@ -13,13 +13,20 @@ struct show {
 	uint64_t now;
 };
 
+struct counting {
+	const struct mesh *mesh;
+	struct ctl_status *status;
+};
+
 static enum ctl_connection_state state_of(const struct connection *, uint64_t);
+static bool is_needless(const struct mesh *, const struct dialer_row *);
 static void count_row(void *, const struct dialer_row *);
 static uint32_t age_of(const struct connection *, uint64_t, uint64_t);
 static enum ctl_slot slot_of(const struct mesh *, const struct connection *);
 static void describe_keys(
     const struct show *, const struct connection *, struct ctl_connection *);
 static void show_warning(const struct show *, const struct reason *);
+static void show_by_tcp(const struct show *);
 static void show_warnings(const struct show *);
 static void show_note(const struct show *, const struct reason *);
 static void show_relayed(const struct show *);
@@ -28,6 +35,7 @@ static void show_connection(const struct show *, const struct connection *);
 static void show_dialer_row(void *, const struct dialer_row *);
 static bool refusal_shown(const struct refusal *, uint64_t);
 static void show_refusals(const struct show *);
+static void show_paths(const struct show *);
 static void show_connections(const struct show *);
 static void show_peer(const struct show *, const struct topology_peer *);
 static void show_peer_connections(
@@ -55,12 +63,23 @@ state_of(const struct connection *conn, uint64_t now)
 	    : CTL_PENDING;
 }
 
+/* Failed dials are of no interest if frames reach the peer directly. */
+static bool
+is_needless(const struct mesh *mesh, const struct dialer_row *row)
+{
+	const struct shortcut *shortcut = shortcut_find(mesh, row->expected);
+
+	return !row->direct && shortcut != NULL &&
+	    shortcut->punch.state == PUNCH_DIRECT;
+}
+
 static void
 count_row(void *arg, const struct dialer_row *row)
 {
-	struct ctl_status *status = arg;
+	const struct counting *counting = arg;
 
-	status->connections[row->state]++;
+	counting->status->connections[row->state] +=
+	    !is_needless(counting->mesh, row);
 }
 
 void
@@ -90,7 +109,8 @@ mesh_show_status(
 	RB_FOREACH(conn, connection_tree, &tree)
 		if (conn->added)
 			status->connections[state_of(conn, now)]++;
-	dialer_show(mesh->dialer, count_row, status, now);
+	dialer_show(
+	    mesh->dialer, count_row, &(struct counting){mesh, status}, now);
 	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
 		status->connections[CTL_FAILED] +=
 		    refusal_shown(&mesh->refusals[i], now);
@@ -211,6 +231,8 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	const struct show *show = arg;
 	struct ctl_connection row;
 
+	if (is_needless(show->mesh, from))
+		return;
 	memset(&row, 0, sizeof(row));
 	row.state = from->state;
 	row.outbound = 1;
@@ -252,6 +274,21 @@ show_refusals(const struct show *show)
 }
 
 static void
+show_paths(const struct show *show)
+{
+	const struct topology_peer *peer;
+	struct ctl_path row;
+
+	for (peer = topology_first(show->mesh->topology); peer != NULL;
+	     peer = topology_next(peer)) {
+		if (peer->name == show->mesh->conf.name)
+			continue;
+		path_describe(show->mesh, peer->name, &row);
+		show->emit(show->arg, CTL_PATH, &row, sizeof(row));
+	}
+}
+
+static void
 show_connections(const struct show *show)
 {
 	struct connection_tree tree = show->mesh->connections;
@@ -263,6 +300,7 @@ show_connections(const struct show *show)
 			show_connection(show, conn);
 	dialer_show(show->mesh->dialer, show_dialer_row, &copy, show->now);
 	show_refusals(show);
+	show_paths(show);
 }
 
 static void
@@ -452,6 +490,7 @@ show_counters(const struct show *show)
 	show_counter(show, "mesh.gossip.left_out", mesh->left_out);
 	show_counter(show, "mesh.gossip.hostile_versions", mesh->hostile);
 	show_counter(show, "mesh.gossip.dropped", mesh->gossip_dropped);
+	show_counter(show, "mesh.datagrams.dropped", mesh->datagrams_dropped);
 	show_counter(show, "mesh.channels.refused", mesh->channels_refused);
 	show_counter(show, "mesh.channels.relayed", mesh->gossip.nchannels);
 }
@@ -466,6 +505,30 @@ show_warning(const struct show *show, const struct reason *warning)
 	reason_text(warning, cause.text);
 	show->emit(show->arg, CTL_WARNING, &row, sizeof(row));
 	show->emit(show->arg, CTL_CAUSE, &cause, sizeof(cause));
+}
+
+static void
+show_by_tcp(const struct show *show)
+{
+	struct neighbour_tree tree = show->mesh->neighbours;
+	char name[PEERNAME_STRLEN];
+	struct connection *conn;
+	struct reason warning;
+	struct ctl_path path;
+	size_t n = 0;
+
+	RB_FOREACH(conn, neighbour_tree, &tree) {
+		if (!conn->by_tcp || n == WARNINGS_MAX)
+			continue;
+		path_describe(show->mesh, conn->features.name, &path);
+		if (path.kind != CTL_PATH_TCP)
+			continue;
+		reason_set_detail(&warning, CAUSE_BY_TCP, "%s(%s)\t%u",
+		    peername_format(path.peer, name), path.nickname,
+		    show->mesh->conf.port);
+		show_warning(show, &warning);
+		n++;
+	}
 }
 
 static void
@@ -542,6 +605,7 @@ mesh_show(const struct mesh *mesh, uint32_t parts, mesh_emit emit, void *arg,
 
 	if (parts & CTL_SHOW_STATUS) {
 		show_warnings(&show);
+		show_by_tcp(&show);
 		show_relayed(&show);
 		show_no_range(&show);
 	}

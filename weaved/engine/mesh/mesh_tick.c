@@ -11,6 +11,7 @@
 
 static uint64_t earlier(uint64_t a, uint64_t b);
 static void mark_due(struct mesh *, uint64_t);
+static uint64_t tick_neighbour(struct mesh *, struct connection *, uint64_t);
 static void tick_connection(struct mesh *, struct connection *, uint64_t);
 static uint64_t tick_connections(struct mesh *mesh, uint64_t now);
 static uint64_t tick_collect(struct mesh *mesh, uint64_t now);
@@ -50,6 +51,7 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	next = earlier(next, tick_update(mesh, now));
 	next = earlier(next, gossip_tick(mesh, now));
 	next = earlier(next, tick_dialer(mesh, now));
+	next = earlier(next, shortcuts_tick(mesh, now));
 	mesh_write_output(mesh, now);
 	mesh->ticking = false;
 	mesh->next = next;
@@ -72,18 +74,30 @@ mark_due(struct mesh *mesh, uint64_t now)
 		mesh_connection_changed(mesh, conn);
 }
 
-/* May free the connection, and may add others to mesh->changed. */
-static void
-tick_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
+static uint64_t
+tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	uint64_t due;
+	uint64_t due = path_tick(mesh, conn, now);
 
-	if (conn->overlay_up && !conn->established)
+	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);
 	if (conn->established &&
 	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
 		neighbour_suspend(mesh, conn, now);
-	due = connection_tick(conn, now);
+	return due;
+}
+
+/* May free the connection, and may add others to mesh->changed. */
+static void
+tick_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	uint64_t due = conn->shortcut ? shortcut_tick(mesh, conn, now)
+				      : tick_neighbour(mesh, conn, now);
+
+	due = earlier(due, connection_tick(conn, now));
+	/* A shortcut has no socket that would have to linger. */
+	if (conn->shortcut && !connection_live(conn))
+		conn->state = CONNECTION_DEAD;
 	if (conn->state == CONNECTION_DEAD) {
 		mesh_connection_delete(mesh, conn);
 	} else if (due != conn->due) {
@@ -127,6 +141,8 @@ mesh_forget_peers(struct mesh *mesh, const uint64_t *peers, size_t n)
 {
 	if (n > 0)
 		mesh->ops->overlay_peers_gone(mesh->overlay, peers, n);
+	for (size_t i = 0; i < n; i++)
+		shortcut_forget(mesh, peers[i]);
 	for (size_t i = 0; i < n && mesh->gossip.local.local; i++)
 		mesh->gossip.ops->peer_gone(mesh->gossip.arg, peers[i]);
 }
@@ -165,9 +181,12 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	routes_compute(mesh->routes, mesh->topology);
 	mesh->routes_version++;
 	gossip_routed(mesh);
+	shortcuts_routed(mesh);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
 		if (conn->established)
 			neighbour_heed(mesh, conn, now);
+		if (path_lacks_udp(conn))
+			mesh_connection_changed(mesh, conn);
 	}
 	return UINT64_MAX;
 }
@@ -200,7 +219,7 @@ list_held(const struct mesh *mesh, size_t *count)
 	if (held == NULL)
 		return NULL;
 	RB_FOREACH(conn, connection_tree, &tree) {
-		if (!connection_live(conn))
+		if (!connection_live(conn) || conn->shortcut)
 			continue;
 		held[*count].remote = conn->remote;
 		held[*count].outbound = conn->outbound;

@@ -17,15 +17,13 @@
 #define REDIAL_SPREAD 30
 
 /*
- * The only overlay for peers with another port than ours. The fast path sends
- * all packets to one UDP port, our own port plus 1, but such a peer listens on
- * another one (docs/protocol-weave.md 8.1).
+ * The only overlay for shortcuts, and for peers with another port than ours.
+ * The fast path sends all packets to one UDP port, our own port plus 1, but
+ * such a peer listens on another one (docs/protocol-weave.md 8.1).
  */
 #define OTHER_PORT_OVERLAY "sleeve"
 
 static bool check_name(
-    struct mesh *mesh, struct connection *conn, struct reason *reason);
-static bool check_overlay(
     struct mesh *mesh, struct connection *conn, struct reason *reason);
 static bool peer_restarted(
     const struct connection *conn, const struct connection *old);
@@ -80,10 +78,11 @@ neighbour_features(
 	    .extended = true,
 	    .range = mesh->range};
 
-	conn->trusted = mesh_trusts(mesh, conn->remote.addr);
+	conn->trusted = !conn->shortcut && mesh_trusts(mesh, conn->remote.addr);
 	features.trusted = conn->trusted;
 	strlcpy(conn->offered,
-	    conn->outbound && conn->remote.port != mesh->conf.port
+	    conn->shortcut ||
+		    (conn->outbound && conn->remote.port != mesh->conf.port)
 		? OTHER_PORT_OVERLAY
 		: mesh->overlays,
 	    sizeof(conn->offered));
@@ -121,12 +120,14 @@ check_name(struct mesh *mesh, struct connection *conn, struct reason *reason)
 	return true;
 }
 
-static bool
-check_overlay(struct mesh *mesh, struct connection *conn, struct reason *reason)
+bool
+neighbour_prepare_overlay(
+    struct mesh *mesh, struct connection *conn, struct reason *reason)
 {
 	struct mesh_link link = {.peer = conn->features.name,
 	    .uid = conn->uid,
 	    .outbound = conn->outbound,
+	    .shortcut = conn->shortcut,
 	    .local = conn->local,
 	    .remote = conn->remote,
 	    .has_overlays = conn->features.has_overlays,
@@ -284,7 +285,8 @@ neighbour_join(
 	bool fresh, restarted;
 
 	if (!check_name(mesh, conn, reason) ||
-	    (!conn->prepared && !check_overlay(mesh, conn, reason)) ||
+	    (!conn->prepared &&
+		!neighbour_prepare_overlay(mesh, conn, reason)) ||
 	    !check_duplicate(mesh, conn, reason, now) ||
 	    !rivals_make_room(mesh, conn, reason, now))
 		return false;
@@ -308,6 +310,8 @@ neighbour_join(
 		log_warn("%s", reason_text(&warning, text));
 	if (fresh || restarted)
 		gossip_send_all(mesh, conn);
+	/* The overlay finds a connection by the peer's name alone. */
+	shortcut_replace(mesh, conn->features.name, now);
 	mesh->ops->overlay_confirm(mesh->overlay, conn->id, now);
 	return true;
 }
@@ -398,7 +402,7 @@ neighbour_suspend(struct mesh *mesh, struct connection *conn, uint64_t now)
 	}
 	if (!good && conn->features.software[0] == '\0')
 		good = !routes_detour(mesh->routes, peer, is_unsuspected, mesh);
-	if (topology_establish(mesh->topology, peer, good))
+	if (topology_establish(mesh->topology, peer, good || conn->by_tcp))
 		announce_state(mesh, conn, now);
 }
 
@@ -425,7 +429,7 @@ neighbour_heed(struct mesh *mesh, struct connection *conn, uint64_t now)
 enum cause
 neighbour_suspicion(const struct connection *conn, uint64_t now)
 {
-	if (conn->suspended == CAUSE_NONE)
+	if (conn->suspended == CAUSE_NONE || conn->by_tcp)
 		return conn->doubted ? CAUSE_UDP_RECEIVED : CAUSE_NONE;
 	return connection_silent(conn, now) ? CAUSE_SILENT : conn->suspended;
 }

@@ -19,12 +19,21 @@ static bool forward_may_flood(struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
+static bool is_carrier(const struct frame *);
 static bool mac_is_group(const uint8_t *);
 
 static void
 forward_drop(struct forward *forward, enum overlay_drop drop)
 {
 	forward->counters->drop[drop]++;
+}
+
+static bool
+is_carrier(const struct frame *frame)
+{
+	static const uint8_t mac[] = {FORWARD_CARRIER_MAC};
+
+	return memcmp(frame->data, mac, sizeof(mac)) == 0;
 }
 
 static bool
@@ -172,11 +181,12 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	uint64_t peer;
 
 	/*
-	 * Only peers may send special frames and test frames. If a pod could
-	 * send them, other peers would take them for frames of this peer.
+	 * Only peers may send special frames, test frames and carriers. If a
+	 * pod could send them, other peers would take them for ours.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
-	    mac_is_group(src) || bench_is_frame(frame->data, frame->len)) {
+	    mac_is_group(src) || is_carrier(frame) ||
+	    bench_is_frame(frame->data, frame->len)) {
 		forward_drop(forward, DROP_LOCAL_BAD);
 		return;
 	}
@@ -214,6 +224,10 @@ forward_deliver(
 
 	if (frame->first == forward->ours) {
 		forward_drop(forward, DROP_OWN_FRAME);
+		return;
+	}
+	if (is_carrier(frame)) {
+		forward->ops->carried(forward->arg, frame, now);
 		return;
 	}
 	if (bench_is_frame(frame->data, frame->len)) {

@@ -23,6 +23,9 @@
  */
 #define FORWARD_UNKNOWN_RATE 50000
 
+/* destination of a carrier: a frame that contains a datagram for a peer */
+#define FORWARD_CARRIER_MAC 0x02, 'W', 'e', 'a', 'v', 'c'
+
 struct forward_ops {
 	bool (*peer_known)(void *arg, uint64_t peer);
 	uint64_t (*next_hop)(void *arg, uint64_t peer);
@@ -42,6 +45,8 @@ struct forward_ops {
 	void (*inject)(void *arg, const struct frame *frame, uint64_t now);
 	/* Handles a test frame that was sent to this host (bench.h). */
 	void (*bench)(void *arg, const struct frame *frame, uint64_t now);
+	/* Handles a carrier that was sent to this host. */
+	void (*carried)(void *arg, const struct frame *frame, uint64_t now);
 };
 
 struct forward {

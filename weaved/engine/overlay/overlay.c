@@ -212,6 +212,7 @@ overlay_end_turn(struct overlay *overlay, uint64_t now)
 		TAILQ_REMOVE(&overlay->touched, conn, touched);
 		conn->is_touched = false;
 		sleeve_flush(conn->sleeve, now);
+		carry_tick(conn, now);
 		conn->due = sleeve_tick(conn->sleeve, now);
 		due = overlay_fast_tick(conn, now);
 		if (due < conn->due)

@@ -65,6 +65,10 @@ struct overlay_ops {
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
+	/* See mesh_overlay_want(), which may be NULL, and _may_answer(). */
+	void (*want)(struct mesh *mesh, uint64_t peer, uint64_t now);
+	bool (*may_answer)(
+	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*
@@ -149,6 +153,11 @@ bool overlay_settled(struct overlay *overlay, uint32_t conn);
 uint64_t overlay_heard(struct overlay *overlay, uint32_t conn);
 void overlay_describe(
     struct overlay *overlay, uint32_t conn, struct ctl_connection *row);
+void overlay_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
+    uint8_t ttl, uint64_t now);
+void overlay_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now);
+void overlay_describe_path(
+    struct overlay *overlay, uint32_t conn, struct ctl_path *row);
 void overlay_peers_gone(
     struct overlay *overlay, const uint64_t *peers, size_t count);
 

@@ -14,10 +14,12 @@ static bool on_silent(void *, uint64_t *, uint64_t);
 static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
 static bool on_trusts(void *, struct ipaddr);
+static bool on_may_answer(void *, struct endpoint);
 static void on_answer(void *, struct frame *, uint64_t);
 
 const struct sleeve_ops overlay_sleeve_ops = {
     .send = overlay_socket_send,
+    .carry = carry_send,
     .control = on_control,
     .established = on_established,
     .suspect = on_suspect,
@@ -25,6 +27,7 @@ const struct sleeve_ops overlay_sleeve_ops = {
     .failed = on_failed,
     .frame = on_frame,
     .trusts = on_trusts,
+    .may_answer = on_may_answer,
     .answer = on_answer,
 };
 
@@ -112,6 +115,7 @@ overlay_prepare(
 	    .outbound = link->outbound,
 	    .has_key = link->has_key,
 	    .trusted = link->trusted,
+	    .shortcut = link->shortcut,
 	    .extended = link->extended,
 	    .pod_mtu = &overlay->conf.mtu,
 	    .local = link->local.addr};
@@ -124,7 +128,7 @@ overlay_prepare(
 		free(conn);
 		return CAUSE_NO_OVERLAY;
 	}
-	if (link->outbound)
+	if (link->outbound && !link->shortcut)
 		conf.remote = link->remote;
 	if (link->has_key)
 		memcpy(conf.key, link->keys[0], sizeof(conf.key));
@@ -148,6 +152,8 @@ overlay_prepare(
 	    link->remote.addr, (uint16_t)(overlay->conf.port + 1)};
 	conn->fast_local = link->local.addr;
 	conn->has_key = link->has_key;
+	conn->shortcut = link->shortcut;
+	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
 	LIST_INSERT_HEAD(id_list(overlay, id), conn, by_id);
 	overlay_fast_prepare(conn, link);
@@ -164,6 +170,9 @@ overlay_confirm(struct overlay *overlay, uint32_t id, uint64_t now)
 	conn->confirmed = true;
 	LIST_INSERT_HEAD(peer_list(overlay, conn->peer), conn, by_peer);
 	sleeve_confirm(conn->sleeve, now);
+	if (conn->offers)
+		overlay->ops->control(
+		    overlay->mesh, id, WIRE_DATAGRAM, NULL, 0, now);
 	overlay_fast_start(conn, now);
 	overlay_conn_touch(conn);
 	overlay_end_turn(overlay, now);
@@ -178,11 +187,11 @@ overlay_control(struct overlay *overlay, uint32_t id, uint8_t tag,
 
 	if (conn == NULL)
 		return;
-	if (!switch_decode(&conn->sw, tag, body, len, &message)) {
+	if (tag == WIRE_DATAGRAM)
+		carry_receive_message(conn, body, len, now);
+	else if (!switch_decode(&conn->sw, tag, body, len, &message))
 		overlay_drop(overlay, DROP_BAD_CONTROL);
-		return;
-	}
-	if (message.kind == OVERLAY_FASTDP)
+	else if (message.kind == OVERLAY_FASTDP)
 		overlay_fast_control(conn, &message, now);
 	else
 		sleeve_control(
@@ -346,7 +355,10 @@ on_established(void *arg, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 
-	conn->overlay->ops->established(conn->overlay->mesh, conn->id, now);
+	/* carry_tick() reports a shortcut, when both directions work. */
+	if (!conn->shortcut)
+		conn->overlay->ops->established(
+		    conn->overlay->mesh, conn->id, now);
 }
 
 static void
@@ -380,7 +392,10 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 	struct overlay_conn *conn = arg;
 
 	conn->overlay->frames_in++;
-	forward_remote(&conn->overlay->forward, conn->peer, frame, now);
+	if (carry_accepts(conn, frame, now))
+		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
+	else
+		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);
 }
 
 static bool
@@ -389,6 +404,15 @@ on_trusts(void *arg, struct ipaddr addr)
 	struct overlay_conn *conn = arg;
 
 	return conn->overlay->ops->trusts(conn->overlay->mesh, addr);
+}
+
+static bool
+on_may_answer(void *arg, struct endpoint from)
+{
+	struct overlay_conn *conn = arg;
+
+	return conn->overlay->ops->may_answer(
+	    conn->overlay->mesh, conn->peer, from);
 }
 
 static void

@@ -6,6 +6,7 @@
  *   overlay_route.c   passes frames from the TAP to connections and back
  *   overlay_edge.c    keeps out frames that do not fit where they are going
  *   overlay_socket.c  sends packets
+ *   overlay_carry.c   sends them through relays or by TCP if UDP cannot
  *   overlay_fast.c    lets the kernel pass frames
  *   overlay_bench.c   measures the throughput to a neighbour
  *   overlay_show.c    emits rows for the control protocol
@@ -45,6 +46,13 @@ struct overlay_conn {
 	uint64_t uid;
 	bool has_key;
 	bool confirmed;
+	bool shortcut; /* see struct mesh_link */
+	bool offers; /* tell the peer that we accept carried datagrams */
+	bool carries; /* the peer has told us the same */
+	/* MTU of the peer's first hop, from its last carrier, or 0 */
+	uint32_t peer_mtu;
+	uint64_t want_due; /* when to tell the mesh again that frames pass */
+	struct endpoint told; /* the peer's address when we last reported it */
 	bool is_touched;
 	uint64_t due;
 	/* number of this connection's packets that wait for a socket */
@@ -130,6 +138,7 @@ struct overlay {
 	uint64_t batch_name;
 	/* IPv4 identification for the next received packet whose DF we clear */
 	uint16_t next_ip_id;
+	bool unsealing; /* we are handling the contents of a carrier frame */
 	struct mactable *macs;
 	struct overlay_fast *fast; /* NULL without a fast path */
 	struct forward forward;
@@ -210,6 +219,26 @@ bool overlay_is_own(
  */
 bool overlay_too_large(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
+
+/* overlay_carry.c */
+/*
+ * Returns the connection whose sleeve is to send a frame that the routes give
+ * to the neighbour "hop", and sets the way for that sleeve's packets.
+ */
+struct overlay_conn *carry_choose(
+    struct overlay_conn *hop, const struct frame *frame, uint64_t now);
+/* See sleeve_ops.carry and forward_ops.carried. */
+void carry_send(void *conn, struct packet *packet, uint64_t now);
+void carry_receive_frame(
+    void *overlay, const struct frame *frame, uint64_t now);
+/* Handles the body of WIRE_DATAGRAM. */
+void carry_receive_message(
+    struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now);
+/* Returns false for a frame that must not come from end to end. */
+bool carry_accepts(
+    struct overlay_conn *conn, const struct frame *frame, uint64_t now);
+/* Call this before sleeve_tick(). */
+void carry_tick(struct overlay_conn *conn, uint64_t now);
 
 /* overlay_socket.c */
 void overlay_socket_init(struct overlay_socket *sock);

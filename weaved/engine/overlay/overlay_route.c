@@ -30,6 +30,7 @@ const struct forward_ops overlay_forward_ops = {
     .send_unrouted = route_send_unrouted,
     .inject = route_inject,
     .bench = route_bench,
+    .carried = carry_receive_frame,
 };
 
 static bool
@@ -115,6 +116,7 @@ overlay_route_send(
 	}
 	if (packet_pool_left(overlay->pool) < PACKETS_LOW)
 		overlay_flush(overlay, now);
+	conn = carry_choose(conn, frame, now);
 	sleeve_send(conn->sleeve, frame, now);
 	overlay_conn_touch(conn);
 }

@@ -51,7 +51,7 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	union {
 		struct cmsghdr hdr;
 		uint8_t buf[CMSG_SPACE(sizeof(struct in_pktinfo)) +
-		    CMSG_SPACE(sizeof(uint16_t)) + CMSG_SPACE(sizeof(int))];
+		    CMSG_SPACE(sizeof(uint16_t)) + 2 * CMSG_SPACE(sizeof(int))];
 	} control;
 	union sockaddr_ip to;
 	struct iovec iov = {packet->data, len};
@@ -62,7 +62,7 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	    .msg_control = &control};
 	struct in_pktinfo info = {
 	    .ipi_spec_dst.s_addr = htonl(ipaddr_ipv4(packet->local))};
-	int ecn = packet->ecn;
+	int ecn = packet->ecn, ttl = packet->ttl;
 
 	if (ipaddr_is_set(packet->local))
 		control_add(&msg, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info));
@@ -70,6 +70,11 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 		control_add(&msg, IPPROTO_IP, IP_TOS, &ecn, sizeof(ecn));
 	else if (ecn != ECN_NONE)
 		control_add(&msg, IPPROTO_IPV6, IPV6_TCLASS, &ecn, sizeof(ecn));
+	if (ttl != 0 && ipaddr_is_ipv4(packet->to.addr))
+		control_add(&msg, IPPROTO_IP, IP_TTL, &ttl, sizeof(ttl));
+	else if (ttl != 0)
+		control_add(
+		    &msg, IPPROTO_IPV6, IPV6_HOPLIMIT, &ttl, sizeof(ttl));
 	if (count > 1)
 		control_add(&msg, IPPROTO_UDP, UDP_SEGMENT,
 		    &packet->lens[packet->next], sizeof(uint16_t));

@@ -25,6 +25,8 @@
 #define ANSWERS_MAX 64
 
 static void sleeve_bad_packet(struct sleeve *);
+static void sleeve_send_heartbeat(
+    struct sleeve *, struct endpoint, uint8_t, uint64_t);
 static void sleeve_heartbeat(struct sleeve *, uint64_t);
 static void sleeve_fragment_test(struct sleeve *, uint64_t);
 static void sleeve_probe(struct sleeve *, uint64_t);
@@ -100,6 +102,27 @@ sleeve_bad_packet(struct sleeve *sleeve)
 	sleeve_drop(sleeve, DROP_BAD_PACKET);
 }
 
+static void
+sleeve_send_heartbeat(
+    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now)
+{
+	uint8_t frame[HEARTBEAT_LEN] = {0};
+
+	for (int i = 0; i < 8; i++)
+		frame[FRAME_ETHERNET + i] =
+		    (uint8_t)(sleeve->conf.uid >> (56 - 8 * i));
+	sleeve_send_special_to(
+	    sleeve, PATH_DF, to, ttl, frame, sizeof(frame), now);
+}
+
+void
+sleeve_punch(
+    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now)
+{
+	if (sleeve->confirmed && !sleeve->heard)
+		sleeve_send_heartbeat(sleeve, to, ttl, now);
+}
+
 /*
  * Sends a heartbeat. The first ones follow each other quickly, because the peer
  * may not know this connection yet when the first one arrives.
@@ -108,12 +131,8 @@ static void
 sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 {
 	static const uint64_t first[] = {50, 100, 150, 200};
-	uint8_t frame[HEARTBEAT_LEN] = {0};
 
-	for (int i = 0; i < 8; i++)
-		frame[FRAME_ETHERNET + i] =
-		    (uint8_t)(sleeve->conf.uid >> (56 - 8 * i));
-	sleeve_send_special(sleeve, PATH_DF, frame, sizeof(frame), now);
+	sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
 	if (sleeve->established) {
 		sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
 		liveness_heartbeat(
@@ -200,7 +219,9 @@ sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
 
 	for (int i = 0; i < 8; i++)
 		uid = uid << 8 | frame->data[FRAME_ETHERNET + i];
-	if (uid != sleeve->conf.uid) {
+	if (uid != sleeve->conf.uid ||
+	    (sleeve->conf.shortcut &&
+		!sleeve->ops->may_answer(sleeve->arg, from))) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return;
 	}
@@ -219,7 +240,8 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 {
 	uint8_t mtu[2];
 
-	if (frame->first != sleeve->conf.peer ||
+	/* A carried datagram has no source, and must not vouch for UDP. */
+	if (from.port == 0 || frame->first != sleeve->conf.peer ||
 	    frame->last != sleeve->conf.ours) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else if (frame->len == HEARTBEAT_LEN) {
@@ -319,6 +341,25 @@ sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
 	}
 }
 
+void
+sleeve_receive_carried(
+    struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now)
+{
+	enum sleeve_opened opened = SLEEVE_OPENED;
+
+	if (!sleeve->confirmed || sleeve->failed)
+		return;
+	sleeve->stats.bytes_received += datagram->len + PEERNAME_LEN;
+	sleeve->stats.packets_received++;
+	if (sleeve->conf.has_key)
+		sleeve_cipher_open(&sleeve->cipher, datagram, 1, &opened, now);
+	if (!sleeve_accept(sleeve, opened))
+		return;
+	sleeve->stats.carried++;
+	datagram->from = (struct endpoint){0};
+	sleeve_receive_one(sleeve, datagram, now);
+}
+
 /*
  * State of the connection.
  */
@@ -332,6 +373,24 @@ sleeve_confirm(struct sleeve *sleeve, uint64_t now)
 	sleeve->heartbeat_due = now;
 	sleeve->silence_due = now + SILENCE_MAX;
 	sleeve->probe_due = UINT64_MAX;
+}
+
+void
+sleeve_keep(struct sleeve *sleeve, uint64_t now)
+{
+	sleeve->silence_due = now + SILENCE_MAX;
+}
+
+void
+sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
+{
+	sleeve_flush(sleeve, now);
+	sleeve->conf.remote = (struct endpoint){0};
+	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
+	sleeve->heartbeats = 0;
+	sleeve->probe_due = UINT64_MAX;
+	pmtu_init(&sleeve->pmtu, sleeve->pmtu.overhead);
+	liveness_start(&sleeve->liveness, now);
 }
 
 /*
@@ -422,8 +481,8 @@ sleeve_tick_pmtu(struct sleeve *sleeve, uint64_t now)
 uint64_t
 sleeve_received(const struct sleeve *sleeve)
 {
-	return sleeve->stats.packets_received - sleeve->stats.bad_packets -
-	    sleeve->stats.replays;
+	return sleeve->stats.packets_received - sleeve->stats.carried -
+	    sleeve->stats.bad_packets - sleeve->stats.replays;
 }
 
 /* Tests whether packets still arrive at both ends, and reports a change. */
@@ -524,6 +583,8 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 	}
 	due = min_time(
 	    sleeve->silence_due, sleeve_cipher_tick(&sleeve->cipher, now));
+	if (sleeve->established || sleeve->stats.carried > 0)
+		sleeve_tell_mtu(sleeve, now);
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		return due;
 	if (sleeve->heartbeat_due <=
@@ -533,7 +594,6 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 		sleeve_probe(sleeve, now);
 	sleeve_tick_pmtu(sleeve, now);
 	if (sleeve->established) {
-		sleeve_tell_mtu(sleeve, now);
 		sleeve_tick_liveness(sleeve, now);
 		due = min_time(due, sleeve->liveness.due);
 	}
@@ -546,6 +606,19 @@ bool
 sleeve_established(const struct sleeve *sleeve)
 {
 	return sleeve->established;
+}
+
+bool
+sleeve_works(const struct sleeve *sleeve)
+{
+	return sleeve->established && sleeve->heard &&
+	    sleeve->liveness.cause == CAUSE_NONE;
+}
+
+enum cause
+sleeve_suspicion(const struct sleeve *sleeve)
+{
+	return sleeve->liveness.cause;
 }
 
 void
@@ -578,7 +651,8 @@ sleeve_cipher_name(const struct sleeve *sleeve)
 uint32_t
 sleeve_mtu(const struct sleeve *sleeve)
 {
-	return sleeve->pmtu.mtu;
+	return sleeve->carrier_mtu != 0 ? sleeve->carrier_mtu
+					: sleeve->pmtu.mtu;
 }
 
 uint32_t

@@ -18,6 +18,7 @@
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/packet.h"
+#include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
 
 /*
@@ -46,6 +47,8 @@ struct sleeve_conf {
 	bool has_key;
 	/* Accept packets only from addresses that ops->trusts() accepts. */
 	bool trusted;
+	/* The peer may have only addresses that ops->may_answer() allows. */
+	bool shortcut;
 	const uint32_t *pod_mtu; /* MTU of new pods, which may change */
 	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
 	bool extended;
@@ -80,6 +83,8 @@ struct sleeve_ops {
 	 */
 	void (*send)(void *arg, bool df, struct packet *packet,
 	    struct sleeve_result *result, uint64_t now);
+	/* Like send(), for packets with frames while sleeve_carry() is on. */
+	void (*carry)(void *arg, struct packet *packet, uint64_t now);
 	void (*control)(void *arg, uint8_t tag, const uint8_t *body, size_t len,
 	    uint64_t now);
 	void (*established)(void *arg, uint64_t now);
@@ -108,6 +113,7 @@ struct sleeve_ops {
 	 */
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
 	bool (*trusts)(void *arg, struct ipaddr addr);
+	bool (*may_answer)(void *arg, struct endpoint from);
 	/*
 	 * "frame" contains an ICMP error about another frame, which was too
 	 * big. Delivers the error to the sender of that other frame
@@ -125,6 +131,7 @@ struct sleeve_stats {
 	uint64_t drop[OVERLAY_DROP_MAX]; /* drops, by reason */
 	uint64_t replays;
 	uint64_t bad_packets;
+	uint64_t carried; /* valid packets that did not come by UDP */
 };
 
 /*
@@ -170,6 +177,27 @@ void sleeve_hold(struct sleeve *sleeve);
 /* Returns false while the peer still sends packets with the previous keys. */
 bool sleeve_settled(const struct sleeve *sleeve);
 
+/*
+ * Gives packets with frames to ops->carry() from now on, and limits the frames
+ * to this MTU. If mtu is 0, sends them by UDP again. Heartbeats and tests
+ * always go by UDP.
+ */
+void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
+/* Like sleeve_receive(), for a datagram that says nothing about UDP. */
+void sleeve_receive_carried(
+    struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
+/* Defers ops->failed(), because frames have another way than UDP. */
+void sleeve_keep(struct sleeve *sleeve, uint64_t now);
+/* Sends a heartbeat to this address, unless one of the peer has arrived. */
+void sleeve_punch(
+    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
+/* Forgets the peer's address and all about the path; sends no more UDP. */
+void sleeve_forget_path(struct sleeve *sleeve, uint64_t now);
+
+/* Returns true while UDP packets pass in both directions. */
+bool sleeve_works(const struct sleeve *sleeve);
+/* Returns what ops->suspect() has reported last. */
+enum cause sleeve_suspicion(const struct sleeve *sleeve);
 /* Returns true once the peer has received a packet of this connection. */
 bool sleeve_established(const struct sleeve *sleeve);
 /*
@@ -186,12 +214,13 @@ bool sleeve_tested(const struct sleeve *sleeve);
 struct endpoint sleeve_remote(const struct sleeve *sleeve);
 /* Returns the cipher's name, as users see it. */
 const char *sleeve_cipher_name(const struct sleeve *sleeve);
+/* Returns the MTU for frames, or PMTU_UNLIMITED if it is not known yet. */
 uint32_t sleeve_mtu(const struct sleeve *sleeve);
 /* Returns the MTU of the peer's new pods, or 0 if it has not told it. */
 uint32_t sleeve_peer_mtu(const struct sleeve *sleeve);
 /*
- * Returns how many valid packets have come from the peer. Bad packets and
- * replays do not count, because somebody else may have sent them.
+ * Returns how many valid packets have come from the peer by UDP. Bad packets
+ * and replays do not count, because somebody else may have sent them.
  */
 uint64_t sleeve_received(const struct sleeve *sleeve);
 const struct sleeve_stats *sleeve_stats(const struct sleeve *sleeve);

@@ -53,6 +53,7 @@ struct sleeve {
 	uint64_t silence_due;
 	uint64_t probe_due;
 	struct pmtu pmtu;
+	uint32_t carrier_mtu; /* see sleeve_carry() */
 	uint32_t told_mtu; /* what we last sent as SLEEVE_POD_MTU */
 	uint32_t peer_mtu; /* what the peer last sent as SLEEVE_POD_MTU */
 	struct liveness liveness;
@@ -81,5 +82,9 @@ size_t sleeve_header(const struct sleeve *sleeve);
  */
 void sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
     const uint8_t *data, size_t len, uint64_t now);
+/* The same to any address, with this TTL, or the default one if it is 0. */
+void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
+    struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
+    uint64_t now);
 
 #endif

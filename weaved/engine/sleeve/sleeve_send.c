@@ -12,6 +12,7 @@
 #define AGGREGATE_MAX 100 /* maximum number of frames in a datagram */
 #define NONDF_PAYLOAD_MAX 65507
 
+static bool sleeve_has_fragments(const struct sleeve *);
 static bool sleeve_fits_pods(
     const struct sleeve *, const struct frame *, size_t);
 static uint32_t sleeve_limit(const struct sleeve *, const struct frame *);
@@ -44,6 +45,13 @@ static void sleeve_send_fragments(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_keep_order(struct sleeve *, const struct frame *, uint64_t);
 
+/* Returns true if fragments are known to arrive on the way that frames take. */
+static bool
+sleeve_has_fragments(const struct sleeve *sleeve)
+{
+	return sleeve->stack_fragments && sleeve->carrier_mtu == 0;
+}
+
 /*
  * Returns false if a frame of this length is too long for the MTU that new pods
  * get. Pods that were made by Weave Net, or with another configuration, may
@@ -67,8 +75,8 @@ static uint32_t
 sleeve_limit(const struct sleeve *sleeve, const struct frame *frame)
 {
 	return sleeve_fits_pods(
-		   sleeve, frame, sleeve->pmtu.mtu + (size_t)FRAME_ETHERNET)
-	    ? sleeve->pmtu.mtu
+		   sleeve, frame, sleeve_mtu(sleeve) + (size_t)FRAME_ETHERNET)
+	    ? sleeve_mtu(sleeve)
 	    : *sleeve->conf.pod_mtu;
 }
 
@@ -79,7 +87,7 @@ static bool
 sleeve_leaves_fragments(
     const struct sleeve *sleeve, const struct frame *frame, size_t len)
 {
-	return !frame->df && sleeve->stack_fragments &&
+	return !frame->df && sleeve_has_fragments(sleeve) &&
 	    sleeve_fits_pods(sleeve, frame, len);
 }
 
@@ -139,7 +147,9 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 {
 	size_t need = SLEEVE_FRAME_HEADER + len;
 	size_t header = sleeve_header(sleeve);
-	size_t payload = pmtu_payload(&sleeve->pmtu);
+	size_t payload = sleeve->carrier_mtu == 0 ? pmtu_payload(&sleeve->pmtu)
+						  : header +
+		SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->carrier_mtu;
 	size_t most = path == PATH_DF ? payload : NONDF_PAYLOAD_MAX;
 	size_t size = header + need > payload ? header + need : payload;
 	uint8_t ecn =
@@ -229,9 +239,14 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 		sleeve_drop(sleeve, DROP_SEND_ERROR);
 		return;
 	}
-	packet->to = sleeve->conf.remote;
+	if (!packet->urgent)
+		packet->to = sleeve->conf.remote;
 	packet->local = sleeve->conf.local;
-	sleeve->ops->send(sleeve->arg, path == PATH_DF, packet, &result, now);
+	if (sleeve->carrier_mtu != 0 && !packet->urgent)
+		sleeve->ops->carry(sleeve->arg, packet, now);
+	else
+		sleeve->ops->send(
+		    sleeve->arg, path == PATH_DF, packet, &result, now);
 	sleeve_count_sent(sleeve, path, count, len, &result, now);
 }
 
@@ -258,8 +273,26 @@ sleeve_flush(struct sleeve *sleeve, uint64_t now)
 }
 
 void
+sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
+{
+	if (mtu == sleeve->carrier_mtu)
+		return;
+	sleeve_flush(sleeve, now);
+	sleeve->carrier_mtu = mtu;
+}
+
+void
 sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
     const uint8_t *data, size_t len, uint64_t now)
+{
+	sleeve_send_special_to(
+	    sleeve, path, sleeve->conf.remote, 0, data, len, now);
+}
+
+void
+sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
+    struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
+    uint64_t now)
 {
 	struct packet *packet;
 	uint8_t *out;
@@ -271,6 +304,8 @@ sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 		return;
 	}
 	packet->urgent = true;
+	packet->to = to;
+	packet->ttl = ttl;
 	sleeve_packet_begin(packet, sleeve->conf.has_key);
 	out = sleeve_packet_add(
 	    packet, sleeve->conf.ours, sleeve->conf.peer, len);
@@ -349,11 +384,12 @@ sleeve_refuse_ipv6(
 	struct frame answer = {
 	    .data = out, .first = frame->last, .last = frame->first};
 
-	if (sleeve->stack_fragments || sleeve->pmtu.mtu < FRAME_IPV6_MIN ||
-	    frame->broadcast || !frame_answerable6(frame))
+	if (sleeve_has_fragments(sleeve) ||
+	    sleeve_mtu(sleeve) < FRAME_IPV6_MIN || frame->broadcast ||
+	    !frame_answerable6(frame))
 		return false;
 	sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
-	answer.len = frame_too_big6(frame, sleeve->pmtu.mtu, out);
+	answer.len = frame_too_big6(frame, sleeve_mtu(sleeve), out);
 	frame_decode(&answer);
 	sleeve->ops->answer(sleeve->arg, &answer, now);
 	return true;
@@ -495,12 +531,14 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 		return;
 	}
 	sleeve_keep_order(sleeve, frame, now);
-	if (!sleeve->confirmed || !ipaddr_is_set(sleeve->conf.remote.addr))
+	if (!sleeve->confirmed ||
+	    (sleeve->carrier_mtu == 0 &&
+		!ipaddr_is_set(sleeve->conf.remote.addr)))
 		sleeve_drop(sleeve, DROP_NO_ADDRESS);
 	else if (frame->segments != NULL)
 		sleeve_send_segments(sleeve, frame, now);
 	else if (frame->class != FRAME_IPV4) {
-		if (frame->len <= sleeve->pmtu.mtu + FRAME_ETHERNET ||
+		if (frame->len <= sleeve_mtu(sleeve) + FRAME_ETHERNET ||
 		    !sleeve_refuse_ipv6(sleeve, frame, now))
 			sleeve_put_frame(sleeve, PATH_NODF, frame, now);
 	} else if (frame->df && too_big)

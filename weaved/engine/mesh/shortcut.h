@@ -1,0 +1,100 @@
+/*
+ * Shortcuts (docs/protocol.md 11): connections of protocol version 3 to peers
+ * that are not neighbours. A shortcut has no socket; its bytes travel in gossip
+ * unicasts. It is not in the topology, so no route uses it. It only gives both
+ * ends keys for their own frames, which then pass relays sealed, or go by UDP
+ * if punch.c has found a direct path.
+ */
+#ifndef ENGINE_MESH_SHORTCUT_H
+#define ENGINE_MESH_SHORTCUT_H
+
+#include "weaved/engine/connection/connection.h"
+
+#define SHORTCUT_CHANNEL "weaved-stream"
+#define SHORTCUTS_MAX 256 /* the parent has room for 1024 sessions in all */
+#define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
+#define PUNCH_CANDIDATES 4 /* most addresses that a host may offer */
+
+struct mesh;
+
+enum punch_state {
+	PUNCH_QUIET, /* sends nothing until the time "quiet" */
+	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
+	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
+	PUNCH_DIRECT
+};
+
+struct punch {
+	enum punch_state state;
+	unsigned round; /* the round that we send next */
+	unsigned reports; /* PUNCH messages of the peer in this attempt */
+	uint64_t due; /* in PUNCH_REPEATING: time of the next step */
+	struct endpoint at[PUNCH_CANDIDATES]; /* where the peer may be */
+	size_t count;
+};
+
+/* What we know about the way to one peer. It outlives the connection. */
+struct shortcut {
+	RB_ENTRY(shortcut) entry;
+	uint64_t peer;
+	uint64_t uid; /* the peer's UID when we last looked */
+	struct connection *conn; /* NULL if there is none */
+	uint64_t stream; /* random id of the connection's stream */
+	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
+	uint64_t wanted; /* when the shortcut was last needed */
+	bool waits; /* to be opened as soon as the limit on the rate allows */
+	bool frames; /* frames have used the connection, so punch for it */
+	bool second; /* open it with our second password */
+	uint64_t opened; /* when the last handshake began */
+	uint64_t retry; /* do not open it before this time */
+	unsigned failures; /* handshakes that have failed in a row */
+	enum cause ended; /* why the last handshake failed or did not begin */
+	struct punch punch;
+	uint64_t quiet; /* do not punch before this time */
+	unsigned misses; /* attempts to punch that have failed in a row */
+	enum cause missed; /* why the last of them failed */
+};
+
+RB_HEAD(shortcut_tree, shortcut);
+int shortcut_compare(const struct shortcut *a, const struct shortcut *b);
+RB_PROTOTYPE(shortcut_tree, shortcut, entry, shortcut_compare)
+
+struct shortcuts {
+	struct shortcut_tree
+	    tree; /* at most one for each peer of the topology */
+	size_t open; /* how many of them have a connection */
+	size_t waiting; /* how many of them have "waits" set */
+	uint64_t paid; /* each handshake that we begin moves this time ahead */
+};
+
+/* In shortcut.c. Returns NULL if no shortcut to the peer was ever needed. */
+struct shortcut *shortcut_find(const struct mesh *mesh, uint64_t peer);
+/* Returns false if this host's settings allow no shortcuts. */
+bool shortcuts_possible(const struct mesh *mesh);
+/* Handles a unicast of SHORTCUT_CHANNEL; any member may have made it. */
+void shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
+    size_t len, uint64_t now);
+/* Ends the shortcut to a peer that has become a neighbour. */
+void shortcut_replace(struct mesh *mesh, uint64_t peer, uint64_t now);
+/* Forgets a peer that has left the topology. */
+void shortcut_forget(struct mesh *mesh, uint64_t peer);
+/* Call this after the topology has changed; notices restarted peers. */
+void shortcuts_routed(struct mesh *mesh);
+/* These two do what is due, and return when to call them again. */
+uint64_t shortcuts_tick(struct mesh *mesh, uint64_t now);
+uint64_t shortcut_tick(
+    struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Call this after the connections have been deleted. */
+void shortcuts_free(struct mesh *mesh);
+/* Functions of struct connection_ops. */
+size_t shortcut_write(void *arg, struct connection *conn);
+bool shortcut_join(
+    void *arg, struct connection *conn, struct reason *reason, uint64_t now);
+void shortcut_ended(void *arg, struct connection *conn, uint64_t now);
+
+/* In punch.c. Both need a shortcut whose connection is up. */
+void punch_message(struct mesh *mesh, struct shortcut *shortcut,
+    const uint8_t *body, size_t len, uint64_t now);
+uint64_t punch_tick(struct mesh *mesh, struct shortcut *shortcut, uint64_t now);
+
+#endif

@@ -1,0 +1,285 @@
+/*
+ * Carries a connection's encrypted datagrams while UDP does not take them to
+ * the peer (docs/protocol.md 11): inside a frame, which other peers relay, or
+ * inside a message of the TCP connection.
+ */
+#include "weaved/engine/overlay/overlay_internal.h"
+
+#include <string.h>
+
+/* MTU that we assume of a path that we cannot test: that of Ethernet. */
+#define MTU_ASSUMED 1414
+#define MTU_LEAST 552 /* lowest MTU that we believe of a peer's first hop */
+/* bytes by which a frame grows if it is sealed inside another one */
+#define SEAL_COST (FRAME_ETHERNET + SLEEVE_SEALED_HEADER + SLEEVE_FRAME_HEADER)
+#define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
+#define WANT_PAUSE 1000 /* ms between two reports that frames pass */
+
+_Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
+
+static const uint8_t header[FRAME_ETHERNET] = {
+    FORWARD_CARRIER_MAC, 0x02, 'W', 'e', 'a', 0, 0, 0x88, 0xb5};
+
+static bool needs_tcp(const struct overlay_conn *);
+static uint32_t hop_mtu(const struct overlay_conn *);
+static uint32_t sealed_mtu(
+    const struct overlay_conn *, const struct overlay_conn *);
+static bool may_seal(const struct overlay_conn *);
+static void note_use(struct overlay_conn *, uint64_t);
+static void send_sealed(
+    struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
+static void receive(struct overlay_conn *, const uint8_t *, size_t, uint64_t);
+
+/*
+ * Returns true if TCP is the better way to a neighbour. It is not if the peer
+ * is silent there too, because UDP recovers sooner after an outage.
+ */
+static bool
+needs_tcp(const struct overlay_conn *conn)
+{
+	return conn->carries && !conn->shortcut &&
+	    (!sleeve_established(conn->sleeve) ||
+		sleeve_suspicion(conn->sleeve) == CAUSE_UDP_SENT);
+}
+
+static uint32_t
+hop_mtu(const struct overlay_conn *hop)
+{
+	uint32_t mtu = sleeve_mtu(hop->sleeve);
+
+	if (mtu == PMTU_UNLIMITED)
+		mtu = MTU_ASSUMED;
+	/* A router may pass the frame on by its fast path. */
+	if (hop->fastdp.on && mtu > hop->overlay->conf.mtu)
+		mtu = hop->overlay->conf.mtu;
+	return mtu < MTU_LEAST ? MTU_LEAST : mtu;
+}
+
+/*
+ * A carrier should fit the first and the last hop, because relays can only
+ * fragment it: they cannot tell the pod that its packet is too big.
+ */
+static uint32_t
+sealed_mtu(const struct overlay_conn *conn, const struct overlay_conn *hop)
+{
+	uint32_t first = hop_mtu(hop);
+	uint32_t last = conn->peer_mtu == 0 ? MTU_ASSUMED : conn->peer_mtu;
+
+	return (first < last ? first : last) - SEAL_COST;
+}
+
+static bool
+may_seal(const struct overlay_conn *conn)
+{
+	return conn != NULL && conn->carries && conn->has_key;
+}
+
+static void
+note_use(struct overlay_conn *conn, uint64_t now)
+{
+	if (!conn->shortcut || now < conn->want_due)
+		return;
+	conn->want_due = now + WANT_PAUSE;
+	conn->overlay->ops->want(conn->overlay->mesh, conn->peer, now);
+}
+
+struct overlay_conn *
+carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
+{
+	struct overlay *overlay = hop->overlay;
+	struct overlay_conn *conn;
+
+	sleeve_carry(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+	if (frame->first != overlay->conf.name || frame->broadcast ||
+	    frame->last == hop->peer)
+		return hop;
+	conn = overlay_conn_of_peer(overlay, frame->last);
+	if (conn == NULL && overlay->ops->want != NULL)
+		overlay->ops->want(overlay->mesh, frame->last, now);
+	if (!may_seal(conn))
+		return hop;
+	note_use(conn, now);
+	sleeve_carry(conn->sleeve,
+	    conn->shortcut && sleeve_works(conn->sleeve)
+		? 0
+		: sealed_mtu(conn, hop),
+	    now);
+	return conn;
+}
+
+/*
+ * Sends the packet's next datagram in a frame. The frame's header overwrites
+ * the end of the datagram before it, which has been copied already.
+ */
+static void
+send_sealed(struct overlay_conn *conn, struct overlay_conn *hop,
+    struct packet *packet, uint64_t now)
+{
+	uint8_t *data = packet->data - FRAME_ETHERNET;
+	struct frame frame = {.data = data,
+	    .len = (size_t)packet->lens[packet->next] + FRAME_ETHERNET,
+	    .first = conn->overlay->conf.name,
+	    .last = conn->peer};
+
+	sleeve_carry(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
+	memcpy(data, header, sizeof(header));
+	data[MTU_AT] = (uint8_t)(hop_mtu(hop) >> 8);
+	data[MTU_AT + 1] = (uint8_t)hop_mtu(hop);
+	frame_decode(&frame);
+	sleeve_send(hop->sleeve, &frame, now);
+	overlay_conn_touch(hop);
+}
+
+void
+carry_send(void *arg, struct packet *packet, uint64_t now)
+{
+	struct overlay_conn *conn = arg;
+	struct overlay *overlay = conn->overlay;
+	struct overlay_conn *hop = overlay_conn_of_peer(
+	    overlay, overlay_route_next_hop(overlay, conn->peer));
+
+	for (; packet->next < packet->count; packet_sent(packet, 1)) {
+		if (hop == conn && !conn->shortcut)
+			overlay->ops->control(overlay->mesh, conn->id,
+			    WIRE_DATAGRAM, packet->data,
+			    packet->lens[packet->next], now);
+		else if (hop != NULL && hop != conn && conn->has_key)
+			send_sealed(conn, hop, packet, now);
+		else
+			overlay_drop(overlay, DROP_NO_ROUTE);
+	}
+	packet_put(overlay->pool, packet);
+}
+
+/* Decrypts in place; "data" lies in a buffer that the engine has read into. */
+static void
+receive(
+    struct overlay_conn *conn, const uint8_t *data, size_t len, uint64_t now)
+{
+	struct sleeve_datagram datagram = {
+	    .data = (uint8_t *)(uintptr_t)data, .len = len};
+	uint64_t name;
+
+	if (sleeve_datagram_name(&datagram, &name) && name == conn->peer)
+		sleeve_receive_carried(conn->sleeve, &datagram, now);
+	else
+		overlay_drop(conn->overlay, DROP_UNKNOWN_NAME);
+}
+
+void
+carry_receive_frame(void *arg, const struct frame *frame, uint64_t now)
+{
+	struct overlay *overlay = arg;
+	struct overlay_conn *conn = overlay_conn_of_peer(overlay, frame->first);
+	uint32_t mtu =
+	    (uint32_t)frame->data[MTU_AT] << 8 | frame->data[MTU_AT + 1];
+
+	/* The peer has a shortcut that we have lost; a new one replaces it. */
+	if (conn == NULL && overlay->ops->want != NULL)
+		overlay->ops->want(overlay->mesh, frame->first, now);
+	if (conn == NULL || !conn->has_key || overlay->unsealing) {
+		overlay_drop(overlay, DROP_UNKNOWN_NAME);
+		return;
+	}
+	conn->peer_mtu = mtu < MTU_LEAST ? MTU_LEAST : mtu;
+	overlay->unsealing = true;
+	receive(conn, frame->data + FRAME_ETHERNET, frame->len - FRAME_ETHERNET,
+	    now);
+	overlay->unsealing = false;
+}
+
+void
+carry_receive_message(
+    struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now)
+{
+	if (len == 0)
+		conn->carries = true;
+	else if (!conn->shortcut && len <= UINT16_MAX) {
+		receive(conn, body, len, now);
+		coalesce_flush(conn->overlay->coalesce);
+	}
+}
+
+bool
+carry_accepts(
+    struct overlay_conn *conn, const struct frame *frame, uint64_t now)
+{
+	if (!conn->shortcut && !conn->overlay->unsealing)
+		return true;
+	note_use(conn, now);
+	return frame->first == conn->peer &&
+	    frame->last == conn->overlay->conf.name;
+}
+
+void
+carry_tick(struct overlay_conn *conn, uint64_t now)
+{
+	struct overlay *overlay = conn->overlay;
+	struct endpoint remote = sleeve_remote(conn->sleeve);
+	uint8_t seen[ENDPOINT_LEN];
+
+	if (!conn->carries)
+		return;
+	if (!sleeve_works(conn->sleeve)) {
+		/* The mesh routes over this connection, or it is a shortcut. */
+		if (conn->shortcut ||
+		    overlay->ops->next_hop(overlay->mesh, conn->peer) ==
+			conn->peer)
+			sleeve_keep(conn->sleeve, now);
+	} else if (!endpoint_equal(remote, conn->told)) {
+		conn->told = remote;
+		endpoint_put(remote, seen);
+		if (conn->shortcut)
+			overlay->ops->established(overlay->mesh, conn->id, now);
+		else
+			overlay->ops->control(overlay->mesh, conn->id,
+			    WIRE_SEEN, seen, sizeof(seen), now);
+	}
+}
+
+void
+overlay_punch(struct overlay *overlay, uint32_t id, struct endpoint to,
+    uint8_t ttl, uint64_t now)
+{
+	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+
+	if (conn != NULL)
+		sleeve_punch(conn->sleeve, to, ttl, now);
+}
+
+void
+overlay_forget_path(struct overlay *overlay, uint32_t id, uint64_t now)
+{
+	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+
+	if (conn == NULL)
+		return;
+	conn->told = (struct endpoint){0};
+	sleeve_forget_path(conn->sleeve, now);
+}
+
+void
+overlay_describe_path(
+    struct overlay *overlay, uint32_t id, struct ctl_path *row)
+{
+	struct overlay_conn *conn = overlay_conn_find(overlay, id), *hop;
+
+	if (conn == NULL)
+		return;
+	hop = overlay_conn_of_peer(
+	    overlay, overlay_route_next_hop(overlay, conn->peer));
+	row->bytes_sent = sleeve_stats(conn->sleeve)->bytes_sent;
+	row->bytes_received = sleeve_stats(conn->sleeve)->bytes_received;
+	if (hop == conn && needs_tcp(conn)) {
+		row->kind = CTL_PATH_TCP;
+		row->mtu = MTU_ASSUMED;
+	} else if (sleeve_works(conn->sleeve) &&
+	    (conn->shortcut || hop == conn)) {
+		row->kind = CTL_PATH_DIRECT;
+		row->mtu = sleeve_mtu(conn->sleeve);
+		endpoint_format(sleeve_remote(conn->sleeve), row->address);
+	} else if (hop != NULL && hop != conn && may_seal(conn)) {
+		row->kind = CTL_PATH_SEALED;
+		row->mtu = sealed_mtu(conn, hop);
+	}
+}
