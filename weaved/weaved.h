@@ -412,6 +412,9 @@ struct imsg_netcfg_conf {
 	uint8_t vxlan_new;
 	/* the VXLAN device may send and receive only what ESP protects */
 	uint8_t vxlan_guard;
+	/* the same port, also if only other hosts have a fast path */
+	uint32_t peers_vxlan_port;
+	uint32_t pad;
 	uint32_t guard; /* the settings guard and guard-broadcasts */
 	uint32_t guard_broadcasts;
 	char bridge[16];
@@ -663,7 +666,7 @@ struct imsg_kx2_cancel {
 	uint32_t handle;
 };
 
-_Static_assert(sizeof(struct imsg_netcfg_conf) == 96, "no padding");
+_Static_assert(sizeof(struct imsg_netcfg_conf) == 104, "no padding");
 _Static_assert(
     sizeof(struct imsg_peers) == 8 + (16 + IMSG_NICKNAME_MAX) * IMSG_PEERS_MAX,
     "no padding");

@@ -201,6 +201,8 @@ fast_out(struct __sk_buff *skb)
 	    bpf_skb_set_tunnel_key(skb, (void *)&key, KEY_OLD, KEY_FLAGS) != 0)
 		return TC_ACT_OK;
 	count(skb, source, &peer->packets_out, &peer->bytes_out);
+	/* The host's rules and routes for this mark are not meant for VXLAN. */
+	skb->mark = 0;
 	return bpf_redirect(to->vxlan, 0);
 }
 
@@ -232,6 +234,7 @@ fast_in(struct __sk_buff *skb)
 	    !is_too_long(skb) && mac_find(data, &unused) == self &&
 	    mac_find(data + ETH_ALEN, &source) == id) {
 		count(skb, source, &peer->packets_in, &peer->bytes_in);
+		skb->mark = 0;
 		return bpf_redirect(to->tap, BPF_F_INGRESS);
 	}
 	miss.vni = bpf_htonl(key.tunnel_id);

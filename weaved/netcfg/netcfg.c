@@ -49,6 +49,8 @@ static struct {
 	bool inbound; /* see struct foreign_needs */
 	char bridge[16];
 	char table[RULES_TABLE_MAX];
+	uint16_t vxlan_port; /* see struct rules */
+	bool fast;
 	struct imsg_owned_ranges local;
 	struct event *links;
 	struct event *ipsec;
@@ -146,6 +148,8 @@ handle_conf(void *arg, struct imsg *imsg)
 	    message->range_len > 32)
 		fatal_bug("the parent process sent an invalid configuration");
 	memset(&netcfg.next, 0, sizeof(netcfg.next));
+	netcfg.vxlan_port = (uint16_t)message->peers_vxlan_port;
+	netcfg.fast = message->vxlan_port != 0;
 	netcfg.inbound = message->accept;
 	netcfg.next.name = message->name;
 	netcfg.next.mtu = message->mtu;
@@ -260,6 +264,8 @@ apply_rules(struct reason *why)
 
 	strlcpy(rules.bridge, netcfg.bridge, sizeof(rules.bridge));
 	rules.exposed = links_exposed(&rules.nexposed);
+	rules.vxlan_port = netcfg.vxlan_port;
+	rules.fast = netcfg.fast;
 	rules.local = &netcfg.local;
 	return rules_apply(&rules, why);
 }

@@ -5,9 +5,14 @@
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/rules.h"
 
+#define PRIORITY_RAW (-300) /* before conntrack */
 #define PRIORITY_SRCNAT 100
+/* a UDP packet to the given port that has the header of VXLAN */
+#define VXLAN "udp dport %u @th,64,32 0x08000000"
 
 static void write_input(struct nft_batch *, const struct rules *);
+static void write_forward(struct nft_batch *, const struct rules *);
+static void write_untracked(struct nft_batch *, const struct rules *);
 static void write_local(struct nft_batch *, const struct imsg_owned_ranges *);
 static void write_postrouting(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
@@ -40,6 +45,38 @@ write_input(struct nft_batch *batch, const struct rules *rules)
 	nft_add_hook(batch, "input", "filter", NF_INET_LOCAL_IN, 0);
 	nft_add_rule(batch, "input",
 	    "iifname \"%s\" icmpv6 type nd-router-advert drop", rules->bridge);
+	nft_add_rule(batch, "input", "udp dport %u iifname \"%s\" drop",
+	    rules->vxlan_port, rules->bridge);
+}
+
+/*
+ * Pods must not reach the fast path's port, here or (see write_input()) on this
+ * host: with a host's address as its source, their packet would pass for VXLAN
+ * of that host. write_postrouting() adds more rules to this chain.
+ */
+static void
+write_forward(struct nft_batch *batch, const struct rules *rules)
+{
+	nft_add_hook(batch, "forward", "filter", NF_INET_FORWARD, 0);
+	nft_add_rule(batch, "forward", "oifname \"%s\" accept", rules->bridge);
+	nft_add_rule(batch, "forward", "udp dport %u iifname \"%s\" drop",
+	    rules->vxlan_port, rules->bridge);
+}
+
+/*
+ * Keeps the fast path's packets from conntrack. Their source port differs for
+ * each connection of pods, so each would cost two more entries.
+ */
+static void
+write_untracked(struct nft_batch *batch, const struct rules *rules)
+{
+	nft_add_hook(
+	    batch, "prerouting", "filter", NF_INET_PRE_ROUTING, PRIORITY_RAW);
+	nft_add_rule(batch, "prerouting", VXLAN " fib daddr type local notrack",
+	    rules->vxlan_port);
+	nft_add_hook(
+	    batch, "output", "filter", NF_INET_LOCAL_OUT, PRIORITY_RAW);
+	nft_add_rule(batch, "output", VXLAN " notrack", rules->vxlan_port);
 }
 
 static bool
@@ -72,6 +109,9 @@ write_local(struct nft_batch *batch, const struct imsg_owned_ranges *local)
  * address. That works because the pods' answers return through this host.
  * Source ports are random, because two CPUs may otherwise choose the same one
  * at the same time.
+ *
+ * The kernel does not masquerade a packet that conntrack calls invalid. It
+ * would leave the host with the pod's address, so it is dropped.
  */
 static void
 write_postrouting(struct nft_batch *batch, const struct rules *rules)
@@ -91,6 +131,9 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 		if (exposed->no_masquerade)
 			continue;
 		subnet_format(subnet, net);
+		nft_add_rule(batch, "forward",
+		    "ct state invalid ip saddr %s ip daddr != %s drop", net,
+		    net);
 		nft_add_rule(batch, "postrouting",
 		    "ip saddr %s ip daddr 224.0.0.0/3 return", net);
 		nft_add_rule(batch, "postrouting",
@@ -111,6 +154,9 @@ rules_apply(const struct rules *rules, struct reason *why)
 	nft_begin(&batch, NFPROTO_INET, rules_table(rules->bridge, table));
 	nft_replace_table(&batch);
 	write_input(&batch, rules);
+	write_forward(&batch, rules);
+	if (rules->fast)
+		write_untracked(&batch, rules);
 	if (masquerades(rules)) {
 		if (rules->local->on)
 			write_local(&batch, rules->local);

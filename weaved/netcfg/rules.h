@@ -12,6 +12,8 @@
 
 struct rules {
 	char bridge[16];
+	uint16_t vxlan_port; /* UDP port of the fast path on all hosts */
+	bool fast; /* this host has a fast path */
 	const struct ctl_expose *exposed;
 	size_t nexposed;
 	const struct imsg_owned_ranges *local;

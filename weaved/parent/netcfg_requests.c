@@ -233,6 +233,7 @@ parent_send_netcfg(void)
 	message.guard = parent.conf->guard;
 	message.guard_broadcasts = parent.conf->guard_broadcasts;
 	message.policies = parent_wants_policies();
+	message.peers_vxlan_port = (uint16_t)(parent.conf->port + 1);
 	message.accept = parent.conf->kubernetes;
 	/*
 	 * netcfg fails if a route overlaps IPAM's range. Let it check that only

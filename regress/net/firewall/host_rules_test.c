@@ -1,0 +1,129 @@
+/* What the daemon's own table does with the packets that pass a host. */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <netinet/tcp.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/pair.h"
+
+#define GATEWAY "10.32.9.1"
+#define VXLAN_PORT (NET_PORT + 1)
+
+/* Makes host a the gateway of its pod. */
+static struct pair
+start(void)
+{
+	struct pair pair = pair_new(NET_PLAIN);
+
+	host_option(pair.a, "expose", GATEWAY "/16");
+	pair_start(&pair, PAIR_MTU);
+	net_run(pair.a->ns, "sysctl -qw net.ipv4.ip_forward=1");
+	net_run(pair.x->ns, "ip route add default via " GATEWAY);
+	NET_WAIT(20,
+	    net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
+		pair.b->address) == 0);
+	return pair;
+}
+
+/* Counts the packets that match, at the last moment before a socket. */
+static void
+watch(const struct host *host, const char *name, const char *match)
+{
+	net_run(host->ns,
+	    "nft 'table ip %s { chain c { type filter hook input priority 99; "
+	    "%s counter; }; }'",
+	    name, match);
+}
+
+static bool
+seen(const struct host *host, const char *name)
+{
+	return net_try(host->ns,
+		   "nft list table ip %s | grep -q 'packets [1-9]'", name) == 0;
+}
+
+static void
+send_to(int s, const char *address, uint16_t port, const void *data, size_t len)
+{
+	struct sockaddr_in to = {AF_INET, htons(port)};
+
+	ATF_REQUIRE(inet_pton(AF_INET, address, &to.sin_addr) == 1);
+	ATF_REQUIRE(sendto(s, data, len, 0, (struct sockaddr *)&to,
+			sizeof(to)) == (ssize_t)len);
+}
+
+/* A packet that conntrack calls invalid does not leave unmasqueraded. */
+ATF_TC_WITHOUT_HEAD(invalid);
+ATF_TC_BODY(invalid, tc)
+{
+	const struct tcphdr late = {.source = htons(5),
+	    .dest = htons(7),
+	    .doff = sizeof(late) / 4,
+	    .fin = 1,
+	    .ack = 1};
+	struct pair pair = start();
+	int s = traffic_socket(
+	    pair.net, pair.x->ns, AF_INET, SOCK_RAW, IPPROTO_TCP);
+
+	watch(pair.b, "leaked", "iifname u0 ip saddr 10.32.0.0/16");
+	send_to(s, pair.b->address, 0, &late, sizeof(late));
+	net_run(pair.x->ns, "ping -qc1 -W20 %s >/dev/null", pair.b->address);
+	ATF_CHECK(!seen(pair.b, "leaked"));
+}
+
+/* Pods cannot send to the fast path's port of a host, but to that of a pod. */
+ATF_TC_WITHOUT_HEAD(pod_vxlan);
+ATF_TC_BODY(pod_vxlan, tc)
+{
+	static const char packet[33] = {0x08};
+	struct pair pair = start();
+	int s = traffic_udp(pair.x, 0), pod = traffic_udp(pair.y, VXLAN_PORT);
+
+	watch(pair.a, "forged", "udp dport 6784 udp length 41");
+	watch(pair.b, "forged", "udp dport 6784 udp length 41");
+	send_to(s, pair.b->address, VXLAN_PORT, packet, sizeof(packet));
+	send_to(s, pair.a->address, VXLAN_PORT, packet, sizeof(packet));
+	send_to(s, GATEWAY, VXLAN_PORT, packet, sizeof(packet));
+	NET_WAIT(20,
+	    (send_to(s, pair.y->address, VXLAN_PORT, packet, sizeof(packet)),
+		traffic_drain(pod) > 0));
+	ATF_CHECK(!seen(pair.a, "forged"));
+	ATF_CHECK(!seen(pair.b, "forged"));
+}
+
+/*
+ * A mark passes neither from a pod's packet to the VXLAN packet, nor back. The
+ * VXLAN packets have no entries in conntrack.
+ */
+ATF_TC_WITHOUT_HEAD(fast_path);
+ATF_TC_BODY(fast_path, tc)
+{
+	struct pair pair = start();
+
+	host_await_fast(pair.a);
+	host_await_fast(pair.b);
+	net_run(pair.a->ns,
+	    "nft 'table bridge marks { chain c { type filter hook prerouting "
+	    "priority 0; iifname weave-tap meta mark 5 drop; meta mark set 4; "
+	    "}; }; table ip marks { chain c { type filter hook prerouting "
+	    "priority 0; iifname u0 udp dport 6784 meta mark set 5; }; }' && "
+	    "ip rule add fwmark 4 to %s prohibit",
+	    pair.b->address);
+	watch(pair.a, "fast", "udp dport 6784 udp length 1000-1100");
+	watch(pair.a, "tracked", "udp dport 6784 ct state != untracked");
+	net_run(pair.a->ns,
+	    "nft 'table ip tracked { chain d { type filter hook output "
+	    "priority 0; udp dport 6784 ct state != untracked counter; }; }'");
+	NET_WAIT(20, pod_pings(pair.x, pair.y, 1000) && seen(pair.a, "fast"));
+	ATF_CHECK(!seen(pair.a, "tracked"));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, invalid);
+	ATF_TP_ADD_TC(tp, pod_vxlan);
+	ATF_TP_ADD_TC(tp, fast_path);
+	return atf_no_error();
+}
