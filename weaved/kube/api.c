@@ -61,6 +61,7 @@ static int timer_cb(CURLM *, long, void *);
 static curl_socket_t open_cb(void *, curlsocktype, struct curl_sockaddr *);
 static CURLcode trust_cb(CURL *, void *, void *);
 static size_t write_cb(char *, size_t, size_t, void *);
+static size_t header_cb(char *, size_t, size_t, void *);
 static void api_event(evutil_socket_t, short, void *);
 static void api_timeout(evutil_socket_t, short, void *);
 static void api_action(struct api *, curl_socket_t, int);
@@ -346,6 +347,15 @@ write_cb(char *data, size_t size, size_t n, void *arg)
 	return call->ops == NULL ? 0 : len;
 }
 
+/* An empty line ends the header. A watch may send nothing more for minutes. */
+static size_t
+header_cb(char *data, size_t size, size_t n, void *arg)
+{
+	if (size * n <= strlen("\r\n"))
+		write_cb(data, 1, 0, arg);
+	return size * n;
+}
+
 /*
  * Resolves the server's name here, because libcurl would start a thread to do
  * so, and the sandbox does not allow threads.
@@ -450,6 +460,8 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_TCP_KEEPINTVL, (long)KEEPALIVE_INTERVAL);
 	SET(CURLOPT_USERAGENT, "weaved/" VERSION);
 	SET(CURLOPT_OPENSOCKETFUNCTION, open_cb);
+	SET(CURLOPT_HEADERFUNCTION, header_cb);
+	SET(CURLOPT_HEADERDATA, call);
 	SET(CURLOPT_WRITEFUNCTION, write_cb);
 	SET(CURLOPT_WRITEDATA, call);
 	SET(CURLOPT_PRIVATE, call);

@@ -40,6 +40,8 @@ static bool store_remove(void *, const json_t *);
 const struct watch_kind nodes_watch = {
     .path = "/api/v1/nodes",
     .plural = "nodes",
+    .fields = (const char *const[]){"status.addresses",
+	"status.conditions.type", "status.conditions.status", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,
     .page = PAGE_NODES,
@@ -75,6 +77,26 @@ node_name_valid(const char *name)
 	return true;
 }
 
+bool
+kube_ipv4_parse(const char *text, char last, uint32_t *addr)
+{
+	if (strncasecmp(text, KUBE_MAPPED, strlen(KUBE_MAPPED)) == 0)
+		text += strlen(KUBE_MAPPED);
+	*addr = 0;
+	for (int i = 0; i < 4; i++) {
+		unsigned long part;
+		char *end;
+
+		if (!isdigit((unsigned char)*text) ||
+		    (part = strtoul(text, &end, 10)) > UINT8_MAX ||
+		    *end != (i < 3 ? '.' : last))
+			return false;
+		*addr = *addr << 8 | (uint32_t)part;
+		text = end + 1;
+	}
+	return true;
+}
+
 /*
  * Returns false for 0/8 ("this network"), loopback, multicast and reserved
  * addresses.
@@ -103,7 +125,7 @@ node_address(const json_t *status, const char *type)
 		    json_string_value(json_object_get(entry, "address"));
 
 		if (is != NULL && text != NULL && strcmp(is, type) == 0 &&
-		    ipv4_parse(text, &addr) && addr_valid(addr))
+		    kube_ipv4_parse(text, '\0', &addr) && addr_valid(addr))
 			found = addr;
 	}
 	return found;
@@ -154,7 +176,7 @@ node_parse(const json_t *object, struct node_info *info)
 bool
 node_list_count(const char *data, size_t len, size_t *count)
 {
-	json_t *list = json_loadb(data, len, 0, NULL);
+	json_t *list = json_loadb(data, len, JSON_ALLOW_NUL, NULL);
 	const char *kind = json_string_value(json_object_get(list, "kind"));
 	const json_t *items = json_object_get(list, "items");
 	bool good = kind != NULL && strcmp(kind, "NodeList") == 0 &&

@@ -33,6 +33,12 @@ extern const struct watch_kind nodes_watch;
 
 /* Returns true if a Node can have this name. */
 bool node_name_valid(const char *name);
+#define KUBE_MAPPED "::ffff:"
+/*
+ * Parses an IPv4 address, followed by the character "last", as the API server
+ * does: numbers with leading zeros are decimal, and KUBE_MAPPED may come first.
+ */
+bool kube_ipv4_parse(const char *text, char last, uint32_t *addr);
 /*
  * Counts the nodes in the server's answer. Returns false if it is not a
  * NodeList.

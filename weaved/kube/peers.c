@@ -42,7 +42,7 @@ peers_parse(struct peers *peers, const char *data, size_t len)
 	json_t *meta, *record = NULL, *list = NULL;
 
 	peers_clear(peers);
-	peers->map = json_loadb(data, len, 0, NULL);
+	peers->map = json_loadb(data, len, JSON_ALLOW_NUL, NULL);
 	meta = json_object_get(peers->map, "metadata");
 	if (!json_is_object(meta))
 		goto bad;

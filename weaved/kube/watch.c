@@ -2,12 +2,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/array.h"
 #include "common/log.h"
+#include "weaved/kube/sieve.h"
 #include "weaved/kube/watch.h"
 
 #define BACKOFF_MS 1000
 #define BACKOFF_MAX_MS 30000
+/* the same if nothing answers, because then a try costs the server nothing */
+#define BACKOFF_AWAY_MS 4000
+#define STEADY_MS 10000 /* a watch that lasts this long has worked */
+#define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
 /* size of the URL-escaped token that requests a list's next page, bytes */
 #define CONTINUE_MAX 4096
@@ -22,6 +26,12 @@ enum watcher_state {
 	WATCH_WATCHING
 };
 
+/* The objects of the server that this process has not stored. */
+struct omission {
+	char first[NAME_MAX_LEN]; /* empty if there are none */
+	bool more;
+};
+
 struct watcher {
 	const struct watch_kind *kind;
 	void *store;
@@ -29,17 +39,17 @@ struct watcher {
 	void *arg;
 	enum watcher_state state;
 	bool synced; /* a complete list has been read at least once */
-	/* the server has objects that this process has not stored */
-	bool incomplete;
+	struct omission omitted; /* of the caller's list */
+	struct omission omitting; /* of the list that is being read */
 	bool freed; /* an object was deleted while the list was incomplete */
-	/* the list that is being read has objects that we do not store */
-	bool page_incomplete;
-	uint64_t retry_at;
+	bool
+	    expired; /* the last failure was only that our version is too old */
+	uint64_t begun; /* when the server accepted the present watch, or 0 */
+	uint64_t retry_at; /* while watching: when the watch is too quiet */
 	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */
 	/* last delay after a failure, ms, or 0 after a success */
 	uint64_t backoff;
-	unsigned page; /* number of objects to ask for at a time */
 	/*
 	 * number of objects read so far from the current list, plus 1 for each
 	 * page, because even empty pages could follow each other for ever; if
@@ -50,26 +60,32 @@ struct watcher {
 	char version[VERSION_MAX];
 	/* token of the next page, or empty for the first one */
 	char next[CONTINUE_MAX];
-	char *buf;
-	size_t len;
-	size_t room;
+	struct sieve sieve;
+	bool paged; /* the present page of the list is complete */
 	struct log_limit limit;
+	struct log_problem problem; /* about objects that were left out */
 	char error[WATCH_ERROR_MAX];
 };
 
-static void watcher_get(struct watcher *);
-static void watcher_fail(struct watcher *, const char *, uint64_t);
+static void watcher_get(struct watcher *, uint64_t);
+static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
 static void watcher_refuse(struct watcher *, const char *, uint64_t);
-static void watcher_succeed(struct watcher *, uint64_t);
-static bool watcher_append(struct watcher *, const char *, size_t);
+static void watcher_expire(struct watcher *, const char *, uint64_t);
+static void watcher_hear(struct watcher *, uint64_t);
+static void object_name(const json_t *, char[NAME_MAX_LEN]);
+static void watcher_forgive(struct watcher *, const json_t *);
 static bool watcher_put(struct watcher *, const json_t *);
 static bool version_take(struct watcher *, const json_t *);
 static bool continue_take(struct watcher *, const json_t *);
+static const char *list_take(
+    struct watcher *, enum sieve_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
-static void list_too_big(struct watcher *, uint64_t);
-static const char *event_handle(struct watcher *, const char *, size_t);
-static const char *event_object(struct watcher *, const char *, const json_t *);
-static size_t events_split(struct watcher *, uint64_t);
+static const char *event_take(struct watcher *, const json_t *);
+
+static const char no_list[] = "the API server's answer is not a list";
+static const char no_event[] = "the API server sent a malformed change";
+static const char discarded[] =
+    "the API server has discarded changes that weaved still needs";
 
 struct watcher *
 watcher_new(const struct watch_kind *kind, void *store,
@@ -83,7 +99,6 @@ watcher_new(const struct watch_kind *kind, void *store,
 	watcher->store = store;
 	watcher->ops = ops;
 	watcher->arg = arg;
-	watcher->page = kind->page;
 	return watcher;
 }
 
@@ -92,14 +107,14 @@ watcher_free(struct watcher *watcher)
 {
 	if (watcher == NULL)
 		return;
-	free(watcher->buf);
+	sieve_free(&watcher->sieve);
 	free(watcher);
 }
 
 bool
 watcher_complete(const struct watcher *watcher)
 {
-	return watcher->synced && !watcher->incomplete;
+	return watcher->synced && watcher->omitted.first[0] == '\0';
 }
 
 bool
@@ -114,6 +129,30 @@ watcher_error(const struct watcher *watcher)
 	return watcher->error;
 }
 
+bool
+watcher_stuck(const struct watcher *watcher)
+{
+	return watcher->error[0] != '\0' && !watcher->expired;
+}
+
+void
+watcher_warn(
+    const struct watcher *watcher, struct reason *stuck, struct reason *ignored)
+{
+	const struct watch_kind *kind = watcher->kind;
+	char error[WATCH_ERROR_MAX];
+
+	/* A tab would separate the details. */
+	strlcpy(error, watcher->error, sizeof(error));
+	error[strcspn(error, "\t")] = '\0';
+	if (stuck->cause == CAUSE_NONE && watcher_stuck(watcher))
+		reason_set_detail(
+		    stuck, CAUSE_WATCH_STUCK, "%s\t%s", kind->plural, error);
+	if (ignored->cause == CAUSE_NONE && watcher->omitted.first[0] != '\0')
+		reason_set_detail(ignored, CAUSE_OBJECT_IGNORED, "%s\t%s\t%s",
+		    kind->plural, watcher->omitted.first, kind->left_out);
+}
+
 uint64_t
 watcher_heard(const struct watcher *watcher)
 {
@@ -125,21 +164,28 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 {
 	if (watcher->heard == 0)
 		watcher->heard = now;
-	if (watcher->state == WATCH_WAITING && watcher->retry_at <= now)
-		watcher_get(watcher);
+	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
+		if (watcher->state == WATCH_WATCHING)
+			watcher->ops->cancel(watcher->arg);
+		watcher_get(watcher, now);
+	}
 	/* watcher_get() may have failed at once and set a new time. */
-	return watcher->state == WATCH_WAITING ? watcher->retry_at : UINT64_MAX;
+	return watcher->state != WATCH_LISTING ? watcher->retry_at : UINT64_MAX;
 }
 
 static void
-watcher_get(struct watcher *watcher)
+watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
+	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
-	watcher->len = 0;
-	if (watcher->version[0] != '\0' && watcher->next[0] == '\0') {
+	sieve_begin(&watcher->sieve, watcher->kind->fields, list);
+	watcher->paged = false;
+	watcher->begun = 0;
+	if (!list) {
 		watcher->state = WATCH_WATCHING;
+		watcher->retry_at = now + WATCH_QUIET_MS;
 		seconds = WATCH_SECONDS +
 		    watcher->ops->random(watcher->arg, WATCH_SECONDS);
 		snprintf(path, sizeof(path),
@@ -152,11 +198,12 @@ watcher_get(struct watcher *watcher)
 	watcher->state = WATCH_LISTING;
 	if (watcher->next[0] == '\0') {
 		watcher->kind->begin(watcher->store);
-		watcher->page_incomplete = watcher->freed = false;
+		watcher->omitting = (struct omission){0};
+		watcher->freed = false;
 		watcher->listed = 0;
 	}
 	snprintf(path, sizeof(path), "%s?limit=%u%s%s", watcher->kind->path,
-	    watcher->page,
+	    watcher->kind->page,
 	    watcher->next[0] == '\0' ? "" : "&continue=", watcher->next);
 	watcher->ops->get(watcher->arg, path, GET_SECONDS);
 }
@@ -166,15 +213,17 @@ watcher_get(struct watcher *watcher)
  * the hosts do not all retry at the same time.
  */
 static void
-watcher_fail(struct watcher *watcher, const char *error, uint64_t now)
+watcher_fail(
+    struct watcher *watcher, const char *error, uint64_t max, uint64_t now)
 {
 	uint32_t half, suppressed;
 
 	strlcpy(watcher->error, error, sizeof(watcher->error));
+	watcher->expired = false;
 	watcher->backoff =
 	    watcher->backoff == 0 ? BACKOFF_MS : watcher->backoff * 2;
-	if (watcher->backoff > BACKOFF_MAX_MS)
-		watcher->backoff = BACKOFF_MAX_MS;
+	if (watcher->backoff > max)
+		watcher->backoff = max;
 	half = (uint32_t)watcher->backoff / 2;
 	watcher->retry_at = now + half;
 	if (watcher->retry_at < watcher->hold)
@@ -193,53 +242,98 @@ watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
 	watcher->version[0] = watcher->next[0] = '\0';
-	watcher_fail(watcher, error, now);
-}
-
-static void
-watcher_succeed(struct watcher *watcher, uint64_t now)
-{
-	watcher->heard = now;
-	watcher->error[0] = '\0';
-	watcher->backoff = 0;
-}
-
-static bool
-watcher_append(struct watcher *watcher, const char *data, size_t len)
-{
-	size_t max =
-	    watcher->state == WATCH_LISTING ? WATCH_PAGE_MAX : WATCH_LINE_MAX;
-
-	if (len > max - watcher->len ||
-	    !ARRAY_RESERVE(
-		watcher->buf, watcher->room, watcher->len + len, max))
-		return false;
-	memcpy(watcher->buf + watcher->len, data, len);
-	watcher->len += len;
-	return true;
+	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 }
 
 /*
- * Puts an object that the API server has sent into the caller's list. Returns
- * true if that has changed the list, or if the object was left out.
+ * The server cannot continue the watch from our version. That is routine,
+ * especially after it was away, so the list is read without a long delay.
+ */
+static void
+watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
+{
+	watcher->backoff = 0;
+	watcher_refuse(watcher, error, now);
+	watcher->expired = true;
+}
+
+static void
+watcher_hear(struct watcher *watcher, uint64_t now)
+{
+	watcher->heard = now;
+	watcher->retry_at = now + WATCH_QUIET_MS;
+	watcher->error[0] = '\0';
+}
+
+static void
+object_name(const json_t *object, char text[NAME_MAX_LEN])
+{
+	const json_t *meta = json_object_get(object, "metadata");
+	const char *in = json_string_value(json_object_get(meta, "namespace"));
+	const char *name = json_string_value(json_object_get(meta, "name"));
+
+	snprintf(text, NAME_MAX_LEN, "%.63s%s%.253s", in == NULL ? "" : in,
+	    in == NULL ? "" : "/",
+	    name == NULL || name[0] == '\0' ? "one of them" : name);
+}
+
+/*
+ * Call this when an object has been stored or deleted during a watch. If it is
+ * the one that was left out, the list may be complete again. In doubt, only
+ * reading it again can tell.
+ */
+static void
+watcher_forgive(struct watcher *watcher, const json_t *object)
+{
+	char name[NAME_MAX_LEN];
+
+	if (watcher->omitted.first[0] == '\0')
+		return;
+	object_name(object, name);
+	if (strcmp(name, watcher->omitted.first) != 0)
+		return;
+	if (watcher->omitted.more)
+		watcher->freed = true;
+	else if (watcher->kind->lacks != NULL)
+		watcher->version[0] = '\0';
+	else
+		watcher->omitted.first[0] = '\0';
+}
+
+/*
+ * Puts an object that the API server has sent into the caller's list. An object
+ * that is left out is removed from there, because its old form may allow too
+ * much. Returns true if the list has changed, or if the object was left out.
  */
 static bool
 watcher_put(struct watcher *watcher, const json_t *object)
 {
 	const struct watch_kind *kind = watcher->kind;
-	enum watch_result result = kind->put(watcher->store, object);
-	const json_t *meta = json_object_get(object, "metadata");
-	const char *in = json_string_value(json_object_get(meta, "namespace"));
-	const char *name = json_string_value(json_object_get(meta, "name"));
+	bool listing = watcher->state == WATCH_LISTING;
+	struct omission *omitted =
+	    listing ? &watcher->omitting : &watcher->omitted;
+	enum watch_result result = watcher->sieve.damaged
+	    ? WATCH_LEFT_OUT
+	    : kind->put(watcher->store, object);
+	struct reason stuck = {0}, ignored = {0};
+	char name[NAME_MAX_LEN], text[CAUSE_TEXT_MAX];
 
-	if (result != WATCH_LEFT_OUT)
+	if (result != WATCH_LEFT_OUT) {
+		if (!listing)
+			watcher_forgive(watcher, object);
 		return result == WATCH_CHANGED;
-	if (!watcher->incomplete)
-		log_warn("the list of %s is incomplete, because %.63s%s%.253s "
-			 "is invalid or there are too many; %s",
-		    kind->plural, in == NULL ? "" : in, in == NULL ? "" : "/",
-		    name == NULL ? "one of them" : name, kind->left_out);
-	watcher->incomplete = watcher->page_incomplete = true;
+	}
+	kind->remove(watcher->store, object);
+	if (kind->lacks != NULL)
+		kind->lacks(watcher->store, object);
+	object_name(object, name);
+	if (omitted->first[0] == '\0')
+		strlcpy(omitted->first, name, sizeof(omitted->first));
+	omitted->more |= strcmp(name, omitted->first) != 0;
+	if (listing && watcher->omitted.first[0] == '\0')
+		watcher->omitted = *omitted;
+	watcher_warn(watcher, &stuck, &ignored);
+	log_problem(&watcher->problem, "%s", reason_text(&ignored, text));
 	return true;
 }
 
@@ -291,149 +385,108 @@ continue_take(struct watcher *watcher, const json_t *list)
 }
 
 /*
- * Accepts null for an empty list of items, because some API servers send that.
+ * Takes an item of a page, or the rest of the page. Accepts null for an empty
+ * list of items, because some API servers send that. Returns NULL, or the reason
+ * why the list cannot be used.
  */
+static const char *
+list_take(struct watcher *watcher, enum sieve_result part, const json_t *json)
+{
+	const json_t *items = json_object_get(json, "items");
+
+	if (json == NULL || watcher->paged)
+		return no_list;
+	/* A list this long may be endless. */
+	if (++watcher->listed > 4 * watcher->kind->max)
+		return "the API server's list is far longer than weaved supports";
+	if (part == SIEVE_ITEM) {
+		watcher_put(watcher, json);
+		return NULL;
+	}
+	watcher->paged = (json_is_array(items) || json_is_null(items)) &&
+	    version_take(watcher, json) && continue_take(watcher, json);
+	return watcher->paged ? NULL : no_list;
+}
+
 static void
 list_done(struct watcher *watcher, uint64_t now)
 {
-	json_t *list = json_loadb(
-	    watcher->len == 0 ? "" : watcher->buf, watcher->len, 0, NULL);
-	const json_t *items = json_object_get(list, "items");
-	bool good = (json_is_array(items) || json_is_null(items)) &&
-	    version_take(watcher, list) && continue_take(watcher, list);
-
-	for (size_t i = 0; good && i < json_array_size(items); i++)
-		watcher_put(watcher, json_array_get(items, i));
-	watcher->listed += json_array_size(items) + 1;
-	json_decref(list);
-	/* A list this long may be endless. */
-	if (!good || watcher->listed > 4 * watcher->kind->max) {
-		watcher->version[0] = watcher->next[0] = '\0';
-		watcher_fail(watcher,
-		    good ? "the API server's list is far longer than weaved "
-			   "supports"
-			 : "the API server's answer is not a list",
-		    now);
+	if (!watcher->paged) {
+		watcher_refuse(watcher, no_list, now);
 		return;
 	}
 	if (watcher->next[0] == '\0') {
 		watcher->kind->end(watcher->store);
-		watcher->incomplete = watcher->page_incomplete;
-		watcher_succeed(watcher, now);
+		watcher->omitted = watcher->omitting;
+		watcher_hear(watcher, now);
+		watcher->backoff = 0;
 		watcher->synced = true;
-		if (watcher->ops->synced != NULL)
-			watcher->ops->synced(watcher->arg);
+		watcher->ops->synced(watcher->arg);
 	}
 	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
 }
 
-/*
- * Call this if a page of the list is too long. From now on, the watcher asks
- * for half as many objects on a page, but at least for one.
- */
-static void
-list_too_big(struct watcher *watcher, uint64_t now)
-{
-	unsigned fewer = watcher->page / 2;
-
-	watcher_refuse(watcher,
-	    fewer == 0
-		? "an object in the API server's list is larger than 4 MiB"
-		: "a page of the API server's list is larger than 4 "
-		  "MiB",
-	    now);
-	if (fewer == 0)
-		return;
-	watcher->page = fewer;
-	watcher->backoff = 0;
-	watcher->retry_at = now;
-}
-
 /* Returns NULL, or the reason why the watch cannot go on. */
 static const char *
-event_object(struct watcher *watcher, const char *type, const json_t *object)
+event_take(struct watcher *watcher, const json_t *event)
 {
+	const char *type = json_string_value(json_object_get(event, "type"));
+	const json_t *object = json_object_get(event, "object");
+
+	if (type == NULL || !json_is_object(object))
+		return no_event;
 	if (strcmp(type, "ERROR") == 0)
 		return json_integer_value(json_object_get(object, "code")) ==
 			HTTP_GONE
-		    ? "the API server has discarded changes that weaved "
-		      "still needs"
+		    ? discarded
 		    : "the API server reported an error instead of a change";
 	if (!version_take(watcher, object))
 		return "the API server sent a change without a resourceVersion";
 	if (strcmp(type, "DELETED") == 0) {
-		watcher->freed |= watcher->incomplete && watcher->kind->refill;
-		if (watcher->kind->remove(watcher->store, object) &&
-		    watcher->ops->changed != NULL)
+		watcher->freed |=
+		    !watcher_complete(watcher) && watcher->kind->refill;
+		watcher_forgive(watcher, object);
+		if (watcher->kind->remove(watcher->store, object))
 			watcher->ops->changed(watcher->arg, true);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
-	    watcher_put(watcher, object) && watcher->ops->changed != NULL)
+	    watcher_put(watcher, object))
 		watcher->ops->changed(watcher->arg, false);
+	watcher->backoff = 0;
 	return NULL; /* A BOOKMARK changes only the version. */
-}
-
-static const char *
-event_handle(struct watcher *watcher, const char *line, size_t len)
-{
-	json_t *event = json_loadb(line, len, 0, NULL);
-	const char *type = json_string_value(json_object_get(event, "type"));
-	const json_t *object = json_object_get(event, "object");
-	const char *error = "the API server sent a malformed change";
-
-	if (type != NULL && json_is_object(object))
-		error = event_object(watcher, type, object);
-	json_decref(event);
-	return error;
-}
-
-/* Handles all complete lines. Returns how many bytes they had. */
-static size_t
-events_split(struct watcher *watcher, uint64_t now)
-{
-	size_t done = 0;
-	const char *end;
-
-	while ((end = memchr(watcher->buf + done, '\n', watcher->len - done)) !=
-	    NULL) {
-		size_t len = (size_t)(end - watcher->buf) - done;
-		const char *error =
-		    event_handle(watcher, watcher->buf + done, len);
-
-		if (error != NULL) {
-			watcher_refuse(watcher, error, now);
-			return watcher->len;
-		}
-		watcher_succeed(watcher, now);
-		done += len + 1;
-	}
-	return done;
 }
 
 void
 watcher_data(
     struct watcher *watcher, const void *data, size_t len, uint64_t now)
 {
-	size_t done;
+	bool listing = watcher->state == WATCH_LISTING;
+	const char *next = data, *end = next + len, *error = NULL;
+	enum sieve_result part;
+	json_t *json;
 
 	if (watcher->state == WATCH_WAITING)
 		return;
-	if (!watcher_append(watcher, data, len)) {
-		if (watcher->state == WATCH_LISTING)
-			list_too_big(watcher, now);
-		else
-			watcher_refuse(watcher,
-			    "the API server sent a change larger than 2 "
-			    "MiB",
-			    now);
-		return;
+	if (!listing && watcher->begun == 0) {
+		watcher->begun = now;
+		watcher_hear(watcher, now);
 	}
-	if (watcher->state != WATCH_WATCHING || memchr(data, '\n', len) == NULL)
-		return;
-	done = events_split(watcher, now);
-	memmove(watcher->buf, watcher->buf + done, watcher->len - done);
-	watcher->len -= done;
+	while (error == NULL && (listing || watcher->version[0] != '\0') &&
+	    (part = sieve_read(&watcher->sieve, &next, end, &json)) !=
+		SIEVE_MORE) {
+		error = listing ? list_take(watcher, part, json)
+				: event_take(watcher, json);
+		json_decref(json);
+		if (!listing && error == NULL)
+			watcher_hear(watcher, now);
+	}
+	if (error == discarded)
+		watcher_expire(watcher, error, now);
+	else if (error != NULL)
+		watcher_refuse(watcher, error, now);
+	else if (!listing && watcher->version[0] == '\0')
+		watcher->retry_at = now; /* see watcher_forgive() */
 }
 
 void
@@ -446,40 +499,44 @@ void
 watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now)
 {
+	bool listing = watcher->state == WATCH_LISTING;
+	bool steady = watcher->begun != 0 && now - watcher->begun >= STEADY_MS;
 	char text[WATCH_ERROR_MAX];
 
 	if (watcher->state == WATCH_WAITING)
 		return;
+	if (steady)
+		watcher->backoff = 0;
 	if (status == HTTP_OK && error == NULL) {
-		if (watcher->state == WATCH_LISTING) {
+		if (listing)
 			list_done(watcher, now);
-			return;
-		}
-		/*
-		 * The watch ended because its time was up. That is normal,
-		 * unless the last event is incomplete or no event has come
-		 * since the last failure.
-		 */
-		if (watcher->backoff == 0 && watcher->len == 0) {
+		else if (sieve_is_inside(&watcher->sieve))
+			watcher_refuse(watcher, no_event, now);
+		else {
+			/* The time is up. If it was short, do not hurry. */
 			if (watcher->freed)
 				watcher->version[0] = '\0';
-			watcher->heard = now;
+			watcher_hear(watcher, now);
 			watcher->state = WATCH_WAITING;
-			watcher->retry_at = now + BACKOFF_MS +
-			    watcher->ops->random(watcher->arg, BACKOFF_MS);
-			return;
+			watcher->retry_at = steady ? now
+						   : now + BACKOFF_MS +
+				watcher->ops->random(watcher->arg, BACKOFF_MS);
 		}
-		watcher->version[0] = '\0';
-		error = "the API server sent a malformed change";
+		return;
 	}
-	if (status == HTTP_GONE)
-		watcher->version[0] = watcher->next[0] = '\0';
 	if (error == NULL) {
 		snprintf(
 		    text, sizeof(text), "the API server answered %u", status);
 		error = text;
 	}
-	if (watcher->state == WATCH_LISTING)
+	if (status == HTTP_GONE && !listing) {
+		watcher_expire(watcher, error, now);
+		return;
+	}
+	if (listing)
 		watcher->version[0] = watcher->next[0] = '\0';
-	watcher_fail(watcher, error, now);
+	watcher_fail(watcher, error,
+	    status == 0 && watcher->sieve.seen == 0 ? BACKOFF_AWAY_MS
+						    : BACKOFF_MAX_MS,
+	    now);
 }

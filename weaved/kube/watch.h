@@ -3,7 +3,7 @@
  * reads the API server's list in pages, then watches for changes from that
  * list's resource version. After a failure, tries again with increasing delays,
  * and reads the whole list again if necessary. Apart from the caller's list, at
- * most one page or one event is held in memory. This code does no I/O: the
+ * most one object is held in memory. This code does no I/O: the
  * caller passes in data and time (milliseconds), and requests go through
  * watcher_ops.
  */
@@ -16,8 +16,13 @@
 
 #include <jansson.h>
 
-#define WATCH_PAGE_MAX (4u << 20) /* maximum size of a page of a list, bytes */
-#define WATCH_LINE_MAX (2u << 20) /* bytes of one event; etcd allows 1.5 MiB */
+#include "common/cause.h"
+
+/*
+ * A watch that is silent for this long is begun again, to see whether the
+ * server still answers, ms. The server need not send bookmarks.
+ */
+#define WATCH_QUIET_MS 120000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
 #define WATCH_ERROR_MAX 256
 
@@ -35,7 +40,9 @@ enum watch_result {
 struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
 	const char *plural; /* name of the objects, such as "nodes" */
-	const char *left_out; /* log text: effect of leaving out an object */
+	const char *const *fields; /* what put() reads; see sieve_begin() */
+	const char
+	    *left_out; /* for the warning: effect of leaving out an object */
 	/*
 	 * If objects were left out and others have been deleted since, read the
 	 * list again at the end of the watch. Do not set this for long lists,
@@ -53,6 +60,8 @@ struct watch_kind {
 	enum watch_result (*put)(void *store, const json_t *object);
 	/* Returns false if the object is invalid. */
 	bool (*remove)(void *store, const json_t *object);
+	/* If not NULL, called after an object was left out and removed. */
+	void (*lacks)(void *store, const json_t *object);
 };
 
 struct watcher_ops {
@@ -88,8 +97,8 @@ void watcher_free(struct watcher *watcher);
  */
 uint64_t watcher_tick(struct watcher *watcher, uint64_t now);
 /*
- * Call this with each part of the API server's answer. If the answer gets too
- * long, the watcher calls ops->cancel().
+ * Call this with each part of the API server's answer, and with no data when a
+ * successful answer begins. If it is malformed, the watcher calls ops->cancel().
  */
 void watcher_data(
     struct watcher *watcher, const void *data, size_t len, uint64_t now);
@@ -113,12 +122,20 @@ bool watcher_synced(const struct watcher *watcher);
 bool watcher_complete(const struct watcher *watcher);
 /*
  * Returns when the server last sent a complete list, a change or a bookmark, or
- * ended a watch as planned, ms. Changes since then may be missing. If the
+ * began or ended a watch as planned, ms. Changes since then may be missing. If the
  * server has sent none of these yet, returns when watcher_tick() was first
  * called.
  */
 uint64_t watcher_heard(const struct watcher *watcher);
 /* Returns the error of the last attempt, or an empty string if it had none. */
 const char *watcher_error(const struct watcher *watcher);
+/* Returns true if the last attempt failed, other than by routine. */
+bool watcher_stuck(const struct watcher *watcher);
+/*
+ * Warns if the watcher is stuck, and if it has left out an object. Does not
+ * replace a warning that has a cause already.
+ */
+void watcher_warn(const struct watcher *watcher, struct reason *stuck,
+    struct reason *ignored);
 
 #endif

@@ -11,6 +11,7 @@
 
 #include "common/log.h"
 #include "weaved/kube/nodes.h"
+#include "weaved/kube/sieve.h"
 
 #define ITEM(name) "{\"metadata\":{\"name\":\"" name "\"}}"
 #define LIST(version, next, items)                      \
@@ -109,7 +110,8 @@ wait_get(void)
 			it.now = next;
 		}
 	}
-	ATF_REQUIRE_EQ(UINT64_MAX, watcher_tick(it.watcher, it.now));
+	ATF_REQUIRE(
+	    watcher_tick(it.watcher, it.now) >= it.now + WATCH_QUIET_MS);
 	return it.now - from;
 }
 
@@ -158,13 +160,13 @@ ATF_TC_BODY(list_then_watch, tc)
 	begin();
 	wait_get();
 	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
-	data(LIST("99", "to/ken=+\\u00e9", ITEM("a")),
-	    strlen(LIST("99", "to/ken=+\\u00e9", ITEM("a"))));
+	data(LIST("99", "to/ken=+\\u0026", ITEM("a")),
+	    strlen(LIST("99", "to/ken=+\\u0026", ITEM("a"))));
 	done(200, NULL);
 	ATF_CHECK(!watcher_synced(it.watcher));
 	ATF_CHECK_EQ(0, wait_get());
 	ATF_CHECK_STREQ(
-	    "/api/v1/nodes?limit=50&continue=to%2Fken%3D%2B%C3%A9", it.path);
+	    "/api/v1/nodes?limit=50&continue=to%2Fken%3D%2B%26", it.path);
 	answer(LIST("100", "", ITEM("c")));
 	ATF_CHECK_EQ(1, it.synced);
 	ATF_CHECK(watcher_complete(it.watcher));
@@ -223,7 +225,6 @@ ATF_TC_BODY(no_events, tc)
 		const char *line;
 		const char *error;
 	} lines[] = {
-	    {"\n", "the API server sent a malformed change"},
 	    {"x\n", "the API server sent a malformed change"},
 	    {"null\n", "the API server sent a malformed change"},
 	    {"[]\n", "the API server sent a malformed change"},
@@ -250,7 +251,7 @@ ATF_TC_BODY(no_events, tc)
 		"the API server has discarded changes that weaved still needs"},
 	    {"{\"type\":\"ERROR\",\"object\":{\"code\":\"410\"}}\n",
 		"the API server reported an error instead of a change"},
-	    {EVENT("ADDED", "7", "b") "\n" EVENT("ADDED", "8", "never"),
+	    {EVENT("ADDED", "7", "b") "}" EVENT("ADDED", "8", "never"),
 		"the API server sent a malformed change"},
 	};
 
@@ -270,7 +271,7 @@ ATF_TC_BODY(no_events, tc)
 	}
 }
 
-/* Deeply nested JSON is refused by the JSON library. */
+/* Brackets without end are neither an event nor a list. */
 ATF_TC_WITHOUT_HEAD(deep);
 ATF_TC_BODY(deep, tc)
 {
@@ -289,59 +290,6 @@ ATF_TC_BODY(deep, tc)
 	done(200, NULL);
 	ATF_CHECK_STREQ(
 	    "the API server's answer is not a list", watcher_error(it.watcher));
-	end();
-}
-
-/*
- * A line that does not end is stored only up to a limit. When more of it
- * arrives, only the new part is searched for a newline.
- */
-ATF_TC_WITHOUT_HEAD(endless_line);
-ATF_TC_BODY(endless_line, tc)
-{
-	size_t sent = 0;
-
-	begin();
-	sync_one();
-	while (it.cancels == 0 && sent <= WATCH_LINE_MAX) {
-		data("x", 1);
-		sent++;
-	}
-	ATF_CHECK_EQ(WATCH_LINE_MAX + 1, sent);
-	ATF_CHECK_STREQ("the API server sent a change larger than 2 MiB",
-	    watcher_error(it.watcher));
-	wait_get();
-	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
-	end();
-}
-
-/*
- * If a page is too large, the next request asks for fewer nodes, down to one.
- */
-ATF_TC_WITHOUT_HEAD(large_page);
-ATF_TC_BODY(large_page, tc)
-{
-	static const unsigned limits[] = {50, 25, 12, 6, 3, 1, 1};
-	static char block[65536];
-	char want[64];
-
-	memset(block, ' ', sizeof(block));
-	begin();
-	for (size_t i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
-		wait_get();
-		snprintf(
-		    want, sizeof(want), "/api/v1/nodes?limit=%u", limits[i]);
-		ATF_CHECK_STREQ(want, it.path);
-		for (size_t n = 0; it.path[0] != '\0'; n += sizeof(block)) {
-			ATF_REQUIRE(n <= WATCH_PAGE_MAX);
-			data(block, sizeof(block));
-		}
-	}
-	ATF_CHECK_STREQ(
-	    "an object in the API server's list is larger than 4 MiB",
-	    watcher_error(it.watcher));
-	answer(LIST("1", "", ITEM("a")));
-	ATF_CHECK(watcher_complete(it.watcher));
 	end();
 }
 
@@ -485,7 +433,7 @@ ATF_TC_BODY(backs_off, tc)
 	begin();
 	wait_get();
 	for (unsigned i = 0; i < 20; i++) {
-		done(i % 2 ? 500 : 0, "it is down");
+		done(500, "it is down");
 		waited = wait_get();
 		ATF_CHECK(waited >= last && waited <= 30000);
 		longest = last = waited;
@@ -606,15 +554,143 @@ ATF_TC_BODY(server_asks_to_wait, tc)
 	end();
 }
 
+/* Sends a text many times. */
+static void
+repeat(const char *text, size_t times)
+{
+	for (size_t i = 0; i < times; i++)
+		data(text, strlen(text));
+}
+
+/* An event that never ends is given up, also if nothing of it is stored. */
+ATF_TC_WITHOUT_HEAD(endless_event);
+ATF_TC_BODY(endless_event, tc)
+{
+	static char block[65536 + 1];
+
+	memset(block, 'x', sizeof(block) - 1);
+	begin();
+	sync_one();
+	repeat("{\"x\":\"", 1);
+	repeat(block, SIEVE_OBJECT_MAX / 65536 - 1);
+	ATF_CHECK_EQ(0, it.cancels);
+	repeat(block, 1);
+	ATF_CHECK_EQ(1, it.cancels);
+	end();
+}
+
+/* Sends a node with all that users can put into one, and that Go would print. */
+static void
+odd_node(const char *name)
+{
+	repeat("{\"metadata\":{\"resourceVersion\":\"7\",\"annotations\":{"
+	       "\"a\\u0000b\":\"\\u0000 \\ud800 \xff \\\\\\\" } ] , :\\\\\","
+	       "\"large\":\"",
+	    1);
+	repeat("\\u003c", 800000);
+	repeat("\"},\"managedFields\":[{\"n\":1e999,\"deep\":", 1);
+	repeat("[", 9000);
+	repeat("]", 9000);
+	repeat("}],\"name\":\"", 1);
+	repeat(name, 1);
+	repeat(
+	    "\"},\"status\":{\"addresses\":[{\"type\":\"\\u0000\\udfff\xc0\"},"
+	    "{\"type\":\"Internal\\u0049P\",\"address\":\"010.0.00.009\"}]}}",
+	    1);
+}
+
+ATF_TC_WITHOUT_HEAD(odd_objects);
+ATF_TC_BODY(odd_objects, tc)
+{
+	begin();
+	wait_get();
+	repeat("{\"metadata\":{\"resourceVersion\":\"1\"},\"items\":[", 1);
+	odd_node("a");
+	repeat("," ITEM("b") "]}\n", 1);
+	done(200, NULL);
+	wait_get();
+	repeat("{\"type\":\"ADDED\",\"object\":", 1);
+	odd_node("c");
+	repeat("}\n" EVENT("ADDED", "8", "d"), 1);
+	ATF_CHECK_EQ(0, it.cancels);
+	ATF_CHECK_EQ(4, nodes_count(it.nodes));
+	ATF_CHECK(watcher_complete(it.watcher));
+	ATF_CHECK(nodes_has_addr(it.nodes, 0x0a000009));
+	end();
+}
+
+/*
+ * An object whose needed fields are too large is named and removed, until it is
+ * readable again. Sizes around the limit end the field at every kind of byte.
+ */
+ATF_TC_WITHOUT_HEAD(unreadable);
+ATF_TC_BODY(unreadable, tc)
+{
+	static const char head[] =
+	    "{\"type\":\"MODIFIED\",\"object\":{\"metadata\":{\"name\":\"a\","
+	    "\"resourceVersion\":\"5\"},\"status\":{\"addresses\":[{\"x\":\"";
+	static char filler[SIEVE_KEPT_MAX];
+	unsigned ignored = 0;
+
+	memset(filler, 'x', sizeof(filler));
+	begin();
+	sync_one();
+	for (size_t less = 0; less < 10; less++) {
+		struct reason stuck = {0}, why = {0};
+
+		repeat(head, 1);
+		data(filler, sizeof(filler) - strlen(head) - less);
+		repeat("\"}],\"x\":1}}}\n" EVENT("ADDED", "6", "b"), 1);
+		ATF_REQUIRE_EQ(0, it.cancels);
+		watcher_warn(it.watcher, &stuck, &why);
+		ATF_CHECK_EQ(CAUSE_NONE, stuck.cause);
+		ATF_CHECK(nodes_has(it.nodes, "b"));
+		if (!nodes_has(it.nodes, "a")) {
+			ignored++;
+			ATF_CHECK_EQ(CAUSE_OBJECT_IGNORED, why.cause);
+			ATF_CHECK(strstr(why.detail, "\ta\t") != NULL);
+		}
+		repeat(EVENT("MODIFIED", "7", "a"), 1);
+		ATF_CHECK(watcher_complete(it.watcher));
+	}
+	ATF_CHECK(ignored > 0 && ignored < 10);
+	end();
+}
+
+/*
+ * While the server is away, the watcher says so and tries every few seconds.
+ * When the server is back without its history, the list is read at once.
+ */
+ATF_TC_WITHOUT_HEAD(away);
+ATF_TC_BODY(away, tc)
+{
+	begin();
+	sync_one();
+	for (unsigned i = 0; i < 20; i++) {
+		done(0, "connection refused");
+		ATF_CHECK(watcher_stuck(it.watcher));
+		ATF_CHECK(wait_get() <= 4000);
+	}
+	data("", 0);
+	ATF_CHECK(!watcher_stuck(it.watcher));
+	repeat("{\"type\":\"ERROR\",\"object\":{\"code\":410}}\n", 1);
+	ATF_CHECK(!watcher_stuck(it.watcher));
+	ATF_CHECK(wait_get() <= 1000);
+	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
+	end();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, endless_event);
+	ATF_TP_ADD_TC(tp, odd_objects);
+	ATF_TP_ADD_TC(tp, unreadable);
+	ATF_TP_ADD_TC(tp, away);
 	ATF_TP_ADD_TC(tp, server_asks_to_wait);
 	ATF_TP_ADD_TC(tp, list_then_watch);
 	ATF_TP_ADD_TC(tp, cut_anywhere);
 	ATF_TP_ADD_TC(tp, no_events);
 	ATF_TP_ADD_TC(tp, deep);
-	ATF_TP_ADD_TC(tp, endless_line);
-	ATF_TP_ADD_TC(tp, large_page);
 	ATF_TP_ADD_TC(tp, no_lists);
 	ATF_TP_ADD_TC(tp, empty_list);
 	ATF_TP_ADD_TC(tp, doubles);

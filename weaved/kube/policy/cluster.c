@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/object.h"
 
 /*
  * How many objects to ask the API server for at a time. In its answer, most
@@ -13,7 +13,6 @@
  */
 #define PAGE_PODS 250
 #define PAGE_POLICIES 250
-#define PORTS_MAX 256 /* maximum number of named ports of a pod */
 
 static int pod_compare(const struct pod *, const struct pod *);
 static int policy_compare(const struct policy *, const struct policy *);
@@ -42,13 +41,6 @@ static struct policy *policy_find(struct namespace *, const char *);
 static struct policy *policy_new(
     struct cluster *, struct namespace *, const char *);
 static void policy_forget(struct cluster *, struct policy *);
-static const char *object_name(const json_t *, const char *);
-static uint32_t time_parse(const char *);
-static uint32_t addr_parse(const json_t *);
-static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
-static bool pod_parse(struct cluster *, const json_t *, struct pod *);
-static void pod_clear(struct terms *, struct pod *);
-static bool pod_equal(const struct pod *, const struct pod *);
 static struct pod *pod_new(struct cluster *, struct namespace *, const char *);
 static void pods_begin(void *);
 static void pods_end(void *);
@@ -62,10 +54,16 @@ static void policies_begin(void *);
 static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
+static void policies_lack(void *, const json_t *);
+
+static const char *const namespace_fields[] = {"metadata.labels", NULL};
+static const char *const policy_fields[] = {"spec.podSelector",
+    "spec.policyTypes", "spec.ingress", "spec.egress", NULL};
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",
     .plural = "pods",
+    .fields = pod_fields,
     .left_out = "network policies may refuse connections that they should "
 		"allow",
     .max = PODS_MAX,
@@ -79,6 +77,7 @@ const struct watch_kind pods_watch = {
 const struct watch_kind namespaces_watch = {
     .path = "/api/v1/namespaces",
     .plural = "namespaces",
+    .fields = namespace_fields,
     .left_out = "network policies may refuse connections that they should "
 		"allow",
     .max = NAMESPACES_MAX,
@@ -92,6 +91,7 @@ const struct watch_kind namespaces_watch = {
 const struct watch_kind policies_watch = {
     .path = "/apis/networking.k8s.io/v1/networkpolicies",
     .plural = "network policies",
+    .fields = policy_fields,
     .left_out = "all pods of its namespace are isolated",
     .refill = true,
     .max = POLICIES_MAX,
@@ -100,6 +100,7 @@ const struct watch_kind policies_watch = {
     .end = policies_end,
     .put = policies_put,
     .remove = policies_remove,
+    .lacks = policies_lack,
 };
 
 RB_GENERATE(pod_tree, pod, entry, pod_compare)
@@ -393,6 +394,7 @@ cluster_place(struct cluster *cluster, const char *namespace, const char *name,
 		return false;
 	place->addr = addr;
 	place->gone = gone;
+	place->unlisted = false;
 	snprintf(place->pod, size, "%s/%s", namespace, name);
 	TAILQ_INSERT_TAIL(&cluster->places, place, entry);
 	cluster->nplaces++;
@@ -403,6 +405,30 @@ cluster_place(struct cluster *cluster, const char *namespace, const char *name,
 	return pod_claim(cluster, pod);
 }
 
+const char *
+cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
+{
+	struct place *place = place_find(cluster, namespace, name);
+
+	if (place == NULL || place->gone ||
+	    cluster_pod(cluster, namespace, name) != NULL)
+		return NULL;
+	place->unlisted = true;
+	return place->pod;
+}
+
+const char *
+cluster_missed(const struct cluster *cluster)
+{
+	const struct place *place;
+
+	TAILQ_FOREACH(place, &cluster->places, entry)
+		if (place->unlisted &&
+		    cluster_pod_at(cluster, place->addr) == NULL)
+			return place->pod;
+	return NULL;
+}
+
 /*
  * Returns the pod's address, or 0 if it has none. What cluster_place() has
  * noted overrides what the API server says, because the API server learns only
@@ -411,11 +437,13 @@ cluster_place(struct cluster *cluster, const char *namespace, const char *name,
 static uint32_t
 addr_to_claim(struct cluster *cluster, struct pod *pod)
 {
-	const struct place *place = NULL;
+	struct place *place = NULL;
 
 	if (pod_is_ours(cluster, pod) && cluster->nplaces > 0)
 		place = place_find(
 		    cluster, term_string(pod->namespace->name), pod->name);
+	if (place != NULL)
+		place->unlisted = false;
 	pod->placed = place != NULL && !place->gone;
 	if (pod->placed)
 		return place->addr;
@@ -540,149 +568,6 @@ pod_port(const struct pod *pod, const struct term *named_port)
 			return (uint16_t)number->port;
 	}
 	return 0;
-}
-
-/*
- * Returns the object's own name if field is "name", or the name of its
- * namespace if field is "namespace". Returns NULL if that name is missing or
- * invalid.
- */
-static const char *
-object_name(const json_t *object, const char *field)
-{
-	const char *name = json_string_value(
-	    json_object_get(json_object_get(object, "metadata"), field));
-
-	return name != NULL && node_name_valid(name) ? name : NULL;
-}
-
-/*
- * Converts a time such as "2026-12-23T19:15:00Z" to a number. A later time
- * gives a larger number.
- */
-static uint32_t
-time_parse(const char *text)
-{
-	unsigned year, month, day, hour, minute, second;
-
-	if (text == NULL ||
-	    sscanf(text, "%4u-%2u-%2uT%2u:%2u:%2u", &year, &month, &day, &hour,
-		&minute, &second) != 6 ||
-	    year < 2000 || year > 2100 || month > 12 || day > 31 || hour > 24 ||
-	    minute > 60 || second > 60)
-		return 0;
-	return ((((year - 2000) * 12 + month) * 31 + day) * 24 + hour) * 3600 +
-	    minute * 60 + second;
-}
-
-/* Returns the pod's IPv4 address, or 0 if it has none yet. */
-static uint32_t
-addr_parse(const json_t *status)
-{
-	const json_t *list = json_object_get(status, "podIPs");
-	const char *text = json_string_value(json_object_get(status, "podIP"));
-	uint32_t addr;
-
-	if (text != NULL && ipv4_parse(text, &addr))
-		return addr;
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		text = json_string_value(
-		    json_object_get(json_array_get(list, i), "ip"));
-		if (text != NULL && ipv4_parse(text, &addr))
-			return addr;
-	}
-	return 0;
-}
-
-/*
- * Adds the named ports of these containers. If they are init containers, skips
- * those that end before the pod's other containers start.
- */
-static void
-pod_ports(struct terms *terms, const json_t *containers, bool init,
-    struct draft *ports)
-{
-	for (size_t i = 0; i < json_array_size(containers); i++) {
-		const json_t *container = json_array_get(containers, i);
-		const json_t *list = json_object_get(container, "ports");
-		const char *restarts = json_string_value(
-		    json_object_get(container, "restartPolicy"));
-
-		if (init &&
-		    (restarts == NULL || strcmp(restarts, "Always") != 0))
-			continue;
-		for (size_t j = 0; j < json_array_size(list); j++) {
-			const json_t *item = json_array_get(list, j);
-			const char *name =
-			    json_string_value(json_object_get(item, "name"));
-			json_int_t number = json_integer_value(
-			    json_object_get(item, "containerPort"));
-			struct pod_port port = {(uint32_t)number,
-			    protocol_parse(json_object_get(item, "protocol"))};
-			struct draft draft = {terms};
-
-			if (name == NULL || number < 1 || number > UINT16_MAX ||
-			    port.protocol == 0 || ports->nparts == PORTS_MAX)
-				continue;
-			draft_add(&draft, term_text(terms, name));
-			draft_add_data(&draft, &port, sizeof(port));
-			draft_add(ports, draft_finish(&draft, TERM_POD_PORT));
-		}
-	}
-}
-
-/*
- * Fills all fields that come from the object, except the pod's name and
- * namespace. Returns false if there is no memory.
- */
-static bool
-pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
-{
-	const json_t *meta = json_object_get(object, "metadata");
-	const json_t *spec = json_object_get(object, "spec");
-	const json_t *status = json_object_get(object, "status");
-	const char *phase = json_string_value(json_object_get(status, "phase"));
-	const char *node = json_string_value(json_object_get(spec, "nodeName"));
-	struct draft ports = {cluster->terms};
-
-	pod_ports(
-	    cluster->terms, json_object_get(spec, "containers"), false, &ports);
-	pod_ports(cluster->terms, json_object_get(spec, "initContainers"), true,
-	    &ports);
-	*pod = (struct pod){
-	    .labels =
-		labels_parse(cluster->terms, json_object_get(meta, "labels")),
-	    .ports = draft_finish(&ports, TERM_POD_PORTS),
-	    .node = term_text(cluster->terms,
-		node != NULL && node_name_valid(node) ? node : ""),
-	    .addr = addr_parse(status),
-	    .created = time_parse(
-		json_string_value(json_object_get(meta, "creationTimestamp"))),
-	    .host_network = json_is_true(json_object_get(spec, "hostNetwork")),
-	    .done = phase != NULL &&
-		(strcmp(phase, "Succeeded") == 0 ||
-		    strcmp(phase, "Failed") == 0),
-	    .leaving =
-		json_is_string(json_object_get(meta, "deletionTimestamp")),
-	};
-	return pod->labels != NULL && pod->ports != NULL && pod->node != NULL;
-}
-
-static void
-pod_clear(struct terms *terms, struct pod *pod)
-{
-	term_drop(terms, pod->labels);
-	term_drop(terms, pod->ports);
-	term_drop(terms, pod->node);
-}
-
-static bool
-pod_equal(const struct pod *a, const struct pod *b)
-{
-	return a->labels == b->labels && a->ports == b->ports &&
-	    a->node == b->node && a->addr == b->addr &&
-	    a->created == b->created && a->host_network == b->host_network &&
-	    a->done == b->done && a->leaving == b->leaving;
 }
 
 static struct pod *
@@ -955,9 +840,7 @@ policies_put(void *store, const json_t *object)
 	    ((policy = policy_find(namespace, name)) == NULL &&
 		(policy = policy_new(cluster, namespace, name)) == NULL)) {
 		spec_clear(cluster->terms, &spec);
-		namespace->incomplete = true;
-		namespace->incomplete_round = cluster->policies_round;
-		touch_ours(cluster, namespace);
+		policies_lack(store, object);
 		return WATCH_LEFT_OUT;
 	}
 	policy->round = cluster->policies_round;
@@ -989,4 +872,20 @@ policies_remove(void *store, const json_t *object)
 	policy_forget(cluster, policy);
 	namespace_release(cluster, namespace);
 	return true;
+}
+
+/* The policy may isolate any pod of its namespace. */
+static void
+policies_lack(void *store, const json_t *object)
+{
+	struct cluster *cluster = store;
+	const char *in = object_name(object, "namespace");
+	struct namespace *namespace;
+
+	if (in == NULL || object_name(object, "name") == NULL ||
+	    (namespace = namespace_get(cluster, in)) == NULL)
+		return;
+	namespace->incomplete = true;
+	namespace->incomplete_round = cluster->policies_round;
+	touch_ours(cluster, namespace);
 }

@@ -128,6 +128,7 @@ struct place {
 	TAILQ_ENTRY(place) entry;
 	uint32_t addr;
 	bool gone;
+	bool unlisted; /* see cluster_miss() */
 	char pod[]; /* the pod as "NAMESPACE/NAME" */
 };
 
@@ -176,6 +177,14 @@ struct pod *cluster_pod_at(const struct cluster *cluster, uint32_t addr);
  */
 bool cluster_place(struct cluster *cluster, const char *namespace,
     const char *name, uint32_t addr, bool gone);
+/*
+ * Call this when a placed pod has waited too long. If the API server has not
+ * listed it, notes that and returns its "NAMESPACE/NAME", otherwise NULL.
+ */
+const char *cluster_miss(
+    struct cluster *cluster, const char *namespace, const char *name);
+/* Returns one such pod that is still there and not listed, or NULL. */
+const char *cluster_missed(const struct cluster *cluster);
 struct pod *address_owner(const struct address *address);
 /* Returns the number of the port with this name and protocol, or 0. */
 uint16_t pod_port(const struct pod *pod, const struct term *named_port);

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "common/addr.h"
+#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/spec.h"
 
@@ -108,17 +108,17 @@ ranges_have(const struct range *ranges, size_t n, uint32_t number)
 static bool
 cidr_parse(const json_t *json, struct range *range)
 {
-	const char *text = json_string_value(json), *slash, *error;
-	char address[IPV4_STRLEN];
-	uint32_t len, host;
+	const char *text = json_string_value(json), *error;
+	uint32_t len, host, mapped;
 
-	if (text == NULL || (slash = strchr(text, '/')) == NULL ||
-	    (size_t)(slash - text) >= sizeof(address))
+	if (text == NULL || !kube_ipv4_parse(text, '/', &range->first))
 		return false;
-	memcpy(address, text, (size_t)(slash - text));
-	address[slash - text] = '\0';
-	len = (uint32_t)strtonum(slash + 1, 0, 32, &error);
-	if (error != NULL || !ipv4_parse(address, &range->first))
+	/* After KUBE_MAPPED, the length counts the bits of an IPv6 address. */
+	mapped = text[0] == ':' ? 96 : 0;
+	len = (uint32_t)strtonum(
+		  strchr(text, '/') + 1, mapped, mapped + 32, &error) -
+	    mapped;
+	if (error != NULL)
 		return false;
 	host = len == 0 ? UINT32_MAX : (UINT32_C(1) << (32 - len)) - 1;
 	range->first &= ~host;

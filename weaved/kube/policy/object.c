@@ -1,0 +1,152 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/object.h"
+
+#define PORTS_MAX 256 /* maximum number of named ports of a pod */
+
+static uint32_t time_parse(const char *);
+static uint32_t addr_parse(const json_t *);
+static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
+
+const char *const pod_fields[] = {"metadata.labels",
+    "metadata.creationTimestamp", "metadata.deletionTimestamp", "spec.nodeName",
+    "spec.hostNetwork", "spec.containers.ports", "spec.initContainers.ports",
+    "spec.initContainers.restartPolicy", "status.phase", "status.podIP",
+    "status.podIPs", NULL};
+
+const char *
+object_name(const json_t *object, const char *field)
+{
+	const char *name = json_string_value(
+	    json_object_get(json_object_get(object, "metadata"), field));
+
+	return name != NULL && node_name_valid(name) ? name : NULL;
+}
+
+/*
+ * Converts a time such as "2026-12-23T19:15:00Z" to a number. A later time
+ * gives a larger number.
+ */
+static uint32_t
+time_parse(const char *text)
+{
+	unsigned year, month, day, hour, minute, second;
+
+	if (text == NULL ||
+	    sscanf(text, "%4u-%2u-%2uT%2u:%2u:%2u", &year, &month, &day, &hour,
+		&minute, &second) != 6 ||
+	    year < 2000 || year > 2100 || month > 12 || day > 31 || hour > 24 ||
+	    minute > 60 || second > 60)
+		return 0;
+	return ((((year - 2000) * 12 + month) * 31 + day) * 24 + hour) * 3600 +
+	    minute * 60 + second;
+}
+
+/* Returns the pod's IPv4 address, or 0 if it has none yet. */
+static uint32_t
+addr_parse(const json_t *status)
+{
+	const json_t *list = json_object_get(status, "podIPs");
+	const char *text = json_string_value(json_object_get(status, "podIP"));
+	uint32_t addr;
+
+	if (text != NULL && kube_ipv4_parse(text, '\0', &addr))
+		return addr;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		text = json_string_value(
+		    json_object_get(json_array_get(list, i), "ip"));
+		if (text != NULL && kube_ipv4_parse(text, '\0', &addr))
+			return addr;
+	}
+	return 0;
+}
+
+/*
+ * Adds the named ports of these containers. If they are init containers, skips
+ * those that end before the pod's other containers start.
+ */
+static void
+pod_ports(struct terms *terms, const json_t *containers, bool init,
+    struct draft *ports)
+{
+	for (size_t i = 0; i < json_array_size(containers); i++) {
+		const json_t *container = json_array_get(containers, i);
+		const json_t *list = json_object_get(container, "ports");
+		const char *restarts = json_string_value(
+		    json_object_get(container, "restartPolicy"));
+
+		if (init &&
+		    (restarts == NULL || strcmp(restarts, "Always") != 0))
+			continue;
+		for (size_t j = 0; j < json_array_size(list); j++) {
+			const json_t *item = json_array_get(list, j);
+			const char *name =
+			    json_string_value(json_object_get(item, "name"));
+			json_int_t number = json_integer_value(
+			    json_object_get(item, "containerPort"));
+			struct pod_port port = {(uint32_t)number,
+			    protocol_parse(json_object_get(item, "protocol"))};
+			struct draft draft = {terms};
+
+			if (name == NULL || number < 1 || number > UINT16_MAX ||
+			    port.protocol == 0 || ports->nparts == PORTS_MAX)
+				continue;
+			draft_add(&draft, term_text(terms, name));
+			draft_add_data(&draft, &port, sizeof(port));
+			draft_add(ports, draft_finish(&draft, TERM_POD_PORT));
+		}
+	}
+}
+
+bool
+pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
+{
+	const json_t *meta = json_object_get(object, "metadata");
+	const json_t *spec = json_object_get(object, "spec");
+	const json_t *status = json_object_get(object, "status");
+	const char *phase = json_string_value(json_object_get(status, "phase"));
+	const char *node = json_string_value(json_object_get(spec, "nodeName"));
+	struct draft ports = {cluster->terms};
+
+	pod_ports(
+	    cluster->terms, json_object_get(spec, "containers"), false, &ports);
+	pod_ports(cluster->terms, json_object_get(spec, "initContainers"), true,
+	    &ports);
+	*pod = (struct pod){
+	    .labels =
+		labels_parse(cluster->terms, json_object_get(meta, "labels")),
+	    .ports = draft_finish(&ports, TERM_POD_PORTS),
+	    .node = term_text(cluster->terms,
+		node != NULL && node_name_valid(node) ? node : ""),
+	    .addr = addr_parse(status),
+	    .created = time_parse(
+		json_string_value(json_object_get(meta, "creationTimestamp"))),
+	    .host_network = json_is_true(json_object_get(spec, "hostNetwork")),
+	    .done = phase != NULL &&
+		(strcmp(phase, "Succeeded") == 0 ||
+		    strcmp(phase, "Failed") == 0),
+	    .leaving =
+		json_is_string(json_object_get(meta, "deletionTimestamp")),
+	};
+	return pod->labels != NULL && pod->ports != NULL && pod->node != NULL;
+}
+
+void
+pod_clear(struct terms *terms, struct pod *pod)
+{
+	term_drop(terms, pod->labels);
+	term_drop(terms, pod->ports);
+	term_drop(terms, pod->node);
+}
+
+bool
+pod_equal(const struct pod *a, const struct pod *b)
+{
+	return a->labels == b->labels && a->ports == b->ports &&
+	    a->node == b->node && a->addr == b->addr &&
+	    a->created == b->created && a->host_network == b->host_network &&
+	    a->done == b->done && a->leaving == b->leaving;
+}
