@@ -11,6 +11,8 @@
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
 
+#define GREETING_MS 5000 /* so that a failing control process shows soon */
+
 static bool ask(struct call *, struct report *);
 static bool is_supported(struct call *);
 static void explain_absence(void);
@@ -22,14 +24,13 @@ ask(struct call *call, struct report *report)
 {
 	struct ctl_show request = {call->command->parts};
 
-	if (!is_supported(call))
+	if (call_link(call, GREETING_MS) == NULL ||
+	    call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
+	    !is_supported(call))
 		return false;
-	if (call->command->run == show_doctor) {
-		if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
-			return false;
-		if (ctlclient_version(call->link) != CTL_VERSION_OLD)
-			request.parts |= CTL_SHOW_TEST;
-	}
+	if (call->command->run == show_doctor &&
+	    ctlclient_version(call->link) != CTL_VERSION_OLD)
+		request.parts |= CTL_SHOW_TEST;
 	if (!call_ask(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
 	if ((request.parts & CTL_SHOW_STATUS) == 0 || report->has_status)
@@ -69,7 +70,11 @@ show_run(struct call *call)
 
 	if (done && call->arguments[0] != NULL)
 		report_keep_addresses(&report, call->arguments[0]);
-	if (done)
+	/* These two views have much to say even without the engine. */
+	if (done ||
+	    (report.rows[CTL_PROCESS].count > 0 &&
+		(call->command->view == OUTPUT_STATUS ||
+		    call->command->view == OUTPUT_POLICIES)))
 		call_print(call, &report, stdout);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
@@ -109,7 +114,9 @@ show_doctor(struct call *call)
 		result = call->arguments[0] == NULL
 		    ? doctor_host(&report, call->json)
 		    : doctor_run(&report, call->arguments[0], call->json);
-	} else if (call->link == NULL && call->arguments[0] == NULL)
+	} else if (report_fault(&report) != NULL)
+		doctor_host(&report, call->json);
+	else if (call->link == NULL && call->arguments[0] == NULL)
 		explain_absence();
 	report_free(&report);
 	return result;

@@ -163,6 +163,12 @@ child_start(void *arg, struct imsg *imsg)
 }
 
 void
+child_ping(void *arg, struct imsg *imsg)
+{
+	child_send(IMSG_PING, 0, NULL, 0);
+}
+
+void
 child_log_level(void *arg, struct imsg *imsg)
 {
 	const struct imsg_log_level *message = imsg->data;

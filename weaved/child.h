@@ -12,6 +12,7 @@
 /* The first entries of each child's table of messages from the parent. */
 #define CHILD_DISPATCH                                        \
 	DISPATCH(IMSG_START, struct imsg_start, child_start), \
+	    DISPATCH_EMPTY(IMSG_PING, child_ping),            \
 	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
 
 /*
@@ -51,7 +52,7 @@ void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
  */
 void child_distrust(enum proc_id proc);
 
-dispatch_handler child_start, child_log_level;
+dispatch_handler child_start, child_ping, child_log_level;
 
 const char *proc_name(enum proc_id proc);
 /* Returns the time of CLOCK_MONOTONIC, ms. */

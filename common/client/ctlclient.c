@@ -123,7 +123,10 @@ ctlclient_wait(struct ctlclient *client, uint64_t deadline, char *error)
 		uint64_t now = clock_ms(CLOCK_MONOTONIC);
 
 		if (now >= deadline)
-			return ctlclient_fail(error, "weaved does not answer");
+			return ctlclient_fail(error, "weaved does not answer%s",
+			    client->id > 1
+				? ""
+				: ": its control process hangs, keeps dying or has too many clients");
 		pfd.events = POLLIN;
 		if (imsgbuf_pending(client->buf) > 0)
 			pfd.events |= POLLOUT;

@@ -365,7 +365,7 @@ json_root(const struct report *report, json_t *router, json_t *counters)
 	    : json_list(report, CTL_WARNING, json_warning);
 
 	return json_pack(
-	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o, s:o*, s:o*, s:o*, s:o*}",
+	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o*, s:o, s:o*, s:o*, s:o*, s:o*}",
 	    "Ready", report->status.tap[0] != '\0', "Version",
 	    json_text(report->status.version), "Warning",
 	    json_text(report->status.warning), "Warnings",
@@ -382,8 +382,12 @@ static json_t *
 json_status(const struct report *report)
 {
 	const struct ctl_status *status = &report->status;
-	json_t *counts = json_object(), *router = json_router(report);
+	json_t *counts, *router;
 
+	if (!report->has_status) /* the engine has not answered */
+		return json_root(report, NULL, NULL);
+	counts = json_object();
+	router = json_router(report);
 	for (uint32_t i = 0; i < CTL_STATE_MAX; i++)
 		json_object_set_new(
 		    counts, text_state(i), json_number(status->connections[i]));

@@ -14,9 +14,9 @@ typedef void text_view(const struct report *, FILE *);
 
 static void text_line(FILE *, const char *, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static text_view text_guard, text_policies, text_status, text_status_subnets,
-    text_status_processes, text_connections, text_peers, text_targets,
-    text_status_ipam, text_ipam_peers, text_addresses, text_bench,
+static text_view text_guard, text_policies, text_status, text_status_router,
+    text_status_subnets, text_status_processes, text_connections, text_peers,
+    text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
     text_rotation, text_rotation_nodes;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
@@ -72,10 +72,9 @@ text_policies(const struct report *report, FILE *out)
 }
 
 static void
-text_status(const struct report *report, FILE *out)
+text_status_router(const struct report *report, FILE *out)
 {
 	const struct ctl_status *status = &report->status;
-	const struct ctl_cause *warning, *note;
 	char clean[TEXT_CLEAN_MAX], peer[TEXT_PEER_MAX];
 
 	text_line(out, "Version", "%s", text_clean(status->version, clean));
@@ -103,6 +102,17 @@ text_status(const struct report *report, FILE *out)
 		text_status_subnets(report, out);
 	text_guard(report, out);
 	text_line(out, "Offloads", "%s", text_clean(status->offloads, clean));
+}
+
+/* There is no status row if the engine has not answered. */
+static void
+text_status(const struct report *report, FILE *out)
+{
+	const struct ctl_cause *warning, *note;
+	char clean[TEXT_CLEAN_MAX];
+
+	if (report->has_status)
+		text_status_router(report, out);
 	REPORT_FOREACH(warning, report, CTL_CAUSE)
 		text_line(
 		    out, "Warning", "%s", text_clean(warning->text, clean));

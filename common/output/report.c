@@ -6,6 +6,7 @@
 
 static bool rows_add(struct rows *, const void *, size_t);
 static const char *add_warning(struct report *, const char *);
+static bool is_fault(const struct ctl_cause *);
 static const char *explain(struct report *, const struct ctl_cause *);
 static void sort_connections(struct report *);
 static int compare_addresses(const void *, const void *);
@@ -44,6 +45,24 @@ add_warning(struct report *report, const char *text)
 	    : "no memory";
 }
 
+static bool
+is_fault(const struct ctl_cause *warning)
+{
+	return warning->cause == CAUSE_PROCESS_SILENT ||
+	    warning->cause == CAUSE_PROCESS_DYING;
+}
+
+const char *
+report_fault(const struct report *report)
+{
+	const struct ctl_cause *warning;
+
+	REPORT_FOREACH(warning, report, CTL_CAUSE)
+		if (is_fault(warning))
+			return warning->text;
+	return NULL;
+}
+
 static const char *
 explain(struct report *report, const struct ctl_cause *cause)
 {
@@ -52,6 +71,9 @@ explain(struct report *report, const struct ctl_cause *cause)
 	struct rows *warnings = &report->rows[CTL_CAUSE];
 	struct ctl_cause *last = warnings->data;
 
+	if (is_fault(cause))
+		report->failing |= 1u
+		    << (report->rows[CTL_PROCESS].count - 1) % 32;
 	if (cause->of == CTL_STATUS || cause->of == CTL_WARNING) {
 		if (warnings->count > 0 && last[warnings->count - 1].of == 0)
 			warnings->count--;

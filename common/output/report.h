@@ -36,6 +36,8 @@ struct report {
 	 */
 	struct rows first;
 	struct rows causes; /* cause (uint32_t) of each CTL_CONNECTION */
+	/* bit i: the process of the i-th CTL_PROCESS is silent or dying */
+	uint32_t failing;
 	size_t bytes;
 };
 
@@ -58,6 +60,8 @@ const struct ctl_peer_connection *report_peer_connections(
 /* Returns why a connection of this report is not established. */
 enum cause report_cause(
     const struct report *report, const struct ctl_connection *row);
+/* Returns the first warning about a silent or dying process, or NULL. */
+const char *report_fault(const struct report *report);
 /* Removes all addresses from the report except those of this id. */
 void report_keep_addresses(struct report *report, const char *id);
 void report_free(struct report *report);

@@ -506,7 +506,8 @@ ATF_TC_BODY(endless, tc)
 ATF_TC_WITHOUT_HEAD(slow);
 ATF_TC_BODY(slow, tc)
 {
-	check_open(serve_silence, SHORT_MS, "weaved does not answer");
+	check_open(serve_silence, SHORT_MS,
+	    "weaved does not answer: its control process hangs, keeps dying or has too many clients");
 	check_ask(serve_trickle, SHORT_MS, "weaved does not answer");
 }
 

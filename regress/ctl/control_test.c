@@ -984,7 +984,7 @@ ATF_TC_BODY(status_parts, tc)
 	    .processes[PROC_KUBE] = {.name = "kube", .sandbox = "none"}};
 	const struct imsg_mesh_status mesh = {
 	    {.peers = 7, .encryption = 1, .warning = "forged"}};
-	const struct ctl_netpol policies = {.state = CTL_NETPOL_REFUSED};
+	const struct imsg_kube_status kube = {{.state = CTL_NETPOL_REFUSED}};
 	const struct ctl_show ask = {CTL_SHOW_STATUS};
 	const struct {
 		uint32_t type;
@@ -1007,7 +1007,7 @@ ATF_TC_BODY(status_parts, tc)
 	ATF_REQUIRE_EQ(2, world.nasked);
 	ATF_CHECK_EQ(CLIENTS_PARENT, world.asked[0].server);
 	ATF_CHECK_EQ(CLIENTS_POLICIES, world.asked[1].server);
-	status_set_policies(clients_status(world.clients), &policies);
+	ATF_CHECK(status_set_kube(clients_status(world.clients), &kube));
 	clients_tick(world.clients, world.now);
 	ATF_REQUIRE_EQ(4, world.nasked);
 	for (size_t i = 2; i < 4; i++)

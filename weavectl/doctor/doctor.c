@@ -302,6 +302,7 @@ doctor_run(struct report *report, const char *text, bool json)
 		    !doctor_established(&doctor) && !doctor_pending(&doctor),
 		    &doctor.probe);
 	doctor_examine(&doctor, &checks);
+	doctor_examine_host(report, &checks);
 	if (json)
 		doctor_json(&doctor, &checks, stdout);
 	else

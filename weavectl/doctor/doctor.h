@@ -22,7 +22,7 @@
 	    CTL_SHOW_TARGETS | CTL_SHOW_ROUTES | CTL_SHOW_IPAM |   \
 	    CTL_SHOW_RING)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
-#define DOCTOR_CHECKS_MAX 12
+#define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
 
 /*
@@ -117,6 +117,9 @@ int doctor_run(struct report *report, const char *text, bool json);
  * status of weavectl.
  */
 int doctor_host(const struct report *report, bool json);
+/* Adds the problems of this host, or says that it has none. */
+void doctor_examine_host(
+    const struct report *report, struct doctor_checks *checks);
 /* Returns true if any check found a problem. */
 bool doctor_ill(const struct doctor_checks *checks);
 void doctor_text(const struct doctor_checks *checks, FILE *out);

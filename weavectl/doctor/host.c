@@ -27,12 +27,15 @@
 struct host {
 	const struct report *report;
 	json_t *json; /* array of the problems, or NULL for text output */
+	struct doctor_checks *checks; /* gets the problems unless it is NULL */
 	size_t problems;
 	size_t probes;
 };
 
 static void tell(
     struct host *, const char *, const char *, const char *, const char *);
+static void add(struct doctor_checks *, const char *, enum doctor_verdict,
+    const char *, const char *);
 static void tell_warnings(struct host *);
 static void tell_fast_path(struct host *);
 static bool range_is_full(const struct report *);
@@ -41,6 +44,21 @@ static bool is_harmless(const struct doctor *);
 static void subject(const struct doctor *, char *, size_t);
 static void tell_connection(struct host *, const struct ctl_connection *);
 static void finish(const struct host *);
+
+static void
+add(struct doctor_checks *checks, const char *name, enum doctor_verdict verdict,
+    const char *text, const char *advice)
+{
+	struct doctor_check *check;
+
+	if (checks->count == DOCTOR_CHECKS_MAX)
+		return;
+	check = &checks->list[checks->count++];
+	check->name = name;
+	check->verdict = verdict;
+	strlcpy(check->text, text, sizeof(check->text));
+	strlcpy(check->advice, advice, sizeof(check->advice));
+}
 
 /*
  * Prints a problem with the peer that "peer" names, or with this host if "peer"
@@ -51,7 +69,9 @@ tell(struct host *host, const char *peer, const char *name, const char *text,
     const char *advice)
 {
 	host->problems++;
-	if (host->json != NULL)
+	if (host->checks != NULL)
+		add(host->checks, name, DOCTOR_PROBLEM, text, advice);
+	else if (host->json != NULL)
 		json_array_append_new(host->json,
 		    json_pack("{s:s, s:s, s:s, s:s, s:s}", "Peer", peer,
 			"Check", name, "Result", "problem", "Text", text,
@@ -234,6 +254,17 @@ finish(const struct host *host)
 	putchar('\n');
 	json_decref(root);
 	json_decref(host->json);
+}
+
+void
+doctor_examine_host(const struct report *report, struct doctor_checks *checks)
+{
+	struct host host = {.report = report, .checks = checks};
+
+	tell_warnings(&host);
+	tell_ipam(&host);
+	if (host.problems == 0)
+		add(checks, "host", DOCTOR_OK, "no problem on this host", "");
 }
 
 int

@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/queue.h>
 
 #include <sodium.h>
@@ -55,7 +56,8 @@ struct client {
 	/* our id for the client's present request, or 0 if there is none */
 	uint32_t id;
 	enum clients_server server; /* process that handles this request */
-	uint32_t parts; /* what this request shows, if it is a CTL_SHOW */
+	uint32_t parts; /* what a CTL_SHOW asks for, less what has been shown */
+	uint64_t asked; /* when that request went to the engine, ms */
 	bool
 	    gathering; /* the request waits for the parent's and kube's parts */
 	struct request requests[CLIENTS_REQUESTS_MAX];
@@ -78,6 +80,7 @@ struct clients {
 	size_t others_bytes;
 	struct log_limit limit;
 	struct status status;
+	uint64_t heard; /* when the engine last sent a row, ms */
 	/* the last two slots are for the processes http and kube */
 	struct client slots[CLIENTS_SLOTS];
 };
@@ -111,6 +114,8 @@ static const char *client_hello(
     struct clients *, struct client *, const struct imsg *, uint64_t);
 static const char *client_request(struct client *, const struct imsg *);
 static bool client_gathers(struct clients *, struct client *, uint64_t);
+static uint64_t client_patience(const struct clients *, const struct client *);
+static void client_give_up(struct clients *, struct client *, uint64_t);
 static status_emit client_emit;
 static void client_next(struct clients *, struct client *, uint64_t);
 static void client_start(struct clients *, struct client *, struct reason *);
@@ -347,8 +352,15 @@ client_finish(struct clients *clients, struct client *client,
     const struct reason *why, uint64_t now)
 {
 	uint32_t their_id = client->requests[0].their_id;
+	struct receiver to = {clients, client, now};
 
-	client->id = 0;
+	/* Without the engine, the rest of the status is worth even more. */
+	if (why->cause != CAUSE_NONE && why->cause != CAUSE_NO_PART)
+		status_show(&clients->status, NULL, client->parts, client_emit,
+		    &to, now);
+	if (client->state == CLIENT_FREE)
+		return false;
+	client->id = client->parts = 0;
 	client->nrequests--;
 	memmove(client->requests, client->requests + 1,
 	    client->nrequests * sizeof(client->requests[0]));
@@ -470,6 +482,7 @@ client_next(struct clients *clients, struct client *client, uint64_t now)
 
 	while (client->nrequests > 0 && client->id == 0 &&
 	    !client_gathers(clients, client, now)) {
+		client->asked = now;
 		client_start(clients, client, &why);
 		if (why.cause == CAUSE_NONE ||
 		    !client_finish(clients, client, &why, now))
@@ -567,6 +580,35 @@ clients_writable(struct clients *clients, unsigned slot, uint64_t now)
 	client_watch(clients, client);
 }
 
+/* Returns until when the request waits for the status, or UINT64_MAX. */
+static uint64_t
+client_patience(const struct clients *clients, const struct client *client)
+{
+	if (client->gathering)
+		return status_wait(&clients->status);
+	if (client->id == 0 || client->requests[0].type != CTL_SHOW)
+		return UINT64_MAX;
+	/* Only a request that has gathered knows the parent's present view. */
+	if ((client->parts & STATUS_PARTS) != 0 &&
+	    clients->status.host.faults[PROC_ENGINE] == CAUSE_PROCESS_SILENT)
+		return client->asked;
+	return MAX(client->asked, clients->heard) + CLIENTS_ENGINE_MS +
+	    (client->parts & CTL_SHOW_TEST ? CTL_TEST_MS : 0);
+}
+
+/* Ends a CTL_SHOW that the engine does not answer. */
+static void
+client_give_up(struct clients *clients, struct client *client, uint64_t now)
+{
+	struct reason why;
+
+	clients->ops->ask(clients->arg, CLIENTS_ENGINE, IMSG_SHOW_CANCEL,
+	    client->id, NULL, 0);
+	clients->status.host.faults[PROC_ENGINE] = CAUSE_PROCESS_SILENT;
+	reason_set_detail(&why, CAUSE_PROCESS_SILENT, "engine");
+	client_finish(clients, client, &why, now);
+}
+
 uint64_t
 clients_tick(struct clients *clients, uint64_t now)
 {
@@ -575,12 +617,14 @@ clients_tick(struct clients *clients, uint64_t now)
 	for (size_t i = 0; i < CLIENTS_SLOTS; i++) {
 		struct client *client = &clients->slots[i];
 
-		if (client->gathering)
+		while (client_patience(clients, client) <= now) {
+			if (!client->gathering)
+				client_give_up(clients, client, now);
 			client_next(clients, client, now);
+		}
 		if (client->state == CLIENT_FREE)
 			continue;
-		if (client->gathering && status_wait(&clients->status) < next)
-			next = status_wait(&clients->status);
+		next = MIN(next, client_patience(clients, client));
 		if (client->deadline <= now)
 			client_drop(clients, client,
 			    client->state == CLIENT_NEW
@@ -646,9 +690,14 @@ clients_mesh_status(struct clients *clients, uint32_t id,
 
 	if (!ctl_valid(CTL_STATUS, &mesh->status, sizeof(mesh->status)))
 		return false;
-	if (to.client != NULL)
-		status_show(
-		    &clients->status, mesh, to.client->parts, client_emit, &to);
+	clients->heard = now;
+	if (clients->status.host.faults[PROC_ENGINE] == CAUSE_PROCESS_SILENT)
+		clients->status.host.faults[PROC_ENGINE] = CAUSE_NONE;
+	if (to.client != NULL) {
+		status_show(&clients->status, mesh, to.client->parts,
+		    client_emit, &to, now);
+		to.client->parts &= ~STATUS_PARTS;
+	}
 	return true;
 }
 
@@ -666,6 +715,8 @@ clients_row(struct clients *clients, enum clients_server server, uint32_t id,
 	if (type < CTL_STATUS || server != row_server(type) ||
 	    !ctl_valid(type, row + sizeof(type), len - sizeof(type)))
 		return false;
+	if (server == CLIENTS_ENGINE)
+		clients->heard = now;
 	client_emit(&to, type, row + sizeof(type), len - sizeof(type));
 	return true;
 }

@@ -27,6 +27,8 @@
 /* maximum number of waiting requests of one client */
 #define CLIENTS_REQUESTS_MAX 8
 #define CLIENTS_HELLO_MS 5000 /* time for a new client to send CTL_HELLO */
+/* CTL_SHOW fails if the engine sends nothing for this time, ms */
+#define CLIENTS_ENGINE_MS 4000
 /* a client that reads nothing for this time is dropped, ms */
 #define CLIENTS_STALL_MS 30000
 /*

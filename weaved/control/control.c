@@ -22,7 +22,7 @@
 
 static dispatch_handler control_handle_pipe, control_handle_service,
     control_handle_socket, control_handle_row, control_handle_end,
-    control_handle_warning, control_handle_host, control_handle_policies,
+    control_handle_warning, control_handle_host, control_handle_kube,
     control_handle_mesh;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
@@ -72,7 +72,7 @@ static const struct dispatch_entry server_tables[CLIENTS_SERVERS][3] = {
 	DISPATCH(
 	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
     [CLIENTS_POLICIES] = {ANSWER_DISPATCH,
-	DISPATCH(IMSG_POLICIES, struct ctl_netpol, control_handle_policies)},
+	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
 };
 
 static const struct clients_ops clients_ops = {
@@ -172,9 +172,10 @@ control_handle_host(void *arg, struct imsg *imsg)
 }
 
 static void
-control_handle_policies(void *arg, struct imsg *imsg)
+control_handle_kube(void *arg, struct imsg *imsg)
 {
-	status_set_policies(clients_status(control.clients), imsg->data);
+	if (!status_set_kube(clients_status(control.clients), imsg->data))
+		control_malformed(CLIENTS_POLICIES);
 	control_settle();
 }
 

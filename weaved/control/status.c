@@ -15,11 +15,14 @@ struct show {
 	const struct status *status;
 	status_emit *emit;
 	void *arg;
+	uint64_t now;
 };
 
 static void show_reason(const struct show *, uint32_t, const struct reason *);
 static void show_summary(const struct show *, struct ctl_status);
-static void show_host(const struct show *);
+static enum cause fault_of(const struct show *, enum proc_id);
+static void show_policies(const struct show *);
+static void show_host(const struct show *, size_t);
 static void show_security(const struct show *, bool);
 
 /*
@@ -78,12 +81,17 @@ status_set_host(struct status *status, const struct imsg_host_status *host)
 	memset(status->coming, 0, sizeof(status->coming));
 }
 
-void
-status_set_policies(struct status *status, const struct ctl_netpol *policies)
+bool
+status_set_kube(struct status *status, const struct imsg_kube_status *kube)
 {
+	for (size_t i = 0; i < KUBE_WARNINGS; i++)
+		if (!reason_valid(&kube->warnings[i]))
+			return false;
+	if (!ctl_valid(CTL_NETPOL, &kube->policies, sizeof(kube->policies)))
+		return false;
 	status->until[CLIENTS_POLICIES] = 0;
-	status->policies = *policies;
-	status->policies.refused[sizeof(policies->refused) - 1] = '\0';
+	status->kube = *kube;
+	return true;
 }
 
 /* The numbers stay, so that the counters in the metrics do not fall. */
@@ -91,7 +99,8 @@ void
 status_kube_gone(struct status *status)
 {
 	status->until[CLIENTS_POLICIES] = 0;
-	status->policies.state = CTL_NETPOL_OFF;
+	status->kube.policies.state = CTL_NETPOL_OFF;
+	memset(status->kube.warnings, 0, sizeof(status->kube.warnings));
 }
 
 /* Emits a note or a warning, unless it has no cause. "of": see ctl_cause. */
@@ -137,25 +146,58 @@ show_summary(const struct show *show, struct ctl_status row)
 		show_reason(show, CTL_STATUS, &warnings[i]);
 }
 
+/* Returns what the parent, or this process itself, has found wrong with it. */
+static enum cause
+fault_of(const struct show *show, enum proc_id proc)
+{
+	const struct status *status = show->status;
+	uint64_t until = proc == PROC_PARENT ? status->until[CLIENTS_PARENT]
+	    : proc == PROC_KUBE              ? status->until[CLIENTS_POLICIES]
+					     : 0;
+
+	return until != 0 && until <= show->now
+	    ? CAUSE_PROCESS_SILENT
+	    : (enum cause)status->host.faults[proc];
+}
+
 static void
-show_host(const struct show *show)
+show_policies(const struct show *show)
+{
+	struct ctl_netpol row = show->status->kube.policies;
+
+	if (fault_of(show, PROC_KUBE) != CAUSE_NONE ||
+	    fault_of(show, PROC_NETCFG) != CAUSE_NONE)
+		row.state = CTL_NETPOL_UNCONFIRMED;
+	else if (row.state == CTL_NETPOL_OFF)
+		row.state = CTL_NETPOL_READING;
+	show->emit(show->arg, CTL_NETPOL, &row, sizeof(row));
+}
+
+/* Leaves out the warnings of the host before "first". */
+static void
+show_host(const struct show *show, size_t first)
 {
 	const struct imsg_host_status *host = &show->status->host;
-	struct ctl_netpol policies = show->status->policies;
+	struct reason fault;
 
-	for (size_t i = 0; i < PROC_MAX; i++)
-		if (host->processes[i].name[0] != '\0')
-			show->emit(show->arg, CTL_PROCESS, &host->processes[i],
-			    sizeof(host->processes[i]));
-	for (size_t i = HOST_FORWARDING; i < HOST_WARNINGS; i++)
+	for (enum proc_id i = 0; i < PROC_MAX; i++) {
+		const struct ctl_process *row = &host->processes[i];
+
+		if (row->name[0] == '\0')
+			continue;
+		show->emit(show->arg, CTL_PROCESS, row, sizeof(*row));
+		reason_set_detail(&fault, fault_of(show, i), "%s", row->name);
+		show_reason(show, CTL_WARNING, &fault);
+	}
+	for (size_t i = 0; i < KUBE_WARNINGS; i++)
+		show_reason(show, CTL_WARNING, &show->status->kube.warnings[i]);
+	for (size_t i = first; i < HOST_WARNINGS; i++)
 		show_reason(show, i < HOST_MOVED ? CTL_WARNING : CTL_NOTE,
 		    &show->status->warnings[i]);
 	show->emit(
 	    show->arg, CTL_GUARD_STATE, &host->guard, sizeof(host->guard));
-	if (policies.state == CTL_NETPOL_OFF)
-		policies.state = CTL_NETPOL_READING;
 	if (host->policies)
-		show->emit(show->arg, CTL_NETPOL, &policies, sizeof(policies));
+		show_policies(show);
 	for (size_t i = 0; i < host->ntrusted; i++)
 		show->emit(show->arg, CTL_SUBNET, &host->trusted[i],
 		    sizeof(host->trusted[i]));
@@ -189,14 +231,15 @@ show_security(const struct show *show, bool aegis)
 
 void
 status_show(const struct status *status, const struct imsg_mesh_status *mesh,
-    uint32_t parts, status_emit *emit, void *arg)
+    uint32_t parts, status_emit *emit, void *arg, uint64_t now)
 {
-	const struct show show = {status, emit, arg};
+	const struct show show = {status, emit, arg, now};
 
 	if (parts & CTL_SHOW_STATUS) {
-		show_summary(&show, mesh->status);
-		show_host(&show);
+		if (mesh != NULL)
+			show_summary(&show, mesh->status);
+		show_host(&show, mesh != NULL ? HOST_FORWARDING : 0);
 	}
-	if (parts & CTL_SHOW_SECURITY)
+	if ((parts & CTL_SHOW_SECURITY) != 0 && mesh != NULL)
 		show_security(&show, mesh->aegis != 0);
 }

@@ -16,14 +16,14 @@
 #include "weaved/control/clients.h"
 
 #define STATUS_PARTS (CTL_SHOW_STATUS | CTL_SHOW_SECURITY)
-#define STATUS_WAIT_MS 1000 /* longest wait for the parent and for kube */
+#define STATUS_WAIT_MS 2000 /* longest wait for the parent and for kube */
 
 struct status {
 	struct imsg_host_status host;
 	struct reason warnings[HOST_WARNINGS];
 	/* the warnings of an answer that is not complete yet */
 	struct reason coming[HOST_WARNINGS];
-	struct ctl_netpol policies;
+	struct imsg_kube_status kube;
 	/* end of the wait for each process, or 0 if it owes no answer */
 	uint64_t until[CLIENTS_SERVERS];
 };
@@ -44,14 +44,18 @@ void status_set_warning(
     struct status *status, const struct imsg_host_warning *message);
 void status_set_host(
     struct status *status, const struct imsg_host_status *host);
-void status_set_policies(
-    struct status *status, const struct ctl_netpol *policies);
+/* Returns false if the message is malformed. */
+bool status_set_kube(
+    struct status *status, const struct imsg_kube_status *kube);
 /* Call this when the kube process has ended or restarted. */
 void status_kube_gone(struct status *status);
 
-/* Emits the rows of those of "parts" that are in STATUS_PARTS. */
+/*
+ * Emits the rows of those of "parts" that are in STATUS_PARTS. "mesh" is NULL
+ * if the engine has not answered.
+ */
 void status_show(const struct status *status,
     const struct imsg_mesh_status *mesh, uint32_t parts, status_emit *emit,
-    void *arg);
+    void *arg, uint64_t now);
 
 #endif

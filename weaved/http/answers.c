@@ -39,7 +39,7 @@ struct answer {
 };
 
 static struct {
-	bool control; /* true if connected to the control process */
+	bool started; /* the control process has been connected once */
 	struct event *timer;
 	struct answer answers[VIEWS];
 	/*
@@ -89,7 +89,7 @@ answers_init(void)
 static void
 control_ready(void)
 {
-	state.control = true;
+	state.started = true;
 	answers_next();
 }
 
@@ -104,9 +104,9 @@ control_gone(enum pipe_end end)
 {
 	if (end == PIPE_BROKEN)
 		fatalx("the control process sent an invalid answer");
-	state.control = false;
 	if (state.asked != VIEWS)
-		answers_fail(state.asked, "weaved restarts, try again");
+		answers_fail(state.asked,
+		    "weaved's control process restarts, try again");
 }
 
 static void
@@ -119,6 +119,8 @@ control_row(uint32_t type, const void *row, size_t len)
 static void
 control_done(const char *error)
 {
+	if (error != NULL && report_fault(&state.report) != NULL)
+		error = report_fault(&state.report);
 	if (error == NULL)
 		error = state.refused;
 	if (error == NULL && !state.report.has_status)
@@ -347,8 +349,8 @@ answers_tick(evutil_socket_t fd, short what, void *arg)
 		    now >= waiter->deadline) {
 			TAILQ_REMOVE(&answer->waiters, waiter, entry);
 			answers_reply(waiter->request, HTTP_SERVUNAVAIL, "%s",
-			    state.control
-				? "weaved's engine process does not answer"
+			    state.started
+				? "weaved's control process does not answer"
 				: "weaved is starting");
 			free(waiter);
 		}

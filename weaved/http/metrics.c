@@ -122,7 +122,7 @@ static const struct number_family peer_families[] = {
 
 static const struct number_family process_families[] = {
     {"weaved_process_up", "gauge",
-	"Whether the process is running in its sandbox.",
+	"Whether the process runs in its sandbox, answers, and does not keep dying.",
 	NUMBER_OF(ctl_process, sandbox, 1)},
     {"weaved_process_restarts_total", "counter",
 	"How often the process was restarted.",
@@ -481,6 +481,7 @@ print_processes(const struct report *report, FILE *out)
 
 	for (size_t f = 0; f < COUNT(process_families); f++) {
 		const struct number_family *now = &process_families[f];
+		uint32_t failing = report->failing;
 
 		family(out, now->name, now->type, now->help);
 		REPORT_FOREACH(row, report, CTL_PROCESS) {
@@ -489,9 +490,10 @@ print_processes(const struct report *report, FILE *out)
 			fputc('}', out);
 			value(out,
 			    now->offset == offsetof(struct ctl_process, sandbox)
-				? row->pid != 0 &&
+				? row->pid != 0 && (failing & 1) == 0 &&
 				    strcmp(row->sandbox, CTL_STARTING) != 0
 				: number_of(row, now));
+			failing >>= 1;
 		}
 	}
 }

@@ -116,6 +116,11 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 	char clean[TEXT_CLEAN_MAX], address[TEXT_CLEAN_MAX];
 	size_t ourself = 0, others = 0;
 
+	if (report_fault(report) != NULL) {
+		strlcpy(why, text_clean(report_fault(report), clean),
+		    READY_WHY_MAX);
+		return false;
+	}
 	if (status->tap[0] == '\0') {
 		strlcpy(why, "weaved has not created its TAP device yet",
 		    READY_WHY_MAX);
@@ -131,13 +136,15 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		return false;
 	}
 	/*
-	 * Some policies are not in force, and they may be meant to isolate pods
-	 * of this host. So this host is not ready, even if policies->isolated
-	 * is 0: that number counts only pods that the policies in force
-	 * isolate.
+	 * The change may be the first one to isolate a pod of this host.
+	 * CTL_NETPOL_INCOMPLETE does not count: what is left out can only have
+	 * too few connections, and one such object must not make all hosts
+	 * unready.
 	 */
-	if (policies != NULL && policies->state == CTL_NETPOL_INCOMPLETE) {
-		strlcpy(why, "not all network policies are in force",
+	if (policies != NULL && policies->state == CTL_NETPOL_UNCONFIRMED) {
+		strlcpy(why,
+		    "the kernel has not confirmed the last change of network "
+		    "policies",
 		    READY_WHY_MAX);
 		return false;
 	}

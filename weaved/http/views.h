@@ -50,9 +50,9 @@ int view_print(const struct view *view, const struct report *report, FILE *out);
 
 /*
  * Returns true if this host is ready. Returns false, and writes to "why" in one
- * line what is missing, if the data path does not exist, if no peer is
- * connected although some are configured, or if network policies that may
- * isolate pods of this host are not in force.
+ * line what is missing, if a process fails, if the data path does not exist, if
+ * no peer is connected although some are configured, or if network policies
+ * that may isolate pods of this host are not in force.
  */
 #define READY_WHY_MAX 512
 bool view_ready(const struct report *report, char why[READY_WHY_MAX]);

@@ -21,8 +21,8 @@ struct api_call;
 
 struct api_ops {
 	/*
-	 * Passes on a part of a successful answer (2xx); the first part is empty. Must not call
-	 * api_start().
+	 * Passes on a part of a successful answer (2xx); the first part is
+	 * empty. Must not call api_start().
 	 */
 	void (*data)(void *arg, const void *data, size_t len);
 	/*

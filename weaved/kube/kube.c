@@ -4,6 +4,7 @@
  * daemon connects. It also keeps this peer in the cluster's list of peers, for
  * IPAM. Only this process reads data of that server.
  */
+#include <errno.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -74,6 +75,7 @@ static struct {
 	struct api_call *condition;
 	/* when to ask the parent for the service account's files, ms */
 	uint64_t account_at;
+	bool no_account; /* the parent could not open these files once */
 	uint64_t condition_at;
 	bool exposed; /* this host has its overlay address, or needs none */
 	/* the control process has listed the daemon's targets */
@@ -108,6 +110,7 @@ static dispatch_handler kube_handle_conf, kube_handle_ca, kube_handle_token,
     kube_handle_pipe, kube_handle_service;
 static uint32_t kube_random(void *, uint32_t);
 static void kube_renew_account(void);
+static void kube_warn(struct reason *);
 static void kube_settle(void);
 static void kube_timer(evutil_socket_t, short, void *);
 static uint64_t kube_tick(uint64_t);
@@ -260,11 +263,24 @@ kube_renew_account(void)
 static void
 kube_handle_no_account(void *arg, struct imsg *imsg)
 {
+	const struct imsg_kube_no_account *message = imsg->data;
 	uint64_t now = proc_now();
 
+	kube.no_account |= message->error != EAGAIN;
 	if (kube.account_at > now + NO_ACCOUNT_MS)
 		kube.account_at = now + NO_ACCOUNT_MS;
 	kube_settle();
+}
+
+static void
+kube_warn(struct reason *warnings)
+{
+	if (kube.no_account && !api_has_account(kube.api))
+		reason_set_detail(&warnings[KUBE_STUCK], CAUSE_WATCH_STUCK,
+		    "nodes\tthe service account cannot be read; see the log");
+	if (kube.watcher != NULL)
+		watcher_warn(kube.watcher, &warnings[KUBE_STUCK],
+		    &warnings[KUBE_IGNORED]);
 }
 
 static void
@@ -746,6 +762,6 @@ kube_main(void)
 	if ((kube.api = api_new(child_base(), error)) == NULL)
 		fatalx("kube: %s", error);
 	exempt_init(kube.api);
-	policies_init(kube.api, kube_renew_account);
+	policies_init(kube.api, kube_renew_account, kube_warn);
 	child_run();
 }

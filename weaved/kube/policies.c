@@ -25,6 +25,7 @@ struct questions {
 static struct {
 	struct api *api;
 	void (*refused)(void);
+	void (*warn)(struct reason *);
 	struct event *timer;
 	char node[NODE_NAME_MAX];
 	bool connected; /* true while netcfg is connected */
@@ -91,8 +92,10 @@ static const struct netcfgpipe_ops netcfgpipe_ops = {
 };
 
 void
-policies_init(struct api *api, void (*refused)(void))
+policies_init(
+    struct api *api, void (*refused)(void), void (*warn)(struct reason *))
 {
+	policies.warn = warn;
 	policies.api = api;
 	policies.refused = refused;
 	policies.timer = evtimer_new(child_base(), policies_timer, NULL);
@@ -308,29 +311,37 @@ static void
 handle_status(void *arg, struct imsg *imsg)
 {
 	const struct policy_state *netcfg = &policies.netcfg;
-	struct ctl_netpol state = {
+	struct imsg_kube_status status = {{
 	    .state = CTL_NETPOL_READING,
 	    .closed = netcfg->closed,
 	    .errors = netcfg->refused,
 	    .restored = netcfg->restored,
 	    .blocked = netcfg->blocked,
-	};
+	}};
+	uint32_t *state = &status.policies.state;
+	struct reason *warnings = status.warnings;
 
-	if (policies.enforcer != NULL)
-		enforcer_describe(policies.enforcer, netcfg, &state);
-	if ((state.state == CTL_NETPOL_ENFORCED ||
-		state.state == CTL_NETPOL_INCOMPLETE ||
-		state.state == CTL_NETPOL_NO_ROOM) &&
+	policies_settle();
+	if (policies.enforcer != NULL) {
+		enforcer_describe(policies.enforcer, netcfg, &status.policies);
+		enforcer_warn(policies.enforcer, &warnings[KUBE_STUCK],
+		    &warnings[KUBE_IGNORED], &warnings[KUBE_UNKNOWN]);
+	}
+	policies.warn(warnings);
+	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
+		*state == CTL_NETPOL_NO_ROOM) &&
 	    netcfg->bypassed)
-		state.state = CTL_NETPOL_BYPASSED;
+		*state = CTL_NETPOL_BYPASSED;
 	pipe_send(
-	    policies.service, IMSG_POLICIES, 0, -1, &state, sizeof(state));
+	    policies.service, IMSG_POLICIES, 0, -1, &status, sizeof(status));
 }
 
 static void
 handle_explain(void *arg, struct imsg *imsg)
 {
-	struct reason why = {.cause = CAUSE_POLICIES_READING};
+	struct reason why = {.cause = policies.enforcer == NULL
+		? CAUSE_NO_KUBE
+		: CAUSE_POLICIES_READING};
 
 	if (policies.enforcer != NULL && enforcer_synced(policies.enforcer))
 		explain(enforcer_cluster(policies.enforcer), imsg->data,
@@ -342,7 +353,7 @@ static void
 handle_pod(void *arg, struct imsg *imsg)
 {
 	if (policies.enforcer == NULL) {
-		service_end(imsg->hdr.id, REASON(POLICIES_READING));
+		service_end(imsg->hdr.id, REASON(NO_KUBE));
 		return;
 	}
 	enforcer_place(policies.enforcer, imsg->hdr.id, imsg->data, proc_now());
@@ -362,7 +373,9 @@ handle_denied(void *arg, struct imsg *imsg)
 
 	if (!policies.connected || policies.enforcer == NULL ||
 	    waiting->n == QUESTIONS_MAX) {
-		service_end(imsg->hdr.id, REASON(POLICIES_READING));
+		service_end(imsg->hdr.id,
+		    policies.enforcer == NULL ? REASON(NO_KUBE)
+					      : REASON(POLICIES_READING));
 		return;
 	}
 	waiting->ids[waiting->n++] = imsg->hdr.id;

@@ -5,13 +5,16 @@
 #ifndef KUBE_POLICIES_H
 #define KUBE_POLICIES_H
 
+#include "common/cause.h"
 #include "weaved/kube/api.h"
 
 /*
  * Call this before child_run(), which receives the pipe to the netcfg process.
  * refused() will be called whenever the API server does not accept our token.
+ * warn() adds to the KUBE_WARNINGS warnings of the status.
  */
-void policies_init(struct api *api, void (*refused)(void));
+void policies_init(struct api *api, void (*refused)(void),
+    void (*warn)(struct reason *warnings));
 /*
  * Starts to enforce network policies as soon as netcfg is connected. "node" is
  * the name of our own node, and is copied.

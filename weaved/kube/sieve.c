@@ -241,7 +241,7 @@ sieve_read(
 		if (sieve->seen++ == 0)
 			sieve->damaged = false;
 		if (sieve->seen > SIEVE_OBJECT_MAX)
-			result = SIEVE_MALFORMED;
+			result = SIEVE_ENDLESS;
 		else if (sieve->quoted)
 			result = sieve_quoted(sieve, c) ? SIEVE_MORE
 							: SIEVE_MALFORMED;

@@ -23,7 +23,8 @@ enum sieve_result {
 	SIEVE_MORE, /* all data has been used */
 	SIEVE_ITEM, /* one of a list's "items" is complete */
 	SIEVE_WHOLE, /* an event, or a list without its items, is complete */
-	SIEVE_MALFORMED
+	SIEVE_MALFORMED,
+	SIEVE_ENDLESS /* there is no end within SIEVE_OBJECT_MAX */
 };
 
 /* Begins as all zeros. Only "damaged" is for the caller to read. */
@@ -59,7 +60,7 @@ void sieve_begin(struct sieve *sieve, const char *const *fields, bool list);
 /*
  * Reads from *data, and advances it, until "end" or until something is
  * complete. That is then in *json, which the caller releases; NULL if it is
- * invalid. After SIEVE_MALFORMED, call sieve_begin() before this function.
+ * invalid. After a failure, call sieve_begin() before this function.
  */
 enum sieve_result sieve_read(
     struct sieve *sieve, const char **data, const char *end, json_t **json);

@@ -386,8 +386,8 @@ continue_take(struct watcher *watcher, const json_t *list)
 
 /*
  * Takes an item of a page, or the rest of the page. Accepts null for an empty
- * list of items, because some API servers send that. Returns NULL, or the reason
- * why the list cannot be used.
+ * list of items, because some API servers send that. Returns NULL, or the
+ * reason why the list cannot be used.
  */
 static const char *
 list_take(struct watcher *watcher, enum sieve_result part, const json_t *json)
@@ -475,8 +475,10 @@ watcher_data(
 	while (error == NULL && (listing || watcher->version[0] != '\0') &&
 	    (part = sieve_read(&watcher->sieve, &next, end, &json)) !=
 		SIEVE_MORE) {
-		error = listing ? list_take(watcher, part, json)
-				: event_take(watcher, json);
+		error = part == SIEVE_ENDLESS
+		    ? "the API server sent an object larger than 64 MiB"
+		    : listing ? list_take(watcher, part, json)
+			      : event_take(watcher, json);
 		json_decref(json);
 		if (!listing && error == NULL)
 			watcher_hear(watcher, now);

@@ -98,7 +98,8 @@ void watcher_free(struct watcher *watcher);
 uint64_t watcher_tick(struct watcher *watcher, uint64_t now);
 /*
  * Call this with each part of the API server's answer, and with no data when a
- * successful answer begins. If it is malformed, the watcher calls ops->cancel().
+ * successful answer begins. If it is malformed, the watcher calls
+ * ops->cancel().
  */
 void watcher_data(
     struct watcher *watcher, const void *data, size_t len, uint64_t now);
@@ -122,8 +123,8 @@ bool watcher_synced(const struct watcher *watcher);
 bool watcher_complete(const struct watcher *watcher);
 /*
  * Returns when the server last sent a complete list, a change or a bookmark, or
- * began or ended a watch as planned, ms. Changes since then may be missing. If the
- * server has sent none of these yet, returns when watcher_tick() was first
+ * began or ended a watch as planned, ms. Changes since then may be missing. If
+ * the server has sent none of these yet, returns when watcher_tick() was first
  * called.
  */
 uint64_t watcher_heard(const struct watcher *watcher);

@@ -34,7 +34,7 @@ static const char *parent_peers_key(char[STATE_KEY_STRLEN]);
 static void parent_redial(const struct endpoint *, size_t);
 static void parent_link(enum proc_id, enum proc_id);
 static void parent_link_by(uint32_t, enum proc_id, enum proc_id);
-static void parent_link_questions(void);
+static void parent_link_kube(void);
 static void parent_started(void);
 static void parent_stop_late(evutil_socket_t, short, void *);
 
@@ -333,12 +333,10 @@ parent_ready(struct spawn *spawn)
 		parent_link(PROC_HTTP, PROC_CONTROL);
 	if (spawn == parent.procs[PROC_KUBE] ||
 	    spawn == parent.procs[PROC_CONTROL])
-		parent_link(PROC_KUBE, PROC_CONTROL);
+		parent_link_kube();
 	if (spawn == parent.procs[PROC_KUBE] ||
 	    spawn == parent.procs[PROC_NETCFG])
 		parent_link_policies();
-	else if (spawn == parent.procs[PROC_CONTROL])
-		parent_link_questions();
 	if (!parent.started)
 		parent_started();
 }
@@ -349,15 +347,12 @@ parent_wants_policies(void)
 	return parent.conf->expect_npc && parent.conf->kubernetes;
 }
 
-/*
- * Gives the control process a pipe to the kube process, which answers questions
- * about network policies.
- */
+/* Gives kube and control two pipes, one for the requests of each. */
 static void
-parent_link_questions(void)
+parent_link_kube(void)
 {
-	if (parent_wants_policies())
-		parent_link_by(IMSG_SERVICE, PROC_KUBE, PROC_CONTROL);
+	parent_link(PROC_KUBE, PROC_CONTROL);
+	parent_link_by(IMSG_SERVICE, PROC_KUBE, PROC_CONTROL);
 }
 
 /*
@@ -369,7 +364,6 @@ parent_link_policies(void)
 {
 	if (parent_wants_policies())
 		parent_link(PROC_KUBE, PROC_NETCFG);
-	parent_link_questions();
 }
 
 /*
@@ -387,7 +381,7 @@ parent_host_ready(void)
 	if (spawn_pipe(engine) != NULL)
 		parent_prepare_engine();
 	parent_link(PROC_HTTP, PROC_CONTROL);
-	parent_link(PROC_KUBE, PROC_CONTROL);
+	parent_link_kube();
 	parent_link_policies();
 	if (!parent.started)
 		parent_started();
@@ -526,7 +520,7 @@ parent_handle_kube_member(void *arg, struct imsg *imsg)
 	warn_of_full_list(message->room);
 	if (kubernetes_handle_member(message, parent.conf, parent.state)) {
 		exposed_lost();
-		spawn_kill(parent.procs[PROC_ENGINE]);
+		spawn_renew(parent.procs[PROC_ENGINE]);
 	}
 	if (message->missing) {
 		spawn_send(arg, IMSG_KUBE_CLEARED, 0, -1, NULL, 0);

@@ -82,6 +82,7 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 	struct imsg_resolved *message = imsg->data;
 	struct target *target;
 
+	spawn_handle_ping(arg, NULL); /* a ping may wait behind many look-ups */
 	if (message->naddrs > TARGETS_ADDRS_MAX) {
 		spawn_distrust(arg);
 		return;

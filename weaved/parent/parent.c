@@ -316,7 +316,7 @@ parent_reload(struct reason *why)
 	 * reads policies although weaved no longer enforces them.
 	 */
 	if ((renamed || (warn && !conf->expect_npc)) && conf->kubernetes)
-		spawn_kill(parent.procs[PROC_KUBE]);
+		spawn_renew(parent.procs[PROC_KUBE]);
 	parent_send_netcfg();
 	log_set_level(conf->log);
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++) {

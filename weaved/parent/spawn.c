@@ -17,6 +17,13 @@
 #define SPAWN_STEADY_MS 10000
 #define SPAWN_BACKOFF_MS 100 /* delay before the second restart in a row */
 #define SPAWN_BACKOFF_MAX_MS 10000
+#define SPAWN_PING_MS 2000
+#define SPAWN_SILENT_TICKS 3 /* ticks without an answer that count as silence */
+/* the same for the resolver, because a look-up blocks it for long */
+#define SPAWN_LOOKUP_TICKS 90
+/* A child keeps dying if this many in a row lived less than SPAWN_YOUNG_MS. */
+#define SPAWN_DEATHS 3
+#define SPAWN_YOUNG_MS 120000
 #define SPAWN_FILES_MAX 8192 /* maximum number of descriptors in a child */
 /*
  * Limits on a child's log lines: how many at once (a large mesh logs many when
@@ -31,6 +38,7 @@ struct spawn {
 	enum proc_id proc;
 	struct event_base *base;
 	struct event *restart;
+	struct event *ping;
 	struct spawn_conf conf;
 	const struct spawn_ops *ops;
 	struct pipe *pipe;
@@ -43,6 +51,14 @@ struct spawn {
 	/* the child was killed because it sent an invalid message */
 	bool distrusted;
 	uint32_t restarts;
+	/*
+	 * Ticks of "ping" since the child last answered. They are counted, not
+	 * timed, so that a pause of the parent is not blamed on the child.
+	 */
+	uint32_t ticks;
+	bool silent;
+	uint32_t deaths; /* children in a row that died young */
+	uint64_t lived; /* how long the last child lived, ms */
 	uint64_t started; /* time of the last start or attempt, ms */
 	uint64_t backoff; /* delay before the next restart, ms */
 	uint64_t log_second;
@@ -55,6 +71,7 @@ struct spawn {
 static void spawn_exec(enum proc_id, int) __attribute__((noreturn));
 static void spawn_pipe_ended(void *, enum pipe_end);
 static void spawn_restart(evutil_socket_t, short, void *);
+static void spawn_ping(evutil_socket_t, short, void *);
 static void spawn_schedule(struct spawn *);
 static void spawn_raise_files(void);
 static bool spawn_may_log(struct spawn *);
@@ -71,8 +88,9 @@ spawn_new(struct event_base *base, enum proc_id proc,
 	spawn->proc = proc;
 	spawn->conf = *conf;
 	spawn->ops = ops;
-	if ((spawn->restart = evtimer_new(base, spawn_restart, spawn)) ==
-	    NULL) {
+	spawn->restart = evtimer_new(base, spawn_restart, spawn);
+	spawn->ping = event_new(base, -1, EV_PERSIST, spawn_ping, spawn);
+	if (spawn->restart == NULL || spawn->ping == NULL) {
 		free(spawn);
 		return NULL;
 	}
@@ -148,6 +166,8 @@ spawn_start(struct spawn *spawn)
 	}
 	spawn->pid = pid;
 	spawn->ready = spawn->distrusted = false;
+	spawn->ticks = 0;
+	event_after(spawn->ping, SPAWN_PING_MS);
 	spawn->pipe = pipe_new(spawn->base, pair[0], spawn->ops->table,
 	    spawn->ops->entries, spawn_pipe_ended, spawn);
 	if (spawn->pipe == NULL) {
@@ -181,6 +201,13 @@ spawn_kill(struct spawn *spawn)
 		kill(spawn->pid, SIGKILL);
 }
 
+void
+spawn_renew(struct spawn *spawn)
+{
+	spawn->deaths = 0;
+	spawn_kill(spawn);
+}
+
 /*
  * Kills the child only once, although other children may report many invalid
  * messages from it.
@@ -204,7 +231,8 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	if (pid != spawn->pid)
 		return false;
 	spawn->pid = 0;
-	spawn->ready = false;
+	spawn->ready = spawn->silent = false;
+	event_del(spawn->ping);
 	pipe_free(spawn->pipe);
 	spawn->pipe = NULL;
 	if (spawn->stopped)
@@ -215,6 +243,8 @@ spawn_reap(struct spawn *spawn, pid_t pid, int status)
 	else
 		log_error("the %s process exited with status %d", name,
 		    WEXITSTATUS(status));
+	spawn->lived = proc_now() - spawn->started;
+	spawn->deaths = spawn->lived < SPAWN_YOUNG_MS ? spawn->deaths + 1 : 1;
 	spawn->hopeless = !spawn->was_ready && WIFEXITED(status);
 	spawn->ops->gone(spawn);
 	if (spawn->stopped)
@@ -313,6 +343,53 @@ spawn_describe(const struct spawn *spawn, struct ctl_process *row)
 	    sizeof(row->sandbox));
 }
 
+/* A silent child is not killed, because somebody may be debugging it. */
+static void
+spawn_ping(evutil_socket_t fd, short what, void *arg)
+{
+	struct spawn *spawn = arg;
+	uint32_t limit = SPAWN_SILENT_TICKS;
+	siginfo_t stopped = {0};
+
+	if (spawn->ticks++ == 0)
+		spawn_send(spawn, IMSG_PING, 0, -1, NULL, 0);
+	if (spawn->proc == PROC_RESOLVER &&
+	    waitid(P_PID, (id_t)spawn->pid, &stopped,
+		WSTOPPED | WNOHANG | WNOWAIT) == 0 &&
+	    stopped.si_pid == 0)
+		limit = SPAWN_LOOKUP_TICKS;
+	if (spawn->silent || spawn->ticks < limit)
+		return;
+	spawn->silent = true;
+	log_error("the %s process does not answer", proc_name(spawn->proc));
+}
+
+void
+spawn_handle_ping(void *arg, struct imsg *imsg)
+{
+	struct spawn *spawn = arg;
+
+	if (spawn->silent)
+		log_info(
+		    "the %s process answers again", proc_name(spawn->proc));
+	spawn->silent = false;
+	spawn->ticks = 0;
+}
+
+/* A child has recovered once it has clearly outlived the one before it. */
+enum cause
+spawn_fault(const struct spawn *spawn)
+{
+	if (spawn->silent)
+		return CAUSE_PROCESS_SILENT;
+	if (spawn->deaths >= SPAWN_DEATHS &&
+	    (spawn->pid == 0 ||
+		proc_now() - spawn->started <
+		    2 * spawn->lived + SPAWN_STEADY_MS))
+		return CAUSE_PROCESS_DYING;
+	return CAUSE_NONE;
+}
+
 static bool
 spawn_may_log(struct spawn *spawn)
 {
@@ -370,6 +447,7 @@ spawn_handle_ready(void *arg, struct imsg *imsg)
 		return;
 	}
 	spawn->ready = spawn->was_ready = true;
+	spawn_handle_ping(spawn, NULL);
 	encode_text(spawn->sandbox, sizeof(spawn->sandbox), ready->sandbox,
 	    VIS_OCTAL | VIS_CSTYLE | VIS_NL);
 	log_info("%s: sandbox: %s", proc_name(spawn->proc), spawn->sandbox);

@@ -19,6 +19,7 @@
 #define SPAWN_DISPATCH                                                       \
 	{IMSG_LOG, sizeof(uint32_t), sizeof(uint32_t) + LOG_LINE_MAX, false, \
 	    spawn_handle_log},                                               \
+	    DISPATCH_EMPTY(IMSG_PING, spawn_handle_ping),                    \
 	    DISPATCH(IMSG_READY, struct imsg_ready, spawn_handle_ready)
 
 struct spawn;
@@ -63,6 +64,8 @@ void spawn_stop(struct spawn *spawn);
 /* Kills a child that sent an invalid message. A new one is started. */
 void spawn_distrust(struct spawn *spawn);
 void spawn_kill(struct spawn *spawn);
+/* Replaces a child that has done nothing wrong by a new one. */
+void spawn_renew(struct spawn *spawn);
 bool spawn_running(const struct spawn *spawn);
 /*
  * Returns true if the child exited before it was ever ready. In that case a new
@@ -79,7 +82,10 @@ struct pipe *spawn_pipe(struct spawn *spawn);
 void spawn_send(struct spawn *spawn, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
 void spawn_describe(const struct spawn *spawn, struct ctl_process *row);
+/* Returns CAUSE_PROCESS_SILENT, CAUSE_PROCESS_DYING or CAUSE_NONE. */
+enum cause spawn_fault(const struct spawn *spawn);
 
-dispatch_handler spawn_handle_log, spawn_handle_ready;
+/* spawn_handle_ping() notes that the child has answered. */
+dispatch_handler spawn_handle_log, spawn_handle_ready, spawn_handle_ping;
 
 #endif

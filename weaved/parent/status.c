@@ -55,8 +55,10 @@ parent_handle_status(void *arg, struct imsg *imsg)
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		passwords_describe(i, &host.passwords[i]);
 	for (enum proc_id i = 0; i < PROC_MAX; i++) {
-		if (i != PROC_PARENT && parent_wants(i))
+		if (i != PROC_PARENT && parent_wants(i)) {
 			spawn_describe(parent.procs[i], &host.processes[i]);
+			host.faults[i] = spawn_fault(parent.procs[i]);
+		}
 		host.processes[i].resident = resident(host.processes[i].pid);
 	}
 	parent_send_host_warnings();

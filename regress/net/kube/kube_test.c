@@ -267,8 +267,8 @@ ATF_TC_BODY(server_misbehaves, tc)
 	    {KUBEAPI_GONE, "the API server answered 410: too old"},
 	    {KUBEAPI_GONE_EVENT, "the API server has discarded changes"},
 	    {KUBEAPI_GARBAGE, "nodes: the API server's answer is not a"},
-	    {KUBEAPI_DEEP, "is larger than 4 MiB"},
-	    {KUBEAPI_HUGE, "is larger than 4 MiB"},
+	    {KUBEAPI_DEEP, "nodes: the API server's answer is not a"},
+	    {KUBEAPI_HUGE, "larger than 64 MiB"},
 	    {KUBEAPI_HANG_UP, "nodes: transfer closed"},
 	    {KUBEAPI_ERROR, "the API server answered 500: etcd is on fire"},
 	};
@@ -287,7 +287,10 @@ ATF_TC_BODY(server_misbehaves, tc)
 	ATF_REQUIRE((pid = host_process(host, "kube")) > 0);
 	for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
 		kubeapi_set_fault(api, faults[i].fault);
-		NET_WAIT(90, host_log_has(host, faults[i].said));
+		/* The first two are routine, and so are only logged. */
+		NET_WAIT(90,
+		    i < 2 ? host_log_has(host, faults[i].said)
+			  : host_doctor_says(host, faults[i].said));
 		snprintf(address, sizeof(address), "10.77.0.%u", 100 + i);
 		kubeapi_node(api, "a", address);
 		kubeapi_set_fault(api, KUBEAPI_FINE);

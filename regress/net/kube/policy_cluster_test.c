@@ -629,8 +629,69 @@ ATF_TC_BODY(without_rights, tc)
 	NET_WAIT(30, says(host, "policy", "Status: in force"));
 }
 
+/*
+ * What the API server accepts stops no watch: a NUL character, megabytes of
+ * annotations, or a network with leading zeros.
+ */
+ATF_TC_WITHOUT_HEAD(odd_objects);
+ATF_TC_BODY(odd_objects, tc)
+{
+	static char large[5 << 20];
+	struct pod *web, *db;
+	struct host *host;
+
+	begin(NET_PLAIN, 1);
+	host = &it.net->hosts[1];
+	objects_put(it.objects, "pods",
+	    json_pack("{s:{s:s, s:s}, s:{s:s%}}", "metadata", "namespace",
+		"shop", "name", "job", "status", "message", "a\0b", (size_t)3));
+	host_start(host);
+	web = net_pod(host, 1376);
+	db = net_pod(host, 1376);
+	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	memset(large, '<', sizeof(large) - 1);
+	objects_put(it.objects, "pods",
+	    json_pack("{s:{s:s, s:s, s:{s:s}}}", "metadata", "namespace",
+		"shop", "name", "large", "annotations", "a", large));
+	put_pod(web, "web");
+	put_pod(db, "db");
+	put_policy("closed", "db", NULL);
+	NET_WAIT(30, says(host, "policy", "IsolatedPods: 1 on this host"));
+	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	put_policy("zeros", "db",
+	    json_pack("[{s:[{s:{s:s, s:[s]}}]}]", "from", "ipBlock", "cidr",
+		"10.032.000.000/12", "except", "::ffff:10.047.0.0/112"));
+	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	ATF_CHECK(says(host, "policy explain 10.47.0.1 shop/db", "refused"));
+	ATF_CHECK(says(host, "policy", "in a cluster of 4 pods"));
+	ATF_CHECK(!host_log_has(host, "cannot read the pods"));
+}
+
+/* A watch that fails is named at once, but the node stays ready. */
+ATF_TC_WITHOUT_HEAD(stuck_watch);
+ATF_TC_BODY(stuck_watch, tc)
+{
+	struct host *host;
+
+	begin(NET_PLAIN, 1);
+	host = &it.net->hosts[1];
+	host_option(host, "metrics", "127.0.0.1:6782");
+	host_start(host);
+	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	kubeapi_pause(it.api);
+	NET_WAIT(30, says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(30, says(host, "policy", "may be outdated"));
+	ATF_CHECK(host_doctor_says(host, cause_words(CAUSE_WATCH_STUCK)));
+	ATF_CHECK_EQ(200, web_get(host, "127.0.0.1:6782", "/readyz")->status);
+	kubeapi_resume(it.api);
+	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	NET_WAIT(30, !says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, odd_objects);
+	ATF_TP_ADD_TC(tp, stuck_watch);
 	ATF_TP_ADD_TC(tp, without_rights);
 	ATF_TP_ADD_TC(tp, nothing_is_lost);
 	ATF_TP_ADD_TC(tp, new_pods);

@@ -77,7 +77,7 @@ ATF_TC_BODY(well, tc)
 	root = host_show(pair.b, "doctor host1");
 	ATF_CHECK_STREQ(
 	    "ok", json_string_value(json_object_get(root, "Result")));
-	ATF_CHECK_EQ(11, json_array_size(json_object_get(root, "Checks")));
+	ATF_CHECK_EQ(12, json_array_size(json_object_get(root, "Checks")));
 	json_decref(root);
 	ATF_CHECK(
 	    doctor_says(pair.b, "host2", 2, cause_words(CAUSE_THIS_HOST)));

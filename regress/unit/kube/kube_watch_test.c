@@ -579,7 +579,9 @@ ATF_TC_BODY(endless_event, tc)
 	end();
 }
 
-/* Sends a node with all that users can put into one, and that Go would print. */
+/*
+ * Sends a node with all that users can put into one, and that Go would print.
+ */
 static void
 odd_node(const char *name)
 {

@@ -14,6 +14,7 @@
 #include "common/log.h"
 #include "regress/lib/told.h"
 #include "weaved/kube/policy/enforce.h"
+#include "weaved/kube/sieve.h"
 
 #define LIST(items) \
 	"{\"metadata\":{\"resourceVersion\":\"1\"},\"items\":[" items "]}"
@@ -484,17 +485,19 @@ ATF_TC_BODY(silent, tc)
 	ATF_CHECK(outdated_since() >= begun - ENFORCE_SILENT_MS / 1000 - 1);
 	ATF_CHECK(outdated_since() <=
 	    (uint64_t)time(NULL) - ENFORCE_SILENT_MS / 1000 + 1);
-	/* The server ends the watch, because its time is up. */
-	answer(ENFORCER_POLICIES, 200, "");
+	/* The server accepts the new watch, and sends no bookmarks. */
+	event(ENFORCER_POLICIES, "");
 	pass(2000);
 	ATF_CHECK_EQ(0, outdated_since());
-	/* An answer that is an error does not tell what has changed. */
-	for (unsigned i = 0; i < 20; i++) {
+	for (unsigned i = 0; i < 10; i++) {
+		pass(WATCH_QUIET_MS);
+		ATF_CHECK_EQ(0, outdated_since());
 		for (enum enforcer_list j = 0; j < ENFORCER_LISTS; j++)
-			if (it.path[j][0] != '\0')
-				answer(j, 500, "");
-		pass(10000);
+			event(j, "");
 	}
+	/* A failure shows at once. */
+	answer(ENFORCER_PODS, 500, "");
+	pass(1);
 	ATF_CHECK(outdated_since() != 0);
 	end();
 }
@@ -546,8 +549,106 @@ ATF_TC_BODY(no_room, tc)
 	end();
 }
 
+/* Policies are in force only while the kernel has confirmed the last change. */
+ATF_TC_WITHOUT_HEAD(unconfirmed);
+ATF_TC_BODY(unconfirmed, tc)
+{
+	begin();
+	read_lists();
+	result(0);
+	event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	pass(100);
+	pass(ENFORCE_CONFIRM_MS);
+	pass(0);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, state());
+	result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	enforcer_disconnected(it.enforcer);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, state());
+	enforcer_connected(it.enforcer, it.now);
+	pass(100);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, state());
+	result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	end();
+}
+
+static const char *
+unknown_pod(void)
+{
+	static struct reason stuck, ignored, unknown;
+
+	reason_set(&unknown, CAUSE_NONE);
+	enforcer_warn(it.enforcer, &stuck, &ignored, &unknown);
+	return unknown.detail;
+}
+
+/*
+ * A pod that the API server does not list is named, until it goes or is listed.
+ */
+ATF_TC_WITHOUT_HEAD(unlisted);
+ATF_TC_BODY(unlisted, tc)
+{
+	struct ctl_pod pod = {0x0a200009, 0, "x", "static"};
+
+	begin();
+	read_lists();
+	result(0);
+	for (pod.gone = 0; pod.gone < 2; pod.gone++) {
+		enforcer_place(it.enforcer, 1, &pod, it.now);
+		ATF_CHECK_STREQ("", unknown_pod());
+		pass(ENFORCE_PLACE_MS);
+		ATF_CHECK_STREQ(pod.gone ? "" : "x/static", unknown_pod());
+	}
+	pod.gone = 0;
+	enforcer_place(it.enforcer, 1, &pod, it.now);
+	pass(ENFORCE_PLACE_MS);
+	event(ENFORCER_PODS, EVENT("ADDED", POD("static", "")));
+	event(ENFORCER_PODS, EVENT("DELETED", POD("static", "")));
+	ATF_CHECK_STREQ("", unknown_pod());
+	end();
+}
+
+/*
+ * A policy that is too large to read isolates its namespace, and is named. When
+ * it has been deleted, the policies are read again.
+ */
+ATF_TC_WITHOUT_HEAD(huge_policy);
+ATF_TC_BODY(huge_policy, tc)
+{
+	static char filler[SIEVE_KEPT_MAX];
+	struct reason stuck = {0}, ignored = {0}, unknown = {0};
+
+	memset(filler, '1', sizeof(filler) - 1);
+	begin();
+	read_lists();
+	result(0);
+	event(ENFORCER_POLICIES,
+	    "{\"type\":\"MODIFIED\",\"object\":{" META(
+		"x", "p") ",\"spec\":{\"ingress\":[");
+	event(ENFORCER_POLICIES, filler);
+	event(ENFORCER_POLICIES, "]}}}\n");
+	pass(100);
+	ATF_CHECK_EQ(2, told_pods(it.told));
+	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, state());
+	enforcer_warn(it.enforcer, &stuck, &ignored, &unknown);
+	ATF_CHECK(strstr(ignored.detail, "\tx/p\t") != NULL);
+	if (it.serial != 0)
+		result(0);
+	event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	pass(100);
+	answer(ENFORCER_POLICIES, 200, LIST(""));
+	pass(100);
+	ATF_CHECK_EQ(0, told_pods(it.told));
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	end();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, unconfirmed);
+	ATF_TP_ADD_TC(tp, unlisted);
+	ATF_TP_ADD_TC(tp, huge_policy);
 	ATF_TP_ADD_TC(tp, no_room);
 	ATF_TP_ADD_TC(tp, silent);
 	ATF_TP_ADD_TC(tp, unreported);

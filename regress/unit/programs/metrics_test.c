@@ -398,7 +398,7 @@ ATF_TC_BODY(ready, tc)
 }
 
 /*
- * The readiness probe fails if the daemon had to leave out some policies. If
+ * The readiness probe fails if the kernel has not confirmed a change. If
  * policies isolate a pod of this host, the probe also fails if the kernel has
  * refused their rules, or if packets between pods bypass the rules.
  */
@@ -421,7 +421,7 @@ ATF_TC_BODY(network_policies, tc)
 
 			report = report_new();
 			report_put(&report, CTL_NETPOL, &row, sizeof(row));
-			ATF_CHECK_EQ(row.state != CTL_NETPOL_INCOMPLETE &&
+			ATF_CHECK_EQ(row.state != CTL_NETPOL_UNCONFIRMED &&
 				(holds || row.isolated == 0),
 			    view_ready(&report, why));
 			text = report_metrics(&report);

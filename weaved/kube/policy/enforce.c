@@ -63,6 +63,9 @@ struct enforcer {
 	 */
 	uint64_t refused_since;
 	uint32_t serial; /* serial of the change that netcfg applies, or 0 */
+	uint64_t sent; /* when that change was sent, ms */
+	/* that change takes too long, or netcfg has ended since the last one */
+	bool unconfirmed;
 	uint64_t due; /* when to send changes, ms, or UINT64_MAX if none */
 	uint64_t backoff; /* delay after a refused change, ms, or 0 */
 	size_t isolated; /* isolated pods of our node, after the last change */
@@ -85,6 +88,7 @@ static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_forget(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
 static void wait_end(struct enforcer *, struct wait *, bool);
+static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
 static void enforcer_refuse(struct enforcer *, uint64_t);
 static uint64_t enforcer_listen(struct enforcer *, uint64_t);
@@ -277,6 +281,7 @@ enforcer_disconnected(struct enforcer *enforcer)
 	enforcer_forget(enforcer);
 	compiler_restart(enforcer->compiler);
 	enforcer->connected = false;
+	enforcer->unconfirmed = true;
 }
 
 void
@@ -298,6 +303,7 @@ enforcer_result(
 			    "pods of this host",
 			    enforcer->isolated);
 		enforcer->backoff = 0;
+		enforcer->unconfirmed = false;
 		enforcer->changed = (uint64_t)time(NULL);
 		log_solved(&enforcer->refusal);
 		return;
@@ -340,6 +346,7 @@ enforcer_run(struct enforcer *enforcer, uint64_t now)
 	bool failed;
 
 	enforcer->due = UINT64_MAX;
+	enforcer->sent = now;
 	enforcer->serial = compiler_run(enforcer->compiler, &failed);
 	if (failed)
 		enforcer->ops->no_memory(enforcer->arg);
@@ -410,20 +417,40 @@ wait_end(struct enforcer *enforcer, struct wait *wait, bool done)
 	free(wait);
 }
 
+static void
+wait_expire(struct enforcer *enforcer, struct wait *wait)
+{
+	const char *pod = cluster_miss(
+	    enforcer->cluster, wait->pod.namespace, wait->pod.name);
+	char text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	if (pod != NULL && enforcer_synced(enforcer)) {
+		reason_set_detail(&why, CAUSE_POD_UNKNOWN, "%s", pod);
+		log_warn("%s", reason_text(&why, text));
+	}
+	wait_end(enforcer, wait, false);
+}
+
 /*
- * If the API server has been silent about one of the lists for too long, notes
- * since when. Returns when to call this again, or UINT64_MAX if that is not
- * necessary before the next event.
+ * If a watch fails, or the API server has been silent about one of the lists
+ * for too long, notes since when. Returns when to call this again, or
+ * UINT64_MAX if that is not necessary before the next event.
  */
 static uint64_t
 enforcer_listen(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t heard = now, last;
+	uint64_t heard = now;
+	bool stuck = false;
 
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		if ((last = watcher_heard(enforcer->feeds[i].watcher)) < heard)
-			heard = last;
-	if (now - heard < ENFORCE_SILENT_MS) {
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
+		const struct watcher *watcher = enforcer->feeds[i].watcher;
+
+		if (watcher_heard(watcher) < heard)
+			heard = watcher_heard(watcher);
+		stuck |= watcher_stuck(watcher);
+	}
+	if (!stuck && now - heard < ENFORCE_SILENT_MS) {
 		enforcer->outdated_since = 0;
 		return heard + ENFORCE_SILENT_MS;
 	}
@@ -442,7 +469,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 
 	while ((wait = TAILQ_FIRST(&enforcer->waits)) != NULL &&
 	    wait->until <= now)
-		wait_end(enforcer, wait, false);
+		wait_expire(enforcer, wait);
 	if (wait != NULL)
 		next = wait->until;
 
@@ -452,6 +479,8 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 			next = due;
 	if ((due = enforcer_listen(enforcer, now)) < next)
 		next = due;
+	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
+		enforcer->unconfirmed = true;
 	if (!enforcer->connected || enforcer->serial != 0 ||
 	    !enforcer_synced(enforcer))
 		return next;
@@ -533,7 +562,9 @@ enforcer_describe(const struct enforcer *enforcer,
 
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		complete &= watcher_complete(enforcer->feeds[i].watcher);
-	policies->state = refused                 ? CTL_NETPOL_REFUSED
+	policies->state = refused ? CTL_NETPOL_REFUSED
+	    : enforcer->changed != 0 && enforcer->unconfirmed
+	    ? CTL_NETPOL_UNCONFIRMED
 	    : enforcer->changed != 0 && !complete ? CTL_NETPOL_INCOMPLETE
 	    : enforcer->changed != 0 && enforcer->refused[0] != '\0'
 	    ? CTL_NETPOL_NO_ROOM
@@ -549,4 +580,16 @@ enforcer_describe(const struct enforcer *enforcer,
 	    policies->refused, enforcer->refused, sizeof(policies->refused));
 	if (policies->state != CTL_NETPOL_FORBIDDEN)
 		policies->outdated_since = enforcer->outdated_since;
+}
+
+void
+enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
+    struct reason *ignored, struct reason *unknown)
+{
+	const char *pod = cluster_missed(enforcer->cluster);
+
+	for (enum enforcer_list i = ENFORCER_LISTS; i-- > 0;)
+		watcher_warn(enforcer->feeds[i].watcher, stuck, ignored);
+	if (pod != NULL && enforcer_synced(enforcer))
+		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
 }

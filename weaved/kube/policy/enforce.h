@@ -23,6 +23,7 @@
  * sent together with it.
  */
 #define ENFORCE_GATHER_MS 20
+#define ENFORCE_CONFIRM_MS 2000 /* a change counts as unconfirmed after this */
 #define ENFORCE_PLACE_MS 10000
 /*
  * Interval for sending all rules again while a namespace is refused, because
@@ -31,7 +32,7 @@
 #define ENFORCE_AGAIN_MS 600000
 /*
  * How long the API server may be silent before policies count as possibly
- * outdated, ms. While nothing changes, it sends a bookmark about once a minute.
+ * outdated, ms; longer than WATCH_QUIET_MS.
  */
 #define ENFORCE_SILENT_MS 180000
 
@@ -115,6 +116,9 @@ void enforcer_done(struct enforcer *enforcer, enum enforcer_list list,
  */
 void enforcer_describe(const struct enforcer *enforcer,
     const struct policy_state *netcfg, struct ctl_netpol *policies);
+/* Like watcher_warn(), and warns of a pod that the server does not list. */
+void enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
+    struct reason *ignored, struct reason *unknown);
 /* Returns true once all lists of objects have been read from the API server. */
 bool enforcer_synced(const struct enforcer *enforcer);
 const struct cluster *enforcer_cluster(const struct enforcer *enforcer);

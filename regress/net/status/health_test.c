@@ -1,0 +1,168 @@
+/*
+ * Status, doctor, readiness and metrics tell when a process of the daemon does
+ * not answer or keeps dying, and stop telling it when the process works again.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/process.h"
+#include "regress/lib/web.h"
+
+#define HTTP "127.0.0.1:6782"
+#define NOTICED_MS 10000 /* a fault must show within this time */
+
+static char output[65536];
+
+static bool
+says(struct host *host, const char *command, const char *text)
+{
+	host_ctl(host, output, sizeof(output), command);
+	return strstr(output, text) != NULL;
+}
+
+static bool
+page_says(struct host *host, const char *path, int status, const char *text)
+{
+	const struct web *web = web_get(host, HTTP, path);
+
+	return web->status == status && strstr(web->body, text) != NULL;
+}
+
+static bool
+is_well(struct host *host)
+{
+	return says(host, "status", "Status: in force\n") &&
+	    strstr(output, "weaved's") == NULL &&
+	    page_says(host, "/readyz", 200, "ready");
+}
+
+/* Starts a node that has all processes and enforces policies. */
+static struct host *
+begin(void)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	struct host *host = net_host(net);
+
+	kubeapi_option(api, host);
+	kubeapi_node(api, "host2", host->address);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "metrics", HTTP);
+	host_start(host);
+	NET_WAIT(30, is_well(host));
+	return host;
+}
+
+/* Starts a process that kills each new child of this name. */
+static pid_t
+keep_killing(const struct host *host, const char *name)
+{
+	pid_t killer = net_fork(), pid;
+
+	while (killer == 0) {
+		if ((pid = process_child(host->pid, name)) > 0)
+			kill(pid, SIGKILL);
+		net_pause();
+	}
+	return killer;
+}
+
+/* Checks all that can work without the failing process. */
+static void
+check_told(struct host *host, const char *name, const char *text)
+{
+	bool policies =
+	    strcmp(name, "kube") == 0 || strcmp(name, "netcfg") == 0;
+	bool engine = strcmp(name, "engine") == 0;
+	char series[64];
+
+	ATF_CHECK_MSG(strstr(output, "parent: pid") != NULL, "%s", output);
+	ATF_CHECK(!engine || strstr(output, "Connections:") == NULL);
+	ATF_CHECK(says(host, "-j status", text));
+	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), "doctor"));
+	ATF_CHECK_MSG(strstr(output, text) != NULL, "%s", output);
+	ATF_CHECK_MSG(says(host, "doctor 10.77.0.1", text), "%s", output);
+	ATF_CHECK_EQ(!policies, says(host, "policy", "Status: in force"));
+	if (strcmp(name, "http") == 0)
+		return;
+	NET_WAIT(10, page_says(host, "/readyz", 503, text));
+	if (engine) {
+		NET_WAIT(10, page_says(host, "/metrics", 503, text));
+		return;
+	}
+	snprintf(series, sizeof(series), "weaved_process_up{process=\"%s\"} 0",
+	    name);
+	NET_WAIT(10, page_says(host, "/metrics", 200, series));
+	ATF_CHECK_EQ(!policies,
+	    web_metric(
+		web_get(host, HTTP, "/metrics"), "weaved_policies_enforced"));
+}
+
+static void
+fail(const char *name, bool dying)
+{
+	struct host *host = begin();
+	bool control = strcmp(name, "control") == 0;
+	pid_t pid = dying ? keep_killing(host, name) : host_process(host, name);
+	uint64_t begun = net_now();
+	char text[64];
+
+	ATF_REQUIRE(pid > 0 && (dying || kill(pid, SIGSTOP) == 0));
+	snprintf(text, sizeof(text), "weaved's %s process %s", name,
+	    dying ? "keeps dying" : "does not answer");
+	/* A control process that keeps dying may answer between its deaths. */
+	if (control)
+		strlcpy(text, "control process", sizeof(text));
+	NET_WAIT(30, says(host, "status", text));
+	ATF_CHECK(net_now() - begun < NOTICED_MS * (uint64_t)net_slowness());
+	if (control) {
+		NET_WAIT(30, says(host, "doctor", text));
+		NET_WAIT(30, page_says(host, "/readyz", 503, text));
+	} else if (!dying || strcmp(name, "engine") != 0)
+		check_told(host, name, text);
+	else {
+		NET_WAIT(30, says(host, "doctor", text));
+		NET_WAIT(30, page_says(host, "/readyz", 503, text));
+		NET_WAIT(30, page_says(host, "/metrics", 503, text));
+	}
+	ATF_REQUIRE(kill(pid, dying ? SIGKILL : SIGCONT) == 0);
+	/* Recovery from dying takes ten seconds, so only one case waits. */
+	if (!dying || strcmp(name, "netcfg") == 0)
+		NET_WAIT(60, is_well(host));
+}
+
+#define CASE(name, how, dying)             \
+	ATF_TC_WITHOUT_HEAD(name##_##how); \
+	ATF_TC_BODY(name##_##how, tc)      \
+	{                                  \
+		fail(#name, dying);        \
+	}
+#define CASES(name) CASE(name, stopped, false) CASE(name, dying, true)
+#define ADD(name)                          \
+	ATF_TP_ADD_TC(tp, name##_stopped); \
+	ATF_TP_ADD_TC(tp, name##_dying)
+
+/* clang-format off */
+CASES(engine)
+CASES(control)
+CASES(resolver)
+CASES(netcfg)
+CASES(http)
+CASES(kube)
+CASE(parent, stopped, false)
+
+ATF_TP_ADD_TCS(tp)
+/* clang-format on */
+{
+	ADD(engine);
+	ADD(control);
+	ADD(resolver);
+	ADD(netcfg);
+	ADD(http);
+	ADD(kube);
+	ATF_TP_ADD_TC(tp, parent_stopped);
+	return atf_no_error();
+}
