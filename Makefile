@@ -18,6 +18,7 @@ MANDIR	?= $(PREFIX)/share/man
 # Where container runtimes look for plugins: Debian's in /usr/lib/cni, others in
 # /opt/cni/bin.
 CNIBINDIR ?= $(if $(filter /usr,$(PREFIX)),/usr/lib/cni,/opt/cni/bin)
+DOCDIR	?= $(PREFIX)/share/doc/weaved
 UNITDIR	?= $(PREFIX)/lib/systemd/system
 CONFDIR	= /etc/weaved
 INITDIR	= /etc/init.d
@@ -70,7 +71,7 @@ $(foreach l,$(LIBRARIES),$(if $(shell \
 	  $(lastword $(subst :, ,$(l))), or make deps)))
 
 LIB_CFLAGS := $(shell $(PKG_CONFIG) --cflags $(PKGS))
-LIBS	:= $(shell $(PKG_CONFIG) --libs $(PKGS)) -lpthread -lm
+LIBS	:= $(shell $(PKG_CONFIG) --libs $(PKGS)) -ldl -lpthread -lm
 
 # Use the hardening flags that the compiler supports on this machine. The
 # warning about snprintf truncation is off because the code relies on
@@ -200,6 +201,8 @@ install: all
 	ln -sf weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam
 	for page in $(MANUALS); do install -D -m 644 $$page \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
+	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md
+	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs docs/*.*
 	install -D -m 644 etc/completion/weavectl.bash \
 	    $(DESTDIR)$(BASHDIR)/weavectl
 	install -d $(DESTDIR)$(ZSHDIR)
@@ -215,6 +218,8 @@ install: all
 	[ -e $(DESTDIR)$(CONFDIR)/weaved.conf ] || \
 	    install -m 644 etc/weaved.conf $(DESTDIR)$(CONFDIR)
 	[ -n "$(DESTDIR)" ] || etc/accounts.sh
+	@$(if $(PACKAGE),:) etc/installed.sh "$(DESTDIR)" $(UNITDIR) $(SBINDIR) \
+	    $(BINDIR)
 
 # Keeps the operator's files: a changed weaved.conf, the password, the state.
 uninstall:
@@ -225,6 +230,8 @@ uninstall:
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
 	for page in $(MANUALS); do rm -f \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
+	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md $(wildcard docs/*.*))
+	rmdir $(DESTDIR)$(DOCDIR)/docs $(DESTDIR)$(DOCDIR) 2>/dev/null || :
 	cmp -s etc/weaved.conf $(DESTDIR)$(CONFDIR)/weaved.conf && \
 	    rm $(DESTDIR)$(CONFDIR)/weaved.conf || :
 	rmdir $(DESTDIR)$(CONFDIR) 2>/dev/null || :

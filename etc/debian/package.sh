@@ -16,6 +16,15 @@ install -D -m 644 -t "$root/usr/lib/weaved" etc/weaved.conf \
 install -D -m 644 -t "$root/usr/share/doc/weaved/examples" \
     etc/weaved.conf.example
 install -m 644 LICENSE "$root/usr/share/doc/weaved/copyright"
+# The changes themselves are in the repository's log.
+gzip -9n >"$root/usr/share/doc/weaved/changelog.gz" <<END
+weaved ($version) unstable; urgency=medium
+
+  * Built from the repository; "git log" there lists the changes.
+
+ -- $(sed -n 's/^Maintainer: //p' etc/debian/control)  $(date -Ru)
+END
+chmod 644 "$root/usr/share/doc/weaved/changelog.gz"
 rm -r "$root/etc/weaved"
 find "$root/usr/share/man" -type f -exec gzip -9n {} +
 
