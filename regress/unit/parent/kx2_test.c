@@ -9,7 +9,7 @@
 #include "weaved/weaved.h"
 
 static struct password *
-password_of(const char *text)
+password_from(const char *text)
 {
 	struct password *password;
 
@@ -29,8 +29,8 @@ static uint32_t used;
 static void
 keys_set_both(struct kx2 *keys, const char *first, const char *second)
 {
-	struct password *a = password_of(first);
-	struct password *b = second == NULL ? NULL : password_of(second);
+	struct password *a = password_from(first);
+	struct password *b = second == NULL ? NULL : password_from(second);
 	const struct password_slot slots[PASSWORD_SLOTS] = {
 	    {a, FIRST}, {b, b == NULL ? 0 : SECOND}};
 
@@ -80,7 +80,7 @@ struct other {
 static struct other
 other_new(const uint8_t *our_key, const char *text)
 {
-	struct password *password = password_of(text);
+	struct password *password = password_from(text);
 	struct other other;
 
 	randombytes_buf(other.secret, sizeof(other.secret));
@@ -103,7 +103,7 @@ ATF_TC_BODY(session_keys, tc)
 
 	json_array_foreach(sessions, i, entry) {
 		uint8_t *expected, *text, got[KX2_LEN];
-		struct password *password = password_of("");
+		struct password *password = password_from("");
 
 		text = vectors_bytes(entry, "password_hex", &password->len);
 		memcpy(password->bytes, text, password->len);
@@ -184,7 +184,7 @@ ATF_TC_BODY(newline_of_weave, tc)
 	const char *const theirs[] = {"s3cr3t", "s3cr3t\n", "s3cr3t\n\n"};
 
 	for (size_t i = 0; i < 6; i++) {
-		struct password *password = password_of("s3cr3t");
+		struct password *password = password_from("s3cr3t");
 		const struct password_slot slots[PASSWORD_SLOTS] = {
 		    {password, FIRST}};
 		uint8_t ours[KX2_LEN], session[KX2_LEN];

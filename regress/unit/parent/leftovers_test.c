@@ -16,7 +16,7 @@
 #include "weaved/parent/exchange/kx2.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/password_files.h"
-#include "weaved/parent/keys/passwords.h"
+#include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/exchange/session.h"
 
 #define TEXT "a password that must not linger"
@@ -171,7 +171,7 @@ run_begin(void)
 	const uint8_t peer[KX2_LEN] = {7}, nonce[24] = {0x40};
 	uint8_t key[KX2_LEN];
 
-	ATF_REQUIRE(kx2_start(parent.keys, proc_now(), &remote,
+	ATF_REQUIRE(kx2_start(parent.kx2, proc_now(), &remote,
 			&run.finish.handle, key) == CAUSE_NONE);
 	crypto_scalarmult_base(run.finish.key, peer);
 	ATF_REQUIRE(crypto_box_beforenm(run.shared, key, peer) == 0);
@@ -196,7 +196,7 @@ run_finish(void)
 	uint32_t serial;
 
 	kx2_finish(
-	    parent.keys, proc_now(), run.finish.handle, &peer, out, &serial);
+	    parent.kx2, proc_now(), run.finish.handle, &peer, out, &serial);
 }
 
 static void
@@ -215,8 +215,9 @@ ATF_TC_BODY(keys_of_version_2, tc)
 	leftovers_init();
 	set_password();
 	slots[0].password = password;
-	ATF_REQUIRE((parent.keys = kx2_new()) != NULL);
-	ATF_REQUIRE(kx2_set_passwords(parent.keys, slots));
+	ATF_REQUIRE((parent.kx2 = kx2_new()) != NULL);
+	ATF_REQUIRE((parent.kx3 = kx3_new(1, "weave")) != NULL);
+	ATF_REQUIRE(kx2_set_passwords(parent.kx2, slots));
 	parent.procs[PROC_ENGINE] = leftovers_child();
 	run_begin();
 	leftovers_run(run_derive);
@@ -228,7 +229,7 @@ ATF_TC_BODY(keys_of_version_2, tc)
 	leftovers_check("the peer's frame", features + OPENED_LEFT);
 	run_begin();
 	leftovers_run(run_handle_finish);
-	ATF_REQUIRE_EQ(0, kx2_handles(parent.keys));
+	ATF_REQUIRE_EQ(0, kx2_handles(parent.kx2));
 	leftovers_check("the session key", run.session);
 }
 
@@ -262,7 +263,7 @@ ask_rotation(void)
 	    .action = CTL_ROTATE_ACTION_MAX, .password = TEXT};
 	struct imsg imsg = {.data = &message, .len = sizeof(message)};
 
-	passwords_handle_rotate(NULL, &imsg);
+	rotation_driver_handle(NULL, &imsg);
 }
 
 ATF_TC_WITHOUT_HEAD(passwords);
