@@ -5,6 +5,12 @@
 
 #include "common/net/netcheck.h"
 
+/*
+ * Routes with a shorter prefix are parts of a default route, as 0.0.0.0/1 and
+ * 128.0.0.0/1 of a VPN. No real network is that large.
+ */
+#define DEFAULT_LEN 8
+
 struct search {
 	struct ipnet range;
 	int bridge; /* bridge's interface index, or 0 without a bridge */
@@ -20,7 +26,7 @@ look(void *arg, const struct netlink_route *route)
 	struct search *search = arg;
 
 	if (search->found || route->table != RT_TABLE_MAIN ||
-	    route->dst.len == 0 ||
+	    route->dst.len < DEFAULT_LEN ||
 	    (search->bridge != 0 && route->index == search->bridge))
 		return;
 	if (!ipnet_contains(&search->range, &route->dst) &&

@@ -15,8 +15,9 @@
 
 /*
  * Returns false, with the reason in error, if a route of the main table
- * overlaps the range, or if the routes cannot be read. Default routes and
- * routes over the bridge do not count. The error is worded as in Weave Net.
+ * overlaps the range, or if the routes cannot be read. Default routes, their
+ * parts and routes over the bridge do not count. The error is worded as in
+ * Weave Net.
  */
 bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
     char *error, size_t size);
