@@ -457,6 +457,9 @@ REFUSAL(330, NO_POD, "there is no pod %s")
 REFUSAL(331, POD_SYNTAX,
     "write a pod as NAMESPACE/NAME or as its address; a port follows directly, "
     "as in shop/web:80 or shop/web:53/UDP")
+REFUSAL(332, ROTATION_PUBLIC,
+    "everybody can read this text in a guide, so it is no password; choose a "
+    "random one")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,
@@ -550,6 +553,19 @@ REFUSAL(451, RELAYED,
 REFUSAL(452, NO_RANGE,
     "other hosts assign addresses from %s, but this host has no ipalloc-range, "
     "so its pods may get addresses that are in use; set the same range here")
+
+/* More warnings. The last row must have the highest number. */
+REFUSAL(500, PASSWORD_PUBLIC,
+    "ANYBODY CAN JOIN THIS MESH: the password in %s is a public text; %s")
+REFUSAL(501, PASSWORD_KEPT,
+    "weaved keeps the former password, because %s holds a public text; %s")
+REFUSAL(502, STATE_READ_ONLY,
+    "the state-directory %s is read-only, so new pods get no addresses and "
+    "changes are not saved; repair its file system")
+FAST(503, FAST_KERNEL, "it needs Linux 5.8 or later")
+FAST(504, FAST_MEMORY,
+    "before Linux 5.11 it needs more locked memory; raise that limit "
+    "(ulimit -l), or give weaved CAP_SYS_RESOURCE")
 
 #undef RENAME
 #undef COMPARE

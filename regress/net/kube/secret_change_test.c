@@ -12,6 +12,8 @@
 
 #define OLD NET_PASSWORD
 #define NEW "what the Secret has now"
+#define LITERAL "valueFrom:secretKeyRef:name=weave-passwd-new:key=weave-passwd"
+#define PLACEHOLDER "your-strong-password-here"
 
 static char out[8192];
 
@@ -20,6 +22,7 @@ static bool is_at(struct host *, const char *);
 static int64_t ends_in(struct host *);
 static void restart(struct host *, const char *);
 static bool has_file(struct host *);
+static bool warns(struct host *, enum cause);
 
 /*
  * Makes a host whose daemon gets the password in WEAVE_PASSWORD, as it does
@@ -84,6 +87,13 @@ has_file(struct host *host)
 
 	snprintf(path, sizeof(path), "%s/ctl.password", host->directory);
 	return access(path, F_OK) == 0;
+}
+
+static bool
+warns(struct host *host, enum cause cause)
+{
+	host_ctl(host, out, sizeof(out), "status");
+	return strstr(out, cause_words(cause)) != NULL;
 }
 
 ATF_TC_WITHOUT_HEAD(rollout);
@@ -202,8 +212,73 @@ ATF_TC_BODY(finished, tc)
 	net_check(net);
 }
 
+/* A guide's "kubectl set env" sets the reference to the Secret as a text. */
+ATF_TC_WITHOUT_HEAD(literal);
+ATF_TC_BODY(literal, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *a = node(net), *b = node(net), *stranger;
+
+	host_start(a);
+	host_start(b);
+	NET_WAIT(60, net_full_mesh(net));
+	for (int i = 0; i < 2; i++) {
+		restart(a, LITERAL);
+		restart(b, LITERAL);
+		NET_WAIT(60, net_full_mesh(net));
+		ATF_CHECK(!host_log_has(a, "password changed"));
+		ATF_CHECK(host_log_has(a, "patch daemonset weave-net"));
+		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+		ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
+		ATF_CHECK(strstr(out, "\"KEY\"}}}]}]}}}}'") != NULL);
+	}
+	stranger = node(net);
+	strlcpy(stranger->password, LITERAL, sizeof(stranger->password));
+	host_start(stranger);
+	ATF_CHECK(warns(stranger, CAUSE_PASSWORD_PUBLIC));
+	NET_WAIT(60, host_has_cause(stranger, CAUSE_PASSWORD));
+	host_stop(stranger);
+	/* The right command continues the rotation. */
+	restart(a, NEW);
+	NET_WAIT(60, host_connected(a, b));
+	ATF_CHECK(is_at(a, "committed"));
+	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
+}
+
+/* A mesh that has a placeholder goes on, and cannot go back to it. */
+ATF_TC_WITHOUT_HEAD(placeholder);
+ATF_TC_BODY(placeholder, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct host *a = pair.a;
+	char path[256];
+
+	strlcpy(a->password, PLACEHOLDER, sizeof(a->password));
+	strlcpy(pair.b->password, PLACEHOLDER, sizeof(a->password));
+	pair_start(&pair, PAIR_MTU);
+	ATF_CHECK(warns(a, CAUSE_PASSWORD_PUBLIC));
+	ATF_CHECK(host_doctor_says(a, cause_words(CAUSE_PASSWORD_PUBLIC)));
+	ATF_CHECK(!host_log_has(a, PLACEHOLDER));
+	snprintf(path, sizeof(path), "%s/password", a->directory);
+	net_write_file(path, NEW);
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+	NET_WAIT(60, !warns(a, CAUSE_PASSWORD_PUBLIC));
+	net_write_file(path, PLACEHOLDER);
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+	ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
+	net_run(a->ns,
+	    "%s -s %s/ctl rotate-key stage --file %s 2>&1 | grep -qF '%s'",
+	    net_program("weavectl"), a->directory, path,
+	    cause_words(CAUSE_ROTATION_PUBLIC));
+	net_write_file(path, NEW);
+	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, literal);
+	ATF_TP_ADD_TC(tp, placeholder);
 	ATF_TP_ADD_TC(tp, rollout);
 	ATF_TP_ADD_TC(tp, mistake);
 	ATF_TP_ADD_TC(tp, finished);

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/password/password.h"
+#include "weaved/parent/password/public.h"
 
 /* Makes a file in the test's own directory, which has no files at first. */
 static char *
@@ -256,8 +256,51 @@ ATF_TC_BODY(strength, tc)
 	password_free(password);
 }
 
+static bool
+is_public(const char *text)
+{
+	struct password *password = password_of(text, strlen(text));
+	bool is;
+
+	password->bytes[password->len] = '\n'; /* as read from a file */
+	is = password_public(password) != NULL;
+	password_free(password);
+	return is;
+}
+
+ATF_TC_WITHOUT_HEAD(public_texts);
+ATF_TC_BODY(public_texts, tc)
+{
+	static const char *const known[] = {
+	    "valueFrom:secretKeyRef:name=a:key=b", "$WEAVE_PASSWORD",
+	    "${WEAVE_PASSWORD}", "$(WEAVE_PASSWORD)", "$(cat /etc/key)",
+	    "{{ .Values.password }}", "<your password>",
+	    "your-strong-password-here", "YOUR_PASSWORD", "put-password-here",
+	    "CHANGE_ME", "s3cr3tp4ssw0rd"};
+	static const char *const secret[] = {"$", "$x7Kpass9Qz", "$2b$12$R9h",
+	    "<Gq3pass>", "your-password-8f3k2m9x",
+	    "changeme later, said the heron", "$(k3"};
+	char text[PASSWORD_MAX + 1] = "";
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		ATF_CHECK_MSG(is_public(known[i]), "%s", known[i]);
+	for (size_t i = 0; i < sizeof(secret) / sizeof(secret[0]); i++)
+		ATF_CHECK_MSG(!is_public(secret[i]), "%s", secret[i]);
+	/* A peer chooses the text in a rotation; none keeps the parent busy. */
+	for (strlcpy(text, "$", sizeof(text));
+	     strlcat(text, "pass", sizeof(text)) < PASSWORD_MAX - 1;) {
+		size_t len = strlen(text);
+
+		text[len] = '!';
+		ATF_CHECK(!is_public(text));
+		text[len] = '\0';
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, public_texts);
 	ATF_TP_ADD_TC(tp, files);
 	ATF_TP_ADD_TC(tp, not_a_file);
 	ATF_TP_ADD_TC(tp, newlines);

@@ -8,6 +8,7 @@
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/former.h"
+#include "weaved/parent/password/public.h"
 
 static struct {
 	/* NULL if that password is not needed */
@@ -37,13 +38,14 @@ static struct {
 	 * written again since we read it.
 	 */
 	uint64_t written[PASSWORD_KINDS];
+	struct reason kept; /* why the source's password is not in use */
 } passwords;
 
 static bool needs_common(const struct conf *);
 static bool needs_hardened(const struct conf *);
 static struct keyring *version3(void);
 static uint64_t written_at(const struct password_place *);
-static void recall(enum password_kind);
+static void recall(struct passwords_read *, enum password_kind);
 static void keep(enum password_kind);
 static void apply(void);
 static void applied(void);
@@ -107,9 +109,32 @@ note_stray(const struct password *password, const struct password_place *place,
     struct reason *warning)
 {
 	char text[PASSWORD_WARNING_MAX];
+	const char *advice;
 
-	if (password != NULL && password_has_stray(password, place, text))
+	if (password == NULL || warning->cause == CAUSE_PASSWORD_PUBLIC)
+		return;
+	if ((advice = password_public(password)) != NULL)
+		reason_set_detail(warning, CAUSE_PASSWORD_PUBLIC, "%.80s\t%s",
+		    place->path, advice);
+	else if (password_has_stray(password, place, text))
 		reason_set_detail(warning, CAUSE_PASSWORD_STRAY, "%s", text);
+}
+
+/*
+ * Returns true, with a warning, if the password that was just read is a public
+ * text and would replace one that is secret.
+ */
+static bool
+is_refused(const struct passwords_read *read, size_t kind,
+    const struct password *former, struct reason *warning)
+{
+	const char *advice = password_public(read->password[kind]);
+
+	if (advice == NULL || former == NULL || password_public(former) != NULL)
+		return false;
+	reason_set_detail(warning, CAUSE_PASSWORD_KEPT, "%.80s\t%s",
+	    read->place[kind].path, advice);
+	return true;
 }
 
 void
@@ -127,6 +152,8 @@ passwords_stray(struct reason *warning)
 			note_stray(
 			    keyring_slot(passwords.keyring[i], 0).password,
 			    keyring_place(passwords.keyring[i]), warning);
+	if (passwords.kept.cause != CAUSE_NONE)
+		*warning = passwords.kept;
 }
 
 void
@@ -173,20 +200,27 @@ passwords_forget(void)
 }
 
 /*
- * Loads the passwords that the daemon saved before its restart. If the password
- * has changed since then, the old one is still accepted for a while.
+ * Makes a keyring of the password that was read, and of those that the daemon
+ * saved before its restart. If the password has changed since then, the old one
+ * is still accepted for a while.
  */
 static void
-recall(enum password_kind kind)
+recall(struct passwords_read *read, enum password_kind kind)
 {
 	struct former_entry entries[FORMER_MAX];
-	const struct password *old;
+	const struct password *old, *last;
+	struct password **password = &read->password[kind];
 	bool known;
 
 	former_load(passwords.former[kind], entries);
-	old = former_choose(entries,
-	    keyring_slot(passwords.keyring[kind], 0).password, former_now(),
-	    &passwords.ends[kind], &known);
+	last = entries[entries[0].password == NULL].password;
+	if (is_refused(read, kind, last, &passwords.kept))
+		**password = *last;
+	passwords.keyring[kind] = keyring_new(&read->place[kind], *password);
+	if (passwords.keyring[kind] == NULL)
+		fatalx("no memory for the password");
+	old = former_choose(
+	    entries, *password, former_now(), &passwords.ends[kind], &known);
 	if (known)
 		passwords.accepted[kind] =
 		    keyring_slot(passwords.keyring[kind], 0).serial;
@@ -248,15 +282,9 @@ passwords_old_left(enum password_kind kind)
 void
 passwords_start(struct passwords_read *read)
 {
-	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
-		if (read->password[i] == NULL)
-			continue;
-		passwords.keyring[i] =
-		    keyring_new(&read->place[i], read->password[i]);
-		if (passwords.keyring[i] == NULL)
-			fatalx("no memory for the password");
-		recall((enum password_kind)i);
-	}
+	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
+		if (read->password[i] != NULL)
+			recall(read, i);
 	apply();
 }
 
@@ -267,13 +295,16 @@ passwords_reload(
 	bool automatic = conf->password_reload == CONF_PASSWORD_ROTATE;
 	struct keyring *next[PASSWORD_KINDS] = {NULL};
 	bool done = true, changed = false;
+	struct reason kept = {0};
 
 	if (rotation_driver_waits()) {
 		reason_set(why, CAUSE_ROTATION_RUNNING);
 		done = false;
 	}
 	for (size_t i = 0; done && i < PASSWORD_KINDS; i++) {
-		if (passwords.keyring[i] == NULL)
+		if (passwords.keyring[i] == NULL ||
+		    is_refused(read, i,
+			keyring_slot(passwords.keyring[i], 0).password, &kept))
 			continue;
 		next[i] = keyring_copy(passwords.keyring[i], why);
 		done = next[i] != NULL &&
@@ -291,6 +322,10 @@ passwords_reload(
 			changed = true;
 	}
 	passwords_unread(read);
+	if (done && memcmp(&kept, &passwords.kept, sizeof(kept)) != 0) {
+		passwords.kept = kept;
+		parent_passwords_changed();
+	}
 	if (changed)
 		apply();
 	return done;
@@ -322,6 +357,21 @@ version3(void)
 	return passwords.keyring[passwords.keyring[PASSWORD_HARDENED] != NULL
 		? PASSWORD_HARDENED
 		: PASSWORD_COMMON];
+}
+
+void
+passwords_files(const char *paths[PASSWORD_KINDS + 1])
+{
+	for (size_t i = 0; i < PASSWORD_KINDS; i++) {
+		const struct password_place *place;
+
+		if (passwords.keyring[i] == NULL)
+			continue;
+		place = keyring_place(passwords.keyring[i]);
+		if (place->origin == PASSWORD_FILE)
+			*paths++ = place->path;
+	}
+	*paths = NULL;
 }
 
 const char *
@@ -507,6 +557,10 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 	struct keyring *keyring = passwords.keyring[kind];
 	bool done;
 
+	if (action == CTL_ROTATE_STAGE && password_public(password) != NULL) {
+		reason_set(why, CAUSE_ROTATION_PUBLIC);
+		return false;
+	}
 	if (action == CTL_ROTATE_STAGE)
 		done = keyring_stage(keyring, password, generated, why);
 	else if (action == CTL_ROTATE_COMMIT)

@@ -36,9 +36,9 @@ struct passwords_read {
 bool passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX]);
 /*
- * Sets *warning if a password begins or ends with something that looks like a
- * mistake. passwords_read_stray() looks at those that were just read,
- * passwords_stray() at those in use.
+ * Sets *warning if a password looks like a mistake: it is a public text, or
+ * begins or ends with what an editor left. passwords_read_stray() looks at
+ * those that were just read, passwords_stray() at those in use.
  */
 void passwords_read_stray(
     const struct passwords_read *read, struct reason *warning);
@@ -70,6 +70,8 @@ void passwords_free(void);
 
 /* Returns NULL if no password of this kind is needed. */
 struct keyring *passwords_keyring(enum password_kind kind);
+/* Lists the files that a rotation would replace, and then NULL. */
+void passwords_files(const char *paths[PASSWORD_KINDS + 1]);
 /* Returns the source of the first password in use, or an empty string. */
 const char *passwords_source(void);
 /* Leaves row->source empty if there is no password of this kind. */

@@ -1,0 +1,53 @@
+#include <fnmatch.h>
+
+#include "weaved/parent/password/public.h"
+
+#define NAME_SECRET                                                             \
+	"kubectl set env cannot name a Secret; with its NAME and KEY, run: "    \
+	"kubectl -n kube-system patch daemonset weave-net -p '{\"spec\":"       \
+	"{\"template\":{\"spec\":{\"containers\":[{\"name\":\"weave\",\"env\":" \
+	"[{\"name\":\"WEAVE_PASSWORD\",\"value\":null,\"valueFrom\":"           \
+	"{\"secretKeyRef\":{\"name\":\"NAME\",\"key\":\"KEY\"}}}]}]}}}}'"
+#define MAKE_ONE \
+	"give all hosts a random one, made by: head -c 24 /dev/urandom | base64"
+
+#define WORDS "*([a-z_ -])"
+
+/* Patterns of fnmatch(3) for the whole password, in any case. */
+static const struct {
+	const char *pattern;
+	const char *advice;
+} texts[] = {
+    {"*secretKeyRef*", NAME_SECRET},
+    {"valueFrom:*", NAME_SECRET},
+    {"$?([{(])" WORDS "@(pass|secret)" WORDS "?([})])", MAKE_ONE},
+    {"$(@(cat|head|openssl|pwgen|tr) *)", MAKE_ONE},
+    {"{{*}}", MAKE_ONE},
+    {"<" WORDS "@(pass|secret)" WORDS ">", MAKE_ONE},
+    {"your" WORDS "@(password|secret)?([_ -])?(here)", MAKE_ONE},
+    {WORDS "password?([_ -])here", MAKE_ONE},
+    {"@(change|replace)?([_ -])me", MAKE_ONE},
+    /* examples of guides */
+    {"@(s3cr3tp4ssw0rd|wfvAwt7sj)", MAKE_ONE},
+};
+
+/* Longer passwords are not matched, because patterns take their time. */
+#define PUBLIC_MAX 200
+
+const char *
+password_public(const struct password *password)
+{
+	const char *advice = NULL;
+	struct password *text; /* ends with NUL */
+
+	if (password->len > PUBLIC_MAX ||
+	    (text = password_of(password->bytes, password->len)) == NULL)
+		return NULL;
+	for (size_t i = 0;
+	     advice == NULL && i < sizeof(texts) / sizeof(texts[0]); i++)
+		if (fnmatch(texts[i].pattern, text->bytes,
+			FNM_EXTMATCH | FNM_CASEFOLD) == 0)
+			advice = texts[i].advice;
+	password_free(text);
+	return advice;
+}
