@@ -9,7 +9,6 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <linux/capability.h>
-#include <linux/landlock.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <seccomp.h>
@@ -18,6 +17,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "weaved/landlock.h"
 #include "weaved/sandbox.h"
 
 /*
@@ -190,7 +190,8 @@ sandbox_root(void)
 static bool
 sandbox_caps_bounding(uint64_t keep)
 {
-	for (int cap = 0; cap <= CAP_LAST_CAP; cap++) {
+	/* The kernel may know more capabilities than our headers. */
+	for (int cap = 0; cap < 64; cap++) {
 		if (keep & (UINT64_C(1) << cap))
 			continue;
 		if (prctl(PR_CAPBSET_READ, cap) == 1 &&
@@ -253,46 +254,18 @@ sandbox_uid(uint32_t uid, uint32_t gid)
 static int
 sandbox_landlock(const struct sandbox_profile *profile)
 {
-	/*
-	 * This is struct landlock_ruleset_attr of ABI 6. Debian 12's header has
-	 * an older one, which lacks some of these fields.
-	 */
-	struct {
-		uint64_t access_fs;
-		uint64_t access_net;
-		uint64_t scoped;
-	} attr = {0};
-	static const uint64_t fs_rights[] = {
-	    0, 0x1fff, 0x3fff, 0x7fff, 0x7fff, 0xffff};
-	struct landlock_path_beneath_attr path = {0};
-	size_t size;
-	long abi, fd;
+	int version = landlock_version(), rules;
 
-	abi = syscall(SYS_landlock_create_ruleset, NULL, 0,
-	    LANDLOCK_CREATE_RULESET_VERSION);
-	if (abi < 1)
+	if (version == 0)
 		return 0;
-	attr.access_fs = fs_rights[abi < 5 ? abi : 5];
-	attr.access_net = abi >= 4 && !profile->connects ? 3 : 0;
-	attr.scoped = abi >= 6 ? 3 : 0;
-	size = abi >= 6 ? 24 : abi >= 4 ? 16 : 8;
-	fd = syscall(SYS_landlock_create_ruleset, &attr, size, 0);
-	if (fd == -1)
+	rules = landlock_deny((struct landlock_rights){LANDLOCK_FILES,
+	    profile->connects ? 0 : LANDLOCK_TCP,
+	    LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
+	if (rules == -1)
 		return -1;
-	path.allowed_access =
-	    LANDLOCK_ACCESS_FS_READ_FILE | LANDLOCK_ACCESS_FS_READ_DIR;
-	for (size_t i = 0; profile->readable[i] != NULL; i++) {
-		path.parent_fd = open(profile->readable[i], O_PATH | O_CLOEXEC);
-		if (path.parent_fd == -1)
-			continue;
-		syscall(SYS_landlock_add_rule, (int)fd,
-		    LANDLOCK_RULE_PATH_BENEATH, &path, 0);
-		close(path.parent_fd);
-	}
-	if (syscall(SYS_landlock_restrict_self, (int)fd, 0) == -1)
-		abi = -1;
-	close((int)fd);
-	return (int)abi;
+	for (size_t i = 0; profile->readable[i] != NULL; i++)
+		landlock_allow(rules, profile->readable[i], LANDLOCK_READ);
+	return landlock_enforce(rules) == -1 ? -1 : version;
 }
 
 /*

@@ -42,8 +42,8 @@ int sandbox_hide_parent(void);
 int sandbox_limit_parent(void);
 
 /*
- * For tests: returns the system calls that the sandbox of the given process
- * allows. The list ends with NULL.
+ * Returns the system calls that this child may make, and then NULL. A blank
+ * separates a name from a limit on its arguments.
  */
 const char *const *sandbox_allowed(enum proc_id proc);
 
