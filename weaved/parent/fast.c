@@ -1,10 +1,14 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/utsname.h>
 
 #include <bpf/bpf.h>
 #include <bpf/libbpf.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/capability.h>
 #include <linux/if_tun.h>
 #include <net/if.h>
 #include <string.h>
@@ -102,11 +106,24 @@ take(struct bpf_object *object)
 	    fast.links != NULL;
 }
 
+/*
+ * EPERM can also mean that the kernel knows no CAP_BPF yet, or that the limit
+ * on locked memory is reached. EACCES comes from the kernel's verifier.
+ */
 static enum cause
 load_cause(int error)
 {
-	return error == EPERM || error == EACCES ? CAUSE_FAST_RIGHT
-						 : CAUSE_FAST_PROGRAM;
+	struct utsname kernel = {0};
+
+	uname(&kernel);
+	if (strverscmp(kernel.release, "5.8") < 0)
+		return CAUSE_FAST_KERNEL;
+	if (error != EPERM)
+		return CAUSE_FAST_PROGRAM;
+	return strverscmp(kernel.release, "5.11") < 0 &&
+		prctl(PR_CAPBSET_READ, CAP_BPF) == 1
+	    ? CAUSE_FAST_MEMORY
+	    : CAUSE_FAST_RIGHT;
 }
 
 static enum cause
@@ -114,14 +131,23 @@ load_programs(void)
 {
 	LIBBPF_OPTS(bpf_object_open_opts, options, .object_name = "weaved");
 	enum cause cause = CAUSE_NONE;
+	struct rlimit locked = {RLIM_INFINITY, RLIM_INFINITY};
 	struct bpf_object *object;
+	int error;
 
+	/* Before Linux 5.11, tables and programs count as locked memory. */
+	if (setrlimit(RLIMIT_MEMLOCK, &locked) == -1 &&
+	    getrlimit(RLIMIT_MEMLOCK, &locked) == 0) {
+		locked.rlim_cur = locked.rlim_max;
+		setrlimit(RLIMIT_MEMLOCK, &locked);
+	}
 	libbpf_set_print(ignore_message);
 	object = bpf_object__open_mem(program, sizeof(program), &options);
-	if (object == NULL)
+	/* Before libbpf 1.0, the pointer itself holds the error. */
+	if (object == NULL || libbpf_get_error(object) != 0)
 		return CAUSE_FAST_PROGRAM;
-	if (bpf_object__load(object) != 0)
-		cause = load_cause(errno);
+	if ((error = bpf_object__load(object)) != 0)
+		cause = load_cause(-error);
 	else if (!take(object))
 		cause = CAUSE_FAST_PROGRAM;
 	bpf_object__close(object);
