@@ -4,7 +4,8 @@
 #
 #   cross.sh BUILD RELEASE ARCHITECTURE "PACKAGE..." ARGUMENT...
 #
-# BUILD/root gets the packages, so that the host stays as it is.
+# BUILD/root gets the packages, so that the host stays as it is. GCC names
+# another version of the compiler, such as gcc-11.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -33,7 +34,7 @@ if [ "$(cat "$root/packages" 2>/dev/null)" != "$release $packages" ]; then
 fi
 
 # With -B a native compiler takes these libraries instead of the host's.
-cc="$machine-gcc --sysroot=$root -B$root/usr/lib/$machine -B$root/lib/$machine"
+cc="$machine-${GCC:-gcc} --sysroot=$root -B$root/usr/lib/$machine -B$root/lib/$machine"
 PKG_CONFIG_SYSROOT_DIR=$root \
 PKG_CONFIG_LIBDIR=$root/usr/lib/$machine/pkgconfig \
     exec make --no-print-directory -j"$(nproc)" BUILD="$build" CC="$cc" \

@@ -6,6 +6,7 @@
 #
 # The guest sees the files of this host, and keeps in memory what it writes. It
 # has no network card. WEAVER names the program of the original Weave router.
+# RELEASE takes the kernel of another release of Debian, such as bullseye.
 # GUEST_SECONDS (3600) limits the time of the whole run. GUEST_ACCEL=kvm makes
 # it faster, but on some machines with /dev/kvm no guest starts.
 set -eu
@@ -13,24 +14,22 @@ set -eu
 cd "$(dirname "$0")/.."
 build=$(realpath "$1")
 shift
-guest=$build/guest
+# shellcheck source=/dev/null
+release=${RELEASE:-$(. /etc/os-release && echo "$VERSION_CODENAME")}
+guest=$build/guest-$release
 modules="virtio_pci 9pnet_virtio 9p overlay"
 
-# Unpacks the newest kernel of this Debian release, which is never installed.
+# Unpacks the release's kernel, which is never installed.
 unpack_kernel() {
-	package=$(apt-cache depends linux-image-amd64 |
-	    awk '$1 == "Depends:" { print $2; exit }')
-	[ "$(cat "$guest/package" 2>/dev/null)" != "$package" ] || return 0
-	echo "unpacking $package to $guest"
+	[ ! -e "$guest/unpacked" ] || return 0
+	echo "unpacking the kernel of Debian $release to $guest"
 	rm -rf "$guest"
-	mkdir -p "$guest/kernel"
-	(cd "$guest" && apt-get -qq -o APT::Sandbox::User=root download \
-	    "$package")
-	dpkg-deb -x "$guest/$package"_*.deb "$guest/kernel"
-	rm "$guest/$package"_*.deb
+	mkdir -p "$guest"
+	mmdebstrap --quiet --variant=extract --include=linux-image-amd64 \
+	    "$release" "$guest/kernel"
 	[ -e "$guest/kernel/lib" ] || ln -s usr/lib "$guest/kernel/lib"
 	depmod -b "$guest/kernel" "$(ls "$guest/kernel/lib/modules")"
-	echo "$package" >"$guest/package"
+	touch "$guest/unpacked"
 }
 
 # The first file system of the guest has only what it takes to mount this
@@ -74,14 +73,14 @@ write_run() {
 		mkdir -p /dev/shm /lib/modules
 		mount -t tmpfs shm /dev/shm
 		mount -t tmpfs run /run
-		mount -t tmpfs tmp /tmp
+		mkdir -p /run/tmp
 		mount --bind $guest/kernel/lib/modules /lib/modules
 		mount -t 9p -o trans=virtio,version=9p2000.L result /mnt
 		stty -opost </dev/console
 		modprobe tun
 		ip link set lo up
 		cd $PWD
-		export PATH=$PATH HOME=/root LC_ALL=C
+		export PATH=$PATH HOME=/root LC_ALL=C TMPDIR=/run/tmp
 		export WEAVER=${WEAVER:-} NET_SLOW=5 AGAIN_MAX=0
 		SUITE=guest regress/check.sh $build $*
 		echo \$? >/mnt/status

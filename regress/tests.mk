@@ -1,6 +1,6 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
-# Targets: check check-arm64 check-guest check-cluster
+# Targets: check check-arm64 check-guest check-oldest check-cluster
 #          demo soak fuzz lint bench deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
@@ -9,11 +9,12 @@ DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
 DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
 	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
-	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables
+	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables \
+	  lintian
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
-	  libssl-dev nftables procps qemu-system-x86
+	  libssl-dev nftables procps qemu-system-x86 mmdebstrap
 DEPS_CLUSTER = busybox-static conntrack containerd etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps runc
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
@@ -173,6 +174,13 @@ check-guest:
 	@$(MAKE) --no-print-directory $(JOBS) guest
 	@regress/guest.sh $(OUT)
 
+# Compiles with GCC 11 and the libraries and headers of Debian 11, which are
+# older than those of Ubuntu 22.04 and RHEL 9.
+check-oldest:
+	@etc/deps.sh clang gcc-11 make mmdebstrap pkg-config
+	@GCC=gcc-11 etc/cross.sh $(BUILD)/oldest bullseye $(NATIVE) \
+	    "$(LIBRARY_PACKAGES)" all
+
 # Tests image and chart on a real Kubernetes cluster in network namespaces.
 # PROXY=nftables and STACK=46, 64 or 6 choose other kinds of cluster.
 check-cluster:
@@ -234,5 +242,5 @@ $(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
-.PHONY: bench check check-arm64 check-cluster check-guest corpora demo \
-	  deps-dev fuzz fuzzers guest lint programs soak tests tidy
+.PHONY: bench check check-arm64 check-cluster check-guest check-oldest \
+	  corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy

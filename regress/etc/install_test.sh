@@ -26,6 +26,7 @@ install_body() {
 	    usr/local/share/man/man8/weaved.8 \
 	    usr/local/share/man/man8/weavectl.8 \
 	    usr/local/share/man/man8/weave-net.8 \
+	    usr/local/share/doc/weaved/docs/password.md \
 	    usr/local/share/bash-completion/completions/weavectl \
 	    usr/local/share/zsh/site-functions/_weavectl etc/weaved/weaved.conf; do
 		atf_check test -s "root/$file"
@@ -45,6 +46,8 @@ prefix_body() {
 	    root/opt/w/lib/systemd/system/weaved.service
 	atf_check -o ignore grep '^daemon=/opt/w/sbin/weaved$' \
 	    root/etc/init.d/weaved
+	atf_check -o match:"unit hides /home/w/sbin" -e ignore \
+	    "$WEAVED_SRCDIR/etc/installed.sh" "" /lib /home/w/sbin /home/w/bin
 	install_programs PREFIX=/usr
 	atf_check test -x root/usr/lib/cni/weave-ipam
 	install_programs CNIBINDIR=/cni
