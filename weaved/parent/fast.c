@@ -129,7 +129,8 @@ load_cause(int error)
 static enum cause
 load_programs(void)
 {
-	LIBBPF_OPTS(bpf_object_open_opts, options, .object_name = "weaved");
+	static const struct bpf_object_open_opts options = {
+	    .sz = sizeof(options), .object_name = "weaved"};
 	enum cause cause = CAUSE_NONE;
 	struct rlimit locked = {RLIM_INFINITY, RLIM_INFINITY};
 	struct bpf_object *object;
