@@ -1,3 +1,4 @@
+#include <arpa/inet.h>
 #include <endian.h>
 #include <stdio.h>
 #include <string.h>
@@ -5,12 +6,14 @@
 #include "common/addr.h"
 
 #define IPV4_AT 12 /* where struct ipaddr has the bytes of an IPv4 address */
+#define SITE_LEN 8 /* bytes of a /64 */
 
 static int hex_digit(char);
 static int name_group(const char **, uint8_t *);
 static int name_groups(const char **, uint8_t *, int);
 static bool decimal_parse(const char **, uint32_t, uint32_t *);
 static bool quad_parse(const char **, uint32_t *);
+static struct ipaddr untranslated(struct ipaddr);
 static uint32_t subnet_mask(uint8_t);
 
 static int
@@ -194,6 +197,12 @@ ipaddr_is_ipv4(struct ipaddr addr)
 	return memcmp(addr.bytes, mapped.bytes, IPV4_AT) == 0;
 }
 
+bool
+ipaddr_is_ipv6(struct ipaddr addr)
+{
+	return !ipaddr_is_ipv4(addr) && ipaddr_is_set(addr);
+}
+
 uint32_t
 ipaddr_ipv4(struct ipaddr addr)
 {
@@ -213,15 +222,65 @@ ipaddr_is_set(struct ipaddr addr)
 bool
 ipaddr_is_loopback(struct ipaddr addr)
 {
-	return ipaddr_ipv4(addr) >> 24 == 127;
+	return ipaddr_ipv4(addr) >> 24 == 127 ||
+	    ipaddr_equal(addr, (struct ipaddr){{[15] = 1}});
+}
+
+bool
+ipaddr_needs_zone(struct ipaddr addr)
+{
+	return addr.bytes[0] == 0xfe && (addr.bytes[1] & 0xc0) == 0x80;
+}
+
+/* If NAT64 translates this address to an IPv4 address, returns that one. */
+static struct ipaddr
+untranslated(struct ipaddr addr)
+{
+	static const uint8_t nat64[IPV4_AT] = {0, 0x64, 0xff, 0x9b};
+	struct ipaddr four = IPADDR4(0);
+
+	memcpy(four.bytes + IPV4_AT, addr.bytes + IPV4_AT, sizeof(uint32_t));
+	return memcmp(addr.bytes, nat64, IPV4_AT) == 0 ? four : addr;
+}
+
+bool
+ipaddr_is_unicast(struct ipaddr addr)
+{
+	addr = untranslated(addr);
+	if (ipaddr_is_ipv4(addr))
+		return addr.bytes[IPV4_AT] != 0 && addr.bytes[IPV4_AT] < 224;
+	return ipaddr_is_loopback(addr) ||
+	    (addr.bytes[0] != 0 && addr.bytes[0] != 0xff);
 }
 
 bool
 ipaddr_is_dialable(struct ipaddr addr)
 {
-	uint32_t four = ipaddr_ipv4(addr), net = four >> 24;
+	/* The /64 networks in which clouds serve their metadata. */
+	static const uint8_t clouds[][SITE_LEN] = {
+	    {0xfd, 0x00, 0x0e, 0xc2}, /* AWS */
+	    {0xfd, 0x20, 0x00, 0xce}, /* Google */
+	    {0xfd, 0x00, 0x00, 0xc1}, /* Oracle */
+	    {0xfd, 0x00, 0xa9, 0xfe, 0xa9, 0xfe}, /* Linode */
+	};
+	/* Scaleway; its network is one that operators like to choose. */
+	static const struct ipaddr scaleway = {{0xfd, 0, 0, 0x42, [15] = 0x42}};
 
-	return net != 0 && net != 127 && net < 224 && four >> 16 != 0xa9fe;
+	addr = untranslated(addr);
+	for (size_t i = 0; i < sizeof(clouds) / sizeof(clouds[0]); i++)
+		if (memcmp(addr.bytes, clouds[i], SITE_LEN) == 0)
+			return false;
+	return ipaddr_is_unicast(addr) && !ipaddr_is_loopback(addr) &&
+	    !ipaddr_needs_zone(addr) && ipaddr_ipv4(addr) >> 16 != 0xa9fe &&
+	    !ipaddr_equal(addr, scaleway);
+}
+
+struct ipaddr
+ipaddr_site(struct ipaddr addr)
+{
+	if (!ipaddr_is_ipv4(untranslated(addr)))
+		memset(addr.bytes + SITE_LEN, 0, sizeof(addr.bytes) - SITE_LEN);
+	return addr;
 }
 
 uint32_t
@@ -243,7 +302,7 @@ ipaddr_parse(const char *text, struct ipaddr *addr)
 	uint32_t four;
 
 	if (!ipv4_parse(text, &four))
-		return false;
+		return inet_pton(AF_INET6, text, addr->bytes) == 1;
 	*addr = ipaddr_from_ipv4(four);
 	return true;
 }
@@ -251,15 +310,34 @@ ipaddr_parse(const char *text, struct ipaddr *addr)
 const char *
 ipaddr_format(struct ipaddr addr, char buf[IPADDR_STRLEN])
 {
-	return ipv4_format(ipaddr_ipv4(addr), buf);
+	if (ipaddr_is_ipv4(addr))
+		return ipv4_format(ipaddr_ipv4(addr), buf);
+	inet_ntop(AF_INET6, addr.bytes, buf, IPADDR_STRLEN);
+	return buf;
 }
 
 bool
 endpoint_parse(const char *text, struct endpoint *ep)
 {
-	uint32_t addr, port = 0;
+	bool brackets = text[0] == '[';
+	char host[IPADDR_STRLEN];
+	struct ipaddr addr;
+	uint32_t port = 0;
+	size_t len;
 
-	if (!quad_parse(&text, &addr))
+	if (ipaddr_parse(text, &addr)) {
+		*ep = (struct endpoint){addr, 0};
+		return true;
+	}
+	text += brackets;
+	len = strcspn(text, brackets ? "]" : ":");
+	if (len >= sizeof(host) || text[len] == '\0')
+		return false;
+	memcpy(host, text, len);
+	host[len] = '\0';
+	text += len + brackets;
+	if (!ipaddr_parse(host, &addr) ||
+	    (brackets && strchr(host, ':') == NULL))
 		return false;
 	if (*text == ':') {
 		text++;
@@ -268,8 +346,7 @@ endpoint_parse(const char *text, struct endpoint *ep)
 	}
 	if (*text != '\0')
 		return false;
-	ep->addr = ipaddr_from_ipv4(addr);
-	ep->port = (uint16_t)port;
+	*ep = (struct endpoint){addr, (uint16_t)port};
 	return true;
 }
 
@@ -278,8 +355,9 @@ endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN])
 {
 	char addr[IPADDR_STRLEN];
 
-	snprintf(buf, ENDPOINT_STRLEN, "%s:%u", ipaddr_format(ep.addr, addr),
-	    ep.port);
+	snprintf(buf, ENDPOINT_STRLEN,
+	    ipaddr_is_ipv4(ep.addr) ? "%s:%u" : "[%s]:%u",
+	    ipaddr_format(ep.addr, addr), ep.port);
 	return buf;
 }
 

@@ -73,18 +73,29 @@ ipaddr_equal(struct ipaddr a, struct ipaddr b)
 }
 
 bool ipaddr_is_ipv4(struct ipaddr addr);
+/* Returns false for ::, too. */
+bool ipaddr_is_ipv6(struct ipaddr addr);
 /* Returns the IPv4 address in host byte order, or 0 if addr is none. */
 uint32_t ipaddr_ipv4(struct ipaddr addr);
 /* Returns false for :: and for 0.0.0.0. */
 bool ipaddr_is_set(struct ipaddr addr);
 bool ipaddr_is_loopback(struct ipaddr addr);
+/* Returns true for fe80::/10, whose addresses mean nothing without a zone. */
+bool ipaddr_needs_zone(struct ipaddr addr);
+/* Returns false for multicast and reserved addresses, and if addr is unset. */
+bool ipaddr_is_unicast(struct ipaddr addr);
 /*
  * Returns true if we may connect to this address although the operator has not
  * named it. False for loopback addresses, where this host's own services
- * listen, for link-local ones, where a cloud hands out the host's credentials,
- * and for addresses that no host can have.
+ * listen, for link-local ones and others where a cloud hands out the host's
+ * credentials, and for addresses that no host can have.
  */
 bool ipaddr_is_dialable(struct ipaddr addr);
+/*
+ * Returns the address under which limits count a stranger: for IPv6 its /64,
+ * because one host can use all of these addresses.
+ */
+struct ipaddr ipaddr_site(struct ipaddr addr);
 /* Without the seed, nobody can choose addresses that have the same hash. */
 uint32_t ipaddr_hash(struct ipaddr addr, uint64_t seed);
 bool ipaddr_parse(const char *text, struct ipaddr *addr);
@@ -97,7 +108,10 @@ struct endpoint {
 
 #define ENDPOINT_STRLEN (IPADDR_STRLEN + 8) /* with brackets and port */
 
-/* Parses "a.b.c.d" or "a.b.c.d:port". A missing port becomes 0. */
+/*
+ * Parses "a.b.c.d", "a.b.c.d:port", "x::y", "[x::y]" or "[x::y]:port". A
+ * missing port becomes 0.
+ */
 bool endpoint_parse(const char *text, struct endpoint *ep);
 const char *endpoint_format(struct endpoint ep, char buf[ENDPOINT_STRLEN]);
 bool endpoint_equal(struct endpoint a, struct endpoint b);

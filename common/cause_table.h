@@ -173,6 +173,15 @@ ROW(71, SILENT, timeout, CONNECTION,
 ROW(72, ROOM, limit, NONE,
     "ended to make room for a host with fewer connections; other hosts now "
     "relay the traffic to this peer", "")
+ROW(73, FAMILY, other, CONNECTION,
+    "no common address family: this host has no route to such addresses",
+    "give both hosts an address of one family")
+ROW(74, LISTEN_FAMILY, other, CONNECTION,
+    "no common address family: this host does not listen on such addresses",
+    "set listen: \"::\", which is the default only with a password")
+ROW(75, ROUTER_IPV6, other, CONNECTION,
+    "the peer is a Weave Net router, which cannot use IPv6",
+    "connect to it by IPv4")
 
 /* Why frames take no direct path to a peer. */
 ROW(100, PATH_UNUSED, other, NONE,

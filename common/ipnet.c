@@ -100,6 +100,21 @@ ipnet_contains(const struct ipnet *net, const struct ipnet *address)
 }
 
 bool
+ipnet_any_contains(const struct ipnet *nets, size_t n, struct ipaddr addr)
+{
+	struct ipnet address = {.family = AF_INET6};
+
+	if (ipaddr_is_ipv4(addr))
+		address = ipnet_from_ipv4(ipaddr_ipv4(addr), 32);
+	else
+		memcpy(address.bytes, addr.bytes, sizeof(addr.bytes));
+	for (size_t i = 0; i < n; i++)
+		if (ipnet_contains(&nets[i], &address))
+			return true;
+	return false;
+}
+
+bool
 ipnet_has_host_bits(const struct ipnet *net)
 {
 	for (unsigned bit = net->len; bit < ipnet_size(net) * 8; bit++)

@@ -6,6 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/addr.h"
+
 #define IPNET_STRLEN 64 /* address, slash, prefix length and NUL */
 
 struct ipnet {
@@ -31,6 +33,8 @@ const char *ipnet_format_address(
 size_t ipnet_size(const struct ipnet *net); /* 4 or 16 bytes */
 /* Returns true if address is in the subnet of net. */
 bool ipnet_contains(const struct ipnet *net, const struct ipnet *address);
+/* Returns true if one of n subnets contains the address of this host. */
+bool ipnet_any_contains(const struct ipnet *nets, size_t n, struct ipaddr addr);
 bool ipnet_has_host_bits(const struct ipnet *net);
 bool ipnet_equal_address(const struct ipnet *a, const struct ipnet *b);
 

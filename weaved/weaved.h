@@ -11,6 +11,7 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/twin.h"
 #include "weaved/shared/kx3.h"
 
 #define WEAVED_USER "_weaved"
@@ -60,7 +61,7 @@ enum imsg_type {
 
 	/* from the parent to the engine: configuration and descriptors */
 	IMSG_CONF, /* struct imsg_conf: begins a configuration */
-	IMSG_CONF_SUBNET, /* struct imsg_subnet */
+	IMSG_CONF_SUBNET, /* struct ipnet */
 	IMSG_CONF_END, /* no data: use the new configuration */
 	IMSG_SOCKETS_TCP, /* no data, fd: listening socket */
 	/* no data, fd: UDP socket for input, and for output with DF */
@@ -325,7 +326,7 @@ struct imsg_host_status {
 	struct ctl_guard guard;
 	uint32_t policies; /* 1 if network policies have to be enforced */
 	uint32_t ntrusted;
-	struct ctl_subnet trusted[SUBNETS_MAX];
+	struct ipnet trusted[SUBNETS_MAX];
 };
 
 enum kube_warning {
@@ -344,11 +345,6 @@ struct imsg_mesh_status {
 	/* control replaces the fields about version, password and warnings */
 	struct ctl_status status;
 	uint64_t aegis; /* 1 if AEGIS-256 is allowed and works on this CPU */
-};
-
-struct imsg_subnet {
-	uint32_t addr;
-	uint32_t len;
 };
 
 struct imsg_target {

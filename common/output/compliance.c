@@ -5,6 +5,7 @@
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/policy.h"
+#include "common/output/output.h"
 #include "common/output/text.h"
 
 static void line(FILE *, const char *, const char *);
@@ -19,7 +20,6 @@ static void text_peer_line(
     const struct report *, const struct ctl_connection *, FILE *);
 static void text_peers(const struct report *, FILE *);
 static json_t *json_passwords(const struct report *);
-static json_t *json_subnets(const struct report *);
 static json_t *json_protocols(const struct report *);
 static json_t *json_peer(const struct report *, const struct ctl_connection *);
 
@@ -93,14 +93,12 @@ text_passwords(const struct report *report, FILE *out)
 static void
 text_subnets(const struct report *report, FILE *out)
 {
-	const struct ctl_subnet *row;
-	char text[SUBNET_STRLEN];
-	size_t n = 0;
+	char text[IPNET_STRLEN];
+	size_t n;
 
 	fprintf(out, "%16s: ", "TrustedSubnets");
-	REPORT_FOREACH(row, report, CTL_SUBNET)
-		fprintf(
-		    out, "%s%s", n++ > 0 ? ", " : "", text_subnet(row, text));
+	for (n = 0; text_trusted(report, n, text); n++)
+		fprintf(out, "%s%s", n > 0 ? ", " : "", text);
 	fprintf(out, "%s\n", n == 0 ? "none" : "");
 }
 
@@ -233,19 +231,6 @@ json_passwords(const struct report *report)
 }
 
 static json_t *
-json_subnets(const struct report *report)
-{
-	const struct ctl_subnet *row;
-	json_t *list = json_array();
-	char text[SUBNET_STRLEN];
-
-	REPORT_FOREACH(row, report, CTL_SUBNET)
-		json_array_append_new(
-		    list, json_string(text_subnet(row, text)));
-	return list;
-}
-
-static json_t *
 json_protocols(const struct report *report)
 {
 	const struct ctl_security *security = report->rows[CTL_SECURITY].data;
@@ -321,7 +306,7 @@ output_compliance_json(const struct report *report)
 	    text_clean(status->version, version), "Time",
 	    text_time_utc(report->now, when), "Encryption", status->encryption,
 	    "Passwords", json_passwords(report), "TrustedSubnets",
-	    json_subnets(report), "NetworkPolicies",
+	    output_trusted(report), "NetworkPolicies",
 	    policies == NULL ? "off" : output_policies_state(policies),
 	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
 	    (json_int_t)count_relayed(report), "Guard",

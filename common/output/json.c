@@ -19,8 +19,8 @@ static json_t *json_name(uint64_t);
 static json_t *json_moment(time_t);
 static json_t *json_list(const struct report *, uint32_t, json_row *);
 static json_t *json_attributes(const struct ctl_connection *);
-static json_row json_connection, json_target, json_subnet, json_process,
-    json_mac, json_ipam_peer, json_ipam_conflict, json_ring_entry, json_address;
+static json_row json_connection, json_target, json_process, json_mac,
+    json_ipam_peer, json_ipam_conflict, json_ring_entry, json_address;
 static json_t *json_drops(const struct report *, const struct ctl_connection *);
 static json_view json_guard, json_policies, json_peers, json_counters,
     json_router, json_status, json_connections, json_targets, json_report,
@@ -211,12 +211,15 @@ json_target(const struct report *report, const void *data)
 	return json_text(row->address);
 }
 
-static json_t *
-json_subnet(const struct report *report, const void *data)
+json_t *
+output_trusted(const struct report *report)
 {
-	char text[SUBNET_STRLEN];
+	json_t *list = json_array();
+	char text[IPNET_STRLEN];
 
-	return json_string(text_subnet(data, text));
+	for (size_t i = 0; text_trusted(report, i, text); i++)
+		json_array_append_new(list, json_string(text));
+	return list;
 }
 
 static json_t *
@@ -329,8 +332,8 @@ json_router(const struct report *report)
 	    "ConnectionLimit", json_number(status->connection_limit),
 	    "TerminationCount", json_number(status->terminations),
 	    "PasswordSource", json_text(status->password_source),
-	    "TrustedSubnets", json_list(report, CTL_SUBNET, json_subnet),
-	    "Uptime", json_number(status->uptime));
+	    "TrustedSubnets", output_trusted(report), "Uptime",
+	    json_number(status->uptime));
 }
 
 /* Returns NULL for an older daemon. */

@@ -41,4 +41,7 @@ void output_json(const struct report *report, enum output_view view, FILE *out);
 struct json_t;
 void output_json_print(struct json_t *root, FILE *out);
 
+/* Returns the trusted subnets as a JSON array. */
+struct json_t *output_trusted(const struct report *report);
+
 #endif

@@ -96,10 +96,7 @@ text_status_router(const struct report *report, FILE *out)
 	text_line(out, "Targets", "%u", status->targets);
 	text_status_connections(status, out);
 	text_status_peers(status, out);
-	if (report->rows[CTL_SUBNET].count == 0)
-		text_line(out, "TrustedSubnets", "none");
-	else
-		text_status_subnets(report, out);
+	text_status_subnets(report, out);
 	text_guard(report, out);
 	text_line(out, "Offloads", "%s", text_clean(status->offloads, clean));
 }
@@ -233,16 +230,13 @@ text_status_peers(const struct ctl_status *status, FILE *out)
 static void
 text_status_subnets(const struct report *report, FILE *out)
 {
-	const struct ctl_subnet *row;
-	const char *separator = "";
-	char text[SUBNET_STRLEN];
+	char text[IPNET_STRLEN];
+	size_t n;
 
 	fprintf(out, "%15s: ", "TrustedSubnets");
-	REPORT_FOREACH(row, report, CTL_SUBNET) {
-		fprintf(out, "%s%s", separator, text_subnet(row, text));
-		separator = ", ";
-	}
-	fputc('\n', out);
+	for (n = 0; text_trusted(report, n, text); n++)
+		fprintf(out, "%s%s", n > 0 ? ", " : "", text);
+	fprintf(out, "%s\n", n == 0 ? "none" : "");
 }
 
 static void

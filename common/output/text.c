@@ -133,6 +133,22 @@ text_node_step(uint32_t step)
 	return step < CTL_ROTATION_STEP_MAX ? names[step] : "unknown";
 }
 
+bool
+text_trusted(const struct report *report, size_t i, char buf[IPNET_STRLEN])
+{
+	const struct rows *four = &report->rows[CTL_SUBNET];
+	const struct rows *six = &report->rows[CTL_SUBNET6];
+
+	if (i >= four->count + six->count)
+		return false;
+	if (i < four->count)
+		text_subnet((const struct ctl_subnet *)four->data + i, buf);
+	else
+		ipnet_format(
+		    (const struct ipnet *)six->data + (i - four->count), buf);
+	return true;
+}
+
 const char *
 text_subnet(const struct ctl_subnet *row, char buf[SUBNET_STRLEN])
 {

@@ -12,6 +12,8 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
+#include "common/ipnet.h"
+#include "common/output/report.h"
 
 #define TEXT_CLEAN_MAX (CTL_CAUSE_MAX * 4 + 1)
 #define TEXT_PEER_MAX (TEXT_CLEAN_MAX + PEERNAME_STRLEN + 2)
@@ -59,6 +61,9 @@ const char *text_info(const struct ctl_connection *row, bool encryption,
  */
 #define TEXT_IPAM_MAX 128
 const char *text_ipam(const struct ctl_ipam *row, char buf[TEXT_IPAM_MAX]);
+/* Writes the trusted subnet with this index. Returns false after the last. */
+bool text_trusted(
+    const struct report *report, size_t i, char buf[IPNET_STRLEN]);
 const char *text_subnet(const struct ctl_subnet *row, char buf[SUBNET_STRLEN]);
 
 #endif

@@ -266,7 +266,7 @@ ATF_TC_BODY(defaults, tc)
 	ATF_CHECK_EQ(CONF_PROTOCOL_HARDENED, conf->protocol);
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, conf->name);
 	ATF_CHECK_STREQ(host, conf->nickname);
-	ATF_CHECK_EQ(0, ipaddr_ipv4(conf->listen));
+	ATF_CHECK(conf->listen.automatic);
 	ATF_CHECK_EQ(6783, conf->port);
 	ATF_CHECK_EQ(0, conf->npeers);
 	ATF_CHECK(conf->discovery);
@@ -463,9 +463,9 @@ ATF_TC_BODY(extra_args, tc)
 		"set WEAVE_PASSWORD instead"},
 	    {"EXTRA_ARGS=-o", "EXTRA_ARGS: -o: SETTING=VALUE is missing"},
 	    {"EXTRA_ARGS=-o x=y", "EXTRA_ARGS: -o x: unknown setting \"x\""},
-	    {"EXTRA_ARGS=::1",
-		"EXTRA_ARGS: \"::1\": IPv6 underlay not supported; use an "
-		"IPv4 address"},
+	    {"EXTRA_ARGS=fe80::1",
+		"EXTRA_ARGS: \"fe80::1\": a peer needs a unicast address "
+		"that is not link-local"},
 	};
 
 	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++)
@@ -579,9 +579,9 @@ ATF_TC_BODY(bad_sources, tc)
 	    {"mesh=a\nb",
 		"-o mesh: control character, such as a tab or a newline; "
 		"remove it"},
-	    {"peers=a,::1",
-		"-o peers: \"::1\": IPv6 underlay not supported; use an IPv4 "
-		"address"},
+	    {"peers=a,fe80::1",
+		"-o peers: \"fe80::1\": a peer needs a unicast address "
+		"that is not link-local"},
 	    {"protocol=fixed",
 		"-o protocol: \"fixed\" is unknown; use one of: weave, mixed, "
 		"hardened"},
@@ -590,7 +590,7 @@ ATF_TC_BODY(bad_sources, tc)
 	    {"metrics=127.0.0.1:6784", "status=127.0.0.1:6784"},
 	    {"metrics=:6784", "status=127.0.0.1:6784"},
 	    {"metrics=127.0.0.1:6784", "status=:6784"}};
-	const char *peer = "::1";
+	const char *peer = "fe80::1";
 
 	for (size_t i = 0; i < sizeof(both) / sizeof(both[0]); i++)
 		source_expect_error(
@@ -620,7 +620,8 @@ ATF_TC_BODY(bad_sources, tc)
 	source_expect_error(
 	    &(struct conf_source){
 		.file = "/dev/null", .peers = &peer, .npeers = 1},
-	    "peer \"::1\": IPv6 underlay not supported; use an IPv4 address");
+	    "peer \"fe80::1\": a peer needs a unicast address "
+	    "that is not link-local");
 }
 
 ATF_TC_WITHOUT_HEAD(check_peer);
@@ -630,10 +631,11 @@ ATF_TC_BODY(check_peer, tc)
 
 	ATF_CHECK(conf_check_peer("10.0.1.11", error));
 	ATF_CHECK(conf_check_peer("host.example.org:1", error));
+	ATF_CHECK(conf_check_peer("[fd00::1]:1", error));
 	ATF_CHECK(!conf_check_peer("", error));
-	ATF_CHECK(!conf_check_peer("[::1]", error));
-	ATF_CHECK_STREQ(
-	    "\"[::1]\": IPv6 underlay not supported; use an IPv4 address",
+	ATF_CHECK(!conf_check_peer("[fe80::1]", error));
+	ATF_CHECK_STREQ("\"[fe80::1]\": a peer needs a unicast address "
+			"that is not link-local",
 	    error);
 }
 

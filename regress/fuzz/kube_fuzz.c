@@ -218,12 +218,12 @@ static void
 announced(void)
 {
 	static struct announce announce;
-	uint32_t addr;
+	struct ipaddr addr;
 	unsigned n = 0;
 	bool add;
 
 	announce_forget(&announce);
-	announce_found(&announce, 0x0a000001);
+	announce_found(&announce, ipaddr_from_ipv4(0x0a000001));
 	announce_want(&announce, it.nodes);
 	while (announce_next(&announce, &addr, &add)) {
 		require(n++ <= ANNOUNCE_MAX + 1);

@@ -300,12 +300,22 @@ host_ctl(struct host *host, char *buf, size_t size, const char *command)
 {
 	char line[4096];
 	size_t len;
-	int status;
+	int status, back = -1;
 	FILE *f;
 
 	snprintf(line, sizeof(line), "exec %s -s %s/ctl %s 2>&1",
 	    net_program("weavectl"), host->directory, command);
+	/* doctor sends packets, which must stay in the network of the test. */
+	if (strstr(command, "doctor") != NULL) {
+		back = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
+		ATF_REQUIRE(back != -1);
+		net_enter(host->ns);
+	}
 	ATF_REQUIRE((f = popen(line, "re")) != NULL);
+	if (back != -1) {
+		net_enter(back);
+		close(back);
+	}
 	len = fread(buf, 1, size - 1, f);
 	buf[len] = '\0';
 	status = pclose(f);
@@ -330,11 +340,8 @@ bool
 host_doctor_says(struct host *host, const char *text)
 {
 	char report[16384];
-	int status;
+	int status = host_ctl(host, report, sizeof(report), "doctor");
 
-	net_enter(host->ns);
-	status = host_ctl(host, report, sizeof(report), "doctor");
-	net_leave(host->net);
 	return status == 1 && strstr(report, text) != NULL;
 }
 

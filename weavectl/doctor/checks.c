@@ -19,6 +19,7 @@
  */
 #define OVERHEAD_PLAIN 62
 #define OVERHEAD_ENCRYPTED 86
+#define OVERHEAD_IPV6 20
 
 typedef void examine(const struct doctor *, const struct ctl_connection *,
     struct doctor_check *);
@@ -171,6 +172,7 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
  * has more hosts than connection-limit allows, and other hosts relay the
  * traffic.
  */
+static bool lacks_family(const struct doctor *);
 static bool
 relays_suffice(const struct doctor *doctor)
 {
@@ -182,12 +184,39 @@ relays_suffice(const struct doctor *doctor)
 	return false;
 }
 
+/*
+ * Returns true if the peer is a member at an address of a family in which this
+ * host has no route, and none of its connections.
+ */
+static bool
+lacks_family(const struct doctor *doctor)
+{
+	const struct ctl_connection *row;
+
+	if (doctor->peer == NULL || doctor->connection != NULL ||
+	    !ipaddr_is_set(doctor->at.addr) ||
+	    (doctor->probe.tcp_error != ENETUNREACH &&
+		doctor->probe.tcp_error != EADDRNOTAVAIL))
+		return false;
+	REPORT_FOREACH(row, doctor->report, CTL_CONNECTION)
+		if (row->has_peer &&
+		    (row->address[0] == '[') == ipaddr_is_ipv6(doctor->at.addr))
+			return false;
+	return true;
+}
+
 static void
 examine_connection(const struct doctor *doctor,
     const struct ctl_connection *row, struct doctor_check *check)
 {
 	char cause[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], retry[TEXT_AGE_MAX];
 
+	if (lacks_family(doctor)) {
+		say(check, DOCTOR_OK,
+		    "not connected directly, because the hosts have no common "
+		    "address family; other hosts relay");
+		return;
+	}
 	if (row == NULL && relays_suffice(doctor)) {
 		say(check, DOCTOR_OK,
 		    "not connected directly, because the mesh has more hosts "
@@ -231,6 +260,8 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 	ipaddr_format(doctor->at.addr, at);
 	if (!ipaddr_is_set(doctor->at.addr))
 		say(check, DOCTOR_UNKNOWN, "no address is known");
+	else if (lacks_family(doctor))
+		say(check, DOCTOR_UNKNOWN, "this host has no route to %s", at);
 	else if (probe->has_echo)
 		say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms", at,
 		    probe->echo / 1000, probe->echo % 1000 / 100);
@@ -268,7 +299,7 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (doctor_established(doctor) || doctor_pending(doctor))
 		say(check, DOCTOR_OK, "connected: %s dialled",
 		    row->outbound ? "this host" : "the peer");
-	else if (!probe->tried_ports)
+	else if (!probe->tried_ports || lacks_family(doctor))
 		say(check, DOCTOR_UNKNOWN, "not tried");
 	else if (probe->other_service) {
 		say(check, DOCTOR_PROBLEM,
@@ -414,7 +445,7 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 static unsigned
 path_needed(const struct ctl_connection *row)
 {
-	return row->mtu +
+	return row->mtu + (row->address[0] == '[' ? OVERHEAD_IPV6 : 0) +
 	    (row->encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN);
 }
 
@@ -494,7 +525,9 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	REPORT_FOREACH(peer, doctor->report, CTL_PEER)
 		if (peer->name == via)
 			text_peer(via, peer->nickname, relay);
-	say(check, relays_suffice(doctor) ? DOCTOR_OK : DOCTOR_PROBLEM,
+	say(check,
+	    relays_suffice(doctor) || lacks_family(doctor) ? DOCTOR_OK
+							   : DOCTOR_PROBLEM,
 	    "relayed by %s, because there is no direct connection", relay);
 }
 

@@ -91,7 +91,7 @@ find_gone(struct doctor *doctor)
 static bool
 look_up(const char *text, struct endpoint *at)
 {
-	const struct addrinfo hints = {.ai_family = AF_INET};
+	const struct addrinfo four = {.ai_family = AF_INET};
 	const char *colon = strrchr(text, ':');
 	const char *error = NULL;
 	char host[CTL_TEXT_MAX];
@@ -106,7 +106,8 @@ look_up(const char *text, struct endpoint *at)
 		at->port = (uint16_t)strtonum(colon + 1, 1, UINT16_MAX, &error);
 	}
 	if (error != NULL || host[0] == '\0' ||
-	    getaddrinfo(host, NULL, &hints, &found) != 0)
+	    (getaddrinfo(host, NULL, &four, &found) != 0 &&
+		getaddrinfo(host, NULL, NULL, &found) != 0))
 		return false;
 	memcpy(&name, found->ai_addr, found->ai_addrlen);
 	at->addr = sockaddr_get(&name).addr;

@@ -2,6 +2,7 @@
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <netinet/icmp6.h>
 #include <netinet/in.h>
 #include <netinet/ip.h>
 #include <netinet/ip_icmp.h>
@@ -34,6 +35,7 @@ struct trial {
 	union sockaddr_ip to;
 	socklen_t to_len;
 	struct pollfd waits[WAITS]; /* an fd is -1 once its test is over */
+	bool ipv6;
 	bool connected;
 	uint8_t header[HEADER_LEN];
 	size_t got;
@@ -80,8 +82,8 @@ begin_tcp(struct trial *trial)
 	struct pollfd *wait = &trial->waits[WAIT_TCP];
 
 	trial->probe->tcp_error = ETIMEDOUT;
-	wait->fd =
-	    socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	wait->fd = socket(trial->to.sa.sa_family,
+	    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	wait->events = POLLOUT;
 	if (wait->fd == -1 ||
 	    (connect(wait->fd, &trial->to.sa, trial->to_len) == -1 &&
@@ -101,8 +103,8 @@ begin_udp(struct trial *trial)
 {
 	struct pollfd *wait = &trial->waits[WAIT_UDP];
 
-	wait->fd =
-	    socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	wait->fd = socket(trial->to.sa.sa_family,
+	    SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	wait->events = POLLIN;
 	if (wait->fd == -1 ||
 	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1 ||
@@ -117,11 +119,13 @@ doctor_path_mtu(struct endpoint at)
 {
 	union sockaddr_ip to;
 	socklen_t to_len = sockaddr_put(at, &to);
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0), mtu = 0;
+	int fd = socket(to.sa.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0), mtu = 0;
 	socklen_t len = sizeof(mtu);
+	bool six = to.sa.sa_family == AF_INET6;
 
 	if (fd == -1 || connect(fd, &to.sa, to_len) == -1 ||
-	    getsockopt(fd, IPPROTO_IP, IP_MTU, &mtu, &len) == -1)
+	    getsockopt(fd, six ? IPPROTO_IPV6 : IPPROTO_IP,
+		six ? IPV6_MTU : IP_MTU, &mtu, &len) == -1)
 		mtu = 0;
 	if (fd != -1)
 		close(fd);
@@ -130,15 +134,16 @@ doctor_path_mtu(struct endpoint at)
 
 /*
  * Needs a raw socket, because unprivileged ICMP sockets cannot send timestamp
- * requests.
+ * requests. IPv6 has no such requests, and the kernel computes its checksum.
  */
 static void
 begin_icmp(struct trial *trial)
 {
 	struct pollfd *wait = &trial->waits[WAIT_ICMP];
 
-	wait->fd = socket(
-	    AF_INET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, IPPROTO_ICMP);
+	wait->fd = socket(trial->to.sa.sa_family,
+	    SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC,
+	    trial->ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
 	wait->events = POLLIN;
 	trial->probe->tried_icmp = wait->fd != -1;
 	trial->probe->lacks_raw = wait->fd == -1 && geteuid() == 0;
@@ -148,8 +153,10 @@ begin_icmp(struct trial *trial)
 		return;
 	}
 	trial->sent = clock_us(CLOCK_MONOTONIC);
-	send_ping(wait->fd, ICMP_ECHO, ECHO_LEN);
-	send_ping(wait->fd, ICMP_TSTAMP, STAMP_LEN);
+	send_ping(
+	    wait->fd, trial->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO, ECHO_LEN);
+	if (!trial->ipv6)
+		send_ping(wait->fd, ICMP_TSTAMP, STAMP_LEN);
 }
 
 static void
@@ -229,19 +236,22 @@ on_icmp(struct trial *trial)
 	ssize_t n;
 
 	n = recv(trial->waits[WAIT_ICMP].fd, packet, sizeof(packet), 0);
-	header = n < (ssize_t)sizeof(struct ip) ? 0 : (packet[0] & 0xfu) * 4u;
-	if (header == 0 || (size_t)n < header + ECHO_LEN ||
+	/* A raw socket of IPv6 does not return the IP header. */
+	header = n < ECHO_LEN || trial->ipv6 ? 0 : (packet[0] & 0xfu) * 4u;
+	if (n == -1 || (size_t)n < header + ECHO_LEN ||
 	    packet[header + 4] != IDENTIFIER >> 8 ||
 	    packet[header + 5] != (IDENTIFIER & 0xff))
 		return;
-	if (packet[header] == ICMP_ECHOREPLY && !probe->has_echo) {
+	if (packet[header] ==
+		(trial->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) &&
+	    !probe->has_echo) {
 		probe->has_echo = true;
 		probe->echo =
 		    (uint32_t)(clock_us(CLOCK_MONOTONIC) - trial->sent);
 	} else if (packet[header] == ICMP_TSTAMPREPLY &&
 	    (size_t)n >= header + STAMP_LEN)
 		take_stamp(probe, packet + header + STAMP_LEN - 4);
-	if (probe->has_echo && probe->has_clock)
+	if (probe->has_echo && (probe->has_clock || trial->ipv6))
 		over(trial, WAIT_ICMP);
 }
 
@@ -291,7 +301,7 @@ doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe)
 	uint64_t end = clock_us(CLOCK_MONOTONIC) +
 	    DOCTOR_PROBE_MS * UINT64_C(1000),
 		 now;
-	struct trial trial = {.probe = probe};
+	struct trial trial = {.ipv6 = !ipaddr_is_ipv4(at.addr), .probe = probe};
 
 	trial.to_len = sockaddr_put(at, &trial.to);
 	for (int i = 0; i < WAITS; i++)

@@ -198,9 +198,15 @@ show_host(const struct show *show, size_t first)
 	    show->arg, CTL_GUARD_STATE, &host->guard, sizeof(host->guard));
 	if (host->policies)
 		show_policies(show);
-	for (size_t i = 0; i < host->ntrusted; i++)
-		show->emit(show->arg, CTL_SUBNET, &host->trusted[i],
-		    sizeof(host->trusted[i]));
+	for (size_t i = 0; i < host->ntrusted; i++) {
+		const struct ipnet *net = &host->trusted[i];
+		const struct ctl_subnet row = {ipnet_ipv4(net), net->len};
+
+		if (ipnet_size(net) == sizeof(row.addr))
+			show->emit(show->arg, CTL_SUBNET, &row, sizeof(row));
+		else
+			show->emit(show->arg, CTL_SUBNET6, net, sizeof(*net));
+	}
 }
 
 static void

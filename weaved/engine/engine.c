@@ -36,7 +36,7 @@ static const struct dispatch_entry parent_table[] = {
     CHILD_DISPATCH,
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, engine_handle_pipe),
     DISPATCH(IMSG_CONF, struct imsg_conf, engine_handle_conf),
-    DISPATCH(IMSG_CONF_SUBNET, struct imsg_subnet, engine_handle_subnet),
+    DISPATCH(IMSG_CONF_SUBNET, struct ipnet, engine_handle_subnet),
     DISPATCH_EMPTY(IMSG_CONF_END, engine_handle_conf_end),
     DISPATCH_FD(IMSG_SOCKETS_TCP, engine_handle_tcp),
     DISPATCH_FD(IMSG_SOCKETS_DF, engine_handle_df),
@@ -254,13 +254,12 @@ engine_handle_conf(void *arg, struct imsg *imsg)
 static void
 engine_handle_subnet(void *arg, struct imsg *imsg)
 {
-	const struct imsg_subnet *message = imsg->data;
+	const struct ipnet *message = imsg->data;
 	struct mesh_conf *conf = &engine.wanted;
 
-	if (conf->ntrusted == SUBNETS_MAX || message->len > 32)
+	if (conf->ntrusted == SUBNETS_MAX || message->len > 128)
 		fatal_bug("the parent process sent invalid trusted subnets");
-	conf->trusted[conf->ntrusted].addr = message->addr;
-	conf->trusted[conf->ntrusted++].len = (uint8_t)message->len;
+	conf->trusted[conf->ntrusted++] = *message;
 }
 
 static void

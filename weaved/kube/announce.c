@@ -2,20 +2,20 @@
 
 #include "weaved/kube/announce.h"
 
-static size_t place(const uint32_t *, size_t, uint32_t);
+static size_t place(const struct ipaddr *, size_t, struct ipaddr);
 
 /*
  * Returns the index of addr in a sorted array, or the index where it belongs.
  */
 static size_t
-place(const uint32_t *list, size_t n, uint32_t addr)
+place(const struct ipaddr *list, size_t n, struct ipaddr addr)
 {
 	size_t low = 0;
 
 	while (n > low) {
 		size_t middle = low + (n - low) / 2;
 
-		if (list[middle] < addr)
+		if (ipaddr_compare(list[middle], addr) < 0)
 			low = middle + 1;
 		else
 			n = middle;
@@ -30,7 +30,7 @@ announce_want(struct announce *announce, const struct nodes *nodes)
 }
 
 void
-announce_found(struct announce *announce, uint32_t addr)
+announce_found(struct announce *announce, struct ipaddr addr)
 {
 	if (announce->ntold < 2 * ANNOUNCE_MAX)
 		announce_told(announce, addr, true);
@@ -47,14 +47,14 @@ announce_forget(struct announce *announce)
  * addresses together.
  */
 bool
-announce_next(const struct announce *announce, uint32_t *addr, bool *add)
+announce_next(const struct announce *announce, struct ipaddr *addr, bool *add)
 {
-	const uint32_t *told = announce->told, *wanted = announce->wanted;
+	const struct ipaddr *told = announce->told, *wanted = announce->wanted;
 	size_t at;
 
 	for (size_t i = 0; i < announce->ntold; i++) {
 		at = place(wanted, announce->nwanted, told[i]);
-		if (at < announce->nwanted && wanted[at] == told[i])
+		if (at < announce->nwanted && ipaddr_equal(wanted[at], told[i]))
 			continue;
 		*addr = told[i];
 		*add = false;
@@ -62,7 +62,7 @@ announce_next(const struct announce *announce, uint32_t *addr, bool *add)
 	}
 	for (size_t i = 0; i < announce->nwanted; i++) {
 		at = place(told, announce->ntold, wanted[i]);
-		if (at < announce->ntold && told[at] == wanted[i])
+		if (at < announce->ntold && ipaddr_equal(told[at], wanted[i]))
 			continue;
 		*addr = wanted[i];
 		*add = true;
@@ -72,11 +72,12 @@ announce_next(const struct announce *announce, uint32_t *addr, bool *add)
 }
 
 void
-announce_told(struct announce *announce, uint32_t addr, bool add)
+announce_told(struct announce *announce, struct ipaddr addr, bool add)
 {
 	size_t at = place(announce->told, announce->ntold, addr);
-	bool there = at < announce->ntold && announce->told[at] == addr;
-	uint32_t *slot = announce->told + at;
+	bool there =
+	    at < announce->ntold && ipaddr_equal(announce->told[at], addr);
+	struct ipaddr *slot = announce->told + at;
 	size_t behind = (announce->ntold - at) * sizeof(*slot);
 
 	if (add == there)

@@ -19,27 +19,28 @@
 #define ANNOUNCE_MAX 1000
 
 struct announce {
-	uint32_t wanted[ANNOUNCE_MAX]; /* the nodes' addresses, sorted */
+	struct ipaddr wanted[ANNOUNCE_MAX]; /* the nodes' addresses, sorted */
 	size_t nwanted;
-	uint32_t told[2 * ANNOUNCE_MAX]; /* the daemon's targets, sorted */
+	struct ipaddr told[2 * ANNOUNCE_MAX]; /* daemon's targets, sorted */
 	size_t ntold;
 };
 
 /* Sets the nodes whose addresses the daemon should have as targets. */
 void announce_want(struct announce *announce, const struct nodes *nodes);
 /* Notes a target that the daemon already has, whoever added it. */
-void announce_found(struct announce *announce, uint32_t addr);
+void announce_found(struct announce *announce, struct ipaddr addr);
 /* Forgets which targets the daemon has. */
 void announce_forget(struct announce *announce);
 /*
  * Finds the next address to add or to remove. Returns false if nothing is left
  * to do.
  */
-bool announce_next(const struct announce *announce, uint32_t *addr, bool *add);
+bool announce_next(
+    const struct announce *announce, struct ipaddr *addr, bool *add);
 /*
  * Notes that the daemon has added this address to its targets or, if "add" is
  * false, removed it from them.
  */
-void announce_told(struct announce *announce, uint32_t addr, bool add);
+void announce_told(struct announce *announce, struct ipaddr addr, bool add);
 
 #endif

@@ -92,7 +92,7 @@ static struct {
 	 * address that JOB_ANNOUNCE adds to the daemon's targets if job_add is
 	 * true, and removes from them if it is false
 	 */
-	uint32_t job_addr;
+	struct ipaddr job_addr;
 	bool job_add;
 	bool want_survey;
 	/* peer whose ranges to take over, or PEERNAME_UNKNOWN */
@@ -418,7 +418,7 @@ kube_next_job(uint64_t now)
 		return;
 	}
 	if (announce_next(&kube.announce, &kube.job_addr, &kube.job_add)) {
-		ipv4_format(kube.job_addr, target.address);
+		ipaddr_format(kube.job_addr, target.address);
 		kube_ask(JOB_ANNOUNCE, kube.job_add ? CTL_CONNECT : CTL_FORGET,
 		    &target, sizeof(target));
 		return;
@@ -499,10 +499,13 @@ control_row(uint32_t type, const void *data, size_t len)
 {
 	const struct ctl_target *target = data;
 	const struct ctl_status *status = data;
-	uint32_t addr;
+	char text[IPADDR_STRLEN];
+	struct ipaddr addr;
 
 	if (kube.job == JOB_TARGETS && type == CTL_TARGET) {
-		if (ipv4_parse(target->address, &addr))
+		/* An address in another spelling is the operator's. */
+		if (ipaddr_parse(target->address, &addr) &&
+		    strcmp(ipaddr_format(addr, text), target->address) == 0)
 			announce_found(&kube.announce, addr);
 	} else if (kube.job == JOB_STATUS && type == CTL_STATUS)
 		kube.has_tap = status->tap[0] != '\0';
@@ -527,7 +530,7 @@ control_done(const char *error)
 {
 	uint64_t now = proc_now();
 	enum job job = kube.job;
-	char addr[IPV4_STRLEN];
+	char addr[IPADDR_STRLEN];
 
 	kube.job = JOB_NONE;
 	switch (job) {
@@ -543,7 +546,7 @@ control_done(const char *error)
 			    "cannot %s the node at %s: %s; trying again every "
 			    "%d s",
 			    kube.job_add ? "connect to" : "forget",
-			    ipv4_format(kube.job_addr, addr), error,
+			    ipaddr_format(kube.job_addr, addr), error,
 			    REFUSED_MS / 1000);
 		}
 		announce_told(&kube.announce, kube.job_addr, kube.job_add);

@@ -27,8 +27,7 @@ struct nodes {
 };
 
 static int node_compare(const struct node *, const struct node *);
-static bool addr_valid(uint32_t);
-static uint32_t node_address(const json_t *, const char *);
+static struct ipaddr node_address(const json_t *, const char *, bool);
 static bool node_available(const json_t *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
@@ -97,24 +96,13 @@ kube_ipv4_parse(const char *text, char last, uint32_t *addr)
 	return true;
 }
 
-/*
- * Returns false for 0/8 ("this network"), loopback, multicast and reserved
- * addresses.
- */
-static bool
-addr_valid(uint32_t addr)
-{
-	uint32_t first = addr >> 24;
-
-	return first != 0 && first != 127 && first < 224;
-}
-
-/* Returns the last address of this type, as Weave Net does, or 0. */
-static uint32_t
-node_address(const json_t *status, const char *type)
+/* Returns the last address of this type and family, as Weave Net does. */
+static struct ipaddr
+node_address(const json_t *status, const char *type, bool ipv4)
 {
 	const json_t *list = json_object_get(status, "addresses");
-	uint32_t found = 0, addr;
+	struct ipaddr found = {0}, addr;
+	uint32_t four;
 
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	     i++) {
@@ -124,8 +112,14 @@ node_address(const json_t *status, const char *type)
 		const char *text =
 		    json_string_value(json_object_get(entry, "address"));
 
-		if (is != NULL && text != NULL && strcmp(is, type) == 0 &&
-		    kube_ipv4_parse(text, '\0', &addr) && addr_valid(addr))
+		if (is == NULL || text == NULL || strcmp(is, type) != 0)
+			continue;
+		if (kube_ipv4_parse(text, '\0', &four))
+			addr = ipaddr_from_ipv4(four);
+		else if (!ipaddr_parse(text, &addr))
+			continue;
+		if (ipaddr_is_ipv4(addr) == ipv4 && ipaddr_is_unicast(addr) &&
+		    !ipaddr_is_loopback(addr) && !ipaddr_needs_zone(addr))
 			found = addr;
 	}
 	return found;
@@ -162,9 +156,9 @@ node_parse(const json_t *object, struct node_info *info)
 	if (name == NULL || !node_name_valid(name))
 		return false;
 	strlcpy(info->name, name, sizeof(info->name));
-	info->addr = node_address(status, "InternalIP");
-	if (info->addr == 0)
-		info->addr = node_address(status, "ExternalIP");
+	for (int i = 0; i < 4 && !ipaddr_is_set(info->addr); i++)
+		info->addr = node_address(
+		    status, i % 2 == 0 ? "InternalIP" : "ExternalIP", i < 2);
 	info->available = node_available(status);
 	return true;
 }
@@ -227,7 +221,7 @@ enum watch_result
 nodes_put(struct nodes *nodes, const struct node_info *info)
 {
 	struct node *node = nodes_find(nodes, info->name);
-	bool same = node != NULL && node->info.addr == info->addr &&
+	bool same = node != NULL && ipaddr_equal(node->info.addr, info->addr) &&
 	    node->info.available == info->available;
 
 	if (node == NULL) {
@@ -288,13 +282,13 @@ nodes_count(const struct nodes *nodes)
 }
 
 bool
-nodes_has_addr(const struct nodes *nodes, uint32_t addr)
+nodes_has_addr(const struct nodes *nodes, struct ipaddr addr)
 {
 	struct node_tree tree = nodes->tree;
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &tree)
-		if (node->info.addr == addr &&
+		if (ipaddr_equal(node->info.addr, addr) &&
 		    strcmp(node->info.name, nodes->own) != 0)
 			return true;
 	return false;
@@ -311,27 +305,23 @@ nodes_own_available(const struct nodes *nodes)
 static int
 compare_addrs(const void *a, const void *b)
 {
-	uint32_t x, y;
-
-	memcpy(&x, a, sizeof(x));
-	memcpy(&y, b, sizeof(y));
-	return (x > y) - (x < y);
+	return memcmp(a, b, sizeof(struct ipaddr));
 }
 
 size_t
-nodes_addrs(const struct nodes *nodes, uint32_t *addrs, size_t max)
+nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 {
 	struct node_tree tree = nodes->tree;
 	struct node *node;
 	size_t n = 0, kept = 0;
 
 	RB_FOREACH(node, node_tree, &tree)
-		if (node->info.addr != 0 && n < max &&
+		if (ipaddr_is_set(node->info.addr) && n < max &&
 		    strcmp(node->info.name, nodes->own) != 0)
 			addrs[n++] = node->info.addr;
 	qsort(addrs, n, sizeof(*addrs), compare_addrs);
 	for (size_t i = 0; i < n; i++)
-		if (kept == 0 || addrs[kept - 1] != addrs[i])
+		if (kept == 0 || !ipaddr_equal(addrs[kept - 1], addrs[i]))
 			addrs[kept++] = addrs[i];
 	return kept;
 }

@@ -11,6 +11,7 @@
 
 #include <jansson.h>
 
+#include "common/addr.h"
 #include "weaved/kube/watch.h"
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
@@ -19,10 +20,10 @@
 struct node_info {
 	char name[NODE_NAME_MAX];
 	/*
-	 * the node's InternalIP, or its ExternalIP if the InternalIP is not a
-	 * valid IPv4 address, or 0 if neither is
+	 * the node's InternalIP, or else its ExternalIP; an IPv6 address only
+	 * if it has no IPv4 address; unset if it has none
 	 */
-	uint32_t addr;
+	struct ipaddr addr;
 	bool available; /* the node's condition NetworkUnavailable is False */
 };
 
@@ -62,7 +63,7 @@ void nodes_end(struct nodes *nodes);
 bool nodes_has(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
 /* Returns true if a node other than ours has this address. */
-bool nodes_has_addr(const struct nodes *nodes, uint32_t addr);
+bool nodes_has_addr(const struct nodes *nodes, struct ipaddr addr);
 /*
  * Returns true if the condition NetworkUnavailable of our own node is False, or
  * if nodes_put() has not added our own node yet.
@@ -72,6 +73,6 @@ bool nodes_own_available(const struct nodes *nodes);
  * Writes the sorted addresses of all other nodes, without duplicates. Returns
  * their number, at most max.
  */
-size_t nodes_addrs(const struct nodes *nodes, uint32_t *addrs, size_t max);
+size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
 
 #endif

@@ -71,10 +71,11 @@
 
 static int descriptors_fail(char *, const char *, const char *);
 static bool descriptors_be_patient(int *);
+static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
-static int descriptors_open_tcp(const struct conf *, char *);
-static int descriptors_await_udp(const struct conf *, char *);
-static int descriptors_open_udp(const struct conf *, int, char *);
+static int descriptors_open_tcp(struct endpoint, char *);
+static int descriptors_await_udp(struct endpoint, char *);
+static int descriptors_open_udp(struct endpoint, int, char *);
 static int descriptors_steer(int);
 static void descriptors_offload_udp(struct descriptors *, const struct conf *);
 static short descriptors_tap_flags(const struct conf *, int);
@@ -126,6 +127,18 @@ descriptors_be_patient(int *tries)
 	return true;
 }
 
+/* Makes a socket for this address. One for :: serves both families. */
+static int
+descriptors_socket(struct endpoint at, int type)
+{
+	int family = ipaddr_is_ipv4(at.addr) ? AF_INET : AF_INET6, off = 0;
+	int fd = socket(family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	if (fd != -1 && family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+	return fd;
+}
+
 static int
 descriptors_bind(int fd, struct endpoint at)
 {
@@ -140,12 +153,11 @@ descriptors_bind(int fd, struct endpoint at)
 }
 
 static int
-descriptors_open_tcp(const struct conf *conf, char *error)
+descriptors_open_tcp(struct endpoint at, char *error)
 {
-	const struct endpoint at = {conf->listen, conf->port};
 	int fd, on = 1;
 
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = descriptors_socket(at, SOCK_STREAM);
 	if (fd == -1)
 		return descriptors_fail(error, "TCP", "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
@@ -159,10 +171,10 @@ descriptors_open_tcp(const struct conf *conf, char *error)
 			    "port %u in use: stop the program that has it, or "
 			    "set "
 			    "another port",
-			    conf->port);
+			    at.port);
 		else
-			descriptors_fail(error, "listen",
-			    ipaddr_format(conf->listen, address));
+			descriptors_fail(
+			    error, "listen", ipaddr_format(at.addr, address));
 		close(fd);
 		return -1;
 	}
@@ -176,7 +188,7 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 	char address[ENDPOINT_STRLEN];
 	int fd, on = 1, off = 0;
 
-	fd = socket(AF_INET, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = descriptors_socket(endpoint, SOCK_STREAM);
 	if (fd == -1)
 		return descriptors_fail(error, key, "socket");
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
@@ -214,12 +226,11 @@ descriptors_steer(int fd)
  * which must only send.
  */
 static int
-descriptors_await_udp(const struct conf *conf, char *error)
+descriptors_await_udp(struct endpoint at, char *error)
 {
-	const struct endpoint at = {conf->listen, conf->port};
 	int fd, bound;
 
-	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
 	bound = descriptors_bind(fd, at);
@@ -227,20 +238,24 @@ descriptors_await_udp(const struct conf *conf, char *error)
 		snprintf(error, CONF_ERROR_MAX,
 		    "UDP port %u in use: stop the program that has it, or "
 		    "set another port",
-		    conf->port);
+		    at.port);
 	else if (bound == -1)
 		descriptors_fail(error, "UDP", "bind");
 	close(fd);
 	return bound;
 }
 
+/*
+ * A socket of both families needs the options of both: those of IPv6 have no
+ * effect on its IPv4 packets. The values of "discover" are equal in both.
+ */
 static int
-descriptors_open_udp(const struct conf *conf, int discover, char *error)
+descriptors_open_udp(struct endpoint at, int discover, char *error)
 {
-	const struct endpoint at = {conf->listen, conf->port};
-	int buffer = UDP_BUFFER, fd, on = 1;
+	int buffer = UDP_BUFFER, fd, on = 1,
+	    errors = discover == IP_PMTUDISC_DO;
 
-	fd = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
 	if (setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) == -1 ||
@@ -248,9 +263,15 @@ descriptors_open_udp(const struct conf *conf, int discover, char *error)
 		sizeof(discover)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_RECVTOS, &on, sizeof(on)) == -1 ||
-	    (discover == IP_PMTUDISC_DO &&
-		setsockopt(fd, IPPROTO_IP, IP_RECVERR, &on, sizeof(on)) ==
-		    -1)) {
+	    setsockopt(fd, IPPROTO_IP, IP_RECVERR, &errors, sizeof(errors)) ==
+		-1 ||
+	    (!ipaddr_is_ipv4(at.addr) &&
+		(setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &discover,
+		     sizeof(discover)) == -1 ||
+		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on,
+			sizeof(on)) == -1 ||
+		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &errors,
+			sizeof(errors)) == -1))) {
 		close(fd);
 		return descriptors_fail(
 		    error, "UDP", "cannot set the socket's options");
@@ -263,7 +284,7 @@ descriptors_open_udp(const struct conf *conf, int discover, char *error)
 			    "UDP port %u in use: stop the program that has it, "
 			    "or "
 			    "set another port",
-			    conf->port);
+			    at.port);
 		else
 			descriptors_fail(error, "UDP", "bind");
 		close(fd);
@@ -305,22 +326,34 @@ descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)
 
 /*
  * Opens the TCP socket first and without SO_REUSEPORT, so that this fails if
- * another weaved is running.
+ * another weaved is running. "listen: auto" includes IPv6 only with a password,
+ * so that an upgrade cannot open an unprotected mesh at addresses that the
+ * host's firewall does not cover.
  */
 int
 descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX])
 {
-	if ((fds->tcp = descriptors_open_tcp(conf, error)) == -1 ||
-	    descriptors_await_udp(conf, error) == -1)
+	struct endpoint at = {conf->listen.addr, conf->port};
+	int fd = -1;
+
+	if (conf->listen.automatic &&
+	    (conf->encryption == CONF_ENCRYPTION_NONE ||
+		(fd = descriptors_socket(at, SOCK_STREAM)) == -1))
+		at.addr = ipaddr_from_ipv4(0);
+	if (fd != -1)
+		close(fd);
+	fds->listen = at.addr;
+	if ((fds->tcp = descriptors_open_tcp(at, error)) == -1 ||
+	    descriptors_await_udp(at, error) == -1)
 		return -1;
-	fds->df = descriptors_open_udp(conf, IP_PMTUDISC_DO, error);
+	fds->df = descriptors_open_udp(at, IP_PMTUDISC_DO, error);
 	if (fds->df == -1)
 		return -1;
 	if (descriptors_steer(fds->df) == -1)
 		return descriptors_fail(error, "UDP",
 		    "cannot attach the BPF program that chooses the socket");
-	fds->nodf = descriptors_open_udp(conf, IP_PMTUDISC_DONT, error);
+	fds->nodf = descriptors_open_udp(at, IP_PMTUDISC_DONT, error);
 	if (fds->nodf == -1)
 		return -1;
 	descriptors_offload_udp(fds, conf);

@@ -11,6 +11,8 @@
 #include "weaved/parent/conf/conf.h"
 
 struct descriptors {
+	/* address of the three sockets below; :: means both families */
+	struct ipaddr listen;
 	int tcp; /* listening TCP socket */
 	int df; /* UDP socket with IP_PMTUDISC_DO, which receives all packets */
 	int nodf; /* UDP socket with IP_PMTUDISC_DONT, which only sends */

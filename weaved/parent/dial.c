@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <linux/in6.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -77,13 +78,22 @@ dial_connect(struct connector *connector, struct endpoint to)
 	socklen_t from_len =
 	    sockaddr_put((struct endpoint){connector->source, 0}, &from);
 	socklen_t len = sockaddr_put(to, &name);
-	int fd;
+	int fd, lasting = IPV6_PREFER_SRC_PUBLIC;
 
+	if (from.sa.sa_family != name.sa.sa_family &&
+	    !ipaddr_equal(connector->source, (struct ipaddr){0})) {
+		errno = EAFNOSUPPORT;
+		return -1;
+	}
 	fd = socket(
 	    name.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return -1;
 	descriptors_setup_stream(fd);
+	/* Peers learn our address from this, so avoid temporary ones. */
+	if (name.sa.sa_family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
+		    sizeof(lasting));
 	if ((ipaddr_is_set(connector->source) &&
 		bind(fd, &from.sa, from_len) == -1) ||
 	    (connect(fd, &name.sa, len) == -1 && errno != EINPROGRESS)) {

@@ -29,7 +29,10 @@ struct connector;
 typedef void (*dial_done)(
     void *arg, uint32_t dial, int fd, int error, struct endpoint local);
 
-/* source: local address to dial from, or 0 to let the routes decide. */
+/*
+ * "source" is the address of our UDP sockets. Only its family can be dialled,
+ * or both if it is ::. If it is unset, the routes decide the local address.
+ */
 struct connector *dial_new(
     struct event_base *base, struct ipaddr source, dial_done done, void *arg);
 /*

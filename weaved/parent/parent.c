@@ -196,13 +196,9 @@ parent_send_conf(void)
 		return;
 	parent_fill_conf(&message);
 	spawn_send(engine, IMSG_CONF, 0, -1, &message, sizeof(message));
-	for (size_t i = 0; i < conf->ntrusted; i++) {
-		struct imsg_subnet subnet = {
-		    conf->trusted[i].addr, conf->trusted[i].len};
-
-		spawn_send(
-		    engine, IMSG_CONF_SUBNET, 0, -1, &subnet, sizeof(subnet));
-	}
+	for (size_t i = 0; i < conf->ntrusted; i++)
+		spawn_send(engine, IMSG_CONF_SUBNET, 0, -1, &conf->trusted[i],
+		    sizeof(conf->trusted[i]));
 	spawn_send(engine, IMSG_CONF_END, 0, -1, NULL, 0);
 }
 
@@ -417,8 +413,8 @@ parent_run(void)
 
 	signal(SIGPIPE, SIG_IGN);
 	if ((parent.base = event_base_new()) == NULL ||
-	    (parent.connector = dial_new(parent.base, parent.conf->listen,
-		 parent_dialled, NULL)) == NULL)
+	    (parent.connector = dial_new(
+		 parent.base, parent.fds.listen, parent_dialled, NULL)) == NULL)
 		fatal("cannot start the event loop");
 	rotation_driver_start();
 	for (size_t i = 0; i < 4; i++) {

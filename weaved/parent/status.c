@@ -47,9 +47,7 @@ parent_handle_status(void *arg, struct imsg *imsg)
 
 	parent_fill_conf(&host.conf);
 	parent_describe_guard(&host.guard);
-	for (size_t i = 0; i < conf->ntrusted; i++)
-		host.trusted[i] = (struct ctl_subnet){
-		    conf->trusted[i].addr, conf->trusted[i].len};
+	memcpy(host.trusted, conf->trusted, sizeof(host.trusted));
 	strlcpy(host.password_source, passwords_source(),
 	    sizeof(host.password_source));
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)

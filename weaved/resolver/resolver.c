@@ -11,7 +11,8 @@
 #include "weaved/child.h"
 
 static dispatch_handler resolver_handle_lookup;
-static void resolver_collect(const struct addrinfo *, struct imsg_resolved *);
+static void resolver_collect(
+    const struct addrinfo *, int, struct imsg_resolved *);
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
@@ -19,17 +20,21 @@ static const struct dispatch_entry table[] = {
 };
 
 static void
-resolver_collect(const struct addrinfo *list, struct imsg_resolved *answer)
+resolver_collect(
+    const struct addrinfo *list, int family, struct imsg_resolved *answer)
 {
 	const size_t max = sizeof(answer->addrs) / sizeof(answer->addrs[0]);
 
 	for (; list != NULL && answer->naddrs < max; list = list->ai_next) {
 		union sockaddr_ip found = {0};
 
-		if (list->ai_addrlen > sizeof(found))
+		if (list->ai_family != family ||
+		    list->ai_addrlen > sizeof(found))
 			continue;
 		memcpy(&found, list->ai_addr, list->ai_addrlen);
-		answer->addrs[answer->naddrs++] = sockaddr_get(&found).addr;
+		answer->addrs[answer->naddrs] = sockaddr_get(&found).addr;
+		if (!ipaddr_needs_zone(answer->addrs[answer->naddrs]))
+			answer->naddrs++;
 	}
 }
 
@@ -40,8 +45,7 @@ resolver_collect(const struct addrinfo *list, struct imsg_resolved *answer)
 static void
 resolver_handle_lookup(void *arg, struct imsg *imsg)
 {
-	const struct addrinfo hints = {
-	    .ai_family = AF_INET, .ai_socktype = SOCK_STREAM};
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct imsg_resolved answer = {0};
 	struct imsg_lookup *message = imsg->data;
 	struct addrinfo *list;
@@ -54,10 +58,12 @@ resolver_handle_lookup(void *arg, struct imsg *imsg)
 		strlcpy(
 		    answer.error, gai_strerror(error), sizeof(answer.error));
 	else {
-		resolver_collect(list, &answer);
+		/* IPv4 comes first, in case there are too many addresses. */
+		resolver_collect(list, AF_INET, &answer);
+		resolver_collect(list, AF_INET6, &answer);
 		freeaddrinfo(list);
 		if (answer.naddrs == 0)
-			strlcpy(answer.error, "no IPv4 address",
+			strlcpy(answer.error, "no usable address",
 			    sizeof(answer.error));
 	}
 	child_send(IMSG_RESOLVED, 0, &answer, sizeof(answer));

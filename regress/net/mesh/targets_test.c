@@ -54,9 +54,9 @@ ATF_TC_BODY(kept, tc)
 	host_start(pair.b);
 	ATF_CHECK(!targets_has(pair.b, pair.a->address));
 
-	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "connect ::1"));
-	ATF_CHECK(strstr(out, "IPv6 underlay not supported") != NULL);
-	ATF_CHECK(!targets_has(pair.b, "::1"));
+	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "connect fe80::1"));
+	ATF_CHECK(strstr(out, "link-local") != NULL);
+	ATF_CHECK(!targets_has(pair.b, "fe80::1"));
 }
 
 /*

@@ -93,11 +93,60 @@ ATF_TC_BODY(subnets, tc)
 		ATF_CHECK_MSG(!subnet_parse(bad[i], &subnet), "%s", bad[i]);
 }
 
+ATF_TC_WITHOUT_HEAD(endpoints6);
+ATF_TC_BODY(endpoints6, tc)
+{
+	static const char *const bad[] = {"[", "[]", "[::1", "::1]",
+	    "[::1]:", "[::1]1", "[::1]:65536", "[1.2.3.4]", "[1.2.3.4]:5",
+	    "fe80::1%u0", ":::", "[[::1]]", "5a:00:00:00:00:01", ":6783"};
+	static const char *const good[][2] = {{"FD00:0::1", "[fd00::1]:0"},
+	    {"[fd00::1]", "[fd00::1]:0"}, {"[::]:80", "[::]:80"},
+	    {"[::ffff:1.2.3.4]:5", "1.2.3.4:5"},
+	    {"[1111:2222:3333:4444:5555:6666:7777:8888]:65535",
+		"[1111:2222:3333:4444:5555:6666:7777:8888]:65535"}};
+	char buf[ENDPOINT_STRLEN];
+	struct endpoint ep;
+
+	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+		ATF_CHECK_MSG(!endpoint_parse(bad[i], &ep), "%s", bad[i]);
+	for (size_t i = 0; i < sizeof(good) / sizeof(good[0]); i++) {
+		ATF_REQUIRE_MSG(
+		    endpoint_parse(good[i][0], &ep), "%s", good[i][0]);
+		ATF_CHECK_STREQ(good[i][1], endpoint_format(ep, buf));
+	}
+}
+
+/* Only asks the predicate: nothing is sent to any of these addresses. */
+ATF_TC_WITHOUT_HEAD(dialable);
+ATF_TC_BODY(dialable, tc)
+{
+	static const char *const never[] = {"0.0.0.0", "127.0.0.1",
+	    "169.254.169.254", "224.0.0.1", "255.255.255.255", "::", "::1",
+	    "::10.0.0.1", "::ffff:127.0.0.1", "::ffff:169.254.169.254",
+	    "64:ff9b::127.0.0.1", "64:ff9b::169.254.169.254", "64:ff9b:1::1",
+	    "fe80::1", "febf::1", "ff02::1", "fd00:ec2::254", "fd20:ce::254",
+	    "fd00:c1::a9fe:a9fe", "fd00:a9fe:a9fe::1", "fd00:42::42"};
+	static const char *const may[] = {"10.0.0.1", "::ffff:10.0.0.1",
+	    "64:ff9b::192.0.2.1", "2001:db8::1", "fd00::1", "fd00:42::1"};
+	struct ipaddr addr;
+
+	for (size_t i = 0; i < sizeof(never) / sizeof(never[0]); i++)
+		ATF_CHECK_MSG(
+		    ipaddr_parse(never[i], &addr) && !ipaddr_is_dialable(addr),
+		    "%s", never[i]);
+	for (size_t i = 0; i < sizeof(may) / sizeof(may[0]); i++)
+		ATF_CHECK_MSG(
+		    ipaddr_parse(may[i], &addr) && ipaddr_is_dialable(addr),
+		    "%s", may[i]);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, peer_names);
 	ATF_TP_ADD_TC(tp, bad_names);
 	ATF_TP_ADD_TC(tp, endpoints);
 	ATF_TP_ADD_TC(tp, subnets);
+	ATF_TP_ADD_TC(tp, endpoints6);
+	ATF_TP_ADD_TC(tp, dialable);
 	return atf_no_error();
 }

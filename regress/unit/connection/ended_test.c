@@ -340,7 +340,7 @@ ATF_TC_BODY(two_of_one_name, tc)
 ATF_TC_WITHOUT_HEAD(trust);
 ATF_TC_BODY(trust, tc)
 {
-	struct subnet subnet = {MESHES_NET, 24};
+	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {

@@ -42,7 +42,7 @@ ATF_TC_BODY(node, tc)
 			  "\"status\":\"False\"}]}}",
 	    &info));
 	ATF_CHECK_STREQ("a-1.example", info.name);
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 1), info.addr);
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 1), ipaddr_ipv4(info.addr));
 	ATF_CHECK(info.available);
 
 	ATF_REQUIRE(
@@ -51,7 +51,7 @@ ATF_TC_BODY(node, tc)
 		  "\"conditions\":[{\"type\":\"NetworkUnavailable\","
 		  "\"status\":\"True\"}]}}",
 		&info));
-	ATF_CHECK_EQ(ADDR(192, 0, 2, 1), info.addr);
+	ATF_CHECK_EQ(ADDR(192, 0, 2, 1), ipaddr_ipv4(info.addr));
 	ATF_CHECK(!info.available);
 }
 
@@ -89,7 +89,7 @@ ATF_TC_BODY(wrong_types, tc)
 		    "{\"metadata\":{\"name\":\"a\"},\"status\":%s}",
 		    statuses[i]);
 		ATF_CHECK_MSG(parse(text, &info), "%s", text);
-		ATF_CHECK_MSG(info.addr == 0, "%s", text);
+		ATF_CHECK_MSG(!ipaddr_is_set(info.addr), "%s", text);
 		ATF_CHECK_MSG(!info.available, "%s", text);
 	}
 	for (size_t i = 0; i < sizeof(nothing) / sizeof(nothing[0]); i++)
@@ -139,14 +139,14 @@ ATF_TC_BODY(many_addresses, tc)
 	    "status", "addresses", list);
 	ATF_REQUIRE(object != NULL);
 	ATF_REQUIRE(node_parse(object, &info));
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 63), info.addr);
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 63), ipaddr_ipv4(info.addr));
 	json_decref(object);
 }
 
 static struct node_info
 info_of(unsigned i, uint32_t addr)
 {
-	struct node_info info = {.addr = addr};
+	struct node_info info = {.addr = IPADDR4(addr)};
 
 	snprintf(info.name, sizeof(info.name), "n%u", i);
 	return info;
@@ -157,7 +157,7 @@ ATF_TC_BODY(set, tc)
 {
 	struct nodes *nodes = nodes_new("n0");
 	struct node_info info = info_of(0, ADDR(10, 0, 0, 1));
-	uint32_t addrs[4];
+	struct ipaddr addrs[4];
 
 	ATF_REQUIRE(nodes != NULL);
 	/* our own node counts as available until the server says otherwise */
@@ -180,17 +180,17 @@ ATF_TC_BODY(set, tc)
 	info = info_of(4, 0);
 	nodes_put(nodes, &info);
 	ATF_REQUIRE_EQ(2, nodes_addrs(nodes, addrs, 4));
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 1), addrs[0]);
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), addrs[1]);
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 1), ipaddr_ipv4(addrs[0]));
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
 	ATF_CHECK_EQ(1, nodes_addrs(nodes, addrs, 1));
 	/* node n1 has this address */
-	ATF_CHECK(nodes_has_addr(nodes, ADDR(10, 0, 0, 1)));
-	ATF_CHECK(!nodes_has_addr(nodes, ADDR(10, 0, 0, 9)));
+	ATF_CHECK(nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 1))));
+	ATF_CHECK(!nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 9))));
 	nodes_delete(nodes, "n1");
 	nodes_delete(nodes, "n1");
 	ATF_CHECK(!nodes_has(nodes, "n1"));
 	/* now only our own node has the address, and that node is ignored */
-	ATF_CHECK(!nodes_has_addr(nodes, ADDR(10, 0, 0, 1)));
+	ATF_CHECK(!nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 1))));
 	ATF_CHECK_EQ(4, nodes_count(nodes));
 	/*
 	 * A complete new list that contains only one of the nodes removes the
@@ -232,7 +232,7 @@ static size_t
 tell(struct announce *announce, size_t max)
 {
 	size_t n = 0;
-	uint32_t addr;
+	struct ipaddr addr;
 	bool add;
 
 	while (n < max && announce_next(announce, &addr, &add)) {
@@ -248,7 +248,7 @@ ATF_TC_BODY(announced, tc)
 	static struct announce announce;
 	struct nodes *nodes = nodes_new("own");
 	struct node_info info;
-	uint32_t addr;
+	struct ipaddr addr;
 	bool add;
 
 	for (unsigned i = 1; i <= 3; i++) {
@@ -263,15 +263,15 @@ ATF_TC_BODY(announced, tc)
 	announce_want(&announce, nodes);
 	ATF_REQUIRE(announce_next(&announce, &addr, &add));
 	ATF_CHECK(!add);
-	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), addr);
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addr));
 	ATF_CHECK_EQ(2, tell(&announce, 100));
 	/*
 	 * When the kube process is started again, it asks which addresses the
 	 * daemon dials, and removes those that no node has any more.
 	 */
 	announce_forget(&announce);
-	announce_found(&announce, ADDR(10, 0, 0, 1));
-	announce_found(&announce, ADDR(10, 7, 7, 7));
+	announce_found(&announce, ipaddr_from_ipv4(ADDR(10, 0, 0, 1)));
+	announce_found(&announce, ipaddr_from_ipv4(ADDR(10, 7, 7, 7)));
 	ATF_CHECK_EQ(3, tell(&announce, 100));
 	ATF_CHECK_EQ(0, tell(&announce, 100));
 	nodes_free(nodes);
@@ -293,13 +293,30 @@ ATF_TC_BODY(announce_is_bounded, tc)
 		nodes_put(nodes, &info);
 	}
 	for (uint32_t i = 0; i < 5 * ANNOUNCE_MAX; i++)
-		announce_found(&announce, ADDR(11, 0, 0, 0) + i);
+		announce_found(
+		    &announce, ipaddr_from_ipv4(ADDR(11, 0, 0, 0) + i));
 	ATF_CHECK_EQ(2 * ANNOUNCE_MAX, announce.ntold);
 	announce_want(&announce, nodes);
 	ATF_CHECK_EQ(ANNOUNCE_MAX, announce.nwanted);
 	ATF_CHECK_EQ(3 * ANNOUNCE_MAX, tell(&announce, 100000));
 	ATF_CHECK_EQ(ANNOUNCE_MAX, announce.ntold);
 	nodes_free(nodes);
+}
+
+/* A node without an IPv4 address is dialled by IPv6. */
+ATF_TC_WITHOUT_HEAD(ipv6);
+ATF_TC_BODY(ipv6, tc)
+{
+	struct node_info info;
+	char text[IPADDR_STRLEN];
+
+	ATF_REQUIRE(
+	    parse("{\"metadata\":{\"name\":\"b\"},\"status\":{\"addresses\":["
+		  "{\"type\":\"InternalIP\",\"address\":\"fd00::1\"},"
+		  "{\"type\":\"InternalIP\",\"address\":\"fe80::1\"},"
+		  "{\"type\":\"ExternalIP\",\"address\":\"2001:db8::1\"}]}}",
+		&info));
+	ATF_CHECK_STREQ("fd00::1", ipaddr_format(info.addr, text));
 }
 
 ATF_TP_ADD_TCS(tp)
@@ -312,5 +329,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, set_is_bounded);
 	ATF_TP_ADD_TC(tp, announced);
 	ATF_TP_ADD_TC(tp, announce_is_bounded);
+	ATF_TP_ADD_TC(tp, ipv6);
 	return atf_no_error();
 }

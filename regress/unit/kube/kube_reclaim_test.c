@@ -190,7 +190,7 @@ member_sync(struct member *m)
 {
 	nodes_begin(m->nodes);
 	for (unsigned i = 0; i < NODES; i++) {
-		struct node_info info = {.addr = i + 1};
+		struct node_info info = {.addr = IPADDR4(i + 1)};
 
 		if (!w.members[i].in_cluster)
 			continue;

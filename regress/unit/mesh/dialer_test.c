@@ -694,6 +694,34 @@ ATF_TC_BODY(bad_targets, tc)
 	dialer_free(dialer);
 }
 
+/*
+ * The IPv6 address of a name waits for its IPv4 address, and rests while that
+ * one is connected.
+ */
+ATF_TC_WITHOUT_HEAD(ipv4_first);
+ATF_TC_BODY(ipv4_first, tc)
+{
+	struct ipaddr addrs[] = {{{0xfd, [15] = 1}}, IPADDR4(0x0a000001)};
+	struct dialer_held held = {
+	    .remote = {addrs[1], PORT}, .outbound = true, .peer = 7};
+
+	setup();
+	add(9, "both");
+	run();
+	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
+	ATF_CHECK_EQ(now + DIALER_IPV6_WAIT, run());
+	ATF_CHECK(seen.count == 1 && ipaddr_is_ipv4(seen.to.addr));
+	view.held = &held;
+	view.nheld = 1;
+	now += DIALER_IPV6_WAIT;
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	view.nheld = 0;
+	run();
+	ATF_CHECK(seen.count == 2 && ipaddr_is_ipv6(seen.to.addr));
+	dialer_free(dialer);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, port_completed);
@@ -719,5 +747,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, age);
 	ATF_TP_ADD_TC(tp, age_after_inbound);
 	ATF_TP_ADD_TC(tp, bad_targets);
+	ATF_TP_ADD_TC(tp, ipv4_first);
 	return atf_no_error();
 }

@@ -492,7 +492,7 @@ node_clear(size_t index)
 ATF_TC_WITHOUT_HEAD(trust_withdrawn);
 ATF_TC_BODY(trust_withdrawn, tc)
 {
-	struct subnet subnet = {MESHES_NET, 24};
+	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 	size_t i;
 
 	meshes_init(&net);

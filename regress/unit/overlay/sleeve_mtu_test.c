@@ -227,7 +227,7 @@ ATF_TC_BODY(search_candidates, tc)
 	uint32_t mtu;
 	bool ended;
 
-	pmtu_init(&pmtu, 62);
+	pmtu_init(&pmtu, 28, 34);
 	ATF_CHECK_EQ(65507, pmtu_payload(&pmtu));
 	ATF_REQUIRE(pmtu_path(&pmtu, 1500, now));
 	ATF_CHECK_EQ(1472, pmtu_payload(&pmtu));
@@ -267,7 +267,7 @@ ATF_TC_BODY(search_small_path, tc)
 	struct pmtu pmtu;
 	bool ended;
 
-	pmtu_init(&pmtu, 86);
+	pmtu_init(&pmtu, 28, 58);
 	ATF_REQUIRE(pmtu_path(&pmtu, 576, 0));
 	ATF_CHECK_EQ(490, pmtu_tick(&pmtu, 0, &ended));
 	ATF_CHECK(pmtu_acknowledged(&pmtu, 490, 0));
@@ -289,7 +289,7 @@ ATF_TC_BODY(search_small_hole, tc)
 	uint32_t mtu;
 	bool ended;
 
-	pmtu_init(&pmtu, 86);
+	pmtu_init(&pmtu, 28, 58);
 	ATF_REQUIRE(pmtu_path(&pmtu, 1500, now));
 	for (int searches = 0; searches < 2; searches++) {
 		while (!pmtu_settled(&pmtu)) {

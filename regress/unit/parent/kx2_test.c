@@ -323,7 +323,8 @@ ATF_TC_BODY(strangers_displace_no_friend, tc)
 	uint32_t charged = 0;
 
 	penalty_init(&penalty, 12345);
-	penalty_take_back(&penalty, ipaddr_from_ipv4(1), false, now);
+	penalty_take_back(
+	    &penalty, ipaddr_from_ipv4(1), ipaddr_from_ipv4(1), false, now);
 	for (uint32_t addr = 2; charged < 10 * PENALTY_SETS * PENALTY_WAYS;
 	     addr++) {
 		now += 1000 / PENALTY_RATE;
@@ -642,6 +643,46 @@ ATF_TC_BODY(nothing_proved, tc)
 	kx2_free(keys);
 }
 
+/* Returns true if a host that dialled us may try a password. */
+static bool
+tries(struct handles *handles, const char *from, bool right, uint64_t now)
+{
+	struct kx_remote remote = {0};
+	enum penalty_verdict refused;
+	struct handle *handle;
+
+	ATF_REQUIRE(ipaddr_parse(from, &remote.addr));
+	handle = handles_start(handles, &remote, true, now, &refused);
+	if (handle != NULL)
+		handles_end(handles, handle, right, now);
+	return handle != NULL;
+}
+
+/*
+ * Strangers of one /64 share their guesses. A known host there is not locked
+ * out, and its successes give the others no new guesses.
+ */
+ATF_TC_WITHOUT_HEAD(guesses_by_64);
+ATF_TC_BODY(guesses_by_64, tc)
+{
+	static struct handles handles;
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	ATF_REQUIRE(handles_init(&handles, sizeof(struct handle)));
+	ATF_CHECK(tries(&handles, "2001:db8::a", true, 1000));
+	ATF_CHECK(tries(&handles, "2001:db8::1", false, 1500));
+	ATF_CHECK(tries(&handles, "2001:db8::2", false, 2000));
+	ATF_CHECK(tries(&handles, "2001:db8::b", true, 2500));
+	ATF_CHECK(tries(&handles, "2001:db8::3", false, 3000));
+	ATF_CHECK(tries(&handles, "2001:db8::a", true, 3500));
+	ATF_CHECK(!tries(&handles, "2001:db8::ffff:0:0:4", false, 4000));
+	ATF_CHECK(tries(&handles, "2001:db8:0:1::1", false, 4500));
+	for (uint64_t i = 0; i < PENALTY_FREE; i++)
+		ATF_CHECK(tries(&handles, "10.0.0.1", false, 5000 + 500 * i));
+	ATF_CHECK(tries(&handles, "10.0.0.2", false, 7000));
+	handles_free(&handles);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, session_keys);
@@ -662,5 +703,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, success_is_free);
 	ATF_TP_ADD_TC(tp, lost_runs);
 	ATF_TP_ADD_TC(tp, nothing_proved);
+	ATF_TP_ADD_TC(tp, guesses_by_64);
 	return atf_no_error();
 }

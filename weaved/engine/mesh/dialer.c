@@ -41,6 +41,8 @@ static const struct dialer_held *peer_held(
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool direct, uint64_t now);
 static void settle_unwanted(struct dialer *dialer);
+static bool held_by_ipv4(
+    const struct direct *direct, const struct dialer_view *view);
 static void want_direct(struct dialer *dialer, struct direct *direct,
     const struct dialer_view *view, uint64_t now);
 
@@ -281,8 +283,8 @@ attempt_time(const struct attempt *attempt)
 static bool
 nobody_answered(const struct reason *reason)
 {
-	return reason->cause == CAUSE_DIAL || reason->cause == CAUSE_LOST ||
-	    reason->cause == CAUSE_CLOSED_HEADER;
+	return reason->cause == CAUSE_DIAL || reason->cause == CAUSE_FAMILY ||
+	    reason->cause == CAUSE_LOST || reason->cause == CAUSE_CLOSED_HEADER;
 }
 
 static void
@@ -307,6 +309,8 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 		attempt_restart(attempt, now);
 	else
 		attempt->try_at = dialer_back_off(&attempt->interval, now);
+	if (reason->cause == CAUSE_OVERLAY)
+		attempt->try_at += DIALER_NO_UDP_WAIT;
 	attempt->second = false;
 	attempt->state = ATTEMPT_WAITING;
 }
@@ -390,6 +394,20 @@ peer_held(const struct dialer_view *view, uint64_t peer)
 	return NULL;
 }
 
+/* Returns true if a peer is connected at an IPv4 address of this name. */
+static bool
+held_by_ipv4(const struct direct *direct, const struct dialer_view *view)
+{
+	for (size_t i = 0; i < direct->naddrs && direct->has_ipv4; i++)
+		for (size_t j = 0;
+		     j < view->nheld && ipaddr_is_ipv4(direct->addrs[i]); j++)
+			if (view->held[j].peer != PEERNAME_UNKNOWN &&
+			    ipaddr_equal(
+				view->held[j].remote.addr, direct->addrs[i]))
+				return true;
+	return false;
+}
+
 static void
 want_direct(struct dialer *dialer, struct direct *direct,
     const struct dialer_view *view, uint64_t now)
@@ -398,6 +416,8 @@ want_direct(struct dialer *dialer, struct direct *direct,
 	struct endpoint at;
 
 	for (size_t i = 0; i < direct->naddrs; i++) {
+		bool ipv6 = ipaddr_is_ipv6(direct->addrs[i]);
+
 		at.addr = direct->addrs[i];
 		at.port = direct->port != 0 ? direct->port : dialer->port;
 		attempt = attempt_want(dialer, at, now);
@@ -408,11 +428,15 @@ want_direct(struct dialer *dialer, struct direct *direct,
 			attempt->known = true;
 		else
 			attempt->owner = direct;
-		if (direct->port != 0 || !inbound_from(view, at.addr))
+		if ((direct->port != 0 || !inbound_from(view, at.addr)) &&
+		    !(ipv6 && held_by_ipv4(direct, view)))
 			attempt->wanted = true;
 		if (direct->restart && attempt->state != ATTEMPT_DIALLING &&
 		    attempt->state != ATTEMPT_CONNECTED)
 			attempt_restart(attempt, now);
+		if (ipv6 && attempt->state == ATTEMPT_WAITING &&
+		    attempt->try_at < direct->ipv6_at)
+			attempt->try_at = direct->ipv6_at;
 	}
 	if (direct->naddrs > 0)
 		direct->restart = false;
@@ -679,4 +703,11 @@ dialer_is_direct(const struct dialer *dialer, struct endpoint at)
 	const struct attempt *attempt = dialer_attempt_at(dialer, at);
 
 	return attempt != NULL && attempt->direct;
+}
+
+bool
+dialer_knows(const struct dialer *dialer, struct ipaddr addr)
+{
+	return dialer_attempt_at(
+		   dialer, (struct endpoint){addr, dialer->port}) != NULL;
 }

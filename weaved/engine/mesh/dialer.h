@@ -50,6 +50,16 @@
  * dial all those whose wait is over.
  */
 #define DIALER_GROUP 50
+/*
+ * ms by which a peer's IPv6 addresses are dialled later than its IPv4 ones,
+ * which have the larger MTU and the fast path
+ */
+#define DIALER_IPV6_WAIT 300
+/*
+ * If no UDP came on a connection, its address waits this many ms longer, so
+ * that the other family gets a chance.
+ */
+#define DIALER_NO_UDP_WAIT 1000
 #define DIALER_ATTEMPTS_MAX 64 /* maximum number of simultaneous dials */
 /* maximum number of addresses that the dialer knows */
 #define DIALER_ADDRS_MAX 4096
@@ -228,6 +238,8 @@ void dialer_defer(struct dialer *dialer, uint32_t dial,
     const struct reason *reason, uint64_t now);
 /* Returns true if this dial must use the second password. */
 bool dialer_is_second(const struct dialer *dialer, uint32_t dial);
+/* Returns true if we dial this address, or would if it were not connected. */
+bool dialer_knows(const struct dialer *dialer, struct ipaddr addr);
 
 /*
  * Dials what is due. Returns when to call again, or DIALER_NEVER if there is

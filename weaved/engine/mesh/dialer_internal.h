@@ -31,6 +31,8 @@ struct direct {
 	uint16_t port; /* port given in "text", or 0 if there is none */
 	struct ipaddr addrs[MESH_TARGET_ADDRS_MAX];
 	size_t naddrs;
+	bool has_ipv4; /* the name has an IPv4 address, not a loopback one */
+	uint64_t ipv6_at; /* its IPv6 addresses wait until this time */
 	/* the operator added this target again, so dial without a pause */
 	bool restart;
 	bool resolving;

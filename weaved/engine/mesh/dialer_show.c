@@ -31,10 +31,15 @@ show_attempt(
 	if (attempt->state == ATTEMPT_CONNECTED ||
 	    attempt->state == ATTEMPT_SUSPENDED || attempt->look_at != 0)
 		return;
-	/* Hide discovered addresses whose first dial is still to come. */
+	/*
+	 * Hide discovered addresses whose first dial is still to come, and
+	 * those of a family that this host lacks.
+	 */
 	if (!attempt->direct && !attempt->once &&
 	    attempt->state == ATTEMPT_WAITING &&
 	    attempt->reason.cause == CAUSE_NONE)
+		return;
+	if (!attempt->direct && attempt->reason.cause == CAUSE_FAMILY)
 		return;
 	endpoint_format(attempt->at, row.address);
 	if (attempt->state == ATTEMPT_DIALLING) {

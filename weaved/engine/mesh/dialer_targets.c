@@ -134,10 +134,12 @@ dialer_targets_self(const struct dialer *dialer)
 			at.addr = direct->addrs[i];
 			/*
 			 * Skip loopback addresses, which /etc/hosts may have
-			 * for the host's own name.
+			 * for the host's own name, and IPv6 addresses that we
+			 * need not dial.
 			 */
 			if (direct->host[0] != '\0' &&
-			    ipaddr_is_loopback(at.addr))
+			    (ipaddr_is_loopback(at.addr) ||
+				(direct->has_ipv4 && ipaddr_is_ipv6(at.addr))))
 				continue;
 			attempt = dialer_attempt_at(dialer, at);
 			all = all && attempt != NULL &&
@@ -183,6 +185,13 @@ dialer_resolved(struct dialer *dialer, uint32_t target,
 			naddrs = MESH_TARGET_ADDRS_MAX;
 		memcpy(direct->addrs, addrs, naddrs * sizeof(*addrs));
 		direct->naddrs = naddrs;
+		direct->has_ipv4 = false;
+		for (size_t i = 0; i < naddrs; i++)
+			if (ipaddr_is_ipv4(addrs[i]) &&
+			    !ipaddr_is_loopback(addrs[i]))
+				direct->has_ipv4 = true;
+		if (direct->has_ipv4)
+			direct->ipv6_at = now + DIALER_IPV6_WAIT;
 	}
 	/*
 	 * If the look-up failed, this lets us dial the addresses that the last

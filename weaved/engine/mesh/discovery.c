@@ -144,6 +144,8 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 	found->at = at;
 	found->peer = conn->peer;
 	found->wait = wait;
+	if (ipaddr_is_ipv6(at.addr) && wait != DIALER_REST)
+		found->wait += discovery_spread(mesh) + DIALER_IPV6_WAIT;
 	mesh->nfound++;
 }
 

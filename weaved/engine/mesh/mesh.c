@@ -42,6 +42,7 @@
 
 static uint32_t pick(void *, uint32_t);
 static uint64_t routes_pause(const struct mesh *);
+static bool lacks_family(const struct mesh *, struct ipaddr);
 static const char *dial_error(int, char *, size_t);
 
 static void on_dial(void *, uint32_t, struct endpoint, bool);
@@ -181,6 +182,19 @@ mesh_held(const struct mesh *mesh)
 	return mesh->nneighbours;
 }
 
+/* Returns true if we have neighbours, but none in the family of addr. */
+static bool
+lacks_family(const struct mesh *mesh, struct ipaddr addr)
+{
+	struct neighbour_tree tree = mesh->neighbours;
+	struct connection *conn;
+
+	RB_FOREACH(conn, neighbour_tree, &tree)
+		if (ipaddr_is_ipv4(conn->remote.addr) == ipaddr_is_ipv4(addr))
+			return false;
+	return mesh->nneighbours > 0;
+}
+
 /*
  * Returns the pause between two computations of routes, ms. ROUTES_PAUSE is
  * enough for up to 600 peers that are all connected to each other. In a larger
@@ -304,7 +318,7 @@ mesh_dialled(struct mesh *mesh, uint32_t dial, int fd, struct endpoint local,
 {
 	struct connection *conn;
 	struct endpoint at;
-	char buf[128], text[ENDPOINT_STRLEN];
+	char buf[128], text[ENDPOINT_STRLEN], why[CAUSE_TEXT_MAX];
 	struct reason reason;
 
 	mesh->dial_news = true;
@@ -315,12 +329,18 @@ mesh_dialled(struct mesh *mesh, uint32_t dial, int fd, struct endpoint local,
 		return;
 	}
 	if (error != 0 || fd == -1) {
+		if (error == EAFNOSUPPORT)
+			reason_set(&reason, CAUSE_LISTEN_FAMILY);
+		else if ((error == ENETUNREACH || error == EADDRNOTAVAIL) &&
+		    lacks_family(mesh, at.addr))
+			reason_set(&reason, CAUSE_FAMILY);
+		else
+			reason_set_detail(&reason, CAUSE_DIAL, "%s",
+			    dial_error(error, buf, sizeof(buf)));
 		if (mesh_may_log_dial(mesh, at, now))
 			log_info("->[%s] error during connection attempt: %s",
 			    endpoint_format(at, text),
-			    dial_error(error, buf, sizeof(buf)));
-		reason_set_detail(&reason, CAUSE_DIAL, "%s",
-		    dial_error(error, buf, sizeof(buf)));
+			    reason_text(&reason, why));
 		dialer_ended(mesh->dialer, dial, &reason, false, now);
 		if (fd != -1)
 			close(fd);

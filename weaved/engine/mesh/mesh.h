@@ -18,6 +18,7 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/ipnet.h"
 #include "weaved/engine/connection/services.h"
 
 #define MESH_TARGETS_MAX 1024 /* maximum number of direct peers */
@@ -54,7 +55,7 @@ struct mesh_conf {
 	uint64_t rekey_interval; /* ms between two rekeyings, 1000 to 120000 */
 	/* ms between two re-authentications, 1000 to 3600000 */
 	uint64_t reauth_interval;
-	struct subnet trusted[SUBNETS_MAX];
+	struct ipnet trusted[SUBNETS_MAX];
 	size_t ntrusted;
 };
 

@@ -55,8 +55,8 @@ half_open_from(const struct mesh *mesh, struct ipaddr addr)
 	size_t count = 0;
 
 	RB_FOREACH(conn, connection_tree, &tree)
-		count +=
-		    half_open(conn) && ipaddr_equal(conn->remote.addr, addr);
+		count += half_open(conn) &&
+		    ipaddr_equal(neighbour_of(conn)->source, addr);
 	return count;
 }
 
@@ -77,13 +77,14 @@ half_open_evict(struct mesh *mesh, uint64_t now)
 	RB_FOREACH(conn, connection_tree, &mesh->connections) {
 		if (!half_open(conn))
 			continue;
-		count = half_open_from(mesh, conn->remote.addr);
+		count = half_open_from(mesh, neighbour_of(conn)->source);
 		/* Keep connections from addresses that authenticated lately. */
 		if (count <= HALF_OPEN_FRIEND &&
 		    admit_is_friend(&mesh->admit, conn->remote.addr, now))
 			continue;
 		count = count << 32 |
-		    (uint32_t)admit_tried(&mesh->admit, conn->remote.addr, now);
+		    (uint32_t)admit_tried(
+			&mesh->admit, neighbour_of(conn)->source, now);
 		if (count < most)
 			continue;
 		if (count > most)
@@ -111,10 +112,19 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
     struct endpoint remote, uint64_t now)
 {
 	struct connection *conn;
+	struct ipaddr source = remote.addr;
 	char at[ENDPOINT_STRLEN];
 	uint32_t suppressed;
 
-	if (!admit_allow(&mesh->admit, remote.addr, now)) {
+	/* Every pod can reach the link-local address of the bridge. */
+	if (ipaddr_needs_zone(remote.addr) || ipaddr_needs_zone(local.addr)) {
+		close(fd);
+		return;
+	}
+	if (!dialer_knows(mesh->dialer, source) &&
+	    !admit_is_friend(&mesh->admit, source, now))
+		source = ipaddr_site(source);
+	if (!admit_allow(&mesh->admit, source, now)) {
 		mesh->refused++;
 		if (log_limit_pass(&mesh->log_refused, now, &suppressed))
 			log_warn("->[%s] refused: too many connections (%u "
@@ -128,6 +138,7 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
 	conn = mesh_connection_new(mesh, fd, local, remote, false, now);
 	if (conn == NULL)
 		return;
+	neighbour_of(conn)->source = source;
 	log_debug("->[%s] connection accepted", endpoint_format(remote, at));
 	connection_start(conn, now);
 }

@@ -45,6 +45,8 @@ struct refusal {
 /* A connection, and what only the mesh needs to know about it. */
 struct neighbour {
 	struct connection conn; /* must be first, see neighbour_of() */
+	/* if the peer dialled us: the address under which limits count it */
+	struct ipaddr source;
 	struct news_wants wants; /* records for which we have to ask the peer */
 	/* hash of the peer's records, until we have compared it with ours */
 	bool has_digest;

@@ -95,10 +95,8 @@ mesh_broadcast_hops(
 bool
 mesh_trusts(const struct mesh *mesh, struct ipaddr addr)
 {
-	for (size_t i = 0; i < mesh->conf.ntrusted; i++)
-		if (subnet_contains(mesh->conf.trusted[i], ipaddr_ipv4(addr)))
-			return true;
-	return false;
+	return ipnet_any_contains(
+	    mesh->conf.trusted, mesh->conf.ntrusted, addr);
 }
 
 uint32_t

@@ -17,11 +17,11 @@
 #define REDIAL_SPREAD 30
 
 /*
- * The only overlay for shortcuts, and for peers with another port than ours.
- * The fast path sends all packets to one UDP port, our own port plus 1, but
- * such a peer listens on another one (docs/protocol-weave.md 8.1).
+ * The only overlay for shortcuts, for connections by IPv6, and for peers with
+ * another port than ours. The fast path sends all packets by IPv4 to one UDP
+ * port, our own port plus 1 (docs/protocol-weave.md 8.1).
  */
-#define OTHER_PORT_OVERLAY "sleeve"
+#define SLOW_OVERLAY "sleeve"
 
 static bool check_name(
     struct mesh *mesh, struct connection *conn, struct reason *reason);
@@ -81,9 +81,9 @@ neighbour_features(
 	conn->trusted = !conn->shortcut && mesh_trusts(mesh, conn->remote.addr);
 	features.trusted = conn->trusted;
 	strlcpy(conn->offered,
-	    conn->shortcut ||
+	    conn->shortcut || ipaddr_is_ipv6(conn->remote.addr) ||
 		    (conn->outbound && conn->remote.port != mesh->conf.port)
-		? OTHER_PORT_OVERLAY
+		? SLOW_OVERLAY
 		: mesh->overlays,
 	    sizeof(conn->offered));
 	strlcpy(features.overlays, conn->offered, sizeof(features.overlays));
@@ -135,6 +135,11 @@ neighbour_prepare_overlay(
 	    .extended = conn->features.extended,
 	    .weaved = conn->features.answers};
 
+	/* A Weave Net router accepts TCP by IPv6, but has UDP only by IPv4. */
+	if (!link.weaved && ipaddr_is_ipv6(conn->remote.addr)) {
+		reason_set(reason, CAUSE_ROUTER_IPV6);
+		return false;
+	}
 	conn->trusted = conn->trusted && conn->features.trusted;
 	link.has_key = conn->encrypted && !conn->trusted;
 	link.trusted = conn->encrypted && conn->trusted;
@@ -178,9 +183,9 @@ peer_restarted(const struct connection *conn, const struct connection *old)
  * Decides between two connections to one peer. The newer protocol version wins,
  * because an attacker who changes a header can make a connection use the older
  * version. If the versions are equal and the peer has restarted, the new
- * connection wins. If it has not restarted, the connection with the lower
- * connection UID (conn->uid) wins. If these UIDs are equal, both connections
- * end.
+ * connection wins. If it has not restarted, IPv4 wins over IPv6, and within one
+ * family the lower connection UID (conn->uid) wins. If these UIDs are equal,
+ * both connections end.
  *
  * There is an exception if the old connection's peer can answer probes.
  * rivals_replace() then decides in two cases: the new connection would lose by
@@ -199,9 +204,12 @@ check_duplicate(struct mesh *mesh, struct connection *conn,
 	old = mesh_connection_to(mesh, conn->features.name);
 	if (old == NULL)
 		return true;
-	uid = old->version < conn->version || peer_restarted(conn, old)
-	    ? UINT64_MAX
-	    : old->uid;
+	uid = old->uid;
+	if (ipaddr_is_ipv6(old->remote.addr) !=
+	    ipaddr_is_ipv6(conn->remote.addr))
+		uid = ipaddr_is_ipv6(old->remote.addr) ? UINT64_MAX : 0;
+	if (old->version < conn->version || peer_restarted(conn, old))
+		uid = UINT64_MAX;
 	reason_set_detail(reason, CAUSE_DUPLICATE, "%s",
 	    peername_format(conn->features.name, name));
 	if (old->features.answers &&

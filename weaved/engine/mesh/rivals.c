@@ -11,10 +11,11 @@
 
 /*
  * body of WIRE_COLLISION: one byte, which is 1 if the receiver may stay
- * connected, then the IPv4 address of the other host that uses the receiver's
- * name
+ * connected, then the IPv4 or IPv6 address of the other host that uses the
+ * receiver's name
  */
 #define COLLISION_LEN 5
+#define COLLISION6_LEN 17
 #define LOG_PAUSE 60000 /* ms between two warnings about collisions */
 #define SPARE_TRIES 3 /* how many connections we check to find one to close */
 
@@ -109,13 +110,13 @@ known_at(const struct mesh *mesh, const struct connection *conn)
 static void
 send_collision(struct connection *to, bool stays, struct ipaddr other)
 {
-	uint32_t four = htobe32(ipaddr_ipv4(other));
-	uint8_t body[COLLISION_LEN] = {stays};
+	size_t len = ipaddr_is_ipv4(other) ? COLLISION_LEN : COLLISION6_LEN;
+	uint8_t body[COLLISION6_LEN] = {stays};
 
 	if (!to->features.answers)
 		return;
-	memcpy(body + 1, &four, sizeof(four));
-	connection_send(to, WIRE_COLLISION, body, sizeof(body));
+	memcpy(body + 1, other.bytes + COLLISION6_LEN - len, len - 1);
+	connection_send(to, WIRE_COLLISION, body, len);
 }
 
 /*
@@ -141,13 +142,11 @@ bool
 rivals_collided(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
-	struct ipaddr other;
-	uint32_t four;
+	struct ipaddr other = IPADDR4(0);
 
-	if (len != COLLISION_LEN)
+	if (len != COLLISION_LEN && len != COLLISION6_LEN)
 		return true;
-	memcpy(&four, body + 1, sizeof(four));
-	other = ipaddr_from_ipv4(be32toh(four));
+	memcpy(other.bytes + COLLISION6_LEN - len, body + 1, len - 1);
 	if (body[0] == 0) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
 		return false;

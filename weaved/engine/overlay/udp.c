@@ -26,8 +26,10 @@
  * smaller MTU (route.min_pmtu), but passes on to us the value in the error.
  */
 #define ICMP_PATH_MIN 552
+#define ICMP6_PATH_MIN 1280
 
 static void control_add(struct msghdr *, int, int, const void *, size_t);
+static void control_source(struct msghdr *, struct ipaddr);
 static void control_read(struct msghdr *, struct packet *);
 
 /* Appends a control message to msg, which must have room for it. */
@@ -45,12 +47,27 @@ control_add(
 	msg->msg_controllen += CMSG_SPACE(len);
 }
 
+static void
+control_source(struct msghdr *msg, struct ipaddr local)
+{
+	struct in_pktinfo four = {
+	    .ipi_spec_dst.s_addr = htonl(ipaddr_ipv4(local))};
+	struct in6_pktinfo six = {0};
+
+	if (four.ipi_spec_dst.s_addr != 0)
+		control_add(msg, IPPROTO_IP, IP_PKTINFO, &four, sizeof(four));
+	else if (ipaddr_is_ipv6(local)) {
+		memcpy(&six.ipi6_addr, &local, sizeof(local));
+		control_add(msg, IPPROTO_IPV6, IPV6_PKTINFO, &six, sizeof(six));
+	}
+}
+
 int
 udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 {
 	union {
 		struct cmsghdr hdr;
-		uint8_t buf[CMSG_SPACE(sizeof(struct in_pktinfo)) +
+		uint8_t buf[CMSG_SPACE(sizeof(struct in6_pktinfo)) +
 		    CMSG_SPACE(sizeof(uint16_t)) + 2 * CMSG_SPACE(sizeof(int))];
 	} control;
 	union sockaddr_ip to;
@@ -60,12 +77,9 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	    .msg_iov = &iov,
 	    .msg_iovlen = 1,
 	    .msg_control = &control};
-	struct in_pktinfo info = {
-	    .ipi_spec_dst.s_addr = htonl(ipaddr_ipv4(packet->local))};
 	int ecn = packet->ecn, ttl = packet->ttl;
 
-	if (ipaddr_is_set(packet->local))
-		control_add(&msg, IPPROTO_IP, IP_PKTINFO, &info, sizeof(info));
+	control_source(&msg, packet->local);
 	if (ecn != ECN_NONE && ipaddr_is_ipv4(packet->to.addr))
 		control_add(&msg, IPPROTO_IP, IP_TOS, &ecn, sizeof(ecn));
 	else if (ecn != ECN_NONE)
@@ -148,22 +162,26 @@ udp_receive_error(int fd, struct udp_error *error)
 	    .msg_control = &control,
 	    .msg_controllen = sizeof(control)};
 	struct sock_extended_err ee;
+	uint32_t least;
 
 	if (recvmsg(fd, &msg, MSG_ERRQUEUE | MSG_DONTWAIT) == -1)
 		return false;
 	error->to = sockaddr_get(&name);
 	error->path_mtu = 0;
+	least = ipaddr_is_ipv6(error->to.addr) ? ICMP6_PATH_MIN : ICMP_PATH_MIN;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&msg); c != NULL;
 	     c = CMSG_NXTHDR(&msg, c)) {
-		if (c->cmsg_level != IPPROTO_IP || c->cmsg_type != IP_RECVERR ||
+		if (c->cmsg_type !=
+			(c->cmsg_level == IPPROTO_IP ? IP_RECVERR
+						     : IPV6_RECVERR) ||
 		    c->cmsg_len < CMSG_LEN(sizeof(ee)))
 			continue;
 		memcpy(&ee, CMSG_DATA(c), sizeof(ee));
 		if (ee.ee_errno == EMSGSIZE)
 			error->path_mtu = ee.ee_info;
 		if (ee.ee_origin != SO_EE_ORIGIN_LOCAL &&
-		    error->path_mtu != 0 && error->path_mtu < ICMP_PATH_MIN)
-			error->path_mtu = ICMP_PATH_MIN;
+		    error->path_mtu != 0 && error->path_mtu < least)
+			error->path_mtu = least;
 	}
 	return true;
 }

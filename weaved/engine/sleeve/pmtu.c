@@ -2,10 +2,9 @@
 
 #include <string.h>
 
-#define UDP_IP_HEADER 28
 #define UDP_PAYLOAD_MAX 65507
 #define PATH_DEFAULT 1500 /* path MTU assumed if the kernel reports none */
-#define PATH_MIN (68 + 86)
+#define PATH_MIN (68 + 58) /* without the headers of IP and UDP */
 #define ASSUMED_GOOD 552
 #define TRIES 8
 /*
@@ -30,10 +29,11 @@ static bool pmtu_check_failed(struct pmtu *, uint64_t);
 static bool pmtu_verdict(struct pmtu *, bool, uint64_t);
 
 void
-pmtu_init(struct pmtu *pmtu, uint32_t overhead)
+pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner)
 {
 	memset(pmtu, 0, sizeof(*pmtu));
-	pmtu->overhead = overhead;
+	pmtu->outer = outer;
+	pmtu->overhead = outer + inner;
 	pmtu->mtu = PMTU_UNLIMITED;
 	pmtu->due = UINT64_MAX;
 }
@@ -41,7 +41,7 @@ pmtu_init(struct pmtu *pmtu, uint32_t overhead)
 uint32_t
 pmtu_payload(const struct pmtu *pmtu)
 {
-	uint32_t payload = pmtu->mtu + pmtu->overhead - UDP_IP_HEADER;
+	uint32_t payload = pmtu->mtu + pmtu->overhead - pmtu->outer;
 
 	return payload < UDP_PAYLOAD_MAX ? payload : UDP_PAYLOAD_MAX;
 }
@@ -72,8 +72,8 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 
 	if (path == 0 || path > PMTU_UNLIMITED)
 		path = PATH_DEFAULT;
-	if (path < PATH_MIN)
-		path = PATH_MIN;
+	if (path < pmtu->outer + PATH_MIN)
+		path = pmtu->outer + PATH_MIN;
 	pmtu->path = path;
 	mtu = path - pmtu->overhead;
 	if (pmtu->state != PMTU_IDLE && pmtu->candidate <= mtu)

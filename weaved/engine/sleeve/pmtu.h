@@ -24,8 +24,8 @@ enum pmtu_state {
 
 struct pmtu {
 	enum pmtu_state state;
-	/* path MTU minus overlay MTU, bytes: 62 unencrypted, 86 encrypted */
-	uint32_t overhead;
+	uint32_t outer;
+	uint32_t overhead; /* path MTU minus overlay MTU, bytes */
 	uint32_t mtu; /* overlay MTU in use */
 	uint32_t path; /* last path MTU from the kernel, 0 if none yet */
 	uint32_t good;
@@ -37,7 +37,11 @@ struct pmtu {
 	uint64_t due; /* time of the next test, ms */
 };
 
-void pmtu_init(struct pmtu *pmtu, uint32_t overhead);
+/*
+ * "outer" is the length of the IP and UDP headers between the hosts, "inner"
+ * that of all other headers before a pod's IP packet, bytes.
+ */
+void pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner);
 /* Returns the largest UDP payload for packets with DF. */
 uint32_t pmtu_payload(const struct pmtu *pmtu);
 /*

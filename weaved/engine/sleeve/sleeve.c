@@ -69,8 +69,10 @@ sleeve_new(const struct sleeve_conf *conf, const struct sleeve_ops *ops,
 	sleeve->pool = pool;
 	sleeve->counters = counters;
 	pmtu_init(&sleeve->pmtu,
-	    (uint32_t)(SLEEVE_UDP_IP_HEADER + sleeve_header(sleeve) +
-		SLEEVE_FRAME_HEADER + FRAME_ETHERNET));
+	    ipaddr_is_ipv6(conf->local) ? SLEEVE_UDP_IP6_HEADER
+					: SLEEVE_UDP_IP_HEADER,
+	    (uint32_t)(sleeve_header(sleeve) + SLEEVE_FRAME_HEADER +
+		FRAME_ETHERNET));
 	return sleeve;
 }
 
@@ -219,7 +221,9 @@ sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
 
 	for (int i = 0; i < 8; i++)
 		uid = uid << 8 | frame->data[FRAME_ETHERNET + i];
+	/* The MTU and our source address hold for one family only. */
 	if (uid != sleeve->conf.uid ||
+	    ipaddr_is_ipv6(from.addr) != ipaddr_is_ipv6(sleeve->conf.local) ||
 	    (sleeve->conf.shortcut &&
 		!sleeve->ops->may_answer(sleeve->arg, from))) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
@@ -389,7 +393,8 @@ sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
 	sleeve->heartbeats = 0;
 	sleeve->probe_due = UINT64_MAX;
-	pmtu_init(&sleeve->pmtu, sleeve->pmtu.overhead);
+	pmtu_init(&sleeve->pmtu, sleeve->pmtu.outer,
+	    sleeve->pmtu.overhead - sleeve->pmtu.outer);
 	liveness_start(&sleeve->liveness, now);
 }
 

@@ -14,6 +14,7 @@
 #include "weaved/engine/sleeve/sleeve_cipher.h"
 
 #define SLEEVE_UDP_IP_HEADER 28
+#define SLEEVE_UDP_IP6_HEADER 48
 
 enum sleeve_path {
 	PATH_NODF,

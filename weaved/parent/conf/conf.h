@@ -13,6 +13,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
+#include "common/ipnet.h"
 #include "common/log.h"
 
 #define CONF_PATH "/etc/weaved/weaved.conf"
@@ -79,7 +80,10 @@ struct conf {
 	uint64_t name; /* this peer's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	/* address to listen on, in host byte order; 0 means all */
-	struct ipaddr listen;
+	struct conf_listen {
+		struct ipaddr addr;
+		bool automatic; /* see descriptors_open_sockets() */
+	} listen;
 	uint16_t port; /* 1 to 65534, because fastdp uses port + 1 */
 	char **peers; /* direct peers, each "host[:port]", without duplicates */
 	size_t npeers;
@@ -100,7 +104,7 @@ struct conf {
 	 * over WEAVE_PASSWORD
 	 */
 	bool password_file_option;
-	struct subnet trusted[SUBNETS_MAX];
+	struct ipnet trusted[SUBNETS_MAX];
 	size_t ntrusted;
 	struct subnet ipalloc_range; /* len is 0 if IPAM is off */
 	/*

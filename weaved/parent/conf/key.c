@@ -80,7 +80,7 @@ const struct conf_key conf_keys[CONF_KEYS] = {
     {"name", &conf_type_name, FIELD(name), .fallback = "", .fixed = true},
     {"nickname", &conf_type_text, FIELD(nickname), .max = NICKNAME_MAX - 1,
 	.fallback = ""},
-    {"listen", &conf_type_listen, FIELD(listen), .fallback = "0.0.0.0",
+    {"listen", &conf_type_listen, FIELD(listen), .fallback = "auto",
 	.fixed = true},
     {"port", &conf_type_number, FIELD(port), .min = 1, .max = 65534,
 	.fallback = "6783", .fixed = true},

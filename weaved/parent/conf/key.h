@@ -87,6 +87,9 @@ void conf_key_unknown(const char *name, char cause[CONF_CAUSE_MAX]);
  */
 bool conf_subnet_parse(
     const char *text, struct subnet *subnet, char cause[CONF_CAUSE_MAX]);
+/* Parses a subnet of either family. */
+bool conf_net_parse(
+    const char *text, struct ipnet *net, char cause[CONF_CAUSE_MAX]);
 
 /*
  * The types of values. The comments say which C type the key's field in struct

@@ -18,14 +18,15 @@
 static void *field(const struct conf_key *, struct conf *);
 static const void *field_const(const struct conf_key *, const struct conf *);
 static int utf8_next(const char **);
-static bool ipv6_refuse(const char *, char[CONF_CAUSE_MAX]);
 static bool number_parse(const char *, uint32_t, uint32_t, uint32_t *,
     const char *, char[CONF_CAUSE_MAX]);
 static bool length_check(
     const struct conf_key *, const char *, char[CONF_CAUSE_MAX]);
 static bool host_check(const char *, char[CONF_CAUSE_MAX]);
 static bool host_label_check(const char *, size_t);
+static bool is_bindable(struct ipaddr);
 static bool host_numeric(const char *);
+static bool peer_check_ipv6(const char *, char[CONF_CAUSE_MAX]);
 static bool peer_check(const char *, char[CONF_CAUSE_MAX]);
 static bool text_is_plain(const char *);
 static void text_print(const char *, FILE *);
@@ -140,31 +141,6 @@ length_check(
 	if (len > key->max)
 		return conf_cause(
 		    cause, "too long: %zu bytes, at most %u", len, key->max);
-	return true;
-}
-
-/*
- * If text is an IPv6 address in any form, returns true and writes to "cause"
- * that IPv6 is not supported.
- */
-static bool
-ipv6_refuse(const char *text, char cause[CONF_CAUSE_MAX])
-{
-	char address[INET6_ADDRSTRLEN];
-	struct in6_addr in6;
-	size_t len = strcspn(text, "/%");
-
-	if (text[0] != '[') {
-		if (len >= sizeof(address))
-			return false;
-		memcpy(address, text, len);
-		address[len] = '\0';
-		if (inet_pton(AF_INET6, address, &in6) != 1)
-			return false;
-	}
-	conf_cause(cause,
-	    "\"%.64s\": IPv6 underlay not supported; use an IPv4 address",
-	    text);
 	return true;
 }
 
@@ -328,21 +304,28 @@ name_print(
 const struct conf_type conf_type_name = {
     .parse = name_parse, .print = name_print};
 
+/* Returns true if a socket can be bound to this address. */
+static bool
+is_bindable(struct ipaddr addr)
+{
+	return !ipaddr_is_set(addr) ||
+	    (ipaddr_is_unicast(addr) && !ipaddr_needs_zone(addr));
+}
+
 static bool
 listen_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	uint32_t addr;
+	struct ipaddr addr = {0};
+	bool automatic = strcasecmp(text, "auto") == 0;
 
-	if (ipv6_refuse(text, cause))
-		return false;
-	if (!ipv4_parse(text, &addr))
+	if (!automatic && !ipaddr_parse(text, &addr))
 		return conf_cause(
-		    cause, "\"%.64s\" is not an IPv4 address", text);
-	if (addr != 0 && (addr >> 28 >= 14 || addr >> 24 == 0))
+		    cause, "\"%.64s\" is neither an IP address nor auto", text);
+	if (!is_bindable(addr))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
-	*(struct ipaddr *)field(key, conf) = ipaddr_from_ipv4(addr);
+	conf->listen = (struct conf_listen){addr, automatic};
 	return true;
 }
 
@@ -350,10 +333,14 @@ static void
 listen_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	const struct ipaddr *addr = field_const(key, conf);
 	char buf[IPADDR_STRLEN];
 
-	fputs(ipaddr_format(*addr, buf), out);
+	if (conf->listen.automatic)
+		fputs("auto", out);
+	else
+		fprintf(out,
+		    ipaddr_is_ipv4(conf->listen.addr) ? "%s" : "\"%s\"",
+		    ipaddr_format(conf->listen.addr, buf));
 }
 
 const struct conf_type conf_type_listen = {
@@ -361,7 +348,7 @@ const struct conf_type conf_type_listen = {
 
 /*
  * Parses an address and port. Without an address, as in Weave's ":6782", the
- * value means all addresses.
+ * value means all IPv4 addresses.
  */
 static bool
 endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
@@ -377,18 +364,15 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 	if (text[0] == '/')
 		return conf_cause(
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
-	if (ipv6_refuse(text, cause))
-		return false;
-	snprintf(full, sizeof(full), "%s%.46s", text[0] == ':' ? "0.0.0.0" : "",
-	    text);
+	snprintf(
+	    full, sizeof(full), "%s%s", text[0] == ':' ? "0.0.0.0" : "", text);
 	if (strlen(text) >= sizeof(full) || !endpoint_parse(full, &got) ||
 	    got.port == 0)
 		return conf_cause(cause,
-		    "\"%.64s\" is not an IPv4 address and port (example: "
+		    "\"%.64s\" is not an IP address and port (example: "
 		    "127.0.0.1:6782)",
 		    text);
-	if (ipaddr_is_set(got.addr) &&
-	    (got.addr.bytes[12] >= 224 || got.addr.bytes[12] == 0))
+	if (!is_bindable(got.addr))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
 	*endpoint = got;
@@ -573,6 +557,26 @@ host_check(const char *host, char cause[CONF_CAUSE_MAX])
 }
 
 static bool
+peer_check_ipv6(const char *text, char cause[CONF_CAUSE_MAX])
+{
+	struct endpoint at = {0};
+
+	if (strchr(text, '%') == NULL &&
+	    (!endpoint_parse(text, &at) ||
+		(at.port == 0 && strstr(text, "]:") != NULL)))
+		return conf_cause(cause,
+		    "\"%.64s\" is not an IPv6 address, or one in brackets with a "
+		    "port (example: [2001:db8::1]:6783)",
+		    text);
+	if (!ipaddr_is_unicast(at.addr) || ipaddr_needs_zone(at.addr))
+		return conf_cause(cause,
+		    "\"%.64s\": a peer needs a unicast address that is not "
+		    "link-local",
+		    text);
+	return true;
+}
+
+static bool
 peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 {
 	char host[HOST_MAX + 2], what[80];
@@ -580,8 +584,10 @@ peer_check(const char *text, char cause[CONF_CAUSE_MAX])
 	size_t len = colon == NULL ? strlen(text) : (size_t)(colon - text);
 	uint32_t port;
 
-	if (ipv6_refuse(text, cause))
-		return false;
+	if (text[0] == '[' ||
+	    (colon != strrchr(text, ':') &&
+		strspn(text, "0123456789abcdefABCDEF") == len))
+		return peer_check_ipv6(text, cause);
 	if (len == 0)
 		return conf_cause(
 		    cause, "\"%.64s\" lacks a host name or address", text);
@@ -683,23 +689,39 @@ conf_subnet_parse(
 	    text, subnet_format(*subnet, wanted));
 }
 
+bool
+conf_net_parse(const char *text, struct ipnet *net, char cause[CONF_CAUSE_MAX])
+{
+	struct subnet subnet = {0};
+
+	if (strchr(text, ':') == NULL) {
+		if (!conf_subnet_parse(text, &subnet, cause))
+			return false;
+		*net = ipnet_from_ipv4(subnet.addr, subnet.len);
+		return true;
+	}
+	if (!ipnet_parse(text, net))
+		return conf_cause(cause,
+		    "\"%.64s\" is not an IPv6 subnet (example: fd00:32::/64)",
+		    text);
+	return !ipnet_has_host_bits(net) ||
+	    conf_cause(cause, "\"%.64s\" has host bits set", text);
+}
+
 static bool
 subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	struct subnet subnet;
+	struct ipnet net;
 
-	if (ipv6_refuse(text, cause))
-		return false;
-	if (!conf_subnet_parse(text, &subnet, cause))
+	if (!conf_net_parse(text, &net, cause))
 		return false;
 	for (size_t i = 0; i < conf->ntrusted; i++)
-		if (conf->trusted[i].addr == subnet.addr &&
-		    conf->trusted[i].len == subnet.len)
+		if (memcmp(&conf->trusted[i], &net, sizeof(net)) == 0)
 			return true;
 	if (conf->ntrusted == SUBNETS_MAX)
 		return conf_cause(cause, "more than %u subnets", SUBNETS_MAX);
-	conf->trusted[conf->ntrusted++] = subnet;
+	conf->trusted[conf->ntrusted++] = net;
 	return true;
 }
 
@@ -719,9 +741,10 @@ static void
 subnets_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	char buf[SUBNET_STRLEN];
+	char buf[IPNET_STRLEN];
 
-	fputs(subnet_format(conf->trusted[item], buf), out);
+	fprintf(out, conf->trusted[item].family == AF_INET ? "%s" : "\"%s\"",
+	    ipnet_format(&conf->trusted[item], buf));
 }
 
 const struct conf_type conf_type_subnets = {.list = true,

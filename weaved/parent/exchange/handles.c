@@ -78,7 +78,7 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
 
 	for (size_t i = 0; i < HANDLES_INBOUND_MAX; i++)
 		n += handle_at(handles, i)->id != 0 &&
-		    ipaddr_equal(handle_at(handles, i)->addr, addr);
+		    ipaddr_equal(handle_at(handles, i)->source, addr);
 	return n;
 }
 
@@ -122,11 +122,13 @@ handles_start(struct handles *handles, const struct kx_remote *remote,
 	enum penalty_verdict verdict = PENALTY_NONE;
 	struct handle *place;
 
+	run.source =
+	    run.stranger && !run.outbound ? ipaddr_site(run.addr) : run.addr;
 	handles_expire(handles, now);
 	*refused = PENALTY_ALL;
 	if (!penalty_may_start(&handles->penalty, run.stranger, now) ||
 	    (!run.outbound &&
-		handles_unfinished(handles, run.addr) >= HANDLES_SOURCE_MAX))
+		handles_unfinished(handles, run.source) >= HANDLES_SOURCE_MAX))
 		return NULL;
 	if (charge)
 		verdict = handles_charge(handles, &run, now);
@@ -154,7 +156,7 @@ enum penalty_verdict
 handles_charge(struct handles *handles, struct handle *handle, uint64_t now)
 {
 	enum penalty_verdict verdict = penalty_charge(&handles->penalty,
-	    handle->addr, handle->outbound, handle->stranger, now);
+	    handle->source, handle->outbound, handle->stranger, now);
 
 	handle->charged = verdict == PENALTY_NONE;
 	return verdict;
@@ -165,8 +167,8 @@ handles_end(struct handles *handles, struct handle *handle, bool succeeded,
     uint64_t now)
 {
 	if (succeeded && handle->charged)
-		penalty_take_back(
-		    &handles->penalty, handle->addr, handle->outbound, now);
+		penalty_take_back(&handles->penalty, handle->source,
+		    handle->addr, handle->outbound, now);
 	handle_wipe(handles, handle);
 }
 

@@ -38,6 +38,7 @@ struct kx_remote {
 struct handle {
 	uint32_t id; /* id of the exchange, or 0 if the place is free */
 	struct ipaddr addr;
+	struct ipaddr source; /* under which the limits count the exchange */
 	bool outbound;
 	bool stranger;
 	bool charged; /* the exchange counts as failed until it succeeds */

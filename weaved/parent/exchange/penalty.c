@@ -177,16 +177,17 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 }
 
 void
-penalty_take_back(
-    struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now)
+penalty_take_back(struct penalty *penalty, struct ipaddr charged,
+    struct ipaddr addr, bool outbound, uint64_t now)
 {
 	struct penalty_source *source =
-	    source_get(penalty, addr, outbound, now);
+	    source_get(penalty, charged, outbound, now);
+	bool others =
+	    !ipaddr_equal(charged, addr) || (penalty->two && !outbound);
 
-	source->failures = penalty->two && !outbound && source->failures > 0
-	    ? source->failures - 1
-	    : 0;
-	source->success = now;
+	source->failures =
+	    others && source->failures > 0 ? source->failures - 1 : 0;
+	source_get(penalty, addr, outbound, now)->success = now;
 	if (penalty->busy >= INTERVAL)
 		penalty->busy -= INTERVAL;
 }

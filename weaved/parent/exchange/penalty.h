@@ -13,6 +13,11 @@
  * dialled the address, success takes back its earlier failures even then,
  * because it gets only one guess each time that we dial it.
  *
+ * A stranger that dials us by IPv6 counts by its /64, see ipaddr_site(). Its
+ * success is noted under its whole address, and takes back only its own
+ * failure. So one host with a wrong password cannot lock out the known hosts of
+ * its network, and they do not earn it new guesses.
+ *
  * Each protocol version has its own struct penalty. Otherwise, a host that has
  * guessed version 2's password offline could succeed with it, and so take back
  * the failures of its guesses at version 3's password. Times are milliseconds
@@ -119,10 +124,10 @@ enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool stranger, uint64_t now);
 /*
  * Call this when a key exchange with addr has succeeded. Takes back the failure
- * that penalty_charge() counted when the exchange began.
+ * that penalty_charge() counted for "charged" when the exchange began.
  */
-void penalty_take_back(
-    struct penalty *penalty, struct ipaddr addr, bool outbound, uint64_t now);
+void penalty_take_back(struct penalty *penalty, struct ipaddr charged,
+    struct ipaddr addr, bool outbound, uint64_t now);
 /*
  * Forgets all failures, because the passwords have changed. "two" says whether
  * two passwords are accepted now.

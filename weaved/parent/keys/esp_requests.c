@@ -42,10 +42,8 @@ to_netcfg(enum imsg_type type, const void *data, size_t len)
 static bool
 trusts(uint32_t addr)
 {
-	for (size_t i = 0; i < parent.conf->ntrusted; i++)
-		if (subnet_contains(parent.conf->trusted[i], addr))
-			return true;
-	return false;
+	return ipnet_any_contains(parent.conf->trusted, parent.conf->ntrusted,
+	    ipaddr_from_ipv4(addr));
 }
 
 void
