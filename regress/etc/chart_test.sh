@@ -94,9 +94,10 @@ values_body() {
 	fastPath: no
 	policies: false
 	fromWeaveNet: true
+	password: {secret: theirs}
 	metrics: {port: 9999}
 	settings:
-	  discovery: no
+	  no-masq-local: no
 	  connection-limit: 500
 	  trusted-subnets: [10.0.0.0/8, 192.168.0.0/16]
 	  mesh: 'a: "b"'
@@ -105,7 +106,8 @@ values_body() {
 	configuration >conf || atf_fail "the daemon refuses the values"
 	for line in 'ipalloc-range: 10.64.0.0/16' 'mtu: 8914' 'fast-path: no' \
 	    'expect-npc: no' 'protocol: mixed' 'metrics: .0.0.0.0:9999' \
-	    'discovery: no' 'connection-limit: 500' '- 192.168.0.0/16' 'mesh: .*a: .*b'; do
+	    'no-masq-local: no' 'guard: yes' \
+	    'connection-limit: 500' '- 192.168.0.0/16' 'mesh: .*a: .*b'; do
 		atf_check -o match:"$line" cat conf
 	done
 	says '["example/weaved:1","example/weaved:1"]' '[pod.containers[].image]'
@@ -140,6 +142,7 @@ bad_values_body() {
 	find_helm
 	for bad in rnage=10.0.0.0/8 range=10.0.0.0 mtu=100 mtu=large fastPath=maybe \
 	    'image=a b' policies=1 'settings.a b=c' settings.a.b=c metrics.port=0 \
+	    fromWeaveNet=true \
 	    password.secret=a,password.value=b metrics.enabled=false,metrics.alerts=true; do
 		atf_check -s exit:1 -e match:Error helm template "$chart" --set "$bad"
 	done

@@ -6,6 +6,9 @@
 {{- if and $password.secret $password.value }}
 {{- fail "set only one of password.secret and password.value" }}
 {{- end }}
+{{- if and .Values.fromWeaveNet .Values.encryption (not $password.secret) }}
+{{- fail "fromWeaveNet needs Weave Net's password: set password.secret, or encryption=false if it has none" }}
+{{- end }}
 {{- /*
 The pods have a checksum of the password, so that a new password restarts them.
 More people may read pods than Secrets. So the checksum is salted with something
