@@ -113,6 +113,16 @@ for_each() {		# list function [argument...]
 	wait
 }
 
+last_error() {		# file
+	grep -v '^command terminated with' "$1" | tail -n 1
+}
+
+# Creates the objects that it reads. The server's warnings are no faults.
+create() {
+	said=$(kube -n "$namespace" create -f - 2>&1 >/dev/null) ||
+	    { echo "$said"; return 1; }
+}
+
 in_daemon() {		# pod script
 	kube -n kube-system exec "$1" -c weave -- \
 	    timeout $ANSWER_SECONDS sh -c "$2"
@@ -129,7 +139,7 @@ ask_node() {		# node pod more
 	    "$file.out" >"$file.json" 2>>"$file.error" && return
 	! kube -n kube-system logs "$2" -c weave --tail=1 >"$file.log" 2>&1 ||
 	    ! grep -q '^weaved: ' "$file.log" || mv "$file.log" "$file.error"
-	jq -n --arg node "$1" --arg error "$(tail -n 1 "$file.error")" \
+	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" \
 	    '{($node): {error: $error | ltrimstr("weaved: ")}}' >"$file.json"
 }
 
@@ -209,14 +219,15 @@ test_objects() {
 		httpd -p 8080 && httpd -p 8081 && exec nc -d -u -l -k $any 9 >>heard'
 }
 
-# Prints the start of a step's line, which "verdict" completes.
-step() {
+begin_line() {
 	printf '%-44s' "$1"
 }
 
-# Reads the step's faults, one a line.
-verdict() {
-	cat >"$work/faults"
+# Runs a command that prints faults, one a line, and shows the verdict.
+step() {		# title command...
+	begin_line "$1"
+	shift
+	"$@" >"$work/faults" 2>&1 || echo "the step did not finish" >>"$work/faults"
 	if [ -s "$work/faults" ]; then
 		echo FAILED
 		sed 's/^/    /' "$work/faults"
@@ -226,14 +237,13 @@ verdict() {
 	fi
 }
 
+# Lists the clients that run in the file "clients".
 start_pods() {
-	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
-	step "start pods in $namespace"
+	: >"$work/clients"
 	jq -n --arg name "$namespace" '{apiVersion: "v1", kind: "Namespace",
 	    metadata: {name: $name, labels:
-		{"pod-security.kubernetes.io/enforce": "privileged"}}}' |
-	    kube create -f - >/dev/null
-	test_objects | kube -n "$namespace" create -f - >/dev/null
+		{"pod-security.kubernetes.io/enforce": "privileged"}}}' | create || return
+	test_objects | create || return
 	end=$(($(date +%s) + START_SECONDS))
 	until kube -n "$namespace" get pods -o json >"$work/test.json" &&
 	    jq -e 'all(.items[]; .status.phase == "Running" and .status.podIP)' \
@@ -247,7 +257,7 @@ start_pods() {
 		select(.involvedObject.name == $pod and .type == "Warning")] |
 		last.message) // .status.message // "the node does not run them"))}] |
 	    unique_by(.node) | grouped' --slurpfile test "$work/test.json" \
-	    --slurpfile events "$work/events.json" | verdict
+	    --slurpfile events "$work/events.json"
 	# Leaves out nodes that lack one of their pods.
 	jq '[.items[] | select(.status.phase == "Running")] |
 	    group_by(.spec.nodeName) | map(select(length == 2)[])' \
@@ -334,7 +344,7 @@ try_on() {		# node pod command
 	file=$work/tried/$1
 	kube -n "$namespace" exec "$2" -- env NODE="$1" SERVERS="$servers" \
 	    SERVICES="$services" sh -c "$CLIENT $3; :" >"$file.out" 2>"$file.error" ||
-	    echo "the test cannot run: $(tail -n 1 "$file.error")" >>"$file.out"
+	    echo "the test cannot run: $(last_error "$file.error")" >>"$file.out"
 	jq -R --arg node "$1" '{node: $node, text: .}' "$file.out" >"$file.json"
 }
 
@@ -347,14 +357,16 @@ try() {			# command
 	query '$tried | grouped' --slurpfile tried "$work/tried.json"
 }
 
+try_guard() {
+	query 'findings(guard_findings) | grouped' && try guard
+}
+
 try_policy() {
 	try 'all unprotected'
 	jq -n '{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
 	    metadata: {name: "server"}, spec: {podSelector: {matchLabels: {role: "server"}},
 	    ingress: [{from: [{podSelector: {matchLabels: {role: "client"}}}],
-		ports: [{port: 8080}]}]}}' |
-	    kube -n "$namespace" create -f - >/dev/null 2>&1 ||
-	    echo "cannot create a NetworkPolicy"
+		ports: [{port: 8080}]}]}}' | create || return
 	query 'findings(select(.status and .status.Policy == null) |
 	    "network policies are off; set policies=true in the chart") | grouped' |
 	    grep . || try 'all policy'
@@ -366,18 +378,17 @@ has_dns() {
 }
 
 try_pods() {
-	step "pod to pod, on and between all nodes"
-	try 'all reach' | verdict
-	step "large packets"
-	try 'all large' | verdict
-	step "Services"
-	try services | verdict
-	step "DNS"
-	if has_dns; then try dns | verdict; else echo "skipped: the cluster has none"; fi
-	step "the guard stops a forged address"
-	{ query 'findings(guard_findings) | grouped'; try guard; } | verdict
-	step "a network policy"
-	try_policy | verdict
+	step "pod to pod, on and between all nodes" try 'all reach'
+	step "large packets" try 'all large'
+	step Services try services
+	if has_dns; then
+		step DNS try dns
+	else
+		begin_line DNS
+		echo "skipped: the cluster has none"
+	fi
+	step "the guard stops a forged address" try_guard
+	step "a network policy" try_policy
 }
 
 # Where two nodes have no connection of their own, others relay for them.
@@ -395,7 +406,7 @@ tell_encryption() {
 
 remove_pods() {
 	[ -n "$namespace" ] || return 0
-	step "remove the pods"
+	begin_line "remove the pods"
 	kube delete namespace "$namespace" --ignore-not-found --timeout=60s \
 	    >/dev/null 2>&1 && echo ok ||
 	    echo "not finished: see kubectl get namespace $namespace"
@@ -405,13 +416,11 @@ remove_pods() {
 command_test() {
 	find_nodes
 	ask_nodes
-	step "weaved runs on all $(query length) nodes"
-	query 'findings(absence) | grouped' | verdict
-	step "the nodes are connected"
-	query 'findings(unconnected) | grouped' | verdict
-	step "the connections are encrypted"
-	query 'findings(cleartext) | grouped' | verdict
-	start_pods
+	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
+	step "the nodes are connected" query 'findings(unconnected) | grouped'
+	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
+	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods
 	remove_pods
 	tell_encryption
