@@ -87,11 +87,11 @@ restart_all() {
 	rolled_out
 }
 
-# pod NAME NODE IMAGE SCRIPT
+# pod NAME NODE IMAGE SCRIPT [OPTION...]
 pod() {
 	kubectl run "$1" --image "$3" --image-pull-policy Never --restart Never \
 	    --overrides '{"spec": {"nodeName": "node'"$2"'", "terminationGracePeriodSeconds": 1}}' \
-	    --labels app=traffic --command -- sh -c "$4" >/dev/null
+	    --labels app=traffic "${@:5}" --command -- sh -c "$4" >/dev/null
 	kubectl wait "pod/$1" --for condition=Ready --timeout 2m >/dev/null
 }
 
@@ -175,6 +175,21 @@ step_install() {
 	! prints weave-test kubectl get namespaces >/dev/null || fail "the test left its pods"
 }
 
+# A pod reaches itself through a Service, and its bandwidth is limited.
+step_pod() {
+	local address start
+	pod self 1 "$image" 'head -c 500000 /dev/zero >/tmp/file; httpd -f -p 80 -h /tmp' \
+	    --annotations kubernetes.io/egress-bandwidth=1M
+	kubectl expose pod self --port 80 --selector app=traffic >/dev/null
+	address=$(kubectl get service self -o 'jsonpath={.spec.clusterIP}')
+	[[ $address != *:* ]] || address=[$address]
+	eventually 60 kubectl exec self -- timeout 3 wget -q --spider "http://$address/file"
+	start=$SECONDS
+	kubectl exec self -- timeout 60 wget -q -O /dev/null "http://$address/file"
+	[ $((SECONDS - start)) -ge 3 ] || fail "4 Mbit passed a limit of 1 Mbit/s at once"
+	kubectl delete pod/self service/self >/dev/null
+}
+
 # What guides for Weave Net tell people to type.
 step_guides() {
 	local n
@@ -201,7 +216,8 @@ step_rotation() {
 	[ "$(password)$(generation)" = "$before" ] ||
 	    fail "an upgrade without changes replaced the password or the pods"
 	start_traffic "$image"
-	install_chart --set "password.value=$(head -c 24 /dev/urandom | base64)"
+	head -c 24 /dev/urandom | base64 | tr -d '\n' |
+	    install_chart --set-file password.value=/dev/stdin
 	rolled_out
 	for n in 1 2 3; do
 		eventually 30 prints 'password changed' system logs "$(daemon_on $n)"
@@ -226,10 +242,12 @@ step_settings() {
 
 step_udp_blocked() {
 	nodes on 1 nft 'table inet block { chain input { type filter hook input priority -9;
-	    ip saddr 10.77.0.2 meta l4proto { udp, esp } drop;
-	    ip6 saddr fd00:77::2 meta l4proto { udp, esp } drop; }; }'
+	    ip saddr 10.77.0.2 meta l4proto udp drop;
+	    ip6 saddr fd00:77::2 meta l4proto udp drop; }; }'
 	complains 'node1: no connection to node2: .*UDP' status
 	complains 'node[12]: to .*node[12].*UDP' doctor
+	prints 'node1: no connection to node2' kubectl weave test | tee "$work/test"
+	grep -q 'pod to pod.* ok$' "$work/test" || fail "node 3 does not relay"
 	nodes on 1 nft delete table inet block
 }
 
@@ -240,6 +258,15 @@ step_wrong_password() {
 	nodes stop 3
 	nodes start 3
 	complains 'node1, node2: no connection to node3: .*password' status
+}
+
+# A node has its CNI configuration from before, but weaved cannot start.
+step_reboot() {
+	system patch secret weave-passwd --type json -p '[{"op": "remove", "path": "/data/weave-passwd"}]'
+	nodes stop 3
+	nodes start 3
+	complains 'node3: weaved .*no password' status
+	eventually 90 prints '^ready: node1 node2\.$' ready_nodes
 }
 
 # Removes weaved as docs/kubernetes.md says, installs the release by its
@@ -285,8 +312,8 @@ finish() {
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
-	set -- start validation missing_secret install guides report rotation \
-	    settings udp_blocked wrong_password
+	set -- start validation missing_secret install pod guides report \
+	    rotation udp_blocked settings wrong_password reboot
 	# The release had no IPv6.
 	[ "$STACK" != 4 ] || set -- "$@" upgrade
 fi

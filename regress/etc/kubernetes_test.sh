@@ -154,7 +154,7 @@ fastdp_body() {
 	fastdp_is 'Fastdp disabled by "fastdp": false' '{"fastdp":false}'
 	fastdp_is 'Fastdp disabled by the setting' '{"fastdp": true}' -o fast-path=no
 	atf_check -o match:'does not use "fastdp"' cat log
-	fastdp_is 'Fastdp (enabled;|disabled: fast path not usable)' '{
+	fastdp_is 'Fastdp (enabled;|disabled: .* in this kernel)' '{
 	    "encryption": false, "fastdp" : true }'
 }
 fastdp_cleanup() {
