@@ -182,6 +182,10 @@ ROW(74, LISTEN_FAMILY, other, CONNECTION,
 ROW(75, ROUTER_IPV6, other, CONNECTION,
     "the peer is a Weave Net router, which cannot use IPv6",
     "connect to it by IPv4")
+ROW(76, ADDRESS_LOST, other, NONE, "this host has lost its address %s", "")
+ROW(77, THROUGH_OVERLAY, other, CONNECTION,
+    "this host's route to the peer leads into the overlay itself",
+    "name the peer by an address outside the overlay, or remove that route")
 
 /* Why frames take no direct path to a peer. */
 ROW(100, PATH_UNUSED, other, NONE,
@@ -536,6 +540,9 @@ REFUSAL(428, GUARD_FAILED,
     "bridges, and weaved tries again; \"guard: no\" turns it off")
 REFUSAL(429, IPTABLES_DROPS,
     "chain %s drops forwarded packets, including those of pods on %s; run: %s")
+REFUSAL(435, MTU_MIXED,
+    "port %s has the MTU %s, so it loses the larger packets of others, which "
+    "have up to %s; replace the pods whose MTU differs from the setting mtu")
 REFUSAL(445, PROCESS_SILENT,
     "weaved's %s process does not answer; if that lasts, restart weaved")
 REFUSAL(446, PROCESS_DYING, "weaved's %s process keeps dying; see the log")

@@ -30,6 +30,7 @@ const struct overlay_ops engine_overlay_ops = {
     .address_owner = engine_ipam_owner,
     .want = mesh_overlay_want,
     .may_answer = mesh_overlay_may_answer,
+    .own_packet = mesh_own_packet,
     .trusts = mesh_trusts,
     .short_id = mesh_short_id,
     .short_id_owner = mesh_short_id_owner,

@@ -768,7 +768,9 @@ connection_join(struct connection *conn, uint64_t now)
 			connection_end_reason(conn, &reason, now);
 		else if (conn->state != CONNECTION_HELD) {
 			conn->state = CONNECTION_HELD;
-			conn->deadline = now + CONNECTION_PROBE;
+			conn->deadline = now +
+			    (conn->moved ? CONNECTION_PROBE_MOVED
+					 : CONNECTION_PROBE);
 		}
 		return false;
 	}

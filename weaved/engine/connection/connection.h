@@ -50,8 +50,11 @@
  * heartbeats of several connections together, and wakes up less often.
  */
 #define CONNECTION_SLACK 1000
+/* ms for which a packet that was routed into the overlay explains a fault */
+#define CONNECTION_LOOPED 5000
 #define CONNECTION_LINGER 1000
 #define CONNECTION_PROBE 2000 /* ms within which a peer must answer a probe */
+#define CONNECTION_PROBE_MOVED 1000 /* the same if it calls from elsewhere */
 /* longest message body during the handshake, bytes */
 #define CONNECTION_FEATURES_MAX 4096
 /* length of the key by which we recognise our own HELLO, bytes */
@@ -246,6 +249,8 @@ struct connection {
 	enum cause suspicion;
 	/* value of "suspicion" when we last announced this connection */
 	enum cause suspended;
+	bool moved; /* the peer is also connected from another address */
+	uint64_t looped_until; /* see CONNECTION_LOOPED */
 	/* the peer's topology record, valid while "added" is set */
 	const struct topology_peer *record_of;
 	/* value of record_of->edited when neighbour_heed() was last called */

@@ -24,6 +24,8 @@ static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_look(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
+static void attempt_insist(
+    struct attempt *attempt, const struct dialer_view *view, uint64_t now);
 static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
 static void attempt_fail(
@@ -186,6 +188,54 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 	attempt->once_next = now + REDIAL_PAUSE;
 	attempt->try_at = now + wait;
 	attempt->interval = DIALER_RETURN;
+}
+
+void
+dialer_strand(
+    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now)
+{
+	struct attempt *attempt = attempt_want(dialer, at, now);
+
+	if (attempt == NULL)
+		return;
+	attempt->once_peer = peer;
+	attempt->stranded_until = now + DIALER_STRANDED;
+	attempt->hurry = true;
+}
+
+bool
+dialer_hurry(struct dialer *dialer)
+{
+	struct attempt *attempt;
+	bool any = false;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		attempt->hurry = attempt->stranded_until != 0;
+		any |= attempt->hurry;
+	}
+	return any;
+}
+
+/* Keeps dialling an address that dialer_strand() has named. */
+static void
+attempt_insist(
+    struct attempt *attempt, const struct dialer_view *view, uint64_t now)
+{
+	if (now >= attempt->stranded_until || attempt->try_at == DIALER_NEVER ||
+	    (!attempt->hurry &&
+		(attempt->state == ATTEMPT_CONNECTED ||
+		    peer_held(view, attempt->once_peer) != NULL)))
+		attempt->stranded_until = 0;
+	if (attempt->stranded_until == 0 ||
+	    attempt->state == ATTEMPT_DIALLING ||
+	    attempt->state == ATTEMPT_CONNECTED)
+		return;
+	attempt->once = true;
+	if (attempt->hurry) {
+		attempt->try_at = now;
+		attempt->interval = DIALER_RETURN;
+	}
+	attempt->hurry = false;
 }
 
 bool
@@ -531,6 +581,7 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	 * either the new connection or the old one would be ended at once.
 	 */
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		attempt_insist(attempt, view, now);
 		if (attempt->once &&
 		    peer_held(view, attempt->once_peer) != NULL)
 			attempt->once = false;

@@ -26,6 +26,7 @@
  */
 #define DIALER_RETURN 100
 #define DIALER_LARGEST 360000
+#define DIALER_STRANDED 600000 /* see dialer_strand(), ms */
 /*
  * If a connection ends that lasted longer than this many ms, retries start with
  * the first interval again.
@@ -186,6 +187,15 @@ void dialer_resolved(struct dialer *dialer, uint32_t target,
  */
 void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
+
+/*
+ * Dials an address again and again, until "peer" is connected or
+ * DIALER_STRANDED has passed. Call this before ending that peer's connection.
+ */
+void dialer_strand(
+    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now);
+/* Ends the pauses of these addresses. Returns false if there are none. */
+bool dialer_hurry(struct dialer *dialer);
 
 /*
  * Finds the address of a dial in progress. Returns false if there is no such

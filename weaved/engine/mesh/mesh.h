@@ -372,6 +372,21 @@ void mesh_overlay_failed(
 void mesh_probe(struct mesh *mesh, uint64_t now);
 
 /*
+ * Ends the connections that used an address which this host has lost, and dials
+ * their peers, because these do not know where this host is now.
+ */
+void mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now);
+/* Dials these peers again without a pause, because a new address may help. */
+void mesh_address_gained(struct mesh *mesh);
+/*
+ * Called for a packet with the mesh's port that this host has sent into the
+ * overlay. Returns true if it belongs to one of our connections, and so must be
+ * dropped. Refuses that connection if it is not established yet.
+ */
+bool mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
+    struct endpoint to, uint64_t now);
+
+/*
  * Routes for frames, over established connections (docs/protocol-weave.md 9).
  * mesh_peer_known() returns true if the topology has the peer.
  */

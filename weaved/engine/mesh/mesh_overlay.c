@@ -46,7 +46,9 @@ mesh_overlay_suspect(
 	found = mesh_connection_touch(mesh, conn);
 	if (found == NULL)
 		return;
-	found->suspicion = cause;
+	found->suspicion = cause != CAUSE_NONE && now < found->looped_until
+	    ? CAUSE_THROUGH_OVERLAY
+	    : cause;
 }
 
 bool

@@ -437,6 +437,8 @@ neighbour_heed(struct mesh *mesh, struct connection *conn, uint64_t now)
 enum cause
 neighbour_suspicion(const struct connection *conn, uint64_t now)
 {
+	if (conn->suspended != CAUSE_NONE && now < conn->looped_until)
+		return CAUSE_THROUGH_OVERLAY;
 	if (conn->suspended == CAUSE_NONE || conn->by_tcp)
 		return conn->doubted ? CAUSE_UDP_RECEIVED : CAUSE_NONE;
 	return connection_silent(conn, now) ? CAUSE_SILENT : conn->suspended;

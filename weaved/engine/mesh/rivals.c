@@ -56,6 +56,10 @@ rivals_replace(struct mesh *mesh, struct connection *conn,
 {
 	if (conn->state != CONNECTION_HELD)
 		connection_probe(old, now);
+	conn->moved = conn->features.uid == old->features.uid &&
+	    !ipaddr_equal(conn->remote.addr, old->remote.addr);
+	if (conn->moved && old->probed > now + CONNECTION_PROBE_MOVED)
+		old->probed = now + CONNECTION_PROBE_MOVED;
 	if (connection_silent(old, now)) {
 		connection_end(old, CAUSE_NO_ANSWER, now);
 		return true;

@@ -1,0 +1,57 @@
+/* What the mesh does if the host's own addresses or routes fail it. */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+void
+mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
+{
+	char text[IPADDR_STRLEN];
+	struct connection *conn;
+	struct reason reason;
+
+	reason_set_detail(
+	    &reason, CAUSE_ADDRESS_LOST, "%s", ipaddr_format(addr, text));
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		if (!connection_live(conn) ||
+		    !ipaddr_equal(conn->local.addr, addr))
+			continue;
+		if (!conn->shortcut && (conn->added || conn->outbound))
+			dialer_strand(mesh->dialer,
+			    neighbour_dial_address(mesh, conn),
+			    conn->features.name, now);
+		connection_end_reason(conn, &reason, now);
+		mesh->dial_news = mesh->urgent = true;
+	}
+}
+
+void
+mesh_address_gained(struct mesh *mesh)
+{
+	if (dialer_hurry(mesh->dialer))
+		mesh->dial_news = mesh->urgent = true;
+}
+
+/*
+ * A pod that is not guarded can forge such packets. So they end only a
+ * connection whose handshake is running, and only if they have its ports.
+ */
+bool
+mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
+    struct endpoint to, uint64_t now)
+{
+	struct connection *conn;
+	bool own = false;
+
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		own |= !tcp && ipaddr_equal(conn->local.addr, from.addr);
+		if (!ipaddr_equal(conn->remote.addr, to.addr) ||
+		    (tcp &&
+			(conn->remote.port != to.port ||
+			    conn->local.port != from.port)))
+			continue;
+		own = true;
+		conn->looped_until = now + CONNECTION_LOOPED;
+		if (tcp && !conn->added)
+			connection_doom(conn, CAUSE_THROUGH_OVERLAY);
+	}
+	return own;
+}
