@@ -10,8 +10,10 @@
 #include "weaved/kube/sieve.h"
 
 #define DROPPED "\"\":0"
-/* Beyond SIEVE_KEPT_MAX, there is room for what surrounds the fields. */
+/* Beyond SIEVE_KEPT_MAX, there is room for small fields and punctuation. */
 #define TEXT_MAX (SIEVE_KEPT_MAX + (1u << 20))
+/* A field up to this size stays, because it may be a pod's node or address. */
+#define SMALL 4096
 #define ITEM_DEPTH 3 /* {"items":[{ */
 #define OBJECT_DEPTH 2 /* {"object":{ */
 
@@ -118,7 +120,8 @@ sieve_put(struct sieve *sieve, char c)
 {
 	if (sieve->drop)
 		return true;
-	if (sieve->len >= SIEVE_KEPT_MAX && sieve->field != 0) {
+	if (sieve->len >= SIEVE_KEPT_MAX && sieve->field != 0 &&
+	    sieve->len - sieve->field > SMALL) {
 		sieve->damaged = true;
 		return sieve_drop(sieve, sieve->field, field_depth(sieve));
 	}

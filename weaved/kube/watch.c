@@ -294,7 +294,7 @@ watcher_forgive(struct watcher *watcher, const json_t *object)
 		return;
 	if (watcher->omitted.more)
 		watcher->freed = true;
-	else if (watcher->kind->lacks != NULL)
+	else if (watcher->kind->refill)
 		watcher->version[0] = '\0';
 	else
 		watcher->omitted.first[0] = '\0';

@@ -617,7 +617,7 @@ ATF_TC_BODY(odd_objects, tc)
 	ATF_CHECK_EQ(0, it.cancels);
 	ATF_CHECK_EQ(4, nodes_count(it.nodes));
 	ATF_CHECK(watcher_complete(it.watcher));
-	ATF_CHECK(nodes_has_addr(it.nodes, 0x0a000009));
+	ATF_CHECK(nodes_has_addr(it.nodes, ipaddr_from_ipv4(0x0a000009)));
 	end();
 }
 

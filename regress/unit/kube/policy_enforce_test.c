@@ -644,8 +644,36 @@ ATF_TC_BODY(huge_policy, tc)
 	end();
 }
 
+/* A pod cannot leave its isolation by becoming too large to read. */
+ATF_TC_WITHOUT_HEAD(huge_pod);
+ATF_TC_BODY(huge_pod, tc)
+{
+	static char filler[SIEVE_KEPT_MAX];
+
+	memset(filler, 'x', sizeof(filler) - 1);
+	begin();
+	read_lists();
+	result(0);
+	for (size_t less = 0; less < 300; less += 20) {
+		event(ENFORCER_PODS,
+		    "{\"type\":\"MODIFIED\",\"object\":{" META(
+			"x", "a") ",\"spec\":{\"containers\":[{\"ports\":\"");
+		event(ENFORCER_PODS, filler + less);
+		event(ENFORCER_PODS,
+		    "\"}],\"nodeName\":\"here\"},\"status\":{\"podIP\":\"10.32.0.1\"}}}\n");
+		pass(100);
+		ATF_CHECK_EQ(2, told_pods(it.told));
+		if (it.serial != 0)
+			result(0);
+		ATF_CHECK(less > 0 || state() == CTL_NETPOL_INCOMPLETE);
+	}
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	end();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, huge_pod);
 	ATF_TP_ADD_TC(tp, unconfirmed);
 	ATF_TP_ADD_TC(tp, unlisted);
 	ATF_TP_ADD_TC(tp, huge_policy);

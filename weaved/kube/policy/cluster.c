@@ -46,6 +46,7 @@ static void pods_begin(void *);
 static void pods_end(void *);
 static enum watch_result pods_put(void *, const json_t *);
 static bool pods_remove(void *, const json_t *);
+static void pods_lack(void *, const json_t *);
 static void namespaces_begin(void *);
 static void namespaces_end(void *);
 static enum watch_result namespaces_put(void *, const json_t *);
@@ -55,10 +56,6 @@ static void policies_end(void *);
 static enum watch_result policies_put(void *, const json_t *);
 static bool policies_remove(void *, const json_t *);
 static void policies_lack(void *, const json_t *);
-
-static const char *const namespace_fields[] = {"metadata.labels", NULL};
-static const char *const policy_fields[] = {"spec.podSelector",
-    "spec.policyTypes", "spec.ingress", "spec.egress", NULL};
 
 const struct watch_kind pods_watch = {
     .path = "/api/v1/pods",
@@ -72,6 +69,7 @@ const struct watch_kind pods_watch = {
     .end = pods_end,
     .put = pods_put,
     .remove = pods_remove,
+    .lacks = pods_lack,
 };
 
 const struct watch_kind namespaces_watch = {
@@ -496,7 +494,6 @@ claim_is_better(const struct pod *a, const struct pod *b)
 
 	if (a->placed != b->placed)
 		return a->placed;
-
 	if (a->leaving != b->leaving)
 		return b->leaving;
 	if (a->created != b->created)
@@ -690,6 +687,18 @@ pods_remove(void *store, const json_t *object)
 	pod_forget(cluster, pod);
 	namespace_release(cluster, namespace);
 	return true;
+}
+
+/* Keeps the pod with unknown labels, so that it does not escape policies. */
+static void
+pods_lack(void *store, const json_t *object)
+{
+	json_t *copy = json_deep_copy(object);
+
+	if (json_object_set_new(
+		json_object_get(copy, "metadata"), "labels", json_false()) == 0)
+		pods_put(store, copy);
+	json_decref(copy);
 }
 
 static void

@@ -11,6 +11,9 @@ static uint32_t time_parse(const char *);
 static uint32_t addr_parse(const json_t *);
 static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
 
+const char *const namespace_fields[] = {"metadata.labels", NULL};
+const char *const policy_fields[] = {"spec.podSelector", "spec.policyTypes",
+    "spec.ingress", "spec.egress", NULL};
 const char *const pod_fields[] = {"metadata.labels",
     "metadata.creationTimestamp", "metadata.deletionTimestamp", "spec.nodeName",
     "spec.hostNetwork", "spec.containers.ports", "spec.initContainers.ports",

@@ -11,8 +11,9 @@
  */
 const char *object_name(const json_t *object, const char *field);
 
-/* The fields that pod_parse() reads; see sieve_begin(). */
-extern const char *const pod_fields[];
+/* The fields that are read of each kind; see sieve_begin(). */
+extern const char *const pod_fields[], *const namespace_fields[],
+					   *const policy_fields[];
 
 /*
  * Fills all fields that come from the object, except the pod's name and
