@@ -558,6 +558,16 @@ REFUSAL(449, POD_UNKNOWN,
 REFUSAL(440, BY_TCP,
     "frames to %s go by TCP, which is slow, because UDP packets do not pass; "
     "open UDP port %s in both directions")
+REFUSAL(442, PORTS_SHORT,
+    "the bridge is close to the kernel's limit of %s ports; beyond it, pods "
+    "cannot be attached on this host")
+REFUSAL(443, NEIGHBOURS_SHORT,
+    "the neighbour table, which all pods of this host share, is close to its "
+    "limit of %s entries; beyond it, packets are lost; raise the sysctl "
+    "net.%s.neigh.default.gc_thresh3")
+REFUSAL(444, CONNTRACK_SHORT,
+    "conntrack is close to its limit of %s connections; beyond it, new "
+    "connections are dropped; raise the sysctl net.netfilter.nf_conntrack_max")
 
 /* Notes about this host, which are no problems. */
 REFUSAL(450, MOVED,

@@ -476,6 +476,9 @@ enum host_warning {
 	HOST_WEAVE_NAT,
 	HOST_GUARD, /* the guard is not in force */
 	HOST_ENFORCEMENT, /* network policies are not in force */
+	HOST_PORTS, /* this and the next two: a limit of the kernel is near */
+	HOST_NEIGHBOURS,
+	HOST_CONNTRACK,
 	HOST_MOVED, /* not a problem: netcfg has removed Weave Net's rules */
 	HOST_FAST, /* says why the fast path is not used; not a problem */
 	HOST_WARNINGS
