@@ -37,8 +37,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
-              summary: "a has no established peer"
-              description: "Its pods reach no other host. weavectl status connections says why."
+              summary: "a is not ready"
+              description: "It has no peer, a process fails, or policies are not in force. /readyz and weavectl doctor say why."
   - name: WeavedPeerDown
     interval: 1m
     input_series:
@@ -230,7 +230,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: a, process: http}
             exp_annotations:
-              summary: "The http process on a does not start"
+              summary: "The http process on a is down, does not answer or keeps dying"
               description: "The log says why."
   - name: WeavedMemory
     interval: 1m

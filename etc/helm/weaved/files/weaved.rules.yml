@@ -16,8 +16,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has no established peer"
-          description: "Its pods reach no other host. weavectl status connections says why."
+          summary: "{{ $labels.instance }} is not ready"
+          description: "It has no peer, a process fails, or policies are not in force. /readyz and weavectl doctor say why."
 
       - alert: WeavedPeerDown
         expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
@@ -110,7 +110,7 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "The {{ $labels.process }} process on {{ $labels.instance }} does not start"
+          summary: "The {{ $labels.process }} process on {{ $labels.instance }} is down, does not answer or keeps dying"
           description: "The log says why."
 
       - alert: WeavedMemory
