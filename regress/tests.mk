@@ -70,6 +70,7 @@ $(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
 	  $(OUT)/obj/regress/lib/plain_aegis.o
 
 $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
+	  fuzz/carry_fuzz fuzz/carry_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
 	  $(OUT)/obj/regress/lib/fake_mesh.o
 

@@ -11,6 +11,7 @@
 #include <sodium.h>
 
 #include "regress/lib/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/connection/wire.h"
 #include "weaved/parent/exchange/kx3.h"
@@ -227,7 +228,7 @@ op_confirm(struct overlay *overlay, uint32_t conn, uint64_t now)
 	static const uint8_t body[] = {0, 1};
 	struct node *node = (void *)overlay;
 
-	if (node->deaf_overlay)
+	if (node->deaf_overlay || mesh_connection(node->mesh, conn)->shortcut)
 		return;
 	mesh_overlay_send(node->mesh, conn, 7, body, sizeof(body), now);
 	mesh_overlay_established(node->mesh, conn, now);
@@ -316,6 +317,24 @@ op_heard(struct overlay *overlay, uint32_t conn)
 	return node->received;
 }
 
+static void
+op_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
+    uint8_t ttl, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+	size_t i = node->punches++;
+
+	if (i >= sizeof(node->punched) / sizeof(node->punched[0]))
+		return;
+	node->punched[i].to = to;
+	node->punched[i].ttl = ttl;
+}
+
+static void
+op_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now)
+{
+}
+
 static const struct mesh_ops ops = {
     .watch = op_watch,
     .dial = op_dial,
@@ -343,6 +362,8 @@ static const struct mesh_ops ops = {
     .services.overlay_settled = op_settled,
     .overlay_heard = op_heard,
     .overlay_describe = op_describe,
+    .overlay_punch = op_punch,
+    .overlay_forget_path = op_forget_path,
     .overlay_peers_gone = op_peers_gone,
 };
 

@@ -61,6 +61,12 @@ struct node {
 	/* what the fake overlay answers to overlay_volume, overlay_heard */
 	uint64_t volume, received;
 	bool unsettled; /* makes the fake overlay_settled return false */
+	/* number of calls of overlay_punch, and the first of them */
+	size_t punches;
+	struct {
+		struct endpoint to;
+		uint8_t ttl;
+	} punched[8];
 	unsigned kx_started, kx_finished, kx_cancelled;
 	bool kx_slow; /* withhold the answers of the key exchange */
 	/* how many more key exchanges of version 2 fail with CAUSE_BUSY */

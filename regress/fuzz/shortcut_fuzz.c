@@ -1,0 +1,127 @@
+/*
+ * What a member can send about a shortcut. The input is a list of steps: one
+ * byte for the kind, one for the length, and that many bytes. The kind is,
+ * modulo 4:
+ *
+ * 	0	a piece of a stream, as a unicast has it
+ * 	1	a message on a shortcut whose handshake is taken as done
+ * 	2	frames go to the peer
+ * 	3	so many seconds pass
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define PEER UINT64_C(0x0b0000000001)
+#define RANGE 0x0a200000
+
+int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
+
+static void
+op_kx3_start(void *arg, const struct imsg_kx3_start *start)
+{
+}
+
+static void
+op_control(struct overlay *overlay, uint32_t conn, uint8_t tag,
+    const uint8_t *body, size_t len, uint64_t now)
+{
+	if (tag != WIRE_OVERLAY && tag != WIRE_DATAGRAM)
+		abort();
+}
+
+static uint64_t
+op_heard(struct overlay *overlay, uint32_t conn)
+{
+	return 1;
+}
+
+static void
+op_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
+    uint8_t ttl, uint64_t now)
+{
+	if (!ipaddr_is_dialable(to.addr) || to.port == 0 ||
+	    ipaddr_ipv4(to.addr) >> 20 == RANGE >> 20)
+		abort();
+}
+
+static void
+op_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now)
+{
+}
+
+static void
+op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
+{
+}
+
+static const struct mesh_ops ops = {
+    .services.kx3_start = op_kx3_start,
+    .overlay_control = op_control,
+    .overlay_heard = op_heard,
+    .overlay_punch = op_punch,
+    .overlay_forget_path = op_forget_path,
+    .overlay_peers_gone = op_peers_gone,
+};
+
+/* Handles the message on a connection that only stands in for a shortcut. */
+static void
+message(struct mesh *mesh, struct shortcut *shortcut, const uint8_t *body,
+    size_t len, uint64_t now)
+{
+	struct connection *conn = shortcut->conn;
+	struct reason reason;
+
+	if (len == 0)
+		return;
+	conn->version = WIRE_VERSION_NEW;
+	conn->ops->message(mesh, conn, body, len, &reason, now);
+	/* Without a neighbour we have no address to offer, and would not begin. */
+	if (shortcut->punch.state == PUNCH_QUIET && shortcut->punch.reports > 0)
+		shortcut->punch.state = PUNCH_CLIMBING;
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const struct mesh_conf conf = {.name = 0x0a0000000002,
+	    .port = 6783,
+	    .encrypted = true,
+	    .version_min = 3,
+	    .version_max = 3,
+	    .discovery = true};
+	struct shortcut done = {.peer = PEER};
+	struct mesh *mesh;
+	uint64_t now = 1000;
+
+	log_set_level(LOGLEVEL_ERROR);
+	if (sodium_init() == -1 ||
+	    (mesh = mesh_new(&conf, "sleeve", 1, &ops, NULL, now)) == NULL ||
+	    topology_add(mesh->topology, PEER, "", 5, false, 0) == NULL ||
+	    (done.conn = mesh_connection_new(mesh, -1, (struct endpoint){0},
+		 (struct endpoint){0}, true, now)) == NULL)
+		abort();
+	mesh_set_range(mesh, (struct subnet){RANGE, 12});
+	done.conn->deadline = UINT64_MAX;
+	neighbour_of(done.conn)->shortcut = &done;
+	for (; size >= 2 && size - 2 >= data[1];
+	     size -= 2u + data[1], data += 2 + data[1]) {
+		if (data[0] % 4 == 0)
+			shortcut_receive(mesh, PEER, data + 2, data[1], now);
+		else if (data[0] % 4 == 1)
+			message(mesh, &done, data + 2, data[1], now);
+		else if (data[0] % 4 == 2)
+			mesh_overlay_want(mesh, PEER, now);
+		else
+			now += data[1] * UINT64_C(1000);
+		punch_tick(mesh, &done, now);
+		mesh_tick(mesh, now);
+		if (mesh->shortcuts.open > 1)
+			abort();
+	}
+	mesh_free(mesh);
+	return 0;
+}
