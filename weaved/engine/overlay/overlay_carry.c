@@ -1,6 +1,6 @@
 /*
  * Carries a connection's encrypted datagrams while UDP does not take them to
- * the peer (docs/protocol.md 11): inside a frame, which other peers relay, or
+ * the peer (docs/protocol.md 13): inside a frame, which other peers relay, or
  * inside a message of the TCP connection.
  */
 #include "weaved/engine/overlay/overlay_internal.h"

@@ -24,6 +24,7 @@
  */
 #define ANSWERS_MAX 64
 
+static void sleeve_reset_mtu(struct sleeve *, struct ipaddr);
 static void sleeve_bad_packet(struct sleeve *);
 static void sleeve_send_heartbeat(
     struct sleeve *, struct endpoint, uint8_t, uint64_t);
@@ -34,6 +35,7 @@ static void sleeve_answer(
     struct sleeve *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void sleeve_special(
     struct sleeve *, const struct sleeve_frame *, struct endpoint, uint64_t);
+static bool sleeve_may_move(const struct sleeve *, struct endpoint);
 static void sleeve_heartbeat_heard(
     struct sleeve *, const struct sleeve_frame *, struct endpoint, uint64_t);
 static void sleeve_move(struct sleeve *, struct endpoint, uint64_t);
@@ -47,6 +49,16 @@ static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
 static void sleeve_tell_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
+
+/* Forgets the MTU. The path has the family of this address. */
+static void
+sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr)
+{
+	pmtu_init(&sleeve->pmtu,
+	    ipaddr_is_ipv6(addr) ? SLEEVE_UDP_IP6_HEADER : SLEEVE_UDP_IP_HEADER,
+	    (uint32_t)(sleeve_header(sleeve) + SLEEVE_FRAME_HEADER +
+		FRAME_ETHERNET));
+}
 
 struct sleeve *
 sleeve_new(const struct sleeve_conf *conf, const struct sleeve_ops *ops,
@@ -68,11 +80,7 @@ sleeve_new(const struct sleeve_conf *conf, const struct sleeve_ops *ops,
 	sleeve->arg = arg;
 	sleeve->pool = pool;
 	sleeve->counters = counters;
-	pmtu_init(&sleeve->pmtu,
-	    ipaddr_is_ipv6(conf->local) ? SLEEVE_UDP_IP6_HEADER
-					: SLEEVE_UDP_IP_HEADER,
-	    (uint32_t)(sleeve_header(sleeve) + SLEEVE_FRAME_HEADER +
-		FRAME_ETHERNET));
+	sleeve_reset_mtu(sleeve, conf->local);
 	return sleeve;
 }
 
@@ -208,9 +216,32 @@ sleeve_move(struct sleeve *sleeve, struct endpoint from, uint64_t now)
 			    endpoint_format(sleeve->conf.remote, before),
 			    endpoint_format(from, after));
 	}
+	if (sleeve->conf.shortcut && ipaddr_is_ipv6(from.addr) &&
+	    !ipaddr_is_ipv6(sleeve->conf.remote.addr)) {
+		sleeve_flush(sleeve, now);
+		sleeve_reset_mtu(sleeve, from.addr);
+		if (sleeve->established)
+			sleeve->probe_due = now;
+		known = false;
+	}
 	sleeve->conf.remote = from;
 	if (!known)
 		sleeve_heartbeat(sleeve, now);
+}
+
+/*
+ * The MTU and our source address hold for one family only. A shortcut tries
+ * both; IPv6 wins, so that both ends choose the same.
+ */
+static bool
+sleeve_may_move(const struct sleeve *sleeve, struct endpoint from)
+{
+	bool six = ipaddr_is_ipv6(from.addr);
+
+	if (!sleeve->conf.shortcut)
+		return six == ipaddr_is_ipv6(sleeve->conf.local);
+	return (six || !ipaddr_is_ipv6(sleeve->conf.remote.addr)) &&
+	    sleeve->ops->may_answer(sleeve->arg, from);
 }
 
 static void
@@ -221,11 +252,7 @@ sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
 
 	for (int i = 0; i < 8; i++)
 		uid = uid << 8 | frame->data[FRAME_ETHERNET + i];
-	/* The MTU and our source address hold for one family only. */
-	if (uid != sleeve->conf.uid ||
-	    ipaddr_is_ipv6(from.addr) != ipaddr_is_ipv6(sleeve->conf.local) ||
-	    (sleeve->conf.shortcut &&
-		!sleeve->ops->may_answer(sleeve->arg, from))) {
+	if (uid != sleeve->conf.uid || !sleeve_may_move(sleeve, from)) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return;
 	}
@@ -393,8 +420,7 @@ sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
 	sleeve->heartbeats = 0;
 	sleeve->probe_due = UINT64_MAX;
-	pmtu_init(&sleeve->pmtu, sleeve->pmtu.outer,
-	    sleeve->pmtu.overhead - sleeve->pmtu.outer);
+	sleeve_reset_mtu(sleeve, sleeve->conf.local);
 	liveness_start(&sleeve->liveness, now);
 }
 
