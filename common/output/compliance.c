@@ -6,6 +6,7 @@
 #include "common/output/keys.h"
 #include "common/output/policy.h"
 #include "common/output/output.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 static void line(FILE *, const char *, const char *);
@@ -13,11 +14,13 @@ static uint64_t age_of(const struct report *, uint64_t);
 static uint32_t key_bits(const struct report *, const struct ctl_connection *);
 static const char *why_clear(const struct ctl_connection *);
 static uint32_t count_relayed(const struct report *);
+static uint32_t count_readable(const struct report *);
 static void text_passwords(const struct report *, FILE *);
 static void text_subnets(const struct report *, FILE *);
 static void text_algorithms(const struct report *, uint32_t, FILE *);
 static void text_peer_line(
     const struct report *, const struct ctl_connection *, FILE *);
+static void text_relays(const struct report *, FILE *);
 static void text_peers(const struct report *, FILE *);
 static json_t *json_passwords(const struct report *);
 static json_t *json_protocols(const struct report *);
@@ -61,7 +64,7 @@ why_clear(const struct ctl_connection *row)
 			    : NULL;
 }
 
-/* Returns the number of hosts that this one has no connection to. */
+/* Returns the number of hosts that this one has no working connection to. */
 static uint32_t
 count_relayed(const struct report *report)
 {
@@ -69,6 +72,15 @@ count_relayed(const struct report *report)
 
 	return report->status.peers > direct ? report->status.peers - direct
 					     : 0;
+}
+
+/* An older daemon tells no paths, and seals nothing. */
+static uint32_t
+count_readable(const struct report *report)
+{
+	return report->rows[CTL_PATH].count == 0
+	    ? count_relayed(report)
+	    : (uint32_t)output_path_count(report, CTL_PATH_READABLE);
 }
 
 static void
@@ -151,6 +163,31 @@ text_peer_line(
 	}
 }
 
+static void
+text_relays(const struct report *report, FILE *out)
+{
+	const struct ctl_path *path;
+	unsigned keyed = 0;
+
+	REPORT_FOREACH(path, report, CTL_PATH)
+		keyed += path->kind == CTL_PATH_SEALED ||
+		    (path->kind == CTL_PATH_DIRECT && !path->neighbour);
+	if (count_readable(report) > 0)
+		fprintf(out,
+		    "Packets for %u more hosts pass through peers, which can "
+		    "read them.\n",
+		    count_readable(report));
+	if (keyed > 0)
+		fprintf(out,
+		    "Unicast packets for %u more hosts are encrypted from end to "
+		    "end.\n"
+		    "Relays can still read broadcasts, multicasts and the first "
+		    "packets, and can\n"
+		    "drop packets. Root on a relay has the password, and can "
+		    "undo this protection.\n",
+		    keyed);
+}
+
 /* Peers without encryption come first. */
 static void
 text_peers(const struct report *report, FILE *out)
@@ -173,11 +210,7 @@ text_peers(const struct report *report, FILE *out)
 			if (row->has_peer &&
 			    (why_clear(row) == NULL) == encrypted)
 				text_peer_line(report, row, out);
-	if (count_relayed(report) > 0)
-		fprintf(out,
-		    "Packets for %u more hosts pass through peers, which can "
-		    "read them.\n",
-		    count_relayed(report));
+	text_relays(report, out);
 }
 
 void
@@ -300,7 +333,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I, s:o}",
+			 "s:I, s:I, s:I, s:o}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -309,6 +342,8 @@ output_compliance_json(const struct report *report)
 	    output_trusted(report), "NetworkPolicies",
 	    policies == NULL ? "off" : output_policies_state(policies),
 	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
-	    (json_int_t)count_relayed(report), "Guard",
+	    (json_int_t)count_relayed(report), "SealedHosts",
+	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
+	    "ReadableHosts", (json_int_t)count_readable(report), "Guard",
 	    output_guard_state(report));
 }

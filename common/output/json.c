@@ -8,6 +8,7 @@
 #include "common/output/mesh.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 typedef json_t *json_view(const struct report *);
@@ -132,7 +133,7 @@ json_connection(const struct report *report, const void *data)
 		retry = json_moment(report->now + (time_t)row->retry_in);
 	return json_pack("{s:o, s:b, s:s, s:s, s:o, s:o, s:o, s:b, s:o, s:o, "
 			 "s:o, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, "
-			 "s:o, s:o*}",
+			 "s:o, s:o*, s:o*}",
 	    "Address", json_text(row->address), "Outbound", row->outbound,
 	    "State", text_state(row->state), "Info", info, "Attrs",
 	    json_attributes(row), "Name",
@@ -148,7 +149,10 @@ json_connection(const struct report *report, const void *data)
 	    json_number(row->bytes_received), "Drops", json_number(row->drops),
 	    "Replays", json_number(row->replays), "BadPackets",
 	    json_number(row->bad_packets), "DropsByReason",
-	    row->has_peer ? json_drops(report, row) : NULL);
+	    row->has_peer ? json_drops(report, row) : NULL, "Path",
+	    row->has_peer
+		? output_path_json(output_path_find(report, row->peer))
+		: NULL);
 }
 
 static json_t *

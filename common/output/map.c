@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "common/output/map.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 #define WORD_BITS 64
@@ -85,6 +86,7 @@ add_hosts(struct map *map, const struct report *report)
 		host->name = peer->name;
 		host->nickname = peer->nickname;
 		host->relay = MAP_NOBODY;
+		host->path = output_path_find(report, peer->name);
 	}
 	qsort(map->hosts, map->count, sizeof(*map->hosts), compare_hosts);
 	map->known = map->count;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/output/mesh.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 #define LINES_MAX 20 /* maximum number of lines in a section */
@@ -201,6 +202,7 @@ output_mesh_text(const struct report *report, FILE *out)
 	}
 	output_mesh_head(map, out);
 	text_relayed(map, out);
+	output_paths_summary(report, out);
 	text_gone(map, out);
 	text_failed(report, out);
 	text_trips(map, out);
@@ -230,12 +232,13 @@ json_host(const struct map *map, const struct map_host *host)
 	char nickname[TEXT_CLEAN_MAX];
 	uint32_t rtt = host->connection == NULL ? 0 : host->connection->rtt;
 
-	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:I, s:I}", "Name",
+	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:I, s:I, s:o*}", "Name",
 	    json_name_of(map, (uint32_t)(host - map->hosts)), "NickName",
 	    text_clean(host->nickname, nickname), "Way", ways[host->way],
 	    "Relay", json_name_of(map, host->relay), "RoundTripMicroseconds",
 	    rtt == 0 ? json_null() : json_integer(rtt), "UnconnectedTo",
-	    (json_int_t)host->gaps, "IPs", (json_int_t)host->addresses);
+	    (json_int_t)host->gaps, "IPs", (json_int_t)host->addresses, "Path",
+	    output_path_json(host->path));
 }
 
 static json_t *

@@ -8,6 +8,7 @@
 #include "common/output/mesh.h"
 #include "common/output/output.h"
 #include "common/output/policy.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 typedef void text_view(const struct report *, FILE *);
@@ -264,13 +265,21 @@ static void
 text_connections(const struct report *report, FILE *out)
 {
 	const struct ctl_connection *row;
-	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX];
+	char address[TEXT_CLEAN_MAX], info[TEXT_INFO_MAX], way[OUTPUT_PATH_MAX];
+	const struct ctl_path *path;
 
-	REPORT_FOREACH(row, report, CTL_CONNECTION)
-		fprintf(out, "%s %-21s %-11s %s\n", row->outbound ? "->" : "<-",
+	REPORT_FOREACH(row, report, CTL_CONNECTION) {
+		fprintf(out, "%s %-21s %-11s %s", row->outbound ? "->" : "<-",
 		    text_clean(row->address, address), text_state(row->state),
 		    text_info(row, report->status.encryption, true, report->now,
 			info));
+		path =
+		    row->has_peer ? output_path_find(report, row->peer) : NULL;
+		if (path != NULL && path->kind > CTL_PATH_DIRECT)
+			fprintf(out, ", %s", output_path_way(path, way));
+		fputc('\n', out);
+	}
+	output_paths_distant(report, out);
 }
 
 static void

@@ -79,7 +79,7 @@ message(struct mesh *mesh, struct shortcut *shortcut, const uint8_t *body,
 		return;
 	conn->version = WIRE_VERSION_NEW;
 	conn->ops->message(mesh, conn, body, len, &reason, now);
-	/* Without a neighbour we have no address to offer, and would not begin. */
+	/* We have no neighbour, so no address to offer, and would not begin. */
 	if (shortcut->punch.state == PUNCH_QUIET && shortcut->punch.reports > 0)
 		shortcut->punch.state = PUNCH_CLIMBING;
 }

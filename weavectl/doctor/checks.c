@@ -6,6 +6,7 @@
 #include "weavectl/doctor/doctor.h"
 #include "common/output/keys.h"
 #include "common/net/pod.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 /* clocks that differ by this many ms make logs hard to compare */
@@ -31,6 +32,7 @@ static void advise(struct doctor_check *, const char *, ...)
 static enum cause cause_of(const struct doctor *);
 static void advise_cause(
     const struct doctor *, enum cause_topic, struct doctor_check *);
+static bool path_is(const struct doctor *, enum ctl_path_kind);
 static const char *error_text(int);
 static examine examine_peer, examine_connection, examine_address, examine_tcp,
     examine_udp, examine_versions, examine_password, examine_mtu, examine_path,
@@ -125,6 +127,12 @@ advise_cause(const struct doctor *doctor, enum cause_topic topic,
 			advice));
 }
 
+static bool
+path_is(const struct doctor *doctor, enum ctl_path_kind kind)
+{
+	return doctor->path != NULL && doctor->path->kind == kind;
+}
+
 static const char *
 error_text(int error)
 {
@@ -215,6 +223,11 @@ examine_connection(const struct doctor *doctor,
 		say(check, DOCTOR_OK,
 		    "not connected directly, because the hosts have no common "
 		    "address family; other hosts relay");
+		return;
+	}
+	if (doctor_punched(doctor) && !doctor->target) {
+		say(check, DOCTOR_OK,
+		    "none is needed, because frames take a direct path");
 		return;
 	}
 	if (row == NULL && relays_suffice(doctor)) {
@@ -335,7 +348,11 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 	bool silent = cause_of(doctor) == CAUSE_OVERLAY &&
 	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
 
-	if (doctor_established(doctor)) {
+	if (doctor_punched(doctor)) {
+		say(check, DOCTOR_OK, "packets arrive");
+		return;
+	}
+	if (doctor_established(doctor) && !path_is(doctor, CTL_PATH_TCP)) {
 		say(check, DOCTOR_OK,
 		    "packets arrive: %llu sent, %llu received",
 		    (unsigned long long)row->packets_sent,
@@ -347,12 +364,16 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		return;
 	}
 	if (!silent && !doctor_pending(doctor) &&
+	    !path_is(doctor, CTL_PATH_TCP) &&
 	    doctor->probe.udp_error != ECONNREFUSED) {
 		say(check, DOCTOR_UNKNOWN,
 		    "port %u can be tested only after TCP connects", port);
 		return;
 	}
-	if (doctor->probe.udp_error == ECONNREFUSED)
+	if (path_is(doctor, CTL_PATH_TCP))
+		say(check, DOCTOR_PROBLEM,
+		    "UDP packets do not pass, so frames go by TCP");
+	else if (doctor->probe.udp_error == ECONNREFUSED)
 		say(check, DOCTOR_PROBLEM, "port %u is closed", port);
 	else if (cause_of(doctor) == CAUSE_UDP_SENT)
 		say(check, DOCTOR_PROBLEM,
@@ -437,7 +458,9 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
 		say(check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
 		advise_cause(doctor, TOPIC_PASSWORD, check);
-	} else
+	} else if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
+		say(check, DOCTOR_OK, "accepted through a relay");
+	else
 		say(check, DOCTOR_UNKNOWN, "not checked yet");
 }
 
@@ -493,14 +516,19 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
 {
 	char overlay[TEXT_CLEAN_MAX];
 
-	if (!doctor_established(doctor)) {
+	if (doctor_punched(doctor))
+		say(check, DOCTOR_OK, "direct to %s, MTU %u",
+		    text_clean(doctor->path->address, overlay),
+		    doctor->path->mtu);
+	else if (path_is(doctor, CTL_PATH_TCP))
+		say(check, DOCTOR_OK, "direct, but by TCP, which is slow");
+	else if (!doctor_established(doctor))
 		examine_relay(doctor, check);
-		return;
-	}
-	say(check, DOCTOR_OK,
-	    "direct, overlay %s%s; the hosts support no faster one",
-	    text_clean(row->overlay, overlay),
-	    row->trusted ? ", not encrypted (trusted-subnets)" : "");
+	else
+		say(check, DOCTOR_OK,
+		    "direct, overlay %s%s; the hosts support no faster one",
+		    text_clean(row->overlay, overlay),
+		    row->trusted ? ", not encrypted (trusted-subnets)" : "");
 }
 
 static void
@@ -510,6 +538,7 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	const struct ctl_peer *peer;
 	char relay[TEXT_PEER_MAX];
 	uint64_t via = 0;
+	size_t len;
 
 	REPORT_FOREACH(route, doctor->report, CTL_ROUTE)
 		if (doctor->peer != NULL && route->kind == CTL_ROUTE_UNICAST &&
@@ -529,6 +558,18 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    relays_suffice(doctor) || lacks_family(doctor) ? DOCTOR_OK
 							   : DOCTOR_PROBLEM,
 	    "relayed by %s, because there is no direct connection", relay);
+	if (doctor->path == NULL)
+		return;
+	len = strlen(check->text);
+	snprintf(check->text + len, sizeof(check->text) - len,
+	    "; frames are %s; %.200s",
+	    path_is(doctor, CTL_PATH_SEALED) ? "sealed" : "readable there",
+	    text_clean(doctor->path->why, relay));
+	/* For a neighbour, the line "udp" has the advice. */
+	if (!doctor->path->neighbour &&
+	    doctor->path->cause != CAUSE_PATH_PROTOCOL)
+		advise(
+		    check, "%s", cause_advice((enum cause)doctor->path->cause));
 }
 
 /* weaved does not need equal clocks, but an operator who compares logs does. */
@@ -564,7 +605,9 @@ examine_keys(const struct doctor *doctor, const struct ctl_connection *row,
 {
 	char age[TEXT_AGE_MAX];
 
-	if (!doctor_established(doctor))
+	if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
+		say(check, DOCTOR_OK, "agreed from end to end");
+	else if (!doctor_established(doctor))
 		say(check, DOCTOR_UNKNOWN, "none yet");
 	else if (!row->has_key)
 		say(check, DOCTOR_OK, "none: no password is set");

@@ -9,6 +9,7 @@
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 #include "common/output/output.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 
 static enum cause find_peer(struct doctor *);
@@ -276,13 +277,21 @@ doctor_find(
 	    find_peer_at(doctor))
 		find_connection(doctor);
 	doctor->target = is_target(doctor);
-	if (doctor->peer != NULL || doctor->connection == NULL ||
-	    !doctor->connection->has_peer)
-		return CAUSE_NONE;
-	REPORT_FOREACH(row, report, CTL_PEER)
-		if (row->name == doctor->connection->peer)
-			doctor->peer = row;
+	if (doctor->peer == NULL && doctor->connection != NULL &&
+	    doctor->connection->has_peer)
+		REPORT_FOREACH(row, report, CTL_PEER)
+			if (row->name == doctor->connection->peer)
+				doctor->peer = row;
+	if (doctor->peer != NULL)
+		doctor->path = output_path_find(report, doctor->peer->name);
 	return CAUSE_NONE;
+}
+
+bool
+doctor_punched(const struct doctor *doctor)
+{
+	return doctor->path != NULL && !doctor->path->neighbour &&
+	    doctor->path->kind == CTL_PATH_DIRECT;
 }
 
 int
@@ -300,7 +309,8 @@ doctor_run(struct report *report, const char *text, bool json)
 	}
 	if (ipaddr_is_set(doctor.at.addr))
 		doctor_probe(doctor.at,
-		    !doctor_established(&doctor) && !doctor_pending(&doctor),
+		    !doctor_established(&doctor) && !doctor_pending(&doctor) &&
+			!doctor_punched(&doctor),
 		    &doctor.probe);
 	doctor_examine(&doctor, &checks);
 	doctor_examine_host(report, &checks);

@@ -62,6 +62,7 @@ struct doctor {
 	/* the most useful row about the connection to the peer, or NULL */
 	const struct ctl_connection *connection;
 	const struct ctl_peer *peer; /* the peer in the topology, or NULL */
+	const struct ctl_path *path; /* of our frames to the peer, or NULL */
 	/* the peer if it left the mesh but still owns addresses, or NULL */
 	const struct ctl_ipam_peer *gone;
 	bool target; /* weaved was told to connect to the peer */
@@ -132,5 +133,7 @@ void doctor_json(
  */
 bool doctor_established(const struct doctor *doctor);
 bool doctor_pending(const struct doctor *doctor);
+/* Returns true if frames reach the peer directly, without a connection. */
+bool doctor_punched(const struct doctor *doctor);
 
 #endif

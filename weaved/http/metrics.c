@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/output/paths.h"
 #include "common/output/text.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/views.h"
@@ -73,6 +74,7 @@ static void print_peer_info(const struct peers *, FILE *);
 static bool peer_is_listed(const struct peers *, uint64_t);
 static void print_peer_drops(
     const struct report *, const struct peers *, FILE *);
+static void print_paths(const struct report *, FILE *);
 static void print_peers(const struct report *, FILE *);
 static double number_of(const void *, const struct number_family *);
 
@@ -698,6 +700,36 @@ print_peer_drops(
 	}
 }
 
+/*
+ * Peers that are no neighbours get a line only while frames go to them, so that
+ * the lines of all hosts together do not grow with the square of the mesh.
+ */
+static void
+print_paths(const struct report *report, FILE *out)
+{
+	const struct ctl_path *path;
+	size_t n = 0;
+
+	family(out, "weaved_paths", "gauge",
+	    "Peers by the way that this host's frames take to them.");
+	for (enum ctl_path_kind kind = 0; kind < CTL_PATH_KINDS; kind++)
+		fprintf(out, "weaved_paths{path=\"%s\"} %zu\n",
+		    output_path_word(kind), output_path_count(report, kind));
+	family(out, "weaved_peer_path", "gauge",
+	    "The way that this host's frames take to the peer.");
+	REPORT_FOREACH(path, report, CTL_PATH) {
+		if (path->cause == CAUSE_PATH_UNUSED ||
+		    path->cause == CAUSE_PATH_PROTOCOL ||
+		    n++ >= METRICS_PEERS_MAX)
+			continue;
+		fputs("weaved_peer_path", out);
+		label_name(out, '{', "peer", path->peer);
+		label(out, ',', "nickname", path->nickname);
+		label(out, ',', "path", output_path_word(path->kind));
+		fputs("} 1\n", out);
+	}
+}
+
 static void
 print_peers(const struct report *report, FILE *out)
 {
@@ -720,6 +752,7 @@ print_peers(const struct report *report, FILE *out)
 		}
 	}
 	print_peer_drops(report, &peers, out);
+	print_paths(report, out);
 	single(out, "weaved_omitted_peers", "gauge",
 	    "Peers without metrics of their own, because there are too many "
 	    "peers.",

@@ -5,6 +5,7 @@
 
 #include "common/output/map.h"
 #include "common/output/mesh.h"
+#include "common/output/paths.h"
 #include "common/output/text.h"
 #include "weaved/http/page.h"
 #include "weaved/http/views.h"
@@ -175,6 +176,12 @@ way_class(const struct map_host *host)
 static void
 put_way(FILE *out, const struct map *map, const struct map_host *host)
 {
+	char way[OUTPUT_PATH_MAX];
+
+	if (host->path != NULL && host->path->kind != CTL_PATH_NONE) {
+		put(out, output_path_way(host->path, way));
+		return;
+	}
 	switch (host->way) {
 	case MAP_SELF:
 		fputs("this host", out);
@@ -318,6 +325,9 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 		    left ? -x : x);
 		if (host->way == MAP_DIRECT && host->connection != NULL)
 			fputs(text_delay(host->connection->rtt, delay), out);
+		else if (host->path != NULL && host->way == MAP_RELAYED &&
+		    host->path->kind != CTL_PATH_READABLE)
+			fputs(output_path_word(host->path->kind), out);
 		else
 			fputs(way_class(host), out);
 		fputs("</tspan>", out);
@@ -429,6 +439,10 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	if (host->way == MAP_RELAYED && row != NULL && row->cause[0] != '\0') {
 		fputs(": ", out);
 		put(out, row->cause);
+	} else if (host->way != MAP_GONE && host->path != NULL &&
+	    host->path->why[0] != '\0') {
+		fputs(": ", out);
+		put(out, host->path->why);
 	}
 	fputs("<td class=\"number\">", out);
 	if (host->way == MAP_DIRECT && row != NULL)

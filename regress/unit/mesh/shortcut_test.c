@@ -90,7 +90,7 @@ ATF_TC_BODY(ends, tc)
 	want(1);
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
-	/* A gap in the stream ends it at both ends; the next frame opens one. */
+	/* A gap ends the stream at both ends; the next frame opens one. */
 	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1);
 	meshes_run(&net, 100);
 	ATF_CHECK(!is_up(1) && !is_up(2));
@@ -113,7 +113,7 @@ ATF_TC_BODY(ends, tc)
 	meshes_free(&net);
 }
 
-/* A peer that fails in the handshake is asked seldom, however many frames go. */
+/* After failed handshakes we ask seldom, however many frames go. */
 ATF_TC_WITHOUT_HEAD(refused);
 ATF_TC_BODY(refused, tc)
 {
