@@ -2,7 +2,7 @@
  * Every system call in the sandbox tables is needed. strace(1) records the
  * calls of each process while a daemon goes through everything that normally
  * happens. A call that is allowed but was not recorded must be listed below,
- * with the reason.
+ * with the reason. The parent's list must not lack a call.
  */
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -217,9 +217,15 @@ read_trace(const char *path)
 	int pid;
 
 	ATF_REQUIRE(f != NULL);
-	while (fgets(line, sizeof(line), f) != NULL)
+	while (fgets(line, sizeof(line), f) != NULL) {
 		if (sscanf(line, "%d %23[a-z0-9_](", &pid, call) == 2)
 			note_call(pid, call);
+		/* The kernel itself may lack the other calls. */
+		ATF_CHECK_MSG(strstr(line, "ENOSYS") == NULL ||
+			strstr(line, "landlock") != NULL ||
+			strstr(line, "close_range") != NULL,
+		    "missing in weaved/parent/confine.c: %s", line);
+	}
 	fclose(f);
 }
 
@@ -260,6 +266,11 @@ live(struct pair *pair)
 
 	pair_require(pair);
 	ATF_CHECK(pod_exchanges_tcp(pair->x, pair->y, 1 << 20));
+	ATF_CHECK_EQ(0,
+	    host_ctl(pair->a, out, sizeof(out), "rotate-key stage --generate"));
+	ATF_CHECK_EQ(
+	    0, host_ctl(pair->a, out, sizeof(out), "rotate-key abort"));
+	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "reload"));
 	clients(pair);
 	host_ctl(pair->a, out, sizeof(out), "connect nowhere.invalid");
 	host_kill(pair->b, SIGKILL);

@@ -13,6 +13,7 @@
 #include "common/net/netcheck.h"
 #include "version.h"
 #include "weaved/child.h"
+#include "weaved/parent/confine.h"
 #include "weaved/parent/detach.h"
 #include "weaved/parent/fast.h"
 #include "weaved/parent/http_sockets.h"
@@ -76,6 +77,7 @@ parent_check(const struct parent_options *options, bool print)
 	bool ok;
 	char error[CONF_ERROR_MAX];
 	struct passwords_read read;
+	char text[CAUSE_TEXT_MAX];
 	struct reason stray = {0};
 	struct conf *conf;
 
@@ -96,7 +98,7 @@ parent_check(const struct parent_options *options, bool print)
 	} else if (parent_load(&conf, &read, error)) {
 		passwords_read_stray(&read, &stray);
 		if (stray.cause != CAUSE_NONE)
-			log_warn("%s", stray.detail);
+			log_warn("%s", reason_text(&stray, text));
 		ok = parent_check_range(conf, error);
 		passwords_unread(&read);
 		conf_free(conf);
@@ -456,6 +458,7 @@ parent_prepare(const struct parent_options *options)
 int
 parent_main(const struct parent_options *options)
 {
+	const char *files[PASSWORD_KINDS + 1];
 	char error[CONF_ERROR_MAX];
 
 	parent.options = options;
@@ -475,6 +478,12 @@ parent_main(const struct parent_options *options)
 	}
 	if (sandbox_limit_parent() == -1)
 		fatal("cannot give up capabilities");
+	passwords_files(files);
+	if (!confine_parent(parent.conf, files))
+		fatalx(
+		    "cannot confine this process, as the setting sandbox demands: %s",
+		    confine_text());
+	log_info("sandbox: %s", confine_text());
 	parent_run();
 	fast_end();
 	unlink(parent.conf->control_socket);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "weaved/child.h"
+#include "weaved/parent/confine.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -41,10 +42,11 @@ parent_handle_status(void *arg, struct imsg *imsg)
 	const struct conf *conf = parent.conf;
 	struct imsg_host_status host = {.policies = parent_wants_policies(),
 	    .ntrusted = (uint32_t)conf->ntrusted,
-	    .processes[PROC_PARENT] = {.name = "parent",
-		.pid = (uint32_t)getpid(),
-		.sandbox = "root, six capabilities"}};
+	    .processes[PROC_PARENT] = {
+		.name = "parent", .pid = (uint32_t)getpid()}};
 
+	strlcpy(host.processes[PROC_PARENT].sandbox, confine_text(),
+	    sizeof(host.processes[0].sandbox));
 	parent_fill_conf(&host.conf);
 	parent_describe_guard(&host.guard);
 	memcpy(host.trusted, conf->trusted, sizeof(host.trusted));

@@ -32,6 +32,7 @@ static bool files_try_lock(struct password_files *);
 static bool files_lock(struct password_files *, struct reason *);
 static void files_name(
     const struct password_files *, const char *, char[NAME_MAX + 1]);
+static bool is_forbidden(const char *);
 static bool files_write_bytes(int, const struct password *);
 
 static bool
@@ -178,6 +179,21 @@ password_files_path(
 	snprintf(text, size, "%s%s", path, suffixes[which]);
 }
 
+/*
+ * Returns true if the parent's confinement forbids writing here, because a
+ * reload named this directory after the start. access(2) does not know that.
+ */
+static bool
+is_forbidden(const char *directory)
+{
+	int fd = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+
+	if (fd == -1)
+		return errno == EACCES;
+	close(fd);
+	return false;
+}
+
 bool
 password_files_writable(const char *path)
 {
@@ -189,7 +205,8 @@ password_files_writable(const char *path)
 	    !S_ISLNK(st.stx_mode) &&
 	    (st.stx_attributes &
 		(STATX_ATTR_MOUNT_ROOT | STATX_ATTR_IMMUTABLE)) == 0 &&
-	    access(files.directory, W_OK) == 0;
+	    access(files.directory, W_OK) == 0 &&
+	    !is_forbidden(files.directory);
 }
 
 static void
