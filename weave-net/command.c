@@ -74,6 +74,8 @@ open_ns(const struct call *call, int *ns, struct cni_error *error)
 static void
 init_pod(struct pod *pod, const struct call *call, int ns)
 {
+	char text[CTL_TEXT_MAX];
+
 	memset(pod, 0, sizeof(*pod));
 	pod->id = call->id;
 	pod->bridge = call->status.status.bridge;
@@ -85,6 +87,18 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	pod->hairpin = call->conf.hairpin;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
+	/* The plugin "tuning" would set this address later, unknown to the guard. */
+	if (!pod->has_mac && call->status.guard &&
+	    env_arg(&call->env, "MAC", text, sizeof(text)))
+		pod->has_mac = netconf_parse_mac(text, pod->mac);
+	if (env_arg(&call->env, "K8S_POD_NAME", text, sizeof(text)))
+		strlcpy(pod->name, text, sizeof(pod->name));
+	if (env_arg(
+		&call->env, "K8S_POD_NAMESPACE", text, sizeof(pod->namespace)))
+		strlcpy(pod->namespace, text, sizeof(pod->namespace));
+	pod->exempt = call->conf.exempt;
+	pod->guard = call->status.guard ? ctlip_guard : NULL;
+	pod->daemon = call->daemon;
 }
 
 static int
@@ -247,8 +261,11 @@ attach(const struct pod *pod, struct pod_links *links, struct cni_error *error)
 
 	if (pod_attach(pod, links, why) == 0)
 		return 0;
-	return cni_fail(
-	    error, errno == EEXIST ? CNI_EXISTS : CNI_SETUP, NULL, "%s", why);
+	return cni_fail(error,
+	    errno == EEXIST       ? CNI_EXISTS
+		: errno == EAGAIN ? CNI_AGAIN
+				  : CNI_SETUP,
+	    NULL, "%s", why);
 }
 
 /*
@@ -398,7 +415,7 @@ keep_own(const struct call *call, struct result *prev)
 
 /*
  * Checks only what this plugin made, because other plugins in the list may have
- * changed the rest.
+ * changed the rest. If one has changed the MAC address, tells the guard.
  */
 static int
 net_check(struct call *call, json_t **output, struct cni_error *error)
@@ -430,7 +447,8 @@ net_check(struct call *call, json_t **output, struct cni_error *error)
 		    "prevResult has no interface %s", pod.ifname);
 	else {
 		pod.has_mac = netconf_parse_mac(inside->mac, pod.mac);
-		status = pod_check(&pod, &links, why) == 0
+		status = pod_check(&pod, &links, why) == 0 &&
+			pod_confirm_mac(&pod, &links, why) == 0
 		    ? addresses_check(call, &prev, error)
 		    : cni_fail(error, CNI_CHECK, NULL, "%s", why);
 	}

@@ -261,17 +261,19 @@ parse_refused(json_t *root, struct cni_error *error)
 static int
 parse_link(struct netconf *conf, struct cni_error *error)
 {
-	json_t *hairpin = NULL;
+	json_t *hairpin = NULL, *guard = NULL;
 
 	if (netconf_string(conf->root, "name", &conf->name, error) == -1 ||
 	    netconf_string(conf->root, "bridge", &conf->bridge, error) == -1 ||
 	    netconf_string(
 		conf->root, "controlSocket", &conf->control, error) == -1 ||
 	    netconf_number(conf->root, "mtu", 65535, &conf->mtu, error) == -1 ||
+	    netconf_get(conf->root, "guard", JSON_TRUE, &guard, error) == -1 ||
 	    netconf_get(
 		conf->root, "hairpinMode", JSON_TRUE, &hairpin, error) == -1)
 		return -1;
 	conf->hairpin = !json_is_false(hairpin);
+	conf->exempt = json_is_false(guard);
 	if (conf->name == NULL)
 		return cni_fail(
 		    error, CNI_CONFIG, NULL, "missing network name");

@@ -41,6 +41,7 @@ struct netconf {
 	const char *control; /* the daemon's socket, or NULL if not given */
 	uint32_t mtu; /* MTU of the pod's interface, or 0 for weaved's MTU */
 	bool hairpin;
+	bool exempt; /* the key "guard" is false */
 	/* name of another IPAM plugin, or NULL for weaved's IPAM */
 	const char *ipam_type;
 	struct subnet subnet; /* len is 0 for the default subnet */

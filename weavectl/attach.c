@@ -14,6 +14,7 @@
 #include "weavectl/pods.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */
+#define NAMED "/run/netns/" /* where ip(8) keeps named namespaces */
 #define LOCK_PAUSE 50000 /* time between two tries to lock a namespace, us */
 /* number of tries to lock a pod's namespace; together they take 30 s */
 #define LOCK_TRIES 600
@@ -122,6 +123,7 @@ static int
 open_request(struct request *request, char *const *arguments, char *error)
 {
 	char boot[BOOT_LEN + 2];
+	const char *name;
 	struct pod *pod = &request->pod;
 	struct stat st;
 
@@ -145,6 +147,12 @@ open_request(struct request *request, char *const *arguments, char *error)
 	pod->ifname = PODS_IFNAME;
 	pod->mtu = pod_choose_mtu(pod->bridge, request->status.status.mtu);
 	pod->hairpin = wants_hairpin();
+	name = arguments[0];
+	if (strncmp(name, NAMED, strlen(NAMED)) == 0)
+		name += strlen(NAMED);
+	strlcpy(pod->name, name, sizeof(pod->name));
+	pod->guard = request->status.guard ? ctlip_guard : NULL;
+	pod->daemon = request->client;
 	return 0;
 }
 
@@ -411,6 +419,9 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 				break;
 		if (i == n)
 			return 0;
+		/* A new interface does not help if the guard has refused. */
+		if (errno == E2BIG || errno == EAGAIN)
+			return -1;
 	}
 	if (request->status.has_ipam &&
 	    ctlip_list(request->client, keep_owned, &owned, error) == -1)
@@ -469,6 +480,12 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	int result = 0, host = -1;
 	size_t n = 0;
 
+	if (strcmp(arguments[0], "--no-guard") == 0) {
+		request.pod.exempt = true;
+		if (*++arguments == NULL)
+			return ctlclient_fail(
+			    error, "attach: NETNS is missing");
+	}
 	if (open_request(&request, arguments, error) == -1)
 		return -1;
 	/*

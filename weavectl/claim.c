@@ -2,9 +2,13 @@
 #include <sys/socket.h>
 
 #include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "common/addr.h"
 #include "common/client/ctlip.h"
+#include "common/array.h"
+#include "common/net/pod.h"
 #include "common/output/output.h"
 #include "common/podid.h"
 #include "weavectl/command.h"
@@ -17,9 +21,53 @@ struct claim {
 	json_t *list; /* array for JSON output, or NULL for text output */
 	bool failed;
 	char *error;
+	struct netlink *netlink;
+	struct pod_row *pods;
+	size_t npods;
 };
 
+static void keep_pod(void *, const struct pod_row *);
+static void name_pod(
+    const struct claim *, const struct results_address *, const char *);
 static void claim_address(void *, const struct results_address *);
+
+static void
+keep_pod(void *arg, const struct pod_row *row)
+{
+	struct claim *claim = arg;
+	struct pod_row *kept =
+	    ARRAY_APPEND(claim->pods, claim->npods, SIZE_MAX);
+
+	if (kept != NULL)
+		*kept = *row;
+}
+
+/*
+ * Tells the guard the name of a pod that Weave Net or an older weaved attached.
+ * Weave Net's ports are named after the beginning of the container's id.
+ */
+static void
+name_pod(const struct claim *claim, const struct results_address *row,
+    const char *id)
+{
+	struct port_record record = {0};
+	char weave[IF_NAMESIZE] = POD_PORT_PREFIX;
+
+	if (row->pod_namespace == NULL || row->pod_name == NULL)
+		return;
+	strlcat(weave, row->container, sizeof(weave));
+	strlcpy(record.namespace, row->pod_namespace, sizeof(record.namespace));
+	strlcpy(record.name, row->pod_name, sizeof(record.name));
+	for (size_t i = 0; i < claim->npods; i++) {
+		const struct pod_row *pod = &claim->pods[i];
+
+		if (strcmp(pod->id, id) == 0 ||
+		    (pod->port.alias[0] == '\0' &&
+			strcmp(pod->port.name, weave) == 0))
+			port_write(claim->netlink, pod->port.index, &record,
+			    PORT_NAMES);
+	}
+}
 
 static void
 claim_address(void *arg, const struct results_address *row)
@@ -28,9 +76,11 @@ claim_address(void *arg, const struct results_address *row)
 	const struct ipnet *address = &row->address;
 	struct claim *claim = arg;
 
+	if (podid_make(row->network, row->ifname, row->container, id) == -1)
+		return;
+	name_pod(claim, row, id);
 	if (address->family != AF_INET ||
-	    !subnet_contains(claim->range, ipnet_ipv4(address)) ||
-	    podid_make(row->network, row->ifname, row->container, id) == -1)
+	    !subnet_contains(claim->range, ipnet_ipv4(address)))
 		return;
 	if (ctlip_claim(claim->link, id, address, true, claim->error) == -1)
 		claim->failed = true;
@@ -64,7 +114,11 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 	claim.range.addr = status.ipam.range_addr;
 	claim.range.len = status.ipam.range_len;
 	claim.list = json ? json_array() : NULL;
+	if ((claim.netlink = netlink_open(-1)) != NULL)
+		pod_list(status.status.bridge, keep_pod, &claim, error);
 	result = results_read(arguments[0], claim_address, &claim, error);
+	netlink_close(claim.netlink);
+	free(claim.pods);
 	if (json)
 		output_json_print(claim.list, out);
 	return result == -1 || claim.failed ? -1 : 0;

@@ -23,6 +23,7 @@ struct has {
 static const char *take_status(void *, uint32_t, const void *, size_t);
 static const char *take_answer(void *, uint32_t, const void *, size_t);
 static const char *take_address(void *, uint32_t, const void *, size_t);
+static const char *take_port(void *, uint32_t, const void *, size_t);
 static void find_address(void *, const struct ctl_address *);
 static void find_gone(void *, const struct ctl_address *);
 
@@ -36,7 +37,8 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 	else if (type == CTL_IPAM) {
 		status->has_ipam = true;
 		memcpy(&status->ipam, row, len);
-	}
+	} else if (type == CTL_GUARD_STATE)
+		status->guard = ((const struct ctl_guard *)row)->on;
 	return NULL;
 }
 
@@ -128,6 +130,30 @@ ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
 	    ? 0
 	    : ctlclient_ask(client, CTL_POD_CLOSE, &message, sizeof(message),
 		  NULL, NULL, error);
+}
+
+static const char *
+take_port(void *arg, uint32_t type, const void *row, size_t len)
+{
+	const struct ctl_port *port = row;
+
+	if (type == CTL_PORT)
+		*(int *)arg = port->state == CTL_PORT_GUARDED;
+	return NULL;
+}
+
+int
+ctlip_guard(void *client, int port, char *error, size_t size)
+{
+	const struct ctl_guard_ask ask = {(uint32_t)port};
+	char why[CTLCLIENT_ERROR_MAX];
+	int guarded = 0;
+
+	if (ctlclient_ask(client, CTL_GUARD, &ask, sizeof(ask), take_port,
+		&guarded, why) == 0)
+		return guarded;
+	strlcpy(error, why, size);
+	return -1;
 }
 
 static void

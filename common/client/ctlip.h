@@ -21,6 +21,7 @@ struct ctlip_status {
 	struct ctl_status status; /* its "bridge" and "tap" are not empty */
 	bool has_ipam;
 	struct ctl_ipam ipam;
+	bool guard; /* the setting "guard" is on */
 };
 
 /*
@@ -54,6 +55,11 @@ int ctlip_claim(struct ctlclient *client, const char *id,
  */
 int ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX]);
+/*
+ * Has the guard apply the record of the bridge's port with this index. "client"
+ * is a struct ctlclient. Returns 1 if the port is guarded, 0 if it is exempt.
+ */
+int ctlip_guard(void *client, int port, char *error, size_t size);
 /*
  * Releases the address "addr" if "id" has it. If "addr" is 0, releases all
  * addresses that "id" has. Succeeds also if there is nothing to release.

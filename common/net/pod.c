@@ -59,17 +59,25 @@ static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
 static void find_victim(void *, const struct netlink_link *);
+static int find_port(struct netlink *, const char *, struct netlink_link *);
 static int remove_ports(struct netlink *, const char *, char *);
 static bool is_weaves(
     struct netlink *, int, const struct netlink_link *, struct netlink_link *);
 static int remove_inside(struct netlink *, int, const char *, char *);
-static int make_pair(struct netlink *, const struct pod *, char *);
+static int make_pair(
+    struct netlink *, const struct pod *, const uint8_t[6], char *);
+static int write_record(struct netlink *, const struct pod *, int,
+    const struct port_record *, unsigned, char *);
+static int ask_guard(const struct pod *, int, char *);
+static void fill_record(const struct pod *, struct port_record *);
+static int change_record(
+    struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
 static int make_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static int make_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static void write_sysctl(const char *, const char *);
-static void enable_ipv6(const struct pod *);
+static void set_ipv6(const struct pod *, const char *);
 static void wait_forwarding(struct netlink *, struct netlink_link *);
 static void announce(const struct pod *, const struct pod_links *);
 static int attach(struct netlink *, struct netlink *, const struct pod *,
@@ -84,8 +92,6 @@ static bool is_printable(const char *);
 static bool is_ours(const struct netlink_link *);
 static void keep_port(void *, const struct netlink_link *);
 static void keep_address(void *, const struct ipnet *);
-static void list_port(struct netlink *, const struct netlink_link *,
-    void (*)(void *, const struct pod_row *), void *);
 
 static int
 fail(char *error, const char *fmt, ...)
@@ -189,6 +195,18 @@ find_victim(void *arg, const struct netlink_link *link)
 
 	if (victims->n < NAMES_MAX && is_port_of(link, victims->id))
 		victims->indices[victims->n++] = link->index;
+}
+
+static int
+find_port(struct netlink *host, const char *id, struct netlink_link *port)
+{
+	struct victims victims = {.id = id};
+
+	if (netlink_list_links(host, find_victim, &victims) == -1 ||
+	    victims.n != 1)
+		return -1;
+	return netlink_get_link_of(
+	    host, NETLINK_NSID_NONE, victims.indices[0], port);
 }
 
 static int
@@ -298,7 +316,8 @@ pod_attached(const char *id)
  * interface is taken. Looking up the port's name shows which of the two it is.
  */
 static int
-make_pair(struct netlink *host, const struct pod *pod, char *error)
+make_pair(struct netlink *host, const struct pod *pod, const uint8_t mac[6],
+    char *error)
 {
 	struct netlink_link other;
 	char name[IF_NAMESIZE];
@@ -306,7 +325,7 @@ make_pair(struct netlink *host, const struct pod *pod, char *error)
 	    .peer = pod->ifname,
 	    .ns = pod->ns,
 	    .mtu = pod->mtu,
-	    .mac = pod->has_mac ? pod->mac : NULL};
+	    .mac = mac};
 
 	for (uint8_t i = 0; i < NAMES_MAX; i++) {
 		port_name(pod->id, i, name);
@@ -334,20 +353,80 @@ write_sysctl(const char *path, const char *value)
 	close(fd);
 }
 
+/* Sets one of the IPv6 settings of the pod's interface to 0. */
+static void
+set_ipv6(const struct pod *pod, const char *setting)
+{
+	char path[128];
+	int home;
+
+	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/%s",
+	    pod->ifname, setting);
+	if ((home = netlink_enter(pod->ns)) == -1)
+		return;
+	write_sysctl(path, "0");
+	netlink_leave(home);
+}
+
+/*
+ * Chooses the MAC address, if there is none yet, instead of reading it from the
+ * new interface, because a running pod could change it before that.
+ */
+static void
+fill_record(const struct pod *pod, struct port_record *record)
+{
+	*record = (struct port_record){.has_mac = true,
+	    .naddresses = pod->naddresses,
+	    .exempt = pod->exempt};
+	memcpy(record->mac, pod->mac, sizeof(record->mac));
+	if (!pod->has_mac) {
+		arc4random_buf(record->mac, sizeof(record->mac));
+		record->mac[0] =
+		    (record->mac[0] & 0xfc) | 0x02; /* unicast, local */
+	}
+	memcpy(record->addresses, pod->addresses, sizeof(record->addresses));
+	memcpy(record->namespace, pod->namespace, sizeof(record->namespace));
+	memcpy(record->name, pod->name, sizeof(record->name));
+}
+
+/* While the guard is off, a kernel that cannot keep the record is no error. */
+static int
+write_record(struct netlink *host, const struct pod *pod, int port,
+    const struct port_record *record, unsigned parts, char *error)
+{
+	if (port_write(host, port, record, parts) == 0 || pod->guard == NULL)
+		return 0;
+	return fail(error,
+	    "cannot note the pod's addresses for the guard, which needs Linux 5.5: %s",
+	    strerror(errno));
+}
+
+/* Returns 1 if the port is guarded now, 0 if it need not be, or -1. */
+static int
+ask_guard(const struct pod *pod, int port, char *error)
+{
+	int result = pod->guard == NULL
+	    ? 0
+	    : pod->guard(pod->daemon, port, error, POD_ERROR_MAX);
+
+	if (result == -1)
+		errno = EAGAIN;
+	return result;
+}
+
 static int
 make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
     char *error)
 {
 	char alias[NETLINK_ALIAS_MAX], path[128];
-	struct victims victims = {.id = pod->id};
 	const struct netlink_link *port = &links->port;
+	struct port_record record;
+	int guarded;
 
-	if (make_pair(host, pod, error) == -1)
+	fill_record(pod, &record);
+	if (make_pair(host, pod, record.mac, error) == -1)
 		return -1;
-	if (netlink_list_links(host, find_victim, &victims) == -1 ||
-	    victims.n != 1 ||
-	    netlink_get_link_of(host, NETLINK_NSID_NONE, victims.indices[0],
-		&links->port) == -1)
+	if (find_port(host, pod->id, &links->port) == -1)
 		return fail(
 		    error, "the new veth was removed by another program");
 	alias_of(pod->id, alias);
@@ -355,6 +434,8 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra",
 	    port->name);
 	write_sysctl(path, "0");
+	if (write_record(host, pod, port->index, &record, ~0u, error) == -1)
+		return -1;
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
 	    -1)
 		return fail(error, "cannot make %s a port of %s: %s",
@@ -362,28 +443,15 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	if (netlink_set_hairpin(host, port->index, pod->hairpin) == -1)
 		return fail(error, "cannot set the hairpin mode of %s: %s",
 		    port->name, strerror(errno));
+	if ((guarded = ask_guard(pod, port->index, error)) == -1)
+		return -1;
+	/* Pods of other hosts may not be guarded. */
+	if (guarded)
+		set_ipv6(pod, "accept_ra");
 	if (netlink_set_up(host, port->index) == -1)
 		return fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));
 	return 0;
-}
-
-/*
- * Enables IPv6 on the pod's interface, because Docker disables IPv6 in
- * containers that it starts without a network.
- */
-static void
-enable_ipv6(const struct pod *pod)
-{
-	char path[128];
-	int home;
-
-	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/disable_ipv6",
-	    pod->ifname);
-	if ((home = netlink_enter(pod->ns)) == -1)
-		return;
-	write_sysctl(path, "0");
-	netlink_leave(home);
 }
 
 static int
@@ -397,8 +465,9 @@ make_inside(struct netlink *inside, const struct pod *pod,
 		return fail(error, "cannot set %s of the pod up: %s",
 		    pod->ifname, strerror(errno));
 	for (size_t i = 0; i < pod->naddresses; i++) {
+		/* Docker disables IPv6 in containers without a network. */
 		if (pod->addresses[i].family == AF_INET6)
-			enable_ipv6(pod);
+			set_ipv6(pod, "disable_ipv6");
 		if (netlink_add_address(
 			inside, links->inside.index, &pod->addresses[i]) == -1)
 			return fail(error,
@@ -446,14 +515,21 @@ int
 pod_configure(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX])
 {
+	struct netlink *host = netlink_open(-1);
 	struct netlink *inside = netlink_open(pod->ns);
-	int result;
+	struct port_record record;
+	int result = -1;
 
-	if (inside == NULL)
-		return fail(
+	fill_record(pod, &record);
+	if (host == NULL || inside == NULL)
+		fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	if ((result = make_inside(inside, pod, links, error)) == 0)
+	else if (write_record(host, pod, links->port.index, &record,
+		     PORT_ADDRESSES, error) == 0 &&
+	    ask_guard(pod, links->port.index, error) != -1 &&
+	    (result = make_inside(inside, pod, links, error)) == 0)
 		announce(pod, links);
+	netlink_close(host);
 	netlink_close(inside);
 	return result;
 }
@@ -530,16 +606,12 @@ static int
 check_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
     char *error)
 {
-	struct victims victims = {.id = pod->id};
 	const struct netlink_link *port = &links->port;
 
 	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
 		return fail(error, "cannot find the bridge %s: %s", pod->bridge,
 		    strerror(errno));
-	if (netlink_list_links(host, find_victim, &victims) == -1 ||
-	    victims.n != 1 ||
-	    netlink_get_link_of(host, NETLINK_NSID_NONE, victims.indices[0],
-		&links->port) == -1)
+	if (find_port(host, pod->id, &links->port) == -1)
 		return fail(error, "the host's end of the veth is missing");
 	if (port->master != links->bridge.index)
 		return fail(
@@ -612,6 +684,24 @@ pod_check(
 }
 
 int
+pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
+    char error[POD_ERROR_MAX])
+{
+	struct netlink *host = netlink_open(-1);
+	int port = links->port.index, result = 0;
+	struct port_record record;
+
+	if (host != NULL && port_read(host, port, &record) == 0 &&
+	    record.has_mac && pod->has_mac) {
+		memcpy(record.mac, pod->mac, sizeof(record.mac));
+		result =
+		    write_record(host, pod, port, &record, PORT_MAC, error);
+	}
+	netlink_close(host);
+	return result == -1 || ask_guard(pod, port, error) == -1 ? -1 : 0;
+}
+
+int
 pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 {
 	struct netlink *host = netlink_open(-1);
@@ -637,21 +727,60 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 	return result;
 }
 
+/*
+ * The record of a pod that an older program attached stays without addresses,
+ * until the guard takes all that the pod has.
+ */
+static int
+change_record(struct netlink *host, const struct pod *pod,
+    const struct ipnet *address, bool add, char *error)
+{
+	const unsigned parts = PORT_ADDRESSES | PORT_EXEMPT;
+	struct port_record old, new;
+	struct netlink_link port;
+
+	if (find_port(host, pod->id, &port) == -1 ||
+	    port_read(host, port.index, &old) == -1)
+		return fail(error, "the host's end of the veth is missing");
+	new = old;
+	new.exempt |= pod->exempt;
+	new.naddresses = 0;
+	for (size_t i = 0; i < old.naddresses; i++)
+		if (!ipnet_equal_address(&old.addresses[i], address))
+			new.addresses[new.naddresses++] = old.addresses[i];
+	if (add && old.has_mac && new.naddresses < PORT_GRANTS_MAX)
+		new.addresses[new.naddresses++] = *address;
+	else if (add && old.has_mac && pod->guard != NULL && !new.exempt) {
+		errno = E2BIG;
+		return fail(error, "a guarded pod can have only %d addresses",
+		    PORT_GRANTS_MAX);
+	}
+	if (write_record(host, pod, port.index, &new, parts, error) == 0 &&
+	    ask_guard(pod, port.index, error) != -1)
+		return 0;
+	port_write(host, port.index, &old, parts);
+	errno = EAGAIN;
+	return -1;
+}
+
 int
 pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
     char error[POD_ERROR_MAX])
 {
+	struct netlink *host = netlink_open(-1);
 	struct netlink *inside = netlink_open(pod->ns);
 	struct netlink_link link;
 	char text[IPNET_STRLEN];
 	int result = 0;
 
-	if (inside == NULL)
-		return fail(
+	if (host == NULL || inside == NULL)
+		result = fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	if (netlink_get_link(inside, pod->ifname, &link) == -1)
+	else if (netlink_get_link(inside, pod->ifname, &link) == -1)
 		result =
 		    fail(error, "the pod has no interface %s", pod->ifname);
+	else if (change_record(host, pod, address, add, error) == -1)
+		result = -1;
 	else if (add && netlink_add_address(inside, link.index, address) == -1)
 		result = fail(error, "cannot give %s the address %s: %s",
 		    pod->ifname, ipnet_format(address, text), strerror(errno));
@@ -661,6 +790,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	    errno != EADDRNOTAVAIL)
 		result = fail(error, "cannot remove %s from %s: %s",
 		    ipnet_format(address, text), pod->ifname, strerror(errno));
+	netlink_close(host);
 	netlink_close(inside);
 	return result;
 }
@@ -678,6 +808,15 @@ is_ours(const struct netlink_link *port)
 {
 	return strncmp(port->alias, POD_ALIAS_PREFIX,
 		   sizeof(POD_ALIAS_PREFIX) - 1) == 0;
+}
+
+bool
+pod_is_port(const struct netlink_link *link)
+{
+	return strcmp(link->kind, "veth") == 0 &&
+	    (is_ours(link) ||
+		strncmp(link->name, POD_PORT_PREFIX,
+		    sizeof(POD_PORT_PREFIX) - 1) == 0);
 }
 
 void
@@ -725,20 +864,19 @@ keep_address(void *arg, const struct ipnet *address)
 		addresses->list[addresses->n++] = *address;
 }
 
-static void
-list_port(struct netlink *netlink, const struct netlink_link *port,
-    void (*found)(void *, const struct pod_row *), void *arg)
+void
+pod_read(struct netlink *netlink, const struct netlink_link *port,
+    struct pod_row *row)
 {
-	struct pod_row row = {.port = *port};
-	struct addresses addresses = {.list = row.addresses};
+	struct addresses addresses = {.list = row->addresses};
 
-	pod_port_id(port, row.id);
-	if (netlink_get_link_of(netlink, port->nsid, port->peer, &row.inside) ==
-	    0)
+	*row = (struct pod_row){.port = *port};
+	pod_port_id(port, row->id);
+	if (netlink_get_link_of(
+		netlink, port->nsid, port->peer, &row->inside) == 0)
 		netlink_list_addresses(
 		    netlink, port->nsid, port->peer, keep_address, &addresses);
-	row.naddresses = addresses.n;
-	found(arg, &row);
+	row->naddresses = addresses.n;
 }
 
 int
@@ -748,6 +886,7 @@ pod_list(const char *bridge, void (*found)(void *, const struct pod_row *),
 	struct netlink *netlink = netlink_open(-1);
 	struct netlink_link link;
 	struct ports ports = {0};
+	struct pod_row row;
 	int result = 0;
 
 	if (netlink == NULL)
@@ -760,8 +899,10 @@ pod_list(const char *bridge, void (*found)(void *, const struct pod_row *),
 		    strerror(errno));
 	else if (ports.full)
 		result = fail(error, "no memory");
-	for (size_t i = 0; result == 0 && i < ports.n; i++)
-		list_port(netlink, &ports.links[i], found, arg);
+	for (size_t i = 0; result == 0 && i < ports.n; i++) {
+		pod_read(netlink, &ports.links[i], &row);
+		found(arg, &row);
+	}
 	free(ports.links);
 	netlink_close(netlink);
 	return result;

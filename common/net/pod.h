@@ -13,8 +13,9 @@
 
 #include "common/ctl.h"
 #include "common/net/netlink.h"
+#include "common/net/port.h"
 
-#define POD_ADDRESSES_MAX 16
+#define POD_ADDRESSES_MAX PORT_GRANTS_MAX
 #define POD_ROUTES_MAX 64
 #define POD_ERROR_MAX 512
 /* beginning of a port's name, as in Weave Net */
@@ -31,12 +32,21 @@ struct pod {
 	int ns; /* descriptor of the pod's network namespace */
 	uint32_t mtu;
 	bool hairpin;
-	bool has_mac; /* if false, the kernel chooses the MAC address */
+	bool has_mac; /* if false, the MAC address is random */
 	uint8_t mac[6];
 	struct ipnet addresses[POD_ADDRESSES_MAX];
 	size_t naddresses;
 	struct netlink_route routes[POD_ROUTES_MAX];
 	size_t nroutes;
+	/* for people and for Kubernetes' annotations; either may be empty */
+	char namespace[PORT_NAMESPACE_MAX], name[PORT_NAME_MAX];
+	bool exempt; /* the guard shall leave this pod alone */
+	/*
+	 * NULL if the guard is off. Otherwise called with "daemon" after the
+	 * port's record has changed; see ctlip_guard().
+	 */
+	int (*guard)(void *daemon, int port, char *error, size_t size);
+	void *daemon;
 };
 
 /* The links of a pod that has been attached or checked. */
@@ -71,7 +81,7 @@ bool pod_is_own_ns(int ns);
 
 /*
  * Makes the veth pair with its addresses and routes, and announces the
- * addresses. First removes any veth pair that an earlier call made for pod->id.
+ * addresses. The port forwards nothing before the guard knows it. First removes any veth pair that an earlier call made for pod->id.
  * If the pod then still has a link called pod->ifname, fails with errno EEXIST.
  * On failure returns -1 with the reason in error and leaves nothing behind.
  */
@@ -98,17 +108,31 @@ int pod_detach(
 int pod_check(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX]);
 /*
+ * Tells the guard that the pod has the MAC address pod->mac, which another CNI
+ * plugin may have set. On failure returns -1 with the reason in error.
+ */
+int pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
+    char error[POD_ERROR_MAX]);
+/*
  * If Weave Net made the pod's link pod->ifname, gives the link's port the alias
  * that pod_attach() would give it. Returns 1 if it did so, 0 if Weave Net did
  * not make the link, or -1 with the reason in error.
  */
 int pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX]);
-/* Adds an address to an attached pod, or removes one. */
+/*
+ * Adds an address to an attached pod, or removes one. If pod->exempt is true,
+ * also exempts the pod from the guard.
+ */
 int pod_change_address(const struct pod *pod, const struct ipnet *address,
     bool add, char error[POD_ERROR_MAX]);
 /* Returns true if a pod with this id is attached. */
 bool pod_attached(const char *id);
 
+/* Returns true if weaved or Weave Net made this link for a pod. */
+bool pod_is_port(const struct netlink_link *link);
+/* Finds out what is at the other end of a pod's port. */
+void pod_read(struct netlink *netlink, const struct netlink_link *port,
+    struct pod_row *row);
 /*
  * Writes the pod's id to "id". It comes from the port's alias, or is
  * CTL_PORT_ID with the port's name if another program made the port.

@@ -1,0 +1,64 @@
+/*
+ * What a port of the bridge says about its pod, for the guard. Whoever attaches
+ * a pod writes this record, also while the guard is off, and netcfg enforces
+ * it. The kernel keeps it as alternative names of the port (Linux 5.5):
+ *
+ *	weaved.17.mac=0a:58:0a:20:00:07
+ *	weaved.17.address=10.32.0.7
+ *
+ * So the record outlives the daemon, ends with the port, and is out of the
+ * pod's reach. The number is the port's index, because names must be unique.
+ *
+ * All functions return 0, or -1 with errno.
+ */
+#ifndef COMMON_NET_PORT_H
+#define COMMON_NET_PORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/ipnet.h"
+#include "common/net/netlink.h"
+
+#define PORT_GRANTS_MAX 16
+#define PORT_NAMESPACE_MAX 64 /* with NUL */
+#define PORT_NAME_MAX 100 /* with NUL; longer names are cut */
+
+/* The parts of a record that can be written separately. */
+#define PORT_MAC 0x01u
+#define PORT_ADDRESSES 0x02u
+#define PORT_NAMES 0x04u
+#define PORT_EXEMPT 0x08u
+#define PORT_ANNOTATED 0x10u
+
+struct port_record {
+	bool has_mac; /* if false, the addresses are not known either */
+	uint8_t mac[6];
+	struct ipnet addresses[PORT_GRANTS_MAX];
+	size_t naddresses;
+	char namespace[PORT_NAMESPACE_MAX]; /* in Kubernetes, or empty */
+	char name[PORT_NAME_MAX]; /* for people, or empty */
+	bool exempt; /* whoever attached the pod has exempted it */
+	bool annotated; /* the annotation of its namespace exempts it */
+	bool pinned; /* port_pin() is in effect; this is never written */
+};
+
+int port_read(struct netlink *netlink, int index, struct port_record *record);
+/* Replaces these parts of the port's record, and leaves the others. */
+int port_write(struct netlink *netlink, int index,
+    const struct port_record *record, unsigned parts);
+
+/*
+ * Pins the port, or undoes that. The bridge learns no MAC addresses from a
+ * pinned port, and floods no unicast frames to it.
+ */
+int port_pin(struct netlink *netlink, int index, bool on);
+/*
+ * Adds an entry for the port to the bridge's table of MAC addresses, or removes
+ * it. The entry neither expires nor moves to another port.
+ */
+int port_fix_mac(
+    struct netlink *netlink, int index, const uint8_t mac[6], bool on);
+
+#endif
