@@ -114,6 +114,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	FIELD set VALUE, FIELD set KEY map @MAP
  *	update @SET { KEY [timeout MINUTESm] [counter | LIMIT] }
  *	limit rate [over] N/second burst N packets
+ *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random
  *	accept, drop, return, jump CHAIN, goto CHAIN
  *	xt ct state established,related		for tables of iptables(8)

@@ -667,15 +667,18 @@ take_stateful(struct rule *rule)
 	const char *start = rule->rest;
 	struct nftnl_expr *expr;
 	uint32_t rate, burst;
-	bool over;
+	bool over, bytes;
 
 	if (take(rule, "counter"))
 		return new_expr("counter");
 	if (!take(rule, "limit rate"))
 		return NULL;
 	over = take(rule, "over");
-	if (!take_number(rule, "/second", &rate) || !take(rule, "burst") ||
-	    !take_number(rule, "", &burst) || !take(rule, "packets")) {
+	bytes = rule->rest[strspn(rule->rest, "0123456789")] == ' ';
+	if (!take_number(rule, bytes ? "" : "/second", &rate) ||
+	    (bytes && !take(rule, "bytes/second")) || !take(rule, "burst") ||
+	    !take_number(rule, "", &burst) ||
+	    !take(rule, bytes ? "bytes" : "packets")) {
 		rule->rest = start;
 		return NULL;
 	}
@@ -683,7 +686,8 @@ take_stateful(struct rule *rule)
 	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_RATE, rate);
 	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_UNIT, 1);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_LIMIT_BURST, burst);
-	nftnl_expr_set_u32(expr, NFTNL_EXPR_LIMIT_TYPE, NFT_LIMIT_PKTS);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_LIMIT_TYPE,
+	    bytes ? NFT_LIMIT_PKT_BYTES : NFT_LIMIT_PKTS);
 	nftnl_expr_set_u32(
 	    expr, NFTNL_EXPR_LIMIT_FLAGS, over ? NFT_LIMIT_F_INV : 0);
 	return expr;
