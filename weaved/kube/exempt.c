@@ -31,6 +31,9 @@ static void exempt_timer(evutil_socket_t, short, void *);
 static const struct watch_kind kind = {
     .path = "/api/v1/namespaces",
     .plural = "namespaces",
+    .fields =
+	(const char *const[]){
+	    "metadata.annotations." CTL_GUARD_ANNOTATION, NULL},
     .left_out = "its annotation " CTL_GUARD_ANNOTATION " has no effect",
     .max = EXEMPT_MAX,
     .page = 500,
@@ -61,8 +64,7 @@ name_of(const json_t *object)
 	    json_object_get(json_object_get(object, "metadata"), "name");
 	size_t len = json_string_length(name);
 
-	return len > 0 && len < sizeof(exempt.list.namespaces[0]) &&
-		strlen(json_string_value(name)) == len
+	return len > 0 && len < sizeof(exempt.list.namespaces[0])
 	    ? json_string_value(name)
 	    : NULL;
 }
@@ -182,6 +184,13 @@ exempt_settle(void)
 	exempt.told = exempt.list;
 	exempt.has_told = true;
 	child_send(IMSG_EXEMPT, 0, &exempt.told, sizeof(exempt.told));
+}
+
+void
+exempt_warn(struct reason *stuck, struct reason *ignored)
+{
+	if (exempt.watcher != NULL)
+		watcher_warn(exempt.watcher, stuck, ignored);
 }
 
 void

@@ -281,6 +281,7 @@ kube_warn(struct reason *warnings)
 	if (kube.watcher != NULL)
 		watcher_warn(kube.watcher, &warnings[KUBE_STUCK],
 		    &warnings[KUBE_IGNORED]);
+	exempt_warn(&warnings[KUBE_STUCK], &warnings[KUBE_IGNORED]);
 }
 
 static void

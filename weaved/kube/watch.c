@@ -421,7 +421,8 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_hear(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
-		watcher->ops->synced(watcher->arg);
+		if (watcher->ops->synced != NULL)
+			watcher->ops->synced(watcher->arg);
 	}
 	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
@@ -447,11 +448,12 @@ event_take(struct watcher *watcher, const json_t *event)
 		watcher->freed |=
 		    !watcher_complete(watcher) && watcher->kind->refill;
 		watcher_forgive(watcher, object);
-		if (watcher->kind->remove(watcher->store, object))
+		if (watcher->kind->remove(watcher->store, object) &&
+		    watcher->ops->changed != NULL)
 			watcher->ops->changed(watcher->arg, true);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
-	    watcher_put(watcher, object))
+	    watcher_put(watcher, object) && watcher->ops->changed != NULL)
 		watcher->ops->changed(watcher->arg, false);
 	watcher->backoff = 0;
 	return NULL; /* A BOOKMARK changes only the version. */
