@@ -13,6 +13,8 @@
 
 #define ENTRY_MAX 128 /* the kernel's ALTIFNAMSIZ */
 #define ENTRIES_MAX 64
+/* a bit for each 01:80:c2:00:00:0X but 01, which the bridge always drops */
+#define GROUPS 0xfffd
 
 enum key {
 	KEY_MAC,
@@ -235,6 +237,7 @@ port_pin(struct netlink *netlink, int index, bool on)
 		NULL) {
 		nla_put_u8(msg, IFLA_BRPORT_LEARNING, !on);
 		nla_put_u8(msg, IFLA_BRPORT_UNICAST_FLOOD, !on);
+		nla_put_u16(msg, IFLA_BRPORT_GROUP_FWD_MASK, on ? GROUPS : 0);
 		/* Forget what the pod has made the bridge learn so far. */
 		nla_put_flag(msg, IFLA_BRPORT_FLUSH);
 		nla_nest_end(msg, port);

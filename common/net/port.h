@@ -51,7 +51,9 @@ int port_write(struct netlink *netlink, int index,
 
 /*
  * Pins the port, or undoes that. The bridge learns no MAC addresses from a
- * pinned port, and floods no unicast frames to it.
+ * pinned port, and floods no unicast frames to it. Its frames to
+ * 01:80:c2:00:00:0X take the usual way; otherwise they would reach the host
+ * without passing any rule.
  */
 int port_pin(struct netlink *netlink, int index, bool on);
 /*

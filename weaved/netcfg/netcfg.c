@@ -11,6 +11,7 @@
 #include "weaved/owned_ranges.h"
 #include "weaved/netcfg/esp.h"
 #include "weaved/netcfg/fastlinks.h"
+#include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/foreign_rules.h"
 #include "weaved/netcfg/legacy.h"
 #include "weaved/netcfg/links.h"
@@ -42,6 +43,7 @@
 
 static struct {
 	struct links_conf next; /* the configuration that is being received */
+	struct imsg_netcfg_conf received; /* the message that began it */
 	bool begun;
 	/* the configuration is in force, so we undo other programs' changes */
 	bool done;
@@ -100,6 +102,8 @@ static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_NETCFG_SCAN, struct imsg_scan, handle_scan),
     DISPATCH(IMSG_NETCFG_BYPASSED, struct imsg_bypassed, handle_bypassed),
     DISPATCH(IMSG_POD_CLOSE, struct ctl_pod_close, handle_pod_close),
+    DISPATCH(IMSG_GUARD, struct ctl_guard_ask, guard_handle_request),
+    DISPATCH(IMSG_EXEMPT, struct imsg_exempt, guard_handle_exempt),
     DISPATCH_FD(IMSG_NETCFG_FAST_OUT, handle_fast_out),
     DISPATCH_FD(IMSG_NETCFG_FAST_IN, handle_fast_in),
     DISPATCH(IMSG_ESP_KEY, struct imsg_esp_key, esp_handle_key),
@@ -162,6 +166,7 @@ handle_conf(void *arg, struct imsg *imsg)
 	strlcpy(
 	    netcfg.next.bridge, message->bridge, sizeof(netcfg.next.bridge));
 	strlcpy(netcfg.next.tap, message->tap, sizeof(netcfg.next.tap));
+	netcfg.received = *message;
 	fastlinks_configure(message);
 	netcfg.begun = true;
 }
@@ -225,6 +230,7 @@ handle_end(void *arg, struct imsg *imsg)
 	}
 	netcfg.done = netcfg.done && links_setup(done.error);
 	if (netcfg.done) {
+		guard_configure(&netcfg.received);
 		remove_weave();
 		apply_rules_or_log();
 		apply_fast();
@@ -321,6 +327,7 @@ send_new_warnings(void)
 	if (legacy_look(&needs, found))
 		event_after(netcfg.warn_again, LEGACY_AGAIN_MS);
 	filter_problem(&found[HOST_ENFORCEMENT]);
+	guard_problem(&found[HOST_GUARD]);
 	for (uint32_t i = HOST_DROP; i < HOST_MOVED; i++) {
 		if (netcfg.warned &&
 		    memcmp(&found[i], &netcfg.warnings[i], sizeof(found[i])) ==
@@ -389,6 +396,7 @@ handle_erase(void *arg, struct imsg *imsg)
 
 	fastlinks_erase();
 	if (netcfg.done && links_erase(&why)) {
+		guard_erase();
 		netcfg.policies = false;
 		apply_policies();
 		foreign_rules_remove_weave(netcfg.bridge, true);
@@ -462,20 +470,20 @@ static void
 rules_changed(evutil_socket_t fd, short what, void *arg)
 {
 	char policies[SCRIPT_TABLES][SCRIPT_TABLE_MAX];
-	const char *tables[1 + SCRIPT_TABLES] = {netcfg.table};
+	const char *tables[2 + SCRIPT_TABLES] = {netcfg.table, guard_table()};
 	unsigned disturbed;
 	bool lost = false;
 
 	for (int i = 0; i < SCRIPT_TABLES; i++)
-		tables[1 + i] =
+		tables[2 + i] =
 		    script_table_name(netcfg.bridge, (unsigned)i, policies[i]);
-	disturbed = nft_disturbed(tables, 1 + SCRIPT_TABLES, &lost);
-	if (disturbed & 1)
+	disturbed = nft_disturbed(tables, 2 + SCRIPT_TABLES, &lost);
+	if (disturbed & 3)
 		netcfg.disturbed = true;
 	if (netcfg.disturbed || lost)
 		settle(netcfg.reapply);
-	if (lost || (disturbed & ~1u) != 0)
-		filter_disturbed((disturbed & ~1u) != 0);
+	if (lost || (disturbed & ~3u) != 0)
+		filter_disturbed((disturbed & ~3u) != 0);
 	warn_soon();
 }
 
@@ -497,6 +505,7 @@ static void
 repair(evutil_socket_t fd, short what, void *arg)
 {
 	links_repair();
+	guard_update();
 	if (netcfg.done)
 		apply_fast();
 }
@@ -516,6 +525,7 @@ reapply(evutil_socket_t fd, short what, void *arg)
 		return;
 	netcfg.disturbed = false;
 	netcfg.reapplied = proc_now();
+	guard_restore();
 	disturbed = disturbed || !rules_exist(netcfg.bridge);
 	if (apply_rules_or_log() && disturbed)
 		log_info("another program changed table %s; restored it",
@@ -540,7 +550,7 @@ netcfg_main(void)
 	    netcfg.repair == NULL || netcfg.reapply == NULL ||
 	    event_add(netcfg.links, NULL) == -1)
 		fatal("netcfg: cannot start");
-	if (!requests_init(child_base(), warn_soon))
+	if (!requests_init(child_base(), warn_soon) || !guard_init(warn_soon))
 		fatal("netcfg: cannot start");
 	if ((ipsec = xfrm_watch()) != -1 &&
 	    ((netcfg.ipsec = event_new(child_base(), ipsec,

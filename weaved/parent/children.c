@@ -325,6 +325,7 @@ parent_ready(struct spawn *spawn)
 		kubernetes_start(spawn, parent.conf, parent.name);
 		parent_keep_state_line();
 		exposed_tell_kube();
+		parent_ask_exempt();
 	}
 	if (spawn == parent.procs[PROC_CONTROL] && parent.engine_started)
 		parent_link(PROC_ENGINE, PROC_CONTROL);

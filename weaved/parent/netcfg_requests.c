@@ -266,6 +266,7 @@ parent_handle_netcfg_done(void *arg, struct imsg *imsg)
 		parent_host_ready();
 		exposed_configured();
 		in_use_netcfg_ready();
+		parent_ask_exempt();
 	} else {
 		log_error("%s", message->error);
 		parent_host_failed();

@@ -1,0 +1,457 @@
+/*
+ * The guard as operators meet it: its exceptions, what it reports, and what it
+ * survives. guard_random_test.c tests its rules.
+ */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <linux/if_ether.h>
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/guarded.h"
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/traffic.h"
+#include "regress/lib/web.h"
+
+#define OTHER "10.32.0.99" /* an address that no pod was given */
+#define NEW_MAC "02:00:00:00:00:42"
+
+static char output[16384];
+static struct host *host;
+static struct pod *web, *db;
+
+static void
+begin(const char *key, const char *value)
+{
+	host = guarded_host(net_new(NET_ENCRYPTED), 1);
+	if (key != NULL)
+		host_option(host, key, "%s", value);
+	host_start(host);
+	web = guarded_pod(host, "shop", "web", "");
+	db = guarded_pod(host, "shop", "db", "");
+}
+
+static int
+ctl(const char *command, const char *argument)
+{
+	char line[512];
+	int status;
+
+	snprintf(line, sizeof(line), "%s %s", command, argument);
+	net_enter(host->ns);
+	status = host_ctl(host, output, sizeof(output), line);
+	net_leave(host->net);
+	return status;
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	return ctl(command, "") == 0 && strstr(output, text) != NULL;
+}
+
+static bool
+is(const char *name, const char *state)
+{
+	return strcmp(guarded_text(host, name, "State"), state) == 0;
+}
+
+static struct pod *
+new_pod(const char *address)
+{
+	struct net *net = host->net;
+	struct pod *pod = &net->pods[net->npods++];
+
+	*pod = (struct pod){.net = net, .host = host, .ns = net_namespace(net)};
+	strlcpy(pod->address, address, sizeof(pod->address));
+	return pod;
+}
+
+/* Makes a pod as another program does, with a port of this name. */
+static struct pod *
+other_pod(const char *port, const char *address)
+{
+	struct pod *pod = new_pod(address);
+
+	net_run(host->ns,
+	    "ip link add %s type veth peer name eth0 netns %s && "
+	    "ip link set %s master weave up",
+	    port, net_path(pod->ns), port);
+	net_run(pod->ns, "ip addr add %s/24 dev eth0 && ip link set eth0 up",
+	    address);
+	return pod;
+}
+
+static void
+restart(const char *guard)
+{
+	host_stop(host);
+	host_option(host, "guard", "%s", guard);
+	host_start(host);
+}
+
+ATF_TC_WITHOUT_HEAD(reports);
+ATF_TC_BODY(reports, tc)
+{
+	static const char *const commands[] = {
+	    "status", "policy", "compliance"};
+
+	begin("metrics", "127.0.0.1:6782");
+	for (size_t i = 0; i < 2; i++)
+		net_run(host->net->pods[i].ns,
+		    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0");
+	NET_WAIT(20, pod_exchanges_tcp(web, db, 100000));
+	NET_WAIT(20, pod_pings(web, db, 5000));
+	NET_WAIT(20,
+	    net_try(web->ns,
+		"ping -qLc1 -W1 -Mdont -s3000 ff02::1%%eth0 >/dev/null 2>&1") ==
+		0);
+	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	ATF_CHECK_EQ(1, guarded_number(host, "shop/web", "Refused.address"));
+	ATF_CHECK_EQ(0, guarded_number(host, "shop/db", "Refused.address"));
+	ATF_CHECK(
+	    says("guard", "shop/web") && says("guard", "posed as " OTHER));
+	NET_WAIT(10, host_log_has(host, "frames of pod shop/web"));
+	NET_WAIT(10,
+	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
+		"weaved_guard_refused_frames_total{reason=\"address\"}") == 1);
+	for (size_t i = 0; i < 3; i++)
+		ATF_CHECK_MSG(
+		    says(commands[i], "Guard: on for 2 of this host's 2"), "%s",
+		    output);
+	restart("no");
+	for (size_t i = 0; i < 3; i++)
+		ATF_CHECK_MSG(
+		    says(commands[i], "Guard: off: pods"), "%s", output);
+}
+
+/* A pod that takes its neighbour's MAC address gets none of its frames. */
+ATF_TC_WITHOUT_HEAD(mac);
+ATF_TC_BODY(mac, tc)
+{
+	struct sockaddr_ll link = {AF_PACKET, htons(ETH_P_IP)};
+	struct pod *thief;
+	const uint8_t *m;
+	char keys[128];
+	int fd;
+
+	begin(NULL, NULL);
+	m = db->mac;
+	thief = guarded_pod(host, "shop", "thief", "");
+	net_run(thief->ns,
+	    "ip link set eth0 address %02x:%02x:%02x:%02x:%02x:%02x", m[0],
+	    m[1], m[2], m[3], m[4], m[5]);
+	ATF_CHECK(!pod_pings(thief, web, 56));
+	ATF_CHECK(guarded_number(host, "shop/thief", "Refused.mac") > 0);
+	fd = traffic_socket(host->net, thief->ns, AF_PACKET, SOCK_RAW, 0);
+	ATF_REQUIRE(bind(fd, (void *)&link, sizeof(link)) == 0);
+	/* Nor does it get frames for an address that the bridge does not know. */
+	net_run(web->ns,
+	    "ip neigh add " OTHER " lladdr " NEW_MAC " dev eth0 && "
+	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");
+	NET_WAIT(20, pod_pings(web, db, 56));
+	ATF_CHECK_EQ(0, traffic_drain(fd));
+	/* Asking the runtime for that address does not help either. */
+	snprintf(keys, sizeof(keys),
+	    ", \"runtimeConfig\": {\"mac\": \"%02x:%02x:%02x:%02x:%02x:%02x\"}",
+	    m[0], m[1], m[2], m[3], m[4], m[5]);
+	guarded_pod(host, "shop", "twin", keys);
+	ATF_CHECK(pod_pings(web, db, 56));
+}
+
+/* Usually, frames to this group skip the bridge's hooks and reach the host. */
+ATF_TC_WITHOUT_HEAD(reserved_group);
+ATF_TC_BODY(reserved_group, tc)
+{
+	begin(NULL, NULL);
+	net_run(web->ns,
+	    "ip neigh add " OTHER " lladdr 01:80:c2:00:00:0e dev eth0 && "
+	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");
+	NET_WAIT(10, guarded_number(host, "shop/web", "Refused.protocol") == 1);
+}
+
+/* What a pod gives itself never counts, whatever is restarted or removed. */
+ATF_TC_WITHOUT_HEAD(survives);
+ATF_TC_BODY(survives, tc)
+{
+	begin(NULL, NULL);
+	net_run(web->ns, "ip addr add " OTHER "/24 dev eth0");
+	host_stop(host);
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	net_run(host->ns, "nft flush ruleset");
+	host_start(host);
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	NET_WAIT(20, is("shop/web", "guarded"));
+	net_run(host->ns, "nft flush ruleset");
+	NET_WAIT(20, !guarded_poses(web, OTHER, db));
+	net_run(host->ns, "ip link delete weave");
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	NET_WAIT(20,
+	    net_try(host->ns,
+		"test $(bridge fdb | grep -c 'sticky master') = 2 && "
+		"test $(bridge -d link | grep -c 'learning off flood off') = "
+		"2") == 0);
+	ATF_REQUIRE_EQ(0, ctl("reset", ""));
+	net_run(host->ns, "! nft list tables | grep guard");
+}
+
+/* Pods that ran before the guard, also those of Weave Net, and the way back. */
+ATF_TC_WITHOUT_HEAD(switched);
+ATF_TC_BODY(switched, tc)
+{
+	struct pod *old, *machine;
+
+	begin("guard", "no");
+	old = other_pod("vethwepl0123456", "10.32.0.50");
+	machine = other_pod("vnet0", "10.32.0.51");
+	ATF_CHECK(
+	    guarded_poses(web, OTHER, db) && guarded_poses(old, OTHER, db));
+	restart("yes");
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	net_run(old->ns, "ip addr add " OTHER "/24 dev eth0");
+	restart("yes");
+	ATF_CHECK(!guarded_poses(old, OTHER, db));
+	ATF_CHECK(guarded_poses(machine, OTHER, db) && is("vnet0", "foreign"));
+	ATF_CHECK(says("guard", "weaved did not attach it"));
+	restart("no");
+	ATF_CHECK(guarded_poses(web, OTHER, db));
+	net_run(host->ns,
+	    "! { nft list tables; bridge fdb; bridge -d link; } | "
+	    "grep 'weaved-guard\\|sticky\\|learning off'");
+}
+
+ATF_TC_WITHOUT_HEAD(reloaded);
+ATF_TC_BODY(reloaded, tc)
+{
+	char path[192];
+
+	host = net_host(net_new(NET_ENCRYPTED));
+	snprintf(path, sizeof(path), "%s/conf", host->directory);
+	net_write_file(path, "guard: no\n");
+	host->file = path;
+	host_start(host);
+	web = other_pod("vethwepl0123456", "10.32.0.50");
+	db = other_pod("vethwepl1234567", "10.32.0.51");
+	net_write_file(path, "guard: yes\n");
+	ATF_REQUIRE_EQ(0, ctl("reload", ""));
+	NET_WAIT(20, !guarded_poses(web, OTHER, db));
+	net_write_file(path, "guard: no\n");
+	ATF_REQUIRE_EQ(0, ctl("reload", ""));
+	NET_WAIT(20, guarded_poses(web, OTHER, db));
+}
+
+/* An exception that was granted while the guard was off holds when it is on. */
+ATF_TC_WITHOUT_HEAD(exempt);
+ATF_TC_BODY(exempt, tc)
+{
+	struct pod *router, *attached;
+
+	begin("guard", "no");
+	router = guarded_pod(host, "shop", "router", ", \"guard\": false");
+	restart("yes");
+	ATF_CHECK(
+	    guarded_poses(router, OTHER, db) && is("shop/router", "exempt"));
+	attached = new_pod("10.32.0.60");
+	ATF_REQUIRE_EQ(0, ctl("attach 10.32.0.60/24", cni_netns(attached->ns)));
+	ATF_CHECK(!guarded_poses(attached, OTHER, db));
+	ATF_REQUIRE_EQ(0, ctl("attach " OTHER "/24", cni_netns(attached->ns)));
+	ATF_CHECK(guarded_poses(attached, OTHER, db));
+	ATF_REQUIRE_EQ(0, ctl("detach " OTHER "/24", cni_netns(attached->ns)));
+	ATF_CHECK(!guarded_poses(attached, OTHER, db));
+	ATF_REQUIRE_EQ(
+	    0, ctl("attach --no-guard 10.32.0.60/24", cni_netns(attached->ns)));
+	ATF_CHECK(guarded_poses(attached, OTHER, db));
+	ATF_CHECK(says("guard", "on for 2 of this host's 4"));
+	ATF_CHECK(ctl("attach --no-guard", "") != 0);
+}
+
+static void
+annotate(struct kubeapi *api, const char *namespace, const char *value)
+{
+	objects_put(kubeapi_objects(api), "namespaces",
+	    json_pack("{s:{s:s, s:{s:s*}}}", "metadata", "name", namespace,
+		"annotations", "weaved/guard", value));
+}
+
+ATF_TC_WITHOUT_HEAD(annotation);
+ATF_TC_BODY(annotation, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	struct pod *router, *old;
+	char path[192];
+
+	host = net_host(net);
+	kubeapi_option(api, host);
+	host_option(host, "guard", "yes");
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	kubeapi_node(api, "host2", host->address);
+	annotate(api, "shop", "yes");
+	annotate(api, "routers", "no");
+	host_start(host);
+	web = guarded_pod(host, "shop", "web", "");
+	db = guarded_pod(host, "shop", "db", "");
+	guarded_pod(host, "routers", "first", "");
+	NET_WAIT(20, is("routers/first", "annotated"));
+	router = guarded_pod(host, "routers", "second", "");
+	ATF_CHECK(guarded_poses(router, OTHER, db));
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	/* The runtime knows the namespace of a pod that Weave Net attached. */
+	old = other_pod("vethwepl0123456", "10.32.0.50");
+	NET_WAIT(20, !guarded_poses(old, OTHER, db));
+	snprintf(path, sizeof(path), "%s/result", host->directory);
+	net_write_file(path,
+	    "{\"kind\": \"cniCacheV1\", \"networkName\": \"weave\", "
+	    "\"ifName\": \"eth0\", \"containerId\": \"0123456789\", "
+	    "\"cniArgs\": [[\"K8S_POD_NAMESPACE\", \"routers\"], "
+	    "[\"K8S_POD_NAME\", \"old\"]], "
+	    "\"result\": {\"ips\": [{\"address\": \"10.32.0.50/24\"}]}}");
+	ATF_REQUIRE_EQ_MSG(0, ctl("claim", host->directory), "%s", output);
+	NET_WAIT(20, guarded_poses(old, OTHER, db));
+	/* The exception holds while the API server is away. */
+	kubeapi_pause(api);
+	restart("yes");
+	ATF_CHECK(guarded_poses(router, OTHER, db));
+	kubeapi_resume(api);
+	annotate(api, "routers", NULL);
+	NET_WAIT(60, !guarded_poses(router, OTHER, db));
+	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
+	annotate(api, "shop", "no");
+	NET_WAIT(20, guarded_poses(web, OTHER, db));
+}
+
+/* The budget of one pod is neither another pod's nor that of its own ARP. */
+ATF_TC_WITHOUT_HEAD(budget);
+ATF_TC_BODY(budget, tc)
+{
+	struct sockaddr_in all = {
+	    AF_INET, htons(TRAFFIC_PORT), {INADDR_BROADCAST}};
+	uint64_t begun;
+	size_t got = 0;
+	int in, out, on = 1;
+
+	begin("guard-broadcasts", "10");
+	in = traffic_udp(db, TRAFFIC_PORT);
+	out = traffic_udp(web, 0);
+	ATF_REQUIRE(
+	    setsockopt(out, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) == 0);
+	begun = net_now();
+	for (size_t i = 0; i < 2000; i++) {
+		ATF_REQUIRE(
+		    sendto(out, "x", 1, 0, (void *)&all, sizeof(all)) == 1);
+		got += traffic_drain(in);
+	}
+	ATF_CHECK_MSG(got >= 50 && got <= 52 + (net_now() - begun) / 100,
+	    "%zu arrived", got);
+	close(in);
+	ATF_CHECK(guarded_number(host, "shop/web", "Refused.broadcast") > 1000);
+	ATF_CHECK(pod_pings(web, db, 56));
+	ATF_CHECK(pod_sends_group(db, web, "10.32.0.255", 100));
+}
+
+/* Pods reach a service at its address, also if they serve it themselves. */
+ATF_TC_WITHOUT_HEAD(hairpin);
+ATF_TC_BODY(hairpin, tc)
+{
+	struct pod service;
+
+	begin(NULL, NULL);
+	if (access("/proc/sys/net/bridge", F_OK) == -1)
+		atf_tc_skip("no br_netfilter");
+	net_run(host->ns,
+	    "sysctl -qw net.ipv4.ip_forward=1 "
+	    "net.bridge.bridge-nf-call-iptables=1 && "
+	    "nft 'table ip service { chain in { type nat hook prerouting "
+	    "priority dstnat; ip daddr 10.96.0.1 dnat to %s; }; "
+	    "chain out { type nat hook postrouting priority srcnat; "
+	    "ip saddr %s ct status dnat masquerade; }; }'",
+	    db->address, db->address);
+	service = *db;
+	strlcpy(service.address, "10.96.0.1", sizeof(service.address));
+	NET_WAIT(20, pod_pings(web, &service, 56));
+	NET_WAIT(20, pod_pings(db, &service, 56));
+	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+}
+
+/* A later plugin changes the MAC address; the runtime's CHECK confirms it. */
+ATF_TC_WITHOUT_HEAD(tuning);
+ATF_TC_BODY(tuning, tc)
+{
+	struct cni_call call = {
+	    .command = "CHECK", .container = "web", .ifname = "eth0"};
+	char conf[512];
+
+	begin(NULL, NULL);
+	net_run(web->ns, "ip link set eth0 address " NEW_MAC);
+	ATF_CHECK(!pod_pings(web, db, 56));
+	snprintf(conf, sizeof(conf),
+	    "{\"cniVersion\": \"1.0.0\", \"name\": \"weave\", "
+	    "\"type\": \"weave-net\", \"prevResult\": {\"interfaces\": [{\"name\": "
+	    "\"eth0\", \"mac\": \"" NEW_MAC "\", \"sandbox\": \"/x\"}], "
+	    "\"ips\": [{\"address\": \"%s/24\", \"interface\": 0}]}}",
+	    web->address);
+	call.host = host;
+	call.netns = cni_netns(web->ns);
+	call.conf = conf;
+	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
+	NET_WAIT(20, pod_pings(web, db, 56));
+	net_run(host->ns, "test $(bridge fdb | grep -c sticky) = 2");
+	/* "tuning" also takes the address from CNI_ARGS. */
+	call.command = "ADD";
+	call.conf = CNI_CONF;
+	call.more[0] = "CNI_ARGS=IgnoreUnknown=1;MAC=02:00:00:00:00:43";
+	ATF_CHECK_STREQ("02:00:00:00:00:43",
+	    cni_text(cni_run(&call)->root, "interfaces.2.mac"));
+}
+
+/* While netcfg has not answered, the port is down, whatever the pod does. */
+ATF_TC_WITHOUT_HEAD(first_frame);
+ATF_TC_BODY(first_frame, tc)
+{
+	struct cni_call call = {.command = "ADD",
+	    .container = "new",
+	    .ifname = "eth0",
+	    .conf = CNI_CONF};
+	struct pod *pod;
+	pid_t netcfg, plugin;
+
+	begin(NULL, NULL);
+	pod = new_pod("");
+	call.host = host;
+	call.netns = cni_netns(pod->ns);
+	netcfg = host_process(host, "netcfg");
+	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
+	plugin = cni_start(&call);
+	NET_WAIT(20,
+	    net_try(host->ns, "test $(bridge link | grep -c vethwepl) = 3") ==
+		0);
+	net_run(pod->ns, "ip link set eth0 up && ip link | grep -q NO-CARRIER");
+	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
+	ATF_CHECK_EQ(11, cni_wait(plugin)->code); /* try again later */
+	net_run(pod->ns, "! ip link show eth0 2>/dev/null");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, reports);
+	ATF_TP_ADD_TC(tp, mac);
+	ATF_TP_ADD_TC(tp, reserved_group);
+	ATF_TP_ADD_TC(tp, survives);
+	ATF_TP_ADD_TC(tp, switched);
+	ATF_TP_ADD_TC(tp, reloaded);
+	ATF_TP_ADD_TC(tp, exempt);
+	ATF_TP_ADD_TC(tp, annotation);
+	ATF_TP_ADD_TC(tp, budget);
+	ATF_TP_ADD_TC(tp, hairpin);
+	ATF_TP_ADD_TC(tp, tuning);
+	ATF_TP_ADD_TC(tp, first_frame);
+	return atf_no_error();
+}

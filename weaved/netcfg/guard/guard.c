@@ -1,0 +1,557 @@
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "common/net/pod.h"
+#include "common/sort.h"
+#include "weaved/child.h"
+#include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/links.h"
+
+#define POLL_MS 1000 /* interval for reading the kernel's counters */
+/* The bridge's entries are restored this often; no event tells of their loss. */
+#define UPDATE_MS 15000
+#define LOG_AGAIN_MS 600000 /* before the same refusal is logged again */
+
+struct port {
+	struct netlink_link link;
+	struct port_record record;
+	enum ctl_port_state state;
+	bool failed; /* the kernel has refused something for this port */
+	struct refusals {
+		uint64_t frames[CTL_REFUSALS];
+		/* the kernel's counters at the last poll and at this one */
+		uint64_t before[CTL_REFUSALS], now[CTL_REFUSALS];
+		uint64_t last[CTL_REFUSALS]; /* when each count last rose, ms */
+		struct ipnet claimed;
+		uint64_t claimed_at;
+	} refusals;
+};
+
+/* The ports of the bridge, without the TAP, by ascending index. */
+struct ports {
+	struct netlink_link bridge;
+	struct port *list;
+	size_t n;
+	bool full;
+};
+
+static struct {
+	struct imsg_netcfg_conf conf;
+	char table[GUARD_TABLE_MAX];
+	struct ports ports;
+	bool made; /* the kernel has our table */
+	bool looking; /* an adopted pod has no address yet */
+	uint64_t updated;
+	bool has_exempt; /* the kube process has sent "exempt" */
+	struct imsg_exempt exempt;
+	struct reason problem;
+	struct ctl_guard state, told;
+	void (*changed)(void);
+	struct event *timer;
+} guard;
+
+static void keep_port(void *, const struct netlink_link *);
+static int compare_ports(const void *, const void *);
+static struct port *find_port(const struct ports *, int);
+static void fail(struct reason *, struct port *);
+static bool is_annotated(const struct port_record *);
+static void adopt(struct port *, struct reason *);
+static bool has_foreign_mac(const struct ports *, const struct port *);
+static bool judge(const struct ports *, struct port *, struct reason *);
+static bool survey(struct ports *, struct reason *);
+static bool same_grant(const struct port *, const struct port *);
+static void write_table(const struct ports *, struct reason *);
+static void pin(struct port *, struct reason *);
+static void tell_parent(void);
+static bool update(void);
+static void count_refused(int, enum ctl_refusal, uint64_t);
+static void note_claimed(int, const struct ipnet *, uint64_t);
+static void describe(const struct port *, struct ctl_port *);
+static void add_up(struct port *, enum ctl_refusal);
+static void poll_counters(void);
+static void tick(evutil_socket_t, short, void *);
+
+bool
+guard_init(void (*changed)(void))
+{
+	guard.changed = changed;
+	guard.timer = evtimer_new(child_base(), tick, NULL);
+	return guard.timer != NULL;
+}
+
+static void
+keep_port(void *arg, const struct netlink_link *link)
+{
+	struct ports *ports = arg;
+	struct port *port;
+
+	if (link->master != ports->bridge.index ||
+	    strcmp(link->name, guard.conf.tap) == 0)
+		return;
+	if ((port = ARRAY_APPEND(ports->list, ports->n, SIZE_MAX)) != NULL)
+		port->link = *link;
+	else
+		ports->full = true;
+}
+
+static int
+compare_ports(const void *left, const void *right)
+{
+	const struct port *a = left, *b = right;
+
+	return a->link.index - b->link.index;
+}
+
+static struct port *
+find_port(const struct ports *ports, int index)
+{
+	const struct port key = {.link.index = index};
+
+	return ports->n == 0
+	    ? NULL
+	    : bsearch(&key, ports->list, ports->n, sizeof(key), compare_ports);
+}
+
+/* Reports errno, unless the port has just gone with its pod. */
+static void
+fail(struct reason *why, struct port *port)
+{
+	struct netlink_link link;
+	int error = errno;
+
+	port->failed = netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
+			   port->link.index, &link) == 0 &&
+	    link.master == port->link.master;
+	if (port->failed)
+		reason_set_detail(why, CAUSE_GUARD_FAILED, "%s: %s",
+		    port->link.name, strerror(error));
+}
+
+static bool
+is_annotated(const struct port_record *record)
+{
+	for (size_t i = 0; i < guard.exempt.n; i++)
+		if (record->namespace[0] != '\0' &&
+		    strcmp(guard.exempt.namespaces[i], record->namespace) == 0)
+			return true;
+	return false;
+}
+
+/*
+ * Takes a pod that Weave Net or an older weaved attached as it is now. This
+ * happens once, because the pod could choose its addresses otherwise. An older
+ * plugin may still be at work, so a pod without addresses is looked at again.
+ */
+static void
+adopt(struct port *port, struct reason *why)
+{
+	struct port_record *record = &port->record;
+	struct pod_row row;
+
+	pod_read(links_netlink(), &port->link, &row);
+	record->has_mac = row.inside.index != 0;
+	memcpy(record->mac, row.inside.mac, sizeof(record->mac));
+	memcpy(record->addresses, row.addresses, sizeof(record->addresses));
+	record->naddresses = row.naddresses;
+	if (row.naddresses == 0)
+		guard.looking = true;
+	else if (port_write(links_netlink(), port->link.index, record,
+		     PORT_MAC | PORT_ADDRESSES) == -1)
+		fail(why, port);
+}
+
+/* Returns true if the bridge or an older guarded port has this MAC address. */
+static bool
+has_foreign_mac(const struct ports *ports, const struct port *port)
+{
+	const uint8_t *mac = port->record.mac;
+
+	for (const struct port *other = ports->list; other < port; other++)
+		if (other->state == CTL_PORT_GUARDED && other->record.has_mac &&
+		    memcmp(other->record.mac, mac, 6) == 0)
+			return true;
+	return memcmp(ports->bridge.mac, mac, 6) == 0;
+}
+
+/*
+ * Reads the port's record and decides whether to guard it. The record keeps
+ * what the annotations say, for the time after a restart in which the kube
+ * process does not know them yet. Returns false if the record is unreadable.
+ */
+static bool
+judge(const struct ports *ports, struct port *port, struct reason *why)
+{
+	struct port_record *record = &port->record;
+
+	if (port_read(links_netlink(), port->link.index, record) == -1) {
+		fail(why, port);
+		port->state = CTL_PORT_FOREIGN;
+		return !port->failed;
+	}
+	if (guard.has_exempt && record->annotated != is_annotated(record)) {
+		record->annotated = !record->annotated;
+		if (port_write(links_netlink(), port->link.index, record,
+			PORT_ANNOTATED) == -1)
+			fail(why, port);
+	}
+	port->state = !record->has_mac && !pod_is_port(&port->link)
+	    ? CTL_PORT_FOREIGN
+	    : record->exempt    ? CTL_PORT_EXEMPT
+	    : record->annotated ? CTL_PORT_ANNOTATED
+	    : guard.conf.guard  ? CTL_PORT_GUARDED
+				: CTL_PORT_OFF;
+	if (port->state != CTL_PORT_GUARDED)
+		return true;
+	if (!record->has_mac)
+		adopt(port, why);
+	if (has_foreign_mac(ports, port))
+		record->has_mac = false;
+	return true;
+}
+
+static bool
+survey(struct ports *ports, struct reason *why)
+{
+	const struct port *known;
+
+	if (netlink_get_link(
+		links_netlink(), guard.conf.bridge, &ports->bridge) == -1 ||
+	    netlink_list_links(links_netlink(), keep_port, ports) == -1 ||
+	    ports->full) {
+		reason_set_detail(why, CAUSE_GUARD_FAILED, "%s: %s",
+		    guard.conf.bridge, strerror(errno));
+		return false;
+	}
+	sort_array(ports->list, ports->n, sizeof(*ports->list), compare_ports);
+	guard.looking = false;
+	for (size_t i = 0; i < ports->n; i++) {
+		struct port *port = &ports->list[i];
+
+		if ((known = find_port(&guard.ports, port->link.index)) != NULL)
+			port->refusals = known->refusals;
+		if (!judge(ports, port, why))
+			return false;
+	}
+	return true;
+}
+
+static bool
+same_grant(const struct port *a, const struct port *b)
+{
+	return a->link.index == b->link.index && a->state == b->state &&
+	    memcmp(&a->record, &b->record,
+		offsetof(struct port_record, namespace)) == 0;
+}
+
+/* Writes all ports in one transaction, if anything has changed. */
+static void
+write_table(const struct ports *ports, struct reason *why)
+{
+	bool same = guard.made && ports->n == guard.ports.n;
+	char text[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct reason refusal;
+
+	for (size_t i = 0; same && i < ports->n; i++)
+		same = same_grant(&ports->list[i], &guard.ports.list[i]);
+	if (same)
+		return;
+	do {
+		same = guard.made;
+		nft_begin(&batch, NFPROTO_BRIDGE, guard.table);
+		if (guard.made)
+			guard_table_clear(&batch);
+		else
+			guard_table_make(&batch, guard.conf.guard_broadcasts);
+		for (size_t i = 0; i < ports->n; i++)
+			if (ports->list[i].state == CTL_PORT_GUARDED)
+				guard_table_add(&batch,
+				    ports->list[i].link.index,
+				    &ports->list[i].record);
+		guard.made = nft_commit(&batch, &refusal);
+	} while (same && !guard.made);
+	if (!guard.made)
+		reason_set_detail(
+		    why, CAUSE_GUARD_FAILED, "%s", reason_text(&refusal, text));
+}
+
+/* Ties a guarded pod's MAC address to its port, and unties all others. */
+static void
+pin(struct port *port, struct reason *why)
+{
+	const struct port *known = find_port(&guard.ports, port->link.index);
+	const struct port_record *record = &port->record;
+	bool on = port->state == CTL_PORT_GUARDED;
+	struct netlink *netlink = links_netlink();
+	int index = port->link.index;
+
+	if (!on && !(record->pinned && record->has_mac))
+		return;
+	if (known != NULL && known->record.has_mac &&
+	    memcmp(known->record.mac, record->mac, sizeof(record->mac)) != 0)
+		port_fix_mac(netlink, index, known->record.mac, false);
+	if ((record->has_mac &&
+		port_fix_mac(netlink, index, record->mac, on) == -1) ||
+	    (record->pinned != on && port_pin(netlink, index, on) == -1))
+		fail(why, port);
+}
+
+static void
+tell_parent(void)
+{
+	struct ctl_guard *state = &guard.state;
+
+	state->in_force = guard.conf.guard && guard.problem.cause == CAUSE_NONE;
+	state->guarded = 0;
+	for (size_t i = 0; i < guard.ports.n; i++)
+		state->guarded += guard.ports.list[i].state == CTL_PORT_GUARDED;
+	state->unguarded = (uint32_t)guard.ports.n - state->guarded;
+	if (memcmp(state, &guard.told, sizeof(*state)) != 0)
+		child_send(IMSG_GUARD_STATE, 0, state, sizeof(*state));
+	guard.told = *state;
+}
+
+/*
+ * Also works while the guard is off, to list the ports or to free them. Returns
+ * false if the ports cannot be listed.
+ */
+static bool
+update(void)
+{
+	struct ports ports = {0};
+	struct reason why;
+	bool listed;
+
+	reason_set(&why, CAUSE_NONE);
+	guard.updated = proc_now();
+	if ((listed = survey(&ports, &why))) {
+		if (guard.conf.guard)
+			write_table(&ports, &why);
+		for (size_t i = 0; i < ports.n; i++)
+			pin(&ports.list[i], &why);
+		free(guard.ports.list);
+		guard.ports = ports;
+	} else
+		free(ports.list);
+	if (!guard.conf.guard)
+		reason_set(&why, CAUSE_NONE);
+	if (memcmp(&why, &guard.problem, sizeof(why)) != 0)
+		guard.changed();
+	guard.problem = why;
+	tell_parent();
+	return listed;
+}
+
+void
+guard_update(void)
+{
+	if (guard.conf.guard)
+		update();
+}
+
+void
+guard_restore(void)
+{
+	if (!guard.conf.guard)
+		return;
+	poll_counters();
+	guard.made = false;
+	update();
+	for (size_t i = 0; i < guard.ports.n; i++)
+		memset(guard.ports.list[i].refusals.before, 0,
+		    sizeof(guard.ports.list[i].refusals.before));
+}
+
+void
+guard_erase(void)
+{
+	struct nft_batch batch;
+	struct reason ignored;
+
+	guard.conf.guard = guard.made = false;
+	event_del(guard.timer);
+	if (!nft_has_chain(NFPROTO_BRIDGE, guard.table, "sources"))
+		return;
+	nft_begin(&batch, NFPROTO_BRIDGE, guard.table);
+	nft_remove_table(&batch);
+	nft_commit(&batch, &ignored);
+}
+
+void
+guard_configure(const struct imsg_netcfg_conf *conf)
+{
+	bool same = guard.conf.guard == conf->guard &&
+	    guard.conf.guard_broadcasts == conf->guard_broadcasts;
+
+	guard.conf = *conf;
+	guard_table_name(conf->bridge, guard.table);
+	if (!conf->guard) {
+		guard_erase();
+		update();
+		return;
+	}
+	if (!same)
+		guard_restore();
+	event_after(guard.timer, POLL_MS);
+}
+
+const char *
+guard_table(void)
+{
+	return guard.table;
+}
+
+void
+guard_problem(struct reason *why)
+{
+	*why = guard.problem;
+}
+
+static void
+count_refused(int index, enum ctl_refusal kind, uint64_t frames)
+{
+	struct port *port = find_port(&guard.ports, index);
+
+	if (port != NULL)
+		port->refusals.now[kind] = frames;
+}
+
+static void
+note_claimed(int index, const struct ipnet *address, uint64_t age)
+{
+	struct port *port = find_port(&guard.ports, index);
+	uint64_t now = proc_now(), at = now > age ? now - age : 0;
+
+	if (port != NULL && at >= port->refusals.claimed_at) {
+		port->refusals.claimed = *address;
+		port->refusals.claimed_at = at;
+	}
+}
+
+static void
+describe(const struct port *port, struct ctl_port *row)
+{
+	const struct port_record *record = &port->record;
+	const struct refusals *refusals = &port->refusals;
+
+	*row = (struct ctl_port){.state = port->state};
+	strlcpy(row->port, port->link.name, sizeof(row->port));
+	if (port->state != CTL_PORT_FOREIGN)
+		pod_port_id(&port->link, row->id);
+	if (record->name[0] != '\0')
+		snprintf(row->name, sizeof(row->name), "%s%s%s",
+		    record->namespace, record->namespace[0] != '\0' ? "/" : "",
+		    record->name);
+	if (record->naddresses > 0)
+		ipnet_format_address(&record->addresses[0], row->address);
+	if (refusals->claimed.family != 0)
+		ipnet_format_address(&refusals->claimed, row->claimed);
+	for (size_t i = 0; i < CTL_REFUSALS; i++) {
+		row->refused[i] = refusals->frames[i];
+		if (refusals->frames[i] > 0)
+			row->ago[i] =
+			    (uint32_t)((proc_now() - refusals->last[i]) / 1000);
+	}
+}
+
+/* A counter that has fallen has expired and begun again. */
+static void
+add_up(struct port *port, enum ctl_refusal kind)
+{
+	struct refusals *refusals = &port->refusals;
+	uint64_t frames = refusals->now[kind];
+	struct ctl_port row;
+
+	if (frames >= refusals->before[kind])
+		frames -= refusals->before[kind];
+	refusals->before[kind] = refusals->now[kind];
+	if (frames == 0)
+		return;
+	if (refusals->frames[kind] == 0 ||
+	    proc_now() - refusals->last[kind] > LOG_AGAIN_MS) {
+		describe(port, &row);
+		log_warn("the guard refuses frames of pod %s: %s; see weavectl "
+			 "guard",
+		    row.name[0] != '\0' ? row.name : row.id,
+		    ctl_refusals[kind].text);
+	}
+	refusals->frames[kind] += frames;
+	refusals->last[kind] = proc_now();
+	guard.state.refused[kind] += frames;
+}
+
+static void
+poll_counters(void)
+{
+	static const struct guard_table_ops ops = {count_refused, note_claimed};
+	const struct ports *ports = &guard.ports;
+
+	for (size_t i = 0; i < ports->n; i++)
+		memset(ports->list[i].refusals.now, 0,
+		    sizeof(ports->list[i].refusals.now));
+	if (!guard.made || !guard_table_read(guard.table, &ops))
+		return;
+	for (size_t i = 0; i < ports->n; i++)
+		for (enum ctl_refusal kind = 0; kind < CTL_REFUSALS; kind++)
+			add_up(&ports->list[i], kind);
+	tell_parent();
+}
+
+static void
+tick(evutil_socket_t fd, short what, void *arg)
+{
+	poll_counters();
+	if (guard.looking || guard.problem.cause != CAUSE_NONE ||
+	    proc_now() - guard.updated >= UPDATE_MS)
+		update();
+	event_after(guard.timer, POLL_MS);
+}
+
+/*
+ * A request for one port fails only if that port is not guarded as it should
+ * be. Its row tells the client whether the pod is exempt.
+ */
+void
+guard_handle_request(void *arg, struct imsg *imsg)
+{
+	const struct ctl_guard_ask *ask = imsg->data;
+	bool listed = update();
+	const struct port *port = find_port(&guard.ports, (int)ask->port);
+	struct ctl_port row;
+	struct reason why;
+
+	reason_set(&why, CAUSE_NONE);
+	if (ask->port == 0 && child_is_ahead())
+		reason_set(&why, CAUSE_NETCFG_BUSY);
+	else if (ask->port == 0)
+		poll_counters();
+	else if (guard.conf.guard &&
+	    (!listed || !guard.made || port == NULL || port->failed))
+		why = guard.problem;
+	for (size_t i = 0; why.cause == CAUSE_NONE && i < guard.ports.n; i++) {
+		port = &guard.ports.list[i];
+		if (ask->port != 0 && ask->port != (uint32_t)port->link.index)
+			continue;
+		describe(port, &row);
+		child_send(IMSG_GUARD_PORT, imsg->hdr.id, &row, sizeof(row));
+	}
+	child_send(IMSG_END, imsg->hdr.id, &why, sizeof(why));
+}
+
+/* The message comes from the kube process, and the parent has not read it. */
+void
+guard_handle_exempt(void *arg, struct imsg *imsg)
+{
+	memcpy(&guard.exempt, imsg->data, sizeof(guard.exempt));
+	if (guard.exempt.n > EXEMPT_MAX)
+		guard.exempt.n = 0;
+	for (size_t i = 0; i < guard.exempt.n; i++)
+		guard.exempt.namespaces[i][PORT_NAMESPACE_MAX - 1] = '\0';
+	guard.has_exempt = true;
+	guard_update();
+}

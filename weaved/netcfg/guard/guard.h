@@ -1,0 +1,33 @@
+/*
+ * The guard lets each pod send only from its own addresses. What those are is
+ * in the record of the pod's port (common/net/port.h). So whoever wants a port
+ * guarded writes its record, calls guard_update(), and only then sets it up.
+ * All of the guard stays in the kernel when the daemon ends.
+ */
+#ifndef NETCFG_GUARD_GUARD_H
+#define NETCFG_GUARD_GUARD_H
+
+#include <stdbool.h>
+
+#include "weaved/dispatch.h"
+#include "weaved/weaved.h"
+
+/* changed() is called when guard_problem() has something new to tell. */
+bool guard_init(void (*changed)(void));
+/* Switches the guard on or off. The bridge must exist. */
+void guard_configure(const struct imsg_netcfg_conf *conf);
+/* Switches the guard off, before the bridge is removed. */
+void guard_erase(void);
+/* Brings rules and bridge in line with the ports and their records. */
+void guard_update(void);
+/* Like guard_update(), after another program may have changed the table. */
+void guard_restore(void);
+/* Returns the name of the guard's table. */
+const char *guard_table(void);
+/* Says why the guard is not in force, or CAUSE_NONE. */
+void guard_problem(struct reason *why);
+
+/* IMSG_GUARD and IMSG_EXEMPT */
+dispatch_handler guard_handle_request, guard_handle_exempt;
+
+#endif

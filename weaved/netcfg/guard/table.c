@@ -1,0 +1,346 @@
+#include <sys/socket.h>
+
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/netcfg/guard/table.h"
+
+/* This must follow the C library's headers about networks. */
+#include <linux/netfilter_bridge.h>
+
+#define NOTES_MAX 8192 /* elements of each set that the rules fill */
+#define NOTE_MS 60000 /* life of such an element */
+#define NOTE "timeout 1m"
+#define BURST_SECONDS 5
+#define FRAME_BYTES 1500 /* what one frame of a budget may carry */
+
+/*
+ * The rules test "ether type", because "meta protocol" is the type of a tagged
+ * frame's contents.
+ */
+#define TO_ONE "@ll,0,8 & 0x01 == 0x00"
+#define TO_GROUP "@ll,0,8 & 0x01 == 0x01"
+#define OWN_IPV4 "iif . ether saddr . ip saddr @ipv4"
+#define OWN_IPV6 "iif . ether saddr . ip6 saddr @ipv6"
+/* fields of neighbour discovery that directly follows the IPv6 header */
+#define TARGET "@nh,384,128"
+#define OPTION "@nh,512,16"
+#define OPTION_MAC "@nh,528,48"
+
+static void refuse(
+    struct nft_batch *, const char *, const char *, enum ctl_refusal);
+static void note(
+    struct nft_batch *, const char *, const char *, const char *, const char *);
+static void add_ipv4(struct nft_batch *);
+static void add_arp(struct nft_batch *);
+static void add_discovery(struct nft_batch *);
+static void add_ipv6(struct nft_batch *);
+static void add_budget(struct nft_batch *, uint32_t);
+static void add_hook(struct nft_batch *);
+static void add_address(
+    struct nft_batch *, struct nft_element, const struct ipnet *);
+static void read_refused(const struct nft_element *, void *);
+static void read_claimed(const struct nft_element *, void *);
+
+static const struct {
+	const char *name;
+	const char *type;
+} granted[] =
+    {
+	{"ports", "iface_index"},
+	{"macs", "iface_index . ether_addr"},
+	{"ipv4", "iface_index . ether_addr . ipv4_addr"},
+	{"ipv6", "iface_index . ether_addr . ipv6_addr"},
+},
+  noted[] = {
+      {"refused", "iface_index . mark"},
+      {"noting", "iface_index"},
+      {"claimed4", "iface_index . ipv4_addr"},
+      {"claimed6", "iface_index . ipv6_addr"},
+      {"frames", "iface_index . ether_type"},
+      {"bytes", "iface_index . ether_type"},
+};
+
+const char *
+guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX])
+{
+	snprintf(name, GUARD_TABLE_MAX, "weaved-guard-%s", bridge);
+	return name;
+}
+
+/* The mark tells the chain "refuse" under which kind to count the frame. */
+static void
+refuse(struct nft_batch *batch, const char *chain, const char *condition,
+    enum ctl_refusal kind)
+{
+	nft_add_rule(batch, chain, "%s%smeta mark set %d goto refuse",
+	    condition, condition[0] != '\0' ? " " : "", kind);
+}
+
+/*
+ * Notes an address that a port has used. One address a second is enough, and
+ * keeps a single pod from filling the set.
+ */
+static void
+note(struct nft_batch *batch, const char *chain, const char *condition,
+    const char *set, const char *field)
+{
+	nft_add_rule(batch, chain,
+	    "%s%supdate @noting { iif " NOTE
+	    " limit rate 1/second burst 2 packets } "
+	    "update @%s { iif . %s " NOTE " }",
+	    condition, condition[0] != '\0' ? " " : "", set, field);
+}
+
+static void
+add_ipv4(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "from_ipv4");
+	/* ICMP's redirect and router advertisement */
+	refuse(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 5",
+	    CTL_REFUSED_ROUTER);
+	refuse(batch, "from_ipv4", "ip frag-off & 0x1fff == 0 icmp type 9",
+	    CTL_REFUSED_ROUTER);
+	nft_add_rule(batch, "from_ipv4", OWN_IPV4 " accept");
+	/* A client of DHCP has no address yet, and names its MAC address. */
+	nft_add_rule(batch, "from_ipv4",
+	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
+	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
+	note(batch, "from_ipv4", "", "claimed4", "ip saddr");
+	refuse(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
+}
+
+static void
+add_arp(struct nft_batch *batch)
+{
+	static const char ethernet[] =
+	    "arp htype 1 arp ptype ip arp hlen 6 arp plen 4";
+
+	nft_add_chain(batch, "from_arp");
+	nft_add_rule(batch, "from_arp",
+	    "%s iif . arp saddr ether . arp saddr ip @ipv4 accept", ethernet);
+	/* A probe (RFC 5227) changes nobody's table. */
+	nft_add_rule(batch, "from_arp",
+	    "%s arp operation 1 arp saddr ip 0.0.0.0 "
+	    "iif . arp saddr ether @macs accept",
+	    ethernet);
+	note(batch, "from_arp", "", "claimed4", "arp saddr ip");
+	refuse(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
+}
+
+/*
+ * Router solicitations (133), neighbour solicitations (135) and advertisements
+ * (136). Rules cannot walk through a list of options, so they accept only the
+ * forms that hosts send: without an option, or with the sender's MAC address.
+ */
+static void
+add_discovery(struct nft_batch *batch)
+{
+	static const char chain[] = "discovery";
+	static const char false_target[] =
+	    "icmpv6 type 136 iif . ether saddr . " TARGET " != @ipv6";
+	static const char duplicate[] =
+	    "ip6 saddr :: icmpv6 type 135 iif . ether saddr . " TARGET " @ipv6";
+
+	nft_add_chain(batch, chain);
+	/* Neither in fragments nor behind extension headers (RFC 6980). */
+	refuse(batch, chain, "ip6 nexthdr != 58", CTL_REFUSED_NEIGHBOUR);
+	/* The search for duplicates, without or with a nonce (RFC 7527). */
+	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
+	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
+	    duplicate);
+	note(batch, chain, false_target, "claimed6", TARGET);
+	refuse(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
+	refuse(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
+	    CTL_REFUSED_NEIGHBOUR);
+	nft_add_rule(batch, chain, "icmpv6 type 133 ip6 length 8 accept");
+	nft_add_rule(batch, chain,
+	    "icmpv6 type 133 ip6 length 16 @nh,384,16 0x0101 "
+	    "iif . @nh,400,48 @macs accept");
+	nft_add_rule(batch, chain, "icmpv6 type != 133 ip6 length 24 accept");
+	nft_add_rule(batch, chain,
+	    "icmpv6 type 135 ip6 length 32 " OPTION " 0x0101 iif . " OPTION_MAC
+	    " @macs accept");
+	nft_add_rule(batch, chain,
+	    "icmpv6 type 136 ip6 length 32 " OPTION " 0x0201 iif . " OPTION_MAC
+	    " @macs accept");
+	refuse(batch, chain, "", CTL_REFUSED_NEIGHBOUR);
+}
+
+static void
+add_ipv6(struct nft_batch *batch)
+{
+	static const char chain[] = "from_ipv6";
+	static const int extensions[] = {0, 43, 44, 60};
+	char second[64];
+
+	nft_add_chain(batch, chain);
+	/* Several extension headers can hide what a packet is (RFC 7113). */
+	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]);
+	     i++) {
+		snprintf(second, sizeof(second),
+		    "ip6 nexthdr { 0, 43, 44, 60 } @nh,320,8 %d",
+		    extensions[i]);
+		refuse(batch, chain, second, CTL_REFUSED_PROTOCOL);
+	}
+	/* A fragment other than the first has no header of ICMPv6. */
+	nft_add_rule(batch, chain,
+	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
+	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
+	nft_add_rule(
+	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
+	nft_add_rule(batch, chain, OWN_IPV6 " accept");
+	/* Reports of multicast listeners precede the first address. */
+	nft_add_rule(batch, chain,
+	    "ip6 saddr :: ip6 nexthdr 0 icmpv6 type { 131, 143 } accept");
+	note(batch, chain, "", "claimed6", "ip6 saddr");
+	refuse(batch, chain, "", CTL_REFUSED_ADDRESS);
+}
+
+/*
+ * Each protocol has its own budget, so that a pod's multicast cannot starve its
+ * ARP. Bytes count too, because one frame can carry 64 KiB.
+ */
+static void
+add_budget(struct nft_batch *batch, uint32_t frames)
+{
+	const uint32_t bytes = frames * FRAME_BYTES;
+	char over[256];
+
+	snprintf(over, sizeof(over),
+	    TO_GROUP " update @frames { iif . ether type " NOTE
+		     " limit rate over %u/second burst %u packets }",
+	    frames, frames * BURST_SECONDS);
+	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
+	snprintf(over, sizeof(over),
+	    TO_GROUP " update @bytes { iif . ether type " NOTE
+		     " limit rate over %u bytes/second burst %u bytes }",
+	    bytes, bytes * BURST_SECONDS + UINT16_MAX);
+	refuse(batch, "guarded", over, CTL_REFUSED_BROADCAST);
+}
+
+static void
+add_hook(struct nft_batch *batch)
+{
+	/* This runs before br_netfilter. Most frames need only one rule. */
+	nft_add_hook(batch, "sources", "filter", NF_BR_PRE_ROUTING,
+	    NF_BR_PRI_NAT_DST_BRIDGED);
+	nft_add_rule(batch, "sources",
+	    "ether type ip ip protocol != 1 " TO_ONE " " OWN_IPV4 " accept");
+	nft_add_rule(batch, "sources", "iif != @ports accept");
+	nft_add_rule(batch, "sources",
+	    "ether type ip6 ip6 nexthdr { 6, 17 } " TO_ONE " " OWN_IPV6
+	    " accept");
+	nft_add_rule(batch, "sources", "goto guarded");
+}
+
+void
+guard_table_make(struct nft_batch *batch, uint32_t broadcasts)
+{
+	nft_replace_table(batch);
+	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
+		nft_add_set(batch, granted[i].name, granted[i].type, 0, 0);
+	for (size_t i = 0; i < sizeof(noted) / sizeof(noted[0]); i++)
+		nft_add_set(batch, noted[i].name, noted[i].type,
+		    NFT_SET_EVAL | NFT_SET_TIMEOUT, NOTES_MAX);
+	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse",
+	    "update @refused { iif . meta mark " NOTE " counter }");
+	nft_add_rule(batch, "refuse", "drop");
+	add_ipv4(batch);
+	add_arp(batch);
+	add_discovery(batch);
+	add_ipv6(batch);
+	nft_add_chain(batch, "guarded");
+	refuse(batch, "guarded", "iif . ether saddr != @macs", CTL_REFUSED_MAC);
+	/* This comes first, so that a pod cannot have endless budgets. */
+	refuse(batch, "guarded", "ether type != { ip, arp, ip6 }",
+	    CTL_REFUSED_PROTOCOL);
+	/* 01:80:c2:00:00:0X is for bridges; see port_pin(). */
+	refuse(batch, "guarded",
+	    "ether daddr & ff:ff:ff:ff:ff:f0 == 01:80:c2:00:00:00",
+	    CTL_REFUSED_PROTOCOL);
+	if (broadcasts != 0)
+		add_budget(batch, broadcasts);
+	nft_add_rule(batch, "guarded", "ether type ip goto from_ipv4");
+	nft_add_rule(batch, "guarded", "ether type arp goto from_arp");
+	nft_add_rule(batch, "guarded", "goto from_ipv6");
+	add_hook(batch);
+}
+
+void
+guard_table_clear(struct nft_batch *batch)
+{
+	for (size_t i = 0; i < sizeof(granted) / sizeof(granted[0]); i++)
+		nft_flush_set(batch, granted[i].name);
+}
+
+/* The key of "element" has the port and its MAC address already. */
+static void
+add_address(struct nft_batch *batch, struct nft_element element,
+    const struct ipnet *address)
+{
+	nft_key_add(&element.key, address->bytes, ipnet_size(address));
+	nft_add_element(
+	    batch, address->family == AF_INET ? "ipv4" : "ipv6", &element);
+}
+
+void
+guard_table_add(
+    struct nft_batch *batch, int index, const struct port_record *record)
+{
+	const uint8_t *mac = record->mac;
+	/* the address that the pod's kernel makes (RFC 4291, appendix A) */
+	const struct ipnet link_local = {AF_INET6, 128,
+	    {0xfe, 0x80, [8] = mac[0] ^ 0x02, mac[1], mac[2], 0xff, 0xfe,
+		mac[3], mac[4], mac[5]}};
+	struct nft_element element = {0};
+
+	nft_key_add(&element.key, &index, sizeof(index));
+	nft_add_element(batch, "ports", &element);
+	if (!record->has_mac)
+		return;
+	nft_key_add(&element.key, mac, sizeof(record->mac));
+	nft_add_element(batch, "macs", &element);
+	add_address(batch, element, &link_local);
+	for (size_t i = 0; i < record->naddresses; i++)
+		add_address(batch, element, &record->addresses[i]);
+}
+
+static void
+read_refused(const struct nft_element *element, void *arg)
+{
+	const struct guard_table_ops *ops = arg;
+	uint32_t key[2];
+
+	memcpy(key, element->key.data, sizeof(key));
+	if (key[1] < CTL_REFUSALS)
+		ops->refused((int)key[0], key[1], element->packets);
+}
+
+static void
+read_claimed(const struct nft_element *element, void *arg)
+{
+	const struct guard_table_ops *ops = arg;
+	bool ipv4 = element->key.len == sizeof(int) + 4;
+	struct ipnet address = {ipv4 ? AF_INET : AF_INET6, ipv4 ? 32 : 128};
+	int index;
+
+	memcpy(&index, element->key.data, sizeof(index));
+	memcpy(address.bytes, element->key.data + sizeof(index),
+	    ipnet_size(&address));
+	ops->claimed(index, &address, NOTE_MS - element->expires);
+}
+
+bool
+guard_table_read(const char *table, const struct guard_table_ops *ops)
+{
+	struct guard_table_ops copy = *ops;
+
+	return nft_each_element(
+		   NFPROTO_BRIDGE, table, "claimed4", read_claimed, &copy) &&
+	    nft_each_element(
+		NFPROTO_BRIDGE, table, "claimed6", read_claimed, &copy) &&
+	    nft_each_element(
+		NFPROTO_BRIDGE, table, "refused", read_refused, &copy);
+}

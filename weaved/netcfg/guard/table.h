@@ -1,0 +1,35 @@
+/*
+ * The guard's table in nftables. Its rules are the same for any number of pods;
+ * sets say which port may use which addresses.
+ */
+#ifndef NETCFG_GUARD_TABLE_H
+#define NETCFG_GUARD_TABLE_H
+
+#include "common/ctl.h"
+#include "common/net/port.h"
+#include "weaved/netcfg/nft.h"
+
+#define GUARD_TABLE_MAX 32
+
+/* What the kernel has noted about one port in the last minute. */
+struct guard_table_ops {
+	void (*refused)(int index, enum ctl_refusal kind, uint64_t frames);
+	/* The port has used this address, which is not its own. */
+	void (*claimed)(int index, const struct ipnet *address, uint64_t age);
+};
+
+const char *guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX]);
+/*
+ * Replaces the batch's table by one that guards no port. "broadcasts" is each
+ * port's budget in frames a second, or 0 for no limit.
+ */
+void guard_table_make(struct nft_batch *batch, uint32_t broadcasts);
+/* Removes all ports from the table, but keeps its counters and budgets. */
+void guard_table_clear(struct nft_batch *batch);
+/* Guards a port. If the record has no MAC address, the port can send nothing. */
+void guard_table_add(
+    struct nft_batch *batch, int index, const struct port_record *record);
+/* Returns false if the table is missing. */
+bool guard_table_read(const char *table, const struct guard_table_ops *ops);
+
+#endif
