@@ -79,8 +79,8 @@ command_run ip_run, ip_expose, ip_hide, ip_netcheck;
 bool ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
     struct ctl_ip_answer *answer);
 
-/* policy.c: what network policies do */
-command_run policy_explain, policy_denied;
+/* policy.c: what network policies and the guard do */
+command_run policy_guard, policy_explain, policy_denied;
 
 /*
  * claim.c: claims the addresses of pods that run already, before IPAM gives

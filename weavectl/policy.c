@@ -1,4 +1,4 @@
-/* Commands that ask what network policies allow and have refused. */
+/* Commands that ask what network policies and the guard allow and refuse. */
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
@@ -65,6 +65,24 @@ policy_denied(struct call *call)
 {
 	struct report report = {.now = time(NULL)};
 	bool done = call_ask(call, CTL_DENIED, NULL, 0, &report);
+
+	if (done)
+		call_print(call, &report, stdout);
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+int
+policy_guard(struct call *call)
+{
+	const struct ctl_show show = {call->command->parts};
+	struct report report = {.now = time(NULL)};
+	const struct ctl_guard_ask all = {0};
+	/* An older daemon has no guard, and would not understand the request. */
+	bool done = call_link(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+	    (ctlclient_version(call->link) < 3 ||
+		call_ask(call, CTL_GUARD, &all, sizeof(all), &report)) &&
+	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report);
 
 	if (done)
 		call_print(call, &report, stdout);

@@ -57,7 +57,7 @@ ATF_TC_BODY(words, tc)
 	    {"ps", "ps", NULL},
 	    {"attach", NULL,
 		"attach: NETNS is missing; usage: weavectl attach "
-		"[ADDRESS...] NETNS"},
+		"[--no-guard] [ADDRESS...] NETNS"},
 	    {"bench a", "bench", NULL},
 	    {"b a 5 100", "bench", NULL},
 	    {"bench a 5 100 7", NULL,
