@@ -33,6 +33,8 @@ static int complete_routes(
 static void add_interfaces(
     const struct call *, struct result *, const struct pod_links *);
 static int attach(const struct pod *, struct pod_links *, struct cni_error *);
+static int shape(
+    const struct netconf *, const struct pod_links *, struct cni_error *);
 static int make(const struct call *, struct pod *, struct pod_links *,
     struct result *, struct cni_error *);
 static int add(
@@ -268,6 +270,23 @@ attach(const struct pod *pod, struct pod_links *links, struct cni_error *error)
 	    NULL, "%s", why);
 }
 
+static int
+shape(const struct netconf *conf, const struct pod_links *links,
+    struct cni_error *error)
+{
+	struct netlink *netlink = netlink_open(-1);
+	int status = 0;
+
+	if (netlink == NULL ||
+	    shaper_limit_ingress(netlink, &links->port, conf->ingress) == -1 ||
+	    shaper_limit_egress(netlink, &links->port, conf->egress) == -1)
+		status = cni_fail(error, CNI_SETUP, NULL,
+		    "cannot limit the pod's bandwidth: %s; that needs the kernel's modules sch_tbf, sch_ingress, cls_u32, act_mirred and ifb",
+		    strerror(errno));
+	netlink_close(netlink);
+	return status;
+}
+
 /*
  * Gives the pod's interface the addresses in result. If the pod has no
  * interface yet, makes it first.
@@ -290,7 +309,7 @@ make(const struct call *call, struct pod *pod, struct pod_links *links,
 	} else if (pod_configure(pod, links, why) == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
 	add_interfaces(call, result, links);
-	return 0;
+	return shape(&call->conf, links, error);
 }
 
 /*

@@ -21,6 +21,7 @@ static int parse_link(struct netconf *, struct cni_error *);
 static int parse_subnet(struct netconf *, json_t *, struct cni_error *);
 static int parse_ipam(struct netconf *, struct cni_error *);
 static int parse_ips(struct netconf *, json_t *, struct cni_error *);
+static int parse_bandwidth(struct netconf *, json_t *, struct cni_error *);
 static int parse_runtime(struct netconf *, struct cni_error *);
 static int parse_dns(struct netconf *, struct cni_error *);
 static int parse_valid(struct netconf *, struct cni_error *);
@@ -358,7 +359,45 @@ parse_ips(struct netconf *conf, json_t *list, struct cni_error *error)
 	return 0;
 }
 
-/* Reads the IP and MAC addresses that the runtime requests for the pod. */
+/*
+ * Ignores the case of the keys as Go programs do, because containerd writes
+ * "IngressRate". Runtimes send a burst of 2^31 - 1 bits or more if the pod asks
+ * for none. That would let it exceed its limit for minutes.
+ */
+static int
+parse_bandwidth(struct netconf *conf, json_t *runtime, struct cni_error *error)
+{
+	const struct {
+		const char *key;
+		uint64_t *value;
+	} keys[] = {{"ingressRate", &conf->ingress.rate},
+	    {"ingressBurst", &conf->ingress.burst},
+	    {"egressRate", &conf->egress.rate},
+	    {"egressBurst", &conf->egress.burst}};
+	json_t *limits = NULL, *value;
+	const char *key;
+
+	if (netconf_get(runtime, "bandwidth", JSON_OBJECT, &limits, error) ==
+	    -1)
+		return -1;
+	json_object_foreach(limits, key, value)
+		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
+			if (strcasecmp(key, keys[i].key) != 0)
+				continue;
+			if (!json_is_integer(value) ||
+			    json_integer_value(value) < 0)
+				return wrong(error, keys[i].key,
+				    "must be a number of bits, 0 or more");
+			*keys[i].value = (uint64_t)json_integer_value(value);
+		}
+	if (conf->ingress.burst >= INT32_MAX)
+		conf->ingress.burst = 0;
+	if (conf->egress.burst >= INT32_MAX)
+		conf->egress.burst = 0;
+	return 0;
+}
+
+/* Reads what the runtime requests for the pod by capabilities. */
 static int
 parse_runtime(struct netconf *conf, struct cni_error *error)
 {
@@ -369,6 +408,7 @@ parse_runtime(struct netconf *conf, struct cni_error *error)
 		error) == -1 ||
 	    netconf_get(runtime, "ips", JSON_ARRAY, &ips, error) == -1 ||
 	    parse_ips(conf, ips, error) == -1 ||
+	    parse_bandwidth(conf, runtime, error) == -1 ||
 	    netconf_string(runtime, "mac", &mac, error) == -1)
 		return -1;
 	if (mac == NULL)

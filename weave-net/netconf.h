@@ -13,6 +13,7 @@
 
 #include "common/addr.h"
 #include "common/net/pod.h"
+#include "common/net/shaper.h"
 #include "weave-net/env.h"
 #include "weave-net/error.h"
 
@@ -56,6 +57,8 @@ struct netconf {
 	size_t nips;
 	bool has_mac; /* the runtime gave a MAC address (capability "mac") */
 	uint8_t mac[6];
+	/* from the capability "bandwidth": towards the pod, and from it */
+	struct shaper_limit ingress, egress;
 	json_t *dns; /* the key "dns" in root, or NULL */
 	json_t *prev; /* the key "prevResult" in root, or NULL */
 	/*

@@ -17,6 +17,7 @@
 #include "common/array.h"
 #include "common/net/announce.h"
 #include "common/net/pod.h"
+#include "common/net/shaper.h"
 
 /* longest wait until the bridge forwards packets from a new port, ms */
 #define FORWARDS_MS 1000
@@ -281,6 +282,7 @@ pod_detach(
 	result = remove_ports(netlink, id, error);
 	if (result == 0 && ns != -1)
 		result = remove_inside(netlink, ns, ifname, error);
+	shaper_sweep(netlink);
 	netlink_close(netlink);
 	return result;
 }

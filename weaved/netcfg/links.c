@@ -16,6 +16,7 @@
 #include "common/net/netcheck.h"
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
+#include "common/net/shaper.h"
 #include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/links.h"
 
@@ -720,6 +721,7 @@ links_erase(struct reason *why)
 			reason_set_detail(
 			    why, CAUSE_PORT_REMOVE, "%s", strerror(errno));
 	free(pods.list);
+	shaper_sweep(links.netlink);
 	if (netlink_delete_link(links.netlink, links.bridge) == -1 &&
 	    errno != ENODEV)
 		reason_set_detail(why, CAUSE_BRIDGE_REMOVE, "%s\t%s",

@@ -1,0 +1,173 @@
+#include <sys/param.h>
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/if_ether.h>
+#include <linux/if_link.h>
+#include <linux/pkt_cls.h>
+#include <linux/pkt_sched.h>
+#include <linux/rtnetlink.h>
+#include <linux/tc_act/tc_mirred.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/net/netlink_message.h"
+#include "common/net/shaper.h"
+
+#define PREFIX "ifbwe" /* the port's index follows */
+#define BURSTS_A_SECOND 10
+#define QUEUES_A_SECOND 20 /* a packet waits 50 ms at most, ... */
+#define QUEUE_FRAMES 32 /* ... unless so few frames take longer */
+#define FRAME_EXTRA 18 /* Ethernet header and a tag */
+#define INGRESS TC_H_MAKE(TC_H_INGRESS, 0)
+
+static struct nl_msg *tc_message(int, struct tcmsg, const char *);
+static int add_bucket(struct netlink *, int, uint32_t, struct shaper_limit);
+static int make_ifb(struct netlink *, const char *);
+static int add_detour(struct netlink *, int, int);
+static void sweep_link(void *, const struct netlink_link *);
+
+static struct nl_msg *
+tc_message(int type, struct tcmsg head, const char *kind)
+{
+	struct nl_msg *msg =
+	    NETLINK_MESSAGE(type, NLM_F_CREATE | NLM_F_EXCL, head);
+
+	if (msg != NULL)
+		nla_put_string(msg, TCA_KIND, kind);
+	return msg;
+}
+
+/* The bucket must hold a whole frame, or the kernel drops all of that size. */
+static int
+add_bucket(
+    struct netlink *netlink, int index, uint32_t mtu, struct shaper_limit limit)
+{
+	const uint64_t rate = MAX(limit.rate / 8, 1), frame = mtu + FRAME_EXTRA;
+	const uint64_t burst =
+	    limit.burst != 0 ? limit.burst / 8 : rate / BURSTS_A_SECOND;
+	const uint64_t queue =
+	    MAX(rate / QUEUES_A_SECOND, QUEUE_FRAMES * frame);
+	const struct tc_tbf_qopt bucket = {
+	    .rate = {.linklayer = TC_LINKLAYER_ETHERNET,
+		.rate = (uint32_t)MIN(rate, UINT32_MAX)},
+	    .limit = (uint32_t)MIN(queue, INT32_MAX)};
+	struct nl_msg *msg = tc_message(RTM_NEWQDISC,
+	    (struct tcmsg){.tcm_ifindex = index, .tcm_parent = TC_H_ROOT},
+	    "tbf");
+	struct nlattr *options;
+
+	if (msg != NULL &&
+	    (options = nla_nest_start(msg, TCA_OPTIONS)) != NULL) {
+		nla_put(msg, TCA_TBF_PARMS, sizeof(bucket), &bucket);
+		nla_put_u64(msg, TCA_TBF_RATE64, rate);
+		nla_put_u32(msg, TCA_TBF_BURST,
+		    (uint32_t)MIN(MAX(burst, 2 * frame), INT32_MAX));
+		nla_nest_end(msg, options);
+	}
+	return netlink_request(netlink, msg);
+}
+
+int
+shaper_limit_ingress(struct netlink *netlink, const struct netlink_link *port,
+    struct shaper_limit limit)
+{
+	return limit.rate == 0
+	    ? 0
+	    : add_bucket(netlink, port->index, port->mtu, limit);
+}
+
+static int
+make_ifb(struct netlink *netlink, const char *name)
+{
+	const struct ifinfomsg head = {
+	    .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
+	struct nl_msg *msg =
+	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+	struct nlattr *info;
+
+	if (msg != NULL && nla_put_string(msg, IFLA_IFNAME, name) == 0 &&
+	    (info = nla_nest_start(msg, IFLA_LINKINFO)) != NULL) {
+		nla_put_string(msg, IFLA_INFO_KIND, "ifb");
+		nla_nest_end(msg, info);
+	}
+	return netlink_request(netlink, msg);
+}
+
+/* Sends all that arrives at the port through the device "ifb". */
+static int
+add_detour(struct netlink *netlink, int port, int ifb)
+{
+	const struct tc_u32_sel all = {.flags = TC_U32_TERMINAL};
+	const struct tc_mirred redirect = {.action = TC_ACT_STOLEN,
+	    .eaction = TCA_EGRESS_REDIR,
+	    .ifindex = (uint32_t)ifb};
+	struct nlattr *nests[4];
+	struct nl_msg *msg = tc_message(RTM_NEWQDISC,
+	    (struct tcmsg){.tcm_ifindex = port,
+		.tcm_handle = INGRESS,
+		.tcm_parent = TC_H_INGRESS},
+	    "ingress");
+
+	if (netlink_request(netlink, msg) == -1)
+		return -1;
+	msg = tc_message(RTM_NEWTFILTER,
+	    (struct tcmsg){.tcm_ifindex = port,
+		.tcm_parent = INGRESS,
+		.tcm_info = htons(ETH_P_ALL)},
+	    "u32");
+	if (msg != NULL &&
+	    (nests[0] = nla_nest_start(msg, TCA_OPTIONS)) != NULL &&
+	    nla_put(msg, TCA_U32_SEL, sizeof(all), &all) == 0 &&
+	    (nests[1] = nla_nest_start(msg, TCA_U32_ACT)) != NULL &&
+	    (nests[2] = nla_nest_start(msg, 1)) != NULL &&
+	    nla_put_string(msg, TCA_ACT_KIND, "mirred") == 0 &&
+	    (nests[3] = nla_nest_start(msg, TCA_ACT_OPTIONS)) != NULL) {
+		nla_put(msg, TCA_MIRRED_PARMS, sizeof(redirect), &redirect);
+		for (size_t i = 4; i-- > 0;)
+			nla_nest_end(msg, nests[i]);
+	}
+	return netlink_request(netlink, msg);
+}
+
+int
+shaper_limit_egress(struct netlink *netlink, const struct netlink_link *port,
+    struct shaper_limit limit)
+{
+	struct netlink_link ifb;
+	char name[IF_NAMESIZE];
+
+	if (limit.rate == 0)
+		return 0;
+	snprintf(name, sizeof(name), PREFIX "%u", (unsigned)port->index);
+	if (make_ifb(netlink, name) == -1 ||
+	    netlink_get_link(netlink, name, &ifb) == -1 ||
+	    add_bucket(netlink, ifb.index, port->mtu, limit) == -1)
+		return -1;
+	return add_detour(netlink, port->index, ifb.index);
+}
+
+static void
+sweep_link(void *netlink, const struct netlink_link *link)
+{
+	struct netlink_link port;
+	int index;
+
+	if (strcmp(link->kind, "ifb") != 0 ||
+	    strncmp(link->name, PREFIX, strlen(PREFIX)) != 0)
+		return;
+	index = (int)strtonum(link->name + strlen(PREFIX), 1, INT32_MAX, NULL);
+	if (index != 0 &&
+	    netlink_get_link_of(netlink, NETLINK_NSID_NONE, index, &port) ==
+		-1 &&
+	    errno == ENODEV)
+		netlink_delete_link(netlink, link->index);
+}
+
+void
+shaper_sweep(struct netlink *netlink)
+{
+	netlink_list_links(netlink, sweep_link, netlink);
+}

@@ -1,0 +1,30 @@
+/*
+ * Limits a pod's bandwidth, at its port of the bridge, where the pod cannot
+ * undo it. The kernel can only queue what a device sends. So what the pod sends
+ * takes a detour through a device of the kind ifb, and then enters the bridge
+ * by the pod's port as usual.
+ */
+#ifndef COMMON_NET_SHAPER_H
+#define COMMON_NET_SHAPER_H
+
+#include <stdint.h>
+
+#include "common/net/netlink.h"
+
+struct shaper_limit {
+	uint64_t rate; /* bit/s, or 0 for no limit */
+	uint64_t burst; /* bits, or 0 for a tenth of a second's worth */
+};
+
+/*
+ * Limit what a new pod receives, and what it sends. Both return 0, or -1 with
+ * errno.
+ */
+int shaper_limit_ingress(struct netlink *netlink,
+    const struct netlink_link *port, struct shaper_limit limit);
+int shaper_limit_egress(struct netlink *netlink,
+    const struct netlink_link *port, struct shaper_limit limit);
+/* Removes the devices of all ports that no longer exist. */
+void shaper_sweep(struct netlink *netlink);
+
+#endif
