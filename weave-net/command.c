@@ -89,7 +89,7 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	pod->hairpin = call->conf.hairpin;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
-	/* The plugin "tuning" would set this address later, unknown to the guard. */
+	/* The plugin "tuning" would set this later, unknown to the guard. */
 	if (!pod->has_mac && call->status.guard &&
 	    env_arg(&call->env, "MAC", text, sizeof(text)))
 		pod->has_mac = netconf_parse_mac(text, pod->mac);

@@ -78,7 +78,7 @@ policy_guard(struct call *call)
 	const struct ctl_show show = {call->command->parts};
 	struct report report = {.now = time(NULL)};
 	const struct ctl_guard_ask all = {0};
-	/* An older daemon has no guard, and would not understand the request. */
+	/* An older daemon would not understand the request. */
 	bool done = call_link(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
 	    (ctlclient_version(call->link) < 3 ||
 		call_ask(call, CTL_GUARD, &all, sizeof(all), &report)) &&

@@ -81,8 +81,9 @@ bool pod_is_own_ns(int ns);
 
 /*
  * Makes the veth pair with its addresses and routes, and announces the
- * addresses. The port forwards nothing before the guard knows it. First removes any veth pair that an earlier call made for pod->id.
- * If the pod then still has a link called pod->ifname, fails with errno EEXIST.
+ * addresses. The port forwards nothing before the guard knows it. First removes
+ * any veth pair that an earlier call made for pod->id. If the pod then still
+ * has a link called pod->ifname, fails with errno EEXIST.
  * On failure returns -1 with the reason in error and leaves nothing behind.
  */
 int pod_attach(

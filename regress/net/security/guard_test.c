@@ -151,7 +151,7 @@ ATF_TC_BODY(mac, tc)
 	ATF_CHECK(guarded_number(host, "shop/thief", "Refused.mac") > 0);
 	fd = traffic_socket(host->net, thief->ns, AF_PACKET, SOCK_RAW, 0);
 	ATF_REQUIRE(bind(fd, (void *)&link, sizeof(link)) == 0);
-	/* Nor does it get frames for an address that the bridge does not know. */
+	/* Nor does it get frames for an address unknown to the bridge. */
 	net_run(web->ns,
 	    "ip neigh add " OTHER " lladdr " NEW_MAC " dev eth0 && "
 	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");

@@ -13,7 +13,7 @@
 #include "weaved/netcfg/links.h"
 
 #define POLL_MS 1000 /* interval for reading the kernel's counters */
-/* The bridge's entries are restored this often; no event tells of their loss. */
+/* interval for restoring the bridge's entries; no event tells of their loss */
 #define UPDATE_MS 15000
 #define LOG_AGAIN_MS 600000 /* before the same refusal is logged again */
 
