@@ -9,8 +9,8 @@ missing=
 for package; do
 	status=$(dpkg-query -W -f '${db:Status-Status} ' "$package" \
 	    2>/dev/null) || status=
-	case $status in
-	*installed*) ;;
+	case " $status" in
+	*" installed"*) ;;
 	*) missing="$missing $package" ;;
 	esac
 done
