@@ -97,7 +97,7 @@ daemon() {		# number peer...
 	    -o "control-socket=$work/$n.sock" \
 	    -o "state-directory=$work/state$n" \
 	    -o ipalloc-range=10.32.0.0/12 -o ipalloc-init=consensus=3 \
-	    -o metrics=127.0.0.1:6782 "$@"
+	    -o guard=yes -o metrics=127.0.0.1:6782 "$@"
 }
 
 # Calls the CNI plugin as a container runtime does: the command is in the
@@ -197,6 +197,14 @@ kill $captures
 echo "on eth0 of pod1:  $(packets pod1) packets, payload found"
 readable under && die "payload in the clear on the underlay"
 echo "on the underlay:  $(packets under) packets, payload not found"
+
+say "pod1 poses as pod2; the guard refuses that, and weavectl guard tells"
+within pod1 ip address add "$(address 2)/32" dev eth0
+within pod1 ping -q -c 3 -i 0.01 -W 0.2 -I "$(address 2)" "$(address 3)" |
+    grep transmitted
+within pod1 ip address delete "$(address 2)/32" dev eth0
+"$build/weavectl" -s "$work/1.sock" guard | grep -B 9 'posed as' ||
+    die "the guard refused nothing"
 
 say "TCP from pod1 to pod3 for 5 seconds (iperf3)"
 background pod3 iperf.log iperf3 -s -1 --forceflush
