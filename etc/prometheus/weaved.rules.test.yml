@@ -356,6 +356,52 @@ tests:
             exp_annotations:
               summary: "a cannot write the state of its addresses"
               description: "It gives out none until it can."
+  - name: WeavedGuardNotInForce
+    interval: 1m
+    input_series:
+      - {series: 'weaved_guard_in_force{instance="a"}', values: '0x60'}
+      - {series: 'weaved_guard_in_force{instance="b"}', values: '1x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedGuardNotInForce
+      - eval_time: 30m
+        alertname: WeavedGuardNotInForce
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "The guard is not in force on a"
+              description: "Pods there can pose as others, and no new ones start. weavectl status says why."
+  - name: WeavedPodPoses
+    interval: 1m
+    input_series:
+      - {series: 'weaved_guard_refused_frames_total{instance="a",reason="neighbour"}', values: '0+1x60'}
+      - {series: 'weaved_guard_refused_frames_total{instance="a",reason="broadcast"}', values: '0+1x60'}
+      - {series: 'weaved_guard_refused_frames_total{instance="b",reason="neighbour"}', values: '5x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedPodPoses
+      - eval_time: 30m
+        alertname: WeavedPodPoses
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, reason: neighbour}
+            exp_annotations:
+              summary: "A pod on a poses as another or as a router"
+              description: "weavectl guard says which. If it may, exempt it from the guard."
+  - name: WeavedPodFloods
+    interval: 1m
+    input_series:
+      - {series: 'weaved_guard_refused_frames_total{instance="a",reason="broadcast"}', values: '0+1x60'}
+      - {series: 'weaved_guard_refused_frames_total{instance="b",reason="broadcast"}', values: '5x60'}
+    alert_rule_test:
+      - eval_time: 0m
+        alertname: WeavedPodFloods
+      - eval_time: 30m
+        alertname: WeavedPodFloods
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a, reason: broadcast}
+            exp_annotations:
+              summary: "A pod on a sends more broadcasts than it may"
+              description: "weavectl guard says which. The setting guard-broadcasts is its budget."
   - name: WeavedPoliciesNotEnforced
     interval: 1m
     input_series:

@@ -98,6 +98,7 @@ ATF_TC_BODY(names, tc)
 	char *text;
 
 	pair_option_all(&pair);
+	host_option(pair.a, "guard", "yes");
 	host_start(pair.a);
 	NET_WAIT(30,
 	    strstr(web_get(pair.a, METRICS, "/metrics")->body,

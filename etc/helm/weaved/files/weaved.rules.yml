@@ -176,6 +176,29 @@ groups:
           summary: "{{ $labels.instance }} cannot write the state of its addresses"
           description: "It gives out none until it can."
 
+      - alert: WeavedGuardNotInForce
+        expr: weaved_guard_in_force == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The guard is not in force on {{ $labels.instance }}"
+          description: "Pods there can pose as others, and no new ones start. weavectl status says why."
+
+      - alert: WeavedPodPoses
+        expr: increase(weaved_guard_refused_frames_total{reason=~"mac|address|neighbour|router"}[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A pod on {{ $labels.instance }} poses as another or as a router"
+          description: "weavectl guard says which. If it may, exempt it from the guard."
+
+      - alert: WeavedPodFloods
+        expr: rate(weaved_guard_refused_frames_total{reason="broadcast"}[5m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A pod on {{ $labels.instance }} sends more broadcasts than it may"
+          description: "weavectl guard says which. The setting guard-broadcasts is its budget."
+
       - alert: WeavedPoliciesNotEnforced
         expr: weaved_policies_enforced == 0
         for: 5m
