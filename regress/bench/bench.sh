@@ -3,8 +3,8 @@
 # once, so that slow changes of the machine affect all of them alike. The report
 # has the medians. Nine more rounds compare what the fast path and a plain VXLAN
 # device cost the kernel. Then measures network policies, into policies.txt, and
-# simulates large meshes with meshes.sh. Needs root; leaves only its results, in
-# BUILD/bench.
+# the guard with guard.sh, and simulates large meshes with meshes.sh. Needs
+# root; leaves only its results, in BUILD/bench.
 #
 #   bench.sh BUILD
 #
@@ -65,4 +65,5 @@ $here/report.sh "$build"
 "$build/regress/net/kube/policy_size_test" -r /dev/null sizes 2>/dev/null |
     grep '^policies' >"$out/policies.txt"
 cat "$out/policies.txt"
+$here/guard.sh "$build" | tee "$out/guard.txt"
 $here/meshes.sh "$build"
