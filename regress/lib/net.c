@@ -23,6 +23,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/net/port.h"
 #include "regress/lib/net.h"
 #include "regress/lib/process.h"
 #include "regress/lib/stretched.h"
@@ -487,6 +488,29 @@ net_pod(struct host *host, int mtu)
 	return pod;
 }
 
+/* Lets the guard know the pod, as the CNI plugin would, if the host has one. */
+static void
+record_pod(const struct pod *pod)
+{
+	struct port_record record = {.has_mac = true, .naddresses = 1};
+	struct netlink *netlink;
+	struct netlink_link port;
+	char name[IF_NAMESIZE];
+	bool guard = false;
+
+	for (size_t i = 0; i < pod->host->noptions; i++)
+		guard |= strcmp(pod->host->options[i], "guard=yes") == 0;
+	if (!guard)
+		return;
+	snprintf(name, sizeof(name), "p%d", pod->number);
+	memcpy(record.mac, pod->mac, sizeof(record.mac));
+	ATF_REQUIRE((netlink = netlink_open(pod->host->ns)) != NULL);
+	ATF_REQUIRE(ipnet_parse_address(pod->address, record.addresses) &&
+	    netlink_get_link(netlink, name, &port) == 0 &&
+	    port_write(netlink, port.index, &record, ~0u) == 0);
+	netlink_close(netlink);
+}
+
 void
 pod_move(struct pod *pod, struct host *host)
 {
@@ -502,6 +526,7 @@ pod_move(struct pod *pod, struct host *host)
 	    pod->number, pod->mtu, pod->mtu, pod->mac[0], pod->mac[1],
 	    pod->mac[2], pod->mac[3], pod->mac[4], pod->mac[5],
 	    net_path(pod->ns), pod->number);
+	record_pod(pod);
 	net_run(pod->ns,
 	    "ip address add %s/16 dev eth0 && "
 	    "ip link set eth0 up",
