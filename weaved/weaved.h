@@ -467,7 +467,8 @@ enum host_warning {
 	/* warnings about what keeps pods from communicating */
 	HOST_FORWARDING, /* found by the parent, like all before HOST_DROP */
 	HOST_SERVICES,
-	HOST_STRAY, /* the password begins or ends with white space or a BOM */
+	HOST_STRAY, /* the password looks like a mistake */
+	HOST_STATE, /* the state directory is read-only */
 	HOST_PEERS, /* the cluster's list of peers is nearly full */
 	HOST_BYPASSED, /* policies have no effect on packets between pods */
 	HOST_DROP, /* found by the netcfg process, like all warnings below */

@@ -165,6 +165,11 @@ look(evutil_socket_t fd, short what, void *arg)
 
 	evtimer_add(warnings.timer, &later);
 	look_for_bypass();
+	if (state_is_read_only(parent.state))
+		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
+		    parent.conf->state_directory);
+	parent_warn_host(HOST_STATE, &warning);
+	reason_set(&warning, CAUSE_NONE);
 	if (warnings.exposed && !is_on(FORWARDING, true))
 		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
 	parent_warn_host(HOST_FORWARDING, &warning);

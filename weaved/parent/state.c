@@ -1,6 +1,7 @@
 #include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 
 #include <errno.h>
 #include <fcntl.h>
@@ -40,6 +41,7 @@ struct state {
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
+static int state_open_lock(int);
 static FILE *state_read(const struct state *, const char *);
 static const char *state_rotation_file(bool);
 static bool state_parse_exposed(char *, struct ctl_expose *);
@@ -84,6 +86,30 @@ state_is_private(int dir)
 	    (st.st_mode & 022) == 0;
 }
 
+/*
+ * Running pods need the daemon even if the disk has become read-only or full.
+ * Then locks the file without writing, or else the directory.
+ */
+static int
+state_open_lock(int dir)
+{
+	const int flags = O_CLOEXEC | O_NOFOLLOW;
+	int fd = openat(dir, STATE_LOCK, O_RDWR | O_CREAT | flags, 0600);
+
+	if (fd != -1 || (errno != EROFS && errno != ENOSPC && errno != EDQUOT))
+		return fd;
+	fd = openat(dir, STATE_LOCK, O_RDONLY | flags);
+	return fd != -1 ? fd : openat(dir, ".", O_RDONLY | flags);
+}
+
+bool
+state_is_read_only(const struct state *state)
+{
+	struct statvfs fs;
+
+	return fstatvfs(state->dir, &fs) == 0 && (fs.f_flag & ST_RDONLY) != 0;
+}
+
 struct state *
 state_open(const char *directory, char error[CONF_ERROR_MAX])
 {
@@ -105,8 +131,7 @@ state_open(const char *directory, char error[CONF_ERROR_MAX])
 		free(state);
 		return NULL;
 	}
-	state->lock = openat(state->dir, STATE_LOCK,
-	    O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	state->lock = state_open_lock(state->dir);
 	if (state->lock == -1 || flock(state->lock, LOCK_EX | LOCK_NB) == -1) {
 		snprintf(error, CONF_ERROR_MAX, "state-directory %s: %s",
 		    directory,

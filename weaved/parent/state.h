@@ -26,6 +26,7 @@ struct rotation_record;
  * one line and returns NULL.
  */
 struct state *state_open(const char *directory, char error[CONF_ERROR_MAX]);
+bool state_is_read_only(const struct state *state);
 /* Returns PEERNAME_UNKNOWN if no name was saved. */
 uint64_t state_load_name(const struct state *state);
 int state_save_name(const struct state *state, uint64_t name);
