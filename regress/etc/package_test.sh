@@ -34,7 +34,7 @@ installed() {
 		source=$build/be8d0bc build=$source/build
 	fi
 	env -u MAKEFLAGS -u MAKELEVEL make -s -C "$source" -o all \
-	    BUILD="$build" DESTDIR="$PWD/$directory" "$@" install >/dev/null ||
+	    BUILD="$build" DESTDIR="$PWD/$directory" "$@" install >install.out ||
 	    atf_fail "make install"
 }
 
@@ -177,6 +177,16 @@ package_body() {
 	atf_check test "$(./host "pgrep -o -x weaved")" != "$former"
 	await "ping after the upgrade" pods_talk
 
+	# "systemctl start" returns when the daemon answers, or has failed.
+	for _ in 1 2 3; do
+		atf_check ./host "systemctl stop weaved; systemctl reset-failed
+		    systemctl start weaved && weavectl connect 10.77.0.1"
+	done
+	atf_check -s exit:1 -e ignore \
+	    ./host "chmod 644 /etc/weaved/password; systemctl restart weaved"
+	atf_check ./host "systemctl stop weaved; systemctl reset-failed
+	    chmod 600 /etc/weaved/password; systemctl start weaved"
+
 	# If the new daemon would refuse to start, the former one stays.
 	former=$(./host "pgrep -o -x weaved")
 	./host 'echo "mtu: few" >>/etc/weaved/weaved.conf'
@@ -221,11 +231,33 @@ package_body() {
 	atf_check -o match:"$name" ./host "weavectl status"
 	atf_check -o ignore -e ignore ./host "apt-get purge -y weaved"
 	atf_check ./host "find /etc /usr/local /opt -name '*weave*' -not -type d"
+
+	# The commands that "make install" prints make its unit work.
+	installed opt PREFIX=/opt/w
+	tar -C opt -c . | ./host "tar -C / -x --no-overwrite-dir"
+	./host "umask 077; cat >/etc/weaved/password" <password
+	atf_check -e ignore ./host "set -e; $(sed -n 's/^    //p' install.out)"
+	atf_check ./host "/opt/w/bin/weavectl connect 10.77.0.1"
 }
 package_cleanup() {
 	end_host
 }
 
+atf_test_case lintian
+lintian_head() {
+	atf_set descr "lintian finds no error in the package"
+	atf_set require.progs lintian
+}
+lintian_body() {
+	case $WEAVED_BUILDDIR in
+	*/sanitize) atf_skip "sanitized programs are not packaged" ;;
+	esac
+	make_package 0.0.2
+	atf_check -o not-match:"^E:" -e ignore \
+	    lintian --allow-root --fail-on error debs/*.deb
+}
+
 atf_init_test_cases() {
 	atf_add_test_case package
+	atf_add_test_case lintian
 }

@@ -261,6 +261,8 @@ parent_start_engine(void)
 	 * addresses, and the engine needs IPAM's saved state to answer them.
 	 */
 	parent_link(PROC_ENGINE, PROC_CONTROL);
+	if (!parent.started)
+		parent_started();
 }
 
 /*
@@ -384,8 +386,6 @@ parent_host_ready(void)
 	parent_link(PROC_HTTP, PROC_CONTROL);
 	parent_link_kube();
 	parent_link_policies();
-	if (!parent.started)
-		parent_started();
 }
 
 /*
@@ -402,19 +402,21 @@ parent_host_failed(void)
 }
 
 /*
- * Reports the successful start to the process that started the daemon in the
- * background, once all children are confined and the bridge exists.
+ * Reports the successful start to systemd, or to the process that waits in the
+ * foreground, once all children are confined and the engine takes requests.
  */
 static void
 parent_started(void)
 {
-	if (!parent.host_ready)
+	if (!parent.engine_started)
 		return;
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
 		if (parent_wants((enum proc_id)i) &&
 		    !spawn_was_ready(parent.procs[i]))
 			return;
 	parent.started = true;
+	if (detach_notify() == -1)
+		log_warn_errno("cannot tell systemd that weaved is ready");
 	if (parent.options->foreground)
 		return;
 	logging_to_syslog();

@@ -1,4 +1,10 @@
+#include <sys/socket.h>
+#include <sys/un.h>
+
 #include <fcntl.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "weaved/parent/detach.h"
@@ -46,4 +52,28 @@ detach_done(void)
 	if (write(waiting, "", 1) == 1)
 		close(waiting);
 	waiting = -1;
+}
+
+int
+detach_notify(void)
+{
+	static const char ready[] = "READY=1";
+	struct sockaddr_un to = {.sun_family = AF_UNIX};
+	const char *path = getenv("NOTIFY_SOCKET");
+	ssize_t sent;
+	size_t len;
+	int fd;
+
+	if (path == NULL)
+		return 0;
+	if ((fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0)) == -1)
+		return -1;
+	len = strnlen(path, sizeof(to.sun_path));
+	memcpy(to.sun_path, path, len);
+	if (path[0] == '@')
+		to.sun_path[0] = '\0'; /* an abstract name */
+	sent = sendto(fd, ready, sizeof(ready) - 1, 0, (struct sockaddr *)&to,
+	    (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len));
+	close(fd);
+	return sent == -1 ? -1 : 0;
 }

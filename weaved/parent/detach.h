@@ -19,5 +19,10 @@ int detach_begin(void);
  * and detaches from standard input, output and error.
  */
 void detach_done(void);
+/*
+ * Tells systemd that the daemon has started, if systemd waits for that
+ * (sd_notify(3)). Returns -1 with errno on failure.
+ */
+int detach_notify(void);
 
 #endif
