@@ -66,7 +66,7 @@ enum wire_message {
 	 * (docs/protocol.md 10)
 	 */
 	WIRE_NEWS,
-	/* The messages below find and use other paths (docs/protocol.md 13). */
+	/* The messages below find and use other paths (docs/protocol.md 14). */
 	WIRE_SEEN, /* from which address the receiver's UDP packets come */
 	WIRE_PUNCH,
 	/* a sleeve datagram; if empty: the sender accepts carried datagrams */

@@ -10,7 +10,7 @@
  *
  * A host tries to connect to all others. If there are more of them than
  * connection-limit allows, it only looks for half as many connections as the
- * limit allows. The other half is for hosts that join later, and for shortcuts
+ * limit allows. The other half is for hosts that join later, and for links
  * to peers that are many hops away, as after two meshes have become one.
  */
 #include <endian.h>

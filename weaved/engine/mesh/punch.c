@@ -1,6 +1,6 @@
 /*
  * Looks for a direct path for a shortcut, through NATs and stateful firewalls
- * (docs/protocol.md 13).
+ * (docs/protocol.md 14).
  *
  * A packet that reaches the peer's NAT before the peer has sent one leaves an
  * entry there. The NAT then gives the peer another port, which our NAT does not

@@ -25,6 +25,7 @@
 #define OPEN_PAUSE UINT64_C(20)
 #define OPEN_BURST 4
 #define OPEN_WAIT 2000 /* ms for which mesh_reach_all() waits for a peer */
+#define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
 
 enum piece_kind {
 	PIECE_OPENER, /* bytes of the side that opened the stream */
@@ -34,6 +35,7 @@ enum piece_kind {
 
 static struct shortcut *shortcut_get(struct mesh *, uint64_t);
 static struct shortcut *shortcut_need(struct mesh *, uint64_t, uint64_t);
+static bool is_coming(const struct shortcut *, uint64_t);
 static bool send_piece(struct mesh *, const struct shortcut *, enum piece_kind,
     const uint8_t *, size_t);
 static void send_close(struct mesh *, uint64_t, uint64_t);
@@ -122,6 +124,19 @@ mesh_overlay_want(struct mesh *mesh, uint64_t peer, uint64_t now)
 		mesh_connection_changed(mesh, shortcut->conn);
 }
 
+/* Returns true if the shortcut is not up, but is likely to be in a moment. */
+static bool
+is_coming(const struct shortcut *shortcut, uint64_t now)
+{
+	if (shortcut->failures > 0)
+		return shortcut->failures <= BUSY_TRIES &&
+		    (shortcut->ended == CAUSE_BUSY ||
+			shortcut->ended == CAUSE_BUSY_PEER);
+	return shortcut->waits ||
+	    (shortcut->conn != NULL && connection_shaking(shortcut->conn) &&
+		now < shortcut->opened + OPEN_WAIT);
+}
+
 bool
 mesh_reach_all(struct mesh *mesh, uint64_t now)
 {
@@ -135,12 +150,7 @@ mesh_reach_all(struct mesh *mesh, uint64_t now)
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	     peer = topology_next(peer)) {
 		shortcut = shortcut_need(mesh, peer->name, now);
-		if (shortcut == NULL || shortcut->failures > 0)
-			continue;
-		done &= !shortcut->waits &&
-		    (shortcut->conn == NULL ||
-			!connection_shaking(shortcut->conn) ||
-			now >= shortcut->opened + OPEN_WAIT);
+		done &= shortcut == NULL || !is_coming(shortcut, now);
 	}
 	return done;
 }

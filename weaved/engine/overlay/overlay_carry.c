@@ -1,6 +1,6 @@
 /*
  * Carries a connection's encrypted datagrams while UDP does not take them to
- * the peer (docs/protocol.md 13): inside a frame, which other peers relay, or
+ * the peer (docs/protocol.md 14): inside a frame, which other peers relay, or
  * inside a message of the TCP connection.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
@@ -226,7 +226,11 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 		    overlay->ops->next_hop(overlay->mesh, conn->peer) ==
 			conn->peer)
 			sleeve_keep(conn->sleeve, now);
-	} else if (!endpoint_equal(remote, conn->told)) {
+		return;
+	}
+	/* Without further frames, the status would keep the carrier's MTU. */
+	sleeve_carry(conn->sleeve, 0, now);
+	if (!endpoint_equal(remote, conn->told)) {
 		conn->told = remote;
 		endpoint_put(remote, seen);
 		if (conn->shortcut)
