@@ -62,12 +62,13 @@ keep_killing(const struct host *host, const char *name)
 {
 	pid_t killer = net_fork(), pid;
 
-	while (killer == 0) {
+	if (killer != 0)
+		return killer;
+	for (;;) {
 		if ((pid = process_child(host->pid, name)) > 0)
 			kill(pid, SIGKILL);
 		net_pause();
 	}
-	return killer;
 }
 
 /* Checks all that can work without the failing process. */
