@@ -10,6 +10,7 @@
 
 #include "common/array.h"
 #include "common/client/ctlip.h"
+#include "common/net/duplicate.h"
 #include "common/podid.h"
 #include "weavectl/pods.h"
 
@@ -71,6 +72,7 @@ static int begin_attachment(struct request *);
 static int adopt(struct request *, char *);
 static int assign(
     struct request *, const struct wanted *, struct ipnet *, char *);
+static int check_unused(struct request *, const struct ipnet *, char *);
 static int obtain(
     struct request *, const struct wanted *, struct ipnet *, char *);
 static bool is_in(const struct ipnet *, size_t, const struct ipnet *);
@@ -344,6 +346,22 @@ assign(struct request *request, const struct wanted *wanted,
 	return ctlip_claim(request->client, request->id, address, false, error);
 }
 
+/* IPAM does not know addresses outside its range, or of hosts without it. */
+static int
+check_unused(struct request *request, const struct ipnet *address, char *error)
+{
+	struct owned inside = {.id = request->id};
+
+	if (pod_list(NULL, keep_inside, &inside, error) == -1)
+		return -1;
+	return address->family == AF_INET &&
+		!is_in(inside.list, inside.n, address) &&
+		duplicate_find(&request->status.status, ipnet_ipv4(address),
+		    error, CTLCLIENT_ERROR_MAX)
+	    ? -1
+	    : 0;
+}
+
 /*
  * Gets an address, and makes the daemon unblock it: network policies for the
  * pod that had this address before may still block it.
@@ -352,7 +370,8 @@ static int
 obtain(struct request *request, const struct wanted *wanted,
     struct ipnet *address, char *error)
 {
-	if (assign(request, wanted, address, error) == -1)
+	if (assign(request, wanted, address, error) == -1 ||
+	    (!wanted->net && check_unused(request, address, error) == -1))
 		return -1;
 	return request->status.has_ipam
 	    ? ctlip_close(request->client, ipnet_ipv4(address), true, error)

@@ -4,6 +4,7 @@
 
 #include "common/addr.h"
 #include "common/client/expose.h"
+#include "common/net/duplicate.h"
 #include "common/net/netcheck.h"
 #include "common/output/text.h"
 #include "weavectl/command.h"
@@ -149,12 +150,17 @@ ip_expose(struct call *call)
 	uint32_t wait = (uint32_t)call->seconds * 1000;
 	char error[CTLCLIENT_ERROR_MAX];
 	struct ctl_expose wanted, got;
+	struct ctlip_status status;
 
 	if (!parse_expose(call, &wanted))
 		return EXIT_USAGE;
 	if (call_link(call, (int)wait + CTLCLIENT_TIMEOUT_MS) == NULL)
 		return EXIT_FAILED;
-	if (expose_host(call->link, &wanted, wait, &got, error) == -1) {
+	if ((wanted.addr != 0 &&
+		(ctlip_status(call->link, &status, error) == -1 ||
+		    duplicate_find(
+			&status.status, wanted.addr, error, sizeof(error)))) ||
+	    expose_host(call->link, &wanted, wait, &got, error) == -1) {
 		complain("%s", error);
 		return EXIT_FAILED;
 	}

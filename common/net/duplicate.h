@@ -1,0 +1,20 @@
+/* Finds out by ARP probes (RFC 5227) whether an address is in use already. */
+#ifndef COMMON_NET_DUPLICATE_H
+#define COMMON_NET_DUPLICATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/ctl.h"
+
+/*
+ * Returns true, with a message in "error", if somebody behind the daemon's
+ * bridge answers for the address. That takes 0.3 s if nobody does. Returns
+ * false at once if the host has no peer, or if probing is impossible: without
+ * CAP_NET_RAW, or outside the daemon's network namespace.
+ */
+bool duplicate_find(
+    const struct ctl_status *status, uint32_t addr, char *error, size_t size);
+
+#endif
