@@ -440,8 +440,12 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		return -1;
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
 	    -1)
-		return fail(error, "cannot make %s a port of %s: %s",
-		    port->name, pod->bridge, strerror(errno));
+		return errno == EXFULL
+		    ? fail(error,
+			  "bridge %s has %d ports, and the kernel allows no more; remove pods from this host",
+			  pod->bridge, POD_PORTS_MAX)
+		    : fail(error, "cannot make %s a port of %s: %s", port->name,
+			  pod->bridge, strerror(errno));
 	if (netlink_set_hairpin(host, port->index, pod->hairpin) == -1)
 		return fail(error, "cannot set the hairpin mode of %s: %s",
 		    port->name, strerror(errno));

@@ -17,6 +17,7 @@
 
 #define POD_ADDRESSES_MAX PORT_GRANTS_MAX
 #define POD_ROUTES_MAX 64
+#define POD_PORTS_MAX 1023 /* the kernel's limit for the ports of a bridge */
 #define POD_ERROR_MAX 512
 /* beginning of a port's name, as in Weave Net */
 #define POD_PORT_PREFIX "vethwepl"

@@ -703,6 +703,13 @@ note_pod(void *arg, const struct netlink_link *link)
 		add_port(arg, link);
 }
 
+/* The list has the bridge itself, too. */
+uint32_t
+links_ports(void)
+{
+	return links.ports.n == 0 ? 0 : (uint32_t)links.ports.n - 1;
+}
+
 bool
 links_erase(struct reason *why)
 {

@@ -76,6 +76,8 @@ bool links_find_exposed(
  * until another links function is called.
  */
 const struct ctl_expose *links_exposed(size_t *n);
+/* Returns the number of the bridge's ports. */
+uint32_t links_ports(void);
 /*
  * Reports the addresses of the range that are in use behind the bridge; see
  * in_use.h.

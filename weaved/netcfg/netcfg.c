@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "common/net/pod.h"
 #include "common/net/xfrm.h"
 #include "weaved/child.h"
 #include "weaved/owned_ranges.h"
@@ -14,6 +15,7 @@
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/foreign_rules.h"
 #include "weaved/netcfg/legacy.h"
+#include "weaved/netcfg/limits.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/filter.h"
@@ -60,6 +62,8 @@ static struct {
 	struct event *repair;
 	struct event *reapply;
 	struct event *warn_again;
+	struct event *limits;
+	struct usage usage[LIMITS];
 	/* when we last checked our rules for changes or restored them, ms */
 	uint64_t reapplied;
 	bool disturbed; /* another program has changed the rules */
@@ -78,6 +82,8 @@ static bool apply_rules(struct reason *);
 static bool apply_rules_or_log(void);
 static void remove_weave(void);
 static void send_new_warnings(void);
+static void send_warnings(const struct reason *);
+static void check_limits(evutil_socket_t, short, void *);
 static void warn_soon(void);
 static void warn_again(evutil_socket_t, short, void *);
 static void report_device(int);
@@ -315,7 +321,6 @@ remove_weave(void)
 static void
 send_new_warnings(void)
 {
-	struct imsg_host_warning message;
 	struct reason found[HOST_WARNINGS];
 	struct foreign_needs needs = {netcfg.bridge, .inbound = netcfg.inbound};
 	size_t exposed;
@@ -328,6 +333,15 @@ send_new_warnings(void)
 		event_after(netcfg.warn_again, LEGACY_AGAIN_MS);
 	filter_problem(&found[HOST_ENFORCEMENT]);
 	guard_problem(&found[HOST_GUARD]);
+	limits_warn(netcfg.usage, found);
+	send_warnings(found);
+}
+
+static void
+send_warnings(const struct reason *found)
+{
+	struct imsg_host_warning message;
+
 	for (uint32_t i = HOST_DROP; i < HOST_MOVED; i++) {
 		if (netcfg.warned &&
 		    memcmp(&found[i], &netcfg.warnings[i], sizeof(found[i])) ==
@@ -338,6 +352,21 @@ send_new_warnings(void)
 	}
 	memcpy(netcfg.warnings, found, sizeof(netcfg.warnings));
 	netcfg.warned = true;
+}
+
+static void
+check_limits(evutil_socket_t fd, short what, void *arg)
+{
+	struct reason found[HOST_WARNINGS];
+
+	if (!netcfg.done)
+		return;
+	netcfg.usage[LIMIT_PORTS].used = links_ports();
+	netcfg.usage[LIMIT_PORTS].max = POD_PORTS_MAX;
+	limits_read(netcfg.usage);
+	memcpy(found, netcfg.warnings, sizeof(found));
+	limits_warn(netcfg.usage, found);
+	send_warnings(found);
 }
 
 static void
@@ -556,6 +585,12 @@ netcfg_main(void)
 	    ((netcfg.ipsec = event_new(child_base(), ipsec,
 		  EV_READ | EV_PERSIST, ipsec_changed, NULL)) == NULL ||
 		event_add(netcfg.ipsec, NULL) == -1))
+		fatal("netcfg: cannot start");
+	limits_open();
+	netcfg.limits =
+	    event_new(child_base(), -1, EV_PERSIST, check_limits, NULL);
+	if (netcfg.limits == NULL ||
+	    event_after(netcfg.limits, LIMITS_LOOK_MS) == -1)
 		fatal("netcfg: cannot start");
 	legacy_open();
 	if (nft_open() &&

@@ -1,0 +1,142 @@
+/*
+ * Limits of the kernel, and addresses that another host has, are told before
+ * they do harm.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/pair.h"
+#include "weaved/netcfg/limits.h"
+
+static char output[8192];
+
+/* Runs weavectl in the host's namespace, and returns its exit status. */
+static int
+ctl(struct host *host, const char *command, const char *last)
+{
+	char line[256];
+	int status;
+
+	snprintf(line, sizeof(line), "%s %s", command, last);
+	net_enter(host->ns);
+	status = host_ctl(host, output, sizeof(output), line);
+	net_leave(host->net);
+	return status;
+}
+
+/* Adds ports to the bridge, two for each of these numbers. */
+static void
+add_ports(struct host *host, int first, int last)
+{
+	net_try(host->ns,
+	    "seq %d %d | sed 's/.*/link add a& group 7 master weave type veth "
+	    "peer name b&\\nlink set b& master weave/' | ip -batch - 2>/dev/null",
+	    first, last);
+}
+
+ATF_TC_WITHOUT_HEAD(ports);
+ATF_TC_BODY(ports, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = net_host(net);
+	char words[CAUSE_TEXT_MAX];
+
+	strlcpy(words, cause_words(CAUSE_PORTS_SHORT), sizeof(words));
+	host_start(host);
+	add_ports(host, 1, 420);
+	NET_WAIT(30, host_doctor_says(host, words));
+	ATF_CHECK(
+	    ctl(host, "status", "") == 0 && strstr(output, words) != NULL);
+	ATF_CHECK_MSG(
+	    ctl(host, "attach 10.32.0.1/24", net_path(net_namespace(net))) == 0,
+	    "%s", output);
+	add_ports(host, 421, 512);
+	ATF_CHECK_EQ(
+	    1, ctl(host, "attach 10.32.0.2/24", net_path(net_namespace(net))));
+	ATF_CHECK_MSG(strstr(output, "1023 ports") != NULL, "%s", output);
+	net_run(host->ns, "ip link delete group 7");
+	NET_WAIT(30, !host_doctor_says(host, words));
+}
+
+/*
+ * All namespaces share the limits of neighbours and conntrack, so a test must
+ * neither lower nor reach them. It reads real numbers, and then raises those.
+ */
+ATF_TC_WITHOUT_HEAD(tables);
+ATF_TC_BODY(tables, tc)
+{
+	static struct reason found[HOST_WARNINGS];
+	static const unsigned percents[] = {79, 81, 71, 69};
+	struct net *net = net_new(NET_PLAIN);
+	struct usage usage[LIMITS] = {0};
+	int ns = net_host(net)->ns;
+	char text[CAUSE_TEXT_MAX];
+
+	net_run(ns,
+	    "nft 'table ip t { chain c { type filter hook output priority 0; "
+	    "ct state new accept; }; }' && for i in 1 2 3; do "
+	    "bash -c \"echo >/dev/udp/127.0.0.1/$i\"; "
+	    "ip neigh add 10.77.0.10$i lladdr 02:00:00:00:00:01 dev u0; done");
+	net_enter(ns);
+	limits_open();
+	net_leave(net);
+	limits_read(usage);
+	ATF_CHECK(usage[LIMIT_NEIGHBOURS].used >= 3);
+	ATF_CHECK(usage[LIMIT_CONNTRACK].used >= 3);
+	net_run(ns,
+	    "ip ntable show name arp_cache | grep -q 'thresh3 %u ' && "
+	    "ip ntable show name ndisc_cache | grep -q 'thresh3 %u ' && "
+	    "grep -qx %u /proc/sys/net/netfilter/nf_conntrack_max",
+	    usage[LIMIT_NEIGHBOURS].max, usage[LIMIT_NEIGHBOURS6].max,
+	    usage[LIMIT_CONNTRACK].max);
+	usage[LIMIT_NEIGHBOURS6].used = 0;
+	for (size_t i = 0; i < 4; i++) {
+		bool high = i == 1 || i == 2;
+
+		usage[LIMIT_NEIGHBOURS].used =
+		    (uint32_t)(usage[LIMIT_NEIGHBOURS].max *
+			(uint64_t)percents[i] / 100);
+		usage[LIMIT_CONNTRACK].used =
+		    (uint32_t)(usage[LIMIT_CONNTRACK].max *
+			(uint64_t)percents[i] / 100);
+		limits_warn(usage, found);
+		ATF_CHECK_EQ(high,
+		    strstr(reason_text(&found[HOST_NEIGHBOURS], text),
+			"net.ipv4.neigh.default.gc_thresh3") != NULL);
+		ATF_CHECK_EQ(
+		    high, found[HOST_CONNTRACK].cause == CAUSE_CONNTRACK_SHORT);
+		ATF_CHECK_EQ(CAUSE_NONE, found[HOST_PORTS].cause);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(in_use);
+ATF_TC_BODY(in_use, tc)
+{
+	struct pair pair = pair_new(NET_PLAIN);
+	char here[64], there[64];
+
+	pair_start(&pair, PAIR_MTU);
+	strlcpy(here, net_path(net_namespace(pair.net)), sizeof(here));
+	strlcpy(there, net_path(net_namespace(pair.net)), sizeof(there));
+	/* An address of one's own is no duplicate. */
+	for (int i = 0; i < 2; i++) {
+		ATF_REQUIRE_EQ(0, ctl(pair.b, "expose", "10.32.9.1/16"));
+		ATF_REQUIRE_EQ(0, ctl(pair.b, "attach 10.32.9.2/16", there));
+	}
+	ATF_CHECK_EQ(1, ctl(pair.a, "expose", "10.32.9.1/16"));
+	ATF_CHECK_MSG(strstr(output, pair.b->name) != NULL, "%s", output);
+	ATF_CHECK_EQ(1, ctl(pair.a, "expose", "10.32.9.2/16"));
+	ATF_CHECK_EQ(1, ctl(pair.a, "attach 10.32.9.1/16", here));
+	ATF_CHECK_EQ(1, ctl(pair.a, "attach 10.32.9.2/16", here));
+	ATF_CHECK_MSG(strstr(output, "is in use") != NULL, "%s", output);
+	ATF_REQUIRE_EQ(0, ctl(pair.b, "detach", there));
+	ATF_CHECK_EQ(0, ctl(pair.a, "attach 10.32.9.2/16", here));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, ports);
+	ATF_TP_ADD_TC(tp, tables);
+	ATF_TP_ADD_TC(tp, in_use);
+	return atf_no_error();
+}

@@ -1,0 +1,129 @@
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <libmnl/libmnl.h>
+#include <linux/neighbour.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/nfnetlink_conntrack.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "weaved/netcfg/limits.h"
+
+#define BEGIN_PERCENT 80
+#define END_PERCENT 70
+
+static struct mnl_socket *route, *netfilter;
+
+static void ask(struct mnl_socket *, uint16_t, uint16_t, struct usage *);
+static uint32_t number_of(const struct nlmsghdr *, uint16_t, size_t);
+static int take(const struct nlmsghdr *, void *);
+
+void
+limits_open(void)
+{
+	const int flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
+
+	route = mnl_socket_open2(NETLINK_ROUTE, flags);
+	netfilter = mnl_socket_open2(NETLINK_NETFILTER, flags);
+}
+
+/*
+ * Returns the number at this offset in an attribute, or 0. struct ndtmsg and
+ * struct nfgenmsg, which precede the attributes, have the same size.
+ */
+static uint32_t
+number_of(const struct nlmsghdr *message, uint16_t type, size_t offset)
+{
+	const struct nlattr *attr;
+	uint32_t number = 0;
+
+	mnl_attr_for_each(attr, message,
+	    sizeof(struct ndtmsg)) if (mnl_attr_get_type(attr) == type &&
+	    mnl_attr_get_payload_len(attr) >= offset + sizeof(number))
+	    memcpy(&number, (const char *)mnl_attr_get_payload(attr) + offset,
+		sizeof(number));
+	return number;
+}
+
+static int
+take(const struct nlmsghdr *message, void *arg)
+{
+	const struct ndtmsg *table = mnl_nlmsg_get_payload(message);
+	struct usage *usage = arg;
+
+	if (message->nlmsg_type != RTM_NEWNEIGHTBL) {
+		usage += LIMIT_CONNTRACK;
+		usage->used =
+		    ntohl(number_of(message, CTA_STATS_GLOBAL_ENTRIES, 0));
+		usage->max =
+		    ntohl(number_of(message, CTA_STATS_GLOBAL_MAX_ENTRIES, 0));
+	} else if (number_of(message, NDTA_THRESH3, 0) != 0) {
+		/* The other messages have the settings of single links. */
+		usage += table->ndtm_family == AF_INET6 ? LIMIT_NEIGHBOURS6
+							: LIMIT_NEIGHBOURS;
+		usage->used = number_of(message, NDTA_CONFIG,
+		    offsetof(struct ndt_config, ndtc_entries));
+		usage->max = number_of(message, NDTA_THRESH3, 0);
+	}
+	return MNL_CB_OK;
+}
+
+/*
+ * The kernel answers within the calls, so the socket is read until it is empty.
+ */
+static void
+ask(struct mnl_socket *socket, uint16_t type, uint16_t flags,
+    struct usage *usage)
+{
+	_Alignas(struct nlmsghdr) char buf[32768];
+	struct nlmsghdr *request = mnl_nlmsg_put_header(buf);
+	ssize_t len;
+
+	request->nlmsg_type = type;
+	request->nlmsg_flags = NLM_F_REQUEST | flags;
+	mnl_nlmsg_put_extra_header(request, sizeof(struct ndtmsg));
+	if (socket == NULL ||
+	    mnl_socket_sendto(socket, request, request->nlmsg_len) == -1)
+		return;
+	while ((len = mnl_socket_recvfrom(socket, buf, sizeof(buf))) > 0)
+		mnl_cb_run(buf, (size_t)len, 0, 0, take, usage);
+}
+
+void
+limits_read(struct usage usage[LIMITS])
+{
+	ask(route, RTM_GETNEIGHTBL, NLM_F_DUMP, usage);
+	ask(netfilter, NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_GET_STATS, 0,
+	    usage);
+}
+
+void
+limits_warn(struct usage usage[LIMITS], struct reason found[HOST_WARNINGS])
+{
+	static const struct {
+		enum host_warning which;
+		enum cause cause;
+		const char *family;
+	} warnings[LIMITS] = {
+	    [LIMIT_PORTS] = {HOST_PORTS, CAUSE_PORTS_SHORT, ""},
+	    [LIMIT_NEIGHBOURS] = {HOST_NEIGHBOURS, CAUSE_NEIGHBOURS_SHORT,
+		"\tipv4"},
+	    [LIMIT_NEIGHBOURS6] = {HOST_NEIGHBOURS, CAUSE_NEIGHBOURS_SHORT,
+		"\tipv6"},
+	    [LIMIT_CONNTRACK] = {HOST_CONNTRACK, CAUSE_CONNTRACK_SHORT, ""},
+	};
+
+	for (size_t i = 0; i < LIMITS; i++)
+		reason_set(&found[warnings[i].which], CAUSE_NONE);
+	for (size_t i = 0; i < LIMITS; i++) {
+		uint64_t percent = usage[i].high ? END_PERCENT : BEGIN_PERCENT;
+
+		usage[i].high = usage[i].max != 0 &&
+		    usage[i].used * UINT64_C(100) >= usage[i].max * percent;
+		if (usage[i].high)
+			reason_set_detail(&found[warnings[i].which],
+			    warnings[i].cause, "%u%s", usage[i].max,
+			    warnings[i].family);
+	}
+}
