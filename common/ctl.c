@@ -52,6 +52,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	{STRING(ctl_connection, address), STRING(ctl_connection, nickname),
 	    STRING(ctl_connection, overlay), STRING(ctl_connection, cause),
 	    STRING(ctl_connection, cipher), STRING(ctl_connection, exchange)}},
+    [CTL_PEER_MTU] = {sizeof(struct ctl_peer_mtu), {{0, 0}}},
     [CTL_DROP] = {sizeof(struct ctl_drop), {STRING(ctl_drop, reason)}},
     [CTL_PEER] = {sizeof(struct ctl_peer), {STRING(ctl_peer, nickname)}},
     [CTL_PEER_CONNECTION] = {sizeof(struct ctl_peer_connection),

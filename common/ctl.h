@@ -103,6 +103,7 @@ enum ctl_type {
 	CTL_GUARD_STATE, /* struct ctl_guard: part of CTL_SHOW_STATUS */
 	CTL_PORT, /* struct ctl_port */
 	CTL_PATH, /* struct ctl_path: part of CTL_SHOW_CONNECTIONS */
+	CTL_PEER_MTU, /* struct ctl_peer_mtu: part of CTL_SHOW_CONNECTIONS */
 	CTL_TYPE_MAX
 };
 
@@ -354,6 +355,12 @@ struct ctl_drop {
 	uint64_t peer;
 	uint64_t count;
 	char reason[32];
+};
+
+/* The MTU of a neighbour's new pods, if the neighbour tells it. */
+struct ctl_peer_mtu {
+	uint64_t peer;
+	uint64_t mtu;
 };
 
 struct ctl_peer {

@@ -268,9 +268,16 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	const struct doctor_probe *probe = &doctor->probe;
-	char at[IPADDR_STRLEN];
+	char at[IPADDR_STRLEN], route[IPNET_STRLEN];
 
 	ipaddr_format(doctor->at.addr, at);
+	if (probe->bridged.family != 0) {
+		say(check, DOCTOR_PROBLEM,
+		    "the route %s leads to %s through the overlay itself",
+		    ipnet_format(&probe->bridged, route), at);
+		advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
+		return;
+	}
 	if (!ipaddr_is_set(doctor->at.addr))
 		say(check, DOCTOR_UNKNOWN, "no address is known");
 	else if (lacks_family(doctor))
@@ -476,8 +483,12 @@ static void
 examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	unsigned pods = doctor->report->status.mtu;
+	unsigned pods = doctor->report->status.mtu, theirs = pods;
+	const struct ctl_peer_mtu *told;
 
+	REPORT_FOREACH(told, doctor->report, CTL_PEER_MTU)
+		if (row != NULL && told->peer == row->peer)
+			theirs = (unsigned)told->mtu;
 	if (!doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
 			say(check, DOCTOR_UNKNOWN,
@@ -487,7 +498,12 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 		else
 			say(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected");
-	} else if (row->mtu >= pods)
+	} else if (row->mtu >= pods && theirs != pods)
+		say(check, DOCTOR_OK,
+		    "the path allows %u; pods use %u here but %u there, so "
+		    "larger packets are fragmented or refused",
+		    row->mtu, pods, theirs);
+	else if (row->mtu >= pods)
 		say(check, DOCTOR_OK, "the path allows %u, pods use %u",
 		    row->mtu, pods);
 	else if (pods == POD_MTU_WEAVE)

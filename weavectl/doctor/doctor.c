@@ -312,6 +312,7 @@ doctor_run(struct report *report, const char *text, bool json)
 		    !doctor_established(&doctor) && !doctor_pending(&doctor) &&
 			!doctor_punched(&doctor),
 		    &doctor.probe);
+	doctor_find_route(&doctor);
 	doctor_examine(&doctor, &checks);
 	doctor_examine_host(report, &checks);
 	if (json)

@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "common/addr.h"
+#include "common/ipnet.h"
 #include "common/output/report.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
@@ -27,7 +28,7 @@
 
 /*
  * What doctor_probe() has found out about the peer's address. If that function
- * was not called, all fields are 0, except perhaps path_mtu.
+ * was not called, all fields are 0, except perhaps "bridged" and path_mtu.
  */
 struct doctor_probe {
 	bool tried_ports;
@@ -52,6 +53,8 @@ struct doctor_probe {
 	uint32_t echo; /* time until the ping was answered, us */
 	bool has_clock;
 	int32_t clock; /* how far the peer's clock is ahead, ms */
+	/* the route to the peer if it uses our bridge; otherwise family is 0 */
+	struct ipnet bridged;
 	uint32_t path_mtu; /* path MTU that this host's kernel knows, or 0 */
 };
 
@@ -107,6 +110,8 @@ void doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe);
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.
  */
 uint32_t doctor_path_mtu(struct endpoint at);
+/* Sets doctor->probe.bridged. */
+void doctor_find_route(struct doctor *doctor);
 void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
 /*
  * Finds, probes and examines one peer, and prints the result. Returns the exit

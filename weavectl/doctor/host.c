@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "common/net/pod.h"
 #include "common/output/text.h"
 #include "weavectl/doctor/doctor.h"
 
@@ -37,6 +38,8 @@ static void tell(
 static void add(struct doctor_checks *, const char *, enum doctor_verdict,
     const char *, const char *);
 static void tell_warnings(struct host *);
+static void note(struct host *, const char *, const char *);
+static void tell_mtu(struct host *);
 static void tell_fast_path(struct host *);
 static bool range_is_full(const struct report *);
 static void tell_ipam(struct host *);
@@ -92,6 +95,52 @@ tell_warnings(struct host *host)
 		tell(host, "", "host", text_clean(row->text, clean), "");
 }
 
+/* Prints something that is worth knowing, but no problem. */
+static void
+note(struct host *host, const char *name, const char *text)
+{
+	if (host->json != NULL)
+		json_array_append_new(host->json,
+		    json_pack("{s:s, s:s, s:s, s:s, s:s}", "Peer", "", "Check",
+			name, "Result", "note", "Text", text, "Advice", ""));
+	else
+		printf("%-8s %-10s %s\n", "note", name, text);
+}
+
+/* Says if neighbours have another MTU, or if all paths allow a quarter more. */
+static void
+tell_mtu(struct host *host)
+{
+	uint32_t pods = host->report->status.mtu, fits = UINT16_MAX;
+	const struct ctl_peer_mtu *told, *other = NULL;
+	char text[DOCTOR_TEXT_MAX], name[PEERNAME_STRLEN];
+	const struct ctl_connection *row;
+	size_t differ = 0;
+
+	REPORT_FOREACH(told, host->report, CTL_PEER_MTU)
+		if (told->mtu != pods && differ++ == 0)
+			other = told;
+	if (other != NULL && pods != POD_MTU_WEAVE) {
+		snprintf(text, sizeof(text),
+		    "pods use %u here, but %u on %s%s, so larger packets are "
+		    "fragmented or refused; set the same mtu on all hosts",
+		    pods, (unsigned)other->mtu,
+		    peername_format(other->peer, name),
+		    differ > 1 ? ", and more hosts differ" : "");
+		note(host, "mtu", text);
+	}
+	REPORT_FOREACH(row, host->report, CTL_CONNECTION)
+		if (row->state == CTL_ESTABLISHED && row->mtu < fits)
+			fits = row->mtu;
+	if (fits == UINT16_MAX || fits < pods + pods / 4)
+		return;
+	snprintf(text, sizeof(text),
+	    "the paths to all peers allow %u, but pods use only %u; for more "
+	    "throughput, set mtu: auto on all hosts",
+	    fits, pods);
+	note(host, "mtu", text);
+}
+
 /*
  * Says why the fast path is not used. This is only a note, because the network
  * works without the fast path, too, but slower.
@@ -106,13 +155,7 @@ tell_fast_path(struct host *host)
 		if (cause_topic((enum cause)row->cause) != TOPIC_FAST)
 			continue;
 		text_clean(row->text, clean);
-		if (host->json != NULL)
-			json_array_append_new(host->json,
-			    json_pack("{s:s, s:s, s:s, s:s, s:s}", "Peer", "",
-				"Check", "fast-path", "Result", "note", "Text",
-				clean, "Advice", ""));
-		else
-			printf("%-8s %-10s %s\n", "note", "fast-path", clean);
+		note(host, "fast-path", clean);
 	}
 }
 
@@ -221,6 +264,7 @@ tell_connection(struct host *host, const struct ctl_connection *row)
 	    host->probes++ < PROBES_MAX)
 		doctor_probe(
 		    doctor.at, !doctor_pending(&doctor), &doctor.probe);
+	doctor_find_route(&doctor);
 	doctor_examine(&doctor, &checks);
 	subject(&doctor, peer, sizeof(peer));
 	for (size_t i = 0; i < checks.count; i++) {
@@ -278,6 +322,7 @@ doctor_host(const struct report *report, bool json)
 	tell_ipam(&host);
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		tell_connection(&host, row);
+	tell_mtu(&host);
 	tell_fast_path(&host);
 	finish(&host);
 	return host.problems > 0;

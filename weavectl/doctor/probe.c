@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/net/netlink_lookup.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
 
@@ -112,6 +113,24 @@ begin_udp(struct trial *trial)
 		trial->probe->udp_error = errno;
 		over(trial, WAIT_UDP);
 	}
+}
+
+void
+doctor_find_route(struct doctor *doctor)
+{
+	struct netlink_route route;
+	struct netlink *netlink;
+	struct netlink_link link;
+
+	if (doctor_established(doctor) || !ipaddr_is_set(doctor->at.addr) ||
+	    (netlink = netlink_open(-1)) == NULL)
+		return;
+	if (netlink_lookup(netlink, doctor->at.addr, &route) == 0 &&
+	    netlink_get_link(netlink, doctor->report->status.bridge, &link) ==
+		0 &&
+	    route.index == link.index)
+		doctor->probe.bridged = route.dst;
+	netlink_close(netlink);
 }
 
 uint32_t

@@ -97,8 +97,15 @@ show_connections(const struct overlay *overlay, const struct show_arg *show)
 	const struct overlay_conn *conn;
 
 	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
+		LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
+			const struct ctl_peer_mtu row = {
+			    conn->peer, sleeve_peer_mtu(conn->sleeve)};
+
 			show_drops(conn, show);
+			if (row.mtu != 0)
+				show->emit(
+				    show->arg, CTL_PEER_MTU, &row, sizeof(row));
+		}
 }
 
 void

@@ -1,0 +1,45 @@
+#include "common/net/netlink_lookup.h"
+
+#include <sys/socket.h>
+
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "common/net/netlink_message.h"
+
+static void
+parse_found(struct nlmsghdr *hdr, void *arg)
+{
+	const struct rtmsg *head = nlmsg_data(hdr);
+	struct netlink_route *route = arg;
+	struct nlattr *in[RTA_MAX + 1];
+	struct rtnexthop hop;
+
+	if (hdr->nlmsg_type != RTM_NEWROUTE ||
+	    nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0)
+		return;
+	route->dst.family = head->rtm_family;
+	route->dst.len = head->rtm_dst_len;
+	nla_memcpy(route->dst.bytes, in[RTA_DST], sizeof(route->dst.bytes));
+	if (in[RTA_OIF] != NULL)
+		route->index = (int)nla_get_u32(in[RTA_OIF]);
+	else if (nla_memcpy(&hop, in[RTA_MULTIPATH], sizeof(hop)) ==
+	    sizeof(hop))
+		route->index = hop.rtnh_ifindex;
+}
+
+int
+netlink_lookup(
+    struct netlink *netlink, struct ipaddr to, struct netlink_route *route)
+{
+	int len = ipaddr_is_ipv4(to) ? 4 : 16;
+	const struct rtmsg head = {.rtm_family = len == 4 ? AF_INET : AF_INET6,
+	    .rtm_dst_len = (uint8_t)(8 * len),
+	    .rtm_flags = RTM_F_FIB_MATCH};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETROUTE, 0, head);
+
+	memset(route, 0, sizeof(*route));
+	if (msg != NULL)
+		nla_put(msg, RTA_DST, len, to.bytes + sizeof(to.bytes) - len);
+	return netlink_ask(netlink, msg, parse_found, route);
+}
