@@ -563,7 +563,8 @@ ATF_TC_BODY(address_returns, tc)
 	ATF_CHECK(!pod_pings(x, y, 56));
 	call.netns = cni_netns(y->ns);
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
-	next = cni_pod(call.host, "c3");
+	/* The same container id gets the same address again. */
+	next = cni_pod(call.host, "c2");
 	ATF_CHECK_STREQ(y->address, next->address);
 	ATF_CHECK(pod_pings(x, next, 56));
 }
@@ -594,7 +595,7 @@ ATF_TC_BODY(old_address_returns, tc)
 	begin.serial = ++node.serial;
 	node_send(&node, POLICY_BEGIN, &begin, sizeof(begin));
 	ATF_REQUIRE_EQ(0, node_commit(&node));
-	next = cni_pod_named(call.host, "c3", "next");
+	next = cni_pod_named(call.host, "c1", "next");
 	ATF_CHECK_STREQ(x->address, next->address);
 	for (int i = 0; i < 2; i++) {
 		ATF_CHECK(!pod_pings(y, next, 56));

@@ -227,7 +227,7 @@ ATF_TC_BODY(until_it_ends, tc)
 	call = call_of(host, "DEL", OLD, old);
 	answer = cni_run(&call);
 	ATF_REQUIRE_MSG(answer->status == 0, "%s", answer->msg);
-	ATF_CHECK_EQ(2, add(host, "c2"));
+	ATF_CHECK(!has_row(host, "port:vethwepl0123456", "10.32.0.2/24"));
 }
 
 /*
@@ -275,7 +275,7 @@ ATF_TC_BODY(named, tc)
 	ATF_CHECK_EQ(3, add(host, "c1"));
 	call = call_of(host, "DEL", OLD, old);
 	ATF_CHECK_EQ(0, cni_run(&call)->status);
-	ATF_CHECK_EQ(2, add(host, "c2"));
+	ATF_CHECK(!has_row(host, OLD, "10.32.0.2/24"));
 	/* An error names the directory that cannot be read. */
 	snprintf(line, sizeof(line), "claim %s", path);
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), line));

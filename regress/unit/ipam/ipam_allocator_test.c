@@ -62,7 +62,8 @@ ATF_TC_BODY(alone, tc)
 	ATF_CHECK(ipams_release(&net, 0, "x"));
 	ATF_CHECK(!ipams_release(&net, 0, "x"));
 	ATF_CHECK_EQ(CAUSE_ADDRESS_NONE, ipams_refusal(&net)->cause);
-	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "z"));
+	ATF_CHECK_EQ(A(3), ipams_allocate(&net, 0, "z"));
+	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "x"));
 	ipams_free(&net);
 }
 
@@ -709,7 +710,7 @@ ATF_TC_BODY(released_meanwhile, tc)
 	ipams_settle(&net);
 	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
 	ATF_CHECK_EQ(1, ipams_answer(&net, 0, 2)->count);
-	ATF_CHECK_EQ(A(2), ipams_answer(&net, 0, 3)->addr);
+	ATF_CHECK_EQ(A(3), ipams_answer(&net, 0, 3)->addr);
 	ipam_allocate(
 	    node->ipam, 4, IPAM_POD, "w", none, net.now + 60000, net.now);
 	ipam_reset(node->ipam, 5, net.now);

@@ -134,7 +134,7 @@ ATF_TC_BODY(donate, tc)
 			ATF_CHECK_EQ(free_before - (given.end - given.start),
 			    space_count_free(&space, wanted));
 			ATF_CHECK(!space_claim(&space, given.start));
-			ATF_CHECK(!space_release(&space, given.start));
+			ATF_CHECK(!space_release(&space, given.start, NULL));
 			ATF_CHECK(!space_in_use(&space, given));
 		}
 		space_free(&space);
@@ -173,23 +173,61 @@ ATF_TC_BODY(allocate, tc)
 	uint32_t addr = 0;
 
 	own_one(&space, 100, 110);
-	ATF_CHECK(space_allocate(&space, subnet, &addr));
+	ATF_CHECK(space_allocate(&space, subnet, "new", &addr));
 	ATF_CHECK_EQ(101, addr);
 	ATF_CHECK(space_in_use(&space, subnet));
 	ATF_CHECK(!space_in_use(&space, (struct ip_range){102, 110}));
-	ATF_CHECK(space_allocate(&space, subnet, &addr));
+	ATF_CHECK(space_allocate(&space, subnet, "new", &addr));
 	ATF_CHECK_EQ(102, addr);
-	ATF_CHECK(!space_allocate(&space, subnet, &addr));
+	ATF_CHECK(!space_allocate(&space, subnet, "new", &addr));
 	ATF_CHECK_EQ(
 	    8, space_count_free(&space, (struct ip_range){0, UINT32_MAX}));
-	ATF_CHECK(space_release(&space, 101));
-	ATF_CHECK(!space_release(&space, 101));
-	ATF_CHECK(!space_release(&space, 99));
-	ATF_CHECK(space_allocate(&space, subnet, &addr));
+	ATF_CHECK(space_release(&space, 101, "old"));
+	ATF_CHECK(!space_release(&space, 101, "old"));
+	ATF_CHECK(!space_release(&space, 99, "old"));
+	ATF_CHECK(space_allocate(&space, subnet, "new", &addr));
 	ATF_CHECK_EQ(101, addr);
-	ATF_CHECK(!space_allocate(&space, (struct ip_range){200, 300}, &addr));
+	ATF_CHECK(
+	    !space_allocate(&space, (struct ip_range){200, 300}, "new", &addr));
 	ATF_CHECK(!space_claim(&space, 101));
 	ATF_CHECK(!space_claim(&space, 110));
+	space_free(&space);
+}
+
+/*
+ * Released addresses are handed out last, the oldest first. Only the latest of
+ * them are remembered.
+ */
+ATF_TC_WITHOUT_HEAD(released);
+ATF_TC_BODY(released, tc)
+{
+	static const uint32_t order[] = {103, 101, 100, 102};
+	const struct ip_range few = {100, 104}, all = {100, 1000};
+	struct space space;
+	uint32_t addr = 0;
+
+	own_one(&space, all.start, all.end);
+	for (int i = 0; i < 3; i++)
+		ATF_REQUIRE(space_allocate(&space, few, "new", &addr));
+	ATF_REQUIRE(space_release(&space, 102, "old") &&
+	    space_release(&space, 101, "old") &&
+	    space_release(&space, 100, "old"));
+	ATF_REQUIRE(
+	    space_claim(&space, 102) && space_release(&space, 102, "old"));
+	ATF_REQUIRE(space_set_owned(&space, &all, 1));
+	for (size_t i = 0; i < 4; i++) {
+		ATF_REQUIRE(space_allocate(&space, few, "new", &addr));
+		ATF_CHECK_EQ(order[i], addr);
+	}
+	ATF_CHECK(!space_allocate(&space, few, "new", &addr));
+	for (uint32_t i = 0; i < 3 * SPACE_RELEASED_MAX; i++) {
+		ATF_REQUIRE(space_allocate(&space, all, "new", &addr));
+		ATF_CHECK_EQ(104 + i % (SPACE_RELEASED_MAX + 1), addr);
+		ATF_REQUIRE(space_release(&space, addr, "old"));
+	}
+	/* Its former owner may have an address again at once. */
+	ATF_REQUIRE(space_release(&space, 101, "old"));
+	ATF_CHECK(space_allocate(&space, all, "old", &addr) && addr == 101);
 	space_free(&space);
 }
 
@@ -276,7 +314,7 @@ ATF_TC_BODY(model, tc)
 		case 2:
 		case 3:
 			ATF_REQUIRE_EQ(owned[addr] && !free[addr],
-			    space_release(&space, addr));
+			    space_release(&space, addr, "old"));
 			free[addr] = owned[addr];
 			break;
 		default:
@@ -315,6 +353,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, donate);
 	ATF_TP_ADD_TC(tp, donate_half);
 	ATF_TP_ADD_TC(tp, allocate);
+	ATF_TP_ADD_TC(tp, released);
 	ATF_TP_ADD_TC(tp, set_owned);
 	ATF_TP_ADD_TC(tp, model);
 	ATF_TP_ADD_TC(tp, limit);

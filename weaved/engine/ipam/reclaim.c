@@ -77,7 +77,7 @@ ipam_set_ports(
 		addr = owner->addr;
 		owners_remove(&ipam->owners, owner);
 		if (owners_find_addr(&ipam->owners, addr) == NULL)
-			space_release(&ipam->space, addr);
+			space_release(&ipam->space, addr, "");
 		count++;
 	}
 	ipam->looking = false;

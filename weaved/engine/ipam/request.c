@@ -222,7 +222,7 @@ take_back_address(struct ipam *ipam, const struct request *request)
 		return;
 	owners_remove(&ipam->owners, owner);
 	if (owners_find_addr(&ipam->owners, request->addr) == NULL)
-		space_release(&ipam->space, request->addr);
+		space_release(&ipam->space, request->addr, NULL);
 	ipam_changed(ipam);
 }
 
@@ -433,14 +433,14 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		    round->now);
 	else if (!ipam_has_ring(ipam))
 		waiting_for_ring(ipam, request);
-	else if (!space_allocate(&ipam->space, range, &addr)) {
+	else if (!space_allocate(&ipam->space, range, request->owner, &addr)) {
 		if (reclaim_look(ipam, round->now))
 			reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
 		else
 			find_space(ipam, request, round);
 	} else if (!owners_add(&ipam->owners, request->owner, addr,
 		       request->subnet.len)) {
-		space_release(&ipam->space, addr);
+		space_release(&ipam->space, addr, NULL);
 		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
 	} else {
 		ipam->counters.allocations++;
@@ -609,7 +609,7 @@ record_claim(
 	if (!owners_add(
 		&ipam->owners, request->owner, request->addr, request->len)) {
 		if (in_space)
-			space_release(&ipam->space, request->addr);
+			space_release(&ipam->space, request->addr, NULL);
 		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
 		return;
 	}
@@ -719,7 +719,7 @@ ipam_release(struct ipam *ipam, uint32_t id, const char *name, uint32_t addr,
 		fail_promised(ipam, owner, REASON(ADDRESS_RELEASED));
 		owners_remove(&ipam->owners, owner);
 		if (owners_find_addr(&ipam->owners, freed) == NULL)
-			space_release(&ipam->space, freed);
+			space_release(&ipam->space, freed, name);
 		count++;
 	}
 	request->count = count;

@@ -1,3 +1,4 @@
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,6 +19,8 @@ static void list_replace(
     struct range_list *, size_t, size_t, const struct ip_range *, size_t);
 static bool list_add(struct range_list *, struct ip_range);
 static bool list_remove(struct range_list *, struct ip_range);
+static uint64_t hash(const char *);
+static size_t find_released(const struct space *, uint32_t);
 static bool choose_block(
     const struct range_list *, struct ip_range, struct ip_range *);
 
@@ -192,7 +195,6 @@ bool
 space_set_owned(struct space *space, const struct ip_range *ranges, size_t n)
 {
 	struct range_list owned = {0}, unused = {0}, used = {0};
-	uint32_t changes = space->changes;
 	bool ok = true;
 
 	for (size_t i = 0; ok && i < n; i++)
@@ -205,26 +207,59 @@ space_set_owned(struct space *space, const struct ip_range *ranges, size_t n)
 		free(unused.items);
 		return false;
 	}
-	space_free(space);
+	free(space->owned.items);
+	free(space->free.items);
 	space->owned = owned;
 	space->free = unused;
-	space->changes = changes + 1;
+	space->changes++;
 	return true;
 }
 
-bool
-space_allocate(struct space *space, struct ip_range range, uint32_t *addr)
+static uint64_t
+hash(const char *name)
 {
-	size_t i = list_find(&space->free, range.start);
-	uint32_t lowest;
+	static const uint8_t key[crypto_shorthash_KEYBYTES];
+	uint64_t result;
 
-	if (i == space->free.n)
-		return false;
-	lowest = MAX(space->free.items[i].start, range.start);
-	if (lowest >= range.end || !space_claim(space, lowest))
-		return false;
-	*addr = lowest;
-	return true;
+	crypto_shorthash(
+	    (uint8_t *)&result, (const uint8_t *)name, strlen(name), key);
+	return result;
+}
+
+/* Returns the index of the address in "released", or their number. */
+static size_t
+find_released(const struct space *space, uint32_t addr)
+{
+	size_t i = 0;
+
+	while (i < space->nreleased && space->released[i].addr != addr)
+		i++;
+	return i;
+}
+
+bool
+space_allocate(struct space *space, struct ip_range range, const char *owner,
+    uint32_t *addr)
+{
+	const uint64_t own = hash(owner);
+	size_t oldest = space->nreleased;
+
+	for (size_t i = list_find(&space->free, range.start);
+	     i < space->free.n && space->free.items[i].start < range.end; i++) {
+		const struct ip_range *item = &space->free.items[i];
+
+		for (uint32_t next = MAX(item->start, range.start);
+		     next < MIN(item->end, range.end); next++) {
+			size_t at = find_released(space, next);
+
+			if (at == space->nreleased ||
+			    space->released[at].owner == own)
+				return space_claim(space, *addr = next);
+			oldest = MIN(oldest, at);
+		}
+	}
+	return oldest < space->nreleased &&
+	    space_claim(space, *addr = space->released[oldest].addr);
 }
 
 bool
@@ -235,11 +270,25 @@ space_claim(struct space *space, uint32_t addr)
 }
 
 bool
-space_release(struct space *space, uint32_t addr)
+space_release(struct space *space, uint32_t addr, const char *owner)
 {
-	return list_contains(&space->owned, addr) &&
-	    !list_contains(&space->free, addr) &&
-	    list_add(&space->free, (struct ip_range){addr, addr + 1});
+	size_t at = find_released(space, addr);
+
+	if (!list_contains(&space->owned, addr) ||
+	    list_contains(&space->free, addr) ||
+	    !list_add(&space->free, (struct ip_range){addr, addr + 1}))
+		return false;
+	if (owner == NULL)
+		return true;
+	/* Take out the address itself or, if the list is full, the oldest. */
+	if (at == SPACE_RELEASED_MAX)
+		at = 0;
+	if (at < space->nreleased)
+		memmove(&space->released[at], &space->released[at + 1],
+		    (--space->nreleased - at) * sizeof(space->released[0]));
+	space->released[space->nreleased].addr = addr;
+	space->released[space->nreleased++].owner = hash(owner);
+	return true;
 }
 
 uint32_t

@@ -28,6 +28,9 @@ struct range_list {
 	size_t n, size;
 };
 
+/* Number of addresses that are remembered as released lately. */
+#define SPACE_RELEASED_MAX 64
+
 /*
  * The list "owned" includes the free addresses. Owned addresses that are not
  * free are in use.
@@ -36,6 +39,11 @@ struct space {
 	struct range_list owned;
 	struct range_list free;
 	uint32_t changes; /* number of changes to the list "owned" */
+	struct {
+		uint32_t addr;
+		uint64_t owner; /* hash of its former owner's name */
+	} released[SPACE_RELEASED_MAX]; /* the oldest first */
+	size_t nreleased;
 };
 
 void space_init(struct space *space);
@@ -51,14 +59,19 @@ bool space_set_owned(
     struct space *space, const struct ip_range *ranges, size_t n);
 
 /*
- * Marks the lowest free address in range as used. Returns false if there
- * is none.
+ * Marks the lowest free address in range as used. Returns false if there is
+ * none. An address that another owner has released lately is chosen only if no
+ * other is free, because packets for that owner may still be on their way.
  */
-bool space_allocate(struct space *space, struct ip_range range, uint32_t *addr);
+bool space_allocate(struct space *space, struct ip_range range,
+    const char *owner, uint32_t *addr);
 /* Marks addr as used. Returns false if it is not ours or already in use. */
 bool space_claim(struct space *space, uint32_t addr);
-/* Frees addr. Returns false if the address is not ours or not in use. */
-bool space_release(struct space *space, uint32_t addr);
+/*
+ * Frees addr. "owner" is NULL if nobody has used it. Returns false if the
+ * address is not ours or not in use.
+ */
+bool space_release(struct space *space, uint32_t addr, const char *owner);
 
 uint32_t space_count_free(const struct space *space, struct ip_range range);
 /* Returns true if any of our addresses in this range is in use. */
