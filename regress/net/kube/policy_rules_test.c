@@ -5,6 +5,7 @@
  */
 #include <sys/mount.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -389,17 +390,23 @@ ATF_TC_BODY(flushed_forbidden, tc)
 
 /*
  * Takes the place of the host's kube process, and returns its pipe to the
- * netcfg process. The kube process has four pipes, in this order: to the
- * parent, to the control process, to the netcfg process, and a second one to
- * the control process.
+ * netcfg process. The kube process has four pipes, in no certain order.
  */
 static struct node
 kube_take_over(struct host *host, struct takeover *kube)
 {
+	struct stat pipe;
+
 	NET_WAIT(60,
 	    process_descriptors(host_process(host, "kube"), "socket:") >= 4);
 	*kube = takeover_begin(host_process(host, "kube"));
-	return (struct node){.pipe = kube->others[kube->nothers - 2]};
+	for (size_t i = 0; i < kube->nothers; i++)
+		if (fstat(imsgbuf_fd(kube->others[i]), &pipe) == 0 &&
+		    net_try(host->ns, "ss -Hxp | grep pid=%d, | grep -qw %lu",
+			host_process(host, "netcfg"),
+			(unsigned long)pipe.st_ino) == 0)
+			return (struct node){.pipe = kube->others[i]};
+	atf_tc_fail("no pipe to netcfg");
 }
 
 /* Isolates this pod and no other. */
