@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/guarded.h"
 #include "regress/lib/net.h"
 #include "regress/lib/traffic.h"
 #include "regress/lib/weaver.h"
@@ -123,6 +124,7 @@ become_weaved(struct host *host, const char *protocol)
 	host_option(host, "log", "debug");
 	host_option(host, "ipalloc-range", RANGE);
 	host_option(host, "protocol", "%s", protocol);
+	host_option(host, "guard", "yes");
 	host_start(host);
 }
 
@@ -196,6 +198,9 @@ ATF_TC_BODY(node_by_node, tc)
 		    60, (had[i] = router_allocate(host, container(i))) != 0);
 		result_keep(host, container(i), had[i]);
 		net_pod(host, MTU);
+		net_run(host->ns,
+		    "ip link set p%zu down && ip link set p%zu name vethwepl0000000 up",
+		    i + 1, i + 1);
 	}
 	NET_WAIT(30, net_pings_all(net));
 
@@ -213,6 +218,8 @@ ATF_TC_BODY(node_by_node, tc)
 		moved(host, i, had, ring);
 		ATF_CHECK(rules_removed(host));
 		NET_WAIT(30, net_pings_all(net));
+		ATF_CHECK(!guarded_poses(
+		    &net->pods[i], "10.32.0.99", &net->pods[(i + 1) % HOSTS]));
 		/* weaved has removed the router's port from the bridge. */
 		ATF_CHECK(
 		    net_try(host->ns,

@@ -42,6 +42,7 @@ begin(enum net_cipher cipher, size_t nodes)
 		host = net_host(it.net);
 		kubeapi_option(it.api, host);
 		host_option(host, "expect-npc", "yes");
+		host_option(host, "guard", "yes");
 		snprintf(name, sizeof(name), "host%d", host->number);
 		kubeapi_node(it.api, name, host->address);
 	}

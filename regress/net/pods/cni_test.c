@@ -29,7 +29,7 @@ static size_t addresses(struct host *);
 static void require_ok(const struct cni_call *);
 static void refused(const struct cni_call *, int, const char *);
 
-/* Starts a host whose IPAM works without other hosts. */
+/* Starts a guarded host whose IPAM works without other hosts. */
 static struct host *
 one_host(void)
 {
@@ -38,6 +38,7 @@ one_host(void)
 
 	host_option(host, "ipalloc-range", RANGE);
 	host_option(host, "ipalloc-init", "consensus=1");
+	host_option(host, "guard", "yes");
 	host_start(host);
 	return host;
 }
