@@ -176,6 +176,9 @@ enum imsg_type {
 	IMSG_GUARD_STATE, /* struct ctl_guard, after each change */
 	IMSG_GUARD_PORT, /* struct ctl_port: a row that answers IMSG_GUARD */
 	IMSG_NETCFG_FAST, /* struct imsg_netcfg_fast */
+	IMSG_NETCFG_MTU, /* struct imsg_netcfg_mtu */
+	/* struct imsg_host_address; the parent forwards it to the engine */
+	IMSG_HOST_ADDRESS,
 	IMSG_ESP_INSTALLED, /* struct imsg_esp_installed */
 	/*
 	 * The answer to IMSG_NETCFG_SCAN. The parent forwards each IMSG_IN_USE
@@ -386,9 +389,27 @@ struct imsg_neighbour {
 	uint8_t pad;
 };
 
+/* Limits of the MTU of pods. The upper one is that of a TAP device. */
+#define MTU_MIN 576
+#define MTU_MAX 65521
+
+/* The MTU that new pods get. */
+struct imsg_netcfg_mtu {
+	uint32_t mtu;
+};
+
+/* This host has lost or gained an address. */
+struct imsg_host_address {
+	struct ipaddr addr;
+	uint32_t gone;
+};
+
 struct imsg_netcfg_conf {
 	uint64_t name; /* name of this peer, and MAC address of the bridge */
-	uint32_t mtu;
+	struct ipaddr listen;
+	uint32_t mtu; /* with mtu_auto, used only until the host has a link */
+	uint32_t mtu_auto;
+	uint32_t encrypted;
 	uint8_t adopt; /* expose the addresses that the bridge already has */
 	/*
 	 * prefix length of IPAM's range, or 0 if netcfg need not look for
@@ -472,6 +493,7 @@ enum host_warning {
 	HOST_PEERS, /* the cluster's list of peers is nearly full */
 	HOST_BYPASSED, /* policies have no effect on packets between pods */
 	HOST_DROP, /* found by the netcfg process, like all warnings below */
+	HOST_MTU,
 	HOST_INPUT,
 	HOST_WEAVE_FILTER,
 	HOST_WEAVE_NAT,
@@ -666,7 +688,7 @@ struct imsg_kx2_cancel {
 	uint32_t handle;
 };
 
-_Static_assert(sizeof(struct imsg_netcfg_conf) == 104, "no padding");
+_Static_assert(sizeof(struct imsg_netcfg_conf) == 128, "no padding");
 _Static_assert(
     sizeof(struct imsg_peers) == 8 + (16 + IMSG_NICKNAME_MAX) * IMSG_PEERS_MAX,
     "no padding");

@@ -742,7 +742,7 @@ parse_address(struct nlmsghdr *hdr, void *arg)
 	if (hdr->nlmsg_type != RTM_NEWADDR ||
 	    nlmsg_parse(hdr, sizeof(*head), in, IFA_MAX, NULL) != 0 ||
 	    (head->ifa_family != AF_INET && head->ifa_family != AF_INET6) ||
-	    (int)head->ifa_index != list->index)
+	    (list->index != 0 && (int)head->ifa_index != list->index))
 		return;
 	address = in[IFA_LOCAL] != NULL ? in[IFA_LOCAL] : in[IFA_ADDRESS];
 	net.family = head->ifa_family;

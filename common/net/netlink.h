@@ -136,8 +136,9 @@ int netlink_add_address(
 int netlink_delete_address(
     struct netlink *netlink, int index, const struct ipnet *address);
 /*
- * Lists the addresses of a link. nsid is the id of the link's namespace, from
- * netlink_get_nsid(), or NETLINK_NSID_NONE for the socket's own namespace.
+ * Lists the addresses of a link, or of all links if index is 0. nsid is the id
+ * of the link's namespace, from netlink_get_nsid(), or NETLINK_NSID_NONE for
+ * the socket's own namespace.
  */
 int netlink_list_addresses(struct netlink *netlink, int nsid, int index,
     void (*found)(void *arg, const struct ipnet *address), void *arg);

@@ -29,8 +29,8 @@ struct engine engine = {.tcp_fd = -1,
 
 static dispatch_handler engine_handle_pipe, engine_handle_conf,
     engine_handle_subnet, engine_handle_conf_end, engine_handle_target_add,
-    engine_handle_target_remove, engine_handle_redial, engine_handle_dialled,
-    engine_handle_resolved;
+    engine_handle_target_remove, engine_handle_redial, engine_handle_address,
+    engine_handle_dialled, engine_handle_resolved;
 
 static const struct dispatch_entry parent_table[] = {
     CHILD_DISPATCH,
@@ -50,6 +50,8 @@ static const struct dispatch_entry parent_table[] = {
     DISPATCH(IMSG_TARGET_ADD, struct imsg_target, engine_handle_target_add),
     DISPATCH(
 	IMSG_TARGET_REMOVE, struct imsg_target_id, engine_handle_target_remove),
+    DISPATCH(
+	IMSG_HOST_ADDRESS, struct imsg_host_address, engine_handle_address),
     DISPATCH(IMSG_REDIAL, struct imsg_neighbour, engine_handle_redial),
     DISPATCH_WITH_FD(IMSG_DIALLED, struct imsg_dialled, engine_handle_dialled),
     DISPATCH(IMSG_DIAL_FAILED, struct imsg_dialled, engine_handle_dialled),
@@ -314,6 +316,18 @@ engine_handle_redial(void *arg, struct imsg *imsg)
 	const struct imsg_neighbour *message = imsg->data;
 
 	mesh_redial(engine_mesh(), message->at, proc_now());
+	engine_tick();
+}
+
+static void
+engine_handle_address(void *arg, struct imsg *imsg)
+{
+	const struct imsg_host_address *message = imsg->data;
+
+	if (message->gone)
+		mesh_address_lost(engine_mesh(), message->addr, proc_now());
+	else
+		mesh_address_gained(engine_mesh());
 	engine_tick();
 }
 

@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <errno.h>
@@ -17,11 +18,11 @@
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
 #include "common/net/shaper.h"
+#include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/links.h"
+#include "weaved/netcfg/underlay.h"
 
-/* The kernel's limit: 65535 less the Ethernet header. */
-#define TAP_MTU_MAX 65521
 /* 169.254/16: automatic addresses, which no operator chose */
 #define LINK_LOCAL 0xa9fe
 
@@ -34,7 +35,8 @@ struct ports {
 	int master; /* interface index of the bridge */
 	struct port *list; /* the ports, and the bridge itself */
 	size_t n;
-	uint32_t mtu; /* largest MTU of a pod's port, at most TAP_MTU_MAX */
+	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
+	struct netlink_link smallest; /* port with the smallest MTU, if any */
 	bool weave; /* the MTU of some pod is POD_MTU_WEAVE */
 };
 
@@ -51,6 +53,7 @@ static struct {
 	struct links_conf conf;
 	int bridge; /* interface index of the bridge */
 	bool set_up;
+	bool route_mtu; /* the bridge's routes may have an MTU of their own */
 	/* the bridge and its ports, all already reported to conf.found() */
 	struct ports ports;
 } links;
@@ -102,7 +105,8 @@ links_open(void)
 	links.monitor = nl_socket_alloc();
 	if (links.netlink == NULL || links.monitor == NULL)
 		return false;
-	nl_join_groups(links.monitor, RTMGRP_LINK | RTMGRP_IPV4_IFADDR);
+	nl_join_groups(links.monitor,
+	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR);
 	return nl_connect(links.monitor, NETLINK_ROUTE) == 0 &&
 	    nl_socket_set_nonblocking(links.monitor) == 0;
 }
@@ -242,16 +246,23 @@ move_ports(const struct ports *ports)
 }
 
 /*
- * If a pod's MTU is POD_MTU_WEAVE, the bridge needs that MTU, too: peers that
- * run Weave Net send large fragments to such a pod, and with br_netfilter the
- * kernel drops fragments that are larger than the MTU of the bridge, even if
- * they fit the port.
+ * The bridge needs the MTU of its largest port, also if new pods get less: with
+ * br_netfilter, the kernel drops fragments that are larger than the MTU of the
+ * bridge, even if they fit the port.
  */
+static uint32_t
+bridge_mtu(void)
+{
+	return links.ports.weave ? POD_MTU_WEAVE
+				 : MAX(links.ports.mtu, links.conf.mtu);
+}
+
 static bool
 set_bridge_mtu(struct netlink_link *bridge, char *error)
 {
-	uint32_t mtu = links.ports.weave ? POD_MTU_WEAVE : links.conf.mtu;
+	uint32_t mtu = bridge_mtu();
 
+	links.route_mtu |= bridge->mtu > mtu;
 	/*
 	 * Until somebody changes the bridge's MTU, the kernel keeps it equal to
 	 * the smallest MTU of the bridge's ports. Setting the value that the
@@ -261,6 +272,46 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 	    netlink_set_mtu(links.netlink, bridge->index, mtu - 1) == 0)
 		bridge->mtu--;
 	return set_mtu_and_up(bridge, mtu, error);
+}
+
+/*
+ * While older pods keep the bridge's MTU large, the host's routes must keep its
+ * packets small enough for new pods.
+ */
+static void
+set_route_mtu(void)
+{
+	bool needed = !links.ports.weave && links.ports.mtu > links.conf.mtu;
+
+	/* Of several addresses in a subnet, the first stays the source. */
+	for (size_t i = links.conf.nexposed;
+	     i > 0 && (needed || links.route_mtu); i--)
+		bridge_set_route_mtu(links.netlink, links.bridge,
+		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
+	links.route_mtu = needed;
+}
+
+static void
+choose_mtu(void)
+{
+	uint32_t mtu;
+
+	if (links.conf.mtu_auto &&
+	    (mtu = underlay_mtu(links.netlink, links.bridge, links.conf.listen,
+		 links.conf.encrypted)) != 0)
+		links.conf.mtu = mtu;
+}
+
+uint32_t
+links_mtu(struct reason *warning)
+{
+	const struct netlink_link *port = &links.ports.smallest;
+
+	reason_set(warning, CAUSE_NONE);
+	if (port->mtu != 0 && port->mtu < bridge_mtu())
+		reason_set_detail(warning, CAUSE_MTU_MIXED, "%s\t%u\t%u",
+		    port->name, port->mtu, bridge_mtu());
+	return links.conf.mtu;
 }
 
 /*
@@ -300,8 +351,14 @@ adopt_bridge(char *error)
 		note_taken(&former);
 	if (!links.set_up)
 		netlink_list_links(links.netlink, note_orphan, &former);
+	if ((is_new || !links.set_up) &&
+	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
+		log_warn_errno(
+		    "cannot switch off multicast snooping on %s", name);
 	report_new_ports();
-	done = (!is_new && is_still_up(&bridge) && has_mac(&bridge)) ||
+	choose_mtu();
+	done = (!is_new && is_still_up(&bridge) && has_mac(&bridge) &&
+		   bridge.mtu == bridge_mtu()) ||
 	    (set_mac(&bridge, error) && set_bridge_mtu(&bridge, error));
 	if (done)
 		move_ports(&former);
@@ -366,7 +423,7 @@ attach_tap(char *error)
 	if (tap.index == 0)
 		return links.set_up ||
 		    fail(error, "there is no device %s", links.conf.tap);
-	if (tap.master == links.bridge && tap.mtu >= mtu && is_still_up(&tap))
+	if (tap.master == links.bridge && tap.mtu == mtu && is_still_up(&tap))
 		return true;
 	if (tap.master != links.bridge &&
 	    netlink_set_port(links.netlink, tap.index, links.bridge, NULL) ==
@@ -403,9 +460,12 @@ report_new_port(void *arg, const struct netlink_link *link)
 	if ((link->index != now->master && link->master != now->master) ||
 	    !add_port(now, link))
 		return;
-	if (link->master == now->master && link->mtu > now->mtu &&
-	    strcmp(link->name, links.conf.tap) != 0)
-		now->mtu = link->mtu < TAP_MTU_MAX ? link->mtu : TAP_MTU_MAX;
+	if (link->master == now->master &&
+	    strcmp(link->name, links.conf.tap) != 0) {
+		now->mtu = MAX(now->mtu, MIN(link->mtu, MTU_MAX));
+		if (now->smallest.mtu == 0 || link->mtu < now->smallest.mtu)
+			now->smallest = *link;
+	}
 	now->weave |= link->mtu == POD_MTU_WEAVE &&
 	    strncmp(link->name, POD_PORT_PREFIX, strlen(POD_PORT_PREFIX)) == 0;
 	if (!ports_have(&links.ports, link->index))
@@ -640,6 +700,7 @@ restore_addresses(char *error)
 			log_warn("%s had lost an address; added it again",
 			    links.conf.bridge);
 	}
+	set_route_mtu();
 	return true;
 }
 

@@ -16,7 +16,11 @@
 
 struct links_conf {
 	uint64_t name; /* name of this peer, used as the bridge's MAC address */
-	uint32_t mtu;
+	uint32_t mtu; /* MTU of new pods */
+	/* "mtu" follows the host's link; see underlay_mtu() */
+	bool mtu_auto;
+	bool encrypted;
+	struct ipaddr listen;
 	char bridge[16];
 	char tap[16];
 	struct ctl_expose exposed[CTL_EXPOSE_MAX];
@@ -89,6 +93,11 @@ bool links_in_use(struct subnet range, bool quiet,
  * it.
  */
 bool links_erase(struct reason *why);
+/*
+ * Returns the MTU of new pods. Sets *warning if a port's MTU is too small for
+ * what others may send to it, otherwise to CAUSE_NONE.
+ */
+uint32_t links_mtu(struct reason *warning);
 /* Restores and logs whatever somebody has removed since links_setup(). */
 void links_repair(void);
 

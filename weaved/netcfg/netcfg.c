@@ -21,6 +21,7 @@
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/underlay.h"
 #include "weaved/netcfg/rules.h"
 
 /*
@@ -67,6 +68,7 @@ static struct {
 	/* when we last checked our rules for changes or restored them, ms */
 	uint64_t reapplied;
 	bool disturbed; /* another program has changed the rules */
+	uint32_t mtu; /* MTU of new pods, as the parent knows it */
 	bool warned; /* the parent has been told what "warnings" holds */
 	struct reason warnings[HOST_WARNINGS];
 } netcfg;
@@ -76,6 +78,8 @@ static dispatch_handler handle_conf, handle_address, handle_owned_ranges,
     handle_pipe, handle_bypassed, handle_pod_close, handle_fast_out,
     handle_fast_in;
 static void report_in_use(const struct imsg_in_use *);
+static void report_address(struct ipaddr, bool);
+static void report_links(void);
 static void apply_fast(void);
 static void apply_policies(void);
 static bool apply_rules(struct reason *);
@@ -163,6 +167,10 @@ handle_conf(void *arg, struct imsg *imsg)
 	netcfg.inbound = message->accept;
 	netcfg.next.name = message->name;
 	netcfg.next.mtu = message->mtu;
+	netcfg.next.mtu_auto = message->mtu_auto;
+	netcfg.next.encrypted = message->encrypted;
+	netcfg.next.listen = message->listen;
+	netcfg.mtu = 0;
 	netcfg.next.adopt = message->adopt;
 	netcfg.policies = message->policies != 0;
 	netcfg.next.range.addr = message->range_addr;
@@ -240,9 +248,33 @@ handle_end(void *arg, struct imsg *imsg)
 		remove_weave();
 		apply_rules_or_log();
 		apply_fast();
+		report_links();
 	}
 	send_new_warnings();
 	child_send(IMSG_NETCFG_DONE, 0, &done, sizeof(done));
+}
+
+static void
+report_address(struct ipaddr addr, bool gone)
+{
+	const struct imsg_host_address message = {addr, gone};
+
+	child_send(IMSG_HOST_ADDRESS, 0, &message, sizeof(message));
+}
+
+/* Tells the parent what has changed in the host's addresses and in the MTU. */
+static void
+report_links(void)
+{
+	struct reason warning;
+	const struct imsg_netcfg_mtu message = {links_mtu(&warning)};
+
+	underlay_compare(links_netlink(), report_address);
+	if (message.mtu != netcfg.mtu)
+		child_send(IMSG_NETCFG_MTU, 0, &message, sizeof(message));
+	netcfg.mtu = message.mtu;
+	if (memcmp(&warning, &netcfg.warnings[HOST_MTU], sizeof(warning)) != 0)
+		warn_soon();
 }
 
 /*
@@ -331,6 +363,7 @@ send_new_warnings(void)
 	foreign_rules_look(&needs, found);
 	if (legacy_look(&needs, found))
 		event_after(netcfg.warn_again, LEGACY_AGAIN_MS);
+	links_mtu(&found[HOST_MTU]);
 	filter_problem(&found[HOST_ENFORCEMENT]);
 	guard_problem(&found[HOST_GUARD]);
 	limits_warn(netcfg.usage, found);
@@ -535,6 +568,8 @@ repair(evutil_socket_t fd, short what, void *arg)
 {
 	links_repair();
 	guard_update();
+	if (netcfg.done)
+		report_links();
 	if (netcfg.done)
 		apply_fast();
 }

@@ -117,6 +117,9 @@ static const struct dispatch_entry netcfg_table[] = {
 	IMSG_NETCFG_NO_RA, struct imsg_netcfg_link, parent_handle_netcfg_no_ra),
     DISPATCH(
 	IMSG_NETCFG_FAST, struct imsg_netcfg_fast, parent_handle_netcfg_fast),
+    DISPATCH(IMSG_NETCFG_MTU, struct imsg_netcfg_mtu, parent_handle_netcfg_mtu),
+    DISPATCH(IMSG_HOST_ADDRESS, struct imsg_host_address,
+	parent_handle_host_address),
     DISPATCH(IMSG_ESP_INSTALLED, struct imsg_esp_installed,
 	parent_handle_esp_installed),
 };

@@ -11,6 +11,9 @@
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
 
+/* Used with "mtu: auto" until the host has a link. */
+#define MTU_FIRST 1376
+
 static struct {
 	/* unanswered requests; netcfg answers them in this order */
 	struct netcfg_request asked[CLIENTS_MAX + 1 + CTL_EXPOSE_MAX];
@@ -20,7 +23,8 @@ static struct {
 	bool again; /* configure netcfg again after its current requests */
 	/* IPAM ranges that this host owns, as the engine last reported them */
 	struct imsg_owned_ranges owned;
-} host;
+	uint32_t mtu; /* MTU of new pods, as netcfg last reported it */
+} host = {.mtu = MTU_FIRST};
 
 static void ask(const struct imsg *, uint32_t);
 static void erase(uint32_t);
@@ -228,7 +232,10 @@ parent_send_netcfg(void)
 	if (descriptors_renew_tap(&parent.fds, parent.conf, error) == -1)
 		log_error("%s", error);
 	message.name = parent.name;
-	message.mtu = parent.conf->mtu;
+	message.mtu = parent_mtu();
+	message.mtu_auto = parent.conf->mtu == CONF_MTU_AUTO;
+	message.encrypted = parent.conf->encryption != CONF_ENCRYPTION_NONE;
+	message.listen = parent.conf->listen.addr;
 	message.adopt = exposed_adopts();
 	message.guard = parent.conf->guard;
 	message.guard_broadcasts = parent.conf->guard_broadcasts;
@@ -286,4 +293,36 @@ parent_handle_netcfg_fast(void *arg, struct imsg *imsg)
 	if (fast_attached(message))
 		parent_send_conf();
 	parent_enable_esp(fast_usable());
+}
+
+uint32_t
+parent_mtu(void)
+{
+	return parent.conf->mtu == CONF_MTU_AUTO ? host.mtu : parent.conf->mtu;
+}
+
+void
+parent_handle_netcfg_mtu(void *arg, struct imsg *imsg)
+{
+	const struct imsg_netcfg_mtu *message = imsg->data;
+	uint32_t before = parent_mtu();
+
+	if (message->mtu < MTU_MIN || message->mtu > MTU_MAX) {
+		spawn_distrust(arg);
+		return;
+	}
+	host.mtu = message->mtu;
+	if (parent_mtu() == before)
+		return;
+	log_info(
+	    "new pods get the MTU %u, which fits this host's link", host.mtu);
+	parent_send_conf();
+}
+
+void
+parent_handle_host_address(void *arg, struct imsg *imsg)
+{
+	if (parent.engine_started)
+		spawn_send(parent.procs[PROC_ENGINE], IMSG_HOST_ADDRESS, 0, -1,
+		    imsg->data, imsg->len);
 }

@@ -166,7 +166,7 @@ parent_fill_conf(struct imsg_conf *message)
 	message->connection_limit = conf->connection_limit;
 	message->rekey_interval = conf->rekey_interval;
 	message->reauth_interval = conf->reauth_interval;
-	message->mtu = conf->mtu;
+	message->mtu = parent_mtu();
 	message->offloads = parent.fds.offloads;
 	message->port = conf->port;
 	message->encrypted = conf->encryption != CONF_ENCRYPTION_NONE;

@@ -219,6 +219,8 @@ struct netcfg_request {
 	struct ctl_expose address;
 };
 void parent_send_netcfg(void);
+/* Returns the MTU of new pods, also if the setting is "auto". */
+uint32_t parent_mtu(void);
 /* Asks for IMSG_EXPOSE or IMSG_HIDE in the parent's own name. */
 void parent_ask_netcfg(uint32_t type, const struct ctl_expose *address);
 /*
@@ -229,7 +231,8 @@ void parent_netcfg_gone(void);
 dispatch_handler parent_handle_ipam_owned, parent_handle_expose,
     parent_handle_hide, parent_handle_erase, parent_handle_guard,
     parent_handle_pod_close, parent_handle_netcfg_end,
-    parent_handle_netcfg_done, parent_handle_netcfg_fast;
+    parent_handle_netcfg_done, parent_handle_netcfg_mtu,
+    parent_handle_host_address, parent_handle_netcfg_fast;
 
 /* exposed.c */
 void exposed_load(void);

@@ -62,8 +62,38 @@ ATF_TC_BODY(arp_to_owner, tc)
 	close(third);
 }
 
+/*
+ * The sending pod is a querier that asks rarely, and the receiver stays a
+ * member of its group while the sender's daemon restarts.
+ */
+ATF_TC_WITHOUT_HEAD(querier);
+ATF_TC_BODY(querier, tc)
+{
+	/* IGMP: a general query, to be answered within 0.1 s */
+	static const uint8_t query[8] = {0x11, 1, 0xee, 0xfe};
+	const struct sockaddr_in all = {.sin_family = AF_INET,
+	    .sin_addr.s_addr = htonl(INADDR_ALLHOSTS_GROUP)};
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	int s;
+
+	pair_start(&pair, PAIR_MTU);
+	net_run(pair.y->ns, "ip address add 239.1.1.1/32 dev eth0 autojoin");
+	net_run(pair.x->ns, "ip route add 224.0.0.0/4 dev eth0");
+	s = traffic_socket(
+	    pair.net, pair.x->ns, AF_INET, SOCK_RAW, IPPROTO_IGMP);
+	ATF_REQUIRE(sendto(s, query, sizeof(query), 0,
+			(const struct sockaddr *)&all, sizeof(all)) != -1);
+	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
+	host_stop(pair.a);
+	host_start(pair.a);
+	pair_require(&pair);
+	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
+	close(s);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, arp_to_owner);
+	ATF_TP_ADD_TC(tp, querier);
 	return atf_no_error();
 }

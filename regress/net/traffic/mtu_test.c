@@ -6,6 +6,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "regress/lib/cni.h"
 #include "regress/lib/pair.h"
@@ -210,6 +211,15 @@ ATF_TC_BODY(weave_pods, tc)
 	net_run(hosts[2]->ns, "ip -o link show weave | grep -q 'mtu 1376'");
 }
 
+static bool
+doctor_notes(struct host *host, const char *text)
+{
+	char report[4096];
+
+	return host_ctl(host, report, sizeof(report), "doctor") == 0 &&
+	    strstr(report, text) != NULL;
+}
+
 /*
  * The pod with the larger MTU is told what the other host takes, and its other
  * packets arrive in fragments.
@@ -233,6 +243,7 @@ differ(enum net_cipher cipher)
 	NET_WAIT(30, pod_pings(pair.x, pair.y, 4000));
 	NET_WAIT(
 	    30, pod_sends_group(pair.x, pair.y, "224.0.0.99", 1376 - PING));
+	NET_WAIT(30, doctor_notes(pair.a, "pods use 1376 here, but 1300 on"));
 	ATF_CHECK_EQ(1376, pod_path_mtu(pair.x, pair.y));
 	NET_WAIT(30, mtu_too_big(pair.x, pair.y, 1300));
 	net_run(pair.x->ns,
@@ -259,6 +270,99 @@ ATF_TC_BODY(hosts_differ_fast, tc)
 	differ(NET_PLAIN);
 }
 
+static bool
+has_mtu(int ns, const char *link, int mtu)
+{
+	return net_try(ns, "ip -o link show %s | grep -q 'mtu %d '", link,
+		   mtu) == 0;
+}
+
+/* Attaches a pod to host a as a runtime does, so that it gets a gateway. */
+static struct pod *
+start_with_pods(struct pair *pair)
+{
+	for (struct host *host = pair->a; host <= pair->b; host++) {
+		host_option(host, "ipalloc-range", "10.32.0.0/16");
+		host_option(host, "ipalloc-init", "consensus=2");
+		net_run(host->ns, "sysctl -qw net.ipv4.ip_forward=1");
+		host_start(host);
+	}
+	pair->x = cni_pod(pair->a, "x");
+	pair->y = cni_pod(pair->b, "y");
+	pair_require(pair);
+	return cni_pod(pair->a, "near");
+}
+
+/*
+ * Bridged packets pass the firewall, as with Kubernetes. After a reload with a
+ * smaller MTU, running pods still get fragments, and so does a new one from its
+ * host.
+ */
+ATF_TC_WITHOUT_HEAD(lowered_fragments);
+ATF_TC_BODY(lowered_fragments, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct pod *near, *new;
+	char file[256];
+
+	snprintf(file, sizeof(file), "%s/weaved.conf", pair.net->directory);
+	net_write_file(file, "mtu: 1376\n");
+	pair.a->file = file;
+	net_run(pair.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
+	near = start_with_pods(&pair);
+	net_write_file(file, "mtu: 1300\n");
+	ATF_REQUIRE_EQ(0, host_ctl(pair.a, (char[256]){0}, 256, "reload"));
+	NET_WAIT(30, doctor_notes(pair.b, "but 1300 on"));
+	new = cni_pod(pair.a, "new");
+	ATF_CHECK(has_mtu(new->ns, "eth0", 1300));
+	NET_WAIT(30, host_doctor_says(pair.a, "has the MTU 1300"));
+	NET_WAIT(30, pod_pings(pair.x, near, 3000));
+	NET_WAIT(30, pod_pings(pair.x, pair.y, 3000));
+	NET_WAIT(30, pod_pings(pair.y, new, 3000));
+	net_run(
+	    pair.a->ns, "ping -qc1 -W10 -s 3000 %s >/dev/null", new->address);
+	net_run(near->ns, "ip link delete eth0");
+	net_run(pair.x->ns, "ip link delete eth0");
+	NET_WAIT(30, has_mtu(pair.a->ns, "weave", 1300));
+	NET_WAIT(30, net_try(pair.a->ns, "ip route | grep -q mtu") != 0);
+	NET_WAIT(30, doctor_notes(pair.a, "no problem"));
+}
+
+ATF_TC_WITHOUT_HEAD(automatic);
+ATF_TC_BODY(automatic, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	net_set_mtu(pair.net, 9000);
+	/* The smaller link of host a is not that of its default route. */
+	net_run(pair.a->ns,
+	    "ip link add other up type bridge && "
+	    "ip address add 172.17.0.1/16 dev other && "
+	    "ip route add default via %s",
+	    pair.b->address);
+	host_option(pair.a, "mtu", "auto");
+	host_option(pair.b, "mtu", "auto");
+	start_with_pods(&pair);
+	ATF_CHECK(has_mtu(pair.x->ns, "eth0", 8914));
+	ATF_CHECK(has_mtu(pair.y->ns, "eth0", 8914));
+	NET_WAIT(30, pod_pings_df(pair.x, pair.y, 8914 - PING));
+	net_set_mtu(pair.net, 1500);
+	NET_WAIT(30, host_log_has(pair.a, "new pods get the MTU 1414"));
+	ATF_CHECK(has_mtu(cni_pod(pair.a, "later")->ns, "eth0", 1414));
+	NET_WAIT(30, pod_pings(pair.x, pair.y, 8000));
+}
+
+ATF_TC_WITHOUT_HEAD(more_would_fit);
+ATF_TC_BODY(more_would_fit, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	net_set_mtu(pair.net, 9000);
+	pair_start(&pair, PAIR_MTU);
+	NET_WAIT(
+	    30, doctor_notes(pair.a, "allow 8914, but pods use only 1376"));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, mtu_576);
@@ -274,5 +378,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, weave_pods);
 	ATF_TP_ADD_TC(tp, hosts_differ);
 	ATF_TP_ADD_TC(tp, hosts_differ_fast);
+	ATF_TP_ADD_TC(tp, lowered_fragments);
+	ATF_TP_ADD_TC(tp, automatic);
+	ATF_TP_ADD_TC(tp, more_would_fit);
 	return atf_no_error();
 }

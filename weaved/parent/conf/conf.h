@@ -16,6 +16,7 @@
 #include "common/ipnet.h"
 #include "common/log.h"
 
+#define CONF_MTU_AUTO 0
 #define CONF_PATH "/etc/weaved/weaved.conf"
 #define CONF_FILE_MAX 65536 /* maximum size of the configuration file, bytes */
 #define CONF_PEERS_MAX 1024
@@ -118,7 +119,7 @@ struct conf {
 	 * and the kernel allows 15 bytes for the name of a device
 	 */
 	char bridge[16];
-	uint32_t mtu; /* 576 to 65521, the limit of a TAP device */
+	uint32_t mtu; /* 576 to 65521, or CONF_MTU_AUTO */
 	enum conf_fast_path fast_path;
 	bool offload_tap;
 	bool offload_udp_send;

@@ -101,7 +101,7 @@ const struct conf_key conf_keys[CONF_KEYS] = {
     {"trusted-subnets", &conf_type_subnets, FIELD(trusted)},
     {"bridge", &conf_type_text, FIELD(bridge), .min = 1, .max = 11,
 	.check = conf_text_check_bridge, .fallback = "weave", .fixed = true},
-    {"mtu", &conf_type_number, FIELD(mtu), .min = 576, .max = 65521,
+    {"mtu", &conf_type_mtu, FIELD(mtu), .min = 576, .max = 65521,
 	.fallback = "1376"},
     {"fast-path", &conf_type_word, FIELD(fast_path), .words = fast_path_words,
 	.fallback = "auto", .fixed = true},

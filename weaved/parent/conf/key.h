@@ -103,6 +103,7 @@ extern const struct conf_type conf_type_name; /* for fields of type uint64_t */
 extern const struct conf_type conf_type_listen;
 /* for fields of type uint16_t or uint32_t */
 extern const struct conf_type conf_type_number;
+extern const struct conf_type conf_type_mtu; /* for the field "mtu" */
 extern const struct conf_type conf_type_yesno; /* for fields of type bool */
 extern const struct conf_type conf_type_word; /* for fields that are an enum */
 extern const struct conf_type conf_type_peers;

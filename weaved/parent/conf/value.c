@@ -423,6 +423,29 @@ const struct conf_type conf_type_number = {
     .plain = true, .parse = number_parse_item, .print = number_print};
 
 static bool
+mtu_parse(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
+{
+	if (strcmp(text, "auto") != 0)
+		return number_parse_item(key, conf, text, cause);
+	conf->mtu = CONF_MTU_AUTO;
+	return true;
+}
+
+static void
+mtu_print(
+    const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
+{
+	if (conf->mtu == CONF_MTU_AUTO)
+		fputs("auto", out);
+	else
+		number_print(key, conf, item, out);
+}
+
+const struct conf_type conf_type_mtu = {
+    .plain = true, .parse = mtu_parse, .print = mtu_print};
+
+static bool
 yesno_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {

@@ -1,0 +1,147 @@
+#include "weaved/netcfg/underlay.h"
+
+#include <sys/param.h>
+#include <sys/socket.h>
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/net/netlink_lookup.h"
+#include "common/sort.h"
+#include "weaved/weaved.h"
+
+/* Bytes around a pod's packet (docs/protocol-weave.md 7.1). */
+#define AROUND_PLAIN 62
+#define AROUND_ENCRYPTED 86
+#define AROUND_IPV6 20 /* more than with IPv4 */
+#define ADDRESSES_MAX 65536
+
+struct addresses {
+	struct ipaddr *list;
+	size_t n;
+	bool incomplete;
+};
+
+struct search {
+	struct netlink *netlink;
+	int bridge;
+	bool ipv6; /* the daemon listens on an address of IPv6 */
+	uint32_t room; /* smallest result of link_room() so far, or 0 */
+};
+
+static struct addresses known; /* sorted */
+
+static void
+add_address(void *arg, const struct ipnet *net)
+{
+	struct addresses *addresses = arg;
+	struct ipaddr addr, *added;
+
+	if (net->family == AF_INET)
+		addr = ipaddr_from_ipv4(ipnet_ipv4(net));
+	else
+		memcpy(addr.bytes, net->bytes, sizeof(addr.bytes));
+	if (!ipaddr_is_dialable(addr))
+		return;
+	added = ARRAY_APPEND(addresses->list, addresses->n, ADDRESSES_MAX);
+	if (added == NULL)
+		addresses->incomplete = true;
+	else
+		*added = addr;
+}
+
+/*
+ * Returns the link's MTU, less what IPv6 costs if peers must use it. Returns 0
+ * if the mesh cannot run over the link.
+ */
+static uint32_t
+link_room(const struct search *search, const struct netlink_link *link)
+{
+	struct addresses addresses = {0};
+	uint32_t room = link->mtu - AROUND_IPV6;
+
+	if ((link->flags & (IFF_UP | IFF_LOOPBACK)) != IFF_UP ||
+	    link->master == search->bridge || link->index == search->bridge)
+		return 0;
+	netlink_list_addresses(search->netlink, NETLINK_NSID_NONE, link->index,
+	    add_address, &addresses);
+	for (size_t i = 0; i < addresses.n; i++)
+		if (ipaddr_is_ipv4(addresses.list[i]) && !search->ipv6)
+			room = link->mtu;
+	free(addresses.list);
+	return addresses.n == 0 ? 0 : room;
+}
+
+static void
+note_link(void *arg, const struct netlink_link *link)
+{
+	struct search *search = arg;
+	uint32_t room = link_room(search, link);
+
+	if (room != 0 && (search->room == 0 || room < search->room))
+		search->room = room;
+}
+
+uint32_t
+underlay_mtu(
+    struct netlink *netlink, int bridge, struct ipaddr listen, bool encrypted)
+{
+	/* Addresses for documentation show where the default routes lead. */
+	const struct ipaddr tries[] = {
+	    listen, IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
+	uint32_t around = encrypted ? AROUND_ENCRYPTED : AROUND_PLAIN;
+	struct search search = {netlink, bridge,
+	    ipaddr_is_set(listen) && !ipaddr_is_ipv4(listen), 0};
+	struct netlink_route route;
+	struct netlink_link link;
+
+	for (size_t i = 0; i < 3 && search.room == 0; i++)
+		if (ipaddr_is_dialable(tries[i]) &&
+		    netlink_lookup(netlink, tries[i], &route) == 0 &&
+		    netlink_get_link_of(
+			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
+			note_link(&search, &link);
+	if (search.room == 0)
+		netlink_list_links(netlink, note_link, &search);
+	if (search.room == 0)
+		return 0;
+	return MIN(MAX(search.room, MTU_MIN + around) - around, MTU_MAX);
+}
+
+static int
+compare(const void *a, const void *b)
+{
+	return ipaddr_compare(
+	    *(const struct ipaddr *)a, *(const struct ipaddr *)b);
+}
+
+static bool
+has(const struct addresses *addresses, const struct ipaddr *addr)
+{
+	return addresses->n > 0 &&
+	    bsearch(addr, addresses->list, addresses->n, sizeof(*addr),
+		compare) != NULL;
+}
+
+void
+underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
+{
+	struct addresses now = {0};
+
+	if (netlink_list_addresses(
+		netlink, NETLINK_NSID_NONE, 0, add_address, &now) == -1 ||
+	    now.incomplete) {
+		free(now.list);
+		return;
+	}
+	sort_array(now.list, now.n, sizeof(*now.list), compare);
+	for (size_t i = 0; i < known.n; i++)
+		if (!has(&now, &known.list[i]))
+			changed(known.list[i], true);
+	for (size_t i = 0; i < now.n; i++)
+		if (!has(&known, &now.list[i]))
+			changed(now.list[i], false);
+	free(known.list);
+	known = now;
+}
