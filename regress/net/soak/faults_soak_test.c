@@ -27,10 +27,14 @@
 #define SILENCE 5000 /* longest silence that is allowed, ms */
 /*
  * Each host's pod sends packets to all "sites". Sites 0 to HOSTS - 1 are these
- * pods. Site MOVING is an address that moves from host to host.
+ * pods. Site MOVING is an address that moves from host to host, and site
+ * MACHINE a virtual machine that migrates with its MAC address.
  */
 #define MOVING HOSTS
-#define SITES (HOSTS + 1)
+#define MACHINE (HOSTS + 1)
+#define SITES (HOSTS + 2)
+#define SOCKETS (2 * HOSTS + 1) /* of the pods, the hosts and the machine */
+#define ROAMING (1u << MOVING | 1u << MACHINE)
 #define ALL ((1u << SITES) - 1)
 #define MOVING_ADDRESS "10.32.200.1"
 
@@ -51,7 +55,7 @@
 #define NOTED 700 /* shortest silence that is recorded, ms */
 #define GAPS_MAX 8192
 #define WINDOWS_MAX 8192
-#define KINDS_MAX 16 /* must exceed the number of kinds of faults */
+#define KINDS_MAX 24 /* must exceed the number of kinds of faults */
 
 struct packet {
 	uint32_t from;
@@ -96,12 +100,18 @@ static size_t nwindows;
 static struct net *net;
 static struct host *copy; /* runs with the copied state of another host */
 static size_t moving_at; /* index of the host that has MOVING_ADDRESS */
+static struct pod machine = {.number = 99,
+    .address = "10.32.201.1",
+    .mac = {0x52, 0x54, 0, 0, 0, 1},
+    .mtu = 1376};
+static char files[HOSTS][160]; /* configuration files with the setting mtu */
+static int mtus[HOSTS]; /* the value in each of these files */
 static char containers[HOSTS][32];
 static uint64_t started;
 
 /*
- * A fault that lasts for a while. In that time MOVING_ADDRESS may move to the
- * host with the fault, so the test treats that address as affected, too.
+ * A fault that lasts for a while. In that time the ROAMING sites may move to
+ * the host with the fault, so the test treats them as affected, too.
  */
 static struct lasting {
 	struct window *window;
@@ -126,6 +136,10 @@ static void fault_copy(size_t);
 static void fault_manager(size_t);
 static void fault_restart(size_t);
 static void fault_reboot(size_t);
+static void fault_migrate(size_t);
+static void fault_address(size_t);
+static void fault_mtu(size_t);
+static void write_mtu(size_t, int);
 static void stop_hole(void);
 static void stop_cut(void);
 static void stop_copy(void);
@@ -168,12 +182,13 @@ end_fault(struct window *window)
 
 /*
  * Returns a bit mask of the sites (destinations of the test's packets) on this
- * host: its pod and, if the host has it now, MOVING_ADDRESS.
+ * host: its pod and, if the host has them now, MOVING_ADDRESS and the machine.
  */
 static unsigned
 sites_of(size_t i)
 {
-	return 1u << i | (moving_at == i ? 1u << MOVING : 0);
+	return 1u << i | (moving_at == i ? 1u << MOVING : 0) |
+	    (machine.host == &net->hosts[i] ? 1u << MACHINE : 0);
 }
 
 static void
@@ -229,6 +244,7 @@ add_pod(size_t i)
 	ATF_REQUIRE(sscanf(cni_text(got->root, "ips.0.address"), "%15[^/]",
 			net->pods[i].address) == 1);
 	shared->addresses[i] = inet_addr(net->pods[i].address);
+	net->pods[i].mtu = mtus[i];
 }
 
 static void
@@ -285,8 +301,7 @@ fault_hole(size_t i)
 	if (hole.stop != NULL)
 		return;
 	hole_host = &net->hosts[i];
-	last_for(
-	    &hole, begin_fault("hole", 1u << i | 1u << MOVING, ALL), stop_hole);
+	last_for(&hole, begin_fault("hole", 1u << i | ROAMING, ALL), stop_hole);
 	net_set_hole(hole_host, 700 + (int)(random() % 700));
 }
 
@@ -306,8 +321,8 @@ fault_udp(size_t i)
 	if (cut.stop != NULL)
 		return;
 	last_for(&cut,
-	    begin_fault(both ? "no udp" : "one-way udp", 1u << i | 1u << MOVING,
-		1u << j | 1u << MOVING),
+	    begin_fault(both ? "no udp" : "one-way udp", 1u << i | ROAMING,
+		1u << j | ROAMING),
 	    stop_cut);
 	net_cut_udp(&net->hosts[i], &net->hosts[j]);
 	if (both)
@@ -367,7 +382,8 @@ fault_manager(size_t i)
 	end_fault(begin_fault(
 	    port ? "port taken" : "bridge changed", sites_of(i), ALL));
 	net_run(net->hosts[i].ns,
-	    port ? "ip link set $(ip -o link show master weave | shuf -n 1 | "
+	    port ? "ip link set $(ip -o link show master weave | "
+		   "grep -v p99@ | shuf -n 1 | "
 		   "sed 's/^[0-9]*: \\([^:@]*\\).*/\\1/') nomaster"
 		 : "ip link set weave address 02:00:00:00:00:01");
 }
@@ -413,11 +429,79 @@ fault_reboot(size_t i)
 	host_start(host);
 	delete_pod(i);
 	add_pod(i);
+	if (machine.host == host) {
+		machine.host = NULL;
+		pod_move(&machine, host);
+	}
 	end_fault(window);
 }
 
+/*
+ * The machine sends nothing but five announcements, as a hypervisor does. Like
+ * a switch, a host that misses all of them keeps the old place, so the machine
+ * stays while UDP is cut.
+ */
+static void
+fault_migrate(size_t i)
+{
+	struct window *window;
+
+	if (cut.stop != NULL)
+		return;
+	window = begin_fault("migration", 1u << MACHINE, ALL);
+	pod_move(&machine, &net->hosts[i]);
+	end_fault(window);
+	net_run(machine.ns,
+	    "for pause in .05 .05 .15 .25 .35; do sleep $pause; "
+	    "ip link set eth0 address 52:54:00:00:00:01; done");
+}
+
+/* The first host keeps its address, so that each other one has a target. */
+static void
+fault_address(size_t i)
+{
+	struct window *window;
+
+	i += i == 0;
+	window = begin_fault("address", sites_of(i), ALL);
+	net_run(net->hosts[i].ns,
+	    "ip address flush dev u0 && ip address add 10.77.0.%d/24 dev u0",
+	    net->hosts[i].number + 10 * (int)(random() % 20));
+	end_fault(window);
+}
+
+static void
+write_mtu(size_t i, int mtu)
+{
+	char text[32];
+
+	snprintf(files[i], sizeof(files[i]), "%s/weaved.conf",
+	    net->hosts[i].directory);
+	snprintf(text, sizeof(text), "mtu: %d\n", mtu);
+	net_write_file(files[i], text);
+	net->hosts[i].file = files[i];
+	mtus[i] = mtu;
+}
+
+/*
+ * Changes the setting mtu, and the MTU of the host's link. A pod with less than
+ * the new setting is replaced, as weavectl advises.
+ */
+static void
+fault_mtu(size_t i)
+{
+	end_fault(begin_fault("mtu", sites_of(i), ALL));
+	net_run(net->hosts[i].ns, "ip link set u0 mtu %d",
+	    random() % 2 == 0 ? 1500 : 9000);
+	write_mtu(i, 1376 - 100 * (int)(random() % 4));
+	ctl(&net->hosts[i], "reload");
+	if (net->pods[i].mtu < mtus[i])
+		fault_reuse(i);
+}
+
 static void (*const faults[])(size_t) = {fault_reuse, fault_move, fault_hole,
-    fault_udp, fault_copy, fault_manager, fault_restart, fault_reboot};
+    fault_udp, fault_copy, fault_manager, fault_restart, fault_reboot,
+    fault_migrate, fault_address, fault_mtu};
 
 static void
 send_all(int *sockets, uint32_t tick)
@@ -465,11 +549,11 @@ receive(int s, uint64_t now)
 static void
 traffic_run(int *sockets)
 {
-	struct pollfd pfds[2 * HOSTS];
+	struct pollfd pfds[SOCKETS];
 	uint64_t now = net_now(), next = now, before;
 	uint32_t tick = 0;
 
-	for (size_t i = 0; i < 2 * HOSTS; i++)
+	for (size_t i = 0; i < SOCKETS; i++)
 		pfds[i] = (struct pollfd){.fd = sockets[i], .events = POLLIN};
 	for (;;) {
 		before = now;
@@ -477,13 +561,13 @@ traffic_run(int *sockets)
 		if (now - before > LATE && shared->nlate < GAPS_MAX)
 			shared->late[shared->nlate++] =
 			    (struct gap){{0}, before, now};
-		for (size_t i = 0; i < 2 * HOSTS; i++)
+		for (size_t i = 0; i < SOCKETS; i++)
 			receive(sockets[i], now);
 		if (now >= next) {
 			send_all(sockets, tick++);
 			next = now + TICK;
 		}
-		poll(pfds, 2 * HOSTS, (int)(next - now));
+		poll(pfds, SOCKETS, (int)(next - now));
 	}
 }
 
@@ -492,12 +576,14 @@ traffic_begin(void)
 {
 	struct sockaddr_in any = {
 	    .sin_family = AF_INET, .sin_port = htons(PORT)};
-	int sockets[2 * HOSTS], off = IP_PMTUDISC_DONT;
+	int sockets[SOCKETS], off = IP_PMTUDISC_DONT;
 	uint64_t now = net_now();
 
-	for (size_t i = 0; i < 2 * HOSTS; i++) {
+	for (size_t i = 0; i < SOCKETS; i++) {
 		sockets[i] = traffic_socket(net,
-		    i < HOSTS ? net->pods[i].ns : net->hosts[i - HOSTS].ns,
+		    i < HOSTS              ? net->pods[i].ns
+			: i == SOCKETS - 1 ? machine.ns
+					   : net->hosts[i - HOSTS].ns,
 		    AF_INET, SOCK_DGRAM, 0);
 		setsockopt(
 		    sockets[i], IPPROTO_IP, IP_MTU_DISCOVER, &off, sizeof(off));
@@ -509,7 +595,7 @@ traffic_begin(void)
 			shared->last[i][j][0] = shared->last[i][j][1] = now;
 	if (net_fork() == 0)
 		traffic_run(sockets);
-	for (size_t i = 0; i < 2 * HOSTS; i++)
+	for (size_t i = 0; i < SOCKETS; i++)
 		close(sockets[i]);
 }
 
@@ -670,8 +756,10 @@ begin(void)
 			host_peer(host, net->hosts[j].address);
 		host->machine = "4c4c4544-0043-3010-8052-b4c04f564230";
 		net_run(host->ns, "sysctl -qw net.ipv4.ip_forward=1");
-		if (i < HOSTS)
-			host_start(host);
+		if (i == HOSTS)
+			break;
+		write_mtu(i, 1376);
+		host_start(host);
 	}
 	copy = &net->hosts[HOSTS];
 	for (size_t i = 0; i < HOSTS; i++)
@@ -689,6 +777,11 @@ begin(void)
 		add_pod(i);
 	}
 	move_address(0);
+	machine.net = net;
+	machine.ns = net_namespace(net);
+	net_run(machine.ns, "sysctl -qw net.ipv4.conf.default.arp_notify=1");
+	pod_move(&machine, &net->hosts[0]);
+	shared->addresses[MACHINE] = inet_addr(machine.address);
 	traffic_begin();
 	NET_WAIT(60, all_heard(net_now() - SILENCE / 2));
 }
@@ -757,6 +850,9 @@ ATF_TC_BODY(unnoticed, tc)
 	now = net_now();
 	NET_WAIT(60, all_heard(now));
 	ATF_CHECK_EQ(0, judge());
+	net_run(machine.ns, "ip link delete eth0");
+	for (size_t i = 0; i < HOSTS; i++)
+		net_run(net->hosts[i].ns, "ip link set u0 mtu 1500");
 	for (size_t i = 0; i < HOSTS; i++)
 		require_well(&net->hosts[i]);
 	net_check(net);
