@@ -39,8 +39,10 @@ static bool store_remove(void *, const json_t *);
 const struct watch_kind nodes_watch = {
     .path = "/api/v1/nodes",
     .plural = "nodes",
-    .fields = (const char *const[]){"status.addresses",
-	"status.conditions.type", "status.conditions.status", NULL},
+    .fields =
+	(const char *const[]){"metadata.annotations." NODE_BRIDGE_ANNOTATION,
+	    "status.addresses", "status.conditions.type",
+	    "status.conditions.status", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,
     .page = PAGE_NODES,
@@ -151,6 +153,8 @@ node_parse(const json_t *object, struct node_info *info)
 	const json_t *meta = json_object_get(object, "metadata");
 	const json_t *status = json_object_get(object, "status");
 	const char *name = json_string_value(json_object_get(meta, "name"));
+	const char *bridge = json_string_value(json_object_get(
+	    json_object_get(meta, "annotations"), NODE_BRIDGE_ANNOTATION));
 
 	memset(info, 0, sizeof(*info));
 	if (name == NULL || !node_name_valid(name))
@@ -159,6 +163,11 @@ node_parse(const json_t *object, struct node_info *info)
 	for (int i = 0; i < 4 && !ipaddr_is_set(info->addr); i++)
 		info->addr = node_address(
 		    status, i % 2 == 0 ? "InternalIP" : "ExternalIP", i < 2);
+	for (int i = 0; i < 2 && !ipaddr_is_set(info->addr6); i++)
+		info->addr6 = node_address(
+		    status, i == 0 ? "InternalIP" : "ExternalIP", false);
+	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
+		info->bridge = 0;
 	info->available = node_available(status);
 	return true;
 }
@@ -222,6 +231,8 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 {
 	struct node *node = nodes_find(nodes, info->name);
 	bool same = node != NULL && ipaddr_equal(node->info.addr, info->addr) &&
+	    ipaddr_equal(node->info.addr6, info->addr6) &&
+	    node->info.bridge == info->bridge &&
 	    node->info.available == info->available;
 
 	if (node == NULL) {
@@ -279,6 +290,25 @@ size_t
 nodes_count(const struct nodes *nodes)
 {
 	return nodes->count;
+}
+
+void
+nodes_each(const struct nodes *nodes,
+    void (*found)(const struct node_info *, void *), void *arg)
+{
+	struct node_tree tree = nodes->tree;
+	struct node *node;
+
+	RB_FOREACH(node, node_tree, &tree)
+		found(&node->info, arg);
+}
+
+const struct node_info *
+nodes_own(const struct nodes *nodes)
+{
+	const struct node *node = nodes_find(nodes, nodes->own);
+
+	return node == NULL ? NULL : &node->info;
 }
 
 bool

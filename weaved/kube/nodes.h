@@ -17,6 +17,9 @@
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */
 
+/* tells the address from which programs on the node reach pods */
+#define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
+
 struct node_info {
 	char name[NODE_NAME_MAX];
 	/*
@@ -24,6 +27,8 @@ struct node_info {
 	 * if it has no IPv4 address; unset if it has none
 	 */
 	struct ipaddr addr;
+	struct ipaddr addr6; /* the same, but only for IPv6 */
+	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	bool available; /* the node's condition NetworkUnavailable is False */
 };
 
@@ -62,6 +67,10 @@ void nodes_begin(struct nodes *nodes);
 void nodes_end(struct nodes *nodes);
 bool nodes_has(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
+void nodes_each(const struct nodes *nodes,
+    void (*found)(const struct node_info *, void *), void *arg);
+/* Returns our own node, or NULL if nodes_put() has not added it yet. */
+const struct node_info *nodes_own(const struct nodes *nodes);
 /* Returns true if a node other than ours has this address. */
 bool nodes_has_addr(const struct nodes *nodes, struct ipaddr addr);
 /*
