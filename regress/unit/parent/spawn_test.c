@@ -235,10 +235,13 @@ ATF_TC_BODY(saves_for_ever, tc)
 	for (int i = 0; i < 50; i++) {
 		unsigned before = syncs;
 
+		spawn_handle_ping(spawn, NULL);
 		ipam_handle_save_end(spawn, &imsg);
 		event_base_loop(base, EVLOOP_NONBLOCK);
-		for (; syncs == before; ahead++)
+		for (; syncs == before; ahead++) {
+			spawn_handle_ping(spawn, NULL);
 			event_base_loop(base, EVLOOP_NONBLOCK);
+		}
 	}
 	/*
 	 * The parent carries out the first saves at once, and delays later
@@ -326,8 +329,40 @@ ATF_TC_BODY(cleared_once, tc)
 	reap(spawn);
 }
 
+/* Starts the child, and kills it after this many seconds. */
+static void
+live(struct spawn *spawn, time_t seconds, void (*end)(struct spawn *))
+{
+	ATF_REQUIRE(spawn_start(spawn) == 0);
+	ahead += seconds;
+	end(spawn);
+	reap(spawn);
+}
+
+/* Only early deaths in a row count, and only until a child lives longer. */
+ATF_TC_WITHOUT_HEAD(keeps_dying);
+ATF_TC_BODY(keeps_dying, tc)
+{
+	struct spawn *spawn = child();
+
+	for (int i = 0; i < 8; i++) {
+		live(spawn, i < 4 ? 0 : 200, i < 4 ? spawn_renew : spawn_kill);
+		ATF_CHECK_EQ(CAUSE_NONE, spawn_fault(spawn));
+	}
+	live(spawn, 30, spawn_kill);
+	live(spawn, 30, spawn_kill);
+	ATF_REQUIRE(spawn_start(spawn) == 0);
+	ahead += 40;
+	ATF_CHECK_EQ(CAUSE_PROCESS_DYING, spawn_fault(spawn));
+	ahead += 100;
+	ATF_CHECK_EQ(CAUSE_NONE, spawn_fault(spawn));
+	spawn_kill(spawn);
+	reap(spawn);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, keeps_dying);
 	ATF_TP_ADD_TC(tp, start_fails);
 	ATF_TP_ADD_TC(tp, distrusted_once);
 	ATF_TP_ADD_TC(tp, logs_for_ever);
