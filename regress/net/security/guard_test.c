@@ -221,6 +221,11 @@ ATF_TC_BODY(switched, tc)
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 	ATF_CHECK(guarded_poses(machine, OTHER, db) && is("vnet0", "foreign"));
 	ATF_CHECK(says("guard", "weaved did not attach it"));
+	/* A pod has no address if it has given it to its virtual machine. */
+	net_run(host->ns,
+	    "ip link add vethwepl1234567 master weave type veth peer name eth0 netns %s",
+	    net_path(new_pod("")->ns));
+	NET_WAIT(20, is("vethwepl1234567", "guarded"));
 	restart("no");
 	ATF_CHECK(guarded_poses(web, OTHER, db));
 	net_run(host->ns,

@@ -205,11 +205,11 @@ judge(const struct ports *ports, struct port *port, struct reason *why)
 	    : record->annotated ? CTL_PORT_ANNOTATED
 	    : guard.conf.guard  ? CTL_PORT_GUARDED
 				: CTL_PORT_OFF;
-	if (port->state != CTL_PORT_GUARDED)
-		return true;
-	if (!record->has_mac)
+	/* To unpin a port, too, its MAC address is needed. */
+	if (!record->has_mac && port->state != CTL_PORT_FOREIGN &&
+	    (port->state == CTL_PORT_GUARDED || record->pinned))
 		adopt(port, why);
-	if (has_foreign_mac(ports, port))
+	if (port->state == CTL_PORT_GUARDED && has_foreign_mac(ports, port))
 		record->has_mac = false;
 	return true;
 }
@@ -290,7 +290,7 @@ pin(struct port *port, struct reason *why)
 	struct netlink *netlink = links_netlink();
 	int index = port->link.index;
 
-	if (!on && !(record->pinned && record->has_mac))
+	if (!on && (!record->pinned || port->state == CTL_PORT_FOREIGN))
 		return;
 	if (known != NULL && known->record.has_mac &&
 	    memcmp(known->record.mac, record->mac, sizeof(record->mac)) != 0)
