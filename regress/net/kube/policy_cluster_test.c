@@ -239,7 +239,7 @@ ATF_TC_BODY(new_pods, tc)
 
 	call.netns = cni_netns(db->ns);
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
-	next = cni_pod(host, "c4");
+	next = cni_pod(host, "c3");
 	ATF_CHECK_STREQ(db->address, next->address);
 	ATF_CHECK(pod_sends_udp(other, next, 100));
 }
