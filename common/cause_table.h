@@ -473,6 +473,9 @@ REFUSAL(331, POD_SYNTAX,
 REFUSAL(332, ROTATION_PUBLIC,
     "everybody can read this text in a guide, so it is no password; choose a "
     "random one")
+REFUSAL(333, ONLY_IPV6,
+    "pods get only IPv6 addresses here, which this client cannot set; upgrade "
+    "the CNI plugin and weavectl")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,
@@ -543,6 +546,14 @@ REFUSAL(429, IPTABLES_DROPS,
 REFUSAL(435, MTU_MIXED,
     "port %s has the MTU %s, so it loses the larger packets of others, which "
     "have up to %s; replace the pods whose MTU differs from the setting mtu")
+REFUSAL(436, NO_FORWARDING6,
+    "IPv6 forwarding is off, so pods cannot reach other networks by IPv6; run: "
+    "sysctl -w net.ipv6.conf.all.forwarding=1; if routers advertise this "
+    "host's routes, first set net.ipv6.conf.INTERFACE.accept_ra=2")
+REFUSAL(437, CLUSTER_FAMILY,
+    "this node has %s in Kubernetes, but pods get no such addresses, so "
+    "services of that family have no endpoints; on all nodes, set "
+    "ipalloc-range (IPALLOC_RANGE) to %s")
 REFUSAL(445, PROCESS_SILENT,
     "weaved's %s process does not answer; if that lasts, restart weaved")
 REFUSAL(446, PROCESS_DYING, "weaved's %s process keeps dying; see the log")

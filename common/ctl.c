@@ -130,6 +130,7 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 {
 	const struct ctl_format *format;
 	const struct ctl_string *string;
+	struct twins twins;
 
 	if (type >= CTL_TYPE_MAX)
 		return false;
@@ -144,5 +145,8 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 		if (memchr((const char *)data + string->offset, '\0',
 			string->size) == NULL)
 			return false;
-	return true;
+	if (type != CTL_TWINS)
+		return true;
+	memcpy(&twins, data, sizeof(twins));
+	return twins_valid(&twins);
 }

@@ -114,13 +114,20 @@ ipnet_any_contains(const struct ipnet *nets, size_t n, struct ipaddr addr)
 	return false;
 }
 
+void
+ipnet_clear_host_bits(struct ipnet *net)
+{
+	for (unsigned bit = net->len; bit < ipnet_size(net) * 8; bit++)
+		net->bytes[bit / 8] &= (uint8_t) ~(0x80 >> bit % 8);
+}
+
 bool
 ipnet_has_host_bits(const struct ipnet *net)
 {
-	for (unsigned bit = net->len; bit < ipnet_size(net) * 8; bit++)
-		if (net->bytes[bit / 8] & (0x80 >> bit % 8))
-			return true;
-	return false;
+	struct ipnet subnet = *net;
+
+	ipnet_clear_host_bits(&subnet);
+	return !ipnet_equal_address(&subnet, net);
 }
 
 bool

@@ -35,6 +35,7 @@ size_t ipnet_size(const struct ipnet *net); /* 4 or 16 bytes */
 bool ipnet_contains(const struct ipnet *net, const struct ipnet *address);
 /* Returns true if one of n subnets contains the address of this host. */
 bool ipnet_any_contains(const struct ipnet *nets, size_t n, struct ipaddr addr);
+void ipnet_clear_host_bits(struct ipnet *net);
 bool ipnet_has_host_bits(const struct ipnet *net);
 bool ipnet_equal_address(const struct ipnet *a, const struct ipnet *b);
 

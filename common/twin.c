@@ -1,12 +1,12 @@
 #include <sys/socket.h>
 
 #include <endian.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "common/twin.h"
 
-#define HIGH_BITS 96 /* bits of a twin before those of the IPv4 address */
-#define LOW_AT (HIGH_BITS / 8)
+#define LOW_AT (TWIN_HIGH_BITS / 8)
 
 static uint32_t low_word(const struct ipnet *);
 
@@ -29,8 +29,20 @@ twins_valid(const struct twins *twins)
 	return prefix->family == AF_INET6 && twins->only <= 1 &&
 	    twins->range_len > 0 && twins->range_len < 32 &&
 	    twins->range_addr << twins->range_len == 0 && prefix->len > 0 &&
-	    prefix->len <= HIGH_BITS + twins->range_len &&
+	    prefix->len <= TWIN_HIGH_BITS + twins->range_len &&
 	    !ipnet_has_host_bits(prefix);
+}
+
+const char *
+twins_format(const struct twins *twins, char buf[TWINS_STRLEN])
+{
+	const struct subnet range = {twins->range_addr, twins->range_len};
+	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
+
+	snprintf(buf, TWINS_STRLEN, "%s%s%s",
+	    twins->only ? "" : subnet_format(range, four),
+	    twins->only ? "" : ",", ipnet_format(&twins->prefix, six));
+	return buf;
 }
 
 struct ipnet
@@ -42,12 +54,12 @@ twin_of(const struct twins *twins, uint32_t addr, uint8_t len)
 
 	if (twin.family == 0 || !subnet_contains(range, addr))
 		return (struct ipnet){0};
-	if (twin.len > HIGH_BITS)
-		addr &= UINT32_MAX >> (twin.len - HIGH_BITS);
+	if (twin.len > TWIN_HIGH_BITS)
+		addr &= UINT32_MAX >> (twin.len - TWIN_HIGH_BITS);
 	low = htobe32(low_word(&twin) | addr);
 	memcpy(twin.bytes + LOW_AT, &low, sizeof(low));
-	if (twin.len < HIGH_BITS + len)
-		twin.len = (uint8_t)(HIGH_BITS + len);
+	if (twin.len < TWIN_HIGH_BITS + len)
+		twin.len = (uint8_t)(TWIN_HIGH_BITS + len);
 	return twin;
 }
 
@@ -66,8 +78,8 @@ twin_undo(const struct twins *twins, struct ipnet *net)
 		return false;
 	*net = ipnet_from_ipv4(
 	    twins->range_addr | (low_word(net) ^ low_word(&all)),
-	    net->len > HIGH_BITS ? (uint8_t)(net->len - HIGH_BITS)
-				 : twins->range_len);
+	    net->len > TWIN_HIGH_BITS ? (uint8_t)(net->len - TWIN_HIGH_BITS)
+				      : twins->range_len);
 	return true;
 }
 

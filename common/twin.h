@@ -13,6 +13,9 @@
 #include "common/addr.h"
 #include "common/ipnet.h"
 
+#define TWIN_HIGH_BITS 96 /* bits of a twin before those of the IPv4 address */
+#define TWINS_STRLEN (SUBNET_STRLEN + IPNET_STRLEN)
+
 /* Part of messages. If it is zeroed, there are no twins. */
 struct twins {
 	uint32_t range_addr; /* the IPv4 range */
@@ -25,6 +28,8 @@ _Static_assert(sizeof(struct twins) == 24, "no padding");
 
 /* Returns true if each address of the range has its own twin, or none has. */
 bool twins_valid(const struct twins *twins);
+/* Writes the range as the setting ipalloc-range has it, and returns buf. */
+const char *twins_format(const struct twins *twins, char buf[TWINS_STRLEN]);
 /*
  * Returns the twin of an IPv4 address. Its prefix length is 96 + len, but not
  * shorter than the prefix. Its family is 0 if the address has no twin.

@@ -16,6 +16,7 @@ struct garbage {
 
 struct owned {
 	const char *id;
+	const struct twins *twins;
 	const struct result *prev;
 	bool has[POD_ADDRESSES_MAX];
 };
@@ -52,10 +53,23 @@ claim(struct call *call, struct result *result, char *why)
 	const struct netconf *conf = &call->conf;
 
 	for (size_t i = 0; i < conf->nips; i++) {
-		struct result_ip *ip = &result->ips[i];
+		struct result_ip *ip = &result->ips[result->nips];
+		char text[IPNET_STRLEN];
+		size_t same = 0;
 
 		ip->address = conf->ips[i];
-		if (ip->address.len == 0)
+		if (ip->address.family == AF_INET6 &&
+		    !twin_undo(&call->status.twins, &ip->address))
+			return ctlclient_fail(why,
+			    "%s is not an address that ipalloc-range provides",
+			    ipnet_format_address(&ip->address, text));
+		/* The runtime may ask for both an address and its twin. */
+		while (!ipnet_equal_address(
+		    &result->ips[same].address, &ip->address))
+			same++;
+		if (same < result->nips)
+			continue;
+		if (conf->ips[i].len == 0)
 			ip->address.len = conf->subnet.len != 0
 			    ? conf->subnet.len
 			    : call->status.ipam.subnet_len;
@@ -187,17 +201,21 @@ match_owned(void *arg, const struct ctl_address *row)
 
 	if (strcmp(row->id, owned->id) != 0)
 		return;
-	for (size_t i = 0; i < owned->prev->nips; i++)
-		if (owned->prev->ips[i].address.family == AF_INET &&
-		    ipnet_ipv4(&owned->prev->ips[i].address) == row->addr)
+	for (size_t i = 0; i < owned->prev->nips; i++) {
+		struct ipnet four = owned->prev->ips[i].address;
+
+		twin_undo(owned->twins, &four);
+		if (four.family == AF_INET && ipnet_ipv4(&four) == row->addr)
 			owned->has[i] = true;
+	}
 }
 
 int
 addresses_check(
     struct call *call, const struct result *prev, struct cni_error *error)
 {
-	struct owned owned = {.id = call->id, .prev = prev};
+	struct owned owned = {
+	    .id = call->id, .twins = &call->status.twins, .prev = prev};
 	char why[CTLCLIENT_ERROR_MAX], text[IPNET_STRLEN];
 
 	if (call->conf.ipam_type != NULL)

@@ -8,6 +8,7 @@
 #include "weave-net/addresses.h"
 #include "weave-net/command.h"
 #include "weave-net/policy.h"
+#include "weave-net/twins.h"
 
 typedef int command(struct call *, json_t **, struct cni_error *);
 
@@ -87,6 +88,7 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	    ? call->conf.mtu
 	    : pod_choose_mtu(pod->bridge, call->status.status.mtu);
 	pod->hairpin = call->conf.hairpin;
+	pod->has_twins = call->status.twins.prefix.family != 0;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
 	/* The plugin "tuning" would set this later, unknown to the guard. */
@@ -150,6 +152,8 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 
 	if (n == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
+	for (int i = 0; i < n && call->conf.ipam_type == NULL; i++)
+		twin_undo(&call->status.twins, &list[i]);
 	for (int i = n - 1; i >= 0; i--)
 		if (list[i].family == pod->family &&
 		    rate_gateway(pod, &list[i]) >= *rate) {
@@ -297,7 +301,8 @@ make(const struct call *call, struct pod *pod, struct pod_links *links,
 {
 	char why[POD_ERROR_MAX];
 
-	if (complete_routes(call, result, error) == -1)
+	if (complete_routes(call, result, error) == -1 ||
+	    twins_add(call, result, error) == -1)
 		return -1;
 	for (size_t i = 0; i < result->nips; i++)
 		pod->addresses[pod->naddresses++] = result->ips[i].address;
@@ -524,7 +529,7 @@ ipam_add(struct call *call, json_t **output, struct cni_error *error)
 	json_t *held;
 	int status = addresses_add(call, &result, &held, error);
 
-	if (status == 0)
+	if (status == 0 && (status = twins_add(call, &result, error)) == 0)
 		*output = result_build(&result, call->conf.version);
 	json_decref(held);
 	return status;

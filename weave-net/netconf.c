@@ -349,11 +349,10 @@ parse_ips(struct netconf *conf, json_t *list, struct cni_error *error)
 		ip = &conf->ips[conf->nips++];
 		if (text == NULL)
 			return wrong(error, "ips", "must be strings");
-		if (ipnet_parse(text, ip) && ip->family == AF_INET &&
-		    ip->len > 0)
+		if (ipnet_parse(text, ip) && ip->len > 0)
 			continue;
-		if (!ipnet_parse_address(text, ip) || ip->family != AF_INET)
-			return wrong(error, "ips", "must be IPv4 addresses");
+		if (!ipnet_parse_address(text, ip))
+			return wrong(error, "ips", "must be IP addresses");
 		ip->len = 0;
 	}
 	return 0;

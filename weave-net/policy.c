@@ -83,10 +83,14 @@ policy_await(const struct call *call, const struct result *result)
 
 	if (!name_pod(call, &pod))
 		return;
-	for (size_t i = 0; i < result->nips; i++)
-		if (result->ips[i].address.family == AF_INET)
-			tell(call, &pod, ipnet_ipv4(&result->ips[i].address),
-			    ADD_MS);
+	for (size_t i = 0; i < result->nips; i++) {
+		struct ipnet four = result->ips[i].address;
+
+		if (call->status.twins.only)
+			twin_undo(&call->status.twins, &four);
+		if (four.family == AF_INET)
+			tell(call, &pod, ipnet_ipv4(&four), ADD_MS);
+	}
 }
 
 static void

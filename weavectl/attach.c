@@ -45,6 +45,7 @@ struct wanted {
 /* The addresses that IPAM has assigned to one id. */
 struct owned {
 	const char *id;
+	const struct twins *twins;
 	struct ipnet list[POD_ADDRESSES_MAX];
 	size_t n;
 };
@@ -62,7 +63,8 @@ struct gone {
 static void boot_suffix(char[BOOT_LEN + 2]);
 static bool wants_hairpin(void);
 static int open_request(struct request *, char *const *, char *);
-static int parse_wanted(const char *, struct wanted *, char *);
+static int parse_wanted(
+    const struct request *, const char *, struct wanted *, char *);
 static void keep_owned(void *, const struct ctl_address *);
 static void keep_namespace(void *, const struct ctl_address *);
 static void drop_attached(void *, const struct pod_row *);
@@ -76,6 +78,9 @@ static int check_unused(struct request *, const struct ipnet *, char *);
 static int obtain(
     struct request *, const struct wanted *, struct ipnet *, char *);
 static bool is_in(const struct ipnet *, size_t, const struct ipnet *);
+static size_t expand(const struct request *, const struct ipnet *, size_t,
+    struct ipnet[2 * POD_ADDRESSES_MAX]);
+static int change(struct request *, const struct ipnet *, bool, char *);
 static int add(struct request *, const struct ipnet *, size_t, char *);
 static void undo(
     struct request *, const struct owned *, const struct ipnet *, size_t);
@@ -149,6 +154,7 @@ open_request(struct request *request, char *const *arguments, char *error)
 	pod->ifname = PODS_IFNAME;
 	pod->mtu = pod_choose_mtu(pod->bridge, request->status.status.mtu);
 	pod->hairpin = wants_hairpin();
+	pod->has_twins = request->status.twins.prefix.family != 0;
 	name = arguments[0];
 	if (strncmp(name, NAMED, strlen(NAMED)) == 0)
 		name += strlen(NAMED);
@@ -159,7 +165,8 @@ open_request(struct request *request, char *const *arguments, char *error)
 }
 
 static int
-parse_wanted(const char *text, struct wanted *wanted, char *error)
+parse_wanted(const struct request *request, const char *text,
+    struct wanted *wanted, char *error)
 {
 	const char *rest = text;
 
@@ -178,7 +185,9 @@ parse_wanted(const char *text, struct wanted *wanted, char *error)
 		return ctlclient_fail(error,
 		    "%.64s needs a prefix length, as in %.64s/12", text, text);
 	if (!ipnet_parse(rest, &wanted->address) ||
-	    wanted->address.family != AF_INET || wanted->address.len == 0 ||
+	    (wanted->address.family != AF_INET &&
+		!twin_undo(&request->status.twins, &wanted->address)) ||
+	    wanted->address.len == 0 ||
 	    (wanted->net && ipnet_has_host_bits(&wanted->address)))
 		return ctlclient_fail(error,
 		    "%.64s is not an address; use 10.32.0.1/12, "
@@ -310,7 +319,8 @@ release_former(struct request *request, char *error)
 static int
 adopt(struct request *request, char *error)
 {
-	struct owned inside = {.id = request->id};
+	struct owned inside = {
+	    .id = request->id, .twins = &request->status.twins};
 	char ignored[CTLCLIENT_ERROR_MAX];
 	int result;
 
@@ -350,7 +360,8 @@ assign(struct request *request, const struct wanted *wanted,
 static int
 check_unused(struct request *request, const struct ipnet *address, char *error)
 {
-	struct owned inside = {.id = request->id};
+	struct owned inside = {
+	    .id = request->id, .twins = &request->status.twins};
 
 	if (pod_list(NULL, keep_inside, &inside, error) == -1)
 		return -1;
@@ -408,13 +419,47 @@ obtain_all(struct request *request, char *const *arguments, struct ipnet *list,
 
 		if (*n == POD_ADDRESSES_MAX)
 			return ctlclient_fail(error, "too many addresses");
-		if (parse_wanted(arguments[0], &wanted, error) == -1)
+		if (parse_wanted(request, arguments[0], &wanted, error) == -1)
 			return -1;
 		result = obtain(request, &wanted, &address, error);
 		if (address.family != 0 && !is_in(list, *n, &address))
 			list[(*n)++] = address;
 	}
 	return result;
+}
+
+/*
+ * All lists in this file have IPv4 addresses in place of their twins. Writes
+ * what the interface has for them, and returns how many addresses these are.
+ */
+static size_t
+expand(const struct request *request, const struct ipnet *list, size_t n,
+    struct ipnet out[2 * POD_ADDRESSES_MAX])
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < n; i++)
+		if (list[i].family == AF_INET)
+			count += twin_expand(&request->status.twins,
+			    ipnet_ipv4(&list[i]), list[i].len, out + count);
+		else
+			out[count++] = list[i];
+	return count;
+}
+
+/* Adds an address and its twin to the pod's interface, or removes them. */
+static int
+change(struct request *request, const struct ipnet *address, bool adds,
+    char *error)
+{
+	struct ipnet all[2 * POD_ADDRESSES_MAX];
+	size_t n = expand(request, address, 1, all);
+
+	for (size_t i = 0; i < n; i++)
+		if (pod_change_address(&request->pod, &all[i], adds, error) ==
+		    -1)
+			return -1;
+	return 0;
 }
 
 /*
@@ -428,13 +473,13 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	struct pod *pod = &request->pod;
 	const struct ipnet multicast = ipnet_from_ipv4(UINT32_C(0xe0000000), 4);
 	struct owned owned = {.id = request->id};
+	struct ipnet all[2 * POD_ADDRESSES_MAX] = {{0}};
 	struct pod_links links;
 	size_t i;
 
 	if (pod_attached(request->id)) {
 		for (i = 0; i < n; i++)
-			if (pod_change_address(pod, &list[i], true, error) ==
-			    -1)
+			if (change(request, &list[i], true, error) == -1)
 				break;
 		if (i == n)
 			return 0;
@@ -445,14 +490,16 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	if (request->status.has_ipam &&
 	    ctlip_list(request->client, keep_owned, &owned, error) == -1)
 		return -1;
-	memcpy(pod->addresses, owned.list, sizeof(pod->addresses));
-	pod->naddresses = owned.n;
 	for (i = 0; i < n; i++)
-		if (pod->naddresses < POD_ADDRESSES_MAX &&
-		    !is_in(pod->addresses, pod->naddresses, &list[i]))
-			pod->addresses[pod->naddresses++] = list[i];
+		if (owned.n < POD_ADDRESSES_MAX &&
+		    !is_in(owned.list, owned.n, &list[i]))
+			owned.list[owned.n++] = list[i];
+	pod->naddresses = expand(request, owned.list, owned.n, all);
+	if (pod->naddresses > POD_ADDRESSES_MAX)
+		return ctlclient_fail(error, "too many addresses");
+	memcpy(pod->addresses, all, sizeof(pod->addresses));
 	pod->routes[0] = (struct netlink_route){.dst = multicast, .scope = -1};
-	pod->nroutes = 1;
+	pod->nroutes = !request->status.twins.only;
 	return pod_attach(pod, &links, error);
 }
 
@@ -472,8 +519,10 @@ static void
 print_addresses(
     const struct request *request, const struct ipnet *list, size_t n)
 {
+	struct ipnet all[2 * POD_ADDRESSES_MAX];
 	char text[IPNET_STRLEN];
 
+	n = expand(request, list, n, all);
 	if (request->json)
 		fprintf(request->out, "{\"ID\": \"%s\", \"Addresses\": [",
 		    request->id);
@@ -482,7 +531,7 @@ print_addresses(
 		    i == 0              ? ""
 			: request->json ? ", "
 					: " ",
-		    ipnet_format(&list[i], text));
+		    ipnet_format(&all[i], text));
 	if (request->json)
 		fprintf(request->out, "]}\n");
 	else if (n > 0)
@@ -557,16 +606,21 @@ keep_inside(void *arg, const struct pod_row *row)
 
 	if (strcmp(row->id, owned->id) != 0)
 		return;
-	for (size_t i = 0; i < row->naddresses; i++)
-		if (!is_in(owned->list, owned->n, &row->addresses[i]) &&
+	for (size_t i = 0; i < row->naddresses; i++) {
+		struct ipnet address = row->addresses[i];
+
+		twin_undo(owned->twins, &address);
+		if (!is_in(owned->list, owned->n, &address) &&
 		    owned->n < POD_ADDRESSES_MAX)
-			owned->list[owned->n++] = row->addresses[i];
+			owned->list[owned->n++] = address;
+	}
 }
 
 static int
 detach_some(struct request *request, char *const *arguments, char *error)
 {
-	struct owned owned = {.id = request->id};
+	struct owned owned = {
+	    .id = request->id, .twins = &request->status.twins};
 	struct ipnet gone[POD_ADDRESSES_MAX] = {{0}};
 	struct wanted wanted;
 	size_t n = 0;
@@ -574,7 +628,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 	if (pod_list(NULL, keep_inside, &owned, error) == -1)
 		return -1;
 	for (; arguments[1] != NULL; arguments++) {
-		if (parse_wanted(arguments[0], &wanted, error) == -1)
+		if (parse_wanted(request, arguments[0], &wanted, error) == -1)
 			return -1;
 		for (size_t i = 0; i < owned.n; i++)
 			if (is_wanted(request, &wanted, &owned.list[i]) &&
@@ -584,8 +638,7 @@ detach_some(struct request *request, char *const *arguments, char *error)
 	if (n == 0)
 		return ctlclient_refuse(error, REASON(ADDRESS_NONE));
 	for (size_t i = 0; i < n && n < owned.n; i++)
-		if (pod_change_address(&request->pod, &gone[i], false, error) ==
-		    -1)
+		if (change(request, &gone[i], false, error) == -1)
 			return -1;
 	if (n == owned.n && pod_detach(request->id, -1, NULL, error) == -1)
 		return -1;
@@ -601,7 +654,8 @@ detach_some(struct request *request, char *const *arguments, char *error)
 static int
 detach_all(struct request *request, char *error)
 {
-	struct owned owned = {.id = request->id};
+	struct owned owned = {
+	    .id = request->id, .twins = &request->status.twins};
 
 	if (request->status.has_ipam &&
 	    ctlip_list(request->client, keep_owned, &owned, error) == -1)

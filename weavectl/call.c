@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/client/ctlip.h"
 #include "version.h"
 #include "weavectl/command.h"
 
@@ -52,6 +53,19 @@ call_ask(struct call *call, uint32_t request, const void *data, size_t len,
 		return true;
 	complain("%s", error);
 	return false;
+}
+
+struct twins
+call_twins(struct call *call)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ctlip_status status = {0};
+
+	if (call->link == NULL)
+		call_link(call, CTLCLIENT_TIMEOUT_MS);
+	if (call->link != NULL)
+		ctlip_status(call->link, &status, ignored);
+	return status.twins;
 }
 
 int

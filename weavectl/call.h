@@ -8,6 +8,7 @@
 
 #include "common/client/ctlclient.h"
 #include "common/output/output.h"
+#include "common/twin.h"
 
 enum {
 	EXIT_DONE,
@@ -44,6 +45,11 @@ struct ctlclient *call_link(struct call *call, int timeout_ms);
  */
 bool call_ask(struct call *call, uint32_t request, const void *data, size_t len,
     struct report *report);
+/*
+ * Asks for the IPv6 part of ipalloc-range. If weaved does not tell, the result
+ * says that there is none.
+ */
+struct twins call_twins(struct call *call);
 /* Sends a request that is answered without rows. Returns the exit status. */
 int call_act(struct call *call, uint32_t request, const void *data, size_t len);
 /*

@@ -17,6 +17,7 @@
 struct claim {
 	struct ctlclient *link;
 	struct subnet range;
+	const struct twins *twins;
 	FILE *out;
 	json_t *list; /* array for JSON output, or NULL for text output */
 	bool failed;
@@ -73,9 +74,11 @@ static void
 claim_address(void *arg, const struct results_address *row)
 {
 	char id[CTL_IP_ID_MAX], text[IPNET_STRLEN];
-	const struct ipnet *address = &row->address;
+	struct ipnet four = row->address, *address = &four;
 	struct claim *claim = arg;
 
+	if (claim->twins->only)
+		twin_undo(claim->twins, address);
 	if (podid_make(row->network, row->ifname, row->container, id) == -1)
 		return;
 	name_pod(claim, row, id);
@@ -87,10 +90,10 @@ claim_address(void *arg, const struct results_address *row)
 	else if (claim->list != NULL)
 		json_array_append_new(claim->list,
 		    json_pack("{s:s, s:s}", "ID", id, "Address",
-			ipnet_format(address, text)));
+			ipnet_format(&row->address, text)));
 	else
 		fprintf(claim->out, "%s %s\n", id,
-		    ipv4_format(ipnet_ipv4(address), text));
+		    ipnet_format_address(&row->address, text));
 }
 
 /*
@@ -111,6 +114,7 @@ claim_running(struct ctlclient *link, char *const *arguments, bool json,
 		return -1;
 	if (!status.has_ipam)
 		return ctlclient_refuse(error, REASON(IPAM_OFF));
+	claim.twins = &status.twins;
 	claim.range.addr = status.ipam.range_addr;
 	claim.range.len = status.ipam.range_len;
 	claim.list = json ? json_array() : NULL;

@@ -9,37 +9,47 @@
 #include "common/output/text.h"
 #include "weavectl/command.h"
 
-static bool address_parse(const char *, uint32_t *, uint8_t *);
-static const char *parse_where(uint32_t, const char *, struct ctl_ip *);
-static bool parse_ip(const struct call *, struct ctl_ip *);
-static bool parse_expose(const struct call *, struct ctl_expose *);
-static void print_address(const struct call *, uint32_t, uint8_t);
+#define NOT_ADDRESS "is not an IPv4 address, nor the IPv6 twin of one"
 
-/* Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits. */
+static bool address_parse(struct call *, const char *, uint32_t *, uint8_t *);
+static const char *parse_where(struct call *, const char *, struct ctl_ip *);
+static bool parse_ip(struct call *, struct ctl_ip *);
+static bool parse_expose(struct call *, struct ctl_expose *);
+static void print_address(struct call *, uint32_t, uint8_t);
+
+/*
+ * Parses "a.b.c.d" or "a.b.c.d/len", which may have host bits, or the twin of
+ * such an address.
+ */
 static bool
-address_parse(const char *text, uint32_t *addr, uint8_t *len)
+address_parse(struct call *call, const char *text, uint32_t *addr, uint8_t *len)
 {
-	char copy[SUBNET_STRLEN];
-	const char *error = NULL;
-	char *slash;
+	bool bare = strchr(text, '/') == NULL;
+	struct twins twins;
+	struct ipnet net;
 
-	if (strlcpy(copy, text, sizeof(copy)) >= sizeof(copy))
+	if (!(bare ? ipnet_parse_address : ipnet_parse)(text, &net) ||
+	    net.len == 0)
 		return false;
-	*len = 0;
-	if ((slash = strchr(copy, '/')) != NULL) {
-		*slash = '\0';
-		*len = (uint8_t)strtonum(slash + 1, 1, 32, &error);
+	if (net.family == AF_INET6) {
+		twins = call_twins(call);
+		if (!twin_undo(&twins, &net))
+			return false;
 	}
-	return error == NULL && ipv4_parse(copy, addr);
+	*addr = ipnet_ipv4(&net);
+	*len = bare ? 0 : net.len;
+	return true;
 }
 
 /* Parses the address. Returns NULL, or the reason if it is wrong. */
 static const char *
-parse_where(uint32_t request, const char *text, struct ctl_ip *ip)
+parse_where(struct call *call, const char *text, struct ctl_ip *ip)
 {
-	if (!address_parse(text, &ip->addr, &ip->len) ||
+	uint32_t request = call->command->request;
+
+	if (!address_parse(call, text, &ip->addr, &ip->len) ||
 	    (request == CTL_IP_RELEASE && ip->addr == 0))
-		return "is not an IPv4 address";
+		return NOT_ADDRESS;
 	if (request != CTL_IP_RELEASE && ip->len == 0)
 		return "needs a prefix length, as in 10.32.0.0/12";
 	if (request == CTL_IP_ALLOCATE && ip->len < 32 &&
@@ -50,7 +60,7 @@ parse_where(uint32_t request, const char *text, struct ctl_ip *ip)
 
 /* If the arguments are wrong, complains and returns false. */
 static bool
-parse_ip(const struct call *call, struct ctl_ip *ip)
+parse_ip(struct call *call, struct ctl_ip *ip)
 {
 	const char *text = call->arguments[0], *error = NULL;
 
@@ -60,7 +70,7 @@ parse_ip(const struct call *call, struct ctl_ip *ip)
 	if (strlcpy(ip->id, text, sizeof(ip->id)) >= sizeof(ip->id))
 		error = "is too long for an id";
 	else if ((text = call->arguments[1]) != NULL)
-		error = parse_where(call->command->request, text, ip);
+		error = parse_where(call, text, ip);
 	if (error != NULL)
 		complain("%s: %.32s %s", call->command->words, text, error);
 	return error == NULL;
@@ -82,12 +92,19 @@ ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
 }
 
 static void
-print_address(const struct call *call, uint32_t addr, uint8_t len)
+print_address(struct call *call, uint32_t addr, uint8_t len)
 {
-	char text[SUBNET_STRLEN];
+	const struct twins twins = call_twins(call);
+	char text[IPNET_STRLEN];
+	struct ipnet nets[2];
+	size_t n = twin_expand(&twins, addr, len, nets);
 
-	text_subnet(&(struct ctl_subnet){addr, len}, text);
-	printf(call->json ? "{\"Address\": \"%s\"}\n" : "%s\n", text);
+	printf(call->json ? "{\"Address\": \"%s\"" : "%s",
+	    ipnet_format(&nets[0], text));
+	if (n == 2)
+		printf(call->json ? ", \"Address6\": \"%s\"" : " %s",
+		    ipnet_format(&nets[1], text));
+	puts(call->json ? "}" : "");
 }
 
 int
@@ -116,7 +133,7 @@ ip_run(struct call *call)
  * false.
  */
 static bool
-parse_expose(const struct call *call, struct ctl_expose *expose)
+parse_expose(struct call *call, struct ctl_expose *expose)
 {
 	const char *error = NULL;
 
@@ -129,9 +146,10 @@ parse_expose(const struct call *call, struct ctl_expose *expose)
 		}
 		if (expose->addr != 0)
 			error = "is one address too many";
-		else if (!address_parse(*word, &expose->addr, &expose->len) ||
+		else if (!address_parse(
+			     call, *word, &expose->addr, &expose->len) ||
 		    expose->addr == 0)
-			error = "is not an IPv4 address";
+			error = NOT_ADDRESS;
 		else if (call->command->request == CTL_EXPOSE &&
 		    expose->len == 0)
 			error = "needs a prefix length, as in 10.32.0.1/12";

@@ -19,6 +19,7 @@ struct listing {
 	size_t n;
 	bool full;
 	char *const *ids;
+	const struct twins *twins;
 };
 
 static bool is_asked(char *const *, const char *);
@@ -101,9 +102,9 @@ keep_allocated(void *arg, const struct ctl_address *from)
 		return;
 	if (row == NULL && (row = new_row(rows, from->id)) == NULL)
 		return;
-	if (row->naddresses < POD_ADDRESSES_MAX)
-		row->addresses[row->naddresses++] =
-		    ipnet_from_ipv4(from->addr, from->len);
+	if (row->naddresses + 2 <= POD_ADDRESSES_MAX)
+		row->naddresses += twin_expand(rows->twins, from->addr,
+		    from->len, row->addresses + row->naddresses);
 }
 
 static int
@@ -134,7 +135,7 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
     char error[CTLCLIENT_ERROR_MAX])
 {
 	struct ctlip_status status;
-	struct listing rows = {.ids = ids};
+	struct listing rows = {.ids = ids, .twins = &status.twins};
 	int result = -1;
 
 	if (pods_check_root(error) == -1 ||

@@ -33,6 +33,12 @@ ask(struct call *call, struct report *report)
 		request.parts |= CTL_SHOW_TEST;
 	if (!call_ask(call, CTL_SHOW, &request, sizeof(request), report))
 		return false;
+	if ((request.parts & (CTL_SHOW_STATUS | CTL_SHOW_ADDRESSES)) ==
+	    CTL_SHOW_ADDRESSES) {
+		const struct twins twins = call_twins(call);
+
+		report_add(report, CTL_TWINS, &twins, sizeof(twins));
+	}
 	if ((request.parts & CTL_SHOW_STATUS) == 0 || report->has_status)
 		return true;
 	complain("weaved did not send its status");

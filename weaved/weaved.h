@@ -207,6 +207,7 @@ enum imsg_type {
 	IMSG_KUBE_ACCOUNT, /* no data: open the service account's files again */
 	IMSG_EXEMPT, /* struct imsg_exempt; passed on to netcfg */
 	IMSG_KUBE_MEMBER, /* struct imsg_kube_member */
+	IMSG_KUBE_FAMILIES, /* struct imsg_kube_families */
 
 	/* from the parent to http */
 	IMSG_HTTP_LISTEN, /* struct imsg_http, fd: listening socket */
@@ -330,6 +331,7 @@ struct imsg_host_status {
 	uint32_t policies; /* 1 if network policies have to be enforced */
 	uint32_t ntrusted;
 	struct ipnet trusted[SUBNETS_MAX];
+	struct twins twins;
 };
 
 enum kube_warning {
@@ -438,6 +440,9 @@ struct imsg_netcfg_conf {
 	char tap[16];
 	char vxlan[16];
 	char miss[16]; /* TAP for frames that the kernel leaves to the engine */
+	struct twins twins;
+	uint32_t masquerade6; /* 1 to masquerade twins like their addresses */
+	uint32_t pad6;
 };
 
 /*
@@ -487,6 +492,8 @@ enum host_warning {
 	HOST_PASSWORD,
 	/* warnings about what keeps pods from communicating */
 	HOST_FORWARDING, /* found by the parent, like all before HOST_DROP */
+	HOST_FORWARDING6,
+	HOST_FAMILY, /* the cluster has a family that ipalloc-range lacks */
 	HOST_SERVICES,
 	HOST_STRAY, /* the password looks like a mistake */
 	HOST_STATE, /* the state directory is read-only */
@@ -557,7 +564,7 @@ struct imsg_ipam_conf {
 	uint32_t count;
 	uint8_t rebooted; /* the state file was written before this boot */
 	uint8_t expose; /* give this host an address, see IMSG_IPAM_HOST */
-	uint8_t pad[2];
+	struct ipnet range6; /* the IPv6 prefix of pods, if there is one */
 };
 
 struct imsg_ipam_seed {
@@ -587,6 +594,12 @@ struct imsg_kube_conf {
 struct imsg_exempt {
 	uint32_t n;
 	char namespaces[EXEMPT_MAX][64];
+};
+
+/* The families that Kubernetes expects the pods of this node to have. */
+struct imsg_kube_families {
+	uint8_t ipv4;
+	uint8_t ipv6;
 };
 
 struct imsg_kube_no_account {
@@ -688,7 +701,7 @@ struct imsg_kx2_cancel {
 	uint32_t handle;
 };
 
-_Static_assert(sizeof(struct imsg_netcfg_conf) == 128, "no padding");
+_Static_assert(sizeof(struct imsg_netcfg_conf) == 160, "no padding");
 _Static_assert(
     sizeof(struct imsg_peers) == 8 + (16 + IMSG_NICKNAME_MAX) * IMSG_PEERS_MAX,
     "no padding");
@@ -782,7 +795,7 @@ struct imsg_esp_remove {
 };
 
 _Static_assert(sizeof(struct imsg_esp_start) == 64, "no padding");
-_Static_assert(sizeof(struct imsg_ipam_conf) == 20, "no padding");
+_Static_assert(sizeof(struct imsg_ipam_conf) == 36, "no padding");
 _Static_assert(
     sizeof(struct imsg_kube_conf) == 16 + NICKNAME_MAX + CTL_TEXT_MAX,
     "no padding");

@@ -14,6 +14,7 @@
 #include "common/ctl.h"
 #include "common/client/ctlclient.h"
 #include "common/ipnet.h"
+#include "common/twin.h"
 
 #define CTLIP_WAIT_MS 30000 /* longest wait for an address */
 
@@ -21,6 +22,7 @@ struct ctlip_status {
 	struct ctl_status status; /* its "bridge" and "tap" are not empty */
 	bool has_ipam;
 	struct ctl_ipam ipam;
+	struct twins twins;
 	bool guard; /* the setting "guard" is on */
 };
 

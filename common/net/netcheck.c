@@ -13,12 +13,15 @@
 
 struct search {
 	struct ipnet range;
+	uint8_t shortest; /* routes with a shorter prefix do not count */
 	int bridge; /* bridge's interface index, or 0 without a bridge */
 	bool found;
 	struct ipnet route;
 };
 
 static void look(void *, const struct netlink_route *);
+static bool is_free(
+    struct netlink *, struct ipnet, uint8_t, const char *, char *, size_t);
 
 static void
 look(void *arg, const struct netlink_route *route)
@@ -26,7 +29,7 @@ look(void *arg, const struct netlink_route *route)
 	struct search *search = arg;
 
 	if (search->found || route->table != RT_TABLE_MAIN ||
-	    route->dst.len < DEFAULT_LEN ||
+	    route->dst.len < search->shortest ||
 	    (search->bridge != 0 && route->index == search->bridge))
 		return;
 	if (!ipnet_contains(&search->range, &route->dst) &&
@@ -36,12 +39,11 @@ look(void *arg, const struct netlink_route *route)
 	search->route = route->dst;
 }
 
-bool
-netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
-    char *error, size_t size)
+static bool
+is_free(struct netlink *netlink, struct ipnet range, uint8_t shortest,
+    const char *bridge, char *error, size_t size)
 {
-	struct search search = {
-	    .range = ipnet_from_ipv4(range.addr, range.len)};
+	struct search search = {.range = range, .shortest = shortest};
 	char text[IPNET_STRLEN], ours[IPNET_STRLEN];
 	struct netlink_link link;
 
@@ -61,12 +63,25 @@ netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
 }
 
 bool
+netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
+    char *error, size_t size)
+{
+	return is_free(netlink, ipnet_from_ipv4(range.addr, range.len),
+	    DEFAULT_LEN, bridge, error, size);
+}
+
+bool
 netcheck_configured(struct netlink *netlink, struct subnet range,
-    const char *bridge, char *error, size_t size)
+    const struct twins *twins, const char *bridge, char *error, size_t size)
 {
 	char why[256];
 
-	if (netcheck(netlink, range, bridge, why, sizeof(why)))
+	/* By IPv6, a route to the whole site may well contain the prefix. */
+	if ((twins->only ||
+		netcheck(netlink, range, bridge, why, sizeof(why))) &&
+	    (twins->prefix.family == 0 ||
+		is_free(netlink, twins_subnet(twins), twins->prefix.len, bridge,
+		    why, sizeof(why))))
 		return true;
 	snprintf(error, size,
 	    "ipalloc-range: %s; use another range, the same on all hosts", why);

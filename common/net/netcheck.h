@@ -10,6 +10,7 @@
 
 #include "common/addr.h"
 #include "common/net/netlink.h"
+#include "common/twin.h"
 
 #define NETCHECK_BRIDGE "weave" /* default name of the bridge */
 
@@ -26,6 +27,6 @@ bool netcheck(struct netlink *netlink, struct subnet range, const char *bridge,
  * "ipalloc-range". The error names this key and asks for another range.
  */
 bool netcheck_configured(struct netlink *netlink, struct subnet range,
-    const char *bridge, char *error, size_t size);
+    const struct twins *twins, const char *bridge, char *error, size_t size);
 
 #endif

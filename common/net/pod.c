@@ -451,8 +451,8 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		    port->name, strerror(errno));
 	if ((guarded = ask_guard(pod, port->index, error)) == -1)
 		return -1;
-	/* Pods of other hosts may not be guarded. */
-	if (guarded)
+	/* A pod that is not guarded could advertise itself as a router. */
+	if (guarded || pod->has_twins)
 		set_ipv6(pod, "accept_ra");
 	if (netlink_set_up(host, port->index) == -1)
 		return fail(

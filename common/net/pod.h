@@ -33,6 +33,7 @@ struct pod {
 	int ns; /* descriptor of the pod's network namespace */
 	uint32_t mtu;
 	bool hairpin;
+	bool has_twins; /* weaved gives pods IPv6 addresses and routes */
 	bool has_mac; /* if false, the MAC address is random */
 	uint8_t mac[6];
 	struct ipnet addresses[POD_ADDRESSES_MAX];

@@ -486,10 +486,13 @@ static json_t *
 json_address(const struct report *report, const void *data)
 {
 	const struct ctl_address *row = data;
-	char subnet[SUBNET_STRLEN];
+	char first[IPNET_STRLEN], second[IPNET_STRLEN];
+	struct ipnet nets[2];
+	size_t n = twin_expand(report_twins(report), row->addr, row->len, nets);
 
-	return json_pack("{s:o, s:s}", "ID", json_text(row->id), "Address",
-	    text_subnet(&(struct ctl_subnet){row->addr, row->len}, subnet));
+	return json_pack("{s:o, s:s, s:s*}", "ID", json_text(row->id),
+	    "Address", ipnet_format(&nets[0], first), "Address6",
+	    n == 2 ? ipnet_format(&nets[1], second) : NULL);
 }
 
 /*
@@ -525,6 +528,8 @@ static json_t *
 json_ipam_object(const struct report *report, bool ring)
 {
 	char state[TEXT_IPAM_MAX], range[SUBNET_STRLEN], subnet[SUBNET_STRLEN];
+	const struct ipnet *prefix = &report_twins(report)->prefix;
+	char range6[IPNET_STRLEN];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
 
 	if (row == NULL)
@@ -534,7 +539,8 @@ json_ipam_object(const struct report *report, bool ring)
 	text_subnet(
 	    &(struct ctl_subnet){row->subnet_addr, row->subnet_len}, subnet);
 	return json_pack("{s:s, s:{s:b, s:o, s:o}, s:s, s:o, s:o, s:o, s:s, "
-			 "s:o, s:o, s:o, s:o, s:o, s:o*, s:o*, s:o*, s:o*}",
+			 "s:o, s:o, s:o, s:o, s:o, s:o*, s:o*, s:o*, s:o*, "
+			 "s:s*}",
 	    "Status", text_ipam(row, state), "Paxos", "Elector", row->elector,
 	    "KnownNodes", json_number(row->known), "Quorum",
 	    json_number(row->quorum), "Range", range, "RangeNumIPs",
@@ -548,7 +554,9 @@ json_ipam_object(const struct report *report, bool ring)
 	    ring ? json_list(report, CTL_RING_ENTRY, json_ring_entry) : NULL,
 	    "Addresses", ring ? json_addresses(report) : NULL,
 	    "PendingClaimList", ring ? json_pending(report, true) : NULL,
-	    "PendingAllocateList", ring ? json_pending(report, false) : NULL);
+	    "PendingAllocateList", ring ? json_pending(report, false) : NULL,
+	    "Range6",
+	    prefix->family == 0 ? NULL : ipnet_format(prefix, range6));
 }
 
 static json_t *

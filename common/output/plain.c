@@ -127,20 +127,22 @@ text_status(const struct report *report, FILE *out)
 static void
 text_status_ipam(const struct report *report, FILE *out)
 {
-	char state[TEXT_IPAM_MAX], subnet[SUBNET_STRLEN], clean[TEXT_CLEAN_MAX];
+	char state[TEXT_IPAM_MAX], subnet[TWINS_STRLEN], clean[TEXT_CLEAN_MAX];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
+	const struct twins *twins = report_twins(report);
+	struct ipnet net;
 
 	if (row == NULL)
 		return;
 	fputc('\n', out);
 	text_line(out, "Service", "ipam");
 	text_line(out, "Status", "%s", text_ipam(row, state));
+	net = ipnet_from_ipv4(row->range_addr, row->range_len);
 	text_line(out, "Range", "%s",
-	    text_subnet(
-		&(struct ctl_subnet){row->range_addr, row->range_len}, subnet));
-	text_line(out, "DefaultSubnet", "%s",
-	    text_subnet(&(struct ctl_subnet){row->subnet_addr, row->subnet_len},
-		subnet));
+	    twins->prefix.family == 0 ? ipnet_format(&net, subnet)
+				      : twins_format(twins, subnet));
+	net = twin_shown(twins, row->subnet_addr, row->subnet_len);
+	text_line(out, "DefaultSubnet", "%s", ipnet_format(&net, subnet));
 	if (row->save_error[0] != '\0')
 		text_line(out, "Warning",
 		    "weaved cannot save which addresses are assigned: %s",
@@ -180,14 +182,18 @@ text_ipam_peers(const struct report *report, FILE *out)
 static void
 text_addresses(const struct report *report, FILE *out)
 {
+	char text[IPNET_STRLEN], clean[TEXT_CLEAN_MAX];
 	const struct ctl_address *row;
-	char subnet[SUBNET_STRLEN], clean[TEXT_CLEAN_MAX];
+	struct ipnet nets[2];
 
-	REPORT_FOREACH(row, report, CTL_ADDRESS)
-		fprintf(out, "%-18s %s\n",
-		    text_subnet(
-			&(struct ctl_subnet){row->addr, row->len}, subnet),
-		    text_clean(row->id, clean));
+	REPORT_FOREACH(row, report, CTL_ADDRESS) {
+		size_t n = twin_expand(
+		    report_twins(report), row->addr, row->len, nets);
+
+		for (size_t i = 0; i < n; i++)
+			fprintf(out, "%-18s %s\n", ipnet_format(&nets[i], text),
+			    text_clean(row->id, clean));
+	}
 }
 
 static void

@@ -312,3 +312,13 @@ report_nickname(const struct report *report, uint64_t name)
 			return peer->nickname;
 	return "";
 }
+
+const struct twins *
+report_twins(const struct report *report)
+{
+	static const struct twins none;
+
+	return report->rows[CTL_TWINS].count == 0
+	    ? &none
+	    : report->rows[CTL_TWINS].data;
+}

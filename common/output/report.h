@@ -9,6 +9,7 @@
 
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/twin.h"
 
 #define REPORT_BYTES_MAX ((size_t)64 << 20)
 
@@ -57,6 +58,8 @@ void report_sort(struct report *report);
 /* Returns the connections reported by the peer with this index. */
 const struct ctl_peer_connection *report_peer_connections(
     const struct report *report, size_t peer, size_t *count);
+/* Returns the IPv6 part of ipalloc-range, which is zeroed if there is none. */
+const struct twins *report_twins(const struct report *report);
 /* Returns why a connection of this report is not established. */
 enum cause report_cause(
     const struct report *report, const struct ctl_connection *row);

@@ -104,7 +104,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    (done.conn = mesh_connection_new(mesh, -1, (struct endpoint){0},
 		 (struct endpoint){0}, true, now)) == NULL)
 		abort();
-	mesh_set_range(mesh, (struct subnet){RANGE, 12});
+	mesh_set_range(mesh, (struct subnet){RANGE, 12}, (struct ipnet){0});
 	done.conn->deadline = UINT64_MAX;
 	neighbour_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];

@@ -198,6 +198,9 @@ show_host(const struct show *show, size_t first)
 	    show->arg, CTL_GUARD_STATE, &host->guard, sizeof(host->guard));
 	if (host->policies)
 		show_policies(show);
+	if (host->twins.prefix.family != 0)
+		show->emit(
+		    show->arg, CTL_TWINS, &host->twins, sizeof(host->twins));
 	for (size_t i = 0; i < host->ntrusted; i++) {
 		const struct ipnet *net = &host->trusted[i];
 		const struct ctl_subnet row = {ipnet_ipv4(net), net->len};

@@ -22,6 +22,7 @@
 static struct {
 	struct ipam *ipam; /* NULL if IPAM is off */
 	struct ipam_conf conf;
+	struct ipnet range6; /* only to compare it with that of other hosts */
 	bool configured;
 	/* IPAM's saved state as read from disk, freed when IPAM starts */
 	uint8_t *file;
@@ -116,6 +117,7 @@ engine_ipam_handle_conf(void *arg, struct imsg *imsg)
 	engine_ipam.conf.await = message->await;
 	engine_ipam.conf.rebooted = message->rebooted;
 	engine_ipam.host_at = message->expose ? 0 : UINT64_MAX;
+	engine_ipam.range6 = message->range6;
 }
 
 void
@@ -228,7 +230,7 @@ engine_ipam_handle_state_end(void *arg, struct imsg *imsg)
 	ipam_set_in_use(
 	    engine_ipam.ipam, engine_ipam.in_use, engine_ipam.nin_use);
 	clear_in_use();
-	mesh_set_range(engine.mesh, engine_ipam.conf.range);
+	mesh_set_range(engine.mesh, engine_ipam.conf.range, engine_ipam.range6);
 	mesh_channel_open(engine.mesh, &channel, NULL);
 	engine_tick();
 }

@@ -113,8 +113,13 @@ add_row(struct scan *scan, uint32_t addr, uint8_t len)
 static void
 report_address(void *arg, const struct ipnet *net)
 {
-	if (net->family == AF_INET)
-		report(arg, ipnet_ipv4(net), net->len);
+	struct scan *scan = arg;
+	struct ipnet four = *net;
+
+	if (scan->in_use->twins->only)
+		twin_undo(scan->in_use->twins, &four);
+	if (four.family == AF_INET)
+		report(scan, ipnet_ipv4(&four), four.len);
 }
 
 /*

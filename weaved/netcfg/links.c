@@ -106,7 +106,8 @@ links_open(void)
 	if (links.netlink == NULL || links.monitor == NULL)
 		return false;
 	nl_join_groups(links.monitor,
-	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR);
+	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
+		RTMGRP_IPV6_IFADDR);
 	return nl_connect(links.monitor, NETLINK_ROUTE) == 0 &&
 	    nl_socket_set_nonblocking(links.monitor) == 0;
 }
@@ -266,11 +267,12 @@ set_bridge_mtu(struct netlink_link *bridge, char *error)
 	/*
 	 * Until somebody changes the bridge's MTU, the kernel keeps it equal to
 	 * the smallest MTU of the bridge's ports. Setting the value that the
-	 * bridge already has is no change, so set another one first.
+	 * bridge already has is no change, so set another one first. Below
+	 * 1280, the bridge would lose its IPv6 addresses.
 	 */
 	if (bridge->mtu == mtu &&
-	    netlink_set_mtu(links.netlink, bridge->index, mtu - 1) == 0)
-		bridge->mtu--;
+	    netlink_set_mtu(links.netlink, bridge->index, mtu ^ 1) == 0)
+		bridge->mtu ^= 1;
 	return set_mtu_and_up(bridge, mtu, error);
 }
 
@@ -533,13 +535,19 @@ clear_leftovers(void)
 static bool
 put_address(const struct ctl_expose *address, struct reason *why)
 {
-	struct ipnet net = ipnet_from_ipv4(address->addr, address->len);
+	struct ipnet nets[2];
+	size_t n =
+	    twin_expand(&links.conf.twins, address->addr, address->len, nets);
 	struct netlink_link bridge;
 	char text[IPNET_STRLEN];
 
-	if (netlink_add_address(links.netlink, links.bridge, &net) == -1) {
+	/* The twin first: it fails if IPv6 is off, and then nothing is left. */
+	while (n-- > 0) {
+		if (netlink_add_address(
+			links.netlink, links.bridge, &nets[n]) == 0)
+			continue;
 		reason_set_detail(why, CAUSE_ADDRESS_ADD, "%s\t%s\t%s",
-		    ipnet_format(&net, text), links.conf.bridge,
+		    ipnet_format(&nets[n], text), links.conf.bridge,
 		    strerror(errno));
 		return false;
 	}
@@ -551,22 +559,29 @@ put_address(const struct ctl_expose *address, struct reason *why)
 		log_warn_errno(
 		    "other hosts may not find the address %s at once, "
 		    "because weaved cannot send a gratuitous ARP packet",
-		    ipnet_format(&net, text));
+		    ipnet_format(nets, text));
 	return true;
 }
 
 static bool
 drop_address(const struct ctl_expose *address, struct reason *why)
 {
-	struct ipnet net = ipnet_from_ipv4(address->addr, address->len);
+	struct ipnet nets[2];
+	size_t n =
+	    twin_expand(&links.conf.twins, address->addr, address->len, nets);
 	char text[IPNET_STRLEN];
 
-	if (netlink_delete_address(links.netlink, links.bridge, &net) == 0 ||
-	    errno == EADDRNOTAVAIL || errno == ENODEV)
-		return true;
-	reason_set_detail(why, CAUSE_ADDRESS_REMOVE, "%s\t%s\t%s",
-	    ipnet_format(&net, text), links.conf.bridge, strerror(errno));
-	return false;
+	while (n-- > 0) {
+		if (netlink_delete_address(
+			links.netlink, links.bridge, &nets[n]) == 0 ||
+		    errno == EADDRNOTAVAIL || errno == ENODEV)
+			continue;
+		reason_set_detail(why, CAUSE_ADDRESS_REMOVE, "%s\t%s\t%s",
+		    ipnet_format(&nets[n], text), links.conf.bridge,
+		    strerror(errno));
+		return false;
+	}
+	return true;
 }
 
 static struct ctl_expose *
@@ -650,11 +665,13 @@ static void
 adopt_address(void *arg, const struct ipnet *net)
 {
 	struct ctl_expose address = {0};
+	struct ipnet four = *net;
 
-	if (net->family != AF_INET)
+	twin_undo(&links.conf.twins, &four);
+	if (four.family != AF_INET)
 		return;
-	address.addr = ipnet_ipv4(net);
-	address.len = net->len;
+	address.addr = ipnet_ipv4(&four);
+	address.len = four.len;
 	if (!ctl_expose_ok(&address) || address.addr >> 16 == LINK_LOCAL ||
 	    find_exposed(&address) != NULL ||
 	    links.conf.nexposed == CTL_EXPOSE_MAX)
@@ -664,25 +681,32 @@ adopt_address(void *arg, const struct ipnet *net)
 }
 
 struct present {
-	bool is[CTL_EXPOSE_MAX];
+	/* how many of each exposed address and its twin the bridge has */
+	size_t count[CTL_EXPOSE_MAX];
 };
 
 static void
 note_address(void *arg, const struct ipnet *net)
 {
 	struct present *present = arg;
+	struct ipnet nets[2];
 
-	for (size_t i = 0; i < links.conf.nexposed; i++)
-		if (net->family == AF_INET &&
-		    net->len == links.conf.exposed[i].len &&
-		    links.conf.exposed[i].addr == ipnet_ipv4(net))
-			present->is[i] = true;
+	for (size_t i = 0; i < links.conf.nexposed; i++) {
+		const struct ctl_expose *exposed = &links.conf.exposed[i];
+		size_t n = twin_expand(
+		    &links.conf.twins, exposed->addr, exposed->len, nets);
+
+		while (n-- > 0)
+			present->count[i] +=
+			    memcmp(net, &nets[n], sizeof(*net)) == 0;
+	}
 }
 
 static bool
 restore_addresses(char *error)
 {
 	struct present present = {0};
+	struct ipnet nets[2];
 	struct reason why;
 
 	if (netlink_list_addresses(links.netlink, NETLINK_NSID_NONE,
@@ -690,7 +714,9 @@ restore_addresses(char *error)
 		return fail(error, "cannot list the addresses of %s: %s",
 		    links.conf.bridge, strerror(errno));
 	for (size_t i = 0; i < links.conf.nexposed; i++) {
-		if (present.is[i])
+		if (present.count[i] ==
+		    twin_expand(
+			&links.conf.twins, links.conf.exposed[i].addr, 0, nets))
 			continue;
 		if (!put_address(&links.conf.exposed[i], &why)) {
 			reason_text(&why, error);
@@ -725,7 +751,8 @@ links_setup(char error[CTL_CAUSE_MAX])
 {
 	if ((links.conf.range.len > 0 &&
 		!netcheck_configured(links.netlink, links.conf.range,
-		    links.conf.bridge, error, CTL_CAUSE_MAX)) ||
+		    &links.conf.twins, links.conf.bridge, error,
+		    CTL_CAUSE_MAX)) ||
 	    !adopt_bridge(error))
 		return false;
 	clear_leftovers();
@@ -746,8 +773,8 @@ bool
 links_in_use(
     struct subnet range, bool quiet, void (*found)(const struct imsg_in_use *))
 {
-	const struct in_use in_use = {
-	    links.netlink, links.bridge, links.conf.tap, range, quiet, found};
+	const struct in_use in_use = {links.netlink, links.bridge,
+	    links.conf.tap, range, &links.conf.twins, quiet, found};
 
 	return links.set_up && in_use_list(&in_use);
 }

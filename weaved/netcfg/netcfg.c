@@ -52,6 +52,7 @@ static struct {
 	bool done;
 	bool policies; /* true to enforce network policies */
 	bool inbound; /* see struct foreign_needs */
+	bool masquerade6;
 	char bridge[16];
 	char table[RULES_TABLE_MAX];
 	uint16_t vxlan_port; /* see struct rules */
@@ -159,7 +160,7 @@ handle_conf(void *arg, struct imsg *imsg)
 	    memchr(message->vxlan, '\0', sizeof(message->vxlan)) == NULL ||
 	    memchr(message->miss, '\0', sizeof(message->miss)) == NULL ||
 	    !rules_name_ok(message->bridge) || message->tap[0] == '\0' ||
-	    message->range_len > 32)
+	    message->range_len > 32 || !twins_valid(&message->twins))
 		fatal_bug("the parent process sent an invalid configuration");
 	memset(&netcfg.next, 0, sizeof(netcfg.next));
 	netcfg.vxlan_port = (uint16_t)message->peers_vxlan_port;
@@ -167,6 +168,8 @@ handle_conf(void *arg, struct imsg *imsg)
 	netcfg.inbound = message->accept;
 	netcfg.next.name = message->name;
 	netcfg.next.mtu = message->mtu;
+	netcfg.next.twins = message->twins;
+	netcfg.masquerade6 = message->masquerade6 != 0;
 	netcfg.next.mtu_auto = message->mtu_auto;
 	netcfg.next.encrypted = message->encrypted;
 	netcfg.next.listen = message->listen;
@@ -311,6 +314,8 @@ apply_rules(struct reason *why)
 	rules.vxlan_port = netcfg.vxlan_port;
 	rules.fast = netcfg.fast;
 	rules.local = &netcfg.local;
+	rules.twins = netcfg.next.twins;
+	rules.masquerade6 = netcfg.masquerade6;
 	return rules_apply(&rules, why);
 }
 
@@ -359,6 +364,7 @@ send_new_warnings(void)
 
 	links_exposed(&exposed);
 	needs.exposed = exposed > 0;
+	needs.ipv6 = netcfg.next.twins.prefix.family != 0;
 	foreign_rules_accept(&needs);
 	foreign_rules_look(&needs, found);
 	if (legacy_look(&needs, found))

@@ -13,7 +13,8 @@
 static void write_input(struct nft_batch *, const struct rules *);
 static void write_forward(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
-static void write_local(struct nft_batch *, const struct imsg_owned_ranges *);
+static void write_local(struct nft_batch *, const struct rules *, bool);
+static void write_masquerade(struct nft_batch *, const struct ipnet *);
 static void write_postrouting(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
@@ -88,16 +89,53 @@ masquerades(const struct rules *rules)
 	return false;
 }
 
+/* Writes the addresses of this host's pods, or their twins, as a set. */
 static void
-write_local(struct nft_batch *batch, const struct imsg_owned_ranges *local)
+write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 {
-	nft_add_set(batch, "local", "ipv4_addr", NFT_SET_INTERVAL, 0);
-	for (size_t i = 0; i < local->n; i++) {
-		const struct nft_key first = nft_ipv4(local->ranges[i].start);
-		const struct nft_key last = nft_ipv4(local->ranges[i].end - 1);
+	const struct imsg_owned_ranges *local = rules->local;
+	const char *set = ipv6 ? "local6" : "local";
 
-		nft_add_range(batch, "local", &first, &last);
+	nft_add_set(
+	    batch, set, ipv6 ? "ipv6_addr" : "ipv4_addr", NFT_SET_INTERVAL, 0);
+	for (size_t i = 0; i < local->n; i++) {
+		const uint32_t ends[2] = {
+		    local->ranges[i].start, local->ranges[i].end - 1};
+		struct nft_key keys[2] = {0};
+
+		for (size_t j = 0; j < 2; j++) {
+			const struct ipnet net = ipv6
+			    ? twin_of(&rules->twins, ends[j], 32)
+			    : ipnet_from_ipv4(ends[j], 32);
+
+			nft_key_add(&keys[j], net.bytes, ipv6 ? 16 : 4);
+		}
+		nft_add_range(batch, set, &keys[0], &keys[1]);
 	}
+	nft_add_rule(batch, "postrouting", "%s daddr @%s return",
+	    ipv6 ? "ip6" : "ip", set);
+}
+
+static void
+write_masquerade(struct nft_batch *batch, const struct ipnet *subnet)
+{
+	bool ipv6 = subnet->family == AF_INET6;
+	const char *ip = ipv6 ? "ip6" : "ip";
+	char net[IPNET_STRLEN];
+
+	ipnet_format(subnet, net);
+	/* fe00::/7 has the link-local and the multicast addresses. */
+	nft_add_rule(batch, "postrouting", "%s saddr %s %s daddr %s return", ip,
+	    net, ip, ipv6 ? "fe00::/7" : "224.0.0.0/3");
+	if (ipv6)
+		nft_add_rule(batch, "postrouting",
+		    "ip6 saddr fe80::/10 ip6 daddr %s return", net);
+	nft_add_rule(batch, "postrouting",
+	    "%s saddr != %s %s daddr %s masquerade fully-random", ip, net, ip,
+	    net);
+	nft_add_rule(batch, "postrouting",
+	    "%s saddr %s %s daddr != %s masquerade fully-random", ip, net, ip,
+	    net);
 }
 
 /*
@@ -116,32 +154,25 @@ write_local(struct nft_batch *batch, const struct imsg_owned_ranges *local)
 static void
 write_postrouting(struct nft_batch *batch, const struct rules *rules)
 {
-	char net[SUBNET_STRLEN];
+	const struct twins *twins = &rules->twins;
 
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
-	if (rules->local->on)
-		nft_add_rule(batch, "postrouting", "ip daddr @local return");
+	if (rules->local->on && !twins->only)
+		write_local(batch, rules, false);
+	if (rules->local->on && twins->prefix.family != 0)
+		write_local(batch, rules, true);
 	for (size_t i = 0; i < rules->nexposed; i++) {
 		const struct ctl_expose *exposed = &rules->exposed[i];
-		struct subnet subnet = {
-		    exposed->addr & (UINT32_MAX << (32 - exposed->len)),
-		    exposed->len};
+		struct ipnet nets[2];
+		size_t n =
+		    twin_expand(twins, exposed->addr, exposed->len, nets);
 
-		if (exposed->no_masquerade)
-			continue;
-		subnet_format(subnet, net);
-		nft_add_rule(batch, "forward",
-		    "ct state invalid ip saddr %s ip daddr != %s drop", net,
-		    net);
-		nft_add_rule(batch, "postrouting",
-		    "ip saddr %s ip daddr 224.0.0.0/3 return", net);
-		nft_add_rule(batch, "postrouting",
-		    "ip saddr != %s ip daddr %s masquerade fully-random", net,
-		    net);
-		nft_add_rule(batch, "postrouting",
-		    "ip saddr %s ip daddr != %s masquerade fully-random", net,
-		    net);
+		for (size_t j = 0; j < n && !exposed->no_masquerade; j++) {
+			ipnet_clear_host_bits(&nets[j]);
+			if (nets[j].family == AF_INET || rules->masquerade6)
+				write_masquerade(batch, &nets[j]);
+		}
 	}
 }
 
@@ -157,11 +188,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 	write_forward(&batch, rules);
 	if (rules->fast)
 		write_untracked(&batch, rules);
-	if (masquerades(rules)) {
-		if (rules->local->on)
-			write_local(&batch, rules->local);
+	if (masquerades(rules))
 		write_postrouting(&batch, rules);
-	}
 	return nft_commit(&batch, why);
 }
 

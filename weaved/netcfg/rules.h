@@ -17,6 +17,8 @@ struct rules {
 	const struct ctl_expose *exposed;
 	size_t nexposed;
 	const struct imsg_owned_ranges *local;
+	struct twins twins;
+	bool masquerade6; /* masquerade twins like their addresses */
 };
 
 /*

@@ -136,6 +136,8 @@ static const struct dispatch_entry kube_table[] = {
     SPAWN_DISPATCH,
     DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
     DISPATCH(IMSG_EXEMPT, struct imsg_exempt, parent_handle_exempt),
+    DISPATCH(IMSG_KUBE_FAMILIES, struct imsg_kube_families,
+	parent_handle_kube_families),
     DISPATCH_EMPTY(IMSG_KUBE_ACCOUNT, parent_handle_kube_account),
     DISPATCH(
 	IMSG_KUBE_MEMBER, struct imsg_kube_member, parent_handle_kube_member),

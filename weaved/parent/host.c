@@ -15,6 +15,7 @@
 #include "weaved/parent/parent_internal.h"
 
 #define FORWARDING "/proc/sys/net/ipv4/ip_forward"
+#define FORWARDING6 "/proc/sys/net/ipv6/conf/all/forwarding"
 /*
  * Setting of br_netfilter. If it is on, firewall rules also see packets that a
  * bridge forwards.
@@ -160,6 +161,7 @@ parent_send_bypassed(void)
 static void
 look(evutil_socket_t fd, short what, void *arg)
 {
+	const struct twins *twins = &parent.conf->twins;
 	const struct timeval later = {LOOK_S, 0};
 	struct reason warning = {0};
 
@@ -170,9 +172,14 @@ look(evutil_socket_t fd, short what, void *arg)
 		    parent.conf->state_directory);
 	parent_warn_host(HOST_STATE, &warning);
 	reason_set(&warning, CAUSE_NONE);
-	if (warnings.exposed && !is_on(FORWARDING, true))
+	if (warnings.exposed && !twins->only && !is_on(FORWARDING, true))
 		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
 	parent_warn_host(HOST_FORWARDING, &warning);
+	parent_warn_host(HOST_FORWARDING6,
+	    warnings.exposed && twins->prefix.family != 0 &&
+		    !is_on(FORWARDING6, true)
+		? REASON(NO_FORWARDING6)
+		: REASON(NONE));
 	reason_set(&warning, CAUSE_NONE);
 	if (parent.conf->kubernetes && !is_on(BRIDGED, false))
 		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
@@ -190,6 +197,27 @@ parent_watch_host(bool exposed)
 		warnings.timer = evtimer_new(parent.base, look, NULL);
 	if (warnings.timer != NULL)
 		look(-1, 0, NULL);
+}
+
+void
+parent_handle_kube_families(void *arg, struct imsg *imsg)
+{
+	const struct imsg_kube_families *node = imsg->data;
+	const struct conf *conf = parent.conf;
+	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
+	struct reason warning = {0};
+
+	if (conf->ipalloc_range.len == 0)
+		return;
+	subnet_format(conf->ipalloc_range, four);
+	if (node->ipv6 && conf->twins.prefix.family == 0)
+		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY,
+		    "IPv6\t%s%sfd00:32::/64", node->ipv4 ? four : "",
+		    node->ipv4 ? "," : "");
+	else if (node->ipv4 && conf->twins.only)
+		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
+		    four, ipnet_format(&conf->twins.prefix, six));
+	parent_warn_host(HOST_FAMILY, &warning);
 }
 
 /* Keeps a pod's router advertisement from changing the host's routes. */

@@ -91,6 +91,7 @@ send_conf(
 		subnet = conf->ipalloc_range;
 	message.range_addr = conf->ipalloc_range.addr;
 	message.range_len = conf->ipalloc_range.len;
+	message.range6 = conf->twins.prefix;
 	message.subnet_addr = subnet.addr;
 	message.subnet_len = subnet.len;
 	message.init = (uint8_t)init->mode;

@@ -232,6 +232,8 @@ parent_send_netcfg(void)
 	if (descriptors_renew_tap(&parent.fds, parent.conf, error) == -1)
 		log_error("%s", error);
 	message.name = parent.name;
+	message.twins = parent.conf->twins;
+	message.masquerade6 = parent.conf->masquerade_ipv6;
 	message.mtu = parent_mtu();
 	message.mtu_auto = parent.conf->mtu == CONF_MTU_AUTO;
 	message.encrypted = parent.conf->encryption != CONF_ENCRYPTION_NONE;

@@ -65,8 +65,8 @@ parent_check_range(const struct conf *conf, char *error)
 		    "cannot open a netlink socket: %s", strerror(errno));
 		return false;
 	}
-	ok = netcheck_configured(
-	    netlink, conf->ipalloc_range, conf->bridge, error, CONF_ERROR_MAX);
+	ok = netcheck_configured(netlink, conf->ipalloc_range, &conf->twins,
+	    conf->bridge, error, CONF_ERROR_MAX);
 	netlink_close(netlink);
 	return ok;
 }

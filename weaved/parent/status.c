@@ -49,6 +49,7 @@ parent_handle_status(void *arg, struct imsg *imsg)
 	    sizeof(host.processes[0].sandbox));
 	parent_fill_conf(&host.conf);
 	parent_describe_guard(&host.guard);
+	host.twins = conf->twins;
 	memcpy(host.trusted, conf->trusted, sizeof(host.trusted));
 	strlcpy(host.password_source, passwords_source(),
 	    sizeof(host.password_source));

@@ -487,12 +487,12 @@ ATF_TC_BODY(listens, tc)
 	host_option(host, "metrics", "127.0.0.1:6782");
 	host_start(host);
 	net_run(host->ns,
-	    "ss -Hlntu | awk '{ print $1, $5 }' | sort -u "
+	    "ss -Hlntu | awk '{ print $1, $5 }' | LC_ALL=C sort -u "
 	    ">%s/sockets",
 	    host->directory);
 	net_run(host->ns,
-	    "printf '%%s\\n' 'tcp 0.0.0.0:%d' 'tcp 127.0.0.1:6782' "
-	    "'udp 0.0.0.0:%d' | diff - %s/sockets",
+	    "printf '%%s\\n' 'tcp *:%d' 'tcp 127.0.0.1:6782' "
+	    "'udp *:%d' | diff - %s/sockets",
 	    NET_PORT, NET_PORT, host->directory);
 	/* There are no raw or packet sockets, and no abstract UNIX sockets. */
 	net_run(host->ns, "test -z \"$(ss -Hlaw; ss -Hla0)\"");

@@ -182,7 +182,8 @@ ATF_TC_BODY(forbidden, tc)
 	begin();
 	mesh = net.nodes[1].mesh;
 	peer = net.nodes[2].conf.name;
-	mesh_set_range(mesh, (struct subnet){0x0a200000, 12});
+	mesh_set_range(
+	    mesh, (struct subnet){0x0a200000, 12}, (struct ipnet){0});
 	ATF_CHECK(!mesh_reach_all(mesh, net.now));
 	meshes_run(&net, 100);
 	ATF_REQUIRE(mesh_reach_all(mesh, net.now) && is_up(2));

@@ -27,6 +27,7 @@ enum key {
 	KEY_PROBE,
 	KEY_EXTENDED,
 	KEY_RANGE,
+	KEY_RANGE6,
 	KEYS
 };
 
@@ -44,7 +45,8 @@ static const struct {
     [KEY_WEAVED] = {"Weaved", false},
     [KEY_PROBE] = {"Probe", false},
     [KEY_EXTENDED] = {"SleeveExtended", false},
-    [KEY_RANGE] = {"Range", false}};
+    [KEY_RANGE] = {"Range", false},
+    [KEY_RANGE6] = {"Range6", false}};
 
 struct values {
 	bool there[KEYS];
@@ -227,6 +229,8 @@ parse_values(const struct values *values, struct features *features,
 	features->extended = values->there[KEY_EXTENDED];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
+	if (!ipnet_parse(values->text[KEY_RANGE6], &features->range6))
+		features->range6 = (struct ipnet){0};
 	return true;
 }
 
@@ -249,12 +253,13 @@ put_number(struct gob_encoder *enc, enum key key, uint64_t number)
 static void
 put_map(struct gob_encoder *enc, const struct features *features)
 {
-	char name[PEERNAME_STRLEN], range[SUBNET_STRLEN];
+	char name[PEERNAME_STRLEN], range[IPNET_STRLEN];
 
 	gob_encode_count(enc,
 	    6u + features->has_short_id + features->has_overlays +
 		(features->software[0] != '\0') + features->answers +
-		features->extended + (features->range.len != 0));
+		features->extended + (features->range.len != 0) +
+		(features->range6.family != 0));
 	put_text(enc, KEY_FLAVOUR, "mac");
 	put_text(enc, KEY_NAME, peername_format(features->name, name));
 	put_text(enc, KEY_NICKNAME, features->nickname);
@@ -273,6 +278,9 @@ put_map(struct gob_encoder *enc, const struct features *features)
 		put_text(enc, KEY_EXTENDED, "true");
 	if (features->range.len != 0)
 		put_text(enc, KEY_RANGE, subnet_format(features->range, range));
+	if (features->range6.family != 0)
+		put_text(
+		    enc, KEY_RANGE6, ipnet_format(&features->range6, range));
 }
 
 size_t

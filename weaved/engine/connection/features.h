@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
+#include "common/ipnet.h"
 
 /* maximum number of bytes that features_encode() writes */
 #define FEATURES_MAX 1024
@@ -47,6 +48,7 @@ struct features {
 	bool extended;
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;
+	struct ipnet range6; /* its IPv6 part; family is 0 if there is none */
 };
 
 /*

@@ -269,9 +269,10 @@ mesh_target_remove(struct mesh *mesh, uint32_t target)
 }
 
 void
-mesh_set_range(struct mesh *mesh, struct subnet range)
+mesh_set_range(struct mesh *mesh, struct subnet range, struct ipnet range6)
 {
 	mesh->range = range;
+	mesh->range6 = range6;
 }
 
 void

@@ -241,7 +241,8 @@ int mesh_target_add(
     struct mesh *mesh, uint32_t target, const char *text, uint64_t now);
 void mesh_target_remove(struct mesh *mesh, uint32_t target);
 /* Sets our ipalloc-range, which is compared with that of each neighbour. */
-void mesh_set_range(struct mesh *mesh, struct subnet range);
+void mesh_set_range(
+    struct mesh *mesh, struct subnet range, struct ipnet range6);
 /*
  * Dials this address once. The address belonged to a neighbour of the engine
  * process that ran before this one. If there were many neighbours, the later

@@ -68,6 +68,7 @@ struct mesh {
 	char overlays[64]; /* what we offer on new connections */
 	uint64_t routes_version; /* see mesh_routes_version() */
 	struct subnet range; /* our ipalloc-range; len is 0 if there is none */
+	struct ipnet range6; /* its IPv6 part */
 	uint64_t uid;
 	const struct mesh_ops *ops;
 	void *arg;

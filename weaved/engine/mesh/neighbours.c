@@ -4,6 +4,7 @@
 
 #include <sodium.h>
 
+#include "common/twin.h"
 #include "version.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -33,6 +34,8 @@ static void announce_state(
     struct mesh *mesh, struct connection *conn, uint64_t now);
 static bool add(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now);
+static const char *range_format(
+    struct subnet four, struct ipnet six, char buf[TWINS_STRLEN]);
 static void remove_added(
     struct mesh *mesh, struct connection *conn, uint64_t now);
 static void log_end(
@@ -76,7 +79,8 @@ neighbour_features(
 	    .has_overlays = true,
 	    .answers = true,
 	    .extended = true,
-	    .range = mesh->range};
+	    .range = mesh->range,
+	    .range6 = mesh->range6};
 
 	conn->trusted = !conn->shortcut && mesh_trusts(mesh, conn->remote.addr);
 	features.trusted = conn->trusted;
@@ -262,22 +266,33 @@ add(struct mesh *mesh, struct connection *conn, struct reason *reason,
 	return true;
 }
 
+static const char *
+range_format(struct subnet four, struct ipnet six, char buf[TWINS_STRLEN])
+{
+	const struct twins twins = {four.addr, four.len, .prefix = six};
+
+	return six.family == 0 ? subnet_format(four, buf)
+			       : twins_format(&twins, buf);
+}
+
 bool
 neighbour_has_other_range(const struct mesh *mesh,
     const struct connection *conn, struct reason *warning)
 {
 	const struct features *peer = &conn->features;
-	char ours[SUBNET_STRLEN], theirs[SUBNET_STRLEN];
+	char ours[TWINS_STRLEN], theirs[TWINS_STRLEN];
 	char name[PEERNAME_STRLEN], nickname[4 * NICKNAME_MAX];
 
 	if (!conn->added || peer->range.len == 0 || mesh->range.len == 0 ||
 	    (peer->range.len == mesh->range.len &&
-		peer->range.addr == mesh->range.addr))
+		peer->range.addr == mesh->range.addr &&
+		memcmp(&peer->range6, &mesh->range6, sizeof(mesh->range6)) ==
+		    0))
 		return false;
 	connection_print(nickname, sizeof(nickname), peer->nickname);
 	reason_set_detail(warning, CAUSE_OTHER_RANGE, "%s\t%s\t%s(%.64s)",
-	    subnet_format(mesh->range, ours),
-	    subnet_format(peer->range, theirs),
+	    range_format(mesh->range, mesh->range6, ours),
+	    range_format(peer->range, peer->range6, theirs),
 	    peername_format(peer->name, name), nickname);
 	return true;
 }

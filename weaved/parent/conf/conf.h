@@ -15,6 +15,7 @@
 #include "common/ctl.h"
 #include "common/ipnet.h"
 #include "common/log.h"
+#include "common/twin.h"
 
 #define CONF_MTU_AUTO 0
 #define CONF_PATH "/etc/weaved/weaved.conf"
@@ -112,6 +113,8 @@ struct conf {
 	 * default subnet for pods; len is 0 if it is the whole IP allocation
 	 * range
 	 */
+	struct twins twins; /* the IPv6 part of ipalloc-range */
+	bool masquerade_ipv6;
 	struct subnet ipalloc_subnet;
 	struct conf_ipalloc_init ipalloc_init;
 	/*

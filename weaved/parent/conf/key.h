@@ -57,7 +57,7 @@ struct conf_key {
 	bool fixed; /* the value cannot change while the daemon runs */
 };
 
-#define CONF_KEYS 42
+#define CONF_KEYS 43
 extern const struct conf_key conf_keys[CONF_KEYS];
 
 /* Returns NULL if there is no such key. */
@@ -110,6 +110,8 @@ extern const struct conf_type conf_type_peers;
 extern const struct conf_type conf_type_subnets;
 /* for fields of type struct subnet; len is 0 if the value is empty */
 extern const struct conf_type conf_type_subnet;
+/* for ipalloc-range, which also sets conf->twins */
+extern const struct conf_type conf_type_range;
 /* for fields of type struct conf_ipalloc_init */
 extern const struct conf_type conf_type_init;
 /* for fields of type struct ctl_expose; addr is 0 if the key is unset */

@@ -14,6 +14,10 @@
 /* shortest prefix length; leaves 2^24 addresses, so 32-bit counts suffice */
 #define RANGE_MIN 8
 #define RANGE_MAX 30 /* longest prefix length, which leaves four addresses */
+/* With IPv6 alone, IPAM assigns numbers from this IPv4 range or its start. */
+#define NUMBERS_ADDR 0x0a200000
+#define NUMBERS_LEN 12
+#define IPV6_MTU_MIN 1280
 #define COUNT_MAX 1024
 
 static bool expose_read(
@@ -23,6 +27,11 @@ static void expose_print(
 static bool subnet_read(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
 static void subnet_print(
+    const struct conf_key *, const struct conf *, size_t, FILE *);
+static bool prefix_read(struct twins *, const char *, char[CONF_CAUSE_MAX]);
+static bool range_read(
+    const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
+static void range_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
 static bool seeds_read(
     struct conf_ipalloc_init *, const char *, char[CONF_CAUSE_MAX]);
@@ -40,6 +49,8 @@ const struct conf_type conf_type_expose = {
     .parse = expose_read, .print = expose_print};
 const struct conf_type conf_type_subnet = {
     .parse = subnet_read, .print = subnet_print};
+const struct conf_type conf_type_range = {
+    .parse = range_read, .print = range_print};
 const struct conf_type conf_type_init = {
     .parse = init_read, .print = init_print};
 
@@ -114,6 +125,81 @@ subnet_print(
 
 	memcpy(&subnet, (const char *)conf + key->offset, sizeof(subnet));
 	fputs(subnet.len == 0 ? "\"\"" : subnet_format(subnet, buf), out);
+}
+
+/* Completes *twins, which has the IPv4 range already if there is one. */
+static bool
+prefix_read(struct twins *twins, const char *text, char cause[CONF_CAUSE_MAX])
+{
+	const struct ipnet *prefix = &twins->prefix;
+	int most = TWIN_HIGH_BITS +
+	    (twins->range_len == 0 ? RANGE_MAX : twins->range_len);
+
+	if (!conf_net_parse(text, &twins->prefix, cause))
+		return false;
+	if (prefix->bytes[0] == 0 || prefix->bytes[0] >= 0xfe)
+		return conf_cause(
+		    cause, "%s is reserved; hosts cannot use it", text);
+	if (prefix->len > most)
+		return conf_cause(cause,
+		    "%s is too small: the prefix length must be at most %d",
+		    text, most);
+	if (twins->range_len != 0)
+		return true;
+	twins->only = 1;
+	twins->range_addr = NUMBERS_ADDR;
+	twins->range_len = prefix->len > TWIN_HIGH_BITS + NUMBERS_LEN
+	    ? (uint8_t)(prefix->len - TWIN_HIGH_BITS)
+	    : NUMBERS_LEN;
+	return true;
+}
+
+/* Parses an IPv4 subnet, an IPv6 subnet, or both with a comma in any order. */
+static bool
+range_read(const struct conf_key *key, struct conf *conf, const char *text,
+    char cause[CONF_CAUSE_MAX])
+{
+	char copy[2 * IPNET_STRLEN], *rest = copy, *item;
+	const char *parts[2] = {"", ""}; /* IPv4, IPv6 */
+	struct twins twins = {0};
+	bool good = strlcpy(copy, text, sizeof(copy)) < sizeof(copy);
+
+	while (good && text[0] != '\0' && (item = strsep(&rest, ",")) != NULL) {
+		const char **part = &parts[strchr(item, ':') != NULL];
+
+		item += strspn(item, " ");
+		good = (*part)[0] == '\0' && item[0] != '\0';
+		*part = item;
+	}
+	if (!good)
+		return conf_cause(cause,
+		    "\"%.64s\" must have at most one subnet of each family "
+		    "(example: 10.32.0.0/12,fd00:32::/64)",
+		    text);
+	if (!subnet_read(key, conf, parts[0], cause))
+		return false;
+	if (parts[1][0] != '\0') {
+		twins.range_addr = conf->ipalloc_range.addr;
+		twins.range_len = conf->ipalloc_range.len;
+		if (!prefix_read(&twins, parts[1], cause))
+			return false;
+		conf->ipalloc_range =
+		    (struct subnet){twins.range_addr, twins.range_len};
+	}
+	conf->twins = twins;
+	return true;
+}
+
+static void
+range_print(
+    const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
+{
+	char text[TWINS_STRLEN];
+
+	if (conf->twins.prefix.family == 0)
+		subnet_print(key, conf, item, out);
+	else
+		fprintf(out, "\"%s\"", twins_format(&conf->twins, text));
 }
 
 static bool
@@ -209,6 +295,14 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	char subnet[SUBNET_STRLEN], range[SUBNET_STRLEN];
 
+	if (conf->twins.prefix.family != 0 && conf->mtu < IPV6_MTU_MIN)
+		return conf_error(error,
+		    "mtu: pods need at least %d for the IPv6 subnet of ipalloc-range",
+		    IPV6_MTU_MIN);
+	if (conf->twins.prefix.family != 0 && conf->expect_npc)
+		return conf_error(error,
+		    "expect-npc: network policies do not cover IPv6, so "
+		    "ipalloc-range cannot have an IPv6 subnet");
 	if (conf->ipalloc_subnet.len == 0)
 		return 0;
 	if (conf->ipalloc_range.len == 0)
