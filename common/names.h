@@ -1,0 +1,51 @@
+/* The names of containers in the DNS, as the control protocol has them. */
+#ifndef COMMON_NAMES_H
+#define COMMON_NAMES_H
+
+#include "common/ctl.h"
+
+#define NAMES_DOMAIN "weave.local."
+#define NAMES_SIZE 256 /* of a buffer for a name with its last dot, bytes */
+/* the id of names that belong to no container, as in Weave Net */
+#define NAMES_EXTERN_ID "weave:extern"
+
+/*
+ * A name with one of its addresses. In requests, a name without dots is in
+ * NAMES_DOMAIN, and the last dot is optional. Rows have whole names.
+ *
+ * CTL_NAME_ADD needs id, name and addr; adding twice is no error. The name is
+ * saved, and stays until it is removed or IPAM releases its address.
+ * CTL_NAME_REMOVE removes the names of this host that match all of id, name and
+ * addr that are set; at least one must be. CTL_NAME_LOOKUP finds the names of
+ * all hosts by name or, without one, by addr. CTL_NAME_LIST lists all names, or
+ * those of this host if "local" is 1.
+ *
+ * Without the setting "dns", all four fail with CAUSE_NAMES_OFF. A name that
+ * names_complete() refuses gives CAUSE_NAME_SYNTAX.
+ */
+struct ctl_name {
+	char id[CTL_IP_ID_MAX]; /* the container's */
+	char name[NAMES_SIZE];
+	uint64_t peer; /* in rows: the host that announces the name */
+	uint32_t addr;
+	/*
+	 * for CTL_NAME_LOOKUP: the address of the pod that asks, or 0. The
+	 * request fails with CAUSE_NAME_ASKER if another host owns it.
+	 */
+	uint32_t asker;
+	/* for CTL_NAME_ADD: 1 if the name goes when no port has its address */
+	uint8_t pod;
+	uint8_t local;
+	uint8_t pad[6];
+};
+
+/*
+ * Writes the whole name, with its last dot. Returns false unless it is in
+ * NAMES_DOMAIN and has only letters, digits, hyphens and underscores in labels
+ * of 1 to 63 bytes.
+ */
+bool names_complete(const char *name, char whole[NAMES_SIZE]);
+/* Returns true if this whole name is NAMES_DOMAIN or below it. */
+bool names_in_domain(const char *whole);
+
+#endif
