@@ -14,9 +14,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "common/array.h"
 #include "common/net/announce.h"
-#include "common/net/pod.h"
+#include "common/net/pod_internal.h"
 #include "common/net/shaper.h"
 
 /* longest wait until the bridge forwards packets from a new port, ms */
@@ -41,21 +40,6 @@ struct wanted {
 	bool found;
 };
 
-/* Links to be examined after all have been listed. */
-struct ports {
-	int bridge; /* index of a bridge whose ports are all listed, or 0 */
-	struct netlink_link *links;
-	size_t n;
-	bool full;
-};
-
-struct addresses {
-	struct ipnet *list;
-	size_t n;
-};
-
-static int fail(char *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
 static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
@@ -89,13 +73,9 @@ static int check_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static int check_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
-static bool is_printable(const char *);
-static bool is_ours(const struct netlink_link *);
-static void keep_port(void *, const struct netlink_link *);
-static void keep_address(void *, const struct ipnet *);
 
-static int
-fail(char *error, const char *fmt, ...)
+int
+pod_fail(char *error, const char *fmt, ...)
 {
 	int saved_errno = errno;
 	va_list ap;
@@ -123,17 +103,17 @@ pod_open_ns(const char *text, char error[POD_ERROR_MAX])
 		n = -1;
 	if (n < 0 || (size_t)n >= sizeof(path)) {
 		errno = EINVAL;
-		return fail(
+		return pod_fail(
 		    error, "%.64s does not name a network namespace", text);
 	}
 	if ((fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)) == -1)
-		return fail(error, "network namespace %.256s: %s", path,
+		return pod_fail(error, "network namespace %.256s: %s", path,
 		    strerror(errno));
 	if (ioctl(fd, NS_GET_NSTYPE) == CLONE_NEWNET)
 		return fd;
 	close(fd);
 	errno = ENOENT;
-	return fail(error, "%.256s is not a network namespace", path);
+	return pod_fail(error, "%.256s is not a network namespace", path);
 }
 
 bool
@@ -216,14 +196,15 @@ remove_ports(struct netlink *netlink, const char *id, char *error)
 	struct victims victims = {.id = id};
 
 	if (netlink_list_links(netlink, find_victim, &victims) == -1)
-		return fail(error, "cannot list the network interfaces: %s",
+		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
 	for (size_t i = 0; i < victims.n; i++)
 		/* The link may have disappeared with the pod's namespace. */
 		if (netlink_delete_link(netlink, victims.indices[i]) == -1 &&
 		    errno != ENODEV)
-			return fail(error, "cannot remove the veth of %s: %s",
-			    id, strerror(errno));
+			return pod_fail(error,
+			    "cannot remove the veth of %s: %s", id,
+			    strerror(errno));
 	return 0;
 }
 
@@ -258,12 +239,12 @@ remove_inside(struct netlink *host, int ns, const char *ifname, char *error)
 	int result = 0;
 
 	if (inside == NULL)
-		return fail(
+		return pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	if (netlink_get_link(inside, ifname, &link) == 0 &&
 	    is_weaves(host, ns, &link, &port) &&
 	    netlink_delete_link(host, port.index) == -1 && errno != ENODEV)
-		result = fail(
+		result = pod_fail(
 		    error, "cannot remove %s: %s", port.name, strerror(errno));
 	netlink_close(inside);
 	return result;
@@ -277,7 +258,7 @@ pod_detach(
 	int result;
 
 	if (netlink == NULL)
-		return fail(
+		return pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	result = remove_ports(netlink, id, error);
 	if (result == 0 && ns != -1)
@@ -339,7 +320,8 @@ make_pair(struct netlink *host, const struct pod *pod, const uint8_t mac[6],
 		    netlink_get_link(host, name, &other) != 0)
 			break;
 	}
-	return fail(error, "cannot make veth %s: %s", name, strerror(errno));
+	return pod_fail(
+	    error, "cannot make veth %s: %s", name, strerror(errno));
 }
 
 /* Ignores failures, because IPv6 may be missing or /proc/sys read-only. */
@@ -398,7 +380,7 @@ write_record(struct netlink *host, const struct pod *pod, int port,
 {
 	if (port_write(host, port, record, parts) == 0 || pod->guard == NULL)
 		return 0;
-	return fail(error,
+	return pod_fail(error,
 	    "cannot note the pod's addresses for the guard, which needs Linux 5.5: %s",
 	    strerror(errno));
 }
@@ -429,7 +411,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	if (make_pair(host, pod, record.mac, error) == -1)
 		return -1;
 	if (find_port(host, pod->id, &links->port) == -1)
-		return fail(
+		return pod_fail(
 		    error, "the new veth was removed by another program");
 	alias_of(pod->id, alias);
 	/* A pod's router advertisement must not move the host's routes. */
@@ -441,13 +423,13 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
 	    -1)
 		return errno == EXFULL
-		    ? fail(error,
+		    ? pod_fail(error,
 			  "bridge %s has %d ports, and the kernel allows no more; remove pods from this host",
 			  pod->bridge, POD_PORTS_MAX)
-		    : fail(error, "cannot make %s a port of %s: %s", port->name,
-			  pod->bridge, strerror(errno));
+		    : pod_fail(error, "cannot make %s a port of %s: %s",
+			  port->name, pod->bridge, strerror(errno));
 	if (netlink_set_hairpin(host, port->index, pod->hairpin) == -1)
-		return fail(error, "cannot set the hairpin mode of %s: %s",
+		return pod_fail(error, "cannot set the hairpin mode of %s: %s",
 		    port->name, strerror(errno));
 	if ((guarded = ask_guard(pod, port->index, error)) == -1)
 		return -1;
@@ -455,7 +437,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	if (guarded || pod->has_twins)
 		set_ipv6(pod, "accept_ra");
 	if (netlink_set_up(host, port->index) == -1)
-		return fail(
+		return pod_fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));
 	return 0;
 }
@@ -468,7 +450,7 @@ make_inside(struct netlink *inside, const struct pod *pod,
 
 	if (netlink_get_link(inside, pod->ifname, &links->inside) == -1 ||
 	    netlink_set_up(inside, links->inside.index) == -1)
-		return fail(error, "cannot set %s of the pod up: %s",
+		return pod_fail(error, "cannot set %s of the pod up: %s",
 		    pod->ifname, strerror(errno));
 	for (size_t i = 0; i < pod->naddresses; i++) {
 		/* Docker disables IPv6 in containers without a network. */
@@ -476,7 +458,7 @@ make_inside(struct netlink *inside, const struct pod *pod,
 			set_ipv6(pod, "disable_ipv6");
 		if (netlink_add_address(
 			inside, links->inside.index, &pod->addresses[i]) == -1)
-			return fail(error,
+			return pod_fail(error,
 			    "cannot give %s of the pod the address %s: %s",
 			    pod->ifname, ipnet_format(&pod->addresses[i], text),
 			    strerror(errno));
@@ -486,7 +468,7 @@ make_inside(struct netlink *inside, const struct pod *pod,
 
 		route.index = links->inside.index;
 		if (netlink_add_route(inside, &route) == -1)
-			return fail(error, "cannot add the route to %s: %s",
+			return pod_fail(error, "cannot add the route to %s: %s",
 			    ipnet_format(&route.dst, text), strerror(errno));
 	}
 	return 0;
@@ -528,7 +510,7 @@ pod_configure(
 
 	fill_record(pod, &record);
 	if (host == NULL || inside == NULL)
-		fail(
+		pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else if (write_record(host, pod, links->port.index, &record,
 		     PORT_ADDRESSES, error) == 0 &&
@@ -547,13 +529,13 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 	struct netlink_link other;
 
 	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
-		return fail(error, "cannot find the bridge %s: %s", pod->bridge,
-		    strerror(errno));
+		return pod_fail(error, "cannot find the bridge %s: %s",
+		    pod->bridge, strerror(errno));
 	if (remove_ports(host, pod->id, error) == -1)
 		return -1;
 	if (netlink_get_link(inside, pod->ifname, &other) == 0) {
 		errno = EEXIST;
-		return fail(
+		return pod_fail(
 		    error, "the pod already has an interface %s", pod->ifname);
 	}
 	if (make_port(host, pod, links, error) == -1 ||
@@ -574,7 +556,7 @@ pod_attach(
 	char ignored[POD_ERROR_MAX];
 
 	if (host == NULL || inside == NULL)
-		result = fail(
+		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else
 		result = attach(host, inside, pod, links, error);
@@ -615,17 +597,17 @@ check_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	const struct netlink_link *port = &links->port;
 
 	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
-		return fail(error, "cannot find the bridge %s: %s", pod->bridge,
-		    strerror(errno));
+		return pod_fail(error, "cannot find the bridge %s: %s",
+		    pod->bridge, strerror(errno));
 	if (find_port(host, pod->id, &links->port) == -1)
-		return fail(error, "the host's end of the veth is missing");
+		return pod_fail(error, "the host's end of the veth is missing");
 	if (port->master != links->bridge.index)
-		return fail(
+		return pod_fail(
 		    error, "%s is not a port of %s", port->name, pod->bridge);
 	if ((port->flags & IFF_UP) == 0)
-		return fail(error, "%s is down", port->name);
+		return pod_fail(error, "%s is down", port->name);
 	if (port->hairpin != pod->hairpin)
-		return fail(error,
+		return pod_fail(error,
 		    "the hairpin mode of %s is %s, unlike in the network "
 		    "configuration",
 		    port->name, port->hairpin ? "on" : "off");
@@ -641,31 +623,33 @@ check_inside(struct netlink *inside, const struct pod *pod,
 	char text[IPNET_STRLEN];
 
 	if (netlink_get_link(inside, pod->ifname, link) == -1)
-		return fail(error, "the pod has no interface %s", pod->ifname);
+		return pod_fail(
+		    error, "the pod has no interface %s", pod->ifname);
 	if (link->peer != links->port.index || links->port.peer != link->index)
-		return fail(error, "%s of the pod is not a veth to %s",
+		return pod_fail(error, "%s of the pod is not a veth to %s",
 		    pod->ifname, links->port.name);
 	if ((link->flags & IFF_UP) == 0)
-		return fail(error, "%s of the pod is down", pod->ifname);
+		return pod_fail(error, "%s of the pod is down", pod->ifname);
 	if (pod->mtu != 0 && link->mtu != pod->mtu)
-		return fail(error, "%s of the pod has the MTU %u, not %u",
+		return pod_fail(error, "%s of the pod has the MTU %u, not %u",
 		    pod->ifname, link->mtu, pod->mtu);
 	if (pod->has_mac && memcmp(link->mac, pod->mac, 6) != 0)
-		return fail(error, "%s of the pod has another MAC address",
+		return pod_fail(error, "%s of the pod has another MAC address",
 		    pod->ifname);
 	for (size_t i = 0; i < pod->naddresses; i++) {
 		wanted = (struct wanted){.address = &pod->addresses[i]};
 		if (netlink_list_addresses(inside, NETLINK_NSID_NONE,
 			link->index, match_address, &wanted) == -1 ||
 		    !wanted.found)
-			return fail(error, "%s of the pod has no address %s",
-			    pod->ifname, ipnet_format(wanted.address, text));
+			return pod_fail(error,
+			    "%s of the pod has no address %s", pod->ifname,
+			    ipnet_format(wanted.address, text));
 	}
 	for (size_t i = 0; i < pod->nroutes; i++) {
 		wanted = (struct wanted){.route = &pod->routes[i]};
 		if (netlink_list_routes(inside, match_route, &wanted) == -1 ||
 		    !wanted.found)
-			return fail(error, "the pod has no route to %s",
+			return pod_fail(error, "the pod has no route to %s",
 			    ipnet_format(&wanted.route->dst, text));
 	}
 	return 0;
@@ -680,7 +664,7 @@ pod_check(
 	int result;
 
 	if (host == NULL || inside == NULL)
-		result = fail(
+		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else if ((result = check_port(host, pod, links, error)) == 0)
 		result = check_inside(inside, pod, links, error);
@@ -717,7 +701,7 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 	int result = 0;
 
 	if (host == NULL || inside == NULL)
-		result = fail(
+		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else if (netlink_get_link(inside, pod->ifname, &link) == 0 &&
 	    is_weaves(host, pod->ns, &link, &port)) {
@@ -725,8 +709,9 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 		result = 1;
 		if (netlink_set_port(host, port.index, port.master, alias) ==
 		    -1)
-			result = fail(error, "cannot set the alias of %s: %s",
-			    port.name, strerror(errno));
+			result =
+			    pod_fail(error, "cannot set the alias of %s: %s",
+				port.name, strerror(errno));
 	}
 	netlink_close(host);
 	netlink_close(inside);
@@ -747,7 +732,7 @@ change_record(struct netlink *host, const struct pod *pod,
 
 	if (find_port(host, pod->id, &port) == -1 ||
 	    port_read(host, port.index, &old) == -1)
-		return fail(error, "the host's end of the veth is missing");
+		return pod_fail(error, "the host's end of the veth is missing");
 	new = old;
 	new.exempt |= pod->exempt;
 	new.naddresses = 0;
@@ -758,7 +743,8 @@ change_record(struct netlink *host, const struct pod *pod,
 		new.addresses[new.naddresses++] = *address;
 	else if (add && old.has_mac && pod->guard != NULL && !new.exempt) {
 		errno = E2BIG;
-		return fail(error, "a guarded pod can have only %d addresses",
+		return pod_fail(error,
+		    "a guarded pod can have only %d addresses",
 		    PORT_GRANTS_MAX);
 	}
 	if (write_record(host, pod, port.index, &new, parts, error) == 0 &&
@@ -780,161 +766,23 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	int result = 0;
 
 	if (host == NULL || inside == NULL)
-		result = fail(
+		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
 	else if (netlink_get_link(inside, pod->ifname, &link) == -1)
 		result =
-		    fail(error, "the pod has no interface %s", pod->ifname);
+		    pod_fail(error, "the pod has no interface %s", pod->ifname);
 	else if (change_record(host, pod, address, add, error) == -1)
 		result = -1;
 	else if (add && netlink_add_address(inside, link.index, address) == -1)
-		result = fail(error, "cannot give %s the address %s: %s",
+		result = pod_fail(error, "cannot give %s the address %s: %s",
 		    pod->ifname, ipnet_format(address, text), strerror(errno));
 	else if (add)
 		announce_address(pod->ns, &link, address);
 	else if (netlink_delete_address(inside, link.index, address) == -1 &&
 	    errno != EADDRNOTAVAIL)
-		result = fail(error, "cannot remove %s from %s: %s",
+		result = pod_fail(error, "cannot remove %s from %s: %s",
 		    ipnet_format(address, text), pod->ifname, strerror(errno));
 	netlink_close(host);
 	netlink_close(inside);
-	return result;
-}
-
-static bool
-is_printable(const char *text)
-{
-	while (*text > ' ' && *text <= '~')
-		text++;
-	return *text == '\0';
-}
-
-static bool
-is_ours(const struct netlink_link *port)
-{
-	return strncmp(port->alias, POD_ALIAS_PREFIX,
-		   sizeof(POD_ALIAS_PREFIX) - 1) == 0;
-}
-
-bool
-pod_is_port(const struct netlink_link *link)
-{
-	return strcmp(link->kind, "veth") == 0 &&
-	    (is_ours(link) ||
-		strncmp(link->name, POD_PORT_PREFIX,
-		    sizeof(POD_PORT_PREFIX) - 1) == 0);
-}
-
-void
-pod_port_id(const struct netlink_link *port, char id[CTL_IP_ID_MAX])
-{
-	const char *alias = port->alias + sizeof(POD_ALIAS_PREFIX) - 1;
-
-	if (is_ours(port) && *alias != '\0')
-		strlcpy(id, alias, CTL_IP_ID_MAX);
-	else
-		snprintf(id, CTL_IP_ID_MAX, CTL_PORT_ID "%s", port->name);
-	/*
-	 * Clients cannot search for an id with unprintable characters, so use
-	 * the number of the port's interface instead.
-	 */
-	if (!is_printable(id))
-		snprintf(id, CTL_IP_ID_MAX, "weave:port-%d", port->index);
-}
-
-static void
-keep_port(void *arg, const struct netlink_link *link)
-{
-	struct ports *ports = arg;
-	struct netlink_link *kept;
-
-	if (strcmp(link->kind, "veth") != 0 ||
-	    (!is_ours(link) &&
-		(ports->bridge == 0 || link->master != ports->bridge ||
-		    link->nsid == NETLINK_NSID_NONE)))
-		return;
-	if ((kept = ARRAY_APPEND(ports->links, ports->n, SIZE_MAX)) == NULL)
-		ports->full = true;
-	else
-		*kept = *link;
-}
-
-static void
-keep_address(void *arg, const struct ipnet *address)
-{
-	struct addresses *addresses = arg;
-
-	/* Skip IPv6 link-local addresses (fe80::/10), which every link has. */
-	if (addresses->n < POD_ADDRESSES_MAX &&
-	    (address->family == AF_INET || address->bytes[0] != 0xfe))
-		addresses->list[addresses->n++] = *address;
-}
-
-void
-pod_read(struct netlink *netlink, const struct netlink_link *port,
-    struct pod_row *row)
-{
-	struct addresses addresses = {.list = row->addresses};
-
-	*row = (struct pod_row){.port = *port};
-	pod_port_id(port, row->id);
-	if (netlink_get_link_of(
-		netlink, port->nsid, port->peer, &row->inside) == 0)
-		netlink_list_addresses(
-		    netlink, port->nsid, port->peer, keep_address, &addresses);
-	row->naddresses = addresses.n;
-}
-
-int
-pod_list(const char *bridge, void (*found)(void *, const struct pod_row *),
-    void *arg, char error[POD_ERROR_MAX])
-{
-	struct netlink *netlink = netlink_open(-1);
-	struct netlink_link link;
-	struct ports ports = {0};
-	struct pod_row row;
-	int result = 0;
-
-	if (netlink == NULL)
-		return fail(
-		    error, "cannot open a netlink socket: %s", strerror(errno));
-	if (bridge != NULL && netlink_get_link(netlink, bridge, &link) == 0)
-		ports.bridge = link.index;
-	if (netlink_list_links(netlink, keep_port, &ports) == -1)
-		result = fail(error, "cannot list the network interfaces: %s",
-		    strerror(errno));
-	else if (ports.full)
-		result = fail(error, "no memory");
-	for (size_t i = 0; result == 0 && i < ports.n; i++) {
-		pod_read(netlink, &ports.links[i], &row);
-		found(arg, &row);
-	}
-	free(ports.links);
-	netlink_close(netlink);
-	return result;
-}
-
-int
-pod_bridge_addresses(const char *bridge, struct ipnet list[POD_ADDRESSES_MAX],
-    char error[POD_ERROR_MAX])
-{
-	struct netlink *netlink = netlink_open(-1);
-	struct addresses addresses = {.list = list};
-	struct netlink_link link;
-	int result;
-
-	if (netlink == NULL)
-		return fail(
-		    error, "cannot open a netlink socket: %s", strerror(errno));
-	if (netlink_get_link(netlink, bridge, &link) == -1)
-		result = fail(error, "cannot find the bridge %s: %s", bridge,
-		    strerror(errno));
-	else if (netlink_list_addresses(netlink, NETLINK_NSID_NONE, link.index,
-		     keep_address, &addresses) == -1)
-		result = fail(error, "cannot list the addresses of %s: %s",
-		    bridge, strerror(errno));
-	else
-		result = (int)addresses.n;
-	netlink_close(netlink);
 	return result;
 }

@@ -1,0 +1,11 @@
+/* What the files behind pod.h share. */
+#ifndef COMMON_NET_POD_INTERNAL_H
+#define COMMON_NET_POD_INTERNAL_H
+
+#include "common/net/pod.h"
+
+/* Writes up to POD_ERROR_MAX bytes to "error", keeps errno, and returns -1. */
+int pod_fail(char *error, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif
