@@ -145,7 +145,7 @@ const struct conf_key conf_keys[CONF_KEYS] = {
     {"expect-npc", &conf_type_yesno, FIELD(expect_npc), .fallback = "no"},
     {"guard", &conf_type_yesno, FIELD(guard), .fallback = "no"},
     {"guard-broadcasts", &conf_type_number, FIELD(guard_broadcasts),
-	.max = 1000000, .fallback = "200"},
+	.max = 100000, .fallback = "200"},
 };
 
 const struct conf_key *
