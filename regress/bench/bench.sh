@@ -14,6 +14,8 @@
 #   BENCH_PEERS		default: see below, plus the original Weave router if
 #			WEAVER names it, and a second wireguard-go if
 #			WIREGUARD_GO names it
+#			Only if named: weaved-ipv6, with IPv6 between the hosts,
+#			and weaved-old, the build in the directory BENCH_OLD.
 #   BENCH_WEAVED	more options of weaved: "-o key=value"
 set -u
 export LC_ALL=C

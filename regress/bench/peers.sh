@@ -53,6 +53,19 @@ start_weaved() {
 	weaved_hosts required
 }
 
+start_weaved_ipv6() {
+	for space in "$a" "$b"; do
+		within "$space" sysctl -qw net.ipv6.conf.under.disable_ipv6=0
+	done
+	ip -n "$a" address add fd90::1/64 dev under nodad &&
+	    ip -n "$b" address add fd90::2/64 dev under nodad &&
+	    under_a=fd90::1 && weaved_hosts required
+}
+
+start_weaved_old() {
+	build=${BENCH_OLD:?} weaved_hosts required
+}
+
 start_weaved_plain() {
 	weaved_hosts none
 }

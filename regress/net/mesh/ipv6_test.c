@@ -1,4 +1,8 @@
 /* Hosts that reach each other by IPv6, alone or beside IPv4. */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <seccomp.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -168,6 +172,26 @@ ATF_TC_BODY(router, tc)
 	ATF_CHECK(!host_log_has(host, "connection added"));
 }
 
+/* The daemons inherit a filter that answers like a kernel without IPv6. */
+ATF_TC_WITHOUT_HEAD(no_kernel_support);
+ATF_TC_BODY(no_kernel_support, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+
+	ATF_REQUIRE(filter != NULL);
+	ATF_REQUIRE_EQ(0,
+	    seccomp_rule_add(filter, SCMP_ACT_ERRNO(EAFNOSUPPORT),
+		SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET6)));
+	ATF_REQUIRE_EQ(0, seccomp_load(filter));
+	seccomp_release(filter);
+	host_peer(pair.b, "fd77::1");
+	pair_start(&pair, PAIR_MTU);
+	pair_require(&pair);
+	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
+	net_run(pair.a->ns, "ss -Hltn | grep -q 0.0.0.0:6783");
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, alone);
@@ -176,5 +200,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, mixed);
 	ATF_TP_ADD_TC(tp, same_name);
 	ATF_TP_ADD_TC(tp, router);
+	ATF_TP_ADD_TC(tp, no_kernel_support);
 	return atf_no_error();
 }

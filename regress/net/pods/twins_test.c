@@ -227,6 +227,31 @@ ATF_TC_BODY(warnings, tc)
 	NET_WAIT(20, host_doctor_says(pair.b, "but " BOTH " on"));
 }
 
+/* On a narrow path, pods learn its MTU by IPv6 as they do by IPv4. */
+ATF_TC_WITHOUT_HEAD(narrow_path);
+ATF_TC_BODY(narrow_path, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	char first[64], second[64];
+	int x;
+
+	prepare(pair.a, BOTH);
+	prepare(pair.b, BOTH);
+	host_option(pair.a, "ipalloc-init", "consensus=2");
+	net_set_mtu(pair.net, 1400);
+	host_start(pair.a);
+	host_start(pair.b);
+	x = add(pair.a, "x", 2, first);
+	add(pair.b, "y", 2, second);
+	NET_WAIT(20,
+	    net_try(x,
+		"ping -c 1 -W 1 -s 1328 %s >/dev/null; "
+		"ip route get %s | grep -q 'mtu 1314'",
+		second, second) == 0);
+	NET_WAIT(20,
+	    net_try(x, "ping -c 1 -W 1 -s 1328 %s >/dev/null", second) == 0);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, both);
@@ -234,5 +259,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, by_twin);
 	ATF_TP_ADD_TC(tp, state_lost);
 	ATF_TP_ADD_TC(tp, warnings);
+	ATF_TP_ADD_TC(tp, narrow_path);
 	return atf_no_error();
 }

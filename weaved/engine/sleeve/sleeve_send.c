@@ -371,10 +371,10 @@ sleeve_refuse_too_big(
 }
 
 /*
- * Handles a frame that is too big and is not IPv4. Normally returns false, and
- * the caller sends the frame in a packet that the kernel fragments. But if
- * fragments get lost on the path and the frame is IPv6, drops the frame,
- * reports the MTU to its sender by ICMPv6, and returns true.
+ * Handles a frame that is too big and is not IPv4. If it is IPv6, and IPv6
+ * accepts our MTU, drops the frame, reports the MTU to its sender by ICMPv6,
+ * and returns true. Otherwise the caller sends the frame in a packet that the
+ * kernel fragments.
  */
 static bool
 sleeve_refuse_ipv6(
@@ -384,8 +384,7 @@ sleeve_refuse_ipv6(
 	struct frame answer = {
 	    .data = out, .first = frame->last, .last = frame->first};
 
-	if (sleeve_has_fragments(sleeve) ||
-	    sleeve_mtu(sleeve) < FRAME_IPV6_MIN || frame->broadcast ||
+	if (sleeve_mtu(sleeve) < FRAME_IPV6_MIN || frame->broadcast ||
 	    !frame_answerable6(frame))
 		return false;
 	sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
@@ -466,8 +465,8 @@ sleeve_send_fragments(
 
 /*
  * Sends the frames of a super-frame. If TCP frames without DF are too big, and
- * the kernel must not fragment the packets that carry these frames, cuts the
- * data into smaller frames. UDP datagrams keep the length that their sender
+ * are IPv6 or the kernel must not fragment the packets that carry them, cuts
+ * the data into smaller frames. UDP datagrams keep the length that their sender
  * chose.
  */
 static void
@@ -483,7 +482,8 @@ sleeve_send_segments(
 	    frame->class == FRAME_IPV4 ? PATH_DF : PATH_NODF;
 
 	whole.segments = &segments;
-	if (sleeve_leaves_fragments(sleeve, frame, first)) {
+	if (sleeve_leaves_fragments(sleeve, frame, first) &&
+	    (!too_big || frame->class == FRAME_IPV4)) {
 		sleeve_put_segments(sleeve, PATH_NODF, frame, now);
 	} else if (!too_big) {
 		sleeve_put_segments(sleeve, path, frame, now);
