@@ -84,6 +84,10 @@ ATF_TC_BODY(querier, tc)
 	ATF_REQUIRE(sendto(s, query, sizeof(query), 0,
 			(const struct sockaddr *)&all, sizeof(all)) != -1);
 	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
+	/* The receiver would otherwise repeat its first report by chance. */
+	net_run(pair.y->ns,
+	    "nft 'add table ip t; add chain ip t c { type filter hook output "
+	    "priority 0; }; add rule ip t c ip protocol igmp drop'");
 	host_stop(pair.a);
 	host_start(pair.a);
 	pair_require(&pair);
