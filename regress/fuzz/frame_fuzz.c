@@ -1,11 +1,27 @@
-/* Frames from a pod: decoding, ICMP "too big" answers, fragments. */
+/* Frames from a pod: decoding, ICMP "too big" answers, fragments, ARP, ECN. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/frame.h"
+#include "weaved/engine/overlay/arp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
+
+static void
+mark(const struct frame *frame)
+{
+	uint8_t *copy = malloc(frame->len);
+
+	if (copy == NULL)
+		return;
+	memcpy(copy, frame->data, frame->len);
+	if (ecn_decapsulate(copy, frame->len, ECN_CE) !=
+	    (ecn_get(copy, frame->len) == ECN_CE))
+		abort();
+	free(copy);
+}
 
 /* The first two bytes of the input are the MTU. */
 int
@@ -25,6 +41,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	frame.data = data + 2;
 	frame.len = len - 2;
 	frame_decode(&frame);
+	arp_decode(&frame, &(struct arp_request){0});
+	mark(&frame);
 	if (frame_answerable6(&frame) &&
 	    frame_too_big6(&frame, mtu, answer6) > sizeof(answer6))
 		abort();
