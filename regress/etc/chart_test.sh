@@ -81,6 +81,8 @@ password_body() {
 	render --set encryption=false
 	says '[null,null]' '[.Secret, variable("WEAVE_PASSWORD")]'
 	configuration | grep -qx 'encryption: none' || atf_fail "still encrypted"
+	render --set encryption=false,range=fd00:32::/64
+	says true 'any(main.command[]; . == "listen=::")'
 }
 
 # The daemon understands the values as they were meant.

@@ -10,7 +10,11 @@
 {{/* The daemon's options, as a JSON object. "settings" has the last word. */}}
 {{- define "weaved.settings" -}}
 {{- $all := dict "kubernetes" true "guard" .Values.guard }}
-{{- if not .Values.encryption }}{{ $_ := set $all "encryption" "none" }}{{ end }}
+{{- if not .Values.encryption }}
+{{- $_ := set $all "encryption" "none" }}
+{{- /* Without a password the daemon uses IPv6 only if it is told to. */}}
+{{- if contains ":" (toString .Values.range) }}{{ $_ := set $all "listen" "::" }}{{ end }}
+{{- end }}
 {{- if .Values.fromWeaveNet }}{{ $_ := set $all "protocol" "mixed" }}{{ end }}
 {{- if ne (toString .Values.fastPath) "auto" }}
 {{- $_ := set $all "fast-path" .Values.fastPath }}
