@@ -9,9 +9,11 @@
 set -euo pipefail
 
 cd "$(dirname "$0")/../.."
-build=$(realpath "$1") work=$build/cluster
+export PROXY=${PROXY:-iptables} STACK=${STACK:-4}
+build=$(realpath "$1")
 shift
-export CLUSTER=$work/nodes PROXY=${PROXY:-iptables} STACK=${STACK:-4}
+work=$build/cluster/$PROXY-$STACK old=$build/cluster/old
+export CLUSTER=$work/nodes
 PATH=$work/bin:$build/tools/bin:$PATH
 chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
@@ -123,8 +125,8 @@ end_traffic() {
 step_start() {
 	local images=("$build/weaved-image.tar")
 	if [ "$STACK" = 4 ]; then
-		regress/cluster/old_image.sh $release "$work/old" "$build/image/cache"
-		images+=("$work/old/image.tar")
+		regress/cluster/old_image.sh $release "$old" "$build/image/cache"
+		images+=("$old/image.tar")
 	fi
 	nodes down
 	nodes up 3 "${images[@]}"
@@ -232,7 +234,7 @@ step_settings() {
 	    '{"data": {"weave-net-config": "{\"fastdp\": true, \"encryption\": false}"}}'
 	install_chart --set guard=false
 	restart_all
-	system logs "$(daemon_on 1)" | grep fastdp | grep 'Fastdp enabled'
+	system logs "$(daemon_on 1)" | grep fastdp | grep -E 'Fastdp enabled|ESP in this kernel'
 	eventually 30 prints 'weave-net-config.*"encryption"' system logs "$(daemon_on 1)"
 	complains 'node1, node2, node3: the guard is off' status
 	prints 'node1, node2, node3: a pod can send from an address that is not its own' \
@@ -266,7 +268,18 @@ step_reboot() {
 	nodes stop 3
 	nodes start 3
 	complains 'node3: weaved .*no password' status
+	eventually 90 nodes on 3 test ! -e /etc/cni/net.d/10-weave.conflist
 	eventually 90 prints '^ready: node1 node2\.$' ready_nodes
+}
+
+# Without encryption the fast path works on every kernel.
+step_cleartext() {
+	install_chart --set encryption=false
+	restart_all
+	system logs "$(daemon_on 1)" | grep fastdp | grep 'Fastdp enabled'
+	[ "$STACK" = 6 ] || eventually 60 prints 'established.* fastdp ' \
+	    kubectl weave --node node1 status connections
+	complains 'node1, node2, node3: encryption is off' status
 }
 
 # Removes weaved as docs/kubernetes.md says, installs the release by its
@@ -283,7 +296,7 @@ step_upgrade() {
 	done
 	system create secret generic weave-passwd \
 	    --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)" >/dev/null
-	kubectl apply -f "$work/old/weaved.yaml" >/dev/null
+	kubectl apply -f "$old/weaved.yaml" >/dev/null
 	rolled_out
 	prints 'Version: 0.1.0' kubectl weave --node node1 status >/dev/null
 	before=$(password)
@@ -306,14 +319,18 @@ finish() {
 		    "$work/failed/report.tar.gz" || true
 		(cd "$CLUSTER" && cp --parents ./*/*.log "$work/failed") || true
 	fi
-	[ "${KEEP:-}" = yes ] || nodes down
+	if [ "${KEEP:-}" = yes ]; then
+		echo "the cluster stays: CLUSTER=$CLUSTER regress/cluster/nodes.sh"
+	else
+		nodes down
+	fi
 	[ $status != 0 ] || echo "passed in $SECONDS s, with PROXY=$PROXY STACK=$STACK"
 }
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
 	set -- start validation missing_secret install pod guides report \
-	    rotation udp_blocked settings wrong_password reboot
+	    rotation udp_blocked settings wrong_password reboot cleartext
 	# The release had no IPv6.
 	[ "$STACK" != 4 ] || set -- "$@" upgrade
 fi
