@@ -90,6 +90,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	{STRING(ctl_selecting, policy)}},
     [CTL_NETPOL] = {sizeof(struct ctl_netpol), {STRING(ctl_netpol, refused)}},
     [CTL_SUBNET6] = {sizeof(struct ipnet), {{0, 0}}},
+    [CTL_POLICY_ADDRESS] = {sizeof(struct ctl_policy_address), {{0, 0}}},
     [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}},
     [CTL_GUARD] = {sizeof(struct ctl_guard_ask), {{0, 0}}},
     [CTL_GUARD_STATE] = {sizeof(struct ctl_guard), {{0, 0}}},

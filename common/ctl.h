@@ -104,6 +104,7 @@ enum ctl_type {
 	CTL_PORT, /* struct ctl_port */
 	CTL_PATH, /* struct ctl_path: part of CTL_SHOW_CONNECTIONS */
 	CTL_PEER_MTU, /* struct ctl_peer_mtu: part of CTL_SHOW_CONNECTIONS */
+	CTL_POLICY_ADDRESS, /* struct ctl_policy_address */
 	CTL_TYPE_MAX
 };
 
@@ -822,6 +823,16 @@ struct ctl_denial {
 };
 #define CTL_REFUSED_BY_EGRESS 0x1u /* refused by the client's policies */
 #define CTL_REFUSED_BY_INGRESS 0x2u /* refused by the server's policies */
+
+/*
+ * The address of one end of an IPv6 connection, in place of that in its
+ * CTL_OPINION or CTL_DENIAL. "place" is twice the number of the connection in
+ * the answer, counted from 0, plus 1 for its server.
+ */
+struct ctl_policy_address {
+	uint32_t place;
+	uint8_t addr[16];
+};
 
 /*
  * Tells weaved which pod has got or lost an address on this host. weaved

@@ -6,7 +6,29 @@
 
 #include "weavectl/command.h"
 
+static char *cut_port(char *);
 static bool parse_port(const char *, struct ctl_explain *);
+
+/*
+ * Removes ":PORT" from the text, and the brackets around an IPv6 address.
+ * Returns the port, or NULL if there is none.
+ */
+static char *
+cut_port(char *text)
+{
+	char *end = text[0] == '[' ? strchr(text, ']') : NULL;
+	char *colon = strrchr(text, ':');
+
+	if (end != NULL && (end[1] == ':' || end[1] == '\0')) {
+		memmove(text, text + 1, (size_t)(end - text - 1));
+		end[-1] = '\0';
+		return end[1] == ':' ? end + 2 : NULL;
+	}
+	if (colon == NULL || colon != strchr(text, ':'))
+		return NULL;
+	*colon = '\0';
+	return colon + 1;
+}
 
 /* Reads "PORT" or "PORT/PROTOCOL". */
 static bool
@@ -43,14 +65,11 @@ policy_explain(struct call *call)
 	    !call_copy_peer(
 		call->arguments[1], question.server, sizeof(question.server)))
 		return EXIT_USAGE;
-	if ((port = strchr(question.server, ':')) != NULL) {
-		*port = '\0';
-		if (!parse_port(port + 1, &question)) {
-			complain(
-			    "%.32s is not a port; write it as 80 or as 80/udp",
-			    port + 1);
-			return EXIT_USAGE;
-		}
+	if ((port = cut_port(question.server)) != NULL &&
+	    !parse_port(port, &question)) {
+		complain(
+		    "%.32s is not a port; write it as 80 or as 80/udp", port);
+		return EXIT_USAGE;
 	}
 	done =
 	    call_ask(call, CTL_EXPLAIN, &question, sizeof(question), &report);

@@ -5,6 +5,7 @@
 
 static bool member_valid(const struct policy_member *);
 static bool members_valid(const struct policy_members *, size_t);
+static bool ranges_valid(const struct policy_ranges *, size_t);
 static bool rule_valid(const struct policy_rule *);
 static bool rules_valid(const struct policy_rules *, size_t);
 
@@ -13,6 +14,13 @@ policy_members_len(size_t n)
 {
 	return offsetof(struct policy_members, members) +
 	    n * sizeof(struct policy_member);
+}
+
+size_t
+policy_ranges_len(size_t n)
+{
+	return offsetof(struct policy_ranges, ranges) +
+	    n * sizeof(struct policy_range);
 }
 
 size_t
@@ -37,6 +45,24 @@ members_valid(const struct policy_members *message, size_t len)
 		return false;
 	for (size_t i = 0; i < message->n; i++)
 		if (!member_valid(&message->members[i]))
+			return false;
+	return true;
+}
+
+static bool
+ranges_valid(const struct policy_ranges *message, size_t len)
+{
+	const struct policy_range *ranges = message->ranges;
+
+	if (len < policy_ranges_len(1) || message->set == 0 ||
+	    message->n > POLICY_RANGES_MAX ||
+	    len != policy_ranges_len(message->n))
+		return false;
+	for (size_t i = 0; i < message->n; i++)
+		if (ipaddr_compare(ranges[i].first, ranges[i].last) > 0 ||
+		    (i > 0 &&
+			ipaddr_compare(ranges[i - 1].last, ranges[i].first) >=
+			    0))
 			return false;
 	return true;
 }
@@ -93,6 +119,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(*number);
 	case POLICY_MEMBERS:
 		return members_valid(data, len);
+	case POLICY_RANGES:
+		return ranges_valid(data, len);
 	case POLICY_RULES:
 		return rules_valid(data, len);
 	case POLICY_POD:

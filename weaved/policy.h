@@ -5,7 +5,8 @@
  *
  * kube decides which pods are isolated, and gives each of them a chain: a list
  * of rules that each admit some connections. A connection that none of these
- * rules admits is refused. Rules refer to sets of addresses.
+ * rules admits is refused. Rules refer to sets of addresses. A pod is named by
+ * its IPv4 address, which also stands for the twin (common/twin.h).
  *
  * A change begins with POLICY_BEGIN and ends with POLICY_COMMIT. Only then does
  * netcfg apply the change, and answer with POLICY_RESULT. kube must wait for
@@ -22,6 +23,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "common/addr.h"
 
 enum policy_type {
 	/* from the process kube to the process netcfg: parts of a change */
@@ -63,6 +66,9 @@ enum policy_type {
 	POLICY_STATE, /* struct policy_state: at the start and after changes */
 	POLICY_DENIED, /* struct policy_denied */
 	POLICY_DENIED_END, /* no data: end of the list of refused connections */
+
+	/* part of a change: struct policy_ranges, cut after the last range */
+	POLICY_RANGES,
 
 	POLICY_TYPE_MAX
 };
@@ -110,6 +116,7 @@ enum policy_kind {
 	 */
 	POLICY_NETWORKS,
 	POLICY_ADDRESS_PORTS, /* pairs of an address and a port */
+	POLICY_NETWORKS6, /* like POLICY_NETWORKS, filled by POLICY_RANGES */
 	POLICY_KINDS
 };
 
@@ -138,6 +145,19 @@ struct policy_members {
 	uint8_t gone; /* 1: remove these members from the set */
 	uint8_t pad;
 	struct policy_member members[POLICY_MEMBERS_MAX];
+};
+
+struct policy_range {
+	struct ipaddr first, last;
+};
+
+#define POLICY_RANGES_MAX 256
+
+/* IPv6 ranges to add to a set, in ascending order, above all that it has. */
+struct policy_ranges {
+	uint32_t set;
+	uint32_t n;
+	struct policy_range ranges[POLICY_RANGES_MAX];
 };
 
 #define POLICY_PORTS_MAX 13
@@ -206,8 +226,8 @@ struct policy_state {
 
 /* Recently refused connections from one client to one port of one server. */
 struct policy_denied {
-	uint32_t client;
-	uint32_t server;
+	struct ipaddr client;
+	struct ipaddr server;
 	uint32_t ago; /* seconds since the last refused packet */
 	uint16_t port; /* the server's port */
 	uint8_t protocol;
@@ -217,7 +237,7 @@ struct policy_denied {
 
 _Static_assert(sizeof(struct policy_member) == 12, "no padding");
 _Static_assert(sizeof(struct policy_rule) == 64, "no padding");
-_Static_assert(sizeof(struct policy_denied) == 24, "no padding");
+_Static_assert(sizeof(struct policy_denied) == 48, "no padding");
 _Static_assert(sizeof(struct policy_state) == 32, "no padding");
 
 /*
@@ -226,7 +246,8 @@ _Static_assert(sizeof(struct policy_state) == 32, "no padding");
  * chains in the message exist.
  */
 bool policy_valid(uint32_t type, const void *data, size_t len);
-/* Return the length of a message with n members or rules. */
+/* Return the length of a message with n members, ranges or rules. */
+size_t policy_ranges_len(size_t n);
 size_t policy_members_len(size_t n);
 size_t policy_rules_len(size_t n);
 

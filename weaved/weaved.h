@@ -199,7 +199,10 @@ enum imsg_type {
 	 * have taken over, so kube can add it to the cluster's list of peers
 	 */
 	IMSG_KUBE_CLEARED,
-	/* no data: this host has its overlay address, or needs none */
+	/*
+	 * struct imsg_kube_exposed: this host has its overlay address, or needs
+	 * none
+	 */
 	IMSG_KUBE_EXPOSED,
 	IMSG_KUBE_GUARD, /* no data: send IMSG_EXEMPT now and after changes */
 
@@ -586,6 +589,11 @@ struct imsg_kube_conf {
 	uint16_t port;
 	uint8_t ipam; /* IPAM is on */
 	uint8_t pad[5];
+	struct twins twins;
+};
+
+struct imsg_kube_exposed {
+	uint32_t addr; /* this host's address in the overlay, or 0 */
 };
 
 #define EXEMPT_MAX 250
@@ -797,7 +805,7 @@ struct imsg_esp_remove {
 _Static_assert(sizeof(struct imsg_esp_start) == 64, "no padding");
 _Static_assert(sizeof(struct imsg_ipam_conf) == 36, "no padding");
 _Static_assert(
-    sizeof(struct imsg_kube_conf) == 16 + NICKNAME_MAX + CTL_TEXT_MAX,
+    sizeof(struct imsg_kube_conf) == 40 + NICKNAME_MAX + CTL_TEXT_MAX,
     "no padding");
 _Static_assert(sizeof(struct imsg_dial) == 24, "no padding");
 _Static_assert(sizeof(struct imsg_dialled) == 28, "no padding");

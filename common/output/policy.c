@@ -7,8 +7,13 @@
 #include "common/output/policy.h"
 #include "common/output/text.h"
 
+#define NO_ADDRESS "0.0.0.0"
+
 static bool allowed(const struct report *);
-static void describe_end(const struct ctl_opinion *, char *, size_t);
+static const char *address_of(
+    const struct report *, uint32_t, uint32_t, char[IPADDR_STRLEN]);
+static void describe_end(
+    const struct report *, const struct ctl_opinion *, char *, size_t);
 static void print_selecting(
     const struct report *, const struct ctl_opinion *, FILE *);
 static json_t *json_names(const char *);
@@ -181,15 +186,32 @@ allowed(const struct report *report)
 	return true;
 }
 
+/* Writes an end's IPv6 address if the report has one, otherwise "ipv4". */
+static const char *
+address_of(const struct report *report, uint32_t place, uint32_t ipv4,
+    char buf[IPADDR_STRLEN])
+{
+	const struct ctl_policy_address *row;
+	struct ipaddr addr;
+
+	REPORT_FOREACH(row, report, CTL_POLICY_ADDRESS)
+		if (row->place == place) {
+			memcpy(addr.bytes, row->addr, sizeof(addr.bytes));
+			return ipaddr_format(addr, buf);
+		}
+	return ipv4_format(ipv4, buf);
+}
+
 /* Writes "NAMESPACE/NAME (ADDRESS)" for a pod, otherwise only the address. */
 static void
-describe_end(const struct ctl_opinion *row, char *text, size_t size)
+describe_end(const struct report *report, const struct ctl_opinion *row,
+    char *text, size_t size)
 {
-	char addr[IPV4_STRLEN], clean[TEXT_CLEAN_MAX];
+	char addr[IPADDR_STRLEN], clean[TEXT_CLEAN_MAX];
 
-	ipv4_format(row->addr, addr);
+	address_of(report, row->ingress, row->addr, addr);
 	text_clean(row->object, clean);
-	if (row->addr == 0)
+	if (strcmp(addr, NO_ADDRESS) == 0)
 		snprintf(text, size, "%s (no address yet)", clean);
 	else if (strcmp(addr, clean) == 0)
 		snprintf(text, size, "%s", clean);
@@ -219,12 +241,12 @@ print_selecting(
 void
 output_opinions_text(const struct report *report, FILE *out)
 {
-	char end[TEXT_CLEAN_MAX + 32], clean[TEXT_CLEAN_MAX];
+	char end[TEXT_CLEAN_MAX + 64], clean[TEXT_CLEAN_MAX];
 	const struct ctl_opinion *row;
 
 	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
 	REPORT_FOREACH(row, report, CTL_OPINION) {
-		describe_end(row, end, sizeof(end));
+		describe_end(report, row, end, sizeof(end));
 		fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
 		if (row->verdict < CTL_VERDICT_MAX)
 			fputs(verdicts[row->verdict].sentence, out);
@@ -253,16 +275,16 @@ json_opinion(const struct report *report, const struct ctl_opinion *opinion)
 {
 	json_t *selecting = json_array();
 	const struct ctl_selecting *row;
-	char addr[IPV4_STRLEN];
+	char addr[IPADDR_STRLEN];
 
+	address_of(report, opinion->ingress, opinion->addr, addr);
 	REPORT_FOREACH(row, report, CTL_SELECTING)
 		if (row->ingress == opinion->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
 	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o}", "Name",
 	    json_clean(opinion->object), "Address",
-	    opinion->addr == 0 ? "" : ipv4_format(opinion->addr, addr),
-	    "Verdict",
+	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
 	    opinion->verdict < CTL_VERDICT_MAX ? verdicts[opinion->verdict].word
 					       : "refused",
 	    "Policy", json_clean(opinion->policy), "Rule", (int)opinion->rule,
@@ -310,39 +332,44 @@ output_denials_text(const struct report *report, FILE *out)
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
 	const struct ctl_denial *row;
 
-	REPORT_FOREACH(row, report, CTL_DENIAL)
+	REPORT_FOREACH(row, report, CTL_DENIAL) {
+		const bool ipv6 = strchr(row->server, ':') != NULL;
+
 		fprintf(out,
-		    "%s to %s:%u/%s: %llu packet%s, the last %s ago, refused "
+		    "%s to %s%s%s:%u/%s: %llu packet%s, the last %s ago, refused "
 		    "by %s\n",
-		    text_clean(row->client, client),
-		    text_clean(row->server, server), row->port,
+		    text_clean(row->client, client), ipv6 ? "[" : "",
+		    text_clean(row->server, server), ipv6 ? "]" : "", row->port,
 		    protocol_name(row->protocol),
 		    (unsigned long long)row->packets,
 		    row->packets == 1 ? "" : "s", text_age(row->ago, age),
 		    refused_by(row));
+	}
 }
 
 json_t *
 output_denials_json(const struct report *report)
 {
-	char client[IPV4_STRLEN], server[IPV4_STRLEN];
+	char client[IPADDR_STRLEN], server[IPADDR_STRLEN];
 	const struct ctl_denial *row;
 	json_t *rows = json_array();
+	uint32_t place = 0;
 
-	REPORT_FOREACH(row, report, CTL_DENIAL)
+	REPORT_FOREACH(row, report, CTL_DENIAL) {
+		address_of(report, place++, row->client_addr, client);
+		address_of(report, place++, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
 			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b}",
 			"Client", json_clean(row->client), "ClientAddress",
-			ipv4_format(row->client_addr, client), "Server",
-			json_clean(row->server), "ServerAddress",
-			ipv4_format(row->server_addr, server), "Port",
-			(int)row->port, "Protocol",
-			protocol_name(row->protocol), "Packets",
+			client, "Server", json_clean(row->server),
+			"ServerAddress", server, "Port", (int)row->port,
+			"Protocol", protocol_name(row->protocol), "Packets",
 			(json_int_t)row->packets, "SecondsAgo", (int)row->ago,
 			"RefusedByEgress",
 			row->refused_by & CTL_REFUSED_BY_EGRESS,
 			"RefusedByIngress",
 			row->refused_by & CTL_REFUSED_BY_INGRESS));
+	}
 	return rows;
 }

@@ -6,6 +6,8 @@
  * again, as after a restart of that process, the same number of pods must be
  * isolated.
  */
+#include <sys/socket.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -75,13 +77,12 @@ ask(void)
 {
 	const struct ctl_explain question = {
 	    .client = "a/a", .server = "10.32.0.1", .port = 80, .protocol = 6};
-	struct ctl_denial denial = {
-	    .client_addr = 0x0a200001, .server_addr = 0x0a200002};
+	const struct policy_denied denied = {
+	    IPADDR4(0x0a200001), IPADDR4(0x0a200002)};
 	struct reason why;
 
 	explain(it.cluster, &question, on_row, NULL, &why);
-	explain_denial(it.cluster, &denial);
-	require(ctl_valid(CTL_DENIAL, &denial, sizeof(denial)));
+	explain_denial(it.cluster, &denied, 0, on_row, NULL);
 }
 
 static void
@@ -113,6 +114,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	log_set_level(LOGLEVEL_ERROR);
 	it.cluster = cluster_new("here");
 	require(it.cluster != NULL);
+	it.cluster->twins =
+	    (struct twins){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
 	it.compiler = compiler_new(it.cluster, on_send, NULL);
 	require(it.compiler != NULL);
 	it.begun = false;

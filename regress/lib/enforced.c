@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
+#include "common/net/netlink.h"
 #include "regress/lib/enforced.h"
 #include "regress/lib/takeover.h"
 #include "regress/lib/traffic.h"
@@ -33,6 +34,7 @@
  */
 #define HOPS_MAX 20
 
+static struct twins twins;
 static struct node nodes[ENFORCED_NODES_MAX];
 static int nnodes;
 static struct station stations[STATIONS_MAX];
@@ -43,14 +45,47 @@ static struct {
 } listeners[LISTENERS_MAX];
 static size_t nlisteners;
 
+static void add_twin(const struct station *, const char *);
 static void ignore(void);
+static void stop(evutil_socket_t, short, void *);
 static void rules_changed(evutil_socket_t, short, void *);
 static void enforce(struct node *, int) __attribute__((noreturn));
 static void node_handle(struct node *, const struct imsg *);
-static struct sockaddr_in sockaddr(uint32_t, uint16_t);
+static struct sockaddr_in6 sockaddr(struct ipaddr, uint16_t);
 static void attempt_begin(struct net *, struct attempt *);
 static void attempt_check(struct attempt *, short);
 static void serve(size_t);
+
+const struct twins *
+nodes_use_ipv6(void)
+{
+	twins = (struct twins){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &twins.prefix));
+	return &twins;
+}
+
+struct ipaddr
+station_twin(uint32_t addr)
+{
+	struct ipaddr twin = ipaddr_from_ipv4(addr);
+
+	memcpy(twin.bytes, twins.prefix.bytes, 12);
+	return twin;
+}
+
+static void
+add_twin(const struct station *station, const char *link)
+{
+	char text[IPADDR_STRLEN];
+
+	if (twins.prefix.family != 0)
+		net_run(station->ns,
+		    "sysctl -qw net.ipv6.conf.%s.accept_dad=0 "
+		    "net.ipv6.conf.%s.disable_ipv6=0 net.ipv6.conf.lo.disable_ipv6=0 && "
+		    "ip address add %s/108 dev %s nodad",
+		    link, link,
+		    ipaddr_format(station_twin(station->addr), text), link);
+}
 
 struct node *
 node_new(struct net *net)
@@ -69,6 +104,10 @@ node_new(struct net *net)
 	    "net.bridge.bridge-nf-call-iptables=1 "
 	    "net.bridge.bridge-nf-call-ip6tables=1",
 	    nnodes);
+	add_twin(&node->self, BRIDGE);
+	if (twins.prefix.family != 0)
+		net_run(
+		    node->self.ns, "sysctl -qw net.ipv6.conf.all.forwarding=1");
 	if (nnodes == 1)
 		return node;
 	net_run(nodes[0].self.ns,
@@ -99,6 +138,10 @@ node_pod(struct node *node)
 	    "ip link set eth0 up && ip address add 10.32.%d.%d/12 dev eth0 && "
 	    "ip route add default via 10.32.%d.254",
 	    node->number, number, node->number);
+	add_twin(pod, "eth0");
+	if (twins.prefix.family != 0)
+		net_run(pod->ns, "ip route add default via fd00:32::a20:%xfe",
+		    node->number);
 	return pod;
 }
 
@@ -109,14 +152,14 @@ node_pod(struct node *node)
 static void
 rules_changed(evutil_socket_t fd, short what, void *arg)
 {
-	char names[SCRIPT_TABLES][SCRIPT_TABLE_MAX];
-	const char *tables[SCRIPT_TABLES];
+	char names[SCRIPT_SLOTS][SCRIPT_TABLE_MAX];
+	const char *tables[SCRIPT_SLOTS];
 	unsigned disturbed;
 	bool lost = false;
 
-	for (unsigned i = 0; i < SCRIPT_TABLES; i++)
+	for (unsigned i = 0; i < SCRIPT_SLOTS; i++)
 		tables[i] = script_table_name(BRIDGE, i, names[i]);
-	disturbed = nft_disturbed(tables, SCRIPT_TABLES, &lost);
+	disturbed = nft_disturbed(tables, SCRIPT_SLOTS, &lost);
 	if (disturbed != 0 || lost)
 		filter_disturbed(disturbed != 0);
 }
@@ -127,8 +170,16 @@ ignore(void)
 }
 
 static void
+stop(evutil_socket_t fd, short what, void *arg)
+{
+	filter_end();
+	_exit(0);
+}
+
+static void
 enforce(struct node *node, int fd)
 {
+	const struct script_conf conf = {BRIDGE, twins, node->owns};
 	struct event_base *base;
 	struct event *rules;
 
@@ -142,7 +193,8 @@ enforce(struct node *node, int fd)
 		 rules_changed, NULL)) == NULL ||
 	    (!node->deaf && event_add(rules, NULL) == -1))
 		_exit(1);
-	filter_start(BRIDGE);
+	event_add(evsignal_new(base, SIGTERM, stop, NULL), NULL);
+	filter_start(&conf, netlink_open(-1));
 	requests_connect(fd);
 	event_base_dispatch(base);
 	_exit(1);
@@ -162,6 +214,17 @@ node_enforce(struct node *node)
 	}
 	close(pair[1]);
 	ATF_REQUIRE((node->pipe = imsgbuf_new(pair[0])) != NULL);
+}
+
+void
+node_stop(struct node *node)
+{
+	siginfo_t info;
+
+	kill(node->pid, SIGTERM);
+	ATF_REQUIRE(
+	    waitid(P_PID, (id_t)node->pid, &info, WEXITED | WNOWAIT) == 0);
+	node_cease(node);
 }
 
 void
@@ -285,22 +348,24 @@ node_isolate(
 	node_send(node, POLICY_POD, &message, sizeof(message));
 }
 
-static struct sockaddr_in
-sockaddr(uint32_t addr, uint16_t port)
+/* One kind of socket serves both families. */
+static struct sockaddr_in6
+sockaddr(struct ipaddr addr, uint16_t port)
 {
-	return (struct sockaddr_in){.sin_family = AF_INET,
-	    .sin_port = htons(port),
-	    .sin_addr.s_addr = htonl(addr)};
+	struct sockaddr_in6 sin = {AF_INET6, htons(port)};
+
+	memcpy(&sin.sin6_addr, addr.bytes, sizeof(addr.bytes));
+	return sin;
 }
 
 void
 station_listen(struct net *net, const struct station *party, uint16_t port)
 {
-	const struct sockaddr_in sin = sockaddr(INADDR_ANY, port);
+	const struct sockaddr_in6 sin = sockaddr((struct ipaddr){0}, port);
 	int s, on = 1;
 
 	for (int udp = 0; udp < 2; udp++) {
-		s = traffic_socket(net, party->ns, AF_INET,
+		s = traffic_socket(net, party->ns, AF_INET6,
 		    (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK, 0);
 		setsockopt(s, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 		ATF_REQUIRE(
@@ -316,7 +381,7 @@ station_listen(struct net *net, const struct station *party, uint16_t port)
 static void
 serve(size_t i)
 {
-	struct sockaddr_in sin;
+	struct sockaddr_in6 sin;
 	socklen_t len = sizeof(sin);
 	char byte;
 	int s;
@@ -335,11 +400,14 @@ serve(size_t i)
 static void
 attempt_begin(struct net *net, struct attempt *attempt)
 {
-	const struct sockaddr_in sin = sockaddr(attempt->addr, attempt->port);
+	const struct sockaddr_in6 sin =
+	    sockaddr(attempt->ipv6 ? station_twin(attempt->addr)
+				   : ipaddr_from_ipv4(attempt->addr),
+		attempt->port);
 	const struct linger reset = {1, 0};
 
 	attempt->done = false;
-	attempt->s = traffic_socket(net, attempt->from->ns, AF_INET,
+	attempt->s = traffic_socket(net, attempt->from->ns, AF_INET6,
 	    (attempt->udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_NONBLOCK, 0);
 	setsockopt(attempt->s, SOL_SOCKET, SO_LINGER, &reset, sizeof(reset));
 	if (connect(attempt->s, (const struct sockaddr *)&sin, sizeof(sin)) ==
@@ -381,7 +449,7 @@ void
 let_packets_pass(void)
 {
 	static int s = -1;
-	struct sockaddr_in sin = sockaddr(INADDR_LOOPBACK, 0);
+	struct sockaddr_in sin = {AF_INET, 0, {htonl(INADDR_LOOPBACK)}};
 	socklen_t len = sizeof(sin);
 	cpu_set_t one;
 	char byte = 0;
@@ -456,5 +524,10 @@ stations_await(struct net *net, uint16_t port)
 			    .addr = all[i % count]->addr,
 			    .port = port,
 			    .allowed = true};
+	ATF_REQUIRE_EQ(0, attempts_run(net, attempts, n));
+	if (twins.prefix.family == 0)
+		return;
+	for (size_t i = 0; i < n; i++)
+		attempts[i].ipv6 = true;
 	ATF_REQUIRE_EQ(0, attempts_run(net, attempts, n));
 }

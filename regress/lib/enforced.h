@@ -9,6 +9,7 @@
  *	+--------------+       +--------------+
  *
  * Pods have the addresses 10.32.NODE.1 and so on, nodes 10.32.NODE.254.
+ * After nodes_use_ipv6() they also have the twins of these, in fd00:32::/64.
  */
 #ifndef REGRESS_ENFORCED_H
 #define REGRESS_ENFORCED_H
@@ -18,6 +19,7 @@
 #include <stdint.h>
 
 #include "common/imsg.h"
+#include "common/twin.h"
 #include "regress/lib/net.h"
 #include "weaved/policy.h"
 
@@ -39,6 +41,7 @@ struct node {
 	 * change its rules
 	 */
 	bool deaf;
+	bool owns; /* that process owns its tables, as on Linux 6.9 and later */
 	/*
 	 * pipe to the process that plays netcfg; the test plays the kube
 	 * process at this end
@@ -56,17 +59,24 @@ struct attempt {
 	uint32_t addr;
 	uint16_t port;
 	bool udp;
+	bool ipv6; /* connect to the twin of "addr" */
 	bool allowed; /* the caller expects that the connection is allowed */
 	bool done; /* the server has answered */
 	int s;
 };
 
+/* Call this before the first node_new(). Returns the nodes' setting. */
+const struct twins *nodes_use_ipv6(void);
+/* Returns the twin of any address, also of one outside the range. */
+struct ipaddr station_twin(uint32_t addr);
 /* Makes a node, connected to the first one. */
 struct node *node_new(struct net *net);
 struct station *node_pod(struct node *node);
 /* Starts and ends the process that enforces policies. */
 void node_enforce(struct node *node);
 void node_cease(struct node *node);
+/* Like node_cease(), but lets the process end as it does when weaved stops. */
+void node_stop(struct node *node);
 
 void node_send(struct node *node, uint32_t type, const void *data, size_t len);
 void node_begin(struct node *node, bool whole);

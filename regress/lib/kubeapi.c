@@ -28,6 +28,7 @@
 struct node {
 	char name[64];
 	char address[16];
+	char bridge[16]; /* its annotation */
 	bool available;
 	bool gone;
 	unsigned version;
@@ -477,12 +478,13 @@ node_object(const struct node *node)
 	char version[16];
 
 	snprintf(version, sizeof(version), "%u", node->version);
-	return json_pack("{s:s, s:s, s:{s:s, s:s}, s:{s:[{s:s, s:s}, "
+	return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:{s:[{s:s, s:s}, "
 			 "{s:s, s:s}, {s:s, s:s}], s:[{s:s, s:s}]}}",
 	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
-	    "resourceVersion", version, "status", "addresses", "type",
-	    "Hostname", "address", node->name, "type", "ExternalIP", "address",
-	    "198.51.100.1", "type", "InternalIP", "address",
+	    "resourceVersion", version, "annotations", "weaved/bridge-address",
+	    node->bridge, "status", "addresses", "type", "Hostname", "address",
+	    node->name, "type", "ExternalIP", "address", "198.51.100.1", "type",
+	    "InternalIP", "address",
 	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
 	    "type", "NetworkUnavailable", "status",
 	    node->available ? "False" : "True");
@@ -694,9 +696,11 @@ serve_patch(struct talk *talk, const char *name)
 {
 	struct kubeapi *api = talk->api;
 	json_t *patch = json_loads(talk->body, 0, NULL), *condition;
-	const char *status;
+	const char *status, *bridge = NULL;
 	size_t i;
 
+	json_unpack(patch, "{s:{s:{s:s}}}", "metadata", "annotations",
+	    "weaved/bridge-address", &bridge);
 	condition = json_array_get(
 	    json_object_get(json_object_get(patch, "status"), "conditions"), 0);
 	status = json_string_value(json_object_get(condition, "status"));
@@ -712,6 +716,8 @@ serve_patch(struct talk *talk, const char *name)
 			"application/strategic-merge-patch+json") == NULL)
 			continue;
 		node->available = strcmp(status, "False") == 0;
+		if (bridge != NULL)
+			strlcpy(node->bridge, bridge, sizeof(node->bridge));
 		node->version = ++api->version;
 		api->events[api->nevents++] = *node;
 	}

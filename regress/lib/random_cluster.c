@@ -99,12 +99,13 @@ put_policy(void)
 }
 
 void
-random_cluster_make(uint32_t seed)
+random_cluster_make(uint32_t seed, const struct twins *twins)
 {
 	random_seed(seed);
 	npods = 0;
 	for (int i = 0; i < RANDOM_NODES; i++) {
 		ATF_REQUIRE((nodes[i].cluster = cluster_new(names[i])) != NULL);
+		nodes[i].cluster->twins = *twins;
 		nodes[i].compiler = NULL;
 	}
 	random_cluster_change();
@@ -170,11 +171,19 @@ party(uint32_t addr)
 }
 
 bool
-random_cluster_passes(uint32_t client, uint32_t server, uint16_t port, bool udp)
+random_cluster_passes(
+    uint32_t client, uint32_t server, uint16_t port, bool udp, bool ipv6)
 {
-	const struct connection connection = {party(client), party(server),
+	const struct twins *twins = &nodes[0].cluster->twins;
+	struct connection connection = {party(client), party(server),
 	    udp ? IPPROTO_UDP : IPPROTO_TCP, port};
 
+	if (ipv6) {
+		memcpy(&connection.client.ipv6,
+		    twin_of(twins, client, 32).bytes, 16);
+		memcpy(&connection.server.ipv6,
+		    twin_of(twins, server, 32).bytes, 16);
+	}
 	return verdict_passes(&connection);
 }
 

@@ -9,10 +9,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/twin.h"
+
 #define RANDOM_NODES 2
 
 /* Makes namespaces and policies. The same seed leads to the same ones. */
-void random_cluster_make(uint32_t seed);
+void random_cluster_make(uint32_t seed, const struct twins *twins);
 /* Changes labels and policies. */
 void random_cluster_change(void);
 /*
@@ -30,7 +32,7 @@ bool random_cluster_send(unsigned node,
     void *arg);
 /* Returns what "weavectl policy explain" says about a TCP or UDP connection. */
 bool random_cluster_passes(
-    uint32_t client, uint32_t server, uint16_t port, bool udp);
+    uint32_t client, uint32_t server, uint16_t port, bool udp, bool ipv6);
 void random_cluster_free(void);
 
 #endif

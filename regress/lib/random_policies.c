@@ -63,6 +63,15 @@ random_peer(void)
 	unsigned kind = random_pick(4);
 	char cidr[32];
 
+	if (kind == 0 && random_pick(3) == 0) {
+		snprintf(cidr, sizeof(cidr), "fd00:32::a20:%x0%u/%u",
+		    random_pick(3), random_pick(8),
+		    random_pick(2) ? 120 : random_pick(129));
+		json_object_set_new(peer, "ipBlock",
+		    json_pack("{s:s, s:[s]}", "cidr", cidr, "except",
+			"fd00:32::a20:202/127"));
+		return peer;
+	}
 	if (kind == 0) {
 		snprintf(cidr, sizeof(cidr), "10.32.%u.%u/%u", random_pick(3),
 		    random_pick(8), random_pick(2) ? 24 : 16 + random_pick(17));

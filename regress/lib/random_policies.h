@@ -1,7 +1,7 @@
 /*
  * Random labels, selectors and network policies, as the API server has them.
  * Few values occur, so that they often match: labels "k" and "l", ports 80 to
- * 83 and "web", and addresses of 10.32.0.0/22.
+ * 83 and "web", and addresses of 10.32.0.0/22 and their twins in fd00:32::/64.
  */
 #ifndef REGRESS_RANDOM_POLICIES_H
 #define REGRESS_RANDOM_POLICIES_H

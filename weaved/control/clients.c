@@ -663,6 +663,7 @@ row_server(uint32_t type)
 		return CLIENTS_PARENT;
 	case CTL_OPINION:
 	case CTL_SELECTING:
+	case CTL_POLICY_ADDRESS:
 	case CTL_DENIAL:
 		return CLIENTS_POLICIES;
 	default:

@@ -78,6 +78,9 @@ static struct {
 	bool no_account; /* the parent could not open these files once */
 	uint64_t condition_at;
 	bool exposed; /* this host has its overlay address, or needs none */
+	uint32_t bridge; /* that address, or 0 */
+	uint32_t annotated; /* what we last put into our node's annotation */
+	uint32_t annotating; /* what the request in progress puts there */
 	/* the control process has listed the daemon's targets */
 	bool targets_known;
 	uint64_t targets_at; /* when to ask for the daemon's targets, ms */
@@ -131,6 +134,8 @@ static bool map_alive(void *, uint64_t);
 static bool map_owns(void *, uint64_t);
 static void map_take(void *, uint64_t);
 static void map_answer_done(void *, unsigned, unsigned, const char *);
+static bool annotation_is_due(void);
+static bool condition_is_due(void);
 static void condition_set(uint64_t);
 static void condition_answer_done(void *, unsigned, unsigned, const char *);
 static void map_answer_data(void *, const void *, size_t);
@@ -155,7 +160,7 @@ static const struct dispatch_entry table[] = {
 	kube_handle_no_account),
     DISPATCH_EMPTY(IMSG_KUBE_CLEARED, kube_handle_cleared),
     DISPATCH_EMPTY(IMSG_KUBE_GUARD, exempt_handle_guard),
-    DISPATCH_EMPTY(IMSG_KUBE_EXPOSED, kube_handle_exposed),
+    DISPATCH(IMSG_KUBE_EXPOSED, struct imsg_kube_exposed, kube_handle_exposed),
 };
 
 static const struct watcher_ops watcher_ops = {
@@ -205,6 +210,7 @@ kube_handle_conf(void *arg, struct imsg *imsg)
 	message->node[sizeof(message->node) - 1] = '\0';
 	message->host[sizeof(message->host) - 1] = '\0';
 	if (kube.nodes != NULL || message->port == 0 ||
+	    !twins_valid(&message->twins) ||
 	    strlcpy(kube.node, message->node, sizeof(kube.node)) >=
 		sizeof(kube.node))
 		fatal_bug("the parent process sent an invalid configuration");
@@ -218,7 +224,7 @@ kube_handle_conf(void *arg, struct imsg *imsg)
 	if (kube.nodes == NULL || kube.watcher == NULL ||
 	    (message->ipam && kube.reclaim == NULL))
 		fatalx("no memory for nodes");
-	policies_start(kube.node);
+	policies_start(kube.node, &message->twins, kube.nodes);
 	kube_settle();
 }
 
@@ -295,7 +301,10 @@ kube_handle_cleared(void *arg, struct imsg *imsg)
 static void
 kube_handle_exposed(void *arg, struct imsg *imsg)
 {
+	const struct imsg_kube_exposed *message = imsg->data;
+
 	kube.exposed = true;
+	kube.bridge = message->addr;
 	kube_settle();
 }
 
@@ -356,7 +365,7 @@ kube_tick(uint64_t now)
 		next = kube.targets_at;
 	if (kube.refused_at > now && kube.refused_at < next)
 		next = kube.refused_at;
-	if (!nodes_own_available(kube.nodes) && kube.condition_at > now &&
+	if (condition_is_due() && kube.condition_at > now &&
 	    kube.condition_at < next)
 		next = kube.condition_at;
 	return next;
@@ -432,7 +441,7 @@ kube_next_job(uint64_t now)
 	} else if (kube.want_take != PEERNAME_UNKNOWN) {
 		peername_format(kube.want_take, target.address);
 		kube_ask(JOB_TAKE, CTL_RMPEER, &target, sizeof(target));
-	} else if (kube.exposed && !nodes_own_available(kube.nodes) &&
+	} else if (kube.exposed && condition_is_due() &&
 	    kube.condition == NULL && kube.condition_at <= now) {
 		kube.condition_at = now + CONDITION_MS;
 		kube.has_tap = false;
@@ -593,6 +602,7 @@ static void
 watch_synced(void *arg)
 {
 	log_info("the cluster has %zu nodes", nodes_count(kube.nodes));
+	policies_nodes_changed();
 	announce_want(&kube.announce, kube.nodes);
 	if (kube.reclaim != NULL)
 		reclaim_hurry(kube.reclaim, proc_now());
@@ -601,6 +611,7 @@ watch_synced(void *arg)
 static void
 watch_changed(void *arg, bool went)
 {
+	policies_nodes_changed();
 	announce_want(&kube.announce, kube.nodes);
 	if (kube.reclaim != NULL && went)
 		reclaim_hurry(kube.reclaim, proc_now());
@@ -699,6 +710,22 @@ map_take(void *arg, uint64_t peer)
 	kube.want_take = peer;
 }
 
+/* Other nodes need our bridge's address for their network policies. */
+static bool
+annotation_is_due(void)
+{
+	const struct node_info *own = nodes_own(kube.nodes);
+
+	return policies_are_on() && own != NULL && own->bridge != kube.bridge &&
+	    (kube.bridge == 0 || kube.annotated != kube.bridge);
+}
+
+static bool
+condition_is_due(void)
+{
+	return !nodes_own_available(kube.nodes) || annotation_is_due();
+}
+
 /*
  * Reports to the API server that this node has a network. The reason and the
  * message are the same as Weave Net's, because other programs may search for
@@ -708,16 +735,22 @@ static void
 condition_set(uint64_t now)
 {
 	char body[512], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
-	char at[TEXT_TIME_MAX];
+	char at[TEXT_TIME_MAX], annotation[128] = "", addr[IPV4_STRLEN];
 
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", kube.node);
+	kube.annotating = policies_are_on() ? kube.bridge : 0;
+	if (annotation_is_due())
+		snprintf(annotation, sizeof(annotation),
+		    "\"metadata\":{\"annotations\":{\"" NODE_BRIDGE_ANNOTATION
+		    "\":\"%s\"}},",
+		    kube.bridge == 0 ? "" : ipv4_format(kube.bridge, addr));
 	snprintf(body, sizeof(body),
-	    "{\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\","
+	    "{%s\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\","
 	    "\"status\":\"False\",\"reason\":\"WeaveIsUp\","
 	    "\"message\":\"Weave pod has set this\","
 	    "\"lastHeartbeatTime\":\"%s\",\"lastTransitionTime\":\"%s\"}]}}",
-	    at, at);
+	    annotation, at, at);
 	kube.condition = api_start(kube.api, "PATCH", path,
 	    "application/strategic-merge-patch+json", body, REQUEST_SECONDS,
 	    &condition_answer, NULL, error);
@@ -741,6 +774,8 @@ condition_answer_done(
 	kube.condition = NULL;
 	if (kube.condition_at < proc_now() + wait * UINT64_C(1000))
 		kube.condition_at = proc_now() + wait * UINT64_C(1000);
+	if (error == NULL)
+		kube.annotated = kube.annotating;
 	if (error == NULL)
 		log_info(
 		    "node %s: the condition NetworkUnavailable is now False",

@@ -23,6 +23,10 @@ struct questions {
 };
 
 static struct {
+	struct twins twins;
+	const struct nodes *nodes;
+	bool nodes_changed;
+	uint32_t denials; /* number of connections in the present answer */
 	struct api *api;
 	void (*refused)(void);
 	void (*warn)(struct reason *);
@@ -105,10 +109,27 @@ policies_init(
 }
 
 void
-policies_start(const char *node)
+policies_start(
+    const char *node, const struct twins *twins, const struct nodes *nodes)
 {
+	policies.twins = *twins;
+	policies.nodes = nodes;
 	strlcpy(policies.node, node, sizeof(policies.node));
 	policies_begin();
+}
+
+/* This is called while libcurl runs, so it leaves the work to the timer. */
+void
+policies_nodes_changed(void)
+{
+	policies.nodes_changed = true;
+	event_after(policies.timer, 0);
+}
+
+bool
+policies_are_on(void)
+{
+	return policies.enforcer != NULL;
 }
 
 /*
@@ -125,7 +146,9 @@ policies_begin(void)
 		    enforcer_new(policies.node, &enforcer_ops, NULL);
 	if (policies.enforcer == NULL)
 		no_memory(NULL);
+	enforcer_set_twins(policies.enforcer, &policies.twins);
 	enforcer_connected(policies.enforcer, proc_now());
+	policies.nodes_changed = true;
 	policies_settle();
 }
 
@@ -136,6 +159,9 @@ policies_settle(void)
 
 	if (policies.enforcer == NULL || !api_has_account(policies.api))
 		return;
+	if (policies.nodes_changed)
+		enforcer_set_nodes(policies.enforcer, policies.nodes, now);
+	policies.nodes_changed = false;
 	next = enforcer_tick(policies.enforcer, now);
 	event_del(policies.timer);
 	if (next != UINT64_MAX &&
@@ -393,6 +419,7 @@ denied_ask(void)
 	    !policies.connected)
 		return;
 	policies.asked = policies.waiting;
+	policies.denials = 0;
 	policies.waiting.n = 0;
 	netcfgpipe_send(POLICY_DENIED_ASK, NULL, 0);
 }
@@ -400,20 +427,11 @@ denied_ask(void)
 static void
 denied_row(const struct policy_denied *denied)
 {
-	struct ctl_denial row = {
-	    .packets = denied->packets,
-	    .client_addr = denied->client,
-	    .server_addr = denied->server,
-	    .ago = denied->ago,
-	    .port = denied->port,
-	    .protocol = denied->protocol,
-	};
-
-	explain_denial(enforcer_cluster(policies.enforcer), &row);
 	for (size_t i = 0; i < policies.asked.n && policies.service != NULL;
 	     i++)
-		service_row(
-		    &policies.asked.ids[i], CTL_DENIAL, &row, sizeof(row));
+		explain_denial(enforcer_cluster(policies.enforcer), denied,
+		    policies.denials, service_row, &policies.asked.ids[i]);
+	policies.denials++;
 }
 
 static void

@@ -6,7 +6,9 @@
 #define KUBE_POLICIES_H
 
 #include "common/cause.h"
+#include "common/twin.h"
 #include "weaved/kube/api.h"
+#include "weaved/kube/nodes.h"
 
 /*
  * Call this before child_run(), which receives the pipe to the netcfg process.
@@ -17,9 +19,14 @@ void policies_init(struct api *api, void (*refused)(void),
     void (*warn)(struct reason *warnings));
 /*
  * Starts to enforce network policies as soon as netcfg is connected. "node" is
- * the name of our own node, and is copied.
+ * the name of our own node; it and "twins" are copied.
  */
-void policies_start(const char *node);
+void policies_start(
+    const char *node, const struct twins *twins, const struct nodes *nodes);
+/* Call this when the nodes that policies_start() was given have changed. */
+void policies_nodes_changed(void);
+/* Returns true if this host enforces network policies. */
+bool policies_are_on(void);
 /* Takes over fd, a pipe on which the control process asks about policies. */
 void policies_serve(int fd);
 /*

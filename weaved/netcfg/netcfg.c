@@ -296,9 +296,13 @@ apply_fast(void)
 static void
 apply_policies(void)
 {
-	if (netcfg.policies)
-		filter_start(netcfg.bridge);
-	else {
+	struct script_conf conf = {.twins = netcfg.next.twins};
+
+	if (netcfg.policies) {
+		strlcpy(conf.bridge, netcfg.bridge, sizeof(conf.bridge));
+		conf.owned = nft_can_own();
+		filter_start(&conf, links_netlink());
+	} else {
 		requests_disconnect();
 		filter_stop(netcfg.bridge);
 	}
@@ -537,15 +541,15 @@ links_changed(evutil_socket_t fd, short what, void *arg)
 static void
 rules_changed(evutil_socket_t fd, short what, void *arg)
 {
-	char policies[SCRIPT_TABLES][SCRIPT_TABLE_MAX];
-	const char *tables[2 + SCRIPT_TABLES] = {netcfg.table, guard_table()};
+	char policies[SCRIPT_SLOTS][SCRIPT_TABLE_MAX];
+	const char *tables[2 + SCRIPT_SLOTS] = {netcfg.table, guard_table()};
 	unsigned disturbed;
 	bool lost = false;
 
-	for (int i = 0; i < SCRIPT_TABLES; i++)
+	for (int i = 0; i < SCRIPT_SLOTS; i++)
 		tables[2 + i] =
 		    script_table_name(netcfg.bridge, (unsigned)i, policies[i]);
-	disturbed = nft_disturbed(tables, 2 + SCRIPT_TABLES, &lost);
+	disturbed = nft_disturbed(tables, 2 + SCRIPT_SLOTS, &lost);
 	if (disturbed & 3)
 		netcfg.disturbed = true;
 	if (netcfg.disturbed || lost)
@@ -573,6 +577,7 @@ static void
 repair(evutil_socket_t fd, short what, void *arg)
 {
 	links_repair();
+	filter_ports_changed();
 	guard_update();
 	if (netcfg.done)
 		report_links();
@@ -633,6 +638,7 @@ netcfg_main(void)
 	if (netcfg.limits == NULL ||
 	    event_after(netcfg.limits, LIMITS_LOOK_MS) == -1)
 		fatal("netcfg: cannot start");
+	child_at_end(filter_end);
 	legacy_open();
 	if (nft_open() &&
 	    ((netcfg.rules = event_new(child_base(), nft_fd(),

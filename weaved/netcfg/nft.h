@@ -92,6 +92,13 @@ void nft_cancel(struct nft_batch *batch);
 
 /* Makes an empty table, in place of the present one if there is one. */
 void nft_replace_table(struct nft_batch *batch);
+/*
+ * The same, but other programs can neither change nor remove the table while
+ * this process lives, and "flush ruleset" skips it. The table outlives the
+ * process. nft_can_own() says whether the kernel can do that (Linux 6.9).
+ */
+void nft_replace_owned_table(struct nft_batch *batch);
+bool nft_can_own(void);
 /* Succeeds also if there is no such table. */
 void nft_remove_table(struct nft_batch *batch);
 

@@ -20,6 +20,8 @@
 #define MESSAGE_MAX 65536
 #define ELEMENTS_MAX 128
 #define NAME_MAX_LEN 127 /* of a comment or a chain in an element, bytes */
+/* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, which older headers lack */
+#define TABLE_OWNED (0x2 | 0x4)
 #define TYPE_BITS 6 /* that each part has in the number of a key's type */
 
 /*
@@ -211,6 +213,27 @@ nft_replace_table(struct nft_batch *batch)
 {
 	nft_remove_table(batch);
 	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
+}
+
+void
+nft_replace_owned_table(struct nft_batch *batch)
+{
+	nft_replace_table(batch);
+	if (batch->failure.cause == CAUSE_NONE)
+		mnl_attr_put_u32((void *)(batch->messages + batch->last),
+		    NFTA_TABLE_FLAGS, htonl(TABLE_OWNED));
+}
+
+bool
+nft_can_own(void)
+{
+	struct nft_batch batch;
+	struct reason why;
+
+	nft_begin(&batch, NFPROTO_INET, "weaved");
+	nft_replace_owned_table(&batch);
+	nft_remove_table(&batch);
+	return nft_commit(&batch, &why);
 }
 
 void

@@ -141,12 +141,15 @@ void
 exposed_tell_kube(void)
 {
 	const struct conf *conf = parent.conf;
+	const uint32_t addr =
+	    conf->expose.addr != 0 ? conf->expose.addr : host.own.addr;
+	const struct imsg_kube_exposed message = {host.hidden ? 0 : addr};
 
 	if (conf->ipalloc_range.len == 0 || conf->expose.addr != 0
 		? parent.host_ready
 		: host.hidden || is_exposed(host.own.addr))
-		spawn_send(
-		    parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1, NULL, 0);
+		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
+		    &message, sizeof(message));
 }
 
 void

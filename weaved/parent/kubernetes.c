@@ -50,6 +50,7 @@ kubernetes_start(struct spawn *kube, const struct conf *conf, uint64_t name)
 	struct imsg_kube_conf message = {.name = name};
 
 	strlcpy(message.node, conf->nickname, sizeof(message.node));
+	message.twins = conf->twins;
 	message.ipam = conf->ipalloc_range.len != 0;
 	server_split(conf->kubernetes_api, &message);
 	spawn_send(kube, IMSG_KUBE_CONF, 0, -1, &message, sizeof(message));

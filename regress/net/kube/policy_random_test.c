@@ -1,7 +1,7 @@
 /*
  * Random pods and network policies: the kernel admits exactly the connections
  * that are allowed according to "weavectl policy explain", over TCP and UDP, on
- * one node and between two, directly and through a service.
+ * one node and between two, directly and through a service, by IPv4 and IPv6.
  */
 #include <arpa/inet.h>
 #include <netinet/in.h>
@@ -12,7 +12,7 @@
 #include "regress/lib/enforced.h"
 #include "regress/lib/random_cluster.h"
 
-#define SEEDS 70
+#define SEEDS 40
 #define CHANGES 2 /* number of changes to each random cluster */
 #define NODES 2
 #define PODS 8 /* half of them on each node */
@@ -21,6 +21,7 @@
 
 static struct {
 	struct net *net;
+	struct twins twins;
 	struct node *nodes[NODES];
 	struct station *pods[PODS];
 } it;
@@ -31,37 +32,36 @@ static struct {
  * the node as the client.
  */
 static void
-make_services(void)
+make_services(bool ipv6)
 {
-	char text[4096] = "", addr[INET_ADDRSTRLEN];
+	const char *ip = ipv6 ? "ip6" : "ip",
+		   *type = ipv6 ? "ipv6_addr" : "ipv4_addr";
+	char text[4096] = "", addrs[PODS][IPADDR_STRLEN];
 	size_t len = 0;
 
-	for (unsigned i = 0; i < PODS; i++) {
-		const struct in_addr in = {htonl(it.pods[i]->addr)};
-
+	for (unsigned i = 0; i < PODS; i++)
 		len += (size_t)snprintf(text + len, sizeof(text) - len,
-		    "%s10.96.0.%u : %s", i > 0 ? ", " : "", i + 1,
-		    inet_ntop(AF_INET, &in, addr, sizeof(addr)));
-	}
+		    "%s%s%u : %s", i > 0 ? ", " : "",
+		    ipv6 ? "fd00:32::a60:" : "10.96.0.", i + 1,
+		    ipaddr_format(ipv6 ? station_twin(it.pods[i]->addr)
+				       : ipaddr_from_ipv4(it.pods[i]->addr),
+			addrs[i]));
 	for (int i = 0; i < NODES; i++) {
 		net_run(it.nodes[i]->self.ns,
-		    "ip route add 10.96.0.0/24 dev weave && nft 'table ip nat { "
-		    "map pods { type ipv4_addr : ipv4_addr; elements = { %s } }; "
+		    "ip route add %s dev weave && nft 'table %s nat { "
+		    "map pods { type %s : %s; elements = { %s } }; "
 		    "chain prerouting { type nat hook prerouting priority dstnat; "
-		    "dnat to ip daddr map @pods; }; "
+		    "dnat to %s daddr map @pods; }; "
 		    "chain output { type nat hook output priority -100; "
-		    "dnat to ip daddr map @pods; }; }'",
-		    text);
-		for (unsigned j = 0; j < PODS; j++) {
-			const struct in_addr in = {htonl(it.pods[j]->addr)};
-
-			inet_ntop(AF_INET, &in, addr, sizeof(addr));
+		    "dnat to %s daddr map @pods; }; }'",
+		    ipv6 ? "fd00:32::a60:0/120" : "10.96.0.0/24", ip, type,
+		    type, text, ip, ip);
+		for (unsigned j = 0; j < PODS; j++)
 			net_run(it.nodes[i]->self.ns,
-			    "nft 'table ip nat { chain postrouting { type nat "
-			    "hook postrouting priority srcnat; ip saddr %s "
-			    "ip daddr %s masquerade; }; }'",
-			    addr, addr);
-		}
+			    "nft 'table %s nat { chain postrouting { type nat "
+			    "hook postrouting priority srcnat; %s saddr %s "
+			    "%s daddr %s masquerade; }; }'",
+			    ip, ip, addrs[j], ip, addrs[j]);
 	}
 }
 
@@ -79,7 +79,9 @@ make_net(void)
 		for (uint16_t port = 80; port < 80 + PORTS; port++)
 			station_listen(it.net, it.pods[i], port);
 	}
-	make_services();
+	make_services(false);
+	if (it.twins.prefix.family != 0)
+		make_services(true);
 	stations_await(it.net, 80);
 	for (int i = 0; i < NODES; i++)
 		node_enforce(it.nodes[i]);
@@ -99,7 +101,7 @@ send_message(void *arg, uint32_t type, const void *data, size_t len)
 static void
 make_cluster(uint32_t seed)
 {
-	random_cluster_make(seed);
+	random_cluster_make(seed, &it.twins);
 	for (unsigned i = 0; i < PODS; i++)
 		random_cluster_add(it.pods[i]->addr, i % NODES, false);
 	for (unsigned i = 0; i < NODES; i++)
@@ -118,8 +120,9 @@ enforce(void)
 /*
  * Tries to reach each port of each pod from all pods and nodes, over TCP and
  * UDP. One of these two attempts goes directly to the pod, the other through
- * the pod's service; in the next call, it is the other way round. An attempt
- * must succeed if, and only if, the policies allow it.
+ * the pod's service; in the next call, it is the other way round. If pods have
+ * twins, the family changes every other call. An attempt must succeed if, and
+ * only if, the policies allow it.
  */
 static void
 compare(uint32_t seed)
@@ -136,6 +139,8 @@ compare(uint32_t seed)
 			int server = j / 2 / PORTS;
 			uint16_t port = (uint16_t)(80 + j / 2 % PORTS);
 			bool udp = j % 2 == 1;
+			bool ipv6 = it.twins.prefix.family != 0 &&
+			    (i + turn / 2) % 2 == 1;
 			bool service = (i + j + turn) % 2 == 1;
 
 			attempts[n++] = (struct attempt){.from = client,
@@ -143,17 +148,19 @@ compare(uint32_t seed)
 					    : it.pods[server]->addr,
 			    .port = port,
 			    .udp = udp,
+			    .ipv6 = ipv6,
 			    .allowed = random_cluster_passes(client->addr,
-				it.pods[server]->addr, port, udp)};
+				it.pods[server]->addr, port, udp, ipv6)};
 			allowed += attempts[n - 1].allowed;
 		}
 	if (attempts_run(it.net, attempts, n) > 0)
 		for (size_t i = 0; i < n; i++)
 			if (attempts[i].done != attempts[i].allowed)
-				printf("%08x to %08x:%u/%s should be %s\n",
+				printf("%08x to %08x:%u/%s%s should be %s\n",
 				    attempts[i].from->addr, attempts[i].addr,
 				    attempts[i].port,
 				    attempts[i].udp ? "udp" : "tcp",
+				    attempts[i].ipv6 ? "6" : "",
 				    attempts[i].allowed ? "allowed"
 							: "refused");
 	for (size_t i = 0; i < n; i++)
@@ -163,12 +170,13 @@ compare(uint32_t seed)
 		printf("seed %u: %zu of %zu allowed\n", seed, allowed, n);
 }
 
-ATF_TC_WITHOUT_HEAD(kernel_agrees);
-ATF_TC_BODY(kernel_agrees, tc)
+static void
+run(uint32_t from)
 {
 	const char *first = getenv("POLICY_SEED");
-	uint32_t from = first == NULL ? 1 : (uint32_t)atoi(first);
 
+	if (first != NULL)
+		from = (uint32_t)atoi(first);
 	make_net();
 	for (uint32_t seed = from; seed < from + SEEDS; seed++) {
 		make_cluster(seed);
@@ -182,8 +190,22 @@ ATF_TC_BODY(kernel_agrees, tc)
 	}
 }
 
+ATF_TC_WITHOUT_HEAD(kernel_agrees);
+ATF_TC_BODY(kernel_agrees, tc)
+{
+	run(1);
+}
+
+ATF_TC_WITHOUT_HEAD(both_families);
+ATF_TC_BODY(both_families, tc)
+{
+	it.twins = *nodes_use_ipv6();
+	run(1 + SEEDS);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, both_families);
 	ATF_TP_ADD_TC(tp, kernel_agrees);
 	return atf_no_error();
 }

@@ -230,7 +230,7 @@ ATF_TC_BODY(restart, tc)
 	require(&it, it.b, it.a, PORT, true);
 	ATF_CHECK_EQ(0,
 	    net_try(it.one->self.ns,
-		"test $(nft list tables | grep -c network-policy) = 1"));
+		"test $(nft list tables inet | grep -c network-policy) = 1"));
 }
 
 /* The daemon restores rules that another program removes or changes. */
@@ -238,7 +238,7 @@ ATF_TC_WITHOUT_HEAD(flushed);
 ATF_TC_BODY(flushed, tc)
 {
 	static const char *const commands[] = {"nft flush ruleset",
-	    "t=$(nft list tables | grep -o weaved.*) && "
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft flush map inet $t ingress"};
 	struct cluster it = cluster_new();
 
@@ -282,7 +282,7 @@ ATF_TC_BODY(lost_messages, tc)
 	node_isolate(it.one, it.a->addr, 1, 0);
 	ATF_REQUIRE_EQ(0, node_commit(it.one));
 	net_lose_messages(it.one->self.ns, it.one->pid, "many",
-	    "t=$(nft list tables | grep -o weaved.*) && "
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft flush map inet $t ingress");
 	NET_WAIT(60,
 	    net_try(it.one->self.ns,
@@ -343,7 +343,7 @@ flush_closed(struct cluster *it)
 	net_run(it->one->self.ns, "nft flush ruleset");
 	NET_WAIT(10,
 	    net_try(it->one->self.ns,
-		"nft list tables | grep -q network-policy") == 0);
+		"nft list tables inet | grep -q network-policy") == 0);
 	net_run(it->one->self.ns, "nft flush ruleset");
 }
 
@@ -425,8 +425,8 @@ isolate_alone(struct node *node, const struct pod *pod)
 static bool
 has_table(const struct host *host)
 {
-	return net_try(host->ns, "nft list tables | grep -q network-policy") ==
-	    0;
+	return net_try(host->ns,
+		   "nft list tables inet | grep -q network-policy") == 0;
 }
 
 /*
@@ -631,8 +631,8 @@ ATF_TC_BODY(denied, tc)
 	node_ask_denied(it.one);
 	ATF_REQUIRE_EQ_MSG(2, it.one->ndenied, "%zu", it.one->ndenied);
 	for (size_t i = 0; i < 2; i++) {
-		ATF_CHECK_EQ(it.c->addr, it.one->denied[i].client);
-		ATF_CHECK_EQ(it.a->addr, it.one->denied[i].server);
+		ATF_CHECK_EQ(it.c->addr, ipaddr_ipv4(it.one->denied[i].client));
+		ATF_CHECK_EQ(it.a->addr, ipaddr_ipv4(it.one->denied[i].server));
 		ATF_CHECK_EQ(PORT, it.one->denied[i].port);
 		ATF_CHECK(it.one->denied[i].packets > 0);
 		ATF_CHECK(it.one->denied[i].ago < 60);
@@ -822,7 +822,7 @@ ATF_TC_BODY(refused, tc)
 	node_isolate(it.one, it.b->addr, 1, 0);
 	ATF_REQUIRE_EQ(0, node_commit(it.one));
 	net_run(it.one->self.ns,
-	    "t=$(nft list tables | grep -o weaved.*) && "
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft flush map inet $t ingress");
 	require(&it, it.c, it.b, PORT, true);
 	node_begin(it.one, false);
@@ -870,7 +870,7 @@ ATF_TC_BODY(ipv6, tc)
 	struct cluster it = cluster_new();
 	const struct station *pods[] = {it.a, it.b, it.c};
 	struct sockaddr_in6 to = {
-	    .sin6_family = AF_INET6, .sin6_port = htons(PORT)};
+	    .sin6_family = AF_INET6, .sin6_port = htons(PORT + 1)};
 	int client, server;
 	char byte = 0;
 
@@ -898,8 +898,10 @@ ATF_TC_BODY(ipv6, tc)
 	ATF_REQUIRE(send(client, &byte, 1, 0) == 1);
 	let_packets_pass();
 	ATF_CHECK_EQ(-1, recv(server, &byte, 1, MSG_DONTWAIT));
-	/* ICMPv6 still passes, because neighbour discovery needs it. */
-	net_run(it.c->ns, "ping -q -c 1 -W 10 fd00::1 >/dev/null");
+	/* Pods that are not isolated still answer ICMPv6. */
+	net_run(it.c->ns, "ping -q -c 1 -W 10 fd00::2 >/dev/null");
+	ATF_CHECK(
+	    net_try(it.c->ns, "ping -q -c 1 -W 1 fd00::1 >/dev/null") != 0);
 }
 
 /* A reload starts or stops the enforcement if "expect-npc" has changed. */
@@ -965,7 +967,7 @@ ATF_TC_BODY(waiting, tc)
 	cluster_start(&it);
 	node_cease(it.one);
 	net_run(it.one->self.ns,
-	    "t=$(nft list tables | grep -o weaved.*) && "
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft add element inet $t waiting { 10.32.1.9, 10.32.1.1 }");
 	node_enforce(it.one);
 	node_begin(it.one, true);
@@ -1042,7 +1044,7 @@ ATF_TC_BODY(old_address, tc)
 	node_cease(it.one);
 	/* netcfg blocks a new pod, b, when it gets its address. */
 	net_run(it.one->self.ns,
-	    "t=$(nft list tables | grep -o weaved.*) && "
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft add element inet $t waiting { 10.32.1.2 }");
 	node_enforce(it.one);
 	node_begin(it.one, true);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/addr.h"
+#include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
@@ -155,6 +156,7 @@ cluster_free(struct cluster *cluster)
 {
 	if (cluster == NULL)
 		return;
+	bridges_set(cluster, NULL);
 	/* An empty list removes all stored objects of its kind. */
 	policies_begin(cluster);
 	policies_end(cluster);

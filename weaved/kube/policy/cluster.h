@@ -20,6 +20,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/twin.h"
 #include "weaved/kube/policy/spec.h"
 #include "weaved/kube/watch.h"
 
@@ -132,6 +133,13 @@ struct place {
 	char pod[]; /* the pod as "NAMESPACE/NAME" */
 };
 
+/* A node in one family, see bridges.h. */
+struct bridge {
+	struct ipaddr addr; /* of the node */
+	struct ipaddr bridge; /* unset if the node has not told it */
+	struct term *node; /* the node's name */
+};
+
 RB_HEAD(namespace_tree, namespace);
 RB_HEAD(address_tree, address);
 RB_PROTOTYPE(pod_tree, pod, entry, pod_compare)
@@ -141,6 +149,10 @@ RB_PROTOTYPE(namespace_tree, namespace, entry, namespace_compare)
 struct cluster {
 	struct terms *terms;
 	struct term *node; /* name of our own node */
+	struct twins twins; /* must be set before the first pod comes */
+	struct bridge *bridges; /* sorted by the node's address */
+	size_t nbridges;
+	uint32_t bridges_version; /* counts their changes */
 	struct namespace_tree namespaces;
 	struct address_tree addresses;
 	struct address **slots; /* address in each slot; NULL in free slots */

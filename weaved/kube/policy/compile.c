@@ -3,7 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/policy.h"
 
@@ -26,7 +28,10 @@ static const uint32_t room[TABLES] = {
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one
- * term: a TERM_PEERS, TERM_NETWORKS or TERM_NAMED_PORT.
+ * term: a TERM_PEERS, TERM_NAMED_PORT, TERM_NETWORKS, TERM_NETWORKS6 or
+ * TERM_BRIDGES. The last stands for the bridges that are missing (bridges.h) in
+ * the networks that are its only part. Its data is the cluster's
+ * bridges_version, so that a change of the nodes leads to a new set.
  */
 struct set {
 	TAILQ_ENTRY(set) entry;
@@ -50,8 +55,8 @@ struct set {
  * Our record of a chain that the netcfg process has. The chain is made from one
  * term, a TERM_CHAIN, whose parts are TERM_ROWs. Each TERM_ROW allows
  * connections with some peers on some ports. It has two parts: a term for the
- * peers, of a kind that a TERM_PEER_LIST can contain, and a term for the ports,
- * of a kind that a TERM_PORT_LIST can contain.
+ * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
+ * term for the ports, of a kind that a TERM_PORT_LIST can contain.
  */
 struct chain {
 	TAILQ_ENTRY(chain) entry;
@@ -90,6 +95,7 @@ struct compiler {
 	struct namespace *payer;
 	struct policy_members added;
 	struct policy_members removed;
+	struct policy_ranges ranges;
 	struct policy_rules rules;
 };
 
@@ -106,10 +112,14 @@ static uint16_t set_want(const struct set *, const struct address *);
 static uint16_t set_has(const struct set *, uint32_t);
 static void set_note(struct set *, uint32_t, uint16_t);
 static void set_update(struct compiler *, struct set *, const struct address *);
+static void send_networks(struct compiler *, struct set *, const struct term *);
 static void set_fill(struct compiler *, struct set *);
 static struct set *set_get(struct compiler *, struct term *);
 static void set_free(struct compiler *, struct set *);
+static bool is_networks(const struct term *);
 static bool is_set(const struct term *);
+static void list_peers(
+    struct compiler *, const struct term *, enum direction, struct draft *);
 static void add_rows(struct compiler *, const struct pod *, const struct term *,
     enum direction, struct draft *);
 static struct term *chain_term(
@@ -349,32 +359,58 @@ set_update(
 	set_note(set, address->slot, want);
 }
 
+static void
+send_networks(
+    struct compiler *compiler, struct set *set, const struct term *networks)
+{
+	const bool ipv4 = networks->kind == TERM_NETWORKS;
+	const struct policy_set message = {
+	    set->number, ipv4 ? POLICY_NETWORKS : POLICY_NETWORKS6};
+	struct policy_ranges *part = &compiler->ranges;
+	size_t n;
+	const struct policy_range *ranges = networks_ranges(networks, &n);
+
+	emit(compiler, POLICY_SET, &message, sizeof(message));
+	for (size_t i = 0; ipv4 && i < n; i++)
+		members_add(compiler, &compiler->added,
+		    ipaddr_ipv4(ranges[i].first), ipaddr_ipv4(ranges[i].last),
+		    0);
+	for (size_t i = 0; !ipv4 && i < n; i += part->n) {
+		part->set = set->number;
+		part->n = n - i < POLICY_RANGES_MAX ? (uint32_t)(n - i)
+						    : POLICY_RANGES_MAX;
+		memcpy(part->ranges, &ranges[i], part->n * sizeof(*ranges));
+		emit(compiler, POLICY_RANGES, part, policy_ranges_len(part->n));
+	}
+	set->n = (uint32_t)n;
+	use(compiler, TABLE_MEMBERS, set->n);
+}
+
 /* Sends a new set and its members to the netcfg process. */
 static void
 set_fill(struct compiler *compiler, struct set *set)
 {
 	const struct cluster *cluster = compiler->cluster;
 	struct policy_set message = {set->number, POLICY_ADDRESSES};
-	const struct range *ranges;
-	size_t n;
+	struct term *networks;
 
-	if (set->term->kind == TERM_NETWORKS)
-		message.kind = POLICY_NETWORKS;
-	else if (set->term->kind == TERM_NAMED_PORT)
-		message.kind = POLICY_ADDRESS_PORTS;
-	emit(compiler, POLICY_SET, &message, sizeof(message));
 	compiler->added.set = set->number;
-	if (set->term->kind == TERM_NETWORKS) {
-		ranges = networks_ranges(set->term, &n);
-		for (size_t i = 0; i < n; i++)
-			members_add(compiler, &compiler->added, ranges[i].first,
-			    ranges[i].last, 0);
-		set->n = (uint32_t)n;
-		use(compiler, TABLE_MEMBERS, set->n);
-	} else
+	if (is_networks(set->term)) {
+		networks = set->term->kind == TERM_BRIDGES
+		    ? bridges_missing(cluster, set->term->parts[0])
+		    : term_keep(set->term);
+		if (networks != NULL)
+			send_networks(compiler, set, networks);
+		compiler->failed |= networks == NULL;
+		term_drop(cluster->terms, networks);
+	} else {
+		if (set->term->kind == TERM_NAMED_PORT)
+			message.kind = POLICY_ADDRESS_PORTS;
+		emit(compiler, POLICY_SET, &message, sizeof(message));
 		for (uint32_t i = 0; i < cluster->nslots; i++)
 			if (cluster->slots[i] != NULL)
 				set_update(compiler, set, cluster->slots[i]);
+	}
 	members_flush(compiler, &compiler->added);
 }
 
@@ -391,7 +427,7 @@ set_get(struct compiler *compiler, struct term *term)
 		if ((set = calloc(1, sizeof(*set))) == NULL)
 			return NULL;
 		set->term = term_keep(term);
-		if (term->kind != TERM_NETWORKS &&
+		if (!is_networks(term) &&
 		    !set_grow(set, compiler->cluster->nslots)) {
 			term_drop(compiler->cluster->terms, term);
 			free(set);
@@ -421,10 +457,45 @@ set_free(struct compiler *compiler, struct set *set)
 }
 
 static bool
+is_networks(const struct term *term)
+{
+	return term->kind == TERM_NETWORKS || term->kind == TERM_NETWORKS6 ||
+	    term->kind == TERM_BRIDGES;
+}
+
+static bool
 is_set(const struct term *term)
 {
-	return term->kind == TERM_PEERS || term->kind == TERM_NETWORKS ||
-	    term->kind == TERM_NAMED_PORT;
+	return term->kind == TERM_PEERS || term->kind == TERM_NAMED_PORT ||
+	    is_networks(term);
+}
+
+/*
+ * Adds to "peers" the parts of a TERM_PEER_LIST that need rows, and the bridges
+ * that they admit.
+ */
+static void
+list_peers(struct compiler *compiler, const struct term *list,
+    enum direction direction, struct draft *peers)
+{
+	const struct cluster *cluster = compiler->cluster;
+
+	for (uint32_t i = 0; i < list->nparts; i++) {
+		struct term *part = list->parts[i];
+		struct draft bridges = {cluster->terms};
+
+		if (part->kind == TERM_NETWORKS6 &&
+		    cluster->twins.prefix.family == 0)
+			continue;
+		draft_add(peers, term_keep(part));
+		if (direction == EGRESS || !is_networks(part) ||
+		    !bridges_are_missing(cluster, part))
+			continue;
+		draft_add(&bridges, term_keep(part));
+		draft_add_data(&bridges, &cluster->bridges_version,
+		    sizeof(cluster->bridges_version));
+		draft_add(peers, draft_finish(&bridges, TERM_BRIDGES));
+	}
 }
 
 /*
@@ -436,9 +507,11 @@ static void
 add_rows(struct compiler *compiler, const struct pod *pod,
     const struct term *rule, enum direction direction, struct draft *rows)
 {
-	const struct term *peers = rule->parts[0], *ports = rule->parts[1];
+	const struct term *ports = rule->parts[1];
 	struct terms *terms = compiler->cluster->terms;
+	struct draft peers = {terms};
 
+	list_peers(compiler, rule->parts[0], direction, &peers);
 	for (uint32_t i = 0; i < ports->nparts; i++) {
 		struct term *part;
 
@@ -447,7 +520,7 @@ add_rows(struct compiler *compiler, const struct pod *pod,
 				compiler->payer->refused = true;
 			else
 				compiler->full = true;
-			return;
+			break;
 		}
 		part = term_keep(ports->parts[i]);
 
@@ -460,15 +533,17 @@ add_rows(struct compiler *compiler, const struct pod *pod,
 				continue;
 			part = ports_new(terms, protocol, port);
 		}
-		for (uint32_t j = 0; j < peers->nparts; j++) {
+		for (uint32_t j = 0; j < peers.nparts; j++) {
 			struct draft row = {terms};
 
-			draft_add(&row, term_keep(peers->parts[j]));
+			draft_add(&row, term_keep(peers.parts[j]));
 			draft_add(&row, term_keep(part));
 			draft_add(rows, draft_finish(&row, TERM_ROW));
 		}
 		term_drop(terms, part);
 	}
+	rows->failed |= peers.failed;
+	draft_discard(&peers);
 }
 
 /* Returns NULL if the pod is not isolated in this direction. */
@@ -805,8 +880,7 @@ run(struct compiler *compiler)
 	}
 	compiler->removed.gone = 1;
 	TAILQ_FOREACH(set, &compiler->sets, entry) {
-		if (cluster->changed == NULL ||
-		    set->term->kind == TERM_NETWORKS)
+		if (cluster->changed == NULL || is_networks(set->term))
 			continue;
 		if (!set_grow(set, cluster->nslots)) {
 			compiler->failed = true;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/log.h"
+#include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"
 
@@ -509,6 +510,23 @@ enforcer_note(struct enforcer *enforcer, uint64_t now)
 		enforcer->due = now + ENFORCE_GATHER_MS;
 	if (!enforcer->connected || !enforcer_synced(enforcer))
 		cluster_settle(enforcer->cluster);
+}
+
+void
+enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins)
+{
+	enforcer->cluster->twins = *twins;
+}
+
+void
+enforcer_set_nodes(
+    struct enforcer *enforcer, const struct nodes *nodes, uint64_t now)
+{
+	if (!bridges_set(enforcer->cluster, nodes))
+		enforcer->ops->no_memory(enforcer->arg);
+	if (enforcer->cluster->changed != NULL)
+		feed_changed(&enforcer->feeds[ENFORCER_PODS], false);
+	enforcer_note(enforcer, now);
 }
 
 void

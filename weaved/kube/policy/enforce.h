@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "common/ctl.h"
+#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/policy.h"
 
@@ -81,6 +82,11 @@ struct enforcer;
 struct enforcer *enforcer_new(
     const char *node, const struct enforcer_ops *ops, void *arg);
 void enforcer_free(struct enforcer *enforcer);
+/* If pods have IPv6 addresses, call this before anything else. */
+void enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins);
+/* Call this at the start, and whenever the nodes have changed. */
+void enforcer_set_nodes(
+    struct enforcer *enforcer, const struct nodes *nodes, uint64_t now);
 /*
  * Call this when netcfg has connected. netcfg then gets all policies, not only
  * those that have changed.

@@ -1,15 +1,21 @@
+#include <sys/socket.h>
+
 #include <stdio.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/verdict.h"
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
 
-static const struct pod *pod_of_node(const struct cluster *, uint32_t);
-static bool party_find(
-    const struct cluster *, const char *, struct party *, struct reason *);
+static const struct pod *pod_of_node(
+    const struct cluster *, uint32_t, const struct term *);
+static bool party_find(const struct cluster *, const char *, bool,
+    struct party *, struct reason *);
+static void send_address(const struct party *, uint32_t, explain_row *, void *);
+static bool is_group(struct ipaddr);
 static void describe(const struct party *, char[CTL_OBJECT_MAX]);
 static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
 static struct opinion judge(
@@ -29,11 +35,12 @@ static const enum ctl_verdict verdicts[] = {
 };
 
 /*
- * Returns a pod that has this address because it uses its node's network, or
- * NULL. Such a pod shows that the address belongs to a node.
+ * Returns a pod that uses its node's network, and so has this IPv4 address or
+ * is on this node, or NULL. Such a pod shows that an address belongs to a node.
  */
 static const struct pod *
-pod_of_node(const struct cluster *cluster, uint32_t addr)
+pod_of_node(
+    const struct cluster *cluster, uint32_t addr, const struct term *node)
 {
 	struct namespace_tree namespaces = cluster->namespaces;
 	struct namespace *namespace;
@@ -42,41 +49,90 @@ pod_of_node(const struct cluster *cluster, uint32_t addr)
 	RB_FOREACH(namespace, namespace_tree, &namespaces)
 		RB_FOREACH(pod, pod_tree, &namespace->pods)
 			if (pod->host_network && !pod->done &&
-			    pod->addr == addr)
+			    ((addr != 0 && pod->addr == addr) ||
+				pod->node == node))
 				return pod;
 	return NULL;
 }
 
+struct party
+explain_party(const struct cluster *cluster, struct ipaddr addr)
+{
+	const struct bridge *node = bridges_find(cluster, addr);
+	struct party party = {.addr = ipaddr_ipv4(addr)};
+	struct ipnet net = {AF_INET6, 128};
+
+	if (ipaddr_is_ipv6(addr)) {
+		party.ipv6 = addr;
+		memcpy(net.bytes, addr.bytes, sizeof(net.bytes));
+		if (twin_undo(&cluster->twins, &net))
+			party.addr = ipnet_ipv4(&net);
+	}
+	party.pod = cluster_pod_at(cluster, party.addr);
+	if (node != NULL)
+		party.bridge = node->bridge;
+	return party;
+}
+
 /*
  * Fills in *party from "text", which names a pod as "NAMESPACE/NAME" or gives
- * an IPv4 address. An address need not belong to a pod.
+ * an address. An address need not belong to a pod, but must be of the family
+ * that "ipv6" says.
  */
 static bool
-party_find(const struct cluster *cluster, const char *text, struct party *party,
-    struct reason *why)
+party_find(const struct cluster *cluster, const char *text, bool ipv6,
+    struct party *party, struct reason *why)
 {
 	const char *slash = strchr(text, '/');
 	char namespace[CTL_OBJECT_MAX];
+	const struct bridge *node;
+	const struct pod *pod;
+	struct ipaddr addr;
 
 	if (slash == NULL) {
-		if (!ipv4_parse(text, &party->addr)) {
+		if (!ipaddr_parse(text, &addr) ||
+		    ipaddr_is_ipv4(addr) == ipv6 ||
+		    (ipv6 && cluster->twins.prefix.family == 0)) {
 			reason_set(why, CAUSE_POD_SYNTAX);
 			return false;
 		}
-		party->pod = cluster_pod_at(cluster, party->addr);
+		*party = explain_party(cluster, addr);
+		node = bridges_find(cluster, addr);
 		if (party->pod == NULL)
-			party->pod = pod_of_node(cluster, party->addr);
+			party->pod = pod_of_node(cluster, party->addr,
+			    node != NULL ? node->node : NULL);
 		return true;
 	}
 	snprintf(
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
-	party->pod = cluster_pod(cluster, namespace, slash + 1);
-	if (party->pod == NULL) {
+	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
 		reason_set_detail(why, CAUSE_NO_POD, "%s", text);
 		return false;
 	}
-	party->addr = pod_addr(party->pod);
+	*party = (struct party){pod, pod_addr(pod)};
+	node = pod->host_network ? bridges_find_node(cluster, pod->node, ipv6)
+				 : NULL;
+	if (node != NULL)
+		party->bridge = node->bridge;
+	if (ipv6 && node != NULL)
+		party->ipv6 = node->addr;
+	else if (ipv6)
+		memcpy(party->ipv6.bytes,
+		    twin_of(&cluster->twins, party->addr, 32).bytes,
+		    sizeof(party->ipv6.bytes));
 	return true;
+}
+
+/* "place" is explained in struct ctl_policy_address. */
+static void
+send_address(
+    const struct party *party, uint32_t place, explain_row *row, void *arg)
+{
+	struct ctl_policy_address address = {place};
+
+	memcpy(address.addr, party->ipv6.bytes, sizeof(address.addr));
+	if (ipaddr_is_set(party->ipv6))
+		row(arg, CTL_POLICY_ADDRESS, &address, sizeof(address));
 }
 
 static void
@@ -85,7 +141,7 @@ describe(const struct party *party, char text[CTL_OBJECT_MAX])
 	const struct pod *pod = party->pod;
 
 	if (pod == NULL)
-		ipv4_format(party->addr, text);
+		ipaddr_format(party_address(party), text);
 	else
 		snprintf(text, CTL_OBJECT_MAX, "%s/%s",
 		    term_string(pod->namespace->name), pod->name);
@@ -137,6 +193,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	if (opinion.policy != NULL)
 		describe_policy(opinion.policy, answer.policy);
 	row(arg, CTL_OPINION, &answer, sizeof(answer));
+	send_address(party, direction == INGRESS, row, arg);
 	if (party->pod == NULL || opinion.verdict == VERDICT_NO_POD ||
 	    opinion.verdict == VERDICT_HOST_NETWORK)
 		return;
@@ -154,27 +211,56 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 {
 	struct connection connection = {
 	    .protocol = question->protocol, .port = question->port};
+	struct ipaddr addr;
+	const bool ipv6 = ipaddr_parse(question->client, &addr) ||
+		ipaddr_parse(question->server, &addr)
+	    ? ipaddr_is_ipv6(addr)
+	    : cluster->twins.only;
 
-	if (!party_find(cluster, question->client, &connection.client, why) ||
-	    !party_find(cluster, question->server, &connection.server, why))
+	if (!party_find(
+		cluster, question->client, ipv6, &connection.client, why) ||
+	    !party_find(
+		cluster, question->server, ipv6, &connection.server, why))
 		return;
 	explain_side(cluster, &connection, EGRESS, row, arg);
 	explain_side(cluster, &connection, INGRESS, row, arg);
 	reason_set(why, CAUSE_NONE);
 }
 
+/* Returns true if this looks like a multicast or broadcast address. */
+static bool
+is_group(struct ipaddr addr)
+{
+	return !ipaddr_is_unicast(addr) || (ipaddr_ipv4(addr) & 0xff) == 0xff;
+}
+
 void
-explain_denial(const struct cluster *cluster, struct ctl_denial *row)
+explain_denial(const struct cluster *cluster,
+    const struct policy_denied *denied, uint32_t number, explain_row *row,
+    void *arg)
 {
 	const struct connection connection = {
-	    {cluster_pod_at(cluster, row->client_addr), row->client_addr},
-	    {cluster_pod_at(cluster, row->server_addr), row->server_addr},
-	    row->protocol, row->port};
+	    explain_party(cluster, denied->client),
+	    explain_party(cluster, denied->server), denied->protocol,
+	    denied->port};
+	struct ctl_denial answer = {
+	    .packets = denied->packets,
+	    .client_addr = connection.client.addr,
+	    .server_addr = connection.server.addr,
+	    .ago = denied->ago,
+	    .port = denied->port,
+	    .protocol = denied->protocol,
+	};
 
-	describe(&connection.client, row->client);
-	describe(&connection.server, row->server);
+	describe(&connection.client, answer.client);
+	describe(&connection.server, answer.server);
 	if (judge(cluster, &connection, EGRESS).verdict >= VERDICT_REFUSED)
-		row->refused_by |= CTL_REFUSED_BY_EGRESS;
+		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
+	else if (connection.server.pod == NULL && is_group(denied->server))
+		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	if (judge(cluster, &connection, INGRESS).verdict >= VERDICT_REFUSED)
-		row->refused_by |= CTL_REFUSED_BY_INGRESS;
+		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
+	row(arg, CTL_DENIAL, &answer, sizeof(answer));
+	send_address(&connection.client, 2 * number, row, arg);
+	send_address(&connection.server, 2 * number + 1, row, arg);
 }

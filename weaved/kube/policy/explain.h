@@ -6,7 +6,8 @@
 
 #include "common/cause.h"
 #include "common/ctl.h"
-#include "weaved/kube/policy/cluster.h"
+#include "weaved/kube/policy/verdict.h"
+#include "weaved/policy.h"
 
 /* Passes on a row of the answer. */
 typedef void explain_row(void *arg, uint32_t type, const void *row, size_t len);
@@ -16,9 +17,14 @@ void explain(const struct cluster *cluster, const struct ctl_explain *question,
     explain_row *row, void *arg, struct reason *why);
 
 /*
- * Fills in the names of the row's client and server, and which of the two has
- * policies that would refuse the row's connection now.
+ * Sends the rows about a refused connection: the names of its client and
+ * server, and which of the two has policies that would refuse it now. "number"
+ * counts the connections of one answer from 0.
  */
-void explain_denial(const struct cluster *cluster, struct ctl_denial *row);
+void explain_denial(const struct cluster *cluster,
+    const struct policy_denied *denied, uint32_t number, explain_row *row,
+    void *arg);
+/* Returns the end of a connection that has this address. */
+struct party explain_party(const struct cluster *cluster, struct ipaddr addr);
 
 #endif

@@ -8,7 +8,8 @@
 #define PORTS_MAX 256 /* maximum number of named ports of a pod */
 
 static uint32_t time_parse(const char *);
-static uint32_t addr_parse(const json_t *);
+static uint32_t ip_parse(const struct twins *, const json_t *);
+static uint32_t addr_parse(const struct twins *, const json_t *);
 static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
 
 const char *const namespace_fields[] = {"metadata.labels", NULL};
@@ -48,23 +49,34 @@ time_parse(const char *text)
 	    minute * 60 + second;
 }
 
-/* Returns the pod's IPv4 address, or 0 if it has none yet. */
+/* Returns an IPv4 address, also for its twin, or 0. */
 static uint32_t
-addr_parse(const json_t *status)
+ip_parse(const struct twins *twins, const json_t *json)
 {
-	const json_t *list = json_object_get(status, "podIPs");
-	const char *text = json_string_value(json_object_get(status, "podIP"));
+	const char *text = json_string_value(json);
+	struct ipnet net;
 	uint32_t addr;
 
-	if (text != NULL && kube_ipv4_parse(text, '\0', &addr))
+	if (text == NULL)
+		return 0;
+	if (kube_ipv4_parse(text, '\0', &addr))
 		return addr;
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		text = json_string_value(
-		    json_object_get(json_array_get(list, i), "ip"));
-		if (text != NULL && kube_ipv4_parse(text, '\0', &addr))
-			return addr;
-	}
-	return 0;
+	return ipnet_parse_address(text, &net) && twin_undo(twins, &net)
+	    ? ipnet_ipv4(&net)
+	    : 0;
+}
+
+/* Returns the pod's IPv4 address, or 0 if it has none yet. */
+static uint32_t
+addr_parse(const struct twins *twins, const json_t *status)
+{
+	const json_t *list = json_object_get(status, "podIPs");
+	uint32_t addr = ip_parse(twins, json_object_get(status, "podIP"));
+
+	for (size_t i = 0; addr == 0 && i < json_array_size(list); i++)
+		addr = ip_parse(
+		    twins, json_object_get(json_array_get(list, i), "ip"));
+	return addr;
 }
 
 /*
@@ -124,7 +136,7 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	    .ports = draft_finish(&ports, TERM_POD_PORTS),
 	    .node = term_text(cluster->terms,
 		node != NULL && node_name_valid(node) ? node : ""),
-	    .addr = addr_parse(status),
+	    .addr = addr_parse(&cluster->twins, status),
 	    .created = time_parse(
 		json_string_value(json_object_get(meta, "creationTimestamp"))),
 	    .host_network = json_is_true(json_object_get(spec, "hostNetwork")),

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/spec.h"
 
 #define PORT_MAX 65535
@@ -27,9 +27,7 @@ static const char *const peer_fields[] = {"from", "to"};
 
 static int compare_ranges(const void *, const void *);
 static void draft_add_range(struct draft *, uint32_t, uint32_t);
-static void draft_merge_ranges(struct draft *, size_t);
-static bool cidr_parse(const json_t *, struct range *);
-static void block_parse(const json_t *, struct draft *);
+static void draft_merge_ranges(struct draft *);
 static struct term *namespaces_parse(struct terms *, struct term *, json_t *);
 static void peer_parse(
     struct terms *, struct term *, const json_t *, struct draft *);
@@ -61,19 +59,19 @@ draft_add_range(struct draft *draft, uint32_t first, uint32_t last)
 
 /*
  * Sorts the ranges in the draft's data, and joins those that overlap or touch
- * each other. Leaves the first "skipped" ranges as they are.
+ * each other. Leaves the first range, the protocol, as it is.
  */
 static void
-draft_merge_ranges(struct draft *draft, size_t skipped)
+draft_merge_ranges(struct draft *draft)
 {
 	struct range *ranges = (struct range *)(void *)draft->data;
-	size_t n = draft->len / sizeof(*ranges), kept = skipped;
+	size_t n = draft->len / sizeof(*ranges), kept = 1;
 
-	if (n <= skipped)
+	if (n <= 1)
 		return;
-	qsort(ranges + skipped, n - skipped, sizeof(*ranges), compare_ranges);
-	for (size_t i = skipped; i < n; i++)
-		if (kept > skipped &&
+	qsort(ranges + 1, n - 1, sizeof(*ranges), compare_ranges);
+	for (size_t i = 1; i < n; i++)
+		if (kept > 1 &&
 		    ranges[i].first <= (uint64_t)ranges[kept - 1].last + 1) {
 			if (ranges[i].last > ranges[kept - 1].last)
 				ranges[kept - 1].last = ranges[i].last;
@@ -99,70 +97,6 @@ ranges_have(const struct range *ranges, size_t n, uint32_t number)
 			return true;
 	}
 	return false;
-}
-
-/*
- * Parses an IPv4 network. The bits after the prefix need not be 0, as in
- * "10.1.2.3/16", because the API server accepts such networks, too.
- */
-static bool
-cidr_parse(const json_t *json, struct range *range)
-{
-	const char *text = json_string_value(json), *error;
-	uint32_t len, host, mapped;
-
-	if (text == NULL || !kube_ipv4_parse(text, '/', &range->first))
-		return false;
-	/* After KUBE_MAPPED, the length counts the bits of an IPv6 address. */
-	mapped = text[0] == ':' ? 96 : 0;
-	len = (uint32_t)strtonum(
-		  strchr(text, '/') + 1, mapped, mapped + 32, &error) -
-	    mapped;
-	if (error != NULL)
-		return false;
-	host = len == 0 ? UINT32_MAX : (UINT32_C(1) << (32 - len)) - 1;
-	range->first &= ~host;
-	range->last = range->first | host;
-	return true;
-}
-
-/*
- * Adds the addresses of an ipBlock. If an exception cannot be read, it could
- * cover any address, so no address of the block is added.
- */
-static void
-block_parse(const json_t *block, struct draft *networks)
-{
-	const json_t *list = json_object_get(block, "except");
-	struct draft except = {networks->terms};
-	const struct range *ranges;
-	struct range all, range;
-	uint64_t next;
-	bool good = cidr_parse(json_object_get(block, "cidr"), &all) &&
-	    (list == NULL || json_is_null(list) || json_is_array(list));
-
-	for (size_t i = 0; i < json_array_size(list); i++) {
-		good = good && cidr_parse(json_array_get(list, i), &range);
-		if (good)
-			draft_add_range(&except, range.first, range.last);
-	}
-	if (good) {
-		draft_merge_ranges(&except, 0);
-		ranges = (const struct range *)(const void *)except.data;
-		next = all.first;
-		for (size_t i = 0; i < except.len / sizeof(range); i++) {
-			if (ranges[i].last < next || ranges[i].first > all.last)
-				continue;
-			if (ranges[i].first > next)
-				draft_add_range(networks, (uint32_t)next,
-				    ranges[i].first - 1);
-			next = (uint64_t)ranges[i].last + 1;
-		}
-		if (next <= all.last)
-			draft_add_range(networks, (uint32_t)next, all.last);
-	}
-	networks->failed |= except.failed;
-	draft_discard(&except);
 }
 
 /*
@@ -254,7 +188,8 @@ group_peers(struct draft *peers, struct draft *all)
 static struct term *
 peers_parse(struct terms *terms, struct term *namespace, const json_t *list)
 {
-	struct draft all = {terms}, peers = {terms}, networks = {terms};
+	struct draft all = {terms}, peers = {terms}, ipv4 = {terms},
+		     ipv6 = {terms};
 
 	if (list == NULL || json_is_null(list) ||
 	    (json_is_array(list) && json_array_size(list) == 0))
@@ -267,14 +202,15 @@ peers_parse(struct terms *terms, struct term *namespace, const json_t *list)
 		if (selects && !is_given(item, "ipBlock"))
 			peer_parse(terms, namespace, item, &peers);
 		else if (!selects)
-			block_parse(
-			    json_object_get(item, "ipBlock"), &networks);
+			networks_parse(
+			    json_object_get(item, "ipBlock"), &ipv4, &ipv6);
 	}
 	draft_sort(&peers);
-	draft_merge_ranges(&networks, 0);
 	group_peers(&peers, &all);
-	if (networks.len > 0 || networks.failed)
-		draft_add(&all, draft_finish(&networks, TERM_NETWORKS));
+	if (ipv4.len > 0 || ipv4.failed)
+		draft_add(&all, networks_finish(&ipv4, TERM_NETWORKS));
+	if (ipv6.len > 0 || ipv6.failed)
+		draft_add(&all, networks_finish(&ipv6, TERM_NETWORKS6));
 	return draft_finish(&all, TERM_PEER_LIST);
 }
 
@@ -304,13 +240,6 @@ ports_ranges(const struct term *ports, size_t *n)
 {
 	*n = ports->len / sizeof(struct range) - 1;
 	return (const struct range *)term_data(ports) + 1;
-}
-
-const struct range *
-networks_ranges(const struct term *networks, size_t *n)
-{
-	*n = networks->len / sizeof(struct range);
-	return term_data(networks);
 }
 
 struct term *
@@ -379,7 +308,7 @@ ports_parse(struct terms *terms, const json_t *json)
 	for (size_t i = 0; i < json_array_size(json); i++)
 		port_parse(json_array_get(json, i), &list, numbers);
 	for (size_t i = 0; i < NPROTOCOLS; i++) {
-		draft_merge_ranges(&numbers[i], 1);
+		draft_merge_ranges(&numbers[i]);
 		if (numbers[i].failed || numbers[i].len <= sizeof(*all)) {
 			list.failed |= numbers[i].failed;
 			draft_discard(&numbers[i]);

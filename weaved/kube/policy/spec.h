@@ -1,8 +1,7 @@
 /*
  * What a NetworkPolicy demands, as terms. A term consists of parts, which are
  * terms themselves, and of data (term.h). If this version does not understand
- * an item of a rule, that item admits nobody. IPv6 networks in a rule are
- * ignored, because pods get only IPv4 addresses.
+ * an item of a rule, that item admits nobody.
  *
  * TERM_RULES has the rules in their order. A TERM_RULE has two parts:
  *   TERM_PEER_LIST, which has any number of these parts:
@@ -10,7 +9,7 @@
  *     TERM_PEERS: any number of TERM_PEER, each with two parts: first the name
  *       of a namespace (TERM_TEXT) or a selector of namespaces, then a selector
  *       of pods
- *     TERM_NETWORKS: data is an array of struct range of addresses
+ *     TERM_NETWORKS, TERM_NETWORKS6: see networks.h
  *   TERM_PORT_LIST, which has any number of these parts:
  *     TERM_ANY_PORT: all ports of all protocols, and protocols without ports
  *     TERM_PORTS: data is the protocol as a struct range with two equal values,
@@ -70,9 +69,8 @@ bool spec_equal(const struct spec *a, const struct spec *b);
 uint8_t protocol_parse(const json_t *name);
 /* Returns the protocol of TERM_PORTS or TERM_NAMED_PORT. */
 uint8_t ports_protocol(const struct term *ports);
-/* Return the ranges of TERM_PORTS or TERM_NETWORKS, and their number in *n. */
+/* Returns the ranges of TERM_PORTS, and their number in *n. */
 const struct range *ports_ranges(const struct term *ports, size_t *n);
-const struct range *networks_ranges(const struct term *networks, size_t *n);
 bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
 /* Returns the term of kind TERM_PORTS that has only this port. */
 struct term *ports_new(struct terms *terms, uint8_t protocol, uint16_t port);

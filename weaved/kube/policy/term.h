@@ -32,6 +32,7 @@ enum term_kind {
 	TERM_PEER,
 	TERM_PEERS,
 	TERM_NETWORKS,
+	TERM_NETWORKS6,
 	TERM_PEER_LIST,
 	TERM_RULE,
 	TERM_RULES,
@@ -39,6 +40,7 @@ enum term_kind {
 	TERM_POD_PORT,
 	TERM_POD_PORTS,
 	/* compile.c */
+	TERM_BRIDGES,
 	TERM_ROW,
 	TERM_CHAIN
 };

@@ -1,8 +1,10 @@
 #include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/verdict.h"
 
 static bool peer_is(const struct term *, const struct pod *);
-static bool peer_list_has(const struct term *, const struct party *);
+static bool peer_list_has(
+    const struct term *, const struct party *, enum direction);
 static bool port_admits(const struct term *, const struct connection *);
 static bool rule_admits(
     const struct term *, const struct connection *, enum direction);
@@ -46,12 +48,17 @@ peers_have(const struct term *peers, const struct pod *pod)
 	return false;
 }
 
-static bool
-peer_list_has(const struct term *list, const struct party *party)
+struct ipaddr
+party_address(const struct party *party)
 {
-	const struct range *ranges;
-	size_t n;
+	return ipaddr_is_set(party->ipv6) ? party->ipv6
+					  : ipaddr_from_ipv4(party->addr);
+}
 
+static bool
+peer_list_has(const struct term *list, const struct party *party,
+    enum direction direction)
+{
 	for (uint32_t i = 0; i < list->nparts; i++) {
 		const struct term *part = list->parts[i];
 
@@ -63,8 +70,9 @@ peer_list_has(const struct term *list, const struct party *party)
 				return true;
 			continue;
 		}
-		ranges = networks_ranges(part, &n);
-		if (ranges_have(ranges, n, party->addr))
+		if (networks_have(part, party_address(party)) ||
+		    (direction == INGRESS && ipaddr_is_set(party->bridge) &&
+			networks_have(part, party->bridge)))
 			return true;
 	}
 	return false;
@@ -102,7 +110,8 @@ rule_admits(const struct term *rule, const struct connection *connection,
 
 	if (!peer_list_has(rule->parts[0],
 		direction == INGRESS ? &connection->client
-				     : &connection->server))
+				     : &connection->server,
+		direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
 		if (port_admits(ports->parts[i], connection))

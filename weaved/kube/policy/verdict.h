@@ -14,7 +14,9 @@
 /* One end of a connection. */
 struct party {
 	const struct pod *pod; /* NULL if this end is not a pod */
-	uint32_t addr;
+	uint32_t addr; /* its IPv4 address, or 0 */
+	struct ipaddr ipv6; /* its address if the connection uses IPv6 */
+	struct ipaddr bridge; /* if it is a node: the address of its bridge */
 };
 
 struct connection {
@@ -57,6 +59,8 @@ struct opinion {
 	uint32_t rule;
 };
 
+/* Returns the address that this end has in the connection. */
+struct ipaddr party_address(const struct party *party);
 /*
  * Returns what the policies decide at one end of the connection: at the client
  * if the direction is EGRESS, at the server if it is INGRESS.

@@ -3,13 +3,6 @@
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 
-/* A key of the set "denied", in network byte order. */
-struct key {
-	uint32_t client, server;
-	uint8_t protocol, pad[3];
-	uint16_t port, pad2;
-};
-
 struct listener {
 	void (*found)(const struct policy_denied *);
 };
@@ -22,13 +15,18 @@ report(const struct nft_element *element, void *arg)
 {
 	const struct listener *listener = arg;
 	struct policy_denied denied = {.packets = element->packets};
-	struct key key;
+	/* The key is client . server . protocol . port. */
+	const size_t len = (element->key.len - 8) / 2;
+	const uint8_t *key = element->key.data, *rest;
 
-	memcpy(&key, element->key.data, sizeof(key));
-	denied.client = ntohl(key.client);
-	denied.server = ntohl(key.server);
-	denied.protocol = key.protocol;
-	denied.port = ntohs(key.port);
+	if (len != 4 && len != 16)
+		return;
+	denied.client = denied.server = ipaddr_from_ipv4(0);
+	memcpy(denied.client.bytes + 16 - len, key, len);
+	memcpy(denied.server.bytes + 16 - len, key + len, len);
+	rest = key + 2 * len;
+	denied.protocol = rest[0];
+	denied.port = (uint16_t)(rest[4] << 8 | rest[5]);
 	if (element->expires / 1000 < DENIED_SECONDS)
 		denied.ago =
 		    DENIED_SECONDS - (uint32_t)(element->expires / 1000);
@@ -39,8 +37,10 @@ void
 denied_list(
     const char *table, void (*found)(const struct policy_denied *denied))
 {
-	nft_each_element(
-	    NFPROTO_INET, table, "denied", report, &(struct listener){found});
+	struct listener listener = {found};
+
+	nft_each_element(NFPROTO_INET, table, "denied", report, &listener);
+	nft_each_element(NFPROTO_INET, table, "denied_6", report, &listener);
 }
 
 static void

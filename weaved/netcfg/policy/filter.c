@@ -7,7 +7,7 @@
 #include "weaved/child.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
-#include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/policy/ports.h"
 
 /*
  * A new table is built in several transactions, so that netcfg can answer other
@@ -23,6 +23,11 @@
  * instead of SETTLE_MS before we restore them again.
  */
 #define DISPUTE_MS 1000
+/*
+ * Interval for reading the addresses behind the ports, which no event reports,
+ * ms.
+ */
+#define PORTS_MS 5000
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* maximum number of new pods that wait for a decision of the kube process */
 #define WAITING_MAX 1024
@@ -58,7 +63,11 @@ struct waiting {
 
 static struct {
 	const struct filter_ops *ops;
-	char bridge[16]; /* name of the bridge, or empty if policies are off */
+	struct script_conf conf; /* its bridge is empty if policies are off */
+	/* what the table in force was made for, perhaps by an earlier daemon */
+	struct script_conf live_conf;
+	struct netlink *netlink;
+	struct event *ports; /* timer that calls look_at_ports() */
 	struct mirror *mirror; /* NULL before the first filter_replace() */
 	int live; /* number of the nft table in force, or -1 if there is none */
 	bool closed; /* the table in force blocks all pods */
@@ -89,6 +98,7 @@ static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
 static void fail(void);
+static void look_at_ports(evutil_socket_t, short, void *);
 
 bool
 filter_init(struct event_base *base, const struct filter_ops *ops)
@@ -96,13 +106,14 @@ filter_init(struct event_base *base, const struct filter_ops *ops)
 	filter.ops = ops;
 	filter.live = -1;
 	filter.step = evtimer_new(base, step, NULL);
-	return filter.step != NULL;
+	filter.ports = evtimer_new(base, look_at_ports, NULL);
+	return filter.step != NULL && filter.ports != NULL;
 }
 
 static const char *
 name(int table, char buf[SCRIPT_TABLE_MAX])
 {
-	return script_table_name(filter.bridge, (unsigned)table, buf);
+	return script_table_name(filter.conf.bridge, (unsigned)table, buf);
 }
 
 /* Begins a transaction for the table with this number. */
@@ -138,7 +149,7 @@ close_pods(void)
 	struct nft_batch batch;
 
 	begin(&batch, 0);
-	script_closed(&batch, filter.bridge);
+	script_closed(&batch, filter.conf.bridge);
 	if (nft_commit(&batch, &filter.problem)) {
 		filter.live = 0;
 		filter.closed = true;
@@ -227,8 +238,8 @@ filter_close(uint32_t addr, bool closed, struct reason *why)
 		return false;
 	if (filter.live != -1 && !filter.closed) {
 		begin(&batch, filter.live);
-		script_waiting(
-		    &batch, addr, closed, false, filter.nwaiting - !closed);
+		script_waiting(&batch, &filter.live_conf, addr, closed, false,
+		    filter.nwaiting - !closed);
 		if (!nft_commit(&batch, why))
 			return false;
 	}
@@ -250,8 +261,8 @@ filter_known(uint32_t addr, struct nft_batch *batch)
 			continue;
 		filter.waiting[i] = filter.waiting[--filter.nwaiting];
 		if (batch != NULL)
-			script_waiting(
-			    batch, waiting.addr, false, false, filter.nwaiting);
+			script_waiting(batch, &filter.live_conf, waiting.addr,
+			    false, false, filter.nwaiting);
 	}
 }
 
@@ -261,11 +272,12 @@ filter_known(uint32_t addr, struct nft_batch *batch)
  * because packets then pass only if both tables allow them.
  */
 void
-filter_start(const char *bridge)
+filter_start(const struct script_conf *conf, struct netlink *netlink)
 {
-	if (strcmp(bridge, filter.bridge) == 0)
+	if (strcmp(conf->bridge, filter.conf.bridge) == 0)
 		return;
-	strlcpy(filter.bridge, bridge, sizeof(filter.bridge));
+	filter.conf = filter.live_conf = *conf;
+	filter.netlink = netlink;
 	for (int i = 0; i < SCRIPT_TABLES; i++)
 		if (has_chain(i, "enforce"))
 			filter.live = i;
@@ -273,22 +285,63 @@ filter_start(const char *bridge)
 		close_pods();
 	else if (!(filter.closed = has_chain(filter.live, "closed")))
 		read_waiting("waiting", NULL, false);
+	filter.live_conf.older = !has_chain(filter.live, "strays");
+	if (!has_chain(filter.live, "twins"))
+		filter.live_conf.twins = (struct twins){0};
+	filter_ports_changed();
 	if (filter.mirror != NULL)
 		build_after(0);
 	filter.ops->changed();
 }
 
 void
+filter_end(void)
+{
+	struct nft_batch batch;
+	const int next = !filter.live;
+
+	if (!filter.conf.owned || filter.conf.bridge[0] == '\0' ||
+	    filter.mirror == NULL || filter.live == -1)
+		return;
+	filter.conf.owned = false;
+	filter.place = (struct place){0};
+	while (filter.place.at != PLACE_END) {
+		begin(&batch, next);
+		write_slice(&batch);
+		if (!nft_commit(&batch, &filter.problem))
+			return;
+	}
+	remove_table(filter.live);
+	ports_update(filter.netlink, &filter.conf, true);
+}
+
+void
+filter_ports_changed(void)
+{
+	if (filter.conf.bridge[0] == '\0')
+		return;
+	ports_update(filter.netlink, &filter.conf, false);
+	event_after(filter.ports, PORTS_MS);
+}
+
+static void
+look_at_ports(evutil_socket_t fd, short what, void *arg)
+{
+	filter_ports_changed();
+}
+
+void
 filter_stop(const char *bridge)
 {
 	event_del(filter.step);
-	strlcpy(filter.bridge, bridge, sizeof(filter.bridge));
+	strlcpy(filter.conf.bridge, bridge, sizeof(filter.conf.bridge));
 	for (int i = 0; i < SCRIPT_TABLES; i++)
 		if (has_chain(i, "enforce"))
 			remove_table(i);
+	ports_remove(bridge);
 	mirror_free(filter.mirror);
 	filter.mirror = NULL;
-	filter.bridge[0] = '\0';
+	filter.conf.bridge[0] = '\0';
 	filter.live = -1;
 	filter.nwaiting = 0;
 	filter.closed = filter.building = false;
@@ -320,7 +373,7 @@ build_after(uint64_t ms)
 {
 	filter.building = true;
 	filter.place = (struct place){0};
-	if (filter.bridge[0] != '\0')
+	if (filter.conf.bridge[0] != '\0')
 		event_after(filter.step, ms);
 }
 
@@ -337,9 +390,10 @@ write_set(struct nft_batch *batch, size_t *left)
 	size_t n = set->n - place->j < *left ? set->n - place->j : *left;
 
 	if (place->j == 0)
-		script_set(batch, &make);
+		script_set(batch, &filter.conf, &make);
 	if (n > 0)
-		script_members(batch, set, place->j, place->j + n);
+		script_members(
+		    batch, &filter.conf, set, place->j, place->j + n);
 	*left -= n;
 	place->j += n;
 	if (place->j == set->n) {
@@ -358,7 +412,8 @@ write_chain(struct nft_batch *batch, size_t *left)
 
 	if (place->j == 0)
 		script_chain(batch, chain->number);
-	script_rules(batch, chain, place->j, place->j + n);
+	script_rules(
+	    batch, &filter.conf, filter.mirror, chain, place->j, place->j + n);
 	*left -= n * RULE_WEIGHT < *left ? n * RULE_WEIGHT : *left;
 	place->j += n;
 	if (place->j == chain->n) {
@@ -376,7 +431,7 @@ write_slice(struct nft_batch *batch)
 	size_t left = SLICE_MAX;
 
 	if (place->at == PLACE_TABLE) {
-		script_table(batch);
+		script_table(batch, &filter.conf);
 		place->at++;
 	}
 	/*
@@ -397,7 +452,7 @@ write_slice(struct nft_batch *batch)
 	}
 	for (; place->at == PLACE_PODS && left > 0; left--) {
 		if (place->i < mirror->npods)
-			script_pod(batch, filter.bridge, NULL,
+			script_pod(batch, &filter.conf, NULL,
 			    &mirror->pods[place->i], place->i);
 		else
 			place->at = PLACE_END;
@@ -406,9 +461,9 @@ write_slice(struct nft_batch *batch)
 	if (place->at != PLACE_END)
 		return;
 	for (size_t i = 0; i < filter.nwaiting; i++)
-		script_waiting(batch, filter.waiting[i].addr, true,
-		    filter.waiting[i].old, i);
-	script_enforce(batch);
+		script_waiting(batch, &filter.conf, filter.waiting[i].addr,
+		    true, filter.waiting[i].old, i);
+	script_enforce(batch, &filter.conf);
 }
 
 /*
@@ -434,6 +489,7 @@ step(evutil_socket_t fd, short what, void *arg)
 		filter.building = false;
 		if (!has_chain(filter.live, "enforce"))
 			close_pods();
+		ports_update(filter.netlink, &filter.conf, true);
 		/*
 		 * Report that the filter is idle again. The first policies may
 		 * have come while it was busy, and can be applied now.
@@ -458,6 +514,8 @@ finish(int live)
 		filter.blocked += denied_count(filter_table());
 	remove_table(!live);
 	filter.live = live;
+	filter.live_conf = filter.conf;
+	ports_update(filter.netlink, &filter.conf, true);
 	filter.closed = filter.building = false;
 	if (filter.restoring) {
 		filter.restored++;
@@ -539,10 +597,10 @@ filter_table(void)
 						  : name(filter.live, table);
 }
 
-const char *
-filter_bridge(void)
+const struct script_conf *
+filter_conf(void)
 {
-	return filter.bridge;
+	return &filter.conf;
 }
 
 /*
@@ -557,7 +615,7 @@ filter_disturbed(bool seen)
 {
 	uint64_t now = proc_now();
 
-	if (filter.bridge[0] == '\0' || filter.live == -1)
+	if (filter.conf.bridge[0] == '\0' || filter.live == -1)
 		return;
 	if (seen)
 		filter.restoring = true;

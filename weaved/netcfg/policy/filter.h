@@ -12,8 +12,9 @@
 #include <stdint.h>
 
 #include "common/cause.h"
-#include "weaved/netcfg/nft.h"
-#include "weaved/netcfg/policy/mirror.h"
+#include "weaved/netcfg/policy/script.h"
+
+struct netlink;
 
 struct filter_ops {
 	/*
@@ -38,7 +39,14 @@ bool filter_init(struct event_base *base, const struct filter_ops *ops);
  * table of an earlier daemon. If there is none, closes all pods, that is,
  * blocks their new connections, until the first filter_replace().
  */
-void filter_start(const char *bridge);
+void filter_start(const struct script_conf *conf, struct netlink *netlink);
+/*
+ * Call this before the process ends. Replaces an owned table by an ordinary
+ * one, because an older weaved could not remove it.
+ */
+void filter_end(void);
+/* Call this when the bridge may have got or lost a port. */
+void filter_ports_changed(void);
 /*
  * Removes all rules, also those of an earlier daemon, so that no connections of
  * pods are blocked.
@@ -98,7 +106,7 @@ void filter_known(uint32_t addr, struct nft_batch *batch);
 
 /* Returns the name of the table in force, or NULL if there is none. */
 const char *filter_table(void);
-const char *filter_bridge(void);
+const struct script_conf *filter_conf(void);
 /*
  * Builds the rules again. "seen" is true if we know that another program has
  * changed them. It is false if we cannot know, because the kernel has dropped

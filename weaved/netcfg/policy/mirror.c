@@ -21,6 +21,7 @@ static int add_members(
 static int remove_members(
     struct mirror *, struct mirror_set *, const struct policy_members *);
 static int change_members(struct mirror *, const struct policy_members *);
+static int add_ranges(struct mirror *, const struct policy_ranges *);
 static bool rule_fits(const struct mirror *, const struct policy_rule *);
 static void count_refs(struct mirror *, const struct policy_rule *, int);
 static int add_rules(struct mirror *, const struct policy_rules *);
@@ -39,8 +40,10 @@ mirror_free(struct mirror *mirror)
 {
 	if (mirror == NULL)
 		return;
-	for (size_t i = 0; i < mirror->nsets; i++)
+	for (size_t i = 0; i < mirror->nsets; i++) {
 		free(mirror->sets[i].members);
+		free(mirror->sets[i].ranges);
+	}
 	for (size_t i = 0; i < mirror->nchains; i++)
 		free(mirror->chains[i].rules);
 	free(mirror->sets);
@@ -220,6 +223,7 @@ remove_set(struct mirror *mirror, uint32_t number)
 		return EINVAL;
 	mirror->members -= sets[i].n;
 	free(sets[i].members);
+	free(sets[i].ranges);
 	memmove(&sets[i], &sets[i + 1], (--mirror->nsets - i) * sizeof(*sets));
 	return 0;
 }
@@ -293,6 +297,8 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	if (!find(mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
 		return EINVAL;
 	set = &mirror->sets[i];
+	if (set->kind == POLICY_NETWORKS6)
+		return EINVAL;
 	for (i = 0; i < message->n; i++) {
 		const struct policy_member *member = &message->members[i];
 
@@ -303,6 +309,34 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	}
 	return message->gone ? remove_members(mirror, set, message)
 			     : add_members(mirror, set, message);
+}
+
+static int
+add_ranges(struct mirror *mirror, const struct policy_ranges *message)
+{
+	struct policy_range *ranges;
+	struct mirror_set *set;
+	size_t i;
+
+	if (!find(mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
+		return EINVAL;
+	set = &mirror->sets[i];
+	if (set->kind != POLICY_NETWORKS6 ||
+	    (set->n > 0 &&
+		ipaddr_compare(set->ranges[set->n - 1].last,
+		    message->ranges[0].first) >= 0))
+		return EINVAL;
+	if (mirror->members + message->n > POLICY_TOTAL_MEMBERS_MAX)
+		return ENOSPC;
+	ranges = make_room(
+	    set->ranges, &set->room, set->n, message->n, sizeof(*ranges));
+	if (ranges == NULL)
+		return ENOMEM;
+	set->ranges = ranges;
+	memcpy(&ranges[set->n], message->ranges, message->n * sizeof(*ranges));
+	set->n += message->n;
+	mirror->members += message->n;
+	return 0;
 }
 
 static bool
@@ -450,6 +484,8 @@ mirror_apply(struct mirror *mirror, uint32_t type, const void *data)
 		return remove_set(mirror, number->number);
 	case POLICY_MEMBERS:
 		return change_members(mirror, data);
+	case POLICY_RANGES:
+		return add_ranges(mirror, data);
 	case POLICY_RULES:
 		return add_rules(mirror, data);
 	case POLICY_CHAIN_GONE:

@@ -25,6 +25,7 @@ struct mirror_set {
 	 * begins there (POLICY_NETWORKS), a port (POLICY_ADDRESS_PORTS), or 0.
 	 */
 	uint64_t *members;
+	struct policy_range *ranges; /* instead, for POLICY_NETWORKS6 */
 };
 
 struct mirror_chain {
@@ -50,10 +51,10 @@ struct mirror {
 struct mirror *mirror_new(void);
 void mirror_free(struct mirror *mirror);
 /*
- * Applies a message that has one of the types from POLICY_SET to POLICY_POD.
- * policy_valid() must have accepted the message. Returns 0 on success.
- * Otherwise changes nothing and returns an errno: ENOSPC or ENOMEM if there is
- * no room, and EINVAL if the message contradicts what the mirror has.
+ * Applies a message that has one of the types from POLICY_SET to POLICY_POD, or
+ * POLICY_RANGES. policy_valid() must have accepted the message. Returns 0 on
+ * success. Otherwise changes nothing and returns an errno: ENOSPC or ENOMEM if
+ * there is no room, and EINVAL if the message contradicts what the mirror has.
  */
 int mirror_apply(struct mirror *mirror, uint32_t type, const void *data);
 /* These return NULL if there is no such object. */

@@ -84,6 +84,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_SET, struct policy_set, handle_change),
     DISPATCH(POLICY_SET_GONE, struct policy_number, handle_change),
     {POLICY_MEMBERS, 1, sizeof(struct policy_members), false, handle_change},
+    {POLICY_RANGES, 1, sizeof(struct policy_ranges), false, handle_change},
     {POLICY_RULES, 1, sizeof(struct policy_rules), false, handle_change},
     DISPATCH(POLICY_CHAIN_GONE, struct policy_number, handle_change),
     DISPATCH(POLICY_POD, struct policy_pod, handle_change),
@@ -198,6 +199,7 @@ stage(const struct imsg *imsg)
 {
 	const struct staged head = {imsg->hdr.type, (uint32_t)imsg->len};
 	const struct policy_members *members = imsg->data;
+	const struct policy_ranges *ranges = imsg->data;
 	const struct policy_rules *rules = imsg->data;
 	/* Keep the next message aligned. */
 	size_t len = sizeof(head) + (imsg->len + 7) / 8 * 8;
@@ -215,6 +217,7 @@ stage(const struct imsg *imsg)
 	memcpy(kube.staged + kube.len + sizeof(head), imsg->data, imsg->len);
 	kube.len += len;
 	kube.lines += imsg->hdr.type == POLICY_MEMBERS ? members->n
+	    : imsg->hdr.type == POLICY_RANGES          ? ranges->n
 	    : imsg->hdr.type == POLICY_RULES           ? rules->n
 						       : 1;
 	return 0;
@@ -255,6 +258,7 @@ apply_staged(struct nft_batch *batch)
 {
 	struct mirror *mirror = filter_mirror();
 	struct staged head;
+	bool new_pod = false;
 	int error = 0;
 
 	for (size_t at = 0; at < kube.len && error == 0;
@@ -265,13 +269,17 @@ apply_staged(struct nft_batch *batch)
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
 			filter_known(known->number, batch);
+			new_pod = true;
 			continue;
 		}
 		if (batch != NULL)
 			script_change(
-			    batch, filter_bridge(), mirror, head.type, data);
+			    batch, filter_conf(), mirror, head.type, data);
 		error = mirror_apply(mirror, head.type, data);
 	}
+	/* The pod's containers may start as soon as this change is in force. */
+	if (new_pod)
+		filter_ports_changed();
 	return error;
 }
 

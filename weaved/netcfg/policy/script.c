@@ -6,33 +6,103 @@
 #include "weaved/netcfg/policy/script.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
+/* neighbour discovery and MLD, without which IPv6 does not work */
+#define LINK_ICMPV6 "icmpv6 type { 130-137, 143 }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
-#define NAME_SIZE 16 /* of a numbered set or chain, bytes */
+#define NAME_SIZE 24 /* of a set or chain, bytes */
 
-static const char *set_name(uint32_t, char[NAME_SIZE]);
+/* The forms in which a set can have the address of a pod. */
+enum form {
+	FORM_IPV4,
+	FORM_TWIN,
+	FORM_PRIORITY, /* of a stray packet, see ports.h */
+	FORMS
+};
+
+#define FAMILIES FORM_PRIORITY /* the forms before this one are addresses */
+
+/* Each set exists once for each form, with a suffix to its name. */
+static const struct {
+	const char *suffix, *type, *ip;
+} forms[FORMS] = {
+    {"", "ipv4_addr", "ip"},
+    {"_6", "ipv6_addr", "ip6"},
+    {"_strays", "classid"},
+};
+
+static bool has_form(const struct script_conf *, enum form);
+static bool key_of(
+    const struct script_conf *, enum form, uint32_t, struct nft_key *);
+static const char *named(const char *, enum form, char[NAME_SIZE]);
+static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
+static void write_sets(struct nft_batch *, enum form);
+static void write_refuse(struct nft_batch *, enum form);
+static void write_stateless(struct nft_batch *, enum form);
+static void write_strays(struct nft_batch *);
+static bool set_has_form(const struct script_conf *, uint32_t, enum form);
+static void write_member(struct nft_batch *, const struct script_conf *,
+    const struct mirror_set *, enum form, struct policy_member, bool);
+static void write_range(struct nft_batch *, const struct script_conf *,
+    uint32_t, const struct policy_range *);
+static void write_rule(struct nft_batch *, const struct mirror_chain *,
+    const struct policy_rule *, enum form);
 static void write_element(
-    struct nft_batch *, const char *, struct nft_key, bool);
-static void write_member(struct nft_batch *, const struct mirror_set *,
-    const struct policy_member *, bool);
-static void write_rule(
-    struct nft_batch *, uint32_t, const struct policy_rule *, bool);
-static void write_entry(
-    struct nft_batch *, const char *, uint32_t, uint32_t, uint32_t);
+    struct nft_batch *, const char *, enum form, struct nft_key, bool);
+static void write_entry(struct nft_batch *, const char *, enum form,
+    struct nft_key, uint32_t, uint32_t);
+static void write_unnamed(struct nft_batch *, const struct script_conf *);
+static void change_set(struct nft_batch *, const struct script_conf *,
+    const struct mirror_set *, const struct policy_members *);
 
 const char *
 script_table_name(const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX])
 {
-	snprintf(buf, SCRIPT_TABLE_MAX, "weaved-%s-network-policy-%u", bridge,
-	    slot + 1);
+	if (slot == SCRIPT_PORTS)
+		snprintf(
+		    buf, SCRIPT_TABLE_MAX, "weaved-%s-network-ports", bridge);
+	else
+		snprintf(buf, SCRIPT_TABLE_MAX, "weaved-%s-network-policy-%u",
+		    bridge, slot + 1);
+	return buf;
+}
+
+static bool
+has_form(const struct script_conf *conf, enum form form)
+{
+	return form == FORM_IPV4 ||
+	    (form == FORM_TWIN ? conf->twins.prefix.family != 0 : !conf->older);
+}
+
+/* Returns false if the address does not have this form. */
+static bool
+key_of(const struct script_conf *conf, enum form form, uint32_t addr,
+    struct nft_key *key)
+{
+	struct ipnet twin;
+
+	*key = (struct nft_key){0};
+	if (form == FORM_IPV4)
+		*key = nft_ipv4(addr);
+	else if (form == FORM_PRIORITY)
+		nft_key_add(key, &addr, sizeof(addr));
+	else if ((twin = twin_of(&conf->twins, addr, 32)).family != 0)
+		nft_key_add(key, twin.bytes, sizeof(twin.bytes));
+	return key->len > 0 && has_form(conf, form);
+}
+
+static const char *
+named(const char *set, enum form form, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "%s%s", set, forms[form].suffix);
 	return buf;
 }
 
 static const char *
-set_name(uint32_t number, char buf[NAME_SIZE])
+set_name(uint32_t number, enum form form, char buf[NAME_SIZE])
 {
-	snprintf(buf, NAME_SIZE, "s%u", number);
+	snprintf(buf, NAME_SIZE, "s%u%s", number, forms[form].suffix);
 	return buf;
 }
 
@@ -43,45 +113,112 @@ chain_name(uint32_t number, char buf[NAME_SIZE])
 	return buf;
 }
 
+void
+script_replace(struct nft_batch *batch, const struct script_conf *conf)
+{
+	if (conf->owned)
+		nft_replace_owned_table(batch);
+	else
+		nft_replace_table(batch);
+}
+
+static void
+write_sets(struct nft_batch *batch, enum form form)
+{
+	const char *type = forms[form].type;
+	char name[NAME_SIZE], text[64];
+
+	nft_add_set(batch, named("waiting", form, name), type, 0, 0);
+	snprintf(text, sizeof(text), "%s : verdict", type);
+	nft_add_set(batch, named("ingress", form, name), text, 0, 0);
+	if (form == FORM_PRIORITY)
+		return;
+	nft_add_set(batch, named("egress", form, name), text, 0, 0);
+	nft_add_set(batch, named("isolated", form, name), type, 0, 0);
+	snprintf(text, sizeof(text), "%s . %s", type, type);
+	nft_add_set(batch, named("itself", form, name), text, 0, 0);
+	strlcat(text, " . inet_proto . inet_service", sizeof(text));
+	nft_add_set(batch, named("denied", form, name), text,
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, DENIED_MAX);
+}
+
+static void
+write_refuse(struct nft_batch *batch, enum form form)
+{
+	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+	nft_add_rule(batch, "refuse",
+	    "ct original %s saddr . ct reply %s saddr @itself%s return", ip, ip,
+	    suffix);
+	nft_add_rule(batch, "refuse",
+	    "ct direction original meta l4proto " WITH_PORTS
+	    " update @denied%s "
+	    "{ %s saddr . %s daddr . meta l4proto . th dport timeout %dm "
+	    "counter }",
+	    suffix, ip, ip, DENIED_SECONDS / 60);
+}
+
+static void
+write_stateless(struct nft_batch *batch, enum form form)
+{
+	const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+	nft_add_rule(
+	    batch, "stateless", "%s saddr @isolated%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s daddr @isolated%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s saddr @waiting%s drop", ip, suffix);
+	nft_add_rule(
+	    batch, "stateless", "%s daddr @waiting%s drop", ip, suffix);
+}
+
+/*
+ * A pod that routes for others gets replies that are not sent to its address.
+ * A priority that a sender has set itself can only cause an additional check.
+ */
+static void
+write_strays(struct nft_batch *batch)
+{
+	nft_add_chain(batch, "strays");
+	nft_add_rule(batch, "strays", "ct direction != original return");
+	nft_add_rule(batch, "strays", "meta l4proto igmp return");
+	nft_add_rule(
+	    batch, "strays", "meta priority @waiting_strays jump refuse");
+	nft_add_rule(batch, "strays", "meta priority vmap @ingress_strays");
+}
+
 /*
  * The chains of pods, "c1" and so on, end by going to the chain "refuse". Every
  * pod may talk to its own host, and to itself by way of a service. The chain
- * "refuse" lets these packets pass and drops all others.
+ * "refuse" lets these packets pass and drops all others. The chain "stateless"
+ * is for packets that are not part of a connection.
  */
 void
-script_table(struct nft_batch *batch)
+script_table(struct nft_batch *batch, const struct script_conf *conf)
 {
-	nft_replace_table(batch);
-	nft_add_set(batch, "egress", "ipv4_addr : verdict", 0, 0);
-	nft_add_set(batch, "ingress", "ipv4_addr : verdict", 0, 0);
-	nft_add_set(batch, "isolated", "ipv4_addr", 0, 0);
-	nft_add_set(batch, "waiting", "ipv4_addr", 0, 0);
-	nft_add_set(batch, "itself", "ipv4_addr . ipv4_addr", 0, 0);
-	nft_add_set(batch, "denied",
-	    "ipv4_addr . ipv4_addr . inet_proto . inet_service",
-	    NFT_SET_EVAL | NFT_SET_TIMEOUT, DENIED_MAX);
+	script_replace(batch, conf);
+	for (enum form form = 0; form < FORMS; form++)
+		if (has_form(conf, form))
+			write_sets(batch, form);
 	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
 
 	nft_add_chain(batch, "refuse");
 	nft_add_rule(batch, "refuse", "fib saddr type local return");
-	nft_add_rule(batch, "refuse",
-	    "ct original ip saddr . ct reply ip saddr @itself return");
-	nft_add_rule(batch, "refuse",
-	    "ct direction original meta l4proto " WITH_PORTS " update @denied "
-	    "{ ip saddr . ip daddr . meta l4proto . th dport timeout %dm "
-	    "counter }",
-	    DENIED_SECONDS / 60);
+	nft_add_chain(batch, "stateless");
+	nft_add_rule(batch, "stateless", "ct state related accept");
+	nft_add_rule(batch, "stateless", "fib saddr type local accept");
+	nft_add_rule(batch, "stateless", LINK_ICMPV6 " accept");
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	     form++) {
+		write_refuse(batch, form);
+		write_stateless(batch, form);
+	}
 	nft_add_rule(batch, "refuse",
 	    "ct state new update @blocked { meta protocol counter }");
 	nft_add_rule(batch, "refuse", "drop");
 
-	nft_add_chain(batch, "stateless");
-	nft_add_rule(batch, "stateless", "fib saddr type local return");
-	nft_add_rule(batch, "stateless", "ip saddr @isolated drop");
-	nft_add_rule(batch, "stateless", "ip daddr @isolated drop");
-	nft_add_rule(batch, "stateless", "ip saddr @waiting drop");
-	nft_add_rule(batch, "stateless", "ip daddr @waiting drop");
-
+	write_strays(batch);
 	nft_add_chain(batch, "ipv6");
 	nft_add_chain(batch, "wait");
 }
@@ -93,22 +230,33 @@ script_table(struct nft_batch *batch)
  * rules applies at once to existing connections, too.
  */
 void
-script_enforce(struct nft_batch *batch)
+script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 {
+	const bool twins = has_form(conf, FORM_TWIN);
+
+	if (twins) {
+		nft_add_chain(batch, "twins");
+		nft_add_rule(
+		    batch, "twins", "ct original ip6 saddr vmap @egress_6");
+		nft_add_rule(
+		    batch, "twins", "ct reply ip6 saddr vmap @ingress_6");
+		nft_add_rule(batch, "twins", "goto ipv6");
+	}
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
-	nft_add_rule(batch, "enforce", "ct state related accept");
-	nft_add_rule(
-	    batch, "enforce", "ct state invalid,untracked jump stateless");
+	nft_add_rule(batch, "enforce",
+	    "ct state invalid,related,untracked jump stateless");
 	nft_add_rule(batch, "enforce", "jump wait");
 	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
 	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
-	nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump ipv6");
+	nft_add_rule(batch, "enforce", "meta priority != 0 jump strays");
+	nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump %s",
+	    twins ? "twins" : "ipv6");
 }
 
 /*
- * Although this table blocks new connections of pods, it lets their ICMPv6
- * packets pass, because IPv6 has no other way to find neighbours.
+ * This table never has an owner, so that an older weaved can remove it if the
+ * operator goes back to one.
  */
 void
 script_closed(struct nft_batch *batch, const char *bridge)
@@ -117,7 +265,7 @@ script_closed(struct nft_batch *batch, const char *bridge)
 	nft_add_chain(batch, "closed");
 	nft_add_rule(batch, "closed", "ct state established,related return");
 	nft_add_rule(batch, "closed", "fib saddr type local return");
-	nft_add_rule(batch, "closed", "meta l4proto icmpv6 return");
+	nft_add_rule(batch, "closed", LINK_ICMPV6 " return");
 	nft_add_rule(batch, "closed", "counter drop");
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
@@ -126,60 +274,88 @@ script_closed(struct nft_batch *batch, const char *bridge)
 	nft_add_rule(batch, "outward", "iifname \"%s\" jump closed", bridge);
 }
 
-void
-script_set(struct nft_batch *batch, const struct policy_set *set)
+/* A set of networks has only its own family. */
+static bool
+set_has_form(const struct script_conf *conf, uint32_t kind, enum form form)
 {
-	char name[NAME_SIZE];
-
-	nft_add_set(batch, set_name(set->set, name),
-	    set->kind == POLICY_ADDRESS_PORTS ? "ipv4_addr . inet_service"
-					      : "ipv4_addr",
-	    set->kind == POLICY_NETWORKS ? NFT_SET_INTERVAL : 0, 0);
+	return has_form(conf, form) &&
+	    kind != (form == FORM_IPV4 ? POLICY_NETWORKS6 : POLICY_NETWORKS);
 }
 
-static void
-write_element(
-    struct nft_batch *batch, const char *set, struct nft_key key, bool add)
+void
+script_set(struct nft_batch *batch, const struct script_conf *conf,
+    const struct policy_set *set)
 {
-	if (add)
-		nft_add_element(batch, set, &(struct nft_element){key});
-	else
-		nft_delete_element(batch, set, &key);
+	const bool ranges =
+	    set->kind == POLICY_NETWORKS || set->kind == POLICY_NETWORKS6;
+	char name[NAME_SIZE], type[32];
+
+	for (enum form form = 0; form < FAMILIES; form++) {
+		snprintf(type, sizeof(type), "%s%s", forms[form].type,
+		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
+		if (set_has_form(conf, set->kind, form))
+			nft_add_set(batch, set_name(set->set, form, name), type,
+			    ranges ? NFT_SET_INTERVAL : 0, 0);
+	}
 }
 
 /* A set of networks never loses members. */
 static void
-write_member(struct nft_batch *batch, const struct mirror_set *set,
-    const struct policy_member *member, bool add)
+write_member(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror_set *set, enum form form, struct policy_member member,
+    bool add)
 {
-	struct nft_key key = nft_ipv4(member->first);
-	const struct nft_key last = nft_ipv4(member->last);
-	const uint16_t port = htons(member->port);
+	const struct nft_key last = nft_ipv4(member.last);
+	const uint16_t port = htons(member.port);
+	struct nft_element element = {0};
 	char name[NAME_SIZE];
 
-	set_name(set->number, name);
+	if (!set_has_form(conf, set->kind, form) ||
+	    !key_of(conf, form, member.first, &element.key))
+		return;
+	set_name(set->number, form, name);
 	if (set->kind == POLICY_ADDRESS_PORTS)
-		nft_key_add(&key, &port, sizeof(port));
+		nft_key_add(&element.key, &port, sizeof(port));
 	if (set->kind == POLICY_NETWORKS)
-		nft_add_range(batch, name, &key, &last);
+		nft_add_range(batch, name, &element.key, &last);
+	else if (add)
+		nft_add_element(batch, name, &element);
 	else
-		write_element(batch, name, key, add);
-}
-
-void
-script_members(struct nft_batch *batch, const struct mirror_set *set,
-    size_t from, size_t end)
-{
-	for (size_t i = from; i < end; i++) {
-		const struct policy_member member = mirror_member(set, i);
-
-		write_member(batch, set, &member, true);
-	}
+		nft_delete_element(batch, name, &element.key);
 }
 
 static void
-write_rule(struct nft_batch *batch, uint32_t chain,
-    const struct policy_rule *rule, bool egress)
+write_range(struct nft_batch *batch, const struct script_conf *conf,
+    uint32_t set, const struct policy_range *range)
+{
+	struct nft_key first = {0}, last = {0};
+	char name[NAME_SIZE];
+
+	nft_key_add(&first, &range->first, sizeof(range->first));
+	nft_key_add(&last, &range->last, sizeof(range->last));
+	if (has_form(conf, FORM_TWIN))
+		nft_add_range(
+		    batch, set_name(set, FORM_TWIN, name), &first, &last);
+}
+
+void
+script_members(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror_set *set, size_t from, size_t end)
+{
+	if (set->kind == POLICY_NETWORKS6) {
+		for (size_t i = from; i < end; i++)
+			write_range(batch, conf, set->number, &set->ranges[i]);
+		return;
+	}
+	for (enum form form = 0; form < FAMILIES; form++)
+		for (size_t i = from; i < end; i++)
+			write_member(batch, conf, set, form,
+			    mirror_member(set, i), true);
+}
+
+static void
+write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
+    const struct policy_rule *rule, enum form form)
 {
 	char protocol[24] = "", peers[48] = "", servers[64] = "";
 	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
@@ -190,12 +366,13 @@ write_rule(struct nft_batch *batch, uint32_t chain,
 		snprintf(protocol, sizeof(protocol), "meta l4proto %u ",
 		    rule->protocol);
 	if (rule->peers != 0)
-		snprintf(peers, sizeof(peers), "ct %s ip saddr @s%u ",
-		    egress ? "reply" : "original", rule->peers);
+		snprintf(peers, sizeof(peers), "ct %s %s saddr @%s ",
+		    chain->egress ? "reply" : "original", forms[form].ip,
+		    set_name(rule->peers, form, name));
 	if (rule->servers != 0)
 		snprintf(servers, sizeof(servers),
-		    "ct reply ip saddr . ct reply proto-src @s%u ",
-		    rule->servers);
+		    "ct reply %s saddr . ct reply proto-src @%s ",
+		    forms[form].ip, set_name(rule->servers, form, name));
 	if (rule->nports > 0)
 		snprintf(ports, sizeof(ports), "ct reply proto-src %s",
 		    list ? "{ " : "");
@@ -203,29 +380,38 @@ write_rule(struct nft_batch *batch, uint32_t chain,
 		len += (size_t)snprintf(ports + len, sizeof(ports) - len,
 		    "%u-%u%s", rule->ports[i].first, rule->ports[i].last,
 		    i + 1 < rule->nports ? ", " : " ");
-	nft_insert_rule(batch, chain_name(chain, name), "%s%s%s%s%sreturn",
-	    protocol, peers, servers, ports, list ? "} " : "");
+	nft_insert_rule(batch, chain_name(chain->number, name),
+	    "%s%s%s%s%sreturn", protocol, peers, servers, ports,
+	    list ? "} " : "");
 }
 
 /*
  * Inserts each rule at the start of the chain, because the last rule of the
- * chain refuses all other packets. Rules without a set take the least time.
- * They are inserted last, so that they stand before the others and packets meet
- * them first.
+ * chain refuses all other packets. Rules without a set take the least time and
+ * apply to both families. They are inserted last, so that they stand before the
+ * others and packets meet them first.
  */
 void
-script_rules(struct nft_batch *batch, const struct mirror_chain *chain,
-    size_t from, size_t end)
+script_rules(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
+    size_t end)
 {
 	const struct policy_rule *rules = chain->rules;
 
-	for (int plain = 0; plain < 2; plain++)
+	for (enum form form = FAMILIES; form-- > 0;)
 		for (size_t i = from; i < end; i++) {
-			if ((rules[i].peers == 0 && rules[i].servers == 0) ==
-			    (plain == 1))
-				write_rule(batch, chain->number, &rules[i],
-				    chain->egress != 0);
+			const struct mirror_set *peers =
+			    mirror_set(mirror, rules[i].peers);
+
+			if ((rules[i].peers != 0 || rules[i].servers != 0) &&
+			    set_has_form(conf,
+				peers != NULL ? peers->kind : POLICY_ADDRESSES,
+				form))
+				write_rule(batch, chain, &rules[i], form);
 		}
+	for (size_t i = from; i < end; i++)
+		if (rules[i].peers == 0 && rules[i].servers == 0)
+			write_rule(batch, chain, &rules[i], FORM_IPV4);
 }
 
 void
@@ -237,61 +423,97 @@ script_chain(struct nft_batch *batch, uint32_t chain)
 	nft_add_rule(batch, name, "goto refuse");
 }
 
-/*
- * Changes the chain that a map has for this address from "before" to "after".
- * Chain 0 means that the map has no entry for the address.
- */
 static void
-write_entry(struct nft_batch *batch, const char *map, uint32_t addr,
-    uint32_t before, uint32_t after)
+write_element(struct nft_batch *batch, const char *set, enum form form,
+    struct nft_key key, bool add)
 {
 	char name[NAME_SIZE];
-	const struct nft_element entry = {
-	    nft_ipv4(addr), chain_name(after, name)};
 
-	if (before == after)
-		return;
-	if (before != 0)
-		nft_delete_element(batch, map, &entry.key);
-	if (after != 0)
-		nft_add_element(batch, map, &entry);
+	named(set, form, name);
+	if (add)
+		nft_add_element(batch, name, &(struct nft_element){key});
+	else
+		nft_delete_element(batch, name, &key);
 }
 
 /*
- * Policies apply only to the IPv4 addresses of pods. To keep pods from getting
- * around the policies by IPv6, blocks TCP, UDP and SCTP over IPv6 to all pods
- * on this host while any of them is isolated. Only packets from the host itself
- * still pass.
+ * Changes the chain that a map has for this key from "before" to "after". Chain
+ * 0 means that the map has no entry for the key.
  */
+static void
+write_entry(struct nft_batch *batch, const char *map, enum form form,
+    struct nft_key key, uint32_t before, uint32_t after)
+{
+	char name[NAME_SIZE], chain[NAME_SIZE];
+
+	if (before == after)
+		return;
+	named(map, form, name);
+	if (before != 0)
+		nft_delete_element(batch, name, &key);
+	if (after != 0)
+		nft_add_element(batch, name,
+		    &(struct nft_element){key, chain_name(after, chain)});
+}
+
+/*
+ * No policy names a pod's IPv6 addresses other than its twin, such as the
+ * link-local one. So that pods cannot get around the policies by these
+ * addresses, their use is blocked for all pods on this host while any of them
+ * is isolated. Only packets from the host itself still pass.
+ */
+static void
+write_unnamed(struct nft_batch *batch, const struct script_conf *conf)
+{
+	static const char drop[] = "fib saddr type != local counter drop";
+	const struct ipnet twins = twins_subnet(&conf->twins);
+	char text[IPNET_STRLEN];
+
+	if (twins.family == 0) {
+		nft_add_rule(batch, "ipv6",
+		    "oifname \"%s\" meta l4proto " WITH_PORTS " %s",
+		    conf->bridge, drop);
+		return;
+	}
+	nft_add_rule(batch, "ipv6", "ip6 saddr fe80::/10 oifname \"%s\" %s",
+	    conf->bridge, drop);
+	nft_add_rule(batch, "ipv6",
+	    "ip6 daddr != %s ip6 daddr != ff00::/8 oifname \"%s\" %s",
+	    ipnet_format(&twins, text), conf->bridge, drop);
+}
+
 void
-script_pod(struct nft_batch *batch, const char *bridge,
+script_pod(struct nft_batch *batch, const struct script_conf *conf,
     const struct policy_pod *before, const struct policy_pod *after,
     size_t others)
 {
 	static const struct policy_pod none;
 	bool was = before != NULL;
 	bool is = after->ingress != 0 || after->egress != 0;
-	const struct nft_key key = nft_ipv4(after->addr);
-	struct nft_key twice = key;
+	struct nft_key key, twice;
 
 	if (before == NULL)
 		before = &none;
-	write_entry(
-	    batch, "egress", after->addr, before->egress, after->egress);
-	write_entry(
-	    batch, "ingress", after->addr, before->ingress, after->ingress);
-	if (was == is)
-		return;
-	nft_key_add(&twice, key.data, key.len);
-	write_element(batch, "isolated", key, is);
-	write_element(batch, "itself", twice, is);
-	if (others > 0)
+	for (enum form form = 0; form < FORMS; form++) {
+		if (!key_of(conf, form, after->addr, &key))
+			continue;
+		write_entry(batch, "ingress", form, key, before->ingress,
+		    after->ingress);
+		if (form == FORM_PRIORITY)
+			continue;
+		write_entry(
+		    batch, "egress", form, key, before->egress, after->egress);
+		if (was == is)
+			continue;
+		twice = key;
+		nft_key_add(&twice, key.data, key.len);
+		write_element(batch, "isolated", form, key, is);
+		write_element(batch, "itself", form, twice, is);
+	}
+	if (was == is || others > 0)
 		return;
 	if (is)
-		nft_add_rule(batch, "ipv6",
-		    "oifname \"%s\" meta l4proto " WITH_PORTS
-		    " fib saddr type != local counter drop",
-		    bridge);
+		write_unnamed(batch, conf);
 	else
 		nft_flush_chain(batch, "ipv6");
 }
@@ -301,66 +523,95 @@ script_pod(struct nft_batch *batch, const char *bridge,
  * empty, so that packets pass it quickly.
  */
 void
-script_waiting(struct nft_batch *batch, uint32_t addr, bool closed, bool old,
-    size_t others)
+script_waiting(struct nft_batch *batch, const struct script_conf *conf,
+    uint32_t addr, bool closed, bool old, size_t others)
 {
-	const struct nft_element element = {
-	    nft_ipv4(addr), .comment = old ? SCRIPT_OLD : NULL};
+	struct nft_element element = {.comment = old ? SCRIPT_OLD : NULL};
+	char name[NAME_SIZE];
 
-	nft_add_element(batch, "waiting", &element);
-	/* The kernel only deletes what is there, hence the addition above. */
-	if (!closed)
-		nft_delete_element(batch, "waiting", &element.key);
+	for (enum form form = 0; form < FORMS; form++) {
+		if (!key_of(conf, form, addr, &element.key))
+			continue;
+		nft_add_element(batch, named("waiting", form, name), &element);
+		/* The kernel only deletes what is there, hence the addition. */
+		if (!closed)
+			nft_delete_element(batch, name, &element.key);
+	}
 	if (others > 0)
 		return;
-	if (closed) {
-		nft_add_rule(
-		    batch, "wait", "ct original ip saddr @waiting jump refuse");
-		nft_add_rule(
-		    batch, "wait", "ct reply ip saddr @waiting jump refuse");
-	} else
+	if (!closed)
 		nft_flush_chain(batch, "wait");
+	for (enum form form = 0;
+	     closed && form < FAMILIES && has_form(conf, form); form++) {
+		named("waiting", form, name);
+		nft_add_rule(batch, "wait",
+		    "ct original %s saddr @%s jump refuse", forms[form].ip,
+		    name);
+		nft_add_rule(batch, "wait", "ct reply %s saddr @%s jump refuse",
+		    forms[form].ip, name);
+	}
+}
+
+/* Changes these members of the set, or deletes it if "members" is NULL. */
+static void
+change_set(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror_set *set, const struct policy_members *members)
+{
+	char name[NAME_SIZE];
+
+	for (enum form form = 0; set != NULL && form < FAMILIES; form++) {
+		if (members == NULL && set_has_form(conf, set->kind, form))
+			nft_delete_set(
+			    batch, set_name(set->number, form, name));
+		for (size_t i = 0; members != NULL && i < members->n; i++)
+			write_member(batch, conf, set, form,
+			    members->members[i], !members->gone);
+	}
 }
 
 void
-script_change(struct nft_batch *batch, const char *bridge,
+script_change(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror *mirror, uint32_t type, const void *data)
 {
 	const struct policy_members *members = data;
+	const struct policy_ranges *ranges = data;
 	const struct policy_number *number = data;
 	const struct policy_rules *rules = data;
 	const struct policy_pod *pod = data, *before;
-	const struct mirror_set *set;
 	struct mirror_chain chain;
 	char name[NAME_SIZE];
 
 	switch (type) {
 	case POLICY_SET:
-		script_set(batch, data);
+		script_set(batch, conf, data);
 		break;
 	case POLICY_SET_GONE:
-		nft_delete_set(batch, set_name(number->number, name));
+		change_set(
+		    batch, conf, mirror_set(mirror, number->number), NULL);
 		break;
 	case POLICY_MEMBERS:
-		set = mirror_set(mirror, members->set);
-		for (size_t i = 0; set != NULL && i < members->n; i++)
-			write_member(
-			    batch, set, &members->members[i], !members->gone);
+		change_set(
+		    batch, conf, mirror_set(mirror, members->set), members);
+		break;
+	case POLICY_RANGES:
+		for (size_t i = 0; i < ranges->n; i++)
+			write_range(
+			    batch, conf, ranges->set, &ranges->ranges[i]);
 		break;
 	case POLICY_RULES:
 		if (mirror_chain(mirror, rules->chain) == NULL)
 			script_chain(batch, rules->chain);
 		chain = (struct mirror_chain){rules->chain, rules->egress,
 		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules};
-		script_rules(batch, &chain, 0, rules->n);
+		script_rules(batch, conf, mirror, &chain, 0, rules->n);
 		break;
 	case POLICY_CHAIN_GONE:
 		nft_delete_chain(batch, chain_name(number->number, name));
 		break;
 	default:
 		before = mirror_pod(mirror, pod->addr);
-		script_pod(batch, bridge, before, pod,
-		    mirror->npods - (before != NULL));
+		script_pod(
+		    batch, conf, before, pod, mirror->npods - (before != NULL));
 		break;
 	}
 }

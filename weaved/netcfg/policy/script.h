@@ -12,47 +12,63 @@
 
 #include <stdbool.h>
 
+#include "common/twin.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 #define SCRIPT_TABLES 2
+#define SCRIPT_PORTS SCRIPT_TABLES /* the slot of the table in ports.h */
+#define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
 #define SCRIPT_TABLE_MAX 48
+
+/* What a table is made for. */
+struct script_conf {
+	char bridge[16];
+	struct twins twins;
+	bool owned; /* see nft_replace_owned_table() */
+	/* an older weaved made the table, without the chain "strays" */
+	bool older;
+};
 
 /*
  * Writes the table's name to buf and returns buf. The name ends in
- * "-network-policy-1" or "-network-policy-2". rules_table() never writes such a
- * name, because its names end in the name of a bridge, which has at most 11
- * bytes.
+ * "-network-policy-1", "-network-policy-2" or "-network-ports". rules_table()
+ * never writes such a name, because its names end in the name of a bridge,
+ * which has at most 11 bytes.
  */
 const char *script_table_name(
     const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX]);
+/* Makes the table without any contents. */
+void script_replace(struct nft_batch *batch, const struct script_conf *conf);
 /* Makes the table with empty sets and maps, without the chain "enforce". */
-void script_table(struct nft_batch *batch);
+void script_table(struct nft_batch *batch, const struct script_conf *conf);
 /* Puts the table in force. */
-void script_enforce(struct nft_batch *batch);
+void script_enforce(struct nft_batch *batch, const struct script_conf *conf);
 /*
  * Makes a table that refuses all new connections of pods on the bridge, except
  * those between a pod and this host.
  */
 void script_closed(struct nft_batch *batch, const char *bridge);
 
-void script_set(struct nft_batch *batch, const struct policy_set *set);
+void script_set(struct nft_batch *batch, const struct script_conf *conf,
+    const struct policy_set *set);
 /* Writes the set's members with the indexes "from" to "end" - 1. */
-void script_members(struct nft_batch *batch, const struct mirror_set *set,
-    size_t from, size_t end);
+void script_members(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror_set *set, size_t from, size_t end);
 /*
  * Makes a chain that lets a pod talk only with its own host and with itself,
  * until script_rules() adds rules to the chain.
  */
 void script_chain(struct nft_batch *batch, uint32_t chain);
 /* Adds the rules with the indexes "from" to "end" - 1 to the chain. */
-void script_rules(struct nft_batch *batch, const struct mirror_chain *chain,
-    size_t from, size_t end);
+void script_rules(struct nft_batch *batch, const struct script_conf *conf,
+    const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
+    size_t end);
 /*
  * Changes the entries of a pod. "before" is NULL if the table has no entries of
  * this pod yet. "others" is the number of other isolated pods in the table.
  */
-void script_pod(struct nft_batch *batch, const char *bridge,
+void script_pod(struct nft_batch *batch, const struct script_conf *conf,
     const struct policy_pod *before, const struct policy_pod *after,
     size_t others);
 
@@ -63,15 +79,15 @@ void script_pod(struct nft_batch *batch, const char *bridge,
  * If "old" is true, marks the address with SCRIPT_OLD. "others" is the number
  * of other addresses that the table blocks.
  */
-void script_waiting(struct nft_batch *batch, uint32_t addr, bool closed,
-    bool old, size_t others);
+void script_waiting(struct nft_batch *batch, const struct script_conf *conf,
+    uint32_t addr, bool closed, bool old, size_t others);
 
 /*
  * Writes the changes that apply this message to the table. They depend on what
  * the mirror contained before the message, so call this before mirror_apply()
  * with the same message.
  */
-void script_change(struct nft_batch *batch, const char *bridge,
+void script_change(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror *mirror, uint32_t type, const void *data);
 
 #endif

@@ -299,10 +299,6 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 		return conf_error(error,
 		    "mtu: pods need at least %d for the IPv6 subnet of ipalloc-range",
 		    IPV6_MTU_MIN);
-	if (conf->twins.prefix.family != 0 && conf->expect_npc)
-		return conf_error(error,
-		    "expect-npc: network policies do not cover IPv6, so "
-		    "ipalloc-range cannot have an IPv6 subnet");
 	if (conf->ipalloc_subnet.len == 0)
 		return 0;
 	if (conf->ipalloc_range.len == 0)

@@ -1,0 +1,192 @@
+/*
+ * Network policies on real daemons, for addresses other than the IPv4 addresses
+ * of pods: those of nodes, and IPv6 addresses. Host 1 is the API server.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/cni.h"
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/traffic.h"
+
+static struct kubeapi *api;
+static struct net *net;
+
+static struct host *
+add_node(const char *range)
+{
+	struct host *host;
+	char name[16];
+
+	if (net == NULL) {
+		net = net_new(NET_PLAIN);
+		api = kubeapi_new(net_host(net));
+	}
+	host = net_host(net);
+	kubeapi_option(api, host);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "ipalloc-range", "%s", range);
+	snprintf(name, sizeof(name), "host%d", host->number);
+	kubeapi_node(api, name, host->address);
+	net_run(host->ns, "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
+	return host;
+}
+
+/* Puts an object that is written in JSON with single quotes. */
+static void
+put(const char *list, const char *name, const char *rest)
+{
+	char text[1024];
+
+	snprintf(text, sizeof(text),
+	    "{'metadata': {'namespace': 'shop', 'name': '%s', 'labels': {'app': '%s'}}, %s}",
+	    name, name, rest);
+	for (char *quote = text; (quote = strchr(quote, '\'')) != NULL;)
+		*quote = '"';
+	objects_put(kubeapi_objects(api), list, json_loads(text, 0, NULL));
+}
+
+/* Makes a pod on host 2. "address" gets the last address of its result. */
+static int
+add_pod(const char *name, char address[64])
+{
+	char args[64], rest[256];
+	struct cni_call call = {&net->hosts[1], NULL, "ADD", name, "eth0",
+	    .conf = CNI_CONF, .more = {args}};
+	const struct cni_answer *answer;
+	int ns = net_namespace(net);
+
+	snprintf(args, sizeof(args),
+	    "CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=%s", name);
+	put("pods", name, "'spec': {'nodeName': 'host2'}");
+	call.netns = cni_netns(ns);
+	answer = cni_run(&call);
+	ATF_REQUIRE_MSG(answer->status == 0, "%s", answer->msg);
+	strlcpy(address,
+	    cni_text(answer->root,
+		cni_get(answer->root, "ips.1") != NULL ? "ips.1.address"
+						       : "ips.0.address"),
+	    64);
+	*strchr(address, '/') = '\0';
+	snprintf(rest, sizeof(rest),
+	    "'spec': {'nodeName': 'host2'}, 'status': {'podIP': '%s'}",
+	    address);
+	put("pods", name, rest);
+	return ns;
+}
+
+static void
+admit(const char *peer)
+{
+	char rest[256];
+
+	snprintf(rest, sizeof(rest),
+	    "'spec': {'podSelector': {'matchLabels': {'app': 'db'}}, 'ingress': [{'from': [%s]}]}",
+	    peer);
+	put("networkpolicies", "db", rest);
+}
+
+static bool
+pings(int ns, const char *address)
+{
+	return net_try(ns, "ping -qc1 -W0.3 %s >/dev/null", address) == 0;
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	char output[4096];
+
+	return host_ctl(&net->hosts[1], output, sizeof(output), command) == 0 &&
+	    strstr(output, text) != NULL;
+}
+
+/*
+ * An ipBlock admits programs on the nodes that it has, although their packets
+ * come from the addresses of their bridges.
+ */
+ATF_TC_WITHOUT_HEAD(nodes);
+ATF_TC_BODY(nodes, tc)
+{
+	struct host *hosts[3];
+	char db[64];
+
+	for (int i = 0; i < 3; i++)
+		hosts[i] = add_node("10.32.0.0/24");
+	for (int i = 0; i < 3; i++)
+		host_start(hosts[i]);
+	add_pod("db", db);
+	NET_WAIT(30, pings(hosts[1]->ns, db) && pings(hosts[2]->ns, db));
+	admit(
+	    "{'ipBlock': {'cidr': '10.77.0.0/24', 'except': ['10.77.0.4/32']}}");
+	NET_WAIT(30, !pings(hosts[2]->ns, db) && pings(hosts[1]->ns, db));
+	ATF_CHECK(
+	    says("policy explain 10.77.0.3 shop/db", "by ingress rule 1"));
+	ATF_CHECK(says("policy explain 10.77.0.4 shop/db", "refused"));
+	/* The rules follow if a node gets another address. */
+	kubeapi_node(api, "host3", "10.78.0.3");
+	NET_WAIT(30, !pings(hosts[1]->ns, db));
+	/* A block with the bridges' addresses admits the nodes as well. */
+	admit("{'ipBlock': {'cidr': '10.32.0.0/24'}}");
+	NET_WAIT(30, pings(hosts[2]->ns, db));
+	ATF_CHECK(
+	    says("policy explain 10.77.0.4 shop/db", "by ingress rule 1"));
+}
+
+static void
+twins(const char *range)
+{
+	char web[64], db[64], other[64], text[256];
+	int web_ns, other_ns;
+
+	host_start(add_node(range));
+	web_ns = add_pod("web", web);
+	other_ns = add_pod("other", other);
+	add_pod("db", db);
+	ATF_REQUIRE(strchr(db, ':') != NULL);
+	NET_WAIT(30, pings(other_ns, db));
+	admit(
+	    "{'podSelector': {'matchLabels': {'app': 'web'}}}, {'ipBlock': {'cidr': '0.0.0.0/0'}}");
+	NET_WAIT(30, !pings(other_ns, db));
+	ATF_CHECK(pings(web_ns, db));
+	net_run(other_ns, "bash -c 'echo >/dev/udp/%s/53'", db);
+	NET_WAIT(30, says("policy denied", "shop/other to shop/db:53/udp"));
+	ATF_CHECK(says("policy denied", "by ingress policies"));
+	ATF_CHECK(says("-j policy denied", db));
+	snprintf(
+	    text, sizeof(text), "policy explain %s '[%s]:53/udp'", other, db);
+	ATF_CHECK(says(text, "refused\n  from shop/other (fd00:32::"));
+	snprintf(text, sizeof(text), "policy explain shop/web %s", db);
+	ATF_CHECK(says(text, "allowed\n  from shop/web (fd00:32::"));
+	snprintf(text, sizeof(text),
+	    "{'ipBlock': {'cidr': '::/0', 'except': ['%s/128']}}", web);
+	admit(text);
+	NET_WAIT(30, pings(other_ns, db));
+	ATF_CHECK(!pings(web_ns, db));
+	ATF_CHECK(says("policy explain 2001:db8::1 shop/db",
+	    "allowed\n  from 2001:db8::1:"));
+}
+
+ATF_TC_WITHOUT_HEAD(both_families);
+ATF_TC_BODY(both_families, tc)
+{
+	twins("10.32.0.0/24,fd00:32::/64");
+	ATF_CHECK(says("policy explain shop/other shop/db",
+	    "refused\n  from shop/other (10.32."));
+}
+
+ATF_TC_WITHOUT_HEAD(ipv6_alone);
+ATF_TC_BODY(ipv6_alone, tc)
+{
+	twins("fd00:32::/64");
+	ATF_CHECK(says("policy explain shop/other shop/db",
+	    "allowed\n  from shop/other (fd00:32::"));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, nodes);
+	ATF_TP_ADD_TC(tp, both_families);
+	ATF_TP_ADD_TC(tp, ipv6_alone);
+	return atf_no_error();
+}

@@ -1,0 +1,287 @@
+/*
+ * Ways around network policies that must be closed: packets that are not sent
+ * to a pod's own address, VLAN tags, IPv6, and the removal of the rules.
+ */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <linux/if_packet.h>
+#include <net/if.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/enforced.h"
+#include "regress/lib/traffic.h"
+#include "weaved/netcfg/nft.h"
+
+#define PORT 5000
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+
+/* Pods a, b and d are on the first node, c is on the second. */
+static struct net *net;
+static struct node *one, *two;
+static struct station *a, *b, *c, *d;
+
+static void
+start(bool owns)
+{
+	net = net_new(NET_PLAIN);
+	nodes_use_ipv6();
+	one = node_new(net);
+	two = node_new(net);
+	a = node_pod(one);
+	b = node_pod(one);
+	c = node_pod(two);
+	d = node_pod(one);
+	for (int i = 0; i < 6; i++)
+		station_listen(net,
+		    (struct station *[]){a, b, c, d, &one->self, &two->self}[i],
+		    80);
+	stations_await(net, 80);
+	net_run(a->ns, "ip link set eth0 address 02:00:00:00:00:0a");
+	net_run(one->self.ns, "ip neigh flush all");
+	one->owns = owns;
+	node_enforce(one);
+}
+
+/* Admits only this sender to pod a, and only on PORT. */
+static void
+admit(const struct station *sender)
+{
+	const struct policy_rule rule = {.peers = 1,
+	    .protocol = IPPROTO_UDP,
+	    .nports = 1,
+	    .ports = {{PORT, PORT}}};
+
+	node_begin(one, true);
+	node_set(one, 1, POLICY_ADDRESSES);
+	node_member(one, 1, sender->addr, sender->addr, 0, false);
+	node_chain(one, 1, false, &rule, 1);
+	node_isolate(one, a->addr, 1, 0);
+	ATF_REQUIRE_EQ(0, node_commit(one));
+}
+
+static unsigned
+index_in(const struct station *pod)
+{
+	unsigned index;
+
+	net_enter(pod->ns);
+	index = if_nametoindex("eth0");
+	net_leave(net);
+	return index;
+}
+
+/* Returns a socket for both families. */
+static int
+listener(const struct station *pod, uint16_t port)
+{
+	const struct sockaddr_in6 any = {AF_INET6, htons(port)};
+	int s = traffic_socket(net, pod->ns, AF_INET6, SOCK_DGRAM, 0);
+
+	setsockopt(s, IPPROTO_IP, IP_MULTICAST_ALL, &(int){1}, sizeof(int));
+	ATF_REQUIRE(bind(s, (const struct sockaddr *)&any, sizeof(any)) == 0);
+	return s;
+}
+
+/* Sends a datagram. "source" is NULL for the pod's address or its twin. */
+static void
+send_from(const struct station *pod, const char *source, const char *text,
+    uint16_t port)
+{
+	struct sockaddr_in6 to = {
+	    AF_INET6, htons(port), .sin6_scope_id = index_in(pod)};
+	struct sockaddr_in6 from = {
+	    AF_INET6, .sin6_scope_id = to.sin6_scope_id};
+	int on = 1, s = traffic_socket(net, pod->ns, AF_INET6, SOCK_DGRAM, 0);
+	struct ipaddr addr, own;
+
+	ATF_REQUIRE(ipaddr_parse(text, &addr));
+	own = ipaddr_is_ipv4(addr) ? ipaddr_from_ipv4(pod->addr)
+				   : station_twin(pod->addr);
+	ATF_REQUIRE(source == NULL || ipaddr_parse(source, &own));
+	memcpy(&to.sin6_addr, &addr, sizeof(addr));
+	memcpy(&from.sin6_addr, &own, sizeof(own));
+	setsockopt(s, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on));
+	ATF_REQUIRE(bind(s, (struct sockaddr *)&from, sizeof(from)) == 0);
+	ATF_REQUIRE(
+	    sendto(s, "x", 1, 0, (struct sockaddr *)&to, sizeof(to)) == 1);
+	let_packets_pass();
+	close(s);
+}
+
+/*
+ * Broadcasts and multicasts reach an isolated pod if and only if its rules
+ * admit their sender and port. They reach other pods all the same.
+ */
+ATF_TC_WITHOUT_HEAD(groups);
+ATF_TC_BODY(groups, tc)
+{
+	static const char *const groups[] = {
+	    "10.47.255.255", "255.255.255.255", "224.0.0.1", "ff02::1"};
+	int isolated[2], open[2];
+
+	start(false);
+	for (uint16_t i = 0; i < 2; i++) {
+		isolated[i] = listener(a, PORT + i);
+		open[i] = listener(d, PORT + i);
+	}
+	for (unsigned admitted = 0; admitted < 2; admitted++) {
+		admit(admitted ? c : b);
+		for (unsigned i = 0; i < 4 * COUNT(groups); i++) {
+			const unsigned sender = i % 2, port = i / 2 % 2;
+
+			send_from(sender ? c : b, NULL, groups[i / 4],
+			    (uint16_t)(PORT + port));
+			ATF_CHECK_EQ_MSG(1, traffic_drain(open[port]), "%u", i);
+			ATF_CHECK_EQ_MSG(sender == admitted && port == 0,
+			    traffic_drain(isolated[port]), "%u, %u", admitted,
+			    i);
+		}
+	}
+}
+
+/* Sends a datagram to pod a's MAC address, behind these tags. */
+static void
+send_frame(const struct station *pod, uint32_t to, const char *tags, size_t len)
+{
+	const struct sockaddr_ll link = {AF_PACKET, 0, (int)index_in(pod)};
+	uint16_t ip[15] = {htons(0x4500), htons(sizeof(ip)), 0, 0,
+	    htons(0x4011), 0, htons((uint16_t)(pod->addr >> 16)),
+	    htons((uint16_t)pod->addr), htons((uint16_t)(to >> 16)),
+	    htons((uint16_t)to), htons(9), htons(PORT), htons(10)};
+	uint8_t frame[64] = {
+	    2, 0, 0, 0, 0, 10, 2, 0, 0, 0, 1, (uint8_t)(pod->addr >> 8)};
+	int s = traffic_socket(net, pod->ns, AF_PACKET, SOCK_RAW, 0);
+	uint32_t sum = 0;
+
+	for (int i = 0; i < 10; i++)
+		sum += ip[i];
+	ip[5] = (uint16_t) ~(sum % 0xffff);
+	memcpy(frame + 12, tags, len);
+	frame[12 + len] = 0x08;
+	memcpy(frame + 14 + len, ip, sizeof(ip));
+	ATF_REQUIRE(sendto(s, frame, sizeof(frame), 0,
+			(const struct sockaddr *)&link, sizeof(link)) > 0);
+	let_packets_pass();
+	close(s);
+}
+
+/*
+ * A pod takes a frame with tags of the id 0 for an untagged one, and accepts a
+ * broadcast that is sent to its own MAC address.
+ */
+ATF_TC_WITHOUT_HEAD(frames);
+ATF_TC_BODY(frames, tc)
+{
+	static const struct {
+		const char *tags;
+		size_t len;
+		uint32_t to; /* 0 for the pod's address */
+	} ways[] = {{"", 0}, {"\x81\0\0\0", 4}, {"\x81\0\xa0\0", 4},
+	    {"\x88\xa8\0\0", 4}, {"\x88\xa8\0\0\x81\0\0\0", 8},
+	    {"", 0, 0xffffffff}, {"", 0, 0x0a2fffff}, {"", 0, 0xe0000001}};
+	int s;
+
+	start(false);
+	node_cease(one);
+	net_run(one->self.ns, "nft flush ruleset");
+	s = listener(a, PORT);
+	for (int isolated = 0; isolated < 2; isolated++) {
+		if (isolated) {
+			node_enforce(one);
+			admit(d);
+		}
+		for (size_t i = 0; i < 2 * COUNT(ways); i++) {
+			send_frame(i % 2 ? c : b,
+			    ways[i / 2].to ? ways[i / 2].to : a->addr,
+			    ways[i / 2].tags, ways[i / 2].len);
+			ATF_CHECK_EQ_MSG(!isolated, traffic_drain(s), "%d, %zu",
+			    isolated, i);
+		}
+	}
+}
+
+/* Link-local addresses lead neither into an isolated pod nor out of it. */
+ATF_TC_WITHOUT_HEAD(link_local);
+ATF_TC_BODY(link_local, tc)
+{
+	static const char *const targets[] = {"fe80::c", "fd00:32::a20:201"};
+	int in, out;
+
+	start(false);
+	net_run(a->ns, "ip address add fe80::a/64 dev eth0 nodad");
+	net_run(c->ns, "ip address add fe80::c/64 dev eth0 nodad");
+	in = listener(a, PORT);
+	out = listener(c, PORT);
+	for (int isolated = 0; isolated < 2; isolated++) {
+		node_begin(one, true);
+		node_chain(one, 1, false, NULL, 0);
+		node_chain(one, 2, true, NULL, 0);
+		if (isolated)
+			node_isolate(one, a->addr, 1, 2);
+		ATF_REQUIRE_EQ(0, node_commit(one));
+		send_from(c, "fe80::c", "fe80::a", PORT);
+		send_from(c, NULL, "fe80::a", PORT);
+		ATF_CHECK_EQ(isolated ? 0 : 2, traffic_drain(in));
+		for (size_t i = 0; i < 2 * COUNT(targets); i++)
+			send_from(
+			    a, i % 2 ? "fe80::a" : NULL, targets[i / 2], PORT);
+		ATF_CHECK_EQ(isolated ? 0 : 4, traffic_drain(out));
+	}
+}
+
+static void
+require_isolated(int s)
+{
+	send_from(b, NULL, "10.32.1.1", PORT);
+	send_from(b, NULL, "255.255.255.255", PORT);
+	ATF_CHECK_EQ(0, traffic_drain(s));
+	send_from(c, NULL, "10.32.1.1", PORT);
+	ATF_CHECK_EQ(1, traffic_drain(s));
+}
+
+/*
+ * "flush ruleset" removes other tables, but not ours. These outlive a crash.
+ * After an orderly end, an older weaved can remove them as it always did.
+ */
+ATF_TC_WITHOUT_HEAD(owned);
+ATF_TC_BODY(owned, tc)
+{
+	int s;
+
+	start(true);
+	net_enter(two->self.ns);
+	if (!nft_open() || !nft_can_own())
+		atf_tc_skip(
+		    "this kernel has no tables that outlive their owner");
+	net_leave(net);
+	net_run(b->ns, "ip neigh flush all");
+	net_run(c->ns, "ip neigh flush all");
+	s = listener(a, PORT);
+	admit(c);
+	kill(one->pid, SIGSTOP);
+	net_run(one->self.ns,
+	    "nft add table ip other && nft flush ruleset && "
+	    "! nft list ruleset | grep other");
+	require_isolated(s);
+	node_cease(one);
+	require_isolated(s);
+	node_enforce(one);
+	admit(c);
+	node_stop(one);
+	require_isolated(s);
+	net_run(one->self.ns,
+	    "test $(nft list tables | wc -l) = 2 && nft list tables | "
+	    "sed 's/.*/add &; delete &/' | nft -f -");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, groups);
+	ATF_TP_ADD_TC(tp, frames);
+	ATF_TP_ADD_TC(tp, link_local);
+	ATF_TP_ADD_TC(tp, owned);
+	return atf_no_error();
+}

@@ -1,0 +1,174 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/sort.h"
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/policy/networks.h"
+
+#define BITS 128 /* of struct ipaddr; an IPv4 address has the last 32 */
+
+static struct ipaddr step(struct ipaddr, int);
+static int compare_ranges(const void *, const void *);
+static int compare_address(const void *, const void *);
+static const struct policy_range *merge(struct draft *, size_t *);
+static bool cidr_parse(const json_t *, struct policy_range *);
+
+/* Returns the next address if "by" is 1, or the previous one if it is -1. */
+static struct ipaddr
+step(struct ipaddr addr, int by)
+{
+	for (size_t i = sizeof(addr.bytes); i-- > 0;) {
+		addr.bytes[i] = (uint8_t)(addr.bytes[i] + by);
+		if (addr.bytes[i] != (by > 0 ? 0 : UINT8_MAX))
+			break;
+	}
+	return addr;
+}
+
+static int
+compare_ranges(const void *left, const void *right)
+{
+	const struct policy_range *a = left, *b = right;
+
+	return ipaddr_compare(a->first, b->first);
+}
+
+void
+networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last)
+{
+	const struct policy_range range = {first, last};
+
+	draft_add_data(draft, &range, sizeof(range));
+}
+
+/* Sorts the draft's ranges, and joins those that overlap or touch. */
+static const struct policy_range *
+merge(struct draft *draft, size_t *kept)
+{
+	struct policy_range *ranges = (void *)draft->data, *last = NULL;
+	const size_t n = draft->len / sizeof(*ranges);
+
+	sort_array(ranges, n, sizeof(*ranges), compare_ranges);
+	*kept = 0;
+	for (size_t i = 0; i < n; i++)
+		if (last == NULL ||
+		    (ipaddr_compare(ranges[i].first, last->last) > 0 &&
+			!ipaddr_equal(ranges[i].first, step(last->last, 1)))) {
+			last = &ranges[(*kept)++];
+			*last = ranges[i];
+		} else if (ipaddr_compare(ranges[i].last, last->last) > 0)
+			last->last = ranges[i].last;
+	draft->len = *kept * sizeof(*ranges);
+	return ranges;
+}
+
+struct term *
+networks_finish(struct draft *draft, enum term_kind kind)
+{
+	size_t n;
+
+	merge(draft, &n);
+	return draft_finish(draft, kind);
+}
+
+/*
+ * The bits after the prefix need not be 0, as in "10.1.2.3/16", because the API
+ * server accepts such networks, too.
+ */
+static bool
+cidr_parse(const json_t *json, struct policy_range *range)
+{
+	const char *text = json_string_value(json), *slash, *error;
+	char address[IPADDR_STRLEN];
+	uint32_t ipv4;
+	int len, skipped;
+
+	if (text == NULL || (slash = strchr(text, '/')) == NULL)
+		return false;
+	snprintf(address, sizeof(address), "%.*s", (int)(slash - text), text);
+	if (kube_ipv4_parse(text, '/', &ipv4))
+		range->first = ipaddr_from_ipv4(ipv4);
+	else if (slash - text >= IPADDR_STRLEN ||
+	    !ipaddr_parse(address, &range->first))
+		return false;
+	skipped = strchr(text, ':') == NULL ? BITS - 32 : 0;
+	len = skipped + (int)strtonum(slash + 1, 0, BITS - skipped, &error);
+	if (error != NULL || (ipaddr_is_ipv4(range->first) && len < BITS - 32))
+		return false;
+	range->last = range->first;
+	for (int i = len; i < BITS; i++) {
+		range->first.bytes[i / 8] &= (uint8_t) ~(0x80 >> i % 8);
+		range->last.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
+	}
+	return true;
+}
+
+/*
+ * If an exception cannot be read, it could cover any address, so no address of
+ * the block is added.
+ */
+void
+networks_parse(const json_t *block, struct draft *ipv4, struct draft *ipv6)
+{
+	const json_t *list = json_object_get(block, "except");
+	struct draft except = {ipv4->terms}, *networks;
+	const struct policy_range *holes;
+	struct policy_range rest, range;
+	bool left;
+	size_t n;
+
+	if (!cidr_parse(json_object_get(block, "cidr"), &rest))
+		return;
+	networks = ipaddr_is_ipv4(rest.first) ? ipv4 : ipv6;
+	left = list == NULL || json_is_null(list) || json_is_array(list);
+	for (size_t i = 0; left && i < json_array_size(list); i++) {
+		left = cidr_parse(json_array_get(list, i), &range) &&
+		    ipaddr_is_ipv4(range.first) == (networks == ipv4);
+		if (left)
+			networks_add(&except, range.first, range.last);
+	}
+	holes = merge(&except, &n);
+	for (size_t i = 0; left && i < n; i++) {
+		if (ipaddr_compare(holes[i].last, rest.first) < 0 ||
+		    ipaddr_compare(holes[i].first, rest.last) > 0)
+			continue;
+		if (ipaddr_compare(holes[i].first, rest.first) > 0)
+			networks_add(
+			    networks, rest.first, step(holes[i].first, -1));
+		left = ipaddr_compare(holes[i].last, rest.last) < 0;
+		rest.first = step(holes[i].last, 1);
+	}
+	if (left)
+		networks_add(networks, rest.first, rest.last);
+	networks->failed |= except.failed;
+	draft_discard(&except);
+}
+
+const struct policy_range *
+networks_ranges(const struct term *networks, size_t *n)
+{
+	*n = networks->len / sizeof(struct policy_range);
+	return term_data(networks);
+}
+
+static int
+compare_address(const void *key, const void *member)
+{
+	const struct policy_range *range = member;
+	const struct ipaddr *addr = key;
+
+	if (ipaddr_compare(*addr, range->first) < 0)
+		return -1;
+	return ipaddr_compare(*addr, range->last) > 0;
+}
+
+bool
+networks_have(const struct term *networks, struct ipaddr addr)
+{
+	size_t n;
+	const struct policy_range *ranges = networks_ranges(networks, &n);
+
+	return ipaddr_is_ipv4(addr) == (networks->kind == TERM_NETWORKS) &&
+	    bsearch(&addr, ranges, n, sizeof(*ranges), compare_address) != NULL;
+}

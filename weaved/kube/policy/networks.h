@@ -1,0 +1,27 @@
+/*
+ * The addresses of a rule's ipBlocks, as terms. The data of a TERM_NETWORKS
+ * (IPv4) or TERM_NETWORKS6 is an array of struct policy_range, in ascending
+ * order. Its ranges neither overlap nor touch.
+ */
+#ifndef KUBE_POLICY_NETWORKS_H
+#define KUBE_POLICY_NETWORKS_H
+
+#include <jansson.h>
+
+#include "weaved/kube/policy/term.h"
+#include "weaved/policy.h"
+
+/* Adds the addresses of an ipBlock to the draft for its family. */
+void networks_parse(
+    const json_t *block, struct draft *ipv4, struct draft *ipv6);
+void networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last);
+/* Like draft_finish(), for ranges that were added in any order. */
+struct term *networks_finish(struct draft *draft, enum term_kind kind);
+
+/* Returns the ranges, and their number in *n. */
+const struct policy_range *networks_ranges(
+    const struct term *networks, size_t *n);
+/* A block admits only its own family, although ::/0 covers all of ipaddr. */
+bool networks_have(const struct term *networks, struct ipaddr addr);
+
+#endif
