@@ -123,6 +123,7 @@ static void kube_show(enum job, uint32_t);
 static void kube_ask(enum job, uint32_t, const void *, size_t);
 static void watch_get(void *, const char *, unsigned);
 static void watch_cancel(void *);
+static void tell_families(void);
 static void watch_synced(void *);
 static void watch_changed(void *, bool);
 static void watch_answer_data(void *, const void *, size_t);
@@ -599,10 +600,23 @@ watch_cancel(void *arg)
 }
 
 static void
+tell_families(void)
+{
+	static struct imsg_kube_families told;
+	const struct node_info *own = nodes_own(kube.nodes);
+
+	if (own == NULL || (own->ipv4 == told.ipv4 && own->ipv6 == told.ipv6))
+		return;
+	told = (struct imsg_kube_families){own->ipv4, own->ipv6};
+	child_send(IMSG_KUBE_FAMILIES, 0, &told, sizeof(told));
+}
+
+static void
 watch_synced(void *arg)
 {
 	log_info("the cluster has %zu nodes", nodes_count(kube.nodes));
 	policies_nodes_changed();
+	tell_families();
 	announce_want(&kube.announce, kube.nodes);
 	if (kube.reclaim != NULL)
 		reclaim_hurry(kube.reclaim, proc_now());
@@ -612,6 +626,7 @@ static void
 watch_changed(void *arg, bool went)
 {
 	policies_nodes_changed();
+	tell_families();
 	announce_want(&kube.announce, kube.nodes);
 	if (kube.reclaim != NULL && went)
 		reclaim_hurry(kube.reclaim, proc_now());

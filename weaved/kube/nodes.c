@@ -28,6 +28,7 @@ struct nodes {
 
 static int node_compare(const struct node *, const struct node *);
 static struct ipaddr node_address(const json_t *, const char *, bool);
+static void node_families(const json_t *, struct node_info *);
 static bool node_available(const json_t *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
@@ -127,6 +128,27 @@ node_address(const json_t *status, const char *type, bool ipv4)
 	return found;
 }
 
+static void
+node_families(const json_t *object, struct node_info *info)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(object, "spec"), "podCIDRs");
+	const json_t *status = json_object_get(object, "status");
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
+	     i++) {
+		const char *text = json_string_value(json_array_get(list, i));
+
+		if (text != NULL)
+			*(strchr(text, ':') == NULL ? &info->ipv4
+						    : &info->ipv6) = true;
+	}
+	if (info->ipv4 || info->ipv6)
+		return;
+	info->ipv4 = ipaddr_is_set(node_address(status, "InternalIP", true));
+	info->ipv6 = ipaddr_is_set(node_address(status, "InternalIP", false));
+}
+
 static bool
 node_available(const json_t *status)
 {
@@ -168,6 +190,7 @@ node_parse(const json_t *object, struct node_info *info)
 		    status, i == 0 ? "InternalIP" : "ExternalIP", false);
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
+	node_families(object, info);
 	info->available = node_available(status);
 	return true;
 }
@@ -233,6 +256,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	bool same = node != NULL && ipaddr_equal(node->info.addr, info->addr) &&
 	    ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
+	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    node->info.available == info->available;
 
 	if (node == NULL) {

@@ -29,6 +29,8 @@ struct node_info {
 	struct ipaddr addr;
 	struct ipaddr addr6; /* the same, but only for IPv6 */
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
+	/* families of its podCIDRs or, without any, of its InternalIPs */
+	bool ipv4, ipv6;
 	bool available; /* the node's condition NetworkUnavailable is False */
 };
 

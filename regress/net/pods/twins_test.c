@@ -252,6 +252,28 @@ ATF_TC_BODY(narrow_path, tc)
 	    net_try(x, "ping -c 1 -W 1 -s 1328 %s >/dev/null", second) == 0);
 }
 
+/* Status and doctor name the range that the cluster needs. */
+ATF_TC_WITHOUT_HEAD(cluster_family);
+ATF_TC_BODY(cluster_family, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	struct host *host = net_host(net);
+
+	kubeapi_option(api, host);
+	prepare(host, ALONE);
+	kubeapi_node(api, "host2", host->address);
+	host_start(host);
+	NET_WAIT(20, host_doctor_says(host, "(IPALLOC_RANGE) to " BOTH));
+	ATF_CHECK(shows(host, "status", "IPALLOC_RANGE"));
+	kubeapi_node(api, "host2", "fd77::2");
+	NET_WAIT(20, !shows(host, "status", "IPALLOC_RANGE"));
+	host_stop(host);
+	host_option(host, "ipalloc-range", "10.32.0.0/12");
+	host_start(host);
+	NET_WAIT(20, host_doctor_says(host, "(IPALLOC_RANGE) to " ALONE));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, both);
@@ -260,5 +282,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, state_lost);
 	ATF_TP_ADD_TC(tp, warnings);
 	ATF_TP_ADD_TC(tp, narrow_path);
+	ATF_TP_ADD_TC(tp, cluster_family);
 	return atf_no_error();
 }
