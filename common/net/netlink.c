@@ -852,3 +852,10 @@ netlink_list_routes(struct netlink *netlink,
 	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route, &list,
 	    NULL);
 }
+
+const struct nlattr *
+netlink_attribute(const struct nlmsghdr *message, int header, int type)
+{
+	return nlmsg_find_attr(
+	    (struct nlmsghdr *)(uintptr_t)message, header, type);
+}

@@ -160,4 +160,13 @@ int netlink_add_route(
 int netlink_list_routes(struct netlink *netlink,
     void (*found)(void *arg, const struct netlink_route *route), void *arg);
 
+struct nlmsghdr;
+
+/*
+ * Returns the first attribute of this type, or NULL. The attributes follow the
+ * protocol's header, which has "header" bytes.
+ */
+const struct nlattr *netlink_attribute(
+    const struct nlmsghdr *message, int header, int type);
+
 #endif

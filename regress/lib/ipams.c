@@ -325,9 +325,10 @@ ipams_settle(struct ipams *ipams)
 
 	do {
 		busy = ipams_deliver(ipams);
-		for (size_t i = 0; i < ipams->n; i++)
-			busy |= ipams_write(ipams, i) |
-			    answer_look(ipams, &ipams->nodes[i]);
+		for (size_t i = 0; i < ipams->n; i++) {
+			busy |= ipams_write(ipams, i);
+			busy |= answer_look(ipams, &ipams->nodes[i]);
+		}
 	} while (busy);
 }
 

@@ -8,6 +8,7 @@
 #include <linux/rtnetlink.h>
 #include <string.h>
 
+#include "common/net/netlink.h"
 #include "weaved/netcfg/limits.h"
 
 #define BEGIN_PERCENT 80
@@ -35,14 +36,15 @@ limits_open(void)
 static uint32_t
 number_of(const struct nlmsghdr *message, uint16_t type, size_t offset)
 {
-	const struct nlattr *attr;
+	const struct nlattr *attr =
+	    netlink_attribute(message, sizeof(struct ndtmsg), type);
 	uint32_t number = 0;
 
-	mnl_attr_for_each(attr, message,
-	    sizeof(struct ndtmsg)) if (mnl_attr_get_type(attr) == type &&
+	if (attr != NULL &&
 	    mnl_attr_get_payload_len(attr) >= offset + sizeof(number))
-	    memcpy(&number, (const char *)mnl_attr_get_payload(attr) + offset,
-		sizeof(number));
+		memcpy(&number,
+		    (const char *)mnl_attr_get_payload(attr) + offset,
+		    sizeof(number));
 	return number;
 }
 

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/net/netlink.h"
 #include "weaved/netcfg/nft_internal.h"
 
 #include <linux/netfilter/nfnetlink.h>
@@ -176,12 +177,10 @@ table_of(const struct nlmsghdr *hdr)
 	if (NFNL_SUBSYS_ID(hdr->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
 	    NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWGEN)
 		return "";
-	mnl_attr_for_each(
-	    attr, hdr, sizeof(struct nfgenmsg)) if (mnl_attr_get_type(attr) ==
-		NFTA_TABLE_NAME &&
-	    mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) ==
-		0) return mnl_attr_get_str(attr);
-	return "";
+	attr = netlink_attribute(hdr, sizeof(struct nfgenmsg), NFTA_TABLE_NAME);
+	if (attr == NULL || mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) != 0)
+		return "";
+	return mnl_attr_get_str(attr);
 }
 
 bool
