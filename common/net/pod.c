@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "common/net/announce.h"
+#include "common/net/conntrack.h"
 #include "common/net/pod_internal.h"
 #include "common/net/shaper.h"
 
@@ -198,13 +199,19 @@ remove_ports(struct netlink *netlink, const char *id, char *error)
 	if (netlink_list_links(netlink, find_victim, &victims) == -1)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
-	for (size_t i = 0; i < victims.n; i++)
+	for (size_t i = 0; i < victims.n; i++) {
+		struct port_record record;
+
+		if (port_read(netlink, victims.indices[i], &record) == -1)
+			record.naddresses = 0;
 		/* The link may have disappeared with the pod's namespace. */
 		if (netlink_delete_link(netlink, victims.indices[i]) == -1 &&
 		    errno != ENODEV)
 			return pod_fail(error,
 			    "cannot remove the veth of %s: %s", id,
 			    strerror(errno));
+		conntrack_forget(record.addresses, record.naddresses);
+	}
 	return 0;
 }
 
@@ -448,6 +455,8 @@ make_inside(struct netlink *inside, const struct pod *pod,
 {
 	char text[IPNET_STRLEN];
 
+	/* A former pod with these addresses may have vanished without DEL. */
+	conntrack_forget(pod->addresses, pod->naddresses);
 	if (netlink_get_link(inside, pod->ifname, &links->inside) == -1 ||
 	    netlink_set_up(inside, links->inside.index) == -1)
 		return pod_fail(error, "cannot set %s of the pod up: %s",
@@ -782,6 +791,8 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	    errno != EADDRNOTAVAIL)
 		result = pod_fail(error, "cannot remove %s from %s: %s",
 		    ipnet_format(address, text), pod->ifname, strerror(errno));
+	else
+		conntrack_forget(address, 1);
 	netlink_close(host);
 	netlink_close(inside);
 	return result;

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/cni.h"
 #include "regress/lib/pair.h"
 
 #define GATEWAY "10.32.9.1"
@@ -120,8 +121,63 @@ ATF_TC_BODY(fast_path, tc)
 	ATF_CHECK(!seen(pair.a, "tracked"));
 }
 
+/*
+ * A server outside keeps sending to a pod that is deleted, by DEL or with its
+ * interface. The next pod with that address gets nothing of it.
+ */
+ATF_TC_WITHOUT_HEAD(stale_flow);
+ATF_TC_BODY(stale_flow, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = net_host(net), *outside = net_host(net);
+	struct cni_call del = {
+	    host, NULL, "DEL", "c", "eth0", .conf = CNI_CONF};
+	struct pod server = {net, .ns = outside->ns}, *pod, *next;
+	struct sockaddr_in client;
+	socklen_t len = sizeof(client);
+	int s, in;
+	char byte;
+
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	host_option(host, "ipalloc-init", "consensus=1");
+	host_option(host, "expose", "10.32.0.254/24");
+	host_start(host);
+	net_run(host->ns, "sysctl -qw net.ipv4.ip_forward=1");
+	strlcpy(server.address, outside->address, sizeof(server.address));
+	s = traffic_udp(&server, TRAFFIC_PORT);
+	pod = cni_pod(host, "c");
+	for (int vanishes = 0; vanishes < 2; vanishes++, pod = next) {
+		in = traffic_udp(pod, TRAFFIC_PORT + 1);
+		NET_WAIT(20,
+		    (send_to(in, server.address, TRAFFIC_PORT, "x", 1),
+			recvfrom(s, &byte, 1, MSG_DONTWAIT,
+			    (struct sockaddr *)&client, &len) == 1));
+		ATF_REQUIRE(connect(s, (struct sockaddr *)&client, len) == 0);
+		NET_WAIT(20, (send(s, "x", 1, 0), traffic_drain(in) > 0));
+		close(in);
+		if (vanishes)
+			net_run(pod->ns, "ip link del eth0");
+		ATF_REQUIRE_EQ(0, cni_run(&del)->status);
+		if (!vanishes)
+			net_run(host->ns, "! grep -w %s /proc/net/nf_conntrack",
+			    pod->address);
+		/* The same container id gets the same address again. */
+		next = cni_pod(host, "c");
+		ATF_REQUIRE_STREQ(pod->address, next->address);
+		in = traffic_udp(next, TRAFFIC_PORT + 1);
+		send(s, "x", 1, 0);
+		net_run(
+		    next->ns, "ping -qc1 -W20 %s >/dev/null", server.address);
+		ATF_CHECK_EQ(0, traffic_drain(in));
+		close(in);
+		close(s);
+		s = traffic_udp(&server, TRAFFIC_PORT);
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, stale_flow);
 	ATF_TP_ADD_TC(tp, invalid);
 	ATF_TP_ADD_TC(tp, pod_vxlan);
 	ATF_TP_ADD_TC(tp, fast_path);

@@ -1,0 +1,16 @@
+/* Makes the host forget the connections that it tracks for a pod. */
+#ifndef COMMON_NET_CONNTRACK_H
+#define COMMON_NET_CONNTRACK_H
+
+#include <stddef.h>
+
+#include "common/ipnet.h"
+
+/*
+ * Deletes the entries of conntrack that have one of these addresses at either
+ * end, so that the next pod with the address does not inherit them. Ignores
+ * failures, because a kernel need not have conntrack.
+ */
+void conntrack_forget(const struct ipnet *addresses, size_t n);
+
+#endif
