@@ -376,6 +376,7 @@ void
 sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now)
 {
+	uint64_t by_udp = sleeve_received(sleeve);
 	enum sleeve_opened opened = SLEEVE_OPENED;
 
 	if (!sleeve->confirmed || sleeve->failed)
@@ -386,9 +387,10 @@ sleeve_receive_carried(
 		sleeve_cipher_open(&sleeve->cipher, datagram, 1, &opened, now);
 	if (!sleeve_accept(sleeve, opened))
 		return;
-	sleeve->stats.carried++;
 	datagram->from = (struct endpoint){0};
 	sleeve_receive_one(sleeve, datagram, now);
+	/* A malformed datagram has been counted as bad instead. */
+	sleeve->stats.carried += sleeve_received(sleeve) - by_udp;
 }
 
 /*
