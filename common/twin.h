@@ -14,6 +14,7 @@
 #include "common/ipnet.h"
 
 #define TWIN_HIGH_BITS 96 /* bits of a twin before those of the IPv4 address */
+#define TWIN_MTU_MIN 1280 /* below this MTU, a link has no IPv6 */
 #define TWINS_STRLEN (SUBNET_STRLEN + IPNET_STRLEN)
 
 /* Part of messages. If it is zeroed, there are no twins. */

@@ -302,6 +302,9 @@ choose_mtu(void)
 	    (mtu = underlay_mtu(links.netlink, links.bridge, links.conf.listen,
 		 links.conf.encrypted)) != 0)
 		links.conf.mtu = mtu;
+	if (links.conf.twins.prefix.family != 0 &&
+	    links.conf.mtu < TWIN_MTU_MIN)
+		links.conf.mtu = TWIN_MTU_MIN;
 }
 
 uint32_t

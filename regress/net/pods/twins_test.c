@@ -274,6 +274,24 @@ ATF_TC_BODY(cluster_family, tc)
 	NET_WAIT(20, host_doctor_says(host, "(IPALLOC_RANGE) to " ALONE));
 }
 
+/* However narrow the host's link is, pods get an MTU that IPv6 accepts. */
+ATF_TC_WITHOUT_HEAD(mtu_auto);
+ATF_TC_BODY(mtu_auto, tc)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+	char address[64];
+
+	prepare(host, BOTH);
+	net_set_mtu(host->net, 1300);
+	host_option(host, "ipalloc-init", "consensus=1");
+	host_option(host, "mtu", "auto");
+	host_start(host);
+	NET_WAIT(20, host_log_has(host, "new pods get the MTU 1280"));
+	net_run(add(host, "x", 2, address),
+	    "ip link show eth0 | grep -q 'mtu 1280'");
+	NET_WAIT(20, net_try(host->ns, PING, address) == 0);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, both);
@@ -283,5 +301,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, warnings);
 	ATF_TP_ADD_TC(tp, narrow_path);
 	ATF_TP_ADD_TC(tp, cluster_family);
+	ATF_TP_ADD_TC(tp, mtu_auto);
 	return atf_no_error();
 }

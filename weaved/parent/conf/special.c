@@ -17,7 +17,6 @@
 /* With IPv6 alone, IPAM assigns numbers from this IPv4 range or its start. */
 #define NUMBERS_ADDR 0x0a200000
 #define NUMBERS_LEN 12
-#define IPV6_MTU_MIN 1280
 #define COUNT_MAX 1024
 
 static bool expose_read(
@@ -295,10 +294,11 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	char subnet[SUBNET_STRLEN], range[SUBNET_STRLEN];
 
-	if (conf->twins.prefix.family != 0 && conf->mtu < IPV6_MTU_MIN)
+	if (conf->twins.prefix.family != 0 && conf->mtu != CONF_MTU_AUTO &&
+	    conf->mtu < TWIN_MTU_MIN)
 		return conf_error(error,
 		    "mtu: pods need at least %d for the IPv6 subnet of ipalloc-range",
-		    IPV6_MTU_MIN);
+		    TWIN_MTU_MIN);
 	if (conf->ipalloc_subnet.len == 0)
 		return 0;
 	if (conf->ipalloc_range.len == 0)
