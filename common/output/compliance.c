@@ -16,7 +16,6 @@ static const char *why_clear(const struct ctl_connection *);
 static uint32_t count_relayed(const struct report *);
 static uint32_t count_readable(const struct report *);
 static void text_passwords(const struct report *, FILE *);
-static void text_subnets(const struct report *, FILE *);
 static void text_algorithms(const struct report *, uint32_t, FILE *);
 static void text_peer_line(
     const struct report *, const struct ctl_connection *, FILE *);
@@ -100,18 +99,6 @@ text_passwords(const struct report *report, FILE *out)
 			    text_time((time_t)row->written, when),
 			    text_age(age_of(report, row->written), age));
 	}
-}
-
-static void
-text_subnets(const struct report *report, FILE *out)
-{
-	char text[IPNET_STRLEN];
-	size_t n;
-
-	fprintf(out, "%16s: ", "TrustedSubnets");
-	for (n = 0; text_trusted(report, n, text); n++)
-		fprintf(out, "%s%s", n > 0 ? ", " : "", text);
-	fprintf(out, "%s\n", n == 0 ? "none" : "");
 }
 
 static void
@@ -226,7 +213,7 @@ output_compliance_text(const struct report *report, FILE *out)
 	line(out, "Encryption",
 	    status->encryption ? "enabled" : "disabled: no password is set");
 	text_passwords(report, out);
-	text_subnets(report, out);
+	text_trusted_line(report, 16, out);
 	line(out, "NetworkPolicies",
 	    output_policies_sentence(report->rows[CTL_NETPOL].data, policies));
 	line(out, "Guard", output_guard_sentence(report, guard));

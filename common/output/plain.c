@@ -16,8 +16,8 @@ typedef void text_view(const struct report *, FILE *);
 static void text_line(FILE *, const char *, const char *, ...)
     __attribute__((format(printf, 3, 4)));
 static text_view text_guard, text_policies, text_status, text_status_router,
-    text_status_subnets, text_status_processes, text_connections, text_peers,
-    text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
+    text_status_processes, text_connections, text_peers, text_targets,
+    text_status_ipam, text_ipam_peers, text_addresses, text_bench,
     text_rotation, text_rotation_nodes;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
@@ -97,7 +97,7 @@ text_status_router(const struct report *report, FILE *out)
 	text_line(out, "Targets", "%u", status->targets);
 	text_status_connections(status, out);
 	text_status_peers(status, out);
-	text_status_subnets(report, out);
+	text_trusted_line(report, 15, out);
 	text_guard(report, out);
 	text_line(out, "Offloads", "%s", text_clean(status->offloads, clean));
 }
@@ -232,18 +232,6 @@ text_status_peers(const struct ctl_status *status, FILE *out)
 		    established > 0 ? "established" : "pending");
 	else
 		text_line(out, "Peers", "%u", status->peers);
-}
-
-static void
-text_status_subnets(const struct report *report, FILE *out)
-{
-	char text[IPNET_STRLEN];
-	size_t n;
-
-	fprintf(out, "%15s: ", "TrustedSubnets");
-	for (n = 0; text_trusted(report, n, text); n++)
-		fprintf(out, "%s%s", n > 0 ? ", " : "", text);
-	fprintf(out, "%s\n", n == 0 ? "none" : "");
 }
 
 static void

@@ -149,6 +149,18 @@ text_trusted(const struct report *report, size_t i, char buf[IPNET_STRLEN])
 	return true;
 }
 
+void
+text_trusted_line(const struct report *report, int width, FILE *out)
+{
+	char text[IPNET_STRLEN];
+	size_t n;
+
+	fprintf(out, "%*s: ", width, "TrustedSubnets");
+	for (n = 0; text_trusted(report, n, text); n++)
+		fprintf(out, "%s%s", n > 0 ? ", " : "", text);
+	fprintf(out, "%s\n", n == 0 ? "none" : "");
+}
+
 const char *
 text_subnet(const struct ctl_subnet *row, char buf[SUBNET_STRLEN])
 {

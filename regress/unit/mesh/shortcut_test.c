@@ -176,6 +176,8 @@ ATF_TC_BODY(forbidden, tc)
 	const struct endpoint good = {IPADDR4(0x0a000009), 53};
 	uint8_t body[2 + PUNCH_CANDIDATES * ENDPOINT_LEN] = {
 	    0, PUNCH_CANDIDATES};
+	struct endpoint six;
+	struct ipnet prefix;
 	struct mesh *mesh;
 	uint64_t peer;
 
@@ -200,6 +202,11 @@ ATF_TC_BODY(forbidden, tc)
 	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, good));
 	for (size_t i = 0; i < PUNCH_CANDIDATES; i++)
 		ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, bad[i]));
+	ATF_CHECK(endpoint_parse("[fd00:32::a20:1]:53", &six));
+	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, six));
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &prefix));
+	mesh_set_range(mesh, (struct subnet){0x0a200000, 12}, prefix);
+	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, six));
 	meshes_free(&net);
 }
 

@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include "common/twin.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define ROUTES_IDLE 10 /* ms from a change until routes are computed */
@@ -273,6 +274,16 @@ mesh_set_range(struct mesh *mesh, struct subnet range, struct ipnet range6)
 {
 	mesh->range = range;
 	mesh->range6 = range6;
+}
+
+bool
+mesh_is_twin(const struct mesh *mesh, struct ipaddr addr)
+{
+	const struct twins twins = {
+	    mesh->range.addr, mesh->range.len, .prefix = mesh->range6};
+	const struct ipnet all = twins_subnet(&twins);
+
+	return ipnet_any_contains(&all, 1, addr);
 }
 
 void

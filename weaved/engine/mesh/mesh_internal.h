@@ -210,6 +210,8 @@ void mesh_connection_delete(struct mesh *mesh, struct connection *conn);
 
 /* In mesh.c. Returns the number of connections in our topology record. */
 size_t mesh_held(const struct mesh *mesh);
+/* Returns true if addr is in the IPv6 range of the pods. */
+bool mesh_is_twin(const struct mesh *mesh, struct ipaddr addr);
 void mesh_routes_changed(struct mesh *mesh, uint64_t now);
 void mesh_collect_later(struct mesh *mesh, uint64_t now);
 /*

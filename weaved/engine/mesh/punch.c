@@ -49,7 +49,7 @@ static bool
 is_allowed(const struct mesh *mesh, struct endpoint at)
 {
 	return mesh->conf.discovery && at.port != 0 &&
-	    ipaddr_is_dialable(at.addr) &&
+	    ipaddr_is_dialable(at.addr) && !mesh_is_twin(mesh, at.addr) &&
 	    !(mesh->range.len != 0 && ipaddr_is_ipv4(at.addr) &&
 		subnet_contains(mesh->range, ipaddr_ipv4(at.addr)));
 }
