@@ -44,6 +44,8 @@ struct key {
 #define IPV6_HEADER 40
 #define TCP_OFFSET 12 /* offset of the field "data offset" in a TCP header */
 #define UDP_HEADER 8
+/* Keeps the compiler from computing a value again in another way. */
+#define OPAQUE(x) asm volatile("" : "+r"(x))
 
 struct fast fast; /* becomes the map ".bss" */
 
@@ -63,35 +65,37 @@ mac_read(const unsigned char *p)
 }
 
 /*
- * Returns the short id of the peer that has the MAC address at p, and sets
- * *found to its slot. Returns FAST_IDS if the address is unknown.
+ * Returns the short id of the peer that has the MAC address at p, or FAST_IDS
+ * if the address is unknown. Sets *found to its slot.
+ *
+ * Each computed index doubles the work of Linux 5.10's verifier, which then
+ * gives up. So only the first slot is computed, and the others follow it.
  */
 static __always_inline __u32
-mac_find(const unsigned char *p, __u32 *found)
+mac_find(const unsigned char *p, struct fast_mac **found)
 {
-	__u64 mac = mac_read(p);
-	__u32 slot = fast_slot(mac);
+	__u64 mac = mac_read(p), slot = fast_slot(mac);
+	struct fast_mac *ways;
 
-	if (mac == 0)
-		return FAST_IDS;
+	OPAQUE(slot);
+	ways = &fast.macs[slot];
+	OPAQUE(ways);
 #pragma unroll
 	for (int i = 0; i < FAST_WAYS; i++) {
-		__u32 at = (slot + i) & (FAST_SLOTS - 1);
-		__u64 entry = *(volatile __u64 *)&fast.macs[at].entry;
+		__u64 entry = *(volatile __u64 *)&ways[i].entry;
 
-		if (entry >> 16 == mac) {
-			*found = at;
+		*found = &ways[i];
+		if (entry >> 16 == mac && entry != 0)
 			return entry & (FAST_IDS - 1);
-		}
 	}
 	return FAST_IDS;
 }
 
 static __always_inline void
-count(struct __sk_buff *skb, __u32 slot, __u64 *packets, __u64 *bytes)
+count(struct __sk_buff *skb, struct fast_mac *source, __u64 *packets,
+    __u64 *bytes)
 {
 	__u64 now = bpf_ktime_get_ns() >> FAST_TIME_SHIFT;
-	struct fast_mac *source = &fast.macs[slot & (FAST_SLOTS - 1)];
 
 	if (source->used != now)
 		source->used = now;
@@ -176,7 +180,7 @@ fast_out(struct __sk_buff *skb)
 {
 	unsigned char data[ETH_HLEN] = {0};
 	struct key key = {.tunnel_ttl = KEY_TTL};
-	__u32 source = 0, unused;
+	struct fast_mac *source, *unused;
 	__u32 zero = 0, self = fast.self, id;
 	struct fast_links *to = bpf_map_lookup_elem(&links, &zero);
 	struct fast_peer *peer;
@@ -212,7 +216,7 @@ int
 fast_in(struct __sk_buff *skb)
 {
 	unsigned char data[ETH_HLEN] = {0};
-	__u32 source = 0, unused;
+	struct fast_mac *source, *unused;
 	struct key key = {0};
 	struct fast_miss miss = {0};
 	__u32 zero = 0, self = fast.self, id;

@@ -69,11 +69,16 @@ struct fast_miss {
 	__u8 zero[8];
 };
 
-/* Returns the first of the FAST_WAYS slots in which the address may be. */
+/*
+ * Returns the first of the FAST_WAYS slots in which the address may be. The
+ * last of them is still within the table.
+ */
 static inline __u32
 fast_slot(__u64 mac)
 {
-	return (__u32)(mac * 0x9e3779b97f4a7c15ULL >> 50);
+	__u64 hash = mac * 0x9e3779b97f4a7c15ULL >> 48;
+
+	return (__u32)(hash * (FAST_SLOTS - FAST_WAYS + 1) >> 16);
 }
 
 #endif
