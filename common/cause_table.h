@@ -476,6 +476,16 @@ REFUSAL(332, ROTATION_PUBLIC,
 REFUSAL(333, ONLY_IPV6,
     "pods get only IPv6 addresses here, which this client cannot set; upgrade "
     "the CNI plugin and weavectl")
+REFUSAL(340, NAMES_OFF,
+    "names are off: the configuration of weaved has no setting dns")
+REFUSAL(341, NAME_SYNTAX,
+    "a name must be in weave.local, or have no dots; use letters, digits, "
+    "hyphens and underscores, at most 63 between two dots")
+REFUSAL(342, NAME_INCOMPLETE, "the request lacks a name or an address")
+REFUSAL(343, NAMES_FULL, "this host has too many names; remove some")
+REFUSAL(344, NAMES_UNSAVED,
+    "the names have changed, but weaved cannot save them: %s")
+REFUSAL(345, NAME_ASKER, "the address that asks belongs to another host")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,

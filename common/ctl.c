@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/names.h"
 #include "common/twin.h"
 
 #define STRINGS_MAX 8
@@ -19,6 +20,14 @@ struct ctl_format {
 	{                                             \
 		offsetof(struct type, field),         \
 		    sizeof(((struct type *)0)->field) \
+	}
+
+#define NAME_FORMAT                                                  \
+	{                                                            \
+		sizeof(struct ctl_name),                             \
+		{                                                    \
+			STRING(ctl_name, id), STRING(ctl_name, name) \
+		}                                                    \
 	}
 
 static const struct ctl_format formats[CTL_TYPE_MAX] = {
@@ -100,6 +109,11 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_PATH] = {sizeof(struct ctl_path),
 	{STRING(ctl_path, address), STRING(ctl_path, nickname),
 	    STRING(ctl_path, via_nickname), STRING(ctl_path, why)}},
+    [CTL_NAME_ADD] = NAME_FORMAT,
+    [CTL_NAME_REMOVE] = NAME_FORMAT,
+    [CTL_NAME_LOOKUP] = NAME_FORMAT,
+    [CTL_NAME_LIST] = NAME_FORMAT,
+    [CTL_NAME] = NAME_FORMAT,
     [CTL_DENIED] = {0, {{0, 0}}},
     [CTL_DENIAL] = {sizeof(struct ctl_denial),
 	{STRING(ctl_denial, client), STRING(ctl_denial, server)}},

@@ -57,6 +57,11 @@ enum ctl_type {
 	CTL_DENIED, /* no data; root only; answer: CTL_DENIAL */
 	/* struct ctl_guard_ask; root only; version 3; answer: CTL_PORT */
 	CTL_GUARD,
+	/* struct ctl_name (names.h); version 3 */
+	CTL_NAME_ADD, /* root only */
+	CTL_NAME_REMOVE, /* root only */
+	CTL_NAME_LOOKUP, /* answer: CTL_NAME */
+	CTL_NAME_LIST, /* answer: CTL_NAME */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -105,6 +110,7 @@ enum ctl_type {
 	CTL_PATH, /* struct ctl_path: part of CTL_SHOW_CONNECTIONS */
 	CTL_PEER_MTU, /* struct ctl_peer_mtu: part of CTL_SHOW_CONNECTIONS */
 	CTL_POLICY_ADDRESS, /* struct ctl_policy_address */
+	CTL_NAME, /* struct ctl_name (names.h) */
 	CTL_TYPE_MAX
 };
 

@@ -14,7 +14,7 @@
  * NAMES_DOMAIN, and the last dot is optional. Rows have whole names.
  *
  * CTL_NAME_ADD needs id, name and addr; adding twice is no error. The name is
- * saved, and stays until it is removed or IPAM releases its address.
+ * saved, and stays until it is removed or CTL_IP_RELEASE names its id.
  * CTL_NAME_REMOVE removes the names of this host that match all of id, name and
  * addr that are set; at least one must be. CTL_NAME_LOOKUP finds the names of
  * all hosts by name or, without one, by addr. CTL_NAME_LIST lists all names, or

@@ -7,6 +7,7 @@
 
 DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
 DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
+	  bind9-dnsutils \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
 	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
 	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables \

@@ -12,6 +12,7 @@
 #include "common/client/ctlip.h"
 #include "common/net/duplicate.h"
 #include "common/podid.h"
+#include "weavectl/names.h"
 #include "weavectl/pods.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */
@@ -31,6 +32,7 @@ struct request {
 	struct ctlip_status status;
 	char id[CTL_IP_ID_MAX];
 	struct pod pod;
+	const char *name; /* for the DNS, or NULL */
 	bool json;
 	FILE *out;
 };
@@ -60,6 +62,9 @@ struct gone {
 	size_t n;
 };
 
+static char *const *parse_options(struct request *, char *const *);
+static int add_name(
+    struct request *, struct ctl_name *, const struct ipnet *, size_t, char *);
 static void boot_suffix(char[BOOT_LEN + 2]);
 static bool wants_hairpin(void);
 static int open_request(struct request *, char *const *, char *);
@@ -538,6 +543,43 @@ print_addresses(
 		fputc('\n', request->out);
 }
 
+/* Returns the arguments after the options. */
+static char *const *
+parse_options(struct request *request, char *const *arguments)
+{
+	bool nameless = false;
+
+	for (; *arguments != NULL; arguments++) {
+		if (strcmp(*arguments, "--no-guard") == 0)
+			request->pod.exempt = true;
+		else if (strcmp(*arguments, "--without-dns") == 0)
+			nameless = true;
+		else if (strcmp(*arguments, "--name") != 0)
+			break;
+		else if ((request->name = *++arguments) == NULL)
+			break;
+	}
+	if (nameless)
+		request->name = NULL;
+	return arguments;
+}
+
+static int
+add_name(struct request *request, struct ctl_name *name,
+    const struct ipnet *list, size_t n, char *error)
+{
+	strlcpy(name->id, request->id, sizeof(name->id));
+	for (size_t i = 0; i < n; i++) {
+		if (list[i].family != AF_INET)
+			continue;
+		name->addr = ipnet_ipv4(&list[i]);
+		if (names_ask(
+			request->client, CTL_NAME_ADD, name, NULL, error) == -1)
+			return -1;
+	}
+	return 0;
+}
+
 int
 pods_attach(struct ctlclient *client, char *const *arguments, bool json,
     FILE *out, char error[CTLCLIENT_ERROR_MAX])
@@ -545,16 +587,15 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 	struct request request = {.client = client, .json = json, .out = out};
 	struct owned before = {.id = request.id};
 	struct ipnet list[POD_ADDRESSES_MAX] = {{0}};
+	struct ctl_name name = {.pod = 1};
 	int result = 0, host = -1;
 	size_t n = 0;
 
-	if (strcmp(arguments[0], "--no-guard") == 0) {
-		request.pod.exempt = true;
-		if (*++arguments == NULL)
-			return ctlclient_fail(
-			    error, "attach: NETNS is missing");
-	}
-	if (open_request(&request, arguments, error) == -1)
+	if (*(arguments = parse_options(&request, arguments)) == NULL)
+		return ctlclient_fail(error, "attach: NETNS is missing");
+	if ((request.name != NULL &&
+		names_prepare(client, request.name, &name, error) == -1) ||
+	    open_request(&request, arguments, error) == -1)
 		return -1;
 	/*
 	 * Another weavectl may be attaching the same namespace right now.
@@ -577,6 +618,8 @@ pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 		undo(&request, &before, list, n);
 		result = -1;
 	}
+	if (result == 0 && request.name != NULL)
+		result = add_name(&request, &name, list, n, error);
 	if (host != -1)
 		close(host);
 	close(request.pod.ns);

@@ -2,6 +2,7 @@
 #include "common/output/map.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
+#include "weavectl/names.h"
 #include "weavectl/pods.h"
 #include "weavectl/rotate.h"
 
@@ -27,6 +28,8 @@ static const struct command commands[] = {
 	CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, OUTPUT_KEYS),
     STATUS("status ipam", "show how many addresses each peer owns",
 	CTL_SHOW_IPAM, OUTPUT_IPAM),
+    {"status dns", NULL, "show the names of all hosts' containers", "",
+	names_status, CTL_NAME_LIST},
     STATUS("status mesh", "show which hosts are not connected directly",
 	MAP_PARTS, OUTPUT_MESH),
     {"doctor", "[PEER]", "find out what is wrong here or with a peer", "host4",
@@ -50,13 +53,13 @@ static const struct command commands[] = {
     {"ps", "[ID...]", "show which pods and namespaces are attached", "",
 	call_local, .local = pods_list,
 	.heading = "Connect pods and this host"},
-    {"attach", "[--no-guard] [ADDRESS...] NETNS",
+    {"attach", "[--no-guard] [--name NAME] [ADDRESS...] NETNS",
 	"connect a network namespace to the mesh", "10.32.0.7/12 blue",
 	call_local, .local = pods_attach},
     {"detach", "[ADDRESS...] NETNS",
 	"remove addresses, or disconnect a namespace", "blue", call_local,
 	.local = pods_detach, .removes = true},
-    {"expose", "[--without-masquerade] [ADDRESS/LENGTH]",
+    {"expose", "[--without-masquerade] [ADDRESS/LENGTH] [-h NAME]",
 	"give this host an address in the pod network", "10.32.0.1/12",
 	ip_expose, CTL_EXPOSE},
     {"hide", "[ADDRESS]", "remove addresses that expose gave this host",
@@ -77,6 +80,14 @@ static const struct command commands[] = {
 	"tell Weave Net which pods have which addresses", "", claim_weave},
     {"netcheck", "SUBNET", "check that this host has no route into SUBNET",
 	"10.32.0.0/12", ip_netcheck},
+    {"dns-add", "[ADDRESS...] [ID] -h NAME",
+	"give a container or an address a name", "10.32.0.7 -h db",
+	names_change, CTL_NAME_ADD, .heading = "Manage names"},
+    {"dns-remove", "[ADDRESS...] [ID] [-h NAME]",
+	"remove names that were added on this host", "-h db", names_change,
+	CTL_NAME_REMOVE, .removes = true},
+    {"dns-lookup", "NAME", "show the addresses that have a name", "db",
+	names_find, CTL_NAME_LOOKUP},
     {"compliance", NULL, "show how connections are encrypted", "", show_run,
 	CTL_SHOW, CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_SECURITY,
 	OUTPUT_COMPLIANCE, .heading = "Check security"},

@@ -7,14 +7,25 @@
 #include "common/net/duplicate.h"
 #include "common/net/netcheck.h"
 #include "common/output/text.h"
-#include "weavectl/command.h"
+#include "weavectl/names.h"
 
 #define NOT_ADDRESS "is not an IPv4 address, nor the IPv6 twin of one"
+
+/* The arguments of "expose" and "hide". */
+struct exposure {
+	struct ctl_expose address;
+	bool net; /* any address of this subnet, or of the default subnet */
+	const char *name; /* for the DNS, or NULL */
+};
 
 static bool address_parse(struct call *, const char *, uint32_t *, uint8_t *);
 static const char *parse_where(struct call *, const char *, struct ctl_ip *);
 static bool parse_ip(struct call *, struct ctl_ip *);
-static bool parse_expose(struct call *, struct ctl_expose *);
+static const char *parse_exposed(
+    struct call *, const char *, struct exposure *);
+static bool parse_expose(struct call *, struct exposure *);
+static int expose(
+    struct call *, struct exposure *, struct ctl_expose *, char *);
 static void print_address(struct call *, uint32_t, uint8_t);
 
 /*
@@ -127,33 +138,43 @@ ip_run(struct call *call)
 	return EXIT_DONE;
 }
 
+/* Returns NULL, or what is wrong with this address for "expose" or "hide". */
+static const char *
+parse_exposed(struct call *call, const char *word, struct exposure *wanted)
+{
+	struct ctl_expose *expose = &wanted->address;
+	bool exposes = call->command->request == CTL_EXPOSE;
+
+	if (wanted->net || expose->addr != 0)
+		return "is one address too many";
+	wanted->net = exposes && strncmp(word, "net:", 4) == 0;
+	if (wanted->net && strcmp(word, "net:default") == 0)
+		return NULL;
+	word += wanted->net ? 4 : strncmp(word, "ip:", 3) == 0 ? 3 : 0;
+	if (!address_parse(call, word, &expose->addr, &expose->len) ||
+	    expose->addr == 0)
+		return NOT_ADDRESS;
+	return exposes && expose->len == 0
+	    ? "needs a prefix length, as in 10.32.0.1/12"
+	    : NULL;
+}
+
 /*
- * Parses the arguments of "expose" and "hide". Sets expose->addr to 0 if no
- * address was given. If the arguments are wrong, prints an error and returns
- * false.
+ * Parses the arguments of "expose" and "hide". Leaves the address 0 if none was
+ * given. If the arguments are wrong, prints an error and returns false.
  */
 static bool
-parse_expose(struct call *call, struct ctl_expose *expose)
+parse_expose(struct call *call, struct exposure *wanted)
 {
+	bool exposes = call->command->request == CTL_EXPOSE;
 	const char *error = NULL;
 
-	memset(expose, 0, sizeof(*expose));
 	for (char *const *word = call->arguments; *word != NULL; word++) {
-		if (call->command->request == CTL_EXPOSE &&
-		    strcmp(*word, "--without-masquerade") == 0) {
-			expose->no_masquerade = 1;
-			continue;
-		}
-		if (expose->addr != 0)
-			error = "is one address too many";
-		else if (!address_parse(
-			     call, *word, &expose->addr, &expose->len) ||
-		    expose->addr == 0)
-			error = NOT_ADDRESS;
-		else if (call->command->request == CTL_EXPOSE &&
-		    expose->len == 0)
-			error = "needs a prefix length, as in 10.32.0.1/12";
-		if (error != NULL) {
+		if (exposes && strcmp(*word, "--without-masquerade") == 0)
+			wanted->address.no_masquerade = 1;
+		else if (exposes && strcmp(*word, "-h") == 0 && word[1] != NULL)
+			wanted->name = *++word;
+		else if ((error = parse_exposed(call, *word, wanted)) != NULL) {
 			complain(
 			    "%s: %.32s %s", call->command->words, *word, error);
 			return false;
@@ -162,23 +183,51 @@ parse_expose(struct call *call, struct ctl_expose *expose)
 	return true;
 }
 
+static int
+expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
+    char *error)
+{
+	struct ctl_expose *address = &wanted->address;
+	struct ctl_name name = {.id = CTL_EXPOSE_ID};
+	struct ctlip_status status;
+	struct ipnet chosen;
+
+	if (wanted->name != NULL &&
+	    names_prepare(call->link, wanted->name, &name, error) == -1)
+		return -1;
+	if (address->addr != 0 && wanted->net) {
+		if (ctlip_allocate(call->link, CTL_EXPOSE_ID,
+			(struct subnet){address->addr, address->len}, &chosen,
+			error) == -1)
+			return -1;
+		address->addr = ipnet_ipv4(&chosen);
+	} else if (address->addr != 0 &&
+	    (ctlip_status(call->link, &status, error) == -1 ||
+		duplicate_find(
+		    &status.status, address->addr, error, CTLCLIENT_ERROR_MAX)))
+		return -1;
+	if (expose_host(call->link, address, (uint32_t)call->seconds * 1000,
+		got, error) == -1)
+		return -1;
+	name.addr = got->addr;
+	return wanted->name == NULL
+	    ? 0
+	    : names_ask(call->link, CTL_NAME_ADD, &name, NULL, error);
+}
+
 int
 ip_expose(struct call *call)
 {
-	uint32_t wait = (uint32_t)call->seconds * 1000;
 	char error[CTLCLIENT_ERROR_MAX];
-	struct ctl_expose wanted, got;
-	struct ctlip_status status;
+	struct exposure wanted = {0};
+	struct ctl_expose got = {0};
 
 	if (!parse_expose(call, &wanted))
 		return EXIT_USAGE;
-	if (call_link(call, (int)wait + CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+	    NULL)
 		return EXIT_FAILED;
-	if ((wanted.addr != 0 &&
-		(ctlip_status(call->link, &status, error) == -1 ||
-		    duplicate_find(
-			&status.status, wanted.addr, error, sizeof(error)))) ||
-	    expose_host(call->link, &wanted, wait, &got, error) == -1) {
+	if (expose(call, &wanted, &got, error) == -1) {
 		complain("%s", error);
 		return EXIT_FAILED;
 	}
@@ -189,18 +238,23 @@ ip_expose(struct call *call)
 int
 ip_hide(struct call *call)
 {
-	uint32_t wait = (uint32_t)call->seconds * 1000;
+	struct ctl_name name = {.id = CTL_EXPOSE_ID};
 	char error[CTLCLIENT_ERROR_MAX];
-	struct ctl_expose wanted;
+	struct exposure wanted = {0};
 
 	if (!parse_expose(call, &wanted))
 		return EXIT_USAGE;
-	if (call_link(call, (int)wait + CTLCLIENT_TIMEOUT_MS) == NULL)
+	if (call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+	    NULL)
 		return EXIT_FAILED;
-	if (expose_hide(call->link, wanted.addr, error) == 0)
-		return EXIT_DONE;
-	complain("%s", error);
-	return EXIT_FAILED;
+	if (expose_hide(call->link, wanted.address.addr, error) == -1) {
+		complain("%s", error);
+		return EXIT_FAILED;
+	}
+	/* This fails if names are off, and then there are none to remove. */
+	name.addr = wanted.address.addr;
+	names_ask(call->link, CTL_NAME_REMOVE, &name, NULL, error);
+	return EXIT_DONE;
 }
 
 int

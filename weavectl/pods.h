@@ -24,6 +24,7 @@ struct pods_row {
 	char port[IF_NAMESIZE];
 	struct ipnet addresses[POD_ADDRESSES_MAX];
 	size_t naddresses;
+	char names[CTL_CAUSE_MAX]; /* in the DNS, each after a space */
 };
 
 /*

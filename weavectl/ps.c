@@ -8,6 +8,7 @@
 #include "common/client/ctlip.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
+#include "weavectl/names.h"
 #include "weavectl/pods.h"
 
 /* length of a container's id, and how much of it is shown */
@@ -27,6 +28,9 @@ static struct pods_row *new_row(struct listing *, const char *);
 static void keep_pod(void *, const struct pod_row *);
 static void keep_allocated(void *, const struct ctl_address *);
 static int keep_bridge(struct listing *, const char *, char *);
+static bool has_name(const struct pods_row *, const struct ctl_name *);
+static void keep_names(struct listing *, struct ctlclient *);
+static void json_add_names(json_t *, const char *);
 static int compare_rows(const void *, const void *);
 static void print_json(const struct pods_row *, size_t, FILE *);
 static void print_text(const struct pods_row *, FILE *);
@@ -130,6 +134,45 @@ keep_bridge(struct listing *rows, const char *bridge, char *error)
 	return n;
 }
 
+static bool
+has_name(const struct pods_row *row, const struct ctl_name *name)
+{
+	for (size_t i = 0; i < row->naddresses; i++)
+		if (row->addresses[i].family == AF_INET &&
+		    ipnet_ipv4(&row->addresses[i]) == name->addr)
+			return true;
+	return strcmp(row->id, name->id) == 0;
+}
+
+/* Adds the names that fit into their rows, if the daemon serves names. */
+static void
+keep_names(struct listing *rows, struct ctlclient *client)
+{
+	char ignored[CTLCLIENT_ERROR_MAX], word[NAMES_SIZE + 1];
+	struct report report = {0};
+	const struct ctl_name *name;
+
+	names_ask(client, CTL_NAME_LIST, &(struct ctl_name){.local = 1},
+	    &report, ignored);
+	REPORT_FOREACH(name, &report, CTL_NAME) {
+		size_t len =
+		    (size_t)snprintf(word, sizeof(word), " %s", name->name) - 1;
+
+		word[len] = '\0'; /* the last dot */
+		for (size_t i = 0; i < rows->n; i++) {
+			char *names = rows->list[i].names;
+			const char *last = strrchr(names, ' ');
+
+			if (has_name(&rows->list[i], name) &&
+			    (last == NULL || strcmp(last, word) != 0) &&
+			    strlen(names) + len < sizeof(rows->list[i].names))
+				strlcat(
+				    names, word, sizeof(rows->list[i].names));
+		}
+	}
+	report_free(&report);
+}
+
 int
 pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
     char error[CTLCLIENT_ERROR_MAX])
@@ -147,6 +190,7 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 	else if (rows.full)
 		ctlclient_fail(error, "no memory");
 	else {
+		keep_names(&rows, client);
 		pods_print(rows.list, rows.n, json, out);
 		result = 0;
 	}
@@ -164,6 +208,18 @@ compare_rows(const void *left, const void *right)
 	if (exposed_a != exposed_b)
 		return exposed_b - exposed_a;
 	return strcmp(a->id, b->id);
+}
+
+static void
+json_add_names(json_t *object, const char *names)
+{
+	json_t *list = json_array();
+
+	for (size_t len; *names++ == ' '; names += len) {
+		len = strcspn(names, " ");
+		json_array_append_new(list, json_stringn(names, len));
+	}
+	json_object_set_new(object, "Names", list);
 }
 
 static void
@@ -185,11 +241,13 @@ print_json(const struct pods_row *rows, size_t n, FILE *out)
 		    json_pack("{s:s, s:s, s:s, s:s, s:o}", "ID", row->id, "MAC",
 			row->has_mac ? mac : "", "Interface", row->ifname,
 			"Port", row->port, "Addresses", addresses));
+		if (row->names[0] != '\0')
+			json_add_names(json_array_get(list, i), row->names);
 	}
 	output_json_print(list, out);
 }
 
-/* Prints a row in the format of Weave Net: ID MAC ADDRESS... */
+/* Prints a row in the format of Weave Net: ID MAC ADDRESS..., then names. */
 static void
 print_text(const struct pods_row *row, FILE *out)
 {
@@ -204,7 +262,7 @@ print_text(const struct pods_row *row, FILE *out)
 	    row->has_mac ? peername_format(peername_get(row->mac), mac) : "-");
 	for (size_t i = 0; i < row->naddresses; i++)
 		fprintf(out, " %s", ipnet_format(&row->addresses[i], text));
-	fputc('\n', out);
+	fprintf(out, "%s\n", text_clean(row->names, clean));
 }
 
 void

@@ -32,6 +32,7 @@ static const char *const names[PROC_MAX] = {
     [PROC_NETCFG] = "netcfg",
     [PROC_HTTP] = "http",
     [PROC_KUBE] = "kube",
+    [PROC_DNS] = "dns",
 };
 
 const char *

@@ -56,6 +56,8 @@ become_child(const char *name)
 		http_main();
 	else if (strcmp(name, proc_name(PROC_KUBE)) == 0)
 		kube_main();
+	else if (strcmp(name, proc_name(PROC_DNS)) == 0)
+		dns_main();
 	fprintf(stderr, "weaved: no process %s\n", name);
 	return 2;
 }

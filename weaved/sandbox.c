@@ -108,6 +108,13 @@ static const char *const http_calls[] = {CALLS_COMMON,
     "sysinfo", /* qsort(3) makes this call for large arrays */
     NULL};
 
+static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
+    "sendto", "ioctl FIONREAD", /* clients */
+    "getsockopt", "ioctl SIOCGIFNAME", /* the interface by which they come */
+    "openat", /* resolv.conf(5) */
+    "socket IP", "connect", "recvfrom", /* upstream servers */
+    NULL};
+
 struct sandbox_profile {
 	const char *const *calls;
 	bool empty_root;
@@ -133,6 +140,7 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 	"only CAP_NET_ADMIN"},
     [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
     [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
+    [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
 };
 
 /*
@@ -281,6 +289,18 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
 		    SCMP_SYS(getsockopt), 2, SCMP_A1(SCMP_CMP_EQ, IPPROTO_TCP),
 		    SCMP_A2(SCMP_CMP_EQ, TCP_INFO));
+	if (strcmp(name, "ioctl SIOCGIFNAME") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFNAME));
+	if (strcmp(name, "socket IP") == 0) {
+		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
+		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));
+
+		return error != 0
+		    ? error
+		    : seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
+			  SCMP_A0(SCMP_CMP_EQ, AF_INET6));
+	}
 	if (strcmp(name, "ioctl FIONREAD") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
 		    SCMP_A1(SCMP_CMP_EQ, FIONREAD));

@@ -36,6 +36,7 @@ enum proc_id {
 	PROC_NETCFG,
 	PROC_HTTP,
 	PROC_KUBE, /* runs only if Kubernetes is configured */
+	PROC_DNS, /* runs only with the setting "dns" */
 	PROC_MAX
 };
 
@@ -105,6 +106,10 @@ enum imsg_type {
 	/* struct imsg_ipam_members, if imsg_ipam_conf.await was set */
 	IMSG_IPAM_MEMBERS,
 	IMSG_IN_USE_END, /* no data: end of the list of addresses in use */
+	/* names of containers, only with the setting "dns" */
+	IMSG_NAMES_STATE, /* part of the saved names, at most IMSG_DATA_MAX */
+	IMSG_NAMES_START, /* no data: the saved names are complete */
+	IMSG_NAMES_SAVED, /* struct imsg_ipam_saved */
 
 	/* from the engine to the parent: dialling */
 	IMSG_DIAL, /* struct imsg_dial */
@@ -139,6 +144,9 @@ enum imsg_type {
 	 */
 	IMSG_IPAM_HOST,
 	IMSG_IPAM_LOOK, /* no data; answered by IMSG_IN_USE, IMSG_IN_USE_END */
+	/* names of containers */
+	IMSG_NAMES_SAVE, /* part of their file, at most IMSG_DATA_MAX */
+	IMSG_NAMES_SAVE_END, /* no data; answered by IMSG_NAMES_SAVED */
 
 	/* between the parents of two peers, through their engines */
 	IMSG_PARENT_MESSAGE, /* struct imsg_parent_message */
@@ -216,6 +224,11 @@ enum imsg_type {
 	IMSG_HTTP_LISTEN, /* struct imsg_http, fd: listening socket */
 	IMSG_HTTP_CLOSE, /* struct imsg_http: close the listening socket */
 
+	/* from the parent to dns */
+	IMSG_DNS_CONF, /* struct imsg_dns_conf */
+	IMSG_DNS_UDP, /* no data, fd: UDP socket */
+	IMSG_DNS_TCP, /* no data, fd: listening socket */
+
 	/* from the parent to control */
 	IMSG_SOCKETS_CONTROL, /* no data, fd: listening UNIX socket */
 
@@ -227,6 +240,10 @@ enum imsg_type {
 	IMSG_IP_RELEASE, /* struct ctl_ip */
 	IMSG_RMPEER, /* struct ctl_target */
 	IMSG_RESET, /* no data */
+	IMSG_NAME_ADD, /* struct ctl_name */
+	IMSG_NAME_REMOVE, /* struct ctl_name */
+	IMSG_NAME_LOOKUP, /* struct ctl_name */
+	IMSG_NAME_LIST, /* struct ctl_name */
 	IMSG_BENCH, /* struct ctl_bench; one request at a time */
 
 	/* from control to the parent */
@@ -295,6 +312,12 @@ enum http_endpoint {
 
 struct imsg_http {
 	uint32_t endpoint; /* enum http_endpoint */
+};
+
+struct imsg_dns_conf {
+	struct endpoint listen;
+	struct endpoint upstream; /* port 0: the servers of resolv.conf(5) */
+	char bridge[16];
 };
 
 struct imsg_conf {

@@ -66,6 +66,8 @@ static const struct {
      * see the call if the child is killed before that
      */
     {NULL, "exit_group"},
+    /* for DNS clients, as in net/pods/names_test */
+    {"dns", NULL},
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},
@@ -303,6 +305,8 @@ ATF_TC_BODY(all, tc)
 	host_option(pair.a, "ipalloc-range", "10.32.0.0/24");
 	host_option(pair.a, "ipalloc-init", "consensus=1");
 	host_option(pair.a, "metrics", "127.0.0.1:6782");
+	host_option(pair.a, "dns", "127.0.0.1:53");
+	host_option(pair.a, "dns-upstream", "127.0.0.1:54");
 	pair_start(&pair, PAIR_MTU);
 	snprintf(path, sizeof(path), "%s/trace", pair.net->directory);
 	tracer = trace_begin(pair.a, path);

@@ -81,7 +81,7 @@ struct clients {
 	struct log_limit limit;
 	struct status status;
 	uint64_t heard; /* when the engine last sent a row, ms */
-	/* the last two slots are for the processes http and kube */
+	/* the slots from CLIENTS_MAX on are for our own processes */
 	struct client slots[CLIENTS_SLOTS];
 };
 
@@ -216,7 +216,7 @@ clients_accepted(struct clients *clients, int fd, uid_t uid, uint64_t now)
 }
 
 /*
- * The client is the http process or the kube process. Its rights depend on
+ * The client is one of our own processes. Its rights depend on
  * "who" and not on a uid, so an invalid uid is stored for it.
  */
 void
@@ -224,7 +224,7 @@ clients_set_process(
     struct clients *clients, int fd, enum clients_who who, uint64_t now)
 {
 	struct client *client =
-	    &clients->slots[CLIENTS_MAX + (who == CLIENTS_KUBE)];
+	    &clients->slots[CLIENTS_MAX + __builtin_ctz(who / CLIENTS_HTTP)];
 
 	if (client->state != CLIENT_FREE)
 		client_close(clients, client);
@@ -273,7 +273,7 @@ client_close(struct clients *clients, struct client *client)
 static bool
 client_is_process(const struct client *client)
 {
-	return client->who == CLIENTS_HTTP || client->who == CLIENTS_KUBE;
+	return client->who >= CLIENTS_HTTP;
 }
 
 static void

@@ -18,8 +18,8 @@
 
 #include "weaved/weaved.h"
 
-/* CLIENTS_MAX clients of the socket, the http process and the kube process */
-#define CLIENTS_SLOTS (CLIENTS_MAX + 2)
+/* CLIENTS_MAX clients of the socket, and the processes http, kube and dns */
+#define CLIENTS_SLOTS (CLIENTS_MAX + 3)
 /*
  * maximum number of clients whose uid is not 0, so that root can always connect
  */
@@ -58,7 +58,8 @@ enum clients_who {
 	CLIENTS_ROOT = 0x1, /* programs that run with uid 0 */
 	CLIENTS_OTHERS = 0x2, /* programs that run with a uid other than 0 */
 	CLIENTS_HTTP = 0x4, /* our own http process */
-	CLIENTS_KUBE = 0x8
+	CLIENTS_KUBE = 0x8,
+	CLIENTS_DNS = 0x10
 };
 
 struct clients_ops {
@@ -95,9 +96,9 @@ bool clients_full(const struct clients *clients);
  */
 void clients_accepted(struct clients *clients, int fd, uid_t uid, uint64_t now);
 /*
- * Takes over fd, the pipe to the http process or to the kube process, and
+ * Takes over fd, the pipe to one of our own processes, and
  * closes the earlier pipe to the same process. Answers that wait to be sent to
- * these two processes do not count towards CLIENTS_OTHERS_OUT_MAX.
+ * these processes do not count towards CLIENTS_OTHERS_OUT_MAX.
  */
 void clients_set_process(
     struct clients *clients, int fd, enum clients_who who, uint64_t now);

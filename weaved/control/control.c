@@ -75,6 +75,13 @@ static const struct dispatch_entry server_tables[CLIENTS_SERVERS][3] = {
 	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
 };
 
+/* Our own processes that are clients. */
+static const enum clients_who processes[PROC_MAX] = {
+    [PROC_HTTP] = CLIENTS_HTTP,
+    [PROC_KUBE] = CLIENTS_KUBE,
+    [PROC_DNS] = CLIENTS_DNS,
+};
+
 static const struct clients_ops clients_ops = {
     .watch = control_watch,
     .distrust = control_distrust,
@@ -86,10 +93,9 @@ control_handle_pipe(void *arg, struct imsg *imsg)
 {
 	const struct imsg_pipe *message = imsg->data;
 
-	if (message->proc == PROC_HTTP || message->proc == PROC_KUBE) {
+	if (message->proc < PROC_MAX && processes[message->proc] != 0) {
 		clients_set_process(control.clients, imsg_take_fd(imsg),
-		    message->proc == PROC_HTTP ? CLIENTS_HTTP : CLIENTS_KUBE,
-		    proc_now());
+		    processes[message->proc], proc_now());
 		control_settle();
 		return;
 	}
@@ -214,7 +220,9 @@ control_server_ended(void *arg, enum pipe_end end)
 static void
 control_distrust(void *arg, enum clients_who who)
 {
-	child_distrust(who == CLIENTS_HTTP ? PROC_HTTP : PROC_KUBE);
+	for (enum proc_id i = 0; i < PROC_MAX; i++)
+		if (processes[i] == who)
+			child_distrust(i);
 }
 
 static void

@@ -1,9 +1,10 @@
 #include "weaved/control/rights.h"
 #include "common/log.h"
+#include "common/names.h"
 
 static request_check check_show, check_target, check_log_level, check_ip,
     check_claim, check_bench, check_expose, check_hide, check_rotate,
-    check_explain, check_pod;
+    check_explain, check_pod, check_name_add, check_name_remove;
 
 /*
  * Who may do what: each request, the clients that may make it, and the process
@@ -54,6 +55,14 @@ static const struct request_kind kinds[] = {
 	"report pods"},
     {CTL_DENIED, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_DENIED, NULL,
 	"list refused connections"},
+    {CTL_NAME_ADD, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_NAME_ADD, check_name_add,
+	"add names"},
+    {CTL_NAME_REMOVE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_NAME_REMOVE,
+	check_name_remove, "remove names"},
+    {CTL_NAME_LOOKUP, CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_DNS,
+	CLIENTS_ENGINE, IMSG_NAME_LOOKUP, NULL, "look up names"},
+    {CTL_NAME_LIST, CLIENTS_ROOT | CLIENTS_OTHERS, CLIENTS_ENGINE,
+	IMSG_NAME_LIST, NULL, "list names"},
 };
 
 static enum cause
@@ -181,6 +190,33 @@ check_pod(const void *data)
 		check_target(message->namespace) != CAUSE_NONE ||
 		check_target(message->name) != CAUSE_NONE
 	    ? CAUSE_POD_SYNTAX
+	    : CAUSE_NONE;
+}
+
+static enum cause
+check_name_add(const void *data)
+{
+	const struct ctl_name *message = data;
+
+	if (message->name[0] == '\0' || message->addr == 0)
+		return CAUSE_NAME_INCOMPLETE;
+	if (message->id[0] == '\0')
+		return CAUSE_ID_EMPTY;
+	/* Peers take an id that fills the array for one that was cut. */
+	return check_target(message->id) != CAUSE_NONE ||
+		strlen(message->id) == sizeof(message->id) - 1
+	    ? CAUSE_ID_CHARACTERS
+	    : CAUSE_NONE;
+}
+
+static enum cause
+check_name_remove(const void *data)
+{
+	const struct ctl_name *message = data;
+
+	return message->id[0] == '\0' && message->name[0] == '\0' &&
+		message->addr == 0
+	    ? CAUSE_NAME_INCOMPLETE
 	    : CAUSE_NONE;
 }
 

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "common/names.h"
 #include "weaved/shared/offload.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
@@ -85,6 +86,10 @@ static const struct dispatch_entry parent_table[] = {
     DISPATCH_EMPTY(IMSG_IPAM_STATE_END, engine_ipam_handle_state_end),
     DISPATCH_EMPTY(IMSG_IN_USE_END, engine_ipam_handle_in_use_end),
     DISPATCH(IMSG_IPAM_SAVED, struct imsg_ipam_saved, engine_ipam_handle_saved),
+    {IMSG_NAMES_STATE, 1, IMSG_DATA_MAX, false, engine_names_handle_state},
+    DISPATCH_EMPTY(IMSG_NAMES_START, engine_names_handle_start),
+    DISPATCH(
+	IMSG_NAMES_SAVED, struct imsg_ipam_saved, engine_names_handle_saved),
 };
 
 static const struct dispatch_entry control_table[] = {
@@ -95,6 +100,10 @@ static const struct dispatch_entry control_table[] = {
     DISPATCH(IMSG_IP_RELEASE, struct ctl_ip, engine_ipam_handle_request),
     DISPATCH(IMSG_RMPEER, struct ctl_target, engine_ipam_handle_request),
     DISPATCH_EMPTY(IMSG_RESET, engine_ipam_handle_request),
+    DISPATCH(IMSG_NAME_ADD, struct ctl_name, engine_names_handle_request),
+    DISPATCH(IMSG_NAME_REMOVE, struct ctl_name, engine_names_handle_request),
+    DISPATCH(IMSG_NAME_LOOKUP, struct ctl_name, engine_names_handle_request),
+    DISPATCH(IMSG_NAME_LIST, struct ctl_name, engine_names_handle_request),
     DISPATCH(IMSG_BENCH, struct ctl_bench, engine_handle_bench),
 };
 
@@ -116,10 +125,11 @@ engine_tick(void)
 
 	if (engine.mesh == NULL)
 		return;
-	/*
-	 * IPAM goes first, because it may have something for the mesh to send.
-	 */
+	/* These go first, because they may give the mesh something to send. */
 	next = engine_ipam_tick(now);
+	other = engine_names_tick(now);
+	if (other < next)
+		next = other;
 	mesh_set_slept(engine.mesh, proc_slept());
 	other = mesh_tick(engine.mesh, now);
 	if (other < next)

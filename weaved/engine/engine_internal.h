@@ -8,6 +8,7 @@
  *   engine_show.c       answers to clients of the control process
  *   engine_bench.c      measurements for these clients
  *   engine_ipam.c       IPAM, between mesh, disk and these clients
+ *   engine_names.c      names of containers, between the same
  *   engine_keys.c       key exchange and sessions, between mesh and parent
  */
 #ifndef ENGINE_INTERNAL_H
@@ -148,6 +149,16 @@ void engine_ipam_cancel(uint32_t request);
 /* Called when the control process has ended, and its clients are gone. */
 void engine_ipam_cancel_all(void);
 void engine_ipam_show(uint32_t parts, mesh_emit emit, uint64_t now);
+
+/* engine_names.c. Without the setting "dns", it only refuses requests. */
+dispatch_handler engine_names_handle_state, engine_names_handle_start,
+    engine_names_handle_saved, engine_names_handle_request;
+/* Removes the names of this id: all, or those with addr unless that is 0. */
+void engine_names_release(const char *id, uint32_t addr);
+/* Takes the answer to IMSG_IPAM_LOOK. */
+void engine_names_check_pods(bool (*has_port)(const char *id, uint32_t addr));
+/* Returns when to call this function again. */
+uint64_t engine_names_tick(uint64_t now);
 
 /* engine_show.c */
 /*

@@ -33,6 +33,7 @@ static struct {
 	 */
 	struct ipam_in_use *in_use;
 	size_t nin_use;
+	bool looks; /* IPAM waits for that list; the names ask for it, too */
 	/*
 	 * the last message to the parent about our ranges; told.on is 0 if none
 	 * was sent
@@ -56,6 +57,7 @@ static struct {
 } engine_ipam;
 
 static void clear_in_use(void);
+static bool has_port(const char *, uint32_t);
 static void tell_owned(void);
 static void ask_for_host(uint64_t);
 static void answer_host(const struct ipam_answer *);
@@ -187,14 +189,25 @@ clear_in_use(void)
 	engine_ipam.nin_use = 0;
 }
 
+static bool
+has_port(const char *id, uint32_t addr)
+{
+	for (size_t i = 0; i < engine_ipam.nin_use; i++)
+		if (engine_ipam.in_use[i].addr == addr ||
+		    strcmp(engine_ipam.in_use[i].id, id) == 0)
+			return true;
+	return false;
+}
+
 void
 engine_ipam_handle_in_use_end(void *arg, struct imsg *imsg)
 {
-	if (engine_ipam.ipam == NULL)
-		fatal_bug("the parent process sent addresses in use before it "
-			  "started IPAM");
-	ipam_set_ports(engine_ipam.ipam, engine_ipam.in_use,
-	    engine_ipam.nin_use, proc_now());
+	engine_names_check_pods(has_port);
+	if (engine_ipam.looks) {
+		engine_ipam.looks = false;
+		ipam_set_ports(engine_ipam.ipam, engine_ipam.in_use,
+		    engine_ipam.nin_use, proc_now());
+	}
 	clear_in_use();
 	engine_tick();
 }
@@ -285,6 +298,7 @@ request(const struct imsg *imsg, uint64_t now)
 		    ip.id, ip.addr, ip.len, now + ip.wait, now);
 		break;
 	case IMSG_IP_RELEASE:
+		engine_names_release(ip.id, ip.addr);
 		ipam_release(engine_ipam.ipam, id, ip.id, ip.addr, now);
 		break;
 	case IMSG_RMPEER:
@@ -488,6 +502,7 @@ op_wall(void *arg)
 static void
 op_look(void *arg)
 {
+	engine_ipam.looks = true;
 	child_send(IMSG_IPAM_LOOK, 0, NULL, 0);
 }
 

@@ -35,6 +35,7 @@ static void parent_redial(const struct endpoint *, size_t);
 static void parent_link(enum proc_id, enum proc_id);
 static void parent_link_by(uint32_t, enum proc_id, enum proc_id);
 static void parent_link_kube(void);
+static void parent_start_dns(struct spawn *);
 static void parent_started(void);
 static void parent_stop_late(evutil_socket_t, short, void *);
 
@@ -49,6 +50,8 @@ static const struct dispatch_entry engine_table[] = {
     DISPATCH(IMSG_KX2_CANCEL, struct imsg_kx2_cancel, parent_handle_kx2_cancel),
     {IMSG_IPAM_SAVE, 1, IMSG_DATA_MAX, false, ipam_handle_save},
     DISPATCH_EMPTY(IMSG_IPAM_SAVE_END, ipam_handle_save_end),
+    {IMSG_NAMES_SAVE, 1, IMSG_DATA_MAX, false, ipam_handle_save},
+    DISPATCH_EMPTY(IMSG_NAMES_SAVE_END, ipam_handle_save_end),
     DISPATCH_EMPTY(IMSG_IPAM_DAMAGED, parent_handle_ipam_damaged),
     DISPATCH_EMPTY(IMSG_IPAM_LOOK, parent_handle_ipam_look),
     DISPATCH(
@@ -143,6 +146,11 @@ static const struct dispatch_entry kube_table[] = {
 	IMSG_KUBE_MEMBER, struct imsg_kube_member, parent_handle_kube_member),
 };
 
+static const struct dispatch_entry dns_table[] = {
+    SPAWN_DISPATCH,
+    DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
+};
+
 #define OPS(table)                                                       \
 	{                                                                \
 		table, sizeof(table) / sizeof((table)[0]), parent_ready, \
@@ -156,6 +164,7 @@ static const struct spawn_ops ops[PROC_MAX] = {
     [PROC_NETCFG] = OPS(netcfg_table),
     [PROC_HTTP] = OPS(http_table),
     [PROC_KUBE] = OPS(kube_table),
+    [PROC_DNS] = OPS(dns_table),
 };
 
 void
@@ -188,6 +197,7 @@ bool
 parent_wants(enum proc_id proc)
 {
 	return (proc != PROC_HTTP || http_sockets_wanted()) &&
+	    (proc != PROC_DNS || parent.conf->dns.port != 0) &&
 	    (proc != PROC_KUBE || parent.conf->kubernetes);
 }
 
@@ -315,6 +325,18 @@ parent_apply_http(void)
 }
 
 static void
+parent_start_dns(struct spawn *dns)
+{
+	struct imsg_dns_conf conf = {
+	    parent.conf->dns, parent.conf->dns_upstream};
+
+	strlcpy(conf.bridge, parent.conf->bridge, sizeof(conf.bridge));
+	spawn_send(dns, IMSG_DNS_CONF, 0, -1, &conf, sizeof(conf));
+	spawn_send(dns, IMSG_DNS_UDP, 0, dup(parent.fds.dns_udp), NULL, 0);
+	spawn_send(dns, IMSG_DNS_TCP, 0, dup(parent.fds.dns_tcp), NULL, 0);
+}
+
+static void
 parent_ready(struct spawn *spawn)
 {
 	if (spawn == parent.procs[PROC_ENGINE] && parent.host_ready)
@@ -328,6 +350,8 @@ parent_ready(struct spawn *spawn)
 	}
 	if (spawn == parent.procs[PROC_HTTP])
 		http_sockets_send(spawn);
+	if (spawn == parent.procs[PROC_DNS])
+		parent_start_dns(spawn);
 	if (spawn == parent.procs[PROC_KUBE]) {
 		kubernetes_start(spawn, parent.conf, parent.name);
 		parent_keep_state_line();
@@ -339,6 +363,9 @@ parent_ready(struct spawn *spawn)
 	if (spawn == parent.procs[PROC_HTTP] ||
 	    spawn == parent.procs[PROC_CONTROL])
 		parent_link(PROC_HTTP, PROC_CONTROL);
+	if (spawn == parent.procs[PROC_DNS] ||
+	    spawn == parent.procs[PROC_CONTROL])
+		parent_link(PROC_DNS, PROC_CONTROL);
 	if (spawn == parent.procs[PROC_KUBE] ||
 	    spawn == parent.procs[PROC_CONTROL])
 		parent_link_kube();
@@ -389,6 +416,7 @@ parent_host_ready(void)
 	if (spawn_pipe(engine) != NULL)
 		parent_prepare_engine();
 	parent_link(PROC_HTTP, PROC_CONTROL);
+	parent_link(PROC_DNS, PROC_CONTROL);
 	parent_link_kube();
 	parent_link_policies();
 }
@@ -475,6 +503,7 @@ parent_handle_distrust(void *arg, struct imsg *imsg)
 	    {PROC_ENGINE, PROC_CONTROL},
 	    {PROC_HTTP, PROC_CONTROL},
 	    {PROC_KUBE, PROC_CONTROL},
+	    {PROC_DNS, PROC_CONTROL},
 	    {PROC_KUBE, PROC_NETCFG},
 	};
 	const struct imsg_pipe *message = imsg->data;

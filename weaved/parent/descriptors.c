@@ -204,6 +204,33 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 	return fd;
 }
 
+int
+descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
+    char error[CONF_ERROR_MAX])
+{
+	char address[ENDPOINT_STRLEN];
+	const int on = 1;
+
+	for (int tcp = 0; tcp < 2 && conf->dns.port != 0; tcp++) {
+		int fd = descriptors_socket(
+		    conf->dns, tcp ? SOCK_STREAM : SOCK_DGRAM);
+
+		*(tcp ? &fds->dns_tcp : &fds->dns_udp) = fd;
+		if (fd == -1 ||
+		    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp,
+			sizeof(tcp)) == -1 ||
+		    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) ==
+			-1 ||
+		    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) ==
+			-1 ||
+		    descriptors_bind(fd, conf->dns) == -1 ||
+		    (tcp && listen(fd, LISTEN_BACKLOG) == -1))
+			return descriptors_fail(
+			    error, "dns", endpoint_format(conf->dns, address));
+	}
+	return 0;
+}
+
 /*
  * Makes the kernel give all packets of a SO_REUSEPORT group to its first
  * socket.

@@ -16,6 +16,8 @@ struct descriptors {
 	int tcp; /* listening TCP socket */
 	int df; /* UDP socket with IP_PMTUDISC_DO, which receives all packets */
 	int nodf; /* UDP socket with IP_PMTUDISC_DONT, which only sends */
+	int dns_udp; /* these two are open only with the setting "dns" */
+	int dns_tcp;
 	int tap;
 	int control; /* listening UNIX socket */
 	/* OFFLOAD_* flags that are configured and that this kernel supports */
@@ -28,6 +30,9 @@ struct descriptors {
  * reason to "error", in one line, and return -1.
  */
 int descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
+    char error[CONF_ERROR_MAX]);
+/* Opens the responder's sockets. Their address need not exist yet. */
+int descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
 /* Makes the TAP device. netcfg sets it up. */
 int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,

@@ -16,8 +16,8 @@
  */
 #define SAVE_BURST_MS 10000
 
-/* The file that the engine is sending now. */
-static struct {
+/* The files that the engine is sending now. */
+static struct incoming {
 	uint8_t *data;
 	size_t len;
 	size_t room;
@@ -26,7 +26,7 @@ static struct {
 	 * or NULL
 	 */
 	struct spawn *whole;
-} incoming;
+} incoming[STATE_FILES];
 
 /*
  * The parent can do nothing else while it saves the IPAM file. Saves are
@@ -52,29 +52,29 @@ static struct {
 static bool discard;
 static bool aside; /* IPAM's saved file was renamed, because it is damaged */
 
-static void incoming_clear(void);
-static bool incoming_append(const void *, size_t);
+static void incoming_clear(struct incoming *);
+static bool incoming_append(struct incoming *, const void *, size_t);
 static void save(evutil_socket_t, short, void *);
 static void send_conf(
     struct spawn *, const struct conf *, const struct state *);
-static void send_file(
-    struct spawn *, const struct conf *, const struct state *);
+static bool send_file(
+    struct spawn *, const struct state *, enum state_file, uint32_t);
 
 static void
-incoming_clear(void)
+incoming_clear(struct incoming *file)
 {
-	free(incoming.data);
-	memset(&incoming, 0, sizeof(incoming));
+	free(file->data);
+	memset(file, 0, sizeof(*file));
 }
 
 static bool
-incoming_append(const void *data, size_t len)
+incoming_append(struct incoming *file, const void *data, size_t len)
 {
-	if (!ARRAY_RESERVE(incoming.data, incoming.room, incoming.len + len,
-		IPAM_FILE_MAX))
+	if (!ARRAY_RESERVE(
+		file->data, file->room, file->len + len, IPAM_FILE_MAX))
 		return false;
-	memcpy(incoming.data + incoming.len, data, len);
-	incoming.len += len;
+	memcpy(file->data + file->len, data, len);
+	file->len += len;
 	return true;
 }
 
@@ -108,37 +108,48 @@ send_conf(
 	}
 }
 
-static void
-send_file(
-    struct spawn *engine, const struct conf *conf, const struct state *state)
+/* Returns false, with errno, if the file exists but cannot be read. */
+static bool
+send_file(struct spawn *engine, const struct state *state,
+    enum state_file which, uint32_t type)
 {
 	size_t len = 0, piece;
-	uint8_t *data = state_load_ipam(state, IPAM_FILE_MAX, &len);
+	uint8_t *data = state_load_file(state, which, IPAM_FILE_MAX, &len);
 
-	if (data == NULL && errno != ENOENT) {
-		log_error(
-		    "IPAM: cannot read the saved state: %s", strerror(errno));
-		ipam_handle_damaged(conf, state);
-	}
-	for (size_t at = 0; data != NULL && at < len; at += piece) {
+	if (data == NULL)
+		return errno == ENOENT;
+	for (size_t at = 0; at < len; at += piece) {
 		piece = len - at < IMSG_DATA_MAX ? len - at : IMSG_DATA_MAX;
-		spawn_send(engine, IMSG_IPAM_STATE, 0, -1, data + at, piece);
+		spawn_send(engine, type, 0, -1, data + at, piece);
 	}
 	free(data);
-	in_use_send(engine);
-	spawn_send(engine, IMSG_IPAM_STATE_END, 0, -1, NULL, 0);
+	return true;
 }
 
 void
 ipam_start_engine(
     struct spawn *engine, const struct conf *conf, const struct state *state)
 {
-	incoming_clear();
+	for (size_t i = 0; i < STATE_FILES; i++)
+		incoming_clear(&incoming[i]);
 	discard = aside = false;
-	if (conf->ipalloc_range.len == 0)
-		return;
-	send_conf(engine, conf, state);
-	send_file(engine, conf, state);
+	if (conf->ipalloc_range.len != 0) {
+		send_conf(engine, conf, state);
+		if (!send_file(
+			engine, state, STATE_FILE_IPAM, IMSG_IPAM_STATE)) {
+			log_error("IPAM: cannot read the saved state: %s",
+			    strerror(errno));
+			ipam_handle_damaged(conf, state);
+		}
+		in_use_send(engine);
+		spawn_send(engine, IMSG_IPAM_STATE_END, 0, -1, NULL, 0);
+	}
+	if (conf->dns.port != 0) {
+		if (!send_file(
+			engine, state, STATE_FILE_NAMES, IMSG_NAMES_STATE))
+			log_warn_errno("cannot read the saved names");
+		spawn_send(engine, IMSG_NAMES_START, 0, -1, NULL, 0);
+	}
 }
 
 void
@@ -150,11 +161,15 @@ ipam_discard(void)
 void
 ipam_handle_save(void *engine, struct imsg *imsg)
 {
-	if (incoming.whole != NULL)
+	struct incoming *file =
+	    &incoming[imsg->hdr.type == IMSG_NAMES_SAVE ? STATE_FILE_NAMES
+							: STATE_FILE_IPAM];
+
+	if (file->whole != NULL)
 		spawn_distrust(engine);
-	else if (!incoming_append(imsg->data, imsg->len)) {
+	else if (!incoming_append(file, imsg->data, imsg->len)) {
 		log_error("IPAM: the state is too large to be saved");
-		incoming_clear();
+		incoming_clear(file);
 		spawn_distrust(engine);
 	}
 }
@@ -162,13 +177,16 @@ ipam_handle_save(void *engine, struct imsg *imsg)
 void
 ipam_handle_save_end(void *engine, struct imsg *imsg)
 {
+	struct incoming *file =
+	    &incoming[imsg->hdr.type == IMSG_NAMES_SAVE_END ? STATE_FILE_NAMES
+							    : STATE_FILE_IPAM];
 	uint64_t free_at = proc_now() + SAVE_BURST_MS;
 
-	if (incoming.whole != NULL) {
+	if (file->whole != NULL) {
 		spawn_distrust(engine);
 		return;
 	}
-	incoming.whole = engine;
+	file->whole = engine;
 	if (turn.timer == NULL &&
 	    (turn.timer = evtimer_new(parent.base, save, NULL)) == NULL)
 		fatalx("out of memory");
@@ -178,21 +196,28 @@ ipam_handle_save_end(void *engine, struct imsg *imsg)
 static void
 save(evutil_socket_t fd, short what, void *arg)
 {
-	struct imsg_ipam_saved message = {0};
-	struct spawn *engine = incoming.whole;
-	uint64_t begun = proc_now(), now;
+	static const uint32_t answers[STATE_FILES] = {
+	    IMSG_IPAM_SAVED, IMSG_NAMES_SAVED};
 
-	if (engine == NULL)
-		return;
-	if (!discard &&
-	    state_save_ipam(parent.state, incoming.data, incoming.len) == -1)
-		message.error = (uint32_t)errno;
-	incoming_clear();
-	now = proc_now();
-	if (turn.paid < begun)
-		turn.paid = begun;
-	turn.paid += 2 * (now - begun + 1);
-	spawn_send(engine, IMSG_IPAM_SAVED, 0, -1, &message, sizeof(message));
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		struct incoming *file = &incoming[i];
+		struct imsg_ipam_saved message = {0};
+		struct spawn *engine = file->whole;
+		uint64_t begun = proc_now();
+
+		if (engine == NULL)
+			continue;
+		if (!discard &&
+		    state_save_file(parent.state, i, file->data, file->len) ==
+			-1)
+			message.error = (uint32_t)errno;
+		incoming_clear(file);
+		if (turn.paid < begun)
+			turn.paid = begun;
+		turn.paid += 2 * (proc_now() - begun + 1);
+		spawn_send(
+		    engine, answers[i], 0, -1, &message, sizeof(message));
+	}
 }
 
 bool

@@ -1,7 +1,7 @@
 /*
  * The parent's part of IPAM. It sends the engine its configuration and the
  * state that the former engine saved, and writes the file with the new state.
- * It never parses that file.
+ * It does the same for the names of containers, and never parses these files.
  */
 #ifndef PARENT_IPAM_H
 #define PARENT_IPAM_H
@@ -11,8 +11,8 @@
 #include "weaved/parent/spawn.h"
 
 /*
- * Sends a new engine all that IPAM needs, after IMSG_CONF_END. Does nothing if
- * IPAM is off.
+ * Sends a new engine all that IPAM and the names need, if they are on. Call
+ * this after IMSG_CONF_END.
  */
 void ipam_start_engine(
     struct spawn *engine, const struct conf *conf, const struct state *state);

@@ -362,6 +362,7 @@ parent_setup(char *error)
 	parent_account(WEAVED_USER, WEAVED_UID_FALLBACK, &parent.spawn_conf);
 	parent_account(NETCFG_USER, NETCFG_UID_FALLBACK, &parent.netcfg_conf);
 	if (descriptors_open_sockets(&parent.fds, parent.conf, error) == -1 ||
+	    descriptors_open_dns(&parent.fds, parent.conf, error) == -1 ||
 	    descriptors_make_root(error) == -1 ||
 	    !http_sockets_prepare(parent.conf, error) ||
 	    (parent.state = state_open(parent.conf->state_directory, error)) ==

@@ -30,6 +30,7 @@
 #define STATE_MEMBERS "members"
 #define STATE_IPAM "ipam"
 #define STATE_IPAM_ASIDE "ipam.damaged"
+#define STATE_NAMES "dns-names"
 #define STATE_SECRET "secret"
 
 #define STATE_NO_MASQUERADE "no-masquerade"
@@ -38,6 +39,8 @@ struct state {
 	int dir; /* descriptor of the directory, or -1 after state_erase() */
 	int lock; /* lock file, which stays locked while the process lives */
 };
+
+static const char *const engine_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES};
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
@@ -220,7 +223,7 @@ int
 state_forget_addresses(const struct state *state)
 {
 	static const char *const names[] = {
-	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST};
+	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES};
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
 		if (unlinkat(state->dir, names[i], 0) == -1 && errno != ENOENT)
@@ -478,9 +481,10 @@ state_save_members(
 }
 
 uint8_t *
-state_load_ipam(const struct state *state, size_t max, size_t *len)
+state_load_file(
+    const struct state *state, enum state_file which, size_t max, size_t *len)
 {
-	FILE *file = state_read(state, STATE_IPAM);
+	FILE *file = state_read(state, engine_files[which]);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -519,9 +523,10 @@ state_ipam_is_older_than_boot(const struct state *state)
 }
 
 int
-state_save_ipam(const struct state *state, const uint8_t *data, size_t len)
+state_save_file(const struct state *state, enum state_file which,
+    const uint8_t *data, size_t len)
 {
-	return replace_file(state->dir, STATE_IPAM, data, len);
+	return replace_file(state->dir, engine_files[which], data, len);
 }
 
 void
@@ -562,7 +567,8 @@ state_erase(struct state *state, const char *directory)
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_IPAM,
-	    STATE_IPAM_ASIDE, STATE_LIST, STATE_SECRET, STATE_LOCK};
+	    STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_SECRET,
+	    STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

@@ -40,8 +40,8 @@ bool state_load_machine(
 int state_save_machine(
     const struct state *state, const uint8_t machine[STATE_MACHINE_LEN]);
 /*
- * Removes IPAM's state, the exposed addresses, and the saved UID of the
- * cluster's list of peers. Returns 0, or -1 with errno.
+ * Removes IPAM's state, the names, the exposed addresses, and the saved UID of
+ * the cluster's list of peers. Returns 0, or -1 with errno.
  */
 int state_forget_addresses(const struct state *state);
 /*
@@ -110,19 +110,28 @@ size_t state_load_members(
 int state_save_members(
     const struct state *state, const struct state_member *members, size_t n);
 
+/* The files whose contents only the engine understands. */
+enum state_file {
+	STATE_FILE_IPAM,
+	STATE_FILE_NAMES,
+	STATE_FILES
+};
+
 /*
- * Loads IPAM's state without parsing it. The caller must free it. Returns NULL
+ * Loads such a file without parsing it. The caller must free it. Returns NULL
  * with errno, which is ENOENT if no state was saved and EFBIG if the state has
  * more than max bytes.
  */
-uint8_t *state_load_ipam(const struct state *state, size_t max, size_t *len);
+uint8_t *state_load_file(
+    const struct state *state, enum state_file which, size_t max, size_t *len);
 /* Returns true if IPAM's state was saved before this boot. */
 bool state_ipam_is_older_than_boot(const struct state *state);
 /*
  * Returns 0 when the state is on disk, or -1 with errno; in that case, the old
  * file is still there.
  */
-int state_save_ipam(const struct state *state, const uint8_t *data, size_t len);
+int state_save_file(const struct state *state, enum state_file which,
+    const uint8_t *data, size_t len);
 /*
  * Load and save the UID of the Kubernetes peer list in which this peer was last
  * seen. The UID is empty if this peer has never been in such a list.

@@ -175,8 +175,8 @@ engine(void)
 	parent.base = base;
 	parent.state = state_open(directory, error);
 	ATF_REQUIRE(parent.state != NULL);
-	ATF_REQUIRE(
-	    state_save_ipam(parent.state, (const uint8_t *)"x", 1) == 0);
+	ATF_REQUIRE(state_save_file(parent.state, STATE_FILE_IPAM,
+			(const uint8_t *)"x", 1) == 0);
 	ATF_REQUIRE(spawn_start(spawn) == 0);
 	syncs = 0;
 	return spawn;

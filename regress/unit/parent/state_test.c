@@ -199,9 +199,11 @@ ATF_TC_BODY(erased, tc)
 	ATF_REQUIRE(state_save_rotation(state, false, &record) == 0);
 	ATF_REQUIRE(state_save_rotation(state, true, &record) == 0);
 	ATF_REQUIRE(state_save_list(state, "1") == 0);
-	ATF_REQUIRE(state_save_ipam(state, (const uint8_t *)"x", 1) == 0);
+	ATF_REQUIRE(state_save_file(
+			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	ATF_REQUIRE(state_set_ipam_aside(state) == 0);
-	ATF_REQUIRE(state_save_ipam(state, (const uint8_t *)"x", 1) == 0);
+	ATF_REQUIRE(state_save_file(
+			state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == 0);
 	state_erase(state, "a/b");
 	ATF_CHECK(stat("a/b", &st) == -1);
 }
@@ -221,7 +223,8 @@ ATF_TC_BODY(erased_for_good, tc)
 	ATF_REQUIRE(state_save_name(state, 1) == 0);
 	state_erase(state, "a/b");
 	ATF_CHECK(state_save_neighbours(state, "key", &neighbour, 1) == -1);
-	ATF_CHECK(state_save_ipam(state, (const uint8_t *)"x", 1) == -1);
+	ATF_CHECK(state_save_file(
+		      state, STATE_FILE_IPAM, (const uint8_t *)"x", 1) == -1);
 	ATF_CHECK_EQ(PEERNAME_UNKNOWN, state_load_name(state));
 	ATF_REQUIRE(unlink("a/b/other") == 0);
 	ATF_CHECK_EQ(0, rmdir("a/b"));
@@ -241,14 +244,16 @@ ATF_TC_BODY(no_room, tc)
 	uint8_t *data;
 	size_t len;
 
-	ATF_REQUIRE(state_save_ipam(state, (const uint8_t *)"old", 3) == 0);
+	ATF_REQUIRE(state_save_file(state, STATE_FILE_IPAM,
+			(const uint8_t *)"old", 3) == 0);
 	signal(SIGXFSZ, SIG_IGN);
 	ATF_REQUIRE(setrlimit(RLIMIT_FSIZE, &small) == 0);
 	errno = 0;
-	ATF_CHECK_EQ(-1, state_save_ipam(state, large, sizeof(large)));
+	ATF_CHECK_EQ(
+	    -1, state_save_file(state, STATE_FILE_IPAM, large, sizeof(large)));
 	ATF_CHECK_EQ(EFBIG, errno);
 	ATF_CHECK_EQ(-1, access("a/b/ipam.new", F_OK));
-	data = state_load_ipam(state, 100, &len);
+	data = state_load_file(state, STATE_FILE_IPAM, 100, &len);
 	ATF_REQUIRE(data != NULL);
 	ATF_CHECK(len == 3 && memcmp(data, "old", 3) == 0);
 	free(data);

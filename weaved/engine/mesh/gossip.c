@@ -258,7 +258,9 @@ enqueue(struct mesh *mesh, struct connection *conn, struct channel *channel,
 {
 	struct gossip_item *item;
 
-	if (!connection_live(conn))
+	if (!connection_live(conn) ||
+	    (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
+		gossip_dns_harms(mesh, conn)))
 		return;
 	if (payload->blob != NULL &&
 	    !has_room(mesh, conn, payload->blob->len)) {
@@ -429,6 +431,7 @@ gossip_send_all(struct mesh *mesh, struct connection *conn)
 		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
 		    &payload);
 	free(names);
+	gossip_dns_tell(mesh, conn);
 	if (mesh->gossip.local.local)
 		enqueue(mesh, conn, &mesh->gossip.local, WIRE_GOSSIP, 0,
 		    &(struct payload){0});
@@ -480,6 +483,7 @@ gossip_tick(struct mesh *mesh, uint64_t now)
 	if (now >= mesh->gossip.periodic) {
 		mesh->gossip.periodic = now + GOSSIP_INTERVAL;
 		tell_neighbours(mesh, now);
+		gossip_dns_tell(mesh, NULL);
 		if (mesh->gossip.local.local)
 			pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP, 0, 0,
 			    &(struct payload){0});
@@ -492,6 +496,25 @@ gossip_broadcast(struct mesh *mesh, uint64_t source)
 {
 	pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP_BROADCAST, source, 0,
 	    &(struct payload){0});
+}
+
+void
+gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
+    uint64_t except, const uint8_t *data, size_t len)
+{
+	struct channel *channel = &mesh->gossip.channels[GOSSIP_NAMES];
+	const struct payload payload = {.blob = blob_new(data, len)};
+
+	if (payload.blob == NULL)
+		return;
+	if (conn != NULL)
+		enqueue(mesh, conn, channel, WIRE_GOSSIP, 0, &payload);
+	else if (source == PEERNAME_UNKNOWN)
+		pass_on(mesh, channel, WIRE_GOSSIP, 0, except, &payload);
+	else
+		pass_on(
+		    mesh, channel, WIRE_GOSSIP_BROADCAST, source, 0, &payload);
+	blob_release(payload.blob);
 }
 
 bool
@@ -554,6 +577,9 @@ gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source
 						     : PEERNAME_UNKNOWN,
 		    env.data, env.len, now);
+	else if (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
+	    mesh->gossip.names != NULL)
+		gossip_dns_receive(mesh, conn, &env, now);
 	else
 		receive_other(mesh, conn, channel, &env, now);
 	return true;

@@ -57,6 +57,9 @@
 #define GOSSIP_DEFERRED_MAX 256
 #define GOSSIP_DEFERRED_BYTES (32u << 20)
 
+#define GOSSIP_NAMES 1 /* index of "nameserver" in gossip.channels */
+#define GOSSIP_SKEWED_MAX 16
+
 struct mesh;
 
 struct channel {
@@ -131,6 +134,10 @@ struct gossip {
 	size_t state_len;
 	struct channel channels[GOSSIP_CHANNELS_MAX];
 	size_t nchannels;
+	const struct mesh_names *names; /* NULL if we only pass names on */
+	/* the last routers of Weave Net whose clocks were far from ours */
+	uint64_t skewed[GOSSIP_SKEWED_MAX];
+	size_t nskewed; /* counts on; the oldest is overwritten */
 	struct surrogate *seen;
 	struct gossip_queue deferred;
 	size_t ndeferred;
@@ -169,6 +176,9 @@ bool gossip_receive(struct mesh *mesh, struct connection *conn,
 void gossip_send_all(struct mesh *mesh, struct connection *conn);
 /* Does the work of mesh_broadcast(), which mesh.h describes. */
 void gossip_broadcast(struct mesh *mesh, uint64_t source);
+/* Sends a message of "nameserver" to this neighbour, or as "source" says. */
+void gossip_put_names(struct mesh *mesh, struct connection *conn,
+    uint64_t source, uint64_t except, const uint8_t *data, size_t len);
 /* Sends a message to one peer. Returns false if there is no route to it. */
 bool gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
     const uint8_t *data, size_t len);
@@ -194,6 +204,14 @@ uint64_t gossip_tick(struct mesh *mesh, uint64_t now);
 /* Encodes as much of the connection's queue as its output has room for. */
 void gossip_drain(struct mesh *mesh, struct connection *conn);
 void gossip_queue_free(struct connection *conn);
+
+/* In gossip_dns.c: the channel "nameserver", if this host serves names. */
+void gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
+    const struct envelope *env, uint64_t now);
+/* Tells all names to this neighbour or, if conn is NULL, to some neighbours. */
+void gossip_dns_tell(struct mesh *mesh, struct connection *conn);
+/* Returns true if a message with our time would end this connection. */
+bool gossip_dns_harms(const struct mesh *mesh, const struct connection *conn);
 
 /*
  * In gossip_news.c: what we tell and ask neighbours that understand topology

@@ -171,6 +171,19 @@ struct mesh_channel {
 	void (*peer_gone)(void *arg, uint64_t peer);
 };
 
+/* The channel "nameserver", whose messages carry only parts of its data. */
+struct mesh_names {
+	/* Calls send() for each of the messages that have all data. */
+	void (*tell)(void (*send)(void *arg, const uint8_t *data, size_t len),
+	    void *arg);
+	/*
+	 * "source" is as in struct mesh_channel. May call mesh_names_send().
+	 * Returns false if the sender's clock differs too much from ours.
+	 */
+	bool (*receive)(uint64_t source, uint64_t neighbour,
+	    const uint8_t *data, size_t len, uint64_t now);
+};
+
 /*
  * "overlays" is the list of overlays that we offer to peers, such as "sleeve".
  * uid identifies this process; it is random and not 0. Returns NULL if there is
@@ -209,7 +222,7 @@ void mesh_set_passwords(
 void mesh_password_gone(struct mesh *mesh, uint32_t serial);
 
 /*
- * Opens the only channel that this node handles. Call this before the first
+ * Opens the channel for IPAM. Call this before the first
  * connection. If it is never called, this node only passes on the messages of
  * that channel. The caller must not free *channel before the mesh.
  */
@@ -227,6 +240,14 @@ bool mesh_unicast(
  * message names the peer "source" as its sender.
  */
 void mesh_broadcast(struct mesh *mesh, uint64_t source);
+/* Like mesh_channel_open(), for the channel "nameserver". */
+void mesh_names_open(struct mesh *mesh, const struct mesh_names *names);
+/*
+ * Sends a message of that channel as a broadcast of "source" or, if that is
+ * PEERNAME_UNKNOWN, as gossip to some neighbours other than "except".
+ */
+void mesh_names_send(struct mesh *mesh, uint64_t source, uint64_t except,
+    const uint8_t *data, size_t len);
 /*
  * Returns the number of direct peers, without those that turned out to be this
  * node itself.

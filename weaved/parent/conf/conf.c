@@ -121,6 +121,12 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 	if (conf_ipalloc_check(conf, error) == -1 ||
 	    conf_kubernetes_check(conf, source, error) == -1)
 		return -1;
+	if (conf->dns.port != 0 &&
+	    (!ipaddr_is_ipv4(conf->dns.addr) ||
+		ipaddr_ipv4(conf->dns.addr) == 0))
+		return conf_error(error,
+		    "the setting dns needs one IPv4 address of this host "
+		    "(example: 172.17.0.1:53)");
 	if (conf->metrics.port != 0 &&
 	    conf->metrics.port == conf->status.port &&
 	    (ipaddr_equal(conf->metrics.addr, conf->status.addr) ||

@@ -135,6 +135,8 @@ struct conf {
 	/* address of the metrics endpoint, which is off if port is 0 */
 	struct endpoint metrics;
 	struct endpoint status;
+	struct endpoint dns; /* of the responder; names are off if port is 0 */
+	struct endpoint dns_upstream;
 	bool kubernetes;
 	/*
 	 * address of the API server, "host:port"; set if the field kubernetes

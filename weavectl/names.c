@@ -1,0 +1,268 @@
+#include <jansson.h>
+#include <string.h>
+
+#include "common/client/ctlip.h"
+#include "common/net/pod.h"
+#include "common/output/text.h"
+#include "weavectl/names.h"
+
+#define CONTAINER_LEN 64 /* of a container's id */
+#define CONTAINER_SHOWN 12
+
+/* What "dns-add" or "dns-remove" is about. */
+struct change {
+	const char *name;
+	const char *prefix; /* the id as typed, or NULL */
+	char id[CTL_IP_ID_MAX];
+	bool ambiguous;
+	uint32_t addrs[POD_ADDRESSES_MAX];
+	size_t naddrs;
+	bool typed; /* the user gave addresses */
+};
+
+static bool looks_like_address(const char *);
+static bool parse_change(const struct call *, struct change *);
+static void note_id(struct change *, const char *);
+static void note_owner(void *, const struct ctl_address *);
+static void note_address(void *, const struct ctl_address *);
+static int find_container(struct ctlclient *, struct change *, char *);
+static int apply_change(struct call *, struct change *, char *);
+static int ask_rows(struct call *, const struct ctl_name *, struct report *);
+
+int
+names_ask(struct ctlclient *client, uint32_t type,
+    const struct ctl_name *request, struct report *report,
+    char error[CTLCLIENT_ERROR_MAX])
+{
+	if (ctlclient_version(client) < 3)
+		return ctlclient_fail(error,
+		    "the running weaved is older than weavectl and has no "
+		    "names; restart it");
+	return ctlclient_ask(client, type, request, sizeof(*request),
+	    report == NULL ? NULL : report_add, report, error);
+}
+
+int
+names_prepare(struct ctlclient *client, const char *name,
+    struct ctl_name *request, char error[CTLCLIENT_ERROR_MAX])
+{
+	if (!names_complete(name, request->name))
+		return ctlclient_refuse(error, REASON(NAME_SYNTAX));
+	return names_ask(
+	    client, CTL_NAME_LOOKUP, &(struct ctl_name){0}, NULL, error);
+}
+
+static bool
+looks_like_address(const char *word)
+{
+	return strchr(word, '.') != NULL &&
+	    word[strspn(word, "0123456789./")] == '\0';
+}
+
+/* If the arguments are wrong, complains and returns false. */
+static bool
+parse_change(const struct call *call, struct change *change)
+{
+	bool adds = call->command->request == CTL_NAME_ADD;
+	const char *problem = NULL;
+	uint32_t addr;
+
+	for (char *const *word = call->arguments;
+	     *word != NULL && problem == NULL; word++) {
+		if (strcmp(*word, "-h") == 0 && word[1] != NULL)
+			change->name = *++word;
+		else if (ipv4_parse(*word, &addr) && addr != 0 &&
+		    change->naddrs < POD_ADDRESSES_MAX)
+			change->addrs[change->naddrs++] = addr;
+		else if (change->prefix == NULL && **word != '-' &&
+		    !looks_like_address(*word) && **word != '\0' &&
+		    strlen(*word) < CTL_IP_ID_MAX)
+			change->prefix = *word;
+		else
+			problem = "an argument is neither ADDRESS nor ID";
+	}
+	change->typed = change->naddrs > 0;
+	if (problem == NULL && adds && change->name == NULL)
+		problem = "-h NAME is missing";
+	if (problem == NULL && !change->typed && change->prefix == NULL &&
+	    (adds || change->name == NULL))
+		problem = "ADDRESS or ID is missing";
+	if (problem != NULL)
+		complain("%s: %s; usage: weavectl %s %s", call->command->words,
+		    problem, call->command->words, call->command->argument);
+	return problem == NULL;
+}
+
+/* A container's id may be shortened, as "weavectl ps" does it. */
+static void
+note_id(struct change *change, const char *id)
+{
+	if (strlen(id) != CONTAINER_LEN ||
+	    strncmp(id, change->prefix, strlen(change->prefix)) != 0)
+		return;
+	change->ambiguous |=
+	    change->id[0] != '\0' && strcmp(change->id, id) != 0;
+	strlcpy(change->id, id, sizeof(change->id));
+}
+
+static void
+note_owner(void *change, const struct ctl_address *row)
+{
+	note_id(change, row->id);
+}
+
+static void
+note_address(void *arg, const struct ctl_address *row)
+{
+	struct change *change = arg;
+
+	if (strcmp(row->id, change->id) == 0 &&
+	    change->naddrs < POD_ADDRESSES_MAX)
+		change->addrs[change->naddrs++] = row->addr;
+}
+
+static int
+find_container(struct ctlclient *client, struct change *change, char *error)
+{
+	struct report report = {0};
+	const struct ctl_name *row;
+	int result = names_ask(client, CTL_NAME_LIST,
+	    &(struct ctl_name){.local = 1}, &report, error);
+
+	REPORT_FOREACH(row, &report, CTL_NAME)
+		note_id(change, row->id);
+	report_free(&report);
+	if (result == -1 || ctlip_list(client, note_owner, change, error) == -1)
+		return -1;
+	if (change->ambiguous)
+		return ctlclient_fail(error,
+		    "several containers have an id that begins with %.64s",
+		    change->prefix);
+	if (change->id[0] == '\0')
+		strlcpy(change->id, change->prefix, sizeof(change->id));
+	return 0;
+}
+
+static int
+apply_change(struct call *call, struct change *change, char *error)
+{
+	uint32_t type = call->command->request;
+	struct ctl_name request = {0};
+
+	if ((change->name != NULL &&
+		names_prepare(call->link, change->name, &request, error) ==
+		    -1) ||
+	    (change->prefix != NULL &&
+		find_container(call->link, change, error) == -1))
+		return -1;
+	strlcpy(request.id, change->id, sizeof(request.id));
+	if (type == CTL_NAME_REMOVE && !change->typed)
+		return names_ask(call->link, type, &request, NULL, error);
+	if (!change->typed &&
+	    ctlip_list(call->link, note_address, change, error) == -1)
+		return -1;
+	if (change->naddrs == 0)
+		return ctlclient_fail(error,
+		    "IPAM has no address of %.64s; name one", change->prefix);
+	if (change->prefix != NULL)
+		request.pod = pod_attached(request.id);
+	else if (type == CTL_NAME_ADD)
+		strlcpy(request.id, NAMES_EXTERN_ID, sizeof(request.id));
+	for (size_t i = 0; i < change->naddrs; i++) {
+		request.addr = change->addrs[i];
+		if (names_ask(call->link, type, &request, NULL, error) == -1)
+			return -1;
+	}
+	return 0;
+}
+
+int
+names_change(struct call *call)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+	struct change change = {0};
+
+	if (!parse_change(call, &change))
+		return EXIT_USAGE;
+	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+		return EXIT_FAILED;
+	if (apply_change(call, &change, error) == 0)
+		return EXIT_DONE;
+	complain("%s", error);
+	return EXIT_FAILED;
+}
+
+/* Makes the command's request. With -j, prints the rows. */
+static int
+ask_rows(
+    struct call *call, const struct ctl_name *request, struct report *report)
+{
+	char error[CTLCLIENT_ERROR_MAX], addr[IPV4_STRLEN],
+	    peer[PEERNAME_STRLEN];
+	const struct ctl_name *row;
+	json_t *list;
+
+	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+		return EXIT_FAILED;
+	if (names_ask(call->link, call->command->request, request, report,
+		error) == -1) {
+		complain("%s", error);
+		return EXIT_FAILED;
+	}
+	if (!call->json)
+		return EXIT_DONE;
+	list = json_array();
+	REPORT_FOREACH(row, report, CTL_NAME)
+		json_array_append_new(list,
+		    json_pack("{s:s, s:s, s:s, s:s}", "Hostname", row->name,
+			"Address", ipv4_format(row->addr, addr), "ContainerID",
+			row->id, "Origin", peername_format(row->peer, peer)));
+	output_json_print(list, stdout);
+	return EXIT_DONE;
+}
+
+int
+names_find(struct call *call)
+{
+	char clean[TEXT_CLEAN_MAX], addr[IPV4_STRLEN];
+	struct ctl_name request = {0};
+	struct report report = {0};
+	const struct ctl_name *row;
+	int result;
+
+	if (!ipv4_parse(call->arguments[0], &request.addr))
+		strlcpy(request.name, call->arguments[0], sizeof(request.name));
+	result = ask_rows(call, &request, &report);
+	REPORT_FOREACH(row, &report, CTL_NAME)
+		if (!call->json)
+			puts(request.addr != 0 ? text_clean(row->name, clean)
+					       : ipv4_format(row->addr, addr));
+	report_free(&report);
+	return result;
+}
+
+/* Prints the columns of Weave Net: NAME ADDRESS ID PEER */
+int
+names_status(struct call *call)
+{
+	char name[TEXT_CLEAN_MAX], id[TEXT_CLEAN_MAX], addr[IPV4_STRLEN],
+	    peer[PEERNAME_STRLEN];
+	struct report report = {0};
+	const struct ctl_name *row;
+	int result = ask_rows(call, &(struct ctl_name){0}, &report);
+
+	REPORT_FOREACH(row, &report, CTL_NAME) {
+		size_t len = strlen(text_clean(row->name, name));
+
+		if (len > strlen(NAMES_DOMAIN) && names_in_domain(name))
+			name[len - strlen(NAMES_DOMAIN) - 1] = '\0';
+		if (strlen(text_clean(row->id, id)) == CONTAINER_LEN)
+			id[CONTAINER_SHOWN] = '\0';
+		if (!call->json)
+			printf("%-12s %-15s %-12s %s\n", name,
+			    ipv4_format(row->addr, addr), id,
+			    peername_format(row->peer, peer));
+	}
+	report_free(&report);
+	return result;
+}

@@ -1,0 +1,25 @@
+/* The commands for names of containers, and their parts that others use. */
+#ifndef WEAVECTL_NAMES_H
+#define WEAVECTL_NAMES_H
+
+#include "common/names.h"
+#include "weavectl/command.h"
+
+/* "dns-add" and "dns-remove"; "dns-lookup"; "status dns" */
+command_run names_change, names_find, names_status;
+
+/*
+ * Makes a request of common/names.h. Fails with a clear reason if the daemon is
+ * too old for it.
+ */
+int names_ask(struct ctlclient *client, uint32_t type,
+    const struct ctl_name *request, struct report *report,
+    char error[CTLCLIENT_ERROR_MAX]);
+/*
+ * Writes the whole name to request->name. Fails if the name is invalid or the
+ * daemon serves no names, so that a command can stop before any change.
+ */
+int names_prepare(struct ctlclient *client, const char *name,
+    struct ctl_name *request, char error[CTLCLIENT_ERROR_MAX]);
+
+#endif

@@ -1,0 +1,412 @@
+/*
+ * The dns process answers DNS queries of this host and its containers. It asks
+ * the control process for the names of containers, and relays other queries.
+ */
+#include <sys/ioctl.h>
+#include <sys/queue.h>
+
+#include <errno.h>
+#include <event2/bufferevent.h>
+#include <fnmatch.h>
+#include <net/if.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "common/sockaddr.h"
+#include "version.h"
+#include "weaved/child.h"
+#include "weaved/ctlpipe.h"
+#include "weaved/dns/message.h"
+#include "weaved/dns/upstream.h"
+
+/* Each client can need two descriptors, and a process may have 1024. */
+#define CLIENTS_OPEN_MAX 480
+#define CLIENTS_PER_ADDRESS 64
+#define QUERY_MAX 1024 /* bytes */
+#define PATIENCE_MS 10000 /* for a query to arrive and be answered */
+#define BURST 32 /* datagrams read in one turn of the event loop */
+
+/* A query by UDP, or a TCP connection, which has one query at a time. */
+struct client {
+	LIST_ENTRY(client) all;
+	TAILQ_ENTRY(client) line;
+	bool in_line;
+	struct sockaddr_in from;
+	bool by_bridge; /* so it may be a pod of another host */
+	struct bufferevent *stream; /* NULL for UDP */
+	struct event *timer;
+	struct upstream *upstream;
+	struct dns_question question;
+	size_t len; /* of the query, or 0 while a connection has none */
+	uint8_t query[QUERY_MAX];
+};
+
+/* Room for the control message that tells where a packet has arrived. */
+union arrival {
+	struct cmsghdr align;
+	uint8_t bytes[CMSG_SPACE(sizeof(struct in_pktinfo))];
+};
+
+static struct {
+	struct imsg_dns_conf conf;
+	int udp;
+	LIST_HEAD(, client) clients;
+	TAILQ_HEAD(, client) line; /* clients that wait for a look-up */
+	/* the client whose look-up is under way, unless it has gone */
+	struct client *asking;
+	struct dns_found found;
+	bool stranger; /* the look-up has failed with CAUSE_NAME_ASKER */
+} dns = {.line = TAILQ_HEAD_INITIALIZER(dns.line)};
+
+/* The bridges of Docker and podman. */
+static const char *const runtime_bridges[] = {"docker[0-9]*", "docker_gwbridge",
+    "br-[0-9a-f][0-9a-f][0-9a-f][0-9a-f]????????", "podman[0-9]*",
+    "cni-podman[0-9]*"};
+
+static dispatch_handler handle_conf, handle_socket, handle_pipe;
+static bool is_ours(const struct sockaddr_in *, struct msghdr *, bool *);
+static struct client *client_new(const struct sockaddr_in *, struct msghdr *);
+static void client_free(struct client *);
+static void client_expired(evutil_socket_t, short, void *);
+static void client_send(struct client *, const uint8_t *, size_t);
+static void client_answer(
+    struct client *, enum dns_code, const struct dns_found *);
+static upstream_done client_relayed;
+static void client_forward(struct client *);
+static void client_begin(struct client *, const uint8_t *, size_t);
+static void lookup_next(void);
+static void lookup_row(uint32_t, const void *, size_t);
+static void lookup_done(const char *);
+static void control_gone(enum pipe_end);
+static void datagrams_ready(evutil_socket_t, short, void *);
+static void connection_ready(evutil_socket_t, short, void *);
+static void stream_next(struct bufferevent *, void *);
+static void stream_ended(struct bufferevent *, short, void *);
+
+static const struct dispatch_entry table[] = {
+    CHILD_DISPATCH,
+    DISPATCH(IMSG_DNS_CONF, struct imsg_dns_conf, handle_conf),
+    DISPATCH_FD(IMSG_DNS_UDP, handle_socket),
+    DISPATCH_FD(IMSG_DNS_TCP, handle_socket),
+    DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, handle_pipe),
+};
+
+static const struct ctlpipe_ops ctlpipe_ops = {
+    "weaved dns " VERSION, lookup_next, control_gone, lookup_row, lookup_done};
+
+/*
+ * Judges a client by the interface of arrival, because an outsider can choose
+ * its source address. The kernel refuses only the host's own addresses from it.
+ */
+static bool
+is_ours(const struct sockaddr_in *from, struct msghdr *msg, bool *by_bridge)
+{
+	const struct cmsghdr *cmsg = CMSG_FIRSTHDR(msg);
+	uint32_t source = ntohl(from->sin_addr.s_addr);
+	struct ifreq link = {0};
+	struct in_pktinfo info;
+
+	*by_bridge = false;
+	if (source >> 24 == IN_LOOPBACKNET ||
+	    source == ipaddr_ipv4(dns.conf.listen.addr))
+		return true;
+	if (cmsg == NULL || cmsg->cmsg_type != IP_PKTINFO)
+		return false;
+	memcpy(&info, CMSG_DATA(cmsg), sizeof(info));
+	link.ifr_ifindex = info.ipi_ifindex;
+	if (ioctl(dns.udp, SIOCGIFNAME, &link) == -1)
+		return false;
+	*by_bridge = strcmp(link.ifr_name, dns.conf.bridge) == 0;
+	for (size_t i = 0;
+	     i < sizeof(runtime_bridges) / sizeof(runtime_bridges[0]); i++)
+		if (fnmatch(runtime_bridges[i], link.ifr_name, 0) == 0)
+			return true;
+	return *by_bridge || strcmp(link.ifr_name, "lo") == 0;
+}
+
+/* Returns NULL for an outsider, and if there are too many clients. */
+static struct client *
+client_new(const struct sockaddr_in *from, struct msghdr *msg)
+{
+	size_t all = 0, same = 0;
+	struct client *client;
+	bool by_bridge;
+
+	LIST_FOREACH(client, &dns.clients, all) {
+		all++;
+		same += client->from.sin_addr.s_addr == from->sin_addr.s_addr;
+	}
+	if (all == CLIENTS_OPEN_MAX || same == CLIENTS_PER_ADDRESS ||
+	    !is_ours(from, msg, &by_bridge))
+		return NULL;
+	if ((client = calloc(1, sizeof(*client))) == NULL ||
+	    (client->timer =
+		    evtimer_new(child_base(), client_expired, client)) == NULL)
+		fatalx("out of memory");
+	client->from = *from;
+	client->by_bridge = by_bridge;
+	event_after(client->timer, PATIENCE_MS);
+	LIST_INSERT_HEAD(&dns.clients, client, all);
+	return client;
+}
+
+static void
+client_free(struct client *client)
+{
+	if (dns.asking == client)
+		dns.asking = NULL;
+	if (client->in_line)
+		TAILQ_REMOVE(&dns.line, client, line);
+	LIST_REMOVE(client, all);
+	upstream_free(client->upstream);
+	if (client->stream != NULL)
+		bufferevent_free(client->stream);
+	event_free(client->timer);
+	free(client);
+}
+
+static void
+client_expired(evutil_socket_t fd, short what, void *client)
+{
+	client_free(client);
+}
+
+/* Ends the query. stream_next() goes on when the answer has left. */
+static void
+client_send(struct client *client, const uint8_t *answer, size_t len)
+{
+	if (client->stream == NULL) {
+		sendto(dns.udp, answer, len, 0,
+		    (const struct sockaddr *)&client->from,
+		    sizeof(client->from));
+		client_free(client);
+		return;
+	}
+	stream_put(bufferevent_get_output(client->stream), answer, len);
+	upstream_free(client->upstream);
+	client->upstream = NULL;
+	event_after(client->timer, PATIENCE_MS);
+}
+
+static void
+client_answer(
+    struct client *client, enum dns_code code, const struct dns_found *found)
+{
+	static uint8_t answer[DNS_ANSWER_MAX];
+
+	client_send(client, answer,
+	    dns_answer(client->query, &client->question, code, found,
+		client->stream != NULL, answer));
+}
+
+static void
+client_relayed(void *client, const uint8_t *answer, size_t len)
+{
+	if (answer == NULL)
+		client_answer(client, DNS_SERVFAIL, NULL);
+	else
+		client_send(client, answer, len);
+}
+
+static void
+client_forward(struct client *client)
+{
+	client->upstream = upstream_ask(client->query, client->len,
+	    client->stream != NULL, client_relayed, client);
+	if (client->upstream == NULL)
+		client_answer(client, DNS_SERVFAIL, NULL);
+}
+
+/* May free the client. */
+static void
+client_begin(struct client *client, const uint8_t *query, size_t len)
+{
+	if (len > QUERY_MAX || !dns_parse(query, len, &client->question)) {
+		client_free(client);
+		return;
+	}
+	memcpy(client->query, query, len);
+	client->len = len;
+	if (client->question.error != DNS_NOERROR)
+		client_answer(client, client->question.error, NULL);
+	else if (client->question.kind == DNS_OUTSIDE && !client->by_bridge)
+		client_forward(client);
+	else {
+		TAILQ_INSERT_TAIL(&dns.line, client, line);
+		client->in_line = true;
+		lookup_next();
+	}
+}
+
+static void
+lookup_next(void)
+{
+	struct client *client = TAILQ_FIRST(&dns.line);
+	struct ctl_name request = {0};
+
+	if (client == NULL || !ctlpipe_idle())
+		return;
+	TAILQ_REMOVE(&dns.line, client, line);
+	client->in_line = false;
+	dns.asking = client;
+	dns.found.naddrs = 0;
+	dns.stranger = false;
+	strlcpy(request.name, client->question.name, sizeof(request.name));
+	request.addr = client->question.addr;
+	if (client->by_bridge)
+		request.asker = ntohl(client->from.sin_addr.s_addr);
+	ctlpipe_ask(CTL_NAME_LOOKUP, &request, sizeof(request));
+}
+
+static void
+lookup_row(uint32_t type, const void *row, size_t len)
+{
+	if (type == CTL_NAME)
+		dns_found_add(&dns.found, row);
+	else if (type == CTL_CAUSE)
+		dns.stranger =
+		    ((const struct ctl_cause *)row)->cause == CAUSE_NAME_ASKER;
+}
+
+static void
+lookup_done(const char *error)
+{
+	struct client *client = dns.asking;
+
+	dns.asking = NULL;
+	if (client == NULL)
+		;
+	else if (error != NULL)
+		client_answer(
+		    client, dns.stranger ? DNS_REFUSED : DNS_SERVFAIL, NULL);
+	else if (client->question.kind == DNS_NAME ||
+	    (client->question.kind == DNS_ADDRESS && dns.found.naddrs > 0))
+		client_answer(client, DNS_NOERROR, &dns.found);
+	else
+		client_forward(client);
+	lookup_next();
+}
+
+static void
+control_gone(enum pipe_end end)
+{
+	if (end == PIPE_BROKEN)
+		child_distrust(PROC_CONTROL);
+	lookup_done("the control process has ended");
+}
+
+static void
+datagrams_ready(evutil_socket_t fd, short what, void *arg)
+{
+	for (int i = 0; i < BURST; i++) {
+		uint8_t query[QUERY_MAX + 1];
+		struct iovec iov = {query, sizeof(query)};
+		struct sockaddr_in from;
+		union arrival arrival;
+		struct msghdr msg = {.msg_name = &from,
+		    .msg_namelen = sizeof(from),
+		    .msg_iov = &iov,
+		    .msg_iovlen = 1,
+		    .msg_control = &arrival,
+		    .msg_controllen = sizeof(arrival)};
+		ssize_t len = recvmsg(fd, &msg, 0);
+		struct client *client;
+
+		if (len == -1)
+			return;
+		if ((client = client_new(&from, &msg)) != NULL)
+			client_begin(client, query, (size_t)len);
+	}
+}
+
+static void
+connection_ready(evutil_socket_t listener, short what, void *arg)
+{
+	struct sockaddr_in from = {0};
+	union arrival arrival;
+	socklen_t len = sizeof(from), size = sizeof(arrival);
+	int fd =
+	    accept4(listener, (struct sockaddr *)&from, &len, SOCK_NONBLOCK);
+	struct client *client;
+
+	if (fd == -1)
+		return;
+	if (getsockopt(fd, IPPROTO_IP, IP_PKTOPTIONS, &arrival, &size) == -1 ||
+	    (client = client_new(&from,
+		 &(struct msghdr){.msg_control = &arrival,
+		     .msg_controllen = size})) == NULL) {
+		close(fd);
+		return;
+	}
+	client->stream =
+	    bufferevent_socket_new(child_base(), fd, BEV_OPT_CLOSE_ON_FREE);
+	if (client->stream == NULL)
+		fatalx("out of memory");
+	bufferevent_setcb(
+	    client->stream, stream_next, stream_next, stream_ended, client);
+	bufferevent_enable(client->stream, EV_READ);
+}
+
+/*
+ * Called when bytes have come, and when an answer has left. Nothing is read in
+ * between, so a client that does not read its answers gets no more of them.
+ */
+static void
+stream_next(struct bufferevent *stream, void *arg)
+{
+	struct evbuffer *input = bufferevent_get_input(stream);
+	struct client *client = arg;
+	const uint8_t *query;
+	size_t len;
+
+	if (client->len > 0)
+		evbuffer_drain(input, 2 + client->len);
+	client->len = 0;
+	if ((query = stream_peek(input, &len)) == NULL) {
+		bufferevent_enable(stream, EV_READ);
+		return;
+	}
+	bufferevent_disable(stream, EV_READ);
+	client_begin(client, query, len);
+}
+
+static void
+stream_ended(struct bufferevent *stream, short what, void *client)
+{
+	client_free(client);
+}
+
+static void
+handle_conf(void *arg, struct imsg *imsg)
+{
+	memcpy(&dns.conf, imsg->data, sizeof(dns.conf));
+	upstream_init(dns.conf.upstream, dns.conf.listen);
+}
+
+static void
+handle_socket(void *arg, struct imsg *imsg)
+{
+	bool tcp = imsg->hdr.type == IMSG_DNS_TCP;
+	int fd = imsg_take_fd(imsg);
+	struct event *event = event_new(child_base(), fd, EV_READ | EV_PERSIST,
+	    tcp ? connection_ready : datagrams_ready, NULL);
+
+	if (event == NULL || event_add(event, NULL) == -1)
+		fatal("cannot use the socket for DNS");
+	if (!tcp)
+		dns.udp = fd;
+}
+
+static void
+handle_pipe(void *arg, struct imsg *imsg)
+{
+	ctlpipe_connect(imsg_take_fd(imsg));
+}
+
+void
+dns_main(void)
+{
+	child_init(PROC_DNS, table, sizeof(table) / sizeof(table[0]), NULL);
+	ctlpipe_init(&ctlpipe_ops);
+	child_run();
+}

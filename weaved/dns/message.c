@@ -1,0 +1,239 @@
+#include <sys/param.h>
+
+#include <arpa/inet.h>
+#include <sodium.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/addr.h"
+#include "weaved/dns/message.h"
+
+#define FLAG_ANSWER 0x8000
+#define FLAG_OPCODE 0x7800
+#define FLAG_AUTHORITY 0x0400
+#define FLAG_TRUNCATED 0x0200
+#define FLAG_RECURSE 0x0100
+#define FLAG_CAN_RECURSE 0x0080
+
+#define TYPE_A 1
+#define TYPE_PTR 12
+#define TYPE_AAAA 28
+#define TYPE_OPT 41
+#define TYPE_ANY 255
+#define CLASS_IN 1
+
+#define LABEL_MAX 63
+#define NAME_LEN_MAX 255 /* on the wire, bytes */
+#define RECORD_LEN 12 /* of a record of ours without its data, bytes */
+#define OPT_LEN 11
+#define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
+#define EDNS_ROOM 1232 /* with EDNS: needs no fragments in the overlay */
+#define TTL_S 1
+#define REVERSE ".in-addr.arpa."
+
+static uint16_t get16(const uint8_t *);
+static uint8_t *put16(uint8_t *, size_t);
+static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
+static bool read_reverse(char *, uint32_t *);
+static void classify(char *, struct dns_question *);
+static size_t write_name(const char *, uint8_t[NAMES_SIZE]);
+static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
+
+static uint16_t
+get16(const uint8_t *at)
+{
+	return (uint16_t)(at[0] << 8 | at[1]);
+}
+
+static uint8_t *
+put16(uint8_t *at, size_t value)
+{
+	at[0] = (uint8_t)(value >> 8);
+	at[1] = (uint8_t)value;
+	return at + 2;
+}
+
+/*
+ * Writes the name with a dot after each label, and "?" for dots and NULs within
+ * labels. Returns its length on the wire, or 0 if it is malformed. The first
+ * name of a message cannot be compressed.
+ */
+static size_t
+read_name(const uint8_t *wire, size_t len, char text[NAMES_SIZE])
+{
+	size_t at = 0;
+
+	len = MIN(len, NAME_LEN_MAX);
+	while (at < len && wire[at] != 0) {
+		size_t end = at + wire[at];
+
+		if (wire[at] > LABEL_MAX || end >= len)
+			return 0;
+		for (; at < end; at++) {
+			uint8_t c = wire[at + 1];
+
+			text[at] = (char)(c == '.' || c == '\0' ? '?' : c);
+		}
+		text[at++] = '.';
+	}
+	text[at] = '\0';
+	return at < len ? at + 1 : 0;
+}
+
+static bool
+read_reverse(char *name, uint32_t *addr)
+{
+	size_t len = strlen(name), suffix = strlen(REVERSE);
+
+	if (len <= suffix || strcasecmp(name + len - suffix, REVERSE) != 0)
+		return false;
+	name[len - suffix] = '\0';
+	if (!ipv4_parse(name, addr))
+		return false;
+	*addr = __builtin_bswap32(*addr);
+	return true;
+}
+
+/* A name of one label is a container's, if the question is for addresses. */
+static void
+classify(char *name, struct dns_question *question)
+{
+	const char *dot = strchr(name, '.');
+
+	if (names_in_domain(name) ||
+	    (dot != NULL && dot[1] == '\0' &&
+		(question->type == TYPE_A || question->type == TYPE_AAAA ||
+		    question->type == TYPE_ANY))) {
+		question->kind = DNS_NAME;
+		if (!names_complete(name, question->name))
+			question->name[0] = '\0';
+	} else if (question->type == TYPE_PTR &&
+	    read_reverse(name, &question->addr))
+		question->kind = DNS_ADDRESS;
+}
+
+bool
+dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
+{
+	const uint8_t *after;
+	char name[NAMES_SIZE];
+	size_t name_len;
+
+	*question =
+	    (struct dns_question){.room = PLAIN_ROOM, .end = DNS_HEADER_LEN};
+	if (len < DNS_HEADER_LEN || (get16(query + 2) & FLAG_ANSWER) != 0)
+		return false;
+	name_len =
+	    read_name(query + DNS_HEADER_LEN, len - DNS_HEADER_LEN, name);
+	if ((get16(query + 2) & FLAG_OPCODE) != 0)
+		question->error = DNS_NOTIMP;
+	else if (get16(query + 4) != 1 || name_len == 0 ||
+	    DNS_HEADER_LEN + name_len + 4 > len)
+		question->error = DNS_FORMERR;
+	if (question->error != DNS_NOERROR)
+		return true;
+	question->end += name_len + 4;
+	after = query + question->end;
+	question->type = get16(after - 4);
+	if (get16(query + 10) != 0 && len - question->end >= OPT_LEN &&
+	    after[0] == 0 && get16(after + 1) == TYPE_OPT) {
+		question->edns = true;
+		question->room =
+		    MIN(MAX(get16(after + 3), PLAIN_ROOM), EDNS_ROOM);
+	}
+	classify(name, question);
+	if (question->kind == DNS_NAME && get16(after - 2) != CLASS_IN)
+		question->error = DNS_REFUSED;
+	return true;
+}
+
+void
+dns_found_add(struct dns_found *found, const struct ctl_name *row)
+{
+	size_t at;
+
+	if (found->naddrs == 0)
+		strlcpy(found->name, row->name, sizeof(found->name));
+	for (at = 0; at < found->naddrs; at++)
+		if (found->addrs[at] == row->addr)
+			return;
+	if (found->naddrs == DNS_ADDRS_MAX)
+		return;
+	at = randombytes_uniform((uint32_t)found->naddrs + 1);
+	found->addrs[found->naddrs++] = found->addrs[at];
+	found->addrs[at] = row->addr;
+}
+
+/* Returns the name's length on the wire, or 0 if a peer has made a bad one. */
+static size_t
+write_name(const char *name, uint8_t wire[NAMES_SIZE])
+{
+	size_t at = 0, label;
+
+	for (; name[at] != '\0'; at += label + 1) {
+		label = strcspn(name + at, ".");
+		if (label == 0 || label > LABEL_MAX ||
+		    name[at + label] != '.' || at + label + 2 > NAME_LEN_MAX)
+			return 0;
+		wire[at] = (uint8_t)label;
+		memcpy(wire + at + 1, name + at, label);
+	}
+	wire[at] = 0;
+	return at + 1;
+}
+
+static uint8_t *
+put_record(uint8_t *at, uint16_t type, const void *data, size_t len)
+{
+	at = put16(at, 0xc000 | DNS_HEADER_LEN); /* the question's name */
+	at = put16(put16(at, type), CLASS_IN);
+	at = put16(put16(put16(at, 0), TTL_S), len);
+	memcpy(at, data, len);
+	return at + len;
+}
+
+size_t
+dns_answer(const uint8_t *query, const struct dns_question *question,
+    enum dns_code code, const struct dns_found *found, bool tcp,
+    uint8_t out[DNS_ANSWER_MAX])
+{
+	size_t room = (tcp ? DNS_ANSWER_MAX : question->room) - question->end -
+	    (question->edns ? OPT_LEN : 0);
+	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
+	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE));
+	uint8_t *at = out + question->end, name[NAMES_SIZE];
+	size_t n = 0, len;
+
+	memcpy(out, query, question->end);
+	if (found != NULL)
+		flags |= FLAG_AUTHORITY;
+	if (found == NULL)
+		flags |= code;
+	else if (found->naddrs == 0) {
+		if (strcasecmp(question->name, NAMES_DOMAIN) != 0)
+			flags |= DNS_NXDOMAIN;
+	} else if (question->kind == DNS_ADDRESS) {
+		/* The question is short, so the longest name has room. */
+		if ((len = write_name(found->name, name)) == 0)
+			flags |= DNS_SERVFAIL;
+		else {
+			at = put_record(at, TYPE_PTR, name, len);
+			n = 1;
+		}
+	} else if (question->type == TYPE_A || question->type == TYPE_ANY) {
+		for (; n < MIN(found->naddrs, room / (RECORD_LEN + 4)); n++)
+			at = put_record(
+			    at, TYPE_A, &(uint32_t){htonl(found->addrs[n])}, 4);
+		if (n < found->naddrs)
+			flags |= FLAG_TRUNCATED;
+	}
+	put16(out + 2, flags);
+	put16(out + 4, question->end > DNS_HEADER_LEN);
+	put16(put16(put16(out + 6, n), 0), question->edns);
+	if (question->edns) {
+		memset(at, 0, OPT_LEN);
+		put16(put16(at + 1, TYPE_OPT), EDNS_ROOM);
+		at += OPT_LEN;
+	}
+	return (size_t)(at - out);
+}

@@ -1,0 +1,60 @@
+/*
+ * Reads the question of a DNS query, and writes our own answers (RFC 1035 4.1,
+ * RFC 6891 6).
+ */
+#ifndef DNS_MESSAGE_H
+#define DNS_MESSAGE_H
+
+#include "common/names.h"
+
+#define DNS_HEADER_LEN 12
+#define DNS_ADDRS_MAX 1024 /* maximum number of addresses in an answer */
+#define DNS_ANSWER_MAX (1024 + 16 * DNS_ADDRS_MAX) /* bytes */
+
+enum dns_code {
+	DNS_NOERROR,
+	DNS_FORMERR,
+	DNS_SERVFAIL,
+	DNS_NXDOMAIN,
+	DNS_NOTIMP,
+	DNS_REFUSED
+};
+
+enum dns_kind {
+	DNS_OUTSIDE, /* for the upstream servers */
+	DNS_NAME, /* a name in NAMES_DOMAIN */
+	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
+};
+
+struct dns_question {
+	enum dns_code error; /* why the query is refused, or DNS_NOERROR */
+	enum dns_kind kind;
+	/* for DNS_NAME: the whole name, or "" if no container can have it */
+	char name[NAMES_SIZE];
+	uint32_t addr; /* for DNS_ADDRESS */
+	uint16_t type;
+	uint16_t room; /* longest answer by UDP, bytes */
+	bool edns;
+	size_t end; /* offset of the first byte after the question */
+};
+
+/* What the table of names has for a question. */
+struct dns_found {
+	uint32_t addrs[DNS_ADDRS_MAX];
+	size_t naddrs;
+	char name[NAMES_SIZE];
+};
+
+/* Returns false if the message is no query, and so must get no answer. */
+bool dns_parse(const uint8_t *query, size_t len, struct dns_question *question);
+/* Adds a row of the table, at a random place. */
+void dns_found_add(struct dns_found *found, const struct ctl_name *row);
+/*
+ * Writes the answer to a query that dns_parse() has read, and returns its
+ * length. "found" is NULL for an answer that has only the error "code".
+ */
+size_t dns_answer(const uint8_t *query, const struct dns_question *question,
+    enum dns_code code, const struct dns_found *found, bool tcp,
+    uint8_t out[DNS_ANSWER_MAX]);
+
+#endif

@@ -1,0 +1,35 @@
+/* Relays a query to the upstream name servers, without reading the answer. */
+#ifndef DNS_UPSTREAM_H
+#define DNS_UPSTREAM_H
+
+#include <event2/buffer.h>
+
+#include "common/addr.h"
+
+struct upstream;
+
+/* "answer" is NULL if no server has answered. */
+typedef void upstream_done(void *arg, const uint8_t *answer, size_t len);
+
+/*
+ * Uses the server "fixed" or, if its port is 0, those of /etc/resolv.conf. A
+ * server at our own address "self" is skipped.
+ */
+void upstream_init(struct endpoint fixed, struct endpoint self);
+/*
+ * Asks one server after another. "query" must stay valid until the caller has
+ * called upstream_free(), which done() may do. Returns NULL if no server can be
+ * asked.
+ */
+struct upstream *upstream_ask(
+    const uint8_t *query, size_t len, bool tcp, upstream_done *done, void *arg);
+void upstream_free(struct upstream *upstream);
+
+/*
+ * By TCP, two bytes with its length come before each message. Returns the first
+ * message of a stream, which stays there, or NULL if it is not complete.
+ */
+const uint8_t *stream_peek(struct evbuffer *stream, size_t *len);
+void stream_put(struct evbuffer *stream, const uint8_t *message, size_t len);
+
+#endif

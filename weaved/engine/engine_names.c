@@ -1,0 +1,307 @@
+/*
+ * The names of containers on the event loop of the engine: between the mesh,
+ * the file that the parent keeps, and the clients of the control process.
+ *
+ * The file has a line "ADDRESS pod|kept NAME ID" for each name of this host.
+ */
+#include <sys/param.h>
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/engine/engine_internal.h"
+#include "weaved/engine/names/table.h"
+
+/* Changes share a broadcast, because hosts without names relay few of them. */
+#define GATHER_MS 50
+#define PORTS_MS 2000 /* time between two looks for the ports of pods */
+#define SWEEP_MS 30000
+
+static struct {
+	struct names *table; /* NULL without the setting "dns" */
+	struct evbuffer *file; /* the saved names while the parent sends them */
+	uint64_t tell_at; /* when to broadcast our changes, or 0 */
+	uint64_t look_at;
+	uint64_t sweep_at;
+	/* names_changes() of the file on disk, and of the one on its way */
+	uint64_t saved;
+	uint64_t saving;
+	bool is_saving;
+	/* requests that end when a file with so many changes is on disk */
+	struct {
+		uint32_t id;
+		uint64_t changes;
+	} waiting[2 * CLIENTS_MAX];
+	size_t nwaiting;
+	struct log_limit limit;
+} state;
+
+/* Where pass_on() sends: see mesh_names_send(). */
+struct way {
+	uint64_t source;
+	uint64_t except;
+};
+
+static bool is_known(uint64_t);
+static names_send pass_on;
+static void channel_tell(names_send *, void *);
+static bool channel_receive(
+    uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
+static void load_line(const char *);
+static names_row save_row, emit_row;
+static void save(void);
+static enum cause carry_out(uint32_t, struct ctl_name *);
+
+static const struct mesh_names channel = {channel_tell, channel_receive};
+
+static bool
+is_known(uint64_t peer)
+{
+	return mesh_peer_known(engine.mesh, peer);
+}
+
+static void
+pass_on(void *arg, const uint8_t *data, size_t len)
+{
+	const struct way *way = arg;
+
+	mesh_names_send(engine.mesh, way->source, way->except, data, len);
+}
+
+static void
+channel_tell(names_send *send, void *arg)
+{
+	names_tell_all(state.table, send, arg, time(NULL));
+}
+
+static bool
+channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
+    size_t len, uint64_t now)
+{
+	static const char *const problems[] = {
+	    [NAMES_MALFORMED] = "their message is malformed",
+	    [NAMES_CLOCK] = "the clocks differ by more than 15 minutes",
+	    [NAMES_FULL] = "the mesh has too many names"};
+	struct way way = {source, neighbour};
+	enum names_verdict verdict =
+	    names_receive(state.table, data, len, pass_on, &way, time(NULL));
+	char name[PEERNAME_STRLEN];
+	uint32_t suppressed;
+
+	if (verdict != NAMES_MERGED &&
+	    log_limit_pass(&state.limit, now, &suppressed))
+		log_warn("ignored names that came from %s: %s",
+		    peername_format(neighbour, name), problems[verdict]);
+	return verdict != NAMES_CLOCK;
+}
+
+void
+engine_names_handle_state(void *arg, struct imsg *imsg)
+{
+	if ((state.file == NULL && (state.file = evbuffer_new()) == NULL) ||
+	    evbuffer_add(state.file, imsg->data, imsg->len) == -1)
+		fatalx("no memory for names");
+}
+
+static void
+load_line(const char *line)
+{
+	char addr[IPV4_STRLEN], kind[8], name[NAMES_SIZE];
+	struct ctl_name row = {0};
+	uint32_t suppressed;
+
+	if (sscanf(line, "%15s %7s %255s %190[!-~]", addr, kind, name,
+		row.id) == 4 &&
+	    ipv4_parse(addr, &row.addr) && names_complete(name, row.name)) {
+		row.pod = strcmp(kind, "pod") == 0;
+		if (names_add(state.table, &row, time(NULL)))
+			return;
+	}
+	if (log_limit_pass(&state.limit, proc_now(), &suppressed))
+		log_warn("ignored a damaged line among the saved names");
+}
+
+void
+engine_names_handle_start(void *arg, struct imsg *imsg)
+{
+	char *line;
+
+	if (state.table != NULL)
+		fatal_bug("the parent process started the names twice");
+	if ((state.table = names_new(engine.conf.name, is_known)) == NULL)
+		fatalx("no memory for names");
+	while (state.file != NULL &&
+	    (line = evbuffer_readln(state.file, NULL, EVBUFFER_EOL_LF)) !=
+		NULL) {
+		load_line(line);
+		free(line);
+	}
+	if (state.file != NULL)
+		evbuffer_free(state.file);
+	state.file = NULL;
+	state.saved = state.saving = names_changes(state.table);
+	mesh_names_open(engine_mesh(), &channel);
+	engine_tick();
+}
+
+static void
+save_row(void *file, const struct ctl_name *row)
+{
+	char addr[IPV4_STRLEN];
+
+	if (evbuffer_add_printf(file, "%s %s %s %s\n",
+		ipv4_format(row->addr, addr), row->pod ? "pod" : "kept",
+		row->name, row->id) == -1)
+		fatalx("no memory for names");
+}
+
+static void
+save(void)
+{
+	struct evbuffer *file = evbuffer_new();
+	uint8_t piece[IMSG_DATA_MAX];
+	int len;
+
+	if (file == NULL)
+		fatalx("no memory for names");
+	names_list(state.table, true, save_row, file);
+	while ((len = evbuffer_remove(file, piece, sizeof(piece))) > 0)
+		child_send(IMSG_NAMES_SAVE, 0, piece, (size_t)len);
+	evbuffer_free(file);
+	child_send(IMSG_NAMES_SAVE_END, 0, NULL, 0);
+	state.saving = names_changes(state.table);
+	state.is_saving = true;
+}
+
+void
+engine_names_handle_saved(void *arg, struct imsg *imsg)
+{
+	const struct imsg_ipam_saved *message = imsg->data;
+	struct reason why = {0};
+	size_t kept = 0;
+
+	state.is_saving = false;
+	if (message->error != 0) {
+		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s",
+		    strerror((int)message->error));
+		log_warn("cannot save the names: %s", why.detail);
+	} else
+		state.saved = state.saving;
+	for (size_t i = 0; i < state.nwaiting; i++)
+		if (state.waiting[i].changes <= state.saving)
+			engine_end(state.waiting[i].id, &why);
+		else
+			state.waiting[kept++] = state.waiting[i];
+	state.nwaiting = kept;
+	engine_tick();
+}
+
+static void
+emit_row(void *arg, const struct ctl_name *row)
+{
+	engine_emit(NULL, CTL_NAME, row, sizeof(*row));
+}
+
+static enum cause
+carry_out(uint32_t type, struct ctl_name *request)
+{
+	uint64_t owner = engine_ipam_owner(request->asker);
+	char whole[NAMES_SIZE] = "";
+
+	request->id[sizeof(request->id) - 1] = '\0';
+	if (request->name[0] != '\0' && !names_complete(request->name, whole))
+		return CAUSE_NAME_SYNTAX;
+	memcpy(request->name, whole, sizeof(whole));
+	switch (type) {
+	case IMSG_NAME_ADD:
+		return names_add(state.table, request, time(NULL))
+		    ? CAUSE_NONE
+		    : CAUSE_NAMES_FULL;
+	case IMSG_NAME_REMOVE:
+		names_remove(state.table, request, time(NULL));
+		break;
+	case IMSG_NAME_LOOKUP:
+		if (owner != PEERNAME_UNKNOWN && owner != engine.conf.name)
+			return CAUSE_NAME_ASKER;
+		names_lookup(state.table, whole, request->addr, emit_row, NULL);
+		break;
+	default:
+		names_list(state.table, request->local, emit_row, NULL);
+	}
+	return engine.rows_lost ? CAUSE_ANSWER_SIZE : CAUSE_NONE;
+}
+
+void
+engine_names_handle_request(void *arg, struct imsg *imsg)
+{
+	uint32_t type = imsg->hdr.type;
+	bool changes = type == IMSG_NAME_ADD || type == IMSG_NAME_REMOVE;
+	struct reason why = {0};
+
+	engine.show_id = imsg->hdr.id;
+	engine.rows_lost = false;
+	if (state.table == NULL)
+		why.cause = CAUSE_NAMES_OFF;
+	else if (changes &&
+	    state.nwaiting == sizeof(state.waiting) / sizeof(state.waiting[0]))
+		why.cause = CAUSE_ENGINE_BUSY;
+	else
+		why.cause = carry_out(type, imsg->data);
+	if (why.cause != CAUSE_NONE || !changes ||
+	    state.saved == names_changes(state.table)) {
+		engine_end(imsg->hdr.id, &why);
+		return;
+	}
+	state.waiting[state.nwaiting].id = imsg->hdr.id;
+	state.waiting[state.nwaiting++].changes = names_changes(state.table);
+	engine_tick();
+}
+
+void
+engine_names_release(const char *id, uint32_t addr)
+{
+	struct ctl_name pattern = {.addr = addr};
+
+	strlcpy(pattern.id, id, sizeof(pattern.id));
+	if (state.table != NULL)
+		names_remove(state.table, &pattern, time(NULL));
+}
+
+void
+engine_names_check_pods(bool (*has_port)(const char *, uint32_t))
+{
+	if (state.table != NULL)
+		names_check_pods(state.table, has_port, time(NULL));
+}
+
+uint64_t
+engine_names_tick(uint64_t now)
+{
+	struct way way = {engine.conf.name, PEERNAME_UNKNOWN};
+
+	if (state.table == NULL)
+		return UINT64_MAX;
+	if (!state.is_saving &&
+	    (state.nwaiting > 0 || state.saving != names_changes(state.table)))
+		save();
+	if (now >= state.look_at) {
+		state.look_at = now + PORTS_MS;
+		if (names_has_pods(state.table))
+			child_send(IMSG_IPAM_LOOK, 0, NULL, 0);
+	}
+	if (now >= state.sweep_at) {
+		state.sweep_at = now + SWEEP_MS;
+		names_sweep(state.table, time(NULL));
+	}
+	if (state.tell_at == 0 && names_has_news(state.table))
+		state.tell_at = now + GATHER_MS;
+	if (state.tell_at != 0 && now >= state.tell_at) {
+		state.tell_at = 0;
+		names_tell_news(state.table, pass_on, &way, time(NULL));
+	}
+	return state.tell_at != 0 ? MIN(state.tell_at, state.look_at)
+				  : state.look_at;
+}

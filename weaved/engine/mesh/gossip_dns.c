@@ -1,0 +1,67 @@
+/* The channel "nameserver" (docs/protocol-weave.md 11) on a host with names. */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+struct audience {
+	struct mesh *mesh;
+	struct connection *conn;
+};
+
+static void tell(void *, const uint8_t *, size_t);
+
+void
+mesh_names_open(struct mesh *mesh, const struct mesh_names *names)
+{
+	mesh->gossip.names = names;
+}
+
+void
+mesh_names_send(struct mesh *mesh, uint64_t source, uint64_t except,
+    const uint8_t *data, size_t len)
+{
+	mesh->urgent = true;
+	gossip_put_names(mesh, NULL, source, except, data, len);
+}
+
+static void
+tell(void *arg, const uint8_t *data, size_t len)
+{
+	const struct audience *to = arg;
+
+	gossip_put_names(
+	    to->mesh, to->conn, PEERNAME_UNKNOWN, PEERNAME_UNKNOWN, data, len);
+}
+
+void
+gossip_dns_tell(struct mesh *mesh, struct connection *conn)
+{
+	if (mesh->gossip.names != NULL)
+		mesh->gossip.names->tell(tell, &(struct audience){mesh, conn});
+}
+
+bool
+gossip_dns_harms(const struct mesh *mesh, const struct connection *conn)
+{
+	for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
+		if (mesh->gossip.skewed[i] == conn->features.name)
+			return true;
+	return false;
+}
+
+void
+gossip_dns_receive(struct mesh *mesh, const struct connection *conn,
+    const struct envelope *env, uint64_t now)
+{
+	struct gossip *gossip = &mesh->gossip;
+	uint64_t peer = conn->features.name;
+
+	if (gossip->names->receive(env->tag == WIRE_GOSSIP_BROADCAST
+		    ? env->source
+		    : PEERNAME_UNKNOWN,
+		peer, env->data, env->len, now)) {
+		for (size_t i = 0; i < GOSSIP_SKEWED_MAX; i++)
+			if (gossip->skewed[i] == peer)
+				gossip->skewed[i] = PEERNAME_UNKNOWN;
+	} else if (conn->features.software[0] == '\0' &&
+	    !gossip_dns_harms(mesh, conn))
+		gossip->skewed[gossip->nskewed++ % GOSSIP_SKEWED_MAX] = peer;
+}

@@ -1,0 +1,482 @@
+#include <sys/queue.h>
+#include <sys/tree.h>
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "weaved/engine/names/table.h"
+
+#define TOMBSTONE_S 1800 /* how long a deleted entry is kept */
+
+struct node {
+	struct name_entry entry;
+	RB_ENTRY(node) by_name;
+	RB_ENTRY(node) by_addr; /* only while the entry is not deleted */
+	LIST_ENTRY(node) own;
+	SLIST_ENTRY(node) queue;
+	bool queued; /* once at most: two equal entries crash Weave Net */
+	bool pod;
+	bool missed; /* its port, or another host, was missing last time */
+};
+SLIST_HEAD(queue, node);
+
+struct names {
+	uint64_t self;
+	names_known *known;
+	RB_HEAD(name_tree, node) by_name;
+	RB_HEAD(addr_tree, node) by_addr;
+	LIST_HEAD(, node) own;
+	struct queue news; /* own entries to broadcast */
+	size_t nown; /* with deleted entries, like nothers */
+	size_t nothers;
+	size_t nlive; /* own entries that are not deleted */
+	uint64_t changes;
+};
+
+/* The entries for the next message. */
+struct batch {
+	const struct name_entry *entries[ENTRIES_PER_MESSAGE];
+	size_t n;
+	names_send *send;
+	void *arg;
+	int64_t wall;
+};
+
+/* A message that is being merged. */
+struct merge {
+	struct names *names;
+	struct queue passed;
+	int64_t wall;
+	bool full;
+};
+
+static int compare_names(const struct node *, const struct node *);
+static int compare_addrs(const struct node *, const struct node *);
+static struct node *find(struct names *, const struct name_entry *);
+static struct node *insert(struct names *, const struct name_entry *);
+static void forget(struct names *, struct node *);
+static void set_tombstone(struct names *, struct node *, int64_t);
+static void enqueue(struct queue *, struct node *);
+static void change_own(struct names *, struct node *, int64_t);
+static bool is_known(const struct names *, const struct node *);
+static bool show(
+    const struct names *, const struct node *, names_row *, void *);
+static void batch_flush(struct batch *);
+static void batch_add(struct batch *, const struct node *);
+static void send_queue(struct queue *, names_send *, void *, int64_t);
+static void merge_own(struct merge *, const struct name_entry *);
+static entries_take merge_entry;
+
+RB_GENERATE_INTERNAL(
+    name_tree, node, by_name, compare_names, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(
+    addr_tree, node, by_addr, compare_addrs, __attribute__((unused)) static)
+
+#define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
+
+static int
+compare_names(const struct node *left, const struct node *right)
+{
+	const struct name_entry *a = &left->entry, *b = &right->entry;
+	int order = strcasecmp(a->name, b->name);
+
+	if (order == 0)
+		order = ORDER(a->origin, b->origin);
+	if (order == 0)
+		order = strcmp(a->id, b->id);
+	return order != 0 ? order : ORDER(a->addr, b->addr);
+}
+
+static int
+compare_addrs(const struct node *a, const struct node *b)
+{
+	return a->entry.addr != b->entry.addr
+	    ? ORDER(a->entry.addr, b->entry.addr)
+	    : compare_names(a, b);
+}
+
+struct names *
+names_new(uint64_t self, names_known *known)
+{
+	struct names *names = calloc(1, sizeof(*names));
+
+	if (names != NULL) {
+		names->self = self;
+		names->known = known;
+	}
+	return names;
+}
+
+void
+names_free(struct names *names)
+{
+	struct node *node, *next;
+
+	RB_FOREACH_SAFE(node, name_tree, &names->by_name, next)
+		forget(names, node);
+	free(names);
+}
+
+static struct node *
+find(struct names *names, const struct name_entry *entry)
+{
+	struct node key = {.entry = *entry};
+
+	return RB_FIND(name_tree, &names->by_name, &key);
+}
+
+/* Adds the entry as a deleted one. Returns NULL if there is no memory. */
+static struct node *
+insert(struct names *names, const struct name_entry *entry)
+{
+	struct node *node = calloc(1, sizeof(*node));
+
+	if (node == NULL)
+		return NULL;
+	node->entry = *entry;
+	node->entry.tombstone = 1;
+	RB_INSERT(name_tree, &names->by_name, node);
+	if (entry->origin == names->self) {
+		LIST_INSERT_HEAD(&names->own, node, own);
+		names->nown++;
+	} else
+		names->nothers++;
+	return node;
+}
+
+static void
+forget(struct names *names, struct node *node)
+{
+	set_tombstone(names, node, 1);
+	RB_REMOVE(name_tree, &names->by_name, node);
+	if (node->entry.origin == names->self) {
+		LIST_REMOVE(node, own);
+		names->nown--;
+	} else
+		names->nothers--;
+	free(node);
+}
+
+static void
+set_tombstone(struct names *names, struct node *node, int64_t tombstone)
+{
+	bool own = node->entry.origin == names->self;
+
+	if (node->entry.tombstone != 0 && tombstone == 0) {
+		RB_INSERT(addr_tree, &names->by_addr, node);
+		names->nlive += own;
+		names->changes += own;
+	} else if (node->entry.tombstone == 0 && tombstone != 0) {
+		RB_REMOVE(addr_tree, &names->by_addr, node);
+		names->nlive -= own;
+		names->changes += own;
+	}
+	node->entry.tombstone = tombstone;
+}
+
+static void
+enqueue(struct queue *queue, struct node *node)
+{
+	if (!node->queued)
+		SLIST_INSERT_HEAD(queue, node, queue);
+	node->queued = true;
+}
+
+static void
+change_own(struct names *names, struct node *node, int64_t tombstone)
+{
+	set_tombstone(names, node, tombstone);
+	node->entry.version++;
+	enqueue(&names->news, node);
+}
+
+/*
+ * Versions are not saved. They begin with the time, so that a name outranks
+ * what peers remember of it from before a restart.
+ */
+bool
+names_add(struct names *names, const struct ctl_name *name, int64_t wall)
+{
+	struct name_entry entry = {
+	    .origin = names->self, .addr = name->addr, .version = wall};
+	struct node *node;
+
+	strlcpy(entry.id, name->id, sizeof(entry.id));
+	strlcpy(entry.name, name->name, sizeof(entry.name));
+	node = find(names, &entry);
+	if (node == NULL || node->entry.tombstone != 0) {
+		if (names->nlive == NAMES_OWN_MAX ||
+		    (node == NULL && (node = insert(names, &entry)) == NULL))
+			return false;
+		change_own(names, node, 0);
+	}
+	names->changes += node->pod != (name->pod != 0);
+	node->pod = name->pod != 0;
+	node->missed = false;
+	return true;
+}
+
+void
+names_remove(struct names *names, const struct ctl_name *pattern, int64_t wall)
+{
+	struct node *node;
+
+	LIST_FOREACH(node, &names->own, own) {
+		const struct name_entry *entry = &node->entry;
+
+		if (entry->tombstone == 0 &&
+		    (pattern->addr == 0 || pattern->addr == entry->addr) &&
+		    (pattern->id[0] == '\0' ||
+			strcmp(pattern->id, entry->id) == 0) &&
+		    (pattern->name[0] == '\0' ||
+			strcasecmp(pattern->name, entry->name) == 0))
+			change_own(names, node, wall);
+	}
+}
+
+void
+names_check_pods(
+    struct names *names, bool (*has_port)(const char *, uint32_t), int64_t wall)
+{
+	struct node *node;
+
+	LIST_FOREACH(node, &names->own, own) {
+		bool missed = node->missed;
+
+		if (!node->pod || node->entry.tombstone != 0)
+			continue;
+		node->missed = !has_port(node->entry.id, node->entry.addr);
+		if (missed && node->missed)
+			change_own(names, node, wall);
+	}
+}
+
+bool
+names_has_pods(const struct names *names)
+{
+	const struct node *node;
+
+	LIST_FOREACH(node, &names->own, own)
+		if (node->pod && node->entry.tombstone == 0)
+			return true;
+	return false;
+}
+
+uint64_t
+names_changes(const struct names *names)
+{
+	return names->changes;
+}
+
+static bool
+is_known(const struct names *names, const struct node *node)
+{
+	return node->entry.origin == names->self ||
+	    names->known(node->entry.origin);
+}
+
+/* Returns false if the entry is deleted or hidden. */
+static bool
+show(const struct names *names, const struct node *node, names_row *emit,
+    void *arg)
+{
+	const struct name_entry *entry = &node->entry;
+	struct ctl_name row = {.peer = entry->origin,
+	    .addr = entry->addr,
+	    .pod = node->pod,
+	    .local = entry->origin == names->self};
+
+	if (entry->tombstone != 0 || !is_known(names, node))
+		return false;
+	strlcpy(row.id, entry->id, sizeof(row.id));
+	strlcpy(row.name, entry->name, sizeof(row.name));
+	emit(arg, &row);
+	return true;
+}
+
+void
+names_lookup(struct names *names, const char *name, uint32_t addr,
+    names_row *row, void *arg)
+{
+	struct node key = {0}, *node;
+	size_t n = 0;
+
+	if (name[0] == '\0') {
+		key.entry.addr = addr;
+		for (node = RB_NFIND(addr_tree, &names->by_addr, &key);
+		     node != NULL && addr != 0 && node->entry.addr == addr &&
+		     n < NAMES_FOUND_MAX;
+		     node = RB_NEXT(addr_tree, &names->by_addr, node))
+			n += show(names, node, row, arg);
+		return;
+	}
+	strlcpy(key.entry.name, name, sizeof(key.entry.name));
+	for (node = RB_NFIND(name_tree, &names->by_name, &key); node != NULL &&
+	     strcasecmp(node->entry.name, name) == 0 && n < NAMES_FOUND_MAX;
+	     node = RB_NEXT(name_tree, &names->by_name, node))
+		n += show(names, node, row, arg);
+}
+
+void
+names_list(struct names *names, bool local, names_row *row, void *arg)
+{
+	struct node *node;
+
+	RB_FOREACH(node, name_tree, &names->by_name)
+		if (!local || node->entry.origin == names->self)
+			show(names, node, row, arg);
+}
+
+/* Without memory the message is lost; periodic gossip makes up for it. */
+static void
+batch_flush(struct batch *batch)
+{
+	struct gob_encoder enc;
+
+	if (batch->n == 0)
+		return;
+	if (entries_encode(&enc, batch->wall, batch->entries, batch->n))
+		batch->send(batch->arg, enc.data, enc.len);
+	gob_encode_free(&enc);
+	batch->n = 0;
+}
+
+static void
+batch_add(struct batch *batch, const struct node *node)
+{
+	batch->entries[batch->n++] = &node->entry;
+	if (batch->n == ENTRIES_PER_MESSAGE)
+		batch_flush(batch);
+}
+
+static void
+send_queue(struct queue *queue, names_send *send, void *arg, int64_t wall)
+{
+	struct batch batch = {.send = send, .arg = arg, .wall = wall};
+	struct node *node;
+
+	while ((node = SLIST_FIRST(queue)) != NULL) {
+		SLIST_REMOVE_HEAD(queue, queue);
+		node->queued = false;
+		batch_add(&batch, node);
+	}
+	batch_flush(&batch);
+}
+
+/* Only this host decides about its names, so it corrects what others say. */
+static void
+merge_own(struct merge *merge, const struct name_entry *theirs)
+{
+	struct names *names = merge->names;
+	struct node *node = find(names, theirs);
+
+	if (node == NULL) {
+		if (theirs->tombstone == 0 &&
+		    names->nown < 2 * (size_t)NAMES_OWN_MAX &&
+		    (node = insert(names, theirs)) != NULL)
+			change_own(names, node, merge->wall);
+	} else if (theirs->version > node->entry.version ||
+	    (theirs->version == node->entry.version &&
+		theirs->tombstone != node->entry.tombstone)) {
+		node->entry.version = theirs->version;
+		change_own(names, node, node->entry.tombstone);
+	}
+}
+
+static void
+merge_entry(void *arg, const struct name_entry *theirs)
+{
+	struct merge *merge = arg;
+	struct names *names = merge->names;
+	struct node *node;
+	int order = 1;
+
+	if (theirs->origin == names->self) {
+		merge_own(merge, theirs);
+		return;
+	}
+	if (theirs->tombstone > merge->wall + NAMES_CLOCK_S)
+		return;
+	if ((node = find(names, theirs)) != NULL)
+		order = theirs->version != node->entry.version
+		    ? ORDER(theirs->version, node->entry.version)
+		    : ORDER(theirs->tombstone, node->entry.tombstone);
+	else if (theirs->tombstone != 0 &&
+	    theirs->tombstone < merge->wall - TOMBSTONE_S)
+		return;
+	else if (names->nothers == NAMES_OTHERS_MAX ||
+	    (node = insert(names, theirs)) == NULL) {
+		merge->full = true;
+		return;
+	}
+	if (order > 0) {
+		node->entry.version = theirs->version;
+		set_tombstone(names, node, theirs->tombstone);
+		enqueue(&merge->passed, node);
+	}
+}
+
+enum names_verdict
+names_receive(struct names *names, const uint8_t *data, size_t len,
+    names_send *pass, void *arg, int64_t wall)
+{
+	struct merge merge = {.names = names, .wall = wall};
+	int64_t timestamp;
+
+	if (!entries_decode(data, len, &timestamp, NULL, NULL))
+		return NAMES_MALFORMED;
+	if (timestamp < wall - NAMES_CLOCK_S ||
+	    timestamp > wall + NAMES_CLOCK_S)
+		return NAMES_CLOCK;
+	entries_decode(data, len, &timestamp, merge_entry, &merge);
+	send_queue(&merge.passed, pass, arg, wall);
+	return merge.full ? NAMES_FULL : NAMES_MERGED;
+}
+
+bool
+names_has_news(const struct names *names)
+{
+	return !SLIST_EMPTY(&names->news);
+}
+
+void
+names_tell_news(struct names *names, names_send *send, void *arg, int64_t wall)
+{
+	send_queue(&names->news, send, arg, wall);
+}
+
+void
+names_tell_all(struct names *names, names_send *send, void *arg, int64_t wall)
+{
+	struct batch batch = {.send = send, .arg = arg, .wall = wall};
+	struct node *node;
+
+	RB_FOREACH(node, name_tree, &names->by_name)
+		if (is_known(names, node))
+			batch_add(&batch, node);
+	batch_flush(&batch);
+}
+
+/* If this host deletes very many names, their entries go early. */
+void
+names_sweep(struct names *names, int64_t wall)
+{
+	struct node *node, *next;
+
+	RB_FOREACH_SAFE(node, name_tree, &names->by_name, next) {
+		bool own = node->entry.origin == names->self;
+		bool gone = node->entry.tombstone != 0 &&
+		    (node->entry.tombstone < wall - TOMBSTONE_S ||
+			(own && names->nown - names->nlive > NAMES_OWN_MAX));
+
+		if (!own) {
+			bool missed = node->missed;
+
+			node->missed = !is_known(names, node);
+			gone = gone || (missed && node->missed);
+		}
+		if (gone && !node->queued)
+			forget(names, node);
+	}
+}
