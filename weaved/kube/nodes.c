@@ -42,7 +42,7 @@ const struct watch_kind nodes_watch = {
     .plural = "nodes",
     .fields =
 	(const char *const[]){"metadata.annotations." NODE_BRIDGE_ANNOTATION,
-	    "status.addresses", "status.conditions.type",
+	    "spec.podCIDRs", "status.addresses", "status.conditions.type",
 	    "status.conditions.status", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,

@@ -682,8 +682,24 @@ ATF_TC_BODY(away, tc)
 	end();
 }
 
+/* The families of the pods count, not those of the node's own addresses. */
+ATF_TC_WITHOUT_HEAD(pod_families);
+ATF_TC_BODY(pod_families, tc)
+{
+	begin();
+	answer(LIST("1", "",
+	    "{\"metadata\":{\"name\":\"own\"},"
+	    "\"spec\":{\"podCIDRs\":[\"fd00:32::/64\"]},"
+	    "\"status\":{\"addresses\":[{\"type\":\"InternalIP\","
+	    "\"address\":\"10.0.0.1\"}]}}"));
+	ATF_REQUIRE(nodes_own(it.nodes) != NULL);
+	ATF_CHECK(nodes_own(it.nodes)->ipv6 && !nodes_own(it.nodes)->ipv4);
+	end();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, pod_families);
 	ATF_TP_ADD_TC(tp, endless_event);
 	ATF_TP_ADD_TC(tp, odd_objects);
 	ATF_TP_ADD_TC(tp, unreadable);
