@@ -4,6 +4,7 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/kube/exempt.h"
+#include "weaved/kube/policy/cluster.h"
 #include "weaved/kube/watch.h"
 
 static struct {
@@ -35,7 +36,7 @@ static const struct watch_kind kind = {
 	(const char *const[]){
 	    "metadata.annotations." CTL_GUARD_ANNOTATION, NULL},
     .left_out = "its annotation " CTL_GUARD_ANNOTATION " has no effect",
-    .max = EXEMPT_MAX,
+    .max = NAMESPACES_MAX,
     .page = 500,
     .begin = list_begin,
     .end = list_end,

@@ -49,7 +49,7 @@ struct watch_kind {
 	 * because each host would read them every few minutes.
 	 */
 	bool refill;
-	size_t max; /* maximum number of objects that are stored */
+	size_t max; /* most objects that we support in the whole list */
 	unsigned page; /* number of objects to ask for at a time */
 	/*
 	 * Called before and after a complete list. end() deletes all objects

@@ -333,6 +333,29 @@ ATF_TC_BODY(annotation, tc)
 	NET_WAIT(20, guarded_poses(web, OTHER, db));
 }
 
+/* Only the exempt namespaces count towards the limit of 250. */
+ATF_TC_WITHOUT_HEAD(many_namespaces);
+ATF_TC_BODY(many_namespaces, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	char name[16];
+
+	host = net_host(net);
+	kubeapi_option(api, host);
+	host_option(host, "guard", "yes");
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	kubeapi_node(api, "host2", host->address);
+	for (unsigned i = 0; i < 1100; i++) {
+		snprintf(name, sizeof(name), "team%u", i);
+		annotate(api, name, NULL);
+	}
+	annotate(api, "routers", "no");
+	host_start(host);
+	guarded_pod(host, "routers", "first", "");
+	NET_WAIT(20, is("routers/first", "annotated"));
+}
+
 /* The budget of one pod is neither another pod's nor that of its own ARP. */
 ATF_TC_WITHOUT_HEAD(budget);
 ATF_TC_BODY(budget, tc)
@@ -454,6 +477,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, reloaded);
 	ATF_TP_ADD_TC(tp, exempt);
 	ATF_TP_ADD_TC(tp, annotation);
+	ATF_TP_ADD_TC(tp, many_namespaces);
 	ATF_TP_ADD_TC(tp, budget);
 	ATF_TP_ADD_TC(tp, hairpin);
 	ATF_TP_ADD_TC(tp, tuning);
