@@ -178,6 +178,7 @@ static void
 show_host(const struct show *show, size_t first)
 {
 	const struct imsg_host_status *host = &show->status->host;
+	struct ctl_guard guard = host->guard;
 	struct reason fault;
 
 	for (enum proc_id i = 0; i < PROC_MAX; i++) {
@@ -194,8 +195,10 @@ show_host(const struct show *show, size_t first)
 	for (size_t i = first; i < HOST_WARNINGS; i++)
 		show_reason(show, i < HOST_MOVED ? CTL_WARNING : CTL_NOTE,
 		    &show->status->warnings[i]);
-	show->emit(
-	    show->arg, CTL_GUARD_STATE, &host->guard, sizeof(host->guard));
+	/* A failing netcfg would not notice that the rules are gone. */
+	if (fault_of(show, PROC_NETCFG) != CAUSE_NONE)
+		guard.in_force = 0;
+	show->emit(show->arg, CTL_GUARD_STATE, &guard, sizeof(guard));
 	if (host->policies)
 		show_policies(show);
 	if (host->twins.prefix.family != 0)

@@ -203,6 +203,20 @@ ATF_TC_BODY(survives, tc)
 	net_run(host->ns, "! nft list tables | grep guard");
 }
 
+/* Only netcfg can know whether the kernel still has the rules. */
+ATF_TC_WITHOUT_HEAD(unconfirmed);
+ATF_TC_BODY(unconfirmed, tc)
+{
+	pid_t netcfg;
+
+	begin(NULL, NULL);
+	netcfg = host_process(host, "netcfg");
+	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
+	NET_WAIT(20, says("status", "Guard: on, but not"));
+	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
+	NET_WAIT(20, says("status", "Guard: on for 2"));
+}
+
 /* Pods that ran before the guard, also those of Weave Net, and the way back. */
 ATF_TC_WITHOUT_HEAD(switched);
 ATF_TC_BODY(switched, tc)
@@ -473,6 +487,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, mac);
 	ATF_TP_ADD_TC(tp, reserved_group);
 	ATF_TP_ADD_TC(tp, survives);
+	ATF_TP_ADD_TC(tp, unconfirmed);
 	ATF_TP_ADD_TC(tp, switched);
 	ATF_TP_ADD_TC(tp, reloaded);
 	ATF_TP_ADD_TC(tp, exempt);
