@@ -493,7 +493,7 @@ REFUSAL(400, NO_FORWARDING,
     "sysctl -w net.ipv4.ip_forward=1")
 REFUSAL(401, NOT_BRIDGED,
     "%s is not 1, so pods get no answers from services; run: modprobe "
-    "br_netfilter && sysctl -w net.bridge.bridge-nf-call-iptables=1")
+    "br_netfilter; sysctl -w net.bridge.bridge-nf-call-iptables=1")
 REFUSAL(402, FIREWALLD,
     "firewalld rejects forwarded packets, including those of pods on %s; run: "
     "firewall-cmd --permanent --zone=trusted --add-interface=%s && "
@@ -527,7 +527,7 @@ REFUSAL(412, PEERS_FULL,
     "full; nodes beyond that will get no addresses for pods")
 REFUSAL(413, POLICIES_BYPASSED,
     "network policies are not in force, because packets between pods bypass "
-    "the firewall rules; run: modprobe br_netfilter && sysctl -w "
+    "the firewall rules; run: modprobe br_netfilter; sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1 "
     "net.bridge.bridge-nf-call-ip6tables=1")
 REFUSAL(414, POLICIES_REFUSED,

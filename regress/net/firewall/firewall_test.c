@@ -78,6 +78,7 @@ find_cure(struct host *host, char command[CAUSE_TEXT_MAX])
 {
 	json_t *root = host_show(host, "status"), *text;
 	const char *found;
+	char *advice;
 	size_t i;
 
 	ATF_REQUIRE(root != NULL);
@@ -86,6 +87,8 @@ find_cure(struct host *host, char command[CAUSE_TEXT_MAX])
 		if ((found = strstr(json_string_value(text), "run: ")) != NULL)
 			strlcpy(command, found + 5, CAUSE_TEXT_MAX);
 	json_decref(root);
+	if ((advice = strstr(command, "; if ")) != NULL)
+		*advice = '\0';
 	return command[0] != '\0';
 }
 
@@ -218,6 +221,32 @@ ATF_TC_BODY(mangle, tc)
 	pair_require(&pair);
 }
 
+/* The kernel's settings that a node needs. */
+ATF_TC_WITHOUT_HEAD(settings);
+ATF_TC_BODY(settings, tc)
+{
+	static const char off[] =
+	    "sysctl -qw net.bridge.bridge-nf-call-iptables=0 "
+	    "net.bridge.bridge-nf-call-ip6tables=0 net.ipv4.ip_forward=0";
+	struct net *net = net_new(NET_PLAIN);
+	struct kubeapi *api = kubeapi_new(net_host(net));
+	struct host *host = net_host(net);
+	char text[CAUSE_TEXT_MAX];
+
+	net_run(host->ns, "%s net.ipv6.conf.default.disable_ipv6=0", off);
+	kubeapi_option(api, host);
+	kubeapi_node(api, "host2", host->address);
+	host_option(host, "ipalloc-range", "10.32.0.0/24,fd00:32::/64");
+	host_start(host);
+	NET_WAIT(20, host_has_cause(host, CAUSE_NO_FORWARDING6));
+	ATF_CHECK_EQ(3, cure(host));
+	/* This warning needs a daemon that cannot write the settings itself. */
+	net_run(host->ns, "%s; %s", off,
+	    strstr(reason_text(REASON(POLICIES_BYPASSED), text), "run: ") + 5);
+	net_run(
+	    host->ns, "! grep 0 /proc/sys/net/bridge/bridge-nf-call-ip*tables");
+}
+
 /* Rules of Weave Net that appear while the daemon runs. */
 ATF_TC_WITHOUT_HEAD(weave);
 ATF_TC_BODY(weave, tc)
@@ -250,6 +279,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, newer_nft);
 	ATF_TP_ADD_TC(tp, docker_alone);
 	ATF_TP_ADD_TC(tp, mangle);
+	ATF_TP_ADD_TC(tp, settings);
 	ATF_TP_ADD_TC(tp, weave);
 	return atf_no_error();
 }
