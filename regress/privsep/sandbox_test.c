@@ -192,6 +192,16 @@ ATF_TC_BODY(http_calls, tc)
 	check_all_calls(PROC_HTTP);
 }
 
+ATF_TC(dns_calls);
+ATF_TC_HEAD(dns_calls, tc)
+{
+	atf_tc_set_md_var(tc, "require.user", "root");
+}
+ATF_TC_BODY(dns_calls, tc)
+{
+	check_all_calls(PROC_DNS);
+}
+
 ATF_TC(kube_calls);
 ATF_TC_HEAD(kube_calls, tc)
 {
@@ -656,6 +666,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, resolver_calls);
 	ATF_TP_ADD_TC(tp, netcfg_calls);
 	ATF_TP_ADD_TC(tp, http_calls);
+	ATF_TP_ADD_TC(tp, dns_calls);
 	ATF_TP_ADD_TC(tp, kube_calls);
 	ATF_TP_ADD_TC(tp, undumpable);
 	ATF_TP_ADD_TC(tp, golden_calls);

@@ -27,8 +27,12 @@ serving_host(struct net *net, const char *address)
 static void
 ctl(struct host *host, const char *command)
 {
-	ATF_REQUIRE_MSG(host_ctl(host, out, sizeof(out), command) == 0,
-	    "%s: %s", command, out);
+	int status;
+
+	net_enter(host->ns);
+	status = host_ctl(host, out, sizeof(out), command);
+	net_leave(host->net);
+	ATF_REQUIRE_MSG(status == 0, "%s: %s", command, out);
 }
 
 static void

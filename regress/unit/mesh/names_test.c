@@ -1,0 +1,161 @@
+/* The table of names merges as docs/protocol-weave.md 11 says. */
+#include <atf-c.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/engine/names/table.h"
+
+#define SELF 1
+#define OTHER 2
+#define WALL 1000000
+#define NAME "db.weave.local."
+
+static bool other_is_known = true;
+static struct name_entry sent; /* the last entry that the table has sent */
+static size_t nsent;
+
+static bool
+is_known(uint64_t peer)
+{
+	return peer == OTHER && other_is_known;
+}
+
+static void
+note_entry(void *arg, const struct name_entry *entry)
+{
+	sent = *entry;
+	nsent++;
+}
+
+static void
+note_message(void *arg, const uint8_t *data, size_t len)
+{
+	int64_t timestamp;
+
+	ATF_REQUIRE(entries_decode(data, len, &timestamp, note_entry, NULL));
+}
+
+static void
+count_row(void *n, const struct ctl_name *row)
+{
+	++*(size_t *)n;
+}
+
+static size_t
+found(struct names *names)
+{
+	size_t n = 0;
+
+	names_lookup(names, NAME, 0, count_row, &n);
+	return n;
+}
+
+/* The message has the entry twice. */
+static enum names_verdict
+hear(struct names *names, const struct name_entry *entry, int64_t timestamp)
+{
+	const struct name_entry *list[] = {entry, entry};
+	struct gob_encoder enc;
+	enum names_verdict verdict;
+
+	nsent = 0;
+	ATF_REQUIRE(entries_encode(&enc, timestamp, list, 2));
+	verdict =
+	    names_receive(names, enc.data, enc.len, note_message, NULL, WALL);
+	gob_encode_free(&enc);
+	names_tell_news(names, note_message, NULL, WALL);
+	return verdict;
+}
+
+ATF_TC_WITHOUT_HEAD(merge);
+ATF_TC_BODY(merge, tc)
+{
+	static const struct {
+		int64_t version, tombstone;
+		size_t passed, found;
+	} steps[] = {{1, 0, 1, 1}, {1, 0, 0, 1}, {0, WALL, 0, 1},
+	    {1, WALL, 1, 0}, {1, 0, 0, 0}, {2, 0, 1, 1},
+	    {INT64_MAX, WALL, 0, 1}};
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, OTHER, 7};
+
+	ATF_CHECK_EQ(
+	    NAMES_CLOCK, hear(names, &entry, WALL + NAMES_CLOCK_S + 1));
+	ATF_CHECK_EQ(0, found(names));
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+		entry.version = steps[i].version;
+		entry.tombstone = steps[i].tombstone;
+		ATF_CHECK_EQ(NAMES_MERGED, hear(names, &entry, WALL));
+		ATF_CHECK_EQ_MSG(steps[i].passed, nsent, "step %zu", i);
+		ATF_CHECK_EQ_MSG(steps[i].found, found(names), "step %zu", i);
+	}
+	names_free(names);
+}
+
+ATF_TC_WITHOUT_HEAD(corrections);
+ATF_TC_BODY(corrections, tc)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, SELF, 7, 5};
+
+	hear(names, &entry, WALL);
+	ATF_CHECK(nsent == 1 && sent.version == 6 && sent.tombstone == WALL);
+	ATF_CHECK_EQ(0, found(names));
+	names_add(names, &(struct ctl_name){"id", NAME, .addr = 7}, WALL);
+	entry.version = 50;
+	entry.tombstone = WALL;
+	hear(names, &entry, WALL);
+	ATF_CHECK(nsent == 1 && sent.version == 51 && sent.tombstone == 0);
+	ATF_CHECK_EQ(1, found(names));
+	names_free(names);
+}
+
+ATF_TC_WITHOUT_HEAD(unknown_host);
+ATF_TC_BODY(unknown_host, tc)
+{
+	struct names *names = names_new(SELF, is_known);
+
+	other_is_known = false;
+	hear(names, &(struct name_entry){"id", NAME, OTHER, 7}, WALL);
+	for (size_t sweeps = 1; sweeps <= 2; sweeps++) {
+		other_is_known = false;
+		ATF_CHECK_EQ(0, found(names));
+		names_sweep(names, WALL);
+		other_is_known = true;
+		ATF_CHECK_EQ(sweeps < 2, found(names));
+	}
+	names_free(names);
+}
+
+ATF_TC_WITHOUT_HEAD(limits);
+ATF_TC_BODY(limits, tc)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, OTHER};
+	struct ctl_name own = {"id", NAME};
+
+	for (entry.addr = 1; entry.addr <= NAMES_OTHERS_MAX; entry.addr++)
+		ATF_REQUIRE_EQ(NAMES_MERGED, hear(names, &entry, WALL));
+	ATF_CHECK_EQ(NAMES_FULL, hear(names, &entry, WALL));
+	for (own.addr = 1; own.addr <= NAMES_OWN_MAX; own.addr++)
+		ATF_REQUIRE(names_add(names, &own, WALL));
+	ATF_CHECK(!names_add(names, &own, WALL));
+	ATF_CHECK_EQ(NAMES_FOUND_MAX, found(names));
+	names_remove(names, &(struct ctl_name){.addr = 1}, WALL);
+	ATF_CHECK(names_add(names, &own, WALL));
+	names_tell_news(names, note_message, NULL, WALL);
+	names_sweep(names, WALL + 3600);
+	nsent = 0;
+	names_tell_all(names, note_message, NULL, WALL);
+	ATF_CHECK_EQ(NAMES_OTHERS_MAX + NAMES_OWN_MAX, nsent);
+	names_free(names);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, merge);
+	ATF_TP_ADD_TC(tp, corrections);
+	ATF_TP_ADD_TC(tp, unknown_host);
+	ATF_TP_ADD_TC(tp, limits);
+	return atf_no_error();
+}
