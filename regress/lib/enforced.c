@@ -217,7 +217,7 @@ node_enforce(struct node *node)
 }
 
 void
-node_stop(struct node *node)
+node_finish(struct node *node)
 {
 	siginfo_t info;
 

@@ -270,7 +270,7 @@ ATF_TC_BODY(owned, tc)
 	require_isolated(s);
 	node_enforce(one);
 	admit(c);
-	node_stop(one);
+	node_finish(one);
 	require_isolated(s);
 	net_run(one->self.ns,
 	    "test $(nft list tables | wc -l) = 2 && nft list tables | "
