@@ -230,7 +230,7 @@ nft_can_own(void)
 	struct nft_batch batch;
 	struct reason why;
 
-	nft_begin(&batch, NFPROTO_INET, "weaved");
+	nft_begin(&batch, NFPROTO_INET, "weaved-test-of-ownership");
 	nft_replace_owned_table(&batch);
 	nft_remove_table(&batch);
 	return nft_commit(&batch, &why);
