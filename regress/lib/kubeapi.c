@@ -760,10 +760,24 @@ kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 		if (strcmp(node->name, name) != 0)
 			continue;
 		node->available = node->gone = false;
+		node->bridge[0] = '\0';
 		node->version = ++api->version;
 		api->events[api->nevents++] = *node;
 	}
 	pthread_mutex_unlock(&api->lock);
+}
+
+bool
+kubeapi_has_bridge(struct kubeapi *api, const char *name)
+{
+	bool has = false;
+
+	pthread_mutex_lock(&api->lock);
+	for (size_t i = 0; i < api->nnodes; i++)
+		has |= strcmp(api->nodes[i].name, name) == 0 &&
+		    api->nodes[i].bridge[0] != '\0';
+	pthread_mutex_unlock(&api->lock);
+	return has;
 }
 
 void

@@ -70,7 +70,7 @@ void kubeapi_pause(struct kubeapi *api);
 void kubeapi_resume(struct kubeapi *api);
 /* Adds or changes a node, or deletes it if "address" is NULL. */
 void kubeapi_node(struct kubeapi *api, const char *name, const char *address);
-/* Sets the node's condition NetworkUnavailable to true. */
+/* Registers the node anew: NetworkUnavailable is true, annotations are gone. */
 void kubeapi_set_unavailable(struct kubeapi *api, const char *name);
 /*
  * Makes the server misbehave in all further answers. Ends the watches in
@@ -92,6 +92,8 @@ struct objects *kubeapi_objects(struct kubeapi *api);
 unsigned kubeapi_get(struct kubeapi *api, enum kubeapi_count count);
 /* Returns true if the node's condition says that its network is available. */
 bool kubeapi_available(struct kubeapi *api, const char *name);
+/* Returns true if the node's annotation has the address of its bridge. */
+bool kubeapi_has_bridge(struct kubeapi *api, const char *name);
 /*
  * Returns the ConfigMap, or NULL if there is none. The caller calls
  * json_decref().

@@ -79,7 +79,8 @@ static struct {
 	uint64_t condition_at;
 	bool exposed; /* this host has its overlay address, or needs none */
 	uint32_t bridge; /* that address, or 0 */
-	uint32_t annotated; /* what we last put into our node's annotation */
+	/* what we put into our node's annotation, until the watch shows it */
+	uint32_t annotated;
 	uint32_t annotating; /* what the request in progress puts there */
 	/* the control process has listed the daemon's targets */
 	bool targets_known;
@@ -135,6 +136,7 @@ static bool map_alive(void *, uint64_t);
 static bool map_owns(void *, uint64_t);
 static void map_take(void *, uint64_t);
 static void map_answer_done(void *, unsigned, unsigned, const char *);
+static void annotation_note(void);
 static bool annotation_is_due(void);
 static bool condition_is_due(void);
 static void condition_set(uint64_t);
@@ -360,6 +362,7 @@ kube_tick(uint64_t now)
 	    (due = reclaim_tick(
 		 kube.reclaim, watcher_complete(kube.watcher), now)) < next)
 		next = due;
+	annotation_note();
 	kube_next_job(now);
 	if (!kube.targets_known && kube.targets_at > now &&
 	    kube.targets_at < next)
@@ -625,6 +628,7 @@ watch_synced(void *arg)
 static void
 watch_changed(void *arg, bool went)
 {
+	annotation_note();
 	policies_nodes_changed();
 	tell_families();
 	announce_want(&kube.announce, kube.nodes);
@@ -723,6 +727,16 @@ static void
 map_take(void *arg, uint64_t peer)
 {
 	kube.want_take = peer;
+}
+
+/* Once our annotation has shown, it is put again if it gets lost. */
+static void
+annotation_note(void)
+{
+	const struct node_info *own = nodes_own(kube.nodes);
+
+	if (own != NULL && own->bridge == kube.annotated)
+		kube.annotated = 0;
 }
 
 /* Other nodes need our bridge's address for their network policies. */

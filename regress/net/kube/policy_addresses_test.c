@@ -133,6 +133,18 @@ ATF_TC_BODY(nodes, tc)
 	    says("policy explain 10.77.0.4 shop/db", "by ingress rule 1"));
 }
 
+/* A node that has lost the address of its bridge publishes it again. */
+ATF_TC_WITHOUT_HEAD(registered_anew);
+ATF_TC_BODY(registered_anew, tc)
+{
+	host_start(add_node("10.32.0.0/24"));
+	NET_WAIT(30, host_log_has(&net->hosts[1], "NetworkUnavailable is now"));
+	ATF_REQUIRE(kubeapi_has_bridge(api, "host2"));
+	kubeapi_set_unavailable(api, "host2");
+	NET_WAIT(30, kubeapi_available(api, "host2"));
+	ATF_CHECK(kubeapi_has_bridge(api, "host2"));
+}
+
 static void
 twins(const char *range)
 {
@@ -186,6 +198,7 @@ ATF_TC_BODY(ipv6_alone, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, nodes);
+	ATF_TP_ADD_TC(tp, registered_anew);
 	ATF_TP_ADD_TC(tp, both_families);
 	ATF_TP_ADD_TC(tp, ipv6_alone);
 	return atf_no_error();
