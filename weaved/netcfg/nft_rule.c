@@ -16,7 +16,6 @@
 #include "common/log.h"
 #include "weaved/netcfg/nft_internal.h"
 
-#include <linux/if_packet.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_conntrack_tuple_common.h>
 #include <linux/netfilter/nf_nat.h>
@@ -35,8 +34,7 @@ enum source {
 	META,
 	PACKET,
 	CT,
-	FIB,
-	EXTHDR
+	FIB
 };
 
 enum form {
@@ -71,10 +69,8 @@ static const struct field fields[] = {
     {"iifname", META, NFT_META_IIFNAME, 0, 16, NAME},
     {"oifname", META, NFT_META_OIFNAME, 0, 16, NAME},
     {"meta l4proto", META, NFT_META_L4PROTO, 0, 1, .type = "inet_proto"},
-    {"meta length", META, NFT_META_LEN, 0, 4, NATIVE},
     {"meta mark", META, NFT_META_MARK, 0, 4, NATIVE},
     {"meta nfproto", META, NFT_META_NFPROTO, 0, 1},
-    {"meta pkttype", META, NFT_META_PKTTYPE, 0, 1},
     {"meta priority", META, NFT_META_PRIORITY, 0, 4, NATIVE},
     {"meta protocol", META, NFT_META_PROTOCOL, 0, 2, .type = "ether_type"},
     {"ether daddr", LL, 0, 6, ADDRESS},
@@ -87,23 +83,19 @@ static const struct field fields[] = {
     {"arp operation", NH, 6, 2, NUMBER, ETHERTYPE_ARP},
     {"arp saddr ether", NH, 8, 6, ADDRESS, ETHERTYPE_ARP},
     {"arp saddr ip", NH, 14, 4, ADDRESS, ETHERTYPE_ARP},
-    {"arp daddr ip", NH, 24, 4, ADDRESS, ETHERTYPE_ARP},
     {"ip frag-off", NH, 6, 2, NUMBER, ETHERTYPE_IP},
     {"ip protocol", NH, 9, 1, NUMBER, ETHERTYPE_IP, 0, "inet_proto"},
     {"ip saddr", NH, 12, 4, ADDRESS, ETHERTYPE_IP},
     {"ip daddr", NH, 16, 4, ADDRESS, ETHERTYPE_IP},
     {"ip6 length", NH, 4, 2, NUMBER, ETHERTYPE_IPV6},
     {"ip6 nexthdr", NH, 6, 1, NUMBER, ETHERTYPE_IPV6, 0, "inet_proto"},
-    {"ip6 hoplimit", NH, 7, 1, NUMBER, ETHERTYPE_IPV6},
     {"ip6 saddr", NH, 8, 16, ADDRESS, ETHERTYPE_IPV6},
     {"ip6 daddr", NH, 24, 16, ADDRESS, ETHERTYPE_IPV6},
-    {"exthdr frag", EXTHDR, IPPROTO_FRAGMENT, 0, 1, NUMBER, ETHERTYPE_IPV6},
     {"icmp type", TH, 0, 1, NUMBER, ETHERTYPE_IP, IPPROTO_ICMP},
     {"icmpv6 type", TH, 0, 1, NUMBER, ETHERTYPE_IPV6, IPPROTO_ICMPV6,
 	"icmpv6_type"},
     {"th sport", TH, 0, 2, .type = "inet_service"},
     {"th dport", TH, 2, 2, .type = "inet_service"},
-    {"udp sport", TH, 0, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
     {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
     {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
     {"ct direction", CT, NFT_CT_DIRECTION, 0, 1},
@@ -132,15 +124,7 @@ static const struct {
     {"udp", IPPROTO_UDP},
     {"icmpv6", IPPROTO_ICMPV6},
     {"sctp", IPPROTO_SCTP},
-    {"mld-listener-query", 130},
-    {"mld-listener-report", 131},
-    {"mld-listener-done", 132},
-    {"nd-router-solicit", 133},
     {"nd-router-advert", 134},
-    {"nd-neighbor-solicit", 135},
-    {"nd-neighbor-advert", 136},
-    {"nd-redirect", 137},
-    {"mld2-listener-report", 143},
     {"invalid", NF_CT_STATE_INVALID_BIT},
     {"established", NF_CT_STATE_BIT(IP_CT_ESTABLISHED)},
     {"related", NF_CT_STATE_BIT(IP_CT_RELATED)},
@@ -148,9 +132,6 @@ static const struct {
     {"untracked", NF_CT_STATE_UNTRACKED_BIT},
     {"original", IP_CT_DIR_ORIGINAL},
     {"local", RTN_LOCAL},
-    {"broadcast", PACKET_BROADCAST},
-    {"multicast", PACKET_MULTICAST},
-    {"exists", 1},
 };
 
 struct rule {
@@ -426,16 +407,6 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 		nftnl_expr_set_u32(
 		    expr, NFTNL_EXPR_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_DREG, to);
-		break;
-	case EXTHDR:
-		expr = add(rule, "exthdr");
-		nftnl_expr_set_u8(
-		    expr, NFTNL_EXPR_EXTHDR_TYPE, (uint8_t)field->key);
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_OFFSET, 0);
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_LEN, field->len);
-		nftnl_expr_set_u32(
-		    expr, NFTNL_EXPR_EXTHDR_FLAGS, NFT_EXTHDR_F_PRESENT);
-		nftnl_expr_set_u32(expr, NFTNL_EXPR_EXTHDR_DREG, to);
 		break;
 	}
 }

@@ -43,17 +43,16 @@ static const char *const inet_rules[] = {
     "meta mark 5 meta mark set 0 meta priority set oif map @class",
     "update @seen { iif . meta l4proto timeout 10m counter }",
     "update @seen { iif . ip protocol limit rate over 9/second burst 7 packets }",
-    "limit rate 10/second burst 20 packets meta nfproto ipv6 meta length 9",
-    "ip6 nexthdr icmpv6 ip6 hoplimit != 255 icmpv6 type { 133, nd-redirect }",
+    "limit rate 10/second burst 20 packets meta nfproto ipv6",
+    "ip6 nexthdr icmpv6 ip6 length != 8 icmpv6 type { 133, nd-router-advert }",
 };
 
 static const char *const bridge_rules[] = {
     "ether type ip iif . ether saddr . ip saddr @pods accept",
     "ether type arp iif . arp saddr ether . arp saddr ip @pods accept",
     "ether daddr & 01:00:00:00:00:00 == 01:00:00:00:00:00 drop",
-    "ether type { ip, ip6 } meta pkttype multicast",
+    "ether type { ip, ip6 } counter",
     "ip daddr 224.0.0.0/3 ether saddr 02:00:00:00:00:0a",
-    "ether type ip6 exthdr frag exists drop",
 };
 
 static struct net *net;
