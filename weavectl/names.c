@@ -125,12 +125,12 @@ static int
 find_container(struct ctlclient *client, struct change *change, char *error)
 {
 	struct report report = {0};
-	const struct ctl_name *row;
 	int result = names_ask(client, CTL_NAME_LIST,
 	    &(struct ctl_name){.local = 1}, &report, error);
+	const struct ctl_name *rows = report.rows[CTL_NAME].data;
 
-	REPORT_FOREACH(row, &report, CTL_NAME)
-		note_id(change, row->id);
+	for (size_t i = 0; i < report.rows[CTL_NAME].count; i++)
+		note_id(change, rows[i].id);
 	report_free(&report);
 	if (result == -1 || ctlip_list(client, note_owner, change, error) == -1)
 		return -1;

@@ -57,7 +57,7 @@ ATF_TC_BODY(words, tc)
 	    {"ps", "ps", NULL},
 	    {"attach", NULL,
 		"attach: NETNS is missing; usage: weavectl attach "
-		"[--no-guard] [ADDRESS...] NETNS"},
+		"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
 	    {"bench a", "bench", NULL},
 	    {"b a 5 100", "bench", NULL},
 	    {"bench a 5 100 7", NULL,
@@ -83,13 +83,13 @@ ATF_TC_BODY(words, tc)
 		"ip claim: ADDRESS/LENGTH is missing; usage: weavectl ip claim "
 		"ID ADDRESS/LENGTH"},
 	    {"status x", NULL,
-		"status x: use one of connections, peers, targets, keys, ipam "
-		"or mesh"},
+		"status x: use one of connections, peers, targets, keys, ipam, "
+		"dns or mesh"},
 	    {"status --watch", "status", NULL},
 	    {"st m --watch", "status mesh", NULL},
 	    {"status --watch mesh", NULL,
 		"status --watch: use one of connections, peers, targets, keys, "
-		"ipam or mesh"},
+		"ipam, dns or mesh"},
 	    {"keys x", NULL,
 		"status keys: unexpected argument: x; usage: weavectl status "
 		"keys [--watch]"},

@@ -27,7 +27,7 @@ commands_body() {
 	offer "--without-masquerade" expose -
 	offer "--generate" rotate-key stage --hardened --g
 	offer "netcheck" help ne
-	offer "--no-guard" attach 10.32.0.7/12 ""
+	offer "--no-guard --name" attach 10.32.0.7/12 ""
 	offer "" dance ""
 }
 

@@ -1,5 +1,9 @@
 /* Names of containers, as operators add them and dig(1) finds them. */
+#include <sys/mount.h>
+#include <sys/stat.h>
+
 #include <arpa/inet.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -8,7 +12,9 @@
 #include "regress/lib/dig.h"
 #include "regress/lib/traffic.h"
 
-#define UPSTREAM_PORT 5353
+#define UPSTREAM "127.0.0.3"
+#define CONTAINER \
+	"0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
 static char out[1 << 14];
 
@@ -18,7 +24,7 @@ serving_host(struct net *net, const char *address)
 	struct host *host = net_host(net);
 
 	host_option(host, "dns", "%s:53", address);
-	host_option(host, "dns-upstream", "127.0.0.1:%d", UPSTREAM_PORT);
+	host_option(host, "dns-upstream", UPSTREAM ":53");
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
 	host_option(host, "ipalloc-init", "consensus=1");
 	return host;
@@ -65,8 +71,8 @@ static void
 upstream_once(struct host *host, int type)
 {
 	struct sockaddr_in at = {.sin_family = AF_INET,
-	    .sin_port = htons(UPSTREAM_PORT),
-	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	    .sin_port = htons(53),
+	    .sin_addr.s_addr = inet_addr(UPSTREAM)};
 	int fd = traffic_socket(host->net, host->ns, AF_INET, type, 0);
 	uint8_t message[512] = {0}, *flags = message + 2;
 	socklen_t size = sizeof(at);
@@ -142,12 +148,57 @@ ATF_TC_BODY(answers, tc)
 	refused(host, "dns-add 10.32.0.777 -h db", "neither");
 	refused(host, "dns-add nobody -h db", "no address of nobody");
 	refused(host, "dns-remove", "missing");
+	ctl(host, "ip claim " CONTAINER " 10.32.0.9/24");
+	ctl(host, "dns-add 0123456789ab -h short");
+	ATF_CHECK(dig_finds(host, "short", "10.32.0.9\n"));
+	ctl(host, "dns-remove 0123");
+	ATF_CHECK(dig_finds(host, "short", ""));
 	ctl(host, "dns-remove -h many");
 	ctl(host, "status dns");
 	ATF_CHECK_STREQ(
 	    "Db           10.32.0.7       weave:extern 5a:00:00:00:00:01\n",
 	    out);
 	ATF_CHECK(!host_log_has(host, "restart"));
+}
+
+/* The first server is the responder itself, and the second does not run. */
+ATF_TC_WITHOUT_HEAD(resolv_conf);
+ATF_TC_BODY(resolv_conf, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = net_host(net);
+
+	net_write_file("resolv.conf",
+	    "search test\nnameserver 127.0.0.1\nnameserver 127.0.0.2\n"
+	    "nameserver\t" UPSTREAM "\n");
+	ATF_REQUIRE(chmod("resolv.conf", 0644) == 0);
+	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
+	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	if (mount("resolv.conf", "/etc/resolv.conf", NULL, MS_BIND, NULL) == -1)
+		atf_tc_skip("this machine has no /etc/resolv.conf");
+	host_option(host, "dns", "127.0.0.1:53");
+	host_start(host);
+	upstream_once(host, SOCK_DGRAM);
+	ATF_CHECK(says(net, host->ns, "@127.0.0.1 example.test", "NOTAUTH"));
+}
+
+/* Whichever process dies, names are answered again. */
+ATF_TC_WITHOUT_HEAD(restarts);
+ATF_TC_BODY(restarts, tc)
+{
+	static const char *const processes[] = {"dns", "control", "engine"};
+	struct host *host = serving_host(net_new(NET_PLAIN), "127.0.0.1");
+
+	host_start(host);
+	ctl(host, "dns-add 10.32.0.7 -h db");
+	for (size_t i = 0; i < sizeof(processes) / sizeof(processes[0]); i++) {
+		pid_t old = host_process(host, processes[i]), pid;
+
+		ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
+		NET_WAIT(10,
+		    (pid = host_process(host, processes[i])) > 0 && pid != old);
+		NET_WAIT(10, dig_finds(host, "db", "10.32.0.7\n"));
+	}
 }
 
 /* The host in the middle serves no names, and only passes them on. */
@@ -254,6 +305,8 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, off);
 	ATF_TP_ADD_TC(tp, answers);
+	ATF_TP_ADD_TC(tp, resolv_conf);
+	ATF_TP_ADD_TC(tp, restarts);
 	ATF_TP_ADD_TC(tp, spread);
 	ATF_TP_ADD_TC(tp, pods);
 	ATF_TP_ADD_TC(tp, only_ours);
