@@ -553,6 +553,8 @@ REFUSAL(428, GUARD_FAILED,
     "bridges, and weaved tries again; \"guard: no\" turns it off")
 REFUSAL(429, IPTABLES_DROPS,
     "chain %s drops forwarded packets, including those of pods on %s; run: %s")
+REFUSAL(433, ENDPOINT_FAILED, "cannot make or remove the veth %s: %s")
+REFUSAL(434, NOT_DOCKERS, "the address or interface is not one of Docker's")
 REFUSAL(435, MTU_MIXED,
     "port %s has the MTU %s, so it loses the larger packets of others, which "
     "have up to %s; replace the pods whose MTU differs from the setting mtu")

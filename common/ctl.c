@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/docker.h"
 #include "common/names.h"
 #include "common/twin.h"
 
@@ -102,6 +103,8 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_POLICY_ADDRESS] = {sizeof(struct ctl_policy_address), {{0, 0}}},
     [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}},
     [CTL_GUARD] = {sizeof(struct ctl_guard_ask), {{0, 0}}},
+    [CTL_ENDPOINT] = {sizeof(struct ctl_endpoint),
+	{STRING(ctl_endpoint, owner), STRING(ctl_endpoint, tag)}},
     [CTL_GUARD_STATE] = {sizeof(struct ctl_guard), {{0, 0}}},
     [CTL_PORT] = {sizeof(struct ctl_port),
 	{STRING(ctl_port, port), STRING(ctl_port, id), STRING(ctl_port, name),

@@ -62,6 +62,7 @@ enum ctl_type {
 	CTL_NAME_REMOVE, /* root only */
 	CTL_NAME_LOOKUP, /* answer: CTL_NAME */
 	CTL_NAME_LIST, /* answer: CTL_NAME */
+	CTL_ENDPOINT, /* struct ctl_endpoint (docker.h); that process only */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */

@@ -36,3 +36,12 @@ names_complete(const char *name, char whole[NAMES_SIZE])
 	}
 	return names_in_domain(whole);
 }
+
+bool
+names_complete_label(const char *label, char whole[NAMES_SIZE])
+{
+	char name[2 * NAMES_SIZE];
+
+	snprintf(name, sizeof(name), "%s." NAMES_DOMAIN, label);
+	return names_complete(label, whole) || names_complete(name, whole);
+}

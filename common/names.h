@@ -45,6 +45,8 @@ struct ctl_name {
  * of 1 to 63 bytes.
  */
 bool names_complete(const char *name, char whole[NAMES_SIZE]);
+/* The same for the name of a container, which may have dots of its own. */
+bool names_complete_label(const char *label, char whole[NAMES_SIZE]);
 /* Returns true if this whole name is NAMES_DOMAIN or below it. */
 bool names_in_domain(const char *whole);
 

@@ -33,6 +33,7 @@ static const char *const names[PROC_MAX] = {
     [PROC_HTTP] = "http",
     [PROC_KUBE] = "kube",
     [PROC_DNS] = "dns",
+    [PROC_DOCKER] = "docker",
 };
 
 const char *

@@ -58,6 +58,8 @@ become_child(const char *name)
 		kube_main();
 	else if (strcmp(name, proc_name(PROC_DNS)) == 0)
 		dns_main();
+	else if (strcmp(name, proc_name(PROC_DOCKER)) == 0)
+		docker_main();
 	fprintf(stderr, "weaved: no process %s\n", name);
 	return 2;
 }

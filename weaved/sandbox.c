@@ -98,7 +98,7 @@ static const char *const kube_calls[] = {CALLS_COMMON,
     "rt_sigaction", NULL};
 
 /*
- * The http process gets its listening sockets from the parent, so it needs
+ * The processes http and docker get their sockets from the parent, so they need
  * neither socket(2) nor listen(2). libevent uses the ioctl FIONREAD to read
  * from connections.
  */
@@ -139,6 +139,7 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
     [PROC_NETCFG] = {netcfg_calls, true, no_paths, UINT64_C(1) << CAP_NET_ADMIN,
 	"only CAP_NET_ADMIN"},
     [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_DOCKER] = {http_calls, true, no_paths, 0, NO_CAPS},
     [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
     [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
 };

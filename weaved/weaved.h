@@ -11,6 +11,7 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/docker.h"
 #include "common/twin.h"
 #include "weaved/shared/kx3.h"
 
@@ -37,6 +38,7 @@ enum proc_id {
 	PROC_HTTP,
 	PROC_KUBE, /* runs only if Kubernetes is configured */
 	PROC_DNS, /* runs only with the setting "dns" */
+	PROC_DOCKER, /* runs only with "docker: yes" */
 	PROC_MAX
 };
 
@@ -229,6 +231,13 @@ enum imsg_type {
 	IMSG_DNS_UDP, /* no data, fd: UDP socket */
 	IMSG_DNS_TCP, /* no data, fd: listening socket */
 
+	/* between the parent and docker; hdr.id ties answers to questions */
+	IMSG_DOCKER_LISTEN, /* no data, fd: listening socket of the driver */
+	IMSG_DOCKER_RUNS, /* no data: Docker is running */
+	IMSG_DOCKER_ASK, /* struct imsg_docker_ask, to the parent */
+	IMSG_DOCKER_ANSWER, /* no data, fd: brings Docker's answer */
+	IMSG_DOCKER_FAILED, /* struct imsg_docker_failed */
+
 	/* from the parent to control */
 	IMSG_SOCKETS_CONTROL, /* no data, fd: listening UNIX socket */
 
@@ -259,6 +268,7 @@ enum imsg_type {
 	IMSG_ROTATE, /* struct ctl_rotate */
 	IMSG_GUARD, /* struct ctl_guard_ask; passed on to netcfg */
 	IMSG_POD_CLOSE, /* struct ctl_pod_close; passed on to netcfg */
+	IMSG_ENDPOINT, /* struct ctl_endpoint; passed on to netcfg */
 
 	/* from control to kube */
 	IMSG_EXPLAIN, /* struct ctl_explain */
@@ -318,6 +328,22 @@ struct imsg_dns_conf {
 	struct endpoint listen;
 	struct endpoint upstream; /* port 0: the servers of resolv.conf(5) */
 	char bridge[16];
+};
+
+enum docker_question {
+	DOCKER_EVENTS,
+	DOCKER_LIST,
+	DOCKER_INSPECT,
+	DOCKER_QUESTIONS
+};
+
+struct imsg_docker_ask {
+	uint32_t question; /* enum docker_question */
+	char container[DOCKER_ID_DIGITS + 4]; /* for DOCKER_INSPECT */
+};
+
+struct imsg_docker_failed {
+	uint32_t error; /* errno, or 0 if names are off */
 };
 
 struct imsg_conf {

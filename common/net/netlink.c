@@ -570,7 +570,8 @@ netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
 	    nla_put_u32(msg, IFLA_MTU, veth->mtu) != 0 ||
 	    (veth->mac != NULL &&
 		nla_put(msg, IFLA_ADDRESS, 6, veth->mac) != 0) ||
-	    nla_put_u32(msg, IFLA_NET_NS_FD, (uint32_t)veth->ns) != 0) {
+	    (veth->ns != -1 &&
+		nla_put_u32(msg, IFLA_NET_NS_FD, (uint32_t)veth->ns) != 0)) {
 		nlmsg_free(msg);
 		errno = ENOMEM;
 		return -1;

@@ -40,14 +40,11 @@ struct netlink_link {
 	char alias[NETLINK_ALIAS_MAX];
 };
 
-/*
- * A veth pair to be made. The other end, "peer", is created in another
- * namespace.
- */
+/* A veth pair to be made. "peer" is the name of the other end. */
 struct netlink_veth {
 	const char *name;
 	const char *peer;
-	int ns; /* descriptor of the network namespace for the other end */
+	int ns; /* network namespace of the other end, or -1 for ours */
 	uint32_t mtu;
 	/* MAC address of the other end, or NULL to let the kernel choose */
 	const uint8_t *mac;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/docker.h"
 #include "common/net/pod_internal.h"
 
 /* Links to be examined after all have been listed. */
@@ -47,6 +48,8 @@ pod_is_port(const struct netlink_link *link)
 {
 	return strcmp(link->kind, "veth") == 0 &&
 	    (is_ours(link) ||
+		strncmp(link->name, DOCKER_PORT_PREFIX,
+		    sizeof(DOCKER_PORT_PREFIX) - 1) == 0 ||
 		strncmp(link->name, POD_PORT_PREFIX,
 		    sizeof(POD_PORT_PREFIX) - 1) == 0);
 }

@@ -68,6 +68,8 @@ static const struct {
     {NULL, "exit_group"},
     /* for DNS clients, as in net/pods/names_test */
     {"dns", NULL},
+    /* It has the list of http, and is used in net/pods/docker_test. */
+    {"docker", NULL},
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},

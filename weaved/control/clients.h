@@ -18,8 +18,8 @@
 
 #include "weaved/weaved.h"
 
-/* CLIENTS_MAX clients of the socket, and the processes http, kube and dns */
-#define CLIENTS_SLOTS (CLIENTS_MAX + 3)
+/* CLIENTS_MAX clients of the socket, and the processes that are clients */
+#define CLIENTS_SLOTS (CLIENTS_MAX + 4)
 /*
  * maximum number of clients whose uid is not 0, so that root can always connect
  */
@@ -59,7 +59,8 @@ enum clients_who {
 	CLIENTS_OTHERS = 0x2, /* programs that run with a uid other than 0 */
 	CLIENTS_HTTP = 0x4, /* our own http process */
 	CLIENTS_KUBE = 0x8,
-	CLIENTS_DNS = 0x10
+	CLIENTS_DNS = 0x10,
+	CLIENTS_DOCKER = 0x20
 };
 
 struct clients_ops {

@@ -80,6 +80,7 @@ static const enum clients_who processes[PROC_MAX] = {
     [PROC_HTTP] = CLIENTS_HTTP,
     [PROC_KUBE] = CLIENTS_KUBE,
     [PROC_DNS] = CLIENTS_DNS,
+    [PROC_DOCKER] = CLIENTS_DOCKER,
 };
 
 static const struct clients_ops clients_ops = {

@@ -4,14 +4,17 @@
 
 static request_check check_show, check_target, check_log_level, check_ip,
     check_claim, check_bench, check_expose, check_hide, check_rotate,
-    check_explain, check_pod, check_name_add, check_name_remove;
+    check_explain, check_pod, check_name_add, check_name_remove,
+    check_docker_ip, check_docker_claim, check_endpoint;
 
 /*
  * Who may do what: each request, the clients that may make it, and the process
  * that handles it.
  */
 static const struct request_kind kinds[] = {
-    {CTL_SHOW, CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_HTTP | CLIENTS_KUBE,
+    {CTL_SHOW,
+	CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_HTTP | CLIENTS_KUBE |
+	    CLIENTS_DOCKER,
 	CLIENTS_ENGINE, IMSG_SHOW, check_show, "show"},
     {CTL_CONNECT, CLIENTS_ROOT, CLIENTS_PARENT, IMSG_CONNECT, check_target,
 	"connect peers"},
@@ -31,6 +34,14 @@ static const struct request_kind kinds[] = {
 	"claim addresses"},
     {CTL_IP_RELEASE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_IP_RELEASE, check_ip,
 	"release addresses"},
+    {CTL_IP_ALLOCATE, CLIENTS_DOCKER, CLIENTS_ENGINE, IMSG_IP_ALLOCATE,
+	check_docker_ip, "allocate addresses"},
+    {CTL_IP_CLAIM, CLIENTS_DOCKER, CLIENTS_ENGINE, IMSG_IP_CLAIM,
+	check_docker_claim, "claim addresses"},
+    {CTL_IP_RELEASE, CLIENTS_DOCKER, CLIENTS_ENGINE, IMSG_IP_RELEASE,
+	check_docker_ip, "release addresses"},
+    {CTL_ENDPOINT, CLIENTS_DOCKER, CLIENTS_PARENT, IMSG_ENDPOINT,
+	check_endpoint, "make interfaces for Docker"},
     {CTL_RMPEER, CLIENTS_ROOT | CLIENTS_KUBE, CLIENTS_ENGINE, IMSG_RMPEER,
 	check_target, "remove peers"},
     {CTL_RESET, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_RESET, NULL,
@@ -55,10 +66,10 @@ static const struct request_kind kinds[] = {
 	"report pods"},
     {CTL_DENIED, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_DENIED, NULL,
 	"list refused connections"},
-    {CTL_NAME_ADD, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_NAME_ADD, check_name_add,
-	"add names"},
-    {CTL_NAME_REMOVE, CLIENTS_ROOT, CLIENTS_ENGINE, IMSG_NAME_REMOVE,
-	check_name_remove, "remove names"},
+    {CTL_NAME_ADD, CLIENTS_ROOT | CLIENTS_DOCKER, CLIENTS_ENGINE, IMSG_NAME_ADD,
+	check_name_add, "add names"},
+    {CTL_NAME_REMOVE, CLIENTS_ROOT | CLIENTS_DOCKER, CLIENTS_ENGINE,
+	IMSG_NAME_REMOVE, check_name_remove, "remove names"},
     {CTL_NAME_LOOKUP, CLIENTS_ROOT | CLIENTS_OTHERS | CLIENTS_DNS,
 	CLIENTS_ENGINE, IMSG_NAME_LOOKUP, NULL, "look up names"},
     {CTL_NAME_LIST, CLIENTS_ROOT | CLIENTS_OTHERS, CLIENTS_ENGINE,
@@ -123,6 +134,32 @@ check_claim(const void *data)
 	if (message->addr == 0 || message->len == 0)
 		return CAUSE_CLAIM_NOTHING;
 	return check_ip(data);
+}
+
+/* The docker process must leave the addresses of all others alone. */
+static enum cause
+check_docker_ip(const void *data)
+{
+	const struct ctl_ip *message = data;
+
+	if (!docker_is_owner(message->id) || message->running ||
+	    message->by_hand)
+		return CAUSE_NOT_DOCKERS;
+	return check_ip(data);
+}
+
+static enum cause
+check_docker_claim(const void *data)
+{
+	enum cause cause = check_docker_ip(data);
+
+	return cause != CAUSE_NONE ? cause : check_claim(data);
+}
+
+static enum cause
+check_endpoint(const void *data)
+{
+	return docker_endpoint_ok(data) ? CAUSE_NONE : CAUSE_NOT_DOCKERS;
 }
 
 static enum cause

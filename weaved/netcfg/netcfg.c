@@ -10,6 +10,7 @@
 #include "common/net/xfrm.h"
 #include "weaved/child.h"
 #include "weaved/owned_ranges.h"
+#include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/esp.h"
 #include "weaved/netcfg/fastlinks.h"
 #include "weaved/netcfg/guard/guard.h"
@@ -76,8 +77,8 @@ static struct {
 
 static dispatch_handler handle_conf, handle_address, handle_owned_ranges,
     handle_end, handle_expose, handle_hide, handle_erase, handle_scan,
-    handle_pipe, handle_bypassed, handle_pod_close, handle_fast_out,
-    handle_fast_in;
+    handle_pipe, handle_bypassed, handle_pod_close, handle_endpoint,
+    handle_fast_out, handle_fast_in;
 static void report_in_use(const struct imsg_in_use *);
 static void report_address(struct ipaddr, bool);
 static void report_links(void);
@@ -113,6 +114,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_NETCFG_SCAN, struct imsg_scan, handle_scan),
     DISPATCH(IMSG_NETCFG_BYPASSED, struct imsg_bypassed, handle_bypassed),
     DISPATCH(IMSG_POD_CLOSE, struct ctl_pod_close, handle_pod_close),
+    DISPATCH(IMSG_ENDPOINT, struct ctl_endpoint, handle_endpoint),
     DISPATCH(IMSG_GUARD, struct ctl_guard_ask, guard_handle_request),
     DISPATCH(IMSG_EXEMPT, struct imsg_exempt, guard_handle_exempt),
     DISPATCH_FD(IMSG_NETCFG_FAST_OUT, handle_fast_out),
@@ -147,6 +149,19 @@ handle_pod_close(void *arg, struct imsg *imsg)
 	struct reason why;
 
 	filter_close(message->addr, message->open == 0, &why);
+	child_send(IMSG_END, imsg->hdr.id, &why, sizeof(why));
+}
+
+/* The parent has not read the message. */
+static void
+handle_endpoint(void *arg, struct imsg *imsg)
+{
+	struct reason why = {.cause = CAUSE_NO_BRIDGE};
+
+	if (!docker_endpoint_ok(imsg->data))
+		reason_set(&why, CAUSE_NOT_DOCKERS);
+	else if (netcfg.done)
+		endpoints_change(imsg->data, netcfg.bridge, &why);
 	child_send(IMSG_END, imsg->hdr.id, &why, sizeof(why));
 }
 

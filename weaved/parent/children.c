@@ -93,6 +93,7 @@ static const struct dispatch_entry control_table[] = {
     DISPATCH(IMSG_NODE_REMOVE, struct ctl_target, parent_handle_node_remove),
     DISPATCH(IMSG_ROTATE, struct ctl_rotate, rotation_driver_handle),
     DISPATCH(IMSG_GUARD, struct ctl_guard_ask, parent_handle_guard),
+    DISPATCH(IMSG_ENDPOINT, struct ctl_endpoint, parent_handle_endpoint),
     DISPATCH(IMSG_POD_CLOSE, struct ctl_pod_close, parent_handle_pod_close),
 };
 
@@ -151,6 +152,12 @@ static const struct dispatch_entry dns_table[] = {
     DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
 };
 
+static const struct dispatch_entry docker_table[] = {
+    SPAWN_DISPATCH,
+    DISPATCH(IMSG_DISTRUST, struct imsg_pipe, parent_handle_distrust),
+    DISPATCH(IMSG_DOCKER_ASK, struct imsg_docker_ask, parent_handle_docker_ask),
+};
+
 #define OPS(table)                                                       \
 	{                                                                \
 		table, sizeof(table) / sizeof((table)[0]), parent_ready, \
@@ -165,6 +172,7 @@ static const struct spawn_ops ops[PROC_MAX] = {
     [PROC_HTTP] = OPS(http_table),
     [PROC_KUBE] = OPS(kube_table),
     [PROC_DNS] = OPS(dns_table),
+    [PROC_DOCKER] = OPS(docker_table),
 };
 
 void
@@ -198,6 +206,7 @@ parent_wants(enum proc_id proc)
 {
 	return (proc != PROC_HTTP || http_sockets_wanted()) &&
 	    (proc != PROC_DNS || parent.conf->dns.port != 0) &&
+	    (proc != PROC_DOCKER || parent.conf->docker) &&
 	    (proc != PROC_KUBE || parent.conf->kubernetes);
 }
 
@@ -276,6 +285,7 @@ parent_start_engine(void)
 	 * addresses, and the engine needs IPAM's saved state to answer them.
 	 */
 	parent_link(PROC_ENGINE, PROC_CONTROL);
+	parent_link(PROC_DOCKER, PROC_CONTROL);
 	if (!parent.started)
 		parent_started();
 }
@@ -360,6 +370,12 @@ parent_ready(struct spawn *spawn)
 	}
 	if (spawn == parent.procs[PROC_CONTROL] && parent.engine_started)
 		parent_link(PROC_ENGINE, PROC_CONTROL);
+	if (spawn == parent.procs[PROC_DOCKER])
+		docker_start(spawn);
+	if (parent.engine_started &&
+	    (spawn == parent.procs[PROC_DOCKER] ||
+		spawn == parent.procs[PROC_CONTROL]))
+		parent_link(PROC_DOCKER, PROC_CONTROL);
 	if (spawn == parent.procs[PROC_HTTP] ||
 	    spawn == parent.procs[PROC_CONTROL])
 		parent_link(PROC_HTTP, PROC_CONTROL);
@@ -505,6 +521,7 @@ parent_handle_distrust(void *arg, struct imsg *imsg)
 	    {PROC_KUBE, PROC_CONTROL},
 	    {PROC_DNS, PROC_CONTROL},
 	    {PROC_KUBE, PROC_NETCFG},
+	    {PROC_DOCKER, PROC_CONTROL},
 	};
 	const struct imsg_pipe *message = imsg->data;
 	struct spawn *sender = arg, *accused = sender;

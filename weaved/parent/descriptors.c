@@ -494,7 +494,7 @@ descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
 }
 
 /*
- * Removes an old control socket on which no process listens. Returns 0 if the
+ * Removes an old UNIX socket on which no process listens. Returns 0 if the
  * path is free then, or -1 with errno.
  */
 static int
@@ -521,23 +521,20 @@ descriptors_unlink_stale(const struct sockaddr_un *sun)
 }
 
 int
-descriptors_open_control(struct descriptors *fds, const struct conf *conf,
-    uint32_t gid, char error[CONF_ERROR_MAX])
+descriptors_open_unix(
+    const char *path, uint32_t gid, const char *key, char error[CONF_ERROR_MAX])
 {
 	struct sockaddr_un sun = {.sun_family = AF_UNIX};
-	int bound, tries = 0;
+	int fd, bound, tries = 0;
 	mode_t mask;
 
-	strlcpy(sun.sun_path, conf->control_socket, sizeof(sun.sun_path));
+	strlcpy(sun.sun_path, path, sizeof(sun.sun_path));
 	while (descriptors_unlink_stale(&sun) == -1)
 		if (errno != EADDRINUSE || !descriptors_be_patient(&tries))
-			return descriptors_fail(
-			    error, "control-socket", conf->control_socket);
-	fds->control =
-	    socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fds->control == -1)
-		return descriptors_fail(
-		    error, "control-socket", conf->control_socket);
+			return descriptors_fail(error, key, path);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd == -1)
+		return descriptors_fail(error, key, path);
 	/*
 	 * Create the socket with the right group. To change the group later
 	 * needs CAP_CHOWN, which a container may lack.
@@ -545,14 +542,12 @@ descriptors_open_control(struct descriptors *fds, const struct conf *conf,
 	mask = umask(0177);
 	bound = setegid(gid) == -1
 	    ? -1
-	    : bind(fds->control, (struct sockaddr *)&sun, sizeof(sun));
+	    : bind(fd, (struct sockaddr *)&sun, sizeof(sun));
 	umask(mask);
 	if (setegid(getgid()) == -1 || bound == -1 ||
-	    chmod(sun.sun_path, 0660) == -1 ||
-	    listen(fds->control, LISTEN_BACKLOG) == -1)
-		return descriptors_fail(
-		    error, "control-socket", conf->control_socket);
-	return 0;
+	    chmod(sun.sun_path, 0660) == -1 || listen(fd, LISTEN_BACKLOG) == -1)
+		return descriptors_fail(error, key, path);
+	return fd;
 }
 
 /*

@@ -41,11 +41,11 @@ int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
 int descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
 /*
- * Makes the control socket. gid: group that may connect to it. Replaces an old
- * socket on which no process listens.
+ * Returns a listening UNIX socket, or -1 with an error that names "key". gid:
+ * group that may connect. Replaces an old socket on which no process listens.
  */
-int descriptors_open_control(struct descriptors *fds, const struct conf *conf,
-    uint32_t gid, char error[CONF_ERROR_MAX]);
+int descriptors_open_unix(const char *path, uint32_t gid, const char *key,
+    char error[CONF_ERROR_MAX]);
 /*
  * Returns a listening TCP socket for the http process. On failure, returns -1
  * and writes one line to error. This line names "key", the configuration's key

@@ -74,6 +74,15 @@ parent_handle_erase(void *arg, struct imsg *imsg)
 }
 
 void
+parent_handle_endpoint(void *arg, struct imsg *imsg)
+{
+	if (parent.conf->docker)
+		ask(imsg, IMSG_ENDPOINT);
+	else
+		spawn_distrust(arg);
+}
+
+void
 parent_handle_guard(void *arg, struct imsg *imsg)
 {
 	ask(imsg, IMSG_GUARD);

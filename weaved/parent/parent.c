@@ -378,8 +378,10 @@ parent_setup(char *error)
 	passwords_start(&read);
 	parent_warn();
 	if (descriptors_open_tap(&parent.fds, parent.conf, error) == -1 ||
-	    descriptors_open_control(
-		&parent.fds, parent.conf, parent.spawn_conf.gid, error) == -1)
+	    (parent.fds.control = descriptors_open_unix(
+		 parent.conf->control_socket, parent.spawn_conf.gid,
+		 "control-socket", error)) == -1 ||
+	    !docker_open(error))
 		return false;
 	fast_remove_former(parent.conf);
 	fast_load(parent.conf);

@@ -215,7 +215,7 @@ dispatch_handler parent_handle_esp_start, parent_handle_esp_message,
 struct netcfg_request {
 	/* id from the control process, or 0 if the parent itself asks */
 	uint32_t id;
-	/* IMSG_EXPOSE, IMSG_HIDE, IMSG_ERASE or IMSG_POD_CLOSE */
+	/* as the control process has sent it, such as IMSG_EXPOSE */
 	uint32_t type;
 	struct ctl_expose address;
 };
@@ -231,7 +231,7 @@ void parent_ask_netcfg(uint32_t type, const struct ctl_expose *address);
 void parent_netcfg_gone(void);
 dispatch_handler parent_handle_ipam_owned, parent_handle_expose,
     parent_handle_hide, parent_handle_erase, parent_handle_guard,
-    parent_handle_pod_close, parent_handle_netcfg_end,
+    parent_handle_pod_close, parent_handle_endpoint, parent_handle_netcfg_end,
     parent_handle_netcfg_done, parent_handle_netcfg_mtu,
     parent_handle_host_address, parent_handle_netcfg_fast;
 
@@ -257,6 +257,12 @@ void exposed_lost(void);
  */
 void exposed_tell_kube(void);
 dispatch_handler parent_handle_ipam_host, parent_handle_netcfg_adopted;
+
+/* docker.c */
+/* Makes the driver's sockets, if the configuration asks for them. */
+bool docker_open(char error[CONF_ERROR_MAX]);
+void docker_start(struct spawn *docker);
+dispatch_handler parent_handle_docker_ask;
 
 /* guard.c */
 dispatch_handler parent_handle_guard_state, parent_handle_guard_port,

@@ -512,6 +512,19 @@ tick(evutil_socket_t fd, short what, void *arg)
 	event_after(guard.timer, POLL_MS);
 }
 
+bool
+guard_admit(int index, struct reason *why)
+{
+	bool listed = update();
+	const struct port *port = find_port(&guard.ports, index);
+
+	reason_set(why, CAUSE_NONE);
+	if (guard.conf.guard && index != 0 &&
+	    (!listed || !guard.made || port == NULL || port->failed))
+		*why = guard.problem;
+	return why->cause == CAUSE_NONE;
+}
+
 /*
  * A request for one port fails only if that port is not guarded as it should
  * be. Its row tells the client whether the pod is exempt.
@@ -520,19 +533,15 @@ void
 guard_handle_request(void *arg, struct imsg *imsg)
 {
 	const struct ctl_guard_ask *ask = imsg->data;
-	bool listed = update();
-	const struct port *port = find_port(&guard.ports, (int)ask->port);
+	const struct port *port;
 	struct ctl_port row;
 	struct reason why;
 
-	reason_set(&why, CAUSE_NONE);
+	guard_admit((int)ask->port, &why);
 	if (ask->port == 0 && child_is_ahead())
 		reason_set(&why, CAUSE_NETCFG_BUSY);
 	else if (ask->port == 0)
 		poll_counters();
-	else if (guard.conf.guard &&
-	    (!listed || !guard.made || port == NULL || port->failed))
-		why = guard.problem;
 	for (size_t i = 0; why.cause == CAUSE_NONE && i < guard.ports.n; i++) {
 		port = &guard.ports.list[i];
 		if (ask->port != 0 && ask->port != (uint32_t)port->link.index)

@@ -1,7 +1,7 @@
 /*
  * The guard lets each pod send only from its own addresses. What those are is
  * in the record of the pod's port (common/net/port.h). So whoever wants a port
- * guarded writes its record, calls guard_update(), and only then sets it up.
+ * guarded writes its record, calls guard_admit(), and only then sets it up.
  * All of the guard stays in the kernel when the daemon ends.
  */
 #ifndef NETCFG_GUARD_GUARD_H
@@ -20,6 +20,8 @@ void guard_configure(const struct imsg_netcfg_conf *conf);
 void guard_erase(void);
 /* Brings rules and bridge in line with the ports and their records. */
 void guard_update(void);
+/* Updates, and fails if the port with this index (not 0) lacks its guard. */
+bool guard_admit(int index, struct reason *why);
 /* Like guard_update(), after another program may have changed the table. */
 void guard_restore(void);
 /* Returns the name of the guard's table. */

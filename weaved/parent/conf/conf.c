@@ -78,6 +78,7 @@ conf_free(struct conf *conf)
 	free(conf->control_socket);
 	free(conf->state_directory);
 	free(conf->kubernetes_account);
+	free(conf->docker_directory);
 	free(conf);
 }
 
@@ -127,6 +128,10 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		return conf_error(error,
 		    "the setting dns needs one IPv4 address of this host "
 		    "(example: 172.17.0.1:53)");
+	if (conf->docker && (conf->ipalloc_range.len == 0 || conf->twins.only))
+		return conf_error(error,
+		    "docker: containers need addresses; set ipalloc-range to an "
+		    "IPv4 range, such as 10.32.0.0/12");
 	if (conf->metrics.port != 0 &&
 	    conf->metrics.port == conf->status.port &&
 	    (ipaddr_equal(conf->metrics.addr, conf->status.addr) ||

@@ -153,6 +153,8 @@ struct conf {
 	bool expect_npc;
 	bool guard;
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
+	bool docker;
+	char *docker_directory; /* has docker.sock and docker/plugins */
 };
 
 /* Where the configuration comes from. The strings belong to the caller. */

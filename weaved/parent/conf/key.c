@@ -149,6 +149,10 @@ const struct conf_key conf_keys[CONF_KEYS] = {
     {"guard", &conf_type_yesno, FIELD(guard), .fallback = "no"},
     {"guard-broadcasts", &conf_type_number, FIELD(guard_broadcasts),
 	.max = 100000, .fallback = "200"},
+    {"docker", &conf_type_yesno, FIELD(docker), .fallback = "no",
+	.fixed = true},
+    {"docker-directory", &conf_type_path, FIELD(docker_directory), .min = 1,
+	.max = 77, .fallback = "/run", .fixed = true},
 };
 
 const struct conf_key *

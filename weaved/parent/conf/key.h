@@ -57,7 +57,7 @@ struct conf_key {
 	bool fixed; /* the value cannot change while the daemon runs */
 };
 
-#define CONF_KEYS 45
+#define CONF_KEYS 47
 extern const struct conf_key conf_keys[CONF_KEYS];
 
 /* Returns NULL if there is no such key. */

@@ -1,0 +1,28 @@
+#include <string.h>
+
+#include "common/docker.h"
+
+#define ADOPTED CTL_PORT_ID DOCKER_PORT_PREFIX
+
+bool
+docker_is_id(const char *text, size_t digits)
+{
+	return strnlen(text, digits + 1) == digits &&
+	    strspn(text, "0123456789abcdef") == digits;
+}
+
+bool
+docker_is_owner(const char *id)
+{
+	return strncmp(id, DOCKER_OWNER_PREFIX, strlen(DOCKER_OWNER_PREFIX)) ==
+	    0 ||
+	    strncmp(id, ADOPTED, strlen(ADOPTED)) == 0;
+}
+
+bool
+docker_endpoint_ok(const struct ctl_endpoint *endpoint)
+{
+	return ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)) &&
+	    docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS) &&
+	    (endpoint->addr == 0 || docker_is_owner(endpoint->owner));
+}

@@ -1,0 +1,33 @@
+/* What the processes of weaved know about the containers of Docker. */
+#ifndef COMMON_DOCKER_H
+#define COMMON_DOCKER_H
+
+#include "common/ctl.h"
+
+#define DOCKER_ID_DIGITS 64 /* of the id of a container or an endpoint */
+/* The ends of a veth pair have these names, followed by the endpoint's tag. */
+#define DOCKER_PORT_PREFIX "vethwl"
+#define DOCKER_INSIDE_PREFIX "vethwg"
+#define DOCKER_TAG_DIGITS 9 /* the first of the endpoint's id */
+/* Docker names no container to IPAM, so a random number follows this. */
+#define DOCKER_OWNER_PREFIX "docker/ethwe/"
+
+/* Makes the veth pair of an endpoint, or removes it if addr is 0. */
+struct ctl_endpoint {
+	char owner[CTL_IP_ID_MAX]; /* the id under which IPAM has addr */
+	char tag[DOCKER_TAG_DIGITS + 1];
+	uint8_t mac[6];
+	uint32_t addr;
+};
+
+/* Returns true if text has exactly this many hexadecimal digits. */
+bool docker_is_id(const char *text, size_t digits);
+/*
+ * Returns true if this id in IPAM stands for a container of the driver, or of
+ * Weave Net's driver.
+ */
+bool docker_is_owner(const char *id);
+/* Returns true if the endpoint names only what belongs to the driver. */
+bool docker_endpoint_ok(const struct ctl_endpoint *endpoint);
+
+#endif

@@ -1,0 +1,270 @@
+#include <errno.h>
+#include <event2/buffer.h>
+#include <event2/bufferevent.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/docker/naming.h"
+#include "weaved/docker/watcher.h"
+
+#define ANSWER_MAX (64u << 20) /* of one answer or event, bytes */
+#define WAITING_MAX 65536 /* containers that wait to be inspected */
+/* Docker does not answer about a container that is locked; others go first. */
+#define INSPECT_SECONDS 2
+#define AGAIN_MS 1000 /* pause after weaved has refused names */
+#define TRIES_MAX 60 /* for one container */
+#define JSON_FLAGS (JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL)
+
+struct container {
+	TAILQ_ENTRY(container) entry;
+	char id[DOCKER_ID_DIGITS + 1];
+	bool stale; /* it may have names that are no longer true */
+	unsigned tries;
+};
+
+/* One question to Docker at a time of each kind. */
+struct question {
+	bool asked;
+	struct bufferevent *answer;
+	int status; /* of HTTP, or 0 while the headers are incomplete */
+};
+
+static struct {
+	struct question questions[DOCKER_QUESTIONS];
+	TAILQ_HEAD(, container) waiting;
+	size_t nwaiting;
+	struct container *current;
+	struct event *timer;
+	struct log_limit limit;
+} watcher;
+
+static void complain(const char *, const char *);
+static void ask(enum docker_question, const char *);
+static void enqueue(const char *, bool, unsigned);
+static void inspect_next(evutil_socket_t, short, void *);
+static void inspected(const char *);
+static void take_event(const char *, size_t);
+static void answered(struct question *, const char *);
+static void readable(struct bufferevent *, void *);
+static void ended(struct bufferevent *, short, void *);
+static struct question *question_of(const struct imsg *);
+
+void
+watcher_init(void)
+{
+	TAILQ_INIT(&watcher.waiting);
+	watcher.timer = evtimer_new(child_base(), inspect_next, NULL);
+	if (watcher.timer == NULL)
+		fatal("cannot set a timer");
+}
+
+static void
+complain(const char *what, const char *why)
+{
+	uint32_t suppressed;
+
+	if (log_limit_pass(&watcher.limit, proc_now(), &suppressed))
+		log_warn("containers may lack names: cannot %s: %s", what, why);
+}
+
+static void
+ask(enum docker_question kind, const char *container)
+{
+	struct imsg_docker_ask message = {.question = kind};
+
+	if (watcher.questions[kind].asked)
+		return;
+	watcher.questions[kind].asked = true;
+	strlcpy(message.container, container, sizeof(message.container));
+	child_send(IMSG_DOCKER_ASK, kind, &message, sizeof(message));
+}
+
+void
+watcher_start(void)
+{
+	ask(DOCKER_EVENTS, "");
+}
+
+static void
+enqueue(const char *id, bool stale, unsigned tries)
+{
+	struct container *container;
+
+	if (id == NULL || !docker_is_id(id, DOCKER_ID_DIGITS))
+		return;
+	if (watcher.nwaiting == WAITING_MAX ||
+	    (container = calloc(1, sizeof(*container))) == NULL) {
+		complain("keep up with Docker", "too many events");
+		return;
+	}
+	strlcpy(container->id, id, sizeof(container->id));
+	container->stale = stale;
+	container->tries = tries;
+	TAILQ_INSERT_TAIL(&watcher.waiting, container, entry);
+	watcher.nwaiting++;
+	if (!evtimer_pending(watcher.timer, NULL))
+		event_after(watcher.timer, 0);
+}
+
+/* Once the events have ended, Docker is stopping and must be left alone. */
+static void
+inspect_next(evutil_socket_t fd, short what, void *arg)
+{
+	if (watcher.current != NULL ||
+	    !watcher.questions[DOCKER_EVENTS].asked ||
+	    (watcher.current = TAILQ_FIRST(&watcher.waiting)) == NULL)
+		return;
+	TAILQ_REMOVE(&watcher.waiting, watcher.current, entry);
+	watcher.nwaiting--;
+	ask(DOCKER_INSPECT, watcher.current->id);
+}
+
+static void
+inspected(const char *error)
+{
+	struct container *container = watcher.current;
+	bool again = error != NULL && container->tries < TRIES_MAX;
+
+	watcher.current = NULL;
+	if (again)
+		enqueue(container->id, container->stale, container->tries + 1);
+	else if (error != NULL)
+		complain("register a container", error);
+	/* Pause only if nothing but repetitions is left. */
+	event_after(watcher.timer,
+	    again && TAILQ_FIRST(&watcher.waiting) != NULL &&
+		    TAILQ_FIRST(&watcher.waiting)->tries > 0
+		? AGAIN_MS
+		: 0);
+	free(container);
+}
+
+/* An event of a network names the container among its attributes. */
+static void
+take_event(const char *line, size_t len)
+{
+	json_t *event = json_loadb(line, len, JSON_FLAGS, NULL);
+	const char *type, *action, *id, *container = NULL;
+
+	if (json_unpack(event, "{sssss{sss?{s?s}}}", "Type", &type, "Action",
+		&action, "Actor", "ID", &id, "Attributes", "container",
+		&container) == 0)
+		enqueue(strcmp(type, "network") == 0 ? container : id,
+		    strcmp(action, "start") != 0 &&
+			strcmp(action, "connect") != 0,
+		    0);
+	json_decref(event);
+}
+
+/* Ends a question. "error" is NULL if the answer has ended in order. */
+static void
+answered(struct question *question, const char *error)
+{
+	bool one = question == &watcher.questions[DOCKER_INSPECT];
+	bool list = question == &watcher.questions[DOCKER_LIST];
+	json_t *root = NULL, *item;
+	struct evbuffer *input;
+	size_t i;
+
+	if (error == NULL && question->status == 200 && (one || list)) {
+		input = bufferevent_get_input(question->answer);
+		root = json_loadb((const char *)evbuffer_pullup(input, -1),
+		    evbuffer_get_length(input), JSON_FLAGS, NULL);
+		if (root == NULL)
+			error = "Docker's answer is not JSON";
+	} else if (error == NULL && question->status != (one ? 404 : 200))
+		error = "Docker has refused the request";
+	if (question->answer != NULL)
+		bufferevent_free(question->answer);
+	*question = (struct question){0};
+	if (one && error == NULL)
+		naming_register(watcher.current->id, root,
+		    watcher.current->stale, inspected);
+	else if (one)
+		inspected(error);
+	else if (error != NULL)
+		complain(list ? "list them" : "follow Docker's events", error);
+	else
+		json_array_foreach(root, i, item) {
+			enqueue(json_string_value(json_object_get(item, "Id")),
+			    false, 0);
+		}
+	json_decref(root);
+}
+
+/* Lists the containers only once the events flow, so that none is missed. */
+static void
+readable(struct bufferevent *answer, void *arg)
+{
+	struct evbuffer *input = bufferevent_get_input(answer);
+	struct question *question = arg;
+	bool events = question == &watcher.questions[DOCKER_EVENTS];
+	struct evbuffer_ptr end;
+	char *line, head[sizeof("HTTP/1.0 200")] = "";
+	size_t len;
+
+	if (question->status == 0 &&
+	    (end = evbuffer_search(input, "\r\n\r\n", 4, NULL)).pos != -1) {
+		evbuffer_copyout(input, head, sizeof(head) - 1);
+		evbuffer_drain(input, (size_t)end.pos + 4);
+		question->status = strcmp(head + 8, " 200") == 0 ? 200
+		    : strcmp(head + 8, " 404") == 0              ? 404
+								 : -1;
+		if (events && question->status == 200)
+			ask(DOCKER_LIST, "");
+	}
+	while (events && question->status == 200 &&
+	    (line = evbuffer_readln(input, &len, EVBUFFER_EOL_LF)) != NULL) {
+		take_event(line, len);
+		free(line);
+	}
+	if (evbuffer_get_length(input) > ANSWER_MAX)
+		answered(question, "Docker's answer is too long");
+}
+
+static void
+ended(struct bufferevent *answer, short what, void *arg)
+{
+	answered(arg,
+	    what & BEV_EVENT_EOF           ? NULL
+		: what & BEV_EVENT_TIMEOUT ? "Docker does not answer"
+					   : strerror(errno));
+}
+
+static struct question *
+question_of(const struct imsg *imsg)
+{
+	if (imsg->hdr.id >= DOCKER_QUESTIONS ||
+	    !watcher.questions[imsg->hdr.id].asked ||
+	    watcher.questions[imsg->hdr.id].answer != NULL)
+		fatal_bug("the parent process sent an unexpected answer");
+	return &watcher.questions[imsg->hdr.id];
+}
+
+void
+watcher_handle_answer(void *arg, struct imsg *imsg)
+{
+	const struct timeval limit = {.tv_sec = INSPECT_SECONDS};
+	struct question *question = question_of(imsg);
+
+	question->answer = bufferevent_socket_new(
+	    child_base(), imsg_take_fd(imsg), BEV_OPT_CLOSE_ON_FREE);
+	if (question->answer == NULL)
+		fatal("no memory for Docker's answer");
+	bufferevent_setcb(question->answer, readable, NULL, ended, question);
+	if (imsg->hdr.id == DOCKER_INSPECT)
+		bufferevent_set_timeouts(question->answer, &limit, NULL);
+	bufferevent_enable(question->answer, EV_READ);
+}
+
+/* Without an error, names are off: the question stays open for good. */
+void
+watcher_handle_failed(void *arg, struct imsg *imsg)
+{
+	const struct imsg_docker_failed *message = imsg->data;
+
+	if (message->error != 0)
+		answered(question_of(imsg), strerror((int)message->error));
+}

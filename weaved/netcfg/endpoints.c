@@ -1,0 +1,84 @@
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/net/pod.h"
+#include "weaved/netcfg/endpoints.h"
+#include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/links.h"
+
+static int remove_pair(const char *);
+static int make_pair(
+    const struct ctl_endpoint *, const char *, const char *, struct reason *);
+
+/* The pair may have disappeared with the container's namespace. */
+static int
+remove_pair(const char *name)
+{
+	struct netlink_link port;
+
+	if (netlink_get_link(links_netlink(), name, &port) == -1 ||
+	    (pod_is_port(&port) &&
+		netlink_delete_link(links_netlink(), port.index) == -1))
+		return errno == ENODEV ? 0 : -1;
+	return 0;
+}
+
+/* Returns -1 with errno, or with the guard's refusal in *why. */
+static int
+make_pair(const struct ctl_endpoint *endpoint, const char *name,
+    const char *bridge_name, struct reason *why)
+{
+	struct port_record record = {.has_mac = true,
+	    .addresses = {ipnet_from_ipv4(endpoint->addr, 32)},
+	    .naddresses = 1};
+	char inside[IF_NAMESIZE], alias[NETLINK_ALIAS_MAX];
+	struct netlink *netlink = links_netlink();
+	struct netlink_link bridge, port;
+	struct reason ignored;
+	struct netlink_veth veth = {.name = name,
+	    .peer = inside,
+	    .ns = -1,
+	    .mtu = links_mtu(&ignored),
+	    .mac = endpoint->mac};
+
+	snprintf(
+	    inside, sizeof(inside), DOCKER_INSIDE_PREFIX "%s", endpoint->tag);
+	snprintf(alias, sizeof(alias), POD_ALIAS_PREFIX "%s", endpoint->owner);
+	memcpy(record.mac, endpoint->mac, sizeof(record.mac));
+	if (netlink_get_link(netlink, bridge_name, &bridge) == -1)
+		return -1;
+	/* See pod_choose_mtu(). */
+	if (bridge.mtu == POD_MTU_WEAVE)
+		veth.mtu = POD_MTU_WEAVE;
+	if (netlink_make_veth(netlink, &veth) == -1 ||
+	    netlink_get_link(netlink, name, &port) == -1)
+		return -1;
+	/* Kernels before 5.5 keep no record, but have no guard either. */
+	if ((port_write(netlink, port.index, &record, ~0u) == -1 &&
+		errno != EOPNOTSUPP) ||
+	    netlink_set_port(netlink, port.index, bridge.index, alias) == -1 ||
+	    !guard_admit(port.index, why))
+		return -1;
+	return netlink_set_up(netlink, port.index);
+}
+
+void
+endpoints_change(
+    const struct ctl_endpoint *endpoint, const char *bridge, struct reason *why)
+{
+	char name[IF_NAMESIZE];
+
+	reason_set(why, CAUSE_NONE);
+	snprintf(name, sizeof(name), DOCKER_PORT_PREFIX "%s", endpoint->tag);
+	if (remove_pair(name) == 0 &&
+	    (endpoint->addr == 0 ||
+		make_pair(endpoint, name, bridge, why) == 0))
+		return;
+	if (why->cause == CAUSE_NONE)
+		reason_set_detail(why, CAUSE_ENDPOINT_FAILED, "%s\t%s", name,
+		    errno == EXFULL ? "the bridge has as many ports as the "
+				      "kernel allows"
+				    : strerror(errno));
+	remove_pair(name);
+}

@@ -1,0 +1,130 @@
+/*
+ * The parent's part of the driver for Docker. Keeps the driver's sockets, and
+ * writes the few requests that the docker process may make to Docker.
+ */
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weaved/parent/parent_internal.h"
+
+/* A child that lets more messages wait would use up our descriptors. */
+#define PENDING_MAX 64
+
+/* The second is the driver of the network that Weave Net made. */
+static const char *const drivers[] = {"weave", "weavemesh"};
+#define DRIVERS (sizeof(drivers) / sizeof(drivers[0]))
+
+static const char *const paths[DOCKER_QUESTIONS] = {
+    /* {"event":["start","die","rename","connect","disconnect"]} */
+    [DOCKER_EVENTS] = "/events?filters=%7B%22event%22:%5B%22start%22,%22die%22,"
+		      "%22rename%22,%22connect%22,%22disconnect%22%5D%7D",
+    [DOCKER_LIST] = "/containers/json",
+    [DOCKER_INSPECT] = "/containers/",
+};
+
+static int sockets[DRIVERS];
+
+static int ask(const struct imsg_docker_ask *);
+
+bool
+docker_open(char error[CONF_ERROR_MAX])
+{
+	const struct conf *conf = parent.conf;
+	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+
+	if (!conf->docker)
+		return true;
+	/* Docker may not have run since the boot. bind(2) reports failures. */
+	snprintf(path, sizeof(path), "%s/docker", conf->docker_directory);
+	mkdir(path, 0700);
+	strlcat(path, "/plugins", sizeof(path));
+	mkdir(path, 0700);
+	for (size_t i = 0; i < DRIVERS; i++) {
+		snprintf(path, sizeof(path), "%s/docker/plugins/%s.sock",
+		    conf->docker_directory, drivers[i]);
+		sockets[i] =
+		    descriptors_open_unix(path, getgid(), "docker", error);
+		if (sockets[i] == -1)
+			return false;
+	}
+	return true;
+}
+
+/*
+ * A connection would make systemd start Docker, so the child makes its first
+ * one only if Docker has a process id.
+ */
+void
+docker_start(struct spawn *docker)
+{
+	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+
+	for (size_t i = 0; i < DRIVERS; i++)
+		spawn_send(
+		    docker, IMSG_DOCKER_LISTEN, 0, dup(sockets[i]), NULL, 0);
+	snprintf(
+	    path, sizeof(path), "%s/docker.pid", parent.conf->docker_directory);
+	if (access(path, F_OK) == 0)
+		spawn_send(docker, IMSG_DOCKER_RUNS, 0, -1, NULL, 0);
+}
+
+/*
+ * Docker's socket is as good as root. With HTTP/1.0, Docker ignores whatever
+ * the child writes after our request.
+ */
+static int
+ask(const struct imsg_docker_ask *message)
+{
+	struct sockaddr_un sun = {.sun_family = AF_UNIX};
+	bool one = message->question == DOCKER_INSPECT;
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	char request[256];
+	int len = snprintf(request, sizeof(request),
+	    "GET %s%s%s HTTP/1.0\r\nHost: docker\r\n\r\n",
+	    paths[message->question], one ? message->container : "",
+	    one ? "/json" : "");
+	int error;
+
+	snprintf(sun.sun_path, sizeof(sun.sun_path), "%s/docker.sock",
+	    parent.conf->docker_directory);
+	if (fd == -1 ||
+	    (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
+		write(fd, request, (size_t)len) == len))
+		return fd;
+	error = errno;
+	close(fd);
+	errno = error;
+	return -1;
+}
+
+void
+parent_handle_docker_ask(void *arg, struct imsg *imsg)
+{
+	const struct imsg_docker_ask *message = imsg->data;
+	struct pipe *pipe = spawn_pipe(arg);
+	struct imsg_docker_failed failed;
+	int fd;
+
+	if (pipe == NULL || pipe_pending(pipe) > PENDING_MAX ||
+	    message->question >= DOCKER_QUESTIONS ||
+	    (message->question == DOCKER_INSPECT &&
+		!docker_is_id(message->container, DOCKER_ID_DIGITS))) {
+		spawn_distrust(arg);
+		return;
+	}
+	/* Without names, the child need not see what Docker knows. */
+	errno = 0;
+	if (parent.conf->dns.port != 0 && (fd = ask(message)) != -1) {
+		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
+		return;
+	}
+	failed.error = (uint32_t)errno;
+	spawn_send(
+	    arg, IMSG_DOCKER_FAILED, imsg->hdr.id, -1, &failed, sizeof(failed));
+}
