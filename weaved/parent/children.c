@@ -18,7 +18,7 @@
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/passwords.h"
 #include "weaved/parent/keys/rotation_driver.h"
-#include "weaved/parent/kubernetes.h"
+#include "weaved/parent/runtimes/kubernetes.h"
 #include "weaved/parent/logging.h"
 #include "weaved/parent/parent_internal.h"
 

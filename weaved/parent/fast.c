@@ -19,7 +19,7 @@
 #include "common/net/netlink.h"
 #include "common/net/xfrm.h"
 #include "weaved/parent/fast.h"
-#include "weaved/parent/guide_config.h"
+#include "weaved/parent/runtimes/guide_config.h"
 #include "weaved/parent/parent_internal.h"
 
 /* the object file that "make" compiles from weaved/bpf/fast.c */

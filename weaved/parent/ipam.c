@@ -6,7 +6,7 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/parent/ipam.h"
-#include "weaved/parent/kubernetes.h"
+#include "weaved/parent/runtimes/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/weaved.h"
 

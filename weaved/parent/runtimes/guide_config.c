@@ -4,7 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/parent/guide_config.h"
+#include "weaved/parent/runtimes/guide_config.h"
 #include "weaved/weaved.h"
 
 /*

@@ -10,7 +10,7 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/parent/ipam.h"
-#include "weaved/parent/kubernetes.h"
+#include "weaved/parent/runtimes/kubernetes.h"
 
 #define ACCOUNT_INTERVAL_MS 1000
 
