@@ -120,27 +120,32 @@ ratio_row() {		# underlay heading peer...
 		for peer; do
 			value "$underlay" "$peer" "$metric"
 		done | sort -g | awk -v ours="$(value "$underlay" weaved \
-		    "$metric")" -v metric="$metric" '
+		    "$metric")" -v metric="$metric" -v peer="$1" '
 		    $1 > 0 && (!best || metric ~ /mbps|rate/) { best = $1 }
 		    END {
-			if (best && ours)
-				printf " %.2f |", ours / best
-			else
+			x = best / (metric ~ /rate|load/ ? 1000 : 1)
+			x = sprintf(x < 10 ? "%.2f" : "%.0f", x)
+			if (!best || !ours)
 				printf " - |"
+			else if (peer == "weaved")
+				printf " %s |", x
+			else
+				printf " %s (%.2f) |", x, ours / best
 		    }'
 	done
 	echo
 }
 
-ratio_heading() {
-	echo "| weaved against | TCP | 64-byte packets | round trip * |" \
-	    "under load, 99 % * | processor time a byte * |"
+ratio_heading() {	# underlay
+	echo "| overlay | TCP, Mbit/s | 64-byte packets, 1000/s | round trip, µs * |" \
+	    "under load, 99 %, ms * | processor time, s/GB * |"
 	echo '|---|---|---|---|---|---|'
+	ratio_row "$1" weaved weaved
 }
 
-# The table for the README.
+# The first table of docs/performance.md.
 ratios() {		# underlay
-	ratio_heading
+	ratio_heading "$1"
 	ratio_row "$1" "kernel VXLAN, not encrypted" vxlan
 	# shellcheck disable=SC2086 # a list of words
 	ratio_row "$1" "the best of ${debian% *} and ${debian##* }" $debian
@@ -148,7 +153,7 @@ ratios() {		# underlay
 }
 
 all_ratios() {		# underlay
-	ratio_heading
+	ratio_heading "$1"
 	for peer in $(peers "$1" | grep -vx weaved); do
 		ratio_row "$1" "$peer" "$peer"
 	done
@@ -177,7 +182,7 @@ gnuplot -e "data='$out/chart.tsv'; svg='$out/chart.svg'; \
     regress/bench/chart.gp
 cat "$out/table.txt"
 for underlay in $underlays; do
-	printf '\n%s\n' "weaved's figures divided by others, $underlay:"
+	printf '\n%s\n' "$underlay; in brackets weaved's figure divided by that one:"
 	all_ratios "$underlay"
 done
 echo "chart: $out/chart.svg; everything: $out/summary.tsv, $out/raw.tsv"
