@@ -218,7 +218,7 @@ ATF_TC_BODY(merge_edges, tc)
 	add(&theirs, 0x8000, PEER3, 1, 1);
 	ATF_CHECK(ring_merge(&ours, &theirs, &space, &changed) != NULL);
 	ATF_CHECK_EQ(PEER1, ours.entries[1].peer);
-	ATF_REQUIRE(space_release(&space, START + 5));
+	ATF_REQUIRE(space_release(&space, START + 5, NULL));
 	ATF_CHECK(ring_merge(&ours, &theirs, &space, &changed) == NULL);
 	ATF_CHECK(changed);
 	ATF_CHECK_EQ(PEER3, ours.entries[1].peer);

@@ -122,7 +122,7 @@ ATF_TC_BODY(damaged_targets_are_skipped, tc)
 	struct state *state = open_state();
 	char **targets;
 
-	write_file("a/b/targets", "10.0.0.1\n::1\n\nno spaces\n10.0.0.2\n");
+	write_file("a/b/targets", "10.0.0.1\n:::1\n\nno spaces\n10.0.0.2\n");
 	ATF_REQUIRE_EQ(state_load_targets(state, &targets), 2);
 	ATF_CHECK_STREQ(targets[0], "10.0.0.1");
 	ATF_CHECK_STREQ(targets[1], "10.0.0.2");
