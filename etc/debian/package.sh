@@ -11,7 +11,7 @@ cd "$(dirname "$0")/../.."
 install -d "$root/DEBIAN" "$root/usr/share/doc/weaved"
 install -D -m 644 etc/systemd/weaved.sysusers \
     "$root/usr/lib/sysusers.d/weaved.conf"
-install -D -m 644 -t "$root/usr/lib/weaved" etc/weaved.conf \
+install -D -m 644 -t "$root/usr/lib/weaved" "$root/etc/weaved/weaved.conf" \
     etc/cni/10-weave.conflist
 install -D -m 644 -t "$root/usr/share/doc/weaved/examples" \
     etc/weaved.conf.example
