@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/net/port.h"
 #include "regress/lib/enforced.h"
 #include "regress/lib/traffic.h"
 #include "weaved/netcfg/nft.h"
@@ -140,6 +141,32 @@ ATF_TC_BODY(groups, tc)
 			    i);
 		}
 	}
+}
+
+/* A pod cannot choose the rules for its broadcasts by changing its address. */
+ATF_TC_WITHOUT_HEAD(renumbered);
+ATF_TC_BODY(renumbered, tc)
+{
+	struct port_record record = {.naddresses = 1};
+	struct netlink *netlink;
+	struct netlink_link port;
+	int s;
+
+	start(false);
+	ATF_REQUIRE((netlink = netlink_open(one->self.ns)) != NULL);
+	ATF_REQUIRE(ipnet_parse_address("10.32.1.1", record.addresses) &&
+	    netlink_get_link(netlink, "p1", &port) == 0 &&
+	    port_write(netlink, port.index, &record, PORT_ADDRESSES) == 0);
+	netlink_close(netlink);
+	net_run(a->ns,
+	    "ip -4 address flush dev eth0 && "
+	    "ip address add 10.32.1.99/12 dev eth0");
+	s = listener(a, PORT);
+	admit(c);
+	send_from(b, NULL, "255.255.255.255", PORT);
+	ATF_CHECK_EQ(0, traffic_drain(s));
+	send_from(c, NULL, "255.255.255.255", PORT);
+	ATF_CHECK_EQ(1, traffic_drain(s));
 }
 
 /* Sends a datagram to pod a's MAC address, behind these tags. */
@@ -280,6 +307,7 @@ ATF_TC_BODY(owned, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, groups);
+	ATF_TP_ADD_TC(tp, renumbered);
 	ATF_TP_ADD_TC(tp, frames);
 	ATF_TP_ADD_TC(tp, link_local);
 	ATF_TP_ADD_TC(tp, owned);

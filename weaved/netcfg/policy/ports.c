@@ -8,6 +8,7 @@
 #include "common/array.h"
 #include "common/log.h"
 #include "common/net/netlink.h"
+#include "common/net/port.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of script.c */
@@ -17,7 +18,7 @@
 struct port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
-	uint32_t addr; /* the first address of the other end, or 0 */
+	uint32_t addr; /* the first address of its pod, or 0 */
 };
 
 struct scan {
@@ -38,6 +39,7 @@ static struct {
 
 static void keep_port(void *, const struct netlink_link *);
 static void keep_address(void *, const struct ipnet *);
+static void read_address(struct netlink *, struct scan *, struct port *);
 static void write_rules(struct nft_batch *, const struct script_conf *);
 static void write_port(
     struct nft_batch *, const struct script_conf *, const struct port *);
@@ -66,6 +68,24 @@ keep_address(void *arg, const struct ipnet *address)
 	twin_undo(&scan->conf->twins, &net);
 	if (net.family == AF_INET && scan->port->addr == 0)
 		scan->port->addr = ipnet_ipv4(&net);
+}
+
+/*
+ * A pod with NET_ADMIN can choose the addresses of its end, so they count only
+ * if the port's record has none.
+ */
+static void
+read_address(struct netlink *netlink, struct scan *scan, struct port *port)
+{
+	struct port_record record;
+
+	scan->port = port;
+	if (port_read(netlink, port->index, &record) == -1 ||
+	    record.naddresses == 0)
+		netlink_list_addresses(
+		    netlink, port->nsid, port->peer, keep_address, scan);
+	for (size_t i = 0; i < record.naddresses; i++)
+		keep_address(scan, &record.addresses[i]);
 }
 
 /*
@@ -157,11 +177,8 @@ ports_update(
 		free(scan.ports);
 		return;
 	}
-	for (size_t i = 0; i < scan.n; i++) {
-		scan.port = &scan.ports[i];
-		netlink_list_addresses(netlink, scan.port->nsid,
-		    scan.port->peer, keep_address, &scan);
-	}
+	for (size_t i = 0; i < scan.n; i++)
+		read_address(netlink, &scan, &scan.ports[i]);
 	if (!table.made || scan.n != table.n ||
 	    (scan.n > 0 &&
 		memcmp(scan.ports, table.ports, scan.n * sizeof(*scan.ports)) !=
