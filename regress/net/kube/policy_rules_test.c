@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -954,6 +955,45 @@ ATF_TC_BODY(bypassed, tc)
 	NET_WAIT(20, host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
 }
 
+static bool
+status_has(struct host *host, const char *text)
+{
+	char out[8192];
+
+	ATF_REQUIRE_EQ(0, host_ctl(host, out, sizeof(out), "status"));
+	return strstr(out, text) != NULL;
+}
+
+/*
+ * Status and doctor warn while the kernel refuses the table for broadcasts and
+ * VLAN tags. Here it does so because another program owns that table.
+ */
+ATF_TC_WITHOUT_HEAD(ports_refused);
+ATF_TC_BODY(ports_refused, tc)
+{
+	static const char warning[] = "broadcasts, multicasts";
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	FILE *owner;
+
+	net_enter(pair.a->ns);
+	owner = popen("exec nft -i >/dev/null", "we");
+	net_leave(pair.net);
+	ATF_REQUIRE(owner != NULL);
+	fputs("add table bridge weaved-weave-network-ports { flags owner; }\n",
+	    owner);
+	fflush(owner);
+	NET_WAIT(10,
+	    net_try(pair.a->ns, "nft list ruleset | grep -q 'flags owner'") ==
+		0);
+	pair_option_all(&pair);
+	pair_start(&pair, PAIR_MTU);
+	NET_WAIT(20, status_has(pair.a, warning));
+	ATF_CHECK(host_doctor_says(pair.a, warning));
+	fputs("quit\n", owner);
+	pclose(owner);
+	NET_WAIT(20, !status_has(pair.a, warning));
+}
+
 /*
  * If netcfg blocks a new pod, the pod stays blocked after a restart of netcfg.
  * The block also stops packets that the kernel's connection tracking ignores.
@@ -1089,6 +1129,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, ipv6);
 	ATF_TP_ADD_TC(tp, reloaded);
 	ATF_TP_ADD_TC(tp, bypassed);
+	ATF_TP_ADD_TC(tp, ports_refused);
 	ATF_TP_ADD_TC(tp, established);
 	ATF_TP_ADD_TC(tp, undisturbed);
 	ATF_TP_ADD_TC(tp, denied);

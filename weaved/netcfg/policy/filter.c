@@ -98,6 +98,7 @@ static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
 static void fail(void);
+static void update_ports(bool);
 static void look_at_ports(evutil_socket_t, short, void *);
 
 bool
@@ -315,12 +316,22 @@ filter_end(void)
 	ports_update(filter.netlink, &filter.conf, true);
 }
 
+static void
+update_ports(bool always)
+{
+	const struct reason before = *ports_problem();
+
+	ports_update(filter.netlink, &filter.conf, always);
+	if (memcmp(&before, ports_problem(), sizeof(before)) != 0)
+		filter.ops->changed();
+}
+
 void
 filter_ports_changed(void)
 {
 	if (filter.conf.bridge[0] == '\0')
 		return;
-	ports_update(filter.netlink, &filter.conf, false);
+	update_ports(false);
 	event_after(filter.ports, PORTS_MS);
 }
 
@@ -489,7 +500,7 @@ step(evutil_socket_t fd, short what, void *arg)
 		filter.building = false;
 		if (!has_chain(filter.live, "enforce"))
 			close_pods();
-		ports_update(filter.netlink, &filter.conf, true);
+		update_ports(true);
 		/*
 		 * Report that the filter is idle again. The first policies may
 		 * have come while it was busy, and can be applied now.
@@ -644,7 +655,7 @@ filter_problem(struct reason *why)
 {
 	char text[CAUSE_TEXT_MAX];
 
-	reason_set(why, CAUSE_NONE);
+	*why = *ports_problem();
 	if (filter.problem.cause != CAUSE_NONE)
 		reason_set_detail(why, CAUSE_POLICIES_REFUSED, "%.300s",
 		    reason_text(&filter.problem, text));

@@ -115,7 +115,7 @@ const struct script_conf *filter_conf(void);
 void filter_disturbed(bool seen);
 /* Fills in all fields except "bypassed". */
 void filter_state(struct policy_state *state);
-/* Says why policies are not in force; CAUSE_NONE if they are. */
+/* Says why policies are not, or only partly, in force; else CAUSE_NONE. */
 void filter_problem(struct reason *why);
 
 #endif

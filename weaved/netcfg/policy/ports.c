@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "common/array.h"
-#include "common/log.h"
 #include "common/net/netlink.h"
 #include "common/net/port.h"
 #include "weaved/netcfg/policy/ports.h"
@@ -34,7 +33,7 @@ static struct {
 	struct port *ports; /* those in the kernel's table */
 	size_t n;
 	bool made;
-	bool failed; /* the last attempt has failed, and was logged */
+	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
 static void keep_port(void *, const struct netlink_link *);
@@ -153,12 +152,10 @@ write_table(const struct scan *scan)
 	for (size_t i = 0; i < scan->n; i++)
 		write_port(&batch, scan->conf, &scan->ports[i]);
 	table.made = nft_commit(&batch, &why);
-	if (!table.made && !table.failed)
-		log_warn(
-		    "network policies do not apply to broadcasts, multicasts "
-		    "and tagged frames: %s",
-		    reason_text(&why, text));
-	table.failed = !table.made;
+	reason_set(&table.problem, CAUSE_NONE);
+	if (!table.made)
+		reason_set_detail(&table.problem, CAUSE_POLICIES_PARTLY,
+		    "%.250s", reason_text(&why, text));
 }
 
 void
@@ -189,6 +186,12 @@ ports_update(
 	table.n = scan.n;
 }
 
+const struct reason *
+ports_problem(void)
+{
+	return &table.problem;
+}
+
 void
 ports_remove(const char *bridge)
 {
@@ -197,6 +200,7 @@ ports_remove(const char *bridge)
 	struct reason why;
 
 	table.made = false;
+	reason_set(&table.problem, CAUSE_NONE);
 	script_table_name(bridge, SCRIPT_PORTS, name);
 	if (!nft_has_chain(NFPROTO_BRIDGE, name, "frames"))
 		return;

@@ -18,10 +18,12 @@ struct netlink;
 
 /*
  * Makes the table for the ports that the bridge has now, if they have changed
- * or "always" is true. Logs failures.
+ * or "always" is true.
  */
 void ports_update(
     struct netlink *netlink, const struct script_conf *conf, bool always);
+/* Says why the kernel has refused the table, or CAUSE_NONE. */
+const struct reason *ports_problem(void);
 void ports_remove(const char *bridge);
 
 #endif
