@@ -259,6 +259,38 @@ ATF_TC_BODY(link_local, tc)
 	}
 }
 
+/* The same holds for a new pod that waits for its rules. */
+ATF_TC_WITHOUT_HEAD(waiting);
+ATF_TC_BODY(waiting, tc)
+{
+	struct policy_number known;
+	int in, out;
+
+	start(false);
+	net_run(a->ns, "ip address add fe80::a/64 dev eth0 nodad");
+	net_run(c->ns, "ip address add fe80::c/64 dev eth0 nodad");
+	in = listener(a, PORT);
+	out = listener(c, PORT);
+	node_begin(one, true);
+	ATF_REQUIRE_EQ(0, node_commit(one));
+	node_cease(one);
+	net_run(one->self.ns,
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
+	    "nft add element inet $t waiting { 10.32.1.1 }");
+	node_enforce(one);
+	known.number = a->addr;
+	for (unsigned open = 0; open < 2; open++) {
+		node_begin(one, !open);
+		if (open)
+			node_send(one, POLICY_KNOWN, &known, sizeof(known));
+		ATF_REQUIRE_EQ(0, node_commit(one));
+		send_from(a, "fe80::a", "fe80::c", PORT);
+		ATF_CHECK_EQ(open, traffic_drain(out));
+		send_from(c, "fe80::c", "fe80::a", PORT);
+		ATF_CHECK_EQ(open, traffic_drain(in));
+	}
+}
+
 static void
 require_isolated(int s)
 {
@@ -310,6 +342,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, renumbered);
 	ATF_TP_ADD_TC(tp, frames);
 	ATF_TP_ADD_TC(tp, link_local);
+	ATF_TP_ADD_TC(tp, waiting);
 	ATF_TP_ADD_TC(tp, owned);
 	return atf_no_error();
 }

@@ -520,7 +520,8 @@ script_pod(struct nft_batch *batch, const struct script_conf *conf,
 
 /*
  * The chain "wait" has rules only while a new pod is blocked. Otherwise it is
- * empty, so that packets pass it quickly.
+ * empty, so that packets pass it quickly. A link-local address does not tell
+ * whose it is, so meanwhile no pod can begin a connection from one.
  */
 void
 script_waiting(struct nft_batch *batch, const struct script_conf *conf,
@@ -541,6 +542,11 @@ script_waiting(struct nft_batch *batch, const struct script_conf *conf,
 		return;
 	if (!closed)
 		nft_flush_chain(batch, "wait");
+	else
+		nft_add_rule(batch, "wait",
+		    "ip6 saddr fe80::/10 ct state new oifname \"%s\" "
+		    "fib saddr type != local drop",
+		    conf->bridge);
 	for (enum form form = 0;
 	     closed && form < FAMILIES && has_form(conf, form); form++) {
 		named("waiting", form, name);
