@@ -38,9 +38,8 @@ count_pod(void *arg, const struct pod_row *row)
 {
 	unsigned *pods = arg;
 
-	/* The daemon removes only ports with such a name. */
-	*pods += strncmp(row->port.name, POD_PORT_PREFIX,
-		     sizeof(POD_PORT_PREFIX) - 1) == 0;
+	/* The daemon removes only such ports. */
+	*pods += pod_is_port(&row->port);
 }
 
 static int

@@ -471,8 +471,7 @@ report_new_port(void *arg, const struct netlink_link *link)
 		if (now->smallest.mtu == 0 || link->mtu < now->smallest.mtu)
 			now->smallest = *link;
 	}
-	now->weave |= link->mtu == POD_MTU_WEAVE &&
-	    strncmp(link->name, POD_PORT_PREFIX, strlen(POD_PORT_PREFIX)) == 0;
+	now->weave |= link->mtu == POD_MTU_WEAVE && pod_is_port(link);
 	if (!ports_have(&links.ports, link->index))
 		links.conf.found(link->index);
 }
@@ -783,14 +782,15 @@ links_in_use(
 }
 
 /*
- * Adds the link to a list if it belongs to a pod. The CNI plugin, weavectl
- * attach and Weave Net all give pods' links names that begin with "vethwe".
+ * Adds the link to a list if it belongs to a pod, or is one of Weave Net's own,
+ * whose names begin with "vethwe".
  */
 static void
 note_pod(void *arg, const struct netlink_link *link)
 {
 	if (link->master == links.bridge && strcmp(link->kind, "veth") == 0 &&
-	    strncmp(link->name, "vethwe", strlen("vethwe")) == 0)
+	    (pod_is_port(link) ||
+		strncmp(link->name, "vethwe", strlen("vethwe")) == 0))
 		add_port(arg, link);
 }
 
