@@ -141,7 +141,10 @@ inspected(const char *error)
 	free(container);
 }
 
-/* An event of a network names the container among its attributes. */
+/*
+ * An event of a network names the container among its attributes. The end of a
+ * container needs no event, because its names go with its address.
+ */
 static void
 take_event(const char *line, size_t len)
 {
@@ -152,9 +155,7 @@ take_event(const char *line, size_t len)
 		&action, "Actor", "ID", &id, "Attributes", "container",
 		&container) == 0)
 		enqueue(strcmp(type, "network") == 0 ? container : id,
-		    strcmp(action, "start") != 0 &&
-			strcmp(action, "connect") != 0,
-		    0);
+		    strcmp(action, "rename") == 0, 0);
 	json_decref(event);
 }
 

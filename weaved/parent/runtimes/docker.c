@@ -21,9 +21,9 @@ static const char *const drivers[] = {"weave", "weavemesh"};
 #define DRIVERS (sizeof(drivers) / sizeof(drivers[0]))
 
 static const char *const paths[DOCKER_QUESTIONS] = {
-    /* {"event":["start","die","rename","connect","disconnect"]} */
-    [DOCKER_EVENTS] = "/events?filters=%7B%22event%22:%5B%22start%22,%22die%22,"
-		      "%22rename%22,%22connect%22,%22disconnect%22%5D%7D",
+    /* {"event":["start","connect","rename"]} */
+    [DOCKER_EVENTS] = "/events?filters=%7B%22event%22:%5B%22start%22,"
+		      "%22connect%22,%22rename%22%5D%7D",
     [DOCKER_LIST] = "/containers/json",
     [DOCKER_INSPECT] = "/containers/",
 };
