@@ -23,6 +23,8 @@ bool
 docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 {
 	return ctl_valid(CTL_ENDPOINT, endpoint, sizeof(*endpoint)) &&
-	    docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS) &&
-	    (endpoint->addr == 0 || docker_is_owner(endpoint->owner));
+	    (docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS)
+		    ? endpoint->addr == 0 || docker_is_owner(endpoint->owner)
+		    : endpoint->tag[0] == '\0' &&
+			docker_is_owner(endpoint->owner));
 }

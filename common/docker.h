@@ -12,7 +12,10 @@
 /* Docker names no container to IPAM, so a random number follows this. */
 #define DOCKER_OWNER_PREFIX "docker/ethwe/"
 
-/* Makes the veth pair of an endpoint, or removes it if addr is 0. */
+/*
+ * Makes the veth pair of an endpoint, or removes it if addr is 0. Without a
+ * tag, removes the pair of "owner", and fails if a container still has that.
+ */
 struct ctl_endpoint {
 	char owner[CTL_IP_ID_MAX]; /* the id under which IPAM has addr */
 	char tag[DOCKER_TAG_DIGITS + 1];

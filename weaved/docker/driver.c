@@ -26,6 +26,7 @@ struct call {
 	json_t *input;
 	/* the network's subnet, and the part of it that containers get */
 	struct subnet subnet, range;
+	uint32_t wanted; /* the address of --ip, or 0 */
 };
 
 typedef void call_handler(struct call *);
@@ -33,8 +34,8 @@ typedef void call_step(struct request *, const char *);
 
 static call_handler request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
-static call_step pool_checked, address_granted, owner_found, address_checked,
-    endpoint_made, finished;
+static call_step pool_checked, former_found, former_removed, ask_address,
+    address_granted, owner_found, address_checked, endpoint_made, finished;
 static const char *text_of(const json_t *, const char *);
 static void reply_text(struct call *, int, const char *);
 static void reply(struct call *, json_t *);
@@ -42,6 +43,7 @@ static void refuse(struct call *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static bool is_within(struct subnet, struct subnet);
 static bool read_pool_id(struct call *);
+static void release_owner(struct request *, call_step *);
 static bool read_tag(struct call *, char[DOCKER_TAG_DIGITS + 1]);
 
 /* Each call has a handler, or always the same answer. */
@@ -78,6 +80,9 @@ static const struct {
 
 static struct {
 	size_t ncalls;
+	/* begins the ids that this process gives IPAM; a counter follows */
+	char owner[sizeof(DOCKER_OWNER_PREFIX) + 8];
+	uint32_t nowners;
 	/*
 	 * The tags of the latest endpoints in the default subnet. Only these
 	 * get the route for multicast, because Docker fails to add it twice to
@@ -219,26 +224,69 @@ request_address(struct call *call)
 {
 	const json_t *options = json_object_get(call->input, "Options");
 	const char *wanted = text_of(call->input, "Address");
-	struct ctl_ip *ip = &call->request.data.ip;
 
+	if (driver.owner[0] == '\0')
+		snprintf(driver.owner, sizeof(driver.owner),
+		    DOCKER_OWNER_PREFIX "%08x", randombytes_random());
 	if (!read_pool_id(call))
 		refuse(call, "the pool is not weaved's; " USE_IPAM);
 	else if (strcmp(text_of(options, "RequestAddressType"), GATEWAY) == 0)
 		refuse(call, "weaved's driver sets no gateway; leave it out");
-	else if (*wanted != '\0' &&
-	    (!ipv4_parse(wanted, &ip->addr) ||
-		!subnet_contains(call->subnet, ip->addr)))
+	else if (*wanted == '\0')
+		ask_address(&call->request, NULL);
+	else if (!ipv4_parse(wanted, &call->wanted) || call->wanted == 0 ||
+	    !subnet_contains(call->subnet, call->wanted))
 		refuse(call, "the address is not in the network's subnet");
-	else {
-		snprintf(ip->id, sizeof(ip->id), DOCKER_OWNER_PREFIX "%08x%08x",
-		    randombytes_random(), randombytes_random());
-		ip->len = *wanted != '\0' ? call->subnet.len : call->range.len;
-		if (*wanted == '\0')
-			ip->addr = call->range.addr;
-		queue_send(&call->request,
-		    *wanted != '\0' ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
-		    sizeof(*ip), address_granted);
+	else
+		queue_look_up(&call->request, call->wanted, former_found);
+}
+
+/*
+ * A container that ended while no driver ran still has its address. Take that
+ * back, or a container with --ip could never start again.
+ */
+static void
+former_found(struct request *request, const char *error)
+{
+	struct ctl_endpoint *endpoint = &request->data.endpoint;
+	const char *id = request->address.id;
+
+	if (error != NULL || *id == '\0' ||
+	    strncmp(id, driver.owner, strlen(driver.owner)) == 0) {
+		ask_address(request, error);
+		return;
 	}
+	*endpoint = (struct ctl_endpoint){0};
+	strlcpy(endpoint->owner, id, sizeof(endpoint->owner));
+	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), former_removed);
+}
+
+static void
+former_removed(struct request *request, const char *error)
+{
+	if (error != NULL)
+		finished(request, error);
+	else
+		release_owner(request, ask_address);
+}
+
+static void
+ask_address(struct request *request, const char *error)
+{
+	struct call *call = (struct call *)request;
+	struct ctl_ip *ip = &request->data.ip;
+	bool claims = call->wanted != 0;
+
+	if (error != NULL) {
+		finished(request, error);
+		return;
+	}
+	*ip = (struct ctl_ip){.addr = claims ? call->wanted : call->range.addr,
+	    .len = claims ? call->subnet.len : call->range.len};
+	snprintf(
+	    ip->id, sizeof(ip->id), "%s%x", driver.owner, driver.nowners++);
+	queue_send(request, claims ? CTL_IP_CLAIM : CTL_IP_ALLOCATE,
+	    sizeof(*ip), address_granted);
 }
 
 static void
@@ -271,15 +319,20 @@ release_address(struct call *call)
 static void
 owner_found(struct request *request, const char *error)
 {
+	if (error != NULL || request->address.id[0] == '\0')
+		finished(request, error);
+	else
+		release_owner(request, finished);
+}
+
+static void
+release_owner(struct request *request, call_step *next)
+{
 	struct ctl_ip *ip = &request->data.ip;
 
-	if (error != NULL || request->address.id[0] == '\0') {
-		finished(request, error);
-		return;
-	}
 	*ip = (struct ctl_ip){.addr = request->address.addr};
 	strlcpy(ip->id, request->address.id, sizeof(ip->id));
-	queue_send(request, CTL_IP_RELEASE, sizeof(*ip), finished);
+	queue_send(request, CTL_IP_RELEASE, sizeof(*ip), next);
 }
 
 /* With Docker's own IPAM, all hosts would assign the same addresses. */

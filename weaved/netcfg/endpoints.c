@@ -7,6 +7,13 @@
 #include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/links.h"
 
+struct search {
+	const char *owner;
+	struct netlink_link port; /* its index is 0 if there is none */
+};
+
+static void match_owner(void *, const struct netlink_link *);
+static void remove_unused(const char *, struct reason *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
@@ -63,6 +70,30 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	return netlink_set_up(netlink, port.index);
 }
 
+static void
+match_owner(void *arg, const struct netlink_link *link)
+{
+	struct search *search = arg;
+	char id[CTL_IP_ID_MAX];
+
+	pod_port_id(link, id);
+	if (strcmp(id, search->owner) == 0)
+		search->port = *link;
+}
+
+/* Docker moves the inner end back to the host when a container ends. */
+static void
+remove_unused(const char *owner, struct reason *why)
+{
+	struct search search = {owner};
+
+	if (netlink_list_links(links_netlink(), match_owner, &search) == -1 ||
+	    (search.port.index != 0 &&
+		(search.port.nsid != NETLINK_NSID_NONE ||
+		    remove_pair(search.port.name) == -1)))
+		reason_set_detail(why, CAUSE_ADDRESS_OWNED, "%s", owner);
+}
+
 void
 endpoints_change(
     const struct ctl_endpoint *endpoint, const char *bridge, struct reason *why)
@@ -70,6 +101,10 @@ endpoints_change(
 	char name[IF_NAMESIZE];
 
 	reason_set(why, CAUSE_NONE);
+	if (endpoint->tag[0] == '\0') {
+		remove_unused(endpoint->owner, why);
+		return;
+	}
 	snprintf(name, sizeof(name), DOCKER_PORT_PREFIX "%s", endpoint->tag);
 	if (remove_pair(name) == 0 &&
 	    (endpoint->addr == 0 ||

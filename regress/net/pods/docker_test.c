@@ -170,6 +170,18 @@ ATF_TC_BODY(containers, tc)
 	stop(y);
 	ATF_CHECK(net_try(b->ns, "ip link | grep -q vethwl") != 0);
 	y = run(a, 3, "10.32.0.77");
+
+	/* A container ends while weaved is stopped. */
+	host_stop(a);
+	net_run(y->ns, "ip link set eth0 netns %s", net_path(a->ns));
+	host_start(a);
+	y = run(a, 4, "10.32.0.77");
+	ATF_CHECK(net_try(a->ns, "ip link show vethwl000000003") != 0);
+	for (int i = 0; i < 2; i++)
+		HAS(call(a, "IpamDriver.RequestAddress",
+			"{'PoolID':'" POOL "','Address':'%s'}",
+			(i == 0 ? x : y)->address),
+		    "\"Error\"");
 	NET_WAIT(30, pod_pings(x, y, 1300));
 }
 
