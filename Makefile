@@ -18,6 +18,7 @@ MANDIR	?= $(PREFIX)/share/man
 # Where container runtimes look for plugins: Debian's in /usr/lib/cni, others in
 # /opt/cni/bin.
 CNIBINDIR ?= $(if $(filter /usr,$(PREFIX)),/usr/lib/cni,/opt/cni/bin)
+NETAVARKDIR ?= $(PREFIX)/lib/netavark
 DOCDIR	?= $(PREFIX)/share/doc/weaved
 UNITDIR	?= $(PREFIX)/lib/systemd/system
 CONFDIR	= /etc/weaved
@@ -199,6 +200,8 @@ install: all
 	install etc/kubernetes/kubectl-weave.sh $(DESTDIR)$(BINDIR)/kubectl-weave
 	install $(OUT)/weave-net $(DESTDIR)$(CNIBINDIR)
 	ln -sf weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam
+	install -d $(DESTDIR)$(NETAVARKDIR)
+	ln -sfr $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(NETAVARKDIR)/weave
 	for page in $(MANUALS); do install -D -m 644 $$page \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md
@@ -226,6 +229,7 @@ uninstall:
 	rm -f $(DESTDIR)$(SBINDIR)/weaved $(DESTDIR)$(BINDIR)/weavectl \
 	    $(DESTDIR)$(BINDIR)/kubectl-weave \
 	    $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam \
+	    $(DESTDIR)$(NETAVARKDIR)/weave \
 	    $(DESTDIR)$(UNITDIR)/weaved.service $(DESTDIR)$(INITDIR)/weaved \
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
 	for page in $(MANUALS); do rm -f \

@@ -230,7 +230,11 @@ complete_routes(
 		if (!ipnet_contains(&first->address, &gateway) &&
 		    add_route(result, &gateway, NULL, error) == -1)
 			return -1;
-		return add_route(result, &anywhere, &gateway, error);
+		if (add_route(result, &anywhere, &gateway, error) == -1)
+			return -1;
+		result->routes[result->nroutes - 1].priority =
+		    call->conf.route_priority;
+		return 0;
 	}
 	for (size_t i = 0; i < result->nroutes; i++)
 		if (result->routes[i].gw.family == 0 &&

@@ -1,7 +1,7 @@
 /*
  * weave-net(8), the CNI plugin. Under the name weave-ipam it is the matching
  * IPAM plugin. A container runtime runs it as root, with a command in the
- * environment and a configuration on standard input.
+ * environment and a configuration on standard input. See also netavark.h.
  */
 #include <errno.h>
 #include <getopt.h>
@@ -16,11 +16,13 @@
 #include "common/streams.h"
 #include "version.h"
 #include "weave-net/command.h"
+#include "weave-net/netavark.h"
 
 static void usage(FILE *, const char *);
 static char *read_input(size_t *, struct cni_error *);
 static int print(json_t *);
 static int run(enum program, struct call *, const char **, struct cni_error *);
+static int run_netavark(char *const[], struct call *, struct cni_error *);
 
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
@@ -126,6 +128,31 @@ run(enum program program, struct call *call, const char **shown,
 	return cni_fail(error, CNI_IO, NULL, "cannot write the result");
 }
 
+/* "words" are the arguments of the program. */
+static int
+run_netavark(char *const words[], struct call *call, struct cni_error *error)
+{
+	json_t *input, *output;
+	char *text;
+	size_t len;
+	int result;
+
+	if (words[0] == NULL || strcmp(words[0], "info") == 0)
+		return print(json_pack(
+		    "{ssss}", "version", VERSION, "api_version", "1.0.0"));
+	if ((text = read_input(&len, error)) == NULL)
+		return -1;
+	input = netconf_load(text, len, error);
+	free(text);
+	if (input == NULL)
+		return -1;
+	result = netavark_run(words[0], words[1], input, call, &output, error);
+	if (result == 0 && output != NULL)
+		result = print(output);
+	json_decref(input);
+	return result;
+}
+
 int
 main(int argc, char *argv[])
 {
@@ -153,10 +180,12 @@ main(int argc, char *argv[])
 	signal(SIGPIPE, SIG_IGN);
 	if (sodium_init() == -1)
 		return 1;
-	result =
-	    run(strcmp(name, "weave-ipam") == 0 ? PROGRAM_IPAM : PROGRAM_NET,
-		&call, &shown, &error);
-	if (result == -1)
+	if (strcmp(name, NETAVARK_NAME) == 0) {
+		if ((result = run_netavark(argv + optind, &call, &error)) == -1)
+			print(json_pack("{ss}", "error", error.msg));
+	} else if ((result = run(strcmp(name, "weave-ipam") == 0 ? PROGRAM_IPAM
+								 : PROGRAM_NET,
+			&call, &shown, &error)) == -1)
 		print(cni_error_json(&error, shown));
 	call_close(&call);
 	netconf_free(&call.conf);

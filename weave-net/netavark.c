@@ -1,0 +1,177 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/names.h"
+#include "weave-net/command.h"
+#include "weave-net/netavark.h"
+
+/* podman's own networks have 100, and win if the container has one, too. */
+#define ROUTE_PRIORITY 1000
+
+static int create(json_t *, json_t **, struct cni_error *);
+static int translate(json_t *, const char *, struct call *, struct cni_error *);
+static int add_name(
+    struct call *, const json_t *, uint32_t, struct cni_error *);
+static int add_names(struct call *, json_t *, json_t *, struct cni_error *);
+static json_t *describe(const struct call *, json_t *, json_t *);
+
+/* Turns off podman's own addresses and names, which know only this host. */
+static int
+create(json_t *network, json_t **output, struct cni_error *error)
+{
+	const char *key;
+	json_t *value;
+	uint32_t addr;
+
+	json_object_foreach(json_object_get(network, "options"), key, value) {
+		if (strcmp(key, "dns") != 0 || !json_is_string(value) ||
+		    !ipv4_parse(json_string_value(value), &addr))
+			return cni_fail(error, CNI_CONFIG, NULL,
+			    "the only option is dns=ADDRESS, of IPv4");
+	}
+	if (json_is_true(json_object_get(network, "internal")) ||
+	    json_is_true(json_object_get(network, "ipv6_enabled")) ||
+	    json_array_size(json_object_get(network, "routes")) > 0 ||
+	    json_array_size(json_object_get(network, "subnets")) > 1)
+		return cni_fail(error, CNI_CONFIG, NULL,
+		    "--internal, --ipv6, --route and a second --subnet are "
+		    "not supported; leave them out");
+	json_object_set_new(network, "dns_enabled", json_false());
+	json_object_set_new(
+	    network, "ipam_options", json_pack("{ss}", "driver", "none"));
+	*output = json_incref(network);
+	return 0;
+}
+
+/* Fills the call as a runtime of CNI would. It then points into "input". */
+static int
+translate(json_t *input, const char *netns, struct call *call,
+    struct cni_error *error)
+{
+	json_t *network = json_object_get(input, "network");
+	json_t *options = json_object_get(input, "network_options");
+	json_t *ips = json_object_get(options, "static_ips");
+	json_t *subnet = json_array_get(json_object_get(network, "subnets"), 0);
+	struct cni_env *env = &call->env;
+	json_t *root;
+
+	env->netns = netns;
+	env->control = getenv("WEAVED_CONTROL");
+	env->container =
+	    json_string_value(json_object_get(input, "container_id"));
+	env->ifname =
+	    json_string_value(json_object_get(options, "interface_name"));
+	root =
+	    json_pack("{sssOsss{ss*}s{sO*ss*}}", "cniVersion", "1.1.0", "name",
+		json_object_get(network, "name"), "type", "weave-net", "ipam",
+		"subnet", json_string_value(json_object_get(subnet, "subnet")),
+		"runtimeConfig", "ips", json_is_array(ips) ? ips : NULL, "mac",
+		json_string_value(json_object_get(options, "static_mac")));
+	if (root != NULL && netconf_parse(&call->conf, root, error) == -1)
+		return -1;
+	if (root == NULL || env->container == NULL || env->ifname == NULL ||
+	    !env_valid_name(env->container, ENV_CONTAINER_MAX) ||
+	    !env_valid_ifname(env->ifname))
+		return cni_fail(error, CNI_DECODE, NULL,
+		    "the input lacks a valid network, container or interface");
+	call->conf.route_priority = ROUTE_PRIORITY;
+	return 0;
+}
+
+/* Leaves out a name that podman allows and the DNS does not. */
+static int
+add_name(struct call *call, const json_t *label, uint32_t addr,
+    struct cni_error *error)
+{
+	struct ctl_name name = {.addr = addr, .pod = 1};
+	char why[CTLCLIENT_ERROR_MAX];
+
+	strlcpy(name.id, call->id, sizeof(name.id));
+	if (!json_is_string(label) ||
+	    !names_complete_label(json_string_value(label), name.name) ||
+	    ctlclient_ask(call->daemon, CTL_NAME_ADD, &name, sizeof(name), NULL,
+		NULL, why) == 0 ||
+	    ctlclient_refusal(call->daemon) == CAUSE_NAMES_OFF)
+		return 0;
+	return cni_fail(error, CNI_AGAIN, NULL, "%s", why);
+}
+
+/* The names go when IPAM releases the address. */
+static int
+add_names(
+    struct call *call, json_t *input, json_t *result, struct cni_error *error)
+{
+	json_t *aliases = json_object_get(
+	    json_object_get(input, "network_options"), "aliases");
+	struct ipnet address;
+	const char *text;
+	json_t *alias;
+	size_t i;
+
+	if (json_unpack(result, "{s[{ss}]}", "ips", "address", &text) != 0 ||
+	    !ipnet_parse(text, &address) || address.family != AF_INET)
+		return 0;
+	json_array_foreach(aliases, i, alias) {
+		if (add_name(call, alias, ipnet_ipv4(&address), error) == -1)
+			return -1;
+	}
+	return add_name(call, json_object_get(input, "container_name"),
+	    ipnet_ipv4(&address), error);
+}
+
+/* Turns the result of ADD into netavark's status block. */
+static json_t *
+describe(const struct call *call, json_t *input, json_t *result)
+{
+	json_t *interfaces = json_object_get(result, "interfaces");
+	json_t *dns = json_object_get(
+	    json_object_get(json_object_get(input, "network"), "options"),
+	    "dns");
+	json_t *subnets = json_array(), *ip;
+	size_t i;
+
+	json_array_foreach(json_object_get(result, "ips"), i, ip) {
+		json_array_append_new(subnets,
+		    json_pack("{sOsO*}", "ipnet",
+			json_object_get(ip, "address"), "gateway",
+			json_object_get(ip, "gateway")));
+	}
+	return json_pack("{s[O*]s[s*]s{s{sOso}}}", "dns_server_ips", dns,
+	    "dns_search_domains", dns == NULL ? NULL : "weave.local",
+	    "interfaces", call->env.ifname, "mac_address",
+	    json_object_get(
+		json_array_get(interfaces, json_array_size(interfaces) - 1),
+		"mac"),
+	    "subnets", subnets);
+}
+
+int
+netavark_run(const char *command, const char *netns, json_t *input,
+    struct call *call, json_t **output, struct cni_error *error)
+{
+	bool setup = strcmp(command, "setup") == 0;
+	struct cni_error ignored;
+	json_t *result = NULL;
+	int status;
+
+	*output = NULL;
+	if (strcmp(command, "create") == 0)
+		return create(input, output, error);
+	if (netns == NULL || (!setup && strcmp(command, "teardown") != 0))
+		return cni_fail(error, CNI_ENVIRONMENT, NULL,
+		    "use one of: info, create, setup NETNS, teardown NETNS");
+	call->env.command = setup ? COMMAND_ADD : COMMAND_DEL;
+	if (translate(input, netns, call, error) == -1 ||
+	    command_run(PROGRAM_NET, call, &result, error) == -1)
+		return -1;
+	if (!setup)
+		return 0;
+	if ((status = add_names(call, input, result, error)) == 0)
+		*output = describe(call, input, result);
+	json_decref(result);
+	if (status == -1) {
+		call->env.command = COMMAND_DEL;
+		command_run(PROGRAM_NET, call, &result, &ignored);
+	}
+	return status;
+}
