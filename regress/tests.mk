@@ -1,7 +1,7 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
 # Targets: check check-arm64 check-guest check-oldest check-cluster
-#          demo soak fuzz lint bench deps-dev
+#          check-engines demo soak fuzz lint bench deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
@@ -18,6 +18,7 @@ DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap
 DEPS_CLUSTER = busybox-static conntrack containerd etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps runc
+DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
@@ -191,6 +192,12 @@ check-cluster:
 	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
 	@regress/cluster/check.sh $(BUILD) $(STEPS)
 
+# Runs the guides for Docker and podman on hosts with real engines.
+check-engines:
+	@etc/deps.sh $(DEPS_ENGINES)
+	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) deb
+	@regress/engines/check.sh $(BUILD) $(BUILD)/packages/*_$(NATIVE).deb $(STEPS)
+
 demo:
 	@etc/deps.sh $(DEPS_DEMO)
 	@$(MAKE) --no-print-directory all
@@ -245,4 +252,4 @@ deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
 .PHONY: bench check check-arm64 check-cluster check-guest check-oldest \
-	  corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy
+	  check-engines corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy

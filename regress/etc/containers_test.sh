@@ -1,5 +1,6 @@
-# Runs the commands of docs/containers.md, in their order, on a host in a
-# network namespace. podman takes the place of docker.
+# Runs the commands of docs/containers.md that attach by hand, in their order, on
+# a host in a network namespace. podman takes the place of docker. The sections
+# on the drivers are run by regress/engines/check.sh.
 
 namespace() {		# name
 	ip netns add "$1"
@@ -92,7 +93,7 @@ containers_body() {
 
 	# The page's namespaces get names that are unique on this machine.
 	printf '%s\n' "shop$$" "job$$" >>namespaces
-	sed -n "s/\<\(shop\|job\)\>/&$$/g; s/^    //p" \
+	sed -n "1,/^## Attach/d; s/\<\(shop\|job\)\>/&$$/g; s/^    //p" \
 	    "$WEAVED_SRCDIR/docs/containers.md" >page
 	atf_check test -s page
 	atf_check -o save:out -e save:err \
