@@ -14,7 +14,8 @@ static void write_input(struct nft_batch *, const struct rules *);
 static void write_forward(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
 static void write_local(struct nft_batch *, const struct rules *, bool);
-static void write_masquerade(struct nft_batch *, const struct ipnet *);
+static void write_masquerade(
+    struct nft_batch *, const char *, const struct ipnet *);
 static void write_postrouting(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
@@ -117,13 +118,17 @@ write_local(struct nft_batch *batch, const struct rules *rules, bool ipv6)
 }
 
 static void
-write_masquerade(struct nft_batch *batch, const struct ipnet *subnet)
+write_masquerade(
+    struct nft_batch *batch, const char *bridge, const struct ipnet *subnet)
 {
 	bool ipv6 = subnet->family == AF_INET6;
 	const char *ip = ipv6 ? "ip6" : "ip";
 	char net[IPNET_STRLEN];
 
 	ipnet_format(subnet, net);
+	nft_add_rule(batch, "forward",
+	    "ct state invalid %s saddr %s oifname != \"%s\" drop", ip, net,
+	    bridge);
 	/* fe00::/7 has the link-local and the multicast addresses. */
 	nft_add_rule(batch, "postrouting", "%s saddr %s %s daddr %s return", ip,
 	    net, ip, ipv6 ? "fe00::/7" : "224.0.0.0/3");
@@ -171,7 +176,8 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 		for (size_t j = 0; j < n && !exposed->no_masquerade; j++) {
 			ipnet_clear_host_bits(&nets[j]);
 			if (nets[j].family == AF_INET || rules->masquerade6)
-				write_masquerade(batch, &nets[j]);
+				write_masquerade(
+				    batch, rules->bridge, &nets[j]);
 		}
 	}
 }
