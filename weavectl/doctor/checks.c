@@ -489,7 +489,7 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 	REPORT_FOREACH(told, doctor->report, CTL_PEER_MTU)
 		if (row != NULL && told->peer == row->peer)
 			theirs = (unsigned)told->mtu;
-	if (!doctor_established(doctor) || row->mtu == 0) {
+	if (row == NULL || !doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
 			say(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected; the "
