@@ -170,8 +170,8 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 			sleeve_drop(sleeve, DROP_NO_BUFFER);
 			return NULL;
 		}
+		sleeve->path[path].packet->ecn = ecn;
 	}
-	sleeve->path[path].packet->ecn = ecn;
 	sleeve->path[path].open += need;
 	sleeve->path[path].frames++;
 	return sleeve_packet_add(
