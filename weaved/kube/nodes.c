@@ -41,7 +41,7 @@ const struct watch_kind nodes_watch = {
     .path = "/api/v1/nodes",
     .plural = "nodes",
     .fields =
-	(const char *const[]){"metadata.annotations." NODE_BRIDGE_ANNOTATION,
+	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
 	    "spec.podCIDRs", "status.addresses", "status.conditions.type",
 	    "status.conditions.status", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
