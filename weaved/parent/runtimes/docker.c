@@ -22,8 +22,8 @@ static const char *const drivers[] = {"weave", "weavemesh"};
 
 static const char *const paths[DOCKER_QUESTIONS] = {
     /* {"event":["start","connect","rename"]} */
-    [DOCKER_EVENTS] = "/events?filters=%7B%22event%22:%5B%22start%22,"
-		      "%22connect%22,%22rename%22%5D%7D",
+    [DOCKER_EVENTS] = ("/events?filters=%7B%22event%22:%5B%22start%22,"
+		       "%22connect%22,%22rename%22%5D%7D"),
     [DOCKER_LIST] = "/containers/json",
     [DOCKER_INSPECT] = "/containers/",
 };
