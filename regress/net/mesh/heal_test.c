@@ -29,8 +29,9 @@ ATF_TC_BODY(heals, tc)
 	net_cut(a, c);
 	NET_WAIT(10, !pod_pings(&net->pods[0], &net->pods[1], 56));
 	/*
-	 * The connections would end after a minute of silence; unit/connection/ended_test
-	 * tests that. To save time, ss ends them now, if the kernel allows it.
+	 * The connections would end after a minute of silence;
+	 * unit/connection/ended_test tests that. To save time, ss ends them
+	 * now, if the kernel allows it.
 	 */
 	net_try(a->ns, "ss -K state established sport = :%d", NET_PORT);
 	net_try(b->ns, "ss -K state established dst %s", a->address);
