@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/ctl_policy.h"
 #include "common/docker.h"
 #include "common/names.h"
 #include "common/twin.h"

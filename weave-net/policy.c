@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "version.h"
 #include "weave-net/policy.h"
 

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "common/ctl_policy.h"
 #include "weavectl/command.h"
 
 static char *cut_port(char *);

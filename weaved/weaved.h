@@ -11,6 +11,7 @@
 #include "common/addr.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/ctl_policy.h"
 #include "common/docker.h"
 #include "common/twin.h"
 #include "weaved/shared/kx3.h"

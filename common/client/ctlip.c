@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/client/ctlip.h"
+#include "common/ctl_policy.h"
 
 struct answer {
 	bool has;

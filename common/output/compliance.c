@@ -1,6 +1,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/compliance.h"
 #include "common/output/guard.h"
 #include "common/output/keys.h"

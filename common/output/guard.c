@@ -2,6 +2,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/guard.h"
 #include "common/output/text.h"
 

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/report.h"
 
 struct json_t;

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
 #include "regress/lib/golden.h"

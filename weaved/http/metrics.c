@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
 #include "weaved/http/metrics.h"

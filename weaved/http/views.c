@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/output/map.h"
 #include "common/output/text.h"
 #include "weaved/http/metrics.h"

@@ -8,6 +8,7 @@
 
 #include <atf-c.h>
 
+#include "common/ctl_policy.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/views.h"
 

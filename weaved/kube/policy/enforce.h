@@ -15,6 +15,7 @@
 #include <stdint.h>
 
 #include "common/ctl.h"
+#include "common/ctl_policy.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/policy.h"

@@ -6,6 +6,7 @@
 
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/ctl_policy.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/policy.h"
 

@@ -6,6 +6,7 @@
 #define NETCFG_GUARD_TABLE_H
 
 #include "common/ctl.h"
+#include "common/ctl_policy.h"
 #include "common/net/port.h"
 #include "weaved/netcfg/nft.h"
 

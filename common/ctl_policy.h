@@ -1,0 +1,199 @@
+/*
+ * The messages of the control protocol (ctl.h) about network policies and the
+ * guard.
+ */
+#ifndef COMMON_CTL_POLICY_H
+#define COMMON_CTL_POLICY_H
+
+#include "common/ctl.h"
+
+enum ctl_netpol_state {
+	/*
+	 * weaved need not enforce policies; clients never get this value,
+	 * because weaved then sends no struct ctl_netpol
+	 */
+	CTL_NETPOL_OFF,
+	CTL_NETPOL_READING, /* weaved reads the cluster's pods and policies */
+	CTL_NETPOL_FORBIDDEN, /* weaved is not allowed to read the policies */
+	CTL_NETPOL_ENFORCED,
+	CTL_NETPOL_REFUSED, /* the kernel refused the rules for policies */
+	CTL_NETPOL_BYPASSED, /* packets between pods bypass the rules */
+	/* in force, but without some policies, pods or namespaces */
+	CTL_NETPOL_INCOMPLETE,
+	/* in force, except in the namespaces that the field "refused" names */
+	CTL_NETPOL_NO_ROOM,
+	/* the last change may not have reached the kernel */
+	CTL_NETPOL_UNCONFIRMED,
+	CTL_NETPOL_STATES
+};
+
+/* Network policies on this host. Sent only if weaved has to enforce them. */
+struct ctl_netpol {
+	uint32_t state; /* enum ctl_netpol_state */
+	uint32_t closed; /* 1: pods are blocked until policies are known */
+	uint32_t isolated; /* how many pods of this host a policy isolates */
+	/* number of policies, pods and namespaces in the whole cluster */
+	uint32_t policies;
+	uint32_t pods;
+	uint32_t namespaces;
+	uint32_t errors; /* how many changes of policies the kernel refused */
+	/* how often we restored the rules after another program changed them */
+	uint32_t restored;
+	/* when policies last changed in the kernel, seconds since 1970, or 0 */
+	uint64_t changed;
+	uint64_t blocked; /* refused packets since the daemon's start */
+	/*
+	 * since when weaved has not been able to read changes from the API
+	 * server, seconds since 1970; 0 if it can
+	 */
+	uint64_t outdated_since;
+	/*
+	 * Namespaces whose policies need too much room on this host, with ", "
+	 * between their names. Their isolated pods can have no connections.
+	 */
+	char refused[CTL_TEXT_MAX];
+};
+
+/*
+ * size of a buffer for the "NAMESPACE/NAME" of a pod or policy, or for an
+ * address, with the terminating NUL, bytes
+ */
+#define CTL_OBJECT_MAX 320
+
+/* Asks what network policies say about connections from client to server. */
+struct ctl_explain {
+	char client[CTL_OBJECT_MAX];
+	char server[CTL_OBJECT_MAX];
+	uint16_t port; /* the server's port, or 0 for any */
+	/* IPPROTO_TCP, _UDP or _SCTP; or 0 for any, but only if port is 0 */
+	uint8_t protocol;
+	uint8_t pad;
+};
+
+enum ctl_verdict {
+	/* What network policies decide at one end of a connection, and why. */
+	CTL_VERDICT_NO_POD, /* allowed: this end is not a running pod */
+	CTL_VERDICT_HOST_NETWORK, /* allowed: the pod uses its node's network */
+	CTL_VERDICT_NO_POLICY, /* allowed: no policy isolates the pod */
+	CTL_VERDICT_ITSELF, /* allowed: the pod talks to itself */
+	CTL_VERDICT_OWN_NODE, /* allowed: the other end is the pod's node */
+	CTL_VERDICT_ADMITTED, /* allowed: a rule admits the connection */
+	/* refused: no rule admits the connection */
+	CTL_VERDICT_REFUSED,
+	/* refused: the policies of the pod's namespace need too much room */
+	CTL_VERDICT_NO_ROOM,
+	CTL_VERDICT_MAX
+};
+
+struct ctl_opinion {
+	uint32_t ingress; /* 0: the client's egress, 1: the server's ingress */
+	uint32_t verdict; /* enum ctl_verdict */
+	/*
+	 * number of the policy's rule that admits the connection, counted from
+	 * 1, or 0 if no rule does
+	 */
+	uint32_t rule;
+	uint32_t addr; /* address of this end, or 0 if the pod has none yet */
+	/* the pod at this end, or the address of this end if it is not a pod */
+	char object[CTL_OBJECT_MAX];
+	/* the policy that admits the connection, or empty */
+	char policy[CTL_OBJECT_MAX];
+};
+
+struct ctl_selecting {
+	uint32_t ingress;
+	char policy[CTL_OBJECT_MAX];
+};
+
+/* Connections that network policies refused in the last ten minutes. */
+struct ctl_denial {
+	uint64_t packets;
+	uint32_t client_addr;
+	uint32_t server_addr;
+	uint32_t ago; /* seconds since the last refused packet */
+	uint16_t port; /* the server's port */
+	uint8_t protocol;
+	/* CTL_REFUSED_BY_* bits: whose policies refuse the connection now */
+	uint8_t refused_by;
+	char client[CTL_OBJECT_MAX]; /* a pod, or an address */
+	char server[CTL_OBJECT_MAX];
+};
+#define CTL_REFUSED_BY_EGRESS 0x1u /* refused by the client's policies */
+#define CTL_REFUSED_BY_INGRESS 0x2u /* refused by the server's policies */
+
+/*
+ * The address of one end of an IPv6 connection, in place of that in its
+ * CTL_OPINION or CTL_DENIAL. "place" is twice the number of the connection in
+ * the answer, counted from 0, plus 1 for its server.
+ */
+struct ctl_policy_address {
+	uint32_t place;
+	uint8_t addr[16];
+};
+
+/*
+ * Tells weaved which pod has got or lost an address on this host. weaved
+ * answers when it has changed the rules for network policies accordingly.
+ */
+struct ctl_pod {
+	uint32_t addr;
+	uint32_t gone; /* 1: the pod has lost the address */
+	char namespace[64];
+	char name[256];
+};
+
+/* With the value "no" on a namespace, exempts its pods from the guard. */
+#define CTL_GUARD_ANNOTATION "weaved/guard"
+
+/* Why the guard refuses a frame. */
+enum ctl_refusal {
+	CTL_REFUSED_MAC,
+	CTL_REFUSED_ADDRESS,
+	CTL_REFUSED_NEIGHBOUR,
+	CTL_REFUSED_ROUTER,
+	CTL_REFUSED_PROTOCOL,
+	CTL_REFUSED_BROADCAST,
+	CTL_REFUSALS
+};
+
+extern const struct ctl_refusal_name {
+	const char *word; /* for JSON and metrics */
+	const char *text; /* what such frames are */
+} ctl_refusals[CTL_REFUSALS];
+
+struct ctl_guard {
+	uint32_t on; /* the setting "guard" */
+	uint32_t in_force;
+	/* numbers of the bridge's ports; valid while the guard is on */
+	uint32_t guarded;
+	uint32_t unguarded;
+	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
+};
+
+/* Has the guard apply the ports' records (common/net/port.h) now. */
+struct ctl_guard_ask {
+	uint32_t port; /* index of the port to show, or 0 for all */
+};
+
+enum ctl_port_state {
+	CTL_PORT_FOREIGN, /* neither weaved nor Weave Net made the port */
+	CTL_PORT_OFF, /* would be guarded if the guard were on */
+	CTL_PORT_GUARDED,
+	CTL_PORT_EXEMPT, /* exempted when the pod was attached */
+	CTL_PORT_ANNOTATED, /* exempt by CTL_GUARD_ANNOTATION */
+	CTL_PORT_STATES
+};
+
+/* A port of the bridge. Texts that are not known are empty. */
+struct ctl_port {
+	uint64_t refused[CTL_REFUSALS]; /* frames since netcfg's start */
+	uint32_t ago[CTL_REFUSALS]; /* seconds since the last of them */
+	uint32_t state; /* enum ctl_port_state */
+	char port[16];
+	char id[CTL_IP_ID_MAX];
+	char name[164]; /* "NAMESPACE/NAME" in Kubernetes */
+	char address[64]; /* the pod's first address */
+	char claimed[64]; /* the last address that it used without right */
+};
+
+#endif
