@@ -1,7 +1,9 @@
 /* How a connection finds the MTU of its path. */
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 
 #include <atf-c.h>
+#include <net/if.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -135,6 +137,82 @@ OVERLAY_TEST(outage, "nor is an outage taken for a hole for long")
 	run_for(30000);
 	world.mute = false;
 	ATF_CHECK(run_until(above_hole, 45000));
+}
+
+/* Connects hosts whose links have 9000 bytes, over a path that has less. */
+static void
+jumbo_start(size_t path)
+{
+	struct ifreq lo = {.ifr_name = "lo", .ifr_mtu = 9000};
+
+	world_start();
+	ATF_REQUIRE_EQ(0, ioctl(world.nodes[1].df, SIOCSIFMTU, &lo));
+	proxy_start();
+	world.hole = path - 28;
+	world_connect(1, 2, true, &proxy_endpoint);
+	ATF_REQUIRE(run_until(both_established, 400));
+}
+
+OVERLAY_TEST(narrow_path, "frames that fit the path arrive during the search")
+{
+	uint8_t frame[2000];
+
+	jumbo_start(1500);
+	for (int i = 0; i < 60; i++) {
+		size_t len = make_ipv4(frame, 1, 2, 1300, i % 2 == 0);
+
+		pods_meet();
+		for (int j = 0; j < 3; j++)
+			tap_send(1, frame, len);
+		settle();
+		for (int j = 0; j < 3; j++)
+			ATF_REQUIRE_EQ(len, tap_get(2, frame, sizeof(frame)));
+		run_for(100);
+		ATF_REQUIRE(i < 26 || above_hole());
+	}
+}
+
+OVERLAY_TEST(narrower_path, "the MTU in use fits after one lost test")
+{
+	jumbo_start(1300);
+	ATF_CHECK(run_until(fits_hole, 2600));
+	ATF_CHECK(run_until(below_hole, 30000));
+}
+
+static bool
+wide_found(void)
+{
+	return describe(1, 2).mtu == 4000 - 86;
+}
+
+OVERLAY_TEST(path_widens, "also to a size below that of the link")
+{
+	jumbo_start(1300);
+	run_for(30000);
+	ATF_REQUIRE(below_hole());
+	world.hole = 1500 - 28;
+	ATF_CHECK(run_until(above_hole, 35000));
+	run_for(10000);
+	world.hole = 4000 - 28;
+	ATF_CHECK(run_until(wide_found, 70000));
+}
+
+/* Pods remember a smaller MTU for minutes, so they must never hear of one. */
+ATF_TC_WITHOUT_HEAD(search_jumbo);
+ATF_TC_BODY(search_jumbo, tc)
+{
+	struct pmtu pmtu;
+	bool ended;
+
+	pmtu_init(&pmtu, 28, 58);
+	ATF_REQUIRE(pmtu_path(&pmtu, 9000, 0));
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(8914, pmtu.mtu);
+		pmtu_acknowledged(&pmtu, pmtu_tick(&pmtu, 0, &ended), 0);
+	}
+	ATF_CHECK(pmtu_settled(&pmtu));
+	ATF_CHECK_EQ(8914, pmtu.mtu);
+	ATF_CHECK_EQ(9000 - 28, pmtu_sure_payload(&pmtu));
 }
 
 /*
@@ -308,6 +386,10 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, silent_hole);
 	ATF_TP_ADD_TC(tp, hole_comes_and_goes);
 	ATF_TP_ADD_TC(tp, outage);
+	ATF_TP_ADD_TC(tp, narrow_path);
+	ATF_TP_ADD_TC(tp, narrower_path);
+	ATF_TP_ADD_TC(tp, path_widens);
+	ATF_TP_ADD_TC(tp, search_jumbo);
 	ATF_TP_ADD_TC(tp, false_too_big);
 	ATF_TP_ADD_TC(tp, falling_mtu);
 	ATF_TP_ADD_TC(tp, search_candidates);

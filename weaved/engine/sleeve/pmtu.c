@@ -3,7 +3,7 @@
 #include <string.h>
 
 #define UDP_PAYLOAD_MAX 65507
-#define PATH_DEFAULT 1500 /* path MTU assumed if the kernel reports none */
+#define PATH_USUAL 1500 /* the MTU of most paths, whatever a host's link has */
 #define PATH_MIN (68 + 58) /* without the headers of IP and UDP */
 #define ASSUMED_GOOD 552
 #define TRIES 8
@@ -16,13 +16,15 @@
 #define PATH_SURE 576
 /*
  * If our tests found that only packets smaller than the kernel's path MTU get
- * through, we test the kernel's path MTU again at this interval, ms. The path
- * may have recovered, or earlier test packets may have been lost by chance.
+ * through, we test a larger packet again at this interval, ms. The path may
+ * have recovered, or earlier test packets may have been lost by chance.
  */
 #define GROW_INTERVAL 30000
 
+static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
 static void pmtu_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
 static void pmtu_rest(struct pmtu *, uint64_t);
+static uint32_t pmtu_next(const struct pmtu *);
 static bool pmtu_search_on(struct pmtu *, uint64_t);
 static void pmtu_check_done(struct pmtu *, uint64_t);
 static bool pmtu_check_failed(struct pmtu *, uint64_t);
@@ -38,12 +40,25 @@ pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner)
 	pmtu->due = UINT64_MAX;
 }
 
+static uint32_t
+pmtu_payload_at(const struct pmtu *pmtu, uint32_t mtu)
+{
+	uint32_t payload = mtu + pmtu->overhead - pmtu->outer;
+
+	return payload < UDP_PAYLOAD_MAX ? payload : UDP_PAYLOAD_MAX;
+}
+
 uint32_t
 pmtu_payload(const struct pmtu *pmtu)
 {
-	uint32_t payload = pmtu->mtu + pmtu->overhead - pmtu->outer;
+	return pmtu_payload_at(pmtu, pmtu->mtu);
+}
 
-	return payload < UDP_PAYLOAD_MAX ? payload : UDP_PAYLOAD_MAX;
+uint32_t
+pmtu_sure_payload(const struct pmtu *pmtu)
+{
+	return pmtu_payload_at(
+	    pmtu, pmtu->state == PMTU_SEARCH ? pmtu->good : pmtu->mtu);
 }
 
 static void
@@ -71,34 +86,58 @@ pmtu_path(struct pmtu *pmtu, uint32_t path, uint64_t now)
 	uint32_t mtu;
 
 	if (path == 0 || path > PMTU_UNLIMITED)
-		path = PATH_DEFAULT;
+		path = PATH_USUAL;
 	if (path < pmtu->outer + PATH_MIN)
 		path = pmtu->outer + PATH_MIN;
 	pmtu->path = path;
 	mtu = path - pmtu->overhead;
-	if (pmtu->state != PMTU_IDLE && pmtu->candidate <= mtu)
-		return false;
 	if (pmtu->mtu <= mtu)
 		return false;
 	pmtu->good = mtu < ASSUMED_GOOD ? mtu : ASSUMED_GOOD;
 	pmtu->bad = mtu + 1;
 	pmtu->verified = false;
 	pmtu->mtu = mtu;
-	pmtu_test(pmtu, PMTU_SEARCH, mtu, now);
+	pmtu_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
 	return true;
+}
+
+/*
+ * Returns the next size that a search tests. A lost test takes seconds, so the
+ * likely results come before the bisection: the usual path, the kernel's path
+ * MTU, and one byte more than the usual path, whose loss ends the search.
+ */
+static uint32_t
+pmtu_next(const struct pmtu *pmtu)
+{
+	uint32_t usual = PATH_USUAL - pmtu->overhead;
+	uint32_t most = pmtu->path - pmtu->overhead;
+
+	if (pmtu->good < usual && usual < pmtu->bad && usual < most)
+		return usual;
+	if (pmtu->good <= most && most < pmtu->bad)
+		return most;
+	if (pmtu->good == usual)
+		return usual + 1;
+	return (pmtu->good + pmtu->bad) / 2;
 }
 
 /* Returns true if the search has ended. Otherwise starts its next step. */
 static bool
 pmtu_search_on(struct pmtu *pmtu, uint64_t now)
 {
-	if (pmtu->good + 1 >= pmtu->bad) {
+	if (pmtu->good + 1 >= pmtu->bad ||
+	    pmtu->good + pmtu->overhead >= pmtu->path) {
 		pmtu->mtu = pmtu->good;
 		pmtu_rest(pmtu, now);
 		return true;
 	}
-	pmtu_test(pmtu, PMTU_SEARCH, (pmtu->good + pmtu->bad) / 2, now);
-	pmtu->mtu = pmtu->verified ? pmtu->good : pmtu->candidate;
+	pmtu_test(pmtu, PMTU_SEARCH, pmtu_next(pmtu), now);
+	/*
+	 * Lower the MTU in use only if a test has failed, because pods remember
+	 * a smaller MTU for minutes.
+	 */
+	if (pmtu->mtu <= pmtu->good || pmtu->mtu >= pmtu->bad)
+		pmtu->mtu = pmtu->verified ? pmtu->good : pmtu->candidate;
 	return false;
 }
 
@@ -107,7 +146,7 @@ pmtu_check_done(struct pmtu *pmtu, uint64_t now)
 {
 	pmtu_rest(pmtu, now);
 	if (pmtu->path > pmtu->mtu + pmtu->overhead)
-		pmtu_test(pmtu, PMTU_GROW, pmtu->path - pmtu->overhead, now);
+		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 }
 
 /*
@@ -147,10 +186,12 @@ pmtu_verdict(struct pmtu *pmtu, bool good, uint64_t now)
 			pmtu_check_failed(pmtu, now);
 		return false;
 	case PMTU_GROW:
-		if (good)
-			pmtu->mtu = pmtu->candidate;
-		pmtu_rest(pmtu, now);
-		return good;
+		if (!good) {
+			pmtu_rest(pmtu, now);
+			return false;
+		}
+		pmtu->bad = pmtu->path - pmtu->overhead + 1;
+		break;
 	case PMTU_SEARCH:
 		break;
 	}
@@ -198,7 +239,7 @@ pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended)
 	if (now < pmtu->due)
 		return 0;
 	if (pmtu->state == PMTU_IDLE)
-		pmtu_test(pmtu, PMTU_GROW, pmtu->path - pmtu->overhead, now);
+		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
 	if (pmtu->tries == TRIES) {
 		*ended = pmtu_verdict(pmtu, false, now);
 		if (pmtu->state == PMTU_IDLE)

@@ -17,9 +17,9 @@
 
 enum pmtu_state {
 	PMTU_IDLE,
-	PMTU_SEARCH, /* bisects between the fields "good" and "bad" */
+	PMTU_SEARCH, /* tests sizes between the fields "good" and "bad" */
 	PMTU_CHECK, /* tests whether packets of the verified size still pass */
-	PMTU_GROW /* tests a larger MTU: the largest that "path" allows */
+	PMTU_GROW /* tests one byte more; if that passes, a search follows */
 };
 
 struct pmtu {
@@ -44,6 +44,11 @@ struct pmtu {
 void pmtu_init(struct pmtu *pmtu, uint32_t outer, uint32_t inner);
 /* Returns the largest UDP payload for packets with DF. */
 uint32_t pmtu_payload(const struct pmtu *pmtu);
+/*
+ * Returns the UDP payload up to which frames may share a packet. It is smaller
+ * during a search, so that frames that fit the path are not lost together.
+ */
+uint32_t pmtu_sure_payload(const struct pmtu *pmtu);
 /*
  * Handles a report of the kernel that a packet was too big. "path" is the path
  * MTU in the report, or 0 if it contains none. Returns true if the report has

@@ -151,14 +151,17 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 						  : header +
 		SLEEVE_FRAME_HEADER + FRAME_ETHERNET + sleeve->carrier_mtu;
 	size_t most = path == PATH_DF ? payload : NONDF_PAYLOAD_MAX;
-	size_t size = header + need > payload ? header + need : payload;
+	size_t shared = sleeve->carrier_mtu == 0
+	    ? pmtu_sure_payload(&sleeve->pmtu)
+	    : payload;
+	size_t size = header + need > shared ? header + need : shared;
 	uint8_t ecn =
 	    sleeve->conf.extended ? ecn_get(frame->data, frame->len) : ECN_NONE;
 
 	if (sleeve->path[path].packet != NULL &&
 	    sleeve->path[path].packet->ecn != ecn)
 		sleeve_flush_path(sleeve, path, now);
-	if (sleeve->path[path].open + need > payload ||
+	if (sleeve->path[path].open + need > shared ||
 	    sleeve->path[path].frames >= AGGREGATE_MAX)
 		sleeve_close_datagram(sleeve, path);
 	if (sleeve->path[path].open == 0) {
