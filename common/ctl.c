@@ -56,6 +56,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	    STRING(ctl_status, password_source), STRING(ctl_status, warning)}},
     [CTL_PROCESS] = {sizeof(struct ctl_process),
 	{STRING(ctl_process, name), STRING(ctl_process, sandbox)}},
+    [CTL_LANE] = {sizeof(struct ctl_lane), {{0, 0}}},
     [CTL_WARNING] = {sizeof(struct ctl_warning), {STRING(ctl_warning, text)}},
     [CTL_CAUSE] = {sizeof(struct ctl_cause), {STRING(ctl_cause, text)}},
     [CTL_SUBNET] = {sizeof(struct ctl_subnet), {{0, 0}}},

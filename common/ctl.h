@@ -114,6 +114,7 @@ enum ctl_type {
 	CTL_PEER_MTU, /* struct ctl_peer_mtu: part of CTL_SHOW_CONNECTIONS */
 	CTL_POLICY_ADDRESS, /* struct ctl_policy_address */
 	CTL_NAME, /* struct ctl_name (names.h) */
+	CTL_LANE, /* struct ctl_lane: part of CTL_SHOW_STATUS */
 	CTL_TYPE_MAX
 };
 
@@ -131,7 +132,7 @@ struct ctl_hello {
  * Flags for CTL_SHOW: the parts to show. The comment at each flag names the
  * rows of that part.
  */
-/* rows CTL_STATUS, _PROCESS, _SUBNET, _IPAM, _WARNING, _NETPOL */
+/* rows CTL_STATUS, _PROCESS, _SUBNET, _IPAM, _WARNING, _NETPOL, _LANE */
 #define CTL_SHOW_STATUS 0x01u
 #define CTL_SHOW_CONNECTIONS 0x02u
 #define CTL_SHOW_PEERS 0x04u /* rows CTL_PEER, CTL_PEER_CONNECTION */
@@ -251,6 +252,30 @@ struct ctl_process {
 	uint32_t restarts;
 	uint32_t resident; /* resident memory, KiB, or 0 if unknown */
 	char sandbox[CTL_TEXT_MAX]; /* "uid 64783, ..." or CTL_STARTING */
+};
+
+#define CTL_LANES_MAX 16
+
+/*
+ * One row for each lane, in the order of their numbers. A lane is a thread of
+ * the engine that carries packets. It is "at work" unless it waits for packets,
+ * so also while it waits for a processor or for the engine's lock.
+ */
+struct ctl_lane {
+	uint64_t busy; /* time at work since the engine started, microseconds */
+	uint64_t frames_in; /* read from the TAP device */
+	uint64_t frames_out; /* written to the TAP device */
+	uint32_t number; /* from 0 */
+	uint32_t port; /* its source port */
+	uint32_t
+	    load; /* per cent of the last two seconds that it was at work */
+	uint32_t peers; /* established neighbours */
+	/*
+	 * how many of them it reaches only from the mesh's own port, because
+	 * NAT or a firewall blocks the lane's port; 0 for lane 0
+	 */
+	uint32_t shared;
+	uint32_t pad;
 };
 
 /* A problem of this host, and the command that solves it. */
