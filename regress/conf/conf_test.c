@@ -671,6 +671,7 @@ ATF_TC_BODY(reload, tc)
 	reload_expect("", "state-directory: /s", "state-directory");
 	reload_expect("", "sandbox: strict", "sandbox");
 	reload_expect("", "encryption: none", "encryption");
+	reload_expect("", "workers: 2", "workers");
 	reload_expect("", "cipher: library", "cipher");
 	reload_expect("cipher: auto", "cipher: xsalsa20", "cipher");
 	reload_expect("",

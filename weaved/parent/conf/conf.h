@@ -17,7 +17,9 @@
 #include "common/log.h"
 #include "common/twin.h"
 
+/* conf_type_auto stores "auto" as 0. */
 #define CONF_MTU_AUTO 0
+#define CONF_WORKERS_AUTO 0
 #define CONF_PATH "/etc/weaved/weaved.conf"
 #define CONF_FILE_MAX 65536 /* maximum size of the configuration file, bytes */
 #define CONF_PEERS_MAX 1024
@@ -128,6 +130,7 @@ struct conf {
 	bool offload_udp_send;
 	bool offload_udp_receive;
 	bool coalesce;
+	uint32_t workers; /* 1 to CTL_LANES_MAX, or CONF_WORKERS_AUTO */
 	enum conf_sandbox sandbox;
 	char *control_socket; /* absolute path of at most 107 bytes */
 	char *state_directory; /* absolute path */

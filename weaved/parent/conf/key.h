@@ -57,7 +57,7 @@ struct conf_key {
 	bool fixed; /* the value cannot change while the daemon runs */
 };
 
-#define CONF_KEYS 47
+#define CONF_KEYS 48
 extern const struct conf_key conf_keys[CONF_KEYS];
 
 /* Returns NULL if there is no such key. */
@@ -103,7 +103,8 @@ extern const struct conf_type conf_type_name; /* for fields of type uint64_t */
 extern const struct conf_type conf_type_listen;
 /* for fields of type uint16_t or uint32_t */
 extern const struct conf_type conf_type_number;
-extern const struct conf_type conf_type_mtu; /* for the field "mtu" */
+/* for fields of type uint32_t: a number, or "auto", which is stored as 0 */
+extern const struct conf_type conf_type_auto;
 extern const struct conf_type conf_type_yesno; /* for fields of type bool */
 extern const struct conf_type conf_type_word; /* for fields that are an enum */
 extern const struct conf_type conf_type_peers;

@@ -423,27 +423,27 @@ const struct conf_type conf_type_number = {
     .plain = true, .parse = number_parse_item, .print = number_print};
 
 static bool
-mtu_parse(const struct conf_key *key, struct conf *conf, const char *text,
+auto_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
 	if (strcmp(text, "auto") != 0)
 		return number_parse_item(key, conf, text, cause);
-	conf->mtu = CONF_MTU_AUTO;
+	*(uint32_t *)field(key, conf) = 0;
 	return true;
 }
 
 static void
-mtu_print(
+auto_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
-	if (conf->mtu == CONF_MTU_AUTO)
+	if (*(const uint32_t *)field_const(key, conf) == 0)
 		fputs("auto", out);
 	else
 		number_print(key, conf, item, out);
 }
 
-const struct conf_type conf_type_mtu = {
-    .plain = true, .parse = mtu_parse, .print = mtu_print};
+const struct conf_type conf_type_auto = {
+    .plain = true, .parse = auto_parse, .print = auto_print};
 
 static bool
 yesno_parse(const struct conf_key *key, struct conf *conf, const char *text,

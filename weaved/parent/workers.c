@@ -1,0 +1,95 @@
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "weaved/parent/workers.h"
+
+#define AUTO_MAX 4
+#define CGROUPS "/sys/fs/cgroup"
+
+static unsigned long read_number(const char *, const char *, const char *, int);
+static unsigned long quota_cores(const char *, char *, unsigned long);
+
+/*
+ * Returns the first (0) or second (1) word of a group's file as a number.
+ * Returns 0 if there is no such file, or if the word is "max" or "-1".
+ */
+static unsigned long
+read_number(const char *mount, const char *group, const char *name, int word)
+{
+	char path[PATH_MAX], words[2][24] = {"", ""};
+	FILE *file;
+
+	snprintf(path, sizeof(path), "%s%s/%s", mount, group, name);
+	if ((file = fopen(path, "re")) == NULL)
+		return 0;
+	if (fscanf(file, "%23[0-9] %23[0-9]", words[0], words[1]) < 1)
+		word = 0;
+	fclose(file);
+	return strtoul(words[word], NULL, 10);
+}
+
+/*
+ * Lowers "cores" to the quota of the control group and of each ancestor, in
+ * version 2 or 1. A container may see only its own group, at the mount point,
+ * although "group" is the path on the host. The last step finds it there.
+ */
+static unsigned long
+quota_cores(const char *mount, char *group, unsigned long cores)
+{
+	for (;;) {
+		unsigned long quota = read_number(mount, group, "cpu.max", 0);
+		unsigned long period = read_number(mount, group, "cpu.max", 1);
+		char *slash = strrchr(group, '/');
+
+		if (quota == 0) {
+			quota =
+			    read_number(mount, group, "cpu.cfs_quota_us", 0);
+			period =
+			    read_number(mount, group, "cpu.cfs_period_us", 0);
+		}
+		if (quota != 0 && period != 0)
+			cores = MIN(cores, quota / period);
+		if (slash == NULL)
+			return cores;
+		*slash = '\0';
+	}
+}
+
+unsigned
+workers_count(const struct conf *conf)
+{
+	cpu_set_t allowed[8]; /* Linux supports up to 8192 processors */
+	char line[PATH_MAX];
+	unsigned long cores;
+	FILE *file;
+
+	if (conf->workers != CONF_WORKERS_AUTO)
+		return conf->workers;
+	if (sched_getaffinity(0, sizeof(allowed), allowed) == -1)
+		return 1;
+	cores = (unsigned long)CPU_COUNT_S(sizeof(allowed), allowed);
+	/* Lines are "ID:CONTROLLER,...:GROUP". Version 2 names none. */
+	if ((file = fopen("/proc/self/cgroup", "re")) != NULL) {
+		while (fgets(line, sizeof(line), file) != NULL) {
+			char *group = line, *list, *name;
+
+			line[strcspn(line, "\n")] = '\0';
+			strsep(&group, ":");
+			list = strsep(&group, ":");
+			while (group != NULL &&
+			    (name = strsep(&list, ",")) != NULL)
+				if (name[0] == '\0')
+					cores =
+					    quota_cores(CGROUPS, group, cores);
+				else if (strcmp(name, "cpu") == 0)
+					cores = quota_cores(
+					    CGROUPS "/cpu", group, cores);
+		}
+		fclose(file);
+	}
+	return (unsigned)MAX(1, MIN(cores / 2, AUTO_MAX));
+}
