@@ -97,6 +97,13 @@ net_new(enum net_cipher cipher)
 	ATF_REQUIRE(mount("", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(
 	    mount("tmpfs", net->directory, "tmpfs", 0, "mode=0755") == 0);
+	/*
+	 * Hide the machine's named namespaces. Those that are made later would
+	 * be empty files here, about which every "ip link" complains.
+	 */
+	ATF_REQUIRE(
+	    mount("tmpfs", "/run/netns", "tmpfs", 0, "mode=0755") == 0 ||
+	    errno == ENOENT);
 	net_owner = getpid();
 	on_exit(net_clean, net);
 	signal(SIGPIPE, SIG_IGN);
