@@ -16,3 +16,15 @@ host_ipv6(struct host *host, bool only)
 	snprintf(
 	    host->address, sizeof(host->address), "fd77::%d", host->number);
 }
+
+struct pair
+pair_ipv6(enum net_cipher cipher)
+{
+	struct pair pair = pair_new(cipher);
+
+	host_ipv6(pair.a, true);
+	host_ipv6(pair.b, true);
+	pair.b->npeers = 0;
+	host_peer(pair.b, "[fd77::1]:6783");
+	return pair;
+}

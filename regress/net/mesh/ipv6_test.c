@@ -20,18 +20,6 @@ shows(struct host *host, const char *command, const char *text)
 	return strstr(out, text) != NULL;
 }
 
-static struct pair
-pair_ipv6(enum net_cipher cipher)
-{
-	struct pair pair = pair_new(cipher);
-
-	host_ipv6(pair.a, true);
-	host_ipv6(pair.b, true);
-	pair.b->npeers = 0;
-	host_peer(pair.b, "[fd77::1]:6783");
-	return pair;
-}
-
 /* The headers of IPv6 take 20 bytes more from the MTU. */
 ATF_TC_WITHOUT_HEAD(alone);
 ATF_TC_BODY(alone, tc)

@@ -5,9 +5,13 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "regress/lib/ipv6.h"
 #include "regress/lib/pair.h"
 
 #define CE 3
+#define MARK_IPV4 "ip ecn != not-ect ip ecn set ce"
+/* nft 1.0 makes "ip6 ecn set" a write of one byte, which Linux 7.3 ignores. */
+#define MARK_IPV6 "ip6 ecn != not-ect @nh,0,16 set 0x6030"
 
 /*
  * Sends a datagram with this ECN field. Returns the field with which it
@@ -36,10 +40,8 @@ arrives_with(struct pair *pair, int ecn)
 }
 
 static void
-marks(enum net_cipher cipher)
+marks(struct pair pair, enum net_cipher cipher, const char *marking)
 {
-	struct pair pair = pair_new(cipher);
-
 	pair_start(&pair, PAIR_MTU);
 	if (cipher == NET_PLAIN) {
 		host_await_fast(pair.a);
@@ -54,8 +56,8 @@ marks(enum net_cipher cipher)
 	net_run(pair.net->underlay,
 	    "nft 'add table bridge full; add chain bridge full c { "
 	    "type filter hook forward priority 0; }; add rule bridge full c "
-	    "udp dport %d ip ecn != not-ect ip ecn set ce'",
-	    NET_PORT + (cipher == NET_PLAIN));
+	    "udp dport %d %s'",
+	    NET_PORT + (cipher == NET_PLAIN), marking);
 	for (int ecn = 0; ecn <= CE; ecn++)
 		NET_WAIT(10, arrives_with(&pair, ecn) == (ecn == 0 ? 0 : CE));
 	for (struct pod *pod = pair.x; pod <= pair.y; pod++)
@@ -68,18 +70,25 @@ marks(enum net_cipher cipher)
 ATF_TC_WITHOUT_HEAD(sleeve);
 ATF_TC_BODY(sleeve, tc)
 {
-	marks(NET_ENCRYPTED);
+	marks(pair_new(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV4);
+}
+
+ATF_TC_WITHOUT_HEAD(sleeve_ipv6);
+ATF_TC_BODY(sleeve_ipv6, tc)
+{
+	marks(pair_ipv6(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV6);
 }
 
 ATF_TC_WITHOUT_HEAD(fast);
 ATF_TC_BODY(fast, tc)
 {
-	marks(NET_PLAIN);
+	marks(pair_new(NET_PLAIN), NET_PLAIN, MARK_IPV4);
 }
 
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, sleeve);
+	ATF_TP_ADD_TC(tp, sleeve_ipv6);
 	ATF_TP_ADD_TC(tp, fast);
 	return atf_no_error();
 }
