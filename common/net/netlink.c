@@ -62,6 +62,7 @@ struct list {
 		void (*route)(void *, const struct netlink_route *);
 	} found;
 	void *arg;
+	bool sources; /* leave out addresses that are still tentative */
 };
 
 static int connect_in(struct netlink *, int, int);
@@ -745,6 +746,10 @@ parse_address(struct nlmsghdr *hdr, void *arg)
 	    (head->ifa_family != AF_INET && head->ifa_family != AF_INET6) ||
 	    (list->index != 0 && (int)head->ifa_index != list->index))
 		return;
+	if (list->sources &&
+	    (head->ifa_flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) ==
+		IFA_F_TENTATIVE)
+		return;
 	address = in[IFA_LOCAL] != NULL ? in[IFA_LOCAL] : in[IFA_ADDRESS];
 	net.family = head->ifa_family;
 	net.len = head->ifa_prefixlen;
@@ -760,12 +765,24 @@ netlink_list_addresses(struct netlink *netlink, int nsid, int index,
 {
 	const struct ifaddrmsg head = {
 	    .ifa_family = AF_UNSPEC, .ifa_index = (unsigned)index};
-	struct list list = {index, {.address = found}, arg};
+	struct list list = {index, {.address = found}, arg, false};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head);
 
 	if (msg != NULL && nsid != NETLINK_NSID_NONE)
 		nla_put_s32(msg, IFA_TARGET_NETNSID, nsid);
 	return netlink_dump(netlink, msg, parse_address, &list);
+}
+
+int
+netlink_list_sources(struct netlink *netlink,
+    void (*found)(void *, const struct ipnet *), void *arg)
+{
+	const struct ifaddrmsg head = {.ifa_family = AF_UNSPEC};
+	struct list list = {0, {.address = found}, arg, true};
+
+	return netlink_dump(netlink,
+	    NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head), parse_address,
+	    &list);
 }
 
 int

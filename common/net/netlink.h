@@ -140,6 +140,12 @@ int netlink_delete_address(
 int netlink_list_addresses(struct netlink *netlink, int nsid, int index,
     void (*found)(void *arg, const struct ipnet *address), void *arg);
 /*
+ * Lists the addresses from which this host can send. An IPv6 address is not
+ * among them until the kernel has found that no other host has it.
+ */
+int netlink_list_sources(struct netlink *netlink,
+    void (*found)(void *arg, const struct ipnet *address), void *arg);
+/*
  * List the IPv4 neighbours that the host knows on a link, and the MACs that a
  * bridge has learnt, each with its port.
  */

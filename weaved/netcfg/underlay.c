@@ -129,8 +129,7 @@ underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 {
 	struct addresses now = {0};
 
-	if (netlink_list_addresses(
-		netlink, NETLINK_NSID_NONE, 0, add_address, &now) == -1 ||
+	if (netlink_list_sources(netlink, add_address, &now) == -1 ||
 	    now.incomplete) {
 		free(now.list);
 		return;

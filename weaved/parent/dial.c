@@ -11,11 +11,14 @@
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
 
+#define RECHECK_US 10000 /* new addresses within this time share one check */
+
 struct dial {
 	LIST_ENTRY(dial) entry;
 	struct connector *connector;
 	struct event *event;
 	uint32_t id;
+	struct endpoint to;
 	int fd;
 };
 
@@ -26,12 +29,15 @@ struct connector {
 	void *arg;
 	LIST_HEAD(, dial) dials;
 	size_t ndials;
+	struct event *recheck;
 	uint64_t window;
 	/* attempts in the current second, which began at the time "window" */
 	uint32_t starts;
 };
 
-static int dial_connect(struct connector *, struct endpoint);
+static int dial_connect(struct connector *, struct endpoint, int);
+static struct ipaddr dial_source(int);
+static void dial_recheck(evutil_socket_t, short, void *);
 static bool dial_within_limits(struct connector *, uint64_t);
 static void dial_finished(evutil_socket_t, short, void *);
 static void dial_free(struct dial *);
@@ -45,6 +51,11 @@ dial_new(
 
 	if (connector == NULL)
 		return NULL;
+	connector->recheck = evtimer_new(base, dial_recheck, connector);
+	if (connector->recheck == NULL) {
+		free(connector);
+		return NULL;
+	}
 	connector->base = base;
 	connector->source = source;
 	connector->done = done;
@@ -72,7 +83,7 @@ dial_fail(struct connector *connector, uint32_t id, int error)
 
 /* Returns a socket that is connecting, or -1 with errno. */
 static int
-dial_connect(struct connector *connector, struct endpoint to)
+dial_connect(struct connector *connector, struct endpoint to, int type)
 {
 	union sockaddr_ip from, name;
 	socklen_t from_len =
@@ -85,11 +96,11 @@ dial_connect(struct connector *connector, struct endpoint to)
 		errno = EAFNOSUPPORT;
 		return -1;
 	}
-	fd = socket(
-	    name.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = socket(name.sa.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return -1;
-	descriptors_setup_stream(fd);
+	if (type == SOCK_STREAM)
+		descriptors_setup_stream(fd);
 	/* Peers learn our address from this, so avoid temporary ones. */
 	if (name.sa.sa_family == AF_INET6)
 		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
@@ -127,9 +138,10 @@ dial_start(struct connector *connector, uint32_t id, struct endpoint to,
 	}
 	dial->connector = connector;
 	dial->id = id;
+	dial->to = to;
 	LIST_INSERT_HEAD(&connector->dials, dial, entry);
 	connector->ndials++;
-	if ((dial->fd = dial_connect(connector, to)) == -1 ||
+	if ((dial->fd = dial_connect(connector, to, SOCK_STREAM)) == -1 ||
 	    (dial->event = event_new(connector->base, dial->fd, EV_WRITE,
 		 dial_finished, dial)) == NULL ||
 	    event_add(dial->event, &timeout) == -1) {
@@ -177,6 +189,47 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 		return;
 	}
 	connector->done(connector->arg, id, fd, 0, sockaddr_get(&local));
+}
+
+static struct ipaddr
+dial_source(int fd)
+{
+	union sockaddr_ip local = {0};
+	socklen_t len = sizeof(local);
+
+	getsockname(fd, &local.sa, &len);
+	return sockaddr_get(&local).addr;
+}
+
+/* Connecting a UDP socket shows the kernel's choice, and sends nothing. */
+static void
+dial_recheck(evutil_socket_t unused, short what, void *arg)
+{
+	struct connector *connector = arg;
+	struct dial *dial, *next;
+
+	for (dial = LIST_FIRST(&connector->dials); dial != NULL; dial = next) {
+		int fd = dial_connect(connector, dial->to, SOCK_DGRAM);
+		uint32_t id = dial->id;
+
+		next = LIST_NEXT(dial, entry);
+		if (fd == -1)
+			continue;
+		if (!ipaddr_equal(dial_source(fd), dial_source(dial->fd))) {
+			dial_free(dial);
+			dial_fail(connector, id, EADDRNOTAVAIL);
+		}
+		close(fd);
+	}
+}
+
+void
+dial_new_address(struct connector *connector)
+{
+	const struct timeval soon = {0, RECHECK_US};
+
+	if (!evtimer_pending(connector->recheck, NULL))
+		evtimer_add(connector->recheck, &soon);
 }
 
 void

@@ -42,6 +42,12 @@ struct connector *dial_new(
  */
 void dial_start(struct connector *connector, uint32_t dial, struct endpoint to,
     bool given, uint64_t now);
+/*
+ * Call this when the host has gained an address. Attempts for which the kernel
+ * would now choose another source fail with EADDRNOTAVAIL, because they would
+ * most likely wait for the timeout.
+ */
+void dial_new_address(struct connector *connector);
 /* Ends all attempts without calling done(), because the engine has ended. */
 void dial_cancel_all(struct connector *connector);
 

@@ -333,6 +333,10 @@ parent_handle_netcfg_mtu(void *arg, struct imsg *imsg)
 void
 parent_handle_host_address(void *arg, struct imsg *imsg)
 {
+	const struct imsg_host_address *message = imsg->data;
+
+	if (!message->gone)
+		dial_new_address(parent.connector);
 	if (parent.engine_started)
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_HOST_ADDRESS, 0, -1,
 		    imsg->data, imsg->len);

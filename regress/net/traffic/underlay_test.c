@@ -2,20 +2,35 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/ipv6.h"
+
+#define BACK_MS 3000 /* longest time for which a new address cuts pods off */
 
 /*
- * Without the new dial, the peers would wait for the old connections to time
- * out, so their end must have one of the quick causes.
+ * Gives the host another address. The time counts from when the kernel lets the
+ * host use it, which for IPv6 is after the search for duplicates. Without a new
+ * dial, the peers would wait for the old connections to time out, so their end
+ * must have one of the quick causes.
  */
 static void
-require_back(struct net *net, struct host *moved, const char *address)
+renumber(struct host *moved, bool six)
 {
-	uint64_t begun = net_now();
+	struct net *net = moved->net;
+	uint64_t begun, took;
 
-	strlcpy(moved->address, address, sizeof(moved->address));
+	snprintf(moved->address, sizeof(moved->address),
+	    six ? "fd77::%d" : "10.77.0.%d", 100 + moved->number);
+	net_run(moved->ns,
+	    "ip address flush dev u0 scope global && ip address add %s/%d dev u0",
+	    moved->address, six ? 64 : 24);
+	NET_WAIT(30,
+	    net_try(moved->ns,
+		"ip address show dev u0 tentative | grep -q .") != 0);
+	begun = net_now();
 	NET_WAIT(30, net_pings_all(net));
-	printf("back after %u ms\n", (unsigned)(net_now() - begun));
+	took = net_now() - begun;
+	printf("back after %u ms\n", (unsigned)took);
+	ATF_CHECK(took < BACK_MS * (uint64_t)net_slowness());
 	NET_WAIT(30, net_full_mesh(net));
 	ATF_CHECK(host_log_has(moved, cause_words(CAUSE_ADDRESS_LOST)));
 	for (size_t i = 0; i < net->nhosts; i++)
@@ -25,11 +40,15 @@ require_back(struct net *net, struct host *moved, const char *address)
 
 /* The first host dials nobody, and the others know only its first address. */
 static void
-renumbered(enum net_cipher cipher)
+renumbered(enum net_cipher cipher, bool six)
 {
 	struct net *net = net_new(cipher);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
 
+	for (struct host *host = a; host <= c && six; host++) {
+		host_ipv6(host, true);
+		net_run(host->ns, "sysctl -qw net.ipv6.conf.u0.accept_dad=1");
+	}
 	host_peer(b, a->address);
 	host_peer(c, a->address);
 	for (struct host *host = a; host <= c; host++) {
@@ -37,32 +56,38 @@ renumbered(enum net_cipher cipher)
 		net_pod(host, PAIR_MTU);
 	}
 	NET_WAIT(30, net_full_mesh(net) && net_pings_all(net));
-	net_run(a->ns,
-	    "ip address flush dev u0 && ip address add 10.77.0.101/24 dev u0");
-	require_back(net, a, "10.77.0.101");
+	renumber(a, six);
 	/* This host is without an address until its dials have failed. */
-	net_run(c->ns, "ip address flush dev u0");
+	net_run(c->ns, "ip address flush dev u0 scope global");
 	NET_WAIT(30, host_has_cause(c, CAUSE_DIAL));
-	net_run(c->ns, "ip address add 10.77.0.103/24 dev u0");
-	require_back(net, c, "10.77.0.103");
+	renumber(c, six);
 	net_check(net);
 }
 
 ATF_TC_WITHOUT_HEAD(new_address);
 ATF_TC_BODY(new_address, tc)
 {
-	renumbered(NET_ENCRYPTED);
+	renumbered(NET_ENCRYPTED, false);
 }
 
 ATF_TC_WITHOUT_HEAD(new_address_fast);
 ATF_TC_BODY(new_address_fast, tc)
 {
-	renumbered(NET_PLAIN);
+	renumbered(NET_PLAIN, false);
 }
 
-/* Hosts 2 and 3 have addresses in the overlay. Only host 1 reaches both. */
+ATF_TC_WITHOUT_HEAD(new_address_ipv6);
+ATF_TC_BODY(new_address_ipv6, tc)
+{
+	renumbered(NET_ENCRYPTED, true);
+}
+
+/*
+ * Host N has the address 10.40.0.N in the overlay, and with "six" also fd40::N.
+ * Only host 1 reaches both others.
+ */
 static struct net *
-line(enum net_cipher cipher)
+line(enum net_cipher cipher, bool six)
 {
 	struct net *net = net_new(cipher);
 
@@ -71,10 +96,15 @@ line(enum net_cipher cipher)
 
 		host_option(host, "discovery", "no");
 		host_option(host, "expose", "10.40.0.%d/24", i);
+		if (six)
+			host_ipv6(host, true);
 		if (i > 1)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 		net_pod(host, PAIR_MTU);
+		if (six)
+			net_run(host->ns,
+			    "ip address add fd40::%d/64 dev weave nodad", i);
 	}
 	NET_WAIT(30, net_pings_all(net));
 	for (int i = 0; i < 3 && cipher == NET_PLAIN; i++)
@@ -84,19 +114,21 @@ line(enum net_cipher cipher)
 
 /* The second address is that of a neighbour, so the fast path leads there. */
 static void
-dialled_in_overlay(enum net_cipher cipher)
+dialled_in_overlay(enum net_cipher cipher, bool six)
 {
-	struct net *net = line(cipher);
+	struct net *net = line(cipher, six);
+	const char *prefix = six ? "fd40::" : "10.40.0.";
 	struct host *c = &net->hosts[2];
 	char output[1024];
 
 	for (int i = 2; i > 0; i--) {
 		char command[64], said[128];
 
-		snprintf(command, sizeof(command), "connect 10.40.0.%d", i);
+		snprintf(command, sizeof(command), "connect %s%d", prefix, i);
 		ATF_REQUIRE_EQ(0, host_ctl(c, output, sizeof(output), command));
 		snprintf(said, sizeof(said),
-		    "the route 10.40.0.0/24 leads to 10.40.0.%d through", i);
+		    "the route %s leads to %s%d through",
+		    six ? "fd40::/64" : "10.40.0.0/24", prefix, i);
 		NET_WAIT(30, host_doctor_says(c, said));
 		NET_WAIT(30, host_has_cause(c, CAUSE_THROUGH_OVERLAY));
 	}
@@ -109,20 +141,26 @@ dialled_in_overlay(enum net_cipher cipher)
 ATF_TC_WITHOUT_HEAD(overlay_peer);
 ATF_TC_BODY(overlay_peer, tc)
 {
-	dialled_in_overlay(NET_ENCRYPTED);
+	dialled_in_overlay(NET_ENCRYPTED, false);
 }
 
 ATF_TC_WITHOUT_HEAD(overlay_peer_fast);
 ATF_TC_BODY(overlay_peer_fast, tc)
 {
-	dialled_in_overlay(NET_PLAIN);
+	dialled_in_overlay(NET_PLAIN, false);
+}
+
+ATF_TC_WITHOUT_HEAD(overlay_peer_ipv6);
+ATF_TC_BODY(overlay_peer_ipv6, tc)
+{
+	dialled_in_overlay(NET_ENCRYPTED, true);
 }
 
 /* Only the host that is dialled has the wrong route. */
 ATF_TC_WITHOUT_HEAD(route_back);
 ATF_TC_BODY(route_back, tc)
 {
-	struct net *net = line(NET_ENCRYPTED);
+	struct net *net = line(NET_ENCRYPTED, false);
 	struct host *b = &net->hosts[1], *c = &net->hosts[2];
 	char output[1024];
 
@@ -145,45 +183,56 @@ ATF_TC_BODY(route_back, tc)
 
 /* A route that comes later makes a good connection run through the overlay. */
 static void
-route_comes(enum net_cipher cipher)
+route_comes(enum net_cipher cipher, bool six)
 {
-	struct net *net = line(cipher);
-	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	struct net *net = line(cipher, six);
+	const char *route = six ? "fd77::1/128" : "10.77.0.1/32";
+	const char *via = six ? "fd40::1" : "10.40.0.1";
+	struct host *b = &net->hosts[1];
 	struct pod *x = &net->pods[0], *y = &net->pods[1];
+	char said[64];
 
-	NET_WAIT(30, net_try(b->ns, "ping -qc1 -W1 10.40.0.1 >/dev/null") == 0);
-	net_run(b->ns, "ip route add %s/32 via 10.40.0.1", a->address);
-	NET_WAIT(30,
-	    !pod_pings(y, x, 56) &&
-		host_doctor_says(b, "the route 10.77.0.1/32 leads"));
+	NET_WAIT(30, net_try(b->ns, "ping -qc1 -W1 %s >/dev/null", via) == 0);
+	net_run(b->ns, "ip route add %s via %s", route, via);
+	snprintf(said, sizeof(said), "the route %s leads", route);
+	NET_WAIT(30, !pod_pings(y, x, 56) && host_doctor_says(b, said));
 	ATF_CHECK(host_has_cause(b, CAUSE_THROUGH_OVERLAY));
 	/* No packet has circled. */
 	net_run(b->ns,
 	    "[ $(awk '$1 == \"weave:\" {print $11}' /proc/net/dev) -lt 500 ]");
-	net_run(b->ns, "ip route delete %s/32", a->address);
+	net_run(b->ns, "ip route delete %s", route);
 	NET_WAIT(30, net_pings_all(net));
 }
 
 ATF_TC_WITHOUT_HEAD(later_route);
 ATF_TC_BODY(later_route, tc)
 {
-	route_comes(NET_ENCRYPTED);
+	route_comes(NET_ENCRYPTED, false);
 }
 
 ATF_TC_WITHOUT_HEAD(later_route_fast);
 ATF_TC_BODY(later_route_fast, tc)
 {
-	route_comes(NET_PLAIN);
+	route_comes(NET_PLAIN, false);
+}
+
+ATF_TC_WITHOUT_HEAD(later_route_ipv6);
+ATF_TC_BODY(later_route_ipv6, tc)
+{
+	route_comes(NET_ENCRYPTED, true);
 }
 
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, new_address);
 	ATF_TP_ADD_TC(tp, new_address_fast);
+	ATF_TP_ADD_TC(tp, new_address_ipv6);
 	ATF_TP_ADD_TC(tp, overlay_peer);
 	ATF_TP_ADD_TC(tp, overlay_peer_fast);
+	ATF_TP_ADD_TC(tp, overlay_peer_ipv6);
 	ATF_TP_ADD_TC(tp, route_back);
 	ATF_TP_ADD_TC(tp, later_route);
 	ATF_TP_ADD_TC(tp, later_route_fast);
+	ATF_TP_ADD_TC(tp, later_route_ipv6);
 	return atf_no_error();
 }
