@@ -20,7 +20,7 @@ static json_t *json_name(uint64_t);
 static json_t *json_moment(time_t);
 static json_t *json_list(const struct report *, uint32_t, json_row *);
 static json_t *json_attributes(const struct ctl_connection *);
-static json_row json_connection, json_target, json_process, json_mac,
+static json_row json_connection, json_target, json_process, json_lane, json_mac,
     json_ipam_peer, json_ipam_conflict, json_ring_entry, json_address;
 static json_t *json_drops(const struct report *, const struct ctl_connection *);
 static json_view json_guard, json_policies, json_peers, json_counters,
@@ -250,6 +250,19 @@ json_process(const struct report *report, const void *data)
 }
 
 static json_t *
+json_lane(const struct report *report, const void *data)
+{
+	const struct ctl_lane *row = data;
+
+	return json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "Number",
+	    json_number(row->number), "Port", json_number(row->port), "Load",
+	    json_number(row->load), "BusyMicroseconds", json_number(row->busy),
+	    "FramesIn", json_number(row->frames_in), "FramesOut",
+	    json_number(row->frames_out), "Peers", json_number(row->peers),
+	    "SharedPeers", json_number(row->shared));
+}
+
+static json_t *
 json_mac(const struct report *report, const void *data)
 {
 	const struct ctl_mac *row = data;
@@ -321,11 +334,15 @@ json_router(const struct report *report)
 	const struct ctl_status *status = &report->status;
 	char interface[TEXT_CLEAN_MAX + 16];
 	char tap[TEXT_CLEAN_MAX];
+	/* An older daemon reports no lanes. */
+	json_t *lanes = report->rows[CTL_LANE].count == 0
+	    ? NULL
+	    : json_list(report, CTL_LANE, json_lane);
 
 	snprintf(interface, sizeof(interface), "%s (via tap)",
 	    text_clean(status->tap, tap));
 	return json_pack("{s:o, s:o, s:o, s:b, s:b, s:o, s:o, s:i, s:s, s:o, "
-			 "s:o, s:o, s:o, s:o, s:o, s:o, s:o}",
+			 "s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}",
 	    "Protocol", json_text(status->protocol), "ProtocolMinVersion",
 	    json_number(status->protocol_min), "ProtocolMaxVersion",
 	    json_number(status->protocol_max), "Encryption", status->encryption,
@@ -337,7 +354,7 @@ json_router(const struct report *report)
 	    "TerminationCount", json_number(status->terminations),
 	    "PasswordSource", json_text(status->password_source),
 	    "TrustedSubnets", output_trusted(report), "Uptime",
-	    json_number(status->uptime));
+	    json_number(status->uptime), "Lanes", lanes);
 }
 
 /* Returns NULL for an older daemon. */

@@ -15,9 +15,9 @@ typedef void text_view(const struct report *, FILE *);
 
 static void text_line(FILE *, const char *, const char *, ...)
     __attribute__((format(printf, 3, 4)));
-static text_view text_guard, text_policies, text_status, text_status_router,
-    text_status_processes, text_connections, text_peers, text_targets,
-    text_status_ipam, text_ipam_peers, text_addresses, text_bench,
+static text_view text_guard, text_lanes, text_policies, text_status,
+    text_status_router, text_status_processes, text_connections, text_peers,
+    text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
     text_rotation, text_rotation_nodes;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
@@ -73,6 +73,23 @@ text_policies(const struct report *report, FILE *out)
 }
 
 static void
+text_lanes(const struct report *report, FILE *out)
+{
+	const struct ctl_lane *row;
+	char label[16];
+
+	REPORT_FOREACH(row, report, CTL_LANE) {
+		snprintf(label, sizeof(label), "Lane %u", row->number);
+		fprintf(out, "%15s: %u%% busy, sends from port %u", label,
+		    row->load, row->port);
+		if (row->shared > 0)
+			fprintf(out, " (to %u of %u peers from port %u)",
+			    row->shared, row->peers, report->status.port);
+		fputc('\n', out);
+	}
+}
+
+static void
 text_status_router(const struct report *report, FILE *out)
 {
 	const struct ctl_status *status = &report->status;
@@ -100,6 +117,7 @@ text_status_router(const struct report *report, FILE *out)
 	text_trusted_line(report, 15, out);
 	text_guard(report, out);
 	text_line(out, "Offloads", "%s", text_clean(status->offloads, clean));
+	text_lanes(report, out);
 }
 
 /* There is no status row if the engine has not answered. */

@@ -25,6 +25,9 @@
 /* number of addresses that no pod gets: the first and the last of the range */
 #define NEVER_USED 2
 
+/* A lane that is this busy is at its limit, per cent. */
+#define LOAD_LIMIT 85
+
 struct host {
 	const struct report *report;
 	json_t *json; /* array of the problems, or NULL for text output */
@@ -41,6 +44,8 @@ static void tell_warnings(struct host *);
 static void note(struct host *, const char *, const char *);
 static void tell_mtu(struct host *);
 static void tell_fast_path(struct host *);
+static void tell_load(struct host *);
+static void tell_shared_port(struct host *);
 static bool range_is_full(const struct report *);
 static void tell_ipam(struct host *);
 static bool is_harmless(const struct doctor *);
@@ -157,6 +162,62 @@ tell_fast_path(struct host *host)
 		text_clean(row->text, clean);
 		note(host, "fast-path", clean);
 	}
+}
+
+/* Says in one line if lanes are at their limit, and names the busiest. */
+static void
+tell_load(struct host *host)
+{
+	size_t lanes = host->report->rows[CTL_LANE].count, full = 0;
+	char text[DOCTOR_TEXT_MAX], more[64] = "", advice[DOCTOR_TEXT_MAX];
+	const struct ctl_lane *row, *busiest = NULL;
+
+	REPORT_FOREACH(row, host->report, CTL_LANE) {
+		if (row->load < LOAD_LIMIT)
+			continue;
+		full++;
+		if (busiest == NULL || row->load > busiest->load)
+			busiest = row;
+	}
+	if (busiest == NULL)
+		return;
+	if (lanes > 1)
+		snprintf(more, sizeof(more),
+		    " (lanes at their limit: %zu of %zu)", full, lanes);
+	snprintf(text, sizeof(text),
+	    "lane %u is %u%% busy, which limits throughput%s", busiest->number,
+	    busiest->load, more);
+	more[0] = '\0';
+	if (lanes < CTL_LANES_MAX)
+		snprintf(more, sizeof(more),
+		    "; if cores are idle, set workers above %zu and restart",
+		    lanes);
+	snprintf(advice, sizeof(advice),
+	    "if a CPU quota (cgroup) or other programs hold weaved back, give "
+	    "it more cores%s; one flow uses only one lane",
+	    more);
+	tell(host, "", "lanes", text, advice);
+}
+
+/* This is only a note, because the packets arrive from either port. */
+static void
+tell_shared_port(struct host *host)
+{
+	const struct ctl_lane *row, *worst = NULL;
+	char text[DOCTOR_TEXT_MAX];
+
+	REPORT_FOREACH(row, host->report, CTL_LANE)
+		if (row->shared > (worst == NULL ? 0 : worst->shared))
+			worst = row;
+	if (worst == NULL)
+		return;
+	snprintf(text, sizeof(text),
+	    "lanes share port %u towards %u of %u peers, because NAT or a "
+	    "firewall blocks UDP from their own ports, such as %u; for more "
+	    "throughput, let the peers accept any source port",
+	    host->report->status.port, worst->shared, worst->peers,
+	    worst->port);
+	note(host, "lanes", text);
 }
 
 /* Returns true if no host has a free address, as far as this host knows. */
@@ -307,6 +368,7 @@ doctor_examine_host(const struct report *report, struct doctor_checks *checks)
 
 	tell_warnings(&host);
 	tell_ipam(&host);
+	tell_load(&host);
 	if (host.problems == 0)
 		add(checks, "host", DOCTOR_OK, "no problem on this host", "");
 }
@@ -320,10 +382,12 @@ doctor_host(const struct report *report, bool json)
 
 	tell_warnings(&host);
 	tell_ipam(&host);
+	tell_load(&host);
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		tell_connection(&host, row);
 	tell_mtu(&host);
 	tell_fast_path(&host);
+	tell_shared_port(&host);
 	finish(&host);
 	return host.problems > 0;
 }

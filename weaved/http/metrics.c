@@ -21,8 +21,8 @@ struct peers {
 };
 
 /*
- * A metric family with one series per peer or process. Its values are numbers
- * from the rows of a report.
+ * A metric family with one series per peer, process or lane. Its values are
+ * numbers from the rows of a report.
  */
 struct number_family {
 	const char *name;
@@ -66,6 +66,7 @@ static void print_build(const struct report *, FILE *);
 static void print_fast_path(const struct report *, FILE *);
 static void print_node(const struct report *, FILE *);
 static void print_processes(const struct report *, FILE *);
+static void print_lanes(const struct report *, FILE *);
 static void print_ipam(const struct report *, FILE *);
 static const struct counter_family *counter_family_of(const char *);
 static void print_policies(const struct report *, FILE *);
@@ -135,6 +136,23 @@ static const struct number_family process_families[] = {
     {"weaved_process_resident_memory_bytes", "gauge",
 	"Resident memory of the process, 0 if unknown.",
 	NUMBER_OF(ctl_process, resident, 1 / 1024.0)},
+};
+
+static const struct number_family lane_families[] = {
+    {"weaved_lane_busy_seconds_total", "counter",
+	"Time that the lane had work, including waits for a processor. At a "
+	"rate near 1, the lane is at its limit.",
+	NUMBER_OF(ctl_lane, busy, 1e6)},
+    {"weaved_lane_frames_in_total", "counter",
+	"Frames that the lane received from local pods.",
+	NUMBER_OF(ctl_lane, frames_in, 1)},
+    {"weaved_lane_frames_out_total", "counter",
+	"Frames that the lane delivered to local pods.",
+	NUMBER_OF(ctl_lane, frames_out, 1)},
+    {"weaved_lane_shared_peers", "gauge",
+	"Peers to which the lane sends from the mesh's port, because its own "
+	"port does not reach them.",
+	NUMBER_OF(ctl_lane, shared, 1)},
 };
 
 /*
@@ -468,7 +486,7 @@ number_of(const void *row, const struct number_family *family)
 
 	if (family->size == sizeof(number)) {
 		memcpy(&number, at, sizeof(number));
-		return (double)number;
+		return (double)number / family->unit;
 	}
 	if (family->size == sizeof(word)) {
 		memcpy(&word, at, sizeof(word));
@@ -497,6 +515,22 @@ print_processes(const struct report *report, FILE *out)
 				    strcmp(row->sandbox, CTL_STARTING) != 0
 				: number_of(row, now));
 			failing >>= 1;
+		}
+	}
+}
+
+static void
+print_lanes(const struct report *report, FILE *out)
+{
+	const struct ctl_lane *row;
+
+	for (size_t f = 0; f < COUNT(lane_families); f++) {
+		const struct number_family *now = &lane_families[f];
+
+		family(out, now->name, now->type, now->help);
+		REPORT_FOREACH(row, report, CTL_LANE) {
+			fprintf(out, "%s{lane=\"%u\"}", now->name, row->number);
+			value(out, number_of(row, now));
 		}
 	}
 }
@@ -775,6 +809,7 @@ metrics_print(const struct report *report, FILE *out)
 	print_policies(report, out);
 	print_guard(report, out);
 	print_processes(report, out);
+	print_lanes(report, out);
 	print_ipam(report, out);
 	print_counters(report, out);
 	print_peers(report, out);
