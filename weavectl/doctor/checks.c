@@ -296,7 +296,12 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 		    probe->tried_icmp ? " (but no ping)" : "");
 	else if (!probe->tried_ports)
 		say(check, DOCTOR_UNKNOWN, "%s was not tried", at);
-	else {
+	else if (probe->tcp_error == ENETUNREACH) {
+		say(check, DOCTOR_PROBLEM, "there is no route to %s", at);
+		advise(check,
+		    "check that this host has an address and a route: ip route get %s",
+		    at);
+	} else {
 		say(check, DOCTOR_PROBLEM, "%s: %s", at,
 		    error_text(probe->tcp_error));
 		advise(check,
@@ -319,7 +324,8 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (doctor_established(doctor) || doctor_pending(doctor))
 		say(check, DOCTOR_OK, "connected: %s dialled",
 		    row->outbound ? "this host" : "the peer");
-	else if (!probe->tried_ports || lacks_family(doctor))
+	else if (!probe->tried_ports || lacks_family(doctor) ||
+	    probe->tcp_error == ENETUNREACH)
 		say(check, DOCTOR_UNKNOWN, "not tried");
 	else if (probe->other_service) {
 		say(check, DOCTOR_PROBLEM,

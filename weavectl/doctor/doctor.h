@@ -112,6 +112,12 @@ void doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe);
 uint32_t doctor_path_mtu(struct endpoint at);
 /* Sets doctor->probe.bridged. */
 void doctor_find_route(struct doctor *doctor);
+/*
+ * Returns false, and why, if the host has got a route that overlaps
+ * ipalloc-range. The daemon looks for such routes only when it starts.
+ */
+bool doctor_range_is_free(
+    const struct report *report, char *error, size_t size);
 void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
 /*
  * Finds, probes and examines one peer, and prints the result. Returns the exit

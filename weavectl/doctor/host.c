@@ -48,6 +48,7 @@ static void tell_load(struct host *);
 static void tell_shared_port(struct host *);
 static bool range_is_full(const struct report *);
 static void tell_ipam(struct host *);
+static void tell_routes(struct host *);
 static bool is_harmless(const struct doctor *);
 static void subject(const struct doctor *, char *, size_t);
 static void tell_connection(struct host *, const struct ctl_connection *);
@@ -271,6 +272,16 @@ tell_ipam(struct host *host)
 			    "weavectl(8) explains conflicts under status ipam");
 }
 
+static void
+tell_routes(struct host *host)
+{
+	char error[DOCTOR_TEXT_MAX];
+
+	if (!doctor_range_is_free(host->report, error, sizeof(error)))
+		tell(host, "", "route", error,
+		    "or remove that route, because weaved does not start with it");
+}
+
 /* Returns true if nothing is wrong although this address is not connected. */
 static bool
 is_harmless(const struct doctor *doctor)
@@ -368,6 +379,7 @@ doctor_examine_host(const struct report *report, struct doctor_checks *checks)
 
 	tell_warnings(&host);
 	tell_ipam(&host);
+	tell_routes(&host);
 	tell_load(&host);
 	if (host.problems == 0)
 		add(checks, "host", DOCTOR_OK, "no problem on this host", "");
@@ -382,6 +394,7 @@ doctor_host(const struct report *report, bool json)
 
 	tell_warnings(&host);
 	tell_ipam(&host);
+	tell_routes(&host);
 	tell_load(&host);
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		tell_connection(&host, row);

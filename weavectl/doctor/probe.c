@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/clock.h"
+#include "common/net/netcheck.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
@@ -131,6 +132,27 @@ doctor_find_route(struct doctor *doctor)
 	    route.index == link.index)
 		doctor->probe.bridged = route.dst;
 	netlink_close(netlink);
+}
+
+bool
+doctor_range_is_free(const struct report *report, char *error, size_t size)
+{
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	const char *bridge = report->status.bridge;
+	struct netlink *netlink;
+	struct netlink_link link;
+	bool is_free;
+
+	if (report->rows[CTL_IPAM].count == 0 ||
+	    (netlink = netlink_open(-1)) == NULL)
+		return true;
+	/* Without the bridge, these are not the routes of the daemon. */
+	is_free = netlink_get_link(netlink, bridge, &link) == -1 ||
+	    netcheck_configured(netlink,
+		(struct subnet){ipam->range_addr, ipam->range_len},
+		report_twins(report), bridge, error, size);
+	netlink_close(netlink);
+	return is_free;
 }
 
 uint32_t

@@ -41,7 +41,10 @@ ATF_TC_BODY(vpn_routes, tc)
 	start_with_pods(&pair);
 	net_run(
 	    pair.a->ns, "%s netcheck 10.32.0.0/12", net_program("weavectl"));
+	ATF_CHECK(!host_doctor_says(pair.a, "overlaps"));
 	net_run(pair.a->ns, "ip route add 10.0.0.0/8 via 10.77.0.254");
+	ATF_CHECK(host_doctor_says(
+	    pair.a, "overlaps with existing route 10.0.0.0/8"));
 	net_run(
 	    pair.a->ns, "! %s netcheck 10.32.0.0/12", net_program("weavectl"));
 }

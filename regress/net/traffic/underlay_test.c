@@ -60,6 +60,9 @@ renumbered(enum net_cipher cipher, bool six)
 	/* This host is without an address until its dials have failed. */
 	net_run(c->ns, "ip address flush dev u0 scope global");
 	NET_WAIT(30, host_has_cause(c, CAUSE_DIAL));
+	NET_WAIT(
+	    30, host_doctor_says(c, "check that this host has an address"));
+	ATF_CHECK(!host_doctor_says(c, "firewall"));
 	renumber(c, six);
 	net_check(net);
 }
