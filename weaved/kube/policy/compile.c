@@ -6,6 +6,7 @@
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/rows.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/policy.h"
 
@@ -19,11 +20,6 @@ static const uint32_t room[TABLES] = {
     [TABLE_CHAINS] = POLICY_CHAINS_MAX / 2,
     [TABLE_RULES] = POLICY_TOTAL_RULES_MAX / 2,
 };
-/*
- * Maximum number of rows that we make for one pod. It is larger than the room
- * for rules, because many policies can have the same rows.
- */
-#define ROWS_MAX (4 * POLICY_TOTAL_RULES_MAX)
 #define SHARE_ALL 65536 /* the value of "share" that allows the whole room */
 
 /*
@@ -116,12 +112,7 @@ static void send_networks(struct compiler *, struct set *, const struct term *);
 static void set_fill(struct compiler *, struct set *);
 static struct set *set_get(struct compiler *, struct term *);
 static void set_free(struct compiler *, struct set *);
-static bool is_networks(const struct term *);
 static bool is_set(const struct term *);
-static void list_peers(
-    struct compiler *, const struct term *, enum direction, struct draft *);
-static void add_rows(struct compiler *, const struct pod *, const struct term *,
-    enum direction, struct draft *);
 static struct term *chain_term(
     struct compiler *, const struct pod *, enum direction);
 static void rules_flush(struct compiler *);
@@ -395,7 +386,7 @@ set_fill(struct compiler *compiler, struct set *set)
 	struct term *networks;
 
 	compiler->added.set = set->number;
-	if (is_networks(set->term)) {
+	if (term_is_networks(set->term)) {
 		networks = set->term->kind == TERM_BRIDGES
 		    ? bridges_missing(cluster, set->term->parts[0])
 		    : term_keep(set->term);
@@ -427,7 +418,7 @@ set_get(struct compiler *compiler, struct term *term)
 		if ((set = calloc(1, sizeof(*set))) == NULL)
 			return NULL;
 		set->term = term_keep(term);
-		if (!is_networks(term) &&
+		if (!term_is_networks(term) &&
 		    !set_grow(set, compiler->cluster->nslots)) {
 			term_drop(compiler->cluster->terms, term);
 			free(set);
@@ -457,93 +448,10 @@ set_free(struct compiler *compiler, struct set *set)
 }
 
 static bool
-is_networks(const struct term *term)
-{
-	return term->kind == TERM_NETWORKS || term->kind == TERM_NETWORKS6 ||
-	    term->kind == TERM_BRIDGES;
-}
-
-static bool
 is_set(const struct term *term)
 {
 	return term->kind == TERM_PEERS || term->kind == TERM_NAMED_PORT ||
-	    is_networks(term);
-}
-
-/*
- * Adds to "peers" the parts of a TERM_PEER_LIST that need rows, and the bridges
- * that they admit.
- */
-static void
-list_peers(struct compiler *compiler, const struct term *list,
-    enum direction direction, struct draft *peers)
-{
-	const struct cluster *cluster = compiler->cluster;
-
-	for (uint32_t i = 0; i < list->nparts; i++) {
-		struct term *part = list->parts[i];
-		struct draft bridges = {cluster->terms};
-
-		if (part->kind == TERM_NETWORKS6 &&
-		    cluster->twins.prefix.family == 0)
-			continue;
-		draft_add(peers, term_keep(part));
-		if (direction == EGRESS || !is_networks(part) ||
-		    !bridges_are_missing(cluster, part))
-			continue;
-		draft_add(&bridges, term_keep(part));
-		draft_add_data(&bridges, &cluster->bridges_version,
-		    sizeof(cluster->bridges_version));
-		draft_add(peers, draft_finish(&bridges, TERM_BRIDGES));
-	}
-}
-
-/*
- * Adds a row for each combination of an entry in the rule's list of peers and
- * one in its list of ports. For ingress, this pod is the server, so a named
- * port is replaced by its number in this pod.
- */
-static void
-add_rows(struct compiler *compiler, const struct pod *pod,
-    const struct term *rule, enum direction direction, struct draft *rows)
-{
-	const struct term *ports = rule->parts[1];
-	struct terms *terms = compiler->cluster->terms;
-	struct draft peers = {terms};
-
-	list_peers(compiler, rule->parts[0], direction, &peers);
-	for (uint32_t i = 0; i < ports->nparts; i++) {
-		struct term *part;
-
-		if (rows->nparts > ROWS_MAX) {
-			if (compiler->payer != NULL)
-				compiler->payer->refused = true;
-			else
-				compiler->full = true;
-			break;
-		}
-		part = term_keep(ports->parts[i]);
-
-		if (direction == INGRESS && part->kind == TERM_NAMED_PORT) {
-			uint16_t port = pod_port(pod, part);
-			uint8_t protocol = ports_protocol(part);
-
-			term_drop(terms, part);
-			if (port == 0)
-				continue;
-			part = ports_new(terms, protocol, port);
-		}
-		for (uint32_t j = 0; j < peers.nparts; j++) {
-			struct draft row = {terms};
-
-			draft_add(&row, term_keep(peers.parts[j]));
-			draft_add(&row, term_keep(part));
-			draft_add(rows, draft_finish(&row, TERM_ROW));
-		}
-		term_drop(terms, part);
-	}
-	rows->failed |= peers.failed;
-	draft_discard(&peers);
+	    term_is_networks(term);
 }
 
 /* Returns NULL if the pod is not isolated in this direction. */
@@ -566,9 +474,15 @@ chain_term(
 		if (pod->namespace->refused)
 			break;
 		for (uint32_t i = 0; i < rules->nparts && !stopped(compiler);
-		     i++)
-			add_rows(
-			    compiler, pod, rules->parts[i], direction, &rows);
+		     i++) {
+			if (rows_add(compiler->cluster, pod, rules->parts[i],
+				direction, &rows))
+				continue;
+			if (compiler->payer != NULL)
+				compiler->payer->refused = true;
+			else
+				compiler->full = true;
+		}
 	}
 	if (!isolated)
 		return NULL;
@@ -880,7 +794,7 @@ run(struct compiler *compiler)
 	}
 	compiler->removed.gone = 1;
 	TAILQ_FOREACH(set, &compiler->sets, entry) {
-		if (cluster->changed == NULL || is_networks(set->term))
+		if (cluster->changed == NULL || term_is_networks(set->term))
 			continue;
 		if (!set_grow(set, cluster->nslots)) {
 			compiler->failed = true;

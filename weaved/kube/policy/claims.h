@@ -1,0 +1,26 @@
+/*
+ * Keeps track of which pod has which address. This is the part that only
+ * cluster.c needs; cluster.h declares the rest.
+ */
+#ifndef KUBE_POLICY_CLAIMS_H
+#define KUBE_POLICY_CLAIMS_H
+
+#include "weaved/kube/policy/cluster.h"
+
+/* Adds the address to cluster->changed, unless it is NULL. */
+void address_touch(struct cluster *cluster, struct address *address);
+void place_forget(struct cluster *cluster, struct place *place);
+/*
+ * Adds the pod to those that claim its address, if it has an address of its
+ * own. Returns false if there is no memory.
+ */
+bool pod_claim(struct cluster *cluster, struct pod *pod);
+void pod_unclaim(struct cluster *cluster, struct pod *pod);
+/*
+ * Forgets that POLICY_KNOWN was sent for the pod's address, so that this
+ * message is sent again. Call this when a new pod has taken over the pod's
+ * name, or when the pod has been started again.
+ */
+void pod_renew(struct pod *pod);
+
+#endif

@@ -1,0 +1,81 @@
+#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/rows.h"
+#include "weaved/policy.h"
+
+/*
+ * Maximum number of rows that we make for one pod. It is larger than the room
+ * for rules, because many policies can have the same rows.
+ */
+#define ROWS_MAX (4 * POLICY_TOTAL_RULES_MAX)
+
+static void list_peers(const struct cluster *, const struct term *,
+    enum direction, struct draft *);
+
+bool
+term_is_networks(const struct term *term)
+{
+	return term->kind == TERM_NETWORKS || term->kind == TERM_NETWORKS6 ||
+	    term->kind == TERM_BRIDGES;
+}
+
+/*
+ * Adds to "peers" the parts of a TERM_PEER_LIST that need rows, and the bridges
+ * that they admit.
+ */
+static void
+list_peers(const struct cluster *cluster, const struct term *list,
+    enum direction direction, struct draft *peers)
+{
+	for (uint32_t i = 0; i < list->nparts; i++) {
+		struct term *part = list->parts[i];
+		struct draft bridges = {cluster->terms};
+
+		if (part->kind == TERM_NETWORKS6 &&
+		    cluster->twins.prefix.family == 0)
+			continue;
+		draft_add(peers, term_keep(part));
+		if (direction == EGRESS || !term_is_networks(part) ||
+		    !bridges_are_missing(cluster, part))
+			continue;
+		draft_add(&bridges, term_keep(part));
+		draft_add_data(&bridges, &cluster->bridges_version,
+		    sizeof(cluster->bridges_version));
+		draft_add(peers, draft_finish(&bridges, TERM_BRIDGES));
+	}
+}
+
+bool
+rows_add(const struct cluster *cluster, const struct pod *pod,
+    const struct term *rule, enum direction direction, struct draft *rows)
+{
+	const struct term *ports = rule->parts[1];
+	struct terms *terms = cluster->terms;
+	struct draft peers = {terms};
+	uint32_t i;
+
+	list_peers(cluster, rule->parts[0], direction, &peers);
+	for (i = 0; i < ports->nparts && rows->nparts <= ROWS_MAX; i++) {
+		struct term *part = term_keep(ports->parts[i]);
+
+		if (direction == INGRESS && part->kind == TERM_NAMED_PORT) {
+			uint16_t port = pod_port(pod, part);
+			uint8_t protocol = ports_protocol(part);
+
+			term_drop(terms, part);
+			if (port == 0)
+				continue;
+			part = ports_new(terms, protocol, port);
+		}
+		for (uint32_t j = 0; j < peers.nparts; j++) {
+			struct draft row = {terms};
+
+			draft_add(&row, term_keep(peers.parts[j]));
+			draft_add(&row, term_keep(part));
+			draft_add(rows, draft_finish(&row, TERM_ROW));
+		}
+		term_drop(terms, part);
+	}
+	rows->failed |= peers.failed;
+	draft_discard(&peers);
+	return i == ports->nparts;
+}
