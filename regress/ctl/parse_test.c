@@ -38,103 +38,99 @@ parse(const char *text, char *error)
 	return command == NULL ? NULL : command->words;
 }
 
+/* Command lines, with the command or the error that each gives. */
+static const struct {
+	const char *text, *words, *error;
+} lines[] = {
+    {"status", "status", NULL},
+    {"status connections", "status connections", NULL},
+    {"st c", "status connections", NULL},
+    {"s", "status", NULL},
+    {"rep", "report", NULL},
+    {"rel", "reload", NULL},
+    {"connect a b c", "connect", NULL},
+    {"log debug", "log", NULL},
+    {"attach 4711", "attach", NULL},
+    {"detach 10.0.0.1/8 ip:10.0.0.2/8 4711", "detach", NULL},
+    {"ps", "ps", NULL},
+    {"attach", NULL,
+	"attach: NETNS is missing; usage: weavectl attach "
+	"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
+    {"bench a", "bench", NULL},
+    {"b a 5 100", "bench", NULL},
+    {"bench a 5 100 7", NULL,
+	"bench: unexpected argument: 7; usage: weavectl bench PEER "
+	"[SECONDS [MBITS]]"},
+    {"rotate-key status", "rotate-key status", NULL},
+    {"ro stag --generate", "rotate-key stage", NULL},
+    {"rotate-key stage --mesh", "rotate-key stage", NULL},
+    {"rotate-key --mesh --generate", "rotate-key", NULL},
+    {"rotate-key", NULL,
+	"rotate-key: use one of status, stage, commit, finish, abort "
+	"or --mesh"},
+    {"rotate-key commit --hardened", "rotate-key commit", NULL},
+    {"rotate-key st", NULL, "st can mean status or stage"},
+    {"", NULL, "no command given; weavectl -h lists all"},
+    {"re", NULL, "re can mean report, reset or reload"},
+    {"statusx", NULL, "unknown command: statusx; weavectl -h lists all"},
+    {"ip", NULL, "ip: use one of allocate, claim, release or list"},
+    {"ip dance", NULL, "ip dance: use one of allocate, claim, release or list"},
+    {"ip claim x", NULL,
+	"ip claim: ADDRESS/LENGTH is missing; usage: weavectl ip claim "
+	"ID ADDRESS/LENGTH"},
+    {"status x", NULL,
+	"status x: use one of connections, peers, targets, keys, ipam, "
+	"dns or mesh"},
+    {"status --watch", "status", NULL},
+    {"st m --watch", "status mesh", NULL},
+    {"status --watch mesh", NULL,
+	"status --watch: use one of connections, peers, targets, keys, "
+	"ipam, dns or mesh"},
+    {"keys x", NULL,
+	"status keys: unexpected argument: x; usage: weavectl status "
+	"keys [--watch]"},
+    {"reload now", NULL,
+	"reload: unexpected argument: now; usage: weavectl reload"},
+    {"connect", NULL,
+	"connect: PEER is missing; usage: weavectl connect PEER..."},
+    /* Each of these words alone is short for a status command. */
+    {"connections", "status connections", NULL},
+    {"peers", "status peers", NULL},
+    {"targets", "status targets", NULL},
+    {"keys", "status keys", NULL},
+    {"ipam", "status ipam", NULL},
+    {"mesh", "status mesh", NULL},
+    {"compliance", "compliance", NULL},
+    {"conn a", "connect", NULL},
+    /* Commands that remove something must be typed in full. */
+    {"reset", "reset", NULL},
+    {"res", NULL, "reset is never run by an abbreviation: type it in full"},
+    {"rm a", NULL, "rmpeer is never run by an abbreviation: type it in full"},
+    {"hi", NULL, "hide is never run by an abbreviation: type it in full"},
+    {"det a", NULL, "detach is never run by an abbreviation: type it in full"},
+    {"ip rel a", NULL,
+	"ip release is never run by an abbreviation: type it in full"},
+    {"rotate-key fin", NULL,
+	"rotate-key finish is never run by an abbreviation: type it in full"},
+    {"ro --mesh", NULL,
+	"rotate-key is never run by an abbreviation: type it in full"},
+};
+
 ATF_TC_WITHOUT_HEAD(words);
 ATF_TC_BODY(words, tc)
 {
-	static const struct {
-		const char *text, *words, *error;
-	} cases[] = {
-	    {"status", "status", NULL},
-	    {"status connections", "status connections", NULL},
-	    {"st c", "status connections", NULL},
-	    {"s", "status", NULL},
-	    {"rep", "report", NULL},
-	    {"rel", "reload", NULL},
-	    {"connect a b c", "connect", NULL},
-	    {"log debug", "log", NULL},
-	    {"attach 4711", "attach", NULL},
-	    {"detach 10.0.0.1/8 ip:10.0.0.2/8 4711", "detach", NULL},
-	    {"ps", "ps", NULL},
-	    {"attach", NULL,
-		"attach: NETNS is missing; usage: weavectl attach "
-		"[--no-guard] [--name NAME] [ADDRESS...] NETNS"},
-	    {"bench a", "bench", NULL},
-	    {"b a 5 100", "bench", NULL},
-	    {"bench a 5 100 7", NULL,
-		"bench: unexpected argument: 7; usage: weavectl bench PEER "
-		"[SECONDS [MBITS]]"},
-	    {"rotate-key status", "rotate-key status", NULL},
-	    {"ro stag --generate", "rotate-key stage", NULL},
-	    {"rotate-key stage --mesh", "rotate-key stage", NULL},
-	    {"rotate-key --mesh --generate", "rotate-key", NULL},
-	    {"rotate-key", NULL,
-		"rotate-key: use one of status, stage, commit, finish, abort "
-		"or --mesh"},
-	    {"rotate-key commit --hardened", "rotate-key commit", NULL},
-	    {"rotate-key st", NULL, "st can mean status or stage"},
-	    {"", NULL, "no command given; weavectl -h lists all"},
-	    {"re", NULL, "re can mean report, reset or reload"},
-	    {"statusx", NULL,
-		"unknown command: statusx; weavectl -h lists all"},
-	    {"ip", NULL, "ip: use one of allocate, claim, release or list"},
-	    {"ip dance", NULL,
-		"ip dance: use one of allocate, claim, release or list"},
-	    {"ip claim x", NULL,
-		"ip claim: ADDRESS/LENGTH is missing; usage: weavectl ip claim "
-		"ID ADDRESS/LENGTH"},
-	    {"status x", NULL,
-		"status x: use one of connections, peers, targets, keys, ipam, "
-		"dns or mesh"},
-	    {"status --watch", "status", NULL},
-	    {"st m --watch", "status mesh", NULL},
-	    {"status --watch mesh", NULL,
-		"status --watch: use one of connections, peers, targets, keys, "
-		"ipam, dns or mesh"},
-	    {"keys x", NULL,
-		"status keys: unexpected argument: x; usage: weavectl status "
-		"keys [--watch]"},
-	    {"reload now", NULL,
-		"reload: unexpected argument: now; usage: weavectl reload"},
-	    {"connect", NULL,
-		"connect: PEER is missing; usage: weavectl connect PEER..."},
-	    /* Each of these words alone is short for a status command. */
-	    {"connections", "status connections", NULL},
-	    {"peers", "status peers", NULL},
-	    {"targets", "status targets", NULL},
-	    {"keys", "status keys", NULL},
-	    {"ipam", "status ipam", NULL},
-	    {"mesh", "status mesh", NULL},
-	    {"compliance", "compliance", NULL},
-	    {"conn a", "connect", NULL},
-	    /* Commands that remove something must be typed in full. */
-	    {"reset", "reset", NULL},
-	    {"res", NULL,
-		"reset is never run by an abbreviation: type it in full"},
-	    {"rm a", NULL,
-		"rmpeer is never run by an abbreviation: type it in full"},
-	    {"hi", NULL,
-		"hide is never run by an abbreviation: type it in full"},
-	    {"det a", NULL,
-		"detach is never run by an abbreviation: type it in full"},
-	    {"ip rel a", NULL,
-		"ip release is never run by an abbreviation: type it in full"},
-	    {"rotate-key fin", NULL,
-		"rotate-key finish is never run by an abbreviation: type it in full"},
-	    {"ro --mesh", NULL,
-		"rotate-key is never run by an abbreviation: type it in full"},
-	};
 	char error[PARSE_ERROR_MAX];
 
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		const char *words = parse(cases[i].text, error);
+	for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
+		const char *words = parse(lines[i].text, error);
 
-		if (cases[i].words != NULL) {
+		if (lines[i].words != NULL) {
 			ATF_REQUIRE_MSG(
-			    words != NULL, "%s: %s", cases[i].text, error);
-			ATF_CHECK_STREQ(cases[i].words, words);
+			    words != NULL, "%s: %s", lines[i].text, error);
+			ATF_CHECK_STREQ(lines[i].words, words);
 		} else {
-			ATF_CHECK_MSG(words == NULL, "%s", cases[i].text);
-			ATF_CHECK_STREQ(cases[i].error, error);
+			ATF_CHECK_MSG(words == NULL, "%s", lines[i].text);
+			ATF_CHECK_STREQ(lines[i].error, error);
 		}
 	}
 }
