@@ -68,14 +68,13 @@ start_host() {
 	ip netns exec "$id-peer" "$WEAVED_BUILDDIR/weaved" -d \
 	    -o password-file="$PWD/password" -o control-socket="$PWD/peer.sock" \
 	    -o state-directory="$PWD/peer" >peer.log 2>&1 &
-	echo $! >>pids
 
 	systemd-nspawn --quiet --directory="$root" --volatile=overlay \
 	    --machine="$id" --register=no --keep-unit --console=pipe \
 	    --network-namespace-path="/run/netns/$id-host" \
 	    --capability=CAP_NET_ADMIN --bind=/dev/net/tun \
 	    --bind-ro="$PWD/debs:/debs" --boot >host.log 2>&1 </dev/null &
-	echo $! | tee -a pids >host.pid
+	echo $! >host.pid
 	cat >host <<-'END'
 		#!/bin/sh
 		init=$(pgrep -P "$(cat host.pid)") &&
@@ -104,10 +103,16 @@ await() {		# description command...
 	done
 }
 
-# If only systemd-nspawn is killed, the host's first process stays.
-end_host() {
+# Kills the host's first process, so that systemd-nspawn can tidy up after it.
+stop_host() {
 	pkill -KILL -P "$(cat host.pid)"
-	xargs kill <pids
+	wait "$(cat host.pid)" || true
+}
+
+# After a failure kyua has killed systemd-nspawn, and the host lives on without
+# a parent. So this finds the processes by their network namespaces.
+end_namespaces() {
+	xargs -n 1 ip netns pids <namespaces | xargs -r kill -KILL
 	xargs -n 1 ip netns delete <namespaces
 } 2>/dev/null
 
@@ -238,9 +243,10 @@ package_body() {
 	./host "umask 077; cat >/etc/weaved/password" <password
 	atf_check -e ignore ./host "set -e; $(sed -n 's/^    //p' install.out)"
 	atf_check ./host "/opt/w/bin/weavectl connect 10.77.0.1"
+	stop_host
 }
 package_cleanup() {
-	end_host
+	end_namespaces
 }
 
 atf_test_case lintian
