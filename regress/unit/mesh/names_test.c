@@ -110,6 +110,31 @@ ATF_TC_BODY(corrections, tc)
 	names_free(names);
 }
 
+/* A name's host can outrank each version that another host has taken. */
+ATF_TC_WITHOUT_HEAD(highest_version);
+ATF_TC_BODY(highest_version, tc)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, OTHER, 7};
+	struct gob_encoder enc;
+
+	for (int bit = 62; bit >= 0; bit--) {
+		entry.version += INT64_C(1) << bit;
+		hear(names, &entry, WALL);
+		if (nsent == 0)
+			entry.version -= INT64_C(1) << bit;
+	}
+	ATF_REQUIRE_EQ(1, found(names));
+	entry.version++;
+	entry.tombstone = WALL;
+	ATF_REQUIRE(entries_encode(
+	    &enc, WALL, (const struct name_entry *[]){&entry}, 1));
+	names_receive(names, enc.data, enc.len, note_message, NULL, WALL + 1);
+	gob_encode_free(&enc);
+	ATF_CHECK_EQ(0, found(names));
+	names_free(names);
+}
+
 ATF_TC_WITHOUT_HEAD(unknown_host);
 ATF_TC_BODY(unknown_host, tc)
 {
@@ -155,6 +180,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, merge);
 	ATF_TP_ADD_TC(tp, corrections);
+	ATF_TP_ADD_TC(tp, highest_version);
 	ATF_TP_ADD_TC(tp, unknown_host);
 	ATF_TP_ADD_TC(tp, limits);
 	return atf_no_error();

@@ -3,7 +3,6 @@
 #include "weaved/engine/names/entries.h"
 
 #define MESSAGE_MAX (4u << 20)
-#define VERSION_MAX (INT64_C(1) << 62) /* leaves room for counting on */
 
 enum {
 	FIELD_TIMESTAMP,
@@ -59,8 +58,7 @@ read_entries(struct gob_decoder *dec, const struct gob_ref *at,
 			return;
 		if (take != NULL && is_word(entry.id, sizeof(entry.id)) &&
 		    is_word(entry.name, sizeof(entry.name)) &&
-		    entry.version >= 0 && entry.version < VERSION_MAX &&
-		    entry.tombstone >= 0)
+		    entry.version >= 0 && entry.tombstone >= 0)
 			take(arg, &entry);
 	}
 }

@@ -8,6 +8,11 @@
 #include "weaved/engine/names/table.h"
 
 #define TOMBSTONE_S 1800 /* how long a deleted entry is kept */
+/*
+ * How far a version may be ahead of the time. The limit grows with the time, so
+ * that a name's host can soon outrank any version that others have accepted.
+ */
+#define VERSION_AHEAD (INT64_C(1) << 32)
 
 struct node {
 	struct name_entry entry;
@@ -392,6 +397,8 @@ merge_entry(void *arg, const struct name_entry *theirs)
 	struct node *node;
 	int order = 1;
 
+	if (theirs->version > merge->wall + VERSION_AHEAD)
+		return;
 	if (theirs->origin == names->self) {
 		merge_own(merge, theirs);
 		return;
