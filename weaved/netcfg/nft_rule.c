@@ -89,6 +89,7 @@ static const struct field fields[] = {
     {"ip daddr", NH, 16, 4, ADDRESS, ETHERTYPE_IP},
     {"ip6 length", NH, 4, 2, NUMBER, ETHERTYPE_IPV6},
     {"ip6 nexthdr", NH, 6, 1, NUMBER, ETHERTYPE_IPV6, 0, "inet_proto"},
+    {"ip6 hoplimit", NH, 7, 1, NUMBER, ETHERTYPE_IPV6},
     {"ip6 saddr", NH, 8, 16, ADDRESS, ETHERTYPE_IPV6},
     {"ip6 daddr", NH, 24, 16, ADDRESS, ETHERTYPE_IPV6},
     {"icmp type", TH, 0, 1, NUMBER, ETHERTYPE_IP, IPPROTO_ICMP},

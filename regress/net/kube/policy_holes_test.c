@@ -291,6 +291,80 @@ ATF_TC_BODY(waiting, tc)
 	}
 }
 
+/* Sends each type of neighbour discovery and MLD, with two hop limits. */
+static unsigned
+send_discovery(const struct station *pod, const char *address)
+{
+	static const uint8_t types[] = {130, 131, 132, 133, 134, 135, 136, 143};
+	struct sockaddr_in6 to = {AF_INET6};
+	int s =
+	    traffic_socket(net, pod->ns, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6);
+
+	ATF_REQUIRE(inet_pton(AF_INET6, address, &to.sin6_addr) == 1);
+	for (size_t i = 0; i < 2 * COUNT(types); i++) {
+		const uint8_t message[24] = {types[i / 2], 0, 0, 0, 'x'};
+
+		setsockopt(s, IPPROTO_IPV6, IPV6_UNICAST_HOPS,
+		    &(int){i % 2 ? 255 : 2}, sizeof(int));
+		ATF_REQUIRE(sendto(s, message, sizeof(message), 0,
+				(struct sockaddr *)&to, sizeof(to)) > 0);
+	}
+	let_packets_pass();
+	close(s);
+	return 2 * COUNT(types);
+}
+
+/* Returns how many messages of send_discovery() have arrived. */
+static unsigned
+count_discovery(int s)
+{
+	uint8_t message[128];
+	unsigned n = 0;
+
+	while (recv(s, message, sizeof(message), MSG_DONTWAIT) > 4)
+		n += message[4] == 'x';
+	return n;
+}
+
+/*
+ * Neighbour discovery and MLD always pass within the overlay, but carry nothing
+ * out of it: neither before the policies are known, nor from an isolated pod.
+ */
+ATF_TC_WITHOUT_HEAD(discovery);
+ATF_TC_BODY(discovery, tc)
+{
+	unsigned sent;
+	int outside, s;
+
+	start(false);
+	outside = net_namespace(net);
+	net_run(outside,
+	    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0 && "
+	    "ip link add eth0 up type veth peer name out netns %s && "
+	    "ip address add fd00:99::2/64 dev eth0 nodad",
+	    net_path(one->self.ns));
+	net_run(one->self.ns,
+	    "sysctl -qw net.ipv6.conf.out.disable_ipv6=0 "
+	    "net.ipv6.conf.out.accept_dad=0 && ip link set out up && "
+	    "ip address add fd00:99::1/64 dev out nodad");
+	s = traffic_socket(net, outside, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6);
+	NET_WAIT(
+	    20, send_discovery(&one->self, "fd00:99::2") == count_discovery(s));
+	NET_WAIT(20,
+	    net_try(one->self.ns, "nft list ruleset | grep -q closed") == 0);
+	send_discovery(a, "fd00:99::2");
+	ATF_CHECK_EQ(0, count_discovery(s));
+	for (int isolated = 0; isolated < 2; isolated++) {
+		node_begin(one, true);
+		node_chain(one, 1, true, NULL, 0);
+		if (isolated)
+			node_isolate(one, a->addr, 0, 1);
+		ATF_REQUIRE_EQ(0, node_commit(one));
+		sent = send_discovery(a, "fd00:99::2");
+		ATF_CHECK_EQ(isolated ? 0 : sent, count_discovery(s));
+	}
+}
+
 static void
 require_isolated(int s)
 {
@@ -343,6 +417,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, frames);
 	ATF_TP_ADD_TC(tp, link_local);
 	ATF_TP_ADD_TC(tp, waiting);
+	ATF_TP_ADD_TC(tp, discovery);
 	ATF_TP_ADD_TC(tp, owned);
 	return atf_no_error();
 }

@@ -6,8 +6,6 @@
 #include "weaved/netcfg/policy/script.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
-/* neighbour discovery and MLD, without which IPv6 does not work */
-#define LINK_ICMPV6 "icmpv6 type { 130-137, 143 }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
 #define NAME_SIZE 24 /* of a set or chain, bytes */
@@ -39,6 +37,7 @@ static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
 static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
+static void write_discovery(struct nft_batch *, const char *, const char *);
 static void write_stateless(struct nft_batch *, enum form);
 static void write_strays(struct nft_batch *);
 static bool set_has_form(const struct script_conf *, uint32_t, enum form);
@@ -158,6 +157,19 @@ write_refuse(struct nft_batch *batch, enum form form)
 	    suffix, ip, ip, DENIED_SECONDS / 60);
 }
 
+/*
+ * IPv6 does not work without neighbour discovery and MLD. Both stay on the
+ * link: no routed packet has the hop limit 255, and MLD is sent to groups.
+ */
+static void
+write_discovery(struct nft_batch *batch, const char *chain, const char *verdict)
+{
+	nft_add_rule(
+	    batch, chain, "icmpv6 type 133-137 ip6 hoplimit 255 %s", verdict);
+	nft_add_rule(batch, chain,
+	    "icmpv6 type { 130-132, 143 } ip6 daddr ff00::/8 %s", verdict);
+}
+
 static void
 write_stateless(struct nft_batch *batch, enum form form)
 {
@@ -208,7 +220,7 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	nft_add_rule(batch, "stateless", LINK_ICMPV6 " accept");
+	write_discovery(batch, "stateless", "accept");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	     form++) {
 		write_refuse(batch, form);
@@ -265,7 +277,7 @@ script_closed(struct nft_batch *batch, const char *bridge)
 	nft_add_chain(batch, "closed");
 	nft_add_rule(batch, "closed", "ct state established,related return");
 	nft_add_rule(batch, "closed", "fib saddr type local return");
-	nft_add_rule(batch, "closed", LINK_ICMPV6 " return");
+	write_discovery(batch, "closed", "return");
 	nft_add_rule(batch, "closed", "counter drop");
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
