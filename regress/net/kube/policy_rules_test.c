@@ -467,8 +467,11 @@ ATF_TC_BODY(daemon, tc)
 
 	/*
 	 * A daemon that does not expect policies removes the rules, which opens
-	 * the pods.
+	 * the pods. It also removes a table that was only partly built.
 	 */
+	net_run(pair.a->ns,
+	    "for t in weaved-weave-network-policy-1 weaved-weave-network-policy-2; do "
+	    "nft add table inet $t && nft add chain inet $t refuse; done");
 	host_option(pair.a, "expect-npc", "no");
 	host_start(pair.a);
 	NET_WAIT(20, pod_pings(other, pair.x, 56));

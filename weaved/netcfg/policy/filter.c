@@ -346,8 +346,9 @@ filter_stop(const char *bridge)
 {
 	event_del(filter.step);
 	strlcpy(filter.conf.bridge, bridge, sizeof(filter.conf.bridge));
+	/* A table that was only partly built lacks the chain "enforce". */
 	for (int i = 0; i < SCRIPT_TABLES; i++)
-		if (has_chain(i, "enforce"))
+		if (has_chain(i, "enforce") || has_chain(i, "refuse"))
 			remove_table(i);
 	ports_remove(bridge);
 	mirror_free(filter.mirror);
