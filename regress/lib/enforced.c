@@ -17,6 +17,7 @@
 #include "regress/lib/enforced.h"
 #include "regress/lib/takeover.h"
 #include "regress/lib/traffic.h"
+#include "weaved/netcfg/guard/table.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -46,6 +47,8 @@ static struct {
 static size_t nlisteners;
 
 static void add_twin(const struct station *, const char *);
+static void guard_pod(
+    struct nft_batch *, struct netlink *, const struct station *);
 static void ignore(void);
 static void stop(evutil_socket_t, short, void *);
 static void rules_changed(evutil_socket_t, short, void *);
@@ -143,6 +146,51 @@ node_pod(struct node *node)
 		net_run(pod->ns, "ip route add default via fd00:32::a20:%xfe",
 		    node->number);
 	return pod;
+}
+
+/* Does for one pod what netcfg/guard/guard.c does. */
+static void
+guard_pod(
+    struct nft_batch *batch, struct netlink *host, const struct station *pod)
+{
+	struct port_record record = {.has_mac = true,
+	    .addresses = {ipnet_from_ipv4(pod->addr, 32),
+		twin_of(&twins, pod->addr, 32)},
+	    .naddresses = twins.prefix.family != 0 ? 2 : 1};
+	struct netlink *inside = netlink_open(pod->ns);
+	struct netlink_link link;
+
+	ATF_REQUIRE(
+	    inside != NULL && netlink_get_link(inside, "eth0", &link) == 0);
+	netlink_close(inside);
+	memcpy(record.mac, link.mac, sizeof(record.mac));
+	guard_table_add(batch, link.peer, &record);
+	ATF_REQUIRE(port_fix_mac(host, link.peer, link.mac, true) == 0 &&
+	    port_pin(host, link.peer, true) == 0);
+}
+
+void
+nodes_guard(void)
+{
+	char table[GUARD_TABLE_MAX];
+	struct nft_batch batch;
+	struct reason why;
+
+	for (const struct node *node = nodes; node < nodes + nnodes; node++) {
+		struct netlink *host = netlink_open(node->self.ns);
+
+		net_enter(node->self.ns);
+		ATF_REQUIRE(host != NULL && nft_open());
+		net_leave(node->net);
+		nft_begin(
+		    &batch, NFPROTO_BRIDGE, guard_table_name(BRIDGE, table));
+		guard_table_make(&batch, 200);
+		for (size_t i = 0; i < nstations; i++)
+			if (stations[i].addr >> 8 == node->self.addr >> 8)
+				guard_pod(&batch, host, &stations[i]);
+		ATF_REQUIRE(nft_commit(&batch, &why));
+		netlink_close(host);
+	}
 }
 
 /*

@@ -72,6 +72,8 @@ struct ipaddr station_twin(uint32_t addr);
 /* Makes a node, connected to the first one. */
 struct node *node_new(struct net *net);
 struct station *node_pod(struct node *node);
+/* Puts the guard in force for all pods that there are. */
+void nodes_guard(void);
 /* Starts and ends the process that enforces policies. */
 void node_enforce(struct node *node);
 void node_cease(struct node *node);

@@ -67,7 +67,7 @@ make_services(bool ipv6)
 
 /* Makes the network, which all seeds share. */
 static void
-make_net(void)
+make_net(bool guarded)
 {
 	it.net = net_new(NET_PLAIN);
 	for (int i = 0; i < NODES; i++) {
@@ -82,6 +82,8 @@ make_net(void)
 	make_services(false);
 	if (it.twins.prefix.family != 0)
 		make_services(true);
+	if (guarded)
+		nodes_guard();
 	stations_await(it.net, 80);
 	for (int i = 0; i < NODES; i++)
 		node_enforce(it.nodes[i]);
@@ -171,13 +173,13 @@ compare(uint32_t seed)
 }
 
 static void
-run(uint32_t from)
+run(uint32_t from, bool guarded)
 {
 	const char *first = getenv("POLICY_SEED");
 
 	if (first != NULL)
 		from = (uint32_t)atoi(first);
-	make_net();
+	make_net(guarded);
 	for (uint32_t seed = from; seed < from + SEEDS; seed++) {
 		make_cluster(seed);
 		for (int i = 0; i <= CHANGES; i++) {
@@ -193,19 +195,27 @@ run(uint32_t from)
 ATF_TC_WITHOUT_HEAD(kernel_agrees);
 ATF_TC_BODY(kernel_agrees, tc)
 {
-	run(1);
+	run(1, false);
 }
 
 ATF_TC_WITHOUT_HEAD(both_families);
 ATF_TC_BODY(both_families, tc)
 {
 	it.twins = *nodes_use_ipv6();
-	run(1 + SEEDS);
+	run(1 + SEEDS, false);
+}
+
+ATF_TC_WITHOUT_HEAD(guarded);
+ATF_TC_BODY(guarded, tc)
+{
+	it.twins = *nodes_use_ipv6();
+	run(1 + 2 * SEEDS, true);
 }
 
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, both_families);
+	ATF_TP_ADD_TC(tp, guarded);
 	ATF_TP_ADD_TC(tp, kernel_agrees);
 	return atf_no_error();
 }

@@ -36,7 +36,7 @@ struct cluster {
 };
 
 static struct cluster
-cluster_new(void)
+cluster_make(bool guarded)
 {
 	struct cluster it = {.net = net_new(NET_PLAIN)};
 	const struct station *all[5];
@@ -55,8 +55,17 @@ cluster_new(void)
 		station_listen(it.net, all[i], PORT);
 		station_listen(it.net, all[i], OTHER_PORT);
 	}
+	if (guarded)
+		nodes_guard();
 	stations_await(it.net, PORT);
 	return it;
+}
+
+/* The guard is on, as in a new installation. */
+static struct cluster
+cluster_new(void)
+{
+	return cluster_make(true);
 }
 
 /* Starts both nodes without any policy. */
@@ -509,6 +518,7 @@ host_with_policies(struct takeover *kube, struct node *node)
 	host_option(host, "kubernetes-api", "127.0.0.1:6443");
 	host_option(host, "kubernetes-account", "%s", host->directory);
 	host_option(host, "expect-npc", "yes");
+	host_option(host, "guard", "yes");
 	host_start(host);
 	*node = kube_take_over(host, kube);
 	/* IPAM waits for this message from the kube process. */
@@ -871,7 +881,8 @@ ATF_TC_BODY(forbidden, tc)
 ATF_TC_WITHOUT_HEAD(ipv6);
 ATF_TC_BODY(ipv6, tc)
 {
-	struct cluster it = cluster_new();
+	/* The guard would refuse addresses that the pods give themselves. */
+	struct cluster it = cluster_make(false);
 	const struct station *pods[] = {it.a, it.b, it.c};
 	struct sockaddr_in6 to = {
 	    .sin6_family = AF_INET6, .sin6_port = htons(PORT + 1)};
