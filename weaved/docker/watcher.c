@@ -15,7 +15,6 @@
 #define INSPECT_SECONDS 2
 #define AGAIN_MS 1000 /* pause after weaved has refused names */
 #define TRIES_MAX 60 /* for one container */
-#define JSON_FLAGS (JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL)
 
 struct container {
 	TAILQ_ENTRY(container) entry;
@@ -45,7 +44,8 @@ static void ask(enum docker_question, const char *);
 static void enqueue(const char *, bool, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
 static void inspected(const char *);
-static void take_event(const char *, size_t);
+static json_t *parse(char *, size_t);
+static void take_event(char *, size_t);
 static void answered(struct question *, const char *);
 static void readable(struct bufferevent *, void *);
 static void ended(struct bufferevent *, short, void *);
@@ -142,13 +142,29 @@ inspected(const char *error)
 }
 
 /*
+ * jansson refuses a key with NUL. Any image can have such a label, and would
+ * make the list of all containers unreadable. So NUL becomes U+0001 first.
+ */
+static json_t *
+parse(char *text, size_t len)
+{
+	static const char nul[] = "\\u0000";
+	const size_t n = strlen(nul);
+
+	for (size_t i = 0; i + n <= len; i++)
+		if (text[i] == '\\' && memcmp(text + i, nul, n) == 0)
+			text[i + n - 1] = '1';
+	return json_loadb(text, len, JSON_DECODE_INT_AS_REAL, NULL);
+}
+
+/*
  * An event of a network names the container among its attributes. The end of a
  * container needs no event, because its names go with its address.
  */
 static void
-take_event(const char *line, size_t len)
+take_event(char *line, size_t len)
 {
-	json_t *event = json_loadb(line, len, JSON_FLAGS, NULL);
+	json_t *event = parse(line, len);
 	const char *type, *action, *id, *container = NULL;
 
 	if (json_unpack(event, "{sssss{sss?{s?s}}}", "Type", &type, "Action",
@@ -171,8 +187,8 @@ answered(struct question *question, const char *error)
 
 	if (error == NULL && question->status == 200 && (one || list)) {
 		input = bufferevent_get_input(question->answer);
-		root = json_loadb((const char *)evbuffer_pullup(input, -1),
-		    evbuffer_get_length(input), JSON_FLAGS, NULL);
+		root = parse((char *)evbuffer_pullup(input, -1),
+		    evbuffer_get_length(input));
 		if (root == NULL)
 			error = "Docker's answer is not JSON";
 	} else if (error == NULL && question->status != (one ? 404 : 200))

@@ -276,7 +276,7 @@ serve(const struct host *host, int listener, int events)
 		}
 		if (strstr(request, "GET /containers/json ") != NULL)
 			dprintf(fd,
-			    "[{\"Id\":\"../x\"},{\"Id\":\"" ID
+			    "[{\"Id\":\"../x\",\"Labels\":{\"\\u0000\":\"\"}},{\"Id\":\"" ID
 			    "\"},{\"Id\":\"" ID "\"}]",
 			    9, 0, 1, 0);
 		snprintf(path, sizeof(path), "%s/%.1s", host->directory,
