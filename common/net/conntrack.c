@@ -12,8 +12,13 @@
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
-	struct netlink *deleter; /* the first socket is busy with the list */
 };
+
+static struct {
+	bool tried;
+	struct netlink *lister;
+	struct netlink *deleter; /* the first socket is busy with the list */
+} sockets;
 
 static bool is_from(const struct search *, const struct nlattr *);
 static void check_entry(struct nlmsghdr *, void *);
@@ -53,9 +58,19 @@ check_entry(struct nlmsghdr *hdr, void *arg)
 	    !is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_REPLY)))
 		return;
 	/* The kernel's description of an entry also names it for deletion. */
-	netlink_request(search->deleter,
+	netlink_request(sockets.deleter,
 	    netlink_message(TYPE(IPCTNL_MSG_CT_DELETE), 0, nlmsg_data(hdr),
 		(size_t)nlmsg_datalen(hdr)));
+}
+
+void
+conntrack_open(void)
+{
+	if (sockets.tried)
+		return;
+	sockets.tried = true;
+	sockets.lister = netlink_open_protocol(-1, NETLINK_NETFILTER);
+	sockets.deleter = netlink_open_protocol(-1, NETLINK_NETFILTER);
 }
 
 void
@@ -63,16 +78,12 @@ conntrack_forget(const struct ipnet *addresses, size_t n)
 {
 	const struct nfgenmsg all = {AF_UNSPEC, NFNETLINK_V0};
 	struct search search = {addresses, n};
-	struct netlink *lister;
 
 	if (n == 0)
 		return;
-	lister = netlink_open_protocol(-1, NETLINK_NETFILTER);
-	search.deleter = netlink_open_protocol(-1, NETLINK_NETFILTER);
-	if (lister != NULL && search.deleter != NULL)
-		netlink_ask(lister,
+	conntrack_open();
+	if (sockets.lister != NULL && sockets.deleter != NULL)
+		netlink_ask(sockets.lister,
 		    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, all),
 		    check_entry, &search);
-	netlink_close(search.deleter);
-	netlink_close(lister);
 }

@@ -7,6 +7,11 @@
 #include "common/ipnet.h"
 
 /*
+ * Opens the sockets for conntrack_forget(), which otherwise does that itself. A
+ * confined process must call this before it enters its sandbox.
+ */
+void conntrack_open(void);
+/*
  * Deletes the entries of conntrack that have one of these addresses at either
  * end, so that the next pod with the address does not inherit them. Ignores
  * failures, because a kernel need not have conntrack.

@@ -147,7 +147,8 @@ process_sockets(pid_t pid)
  *   control   pipes to the parent and the engine, listener; clients come and go
  *   resolver  pipe to the parent
  *   netcfg    pipe to the parent, one for iptables-legacy, and netlink: two
- *             each for links, nftables, IPsec and the limits of the kernel
+ *             each for links, nftables, IPsec, conntrack and the limits of the
+ *             kernel
  * These pipes are socket pairs, so /proc shows them as "socket:". What it shows
  * as "pipe:" is the event loop's own pipe for signals.
  */
@@ -167,7 +168,7 @@ ATF_TC_BODY(descriptors_are_few, tc)
 	ATF_CHECK_EQ(1, process_descriptors(engine, "/dev/net/tun"));
 	NET_WAIT(10, process_sockets(control) == 3);
 	NET_WAIT(10, process_sockets(resolver) == 1);
-	NET_WAIT(10, process_sockets(netcfg) == 10);
+	NET_WAIT(10, process_sockets(netcfg) == 12);
 	for (i = 0; i < 4; i++) {
 		pid_t pid = i == 3 ? netcfg : host_process(pair.a, children[i]);
 		size_t known = process_sockets(pid) +

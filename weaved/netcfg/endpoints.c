@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/net/conntrack.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
@@ -67,6 +68,7 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	    netlink_set_port(netlink, port.index, bridge.index, alias) == -1 ||
 	    !guard_admit(port.index, why))
 		return -1;
+	conntrack_forget(record.addresses, record.naddresses);
 	return netlink_set_up(netlink, port.index);
 }
 

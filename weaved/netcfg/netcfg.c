@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "common/net/conntrack.h"
 #include "common/net/pod.h"
 #include "common/net/xfrm.h"
 #include "weaved/child.h"
@@ -654,6 +655,7 @@ netcfg_main(void)
 	    event_after(netcfg.limits, LIMITS_LOOK_MS) == -1)
 		fatal("netcfg: cannot start");
 	child_at_end(filter_end);
+	conntrack_open();
 	legacy_open();
 	if (nft_open() &&
 	    ((netcfg.rules = event_new(child_base(), nft_fd(),

@@ -185,6 +185,32 @@ ATF_TC_BODY(containers, tc)
 	NET_WAIT(30, pod_pings(x, y, 1300));
 }
 
+/* A container does not inherit the connections of its address. */
+ATF_TC_WITHOUT_HEAD(connections);
+ATF_TC_BODY(connections, tc)
+{
+	static const char tracked[] =
+	    "grep -q 'src=%s .* dport=7777 ' /proc/net/nf_conntrack";
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = docker_host(net, 1);
+	struct pod *x, *y;
+
+	host_start(host);
+	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
+	x = run(host, 1, "10.32.0.1");
+	y = run(host, 2, "10.32.0.2");
+	for (int i = 0; i < 2; i++) {
+		const struct pod *pod = i == 0 ? x : y;
+
+		net_run(pod->ns, "bash -c 'echo >/dev/udp/10.32.0.200/7777'");
+		NET_WAIT(30, net_try(host->ns, tracked, pod->address) == 0);
+	}
+	stop(x);
+	run(host, 3, x->address);
+	ATF_CHECK(net_try(host->ns, tracked, x->address) != 0);
+	ATF_CHECK(net_try(host->ns, tracked, y->address) == 0);
+}
+
 ATF_TC_WITHOUT_HEAD(weave_net);
 ATF_TC_BODY(weave_net, tc)
 {
@@ -353,6 +379,7 @@ ATF_TC_BODY(names, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, containers);
+	ATF_TP_ADD_TC(tp, connections);
 	ATF_TP_ADD_TC(tp, weave_net);
 	ATF_TP_ADD_TC(tp, refusals);
 	ATF_TP_ADD_TC(tp, names);
