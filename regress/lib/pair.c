@@ -21,6 +21,16 @@ pair_option_all(struct pair *pair)
 }
 
 void
+host_option_containers(struct host *host)
+{
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	host_option(host, "dns", "127.0.0.1:53");
+	host_option(host, "dns-upstream", "127.0.0.1:54");
+	host_option(host, "docker", "yes");
+	host_option(host, "docker-directory", "%s", host->directory);
+}
+
+void
 pair_start(struct pair *pair, int mtu)
 {
 	host_start(pair->a);

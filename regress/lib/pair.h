@@ -21,10 +21,12 @@ struct pair {
  */
 struct pair pair_new(enum net_cipher cipher);
 /*
- * Sets host a's options so that its daemon runs every kind of process. For the
- * kube process, starts a fake API server without objects on host b.
+ * Sets host a's options so that its daemon also runs the processes http and
+ * kube. For kube, starts a fake API server without objects on host b.
  */
 void pair_option_all(struct pair *pair);
+/* Does the same for the processes dns and docker, on any host. */
+void host_option_containers(struct host *host);
 /*
  * Starts both daemons, then adds pods with this MTU. Returns when the pods ping
  * each other.

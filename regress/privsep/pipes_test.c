@@ -26,7 +26,7 @@
 #define UNFINISHED_PER_S 20
 
 static const char *const children[] = {
-    "engine", "control", "resolver", "netcfg", "http", "kube"};
+    "engine", "control", "resolver", "netcfg", "http", "kube", "dns", "docker"};
 static const size_t nchildren = sizeof(children) / sizeof(children[0]);
 
 /*
@@ -58,6 +58,11 @@ static const struct {
     {"control", PROC_ENGINE, {IMSG_END, sizeof(struct reason)}, false, true},
     {"control", PROC_HTTP, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
     {"control", PROC_KUBE, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
+    {"control", PROC_DNS, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
+    {"control", PROC_DOCKER, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
+    {"dns", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
+    {"docker", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false,
+	true},
     {"kube", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
     {"http", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, false},
     {"kube", PROC_NETCFG, {POLICY_STATE, sizeof(struct policy_state)}, false,
@@ -96,6 +101,7 @@ all_start(void)
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
 	pair_option_all(&pair);
+	host_option_containers(pair.a);
 	pair_start(&pair, PAIR_MTU);
 	return pair;
 }
@@ -303,7 +309,7 @@ ATF_TC_WITHOUT_HEAD(siblings_distrust);
 ATF_TC_BODY(siblings_distrust, tc)
 {
 	static const char *const siblings[] = {
-	    "engine", "control", "http", "kube", "netcfg"};
+	    "engine", "control", "http", "kube", "netcfg", "dns", "docker"};
 	struct pair pair = all_start();
 	struct takeover it;
 

@@ -84,12 +84,15 @@ ATF_TC_BODY(children_are_confined, tc)
 	/* A supplementary group, which the children must drop. */
 	ATF_REQUIRE(setgroups(1, &group) == 0);
 	pair_option_all(&pair);
+	host_option_containers(pair.a);
 	pair_start(&pair, PAIR_MTU);
 	process_require(pair.a->pid, "Groups", "4242 ");
 	for (i = 0; i < 3; i++)
 		process_is_confined(host_process(pair.a, children[i]), NO_CAPS);
 	process_is_confined(host_process(pair.a, "http"), NO_CAPS);
 	process_is_confined(host_process(pair.a, "kube"), NO_CAPS);
+	process_is_confined(host_process(pair.a, "dns"), NO_CAPS);
+	process_is_confined(host_process(pair.a, "docker"), NO_CAPS);
 	process_is_confined(host_process(pair.a, "netcfg"), ONLY_NET_ADMIN);
 	/*
 	 * netcfg must have its own uid. Otherwise the other children could

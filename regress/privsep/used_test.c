@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/dig.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/process.h"
 #include "weaved/child.h"
@@ -66,10 +67,10 @@ static const struct {
      * see the call if the child is killed before that
      */
     {NULL, "exit_group"},
-    /* for DNS clients, as in net/pods/names_test */
-    {"dns", NULL},
-    /* It has the list of http, and is used in net/pods/docker_test. */
-    {"docker", NULL},
+    /* only without the setting dns-upstream */
+    {"dns", "openat"},
+    /* docker shares its list with http, which sorts large arrays */
+    {"docker", "sysinfo"},
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},
     {"netcfg", "setsockopt"},
@@ -255,6 +256,18 @@ clients(struct pair *pair)
 	NET_WAIT(30,
 	    net_try(pair->a->ns,
 		"curl -sf http://127.0.0.1:6782/metrics >/dev/null") == 0);
+	/* Nothing listens at the upstream server's port. */
+	for (int tcp = 0; tcp < 2; tcp++)
+		NET_WAIT(30,
+		    strstr(dig(pair->net, pair->a->ns,
+			       tcp ? "@127.0.0.1 +tcp a.invalid"
+				   : "@127.0.0.1 a.invalid"),
+			"SERVFAIL") != NULL);
+	NET_WAIT(30,
+	    net_try(pair->a->ns,
+		"curl -sf -d {} --unix-socket %s/docker/plugins/weave.sock "
+		"http://plugin/IpamDriver.RequestPool | grep -q PoolID",
+		pair->a->directory) == 0);
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "hide"));
 }
 
@@ -304,11 +317,9 @@ ATF_TC_BODY(all, tc)
 	char path[160];
 	pid_t tracer;
 
-	host_option(pair.a, "ipalloc-range", "10.32.0.0/24");
 	host_option(pair.a, "ipalloc-init", "consensus=1");
 	host_option(pair.a, "metrics", "127.0.0.1:6782");
-	host_option(pair.a, "dns", "127.0.0.1:53");
-	host_option(pair.a, "dns-upstream", "127.0.0.1:54");
+	host_option_containers(pair.a);
 	pair_start(&pair, PAIR_MTU);
 	snprintf(path, sizeof(path), "%s/trace", pair.net->directory);
 	tracer = trace_begin(pair.a, path);

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "regress/lib/kubeapi.h"
+#include "regress/lib/pair.h"
 #include "regress/lib/process.h"
 #include "regress/lib/web.h"
 
@@ -51,6 +52,7 @@ begin(void)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
 	host_option(host, "metrics", HTTP);
+	host_option_containers(host);
 	host_start(host);
 	NET_WAIT(30, is_well(host));
 	return host;
@@ -153,6 +155,8 @@ CASES(resolver)
 CASES(netcfg)
 CASES(http)
 CASES(kube)
+CASES(dns)
+CASES(docker)
 CASE(parent, stopped, false)
 
 ATF_TP_ADD_TCS(tp)
@@ -164,6 +168,8 @@ ATF_TP_ADD_TCS(tp)
 	ADD(netcfg);
 	ADD(http);
 	ADD(kube);
+	ADD(dns);
+	ADD(docker);
 	ATF_TP_ADD_TC(tp, parent_stopped);
 	return atf_no_error();
 }
