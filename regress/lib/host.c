@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <sched.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -226,6 +227,19 @@ host_start(struct host *host)
 {
 	host_launch(host);
 	NET_WAIT(20, host_answers(host));
+}
+
+void
+host_start_release(struct host *host, const char *commit)
+{
+	char build[PATH_MAX];
+
+	snprintf(build, sizeof(build), "%s/build", net_program(commit));
+	if (access(build, X_OK) != 0)
+		atf_tc_skip("the history has no commit %s", commit);
+	net_set_build(build);
+	host_start(host);
+	net_set_build(NULL);
 }
 
 static bool
@@ -457,6 +471,19 @@ host_sum(struct host *host, const char *attribute)
 	}
 	json_decref(rows);
 	return sum;
+}
+
+uint64_t
+host_counter(struct host *host, const char *name)
+{
+	json_t *report = host_show(host, "report"), *value;
+	uint64_t count;
+
+	value = json_object_get(json_object_get(report, "Counters"), name);
+	ATF_REQUIRE_MSG(json_is_integer(value), "%s", name);
+	count = (uint64_t)json_integer_value(value);
+	json_decref(report);
+	return count;
 }
 
 bool

@@ -206,6 +206,11 @@ void host_peer(struct host *host, const char *address);
  */
 void host_launch(struct host *host);
 void host_start(struct host *host);
+/*
+ * Starts the daemon of a release, such as "173ffb0b". Skips the test if the
+ * repository's history lacks that commit.
+ */
+void host_start_release(struct host *host, const char *commit);
 /* Sends SIGTERM and waits until the daemon has ended. */
 void host_stop(struct host *host);
 void host_kill(struct host *host, int signal);
@@ -254,6 +259,8 @@ bool net_full_mesh(struct net *net);
 bool host_has_cause(struct host *host, enum cause cause);
 /* Returns the sum of an attribute, such as "Replays", over all connections. */
 uint64_t host_sum(struct host *host, const char *attribute);
+/* Returns a counter of "weavectl report", such as "mesh.rekeys". */
+uint64_t host_counter(struct host *host, const char *name);
 /*
  * Returns the daemon's process of this name, such as "parent" or "engine", or 0
  * if there is none.

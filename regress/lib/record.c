@@ -53,10 +53,10 @@ record_collect(struct record *record)
 	struct record_packet *packet;
 	ssize_t n;
 
-	while ((n = recvfrom(record->s, buf, sizeof(buf), MSG_DONTWAIT,
-		    (struct sockaddr *)&from, &fromlen)) > 0) {
+	while (record->count < RECORD_PACKETS_MAX &&
+	    (n = recvfrom(record->s, buf, sizeof(buf), MSG_DONTWAIT,
+		 (struct sockaddr *)&from, &fromlen)) > 0) {
 		if (from.sll_pkttype != PACKET_OUTGOING ||
-		    record->count == RECORD_PACKETS_MAX ||
 		    !record_wanted(buf, (size_t)n))
 			continue;
 		packet = &record->packets[record->count++];
@@ -77,12 +77,16 @@ record_send(struct record *record, const uint8_t *bytes, size_t len)
 }
 
 void
+record_clear(struct record *record)
+{
+	while (record->count > 0)
+		free(record->packets[--record->count].bytes);
+}
+
+void
 record_free(struct record *record)
 {
-	size_t i;
-
-	for (i = 0; i < record->count; i++)
-		free(record->packets[i].bytes);
+	record_clear(record);
 	close(record->s);
 	free(record);
 }

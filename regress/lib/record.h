@@ -35,6 +35,8 @@ struct record *record_new(struct host *host);
 size_t record_collect(struct record *record);
 /* Sends a packet to the host, through the bridge port that leads to it. */
 void record_send(struct record *record, const uint8_t *bytes, size_t len);
+/* Forgets the stored packets. */
+void record_clear(struct record *record);
 void record_free(struct record *record);
 
 #endif

@@ -21,23 +21,13 @@
 #define WAIT_MS (700 * net_slowness())
 #define TCP_WAIT_MS (8000 * net_slowness())
 
-/* One end of a TCP exchange. Both ends send the same pattern and expect it. */
-struct stream {
-	int s;
-	size_t sent;
-	size_t received;
-	size_t bytes;
-};
-
 static struct sockaddr_in traffic_address(const char *, uint16_t);
 static bool traffic_readable(int, uint64_t);
 static bool traffic_ping(struct pod *, struct pod *, size_t, int);
 static bool traffic_is_reply(const uint8_t *, ssize_t, uint16_t, size_t);
 static uint16_t traffic_checksum(const uint8_t *, size_t);
 static uint8_t traffic_byte(size_t);
-static bool traffic_read(struct stream *);
-static bool traffic_write(struct stream *);
-static bool traffic_streams(struct stream[2]);
+static bool traffic_streams(struct traffic_stream[2]);
 static int traffic_packet_socket(struct pod *);
 static size_t traffic_build_frame(
     const struct pod *, const struct traffic_frame *, uint8_t *);
@@ -256,8 +246,8 @@ traffic_byte(size_t at)
 	return (uint8_t)WATCH_MARKER[i];
 }
 
-static bool
-traffic_read(struct stream *stream)
+bool
+traffic_read(struct traffic_stream *stream)
 {
 	uint8_t buf[16384];
 	ssize_t i, n;
@@ -269,8 +259,8 @@ traffic_read(struct stream *stream)
 	return n == -1 && errno == EAGAIN;
 }
 
-static bool
-traffic_write(struct stream *stream)
+bool
+traffic_write(struct traffic_stream *stream)
 {
 	uint8_t buf[16384];
 	size_t i, len = stream->bytes - stream->sent;
@@ -288,7 +278,7 @@ traffic_write(struct stream *stream)
 }
 
 static bool
-traffic_streams(struct stream streams[2])
+traffic_streams(struct traffic_stream streams[2])
 {
 	struct pollfd pfd[2];
 	int i;
@@ -319,15 +309,16 @@ traffic_streams(struct stream streams[2])
 }
 
 bool
-pod_exchanges_tcp(struct pod *from, struct pod *to, size_t bytes)
+traffic_connect(struct pod *from, struct pod *to, size_t bytes,
+    struct traffic_stream streams[2])
 {
 	struct sockaddr_in any = traffic_address("0.0.0.0", TRAFFIC_PORT);
 	struct sockaddr_in sin = traffic_address(to->address, TRAFFIC_PORT);
 	struct timeval limit = {.tv_sec = 5};
-	struct stream streams[2] = {{.bytes = bytes}, {.bytes = bytes}};
 	int listener, on = 1;
-	bool done = false;
 
+	streams[0] = streams[1] =
+	    (struct traffic_stream){.s = -1, .bytes = bytes};
 	listener = traffic_socket(to->net, to->ns, AF_INET, SOCK_STREAM, 0);
 	setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	ATF_REQUIRE(bind(listener, (struct sockaddr *)&any, sizeof(any)) == 0);
@@ -337,13 +328,25 @@ pod_exchanges_tcp(struct pod *from, struct pod *to, size_t bytes)
 	setsockopt(
 	    streams[0].s, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
 	if (connect(streams[0].s, (struct sockaddr *)&sin, sizeof(sin)) == 0 &&
-	    traffic_readable(listener, net_now() + (uint64_t)WAIT_MS)) {
+	    traffic_readable(listener, net_now() + (uint64_t)WAIT_MS))
 		streams[1].s = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-		done = streams[1].s != -1 && traffic_streams(streams);
-		close(streams[1].s);
-	}
-	close(streams[0].s);
 	close(listener);
+	if (streams[1].s == -1)
+		close(streams[0].s);
+	return streams[1].s != -1;
+}
+
+bool
+pod_exchanges_tcp(struct pod *from, struct pod *to, size_t bytes)
+{
+	struct traffic_stream streams[2];
+	bool done;
+
+	if (!traffic_connect(from, to, bytes, streams))
+		return false;
+	done = traffic_streams(streams);
+	close(streams[1].s);
+	close(streams[0].s);
 	return done;
 }
 

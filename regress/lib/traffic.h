@@ -49,6 +49,22 @@ bool pod_sends_group(
  */
 bool pod_exchanges_tcp(struct pod *from, struct pod *to, size_t bytes);
 
+/* One end of a TCP exchange. Both ends send the same pattern and expect it. */
+struct traffic_stream {
+	int s;
+	size_t sent;
+	size_t received;
+	size_t bytes; /* how many to send */
+};
+/*
+ * The steps of pod_exchanges_tcp(). Reading and writing do not wait. They
+ * return false if the connection has ended, or if wrong bytes have arrived.
+ */
+bool traffic_connect(struct pod *from, struct pod *to, size_t bytes,
+    struct traffic_stream streams[2]);
+bool traffic_read(struct traffic_stream *stream);
+bool traffic_write(struct traffic_stream *stream);
+
 /* A frame with this EtherType and, unless vlan is 0, a VLAN tag. */
 struct traffic_frame {
 	const uint8_t *to; /* destination MAC */

@@ -273,16 +273,8 @@ ATF_TC_BODY(direct, tc)
 ATF_TC_WITHOUT_HEAD(old_relay);
 ATF_TC_BODY(old_relay, tc)
 {
-	static char build[512];
-
-	snprintf(build, sizeof(build), "%s/173ffb0b/build",
-	    getenv("WEAVED_BUILDDIR"));
-	if (access(build, X_OK) != 0)
-		atf_tc_skip("the sources of the release are not in this clone");
 	begin();
-	net_set_build(build);
-	host_start(relay);
-	net_set_build(NULL);
+	host_start_release(relay, "173ffb0b");
 	punch_and_cut();
 }
 

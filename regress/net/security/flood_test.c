@@ -55,7 +55,6 @@ static void flood_kill(pid_t);
 static struct flood flood_start(void);
 static uint64_t flow_bytes(const struct flood *, uint64_t);
 static uint64_t flow_under(const struct flood *, uint16_t, uint64_t);
-static uint64_t counter(struct host *, const char *);
 static uint64_t log_lines(struct host *);
 
 static struct sockaddr_in
@@ -251,17 +250,6 @@ flow_under(const struct flood *flood, uint16_t port, uint64_t ms)
 }
 
 static uint64_t
-counter(struct host *host, const char *name)
-{
-	json_t *report = host_show(host, "report");
-	uint64_t value = (uint64_t)json_integer_value(
-	    json_object_get(json_object_get(report, "Counters"), name));
-
-	json_decref(report);
-	return value;
-}
-
-static uint64_t
 log_lines(struct host *host)
 {
 	FILE *file = fopen(host->log, "r");
@@ -298,7 +286,7 @@ ATF_TC_BODY(garbage, tc)
 	}
 	flood_kill(flood.plain);
 	ATF_CHECK(ours > 0);
-	ATF_CHECK(counter(flood.pair.a, "overlay.drop.bad_packet") > 1000);
+	ATF_CHECK(host_counter(flood.pair.a, "overlay.drop.bad_packet") > 1000);
 	ATF_CHECK_EQ(engine, host_process(flood.pair.a, "engine"));
 	ATF_CHECK(process_rss(engine) < rss + RSS_MAX);
 	ATF_CHECK(log_lines(flood.pair.a) <=

@@ -37,7 +37,6 @@ struct flow {
 static void flow_open(struct flow *, struct pod *, struct pod *, uint16_t);
 static void flow_send(struct flow *);
 static void flow_receive(struct flow *);
-static uint64_t host_counter(struct host *, const char *);
 static void rekey_under_traffic(const char *);
 
 static void
@@ -83,18 +82,6 @@ flow_receive(struct flow *flow)
 		flow->twice += flow->seen[number] != 0;
 		flow->seen[number] = 1;
 	}
-}
-
-static uint64_t
-host_counter(struct host *host, const char *name)
-{
-	json_t *report = host_show(host, "report");
-	uint64_t value;
-
-	value = (uint64_t)json_integer_value(
-	    json_object_get(json_object_get(report, "Counters"), name));
-	json_decref(report);
-	return value;
 }
 
 static void

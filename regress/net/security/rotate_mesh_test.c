@@ -45,7 +45,6 @@ static void flows_close(void);
 static void restart(struct host *);
 static bool has_password(struct host *, const char *);
 static bool is_at(struct host *, const char *);
-static uint64_t counter(struct host *, const char *);
 
 static char *
 path_of(struct host *host, const char *name)
@@ -232,18 +231,6 @@ is_at(struct host *host, const char *step)
 	return is;
 }
 
-static uint64_t
-counter(struct host *host, const char *name)
-{
-	json_t *report = host_show(host, "report");
-	uint64_t value;
-
-	value = (uint64_t)json_integer_value(
-	    json_object_get(json_object_get(report, "Counters"), name));
-	json_decref(report);
-	return value;
-}
-
 ATF_TC_WITHOUT_HEAD(under_traffic);
 ATF_TC_BODY(under_traffic, tc)
 {
@@ -255,7 +242,7 @@ ATF_TC_BODY(under_traffic, tc)
 	pid_t pid;
 
 	for (size_t i = 0; i < HOSTS; i++)
-		before[i] = counter(&net->hosts[i], "mesh.terminations");
+		before[i] = host_counter(&net->hosts[i], "mesh.terminations");
 	net_write_file(path_of(&net->hosts[2], "wanted"), NEW "\n");
 	snprintf(arguments, sizeof(arguments), "--mesh --file %s",
 	    path_of(&net->hosts[2], "wanted"));
@@ -283,7 +270,7 @@ ATF_TC_BODY(under_traffic, tc)
 		}
 		reauths = 0;
 		for (size_t i = 0; i < HOSTS; i++)
-			reauths += counter(&net->hosts[i], "mesh.reauths");
+			reauths += host_counter(&net->hosts[i], "mesh.reauths");
 		/* each reauthentication is counted at both ends */
 		reauths /= 2;
 	}
@@ -292,9 +279,10 @@ ATF_TC_BODY(under_traffic, tc)
 	for (size_t i = 0; i < HOSTS; i++) {
 		ATF_CHECK(has_password(&net->hosts[i], NEW));
 		ATF_CHECK(is_at(&net->hosts[i], "before"));
+		ATF_CHECK_EQ(before[i],
+		    host_counter(&net->hosts[i], "mesh.terminations"));
 		ATF_CHECK_EQ(
-		    before[i], counter(&net->hosts[i], "mesh.terminations"));
-		ATF_CHECK_EQ(0, counter(&net->hosts[i], "mesh.reauths.failed"));
+		    0, host_counter(&net->hosts[i], "mesh.reauths.failed"));
 	}
 	/*
 	 * A new host can join with the new password, but not with the old one.

@@ -72,18 +72,6 @@ stage_new(const char *protocol)
 	return stage;
 }
 
-static uint64_t
-counter(struct host *host, const char *name)
-{
-	json_t *report = host_show(host, "report");
-	uint64_t value;
-
-	value = (uint64_t)json_integer_value(
-	    json_object_get(json_object_get(report, "Counters"), name));
-	json_decref(report);
-	return value;
-}
-
 static size_t
 put_frame(uint8_t *out, const void *body, size_t len)
 {
@@ -220,7 +208,7 @@ ATF_TC_BODY(dials_old, tc)
 	host_start(stage.daemon);
 	dial_all(&stage, reply_old, OLD_INTRO);
 	ATF_CHECK_EQ(0, host_connections(stage.daemon, "established", NULL));
-	ATF_CHECK(counter(stage.daemon, "mesh.handshake.failed") >= TRIES);
+	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed") >= TRIES);
 }
 
 ATF_TC_WITHOUT_HEAD(dials_new);
@@ -237,7 +225,7 @@ ATF_TC_BODY(dials_new, tc)
 	    NEW_INTRO + FRAME(1 + KX3_SHARE_LEN + KX3_TAG_LEN) +
 		FRAME(REJECT_LEN));
 	ATF_CHECK_EQ(0, host_connections(stage.daemon, "established", NULL));
-	ATF_CHECK(counter(stage.daemon, "mesh.handshake.failed.password") >
+	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed.password") >
 	    TRIES / 2);
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }
@@ -363,7 +351,7 @@ ATF_TC_BODY(dialled_new, tc)
 	 */
 	serve_all(&stage, TRIES, serve_new,
 	    NEW_INTRO + FRAME(KX3_SHARE_LEN) + FRAME(REJECT_LEN));
-	ATF_CHECK(counter(stage.daemon, "mesh.handshake.failed.password") >
+	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed.password") >
 	    TRIES / 2);
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }
@@ -375,7 +363,8 @@ ATF_TC_BODY(mirror, tc)
 
 	serve_all(&stage, 20, serve_mirror, NEW_INTRO);
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_BAD_HANDSHAKE));
-	ATF_CHECK(counter(stage.daemon, "mesh.handshake.failed.other") >= 20);
+	ATF_CHECK(
+	    host_counter(stage.daemon, "mesh.handshake.failed.other") >= 20);
 }
 
 ATF_TC_WITHOUT_HEAD(swapped);
@@ -385,7 +374,8 @@ ATF_TC_BODY(swapped, tc)
 
 	serve_all(&stage, 20, serve_swapped, NEW_INTRO + FRAME(REJECT_LEN));
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_OURSELF));
-	ATF_CHECK(counter(stage.daemon, "mesh.handshake.failed.name") >= 20);
+	ATF_CHECK(
+	    host_counter(stage.daemon, "mesh.handshake.failed.name") >= 20);
 }
 
 ATF_TP_ADD_TCS(tp)

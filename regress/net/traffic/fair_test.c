@@ -46,7 +46,6 @@ static void flood_send(struct pod *, struct pod *, size_t, bool)
 static pid_t flood_start(struct pod *, struct pod *, size_t, bool);
 static void flood_stop(pid_t);
 static uint64_t fair_drops(struct host *, const struct host *);
-static uint64_t fair_counter(struct host *, const char *);
 static size_t fair_peers(struct host *);
 static void fair_third(struct fair *);
 
@@ -112,19 +111,6 @@ flood_stop(pid_t pid)
 	ATF_REQUIRE(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
 }
 
-static uint64_t
-fair_counter(struct host *host, const char *name)
-{
-	json_t *report = host_show(host, "report"), *value;
-	uint64_t count;
-
-	value = json_object_get(json_object_get(report, "Counters"), name);
-	ATF_REQUIRE_MSG(json_is_integer(value), "%s", name);
-	count = (uint64_t)json_integer_value(value);
-	json_decref(report);
-	return count;
-}
-
 /*
  * Returns how many packets the first host has dropped on its connection to the
  * second.
@@ -170,7 +156,7 @@ ATF_TC_BODY(control, tc)
 
 	fair_start(&fair);
 	to = traffic_udp(fair.y, TRAFFIC_PORT);
-	before = fair_counter(fair.a, "mesh.terminations");
+	before = host_counter(fair.a, "mesh.terminations");
 	there = flood_start(fair.x, fair.y, SMALL, false);
 	back = flood_start(fair.y, fair.x, SMALL, false);
 	end = net_now() + seconds * UINT64_C(1000);
@@ -195,11 +181,11 @@ ATF_TC_BODY(control, tc)
 	flood_stop(there);
 	flood_stop(back);
 	printf("%" PRIu64 " frames of the pod\n",
-	    fair_counter(fair.a, "overlay.tap.frames_in"));
+	    host_counter(fair.a, "overlay.tap.frames_in"));
 	/* Only the connections with host c have ended. */
 	ATF_CHECK(!host_has_cause(fair.a, CAUSE_TIMEOUT));
 	ATF_CHECK(!host_has_cause(fair.b, CAUSE_TIMEOUT));
-	ATF_CHECK(fair_counter(fair.a, "mesh.terminations") > before);
+	ATF_CHECK(host_counter(fair.a, "mesh.terminations") > before);
 	close(to);
 	NET_WAIT(20, net_pings_all(fair.net));
 	net_check(fair.net);
@@ -277,10 +263,10 @@ ATF_TC_BODY(slow, tc)
 	fair.z = net_pod(fair.c, 1376);
 	NET_WAIT(20, net_full_mesh(fair.net));
 	NET_WAIT(20, net_pings_all(fair.net));
-	before = fair_counter(fair.a, "overlay.drop.socket_full");
+	before = host_counter(fair.a, "overlay.drop.socket_full");
 	flood = flood_start(fair.x, fair.y, LARGE, true);
 	NET_WAIT(20,
-	    fair_counter(fair.a, "overlay.drop.socket_full") > before + 100);
+	    host_counter(fair.a, "overlay.drop.socket_full") > before + 100);
 	fair_third(&fair);
 	ATF_CHECK(fair_drops(fair.a, fair.b) > 100);
 	ATF_CHECK(host_connected(fair.a, fair.b));
