@@ -130,6 +130,32 @@ $(RELEASED):
 	    BUILD=build all; fi
 	@mv $@.new $@
 
+# A weaved for the tests of the lanes, with ThreadSanitizer in the code that
+# several threads can reach. The ciphers' inner loops would be too slow with it.
+# The runtime is GCC's, because Debian installs it with the compiler.
+TSAN_OBJ := $(patsubst %.c,$(OUT)/obj/tsan/%.o,regress/tsan/unconfined.c \
+	  common/imsg.c common/log.c weaved/child.c weaved/dispatch.c \
+	  $(addprefix weaved/engine/cipher/,aegis.c cipher.c cipher_batch.c) \
+	  $(wildcard weaved/shared/*.c weaved/engine/*.c $(foreach d,connection \
+	  frame mesh overlay sleeve topology,weaved/engine/$d/*.c)))
+TSAN_CC	?= gcc
+TSAN_WRAP = $(foreach f,chroot dup2 setrlimit seccomp_load,-Wl,--wrap=$(f))
+
+$(OUT)/obj/tsan/%.o: %.c | $(OUT)/version.h
+	@mkdir -p $(@D)
+	@echo "  CC    $@"
+	$Q$(TSAN_CC) $(LANGUAGE) -fsanitize=thread -g1 -MMD -MP -c -o $@ $<
+
+$(OUT)/tsan/weaved: $(OUT)/obj/weaved/main.o $(TSAN_OBJ) $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(TSAN_CC) -fsanitize=thread $(TSAN_WRAP) -o $@ $^ $(LIBS)
+	$Qln -sf ../weavectl $(@D)
+
+ifeq ($(SANITIZE),)
+$(filter $(OUT)/regress/net/lanes/%,$(TESTS_C)): | $(OUT)/tsan/weaved
+endif
+
 # Firewalls to run the daemon beside. They are only unpacked, because installing
 # them would change the firewall of this machine.
 $(OUT)/firewalls:
