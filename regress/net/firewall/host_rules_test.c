@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
+#include "regress/lib/guarded.h"
 #include "regress/lib/pair.h"
 
 #define GATEWAY "10.32.9.1"
@@ -175,8 +175,27 @@ ATF_TC_BODY(stale_flow, tc)
 	}
 }
 
+/* A rule set that is saved as docs/install.md says loads without the pods. */
+ATF_TC_WITHOUT_HEAD(saved);
+ATF_TC_BODY(saved, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = guarded_host(net, 1);
+
+	host_start(host);
+	guarded_pod(host, "default", "pod", "");
+	watch(host, "other", "udp dport 9");
+	net_run(host->ns,
+	    "nft list ruleset | sed '/^table [a-z0-9]* weaved-/,/^}/d' >%s/saved",
+	    net->directory);
+	net_run(net_namespace(net),
+	    "nft -f %s/saved && test \"$(nft list tables)\" = 'table ip other'",
+	    net->directory);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, saved);
 	ATF_TP_ADD_TC(tp, stale_flow);
 	ATF_TP_ADD_TC(tp, invalid);
 	ATF_TP_ADD_TC(tp, pod_vxlan);
