@@ -81,8 +81,6 @@ unsigned nft_disturbed(const char *const *tables, size_t n, bool *lost);
  * functions that add changes to it leave it to nft_commit() to report failures.
  */
 void nft_begin(struct nft_batch *batch, uint8_t family, const char *table);
-/* Selects another table for the changes that follow. */
-void nft_use(struct nft_batch *batch, uint8_t family, const char *table);
 /*
  * Returns true if the kernel has confirmed all changes. Otherwise nothing has
  * changed, and "why" has the reason.

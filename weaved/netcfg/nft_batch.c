@@ -138,17 +138,10 @@ void
 nft_begin(struct nft_batch *batch, uint8_t family, const char *table)
 {
 	memset(batch, 0, sizeof(*batch));
-	nft_use(batch, family, table);
-	if (make_room(batch))
-		nftnl_batch_begin(batch->messages, 0);
-}
-
-void
-nft_use(struct nft_batch *batch, uint8_t family, const char *table)
-{
-	put_elements(batch);
 	batch->family = family;
 	strlcpy(batch->table, table, sizeof(batch->table));
+	if (make_room(batch))
+		nftnl_batch_begin(batch->messages, 0);
 }
 
 void

@@ -47,12 +47,6 @@ terms_free(struct terms *terms)
 	free(terms);
 }
 
-size_t
-terms_count(const struct terms *terms)
-{
-	return terms->count;
-}
-
 /* Returns how many bytes the array "parts" and the data after it take. */
 static size_t
 content_len(const struct term *term)

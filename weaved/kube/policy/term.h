@@ -62,7 +62,6 @@ struct terms;
 struct terms *terms_new(void);
 /* All terms must have been dropped before. */
 void terms_free(struct terms *terms);
-size_t terms_count(const struct terms *terms);
 
 /* Returns a reference, which the caller passes on or drops. */
 struct term *term_text(struct terms *terms, const char *text);

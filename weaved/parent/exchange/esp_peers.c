@@ -68,12 +68,6 @@ esp_peers_new(
 	return peers;
 }
 
-void
-esp_peers_free(struct esp_peers *peers)
-{
-	sodium_free(peers);
-}
-
 static struct esp_peer *
 find(struct esp_peers *peers, uint32_t conn)
 {

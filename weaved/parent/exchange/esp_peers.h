@@ -34,7 +34,6 @@ struct esp_peers_ops {
 struct esp_peers *esp_peers_new(
     const struct esp_peers_ops *ops, uint64_t name, struct sessions *sessions);
 /* Wipes everything. peers may be NULL. */
-void esp_peers_free(struct esp_peers *peers);
 
 /*
  * Sets whether netcfg can install keys. While it cannot, ESP does not begin on
