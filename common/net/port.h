@@ -1,7 +1,8 @@
 /*
- * What a port of the bridge says about its pod, for the guard. Whoever attaches
- * a pod writes this record, also while the guard is off, and netcfg enforces
- * it. The kernel keeps it as alternative names of the port (Linux 5.5):
+ * What a port of the bridge says about its pod, for the guard. The program that
+ * attaches a pod writes this record, also while the guard is off, and netcfg
+ * enforces it. The kernel keeps it as alternative names of the port
+ * (Linux 5.5):
  *
  *	weaved.17.mac=0a:58:0a:20:00:07
  *	weaved.17.address=10.32.0.7
@@ -39,7 +40,7 @@ struct port_record {
 	size_t naddresses;
 	char namespace[PORT_NAMESPACE_MAX]; /* in Kubernetes, or empty */
 	char name[PORT_NAME_MAX]; /* for people, or empty */
-	bool exempt; /* whoever attached the pod has exempted it */
+	bool exempt; /* the pod was exempted when it was attached */
 	bool annotated; /* the annotation of its namespace exempts it */
 	bool pinned; /* port_pin() is in effect; this is never written */
 };

@@ -70,7 +70,7 @@ void kubeapi_pause(struct kubeapi *api);
 void kubeapi_resume(struct kubeapi *api);
 /* Adds or changes a node, or deletes it if "address" is NULL. */
 void kubeapi_node(struct kubeapi *api, const char *name, const char *address);
-/* Registers the node anew: NetworkUnavailable is true, annotations are gone. */
+/* Registers the node again: NetworkUnavailable is true, annotations go. */
 void kubeapi_set_unavailable(struct kubeapi *api, const char *name);
 /*
  * Makes the server misbehave in all further answers. Ends the watches in

@@ -13,7 +13,7 @@ static struct {
 	struct watcher *watcher; /* NULL until the guard is on */
 	struct event *timer;
 	struct imsg_exempt list, told;
-	bool listing; /* "list" is being read anew, and is incomplete */
+	bool listing; /* "list" is being read again, and is incomplete */
 	bool has_told;
 } exempt;
 

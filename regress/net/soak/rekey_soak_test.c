@@ -416,7 +416,7 @@ check_rekeys(struct pair *pair, uint64_t least)
 	    counter(pair->a, "mesh.rekeys"), counter(pair->b, "mesh.rekeys")};
 	uint64_t reauths = counter(pair->b, "mesh.reauths");
 
-	printf("rekeyed %lu and %lu times, authenticated anew %lu times\n",
+	printf("rekeyed %lu and %lu times, re-authenticated %lu times\n",
 	    rekeys[0], rekeys[1], reauths);
 	ATF_CHECK(rekeys[0] >= least);
 	ATF_CHECK(rekeys[1] >= least);
