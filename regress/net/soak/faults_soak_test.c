@@ -120,6 +120,7 @@ static struct lasting {
 } hole, cut, copied;
 static struct host *hole_host;
 
+static double run_time(uint64_t);
 static struct window *begin_fault(const char *, unsigned, unsigned);
 static void end_fault(struct window *);
 static unsigned sites_of(size_t);
@@ -137,6 +138,7 @@ static void fault_manager(size_t);
 static void fault_restart(size_t);
 static void fault_reboot(size_t);
 static void fault_migrate(size_t);
+static void set_address(size_t, int);
 static void fault_address(size_t);
 static void fault_mtu(size_t);
 static void write_mtu(size_t, int);
@@ -158,6 +160,13 @@ static bool all_heard(uint64_t);
 static void begin(void);
 static void require_clean(size_t);
 
+/* Returns the seconds since the faults began; traffic begins before that. */
+static double
+run_time(uint64_t at)
+{
+	return ((double)at - (double)started) / 1000;
+}
+
 static struct window *
 begin_fault(const char *name, unsigned a, unsigned b)
 {
@@ -165,8 +174,7 @@ begin_fault(const char *name, unsigned a, unsigned b)
 
 	ATF_REQUIRE(nwindows < WINDOWS_MAX);
 	*window = (struct window){name, net_now(), UINT64_MAX, a, b};
-	printf("%7.1f %s %#x %#x\n", (double)(window->begin - started) / 1000,
-	    name, a, b);
+	printf("%7.1f %s %#x %#x\n", run_time(window->begin), name, a, b);
 	fflush(stdout);
 	return window;
 }
@@ -175,8 +183,7 @@ static void
 end_fault(struct window *window)
 {
 	window->end = net_now();
-	printf("%7.1f end of %s\n", (double)(window->end - started) / 1000,
-	    window->name);
+	printf("%7.1f end of %s\n", run_time(window->end), window->name);
 	fflush(stdout);
 }
 
@@ -456,18 +463,22 @@ fault_migrate(size_t i)
 	    "ip link set eth0 address 52:54:00:00:00:01; done");
 }
 
+static void
+set_address(size_t i, int offset)
+{
+	struct window *window = begin_fault("address", sites_of(i), ALL);
+
+	net_run(net->hosts[i].ns,
+	    "ip address flush dev u0 && ip address add 10.77.0.%d/24 dev u0",
+	    net->hosts[i].number + offset);
+	end_fault(window);
+}
+
 /* The first host keeps its address, so that each other one has a target. */
 static void
 fault_address(size_t i)
 {
-	struct window *window;
-
-	i += i == 0;
-	window = begin_fault("address", sites_of(i), ALL);
-	net_run(net->hosts[i].ns,
-	    "ip address flush dev u0 && ip address add 10.77.0.%d/24 dev u0",
-	    net->hosts[i].number + 10 * (int)(random() % 20));
-	end_fault(window);
+	set_address(i + (i == 0), 10 * (int)(random() % 20));
 }
 
 static void
@@ -659,9 +670,8 @@ print_gap(const struct gap *gap, uint64_t ms, const char *after)
 	printf("%u to %u%s: nothing arrived from %.1f to %.1f, of that %.1f s "
 	       "after %s\n",
 	    gap->packet.from, gap->packet.to,
-	    gap->packet.large ? " (large)" : "",
-	    (double)(gap->begin - started) / 1000,
-	    (double)(gap->end - started) / 1000, (double)ms / 1000, after);
+	    gap->packet.large ? " (large)" : "", run_time(gap->begin),
+	    run_time(gap->end), (double)ms / 1000, after);
 }
 
 /*
@@ -847,12 +857,14 @@ ATF_TC_BODY(unnoticed, tc)
 	while (stop_due(&hole, UINT64_MAX) || stop_due(&cut, UINT64_MAX) ||
 	    stop_due(&copied, UINT64_MAX))
 		;
-	now = net_now();
-	NET_WAIT(60, all_heard(now));
+	/* Doctor rightly reports a configured peer address that nobody has. */
+	for (size_t i = 1; i < HOSTS; i++) {
+		set_address(i, 0);
+		now = net_now();
+		NET_WAIT(60, all_heard(now));
+	}
 	ATF_CHECK_EQ(0, judge());
 	net_run(machine.ns, "ip link delete eth0");
-	for (size_t i = 0; i < HOSTS; i++)
-		net_run(net->hosts[i].ns, "ip link set u0 mtu 1500");
 	for (size_t i = 0; i < HOSTS; i++)
 		require_well(&net->hosts[i]);
 	net_check(net);
