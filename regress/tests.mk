@@ -28,7 +28,7 @@ DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
-	  openssl libatf-dev libssl-dev nftables
+	  openssl libatf-dev libssl-dev nftables bind9-dnsutils
 
 # Each test program has one source file, NAME_test.c or NAME_test.sh; shared
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
@@ -236,10 +236,9 @@ soak:
 
 bench:
 	@etc/deps.sh $(DEPS_BENCH)
-	@$(MAKE) --no-print-directory all $(OUT)/regress/bench/packets \
-	    $(OUT)/regress/bench/cost \
-	    $(OUT)/regress/net/kube/policy_size_test \
-	    $(OUT)/regress/bench/cipher_bench $(OUT)/regress/bench/mesh_bench
+	@$(MAKE) --no-print-directory $(JOBS) all $(addprefix $(OUT)/regress/, \
+	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
+	    net/kube/policy_size_test net/kube/policy_cluster_test)
 	@regress/bench/bench.sh $(OUT)
 
 fuzz:

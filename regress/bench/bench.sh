@@ -1,71 +1,177 @@
 #!/bin/sh
-# Compares weaved with other overlays ("peers"). Each round measures every peer
-# once, so that slow changes of the machine affect all of them alike. The report
-# has the medians. Nine more rounds compare what the fast path and a plain VXLAN
-# device cost the kernel. Then measures network policies, into policies.txt, and
-# the guard with guard.sh, and simulates large meshes with meshes.sh. Needs
-# root; leaves only its results, in BUILD/bench.
+# Measures all that docs/performance.md shows, and writes the figures into that
+# page and into README.md. The page explains the variables BENCH_*. Needs root;
+# leaves its results in BUILD/bench.
 #
 #   bench.sh BUILD
 #
-#   BENCH_ROUNDS	3
-#   BENCH_SECONDS	duration of each single test: 3
-#   BENCH_UNDERLAY	"wire-gro veth-offload"; also wire, see measure.sh
-#   BENCH_PEERS		default: see below, plus the original Weave router if
-#			WEAVER names it, and a second wireguard-go if
-#			WIREGUARD_GO names it
-#			Only if named: weaved-ipv6, with IPv6 between the hosts,
-#			and weaved-old, the build in the directory BENCH_OLD.
-#   BENCH_WEAVED	more options of weaved: "-o key=value"
+# Each function part_NAME prints lines "SUBJECT METRIC VALUE". The lines of all
+# parts together are raw.txt.
 set -u
 export LC_ALL=C
 
+build=$(realpath "$1") || exit 2
 cd "$(dirname "$0")/../.." || exit 2
-build=$1
 out=$build/bench
 here=regress/bench
 rounds=${BENCH_ROUNDS:-3}
-seconds=${BENCH_SECONDS:-3}
-underlays=${BENCH_UNDERLAY:-wire-gro veth-offload}
-peers=${BENCH_PEERS:-vxlan weaved-plain weaved wireguard-go nebula tinc fastd \
-openvpn ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave weave-plain}}
+seconds=${BENCH_SECONDS:-1}
+parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
+parts=${parts:-${BENCH_OLD:+compare}}
+# The guard is last, because the kernel needs a while to remove its pods.
+parts=${parts:-overlays way ipv6 punched names ciphers policies \
+meshes guard}
+peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
+openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
+export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
 
-[ "$(id -u)" = 0 ] || { echo "bench.sh: needs root" >&2; exit 1; }
-mkdir -p "$out" && : >"$out/raw.tsv" || exit 1
-
-machine() {
-	sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | sort | uniq -c |
-	    sed 's/^ *\([0-9]*\) /\1 x /'
-	echo "vector instructions: $(grep -m 1 ^flags /proc/cpuinfo |
-	    grep -oE '\<(aes|avx2|avx512f|avx512ifma|vaes)\>' | paste -sd ' ')"
-	echo "$(uname -sr), TCP $(sysctl -n net.ipv4.tcp_congestion_control)"
-	echo "$(date -u +%F), $rounds rounds, $seconds seconds a test"
-	dpkg-query -W -f '${Package} ${Version}\n' wireguard-go nebula tinc \
-	    fastd openvpn libsodium23 iperf3 2>/dev/null
+# Prints the variables that are set, if their line in env(1) begins like this.
+variables() {		# pattern
+	env | grep -E "^($1)" | grep -v '^[A-Z_]*=$' | sort | paste -sd ' '
 }
 
-machine >"$out/machine.txt"
-"$build/regress/bench/cipher_bench" >"$out/ciphers.txt" || exit 1
-for round in $(seq "$rounds"); do
-	for underlay in $underlays; do
-		for peer in $peers; do
-			echo "round $round: $peer, $underlay" >&2
-			$here/measure.sh "$build" "$underlay" "$peer" "$round" \
-			    "$seconds" "$out/logs-$peer" >>"$out/raw.tsv"
-			[ $? -ne 130 ] || exit 130
-		done
-	done
-done
-for round in $(seq 9); do
-	for peer in vxlan weaved-plain; do
-		$here/measure.sh "$build" wire-gro "$peer" "$round" 1 \
-		    "$out/logs-$peer" way >>"$out/raw.tsv"
-	done
-done
-$here/report.sh "$build"
+machine() {
+	echo "cores $(nproc)"
+	echo "processor $(lscpu | sed -n '/^Model name/ { s/[^:]*: *//p; q; }')"
+	echo "instructions $(lscpu | grep -owE 'aes|avx2|avx512f|vaes' |
+	    paste -sd ' ' | grep . || echo none)"
+	echo "kernel $(uname -sr | sed 's/-.*//')"
+	echo "tcp $(sysctl -n net.ipv4.tcp_congestion_control)"
+	echo "weaved $("$build/weaved" -V)"
+	echo "packages $(dpkg-query -W -f '${Package} ${Version}, ' fastd \
+	    nebula openvpn tinc wireguard-go iperf3 | sed 's/, $//')"
+	echo "command $(variables 'BENCH_(ROUNDS|SECONDS)=')" \
+	    "${WEAVER:+WEAVER=PATH} ${WIREGUARD_GO:+WIREGUARD_GO=PATH} make bench"
+	# What the page does not describe; page.sh refuses such a run.
+	variables 'BENCH_(PARTS|PEERS|OLD|UNDERLAY|WEAVED|MESHES|LIMITED)=|'\
+'OPT=|SANITIZE=|CFLAGS=.*-O' | sed -n 's/^./unusual &/p'
+}
 
-"$build/regress/net/kube/policy_size_test" -r /dev/null sizes 2>/dev/null |
-    grep '^policies' >"$out/policies.txt"
-cat "$out/policies.txt"
-$here/guard.sh "$build" | tee "$out/guard.txt"
-$here/meshes.sh "$build"
+measure() {		# rounds tests peer...
+	count=$1
+	shift
+	$here/measure.sh "$build" "$count" "$seconds" "$@"
+}
+
+part_overlays() {
+	# shellcheck disable=SC2086 # a list of words
+	measure "$rounds" "rest tcp1 tcp8 both udp64 load" $peers
+}
+
+# Every three rounds have new daemons, so that no build keeps a chance
+# advantage, such as the place of its memory.
+part_compare() {
+	for left in $(seq "${BENCH_ROUNDS:-15}" -3 1); do
+		measure $((left < 3 ? left : 3)) "rest tcp1 tcp8" \
+		    weaved-old weaved || return
+	done
+}
+
+part_way() {
+	measure $((2 * rounds)) "packet kilobyte" vxlan weaved-plain
+}
+
+part_ipv6() {
+	measure $((3 * rounds)) tcp1 weaved-ipv4 weaved-ipv6
+}
+
+part_punched() {
+	measure $((3 * rounds)) tcp1 ordinary punched
+}
+
+part_guard() {
+	measure $((3 * rounds)) tcp1 unguarded-2 guard-2 &&
+	    measure $((3 * rounds)) local unguarded-2 guard-2 guard-500
+}
+
+part_names() {
+	$here/names.sh "$build"
+}
+
+# The last three columns are for batches.
+part_ciphers() {
+	"$build/regress/bench/cipher_bench" >"$out/ciphers.txt" &&
+	    awk -F '[ /]+' 'NR > 1 {
+		split("74 142 1404", bytes, " ")
+		for (i = 1; i <= 3; i++) {
+			print $1, "encrypt" bytes[i], $(6 + 2 * i)
+			print $1, "decrypt" bytes[i], $(7 + 2 * i)
+		}
+	    }' "$out/ciphers.txt"
+}
+
+part_policies() {
+	(cd "$out" &&
+	    ../regress/net/kube/policy_size_test sizes &&
+	    ../regress/net/kube/policy_cluster_test large_cluster) \
+	    >"$out/policies.txt" 2>&1 && awk '
+	/^policies / {
+		for (i = 3; i < NF; i += 2)
+			print "policies-" $2, $i, $(i + 1)
+	}
+	/^change in force/ { print "cluster change_ms", $5 }
+	/^change in force/ { print "cluster worst_ms", $8 }
+	/^memory now/ { print "cluster kube_kib", $5 }' "$out/policies.txt"
+}
+
+# In the phase "rest", mesh_bench measures two minutes.
+part_meshes() {
+	# shellcheck disable=SC2086 # lists of sizes
+	{
+		"$build/regress/bench/mesh_bench" ${BENCH_MESHES:-10 30 100} &&
+		    "$build/regress/bench/mesh_bench" -l 30 -p rest \
+			${BENCH_LIMITED:-200}
+	} >"$out/meshes.txt" &&
+	    gnuplot -e "data='$out/meshes.txt'; svg='$out/meshes.svg'" \
+		$here/meshes.gp && awk '
+	$1 == "hosts" { kind = kind ? "limited-" : "mesh-"; next }
+	{ print kind $1, $2, $2 == "rest" ? $4 / 120000 * 100 : $4 }
+	$2 == "form" { print kind $1, "formed", $3 }
+	$2 == "form" { print kind $1, "busiest", $5 }
+	$2 == (kind == "mesh-" ? "heal" : "rest") {
+		print kind $1, "memory", $9
+		print kind $1, "links", $10
+		print kind $1, "hops", $11
+	}' "$out/meshes.txt"
+}
+
+# shellcheck disable=SC2086 # a list of words
+chart() {
+	for peer in $peers; do
+		printf "$peer%s\n" "$(printf "\t{$peer %s}" tcp1 udp64_rate \
+		    rest_p50 load_p99 tcp1_cpu)"
+	done | awk -f $here/figures.awk "$out/raw.txt" - >"$out/chart.tsv" &&
+	    gnuplot -e "data='$out/chart.tsv'; svg='$out/chart.svg'" \
+		$here/chart.gp
+}
+
+[ "$(id -u)" = 0 ] || { echo "bench.sh: needs root" >&2; exit 1; }
+mkdir -p "$out" || exit 1
+machine | sed 's/^/machine /' >"$out/raw.txt"
+failed=
+for part in $parts; do
+	began=$(date +%s)
+	printf '\n%s:\n' "$part"
+	"part_$part" >"$out/part.txt"
+	case $? in
+	0) ;;
+	130) exit 130 ;;
+	*) failed="$failed $part" ;;
+	esac
+	cat "$out/part.txt" >>"$out/raw.txt"
+	awk -v summary=1 -f $here/figures.awk "$out/part.txt"
+	[ "$part" != overlays ] || chart
+	echo "$part took $(($(date +%s) - began)) s"
+done
+rm "$out/part.txt"
+echo
+if [ -n "$failed" ]; then
+	echo "machine unusual failed parts:$failed" >>"$out/raw.txt"
+	echo "bench.sh: the pages stay as they are; failed:$failed" >&2
+	exit 1
+elif unusual=$(grep '^machine unusual ' "$out/raw.txt"); then
+	echo "The pages stay as they are, because of ${unusual#* * }."
+else
+	$here/page.sh "$out/raw.txt" docs/performance.md README.md &&
+	    echo "docs/performance.md and README.md have the new figures."
+fi

@@ -1,4 +1,4 @@
-# chart.svg: one panel for each column of chart.tsv that report.sh made.
+# chart.svg: one panel for each column of chart.tsv that bench.sh made.
 set terminal svg size 960,900 font "sans,12" background "white"
 set output svg
 set datafile separator "\t"
@@ -10,7 +10,7 @@ set xrange [0:*]
 set grid x
 unset key
 bar(n, c) = sprintf("'%s' using ($%d/2):0:($%d/2):(0.35):ytic(1) with boxxyerror lc rgb '%s'", data, n, n, c)
-set multiplot layout 3,2 title machine noenhanced
+set multiplot layout 3,2
 set title "TCP, one stream: Mbit/s"
 eval "plot ".bar(2, "#33689e")
 set title "64-byte packets a second, at most 1 % lost"

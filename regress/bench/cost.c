@@ -5,10 +5,10 @@
  * not counted. One thread on one processor does all the work, so other programs
  * hardly change the result.
  *
- *   cost FROM TO ADDRESS
+ *   cost packet|kilobyte FROM TO ADDRESS
  *
- * Prints "packet NS", for a UDP packet of 22 bytes, and "kilobyte NS", for 1024
- * bytes of a TCP stream: medians of many runs.
+ * Prints "packet NS", for a UDP packet of 22 bytes, or "kilobyte NS", for 1024
+ * bytes of a TCP stream: the median of many runs.
  */
 #include <sys/socket.h>
 
@@ -22,6 +22,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include <time.h>
@@ -56,7 +57,7 @@ static int
 space_socket(const char *space, int type, const struct sockaddr_in *address)
 {
 	char path[256];
-	int there, fd;
+	int there, fd, on = 1;
 
 	snprintf(path, sizeof(path), "/run/netns/%s", space);
 	if ((there = open(path, O_RDONLY | O_CLOEXEC)) == -1 ||
@@ -64,6 +65,7 @@ space_socket(const char *space, int type, const struct sockaddr_in *address)
 	    (fd = socket(AF_INET, type, 0)) == -1)
 		err(1, "socket in %s", space);
 	close(there);
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	if (address != NULL &&
 	    bind(fd, (const struct sockaddr *)address, sizeof(*address)) == -1)
 		err(1, "bind");
@@ -131,25 +133,23 @@ main(int argc, char **argv)
 {
 	struct sockaddr_in sin = {
 	    .sin_family = AF_INET, .sin_port = htons(PORT)};
-	int from, to, listener;
 	cpu_set_t first;
+	int from, to;
+	bool tcp;
 
-	if (argc != 4 || inet_pton(AF_INET, argv[3], &sin.sin_addr) != 1)
-		errx(2, "usage: cost FROM TO ADDRESS");
+	if (argc != 5 || inet_pton(AF_INET, argv[4], &sin.sin_addr) != 1)
+		errx(2, "usage: cost packet|kilobyte FROM TO ADDRESS");
+	tcp = strcmp(argv[1], "kilobyte") == 0;
 	CPU_ZERO(&first);
 	CPU_SET(0, &first);
 	sched_setaffinity(0, sizeof(first), &first);
-	to = space_socket(argv[2], SOCK_DGRAM, &sin);
-	from = space_socket(argv[1], SOCK_DGRAM, NULL);
-	if (connect(from, (struct sockaddr *)&sin, sizeof(sin)) == -1)
-		err(1, "connect");
-	printf("packet %ju\n", (uintmax_t)median(packets, from, to));
-	listener = space_socket(argv[2], SOCK_STREAM, &sin);
-	from = space_socket(argv[1], SOCK_STREAM, NULL);
-	if (listen(listener, 1) == -1 ||
+	to = space_socket(argv[3], tcp ? SOCK_STREAM : SOCK_DGRAM, &sin);
+	from = space_socket(argv[2], tcp ? SOCK_STREAM : SOCK_DGRAM, NULL);
+	if ((tcp && listen(to, 1) == -1) ||
 	    connect(from, (struct sockaddr *)&sin, sizeof(sin)) == -1 ||
-	    (to = accept(listener, NULL, NULL)) == -1)
+	    (tcp && (to = accept(to, NULL, NULL)) == -1))
 		err(1, "connect");
-	printf("kilobyte %ju\n", (uintmax_t)median(stream, from, to));
+	printf("%s %ju\n", tcp ? "kilobyte" : "packet",
+	    (uintmax_t)median(tcp ? stream : packets, from, to));
 	return 0;
 }

@@ -1,12 +1,13 @@
 #!/bin/sh
-# Measures one peer once: starts two hosts in network namespaces, sends traffic
-# through the peer, and prints lines "UNDERLAY PEER ROUND METRIC VALUE". Needs
-# root; leaves nothing behind.
+# Measures overlays ("peers") in turns, and prints lines "PEER METRIC VALUE".
+# Each peer has its own hosts, in network namespaces, for the whole time. Each
+# round runs the tests on every peer and begins with another peer, so that slow
+# changes of the machine affect all of them alike. Needs root; leaves only logs
+# of failures, in BUILD/bench.
 #
-#   measure.sh BUILD UNDERLAY PEER ROUND SECONDS LOGS [way]
+#   measure.sh BUILD ROUNDS SECONDS "TEST..." PEER...
 #
-# With "way", measures only the processor time of a packet's whole way, for
-# peers that leave all packets to the kernel.
+# A TEST is a function test_NAME below; peers.sh has the peers.
 #
 #      eth0 of pod a                     eth0 of pod b    10.91.0.1  .2
 #            |                                 |
@@ -19,46 +20,49 @@
 set -u
 export LC_ALL=C
 
-cd "$(dirname "$0")/../.." || exit 2
 build=$(realpath "$1") || exit 2
-underlay=$2 peer=$3 round=$4 seconds=$5 logs=$6
-work=$(mktemp -d) || exit 1
-chmod 755 "$work"
-id=wb$$
-a=$id-a b=$id-b
-from=$a to=$b
-under_a=10.90.0.1 under_b=10.90.0.2
+rounds=$2 seconds=$3 tests=$4
+shift 4
+cd "$(dirname "$0")/../.." || exit 2
+top=$(mktemp -d) || exit 1
+chmod 755 "$top"
 over_a=10.91.0.1 over_b=10.91.0.2
-packets=$build/regress/bench/packets
-cost=$build/regress/bench/cost
 hz=$(getconf CLK_TCK)
-offloads='tx-checksumming|tcp-segmentation-offload|tx-udp-segmentation'
-offloads="$offloads|generic-segmentation-offload|generic-receive-offload"
-spaces=
-daemons=
-helpers=
+pids=
 
 # shellcheck source=/dev/null
 . regress/bench/peers.sh
 
 die() {
-	echo "bench: $underlay $peer round $round: $*" >&2
+	logs=$build/bench/logs-$peer
 	mkdir -p "$logs" && cp "$work"/*.log "$logs" 2>/dev/null
+	echo "bench: $peer: $*; see $logs" >&2
 	exit 1
 }
 
 clean() {
-	trap - EXIT INT TERM HUP
+	trap '' INT TERM HUP PIPE
 	# shellcheck disable=SC2086 # a list of pids
-	[ -z "$daemons$helpers" ] || kill $daemons $helpers 2>/dev/null
+	[ -z "$pids" ] || kill $pids 2>/dev/null
 	wait
-	for space in $spaces; do
-		ip netns delete "$space"
-	done
-	rm -rf "$work"
+	ip netns list | sed -n "s/^\(wb$$-[^ ]*\).*/netns delete \1/p" |
+	    ip -batch -
+	rm -rf "$top"
 }
 trap clean EXIT
-trap 'clean; exit 130' INT TERM HUP PIPE
+trap 'exit 130' INT TERM HUP PIPE
+
+# Selects the peer that all other functions work on. Traffic runs from the
+# namespace $from to the address $over_b in the namespace $to.
+use() {			# number peer...
+	id=wb$$-$1 work=$top/$1
+	shift "$1"
+	peer=$1
+	a=$id-a b=$id-b
+	under_a=10.90.0.1 under_b=10.90.0.2
+	from=$a to=$b
+	[ ! -e "/run/netns/$id-pa" ] || from=$id-pa to=$id-pb
+}
 
 within() {		# namespace command...
 	namespace=$1
@@ -83,22 +87,17 @@ start() {		# namespace name command...
 	mkdir "$work/$name"
 	env -C "$work/$name" ip netns exec "$namespace" "$@" </dev/null \
 	    >"$work/$name.log" 2>&1 &
+	pids="$pids $!"
 }
 
-# as start; the process's CPU time is charged to the peer
+# Like start, but the process counts as the peer's.
 daemon() {
 	start "$@"
-	daemons="$daemons $!"
-}
-
-helper() {
-	start "$@"
-	helpers="$helpers $!"
+	echo $! >>"$work/daemons"
 }
 
 space() {		# name
 	ip netns add "$1" || die "no network namespace"
-	spaces="$1 $spaces"
 	within "$1" sysctl -qw net.ipv6.conf.all.disable_ipv6=1 \
 	    net.ipv6.conf.default.disable_ipv6=1
 	ip -n "$1" link set lo up
@@ -113,7 +112,7 @@ device() {		# namespace name [mtu] [address]
 
 pod() {			# namespace host address
 	await 15 ip -n "$2" link show weave || return
-	mtu=$(cat_in "$2" /sys/class/net/weave/mtu)
+	mtu=$(within "$2" cat /sys/class/net/weave/mtu)
 	space "$1"
 	ip -n "$2" link add pod mtu "$mtu" type veth \
 	    peer name eth0 mtu "$mtu" netns "$1" &&
@@ -121,14 +120,8 @@ pod() {			# namespace host address
 	    device "$1" eth0 '' "$3"
 }
 
-# Reads a file as the namespace sees it: "ip netns exec" mounts its own /sys.
-cat_in() {		# namespace file
-	within "$1" cat "$2"
-}
-
 pods() {
-	pod "$id-pa" "$a" "$over_a" && pod "$id-pb" "$b" "$over_b" &&
-	    from=$id-pa to=$id-pb
+	pod "$id-pa" "$a" "$over_a" && pod "$id-pb" "$b" "$over_b"
 }
 
 # The underlays:
@@ -152,22 +145,12 @@ hosts() {
 	    peer name under mtu 1500 netns "$b" || die "no underlay"
 	device "$a" under '' "$under_a" || die "no underlay"
 	device "$b" under '' "$under_b" || die "no underlay"
-	case $underlay in
+	case ${BENCH_UNDERLAY:-wire-gro} in
 	wire) wire "$a" off && wire "$b" off ;;
 	wire-gro) wire "$a" on && wire "$b" on ;;
 	veth-offload) ;;
 	*) die "no such underlay" ;;
 	esac
-	within "$a" ethtool -k under | grep -E "^[[:space:]]*($offloads):" \
-	    >"$logs/../offloads-$underlay.txt"
-}
-
-put() {			# metric value
-	printf '%s\t%s\t%s\t%s\t%s\n' "$underlay" "$peer" "$round" "$1" "$2"
-}
-
-calculate() {		# expression
-	awk "BEGIN { printf \"%.6g\", $1 }"
 }
 
 family() {		# pid...
@@ -178,119 +161,128 @@ family() {		# pid...
 	done
 }
 
+# Prints a file of each process of the peer. Fails if one has ended.
+processes() {		# file in /proc/PID
+	sed "s|.*|/proc/&/$1|" "$work/processes" | xargs -r cat
+}
+
 daemon_ticks() {
-	# shellcheck disable=SC2086 # a list of pids
-	for pid in $(family $daemons); do
-		sed 's/.*) //' "/proc/$pid/stat" 2>/dev/null
-	done | awk '{ n += $12 + $13 } END { print n + 0 }'
+	stats=$(processes stat) && echo "$stats" | sed 's/.*) //' |
+	    awk '{ n += $12 + $13 } END { print n + 0 }'
 }
 
 machine_ticks() {
 	awk '$1 == "cpu" { print $2 + $3 + $4 + $7 + $8 }' /proc/stat
 }
 
-tcp() {			# seconds file option...
-	limit=$1 file=$2
-	shift 2
-	within "$from" timeout $((limit + 10)) iperf3 -c "$over_b" -J \
-	    --connect-timeout 3000 -t "$limit" "$@" >"$file" 2>/dev/null
+calculate() {		# expression
+	awk "BEGIN { printf \"%.6g\n\", $1 }"
 }
 
-# Prints Mbit/s, then CPU seconds per gigabyte: those of both daemons, and those
-# of the whole machine.
-tcp_metrics() {		# name option...
-	name=$1
-	shift
-	daemon_before=$(daemon_ticks) machine_before=$(machine_ticks)
-	tcp "$seconds" "$work/tcp.json" "$@" || die "$name failed"
-	daemon_used=$(($(daemon_ticks) - daemon_before))
-	machine_used=$(($(machine_ticks) - machine_before))
-	bytes=$(jq .end.sum_received.bytes "$work/tcp.json")
-	put "${name}_mbps" "$(jq '.end.sum_received.bits_per_second / 1e6' \
-	    "$work/tcp.json")"
-	put "${name}_cpu" "$(calculate "$daemon_used / $hz / ($bytes / 1e9)")"
-	put "${name}_machine" \
-	    "$(calculate "$machine_used / $hz / ($bytes / 1e9)")"
-}
-
-packet_metrics() {	# prefix mode seconds number
-	prefix=$1
-	shift
-	"$packets" "$1" "$from" "$to" "$over_b" "$2" "$3" >"$work/packets.out" \
-	    2>>"$work/packets.log" || die "packets $1 failed"
-	while read -r name value; do
-		put "${prefix}_$name" "$value"
-	done <"$work/packets.out"
-}
-
-uses_fast_path() {
-	"$build/weavectl" -s "$work/a.sock" status connections | grep fastdp
-}
-
-# Prints the processor time of the whole way, ns, which counts only work of the
-# kernel.
-way_metrics() {
-	[ "$peer" = vxlan ] || await 60 uses_fast_path || die "no fast path"
-	"$cost" "$from" "$to" "$over_b" >"$work/cost.out" || die "cost failed"
-	while read -r name value; do
-		put "way_$name" "$value"
-	done <"$work/cost.out"
-}
-
-# Measures round trips of one flow while a TCP stream uses all the bandwidth.
-load_metrics() {
-	tcp $((seconds + 2)) "$work/load.json" &
-	load=$!
-	sleep 1
-	packet_metrics load echo "$seconds" 5000
-	wait $load || die "load failed"
-	put load_mbps "$(jq '.end.sum_received.bits_per_second / 1e6' \
-	    "$work/load.json")"
-}
-
+# Prints how much of the machine is in use, percent.
 busy() {
 	before=$(machine_ticks)
+	sleep 0.25
+	calculate "($(machine_ticks) - $before) / $hz / 0.25 * 100 / \
+	    $(getconf _NPROCESSORS_ONLN)"
+}
+
+# Prints Mbit/s that arrive, in all streams and both directions together.
+tcp() {			# seconds option...
+	within "$from" timeout $(($1 + 10)) iperf3 -c "$over_b" -J \
+	    --connect-timeout 3000 -t "$@" >"$work/iperf3-client.log" &&
+	    jq -e '.end | .sum_received.bits_per_second +
+		.sum_received_bidir_reverse.bits_per_second | . / 1e6 |
+		select(. > 0)' "$work/iperf3-client.log"
+}
+
+packets() {		# prefix mode seconds number
+	"$build/regress/bench/packets" "$2" "$from" "$to" "$over_b" "$3" "$4" \
+	    >"$work/packets.log" && sed "s/^/$1_/" "$work/packets.log"
+}
+
+# Each test prints lines "METRIC VALUE".
+
+# One stream: Mbit/s, and processor seconds per gigabyte of the daemons and of
+# the whole machine.
+test_tcp1() {
+	daemons=$(daemon_ticks) && machine=$(machine_ticks) &&
+	    rate=$(tcp "$seconds") &&
+	    machine=$(($(machine_ticks) - machine)) &&
+	    after=$(daemon_ticks) || return
+	bytes=$(jq .end.sum_received.bytes "$work/iperf3-client.log")
+	echo "tcp1 $rate"
+	echo "tcp1_cpu $(calculate "($after - $daemons) / $hz / $bytes * 1e9")"
+	echo "tcp1_machine $(calculate "$machine / $hz / $bytes * 1e9")"
+}
+
+test_tcp8() {
+	rate=$(tcp "$seconds" -P 8) && echo "tcp8 $rate"
+}
+
+test_both() {
+	rate=$(tcp "$seconds" --bidir) && echo "both $rate"
+}
+
+test_udp64() {
+	packets udp64 rate 1 64
+}
+
+test_rest() {
+	packets rest echo 1 200
+}
+
+# Round trips of one flow while a TCP stream uses all the bandwidth.
+test_load() {
+	tcp $((seconds + 1)) >/dev/null &
 	sleep 0.5
-	calculate "($(machine_ticks) - $before) / $hz / 0.5 / $(nproc) * 100"
+	packets load echo "$seconds" 5000
+	echoed=$?
+	wait $! && return $echoed
 }
 
-# Waits up to 20 s until other processes are idle, and prints the remaining
-# load, percent.
-quiet() {
-	tries=20
-	used=$(busy)
-	while [ "${used%%.*}" -ge 15 ] && [ $((tries -= 1)) -gt 0 ]; do
-		sleep 1
-		used=$(busy)
-	done
-	echo "$used"
+# Processor time of the whole way, ns, if the kernel alone carries the packets.
+test_packet() {
+	"$build/regress/bench/cost" packet "$from" "$to" "$over_b"
 }
 
-for program in $(peer_programs "$peer"); do
-	command -v "$program" >/dev/null || die "no $program"
+test_kilobyte() {
+	"$build/regress/bench/cost" kilobyte "$from" "$to" "$over_b"
+}
+
+# The same for a packet to another pod of the host.
+test_local() {
+	"$build/regress/bench/cost" packet "$from" "$id-p2" 10.91.1.2
+}
+
+for n in $(seq $#); do
+	use "$n" "$@"
+	mkdir "$work" && : >"$work/daemons"
+	(umask 077 && head -c 18 /dev/urandom | base64 >"$work/password")
+	hosts
+	peer_start >"$work/start.log" 2>&1 || die "does not start"
 done
-mkdir -p "$logs"
-[ "${7:-}" = way ] || put busy "$(quiet)"
-(umask 077 && head -c 18 /dev/urandom | base64 >"$work/password")
-hosts
-"start_$(echo "$peer" | tr - _)" >"$work/start.log" 2>&1 || die "no start"
-await 30 within "$from" ping -q -c 1 -W 1 "$over_b" || die "no ping"
-helper "$to" iperf3 iperf3 -s
-await 10 within "$from" iperf3 -c "$over_b" --connect-timeout 1000 -n 1 ||
-    die "no iperf3"
+for n in $(seq $#); do
+	use "$n" "$@"
+	start "$to" iperf3 iperf3 -s
+	await 30 within "$from" ping -q -c 1 -W 1 "$over_b" || die "no ping"
+	await 60 peer_is_ready || die "takes another path"
+	await 10 within "$from" iperf3 -c "$over_b" --connect-timeout 1000 \
+	    -n 1 || die "no iperf3"
+	# shellcheck disable=SC2046 # a list of pids
+	family $(cat "$work/daemons") >"$work/processes"
+done
 sleep 2			# until the path MTUs are known
-if [ "${7:-}" = way ]; then
-	way_metrics
-	exit
-fi
-packet_metrics rest echo 1 200
-tcp_metrics tcp1
-tcp_metrics tcp1r -R
-tcp_metrics tcp4 -P 4
-tcp_metrics tcp4r -P 4 -R
-packet_metrics udp64 rate 1 64
-packet_metrics udp1200 rate 1 1200
-load_metrics
-case $peer in
-weaved*) "$build/weavectl" -s "$work/a.sock" status >"$logs/../$peer.txt" ;;
-esac
+for round in $(seq "$rounds"); do
+	echo "machine busy $(busy)"
+	for turn in $(seq $#); do
+		use $(((round + turn - 2) % $# + 1)) "$@"
+		for test in $tests; do
+			# Some peers lose the end of a test now and then.
+			values=$("test_$test") || values=$("test_$test") ||
+			    die "test $test failed twice"
+			echo "$values" | sed "s/^/$peer /"
+		done
+		peer_is_ready >/dev/null || die "has changed its path"
+	done
+done

@@ -15,8 +15,8 @@ rows(output, i) = sprintf("< awk '/^hosts/ { n++ } n == %d && $2 == \"%s\"' %s",
 set multiplot layout 1,2
 set title "processor time of a host, ms"
 plot for [i=1:5] rows(1, i) using 1:4 with linespoints pt 7 lw 2 lc rgb word(colours, i) title word(phases, i), \
-    for [i=1:5] rows(2, i) using 1:4 with points pt 6 lw 2 lc rgb word(colours, i) notitle
+    for [i=1:2] rows(2, i) using 1:4 with points pt 6 lw 2 lc rgb word(colours, i) notitle
 set title "sent by a host, KB"
 plot for [i=1:5] rows(1, i) using 1:8 with linespoints pt 7 lw 2 lc rgb word(colours, i) title word(phases, i), \
-    for [i=1:5] rows(2, i) using 1:8 with points pt 6 lw 2 lc rgb word(colours, i) notitle
+    for [i=1:2] rows(2, i) using 1:8 with points pt 6 lw 2 lc rgb word(colours, i) notitle
 unset multiplot

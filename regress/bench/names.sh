@@ -1,6 +1,8 @@
 #!/bin/sh
-# Measures a look-up by dig(1) among 10 and among 10,000 names. Run as root:
-#	regress/bench/names.sh build
+# Measures a look-up by dig(1) among 10 and among 10,000 names, twice each.
+# Prints lines "names-NUMBER lookup MICROSECONDS" with the medians. Needs root.
+#
+#   names.sh BUILD
 set -eu
 [ -n "${NAMES_INSIDE:-}" ] || NAMES_INSIDE=1 exec unshare -n "$0" "$@"
 build=$1
@@ -28,7 +30,7 @@ for names in 10 10000 10 10000; do
 	dig -r -u @127.0.0.1 -f "$work/queries" >"$work/answers"
 	[ "$(grep -c 'ANSWER: 1,' "$work/answers")" = "$queries" ]
 	awk '/Query time/ { print $4 }' "$work/answers" | sort -n |
-	    sed -n "$((queries / 2))s/.*/$names names: median & us/p"
+	    sed -n "$((queries / 2))s/.*/names-$names lookup &/p"
 	kill "$pid"
 	wait "$pid"
 	pid=

@@ -1,21 +1,25 @@
 # shellcheck shell=sh disable=SC2154 # variables of measure.sh
 # Defines how each peer (an overlay to compare) is started on host a ($a,
 # $under_a) and host b. measure.sh sources this file and provides daemon, await,
-# device and pods. A start_ function sets $from and $to, the namespaces between
-# which traffic runs, and makes $over_b reachable from $from. Each interface has
-# the largest MTU that fits into the underlay's 1500 bytes.
+# device and pods. A start_ function makes $over_b reachable from host a, or
+# from its pod. Each interface has the largest MTU that fits into the underlay's
+# 1500 bytes.
 
-peer_programs() {	# peer
-	case $1 in
-	weaved*) echo "$build/weaved" ;;
-	weave*) echo "${WEAVER:-weaver} iptables" ;;
-	wireguard-go) echo "wireguard-go wg" ;;
-	wireguard-go-new) echo "${WIREGUARD_GO:-wireguard-go-new} wg" ;;
-	nebula) echo "nebula nebula-cert" ;;
-	tinc) echo tincd ;;
-	openvpn) echo "openvpn openssl" ;;
-	vxlan) ;;
-	*) echo "$1" ;;
+peer_start() {
+	case $peer in
+	guard-*) guard_hosts yes "${peer#*-}" ;;
+	unguarded-*) guard_hosts no "${peer#*-}" ;;
+	weaved-ipv4) start_weaved ;;
+	*) "start_$(echo "$peer" | tr - _)" ;;
+	esac
+}
+
+# Succeeds if the packets take the path that the peer's name promises.
+peer_is_ready() {
+	case $peer in
+	weaved-plain) ctl a status connections | grep fastdp ;;
+	punched) ctl a status connections | grep '^-- .* direct .*(b)' ;;
+	ordinary) ctl a status connections | grep ' established .*(b)' ;;
 	esac
 }
 
@@ -32,21 +36,28 @@ start_vxlan() {
 	    vxlan_host "$b" "$under_b" "$under_a" && pods
 }
 
-weaved_host() {		# namespace letter encryption [peer]
+ctl() {			# letter argument...
+	letter=$1
+	shift
+	nsenter --net="/run/netns/$id-$letter" "$build/weavectl" \
+	    -s "$work/$letter.sock" "$@"
+}
+
+weaved_host() {		# namespace letter encryption argument...
 	namespace=$1
 	letter=$2
 	encryption=$3
 	shift 3
 	# shellcheck disable=SC2086 # options of the operator
-	daemon "$namespace" "weaved-$letter" "$build/weaved" -d \
+	daemon "$namespace" "weaved-$letter" "${weaved:-$build/weaved}" -d \
 	    -o "nickname=$letter" -o "encryption=$encryption" \
 	    -o "password-file=$work/password" \
 	    -o "control-socket=$work/$letter.sock" \
 	    -o "state-directory=$work/state-$letter" ${BENCH_WEAVED:-} "$@"
 }
 
-weaved_hosts() {	# encryption
-	weaved_host "$a" a "$1" && weaved_host "$b" b "$1" "$under_a" && pods
+weaved_hosts() {	# encryption option...
+	weaved_host "$a" a "$@" && weaved_host "$b" b "$@" "$under_a" && pods
 }
 
 start_weaved() {
@@ -63,11 +74,69 @@ start_weaved_ipv6() {
 }
 
 start_weaved_old() {
-	build=${BENCH_OLD:?} weaved_hosts required
+	weaved=$(realpath "${BENCH_OLD:?}/weaved") weaved_hosts required
 }
 
 start_weaved_plain() {
 	weaved_hosts none
+}
+
+start_weaved_daemon() {
+	weaved_hosts none -o fast-path=no
+}
+
+# Pods attach side by side, because each waits for the answer to an ARP probe.
+# They have no IPv6, whose multicasts would go from each of them to all others.
+attach() {		# letter, and lines "ADDRESS NAMESPACE" as input
+	await 15 ctl "$1" ps && cat >"$work/pods" &&
+	    sed 's/.* /netns add /' "$work/pods" | ip -batch - &&
+	    sed 's|.* |--net=/run/netns/|' "$work/pods" | xargs -I @ nsenter @ \
+		sysctl -qw net.ipv6.conf.default.disable_ipv6=1 &&
+	    nsenter --net="/run/netns/$id-$1" xargs -a "$work/pods" -n 2 -P 32 \
+		"$build/weavectl" -s "$work/$1.sock" attach
+}
+
+# Each host has an address in the overlay, as each has that runs the CNI plugin.
+guard_hosts() {		# guard pods-of-host-a
+	weaved_host "$a" a required -o "guard=$1" -o expose=10.91.255.1/16
+	weaved_host "$b" b required -o "guard=$1" -o expose=10.91.255.2/16 \
+	    "$under_a"
+	echo "$over_b/16 $id-pb" | attach b && {
+		echo "$over_a/16 $id-pa"
+		for i in $(seq 2 "$2"); do
+			echo "10.91.$((1 + i / 256)).$((i % 256))/16 $id-p$i"
+		done
+	} | attach a
+}
+
+# Hosts a and b dial host c, whose bridge replaces their cable. If b drops TCP
+# from a, these two need a punched path.
+three_hosts() {		# address whose TCP b drops
+	c=$id-c
+	space "$c"
+	ip -n "$a" link delete under &&
+	    ip -n "$c" link add under type bridge &&
+	    device "$c" under '' 10.90.0.3 || return
+	for host in "a $under_a" "b $under_b"; do
+		ip -n "$c" link add "to-${host% *}" up master under type veth \
+		    peer name under netns "$id-${host% *}" &&
+		    device "$id-${host% *}" under '' "${host#* }" || return
+	done
+	within "$b" nft "table ip f { chain c {
+	    type filter hook input priority 0;
+	    ip saddr $1 meta l4proto tcp drop; }; }" &&
+	    weaved_host "$c" c required &&
+	    weaved_host "$a" a required 10.90.0.3 &&
+	    weaved_host "$b" b required 10.90.0.3 && pods
+}
+
+start_punched() {
+	three_hosts "$under_a"
+}
+
+# It has a rule too, so that the rule costs both the same.
+start_ordinary() {
+	three_hosts 10.90.0.9
 }
 
 weave_host() {		# namespace letter password [peer]
@@ -88,8 +157,8 @@ weave_hosts() {		# password
 	weave_host "$a" a "$1" && weave_host "$b" b "$1" "$under_a" &&
 	    await 10 ip -n "$a" link show vethwe-pcap &&
 	    await 10 ip -n "$b" link show vethwe-pcap && pods &&
-	    within "$from" ethtool -K eth0 tx off >/dev/null &&
-	    within "$to" ethtool -K eth0 tx off >/dev/null
+	    within "$id-pa" ethtool -K eth0 tx off >/dev/null &&
+	    within "$id-pb" ethtool -K eth0 tx off >/dev/null
 }
 
 start_weave() {

@@ -1,0 +1,124 @@
+#!/bin/sh
+# Prints the blocks of docs/performance.md and README.md that hold figures, each
+# after a line "== NAME". figures.awk explains and fills the gaps.
+
+# Prints the cells once for each subject, with the subject in place of "@".
+rows() {		# cells subject=heading...
+	cells=$1
+	shift
+	for row; do
+		subject=${row%%=*}
+		case $subject in
+		'?'*) printf '%s ' "$subject" ;;
+		esac
+		echo "| ${row#*=} | $cells |" | sed "s/@/${subject#\?}/g"
+	done
+}
+
+# Prints a row with a cell for each subject.
+across() {		# heading cell subject...
+	printf '| %s |' "$1"
+	cell=$2
+	shift 2
+	for subject; do
+		printf ' %s |' "$cell" | sed "s/@/$subject/g"
+	done
+	echo
+}
+
+debian=fastd,nebula,openvpn,tinc,wireguard-go
+ours='{@ tcp1} | {@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
+ours="$ours {@ load_p99 1000}"
+theirs=$(echo "$ours" | sed 's|{@ \([^ }]*\)[^}]*}|& ({weaved/@ \1})|g')
+lost='{@ load_loss 0.01}'
+paths='weaved-plain weaved-daemon weaved'
+policies='policies-20 policies-1000'
+
+# shellcheck disable=SC2086 # lists of words
+cat <<END
+== headline
+With both hosts on {machine cores} cores, weaved carries {weaved tcp1 1000} Gbit/s of encrypted TCP. That is {weaved/$debian tcp1} times as much
+as the best of Debian's fastd, nebula, openvpn, tinc and wireguard-go.
+?weave It is {weaved/weave tcp1} times as much as Weave Net 2.8.1.
+== machine
+| condition | value |
+|---|---|
+| command | \`{machine command}\` |
+| hardware | {machine cores} cores of {machine processor}; instructions for ciphers: {machine instructions} |
+| software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
+| other work | {machine busy} % of the machine, in the median before a round |
+== overlays
+| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | under load, 99 %, ms * | lost under load, % * | processor time, s/GB * |
+|---|---|---|---|---|---|---|---|---|
+$(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
+rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted'
+rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \
+    nebula=nebula openvpn=openvpn tinc=tinc wireguard-go=wireguard-go \
+    '?wireguard-go-new=a newer wireguard-go' \
+    '?weave=Weave Net 2.8.1, encrypted')
+
+Medians of {#weaved tcp1} rounds.
+== ratios
+| compared | ratio | rounds |
+|---|---|---|
+$(rows '{@ tcp1} | {#punched tcp1}' \
+    'weaved-ipv6:weaved-ipv4=TCP by [IPv6](ipv6.md) between the hosts, to IPv4' \
+    'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
+| time to look up a [name](names.md) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+== fast-path
+| | kernel | daemon | daemon, encrypted |
+|---|---|---|---|
+$(across 'one TCP stream' '{@ tcp1 1000} Gbit/s' $paths
+across 'eight streams' '{@ tcp8 1000} Gbit/s' $paths
+across '64-byte packets, 1000/s' '{@ udp64_rate 1000}' $paths
+across 'round trip beside a TCP stream, median' '{@ load_p50 1000} ms' $paths
+across 'processor time of both hosts for a gigabyte of TCP' \
+    '{@ tcp1_machine} s' $paths)
+
+Compared with a plain VXLAN device in the same bridge, the fast path needs {weaved-plain:vxlan kilobyte} times
+the processor time for a TCP stream, and {weaved-plain:vxlan packet} times for small packets (medians of {#vxlan packet} rounds).
+== ciphers
+| | 74 bytes | 142 bytes | 1404 bytes |
+|---|---|---|---|
+$(rows '{@ encrypt74} / {@ decrypt74} | {@ encrypt142} / {@ decrypt142} | '\
+'{@ encrypt1404} / {@ decrypt1404}' \
+    'secretbox=XSalsa20-Poly1305, secretbox of libsodium' \
+    '?avx2=XSalsa20-Poly1305 with AVX2' \
+    '?avx512=XSalsa20-Poly1305 with AVX-512' \
+    '?neon=XSalsa20-Poly1305 with NEON' \
+    '?armv8=AEGIS-256 with the AES instructions of ARMv8' \
+    '?aesni=AEGIS-256 with AES-NI' \
+    '?vaes256=AEGIS-256 with VAES' \
+    '?vaes512=AEGIS-256 with VAES and AVX-512')
+== policies
+| | no policies | 20 policies | 1,000 policies |
+|---|---|---|---|
+$(across 'until the first policies are in force | -' '{@ first_ms} ms' $policies
+across 'until a changed label is in force, median | -' '{@ change_ms} ms' \
+    $policies
+across 'the longest of 200 such changes | -' '{@ worst_ms} ms' $policies)
+| from the API server to the packet: median, longest of 40 changes | - | - | {cluster change_ms} ms, {cluster worst_ms} ms |
+| memory of the process kube | - | - | {cluster kube_kib 1024} MiB |
+$(across 'memory of the process netcfg | -' '{@ netcfg_kib 1024} MiB' $policies
+across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
+    policies-0 $policies)
+== guard
+| | without the guard | with it | median of {#guard-2 packet} rounds' ratios |
+|---|---|---|---|
+$(rows '{unguarded-2 packet 1000} µs | {@ packet 1000} µs | {@:unguarded-2 packet}' \
+    'guard-2=small packet between the two pods of a host' \
+    'guard-500=the same, if the guarded host has 500 pods')
+| TCP between hosts | {unguarded-2 tcp1 1000} Gbit/s | {guard-2 tcp1 1000} Gbit/s | {guard-2:unguarded-2 tcp1} |
+== meshes
+| hosts | mesh is formed after | forming | at rest | one host restarts | ten hosts join | halves meet again | memory |
+|---|---|---|---|---|---|---|---|
+$(rows '{@ formed} s | {@ form} ms | {@ rest} % | {@ restart} ms | '\
+'{@ join} ms | {@ heal} ms | {@ memory} MB' mesh-10=10 mesh-30=30 mesh-100=100)
+
+With \`connection-limit: 30\`:
+
+| hosts | mesh is formed after | forming | busiest host | at rest | memory | connections of a host | on the way to another host |
+|---|---|---|---|---|---|---|---|
+$(rows '{@ formed} s | {@ form} ms | {@ busiest} ms | {@ rest} % | '\
+'{@ memory} MB | {@ links} | {@ hops}' limited-200=200)
+END

@@ -1,0 +1,163 @@
+# Tests how "make bench" writes its figures into the documentation. Nothing is
+# measured: bench_raw.txt has the values of a short run on a busy machine.
+
+prepare() {
+	cp "$WEAVED_SRCDIR/regress/etc/bench_raw.txt" raw
+	cp "$WEAVED_SRCDIR/docs/performance.md" "$WEAVED_SRCDIR/README.md" .
+	cat performance.md README.md >before
+	page=$WEAVED_SRCDIR/regress/bench/page.sh
+}
+
+write() {		# raw
+	atf_check "$page" "$1" performance.md README.md
+	cat performance.md README.md >after
+}
+
+refused() {		# raw message
+	cat performance.md README.md >before
+	atf_check -s exit:1 -e match:"$2" "$page" "$1" performance.md README.md
+	atf_check -o file:before cat performance.md README.md
+}
+
+prose() {		# file
+	sed '/^<!-- bench: /,/^<!-- end -->$/d' "$1"
+}
+
+atf_test_case complete
+complete_head() {
+	atf_set descr "no old figure survives, and the prose stays"
+}
+complete_body() {
+	prepare
+	sed -i '/^<!-- bench: /a STALE' performance.md README.md
+	write raw
+	prose before >expected
+	prose after >got
+	atf_check cmp expected got
+	atf_check -s exit:1 grep -E 'STALE|[{}@]|^\?' after
+
+	# With other values, each line that has a figure changes.
+	mv after first
+	awk '!($1 in factor) { factor[$1] = 1000 * (1 + ++n % 3) + n }
+	    $1 != "machine" { $3 = ($3 + 9) * factor[$1] } 1' raw >other
+	write other
+	grep -Fxf first after |
+	    sed -n '/^<!-- bench: machine/,/^<!-- end/d
+		/^<!-- bench: /,/^<!-- end/p' >same
+	atf_check -s exit:1 grep -E '.\| [0-9]+ (\||\(|/|ms|µs)|[0-9]\.[0-9]' same
+}
+
+atf_test_case prose
+prose_head() {
+	atf_set descr "the text around the blocks has no measured figure"
+}
+prose_body() {
+	prepare
+	prose before >text
+	atf_check -s exit:1 grep -E \
+	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
+}
+
+atf_test_case missing
+missing_head() {
+	atf_set descr "without a value that the pages show, they stay as they are"
+}
+missing_body() {
+	prepare
+	write raw
+	for key in 'machine processor' 'machine busy' 'weaved tcp8' \
+	    'vxlan both' 'tinc tcp1' 'weave rest_p50' 'punched tcp1' \
+	    'names-10 lookup' 'vxlan kilobyte' 'secretbox decrypt74' \
+	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal'; do
+		grep -v "^$key " raw >less
+		refused less "no value for $key"
+	done
+	for value in '' null nan 600.1! '1 2'; do
+		sed "s/^\(weaved tcp1\) .*/\1 $value/" raw >bad
+		refused bad 'no number: weaved tcp1'
+	done
+	: >empty
+	refused empty 'no value'
+}
+
+atf_test_case optional
+optional_head() {
+	atf_set descr "Weave Net has its lines only if it was measured"
+}
+optional_body() {
+	prepare
+	write raw
+	atf_check -o inline:'2\n' grep -cE '^(\| |It is .*)Weave Net 2' after
+	grep -v '^weave ' raw >less
+	write less
+	atf_check -s exit:1 grep -E '^(\| |It is .*)Weave Net 2' after
+}
+
+atf_test_case markers
+markers_head() {
+	atf_set descr "a block that is lost, unknown or without end is an error"
+}
+markers_body() {
+	prepare
+	cp performance.md good
+	sed '/^<!-- bench: guard/d' good >performance.md
+	refused raw 'no page has the block guard'
+	sed 's/^<!-- bench: guard/&s/' good >performance.md
+	refused raw 'block guards is unknown'
+	sed '0,/^<!-- end/{//d}' good >performance.md
+	refused raw 'block machine has no end'
+}
+
+atf_test_case unusual
+unusual_head() {
+	atf_set descr "a run with other settings does not reach the pages"
+	atf_set require.user root
+}
+unusual_body() {
+	prepare
+	mkdir -p tree/regress tree/docs build
+	cp -r "$WEAVED_SRCDIR/regress/bench" tree/regress
+	ln -s "$WEAVED_BUILDDIR/weaved" build
+	# Its one part has all the values.
+	sed -i "s|^failed=\$|&; parts=all; part_all() { cat '$PWD/raw'; }|" \
+	    tree/regress/bench/bench.sh
+	cp performance.md tree/docs
+	cp README.md tree
+	for variable in BENCH_WEAVED=-v BENCH_UNDERLAY=wire BENCH_PEERS=weaved \
+	    SANITIZE=address CFLAGS=-O0; do
+		atf_check -o match:"stay as they are, because of $variable" \
+		    -e ignore env -i PATH="$PATH" "$variable" \
+		    tree/regress/bench/bench.sh build
+		atf_check -o file:before cat tree/docs/performance.md tree/README.md
+		refused build/bench/raw.txt 'do not describe such a run'
+	done
+	atf_check -o match:'have the new figures' -e ignore \
+	    env -i PATH="$PATH" tree/regress/bench/bench.sh build
+	atf_check -s exit:1 cmp -s README.md tree/README.md
+}
+
+atf_test_case arithmetic
+arithmetic_head() {
+	atf_set descr "medians and ratios"
+}
+arithmetic_body() {
+	{
+		printf 'a x %s\n' 100 9 20
+		printf 'b x %s\n' 50 1 4
+		printf 'c x %s\n' 1 2 30 8
+		echo 'z x 0'
+	} >raw
+	echo '{a x} {c x} {a x 1000} {#c x} {a/b x} {a/b,c x} {b:a x} {a/z x}' >in
+	atf_check -o inline:'20 5 0.02 4 5.00 4.00 0.20 -\n' \
+	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
+}
+
+atf_init_test_cases() {
+	atf_add_test_case complete
+	atf_add_test_case prose
+	atf_add_test_case missing
+	atf_add_test_case optional
+	atf_add_test_case markers
+	atf_add_test_case unusual
+	atf_add_test_case arithmetic
+}
