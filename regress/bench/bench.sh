@@ -19,7 +19,7 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The guard is last, because the kernel needs a while to remove its pods.
-parts=${parts:-overlays way ipv6 punched names ciphers policies \
+parts=${parts:-lanes quota overlays way ipv6 punched names ciphers policies \
 meshes guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
@@ -58,12 +58,21 @@ part_overlays() {
 	measure "$rounds" "rest tcp1 tcp8 both udp64 load" $peers
 }
 
+part_lanes() {
+	measure $((2 * rounds)) "rest tcp1 tcp8 both memory" \
+	    workers-1 workers-2 workers-4
+}
+
+part_quota() {
+	measure "$rounds" slow slow-1 slow-2 slow-4
+}
+
 # Every three rounds have new daemons, so that no build keeps a chance
 # advantage, such as the place of its memory.
 part_compare() {
 	for left in $(seq "${BENCH_ROUNDS:-15}" -3 1); do
 		measure $((left < 3 ? left : 3)) "rest tcp1 tcp8" \
-		    weaved-old weaved || return
+		    weaved-old workers-1 workers-4 || return
 	done
 }
 

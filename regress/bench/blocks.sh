@@ -65,6 +65,14 @@ $(rows '{@ tcp1} | {#punched tcp1}' \
     'weaved-ipv6:weaved-ipv4=TCP by [IPv6](ipv6.md) between the hosts, to IPv4' \
     'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
 | time to look up a [name](names.md) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+== lanes
+| workers | TCP, Mbit/s | 8 streams | both ways | round trip, µs | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
+|---|---|---|---|---|---|---|
+$(rows '{workers-@ tcp1} | {workers-@ tcp8} | {workers-@ both} | '\
+'{workers-@ rest_p50} | {workers-@ memory 1024} | '\
+'{slow-@ slow} ({slow-@/slow-1 slow})' 1=1 2=2 4=4)
+
+Medians of {#workers-1 tcp1} rounds, in the last column of {#slow-1 slow}.
 == fast-path
 | | kernel | daemon | daemon, encrypted |
 |---|---|---|---|

@@ -32,6 +32,8 @@ pids=
 
 # shellcheck source=/dev/null
 . regress/bench/peers.sh
+# shellcheck source=/dev/null
+. regress/bench/quota.sh
 
 die() {
 	logs=$build/bench/logs-$peer
@@ -47,6 +49,7 @@ clean() {
 	wait
 	ip netns list | sed -n "s/^\(wb$$-[^ ]*\).*/netns delete \1/p" |
 	    ip -batch -
+	quota_end
 	rm -rf "$top"
 }
 trap clean EXIT
@@ -224,6 +227,12 @@ test_both() {
 	rate=$(tcp "$seconds" --bidir) && echo "both $rate"
 }
 
+# Eight streams through slow threads, without the first second. BBR would take
+# the pauses of the threads for the speed of the path.
+test_slow() {
+	rate=$(tcp $((2 * seconds)) -P 8 -O 1 -C cubic) && echo "slow $rate"
+}
+
 test_udp64() {
 	packets udp64 rate 1 64
 }
@@ -255,6 +264,12 @@ test_local() {
 	"$build/regress/bench/cost" packet "$from" "$id-p2" 10.91.1.2
 }
 
+# Resident memory of the largest process, which is an engine, KiB.
+test_memory() {
+	processes status |
+	    awk '/^VmRSS/ && $2 > n { n = $2 } END { print "memory", n }'
+}
+
 for n in $(seq $#); do
 	use "$n" "$@"
 	mkdir "$work" && : >"$work/daemons"
@@ -271,6 +286,9 @@ for n in $(seq $#); do
 	    -n 1 || die "no iperf3"
 	# shellcheck disable=SC2046 # a list of pids
 	family $(cat "$work/daemons") >"$work/processes"
+	case $peer in
+	slow-*) quota_set || die "cannot set quotas of control groups" ;;
+	esac
 done
 sleep 2			# until the path MTUs are known
 for round in $(seq "$rounds"); do

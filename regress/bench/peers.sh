@@ -7,6 +7,7 @@
 
 peer_start() {
 	case $peer in
+	workers-* | slow-*) weaved_hosts required -o "workers=${peer#*-}" ;;
 	guard-*) guard_hosts yes "${peer#*-}" ;;
 	unguarded-*) guard_hosts no "${peer#*-}" ;;
 	weaved-ipv4) start_weaved ;;

@@ -68,7 +68,8 @@ missing_body() {
 	for key in 'machine processor' 'machine busy' 'weaved tcp8' \
 	    'vxlan both' 'tinc tcp1' 'weave rest_p50' 'punched tcp1' \
 	    'names-10 lookup' 'vxlan kilobyte' 'secretbox decrypt74' \
-	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal'; do
+	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal' \
+	    'workers-4 both' 'slow-1 slow'; do
 		grep -v "^$key " raw >less
 		refused less "no value for $key"
 	done
