@@ -259,7 +259,7 @@ test_run(struct test *test, bool outbound)
 bool
 cipher_self_test(void)
 {
-	struct test test;
+	struct test test = {0};
 
 	if (test_run(&test, false) && test_run(&test, true))
 		return true;
