@@ -1,0 +1,65 @@
+/*
+ * A host with four lanes sends from all their ports to the releases and to
+ * Weave Net's router, which know only one port. Each side dials once.
+ */
+#include "regress/lib/lanes.h"
+#include "regress/lib/weaver.h"
+
+/* The other host runs Weave Net's router if "release" is NULL. */
+static void
+with(const char *release, bool dials)
+{
+	struct host *ours, *other;
+	struct load *load;
+	struct net *net;
+
+	if (release == NULL)
+		weaver_required();
+	net = net_new(NET_ENCRYPTED);
+	ours = net_host(net);
+	other = release == NULL ? weaver_host(net) : net_host(net);
+	lanes_option(ours, 4);
+	host_peer(dials ? ours : other, (dials ? other : ours)->address);
+	if (release == NULL) {
+		host_option(ours, "protocol", "mixed");
+		host_option(ours, "fast-path", "no");
+		host_start(other);
+	} else
+		host_start_release(other, release);
+	host_start(ours);
+	load = load_start(net_pod(ours, PAIR_MTU), net_pod(other, PAIR_MTU));
+	lanes_require(ours, load, LANES_FOUR);
+	ATF_CHECK_EQ(0, host_counter(ours, "mesh.terminations"));
+	ATF_CHECK_EQ(0, host_counter(ours, "overlay.drop.bad_packet"));
+	if (release == NULL)
+		ATF_CHECK(!host_log_has(other, "ecrypt"));
+	else {
+		ATF_CHECK_EQ(0, host_counter(other, "overlay.drop.bad_packet"));
+		ATF_CHECK_EQ(0, host_counter(other, "overlay.drop.replay"));
+	}
+	lanes_finish(net, load);
+}
+
+#define WITH(name, release, dials)    \
+	ATF_TC_WITHOUT_HEAD(name);    \
+	ATF_TC_BODY(name, tc)         \
+	{                             \
+		with(release, dials); \
+	}
+WITH(dials_first, "be8d0bc", true)
+WITH(dialled_by_first, "be8d0bc", false)
+WITH(dials_second, "173ffb0b", true)
+WITH(dialled_by_second, "173ffb0b", false)
+WITH(dials_router, NULL, true)
+WITH(dialled_by_router, NULL, false)
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, dials_first);
+	ATF_TP_ADD_TC(tp, dialled_by_first);
+	ATF_TP_ADD_TC(tp, dials_second);
+	ATF_TP_ADD_TC(tp, dialled_by_second);
+	ATF_TP_ADD_TC(tp, dials_router);
+	ATF_TP_ADD_TC(tp, dialled_by_router);
+	return atf_no_error();
+}

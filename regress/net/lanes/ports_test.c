@@ -1,0 +1,157 @@
+/*
+ * Each lane sends from a port of its own where the network lets it, and from
+ * the mesh's port elsewhere.
+ */
+#include "regress/lib/ipv6.h"
+#include "regress/lib/lanes.h"
+
+/* Drops and counts the arriving packets that match. */
+static void
+block(struct host *host, const char *match)
+{
+	net_run(host->ns,
+	    "nft 'table inet block { chain c { type filter hook input "
+	    "priority 0; %s counter drop; }; }'",
+	    match);
+}
+
+static bool
+has_blocked(struct host *host)
+{
+	return net_try(host->ns,
+		   "nft list table inet block | grep -q 'packets [1-9]'") == 0;
+}
+
+static void
+unblock(struct host *host)
+{
+	net_run(host->ns, "nft delete table inet block");
+}
+
+ATF_TC_WITHOUT_HEAD(one_port_open);
+ATF_TC_BODY(one_port_open, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+
+	block(pair.a, "iifname u0 udp dport != 6783");
+	block(pair.b, "iifname u0 udp dport != 6783");
+	lanes_finish(pair.net, lanes_start(&pair));
+}
+
+/* Each lane tests its port before it sends a frame from there. */
+ATF_TC_WITHOUT_HEAD(blocked_from_start);
+ATF_TC_BODY(blocked_from_start, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct load *load;
+
+	block(pair.a, "udp dport 6783 udp sport != 6783");
+	block(pair.b, "udp dport 6783 ct state new");
+	pair_start(&pair, PAIR_MTU);
+	load = load_start(pair.x, pair.y);
+	NET_WAIT(30, has_blocked(pair.a) && has_blocked(pair.b));
+	load_require_in_order(load);
+	NET_WAIT(30, lanes_send_from(pair.a, load, LANES_SHARED));
+	NET_WAIT(30, lanes_send_from(pair.b, load, LANES_SHARED));
+	load_require_in_order(load);
+	lanes_finish(pair.net, load);
+}
+
+LANES_CASES(blocked_later)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct load *load = lanes_start(&pair);
+
+	block(pair.a, "udp dport 6783 udp sport != 6783");
+	block(pair.b, "udp sport 61009");
+	NET_WAIT(30, lanes_send_from(pair.a, load, "6783 61008 61010"));
+	lanes_require(pair.b, load, LANES_SHARED);
+	unblock(pair.a);
+	unblock(pair.b);
+	lanes_require_pair(&pair, load);
+	ATF_CHECK_EQ(0, host_counter(pair.a, "mesh.terminations"));
+	lanes_finish(pair.net, load);
+}
+
+ATF_TC_WITHOUT_HEAD(port_in_use);
+ATF_TC_BODY(port_in_use, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct pod program = {.net = pair.net, .ns = pair.a->ns};
+	struct load *load;
+
+	traffic_udp(&program, 61009);
+	pair_start(&pair, PAIR_MTU);
+	load = load_start(pair.x, pair.y);
+	lanes_require(pair.a, load, "6783 61008 61010 61025");
+	lanes_finish(pair.net, load);
+}
+
+ATF_TC_WITHOUT_HEAD(ipv6);
+ATF_TC_BODY(ipv6, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+
+	host_ipv6(pair.a, true);
+	host_ipv6(pair.b, true);
+	pair.b->npeers = 0;
+	host_peer(pair.b, "[fd77::1]");
+	lanes_finish(pair.net, lanes_start(&pair));
+}
+
+/* Of so many lanes, the flows can miss a few by chance. */
+ATF_TC_WITHOUT_HEAD(sixteen);
+ATF_TC_BODY(sixteen, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct load *load;
+
+	host_option(pair.b, "workers", "16");
+	pair_start(&pair, PAIR_MTU);
+	load = load_start(pair.x, pair.y);
+	NET_WAIT(30,
+	    net_try(pair.b->ns,
+		"[ $(nft list set inet lanes ports | grep -oE '610[01][0-9]' | "
+		"wc -l) -ge 12 ]") == 0);
+	lanes_require(pair.a, load, LANES_FOUR);
+	lanes_finish(pair.net, load);
+}
+
+/*
+ * Host b routes only the packets from its lanes' ports into the overlay. None
+ * of them may come out at host a, because the next one could circle.
+ */
+ATF_TC_WITHOUT_HEAD(routed_into_overlay);
+ATF_TC_BODY(routed_into_overlay, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct load *load;
+
+	host_option(pair.a, "expose", "10.40.0.1/24");
+	host_option(pair.b, "expose", "10.40.0.2/24");
+	load = lanes_start(&pair);
+	NET_WAIT(
+	    30, net_try(pair.b->ns, "ping -qc1 -W1 10.40.0.1 >/dev/null") == 0);
+	block(pair.a, "iifname weave udp dport 6783");
+	net_run(pair.b->ns,
+	    "ip route add %s via 10.40.0.1 table 7 && "
+	    "ip rule add ipproto udp sport 61000-61100 lookup 7",
+	    pair.a->address);
+	NET_WAIT(30, host_counter(pair.b, "overlay.drop.local_mesh") > 0);
+	net_run(pair.b->ns, "ip rule delete lookup 7");
+	lanes_require_pair(&pair, load);
+	ATF_CHECK(!has_blocked(pair.a));
+	lanes_finish(pair.net, load);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, one_port_open);
+	ATF_TP_ADD_TC(tp, blocked_from_start);
+	LANES_ADD(tp, blocked_later);
+	ATF_TP_ADD_TC(tp, port_in_use);
+	ATF_TP_ADD_TC(tp, ipv6);
+	ATF_TP_ADD_TC(tp, sixteen);
+	ATF_TP_ADD_TC(tp, routed_into_overlay);
+	return atf_no_error();
+}
