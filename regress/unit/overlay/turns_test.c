@@ -10,17 +10,21 @@
 OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
 {
 	uint64_t before, taken[2];
+	int size = 8 << 20;
 
 	super_start(true, NULL);
+	ATF_REQUIRE_EQ(0,
+	    setsockopt(world.nodes[1].tap_far, SOL_SOCKET, SO_SNDBUFFORCE,
+		&size, sizeof(size)));
 	for (int group = 0; group < 2; group++) {
 		before = counter(1, "overlay.tap.frames_in");
-		tap_send_supers(7, 26000, group == 1);
+		tap_send_supers(14, 52000, group == 1);
 		overlay_tap_readable(world.nodes[1].overlay, world.now);
 		taken[group] = counter(1, "overlay.tap.frames_in") - before;
-		while (counter(1, "overlay.tap.frames_in") < before + 7)
+		while (counter(1, "overlay.tap.frames_in") < before + 14)
 			overlay_tap_readable(world.nodes[1].overlay, world.now);
 	}
-	ATF_CHECK_MSG(taken[0] == 7 && taken[1] <= 6,
+	ATF_CHECK_MSG(taken[0] == 14 && taken[1] <= 11,
 	    "%lu frames for one, %lu for both", taken[0], taken[1]);
 }
 
@@ -28,7 +32,7 @@ OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
  * A pod that can write raw frames may ask for segments of a single byte. Each
  * of them costs headers and work, so other pods must not wait for many at once.
  */
-OVERLAY_TEST(costly_segments, "a turn ends after a few thousand tiny segments")
+OVERLAY_TEST(costly_segments, "the headers of tiny segments count for a turn")
 {
 	static uint8_t super[INET_FRAME_MAX];
 	struct inet_frame whole = {
@@ -43,7 +47,7 @@ OVERLAY_TEST(costly_segments, "a turn ends after a few thousand tiny segments")
 		tap_send_super(1, &header, super, len);
 	overlay_tap_readable(world.nodes[1].overlay, world.now);
 	taken = counter(1, "overlay.tap.frames_in") - taken;
-	ATF_CHECK_MSG(taken <= 3, "%lu frames, each with 2000 segments", taken);
+	ATF_CHECK_MSG(taken <= 10, "%lu frames, each with 2000 segments", taken);
 }
 
 /*
@@ -270,18 +274,18 @@ OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
 	ATF_REQUIRE(run_until(both_established, 400));
 	run_for(5000);
 	pods_meet();
-	for (int i = 0; i < 600; i++) {
-		len = make_ipv4(frame, i == 599 ? 3 : 1, 2, 1300, true);
+	for (int i = 0; i < 1200; i++) {
+		len = make_ipv4(frame, i == 1199 ? 3 : 1, 2, 1300, true);
 		tap_send(1, frame, len);
-		if (i % 50 == 0 || i == 599)
+		if (i % 45 == 44 || i == 1199)
 			overlay_tap_readable(world.nodes[1].overlay, world.now);
 	}
 	overlay_udp_readable(world.nodes[2].overlay, world.now);
-	ATF_CHECK(counter(2, "overlay.tap.frames_out") < 300);
+	ATF_CHECK(counter(2, "overlay.tap.frames_out") < 900);
 	ATF_CHECK(sparse_early(2, 50));
 	tap_drain();
 	run_for(1);
-	ATF_CHECK_EQ(600 + 1, counter(2, "overlay.tap.frames_out"));
+	ATF_CHECK_EQ(1200 + 1, counter(2, "overlay.tap.frames_out"));
 }
 
 ATF_TP_ADD_TCS(tp)

@@ -28,11 +28,11 @@
 #define PACKETS_LOCAL_LOW 32
 /*
  * Frames from the TAP are handled in turns. A turn ends after TAP_BATCH frames
- * (docs/protocol-weave.md 7.6) or TURN_BYTES bytes. It takes well below a
+ * (docs/protocol-weave.md 7.6) or TURN_BYTES bytes. It takes about a
  * millisecond, so that other flows do not wait long behind a fast one.
  */
 #define TAP_BATCH 100
-#define TURN_BYTES (256 * 1024)
+#define TURN_BYTES (1024 * 1024)
 /*
  * Replaces TURN_BYTES while short frames of a slow flow overtake other frames,
  * and for BRISK_TIME ms afterwards, so that these short frames wait less.
@@ -41,7 +41,7 @@
 #define BRISK_TIME 100
 #define TAP_READS 256
 #define TAP_READ_BYTES (1024 * 1024)
-#define REMOTE_BATCH 256
+#define REMOTE_BATCH 1024
 /*
  * Number of received frames that are handled at once, as far as possible. If
  * each datagram contains one frame, there are never more.
