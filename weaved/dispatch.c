@@ -3,6 +3,7 @@
 
 #include "common/log.h"
 #include "weaved/dispatch.h"
+#include "weaved/shared/lock.h"
 
 struct pipe {
 	struct imsgbuf *buf;
@@ -13,14 +14,17 @@ struct pipe {
 	void (*ended)(void *, enum pipe_end);
 	void (*drained)(void *);
 	void *arg;
+	struct lock_call wake; /* calls pipe_wake() */
 	bool dead;
 	bool dispatching;
 	bool freed;
 	bool overflow;
 };
 
-static void pipe_readable(evutil_socket_t, short, void *);
-static void pipe_writable(evutil_socket_t, short, void *);
+static void pipe_event(evutil_socket_t, short, void *);
+static void pipe_readable(struct pipe *);
+static void pipe_writable(struct pipe *);
+static void pipe_wake(void *);
 static bool pipe_dispatch(struct pipe *);
 static void pipe_end(struct pipe *, enum pipe_end);
 static void pipe_destroy(struct pipe *);
@@ -37,10 +41,11 @@ pipe_new(struct event_base *base, int fd, const struct dispatch_entry *table,
 	pipe->entries = entries;
 	pipe->ended = ended;
 	pipe->arg = arg;
+	pipe->wake = (struct lock_call){pipe_wake, pipe};
 	pipe->buf = imsgbuf_new(fd);
 	pipe->read =
-	    event_new(base, fd, EV_READ | EV_PERSIST, pipe_readable, pipe);
-	pipe->write = event_new(base, fd, EV_WRITE, pipe_writable, pipe);
+	    event_new(base, fd, EV_READ | EV_PERSIST, pipe_event, pipe);
+	pipe->write = event_new(base, fd, EV_WRITE, pipe_event, pipe);
 	if (pipe->buf == NULL || pipe->read == NULL || pipe->write == NULL ||
 	    event_add(pipe->read, NULL) == -1) {
 		pipe_destroy(pipe);
@@ -132,9 +137,19 @@ pipe_end(struct pipe *pipe, enum pipe_end end)
 }
 
 static void
-pipe_readable(evutil_socket_t fd, short what, void *arg)
+pipe_event(evutil_socket_t fd, short what, void *pipe)
 {
-	struct pipe *pipe = arg;
+	lock_take();
+	if ((what & EV_READ) != 0)
+		pipe_readable(pipe);
+	else
+		pipe_writable(pipe);
+	lock_release();
+}
+
+static void
+pipe_readable(struct pipe *pipe)
+{
 	int got;
 
 	pipe->dispatching = true;
@@ -156,10 +171,8 @@ pipe_readable(evutil_socket_t fd, short what, void *arg)
  * sees the end of file and ends the pipe.
  */
 static void
-pipe_writable(evutil_socket_t fd, short what, void *arg)
+pipe_writable(struct pipe *pipe)
 {
-	struct pipe *pipe = arg;
-
 	if (pipe->dead)
 		return;
 	if (pipe->overflow) {
@@ -186,16 +199,27 @@ pipe_on_drain(struct pipe *pipe, void (*drained)(void *))
 	pipe->drained = drained;
 }
 
+/* Makes the event loop call pipe_writable(). */
+static void
+pipe_wake(void *arg)
+{
+	struct pipe *pipe = arg;
+
+	if (pipe->dead)
+		return;
+	if (pipe->overflow)
+		event_active(pipe->write, EV_WRITE, 0);
+	else
+		event_add(pipe->write, NULL);
+}
+
 void
 pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len)
 {
-	if (imsg_compose(pipe->buf, type, id, fd, data, len) == -1) {
+	if (imsg_compose(pipe->buf, type, id, fd, data, len) == -1)
 		pipe->overflow = true;
-		if (!pipe->dead)
-			event_active(pipe->write, EV_WRITE, 0);
-	} else if (!pipe->dead)
-		event_add(pipe->write, NULL);
+	lock_call(&pipe->wake);
 }
 
 size_t
