@@ -18,11 +18,14 @@ static struct {
 	struct event_base *base;
 	struct pipe *pipe;
 	void (*last)(void);
+	void (*prepare)(const struct imsg_start *);
+	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
 } child;
 
 static void child_log(void *, enum log_level, const char *);
 static void child_pipe_ended(void *, enum pipe_end);
+static void child_prepare(void);
 
 static const char *const names[PROC_MAX] = {
     [PROC_PARENT] = "parent",
@@ -126,6 +129,19 @@ child_at_end(void (*last)(void))
 	child.last = last;
 }
 
+void
+child_before_filter(void (*prepare)(const struct imsg_start *))
+{
+	child.prepare = prepare;
+}
+
+static void
+child_prepare(void)
+{
+	if (child.prepare != NULL)
+		child.prepare(child.start);
+}
+
 bool
 child_is_ahead(void)
 {
@@ -156,9 +172,10 @@ child_start(void *arg, struct imsg *imsg)
 	    start->sandbox > SANDBOX_BEST_EFFORT)
 		fatal_bug("the parent process sent an invalid start message");
 	child.started = true;
+	child.start = start;
 	log_set_level((enum log_level)start->log_level);
 	if (!sandbox_enter(child.proc, (enum sandbox_policy)start->sandbox,
-		start->uid, start->gid, ready.sandbox))
+		start->uid, start->gid, child_prepare, ready.sandbox))
 		fatalx("sandbox: these measures failed: %s", ready.sandbox);
 	ready.uid = start->uid;
 	child_send(IMSG_READY, 0, &ready, sizeof(ready));

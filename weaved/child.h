@@ -42,6 +42,11 @@ struct event_base *child_base(void);
  */
 void child_at_end(void (*last)(void));
 /*
+ * Sets a function to be called inside the sandbox, just before new threads are
+ * forbidden and the system call filter is installed.
+ */
+void child_before_filter(void (*prepare)(const struct imsg_start *start));
+/*
  * Returns true if many messages to the parent still wait to be sent. Callers
  * then drop their message if it is less important.
  */

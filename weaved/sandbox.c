@@ -368,7 +368,7 @@ sandbox_note(char text[CTL_TEXT_MAX], const char *what)
 
 bool
 sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
-    uint32_t gid, char text[CTL_TEXT_MAX])
+    uint32_t gid, void (*prepare)(void), char text[CTL_TEXT_MAX])
 {
 	const struct sandbox_profile *profile = &profiles[proc];
 	char missing[CTL_TEXT_MAX] = "", note[64];
@@ -404,6 +404,8 @@ sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
 		sandbox_note(text, note);
 	} else if (landlock == -1 || policy == SANDBOX_STRICT)
 		sandbox_note(missing, "landlock");
+	if (prepare != NULL)
+		prepare();
 	sandbox_limit(RLIMIT_NPROC, 0);
 	sandbox_note(sandbox_seccomp(profile) ? text : missing, "seccomp");
 	if (missing[0] == '\0')

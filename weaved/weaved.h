@@ -68,10 +68,7 @@ enum imsg_type {
 	IMSG_CONF_SUBNET, /* struct ipnet */
 	IMSG_CONF_END, /* no data: use the new configuration */
 	IMSG_SOCKETS_TCP, /* no data, fd: listening socket */
-	/* no data, fd: UDP socket for input, and for output with DF */
-	IMSG_SOCKETS_DF,
-	IMSG_SOCKETS_NODF, /* no data, fd: UDP socket for output without DF */
-	IMSG_SOCKETS_TAP, /* no data, fd: the TAP */
+	IMSG_SOCKETS_LANE, /* struct imsg_lane, fd: a UDP socket or the TAP */
 	IMSG_FAST_TABLE, /* no data, fd: memory that holds a struct fast */
 	/* no data, fd: TAP for the frames that the fast path leaves to it */
 	IMSG_FAST_MISS,
@@ -300,6 +297,12 @@ struct imsg_start {
 	uint32_t gid;
 	uint32_t sandbox; /* enum sandbox_policy */
 	uint32_t log_level; /* enum log_level */
+	uint32_t lanes; /* for the engine: number of lanes */
+};
+
+struct imsg_lane {
+	uint32_t lane;
+	uint32_t kind; /* enum lane_fd */
 };
 
 struct imsg_ready {

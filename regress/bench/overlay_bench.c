@@ -293,8 +293,9 @@ start_node(unsigned i, bool sealed, bool aegis)
 	node->overlay = overlay_new(&conf, &ops, (void *)node, 0);
 	if (node->overlay == NULL)
 		errx(1, "out of memory");
-	overlay_set_udp(node->overlay, node->df, node->nodf);
-	overlay_set_tap(node->overlay, node->tap);
+	overlay_set_fd(node->overlay, 0, LANE_DF, node->df);
+	overlay_set_fd(node->overlay, 0, LANE_NODF, node->nodf);
+	overlay_set_fd(node->overlay, 0, LANE_TAP, node->tap);
 	if (overlay_prepare(node->overlay, 1, &link) != CAUSE_NONE)
 		errx(1, "no connection");
 }
@@ -304,8 +305,10 @@ static void
 arrive(uint64_t now)
 {
 	while (wire_head != wire_tail)
-		overlay_udp_readable(
-		    nodes[1 - wire[wire_head % WIRE_MAX].from].overlay, now);
+		lane_udp_readable(
+		    overlay_lane(
+			nodes[1 - wire[wire_head % WIRE_MAX].from].overlay, 0),
+		    now);
 }
 
 /* Connects two new overlays, which find the path MTU within 20 s. */
@@ -325,7 +328,7 @@ start(bool sealed, bool aegis)
 		errx(1, "the overlays did not connect");
 	/* A broadcast tells both overlays where the receiving pod is. */
 	greets = true;
-	overlay_tap_readable(nodes[1].overlay, 20000);
+	lane_tap_readable(overlay_lane(nodes[1].overlay, 0), 20000);
 	arrive(20000);
 }
 
@@ -359,7 +362,7 @@ measure(const char *name, bool sealed, bool aegis)
 		supers = SUPERS;
 		delivered = 0;
 		since = clock_ns();
-		overlay_tap_readable(nodes[0].overlay, now);
+		lane_tap_readable(overlay_lane(nodes[0].overlay, 0), now);
 		sent = clock_ns();
 		arrive(now);
 		received = clock_ns();

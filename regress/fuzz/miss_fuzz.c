@@ -102,7 +102,8 @@ make_overlay(struct overlay **overlay)
 	    !overlay_set_fast(*overlay, table, pair[0]))
 		abort();
 	overlay_use_fast(*overlay, true);
-	overlay_set_tap(*overlay, open("/dev/null", O_WRONLY | O_CLOEXEC));
+	overlay_set_fd(
+	    *overlay, 0, LANE_TAP, open("/dev/null", O_WRONLY | O_CLOEXEC));
 	if (overlay_prepare(*overlay, 1, &link) != CAUSE_NONE)
 		abort();
 	overlay_confirm(*overlay, 1, 0);
@@ -124,7 +125,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (len == 0 || write(tap, data, len) == -1)
 		return 0;
 	now += 1000;
-	overlay_miss_readable(overlay, now);
+	lane_miss_readable(overlay_lane(overlay, 0), now);
 	overlay_tick(overlay, now);
 	return 0;
 }

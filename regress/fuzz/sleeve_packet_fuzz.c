@@ -83,6 +83,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	    .pod_mtu = &pod_mtu,
 	    .remote = {IPADDR4(0x7f000001), 6783}};
 	struct sleeve_datagram datagram = {.from = {IPADDR4(0x7f000001), 6784}};
+	struct sleeve_opening opening;
 	struct cipher_key key;
 	struct sleeve *sleeve;
 	struct packet *packet;
@@ -96,7 +97,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 			abort();
 	}
 	conf.has_key = conf.partial = (data[0] & 1) != 0;
-	sleeve = sleeve_new(&conf, &ops, &sleeve, pool, &counters);
+	sleeve = sleeve_new(&conf, &ops, &sleeve, &pool, &counters);
 	packet = packet_get(pool);
 	if (sleeve == NULL || packet == NULL)
 		abort();
@@ -116,7 +117,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		memcpy(packet_append(packet, len - 1), data + 1, len - 1);
 		datagram.len = packet->len;
 	}
-	sleeve_receive(sleeve, &datagram, 1, 1);
+	if (conf.has_key) {
+		sleeve_choose_keys(sleeve, &datagram, 1, &opening);
+		sleeve_cipher_open(&opening, &datagram, 1);
+	}
+	sleeve_receive(sleeve, &datagram, 1, &opening, 1);
 	sleeve_flush(sleeve, 1);
 	sleeve_tick(sleeve, 1);
 	packet_put(pool, packet);

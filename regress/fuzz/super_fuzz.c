@@ -61,6 +61,7 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
     uint64_t now)
 {
 	struct sleeve_datagram datagrams[PACKET_DATAGRAMS];
+	struct sleeve_opening opening;
 	uint8_t *copies[PACKET_DATAGRAMS];
 	const uint8_t *p = packet->data;
 	uint64_t name;
@@ -75,7 +76,9 @@ on_send(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 		if (!sleeve_datagram_name(&datagrams[i], &name) || name != OURS)
 			abort();
 	}
-	sleeve_receive(peer, datagrams, packet->count, now);
+	sleeve_choose_keys(peer, datagrams, packet->count, &opening);
+	sleeve_cipher_open(&opening, datagrams, packet->count);
+	sleeve_receive(peer, datagrams, packet->count, &opening, now);
 	for (unsigned i = 0; i < packet->count; i++)
 		free(copies[i]);
 	packet_put(pool, packet);
@@ -113,7 +116,7 @@ connect_sleeve(uint64_t from, uint64_t to, uint8_t flags)
 	    .partial = (flags & PARTIAL) != 0,
 	    .pod_mtu = &pod_mtu,
 	    .remote = {IPADDR4(1), 1}};
-	struct sleeve *sleeve = sleeve_new(&conf, &ops, NULL, pool, &counters);
+	struct sleeve *sleeve = sleeve_new(&conf, &ops, NULL, &pool, &counters);
 
 	if (sleeve == NULL)
 		abort();

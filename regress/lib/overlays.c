@@ -225,18 +225,20 @@ node_start(int number)
 	node->watched = -1;
 	node->overlay = overlay_new(&conf, &ops, (void *)node, world.now);
 	ATF_REQUIRE(node->overlay != NULL);
+	node->lane = overlay_lane(node->overlay, 0);
 	node->df = udp_socket(addr, PORT, IP_PMTUDISC_DO);
 	if ((world.offloads & OFFLOAD_UDP_RECEIVE) != 0)
 		ATF_REQUIRE_EQ(0,
 		    setsockopt(
 			node->df, IPPROTO_UDP, UDP_GRO, &on, sizeof(on)));
-	overlay_set_udp(node->overlay, node->df,
+	overlay_set_fd(node->overlay, 0, LANE_DF, node->df);
+	overlay_set_fd(node->overlay, 0, LANE_NODF,
 	    udp_socket(addr, PORT + 1, IP_PMTUDISC_DONT));
 	ATF_REQUIRE_EQ(
 	    0, socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, pair));
 	node->tap = pair[0];
 	node->tap_far = pair[1];
-	overlay_set_tap(node->overlay, node->tap);
+	overlay_set_fd(node->overlay, 0, LANE_TAP, node->tap);
 }
 
 void
@@ -293,9 +295,9 @@ settle_node(struct node *node)
 	if (poll(fds, 2, 0) <= 0)
 		return false;
 	if (fds[0].revents != 0)
-		overlay_udp_readable(node->overlay, world.now);
+		lane_udp_readable(node->lane, world.now);
 	if (fds[1].revents != 0)
-		overlay_tap_readable(node->overlay, world.now);
+		lane_tap_readable(node->lane, world.now);
 	return true;
 }
 
@@ -357,8 +359,8 @@ settle(void)
 uint64_t
 serve_node(struct node *node)
 {
-	overlay_deliver(node->overlay);
-	overlay_tap_readable(node->overlay, world.now);
+	lane_deliver(node->lane);
+	lane_tap_readable(node->lane, world.now);
 	return overlay_tick(node->overlay, world.now);
 }
 

@@ -47,6 +47,7 @@ struct node {
 	/* 1 to NODES; also the id of all connections to this node */
 	int number;
 	struct overlay *overlay;
+	struct lane *lane; /* the only one */
 	int df;
 	int tap; /* the overlay's end of the simulated TAP */
 	int tap_far; /* the test's end of the TAP device */

@@ -41,7 +41,7 @@ confine(enum proc_id proc)
 	char text[CTL_TEXT_MAX];
 
 	if (!sandbox_enter(proc, SANDBOX_REQUIRED, WEAVED_UID_FALLBACK,
-		WEAVED_UID_FALLBACK, text))
+		WEAVED_UID_FALLBACK, NULL, text))
 		_exit(NO_SANDBOX);
 }
 
@@ -223,7 +223,7 @@ hide_child(void)
 {
 	char text[CTL_TEXT_MAX];
 
-	return sandbox_enter(PROC_ENGINE, SANDBOX_REQUIRED, 0, 0, text);
+	return sandbox_enter(PROC_ENGINE, SANDBOX_REQUIRED, 0, 0, NULL, text);
 }
 
 /*

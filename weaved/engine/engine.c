@@ -21,12 +21,8 @@
 #define OVERLAYS_FAST "fastdp sleeve"
 #define OVERLAYS "sleeve"
 
-struct engine engine = {.tcp_fd = -1,
-    .df_fd = -1,
-    .nodf_fd = -1,
-    .tap_fd = -1,
-    .table_fd = -1,
-    .miss_fd = -1};
+struct engine engine = {
+    .tcp_fd = -1, .tap_fd = -1, .table_fd = -1, .miss_fd = -1};
 
 static dispatch_handler engine_handle_pipe, engine_handle_conf,
     engine_handle_subnet, engine_handle_conf_end, engine_handle_target_add,
@@ -40,9 +36,7 @@ static const struct dispatch_entry parent_table[] = {
     DISPATCH(IMSG_CONF_SUBNET, struct ipnet, engine_handle_subnet),
     DISPATCH_EMPTY(IMSG_CONF_END, engine_handle_conf_end),
     DISPATCH_FD(IMSG_SOCKETS_TCP, engine_handle_tcp),
-    DISPATCH_FD(IMSG_SOCKETS_DF, engine_handle_df),
-    DISPATCH_FD(IMSG_SOCKETS_NODF, engine_handle_nodf),
-    DISPATCH_FD(IMSG_SOCKETS_TAP, engine_handle_tap),
+    DISPATCH_WITH_FD(IMSG_SOCKETS_LANE, struct imsg_lane, engine_handle_lane),
     DISPATCH_FD(IMSG_FAST_TABLE, engine_handle_fast_table),
     DISPATCH_FD(IMSG_FAST_MISS, engine_handle_fast_miss),
     DISPATCH(
@@ -110,7 +104,7 @@ static const struct dispatch_entry control_table[] = {
 static void engine_select_cipher(void);
 static bool engine_select_aegis(void);
 static void engine_create(void);
-static void engine_timer(evutil_socket_t, short, void *);
+static void engine_call(evutil_socket_t, short, void *);
 static void engine_control_ended(void *, enum pipe_end);
 
 /*
@@ -166,15 +160,18 @@ engine_mesh(void)
 }
 
 static void
-engine_timer(evutil_socket_t fd, short what, void *arg)
+engine_call(evutil_socket_t fd, short what, void *callback)
 {
-	engine_turn();
+	lock_take();
+	((void (*)(void))callback)();
+	lock_release();
 }
 
 struct event *
-engine_event(int fd, short what, event_callback_fn callback)
+engine_event(int fd, short what, void (*callback)(void))
 {
-	struct event *event = event_new(child_base(), fd, what, callback, NULL);
+	struct event *event =
+	    event_new(child_base(), fd, what, engine_call, (void *)callback);
 
 	if (event == NULL)
 		fatalx("out of memory");
@@ -225,7 +222,7 @@ engine_create(void)
 {
 	struct overlay_conf overlay_conf = {engine.conf.name, engine.conf.port,
 	    engine.message.mtu, engine.message.offloads,
-	    engine.message.fast_always != 0};
+	    engine.message.fast_always != 0, engine.lanes - 1};
 	uint64_t uid = 0, now = proc_now();
 
 	while (uid == 0)
@@ -238,7 +235,7 @@ engine_create(void)
 	if (engine.mesh == NULL || engine.overlay == NULL)
 		fatalx("no memory for the mesh");
 	mesh_set_overlay(engine.mesh, engine.overlay);
-	engine.timer = engine_event(-1, 0, engine_timer);
+	engine.timer = engine_event(-1, 0, engine_turn);
 }
 
 static void
@@ -408,6 +405,6 @@ engine_main(void)
 		fatalx("no memory");
 	child_init(PROC_ENGINE, parent_table,
 	    sizeof(parent_table) / sizeof(parent_table[0]), NULL);
-	engine_watch_packets();
+	child_before_filter(engine_start_workers);
 	child_run();
 }

@@ -22,6 +22,7 @@
 #include "weaved/dispatch.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/overlay.h"
+#include "weaved/shared/lock.h"
 #include "weaved/weaved.h"
 
 /* The events for the descriptor of one connection. */
@@ -31,6 +32,8 @@ struct engine_watch {
 	struct event *write;
 	uint32_t conn;
 	int fd;
+	bool reads, writes; /* which of the events the mesh wants */
+	struct lock_call apply;
 };
 
 LIST_HEAD(engine_watches, engine_watch);
@@ -56,15 +59,10 @@ struct engine {
 	struct event *timer;
 	struct event *accept;
 	struct event *accept_pause;
-	struct event *packets;
-	struct event *udp_write[2];
-	struct event *tap_write;
+	unsigned lanes; /* number of lanes */
 	uint64_t tap_check; /* time of the next check that the TAP exists, ms */
-	int packets_fd; /* epoll(7) for input from UDP and the TAP */
 	int tcp_fd;
-	int df_fd;
-	int nodf_fd;
-	int tap_fd;
+	int tap_fd; /* that of lane 0 */
 	/* the fast path's table; mapped and then closed when miss_fd arrives */
 	int table_fd;
 	int miss_fd; /* TAP with frames that the fast path leaves to us */
@@ -86,16 +84,17 @@ extern struct engine engine;
 void engine_tick(void);
 /* Returns the mesh. Ends the process if the configuration has not come yet. */
 struct mesh *engine_mesh(void);
-struct event *engine_event(int fd, short what, event_callback_fn callback);
+/* Makes an event whose callback runs with the lock (lock.h). */
+struct event *engine_event(int fd, short what, void (*callback)(void));
 
 /* engine_sockets.c */
-dispatch_handler engine_handle_tcp, engine_handle_df, engine_handle_nodf,
-    engine_handle_tap, engine_handle_fast_table, engine_handle_fast_miss;
-/* Creates packets_fd. Call this before the system call filter is installed. */
-void engine_watch_packets(void);
+dispatch_handler engine_handle_tcp, engine_handle_lane,
+    engine_handle_fast_table, engine_handle_fast_miss;
+/* See child_before_filter(). */
+void engine_start_workers(const struct imsg_start *start);
 /*
- * Lets the overlay handle the packets that have arrived, and those that earlier
- * calls left over.
+ * Lets lane 0 handle the packets that have arrived, and those that earlier calls
+ * left over.
  */
 void engine_turn(void);
 

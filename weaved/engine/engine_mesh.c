@@ -16,6 +16,7 @@
 static void engine_connection(evutil_socket_t, short, void *);
 static struct engine_watches *engine_watches_of(uint32_t);
 static struct engine_watch *engine_watch_find(uint32_t);
+static void engine_watch_apply(void *);
 static struct engine_watch *engine_watch_new(uint32_t, int);
 static uint32_t engine_round_trip(uint32_t);
 static void mesh_op_watch(void *, uint32_t, int, bool, bool);
@@ -61,15 +62,18 @@ const struct mesh_ops engine_mesh_ops = {
 static void
 engine_connection(evutil_socket_t fd, short what, void *arg)
 {
-	/* Read conn first, because mesh_writable() may free the watch. */
+	/* Read conn first, because the calls below may free the watch. */
 	uint32_t conn = ((struct engine_watch *)arg)->conn;
-	uint64_t now = proc_now();
+	uint64_t now;
 
+	lock_take();
+	now = proc_now();
 	if (what & EV_WRITE)
 		mesh_writable(engine.mesh, conn, now);
 	if (what & EV_READ)
 		mesh_readable(engine.mesh, conn, now);
 	engine_tick();
+	lock_release();
 }
 
 static struct engine_watches *
@@ -89,6 +93,40 @@ engine_watch_find(uint32_t conn)
 	return watch;
 }
 
+/*
+ * Reading and writing have separate events, because the one for writing is
+ * added and removed with each message.
+ */
+static void
+engine_watch_apply(void *arg)
+{
+	struct engine_watch *watch = arg;
+
+	if (watch->read == NULL) {
+		watch->read = event_new(child_base(), watch->fd,
+		    EV_READ | EV_PERSIST, engine_connection, watch);
+		watch->write = event_new(child_base(), watch->fd,
+		    EV_WRITE | EV_PERSIST, engine_connection, watch);
+		if (watch->read == NULL || watch->write == NULL)
+			fatalx("no memory for a connection");
+	}
+	if (!watch->reads && !watch->writes) {
+		LIST_REMOVE(watch, entry);
+		event_free(watch->read);
+		event_free(watch->write);
+		free(watch);
+		return;
+	}
+	if (watch->reads)
+		event_add(watch->read, NULL);
+	else
+		event_del(watch->read);
+	if (watch->writes)
+		event_add(watch->write, NULL);
+	else
+		event_del(watch->write);
+}
+
 static struct engine_watch *
 engine_watch_new(uint32_t conn, int fd)
 {
@@ -98,44 +136,23 @@ engine_watch_new(uint32_t conn, int fd)
 		fatalx("no memory for a connection");
 	watch->conn = conn;
 	watch->fd = fd;
-	watch->read = event_new(
-	    child_base(), fd, EV_READ | EV_PERSIST, engine_connection, watch);
-	watch->write = event_new(
-	    child_base(), fd, EV_WRITE | EV_PERSIST, engine_connection, watch);
-	if (watch->read == NULL || watch->write == NULL)
-		fatalx("no memory for a connection");
+	watch->apply = (struct lock_call){engine_watch_apply, watch};
 	LIST_INSERT_HEAD(engine_watches_of(conn), watch, entry);
 	return watch;
 }
 
-/*
- * Reading and writing have separate events, because the one for writing is
- * added and removed with each message.
- */
 static void
 mesh_op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 {
 	struct engine_watch *watch = engine_watch_find(conn);
 
-	if (!read && !write) {
-		if (watch == NULL)
-			return;
-		LIST_REMOVE(watch, entry);
-		event_free(watch->read);
-		event_free(watch->write);
-		free(watch);
+	if (watch == NULL && !read && !write)
 		return;
-	}
 	if (watch == NULL)
 		watch = engine_watch_new(conn, fd);
-	if (read)
-		event_add(watch->read, NULL);
-	else
-		event_del(watch->read);
-	if (write)
-		event_add(watch->write, NULL);
-	else
-		event_del(watch->write);
+	watch->reads = read;
+	watch->writes = write;
+	lock_call(&watch->apply);
 }
 
 static void

@@ -1,6 +1,6 @@
 /*
- * Callbacks from the overlay: access to the mesh, a wake-up when a descriptor
- * can be written again, and the parent's help with ESP.
+ * Callbacks from the overlay: access to the mesh, and the parent's help with
+ * ESP.
  */
 #include <sched.h>
 
@@ -8,9 +8,8 @@
 
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
+#include "weaved/engine/overlay/workers.h"
 
-static struct event **engine_write_event(int);
-static void overlay_op_watch_write(struct mesh *, int, bool);
 static void overlay_op_give_way(struct mesh *);
 static void overlay_op_esp_start(
     struct mesh *, uint32_t, const struct mesh_link *);
@@ -39,30 +38,11 @@ const struct overlay_ops engine_overlay_ops = {
     .esp_message = overlay_op_esp_message,
     .esp_end = overlay_op_esp_end,
     .reauth = mesh_reauth,
-    .watch_write = overlay_op_watch_write,
+    .watch_write = workers_watch_write,
     .give_way = overlay_op_give_way,
+    .urgent = mesh_urgent,
+    .wake = workers_wake,
 };
-
-static struct event **
-engine_write_event(int fd)
-{
-	if (fd == engine.df_fd)
-		return &engine.udp_write[0];
-	if (fd == engine.nodf_fd)
-		return &engine.udp_write[1];
-	return &engine.tap_write;
-}
-
-static void
-overlay_op_watch_write(struct mesh *mesh, int fd, bool on)
-{
-	struct event *event = *engine_write_event(fd);
-
-	if (on)
-		event_add(event, NULL);
-	else
-		event_del(event);
-}
 
 static void
 overlay_op_give_way(struct mesh *mesh)

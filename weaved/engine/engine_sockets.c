@@ -1,31 +1,29 @@
 /*
- * Watches the listening socket, both UDP sockets and the TAP on the event loop.
- * The parent sends these descriptors.
+ * Takes the descriptors that the parent sends. Watches the listening socket on
+ * the event loop, and gives the others to the lanes.
  */
-#include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "common/log.h"
 #include "common/sockaddr.h"
 #include "weaved/child.h"
 #include "weaved/engine/engine_internal.h"
+#include "weaved/engine/overlay/workers.h"
 
 /* ms to wait before accepting again if there are too many connections. */
 #define ACCEPT_PAUSE_MS 50
 #define ACCEPT_BATCH 16
 #define TAP_CHECK_MS 100 /* ms between checks that the TAP still exists */
 
-static void engine_accept(evutil_socket_t, short, void *);
+static void engine_accept(void);
 static bool engine_accept_one(uint64_t);
 static void engine_pause_accepting(void);
-static void engine_accept_again(evutil_socket_t, short, void *);
-static void engine_packets(evutil_socket_t, short, void *);
-static void engine_add_packets(int);
-static void engine_udp_writable(evutil_socket_t, short, void *);
+static void engine_accept_again(void);
 static void engine_check_tap(uint64_t);
 
 void
@@ -41,37 +39,37 @@ engine_handle_tcp(void *arg, struct imsg *imsg)
 }
 
 void
-engine_handle_df(void *arg, struct imsg *imsg)
+engine_start_workers(const struct imsg_start *start)
 {
-	if (engine.overlay == NULL || engine.df_fd != -1)
-		fatal_bug("the parent process sent an unexpected UDP socket");
-	engine.df_fd = imsg_take_fd(imsg);
-	engine.udp_write[0] = engine_event(
-	    engine.df_fd, EV_WRITE | EV_PERSIST, engine_udp_writable);
+	int fd;
+
+	if (start->lanes == 0 || start->lanes > CTL_LANES_MAX)
+		fatal_bug("the parent process sent an invalid number of lanes");
+	engine.lanes = start->lanes;
+	if ((fd = workers_start(engine.lanes)) == -1)
+		fatalx("cannot start %u workers: %s; raise the limit on "
+		       "processes, or set workers to 1",
+		    engine.lanes, strerror(errno));
+	event_add(engine_event(fd, EV_READ | EV_PERSIST, engine_turn), NULL);
 }
 
 void
-engine_handle_nodf(void *arg, struct imsg *imsg)
+engine_handle_lane(void *arg, struct imsg *imsg)
 {
-	if (engine.df_fd == -1 || engine.nodf_fd != -1)
-		fatal_bug("the parent process sent an unexpected UDP socket");
-	engine.nodf_fd = imsg_take_fd(imsg);
-	engine.udp_write[1] = engine_event(
-	    engine.nodf_fd, EV_WRITE | EV_PERSIST, engine_udp_writable);
-	overlay_set_udp(engine.overlay, engine.df_fd, engine.nodf_fd);
-	engine_add_packets(engine.df_fd);
-}
+	const struct imsg_lane *message = imsg->data;
+	int fd = imsg_take_fd(imsg);
 
-void
-engine_handle_tap(void *arg, struct imsg *imsg)
-{
-	if (engine.overlay == NULL || engine.tap_fd != -1)
-		fatal_bug("the parent process sent an unexpected TAP device");
-	engine.tap_fd = imsg_take_fd(imsg);
-	engine.tap_write = engine_event(
-	    engine.tap_fd, EV_WRITE | EV_PERSIST, engine_udp_writable);
-	overlay_set_tap(engine.overlay, engine.tap_fd);
-	engine_add_packets(engine.tap_fd);
+	if (engine.overlay == NULL || engine.tcp_fd != -1 ||
+	    message->lane >= engine.lanes || message->kind >= LANE_FDS)
+		fatal_bug("the parent process sent an unexpected descriptor");
+	overlay_set_fd(
+	    engine.overlay, message->lane, (enum lane_fd)message->kind, fd);
+	if (message->kind != LANE_TAP)
+		return;
+	if (message->lane == 0)
+		engine.tap_fd = fd;
+	if (!workers_run(engine.overlay, message->lane))
+		fatal("cannot use epoll");
 }
 
 void
@@ -91,7 +89,8 @@ engine_handle_fast_miss(void *arg, struct imsg *imsg)
 	if (!overlay_set_fast(engine.overlay, engine.table_fd, engine.miss_fd))
 		fatal("cannot use the fast path's table");
 	overlay_use_fast(engine.overlay, engine.message.fast);
-	engine_add_packets(engine.miss_fd);
+	if (!workers_watch_miss(engine.miss_fd))
+		fatal("cannot use epoll");
 }
 
 static void
@@ -102,7 +101,7 @@ engine_pause_accepting(void)
 }
 
 static void
-engine_accept_again(evutil_socket_t fd, short what, void *arg)
+engine_accept_again(void)
 {
 	event_add(engine.accept, NULL);
 }
@@ -132,7 +131,7 @@ engine_accept_one(uint64_t now)
 }
 
 static void
-engine_accept(evutil_socket_t fd, short what, void *arg)
+engine_accept(void)
 {
 	uint64_t now = proc_now();
 
@@ -147,72 +146,12 @@ engine_accept(evutil_socket_t fd, short what, void *arg)
 	engine_tick();
 }
 
-/*
- * Puts the packet descriptors into an epoll(7) of their own, inside that of the
- * event loop. When a task delivers a packet to us, the kernel wakes us with a
- * hint that this task is about to sleep. In the middle of a burst the hint is
- * wrong, but the scheduler believes it and makes us wait for that task's
- * processor. An epoll inside another one does not pass the hint on.
- */
-void
-engine_watch_packets(void)
-{
-	engine.packets_fd = epoll_create1(EPOLL_CLOEXEC);
-	if (engine.packets_fd == -1)
-		fatal("cannot use epoll");
-	engine.packets = engine_event(
-	    engine.packets_fd, EV_READ | EV_PERSIST, engine_packets);
-	event_add(engine.packets, NULL);
-}
-
-static void
-engine_add_packets(int fd)
-{
-	struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
-
-	if (epoll_ctl(engine.packets_fd, EPOLL_CTL_ADD, fd, &event) == -1)
-		fatal("cannot use epoll");
-}
-
-static void
-engine_packets(evutil_socket_t fd, short what, void *arg)
-{
-	engine_turn();
-}
-
-/*
- * Reads the UDP sockets first and the TAP device last. If a pod at once answers
- * a packet that came by UDP, the answer is then read in the same turn.
- */
 void
 engine_turn(void)
 {
-	struct epoll_event ready[3];
-	int n = epoll_wait(engine.packets_fd, ready, 3, 0);
-	uint64_t now = proc_now();
-	bool udp = false, miss = false;
-
-	for (int i = 0; i < n; i++) {
-		udp = udp || ready[i].data.fd == engine.df_fd;
-		miss = miss || ready[i].data.fd == engine.miss_fd;
-	}
-	if (udp)
-		overlay_udp_readable(engine.overlay, now);
-	else if (engine.overlay != NULL)
-		overlay_deliver(engine.overlay);
-	if (miss)
-		overlay_miss_readable(engine.overlay, now);
-	if (engine.tap_fd != -1) {
-		engine_check_tap(now);
-		overlay_tap_readable(engine.overlay, now);
-	}
-	engine_tick();
-}
-
-static void
-engine_udp_writable(evutil_socket_t fd, short what, void *arg)
-{
-	overlay_udp_writable(engine.overlay, fd, proc_now());
+	if (engine.tap_fd != -1)
+		engine_check_tap(proc_now());
+	workers_turn();
 	engine_tick();
 }
 

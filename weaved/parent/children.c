@@ -252,6 +252,19 @@ parent_redial(const struct endpoint *list, size_t n)
 	}
 }
 
+static void
+parent_send_lanes(struct spawn *engine)
+{
+	for (uint32_t i = 0; i < parent.fds.nlanes * LANE_FDS; i++) {
+		const struct imsg_lane message = {i / LANE_FDS, i % LANE_FDS};
+		int fd = parent.fds.lanes[message.lane][message.kind];
+
+		if (fd != -1)
+			spawn_send(engine, IMSG_SOCKETS_LANE, 0, dup(fd),
+			    &message, sizeof(message));
+	}
+}
+
 void
 parent_start_engine(void)
 {
@@ -269,9 +282,7 @@ parent_start_engine(void)
 	parent_send_conf();
 	passwords_announce();
 	ipam_start_engine(engine, parent.conf, parent.state);
-	spawn_send(engine, IMSG_SOCKETS_DF, 0, dup(parent.fds.df), NULL, 0);
-	spawn_send(engine, IMSG_SOCKETS_NODF, 0, dup(parent.fds.nodf), NULL, 0);
-	spawn_send(engine, IMSG_SOCKETS_TAP, 0, dup(parent.fds.tap), NULL, 0);
+	parent_send_lanes(engine);
 	fast_start_engine(engine);
 	spawn_send(engine, IMSG_SOCKETS_TCP, 0, dup(parent.fds.tcp), NULL, 0);
 	parent_redial(parent.neighbours, parent.nneighbours);

@@ -68,6 +68,8 @@
 #define TCP_GIVE_UP 120000
 /* size of a UDP socket's buffer for each direction, bytes */
 #define UDP_BUFFER (8 * 1024 * 1024)
+/* The lanes' own ports begin above those that Linux gives to connections. */
+#define LANE_PORTS 61000
 
 static int descriptors_fail(char *, const char *, const char *);
 static bool descriptors_be_patient(int *);
@@ -75,12 +77,15 @@ static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_tcp(struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
+static int descriptors_make_udp(struct endpoint, int, bool, char *);
 static int descriptors_open_udp(struct endpoint, int, char *);
-static int descriptors_steer(int);
+static int descriptors_open_own(int[LANE_FDS], struct endpoint, char *);
+static int descriptors_open_lanes(
+    struct descriptors *, struct endpoint, char *);
+static int descriptors_steer(int, uint16_t, uint32_t);
+static int descriptors_open_queue(const char *, int, char *);
 static void descriptors_offload_udp(struct descriptors *, const struct conf *);
-static short descriptors_tap_flags(const struct conf *, int);
-static void descriptors_offload_tap(
-    struct descriptors *, const struct conf *, short);
+static void descriptors_offload_tap(struct descriptors *, const struct conf *);
 static void descriptors_set_queue(const char *);
 static int descriptors_unlink_stale(const struct sockaddr_un *);
 static int descriptors_directory(const char *, mode_t, char *);
@@ -232,24 +237,48 @@ descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
 }
 
 /*
- * Makes the kernel give all packets of a SO_REUSEPORT group to its first
- * socket.
+ * Makes the kernel choose among the first sockets of a SO_REUSEPORT group. A
+ * peer's lane k sends from a port that equals port + k modulo CTL_LANES_MAX.
+ * Its packets go to our lane k, plus the last byte of its address, so that
+ * peers with one lane do not all go to our lane 0.
  */
 static int
-descriptors_steer(int fd)
+descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 {
+	const uint32_t ip = (uint32_t)SKF_NET_OFF;
+	struct sock_filter code[] = {
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip),
+	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, 0x60, 3, 0),
+	    /* X = length of the IP header, A = last byte of the source */
+	    BPF_STMT(BPF_LDX | BPF_B | BPF_MSH, ip),
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 15),
+	    BPF_STMT(BPF_JMP | BPF_JA, 2),
+	    BPF_STMT(BPF_LDX | BPF_IMM, 40),
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ip + 23),
+	    BPF_STMT(BPF_ST, 0),
+	    BPF_STMT(BPF_LD | BPF_H | BPF_IND, ip), /* source port */
+	    BPF_STMT(BPF_ALU | BPF_SUB | BPF_K, port),
+	    BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, CTL_LANES_MAX),
+	    BPF_STMT(BPF_LDX | BPF_MEM, 0),
+	    BPF_STMT(BPF_ALU | BPF_ADD | BPF_X, 0),
+	    BPF_STMT(BPF_ALU | BPF_MOD | BPF_K, lanes),
+	    BPF_STMT(BPF_RET | BPF_A, 0),
+	};
 	struct sock_filter first = BPF_STMT(BPF_RET | BPF_K, 0);
 	struct sock_fprog program = {1, &first};
 
+	if (lanes > 1)
+		program =
+		    (struct sock_fprog){sizeof(code) / sizeof(*code), code};
 	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_REUSEPORT_CBPF, &program,
 	    sizeof(program));
 }
 
 /*
  * Waits for other processes to release the UDP port, but only for a short time.
- * The first socket of the SO_REUSEPORT group gets all packets, and must be our
- * socket "df". If another process still had the first socket and closed it
- * later, the kernel would put the last one in its place: our socket "nodf",
+ * The first sockets of the SO_REUSEPORT group get all packets, and must be our
+ * sockets LANE_DF. If another process still had the first socket and closed it
+ * later, the kernel would put the last one in its place: our socket LANE_NODF,
  * which must only send.
  */
 static int
@@ -277,15 +306,19 @@ descriptors_await_udp(struct endpoint at, char *error)
  * effect on its IPv4 packets. The values of "discover" are equal in both.
  */
 static int
-descriptors_open_udp(struct endpoint at, int discover, char *error)
+descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
 {
+	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
+	struct sock_fprog deaf = {1, &drop};
 	int buffer = UDP_BUFFER, fd, on = 1,
-	    errors = discover == IP_PMTUDISC_DO;
+	    errors = discover == IP_PMTUDISC_DO && !own;
 
 	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
-	if (setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on)) == -1 ||
+	if ((own &&
+		setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &deaf,
+		    sizeof(deaf)) == -1) ||
 	    setsockopt(fd, IPPROTO_IP, IP_MTU_DISCOVER, &discover,
 		sizeof(discover)) == -1 ||
 	    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == -1 ||
@@ -305,6 +338,18 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
 	}
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof(buffer));
 	setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &buffer, sizeof(buffer));
+	return fd;
+}
+
+/* Opens a socket of the mesh's port. */
+static int
+descriptors_open_udp(struct endpoint at, int discover, char *error)
+{
+	int fd = descriptors_make_udp(at, discover, false, error), on = 1;
+
+	if (fd == -1)
+		return -1;
+	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));
 	if (descriptors_bind(fd, at) == -1) {
 		if (errno == EADDRINUSE)
 			snprintf(error, CONF_ERROR_MAX,
@@ -321,29 +366,88 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
 }
 
 /*
- * Sets UDP_GRO on both UDP sockets, although only the socket df receives
- * packets. Before the kernel joins packets, it checks the option on one socket
- * of the reuseport group, which may be the socket nodf.
+ * Opens the sockets of a lane's own port: the first free one that equals at.port
+ * modulo CTL_LANES_MAX. They drop all input. The first socket gets SO_REUSEPORT
+ * only when it is bound, so that it cannot join another program's socket.
+ */
+static int
+descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)
+{
+	int df = descriptors_make_udp(at, IP_PMTUDISC_DO, true, error);
+	int nodf = descriptors_make_udp(at, IP_PMTUDISC_DONT, true, error);
+	union sockaddr_ip name;
+	socklen_t len;
+	int on = 1;
+
+	fds[LANE_OWN_DF] = df;
+	fds[LANE_OWN_NODF] = nodf;
+	if (df == -1 || nodf == -1)
+		return -1;
+	for (uint32_t port =
+		 LANE_PORTS + (uint16_t)(at.port - LANE_PORTS) % CTL_LANES_MAX;
+	     port <= UINT16_MAX; port += CTL_LANES_MAX) {
+		at.port = (uint16_t)port;
+		len = sockaddr_put(at, &name);
+		if (bind(df, &name.sa, len) == -1)
+			continue;
+		setsockopt(df, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));
+		setsockopt(nodf, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));
+		if (bind(nodf, &name.sa, len) == 0)
+			return 0;
+		break;
+	}
+	return descriptors_fail(error, "UDP", "cannot get a port for a worker");
+}
+
+static int
+descriptors_open_lanes(struct descriptors *fds, struct endpoint at, char *error)
+{
+	int nodf;
+
+	memset(fds->lanes, -1, sizeof(fds->lanes));
+	for (uint32_t i = 0; i < fds->nlanes; i++) {
+		const struct endpoint own = {at.addr, (uint16_t)(at.port + i)};
+		int *lane = fds->lanes[i];
+
+		lane[LANE_DF] = descriptors_open_udp(at, IP_PMTUDISC_DO, error);
+		if (lane[LANE_DF] == -1 ||
+		    (i > 0 && descriptors_open_own(lane, own, error) == -1))
+			return -1;
+	}
+	if (descriptors_steer(fds->lanes[0][LANE_DF], at.port, fds->nlanes) ==
+	    -1)
+		return descriptors_fail(error, "UDP",
+		    "cannot attach the BPF program that chooses the socket");
+	nodf = descriptors_open_udp(at, IP_PMTUDISC_DONT, error);
+	for (uint32_t i = 0; i < fds->nlanes; i++)
+		fds->lanes[i][LANE_NODF] = nodf;
+	return nodf == -1 ? -1 : 0;
+}
+
+/*
+ * Sets UDP_GRO on LANE_NODF, too, although it receives no packets. Before the
+ * kernel joins packets, it checks the option on one socket of the reuseport
+ * group, which may be that one.
  */
 static void
 descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)
 {
-	int on = 1;
+	int nodf = fds->lanes[0][LANE_NODF], on = 1;
 	socklen_t len = sizeof(on);
 
 	if (conf->offload_udp_receive) {
-		if (setsockopt(
-			fds->df, IPPROTO_UDP, UDP_GRO, &on, sizeof(on)) == 0 &&
-		    setsockopt(
-			fds->nodf, IPPROTO_UDP, UDP_GRO, &on, sizeof(on)) == 0)
+		for (uint32_t i = 0; i < fds->nlanes; i++)
+			setsockopt(fds->lanes[i][LANE_DF], IPPROTO_UDP, UDP_GRO,
+			    &on, sizeof(on));
+		if (setsockopt(nodf, IPPROTO_UDP, UDP_GRO, &on, sizeof(on)) ==
+		    0)
 			fds->offloads |= OFFLOAD_UDP_RECEIVE;
 		else
 			log_info(
 			    "this kernel does not support offload-udp-receive");
 	}
 	if (conf->offload_udp_send) {
-		if (getsockopt(fds->df, IPPROTO_UDP, UDP_SEGMENT, &on, &len) ==
-		    0)
+		if (getsockopt(nodf, IPPROTO_UDP, UDP_SEGMENT, &on, &len) == 0)
 			fds->offloads |= OFFLOAD_UDP_SEND;
 		else
 			log_info(
@@ -372,16 +476,8 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
 		close(fd);
 	fds->listen = at.addr;
 	if ((fds->tcp = descriptors_open_tcp(at, error)) == -1 ||
-	    descriptors_await_udp(at, error) == -1)
-		return -1;
-	fds->df = descriptors_open_udp(at, IP_PMTUDISC_DO, error);
-	if (fds->df == -1)
-		return -1;
-	if (descriptors_steer(fds->df) == -1)
-		return descriptors_fail(error, "UDP",
-		    "cannot attach the BPF program that chooses the socket");
-	fds->nodf = descriptors_open_udp(at, IP_PMTUDISC_DONT, error);
-	if (fds->nodf == -1)
+	    descriptors_await_udp(at, error) == -1 ||
+	    descriptors_open_lanes(fds, at, error) == -1)
 		return -1;
 	descriptors_offload_udp(fds, conf);
 	return 0;
@@ -404,34 +500,19 @@ descriptors_bridge_name(const char *bridge)
 	return name;
 }
 
-static short
-descriptors_tap_flags(const struct conf *conf, int tap)
-{
-	unsigned features = 0;
-
-	if (conf->offload_tap && ioctl(tap, TUNGETFEATURES, &features) == 0 &&
-	    (features & IFF_VNET_HDR) != 0)
-		return IFF_TAP | IFF_NO_PI | IFF_VNET_HDR;
-	return IFF_TAP | IFF_NO_PI;
-}
-
 static void
-descriptors_offload_tap(
-    struct descriptors *fds, const struct conf *conf, short flags)
+descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
 {
 	const unsigned tcp =
 	    TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 | TUN_F_TSO_ECN;
+	int tap = fds->lanes[0][LANE_TAP];
 
 	if (!conf->offload_tap)
 		return;
-	if ((flags & IFF_VNET_HDR) == 0) {
-		log_info("this kernel does not support offload-tap");
-		return;
-	}
 	fds->offloads |= OFFLOAD_TAP;
-	if (ioctl(fds->tap, TUNSETOFFLOAD, tcp | TUN_F_USO4 | TUN_F_USO6) == 0)
+	if (ioctl(tap, TUNSETOFFLOAD, tcp | TUN_F_USO4 | TUN_F_USO6) == 0)
 		fds->offloads |= OFFLOAD_TAP_UDP;
-	else if (ioctl(fds->tap, TUNSETOFFLOAD, tcp) == 0)
+	else if (ioctl(tap, TUNSETOFFLOAD, tcp) == 0)
 		log_info("this kernel supports offload-tap only for TCP");
 	else
 		log_info("this kernel supports offload-tap only for checksums");
@@ -457,26 +538,64 @@ descriptors_set_queue(const char *name)
 		close(fd);
 }
 
+/*
+ * The device of a dying daemon gives EBUSY, or EINVAL if it has another number
+ * of queues.
+ */
+static int
+descriptors_open_queue(const char *name, int flags, char *error)
+{
+	struct ifreq ifr = {.ifr_flags = (short)flags};
+	int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	int tries = 0;
+
+	if (fd == -1)
+		return descriptors_fail(error, "TAP", "/dev/net/tun");
+	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
+	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
+		if ((errno != EBUSY && errno != EINVAL) ||
+		    !descriptors_be_patient(&tries)) {
+			descriptors_fail(error, "TAP", name);
+			close(fd);
+			return -1;
+		}
+	return fd;
+}
+
+/*
+ * A TAP with several queues would move each flow to the queue on which its last
+ * answer was written, and so reorder it. So all lanes write to one more queue,
+ * which is detached. Without IFF_TUN_EXCL, the first queue could join the
+ * device of a dying daemon.
+ */
 int
 descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX])
 {
-	struct ifreq ifr = {0};
-	int tries = 0;
-	short flags;
+	struct ifreq detach = {.ifr_flags = IFF_DETACH_QUEUE};
+	bool several = fds->nlanes > 1;
+	int flags = IFF_TAP | IFF_NO_PI | (several ? IFF_MULTI_QUEUE : 0) |
+	    (conf->offload_tap ? IFF_VNET_HDR : 0);
+	int out;
 
 	snprintf(
 	    fds->tap_name, sizeof(fds->tap_name), "%.11s-tap", conf->bridge);
-	fds->tap = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-	if (fds->tap == -1)
-		return descriptors_fail(error, "TAP", "/dev/net/tun");
-	strlcpy(ifr.ifr_name, fds->tap_name, sizeof(ifr.ifr_name));
-	flags = ifr.ifr_flags = descriptors_tap_flags(conf, fds->tap);
-	while (ioctl(fds->tap, TUNSETIFF, &ifr) == -1)
-		if (errno != EBUSY || !descriptors_be_patient(&tries))
-			return descriptors_fail(error, "TAP", fds->tap_name);
-	descriptors_offload_tap(fds, conf, flags);
+	for (uint32_t i = 0; i < fds->nlanes; i++)
+		if ((fds->lanes[i][LANE_TAP] =
+			    descriptors_open_queue(fds->tap_name,
+				flags | (several && i == 0 ? IFF_TUN_EXCL : 0),
+				error)) == -1)
+			return -1;
+	descriptors_offload_tap(fds, conf);
 	descriptors_set_queue(fds->tap_name);
+	if (!several)
+		return 0;
+	if ((out = descriptors_open_queue(fds->tap_name, flags, error)) == -1)
+		return -1;
+	for (uint32_t i = 0; i < fds->nlanes; i++)
+		fds->lanes[i][LANE_TAP_OUT] = out;
+	if (ioctl(out, TUNSETQUEUE, &detach) == -1)
+		return descriptors_fail(error, "TAP", fds->tap_name);
 	return 0;
 }
 
@@ -486,10 +605,14 @@ descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
 {
 	struct ifreq ifr = {0};
 
-	if (ioctl(fds->tap, TUNGETIFF, &ifr) == 0)
+	if (ioctl(fds->lanes[0][LANE_TAP], TUNGETIFF, &ifr) == 0)
 		return 0;
 	log_warn("%s was removed; creating it again", fds->tap_name);
-	close(fds->tap);
+	close(fds->lanes[0][LANE_TAP_OUT]);
+	for (uint32_t i = 0; i < fds->nlanes; i++) {
+		close(fds->lanes[i][LANE_TAP]);
+		fds->lanes[i][LANE_TAP] = fds->lanes[i][LANE_TAP_OUT] = -1;
+	}
 	return descriptors_open_tap(fds, conf, error);
 }
 

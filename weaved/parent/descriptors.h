@@ -8,17 +8,22 @@
 
 #include <stdint.h>
 
+#include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
+#include "weaved/shared/lanes.h"
 
 struct descriptors {
-	/* address of the three sockets below; :: means both families */
+	/* address of the mesh's sockets; :: means both families */
 	struct ipaddr listen;
 	int tcp; /* listening TCP socket */
-	int df; /* UDP socket with IP_PMTUDISC_DO, which receives all packets */
-	int nodf; /* UDP socket with IP_PMTUDISC_DONT, which only sends */
+	uint32_t nlanes; /* the caller sets this first */
+	/*
+	 * Unused entries are -1. All lanes have the same descriptor for
+	 * LANE_NODF, and for LANE_TAP_OUT.
+	 */
+	int lanes[CTL_LANES_MAX][LANE_FDS];
 	int dns_udp; /* these two are open only with the setting "dns" */
 	int dns_tcp;
-	int tap;
 	int control; /* listening UNIX socket */
 	/* OFFLOAD_* flags that are configured and that this kernel supports */
 	uint32_t offloads;

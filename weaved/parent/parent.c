@@ -21,6 +21,7 @@
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/logging.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/workers.h"
 
 #define WEAK_BITS 80 /* warn of passwords with fewer bits of entropy */
 
@@ -361,6 +362,8 @@ parent_setup(char *error)
 	conf_environment_idle(&parent.options->source, parent_note_idle);
 	parent_account(WEAVED_USER, WEAVED_UID_FALLBACK, &parent.spawn_conf);
 	parent_account(NETCFG_USER, NETCFG_UID_FALLBACK, &parent.netcfg_conf);
+	parent.fds.nlanes = parent.spawn_conf.lanes =
+	    workers_count(parent.conf);
 	if (descriptors_open_sockets(&parent.fds, parent.conf, error) == -1 ||
 	    descriptors_open_dns(&parent.fds, parent.conf, error) == -1 ||
 	    descriptors_make_root(error) == -1 ||

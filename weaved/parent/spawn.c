@@ -147,7 +147,7 @@ int
 spawn_start(struct spawn *spawn)
 {
 	struct imsg_start start = {spawn->conf.uid, spawn->conf.gid,
-	    spawn->conf.policy, log_get_level()};
+	    spawn->conf.policy, log_get_level(), spawn->conf.lanes};
 	int pair[2];
 	pid_t pid;
 

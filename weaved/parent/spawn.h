@@ -40,6 +40,7 @@ struct spawn_conf {
 	uint32_t uid;
 	uint32_t gid;
 	enum sandbox_policy policy;
+	uint32_t lanes; /* see struct imsg_start */
 };
 
 /* A struct spawn is never freed, because it lives as long as the parent. */

@@ -85,7 +85,7 @@ ATF_TC_BODY(sent, tc)
 		    .remote = {IPADDR4(0x0a000001), 6783}};
 		char fields[16] = "";
 		struct sleeve *sleeve =
-		    sleeve_new(&conf, &ops, fields, pool, &counters);
+		    sleeve_new(&conf, &ops, fields, &pool, &counters);
 
 		sleeve_confirm(sleeve, 1000);
 		for (const char *ecn = "220013"; *ecn != '\0'; ecn++) {

@@ -245,7 +245,7 @@ hear_heartbeat(struct overlay *overlay, uint64_t now)
 	vxlan_build_heartbeat(
 	    miss + sizeof(head), sizeof(miss) - sizeof(head), UID, MTU);
 	ATF_REQUIRE_EQ(sizeof(miss), write(device, miss, sizeof(miss)));
-	overlay_miss_readable(overlay, now);
+	lane_miss_readable(overlay_lane(overlay, 0), now);
 }
 
 static bool
@@ -310,7 +310,7 @@ ATF_TC_BODY(lost_keys, tc)
 
 	ATF_REQUIRE(
 	    socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair) == 0);
-	overlay_set_udp(overlay, pair[0], -1);
+	overlay_set_fd(overlay, 0, LANE_DF, pair[0]);
 	peername_put(PEER, packet);
 	for (unsigned i = 0; i < 2; i++) {
 		refusal = EPERM;
@@ -321,7 +321,7 @@ ATF_TC_BODY(lost_keys, tc)
 		for (int n = 0; n < 2; n++) {
 			ATF_REQUIRE_EQ(sizeof(packet),
 			    write(pair[1], packet, sizeof(packet)));
-			overlay_udp_readable(overlay, now);
+			lane_udp_readable(overlay_lane(overlay, 0), now);
 			ATF_CHECK_EQ(i + 1, told.reauths);
 		}
 		refusal = 0;

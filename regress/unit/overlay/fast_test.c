@@ -142,7 +142,7 @@ host_start(void)
 	    socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair) == 0);
 	host.overlay = overlay_new(&conf, &ops, NULL, 0);
 	ATF_REQUIRE(host.overlay != NULL);
-	overlay_set_tap(host.overlay, pair[0]);
+	overlay_set_fd(host.overlay, 0, LANE_TAP, pair[0]);
 	host.pods = pair[1];
 	ATF_REQUIRE(overlay_set_fast(
 	    host.overlay, table, open("/dev/null", O_RDWR | O_CLOEXEC)));
@@ -159,7 +159,7 @@ pod_sends(const uint8_t mac[6])
 
 	memcpy(frame + 6, mac, 6);
 	ATF_REQUIRE_EQ(sizeof(frame), write(host.pods, frame, sizeof(frame)));
-	overlay_tap_readable(host.overlay, 0);
+	lane_tap_readable(overlay_lane(host.overlay, 0), 0);
 }
 
 /*
@@ -287,7 +287,7 @@ ATF_TC_BODY(use, tc)
 	/*
 	 * Only the copy of the MAC table knows when an address was last used.
 	 * So the table must take that time from the copy before it writes the
-	 * copy anew.
+	 * copy again.
 	 */
 	now += MACTABLE_AGE;
 	copy.used = now - 10;

@@ -72,11 +72,14 @@ seal(struct sleeve_cipher *from, bool df)
 {
 	struct packet *packet = packet_get(pool);
 	struct datagram out = {.len = 0};
+	struct sleeve_sealing sealing;
 
 	ATF_REQUIRE(packet != NULL && sleeve_packet_begin(packet, true));
 	memset(packet_append(packet, LEN), 0x5a, LEN);
 	ATF_REQUIRE(packet_end_datagram(packet));
-	if (sleeve_cipher_seal(from, packet, NAME, df)) {
+	if (sleeve_cipher_reserve(from, 1, df, &sealing)) {
+		sleeve_cipher_seal(&sealing, packet, NAME);
+		ATF_CHECK(sodium_is_zero(sealing.key.key, CIPHER_KEY_LEN));
 		out.len = packet->len;
 		memcpy(out.data, packet->data, packet->len);
 	}
@@ -89,16 +92,18 @@ open_at(struct sleeve_cipher *to, const struct datagram *in, uint64_t now)
 {
 	struct datagram copy = *in;
 	struct sleeve_datagram datagram = {.data = copy.data, .len = copy.len};
-	enum sleeve_opened opened = SLEEVE_REPLAYED;
+	struct sleeve_opening opening;
 	uint64_t name;
 
 	ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
-	sleeve_cipher_open(to, &datagram, 1, &opened, now);
-	if (opened == SLEEVE_OPENED) {
+	sleeve_cipher_choose(to, &datagram, 1, &opening);
+	sleeve_cipher_open(&opening, &datagram, 1);
+	sleeve_cipher_accept(to, &datagram, 1, &opening, now);
+	if (opening.opened[0] == SLEEVE_OPENED) {
 		ATF_CHECK_EQ(LEN, datagram.len);
 		ATF_CHECK_EQ(0x5a, datagram.data[LEN - 1]);
 	}
-	return opened;
+	return opening.opened[0];
 }
 
 static void
@@ -233,7 +238,7 @@ CIPHERS_TC(batches)
 	    SLEEVE_OPENED, SLEEVE_OPENED, SLEEVE_BAD, SLEEVE_OPENED,
 	    SLEEVE_OPENED, SLEEVE_REPLAYED, SLEEVE_BAD};
 	struct sleeve_datagram batch[8] = {{0}};
-	enum sleeve_opened opened[8];
+	struct sleeve_opening opening;
 	struct datagram in[8];
 	uint64_t name;
 
@@ -256,10 +261,47 @@ CIPHERS_TC(batches)
 		batch[i].len = in[i].len;
 		ATF_REQUIRE(sleeve_datagram_name(&batch[i], &name));
 	}
-	sleeve_cipher_open(&b, batch, 8, opened, 0);
+	sleeve_cipher_choose(&b, batch, 8, &opening);
+	sleeve_cipher_open(&opening, batch, 8);
+	sleeve_cipher_accept(&b, batch, 8, &opening, 0);
 	for (int i = 0; i < 8; i++)
-		ATF_CHECK_EQ_MSG(wanted[i], opened[i], "%d", i);
+		ATF_CHECK_EQ_MSG(wanted[i], opening.opened[i], "%d", i);
 	teardown();
+}
+
+/*
+ * While a lane decrypts, another one accepts the same packet, or the keys change
+ * twice, or so often that the epoch's seven bits are the same again.
+ */
+CIPHERS_TC(meanwhile)
+{
+	static const int changes[] = {0, 2, 128};
+	struct sleeve_opening opening;
+	uint64_t name;
+
+	for (size_t i = 0; i < 3; i++) {
+		struct datagram in, copy;
+		struct sleeve_datagram datagram = {.data = copy.data};
+
+		setup();
+		in = copy = seal(&a, true);
+		datagram.len = copy.len;
+		ATF_REQUIRE(sleeve_datagram_name(&datagram, &name));
+		sleeve_cipher_choose(&b, &datagram, 1, &opening);
+		ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &in, 0));
+		for (int n = 0; n < changes[i]; n++) {
+			next_keys();
+			sleeve_cipher_expect(&b, keys, 0);
+		}
+		sleeve_cipher_open(&opening, &datagram, 1);
+		ATF_CHECK(datagram.ok);
+		ATF_CHECK(sodium_is_zero(
+		    (const uint8_t *)opening.keys, sizeof(opening.keys)));
+		sleeve_cipher_accept(&b, &datagram, 1, &opening, 0);
+		ATF_CHECK_EQ(
+		    i == 0 ? SLEEVE_REPLAYED : SLEEVE_BAD, opening.opened[0]);
+		teardown();
+	}
 }
 
 /* Even without any traffic, the old keys are deleted after 60 s. */
@@ -425,6 +467,7 @@ ATF_TP_ADD_TCS(tp)
 	ADD_CIPHERS_TC(tp, tampered);
 	ADD_CIPHERS_TC(tp, make_before_break);
 	ADD_CIPHERS_TC(tp, batches);
+	ADD_CIPHERS_TC(tp, meanwhile);
 	ADD_CIPHERS_TC(tp, old_keys_go);
 	ADD_CIPHERS_TC(tp, settled);
 	ADD_CIPHERS_TC(tp, late_first);

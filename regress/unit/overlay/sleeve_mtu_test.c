@@ -272,7 +272,8 @@ ATF_TC_BODY(falling_mtu, tc)
 	    .remote = {IPADDR4(1), 1}};
 	struct overlay_counters counters = {0};
 	struct packet_pool *pool = packet_pool_new(8);
-	struct sleeve *sleeve = sleeve_new(&conf, &none, pool, pool, &counters);
+	struct sleeve *sleeve =
+	    sleeve_new(&conf, &none, pool, &pool, &counters);
 	uint64_t before = log_lines(), now = 5000;
 	uint8_t mtu[2];
 

@@ -150,7 +150,7 @@ OVERLAY_TEST(aggregation, "frames of one turn share a datagram")
 	before = describe(1, 2).packets_sent;
 	for (int i = 0; i < 5; i++)
 		tap_send(1, frame, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(before + 1, describe(1, 2).packets_sent);
 	settle();
 	for (int i = 0; i < 5; i++)

@@ -119,7 +119,8 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	node->df = udp_socket(0x0a000001, PORT, IP_PMTUDISC_DO);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(node->df, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size)));
-	overlay_set_udp(node->overlay, node->df,
+	overlay_set_fd(node->overlay, 0, LANE_DF, node->df);
+	overlay_set_fd(node->overlay, 0, LANE_NODF,
 	    udp_socket(0x0a000001, PORT + 1, IP_PMTUDISC_DONT));
 	ATF_REQUIRE(overlay_prepare(node->overlay, 2, &link) == CAUSE_NONE);
 	overlay_confirm(node->overlay, 2, world.now);
@@ -133,7 +134,7 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 	for (int turn = 0; turn < 41; turn++) {
 		for (int i = 0; i < 50; i++)
 			tap_send(1, frame, len);
-		overlay_tap_readable(node->overlay, world.now);
+		lane_tap_readable(node->lane, world.now);
 		if (turn == 0)
 			before = describe(1, 2).packets_sent;
 		else
@@ -152,20 +153,19 @@ OVERLAY_TEST(full_socket, "packets wait for a full socket, in order, bounded")
 		ATF_REQUIRE(poll(fds, 2, 10000) > 0);
 		seen += slow_link_read(tun);
 		if ((fds[1].revents & POLLOUT) != 0)
-			overlay_udp_writable(
-			    node->overlay, node->df, world.now);
+			lane_udp_writable(node->lane, node->df, world.now);
 	}
 	seen += slow_link_read(tun);
 	ATF_CHECK_EQ(describe(1, 2).packets_sent, seen);
 	close(tun);
 }
 
-OVERLAY_TEST(full_device, "a full queue of the device is not tried in vain")
+OVERLAY_TEST(full_device, "a full queue of the device is not tried again")
 {
 	super_start(true, NULL);
 	kernel.no_buffers = true;
 	tap_send_supers(1, 52000, false);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(40, drops(1, NAME(2), "socket_full").count);
 	/*
 	 * The device refused first a call with many packets, and then one with
@@ -180,7 +180,7 @@ OVERLAY_TEST(stale_error, "an error of others does not break up a run")
 	kernel.sends = 0;
 	kernel.stale = 1;
 	tap_send_supers(1, 52000, false);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_MSG(kernel.sends <= 3, "%u sends", kernel.sends);
 }
 
@@ -209,12 +209,12 @@ OVERLAY_TEST(many_errors, "a flood of errors makes no packet get lost")
 	super_start(true, NULL);
 	queue_errors();
 	tap_send(1, frame, make_ipv4(frame, 1, 2, 100, true));
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(0, drops(1, NAME(2), "send_error").count);
 	queue_errors();
 	kernel.sends = 0;
 	tap_send_supers(1, 52000, false);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_MSG(kernel.sends <= 3, "%u sends", kernel.sends);
 }
 
@@ -229,9 +229,9 @@ OVERLAY_TEST(stale_receive, "packets behind an error are received at once")
 
 	super_start(true, NULL);
 	tap_send(1, frame, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	kernel.stale_in = 3;
-	overlay_udp_readable(world.nodes[2].overlay, world.now);
+	lane_udp_readable(world.nodes[2].lane, world.now);
 	ATF_CHECK_EQ(
 	    sizeof(struct virtio_net_hdr) + len, tap_get(2, got, sizeof(got)));
 }
@@ -278,7 +278,8 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 	node->df = udp_socket(0x0a000001, PORT, IP_PMTUDISC_DO);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(node->df, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size)));
-	overlay_set_udp(node->overlay, node->df,
+	overlay_set_fd(node->overlay, 0, LANE_DF, node->df);
+	overlay_set_fd(node->overlay, 0, LANE_NODF,
 	    udp_socket(0x0a000001, PORT + 1, IP_PMTUDISC_DONT));
 	ATF_REQUIRE(overlay_prepare(node->overlay, 2, &link) == CAUSE_NONE);
 	overlay_confirm(node->overlay, 2, world.now);
@@ -286,7 +287,7 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 	while (node->watched == -1) {
 		for (int i = 0; i < 50; i++)
 			tap_send(1, frame, len);
-		overlay_tap_readable(node->overlay, world.now);
+		lane_tap_readable(node->lane, world.now);
 	}
 	world.now += 1000;
 	overlay_tick(node->overlay, world.now);
@@ -300,7 +301,7 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 		slow_link_read(tun);
 	} while ((fds[1].revents & POLLOUT) == 0);
 	slow_link_read(tun);
-	overlay_udp_writable(node->overlay, node->df, world.now);
+	lane_udp_writable(node->lane, node->df, world.now);
 	/* Only a test of the path MTU may be sent before the heartbeat. */
 	while ((got = slow_link_next(tun)) != heartbeat)
 		ATF_REQUIRE(got != 0 && got != data);

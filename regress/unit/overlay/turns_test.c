@@ -19,10 +19,10 @@ OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
 	for (int group = 0; group < 2; group++) {
 		before = counter(1, "overlay.tap.frames_in");
 		tap_send_supers(14, 52000, group == 1);
-		overlay_tap_readable(world.nodes[1].overlay, world.now);
+		lane_tap_readable(world.nodes[1].lane, world.now);
 		taken[group] = counter(1, "overlay.tap.frames_in") - before;
 		while (counter(1, "overlay.tap.frames_in") < before + 14)
-			overlay_tap_readable(world.nodes[1].overlay, world.now);
+			lane_tap_readable(world.nodes[1].lane, world.now);
 	}
 	ATF_CHECK_MSG(taken[0] == 14 && taken[1] <= 11,
 	    "%lu frames for one, %lu for both", taken[0], taken[1]);
@@ -45,9 +45,10 @@ OVERLAY_TEST(costly_segments, "the headers of tiny segments count for a turn")
 	taken = counter(1, "overlay.tap.frames_in");
 	for (int i = 0; i < 20; i++)
 		tap_send_super(1, &header, super, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	taken = counter(1, "overlay.tap.frames_in") - taken;
-	ATF_CHECK_MSG(taken <= 10, "%lu frames, each with 2000 segments", taken);
+	ATF_CHECK_MSG(
+	    taken <= 10, "%lu frames, each with 2000 segments", taken);
 }
 
 /*
@@ -58,7 +59,7 @@ receive_once(void)
 {
 	uint64_t before = counter(2, "overlay.tap.frames_out");
 
-	overlay_udp_readable(world.nodes[2].overlay, world.now);
+	lane_udp_readable(world.nodes[2].lane, world.now);
 	return counter(2, "overlay.tap.frames_out") - before;
 }
 
@@ -82,7 +83,7 @@ OVERLAY_TEST(tiny_frames_in, "many tiny frames are received in small steps")
 	before = counter(2, "overlay.tap.frames_out");
 	for (int i = 0; i < 30; i++) {
 		tap_send_super(1, &header, super, len);
-		overlay_tap_readable(world.nodes[1].overlay, world.now);
+		lane_tap_readable(world.nodes[1].lane, world.now);
 	}
 	/* The node learns from the first step how small the frames are. */
 	receive_once();
@@ -111,9 +112,9 @@ fill_remote(void)
 	for (int turn = 0; turn < 40; turn++) {
 		for (int i = 0; i < 32; i++) {
 			tap_send_super(2, &header, super, len);
-			overlay_tap_readable(world.nodes[2].overlay, world.now);
+			lane_tap_readable(world.nodes[2].lane, world.now);
 		}
-		overlay_udp_readable(world.nodes[1].overlay, world.now);
+		lane_udp_readable(world.nodes[1].lane, world.now);
 		tap_drain();
 	}
 }
@@ -136,7 +137,7 @@ OVERLAY_TEST(no_buffers_left, "frames are sent even if many others wait")
 	before = counter(1, "overlay.tap.frames_in");
 	for (int i = 0; i < 90; i++)
 		tap_send_super(1, &header, super, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	run_for(10);
 	ATF_CHECK_EQ(before + 90, counter(1, "overlay.tap.frames_in"));
 	ATF_CHECK_EQ(0, counter(1, "overlay.drop.no_buffer"));
@@ -155,10 +156,10 @@ OVERLAY_TEST(bounded_turn, "no turn is longer than 100 frames of the TAP")
 	len = make_ipv4(frame, 1, 2, 60, true);
 	for (int i = 0; i < 150; i++)
 		tap_send(1, frame, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(0, world.nodes[1].gave_way);
 	ATF_CHECK_EQ(100 + 1, counter(1, "overlay.tap.frames_in"));
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(150 + 1, counter(1, "overlay.tap.frames_in"));
 }
 
@@ -181,14 +182,14 @@ OVERLAY_TEST(brisk_turn, "turns are short while a sparse flow passes others")
 	for (int i = 0; i < 180; i++)
 		tap_send(1, bulk, len);
 	tap_send(1, sparse, short_len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	before = counter(1, "overlay.tap.frames_in");
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK_EQ(
 	    before + 32 * 1024 / len + 1, counter(1, "overlay.tap.frames_in"));
 	before = counter(1, "overlay.tap.frames_in");
 	world.now += 200;
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	ATF_CHECK(
 	    counter(1, "overlay.tap.frames_in") > before + 32 * 1024 / len + 1);
 }
@@ -207,8 +208,8 @@ OVERLAY_TEST(gives_way, "receivers of many frames get a turn among them")
 	len = make_ipv4(frame, 1, 2, 60, true);
 	for (int i = 0; i < 150; i++)
 		tap_send(1, frame, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
 	node->gave_way = 0;
 	settle();
 	ATF_CHECK_EQ(150 + 1, counter(2, "overlay.tap.frames_out"));
@@ -246,8 +247,8 @@ OVERLAY_TEST(sparse_local, "a flow does not wait for another one's window")
 		tap_send(1, frame, len);
 	len = make_ipv4(frame, 3, 2, 60, true);
 	tap_send(1, frame, len);
-	overlay_tap_readable(world.nodes[1].overlay, world.now);
-	overlay_udp_readable(world.nodes[2].overlay, world.now);
+	lane_tap_readable(world.nodes[1].lane, world.now);
+	lane_udp_readable(world.nodes[2].lane, world.now);
 	ATF_CHECK(sparse_early(2, 40));
 	/* The remaining frames are handled without another event. */
 	tap_drain();
@@ -278,9 +279,9 @@ OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
 		len = make_ipv4(frame, i == 1199 ? 3 : 1, 2, 1300, true);
 		tap_send(1, frame, len);
 		if (i % 45 == 44 || i == 1199)
-			overlay_tap_readable(world.nodes[1].overlay, world.now);
+			lane_tap_readable(world.nodes[1].lane, world.now);
 	}
-	overlay_udp_readable(world.nodes[2].overlay, world.now);
+	lane_udp_readable(world.nodes[2].lane, world.now);
 	ATF_CHECK(counter(2, "overlay.tap.frames_out") < 900);
 	ATF_CHECK(sparse_early(2, 50));
 	tap_drain();

@@ -73,8 +73,6 @@ struct overlay_counters {
 	uint64_t mac_moves; /* MACs that moved from one peer to another */
 	uint64_t local_mac_moves; /* MACs that moved away from this host */
 	uint64_t mac_held; /* frames that were not allowed to move their MAC */
-	uint64_t tap_frames_in;
-	uint64_t tap_frames_out;
 	uint64_t relayed;
 	uint64_t address_changes;
 	uint64_t mtu_searches;

@@ -83,7 +83,7 @@ packet_reset(struct packet *packet)
 	packet->ended = 0;
 	packet->ecn = 0;
 	packet->urgent = false;
-	packet->ttl = 0;
+	packet->ttl = packet->lane = 0;
 	packet->segment = 0;
 }
 

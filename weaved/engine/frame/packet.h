@@ -47,6 +47,7 @@ struct packet {
 	uint32_t owner;
 	uint8_t ecn; /* ECN field of all datagrams (ecn.h) */
 	uint8_t ttl; /* TTL or hop limit, or 0 for the default */
+	uint8_t lane; /* the lane whose port this packet tests, or 0 */
 	bool urgent; /* sent before other waiting packets */
 	/*
 	 * In a received packet: length of each datagram except the last, or 0

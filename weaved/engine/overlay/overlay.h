@@ -6,6 +6,10 @@
  * Like the mesh, it uses neither the event loop nor other processes: its owner
  * passes in descriptors, readiness and time (milliseconds, CLOCK_MONOTONIC).
  * Nothing is allocated or logged per packet.
+ *
+ * Frames pass through one or more lanes, which may run in threads of their own
+ * (workers.h). The functions overlay_*() need the lock (weaved/shared/lock.h),
+ * and are for the thread of lane 0.
  */
 #ifndef ENGINE_OVERLAY_OVERLAY_H
 #define ENGINE_OVERLAY_OVERLAY_H
@@ -18,7 +22,9 @@
 #include "common/ctl.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
+#include "weaved/shared/lanes.h"
 
+struct lane;
 struct overlay;
 
 struct overlay_conf {
@@ -31,9 +37,13 @@ struct overlay_conf {
 	 * weaved, not only to routers of Weave Net
 	 */
 	bool fast_always;
+	unsigned threads; /* number of lanes besides lane 0 */
 };
 
-/* The first argument of each function is the mesh given to overlay_new(). */
+/*
+ * The first argument of each function is the mesh given to overlay_new(). Any
+ * lane may call them, and holds the lock for all except give_way().
+ */
 struct overlay_ops {
 	/*
 	 * What the overlay tells the mesh layer: see mesh_overlay_send(),
@@ -94,7 +104,7 @@ struct overlay_ops {
 	void (*reauth)(struct mesh *mesh, uint32_t conn, uint64_t now);
 	/*
 	 * If "on" is true, the descriptor can take no more packets now. Watch
-	 * it, and call overlay_udp_writable() when it can take packets again.
+	 * it, and call lane_udp_writable() when it can take packets again.
 	 * If "on" is false, stop watching it, because no packet waits for it.
 	 */
 	void (*watch_write)(struct mesh *mesh, int fd, bool on);
@@ -104,20 +114,22 @@ struct overlay_ops {
 	 * before their socket buffers overflow.
 	 */
 	void (*give_way)(struct mesh *mesh);
+	/*
+	 * Only for conf.threads: see mesh_urgent(). wake() must make the thread
+	 * of lane 0 call mesh_tick() and overlay_tick() soon.
+	 */
+	bool (*urgent)(const struct mesh *mesh);
+	void (*wake)(struct mesh *mesh);
 };
 
 struct overlay *overlay_new(const struct overlay_conf *conf,
     const struct overlay_ops *ops, struct mesh *mesh, uint64_t now);
 void overlay_free(struct overlay *overlay);
 
-/*
- * Hand over descriptors that the parent made and set up. They are non-blocking,
- * and the overlay owns them from now on. df has IP_MTU_DISCOVER DO, IP_RECVERR
- * and IP_PKTINFO, and receives all input; nodf has IP_MTU_DISCOVER DONT. tap
- * has IFF_TAP | IFF_NO_PI, and IFF_VNET_HDR if conf.offloads has OFFLOAD_TAP.
- */
-void overlay_set_udp(struct overlay *overlay, int df, int nodf);
-void overlay_set_tap(struct overlay *overlay, int tap);
+struct lane *overlay_lane(struct overlay *overlay, unsigned number);
+/* Hands over a descriptor before the lane runs. The lane owns it from now on. */
+void overlay_set_fd(
+    struct overlay *overlay, unsigned lane, enum lane_fd kind, int fd);
 /*
  * Hands over what the fast path needs: a descriptor to be mapped as struct fast
  * (weaved/shared/fast.h), and a TAP device without virtio headers, from which
@@ -167,22 +179,23 @@ void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);
 uint32_t overlay_offloads(const struct overlay *overlay);
 
 /*
- * Handle a readable or writable descriptor. Each call does a bounded amount of
- * work. If work is left, overlay_tick() returns the present time, so that the
- * caller calls these functions again at once. Call overlay_udp_readable() also
- * when there are entries in the error queue of the socket "df", see
- * overlay_set_udp().
+ * Handle a readable or writable descriptor. Call these functions without the
+ * lock. Each call does a bounded amount of work. If lane 0 has work left,
+ * overlay_tick() returns the present time, so that the caller calls these
+ * functions again at once. Call lane_udp_readable() also when there are entries
+ * in the error queue of the socket LANE_DF.
  */
-void overlay_udp_readable(struct overlay *overlay, uint64_t now);
-void overlay_udp_writable(struct overlay *overlay, int fd, uint64_t now);
-void overlay_tap_readable(struct overlay *overlay, uint64_t now);
+void lane_udp_readable(struct lane *lane, uint64_t now);
+void lane_udp_writable(struct lane *lane, int fd, uint64_t now);
+void lane_tap_readable(struct lane *lane, uint64_t now);
 /* Reads from the TAP device that overlay_set_fast() was given. */
-void overlay_miss_readable(struct overlay *overlay, uint64_t now);
+void lane_miss_readable(struct lane *lane, uint64_t now);
 /*
  * Writes frames that were received earlier and still wait for the TAP. Call
- * this if no new packet has arrived; otherwise overlay_udp_readable() does it.
+ * this if no new packet has arrived; otherwise lane_udp_readable() does it.
  */
-void overlay_deliver(struct overlay *overlay);
+void lane_deliver(struct lane *lane);
+
 /* Does what is due. Returns the latest time for the next call. */
 uint64_t overlay_tick(struct overlay *overlay, uint64_t now);
 
@@ -204,8 +217,8 @@ bool overlay_bench_result(
 void overlay_test(struct overlay *overlay, uint64_t now);
 bool overlay_tested(const struct overlay *overlay);
 /*
- * Emits the rows for each of these flags that is set in "parts": CTL_SHOW_MACS,
- * CTL_SHOW_COUNTERS and CTL_SHOW_CONNECTIONS.
+ * Emits the rows for each of these flags that is set in "parts": CTL_SHOW_STATUS,
+ * CTL_SHOW_MACS, CTL_SHOW_COUNTERS and CTL_SHOW_CONNECTIONS.
  */
 void overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t now);

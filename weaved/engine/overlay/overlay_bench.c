@@ -33,9 +33,10 @@ bench_op_send(
 static bool
 bench_op_busy(void *arg)
 {
-	struct overlay *overlay = arg;
+	const struct overlay *overlay = arg;
+	const struct overlay_socket *sockets = overlay->lanes[0]->sockets;
 
-	return overlay->df.count != 0 || overlay->nodf.count != 0;
+	return sockets[LANE_DF].count != 0 || sockets[LANE_NODF].count != 0;
 }
 
 static uint64_t

@@ -196,7 +196,7 @@ carry_receive_message(
 		conn->carries = true;
 	else if (!conn->shortcut && len <= UINT16_MAX) {
 		receive(conn, body, len, now);
-		coalesce_flush(conn->overlay->coalesce);
+		coalesce_flush(conn->overlay->lane->coalesce);
 	}
 }
 

@@ -19,6 +19,7 @@ static void on_answer(void *, struct frame *, uint64_t);
 
 const struct sleeve_ops overlay_sleeve_ops = {
     .send = overlay_socket_send,
+    .defer = overlay_socket_defer,
     .carry = carry_send,
     .control = on_control,
     .established = on_established,
@@ -117,6 +118,7 @@ overlay_prepare(
 	    .trusted = link->trusted,
 	    .shortcut = link->shortcut,
 	    .extended = link->extended,
+	    .ports = overlay->conf.threads,
 	    .pod_mtu = &overlay->conf.mtu,
 	    .local = link->local.addr};
 	struct overlay_conn *conn = calloc(1, sizeof(*conn));
@@ -137,7 +139,7 @@ overlay_prepare(
 	conf.aegis = link->aegis;
 	conf.partial = link->has_key && link->partial;
 	conn->sleeve = sleeve_new(&conf, &overlay_sleeve_ops, conn,
-	    overlay->pool, &overlay->counters);
+	    &overlay->pool, &overlay->counters);
 	explicit_bzero(&conf, sizeof(conf));
 	if (conn->sleeve == NULL) {
 		free(conn);
@@ -391,7 +393,7 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 
-	conn->overlay->frames_in++;
+	conn->overlay->lane->frames_in++;
 	if (carry_accepts(conn, frame, now))
 		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
 	else

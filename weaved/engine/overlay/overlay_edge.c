@@ -18,7 +18,20 @@ endpoint_at(const uint8_t *addr, bool ipv6, const uint8_t *port)
 	return at;
 }
 
-/* The fast path leaves the same packets to us (weaved/bpf/fast.c). */
+static bool
+is_lane_port(const struct overlay *overlay, uint16_t port)
+{
+	for (unsigned i = 1; i <= overlay->conf.threads; i++)
+		if (overlay->lanes[i]->port == port)
+			return true;
+	return false;
+}
+
+/*
+ * The fast path leaves the same packets to us (weaved/bpf/fast.c), except those
+ * from lanes' own ports. They cannot circle, because it leaves us the VXLAN
+ * packets around them.
+ */
 bool
 overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
@@ -43,6 +56,7 @@ overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)
 	to =
 	    endpoint_at(ip + (inet.ipv6 ? 24 : 16), inet.ipv6, ip + header + 2);
 	return (from.port == port ||
+		   (protocol == INET_UDP && is_lane_port(overlay, from.port)) ||
 		   to.port == (protocol == INET_TCP ? port : port + 1)) &&
 	    overlay->ops->own_packet != NULL &&
 	    overlay->ops->own_packet(
@@ -82,6 +96,7 @@ write_fragments(
 {
 	size_t offset = 0, len;
 
+	lane_inject_deferred(overlay->lane); /* to keep the order */
 	frame.data = memcpy(copy, frame.data, frame.len);
 	if (frame.partial)
 		partial_complete(copy, frame.len);
@@ -89,8 +104,8 @@ write_fragments(
 		frame_clear_df(copy, overlay->next_ip_id++);
 	while ((len = frame_fragment(
 		    &frame, overlay->conf.mtu, &offset, out)) != 0) {
-		coalesce_put(overlay->coalesce, out, len, false);
-		coalesce_flush(overlay->coalesce);
+		coalesce_put(overlay->lane->coalesce, out, len, false);
+		coalesce_flush(overlay->lane->coalesce);
 	}
 }
 

@@ -520,16 +520,21 @@ take_miss(struct overlay *overlay, struct packet *packet, uint64_t now)
 }
 
 void
-overlay_miss_readable(struct overlay *overlay, uint64_t now)
+lane_miss_readable(struct lane *lane, uint64_t now)
 {
+	struct overlay *overlay = lane->overlay;
 	const struct tap tap = {overlay->fast->miss, false};
 	struct virtio_net_hdr header;
 	size_t count = 0;
 
-	overlay->queueing = !fair_empty(overlay->remote);
+	lane->queueing = !fair_empty(lane->remote);
 	while (count < OVERLAY_PACKETS_IN &&
-	    tap_read(&tap, overlay->in[count], &header) == 1)
-		take_miss(overlay, overlay->in[count++], now);
-	overlay_received(overlay, count);
+	    tap_read(&tap, lane->in[count], &header) == 1)
+		count++;
+	now = lane_lock(lane, now);
+	for (size_t i = 0; i < count; i++)
+		take_miss(overlay, lane->in[i], now);
 	overlay_end_turn(overlay, now);
+	lane_unlock(lane, now);
+	lane_received(lane, count);
 }

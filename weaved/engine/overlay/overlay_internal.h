@@ -1,7 +1,9 @@
 /*
  * Shared by the files that work on struct overlay:
  *
- *   overlay.c         reads descriptors, and handles timers
+ *   overlay.c         creates the overlay, and handles timers
+ *   lane.c            creates a lane, takes the lock for it, reads its TAP
+ *   lane_receive.c    receives a lane's packets, and writes to the TAP
  *   overlay_conn.c    creates, finds and ends connections
  *   overlay_route.c   passes frames from the TAP to connections and back
  *   overlay_edge.c    keeps out frames that do not fit where they are going
@@ -31,8 +33,26 @@
 #include "weaved/engine/overlay/tap.h"
 
 #define OVERLAY_BUCKETS 256
-/* Maximum number of packets that one overlay_udp_readable() receives. */
+/* Maximum number of packets that one lane_udp_readable() receives. */
 #define OVERLAY_PACKETS_IN 32
+/*
+ * A lane works in turns of at most this many bytes in each direction. A turn
+ * takes about a millisecond, so that other flows do not wait long behind a fast
+ * one.
+ */
+#define LANE_TURN_BYTES (1024 * 1024)
+/*
+ * How many packets and frames a lane collects while it holds the lock. If there
+ * are more, it sends or writes them with the lock.
+ */
+#define LANE_OUTGOING 128
+#define LANE_INCOMING 2048
+/*
+ * If fewer packet buffers than this are free, the packets that have been
+ * collected are sent before the next frame is handled.
+ */
+#define LANE_PACKETS_LOW 8
+#define LANE_PERIOD 2000000 /* time for which a lane's load is shown, us */
 
 struct overlay_conn {
 	LIST_ENTRY(overlay_conn) by_id;
@@ -91,29 +111,49 @@ TAILQ_HEAD(conn_queue, overlay_conn);
 
 struct overlay_socket {
 	int fd;
+	bool df;
+	bool own; /* it has the lane's own port */
 	/* Packets to send once fd is writable again. */
 	struct packet_queue waiting;
 	size_t count;
 };
 
-struct overlay {
-	struct overlay_conf conf;
-	const struct overlay_ops *ops;
-	struct mesh *mesh;
-	struct conn_list by_id[OVERLAY_BUCKETS];
-	struct conn_list by_peer[OVERLAY_BUCKETS];
-	/* Connections that overlay_end_turn() will flush and tick. */
-	struct conn_queue touched;
-	struct overlay_socket df;
-	struct overlay_socket nodf;
+/* A packet that is encrypted and sent after the lock is released. */
+struct lane_outgoing {
+	struct packet *packet;
+	size_t len; /* its length before any datagram was sent */
+	struct overlay_socket *sock;
+	unsigned run; /* maximum number of datagrams in one send */
+	bool has_key;
+	struct sleeve_sealing sealing;
+};
+
+/* A frame that goes to the TAP after the lock is released. */
+struct lane_incoming {
+	struct packet *packet; /* the packet in whose buffer the frame lies */
+	const uint8_t *data;
+	uint32_t len;
+	bool partial;
+};
+
+/*
+ * What one thread needs to carry frames. Other threads use only the constant
+ * fields, the descriptors, and the atomic counters.
+ */
+struct lane {
+	struct overlay *overlay;
+	unsigned number;
+	uint16_t port; /* the lane's own source port */
+	struct overlay_socket sockets[LANE_SOCKETS];
 	struct tap tap;
+	struct tap tap_out;
 	struct fair *local; /* frames from the TAP that wait to be sent */
 	struct fair *remote; /* received frames that wait for the TAP */
 	/* Received frames go to the queue "remote", not directly to the TAP. */
 	bool queueing;
 	/*
-	 * Until this time, ms, overlay_serve_local() sends fewer frames in each
-	 * call, so that other frames do not wait long.
+	 * Until this time, ms, the lane sends fewer frames in each turn, so that
+	 * other frames do not wait long.
 	 */
 	uint64_t brisk_until;
 	struct packet *reading; /* buffer for the next frame from the TAP */
@@ -129,13 +169,46 @@ struct overlay {
 	/* Buffers for received packets. */
 	struct packet *in[OVERLAY_PACKETS_IN];
 	struct endpoint from[OVERLAY_PACKETS_IN];
-	/* how many packets the next overlay_udp_readable() may receive */
+	/* how many packets the next lane_udp_readable() may receive */
 	size_t most_in;
-	size_t frames_in; /* frames that the present call has received */
+	/* frames that the present call has received, and their extra copies */
+	size_t frames_in;
 	/* Datagrams from one sender, collected to be decrypted together. */
 	struct sleeve_datagram batch[PACKET_DATAGRAMS];
 	size_t nbatch;
 	uint64_t batch_name;
+	struct sleeve_opening opening;
+
+	/* The lane holds the lock, and leaves long work for afterwards. */
+	bool deferring;
+	size_t noutgoing;
+	size_t nincoming;
+	struct lane_outgoing outgoing[LANE_OUTGOING];
+	struct lane_incoming incoming[LANE_INCOMING];
+
+	_Atomic uint64_t tap_frames_in;
+	_Atomic uint64_t tap_frames_out;
+	_Atomic uint64_t drop[OVERLAY_DROP_MAX]; /* drops without the lock */
+	_Atomic uint64_t busy; /* time at work, us */
+	/* The same for the last two periods, indexed by their last bit. */
+	struct {
+		_Atomic uint64_t number;
+		_Atomic uint64_t busy;
+	} periods[2];
+};
+
+struct overlay {
+	struct overlay_conf conf;
+	const struct overlay_ops *ops;
+	struct mesh *mesh;
+	struct conn_list by_id[OVERLAY_BUCKETS];
+	struct conn_list by_peer[OVERLAY_BUCKETS];
+	/* Connections that overlay_end_turn() will flush and tick. */
+	struct conn_queue touched;
+	struct lane *lanes[CTL_LANES_MAX];
+	/* The lane whose thread holds the lock, and its pool. */
+	struct lane *lane;
+	struct packet_pool *pool;
 	/* IPv4 identification for the next received packet whose DF we clear */
 	uint16_t next_ip_id;
 	bool unsealing; /* we are handling the contents of a carrier frame */
@@ -146,6 +219,7 @@ struct overlay {
 	struct overlay_counters counters;
 	/* earliest time at which a connection's timer is due, ms */
 	uint64_t due;
+	uint64_t promised; /* "due" after the last overlay_tick() */
 	uint64_t sweep_due;
 };
 
@@ -164,11 +238,35 @@ void overlay_drop(struct overlay *overlay, enum overlay_drop drop);
  */
 void overlay_flush(struct overlay *overlay, uint64_t now);
 void overlay_end_turn(struct overlay *overlay, uint64_t now);
+
+/* lane.c */
+/* Returns NULL if out of memory. */
+struct lane *lane_new(struct overlay *overlay, unsigned number);
+void lane_free(struct lane *lane);
 /*
- * Writes the frames of the first "count" packets in overlay->in to the TAP, and
+ * Takes the lock. Returns the time to use from now on, because another lane may
+ * have used a later time than "now".
+ */
+uint64_t lane_lock(struct lane *lane, uint64_t now);
+/* Releases the lock, and does the work that was deferred. */
+void lane_unlock(struct lane *lane, uint64_t now);
+/* Returns true if frames wait for the lane's next turn. */
+bool lane_has_work(const struct lane *lane);
+/* Counts a turn. The times are in us. */
+void lane_worked(struct lane *lane, uint64_t start, uint64_t end);
+
+/* lane_receive.c */
+/* Passes a frame on towards the TAP. */
+void lane_inject(struct lane *lane, const struct frame *frame);
+/* Passes on the frames in lane->incoming. */
+void lane_inject_deferred(struct lane *lane);
+/*
+ * Writes the frames of the first "count" packets in lane->in to the TAP, and
  * makes these packets ready to receive again.
  */
-void overlay_received(struct overlay *overlay, size_t count);
+void lane_received(struct lane *lane, size_t count);
+/* See coalesce_conf.write. */
+void lane_write(void *lane, const struct iovec *iov, int count, size_t frames);
 
 /* overlay_conn.c */
 struct overlay_conn *overlay_conn_find(struct overlay *overlay, uint32_t id);
@@ -241,11 +339,19 @@ bool carry_accepts(
 void carry_tick(struct overlay_conn *conn, uint64_t now);
 
 /* overlay_socket.c */
-void overlay_socket_init(struct overlay_socket *sock);
-void overlay_socket_close(struct overlay *overlay, struct overlay_socket *sock);
-/* See sleeve_ops.send; arg is an overlay_conn. */
+void overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind);
+void overlay_socket_close(struct lane *lane, struct overlay_socket *sock);
+/* See sleeve_ops.send and .defer; arg is an overlay_conn. */
 void overlay_socket_send(void *arg, bool df, struct packet *packet,
     struct sleeve_result *result, uint64_t now);
+bool overlay_socket_defer(void *arg, bool df, struct packet *packet,
+    const struct sleeve_sealing *sealing, uint64_t now);
+/*
+ * Encrypts the packets in lane->outgoing, and sends them until that fails. This
+ * needs no lock. With the lock, overlay_socket_finish() must do the rest.
+ */
+void overlay_socket_send_deferred(struct lane *lane);
+void overlay_socket_finish(struct lane *lane, uint64_t now);
 /*
  * Reads the error queue of fd. Returns the last path MTU reported for
  * addr, or 0.
@@ -257,8 +363,5 @@ uint32_t overlay_read_errors(
 uint64_t overlay_route_next_hop(void *arg, uint64_t peer);
 void overlay_route_send(
     void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now);
-/* See coalesce_conf.write. */
-void overlay_write(
-    void *arg, const struct iovec *iov, int count, size_t frames);
 
 #endif

@@ -1,23 +1,10 @@
 /* Passes frames from the TAP to connections and back, as forward.h decides. */
 #include "weaved/engine/overlay/overlay_internal.h"
 
-/*
- * If fewer packet buffers than this are free, flush all connections before the
- * next frame is sent.
- */
-#define PACKETS_LOW 8
-/*
- * After we have filled this many buffers in pods' sockets, give_way() lets the
- * pods run, so that they can read. Otherwise a socket of the kernel's default
- * size would overflow after little more than 200 buffers.
- */
-#define GIVE_WAY_BUFFERS 32
-
 static bool route_peer_known(void *, uint64_t);
 static size_t route_broadcast_hops(void *, uint64_t, const uint64_t **);
 static uint64_t route_address_owner(void *, uint32_t);
 static void route_send_unrouted(void *, struct frame *, uint64_t);
-static size_t route_buffers(const struct virtio_net_hdr *, size_t);
 static void route_inject(void *, const struct frame *, uint64_t);
 static void route_bench(void *, const struct frame *, uint64_t);
 
@@ -114,7 +101,7 @@ overlay_route_send(
 		overlay_drop(overlay, DROP_NO_CONNECTION);
 		return;
 	}
-	if (packet_pool_left(overlay->pool) < PACKETS_LOW)
+	if (packet_pool_left(overlay->pool) < LANE_PACKETS_LOW)
 		overlay_flush(overlay, now);
 	conn = carry_choose(conn, frame, now);
 	sleeve_send(conn->sleeve, frame, now);
@@ -125,51 +112,10 @@ static void
 route_inject(void *arg, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
-	struct packet *packet = NULL;
 
-	if (frame->len > overlay->conf.mtu + FRAME_ETHERNET &&
-	    overlay_too_large(overlay, frame, now))
-		return;
-	if (overlay->queueing)
-		packet = packet_find(overlay->pool, frame->data);
-	if (packet == NULL) {
-		coalesce_put(
-		    overlay->coalesce, frame->data, frame->len, frame->partial);
-		return;
-	}
-	while (!fair_put_part(overlay->remote, packet,
-	    (size_t)(frame->data - packet->buf), frame->len, frame->partial))
-		overlay_deliver(overlay);
-}
-
-/*
- * Returns how many buffers a written frame or super-frame will fill in the
- * socket of the pod that receives it. The kernel puts a TCP super-frame into
- * one buffer. It cuts other super-frames into frames, each with its own buffer.
- */
-static size_t
-route_buffers(const struct virtio_net_hdr *header, size_t frames)
-{
-	return header->gso_type == VIRTIO_NET_HDR_GSO_TCPV4 ||
-		header->gso_type == VIRTIO_NET_HDR_GSO_TCPV6
-	    ? 1
-	    : frames;
-}
-
-void
-overlay_write(void *arg, const struct iovec *iov, int count, size_t frames)
-{
-	struct overlay *overlay = arg;
-
-	if (tap_write(&overlay->tap, iov, count) != 0)
-		overlay->counters.drop[DROP_TAP_ERROR] += frames;
-	else
-		overlay->counters.tap_frames_out += frames;
-	overlay->written += route_buffers(iov[0].iov_base, frames);
-	if (overlay->written >= GIVE_WAY_BUFFERS) {
-		overlay->written = 0;
-		overlay->ops->give_way(overlay->mesh);
-	}
+	if (frame->len <= overlay->conf.mtu + FRAME_ETHERNET ||
+	    !overlay_too_large(overlay, frame, now))
+		lane_inject(overlay->lane, frame);
 }
 
 static void
@@ -179,4 +125,7 @@ route_bench(void *arg, const struct frame *frame, uint64_t now)
 
 	bench_receive(
 	    overlay->bench, frame->first, frame->data, frame->len, now);
+	/* An answer may let the measurement go on, which lane 0 runs. */
+	if (overlay->lane->number != 0 && bench_running(overlay->bench))
+		overlay->ops->wake(overlay->mesh);
 }

@@ -52,24 +52,31 @@ show_counter(const struct show_arg *show, const char *name, uint64_t value)
 static void
 show_counters(const struct overlay *overlay, const struct show_arg *show)
 {
-	const struct overlay_counters *counters = &overlay->counters;
+	struct overlay_counters sum = overlay->counters;
+	uint64_t frames_in = 0, frames_out = 0;
 	struct flows flows = {.ours = overlay->forward.ours};
 	char name[48];
 
+	for (unsigned i = 0; i <= overlay->conf.threads; i++) {
+		frames_in += overlay->lanes[i]->tap_frames_in;
+		frames_out += overlay->lanes[i]->tap_frames_out;
+		for (int drop = 0; drop < OVERLAY_DROP_MAX; drop++)
+			sum.drop[drop] += overlay->lanes[i]->drop[drop];
+	}
 	mactable_walk(overlay->macs, show->now, count_flow, &flows);
 	show_counter(show, "flows", flows.count);
-	show_counter(show, "tap.frames_in", counters->tap_frames_in);
-	show_counter(show, "tap.frames_out", counters->tap_frames_out);
-	show_counter(show, "relayed", counters->relayed);
-	show_counter(show, "mac.moves", counters->mac_moves);
-	show_counter(show, "mac.local_moves", counters->local_mac_moves);
-	show_counter(show, "mac.held", counters->mac_held);
-	show_counter(show, "address_changes", counters->address_changes);
-	show_counter(show, "mtu_searches", counters->mtu_searches);
+	show_counter(show, "tap.frames_in", frames_in);
+	show_counter(show, "tap.frames_out", frames_out);
+	show_counter(show, "relayed", sum.relayed);
+	show_counter(show, "mac.moves", sum.mac_moves);
+	show_counter(show, "mac.local_moves", sum.local_mac_moves);
+	show_counter(show, "mac.held", sum.mac_held);
+	show_counter(show, "address_changes", sum.address_changes);
+	show_counter(show, "mtu_searches", sum.mtu_searches);
 	for (int i = 0; i < OVERLAY_DROP_MAX; i++) {
 		snprintf(name, sizeof(name), "drop.%s",
 		    overlay_drop_name((enum overlay_drop)i));
-		show_counter(show, name, counters->drop[i]);
+		show_counter(show, name, sum.drop[i]);
 	}
 }
 
@@ -108,12 +115,43 @@ show_connections(const struct overlay *overlay, const struct show_arg *show)
 		}
 }
 
+static void
+show_lane(const struct lane *lane, const struct show_arg *show)
+{
+	uint64_t period = show->now * 1000 / LANE_PERIOD - 1, busy = 0;
+	const struct overlay_conn *conn;
+	struct ctl_lane row;
+
+	memset(&row, 0, sizeof(row));
+	row.number = lane->number;
+	row.port = lane->port;
+	row.busy = lane->busy;
+	row.frames_in = lane->tap_frames_in;
+	row.frames_out = lane->tap_frames_out;
+	if (lane->periods[period & 1].number == period)
+		busy = lane->periods[period & 1].busy;
+	row.load =
+	    busy < LANE_PERIOD ? (uint32_t)(busy * 100 / LANE_PERIOD) : 100;
+	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
+		LIST_FOREACH(conn, &lane->overlay->by_peer[i], by_peer) {
+			if (!sleeve_established(conn->sleeve))
+				continue;
+			row.peers++;
+			row.shared += lane->number != 0 &&
+			    !sleeve_port_works(conn->sleeve, lane->number);
+		}
+	show->emit(show->arg, CTL_LANE, &row, sizeof(row));
+}
+
 void
 overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t now)
 {
 	struct show_arg show = {emit, arg, now};
 
+	if ((parts & CTL_SHOW_STATUS) != 0)
+		for (unsigned i = 0; i <= overlay->conf.threads; i++)
+			show_lane(overlay->lanes[i], &show);
 	if ((parts & CTL_SHOW_MACS) != 0)
 		mactable_walk(overlay->macs, now, show_mac, &show);
 	if ((parts & CTL_SHOW_COUNTERS) != 0)

@@ -15,7 +15,9 @@
 #define WAITING_BATCH 16
 #define ERRORS_BATCH 64
 
-static struct overlay_socket *socket_of(struct overlay *, int);
+static struct overlay_socket *socket_of(struct lane *, int);
+static struct overlay_socket *socket_for(
+    const struct overlay_conn *, bool, const struct packet *);
 static bool socket_may_wait(
     struct overlay *, const struct overlay_socket *, const struct packet *);
 static void socket_count_waiting(struct overlay *, const struct packet *, int);
@@ -26,39 +28,59 @@ static int socket_try(int, const struct packet *, unsigned, size_t);
 static int socket_send_again(
     struct overlay *, int, const struct packet *, int, uint32_t *, uint64_t);
 static void socket_run_refused(struct overlay *, int);
-static bool socket_push(
-    struct overlay *, int, struct packet *, struct sleeve_result *, uint64_t);
+static unsigned socket_run_max(const struct overlay *);
+static bool socket_push(struct overlay *, const struct overlay_socket *,
+    struct packet *, struct sleeve_result *, uint64_t);
+static void socket_submit(struct overlay *, struct overlay_socket *,
+    struct packet *, struct sleeve_result *, uint64_t);
+static bool socket_send_all(const struct lane_outgoing *);
 
 void
-overlay_socket_init(struct overlay_socket *sock)
+overlay_socket_init(struct overlay_socket *sock, enum lane_fd kind)
 {
 	sock->fd = -1;
-	sock->count = 0;
+	sock->df = kind == LANE_DF || kind == LANE_OWN_DF;
+	sock->own = kind == LANE_OWN_DF || kind == LANE_OWN_NODF;
 	TAILQ_INIT(&sock->waiting);
 }
 
 void
-overlay_socket_close(struct overlay *overlay, struct overlay_socket *sock)
+overlay_socket_close(struct lane *lane, struct overlay_socket *sock)
 {
 	struct packet *packet;
 
 	while ((packet = TAILQ_FIRST(&sock->waiting)) != NULL) {
 		TAILQ_REMOVE(&sock->waiting, packet, entry);
-		packet_put(overlay->pool, packet);
+		packet_put(lane->pool, packet);
 	}
 	if (sock->fd != -1)
 		close(sock->fd);
-	overlay_socket_init(sock);
+	sock->fd = -1;
+	sock->count = 0;
 }
 
 static struct overlay_socket *
-socket_of(struct overlay *overlay, int fd)
+socket_of(struct lane *lane, int fd)
 {
-	if (fd == overlay->df.fd)
-		return &overlay->df;
-	if (fd == overlay->nodf.fd)
-		return &overlay->nodf;
+	for (int i = 0; i < LANE_SOCKETS; i++)
+		if (lane->sockets[i].fd == fd)
+			return &lane->sockets[i];
 	return NULL;
+}
+
+/*
+ * Heartbeats and other urgent packets always leave from the mesh's port,
+ * because the peer takes our address from them.
+ */
+static struct overlay_socket *
+socket_for(
+    const struct overlay_conn *conn, bool df, const struct packet *packet)
+{
+	struct lane *lane = conn->overlay->lane;
+
+	if (!packet->urgent && sleeve_port_works(conn->sleeve, lane->number))
+		return &lane->sockets[df ? LANE_OWN_DF : LANE_OWN_NODF];
+	return &lane->sockets[df ? LANE_DF : LANE_NODF];
 }
 
 /*
@@ -109,18 +131,20 @@ socket_wait(struct overlay *overlay, struct overlay_socket *sock,
 }
 
 void
-overlay_udp_writable(struct overlay *overlay, int fd, uint64_t now)
+lane_udp_writable(struct lane *lane, int fd, uint64_t now)
 {
-	struct overlay_socket *sock = socket_of(overlay, fd);
+	struct overlay *overlay = lane->overlay;
+	struct overlay_socket *sock = socket_of(lane, fd);
 	struct sleeve_result result = {0};
 	struct packet *packet = NULL;
 
 	if (sock == NULL)
 		return;
+	now = lane_lock(lane, now);
 	for (int i = 0; i < WAITING_BATCH; i++) {
 		packet = TAILQ_FIRST(&sock->waiting);
 		if (packet == NULL ||
-		    !socket_push(overlay, fd, packet, &result, now))
+		    !socket_push(overlay, sock, packet, &result, now))
 			break;
 		TAILQ_REMOVE(&sock->waiting, packet, entry);
 		sock->count--;
@@ -131,6 +155,7 @@ overlay_udp_writable(struct overlay *overlay, int fd, uint64_t now)
 	if (sock->count == 0)
 		overlay->ops->watch_write(overlay->mesh, fd, false);
 	overlay_end_turn(overlay, now);
+	lane_unlock(lane, now);
 }
 
 static void
@@ -230,27 +255,41 @@ socket_run_refused(struct overlay *overlay, int error)
 		 "not support it");
 }
 
+/* Returns how many datagrams one call may send. */
+static unsigned
+socket_run_max(const struct overlay *overlay)
+{
+	return (overlay->conf.offloads & OFFLOAD_UDP_SEND) != 0
+	    ? PACKET_DATAGRAMS
+	    : 1;
+}
+
 /*
  * Sends the remaining datagrams of a packet, as many at once as packet_run()
  * allows. If the kernel refuses such a run, its datagrams are sent one by one.
  * If the queue of the device is full (ENOBUFS), all remaining datagrams are
- * lost. Returns false if the socket is full.
+ * lost. A lane's own port has no error queue, so after an error there, the
+ * mesh's port takes over. Returns false if the socket is full.
  */
 static bool
-socket_push(struct overlay *overlay, int fd, struct packet *packet,
-    struct sleeve_result *result, uint64_t now)
+socket_push(struct overlay *overlay, const struct overlay_socket *sock,
+    struct packet *packet, struct sleeve_result *result, uint64_t now)
 {
-	unsigned singly = 0, count, max;
+	const struct overlay_socket *sockets = overlay->lane->sockets;
+	bool own = sock->own;
+	unsigned singly = 0, count;
+	int error, fd = sock->fd;
 	size_t len;
-	int error;
 
 	while (packet->next < packet->count) {
-		max = singly == 0 &&
-			(overlay->conf.offloads & OFFLOAD_UDP_SEND) != 0
-		    ? PACKET_DATAGRAMS
-		    : 1;
-		count = packet_run(packet, max, &len);
+		count = packet_run(
+		    packet, singly == 0 ? socket_run_max(overlay) : 1, &len);
 		error = udp_send(fd, packet, count, len);
+		if (error != 0 && error != EAGAIN && own) {
+			fd = sockets[sock->df ? LANE_DF : LANE_NODF].fd;
+			own = false;
+			continue;
+		}
 		if (error != 0 && error != EAGAIN && count > 1)
 			error = socket_run_again(
 			    overlay, fd, packet, count, len, error, now);
@@ -262,6 +301,9 @@ socket_push(struct overlay *overlay, int fd, struct packet *packet,
 		if (error != 0 && error != EAGAIN && error != ENOBUFS)
 			error = socket_send_again(
 			    overlay, fd, packet, error, &result->path_mtu, now);
+		/* The packet can wait only for the socket that it is for. */
+		if (error == EAGAIN && fd != sock->fd)
+			error = ENOBUFS;
 		if (error == EAGAIN)
 			return false;
 		if (error == ENOBUFS) {
@@ -280,18 +322,122 @@ socket_push(struct overlay *overlay, int fd, struct packet *packet,
 	return true;
 }
 
+static void
+socket_submit(struct overlay *overlay, struct overlay_socket *sock,
+    struct packet *packet, struct sleeve_result *result, uint64_t now)
+{
+	if ((sock->count == 0 || packet->urgent) &&
+	    socket_push(overlay, sock, packet, result, now))
+		packet_put(overlay->pool, packet);
+	else
+		socket_wait(overlay, sock, packet, result);
+}
+
 void
 overlay_socket_send(void *arg, bool df, struct packet *packet,
     struct sleeve_result *result, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 	struct overlay *overlay = conn->overlay;
-	struct overlay_socket *sock = df ? &overlay->df : &overlay->nodf;
 
 	packet->owner = conn->id;
-	if ((sock->count == 0 || packet->urgent) &&
-	    socket_push(overlay, sock->fd, packet, result, now))
-		packet_put(overlay->pool, packet);
-	else
-		socket_wait(overlay, sock, packet, result);
+	if (packet->lane == 0) {
+		socket_submit(
+		    overlay, socket_for(conn, df, packet), packet, result, now);
+		return;
+	}
+	/* If a port's test fails, the missing answer says enough. */
+	udp_send(overlay->lanes[packet->lane]->sockets[LANE_OWN_DF].fd, packet,
+	    1, packet->len);
+	packet_put(overlay->pool, packet);
+}
+
+/*
+ * Packets that a lane sends after it has released the lock.
+ */
+
+bool
+overlay_socket_defer(void *arg, bool df, struct packet *packet,
+    const struct sleeve_sealing *sealing, uint64_t now)
+{
+	struct overlay_conn *conn = arg;
+	struct lane *lane = conn->overlay->lane;
+	struct lane_outgoing *out;
+
+	if (!lane->deferring)
+		return false;
+	packet->owner = conn->id;
+	out = &lane->outgoing[lane->noutgoing++];
+	out->packet = packet;
+	out->len = packet->len;
+	out->sock = socket_for(conn, df, packet);
+	out->run = socket_run_max(conn->overlay);
+	out->has_key = sealing != NULL;
+	if (out->has_key)
+		out->sealing = *sealing;
+	if (lane->noutgoing == LANE_OUTGOING ||
+	    packet_pool_left(lane->pool) < 2 * LANE_PACKETS_LOW) {
+		overlay_socket_send_deferred(lane);
+		overlay_socket_finish(lane, now);
+	}
+	return true;
+}
+
+/* Returns false if some of the packet's datagrams are left. */
+static bool
+socket_send_all(const struct lane_outgoing *out)
+{
+	struct packet *packet = out->packet;
+	unsigned count;
+	size_t len;
+
+	while (out->sock->count == 0 && packet->next < packet->count) {
+		count = packet_run(packet, out->run, &len);
+		if (udp_send(out->sock->fd, packet, count, len) != 0)
+			break;
+		packet_sent(packet, count);
+	}
+	return packet->next == packet->count;
+}
+
+void
+overlay_socket_send_deferred(struct lane *lane)
+{
+	bool passes = true;
+
+	for (size_t i = 0; i < lane->noutgoing; i++) {
+		struct lane_outgoing *out = &lane->outgoing[i];
+
+		if (out->has_key)
+			sleeve_cipher_seal(&out->sealing, out->packet,
+			    lane->overlay->conf.name);
+		/* After a failure the others wait, to keep the order. */
+		passes = passes && socket_send_all(out);
+	}
+}
+
+void
+overlay_socket_finish(struct lane *lane, uint64_t now)
+{
+	struct overlay *overlay = lane->overlay;
+
+	for (size_t i = 0; i < lane->noutgoing; i++) {
+		const struct lane_outgoing *out = &lane->outgoing[i];
+		struct overlay_conn *conn =
+		    overlay_conn_find(overlay, out->packet->owner);
+		struct sleeve_result result = {0};
+		unsigned count = out->packet->count;
+
+		if (conn == NULL || out->packet->next == count)
+			packet_put(lane->pool, out->packet);
+		else {
+			socket_submit(
+			    overlay, out->sock, out->packet, &result, now);
+			overlay_conn_touch(conn);
+		}
+		if (conn != NULL)
+			sleeve_sent(conn->sleeve, out->sock->df, count,
+			    out->len, &result, now);
+	}
+	lane->noutgoing = 0;
 }

@@ -145,6 +145,16 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 	return 1;
 }
 
+uint16_t
+udp_port(int fd)
+{
+	union sockaddr_ip name = {0};
+	socklen_t len = sizeof(name);
+
+	getsockname(fd, &name.sa, &len);
+	return sockaddr_get(&name).port;
+}
+
 bool
 udp_receive_error(int fd, struct udp_error *error)
 {

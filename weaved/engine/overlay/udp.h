@@ -30,6 +30,8 @@ int udp_send(int fd, const struct packet *packet, unsigned count, size_t len);
  * if packet was filled, 0 if there was nothing, and -1 with errno on errors.
  */
 int udp_receive(int fd, struct packet *packet, struct endpoint *from);
+/* Returns the port to which a socket is bound. */
+uint16_t udp_port(int fd);
 /* Takes one entry off the error queue. Returns false if the queue is empty. */
 bool udp_receive_error(int fd, struct udp_error *error);
 

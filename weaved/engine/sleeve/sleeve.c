@@ -62,7 +62,8 @@ sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr)
 
 struct sleeve *
 sleeve_new(const struct sleeve_conf *conf, const struct sleeve_ops *ops,
-    void *arg, struct packet_pool *pool, struct overlay_counters *counters)
+    void *arg, struct packet_pool *const *pool,
+    struct overlay_counters *counters)
 {
 	struct sleeve *sleeve = calloc(1, sizeof(*sleeve));
 
@@ -90,7 +91,7 @@ sleeve_free(struct sleeve *sleeve)
 	if (sleeve == NULL)
 		return;
 	for (int i = 0; i < PATHS; i++) {
-		packet_put(sleeve->pool, sleeve->path[i].packet);
+		packet_put(*sleeve->pool, sleeve->path[i].packet);
 	}
 	sleeve_cipher_wipe(&sleeve->cipher);
 	sodium_memzero(sleeve, sizeof(*sleeve));
@@ -170,6 +171,7 @@ static void
 sleeve_probe(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->probe_due = now + PROBE_INTERVAL;
+	sleeve_test_ports(sleeve, now);
 	sleeve_fragment_test(sleeve, now);
 	pmtu_check(&sleeve->pmtu, now);
 	sleeve_send_special(sleeve, PATH_DF, NULL, FIRST_PROBE_LEN, now);
@@ -225,6 +227,7 @@ sleeve_move(struct sleeve *sleeve, struct endpoint from, uint64_t now)
 		known = false;
 	}
 	sleeve->conf.remote = from;
+	sleeve_forget_ports(sleeve);
 	if (!known)
 		sleeve_heartbeat(sleeve, now);
 }
@@ -343,19 +346,30 @@ sleeve_receive_one(
 }
 
 void
-sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
-    size_t count, uint64_t now)
+sleeve_choose_keys(struct sleeve *sleeve,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening)
 {
-	enum sleeve_opened opened[PACKET_DATAGRAMS] = {SLEEVE_OPENED};
+	sleeve_cipher_choose(&sleeve->cipher, datagrams, count, opening);
+}
+
+void
+sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
+    size_t count, struct sleeve_opening *opening, uint64_t now)
+{
+	enum sleeve_opened *opened = opening->opened;
 
 	if (!sleeve->confirmed || sleeve->failed)
 		return;
-	for (size_t i = 0; i < count; i++)
-		sleeve->stats.bytes_received += datagrams[i].len + PEERNAME_LEN;
+	for (size_t i = 0; i < count; i++) {
+		sleeve->stats.bytes_received += datagrams[i].size;
+		if (!sleeve->conf.has_key)
+			opened[i] = SLEEVE_OPENED;
+	}
 	sleeve->stats.packets_received += count;
 	if (sleeve->conf.has_key)
-		sleeve_cipher_open(
-		    &sleeve->cipher, datagrams, count, opened, now);
+		sleeve_cipher_accept(
+		    &sleeve->cipher, datagrams, count, opening, now);
 	for (size_t i = 0; i < count && sleeve->conf.trusted; i++)
 		if (!sleeve->ops->trusts(sleeve->arg, datagrams[i].from.addr))
 			opened[i] = SLEEVE_BAD;
@@ -377,15 +391,19 @@ sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now)
 {
 	uint64_t by_udp = sleeve_received(sleeve);
-	enum sleeve_opened opened = SLEEVE_OPENED;
+	struct sleeve_opening opening = {.opened = {SLEEVE_OPENED}};
 
 	if (!sleeve->confirmed || sleeve->failed)
 		return;
-	sleeve->stats.bytes_received += datagram->len + PEERNAME_LEN;
+	sleeve->stats.bytes_received += datagram->size;
 	sleeve->stats.packets_received++;
-	if (sleeve->conf.has_key)
-		sleeve_cipher_open(&sleeve->cipher, datagram, 1, &opened, now);
-	if (!sleeve_accept(sleeve, opened))
+	if (sleeve->conf.has_key) {
+		sleeve_cipher_choose(&sleeve->cipher, datagram, 1, &opening);
+		sleeve_cipher_open(&opening, datagram, 1);
+		sleeve_cipher_accept(
+		    &sleeve->cipher, datagram, 1, &opening, now);
+	}
+	if (!sleeve_accept(sleeve, opening.opened[0]))
 		return;
 	datagram->from = (struct endpoint){0};
 	sleeve_receive_one(sleeve, datagram, now);
@@ -421,6 +439,7 @@ sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 	sleeve->conf.remote = (struct endpoint){0};
 	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
 	sleeve->heartbeats = 0;
+	sleeve_forget_ports(sleeve);
 	sleeve->probe_due = UINT64_MAX;
 	sleeve_reset_mtu(sleeve, sleeve->conf.local);
 	liveness_start(&sleeve->liveness, now);
@@ -486,6 +505,8 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 static void
 sleeve_test_answered(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {
+	if (sleeve_port_answered(sleeve, mtu))
+		return;
 	liveness_answered(&sleeve->liveness, mtu >= sleeve->pmtu.mtu, now);
 	if (pmtu_acknowledged(&sleeve->pmtu, mtu, now))
 		sleeve_mtu_changed(sleeve, now);
@@ -542,8 +563,10 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		mute = sleeve->ops->silent(sleeve->arg, &reached, now);
 		liveness_heard(&sleeve->liveness, mute, reached);
 	}
-	if (work.large || work.small)
+	if (work.large || work.small) {
+		sleeve_test_ports(sleeve, now);
 		sleeve->busy = false;
+	}
 	if (sleeve->liveness.cause != before)
 		sleeve->ops->suspect(sleeve->arg, sleeve->liveness.cause, now);
 }

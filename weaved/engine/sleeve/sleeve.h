@@ -19,7 +19,7 @@
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/packet.h"
 #include "weaved/engine/sleeve/pmtu.h"
-#include "weaved/engine/sleeve/sleeve_packet.h"
+#include "weaved/engine/sleeve/sleeve_cipher.h"
 
 /*
  * Tags of control messages (docs/protocol-weave.md 3.2). The first two of these
@@ -49,6 +49,7 @@ struct sleeve_conf {
 	bool trusted;
 	/* The peer may have only addresses that ops->may_answer() allows. */
 	bool shortcut;
+	unsigned ports; /* lanes 1 to this one have ports of their own */
 	const uint32_t *pod_mtu; /* MTU of new pods, which may change */
 	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
 	bool extended;
@@ -83,6 +84,15 @@ struct sleeve_ops {
 	 */
 	void (*send)(void *arg, bool df, struct packet *packet,
 	    struct sleeve_result *result, uint64_t now);
+	/*
+	 * Is offered each packet with frames before it is encrypted and given
+	 * to send(). Returns true if it takes the packet and a copy of *sealing,
+	 * which is NULL without a key. The owner must then call
+	 * sleeve_cipher_seal(), send the packet, and call sleeve_sent(). May be
+	 * NULL.
+	 */
+	bool (*defer)(void *arg, bool df, struct packet *packet,
+	    const struct sleeve_sealing *sealing, uint64_t now);
 	/* Like send(), for packets with frames while sleeve_carry() is on. */
 	void (*carry)(void *arg, struct packet *packet, uint64_t now);
 	void (*control)(void *arg, uint8_t tag, const uint8_t *body, size_t len,
@@ -135,11 +145,11 @@ struct sleeve_stats {
 };
 
 /*
- * Copies conf. The caller remains the owner of pool and counters. Returns NULL
- * if out of memory.
+ * Copies conf. The caller remains the owner of *pool and counters. It may
+ * change *pool whenever the sleeve is flushed. Returns NULL if out of memory.
  */
 struct sleeve *sleeve_new(const struct sleeve_conf *conf,
-    const struct sleeve_ops *ops, void *arg, struct packet_pool *pool,
+    const struct sleeve_ops *ops, void *arg, struct packet_pool *const *pool,
     struct overlay_counters *counters);
 /* Wipes the keys. sleeve may be NULL. */
 void sleeve_free(struct sleeve *sleeve);
@@ -149,16 +159,23 @@ void sleeve_confirm(struct sleeve *sleeve, uint64_t now);
 void sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
     size_t len, uint64_t now);
 /*
- * Decrypts in place and handles at most PACKET_DATAGRAMS received datagrams,
- * from which sleeve_datagram_name() has removed the sender's name. ops->frame()
- * gets pointers into the datagrams.
+ * Handles at most PACKET_DATAGRAMS received datagrams, from which
+ * sleeve_datagram_name() has removed the sender's name. If there is a key,
+ * call sleeve_choose_keys() and sleeve_cipher_open() first. ops->frame() gets
+ * pointers into the datagrams.
  */
 void sleeve_receive(struct sleeve *sleeve, struct sleeve_datagram *datagrams,
-    size_t count, uint64_t now);
+    size_t count, struct sleeve_opening *opening, uint64_t now);
+void sleeve_choose_keys(struct sleeve *sleeve,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening);
 /* Queues a copy of a decoded frame or super-frame for the peer. */
 void sleeve_send(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now);
 void sleeve_flush(struct sleeve *sleeve, uint64_t now);
+/* Takes the result of sending a packet of count datagrams and len bytes. */
+void sleeve_sent(struct sleeve *sleeve, bool df, unsigned count, size_t len,
+    const struct sleeve_result *result, uint64_t now);
 /* Handles the path MTU that an ICMP error reported for the remote address. */
 void sleeve_path_mtu(struct sleeve *sleeve, uint32_t path_mtu, uint64_t now);
 /* Does what is due. Returns when to call again, or UINT64_MAX for never. */
@@ -183,7 +200,7 @@ bool sleeve_settled(const struct sleeve *sleeve);
  * always go by UDP.
  */
 void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
-/* Like sleeve_receive(), for a datagram that says nothing about UDP. */
+/* Decrypts in place and handles a datagram that says nothing about UDP. */
 void sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
 /* Defers ops->failed(), because frames have another way than UDP. */
@@ -196,6 +213,8 @@ void sleeve_forget_path(struct sleeve *sleeve, uint64_t now);
 
 /* Returns true while UDP packets pass in both directions. */
 bool sleeve_works(const struct sleeve *sleeve);
+/* Returns true if packets from this lane's own port reach the peer. */
+bool sleeve_port_works(const struct sleeve *sleeve, unsigned lane);
 /* Returns what ops->suspect() has reported last. */
 enum cause sleeve_suspicion(const struct sleeve *sleeve);
 /* Returns true once the peer has received a packet of this connection. */

@@ -31,9 +31,9 @@ static void epoch_heard(
 static void make_key(struct cipher_key *, const uint8_t[CIPHER_KEY_LEN], bool,
     uint32_t, bool, bool);
 static const struct cipher_key *key_of(struct sleeve_cipher *,
-    const struct sleeve_datagram *, enum sleeve_opened *);
-static enum sleeve_opened accept_one(
-    struct sleeve_cipher *, const struct sleeve_datagram *, uint64_t);
+    const struct sleeve_datagram *, struct sleeve_opening *, size_t);
+static enum sleeve_opened accept_one(struct sleeve_cipher *,
+    const struct sleeve_datagram *, const struct sleeve_opening *, uint64_t);
 static struct sleeve_epoch *epoch_of(struct sleeve_cipher *, uint64_t);
 static bool peek_field(const struct sleeve_datagram *, uint64_t *);
 
@@ -119,8 +119,8 @@ sleeve_cipher_wipe(struct sleeve_cipher *cipher)
 }
 
 bool
-sleeve_cipher_seal(
-    struct sleeve_cipher *cipher, struct packet *packet, uint64_t name, bool df)
+sleeve_cipher_reserve(struct sleeve_cipher *cipher, unsigned count, bool df,
+    struct sleeve_sealing *sealing)
 {
 	struct sleeve_epoch *epoch = epoch_at(cipher, cipher->sending);
 	uint64_t field = df ? SLEEVE_DF : 0;
@@ -131,10 +131,18 @@ sleeve_cipher_seal(
 			return false;
 		field |= (uint64_t)(epoch->number & EPOCH_MASK) << EPOCH_SHIFT;
 	}
-	sleeve_packet_seal(
-	    packet, name, &epoch->send_keys[df], field | epoch->sequence[df]);
-	epoch->sequence[df] += packet->count;
+	sealing->key = epoch->send_keys[df];
+	sealing->seqdf = field | epoch->sequence[df];
+	epoch->sequence[df] += count;
 	return true;
+}
+
+void
+sleeve_cipher_seal(
+    struct sleeve_sealing *sealing, struct packet *packet, uint64_t name)
+{
+	sleeve_packet_seal(packet, name, &sealing->key, sealing->seqdf);
+	cipher_key_wipe(&sealing->key);
 }
 
 uint64_t
@@ -145,27 +153,48 @@ sleeve_cipher_sealed(const struct sleeve_cipher *cipher)
 	return epoch->sequence[0] + epoch->sequence[1];
 }
 
+void
+sleeve_cipher_choose(struct sleeve_cipher *cipher,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening)
+{
+	for (size_t i = 0; i < 2; i++) {
+		opening->numbers[i] = cipher->epochs[i].number;
+		memcpy(opening->keys[i], cipher->epochs[i].receive_keys,
+		    sizeof(opening->keys[i]));
+	}
+	for (size_t i = 0; i < count; i++)
+		opening->key[i] = key_of(cipher, &datagrams[i], opening, i);
+}
+
 /* If consecutive datagrams have the same key, decrypts them together. */
 void
-sleeve_cipher_open(struct sleeve_cipher *cipher,
-    struct sleeve_datagram *datagrams, size_t count, enum sleeve_opened *opened,
-    uint64_t now)
+sleeve_cipher_open(struct sleeve_opening *opening,
+    struct sleeve_datagram *datagrams, size_t count)
 {
 	const struct cipher_key *key;
 	size_t end;
 
 	for (size_t i = 0; i < count; i = end) {
-		key = key_of(cipher, &datagrams[i], &opened[i]);
-		for (end = i + 1; end < count && key != NULL; end++)
-			if (key_of(cipher, &datagrams[end], &opened[end]) !=
-			    key)
-				break;
-		if (key == NULL)
-			continue;
-		sleeve_datagrams_open(key, &datagrams[i], end - i);
-		for (; i < end; i++)
-			opened[i] = accept_one(cipher, &datagrams[i], now);
+		key = opening->key[i];
+		end = i + 1;
+		while (end < count && opening->key[end] == key)
+			end++;
+		if (key != NULL)
+			sleeve_datagrams_open(key, &datagrams[i], end - i);
 	}
+	sodium_memzero(opening->keys, sizeof(opening->keys));
+}
+
+void
+sleeve_cipher_accept(struct sleeve_cipher *cipher,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening, uint64_t now)
+{
+	for (size_t i = 0; i < count; i++)
+		if (opening->key[i] != NULL)
+			opening->opened[i] =
+			    accept_one(cipher, &datagrams[i], opening, now);
 }
 
 /*
@@ -194,33 +223,33 @@ peek_field(const struct sleeve_datagram *datagram, uint64_t *field)
 }
 
 /*
- * Returns the key for a datagram, or NULL if decrypting it would be pointless;
- * then *opened says why.
+ * Returns the key for datagram i, or NULL if decrypting it would be pointless;
+ * then opening->opened[i] says why.
  */
 static const struct cipher_key *
 key_of(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
-    enum sleeve_opened *opened)
+    struct sleeve_opening *opening, size_t i)
 {
 	struct sleeve_epoch *epoch;
 	uint64_t field;
 	bool df;
 
+	opening->opened[i] = SLEEVE_BAD;
 	if (cipher->version == 2)
-		return &cipher->epochs[0].receive_keys[0];
-	*opened = SLEEVE_BAD;
+		return &opening->keys[0][0];
 	if (!peek_field(datagram, &field) ||
 	    (epoch = epoch_of(cipher, field)) == NULL)
 		return NULL;
 	df = (field & SLEEVE_DF) != 0;
 	if (!replay_seen(&epoch->replay[df], field & COUNTER_MASK))
-		return &epoch->receive_keys[df];
-	*opened = SLEEVE_REPLAYED;
+		return &opening->keys[epoch->number & 1][df];
+	opening->opened[i] = SLEEVE_REPLAYED;
 	return NULL;
 }
 
 static enum sleeve_opened
 accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
-    uint64_t now)
+    const struct sleeve_opening *opening, uint64_t now)
 {
 	uint64_t field = datagram->seqdf, counter = field & ~SLEEVE_DF;
 	struct sleeve_epoch *epoch = &cipher->epochs[0];
@@ -232,6 +261,10 @@ accept_one(struct sleeve_cipher *cipher, const struct sleeve_datagram *datagram,
 		epoch = epoch_of(cipher, field);
 		counter = field & COUNTER_MASK;
 	}
+	/* The epoch may have ended while the datagram was decrypted. */
+	if (epoch == NULL ||
+	    epoch->number != opening->numbers[epoch->number & 1])
+		return SLEEVE_BAD;
 	if (!replay_check(&epoch->replay[df], counter))
 		return SLEEVE_REPLAYED;
 	epoch_heard(cipher, epoch, now);

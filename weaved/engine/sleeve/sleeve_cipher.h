@@ -63,6 +63,24 @@ enum sleeve_opened {
 	SLEEVE_REPLAYED
 };
 
+/*
+ * The following two have copies of keys, so that a lane can encrypt and decrypt
+ * without the lock, while the connection changes its keys or ends.
+ */
+struct sleeve_sealing {
+	struct cipher_key key;
+	uint64_t seqdf; /* sequence field of the first datagram */
+};
+
+struct sleeve_opening {
+	/* "number" and "receive_keys" of both epochs */
+	uint32_t numbers[2];
+	struct cipher_key keys[2][2];
+	/* key for each datagram, or NULL if it is refused already */
+	const struct cipher_key *key[PACKET_DATAGRAMS];
+	enum sleeve_opened opened[PACKET_DATAGRAMS];
+};
+
 void sleeve_cipher_init2(struct sleeve_cipher *cipher, bool outbound,
     const uint8_t key[CIPHER_KEY_LEN]);
 /*
@@ -74,18 +92,29 @@ void sleeve_cipher_init3(struct sleeve_cipher *cipher, bool outbound,
 void sleeve_cipher_wipe(struct sleeve_cipher *cipher);
 
 /*
- * Encrypts all datagrams in the packet, as sleeve_packet_seal() does. Returns
- * false if sending is on hold or the key is used up.
+ * Reserves the sequence numbers for "count" datagrams, which no other call will
+ * get. Returns false if sending is on hold or the key is used up.
  */
-bool sleeve_cipher_seal(struct sleeve_cipher *cipher, struct packet *packet,
-    uint64_t name, bool df);
+bool sleeve_cipher_reserve(struct sleeve_cipher *cipher, unsigned count,
+    bool df, struct sleeve_sealing *sealing);
+/* Encrypts as sleeve_packet_seal() does, and wipes *sealing. */
+void sleeve_cipher_seal(
+    struct sleeve_sealing *sealing, struct packet *packet, uint64_t name);
+
 /*
- * Decrypts datagrams as sleeve_datagrams_open() does. The array "opened" gets
- * the result for each datagram.
+ * The three steps to decrypt at most PACKET_DATAGRAMS datagrams. The first
+ * chooses the keys, and refuses known replays. The second decrypts as
+ * sleeve_datagrams_open() does, and wipes the keys. The third marks the
+ * sequence numbers as seen; only then opening->opened has the results.
  */
-void sleeve_cipher_open(struct sleeve_cipher *cipher,
-    struct sleeve_datagram *datagrams, size_t count, enum sleeve_opened *opened,
-    uint64_t now);
+void sleeve_cipher_choose(struct sleeve_cipher *cipher,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening);
+void sleeve_cipher_open(struct sleeve_opening *opening,
+    struct sleeve_datagram *datagrams, size_t count);
+void sleeve_cipher_accept(struct sleeve_cipher *cipher,
+    const struct sleeve_datagram *datagrams, size_t count,
+    struct sleeve_opening *opening, uint64_t now);
 
 /*
  * Starts a new epoch. From now on, we accept packets of the new epoch and of

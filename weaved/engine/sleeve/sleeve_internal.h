@@ -1,17 +1,18 @@
 /*
  * Shared by the files that work on struct sleeve:
  *
- *   sleeve.c       received packets, heartbeats and the state of the connection
- *   sleeve_send.c  frames and packets to be sent
+ *   sleeve.c        received packets, heartbeats, the state of the connection
+ *   sleeve_send.c   frames and packets to be sent
+ *   sleeve_ports.c  tests of the lanes' source ports
  */
 #ifndef ENGINE_SLEEVE_SLEEVE_INTERNAL_H
 #define ENGINE_SLEEVE_SLEEVE_INTERNAL_H
 
+#include "common/ctl.h"
 #include "common/log.h"
 #include "weaved/engine/sleeve/liveness.h"
 #include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve.h"
-#include "weaved/engine/sleeve/sleeve_cipher.h"
 
 #define SLEEVE_UDP_IP_HEADER 28
 #define SLEEVE_UDP_IP6_HEADER 48
@@ -26,7 +27,7 @@ struct sleeve {
 	struct sleeve_conf conf;
 	const struct sleeve_ops *ops;
 	void *arg;
-	struct packet_pool *pool;
+	struct packet_pool *const *pool;
 	struct overlay_counters *counters;
 
 	bool confirmed;
@@ -58,6 +59,10 @@ struct sleeve {
 	uint32_t told_mtu; /* what we last sent as SLEEVE_POD_MTU */
 	uint32_t peer_mtu; /* what the peer last sent as SLEEVE_POD_MTU */
 	struct liveness liveness;
+	/* For how many more rounds of tests each lane may use its own port. */
+	uint8_t port_rounds[CTL_LANES_MAX];
+	/* No test from the mesh's port was answered since the last round. */
+	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
 	/*
 	 * start of the one-second interval in which "answers" counts our
@@ -87,5 +92,15 @@ void sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
     struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
     uint64_t now);
+/* Sends len zeros as a special frame with DF, from this lane's own port. */
+void sleeve_send_special_from(
+    struct sleeve *sleeve, unsigned lane, size_t len, uint64_t now);
+
+/* sleeve_ports.c */
+/* Call this with each round of tests from the mesh's port. */
+void sleeve_test_ports(struct sleeve *sleeve, uint64_t now);
+/* Takes the answer to any test. Returns true if it was a port's test. */
+bool sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu);
+void sleeve_forget_ports(struct sleeve *sleeve);
 
 #endif

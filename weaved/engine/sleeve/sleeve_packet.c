@@ -118,6 +118,7 @@ sleeve_datagram_name(struct sleeve_datagram *datagram, uint64_t *name)
 	if (p == NULL)
 		return false;
 	*name = peername_get(p);
+	datagram->size = datagram->len + PEERNAME_LEN;
 	return true;
 }
 

@@ -41,6 +41,7 @@ struct sleeve_datagram {
 	size_t len;
 	struct endpoint from;
 	uint8_t ecn;
+	size_t size; /* "len" before sleeve_datagram_name(), which sets it */
 	/* The fields below are set by sleeve_datagrams_open(). */
 	uint64_t seqdf;
 	bool ok;

@@ -27,9 +27,9 @@ static void sleeve_put_frame(
     struct sleeve *, enum sleeve_path, const struct frame *, uint64_t);
 static void sleeve_put_segments(
     struct sleeve *, enum sleeve_path, const struct frame *, uint64_t);
-static void sleeve_count_sent(struct sleeve *, enum sleeve_path, unsigned,
-    size_t, const struct sleeve_result *, uint64_t);
 static void sleeve_flush_path(struct sleeve *, enum sleeve_path, uint64_t);
+static struct packet *sleeve_put_special(
+    struct sleeve *, enum sleeve_path, const uint8_t *, size_t, uint64_t);
 static void sleeve_send_segments(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_singly(
@@ -123,7 +123,7 @@ sleeve_begin_datagram(
 		sleeve_flush_path(sleeve, path, now);
 	packet = sleeve->path[path].packet;
 	if (packet == NULL)
-		packet = packet_get(sleeve->pool);
+		packet = packet_get(*sleeve->pool);
 	if (packet == NULL)
 		return false;
 	sleeve->path[path].packet = packet;
@@ -225,6 +225,8 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 {
 	struct packet *packet = sleeve->path[path].packet;
 	struct sleeve_result result = {0};
+	struct sleeve_sealing sealing;
+	bool df = path == PATH_DF, has_key = sleeve->conf.has_key, carried;
 	unsigned count;
 	size_t len;
 
@@ -234,28 +236,35 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 	sleeve->path[path].packet = NULL;
 	count = packet->count;
 	len = packet->len;
-	if (!sleeve->conf.has_key)
+	if (!has_key)
 		sleeve_packet_plain(packet, sleeve->conf.ours);
-	else if (!sleeve_cipher_seal(&sleeve->cipher, packet, sleeve->conf.ours,
-		     path == PATH_DF)) {
-		packet_put(sleeve->pool, packet);
+	else if (!sleeve_cipher_reserve(&sleeve->cipher, count, df, &sealing)) {
+		packet_put(*sleeve->pool, packet);
 		sleeve_drop(sleeve, DROP_SEND_ERROR);
 		return;
 	}
 	if (!packet->urgent)
 		packet->to = sleeve->conf.remote;
 	packet->local = sleeve->conf.local;
-	if (sleeve->carrier_mtu != 0 && !packet->urgent)
+	carried = sleeve->carrier_mtu != 0 && !packet->urgent;
+	if (!carried && !packet->urgent && sleeve->ops->defer != NULL &&
+	    sleeve->ops->defer(
+		sleeve->arg, df, packet, has_key ? &sealing : NULL, now)) {
+		cipher_key_wipe(&sealing.key);
+		return;
+	}
+	if (has_key)
+		sleeve_cipher_seal(&sealing, packet, sleeve->conf.ours);
+	if (carried)
 		sleeve->ops->carry(sleeve->arg, packet, now);
 	else
-		sleeve->ops->send(
-		    sleeve->arg, path == PATH_DF, packet, &result, now);
-	sleeve_count_sent(sleeve, path, count, len, &result, now);
+		sleeve->ops->send(sleeve->arg, df, packet, &result, now);
+	sleeve_sent(sleeve, df, count, len, &result, now);
 }
 
-static void
-sleeve_count_sent(struct sleeve *sleeve, enum sleeve_path path, unsigned count,
-    size_t len, const struct sleeve_result *result, uint64_t now)
+void
+sleeve_sent(struct sleeve *sleeve, bool df, unsigned count, size_t len,
+    const struct sleeve_result *result, uint64_t now)
 {
 	sleeve->stats.packets_sent += count - result->failed;
 	sleeve->stats.bytes_sent += len - result->lost;
@@ -264,7 +273,7 @@ sleeve_count_sent(struct sleeve *sleeve, enum sleeve_path path, unsigned count,
 		    result->error == EMSGSIZE      ? DROP_EMSGSIZE
 			: result->error == ENOBUFS ? DROP_SOCKET_FULL
 						   : DROP_SEND_ERROR);
-	if (result->error == EMSGSIZE && path == PATH_DF)
+	if (result->error == EMSGSIZE && df)
 		sleeve_path_mtu(sleeve, result->path_mtu, now);
 }
 
@@ -292,23 +301,21 @@ sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 	    sleeve, path, sleeve->conf.remote, 0, data, len, now);
 }
 
-void
-sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
-    struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
-    uint64_t now)
+/* Makes the path's next packet. Returns NULL if no buffer is free. */
+static struct packet *
+sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
+    const uint8_t *data, size_t len, uint64_t now)
 {
 	struct packet *packet;
 	uint8_t *out;
 
 	sleeve_flush_path(sleeve, path, now);
-	packet = packet_get(sleeve->pool);
+	packet = packet_get(*sleeve->pool);
 	if (packet == NULL) {
 		sleeve_drop(sleeve, DROP_NO_BUFFER);
-		return;
+		return NULL;
 	}
 	packet->urgent = true;
-	packet->to = to;
-	packet->ttl = ttl;
 	sleeve_packet_begin(packet, sleeve->conf.has_key);
 	out = sleeve_packet_add(
 	    packet, sleeve->conf.ours, sleeve->conf.peer, len);
@@ -318,7 +325,36 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
 		memset(out, 0, len);
 	packet_end_datagram(packet);
 	sleeve->path[path].packet = packet;
+	return packet;
+}
+
+void
+sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
+    struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
+    uint64_t now)
+{
+	struct packet *packet =
+	    sleeve_put_special(sleeve, path, data, len, now);
+
+	if (packet == NULL)
+		return;
+	packet->to = to;
+	packet->ttl = ttl;
 	sleeve_flush_path(sleeve, path, now);
+}
+
+void
+sleeve_send_special_from(
+    struct sleeve *sleeve, unsigned lane, size_t len, uint64_t now)
+{
+	struct packet *packet =
+	    sleeve_put_special(sleeve, PATH_DF, NULL, len, now);
+
+	if (packet == NULL)
+		return;
+	packet->to = sleeve->conf.remote;
+	packet->lane = (uint8_t)lane;
+	sleeve_flush_path(sleeve, PATH_DF, now);
 }
 
 /*
@@ -331,7 +367,7 @@ static void
 sleeve_send_without_df(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
-	struct packet *packet = packet_get(sleeve->pool);
+	struct packet *packet = packet_get(*sleeve->pool);
 	struct frame copy = *frame;
 
 	if (packet == NULL) {
@@ -343,7 +379,7 @@ sleeve_send_without_df(
 	copy.data = packet->data;
 	frame_decode(&copy);
 	sleeve_send(sleeve, &copy, now);
-	packet_put(sleeve->pool, packet);
+	packet_put(*sleeve->pool, packet);
 }
 
 /*
@@ -405,7 +441,7 @@ static void
 sleeve_send_singly(struct sleeve *sleeve, const struct frame *frame,
     size_t count, uint64_t now)
 {
-	struct packet *packet = packet_get(sleeve->pool);
+	struct packet *packet = packet_get(*sleeve->pool);
 	struct frame one = *frame;
 
 	if (packet == NULL) {
@@ -420,7 +456,7 @@ sleeve_send_singly(struct sleeve *sleeve, const struct frame *frame,
 		frame_decode(&one);
 		sleeve_send(sleeve, &one, now);
 	}
-	packet_put(sleeve->pool, packet);
+	packet_put(*sleeve->pool, packet);
 }
 
 /*
@@ -431,7 +467,7 @@ static void
 sleeve_send_completed(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
-	struct packet *packet = packet_get(sleeve->pool);
+	struct packet *packet = packet_get(*sleeve->pool);
 	struct frame completed = *frame;
 
 	if (packet == NULL) {
@@ -443,14 +479,14 @@ sleeve_send_completed(
 	completed.data = packet->data;
 	completed.partial = false;
 	sleeve_send(sleeve, &completed, now);
-	packet_put(sleeve->pool, packet);
+	packet_put(*sleeve->pool, packet);
 }
 
 static void
 sleeve_send_fragments(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
-	struct packet *packet = packet_get(sleeve->pool);
+	struct packet *packet = packet_get(*sleeve->pool);
 	struct frame part = {.first = frame->first, .last = frame->last};
 	uint32_t mtu = sleeve_limit(sleeve, frame);
 	size_t offset = 0;
@@ -463,7 +499,7 @@ sleeve_send_fragments(
 	while (
 	    (part.len = frame_fragment(frame, mtu, &offset, packet->data)) != 0)
 		sleeve_put_frame(sleeve, PATH_DF, &part, now);
-	packet_put(sleeve->pool, packet);
+	packet_put(*sleeve->pool, packet);
 }
 
 /*

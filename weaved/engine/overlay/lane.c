@@ -1,0 +1,282 @@
+/*
+ * A lane carries frames in one thread, with descriptors, buffers and queues of
+ * its own. It takes the lock to learn where frames go, and with which keys.
+ * With several lanes, what takes long is deferred until the lock is released:
+ * encrypting, sending, and writing to the TAP. This file has the lock's rules,
+ * and the way from the TAP.
+ */
+#include "weaved/engine/overlay/overlay_internal.h"
+
+#include <sodium.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "weaved/engine/frame/segment.h"
+#include "weaved/shared/lock.h"
+#include "weaved/shared/offload.h"
+
+#define PACKETS 384
+/*
+ * How many frames can wait in the queues (fair.h). Short frames from the TAP
+ * are copied (LOCAL_COPIES), long ones stay in the packet buffers into which
+ * they were read (LOCAL_PARTS). Received frames, which wait for the TAP, also
+ * stay in their packet buffers (REMOTE_PARTS).
+ */
+#define LOCAL_COPIES 4096
+#define LOCAL_PARTS 96
+#define REMOTE_PARTS 4096
+/*
+ * Nothing is read from the TAP while fewer buffers than this are free. Without
+ * a buffer, no frame could be sent, not even one that waits in another buffer.
+ */
+#define PACKETS_LOCAL_LOW 32
+#define TAP_BATCH 100 /* frames in a turn (docs/protocol-weave.md 7.6) */
+/*
+ * Replaces LANE_TURN_BYTES while short frames of a slow flow overtake other
+ * frames, and for BRISK_TIME ms afterwards, so that these short frames wait
+ * less.
+ */
+#define TURN_BYTES_BRISK (32 * 1024)
+#define BRISK_TIME 100
+#define TAP_READS 256
+#define TAP_READ_BYTES (1024 * 1024)
+
+static void leave(struct lane *, uint64_t);
+static size_t handle_local(struct overlay *, struct fair_frame *, uint64_t);
+static void read_tap(struct lane *);
+static void serve_local(struct lane *, uint64_t);
+
+struct lane *
+lane_new(struct overlay *overlay, unsigned number)
+{
+	struct lane *lane = calloc(1, sizeof(*lane));
+	uint32_t offloads = overlay->conf.offloads;
+	bool header = (offloads & OFFLOAD_TAP) != 0;
+	bool coalesce = header && (offloads & OFFLOAD_COALESCE) != 0;
+	struct coalesce_conf joining = {.tcp = coalesce,
+	    .udp = coalesce && (offloads & OFFLOAD_TAP_UDP) != 0,
+	    .write = lane_write,
+	    .arg = lane};
+	uint64_t seed;
+
+	if (lane == NULL)
+		return NULL;
+	lane->overlay = overlay;
+	lane->number = number;
+	lane->port = overlay->conf.port;
+	lane->tap = lane->tap_out = (struct tap){-1, header};
+	for (int i = 0; i < LANE_SOCKETS; i++)
+		overlay_socket_init(&lane->sockets[i], (enum lane_fd)i);
+	randombytes_buf(&seed, sizeof(seed));
+	if ((lane->pool = packet_pool_new(PACKETS)) == NULL ||
+	    (lane->local = fair_new(
+		 lane->pool, LOCAL_COPIES, LOCAL_PARTS, seed)) == NULL ||
+	    (lane->remote = fair_new(lane->pool, 0, REMOTE_PARTS, seed)) ==
+		NULL ||
+	    (lane->coalesce = coalesce_new(&joining)) == NULL) {
+		lane_free(lane);
+		return NULL;
+	}
+	for (int i = 0; i < OVERLAY_PACKETS_IN; i++)
+		lane->in[i] = packet_get(lane->pool);
+	lane->most_in = OVERLAY_PACKETS_IN;
+	lane->reading = packet_get(lane->pool);
+	return lane;
+}
+
+void
+lane_free(struct lane *lane)
+{
+	if (lane == NULL)
+		return;
+	for (int i = 0; i < LANE_SOCKETS; i++)
+		overlay_socket_close(lane, &lane->sockets[i]);
+	if (lane->tap.fd != -1)
+		close(lane->tap.fd);
+	if (lane->tap_out.fd != -1)
+		close(lane->tap_out.fd);
+	coalesce_free(lane->coalesce);
+	fair_free(lane->local);
+	fair_free(lane->remote);
+	packet_pool_free(lane->pool);
+	free(lane);
+}
+
+bool
+lane_has_work(const struct lane *lane)
+{
+	return !fair_empty(lane->local) || !fair_empty(lane->remote);
+}
+
+void
+lane_worked(struct lane *lane, uint64_t start, uint64_t end)
+{
+	uint64_t period = end / LANE_PERIOD;
+
+	if (lane->periods[period & 1].number != period) {
+		lane->periods[period & 1].busy = 0;
+		lane->periods[period & 1].number = period;
+	}
+	lane->periods[period & 1].busy += end - start;
+	lane->busy += end - start;
+}
+
+/*
+ * The lock. A single lane needs none, and defers nothing.
+ */
+
+uint64_t
+lane_lock(struct lane *lane, uint64_t now)
+{
+	struct overlay *overlay = lane->overlay;
+
+	if (overlay->conf.threads == 0)
+		return now;
+	lock_take();
+	overlay->lane = lane;
+	overlay->pool = lane->pool;
+	lane->deferring = true;
+	return clock_ms(CLOCK_MONOTONIC);
+}
+
+/*
+ * Releases the lock. No connection may keep a half-filled packet, because the
+ * packet belongs to this lane's pool.
+ */
+static void
+leave(struct lane *lane, uint64_t now)
+{
+	struct overlay *overlay = lane->overlay;
+
+	overlay_end_turn(overlay, now);
+	if (lane->number != 0 &&
+	    (overlay->due < overlay->promised || lock_calls_wait() ||
+		overlay->ops->urgent(overlay->mesh)))
+		overlay->ops->wake(overlay->mesh);
+	lane->deferring = false;
+	overlay->lane = overlay->lanes[0];
+	overlay->pool = overlay->lane->pool;
+	lock_release();
+}
+
+void
+lane_unlock(struct lane *lane, uint64_t now)
+{
+	if (lane->overlay->conf.threads == 0)
+		return;
+	leave(lane, now);
+	lane_inject_deferred(lane);
+	if (lane->noutgoing == 0)
+		return;
+	overlay_socket_send_deferred(lane);
+	now = lane_lock(lane, now);
+	lane->deferring = false;
+	overlay_socket_finish(lane, now);
+	leave(lane, now);
+}
+
+/*
+ * Frames from the TAP.
+ */
+
+/*
+ * Handles a frame from the TAP. Returns how many bytes were made of it: a
+ * super-frame is cut into frames that each have their own headers, and a
+ * flooded frame is copied for several neighbours.
+ */
+static size_t
+handle_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
+{
+	const struct virtio_net_hdr *header = &local->header;
+	struct frame frame = {.data = local->data, .len = local->len};
+	size_t bytes = local->len;
+	struct segments segments;
+	bool good;
+
+	if (segment_wanted(header)) {
+		good = segment_init(&segments, local->data, local->len, header);
+		if (good)
+			bytes = segment_total(&segments);
+		frame.segments = &segments;
+	} else {
+		good = segment_complete(local->data, local->len, header);
+	}
+	if (!good) {
+		overlay_drop(overlay, DROP_LOCAL_BAD);
+		return bytes;
+	}
+	if (overlay_is_own(overlay, &frame, now)) {
+		overlay_drop(overlay, DROP_LOCAL_MESH);
+		return bytes;
+	}
+	frame_decode(&frame);
+	overlay->forward.copies = 0;
+	forward_local(&overlay->forward, &frame, now);
+	return bytes * (1 + overlay->forward.copies);
+}
+
+/*
+ * Reads all frames that the TAP has, because flows can take turns only after
+ * their frames are in lane->local.
+ */
+static void
+read_tap(struct lane *lane)
+{
+	struct virtio_net_hdr header;
+	uint64_t dropped = 0;
+	size_t bytes = 0;
+	int more = 0;
+
+	for (int i = 0; i < TAP_READS && bytes < TAP_READ_BYTES &&
+	     packet_pool_left(lane->pool) >= PACKETS_LOCAL_LOW;
+	     i++) {
+		if (lane->reading == NULL)
+			lane->reading = packet_get(lane->pool);
+		if (lane->reading == NULL)
+			break;
+		more = tap_read(&lane->tap, lane->reading, &header);
+		if (more != 1)
+			break;
+		bytes += lane->reading->len;
+		lane->reading =
+		    fair_put(lane->local, lane->reading, &header, &dropped);
+	}
+	if (dropped != 0)
+		lane->drop[DROP_LOCAL_FULL] += dropped;
+	if (more == -1)
+		lane->drop[DROP_TAP_ERROR]++;
+}
+
+static void
+serve_local(struct lane *lane, uint64_t now)
+{
+	size_t bytes = 0, made,
+	       most =
+		   now < lane->brisk_until ? TURN_BYTES_BRISK : LANE_TURN_BYTES;
+	struct fair_frame frame;
+
+	now = lane_lock(lane, now);
+	for (int i = 0;
+	     i < TAP_BATCH && bytes < most && fair_next(lane->local, &frame);
+	     i++) {
+		if (frame.overtakes)
+			lane->brisk_until = now + BRISK_TIME;
+		lane->tap_frames_in++;
+		made = handle_local(lane->overlay, &frame, now);
+		fair_charge(lane->local, made - frame.len);
+		bytes += made;
+	}
+	overlay_end_turn(lane->overlay, now);
+	lane_unlock(lane, now);
+	/* Encryption reads the frames, so release them afterwards. */
+	fair_done(lane->local);
+}
+
+void
+lane_tap_readable(struct lane *lane, uint64_t now)
+{
+	read_tap(lane);
+	if (!fair_empty(lane->local))
+		serve_local(lane, now);
+}

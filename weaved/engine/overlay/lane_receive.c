@@ -1,0 +1,298 @@
+/* A lane's way from its UDP socket to the TAP. */
+#include "weaved/engine/overlay/overlay_internal.h"
+
+#include "weaved/engine/overlay/udp.h"
+
+/* Frames that wait for the TAP must leave this many buffers for other uses. */
+#define PACKETS_REMOTE_LOW 64
+#define REMOTE_BATCH 1024 /* frames that a turn takes from lane->remote */
+/*
+ * Number of received frames that are handled at once, as far as possible. If
+ * each datagram contains one frame, there are never more.
+ */
+#define FRAMES_IN (OVERLAY_PACKETS_IN * PACKET_DATAGRAMS)
+#define ERRORS_IN 32 /* errors after which we stop receiving for now */
+/*
+ * After we have filled this many buffers in pods' sockets, give_way() lets the
+ * pods run, so that they can read. Otherwise a socket of the kernel's default
+ * size would overflow after little more than 200 buffers.
+ */
+#define GIVE_WAY_BUFFERS 32
+
+static size_t buffers_of(const struct virtio_net_hdr *, size_t);
+static void inject(struct lane *, const struct lane_incoming *);
+static void receive_batch(struct lane *, uint64_t);
+static void receive_datagram(struct lane *, struct sleeve_datagram, uint64_t);
+static void receive_packet(
+    struct lane *, struct packet *, struct endpoint, uint64_t);
+static bool receive_all(struct lane *, size_t *, size_t *);
+static void limit_packets(struct lane *, size_t);
+static void renew(struct lane *, struct packet **);
+
+/*
+ * Frames to the TAP.
+ */
+
+/*
+ * Returns how many buffers a written frame or super-frame will fill in the
+ * socket of the pod that receives it. The kernel puts a TCP super-frame into
+ * one buffer. It cuts other super-frames into frames, each with its own buffer.
+ */
+static size_t
+buffers_of(const struct virtio_net_hdr *header, size_t frames)
+{
+	return header->gso_type == VIRTIO_NET_HDR_GSO_TCPV4 ||
+		header->gso_type == VIRTIO_NET_HDR_GSO_TCPV6
+	    ? 1
+	    : frames;
+}
+
+void
+lane_write(void *arg, const struct iovec *iov, int count, size_t frames)
+{
+	struct lane *lane = arg;
+	const struct tap *tap =
+	    lane->tap_out.fd != -1 ? &lane->tap_out : &lane->tap;
+
+	if (tap_write(tap, iov, count) != 0)
+		lane->drop[DROP_TAP_ERROR] += frames;
+	else
+		lane->tap_frames_out += frames;
+	lane->written += buffers_of(iov[0].iov_base, frames);
+	if (lane->written >= GIVE_WAY_BUFFERS) {
+		lane->written = 0;
+		lane->overlay->ops->give_way(lane->overlay->mesh);
+	}
+}
+
+void
+lane_deliver(struct lane *lane)
+{
+	struct fair_frame frame;
+	size_t bytes = 0;
+
+	if (fair_empty(lane->remote))
+		return;
+	for (int i = 0; i < REMOTE_BATCH && bytes < LANE_TURN_BYTES &&
+	     fair_next(lane->remote, &frame);
+	     i++) {
+		bytes += frame.len;
+		coalesce_put(
+		    lane->coalesce, frame.data, frame.len, frame.partial);
+	}
+	coalesce_flush(lane->coalesce);
+	fair_done(lane->remote);
+}
+
+static void
+inject(struct lane *lane, const struct lane_incoming *frame)
+{
+	if (!lane->queueing || frame->packet == NULL) {
+		coalesce_put(
+		    lane->coalesce, frame->data, frame->len, frame->partial);
+		return;
+	}
+	while (!fair_put_part(lane->remote, frame->packet,
+	    (size_t)(frame->data - frame->packet->buf), frame->len,
+	    frame->partial))
+		lane_deliver(lane);
+}
+
+void
+lane_inject_deferred(struct lane *lane)
+{
+	for (size_t i = 0; i < lane->nincoming; i++)
+		inject(lane, &lane->incoming[i]);
+	lane->nincoming = 0;
+}
+
+/* A frame that lies in no packet, such as our own ICMP error, cannot wait. */
+void
+lane_inject(struct lane *lane, const struct frame *frame)
+{
+	const struct lane_incoming incoming = {
+	    packet_find(lane->pool, frame->data), frame->data,
+	    (uint32_t)frame->len, frame->partial};
+
+	if (!lane->deferring || incoming.packet == NULL) {
+		inject(lane, &incoming);
+		return;
+	}
+	if (lane->nincoming == LANE_INCOMING)
+		lane_inject_deferred(lane);
+	lane->incoming[lane->nincoming++] = incoming;
+}
+
+/*
+ * Packets from the socket.
+ */
+
+static void
+receive_batch(struct lane *lane, uint64_t now)
+{
+	struct overlay *overlay = lane->overlay;
+	struct overlay_conn *conn;
+	size_t count = lane->nbatch;
+	uint32_t id;
+
+	lane->nbatch = 0;
+	if (count == 0)
+		return;
+	now = lane_lock(lane, now);
+	conn = overlay_conn_of_peer(overlay, lane->batch_name);
+	if (conn != NULL && conn->has_key) {
+		id = conn->id;
+		sleeve_choose_keys(
+		    conn->sleeve, lane->batch, count, &lane->opening);
+		lane_unlock(lane, now);
+		sleeve_cipher_open(&lane->opening, lane->batch, count);
+		now = lane_lock(lane, now);
+		/* The connection may have ended meanwhile. */
+		conn = overlay_conn_find(overlay, id);
+	}
+	if (conn == NULL) {
+		overlay->counters.drop[DROP_UNKNOWN_NAME] += count;
+	} else {
+		overlay->forward.copies = 0;
+		sleeve_receive(
+		    conn->sleeve, lane->batch, count, &lane->opening, now);
+		lane->frames_in += overlay->forward.copies;
+		overlay_conn_touch(conn);
+	}
+	lane_unlock(lane, now);
+}
+
+static void
+receive_datagram(
+    struct lane *lane, struct sleeve_datagram datagram, uint64_t now)
+{
+	uint64_t name;
+
+	if (!sleeve_datagram_name(&datagram, &name)) {
+		lane->drop[DROP_TRUNCATED]++;
+		return;
+	}
+	if (lane->nbatch == PACKET_DATAGRAMS || name != lane->batch_name)
+		receive_batch(lane, now);
+	lane->batch_name = name;
+	lane->batch[lane->nbatch++] = datagram;
+}
+
+static void
+receive_packet(struct lane *lane, struct packet *packet, struct endpoint from,
+    uint64_t now)
+{
+	struct sleeve_datagram datagram = {.from = from, .ecn = packet->ecn};
+	size_t segment = packet->segment;
+
+	if (packet->len >= PACKET_DATA_MAX) {
+		lane->drop[DROP_TRUNCATED]++;
+		return;
+	}
+	do {
+		datagram.data = packet->data;
+		datagram.len = packet->len;
+		if (segment != 0 && segment < packet->len)
+			datagram.len = segment;
+		packet_pull(packet, datagram.len);
+		receive_datagram(lane, datagram, now);
+	} while (packet->len != 0);
+}
+
+/*
+ * Receives packets until none is waiting, at most lane->most_in. Sets *count
+ * to their number and *bytes to their total length. Returns true if there were
+ * errors. An error does not concern the packets that wait, so this function
+ * goes on receiving. Otherwise, somebody who forges many ICMP errors could hold
+ * up all packets.
+ */
+static bool
+receive_all(struct lane *lane, size_t *count, size_t *bytes)
+{
+	size_t errors = 0;
+	int more;
+
+	*bytes = *count = 0;
+	while (*count < lane->most_in && errors < ERRORS_IN) {
+		more = udp_receive(lane->sockets[LANE_DF].fd, lane->in[*count],
+		    &lane->from[*count]);
+		if (more == 0)
+			break;
+		if (more == -1) {
+			errors++;
+			continue;
+		}
+		*bytes += lane->in[*count]->len;
+		++*count;
+	}
+	return errors != 0;
+}
+
+/*
+ * Sets lane->most_in after "count" packets were handled. A packet can
+ * contain thousands of tiny frames, and each frame can go to many neighbours.
+ * So if the last packets were much work, receives fewer next time.
+ */
+static void
+limit_packets(struct lane *lane, size_t count)
+{
+	if (lane->frames_in > FRAMES_IN)
+		lane->most_in = 1 + count * FRAMES_IN / lane->frames_in;
+	else if (lane->most_in < OVERLAY_PACKETS_IN)
+		lane->most_in++;
+}
+
+/*
+ * Makes *packet ready to receive again. If frames in the packet's buffer still
+ * wait for the TAP, leaves the buffer to them and sets *packet to a free
+ * packet.
+ */
+static void
+renew(struct lane *lane, struct packet **packet)
+{
+	while ((*packet)->holders > 1 &&
+	    packet_pool_left(lane->pool) < PACKETS_REMOTE_LOW)
+		lane_deliver(lane);
+	if ((*packet)->holders == 1)
+		return;
+	packet_put(lane->pool, *packet);
+	*packet = packet_get(lane->pool);
+}
+
+void
+lane_received(struct lane *lane, size_t count)
+{
+	if (lane->queueing)
+		lane_deliver(lane);
+	else
+		coalesce_flush(lane->coalesce);
+	lane->queueing = false;
+	for (size_t i = 0; i < count; i++)
+		renew(lane, &lane->in[i]);
+}
+
+/*
+ * Reads the packets that have arrived. If they are too many to handle at once,
+ * their frames wait in lane->remote, so that no flow delays the others.
+ */
+void
+lane_udp_readable(struct lane *lane, uint64_t now)
+{
+	size_t count, bytes;
+	bool failed = receive_all(lane, &count, &bytes);
+
+	lane->queueing = bytes > LANE_TURN_BYTES || !fair_empty(lane->remote);
+	lane->frames_in = 0;
+	for (size_t i = 0; i < count; i++)
+		receive_packet(lane, lane->in[i], lane->from[i], now);
+	receive_batch(lane, now);
+	limit_packets(lane, count);
+	lane_received(lane, count);
+	now = lane_lock(lane, now);
+	/* Errors make receiving fail, or wake us when there is no packet. */
+	if (failed || count == 0)
+		overlay_read_errors(lane->overlay, lane->sockets[LANE_DF].fd,
+		    (struct ipaddr){0}, now);
+	overlay_end_turn(lane->overlay, now);
+	lane_unlock(lane, now);
+}

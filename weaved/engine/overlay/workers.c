@@ -1,0 +1,191 @@
+#include "weaved/engine/overlay/workers.h"
+
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/prctl.h>
+#include <sys/uio.h>
+
+#include <errno.h>
+#include <malloc.h>
+#include <pthread.h>
+#include <stdio.h>
+
+#include "common/clock.h"
+#include "weaved/engine/overlay/overlay_internal.h"
+#include "weaved/shared/lock.h"
+
+/*
+ * A worker's descriptors are in the epoll(7) "inner", and the worker waits for
+ * another epoll around it. When a task delivers a packet to us, the kernel
+ * wakes us with a hint that this task is about to sleep. In the middle of a
+ * burst the hint is wrong, but the scheduler believes it and makes us wait for
+ * that task's processor. An epoll inside another one does not pass the hint on.
+ */
+struct worker {
+	struct lane *lane; /* NULL until workers_run() */
+	int inner;
+	int outer; /* worker 0 has the event loop's instead */
+};
+
+static struct worker workers[CTL_LANES_MAX];
+static _Thread_local struct worker *self;
+static pthread_barrier_t born;
+static int miss_fd = -1;
+static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
+static bool woken; /* worker 0 has not had a turn since the last wake-up */
+
+static bool watch(int, int, int, uint32_t);
+static void worker_turn(void);
+static void *worker_main(void *);
+static bool worker_spawn(struct worker *);
+
+static bool
+watch(int set, int change, int fd, uint32_t events)
+{
+	struct epoll_event event = {.events = events, .data.fd = fd};
+
+	return epoll_ctl(set, change, fd, &event) == 0;
+}
+
+/*
+ * Reads the UDP socket first and the TAP device last. If a pod at once answers
+ * a packet that came by UDP, the answer is then read in the same turn.
+ */
+static void
+worker_turn(void)
+{
+	struct epoll_event ready[LANE_FDS + 2];
+	int n = epoll_wait(self->inner, ready, LANE_FDS + 2, 0);
+	uint64_t start = clock_us(CLOCK_MONOTONIC), now = start / 1000;
+	struct lane *lane = self->lane;
+	bool udp = false, miss = false;
+
+	for (int i = 0; i < n; i++) {
+		if ((ready[i].events & EPOLLOUT) != 0)
+			lane_udp_writable(lane, ready[i].data.fd, now);
+		if (ready[i].data.fd == lane->sockets[LANE_DF].fd)
+			udp = ready[i].events != EPOLLOUT;
+		else if (self == workers && ready[i].data.fd == miss_fd)
+			miss = true;
+	}
+	if (udp)
+		lane_udp_readable(lane, now);
+	else
+		lane_deliver(lane);
+	if (miss)
+		lane_miss_readable(lane, now);
+	lane_tap_readable(lane, now);
+	lane_worked(lane, start, clock_us(CLOCK_MONOTONIC));
+}
+
+static void *
+worker_main(void *arg)
+{
+	struct epoll_event event;
+	char name[16];
+
+	self = arg;
+	snprintf(
+	    name, sizeof(name), "weaved: lane %u", (unsigned)(self - workers));
+	prctl(PR_SET_NAME, name);
+	pthread_barrier_wait(&born);
+	/* The first event follows workers_run(); the lock shows us its work. */
+	while (epoll_wait(self->outer, &event, 1, -1) != 1)
+		continue;
+	lock_take();
+	lock_release();
+	for (;;) {
+		if (epoll_wait(self->outer, &event, 1, -1) != 1)
+			continue;
+		do
+			worker_turn();
+		while (lane_has_work(self->lane));
+	}
+	return NULL;
+}
+
+static bool
+worker_spawn(struct worker *worker)
+{
+	pthread_t thread;
+
+	return (worker->inner = epoll_create1(EPOLL_CLOEXEC)) != -1 &&
+	    (worker->outer = epoll_create1(EPOLL_CLOEXEC)) != -1 &&
+	    (errno = pthread_create(&thread, NULL, worker_main, worker)) == 0;
+}
+
+int
+workers_start(unsigned count)
+{
+	self = workers;
+	self->inner = epoll_create1(EPOLL_CLOEXEC);
+	if (self->inner == -1 || count == 1)
+		return self->inner;
+	/* Each write makes a new edge, so nobody needs to read this. */
+	if ((wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
+	    !watch(self->inner, EPOLL_CTL_ADD, wake_fd, EPOLLIN | EPOLLET))
+		return -1;
+	/* To manage further heaps, malloc(3) would open files. */
+	mallopt(M_ARENA_MAX, 1);
+	lock_start();
+	pthread_barrier_init(&born, NULL, count);
+	for (unsigned i = 1; i < count; i++)
+		if (!worker_spawn(&workers[i]))
+			return -1;
+	/* A new thread makes system calls that the filter will forbid. */
+	pthread_barrier_wait(&born);
+	return self->inner;
+}
+
+bool
+workers_run(struct overlay *overlay, unsigned number)
+{
+	struct worker *worker = &workers[number];
+	struct lane *lane = worker->lane = overlay_lane(overlay, number);
+
+	return watch(worker->inner, EPOLL_CTL_ADD, lane->sockets[LANE_DF].fd,
+		   EPOLLIN) &&
+	    watch(worker->inner, EPOLL_CTL_ADD, lane->tap.fd, EPOLLIN) &&
+	    (number == 0 ||
+		watch(worker->outer, EPOLL_CTL_ADD, worker->inner, EPOLLIN));
+}
+
+bool
+workers_watch_miss(int fd)
+{
+	miss_fd = fd;
+	return watch(workers[0].inner, EPOLL_CTL_ADD, fd, EPOLLIN);
+}
+
+void
+workers_turn(void)
+{
+	if (self->lane == NULL)
+		return;
+	lock_release();
+	worker_turn();
+	lock_take();
+	woken = false;
+}
+
+void
+workers_watch_write(struct mesh *mesh, int fd, bool on)
+{
+	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd)
+		watch(self->inner, EPOLL_CTL_MOD, fd,
+		    on ? EPOLLIN | EPOLLOUT : EPOLLIN);
+	else
+		watch(self->inner, on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, fd,
+		    EPOLLOUT);
+}
+
+void
+workers_wake(struct mesh *mesh)
+{
+	uint64_t one = 1;
+	const struct iovec iov = {&one, sizeof(one)};
+
+	/* The sandbox allows writev(2), but not write(2). */
+	if (!woken)
+		woken = writev(wake_fd, &iov, 1) != -1;
+}

@@ -1,0 +1,34 @@
+/*
+ * Runs the lanes. The engine's own thread is the worker of lane 0, and each
+ * further lane has a thread. Except for workers_start(), these functions need
+ * the lock (weaved/shared/lock.h).
+ */
+#ifndef ENGINE_OVERLAY_WORKERS_H
+#define ENGINE_OVERLAY_WORKERS_H
+
+#include <stdbool.h>
+
+#include "weaved/engine/overlay/overlay.h"
+
+/*
+ * Prepares "count" workers, which wait for workers_run(). Call this in a
+ * callback of the event loop, before the system call filter is installed.
+ * Returns a descriptor that is readable when workers_turn() is due, or -1 with
+ * errno.
+ */
+int workers_start(unsigned count);
+/*
+ * Sets a worker going, after its lane got all descriptors. Returns false with
+ * errno on failure.
+ */
+bool workers_run(struct overlay *overlay, unsigned number);
+/* Makes lane 0 read the TAP that overlay_set_fast() was given, too. */
+bool workers_watch_miss(int fd);
+/* Lets lane 0 do one turn. The lock is released meanwhile. */
+void workers_turn(void);
+
+/* See overlay_ops.watch_write and .wake. */
+void workers_watch_write(struct mesh *mesh, int fd, bool on);
+void workers_wake(struct mesh *mesh);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * The descriptors of a lane (engine/overlay/lane.c). The parent makes them, and
+ * sends them to the engine in this order. All are non-blocking.
+ */
+#ifndef SHARED_LANES_H
+#define SHARED_LANES_H
+
+enum lane_fd {
+	/* UDP socket of the mesh's port, for output without DF */
+	LANE_NODF,
+	/*
+	 * The same for output with DF. It has IP_RECVERR and IP_PKTINFO, and
+	 * receives the lane's part of all input.
+	 */
+	LANE_DF,
+	/* The same for the lane's own port, only for output. Lane 0 has none. */
+	LANE_OWN_NODF,
+	LANE_OWN_DF,
+	/* Queue of the TAP to write to, only if there are several lanes. */
+	LANE_TAP_OUT,
+	/* The lane's queue of the TAP; it has IFF_VNET_HDR with OFFLOAD_TAP. */
+	LANE_TAP,
+	LANE_FDS
+};
+
+#define LANE_SOCKETS LANE_TAP_OUT /* number of descriptors that are sockets */
+
+#endif
