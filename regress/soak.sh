@@ -58,6 +58,7 @@ no-udp-send	suite	offload-udp-send=no	the same without UDP_SEGMENT
 no-udp-receive	suite	offload-udp-receive=no	the same without UDP_GRO
 no-coalesce	suite	coalesce=no	the same without joining of frames
 no-offload	suite	$none	the same without all of these
+workers	suite	workers=4	the same with four workers
 library	suite	cipher=library	the same by the cipher of libsodium"
 
 one() {			# program case; or "suite" options

@@ -1,6 +1,7 @@
 /* Checks the privileges, files and memory of each process of a daemon. */
 #include <sys/stat.h>
 
+#include <glob.h>
 #include <grp.h>
 #include <signal.h>
 #include <stdio.h>
@@ -103,6 +104,45 @@ ATF_TC_BODY(children_are_confined, tc)
 	process_status(
 	    host_process(pair.a, "engine"), "Uid", others, sizeof(others));
 	ATF_CHECK(strcmp(ours, others) != 0);
+}
+
+/* Requires this many threads in the engine, each confined like the first. */
+static void
+engine_has_threads(struct host *host, size_t count)
+{
+	pid_t engine = host_process(host, "engine");
+	char pattern[64], uid[256];
+	glob_t tasks;
+
+	snprintf(pattern, sizeof(pattern), "/proc/%d/task/*", (int)engine);
+	ATF_REQUIRE(glob(pattern, 0, NULL, &tasks) == 0);
+	ATF_CHECK_EQ(count, tasks.gl_pathc);
+	ATF_REQUIRE(process_status(engine, "Uid", uid, sizeof(uid)));
+	for (size_t i = 0; i < tasks.gl_pathc; i++) {
+		pid_t thread = atoi(strrchr(tasks.gl_pathv[i], '/') + 1);
+
+		process_is_confined(thread, NO_CAPS);
+		process_require(thread, "Uid", uid);
+		process_empty_root(thread);
+	}
+	globfree(&tasks);
+}
+
+ATF_TC_WITHOUT_HEAD(lanes_are_confined);
+ATF_TC_BODY(lanes_are_confined, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	host_option(pair.a, "workers", "1");
+	host_option(pair.b, "workers", "4");
+	pair_start(&pair, PAIR_MTU);
+	engine_has_threads(pair.a, 1);
+	engine_has_threads(pair.b, 4);
+	net_run(pair.a->ns,
+	    "ip -d link show weave-tap | grep -v multi_queue | "
+	    "grep -q 'tun type tap'");
+	net_run(
+	    pair.b->ns, "ip -d link show weave-tap | grep -q 'numqueues 4 '");
 }
 
 /*
@@ -278,6 +318,7 @@ ATF_TC_BODY(children_follow_the_parent, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, children_are_confined);
+	ATF_TP_ADD_TC(tp, lanes_are_confined);
 	ATF_TP_ADD_TC(tp, roots_are_empty);
 	ATF_TP_ADD_TC(tp, descriptors_are_few);
 	ATF_TP_ADD_TC(tp, parent_keeps_little);
