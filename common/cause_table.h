@@ -619,6 +619,9 @@ FAST(503, FAST_KERNEL, "it needs Linux 5.8 or later")
 FAST(504, FAST_MEMORY,
     "before Linux 5.11 it needs more locked memory; raise that limit "
     "(ulimit -l), or give weaved CAP_SYS_RESOURCE")
+REFUSAL(505, LISTEN_LOST,
+    "this host no longer has the address %s, so no peer can connect; restore "
+    "it, or change the setting listen and restart weaved")
 
 #undef RENAME
 #undef COMPARE

@@ -553,6 +553,7 @@ enum host_warning {
 	HOST_SERVICES,
 	HOST_STRAY, /* the password looks like a mistake */
 	HOST_STATE, /* the state directory is read-only */
+	HOST_LISTEN, /* the host has lost the address of the setting listen */
 	HOST_PEERS, /* the cluster's list of peers is nearly full */
 	HOST_BYPASSED, /* policies have no effect on packets between pods */
 	HOST_DROP, /* found by the netcfg process, like all warnings below */

@@ -334,9 +334,16 @@ void
 parent_handle_host_address(void *arg, struct imsg *imsg)
 {
 	const struct imsg_host_address *message = imsg->data;
+	struct reason warning = {0};
+	char text[IPADDR_STRLEN];
 
-	if (!message->gone)
+	if (message->gone)
+		reason_set_detail(&warning, CAUSE_LISTEN_LOST, "%s",
+		    ipaddr_format(message->addr, text));
+	else
 		dial_new_address(parent.connector);
+	if (ipaddr_equal(message->addr, parent.fds.listen))
+		parent_warn_host(HOST_LISTEN, &warning);
 	if (parent.engine_started)
 		spawn_send(parent.procs[PROC_ENGINE], IMSG_HOST_ADDRESS, 0, -1,
 		    imsg->data, imsg->len);

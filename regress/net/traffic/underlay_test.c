@@ -85,6 +85,23 @@ ATF_TC_BODY(new_address_ipv6, tc)
 	renumbered(NET_ENCRYPTED, true);
 }
 
+/* A host that listens on one address cannot follow a change, and says so. */
+ATF_TC_WITHOUT_HEAD(listen_lost);
+ATF_TC_BODY(listen_lost, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	const char *said = "no longer has the address 10.77.0.2";
+
+	host_option(pair.b, "listen", "%s", pair.b->address);
+	pair_start(&pair, PAIR_MTU);
+	net_run(pair.b->ns,
+	    "ip address flush dev u0 && ip address add 10.77.0.102/24 dev u0");
+	NET_WAIT(30, host_doctor_says(pair.b, said));
+	net_run(pair.b->ns, "ip address add 10.77.0.2/24 dev u0");
+	NET_WAIT(30, !host_doctor_says(pair.b, said));
+	pair_require(&pair);
+}
+
 /*
  * Host N has the address 10.40.0.N in the overlay, and with "six" also fd40::N.
  * Only host 1 reaches both others.
@@ -230,6 +247,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, new_address);
 	ATF_TP_ADD_TC(tp, new_address_fast);
 	ATF_TP_ADD_TC(tp, new_address_ipv6);
+	ATF_TP_ADD_TC(tp, listen_lost);
 	ATF_TP_ADD_TC(tp, overlay_peer);
 	ATF_TP_ADD_TC(tp, overlay_peer_fast);
 	ATF_TP_ADD_TC(tp, overlay_peer_ipv6);
