@@ -202,6 +202,23 @@ tests:
             exp_annotations:
               summary: "a drops 20 packets a second: no_route"
               description: "Pods see loss."
+  - name: WeavedLaneAtLimit
+    interval: 1m
+    input_series:
+      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="0"}', values: '0+1x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="a",lane="1"}', values: '0+54x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="0"}', values: '0+48x60'}
+      - {series: 'weaved_lane_busy_seconds_total{instance="b",lane="1"}', values: '0+48x60'}
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: WeavedLaneAtLimit
+      - eval_time: 30m
+        alertname: WeavedLaneAtLimit
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: a}
+            exp_annotations:
+              summary: "A lane of a is at its limit"
+              description: "It limits the throughput of pods. weavectl doctor says what helps."
   - name: WeavedProcessRestarts
     interval: 1m
     input_series:

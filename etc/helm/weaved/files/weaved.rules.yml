@@ -98,6 +98,14 @@ groups:
           summary: "{{ $labels.instance }} drops {{ $value | humanize }} packets a second: {{ $labels.reason }}"
           description: "Pods see loss."
 
+      - alert: WeavedLaneAtLimit
+        expr: max by (instance) (rate(weaved_lane_busy_seconds_total[5m])) >= 0.85
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "A lane of {{ $labels.instance }} is at its limit"
+          description: "It limits the throughput of pods. weavectl doctor says what helps."
+
       - alert: WeavedProcessRestarts
         expr: increase(weaved_process_restarts_total[1h]) > 2
         labels: {severity: critical}
