@@ -101,6 +101,7 @@ values_body() {
 	settings:
 	  no-masq-local: no
 	  connection-limit: 500
+	  workers: 8
 	  trusted-subnets: [10.0.0.0/8, 192.168.0.0/16]
 	  mesh: 'a: "b"'
 	END
@@ -108,7 +109,7 @@ values_body() {
 	configuration >conf || atf_fail "the daemon refuses the values"
 	for line in 'ipalloc-range: 10.64.0.0/16' 'mtu: 8914' 'fast-path: no' \
 	    'expect-npc: no' 'protocol: mixed' 'metrics: .0.0.0.0:9999' \
-	    'no-masq-local: no' 'guard: yes' \
+	    'no-masq-local: no' 'guard: yes' 'workers: 8' \
 	    'connection-limit: 500' '- 192.168.0.0/16' 'mesh: .*a: .*b'; do
 		atf_check -o match:"$line" cat conf
 	done

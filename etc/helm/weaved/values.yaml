@@ -48,7 +48,8 @@ metrics:
 # pod only when it is deleted. See docs/migrate-kubernetes.md.
 fromWeaveNet: false
 
-# Any other setting of weaved.conf(5), such as {connection-limit: 500}.
+# Any other setting of weaved.conf(5), such as {connection-limit: 500} or
+# {workers: 8}.
 settings: {}
 
 # Where the nodes' container runtime looks for CNI plugins and configuration.
@@ -59,6 +60,8 @@ nodeSelector:
   kubernetes.io/os: linux
 tolerations:
   - operator: Exists
+# The memory is for up to four workers; add 10Mi for each further one. A CPU
+# limit lowers the number of workers, unless settings.workers gives it.
 resources:
   requests:
     cpu: 50m
