@@ -23,8 +23,9 @@ enum sandbox_policy {
  * Confines the calling process permanently and gives it uid and gid. Writes a
  * list of the measures in force ("uid 64783, empty root, ...") to "text", or,
  * if the function returns false, a list of those that failed. Calls prepare(),
- * unless it is NULL, when only the limit on processes and the system call filter
- * are missing. Threads that prepare() starts are confined like the caller.
+ * unless it is NULL, when only the limit on processes and the system call
+ * filter are missing. Threads that prepare() starts are confined like the
+ * caller.
  */
 bool sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
     uint32_t gid, void (*prepare)(void), char text[CTL_TEXT_MAX]);

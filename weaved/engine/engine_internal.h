@@ -93,8 +93,8 @@ dispatch_handler engine_handle_tcp, engine_handle_lane,
 /* See child_before_filter(). */
 void engine_start_workers(const struct imsg_start *start);
 /*
- * Lets lane 0 handle the packets that have arrived, and those that earlier calls
- * left over.
+ * Lets lane 0 handle the packets that have arrived, and those that earlier
+ * calls left over.
  */
 void engine_turn(void);
 

@@ -366,9 +366,10 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
 }
 
 /*
- * Opens the sockets of a lane's own port: the first free one that equals at.port
- * modulo CTL_LANES_MAX. They drop all input. The first socket gets SO_REUSEPORT
- * only when it is bound, so that it cannot join another program's socket.
+ * Opens the sockets of a lane's own port: the first free one that equals
+ * at.port modulo CTL_LANES_MAX. They drop all input. The first socket gets
+ * SO_REUSEPORT only when it is bound, so that it cannot join another program's
+ * socket.
  */
 static int
 descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)

@@ -13,7 +13,9 @@ enum lane_fd {
 	 * receives the lane's part of all input.
 	 */
 	LANE_DF,
-	/* The same for the lane's own port, only for output. Lane 0 has none. */
+	/*
+	 * The same for the lane's own port, only for output. Lane 0 has none.
+	 */
 	LANE_OWN_NODF,
 	LANE_OWN_DF,
 	/* Queue of the TAP to write to, only if there are several lanes. */

@@ -64,7 +64,9 @@ says(struct host *host, const char *command, int status, const char *words)
 	return result == status && strstr(output, words) != NULL;
 }
 
-/* Sends one flow as fast as the kernel takes it, until the process is killed. */
+/*
+ * Sends one flow as fast as the kernel takes it, until the process is killed.
+ */
 static pid_t
 flood(struct pod *from, struct pod *to)
 {

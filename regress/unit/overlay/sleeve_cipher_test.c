@@ -270,8 +270,8 @@ CIPHERS_TC(batches)
 }
 
 /*
- * While a lane decrypts, another one accepts the same packet, or the keys change
- * twice, or so often that the epoch's seven bits are the same again.
+ * While a lane decrypts, another one accepts the same packet, or the keys
+ * change twice, or so often that the epoch's seven bits are the same again.
  */
 CIPHERS_TC(meanwhile)
 {

@@ -127,7 +127,9 @@ struct overlay *overlay_new(const struct overlay_conf *conf,
 void overlay_free(struct overlay *overlay);
 
 struct lane *overlay_lane(struct overlay *overlay, unsigned number);
-/* Hands over a descriptor before the lane runs. The lane owns it from now on. */
+/*
+ * Hands over a descriptor before the lane runs. The lane owns it from now on.
+ */
 void overlay_set_fd(
     struct overlay *overlay, unsigned lane, enum lane_fd kind, int fd);
 /*
@@ -217,8 +219,8 @@ bool overlay_bench_result(
 void overlay_test(struct overlay *overlay, uint64_t now);
 bool overlay_tested(const struct overlay *overlay);
 /*
- * Emits the rows for each of these flags that is set in "parts": CTL_SHOW_STATUS,
- * CTL_SHOW_MACS, CTL_SHOW_COUNTERS and CTL_SHOW_CONNECTIONS.
+ * Emits the rows for each of these flags that is set in "parts":
+ * CTL_SHOW_STATUS, CTL_SHOW_MACS, CTL_SHOW_COUNTERS and CTL_SHOW_CONNECTIONS.
  */
 void overlay_show(const struct overlay *overlay, uint32_t parts, mesh_emit emit,
     void *arg, uint64_t now);

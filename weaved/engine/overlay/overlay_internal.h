@@ -152,8 +152,8 @@ struct lane {
 	/* Received frames go to the queue "remote", not directly to the TAP. */
 	bool queueing;
 	/*
-	 * Until this time, ms, the lane sends fewer frames in each turn, so that
-	 * other frames do not wait long.
+	 * Until this time, ms, the lane sends fewer frames in each turn, so
+	 * that other frames do not wait long.
 	 */
 	uint64_t brisk_until;
 	struct packet *reading; /* buffer for the next frame from the TAP */

@@ -86,8 +86,8 @@ struct sleeve_ops {
 	    struct sleeve_result *result, uint64_t now);
 	/*
 	 * Is offered each packet with frames before it is encrypted and given
-	 * to send(). Returns true if it takes the packet and a copy of *sealing,
-	 * which is NULL without a key. The owner must then call
+	 * to send(). Returns true if it takes the packet and a copy of
+	 * *sealing, which is NULL without a key. The owner must then call
 	 * sleeve_cipher_seal(), send the packet, and call sleeve_sent(). May be
 	 * NULL.
 	 */
