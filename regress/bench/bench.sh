@@ -19,8 +19,8 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The guard is last, because the kernel needs a while to remove its pods.
-parts=${parts:-lanes quota overlays way ipv6 punched names ciphers policies \
-meshes guard}
+parts=${parts:-lanes quota overlays way ipv6 punched shared names ciphers \
+policies meshes guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
 export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
@@ -86,6 +86,10 @@ part_ipv6() {
 
 part_punched() {
 	measure $((3 * rounds)) tcp1 ordinary punched
+}
+
+part_shared() {
+	measure $((3 * rounds)) tcp8 shared-1 shared-4
 }
 
 part_guard() {

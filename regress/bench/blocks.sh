@@ -73,6 +73,8 @@ $(rows '{workers-@ tcp1} | {workers-@ tcp8} | {workers-@ both} | '\
 '{slow-@ slow} ({slow-@/slow-1 slow})' 1=1 2=2 4=4)
 
 Medians of {#workers-1 tcp1} rounds, in the last column of {#slow-1 slow}.
+If four lanes have to share one port towards a peer with one lane, eight streams get
+{shared-4:shared-1 tcp8} times what they get from one lane ({#shared-4 tcp8} rounds).
 == fast-path
 | | kernel | daemon | daemon, encrypted |
 |---|---|---|---|

@@ -8,6 +8,7 @@
 peer_start() {
 	case $peer in
 	workers-* | slow-*) weaved_hosts required -o "workers=${peer#*-}" ;;
+	shared-*) shared_hosts "${peer#*-}" ;;
 	guard-*) guard_hosts yes "${peer#*-}" ;;
 	unguarded-*) guard_hosts no "${peer#*-}" ;;
 	weaved-ipv4) start_weaved ;;
@@ -63,6 +64,15 @@ weaved_hosts() {	# encryption option...
 
 start_weaved() {
 	weaved_hosts required
+}
+
+# Host b has one lane, and admits only the mesh's port as a source, as NAT does.
+shared_hosts() {	# workers of host a
+	within "$b" nft "table ip f { chain c {
+	    type filter hook input priority 0;
+	    udp sport != 6783 drop; }; }" &&
+	    weaved_host "$a" a required -o "workers=$1" &&
+	    weaved_host "$b" b required -o workers=1 "$under_a" && pods
 }
 
 start_weaved_ipv6() {
