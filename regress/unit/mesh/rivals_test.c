@@ -122,6 +122,33 @@ ATF_TC_BODY(copy_gives_way, tc)
 	meshes_free(&net);
 }
 
+/*
+ * Nodes 0 and 3 refuse node 2 for a long time, because node 1 has its name.
+ * Node 2 must dial at most once a second, however many peers refuse it, and
+ * must be in the mesh 2 s after node 1 has stopped.
+ */
+ATF_TC_WITHOUT_HEAD(name_becomes_free);
+ATF_TC_BODY(name_becomes_free, tc)
+{
+	begin(true);
+	node_target(&net, 1, 3);
+	net.nodes[3].deaf_overlay = false;
+	meshes_run(&net, 100);
+	node_target(&net, 2, 0);
+	node_target(&net, 2, 3);
+	meshes_run(&net, 200000);
+	ATF_REQUIRE(node_has_cause(&net, 2, CAUSE_NAME_TWICE));
+	ATF_CHECK(net.nodes[2].dials <= 2 + 200);
+	ATF_CHECK_EQ(0, node_counter(&net, 1, "mesh.terminations"));
+	net.nodes[2].deaf_overlay = false;
+	node_stop(&net, 1);
+	meshes_run(&net, 2100);
+	ATF_CHECK(node_rows(&net, 2, CTL_ESTABLISHED) > 0);
+	meshes_run(&net, 2000);
+	ATF_CHECK_EQ(2, node_rows(&net, 2, CTL_ESTABLISHED));
+	meshes_free(&net);
+}
+
 ATF_TC_WITHOUT_HEAD(dead_peer_is_replaced);
 ATF_TC_BODY(dead_peer_is_replaced, tc)
 {
@@ -290,6 +317,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, copy_is_refused);
 	ATF_TP_ADD_TC(tp, copy_gives_way);
+	ATF_TP_ADD_TC(tp, name_becomes_free);
 	ATF_TP_ADD_TC(tp, dead_peer_is_replaced);
 	ATF_TP_ADD_TC(tp, restarted_peer_is_not_delayed);
 	ATF_TP_ADD_TC(tp, limit_keeps_live_peers);

@@ -30,6 +30,8 @@ static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
 static void attempt_fail(
     struct attempt *attempt, const struct reason *reason, uint64_t now);
+static void attempt_await_name(
+    struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
     const struct dialer_view *view, uint64_t now);
 static bool make_found_room(struct dialer *dialer, struct attempt **next);
@@ -365,6 +367,21 @@ attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
 	attempt->state = ATTEMPT_WAITING;
 }
 
+/*
+ * Plans the next dial after a name collision. The name may become free at any
+ * time, and nobody tells us, so the pause does not grow. All addresses share
+ * it, because one connection is enough to get back into the mesh.
+ */
+static void
+attempt_await_name(struct dialer *dialer, struct attempt *attempt, uint64_t now)
+{
+	if (dialer->name_at < now)
+		dialer->name_at = now;
+	dialer->name_at +=
+	    DIALER_NAME_WAIT + randombytes_uniform(DIALER_NAME_WAIT);
+	attempt_restart(attempt, dialer->name_at);
+}
+
 void
 dialer_ended(struct dialer *dialer, uint32_t dial, const struct reason *reason,
     bool never, uint64_t now)
@@ -378,6 +395,8 @@ dialer_ended(struct dialer *dialer, uint32_t dial, const struct reason *reason,
 	attempt_fail(attempt, reason, now);
 	if (never)
 		attempt->try_at = DIALER_NEVER;
+	else if (reason->cause == CAUSE_NAME_TWICE)
+		attempt_await_name(dialer, attempt, now);
 }
 
 void

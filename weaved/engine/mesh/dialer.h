@@ -61,6 +61,11 @@
  * that the other family gets a chance.
  */
 #define DIALER_NO_UDP_WAIT 1000
+/*
+ * While another host has our name, we dial the peers that refused us in turn,
+ * with one to two times this many ms between two dials.
+ */
+#define DIALER_NAME_WAIT 1000
 #define DIALER_ATTEMPTS_MAX 64 /* maximum number of simultaneous dials */
 /* maximum number of addresses that the dialer knows */
 #define DIALER_ADDRS_MAX 4096

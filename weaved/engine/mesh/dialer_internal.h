@@ -114,6 +114,8 @@ struct dialer {
 	/* how many dials to discovered addresses are in progress */
 	size_t seeking;
 	uint32_t last_dial;
+	/* time of the last dial that attempt_await_name() has planned */
+	uint64_t name_at;
 };
 
 int attempt_compare(const struct attempt *a, const struct attempt *b);
