@@ -1026,6 +1026,8 @@ ATF_TC_BODY(in_use, tc)
 	ipams_init(&net, 2, 1);
 	ipams_start(&net, 0);
 	ipam_set_in_use(net.nodes[0].ipam, list, 4);
+	memcpy(net.nodes[0].ports, list, sizeof(list));
+	net.nodes[0].nports = 4;
 	/*
 	 * A node knows which addresses are in use on its own host, without
 	 * asking any other node.
@@ -1058,9 +1060,47 @@ ATF_TC_BODY(in_use, tc)
 	ipams_free(&net);
 }
 
+/*
+ * A virtual machine migrates from node 0 to node 1, and both nodes have found
+ * its address in use. The nodes whose port is gone release the address, so that
+ * no conflict stays. Other addresses without a port are kept.
+ */
+ATF_TC_WITHOUT_HEAD(port_gone);
+ATF_TC_BODY(port_gone, tc)
+{
+	static const struct ipam_in_use vm = {"port:vm", A(9), 24};
+	uint64_t conflicts;
+
+	/* bit i of "at" is set if node i still has the port */
+	for (unsigned at = 0; at < 4; at++) {
+		start_seeded(2);
+		ATF_REQUIRE(ipams_allocate(&net, 0, CONTAINER) != 0);
+		ipams_run(&net, 310000);
+		for (size_t i = 0; i < 2; i++) {
+			ipam_set_in_use(net.nodes[i].ipam, &vm, 1);
+			net.nodes[i].ports[0] = vm;
+			net.nodes[i].nports = 1;
+		}
+		ipams_run(&net, 20000);
+		ATF_REQUIRE_EQ(1, ipams_conflicts(&net, 1, "by port:vm"));
+		net.nodes[0].nports = at & 1;
+		net.nodes[1].nports = at >> 1;
+		ipams_run(&net, 20000);
+		conflicts = ipams_counter(&net, 1, "ipam.conflicts");
+		ipams_run(&net, 20000);
+		ATF_CHECK_EQ(at == 3,
+		    ipams_counter(&net, 1, "ipam.conflicts") > conflicts);
+		ATF_CHECK_EQ(1 + (at & 1), ipams_status(&net, 0).active);
+		ATF_CHECK_EQ(at >> 1, ipams_status(&net, 1).active);
+		ATF_CHECK_EQ(at == 2 ? 129 : 128, ipams_owned(&net, 0, 1));
+		ipams_free(&net);
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, in_use);
+	ATF_TP_ADD_TC(tp, port_gone);
 	ATF_TP_ADD_TC(tp, alone);
 	ATF_TP_ADD_TC(tp, reclaim);
 	ATF_TP_ADD_TC(tp, consensus);

@@ -34,7 +34,7 @@ static void receive(
 static void receive_ring(
     struct ipam *, uint64_t, const struct ring *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
-static void receive_request(struct ipam *, uint64_t, struct ip_range);
+static void receive_request(struct ipam *, uint64_t, struct ip_range, uint64_t);
 static bool donate(struct ipam *, uint64_t, struct ip_range);
 static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
 static bool send_range(
@@ -695,7 +695,7 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	}
 	switch (unicast.kind) {
 	case IPAM_SPACE_REQUEST:
-		receive_request(ipam, source, unicast.range);
+		receive_request(ipam, source, unicast.range, now);
 		break;
 	case IPAM_RING_UPDATE:
 		receive(ipam, source, &unicast.state, now);
@@ -804,13 +804,16 @@ ipam_tells_soon(const struct ipam *ipam, uint64_t peer)
 }
 
 static void
-receive_request(struct ipam *ipam, uint64_t source, struct ip_range range)
+receive_request(
+    struct ipam *ipam, uint64_t source, struct ip_range range, uint64_t now)
 {
 	ipam->counters.space_requests_received++;
 	if (!ipam_has_ring(ipam))
 		return;
 	if (donate(ipam, source, range))
 		return;
+	if (range.end - range.start == 1)
+		reclaim_disputed(ipam, range.start, now);
 	/*
 	 * Do not deny the request if we have given space to this peer but have
 	 * not told it yet. Once told, it asks again if it needs more space.

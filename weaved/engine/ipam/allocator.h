@@ -160,6 +160,7 @@ void ipam_set_in_use(
  * address 0 and the id of the port's container. Releases the addresses of
  * containers that are not in the list. Keeps an address that was allocated by
  * hand, or so recently that its container may not have a bridge port yet.
+ * Unless addresses are scarce, releases only those that another peer disputes.
  */
 void ipam_set_ports(
     struct ipam *ipam, const struct ipam_in_use *list, size_t n, uint64_t now);

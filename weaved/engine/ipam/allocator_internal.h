@@ -132,6 +132,8 @@ struct ipam {
 	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
 	/* waiting for the list of containers that are still attached */
 	bool looking;
+	/* addresses are scarce, so the search is not only for disputed ones */
+	bool look_all;
 	/*
 	 * when the next search for removed containers may start, ms; if the
 	 * previous search has no result by then, we stop waiting for it
@@ -241,6 +243,12 @@ void requests_free(struct ipam *ipam);
  * for the result.
  */
 bool reclaim_look(struct ipam *ipam, uint64_t now);
+/*
+ * Call this if another peer refuses us an address that is recorded here, or
+ * asks for it. Starts to look whether the address is still in use, and releases
+ * it if its container or port is gone.
+ */
+void reclaim_disputed(struct ipam *ipam, uint32_t addr, uint64_t now);
 
 /* conflict.c */
 void conflict_note(struct ipam *ipam, uint64_t peer, uint64_t now,

@@ -325,4 +325,5 @@ conflict_denied(
 	    "%s is in use here by %s and belongs to %s",
 	    ipv4_format(owner->addr, addr), owner->id,
 	    ipam_peer_text(ipam, from, peer, sizeof(peer)));
+	reclaim_disputed(ipam, range.start, now);
 }

@@ -23,6 +23,8 @@ struct owner {
 	uint32_t addr;
 	uint8_t len; /* prefix length of the owner's subnet */
 	bool kept; /* allocated by hand, so never reclaimed */
+	/* another peer wants or owns the address; see reclaim_disputed() */
+	bool disputed;
 	uint64_t since; /* when the address was last given to the owner, ms */
 };
 RB_HEAD(owner_tree, owner);

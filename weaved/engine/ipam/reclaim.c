@@ -1,7 +1,7 @@
 /*
  * Reclaims the addresses of containers that are gone but were never detached,
  * for example because the host crashed. Looks for such addresses when this peer
- * has no free address left.
+ * has no free address left, or when another peer disputes an address.
  */
 #include <string.h>
 
@@ -21,17 +21,28 @@
 #define ATTACH_MS 300000
 
 static bool may_be_gone(const struct owner *, uint64_t);
+static bool look(struct ipam *, uint64_t);
 static bool has_port(const struct owner *, const struct ipam_in_use *, size_t);
 
+/*
+ * If an address was found on a port, that port has existed already. So a
+ * dispute about the address need not wait for ATTACH_MS.
+ */
 static bool
 may_be_gone(const struct owner *owner, uint64_t now)
 {
 	return !owner->kept && podid_is_container(owner->id) &&
-	    (owner->since == 0 || now - owner->since >= ATTACH_MS);
+	    (owner->since == 0 || now - owner->since >= ATTACH_MS ||
+		(owner->disputed &&
+		    strncmp(owner->id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0));
 }
 
-bool
-reclaim_look(struct ipam *ipam, uint64_t now)
+/*
+ * Starts a search, at most once in LOOK_MS. Returns true if a search is in
+ * progress.
+ */
+static bool
+look(struct ipam *ipam, uint64_t now)
 {
 	struct owner *owner = owners_first(&ipam->owners, NULL);
 
@@ -50,6 +61,30 @@ reclaim_look(struct ipam *ipam, uint64_t now)
 	if (ipam->looking)
 		ipam->ops->look(ipam->arg);
 	return ipam->looking;
+}
+
+bool
+reclaim_look(struct ipam *ipam, uint64_t now)
+{
+	/* A search for disputed addresses only must not delay this one. */
+	if (!ipam->look_all && !ipam->looking)
+		ipam->look_next = 0;
+	ipam->look_all = true;
+	return look(ipam, now);
+}
+
+void
+reclaim_disputed(struct ipam *ipam, uint32_t addr, uint64_t now)
+{
+	struct owner *owner = owners_find_addr(&ipam->owners, addr);
+
+	if (owner == NULL)
+		return;
+	owner->disputed = true;
+	if (!may_be_gone(owner, now) || now < ipam->look_next)
+		return;
+	ipam->look_all = false;
+	look(ipam, now);
 }
 
 static bool
@@ -72,8 +107,11 @@ ipam_set_ports(
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	     owner = next) {
 		next = owners_next(owner, NULL);
-		if (!may_be_gone(owner, now) || has_port(owner, list, n))
+		if (!(ipam->look_all || owner->disputed) ||
+		    !may_be_gone(owner, now) || has_port(owner, list, n)) {
+			owner->disputed = false;
 			continue;
+		}
 		addr = owner->addr;
 		owners_remove(&ipam->owners, owner);
 		if (owners_find_addr(&ipam->owners, addr) == NULL)
