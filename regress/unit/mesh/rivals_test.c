@@ -149,6 +149,57 @@ ATF_TC_BODY(name_becomes_free, tc)
 	meshes_free(&net);
 }
 
+/*
+ * Node 2 is refused as a copy of node 1, and gets the name while node 1
+ * reboots. It must give the name back, and the two must not take turns.
+ */
+ATF_TC_WITHOUT_HEAD(original_returns);
+ATF_TC_BODY(original_returns, tc)
+{
+	uint64_t ended;
+
+	begin(true);
+	node_target(&net, 2, 0);
+	meshes_run(&net, 3000);
+	for (unsigned i = 0; i < 2; i++) {
+		net.nodes[2].deaf_overlay = false;
+		node_stop(&net, 1);
+		meshes_run(&net, 20000);
+		ATF_REQUIRE_EQ(1, node_rows(&net, 2, CTL_ESTABLISHED));
+		net.nodes[2].deaf_overlay = true;
+		net.nodes[1].uid += 100;
+		node_start(&net, 1);
+		node_target(&net, 1, 0);
+		meshes_run(&net, 2200);
+		ATF_REQUIRE_EQ(1, node_rows(&net, 1, CTL_ESTABLISHED));
+		ATF_CHECK(node_has_cause(&net, 2, CAUSE_NAME_TWICE));
+		ended = node_counter(&net, 1, "mesh.terminations");
+		meshes_run(&net, 60000);
+		ATF_CHECK_EQ(ended, node_counter(&net, 1, "mesh.terminations"));
+	}
+	meshes_free(&net);
+}
+
+/*
+ * Node 1 is connected to node 0, and its copy to node 3. Each is refused by the
+ * other's peer. That makes neither the copy, so no connection may end.
+ */
+ATF_TC_WITHOUT_HEAD(member_keeps_name);
+ATF_TC_BODY(member_keeps_name, tc)
+{
+	begin(false);
+	node_target(&net, 2, 3);
+	meshes_run(&net, 100);
+	net.nodes[1].deaf_overlay = net.nodes[2].deaf_overlay = true;
+	node_target(&net, 1, 3);
+	node_target(&net, 2, 0);
+	meshes_run(&net, 30000);
+	ATF_CHECK(node_has_cause(&net, 1, CAUSE_NAME_TWICE));
+	ATF_CHECK_EQ(0, node_counter(&net, 0, "mesh.terminations"));
+	ATF_CHECK_EQ(0, node_counter(&net, 3, "mesh.terminations"));
+	meshes_free(&net);
+}
+
 ATF_TC_WITHOUT_HEAD(dead_peer_is_replaced);
 ATF_TC_BODY(dead_peer_is_replaced, tc)
 {
@@ -318,6 +369,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, copy_is_refused);
 	ATF_TP_ADD_TC(tp, copy_gives_way);
 	ATF_TP_ADD_TC(tp, name_becomes_free);
+	ATF_TP_ADD_TC(tp, original_returns);
+	ATF_TP_ADD_TC(tp, member_keeps_name);
 	ATF_TP_ADD_TC(tp, dead_peer_is_replaced);
 	ATF_TP_ADD_TC(tp, restarted_peer_is_not_delayed);
 	ATF_TP_ADD_TC(tp, limit_keeps_live_peers);

@@ -174,6 +174,13 @@ struct mesh {
 	uint64_t refused_by[CAUSE_KINDS_END];
 	uint64_t ended[CAUSE_KINDS_END];
 	uint64_t collision_due; /* when to warn of name collisions again */
+	/* the host that kept our name when peers last refused us */
+	struct {
+		struct ipaddr addr;
+		uint64_t first, last; /* times of a series of refusals */
+		uint64_t yield_until; /* until then we leave the name to it */
+		struct reason reason; /* why, while we do so */
+	} original;
 	struct log_limit log_refused;
 	struct log_limit log_inbound;
 	struct log_limit log_gossip;

@@ -307,6 +307,10 @@ neighbour_join(
 	struct reason warning;
 	bool fresh, restarted;
 
+	if (now < mesh->original.yield_until) {
+		*reason = mesh->original.reason;
+		return false;
+	}
 	if (!check_name(mesh, conn, reason) ||
 	    (!conn->prepared &&
 		!neighbour_prepare_overlay(mesh, conn, reason)) ||

@@ -17,6 +17,17 @@
 #define COLLISION_LEN 5
 #define COLLISION6_LEN 17
 #define LOG_PAUSE 60000 /* ms between two warnings about collisions */
+/*
+ * A host is the copy if peers have refused it for at least COPY_AFTER ms. It
+ * remembers that for COPY_MEMORY ms, which is enough for the original's reboot.
+ */
+#define COPY_AFTER DIALER_NAME_WAIT
+#define COPY_MEMORY 600000
+/*
+ * How long a copy stays away so that the original can connect, ms. A pause of
+ * this length also ends a series of refusals, so two hosts do not take turns.
+ */
+#define COPY_YIELD 5000
 #define SPARE_TRIES 3 /* how many connections we check to find one to close */
 
 static bool must_wait(const struct connection *, uint64_t);
@@ -24,6 +35,10 @@ static size_t known_at(const struct mesh *, const struct connection *);
 static void send_collision(struct connection *, bool, struct ipaddr);
 static void set_collision(
     struct mesh *, struct ipaddr, struct ipaddr, struct reason *, uint64_t);
+static void note_original(struct mesh *, struct ipaddr, uint64_t);
+static bool is_original(const struct mesh *, struct ipaddr, uint64_t);
+static void yield_name(
+    struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
 static size_t connections_of(const struct mesh *, uint64_t);
 static bool give_up_for(struct mesh *, const struct connection *, uint64_t);
@@ -142,6 +157,51 @@ set_collision(struct mesh *mesh, struct ipaddr first, struct ipaddr second,
 	    cause_advice(CAUSE_NAME_TWICE));
 }
 
+/*
+ * Records a refusal in favour of the host at addr. A series of refusals counts
+ * only while no peer accepts us, because a single peer may be wrong.
+ */
+static void
+note_original(struct mesh *mesh, struct ipaddr addr, uint64_t now)
+{
+	struct connection *conn;
+
+	if (mesh->original.last == 0 || now - mesh->original.last >= COPY_YIELD)
+		mesh->original.first = now;
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		if (conn->established)
+			mesh->original.first = now;
+	mesh->original.last = now;
+	mesh->original.addr = addr;
+}
+
+/*
+ * Returns true if we have the name only because the host at addr was away. A
+ * single refusal does not count, because the original gets one, too, before its
+ * copy yields.
+ */
+static bool
+is_original(const struct mesh *mesh, struct ipaddr addr, uint64_t now)
+{
+	return ipaddr_equal(addr, mesh->original.addr) &&
+	    mesh->original.last - mesh->original.first >= COPY_AFTER &&
+	    now - mesh->original.last < COPY_MEMORY;
+}
+
+/* Leaves the mesh for a while. The caller must end conn. */
+static void
+yield_name(struct mesh *mesh, struct connection *conn,
+    const struct reason *reason, uint64_t now)
+{
+	struct connection *other, *next;
+
+	mesh->original.yield_until = now + COPY_YIELD;
+	mesh->original.reason = *reason;
+	RB_FOREACH_SAFE(other, neighbour_tree, &mesh->neighbours, next)
+		if (other != conn)
+			connection_end_reason(other, reason, now);
+}
+
 bool
 rivals_collided(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
@@ -151,8 +211,12 @@ rivals_collided(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (len != COLLISION_LEN && len != COLLISION6_LEN)
 		return true;
 	memcpy(other.bytes + COLLISION6_LEN - len, body + 1, len - 1);
-	if (body[0] == 0) {
+	if (body[0] == 0 || is_original(mesh, other, now)) {
 		set_collision(mesh, other, conn->local.addr, reason, now);
+		if (body[0] == 0)
+			note_original(mesh, other, now);
+		else
+			yield_name(mesh, conn, reason, now);
 		return false;
 	}
 	set_collision(mesh, conn->local.addr, other, reason, now);
