@@ -371,7 +371,7 @@ static void
 child_begin(struct imsgbuf *pipe)
 {
 	struct imsg_start start = {
-	    WEAVED_UID_FALLBACK, WEAVED_UID_FALLBACK, 0, 0};
+	    WEAVED_UID_FALLBACK, WEAVED_UID_FALLBACK, 0, 0, .lanes = 1};
 	struct imsg imsg;
 	uint32_t type;
 
