@@ -202,6 +202,7 @@ ATF_TC_BODY(descriptors_are_few, tc)
 	pid_t control, engine, netcfg, resolver;
 	size_t i;
 
+	host_option(pair.a, "workers", "1");
 	pair_start(&pair, PAIR_MTU);
 	engine = host_process(pair.a, "engine");
 	control = host_process(pair.a, "control");

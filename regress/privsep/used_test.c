@@ -225,8 +225,12 @@ read_trace(const char *path)
 	while (fgets(line, sizeof(line), f) != NULL) {
 		if (sscanf(line, "%d %23[a-z0-9_](", &pid, call) == 2)
 			note_call(pid, call);
-		/* The kernel itself may lack the other calls. */
+		/*
+		 * The kernel itself may lack the other calls. The filter cannot
+		 * check the flags of clone3(2), so threads come from clone(2).
+		 */
 		ATF_CHECK_MSG(strstr(line, "ENOSYS") == NULL ||
+			strstr(line, "clone3") != NULL ||
 			strstr(line, "landlock") != NULL ||
 			strstr(line, "close_range") != NULL,
 		    "missing in weaved/parent/confine.c: %s", line);
@@ -318,6 +322,7 @@ ATF_TC_BODY(all, tc)
 	pid_t tracer;
 
 	host_option(pair.a, "ipalloc-init", "consensus=1");
+	host_option(pair.a, "workers", "2");
 	host_option(pair.a, "metrics", "127.0.0.1:6782");
 	host_option_containers(pair.a);
 	pair_start(&pair, PAIR_MTU);
