@@ -60,7 +60,7 @@ nodeSelector:
   kubernetes.io/os: linux
 tolerations:
   - operator: Exists
-# The memory is for up to four workers; add 10Mi for each further one. A CPU
+# Raise the memory for more than four workers, or for thousands of pods. A CPU
 # limit lowers the number of workers, unless settings.workers gives it.
 resources:
   requests:
