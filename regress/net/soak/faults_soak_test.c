@@ -42,7 +42,7 @@
  * maximum number of open descriptors of an engine; an engine with HOSTS
  * neighbours needs fewer
  */
-#define DESCRIPTORS 40
+#define DESCRIPTORS 70 /* enough for an engine with four workers */
 
 #define PORT 7780
 #define TICK 100 /* ms between two packets from a pod to the same address */
