@@ -594,6 +594,34 @@ ATF_TC_BODY(redial, tc)
 }
 
 /*
+ * This host gains an address while it dials a stranded peer, or just after that
+ * peer has answered. If the peer later leaves, it is not dialled for minutes.
+ */
+ATF_TC_WITHOUT_HEAD(stranded_returns);
+ATF_TC_BODY(stranded_returns, tc)
+{
+	struct endpoint at = {IPADDR4(0x0a000005), PORT};
+
+	for (int late = 0; late < 2; late++) {
+		setup();
+		dialer_strand(dialer, at, 7, now);
+		run();
+		ATF_REQUIRE_EQ(1, seen.count);
+		if (!late)
+			dialer_hurry(dialer);
+		dialer_connected(dialer, seen.dial);
+		if (late)
+			dialer_hurry(dialer);
+		run();
+		now += 5000;
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+		ATF_CHECK_EQ(DIALER_NEVER, run());
+		ATF_CHECK_EQ(1, seen.count);
+		dialer_free(dialer);
+	}
+}
+
+/*
  * A peer that was connected is dialled again and again while it restarts. These
  * attempts end after a failure that a restart does not explain.
  */
@@ -743,6 +771,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, by_name);
 	ATF_TP_ADD_TC(tp, unresolved_backs_off);
 	ATF_TP_ADD_TC(tp, redial);
+	ATF_TP_ADD_TC(tp, stranded_returns);
 	ATF_TP_ADD_TC(tp, peer_restarts);
 	ATF_TP_ADD_TC(tp, age);
 	ATF_TP_ADD_TC(tp, age_after_inbound);

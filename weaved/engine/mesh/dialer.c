@@ -286,6 +286,7 @@ dialer_connected(struct dialer *dialer, uint32_t dial)
 		return;
 	attempt_answered(dialer, attempt);
 	attempt->state = ATTEMPT_CONNECTED;
+	attempt->stranded_until = 0;
 	attempt->second = false;
 	attempt->look_at = 0;
 }
