@@ -1,5 +1,6 @@
 #include <sys/socket.h>
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/if_addr.h>
@@ -30,6 +31,7 @@
 
 #define DUMP_TRIES 64 /* attempts to dump a list that keeps changing */
 #define DUMP_MAX ((size_t)64 << 20) /* maximum length of a dump, bytes */
+#define INCOMPLETE NLMSG_OVERRUN /* type of a request that lacks an attribute */
 
 struct netlink {
 	struct nl_sock *sock;
@@ -83,7 +85,6 @@ static int request_link(
 static void parse_address(struct nlmsghdr *, void *);
 static void parse_route(struct nlmsghdr *, void *);
 static void parse_nsid(struct nlmsghdr *, void *);
-static bool put_ipnet(struct nl_msg *, int, const struct ipnet *);
 static int change_address(
     struct netlink *, int, int, int, const struct ipnet *);
 
@@ -292,13 +293,44 @@ netlink_message(int type, int flags, const void *head, size_t len)
 	return msg;
 }
 
+void
+netlink_put(struct nl_msg *msg, int type, const void *data, size_t len)
+{
+	if (msg != NULL && nla_put(msg, type, (int)len, data) != 0)
+		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+}
+
+void
+netlink_put_string(struct nl_msg *msg, int type, const char *text)
+{
+	netlink_put(msg, type, text, strlen(text) + 1);
+}
+
+struct nlattr *
+netlink_nest(struct nl_msg *msg, int type)
+{
+	struct nlattr *nest = NULL;
+
+	if (msg != NULL && (nest = nla_nest_start(msg, type)) == NULL)
+		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+	return nest;
+}
+
+void
+netlink_end(struct nl_msg *msg, struct nlattr *nest)
+{
+	if (nest != NULL && nla_nest_end(msg, nest) != 0)
+		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+}
+
 int
 netlink_ask(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
 	int error = 0;
 
-	if (msg == NULL) {
+	if (msg == NULL || nlmsg_hdr(msg)->nlmsg_type == INCOMPLETE) {
+		nlmsg_free(msg);
 		errno = ENOMEM;
 		return -1;
 	}
@@ -477,11 +509,9 @@ int
 netlink_get_link(
     struct netlink *netlink, const char *name, struct netlink_link *link)
 {
-	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETLINK, 0, head);
+	struct nl_msg *msg = netlink_link_message(RTM_GETLINK, AF_UNSPEC, 0);
 
-	if (msg != NULL)
-		nla_put_string(msg, IFLA_IFNAME, name);
+	netlink_put_string(msg, IFLA_IFNAME, name);
 	return request_link(netlink, msg, link);
 }
 
@@ -492,8 +522,8 @@ netlink_get_link_of(
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_GETLINK, AF_UNSPEC, index);
 
-	if (msg != NULL && nsid != NETLINK_NSID_NONE)
-		nla_put_s32(msg, IFLA_TARGET_NETNSID, nsid);
+	if (nsid != NETLINK_NSID_NONE)
+		NETLINK_PUT(msg, IFLA_TARGET_NETNSID, int32_t, nsid);
 	return request_link(netlink, msg, link);
 }
 
@@ -517,8 +547,7 @@ netlink_get_nsid(struct netlink *netlink, int ns, int *nsid)
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNSID, 0, head);
 
 	*nsid = NETLINK_NSID_NONE;
-	if (msg != NULL)
-		nla_put_u32(msg, NETNSA_FD, (uint32_t)ns);
+	NETLINK_PUT(msg, NETNSA_FD, uint32_t, ns);
 	return netlink_ask(netlink, msg, parse_nsid, nsid);
 }
 
@@ -534,53 +563,56 @@ netlink_list_links(struct netlink *netlink,
 	    &list);
 }
 
+struct nl_msg *
+netlink_new_link(const char *name, unsigned flags)
+{
+	const struct ifinfomsg head = {.ifi_flags = flags, .ifi_change = flags};
+	struct nl_msg *msg =
+	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+
+	netlink_put_string(msg, IFLA_IFNAME, name);
+	return msg;
+}
+
 int
 netlink_make_bridge(
     struct netlink *netlink, const char *name, const uint8_t mac[6])
 {
-	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+	struct nl_msg *msg = netlink_new_link(name, 0);
 	struct nlattr *info;
 
-	if (msg != NULL && nla_put_string(msg, IFLA_IFNAME, name) == 0 &&
-	    nla_put(msg, IFLA_ADDRESS, 6, mac) == 0 &&
-	    (info = nla_nest_start(msg, IFLA_LINKINFO)) != NULL) {
-		nla_put_string(msg, IFLA_INFO_KIND, "bridge");
-		nla_nest_end(msg, info);
-	}
-	return netlink_ask(netlink, msg, NULL, NULL);
+	netlink_put(msg, IFLA_ADDRESS, mac, 6);
+	info = netlink_nest(msg, IFLA_LINKINFO);
+	netlink_put_string(msg, IFLA_INFO_KIND, "bridge");
+	netlink_end(msg, info);
+	return netlink_request(netlink, msg);
 }
 
 int
 netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
 {
 	struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
+	struct nl_msg *msg = netlink_new_link(veth->name, 0);
 	struct nlattr *info, *data, *peer;
 
-	if (msg == NULL || nla_put_string(msg, IFLA_IFNAME, veth->name) != 0 ||
-	    nla_put_u32(msg, IFLA_MTU, veth->mtu) != 0 ||
-	    (info = nla_nest_start(msg, IFLA_LINKINFO)) == NULL ||
-	    nla_put_string(msg, IFLA_INFO_KIND, "veth") != 0 ||
-	    (data = nla_nest_start(msg, IFLA_INFO_DATA)) == NULL ||
-	    (peer = nla_nest_start(msg, VETH_INFO_PEER)) == NULL ||
-	    nlmsg_append(msg, &head, sizeof(head), NLMSG_ALIGNTO) != 0 ||
-	    nla_put_string(msg, IFLA_IFNAME, veth->peer) != 0 ||
-	    nla_put_u32(msg, IFLA_MTU, veth->mtu) != 0 ||
-	    (veth->mac != NULL &&
-		nla_put(msg, IFLA_ADDRESS, 6, veth->mac) != 0) ||
-	    (veth->ns != -1 &&
-		nla_put_u32(msg, IFLA_NET_NS_FD, (uint32_t)veth->ns) != 0)) {
-		nlmsg_free(msg);
-		errno = ENOMEM;
-		return -1;
-	}
-	nla_nest_end(msg, peer);
-	nla_nest_end(msg, data);
-	nla_nest_end(msg, info);
-	return netlink_ask(netlink, msg, NULL, NULL);
+	NETLINK_PUT(msg, IFLA_MTU, uint32_t, veth->mtu);
+	info = netlink_nest(msg, IFLA_LINKINFO);
+	netlink_put_string(msg, IFLA_INFO_KIND, "veth");
+	data = netlink_nest(msg, IFLA_INFO_DATA);
+	peer = netlink_nest(msg, VETH_INFO_PEER);
+	if (msg != NULL &&
+	    nlmsg_append(msg, &head, sizeof(head), NLMSG_ALIGNTO) != 0)
+		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+	netlink_put_string(msg, IFLA_IFNAME, veth->peer);
+	NETLINK_PUT(msg, IFLA_MTU, uint32_t, veth->mtu);
+	if (veth->mac != NULL)
+		netlink_put(msg, IFLA_ADDRESS, veth->mac, 6);
+	if (veth->ns != -1)
+		NETLINK_PUT(msg, IFLA_NET_NS_FD, uint32_t, veth->ns);
+	netlink_end(msg, peer);
+	netlink_end(msg, data);
+	netlink_end(msg, info);
+	return netlink_request(netlink, msg);
 }
 
 struct nl_msg *
@@ -599,12 +631,10 @@ netlink_set_port(
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
-	if (msg != NULL) {
-		if (alias != NULL)
-			nla_put_string(msg, IFLA_IFALIAS, alias);
-		nla_put_u32(msg, IFLA_MASTER, (uint32_t)master);
-	}
-	return netlink_ask(netlink, msg, NULL, NULL);
+	if (alias != NULL)
+		netlink_put_string(msg, IFLA_IFALIAS, alias);
+	NETLINK_PUT(msg, IFLA_MASTER, uint32_t, master);
+	return netlink_request(netlink, msg);
 }
 
 int
@@ -612,15 +642,11 @@ netlink_set_hairpin(struct netlink *netlink, int index, bool on)
 {
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_SETLINK, AF_BRIDGE, index);
-	struct nlattr *port;
+	struct nlattr *port = netlink_nest(msg, IFLA_PROTINFO | NLA_F_NESTED);
 
-	if (msg != NULL &&
-	    (port = nla_nest_start(msg, IFLA_PROTINFO | NLA_F_NESTED)) !=
-		NULL) {
-		nla_put_u8(msg, IFLA_BRPORT_MODE, on);
-		nla_nest_end(msg, port);
-	}
-	return netlink_ask(netlink, msg, NULL, NULL);
+	NETLINK_PUT(msg, IFLA_BRPORT_MODE, uint8_t, on);
+	netlink_end(msg, port);
+	return netlink_request(netlink, msg);
 }
 
 int
@@ -641,9 +667,8 @@ netlink_set_mtu(struct netlink *netlink, int index, uint32_t mtu)
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
-	if (msg != NULL)
-		nla_put_u32(msg, IFLA_MTU, mtu);
-	return netlink_ask(netlink, msg, NULL, NULL);
+	NETLINK_PUT(msg, IFLA_MTU, uint32_t, mtu);
+	return netlink_request(netlink, msg);
 }
 
 int
@@ -652,9 +677,8 @@ netlink_set_mac(struct netlink *netlink, int index, const uint8_t mac[6])
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
 
-	if (msg != NULL)
-		nla_put(msg, IFLA_ADDRESS, 6, mac);
-	return netlink_ask(netlink, msg, NULL, NULL);
+	netlink_put(msg, IFLA_ADDRESS, mac, 6);
+	return netlink_request(netlink, msg);
 }
 
 int
@@ -662,18 +686,15 @@ netlink_announce(struct netlink *netlink, const struct netlink_link *link)
 {
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, link->index);
-	struct nlattr *families, *family, *conf;
+	struct nlattr *families = netlink_nest(msg, IFLA_AF_SPEC);
+	struct nlattr *family = netlink_nest(msg, AF_INET);
+	struct nlattr *conf = netlink_nest(msg, IFLA_INET_CONF);
 
-	if (msg != NULL &&
-	    (families = nla_nest_start(msg, IFLA_AF_SPEC)) != NULL &&
-	    (family = nla_nest_start(msg, AF_INET)) != NULL &&
-	    (conf = nla_nest_start(msg, IFLA_INET_CONF)) != NULL) {
-		nla_put_u32(msg, IPV4_DEVCONF_ARP_NOTIFY, 1);
-		nla_nest_end(msg, conf);
-		nla_nest_end(msg, family);
-		nla_nest_end(msg, families);
-	}
-	if (netlink_ask(netlink, msg, NULL, NULL) == -1)
+	NETLINK_PUT(msg, IPV4_DEVCONF_ARP_NOTIFY, uint32_t, 1);
+	netlink_end(msg, conf);
+	netlink_end(msg, family);
+	netlink_end(msg, families);
+	if (netlink_request(netlink, msg) == -1)
 		return -1;
 	return netlink_set_mac(netlink, link->index, link->mac);
 }
@@ -685,12 +706,6 @@ netlink_delete_link(struct netlink *netlink, int index)
 	    netlink_link_message(RTM_DELLINK, AF_UNSPEC, index), NULL, NULL);
 }
 
-static bool
-put_ipnet(struct nl_msg *msg, int type, const struct ipnet *net)
-{
-	return nla_put(msg, type, (int)ipnet_size(net), net->bytes) == 0;
-}
-
 static int
 change_address(struct netlink *netlink, int type, int flags, int index,
     const struct ipnet *address)
@@ -700,22 +715,14 @@ change_address(struct netlink *netlink, int type, int flags, int index,
 	    .ifa_index = (unsigned)index,
 	    .ifa_flags = address->family == AF_INET6 ? IFA_F_NODAD : 0};
 	struct nl_msg *msg = NETLINK_MESSAGE(type, flags, head);
-	struct ipnet broadcast = *address;
-	bool ok = msg != NULL && put_ipnet(msg, IFA_LOCAL, address) &&
-	    put_ipnet(msg, IFA_ADDRESS, address);
 
-	if (ok && type == RTM_NEWADDR && address->family == AF_INET &&
-	    address->len < 31) {
-		broadcast = ipnet_from_ipv4(
-		    ipnet_ipv4(address) | UINT32_MAX >> address->len,
-		    address->len);
-		ok = put_ipnet(msg, IFA_BROADCAST, &broadcast);
-	}
-	if (ok)
-		return netlink_ask(netlink, msg, NULL, NULL);
-	nlmsg_free(msg);
-	errno = ENOMEM;
-	return -1;
+	netlink_put(msg, IFA_LOCAL, address->bytes, ipnet_size(address));
+	netlink_put(msg, IFA_ADDRESS, address->bytes, ipnet_size(address));
+	if (type == RTM_NEWADDR && address->family == AF_INET &&
+	    address->len < 31)
+		NETLINK_PUT(msg, IFA_BROADCAST, uint32_t,
+		    htonl(ipnet_ipv4(address) | UINT32_MAX >> address->len));
+	return netlink_request(netlink, msg);
 }
 
 int
@@ -768,8 +775,8 @@ netlink_list_addresses(struct netlink *netlink, int nsid, int index,
 	struct list list = {index, {.address = found}, arg, false};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head);
 
-	if (msg != NULL && nsid != NETLINK_NSID_NONE)
-		nla_put_s32(msg, IFA_TARGET_NETNSID, nsid);
+	if (nsid != NETLINK_NSID_NONE)
+		NETLINK_PUT(msg, IFA_TARGET_NETNSID, int32_t, nsid);
 	return netlink_dump(netlink, msg, parse_address, &list);
 }
 
@@ -800,31 +807,26 @@ netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
 	struct nl_msg *msg =
 	    NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, head);
 	struct nlattr *metrics;
-	bool ok = msg != NULL &&
-	    (route->dst.len == 0 || put_ipnet(msg, RTA_DST, &route->dst)) &&
-	    (route->gw.family == 0 ||
-		put_ipnet(msg, RTA_GATEWAY, &route->gw)) &&
-	    nla_put_u32(msg, RTA_TABLE, table) == 0 &&
-	    nla_put_u32(msg, RTA_OIF, (uint32_t)route->index) == 0 &&
-	    (route->priority == 0 ||
-		nla_put_u32(msg, RTA_PRIORITY, route->priority) == 0);
 
-	if (ok && (route->mtu != 0 || route->advmss != 0) &&
-	    (metrics = nla_nest_start(msg, RTA_METRICS)) != NULL) {
+	if (route->dst.len != 0)
+		netlink_put(
+		    msg, RTA_DST, route->dst.bytes, ipnet_size(&route->dst));
+	if (route->gw.family != 0)
+		netlink_put(
+		    msg, RTA_GATEWAY, route->gw.bytes, ipnet_size(&route->gw));
+	NETLINK_PUT(msg, RTA_TABLE, uint32_t, table);
+	NETLINK_PUT(msg, RTA_OIF, uint32_t, route->index);
+	if (route->priority != 0)
+		NETLINK_PUT(msg, RTA_PRIORITY, uint32_t, route->priority);
+	if (route->mtu != 0 || route->advmss != 0) {
+		metrics = netlink_nest(msg, RTA_METRICS);
 		if (route->mtu != 0)
-			nla_put_u32(msg, RTAX_MTU, route->mtu);
+			NETLINK_PUT(msg, RTAX_MTU, uint32_t, route->mtu);
 		if (route->advmss != 0)
-			nla_put_u32(msg, RTAX_ADVMSS, route->advmss);
-		nla_nest_end(msg, metrics);
+			NETLINK_PUT(msg, RTAX_ADVMSS, uint32_t, route->advmss);
+		netlink_end(msg, metrics);
 	}
-	if (!ok) {
-		nlmsg_free(msg);
-		errno = ENOMEM;
-		return -1;
-	}
-	if (netlink_ask(netlink, msg, NULL, NULL) == 0 || errno == EEXIST)
-		return 0;
-	return -1;
+	return netlink_request(netlink, msg) == 0 || errno == EEXIST ? 0 : -1;
 }
 
 static void

@@ -32,14 +32,13 @@ int
 netlink_lookup(
     struct netlink *netlink, struct ipaddr to, struct netlink_route *route)
 {
-	int len = ipaddr_is_ipv4(to) ? 4 : 16;
+	size_t len = ipaddr_is_ipv4(to) ? 4 : 16;
 	const struct rtmsg head = {.rtm_family = len == 4 ? AF_INET : AF_INET6,
 	    .rtm_dst_len = (uint8_t)(8 * len),
 	    .rtm_flags = RTM_F_FIB_MATCH};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETROUTE, 0, head);
 
 	memset(route, 0, sizeof(*route));
-	if (msg != NULL)
-		nla_put(msg, RTA_DST, len, to.bytes + sizeof(to.bytes) - len);
+	netlink_put(msg, RTA_DST, to.bytes + sizeof(to.bytes) - len, len);
 	return netlink_ask(netlink, msg, parse_found, route);
 }

@@ -15,11 +15,24 @@ struct nl_msg *netlink_message(
 #define NETLINK_MESSAGE(type, flags, head) \
 	netlink_message((type), (flags), &(head), sizeof(head))
 struct nl_msg *netlink_link_message(int type, uint8_t family, int index);
+struct nl_msg *netlink_new_link(const char *name, unsigned flags);
+
+/*
+ * These add attributes to a message, which may be NULL. If one of them fails,
+ * the message remembers the failure, and netlink_ask() refuses to send it.
+ */
+void netlink_put(struct nl_msg *msg, int type, const void *data, size_t len);
+void netlink_put_string(struct nl_msg *msg, int type, const char *text);
+#define NETLINK_PUT(msg, type, ctype, value) \
+	netlink_put((msg), (type), &(ctype){(ctype)(value)}, sizeof(ctype))
+/* Begins an attribute that contains all others up to netlink_end(). */
+struct nlattr *netlink_nest(struct nl_msg *msg, int type);
+void netlink_end(struct nl_msg *msg, struct nlattr *nest);
 
 /*
  * Sends a request and waits until the kernel has answered it. Asks the kernel
- * to acknowledge each request, so that there always is an answer. Frees msg. If
- * msg is NULL, because there was no memory for it, fails with ENOMEM.
+ * to acknowledge each request, so that there always is an answer. Frees msg.
+ * Fails with ENOMEM if msg is NULL or an attribute is missing from it.
  */
 int netlink_ask(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);

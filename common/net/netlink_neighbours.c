@@ -45,8 +45,7 @@ netlink_list_neighbours(struct netlink *netlink, int index,
 	struct list list = {index, {.neighbour = found}, arg};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNEIGH, NLM_F_DUMP, head);
 
-	if (msg != NULL)
-		nla_put_u32(msg, NDA_IFINDEX, (uint32_t)index);
+	NETLINK_PUT(msg, NDA_IFINDEX, uint32_t, index);
 	return netlink_dump(netlink, msg, parse_neighbour, &list);
 }
 
@@ -78,7 +77,6 @@ netlink_list_learnt(struct netlink *netlink, int bridge,
 	struct list list = {.found.learnt = found, .arg = arg};
 	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNEIGH, NLM_F_DUMP, head);
 
-	if (msg != NULL)
-		nla_put_u32(msg, NDA_MASTER, (uint32_t)bridge);
+	NETLINK_PUT(msg, NDA_MASTER, uint32_t, bridge);
 	return netlink_dump(netlink, msg, parse_learnt, &list);
 }

@@ -183,21 +183,20 @@ change_entries(struct netlink *netlink, int type, const struct entries *entries,
 {
 	struct nl_msg *msg =
 	    netlink_link_message(type, AF_UNSPEC, entries->index);
-	struct nlattr *names = NULL;
-	size_t n = 0;
+	struct nlattr *names = netlink_nest(msg, IFLA_PROP_LIST | NLA_F_NESTED);
+	bool any = false;
 
-	if (msg != NULL)
-		names = nla_nest_start(msg, IFLA_PROP_LIST | NLA_F_NESTED);
-	for (size_t i = 0; names != NULL && i < entries->n; i++)
-		if (!has_entry(except, entries->list[i].text))
-			n += nla_put_string(msg, IFLA_ALT_IFNAME,
-				 entries->list[i].text) == 0;
-	if (names != NULL && n == 0) {
+	for (size_t i = 0; i < entries->n; i++)
+		if (!has_entry(except, entries->list[i].text)) {
+			netlink_put_string(
+			    msg, IFLA_ALT_IFNAME, entries->list[i].text);
+			any = true;
+		}
+	if (!any) {
 		nlmsg_free(msg);
 		return 0;
 	}
-	if (names != NULL)
-		nla_nest_end(msg, names);
+	netlink_end(msg, names);
 	return netlink_request(netlink, msg);
 }
 
@@ -230,18 +229,14 @@ port_pin(struct netlink *netlink, int index, bool on)
 {
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_SETLINK, AF_BRIDGE, index);
-	struct nlattr *port;
+	struct nlattr *port = netlink_nest(msg, IFLA_PROTINFO | NLA_F_NESTED);
 
-	if (msg != NULL &&
-	    (port = nla_nest_start(msg, IFLA_PROTINFO | NLA_F_NESTED)) !=
-		NULL) {
-		nla_put_u8(msg, IFLA_BRPORT_LEARNING, !on);
-		nla_put_u8(msg, IFLA_BRPORT_UNICAST_FLOOD, !on);
-		nla_put_u16(msg, IFLA_BRPORT_GROUP_FWD_MASK, on ? GROUPS : 0);
-		/* Forget what the pod has made the bridge learn so far. */
-		nla_put_flag(msg, IFLA_BRPORT_FLUSH);
-		nla_nest_end(msg, port);
-	}
+	NETLINK_PUT(msg, IFLA_BRPORT_LEARNING, uint8_t, !on);
+	NETLINK_PUT(msg, IFLA_BRPORT_UNICAST_FLOOD, uint8_t, !on);
+	NETLINK_PUT(msg, IFLA_BRPORT_GROUP_FWD_MASK, uint16_t, on ? GROUPS : 0);
+	/* Forget what the pod has made the bridge learn so far. */
+	netlink_put(msg, IFLA_BRPORT_FLUSH, NULL, 0);
+	netlink_end(msg, port);
 	return netlink_request(netlink, msg);
 }
 
@@ -256,8 +251,7 @@ port_fix_mac(struct netlink *netlink, int index, const uint8_t mac[6], bool on)
 	    ? NETLINK_MESSAGE(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, head)
 	    : NETLINK_MESSAGE(RTM_DELNEIGH, 0, head);
 
-	if (msg != NULL)
-		nla_put(msg, NDA_LLADDR, 6, mac);
+	netlink_put(msg, NDA_LLADDR, mac, 6);
 	return netlink_request(netlink, msg) == 0 || (!on && errno == ENOENT)
 	    ? 0
 	    : -1;

@@ -35,8 +35,7 @@ tc_message(int type, struct tcmsg head, const char *kind)
 	struct nl_msg *msg =
 	    NETLINK_MESSAGE(type, NLM_F_CREATE | NLM_F_EXCL, head);
 
-	if (msg != NULL)
-		nla_put_string(msg, TCA_KIND, kind);
+	netlink_put_string(msg, TCA_KIND, kind);
 	return msg;
 }
 
@@ -57,16 +56,13 @@ add_bucket(
 	struct nl_msg *msg = tc_message(RTM_NEWQDISC,
 	    (struct tcmsg){.tcm_ifindex = index, .tcm_parent = TC_H_ROOT},
 	    "tbf");
-	struct nlattr *options;
+	struct nlattr *options = netlink_nest(msg, TCA_OPTIONS);
 
-	if (msg != NULL &&
-	    (options = nla_nest_start(msg, TCA_OPTIONS)) != NULL) {
-		nla_put(msg, TCA_TBF_PARMS, sizeof(bucket), &bucket);
-		nla_put_u64(msg, TCA_TBF_RATE64, rate);
-		nla_put_u32(msg, TCA_TBF_BURST,
-		    (uint32_t)MIN(MAX(burst, 2 * frame), INT32_MAX));
-		nla_nest_end(msg, options);
-	}
+	netlink_put(msg, TCA_TBF_PARMS, &bucket, sizeof(bucket));
+	NETLINK_PUT(msg, TCA_TBF_RATE64, uint64_t, rate);
+	NETLINK_PUT(msg, TCA_TBF_BURST, uint32_t,
+	    MIN(MAX(burst, 2 * frame), INT32_MAX));
+	netlink_end(msg, options);
 	return netlink_request(netlink, msg);
 }
 
@@ -82,17 +78,11 @@ shaper_limit_ingress(struct netlink *netlink, const struct netlink_link *port,
 static int
 make_ifb(struct netlink *netlink, const char *name)
 {
-	const struct ifinfomsg head = {
-	    .ifi_flags = IFF_UP, .ifi_change = IFF_UP};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
-	struct nlattr *info;
+	struct nl_msg *msg = netlink_new_link(name, IFF_UP);
+	struct nlattr *info = netlink_nest(msg, IFLA_LINKINFO);
 
-	if (msg != NULL && nla_put_string(msg, IFLA_IFNAME, name) == 0 &&
-	    (info = nla_nest_start(msg, IFLA_LINKINFO)) != NULL) {
-		nla_put_string(msg, IFLA_INFO_KIND, "ifb");
-		nla_nest_end(msg, info);
-	}
+	netlink_put_string(msg, IFLA_INFO_KIND, "ifb");
+	netlink_end(msg, info);
 	return netlink_request(netlink, msg);
 }
 
@@ -118,17 +108,15 @@ add_detour(struct netlink *netlink, int port, int ifb)
 		.tcm_parent = INGRESS,
 		.tcm_info = htons(ETH_P_ALL)},
 	    "u32");
-	if (msg != NULL &&
-	    (nests[0] = nla_nest_start(msg, TCA_OPTIONS)) != NULL &&
-	    nla_put(msg, TCA_U32_SEL, sizeof(all), &all) == 0 &&
-	    (nests[1] = nla_nest_start(msg, TCA_U32_ACT)) != NULL &&
-	    (nests[2] = nla_nest_start(msg, 1)) != NULL &&
-	    nla_put_string(msg, TCA_ACT_KIND, "mirred") == 0 &&
-	    (nests[3] = nla_nest_start(msg, TCA_ACT_OPTIONS)) != NULL) {
-		nla_put(msg, TCA_MIRRED_PARMS, sizeof(redirect), &redirect);
-		for (size_t i = 4; i-- > 0;)
-			nla_nest_end(msg, nests[i]);
-	}
+	nests[0] = netlink_nest(msg, TCA_OPTIONS);
+	netlink_put(msg, TCA_U32_SEL, &all, sizeof(all));
+	nests[1] = netlink_nest(msg, TCA_U32_ACT);
+	nests[2] = netlink_nest(msg, 1);
+	netlink_put_string(msg, TCA_ACT_KIND, "mirred");
+	nests[3] = netlink_nest(msg, TCA_ACT_OPTIONS);
+	netlink_put(msg, TCA_MIRRED_PARMS, &redirect, sizeof(redirect));
+	for (size_t i = 4; i-- > 0;)
+		netlink_end(msg, nests[i]);
 	return netlink_request(netlink, msg);
 }
 

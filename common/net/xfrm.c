@@ -5,8 +5,6 @@
 #include <linux/netlink.h>
 #include <linux/xfrm.h>
 #include <netinet/in.h>
-#include <netlink/attr.h>
-#include <netlink/msg.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -41,7 +39,6 @@ static const struct xfrm_lifetime_cfg unlimited = {
     .hard_packet_limit = XFRM_INF,
 };
 
-static struct nl_msg *put(struct nl_msg *, int, const void *, size_t);
 static int ask(struct nl_msg *);
 static uint32_t reqid_of(const struct xfrm_peer *);
 static void set_ends(
@@ -104,16 +101,6 @@ xfrm_flushed(int fd)
 		flushed |=
 		    n == -1 || message.hdr.nlmsg_type == XFRM_MSG_FLUSHPOLICY;
 	return flushed;
-}
-
-/* Adds an attribute. If that fails, frees the request and returns NULL. */
-static struct nl_msg *
-put(struct nl_msg *msg, int type, const void *data, size_t len)
-{
-	if (msg == NULL || nla_put(msg, type, (int)len, data) == 0)
-		return msg;
-	nlmsg_free(msg);
-	return NULL;
 }
 
 /* Sends a request, which may be NULL, waits for the answer, and wipes it. */
@@ -184,7 +171,7 @@ install_policy(struct xfrm_userpolicy_info *policy, struct xfrm_user_tmpl *esp)
 	policy->lft = unlimited;
 	msg = netlink_message(XFRM_MSG_UPDPOLICY, 0, policy, sizeof(*policy));
 	if (esp != NULL)
-		msg = put(msg, XFRMA_TMPL, esp, sizeof(*esp));
+		netlink_put(msg, XFRMA_TMPL, esp, sizeof(*esp));
 	return ask(msg);
 }
 
@@ -236,8 +223,8 @@ install_key(const struct xfrm_sa *sa)
 	replay.head.bmp_len = REPLAY_WINDOW / 32;
 	replay.head.replay_window = REPLAY_WINDOW;
 	msg = netlink_message(XFRM_MSG_NEWSA, 0, &info, sizeof(info));
-	msg = put(msg, XFRMA_REPLAY_ESN_VAL, &replay, sizeof(replay));
-	msg = put(msg, XFRMA_ALG_AEAD, &aead, sizeof(aead));
+	netlink_put(msg, XFRMA_REPLAY_ESN_VAL, &replay, sizeof(replay));
+	netlink_put(msg, XFRMA_ALG_AEAD, &aead, sizeof(aead));
 	explicit_bzero(&aead, sizeof(aead));
 	return ask(msg);
 }

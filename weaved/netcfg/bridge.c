@@ -10,17 +10,14 @@ bridge_stop_snooping(struct netlink *netlink, int bridge)
 {
 	struct nl_msg *msg =
 	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, bridge);
-	struct nlattr *info, *data;
+	struct nlattr *info = netlink_nest(msg, IFLA_LINKINFO), *data;
 
-	if (msg != NULL &&
-	    (info = nla_nest_start(msg, IFLA_LINKINFO)) != NULL &&
-	    nla_put_string(msg, IFLA_INFO_KIND, "bridge") == 0 &&
-	    (data = nla_nest_start(msg, IFLA_INFO_DATA)) != NULL) {
-		nla_put_u8(msg, IFLA_BR_MCAST_SNOOPING, 0);
-		nla_nest_end(msg, data);
-		nla_nest_end(msg, info);
-	}
-	return netlink_ask(netlink, msg, NULL, NULL);
+	netlink_put_string(msg, IFLA_INFO_KIND, "bridge");
+	data = netlink_nest(msg, IFLA_INFO_DATA);
+	NETLINK_PUT(msg, IFLA_BR_MCAST_SNOOPING, uint8_t, 0);
+	netlink_end(msg, data);
+	netlink_end(msg, info);
+	return netlink_request(netlink, msg);
 }
 
 /* The new route looks like the kernel's, so it goes away with the address. */
@@ -39,15 +36,15 @@ bridge_set_route_mtu(struct netlink *netlink, int bridge,
 
 	if (address->len == 0 || address->len == 32)
 		return 0;
-	if ((msg = NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_REPLACE, head)) == NULL)
-		return -1;
-	nla_put_u32(
-	    msg, RTA_DST, htonl(address->addr & ~(UINT32_MAX >> address->len)));
-	nla_put_u32(msg, RTA_PREFSRC, htonl(address->addr));
-	nla_put_u32(msg, RTA_OIF, (uint32_t)bridge);
-	if (mtu != 0 && (metrics = nla_nest_start(msg, RTA_METRICS)) != NULL) {
-		nla_put_u32(msg, RTAX_MTU, mtu);
-		nla_nest_end(msg, metrics);
+	msg = NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_REPLACE, head);
+	NETLINK_PUT(msg, RTA_DST, uint32_t,
+	    htonl(address->addr & ~(UINT32_MAX >> address->len)));
+	NETLINK_PUT(msg, RTA_PREFSRC, uint32_t, htonl(address->addr));
+	NETLINK_PUT(msg, RTA_OIF, uint32_t, bridge);
+	if (mtu != 0) {
+		metrics = netlink_nest(msg, RTA_METRICS);
+		NETLINK_PUT(msg, RTAX_MTU, uint32_t, mtu);
+		netlink_end(msg, metrics);
 	}
-	return netlink_ask(netlink, msg, NULL, NULL);
+	return netlink_request(netlink, msg);
 }
