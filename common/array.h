@@ -1,10 +1,11 @@
-/* Arrays that grow by doubling. */
+/* Arrays that grow by doubling, and the search in sorted arrays. */
 #ifndef COMMON_ARRAY_H
 #define COMMON_ARRAY_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 /*
  * Makes room for at least "want" elements in the array "items", which has room
@@ -24,9 +25,46 @@
 	((__typeof__(items))array_append( \
 	    &(items), &(n), sizeof(*(items)), (max)))
 
+/*
+ * Returns the index of the first of the n sorted numbers that is at least
+ * "key", or n if there is none. The numbers are uint32_t or uint64_t.
+ */
+#define ARRAY_PLACE(items, n, key) \
+	array_place((items), (n), sizeof(*(items)), 0, sizeof(*(items)), (key))
+/* The same for structures that are sorted by such a member. */
+#define ARRAY_PLACE_BY(items, n, member, key)                                \
+	array_place((items), (n), sizeof(*(items)),                          \
+	    offsetof(__typeof__(*(items)), member), sizeof((items)->member), \
+	    (key))
+
 /* "items" is the address of the pointer; "elem" is an element's size, bytes. */
 bool array_reserve(
     void *items, size_t *size, size_t want, size_t elem, size_t max);
 void *array_append(void *items, size_t *n, size_t elem, size_t max);
+
+/* Each element has its number in "width" bytes at "offset". */
+static inline size_t
+array_place(const void *items, size_t n, size_t elem, size_t offset,
+    size_t width, uint64_t key)
+{
+	size_t low = 0, high = n;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+		union {
+			uint32_t narrow;
+			uint64_t wide;
+		} number;
+
+		memcpy(&number, (const char *)items + middle * elem + offset,
+		    width);
+		if ((width == sizeof(uint32_t) ? number.narrow : number.wide) <
+		    key)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
 
 #endif

@@ -1,9 +1,11 @@
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "common/log.h"
 #include "weaved/dispatch.h"
 #include "weaved/shared/lock.h"
+#include "weaved/weaved.h"
 
 struct pipe {
 	struct imsgbuf *buf;
@@ -222,6 +224,20 @@ pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
 	lock_call(&pipe->wake);
 }
 
+void
+pipe_row(
+    struct pipe *pipe, uint32_t id, uint32_t type, const void *row, size_t len)
+{
+	uint8_t data[IMSG_DATA_MAX];
+
+	if (len > sizeof(data) - sizeof(type))
+		fatal_bug("a row is too long for a message");
+	memcpy(data, &type, sizeof(type));
+	memcpy(data + sizeof(type), row, len);
+	if (pipe != NULL)
+		pipe_send(pipe, IMSG_ROW, id, -1, data, sizeof(type) + len);
+}
+
 size_t
 pipe_pending(const struct pipe *pipe)
 {
@@ -232,6 +248,28 @@ void
 pipe_flush(struct pipe *pipe)
 {
 	imsgbuf_write(pipe->buf);
+}
+
+struct event *
+timer_new(struct event_base *base, event_callback_fn call, void *arg)
+{
+	struct event *timer = evtimer_new(base, call, arg);
+
+	if (timer == NULL)
+		fatalx("out of memory");
+	return timer;
+}
+
+struct event *
+watch_new(struct event_base *base, int fd, short what, event_callback_fn call,
+    void *arg)
+{
+	struct event *event =
+	    event_new(base, fd, (short)(what | EV_PERSIST), call, arg);
+
+	if (event == NULL || event_add(event, NULL) == -1)
+		fatal("cannot add an event to the event loop");
+	return event;
 }
 
 int

@@ -63,6 +63,12 @@ void pipe_free(struct pipe *pipe);
  */
 void pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
     const void *data, size_t len);
+/*
+ * Sends one row of the answer to request "id"; "type" is the row's (ctl.h).
+ * Does nothing if the pipe is NULL.
+ */
+void pipe_row(
+    struct pipe *pipe, uint32_t id, uint32_t type, const void *row, size_t len);
 /* Returns how many messages wait to be sent, so that callers can slow down. */
 size_t pipe_pending(const struct pipe *pipe);
 /*
@@ -76,6 +82,16 @@ void pipe_on_drain(struct pipe *pipe, void (*drained)(void *arg));
  */
 void pipe_flush(struct pipe *pipe);
 
+/* Returns a timer for event_after(). Exits if out of memory. */
+struct event *timer_new(
+    struct event_base *base, event_callback_fn call, void *arg);
+/*
+ * Returns an event that is active already: the event loop calls call() whenever
+ * fd is ready for "what", until the event is deleted. With EV_SIGNAL, fd is the
+ * number of a signal. Exits on failure.
+ */
+struct event *watch_new(struct event_base *base, int fd, short what,
+    event_callback_fn call, void *arg);
 /*
  * Makes the event loop call the event's callback after "ms" milliseconds, or
  * when the event happens, if that is earlier. Returns -1 on failure.

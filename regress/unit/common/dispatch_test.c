@@ -2,9 +2,11 @@
 
 #include <atf-c.h>
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "weaved/dispatch.h"
+#include "weaved/weaved.h"
 
 #define TYPE_FIXED 1
 #define TYPE_RANGE 2
@@ -159,6 +161,61 @@ ATF_TC_BODY(full_queue, tc)
 	event_base_free(seen.base);
 }
 
+ATF_TC_WITHOUT_HEAD(rows);
+ATF_TC_BODY(rows, tc)
+{
+	const uint32_t want[2] = {7, 1234};
+	struct event_base *base = event_base_new();
+	struct imsgbuf *reader;
+	struct pipe *pipe;
+	struct imsg imsg;
+	int pair[2];
+
+	ATF_REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	ATF_REQUIRE((reader = imsgbuf_new(pair[0])) != NULL);
+	ATF_REQUIRE(
+	    (pipe = pipe_new(base, pair[1], table, 3, ended, NULL)) != NULL);
+	pipe_row(NULL, 5, want[0], &want[1], sizeof(want[1]));
+	pipe_row(pipe, 5, want[0], &want[1], sizeof(want[1]));
+	pipe_flush(pipe);
+	ATF_REQUIRE(imsgbuf_read(reader) > 0 && imsg_get(reader, &imsg) == 1);
+	ATF_CHECK(imsg.hdr.type == IMSG_ROW && imsg.hdr.id == 5);
+	ATF_CHECK(imsg.len == sizeof(want) &&
+	    memcmp(imsg.data, want, sizeof(want)) == 0);
+	imsg_free(&imsg);
+	imsgbuf_free(reader);
+	pipe_free(pipe);
+	event_base_free(base);
+}
+
+static void
+count(evutil_socket_t fd, short what, void *calls)
+{
+	++*(int *)calls;
+}
+
+/* A watch fires from the start, each time. A timer fires once, if set. */
+ATF_TC_WITHOUT_HEAD(timers_and_watches);
+ATF_TC_BODY(timers_and_watches, tc)
+{
+	struct event_base *base = event_base_new();
+	int pair[2], ticks = 0, ready = 0;
+	struct event *timer, *watch;
+
+	ATF_REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	timer = timer_new(base, count, &ticks);
+	watch = watch_new(base, pair[0], EV_WRITE, count, &ready);
+	event_base_loop(base, EVLOOP_ONCE);
+	ATF_CHECK(ticks == 0 && ready == 1);
+	event_after(timer, 0);
+	event_base_loop(base, EVLOOP_ONCE);
+	event_base_loop(base, EVLOOP_ONCE);
+	ATF_CHECK(ticks == 1 && ready == 3);
+	event_free(timer);
+	event_free(watch);
+	event_base_free(base);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, exact_lengths);
@@ -166,5 +223,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, descriptors);
 	ATF_TP_ADD_TC(tp, handler_frees_pipe);
 	ATF_TP_ADD_TC(tp, full_queue);
+	ATF_TP_ADD_TC(tp, rows);
+	ATF_TP_ADD_TC(tp, timers_and_watches);
 	return atf_no_error();
 }

@@ -1,0 +1,34 @@
+#include <atf-c.h>
+
+#include "common/pace.h"
+
+/* Returns how many actions of cost 10 a credit of 30 allows at this time. */
+static int
+burst(uint64_t *paid, uint64_t now)
+{
+	int n = 0;
+
+	while (n < 100 && pace_take(paid, 10, 30, now))
+		n++;
+	return n;
+}
+
+ATF_TC_WITHOUT_HEAD(burst_then_rate);
+ATF_TC_BODY(burst_then_rate, tc)
+{
+	uint64_t paid = 0;
+
+	ATF_CHECK_EQ(burst(&paid, 1000), 4);
+	ATF_CHECK_EQ(pace_wait(paid, 30, 1003), 7);
+	ATF_CHECK_EQ(burst(&paid, 1009), 0);
+	ATF_CHECK_EQ(burst(&paid, 1010), 1);
+	ATF_CHECK_EQ(burst(&paid, 1030), 2);
+	/* A long pause earns only one burst. */
+	ATF_CHECK_EQ(burst(&paid, 9000), 4);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, burst_then_rate);
+	return atf_no_error();
+}
