@@ -3,7 +3,6 @@
 
 #include "weaved/policy.h"
 
-static bool member_valid(const struct policy_member *);
 static bool members_valid(const struct policy_members *, size_t);
 static bool ranges_valid(const struct policy_ranges *, size_t);
 static bool rule_valid(const struct policy_rule *);
@@ -31,12 +30,6 @@ policy_rules_len(size_t n)
 }
 
 static bool
-member_valid(const struct policy_member *member)
-{
-	return member->first <= member->last && member->pad == 0;
-}
-
-static bool
 members_valid(const struct policy_members *message, size_t len)
 {
 	if (len < policy_members_len(1) || message->set == 0 ||
@@ -44,7 +37,8 @@ members_valid(const struct policy_members *message, size_t len)
 	    message->pad != 0 || len != policy_members_len(message->n))
 		return false;
 	for (size_t i = 0; i < message->n; i++)
-		if (!member_valid(&message->members[i]))
+		if (message->members[i].first > message->members[i].last ||
+		    message->members[i].pad != 0)
 			return false;
 	return true;
 }

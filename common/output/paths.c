@@ -20,7 +20,6 @@ static const struct {
 static int compare_peer(const void *, const void *);
 static uint32_t known_kind(uint32_t);
 static const char *label(uint64_t, const char *, char[TEXT_PEER_MAX]);
-static bool is_plain(const struct ctl_path *);
 
 static int
 compare_peer(const void *key, const void *row)
@@ -110,12 +109,6 @@ output_paths_distant(const struct report *report, FILE *out)
 	}
 }
 
-static bool
-is_plain(const struct ctl_path *path)
-{
-	return path->neighbour && path->kind == CTL_PATH_DIRECT;
-}
-
 void
 output_paths_summary(const struct report *report, FILE *out)
 {
@@ -127,7 +120,8 @@ output_paths_summary(const struct report *report, FILE *out)
 		size_t n = 0;
 
 		REPORT_FOREACH(path, report, CTL_PATH) {
-			if (path->kind != kind || is_plain(path) ||
+			if (path->kind != kind ||
+			    (path->neighbour && kind == CTL_PATH_DIRECT) ||
 			    n++ >= NAMES_MAX)
 				continue;
 			if (!begun)

@@ -281,9 +281,7 @@ ATF_TC_BODY(buffers, tc)
 	struct packet *packet = packet_get(pool);
 
 	ATF_CHECK(packet_get(pool) == NULL);
-	ATF_CHECK(packet_push(packet, PACKET_HEADROOM + 1) == NULL);
-	ATF_CHECK(packet_push(packet, PACKET_HEADROOM) == packet->buf);
-	ATF_CHECK(packet_pull(packet, PACKET_HEADROOM + 1) == NULL);
+	ATF_CHECK(packet_pull(packet, 1) == NULL);
 	ATF_CHECK(packet_append(packet, PACKET_DATA_MAX) != NULL);
 	ATF_CHECK_EQ(0, packet_room(packet));
 	ATF_CHECK(packet_append(packet, 1) == NULL);

@@ -19,7 +19,7 @@ ATF_TC_BODY(vni, tc)
 	json_t *root = vectors_load("short_ids_vni.json"), *item;
 	uint8_t header[VXLAN_HEADER_LEN], *expected;
 	uint16_t dst, src;
-	uint32_t vni, got;
+	uint32_t vni;
 	size_t i, len;
 
 	json_array_foreach(vectors_get(root, "vni"), i, item) {
@@ -34,28 +34,10 @@ ATF_TC_BODY(vni, tc)
 		expected = vectors_bytes(item, "vxlan_header", &len);
 		ATF_REQUIRE_EQ(VXLAN_HEADER_LEN, len);
 		ATF_CHECK(memcmp(expected, header, len) == 0);
-		ATF_REQUIRE(vxlan_get_header(expected, len, &got));
-		ATF_CHECK_EQ(vni, got);
 		free(expected);
 	}
 	ATF_CHECK_EQ(8, i);
 	json_decref(root);
-}
-
-ATF_TC_WITHOUT_HEAD(header_refused);
-ATF_TC_BODY(header_refused, tc)
-{
-	uint8_t header[VXLAN_HEADER_LEN];
-	uint32_t vni = 0;
-
-	vxlan_put_header(header, 0x123456);
-	for (size_t len = 0; len < VXLAN_HEADER_LEN; len++)
-		ATF_CHECK(!vxlan_get_header(header, len, &vni));
-	header[7] = header[1] = 0xff;
-	ATF_CHECK(vxlan_get_header(header, VXLAN_HEADER_LEN, &vni));
-	ATF_CHECK_EQ(0x123456, vni);
-	header[0] = 0xf7;
-	ATF_CHECK(!vxlan_get_header(header, VXLAN_HEADER_LEN, &vni));
 }
 
 static void
@@ -126,7 +108,6 @@ ATF_TC_BODY(heartbeat_refused, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, vni);
-	ATF_TP_ADD_TC(tp, header_refused);
 	ATF_TP_ADD_TC(tp, heartbeat_frames);
 	ATF_TP_ADD_TC(tp, heartbeat_refused);
 	return atf_no_error();

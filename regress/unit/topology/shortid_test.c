@@ -39,9 +39,6 @@ ATF_TC_BODY(collisions, tc)
 		}
 		ATF_CHECK_EQ_MSG(
 		    topology_short_id_owner(topo, id), owner, "step %zu", i);
-		ATF_CHECK_EQ_MSG(topology_short_ids_changed(topo),
-		    json_is_true(vectors_get(c, "mapping_invalidated")),
-		    "step %zu", i);
 		ATF_CHECK(!topology_settle_short_id(topo));
 	}
 	topology_free(topo);

@@ -95,16 +95,6 @@ packet_room(const struct packet *packet)
 }
 
 uint8_t *
-packet_push(struct packet *packet, size_t len)
-{
-	if ((size_t)(packet->data - packet->buf) < len)
-		return NULL;
-	packet->data -= len;
-	packet->len += len;
-	return packet->data;
-}
-
-uint8_t *
 packet_append(struct packet *packet, size_t len)
 {
 	uint8_t *end = packet->data + packet->len;

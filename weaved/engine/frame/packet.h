@@ -80,11 +80,10 @@ void packet_reset(struct packet *packet);
 /* Returns how many bytes can still be appended. */
 size_t packet_room(const struct packet *packet);
 /*
- * Add len bytes at the front, add them at the end, or remove them from the
- * front. Each function returns the address of these bytes. If the packet lacks
- * the room or the bytes, it returns NULL and changes nothing.
+ * Add len bytes at the end, or remove them from the front. Each function
+ * returns the address of these bytes. If the packet lacks the room or the
+ * bytes, it returns NULL and changes nothing.
  */
-uint8_t *packet_push(struct packet *packet, size_t len);
 uint8_t *packet_append(struct packet *packet, size_t len);
 uint8_t *packet_pull(struct packet *packet, size_t len);
 

@@ -37,18 +37,6 @@ vxlan_put_header(uint8_t header[VXLAN_HEADER_LEN], uint32_t vni)
 	memcpy(header, words, VXLAN_HEADER_LEN);
 }
 
-bool
-vxlan_get_header(const uint8_t *packet, size_t len, uint32_t *vni)
-{
-	uint32_t word;
-
-	if (len < VXLAN_HEADER_LEN || (packet[0] & FLAG_VNI) == 0)
-		return false;
-	memcpy(&word, packet + sizeof(word), sizeof(word));
-	*vni = be32toh(word) >> 8;
-	return true;
-}
-
 size_t
 vxlan_build_heartbeat(uint8_t *frame, size_t size, uint64_t uid, uint32_t mtu)
 {

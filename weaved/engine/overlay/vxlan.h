@@ -26,11 +26,6 @@ uint32_t vxlan_vni(uint16_t dst, uint16_t src);
 void vxlan_vni_split(uint32_t vni, uint16_t *dst, uint16_t *src);
 
 void vxlan_put_header(uint8_t header[VXLAN_HEADER_LEN], uint32_t vni);
-/*
- * Returns false if the packet is too short or has no VNI. Reserved bits are
- * ignored.
- */
-bool vxlan_get_header(const uint8_t *packet, size_t len, uint32_t *vni);
 
 /*
  * Heartbeats are frames of full size, so that receiving one proves that such

@@ -11,7 +11,6 @@
 
 static void gone_forget(struct topology_peer *, size_t);
 static size_t conn_place(const struct topology_peer *, uint64_t);
-static void short_id_take(struct topology *, uint16_t, uint64_t);
 static bool short_id_draw(struct topology *, uint16_t *);
 
 int
@@ -366,18 +365,6 @@ topology_release(struct topology *topo, uint64_t name)
 		peer->held--;
 }
 
-/* Gives a short id to a new owner, or to nobody. */
-static void
-short_id_take(struct topology *topo, uint16_t id, uint64_t owner)
-{
-	topo->owners[id] = owner;
-	if (owner == PEERNAME_UNKNOWN)
-		return;
-	if (topo->ever_owned[id])
-		topo->short_ids_changed = true;
-	topo->ever_owned[id] = true;
-}
-
 void
 topology_short_id_claim(struct topology *topo, const struct topology_peer *peer)
 {
@@ -387,43 +374,24 @@ topology_short_id_claim(struct topology *topo, const struct topology_peer *peer)
 		return;
 	owner = topo->owners[peer->short_id];
 	if (owner == PEERNAME_UNKNOWN || peer->name < owner)
-		short_id_take(topo, peer->short_id, peer->name);
+		topo->owners[peer->short_id] = peer->name;
 }
 
-/*
- * The peer with the lowest name that claims a short id owns it. The tree is
- * sorted by name, so the first peer that claims a short id is its owner.
- */
+/* Of the peers that claim a short id, the one with the lowest name owns it. */
 void
 topology_short_ids_update(struct topology *topo)
 {
-	static const uint64_t nobody[SHORT_IDS];
-	uint64_t owners[SHORT_IDS];
 	struct topology_peer *peer;
 
-	memcpy(owners, nobody, sizeof(owners));
+	memset(topo->owners, 0, sizeof(topo->owners));
 	RB_FOREACH(peer, peer_tree, &topo->peers)
-		if (peer->has_short_id && peer->short_id < SHORT_IDS &&
-		    owners[peer->short_id] == PEERNAME_UNKNOWN)
-			owners[peer->short_id] = peer->name;
-	for (uint16_t i = 0; i < SHORT_IDS; i++)
-		if (owners[i] != topo->owners[i])
-			short_id_take(topo, i, owners[i]);
+		topology_short_id_claim(topo, peer);
 }
 
 uint64_t
 topology_short_id_owner(const struct topology *topo, uint16_t short_id)
 {
 	return short_id < SHORT_IDS ? topo->owners[short_id] : PEERNAME_UNKNOWN;
-}
-
-bool
-topology_short_ids_changed(struct topology *topo)
-{
-	bool changed = topo->short_ids_changed;
-
-	topo->short_ids_changed = false;
-	return changed;
 }
 
 /*

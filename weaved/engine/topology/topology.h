@@ -282,11 +282,6 @@ uint64_t topology_short_id_owner(
  * Call this after topology_merge(), topology_add() or topology_collect().
  */
 bool topology_settle_short_id(struct topology *topo);
-/*
- * Returns true if a short id in use has got another owner since the last call.
- * The caller must then drop cached flows.
- */
-bool topology_short_ids_changed(struct topology *topo);
 
 /* One decoded peer. Public for tests and fuzzing. */
 struct topology_record {

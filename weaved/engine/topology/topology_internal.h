@@ -25,8 +25,6 @@ struct topology {
 	topology_random random;
 	void *arg;
 	uint64_t owners[SHORT_IDS];
-	bool ever_owned[SHORT_IDS];
-	bool short_ids_changed;
 	uint8_t stale_key[crypto_shorthash_KEYBYTES];
 	/* hash of the last topology message, if it brought no news */
 	uint8_t stale[crypto_shorthash_BYTES];
