@@ -21,6 +21,8 @@ static struct {
 	void (*prepare)(const struct imsg_start *);
 	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
+	struct imsg_conf conf;
+	void (*changed)(const struct imsg_conf *);
 } child;
 
 static void child_log(void *, enum log_level, const char *);
@@ -179,6 +181,26 @@ child_start(void *arg, struct imsg *imsg)
 		fatalx("sandbox: these measures failed: %s", ready.sandbox);
 	ready.uid = start->uid;
 	child_send(IMSG_READY, 0, &ready, sizeof(ready));
+}
+
+void
+child_configure(void *arg, struct imsg *imsg)
+{
+	memcpy(&child.conf, imsg->data, sizeof(child.conf));
+	if (child.changed != NULL)
+		child.changed(&child.conf);
+}
+
+const struct settings *
+child_settings(void)
+{
+	return &child.conf.set;
+}
+
+void
+child_at_conf(void (*changed)(const struct imsg_conf *))
+{
+	child.changed = changed;
 }
 
 void

@@ -10,9 +10,10 @@
 #include "weaved/weaved.h"
 
 /* The first entries of each child's table of messages from the parent. */
-#define CHILD_DISPATCH                                        \
-	DISPATCH(IMSG_START, struct imsg_start, child_start), \
-	    DISPATCH_EMPTY(IMSG_PING, child_ping),            \
+#define CHILD_DISPATCH                                              \
+	DISPATCH(IMSG_START, struct imsg_start, child_start),       \
+	    DISPATCH(IMSG_CONF, struct imsg_conf, child_configure), \
+	    DISPATCH_EMPTY(IMSG_PING, child_ping),                  \
 	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
 
 /*
@@ -36,6 +37,10 @@ void dns_main(void) __attribute__((noreturn));
 void docker_main(void) __attribute__((noreturn));
 
 struct event_base *child_base(void);
+/* Returns the settings of the last IMSG_CONF; all are zero before the first. */
+const struct settings *child_settings(void);
+/* Sets a function to be called after each IMSG_CONF. */
+void child_at_conf(void (*changed)(const struct imsg_conf *conf));
 /*
  * Sets a function to be called when the parent has gone, before this process
  * exits.
@@ -59,7 +64,7 @@ void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
  */
 void child_distrust(enum proc_id proc);
 
-dispatch_handler child_start, child_ping, child_log_level;
+dispatch_handler child_start, child_configure, child_ping, child_log_level;
 
 const char *proc_name(enum proc_id proc);
 /* Returns the time of CLOCK_MONOTONIC, ms. */

@@ -262,26 +262,26 @@ ATF_TC_BODY(defaults, tc)
 	char host[NICKNAME_MAX] = "";
 
 	ATF_REQUIRE_EQ(0, gethostname(host, sizeof(host) - 1));
-	ATF_CHECK_STREQ("weave", conf->mesh);
-	ATF_CHECK_EQ(CONF_PROTOCOL_HARDENED, conf->protocol);
-	ATF_CHECK_EQ(PEERNAME_UNKNOWN, conf->name);
-	ATF_CHECK_STREQ(host, conf->nickname);
-	ATF_CHECK(conf->listen.automatic);
-	ATF_CHECK_EQ(6783, conf->port);
+	ATF_CHECK_STREQ("weave", conf->set.mesh);
+	ATF_CHECK_EQ(CONF_PROTOCOL_HARDENED, conf->set.protocol);
+	ATF_CHECK_EQ(PEERNAME_UNKNOWN, conf->set.name);
+	ATF_CHECK_STREQ(host, conf->set.nickname);
+	ATF_CHECK(conf->set.listen.automatic);
+	ATF_CHECK_EQ(6783, conf->set.port);
 	ATF_CHECK_EQ(0, conf->npeers);
-	ATF_CHECK(conf->discovery);
-	ATF_CHECK_EQ(200, conf->connection_limit);
-	ATF_CHECK_EQ(CONF_ENCRYPTION_REQUIRED, conf->encryption);
-	ATF_CHECK_EQ(CONF_CIPHER_AUTO, conf->cipher);
+	ATF_CHECK(conf->set.discovery);
+	ATF_CHECK_EQ(200, conf->set.connection_limit);
+	ATF_CHECK_EQ(CONF_ENCRYPTION_REQUIRED, conf->set.encryption);
+	ATF_CHECK_EQ(CONF_CIPHER_AUTO, conf->set.cipher);
 	ATF_CHECK(conf->password_file == NULL);
 	ATF_CHECK(!conf->password_file_option);
-	ATF_CHECK_EQ(0, conf->ntrusted);
-	ATF_CHECK_STREQ("weave", conf->bridge);
-	ATF_CHECK_EQ(1376, conf->mtu);
-	ATF_CHECK_EQ(CONF_SANDBOX_REQUIRED, conf->sandbox);
+	ATF_CHECK_EQ(0, conf->set.ntrusted);
+	ATF_CHECK_STREQ("weave", conf->set.bridge);
+	ATF_CHECK_EQ(1376, conf->set.mtu);
+	ATF_CHECK_EQ(CONF_SANDBOX_REQUIRED, conf->set.sandbox);
 	ATF_CHECK_STREQ("/run/weaved/weaved.sock", conf->control_socket);
 	ATF_CHECK_STREQ("/var/lib/weaved", conf->state_directory);
-	ATF_CHECK_EQ(LOGLEVEL_INFO, conf->log);
+	ATF_CHECK_EQ(LOGLEVEL_INFO, conf->set.log);
 	conf_free(conf);
 }
 

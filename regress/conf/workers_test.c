@@ -41,7 +41,7 @@ sched_getaffinity(pid_t pid, size_t size, cpu_set_t *set)
 static unsigned
 count(uint32_t workers)
 {
-	const struct conf conf = {.workers = workers};
+	const struct conf conf = {.set.workers = workers};
 
 	return workers_count(&conf);
 }

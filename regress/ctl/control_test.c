@@ -980,7 +980,8 @@ peer_row(struct world *world, struct peer *peer, uint32_t type)
 ATF_TC_WITHOUT_HEAD(status_parts);
 ATF_TC_BODY(status_parts, tc)
 {
-	static const struct imsg_host_status host = {.policies = 1,
+	static const struct imsg_host_status host = {
+	    .conf.set = {.kubernetes = true, .expect_npc = true},
 	    .processes[PROC_KUBE] = {.name = "kube", .sandbox = "none"}};
 	const struct imsg_mesh_status mesh = {
 	    {.peers = 7, .encryption = 1, .warning = "forged"}};

@@ -158,7 +158,7 @@ confine_parent(const struct conf *conf, const char *const *passwords)
 	    files && seccomp ? "" : "; missing:", files ? "" : " landlock",
 	    seccomp ? "" : " seccomp");
 	return (files && seccomp) ||
-	    (enum sandbox_policy)conf->sandbox == SANDBOX_BEST_EFFORT;
+	    (enum sandbox_policy)conf->set.sandbox == SANDBOX_BEST_EFFORT;
 }
 
 const char *

@@ -216,9 +216,9 @@ descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
 	char address[ENDPOINT_STRLEN];
 	const int on = 1;
 
-	for (int tcp = 0; tcp < 2 && conf->dns.port != 0; tcp++) {
+	for (int tcp = 0; tcp < 2 && conf->set.dns.port != 0; tcp++) {
 		int fd = descriptors_socket(
-		    conf->dns, tcp ? SOCK_STREAM : SOCK_DGRAM);
+		    conf->set.dns, tcp ? SOCK_STREAM : SOCK_DGRAM);
 
 		*(tcp ? &fds->dns_tcp : &fds->dns_udp) = fd;
 		if (fd == -1 ||
@@ -228,10 +228,10 @@ descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
 			-1 ||
 		    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) ==
 			-1 ||
-		    descriptors_bind(fd, conf->dns) == -1 ||
+		    descriptors_bind(fd, conf->set.dns) == -1 ||
 		    (tcp && listen(fd, LISTEN_BACKLOG) == -1))
-			return descriptors_fail(
-			    error, "dns", endpoint_format(conf->dns, address));
+			return descriptors_fail(error, "dns",
+			    endpoint_format(conf->set.dns, address));
 	}
 	return 0;
 }
@@ -436,7 +436,7 @@ descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)
 	int nodf = fds->lanes[0][LANE_NODF], on = 1;
 	socklen_t len = sizeof(on);
 
-	if (conf->offload_udp_receive) {
+	if (conf->set.offload_udp_receive) {
 		for (uint32_t i = 0; i < fds->nlanes; i++)
 			setsockopt(fds->lanes[i][LANE_DF], IPPROTO_UDP, UDP_GRO,
 			    &on, sizeof(on));
@@ -447,7 +447,7 @@ descriptors_offload_udp(struct descriptors *fds, const struct conf *conf)
 			log_info(
 			    "this kernel does not support offload-udp-receive");
 	}
-	if (conf->offload_udp_send) {
+	if (conf->set.offload_udp_send) {
 		if (getsockopt(nodf, IPPROTO_UDP, UDP_SEGMENT, &on, &len) == 0)
 			fds->offloads |= OFFLOAD_UDP_SEND;
 		else
@@ -466,11 +466,11 @@ int
 descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX])
 {
-	struct endpoint at = {conf->listen.addr, conf->port};
+	struct endpoint at = {conf->set.listen.addr, conf->set.port};
 	int fd = -1;
 
-	if (conf->listen.automatic &&
-	    (conf->encryption == CONF_ENCRYPTION_NONE ||
+	if (conf->set.listen.automatic &&
+	    (conf->set.encryption == CONF_ENCRYPTION_NONE ||
 		(fd = descriptors_socket(at, SOCK_STREAM)) == -1))
 		at.addr = ipaddr_from_ipv4(0);
 	if (fd != -1)
@@ -508,7 +508,7 @@ descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
 	    TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 | TUN_F_TSO_ECN;
 	int tap = fds->lanes[0][LANE_TAP];
 
-	if (!conf->offload_tap)
+	if (!conf->set.offload_tap)
 		return;
 	fds->offloads |= OFFLOAD_TAP;
 	if (ioctl(tap, TUNSETOFFLOAD, tcp | TUN_F_USO4 | TUN_F_USO6) == 0)
@@ -517,7 +517,7 @@ descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
 		log_info("this kernel supports offload-tap only for TCP");
 	else
 		log_info("this kernel supports offload-tap only for checksums");
-	if (conf->coalesce)
+	if (conf->set.coalesce)
 		fds->offloads |= OFFLOAD_COALESCE;
 }
 
@@ -576,11 +576,11 @@ descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
 	struct ifreq detach = {.ifr_flags = IFF_DETACH_QUEUE};
 	bool several = fds->nlanes > 1;
 	int flags = IFF_TAP | IFF_NO_PI | (several ? IFF_MULTI_QUEUE : 0) |
-	    (conf->offload_tap ? IFF_VNET_HDR : 0);
+	    (conf->set.offload_tap ? IFF_VNET_HDR : 0);
 	int out;
 
-	snprintf(
-	    fds->tap_name, sizeof(fds->tap_name), "%.11s-tap", conf->bridge);
+	snprintf(fds->tap_name, sizeof(fds->tap_name), "%.11s-tap",
+	    conf->set.bridge);
 	for (uint32_t i = 0; i < fds->nlanes; i++)
 		if ((fds->lanes[i][LANE_TAP] =
 			    descriptors_open_queue(fds->tap_name,

@@ -37,8 +37,8 @@ exposed_load(void)
 {
 	host.adopt =
 	    state_load_exposed(parent.state, host.exposed, &host.n) == -1;
-	if (parent.conf->expose.addr != 0)
-		keep(&parent.conf->expose);
+	if (parent.conf->set.expose.addr != 0)
+		keep(&parent.conf->set.expose);
 }
 
 static bool
@@ -102,8 +102,8 @@ hide_lost(void)
 	host.lost = false;
 	for (size_t i = 0; i < host.n; i++)
 		if (subnet_contains(
-			conf->ipalloc_range, host.exposed[i].addr) &&
-		    host.exposed[i].addr != conf->expose.addr)
+			conf->set.ipalloc_range, host.exposed[i].addr) &&
+		    host.exposed[i].addr != conf->set.expose.addr)
 			parent_ask_netcfg(IMSG_HIDE, &host.exposed[i]);
 }
 
@@ -119,8 +119,8 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 {
 	const struct ctl_expose *address = imsg->data;
 
-	if (!parent.conf->kubernetes || !ctl_expose_ok(address) ||
-	    !subnet_contains(parent.conf->ipalloc_range, address->addr)) {
+	if (!parent.conf->set.kubernetes || !ctl_expose_ok(address) ||
+	    !subnet_contains(parent.conf->set.ipalloc_range, address->addr)) {
 		spawn_distrust(arg);
 		return;
 	}
@@ -142,10 +142,10 @@ exposed_tell_kube(void)
 {
 	const struct conf *conf = parent.conf;
 	const uint32_t addr =
-	    conf->expose.addr != 0 ? conf->expose.addr : host.own.addr;
+	    conf->set.expose.addr != 0 ? conf->set.expose.addr : host.own.addr;
 	const struct imsg_kube_exposed message = {host.hidden ? 0 : addr};
 
-	if (conf->ipalloc_range.len == 0 || conf->expose.addr != 0
+	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0
 		? parent.host_ready
 		: host.hidden || is_exposed(host.own.addr))
 		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
@@ -166,7 +166,7 @@ parent_handle_netcfg_adopted(void *arg, struct imsg *imsg)
 	keep(&adopted);
 	log_info("keeping the address %s, which bridge %s already had, as if "
 		 "weavectl expose had added it",
-	    ipv4_format(adopted.addr, text), parent.conf->bridge);
+	    ipv4_format(adopted.addr, text), parent.conf->set.bridge);
 }
 
 bool

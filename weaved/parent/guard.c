@@ -15,7 +15,7 @@ void
 parent_describe_guard(struct ctl_guard *row)
 {
 	*row = state;
-	row->on = parent.conf->guard;
+	row->on = parent.conf->set.guard;
 	row->in_force = row->on && state.in_force;
 }
 
@@ -38,7 +38,7 @@ parent_handle_guard_port(void *arg, struct imsg *imsg)
 void
 parent_ask_exempt(void)
 {
-	if (parent.conf->guard)
+	if (parent.conf->set.guard)
 		spawn_send(
 		    parent.procs[PROC_KUBE], IMSG_KUBE_GUARD, 0, -1, NULL, 0);
 }

@@ -161,7 +161,7 @@ parent_send_bypassed(void)
 static void
 look(evutil_socket_t fd, short what, void *arg)
 {
-	const struct twins *twins = &parent.conf->twins;
+	const struct twins *twins = &parent.conf->set.twins;
 	const struct timeval later = {LOOK_S, 0};
 	struct reason warning = {0};
 
@@ -181,7 +181,7 @@ look(evutil_socket_t fd, short what, void *arg)
 		? REASON(NO_FORWARDING6)
 		: REASON(NONE));
 	reason_set(&warning, CAUSE_NONE);
-	if (parent.conf->kubernetes && !is_on(BRIDGED, false))
+	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
 		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
 	parent_warn_host(HOST_SERVICES, &warning);
 	parent_warn_host(HOST_DROP,
@@ -207,16 +207,16 @@ parent_handle_kube_families(void *arg, struct imsg *imsg)
 	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
 	struct reason warning = {0};
 
-	if (conf->ipalloc_range.len == 0)
+	if (conf->set.ipalloc_range.len == 0)
 		return;
-	subnet_format(conf->ipalloc_range, four);
-	if (node->ipv6 && conf->twins.prefix.family == 0)
+	subnet_format(conf->set.ipalloc_range, four);
+	if (node->ipv6 && conf->set.twins.prefix.family == 0)
 		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY,
 		    "IPv6\t%s%sfd00:32::/64", node->ipv4 ? four : "",
 		    node->ipv4 ? "," : "");
-	else if (node->ipv4 && conf->twins.only)
+	else if (node->ipv4 && conf->set.twins.only)
 		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
-		    four, ipnet_format(&conf->twins.prefix, six));
+		    four, ipnet_format(&conf->set.twins.prefix, six));
 	parent_warn_host(HOST_FAMILY, &warning);
 }
 

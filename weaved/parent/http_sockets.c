@@ -77,7 +77,8 @@ bool
 http_sockets_prepare(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	const struct endpoint wanted[HTTP_ENDPOINTS] = {
-	    [HTTP_METRICS] = conf->metrics, [HTTP_STATUS] = conf->status};
+	    [HTTP_METRICS] = conf->set.metrics,
+	    [HTTP_STATUS] = conf->set.status};
 
 	for (size_t i = 0; i < HTTP_ENDPOINTS; i++) {
 		http.next[i] = (struct http_socket){wanted[i], -1};

@@ -46,8 +46,8 @@ static void
 ask(void)
 {
 	struct spawn *netcfg = parent.procs[PROC_NETCFG];
-	const struct imsg_scan scan = {parent.conf->ipalloc_range.addr,
-	    parent.conf->ipalloc_range.len, request.again};
+	const struct imsg_scan scan = {parent.conf->set.ipalloc_range.addr,
+	    parent.conf->set.ipalloc_range.len, request.again};
 
 	if (spawn_pipe(netcfg) == NULL)
 		return;

@@ -12,7 +12,7 @@
 
 /*
  * Sends a new engine all that IPAM and the names need, if they are on. Call
- * this after IMSG_CONF_END.
+ * this after IMSG_CONF.
  */
 void ipam_start_engine(
     struct spawn *engine, const struct conf *conf, const struct state *state);

@@ -99,13 +99,13 @@ parent_choose_name(void)
 	char text[PEERNAME_STRLEN];
 	bool copied;
 
-	parent.name = parent.conf->name;
+	parent.name = parent.conf->set.name;
 	copied = parent.name == PEERNAME_UNKNOWN && kept != PEERNAME_UNKNOWN &&
 	    is_copied();
 	if (parent.name == PEERNAME_UNKNOWN && !copied)
 		parent.name = kept;
 	if (parent.name == PEERNAME_UNKNOWN) {
-		bridge = descriptors_bridge_name(parent.conf->bridge);
+		bridge = descriptors_bridge_name(parent.conf->set.bridge);
 		parent.name =
 		    copied && bridge == kept ? PEERNAME_UNKNOWN : bridge;
 	}
@@ -122,5 +122,5 @@ parent_choose_name(void)
 			       "recognises copies of this machine",
 		    PRODUCT_UUID);
 	log_info("Our name is %s(%s)", peername_format(parent.name, text),
-	    parent.conf->nickname);
+	    parent.conf->set.nickname);
 }

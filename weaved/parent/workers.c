@@ -67,8 +67,8 @@ workers_count(const struct conf *conf)
 	unsigned long cores;
 	FILE *file;
 
-	if (conf->workers != CONF_WORKERS_AUTO)
-		return conf->workers;
+	if (conf->set.workers != CONF_WORKERS_AUTO)
+		return conf->set.workers;
 	if (sched_getaffinity(0, sizeof(allowed), allowed) == -1)
 		return 1;
 	cores = (unsigned long)CPU_COUNT_S(sizeof(allowed), allowed);

@@ -52,7 +52,7 @@ static struct {
 static void
 setup(void)
 {
-	static struct conf conf = {.mesh = "weave"};
+	static struct conf conf = {.set.mesh = "weave"};
 
 	leftovers_init();
 	engine = leftovers_child();

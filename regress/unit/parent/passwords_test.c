@@ -12,9 +12,9 @@
 #include "weaved/parent/keys/passwords.h"
 
 static char common_file[] = "common", hardened_file[] = "hardened";
-static struct conf conf = {.mesh = "weave",
-    .protocol = CONF_PROTOCOL_MIXED,
-    .encryption = CONF_ENCRYPTION_REQUIRED,
+static struct conf conf = {.set.mesh = "weave",
+    .set.protocol = CONF_PROTOCOL_MIXED,
+    .set.encryption = CONF_ENCRYPTION_REQUIRED,
     .password_file = common_file,
     .password_hardened = hardened_file};
 static unsigned changes; /* number of password changes in the log */
@@ -92,7 +92,7 @@ ATF_TC_BODY(all_or_none, tc)
 
 	setup();
 	for (size_t i = 1; i < 3; i++) {
-		conf.password_reload =
+		conf.set.password_reload =
 		    i == 1 ? CONF_PASSWORD_REPLACE : CONF_PASSWORD_ROTATE;
 		changes = 0;
 		write_both(texts[i]);
@@ -114,9 +114,9 @@ ATF_TC_BODY(all_or_none, tc)
 ATF_TC_WITHOUT_HEAD(none_in_a_cluster);
 ATF_TC_BODY(none_in_a_cluster, tc)
 {
-	struct conf cluster = {.mesh = "weave",
-	    .encryption = CONF_ENCRYPTION_REQUIRED,
-	    .kubernetes = true};
+	struct conf cluster = {.set.mesh = "weave",
+	    .set.encryption = CONF_ENCRYPTION_REQUIRED,
+	    .set.kubernetes = true};
 	char error[CONF_ERROR_MAX];
 	struct passwords_read read;
 

@@ -97,11 +97,11 @@ setup_after(const char *old, uint64_t left)
 {
 	static char directory[] = "state", file[] = "password",
 		    control[] = "run/sock";
-	static struct conf conf = {.mesh = "weave",
-	    .protocol = CONF_PROTOCOL_HARDENED,
-	    .encryption = CONF_ENCRYPTION_REQUIRED,
-	    .mesh_rotation = true,
-	    .password_reload = CONF_PASSWORD_ROTATE,
+	static struct conf conf = {.set.mesh = "weave",
+	    .set.protocol = CONF_PROTOCOL_HARDENED,
+	    .set.encryption = CONF_ENCRYPTION_REQUIRED,
+	    .set.mesh_rotation = true,
+	    .set.password_reload = CONF_PASSWORD_ROTATE,
 	    .control_socket = control,
 	    .state_directory = directory,
 	    .password_file = file};

@@ -266,7 +266,7 @@ ATF_TC_BODY(saves_when_cleared, tc)
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
 
-	parent.conf->ipalloc_range.len = 12;
+	parent.conf->set.ipalloc_range.len = 12;
 	ATF_REQUIRE_EQ(0, state_save_list(parent.state, "abc"));
 	ATF_CHECK(
 	    kubernetes_handle_member(&message, parent.conf, parent.state));
@@ -312,7 +312,7 @@ ATF_TC_BODY(cleared_once, tc)
 	struct imsg_kube_member message = {.missing = 1, .list = "abc"};
 	struct spawn *spawn = engine();
 
-	parent.conf->ipalloc_range.len = 12;
+	parent.conf->set.ipalloc_range.len = 12;
 	ATF_REQUIRE_EQ(0, state_save_list(parent.state, "abc"));
 	for (int i = 0; i < FLOOD; i++)
 		kubernetes_handle_member(&message, parent.conf, parent.state);

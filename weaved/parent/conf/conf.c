@@ -94,7 +94,7 @@ conf_new(char error[CONF_ERROR_MAX])
 		return NULL;
 	}
 	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + CONF_KEYS; key++) {
+	     key < conf_keys + conf_nkeys; key++) {
 		if (key->fallback == NULL ||
 		    key->type->parse(key, conf, key->fallback, cause))
 			continue;
@@ -122,26 +122,27 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 	if (conf_ipalloc_check(conf, error) == -1 ||
 	    conf_kubernetes_check(conf, source, error) == -1)
 		return -1;
-	if (conf->dns.port != 0 &&
-	    (!ipaddr_is_ipv4(conf->dns.addr) ||
-		ipaddr_ipv4(conf->dns.addr) == 0))
+	if (conf->set.dns.port != 0 &&
+	    (!ipaddr_is_ipv4(conf->set.dns.addr) ||
+		ipaddr_ipv4(conf->set.dns.addr) == 0))
 		return conf_error(error,
 		    "the setting dns needs one IPv4 address of this host "
 		    "(example: 172.17.0.1:53)");
-	if (conf->docker && (conf->ipalloc_range.len == 0 || conf->twins.only))
+	if (conf->set.docker &&
+	    (conf->set.ipalloc_range.len == 0 || conf->set.twins.only))
 		return conf_error(error,
 		    "docker: containers need addresses; set ipalloc-range to an "
 		    "IPv4 range, such as 10.32.0.0/12");
-	if (conf->metrics.port != 0 &&
-	    conf->metrics.port == conf->status.port &&
-	    (ipaddr_equal(conf->metrics.addr, conf->status.addr) ||
-		!ipaddr_is_set(conf->metrics.addr) ||
-		!ipaddr_is_set(conf->status.addr)))
+	if (conf->set.metrics.port != 0 &&
+	    conf->set.metrics.port == conf->set.status.port &&
+	    (ipaddr_equal(conf->set.metrics.addr, conf->set.status.addr) ||
+		!ipaddr_is_set(conf->set.metrics.addr) ||
+		!ipaddr_is_set(conf->set.status.addr)))
 		return conf_error(error,
 		    "the settings metrics and status have the same address; "
 		    "status also serves the metrics, so remove metrics, or "
 		    "give it another port");
-	if (conf->nickname[0] != '\0')
+	if (conf->set.nickname[0] != '\0')
 		return 0;
 	if (given != NULL) {
 		if (nickname->type->parse(nickname, conf, given, cause))
@@ -153,7 +154,7 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		    error, "nickname: cannot get the host name; set nickname");
 	host[sizeof(host) - 1] = '\0';
 	if (conf_text_check(host, cause))
-		strlcpy(conf->nickname, host, sizeof(conf->nickname));
+		strlcpy(conf->set.nickname, host, sizeof(conf->set.nickname));
 	return 0;
 }
 
@@ -254,7 +255,7 @@ list_set(const struct conf_key *key, struct conf *conf, const char *text,
 int
 conf_print(const struct conf *conf, FILE *out)
 {
-	for (size_t i = 0; i < CONF_KEYS; i++)
+	for (size_t i = 0; i < conf_nkeys; i++)
 		key_print(&conf_keys[i], conf, out);
 	return fflush(out) == EOF || ferror(out) ? -1 : 0;
 }
@@ -284,7 +285,7 @@ conf_can_reload(const struct conf *running, const struct conf *wanted,
     char error[CONF_ERROR_MAX])
 {
 	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + CONF_KEYS; key++) {
+	     key < conf_keys + conf_nkeys; key++) {
 		if (!key->fixed || key_equal(key, running, wanted))
 			continue;
 		conf_error(

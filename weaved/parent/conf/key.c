@@ -66,101 +66,104 @@ static const struct conf_word log_words[] = {
 	.size = sizeof(((struct conf *)NULL)->f)
 
 /* All keys, in the order in which they are printed. */
-const struct conf_key conf_keys[CONF_KEYS] = {
-    {"mesh", &conf_type_text, FIELD(mesh), .min = 1, .max = 63,
+const struct conf_key conf_keys[] = {
+    {"mesh", &conf_type_text, FIELD(set.mesh), .min = 1, .max = 63,
 	.check = conf_text_check_mesh, .fallback = "weave", .fixed = true},
-    {"protocol", &conf_type_word, FIELD(protocol), .words = protocol_words,
+    {"protocol", &conf_type_word, FIELD(set.protocol), .words = protocol_words,
 	.fallback = "hardened", .fixed = true},
-    {"rekey-interval", &conf_type_number, FIELD(rekey_interval), .min = 1,
+    {"rekey-interval", &conf_type_number, FIELD(set.rekey_interval), .min = 1,
 	.max = 120, .fallback = "120"},
-    {"reauth-interval", &conf_type_number, FIELD(reauth_interval), .min = 1,
+    {"reauth-interval", &conf_type_number, FIELD(set.reauth_interval), .min = 1,
 	.max = 3600, .fallback = "3600"},
-    {"mesh-rotation", &conf_type_yesno, FIELD(mesh_rotation),
+    {"mesh-rotation", &conf_type_yesno, FIELD(set.mesh_rotation),
 	.fallback = "yes"},
-    {"name", &conf_type_name, FIELD(name), .fallback = "", .fixed = true},
-    {"nickname", &conf_type_text, FIELD(nickname), .max = NICKNAME_MAX - 1,
+    {"name", &conf_type_name, FIELD(set.name), .fallback = "", .fixed = true},
+    {"nickname", &conf_type_text, FIELD(set.nickname), .max = NICKNAME_MAX - 1,
 	.fallback = ""},
-    {"listen", &conf_type_listen, FIELD(listen), .fallback = "auto",
+    {"listen", &conf_type_listen, FIELD(set.listen), .fallback = "auto",
 	.fixed = true},
-    {"port", &conf_type_number, FIELD(port), .min = 1, .max = 65534,
+    {"port", &conf_type_number, FIELD(set.port), .min = 1, .max = 65534,
 	.fallback = "6783", .fixed = true},
     {"peers", &conf_type_peers, FIELD(peers)},
-    {"discovery", &conf_type_yesno, FIELD(discovery), .fallback = "yes"},
-    {"connection-limit", &conf_type_number, FIELD(connection_limit),
+    {"discovery", &conf_type_yesno, FIELD(set.discovery), .fallback = "yes"},
+    {"connection-limit", &conf_type_number, FIELD(set.connection_limit),
 	.max = 65535, .fallback = "200"},
-    {"encryption", &conf_type_word, FIELD(encryption),
+    {"encryption", &conf_type_word, FIELD(set.encryption),
 	.words = encryption_words, .fallback = "required", .fixed = true},
-    {"cipher", &conf_type_word, FIELD(cipher), .words = cipher_words,
+    {"cipher", &conf_type_word, FIELD(set.cipher), .words = cipher_words,
 	.fallback = "auto", .fixed = true},
     {"password-file", &conf_type_path, FIELD(password_file), .max = 1023,
 	.fallback = ""},
     {"password-hardened", &conf_type_path, FIELD(password_hardened),
 	.max = 1023, .fallback = "", .fixed = true},
-    {"password-reload", &conf_type_word, FIELD(password_reload),
+    {"password-reload", &conf_type_word, FIELD(set.password_reload),
 	.words = password_reload_words, .fallback = "replace"},
-    {"trusted-subnets", &conf_type_subnets, FIELD(trusted)},
-    {"bridge", &conf_type_text, FIELD(bridge), .min = 1, .max = 11,
+    {"trusted-subnets", &conf_type_subnets, FIELD(set.trusted)},
+    {"bridge", &conf_type_text, FIELD(set.bridge), .min = 1, .max = 11,
 	.check = conf_text_check_bridge, .fallback = "weave", .fixed = true},
-    {"mtu", &conf_type_auto, FIELD(mtu), .min = 576, .max = 65521,
+    {"mtu", &conf_type_auto, FIELD(set.mtu), .min = 576, .max = 65521,
 	.fallback = "1376"},
-    {"fast-path", &conf_type_word, FIELD(fast_path), .words = fast_path_words,
-	.fallback = "auto", .fixed = true},
-    {"offload-tap", &conf_type_yesno, FIELD(offload_tap), .fallback = "yes",
+    {"fast-path", &conf_type_word, FIELD(set.fast_path),
+	.words = fast_path_words, .fallback = "auto", .fixed = true},
+    {"offload-tap", &conf_type_yesno, FIELD(set.offload_tap), .fallback = "yes",
 	.fixed = true},
-    {"offload-udp-send", &conf_type_yesno, FIELD(offload_udp_send),
+    {"offload-udp-send", &conf_type_yesno, FIELD(set.offload_udp_send),
 	.fallback = "yes", .fixed = true},
-    {"offload-udp-receive", &conf_type_yesno, FIELD(offload_udp_receive),
+    {"offload-udp-receive", &conf_type_yesno, FIELD(set.offload_udp_receive),
 	.fallback = "yes", .fixed = true},
-    {"coalesce", &conf_type_yesno, FIELD(coalesce), .fallback = "yes",
+    {"coalesce", &conf_type_yesno, FIELD(set.coalesce), .fallback = "yes",
 	.fixed = true},
-    {"workers", &conf_type_auto, FIELD(workers), .min = 1, .max = CTL_LANES_MAX,
-	.fallback = "auto", .fixed = true},
-    {"sandbox", &conf_type_word, FIELD(sandbox), .words = sandbox_words,
+    {"workers", &conf_type_auto, FIELD(set.workers), .min = 1,
+	.max = CTL_LANES_MAX, .fallback = "auto", .fixed = true},
+    {"sandbox", &conf_type_word, FIELD(set.sandbox), .words = sandbox_words,
 	.fallback = "required", .fixed = true},
     {"control-socket", &conf_type_path, FIELD(control_socket), .min = 2,
 	.max = 107, .fallback = CTL_SOCKET_PATH, .fixed = true},
     {"state-directory", &conf_type_path, FIELD(state_directory), .min = 1,
 	.max = 1023, .fallback = "/var/lib/weaved", .fixed = true},
-    {"log", &conf_type_word, FIELD(log), .words = log_words,
+    {"log", &conf_type_word, FIELD(set.log), .words = log_words,
 	.fallback = "info"},
-    {"metrics", &conf_type_endpoint, FIELD(metrics), .fallback = ""},
-    {"status", &conf_type_endpoint, FIELD(status), .fallback = ""},
-    {"dns", &conf_type_endpoint, FIELD(dns), .fallback = "", .fixed = true},
-    {"dns-upstream", &conf_type_endpoint, FIELD(dns_upstream), .fallback = "",
-	.fixed = true},
-    {"ipalloc-range", &conf_type_range, FIELD(ipalloc_range), .fallback = "",
-	.fixed = true},
-    {"ipalloc-default-subnet", &conf_type_subnet, FIELD(ipalloc_subnet),
+    {"metrics", &conf_type_endpoint, FIELD(set.metrics), .fallback = ""},
+    {"status", &conf_type_endpoint, FIELD(set.status), .fallback = ""},
+    {"dns", &conf_type_endpoint, FIELD(set.dns), .fallback = "", .fixed = true},
+    {"dns-upstream", &conf_type_endpoint, FIELD(set.dns_upstream),
 	.fallback = "", .fixed = true},
-    {"ipalloc-init", &conf_type_init, FIELD(ipalloc_init),
+    {"ipalloc-range", &conf_type_range, FIELD(set.ipalloc_range),
+	.fallback = "", .fixed = true},
+    {"ipalloc-default-subnet", &conf_type_subnet, FIELD(set.ipalloc_subnet),
+	.fallback = "", .fixed = true},
+    {"ipalloc-init", &conf_type_init, FIELD(set.ipalloc_init),
 	.fallback = "consensus", .fixed = true},
-    {"expose", &conf_type_expose, FIELD(expose), .fallback = "", .fixed = true},
-    {"no-masq-local", &conf_type_yesno, FIELD(no_masq_local), .fallback = "no"},
-    {"masquerade-ipv6", &conf_type_yesno, FIELD(masquerade_ipv6),
-	.fallback = "yes"},
-    {"kubernetes", &conf_type_yesno, FIELD(kubernetes), .fallback = "no",
+    {"expose", &conf_type_expose, FIELD(set.expose), .fallback = "",
 	.fixed = true},
-    {"kubernetes-api", &conf_type_text, FIELD(kubernetes_api),
+    {"no-masq-local", &conf_type_yesno, FIELD(set.no_masq_local),
+	.fallback = "no"},
+    {"masquerade-ipv6", &conf_type_yesno, FIELD(set.masquerade_ipv6),
+	.fallback = "yes"},
+    {"kubernetes", &conf_type_yesno, FIELD(set.kubernetes), .fallback = "no",
+	.fixed = true},
+    {"kubernetes-api", &conf_type_text, FIELD(set.kubernetes_api),
 	.max = CTL_TEXT_MAX - 1, .check = conf_text_check_server,
 	.fallback = "", .fixed = true},
     {"kubernetes-account", &conf_type_path, FIELD(kubernetes_account), .min = 1,
 	.max = 1023,
 	.fallback = "/var/run/secrets/kubernetes.io/serviceaccount",
 	.fixed = true},
-    {"expect-npc", &conf_type_yesno, FIELD(expect_npc), .fallback = "no"},
-    {"guard", &conf_type_yesno, FIELD(guard), .fallback = "no"},
-    {"guard-broadcasts", &conf_type_number, FIELD(guard_broadcasts),
+    {"expect-npc", &conf_type_yesno, FIELD(set.expect_npc), .fallback = "no"},
+    {"guard", &conf_type_yesno, FIELD(set.guard), .fallback = "no"},
+    {"guard-broadcasts", &conf_type_number, FIELD(set.guard_broadcasts),
 	.max = 100000, .fallback = "200"},
-    {"docker", &conf_type_yesno, FIELD(docker), .fallback = "no",
+    {"docker", &conf_type_yesno, FIELD(set.docker), .fallback = "no",
 	.fixed = true},
     {"docker-directory", &conf_type_path, FIELD(docker_directory), .min = 1,
 	.max = 77, .fallback = "/run", .fixed = true},
 };
+const size_t conf_nkeys = sizeof(conf_keys) / sizeof(conf_keys[0]);
 
 const struct conf_key *
 conf_key_find(const char *name)
 {
-	for (size_t i = 0; i < CONF_KEYS; i++)
+	for (size_t i = 0; i < conf_nkeys; i++)
 		if (strcmp(conf_keys[i].name, name) == 0)
 			return &conf_keys[i];
 	return NULL;
@@ -174,7 +177,7 @@ conf_key_unknown(const char *name, char cause[CONF_CAUSE_MAX])
 
 	if (conf_hint_text(name, cause))
 		return;
-	for (size_t i = 0; i < CONF_KEYS; i++) {
+	for (size_t i = 0; i < conf_nkeys; i++) {
 		size_t d = edit_distance(name, conf_keys[i].name);
 
 		if (d < best && d < strlen(conf_keys[i].name) - 1) {
@@ -202,7 +205,7 @@ related_key(const char *name)
 {
 	size_t len = strlen(name);
 
-	for (size_t i = 0; i < CONF_KEYS; i++) {
+	for (size_t i = 0; i < conf_nkeys; i++) {
 		const char *key = conf_keys[i].name;
 		size_t n = strlen(key), shorter = n < len ? n : len;
 

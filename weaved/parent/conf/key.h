@@ -57,8 +57,8 @@ struct conf_key {
 	bool fixed; /* the value cannot change while the daemon runs */
 };
 
-#define CONF_KEYS 48
-extern const struct conf_key conf_keys[CONF_KEYS];
+extern const struct conf_key conf_keys[];
+extern const size_t conf_nkeys;
 
 /* Returns NULL if there is no such key. */
 const struct conf_key *conf_key_find(const char *name);
@@ -99,8 +99,7 @@ extern const struct conf_type conf_type_text; /* for fields of type char [] */
 /* for fields of type char *; the field is NULL if the value is empty */
 extern const struct conf_type conf_type_path;
 extern const struct conf_type conf_type_name; /* for fields of type uint64_t */
-/* for fields of type uint32_t */
-extern const struct conf_type conf_type_listen;
+extern const struct conf_type conf_type_listen; /* only for the key listen */
 /* for fields of type uint16_t or uint32_t */
 extern const struct conf_type conf_type_number;
 /* for fields of type uint32_t: a number, or "auto", which is stored as 0 */
@@ -111,7 +110,7 @@ extern const struct conf_type conf_type_peers;
 extern const struct conf_type conf_type_subnets;
 /* for fields of type struct subnet; len is 0 if the value is empty */
 extern const struct conf_type conf_type_subnet;
-/* for ipalloc-range, which also sets conf->twins */
+/* for ipalloc-range, which also sets conf->set.twins */
 extern const struct conf_type conf_type_range;
 /* for fields of type struct conf_ipalloc_init */
 extern const struct conf_type conf_type_init;

@@ -178,14 +178,14 @@ range_read(const struct conf_key *key, struct conf *conf, const char *text,
 	if (!subnet_read(key, conf, parts[0], cause))
 		return false;
 	if (parts[1][0] != '\0') {
-		twins.range_addr = conf->ipalloc_range.addr;
-		twins.range_len = conf->ipalloc_range.len;
+		twins.range_addr = conf->set.ipalloc_range.addr;
+		twins.range_len = conf->set.ipalloc_range.len;
 		if (!prefix_read(&twins, parts[1], cause))
 			return false;
-		conf->ipalloc_range =
+		conf->set.ipalloc_range =
 		    (struct subnet){twins.range_addr, twins.range_len};
 	}
-	conf->twins = twins;
+	conf->set.twins = twins;
 	return true;
 }
 
@@ -195,10 +195,10 @@ range_print(
 {
 	char text[TWINS_STRLEN];
 
-	if (conf->twins.prefix.family == 0)
+	if (conf->set.twins.prefix.family == 0)
 		subnet_print(key, conf, item, out);
 	else
-		fprintf(out, "\"%s\"", twins_format(&conf->twins, text));
+		fprintf(out, "\"%s\"", twins_format(&conf->set.twins, text));
 }
 
 static bool
@@ -294,23 +294,24 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	char subnet[SUBNET_STRLEN], range[SUBNET_STRLEN];
 
-	if (conf->twins.prefix.family != 0 && conf->mtu != CONF_MTU_AUTO &&
-	    conf->mtu < TWIN_MTU_MIN)
+	if (conf->set.twins.prefix.family != 0 &&
+	    conf->set.mtu != CONF_MTU_AUTO && conf->set.mtu < TWIN_MTU_MIN)
 		return conf_error(error,
 		    "mtu: pods need at least %d for the IPv6 subnet of ipalloc-range",
 		    TWIN_MTU_MIN);
-	if (conf->ipalloc_subnet.len == 0)
+	if (conf->set.ipalloc_subnet.len == 0)
 		return 0;
-	if (conf->ipalloc_range.len == 0)
+	if (conf->set.ipalloc_range.len == 0)
 		return conf_error(
 		    error, "ipalloc-default-subnet: set ipalloc-range, too");
-	if (conf->ipalloc_subnet.len >= conf->ipalloc_range.len &&
-	    subnet_contains(conf->ipalloc_range, conf->ipalloc_subnet.addr))
+	if (conf->set.ipalloc_subnet.len >= conf->set.ipalloc_range.len &&
+	    subnet_contains(
+		conf->set.ipalloc_range, conf->set.ipalloc_subnet.addr))
 		return 0;
 	return conf_error(error,
 	    "ipalloc-default-subnet: %s is not within ipalloc-range %s",
-	    subnet_format(conf->ipalloc_subnet, subnet),
-	    subnet_format(conf->ipalloc_range, range));
+	    subnet_format(conf->set.ipalloc_subnet, subnet),
+	    subnet_format(conf->set.ipalloc_range, range));
 }
 
 /*
@@ -377,7 +378,7 @@ conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
 	char text[CTL_TEXT_MAX], cause[CONF_CAUSE_MAX];
 	bool ipv6;
 
-	if (!conf->kubernetes || conf->kubernetes_api[0] != '\0')
+	if (!conf->set.kubernetes || conf->set.kubernetes_api[0] != '\0')
 		return 0;
 	if (host == NULL || port == NULL)
 		return conf_error(error,

@@ -325,7 +325,7 @@ listen_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	if (!is_bindable(addr))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
-	conf->listen = (struct conf_listen){addr, automatic};
+	conf->set.listen = (struct conf_listen){addr, automatic};
 	return true;
 }
 
@@ -335,12 +335,12 @@ listen_print(
 {
 	char buf[IPADDR_STRLEN];
 
-	if (conf->listen.automatic)
+	if (conf->set.listen.automatic)
 		fputs("auto", out);
 	else
 		fprintf(out,
-		    ipaddr_is_ipv4(conf->listen.addr) ? "%s" : "\"%s\"",
-		    ipaddr_format(conf->listen.addr, buf));
+		    ipaddr_is_ipv4(conf->set.listen.addr) ? "%s" : "\"%s\"",
+		    ipaddr_format(conf->set.listen.addr, buf));
 }
 
 const struct conf_type conf_type_listen = {
@@ -739,25 +739,25 @@ subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
 
 	if (!conf_net_parse(text, &net, cause))
 		return false;
-	for (size_t i = 0; i < conf->ntrusted; i++)
-		if (memcmp(&conf->trusted[i], &net, sizeof(net)) == 0)
+	for (size_t i = 0; i < conf->set.ntrusted; i++)
+		if (memcmp(&conf->set.trusted[i], &net, sizeof(net)) == 0)
 			return true;
-	if (conf->ntrusted == SUBNETS_MAX)
+	if (conf->set.ntrusted == SUBNETS_MAX)
 		return conf_cause(cause, "more than %u subnets", SUBNETS_MAX);
-	conf->trusted[conf->ntrusted++] = net;
+	conf->set.trusted[conf->set.ntrusted++] = net;
 	return true;
 }
 
 static void
 subnets_clear(struct conf *conf)
 {
-	conf->ntrusted = 0;
+	conf->set.ntrusted = 0;
 }
 
 static size_t
 subnets_count(const struct conf *conf)
 {
-	return conf->ntrusted;
+	return conf->set.ntrusted;
 }
 
 static void
@@ -766,8 +766,9 @@ subnets_print(
 {
 	char buf[IPNET_STRLEN];
 
-	fprintf(out, conf->trusted[item].family == AF_INET ? "%s" : "\"%s\"",
-	    ipnet_format(&conf->trusted[item], buf));
+	fprintf(out,
+	    conf->set.trusted[item].family == AF_INET ? "%s" : "\"%s\"",
+	    ipnet_format(&conf->set.trusted[item], buf));
 }
 
 const struct conf_type conf_type_subnets = {.list = true,

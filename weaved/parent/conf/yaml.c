@@ -4,6 +4,7 @@
  * documents) are refused, so that each line means what it seems to say.
  */
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <yaml.h>
@@ -22,7 +23,7 @@ struct reader {
 	 * for each key, the number of its line, or 0 if the key has not been
 	 * read yet
 	 */
-	size_t seen[CONF_KEYS];
+	size_t *seen;
 };
 
 static int reader_fail(struct reader *, size_t, const char *, ...)
@@ -67,8 +68,11 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	if (len > CONF_FILE_MAX)
 		return reader_fail(
 		    &r, 1, "larger than %u bytes", CONF_FILE_MAX);
-	if (!yaml_parser_initialize(&r.parser))
+	if ((r.seen = calloc(conf_nkeys, sizeof(*r.seen))) == NULL ||
+	    !yaml_parser_initialize(&r.parser)) {
+		free(r.seen);
 		return conf_error(error, "%s: out of memory", file);
+	}
 	yaml_parser_set_encoding(&r.parser, YAML_UTF8_ENCODING);
 	/*
 	 * Skip a byte-order mark, because libyaml counts it as indentation of
@@ -79,6 +83,7 @@ conf_yaml_parse(struct conf *conf, const char *file, const char *data,
 	status = stream_read(&r);
 	yaml_event_delete(&r.event);
 	yaml_parser_delete(&r.parser);
+	free(r.seen);
 	return status;
 }
 

@@ -42,8 +42,8 @@ to_netcfg(enum imsg_type type, const void *data, size_t len)
 static bool
 trusts(uint32_t addr)
 {
-	return ipnet_any_contains(parent.conf->trusted, parent.conf->ntrusted,
-	    ipaddr_from_ipv4(addr));
+	return ipnet_any_contains(parent.conf->set.trusted,
+	    parent.conf->set.ntrusted, ipaddr_from_ipv4(addr));
 }
 
 void

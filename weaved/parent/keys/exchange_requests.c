@@ -34,7 +34,7 @@ bool
 parent_start_exchanges(void)
 {
 	if ((parent.kx2 = kx2_new()) == NULL ||
-	    (parent.kx3 = kx3_new(parent.name, parent.conf->mesh)) == NULL)
+	    (parent.kx3 = kx3_new(parent.name, parent.conf->set.mesh)) == NULL)
 		return false;
 	parent.sessions = kx3_sessions(parent.kx3);
 	return true;

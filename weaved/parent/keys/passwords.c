@@ -60,17 +60,17 @@ static void expire(evutil_socket_t, short, void *);
 static bool
 needs_common(const struct conf *conf)
 {
-	return conf->encryption != CONF_ENCRYPTION_NONE &&
+	return conf->set.encryption != CONF_ENCRYPTION_NONE &&
 	    (conf->password_hardened == NULL ||
-		conf->protocol != CONF_PROTOCOL_HARDENED);
+		conf->set.protocol != CONF_PROTOCOL_HARDENED);
 }
 
 static bool
 needs_hardened(const struct conf *conf)
 {
-	return conf->encryption != CONF_ENCRYPTION_NONE &&
+	return conf->set.encryption != CONF_ENCRYPTION_NONE &&
 	    conf->password_hardened != NULL &&
-	    conf->protocol != CONF_PROTOCOL_WEAVE;
+	    conf->set.protocol != CONF_PROTOCOL_WEAVE;
 }
 
 bool
@@ -78,7 +78,7 @@ passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX])
 {
 	struct password_place *place = &read->place[PASSWORD_HARDENED];
-	const char *variable = conf->kubernetes
+	const char *variable = conf->set.kubernetes
 	    ? "create the Secret that the manifest names for WEAVE_PASSWORD"
 	    : "set WEAVE_PASSWORD";
 
@@ -168,8 +168,8 @@ passwords_unread(struct passwords_read *read)
 void
 passwords_keep(const struct conf *conf, const struct state *state)
 {
-	bool wanted =
-	    conf->kubernetes || conf->password_reload == CONF_PASSWORD_ROTATE;
+	bool wanted = conf->set.kubernetes ||
+	    conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	uint8_t secret[MEMFILE_SECRET_LEN];
 
 	if (state_secret(state, secret, sizeof(secret)) == 0) {
@@ -179,7 +179,7 @@ passwords_keep(const struct conf *conf, const struct state *state)
 			    secret, i == PASSWORD_HARDENED);
 	}
 	explicit_bzero(secret, sizeof(secret));
-	if (!wanted || conf->encryption == CONF_ENCRYPTION_NONE)
+	if (!wanted || conf->set.encryption == CONF_ENCRYPTION_NONE)
 		passwords_forget();
 	else if (passwords.former[PASSWORD_COMMON] == NULL)
 		log_warn(
@@ -292,7 +292,7 @@ bool
 passwords_reload(
     struct passwords_read *read, const struct conf *conf, struct reason *why)
 {
-	bool automatic = conf->password_reload == CONF_PASSWORD_ROTATE;
+	bool automatic = conf->set.password_reload == CONF_PASSWORD_ROTATE;
 	struct keyring *next[PASSWORD_KINDS] = {NULL};
 	bool done = true, changed = false;
 	struct reason kept = {0};
@@ -419,7 +419,7 @@ static void
 apply(void)
 {
 	static const struct password_slot none[PASSWORD_SLOTS];
-	enum conf_protocol protocol = parent.conf->protocol;
+	enum conf_protocol protocol = parent.conf->set.protocol;
 	const struct password_slot common[PASSWORD_SLOTS] = {
 	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 0),
 	    keyring_slot(passwords.keyring[PASSWORD_COMMON], 1)};

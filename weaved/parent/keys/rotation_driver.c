@@ -255,7 +255,7 @@ rotation_driver_configure(void)
 {
 	for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 		rotation_set_disabled(driver.rotation[i],
-		    !parent.conf->mesh_rotation ||
+		    !parent.conf->set.mesh_rotation ||
 			passwords_keyring(i) == NULL);
 }
 
@@ -443,12 +443,12 @@ refusal(const struct ctl_rotate *message)
 		return CAUSE_NONE;
 	if (passwords_changing())
 		return CAUSE_PASSWORD_CHANGING;
-	if (parent.conf->encryption == CONF_ENCRYPTION_NONE)
+	if (parent.conf->set.encryption == CONF_ENCRYPTION_NONE)
 		return CAUSE_ROTATION_PLAIN;
 	if (passwords_keyring(message->hardened) == NULL)
 		return message->hardened ? CAUSE_NO_HARDENED
 					 : CAUSE_ONLY_HARDENED;
-	if (message->mesh && parent.conf->protocol == CONF_PROTOCOL_WEAVE)
+	if (message->mesh && parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
 		return CAUSE_MESH_VERSION;
 	if (message->mesh && rotation_leading(driver.rotation[driver.leading]))
 		return CAUSE_MESH_LEADING;

@@ -79,7 +79,7 @@ stretch(const struct password_slot *slot, const struct stretched *before)
 	input.password = (const uint8_t *)slot->password->bytes;
 	input.password_len = slot->password->len;
 	input.salt = salt;
-	input.salt_len = kx3_salt(parent.conf->mesh, salt, sizeof(salt));
+	input.salt_len = kx3_salt(parent.conf->set.mesh, salt, sizeof(salt));
 	if ((stretched.key.kdf = kdf_new(&input)) == NULL ||
 	    !keyfile_find(hardened.file, &input, &stretched.key))
 		fatalx("no memory for the password");

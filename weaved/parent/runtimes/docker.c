@@ -38,7 +38,7 @@ docker_open(char error[CONF_ERROR_MAX])
 	const struct conf *conf = parent.conf;
 	char path[sizeof(((struct sockaddr_un *)NULL)->sun_path)];
 
-	if (!conf->docker)
+	if (!conf->set.docker)
 		return true;
 	/* Docker may not have run since the boot. bind(2) reports failures. */
 	snprintf(path, sizeof(path), "%s/docker", conf->docker_directory);
@@ -120,7 +120,7 @@ parent_handle_docker_ask(void *arg, struct imsg *imsg)
 	}
 	/* Without names, the child need not see what Docker knows. */
 	errno = 0;
-	if (parent.conf->dns.port != 0 && (fd = ask(message)) != -1) {
+	if (parent.conf->set.dns.port != 0 && (fd = ask(message)) != -1) {
 		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);
 		return;
 	}
