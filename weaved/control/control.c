@@ -137,10 +137,10 @@ control_handle_socket(void *arg, struct imsg *imsg)
 
 	if (control.listen != NULL)
 		fatal_bug("the parent process sent a second control socket");
-	if (evutil_make_socket_nonblocking(fd) == -1 ||
-	    (control.listen = event_new(child_base(), fd, EV_READ | EV_PERSIST,
-		 control_accept, NULL)) == NULL)
+	if (evutil_make_socket_nonblocking(fd) == -1)
 		fatal("cannot use the control socket");
+	control.listen =
+	    watch_new(child_base(), fd, EV_READ, control_accept, NULL);
 	control_settle();
 }
 
@@ -241,10 +241,8 @@ control_watch(void *arg, unsigned slot, int fd, bool read, bool write)
 	}
 	if (what == 0)
 		return;
-	*event = event_new(child_base(), fd, (short)(what | EV_PERSIST),
-	    control_ready, (void *)(uintptr_t)slot);
-	if (*event == NULL || event_add(*event, NULL) == -1)
-		fatal("cannot watch the connection of a client");
+	*event = watch_new(
+	    child_base(), fd, what, control_ready, (void *)(uintptr_t)slot);
 }
 
 static bool
@@ -345,8 +343,8 @@ control_main(void)
 	child_init(PROC_CONTROL, table, sizeof(table) / sizeof(table[0]),
 	    SERVER(CLIENTS_PARENT));
 	control.clients = clients_new(&clients_ops, NULL);
-	control.timer = event_new(child_base(), -1, 0, control_tick, NULL);
-	if (control.clients == NULL || control.timer == NULL)
+	control.timer = timer_new(child_base(), control_tick, NULL);
+	if (control.clients == NULL)
 		fatal("control: cannot start");
 	child_at_end(control_last);
 	child_run();

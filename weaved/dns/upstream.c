@@ -136,12 +136,9 @@ send_query(struct upstream *upstream, struct endpoint server)
 		return false;
 	}
 	if (!upstream->tcp) {
-		upstream->datagram = event_new(child_base(), fd,
-		    EV_READ | EV_PERSIST, datagram_ready, upstream);
-		if (upstream->datagram == NULL)
-			fatalx("out of memory");
-		return event_add(upstream->datagram, NULL) == 0 &&
-		    send(fd, upstream->query, upstream->len, 0) != -1;
+		upstream->datagram = watch_new(
+		    child_base(), fd, EV_READ, datagram_ready, upstream);
+		return send(fd, upstream->query, upstream->len, 0) != -1;
 	}
 	upstream->stream =
 	    bufferevent_socket_new(child_base(), fd, BEV_OPT_CLOSE_ON_FREE);
@@ -219,8 +216,8 @@ upstream_ask(
 	if (proc_now() >= servers.read_at)
 		read_servers();
 	*upstream = (struct upstream){query, len, tcp, .done = done, .arg = arg,
-	    .timer = evtimer_new(child_base(), failed, upstream)};
-	if (upstream->timer != NULL && ask_next(upstream))
+	    .timer = timer_new(child_base(), failed, upstream)};
+	if (ask_next(upstream))
 		return upstream;
 	upstream_free(upstream);
 	return NULL;

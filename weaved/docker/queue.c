@@ -26,8 +26,7 @@ queue_init(void)
 	    "weaved docker", send_next, control_gone, take_row, finish};
 
 	TAILQ_INIT(&queue.waiting);
-	if ((queue.timer = evtimer_new(child_base(), expire, NULL)) == NULL)
-		fatal("cannot set a timer");
+	queue.timer = timer_new(child_base(), expire, NULL);
 	ctlpipe_init(&ops);
 }
 

@@ -55,9 +55,7 @@ void
 watcher_init(void)
 {
 	TAILQ_INIT(&watcher.waiting);
-	watcher.timer = evtimer_new(child_base(), inspect_next, NULL);
-	if (watcher.timer == NULL)
-		fatal("cannot set a timer");
+	watcher.timer = timer_new(child_base(), inspect_next, NULL);
 }
 
 static void

@@ -81,9 +81,7 @@ answers_init(void)
 	for (size_t i = 0; i < VIEWS; i++)
 		TAILQ_INIT(&state.answers[i].waiters);
 	state.asked = VIEWS;
-	state.timer = event_new(child_base(), -1, 0, answers_tick, NULL);
-	if (state.timer == NULL)
-		fatal("cannot set a timer");
+	state.timer = timer_new(child_base(), answers_tick, NULL);
 }
 
 static void

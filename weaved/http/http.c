@@ -361,9 +361,7 @@ http_main(void)
 	tzset();
 	json_object_seed(0);
 	child_init(PROC_HTTP, table, sizeof(table) / sizeof(table[0]), NULL);
-	server.sweep = event_new(child_base(), -1, 0, http_sweep, NULL);
-	if (server.sweep == NULL)
-		fatal("cannot set a timer");
+	server.sweep = timer_new(child_base(), http_sweep, NULL);
 	answers_init();
 	for (size_t i = 0; i < HTTP_ENDPOINTS; i++)
 		http_init_endpoint(&server.endpoints[i]);

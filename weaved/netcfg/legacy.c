@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/array.h"
 #include "common/log.h"
 #include "weaved/netcfg/legacy.h"
 
@@ -132,18 +133,10 @@ chain_of(struct ipt_entry *entry)
 static struct rule *
 find_rule(const struct table *table, unsigned offset)
 {
-	size_t low = 0, high = table->nrules;
+	size_t i = ARRAY_PLACE_BY(table->rules, table->nrules, offset, offset);
 
-	while (low < high) {
-		size_t middle = low + (high - low) / 2;
-
-		if (table->rules[middle].offset < offset)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low < table->nrules && table->rules[low].offset == offset
-	    ? &table->rules[low]
+	return i < table->nrules && table->rules[i].offset == offset
+	    ? &table->rules[i]
 	    : NULL;
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "common/sockaddr.h"
+#include "weaved/dispatch.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
 
@@ -51,11 +52,7 @@ dial_new(
 
 	if (connector == NULL)
 		return NULL;
-	connector->recheck = evtimer_new(base, dial_recheck, connector);
-	if (connector->recheck == NULL) {
-		free(connector);
-		return NULL;
-	}
+	connector->recheck = timer_new(base, dial_recheck, connector);
 	connector->base = base;
 	connector->source = source;
 	connector->done = done;

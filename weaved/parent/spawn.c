@@ -88,9 +88,9 @@ spawn_new(struct event_base *base, enum proc_id proc,
 	spawn->proc = proc;
 	spawn->conf = *conf;
 	spawn->ops = ops;
-	spawn->restart = evtimer_new(base, spawn_restart, spawn);
+	spawn->restart = timer_new(base, spawn_restart, spawn);
 	spawn->ping = event_new(base, -1, EV_PERSIST, spawn_ping, spawn);
-	if (spawn->restart == NULL || spawn->ping == NULL) {
+	if (spawn->ping == NULL) {
 		free(spawn);
 		return NULL;
 	}

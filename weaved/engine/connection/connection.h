@@ -208,11 +208,7 @@ struct connection {
 	struct reauth reauth; /* version 3 */
 	uint64_t reauth_interval;
 	uint32_t session; /* the parent's id for this connection, or 0 */
-	/*
-	 * Rate limit for the peer's messages to our parent process. Each
-	 * message moves this time ahead by MESSAGE_PAUSE. While it is more than
-	 * MESSAGE_CREDIT ahead of the clock, messages are dropped.
-	 */
+	/* rate limit (pace.h) for the peer's messages to our parent process */
 	uint64_t messages_paid;
 	/* bytes that the overlay carried before it got the current keys */
 	uint64_t volume;
@@ -267,11 +263,7 @@ struct connection {
 	uint64_t told;
 	/* when to send the whole topology again, even without changes */
 	uint64_t tell;
-	/*
-	 * Rate limit for our answers when the peer asks for topology news. Each
-	 * answer moves this time ahead by ANSWER_PAUSE. While it is more than
-	 * ANSWER_CREDIT ahead of the clock, we do not answer.
-	 */
+	/* rate limit for our answers when the peer asks for topology news */
 	uint64_t answers_paid;
 	/* link in the mesh's list of peers that may have newer records */
 	TAILQ_ENTRY(connection) ahead;
@@ -286,11 +278,7 @@ struct connection {
 	bool told_write;
 	struct gossip_queue queue;
 	size_t queued; /* bytes held by the queue */
-	/*
-	 * Rate limit for gossip that we pass on for the peer. Each message
-	 * moves this time ahead by GOSSIP_PASS_PAUSE. While it is more than
-	 * GOSSIP_PASS_CREDIT ahead of the clock, messages are dropped.
-	 */
+	/* rate limit for gossip that we pass on for the peer */
 	uint64_t passed_paid;
 };
 

@@ -25,7 +25,6 @@ static void conclude(struct ipam *, uint64_t);
 static void create_ring(struct ipam *, const uint64_t *, size_t, uint64_t);
 static void set_nickname(struct ipam *, uint64_t, const char *);
 static bool is_former(const struct owner *, const char *);
-static size_t find_nickname(const struct ipam *, uint64_t);
 static bool owns_entry(const struct ipam *, uint64_t);
 static int name_compare(const void *, const void *);
 static void prune_nicknames(struct ipam *);
@@ -227,25 +226,11 @@ ipam_set_in_use(struct ipam *ipam, const struct ipam_in_use *list, size_t n)
 	ipam_changed(ipam);
 }
 
-static size_t
-find_nickname(const struct ipam *ipam, uint64_t peer)
-{
-	size_t low = 0, high = ipam->nnicknames, middle;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (ipam->nicknames[middle].peer >= peer)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return low;
-}
-
 const char *
 ipam_nickname(const struct ipam *ipam, uint64_t peer)
 {
-	size_t i = find_nickname(ipam, peer);
+	size_t i =
+	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
 	return i < ipam->nnicknames && ipam->nicknames[i].peer == peer
 	    ? ipam->nicknames[i].text
@@ -267,7 +252,8 @@ ipam_peer_text(const struct ipam *ipam, uint64_t peer, char *buf, size_t size)
 static void
 set_nickname(struct ipam *ipam, uint64_t peer, const char *text)
 {
-	size_t i = find_nickname(ipam, peer);
+	size_t i =
+	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 	struct ipam_nickname *nicknames;
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer) {
@@ -352,7 +338,8 @@ prune_nicknames(struct ipam *ipam)
 void
 ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 {
-	size_t i = find_nickname(ipam, peer);
+	size_t i =
+	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
 	    peer == ipam->conf.name || owns_entry(ipam, peer))

@@ -161,16 +161,7 @@ check_tokens(const struct ring *ring)
 static size_t
 find_entry(const struct ring *ring, uint32_t token)
 {
-	size_t low = 0, high = ring->nentries, middle;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (ring->entries[middle].token >= token)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return low;
+	return ARRAY_PLACE_BY(ring->entries, ring->nentries, token, token);
 }
 
 static int

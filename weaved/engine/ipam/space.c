@@ -83,16 +83,7 @@ list_subtract(struct range_list *out, const struct range_list *a,
 static size_t
 list_find(const struct range_list *list, uint32_t addr)
 {
-	size_t low = 0, high = list->n, middle;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (list->items[middle].end > addr)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	return low;
+	return ARRAY_PLACE_BY(list->items, list->n, end, addr + 1ULL);
 }
 
 static bool

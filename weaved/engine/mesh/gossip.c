@@ -3,6 +3,7 @@
 
 #include <sodium.h>
 
+#include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define TOPOLOGY "topology"
@@ -652,7 +653,7 @@ receive_other(struct mesh *mesh, struct connection *conn,
 	struct payload payload = {0};
 	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
 
-	if (conn->passed_paid > now + GOSSIP_PASS_CREDIT) {
+	if (pace_wait(conn->passed_paid, GOSSIP_PASS_CREDIT, now) > 0) {
 		mesh->gossip_dropped++;
 		return;
 	}
@@ -660,9 +661,7 @@ receive_other(struct mesh *mesh, struct connection *conn,
 		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
 		now))
 		return;
-	if (conn->passed_paid < now)
-		conn->passed_paid = now;
-	conn->passed_paid += GOSSIP_PASS_PAUSE;
+	pace_spend(&conn->passed_paid, GOSSIP_PASS_PAUSE, now);
 	payload.blob = blob_new(env->data, env->len);
 	if (payload.blob == NULL)
 		return;

@@ -42,16 +42,10 @@
  */
 #define GOSSIP_PASS_TOTAL (64u << 20)
 /*
- * Each message that we pass on for a neighbour moves the neighbour's
- * passed_paid (in struct connection) ahead by this time, ms.
+ * Rate limit (pace.h) for the messages that we pass on for a neighbour, ms. It
+ * allows bursts of about 1,000 messages.
  */
 #define GOSSIP_PASS_PAUSE 15
-/*
- * If a neighbour's passed_paid (in struct connection) is more than this many ms
- * ahead of the clock, we drop the messages that this neighbour wants us to pass
- * on. This allows bursts of about 1,000 messages, but on average only one
- * message every GOSSIP_PASS_PAUSE ms.
- */
 #define GOSSIP_PASS_CREDIT 15000
 /* maximum number of gossip items that wait for new routes */
 #define GOSSIP_DEFERRED_MAX 256

@@ -8,6 +8,7 @@
 
 #include <sodium.h>
 
+#include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /* ms after which we ask another neighbour if one does not answer */
@@ -25,7 +26,7 @@
  * again and again in return for a few bytes.
  */
 #define ANSWER_PART (TOPOLOGY_UPDATE_MAX / 2)
-/* both in ms; "answers_paid" in struct connection explains them */
+/* Rate limit (pace.h) for our answers to one neighbour, ms. */
 #define ANSWER_PAUSE 10
 #define ANSWER_CREDIT 2000
 
@@ -220,12 +221,9 @@ answer(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 
 	if (len < PEERNAME_LEN)
 		return false;
-	if (conn->answers_paid > now + ANSWER_CREDIT ||
-	    connection_pending(conn) > GOSSIP_PASS_OUTPUT)
+	if (connection_pending(conn) > GOSSIP_PASS_OUTPUT ||
+	    !pace_take(&conn->answers_paid, ANSWER_PAUSE, ANSWER_CREDIT, now))
 		return true;
-	if (conn->answers_paid < now)
-		conn->answers_paid = now;
-	conn->answers_paid += ANSWER_PAUSE;
 	after = peername_get(body);
 	gob_encode_init(&enc, WIRE_BODY_MAX);
 	gob_encode_raw(&enc, head, sizeof(head));

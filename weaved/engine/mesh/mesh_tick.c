@@ -1,6 +1,7 @@
 /* Timers of the mesh. */
 #include <stdlib.h>
 
+#include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
@@ -199,9 +200,7 @@ tick_update(struct mesh *mesh, uint64_t now)
 	if (now < mesh->update_due)
 		return mesh->update_due;
 	mesh->update_due = 0;
-	if (mesh->update_paid < now)
-		mesh->update_paid = now;
-	mesh->update_paid += MESH_UPDATE_PAUSE;
+	pace_spend(&mesh->update_paid, MESH_UPDATE_PAUSE, now);
 	gossip_send_names(mesh, &mesh->update, PEERNAME_UNKNOWN);
 	nameset_free(&mesh->update);
 	return UINT64_MAX;

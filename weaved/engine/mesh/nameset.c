@@ -4,25 +4,10 @@
 #include "common/array.h"
 #include "weaved/engine/mesh/nameset.h"
 
-static size_t
-nameset_place(const struct nameset *set, uint64_t name)
-{
-	size_t low = 0, high = set->count, middle;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (set->names[middle] < name)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
 void
 nameset_add(struct nameset *set, uint64_t name)
 {
-	size_t at = nameset_place(set, name);
+	size_t at = ARRAY_PLACE(set->names, set->count, name);
 
 	if ((at < set->count && set->names[at] == name) ||
 	    !ARRAY_RESERVE(set->names, set->size, set->count + 1, SIZE_MAX))

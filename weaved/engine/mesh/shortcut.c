@@ -6,6 +6,7 @@
 
 #include <sodium.h>
 
+#include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
@@ -233,10 +234,8 @@ shortcuts_tick(struct mesh *mesh, uint64_t now)
 
 	if (all->waiting == 0)
 		return UINT64_MAX;
-	if (all->paid < now)
-		all->paid = now;
 	RB_FOREACH(shortcut, shortcut_tree, &all->tree) {
-		if (all->paid >= now + OPEN_BURST * OPEN_PAUSE)
+		if (pace_wait(all->paid, OPEN_BURST * OPEN_PAUSE - 1, now) > 0)
 			return now + OPEN_PAUSE;
 		if (!shortcut->waits)
 			continue;
@@ -245,7 +244,7 @@ shortcuts_tick(struct mesh *mesh, uint64_t now)
 		if (shortcut->conn != NULL || all->open == SHORTCUTS_MAX ||
 		    shortcut_get(mesh, shortcut->peer) == NULL)
 			continue;
-		all->paid += OPEN_PAUSE;
+		pace_spend(&all->paid, OPEN_PAUSE, now);
 		randombytes_buf(&stream, sizeof(stream));
 		shortcut_open(mesh, shortcut, true, stream, now);
 	}

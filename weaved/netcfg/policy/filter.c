@@ -101,14 +101,13 @@ static void fail(void);
 static void update_ports(bool);
 static void look_at_ports(evutil_socket_t, short, void *);
 
-bool
+void
 filter_init(struct event_base *base, const struct filter_ops *ops)
 {
 	filter.ops = ops;
 	filter.live = -1;
-	filter.step = evtimer_new(base, step, NULL);
-	filter.ports = evtimer_new(base, look_at_ports, NULL);
-	return filter.step != NULL && filter.ports != NULL;
+	filter.step = timer_new(base, step, NULL);
+	filter.ports = timer_new(base, look_at_ports, NULL);
 }
 
 static const char *

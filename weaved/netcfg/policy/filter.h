@@ -29,11 +29,8 @@ struct filter_ops {
 	void (*changed)(void);
 };
 
-/*
- * Must be called once, before the other functions. Returns false if there is no
- * memory.
- */
-bool filter_init(struct event_base *base, const struct filter_ops *ops);
+/* Must be called once, before the other functions. */
+void filter_init(struct event_base *base, const struct filter_ops *ops);
 /*
  * Begins to enforce policies. Must be called before the bridge is up. Keeps the
  * table of an earlier daemon. If there is none, closes all pods, that is,

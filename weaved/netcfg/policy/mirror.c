@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 /*
@@ -55,24 +56,10 @@ mirror_free(struct mirror *mirror)
 static bool
 find(const void *list, size_t n, size_t size, uint32_t number, size_t *place)
 {
-	size_t low = 0, high = n, middle;
-	uint32_t found;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		memcpy(&found, (const uint8_t *)list + middle * size,
-		    sizeof(found));
-		if (found == number) {
-			*place = middle;
-			return true;
-		}
-		if (found < number)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	*place = low;
-	return false;
+	*place = array_place(list, n, size, 0, sizeof(number), number);
+	return *place < n &&
+	    memcmp((const uint8_t *)list + *place * size, &number,
+		sizeof(number)) == 0;
 }
 
 /*
@@ -122,22 +109,10 @@ mirror_member(const struct mirror_set *set, size_t i)
 static size_t
 find_key(const struct mirror_set *set, uint64_t wanted)
 {
-	size_t low = 0, high = set->n, middle;
-
-	/*
-	 * Most members are added in ascending order, so the key is often above
-	 * all members of the set.
-	 */
+	/* Most members are added in ascending order. */
 	if (set->n == 0 || set->members[set->n - 1] < wanted)
 		return set->n;
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (set->members[middle] < wanted)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
+	return ARRAY_PLACE(set->members, set->n, wanted);
 }
 
 /* Returns true if the member is not in the set and overlaps no range there. */

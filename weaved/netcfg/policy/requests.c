@@ -102,7 +102,8 @@ requests_init(struct event_base *base, void (*changed)(void))
 	kube.base = base;
 	kube.changed = changed;
 	kube.count = event_new(base, -1, EV_PERSIST, count, NULL);
-	return kube.count != NULL && filter_init(base, &ops);
+	filter_init(base, &ops);
+	return kube.count != NULL;
 }
 
 void

@@ -63,8 +63,7 @@ members_start(void)
 
 	for (size_t i = 0; i < n; i++)
 		known_find(saved[i].name)->met = saved[i].met;
-	if ((members.keep = evtimer_new(parent.base, on_keep, NULL)) == NULL)
-		fatalx("out of memory");
+	members.keep = timer_new(parent.base, on_keep, NULL);
 }
 
 void

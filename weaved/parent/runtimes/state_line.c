@@ -32,6 +32,8 @@ look(evutil_socket_t fd, short what, void *arg)
 void
 parent_keep_state_line(void)
 {
-	if (timer == NULL && (timer = evtimer_new(parent.base, look, NULL)))
-		look(-1, 0, NULL);
+	if (timer != NULL)
+		return;
+	timer = timer_new(parent.base, look, NULL);
+	look(-1, 0, NULL);
 }
