@@ -1,7 +1,8 @@
 /*
  * Tests how weaved.conf is read. Each file in good/ and bad/ has its expected
- * result beside it. Other tests check the precedence of the sources, and the
- * examples in the manual and in etc/.
+ * result beside it; for good/, only what differs from the defaults. Other tests
+ * check the precedence of the sources, and the examples in the manual and in
+ * etc/.
  */
 #include <dirent.h>
 #include <stdlib.h>
@@ -23,6 +24,8 @@ static void conf_expect(struct conf *, const char *);
 static void source_expect_error(const struct conf_source *, const char *);
 static void reload_expect(const char *, const char *, const char *);
 static size_t each_file(const char *, void (*)(const char *));
+static bool has_line(const char *, const char *);
+static char *defaults_text(void);
 static void good_check(const char *);
 static void bad_check(const char *);
 static void fix_point_check(const char *);
@@ -158,16 +161,46 @@ expected_read(const char *path, const char *suffix)
 	return text;
 }
 
+/* Returns true if "line", which has no newline, is a whole line of "text". */
+static bool
+has_line(const char *text, const char *line)
+{
+	size_t len = strlen(line);
+
+	for (const char *s = text; (s = strstr(s, line)) != NULL; s++)
+		if ((s == text || s[-1] == '\n') && s[len] == '\n')
+			return true;
+	return false;
+}
+
+/* Prints the defaults. The nickname has none that is the same on all hosts. */
+static char *
+defaults_text(void)
+{
+	struct conf *conf = text_load("nickname: no-default");
+	char *text = conf_text(conf);
+
+	conf_free(conf);
+	return text;
+}
+
 static void
 good_check(const char *path)
 {
 	struct conf_source source = {.file = path};
-	char *wanted = expected_read(path, ".out"), *text;
 	struct conf *conf = source_load(&source);
+	char *wanted = expected_read(path, ".out"), *usual = defaults_text();
+	char *text = conf_text(conf), *rest = text, *line;
+	char *got = calloc(1, strlen(text) + 1);
 
-	text = conf_text(conf);
-	ATF_CHECK_MSG(strcmp(wanted, text) == 0, "%s gives\n%s", path, text);
+	ATF_REQUIRE(got != NULL);
+	while ((line = strsep(&rest, "\n"))[0] != '\0')
+		if (!has_line(usual, line))
+			strcat(strcat(got, line), "\n");
+	ATF_CHECK_MSG(strcmp(wanted, got) == 0, "%s gives\n%s", path, got);
+	free(got);
 	free(text);
+	free(usual);
 	free(wanted);
 	conf_free(conf);
 }
@@ -252,6 +285,22 @@ ATF_TC_BODY(one_line, tc)
 
 	ATF_CHECK(conf_parse_buffer("a\nb", "x: 1", 4, error) == NULL);
 	ATF_CHECK_STREQ("a\\nb:1: unknown setting \"x\"", error);
+}
+
+/* The file "defaults" has those of the releases, which must never change. */
+ATF_TC_WITHOUT_HEAD(released_defaults);
+ATF_TC_BODY(released_defaults, tc)
+{
+	char *path = source_path("regress/conf/defaults");
+	char *wanted = file_read(path), *rest = wanted, *line;
+	char *usual = defaults_text();
+
+	ATF_CHECK(wanted[0] != '\0');
+	while ((line = strsep(&rest, "\n"))[0] != '\0')
+		ATF_CHECK_MSG(has_line(usual, line), "no longer %s", line);
+	free(usual);
+	free(wanted);
+	free(path);
 }
 
 ATF_TC_WITHOUT_HEAD(defaults);
@@ -758,6 +807,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, bad);
 	ATF_TP_ADD_TC(tp, bad_file);
 	ATF_TP_ADD_TC(tp, one_line);
+	ATF_TP_ADD_TC(tp, released_defaults);
 	ATF_TP_ADD_TC(tp, defaults);
 	ATF_TP_ADD_TC(tp, environment_over_file);
 	ATF_TP_ADD_TC(tp, empty_environment_is_unset);
