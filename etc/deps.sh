@@ -22,8 +22,25 @@ if [ "$(id -u)" -ne 0 ]; then
 fi
 echo "installing$missing"
 export DEBIAN_FRONTEND=noninteractive
+
+# Runs apt-get, and leaves its messages in $said. A fresh machine runs its own
+# updates, so this waits up to half an hour while they hold a lock. apt-get's
+# own option to wait covers only two of its four locks.
+apt() {
+	waited=0
+	until said=$(LC_ALL=C apt-get -qq "$@" 2>&1); do
+		case $said in
+		*"Could not get lock"*) [ $waited -lt 1800 ] || return ;;
+		*) return 1 ;;
+		esac
+		[ $waited -gt 0 ] || echo "waiting for another package manager"
+		waited=$((waited + 1))
+		sleep 1
+	done
+}
+
 # shellcheck disable=SC2086 # a list of words
-install() { apt-get install -qq -y --no-install-recommends $missing; }
+install() { apt install -y --no-install-recommends $missing; }
 # Keep services from starting, because the targets start these programs
 # themselves.
 services=
@@ -36,7 +53,7 @@ done
 [ -d /run/systemd/system ] || services=
 # shellcheck disable=SC2086 # a list of words
 [ -z "$services" ] || systemctl -q mask --runtime $services || services=
-install >/dev/null 2>&1 || { apt-get update -qq && install >/dev/null; }
+install || { apt update && install; } || { echo "$said" >&2; exit 1; }
 # shellcheck disable=SC2086 # a list of words
 [ -z "$services" ] || { systemctl -q unmask --runtime $services &&
     systemctl -q disable $services; }
