@@ -14,6 +14,11 @@
 #include "regress/lib/process.h"
 
 #define CHUNK 65536
+/*
+ * Largest mapping that is searched, bytes. Only a sanitizer's shadow memory is
+ * larger. It has terabytes, and none of the program's data.
+ */
+#define MAPPING_MAX (UINT64_C(1) << 30)
 
 static size_t process_scan(int, uint64_t, uint64_t, const void *, size_t);
 static FILE *process_open_memory(pid_t, const char *, int *);
@@ -169,6 +174,8 @@ process_scan(int fd, uint64_t from, uint64_t to, const void *bytes, size_t len)
 	char *at;
 	ssize_t n;
 
+	if (to - from > MAPPING_MAX)
+		return 0;
 	for (; from < to; from += (uint64_t)n) {
 		n = pread(fd, buf + kept, to - from < CHUNK ? to - from : CHUNK,
 		    (off_t)from);
