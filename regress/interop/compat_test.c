@@ -12,25 +12,12 @@
 #include "common/addr.h"
 #include "regress/lib/cni.h"
 #include "regress/lib/pair.h"
+#include "regress/lib/releases.h"
 #include "regress/lib/weaver.h"
 #include "weaved/engine/cipher/aegis.h"
 
-#define FIRST "be8d0bc"
-#define SECOND "173ffb0b"
 #define OUTPUT_MAX (1 << 20)
-#define STEPS_MAX 80
-
-/* Defines the cases NAME_first and NAME_second, one for each release. */
-#define WITH_RELEASE(name, suffix, commit)    \
-	ATF_TC_WITHOUT_HEAD(name##_##suffix); \
-	ATF_TC_BODY(name##_##suffix, tc)      \
-	{                                     \
-		find_old(commit);             \
-		name();                       \
-	}
-#define WITH_RELEASES(name)              \
-	WITH_RELEASE(name, first, FIRST) \
-	WITH_RELEASE(name, second, SECOND)
+#define STEPS_MAX 100
 
 /* The result of one step. */
 struct result {
@@ -44,7 +31,6 @@ struct results {
 	size_t n;
 };
 
-static void find_old(const char *);
 static void add_result(struct results *, const char *, int, json_t *);
 static void run_command(struct results *, struct host *, const char *);
 static void run_plugin(
@@ -55,7 +41,7 @@ static void compare_keys(
 static void compare(
     const char *, const struct results *, const struct results *);
 
-static char old_build[512];
+static const char *old_build;
 
 /* The first release's commands. The shell replaces $NETNS and $RESULTS. */
 static const char *const commands[] = {
@@ -98,11 +84,25 @@ static const char *const commands[] = {
 };
 
 /* The commands that the second release added. */
-static const char *const added_commands[] = {
+static const char *const second_commands[] = {
     "compliance",
     "status mesh",
     "policy",
     "doctor",
+    NULL,
+};
+
+/* The commands that the third release added. */
+static const char *const third_commands[] = {
+    "dns-add 10.32.0.77 -h db",
+    "attach --name web $NETNS",
+    "dns-lookup db",
+    "dns-lookup nobody",
+    "status dns",
+    "guard",
+    "ps",
+    "detach $NETNS",
+    "dns-remove -h db",
     NULL,
 };
 
@@ -122,16 +122,6 @@ static const char *const rotations[] = {
     "rotate-key finish",
     NULL,
 };
-
-/* Finds the programs of the old release, which "make tests" has built. */
-static void
-find_old(const char *commit)
-{
-	snprintf(old_build, sizeof(old_build), "%s/build", net_program(commit));
-	if (access(old_build, F_OK) != 0)
-		atf_tc_skip(
-		    "the history has no commit %s to compare with", commit);
-}
 
 static void
 add_result(struct results *results, const char *step, int status, json_t *root)
@@ -202,6 +192,8 @@ run_all(struct net *net, const char *daemon, const char *client)
 	static const char *const calls[] = {
 	    "VERSION", "STATUS", "ADD", "CHECK", "GC", "DEL"};
 	struct host *a = net_host(net), *b = net_host(net);
+	bool second = strstr(old_build, "/be8d0bc/") == NULL;
+	bool third = second && strstr(old_build, "/173ffb0b/") == NULL;
 	struct results results = {0};
 	int ns = net_namespace(net);
 	char output[1024];
@@ -214,6 +206,11 @@ run_all(struct net *net, const char *daemon, const char *client)
 		host_option(host, "ipalloc-range", "10.32.0.0/16");
 		host_option(host, "ipalloc-init", "consensus=2");
 	}
+	if (third) {
+		host_option(a, "dns", "127.0.0.1:53");
+		host_option(a, "dns-upstream", "127.0.0.3:53");
+		host_option(a, "guard", "yes");
+	}
 	host_option(b, "nickname", "other");
 	host_peer(b, a->address);
 	host_start(a);
@@ -224,9 +221,10 @@ run_all(struct net *net, const char *daemon, const char *client)
 	setenv("RESULTS", a->directory, 1);
 	for (size_t i = 0; commands[i] != NULL; i++)
 		run_command(&results, a, commands[i]);
-	if (strstr(old_build, SECOND "/build") != NULL)
-		for (size_t i = 0; added_commands[i] != NULL; i++)
-			run_command(&results, a, added_commands[i]);
+	for (size_t i = 0; second && second_commands[i] != NULL; i++)
+		run_command(&results, a, second_commands[i]);
+	for (size_t i = 0; third && third_commands[i] != NULL; i++)
+		run_command(&results, a, third_commands[i]);
 	for (size_t i = 0; i < 2; i++)
 		for (size_t j = 0; j < sizeof(calls) / sizeof(calls[0]); j++)
 			run_plugin(&results, a, plugins[i], calls[j], ns);
@@ -282,11 +280,12 @@ compare(const char *where, const struct results *old, const struct results *now)
 }
 
 static void
-all_commands(void)
+all_commands(const char *release)
 {
 	struct results old, now;
 	struct net *net;
 
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	old = run_all(net, old_build, old_build);
 	now = run_all(net, old_build, NULL);
@@ -296,7 +295,7 @@ all_commands(void)
 	now = run_all(net, NULL, NULL);
 	compare("new weavectl, new weaved", &old, &now);
 }
-WITH_RELEASES(all_commands)
+RELEASES(RELEASE_CASE, all_commands)
 
 /* Returns the name that the daemon of this host has. */
 static uint64_t
@@ -314,16 +313,17 @@ name_of(struct host *host)
  * A mesh is upgraded host by host, and each host must keep its name and its
  * addresses. A host whose UUID differs from the saved one would get new ones,
  * because it could be a copy of another host. But the old daemon saved no UUID:
- * the first release never does, and the second one finds none here.
+ * the first release never does, and the later ones find none here.
  */
 static void
-upgrade(void)
+upgrade(const char *release)
 {
 	char output[1024], address[3][64];
 	uint64_t names[3];
 	struct host *hosts;
 	struct net *net;
 
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	hosts = net->hosts;
 	net_set_build(old_build);
@@ -363,7 +363,7 @@ upgrade(void)
 	}
 	net_check(net);
 }
-WITH_RELEASES(upgrade)
+RELEASES(RELEASE_CASE, upgrade)
 
 /*
  * If UDP stops passing between a host with the current programs and one with
@@ -371,12 +371,13 @@ WITH_RELEASES(upgrade)
  * current "weavectl doctor" works with a daemon of the old release.
  */
 static void
-udp_stops(void)
+udp_stops(const char *release)
 {
 	struct host *hosts[3];
 	struct net *net;
 	char output[4096];
 
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	for (int i = 0; i < 3; i++) {
 		hosts[i] = net_host(net);
@@ -400,7 +401,7 @@ udp_stops(void)
 	}
 	net_check(net);
 }
-WITH_RELEASES(udp_stops)
+RELEASES(RELEASE_CASE, udp_stops)
 
 /*
  * A host that has reached its connection-limit ends the connection to a dead
@@ -414,7 +415,7 @@ ATF_TC_BODY(makes_room, tc)
 	struct host *a, *b, *c;
 	struct net *net;
 
-	find_old(FIRST);
+	old_build = release_build("be8d0bc");
 	net = net_new(NET_ENCRYPTED);
 	a = net_host(net);
 	b = net_host(net);
@@ -442,10 +443,11 @@ ATF_TC_BODY(makes_room, tc)
  * connections, but still becomes part of the mesh.
  */
 static void
-more_than_limit(void)
+more_than_limit(const char *release)
 {
 	struct net *net;
 
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	for (size_t i = 0; i < 4; i++) {
 		struct host *host = net_host(net);
@@ -469,18 +471,19 @@ more_than_limit(void)
 		net_pod(&net->hosts[i], 1376);
 	NET_WAIT(60, net_pings_all(net));
 }
-WITH_RELEASES(more_than_limit)
+RELEASES(RELEASE_CASE, more_than_limit)
 
 /*
  * A host that was restarted with a new password still accepts the old one, so a
  * host with the old release and the old password can connect to it.
  */
 static void
-new_password(void)
+new_password(const char *release)
 {
 	struct host *a, *b;
 	struct net *net;
 
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	a = net_host(net);
 	b = net_host(net);
@@ -507,7 +510,7 @@ new_password(void)
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
-WITH_RELEASES(new_password)
+RELEASES(RELEASE_CASE, new_password)
 
 static bool
 uses_cipher(struct host *host, const struct host *peer, const char *cipher)
@@ -538,7 +541,7 @@ ATF_TC_BODY(ciphers, tc)
 	struct host *hosts;
 	struct net *net;
 
-	find_old(FIRST);
+	old_build = release_build("be8d0bc");
 	net = net_new(NET_ENCRYPTED);
 	hosts = net->hosts;
 	for (size_t i = 0; i < 4; i++)
@@ -568,16 +571,11 @@ ATF_TC_BODY(ciphers, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, makes_room);
-	ATF_TP_ADD_TC(tp, more_than_limit_first);
-	ATF_TP_ADD_TC(tp, more_than_limit_second);
-	ATF_TP_ADD_TC(tp, upgrade_first);
-	ATF_TP_ADD_TC(tp, upgrade_second);
-	ATF_TP_ADD_TC(tp, all_commands_first);
-	ATF_TP_ADD_TC(tp, all_commands_second);
-	ATF_TP_ADD_TC(tp, udp_stops_first);
-	ATF_TP_ADD_TC(tp, udp_stops_second);
-	ATF_TP_ADD_TC(tp, new_password_first);
-	ATF_TP_ADD_TC(tp, new_password_second);
+	RELEASES(RELEASE_ADD, more_than_limit)
+	RELEASES(RELEASE_ADD, upgrade)
+	RELEASES(RELEASE_ADD, all_commands)
+	RELEASES(RELEASE_ADD, udp_stops)
+	RELEASES(RELEASE_ADD, new_password)
 	ATF_TP_ADD_TC(tp, ciphers);
 	return atf_no_error();
 }

@@ -3,11 +3,12 @@
  * Weave Net's router, which know only one port. Each side dials once.
  */
 #include "regress/lib/lanes.h"
+#include "regress/lib/releases.h"
 #include "regress/lib/weaver.h"
 
 /* The other host runs Weave Net's router if "release" is NULL. */
 static void
-with(const char *release, bool dials)
+with(const char *release, bool we_dial)
 {
 	struct host *ours, *other;
 	struct load *load;
@@ -19,7 +20,7 @@ with(const char *release, bool dials)
 	ours = net_host(net);
 	other = release == NULL ? weaver_host(net) : net_host(net);
 	lanes_option(ours, 4);
-	host_peer(dials ? ours : other, (dials ? other : ours)->address);
+	host_peer(we_dial ? ours : other, (we_dial ? other : ours)->address);
 	if (release == NULL) {
 		host_option(ours, "protocol", "mixed");
 		host_option(ours, "fast-path", "no");
@@ -40,25 +41,36 @@ with(const char *release, bool dials)
 	lanes_finish(net, load);
 }
 
-#define WITH(name, release, dials)    \
-	ATF_TC_WITHOUT_HEAD(name);    \
-	ATF_TC_BODY(name, tc)         \
-	{                             \
-		with(release, dials); \
-	}
-WITH(dials_first, "be8d0bc", true)
-WITH(dialled_by_first, "be8d0bc", false)
-WITH(dials_second, "173ffb0b", true)
-WITH(dialled_by_second, "173ffb0b", false)
-WITH(dials_router, NULL, true)
-WITH(dialled_by_router, NULL, false)
+static void
+dials(const char *release)
+{
+	with(release, true);
+}
+RELEASES(RELEASE_CASE, dials)
+
+static void
+dialled_by(const char *release)
+{
+	with(release, false);
+}
+RELEASES(RELEASE_CASE, dialled_by)
+
+ATF_TC_WITHOUT_HEAD(dials_router);
+ATF_TC_BODY(dials_router, tc)
+{
+	dials(NULL);
+}
+
+ATF_TC_WITHOUT_HEAD(dialled_by_router);
+ATF_TC_BODY(dialled_by_router, tc)
+{
+	dialled_by(NULL);
+}
 
 ATF_TP_ADD_TCS(tp)
 {
-	ATF_TP_ADD_TC(tp, dials_first);
-	ATF_TP_ADD_TC(tp, dialled_by_first);
-	ATF_TP_ADD_TC(tp, dials_second);
-	ATF_TP_ADD_TC(tp, dialled_by_second);
+	RELEASES(RELEASE_ADD, dials)
+	RELEASES(RELEASE_ADD, dialled_by)
 	ATF_TP_ADD_TC(tp, dials_router);
 	ATF_TP_ADD_TC(tp, dialled_by_router);
 	return atf_no_error();

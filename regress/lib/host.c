@@ -19,6 +19,7 @@
 #include "regress/lib/net.h"
 #include "regress/lib/process.h"
 #include "regress/lib/stretched.h"
+#include "regress/lib/releases.h"
 #include "regress/lib/weaver.h"
 
 #define ARGS_MAX (2 * NET_OPTIONS_MAX + NET_HOSTS_MAX + 8)
@@ -232,12 +233,7 @@ host_start(struct host *host)
 void
 host_start_release(struct host *host, const char *commit)
 {
-	char build[PATH_MAX];
-
-	snprintf(build, sizeof(build), "%s/build", net_program(commit));
-	if (access(build, X_OK) != 0)
-		atf_tc_skip("the history has no commit %s", commit);
-	net_set_build(build);
+	net_set_build(release_build(commit));
 	host_start(host);
 	net_set_build(NULL);
 }

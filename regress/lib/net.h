@@ -206,10 +206,7 @@ void host_peer(struct host *host, const char *address);
  */
 void host_launch(struct host *host);
 void host_start(struct host *host);
-/*
- * Starts the daemon of a release, such as "173ffb0b". Skips the test if the
- * repository's history lacks that commit.
- */
+/* Starts the daemon of a release, such as "173ffb0b"; see releases.h. */
 void host_start_release(struct host *host, const char *commit);
 /* Sends SIGTERM and waits until the daemon has ended. */
 void host_stop(struct host *host);
