@@ -10,6 +10,7 @@
 #   check.sh BUILD [kyua filter...]
 #
 # AGAIN_MAX (5) is how many failed tests run again; if more failed, none does.
+# PART=slow runs the cases that regress/slow lists, PART=quick all others.
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
 set -u
 
@@ -36,19 +37,32 @@ suite=regress${SUITE:+/$SUITE}
 state=$WEAVED_BUILDDIR/kyua
 results=$state/results.db
 
+kyua() {
+	HOME=$state command kyua --config=none --logfile="$state/log" "$@"
+}
+
+part() {		# quick or slow; prints the names of its cases
+	grep -v '^#\|^$' regress/slow >"$state/slow"
+	kyua list --kyuafile="$suite/Kyuafile" \
+	    --build-root="$WEAVED_BUILDDIR/$suite" |
+	    if [ "$1" = slow ]; then
+		grep -xEf "$state/slow"
+	    else
+		grep -vxEf "$state/slow"
+	    fi
+}
+
 run() {			# tests at a time, kyua filter...
 	parallel=$1
 	shift
-	HOME=$state kyua --config=none --logfile="$state/log" \
-	    --variable=parallelism="$parallel" test \
+	kyua --variable=parallelism="$parallel" test \
 	    --kyuafile="$suite/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/$suite" \
 	    --results-file="$results" "$@" | grep --line-buffered -v '^Results '
 }
 
 report() {
-	HOME=$state kyua --config=none --logfile="$state/log" report \
-	    --results-file="$results" "$@"
+	kyua report --results-file="$results" "$@"
 }
 
 tell_failed() {
@@ -76,6 +90,11 @@ count() {		# status, as the last line of a report has it
 
 rm -rf "$state"
 mkdir -p "$state" || exit 2
+if [ -n "${PART:-}" ]; then
+	names=$(part "$PART") || exit 2
+	# shellcheck disable=SC2086 # a list of names
+	set -- $names
+fi
 run $((3 * $(nproc))) "$@"
 [ -e "$results" ] || exit 1
 

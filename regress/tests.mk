@@ -1,12 +1,15 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
-# Targets: check check-arm64 check-guest check-oldest check-cluster
-#          check-engines demo soak fuzz lint bench deps-dev
+# Targets: check check-slow check-bare check-arm64 check-guest check-oldest
+#          check-cluster check-engines demo soak fuzz lint bench deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
 DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
-DEPS_CHECK = $(DEPS_DEMO) atf-sh ethtool kyua libatf-dev mandoc nftables \
+# What the releases need beyond DEPS.
+DEPS_RELEASES = git libnftables-dev
+DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) \
+	  atf-sh ethtool kyua libatf-dev mandoc nftables \
 	  bind9-dnsutils \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
 	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
@@ -121,8 +124,10 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 
 # The programs of the releases, which the tests of compatibility run beside
 # those of today. A shallow clone lacks their sources and skips these tests.
-RELEASED := $(OUT)/be8d0bc $(OUT)/173ffb0b
-$(RELEASED):
+# "make check" builds only the last one, so that it does not grow slower with
+# each release. regress/lib/releases.h has the same list.
+RELEASES = be8d0bc 173ffb0b 6bd124bc
+$(addprefix $(OUT)/,$(RELEASES)):
 	@mkdir -p $@.new
 	$Qif git cat-file -e $(@F)^{commit} 2>/dev/null; then \
 	    git archive $(@F) | tar -x -C $@.new && \
@@ -165,7 +170,7 @@ $(OUT)/firewalls:
 	@mv $@.new $@
 
 # Corpora always run with sanitizers, even if the other tests do not.
-tests: all $(TESTS) $(RELEASED)
+tests: all $(TESTS) $(OUT)/$(lastword $(RELEASES))
 ifeq ($(SANITIZE),)
 tests: $(OUT)/corpora.needed
 	@$(MAKE) --no-print-directory SANITIZE=address,undefined OPT=-O0 \
@@ -179,16 +184,26 @@ endif
 
 # Debug information takes time to compile.
 ifeq ($(SANITIZE)$(origin CFLAGS),file)
-check: NO_DEBUG = CFLAGS=
+check check-slow: NO_DEBUG = CFLAGS=
 endif
-check:
+# Together these two run each test once. regress/slow says which runs which.
+check: PART = quick
+check-slow: PART = slow
+check-slow: MORE = $(addprefix $(OUT)/,$(RELEASES))
+check check-slow:
 	@etc/deps.sh $(DEPS_CHECK)
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"
 	@$(MAKE) --no-print-directory $(OUT)/firewalls || \
 	    echo "the tests beside ufw and firewalld will be skipped"
-	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests
-	@regress/check.sh $(OUT)
+	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests $(MORE)
+	@PART=$(PART) regress/check.sh $(OUT)
+
+# Runs the README's two commands in a clone of HEAD, on a Debian 12 that has only
+# git and make.
+check-bare:
+	@etc/deps.sh git mmdebstrap util-linux
+	@regress/bare.sh $(BUILD)/bare 'make demo && make check'
 
 # Compiles all for arm64 and runs the unit tests in an emulator. Debian's
 # libraries for arm64 are unpacked below build/, so the host stays as it is.
@@ -276,5 +291,6 @@ $(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
-.PHONY: bench check check-arm64 check-cluster check-guest check-oldest \
-	  check-engines corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy
+.PHONY: bench check check-arm64 check-bare check-cluster check-guest \
+	  check-oldest check-engines check-slow \
+	  corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy

@@ -182,6 +182,61 @@ packages_body() {
 	    env PATH="$PWD:$PATH" make -s -C "$WEAVED_SRCDIR" deps-dev
 }
 
+# The replaced apt-get has no lists, and finds each lock taken once.
+atf_test_case locked
+locked_head() {
+	atf_set descr "installing waits for a lock, but not after other errors"
+	atf_set require.user root
+}
+locked_body() {
+	printf '#!/bin/sh\n' >dpkg-query
+	cat >apt-get <<-'END'
+		#!/bin/sh
+		fail() { echo "E: $1" >&2; exit 100; }
+		mkdir "$2.asked" 2>/dev/null && fail "Could not get lock /$2"
+		case $* in
+		*update) touch lists ;;
+		*known) [ -e lists ] && touch installed || fail "no lists" ;;
+		*) fail "Unable to locate package" ;;
+		esac
+	END
+	chmod +x dpkg-query apt-get
+	PATH=$PWD:$PATH
+	atf_check -o match:"waiting for" "$WEAVED_SRCDIR/etc/deps.sh" known
+	atf_check test -e installed
+	atf_check -s exit:1 -o not-match:"waiting" -e match:"Unable to locate" \
+	    "$WEAVED_SRCDIR/etc/deps.sh" other
+}
+
+# A machine keeps the packages of earlier versions, so a build that succeeds
+# here says nothing about a fresh one.
+atf_test_case releases
+releases_head() {
+	atf_set descr "the tests install all packages that the releases need"
+	atf_set require.progs git
+}
+releases_body() {
+	value() {	# variable, options of make
+		name=$1
+		shift
+		env -u MAKEFLAGS make -s PKG_CONFIG=true "$@" \
+		    --eval "value: ; @echo \$($name)" value | xargs -n 1
+	}
+	value DEPS_CHECK -C "$WEAVED_SRCDIR" >installed
+	releases=$(value RELEASES -C "$WEAVED_SRCDIR")
+	atf_check test -n "$releases"
+	for release in $releases; do
+		mkdir "$release"
+		git -c safe.directory="$WEAVED_SRCDIR" -C "$WEAVED_SRCDIR" \
+		    archive -o "$PWD/tar" "$release" ||
+		    atf_skip "the history has no commit $release"
+		tar -x -f tar -C "$release"
+		value DEPS -C "$release" >needed
+		atf_check -o ignore grep -x libsodium-dev needed
+		atf_check -s exit:1 grep -vxFf installed needed
+	done
+}
+
 atf_test_case configuration
 configuration_head() {
 	atf_set descr "neither install nor uninstall touch the operator's files"
@@ -218,6 +273,8 @@ atf_init_test_cases() {
 	atf_add_test_case uninstall
 	atf_add_test_case running
 	atf_add_test_case packages
+	atf_add_test_case locked
+	atf_add_test_case releases
 	atf_add_test_case configuration
 	atf_add_test_case library
 }
