@@ -194,9 +194,8 @@ parent_watch_host(bool exposed)
 {
 	warnings.exposed = exposed;
 	if (warnings.timer == NULL)
-		warnings.timer = evtimer_new(parent.base, look, NULL);
-	if (warnings.timer != NULL)
-		look(-1, 0, NULL);
+		warnings.timer = timer_new(parent.base, look, NULL);
+	look(-1, 0, NULL);
 }
 
 void

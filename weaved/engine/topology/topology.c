@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/array.h"
 #include "weaved/engine/topology/topology_internal.h"
 
 #define SHORT_ID_DRAWS 10
@@ -10,7 +11,6 @@
 #define SETTLED 2000
 
 static void gone_forget(struct topology_peer *, size_t);
-static size_t conn_place(const struct topology_peer *, uint64_t);
 static bool short_id_draw(struct topology *, uint16_t *);
 
 int
@@ -153,29 +153,10 @@ topology_changes(const struct topology *topo)
 	return topo->changes;
 }
 
-/*
- * Returns the index in peer->conns of the connection to the peer with this
- * name, or the index at which to insert it.
- */
-static size_t
-conn_place(const struct topology_peer *peer, uint64_t name)
-{
-	size_t low = 0, high = peer->nconns, middle;
-
-	while (low < high) {
-		middle = low + (high - low) / 2;
-		if (peer->conns[middle].peer < name)
-			low = middle + 1;
-		else
-			high = middle;
-	}
-	return low;
-}
-
 struct topology_conn *
 topology_peer_conn(struct topology_peer *peer, uint64_t name)
 {
-	size_t i = conn_place(peer, name);
+	size_t i = ARRAY_PLACE_BY(peer->conns, peer->nconns, peer, name);
 
 	if (i == peer->nconns || peer->conns[i].peer != name)
 		return NULL;
@@ -185,7 +166,7 @@ topology_peer_conn(struct topology_peer *peer, uint64_t name)
 const struct topology_conn *
 topology_conn_find(const struct topology_peer *peer, uint64_t name)
 {
-	size_t i = conn_place(peer, name);
+	size_t i = ARRAY_PLACE_BY(peer->conns, peer->nconns, peer, name);
 
 	if (i == peer->nconns || peer->conns[i].peer != name)
 		return NULL;
@@ -269,7 +250,7 @@ topology_connect(
 	if (conns == NULL)
 		return false;
 	self->conns = conns;
-	i = conn_place(self, peer);
+	i = ARRAY_PLACE_BY(self->conns, self->nconns, peer, peer);
 	memmove(conns + i + 1, conns + i, (self->nconns - i) * sizeof(*conns));
 	memset(&conns[i], 0, sizeof(conns[i]));
 	conns[i].peer = peer;

@@ -514,9 +514,8 @@ watch_expiry(void)
 			next = keyring_next(passwords.keyring[i]);
 	if (next == KEYRING_NEVER)
 		return;
-	if (passwords.expiry == NULL &&
-	    (passwords.expiry = evtimer_new(parent.base, expire, NULL)) == NULL)
-		fatalx("out of memory");
+	if (passwords.expiry == NULL)
+		passwords.expiry = timer_new(parent.base, expire, NULL);
 	event_after(passwords.expiry, next > now ? next - now : 0);
 }
 
@@ -577,20 +576,17 @@ passwords_change(enum password_kind kind, enum ctl_rotate_action action,
 void
 passwords_answer_row(uint32_t id, enum password_kind kind)
 {
-	struct {
-		uint32_t type;
-		struct ctl_rotation row;
-	} message = {.type = CTL_ROTATION};
+	struct ctl_rotation row = {0};
 
-	keyring_describe(passwords.keyring[kind], proc_now(), &message.row);
-	message.row.hardened = kind == PASSWORD_HARDENED;
+	keyring_describe(passwords.keyring[kind], proc_now(), &row);
+	row.hardened = kind == PASSWORD_HARDENED;
 	if (keyring_from_start(passwords.keyring[kind])) {
-		strlcpy(message.row.other, former_path(passwords.former[kind]),
-		    sizeof(message.row.other));
-		message.row.expires =
+		strlcpy(row.other, former_path(passwords.former[kind]),
+		    sizeof(row.other));
+		row.expires =
 		    (uint32_t)((passwords_old_left(kind) + KEYRING_GRACE) /
 			1000);
 	}
-	spawn_send(parent.procs[PROC_CONTROL], IMSG_ROW, id, -1, &message,
-	    sizeof(message));
+	pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]), id, CTL_ROTATION, &row,
+	    sizeof(row));
 }

@@ -186,19 +186,15 @@ op_keep(void *arg, const struct rotation_record *record)
 static void
 op_progress(const struct ctl_rotation_node *node)
 {
-	const uint32_t type = CTL_ROTATION_NODE;
-	uint8_t bytes[sizeof(type) + sizeof(*node)];
 	char name[PEERNAME_STRLEN];
 
 	if (node->progress)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
-	memcpy(bytes, &type, sizeof(type));
-	memcpy(bytes + sizeof(type), node, sizeof(*node));
 	if (driver.request != 0)
-		spawn_send(parent.procs[PROC_CONTROL], IMSG_ROW, driver.request,
-		    -1, bytes, sizeof(bytes));
+		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]), driver.request,
+		    CTL_ROTATION_NODE, node, sizeof(*node));
 }
 
 static void
@@ -230,10 +226,8 @@ rotation_driver_start(void)
 		if (driver.rotation[i] == NULL)
 			fatalx("no memory for rotations");
 	}
-	driver.timer = evtimer_new(parent.base, tick, NULL);
-	driver.old = evtimer_new(parent.base, on_old, NULL);
-	if (driver.timer == NULL || driver.old == NULL)
-		fatalx("out of memory");
+	driver.timer = timer_new(parent.base, tick, NULL);
+	driver.old = timer_new(parent.base, on_old, NULL);
 	members_start();
 	rotation_driver_configure();
 	on_old(-1, 0, NULL);

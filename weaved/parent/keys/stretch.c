@@ -113,10 +113,8 @@ stretch_passwords(
 		take_results();
 		return;
 	}
-	if (hardened.slice == NULL &&
-	    (hardened.slice = evtimer_new(parent.base, run_slice, NULL)) ==
-		NULL)
-		fatalx("out of memory");
+	if (hardened.slice == NULL)
+		hardened.slice = timer_new(parent.base, run_slice, NULL);
 	event_after(hardened.slice, 0);
 }
 
