@@ -88,7 +88,7 @@ root() {
 	rm -rf "$root"
 	mkdir -p "${root%/*}"
 	mmdebstrap --quiet --variant=apt --include="$packages" --dpkgopt=force-unsafe-io \
-	    "$release" "$root" http://deb.debian.org/debian
+	    "$release" "$root"
 	# Hosts must leave the kernel's settings alone, which they share with this machine.
 	for unit in systemd-{sysctl,binfmt,modules-load}.service proc-sys-fs-binfmt_misc.automount \
 	    {console-getty,getty-static}.service getty.target {apt-daily,apt-daily-upgrade,fstrim}.timer; do
