@@ -42,45 +42,19 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 }
 
 static void
-op_dial(void *arg, uint32_t dial, struct endpoint to, bool direct)
+op_tell(void *arg, uint32_t type, const void *data, size_t len)
 {
-}
-
-static void
-op_resolve(void *arg, uint32_t target, const char *host)
-{
-}
-
-static void
-op_kx3_start(void *arg, const struct imsg_kx3_start *start)
-{
+	const union parent_request *is = data;
 	struct fake *fake = arg;
 
-	if (start->conn != fake->conn)
+	fake->starts |= type == IMSG_KX3_START;
+	fake->finishes |= type == IMSG_KX3_FINISH;
+	if ((type == IMSG_KX3_START && is->IMSG_KX3_START.conn != fake->conn) ||
+	    (type == IMSG_KX3_CANCEL && is->IMSG_KX3_CANCEL.handle != 1) ||
+	    (type == IMSG_KX3_FINISH &&
+		(is->IMSG_KX3_FINISH.handle != 1 ||
+		    is->IMSG_KX3_FINISH.len > KX3_ANSWER_MAX)))
 		abort();
-	fake->starts = true;
-}
-
-static void
-op_kx3_finish(void *arg, const struct imsg_kx3_finish *finish)
-{
-	struct fake *fake = arg;
-
-	if (finish->handle != 1 || finish->len > sizeof(finish->frame))
-		abort();
-	fake->finishes = true;
-}
-
-static void
-op_kx3_cancel(void *arg, uint32_t handle)
-{
-	if (handle != 1)
-		abort();
-}
-
-static void
-op_neighbour(void *arg, struct endpoint at, bool up)
-{
 }
 
 static enum cause
@@ -130,12 +104,7 @@ op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .dial = op_dial,
-    .resolve = op_resolve,
-    .services.kx3_start = op_kx3_start,
-    .services.kx3_finish = op_kx3_finish,
-    .services.kx3_cancel = op_kx3_cancel,
-    .neighbour = op_neighbour,
+    .services.tell = op_tell,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
@@ -180,9 +149,9 @@ answer(struct fake *fake, uint64_t now)
 	struct imsg_kx3_finished finished = {.conn = fake->conn};
 
 	if (fake->starts)
-		mesh_kx3_started(fake->mesh, &started, now);
+		mesh_hear(fake->mesh, IMSG_KX3_STARTED, &started, now);
 	if (fake->finishes)
-		mesh_kx3_finished(fake->mesh, &finished, now);
+		mesh_hear(fake->mesh, IMSG_KX3_FINISHED, &finished, now);
 	fake->starts = fake->finishes = false;
 }
 

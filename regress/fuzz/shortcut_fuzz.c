@@ -21,7 +21,7 @@
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 static void
-op_kx3_start(void *arg, const struct imsg_kx3_start *start)
+op_tell(void *arg, uint32_t type, const void *data, size_t len)
 {
 }
 
@@ -59,7 +59,7 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 }
 
 static const struct mesh_ops ops = {
-    .services.kx3_start = op_kx3_start,
+    .services.tell = op_tell,
     .overlay_control = op_control,
     .overlay_heard = op_heard,
     .overlay_punch = op_punch,

@@ -18,54 +18,19 @@
 
 #define HANDLES 1024
 
-enum task_kind {
-	TASK_DIAL,
-	TASK_KX_START,
-	TASK_KX_FINISH,
-	TASK_KX3_START,
-	TASK_KX3_FINISH,
-	TASK_REAUTH_START,
-	TASK_REAUTH_FINISH
-};
-
 /*
  * A request to the parent. meshes_run() answers it later, because the real
  * parent never answers before the function that sent the request returns.
  */
 struct task {
 	struct task *next;
-	enum task_kind kind;
 	struct node *node;
-	uint32_t id;
-	uint32_t handle;
-	struct endpoint to;
-	bool outbound;
-	uint8_t key[WIRE_KEY_LEN];
-	bool has_frame;
-	uint8_t frame[2048];
-	size_t len;
-	struct imsg_kx3_start start;
-	struct imsg_kx3_finish finish;
-	struct imsg_reauth_start reauth;
+	uint32_t type;
+	union parent_request is;
 };
 
 static uint8_t secrets[HANDLES][crypto_scalarmult_SCALARBYTES];
 static uint32_t last_handle;
-
-static struct task *
-task_new(struct node *node, enum task_kind kind, uint32_t id)
-{
-	struct task *task = calloc(1, sizeof(*task)), **end;
-
-	ATF_REQUIRE(task != NULL);
-	task->kind = kind;
-	task->node = node;
-	task->id = id;
-	for (end = &node->meshes->tasks; *end != NULL; end = &(*end)->next)
-		;
-	*end = task;
-	return task;
-}
 
 static void
 op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
@@ -90,122 +55,60 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 }
 
 static void
-op_dial(void *arg, uint32_t dial, struct endpoint to, bool direct)
+task_new(struct node *node, uint32_t type, const void *data, size_t len)
 {
+	struct task *task = calloc(1, sizeof(*task)), **end;
+
+	ATF_REQUIRE(task != NULL);
+	task->node = node;
+	task->type = type;
+	memcpy(&task->is, data, len);
+	for (end = &node->meshes->tasks; *end != NULL; end = &(*end)->next)
+		;
+	*end = task;
+}
+
+static void
+op_tell(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const union parent_request *is = data;
 	struct node *node = arg;
+	struct session *session;
 
-	node->dials++;
-	task_new(node, TASK_DIAL, dial)->to = to;
-}
-
-static void
-op_resolve(void *arg, uint32_t target, const char *host)
-{
-}
-
-static void
-op_kx_start(void *arg, uint32_t conn, struct ipaddr addr, bool outbound)
-{
-	task_new(arg, TASK_KX_START, conn);
-}
-
-static void
-op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
-    const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
-    size_t len)
-{
-	struct task *task = task_new(arg, TASK_KX_FINISH, conn);
-
-	task->handle = handle;
-	task->outbound = outbound;
-	memcpy(task->key, key, WIRE_KEY_LEN);
-	task->has_frame = frame != NULL;
-	ATF_REQUIRE(len <= sizeof(task->frame));
-	if (frame != NULL)
-		memcpy(task->frame, frame, len);
-	task->len = len;
-}
-
-static void
-op_kx_cancel(void *arg, uint32_t conn, uint32_t handle)
-{
-	struct node *node = arg;
-
-	node->kx_cancelled++;
-}
-
-static void
-op_kx3_start(void *arg, const struct imsg_kx3_start *start)
-{
-	task_new(arg, TASK_KX3_START, start->conn)->start = *start;
-}
-
-static void
-op_kx3_finish(void *arg, const struct imsg_kx3_finish *finish)
-{
-	task_new(arg, TASK_KX3_FINISH, finish->conn)->finish = *finish;
-}
-
-static void
-op_kx3_cancel(void *arg, uint32_t handle)
-{
-	struct node *node = arg;
-
-	kx3_cancel(node->kx3, handle);
-	node->kx_cancelled++;
-}
-
-static void
-op_reauth_start(void *arg, const struct imsg_reauth_start *start)
-{
-	task_new(arg, TASK_REAUTH_START, start->conn)->reauth = *start;
-}
-
-static void
-op_reauth_finish(void *arg, const struct imsg_kx3_finish *finish)
-{
-	task_new(arg, TASK_REAUTH_FINISH, finish->conn)->finish = *finish;
-}
-
-static void
-op_reauth_verdict(void *arg, const struct imsg_reauth_verdict *verdict)
-{
-	struct node *node = arg;
-
-	kx3_reauth_verdict(node->kx3, verdict, node->meshes->now);
-}
-
-static void
-op_session(void *arg, uint32_t id, bool up)
-{
-	struct node *node = arg;
-	struct session *session = sessions_find(kx3_sessions(node->kx3), id);
-
-	ATF_REQUIRE(session != NULL);
-	if (up)
-		session->up = true;
-	else
-		session_end(session);
-}
-
-static void
-op_parent_message(void *arg, uint32_t session, const uint8_t *bytes, size_t len)
-{
-	struct node *node = arg;
-
-	node->messages++;
-	node->message_session = session;
-	node->message_len = len;
-	memcpy(node->message, bytes, len);
-}
-
-static void
-op_neighbour(void *arg, struct endpoint at, bool up)
-{
-	struct node *node = arg;
-
-	ATF_CHECK_EQ(MESHES_PORT, at.port);
-	node->now_up += up ? 1 : UINT64_MAX;
+	switch (type) {
+	case IMSG_RESOLVE:
+		break;
+	case IMSG_NEIGHBOUR:
+		ATF_CHECK_EQ(MESHES_PORT, is->IMSG_NEIGHBOUR.at.port);
+		node->now_up += is->IMSG_NEIGHBOUR.up ? 1 : UINT64_MAX;
+		break;
+	case IMSG_KX3_CANCEL:
+		kx3_cancel(node->kx3, is->IMSG_KX3_CANCEL.handle);
+		/* FALLTHROUGH */
+	case IMSG_KX2_CANCEL:
+		node->kx_cancelled++;
+		break;
+	case IMSG_REAUTH_VERDICT:
+		kx3_reauth_verdict(node->kx3, data, node->meshes->now);
+		break;
+	case IMSG_SESSION_UP:
+	case IMSG_SESSION_END:
+		session = sessions_find(
+		    kx3_sessions(node->kx3), is->IMSG_SESSION_UP.session);
+		ATF_REQUIRE(session != NULL);
+		if (type == IMSG_SESSION_UP)
+			session->up = true;
+		else
+			session_end(session);
+		break;
+	case IMSG_PARENT_MESSAGE:
+		node->messages++;
+		node->message = is->IMSG_PARENT_MESSAGE;
+		break;
+	default:
+		node->dials += type == IMSG_DIAL;
+		task_new(node, type, data, len);
+	}
 }
 
 static enum cause
@@ -337,20 +240,7 @@ op_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .dial = op_dial,
-    .resolve = op_resolve,
-    .services.kx_start = op_kx_start,
-    .services.kx_finish = op_kx_finish,
-    .services.kx_cancel = op_kx_cancel,
-    .services.kx3_start = op_kx3_start,
-    .services.kx3_finish = op_kx3_finish,
-    .services.kx3_cancel = op_kx3_cancel,
-    .services.reauth_start = op_reauth_start,
-    .services.reauth_finish = op_reauth_finish,
-    .services.reauth_verdict = op_reauth_verdict,
-    .services.session = op_session,
-    .services.parent_message = op_parent_message,
-    .neighbour = op_neighbour,
+    .services.tell = op_tell,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
@@ -469,7 +359,7 @@ node_set_passwords(struct node *node)
 {
 	const char *passwords[2] = {node->password, node->second};
 	uint8_t prs[2][KX3_PRS_LEN];
-	struct mesh_passwords known;
+	struct imsg_passwords known;
 	uint32_t serials[2];
 
 	for (size_t i = 0; i < 2; i++)
@@ -487,7 +377,7 @@ node_set_passwords(struct node *node)
 		return;
 	memcpy(known.version2, serials, sizeof(known.version2));
 	memcpy(known.version3, serials, sizeof(known.version3));
-	mesh_set_passwords(node->mesh, &known);
+	mesh_hear(node->mesh, IMSG_PASSWORDS, &known, node->meshes->now);
 }
 
 void
@@ -508,14 +398,26 @@ node_stop(struct meshes *meshes, size_t index)
 }
 
 void
+node_password_gone(struct meshes *meshes, size_t index, uint32_t serial)
+{
+	NODE_HEAR(meshes, index, IMSG_PASSWORD_GONE,
+	    (struct imsg_password_gone){serial});
+}
+
+void
+node_reauth_all(struct meshes *meshes, size_t index)
+{
+	mesh_hear(
+	    meshes->nodes[index].mesh, IMSG_REAUTH_ALL, NULL, meshes->now);
+}
+
+void
 node_target(struct meshes *meshes, size_t index, size_t to)
 {
-	char text[ENDPOINT_STRLEN];
+	struct imsg_target target = {(uint32_t)to + 1};
 
-	ipv4_format(meshes->nodes[to].addr, text);
-	ATF_REQUIRE_EQ(0,
-	    mesh_target_add(meshes->nodes[index].mesh, (uint32_t)to + 1, text,
-		meshes->now));
+	ipv4_format(meshes->nodes[to].addr, target.text);
+	NODE_HEAR(meshes, index, IMSG_TARGET_ADD, target);
 }
 
 static void
@@ -536,25 +438,26 @@ ephemeral(struct meshes *meshes, uint32_t addr)
 }
 
 static void
-do_dial(struct meshes *meshes, struct task *task)
+do_dial(struct node *from, const struct imsg_dial *dial)
 {
-	struct node *from = task->node, *to;
+	struct meshes *meshes = from->meshes;
+	struct node *to;
 	struct endpoint local = ephemeral(meshes, from->addr);
 	size_t a = (size_t)(from - meshes->nodes), b;
 	int fds[2];
 
-	if (ipaddr_ipv4(task->to.addr) == meshes->raw_listen) {
+	if (ipaddr_ipv4(dial->to.addr) == meshes->raw_listen) {
 		pair(fds);
 		meshes->raw_accepted = fds[1];
 		mesh_dialled(
-		    from->mesh, task->id, fds[0], local, 0, meshes->now);
+		    from->mesh, dial->dial, fds[0], local, 0, meshes->now);
 		return;
 	}
-	b = ipaddr_ipv4(task->to.addr) - MESHES_NET - 1;
-	if (b >= MESHES_MAX || task->to.port != MESHES_PORT ||
+	b = ipaddr_ipv4(dial->to.addr) - MESHES_NET - 1;
+	if (b >= MESHES_MAX || dial->to.port != MESHES_PORT ||
 	    meshes->nodes[b].mesh == NULL || meshes->cut[a][b] ||
 	    meshes->silent[a][b]) {
-		mesh_dialled(from->mesh, task->id, -1, local,
+		mesh_dialled(from->mesh, dial->dial, -1, local,
 		    b < MESHES_MAX && meshes->cut[a][b] ? EHOSTUNREACH
 							: ECONNREFUSED,
 		    meshes->now);
@@ -564,133 +467,102 @@ do_dial(struct meshes *meshes, struct task *task)
 	pair(fds);
 	meshes->peer_of[fds[0]] = to->addr;
 	meshes->peer_of[fds[1]] = from->addr;
-	mesh_accepted(to->mesh, fds[1], task->to, local, meshes->now);
-	mesh_dialled(from->mesh, task->id, fds[0], local, 0, meshes->now);
+	mesh_accepted(to->mesh, fds[1], dial->to, local, meshes->now);
+	mesh_dialled(from->mesh, dial->dial, fds[0], local, 0, meshes->now);
 }
 
-static void
-do_kx_start(struct task *task)
+static struct imsg_kx2_started
+kx2_start(struct node *node, const struct imsg_kx2_start *start)
 {
-	uint8_t key[WIRE_KEY_LEN];
-	uint32_t handle = ++last_handle % HANDLES;
+	struct imsg_kx2_started started = {
+	    start->conn, ++last_handle % HANDLES};
 
-	task->node->kx_started++;
-	if (task->node->kx_busy > 0) {
-		task->node->kx_busy--;
-		mesh_kx_started(task->node->mesh, task->id, 0, key, CAUSE_BUSY,
-		    task->node->meshes->now);
-		return;
+	if (node->kx_busy > 0) {
+		node->kx_busy--;
+		return (struct imsg_kx2_started){
+		    start->conn, .refusal = CAUSE_BUSY};
 	}
-	if (task->node->secret != NULL)
-		memcpy(secrets[handle], task->node->secret, 32);
+	if (node->secret != NULL)
+		memcpy(secrets[started.handle], node->secret, 32);
 	else
-		randombytes_buf(secrets[handle], 32);
-	crypto_scalarmult_base(key, secrets[handle]);
-	mesh_kx_started(task->node->mesh, task->id, handle, key, CAUSE_NONE,
-	    task->node->meshes->now);
+		randombytes_buf(secrets[started.handle], 32);
+	crypto_scalarmult_base(started.key, secrets[started.handle]);
+	return started;
 }
 
-static bool
-frame_opens(const struct task *task, const uint8_t key[32])
+static struct imsg_kx2_finished
+kx2_finish(const struct node *node, const struct imsg_kx2_finish *finish)
 {
-	uint8_t nonce[24] = {task->outbound ? 0x40 : 0xc0}, text[2048];
-
-	return crypto_secretbox_open_easy(
-		   text, task->frame, task->len, nonce, key) == 0;
-}
-
-static void
-do_kx_finish(struct task *task)
-{
-	struct node *node = task->node;
-	uint8_t key[32];
-	enum cause refusal = CAUSE_NONE;
+	struct imsg_kx2_finished done = {
+	    finish->conn, node_serial(node->password)};
+	uint8_t nonce[24] = {finish->outbound ? 0x40 : 0xc0}, text[2048];
 	crypto_hash_sha256_state hash;
 
-	node->kx_finished++;
-	if (crypto_box_beforenm(key, task->key, secrets[task->handle]) != 0)
-		refusal = CAUSE_KEY;
+	if (crypto_box_beforenm(
+		done.key, finish->key, secrets[finish->handle]) != 0)
+		done.refusal = CAUSE_KEY;
 	crypto_hash_sha256_init(&hash);
-	crypto_hash_sha256_update(&hash, key, sizeof(key));
+	crypto_hash_sha256_update(&hash, done.key, sizeof(done.key));
 	crypto_hash_sha256_update(
 	    &hash, (const uint8_t *)node->password, strlen(node->password));
-	crypto_hash_sha256_final(&hash, key);
-	if (refusal == CAUSE_NONE && task->has_frame && !frame_opens(task, key))
-		refusal = CAUSE_PASSWORD;
-	mesh_kx_finished(node->mesh, task->id, key, node_serial(node->password),
-	    refusal, node->meshes->now);
+	crypto_hash_sha256_final(&hash, done.key);
+	if (done.refusal == CAUSE_NONE && finish->has_frame &&
+	    crypto_secretbox_open_easy(
+		text, finish->frame, finish->frame_len, nonce, done.key) != 0)
+		done.refusal = CAUSE_PASSWORD;
+	return done;
 }
 
 static void
-do_kx3_start(struct task *task)
+do_task(struct node *node, uint32_t type, const union parent_request *is)
 {
-	struct node *node = task->node;
-	struct imsg_kx3_started started;
+	uint64_t now = node->meshes->now;
+	union {
+		struct imsg_kx2_started started2;
+		struct imsg_kx2_finished finished2;
+		struct imsg_kx3_started started3;
+		struct imsg_kx3_finished finished3;
+		struct imsg_reauth_started restarted;
+		struct imsg_reauth_finished refinished;
+	} answer;
 
-	node->kx_started++;
-	kx3_start(node->kx3, &task->start,
-	    ipaddr_ipv4(task->start.addr) == node->known, node->meshes->now,
-	    &started);
-	mesh_kx3_started(node->mesh, &started, node->meshes->now);
-}
-
-static void
-do_kx3_finish(struct task *task)
-{
-	struct node *node = task->node;
-	struct imsg_kx3_finished finished;
-
-	node->kx_finished++;
-	kx3_finish(node->kx3, &task->finish, node->meshes->now, &finished);
-	mesh_kx3_finished(node->mesh, &finished, node->meshes->now);
-}
-
-static void
-do_reauth_start(struct task *task)
-{
-	struct node *node = task->node;
-	struct imsg_reauth_started started;
-
-	kx3_reauth_start(node->kx3, &task->reauth, node->meshes->now, &started);
-	mesh_reauth_started(node->mesh, &started, node->meshes->now);
-}
-
-static void
-do_reauth_finish(struct task *task)
-{
-	struct node *node = task->node;
-	struct imsg_reauth_finished finished;
-
-	kx3_reauth_finish(
-	    node->kx3, &task->finish, node->meshes->now, &finished);
-	mesh_reauth_finished(node->mesh, &finished, node->meshes->now);
-}
-
-static void
-do_task(struct task *task)
-{
-	switch (task->kind) {
-	case TASK_DIAL:
-		do_dial(task->node->meshes, task);
+	node->kx_started += type == IMSG_KX2_START || type == IMSG_KX3_START;
+	node->kx_finished += type == IMSG_KX2_FINISH || type == IMSG_KX3_FINISH;
+	switch (type) {
+	case IMSG_DIAL:
+		do_dial(node, &is->IMSG_DIAL);
 		break;
-	case TASK_KX_START:
-		do_kx_start(task);
+	case IMSG_KX2_START:
+		answer.started2 = kx2_start(node, &is->IMSG_KX2_START);
+		mesh_hear(node->mesh, IMSG_KX2_STARTED, &answer, now);
 		break;
-	case TASK_KX_FINISH:
-		do_kx_finish(task);
+	case IMSG_KX2_FINISH:
+		answer.finished2 = kx2_finish(node, &is->IMSG_KX2_FINISH);
+		mesh_hear(node->mesh, IMSG_KX2_FINISHED, &answer, now);
 		break;
-	case TASK_KX3_START:
-		do_kx3_start(task);
+	case IMSG_KX3_START:
+		kx3_start(node->kx3, &is->IMSG_KX3_START,
+		    ipaddr_ipv4(is->IMSG_KX3_START.addr) == node->known, now,
+		    &answer.started3);
+		mesh_hear(node->mesh, IMSG_KX3_STARTED, &answer, now);
 		break;
-	case TASK_KX3_FINISH:
-		do_kx3_finish(task);
+	case IMSG_KX3_FINISH:
+		kx3_finish(
+		    node->kx3, &is->IMSG_KX3_FINISH, now, &answer.finished3);
+		mesh_hear(node->mesh, IMSG_KX3_FINISHED, &answer, now);
 		break;
-	case TASK_REAUTH_START:
-		do_reauth_start(task);
+	case IMSG_REAUTH_START:
+		kx3_reauth_start(
+		    node->kx3, &is->IMSG_REAUTH_START, now, &answer.restarted);
+		mesh_hear(node->mesh, IMSG_REAUTH_STARTED, &answer, now);
 		break;
-	case TASK_REAUTH_FINISH:
-		do_reauth_finish(task);
+	case IMSG_REAUTH_FINISH:
+		kx3_reauth_finish(node->kx3, &is->IMSG_REAUTH_FINISH, now,
+		    &answer.refinished);
+		mesh_hear(node->mesh, IMSG_REAUTH_FINISHED, &answer, now);
 		break;
+	default:
+		atf_tc_fail("the mesh sent request %u", type);
 	}
 }
 
@@ -702,13 +574,13 @@ run_tasks(struct meshes *meshes)
 
 	while ((task = *at) != NULL) {
 		if (task->node != NULL && task->node->kx_slow &&
-		    task->kind != TASK_DIAL) {
+		    task->type != IMSG_DIAL) {
 			at = &task->next;
 			continue;
 		}
 		*at = task->next;
 		if (task->node != NULL)
-			do_task(task);
+			do_task(task->node, task->type, &task->is);
 		free(task);
 		any = true;
 		at = &meshes->tasks;

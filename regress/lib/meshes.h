@@ -71,14 +71,9 @@ struct node {
 	bool kx_slow; /* withhold the answers of the key exchange */
 	/* how many more key exchanges of version 2 fail with CAUSE_BUSY */
 	unsigned kx_busy;
-	/*
-	 * number of messages that the node gave to its parent; the next three
-	 * fields describe the last one
-	 */
+	/* number of messages that the node gave to its parent, and the last */
 	unsigned messages;
-	uint32_t message_session;
-	size_t message_len;
-	uint8_t message[KX3_MESSAGE_MAX];
+	struct imsg_parent_message message;
 	uint8_t control[64]; /* last overlay control message: tag and body */
 	size_t control_len;
 };
@@ -118,10 +113,16 @@ void node_protocol(struct meshes *meshes, size_t index, const char *protocol);
 /* Applies a change of the node's passwords while it runs. */
 void node_set_passwords(struct node *node);
 /*
- * Returns a password's serial number, for mesh_password_gone(). All nodes give
+ * Returns a password's serial number, for IMSG_PASSWORD_GONE. All nodes give
  * a password the same number.
  */
 uint32_t node_serial(const char *password);
+/* Gives a node a message of its parent. */
+#define NODE_HEAR(meshes, index, type, ...) \
+	mesh_hear(                          \
+	    (meshes)->nodes[index].mesh, type, &(__VA_ARGS__), (meshes)->now)
+void node_password_gone(struct meshes *meshes, size_t index, uint32_t serial);
+void node_reauth_all(struct meshes *meshes, size_t index);
 void node_target(struct meshes *meshes, size_t index, size_t to);
 void meshes_cut(struct meshes *meshes, size_t a, size_t b);
 void meshes_heal(struct meshes *meshes, size_t a, size_t b);

@@ -180,99 +180,48 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 }
 
 static void
-op_dial(void *arg, uint32_t dial, struct endpoint to, bool direct)
+op_tell(void *arg, uint32_t type, const void *data, size_t len)
 {
+	const union parent_request *is = data;
+	const struct imsg_kx3_start *start = data;
+	const struct imsg_kx3_finish *finish = data;
+	const struct imsg_reauth_start *again = data;
 	struct sim_host *host = arg;
+	struct sim_task *task;
 
-	host->dials++;
-	task_new(host, TASK_DIAL, dial, ANSWER)->to = to;
-}
-
-static void
-op_resolve(void *arg, uint32_t target, const char *name)
-{
-}
-
-static void
-op_kx_start(void *arg, uint32_t conn, struct ipaddr addr, bool outbound)
-{
-	errx(1, "the mesh uses protocol version 2");
-}
-
-static void
-op_kx_finish(void *arg, uint32_t conn, uint32_t handle,
-    const uint8_t key[WIRE_KEY_LEN], bool outbound, const uint8_t *frame,
-    size_t len)
-{
-}
-
-static void
-op_kx_cancel(void *arg, uint32_t conn, uint32_t handle)
-{
-}
-
-static void
-op_kx3_start(void *arg, const struct imsg_kx3_start *start)
-{
-	struct sim_task *task = task_new(arg, TASK_START, start->conn, ANSWER);
-
-	task->to.addr = start->addr;
-	task->outbound = start->outbound;
-}
-
-static void
-op_kx3_finish(void *arg, const struct imsg_kx3_finish *finish)
-{
-	struct sim_task *task =
-	    task_new(arg, TASK_FINISH, finish->conn, ANSWER);
-
-	task->handle = finish->handle;
-}
-
-static void
-op_kx3_cancel(void *arg, uint32_t handle)
-{
-	struct sim_host *host = arg;
-
-	handles_cancel(&host->handles, handle);
-}
-
-static void
-op_reauth_start(void *arg, const struct imsg_reauth_start *start)
-{
-	struct sim_task *task =
-	    task_new(arg, TASK_REAUTH_START, start->conn, ANSWER);
-
-	task->count = start->count;
-}
-
-static void
-op_reauth_finish(void *arg, const struct imsg_kx3_finish *finish)
-{
-	task_new(arg, TASK_REAUTH_FINISH, finish->conn, ANSWER);
-}
-
-static void
-op_reauth_verdict(void *arg, const struct imsg_reauth_verdict *verdict)
-{
-}
-
-static void
-op_session(void *arg, uint32_t session, bool up)
-{
-}
-
-static void
-op_parent_message(void *arg, uint32_t session, const uint8_t *bytes, size_t len)
-{
-}
-
-static void
-op_neighbour(void *arg, struct endpoint at, bool up)
-{
-	struct sim_host *host = arg;
-
-	host->up += up ? 1 : UINT32_MAX;
+	switch (type) {
+	case IMSG_DIAL:
+		host->dials++;
+		task_new(host, TASK_DIAL, is->IMSG_DIAL.dial, ANSWER)->to =
+		    is->IMSG_DIAL.to;
+		break;
+	case IMSG_NEIGHBOUR:
+		host->up += is->IMSG_NEIGHBOUR.up ? 1 : UINT32_MAX;
+		break;
+	case IMSG_KX2_START:
+		errx(1, "the mesh uses protocol version 2");
+	case IMSG_KX3_START:
+		task = task_new(host, TASK_START, start->conn, ANSWER);
+		task->to.addr = start->addr;
+		task->outbound = start->outbound;
+		break;
+	case IMSG_KX3_FINISH:
+		task_new(host, TASK_FINISH, finish->conn, ANSWER)->handle =
+		    finish->handle;
+		break;
+	case IMSG_KX3_CANCEL:
+		handles_cancel(&host->handles, is->IMSG_KX3_CANCEL.handle);
+		break;
+	case IMSG_REAUTH_START:
+		task_new(host, TASK_REAUTH_START, again->conn, ANSWER)->count =
+		    again->count;
+		break;
+	case IMSG_REAUTH_FINISH:
+		task_new(host, TASK_REAUTH_FINISH, finish->conn, ANSWER);
+		break;
+	default:
+		break;
+	}
 }
 
 static enum cause
@@ -341,20 +290,7 @@ op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 
 static const struct mesh_ops ops = {
     .watch = op_watch,
-    .dial = op_dial,
-    .resolve = op_resolve,
-    .services.kx_start = op_kx_start,
-    .services.kx_finish = op_kx_finish,
-    .services.kx_cancel = op_kx_cancel,
-    .services.kx3_start = op_kx3_start,
-    .services.kx3_finish = op_kx3_finish,
-    .services.kx3_cancel = op_kx3_cancel,
-    .services.reauth_start = op_reauth_start,
-    .services.reauth_finish = op_reauth_finish,
-    .services.reauth_verdict = op_reauth_verdict,
-    .services.session = op_session,
-    .services.parent_message = op_parent_message,
-    .neighbour = op_neighbour,
+    .services.tell = op_tell,
     .overlay_prepare = op_prepare,
     .overlay_confirm = op_confirm,
     .overlay_control = op_control,
@@ -464,7 +400,7 @@ do_start(struct sim_host *host, const struct sim_task *task)
 		started.len = task->outbound ? KX3_SHARE_LEN
 					     : 1 + KX3_SHARE_LEN + KX3_TAG_LEN;
 	}
-	mesh_kx3_started(host->mesh, &started, host->sim->now);
+	mesh_hear(host->mesh, IMSG_KX3_STARTED, &started, host->sim->now);
 }
 
 static void
@@ -488,7 +424,7 @@ do_finish(struct sim_host *host, const struct sim_task *task)
 		    finished.result == KX3_DONE, now);
 	}
 	finished.session = ++host->last_session;
-	mesh_kx3_finished(host->mesh, &finished, now);
+	mesh_hear(host->mesh, IMSG_KX3_FINISHED, &finished, now);
 }
 
 static void
@@ -497,7 +433,7 @@ do_reauth_start(struct sim_host *host, const struct sim_task *task)
 	struct imsg_reauth_started started = {
 	    .conn = task->id, .handle = 1, .count = task->count};
 
-	mesh_reauth_started(host->mesh, &started, host->sim->now);
+	mesh_hear(host->mesh, IMSG_REAUTH_STARTED, &started, host->sim->now);
 }
 
 static void
@@ -505,7 +441,7 @@ do_reauth_finish(struct sim_host *host, const struct sim_task *task)
 {
 	struct imsg_reauth_finished finished = {.conn = task->id, .serial = 1};
 
-	mesh_reauth_finished(host->mesh, &finished, host->sim->now);
+	mesh_hear(host->mesh, IMSG_REAUTH_FINISHED, &finished, host->sim->now);
 }
 
 static void
@@ -592,7 +528,7 @@ void
 sim_start(struct sim *sim, size_t index)
 {
 	struct sim_host *host = &sim->hosts[index];
-	char text[ENDPOINT_STRLEN];
+	struct imsg_target target = {0};
 
 	if (!handles_init(&host->handles, sizeof(struct exchange)))
 		errx(1, "no memory for key exchanges");
@@ -606,8 +542,9 @@ sim_start(struct sim *sim, size_t index)
 	 */
 	mesh_set_overlay(host->mesh, (void *)host);
 	for (size_t i = 0; i < host->ntargets; i++) {
-		ipv4_format(sim->hosts[host->targets[i]].addr, text);
-		mesh_target_add(host->mesh, (uint32_t)i + 1, text, sim->now);
+		ipv4_format(sim->hosts[host->targets[i]].addr, target.text);
+		target.target++;
+		mesh_hear(host->mesh, IMSG_TARGET_ADD, &target, sim->now);
 	}
 	host_due(host, sim->now);
 }

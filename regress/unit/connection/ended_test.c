@@ -189,7 +189,7 @@ ATF_TC_BODY(reauthentication, tc)
 {
 	connect_two("s3cr3t");
 	net.nodes[1].kx_slow = true;
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, REAUTH_JITTER + REAUTH_SILENCE + 1000);
 	expect_ended(0, "reauthentication", 1);
 	ATF_CHECK_EQ(1, counters(1, "mesh.ended."));
@@ -258,10 +258,10 @@ ATF_TC_WITHOUT_HEAD(password_retired);
 ATF_TC_BODY(password_retired, tc)
 {
 	connect_two("s3cr3t");
-	mesh_password_gone(net.nodes[1].mesh, node_serial("another"));
+	node_password_gone(&net, 1, node_serial("another"));
 	meshes_run(&net, 1);
 	ATF_CHECK_EQ(0, counters(1, "mesh.terminations"));
-	mesh_password_gone(net.nodes[1].mesh, node_serial("s3cr3t"));
+	node_password_gone(&net, 1, node_serial("s3cr3t"));
 	meshes_run(&net, 1);
 	expect_ended(1, "password_retired", 1);
 	expect_row(1, CAUSE_RETIRED);
@@ -497,7 +497,7 @@ ATF_TC_BODY(password_slots, tc)
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	set_passwords(1, "new", "old");
 	expect_slot(1, CTL_SLOT_SECONDARY);
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, REAUTH_JITTER + 1000);
 	expect_slot(0, CTL_SLOT_PRIMARY);
 	expect_slot(1, CTL_SLOT_PRIMARY);

@@ -72,7 +72,8 @@ play_outbound(const char *transcript, const char *password)
 	setup(0, password, "private_a");
 	net.raw_listen = MESHES_NET + 50;
 	net.raw_accepted = -1;
-	mesh_target_add(net.nodes[0].mesh, 1, "10.0.0.50", net.now);
+	NODE_HEAR(
+	    &net, 0, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.50"});
 	meshes_run(&net, 0);
 	ATF_REQUIRE(net.raw_accepted != -1);
 	bytes = vectors_bytes(

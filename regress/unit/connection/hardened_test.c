@@ -217,7 +217,7 @@ ATF_TC_BODY(second_put_off, tc)
 	net.nodes[0].second = "s3cr3t";
 	node_set_passwords(&net.nodes[0]);
 	for (int i = 0; i < 5; i++) {
-		mesh_reauth_all(net.nodes[0].mesh, net.now);
+		node_reauth_all(&net, 0);
 		meshes_run(&net, 61000);
 	}
 	ATF_CHECK_EQ(1, node_rows(&net, 0, CTL_ESTABLISHED));
@@ -243,11 +243,11 @@ password_gone(const char *protocol, bool dialled)
 		net.nodes[1].second = "newer";
 	go();
 	mesh = net.nodes[dialled].mesh;
-	mesh_password_gone(mesh, 0);
-	mesh_password_gone(mesh, node_serial("newer"));
+	node_password_gone(&net, dialled, 0);
+	node_password_gone(&net, dialled, node_serial("newer"));
 	meshes_run(&net, 1000);
 	ATF_CHECK(node_neighbours(&net, 0, 1));
-	mesh_password_gone(mesh, node_serial("s3cr3t"));
+	node_password_gone(&net, dialled, node_serial("s3cr3t"));
 	mesh_tick(mesh, net.now);
 	ATF_CHECK_EQ(0, node_rows(&net, dialled, CTL_ESTABLISHED));
 	meshes_free(&net);

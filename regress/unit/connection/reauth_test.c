@@ -302,11 +302,11 @@ ATF_TC_BODY(on_demand, tc)
 
 	connect_pair(REKEY_INTERVAL);
 	before = session_of(0)->keys;
-	mesh_reauth_all(net.nodes[1].mesh, net.now);
+	node_reauth_all(&net, 1);
 	meshes_run(&net, SOON);
 	ATF_CHECK_EQ(0, session_of(0)->count);
 	ATF_CHECK(memcmp(&before, &session_of(0)->keys, sizeof(before)) == 0);
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, SOON);
 	ATF_CHECK_EQ(1, session_of(0)->count);
 	ATF_CHECK(memcmp(&before, &session_of(0)->keys, sizeof(before)) != 0);
@@ -342,7 +342,7 @@ ATF_TC_BODY(rotation, tc)
 		net.nodes[i].password = "another one";
 		net.nodes[i].second = "s3cr3t";
 		node_set_passwords(&net.nodes[i]);
-		mesh_reauth_all(net.nodes[i].mesh, net.now);
+		node_reauth_all(&net, i);
 		meshes_run(&net, SOON);
 	}
 	ATF_CHECK_EQ(1, session_of(0)->count);
@@ -350,7 +350,7 @@ ATF_TC_BODY(rotation, tc)
 		net.nodes[i].second = NULL;
 		node_set_passwords(&net.nodes[i]);
 	}
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, SOON);
 	ATF_CHECK_EQ(2, session_of(1)->count);
 	ATF_CHECK(keys_match());
@@ -372,7 +372,7 @@ ATF_TC_BODY(wrong_password, tc)
 	before = session_of(0)->keys;
 	net.nodes[0].password = "another one";
 	node_set_passwords(&net.nodes[0]);
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, SOON);
 	ATF_CHECK_EQ(1, node_counter(&net, 0, "mesh.reauths.failed"));
 	ATF_CHECK_EQ(1, node_counter(&net, 1, "mesh.reauths.failed"));
@@ -401,7 +401,7 @@ ATF_TC_BODY(slow_parent, tc)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].kx_slow = true;
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, 20000);
 	ATF_CHECK_EQ(0, node_counter(&net, 0, "mesh.reauths.failed"));
 	net.nodes[1].kx_slow = false;
@@ -412,7 +412,7 @@ ATF_TC_BODY(slow_parent, tc)
 	ATF_CHECK_EQ(1, node_counter(&net, 0, "mesh.reauths"));
 	ATF_CHECK(meshes_full(&net, 2));
 	net.nodes[1].kx_slow = true;
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, REAUTH_JITTER + REAUTH_SILENCE + 1000);
 	ATF_CHECK(net.nodes[0].stopped > 0);
 	meshes_free(&net);
@@ -424,7 +424,7 @@ ATF_TC_BODY(holds_rekey_back, tc)
 {
 	connect_pair(1000);
 	net.nodes[1].kx_slow = true;
-	mesh_reauth_all(net.nodes[0].mesh, net.now);
+	node_reauth_all(&net, 0);
 	meshes_run(&net, REAUTH_JITTER);
 	net.nodes[0].rekeys = 0;
 	meshes_run(&net, 10000);
@@ -460,6 +460,15 @@ ATF_TC_BODY(many, tc)
 	meshes_free(&net);
 }
 
+static void
+parent_send(size_t index, uint32_t session, const uint8_t *bytes, uint32_t len)
+{
+	struct imsg_parent_message message = {session, len};
+
+	memcpy(message.bytes, bytes, len);
+	NODE_HEAR(&net, index, IMSG_PARENT_MESSAGE, message);
+}
+
 /*
  * The engine relays messages between the parent processes of two hosts. It
  * accepts any content, but limits the rate.
@@ -471,21 +480,20 @@ ATF_TC_BODY(parent_messages, tc)
 
 	connect_pair(REKEY_INTERVAL);
 	randombytes_buf(bytes, sizeof(bytes));
-	mesh_parent_send(
-	    net.nodes[0].mesh, session_of(0)->id, bytes, sizeof(bytes));
-	mesh_parent_send(net.nodes[0].mesh, session_of(0)->id + 1, bytes, 1);
+	parent_send(0, session_of(0)->id, bytes, sizeof(bytes));
+	parent_send(0, session_of(0)->id + 1, bytes, 1);
 	meshes_run(&net, 100);
 	ATF_CHECK_EQ(1, net.nodes[1].messages);
-	ATF_CHECK_EQ(session_of(1)->id, net.nodes[1].message_session);
-	ATF_CHECK_EQ(sizeof(bytes), net.nodes[1].message_len);
-	ATF_CHECK(memcmp(bytes, net.nodes[1].message, sizeof(bytes)) == 0);
-	mesh_parent_send(net.nodes[1].mesh, session_of(1)->id, bytes, 0);
+	ATF_CHECK_EQ(session_of(1)->id, net.nodes[1].message.session);
+	ATF_CHECK_EQ(sizeof(bytes), net.nodes[1].message.len);
+	ATF_CHECK(
+	    memcmp(bytes, net.nodes[1].message.bytes, sizeof(bytes)) == 0);
+	parent_send(1, session_of(1)->id, bytes, 0);
 	meshes_run(&net, 100);
 	ATF_CHECK_EQ(1, net.nodes[0].messages);
-	ATF_CHECK_EQ(0, net.nodes[0].message_len);
+	ATF_CHECK_EQ(0, net.nodes[0].message.len);
 	for (int i = 0; i < 1000; i++)
-		mesh_parent_send(
-		    net.nodes[0].mesh, session_of(0)->id, bytes, 8);
+		parent_send(0, session_of(0)->id, bytes, 8);
 	meshes_run(&net, 100);
 	ATF_CHECK(net.nodes[1].messages > 50);
 	ATF_CHECK(net.nodes[1].messages < 100);

@@ -108,14 +108,16 @@ static int
 listen_for(int try)
 {
 	struct mesh *mesh = net.nodes[0].mesh;
-	char text[ENDPOINT_STRLEN];
+	struct imsg_target target = {1};
 
 	net.raw_listen = STRANGER + (uint32_t)try;
 	net.raw_accepted = -1;
-	ipv4_format(net.raw_listen, text);
-	ATF_REQUIRE_EQ(0, mesh_target_add(mesh, 1, text, net.now));
+	ipv4_format(net.raw_listen, target.text);
+	mesh_hear(mesh, IMSG_TARGET_ADD, &target, net.now);
 	meshes_run(&net, 100);
-	mesh_target_remove(mesh, 1); /* so that the node does not dial again */
+	/* so that the node does not dial again */
+	mesh_hear(
+	    mesh, IMSG_TARGET_REMOVE, &(struct imsg_target_id){1}, net.now);
 	ATF_REQUIRE(net.raw_accepted != -1);
 	return net.raw_accepted;
 }

@@ -141,8 +141,10 @@ ATF_TC_BODY(both_dial_by_port, tc)
 	unsigned stopped, dials;
 
 	meshes_start(&net, 2, "s3cr3t");
-	mesh_target_add(net.nodes[0].mesh, 1, "10.0.0.2:6783", net.now);
-	mesh_target_add(net.nodes[1].mesh, 1, "10.0.0.1:6783", net.now);
+	NODE_HEAR(
+	    &net, 0, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.2:6783"});
+	NODE_HEAR(
+	    &net, 1, IMSG_TARGET_ADD, (struct imsg_target){1, "10.0.0.1:6783"});
 	meshes_run(&net, 5000);
 	ATF_CHECK(meshes_full(&net, 2));
 	stopped = net.nodes[0].stopped + net.nodes[1].stopped;
@@ -346,7 +348,7 @@ ATF_TC_BODY(restart_with_other_uid, tc)
 	net.nodes[0].uid = 77777;
 	node_start(&net, 0);
 	at.addr = ipaddr_from_ipv4(net.nodes[1].addr);
-	mesh_redial(net.nodes[0].mesh, at, net.now);
+	NODE_HEAR(&net, 0, IMSG_REDIAL, (struct imsg_neighbour){at});
 	meshes_run(&net, 3000);
 	ATF_CHECK(meshes_full(&net, 3));
 	meshes_free(&net);

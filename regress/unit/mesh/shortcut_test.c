@@ -98,7 +98,7 @@ ATF_TC_BODY(ends, tc)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
 
-	mesh_password_gone(net.nodes[1].mesh, node_serial("password"));
+	node_password_gone(&net, 1, node_serial("password"));
 	meshes_run(&net, 10);
 	ATF_CHECK(!is_up(1));
 	meshes_run(&net, 70000);

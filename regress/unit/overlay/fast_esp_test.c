@@ -54,24 +54,30 @@ on_control(struct mesh *mesh, uint32_t conn, uint8_t tag, const uint8_t *body,
 }
 
 static void
-on_esp_start(struct mesh *mesh, uint32_t conn, const struct mesh_link *link)
+on_tell(void *mesh, uint32_t type, const void *data, size_t len)
 {
-	ATF_CHECK_EQ(CONN, conn);
-	told.started++;
+	const union parent_request *is = data;
+
+	if (type == IMSG_ESP_START) {
+		ATF_CHECK_EQ(CONN, is->IMSG_ESP_START.conn);
+		told.started++;
+	} else if (type == IMSG_ESP_MESSAGE) {
+		memcpy(
+		    told.received, is->IMSG_ESP_MESSAGE.body, FASTDP_ESP_LEN);
+		told.messages++;
+	} else if (type == IMSG_ESP_END)
+		told.ended++;
 }
 
+/* Gives the overlay a message of the parent; "body" may be NULL. */
 static void
-on_esp_message(
-    struct mesh *mesh, uint32_t conn, const uint8_t body[FASTDP_ESP_LEN])
+hear(struct overlay *overlay, uint32_t type, const uint8_t *body)
 {
-	told.messages++;
-	memcpy(told.received, body, sizeof(told.received));
-}
+	struct imsg_esp_message message = {CONN};
 
-static void
-on_esp_end(struct mesh *mesh, uint32_t conn)
-{
-	told.ended++;
+	if (body != NULL)
+		memcpy(message.body, body, sizeof(message.body));
+	overlay_hear(overlay, type, &message, 0);
 }
 
 static uint64_t
@@ -95,9 +101,7 @@ static const struct overlay_ops ops = {
     .short_id = fake_mesh_short_id,
     .short_id_owner = on_short_id_owner,
     .routes_version = fake_mesh_routes_version,
-    .esp_start = on_esp_start,
-    .esp_message = on_esp_message,
-    .esp_end = on_esp_end,
+    .tell = on_tell,
     .reauth = on_reauth,
 };
 
@@ -180,7 +184,7 @@ ATF_TC_BODY(messages, tc)
 	uint8_t message[2 + FASTDP_ESP_LEN] = {0, FASTDP_ESP, 'x'};
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, &link));
-	overlay_fast_message(overlay, CONN, message + 2, 0);
+	hear(overlay, IMSG_ESP_MESSAGE, message + 2);
 	ATF_CHECK_EQ(sizeof(message), told.sent_len);
 	ATF_CHECK(memcmp(message, told.sent, sizeof(message)) == 0);
 
@@ -196,8 +200,8 @@ ATF_TC_BODY(messages, tc)
 	 * have no effect.
 	 */
 	overlay_stop(overlay, CONN);
-	overlay_fast_message(overlay, CONN, message + 2, 0);
-	overlay_fast_ready(overlay, CONN, 0);
+	hear(overlay, IMSG_ESP_MESSAGE, message + 2);
+	hear(overlay, IMSG_ESP_READY, NULL);
 	ATF_CHECK_EQ(1, told.ended);
 	overlay_free(overlay);
 }
@@ -212,7 +216,7 @@ silence_of(const struct mesh_link *link)
 	overlay_use_fast(overlay, true);
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, link));
 	overlay_confirm(overlay, CONN, 0);
-	overlay_fast_ready(overlay, CONN, 0);
+	hear(overlay, IMSG_ESP_READY, NULL);
 	overlay_fast_problem(overlay, &why, 0);
 	ATF_CHECK_EQ(CAUSE_NONE, why.cause);
 	overlay_tick(overlay, FAILS);
@@ -268,7 +272,7 @@ overlay_on_fast_path(void)
 	overlay_use_fast(overlay, true);
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, &link));
 	overlay_confirm(overlay, CONN, 0);
-	overlay_fast_ready(overlay, CONN, 0);
+	hear(overlay, IMSG_ESP_READY, NULL);
 	overlay_tick(overlay, 0);
 	hear_heartbeat(overlay, 0);
 	overlay_control(overlay, CONN, SWITCH_TAG, report, sizeof(report), 0);

@@ -23,13 +23,6 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 	}
 }
 
-void
-mesh_address_gained(struct mesh *mesh)
-{
-	if (dialer_hurry(mesh->dialer))
-		mesh->dial_news = mesh->urgent = true;
-}
-
 /*
  * A pod that is not guarded can forge such packets. So they end only a
  * connection whose handshake is running, and only if they have its ports.

@@ -89,17 +89,10 @@ struct overlay_ops {
 	uint64_t (*short_id_owner)(const struct mesh *mesh, uint16_t short_id);
 	uint64_t (*routes_version)(const struct mesh *mesh);
 	/*
-	 * Send messages to the parent, which sets up ESP for the fast path.
-	 * After esp_start(), the parent makes messages for the peer. The engine
-	 * hands them to overlay_fast_message(), which sends them to the peer.
-	 * When ESP protects the frames to the peer, the engine calls
-	 * overlay_fast_ready().
+	 * Sends a request to the parent, which sets up ESP for the fast path
+	 * (parent/exchange/esp_peers.h). Its answers go to overlay_hear().
 	 */
-	void (*esp_start)(
-	    struct mesh *mesh, uint32_t conn, const struct mesh_link *link);
-	void (*esp_message)(struct mesh *mesh, uint32_t conn,
-	    const uint8_t body[FASTDP_ESP_LEN]);
-	void (*esp_end)(struct mesh *mesh, uint32_t conn);
+	void (*tell)(void *mesh, uint32_t type, const void *data, size_t len);
 	/* See mesh_reauth(). Gives the connection new keys for ESP, too. */
 	void (*reauth)(struct mesh *mesh, uint32_t conn, uint64_t now);
 	/*
@@ -140,10 +133,9 @@ void overlay_set_fd(
  */
 bool overlay_set_fast(struct overlay *overlay, int table, int miss);
 void overlay_use_fast(struct overlay *overlay, bool on);
-/* Handle the parent's answers to overlay_ops.esp_start(). */
-void overlay_fast_message(struct overlay *overlay, uint32_t conn,
-    const uint8_t body[FASTDP_ESP_LEN], uint64_t now);
-void overlay_fast_ready(struct overlay *overlay, uint32_t conn, uint64_t now);
+/* Takes IMSG_ESP_MESSAGE or IMSG_ESP_READY. */
+void overlay_hear(
+    struct overlay *overlay, uint32_t type, const void *data, uint64_t now);
 /*
  * Sets *why to the reason why a neighbour that supports the fast path does not
  * use it. Sets why->cause to CAUSE_NONE if there is no such neighbour.

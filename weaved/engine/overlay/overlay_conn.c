@@ -88,7 +88,8 @@ overlay_conn_free(struct overlay_conn *conn)
 		TAILQ_REMOVE(&conn->overlay->touched, conn, touched);
 	overlay_fast_stop(conn);
 	if (conn->esp)
-		conn->overlay->ops->esp_end(conn->overlay->mesh, conn->id);
+		conn->overlay->ops->tell(conn->overlay->mesh,
+		    TO_PARENT(IMSG_ESP_END, (struct imsg_esp_conn){conn->id}));
 	sleeve_free(conn->sleeve);
 	free(conn);
 }

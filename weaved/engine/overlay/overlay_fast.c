@@ -190,14 +190,25 @@ void
 overlay_fast_prepare(struct overlay_conn *conn, const struct mesh_link *link)
 {
 	struct overlay *overlay = conn->overlay;
+	struct imsg_esp_start start = {.peer = link->peer,
+	    .conn = conn->id,
+	    .session = link->session,
+	    .local = ipaddr_ipv4(link->local.addr),
+	    .remote = ipaddr_ipv4(link->remote.addr),
+	    .trusted = link->trusted};
 
 	if (overlay->fast == NULL || !switch_has(&conn->sw, OVERLAY_FASTDP) ||
 	    (link->has_key && link->weaved && !overlay->conf.fast_always))
 		return;
 	conn->esp = link->has_key || link->trusted;
 	conn->fast_ready = !conn->esp;
-	if (conn->esp)
-		overlay->ops->esp_start(overlay->mesh, conn->id, link);
+	if (!conn->esp)
+		return;
+	/* With protocol version 3, the parent has its own key. */
+	if (link->session == 0)
+		memcpy(start.key, link->keys[0], sizeof(start.key));
+	overlay->ops->tell(overlay->mesh, TO_PARENT(IMSG_ESP_START, start));
+	explicit_bzero(&start, sizeof(start));
 }
 
 void
@@ -208,24 +219,22 @@ overlay_fast_start(struct overlay_conn *conn, uint64_t now)
 }
 
 void
-overlay_fast_message(struct overlay *overlay, uint32_t id,
-    const uint8_t body[FASTDP_ESP_LEN], uint64_t now)
+overlay_hear(
+    struct overlay *overlay, uint32_t type, const void *data, uint64_t now)
 {
-	const struct overlay_message message = {
-	    OVERLAY_FASTDP, FASTDP_ESP, body, FASTDP_ESP_LEN};
-	struct overlay_conn *conn = overlay_conn_find(overlay, id);
-
-	if (conn != NULL)
-		overlay_conn_control(conn, &message, now);
-}
-
-void
-overlay_fast_ready(struct overlay *overlay, uint32_t id, uint64_t now)
-{
-	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+	const struct imsg_esp_conn *about = data; /* begins both messages */
+	const struct imsg_esp_message *esp = data;
+	struct overlay_conn *conn = overlay_conn_find(overlay, about->conn);
 
 	if (conn == NULL)
 		return;
+	if (type == IMSG_ESP_MESSAGE) {
+		const struct overlay_message message = {
+		    OVERLAY_FASTDP, FASTDP_ESP, esp->body, sizeof(esp->body)};
+
+		overlay_conn_control(conn, &message, now);
+		return;
+	}
 	conn->fast_ready = true;
 	overlay_fast_start(conn, now);
 	overlay_conn_touch(conn);
@@ -409,13 +418,16 @@ void
 overlay_fast_control(struct overlay_conn *conn,
     const struct overlay_message *message, uint64_t now)
 {
+	struct imsg_esp_message esp = {.conn = conn->id};
+
 	if (conn->fastdp.on && message->tag == FASTDP_HEARD)
 		fastdp_reported(&conn->fastdp, now);
 	else if (conn->esp && message->tag == FASTDP_ESP &&
-	    message->len == FASTDP_ESP_LEN)
-		conn->overlay->ops->esp_message(
-		    conn->overlay->mesh, conn->id, message->body);
-	else
+	    message->len == sizeof(esp.body)) {
+		memcpy(esp.body, message->body, sizeof(esp.body));
+		conn->overlay->ops->tell(
+		    conn->overlay->mesh, TO_PARENT(IMSG_ESP_MESSAGE, esp));
+	} else
 		overlay_drop(conn->overlay, DROP_BAD_CONTROL);
 }
 

@@ -1,0 +1,215 @@
+/*
+ * Takes what the parent process sends: peers to dial, answers in key exchanges,
+ * changes of passwords, and messages for the peer's parent process.
+ */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/*
+ * After a restart, we dial REDIALS_FREE former neighbours at once. We dial the
+ * others one by one, REDIALS_PAUSE ms apart, because the parent process limits
+ * the rate of key exchanges.
+ */
+#define REDIALS_FREE 16
+#define REDIALS_PAUSE 10
+
+union heard {
+	struct imsg_target target;
+	struct imsg_target_id target_id;
+	struct imsg_resolved resolved;
+	struct imsg_neighbour former;
+	struct imsg_host_address address;
+	struct imsg_passwords passwords;
+	struct imsg_password_gone gone;
+	struct imsg_parent_message message;
+	uint32_t conn; /* the first field of all the following */
+	struct imsg_kx2_started started2;
+	struct imsg_kx2_finished finished2;
+	struct imsg_kx3_started started3;
+	struct imsg_kx3_finished finished3;
+	struct imsg_reauth_started restarted;
+	struct imsg_reauth_finished refinished;
+};
+
+static void request(struct mesh *, struct connection *, uint64_t);
+static void hear_dialling(
+    struct mesh *, uint32_t, const union heard *, uint64_t);
+static void hear_exchange(
+    struct mesh *, uint32_t, const union heard *, uint64_t);
+
+static void
+request(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	if (conn->state != CONNECTION_UP || conn->version != WIRE_VERSION_NEW)
+		return;
+	reauth_soon(&conn->reauth, connection_key_time(conn, now));
+	mesh_connection_changed(mesh, conn);
+}
+
+void
+mesh_reauth(struct mesh *mesh, uint32_t conn, uint64_t now)
+{
+	struct connection *found = mesh_connection(mesh, conn);
+
+	if (found != NULL)
+		request(mesh, found, now);
+}
+
+void
+mesh_each_peer(const struct mesh *mesh,
+    void (*emit)(
+	void *arg, uint64_t name, const char *nickname, uint32_t version),
+    void *arg)
+{
+	const struct topology_peer *peer;
+	const struct connection *conn;
+
+	for (peer = topology_first(mesh->topology); peer != NULL;
+	     peer = topology_next(peer)) {
+		if (peer->name == mesh->conf.name)
+			continue;
+		conn = mesh_connection_to(mesh, peer->name);
+		emit(arg, peer->name, peer->nickname,
+		    conn == NULL ? 0 : conn->version);
+	}
+}
+
+static void
+hear_dialling(
+    struct mesh *mesh, uint32_t type, const union heard *heard, uint64_t now)
+{
+	const struct imsg_resolved *found = &heard->resolved;
+
+	mesh->dial_news = mesh->urgent = true;
+	switch (type) {
+	case IMSG_TARGET_ADD:
+		if (dialer_target_add(mesh->dialer, heard->target.target,
+			heard->target.text, now) == -1)
+			log_warn("cannot dial %s, because this host already "
+				 "dials the maximum number of peers",
+			    heard->target.text);
+		break;
+	case IMSG_TARGET_REMOVE:
+		dialer_target_remove(mesh->dialer, heard->target_id.target);
+		break;
+	case IMSG_RESOLVED:
+		dialer_resolved(mesh->dialer, found->target, found->addrs,
+		    found->naddrs,
+		    found->error[0] == '\0' ? NULL : found->error, now);
+		break;
+	default: /* IMSG_REDIAL */
+		if (mesh->conf.encrypted)
+			admit_befriend(
+			    &mesh->admit, heard->former.at.addr, now);
+		dialer_redial(mesh->dialer, heard->former.at, PEERNAME_UNKNOWN,
+		    mesh->redials < REDIALS_FREE
+			? 0
+			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
+		    now);
+		mesh->redials++;
+	}
+}
+
+/*
+ * Gives a connection the parent's answer. If the connection no longer waits for
+ * it, lets the parent free the handle or session.
+ */
+static void
+hear_exchange(
+    struct mesh *mesh, uint32_t type, const union heard *heard, uint64_t now)
+{
+	struct connection *conn = mesh_connection_touch(mesh, heard->conn);
+	uint32_t handle = 0;
+
+	switch (type) {
+	case IMSG_KX2_STARTED:
+		if (conn != NULL && conn->state == CONNECTION_KEY)
+			connection_kx_started(conn, heard->started2.handle,
+			    heard->started2.key, heard->started2.refusal, now);
+		else if (heard->started2.refusal == CAUSE_NONE)
+			MESH_TELL(mesh, IMSG_KX2_CANCEL,
+			    (struct imsg_kx2_cancel){heard->started2.handle});
+		break;
+	case IMSG_KX2_FINISHED:
+		if (conn == NULL)
+			break;
+		conn->serial = heard->finished2.serial;
+		connection_kx_finished(
+		    conn, heard->finished2.key, heard->finished2.refusal, now);
+		break;
+	case IMSG_KX3_STARTED:
+		if (conn == NULL ||
+		    !connection_kx3_started(conn, &heard->started3, now))
+			handle = heard->started3.handle;
+		break;
+	case IMSG_KX3_FINISHED:
+		if (conn != NULL)
+			conn->serial = heard->finished3.serial;
+		if ((conn == NULL ||
+			!connection_kx3_finished(
+			    conn, &heard->finished3, now)) &&
+		    heard->finished3.session != 0)
+			MESH_TELL(mesh, IMSG_SESSION_END,
+			    (struct imsg_session){heard->finished3.session});
+		break;
+	case IMSG_REAUTH_STARTED:
+		if (conn == NULL ||
+		    !connection_reauth_started(conn, &heard->restarted, now))
+			handle = heard->restarted.handle;
+		break;
+	default: /* IMSG_REAUTH_FINISHED */
+		if (conn != NULL)
+			connection_reauth_finished(
+			    conn, &heard->refinished, now);
+	}
+	if (handle != 0)
+		MESH_TELL(
+		    mesh, IMSG_KX3_CANCEL, (struct imsg_kx3_cancel){handle});
+}
+
+void
+mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
+{
+	const union heard *heard = data;
+	struct connection *conn;
+
+	switch (type) {
+	case IMSG_TARGET_ADD:
+	case IMSG_TARGET_REMOVE:
+	case IMSG_RESOLVED:
+	case IMSG_REDIAL:
+		hear_dialling(mesh, type, heard, now);
+		break;
+	case IMSG_HOST_ADDRESS:
+		if (heard->address.gone)
+			mesh_address_lost(mesh, heard->address.addr, now);
+		else if (dialer_hurry(mesh->dialer))
+			mesh->dial_news = mesh->urgent = true;
+		break;
+	case IMSG_PASSWORDS:
+		mesh->passwords = heard->passwords;
+		break;
+	case IMSG_PASSWORD_GONE:
+		RB_FOREACH(conn, connection_tree, &mesh->connections)
+			if (conn->serial != 0 &&
+			    conn->serial == heard->gone.serial)
+				connection_doom(conn, CAUSE_RETIRED);
+		mesh->urgent = true;
+		break;
+	case IMSG_REAUTH_ALL:
+		RB_FOREACH(conn, connection_tree, &mesh->connections)
+			request(mesh, conn, now);
+		break;
+	case IMSG_PARENT_MESSAGE:
+		RB_FOREACH(conn, connection_tree, &mesh->connections)
+			if (conn->state == CONNECTION_UP &&
+			    conn->session != 0 &&
+			    conn->session == heard->message.session &&
+			    heard->message.len <= KX3_MESSAGE_MAX)
+				connection_send(conn, WIRE_PARENT,
+				    heard->message.bytes, heard->message.len);
+		mesh->urgent = true;
+		break;
+	default:
+		hear_exchange(mesh, type, heard, now);
+	}
+}
