@@ -12,8 +12,7 @@ static int conf_finish(
 static int load_file(struct conf *, const char *, char[CONF_ERROR_MAX]);
 static int load_options(
     struct conf *, const struct conf_source *, char[CONF_ERROR_MAX]);
-static bool list_set(const struct conf_key *, struct conf *, const char *,
-    const char *, char[CONF_CAUSE_MAX]);
+static bool is_bracketed(const char *);
 static void key_print(const struct conf_key *, const struct conf *, FILE *);
 static bool key_equal(
     const struct conf_key *, const struct conf *, const struct conf *);
@@ -219,9 +218,26 @@ bool
 conf_key_set(const struct conf_key *key, struct conf *conf, const char *text,
     const char *separators, char cause[CONF_CAUSE_MAX])
 {
-	if (key->type->list)
-		return list_set(key, conf, text, separators, cause);
-	return conf_key_parse(key, conf, text, cause);
+	char *copy, *rest, *item;
+	bool good = true;
+
+	if (!key->type->list && !key->type->commas)
+		return conf_key_parse(key, conf, text, cause);
+	rest = copy = is_bracketed(text) ? strndup(text + 1, strlen(text) - 2)
+					 : strdup(text);
+	if (copy == NULL)
+		return conf_cause(cause, "out of memory");
+	if (key->type->commas)
+		good = conf_key_parse(key, conf, copy, cause);
+	else {
+		key->type->clear(conf);
+		while (
+		    good && (item = conf_item_next(&rest, separators)) != NULL)
+			if (item[0] != '\0')
+				good = conf_key_parse(key, conf, item, cause);
+	}
+	free(copy);
+	return good;
 }
 
 bool
@@ -234,22 +250,29 @@ conf_key_parse(const struct conf_key *key, struct conf *conf, const char *text,
 	return false;
 }
 
-/* Replaces a list by the items in "text". Empty items are ignored. */
-static bool
-list_set(const struct conf_key *key, struct conf *conf, const char *text,
-    const char *separators, char cause[CONF_CAUSE_MAX])
+char *
+conf_item_next(char **rest, const char *separators)
 {
-	char *copy = strdup(text), *rest = copy, *item;
-	bool good = true;
+	static const char around[] = " \"'";
+	char *item = strsep(rest, separators), *end;
 
-	if (copy == NULL)
-		return conf_cause(cause, "out of memory");
-	key->type->clear(conf);
-	while (good && (item = strsep(&rest, separators)) != NULL)
-		if (item[0] != '\0')
-			good = conf_key_parse(key, conf, item, cause);
-	free(copy);
-	return good;
+	if (item == NULL)
+		return NULL;
+	item += strspn(item, around);
+	for (end = strchr(item, '\0'); end > item && strchr(around, end[-1]);)
+		*--end = '\0';
+	return item;
+}
+
+/* Returns true for "[a, b]" and "[a]", but not for an address like "[::1]". */
+static bool
+is_bracketed(const char *text)
+{
+	const char *end = strchr(text, ']');
+	struct endpoint address;
+
+	return text[0] == '[' && end != NULL && end[1] == '\0' &&
+	    !endpoint_parse(text, &address);
 }
 
 int

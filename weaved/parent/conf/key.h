@@ -19,7 +19,8 @@ struct conf_key;
 
 struct conf_type {
 	bool list; /* the value is a list, to which parse() adds one item */
-	bool plain; /* the value is not a text, so it must not be in quotes */
+	bool
+	    commas; /* one value with commas, which a file may give as a list */
 	/*
 	 * Parses a value and stores it in "conf". If that fails, returns false,
 	 * does not change "conf", and writes the reason to "cause", without the
@@ -54,6 +55,7 @@ struct conf_key {
 	/* Additional check of a text value, or NULL. */
 	bool (*check)(const char *text, char cause[CONF_CAUSE_MAX]);
 	const char *fallback; /* default value, or NULL for an empty list */
+	uint16_t port; /* usual port, for an address that has none */
 	bool fixed; /* the value cannot change while the daemon runs */
 };
 
@@ -64,10 +66,13 @@ extern const size_t conf_nkeys;
 const struct conf_key *conf_key_find(const char *name);
 /*
  * Sets a key to the value in "text". If the key holds a list, splits "text" at
- * each character that is in "separators", and ignores empty items.
+ * each character that is in "separators", and ignores empty items. A list in
+ * brackets, as a file has it, is accepted too.
  */
 bool conf_key_set(const struct conf_key *key, struct conf *conf,
     const char *text, const char *separators, char cause[CONF_CAUSE_MAX]);
+/* Like strsep(3), but also removes spaces and quotes around the item. */
+char *conf_item_next(char **rest, const char *separators);
 /*
  * Calls parse() of the key's type and returns its result. If parse() fails,
  * "cause" gets the reason: from conf_hint_text() if that finds one, otherwise

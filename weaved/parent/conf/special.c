@@ -49,9 +49,9 @@ const struct conf_type conf_type_expose = {
 const struct conf_type conf_type_subnet = {
     .parse = subnet_read, .print = subnet_print};
 const struct conf_type conf_type_range = {
-    .parse = range_read, .print = range_print};
+    .commas = true, .parse = range_read, .print = range_print};
 const struct conf_type conf_type_init = {
-    .parse = init_read, .print = init_print};
+    .commas = true, .parse = init_read, .print = init_print};
 
 static bool
 expose_read(const struct conf_key *key, struct conf *conf, const char *text,
@@ -158,15 +158,15 @@ static bool
 range_read(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	char copy[2 * IPNET_STRLEN], *rest = copy, *item;
+	char copy[3 * IPNET_STRLEN], *rest = copy, *item;
 	const char *parts[2] = {"", ""}; /* IPv4, IPv6 */
 	struct twins twins = {0};
 	bool good = strlcpy(copy, text, sizeof(copy)) < sizeof(copy);
 
-	while (good && text[0] != '\0' && (item = strsep(&rest, ",")) != NULL) {
+	while (good && text[0] != '\0' &&
+	    (item = conf_item_next(&rest, ",")) != NULL) {
 		const char **part = &parts[strchr(item, ':') != NULL];
 
-		item += strspn(item, " ");
 		good = (*part)[0] == '\0' && item[0] != '\0';
 		*part = item;
 	}
@@ -227,7 +227,7 @@ seeds_read(struct conf_ipalloc_init *init, const char *text,
 	if (copy == NULL)
 		return conf_cause(cause, "out of memory");
 	init->mode = CONF_INIT_SEED;
-	while (good && (item = strsep(&rest, ",")) != NULL)
+	while (good && (item = conf_item_next(&rest, ",")) != NULL)
 		good = seed_add(init, item, cause);
 	free(copy);
 	return good;

@@ -22,6 +22,7 @@ static bool number_parse(const char *, uint32_t, uint32_t, uint32_t *,
     const char *, char[CONF_CAUSE_MAX]);
 static bool length_check(
     const struct conf_key *, const char *, char[CONF_CAUSE_MAX]);
+static const char *yesno_spelling(const char *);
 static bool host_check(const char *, char[CONF_CAUSE_MAX]);
 static bool host_label_check(const char *, size_t);
 static bool is_bindable(struct ipaddr);
@@ -348,7 +349,7 @@ const struct conf_type conf_type_listen = {
 
 /*
  * Parses an address and port. Without an address, as in Weave's ":6782", the
- * value means all IPv4 addresses.
+ * value means all IPv4 addresses. Without a port it means the key's usual one.
  */
 static bool
 endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
@@ -364,14 +365,16 @@ endpoint_read(const struct conf_key *key, struct conf *conf, const char *text,
 	if (text[0] == '/')
 		return conf_cause(
 		    cause, "UNIX sockets are not supported; use ADDRESS:PORT");
-	snprintf(
-	    full, sizeof(full), "%s%s", text[0] == ':' ? "0.0.0.0" : "", text);
-	if (strlen(text) >= sizeof(full) || !endpoint_parse(full, &got) ||
-	    got.port == 0)
+	snprintf(full, sizeof(full), "%s%s",
+	    text[0] == ':' && text[1] != ':' ? "0.0.0.0" : "", text);
+	if (strlen(text) < sizeof(full) && endpoint_parse(full, &got) &&
+	    (ipaddr_parse(text, &got.addr) || text[strlen(text) - 1] == ']'))
+		got.port = key->port;
+	if (got.port == 0)
 		return conf_cause(cause,
 		    "\"%.64s\" is not an IP address and port (example: "
-		    "127.0.0.1:6782)",
-		    text);
+		    "127.0.0.1:%u)",
+		    text, key->port);
 	if (!is_bindable(got.addr))
 		return conf_cause(
 		    cause, "%s cannot be an address of this host", text);
@@ -420,13 +423,13 @@ number_print(
 }
 
 const struct conf_type conf_type_number = {
-    .plain = true, .parse = number_parse_item, .print = number_print};
+    .parse = number_parse_item, .print = number_print};
 
 static bool
 auto_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	if (strcmp(text, "auto") != 0)
+	if (strcasecmp(text, "auto") != 0)
 		return number_parse_item(key, conf, text, cause);
 	*(uint32_t *)field(key, conf) = 0;
 	return true;
@@ -443,23 +446,32 @@ auto_print(
 }
 
 const struct conf_type conf_type_auto = {
-    .plain = true, .parse = auto_parse, .print = auto_print};
+    .parse = auto_parse, .print = auto_print};
+
+/*
+ * Returns "yes" or "no" for their other spellings, which tools that write YAML
+ * prefer, and any other text unchanged.
+ */
+static const char *
+yesno_spelling(const char *text)
+{
+	if (strcasecmp(text, "true") == 0 || strcasecmp(text, "on") == 0)
+		return "yes";
+	if (strcasecmp(text, "false") == 0 || strcasecmp(text, "off") == 0)
+		return "no";
+	return text;
+}
 
 static bool
 yesno_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	bool *yes = field(key, conf);
+	bool yes = strcasecmp(yesno_spelling(text), "yes") == 0;
 
-	if (strcasecmp(text, "yes") == 0 || strcasecmp(text, "true") == 0 ||
-	    strcasecmp(text, "on") == 0)
-		*yes = true;
-	else if (strcasecmp(text, "no") == 0 ||
-	    strcasecmp(text, "false") == 0 || strcasecmp(text, "off") == 0)
-		*yes = false;
-	else
+	if (!yes && strcasecmp(yesno_spelling(text), "no") != 0)
 		return conf_cause(
 		    cause, "\"%.64s\" is neither yes nor no", text);
+	*(bool *)field(key, conf) = yes;
 	return true;
 }
 
@@ -473,7 +485,7 @@ yesno_print(
 }
 
 const struct conf_type conf_type_yesno = {
-    .plain = true, .parse = yesno_parse, .print = yesno_print};
+    .parse = yesno_parse, .print = yesno_print};
 
 static bool
 word_refuse(
@@ -498,7 +510,8 @@ word_parse(const struct conf_key *key, struct conf *conf, const char *text,
 {
 	const struct conf_word *w = key->words;
 
-	while (w->word != NULL && strcasecmp(w->word, text) != 0)
+	while (
+	    w->word != NULL && strcasecmp(w->word, yesno_spelling(text)) != 0)
 		w++;
 	if (w->word == NULL)
 		return word_refuse(key, text, cause);

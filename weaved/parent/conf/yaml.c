@@ -11,6 +11,9 @@
 
 #include "weaved/parent/conf/key.h"
 
+/* room for the items of a list with commas between them, bytes */
+#define JOINED_MAX ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
+
 struct reader {
 	yaml_parser_t parser;
 	yaml_event_t event; /* the current event */
@@ -43,7 +46,9 @@ static int pair_read(struct reader *);
 static const struct conf_key *key_read(struct reader *);
 static int value_read(struct reader *, const struct conf_key *, size_t);
 static int list_read(struct reader *, const struct conf_key *);
-static int scalar_read(struct reader *, const struct conf_key *, size_t);
+static const char *scalar_text(struct reader *, const struct conf_key *);
+static int value_set(
+    struct reader *, const struct conf_key *, const char *, bool);
 static bool scalar_is_null(const yaml_event_t *);
 
 int
@@ -355,12 +360,9 @@ value_read(struct reader *r, const struct conf_key *key, size_t line)
 			return reader_fail(r, line,
 			    "%s: no value; remove the line to use the default",
 			    key->name);
-		if (key->type->list)
-			return reader_fail(r, line,
-			    "%s: must be a list, as in [a, b]", key->name);
-		return scalar_read(r, key, reader_line(r));
+		return value_set(r, key, scalar_text(r, key), false);
 	case YAML_SEQUENCE_START_EVENT:
-		if (!key->type->list)
+		if (!key->type->list && !key->type->commas)
 			return reader_fail(r, line,
 			    "%s: must be a single value, not a list",
 			    key->name);
@@ -372,15 +374,20 @@ value_read(struct reader *r, const struct conf_key *key, size_t line)
 	}
 }
 
+/* Reads the items of a list, and joins them if the key wants commas. */
 static int
 list_read(struct reader *r, const struct conf_key *key)
 {
-	key->type->clear(r->conf);
+	char joined[JOINED_MAX] = "";
+	const char *item;
+
+	if (key->type->list)
+		key->type->clear(r->conf);
 	for (;;) {
 		if (reader_next(r) == -1)
 			return -1;
 		if (r->event.type == YAML_SEQUENCE_END_EVENT)
-			return 0;
+			break;
 		if (r->event.type != YAML_SCALAR_EVENT)
 			return reader_fail(r, reader_line(r),
 			    "%s: an item must be a single value; write a "
@@ -389,28 +396,45 @@ list_read(struct reader *r, const struct conf_key *key)
 		if (scalar_is_null(&r->event))
 			return reader_fail(r, reader_line(r),
 			    "%s: empty item; remove it", key->name);
-		if (scalar_read(r, key, reader_line(r)) == -1)
+		if ((item = scalar_text(r, key)) == NULL ||
+		    (key->type->list && value_set(r, key, item, true) == -1))
 			return -1;
+		if (key->type->list)
+			continue;
+		if (joined[0] != '\0')
+			strlcat(joined, ",", sizeof(joined));
+		if (strlcat(joined, item, sizeof(joined)) >= sizeof(joined))
+			return reader_fail(
+			    r, reader_line(r), "%s: too many items", key->name);
 	}
+	return key->type->list ? 0 : value_set(r, key, joined, false);
 }
 
-static int
-scalar_read(struct reader *r, const struct conf_key *key, size_t line)
+/* Returns the text of the current scalar, or NULL after reporting an error. */
+static const char *
+scalar_text(struct reader *r, const struct conf_key *key)
 {
-	char cause[CONF_CAUSE_MAX];
 	const char *text = (const char *)r->event.data.scalar.value;
 
-	if (strlen(text) != r->event.data.scalar.length)
-		return reader_fail(
-		    r, line, "%s: NUL byte; remove it", key->name);
-	if (key->type->plain &&
-	    r->event.data.scalar.style != YAML_PLAIN_SCALAR_STYLE)
-		return reader_fail(r, line, "%s: remove the quotes around %s",
-		    key->name,
-		    key->type == &conf_type_yesno ? "yes or no" : "the number");
-	if (!conf_key_parse(key, r->conf, text, cause))
-		return reader_fail(r, line, "%s: %s", key->name, cause);
-	return 0;
+	if (strlen(text) == r->event.data.scalar.length)
+		return text;
+	reader_fail(r, reader_line(r), "%s: NUL byte; remove it", key->name);
+	return NULL;
+}
+
+/* Sets the key's whole value, or adds one item to its list. */
+static int
+value_set(
+    struct reader *r, const struct conf_key *key, const char *text, bool item)
+{
+	char cause[CONF_CAUSE_MAX];
+
+	if (text == NULL)
+		return -1;
+	if (item ? conf_key_parse(key, r->conf, text, cause)
+		 : conf_key_set(key, r->conf, text, ",", cause))
+		return 0;
+	return reader_fail(r, reader_line(r), "%s: %s", key->name, cause);
 }
 
 /* Returns true if YAML reads the scalar as null. */
