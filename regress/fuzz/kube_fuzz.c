@@ -67,15 +67,10 @@ on_cancel(void *arg)
 }
 
 static void
-on_synced(void *arg)
+on_news(void *arg, enum watch_news news, uint64_t now)
 {
 	require(nodes_count(it.nodes) <= NODES_MAX);
-}
-
-static void
-on_changed(void *arg, bool went)
-{
-	require(watcher_synced(it.watcher));
+	require(news == WATCH_FORBIDDEN || watcher_synced(it.watcher));
 }
 
 static uint32_t
@@ -133,8 +128,7 @@ on_take(void *arg, uint64_t peer)
 	it.taking = true;
 }
 
-static const struct watcher_ops watcher_ops = {
-    on_get, on_cancel, on_synced, on_changed, on_random};
+static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
 static const struct reclaim_ops reclaim_ops = {
     on_request, on_member, on_survey, on_alive, on_owns, on_take, on_random};
 
@@ -253,6 +247,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	it.now = 1;
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &watcher_ops, NULL);
+	watcher_listen(it.watcher, on_news, NULL);
 	it.reclaim = reclaim_new(it.nodes, OWN, "own", &reclaim_ops, NULL);
 	require(it.nodes != NULL && it.watcher != NULL && it.reclaim != NULL);
 	watcher_tick(it.watcher, it.now);

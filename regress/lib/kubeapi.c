@@ -52,6 +52,7 @@ struct kubeapi {
 	enum kubeapi_fault fault;
 	unsigned generation; /* connections of an older generation are closed */
 	bool paused;
+	_Atomic unsigned expiries; /* calls of kubeapi_expire_token() */
 	unsigned counts[KUBEAPI_COUNTS];
 	void (*on_put)(void *);
 	void *on_put_arg;
@@ -71,6 +72,7 @@ struct talk {
 	char *request; /* ends with NUL */
 	size_t len;
 	char *body;
+	unsigned expiries; /* as when the request was let in */
 };
 
 static EVP_PKEY *key_new(void);
@@ -440,6 +442,7 @@ talk_serve(struct talk *talk)
 	token = strstr(talk->request, wanted);
 	denied = token == NULL || token > talk->body;
 	api->counts[KUBEAPI_DENIED] += denied;
+	talk->expiries = api->expiries;
 	pthread_mutex_unlock(&api->lock);
 	if (denied)
 		talk_answer(talk, 401,
@@ -585,6 +588,8 @@ serve_objects(struct talk *talk, const char *path)
 		if (text != NULL)
 			talk_chunk(talk, text);
 		free(text);
+		if (talk->expiries != api->expiries)
+			talk->generation--;
 	}
 }
 
@@ -815,6 +820,16 @@ kubeapi_set_token(struct kubeapi *api, const char *token, bool written)
 	pthread_mutex_unlock(&api->lock);
 	if (written)
 		account_write(api, "token", token);
+}
+
+void
+kubeapi_expire_token(struct kubeapi *api, const char *token)
+{
+	account_write(api, "token", token);
+	pthread_mutex_lock(&api->lock);
+	snprintf(api->token, sizeof(api->token), "%s", token);
+	api->expiries++;
+	pthread_mutex_unlock(&api->lock);
 }
 
 void

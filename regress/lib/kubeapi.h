@@ -83,6 +83,11 @@ void kubeapi_set_fault(struct kubeapi *api, enum kubeapi_fault fault);
  */
 void kubeapi_set_token(struct kubeapi *api, const char *token, bool written);
 /*
+ * Like kubeapi_set_token() with "written", but ends only the watches of pods,
+ * namespaces and policies.
+ */
+void kubeapi_expire_token(struct kubeapi *api, const char *token);
+/*
  * Puts another CA into the service account, one that did not sign the server's
  * certificate.
  */

@@ -28,11 +28,13 @@
 #define REFUSAL_MAX 4096 /* bytes kept of a reply whose status is not 2xx */
 #define RESOLVE_MAX 8 /* maximum number of the API server's addresses to try */
 #define URL_MAX 8192
+#define HTTP_UNAUTHORIZED 401
 
 struct api {
 	struct curl_library curl;
 	struct event_base *base;
 	struct event *timer;
+	void (*stale)(void);
 	CURLM *multi;
 	char host[CTL_TEXT_MAX];
 	uint16_t port;
@@ -75,7 +77,7 @@ static bool call_set_headers(struct api_call *, const char *);
 static char *file_read(int, size_t, size_t *);
 
 struct api *
-api_new(struct event_base *base, char error[API_ERROR_MAX])
+api_new(struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX])
 {
 	struct api *api = calloc(1, sizeof(*api));
 
@@ -85,6 +87,7 @@ api_new(struct event_base *base, char error[API_ERROR_MAX])
 		return NULL;
 	}
 	api->base = base;
+	api->stale = stale;
 	api->timer = evtimer_new(base, api_timeout, api);
 	if (api->curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
 	    (api->multi = api->curl.multi_init()) == NULL ||
@@ -306,6 +309,8 @@ call_finish(struct api_call *call, CURLcode result)
 		if (wait < 0 || wait > API_WAIT_MAX)
 			wait = wait < 0 ? 0 : API_WAIT_MAX;
 	}
+	if (status == HTTP_UNAUTHORIZED)
+		call->api->stale();
 	call_free(call);
 	if (ops != NULL)
 		ops->done(arg, (unsigned)status, (unsigned)wait,

@@ -36,10 +36,12 @@ struct api_ops {
 };
 
 /*
- * Loads and starts libcurl. Call this before the sandbox forbids it. On
+ * Loads and starts libcurl. Call this before the sandbox forbids it. stale() is
+ * called whenever the server refuses our token, before the request's done(). On
  * failure, returns NULL with a message in "error".
  */
-struct api *api_new(struct event_base *base, char error[API_ERROR_MAX]);
+struct api *api_new(
+    struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX]);
 /*
  * Sets the API server. host is a name or an address. Call this before
  * api_start().

@@ -1,8 +1,8 @@
-#include <sodium.h>
 #include <string.h>
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/kube/feed.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policies.h"
@@ -27,14 +27,11 @@ static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
 	uint32_t denials; /* number of connections in the present answer */
-	struct api *api;
-	void (*refused)(void);
 	void (*warn)(struct reason *);
 	struct event *timer;
 	char node[NODE_NAME_MAX];
 	bool connected; /* true while netcfg is connected */
 	struct enforcer *enforcer; /* NULL before netcfg first connects */
-	struct api_call *calls[ENFORCER_LISTS];
 	struct policy_state netcfg; /* the state that netcfg last reported */
 	struct pipe *service; /* pipe to the control process, or NULL */
 	/*
@@ -49,12 +46,10 @@ static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_denied;
 
 static void policies_begin(void);
+static void policies_settle(void);
 static void policies_timer(evutil_socket_t, short, void *);
-static void list_get(void *, enum enforcer_list, const char *, unsigned);
-static void list_cancel(void *, enum enforcer_list);
-static uint32_t list_random(void *, uint32_t);
-static void answer_data(void *, const void *, size_t);
-static void answer_done(void *, unsigned, unsigned, const char *);
+static struct watcher *list_watch(
+    void *, const struct watch_kind *, void *, watch_listener *, void *);
 static bool netcfg_send(void *, uint32_t, const void *, size_t);
 static void pod_placed(void *, uint32_t, bool);
 static void no_memory(void *);
@@ -70,9 +65,7 @@ static void netcfg_answer(uint32_t, const void *);
 static void netcfg_drained(void);
 
 static const struct enforcer_ops enforcer_ops = {
-    .get = list_get,
-    .cancel = list_cancel,
-    .random = list_random,
+    .watch = list_watch,
     .send = netcfg_send,
     .placed = pod_placed,
     .no_memory = no_memory,
@@ -85,9 +78,6 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
 };
 
-/* "arg" of both functions says which list we requested (enforcer_list). */
-static const struct api_ops answer_ops = {answer_data, answer_done};
-
 static const struct netcfgpipe_ops netcfgpipe_ops = {
     .ready = netcfg_ready,
     .gone = netcfg_gone,
@@ -96,12 +86,9 @@ static const struct netcfgpipe_ops netcfgpipe_ops = {
 };
 
 void
-policies_init(
-    struct api *api, void (*refused)(void), void (*warn)(struct reason *))
+policies_init(void (*warn)(struct reason *))
 {
 	policies.warn = warn;
-	policies.api = api;
-	policies.refused = refused;
 	policies.timer = evtimer_new(child_base(), policies_timer, NULL);
 	if (policies.timer == NULL)
 		fatal("out of memory");
@@ -152,12 +139,13 @@ policies_begin(void)
 	policies_settle();
 }
 
-void
+/* Does the work that is due, and sets the timer for the rest. */
+static void
 policies_settle(void)
 {
 	uint64_t now = proc_now(), next;
 
-	if (policies.enforcer == NULL || !api_has_account(policies.api))
+	if (policies.enforcer == NULL)
 		return;
 	if (policies.nodes_changed)
 		enforcer_set_nodes(policies.enforcer, policies.nodes, now);
@@ -181,56 +169,11 @@ no_memory(void *arg)
 	fatalx("no memory for network policies");
 }
 
-static void
-list_get(void *arg, enum enforcer_list list, const char *path, unsigned seconds)
+static struct watcher *
+list_watch(void *arg, const struct watch_kind *kind, void *store,
+    watch_listener *news, void *news_arg)
 {
-	char error[API_ERROR_MAX];
-
-	policies.calls[list] = api_start(policies.api, "GET", path, NULL, NULL,
-	    seconds, &answer_ops, (void *)(uintptr_t)list, error);
-	if (policies.calls[list] == NULL)
-		enforcer_done(policies.enforcer, list, 0, error, proc_now());
-}
-
-static void
-list_cancel(void *arg, enum enforcer_list list)
-{
-	if (policies.calls[list] != NULL)
-		api_cancel(policies.api, policies.calls[list]);
-	policies.calls[list] = NULL;
-}
-
-static uint32_t
-list_random(void *arg, uint32_t bound)
-{
-	return bound == 0 ? 0 : randombytes_uniform(bound);
-}
-
-/*
- * libcurl calls this function, and cannot start another request until the
- * function has returned. policies_settle() may start one, so do not call it
- * here, but make the timer call it afterwards.
- */
-static void
-answer_data(void *arg, const void *data, size_t len)
-{
-	enforcer_data(policies.enforcer, (enum enforcer_list)(uintptr_t)arg,
-	    data, len, proc_now());
-	event_active(policies.timer, EV_TIMEOUT, 0);
-}
-
-static void
-answer_done(void *arg, unsigned status, unsigned wait, const char *error)
-{
-	enum enforcer_list list = (enum enforcer_list)(uintptr_t)arg;
-	uint64_t now = proc_now();
-
-	policies.calls[list] = NULL;
-	if (status == 401)
-		policies.refused();
-	enforcer_hold(policies.enforcer, list, now + wait * UINT64_C(1000));
-	enforcer_done(policies.enforcer, list, status, error, now);
-	policies_settle();
+	return feed_new(kind, store, news, news_arg, policies_settle);
 }
 
 static bool

@@ -18,6 +18,7 @@
 #define PATH_MAX_LEN (CONTINUE_MAX + 256)
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
 #define HTTP_OK 200
+#define HTTP_FORBIDDEN 403
 #define HTTP_GONE 410
 
 enum watcher_state {
@@ -37,6 +38,8 @@ struct watcher {
 	void *store;
 	const struct watcher_ops *ops;
 	void *arg;
+	watch_listener *news;
+	void *news_arg;
 	enum watcher_state state;
 	bool synced; /* a complete list has been read at least once */
 	struct omission omitted; /* of the caller's list */
@@ -67,6 +70,7 @@ struct watcher {
 	char error[WATCH_ERROR_MAX];
 };
 
+static void watcher_tell(struct watcher *, enum watch_news, uint64_t);
 static void watcher_get(struct watcher *, uint64_t);
 static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
 static void watcher_refuse(struct watcher *, const char *, uint64_t);
@@ -80,7 +84,7 @@ static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum sieve_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
-static const char *event_take(struct watcher *, const json_t *);
+static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
 static const char no_list[] = "the API server's answer is not a list";
 static const char no_event[] = "the API server sent a malformed change";
@@ -109,6 +113,20 @@ watcher_free(struct watcher *watcher)
 		return;
 	sieve_free(&watcher->sieve);
 	free(watcher);
+}
+
+void
+watcher_listen(struct watcher *watcher, watch_listener *news, void *arg)
+{
+	watcher->news = news;
+	watcher->news_arg = arg;
+}
+
+static void
+watcher_tell(struct watcher *watcher, enum watch_news news, uint64_t now)
+{
+	if (watcher->news != NULL)
+		watcher->news(watcher->news_arg, news, now);
 }
 
 bool
@@ -421,8 +439,7 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_hear(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
-		if (watcher->ops->synced != NULL)
-			watcher->ops->synced(watcher->arg);
+		watcher_tell(watcher, WATCH_LISTED, now);
 	}
 	watcher->state = WATCH_WAITING;
 	watcher->retry_at = now;
@@ -430,7 +447,7 @@ list_done(struct watcher *watcher, uint64_t now)
 
 /* Returns NULL, or the reason why the watch cannot go on. */
 static const char *
-event_take(struct watcher *watcher, const json_t *event)
+event_take(struct watcher *watcher, const json_t *event, uint64_t now)
 {
 	const char *type = json_string_value(json_object_get(event, "type"));
 	const json_t *object = json_object_get(event, "object");
@@ -448,13 +465,12 @@ event_take(struct watcher *watcher, const json_t *event)
 		watcher->freed |=
 		    !watcher_complete(watcher) && watcher->kind->refill;
 		watcher_forgive(watcher, object);
-		if (watcher->kind->remove(watcher->store, object) &&
-		    watcher->ops->changed != NULL)
-			watcher->ops->changed(watcher->arg, true);
+		if (watcher->kind->remove(watcher->store, object))
+			watcher_tell(watcher, WATCH_WENT, now);
 	} else if ((strcmp(type, "ADDED") == 0 ||
 		       strcmp(type, "MODIFIED") == 0) &&
-	    watcher_put(watcher, object) && watcher->ops->changed != NULL)
-		watcher->ops->changed(watcher->arg, false);
+	    watcher_put(watcher, object))
+		watcher_tell(watcher, WATCH_PUT, now);
 	watcher->backoff = 0;
 	return NULL; /* A BOOKMARK changes only the version. */
 }
@@ -480,7 +496,7 @@ watcher_data(
 		error = part == SIEVE_ENDLESS
 		    ? "the API server sent an object larger than 64 MiB"
 		    : listing ? list_take(watcher, part, json)
-			      : event_take(watcher, json);
+			      : event_take(watcher, json, now);
 		json_decref(json);
 		if (!listing && error == NULL)
 			watcher_hear(watcher, now);
@@ -543,4 +559,6 @@ watcher_done(
 	    status == 0 && watcher->sieve.seen == 0 ? BACKOFF_AWAY_MS
 						    : BACKOFF_MAX_MS,
 	    now);
+	if (status == HTTP_FORBIDDEN)
+		watcher_tell(watcher, WATCH_FORBIDDEN, now);
 }

@@ -72,15 +72,17 @@ struct watcher_ops {
 	 */
 	void (*get)(void *arg, const char *path, unsigned seconds);
 	void (*cancel)(void *arg);
-	/* called when a list has been read completely; may be NULL */
-	void (*synced)(void *arg);
-	/*
-	 * Called when an object was added, changed, deleted or left out. "went"
-	 * is true if it was deleted. May be NULL.
-	 */
-	void (*changed)(void *arg, bool went);
 	uint32_t (*random)(void *arg, uint32_t bound);
 };
+
+enum watch_news {
+	WATCH_LISTED, /* a list has been read completely */
+	WATCH_PUT, /* an object was added, changed or left out */
+	WATCH_WENT, /* an object was deleted */
+	WATCH_FORBIDDEN /* the server has denied us the right to read */
+};
+
+typedef void watch_listener(void *arg, enum watch_news news, uint64_t now);
 
 struct watcher;
 
@@ -91,6 +93,8 @@ struct watcher;
 struct watcher *watcher_new(const struct watch_kind *kind, void *store,
     const struct watcher_ops *ops, void *arg);
 void watcher_free(struct watcher *watcher);
+/* Sets the function that gets the news, or none if it is NULL. */
+void watcher_listen(struct watcher *watcher, watch_listener *news, void *arg);
 /*
  * Does what is due. Returns the time of the next call, or UINT64_MAX if there
  * is nothing to do before the next answer.

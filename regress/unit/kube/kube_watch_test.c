@@ -57,16 +57,11 @@ it_cancel(void *arg)
 }
 
 static void
-it_synced(void *arg)
+it_news(void *arg, enum watch_news news, uint64_t now)
 {
-	it.synced++;
-}
-
-static void
-it_changed(void *arg, bool went)
-{
-	it.changed++;
-	it.went += went;
+	it.synced += news == WATCH_LISTED;
+	it.changed += news == WATCH_PUT || news == WATCH_WENT;
+	it.went += news == WATCH_WENT;
 }
 
 static uint32_t
@@ -75,8 +70,7 @@ it_random(void *arg, uint32_t bound)
 	return bound / 2;
 }
 
-static const struct watcher_ops ops = {
-    it_get, it_cancel, it_synced, it_changed, it_random};
+static const struct watcher_ops ops = {it_get, it_cancel, it_random};
 
 static void
 begin(void)
@@ -86,6 +80,7 @@ begin(void)
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &ops, NULL);
 	ATF_REQUIRE(it.nodes != NULL && it.watcher != NULL);
+	watcher_listen(it.watcher, it_news, NULL);
 	it.now = 1;
 }
 

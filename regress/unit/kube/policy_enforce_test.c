@@ -29,6 +29,8 @@
 
 static struct {
 	struct enforcer *enforcer;
+	struct watcher *watchers[ENFORCER_LISTS];
+	size_t nwatchers;
 	struct told *told;
 	uint64_t now;
 	char path[ENFORCER_LISTS][512]; /* current request's path, or empty */
@@ -43,23 +45,38 @@ static struct {
 	struct policy_state netcfg; /* as netcfg last reported it */
 } it;
 
+/* "arg" is the list's entry in it.path. */
 static void
-it_get(void *arg, enum enforcer_list list, const char *path, unsigned seconds)
+it_get(void *arg, const char *path, unsigned seconds)
 {
-	ATF_REQUIRE(it.path[list][0] == '\0');
-	strlcpy(it.path[list], path, sizeof(it.path[list]));
+	ATF_REQUIRE(*(char *)arg == '\0');
+	strlcpy(arg, path, sizeof(it.path[0]));
 }
 
 static void
-it_cancel(void *arg, enum enforcer_list list)
+it_cancel(void *arg)
 {
-	it.path[list][0] = '\0';
+	*(char *)arg = '\0';
 }
 
 static uint32_t
 it_random(void *arg, uint32_t bound)
 {
 	return 0;
+}
+
+static struct watcher *
+it_watch(void *arg, const struct watch_kind *kind, void *store,
+    watch_listener *news, void *news_arg)
+{
+	static const struct watcher_ops ops = {it_get, it_cancel, it_random};
+	struct watcher *watcher =
+	    watcher_new(kind, store, &ops, it.path[it.nwatchers]);
+
+	ATF_REQUIRE(watcher != NULL);
+	watcher_listen(watcher, news, news_arg);
+	watcher_tick(watcher, it.now);
+	return it.watchers[it.nwatchers++] = watcher;
 }
 
 static bool
@@ -98,7 +115,7 @@ it_no_memory(void *arg)
 }
 
 static const struct enforcer_ops ops = {
-    it_get, it_cancel, it_random, it_send, it_placed, it_no_memory};
+    it_watch, it_send, it_placed, it_no_memory};
 
 static void
 begin(void)
@@ -118,7 +135,22 @@ static void
 end(void)
 {
 	enforcer_free(it.enforcer);
+	for (size_t i = 0; i < it.nwatchers; i++)
+		watcher_free(it.watchers[i]);
 	told_free(it.told);
+}
+
+/* Does what is due, and returns when more is due. */
+static uint64_t
+tick(void)
+{
+	uint64_t next = UINT64_MAX, due;
+
+	for (size_t i = 0; i < it.nwatchers; i++)
+		if ((due = watcher_tick(it.watchers[i], it.now)) < next)
+			next = due;
+	due = enforcer_tick(it.enforcer, it.now);
+	return due < next ? due : next;
 }
 
 /* Lets time pass until nothing is due, or this many ms are over. */
@@ -127,7 +159,7 @@ pass(uint64_t ms)
 {
 	uint64_t end = it.now + ms, next;
 
-	while ((next = enforcer_tick(it.enforcer, it.now)) <= end)
+	while ((next = tick()) <= end)
 		it.now = next > it.now ? next : it.now + 1;
 	it.now = end;
 }
@@ -137,9 +169,9 @@ answer(enum enforcer_list list, unsigned status, const char *text)
 {
 	ATF_REQUIRE(it.path[list][0] != '\0');
 	if (status == 200)
-		enforcer_data(it.enforcer, list, text, strlen(text), it.now);
+		watcher_data(it.watchers[list], text, strlen(text), it.now);
 	it.path[list][0] = '\0';
-	enforcer_done(it.enforcer, list, status,
+	watcher_done(it.watchers[list], status,
 	    status == 200 ? NULL : "it is forbidden", it.now);
 }
 
@@ -147,7 +179,7 @@ static void
 event(enum enforcer_list list, const char *text)
 {
 	ATF_REQUIRE(strstr(it.path[list], "watch=1") != NULL);
-	enforcer_data(it.enforcer, list, text, strlen(text), it.now);
+	watcher_data(it.watchers[list], text, strlen(text), it.now);
 }
 
 static void

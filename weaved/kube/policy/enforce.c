@@ -12,7 +12,6 @@
 /* ms until we try a refused change again; doubles with each further refusal */
 #define RETRY_MS 1000
 #define RETRY_MAX_MS 60000
-#define HTTP_FORBIDDEN 403
 /*
  * How long the API server must refuse our requests before we tell netcfg that
  * we have no permission to read the policies, ms. A short refusal does not
@@ -20,12 +19,6 @@
  * the roles.
  */
 #define FORBIDDEN_MS 5000
-
-struct feed {
-	struct enforcer *enforcer;
-	enum enforcer_list list;
-	struct watcher *watcher;
-};
 
 /* A message that waits for room in the pipe. */
 struct message {
@@ -53,7 +46,7 @@ struct enforcer {
 	void *arg;
 	struct cluster *cluster;
 	struct compiler *compiler;
-	struct feed feeds[ENFORCER_LISTS];
+	struct watcher *watchers[ENFORCER_LISTS];
 	TAILQ_HEAD(, message) out;
 	TAILQ_HEAD(, wait) waits;
 	bool connected;
@@ -80,11 +73,8 @@ struct enforcer {
 	struct log_problem no_room;
 };
 
-static void feed_get(void *, const char *, unsigned);
-static void feed_cancel(void *);
-static void feed_synced(void *);
-static void feed_changed(void *, bool);
-static uint32_t feed_random(void *, uint32_t);
+static watch_listener enforcer_hear;
+static void enforcer_forbid(struct enforcer *, uint64_t);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_forget(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
@@ -93,7 +83,6 @@ static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
 static void enforcer_refuse(struct enforcer *, uint64_t);
 static uint64_t enforcer_listen(struct enforcer *, uint64_t);
-static void enforcer_note(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_PODS] = &pods_watch,
@@ -101,19 +90,10 @@ static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
     [ENFORCER_POLICIES] = &policies_watch,
 };
 
-static const struct watcher_ops feed_ops = {
-    .get = feed_get,
-    .cancel = feed_cancel,
-    .synced = feed_synced,
-    .changed = feed_changed,
-    .random = feed_random,
-};
-
 struct enforcer *
 enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 {
 	struct enforcer *enforcer = calloc(1, sizeof(*enforcer));
-	bool good;
 
 	if (enforcer == NULL)
 		return NULL;
@@ -126,19 +106,14 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 	if (enforcer->cluster != NULL)
 		enforcer->compiler =
 		    compiler_new(enforcer->cluster, enforcer_send, enforcer);
-	good = enforcer->compiler != NULL;
-	for (enum enforcer_list i = 0; good && i < ENFORCER_LISTS; i++) {
-		struct feed *feed = &enforcer->feeds[i];
-
-		*feed = (struct feed){enforcer, i, NULL};
-		feed->watcher =
-		    watcher_new(kinds[i], enforcer->cluster, &feed_ops, feed);
-		good = feed->watcher != NULL;
+	if (enforcer->compiler == NULL) {
+		enforcer_free(enforcer);
+		return NULL;
 	}
-	if (good)
-		return enforcer;
-	enforcer_free(enforcer);
-	return NULL;
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
+		enforcer->watchers[i] = ops->watch(
+		    arg, kinds[i], enforcer->cluster, enforcer_hear, enforcer);
+	return enforcer;
 }
 
 void
@@ -149,62 +124,50 @@ enforcer_free(struct enforcer *enforcer)
 	enforcer_forget(enforcer);
 	while (!TAILQ_EMPTY(&enforcer->waits))
 		wait_end(enforcer, TAILQ_FIRST(&enforcer->waits), false);
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		watcher_free(enforcer->feeds[i].watcher);
 	compiler_free(enforcer->compiler);
 	cluster_free(enforcer->cluster);
 	free(enforcer);
 }
 
 static void
-feed_get(void *arg, const char *path, unsigned seconds)
+enforcer_hear(void *arg, enum watch_news news, uint64_t now)
 {
-	const struct feed *feed = arg;
+	struct enforcer *enforcer = arg;
 
-	feed->enforcer->ops->get(
-	    feed->enforcer->arg, feed->list, path, seconds);
+	if (news == WATCH_FORBIDDEN)
+		enforcer_forbid(enforcer, now);
+	else if (enforcer->due == UINT64_MAX)
+		enforcer->due = now + ENFORCE_GATHER_MS;
 }
 
+/* Tells netcfg if the API server keeps us from ever reading the lists. */
 static void
-feed_cancel(void *arg)
+enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 {
-	const struct feed *feed = arg;
+	enum enforcer_list list = 0;
 
-	feed->enforcer->ops->cancel(feed->enforcer->arg, feed->list);
-}
-
-static void
-feed_synced(void *arg)
-{
-	feed_changed(arg, false);
-}
-
-/*
- * Notes that there are changes to send. enforcer_data() or enforcer_done() then
- * decides when to send them, because this function does not know the time.
- */
-static void
-feed_changed(void *arg, bool went)
-{
-	const struct feed *feed = arg;
-
-	if (feed->enforcer->due == UINT64_MAX)
-		feed->enforcer->due = 0;
-}
-
-static uint32_t
-feed_random(void *arg, uint32_t bound)
-{
-	const struct feed *feed = arg;
-
-	return feed->enforcer->ops->random(feed->enforcer->arg, bound);
+	if (enforcer->forbidden || enforcer_synced(enforcer) ||
+	    !enforcer->connected)
+		return;
+	if (enforcer->refused_since == 0)
+		enforcer->refused_since = now;
+	if (now - enforcer->refused_since < FORBIDDEN_MS)
+		return;
+	while (watcher_synced(enforcer->watchers[list]))
+		list++;
+	enforcer->forbidden = true;
+	log_warn("network policies are off, because the API server does not "
+		 "let weaved read the %s; apply the Kubernetes manifest of "
+		 "this weaved version",
+	    kinds[list]->plural);
+	enforcer_send(enforcer, POLICY_FORBIDDEN, NULL, 0);
 }
 
 bool
 enforcer_synced(const struct enforcer *enforcer)
 {
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		if (!watcher_synced(enforcer->feeds[i].watcher))
+		if (!watcher_synced(enforcer->watchers[i]))
 			return false;
 	return true;
 }
@@ -445,9 +408,10 @@ enforcer_listen(struct enforcer *enforcer, uint64_t now)
 	bool stuck = false;
 
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
-		const struct watcher *watcher = enforcer->feeds[i].watcher;
+		const struct watcher *watcher = enforcer->watchers[i];
 
-		if (watcher_heard(watcher) < heard)
+		if (watcher_heard(watcher) != 0 &&
+		    watcher_heard(watcher) < heard)
 			heard = watcher_heard(watcher);
 		stuck |= watcher_stuck(watcher);
 	}
@@ -473,17 +437,19 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 		wait_expire(enforcer, wait);
 	if (wait != NULL)
 		next = wait->until;
-
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		if ((due = watcher_tick(enforcer->feeds[i].watcher, now)) <
-		    next)
-			next = due;
 	if ((due = enforcer_listen(enforcer, now)) < next)
 		next = due;
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
 		enforcer->unconfirmed = true;
-	if (!enforcer->connected || enforcer->serial != 0 ||
-	    !enforcer_synced(enforcer))
+	/*
+	 * While no rules can be sent, forget which addresses have changed,
+	 * because netcfg will first get all rules.
+	 */
+	if (!enforcer->connected || !enforcer_synced(enforcer)) {
+		cluster_settle(enforcer->cluster);
+		return next;
+	}
+	if (enforcer->serial != 0)
 		return next;
 	if (enforcer->again_at <= now) {
 		enforcer->again_at = UINT64_MAX;
@@ -495,21 +461,6 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	if (enforcer->again_at < next)
 		next = enforcer->again_at;
 	return enforcer->due < next ? enforcer->due : next;
-}
-
-/*
- * Called after each part of an answer from the API server. While no rules can
- * be sent to netcfg, forgets which addresses have changed. We do not need to
- * know that, because netcfg will first get all rules, not only those that the
- * changes affect.
- */
-static void
-enforcer_note(struct enforcer *enforcer, uint64_t now)
-{
-	if (enforcer->due == 0)
-		enforcer->due = now + ENFORCE_GATHER_MS;
-	if (!enforcer->connected || !enforcer_synced(enforcer))
-		cluster_settle(enforcer->cluster);
 }
 
 void
@@ -525,44 +476,7 @@ enforcer_set_nodes(
 	if (!bridges_set(enforcer->cluster, nodes))
 		enforcer->ops->no_memory(enforcer->arg);
 	if (enforcer->cluster->changed != NULL)
-		feed_changed(&enforcer->feeds[ENFORCER_PODS], false);
-	enforcer_note(enforcer, now);
-}
-
-void
-enforcer_data(struct enforcer *enforcer, enum enforcer_list list,
-    const void *data, size_t len, uint64_t now)
-{
-	watcher_data(enforcer->feeds[list].watcher, data, len, now);
-	enforcer_note(enforcer, now);
-}
-
-void
-enforcer_hold(
-    struct enforcer *enforcer, enum enforcer_list list, uint64_t until)
-{
-	watcher_hold(enforcer->feeds[list].watcher, until);
-}
-
-void
-enforcer_done(struct enforcer *enforcer, enum enforcer_list list,
-    unsigned status, const char *error, uint64_t now)
-{
-	watcher_done(enforcer->feeds[list].watcher, status, error, now);
-	enforcer_note(enforcer, now);
-	if (status != HTTP_FORBIDDEN || enforcer->forbidden ||
-	    enforcer_synced(enforcer) || !enforcer->connected)
-		return;
-	if (enforcer->refused_since == 0)
-		enforcer->refused_since = now;
-	if (now - enforcer->refused_since < FORBIDDEN_MS)
-		return;
-	enforcer->forbidden = true;
-	log_warn("network policies are off, because the API server does not "
-		 "let weaved read the %s; apply the Kubernetes manifest of "
-		 "this weaved version",
-	    kinds[list]->plural);
-	enforcer_send(enforcer, POLICY_FORBIDDEN, NULL, 0);
+		enforcer_hear(enforcer, WATCH_PUT, now);
 }
 
 /*
@@ -579,7 +493,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	bool complete = true;
 
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		complete &= watcher_complete(enforcer->feeds[i].watcher);
+		complete &= watcher_complete(enforcer->watchers[i]);
 	policies->state = refused ? CTL_NETPOL_REFUSED
 	    : enforcer->changed != 0 && enforcer->unconfirmed
 	    ? CTL_NETPOL_UNCONFIRMED
@@ -607,7 +521,7 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 	const char *pod = cluster_missed(enforcer->cluster);
 
 	for (enum enforcer_list i = ENFORCER_LISTS; i-- > 0;)
-		watcher_warn(enforcer->feeds[i].watcher, stuck, ignored);
+		watcher_warn(enforcer->watchers[i], stuck, ignored);
 	if (pod != NULL && enforcer_synced(enforcer))
 		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
 }

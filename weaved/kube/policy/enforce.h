@@ -4,8 +4,8 @@
  * nothing before all three lists have been read, because rules made from only
  * some of them would allow or refuse the wrong connections.
  *
- * This code does no I/O: the caller passes in data and time (milliseconds), and
- * requests and messages go through enforcer_ops.
+ * This code does no I/O: the caller runs the watchers and passes in the time
+ * (milliseconds), and messages go through enforcer_ops.
  */
 #ifndef KUBE_POLICY_ENFORCE_H
 #define KUBE_POLICY_ENFORCE_H
@@ -48,14 +48,12 @@ enum enforcer_list {
 
 struct enforcer_ops {
 	/*
-	 * get(), cancel() and random() do the same as in watcher_ops. "list"
-	 * says which list is meant. When the answer to a GET arrives, pass it
-	 * to enforcer_data(), and call enforcer_done() at its end.
+	 * Returns a watcher for this kind and store, whose listener is news().
+	 * The caller runs it, and calls enforcer_tick() after each of its
+	 * events. enforcer_new() asks in the order of enum enforcer_list.
 	 */
-	void (*get)(void *arg, enum enforcer_list list, const char *path,
-	    unsigned seconds);
-	void (*cancel)(void *arg, enum enforcer_list list);
-	uint32_t (*random)(void *arg, uint32_t bound);
+	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
+	    void *store, watch_listener *news, void *news_arg);
 	/*
 	 * Sends a message of weaved/policy.h to netcfg. If too many messages
 	 * are waiting, does nothing and returns false. In this case, call
@@ -82,6 +80,7 @@ struct enforcer;
  */
 struct enforcer *enforcer_new(
     const char *node, const struct enforcer_ops *ops, void *arg);
+/* Does not free the watchers. */
 void enforcer_free(struct enforcer *enforcer);
 /* If pods have IPv6 addresses, call this before anything else. */
 void enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins);
@@ -109,13 +108,6 @@ void enforcer_place(struct enforcer *enforcer, uint32_t id,
  * nothing to do before the next event.
  */
 uint64_t enforcer_tick(struct enforcer *enforcer, uint64_t now);
-/* See watcher_data(), watcher_hold() and watcher_done(). */
-void enforcer_data(struct enforcer *enforcer, enum enforcer_list list,
-    const void *data, size_t len, uint64_t now);
-void enforcer_hold(
-    struct enforcer *enforcer, enum enforcer_list list, uint64_t until);
-void enforcer_done(struct enforcer *enforcer, enum enforcer_list list,
-    unsigned status, const char *error, uint64_t now);
 
 /*
  * Fills in the fields of *policies that the enforcer knows, and leaves the
