@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/prctl.h>
 
 #include <sodium.h>
@@ -23,6 +24,11 @@ static struct {
 	bool started;
 	struct imsg_conf conf;
 	void (*changed)(const struct imsg_conf *);
+	struct child_file {
+		struct evbuffer *parts; /* NULL once the file is loaded */
+		void (*loaded)(struct evbuffer *);
+		void (*saved)(const char *);
+	} files[STATE_FILES];
 } child;
 
 static void child_log(void *, enum log_level, const char *);
@@ -154,6 +160,44 @@ void
 child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 {
 	pipe_send(child.pipe, type, id, -1, data, len);
+}
+
+void
+child_on_file(enum state_file which, void (*loaded)(struct evbuffer *),
+    void (*saved)(const char *))
+{
+	child.files[which] = (struct child_file){evbuffer_new(), loaded, saved};
+	if (child.files[which].parts == NULL)
+		fatalx("out of memory");
+}
+
+void
+child_handle_file(void *arg, struct imsg *imsg)
+{
+	const struct imsg_file_saved *answer = imsg->data;
+	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
+
+	if (file->loaded == NULL ||
+	    (file->parts == NULL) != (imsg->hdr.type == IMSG_FILE_SAVED))
+		fatal_bug("the parent process sent an unexpected file");
+	if (imsg->hdr.type == IMSG_FILE_SAVED)
+		file->saved(
+		    answer->error == 0 ? NULL : strerror((int)answer->error));
+	else if (imsg->hdr.type == IMSG_FILE_END) {
+		file->loaded(file->parts);
+		evbuffer_free(file->parts);
+		file->parts = NULL;
+	} else if (evbuffer_add(file->parts, imsg->data, imsg->len) == -1)
+		fatalx("out of memory");
+}
+
+void
+child_save(enum state_file which, const uint8_t *data, size_t len)
+{
+	for (size_t at = 0; at < len; at += IMSG_DATA_MAX)
+		child_send(IMSG_FILE_PART, which, data + at,
+		    MIN(len - at, IMSG_DATA_MAX));
+	child_send(IMSG_FILE_END, which, NULL, 0);
 }
 
 void

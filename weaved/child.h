@@ -6,6 +6,8 @@
 #ifndef WEAVED_CHILD_H
 #define WEAVED_CHILD_H
 
+#include <event2/buffer.h>
+
 #include "weaved/dispatch.h"
 #include "weaved/weaved.h"
 
@@ -15,6 +17,13 @@
 	    DISPATCH(IMSG_CONF, struct imsg_conf, child_configure), \
 	    DISPATCH_EMPTY(IMSG_PING, child_ping),                  \
 	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
+
+/* The entries of a child for which the parent keeps files. */
+#define CHILD_FILES_DISPATCH                                          \
+	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, child_handle_file}, \
+	    DISPATCH_EMPTY(IMSG_FILE_END, child_handle_file),         \
+	    DISPATCH(                                                 \
+		IMSG_FILE_SAVED, struct imsg_file_saved, child_handle_file)
 
 /*
  * Initialises libraries, event base, logging and the pipe to the parent. The
@@ -64,7 +73,18 @@ void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
  */
 void child_distrust(enum proc_id proc);
 
-dispatch_handler child_start, child_configure, child_ping, child_log_level;
+/*
+ * Sets the functions for one of this child's files. loaded() is called once,
+ * with an empty buffer if there is no file. saved() gets NULL, or the reason
+ * why child_save() has failed.
+ */
+void child_on_file(enum state_file which, void (*loaded)(struct evbuffer *file),
+    void (*saved)(const char *error));
+/* Has the parent save a file. Wait for saved() before you save it again. */
+void child_save(enum state_file which, const uint8_t *data, size_t len);
+
+dispatch_handler child_start, child_configure, child_ping, child_log_level,
+    child_handle_file;
 
 const char *proc_name(enum proc_id proc);
 /* Returns the time of CLOCK_MONOTONIC, ms. */

@@ -22,7 +22,6 @@
 
 static struct {
 	struct names *table; /* NULL without the setting "dns" */
-	struct evbuffer *file; /* the saved names while the parent sends them */
 	uint64_t tell_at; /* when to broadcast our changes, or 0 */
 	uint64_t look_at;
 	uint64_t sweep_at;
@@ -98,14 +97,6 @@ channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
 	return verdict != NAMES_CLOCK;
 }
 
-void
-engine_names_handle_state(void *arg, struct imsg *imsg)
-{
-	if ((state.file == NULL && (state.file = evbuffer_new()) == NULL) ||
-	    evbuffer_add(state.file, imsg->data, imsg->len) == -1)
-		fatalx("no memory for names");
-}
-
 static void
 load_line(const char *line)
 {
@@ -125,23 +116,16 @@ load_line(const char *line)
 }
 
 void
-engine_names_handle_start(void *arg, struct imsg *imsg)
+engine_names_start(struct evbuffer *file)
 {
 	char *line;
 
-	if (state.table != NULL)
-		fatal_bug("the parent process started the names twice");
 	if ((state.table = names_new(engine.conf.name, is_known)) == NULL)
 		fatalx("no memory for names");
-	while (state.file != NULL &&
-	    (line = evbuffer_readln(state.file, NULL, EVBUFFER_EOL_LF)) !=
-		NULL) {
+	while ((line = evbuffer_readln(file, NULL, EVBUFFER_EOL_LF)) != NULL) {
 		load_line(line);
 		free(line);
 	}
-	if (state.file != NULL)
-		evbuffer_free(state.file);
-	state.file = NULL;
 	state.saved = state.saving = names_changes(state.table);
 	mesh_names_open(engine_mesh(), &channel);
 	engine_tick();
@@ -162,31 +146,29 @@ static void
 save(void)
 {
 	struct evbuffer *file = evbuffer_new();
-	uint8_t piece[IMSG_DATA_MAX];
-	int len;
+	const uint8_t *data;
 
 	if (file == NULL)
 		fatalx("no memory for names");
 	names_list(state.table, true, save_row, file);
-	while ((len = evbuffer_remove(file, piece, sizeof(piece))) > 0)
-		child_send(IMSG_NAMES_SAVE, 0, piece, (size_t)len);
+	if ((data = evbuffer_pullup(file, -1)) == NULL &&
+	    evbuffer_get_length(file) > 0)
+		fatalx("no memory for names");
+	child_save(STATE_FILE_NAMES, data, evbuffer_get_length(file));
 	evbuffer_free(file);
-	child_send(IMSG_NAMES_SAVE_END, 0, NULL, 0);
 	state.saving = names_changes(state.table);
 	state.is_saving = true;
 }
 
 void
-engine_names_handle_saved(void *arg, struct imsg *imsg)
+engine_names_saved(const char *error)
 {
-	const struct imsg_ipam_saved *message = imsg->data;
 	struct reason why = {0};
 	size_t kept = 0;
 
 	state.is_saving = false;
-	if (message->error != 0) {
-		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s",
-		    strerror((int)message->error));
+	if (error != NULL) {
+		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
 		log_warn("cannot save the names: %s", why.detail);
 	} else
 		state.saved = state.saving;

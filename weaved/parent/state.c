@@ -40,7 +40,7 @@ struct state {
 	int lock; /* lock file, which stays locked while the process lives */
 };
 
-static const char *const engine_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES};
+static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES};
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
@@ -484,7 +484,7 @@ uint8_t *
 state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len)
 {
-	FILE *file = state_read(state, engine_files[which]);
+	FILE *file = state_read(state, child_files[which]);
 	uint8_t *data = NULL;
 	struct stat st;
 	int error = 0;
@@ -526,7 +526,7 @@ int
 state_save_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len)
 {
-	return replace_file(state->dir, engine_files[which], data, len);
+	return replace_file(state->dir, child_files[which], data, len);
 }
 
 void

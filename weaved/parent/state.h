@@ -14,6 +14,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "weaved/parent/conf/conf.h"
+#include "weaved/weaved.h"
 
 #define STATE_MACHINE_LEN 32
 
@@ -110,15 +111,8 @@ size_t state_load_members(
 int state_save_members(
     const struct state *state, const struct state_member *members, size_t n);
 
-/* The files whose contents only the engine understands. */
-enum state_file {
-	STATE_FILE_IPAM,
-	STATE_FILE_NAMES,
-	STATE_FILES
-};
-
 /*
- * Loads such a file without parsing it. The caller must free it. Returns NULL
+ * Loads a child's file, unparsed. The caller must free it. Returns NULL
  * with errno, which is ENOENT if no state was saved and EFBIG if the state has
  * more than max bytes.
  */

@@ -14,6 +14,7 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/parent/files.h"
 #include "weaved/parent/ipam.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
@@ -178,6 +179,7 @@ engine(void)
 	ATF_REQUIRE(state_save_file(parent.state, STATE_FILE_IPAM,
 			(const uint8_t *)"x", 1) == 0);
 	ATF_REQUIRE(spawn_start(spawn) == 0);
+	ATF_REQUIRE(files_load(spawn, STATE_FILE_IPAM));
 	syncs = 0;
 	return spawn;
 }
@@ -214,9 +216,25 @@ ATF_TC_BODY(saves_at_once, tc)
 	struct imsg imsg = {0};
 
 	for (int i = 0; i < FLOOD; i++)
-		ipam_handle_save_end(spawn, &imsg);
+		files_handle(spawn, &imsg);
 	event_base_loop(base, EVLOOP_NONBLOCK);
 	ATF_CHECK(syncs <= 2);
+	ATF_CHECK_EQ(1, lines);
+	reap(spawn);
+}
+
+/* A child can save only the files that the parent has sent to it. */
+ATF_TC_WITHOUT_HEAD(saves_foreign);
+ATF_TC_BODY(saves_foreign, tc)
+{
+	struct spawn *spawn = engine();
+	struct imsg imsg = {.hdr.id = STATE_FILE_NAMES};
+
+	files_handle(spawn, &imsg);
+	imsg.hdr.id = STATE_FILES;
+	files_handle(spawn, &imsg);
+	event_base_loop(base, EVLOOP_NONBLOCK);
+	ATF_CHECK_EQ(0, syncs);
 	ATF_CHECK_EQ(1, lines);
 	reap(spawn);
 }
@@ -236,7 +254,7 @@ ATF_TC_BODY(saves_for_ever, tc)
 		unsigned before = syncs;
 
 		spawn_handle_ping(spawn, NULL);
-		ipam_handle_save_end(spawn, &imsg);
+		files_handle(spawn, &imsg);
 		event_base_loop(base, EVLOOP_NONBLOCK);
 		for (; syncs == before; ahead++) {
 			spawn_handle_ping(spawn, NULL);
@@ -274,7 +292,7 @@ ATF_TC_BODY(saves_when_cleared, tc)
 	ATF_CHECK(
 	    !kubernetes_handle_member(&message, parent.conf, parent.state));
 	ATF_REQUIRE(access("state/ipam", F_OK) == -1);
-	ipam_handle_save_end(spawn, &imsg);
+	files_handle(spawn, &imsg);
 	event_base_loop(base, EVLOOP_NONBLOCK);
 	ATF_CHECK(access("state/ipam", F_OK) == 0);
 	spawn_kill(spawn);
@@ -368,6 +386,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, logs_for_ever);
 	ATF_TP_ADD_TC(tp, damaged_once);
 	ATF_TP_ADD_TC(tp, saves_at_once);
+	ATF_TP_ADD_TC(tp, saves_foreign);
 	ATF_TP_ADD_TC(tp, saves_for_ever);
 	ATF_TP_ADD_TC(tp, saves_when_cleared);
 	ATF_TP_ADD_TC(tp, another_list);

@@ -1,0 +1,111 @@
+#include <sys/param.h>
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "common/pace.h"
+#include "weaved/child.h"
+#include "weaved/parent/files.h"
+#include "weaved/parent/parent_internal.h"
+
+/*
+ * Saves may follow each other without a pause until they have taken this many
+ * milliseconds together. Then the next save is delayed.
+ */
+#define SAVE_BURST_MS 10000
+
+static struct file {
+	struct spawn *owner;
+	uint8_t *data; /* what the owner has sent so far */
+	size_t len;
+	size_t room;
+	bool whole; /* the owner waits until we have saved the data */
+	bool discard;
+} files[STATE_FILES];
+
+/*
+ * The parent can do nothing else while it saves a file. Saves are therefore
+ * spaced to take at most half of its time on average. Until a save has ended,
+ * the child does not request another one. The next file then has all changes
+ * that the child has made in the meantime.
+ */
+static struct {
+	struct event *timer;
+	uint64_t paid; /* rate limit (pace.h): a save costs twice its time */
+} turn;
+
+static void save(evutil_socket_t, short, void *);
+
+bool
+files_load(struct spawn *child, enum state_file which)
+{
+	size_t len = 0;
+	uint8_t *data =
+	    state_load_file(parent.state, which, STATE_FILE_MAX, &len);
+	int error = data == NULL ? errno : 0;
+
+	free(files[which].data);
+	files[which] = (struct file){.owner = child};
+	for (size_t at = 0; data != NULL && at < len; at += IMSG_DATA_MAX)
+		spawn_send(child, IMSG_FILE_PART, which, -1, data + at,
+		    MIN(len - at, IMSG_DATA_MAX));
+	spawn_send(child, IMSG_FILE_END, which, -1, NULL, 0);
+	free(data);
+	errno = error;
+	return error == 0 || error == ENOENT;
+}
+
+void
+files_discard(enum state_file which)
+{
+	files[which].discard = true;
+}
+
+void
+files_handle(void *child, struct imsg *imsg)
+{
+	struct file *file =
+	    imsg->hdr.id < STATE_FILES ? &files[imsg->hdr.id] : NULL;
+
+	if (file == NULL || file->owner != child || file->whole)
+		spawn_distrust(child);
+	else if (imsg->hdr.type != IMSG_FILE_PART) {
+		file->whole = true;
+		if (turn.timer == NULL)
+			turn.timer = timer_new(parent.base, save, NULL);
+		event_after(turn.timer,
+		    pace_wait(turn.paid, SAVE_BURST_MS, proc_now()));
+	} else if (ARRAY_RESERVE(file->data, file->room, file->len + imsg->len,
+		       STATE_FILE_MAX)) {
+		memcpy(file->data + file->len, imsg->data, imsg->len);
+		file->len += imsg->len;
+	} else {
+		log_error("the state is too large to be saved");
+		spawn_distrust(child);
+	}
+}
+
+static void
+save(evutil_socket_t fd, short what, void *arg)
+{
+	for (enum state_file i = 0; i < STATE_FILES; i++) {
+		struct file *file = &files[i];
+		struct imsg_file_saved message = {0};
+		uint64_t begun = proc_now();
+
+		if (!file->whole)
+			continue;
+		if (!file->discard &&
+		    state_save_file(parent.state, i, file->data, file->len) ==
+			-1)
+			message.error = (uint32_t)errno;
+		free(file->data);
+		*file = (struct file){file->owner, .discard = file->discard};
+		pace_spend(&turn.paid, 2 * (proc_now() - begun + 1), begun);
+		spawn_send(file->owner, IMSG_FILE_SAVED, i, -1, &message,
+		    sizeof(message));
+	}
+}

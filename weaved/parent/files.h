@@ -1,0 +1,24 @@
+/*
+ * Loads and saves files for children (enum state_file). The parent never parses
+ * these files.
+ */
+#ifndef PARENT_FILES_H
+#define PARENT_FILES_H
+
+#include "weaved/parent/spawn.h"
+
+/* The entries in the dispatch table of a child that saves files. */
+#define FILES_DISPATCH                                           \
+	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, files_handle}, \
+	    DISPATCH_EMPTY(IMSG_FILE_END, files_handle)
+
+/*
+ * Sends a file to a new child, which alone may save it from now on. If the file
+ * exists but cannot be read, sends an empty one and returns false with errno.
+ */
+bool files_load(struct spawn *child, enum state_file which);
+/* Until the next files_load(), only pretends to save this file. */
+void files_discard(enum state_file which);
+dispatch_handler files_handle;
+
+#endif
