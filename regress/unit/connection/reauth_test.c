@@ -359,6 +359,35 @@ ATF_TC_BODY(rotation, tc)
 }
 
 /*
+ * The peer refuses the new password, but has it by the time we dial again with
+ * the old one. Neither host gives up the old password while a session uses it.
+ */
+ATF_TC_WITHOUT_HEAD(second_password);
+ATF_TC_BODY(second_password, tc)
+{
+	uint32_t old;
+
+	meshes_init(&net);
+	net.nodes[0].password = "another one";
+	net.nodes[0].second = net.nodes[1].password = "s3cr3t";
+	for (size_t i = 0; i < 2; i++) {
+		node_protocol(&net, i, "hardened");
+		node_start(&net, i);
+	}
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE(meshes_full(&net, 2));
+	old = session_of(0)->keys.serial;
+	net.nodes[1].password = "another one";
+	net.nodes[1].second = "s3cr3t";
+	node_set_passwords(&net.nodes[1]);
+	meshes_run(&net, REAUTH_RETRY + SOON);
+	ATF_CHECK(session_of(0)->keys.serial != old);
+	ATF_CHECK(session_of(1)->keys.serial != old);
+	meshes_free(&net);
+}
+
+/*
  * If a reauthentication fails because of a wrong password, the connection keeps
  * its keys, both ends count the failure, and the next attempt follows after a
  * minute.
@@ -569,6 +598,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, hourly);
 	ATF_TP_ADD_TC(tp, on_demand);
 	ATF_TP_ADD_TC(tp, rotation);
+	ATF_TP_ADD_TC(tp, second_password);
 	ATF_TP_ADD_TC(tp, wrong_password);
 	ATF_TP_ADD_TC(tp, slow_parent);
 	ATF_TP_ADD_TC(tp, holds_rekey_back);
