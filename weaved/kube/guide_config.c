@@ -1,13 +1,31 @@
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/log.h"
 #include "weaved/kube/guide_config.h"
-#include "weaved/weaved.h"
 
+#define KUBE_CONFIG_MAX 4096 /* longest text, bytes */
 #define UNUSED_MAX 400
 
 static void list_unused(const json_t *, char[UNUSED_MAX]);
+
+enum conf_fast_path
+guide_config_fast_path(int fd)
+{
+	char text[KUBE_CONFIG_MAX + 1];
+	ssize_t len = pread(fd, text, sizeof(text), 0);
+	json_t *settings = len <= 0 || len > KUBE_CONFIG_MAX
+	    ? NULL
+	    : json_loadb(text, (size_t)len, 0, NULL);
+	const json_t *value = json_object_get(settings, "fastdp");
+	enum conf_fast_path choice = json_is_true(value) ? CONF_FAST_YES
+	    : json_is_false(value)                       ? CONF_FAST_NO
+							 : CONF_FAST_AUTO;
+
+	json_decref(settings);
+	return choice;
+}
 
 /* Writes what has no effect in the JSON text "value", or an empty string. */
 static void

@@ -1,13 +1,17 @@
 /*
  * The key weave-net-config of the ConfigMap weave-net. Guides for Weave Net
  * tell people to put JSON with settings there. Only "fastdp" has an effect,
- * which the parent reads from a file when it starts.
+ * which is read from a file when the daemon starts.
  */
 #ifndef KUBE_GUIDE_CONFIG_H
 #define KUBE_GUIDE_CONFIG_H
 
 #include <jansson.h>
 
+#include "weaved/weaved.h"
+
+/* Reads the file. Returns CONF_FAST_AUTO if its text makes no choice. */
+enum conf_fast_path guide_config_fast_path(int fd);
 /*
  * Logs which settings in the ConfigMap "map" have no effect, unless the last
  * call has logged the same.
