@@ -3,6 +3,7 @@
 
 #include "weaved/policy.h"
 
+static bool exempt_valid(const struct policy_exempt *);
 static bool members_valid(const struct policy_members *, size_t);
 static bool ranges_valid(const struct policy_ranges *, size_t);
 static bool rule_valid(const struct policy_rule *);
@@ -27,6 +28,16 @@ policy_rules_len(size_t n)
 {
 	return offsetof(struct policy_rules, rules) +
 	    n * sizeof(struct policy_rule);
+}
+
+static bool
+exempt_valid(const struct policy_exempt *message)
+{
+	for (size_t i = 0; i < EXEMPT_MAX; i++)
+		if (memchr(message->namespaces[i], '\0',
+			sizeof(message->namespaces[i])) == NULL)
+			return false;
+	return message->n <= EXEMPT_MAX;
 }
 
 static bool
@@ -121,6 +132,9 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(*pod) && pod->addr != 0;
 	case POLICY_COMMIT:
 		return len == sizeof(struct policy_serial);
+	case POLICY_EXEMPT:
+		return len == sizeof(struct policy_exempt) &&
+		    exempt_valid(data);
 	case POLICY_RESULT:
 		return len == sizeof(struct policy_result);
 	case POLICY_STATE:

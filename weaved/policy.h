@@ -60,6 +60,7 @@ enum policy_type {
 	 */
 	POLICY_FORBIDDEN,
 	POLICY_DENIED_ASK, /* no data: asks for POLICY_DENIED messages */
+	POLICY_EXEMPT, /* struct policy_exempt; also without policies */
 
 	/* from the process netcfg to the process kube */
 	POLICY_RESULT, /* struct policy_result */
@@ -202,6 +203,14 @@ struct policy_pod {
 	uint32_t ingress;
 	/* chain for connections from the pod, or 0 if all are allowed */
 	uint32_t egress;
+};
+
+#define EXEMPT_MAX 250
+
+/* The namespaces whose annotation exempts their pods from the guard. */
+struct policy_exempt {
+	uint32_t n;
+	char namespaces[EXEMPT_MAX][64];
 };
 
 struct policy_result {

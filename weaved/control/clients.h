@@ -47,6 +47,7 @@ enum clients_server {
 	CLIENTS_ENGINE,
 	CLIENTS_PARENT,
 	CLIENTS_POLICIES, /* the kube process, for questions about policies */
+	CLIENTS_NETCFG,
 	CLIENTS_SERVERS
 };
 
@@ -124,7 +125,7 @@ bool clients_mesh_status(struct clients *clients, uint32_t id,
 bool clients_end(struct clients *clients, enum clients_server server,
     uint32_t id, const void *data, size_t len, uint64_t now);
 /*
- * Call this when the engine or the kube process has ended or restarted. Fails
+ * Call this when a server other than the parent has ended or restarted. Fails
  * all requests that this process was handling.
  */
 void clients_server_gone(

@@ -1,6 +1,6 @@
 /*
  * The control process: serves local clients on the UNIX socket, checks their
- * rights and relays their requests to engine and parent (common/ctl.h).
+ * rights and relays their requests (common/ctl.h) to the other processes.
  */
 #include <sys/socket.h>
 
@@ -73,6 +73,16 @@ static const struct dispatch_entry server_tables[CLIENTS_SERVERS][3] = {
 	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
     [CLIENTS_POLICIES] = {ANSWER_DISPATCH,
 	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
+    [CLIENTS_NETCFG] = {ANSWER_DISPATCH},
+};
+
+static const struct {
+	enum proc_id proc;
+	size_t entries; /* in its row of server_tables */
+} servers[CLIENTS_SERVERS] = {
+    [CLIENTS_ENGINE] = {PROC_ENGINE, 3},
+    [CLIENTS_POLICIES] = {PROC_KUBE, 3},
+    [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
 };
 
 /* Our own processes that are clients. */
@@ -100,9 +110,11 @@ control_handle_pipe(void *arg, struct imsg *imsg)
 		control_settle();
 		return;
 	}
-	if (message->proc != PROC_ENGINE)
+	if (message->proc != PROC_ENGINE && message->proc != PROC_NETCFG)
 		fatal_bug("the parent process sent an unexpected pipe");
-	control_connect(CLIENTS_ENGINE, imsg_take_fd(imsg));
+	control_connect(
+	    message->proc == PROC_ENGINE ? CLIENTS_ENGINE : CLIENTS_NETCFG,
+	    imsg_take_fd(imsg));
 }
 
 static void
@@ -115,15 +127,14 @@ control_handle_service(void *arg, struct imsg *imsg)
 	control_connect(CLIENTS_POLICIES, imsg_take_fd(imsg));
 }
 
-/* Takes over fd, a new pipe to the engine or to the kube process. */
+/* Takes over fd, a new pipe to a server. */
 static void
 control_connect(enum clients_server server, int fd)
 {
 	pipe_free(control.servers[server]);
 	control.servers[server] =
 	    pipe_new(child_base(), fd, server_tables[server],
-		sizeof(server_tables[0]) / sizeof(server_tables[0][0]),
-		control_server_ended, SERVER(server));
+		servers[server].entries, control_server_ended, SERVER(server));
 	if (control.servers[server] == NULL)
 		fatal("cannot use the pipe to another process of weaved");
 	clients_server_gone(control.clients, server, proc_now());
@@ -200,7 +211,7 @@ control_malformed(enum clients_server server)
 	if (server == CLIENTS_PARENT)
 		fatal_bug("the parent process sent an invalid answer");
 	log_error("the %s process sent an invalid answer",
-	    server == CLIENTS_ENGINE ? "engine" : "kube");
+	    proc_name(servers[server].proc));
 	control_server_ended(SERVER(server), PIPE_BROKEN);
 }
 
@@ -210,8 +221,7 @@ control_server_ended(void *arg, enum pipe_end end)
 	enum clients_server server = (enum clients_server)(uintptr_t)arg;
 
 	if (end == PIPE_BROKEN)
-		child_distrust(
-		    server == CLIENTS_ENGINE ? PROC_ENGINE : PROC_KUBE);
+		child_distrust(servers[server].proc);
 	pipe_free(control.servers[server]);
 	control.servers[server] = NULL;
 	clients_server_gone(control.clients, server, proc_now());

@@ -1,13 +1,14 @@
 #include <string.h>
 
-#include "weaved/child.h"
+#include "common/ctl_policy.h"
 #include "weaved/kube/exempt.h"
 #include "weaved/kube/feed.h"
+#include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/policy/cluster.h"
 
 static struct {
 	struct watcher *watcher; /* NULL until the guard is on */
-	struct imsg_exempt list, told;
+	struct policy_exempt list, told;
 	bool listing; /* "list" is being read again, and is incomplete */
 	bool has_told;
 } exempt;
@@ -67,7 +68,7 @@ list_put(void *store, const json_t *object)
 	    json_object_get(json_object_get(object, "metadata"), "annotations");
 	const char *value = json_string_value(
 	    json_object_get(annotations, CTL_GUARD_ANNOTATION));
-	struct imsg_exempt *list = &exempt.list;
+	struct policy_exempt *list = &exempt.list;
 
 	if (!list_remove(store, object))
 		return WATCH_LEFT_OUT;
@@ -84,7 +85,7 @@ list_put(void *store, const json_t *object)
 static bool
 list_remove(void *store, const json_t *object)
 {
-	struct imsg_exempt *list = &exempt.list;
+	struct policy_exempt *list = &exempt.list;
 	const char *name = name_of(object);
 
 	for (size_t i = 0; name != NULL && i < list->n; i++) {
@@ -107,15 +108,21 @@ exempt_settle(void)
 		return;
 	exempt.told = exempt.list;
 	exempt.has_told = true;
-	child_send(IMSG_EXEMPT, 0, &exempt.told, sizeof(exempt.told));
+	netcfgpipe_send(POLICY_EXEMPT, &exempt.told, sizeof(exempt.told));
 }
 
 void
-exempt_handle_guard(void *arg, struct imsg *imsg)
+exempt_start(void)
 {
 	if (exempt.watcher == NULL)
 		exempt.watcher =
 		    feed_new(&kind, NULL, NULL, NULL, exempt_settle);
+}
+
+void
+exempt_repeat(void)
+{
 	exempt.has_told = false;
-	exempt_settle();
+	if (exempt.watcher != NULL)
+		exempt_settle();
 }

@@ -1,13 +1,13 @@
 /*
  * Watches the cluster's namespaces for the annotation that exempts their pods
- * from the guard, and reports them to netcfg, through the parent.
+ * from the guard, and reports them to netcfg.
  */
 #ifndef KUBE_EXEMPT_H
 #define KUBE_EXEMPT_H
 
-#include "weaved/dispatch.h"
-
-/* IMSG_KUBE_GUARD: starts the watch, or reports the namespaces again. */
-dispatch_handler exempt_handle_guard;
+/* Starts the watch, unless it runs already. */
+void exempt_start(void);
+/* Call this when netcfg has connected. Reports the namespaces again. */
+void exempt_repeat(void);
 
 #endif

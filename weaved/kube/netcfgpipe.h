@@ -1,7 +1,6 @@
 /*
  * The pipe to the netcfg process, which installs the kernel's rules for network
- * policies. The messages are described in weaved/policy.h. There is a pipe only
- * if the configuration says "expect-npc: yes".
+ * policies and the guard. The messages are described in weaved/policy.h.
  */
 #ifndef KUBE_NETCFGPIPE_H
 #define KUBE_NETCFGPIPE_H

@@ -138,7 +138,7 @@ switch_on(const char *path)
 static void
 look_for_bypass(void)
 {
-	bool wanted = parent_wants_policies();
+	bool wanted = settings_want_policies(&parent.conf->set);
 	bool bypassed = wanted && (!switch_on(BRIDGED) || !switch_on(BRIDGED6));
 
 	parent_warn_host(

@@ -4,6 +4,7 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/netcfg/guard/guard.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
@@ -77,7 +78,7 @@ static void filter_changed(void);
 static void send_state(void);
 static void count(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_forbidden, handle_denied_ask;
+    handle_forbidden, handle_denied_ask, handle_exempt;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -92,6 +93,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_COMMIT, struct policy_serial, handle_commit),
     DISPATCH_EMPTY(POLICY_FORBIDDEN, handle_forbidden),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
+    DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
 };
 
 static const struct filter_ops ops = {filter_idle, filter_changed};
@@ -109,7 +111,7 @@ requests_init(struct event_base *base, void (*changed)(void))
 void
 requests_connect(int fd)
 {
-	requests_disconnect();
+	kube_ended(NULL, PIPE_EOF);
 	kube.pipe = pipe_new(kube.base, fd, table,
 	    sizeof(table) / sizeof(table[0]), kube_ended, NULL);
 	if (kube.pipe == NULL)
@@ -119,9 +121,9 @@ requests_connect(int fd)
 }
 
 void
-requests_disconnect(void)
+requests_stop(void)
 {
-	if (kube.pipe != NULL)
+	if (kube.exact || kube.progress != CHANGE_NONE)
 		kube_ended(NULL, PIPE_EOF);
 }
 
@@ -393,4 +395,11 @@ handle_denied_ask(void *arg, struct imsg *imsg)
 	if (filter_table() != NULL)
 		denied_list(filter_table(), report_denied);
 	pipe_send(kube.pipe, POLICY_DENIED_END, 0, -1, NULL, 0);
+}
+
+static void
+handle_exempt(void *arg, struct imsg *imsg)
+{
+	if (check(true, imsg))
+		guard_exempt(imsg->data);
 }

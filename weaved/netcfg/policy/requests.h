@@ -17,7 +17,11 @@
 bool requests_init(struct event_base *base, void (*changed)(void));
 /* Takes over fd, a pipe to the kube process, in place of the former pipe. */
 void requests_connect(int fd);
-void requests_disconnect(void);
+/*
+ * Call this when policies are off. Closes the pipe if it has brought policies;
+ * the parent restarts that kube process.
+ */
+void requests_stop(void);
 /*
  * Tells the kube process whether packets between pods of this host bypass the
  * firewall rules.
