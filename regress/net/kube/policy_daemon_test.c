@@ -1,0 +1,186 @@
+/*
+ * The daemon starts and ends the enforcement of network policies, and warns if
+ * the kernel does not let it enforce all of them.
+ */
+#include <sys/mount.h>
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/pair.h"
+#include "regress/lib/played_kube.h"
+#include "regress/lib/traffic.h"
+
+static bool
+has_table(const struct host *host)
+{
+	return net_try(host->ns,
+		   "nft list tables inet | grep -q network-policy") == 0;
+}
+
+/*
+ * The test takes the place of the kube process and sends policies to the netcfg
+ * process, which can enforce them in spite of its sandbox. The rules stay in
+ * force when netcfg or the daemon ends. They are removed when a daemon starts
+ * that expects no policies.
+ */
+ATF_TC_WITHOUT_HEAD(daemon);
+ATF_TC_BODY(daemon, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct takeover kube;
+	struct node node;
+	struct pod *other;
+	pid_t netcfg;
+
+	pair_option_all(&pair);
+	pair_start(&pair, PAIR_MTU);
+	other = net_pod(pair.a, PAIR_MTU);
+	NET_WAIT(20, pod_pings(other, pair.x, 56));
+	node = kube_take_over(pair.a, &kube);
+	isolate_alone(&node, pair.x);
+	ATF_CHECK(!pod_pings(other, pair.x, 56));
+	ATF_CHECK(!pod_pings(pair.y, pair.x, 56));
+	ATF_CHECK(pod_pings(pair.x, pair.y, 56));
+
+	netcfg = host_process(pair.a, "netcfg");
+	kill(netcfg, SIGKILL);
+	NET_WAIT(20,
+	    host_process(pair.a, "netcfg") > 0 &&
+		host_process(pair.a, "netcfg") != netcfg);
+	ATF_CHECK(!pod_pings(pair.y, pair.x, 56));
+	takeover_end(&kube);
+	host_stop(pair.a);
+	ATF_CHECK(!pod_pings(other, pair.x, 56));
+
+	/*
+	 * A daemon that does not expect policies removes the rules, which opens
+	 * the pods. It also removes a table that was only partly built.
+	 */
+	net_run(pair.a->ns,
+	    "for t in weaved-weave-network-policy-1 weaved-weave-network-policy-2; do "
+	    "nft add table inet $t && nft add chain inet $t refuse; done");
+	host_option(pair.a, "expect-npc", "no");
+	host_start(pair.a);
+	NET_WAIT(20, pod_pings(other, pair.x, 56));
+	ATF_CHECK(!has_table(pair.a));
+}
+
+ATF_TC_WITHOUT_HEAD(reset);
+ATF_TC_BODY(reset, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	struct takeover kube;
+	struct node node;
+	char out[1024];
+
+	pair_option_all(&pair);
+	pair_start(&pair, PAIR_MTU);
+	node = kube_take_over(pair.a, &kube);
+	isolate_alone(&node, pair.x);
+	ATF_CHECK(has_table(pair.a));
+	ATF_CHECK_EQ_MSG(
+	    0, host_ctl(pair.a, out, sizeof(out), "reset"), "%s", out);
+	ATF_CHECK(!has_table(pair.a));
+}
+
+/* A reload starts or stops the enforcement if "expect-npc" has changed. */
+ATF_TC_WITHOUT_HEAD(reloaded);
+ATF_TC_BODY(reloaded, tc)
+{
+	static const char *const values[] = {"no", "yes", "no"};
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	char file[256], text[1024], out[1024];
+
+	snprintf(file, sizeof(file), "%s/reloaded.conf", pair.a->directory);
+	kubeapi_option(kubeapi_new(pair.b), pair.a);
+	for (int i = 0; i < 3; i++) {
+		snprintf(text, sizeof(text), "expect-npc: %s\n", values[i]);
+		net_write_file(file, text);
+		if (i == 0) {
+			pair.a->file = file;
+			pair_start(&pair, PAIR_MTU);
+		} else
+			ATF_REQUIRE_EQ_MSG(0,
+			    host_ctl(pair.a, out, sizeof(out), "reload"), "%s",
+			    out);
+		NET_WAIT(20, has_table(pair.a) == (i == 1));
+	}
+	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+}
+
+/*
+ * The daemon turns on the kernel setting that lets firewall rules see packets
+ * between pods of one host. If it cannot, it warns.
+ */
+ATF_TC_WITHOUT_HEAD(bypassed);
+ATF_TC_BODY(bypassed, tc)
+{
+	static const char setting[] = "net.bridge.bridge-nf-call-iptables";
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	pair_option_all(&pair);
+	net_run(pair.a->ns, "sysctl -qw %s=0", setting);
+	pair_start(&pair, PAIR_MTU);
+	NET_WAIT(
+	    20, net_try(pair.a->ns, "test $(sysctl -n %s) = 1", setting) == 0);
+	ATF_CHECK(!host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
+	host_stop(pair.a);
+	net_enter(pair.a->ns);
+	ATF_REQUIRE(
+	    mount("tmpfs", "/proc/sys/net/bridge", "tmpfs", 0, NULL) == 0);
+	net_leave(pair.net);
+	host_start(pair.a);
+	NET_WAIT(20, host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
+}
+
+static bool
+status_has(struct host *host, const char *text)
+{
+	char out[8192];
+
+	ATF_REQUIRE_EQ(0, host_ctl(host, out, sizeof(out), "status"));
+	return strstr(out, text) != NULL;
+}
+
+/*
+ * Status and doctor warn while the kernel refuses the table for broadcasts and
+ * VLAN tags. Here it does so because another program owns that table.
+ */
+ATF_TC_WITHOUT_HEAD(ports_refused);
+ATF_TC_BODY(ports_refused, tc)
+{
+	static const char warning[] = "broadcasts, multicasts";
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	FILE *owner;
+
+	net_enter(pair.a->ns);
+	owner = popen("exec nft -i >/dev/null", "we");
+	net_leave(pair.net);
+	ATF_REQUIRE(owner != NULL);
+	fputs("add table bridge weaved-weave-network-ports { flags owner; }\n",
+	    owner);
+	fflush(owner);
+	NET_WAIT(10,
+	    net_try(pair.a->ns, "nft list ruleset | grep -q 'flags owner'") ==
+		0);
+	pair_option_all(&pair);
+	pair_start(&pair, PAIR_MTU);
+	NET_WAIT(20, status_has(pair.a, warning));
+	ATF_CHECK(host_doctor_says(pair.a, warning));
+	fputs("quit\n", owner);
+	pclose(owner);
+	NET_WAIT(20, !status_has(pair.a, warning));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, daemon);
+	ATF_TP_ADD_TC(tp, reset);
+	ATF_TP_ADD_TC(tp, reloaded);
+	ATF_TP_ADD_TC(tp, bypassed);
+	ATF_TP_ADD_TC(tp, ports_refused);
+	return atf_no_error();
+}

@@ -1,0 +1,248 @@
+/*
+ * A new pod is blocked until the kube process has decided which policies apply
+ * to it, and no longer.
+ */
+#include "common/addr.h"
+#include "regress/lib/cni.h"
+#include "regress/lib/played_kube.h"
+#include "regress/lib/scene.h"
+#include "regress/lib/traffic.h"
+#include "weaved/weaved.h"
+
+/* Starts a host on which the test takes the place of the kube process. */
+static struct host *
+host_with_policies(struct takeover *kube, struct node *node)
+{
+	const struct imsg_kube_member alone = {.nodes = 1, .list = "1"};
+	struct host *host = net_host(net_new(NET_PLAIN));
+
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	host_option(host, "ipalloc-init", "consensus=1");
+	host_option(host, "kubernetes", "yes");
+	host_option(host, "kubernetes-api", "127.0.0.1:6443");
+	host_option(host, "kubernetes-account", "%s", host->directory);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "guard", "yes");
+	host_start(host);
+	*node = kube_take_over(host, kube);
+	/* IPAM waits for this message from the kube process. */
+	takeover_send(kube->parent, IMSG_KUBE_MEMBER, &alone, sizeof(alone));
+	return host;
+}
+
+/*
+ * A new pod is blocked before it gets an interface, and stays blocked until the
+ * kube process has decided about it. A container that is not a pod of
+ * Kubernetes is not blocked.
+ */
+ATF_TC_WITHOUT_HEAD(new_pod);
+ATF_TC_BODY(new_pod, tc)
+{
+	struct pod *x, *y, *z;
+	struct takeover kube;
+	struct policy_number known;
+	struct node node;
+	struct host *host = host_with_policies(&kube, &node);
+
+	x = cni_pod(host, "c1");
+	isolate_alone(&node, x);
+	y = cni_pod_named(host, "c2", "y");
+	z = cni_pod(host, "c3");
+	ATF_CHECK(!pod_pings(y, z, 56));
+	ATF_CHECK(!pod_pings(z, y, 56));
+	ATF_CHECK(pod_pings(x, z, 56));
+	ATF_CHECK_EQ(0,
+	    net_try(host->ns, "ping -q -c 1 -W 5 %s >/dev/null", y->address));
+	/* Pod y stays blocked even when all rules are replaced. */
+	isolate_alone(&node, x);
+	ATF_CHECK(!pod_pings(z, y, 56));
+	ATF_REQUIRE(ipv4_parse(y->address, &known.number));
+	node_begin(&node, false);
+	node_send(&node, POLICY_KNOWN, &known, sizeof(known));
+	ATF_REQUIRE_EQ(0, node_commit(&node));
+	ATF_CHECK(pod_pings(z, y, 56));
+	ATF_CHECK(pod_pings(y, z, 56));
+}
+
+/*
+ * The address of a new pod is blocked until the kube process decides about the
+ * pod. If the pod ends before that, a container outside Kubernetes that gets
+ * the address next is not blocked.
+ */
+ATF_TC_WITHOUT_HEAD(address_returns);
+ATF_TC_BODY(address_returns, tc)
+{
+	struct cni_call call = {.command = "DEL",
+	    .container = "c2",
+	    .ifname = "eth0",
+	    .conf = CNI_CONF,
+	    .more = {"CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=y"}};
+	struct pod *x, *y, *next;
+	struct takeover kube;
+	struct node node;
+
+	call.host = host_with_policies(&kube, &node);
+	x = cni_pod(call.host, "c1");
+	isolate_alone(&node, x);
+	y = cni_pod_named(call.host, "c2", "y");
+	ATF_CHECK(!pod_pings(x, y, 56));
+	call.netns = cni_netns(y->ns);
+	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
+	/* The same container id gets the same address again. */
+	next = cni_pod(call.host, "c2");
+	ATF_CHECK_STREQ(y->address, next->address);
+	ATF_CHECK(pod_pings(x, next, 56));
+}
+
+/*
+ * A new pod gets the address of a pod that ended while the kube process was
+ * restarting. It stays blocked until the kube process decides about this pod.
+ */
+ATF_TC_WITHOUT_HEAD(old_address_returns);
+ATF_TC_BODY(old_address_returns, tc)
+{
+	struct cni_call call = {.command = "DEL",
+	    .container = "c1",
+	    .ifname = "eth0",
+	    .conf = CNI_CONF};
+	struct policy_begin begin = {.whole = 1, .awaited = 1};
+	struct policy_number known = {0};
+	struct pod *x, *y, *next;
+	struct takeover kube;
+	struct node node;
+
+	call.host = host_with_policies(&kube, &node);
+	x = cni_pod(call.host, "c1");
+	y = cni_pod(call.host, "c2");
+	isolate_alone(&node, x);
+	call.netns = cni_netns(x->ns);
+	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
+	begin.serial = ++node.serial;
+	node_send(&node, POLICY_BEGIN, &begin, sizeof(begin));
+	ATF_REQUIRE_EQ(0, node_commit(&node));
+	next = cni_pod_named(call.host, "c1", "next");
+	ATF_CHECK_STREQ(x->address, next->address);
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK(!pod_pings(y, next, 56));
+		node_begin(&node, false);
+		node_send(&node, POLICY_KNOWN, &known, sizeof(known));
+		ATF_REQUIRE_EQ(0, node_commit(&node));
+		ATF_REQUIRE(ipv4_parse(next->address, &known.number));
+	}
+	ATF_CHECK(pod_pings(y, next, 56));
+}
+
+/*
+ * If netcfg blocks a new pod, the pod stays blocked after a restart of netcfg.
+ * The block also stops packets that the kernel's connection tracking ignores.
+ */
+ATF_TC_WITHOUT_HEAD(waiting);
+ATF_TC_BODY(waiting, tc)
+{
+	struct scene it = scene_new();
+	struct policy_number known = {it.a->addr};
+
+	scene_start(&it);
+	node_cease(it.one);
+	net_run(it.one->self.ns,
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
+	    "nft add element inet $t waiting { 10.32.1.9, 10.32.1.1 }");
+	node_enforce(it.one);
+	node_begin(it.one, true);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.b, it.a, PORT, false);
+	scene_require(&it, it.a, it.c, PORT, false);
+	scene_require(&it, it.b, it.c, PORT, true);
+	net_run(it.one->self.ns,
+	    "nft 'add table ip other; add chain ip other untracked "
+	    "{ type filter hook prerouting priority raw; }; "
+	    "add rule ip other untracked notrack'");
+	scene_require(&it, it.b, it.a, PORT, false);
+	scene_require(&it, it.a, it.c, PORT, false);
+	node_begin(it.one, false);
+	node_send(it.one, POLICY_KNOWN, &known, sizeof(known));
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.b, it.a, PORT, true);
+}
+
+/*
+ * After a restart, the kube process does not know a new pod's address until the
+ * API server reports it. Until then, the kube process cannot send the pod's
+ * rules, so netcfg blocks the pod.
+ */
+ATF_TC_WITHOUT_HEAD(unreported);
+ATF_TC_BODY(unreported, tc)
+{
+	struct scene it = scene_new();
+	const struct policy_number a = {it.a->addr}, b = {it.b->addr};
+	struct policy_begin begin = {.whole = 1, .awaited = 1};
+
+	scene_start(&it);
+	node_begin(it.one, false);
+	node_chain(it.one, 1, false, NULL, 0);
+	node_isolate(it.one, it.a->addr, 1, 0);
+	node_isolate(it.one, it.b->addr, 1, 0);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	node_cease(it.one);
+	node_enforce(it.one);
+	/* No policy selects pod b any more. */
+	begin.serial = ++it.one->serial;
+	node_send(it.one, POLICY_BEGIN, &begin, sizeof(begin));
+	node_send(it.one, POLICY_KNOWN, &b, sizeof(b));
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.c, it.a, PORT, false);
+	scene_require(&it, it.c, it.b, PORT, true);
+	node_begin(it.one, false);
+	node_send(it.one, POLICY_KNOWN, &a, sizeof(a));
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.c, it.a, PORT, true);
+}
+
+/*
+ * If a pod has gone while the kube process restarted, its address is blocked
+ * only until the kube process knows the addresses of all pods. Until then, the
+ * address also stays blocked if netcfg restarts.
+ */
+ATF_TC_WITHOUT_HEAD(old_address);
+ATF_TC_BODY(old_address, tc)
+{
+	const struct policy_begin begin = {1, .whole = 1, .awaited = 1};
+	const struct policy_number all = {0};
+	struct scene it = scene_new();
+
+	scene_start(&it);
+	node_begin(it.one, false);
+	node_chain(it.one, 1, false, NULL, 0);
+	node_isolate(it.one, it.a->addr, 1, 0);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	it.one->serial = begin.serial;
+	node_send(it.one, POLICY_BEGIN, &begin, sizeof(begin));
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.c, it.a, PORT, false);
+	node_cease(it.one);
+	/* netcfg blocks a new pod, b, when it gets its address. */
+	net_run(it.one->self.ns,
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
+	    "nft add element inet $t waiting { 10.32.1.2 }");
+	node_enforce(it.one);
+	node_begin(it.one, true);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.c, it.a, PORT, false);
+	scene_require(&it, it.c, it.b, PORT, false);
+	node_begin(it.one, false);
+	node_send(it.one, POLICY_KNOWN, &all, sizeof(all));
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_require(&it, it.c, it.a, PORT, true);
+	scene_require(&it, it.c, it.b, PORT, false);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, new_pod);
+	ATF_TP_ADD_TC(tp, address_returns);
+	ATF_TP_ADD_TC(tp, old_address_returns);
+	ATF_TP_ADD_TC(tp, waiting);
+	ATF_TP_ADD_TC(tp, unreported);
+	ATF_TP_ADD_TC(tp, old_address);
+	return atf_no_error();
+}
