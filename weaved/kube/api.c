@@ -11,6 +11,7 @@
 
 #include "common/ctl.h"
 #include "version.h"
+#include "weaved/dispatch.h"
 #include "weaved/kube/answer.h"
 #include "weaved/kube/api.h"
 #include "weaved/kube/curl_library.h"
@@ -88,10 +89,9 @@ api_new(struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX])
 	}
 	api->base = base;
 	api->stale = stale;
-	api->timer = evtimer_new(base, api_timeout, api);
+	api->timer = timer_new(base, api_timeout, api);
 	if (api->curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
-	    (api->multi = api->curl.multi_init()) == NULL ||
-	    api->timer == NULL) {
+	    (api->multi = api->curl.multi_init()) == NULL) {
 		strlcpy(error, "cannot start libcurl", API_ERROR_MAX);
 		return NULL;
 	}

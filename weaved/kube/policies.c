@@ -89,9 +89,7 @@ void
 policies_init(void (*warn)(struct reason *))
 {
 	policies.warn = warn;
-	policies.timer = evtimer_new(child_base(), policies_timer, NULL);
-	if (policies.timer == NULL)
-		fatal("out of memory");
+	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 }
 
@@ -267,13 +265,9 @@ service_end(uint32_t id, const struct reason *why)
 static void
 service_row(void *arg, uint32_t type, const void *row, size_t len)
 {
-	uint8_t message[sizeof(type) + sizeof(struct ctl_denial)];
 	const uint32_t *id = arg;
 
-	memcpy(message, &type, sizeof(type));
-	memcpy(message + sizeof(type), row, len);
-	pipe_send(
-	    policies.service, IMSG_ROW, *id, -1, message, sizeof(type) + len);
+	pipe_row(policies.service, *id, type, row, len);
 }
 
 static void
