@@ -164,7 +164,7 @@ host_exec(struct host *host, const char **args)
 {
 	static char *environment[] = {
 	    (char *)(uintptr_t) "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-	    (char *)(uintptr_t) "CHECKPOINT_DISABLE=1", NULL, NULL};
+	    (char *)(uintptr_t) "CHECKPOINT_DISABLE=1", NULL, NULL, NULL};
 	char password[128];
 	int log, null;
 
@@ -172,6 +172,8 @@ host_exec(struct host *host, const char **args)
 	    password, sizeof(password), "WEAVE_PASSWORD=%s", host->password);
 	if (host->variable)
 		environment[2] = password;
+	environment[host->variable ? 3 : 2] =
+	    (char *)(uintptr_t)host->environment;
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	log = open(host->log, O_WRONLY | O_CREAT | O_APPEND, 0644);
 	null = open("/dev/null", O_RDONLY);

@@ -29,6 +29,7 @@ struct node {
 	char name[64];
 	char address[16];
 	char bridge[16]; /* its annotation */
+	const char *more; /* see kubeapi_node_has(), or NULL */
 	bool available;
 	bool gone;
 	unsigned version;
@@ -37,7 +38,7 @@ struct node {
 struct kubeapi {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	SSL_CTX *tls;
+	SSL_CTX *_Atomic tls;
 	struct host *host;
 	char account[160];
 	char token[64];
@@ -150,7 +151,7 @@ certificate_new(EVP_PKEY *key, const char *name, X509 *issuer,
 		certificate_extend(certificate, certificate,
 		    NID_basic_constraints, "critical,CA:TRUE");
 	else {
-		snprintf(san, sizeof(san), "IP:%s", address);
+		snprintf(san, sizeof(san), "IP:%s,DNS:" KUBEAPI_NAME, address);
 		certificate_extend(
 		    certificate, issuer, NID_subject_alt_name, san);
 	}
@@ -189,10 +190,12 @@ tls_init(struct kubeapi *api, const char *address)
 	EVP_PKEY *ca_key = key_new(), *key = key_new();
 	X509 *ca = certificate_new(ca_key, "test CA", NULL, NULL, NULL);
 	X509 *own = certificate_new(key, "kube-apiserver", ca, ca_key, address);
+	SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
 
-	ATF_REQUIRE((api->tls = SSL_CTX_new(TLS_server_method())) != NULL);
-	ATF_REQUIRE(SSL_CTX_use_certificate(api->tls, own) == 1);
-	ATF_REQUIRE(SSL_CTX_use_PrivateKey(api->tls, key) == 1);
+	ATF_REQUIRE(tls != NULL);
+	ATF_REQUIRE(SSL_CTX_use_certificate(tls, own) == 1);
+	ATF_REQUIRE(SSL_CTX_use_PrivateKey(tls, key) == 1);
+	api->tls = tls;
 	account_write_ca(api, ca);
 	X509_free(own);
 	X509_free(ca);
@@ -478,19 +481,26 @@ query_number(const char *path, const char *key, unsigned long otherwise)
 static json_t *
 node_object(const struct node *node)
 {
+	json_t *object, *more;
 	char version[16];
 
 	snprintf(version, sizeof(version), "%u", node->version);
-	return json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:{s:[{s:s, s:s}, "
-			 "{s:s, s:s}, {s:s, s:s}], s:[{s:s, s:s}]}}",
-	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
-	    "resourceVersion", version, "annotations", "weaved/bridge-address",
-	    node->bridge, "status", "addresses", "type", "Hostname", "address",
-	    node->name, "type", "ExternalIP", "address", "198.51.100.1", "type",
-	    "InternalIP", "address",
-	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
-	    "type", "NetworkUnavailable", "status",
-	    node->available ? "False" : "True");
+	object =
+	    json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:{s:[{s:s, s:s}, "
+		      "{s:s, s:s}, {s:s, s:s}], s:[{s:s, s:s}]}}",
+		"kind", "Node", "apiVersion", "v1", "metadata", "name",
+		node->name, "resourceVersion", version, "annotations",
+		"weaved/bridge-address", node->bridge, "status", "addresses",
+		"type", "Hostname", "address", node->name, "type", "ExternalIP",
+		"address", "198.51.100.1", "type", "InternalIP", "address",
+		node->address[0] == '\0' ? "10.0.0.1" : node->address,
+		"conditions", "type", "NetworkUnavailable", "status",
+		node->available ? "False" : "True");
+	more = json_loads(node->more == NULL ? "{}" : node->more, 0, NULL);
+	if (json_object_update_recursive(object, more) == -1)
+		abort();
+	json_decref(more);
+	return object;
 }
 
 /* The "continue" token contains characters that the client must escape. */
@@ -756,6 +766,22 @@ kubeapi_node(struct kubeapi *api, const char *name, const char *address)
 }
 
 void
+kubeapi_node_has(struct kubeapi *api, const char *name, const char *json)
+{
+	pthread_mutex_lock(&api->lock);
+	for (size_t i = 0; i < api->nnodes; i++) {
+		struct node *node = &api->nodes[i];
+
+		if (strcmp(node->name, name) != 0)
+			continue;
+		node->more = json;
+		node->version = ++api->version;
+		api->events[api->nevents++] = *node;
+	}
+	pthread_mutex_unlock(&api->lock);
+}
+
+void
 kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 {
 	pthread_mutex_lock(&api->lock);
@@ -841,6 +867,13 @@ kubeapi_spoil_ca(struct kubeapi *api)
 	account_write_ca(api, ca);
 	X509_free(ca);
 	EVP_PKEY_free(key);
+}
+
+void
+kubeapi_renew_ca(struct kubeapi *api)
+{
+	tls_init(api, api->host->address);
+	kubeapi_set_fault(api, KUBEAPI_FINE);
 }
 
 struct objects *

@@ -15,6 +15,7 @@
 #include "regress/lib/objects.h"
 
 #define KUBEAPI_PORT 6443
+#define KUBEAPI_NAME "api.test" /* the certificate has this name, too */
 #define KUBEAPI_BUSY_SECONDS 20
 
 enum kubeapi_fault {
@@ -70,6 +71,8 @@ void kubeapi_pause(struct kubeapi *api);
 void kubeapi_resume(struct kubeapi *api);
 /* Adds or changes a node, or deletes it if "address" is NULL. */
 void kubeapi_node(struct kubeapi *api, const char *name, const char *address);
+/* Merges this JSON, which must stay valid, into the node's object. */
+void kubeapi_node_has(struct kubeapi *api, const char *name, const char *json);
 /* Registers the node again: NetworkUnavailable is true, annotations go. */
 void kubeapi_set_unavailable(struct kubeapi *api, const char *name);
 /*
@@ -92,6 +95,8 @@ void kubeapi_expire_token(struct kubeapi *api, const char *token);
  * certificate.
  */
 void kubeapi_spoil_ca(struct kubeapi *api);
+/* Gives server and service account a new CA, and ends all connections. */
+void kubeapi_renew_ca(struct kubeapi *api);
 /* Returns the pods, namespaces and network policies of the server. */
 struct objects *kubeapi_objects(struct kubeapi *api);
 unsigned kubeapi_get(struct kubeapi *api, enum kubeapi_count count);

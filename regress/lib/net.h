@@ -57,6 +57,7 @@ struct host {
 	char address[16]; /* IP address of the host's interface u0 */
 	char password[64]; /* empty if there is no encryption */
 	bool variable; /* the daemon gets the password in WEAVE_PASSWORD */
+	const char *environment; /* one more variable, "NAME=value", or NULL */
 	char directory[128];
 	char log[160];
 	char *options[NET_OPTIONS_MAX]; /* "key=value" */

@@ -195,6 +195,22 @@ objects_delete(struct objects *objects, const char *name, const char *namespace,
 	pthread_mutex_unlock(&objects->lock);
 }
 
+/* Returns false if the path selects the pods of another node. */
+static bool
+is_selected(const json_t *object, const char *path)
+{
+	static const char key[] = "fieldSelector=spec.nodeName%3D";
+	const char *wanted = strstr(path, key), *node;
+
+	if (wanted == NULL)
+		return true;
+	wanted += strlen(key);
+	node = json_string_value(
+	    json_object_get(json_object_get(object, "spec"), "nodeName"));
+	return node != NULL && strlen(node) == strcspn(wanted, "&") &&
+	    strncmp(node, wanted, strlen(node)) == 0;
+}
+
 char *
 objects_page(struct objects *objects, const char *path)
 {
@@ -209,7 +225,8 @@ objects_page(struct objects *objects, const char *path)
 	pthread_mutex_lock(&objects->lock);
 	list = list_of_path(objects, path);
 	for (; i < list->n && json_array_size(items) < most; i++)
-		if (list->objects[i].json != NULL)
+		if (list->objects[i].json != NULL &&
+		    is_selected(list->objects[i].json, path))
 			json_array_append(items, list->objects[i].json);
 	if (i < list->n)
 		snprintf(next, sizeof(next), "%zu", i);
@@ -246,6 +263,8 @@ objects_event(struct objects *objects, const char *path, unsigned *version)
 			continue;
 		}
 		*version = list->events[i].version;
+		if (!is_selected(list->events[i].json, path))
+			break;
 		event = json_pack("{s:s, s:O}", "type",
 		    list->events[i].gone ? "DELETED" : "MODIFIED", "object",
 		    list->events[i].json);
