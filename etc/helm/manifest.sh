@@ -1,12 +1,12 @@
 #!/bin/sh
-# Prints the plain manifest, which is what the chart gives by default without
-# its Secret. After a change of the chart:
+# Prints the plain manifest, which is what the chart gives by default. After a
+# change of the chart:
 #
 #   etc/helm/manifest.sh >etc/kubernetes/weaved.yaml
 set -eu
 
 manifest=$(helm template weaved "$(dirname "$0")/weaved" -n kube-system \
-    --set password.secret=weave-passwd)
+    --skip-tests --kube-version 1.30.0)
 cat <<'END'
 # Runs weaved as the network of a Kubernetes cluster, without Helm. The DaemonSet
 # has the names of Weave Net's and replaces it.
@@ -18,4 +18,5 @@ cat <<'END'
 #   kubectl apply -k etc/kubernetes
 # docs/kubernetes.md has the details. etc/helm/manifest.sh makes this file.
 END
-printf '%s\n' "$manifest" | grep -v -e '^# Source: ' -e '^$'
+printf '%s\n' "$manifest" | grep -v -e '^# Source: ' -e '^ *$' \
+    -e 'app.kubernetes.io/managed-by'

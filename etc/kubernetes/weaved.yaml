@@ -15,25 +15,39 @@ metadata:
   namespace: kube-system
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 ---
-# weaved lists the nodes, because they are its peers, and clears the condition
-# NetworkUnavailable of its own node. The rest is for network policies.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: weaved
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 rules:
+  # The nodes are the peers.
   - apiGroups: ['']
-    resources: [nodes, pods, namespaces]
+    resources: [nodes]
+    verbs: [list, watch]
+  # for the condition NetworkUnavailable, and the annotations weaved/*
+  - apiGroups: ['']
+    resources: [nodes/status]
+    verbs: [patch]
+  # for network policies, and for exemptions from the guard
+  - apiGroups: ['']
+    resources: [namespaces]
+    verbs: [list, watch]
+  # for network policies
+  - apiGroups: ['']
+    resources: [pods]
     verbs: [list, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
-  - apiGroups: ['']
-    resources: [nodes/status]
-    verbs: [patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -41,6 +55,9 @@ metadata:
   name: weaved
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -51,7 +68,7 @@ subjects:
     namespace: kube-system
 ---
 # The ConfigMap weave-net has the list of peers, which weaved needs to take over
-# the addresses of deleted nodes. The right to create cannot be limited to a name.
+# the addresses of deleted nodes. A role cannot limit "create" to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -59,6 +76,9 @@ metadata:
   namespace: kube-system
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 rules:
   - apiGroups: ['']
     resources: [configmaps]
@@ -75,6 +95,9 @@ metadata:
   namespace: kube-system
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -92,6 +115,9 @@ metadata:
   namespace: kube-system
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
 spec:
   clusterIP: None
   # A node that is not ready is the one to look at.
@@ -111,12 +137,18 @@ metadata:
   namespace: kube-system
   labels:
     name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
+  annotations:
+    # for "kubectl weave rotate-key", if WEAVE_PASSWORD has been overwritten
+    weaved/password-secret: "weave-passwd/weave-passwd"
 spec:
   selector:
     matchLabels:
       name: weave-net
-  # Update one node at a time. Bridge and pods survive the restart, and traffic
-  # resumes as soon as the new process has connected to its peers.
+  # Bridge and pods survive an update, and traffic resumes as soon as the new
+  # process has connected to its peers.
   minReadySeconds: 5
   updateStrategy:
     type: RollingUpdate
@@ -125,17 +157,18 @@ spec:
   template:
     metadata:
       labels:
+        app.kubernetes.io/instance: weaved
+        app.kubernetes.io/name: weaved
         name: weave-net
       annotations:
-        # for kubectl logs and kubectl exec without -c
         kubectl.kubernetes.io/default-container: weave
     spec:
       serviceAccountName: weave-net
       hostNetwork: true
-      dnsPolicy: ClusterFirstWithHostNet
+      dnsPolicy: Default
       priorityClassName: system-node-critical
-      # Without this type, SELinux refuses access to the host's directories.
       securityContext:
+        # Without this type, SELinux refuses access to the host's directories.
         seLinuxOptions:
           type: spc_t
       enableServiceLinks: false
@@ -269,6 +302,8 @@ spec:
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
+            seccompProfile:
+              type: RuntimeDefault
             capabilities:
               drop: [ALL]
               # /opt/cni/bin may belong to another user, as with Kubespray.
@@ -312,3 +347,65 @@ spec:
             items:
               - key: weave-net-config
                 path: weave-net-config
+---
+# All nodes share one account, and roles cannot tell them apart. This policy
+# leaves each node only the changes that weaved makes.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weaved
+  labels:
+    name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
+spec:
+  matchConstraints:
+    resourceRules:
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [UPDATE]
+        resources: [nodes/status]
+      - apiGroups: ['']
+        apiVersions: [v1]
+        operations: [CREATE]
+        resources: [configmaps]
+  matchConditions:
+    - name: weaved
+      expression: request.userInfo.username == 'system:serviceaccount:kube-system:weave-net'
+  variables:
+    - name: node
+      expression: request.resource.resource == 'nodes'
+    - name: before
+      expression: oldObject.metadata.?annotations.orValue({})
+    - name: after
+      expression: object.metadata.?annotations.orValue({})
+  validations:
+    - expression: variables.node || object.metadata.name == 'weave-net'
+      message: weaved may create only the ConfigMap weave-net
+    - expression: >-
+        !variables.node || object.metadata.name in
+        request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])
+      message: weaved may change only its own node
+    - expression: >-
+        !variables.node ||
+        object.metadata.?labels == oldObject.metadata.?labels &&
+        object.metadata.?ownerReferences == oldObject.metadata.?ownerReferences &&
+        object.metadata.?finalizers == oldObject.metadata.?finalizers &&
+        dyn(object).?status.?addresses == dyn(oldObject).?status.?addresses &&
+        [variables.before, variables.after].all(some, some.all(key,
+        key.startsWith('weaved/') || variables.before[?key] == variables.after[?key]))
+      message: weaved may not change its node's addresses, labels or other metadata
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: weaved
+  labels:
+    name: weave-net
+    app.kubernetes.io/name: weaved
+    app.kubernetes.io/instance: "weaved"
+    app.kubernetes.io/version: "0.2.0"
+spec:
+  policyName: weaved
+  validationActions: [Deny]

@@ -1,5 +1,5 @@
 # Tests what the Helm chart gives for its values. "make check-cluster" tests
-# what needs a cluster, such as keeping the password.
+# it with a real cluster.
 
 chart=$WEAVED_SRCDIR/etc/helm/weaved
 
@@ -15,8 +15,24 @@ json.dump({d["kind"]: d for d in yaml.safe_load_all(sys.stdin) if d}, sys.stdout
 
 # Writes out.json, with the chart's objects by kind.
 render() {		# argument of helm...
-	helm template weaved "$chart" "$@" >out.yaml || atf_fail "helm refuses $*"
+	helm template weaved "$chart" --kube-version 1.34.0 "$@" >out.yaml || atf_fail "helm refuses $*"
 	to_json <out.yaml >out.json || atf_fail "the chart gives no YAML for $*"
+}
+
+# From now on the chart is a copy, which sees this instead of asking a cluster.
+in_cluster() {		# program of jq that changes a new cluster
+	[ -d chart ] || cp -r "$chart" chart
+	chart=$PWD/chart
+	echo '{{ define "weaved.cluster" }}{{ .Files.Get "cluster.json" }}{{ end }}' \
+	    >chart/templates/_cluster.tpl
+	jq -n --slurpfile out out.json '{service: "10.96.0.1", podCIDR: "", secret: {}} | '"$1" \
+	    >chart/cluster.json
+}
+
+refuses() {		# pattern, argument of helm...
+	pattern=$1
+	shift
+	atf_check -s exit:1 -e match:"$pattern" helm template "$chart" "$@"
 }
 
 # says EXPECTED PROGRAM: the program of jq can use pod, main and variable(NAME).
@@ -45,27 +61,78 @@ lint_body() {
 	    "$WEAVED_SRCDIR/etc/kubernetes/kustomization.yaml"
 }
 
-# The plain manifest is the chart's default, without the password.
+# The plain manifest is the chart's default.
 atf_test_case manifest
 manifest_body() {
 	find_helm
 	manifest=$WEAVED_SRCDIR/etc/kubernetes/weaved.yaml
 	atf_check -o file:"$manifest" "$WEAVED_SRCDIR/etc/helm/manifest.sh"
-	render
+	render --skip-tests
 	to_json <"$manifest" | jq -S . >plain.json
-	atf_check -o file:plain.json jq -S 'del(.Secret,
-	    .DaemonSet.spec.template.metadata.annotations["checksum/password"])' out.json
+	atf_check -o file:plain.json \
+	    jq -S 'del(.[].metadata.labels["app.kubernetes.io/managed-by"])' out.json
+}
+
+# Tools such as Argo CD render at each sync, and see no cluster.
+atf_test_case repeatable
+repeatable_body() {
+	find_helm
+	for values in guard=true password.secret=mine password.value=one; do
+		render --set $values
+		atf_check -o file:out.yaml helm template weaved "$chart" \
+		    --kube-version 1.34.0 --set $values
+	done
+	says 'one null' '.Secret | "\(.data["weave-passwd"] | @base64d) \(
+	    .metadata.annotations["helm.sh/hook"])"'
+	mv out.json first.json
+	render --set password.value=two
+	differ .DaemonSet "a new password restarts no pod"
+}
+
+differ() {		# program complaint
+	[ "$(jq -c "$1" first.json out.json | uniq | wc -l)" = 2 ] || atf_fail "$2"
+}
+
+# The Secret is never part of a revision, and a retired password never returns.
+atf_test_case retired
+retired_body() {
+	find_helm
+	: >out.json
+	in_cluster .
+	render --set password.value=one
+	in_cluster '.secret = $out[0].Secret | .secret.data.other = "eA=="'
+	mv out.json first.json
+	for values in guard=true password.value=one; do
+		render --set $values
+		says null .Secret
+		says "$(jq -c .DaemonSet first.json)" .DaemonSet
+	done
+	render --set password.value=two
+	differ .DaemonSet "a new password restarts no pod"
+	says '["two","x"]' '.Secret.data | [.["weave-passwd"], .other | @base64d]'
+	says '{"helm.sh/hook":"pre-install,pre-upgrade","helm.sh/resource-policy":"keep"}' \
+	    .Secret.metadata.annotations
+	in_cluster '.secret = $out[0].Secret'
+	mv out.json first.json
+	render --set password.value=one
+	says null .Secret
+	says "$(jq -c .DaemonSet first.json)" .DaemonSet
+	# Somebody else has made the Secret.
+	in_cluster '.secret = {metadata: {uid: "1"}, data: {"weave-passwd": "eA=="}}'
+	render
+	says null .Secret
 }
 
 atf_test_case password
 password_body() {
 	find_helm
+	: >out.json
+	in_cluster .
 	render
 	says 32 '.Secret.data["weave-passwd"] | @base64d | length'
 	mv out.json first.json
 	render
-	[ "$(jq -r '.Secret.data["weave-passwd"]' first.json out.json | uniq | wc -l)" = 2 ] ||
-	    atf_fail "two clusters get the same password"
+	differ '.Secret.data["weave-passwd"]' "two clusters get the same password"
 	odd='a "b": {{ c }} #'
 	printf %s "$odd" >odd
 	render --set-file password.value=odd
@@ -73,8 +140,7 @@ password_body() {
 	# Those who can only read pods cannot test guesses.
 	mv out.json first.json
 	render --set-file password.value=odd
-	[ "$(jq -c .DaemonSet first.json out.json | uniq | wc -l)" = 2 ] ||
-	    atf_fail "the checksum has no salt"
+	differ .DaemonSet "the checksum has no salt"
 	render --set password.secret=mine,password.key=it
 	says 'null mine it' '"\(.Secret) \(variable("WEAVE_PASSWORD").valueFrom.secretKeyRef |
 	    "\(.name) \(.key)")"'
@@ -123,6 +189,122 @@ values_body() {
 	done
 }
 
+atf_test_case ranges
+ranges_body() {
+	find_helm
+	: >out.json
+	for service in 10.32.0.1 10.47.255.1; do
+		in_cluster ".service = \"$service\""
+		refuses "address $service is inside .*--set range=RANGE"
+	done
+	in_cluster '.service = "10.43.0.1" | .podCIDR = "10.42.1.0/24"'
+	refuses 'probably: --set range=10.42.0.0/16'
+	in_cluster '.podCIDR = "fd00:1::/64"'
+	refuses 'own range .*--set range=RANGE'
+	in_cluster '.podCIDR = "10.244.1.0/24"'
+	refuses 'own range .*probably: --set range=10.244.0.0/16'
+	for values in range=10.32.0.0/12 settings.ipalloc-range=10.244.0.0/16 \
+	    fromWeaveNet=true,encryption=false; do
+		render --set $values
+	done
+	for fits in '.podCIDR = "10.244.1.0/24" | .installed = true' \
+	    '.podCIDR = "10.32.1.0/24" | .service = "10.48.0.1"'; do
+		in_cluster "$fits"
+		render
+		says 10.32.0.0/12 'variable("IPALLOC_RANGE").value'
+	done
+}
+
+may_read() {		# resources values
+	render --set "$2"
+	says "$1" '[.ClusterRole.rules[] | select(.verbs[0] == "list").resources[]] | join(" ")'
+}
+
+atf_test_case rights
+rights_body() {
+	find_helm
+	may_read 'nodes namespaces' policies=false
+	may_read nodes policies=false,guard=false
+	may_read nodes settings.expect-npc=Off,settings.guard=no
+	may_read 'nodes namespaces pods networkpolicies' \
+	    policies=false,guard=false,settings.expect-npc=yes
+	says '["Deny"]' .ValidatingAdmissionPolicyBinding.spec.validationActions
+	render --kube-version 1.29.9-eks-1
+	says null .ValidatingAdmissionPolicy
+	refuses kubeVersion --kube-version 1.18.0
+}
+
+atf_test_case pods
+pods_body() {
+	find_helm
+	render --set maxUnavailable=10%,podLabels.team=net,podAnnotations.a=b \
+	    --set 'extraEnv[0].name=CONN_LIMIT' --set-string 'extraEnv[0].value=7'
+	says 10% .DaemonSet.spec.updateStrategy.rollingUpdate.maxUnavailable
+	says '["net","b","weaved"]' '.DaemonSet.spec.template.metadata |
+	    [.labels.team, .annotations.a, .labels["app.kubernetes.io/name"]]'
+	configuration | grep -qx 'connection-limit: 7' || atf_fail "no variable"
+	says true 'all(.[]; .metadata.labels["app.kubernetes.io/managed-by"] == "Helm")'
+	says '["RuntimeDefault"]' '[pod.containers[].securityContext.seccompProfile.type] | unique'
+	says Default pod.dnsPolicy
+	says '["test",null]' '.Pod.metadata | [.annotations["helm.sh/hook"], .labels.name]'
+	for name in $(jq -r '.DaemonSet.spec.template.spec.containers[0].env[:-1][].name' out.json); do
+		refuses "cannot have $name" --set "extraEnv[0].name=$name"
+	done
+}
+
+# The names under "settings" are those of weaved.conf(5).
+atf_test_case setting_names
+setting_names_body() {
+	"$WEAVED_BUILDDIR/weaved" -nv -o encryption=none |
+	    sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' | LC_ALL=C sort >names
+	atf_check -o file:names jq -r '.properties.settings.propertyNames.enum | sort[]' \
+	    "$chart/values.schema.json"
+}
+
+# What the released chart gave for its values, the chart still gives. The second
+# round is "helm upgrade --reuse-values", which lacks all newer defaults.
+atf_test_case released
+released_body() {
+	find_helm
+	old=${WEAVED_BUILDDIR%/sanitize}/6bd124bc/etc/helm/weaved
+	[ -d "$old" ] || atf_skip "the release is missing"
+	cat >changed.yaml <<-END
+	imagePullPolicy: Never
+	imagePullSecrets: [a, b]
+	range: [10.64.0.0/16, 'fd00:32::/64']
+	mtu: auto
+	fastPath: true
+	guard: false
+	hairpin: false
+	fromWeaveNet: true
+	password: {secret: theirs, key: it}
+	metrics: {port: 9, serviceMonitor: true, labels: {release: x}}
+	settings: {workers: 8, peers: [a, b], bridge: other}
+	cni: {binDir: /a, confDir: /b}
+	nodeSelector: {a: b}
+	tolerations: [{key: a}]
+	resources: {limits: {cpu: 1}}
+	END
+	echo 'password: {value: a secret}' >value.yaml
+	echo '{encryption: false, policies: false, metrics: {enabled: false}}' >off.yaml
+	# Lists may grow at their end. The other changes are on purpose.
+	kept='{DaemonSet, Service, ServiceAccount, ServiceMonitor,
+	    password: .Secret.data["weave-passwd"]} | del(.DaemonSet.spec.template |
+	    .metadata.annotations["checksum/password"], .spec.dnsPolicy)'
+	cp -r "$chart" reused
+	cp "$old/values.yaml" reused/
+	for values in changed value off; do
+		helm template weaved "$old" -f $values.yaml --set image=it | to_json >old.json
+		for chart in "$WEAVED_SRCDIR/etc/helm/weaved" reused; do
+			render -f "$old/values.yaml" -f $values.yaml --set image=it
+			atf_check jq -c --slurpfile new out.json "$kept"' | . as $old |
+			    ($new[0] | '"$kept"') as $new | paths(type | IN("array", "object") | not) |
+			    . as $path | select(($old | getpath($path)) != ($new | getpath($path)))' old.json
+			says '{"matchLabels":{"name":"weave-net"}}' .DaemonSet.spec.selector
+		done
+	done
+}
+
 atf_test_case monitoring
 monitoring_body() {
 	find_helm
@@ -145,7 +327,8 @@ bad_values_body() {
 	find_helm
 	for bad in rnage=10.0.0.0/8 range=10.0.0.0 mtu=100 mtu=large fastPath=maybe \
 	    'image=a b' policies=1 'settings.a b=c' settings.a.b=c metrics.port=0 \
-	    fromWeaveNet=true \
+	    fromWeaveNet=true settings.conection-limit=1 maxUnavailable=0 \
+	    maxUnavailable=0% maxUnavailable=all podLabels.name=x 'extraEnv[0].value=x' \
 	    password.secret=a,password.value=b metrics.enabled=false,metrics.alerts=true; do
 		atf_check -s exit:1 -e match:Error helm template "$chart" --set "$bad"
 	done
@@ -154,8 +337,15 @@ bad_values_body() {
 atf_init_test_cases() {
 	atf_add_test_case lint
 	atf_add_test_case manifest
+	atf_add_test_case repeatable
+	atf_add_test_case retired
 	atf_add_test_case password
 	atf_add_test_case values
+	atf_add_test_case ranges
+	atf_add_test_case rights
+	atf_add_test_case pods
+	atf_add_test_case setting_names
+	atf_add_test_case released
 	atf_add_test_case monitoring
 	atf_add_test_case bad_values
 }

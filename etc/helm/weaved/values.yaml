@@ -8,8 +8,9 @@ imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
 # Addresses for pods: an IPv4 range, an IPv6 range, or both, as a list or with a
-# comma. They must not overlap the nodes' network or the Services.
-range: 10.32.0.0/12
+# comma. They must not overlap the nodes' network or the Services. Empty means
+# 10.32.0.0/12, and that Helm refuses a cluster in which this does not fit.
+range: ""
 # MTU of pods: a number, or auto for the largest that fits the node's link.
 # Empty means 1376.
 mtu: ""
@@ -24,12 +25,12 @@ hairpin: true
 
 encryption: true
 password:
-  # An existing Secret in kube-system. If empty, the chart makes the Secret
-  # weave-passwd and keeps it at upgrades.
+  # An existing Secret in kube-system. If empty, the Secret is weave-passwd, and
+  # Helm makes it with a random password unless it exists.
   secret: ""
   key: weave-passwd
-  # The password for the chart's own Secret. If empty, the present password
-  # stays, and a new cluster gets a random one.
+  # A password for the Secret weave-passwd. Helm keeps it among the values of
+  # the release, so prefer "kubectl weave rotate-key".
   value: ""
 
 metrics:
@@ -51,6 +52,16 @@ fromWeaveNet: false
 # Any other setting of weaved.conf(5), such as {connection-limit: 500} or
 # {workers: 8}.
 settings: {}
+# More variables for the daemon, as in a container's "env".
+extraEnv: []
+
+# How many nodes may restart or be down during an update: a number, or a
+# percentage such as 10%.
+maxUnavailable: 1
+podLabels: {}
+podAnnotations: {}
+# Default is the node's resolver. The cluster's DNS needs weaved to run first.
+dnsPolicy: Default
 
 # Where the nodes' container runtime looks for CNI plugins and configuration.
 cni:

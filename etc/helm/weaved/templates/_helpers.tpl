@@ -7,6 +7,11 @@
 {{- end }}
 {{- end }}
 
+{{/* Not empty unless the value is one of the daemon's words for "no". */}}
+{{- define "weaved.isOn" -}}
+{{- if not (has (include "weaved.value" . | lower) (list "no" "false" "off")) }}on{{ end }}
+{{- end }}
+
 {{/* The daemon's options, as a JSON object. "settings" has the last word. */}}
 {{- define "weaved.settings" -}}
 {{- $all := dict "kubernetes" true "guard" .Values.guard }}
@@ -23,9 +28,63 @@
 {{- toJson $all }}
 {{- end }}
 
+{{- define "weaved.image" -}}
+{{ .Values.image | default (print "weaved:" .Chart.AppVersion) | quote }}
+{{- end }}
+
+{{- define "weaved.pull" -}}
+{{- with .Values.imagePullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The range for pods. */}}
+{{- define "weaved.range" -}}
+{{ include "weaved.value" .Values.range | default "10.32.0.0/12" }}
+{{- end }}
+
+{{/*
+Refuses a first installation with the default range if the cluster has other
+ranges. The chart cannot choose one, because nodes tell only their part of it.
+*/}}
+{{- define "weaved.checkRange" -}}
+{{- $cluster := include "weaved.cluster" . | fromJson }}
+{{- $inside := `^10\.(3[2-9]|4[0-7])\.` }}
+{{- if or .Values.range (get (.Values.settings | default dict) "ipalloc-range") .Values.fromWeaveNet $cluster.installed }}
+{{- else if and $cluster.podCIDR (not (regexMatch $inside $cluster.podCIDR)) }}
+{{- fail (printf "this cluster has its own range for pods, of which a node has %s. Give weaved the whole range%s"
+  $cluster.podCIDR (include "weaved.guessRange" $cluster.podCIDR)) }}
+{{- else if regexMatch $inside $cluster.service }}
+{{- fail (printf "the Service address %s is inside the default range 10.32.0.0/12, so pods could reach no Service. Give weaved the cluster's range for pods%s"
+  $cluster.service (include "weaved.guessRange" $cluster.podCIDR)) }}
+{{- end }}
+{{- end }}
+
+{{- define "weaved.guessRange" -}}
+{{- with regexFind `^[0-9]+\.[0-9]+\.` . }}, probably: --set range={{ . }}0.0/16
+{{- else }}: --set range=RANGE
+{{- end }}
+{{- end }}
+
+{{/* The labels of pods. They have no version, because a change restarts pods. */}}
+{{- define "weaved.podLabels" -}}
+name: weave-net
+app.kubernetes.io/name: weaved
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- define "weaved.labels" -}}
+{{ include "weaved.podLabels" . }}
+app.kubernetes.io/version: {{ quote .Chart.AppVersion }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end }}
+
 {{/* The start of the metadata of an object for monitoring. */}}
 {{- define "weaved.monitoring" -}}
 namespace: kube-system
 labels:
-  {{- merge (dict) .Values.metrics.labels (dict "name" "weave-net") | toYaml | nindent 2 }}
+  {{- merge (dict) .Values.metrics.labels (include "weaved.labels" . | fromYaml) | toYaml | nindent 2 }}
 {{- end }}

@@ -1,42 +1,19 @@
-{{- $image := .Values.image | default (print "weaved:" .Chart.AppVersion) }}
-{{- $range := include "weaved.value" .Values.range }}
+{{- include "weaved.checkRange" . }}
+{{- $range := include "weaved.range" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
-{{- $password := .Values.password }}
-{{- $secret := $password.secret | default "weave-passwd" }}
-{{- if and $password.secret $password.value }}
-{{- fail "set only one of password.secret and password.value" }}
+{{- $password := include "weaved.password" . | fromJson }}
+{{- if hasKey (.Values.podLabels | default dict) "name" }}
+{{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
 {{- end }}
-{{- if and .Values.fromWeaveNet .Values.encryption (not $password.secret) }}
-{{- fail "fromWeaveNet needs Weave Net's password: set password.secret, or encryption=false if it has none" }}
+{{- range .Values.extraEnv }}
+{{- if has .name (list "HOSTNAME" "WEAVE_PASSWORD" "IPALLOC_RANGE" "WEAVE_MTU"
+  "WEAVE_METRICS_ADDR" "WEAVE_STATUS_ADDR" "NO_MASQ_LOCAL" "EXPECT_NPC" "WEAVE_NET_CONFIG") }}
+{{- fail (print "extraEnv cannot have " .name ", which the chart sets; use its value, or settings") }}
 {{- end }}
-{{- /*
-The pods have a checksum of the password, so that a new password restarts them.
-More people may read pods than Secrets. So the checksum is salted with something
-from the Secret, and is of no use for guessing the password.
-*/}}
-{{- $checksum := "" }}
-{{- if .Values.encryption }}
-{{- $found := lookup "v1" "Secret" "kube-system" $secret }}
-{{- $encoded := dig "data" $password.key "" $found }}
-{{- $salt := dig "metadata" "uid" "" $found }}
-{{- if not $password.secret }}
-{{- $encoded = b64enc $password.value | default $encoded | default (randAlphaNum 32 | b64enc) }}
-{{- $salt = dig "data" "checksum-salt" (randAlphaNum 32 | b64enc) $found }}
-apiVersion: v1
-kind: Secret
-metadata:
-  name: weave-passwd
-  namespace: kube-system
-  labels:
-    name: weave-net
-  annotations:
-    helm.sh/resource-policy: keep
-data:
-  {{ quote $password.key }}: {{ quote $encoded }}
-  checksum-salt: {{ quote $salt }}
+{{- end }}
+{{- with $password.object }}
+{{- toYaml . }}
 ---
-{{- end }}
-{{- if $salt }}{{ $checksum = print $salt $encoded | sha256sum }}{{ end }}
 {{- end }}
 apiVersion: apps/v1
 kind: DaemonSet
@@ -44,13 +21,18 @@ metadata:
   name: weave-net
   namespace: kube-system
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
+  {{- if .Values.encryption }}
+  annotations:
+    # for "kubectl weave rotate-key", if WEAVE_PASSWORD has been overwritten
+    weaved/password-secret: {{ print $password.secret "/" .Values.password.key | quote }}
+  {{- end }}
 spec:
   selector:
     matchLabels:
       name: weave-net
-  # Update one node at a time. Bridge and pods survive the restart, and traffic
-  # resumes as soon as the new process has connected to its peers.
+  # Bridge and pods survive an update, and traffic resumes as soon as the new
+  # process has connected to its peers.
   minReadySeconds: 5
   updateStrategy:
     {{- if .Values.fromWeaveNet }}
@@ -58,25 +40,24 @@ spec:
     {{- else }}
     type: RollingUpdate
     rollingUpdate:
-      maxUnavailable: 1
+      maxUnavailable: {{ .Values.maxUnavailable | default 1 }}
     {{- end }}
   template:
     metadata:
       labels:
-        name: weave-net
+        {{- merge (dict) (.Values.podLabels | default dict) (include "weaved.podLabels" . | fromYaml) | toYaml | nindent 8 }}
       annotations:
-        # for kubectl logs and kubectl exec without -c
-        kubectl.kubernetes.io/default-container: weave
-        {{- with $checksum }}
-        checksum/password: {{ quote . }}
-        {{- end }}
+        {{- /* The default container is for kubectl logs and exec without -c. */}}
+        {{- $annotations := dict "kubectl.kubernetes.io/default-container" "weave" }}
+        {{- with $password.checksum }}{{ $_ := set $annotations "checksum/password" . }}{{ end }}
+        {{- merge $annotations (.Values.podAnnotations | default dict) | toYaml | nindent 8 }}
     spec:
       serviceAccountName: weave-net
       hostNetwork: true
-      dnsPolicy: ClusterFirstWithHostNet
+      dnsPolicy: {{ .Values.dnsPolicy | default "Default" }}
       priorityClassName: system-node-critical
-      # Without this type, SELinux refuses access to the host's directories.
       securityContext:
+        # Without this type, SELinux refuses access to the host's directories.
         seLinuxOptions:
           type: spc_t
       enableServiceLinks: false
@@ -85,15 +66,10 @@ spec:
         {{- toYaml .Values.nodeSelector | nindent 8 }}
       tolerations:
         {{- toYaml .Values.tolerations | nindent 8 }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
+      {{- with include "weaved.pull" . }}{{ trim . | nindent 6 }}{{ end }}
       containers:
         - name: weave
-          image: {{ quote $image }}
+          image: {{ include "weaved.image" . }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           command:
             - /usr/sbin/weaved
@@ -111,8 +87,8 @@ spec:
             - name: WEAVE_PASSWORD
               valueFrom:
                 secretKeyRef:
-                  name: {{ quote $secret }}
-                  key: {{ quote $password.key }}
+                  name: {{ quote $password.secret }}
+                  key: {{ quote .Values.password.key }}
                   optional: true # the daemon reports a missing password
             {{- end }}
             - name: IPALLOC_RANGE
@@ -135,6 +111,9 @@ spec:
               value: "{{ ternary 1 0 .Values.policies }}"
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           lifecycle:
             postStart:
               exec:
@@ -209,7 +188,7 @@ spec:
         # configuration in /etc/cni/net.d. It is no init container, because in
         # an update the pods would wait for that, too.
         - name: weave-cni
-          image: {{ quote $image }}
+          image: {{ include "weaved.image" . }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           command: [/usr/lib/weaved/install-cni, stay]
           env:
@@ -225,6 +204,8 @@ spec:
           securityContext:
             readOnlyRootFilesystem: true
             allowPrivilegeEscalation: false
+            seccompProfile:
+              type: RuntimeDefault
             capabilities:
               drop: [ALL]
               # /opt/cni/bin may belong to another user, as with Kubespray.

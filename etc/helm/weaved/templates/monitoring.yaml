@@ -7,7 +7,7 @@ metadata:
   name: weave-net-metrics
   namespace: kube-system
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   # A node that is not ready is the one to look at.

@@ -1,36 +1,51 @@
+{{- $settings := include "weaved.settings" . | fromJson }}
+{{- $policies := include "weaved.isOn" (dig "expect-npc" .Values.policies $settings) }}
+{{- $guard := include "weaved.isOn" $settings.guard }}
 apiVersion: v1
 kind: ServiceAccount
 metadata:
   name: weave-net
   namespace: kube-system
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 ---
-# weaved lists the nodes, because they are its peers, and clears the condition
-# NetworkUnavailable of its own node. The rest is for network policies.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: weaved
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 rules:
+  # The nodes are the peers.
   - apiGroups: ['']
-    resources: [nodes, pods, namespaces]
+    resources: [nodes]
+    verbs: [list, watch]
+  # for the condition NetworkUnavailable, and the annotations weaved/*
+  - apiGroups: ['']
+    resources: [nodes/status]
+    verbs: [patch]
+  {{- if or $policies $guard }}
+  # for network policies, and for exemptions from the guard
+  - apiGroups: ['']
+    resources: [namespaces]
+    verbs: [list, watch]
+  {{- end }}
+  {{- if $policies }}
+  # for network policies
+  - apiGroups: ['']
+    resources: [pods]
     verbs: [list, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
-  - apiGroups: ['']
-    resources: [nodes/status]
-    verbs: [patch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: weaved
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -41,14 +56,14 @@ subjects:
     namespace: kube-system
 ---
 # The ConfigMap weave-net has the list of peers, which weaved needs to take over
-# the addresses of deleted nodes. The right to create cannot be limited to a name.
+# the addresses of deleted nodes. A role cannot limit "create" to a name.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: weave-net
   namespace: kube-system
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 rules:
   - apiGroups: ['']
     resources: [configmaps]
@@ -64,7 +79,7 @@ metadata:
   name: weave-net
   namespace: kube-system
   labels:
-    name: weave-net
+    {{- include "weaved.labels" . | nindent 4 }}
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -1,0 +1,22 @@
+{{/*
+All that the chart reads from the cluster, as a JSON object. "helm template" sees
+no cluster, and then "service" is empty.
+
+  service    the address of the Service "kubernetes"
+  installed  whether the DaemonSet exists
+  podCIDR    at a first installation, some node's part of the range for pods
+  secret     the Secret that has the password
+*/}}
+{{- define "weaved.cluster" -}}
+{{- $installed := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" | empty | not }}
+{{- $podCIDR := "" }}
+{{- if not (or $installed .Values.range) }}
+{{- range (lookup "v1" "Node" "" "").items }}
+{{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
+{{- end }}
+{{- end }}
+{{- dict "installed" $installed "podCIDR" $podCIDR
+  "service" (lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "")
+  "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
+  | toJson }}
+{{- end }}
