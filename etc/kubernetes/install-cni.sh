@@ -37,12 +37,24 @@ network_is_up() {
 	    grep -q .
 }
 
+other_configurations() {
+	find "$conf" -maxdepth 1 ! -name 10-weave.conflist \
+	    \( -name '*.conf' -o -name '*.conflist' -o -name '*.json' \)
+}
+
+# The runtime takes the first configuration. Ours does not push ahead, because
+# another may be there on purpose and pass pods on to us, as that of Multus does.
+name_first_configuration() {
+	first=$({ echo "$ours"; other_configurations; } | LC_ALL=C sort | head -n 1)
+	grep -qE 'weave|multus' "$first" || [ "$first" = "$ours" ] ||
+	    echo "warning: ${first##*/} comes before ${ours##*/}, so new pods get" \
+	    "another network, without encryption and policies; remove that file"
+}
+
 # After a reboot the configuration is there before the network. It is set aside
 # meanwhile, unless the runtime would then use another network's.
 wait_for_network() {
-	foreign=$(find "$conf" -maxdepth 1 ! -name 10-weave.conflist \
-	    \( -name '*.conf' -o -name '*.conflist' -o -name '*.json' \))
-	[ -n "$foreign" ] || [ ! -e "$ours" ] || mv -f "$ours" "$ours.waiting"
+	[ -n "$(other_configurations)" ] || [ ! -e "$ours" ] || mv -f "$ours" "$ours.waiting"
 	echo "waiting until weaved has given $WAIT_FOR_BRIDGE an address;" \
 	    "if it does not, see the log of the container weave"
 	until network_is_up; do sleep 1; done
@@ -85,6 +97,7 @@ if [ ! -s "$ours" ]; then
 	mv -f "$new" "$ours"
 fi
 ask_for_bandwidth
+name_first_configuration
 
 if [ "${1:-}" = stay ]; then
 	trap 'kill $!; exit 0' TERM

@@ -8,7 +8,7 @@ set -eu
 
 PARALLEL=16 # nodes that are asked at the same time
 ANSWER_SECONDS=60 # for one command in a pod
-START_SECONDS=${KUBECTL_WEAVE_WAIT:-120} # for the pods of the test to start
+START_SECONDS=${KUBECTL_WEAVE_WAIT:-120} # for pods to start
 
 usage() {
 	cat <<-END
@@ -18,6 +18,8 @@ usage() {
 	  doctor                  find out what is wrong, on all nodes
 	  test                    start pods on all nodes and try the network
 	  report [FILE]           write an archive for a bug report, without secrets
+	  rotate-key              change the password on all nodes
+	  rotate-key finish       bring the password of the Secret to all nodes
 	  --node NODE COMMAND...  run weavectl on that node, such as "status ipam"
 	END
 }
@@ -25,6 +27,11 @@ usage() {
 die() {
 	echo "kubectl weave: $*" >&2
 	exit 2
+}
+
+give_up() {
+	echo "kubectl weave: $*" >&2
+	exit 1
 }
 
 kube() {
@@ -61,7 +68,17 @@ def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
+def pods_network: select(.status) |
+	(.unready // empty | "the node is NotReady: " + .),
+	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
+		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
+		"that of weaved, so new pods get another network; remove it"),
+	(.strangers // [] | select(. != []) | "pods are not attached to weaved, and so " +
+		"neither encrypted nor isolated; delete them: " + names),
+	(.unchecked // empty | "cannot tell whether pods are attached to weaved: " + .);
 def warnings: absence, .status.Warnings[]?, unconnected, cleartext, guard_findings,
+	pods_network,
 	(select(.status and .state == "is not ready") | "the pod \(.pod) is not ready");
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
 '
@@ -85,8 +102,15 @@ find_nodes() {
 		pods: $pods | length,
 		at: [.[] | {(.status.addresses[]?.address): .metadata.name}] | add,
 		nodes: map(.metadata.name as $node | $pods[$node] as $pod |
+		    [.status.conditions[]? | select(.type == "Ready")][0] as $ready |
 		    [$pod.status.containerStatuses[]? | select(.name == "weave")][0] as $c | {
 			node: $node,
+			up: ($ready.status != "Unknown"),
+			unready: ($ready | if .status == "False" or .status == "Unknown"
+			    then .message // .reason // "" else null end),
+			installer: [$pod.status.containerStatuses[]? |
+			    select(.name == "weave-cni") | .state | del(.running)[] |
+			    .reason // "starting"][0],
 			pod: $pod.metadata.name,
 			image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 			state: (if $pod == null then "has no pod on this node"
@@ -128,15 +152,57 @@ in_daemon() {		# pod script
 	    timeout $ANSWER_SECONDS sh -c "$2"
 }
 
+# Prints the pods that run on a node, and that must have a port in its bridge.
+running_pods() {	# node
+	kube get pods -A --field-selector "spec.nodeName=$1" -o json | jq -e '[.items[] |
+	    select((.spec.hostNetwork or .metadata.deletionTimestamp | not) and
+		.status.podIP and any(.status.containerStatuses[]?; .state.running)) |
+	    {name: "\(.metadata.namespace)/\(.metadata.name)", address: .status.podIP}]'
+}
+
+# Prints those that have none. A pod may end meanwhile, so it must run before and
+# after the look at the bridge.
+find_strangers() {	# node pod
+	pods=$(running_pods "$1") || return
+	if [ "$pods" != '[]' ]; then
+		pods=$({ echo "$pods"; in_daemon "$2" 'weavectl -j ps'; } | jq -e -s '
+		    select(length == 2) |
+		    [.[1][] | select(.Port != "").Addresses[] | sub("/.*"; "")] as $ours |
+		    .[0] | map(select([.address] - $ours != []))') || return
+	fi
+	{ echo "$pods"; [ "$pods" = '[]' ] || running_pods "$1"; } |
+	    jq -s '{strangers: (.[0] - (.[0] - last) | map(.name))}'
+}
+
+in_installer() {	# pod script
+	kube -n kube-system exec "$1" -c weave-cni -- sh -c "cd /host/etc/cni/net.d || exit; $2"
+}
+
+# Prints objects that tell whether a node's pods get our network. The runtime
+# takes the first configuration, which may pass pods on to us, as Multus does.
+ask_cni() {		# node pod
+	find_strangers "$1" "$2" 2>"$file.error" ||
+	    jq -n --arg error "$(last_error "$file.error")" '{unchecked: $error}'
+	if foreign=$(in_installer "$2" 'first=$(ls | grep -E "\.(conf|conflist|json)$" | head -n 1)
+	    [ -z "$first" ] || grep -qE "weave|multus" "$first" || echo "$first"' 2>/dev/null)
+	then
+		jq -n --arg foreign "$foreign" '{foreign: $foreign}'
+	else
+		kube -n kube-system logs "$2" -c weave-cni --tail=1 2>/dev/null |
+		    jq -R '{installer_log: .}'
+	fi
+}
+
 # Writes the node's answer as one JSON object. If weaved does not answer, the
 # end of its log usually says why.
 ask_node() {		# node pod more
 	file=$work/answer/$1
 	in_daemon "$2" "weavectl -j status && weavectl -j status connections && { $3 :; }" \
 	    >"$file.out" 2>"$file.error" &&
-	    jq -e -s --arg node "$1" 'select(length >= 2) | {($node):
-		{status: .[0], connections: .[1], doctor: .[2]}}' \
-	    "$file.out" >"$file.json" 2>>"$file.error" && return
+	    jq -e -s 'select(length >= 2) | {status: .[0], connections: .[1], doctor: .[2]}' \
+	    "$file.out" >"$file.daemon" 2>>"$file.error" &&
+	    ask_cni "$1" "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
+	    >"$file.json" && return
 	! kube -n kube-system logs "$2" -c weave --tail=1 >"$file.log" 2>&1 ||
 	    ! grep -q '^weaved: ' "$file.log" || mv "$file.log" "$file.error"
 	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" \
@@ -182,10 +248,17 @@ command_status() {
 command_doctor() {
 	find_nodes
 	ask_nodes 'weavectl -j doctor;'
-	query 'def told($result): .doctor.Checks[]? | select(.Result == $result) |
+	# Daemons go on dialling a deleted node for a while, although nobody named it.
+	query 'def told($result): [.connections[]? | select(.Direct).Address] as $named |
+		.doctor.Checks[]? | if .Result == "problem" and
+		    (.Peer // "" | test(":[0-9]+$") and node_at == null and [.] - $named != [])
+		then .Result = "note" | .Advice = "it is no node of the cluster" else . end |
+		select(.Result == $result) |
 		(.Peer // "" | if . == "" then "" else "to \(node_at // .): " end) +
 		.Text + (.Advice | if . == "" then "" else "; " + . end);
-	    (findings(absence, told("problem"), cleartext, guard_findings,
+	    (findings(absence, told("problem"), cleartext, guard_findings, pods_network,
+		(select(any(.connections[]?; (.Cause // "" | test("^password mismatch")) and peer_node)) |
+		    "nodes have different passwords; run: kubectl weave rotate-key finish"),
 		(select(.status and .doctor == null) | "weavectl doctor did not answer")) |
 	    if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
 	    else "problem  " + grouped end),
@@ -319,6 +392,16 @@ policy() {
 	within 15 refused "$2" || echo "reaches the pod on $1 ($2) although a policy forbids it"
 	within 3 get "$2" 8080 || echo "cannot reach the pod on $1 ($2) although a policy allows it"
 }
+admitted() {
+	for address in $SERVICES; do
+		for _ in 1 2 3 4 5 6 7 8; do
+			get "$address" 80 >/dev/null && continue
+			echo "a client that a policy allows cannot use the Service at $address;" \
+			    "kube-proxy hides clients unless its --cluster-cidr is the range of weaved"
+			break
+		done
+	done
+}
 say() { echo "$1" | nc -u -q 0 ${3:+-s "$3"} "$2" 9; }
 heard() { say "own $1" "$1" && get "$1" 8080 | grep -q "own $1"; }
 # Sends from an address for documentation, and then from its own. The server has
@@ -369,7 +452,7 @@ try_policy() {
 		ports: [{port: 8080}]}]}}' | create || return
 	query 'findings(select(.status and .status.Policy == null) |
 	    "network policies are off; set policies=true in the chart") | grouped' |
-	    grep . || try 'all policy'
+	    grep . || try "all policy; $after_policy"
 }
 
 has_dns() {
@@ -381,6 +464,8 @@ try_pods() {
 	step "pod to pod, on and between all nodes" try 'all reach'
 	step "large packets" try 'all large'
 	step Services try services
+	after_policy=admitted
+	[ ! -s "$work/faults" ] || after_policy=:
 	if has_dns; then
 		step DNS try dns
 	else
@@ -419,6 +504,7 @@ command_test() {
 	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
 	step "the nodes are connected" query 'findings(unconnected) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	step "pods get the network of weaved" query 'findings(pods_network) | grouped'
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods
@@ -451,6 +537,9 @@ report_node() {		# node pod
 	    "weavectl ps" "uname -a" "ip -d address" "ip route" "ip -6 route"; do
 		echo "# $command"; $command; echo
 	done' >"$folder/host.txt" 2>&1 || :
+	# Other networks keep tokens and keys there, so only ours is copied.
+	in_installer "$2" 'ls -l . /host/opt/cni/bin; tail -v -n 200 10-weave.conflist*' \
+	    >"$folder/cni.txt" 2>&1 || :
 	for log in "weave" "weave --previous" weave-cni; do
 		# shellcheck disable=SC2086 # container and option
 		kube -n kube-system logs "$2" --tail=20000 -c $log \
@@ -480,6 +569,228 @@ command_report() {	# [file]
 	for_each "$work/daemons" report_node
 	(umask 077 && tar -C "$work" -czf - weave-report >"$archive")
 	echo "wrote $archive; it has names and addresses of nodes and pods, but no password"
+}
+
+# A new password. It goes into the Secret, and then the pods are deleted, so the
+# DaemonSet stays as Helm made it, and a node that is down holds up nothing. A
+# restarted daemon accepts both passwords until it is told to finish.
+#
+# What is left to do follows from what the nodes answer. The only state is the
+# Secret's annotation UNFINISHED. Passwords are never in a file or an argument.
+UNFINISHED=weaved/rotation
+
+sha256() {
+	if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi |
+	    cut -c 1-64
+}
+
+# Sets secret and key, and how many nodes may restart at once. "overwritten" is
+# true after the "kubectl set env" of guides, which leaves the reference as text.
+find_secret() {
+	kube -n kube-system get daemonset weave-net -o json | jq -r '
+	    [.spec.template.spec.containers[] | select(.name == "weave").env[]? |
+		select(.name == "WEAVE_PASSWORD")][0] as $variable |
+	    ($variable.value // "" | test("secretKeyRef|^valueFrom:")) as $overwritten |
+	    ($variable.valueFrom.secretKeyRef // {} | [.name, .key]) as $reference |
+	    .status.desiredNumberScheduled as $nodes |
+	    if .spec.updateStrategy.type == "OnDelete" and
+		(.status.updatedNumberScheduled // 0) < $nodes then "moving"
+	    elif $reference[0] or $overwritten then [if $overwritten then
+		.metadata.annotations["weaved/password-secret"] // "weave-passwd/weave-passwd" |
+		    split("/")[] else $reference[] end, $overwritten,
+		(.spec.updateStrategy.rollingUpdate.maxUnavailable // 1 |
+		    if type == "string" then rtrimstr("%") | tonumber * $nodes / 100 | ceil
+		    else . end | [., 1] | max) | tostring] | join(" ")
+	    else "none" end' >"$work/secret"
+	read -r secret key overwritten budget <"$work/secret" || exit 1
+	[ -n "$key" ] || case $secret in
+	moving) give_up "a restart would also update pods that wait to be deleted;" \
+	    "first finish that, or the move from Weave Net" ;;
+	*) give_up "the DaemonSet takes no WEAVE_PASSWORD from a Secret" ;;
+	esac
+}
+
+# Sets "stored" to the Secret, and "wanted" to the hash of its password's base64.
+# Both are empty if there is none.
+read_secret() {
+	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json)
+	wanted=$(of_secret '.data[$key] // ""')
+	[ -z "$wanted" ] || wanted=$(printf %s "$wanted" | sha256)
+}
+
+of_secret() {		# program
+	printf %s "$stored" | jq -r --arg key "$key" --arg mark $UNFINISHED "$1"
+}
+
+# The chart never uses a password again whose hash is in "retired-passwords".
+# The resourceVersion lets only one of two commands at the same time succeed.
+write_secret() {
+	owner=$(of_secret '.metadata.ownerReferences[0] // empty | "\(.kind) \(.name)"')
+	[ -z "$owner" ] || give_up "the Secret $secret comes from $owner; change the" \
+	    "password there, then run: kubectl weave rotate-key finish"
+	if [ -n "$stored" ]; then
+		set -- patch secret "$secret" --type merge --patch-file /dev/stdin
+	else
+		set -- create -f -
+	fi
+	{
+		head -c 24 /dev/urandom | base64 | jq -R .
+		printf '%s\n' "$stored"
+		[ -z "$wanted" ] || printf '"%s\\n"' "$wanted"
+	} | jq -s --arg name "$secret" --arg key "$key" --arg mark $UNFINISHED '
+	    . as [$new, $old, $hash] | select($new | length == 32) |
+	    {apiVersion: "v1", kind: "Secret", metadata: {name: $name,
+		resourceVersion: $old.metadata.resourceVersion,
+		annotations: {($mark): "unfinished"}},
+	    data: {($key): $new, "retired-passwords":
+		(($old.data["retired-passwords"] // "" | @base64d) + $hash)} |
+		map_values(@base64)}' | kube -n kube-system "$@" >/dev/null
+}
+
+# Afterwards nobody owns the variable's fields, so that Helm may change them.
+repair_variable() {
+	kube -n kube-system patch daemonset weave-net --field-manager kubectl-weave \
+	    --show-managed-fields -o json -p "$(jq -n --arg name "$secret" --arg key "$key" '
+		{spec: {template: {spec: {containers: [{name: "weave", env: [{
+		name: "WEAVE_PASSWORD", value: null,
+		valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}')" |
+	    jq '[.metadata.managedFields | to_entries | reverse[] |
+		select(.value.manager == "kubectl-weave") | "/metadata/managedFields/\(.key)" |
+		{op: "test", path: "\(.)/manager", value: "kubectl-weave"}, {op: "remove", path: .}]' |
+	    kube -n kube-system patch daemonset weave-net --type json \
+	    --patch-file /dev/stdin >/dev/null
+	echo "WEAVE_PASSWORD comes from the Secret $secret again."
+}
+
+# Writes which password a node was started with, and what else it accepts.
+ask_password() {	# node pod [command;]
+	in_daemon "$2" "${3:-}"' weavectl -j rotate-key status && weavectl -j status keys &&
+	    printf %s "$WEAVE_PASSWORD" | base64 | tr -d "\n" | sha256sum | sed "s/ .*/\"/; s/^/\"/"' \
+	    2>"$work/answer/$1.error" | jq -s --arg node "$1" 'select(length == 3) | {($node): {
+		hash: .[2], finished: all(.[0][]; .Step == "before"),
+		former: any(.[1][]; .Password == "former")}}' >"$work/answer/$1.json" || :
+}
+
+# Writes answers.json. "stale" are the pods that may have another password.
+survey() {		# [command;]
+	find_nodes
+	rm -rf "$work/answer"
+	mkdir "$work/answer"
+	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
+	    >"$work/daemons"
+	for_each "$work/daemons" ask_password "$@"
+	find "$work/answer" -name '*.json' -exec cat {} + |
+	    jq -s --slurpfile cluster "$work/cluster.json" --arg wanted "$wanted" '
+		add as $answers | $cluster[0].nodes[] | select(.pod) | . + $answers[.node] |
+		.stale = (.hash != $wanted)' >"$work/answers.json"
+}
+
+names_of() {		# condition
+	query "map(select($1).node) | names"
+}
+
+await_pod() {		# node former-pod ready|idle
+	until kube -n kube-system get pods -l name=weave-net -o json \
+	    --field-selector "spec.nodeName=$1" | jq -e --arg old "$2" --arg was "$3" '
+	    any(.items[] | select(.metadata.name != $old).status.containerStatuses[]?;
+		.name == "weave" and (.ready or ($was == "idle" and .started)))' >/dev/null
+	do
+		[ "$(date +%s)" -lt $end ] || return 1
+		sleep 1
+	done
+}
+
+# Deletes the pods of the nodes in the file "batch", and waits for the next ones.
+# A node that worked before has to work again, or else the others stay as they
+# are. One that did not may have been waiting for the others' new password.
+restart_batch() {
+	# shellcheck disable=SC2046 # a list of words
+	kube -n kube-system delete pod --wait=false --ignore-not-found \
+	    $(cut -d ' ' -f 2 "$work/batch") >/dev/null
+	end=$(($(date +%s) + START_SECONDS))
+	while read -r name old was; do
+		restarted=$((restarted + 1))
+		if await_pod "$name" "$old" "$was" </dev/null; then
+			echo "$name: restarted ($restarted of $count)"
+		elif [ "$was" = ready ]; then
+			give_up "$name is not ready after $START_SECONDS s; see kubectl weave" \
+			    "status, then run this command again"
+		else
+			echo "$name: weaved still does not run ($restarted of $count)"
+		fi
+	done <"$work/batch"
+}
+
+# Restarts the stale pods of the nodes that are up; first those that do not work.
+# A pod that does not answer gets only one restart.
+restart_stale() {
+	query '.[] | select(.up and .stale and (.hash or $round == 1)) |
+	    "\(.node) \(.pod) \(if .state == "is ready" then "ready" else "idle" end)"' \
+	    --argjson round "$round" | sort -s -k 3,3 >"$work/stale"
+	count=$(($(wc -l <"$work/stale"))) restarted=0
+	while [ $restarted -lt $count ]; do
+		sed -n "$((restarted + 1)),$((restarted + budget))p" "$work/stale" >"$work/batch"
+		restart_batch
+	done
+}
+
+# Nodes come back, and a kubelet may not have seen the new Secret yet. So this
+# asks again until no node has another password.
+spread_password() {
+	for round in 1 2 3 4 5; do
+		read_secret
+		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
+		! of_secret '.data["retired-passwords"] // "" | @base64d' | grep -q "$wanted" ||
+		    give_up "something has put a retired password into the Secret $secret;" \
+		    "change it at its source, then run: kubectl weave rotate-key finish"
+		survey
+		# Such a pod ends when its kubelet is back, also without a reboot.
+		absent=$(query '.[] | select(.up | not).pod')
+		# shellcheck disable=SC2086 # a list of words
+		[ -z "$absent" ] || kube -n kube-system delete pod --wait=false \
+		    --ignore-not-found $absent >/dev/null
+		restart_stale
+		[ $count != 0 ] || return 0
+	done
+	give_up "$(names_of '.hash and .stale'): the pods do not get the Secret's password"
+}
+
+# A connection that last proved the old password may stay for ten minutes.
+refuse_old_password() {
+	survey 'weavectl rotate-key finish >/dev/null 2>&1;'
+	[ -z "$(names_of .former)" ] || echo "$(names_of .former): waiting for connections" \
+	    "with the old password to end; that takes up to ten minutes"
+	while [ -n "$(names_of .former)" ]; do
+		sleep 5
+		survey
+	done
+	left=$(names_of '.up and (if .hash then .stale or (.finished | not)
+	    else .state | startswith("is not running") | not end)')
+	[ -z "$left" ] ||
+	    give_up "$left may still accept the old password; run this command again"
+	[ -n "$(names_of .hash)" ] || give_up "weaved runs on no node; see kubectl weave status"
+}
+
+command_rotate_key() {	# [finish]
+	find_secret
+	read_secret
+	survey
+	mute=$(names_of '.up and .state == "is ready" and .hash == null')
+	[ -z "$mute" ] || give_up "$mute: weavectl does not answer:" \
+	    "$(cat "$work"/answer/*.error | last_error -)"
+	if [ $# = 0 ] && [ -z "$(of_secret '.metadata.annotations[$mark] // ""')" ]; then
+		write_secret
+		echo "The Secret $secret has a new password."
+	else
+		echo "Going on with the password that the Secret $secret has."
+	fi
+	[ "$overwritten" = false ] || repair_variable
+	spread_password
+	refuse_old_password
+	kube -n kube-system annotate secret "$secret" $UNFINISHED- >/dev/null
+	query 'findings(select(.hash | not) | if .up then "weaved \(.state)" else "down" end +
+	    "; it gets the new password when it is back") | grouped'
+	echo "The old password is refused on all $(query 'map(select(.hash)) | length') nodes that run."
 }
 
 run_weavectl() {	# node argument...
@@ -512,7 +823,8 @@ if [ -n "$node" ]; then
 fi
 case $#,${1:-} in
 1,help | 1,-h | 1,--help) usage; exit ;;
-1,status | 1,doctor | 1,test | [12],report) ;;
+1,status | 1,doctor | 1,test | [12],report | 1,rotate-key) ;;
+2,rotate-key) [ "$2" = finish ] || die "after rotate-key, only finish can follow" ;;
 0,) usage >&2; exit 2 ;;
 *) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
 esac
@@ -520,6 +832,6 @@ command -v jq >/dev/null || die "jq is missing; install the package jq"
 work=$(mktemp -d)
 trap 'remove_pods; rm -rf "$work"' EXIT
 trap 'echo; exit 130' INT TERM HUP
-command=$1
+command=$(echo "$1" | tr - _)
 shift
 "command_$command" "$@"

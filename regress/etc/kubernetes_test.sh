@@ -56,8 +56,8 @@ wellformed_body() {
 	    docs['ClusterRoleBinding']['roleRef']['name']]"
 	# The daemon may access only nodes, what network policies need, and its
 	# one ConfigMap.
-	says "[(['nodes', 'pods', 'namespaces'], ['list', 'watch']), (['networkpolicies'], ['list', 'watch']), (['nodes/status'], ['patch'])]" "[(r['resources'], r['verbs'])
-	    for r in docs['ClusterRole']['rules']]"
+	says "nodes list watch, nodes/status patch, namespaces list watch, pods list watch, networkpolicies list watch" \
+	    "', '.join(' '.join(r['resources'] + r['verbs']) for r in docs['ClusterRole']['rules'])"
 	says "[(['configmaps'], ['get', 'update'], ['weave-net']), (['configmaps'], ['create'], None)]" "[(r['resources'], r['verbs'], r.get('resourceNames'))
 	    for r in docs['Role']['rules']]"
 	atf_check -o ignore python3 -c "import sys, yaml
@@ -135,7 +135,7 @@ fastdp_is() {
 	wanted=$1
 	printf %s "$2" >weave-net-config
 	shift 2
-	start_daemon "$@"
+	start_daemon -o kubernetes=yes -o kubernetes-api=127.0.0.1:6443 "$@"
 	atf_check -o match:"$wanted" grep fastdp log
 	atf_check -o match:'Encryption: enabled' cat out
 	kill "$(cat pid)"
@@ -246,6 +246,19 @@ not_ready_body() {
 	while_waiting test -e $conf
 }
 
+# The runtime takes the configuration whose name sorts first.
+atf_test_case other_network
+other_network_body() {
+	fake_host
+	echo '{"type": "bridge"}' >"${conf%/*}/87-podman.conflist"
+	echo '{"type": "multus"}' >"${conf%/*}/00-multus.conf"
+	atf_check sh "$install"
+	mv "${conf%/*}/00-multus.conf" "${conf%/*}/00-multus.conf.off"
+	atf_check sh "$install"
+	echo '{"type": "flannel"}' >"${conf%/*}/10-flannel.conflist"
+	atf_check -o match:'^warning: 10-flannel.conflist comes before' sh "$install"
+}
+
 # A configuration of Weave Net or weaved 0.1 gets the capability "bandwidth", and
 # stays the same otherwise.
 atf_test_case older_configuration
@@ -326,6 +339,7 @@ atf_init_test_cases() {
 	atf_add_test_case fastdp
 	atf_add_test_case install_cni
 	atf_add_test_case not_ready
+	atf_add_test_case other_network
 	atf_add_test_case older_configuration
 	atf_add_test_case other_owner
 	atf_add_test_case alone

@@ -1,0 +1,93 @@
+"""A kubectl for rotate_test.sh. The cluster is the file cluster.json.
+
+A node has "password", which its pod was started with, "step" of its rotation and
+"starts". These change how it behaves:
+
+  down     the kubelet does not answer
+  idle     the pod is not ready
+  crashed  weaved does not run
+  breaks   after a restart, weaved does not run
+  mute     weavectl fails
+  slow     the next pod still gets the former password
+  keeps    weaved refuses to finish
+  former   it has a connection with the old password at so many more looks
+"""
+import base64, fcntl, json, os, subprocess, sys
+
+words = sys.argv[1:]
+line = ' '.join(words)
+given = sys.stdin.read() if '/dev/stdin' in words or '-f' in words else ''
+file = open('cluster.json', 'r+')
+fcntl.flock(file, fcntl.LOCK_EX)
+cluster = json.load(file)
+nodes = cluster['nodes']
+print(line, file=open('calls', 'a'))
+
+
+def pod(name, node):
+    state = 'waiting' if node.get('crashed') else 'running'
+    return {'metadata': {'name': f'{name}-{node["starts"]}'}, 'spec': {'nodeName': name},
+            'status': {'containerStatuses': [{
+                'name': 'weave', 'state': {state: {}}, 'started': state == 'running',
+                'ready': state == 'running' and not node.get('idle')}]}}
+
+
+def restart(node):
+    node['starts'] += 1
+    node['crashed'] = node.get('breaks')
+    if not node.pop('slow', False):
+        node.update(password=cluster['secret']['data']['it'], step='committed')
+
+
+def merge(old, new):
+    for key, value in new.items():
+        old[key] = merge(old.get(key, {}), value) if isinstance(value, dict) else value
+    return old
+
+
+def run(node, script):
+    if node.get('down') or node.get('crashed') or node.get('mute'):
+        sys.exit('error: no answer')
+    if 'finish' in script and not node.get('keeps'):
+        node['step'] = 'before'
+    former = node['starts'] and node['step'] == 'before' and node.get('former')
+    if former:
+        node['former'] -= 1
+    subprocess.run(['sh', '-c', 'weavectl() { case $2 in rotate-key) echo "$STATUS" ;;'
+                    'status) echo "$KEYS" ;; esac; }; ' + script], env={
+        'PATH': os.environ['PATH'], 'STATUS': json.dumps([{'Step': node['step']}]),
+        'KEYS': json.dumps([{'Password': 'former' if former else 'primary'}]),
+        'WEAVE_PASSWORD': base64.b64decode(node['password']).decode()})
+
+
+answer = None
+if 'get nodes' in line:
+    answer = {'items': [{'metadata': {'name': name}, 'status': {
+        'addresses': [{'address': name}],
+        'conditions': [{'type': 'Ready', 'status': 'Unknown' if node.get('down') else 'True'}]}}
+        for name, node in nodes.items()]}
+elif 'get pods' in line:
+    answer = {'items': [pod(name, node) for name, node in nodes.items()
+                        if 'nodeName' not in line or 'nodeName=' + name in line]}
+elif 'get daemonset' in line:
+    answer = cluster['daemonset']
+elif 'get secret' in line:
+    answer = cluster.get('secret')
+elif 'patch secret' in line or 'create' in words:
+    cluster['secret'] = merge(cluster.get('secret', {}), json.loads(given))
+    merge(cluster['secret']['data'], cluster.get('reverted', {}))
+elif 'annotate' in words:
+    cluster['secret']['metadata']['annotations'] = {}
+elif 'delete' in words:
+    for name, node in nodes.items():
+        if f'{name}-{node["starts"]}' in words and not node.get('down'):
+            restart(node)
+elif 'exec' in words:
+    run(nodes[words[words.index('exec') + 1][0]], words[-1])
+else:
+    sys.exit('unexpected: ' + line)
+if answer:
+    print(json.dumps(answer))
+file.seek(0)
+json.dump(cluster, file)
+file.truncate()

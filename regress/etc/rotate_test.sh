@@ -1,0 +1,117 @@
+# Tests "kubectl weave rotate-key" against rotate_kubectl.py. "make
+# check-cluster" runs it on a real cluster.
+
+OLD=b2xk # "old"
+
+# cluster [PROGRAM]: the nodes a, b and c, changed by a program of jq.
+cluster() {
+	mkdir -p bin
+	printf '#!/bin/sh\nexec python3 -IS "%s" "$@"\n' \
+	    "$WEAVED_SRCDIR/regress/etc/rotate_kubectl.py" >bin/kubectl
+	printf '#!/bin/sh\n' >bin/sleep
+	chmod +x bin/*
+	PATH=$PWD/bin:$PATH
+	: >calls
+	jq -n --arg old $OLD '{password: $old, step: "before", starts: 0} as $node | {
+	    nodes: {a: $node, b: $node, c: $node},
+	    secret: {metadata: {resourceVersion: "7"}, data: {it: $old}},
+	    daemonset: {status: {desiredNumberScheduled: 3}, spec: {template: {spec: {
+		containers: [{name: "weave", env: [{name: "WEAVE_PASSWORD",
+		valueFrom: {secretKeyRef: {name: "mine", key: "it"}}}]}]}}}}} | '"${1:-.}" \
+	    >cluster.json
+}
+
+# rotate STATUS PATTERN [ARGUMENT]
+rotate() {
+	status=0
+	sh "$WEAVED_SRCDIR/etc/kubernetes/kubectl-weave.sh" rotate-key ${3:+"$3"} >out 2>&1 ||
+	    status=$?
+	[ "$status" = "$1" ] || atf_fail "status $status: $(cat out)"
+	atf_check -o match:"$2" cat out
+}
+
+# says EXPECTED PROGRAM
+says() {
+	atf_check -o inline:"$1\n" jq -cr "$2" cluster.json
+}
+
+deleted() {
+	atf_check -o inline:"$1\n" sh -c "sed -n 's/.*delete.*not-found //p' calls | paste -sd ,"
+}
+
+atf_test_case absent
+absent_body() {
+	cluster '.nodes.a.down = true | .nodes.c.idle = true'
+	rotate 0 '^The old password is refused on all 2 nodes'
+	atf_check -o match:'^a: down' -o match:'^b: restarted \(2 of 2\)' cat out
+	deleted a-0,c-0,b-0,a-0
+	says true '.secret.data.it as $new | ($new | @base64d | length) == 32 and
+	    all(.nodes.b, .nodes.c; .password == $new and .step == "before")'
+	says "$(printf %s $OLD | sha256sum | cut -c 1-64)\n" \
+	    '.secret.data["retired-passwords"] | @base64d'
+	says '7 {}' '.secret.metadata | "\(.resourceVersion) \(.annotations)"'
+	jq -r '.secret.data.it | ., @base64d' cluster.json >password
+	atf_check -s exit:1 grep -F -f password out calls
+}
+
+# A node that breaks stops the command, which then goes on with the same password.
+atf_test_case again
+again_body() {
+	cluster '.nodes.a.breaks = true'
+	export KUBECTL_WEAVE_WAIT=0
+	rotate 1 'a is not ready'
+	deleted a-0
+	new=$(jq -r .secret.data.it cluster.json)
+	rotate 0 '^a: weaved is not running'
+	says "$new $new" '"\(.secret.data.it) \(.nodes.c.password)"'
+}
+
+atf_test_case late
+late_body() {
+	cluster '.nodes.a.slow = true | .nodes.b.former = 2 |
+	    .daemonset.spec.updateStrategy.rollingUpdate.maxUnavailable = "50%"'
+	rotate 0 '^b: waiting for connections with the old password'
+	deleted 'a-0 b-0,c-0,a-1'
+	says 0 .nodes.b.former
+}
+
+atf_test_case finish
+finish_body() {
+	cluster '.nodes.b.password = "eA==" | .nodes.b.keeps = true'
+	rotate 1 'b may still accept the old password' finish
+	deleted b-0
+	says $OLD .secret.data.it
+}
+
+atf_test_case first
+first_body() {
+	cluster 'del(.secret) | .nodes |= {a: (.a | .crashed = true)}'
+	rotate 0 'refused on all 1 nodes'
+	says mine .secret.metadata.name
+}
+
+refuses() {		# pattern program
+	cluster "$2"
+	rotate 1 "$1"
+	says $OLD .secret.data.it
+	atf_check -s exit:1 grep delete calls
+}
+
+atf_test_case refusals
+refusals_body() {
+	refuses 'from a Secret' '.daemonset.spec.template.spec.containers[0].env = []'
+	refuses 'move from Weave Net' '.daemonset.spec.updateStrategy.type = "OnDelete"'
+	refuses 'b: weavectl does not answer' '.nodes.b.mute = true'
+	refuses 'comes from ExternalSecret x' \
+	    '.secret.metadata.ownerReferences = [{kind: "ExternalSecret", name: "x"}]'
+	refuses 'has put a retired password' '.reverted.it = $old'
+}
+
+atf_init_test_cases() {
+	atf_add_test_case absent
+	atf_add_test_case again
+	atf_add_test_case late
+	atf_add_test_case finish
+	atf_add_test_case first
+	atf_add_test_case refusals
+}
