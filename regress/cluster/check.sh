@@ -12,12 +12,13 @@ cd "$(dirname "$0")/../.."
 export PROXY=${PROXY:-iptables} STACK=${STACK:-4}
 build=$(realpath "$1")
 shift
-work=$build/cluster/$PROXY-$STACK old=$build/cluster/old
+work=$build/cluster/$PROXY-$STACK
 export CLUSTER=$work/nodes
 PATH=$work/bin:$build/tools/bin:$PATH
 chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
-release=173ffb0b # the release from which an upgrade is tested
+# The releases from which an upgrade is tested, by manifest and by chart.
+old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
 case $STACK in
 4) range=10.32.0.0/12 dns=10.96.0.10 ;;
 46) range='10.32.0.0/12\,fd00:32::/64' dns=10.96.0.10 ;;
@@ -71,6 +72,7 @@ ready_nodes() {
 }
 
 password() { system get secret weave-passwd -o 'jsonpath={.data.weave-passwd}'; }
+new_password() { head -c 24 /dev/urandom | base64 | tr -d '\n'; }
 generation() { system get daemonset weave-net -o 'jsonpath={.metadata.generation}'; }
 
 rolled_out() {
@@ -99,10 +101,10 @@ pod() {
 
 # Sends numbers from node 1 by way of node 2 to node 3, on two TCP connections
 # that are never made again.
-start_traffic() {	# image
+start_traffic() {	# image [last node]
 	local next listen='nc -d -l 7000'
 	[[ $STACK != 6* ]] || listen='nc -6 -d -l 7000'
-	pod sink 3 "$1" "$listen >/tmp/numbers"
+	pod sink "${2:-3}" "$1" "$listen >/tmp/numbers"
 	next=$(kubectl get pod sink -o 'jsonpath={.status.podIP}')
 	pod relay 2 "$1" "$listen | { sleep 1; nc $next 7000; }"
 	next=$(kubectl get pod relay -o 'jsonpath={.status.podIP}')
@@ -119,15 +121,15 @@ end_traffic() {
 	kubectl exec sink -- cat /tmp/numbers |
 	    awk '$1 != NR { exit 1 } END { print NR, "numbers arrived in order" }' ||
 	    fail "numbers are missing"
-	kubectl delete pods -l app=traffic --wait=false >/dev/null
+	kubectl delete pods -l app=traffic >/dev/null
 }
 
 step_start() {
-	local images=("$build/weaved-image.tar")
-	if [ "$STACK" = 4 ]; then
-		regress/cluster/old_image.sh $release "$old" "$build/image/cache"
+	local images=("$build/weaved-image.tar") old
+	[ "$STACK" != 4 ] || for old in "$old_manifest" "$old_chart"; do
+		regress/cluster/old_image.sh "${old##*/}" "$old" "$build/image/cache"
 		images+=("$old/image.tar")
-	fi
+	done
 	nodes down
 	nodes up 3 "${images[@]}"
 	kubectl version | grep Server
@@ -138,7 +140,7 @@ step_validation() {
 	said=$(helm lint --strict $chart 2>&1) || fail "$said"
 	! grep -E 'INFO|WARN|ERROR' <<<"$said" || fail "helm lint has remarks"
 	said=$({
-		helm template weaved $chart --set metrics.dashboard=true |
+		helm template weaved $chart --set metrics.dashboard=true --skip-tests |
 		    kubectl apply --dry-run=server --validate=strict -f - &&
 		kubectl apply --dry-run=server --validate=strict -k etc/kubernetes
 	} 2>&1 >/dev/null) || fail "$said"
@@ -175,6 +177,67 @@ step_install() {
 	kubectl weave test | tee "$work/test"
 	! grep -q skipped "$work/test" || fail "the test skipped a step"
 	! prints weave-test kubectl get namespaces >/dev/null || fail "the test left its pods"
+	helm test weaved --timeout 2m | grep 'Phase: *Succeeded'
+}
+
+# as_node1 ARGUMENT...: kubectl with the rights of weaved's pod on node 1.
+as_node1() {
+	local pod
+	pod=$(daemon_on 1)
+	kubectl config view --raw -o json | jq --rawfile token <(system create token weave-net \
+	    --bound-object-kind Pod --bound-object-name "${pod#pod/}") \
+	    '.users[0].user = {token: $token | rtrimstr("\n")}' >"$work/node1.conf"
+	system --kubeconfig "$work/node1.conf" "$@"
+}
+
+# patch_status NODE PATCH: kubectl reads before it patches, which weaved may not.
+patch_status() {
+	local server
+	as_node1 version >/dev/null
+	server=$(jq -r '.clusters[0].cluster.server' "$work/node1.conf")
+	jq -r '"Authorization: Bearer \(.users[0].user.token)"' "$work/node1.conf" |
+	    nodes run curl -sg --noproxy '*' --cacert "$CLUSTER/ca.crt" -H @- -X PATCH -d "$2" \
+	    -H 'Content-Type: application/merge-patch+json' \
+	    "$server/api/v1/nodes/$1/status?dryRun=All" | jq -r '.message // "allowed"'
+}
+
+step_rights() {
+	local ours='{"metadata": {"annotations": {"weaved/bridge-address": "10.32.0.9"}}}' patch
+	prints ^allowed patch_status node1 "$ours"
+	prints 'only its own node' patch_status node2 "$ours"
+	for patch in '{"metadata": {"labels": {"a": "b"}}}' '{"metadata": {"annotations": {"a": "b"}}}' \
+	    '{"metadata": {"annotations": null}}' '{"metadata": {"finalizers": ["a/b"]}}' \
+	    '{"status": {"addresses": [{"type": "InternalIP", "address": "10.77.0.2"}]}}'; do
+		prints "may not change its node's" patch_status node1 "$patch"
+	done
+	prints 'only the ConfigMap weave-net' as_node1 create configmap other
+}
+
+# The configuration of another network sorts first on node 3.
+step_leftover() {
+	local file=/etc/cni/net.d/10-containerd-net.conflist
+	nodes on 3 cp /usr/lib/cni/{bridge,host-local} /opt/cni/bin
+	nodes on 3 tee $file >/dev/null <<-END
+	{"cniVersion": "1.0.0", "name": "other", "plugins": [{"type": "bridge", "bridge": "cni0",
+	"ipam": {"type": "host-local", "subnet": "10.88.0.0/16"}}]}
+	END
+	complains 'node3: the CNI configuration 10-containerd-net.conflist comes before' status
+	pod stranger 3 "$image" 'sleep 3600'
+	nodes on 3 rm $file
+	complains 'node3: pods are not attached to weaved.*: default/stranger$' doctor
+	kubectl delete pod stranger >/dev/null
+	nodes on 3 ip link delete cni0
+	kubectl weave status
+}
+
+# The container weave-cni cannot write on node 3.
+step_read_only() {
+	nodes on 3 mount -o remount,bind,ro /opt/cni/bin
+	system delete "$(daemon_on 3)" >/dev/null
+	complains 'node3: the container weave-cni is not running .*Read-only' status
+	nodes on 3 mount -o remount,bind,rw /opt/cni/bin
+	system delete "$(daemon_on 3)" >/dev/null
+	rolled_out
 }
 
 # A pod reaches itself through a Service, and its bandwidth is limited.
@@ -207,6 +270,7 @@ step_guides() {
 step_report() {
 	kubectl weave report "$work/report.tar.gz"
 	tar -xzOf "$work/report.tar.gz" weave-report/node3/report.json | jq -e .Router.Peers >/dev/null
+	prints 10-weave.conflist tar -xzOf "$work/report.tar.gz" weave-report/node3/cni.txt >/dev/null
 	! prints "$(password)|$(password | base64 -d)" tar -xzOf "$work/report.tar.gz" \
 	    >/dev/null || fail "the report has the password"
 }
@@ -218,13 +282,96 @@ step_rotation() {
 	[ "$(password)$(generation)" = "$before" ] ||
 	    fail "an upgrade without changes replaced the password or the pods"
 	start_traffic "$image"
-	head -c 24 /dev/urandom | base64 | tr -d '\n' |
-	    install_chart --set-file password.value=/dev/stdin
+	new_password | install_chart --set-file password.value=/dev/stdin
 	rolled_out
 	for n in 1 2 3; do
 		eventually 30 prints 'password changed' system logs "$(daemon_on $n)"
 	done
 	end_traffic
+	eventually 60 kubectl weave status
+}
+
+# refuses PASSWORD NODE: a daemon on the control plane, with this password in
+# base64, is told that it is wrong.
+refuses() {
+	local peer=10.77.0.$2
+	[[ $STACK != 6* ]] || peer=[fd00:77::$2]
+	# shellcheck disable=SC2016 # for the other shell
+	WEAVE_PASSWORD=$(base64 -d <<<"$1") nodes on 0 sh -c '"$0/etc/accounts.sh"
+	    "$1/weaved" -d -o "peers=$2" -o listen=:: -o fast-path=no 2>/run/log &
+	    for _ in $(seq 60); do
+		"$1/weavectl" status connections 2>&1 | grep -E "mismatch|established" && break
+		sleep 0.5
+	    done; kill $!; wait' "$PWD" "$build/debian/$(dpkg --print-architecture)" "$peer" |
+	    grep 'password mismatch'
+}
+
+# With node 3 down, and interrupted after the first node.
+step_rotate_key() {
+	local old new
+	old=$(password)
+	start_traffic "$image" 1
+	nodes stop 3
+	eventually 120 prints '^ready: node1 node2\.$' ready_nodes
+	# The command ends at its next line of output.
+	kubectl weave rotate-key 2>&1 | head -n 1 || true
+	new=$(password)
+	[ "$new" != "$old" ] || fail "the Secret has the old password"
+	kubectl weave rotate-key 2>&1 | tee "$work/said"
+	grep -q '^node3: down' "$work/said"
+	[ "$(password)" = "$new" ] || fail "the second run made another password"
+	! grep -qF -e "$new" -e "$(base64 -d <<<"$new")" "$work/said" || fail "it printed the password"
+	refuses "$old" 1
+	refuses "$old" 2
+	nodes start 3
+	rolled_out
+	eventually 120 kubectl weave status
+	refuses "$old" 3
+	end_traffic
+}
+
+# After the last two steps, Helm's revisions and values have retired passwords.
+step_rollback() {
+	local before
+	before=$(password)
+	start_traffic "$image"
+	prints 'password.value has no effect' helm upgrade weaved $chart --reuse-values >/dev/null ||
+	    fail "Helm does not tell of the retired password"
+	helm rollback weaved 1
+	rolled_out
+	[ "$(password)" = "$before" ] || fail "a retired password is back"
+	end_traffic
+	eventually 60 kubectl weave status
+}
+
+# Guides for Weave Net begin with this Secret.
+step_secret_first() {
+	local before
+	start_traffic "$image"
+	helm uninstall weaved --wait >/dev/null
+	system delete secret weave-passwd >/dev/null
+	new_password | system create secret generic weave-passwd --from-file weave-passwd=/dev/stdin
+	before=$(password)
+	install_chart
+	rolled_out
+	[ "$(password)" = "$before" ] || fail "the chart replaced the password"
+	end_traffic
+	eventually 60 kubectl weave status
+}
+
+# A guide's way to a new password. Its repair must leave Helm in charge.
+step_set_env() {
+	system set env daemonset/weave-net -c weave \
+	    WEAVE_PASSWORD=valueFrom:secretKeyRef:name=weave-passwd-new,key=weave-passwd
+	rolled_out
+	complains 'kubectl set env cannot' status
+	kubectl weave rotate-key
+	system get secret weave-passwd -o json | jq '{apiVersion, kind, data, metadata: {name: "mine"}}' |
+	    system create -f -
+	install_chart --set password.secret=mine,maxUnavailable=100%
+	install_chart --set maxUnavailable=100%
+	rolled_out
+	system delete secret mine >/dev/null
 	eventually 60 kubectl weave status
 }
 
@@ -260,6 +407,9 @@ step_wrong_password() {
 	nodes stop 3
 	nodes start 3
 	complains 'node1, node2: no connection to node3: .*password' status
+	complains 'rotate-key finish' doctor
+	kubectl weave rotate-key finish
+	eventually 60 prints '^node3 .* 2  *2 ' kubectl weave status
 }
 
 # A node has its CNI configuration from before, but weaved cannot start.
@@ -282,10 +432,9 @@ step_cleartext() {
 	complains 'node1, node2, node3: encryption is off' status
 }
 
-# Removes weaved as docs/kubernetes.md says, installs the release by its
-# manifest, and upgrades it to the chart under traffic.
-step_upgrade() {
-	local n before
+# Removes weaved as docs/kubernetes.md says.
+remove_weaved() {
+	local n
 	helm uninstall weaved --wait >/dev/null
 	system delete configmap/weave-net secret/weave-passwd >/dev/null
 	for n in 1 2 3; do
@@ -294,9 +443,14 @@ step_upgrade() {
 		nodes stop $n
 		nodes start $n
 	done
-	system create secret generic weave-passwd \
-	    --from-literal=weave-passwd="$(head -c 24 /dev/urandom | base64)" >/dev/null
-	kubectl apply -f "$old/weaved.yaml" >/dev/null
+}
+
+# Installs a release by its manifest, and upgrades it to the chart under traffic.
+step_upgrade() {
+	local before
+	remove_weaved
+	new_password | system create secret generic weave-passwd --from-file weave-passwd=/dev/stdin
+	kubectl apply -f "$old_manifest/weaved.yaml" >/dev/null
 	rolled_out
 	prints 'Version: 0.1.0' kubectl weave --node node1 status >/dev/null
 	before=$(password)
@@ -308,6 +462,57 @@ step_upgrade() {
 	eventually 60 kubectl weave status
 	cat "$work/last"
 	kubectl weave test
+}
+
+# Installs a release by its chart, with a password among the values.
+step_upgrade_chart() {
+	local before tag=weaved:${old_chart##*/}
+	remove_weaved
+	new_password | helm install weaved "$old_chart/chart" --set "image=$tag" \
+	    --set-file password.value=/dev/stdin >/dev/null
+	rolled_out
+	before=$(password)
+	start_traffic "$tag"
+	helm upgrade weaved $chart --reset-then-reuse-values --set "image=$image" >/dev/null
+	rolled_out
+	[ "$(password)" = "$before" ] || fail "the upgrade replaced the password"
+	helm rollback weaved
+	rolled_out
+	helm upgrade weaved $chart --reuse-values --set "image=$image" >/dev/null
+	rolled_out
+	kubectl weave rotate-key
+	end_traffic
+	eventually 60 kubectl weave status
+	kubectl weave test
+}
+
+# Replaces the cluster by one of two nodes with these ranges.
+other_cluster() {	# pods services
+	nodes down
+	PODS=$1 SERVICES=$2 nodes up 2 "$build/weaved-image.tar"
+	eventually 60 prints / kubectl get node node1 -o 'jsonpath={.spec.podCIDR}'
+	dns=${2%.*}.10
+	prints "probably: --set range=$1" helm install weaved $chart ||
+	    fail "Helm does not name the cluster's range"
+}
+
+step_k3s() {
+	other_cluster 10.42.0.0/16 10.43.0.0/16
+	install_chart
+	complains '10\.43\.0\.1' status
+	install_chart --set range=10.42.0.0/16
+	restart_all
+	start_dns
+	kubectl weave test
+}
+
+step_cluster_cidr() {
+	other_cluster 10.244.0.0/16 10.96.0.0/16
+	install_chart
+	rolled_out
+	prints 'cannot use the Service .*--cluster-cidr' kubectl weave test ||
+	    fail "the test missed that kube-proxy hides clients"
+	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
 }
 
 finish() {
@@ -329,10 +534,10 @@ finish() {
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
-	set -- start validation missing_secret install pod guides report \
-	    rotation udp_blocked settings wrong_password reboot cleartext
-	# The release had no IPv6.
-	[ "$STACK" != 4 ] || set -- "$@" upgrade
+	set -- start validation missing_secret install rights pod guides report \
+	    leftover read_only rotation rotate_key rollback secret_first set_env \
+	    udp_blocked settings wrong_password reboot cleartext
+	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart k3s cluster_cidr
 fi
 rm -rf "$work/failed"
 install -D etc/kubernetes/kubectl-weave.sh "$work/bin/kubectl-weave"

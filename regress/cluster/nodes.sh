@@ -16,6 +16,10 @@
 #   PROXY     mode of kube-proxy: iptables (default) or nftables
 #   STACK     families of addresses, the primary one first: 4 (default), 46, 64, 6
 #
+# For "up", these give IPv4 ranges in place of 10.32.0.0/12 and 10.96.0.0/16:
+#   PODS      --cluster-cidr, of which each node then gets a part as its podCIDR
+#   SERVICES  a /16 for Services
+#
 # Node N has the addresses 10.77.0.N and fd00:77::N, the control plane those with
 # 100. Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log.
 set -eu
@@ -43,8 +47,10 @@ both() {
 
 primary() { both "$@" | cut -d, -f1; }
 
-pods=$(both 10.32.0.0/12 fd00:32::/64)
-services=$(both 10.96.0.0/16 fd00:96::/112)
+[ ! -e "$dir/ranges" ] || IFS=, read -r PODS SERVICES <"$dir/ranges"
+: "${PODS:=}" "${SERVICES:=10.96.0.0/16}"
+pods=$(both "${PODS:-10.32.0.0/12}" fd00:32::/64)
+services=$(both "$SERVICES" fd00:96::/112)
 api=$(primary "$net.100" "${net6}100")
 server=https://$(primary "$api" "[$api]"):6443
 any=$(primary 0.0.0.0 ::)
@@ -201,7 +207,8 @@ control_plane() {
 	    --kubelet-preferred-address-types=InternalIP
 	keep 0/kube-controller-manager kube-controller-manager --leader-elect=false \
 	    --kubeconfig="$dir/manager.conf" --use-service-account-credentials \
-	    --service-account-private-key-file="$dir/sa.key" --root-ca-file="$dir/ca.crt"
+	    --service-account-private-key-file="$dir/sa.key" --root-ca-file="$dir/ca.crt" \
+	    ${PODS:+--allocate-node-cidrs "--cluster-cidr=$pods"}
 	keep 0/kube-scheduler kube-scheduler --leader-elect=false --kubeconfig="$dir/scheduler.conf"
 }
 
@@ -222,7 +229,7 @@ node() {
 	    --container-runtime-endpoint=unix:///run/containerd/containerd.sock \
 	    --cgroups-per-qos=false --enforce-node-allocatable= \
 	    --image-gc-high-threshold=100 --fail-swap-on=false --oom-score-adj=0 --eviction-hard= \
-	    --cluster-dns="$(primary 10.96.0.10 fd00:96::a)" --cluster-domain=cluster.local
+	    --cluster-dns="$(primary "${SERVICES%.*}.10" fd00:96::a)" --cluster-domain=cluster.local
 	keep "$1/kube-proxy" kube-proxy --kubeconfig="$dir/proxy.conf" \
 	    --hostname-override="node$1" --cluster-cidr="$pods" --oom-score-adj=0 \
 	    --proxy-mode="$proxy" --bind-address="$any" \
@@ -285,10 +292,11 @@ up() {
 	[ ! -e "$dir" ] || die "$dir exists: nodes.sh down"
 	[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
 	mkdir -p "$dir/images"
+	echo "$PODS,$SERVICES" >"$dir/ranges"
 	for n in $(seq 2 $#); do ln -s "$(realpath "${!n}")" "$dir/images/$n.tar"; done
 	openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=cluster-ca \
 	    -keyout "$dir/ca.key" -out "$dir/ca.crt" 2>/dev/null
-	certify api /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,IP:127.0.0.1,IP:$api,IP:10.96.0.1,IP:fd00:96::1"
+	certify api /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,IP:127.0.0.1,IP:$api,IP:${SERVICES%.*}.1,IP:fd00:96::1"
 	certify sa /CN=service-accounts
 	account admin /O=system:masters/CN=admin
 	account manager /CN=system:kube-controller-manager
