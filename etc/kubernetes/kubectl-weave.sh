@@ -73,10 +73,7 @@ def pods_network: select(.status) |
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
-		"that of weaved, so new pods get another network; remove it"),
-	(.strangers // [] | select(. != []) | "pods are not attached to weaved, and so " +
-		"neither encrypted nor isolated; delete them: " + names),
-	(.unchecked // empty | "cannot tell whether pods are attached to weaved: " + .);
+		"that of weaved, so new pods get another network; remove it");
 def warnings: absence, .status.Warnings[]?, unconnected, cleartext, guard_findings,
 	pods_network,
 	(select(.status and .state == "is not ready") | "the pod \(.pod) is not ready");
@@ -92,13 +89,16 @@ query() {		# program [option...]
 }
 
 # Writes cluster.json: the nodes with their pods of weaved, and which node has
-# which address.
+# which address. Like the daemon, it leaves out nodes that cannot run weaved.
 find_nodes() {
 	kube get nodes -o json >"$work/nodes.json"
 	kube -n kube-system get pods -l name=weave-net -o json >"$work/pods.json"
 	jq -s '(.[1].items | sort_by(.metadata.creationTimestamp) |
 	    map(select(.spec.nodeName) | {(.spec.nodeName): .}) | add // {}) as $pods |
-	    .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows")) | {
+	    .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
+		(.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
+		.type != "virtual-kubelet" and
+		.["eks.amazonaws.com/compute-type"] != "fargate"))) | {
 		pods: $pods | length,
 		at: [.[] | {(.status.addresses[]?.address): .metadata.name}] | add,
 		nodes: map(.metadata.name as $node | $pods[$node] as $pod |
@@ -152,43 +152,20 @@ in_daemon() {		# pod script
 	    timeout $ANSWER_SECONDS sh -c "$2"
 }
 
-# Prints the pods that run on a node, and that must have a port in its bridge.
-running_pods() {	# node
-	kube get pods -A --field-selector "spec.nodeName=$1" -o json | jq -e '[.items[] |
-	    select((.spec.hostNetwork or .metadata.deletionTimestamp | not) and
-		.status.podIP and any(.status.containerStatuses[]?; .state.running)) |
-	    {name: "\(.metadata.namespace)/\(.metadata.name)", address: .status.podIP}]'
-}
-
-# Prints those that have none. A pod may end meanwhile, so it must run before and
-# after the look at the bridge.
-find_strangers() {	# node pod
-	pods=$(running_pods "$1") || return
-	if [ "$pods" != '[]' ]; then
-		pods=$({ echo "$pods"; in_daemon "$2" 'weavectl -j ps'; } | jq -e -s '
-		    select(length == 2) |
-		    [.[1][] | select(.Port != "").Addresses[] | sub("/.*"; "")] as $ours |
-		    .[0] | map(select([.address] - $ours != []))') || return
-	fi
-	{ echo "$pods"; [ "$pods" = '[]' ] || running_pods "$1"; } |
-	    jq -s '{strangers: (.[0] - (.[0] - last) | map(.name))}'
-}
-
 in_installer() {	# pod script
 	kube -n kube-system exec "$1" -c weave-cni -- sh -c "cd /host/etc/cni/net.d || exit; $2"
 }
 
-# Prints objects that tell whether a node's pods get our network. The runtime
-# takes the first configuration, which may pass pods on to us, as Multus does.
-ask_cni() {		# node pod
-	find_strangers "$1" "$2" 2>"$file.error" ||
-	    jq -n --arg error "$(last_error "$file.error")" '{unchecked: $error}'
-	if foreign=$(in_installer "$2" 'first=$(ls | grep -E "\.(conf|conflist|json)$" | head -n 1)
+# Prints an object that tells whether a node's next pods get our network; the
+# daemon knows it of those that run. The runtime takes the first configuration,
+# which may pass pods on to us, as Multus does.
+ask_cni() {		# pod
+	if foreign=$(in_installer "$1" 'first=$(ls | grep -E "\.(conf|conflist|json)$" | head -n 1)
 	    [ -z "$first" ] || grep -qE "weave|multus" "$first" || echo "$first"' 2>/dev/null)
 	then
 		jq -n --arg foreign "$foreign" '{foreign: $foreign}'
 	else
-		kube -n kube-system logs "$2" -c weave-cni --tail=1 2>/dev/null |
+		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'
 	fi
 }
@@ -201,7 +178,7 @@ ask_node() {		# node pod more
 	    >"$file.out" 2>"$file.error" &&
 	    jq -e -s 'select(length >= 2) | {status: .[0], connections: .[1], doctor: .[2]}' \
 	    "$file.out" >"$file.daemon" 2>>"$file.error" &&
-	    ask_cni "$1" "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
+	    ask_cni "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
 	    >"$file.json" && return
 	! kube -n kube-system logs "$2" -c weave --tail=1 >"$file.log" 2>&1 ||
 	    ! grep -q '^weaved: ' "$file.log" || mv "$file.log" "$file.error"
@@ -248,13 +225,9 @@ command_status() {
 command_doctor() {
 	find_nodes
 	ask_nodes 'weavectl -j doctor;'
-	# Daemons go on dialling a deleted node for a while, although nobody named it.
-	query 'def told($result): [.connections[]? | select(.Direct).Address] as $named |
-		.doctor.Checks[]? | if .Result == "problem" and
-		    (.Peer // "" | test(":[0-9]+$") and node_at == null and [.] - $named != [])
-		then .Result = "note" | .Advice = "it is no node of the cluster" else . end |
-		select(.Result == $result) |
-		(.Peer // "" | if . == "" then "" else "to \(node_at // .): " end) +
+	query 'def told($result): .doctor.Checks[]? | select(.Result == $result) |
+		(.Peer // "" | if . == "" then ""
+		else "to \((sub(".* at "; "") | node_at) // .): " end) +
 		.Text + (.Advice | if . == "" then "" else "; " + . end);
 	    (findings(absence, told("problem"), cleartext, guard_findings, pods_network,
 		(select(any(.connections[]?; (.Cause // "" | test("^password mismatch")) and peer_node)) |
@@ -504,7 +477,7 @@ command_test() {
 	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
 	step "the nodes are connected" query 'findings(unconnected) | grouped'
 	step "the connections are encrypted" query 'findings(cleartext) | grouped'
-	step "pods get the network of weaved" query 'findings(pods_network) | grouped'
+	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
 	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
 	step "start pods in $namespace" start_pods
 	[ ! -s "$work/clients" ] || try_pods
@@ -695,7 +668,7 @@ await_pod() {		# node former-pod ready|idle
 	    any(.items[] | select(.metadata.name != $old).status.containerStatuses[]?;
 		.name == "weave" and (.ready or ($was == "idle" and .started)))' >/dev/null
 	do
-		[ "$(date +%s)" -lt $end ] || return 1
+		[ "$(date +%s)" -lt "$end" ] || return 1
 		sleep 1
 	done
 }

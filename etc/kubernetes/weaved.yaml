@@ -29,9 +29,10 @@ metadata:
     app.kubernetes.io/instance: "weaved"
     app.kubernetes.io/version: "0.2.0"
 rules:
-  # The nodes are the peers.
+  # The nodes are the peers. The pods are for network policies, and tell whether
+  # a pod of this node has got another network.
   - apiGroups: ['']
-    resources: [nodes]
+    resources: [nodes, pods]
     verbs: [list, watch]
   # for the condition NetworkUnavailable, and the annotations weaved/*
   - apiGroups: ['']
@@ -40,10 +41,6 @@ rules:
   # for network policies, and for exemptions from the guard
   - apiGroups: ['']
     resources: [namespaces]
-    verbs: [list, watch]
-  # for network policies
-  - apiGroups: ['']
-    resources: [pods]
     verbs: [list, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]

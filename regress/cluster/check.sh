@@ -224,10 +224,10 @@ step_leftover() {
 	complains 'node3: the CNI configuration 10-containerd-net.conflist comes before' status
 	pod stranger 3 "$image" 'sleep 3600'
 	nodes on 3 rm $file
-	complains 'node3: pods are not attached to weaved.*: default/stranger$' doctor
+	complains 'node3: .*default/stranger' doctor
 	kubectl delete pod stranger >/dev/null
 	nodes on 3 ip link delete cni0
-	kubectl weave status
+	eventually 90 kubectl weave status
 }
 
 # The container weave-cni cannot write on node 3.
@@ -394,7 +394,7 @@ step_udp_blocked() {
 	    ip saddr 10.77.0.2 meta l4proto udp drop;
 	    ip6 saddr fd00:77::2 meta l4proto udp drop; }; }'
 	complains 'node1: no connection to node2: .*UDP' status
-	complains 'node[12]: to .*node[12].*UDP' doctor
+	complains 'problem  node[12]: to node[12]: .*UDP' doctor
 	prints 'node1: no connection to node2' kubectl weave test | tee "$work/test"
 	grep -q 'pod to pod.* ok$' "$work/test" || fail "node 3 does not relay"
 	nodes on 1 nft delete table inet block

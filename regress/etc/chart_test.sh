@@ -1,5 +1,7 @@
 # Tests what the Helm chart gives for its values. "make check-cluster" tests
 # it with a real cluster.
+#
+# shellcheck disable=SC2016 # jq expands its own variables
 
 chart=$WEAVED_SRCDIR/etc/helm/weaved
 
@@ -223,10 +225,10 @@ may_read() {		# resources values
 atf_test_case rights
 rights_body() {
 	find_helm
-	may_read 'nodes namespaces' policies=false
-	may_read nodes policies=false,guard=false
-	may_read nodes settings.expect-npc=Off,settings.guard=no
-	may_read 'nodes namespaces pods networkpolicies' \
+	may_read 'nodes pods namespaces' policies=false
+	may_read 'nodes pods' policies=false,guard=false
+	may_read 'nodes pods' settings.expect-npc=Off,settings.guard=no
+	may_read 'nodes pods namespaces networkpolicies' \
 	    policies=false,guard=false,settings.expect-npc=yes
 	says '["Deny"]' .ValidatingAdmissionPolicyBinding.spec.validationActions
 	render --kube-version 1.29.9-eks-1

@@ -32,8 +32,6 @@ cluster() {
 	pod=$(echo "$*" | sed -n 's/.*\(exec\|logs\) pod-\([a-z]\).*/\2/p')
 	case $* in
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
-	*'get pods -A'*) cat "$(echo "$*" | sed 's/.*nodeName=\(.\).*/\1/').pods" ;;
-	*'-j ps') cat "$pod.ps"; [ ! -e "$pod.later" ] || mv "$pod.later" "$pod.pods" ;;
 	*exec*weave-cni*) for script; do :; done; sh -c "cd $pod.cni${script#*net.d}" ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
@@ -58,8 +56,6 @@ cluster() {
 		jq --arg self $node '[.[0] + {NickName: (["a", "b", "c"] - [$self])[]}]' \
 		    "$golden/connections.json" >$node.connections
 		jq '.Checks = []' "$golden/doctor-well.json" >$node.doctor
-		echo '{"items": []}' >$node.pods
-		cp "$golden/ps.json" $node.ps
 		mkdir $node.cni
 		cp "$WEAVED_SRCDIR/etc/cni/10-weave.conflist" $node.cni/
 	done
@@ -68,6 +64,8 @@ cluster() {
 atf_test_case healthy
 healthy_body() {
 	cluster
+	change nodes.json '.items += [{"kubernetes.io/os": "windows"}, {type: "virtual-kubelet"},
+	    {"eks.amazonaws.com/compute-type": "fargate"} | {metadata: {name: "z", labels: .}}]'
 	weave_says 0 '^c  *ok  *0\.[0-9.]*  *2  *2  *on  *off$' status
 	atf_check -o not-match:warning cat out
 	weave_says 0 'no problem found on 3 nodes' doctor
@@ -85,48 +83,27 @@ faults_body() {
 	    -o match:'^warning: c: the connection to a is not encrypted$' \
 	    -o match:'^warning: c: odd \[2J$' cat out
 	atf_check -o inline:'b\nc\na\n' sed -n 's/^\([abc]\) .*/\1/p' out
-	change a.doctor '.Checks = [{Peer: "10.0.0.3:6783", Result: "problem",
+	change a.doctor '.Checks = [{Peer: "8a:3e:00:00:00:03(c) at 10.0.0.3:6783", Result: "problem",
 	    Text: "no UDP", Advice: "open it"}]'
 	weave_says 1 '^problem  a: to c: no UDP; open it$' doctor
 	atf_check -o match:'b, c: the guard is off' \
 	    -o match:'^problem  c: nodes have different passwords; .* rotate-key finish$' cat out
 }
 
-# A deleted node is dialled for a while. A peer that somebody has named counts.
-atf_test_case deleted_node
-deleted_node_body() {
-	cluster
-	change a.doctor '.Checks = [{Peer: "10.0.0.9:6783", Result: "problem", Text: "no answer"}]'
-	weave_says 0 '^note     a: to 10.0.0.9:6783: no answer; it is no node' doctor
-	change a.connections '. += [{Address: "10.0.0.9:6783", Direct: true, NickName: ""}]'
-	weave_says 1 '^problem  a: to 10.0.0.9:6783: no answer' doctor
-}
-
 # "ok" means that pods get our network.
 atf_test_case pods_network
 pods_network_body() {
 	cluster
-	# In ps.json, 10.32.0.1 has a port, and 10.32.0.3 has none.
-	jq -n 'def pod($name; $address): {metadata: {namespace: "x", name: $name},
-		status: {podIP: $address, containerStatuses: [{state: {running: {}}}]}};
-	    {items: [pod("ours"; "10.32.0.1"), pod("portless"; "10.32.0.3"),
-		pod("theirs"; "10.88.0.2"), pod("ends"; "10.88.0.3"),
-		(pod("host"; "10.0.0.1") | .spec.hostNetwork = true),
-		(pod("deleted"; "10.32.0.8") | .metadata.deletionTimestamp = "now"),
-		(pod("done"; "10.32.0.9") | .status.containerStatuses[0].state = {})]}' >a.pods
-	jq 'del(.items[3])' a.pods >a.later
 	echo '{"type": "multus"}' >a.cni/00-multus.conf
 	echo '{"type": "flannel"}' >b.cni/10-flannel.conflist
-	rm b.pods
 	rm -r c.cni
 	echo 'cp: Read-only file system' >c.log
 	change pods.json '.items[2].status.containerStatuses += [{name: "weave-cni",
 	    state: {waiting: {reason: "CrashLoopBackOff"}}}]'
 	change nodes.json '.items[2].status.conditions = [{type: "Ready", status: "False",
 	    message: "cni plugin not initialized"}]'
-	weave_says 1 '^warning: a: pods are not attached .*: x/portless, x/theirs$' status
-	atf_check -o match:'b: the CNI configuration 10-flannel.conflist comes before' \
-	    -o match:'b: cannot tell whether pods are attached' -o not-match:multus \
+	weave_says 1 '^warning: b: the CNI configuration 10-flannel.conflist comes before' status
+	atf_check -o match:'^a  *ok' \
 	    -o match:'c: the node is NotReady: cni plugin not initialized$' \
 	    -o match:'c: the container weave-cni is not running .*: Read-only' cat out
 	weave_says 1 '^problem  b: the CNI configuration' doctor
@@ -186,7 +163,6 @@ arguments_body() {
 atf_init_test_cases() {
 	atf_add_test_case healthy
 	atf_add_test_case faults
-	atf_add_test_case deleted_node
 	atf_add_test_case pods_network
 	atf_add_test_case down
 	atf_add_test_case report

@@ -1,5 +1,7 @@
 # Tests "kubectl weave rotate-key" against rotate_kubectl.py. "make
 # check-cluster" runs it on a real cluster.
+#
+# shellcheck disable=SC2016 # jq expands its own variables
 
 OLD=b2xk # "old"
 

@@ -16,9 +16,10 @@ metadata:
   labels:
     {{- include "weaved.labels" . | nindent 4 }}
 rules:
-  # The nodes are the peers.
+  # The nodes are the peers. The pods are for network policies, and tell whether
+  # a pod of this node has got another network.
   - apiGroups: ['']
-    resources: [nodes]
+    resources: [nodes, pods]
     verbs: [list, watch]
   # for the condition NetworkUnavailable, and the annotations weaved/*
   - apiGroups: ['']
@@ -31,10 +32,6 @@ rules:
     verbs: [list, watch]
   {{- end }}
   {{- if $policies }}
-  # for network policies
-  - apiGroups: ['']
-    resources: [pods]
-    verbs: [list, watch]
   - apiGroups: [networking.k8s.io]
     resources: [networkpolicies]
     verbs: [list, watch]
