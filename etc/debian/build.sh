@@ -6,17 +6,25 @@
 # They are compiled for Debian 12. Debian 13 has the same libraries, although it
 # calls two of them otherwise.
 set -eu
+umask 022
 
 cd "$(dirname "$0")/../.."
 where=$1/packages version=$2 architectures=$3 build=$1/debian
 shift 3
 
-# The time makes later builds upgrades of earlier ones.
-commit=$([ ! -e .git ] || TZ=UTC0 git log -1 --format=%cd.%h \
+# The time makes later builds upgrades of earlier ones. A release has a tag.
+commit=$([ ! -e .git ] || TZ=UTC0 git log -1 --abbrev=8 --format=%cd.%h \
     --date=format-local:%Y%m%d%H%M%S 2>/dev/null) || :
-[ -z "$commit" ] || version=$version+$commit
-[ -z "$commit" ] || git --no-optional-locks diff --quiet HEAD ||
-    version=$version.dirty
+if [ -n "$commit" ]; then
+	if ! git --no-optional-locks diff --quiet HEAD; then
+		version=$version+$commit.dirty
+	elif ! git tag --points-at HEAD | grep -qxF "v$version"; then
+		version=$version+$commit
+	fi
+	# The time of all files, so that a commit always gives the same bytes.
+	: "${SOURCE_DATE_EPOCH:=$(git log -1 --format=%ct)}"
+	export SOURCE_DATE_EPOCH
+fi
 
 rm -rf "$where"
 for architecture in $architectures; do

@@ -22,7 +22,7 @@ weaved ($version) unstable; urgency=medium
 
   * Built from the repository; "git log" there lists the changes.
 
- -- $(sed -n 's/^Maintainer: //p' etc/debian/control)  $(date -Ru)
+ -- $(sed -n 's/^Maintainer: //p' etc/debian/control)  $(date -Ru -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
 END
 chmod 644 "$root/usr/share/doc/weaved/changelog.gz"
 rm -r "$root/etc/weaved"
@@ -31,8 +31,11 @@ find "$root/usr/share/man" -type f -exec gzip -9n {} +
 install -m 755 etc/debian/preinst etc/debian/postinst etc/debian/prerm \
     etc/debian/postrm "$root/DEBIAN"
 echo /etc/init.d/weaved >"$root/DEBIAN/conffiles"
-(cd "$root" && find usr -type f -exec md5sum {} +) >"$root/DEBIAN/md5sums"
-size=$(du -sk --exclude=DEBIAN "$root" | cut -f 1)
+(cd "$root" && find usr -type f -exec md5sum {} +) | LC_ALL=C sort -k 2 \
+    >"$root/DEBIAN/md5sums"
+# In KiB. The result of du would depend on the file system.
+size=$(find "$root" -name DEBIAN -prune -o -type f -printf '%s\n' -o -printf '1\n' |
+    awk '{ sum += int(($1 + 1023) / 1024) } END { print sum }')
 sed "s/@VERSION@/$version/; s/@ARCHITECTURE@/$architecture/; s/@SIZE@/$size/" \
     etc/debian/control >"$root/DEBIAN/control"
 

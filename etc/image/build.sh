@@ -5,6 +5,7 @@
 #
 #   build.sh BUILD VERSION
 set -eu
+umask 022
 
 cd "$(dirname "$0")/../.."
 build=$(realpath "$1") version=$2
@@ -13,9 +14,13 @@ release=bookworm
 set -- "$build"/packages/weaved_*.deb
 packages=$(
 	dpkg-deb -f "$1" Depends | tr ',' '\n' | sed -n 's/^ *\(lib[^ ]*\).*/\1/p'
-	echo busybox iproute2 libcurl4 netcat-openbsd
+	# The wget of busybox crashes with -T.
+	echo base-files busybox iproute2 libcurl4 netcat-openbsd wget
 )
 packages=$(echo "$packages" | tr ' ' '\n' | paste -sd ,)
+
+# Scanners learn an image's packages from the files in this directory.
+status=var/lib/dpkg/status.d
 
 # Unpacks the libraries that weaved needs and tools for the people who look into
 # its containers. They are fetched again after some hours, so that a new image
@@ -26,8 +31,12 @@ unpack() {		# architecture
 	    [ "$(cat "$base.packages")" != "$packages" ] || return 0
 	rm -rf "$base" "$base.packages"
 	mkdir -p "$base"
+	# shellcheck disable=SC2016 # for the hook's shell
 	mmdebstrap --quiet --arch="$1" --variant=extract --include="$packages" \
-	    $release "$base"
+	    --extract-hook='cd "$1" && mkdir packages &&
+		for deb in var/cache/apt/archives/*.deb; do
+			dpkg-deb -f "$deb" >"packages/$(dpkg-deb -f "$deb" Package)" || exit
+		done' $release "$base"
 	echo "$packages" >"$base.packages"
 }
 
@@ -36,15 +45,19 @@ make_root() {		# architecture package directory
 	rm -rf "$3"
 	cp -a "$work/base-$1" "$3"
 	dpkg-deb -x "$2" "$3"
+	dpkg-deb -f "$2" >"$3/packages/weaved"
 	(cd "$3/usr" && find share lib/*/gconv -not -type d -not -name copyright \
 	    -not -path 'share/weaved/*' -delete && find . -type d -empty -delete)
 }
 
 # Makes what the installation of packages would have made.
 complete_root() {	# directory
-	rm -rf "${1:?}/var" "$1/etc/apt"
-	mkdir -p "$1/var/lib" "$1/run" "$1/proc" "$1/sys" "$1/dev" "$1/tmp" \
+	# Some of these tell of the machine that builds.
+	(cd "$1" && rm -rf var dev etc/apt etc/hostname etc/resolv.conf)
+	mkdir -p "$1/${status%/*}" "$1/run" "$1/proc" "$1/sys" "$1/dev" "$1/tmp" \
 	    "$1/opt/cni/bin" "$1/home/weave"
+	mv "$1/packages" "$1/$status"
+	sed -i '1a Status: install ok installed' "$1/$status"/*
 	chmod 1777 "$1/tmp"
 	ln -s /bin/nc.openbsd "$1/usr/bin/nc"
 	for file in $applets; do
