@@ -1,7 +1,7 @@
 # weaved. Needs GNU make, pkg-config, and gcc or clang.
 #
 # Targets: all (default) install uninstall clean
-#          deps deb image push
+#          deps deb image push release publish
 # regress/tests.mk has the targets that test, check and measure.
 #
 # Objects and programs are built in build/, sanitized ones
@@ -50,12 +50,13 @@ DEPS_DEB = clang gcc make mmdebstrap pkg-config \
 	  $(foreach a,$(filter-out $(NATIVE),$(ARCHITECTURES)),$(CROSS_$a))
 DEPS_IMAGE = dpkg-dev golang-go golang-github-containernetworking-plugins-dev \
 	  golang-github-mattn-go-shellwords-dev
+WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 
 # Only targets that compile check for libraries. The others first install
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
-INDIRECT = deps deps-dev print-deps clean uninstall deb image push check \
-	  check-% demo soak fuzz lint bench
+INDIRECT = deps deps-dev print-deps clean uninstall deb image push release \
+	  publish check check-% demo soak fuzz lint bench
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 ifeq ($(shell command -v $(PKG_CONFIG)),)
 $(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)
@@ -142,17 +143,19 @@ $(OUT)/%.a:
 $(OUT)/version.h: FORCE
 	@mkdir -p $(@D)
 	@commit=$$([ ! -e .git ] || git --no-optional-locks describe --always \
-	    --dirty --exclude='*' 2>/dev/null); \
+	    --abbrev=8 --dirty --exclude='*' 2>/dev/null); \
 	line="#define VERSION \"$(VERSION)$${commit:++$$commit}\""; \
 	echo "$$line" | cmp -s - $@ || echo "$$line" >$@
 
 # The programs that run in the kernel. Only clang compiles for BPF, so
-# CC has no effect on them.
+# CC has no effect on them. They keep their debug information, so it must not
+# name this directory.
 $(OUT)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	@mkdir -p $(@D)
 	@echo "  BPF   $@"
 	$Qheaders=$$($(CC) -print-sysroot 2>/dev/null || :)/usr/include && \
 	clang -target bpf -std=gnu17 -O2 -g -Wall -Werror -I. \
+	    -fdebug-compilation-dir=. -ffile-prefix-map=$(CURDIR)=. \
 	    -isystem $$headers -isystem $$headers/$$($(CC) -print-multiarch) \
 	    -c -o $(@:.h=.o) $<
 	$Qod -An -v -tx1 $(@:.h=.o) | sed 's/ \(..\)/0x\1,/g' >$@
@@ -190,6 +193,21 @@ push: $(if $(REGISTRY),image)
 	$(if $(REGISTRY),,$(error name the registry: make push REGISTRY=HOST/PATH))
 	@etc/deps.sh ca-certificates skopeo
 	@etc/image/push.sh $(BUILD) "$(REGISTRY)" $(PUSHFLAGS)
+
+# All files of a release, in build/release; see docs/release.md.
+release:
+	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
+	@etc/deps.sh jq skopeo
+	@regress/cluster/tools.sh $(BUILD)/tools helm:kubernetes-helm syft:syft
+	@$(MAKE) --no-print-directory image
+	@$(WITH_TOOLS) etc/release/build.sh $(BUILD) "$(REGISTRY)"
+
+# Uploads and signs it. COSIGNFLAGS are options of "cosign sign".
+publish:
+	@etc/deps.sh ca-certificates jq skopeo
+	@regress/cluster/tools.sh $(BUILD)/tools helm:kubernetes-helm cosign:cosign
+	@$(WITH_TOOLS) etc/release/publish.sh $(BUILD) "$(REGISTRY)" "$(KEY)" \
+	    $(COSIGNFLAGS)
 
 install: all
 	install -d $(DESTDIR)$(SBINDIR) $(DESTDIR)$(BINDIR) \
@@ -247,5 +265,6 @@ clean:
 include regress/tests.mk
 -include $(shell find $(OUT)/obj -name '*.d' 2>/dev/null)
 
-.PHONY: FORCE all clean deb deps image push install print-deps uninstall
+.PHONY: FORCE all clean deb deps image push install print-deps publish \
+	  release uninstall
 .SECONDARY:

@@ -46,7 +46,7 @@ install() { apt install -y --no-install-recommends $missing; }
 services=
 for package in $missing; do
 	case $package in
-	openvpn | prometheus | tinc) services="$services $package" ;;
+	docker-registry | openvpn | prometheus | tinc) services="$services $package" ;;
 	etcd-server) services="$services etcd" ;;
 	esac
 done

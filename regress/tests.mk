@@ -1,7 +1,8 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
 # Targets: check check-slow check-bare check-arm64 check-guest check-oldest
-#          check-cluster check-engines demo soak fuzz lint bench deps-dev
+#          check-cluster check-engines check-release demo soak fuzz lint bench
+#          deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
@@ -19,7 +20,8 @@ DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap
-DEPS_CLUSTER = busybox-static conntrack containerd etcd-server git iproute2 \
+DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
+	  curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps runc
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
@@ -233,6 +235,13 @@ check-cluster:
 	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
 	@regress/cluster/check.sh $(BUILD) $(STEPS)
 
+# Makes a release twice, publishes it in a namespace, and installs it from there.
+check-release:
+	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER) \
+	    actionlint:actionlint cosign:cosign syft:syft
+	@etc/deps.sh $(DEPS_CLUSTER) ca-certificates docker-registry
+	@regress/release/check.sh $(BUILD) "$(ARCHITECTURES)" $(STEPS)
+
 # Runs the guides for Docker and podman on hosts with real engines.
 check-engines:
 	@etc/deps.sh $(DEPS_ENGINES)
@@ -292,5 +301,5 @@ deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
 
 .PHONY: bench check check-arm64 check-bare check-cluster check-guest \
-	  check-oldest check-engines check-slow \
+	  check-oldest check-engines check-release check-slow \
 	  corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy
