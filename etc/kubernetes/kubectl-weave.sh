@@ -54,8 +54,8 @@ def guard_findings: select(.status) | .status.Guard |
 	if .On != true then "the guard is off, so a pod can pose as any other; " +
 		"set guard=true in the chart"
 	elif .InForce == false then "the guard is not in force" else empty end;
-def absence: select(.status | not) |
-	"weaved \(.state)\(.error | if . == "" then "" else ": " + . end)";
+def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
+	else "weaved \(.state)\(.error | if . == "" then "" else ": " + . end)" end;
 def unconnected: .node as $self | [established[] | peer_node] as $good |
 	[.connections[]? | peer_node as $peer |
 		select($peer != null and $peer != $self and
@@ -120,7 +120,7 @@ find_nodes() {
 		})}' "$work/nodes.json" "$work/pods.json" >"$work/cluster.json"
 	[ "$(jq .pods "$work/cluster.json")" != 0 ] ||
 	    die "there is no pod of weaved in kube-system; is it installed?"
-	jq -r '.nodes[] | select(.pod) | "\(.node) \(.pod)"' "$work/cluster.json" \
+	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
 	    >"$work/daemons"
 }
 
@@ -649,8 +649,6 @@ survey() {		# [command;]
 	find_nodes
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
-	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
-	    >"$work/daemons"
 	for_each "$work/daemons" ask_password "$@"
 	find "$work/answer" -name '*.json' -exec cat {} + |
 	    jq -s --slurpfile cluster "$work/cluster.json" --arg wanted "$wanted" '

@@ -264,6 +264,7 @@ step_guides() {
 	system logs "$(daemon_on 1)" -c weave | grep fastdp | grep 'Fastdp disabled'
 	prints '^weave_flows [1-9]' system exec "$(daemon_on 1)" -- \
 	    wget -q -O - 127.0.0.1:6784/metrics >/dev/null || fail "weave_flows is 0"
+	system exec "$(daemon_on 1)" -- wget -T 5 -q -O /dev/null 127.0.0.1:6784/status
 	prints 'Service: ipam' kubectl weave --node node2 status >/dev/null
 }
 
@@ -481,6 +482,9 @@ step_upgrade_chart() {
 	helm upgrade weaved $chart --reuse-values --set "image=$image" >/dev/null
 	rolled_out
 	kubectl weave rotate-key
+	# The release's revisions contain the Secret, which Helm 4 no longer owns.
+	prints conflict helm rollback weaved 1
+	[ "$(password)" != "$before" ] || fail "the retired password is back"
 	end_traffic
 	eventually 60 kubectl weave status
 	kubectl weave test

@@ -118,10 +118,14 @@ down_body() {
 	echo 'weaved: no password' >b.log
 	change pods.json '.items[1].status.containerStatuses[0] += {ready: false,
 	    state: {waiting: {reason: "CrashLoopBackOff"}}}'
-	change nodes.json '.items += [{metadata: {name: "d"}}]'
+	change nodes.json '.items += [{metadata: {name: "d"}}, {metadata: {name: "e"},
+	    status: {conditions: [{type: "Ready", status: "Unknown", message: "silent"}]}}]'
+	change pods.json '.items += [.items[0] | .metadata.name = "pod-e" | .spec.nodeName = "e"]'
 	weave_says 1 '^warning: a: weaved does not answer' status
 	atf_check -o match:'b: weaved is not running \(CrashLoopBackOff\): no password$' \
-	    -o match:'d: weaved has no pod on this node$' -o match:'^c  *ok' cat out
+	    -o match:'d: weaved has no pod on this node$' -o match:'^c  *ok' \
+	    -o match:'e: the node is down: silent$' cat out
+	atf_check -o not-match:pod-e cat calls
 	echo '{"items": []}' >pods.json
 	weave_says 2 'is it installed' status
 }
