@@ -1,7 +1,7 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
 # Targets: check check-slow check-bare check-arm64 check-guest check-oldest
-#          check-cluster check-engines check-release demo soak fuzz lint bench
+#          check-cluster check-engines check-release demo soak fuzz prove lint bench
 #          deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
@@ -30,6 +30,7 @@ TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
 	  kubectl:kubernetes-client=1.34
 DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
+DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
@@ -271,6 +272,10 @@ fuzz:
 	    SANITIZE=fuzzer-no-link,address,undefined fuzzers
 	@regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
 
+prove:
+	@etc/deps.sh $(DEPS_PROVE)
+	@regress/models/prove.sh
+
 # Runs every check, whatever fails first. The last line names those that failed.
 lint:
 	@etc/deps.sh $(sort $(DEPS_LINT) $(DEPS_CHECK))
@@ -298,8 +303,9 @@ $(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 
 # Installs the packages that all targets together need.
 deps-dev:
-	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) $(DEPS_BENCH))
+	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) \
+	    $(DEPS_BENCH) $(DEPS_PROVE))
 
 .PHONY: bench check check-arm64 check-bare check-cluster check-guest \
 	  check-oldest check-engines check-release check-slow \
-	  corpora demo deps-dev fuzz fuzzers guest lint programs soak tests tidy
+	  corpora demo deps-dev fuzz fuzzers guest lint programs prove soak tests tidy
