@@ -83,6 +83,11 @@ op_look(void *arg)
 {
 }
 
+static void
+op_released(void *arg, uint32_t addr)
+{
+}
+
 static int64_t
 op_wall(void *arg)
 {
@@ -90,7 +95,7 @@ op_wall(void *arg)
 }
 
 static const struct ipam_ops ops = {op_unicast, op_broadcast, op_known,
-    op_targets, op_save, op_answer, op_random, op_wall, op_look};
+    op_targets, op_save, op_answer, op_random, op_wall, op_look, op_released};
 
 static void
 written(struct ipam *ipam, uint64_t now)

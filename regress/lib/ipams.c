@@ -165,6 +165,11 @@ op_look(void *arg)
 	((struct ipam_node *)arg)->looking = true;
 }
 
+static void
+op_released(void *arg, uint32_t addr)
+{
+}
+
 static const struct ipam_ops ops = {
     .unicast = op_unicast,
     .broadcast = op_broadcast,
@@ -175,6 +180,7 @@ static const struct ipam_ops ops = {
     .random = op_random,
     .wall = op_wall,
     .look = op_look,
+    .released = op_released,
 };
 
 void

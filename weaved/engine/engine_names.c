@@ -253,6 +253,13 @@ engine_names_release(const char *id, uint32_t addr)
 }
 
 void
+engine_names_release_pods(uint32_t addr)
+{
+	if (state.table != NULL)
+		names_remove_pods(state.table, addr, time(NULL));
+}
+
+void
 engine_names_check_pods(bool (*has_port)(const char *, uint32_t))
 {
 	if (state.table != NULL)

@@ -157,6 +157,8 @@ restore(struct ipam *ipam, struct store *store)
 	owners_free(&ipam->owners);
 	ipam->owners = store->owners;
 	owners_init(&store->owners);
+	ipam->space.fixed = store->space.fixed;
+	space_init(&store->space);
 	if (state->has_ring && state->ring.nentries > 0) {
 		ring_free(&ipam->ring);
 		ipam->ring = state->ring;
@@ -398,7 +400,8 @@ save(struct ipam *ipam)
 	    .uid = ipam->paxos.self.uid,
 	    .range = ipam->universe,
 	    .state = state_of(ipam),
-	    .owners = ipam->owners};
+	    .owners = ipam->owners,
+	    .space.fixed = ipam->space.fixed};
 	uint8_t *data;
 	size_t len;
 

@@ -120,6 +120,8 @@ struct ipam_ops {
 	 * answer comes by ipam_set_ports().
 	 */
 	void (*look)(void *arg);
+	/* A client has released this address, and it has no other owner. */
+	void (*released)(void *arg, uint32_t addr);
 };
 
 /*

@@ -44,6 +44,8 @@ static struct ip_range subnet_range(struct subnet);
 static const struct owner *owned_in(
     const struct ipam *, const char *, struct ip_range);
 static void waiting_for_ring(struct ipam *, struct request *);
+static bool find_address(
+    struct ipam *, struct request *, struct round *, uint32_t *);
 static void try_allocate(struct ipam *, struct request *, struct round *);
 static void find_space(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
@@ -421,6 +423,27 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 	return NULL;
 }
 
+/*
+ * Marks an address as used, or returns false if the request must wait. Takes
+ * the fixed address of a stopped container only if no peer has another one.
+ */
+static bool
+find_address(struct ipam *ipam, struct request *request, struct round *round,
+    uint32_t *addr)
+{
+	struct ip_range range = ipam_host_addresses(request->subnet);
+
+	if (space_allocate(&ipam->space, range, request->owner, addr))
+		return true;
+	if (reclaim_look(ipam, round->now)) {
+		reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
+		return false;
+	}
+	find_space(ipam, request, round);
+	return request->reason.cause == CAUSE_IPAM_FULL &&
+	    space_allocate_fixed(&ipam->space, range, addr);
+}
+
 static void
 try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 {
@@ -433,13 +456,10 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		    round->now);
 	else if (!ipam_has_ring(ipam))
 		waiting_for_ring(ipam, request);
-	else if (!space_allocate(&ipam->space, range, request->owner, &addr)) {
-		if (reclaim_look(ipam, round->now))
-			reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
-		else
-			find_space(ipam, request, round);
-	} else if (!owners_add(&ipam->owners, request->owner, addr,
-		       request->subnet.len)) {
+	else if (!find_address(ipam, request, round, &addr))
+		return;
+	else if (!owners_add(&ipam->owners, request->owner, addr,
+		     request->subnet.len)) {
 		space_release(&ipam->space, addr, NULL);
 		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
 	} else {
@@ -613,6 +633,9 @@ record_claim(
 		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
 		return;
 	}
+	if (in_space && request->asker == IPAM_POD &&
+	    podid_is_container(request->owner))
+		space_fix(&ipam->space, request->addr);
 	ipam->counters.claims++;
 	decide(ipam, request, request->addr, request->len, true, now);
 }
@@ -718,8 +741,10 @@ ipam_release(struct ipam *ipam, uint32_t id, const char *name, uint32_t addr,
 		freed = owner->addr;
 		fail_promised(ipam, owner, REASON(ADDRESS_RELEASED));
 		owners_remove(&ipam->owners, owner);
-		if (owners_find_addr(&ipam->owners, freed) == NULL)
+		if (owners_find_addr(&ipam->owners, freed) == NULL) {
 			space_release(&ipam->space, freed, name);
+			ipam->ops->released(ipam->arg, freed);
+		}
 		count++;
 	}
 	request->count = count;

@@ -179,6 +179,7 @@ space_free(struct space *space)
 {
 	free(space->owned.items);
 	free(space->free.items);
+	free(space->fixed.items);
 	memset(space, 0, sizeof(*space));
 }
 
@@ -243,6 +244,8 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 		     next < MIN(item->end, range.end); next++) {
 			size_t at = find_released(space, next);
 
+			if (list_contains(&space->fixed, next))
+				continue;
 			if (at == space->nreleased ||
 			    space->released[at].owner == own)
 				return space_claim(space, *addr = next);
@@ -251,6 +254,27 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 	}
 	return oldest < space->nreleased &&
 	    space_claim(space, *addr = space->released[oldest].addr);
+}
+
+bool
+space_allocate_fixed(struct space *space, struct ip_range range, uint32_t *addr)
+{
+	size_t i = list_find(&space->free, range.start);
+
+	if (list_count(&space->free, range) == 0)
+		return false;
+	*addr = MAX(space->free.items[i].start, range.start);
+	list_remove(&space->fixed, (struct ip_range){*addr, *addr + 1});
+	return space_claim(space, *addr);
+}
+
+void
+space_fix(struct space *space, uint32_t addr)
+{
+	if (addr != UINT32_MAX &&
+	    list_count(&space->fixed, (struct ip_range){0, UINT32_MAX}) <
+		SPACE_FIXED_MAX)
+		list_add(&space->fixed, (struct ip_range){addr, addr + 1});
 }
 
 bool
@@ -339,10 +363,15 @@ choose_block(const struct range_list *chunks, struct ip_range range,
 bool
 space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 {
+	struct range_list ordinary = {0};
 	uint32_t size;
+	bool found = range.start < range.end &&
+	    ((list_subtract(&ordinary, &space->free, &space->fixed) &&
+		 choose_block(&ordinary, range, given)) ||
+		choose_block(&space->free, range, given));
 
-	if (range.start >= range.end ||
-	    !choose_block(&space->free, range, given))
+	free(ordinary.items);
+	if (!found)
 		return false;
 	size = given->end - given->start;
 	if (size > list_count(&space->free, range) / 2)
@@ -352,6 +381,7 @@ space_donate(struct space *space, struct ip_range range, struct ip_range *given)
 	    !list_remove(&space->free, *given) ||
 	    !list_remove(&space->owned, *given))
 		return false;
+	list_remove(&space->fixed, *given);
 	space->changes++;
 	return true;
 }

@@ -31,6 +31,9 @@ struct range_list {
 /* Number of addresses that are remembered as released lately. */
 #define SPACE_RELEASED_MAX 64
 
+/* Maximum number of fixed addresses that are remembered. */
+#define SPACE_FIXED_MAX 4096
+
 /*
  * The list "owned" includes the free addresses. Owned addresses that are not
  * free are in use.
@@ -38,6 +41,11 @@ struct range_list {
 struct space {
 	struct range_list owned;
 	struct range_list free;
+	/*
+	 * Addresses that containers have asked for by number, in use or not. A
+	 * stopped container will want its address back.
+	 */
+	struct range_list fixed;
 	uint32_t changes; /* number of changes to the list "owned" */
 	struct {
 		uint32_t addr;
@@ -61,10 +69,16 @@ bool space_set_owned(
 /*
  * Marks the lowest free address in range as used. Returns false if there is
  * none. An address that another owner has released lately is chosen only if no
- * other is free, because packets for that owner may still be on their way.
+ * other is free, because packets for that owner may still be on their way. A
+ * fixed address is never chosen.
  */
 bool space_allocate(struct space *space, struct ip_range range,
     const char *owner, uint32_t *addr);
+/* The same for a fixed address, which is an ordinary one from then on. */
+bool space_allocate_fixed(
+    struct space *space, struct ip_range range, uint32_t *addr);
+/* Marks addr as fixed, unless there are too many such addresses. */
+void space_fix(struct space *space, uint32_t addr);
 /* Marks addr as used. Returns false if it is not ours or already in use. */
 bool space_claim(struct space *space, uint32_t addr);
 /*
@@ -80,7 +94,8 @@ bool space_in_use(const struct space *space, struct ip_range range);
 /*
  * Chooses free addresses in "range" for a peer that asks for space
  * (docs/protocol-weave.md 10.6), and removes them from our own addresses.
- * Returns false if no address in "range" is free or memory is short.
+ * Chooses a fixed address only if no other is free. Returns false if no address
+ * in "range" is free or memory is short.
  */
 bool space_donate(
     struct space *space, struct ip_range range, struct ip_range *given);

@@ -11,6 +11,7 @@
 #define HEADER_LEN (MAGIC_LEN + HASH_LEN)
 /* flag in the byte of the prefix length: the address must never be reclaimed */
 #define KEPT 0x80
+#define FIXED_ID "weave/fixed/address"
 
 struct cursor {
 	const uint8_t *p;
@@ -20,7 +21,8 @@ struct cursor {
 };
 
 static void put(struct gob_encoder *, uint64_t, size_t);
-static void put_owners(struct gob_encoder *, const struct owners *);
+static void put_address(struct gob_encoder *, uint32_t, uint8_t, const char *);
+static void put_owners(struct gob_encoder *, const struct store *);
 static const uint8_t *take(struct cursor *, size_t);
 static uint64_t take_number(struct cursor *, size_t);
 static const char *read_owners(struct store *, struct cursor *);
@@ -36,18 +38,32 @@ put(struct gob_encoder *enc, uint64_t value, size_t len)
 }
 
 static void
-put_owners(struct gob_encoder *enc, const struct owners *owners)
+put_address(
+    struct gob_encoder *enc, uint32_t addr, uint8_t flags, const char *id)
 {
-	struct owner *owner;
+	put(enc, addr, 4);
+	put(enc, flags, 1);
+	put(enc, strlen(id), 1);
+	gob_encode_raw(enc, id, strlen(id));
+}
 
-	put(enc, owners->n, 4);
-	for (owner = owners_first(owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL)) {
-		put(enc, owner->addr, 4);
-		put(enc, owner->len | (owner->kept ? KEPT : 0), 1);
-		put(enc, strlen(owner->id), 1);
-		gob_encode_raw(enc, owner->id, strlen(owner->id));
-	}
+static void
+put_owners(struct gob_encoder *enc, const struct store *store)
+{
+	const struct range_list *fixed = &store->space.fixed;
+	size_t n = store->owners.n;
+
+	for (size_t i = 0; i < fixed->n; i++)
+		n += fixed->items[i].end - fixed->items[i].start;
+	put(enc, n, 4);
+	for (struct owner *owner = owners_first(&store->owners, NULL);
+	     owner != NULL; owner = owners_next(owner, NULL))
+		put_address(enc, owner->addr,
+		    owner->len | (owner->kept ? KEPT : 0), owner->id);
+	for (size_t i = 0; i < fixed->n; i++)
+		for (uint32_t addr = fixed->items[i].start;
+		     addr < fixed->items[i].end; addr++)
+			put_address(enc, addr, 32, FIXED_ID);
 }
 
 uint8_t *
@@ -67,7 +83,7 @@ store_encode(const struct store *store, size_t *len)
 	put(&enc, store->uid, 8);
 	put(&enc, state.len, 4);
 	gob_encode_raw(&enc, state.data, state.len);
-	put_owners(&enc, &store->owners);
+	put_owners(&enc, store);
 	if (enc.failed || state.failed)
 		gob_encode_free(&enc);
 	else
@@ -120,6 +136,10 @@ read_owners(struct store *store, struct cursor *cursor)
 			return "the file has a malformed address";
 		memcpy(id, text, len);
 		id[len] = '\0';
+		if (strcmp(id, FIXED_ID) == 0) {
+			space_fix(&store->space, addr);
+			continue;
+		}
 		if (!owners_valid_id(id) ||
 		    owners_find(&store->owners, id, addr) != NULL ||
 		    !owners_add(&store->owners, id, addr, prefix))
@@ -181,4 +201,5 @@ store_free(struct store *store)
 {
 	ipam_state_free(&store->state);
 	owners_free(&store->owners);
+	space_free(&store->space);
 }

@@ -10,12 +10,16 @@
  *	for each address: address 4, prefix 1, length of the id 1, id
  *
  * 128 is added to the prefix of an address that must never be reclaimed.
+ * Each fixed address (space.h) has a further entry, with the id
+ * "weave/fixed/address". Earlier releases take that for a container that is
+ * gone, so they can read the file, too.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H
 
 #include "weaved/engine/ipam/owners.h"
 #include "weaved/engine/ipam/messages.h"
+#include "weaved/engine/ipam/space.h"
 
 /* maximum length of the state file, bytes; every possible state fits */
 #define STORE_MAX (24u << 20)
@@ -30,6 +34,7 @@ struct store {
 	struct ip_range range;
 	struct ipam_state state;
 	struct owners owners;
+	struct space space; /* only its fixed addresses */
 };
 
 /* Returns *len bytes, which the caller must free, or NULL if out of memory. */

@@ -241,6 +241,17 @@ names_remove(struct names *names, const struct ctl_name *pattern, int64_t wall)
 }
 
 void
+names_remove_pods(struct names *names, uint32_t addr, int64_t wall)
+{
+	struct node *node;
+
+	LIST_FOREACH(node, &names->own, own)
+		if (node->pod && node->entry.tombstone == 0 &&
+		    node->entry.addr == addr)
+			change_own(names, node, wall);
+}
+
+void
 names_check_pods(
     struct names *names, bool (*has_port)(const char *, uint32_t), int64_t wall)
 {

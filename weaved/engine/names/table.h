@@ -39,6 +39,8 @@ bool names_add(struct names *names, const struct ctl_name *name, int64_t wall);
 /* Deletes this host's names that match as CTL_NAME_REMOVE says. */
 void names_remove(
     struct names *names, const struct ctl_name *pattern, int64_t wall);
+/* Deletes the names of this host's pods that have this address. */
+void names_remove_pods(struct names *names, uint32_t addr, int64_t wall);
 /*
  * Deletes the names of pods for which has_port() returns false now and did so
  * in the last call. Once is too little, because the list of ports may be older
