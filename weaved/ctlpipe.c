@@ -66,13 +66,17 @@ ctlpipe_handle(void *arg, struct imsg *imsg)
 	bool hello = imsg->hdr.type == CTL_HELLO;
 
 	/* Treat a second hello, or an answer without request, as malformed. */
-	if ((hello ? client.hello
-		   : client.id == 0 || imsg->hdr.id != client.id) ||
+	if ((hello && client.hello) ||
 	    !ctl_valid(imsg->hdr.type, imsg->data, imsg->len))
 		ctlpipe_ended(NULL, PIPE_BROKEN);
 	else if (hello) {
 		client.hello = true;
 		client.ops->ready();
+	} else if (client.id == 0 || imsg->hdr.id != client.id) {
+		if (client.ops->aside == NULL ||
+		    !client.ops->aside(
+			imsg->hdr.id, imsg->hdr.type, imsg->data))
+			ctlpipe_ended(NULL, PIPE_BROKEN);
 	} else if (imsg->hdr.type == CTL_END) {
 		const struct ctl_end *end = imsg->data;
 
@@ -95,4 +99,12 @@ ctlpipe_ask(uint32_t type, const void *data, size_t len)
 		client.last_id = 1;
 	client.id = client.last_id;
 	pipe_send(client.pipe, type, client.id, -1, data, len);
+}
+
+uint32_t
+ctlpipe_ask_aside(uint32_t type, const void *data, size_t len)
+{
+	ctlpipe_ask(type, data, len);
+	client.id = 0;
+	return client.last_id;
 }

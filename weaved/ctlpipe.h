@@ -29,6 +29,11 @@ struct ctlpipe_ops {
 	void (*row)(uint32_t type, const void *row, size_t len);
 	/* The request has ended. error is NULL or says why it failed. */
 	void (*done)(const char *error);
+	/*
+	 * May be NULL. Gets the rows and the CTL_END of each request of
+	 * ctlpipe_ask_aside(). Returns false if no such request has this id.
+	 */
+	bool (*aside)(uint32_t id, uint32_t type, const void *data);
 };
 
 /*
@@ -46,5 +51,11 @@ void ctlpipe_connect(int fd);
 bool ctlpipe_idle(void);
 /* Sends a request. ops->row() and ops->done() deliver the answer. */
 void ctlpipe_ask(uint32_t type, const void *data, size_t len);
+/*
+ * Sends a request that the control process sets aside, so that the pipe stays
+ * idle. It does so only with the docker process's requests for addresses.
+ * Returns the request's id.
+ */
+uint32_t ctlpipe_ask_aside(uint32_t type, const void *data, size_t len);
 
 #endif
