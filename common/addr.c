@@ -419,3 +419,12 @@ subnet_contains(struct subnet subnet, uint32_t addr)
 {
 	return (addr & subnet_mask(subnet.len)) == subnet.addr;
 }
+
+bool
+subnet_has_host(struct subnet subnet, uint32_t addr)
+{
+	return subnet_contains(subnet, addr) &&
+	    (subnet.len > 30 ||
+		(addr != subnet.addr &&
+		    addr != (subnet.addr | ~subnet_mask(subnet.len))));
+}

@@ -21,6 +21,8 @@ struct ctl_endpoint {
 	char tag[DOCKER_TAG_DIGITS + 1];
 	uint8_t mac[6];
 	uint32_t addr;
+	/* without a tag: if 1, the pair must exist and have been in use */
+	uint32_t ended;
 };
 
 /* Returns true if text has exactly this many hexadecimal digits. */

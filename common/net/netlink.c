@@ -469,6 +469,8 @@ parse_link(struct nlmsghdr *hdr, void *arg)
 		link->mtu = nla_get_u32(in[IFLA_MTU]);
 	if (in[IFLA_MASTER] != NULL)
 		link->master = (int)nla_get_u32(in[IFLA_MASTER]);
+	if (in[IFLA_CARRIER_UP_COUNT] != NULL)
+		link->had_carrier = nla_get_u32(in[IFLA_CARRIER_UP_COUNT]) > 0;
 	if (in[IFLA_LINK] != NULL)
 		link->peer = (int)nla_get_u32(in[IFLA_LINK]);
 	if (in[IFLA_LINK_NETNSID] != NULL)

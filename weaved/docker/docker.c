@@ -1,7 +1,8 @@
 /*
- * The docker process is Docker's network driver, and registers the names of its
- * containers. It is given sockets to which only root can connect, and a pipe to
- * the control process. It has no network, because it sees containers' secrets.
+ * The docker process is Docker's network driver, and registers the names of
+ * Docker's containers. The parent gives it listening sockets, to which only
+ * root can connect, and a pipe to the control process. The process has no
+ * access to the network, because it sees the containers' secrets.
  */
 #include <jansson.h>
 #include <time.h>
@@ -10,6 +11,7 @@
 #include "weaved/child.h"
 #include "weaved/ctlpipe.h"
 #include "weaved/docker/driver.h"
+#include "weaved/docker/leftovers.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"
 
@@ -68,5 +70,6 @@ docker_main(void)
 	evhttp_set_gencb(server, driver_call, NULL);
 	queue_init();
 	watcher_init();
+	leftovers_remove();
 	child_run();
 }

@@ -16,9 +16,13 @@
 
 #define CALL_MS 25000 /* time for an answer; Docker would wait longer */
 #define CALLS_MAX 1024 /* unanswered calls; a bridge has no more ports */
-#define ROUTED_MAX 256 /* see driver.routed */
+#define RECENT_MAX 256 /* see driver.recent */
+#define MAC_PREFIX 0x0277 /* of the MAC addresses that the driver chooses */
 #define GATEWAY "com.docker.network.gateway"
-#define USE_IPAM "create the network with --ipam-driver weave"
+#define MULTICAST "works.weave.multicast"
+#define ENABLE_IP "com.docker.network.enable_ipv" /* Docker obeys these */
+#define USE_IPAM \
+	"create the network with --ipam-driver weave (in compose: ipam: {driver: weave})"
 
 struct call {
 	struct request request; /* first, so that callbacks can convert it */
@@ -27,23 +31,35 @@ struct call {
 	/* the network's subnet, and the part of it that containers get */
 	struct subnet subnet, range;
 	uint32_t wanted; /* the address of --ip, or 0 */
+	struct ctl_endpoint endpoint; /* for CreateEndpoint */
+};
+
+/* What Join needs to know of an endpoint, and Docker does not tell it. */
+struct recent {
+	char tag[DOCKER_TAG_DIGITS + 1]; /* empty if this entry is free */
+	struct subnet subnet;
+	bool multicast; /* the subnet is the default one */
+	char sandbox[128]; /* the container's namespace, once it has joined */
 };
 
 typedef void call_handler(struct call *);
-typedef void call_step(struct request *, const char *);
 
-static call_handler request_pool, request_address, release_address,
+static call_handler activate, request_pool, request_address, release_address,
     create_network, create_endpoint, delete_endpoint, join;
-static call_step pool_checked, former_found, former_removed, ask_address,
-    address_granted, owner_found, address_checked, endpoint_made, finished;
+static request_done pool_checked, former_found, ask_address, address_granted,
+    owner_found, options_checked, address_checked, mac_reserved, endpoint_made,
+    finished;
 static const char *text_of(const json_t *, const char *);
 static void reply_text(struct call *, int, const char *);
 static void reply(struct call *, json_t *);
 static void refuse(struct call *, const char *, ...)
     __attribute__((format(printf, 2, 3)));
 static bool is_within(struct subnet, struct subnet);
+static bool is_default(const struct request *, struct subnet);
 static bool read_pool_id(struct call *);
-static void release_owner(struct request *, call_step *);
+static struct recent *find_recent(const char *);
+static bool has_overlap(const struct recent *);
+static void make_endpoint(struct call *);
 static bool read_tag(struct call *, char[DOCKER_TAG_DIGITS + 1]);
 
 /* Each call has a handler, or always the same answer. */
@@ -52,8 +68,7 @@ static const struct {
 	call_handler *handler;
 	const char *answer;
 } methods[] = {
-    {"/Plugin.Activate", NULL,
-	"{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}"},
+    {"/Plugin.Activate", activate, NULL},
     {"/IpamDriver.GetCapabilities", NULL,
 	"{\"RequiresMACAddress\":false,\"RequiresRequestReplay\":false}"},
     {"/IpamDriver.GetDefaultAddressSpaces", NULL,
@@ -80,16 +95,11 @@ static const struct {
 
 static struct {
 	size_t ncalls;
-	/* begins the ids that this process gives IPAM; a counter follows */
+	/* This process names each owner to IPAM by this text and a counter. */
 	char owner[sizeof(DOCKER_OWNER_PREFIX) + 8];
 	uint32_t nowners;
-	/*
-	 * The tags of the latest endpoints in the default subnet. Only these
-	 * get the route for multicast, because Docker fails to add it twice to
-	 * a container, and Join does not tell the address.
-	 */
-	char routed[ROUTED_MAX][DOCKER_TAG_DIGITS + 1];
-	size_t nrouted;
+	struct recent recent[RECENT_MAX]; /* the latest endpoints */
+	size_t nrecent; /* counts all endpoints */
 } driver;
 
 /* Returns the member, or an empty text if it is missing or no string. */
@@ -131,7 +141,10 @@ reply(struct call *call, json_t *answer)
 	json_decref(answer);
 }
 
-/* Docker shows the text. A network driver has it in Err, IPAM in Error. */
+/*
+ * Docker shows the text to the user. It reads the member Err in the answers of
+ * a network driver, and Error in those of IPAM.
+ */
 static void
 refuse(struct call *call, const char *fmt, ...)
 {
@@ -164,18 +177,39 @@ is_within(struct subnet inner, struct subnet outer)
 	return inner.len >= outer.len && subnet_contains(outer, inner.addr);
 }
 
+/* The request must have been through queue_look_up(). */
+static bool
+is_default(const struct request *request, struct subnet subnet)
+{
+	return subnet.addr == request->ipam.subnet_addr &&
+	    subnet.len == request->ipam.subnet_len;
+}
+
+/* A Docker that starts again makes this call if it has containers of ours. */
+static void
+activate(struct call *call)
+{
+	reply_text(call, HTTP_OK,
+	    "{\"Implements\":[\"NetworkDriver\",\"IpamDriver\"]}");
+	watcher_start();
+}
+
 static void
 request_pool(struct call *call)
 {
 	if (json_is_true(json_object_get(call->input, "V6")))
 		refuse(call, "weaved's driver has no IPv6; leave out --ipv6");
+	else if (json_object_size(json_object_get(call->input, "Options")) > 0)
+		refuse(call,
+		    "weaved's driver has no options for IPAM; leave out --ipam-opt");
 	else
 		queue_look_up(&call->request, 0, pool_checked);
 }
 
 /*
- * Docker refuses a pool that we have chosen if it overlaps a route, as it does
- * on an exposed host. So then only the id has the real subnet.
+ * If the user has given no subnet, we answer with the pool 0.0.0.0/0, and only
+ * the pool's id has the real subnet. Docker would refuse the real one if it
+ * overlaps a route of the host, which it does on an exposed host.
  */
 static void
 pool_checked(struct request *request, const char *error)
@@ -234,40 +268,31 @@ request_address(struct call *call)
 		refuse(call, "weaved's driver sets no gateway; leave it out");
 	else if (*wanted == '\0')
 		ask_address(&call->request, NULL);
-	else if (!ipv4_parse(wanted, &call->wanted) || call->wanted == 0 ||
+	else if (!ipv4_parse(wanted, &call->wanted) ||
 	    !subnet_contains(call->subnet, call->wanted))
 		refuse(call, "the address is not in the network's subnet");
+	else if (!subnet_has_host(call->subnet, call->wanted))
+		refuse(call,
+		    "%s is the subnet's own or its broadcast address; choose another",
+		    wanted);
 	else
 		queue_look_up(&call->request, call->wanted, former_found);
 }
 
 /*
- * A container that ended while no driver ran still has its address. Take that
- * back, or a container with --ip could never start again.
+ * The address may still be recorded for a container that ended while no driver
+ * ran. Release it, or a container with --ip could never start again.
  */
 static void
 former_found(struct request *request, const char *error)
 {
-	struct ctl_endpoint *endpoint = &request->data.endpoint;
 	const char *id = request->address.id;
 
 	if (error != NULL || *id == '\0' ||
-	    strncmp(id, driver.owner, strlen(driver.owner)) == 0) {
+	    strncmp(id, driver.owner, strlen(driver.owner)) == 0)
 		ask_address(request, error);
-		return;
-	}
-	*endpoint = (struct ctl_endpoint){0};
-	strlcpy(endpoint->owner, id, sizeof(endpoint->owner));
-	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), former_removed);
-}
-
-static void
-former_removed(struct request *request, const char *error)
-{
-	if (error != NULL)
-		finished(request, error);
 	else
-		release_owner(request, ask_address);
+		queue_release(request, id, false, ask_address);
 }
 
 static void
@@ -277,7 +302,8 @@ ask_address(struct request *request, const char *error)
 	struct ctl_ip *ip = &request->data.ip;
 	bool claims = call->wanted != 0;
 
-	if (error != NULL) {
+	/* The former owner's address may have been released meanwhile. */
+	if (error != NULL && request->cause != CAUSE_ADDRESS_NONE) {
 		finished(request, error);
 		return;
 	}
@@ -304,35 +330,35 @@ address_granted(struct request *request, const char *error)
 		    json_pack("{ss}", "Address", ipnet_format(&address, text)));
 }
 
+/*
+ * When a network is removed, Docker releases its gateway, which is the subnet's
+ * first address. A container of a larger network may have that address.
+ */
 static void
 release_address(struct call *call)
 {
 	uint32_t addr;
 
-	if (ipv4_parse(text_of(call->input, "Address"), &addr))
-		queue_look_up(&call->request, addr, owner_found);
-	else
+	if (!ipv4_parse(text_of(call->input, "Address"), &addr))
 		refuse(call, "the address is not one of IPv4");
+	else if (read_pool_id(call) && addr == call->subnet.addr &&
+	    !subnet_has_host(call->subnet, addr))
+		finished(&call->request, NULL);
+	else
+		queue_look_up(&call->request, addr, owner_found);
 }
 
-/* Docker also releases its gateway, and addresses from before a reboot. */
+/*
+ * Docker names only the address, and may release one from before a reboot. If a
+ * running container has the address now, queue_release() fails.
+ */
 static void
 owner_found(struct request *request, const char *error)
 {
 	if (error != NULL || request->address.id[0] == '\0')
 		finished(request, error);
 	else
-		release_owner(request, finished);
-}
-
-static void
-release_owner(struct request *request, call_step *next)
-{
-	struct ctl_ip *ip = &request->data.ip;
-
-	*ip = (struct ctl_ip){.addr = request->address.addr};
-	strlcpy(ip->id, request->address.id, sizeof(ip->id));
-	queue_send(request, CTL_IP_RELEASE, sizeof(*ip), next);
+		queue_release(request, request->address.id, false, finished);
 }
 
 /* With Docker's own IPAM, all hosts would assign the same addresses. */
@@ -345,7 +371,47 @@ create_network(struct call *call)
 	if (strncmp(text_of(pool, "AddressSpace"), "weave", 5) != 0)
 		refuse(call, "addresses must come from weaved; " USE_IPAM);
 	else
-		finished(&call->request, NULL);
+		queue_look_up(&call->request, 0, options_checked);
+}
+
+/*
+ * Refuses the options of -o that we would not obey. Weave Net's option for
+ * multicast is accepted if it says what the network gets anyway.
+ */
+static void
+options_checked(struct request *request, const char *error)
+{
+	struct call *call = (struct call *)request;
+	json_t *options =
+	    json_object_get(json_object_get(call->input, "Options"),
+		"com.docker.network.generic");
+	const char *pool =
+	    text_of(json_array_get(json_object_get(call->input, "IPv4Data"), 0),
+		"Pool");
+	struct subnet subnet;
+	bool multicast = !subnet_parse(pool, &subnet) || subnet.len == 0 ||
+	    is_default(request, subnet);
+	const json_t *value;
+	const char *key;
+
+	json_object_foreach(options, key, value) {
+		const char *text = text_of(options, key);
+		bool on = *text == '\0' || strchr("1tT", *text) != NULL;
+
+		if (error != NULL ||
+		    strncmp(key, ENABLE_IP, strlen(ENABLE_IP)) == 0 ||
+		    (strcmp(key, MULTICAST) == 0 && on == multicast))
+			continue;
+		refuse(call, "weaved's driver cannot obey the option %.64s; %s",
+		    key,
+		    strcmp(key, MULTICAST) == 0
+			? "exactly the networks on ipalloc-default-subnet have multicast"
+			: strstr(key, "mtu") != NULL
+			? "set mtu in weaved.conf instead"
+			: "leave it out");
+		return;
+	}
+	finished(request, error);
 }
 
 /* Refuses the call and returns false if it names no endpoint. */
@@ -382,7 +448,11 @@ create_endpoint(struct call *call)
 
 /*
  * Derives the MAC address from the IP address, so that the neighbours' ARP
- * tables stay right if another container gets that address.
+ * tables stay right if another container gets that IP address.
+ *
+ * Tools that copy a container ask for the original's MAC address. The copy then
+ * also holds the IP address from which that one was derived, so that no third
+ * container, on any host, gets the same MAC address.
  */
 static void
 address_checked(struct request *request, const char *error)
@@ -390,10 +460,12 @@ address_checked(struct request *request, const char *error)
 	struct call *call = (struct call *)request;
 	const char *given =
 	    text_of(json_object_get(call->input, "Interface"), "MacAddress");
-	struct ctl_endpoint *endpoint = &request->data.endpoint;
-	uint64_t mac = UINT64_C(0x0277) << 32 | request->address.addr;
+	const struct subnet all = {
+	    request->ipam.range_addr, request->ipam.range_len};
+	struct ctl_endpoint *endpoint = &call->endpoint;
+	struct ctl_ip *ip = &request->data.ip;
+	uint64_t mac = (uint64_t)MAC_PREFIX << 32 | request->address.addr;
 
-	*endpoint = (struct ctl_endpoint){.addr = request->address.addr};
 	if (error != NULL)
 		refuse(call, "%s", error);
 	else if (request->address.id[0] == '\0')
@@ -402,15 +474,45 @@ address_checked(struct request *request, const char *error)
 	    (!peername_parse(given, &mac) || !peername_is_mac(mac)))
 		refuse(call, "the MAC address is invalid");
 	else if (read_tag(call, endpoint->tag)) {
+		endpoint->addr = request->address.addr;
 		peername_put(mac, endpoint->mac);
 		strlcpy(endpoint->owner, request->address.id,
 		    sizeof(endpoint->owner));
-		queue_send(
-		    request, CTL_ENDPOINT, sizeof(*endpoint), endpoint_made);
+		*ip = (struct ctl_ip){.addr = (uint32_t)mac, .len = 32};
+		strlcpy(ip->id, endpoint->owner, sizeof(ip->id));
+		if (mac >> 32 == MAC_PREFIX && ip->addr != endpoint->addr &&
+		    subnet_contains(all, ip->addr))
+			queue_send(
+			    request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);
+		else
+			make_endpoint(call);
 	}
 }
 
-/* Docker refuses to be told a MAC address that it has given. */
+static void
+mac_reserved(struct request *request, const char *error)
+{
+	struct call *call = (struct call *)request;
+	char mac[PEERNAME_STRLEN], addr[IPV4_STRLEN];
+
+	if (error == NULL)
+		make_endpoint(call);
+	else
+		refuse(call,
+		    "the MAC address %s belongs to %s; leave out --mac-address (%s)",
+		    peername_format(peername_get(call->endpoint.mac), mac),
+		    ipv4_format(request->data.ip.addr, addr), error);
+}
+
+static void
+make_endpoint(struct call *call)
+{
+	call->request.data.endpoint = call->endpoint;
+	queue_send(&call->request, CTL_ENDPOINT, sizeof(call->endpoint),
+	    endpoint_made);
+}
+
+/* If Docker has given the MAC address, it refuses an answer that has one. */
 static void
 endpoint_made(struct request *request, const char *error)
 {
@@ -419,10 +521,14 @@ endpoint_made(struct request *request, const char *error)
 	const struct ctl_endpoint *endpoint = &request->data.endpoint;
 	char mac[PEERNAME_STRLEN];
 
-	if (call->subnet.addr == request->ipam.subnet_addr &&
-	    call->subnet.len == request->ipam.subnet_len)
-		memcpy(driver.routed[driver.nrouted++ % ROUTED_MAX],
-		    endpoint->tag, sizeof(endpoint->tag));
+	if (error == NULL) {
+		struct recent *recent =
+		    &driver.recent[driver.nrecent++ % RECENT_MAX];
+
+		*recent = (struct recent){.subnet = call->subnet,
+		    .multicast = is_default(request, call->subnet)};
+		memcpy(recent->tag, endpoint->tag, sizeof(recent->tag));
+	}
 	if (error != NULL || *text_of(interface, "MacAddress") != '\0')
 		finished(request, error);
 	else
@@ -431,27 +537,71 @@ endpoint_made(struct request *request, const char *error)
 			peername_format(peername_get(endpoint->mac), mac)));
 }
 
+static struct recent *
+find_recent(const char *tag)
+{
+	for (size_t i = 0; i < RECENT_MAX; i++)
+		if (strcmp(driver.recent[i].tag, tag) == 0)
+			return &driver.recent[i];
+	return NULL;
+}
+
+/* Returns true if the same container is in a network that overlaps this one. */
+static bool
+has_overlap(const struct recent *recent)
+{
+	for (size_t i = 0; recent->sandbox[0] != '\0' && i < RECENT_MAX; i++) {
+		const struct recent *other = &driver.recent[i];
+
+		if (other != recent &&
+		    strcmp(other->sandbox, recent->sandbox) == 0 &&
+		    (is_within(other->subnet, recent->subnet) ||
+			is_within(recent->subnet, other->subnet)))
+			return true;
+	}
+	return false;
+}
+
 static void
 delete_endpoint(struct call *call)
 {
-	if (read_tag(call, call->request.data.endpoint.tag))
-		queue_send(&call->request, CTL_ENDPOINT,
-		    sizeof(struct ctl_endpoint), finished);
+	struct recent *recent;
+
+	if (!read_tag(call, call->endpoint.tag))
+		return;
+	if ((recent = find_recent(call->endpoint.tag)) != NULL)
+		*recent = (struct recent){0};
+	call->request.data.endpoint = call->endpoint;
+	queue_send(
+	    &call->request, CTL_ENDPOINT, sizeof(call->endpoint), finished);
 }
 
-/* Without a gateway, Docker adds a second interface for the outside world. */
+/*
+ * We name no gateway, so Docker adds a second interface for the outside world.
+ * Only the default subnet gets the route for multicast, because Docker fails to
+ * add that route twice to a container.
+ */
 static void
 join(struct call *call)
 {
 	char tag[DOCKER_TAG_DIGITS + 1];
+	struct recent *recent;
 	json_t *routes = NULL;
 
 	if (!read_tag(call, tag))
 		return;
-	for (size_t i = 0; routes == NULL && i < ROUTED_MAX; i++)
-		if (strcmp(driver.routed[i], tag) == 0)
+	if ((recent = find_recent(tag)) != NULL) {
+		strlcpy(recent->sandbox, text_of(call->input, "SandboxKey"),
+		    sizeof(recent->sandbox));
+		if (has_overlap(recent)) {
+			refuse(call,
+			    "two networks of this container overlap; give each its own --subnet within ipalloc-range (in compose: ipam: {driver: weave, config: [{subnet: ...}]})");
+			return;
+		}
+		if (recent->multicast)
 			routes = json_pack("[{sssi}]", "Destination",
 			    "224.0.0.0/4", "RouteType", 1);
+	}
 	reply(call,
 	    json_pack("{s{ss+ss}so*}", "InterfaceName", "SrcName",
 		DOCKER_INSIDE_PREFIX, tag, "DstPrefix", "ethwe", "StaticRoutes",
@@ -483,7 +633,7 @@ driver_call(struct evhttp_request *http, void *unused)
 		reply_text(call, HTTP_NOTFOUND, "{\"Err\":\"unknown call\"}");
 	else if (methods[i].handler == NULL)
 		reply_text(call, HTTP_OK, methods[i].answer);
-	else if (!json_is_object(call->input))
+	else if (methods[i].handler != activate && !json_is_object(call->input))
 		refuse(call, "the call has no JSON object");
 	else
 		methods[i].handler(call);

@@ -1,6 +1,7 @@
 /*
- * Answers Docker's calls to a network and IPAM driver. Nothing is saved: the
- * ids of pools and the names of ports, which are Weave Net's, say all.
+ * Answers Docker's calls to a network and IPAM driver. The driver saves
+ * nothing: what it needs later is in the ids of pools and the names of ports.
+ * Both have the same form as in Weave Net.
  */
 #ifndef DOCKER_DRIVER_H
 #define DOCKER_DRIVER_H

@@ -1,5 +1,6 @@
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/log.h"
 #include "weaved/child.h"
@@ -16,16 +17,17 @@ static struct {
 		uint32_t addr;
 	} list[NAMES_MAX];
 	size_t n, next;
+	struct ctl_name stale; /* a name to remove, unless its addr is 0 */
 	void (*done)(const char *);
 } naming;
 
 static void keep(const char *, uint32_t);
 static void keep_label(const json_t *, uint32_t);
 static void keep_network(const json_t *, const json_t *);
-static void send_name(uint32_t, const char *, uint32_t);
-static void step(struct request *, const char *);
+static void find_stale(uint32_t, const void *);
+static request_done next_address, owner_found, ask_names, names_found, add_next;
 
-/* Docker allows names that the DNS does not; those are left out. */
+/* Leaves out a name that Docker allows and the DNS does not. */
 static void
 keep(const char *name, uint32_t addr)
 {
@@ -34,7 +36,7 @@ keep(const char *name, uint32_t addr)
 		naming.list[naming.n++].addr = addr;
 }
 
-/* Keeps a name or alias, and appends the domain if it lacks that. */
+/* Keeps a name, and appends the domain unless the name ends in it. */
 static void
 keep_label(const json_t *label, uint32_t addr)
 {
@@ -62,70 +64,125 @@ keep_network(const json_t *description, const json_t *network)
 	if (address == NULL || !ipv4_parse(address, &addr) || addr == 0)
 		return;
 	keep_label(json_object_get(description, "Name"), addr);
-	if (host != NULL && domain != NULL) {
-		snprintf(name, sizeof(name), "%s%s%s", host,
-		    *domain != '\0' ? "." : "", domain);
-		if (strchr(name, '.') != NULL)
-			keep(name, addr);
+	keep_label(json_object_get(config, "Hostname"), addr);
+	if (host != NULL && domain != NULL && *domain != '\0') {
+		snprintf(name, sizeof(name), "%s.%s", host, domain);
+		keep(name, addr);
 	}
 	json_array_foreach(json_object_get(network, "Aliases"), i, alias) {
 		keep_label(alias, addr);
 	}
 }
 
+/* Begins with the address of the next name, or ends the registration. */
 static void
-send_name(uint32_t type, const char *name, uint32_t addr)
+next_address(struct request *request, const char *error)
 {
-	struct ctl_name *data = &naming.request.data.name;
-
-	*data = (struct ctl_name){.addr = addr, .pod = addr != 0};
-	strlcpy(data->id, naming.id, sizeof(data->id));
-	strlcpy(data->name, name, sizeof(data->name));
-	queue_send(&naming.request, type, sizeof(*data), step);
+	if (error != NULL || naming.next == naming.n)
+		naming.done(error);
+	else
+		queue_look_up(
+		    request, naming.list[naming.next].addr, owner_found);
 }
 
-/* Adds the next name, after asking IPAM whether its address is the driver's. */
+/* Skips an address that another driver has given the container. */
 static void
-step(struct request *request, const char *error)
+owner_found(struct request *request, const char *error)
 {
-	while (error == NULL && naming.next < naming.n) {
-		uint32_t addr = naming.list[naming.next].addr;
-
-		if (addr != request->address.addr) {
-			queue_look_up(request, addr, step);
-			return;
-		}
-		naming.next++;
-		if (request->address.id[0] != '\0') {
-			send_name(CTL_NAME_ADD,
-			    naming.list[naming.next - 1].name, addr);
-			return;
-		}
+	if (request->address.id[0] != '\0') {
+		ask_names(request, error);
+		return;
 	}
-	naming.done(error);
+	while (naming.next < naming.n &&
+	    naming.list[naming.next].addr == request->address.addr)
+		naming.next++;
+	next_address(request, error);
+}
+
+static void
+ask_names(struct request *request, const char *error)
+{
+	if (error != NULL) {
+		naming.done(error);
+		return;
+	}
+	naming.stale.addr = 0;
+	request->data.name = (struct ctl_name){.addr = request->address.addr};
+	queue_send(
+	    request, CTL_NAME_LOOKUP, sizeof(struct ctl_name), names_found);
+}
+
+/*
+ * A name is stale if the container has been renamed, or if the name is that of
+ * an earlier container with this address. An operator's names stay.
+ */
+static void
+find_stale(uint32_t type, const void *row)
+{
+	const struct ctl_name *name = row;
+
+	if (type != CTL_NAME || !name->local || !name->pod ||
+	    !docker_is_id(name->id, DOCKER_ID_DIGITS))
+		return;
+	for (size_t i = 0; i < naming.n; i++)
+		if (naming.list[i].addr == name->addr &&
+		    strcasecmp(naming.list[i].name, name->name) == 0 &&
+		    strcmp(naming.id, name->id) == 0)
+			return;
+	naming.stale = *name;
+}
+
+static void
+names_found(struct request *request, const char *error)
+{
+	if (error != NULL || naming.stale.addr == 0) {
+		add_next(request, error);
+		return;
+	}
+	request->data.name = naming.stale;
+	queue_send(
+	    request, CTL_NAME_REMOVE, sizeof(struct ctl_name), ask_names);
+}
+
+static void
+add_next(struct request *request, const char *error)
+{
+	struct ctl_name *name = &request->data.name;
+
+	if (error != NULL || naming.next == naming.n ||
+	    naming.list[naming.next].addr != request->address.addr) {
+		next_address(request, error);
+		return;
+	}
+	*name = (struct ctl_name){.addr = request->address.addr, .pod = 1};
+	strlcpy(name->id, naming.id, sizeof(name->id));
+	strlcpy(
+	    name->name, naming.list[naming.next++].name, sizeof(name->name));
+	queue_send(request, CTL_NAME_ADD, sizeof(*name), add_next);
 }
 
 void
-naming_register(const char *id, const json_t *description, bool stale,
-    void (*done)(const char *))
+naming_register(
+    const char *id, const json_t *description, void (*done)(const char *))
 {
 	json_t *networks = json_object_get(
 	    json_object_get(description, "NetworkSettings"), "Networks");
-	const json_t *network;
+	const json_t *state = json_object_get(description, "State"), *network;
 	const char *key;
 
-	naming.request = (struct request){.deadline = proc_now() + REGISTER_MS};
+	naming.request = (struct request){
+	    .deadline = proc_now() + REGISTER_MS, .row = find_stale};
 	strlcpy(naming.id, id, sizeof(naming.id));
 	naming.n = naming.next = 0;
 	naming.done = done;
+	/* A stopped container's description may still have its last address. */
+	if (json_is_false(json_object_get(state, "Running")))
+		networks = NULL;
 	json_object_foreach(networks, key, network) {
 		keep_network(description, network);
 	}
 	if (naming.n == NAMES_MAX)
 		log_warn("container %.12s gets only its first %d names", id,
 		    NAMES_MAX);
-	if (stale)
-		send_name(CTL_NAME_REMOVE, "", 0);
-	else
-		step(&naming.request, NULL);
+	next_address(&naming.request, NULL);
 }

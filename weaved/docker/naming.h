@@ -1,4 +1,4 @@
-/* Registers the names that Docker's description of a container has. */
+/* Registers the names that are in Docker's description of a container. */
 #ifndef DOCKER_NAMING_H
 #define DOCKER_NAMING_H
 
@@ -7,12 +7,12 @@
 #include "weaved/docker/queue.h"
 
 /*
- * Registers name, aliases, and a host name within the domain, for each address
- * that the driver has given the container. "description" is NULL if the
- * container is gone. If "stale" is true, first removes its former names. Calls
- * done() with NULL or an error; only then may it be called again.
+ * Registers the container's name, host name and aliases for each address that
+ * the driver has given it. Removes all other names that were registered here
+ * for these addresses. "description" is NULL if the container is gone. Calls
+ * done() with NULL or an error; the next registration must wait for that.
  */
-void naming_register(const char *id, const json_t *description, bool stale,
-    void (*done)(const char *error));
+void naming_register(
+    const char *id, const json_t *description, void (*done)(const char *error));
 
 #endif

@@ -5,79 +5,103 @@
 #include "weaved/ctlpipe.h"
 #include "weaved/docker/queue.h"
 
-#define EXPIRE_MS 1000 /* interval for looking at the deadlines */
+#define TICK_MS 200 /* interval for repetitions and for checking deadlines */
 
-static void send_next(void);
-static void expire(evutil_socket_t, short, void *);
-static void take_row(uint32_t, const void *, size_t);
-static void finish(const char *);
-static void control_gone(enum pipe_end);
+TAILQ_HEAD(requests, request);
 
 static struct {
-	TAILQ_HEAD(, request) waiting;
-	struct request *sent;
+	struct requests waiting;
+	struct requests paused; /* are sent again after the next tick */
+	/* sent to IPAM, which may wait for other hosts before it answers */
+	struct requests aside;
+	struct request *sent; /* any other request that has been sent */
 	struct event *timer;
 } queue;
+
+static void send_next(void);
+static void tick(evutil_socket_t, short, void *);
+static void take(struct request *, uint32_t, const void *);
+static bool must_repeat(const struct request *, const char *);
+static void end(struct request *, const char *);
+static void sent_row(uint32_t, const void *, size_t);
+static void sent_done(const char *);
+static bool aside_answer(uint32_t, uint32_t, const void *);
+static void control_gone(enum pipe_end);
+static request_done pair_removed;
 
 void
 queue_init(void)
 {
-	static const struct ctlpipe_ops ops = {
-	    "weaved docker", send_next, control_gone, take_row, finish};
+	static const struct ctlpipe_ops ops = {"weaved docker", send_next,
+	    control_gone, sent_row, sent_done, aside_answer};
 
 	TAILQ_INIT(&queue.waiting);
-	queue.timer = timer_new(child_base(), expire, NULL);
+	TAILQ_INIT(&queue.paused);
+	TAILQ_INIT(&queue.aside);
+	queue.timer = timer_new(child_base(), tick, NULL);
 	ctlpipe_init(&ops);
 }
 
 static void
 send_next(void)
 {
-	struct request *request = TAILQ_FIRST(&queue.waiting);
+	struct request *request;
 	uint64_t now = proc_now();
 
-	if (request == NULL)
-		return;
-	if (!evtimer_pending(queue.timer, NULL))
-		event_after(queue.timer, EXPIRE_MS);
-	if (!ctlpipe_idle())
-		return;
-	TAILQ_REMOVE(&queue.waiting, request, entry);
-	queue.sent = request;
-	if (request->type == CTL_IP_ALLOCATE || request->type == CTL_IP_CLAIM ||
-	    request->type == CTL_IP_RELEASE)
-		request->data.ip.wait = request->deadline > now
-		    ? (uint32_t)(request->deadline - now)
-		    : 1;
-	ctlpipe_ask(request->type, &request->data, request->len);
+	while ((request = TAILQ_FIRST(&queue.waiting)) != NULL &&
+	    request->deadline > now && ctlpipe_idle()) {
+		bool asks_ipam = request->type == CTL_IP_ALLOCATE ||
+		    request->type == CTL_IP_CLAIM;
+
+		TAILQ_REMOVE(&queue.waiting, request, entry);
+		request->cause = CAUSE_NONE;
+		if (asks_ipam || request->type == CTL_IP_RELEASE)
+			request->data.ip.wait =
+			    (uint32_t)(request->deadline - now);
+		if (asks_ipam) {
+			request->id = ctlpipe_ask_aside(
+			    request->type, &request->data, request->len);
+			TAILQ_INSERT_TAIL(&queue.aside, request, entry);
+		} else {
+			queue.sent = request;
+			ctlpipe_ask(
+			    request->type, &request->data, request->len);
+		}
+	}
+	if ((request != NULL || !TAILQ_EMPTY(&queue.paused)) &&
+	    !evtimer_pending(queue.timer, NULL))
+		event_after(queue.timer, TICK_MS);
 }
 
 static void
-expire(evutil_socket_t fd, short what, void *arg)
+tick(evutil_socket_t fd, short what, void *arg)
 {
-	struct request *request = TAILQ_FIRST(&queue.waiting);
+	struct requests late = TAILQ_HEAD_INITIALIZER(late);
+	struct request *request, *next;
+	uint64_t now = proc_now();
 
-	while (request != NULL) {
-		if (request->deadline > proc_now()) {
-			request = TAILQ_NEXT(request, entry);
-			continue;
+	TAILQ_CONCAT(&queue.waiting, &queue.paused, entry);
+	TAILQ_FOREACH_SAFE(request, &queue.waiting, entry, next)
+		if (request->deadline <= now) {
+			TAILQ_REMOVE(&queue.waiting, request, entry);
+			TAILQ_INSERT_TAIL(&late, request, entry);
 		}
-		TAILQ_REMOVE(&queue.waiting, request, entry);
+	TAILQ_FOREACH_SAFE(request, &late, entry, next)
 		request->done(
 		    request, "weaved is busy or starting; see weavectl status");
-		request = TAILQ_FIRST(&queue.waiting);
-	}
 	send_next();
 }
 
 static void
-take_row(uint32_t type, const void *row, size_t len)
+take(struct request *request, uint32_t type, const void *row)
 {
-	struct request *request = queue.sent;
 	const struct ctl_ip_answer *answer = row;
 	const struct ctl_address *address = row;
+	const struct ctl_cause *cause = row;
 
-	if (type == CTL_IPAM)
+	if (type == CTL_CAUSE && cause->of == CTL_END)
+		request->cause = (enum cause)cause->cause;
+	else if (type == CTL_IPAM)
 		memcpy(&request->ipam, row, sizeof(request->ipam));
 	else if (type == CTL_IP_ANSWER)
 		request->address.addr = answer->addr;
@@ -85,30 +109,83 @@ take_row(uint32_t type, const void *row, size_t len)
 	    address->addr == request->address.addr &&
 	    docker_is_owner(address->id))
 		request->address = *address;
+	if (request->row != NULL)
+		request->row(type, row);
+}
+
+/* An engine that has not yet started IPAM shows no addresses. */
+static bool
+must_repeat(const struct request *request, const char *error)
+{
+	if (error == NULL)
+		return request->type == CTL_SHOW &&
+		    request->ipam.range_len == 0;
+	return request->cause == CAUSE_ENGINE_RESTARTED ||
+	    request->cause == CAUSE_ENGINE_BUSY ||
+	    request->cause == CAUSE_STARTING ||
+	    request->cause == CAUSE_NETCFG_BUSY ||
+	    request->cause == CAUSE_NETCFG_ENDED;
 }
 
 static void
-finish(const char *error)
+end(struct request *request, const char *error)
 {
-	struct request *request = queue.sent;
-
-	queue.sent = NULL;
-	if (request != NULL)
+	if (must_repeat(request, error))
+		TAILQ_INSERT_TAIL(&queue.paused, request, entry);
+	else
 		request->done(request, error);
 	send_next();
 }
 
 static void
-control_gone(enum pipe_end end)
+sent_row(uint32_t type, const void *row, size_t len)
 {
-	if (end == PIPE_BROKEN)
+	take(queue.sent, type, row);
+}
+
+static void
+sent_done(const char *error)
+{
+	struct request *request = queue.sent;
+
+	queue.sent = NULL;
+	end(request, error);
+}
+
+static bool
+aside_answer(uint32_t id, uint32_t type, const void *data)
+{
+	const struct ctl_end *result = data;
+	struct request *request;
+
+	TAILQ_FOREACH(request, &queue.aside, entry)
+		if (request->id == id)
+			break;
+	if (request == NULL)
+		return false;
+	if (type == CTL_END) {
+		TAILQ_REMOVE(&queue.aside, request, entry);
+		end(request, result->status == 0 ? NULL : result->text);
+	} else
+		take(request, type, data);
+	return true;
+}
+
+static void
+control_gone(enum pipe_end how)
+{
+	if (how == PIPE_BROKEN)
 		child_distrust(PROC_CONTROL);
-	finish("weaved's control process was restarted; try again");
+	if (queue.sent != NULL)
+		TAILQ_INSERT_TAIL(&queue.paused, queue.sent, entry);
+	queue.sent = NULL;
+	TAILQ_CONCAT(&queue.paused, &queue.aside, entry);
+	send_next();
 }
 
 void
-queue_send(struct request *request, uint32_t type, size_t len,
-    void (*done)(struct request *, const char *))
+queue_send(
+    struct request *request, uint32_t type, size_t len, request_done *done)
 {
 	request->type = type;
 	request->len = len;
@@ -118,11 +195,37 @@ queue_send(struct request *request, uint32_t type, size_t len,
 }
 
 void
-queue_look_up(struct request *request, uint32_t addr,
-    void (*done)(struct request *, const char *))
+queue_look_up(struct request *request, uint32_t addr, request_done *done)
 {
+	request->ipam = (struct ctl_ipam){0};
 	request->address = (struct ctl_address){.addr = addr};
 	request->data.show = (struct ctl_show){
 	    .parts = CTL_SHOW_IPAM | (addr != 0 ? CTL_SHOW_ADDRESSES : 0)};
 	queue_send(request, CTL_SHOW, sizeof(struct ctl_show), done);
+}
+
+void
+queue_release(
+    struct request *request, const char *owner, bool ended, request_done *done)
+{
+	struct ctl_endpoint *endpoint = &request->data.endpoint;
+
+	*endpoint = (struct ctl_endpoint){.ended = ended};
+	strlcpy(endpoint->owner, owner, sizeof(endpoint->owner));
+	request->released = done;
+	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), pair_removed);
+}
+
+static void
+pair_removed(struct request *request, const char *error)
+{
+	struct ctl_ip ip = {0};
+
+	if (error != NULL) {
+		request->released(request, error);
+		return;
+	}
+	strlcpy(ip.id, request->data.endpoint.owner, sizeof(ip.id));
+	request->data.ip = ip;
+	queue_send(request, CTL_IP_RELEASE, sizeof(ip), request->released);
 }

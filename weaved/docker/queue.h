@@ -1,4 +1,7 @@
-/* Queues the requests of driver and watcher to the control process. */
+/*
+ * Queues the requests of this process to the control process. A request that
+ * fails because another process is restarting is repeated until its deadline.
+ */
 #ifndef DOCKER_QUEUE_H
 #define DOCKER_QUEUE_H
 
@@ -7,10 +10,16 @@
 #include "common/docker.h"
 #include "common/names.h"
 
-/* Belongs to the caller, which keeps it until done() is called. */
+struct request;
+
+/* "error" is NULL on success. The function may send the request again. */
+typedef void request_done(struct request *request, const char *error);
+
+/* The caller owns a request, and must keep it until done() is called. */
 struct request {
 	TAILQ_ENTRY(request) entry;
 	uint32_t type; /* enum ctl_type */
+	uint32_t id; /* of the message, while IPAM looks for an address */
 	union {
 		struct ctl_show show;
 		struct ctl_ip ip;
@@ -20,24 +29,36 @@ struct request {
 	size_t len;
 	/* The request fails if it has not been sent by this time, ms. */
 	uint64_t deadline;
-	/* "error" is NULL on success. May send the request again. */
-	void (*done)(struct request *request, const char *error);
+	request_done *done;
+	request_done *released; /* done() of queue_release() */
+	/* If not NULL, this function gets each row of the answers. */
+	void (*row)(uint32_t type, const void *row);
 
-	/* What the answers have told. */
+	/* The following members are filled from the answers. */
+	enum cause cause; /* why the request has failed */
 	struct ctl_ipam ipam;
 	/*
-	 * The caller sets "addr". A row CTL_ADDRESS with that address sets "id"
-	 * if one of Docker's containers has it. CTL_IP_ANSWER sets "addr".
+	 * The result of queue_look_up(): "id" is empty unless a container of
+	 * Docker has the address. A granted address is in "addr".
 	 */
 	struct ctl_address address;
 };
 
 void queue_init(void);
-/* Sends the first "len" bytes of request->data. */
-void queue_send(struct request *request, uint32_t type, size_t len,
-    void (*done)(struct request *, const char *));
-/* Fills request->ipam, and request->address for this address. */
-void queue_look_up(struct request *request, uint32_t addr,
-    void (*done)(struct request *, const char *));
+/*
+ * Sends the first "len" bytes of request->data. Never calls done() before it
+ * returns.
+ */
+void queue_send(
+    struct request *request, uint32_t type, size_t len, request_done *done);
+/* Fills request->ipam and, unless addr is 0, request->address. */
+void queue_look_up(struct request *request, uint32_t addr, request_done *done);
+/*
+ * Removes the veth pair of this owner, and releases the owner's addresses.
+ * Fails if a container still has the pair. With "ended", also fails unless the
+ * pair exists and has been in use.
+ */
+void queue_release(
+    struct request *request, const char *owner, bool ended, request_done *done);
 
 #endif

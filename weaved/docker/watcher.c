@@ -11,7 +11,10 @@
 
 #define ANSWER_MAX (64u << 20) /* of one answer or event, bytes */
 #define WAITING_MAX 65536 /* containers that wait to be inspected */
-/* Docker does not answer about a container that is locked; others go first. */
+/*
+ * Docker does not answer about a container while it has locked that container.
+ * After this many seconds, we inspect the other containers first.
+ */
 #define INSPECT_SECONDS 2
 #define AGAIN_MS 1000 /* pause after weaved has refused names */
 #define TRIES_MAX 60 /* for one container */
@@ -19,11 +22,10 @@
 struct container {
 	TAILQ_ENTRY(container) entry;
 	char id[DOCKER_ID_DIGITS + 1];
-	bool stale; /* it may have names that are no longer true */
 	unsigned tries;
 };
 
-/* One question to Docker at a time of each kind. */
+/* A question to Docker. Only one of each kind is open at a time. */
 struct question {
 	bool asked;
 	struct bufferevent *answer;
@@ -41,7 +43,7 @@ static struct {
 
 static void complain(const char *, const char *);
 static void ask(enum docker_question, const char *);
-static void enqueue(const char *, bool, unsigned);
+static void enqueue(const char *, unsigned);
 static void inspect_next(evutil_socket_t, short, void *);
 static void inspected(const char *);
 static json_t *parse(char *, size_t);
@@ -86,7 +88,7 @@ watcher_start(void)
 }
 
 static void
-enqueue(const char *id, bool stale, unsigned tries)
+enqueue(const char *id, unsigned tries)
 {
 	struct container *container;
 
@@ -98,7 +100,6 @@ enqueue(const char *id, bool stale, unsigned tries)
 		return;
 	}
 	strlcpy(container->id, id, sizeof(container->id));
-	container->stale = stale;
 	container->tries = tries;
 	TAILQ_INSERT_TAIL(&watcher.waiting, container, entry);
 	watcher.nwaiting++;
@@ -106,7 +107,10 @@ enqueue(const char *id, bool stale, unsigned tries)
 		event_after(watcher.timer, 0);
 }
 
-/* Once the events have ended, Docker is stopping and must be left alone. */
+/*
+ * Asks nothing after the events have ended, because Docker is stopping then,
+ * and a new connection would make systemd start it again.
+ */
 static void
 inspect_next(evutil_socket_t fd, short what, void *arg)
 {
@@ -127,10 +131,10 @@ inspected(const char *error)
 
 	watcher.current = NULL;
 	if (again)
-		enqueue(container->id, container->stale, container->tries + 1);
+		enqueue(container->id, container->tries + 1);
 	else if (error != NULL)
 		complain("register a container", error);
-	/* Pause only if nothing but repetitions is left. */
+	/* Pause only if the next container has failed before, too. */
 	event_after(watcher.timer,
 	    again && TAILQ_FIRST(&watcher.waiting) != NULL &&
 		    TAILQ_FIRST(&watcher.waiting)->tries > 0
@@ -140,8 +144,8 @@ inspected(const char *error)
 }
 
 /*
- * jansson refuses a key with NUL. Any image can have such a label, and would
- * make the list of all containers unreadable. So NUL becomes U+0001 first.
+ * Replaces NUL by U+0001 first, because jansson refuses a key with NUL. One
+ * image with such a label would make the list of all containers unreadable.
  */
 static json_t *
 parse(char *text, size_t len)
@@ -163,17 +167,15 @@ static void
 take_event(char *line, size_t len)
 {
 	json_t *event = parse(line, len);
-	const char *type, *action, *id, *container = NULL;
+	const char *type, *id, *container = NULL;
 
-	if (json_unpack(event, "{sssss{sss?{s?s}}}", "Type", &type, "Action",
-		&action, "Actor", "ID", &id, "Attributes", "container",
-		&container) == 0)
-		enqueue(strcmp(type, "network") == 0 ? container : id,
-		    strcmp(action, "rename") == 0, 0);
+	if (json_unpack(event, "{sss{sss?{s?s}}}", "Type", &type, "Actor", "ID",
+		&id, "Attributes", "container", &container) == 0)
+		enqueue(strcmp(type, "network") == 0 ? container : id, 0);
 	json_decref(event);
 }
 
-/* Ends a question. "error" is NULL if the answer has ended in order. */
+/* Ends a question. "error" is NULL if Docker has closed the connection. */
 static void
 answered(struct question *question, const char *error)
 {
@@ -195,16 +197,15 @@ answered(struct question *question, const char *error)
 		bufferevent_free(question->answer);
 	*question = (struct question){0};
 	if (one && error == NULL)
-		naming_register(watcher.current->id, root,
-		    watcher.current->stale, inspected);
+		naming_register(watcher.current->id, root, inspected);
 	else if (one)
 		inspected(error);
 	else if (error != NULL)
 		complain(list ? "list them" : "follow Docker's events", error);
 	else
 		json_array_foreach(root, i, item) {
-			enqueue(json_string_value(json_object_get(item, "Id")),
-			    false, 0);
+			enqueue(
+			    json_string_value(json_object_get(item, "Id")), 0);
 		}
 	json_decref(root);
 }
@@ -274,7 +275,10 @@ watcher_handle_answer(void *arg, struct imsg *imsg)
 	bufferevent_enable(question->answer, EV_READ);
 }
 
-/* Without an error, names are off: the question stays open for good. */
+/*
+ * The error 0 means that names are switched off. Then the question stays open,
+ * so that we never ask again.
+ */
 void
 watcher_handle_failed(void *arg, struct imsg *imsg)
 {

@@ -1,6 +1,6 @@
 /*
- * Follows Docker's events and inspects the containers, because the driver is
- * told no names. The parent writes the requests; this process reads the
+ * Follows Docker's events and inspects the containers, because Docker tells
+ * the driver no names. The parent writes the requests; this process reads the
  * answers.
  */
 #ifndef DOCKER_WATCHER_H
@@ -10,8 +10,9 @@
 
 void watcher_init(void);
 /*
- * Begins to watch, unless it does already. It ends when Docker does. Call this
- * only if Docker runs, because a connection makes systemd start it.
+ * Begins to watch Docker, unless we do so already. Watching ends when Docker
+ * stops. Call this function only if Docker is running or starting, because a
+ * connection makes systemd start Docker.
  */
 void watcher_start(void);
 /* IMSG_DOCKER_ANSWER and IMSG_DOCKER_FAILED */

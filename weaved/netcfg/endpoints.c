@@ -14,7 +14,7 @@ struct search {
 };
 
 static void match_owner(void *, const struct netlink_link *);
-static void remove_unused(const char *, struct reason *);
+static void remove_unused(const struct ctl_endpoint *, struct reason *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
@@ -83,17 +83,22 @@ match_owner(void *arg, const struct netlink_link *link)
 		search->port = *link;
 }
 
-/* Docker moves the inner end back to the host when a container ends. */
+/*
+ * Docker moves the inner end back to the host when a container ends. That end
+ * is also on the host while a container starts, but has not been up then.
+ */
 static void
-remove_unused(const char *owner, struct reason *why)
+remove_unused(const struct ctl_endpoint *endpoint, struct reason *why)
 {
-	struct search search = {owner};
+	struct search search = {endpoint->owner};
 
 	if (netlink_list_links(links_netlink(), match_owner, &search) == -1 ||
+	    (endpoint->ended && !search.port.had_carrier) ||
 	    (search.port.index != 0 &&
 		(search.port.nsid != NETLINK_NSID_NONE ||
 		    remove_pair(search.port.name) == -1)))
-		reason_set_detail(why, CAUSE_ADDRESS_OWNED, "%s", owner);
+		reason_set_detail(
+		    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
 }
 
 void
@@ -104,7 +109,7 @@ endpoints_change(
 
 	reason_set(why, CAUSE_NONE);
 	if (endpoint->tag[0] == '\0') {
-		remove_unused(endpoint->owner, why);
+		remove_unused(endpoint, why);
 		return;
 	}
 	snprintf(name, sizeof(name), DOCKER_PORT_PREFIX "%s", endpoint->tag);

@@ -1,97 +1,24 @@
-/*
- * Plays Docker: makes its calls to the driver, moves the interface as it does,
- * and answers the watcher from files.
- */
-#include <sys/socket.h>
+/* Docker's driver: addresses and interfaces. */
 #include <sys/stat.h>
-#include <sys/un.h>
 
-#include <fcntl.h>
-#include <stdarg.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
-#include "regress/lib/guarded.h"
+#include "regress/lib/docker.h"
 #include "regress/lib/traffic.h"
 
-#define POOL "weave-10.32.0.0/24-10.32.0.0/24"
-#define ID "%09d%055d" /* of an endpoint or container: its number, and 0 */
-
-static char answer[8192];
-
-static struct sockaddr_un
-socket_of(const struct host *host, const char *name)
-{
-	struct sockaddr_un sun = {.sun_family = AF_UNIX};
-
-	snprintf(
-	    sun.sun_path, sizeof(sun.sun_path), "%s/%s", host->directory, name);
-	return sun;
-}
-
-static const char *call(struct host *, const char *, const char *, ...)
-    __attribute__((format(printf, 3, 4)));
-
-static void
-send_text(int fd, const char *text)
-{
-	if (send(fd, text, strlen(text), MSG_NOSIGNAL) == -1)
-		perror("send");
-}
-
-/* Returns the answer. Host 2 is asked by the name of Weave Net's driver. */
-static const char *
-call(struct host *host, const char *method, const char *fmt, ...)
-{
-	struct sockaddr_un sun = socket_of(host,
-	    host->number == 2 ? "docker/plugins/weavemesh.sock"
-			      : "docker/plugins/weave.sock");
-	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
-	char body[1024];
-	size_t len = 0;
-	va_list ap;
-	ssize_t n;
-
-	va_start(ap, fmt);
-	vsnprintf(body, sizeof(body), fmt, ap);
-	va_end(ap);
-	for (char *c = body; (c = strchr(c, '\'')) != NULL;)
-		*c = '"';
-	ATF_REQUIRE(connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0);
-	dprintf(fd,
-	    "POST /%s HTTP/1.1\r\nHost: \r\nContent-Length: %zu\r\n\r\n%s",
-	    method, strlen(body), body);
-	while ((n = read(fd, answer + len, sizeof(answer) - 1 - len)) > 0)
-		len += (size_t)n;
-	answer[len] = '\0';
-	close(fd);
-	ATF_REQUIRE_MSG(len > 0, "no answer to %s", method);
-	return answer;
-}
-
-#define HAS(text, part) \
-	ATF_REQUIRE_MSG(strstr(text, part) != NULL, "%s", answer)
+#define ALL "10.32.0.0/24"
 
 static void
 copy_member(const char *key, char *to, size_t size)
 {
-	const char *value = strstr(answer, key);
+	const char *value = strstr(docker_answer, key);
 
-	ATF_REQUIRE_MSG(value != NULL, "%s", answer);
+	ATF_REQUIRE_MSG(value != NULL, "%s", docker_answer);
 	value += strlen(key) + strlen("\":\"");
 	snprintf(to, size, "%.*s", (int)strcspn(value, "\"/"), value);
-}
-
-static struct host *
-docker_host(struct net *net, int hosts)
-{
-	struct host *host = guarded_host(net, hosts);
-
-	host_option(host, "docker", "yes");
-	host_option(host, "docker-directory", "%s", host->directory);
-	return host;
 }
 
 static struct pod *
@@ -102,15 +29,17 @@ run(struct host *host, int number, const char *wanted)
 
 	*pod = (struct pod){
 	    host->net, host, net_namespace(host->net), number, .mtu = 1376};
-	call(host, "IpamDriver.RequestAddress",
-	    "{'PoolID':'" POOL "','Address':'%s','Options':null}", wanted);
+	docker_call(host, "IpamDriver.RequestAddress",
+	    "{'PoolID':'" DOCKER_POOL "','Address':'%s','Options':null}",
+	    wanted);
 	copy_member("Address", pod->address, sizeof(pod->address));
-	HAS(call(host, "NetworkDriver.CreateEndpoint",
-		"{'EndpointID':'" ID "','Interface':{'Address':'%s/24'}}",
-		number, 0, pod->address),
+	DOCKER_HAS(docker_call(host, "NetworkDriver.CreateEndpoint",
+		       "{'EndpointID':'" DOCKER_ID
+		       "','Interface':{'Address':'%s/24'}}",
+		       number, 0, pod->address),
 	    "\"02:77:0a:20:00:");
-	HAS(call(host, "NetworkDriver.Join", "{'EndpointID':'" ID "'}", number,
-		0),
+	DOCKER_HAS(docker_call(host, "NetworkDriver.Join",
+		       "{'EndpointID':'" DOCKER_ID "'}", number, 0),
 	    "224.0.0.0/4");
 	copy_member("SrcName", link, sizeof(link));
 	net_run(host->ns, "ip link set %s netns %s", link, net_path(pod->ns));
@@ -123,11 +52,12 @@ run(struct host *host, int number, const char *wanted)
 static void
 stop(struct pod *pod)
 {
-	HAS(call(pod->host, "NetworkDriver.DeleteEndpoint",
-		"{'EndpointID':'" ID "'}", pod->number, 0),
+	DOCKER_HAS(docker_call(pod->host, "NetworkDriver.DeleteEndpoint",
+		       "{'EndpointID':'" DOCKER_ID "'}", pod->number, 0),
 	    "\n{}");
-	HAS(call(pod->host, "IpamDriver.ReleaseAddress",
-		"{'PoolID':'" POOL "','Address':'%s'}", pod->address),
+	DOCKER_HAS(
+	    docker_call(pod->host, "IpamDriver.ReleaseAddress",
+		"{'PoolID':'" DOCKER_POOL "','Address':'%s'}", pod->address),
 	    "\n{}");
 }
 
@@ -149,19 +79,22 @@ ATF_TC_BODY(containers, tc)
 
 	host_start(a);
 	host_start(b);
-	HAS(call(a, "Plugin.Activate", "%s", ""), "IpamDriver");
-	HAS(call(a, "IpamDriver.RequestPool", "{'Pool':'10.32.0.0/24'}"), POOL);
-	HAS(call(a, "IpamDriver.RequestPool", "{'Pool':''}"), POOL);
-	HAS(answer, "\"Pool\":\"0.0.0.0/0\"");
-	HAS(call(a, "NetworkDriver.CreateNetwork",
-		"{'IPv4Data':[{'AddressSpace':'weavelocal'}]}"),
+	DOCKER_HAS(docker_call(a, "Plugin.Activate", "%s", ""), "IpamDriver");
+	DOCKER_HAS(
+	    docker_call(a, "IpamDriver.RequestPool", "{'Pool':'10.32.0.0/24'}"),
+	    DOCKER_POOL);
+	DOCKER_HAS(docker_call(a, "IpamDriver.RequestPool", "{'Pool':''}"),
+	    DOCKER_POOL);
+	DOCKER_HAS(docker_answer, "\"Pool\":\"0.0.0.0/0\"");
+	DOCKER_HAS(docker_call(a, "NetworkDriver.CreateNetwork",
+		       "{'IPv4Data':[{'AddressSpace':'weavelocal'}]}"),
 	    "\n{}");
 	x = run(a, 1, "");
 	y = run(b, 2, "10.32.0.77");
 	NET_WAIT(30, pod_pings(x, y, 1300));
 	ATF_CHECK(!guarded_poses(x, "10.32.0.99", y));
-	HAS(call(a, "IpamDriver.RequestAddress",
-		"{'PoolID':'" POOL "','Address':'10.32.0.77'}"),
+	DOCKER_HAS(docker_call(a, "IpamDriver.RequestAddress",
+		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.77'}"),
 	    "\"Error\"");
 
 	/* The driver has nothing to remember. */
@@ -171,16 +104,16 @@ ATF_TC_BODY(containers, tc)
 	ATF_CHECK(net_try(b->ns, "ip link | grep -q vethwl") != 0);
 	y = run(a, 3, "10.32.0.77");
 
-	/* A container ends while weaved is stopped. */
+	/* Docker has not released the address of a container that ended. */
 	host_stop(a);
-	net_run(y->ns, "ip link set eth0 netns %s", net_path(a->ns));
 	host_start(a);
+	net_run(y->ns, "ip link set eth0 netns %s", net_path(a->ns));
 	y = run(a, 4, "10.32.0.77");
 	ATF_CHECK(net_try(a->ns, "ip link show vethwl000000003") != 0);
 	for (int i = 0; i < 2; i++)
-		HAS(call(a, "IpamDriver.RequestAddress",
-			"{'PoolID':'" POOL "','Address':'%s'}",
-			(i == 0 ? x : y)->address),
+		DOCKER_HAS(docker_call(a, "IpamDriver.RequestAddress",
+			       "{'PoolID':'" DOCKER_POOL "','Address':'%s'}",
+			       (i == 0 ? x : y)->address),
 		    "\"Error\"");
 	NET_WAIT(30, pod_pings(x, y, 1300));
 }
@@ -227,8 +160,8 @@ ATF_TC_BODY(weave_net, tc)
 	host_start(host);
 	ATF_CHECK(
 	    !guarded_poses(&old, "10.32.0.99", run(host, 1, "10.32.0.1")));
-	HAS(call(host, "IpamDriver.RequestAddress",
-		"{'PoolID':'" POOL "','Address':'10.32.0.7'}"),
+	DOCKER_HAS(docker_call(host, "IpamDriver.RequestAddress",
+		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.7'}"),
 	    "port:vethwl000000007");
 	stop(&old);
 	run(host, 8, "10.32.0.7");
@@ -244,7 +177,7 @@ ATF_TC_BODY(refusals, tc)
 	    {"IpamDriver.RequestPool", "[", "JSON"},
 	    {"IpamDriver.RequestAddress", "{'PoolID':7}", "--ipam-driver"},
 	    {"IpamDriver.RequestAddress",
-		"{'PoolID':'" POOL "','Address':'10.9.0.1'}", "subnet"},
+		"{'PoolID':'" DOCKER_POOL "','Address':'10.9.0.1'}", "subnet"},
 	    {"IpamDriver.ReleaseAddress", "{'Address':'10.32.0.200'}", "\n{}"},
 	    {"NetworkDriver.CreateNetwork",
 		"{'IPv4Data':[{'AddressSpace':'LocalDefault'}]}",
@@ -253,6 +186,39 @@ ATF_TC_BODY(refusals, tc)
 		"{'Interface':{'Address':'10.32.0.200/24'}}", "not assigned"},
 	    {"NetworkDriver.DeleteEndpoint", "{'EndpointID':'../x'}",
 		"invalid"},
+	    {"IpamDriver.RequestPool", "{'Options':{'a':'b'}}", "--ipam-opt"},
+	    {"IpamDriver.RequestPool",
+		"{'Pool':'10.32.0.0/25','SubPool':'10.32.0.128/25'}", "within"},
+	    {"IpamDriver.RequestAddress",
+		"{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.0'}",
+		"broadcast"},
+	    {"IpamDriver.RequestAddress",
+		"{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.255'}",
+		"broadcast"},
+	    {"IpamDriver.RequestAddress",
+		"{'PoolID':'" DOCKER_POOL "','Options':"
+		"{'RequestAddressType':'com.docker.network.gateway'}}",
+		"no gateway"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"'Options':{'com.docker.network.generic':{'com.docker.network.driver.mtu':'9000'}}}",
+		"set mtu"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"'Options':{'com.docker.network.generic':{'encrypted':''}}}",
+		"option encrypted"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/24'}],"
+		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'true'}}}",
+		"\n{}"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/25'}],"
+		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'true'}}}",
+		"cannot obey"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
+		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'false'}}}",
+		"cannot obey"},
 	    {"NetworkDriver.Other", "{}", " 404 "},
 	};
 	struct net *net = net_new(NET_PLAIN);
@@ -262,118 +228,188 @@ ATF_TC_BODY(refusals, tc)
 	host_start(host);
 	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-		HAS(call(host, cases[i][0], "%s", cases[i][1]), cases[i][2]);
+		DOCKER_HAS(docker_call(host, cases[i][0], "%s", cases[i][1]),
+		    cases[i][2]);
 	/* The host's own address is not Docker's to release. */
-	HAS(call(host, "IpamDriver.RequestAddress",
-		"{'PoolID':'" POOL "','Address':'10.32.0.200'}"),
+	DOCKER_HAS(docker_call(host, "IpamDriver.RequestAddress",
+		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.200'}"),
 	    "weave:expose");
-	ATF_REQUIRE(stat(socket_of(host, "docker/plugins/weave.sock").sun_path,
-			&st) == 0);
+	ATF_REQUIRE(
+	    stat(docker_socket(host, "docker/plugins/weave.sock").sun_path,
+		&st) == 0);
 	ATF_CHECK(st.st_uid == 0 && st.st_gid == 0 && (st.st_mode & 07) == 0);
 	host_start(without);
 	ATF_CHECK_EQ(0, host_process(without, "docker"));
 }
 
+/* Starts a container with this --ip, which may be empty. */
+static bool
+start(struct container *container, struct host *host, const char *subnet,
+    const char *wanted)
+{
+	container_init(container, host, "c", subnet);
+	strlcpy(
+	    container->in[0].wanted, wanted, sizeof(container->in[0].wanted));
+	return container_start(container);
+}
+
+/* Docker releases addresses that are not those of the calling container. */
+ATF_TC_WITHOUT_HEAD(foreign_releases);
+ATF_TC_BODY(foreign_releases, tc)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	struct container db, other;
+
+	host_start(host);
+	/* The gateway of a smaller network, while the container is starting. */
+	DOCKER_HAS(docker_call(host, "IpamDriver.RequestAddress",
+		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.128'}"),
+	    "10.32.0.128/24");
+	DOCKER_HAS(
+	    docker_call(host, "IpamDriver.ReleaseAddress",
+		"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25','Address':'10.32.0.128'}"),
+	    "\n{}");
+	ATF_CHECK(!start(&other, host, ALL, "10.32.0.128"));
+
+	/* An address from before a reboot; another container has it now. */
+	ATF_REQUIRE(start(&db, host, ALL, "10.32.0.7"));
+	DOCKER_HAS(docker_call(host, "IpamDriver.ReleaseAddress",
+		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.7'}"),
+	    "\"Error\"");
+	ATF_CHECK(!start(&other, host, ALL, "10.32.0.7"));
+}
+
 /*
- * Stands in for Docker's API. Container N is described by the file N of the
- * host's directory; container 9 is locked. Events come from the pipe.
+ * Others get the address of --ip only if no host has another one, also after a
+ * restart. Host 1 has the lower half of the range.
  */
-static void
-serve(const struct host *host, int listener, int events)
-{
-	char request[1024], text[2048], path[256];
-	const char *inspect = "GET /containers/0";
-	ssize_t n;
-	int fd, file;
-
-	while ((fd = accept(listener, NULL, NULL)) != -1) {
-		n = read(fd, request, sizeof(request) - 1);
-		request[n < 0 ? 0 : n] = '\0';
-		if (strstr(request, " HTTP/1.0\r\n") == NULL)
-			_exit(1);
-		if (strstr(request, "/000000009") != NULL)
-			continue;
-		send_text(fd, "HTTP/1.0 200 OK\r\nServer: test\r\n\r\n");
-		if (strstr(request, "GET /events?") != NULL &&
-		    net_fork() == 0) {
-			while ((n = read(events, text, sizeof(text))) > 0)
-				send(fd, text, (size_t)n, MSG_NOSIGNAL);
-			_exit(0);
-		}
-		if (strstr(request, "GET /containers/json ") != NULL)
-			dprintf(fd,
-			    "[{\"Id\":\"../x\",\"Labels\":{\"\\u0000\":\"\"}},{\"Id\":\"" ID
-			    "\"},{\"Id\":\"" ID "\"}]",
-			    9, 0, 1, 0);
-		snprintf(path, sizeof(path), "%s/%.1s", host->directory,
-		    request + strlen(inspect) + 7);
-		if (strstr(request, inspect) != NULL &&
-		    (file = open(path, O_RDONLY)) != -1 &&
-		    (n = read(file, text, sizeof(text))) > 0)
-			send(fd, text, (size_t)n, MSG_NOSIGNAL);
-		close(fd);
-	}
-	_exit(1);
-}
-
-static void
-describe(const struct host *host, int number, const char *name)
-{
-	char path[256], text[1024];
-
-	snprintf(path, sizeof(path), "%s/%d", host->directory, number);
-	snprintf(text, sizeof(text),
-	    "{\"Name\":\"/%s\",\"Config\":{\"Env\":[\"\\u0000\"],\"Hostname\":"
-	    "\"host%d\",\"Domainname\":\"weave.local\"},\"NetworkSettings\":{"
-	    "\"Networks\":{\"bridge\":{\"IPAddress\":\"172.17.0.2\",\"Aliases\":"
-	    "[\"foreign\"]},\"weave\":{\"IPAddress\":\"10.32.0.%d\",\"Aliases\":"
-	    "[7,\"no good\",\"service\"]}}}}",
-	    name, number, number);
-	net_write_file(path, text);
-}
-
-ATF_TC_WITHOUT_HEAD(names);
-ATF_TC_BODY(names, tc)
+ATF_TC_WITHOUT_HEAD(fixed_addresses);
+ATF_TC_BODY(fixed_addresses, tc)
 {
 	struct net *net = net_new(NET_PLAIN);
-	struct host *host = docker_host(net, 1);
-	struct sockaddr_un sun = socket_of(host, "docker.sock");
-	int listener = socket(AF_UNIX, SOCK_STREAM, 0), events[2];
-	struct pod *second;
+	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
+	struct container own, foreign, other;
 
-	ATF_REQUIRE(pipe(events) == 0 &&
-	    bind(listener, (struct sockaddr *)&sun, sizeof(sun)) == 0 &&
-	    listen(listener, 16) == 0);
-	if (net_fork() == 0)
-		serve(host, listener, events[0]);
-	host_option(host, "dns", "127.0.0.1:53");
+	host_start(a);
+	host_start(b);
+	ATF_REQUIRE(start(&own, b, ALL, "10.32.0.128"));
+	ATF_REQUIRE(start(&foreign, b, "10.32.0.8/30", "10.32.0.9"));
+	container_stop(&own);
+	container_stop(&foreign);
+	host_stop(b);
+	host_start(b);
+	ATF_REQUIRE(start(&other, b, ALL, ""));
+	ATF_CHECK_STREQ("10.32.0.129", other.in[0].address);
+	ATF_REQUIRE(start(&other, b, "10.32.0.8/30", ""));
+	ATF_CHECK_STREQ("10.32.0.10", other.in[0].address);
+	ATF_CHECK(container_start(&own) && container_start(&foreign));
+	container_stop(&foreign);
+	ATF_REQUIRE(start(&other, b, "10.32.0.8/30", ""));
+	ATF_CHECK_STREQ("10.32.0.9", other.in[0].address);
+}
+
+/* A copy of a container asks for the MAC address of the original. */
+ATF_TC_WITHOUT_HEAD(copied_mac);
+ATF_TC_BODY(copied_mac, tc)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	struct container original, copy;
+
 	host_start(host);
-	describe(host, 1, "first");
-	run(host, 1, "10.32.0.1");
-	NET_WAIT(30, tells(host, "dns-lookup service", "10.32.0.1"));
-	ATF_CHECK(tells(host, "dns-lookup first", "10.32.0.1"));
-	ATF_CHECK(tells(host, "dns-lookup host1", "10.32.0.1"));
+	ATF_REQUIRE(start(&original, host, ALL, "10.32.0.7"));
+	container_init(&copy, host, "copy", ALL);
+	strlcpy(copy.in[0].mac, "02:77:0a:20:00:07", sizeof(copy.in[0].mac));
+	ATF_CHECK(!container_start(&copy));
+	DOCKER_HAS(docker_answer, "belongs to 10.32.0.7");
+	container_stop(&original);
+	ATF_REQUIRE(container_start(&copy));
+	ATF_CHECK(!container_start(&original));
+	container_stop(&copy);
+	ATF_CHECK(container_start(&original));
+	strlcpy(copy.in[0].mac, "03:00:00:00:00:07", sizeof(copy.in[0].mac));
+	ATF_CHECK(!container_start(&copy));
+	DOCKER_HAS(docker_answer, "MAC address is invalid");
+}
 
-	second = run(host, 2, "10.32.0.2");
-	describe(host, 2, "second");
-	dprintf(events[1],
-	    "nonsense\n{\"Type\":\"network\",\"Action\":\"connect\","
-	    "\"Actor\":{\"ID\":\"n\",\"Attributes\":{\"container\":\"" ID
-	    "\"}}}\n",
-	    2, 0);
-	NET_WAIT(30, tells(host, "dns-lookup service", "10.32.0.2"));
-	ATF_CHECK(!tells(host, "status dns", "foreign"));
+/* A request that waits for another host holds up only itself. */
+ATF_TC_WITHOUT_HEAD(waiting);
+ATF_TC_BODY(waiting, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
+	struct pollfd calls[12];
+	struct container other;
 
-	describe(host, 1, "re.named");
-	dprintf(events[1],
-	    "{\"Type\":\"container\",\"Action\":\"rename\","
-	    "\"Actor\":{\"ID\":\"" ID "\"}}\n",
-	    1, 0);
-	NET_WAIT(
-	    30, tells(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
-	ATF_CHECK(!tells(host, "status dns", "first"));
-	stop(second);
-	NET_WAIT(30, !tells(host, "status dns", "second"));
+	host_start(a);
+	host_start(b);
+	ATF_REQUIRE(start(&other, a, ALL, ""));
+	host_stop(b);
+	for (size_t i = 0; i < 12; i++)
+		calls[i] = (struct pollfd){
+		    docker_begin(a, "IpamDriver.RequestAddress",
+			"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25'}"),
+		    POLLIN};
+	NET_WAIT(30, tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+	container_stop(&other);
+	ATF_REQUIRE(container_start(&other));
+	/* The requests also outlast the processes on their way. */
+	kill(host_process(a, "engine"), SIGKILL);
+	ATF_REQUIRE(start(&other, a, ALL, ""));
+	kill(host_process(a, "control"), SIGKILL);
+	ATF_REQUIRE(start(&other, a, ALL, ""));
+	ATF_CHECK_EQ(0, poll(calls, 12, 0));
+	host_start(b);
+	for (size_t i = 0; i < 12; i++)
+		DOCKER_HAS(
+		    docker_finish(calls[i].fd), "{\"Address\":\"10.32.0.");
+	ATF_CHECK(tells(a, "-j status ipam", "\"PendingAllocates\": 0"));
+}
+
+/* A new driver removes what ended containers have left, and nothing else. */
+ATF_TC_WITHOUT_HEAD(leftovers);
+ATF_TC_BODY(leftovers, tc)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	struct container ended, running;
+
+	host_start(host);
+	ATF_REQUIRE(start(&ended, host, ALL, "10.32.0.1"));
+	ATF_REQUIRE(start(&running, host, ALL, "10.32.0.2"));
+	/* Two containers are starting; only one has its pair already. */
+	for (int i = 3; i <= 4; i++)
+		docker_call(host, "IpamDriver.RequestAddress",
+		    "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.%d'}", i);
+	DOCKER_HAS(docker_call(host, "NetworkDriver.CreateEndpoint",
+		       "{'EndpointID':'" DOCKER_ID
+		       "','Interface':{'Address':'10.32.0.3/24'}}",
+		       77, 0),
+	    "MacAddress");
+	host_stop(host);
+	container_stop(&ended);
+	host_start(host);
+	NET_WAIT(30, host_log_has(host, "addresses of 1 containers"));
+	ATF_CHECK(!tells(host, "report", "\"10.32.0.1/24"));
+	ATF_CHECK(tells(host, "report", "\"10.32.0.4/24"));
+	net_run(host->ns, "test $(ip -o link | grep -c ': vethwl') = 2");
+}
+
+/* As with two networks of compose that have no subnets. */
+ATF_TC_WITHOUT_HEAD(overlap);
+ATF_TC_BODY(overlap, tc)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+	struct container both;
+
+	host_start(host);
+	ATF_REQUIRE(start(&both, host, "10.32.0.0/25", ""));
+	strlcpy(both.in[1].subnet, ALL, sizeof(both.in[1].subnet));
+	ATF_CHECK(!container_connect(&both, 1));
+	DOCKER_HAS(docker_answer, "config: [{subnet:");
+	strlcpy(both.in[1].subnet, "10.32.0.128/25", sizeof(both.in[1].subnet));
+	ATF_CHECK(container_connect(&both, 1));
+	ATF_CHECK(strstr(docker_answer, "224.0.0.0") == NULL);
+	container_stop(&both);
+	ATF_CHECK(container_start(&both));
 }
 
 ATF_TP_ADD_TCS(tp)
@@ -382,6 +418,11 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, connections);
 	ATF_TP_ADD_TC(tp, weave_net);
 	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, names);
+	ATF_TP_ADD_TC(tp, foreign_releases);
+	ATF_TP_ADD_TC(tp, fixed_addresses);
+	ATF_TP_ADD_TC(tp, copied_mac);
+	ATF_TP_ADD_TC(tp, waiting);
+	ATF_TP_ADD_TC(tp, leftovers);
+	ATF_TP_ADD_TC(tp, overlap);
 	return atf_no_error();
 }

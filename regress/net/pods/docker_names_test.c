@@ -1,0 +1,196 @@
+/* The names of Docker's containers. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/docker.h"
+
+#define ALL "10.32.0.0/24"
+
+static bool
+tells(struct host *host, const char *command, const char *text)
+{
+	static char output[65536];
+
+	return host_ctl(host, output, sizeof(output), command) == 0 &&
+	    strstr(output, text) != NULL;
+}
+
+static struct host *
+named_host(void)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 1);
+
+	host_option(host, "dns", "10.77.0.1:53");
+	docker_start(host);
+	host_start(host);
+	return host;
+}
+
+static void
+start(struct container *container, struct host *host, const char *name,
+    const char *subnet, const char *address)
+{
+	container_init(container, host, name, subnet);
+	strlcpy(
+	    container->in[0].wanted, address, sizeof(container->in[0].wanted));
+	ATF_REQUIRE_MSG(container_start(container), "%s", docker_answer);
+}
+
+/* Makes Docker describe a container that it does not run, and say so. */
+static void
+pretend(struct host *host, int number, const char *json)
+{
+	char event[256];
+
+	docker_describe(host, number, json);
+	snprintf(event, sizeof(event),
+	    "{\"Type\":\"container\",\"Actor\":{\"ID\":\"" DOCKER_ID "\"}}",
+	    number, 0);
+	docker_send_event(host, event);
+}
+
+ATF_TC_WITHOUT_HEAD(kinds);
+ATF_TC_BODY(kinds, tc)
+{
+	struct host *host = named_host();
+	struct container db;
+
+	docker_send_event(host, "nonsense");
+	start(&db, host, "first", ALL, "10.32.0.1");
+	NET_WAIT(30, tells(host, "dns-lookup first", "10.32.0.1"));
+	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
+	pretend(host, DOCKER_LOCKED, "{}");
+	pretend(host, db.number,
+	    "{\"Name\":\"/re.named\",\"Config\":{\"Env\":[\"\\u0000\"],\"Hostname\":"
+	    "\"node\",\"Domainname\":\"shop.weave.local\"},\"NetworkSettings\":{"
+	    "\"Networks\":{\"bridge\":{\"IPAddress\":\"172.17.0.2\",\"Aliases\":"
+	    "[\"foreign\"]},\"other\":{\"IPAddress\":\"10.32.0.200\",\"Aliases\":"
+	    "[\"foreign\"]},\"weave\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":"
+	    "[7,\"no good\",\"service\"]}}}}");
+	NET_WAIT(30, tells(host, "dns-lookup service", "10.32.0.1"));
+	ATF_CHECK(tells(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
+	ATF_CHECK(tells(host, "dns-lookup node", "10.32.0.1"));
+	ATF_CHECK(tells(host, "dns-lookup node.shop.weave.local", "10.32.0.1"));
+	ATF_CHECK(!tells(host, "status dns", "first"));
+	ATF_CHECK(!tells(host, "status dns", "foreign"));
+}
+
+/* A name lives as long as its container has the address. */
+ATF_TC_WITHOUT_HEAD(lifetime);
+ATF_TC_BODY(lifetime, tc)
+{
+	static const char gone[] =
+	    "{\"Name\":\"/gone\",\"State\":{\"Running\":%s},\"NetworkSettings\":"
+	    "{\"Networks\":{\"weave\":{\"IPAddress\":\"10.32.0.7\"}}}}";
+	struct host *host = named_host();
+	struct container db, shop, last;
+	char text[256];
+
+	start(&db, host, "db", ALL, "10.32.0.7");
+	NET_WAIT(30, tells(host, "dns-lookup db", "10.32.0.7"));
+	ATF_REQUIRE(tells(host, "dns-add 10.32.0.7 -h manual", ""));
+	container_stop(&db);
+	ATF_CHECK(!tells(host, "dns-lookup db", "10.32.0.7"));
+	start(&shop, host, "shop", ALL, "10.32.0.7");
+	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0.7"));
+
+	/* A stopped container's description still has the address. */
+	snprintf(text, sizeof(text), gone, "false");
+	pretend(host, 500, text);
+	start(&last, host, "last", ALL, "");
+	NET_WAIT(30, tells(host, "dns-lookup last", "10.32.0."));
+	ATF_CHECK(!tells(host, "status dns", "gone"));
+
+	/* An outdated description is read just before a container starts. */
+	snprintf(text, sizeof(text), gone, "true");
+	pretend(host, 500, text);
+	NET_WAIT(30, tells(host, "dns-lookup gone", "10.32.0.7"));
+	docker_describe(host, 500, NULL);
+	container_rename(&shop, "shop");
+	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0.7"));
+	ATF_CHECK(!tells(host, "status dns", "gone"));
+	ATF_CHECK(tells(host, "dns-lookup manual", "10.32.0.7"));
+}
+
+ATF_TC_WITHOUT_HEAD(restarts);
+ATF_TC_BODY(restarts, tc)
+{
+	struct host *host = named_host();
+	struct container web;
+
+	start(&web, host, "blue", ALL, "10.32.0.7");
+	NET_WAIT(30, tells(host, "dns-lookup blue", "10.32.0.7"));
+	docker_start(host);
+	container_rename(&web, "green");
+	NET_WAIT(30, tells(host, "dns-lookup green", "10.32.0.7"));
+	ATF_CHECK(!tells(host, "status dns", "blue"));
+	host_stop(host);
+	container_rename(&web, "red");
+	host_start(host);
+	NET_WAIT(30, tells(host, "dns-lookup red", "10.32.0.7"));
+	ATF_CHECK(!tells(host, "status dns", "green"));
+}
+
+/* Gives the container Docker's second interface, as port N of its bridge. */
+static void
+add_gateway(const struct container *container, int n)
+{
+	net_run(container->host->ns,
+	    "ip link add gw%d up master docker_gwbridge type veth peer name eth1 netns %s",
+	    n, net_path(container->ns));
+	net_run(container->ns,
+	    "ip link set eth1 up && ip address add 172.18.0.2/16 dev eth1 && ip route add default via 172.18.0.1");
+}
+
+static bool
+is_told(
+    const struct container *container, const char *options, const char *answer)
+{
+	return net_try(container->ns,
+		   "dig -r +tries=1 +time=20 @10.77.0.1 +short %s api | sort | xargs | grep -x '%s'",
+		   options, answer) == 0;
+}
+
+/* A container is told the addresses in its own networks, if there are any. */
+ATF_TC_WITHOUT_HEAD(networks);
+ATF_TC_BODY(networks, tc)
+{
+	static const char both[] = "10.32.0.17 10.32.0.33";
+	struct host *host = named_host();
+	struct container front, back, proxy, db;
+
+	net_run(host->ns,
+	    "ip link add docker_gwbridge up type bridge && ip address add 172.18.0.1/16 dev docker_gwbridge");
+	start(&front, host, "api", "10.32.0.16/28", "10.32.0.17");
+	start(&back, host, "api", "10.32.0.32/28", "10.32.0.33");
+	start(&proxy, host, "proxy", "10.32.0.16/28", "");
+	start(&db, host, "db", "10.32.0.32/28", "");
+	NET_WAIT(30, tells(host, "dns-lookup db", "10.32.0."));
+	add_gateway(&proxy, 1);
+	NET_WAIT(30, is_told(&proxy, "", "10.32.0.17"));
+	NET_WAIT(30, is_told(&proxy, "+tcp", "10.32.0.17"));
+
+	/* Another container gets the same address on Docker's bridge. */
+	net_run(host->ns,
+	    "ip link delete gw1 && ip neighbour flush dev docker_gwbridge");
+	add_gateway(&db, 2);
+	NET_WAIT(30, is_told(&db, "", "10.32.0.33"));
+	kill(host_process(host, "netcfg"), SIGSTOP);
+	ATF_CHECK(is_told(&db, "", both));
+	kill(host_process(host, "netcfg"), SIGCONT);
+
+	container_disconnect(&db, 0);
+	strlcpy(db.in[0].subnet, "10.32.0.48/28", sizeof(db.in[0].subnet));
+	ATF_REQUIRE(container_connect(&db, 0));
+	ATF_CHECK(is_told(&db, "", both));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, kinds);
+	ATF_TP_ADD_TC(tp, lifetime);
+	ATF_TP_ADD_TC(tp, restarts);
+	ATF_TP_ADD_TC(tp, networks);
+	return atf_no_error();
+}

@@ -1,0 +1,76 @@
+#include <stdlib.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/docker/leftovers.h"
+#include "weaved/docker/queue.h"
+
+#define REQUEST_MS 30000
+
+static struct {
+	struct request request;
+	struct ctl_address *list; /* the addresses that are yet to be tried */
+	size_t n, size;
+	size_t released;
+} leftovers;
+
+static void keep(uint32_t, const void *);
+static request_done listed, tried;
+static void try_next(void);
+
+static void
+keep(uint32_t type, const void *row)
+{
+	const struct ctl_address *address = row;
+
+	if (type == CTL_ADDRESS && docker_is_owner(address->id) &&
+	    ARRAY_RESERVE(
+		leftovers.list, leftovers.size, leftovers.n + 1, SIZE_MAX))
+		leftovers.list[leftovers.n++] = *address;
+}
+
+void
+leftovers_remove(void)
+{
+	leftovers.n = 0;
+	leftovers.request =
+	    (struct request){.deadline = proc_now() + REQUEST_MS,
+		.row = keep,
+		.data.show.parts = CTL_SHOW_IPAM | CTL_SHOW_ADDRESSES};
+	queue_send(
+	    &leftovers.request, CTL_SHOW, sizeof(struct ctl_show), listed);
+}
+
+static void
+listed(struct request *request, const char *error)
+{
+	if (error != NULL)
+		leftovers_remove();
+	else
+		try_next();
+}
+
+/* The attempt fails for each container that is running or starting. */
+static void
+tried(struct request *request, const char *error)
+{
+	leftovers.released += error == NULL;
+	try_next();
+}
+
+static void
+try_next(void)
+{
+	if (leftovers.n > 0) {
+		leftovers.request.deadline = proc_now() + REQUEST_MS;
+		queue_release(&leftovers.request,
+		    leftovers.list[--leftovers.n].id, true, tried);
+		return;
+	}
+	if (leftovers.released > 0)
+		log_info(
+		    "released the addresses of %zu containers that ended while the driver was stopped",
+		    leftovers.released);
+	free(leftovers.list);
+}
