@@ -1,0 +1,220 @@
+/*
+ * What Docker sends to the docker process. An input that begins with "/" is a
+ * call to the driver on each line: the path, a space, and the body. Any other
+ * input has the answers to the watcher's three questions, divided by "|".
+ *
+ * Each call gets one answer, which is JSON. The process makes no request that
+ * would make the control process or the parent distrust it.
+ */
+#include <sys/socket.h>
+
+#include <event2/buffer.h>
+#include <event2/http.h>
+#include <event2/http_struct.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/control/rights.h"
+#include "weaved/docker/driver.h"
+#include "weaved/docker/queue.h"
+#include "weaved/docker/watcher.h"
+
+#define INPUT_MAX 65536 /* fits into a socket's buffer */
+#define OWNER DOCKER_OWNER_PREFIX "1"
+
+static struct {
+	struct event_base *base;
+	struct request *request; /* waits for its answer */
+	bool asked[DOCKER_QUESTIONS];
+	unsigned replies;
+} fake;
+
+struct event_base *
+child_base(void)
+{
+	return fake.base;
+}
+
+uint64_t
+proc_now(void)
+{
+	return 1;
+}
+
+struct event *
+timer_new(struct event_base *base, event_callback_fn call, void *arg)
+{
+	return evtimer_new(base, call, arg);
+}
+
+/* No pause takes time. */
+int
+event_after(struct event *event, uint64_t ms)
+{
+	return event_add(event, &(struct timeval){0});
+}
+
+void
+child_send(uint32_t type, uint32_t id, const void *data, size_t len)
+{
+	const struct imsg_docker_ask *ask = data;
+
+	if (id == DOCKER_INSPECT &&
+	    !docker_is_id(ask->container, DOCKER_ID_DIGITS))
+		abort();
+	fake.asked[id] = true;
+}
+
+void
+queue_send(
+    struct request *request, uint32_t type, size_t len, request_done *done)
+{
+	if (fake.request != NULL || !ctl_valid(type, &request->data, len) ||
+	    (request_find(type, CLIENTS_DOCKER)->who & CLIENTS_DOCKER) == 0 ||
+	    (type == CTL_ENDPOINT &&
+		!docker_endpoint_ok(&request->data.endpoint)))
+		abort();
+	request->done = done;
+	fake.request = request;
+}
+
+/* Docker's containers have the odd addresses. */
+void
+queue_look_up(struct request *request, uint32_t addr, request_done *done)
+{
+	request->ipam = (struct ctl_ipam){.range_addr = 0x0a200000,
+	    .range_len = 12,
+	    .subnet_addr = 0x0a200000,
+	    .subnet_len = 24};
+	request->address = (struct ctl_address){OWNER, addr};
+	if (addr % 2 == 0)
+		request->address.id[0] = '\0';
+	request->done = done;
+	fake.request = request;
+}
+
+void
+queue_release(
+    struct request *request, const char *owner, bool ended, request_done *done)
+{
+	if (strcmp(owner, OWNER) != 0)
+		abort();
+	request->done = done;
+	fake.request = request;
+}
+
+void
+evhttp_send_reply(struct evhttp_request *http, int code, const char *reason,
+    struct evbuffer *unused)
+{
+	struct evbuffer *output = http->output_buffer;
+	json_t *root = json_loadb((char *)evbuffer_pullup(output, -1),
+	    evbuffer_get_length(output), 0, NULL);
+
+	if (!json_is_object(root))
+		abort();
+	json_decref(root);
+	fake.replies++;
+}
+
+/* Grants all requests. Returns false if there was none. */
+static bool
+grant(void)
+{
+	bool any = fake.request != NULL;
+	struct request *request;
+
+	while ((request = fake.request) != NULL) {
+		fake.request = NULL;
+		request->done(request, NULL);
+	}
+	return any;
+}
+
+static void
+call(char *line)
+{
+	struct evhttp_request *http = evhttp_request_new(NULL, NULL);
+
+	if ((http->uri_elems = evhttp_uri_parse(strsep(&line, " "))) != NULL) {
+		evbuffer_add_printf(
+		    http->input_buffer, "%s", line == NULL ? "" : line);
+		fake.replies = 0;
+		driver_call(http, NULL);
+		grant();
+		if (fake.replies != 1)
+			abort();
+	}
+	evhttp_request_free(http);
+}
+
+/* Sends the text as Docker's answer. Returns Docker's end of the socket. */
+static int
+answer(enum docker_question question, const char *text)
+{
+	struct imsg imsg = {.hdr.id = question};
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, pair) == -1 ||
+	    (text != NULL && write(pair[0], text, strlen(text)) == -1))
+		abort();
+	fake.asked[question] = false;
+	imsg.fd = pair[1];
+	watcher_handle_answer(NULL, &imsg);
+	return pair[0];
+}
+
+/* Runs the watcher until it has nothing to do. Further containers are gone. */
+static void
+settle(const char *list, const char *description)
+{
+	/* A turn reads 4096 bytes. */
+	for (int idle = 0; idle < INPUT_MAX / 4096 + 4; idle++) {
+		event_base_loop(fake.base, EVLOOP_NONBLOCK);
+		if (fake.asked[DOCKER_LIST])
+			close(answer(DOCKER_LIST, list));
+		else if (fake.asked[DOCKER_INSPECT]) {
+			close(answer(DOCKER_INSPECT, description));
+			description = "HTTP/1.0 404 \r\n\r\n";
+		} else if (!grant())
+			continue;
+		idle = 0;
+	}
+}
+
+static void
+quiet(void *arg, enum log_level level, const char *line)
+{
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	char *text =
+	    strndup((const char *)data, size < INPUT_MAX ? size : INPUT_MAX);
+	char *rest = text, *list;
+	int events;
+
+	if (fake.base == NULL) {
+		fake.base = event_base_new();
+		log_init(quiet, NULL);
+		watcher_init();
+	}
+	if (*text == '/')
+		while (rest != NULL)
+			call(strsep(&rest, "\n"));
+	else {
+		watcher_start();
+		events = answer(DOCKER_EVENTS, strsep(&rest, "|"));
+		list = strsep(&rest, "|");
+		settle(list, rest);
+		close(events);
+		settle(NULL, NULL);
+	}
+	free(text);
+	return 0;
+}
