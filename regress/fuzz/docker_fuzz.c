@@ -24,12 +24,14 @@
 #include "weaved/docker/watcher.h"
 
 #define INPUT_MAX 65536 /* fits into a socket's buffer */
+#define TURNS (INPUT_MAX / 4096 + 4) /* of the event loop, to read an input */
 #define OWNER DOCKER_OWNER_PREFIX "1"
 
 static struct {
 	struct event_base *base;
 	struct request *request; /* waits for its answer */
 	bool asked[DOCKER_QUESTIONS];
+	bool stopped; /* a question would make systemd start Docker again */
 	unsigned replies;
 } fake;
 
@@ -64,7 +66,7 @@ child_send(uint32_t type, uint32_t id, const void *data, size_t len)
 	const struct imsg_docker_ask *ask = data;
 
 	if (id == DOCKER_INSPECT &&
-	    !docker_is_id(ask->container, DOCKER_ID_DIGITS))
+	    (fake.stopped || !docker_is_id(ask->container, DOCKER_ID_DIGITS)))
 		abort();
 	fake.asked[id] = true;
 }
@@ -168,18 +170,31 @@ answer(enum docker_question question, const char *text)
 	return pair[0];
 }
 
-/* Runs the watcher until it has nothing to do. Further containers are gone. */
 static void
-settle(const char *list, const char *description)
+stop(int events)
 {
-	/* A turn reads 4096 bytes. */
-	for (int idle = 0; idle < INPUT_MAX / 4096 + 4; idle++) {
+	shutdown(events, SHUT_RDWR);
+	for (int i = 0; i < TURNS; i++)
+		event_base_loop(fake.base, EVLOOP_NONBLOCK);
+	fake.stopped = true;
+}
+
+/*
+ * Runs the watcher until it has nothing to do. Only the first container has the
+ * description. Before the second one is described, the events end.
+ */
+static void
+settle(int events, const char *list, const char *description)
+{
+	for (int idle = 0; idle < TURNS; idle++) {
 		event_base_loop(fake.base, EVLOOP_NONBLOCK);
 		if (fake.asked[DOCKER_LIST])
 			close(answer(DOCKER_LIST, list));
 		else if (fake.asked[DOCKER_INSPECT]) {
+			if (description == NULL)
+				stop(events);
 			close(answer(DOCKER_INSPECT, description));
-			description = "HTTP/1.0 404 \r\n\r\n";
+			description = NULL;
 		} else if (!grant())
 			continue;
 		idle = 0;
@@ -208,12 +223,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		while (rest != NULL)
 			call(strsep(&rest, "\n"));
 	else {
+		fake.stopped = false;
 		watcher_start();
 		events = answer(DOCKER_EVENTS, strsep(&rest, "|"));
 		list = strsep(&rest, "|");
-		settle(list, rest);
+		settle(events, list, rest);
+		stop(events);
 		close(events);
-		settle(NULL, NULL);
 	}
 	free(text);
 	return 0;

@@ -49,6 +49,7 @@ docker_begin(struct host *host, const char *method, const char *body)
 	    host->number == 2 ? "docker/plugins/weavemesh.sock"
 			      : "docker/plugins/weave.sock");
 	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	const struct timeval patience = {60L * net_slowness()};
 	char text[2048];
 
 	snprintf(text, sizeof(text),
@@ -56,6 +57,7 @@ docker_begin(struct host *host, const char *method, const char *body)
 	    method, strlen(body), body);
 	for (char *c = text; (c = strchr(c, '\'')) != NULL;)
 		*c = '"';
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	if (connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0)
 		send(fd, text, strlen(text), MSG_NOSIGNAL);
 	return fd;
@@ -71,6 +73,8 @@ docker_finish(int fd)
 		    sizeof(docker_answer) - 1 - len)) > 0)
 		len += (size_t)n;
 	docker_answer[len] = '\0';
+	for (char *c = docker_answer; (c = strpbrk(c, "\r\n")) != NULL;)
+		*c = ' ';
 	close(fd);
 	return docker_answer;
 }
@@ -95,6 +99,8 @@ send_list(const struct host *host, int fd)
 	glob_t found;
 
 	dprintf(fd, OK "[{\"Id\":\"../x\",\"Labels\":{\"\\u0000\":\"\"}}");
+	if (access(docker_socket(host, "babble").sun_path, F_OK) == 0)
+		dprintf(fd, "%*s", 65 << 20, "");
 	snprintf(pattern, sizeof(pattern), "%s/container.*", host->directory);
 	glob(pattern, 0, NULL, &found);
 	for (size_t i = found.gl_pathc; i-- > 0;)
@@ -192,6 +198,12 @@ docker_describe(const struct host *host, int number, const char *json)
 	}
 	net_write_file(next, json);
 	ATF_REQUIRE(rename(next, path) == 0);
+}
+
+void
+docker_babble(const struct host *host)
+{
+	net_write_file(docker_socket(host, "babble").sun_path, "");
 }
 
 void

@@ -35,7 +35,7 @@ struct container {
 	struct joined in[CONTAINER_NETWORKS];
 };
 
-/* The last answer of the driver, with its headers. */
+/* The last answer of the driver, with its headers, as one line. */
 extern char docker_answer[8192];
 
 #define DOCKER_HAS(text, part) \
@@ -61,6 +61,8 @@ const char *docker_finish(int fd);
 void docker_start(struct host *host);
 /* Sets what the API says about a container; NULL if the container is gone. */
 void docker_describe(const struct host *host, int number, const char *json);
+/* Makes the list of containers 65 MiB long from now on. */
+void docker_babble(const struct host *host);
 /* Sends this text to the readers of events. */
 void docker_send_event(const struct host *host, const char *text);
 

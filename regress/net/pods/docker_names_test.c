@@ -159,6 +159,7 @@ ATF_TC_BODY(networks, tc)
 	static const char both[] = "10.32.0.17 10.32.0.33";
 	struct host *host = named_host();
 	struct container front, back, proxy, db;
+	pid_t netcfg;
 
 	net_run(host->ns,
 	    "ip link add docker_gwbridge up type bridge && ip address add 172.18.0.1/16 dev docker_gwbridge");
@@ -176,14 +177,29 @@ ATF_TC_BODY(networks, tc)
 	    "ip link delete gw1 && ip neighbour flush dev docker_gwbridge");
 	add_gateway(&db, 2);
 	NET_WAIT(30, is_told(&db, "", "10.32.0.33"));
-	kill(host_process(host, "netcfg"), SIGSTOP);
+	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
+	kill(netcfg, SIGSTOP);
 	ATF_CHECK(is_told(&db, "", both));
-	kill(host_process(host, "netcfg"), SIGCONT);
+	kill(netcfg, SIGCONT);
 
 	container_disconnect(&db, 0);
 	strlcpy(db.in[0].subnet, "10.32.0.48/28", sizeof(db.in[0].subnet));
 	ATF_REQUIRE(container_connect(&db, 0));
 	ATF_CHECK(is_told(&db, "", both));
+}
+
+ATF_TC_WITHOUT_HEAD(long_answer);
+ATF_TC_BODY(long_answer, tc)
+{
+	struct host *host = named_host();
+	struct container web;
+
+	docker_babble(host);
+	docker_start(host);
+	start(&web, host, "web", ALL, "");
+	NET_WAIT(30, host_log_has(host, "Docker's answer is too long"));
+	container_rename(&web, "shop");
+	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0."));
 }
 
 ATF_TP_ADD_TCS(tp)
@@ -192,5 +208,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, lifetime);
 	ATF_TP_ADD_TC(tp, restarts);
 	ATF_TP_ADD_TC(tp, networks);
+	ATF_TP_ADD_TC(tp, long_answer);
 	return atf_no_error();
 }

@@ -146,7 +146,7 @@ set_network(struct host *host, unsigned n, bool on)
 		    docker_call(host, "NetworkDriver.CreateNetwork",
 			"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'%s'}]}",
 			subnet),
-		    "\n{}");
+		    " {}");
 		*exists = true;
 	} else if (!on && *exists && !is_used(host, subnet)) {
 		docker_call(host, "NetworkDriver.DeleteNetwork", "{}");

@@ -1,4 +1,5 @@
 /* Docker's driver: addresses and interfaces. */
+#include <sys/resource.h>
 #include <sys/stat.h>
 
 #include <poll.h>
@@ -54,11 +55,11 @@ stop(struct pod *pod)
 {
 	DOCKER_HAS(docker_call(pod->host, "NetworkDriver.DeleteEndpoint",
 		       "{'EndpointID':'" DOCKER_ID "'}", pod->number, 0),
-	    "\n{}");
+	    " {}");
 	DOCKER_HAS(
 	    docker_call(pod->host, "IpamDriver.ReleaseAddress",
 		"{'PoolID':'" DOCKER_POOL "','Address':'%s'}", pod->address),
-	    "\n{}");
+	    " {}");
 }
 
 static bool
@@ -88,7 +89,7 @@ ATF_TC_BODY(containers, tc)
 	DOCKER_HAS(docker_answer, "\"Pool\":\"0.0.0.0/0\"");
 	DOCKER_HAS(docker_call(a, "NetworkDriver.CreateNetwork",
 		       "{'IPv4Data':[{'AddressSpace':'weavelocal'}]}"),
-	    "\n{}");
+	    " {}");
 	x = run(a, 1, "");
 	y = run(b, 2, "10.32.0.77");
 	NET_WAIT(30, pod_pings(x, y, 1300));
@@ -178,7 +179,7 @@ ATF_TC_BODY(refusals, tc)
 	    {"IpamDriver.RequestAddress", "{'PoolID':7}", "--ipam-driver"},
 	    {"IpamDriver.RequestAddress",
 		"{'PoolID':'" DOCKER_POOL "','Address':'10.9.0.1'}", "subnet"},
-	    {"IpamDriver.ReleaseAddress", "{'Address':'10.32.0.200'}", "\n{}"},
+	    {"IpamDriver.ReleaseAddress", "{'Address':'10.32.0.200'}", " {}"},
 	    {"NetworkDriver.CreateNetwork",
 		"{'IPv4Data':[{'AddressSpace':'LocalDefault'}]}",
 		"--ipam-driver"},
@@ -210,7 +211,7 @@ ATF_TC_BODY(refusals, tc)
 	    {"NetworkDriver.CreateNetwork",
 		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/24'}],"
 		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'true'}}}",
-		"\n{}"},
+		" {}"},
 	    {"NetworkDriver.CreateNetwork",
 		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'10.32.0.0/25'}],"
 		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'true'}}}",
@@ -219,6 +220,12 @@ ATF_TC_BODY(refusals, tc)
 		"{'IPv4Data':[{'AddressSpace':'weavelocal','Pool':'0.0.0.0/0'}],"
 		"'Options':{'com.docker.network.generic':{'works.weave.multicast':'false'}}}",
 		"cannot obey"},
+	    {"NetworkDriver.CreateNetwork",
+		"{'IPv4Data':[{'AddressSpace':'weavelocal'}],"
+		"'Options':{'com.docker.network.generic':{'\\u001b\\u00e9':''}}}",
+		"option ???;"},
+	    {"Plugin.Activate HTTP/1.1\r\nContent-Length: 99999999\r\nX:", "",
+		" 413 "},
 	    {"NetworkDriver.Other", "{}", " 404 "},
 	};
 	struct net *net = net_new(NET_PLAIN);
@@ -268,7 +275,7 @@ ATF_TC_BODY(foreign_releases, tc)
 	DOCKER_HAS(
 	    docker_call(host, "IpamDriver.ReleaseAddress",
 		"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25','Address':'10.32.0.128'}"),
-	    "\n{}");
+	    " {}");
 	ATF_CHECK(!start(&other, host, ALL, "10.32.0.128"));
 
 	/* An address from before a reboot; another container has it now. */
@@ -353,10 +360,14 @@ ATF_TC_BODY(waiting, tc)
 	container_stop(&other);
 	ATF_REQUIRE(container_start(&other));
 	/* The requests also outlast the processes on their way. */
-	kill(host_process(a, "engine"), SIGKILL);
-	ATF_REQUIRE(start(&other, a, ALL, ""));
-	kill(host_process(a, "control"), SIGKILL);
-	ATF_REQUIRE(start(&other, a, ALL, ""));
+	for (int i = 0; i < 2; i++) {
+		pid_t pid = host_process(a, i == 0 ? "control" : "engine");
+
+		ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
+		ATF_REQUIRE(start(&other, a, ALL, ""));
+		NET_WAIT(
+		    30, tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+	}
 	ATF_CHECK_EQ(0, poll(calls, 12, 0));
 	host_start(b);
 	for (size_t i = 0; i < 12; i++)
@@ -412,6 +423,27 @@ ATF_TC_BODY(overlap, tc)
 	ATF_CHECK(container_start(&both));
 }
 
+/* Alone, the first of two hosts has no addresses, so all requests wait. */
+ATF_TC_WITHOUT_HEAD(too_many);
+ATF_TC_BODY(too_many, tc)
+{
+	struct host *host = docker_host(net_new(NET_PLAIN), 2);
+	struct pollfd calls[1040];
+
+	host_start(host);
+	ATF_REQUIRE(
+	    setrlimit(RLIMIT_NOFILE, &(struct rlimit){2048, 2048}) == 0);
+	for (size_t i = 0; i < 1040; i++)
+		calls[i] = (struct pollfd){
+		    docker_begin(host, "IpamDriver.RequestAddress",
+			"{'PoolID':'" DOCKER_POOL "'}"),
+		    POLLIN};
+	ATF_REQUIRE(poll(calls, 1040, -1) > 0);
+	for (size_t i = 0; i < 1040; i++)
+		if (calls[i].revents != 0)
+			DOCKER_HAS(docker_finish(calls[i].fd), "calls wait");
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, containers);
@@ -424,5 +456,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, waiting);
 	ATF_TP_ADD_TC(tp, leftovers);
 	ATF_TP_ADD_TC(tp, overlap);
+	ATF_TP_ADD_TC(tp, too_many);
 	return atf_no_error();
 }
