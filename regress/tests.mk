@@ -160,9 +160,8 @@ $(OUT)/tsan/weaved: $(OUT)/obj/weaved/main.o $(TSAN_OBJ) $(LIB)
 	$Q$(TSAN_CC) -fsanitize=thread $(TSAN_WRAP) -o $@ $^ $(LIBS)
 	$Qln -sf ../weavectl $(@D)
 
-ifeq ($(SANITIZE),)
-$(filter $(OUT)/regress/net/lanes/%,$(TESTS_C)): | $(OUT)/tsan/weaved
-endif
+# What the cases of regress/slow need beyond "tests".
+tests-slow: $(addprefix $(OUT)/,$(RELEASES) $(if $(SANITIZE),,tsan/weaved))
 
 # Firewalls to run the daemon beside. They are only unpacked, because installing
 # them would change the firewall of this machine.
@@ -192,7 +191,7 @@ endif
 # Together these two run each test once. regress/slow says which runs which.
 check: PART = quick
 check-slow: PART = slow
-check-slow: MORE = $(addprefix $(OUT)/,$(RELEASES))
+check-slow: MORE = tests-slow
 check check-slow:
 	@etc/deps.sh $(DEPS_CHECK)
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
@@ -256,7 +255,7 @@ demo:
 
 soak:
 	@etc/deps.sh $(DEPS_CHECK)
-	@$(MAKE) --no-print-directory tests
+	@$(MAKE) --no-print-directory tests tests-slow
 	@regress/soak.sh $(OUT) $(SOAKS)
 
 bench:
@@ -308,4 +307,5 @@ deps-dev:
 
 .PHONY: bench check check-arm64 check-bare check-cluster check-guest \
 	  check-oldest check-engines check-release check-slow \
-	  corpora demo deps-dev fuzz fuzzers guest lint programs prove soak tests tidy
+	  corpora demo deps-dev fuzz fuzzers guest lint programs prove soak tests \
+	  tests-slow tidy
