@@ -307,7 +307,7 @@ release_former(struct request *request, char *error)
 {
 	struct owned owned = {.id = request->id};
 
-	if (pod_attached(request->id))
+	if (pod_attached(request->id, request->pod.ns, request->pod.ifname))
 		return 0;
 	if (ctlip_list(request->client, keep_owned, &owned, error) == -1)
 		return -1;
@@ -482,7 +482,7 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	struct pod_links links;
 	size_t i;
 
-	if (pod_attached(request->id)) {
+	if (pod_attached(request->id, request->pod.ns, request->pod.ifname)) {
 		for (i = 0; i < n; i++)
 			if (change(request, &list[i], true, error) == -1)
 				break;

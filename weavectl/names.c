@@ -165,7 +165,7 @@ apply_change(struct call *call, struct change *change, char *error)
 		return ctlclient_fail(error,
 		    "IPAM has no address of %.64s; name one", change->prefix);
 	if (change->prefix != NULL)
-		request.pod = pod_attached(request.id);
+		request.pod = pod_attached(request.id, -1, NULL);
 	else if (type == CTL_NAME_ADD)
 		strlcpy(request.id, NAMES_EXTERN_ID, sizeof(request.id));
 	for (size_t i = 0; i < change->naddrs; i++) {

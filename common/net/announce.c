@@ -3,9 +3,7 @@
 #include <arpa/inet.h>
 #include <net/ethernet.h>
 #include <netinet/icmp6.h>
-#include <netinet/if_ether.h>
 #include <netinet/in.h>
-#include <netpacket/packet.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -21,31 +19,6 @@ struct advertisement {
 	uint8_t mac[ETH_ALEN];
 };
 _Static_assert(sizeof(struct advertisement) == 32, "no padding");
-
-static void
-send_arp(int ns, const struct netlink_link *link, const struct ipnet *address)
-{
-	struct ether_arp arp = {.ea_hdr = {.ar_hrd = htons(ARPHRD_ETHER),
-				    .ar_pro = htons(ETHERTYPE_IP),
-				    .ar_hln = ETH_ALEN,
-				    .ar_pln = 4,
-				    .ar_op = htons(ARPOP_REQUEST)}};
-	struct sockaddr_ll to = {.sll_family = AF_PACKET,
-	    .sll_protocol = htons(ETHERTYPE_ARP),
-	    .sll_ifindex = link->index,
-	    .sll_halen = ETH_ALEN};
-	int fd = netlink_socket(ns, AF_PACKET, SOCK_DGRAM, 0);
-
-	if (fd == -1)
-		return;
-	memcpy(arp.arp_sha, link->mac, ETH_ALEN);
-	memcpy(arp.arp_spa, address->bytes, sizeof(arp.arp_spa));
-	memcpy(arp.arp_tpa, address->bytes, sizeof(arp.arp_tpa));
-	memset(to.sll_addr, 0xff, ETH_ALEN);
-	sendto(
-	    fd, &arp, sizeof(arp), 0, (const struct sockaddr *)&to, sizeof(to));
-	close(fd);
-}
 
 /* Announces an IPv6 address. The kernel fills in the ICMPv6 checksum. */
 static void
@@ -77,12 +50,21 @@ send_advertisement(
 	close(fd);
 }
 
+/*
+ * The kernel sends the ARP packets, because to close a packet socket of our own
+ * would take longer than all else in attaching a pod.
+ */
 void
-announce_address(
-    int ns, const struct netlink_link *link, const struct ipnet *address)
+announce_addresses(struct netlink *netlink, int ns,
+    const struct netlink_link *link, const struct ipnet *addresses, size_t n)
 {
-	if (address->family == AF_INET)
-		send_arp(ns, link, address);
-	else
-		send_advertisement(ns, link, address);
+	bool ipv4 = false;
+
+	for (size_t i = 0; i < n; i++)
+		if (addresses[i].family == AF_INET)
+			ipv4 = true;
+		else
+			send_advertisement(ns, link, &addresses[i]);
+	if (ipv4)
+		netlink_announce(netlink, link);
 }

@@ -11,11 +11,11 @@
 #include "common/net/netlink.h"
 
 /*
- * Announces the address on this link. The link is in the network namespace ns,
- * or in the caller's own namespace if ns is -1. Failures are ignored, because
- * the neighbours find out by themselves a little later.
+ * Announces addresses that the link has. The link and "netlink" are in the
+ * network namespace ns. Failures are ignored, because the neighbours find out
+ * by themselves a little later.
  */
-void announce_address(
-    int ns, const struct netlink_link *link, const struct ipnet *address);
+void announce_addresses(struct netlink *netlink, int ns,
+    const struct netlink_link *link, const struct ipnet *addresses, size_t n);
 
 #endif

@@ -1,5 +1,6 @@
 #include <sys/socket.h>
 
+#include <arpa/inet.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/netfilter/nfnetlink_conntrack.h>
 #include <string.h>
@@ -8,20 +9,27 @@
 #include "common/net/netlink_message.h"
 
 #define TYPE(message) (NFNL_SUBSYS_CTNETLINK << 8 | (message))
+#define FILTER_SOURCE 1 /* the kernel's CTA_FILTER_F_CTA_IP_SRC */
+/* To read so many entries costs less than a second walk of the table. */
+#define FEW 1000
 
 struct search {
 	const struct ipnet *addresses;
 	size_t n;
+	bool others; /* the kernel has listed an entry of another address */
 };
 
 static struct {
-	bool tried;
+	bool kept; /* conntrack_open() was called */
 	struct netlink *lister;
 	struct netlink *deleter; /* the first socket is busy with the list */
 } sockets;
 
 static bool is_from(const struct search *, const struct nlattr *);
 static void check_entry(struct nlmsghdr *, void *);
+static void note_count(struct nlmsghdr *, void *);
+static void walk(struct search *, uint8_t, const struct ipnet *, bool);
+static void forget(struct search *);
 
 /* Returns true if one of the addresses is the source in this tuple. */
 static bool
@@ -51,39 +59,116 @@ is_from(const struct search *search, const struct nlattr *tuple)
 static void
 check_entry(struct nlmsghdr *hdr, void *arg)
 {
-	const struct search *search = arg;
+	struct search *search = arg;
 	const int head = sizeof(struct nfgenmsg);
 
 	if (!is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_ORIG)) &&
-	    !is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_REPLY)))
+	    !is_from(search, nlmsg_find_attr(hdr, head, CTA_TUPLE_REPLY))) {
+		search->others = true;
 		return;
+	}
 	/* The kernel's description of an entry also names it for deletion. */
 	netlink_request(sockets.deleter,
 	    netlink_message(TYPE(IPCTNL_MSG_CT_DELETE), 0, nlmsg_data(hdr),
 		(size_t)nlmsg_datalen(hdr)));
 }
 
+static void
+note_count(struct nlmsghdr *hdr, void *arg)
+{
+	struct nlattr *count = nlmsg_find_attr(
+	    hdr, sizeof(struct nfgenmsg), CTA_STATS_GLOBAL_ENTRIES);
+
+	if (count != NULL)
+		*(uint32_t *)arg = ntohl(nla_get_u32(count));
+}
+
+/*
+ * Checks the entries of a family. With "source", an IPv4 address, asks only for
+ * those that have it as the source of the original tuple, or of the reply.
+ */
+static void
+walk(struct search *search, uint8_t family, const struct ipnet *source,
+    bool reply)
+{
+	const struct nfgenmsg head = {family, NFNETLINK_V0};
+	struct nl_msg *msg =
+	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, head);
+	struct nlattr *tuple, *ip, *filter;
+
+	if (source != NULL) {
+		tuple = netlink_nest(msg,
+		    (reply ? CTA_TUPLE_REPLY : CTA_TUPLE_ORIG) | NLA_F_NESTED);
+		ip = netlink_nest(msg, CTA_TUPLE_IP | NLA_F_NESTED);
+		netlink_put(msg, CTA_IP_V4_SRC, source->bytes, 4);
+		netlink_end(msg, ip);
+		netlink_end(msg, tuple);
+		filter = netlink_nest(msg, CTA_FILTER | NLA_F_NESTED);
+		NETLINK_PUT(msg,
+		    reply ? CTA_FILTER_REPLY_FLAGS : CTA_FILTER_ORIG_FLAGS,
+		    uint32_t, FILTER_SOURCE);
+		netlink_end(msg, filter);
+	}
+	netlink_ask(sockets.lister, msg, check_entry, search);
+}
+
+/*
+ * Before Linux 5.8 the kernel ignores the filter, so the first walk checks all
+ * entries. IPv6 gets no filter, because many kernels invert it.
+ */
+static void
+forget(struct search *search)
+{
+	const struct nfgenmsg all = {AF_UNSPEC, NFNETLINK_V0};
+	uint32_t count = 1;
+	bool ipv6 = false;
+
+	netlink_ask(sockets.lister,
+	    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET_STATS), 0, all), note_count,
+	    &count);
+	if (count <= FEW) {
+		if (count > 0)
+			walk(search, AF_UNSPEC, NULL, false);
+		return;
+	}
+	for (size_t i = 0; i < 2 * search->n; i++)
+		if (search->addresses[i / 2].family == AF_INET6)
+			ipv6 = true;
+		else if (!search->others)
+			walk(search, AF_INET, &search->addresses[i / 2],
+			    i % 2 != 0);
+	if (ipv6)
+		walk(search, AF_INET6, NULL, false);
+}
+
 void
 conntrack_open(void)
 {
-	if (sockets.tried)
-		return;
-	sockets.tried = true;
+	sockets.kept = true;
 	sockets.lister = netlink_open_protocol(-1, NETLINK_NETFILTER);
 	sockets.deleter = netlink_open_protocol(-1, NETLINK_NETFILTER);
 }
 
+/*
+ * To close a socket of netfilter waits until the kernel has freed what the last
+ * change of nftables deleted. Such a change ends the attaching of a pod, so the
+ * plugin must not leave its sockets open until it exits.
+ */
 void
 conntrack_forget(const struct ipnet *addresses, size_t n)
 {
-	const struct nfgenmsg all = {AF_UNSPEC, NFNETLINK_V0};
 	struct search search = {addresses, n};
+	const bool kept = sockets.kept;
 
 	if (n == 0)
 		return;
-	conntrack_open();
+	if (!kept)
+		conntrack_open();
 	if (sockets.lister != NULL && sockets.deleter != NULL)
-		netlink_ask(sockets.lister,
-		    NETLINK_MESSAGE(TYPE(IPCTNL_MSG_CT_GET), NLM_F_DUMP, all),
-		    check_entry, &search);
+		forget(&search);
+	if (!kept) {
+		netlink_close(sockets.lister);
+		netlink_close(sockets.deleter);
+		sockets.kept = false;
+	}
 }

@@ -7,8 +7,8 @@
 #include "common/ipnet.h"
 
 /*
- * Opens the sockets for conntrack_forget(), which otherwise does that itself. A
- * confined process must call this before it enters its sandbox.
+ * Opens the sockets for conntrack_forget(), which otherwise opens and closes
+ * them each time. A confined process calls this before it enters its sandbox.
  */
 void conntrack_open(void);
 /*

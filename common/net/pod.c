@@ -45,11 +45,13 @@ static void alias_of(const char *, char[NETLINK_ALIAS_MAX]);
 static void port_name(const char *, uint8_t, char[IF_NAMESIZE]);
 static bool is_port_of(const struct netlink_link *, const char *);
 static void find_victim(void *, const struct netlink_link *);
+static int find_victims(struct netlink *, struct victims *, bool);
 static int find_port(struct netlink *, const char *, struct netlink_link *);
-static int remove_ports(struct netlink *, const char *, char *);
+static int remove_ports(struct netlink *, const char *, bool, char *);
 static bool is_weaves(
     struct netlink *, int, const struct netlink_link *, struct netlink_link *);
 static int remove_inside(struct netlink *, int, const char *, char *);
+static bool has_link(struct netlink *, const char *);
 static int make_pair(
     struct netlink *, const struct pod *, const uint8_t[6], char *);
 static int write_record(struct netlink *, const struct pod *, int,
@@ -65,7 +67,6 @@ static int make_inside(
 static void write_sysctl(const char *, const char *);
 static void set_ipv6(const struct pod *, const char *);
 static void wait_forwarding(struct netlink *, struct netlink_link *);
-static void announce(const struct pod *, const struct pod_links *);
 static int attach(struct netlink *, struct netlink *, const struct pod *,
     struct pod_links *, char *);
 static void match_address(void *, const struct ipnet *);
@@ -179,24 +180,47 @@ find_victim(void *arg, const struct netlink_link *link)
 		victims->indices[victims->n++] = link->index;
 }
 
+/*
+ * Asks by name, because listing takes long on a host with many pods. Only a
+ * port that was adopted from Weave Net has a name that does not follow from the
+ * id. If "adopted" is true and no port was found, lists all links for it.
+ */
+static int
+find_victims(struct netlink *host, struct victims *victims, bool adopted)
+{
+	struct netlink_link link;
+	char name[IF_NAMESIZE];
+
+	for (uint8_t i = 0; i < NAMES_MAX; i++) {
+		port_name(victims->id, i, name);
+		if (netlink_get_link(host, name, &link) == 0)
+			find_victim(victims, &link);
+		else if (errno != ENODEV)
+			return -1;
+	}
+	return victims->n == 0 && adopted
+	    ? netlink_list_links(host, find_victim, victims)
+	    : 0;
+}
+
 static int
 find_port(struct netlink *host, const char *id, struct netlink_link *port)
 {
 	struct victims victims = {.id = id};
 
-	if (netlink_list_links(host, find_victim, &victims) == -1 ||
-	    victims.n != 1)
+	if (find_victims(host, &victims, true) == -1 || victims.n != 1)
 		return -1;
 	return netlink_get_link_of(
 	    host, NETLINK_NSID_NONE, victims.indices[0], port);
 }
 
+/* Returns the number of ports, or -1. "adopted" is for find_victims(). */
 static int
-remove_ports(struct netlink *netlink, const char *id, char *error)
+remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 {
 	struct victims victims = {.id = id};
 
-	if (netlink_list_links(netlink, find_victim, &victims) == -1)
+	if (find_victims(netlink, &victims, adopted) == -1)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
 	for (size_t i = 0; i < victims.n; i++) {
@@ -210,9 +234,10 @@ remove_ports(struct netlink *netlink, const char *id, char *error)
 			return pod_fail(error,
 			    "cannot remove the veth of %s: %s", id,
 			    strerror(errno));
+		shaper_remove(netlink, victims.indices[i]);
 		conntrack_forget(record.addresses, record.naddresses);
 	}
-	return 0;
+	return (int)victims.n;
 }
 
 /*
@@ -267,12 +292,13 @@ pod_detach(
 	if (netlink == NULL)
 		return pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	result = remove_ports(netlink, id, error);
-	if (result == 0 && ns != -1)
+	/* A port that has gone with its namespace leaves its shaper behind. */
+	if ((result = remove_ports(netlink, id, true, error)) == 0)
+		shaper_sweep(netlink);
+	if (result != -1 && ns != -1)
 		result = remove_inside(netlink, ns, ifname, error);
-	shaper_sweep(netlink);
 	netlink_close(netlink);
-	return result;
+	return result == -1 ? -1 : 0;
 }
 
 uint32_t
@@ -288,14 +314,26 @@ pod_choose_mtu(const char *bridge, uint32_t mtu)
 	return mtu;
 }
 
+/* A pod without its link has no adopted port either. */
+static bool
+has_link(struct netlink *inside, const char *ifname)
+{
+	struct netlink_link link;
+
+	return netlink_get_link(inside, ifname, &link) == 0;
+}
+
 bool
-pod_attached(const char *id)
+pod_attached(const char *id, int ns, const char *ifname)
 {
 	struct victims victims = {.id = id};
 	struct netlink *netlink = netlink_open(-1);
+	struct netlink *inside = ns == -1 ? NULL : netlink_open(ns);
 
 	if (netlink != NULL)
-		netlink_list_links(netlink, find_victim, &victims);
+		find_victims(netlink, &victims,
+		    inside == NULL || has_link(inside, ifname));
+	netlink_close(inside);
 	netlink_close(netlink);
 	return victims.n > 0;
 }
@@ -501,13 +539,6 @@ wait_forwarding(struct netlink *host, struct netlink_link *port)
 	}
 }
 
-static void
-announce(const struct pod *pod, const struct pod_links *links)
-{
-	for (size_t i = 0; i < pod->naddresses; i++)
-		announce_address(pod->ns, &links->inside, &pod->addresses[i]);
-}
-
 int
 pod_configure(
     const struct pod *pod, struct pod_links *links, char error[POD_ERROR_MAX])
@@ -525,7 +556,8 @@ pod_configure(
 		     PORT_ADDRESSES, error) == 0 &&
 	    ask_guard(pod, links->port.index, error) != -1 &&
 	    (result = make_inside(inside, pod, links, error)) == 0)
-		announce(pod, links);
+		announce_addresses(inside, pod->ns, &links->inside,
+		    pod->addresses, pod->naddresses);
 	netlink_close(host);
 	netlink_close(inside);
 	return result;
@@ -535,14 +567,13 @@ static int
 attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
     struct pod_links *links, char *error)
 {
-	struct netlink_link other;
-
 	if (netlink_get_link(host, pod->bridge, &links->bridge) == -1)
 		return pod_fail(error, "cannot find the bridge %s: %s",
 		    pod->bridge, strerror(errno));
-	if (remove_ports(host, pod->id, error) == -1)
+	if (remove_ports(host, pod->id, has_link(inside, pod->ifname), error) ==
+	    -1)
 		return -1;
-	if (netlink_get_link(inside, pod->ifname, &other) == 0) {
+	if (has_link(inside, pod->ifname)) {
 		errno = EEXIST;
 		return pod_fail(
 		    error, "the pod already has an interface %s", pod->ifname);
@@ -551,7 +582,8 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 	    make_inside(inside, pod, links, error) == -1)
 		return -1;
 	wait_forwarding(host, &links->port);
-	announce(pod, links);
+	announce_addresses(
+	    inside, pod->ns, &links->inside, pod->addresses, pod->naddresses);
 	return 0;
 }
 
@@ -571,7 +603,7 @@ pod_attach(
 		result = attach(host, inside, pod, links, error);
 	code = errno;
 	if (result == -1 && host != NULL)
-		remove_ports(host, pod->id, ignored);
+		remove_ports(host, pod->id, false, ignored);
 	netlink_close(host);
 	netlink_close(inside);
 	errno = code;
@@ -786,7 +818,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 		result = pod_fail(error, "cannot give %s the address %s: %s",
 		    pod->ifname, ipnet_format(address, text), strerror(errno));
 	else if (add)
-		announce_address(pod->ns, &link, address);
+		announce_addresses(inside, pod->ns, &link, address, 1);
 	else if (netlink_delete_address(inside, link.index, address) == -1 &&
 	    errno != EADDRNOTAVAIL)
 		result = pod_fail(error, "cannot remove %s from %s: %s",

@@ -128,8 +128,11 @@ int pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX]);
  */
 int pod_change_address(const struct pod *pod, const struct ipnet *address,
     bool add, char error[POD_ERROR_MAX]);
-/* Returns true if a pod with this id is attached. */
-bool pod_attached(const char *id);
+/*
+ * Returns true if a pod with this id is attached. The answer comes sooner with
+ * the pod's namespace and the name of its link; otherwise "ns" is -1.
+ */
+bool pod_attached(const char *id, int ns, const char *ifname);
 
 /* Returns true if weaved or Weave Net made this link for a pod. */
 bool pod_is_port(const struct netlink_link *link);

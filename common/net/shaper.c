@@ -137,6 +137,18 @@ shaper_limit_egress(struct netlink *netlink, const struct netlink_link *port,
 	return add_detour(netlink, port->index, ifb.index);
 }
 
+void
+shaper_remove(struct netlink *netlink, int port)
+{
+	struct netlink_link ifb;
+	char name[IF_NAMESIZE];
+
+	snprintf(name, sizeof(name), PREFIX "%u", (unsigned)port);
+	if (netlink_get_link(netlink, name, &ifb) == 0 &&
+	    strcmp(ifb.kind, "ifb") == 0)
+		netlink_delete_link(netlink, ifb.index);
+}
+
 static void
 sweep_link(void *netlink, const struct netlink_link *link)
 {

@@ -24,7 +24,9 @@ int shaper_limit_ingress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
 int shaper_limit_egress(struct netlink *netlink,
     const struct netlink_link *port, struct shaper_limit limit);
-/* Removes the devices of all ports that no longer exist. */
+/* Removes the device of the port with this index, if the port has one. */
+void shaper_remove(struct netlink *netlink, int port);
+/* Removes the devices of all ports that no longer exist. Lists all links. */
 void shaper_sweep(struct netlink *netlink);
 
 #endif

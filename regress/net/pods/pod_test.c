@@ -13,6 +13,7 @@
 #include <atf-c.h>
 
 #include "common/net/pod.h"
+#include "regress/lib/received.h"
 
 #define IPV4 "10.40.0.9"
 #define IPV6 "fd00::9"
@@ -117,8 +118,42 @@ ATF_TC_BODY(reused_address, tc)
 	}
 }
 
+/* Returns how many bytes the kernel sends while a pod comes and goes. */
+static size_t
+attach_cost(int host)
+{
+	int ns = new_namespace(), home = netlink_enter(host);
+	char error[POD_ERROR_MAX];
+	struct pod_links links;
+
+	received_take();
+	ATF_REQUIRE(!pod_attached("one", ns, "eth0"));
+	attach(host, ns, "one", IPV4 "/24", IPV6 "/64", &links);
+	ATF_REQUIRE(pod_attached("one", ns, "eth0"));
+	ATF_REQUIRE_EQ(0, pod_detach("one", ns, "eth0", error));
+	netlink_leave(home);
+	return received_take();
+}
+
+/* To list the 400 other links once would take some 500 KB. */
+ATF_TC_WITHOUT_HEAD(among_many);
+ATF_TC_BODY(among_many, tc)
+{
+	int host = new_namespace();
+	size_t cost;
+
+	ATF_REQUIRE(try(host,
+	    "ip link add br0 up type bridge && for i in $(seq 200); do "
+	    "echo link add p$i type veth; done | ip -batch -"));
+	/* The wait for the port to forward may ask many times. */
+	for (int i = 0; i < 5 && (cost = attach_cost(host)) > 200000; i++)
+		continue;
+	ATF_CHECK_MSG(cost <= 200000, "%zu bytes", cost);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, reused_address);
+	ATF_TP_ADD_TC(tp, among_many);
 	return atf_no_error();
 }
