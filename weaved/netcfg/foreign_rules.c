@@ -46,6 +46,7 @@ static void accept_in(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
 static void look_for_firewalld(const char *, struct reason *);
 static void look_for_weave(const char *, struct reason[HOST_WARNINGS]);
+static void find_dropping(struct dropping *);
 static bool must_go(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
@@ -298,6 +299,29 @@ look_for_weave(const char *bridge, struct reason found[HOST_WARNINGS])
 	}
 }
 
+/*
+ * kube-proxy has tens of thousands of chains, but few with a hook. So all are
+ * listed only if such a chain is new or has changed. Otherwise it is enough to
+ * look whether the known ones are still there.
+ */
+static void
+find_dropping(struct dropping *dropping)
+{
+	static struct dropping known;
+	static bool complete;
+
+	if (nft_same_hooks() && complete)
+		for (size_t i = 0; i < known.n; i++)
+			nft_get_chain(known.chains[i].family,
+			    known.chains[i].table, known.chains[i].name,
+			    note_dropping, dropping);
+	else {
+		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
+		    NULL, note_dropping, dropping);
+		known = *dropping;
+	}
+}
+
 /* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
 void
 foreign_rules_look(
@@ -308,8 +332,7 @@ foreign_rules_look(
 
 	memset(found, 0, HOST_WARNINGS * sizeof(found[0]));
 	look_for_firewalld(needs->bridge, &found[HOST_DROP]);
-	nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL, NULL, note_dropping,
-	    &dropping);
+	find_dropping(&dropping);
 	for (size_t i = 0; i < dropping.n; i++) {
 		const struct foreign_chain *chain = &dropping.chains[i];
 

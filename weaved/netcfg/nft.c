@@ -53,6 +53,7 @@ struct element_visitor {
 static struct {
 	struct mnl_socket *socket, *monitor;
 	bool usable;
+	bool same_hooks; /* see nft_same_hooks() */
 } nft;
 
 static void set_buffer(struct mnl_socket *, int, int, int);
@@ -228,6 +229,10 @@ note_change(const struct nlmsghdr *hdr, void *arg)
 	if (hdr->nlmsg_pid == mnl_socket_get_portid(nft.socket) ||
 	    (table = table_of(hdr))[0] == '\0')
 		return;
+	if (NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWCHAIN &&
+	    netlink_attribute(hdr, sizeof(struct nfgenmsg), NFTA_CHAIN_HOOK) !=
+		NULL)
+		nft.same_hooks = false;
 	for (size_t i = 0; i < watch->n; i++)
 		if (strcmp(table, watch->tables[i]) == 0)
 			watch->disturbed |= 1U << i;
@@ -238,9 +243,22 @@ nft_disturbed(const char *const *tables, size_t n, bool *lost)
 {
 	struct watch watch = {tables, n};
 
-	if (!receive(nft.monitor, note_change, &watch))
+	if (!receive(nft.monitor, note_change, &watch)) {
 		*lost = true;
+		nft.same_hooks = false;
+	}
 	return watch.disturbed;
+}
+
+bool
+nft_same_hooks(void)
+{
+	char unread;
+	bool same = nft.same_hooks &&
+	    recv(nft_fd(), &unread, 1, MSG_PEEK) == -1 && errno == EAGAIN;
+
+	nft.same_hooks = nft.usable;
+	return same;
 }
 
 /* Asks about a table, or about the object in it that has this name. */

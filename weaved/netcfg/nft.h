@@ -75,6 +75,12 @@ int nft_fd(void);
  * have changed then.
  */
 unsigned nft_disturbed(const char *const *tables, size_t n, bool *lost);
+/*
+ * Returns true if, since the last call, no other program has added or changed a
+ * chain with a hook. Deletions do not count. Returns false if that is unknown,
+ * because nft_disturbed() has not read all reports.
+ */
+bool nft_same_hooks(void);
 
 /*
  * Begins a transaction, which nft_commit() or nft_cancel() must end. The
