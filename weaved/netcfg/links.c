@@ -20,6 +20,7 @@
 #include "common/net/shaper.h"
 #include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/in_use.h"
+#include "weaved/netcfg/kept.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/underlay.h"
 
@@ -66,7 +67,7 @@ static bool adopt_bridge(char *);
 static bool is_still_up(const struct netlink_link *);
 static bool is_orphan(const struct netlink_link *);
 static void note_orphan(void *, const struct netlink_link *);
-static void note_taken(struct ports *);
+static void note_taken(void *, const struct netlink_link *);
 static void move_ports(const struct ports *);
 static bool has_mac(const struct netlink_link *);
 static bool set_mac(const struct netlink_link *, char *);
@@ -86,6 +87,7 @@ static void note_leftover(void *, const struct netlink_link *);
 static void clear_leftovers(void);
 static void note_pod(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
+static const struct port *find_port(const struct ports *, int);
 
 static bool
 fail(char *error, const char *fmt, ...)
@@ -103,11 +105,11 @@ links_open(void)
 {
 	links.netlink = netlink_open(-1);
 	links.monitor = nl_socket_alloc();
-	if (links.netlink == NULL || links.monitor == NULL)
+	if (links.netlink == NULL || links.monitor == NULL ||
+	    !kept_open(links.netlink))
 		return false;
 	nl_join_groups(links.monitor,
-	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR |
-		RTMGRP_IPV6_IFADDR);
+	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR);
 	return nl_connect(links.monitor, NETLINK_ROUTE) == 0 &&
 	    nl_socket_set_nonblocking(links.monitor) == 0;
 }
@@ -125,18 +127,30 @@ links_fd(void)
 }
 
 /*
- * Discards the kernel's messages about changes without looking at them, because
- * the kernel drops some when there are many. The caller reads the present state
- * of links and addresses instead.
+ * Hardly looks at the kernel's reports, because the kernel drops some when
+ * there are many. The caller reads the present state instead. Each new port
+ * gets a link-local address, which says nothing about the host's network.
  */
-void
+bool
 links_drain(void)
 {
-	char buf[8192];
+	struct {
+		struct nlmsghdr hdr;
+		struct ifaddrmsg head;
+	} report;
+	bool addresses = false;
+	ssize_t len;
 
-	while (recv(links_fd(), buf, sizeof(buf), MSG_DONTWAIT) != -1 ||
+	while ((len = recv(
+		    links_fd(), &report, sizeof(report), MSG_DONTWAIT)) != -1 ||
 	    errno == ENOBUFS)
-		;
+		if (len != (ssize_t)sizeof(report))
+			addresses = true;
+		else if (report.hdr.nlmsg_type == RTM_NEWADDR ||
+		    report.hdr.nlmsg_type == RTM_DELADDR)
+			addresses |= report.head.ifa_family != AF_INET6 ||
+			    report.head.ifa_scope != RT_SCOPE_LINK;
+	return addresses;
 }
 
 /*
@@ -198,27 +212,24 @@ note_orphan(void *arg, const struct netlink_link *link)
 }
 
 /*
- * Lists the pods' links that somebody, such as a network manager, took out of
- * the bridge. The caller adds them again. Ports that an operator added are not
+ * Lists a pod's link that somebody, such as a network manager, took out of the
+ * bridge. The caller adds it again. Ports that an operator added are not
  * listed: if they are taken out, they stay out.
  */
 static void
-note_taken(struct ports *taken)
+note_taken(void *taken, const struct netlink_link *listed)
 {
+	const struct port *port;
 	struct netlink_link link;
 
-	for (size_t i = 0; i < links.ports.n; i++) {
-		const struct port *port = &links.ports.list[i];
-
-		if (netlink_get_link_of(links.netlink, NETLINK_NSID_NONE,
-			port->index, &link) == -1 ||
-		    !is_orphan(&link))
-			continue;
-		log_warn("%s was removed from bridge %s; adding it again",
-		    link.name, links.conf.bridge);
-		link.hairpin = port->hairpin;
-		add_port(taken, &link);
-	}
+	if (!is_orphan(listed) ||
+	    (port = find_port(&links.ports, listed->index)) == NULL)
+		return;
+	log_warn("%s was removed from bridge %s; adding it again", listed->name,
+	    links.conf.bridge);
+	link = *listed;
+	link.hairpin = port->hairpin;
+	add_port(taken, &link);
 }
 
 /*
@@ -353,9 +364,9 @@ adopt_bridge(char *error)
 		former = links.ports;
 		links.ports = (struct ports){0};
 	} else
-		note_taken(&former);
+		kept_list(note_taken, &former);
 	if (!links.set_up)
-		netlink_list_links(links.netlink, note_orphan, &former);
+		kept_list(note_orphan, &former);
 	if ((is_new || !links.set_up) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
 		log_warn_errno(
@@ -447,6 +458,18 @@ ports_have(const struct ports *ports, int index)
 	return false;
 }
 
+/* Needs a list that is sorted by index, as links.ports is. */
+static const struct port *
+find_port(const struct ports *ports, int index)
+{
+	size_t at =
+	    ARRAY_PLACE_BY(ports->list, ports->n, index, (uint32_t)index);
+
+	return at < ports->n && ports->list[at].index == index
+	    ? &ports->list[at]
+	    : NULL;
+}
+
 static bool
 add_port(struct ports *ports, const struct netlink_link *link)
 {
@@ -472,7 +495,7 @@ report_new_port(void *arg, const struct netlink_link *link)
 			now->smallest = *link;
 	}
 	now->weave |= link->mtu == POD_MTU_WEAVE && pod_is_port(link);
-	if (!ports_have(&links.ports, link->index))
+	if (find_port(&links.ports, link->index) == NULL)
 		links.conf.found(link->index);
 }
 
@@ -481,7 +504,7 @@ report_new_ports(void)
 {
 	struct ports now = {.master = links.bridge};
 
-	if (netlink_list_links(links.netlink, report_new_port, &now) == -1)
+	if (kept_list(report_new_port, &now) == -1)
 		log_warn_errno("cannot list the network interfaces");
 	/*
 	 * If the new list lacks the bridge itself, the bridge is being deleted.
@@ -519,7 +542,7 @@ clear_leftovers(void)
 {
 	struct leftovers leftovers = {0};
 
-	netlink_list_links(links.netlink, note_leftover, &leftovers);
+	kept_list(note_leftover, &leftovers);
 	for (size_t i = 0; i < leftovers.n; i++)
 		if (netlink_delete_link(
 			links.netlink, leftovers.links[i].index) == 0)
@@ -737,6 +760,7 @@ links_configure(const struct links_conf *conf)
 {
 	links.conf = *conf;
 	links.set_up = false;
+	kept_forget();
 }
 
 bool
@@ -808,7 +832,7 @@ links_erase(struct reason *why)
 
 	links.set_up = false;
 	reason_set(why, CAUSE_NONE);
-	if (netlink_list_links(links.netlink, note_pod, &pods) == -1) {
+	if (kept_list(note_pod, &pods) == -1) {
 		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return false;
 	}

@@ -48,8 +48,11 @@ struct netlink *links_netlink(void);
  * changed.
  */
 int links_fd(void);
-/* Discards all messages waiting at links_fd(). */
-void links_drain(void);
+/*
+ * Discards all messages waiting at links_fd(). Returns true if the host may
+ * have lost or gained an address at which peers can reach it.
+ */
+bool links_drain(void);
 
 /* Stores the configuration. links_setup() applies it. */
 void links_configure(const struct links_conf *conf);

@@ -9,6 +9,7 @@
 #include "common/array.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sort.h"
+#include "weaved/netcfg/kept.h"
 #include "weaved/weaved.h"
 
 /* Bytes around a pod's packet (docs/protocol-weave.md 7.1). */
@@ -103,7 +104,7 @@ underlay_mtu(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
 			note_link(&search, &link);
 	if (search.room == 0)
-		netlink_list_links(netlink, note_link, &search);
+		kept_list(note_link, &search);
 	if (search.room == 0)
 		return 0;
 	return MIN(MAX(search.room, MTU_MIN + around) - around, MTU_MAX);
@@ -124,7 +125,7 @@ has(const struct addresses *addresses, const struct ipaddr *addr)
 		compare) != NULL;
 }
 
-void
+bool
 underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 {
 	struct addresses now = {0};
@@ -132,7 +133,7 @@ underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 	if (netlink_list_sources(netlink, add_address, &now) == -1 ||
 	    now.incomplete) {
 		free(now.list);
-		return;
+		return false;
 	}
 	sort_array(now.list, now.n, sizeof(*now.list), compare);
 	for (size_t i = 0; i < known.n; i++)
@@ -143,4 +144,5 @@ underlay_compare(struct netlink *netlink, void (*changed)(struct ipaddr, bool))
 			changed(now.list[i], false);
 	free(known.list);
 	known = now;
+	return true;
 }
