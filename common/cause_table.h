@@ -554,9 +554,9 @@ REFUSAL(428, GUARD_FAILED,
 REFUSAL(429, IPTABLES_DROPS,
     "chain %s drops forwarded packets, including those of pods on %s; run: %s")
 REFUSAL(430, POLICIES_PARTLY,
-    "broadcasts, multicasts and frames with a VLAN tag get around network "
-    "policies: %s; to stop them weaved needs nftables for bridges "
-    "(CONFIG_NF_TABLES_BRIDGE), and it tries again")
+    "broadcasts, multicasts, frames with a VLAN tag and further addresses of "
+    "pods get around network policies: %s; to stop them weaved needs "
+    "nftables for bridges (CONFIG_NF_TABLES_BRIDGE), and it tries again")
 REFUSAL(433, ENDPOINT_FAILED, "cannot make or remove the veth %s: %s")
 REFUSAL(434, NOT_DOCKERS, "the address or interface is not one of Docker's")
 REFUSAL(435, MTU_MIXED,

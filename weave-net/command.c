@@ -317,6 +317,8 @@ make(const struct call *call, struct pod *pod, struct pod_links *links,
 			return -1;
 	} else if (pod_configure(pod, links, why) == -1)
 		return cni_fail(error, CNI_SETUP, NULL, "%s", why);
+	if (policy_close_port(call, links->port.index, error) == -1)
+		return -1;
 	add_interfaces(call, result, links);
 	return shape(&call->conf, links, error);
 }

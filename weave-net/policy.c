@@ -55,6 +55,20 @@ policy_close(const struct call *call, const struct result *result,
 	return 0;
 }
 
+/* If the guard is on, attaching the pod has sent this request already. */
+int
+policy_close_port(const struct call *call, int port, struct cni_error *error)
+{
+	char why[CTLCLIENT_ERROR_MAX];
+
+	if (!call->status.policies || call->status.guard ||
+	    ctlclient_version(call->daemon) < 3 ||
+	    ctlip_guard(call->daemon, port, why, sizeof(why)) != -1)
+		return 0;
+	return cni_fail(error, CNI_AGAIN, NULL,
+	    "unable to apply network policies: %s", why);
+}
+
 /*
  * Opens a connection to weaved for this request only: if a request times out,
  * its connection cannot be used again, and the caller may still need the one in
@@ -84,7 +98,8 @@ policy_await(const struct call *call, const struct result *result)
 
 	if (!name_pod(call, &pod))
 		return;
-	for (size_t i = 0; i < result->nips; i++) {
+	/* The first address becomes the podIP. The port notes them all. */
+	for (size_t i = 0; i < result->nips && pod.addr == 0; i++) {
 		struct ipnet four = result->ips[i].address;
 
 		if (call->status.twins.only)

@@ -18,6 +18,12 @@
 int policy_close(const struct call *call, const struct result *result,
     struct cni_error *error);
 /*
+ * Makes weaved block the pod's new port in the same way, whatever addresses its
+ * packets have. Returns -1 and sets "error" on failure.
+ */
+int policy_close_port(
+    const struct call *call, int port, struct cni_error *error);
+/*
  * Tells weaved which pod has these addresses, and waits until the policies are
  * in force, but only for some seconds. If that is not enough, the pod starts
  * anyway, and its traffic stays blocked until the policies are in force. Does

@@ -4,6 +4,7 @@
 #include "weaved/policy.h"
 
 static bool exempt_valid(const struct policy_exempt *);
+static bool port_valid(const struct policy_port *);
 static bool members_valid(const struct policy_members *, size_t);
 static bool ranges_valid(const struct policy_ranges *, size_t);
 static bool rule_valid(const struct policy_rule *);
@@ -38,6 +39,18 @@ exempt_valid(const struct policy_exempt *message)
 			sizeof(message->namespaces[i])) == NULL)
 			return false;
 	return message->n <= EXEMPT_MAX;
+}
+
+static bool
+port_valid(const struct policy_port *port)
+{
+	if (!POLICY_IS_PORT(port->key) || port->n > POLICY_ADDRESSES_MAX)
+		return false;
+	for (size_t i = 0; i < port->n; i++)
+		if (port->addrs[i] == 0 || POLICY_IS_PORT(port->addrs[i]))
+			return false;
+	return memchr(port->namespace, '\0', sizeof(port->namespace)) != NULL &&
+	    memchr(port->name, '\0', sizeof(port->name)) != NULL;
 }
 
 static bool
@@ -112,16 +125,14 @@ policy_valid(uint32_t type, const void *data, size_t len)
 
 	switch (type) {
 	case POLICY_BEGIN:
-		return len == sizeof(*begin) && begin->whole <= 1 &&
-		    begin->awaited <= begin->whole;
+		return len == sizeof(*begin) && begin->whole <= 1;
 	case POLICY_SET:
 		return len == sizeof(*set) && set->set != 0 &&
 		    set->kind < POLICY_KINDS;
 	case POLICY_SET_GONE:
 	case POLICY_CHAIN_GONE:
-		return len == sizeof(*number) && number->number != 0;
 	case POLICY_KNOWN:
-		return len == sizeof(*number);
+		return len == sizeof(*number) && number->number != 0;
 	case POLICY_MEMBERS:
 		return members_valid(data, len);
 	case POLICY_RANGES:
@@ -137,6 +148,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		    exempt_valid(data);
 	case POLICY_RESULT:
 		return len == sizeof(struct policy_result);
+	case POLICY_PORT:
+		return len == sizeof(struct policy_port) && port_valid(data);
 	case POLICY_STATE:
 		return len == sizeof(struct policy_state);
 	case POLICY_DENIED:

@@ -1,12 +1,15 @@
 /*
  * Messages between the kube process, which reads network policies, and the
- * netcfg process, which has the kernel enforce them. netcfg learns no names,
+ * netcfg process, which has the kernel enforce them. Of policies, netcfg learns
  * only numbers and addresses.
  *
  * kube decides which pods are isolated, and gives each of them a chain: a list
  * of rules that each admit some connections. A connection that none of these
- * rules admits is refused. Rules refer to sets of addresses. A pod is named by
- * its IPv4 address, which also stands for the twin (common/twin.h).
+ * rules admits is refused. Rules refer to sets of addresses.
+ *
+ * netcfg reports the ports of the bridge. kube gives a pod's chains to each of
+ * the pod's "keys". A key is either a port (POLICY_PORT_KEY) or an IPv4
+ * address, which also stands for its twin (common/twin.h).
  *
  * A change begins with POLICY_BEGIN and ends with POLICY_COMMIT. Only then does
  * netcfg apply the change, and answer with POLICY_RESULT. kube must wait for
@@ -41,13 +44,9 @@ enum policy_type {
 	POLICY_CHAIN_GONE, /* struct policy_number: removes an unused chain */
 	POLICY_POD, /* struct policy_pod */
 	/*
-	 * struct policy_number with an address: the kube process has decided
-	 * which policies apply to the pod that now has this address. Until this
-	 * message comes, netcfg blocks a new pod.
-	 *
-	 * 0 instead of an address: the kube process knows the addresses of all
-	 * pods of this node. netcfg then unblocks all addresses that it has
-	 * blocked because of "awaited", because no pod has them any more.
+	 * struct policy_number with a key: the kube process has decided which
+	 * policies apply to the pod that now has this key. Until this message
+	 * comes, netcfg blocks a new pod.
 	 */
 	POLICY_KNOWN,
 	POLICY_COMMIT, /* struct policy_serial; answered by POLICY_RESULT */
@@ -64,6 +63,11 @@ enum policy_type {
 
 	/* from the process netcfg to the process kube */
 	POLICY_RESULT, /* struct policy_result */
+	/*
+	 * struct policy_port, after each change. On a new pipe, netcfg reports
+	 * all ports before the first POLICY_STATE.
+	 */
+	POLICY_PORT,
 	POLICY_STATE, /* struct policy_state: at the start and after changes */
 	POLICY_DENIED, /* struct policy_denied */
 	POLICY_DENIED_END, /* no data: end of the list of refused connections */
@@ -77,7 +81,7 @@ enum policy_type {
 /* If a change exceeds one of these limits, POLICY_RESULT reports ENOSPC. */
 #define POLICY_SETS_MAX 32768
 #define POLICY_CHAINS_MAX 32768
-#define POLICY_PODS_MAX 4096 /* maximum number of isolated pods of this node */
+#define POLICY_PODS_MAX 32768 /* keys of the isolated pods of this node */
 #define POLICY_TOTAL_MEMBERS_MAX (1u << 21) /* members in all sets */
 #define POLICY_TOTAL_RULES_MAX 131072 /* rules in all chains together */
 
@@ -85,14 +89,6 @@ struct policy_begin {
 	uint32_t serial;
 	/* 1: netcfg forgets everything that it got before this message */
 	uint32_t whole;
-	/*
-	 * 1: the kube process does not know the addresses of all pods of this
-	 * node yet, so this change may lack a pod that must stay isolated. If
-	 * the rules in force isolate an address that this change does not
-	 * isolate, netcfg blocks that address until POLICY_KNOWN comes.
-	 * If "whole" is 0, "awaited" must be 0, too.
-	 */
-	uint32_t awaited;
 };
 
 struct policy_serial {
@@ -100,9 +96,8 @@ struct policy_serial {
 };
 
 /*
- * The number of a set or a chain, or the address of a pod. Only POLICY_KNOWN
- * can contain 0. If a change removes a set or a chain, the same change must not
- * give that number to a new one.
+ * The number of a set or a chain, or a pod's key; never 0. If a change removes
+ * a set or a chain, the same change must not give that number to a new one.
  */
 struct policy_number {
 	uint32_t number;
@@ -194,11 +189,36 @@ struct policy_rules {
 };
 
 /*
- * A pod of this node. Replaces what an earlier message said about the pod with
- * the same address. If both chains are 0, netcfg forgets the pod.
+ * The key of the port with this interface index. As an address it would be a
+ * multicast address, which no pod has.
+ */
+#define POLICY_PORT_KEY(index) (0xe0000000u | ((uint32_t)(index)&0x07ffffff))
+#define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
+#define POLICY_ADDRESSES_MAX 16
+
+/* A port of the bridge, with what its record (common/net/port.h) says. */
+struct policy_port {
+	uint32_t key;
+	/* the same for all ports into one network namespace, or 0 if unknown */
+	uint32_t sandbox;
+	uint8_t gone; /* 1: the port no longer exists */
+	/*
+	 * 0: the port has no record, so the addresses are those that the pod
+	 * itself has set. They only help to find the pod.
+	 */
+	uint8_t noted;
+	uint16_t n;
+	uint32_t addrs[POLICY_ADDRESSES_MAX];
+	char namespace[64]; /* empty unless the port was made for Kubernetes */
+	char name[100]; /* a longer name is cut */
+};
+
+/*
+ * The chains for one key of a pod of this node. Replaces what an earlier
+ * message said about that key. If both chains are 0, netcfg forgets the key.
  */
 struct policy_pod {
-	uint32_t addr;
+	uint32_t addr; /* the key */
 	/* chain for connections to the pod, or 0 if all are allowed */
 	uint32_t ingress;
 	/* chain for connections from the pod, or 0 if all are allowed */
@@ -244,6 +264,7 @@ struct policy_denied {
 	uint64_t packets;
 };
 
+_Static_assert(sizeof(struct policy_port) == 240, "no padding");
 _Static_assert(sizeof(struct policy_member) == 12, "no padding");
 _Static_assert(sizeof(struct policy_rule) == 64, "no padding");
 _Static_assert(sizeof(struct policy_denied) == 48, "no padding");

@@ -23,6 +23,7 @@ struct ctlip_status {
 	bool has_ipam;
 	struct ctl_ipam ipam;
 	struct twins twins;
+	bool policies; /* weaved enforces network policies */
 	bool guard; /* the setting "guard" is on */
 };
 

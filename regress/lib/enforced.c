@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sched.h>
@@ -125,6 +126,7 @@ struct station *
 node_pod(struct node *node)
 {
 	struct station *pod = &stations[nstations++];
+	char name[IF_NAMESIZE];
 	int number = 1;
 
 	ATF_REQUIRE(nstations <= STATIONS_MAX);
@@ -141,6 +143,10 @@ node_pod(struct node *node)
 	    "ip link set eth0 up && ip address add 10.32.%d.%d/12 dev eth0 && "
 	    "ip route add default via 10.32.%d.254",
 	    node->number, number, node->number);
+	snprintf(name, sizeof(name), "p%d", number);
+	net_enter(node->self.ns);
+	pod->port = (int)if_nametoindex(name);
+	net_leave(node->net);
 	add_twin(pod, "eth0");
 	if (twins.prefix.family != 0)
 		net_run(pod->ns, "ip route add default via fd00:32::a20:%xfe",
@@ -305,7 +311,11 @@ node_handle(struct node *node, const struct imsg *imsg)
 	ATF_REQUIRE(policy_valid(imsg->hdr.type, imsg->data, imsg->len));
 	if (imsg->hdr.type == POLICY_STATE)
 		memcpy(&node->state, imsg->data, sizeof(node->state));
-	else if (imsg->hdr.type == POLICY_DENIED && node->ndenied < 64)
+	else if (imsg->hdr.type == POLICY_PORT) {
+		node->new_port = ((const struct policy_port *)imsg->data)->key;
+		if (node->on_port != NULL)
+			node->on_port(node, imsg->data);
+	} else if (imsg->hdr.type == POLICY_DENIED && node->ndenied < 64)
 		memcpy(&node->denied[node->ndenied++], imsg->data,
 		    sizeof(node->denied[0]));
 }
@@ -391,9 +401,23 @@ void
 node_isolate(
     struct node *node, uint32_t addr, uint32_t ingress, uint32_t egress)
 {
-	const struct policy_pod message = {addr, ingress, egress};
+	struct policy_pod message = {addr, ingress, egress};
 
 	node_send(node, POLICY_POD, &message, sizeof(message));
+	for (size_t i = 0; i < nstations; i++)
+		if (stations[i].addr == addr &&
+		    addr >> 8 == node->self.addr >> 8) {
+			message.addr = POLICY_PORT_KEY(stations[i].port);
+			node_send(node, POLICY_POD, &message, sizeof(message));
+		}
+}
+
+void
+node_known(struct node *node, uint32_t key)
+{
+	const struct policy_number message = {key};
+
+	node_send(node, POLICY_KNOWN, &message, sizeof(message));
 }
 
 /* One kind of socket serves both families. */

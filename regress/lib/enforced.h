@@ -29,6 +29,7 @@
 struct station {
 	int ns;
 	uint32_t addr;
+	int port; /* index of a pod's port */
 };
 
 struct node {
@@ -51,6 +52,9 @@ struct node {
 	struct policy_state state; /* last report of netcfg */
 	struct policy_denied denied[64]; /* refused connections */
 	size_t ndenied;
+	uint32_t new_port; /* key of the port that netcfg reported last */
+	/* gets the ports that netcfg reports, unless it is NULL */
+	void (*on_port)(struct node *node, const struct policy_port *port);
 };
 
 /* A connection to try. */
@@ -97,8 +101,10 @@ void node_member(struct node *node, uint32_t set, uint32_t first, uint32_t last,
     uint16_t port, bool gone);
 void node_chain(struct node *node, uint32_t chain, bool egress,
     const struct policy_rule *rules, size_t n);
+/* Gives the chains to the address and, if node_pod() made it, to its port. */
 void node_isolate(
     struct node *node, uint32_t addr, uint32_t ingress, uint32_t egress);
+void node_known(struct node *node, uint32_t key);
 
 /* Answers TCP and UDP on this port from now on. */
 void station_listen(

@@ -13,6 +13,7 @@ static dispatch_handler netcfgpipe_handle;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_RESULT, struct policy_result, netcfgpipe_handle),
+    DISPATCH(POLICY_PORT, struct policy_port, netcfgpipe_handle),
     DISPATCH(POLICY_STATE, struct policy_state, netcfgpipe_handle),
     DISPATCH(POLICY_DENIED, struct policy_denied, netcfgpipe_handle),
     DISPATCH_EMPTY(POLICY_DENIED_END, netcfgpipe_handle),
@@ -34,7 +35,6 @@ netcfgpipe_connect(int fd)
 	if (netcfg.pipe == NULL)
 		fatal("cannot use the pipe to the netcfg process");
 	pipe_on_drain(netcfg.pipe, netcfgpipe_drained);
-	netcfg.ops->ready();
 }
 
 static void

@@ -13,11 +13,6 @@
 
 struct netcfgpipe_ops {
 	/*
-	 * Called when netcfg has connected. This may be a new process that has
-	 * no policies yet, so first send it everything.
-	 */
-	void (*ready)(void);
-	/*
 	 * Called when netcfg has gone. "end" is PIPE_BROKEN if netcfg sent an
 	 * invalid message.
 	 */

@@ -23,15 +23,13 @@ struct questions {
 };
 
 static struct {
-	struct twins twins;
 	const struct nodes *nodes;
 	bool nodes_changed;
 	uint32_t denials; /* number of connections in the present answer */
 	void (*warn)(struct reason *);
 	struct event *timer;
-	char node[NODE_NAME_MAX];
-	bool connected; /* true while netcfg is connected */
-	struct enforcer *enforcer; /* NULL before netcfg first connects */
+	bool connected; /* netcfg is connected and has reported its ports */
+	struct enforcer *enforcer; /* NULL if policies are off */
 	struct policy_state netcfg; /* the state that netcfg last reported */
 	struct pipe *service; /* pipe to the control process, or NULL */
 	/*
@@ -45,7 +43,6 @@ static struct {
 static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_denied;
 
-static void policies_begin(void);
 static void policies_settle(void);
 static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
@@ -59,7 +56,6 @@ static void service_end(uint32_t, const struct reason *);
 static void denied_ask(void);
 static void denied_row(const struct policy_denied *);
 static void denied_end(const struct reason *);
-static void netcfg_ready(void);
 static void netcfg_gone(enum pipe_end);
 static void netcfg_answer(uint32_t, const void *);
 static void netcfg_drained(void);
@@ -79,7 +75,6 @@ static const struct dispatch_entry service_table[] = {
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
-    .ready = netcfg_ready,
     .gone = netcfg_gone,
     .answer = netcfg_answer,
     .drained = netcfg_drained,
@@ -97,10 +92,12 @@ void
 policies_start(
     const char *node, const struct twins *twins, const struct nodes *nodes)
 {
-	policies.twins = *twins;
 	policies.nodes = nodes;
-	strlcpy(policies.node, node, sizeof(policies.node));
-	policies_begin();
+	if ((policies.enforcer = enforcer_new(node, &enforcer_ops, NULL)) ==
+	    NULL)
+		no_memory(NULL);
+	enforcer_set_twins(policies.enforcer, twins);
+	policies_nodes_changed();
 }
 
 /* This is called while libcurl runs, so it leaves the work to the timer. */
@@ -115,26 +112,6 @@ bool
 policies_are_on(void)
 {
 	return policies.enforcer != NULL;
-}
-
-/*
- * Starts to enforce policies if our node's name is known and the netcfg process
- * is connected. Called at both events, because either may happen first.
- */
-static void
-policies_begin(void)
-{
-	if (policies.node[0] == '\0' || !policies.connected)
-		return;
-	if (policies.enforcer == NULL)
-		policies.enforcer =
-		    enforcer_new(policies.node, &enforcer_ops, NULL);
-	if (policies.enforcer == NULL)
-		no_memory(NULL);
-	enforcer_set_twins(policies.enforcer, &policies.twins);
-	enforcer_connected(policies.enforcer, proc_now());
-	policies.nodes_changed = true;
-	policies_settle();
 }
 
 /* Does the work that is due, and sets the timer for the rest. */
@@ -184,13 +161,6 @@ netcfg_send(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 static void
-netcfg_ready(void)
-{
-	policies.connected = true;
-	policies_begin();
-}
-
-static void
 netcfg_gone(enum pipe_end end)
 {
 	policies.connected = false;
@@ -210,9 +180,14 @@ netcfg_answer(uint32_t type, const void *data)
 		return;
 	if (type == POLICY_RESULT)
 		enforcer_result(policies.enforcer, data, proc_now());
-	else if (type == POLICY_STATE)
+	else if (type == POLICY_PORT)
+		enforcer_port(policies.enforcer, data, proc_now());
+	else if (type == POLICY_STATE) {
 		memcpy(&policies.netcfg, data, sizeof(policies.netcfg));
-	else if (type == POLICY_DENIED)
+		if (!policies.connected)
+			enforcer_connected(policies.enforcer, proc_now());
+		policies.connected = true;
+	} else if (type == POLICY_DENIED)
 		denied_row(data);
 	else if (type == POLICY_DENIED_END)
 		denied_end(REASON(NONE));

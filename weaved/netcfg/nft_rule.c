@@ -34,6 +34,7 @@ enum source {
 	META,
 	PACKET,
 	CT,
+	ROUTE,
 	FIB
 };
 
@@ -106,6 +107,8 @@ static const struct field fields[] = {
     {"ct reply ip6 saddr", CT, NFT_CT_SRC_IP6, REPLY, 16, ADDRESS},
     {"ct reply proto-src", CT, NFT_CT_PROTO_SRC, REPLY, 2,
 	.type = "inet_service"},
+    {"rt ip nexthop", ROUTE, NFT_RT_NEXTHOP4, 0, 4, ADDRESS, ETHERTYPE_IP},
+    {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
     {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
     {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
 };
@@ -401,6 +404,11 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 			nftnl_expr_set_u8(
 			    expr, NFTNL_EXPR_CT_DIR, (uint8_t)(field->at - 1));
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_DREG, to);
+		break;
+	case ROUTE:
+		expr = add(rule, "rt");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_KEY, field->key);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_DREG, to);
 		break;
 	case FIB:
 		expr = add(rule, "fib");

@@ -245,47 +245,6 @@ ATF_TC_BODY(new_pods, tc)
 }
 
 /*
- * The kube process restarts after the pod "old" has ended, and while the API
- * server does not know the address of the pod "new" yet. "new" could have the
- * address that "old" had, so this address is blocked. As soon as the address of
- * "new" is known to be another one, nobody has that address, and another host
- * can get it. So it must not stay blocked.
- */
-ATF_TC_WITHOUT_HEAD(old_address);
-ATF_TC_BODY(old_address, tc)
-{
-	struct pod nowhere = {.address = ""}, remote = {.address = "10.40.0.1"};
-	struct pod *web, *old, *new;
-	struct host *host;
-	pid_t pid;
-
-	begin(NET_ENCRYPTED, 1);
-	host = nowhere.host = &it.net->hosts[1];
-	host_start(host);
-	web = net_pod(host, 1376);
-	old = net_pod(host, 1376);
-	new = net_pod(host, 1376);
-	put_pod(web, "web");
-	put_pod(old, "old");
-	put_policy("closed", "old", NULL);
-	NET_WAIT(60, says(host, "policy", "Status: in force"));
-	NET_WAIT(30, !pod_sends_udp(web, old, 100));
-	kubeapi_pause(it.api);
-	objects_delete(it.objects, "pods", "shop", "old");
-	put_pod(&nowhere, "new");
-	remote.host = &it.net->hosts[0];
-	put_pod(&remote, "remote");
-	pid = host_process(host, "kube");
-	ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
-	kubeapi_resume(it.api);
-	NET_WAIT(90, says(host, "policy", "a cluster of 3 pods"));
-	NET_WAIT(60, says(host, "policy", "Status: in force"));
-	ATF_CHECK(!pod_sends_udp(web, old, 100));
-	put_pod(new, "new");
-	NET_WAIT(30, pod_sends_udp(web, old, 100));
-}
-
-/*
  * The policies of one namespace need more room than there is. Its isolated pods
  * can have no connections, and policies of other namespaces still change.
  */
@@ -696,7 +655,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, without_rights);
 	ATF_TP_ADD_TC(tp, nothing_is_lost);
 	ATF_TP_ADD_TC(tp, new_pods);
-	ATF_TP_ADD_TC(tp, old_address);
 	ATF_TP_ADD_TC(tp, no_room);
 	ATF_TP_ADD_TC(tp, large_cluster);
 	ATF_TP_ADD_TC(tp, daemon_explains);

@@ -263,7 +263,7 @@ ATF_TC_BODY(link_local, tc)
 ATF_TC_WITHOUT_HEAD(waiting);
 ATF_TC_BODY(waiting, tc)
 {
-	struct policy_number known;
+	uint32_t key;
 	int in, out;
 
 	start(false);
@@ -274,15 +274,19 @@ ATF_TC_BODY(waiting, tc)
 	node_begin(one, true);
 	ATF_REQUIRE_EQ(0, node_commit(one));
 	node_cease(one);
+	key = POLICY_PORT_KEY(a->port);
 	net_run(one->self.ns,
 	    "t=$(nft list tables inet | grep -o weaved.*) && "
-	    "nft add element inet $t waiting { 10.32.1.1 }");
+	    "nft add element inet $t waiting { 10.32.1.1 } && "
+	    "nft add element inet $t waiting_to { %x:%x }",
+	    key >> 16, key & 0xffff);
 	node_enforce(one);
-	known.number = a->addr;
 	for (unsigned open = 0; open < 2; open++) {
 		node_begin(one, !open);
-		if (open)
-			node_send(one, POLICY_KNOWN, &known, sizeof(known));
+		if (open) {
+			node_known(one, a->addr);
+			node_known(one, key);
+		}
 		ATF_REQUIRE_EQ(0, node_commit(one));
 		send_from(a, "fe80::a", "fe80::c", PORT);
 		ATF_CHECK_EQ(open, traffic_drain(out));
@@ -361,7 +365,7 @@ ATF_TC_BODY(discovery, tc)
 			node_isolate(one, a->addr, 0, 1);
 		ATF_REQUIRE_EQ(0, node_commit(one));
 		sent = send_discovery(a, "fd00:99::2");
-		ATF_CHECK_EQ(isolated ? 0 : sent, count_discovery(s));
+		ATF_CHECK_EQ(isolated ? 0 : sent / 2, count_discovery(s));
 	}
 }
 

@@ -40,13 +40,15 @@ ATF_TC_BODY(new_pod, tc)
 {
 	struct pod *x, *y, *z;
 	struct takeover kube;
-	struct policy_number known;
+	uint32_t addr, port;
 	struct node node;
 	struct host *host = host_with_policies(&kube, &node);
 
 	x = cni_pod(host, "c1");
 	isolate_alone(&node, x);
 	y = cni_pod_named(host, "c2", "y");
+	node_read(&node);
+	port = node.new_port;
 	z = cni_pod(host, "c3");
 	ATF_CHECK(!pod_pings(y, z, 56));
 	ATF_CHECK(!pod_pings(z, y, 56));
@@ -56,9 +58,14 @@ ATF_TC_BODY(new_pod, tc)
 	/* Pod y stays blocked even when all rules are replaced. */
 	isolate_alone(&node, x);
 	ATF_CHECK(!pod_pings(z, y, 56));
-	ATF_REQUIRE(ipv4_parse(y->address, &known.number));
+	ATF_REQUIRE(ipv4_parse(y->address, &addr));
 	node_begin(&node, false);
-	node_send(&node, POLICY_KNOWN, &known, sizeof(known));
+	node_known(&node, addr);
+	ATF_REQUIRE_EQ(0, node_commit(&node));
+	ATF_CHECK_MSG(!pod_pings(z, y, 56), "the port is blocked, too");
+	ATF_CHECK(!pod_pings(y, z, 56));
+	node_begin(&node, false);
+	node_known(&node, port);
 	ATF_REQUIRE_EQ(0, node_commit(&node));
 	ATF_CHECK(pod_pings(z, y, 56));
 	ATF_CHECK(pod_pings(y, z, 56));
@@ -95,44 +102,6 @@ ATF_TC_BODY(address_returns, tc)
 }
 
 /*
- * A new pod gets the address of a pod that ended while the kube process was
- * restarting. It stays blocked until the kube process decides about this pod.
- */
-ATF_TC_WITHOUT_HEAD(old_address_returns);
-ATF_TC_BODY(old_address_returns, tc)
-{
-	struct cni_call call = {.command = "DEL",
-	    .container = "c1",
-	    .ifname = "eth0",
-	    .conf = CNI_CONF};
-	struct policy_begin begin = {.whole = 1, .awaited = 1};
-	struct policy_number known = {0};
-	struct pod *x, *y, *next;
-	struct takeover kube;
-	struct node node;
-
-	call.host = host_with_policies(&kube, &node);
-	x = cni_pod(call.host, "c1");
-	y = cni_pod(call.host, "c2");
-	isolate_alone(&node, x);
-	call.netns = cni_netns(x->ns);
-	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
-	begin.serial = ++node.serial;
-	node_send(&node, POLICY_BEGIN, &begin, sizeof(begin));
-	ATF_REQUIRE_EQ(0, node_commit(&node));
-	next = cni_pod_named(call.host, "c1", "next");
-	ATF_CHECK_STREQ(x->address, next->address);
-	for (int i = 0; i < 2; i++) {
-		ATF_CHECK(!pod_pings(y, next, 56));
-		node_begin(&node, false);
-		node_send(&node, POLICY_KNOWN, &known, sizeof(known));
-		ATF_REQUIRE_EQ(0, node_commit(&node));
-		ATF_REQUIRE(ipv4_parse(next->address, &known.number));
-	}
-	ATF_CHECK(pod_pings(y, next, 56));
-}
-
-/*
  * If netcfg blocks a new pod, the pod stays blocked after a restart of netcfg.
  * The block also stops packets that the kernel's connection tracking ignores.
  */
@@ -165,84 +134,10 @@ ATF_TC_BODY(waiting, tc)
 	scene_require(&it, it.b, it.a, PORT, true);
 }
 
-/*
- * After a restart, the kube process does not know a new pod's address until the
- * API server reports it. Until then, the kube process cannot send the pod's
- * rules, so netcfg blocks the pod.
- */
-ATF_TC_WITHOUT_HEAD(unreported);
-ATF_TC_BODY(unreported, tc)
-{
-	struct scene it = scene_new();
-	const struct policy_number a = {it.a->addr}, b = {it.b->addr};
-	struct policy_begin begin = {.whole = 1, .awaited = 1};
-
-	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	node_isolate(it.one, it.b->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	node_cease(it.one);
-	node_enforce(it.one);
-	/* No policy selects pod b any more. */
-	begin.serial = ++it.one->serial;
-	node_send(it.one, POLICY_BEGIN, &begin, sizeof(begin));
-	node_send(it.one, POLICY_KNOWN, &b, sizeof(b));
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	scene_require(&it, it.c, it.a, PORT, false);
-	scene_require(&it, it.c, it.b, PORT, true);
-	node_begin(it.one, false);
-	node_send(it.one, POLICY_KNOWN, &a, sizeof(a));
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	scene_require(&it, it.c, it.a, PORT, true);
-}
-
-/*
- * If a pod has gone while the kube process restarted, its address is blocked
- * only until the kube process knows the addresses of all pods. Until then, the
- * address also stays blocked if netcfg restarts.
- */
-ATF_TC_WITHOUT_HEAD(old_address);
-ATF_TC_BODY(old_address, tc)
-{
-	const struct policy_begin begin = {1, .whole = 1, .awaited = 1};
-	const struct policy_number all = {0};
-	struct scene it = scene_new();
-
-	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	it.one->serial = begin.serial;
-	node_send(it.one, POLICY_BEGIN, &begin, sizeof(begin));
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	scene_require(&it, it.c, it.a, PORT, false);
-	node_cease(it.one);
-	/* netcfg blocks a new pod, b, when it gets its address. */
-	net_run(it.one->self.ns,
-	    "t=$(nft list tables inet | grep -o weaved.*) && "
-	    "nft add element inet $t waiting { 10.32.1.2 }");
-	node_enforce(it.one);
-	node_begin(it.one, true);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	scene_require(&it, it.c, it.a, PORT, false);
-	scene_require(&it, it.c, it.b, PORT, false);
-	node_begin(it.one, false);
-	node_send(it.one, POLICY_KNOWN, &all, sizeof(all));
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
-	scene_require(&it, it.c, it.a, PORT, true);
-	scene_require(&it, it.c, it.b, PORT, false);
-}
-
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, new_pod);
 	ATF_TP_ADD_TC(tp, address_returns);
-	ATF_TP_ADD_TC(tp, old_address_returns);
 	ATF_TP_ADD_TC(tp, waiting);
-	ATF_TP_ADD_TC(tp, unreported);
-	ATF_TP_ADD_TC(tp, old_address);
 	return atf_no_error();
 }

@@ -38,8 +38,6 @@ static struct {
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */
 	unsigned forbidden;
 	bool full; /* the pipe to netcfg has no room */
-	/* "awaited" of the last struct policy_begin that had "whole" set */
-	bool awaited;
 	uint32_t placed;
 	bool placed_done;
 	struct policy_state netcfg; /* as netcfg last reported it */
@@ -83,7 +81,6 @@ static bool
 it_send(void *arg, uint32_t type, const void *data, size_t len)
 {
 	const struct policy_serial *serial = data;
-	const struct policy_begin *change = data;
 
 	if (it.full)
 		return false;
@@ -94,8 +91,6 @@ it_send(void *arg, uint32_t type, const void *data, size_t len)
 	it.messages++;
 	ATF_REQUIRE_EQ(0, it.serial);
 	told_take(it.told, type, data, len);
-	if (type == POLICY_BEGIN && change->whole)
-		it.awaited = change->awaited != 0;
 	if (type == POLICY_COMMIT)
 		it.serial = serial->serial;
 	return true;
@@ -452,37 +447,6 @@ ATF_TC_BODY(pod_is_awaited, tc)
 	end();
 }
 
-/*
- * When all policies are sent to netcfg again, netcfg is also told whether any
- * pod of this node still has no known address.
- */
-ATF_TC_WITHOUT_HEAD(unreported);
-ATF_TC_BODY(unreported, tc)
-{
-	begin();
-	read_lists();
-	ATF_CHECK(!it.awaited);
-	result(0);
-	event(ENFORCER_PODS, EVENT("ADDED", POD("new", "")));
-	pass(100);
-	for (int i = 0; i < 2; i++) {
-		enforcer_disconnected(it.enforcer);
-		enforcer_connected(it.enforcer, it.now);
-		pass(100);
-		ATF_CHECK_EQ(i == 0, it.awaited);
-		ATF_CHECK_EQ(0, told_known(it.told, 0));
-		result(0);
-		event(
-		    ENFORCER_PODS, EVENT("MODIFIED", POD("new", "10.32.0.3")));
-		pass(100);
-		/* Now kube knows the addresses of all pods. */
-		ATF_CHECK_EQ(i == 0, told_known(it.told, 0));
-		if (it.serial != 0)
-			result(0);
-	}
-	end();
-}
-
 /* Returns the field "outdated_since" of what "weavectl policy" shows. */
 static uint64_t
 outdated_since(void)
@@ -711,7 +675,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, huge_policy);
 	ATF_TP_ADD_TC(tp, no_room);
 	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, unreported);
 	ATF_TP_ADD_TC(tp, changes);
 	ATF_TP_ADD_TC(tp, incomplete);
 	ATF_TP_ADD_TC(tp, refused);

@@ -2,11 +2,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/claims.h"
 
 static int address_compare(const struct address *, const struct address *);
 static bool slot_take(struct cluster *, struct address *);
-static struct address *address_get(struct cluster *, uint32_t);
 static struct place *place_find(struct cluster *, const char *, const char *);
 static uint32_t addr_to_claim(struct cluster *, struct pod *);
 static bool claim_is_better(const struct pod *, const struct pod *);
@@ -38,7 +38,7 @@ cluster_settle(struct cluster *cluster)
 	while ((address = cluster->changed) != NULL) {
 		cluster->changed = address->next_changed;
 		address->changed = false;
-		if (address->claims != NULL)
+		if (address->claims != NULL || address->port != NULL)
 			continue;
 		RB_REMOVE(address_tree, &cluster->addresses, address);
 		cluster->slots[address->slot] = NULL;
@@ -72,8 +72,7 @@ slot_take(struct cluster *cluster, struct address *address)
 	return true;
 }
 
-/* Finds or adds an address. Returns NULL if there is no memory. */
-static struct address *
+struct address *
 address_get(struct cluster *cluster, uint32_t addr)
 {
 	struct address key = {.addr = addr}, *address;
@@ -161,19 +160,30 @@ cluster_miss(struct cluster *cluster, const char *namespace, const char *name)
 const char *
 cluster_missed(const struct cluster *cluster)
 {
+	static char name[sizeof(struct policy_port)];
 	const struct place *place;
+	const struct port *port;
 
 	TAILQ_FOREACH(place, &cluster->places, entry)
 		if (place->unlisted &&
 		    cluster_pod_at(cluster, place->addr) == NULL)
 			return place->pod;
+	/* Nobody waits for a pod that was attached before we connected. */
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->pod == NULL && port->told.namespace[0] != '\0' &&
+		    port->old) {
+			snprintf(name, sizeof(name), "%s/%s",
+			    port->told.namespace, port->told.name);
+			return name;
+		}
 	return NULL;
 }
 
 /*
  * Returns the pod's address, or 0 if it has none. What cluster_place() has
  * noted overrides what the API server says, because the API server learns only
- * later that a pod has got or lost an address.
+ * later that a pod has got or lost an address. But of several addresses that a
+ * pod has, the one in the API server counts, as it does on other nodes.
  */
 static uint32_t
 addr_to_claim(struct cluster *cluster, struct pod *pod)
@@ -187,7 +197,8 @@ addr_to_claim(struct cluster *cluster, struct pod *pod)
 		place->unlisted = false;
 	pod->placed = place != NULL && !place->gone;
 	if (pod->placed)
-		return place->addr;
+		return attached_has(cluster, pod, pod->addr) ? pod->addr
+							     : place->addr;
 	return place != NULL && place->addr == pod->addr ? 0 : pod->addr;
 }
 
@@ -196,7 +207,7 @@ pod_claim(struct cluster *cluster, struct pod *pod)
 {
 	uint32_t addr = addr_to_claim(cluster, pod);
 
-	if (addr == 0 || pod->host_network || pod->done)
+	if (addr == 0 || POLICY_IS_PORT(addr) || pod->host_network || pod->done)
 		return true;
 	if ((pod->address = address_get(cluster, addr)) == NULL)
 		return false;
@@ -219,6 +230,17 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 	*link = pod->next_claim;
 	address_touch(cluster, pod->address);
 	pod->address = NULL;
+}
+
+void
+pod_unplace(struct cluster *cluster, const struct pod *pod)
+{
+	struct place *place = !pod->placed
+	    ? NULL
+	    : place_find(cluster, term_string(pod->namespace->name), pod->name);
+
+	if (place != NULL && pod->addr != 0 && pod_addr(pod) == pod->addr)
+		place_forget(cluster, place);
 }
 
 void
@@ -260,13 +282,21 @@ address_owner(const struct address *address)
 	return best;
 }
 
-struct pod *
-cluster_pod_at(const struct cluster *cluster, uint32_t addr)
+struct address *
+address_find(const struct cluster *cluster, uint32_t addr)
 {
 	struct address *address = RB_ROOT(&cluster->addresses);
 
 	while (address != NULL && address->addr != addr)
 		address = addr < address->addr ? RB_LEFT(address, entry)
 					       : RB_RIGHT(address, entry);
+	return address;
+}
+
+struct pod *
+cluster_pod_at(const struct cluster *cluster, uint32_t addr)
+{
+	const struct address *address = address_find(cluster, addr);
+
 	return address == NULL ? NULL : address_owner(address);
 }

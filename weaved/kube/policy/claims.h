@@ -1,12 +1,15 @@
 /*
  * Keeps track of which pod has which address. This is the part that only
- * cluster.c needs; cluster.h declares the rest.
+ * cluster.c and attached.c need; cluster.h declares the rest.
  */
 #ifndef KUBE_POLICY_CLAIMS_H
 #define KUBE_POLICY_CLAIMS_H
 
 #include "weaved/kube/policy/cluster.h"
 
+struct address *address_find(const struct cluster *cluster, uint32_t addr);
+/* Finds or adds an address. Returns NULL if there is no memory. */
+struct address *address_get(struct cluster *cluster, uint32_t addr);
 /* Adds the address to cluster->changed, unless it is NULL. */
 void address_touch(struct cluster *cluster, struct address *address);
 void place_forget(struct cluster *cluster, struct place *place);
@@ -22,5 +25,10 @@ void pod_unclaim(struct cluster *cluster, struct pod *pod);
  * name, or when the pod has been started again.
  */
 void pod_renew(struct pod *pod);
+/*
+ * Call this before a pod is removed. Its address must not pass to the next pod
+ * with the same name.
+ */
+void pod_unplace(struct cluster *cluster, const struct pod *pod);
 
 #endif

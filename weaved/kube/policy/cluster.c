@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/claims.h"
 #include "weaved/kube/policy/labels.h"
@@ -18,7 +19,6 @@ static int policy_compare(const struct policy *, const struct policy *);
 static int namespace_compare(
     const struct namespace *, const struct namespace *);
 static void touch_ours(struct cluster *, struct namespace *);
-static bool is_awaited(const struct cluster *, const struct pod *);
 static struct namespace *namespace_find(const struct cluster *, const char *);
 static struct namespace *namespace_get(struct cluster *, const char *);
 static void namespace_release(struct cluster *, struct namespace *);
@@ -127,6 +127,7 @@ cluster_new(const char *node)
 	RB_INIT(&cluster->namespaces);
 	RB_INIT(&cluster->addresses);
 	TAILQ_INIT(&cluster->places);
+	TAILQ_INIT(&cluster->ports);
 	return cluster;
 }
 
@@ -136,6 +137,8 @@ cluster_free(struct cluster *cluster)
 	if (cluster == NULL)
 		return;
 	bridges_set(cluster, NULL);
+	attached_doubt(cluster);
+	attached_sweep(cluster);
 	/* An empty list removes all stored objects of its kind. */
 	policies_begin(cluster);
 	policies_end(cluster);
@@ -160,31 +163,7 @@ touch_ours(struct cluster *cluster, struct namespace *namespace)
 	RB_FOREACH(pod, pod_tree, &namespace->pods)
 		if (pod_is_ours(cluster, pod))
 			address_touch(cluster, pod->address);
-}
-
-static bool
-is_awaited(const struct cluster *cluster, const struct pod *pod)
-{
-	return pod_is_ours(cluster, pod) && pod->address == NULL &&
-	    !pod->host_network && !pod->done && !pod->leaving;
-}
-
-bool
-cluster_awaits(struct cluster *cluster)
-{
-	struct namespace *namespace;
-	struct pod *pod;
-
-	if (cluster->awaited != NULL && is_awaited(cluster, cluster->awaited))
-		return true;
-	cluster->awaited = NULL;
-	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
-		RB_FOREACH(pod, pod_tree, &namespace->pods)
-			if (is_awaited(cluster, pod)) {
-				cluster->awaited = pod;
-				return true;
-			}
-	return false;
+	attached_touch(cluster, namespace, NULL);
 }
 
 void
@@ -194,6 +173,7 @@ cluster_touch_ours(struct cluster *cluster)
 
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
 		touch_ours(cluster, namespace);
+	attached_touch(cluster, NULL, NULL);
 }
 
 static struct namespace *
@@ -236,7 +216,8 @@ static void
 namespace_release(struct cluster *cluster, struct namespace *namespace)
 {
 	if (namespace->labels != NULL || !RB_EMPTY(&namespace->pods) ||
-	    !RB_EMPTY(&namespace->policies) || namespace->incomplete)
+	    !RB_EMPTY(&namespace->policies) || namespace->incomplete ||
+	    namespace->held > 0)
 		return;
 	RB_REMOVE(namespace_tree, &cluster->namespaces, namespace);
 	cluster->nnamespaces--;
@@ -251,9 +232,11 @@ namespace_label(
 {
 	struct pod *pod;
 
-	if (namespace->labels != labels)
+	if (namespace->labels != labels) {
 		RB_FOREACH(pod, pod_tree, &namespace->pods)
 			address_touch(cluster, pod->address);
+		attached_touch(cluster, namespace, NULL);
+	}
 	term_drop(cluster->terms, namespace->labels);
 	namespace->labels = labels;
 }
@@ -317,17 +300,32 @@ pod_new(struct cluster *cluster, struct namespace *namespace, const char *name)
 	return pod;
 }
 
+/* A pod that is still attached lives on, outside the tree, for its ports. */
 static void
 pod_forget(struct cluster *cluster, struct pod *pod)
 {
-	if (cluster->awaited == pod)
-		cluster->awaited = NULL;
+	pod_unplace(cluster, pod);
 	pod_renew(pod);
 	pod_unclaim(cluster, pod);
-	pod_clear(cluster->terms, pod);
 	RB_REMOVE(pod_tree, &pod->namespace->pods, pod);
 	cluster->npods--;
+	if ((pod->deleted = pod->held > 0))
+		return;
+	pod_clear(cluster->terms, pod);
 	free(pod);
+}
+
+void
+pod_release(struct cluster *cluster, struct pod *pod)
+{
+	struct namespace *namespace = pod->namespace;
+
+	if (--pod->held == 0 && pod->deleted) {
+		pod_clear(cluster->terms, pod);
+		free(pod);
+	}
+	namespace->held--;
+	namespace_release(cluster, namespace);
 }
 
 static void
@@ -362,12 +360,21 @@ pods_put(void *store, const json_t *object)
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod, parsed;
+	bool good;
 
 	if (in == NULL || name == NULL ||
 	    (namespace = namespace_get(cluster, in)) == NULL)
 		return WATCH_LEFT_OUT;
-	if (!pod_parse(cluster, object, &parsed) ||
-	    ((pod = cluster_pod(cluster, in, name)) == NULL &&
+	good = pod_parse(cluster, object, &parsed);
+	pod = cluster_pod(cluster, in, name);
+	/* A new pod with this name must not change the rules of the old one. */
+	if (good && pod != NULL && pod->held > 0 &&
+	    pod->created != parsed.created) {
+		pod_forget(cluster, pod);
+		pod = NULL;
+	}
+	if (!good ||
+	    (pod == NULL &&
 		(pod = pod_new(cluster, namespace, name)) == NULL)) {
 		pod_clear(cluster->terms, &parsed);
 		namespace_release(cluster, namespace);
@@ -390,6 +397,8 @@ pods_put(void *store, const json_t *object)
 	pod->host_network = parsed.host_network;
 	pod->done = parsed.done;
 	pod->leaving = parsed.leaving;
+	if (pod->held > 0)
+		attached_touch(cluster, namespace, pod);
 	return pod_claim(cluster, pod) ? WATCH_CHANGED : WATCH_LEFT_OUT;
 }
 

@@ -42,6 +42,7 @@ enum table {
 
 struct chain;
 struct pod;
+struct port;
 
 RB_HEAD(pod_tree, pod);
 RB_HEAD(policy_tree, policy);
@@ -55,6 +56,7 @@ struct namespace
 	struct pod_tree pods;
 	struct policy_tree policies;
 	uint32_t npolicies;
+	uint32_t held; /* number of ports (attached.h) of its pods */
 	uint32_t round;
 	/*
 	 * There was no room for some policies of this namespace. They may
@@ -76,7 +78,7 @@ struct pod {
 	RB_ENTRY(pod) entry;
 	struct namespace *namespace;
 	struct pod *next_claim; /* next pod that claims the same address */
-	struct address *address; /* NULL if policies do not apply to the pod */
+	struct address *address; /* NULL if no selector can admit the pod */
 	struct term *labels;
 	/*
 	 * The pod's named ports: a term with one TERM_POD_PORT for each port.
@@ -88,6 +90,8 @@ struct pod {
 	uint32_t addr; /* address according to the API server, or 0 */
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
+	uint32_t held; /* number of its ports (attached.h) */
+	bool deleted; /* only these ports still know the pod */
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool leaving; /* the pod is being deleted */
@@ -101,16 +105,18 @@ struct pod_port {
 };
 
 /*
- * An address that at least one pod has. When no pod has it any more, the next
- * cluster_settle() deletes it.
+ * An address that a pod claims, or a key (weaved/policy.h) of a port. When it
+ * is neither any more, the next cluster_settle() deletes it.
  */
 struct address {
 	RB_ENTRY(address) entry;
 	struct address *next_changed;
 	struct pod *claims;
+	const struct port *port; /* the port that has this key, or NULL */
 	uint32_t addr;
 	uint32_t slot; /* small unique number, used as index in bitmaps */
 	bool changed;
+	bool counted; /* compiler_isolated() counts its pod by this address */
 	/* chains that netcfg uses for this address, or NULL, see compile.c */
 	struct chain *chains[DIRECTIONS];
 	const struct pod *known; /* the pod for which POLICY_KNOWN was sent */
@@ -158,8 +164,8 @@ struct cluster {
 	struct address **slots; /* address in each slot; NULL in free slots */
 	uint32_t nslots;
 	uint32_t first_free; /* all slots before this one are in use */
-	/* pod that cluster_awaits() found last; often it still waits */
-	const struct pod *awaited;
+	TAILQ_HEAD(, port) ports; /* see attached.h */
+	size_t nports;
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, place) places; /* in the order in which they were added */
 	size_t nplaces;
@@ -203,9 +209,9 @@ uint16_t pod_port(const struct pod *pod, const struct term *named_port);
 /* Returns the address that the pod has, or 0. */
 uint32_t pod_addr(const struct pod *pod);
 bool pod_is_ours(const struct cluster *cluster, const struct pod *pod);
+/* Call this when a port no longer holds the pod. This may free the pod. */
+void pod_release(struct cluster *cluster, struct pod *pod);
 
-/* Returns true if a new pod of our node has no known address yet. */
-bool cluster_awaits(struct cluster *cluster);
 /* Marks the addresses of our own node's pods as changed. */
 void cluster_touch_ours(struct cluster *cluster);
 /*

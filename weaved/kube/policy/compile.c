@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/networks.h"
@@ -73,11 +74,6 @@ struct compiler {
 	uint32_t serial;
 	size_t isolated;
 	bool whole;
-	/*
-	 * netcfg may block addresses that no pod has any more, until we know
-	 * the addresses of all pods of our node
-	 */
-	bool awaiting;
 	bool begun; /* POLICY_BEGIN has been sent for this change */
 	bool failed; /* there was no memory for this change */
 	bool full; /* this change exceeds even the limits of netcfg */
@@ -115,6 +111,7 @@ static void set_free(struct compiler *, struct set *);
 static bool is_set(const struct term *);
 static struct term *chain_term(
     struct compiler *, const struct pod *, enum direction);
+static struct term *closed_term(struct compiler *, enum direction);
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
 static void row_send(struct compiler *, const struct term *);
@@ -140,7 +137,7 @@ compiler_new(struct cluster *cluster, compiler_send *send, void *arg)
 	compiler->cluster = cluster;
 	compiler->send = send;
 	compiler->arg = arg;
-	compiler->whole = compiler->awaiting = true;
+	compiler->whole = true;
 	TAILQ_INIT(&compiler->sets);
 	TAILQ_INIT(&compiler->chains);
 	return compiler;
@@ -167,6 +164,7 @@ compiler_restart(struct compiler *compiler)
 			memset(cluster->slots[i]->chains, 0,
 			    sizeof(cluster->slots[i]->chains));
 			cluster->slots[i]->known = NULL;
+			cluster->slots[i]->counted = false;
 		}
 	while ((chain = TAILQ_FIRST(&compiler->chains)) != NULL)
 		chain_free(compiler, chain);
@@ -197,8 +195,6 @@ begin(struct compiler *compiler)
 	if (++compiler->serial == 0)
 		compiler->serial = 1;
 	message.serial = compiler->serial;
-	message.awaited = compiler->whole && cluster_awaits(compiler->cluster);
-	compiler->awaiting |= message.awaited != 0;
 	compiler->send(compiler->arg, POLICY_BEGIN, &message, sizeof(message));
 }
 
@@ -493,6 +489,20 @@ chain_term(
 	return term;
 }
 
+/* Returns the term of a chain that admits nobody. */
+static struct term *
+closed_term(struct compiler *compiler, enum direction direction)
+{
+	uint8_t egress = direction == EGRESS;
+	struct draft rows = {compiler->cluster->terms};
+	struct term *term;
+
+	draft_add_data(&rows, &egress, sizeof(egress));
+	term = draft_finish(&rows, TERM_CHAIN);
+	compiler->failed |= term == NULL;
+	return term;
+}
+
 static void
 rules_flush(struct compiler *compiler)
 {
@@ -550,13 +560,15 @@ row_send(struct compiler *compiler, const struct term *row)
 /*
  * Returns the chain that this pod needs, or NULL if the pod is not isolated. If
  * the chain is new, sends it to netcfg, after any new sets that its rules use.
+ * "pod" is NULL for a pod that the API server does not list.
  */
 static struct chain *
 chain_get(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
 	struct terms *terms = compiler->cluster->terms;
-	struct term *term = chain_term(compiler, pod, direction);
+	struct term *term = pod != NULL ? chain_term(compiler, pod, direction)
+					: closed_term(compiler, direction);
 	struct chain *chain;
 	uint32_t rules;
 
@@ -624,20 +636,20 @@ chain_free(struct compiler *compiler, struct chain *chain)
 }
 
 /*
- * If the pod at this address is on our node, gives the pod its chains, and then
- * tells the netcfg process to stop blocking the address. If the pod is being
- * deleted, a blocked address stays blocked, because a new pod may already have
- * it.
+ * If this key belongs to a pod of our node, gives the key the pod's chains, and
+ * then tells the netcfg process to stop blocking the key. An address without a
+ * port stays blocked if its pod is being deleted, because a new pod may already
+ * have it.
  */
 static void
 pod_update(struct compiler *compiler, struct address *address)
 {
-	const struct pod *pod = address_owner(address);
+	const struct pod *pod;
 	struct chain *chains[DIRECTIONS] = {0};
 	struct namespace *payer = NULL;
-	bool ours = pod != NULL && pod_is_ours(compiler->cluster, pod);
+	bool ours = attached_subject(compiler->cluster, address, &pod);
 
-	if (ours && compiler->whole && !pod->namespace->refused)
+	if (ours && pod != NULL && compiler->whole && !pod->namespace->refused)
 		payer = pod->namespace;
 	compiler->payer = payer;
 	for (enum direction i = 0; i < DIRECTIONS && ours; i++)
@@ -651,7 +663,12 @@ pod_update(struct compiler *compiler, struct address *address)
 	}
 	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
 		pod_send(compiler, address, chains);
-	if (!ours || pod->leaving || address->known == pod)
+	compiler->isolated -= address->counted;
+	address->counted = pod != NULL && pod->address == address &&
+	    (chains[INGRESS] != NULL || chains[EGRESS] != NULL);
+	compiler->isolated += address->counted;
+	if (!ours || pod == NULL || address->known == pod ||
+	    (pod->leaving && address->port == NULL))
 		return;
 	emit_number(compiler, POLICY_KNOWN, address->addr);
 	address->known = pod;
@@ -663,9 +680,6 @@ pod_send(struct compiler *compiler, struct address *address,
 {
 	struct policy_pod message = {.addr = address->addr};
 
-	compiler->isolated -=
-	    address->chains[0] != NULL || address->chains[1] != NULL;
-	compiler->isolated += chains[0] != NULL || chains[1] != NULL;
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
 		if (address->chains[i] != NULL)
 			address->chains[i]->refs--;
@@ -687,12 +701,14 @@ pod_send(struct compiler *compiler, struct address *address,
 static void
 namespace_evict(struct compiler *compiler, struct namespace *namespace)
 {
-	struct pod *pod;
+	const struct cluster *cluster = compiler->cluster;
+	const struct pod *pod;
 
-	RB_FOREACH(pod, pod_tree, &namespace->pods)
-		if (pod_is_ours(compiler->cluster, pod) &&
-		    pod->address != NULL && address_owner(pod->address) == pod)
-			pod_update(compiler, pod->address);
+	for (struct address *key = cluster->changed; key != NULL;
+	     key = key->next_changed)
+		if (attached_subject(cluster, key, &pod) && pod != NULL &&
+		    pod->namespace == namespace)
+			pod_update(compiler, key);
 	remove_unused(compiler);
 }
 
@@ -787,6 +803,8 @@ run(struct compiler *compiler)
 	struct address *address;
 	struct set *set;
 
+	if ((compiler->failed = !attached_bind(cluster)))
+		return 0;
 	if (compiler->whole) {
 		begin(compiler);
 		forget_use(compiler);
@@ -816,10 +834,6 @@ run(struct compiler *compiler)
 	remove_unused(compiler);
 	if (!fits(compiler))
 		return 0;
-	if (compiler->awaiting && !cluster_awaits(cluster)) {
-		emit_number(compiler, POLICY_KNOWN, 0);
-		compiler->awaiting = false;
-	}
 	cluster_settle(cluster);
 	if (!compiler->begun)
 		return 0;

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "common/log.h"
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"
@@ -233,6 +234,7 @@ enforcer_connected(struct enforcer *enforcer, uint64_t now)
 {
 	enforcer_forget(enforcer);
 	compiler_restart(enforcer->compiler);
+	attached_sweep(enforcer->cluster);
 	enforcer->connected = true;
 	enforcer->forbidden = false;
 	enforcer->refused_since = 0;
@@ -244,8 +246,19 @@ enforcer_disconnected(struct enforcer *enforcer)
 {
 	enforcer_forget(enforcer);
 	compiler_restart(enforcer->compiler);
+	attached_doubt(enforcer->cluster);
 	enforcer->connected = false;
 	enforcer->unconfirmed = true;
+}
+
+void
+enforcer_port(
+    struct enforcer *enforcer, const struct policy_port *port, uint64_t now)
+{
+	if (!attached_put(enforcer->cluster, port))
+		enforcer->ops->no_memory(enforcer->arg);
+	if (enforcer->backoff == 0 || enforcer->due == UINT64_MAX)
+		enforcer->due = now;
 }
 
 void
@@ -522,6 +535,6 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 
 	for (enum enforcer_list i = ENFORCER_LISTS; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);
-	if (pod != NULL && enforcer_synced(enforcer))
+	if (pod != NULL && enforcer->changed != 0)
 		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
 }

@@ -88,12 +88,15 @@ void enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins);
 void enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now);
 /*
- * Call this when netcfg has connected. netcfg then gets all policies, not only
- * those that have changed.
+ * Call this when netcfg has connected and has reported all ports. netcfg then
+ * gets all policies, not only those that have changed.
  */
 void enforcer_connected(struct enforcer *enforcer, uint64_t now);
 void enforcer_disconnected(struct enforcer *enforcer);
 void enforcer_drained(struct enforcer *enforcer);
+/* Call this when netcfg has sent a POLICY_PORT. */
+void enforcer_port(
+    struct enforcer *enforcer, const struct policy_port *port, uint64_t now);
 /* Call this when netcfg has sent a POLICY_RESULT. */
 void enforcer_result(struct enforcer *enforcer,
     const struct policy_result *result, uint64_t now);

@@ -131,7 +131,8 @@ verdict_side(const struct connection *connection, enum direction direction)
 	struct opinion opinion = {VERDICT_NO_POLICY};
 	struct policy *policy;
 
-	if (pod == NULL || (pod->address == NULL && !pod->host_network))
+	if (pod == NULL ||
+	    (pod->address == NULL && pod->held == 0 && !pod->host_network))
 		return (struct opinion){VERDICT_NO_POD};
 	if (pod->host_network)
 		return (struct opinion){VERDICT_HOST_NETWORK};

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "common/net/pod.h"
 #include "weaved/child.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
@@ -24,13 +25,14 @@
  */
 #define DISPUTE_MS 1000
 /*
- * Interval for reading the addresses behind the ports, which no event reports,
- * ms.
+ * Interval for reading the addresses behind ports that have no record, because
+ * no event reports these addresses, ms.
  */
 #define PORTS_MS 5000
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
-/* maximum number of new pods that wait for a decision of the kube process */
-#define WAITING_MAX 1024
+/* how many addresses of new pods can wait for the kube process */
+#define WAITING_MAX 2048
+#define WAITS UINT32_MAX /* stands for the chains of such a pod */
 
 /* How far a new table is built: the next transaction continues from here. */
 struct place {
@@ -43,22 +45,6 @@ struct place {
 	} at;
 	size_t i; /* index of the set, chain or pod */
 	size_t j; /* index of a member in the set, or of a rule in the chain */
-};
-
-/* What read_waiting() was given. */
-struct reading {
-	const struct mirror *next;
-	bool old;
-};
-
-/*
- * An address that is blocked until the kube process has decided which policies
- * apply to its pod.
- */
-struct waiting {
-	uint32_t addr;
-	/* blocked by filter_keep_closed(), so perhaps no pod has the address */
-	bool old;
 };
 
 static struct {
@@ -79,7 +65,8 @@ static struct {
 	uint32_t refused, restored;
 	uint64_t blocked; /* packets blocked by tables that were replaced */
 	struct reason problem;
-	struct waiting waiting[WAITING_MAX];
+	/* the keys that are blocked until the kube process has decided */
+	uint32_t waiting[WAITING_MAX + POD_PORTS_MAX];
 	size_t nwaiting;
 } filter;
 
@@ -89,7 +76,6 @@ static bool remove_table(int);
 static bool has_chain(int, const char *);
 static void close_pods(void);
 static void note_waiting(const struct nft_element *, void *);
-static void read_waiting(const char *, const struct mirror *, bool);
 static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
 static void write_set(struct nft_batch *, size_t *);
@@ -98,7 +84,10 @@ static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
 static void fail(void);
-static void update_ports(bool);
+static bool set_waiting(uint32_t, bool, struct reason *);
+static ports_chains chains_of;
+static ports_listener port_changed;
+static void write_ports(bool);
 static void look_at_ports(evutil_socket_t, short, void *);
 
 void
@@ -159,111 +148,94 @@ close_pods(void)
 	}
 }
 
-static void
-note_waiting(const struct nft_element *element, void *arg)
-{
-	const struct reading *reading = arg;
-	bool noted = element->comment != NULL &&
-	    strcmp(element->comment, SCRIPT_OLD) == 0;
-	uint32_t addr;
-
-	memcpy(&addr, element->key.data, sizeof(addr));
-	addr = ntohl(addr);
-	if (filter.nwaiting < WAITING_MAX &&
-	    (reading->next == NULL ||
-		mirror_pod(reading->next, addr) == NULL) &&
-	    find_waiting(addr) == filter.nwaiting)
-		filter.waiting[filter.nwaiting++] =
-		    (struct waiting){addr, .old = reading->old || noted};
-}
-
 /*
- * Reads a set of the table in force, and adds its addresses to filter.waiting,
- * as old ones if "old" is true or the set says so. Leaves out addresses that
- * have an entry in "next", the new copy of the policies. "next" may be NULL.
+ * Takes over a key that an earlier process has blocked. An older weaved also
+ * blocked addresses of pods that had gone, and gave them a comment.
  */
 static void
-read_waiting(const char *set, const struct mirror *next, bool old)
+note_waiting(const struct nft_element *element, void *is_address)
 {
-	char table[SCRIPT_TABLE_MAX];
+	uint32_t key;
 
-	nft_each_element(NFPROTO_INET, name(filter.live, table), set,
-	    note_waiting, &(struct reading){next, old});
-}
-
-void
-filter_keep_closed(const struct mirror *next)
-{
-	if (filter.live != -1 && !filter.closed)
-		read_waiting("isolated", next, true);
+	memcpy(&key, element->key.data, sizeof(key));
+	if (filter.nwaiting < WAITING_MAX && element->comment == NULL)
+		filter.waiting[filter.nwaiting++] =
+		    is_address != NULL ? ntohl(key) : key;
 }
 
 /*
- * Returns the index of the address in filter.waiting, or filter.nwaiting if it
- * is not there.
+ * Returns the index of the key in filter.waiting, or filter.nwaiting if it is
+ * not there.
  */
 static size_t
 find_waiting(uint32_t addr)
 {
 	size_t i = 0;
 
-	while (i < filter.nwaiting && filter.waiting[i].addr != addr)
+	while (i < filter.nwaiting && filter.waiting[i] != addr)
 		i++;
 	return i;
 }
 
 /*
- * If "closed" is true, blocks the address in the table in force and adds it to
+ * If "closed" is true, blocks the key in the table in force and adds it to
  * filter.waiting; otherwise undoes both. If a new table is being built, its
- * last transaction blocks all addresses in filter.waiting.
+ * last transaction blocks all keys in filter.waiting. Until then, the table in
+ * force may still block keys that filter.waiting has lost.
  */
-bool
-filter_close(uint32_t addr, bool closed, struct reason *why)
+static bool
+set_waiting(uint32_t key, bool closed, struct reason *why)
 {
-	size_t i = find_waiting(addr);
+	const bool outdated =
+	    filter.building || filter.problem.cause != CAUSE_NONE;
+	size_t i = find_waiting(key);
 	struct nft_batch batch;
 
-	/* A new pod gets the address, so it must not be an old one any more. */
-	if (closed && i < filter.nwaiting && filter.waiting[i].old) {
-		if (!filter_close(addr, false, why))
-			return false;
-		i = filter.nwaiting;
-	}
 	reason_set(why, CAUSE_NONE);
 	if ((filter.live == -1 && !filter.building) ||
 	    closed == (i < filter.nwaiting))
 		return true;
-	reason_set(why, CAUSE_NO_MEMORY);
-	if (closed && filter.nwaiting == WAITING_MAX)
+	if (closed &&
+	    filter.nwaiting >=
+		WAITING_MAX + (POLICY_IS_PORT(key) ? POD_PORTS_MAX : 0)) {
+		reason_set(why, CAUSE_NO_MEMORY);
 		return false;
+	}
 	if (filter.live != -1 && !filter.closed) {
 		begin(&batch, filter.live);
-		script_waiting(&batch, &filter.live_conf, addr, closed, false,
-		    filter.nwaiting - !closed);
+		script_waiting(&batch, &filter.live_conf, key, closed,
+		    closed ? filter.nwaiting > 0
+			   : outdated || filter.nwaiting > 1);
 		if (!nft_commit(&batch, why))
 			return false;
 	}
-	reason_set(why, CAUSE_NONE);
 	if (closed)
-		filter.waiting[filter.nwaiting++] = (struct waiting){addr};
+		filter.waiting[filter.nwaiting++] = key;
 	else
 		filter.waiting[i] = filter.waiting[--filter.nwaiting];
 	return true;
 }
 
+/* The address may come from a port whose end has not been noticed yet. */
+bool
+filter_close(uint32_t addr, bool closed, struct reason *why)
+{
+	filter_ports_changed();
+	reason_set(why, CAUSE_NONE);
+	return POLICY_IS_PORT(addr) || set_waiting(addr, closed, why);
+}
+
 void
 filter_known(uint32_t addr, struct nft_batch *batch)
 {
-	for (size_t i = filter.nwaiting; i-- > 0;) {
-		const struct waiting waiting = filter.waiting[i];
+	size_t i = find_waiting(addr);
 
-		if (addr == 0 ? !waiting.old : waiting.addr != addr)
-			continue;
-		filter.waiting[i] = filter.waiting[--filter.nwaiting];
-		if (batch != NULL)
-			script_waiting(batch, &filter.live_conf, waiting.addr,
-			    false, false, filter.nwaiting);
-	}
+	if (i == filter.nwaiting)
+		return;
+	filter.waiting[i] = filter.waiting[--filter.nwaiting];
+	if (batch != NULL)
+		script_waiting(
+		    batch, &filter.live_conf, addr, false, filter.nwaiting > 0);
 }
 
 /*
@@ -274,6 +246,8 @@ filter_known(uint32_t addr, struct nft_batch *batch)
 void
 filter_start(const struct script_conf *conf, struct netlink *netlink)
 {
+	char table[SCRIPT_TABLE_MAX];
+
 	if (strcmp(conf->bridge, filter.conf.bridge) == 0)
 		return;
 	filter.conf = filter.live_conf = *conf;
@@ -283,9 +257,15 @@ filter_start(const struct script_conf *conf, struct netlink *netlink)
 			filter.live = i;
 	if (filter.live == -1)
 		close_pods();
-	else if (!(filter.closed = has_chain(filter.live, "closed")))
-		read_waiting("waiting", NULL, false);
-	filter.live_conf.older = !has_chain(filter.live, "strays");
+	else if (!(filter.closed = has_chain(filter.live, "closed"))) {
+		name(filter.live, table);
+		nft_each_element(
+		    NFPROTO_INET, table, "waiting", note_waiting, table);
+		nft_each_element(
+		    NFPROTO_INET, table, "waiting_to", note_waiting, NULL);
+		filter.live_conf.older = !has_chain(filter.live, "senders");
+		ports_inherit(conf->bridge);
+	}
 	if (!has_chain(filter.live, "twins"))
 		filter.live_conf.twins = (struct twins){0};
 	filter_ports_changed();
@@ -312,26 +292,70 @@ filter_end(void)
 			return;
 	}
 	remove_table(filter.live);
-	ports_update(filter.netlink, &filter.conf, true);
+	ports_write(&filter.conf, chains_of, true);
 }
 
+static struct policy_pod
+chains_of(uint32_t key)
+{
+	const struct policy_pod *pod;
+
+	if (filter.live != -1 && find_waiting(key) < filter.nwaiting)
+		return (struct policy_pod){key, WAITS, WAITS};
+	if (filter.live == -1 || filter.mirror == NULL)
+		return (struct policy_pod){0};
+	pod = mirror_pod(filter.mirror, key);
+	return pod != NULL ? *pod : (struct policy_pod){key};
+}
+
+/* An older weaved's tables stay as they are, because they work as a pair. */
 static void
-update_ports(bool always)
+write_ports(bool whole)
 {
 	const struct reason before = *ports_problem();
 
-	ports_update(filter.netlink, &filter.conf, always);
+	if (filter.live_conf.older && !filter.closed && filter.live != -1)
+		return;
+	ports_write(&filter.conf, chains_of, whole);
 	if (memcmp(&before, ports_problem(), sizeof(before)) != 0)
 		filter.ops->changed();
+}
+
+/*
+ * A port that came while no netcfg ran is not "fresh", but the plugin has had
+ * its addresses blocked.
+ */
+static void
+port_changed(const struct policy_port *port, bool fresh)
+{
+	struct reason why;
+
+	for (size_t i = 0; i < port->n && port->noted; i++)
+		if (port->gone)
+			set_waiting(port->addrs[i], false, &why);
+		else if (filter.mirror == NULL)
+			fresh |= find_waiting(port->addrs[i]) < filter.nwaiting;
+	if (fresh && port->namespace[0] != '\0' &&
+	    !set_waiting(port->key, true, &why))
+		filter_disturbed(true);
+	filter.ops->port(port);
 }
 
 void
 filter_ports_changed(void)
 {
+	struct reason why;
+
 	if (filter.conf.bridge[0] == '\0')
 		return;
-	update_ports(false);
 	event_after(filter.ports, PORTS_MS);
+	if (!ports_scan(filter.netlink, &filter.conf, port_changed))
+		return;
+	for (size_t i = filter.nwaiting; i-- > 0;)
+		if (POLICY_IS_PORT(filter.waiting[i]) &&
+		    !ports_have(filter.waiting[i]))
+			set_waiting(filter.waiting[i], false, &why);
+	write_ports(false);
 }
 
 static void
@@ -372,6 +396,7 @@ filter_open(void)
 		event_del(filter.step);
 		filter.building = false;
 	}
+	write_ports(false);
 	filter.ops->changed();
 }
 
@@ -463,8 +488,8 @@ write_slice(struct nft_batch *batch)
 	}
 	for (; place->at == PLACE_PODS && left > 0; left--) {
 		if (place->i < mirror->npods)
-			script_pod(batch, &filter.conf, NULL,
-			    &mirror->pods[place->i], place->i);
+			script_pod(
+			    batch, &filter.conf, NULL, &mirror->pods[place->i]);
 		else
 			place->at = PLACE_END;
 		place->i++;
@@ -472,8 +497,8 @@ write_slice(struct nft_batch *batch)
 	if (place->at != PLACE_END)
 		return;
 	for (size_t i = 0; i < filter.nwaiting; i++)
-		script_waiting(batch, &filter.conf, filter.waiting[i].addr,
-		    true, filter.waiting[i].old, i);
+		script_waiting(
+		    batch, &filter.conf, filter.waiting[i], true, i > 0);
 	script_enforce(batch, &filter.conf);
 }
 
@@ -500,7 +525,8 @@ step(evutil_socket_t fd, short what, void *arg)
 		filter.building = false;
 		if (!has_chain(filter.live, "enforce"))
 			close_pods();
-		update_ports(true);
+		ports_inherit(filter.conf.bridge);
+		write_ports(false);
 		/*
 		 * Report that the filter is idle again. The first policies may
 		 * have come while it was busy, and can be applied now.
@@ -523,11 +549,15 @@ finish(int live)
 {
 	if (filter_table() != NULL)
 		filter.blocked += denied_count(filter_table());
-	remove_table(!live);
 	filter.live = live;
 	filter.live_conf = filter.conf;
-	ports_update(filter.netlink, &filter.conf, true);
 	filter.closed = filter.building = false;
+	write_ports(true);
+	/* While the former table stays, it refuses what the new one allows. */
+	if (!remove_table(!live)) {
+		fail();
+		return;
+	}
 	if (filter.restoring) {
 		filter.restored++;
 		log_info("another program changed the rules for network "
@@ -588,6 +618,7 @@ filter_change(struct nft_batch *batch)
 		nft_cancel(batch);
 	else if (batch != NULL) {
 		if (nft_commit(batch, &filter.problem)) {
+			write_ports(false);
 			filter.ops->idle(0);
 			return;
 		}

@@ -27,6 +27,8 @@ struct filter_ops {
 	 * called when the result of filter_state() or filter_problem() changes
 	 */
 	void (*changed)(void);
+	/* Called when a port of the bridge has come, changed or gone. */
+	void (*port)(const struct policy_port *port);
 };
 
 /* Must be called once, before the other functions. */
@@ -42,7 +44,10 @@ void filter_start(const struct script_conf *conf, struct netlink *netlink);
  * one, because an older weaved could not remove it.
  */
 void filter_end(void);
-/* Call this when the bridge may have got or lost a port. */
+/*
+ * Call this when a port of the bridge, or its record, may have changed. Blocks
+ * each new port of Kubernetes until the kube process has decided about its pod.
+ */
 void filter_ports_changed(void);
 /*
  * Removes all rules, also those of an earlier daemon, so that no connections of
@@ -86,18 +91,9 @@ void filter_change(struct nft_batch *batch);
  */
 bool filter_close(uint32_t addr, bool closed, struct reason *why);
 /*
- * Call this before filter_replace(), with the same new copy of the policies. If
- * the table in force isolates a pod that is missing in this copy, the new table
- * will block the pod until the kube process has decided which policies apply to
- * it.
- */
-void filter_keep_closed(const struct mirror *next);
-/*
- * Stops blocking the pod with this address, if it was blocked. If addr is 0,
- * does so for all addresses that filter_keep_closed() has blocked, except those
- * that a new pod has got since. Writes the changes to "batch", which
- * filter_change() will commit. If "batch" is NULL, writes none, because a new
- * table will replace the present one.
+ * Stops blocking this key of a pod, if it was blocked. Writes the changes to
+ * "batch", which filter_change() will commit. If "batch" is NULL, writes none,
+ * because a new table will replace the present one.
  */
 void filter_known(uint32_t addr, struct nft_batch *batch);
 

@@ -35,7 +35,7 @@ struct mirror_chain {
 	struct policy_rule *rules;
 };
 
-/* Sets and chains are sorted by number, pods by address. */
+/* Sets and chains are sorted by number, pods by key. */
 struct mirror {
 	struct mirror_set *sets;
 	size_t nsets;

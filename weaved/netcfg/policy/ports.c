@@ -6,43 +6,69 @@
 #include <string.h>
 
 #include "common/array.h"
+#include "common/log.h"
 #include "common/net/netlink.h"
-#include "common/net/port.h"
+#include "common/net/pod.h"
+#include "common/sort.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of script.c */
 #define PRIORITY (-200)
+#define NOT_IP "ether type != { ip, arp, ip6 }"
+
+/* What the kernel's table has for a port. */
+struct entry {
+	int index;
+	uint16_t ingress, egress; /* 1 if the port is isolated that way */
+	uint32_t nown;
+	/* the addresses that have the same chains as the port */
+	uint32_t own[POLICY_ADDRESSES_MAX];
+};
 
 /* A port that is one end of a veth. */
 struct port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
-	uint32_t addr; /* the first address of its pod, or 0 */
+	struct policy_port told;
+	/* the next port into the same namespace; they form a ring */
+	size_t sibling;
 };
 
 struct scan {
 	const struct script_conf *conf;
 	int bridge;
-	struct port *ports;
+	struct port *ports; /* by ascending index */
 	size_t n;
 	bool full;
-	struct port *port; /* whose addresses are being read */
+	struct policy_port *port; /* whose addresses are being read */
 };
 
 static struct {
-	struct port *ports; /* those in the kernel's table */
+	struct scan last;
+	bool scanned;
+	struct entry *entries; /* by ascending index */
 	size_t n;
-	bool made;
+	bool made; /* the kernel's table has these entries */
 	struct reason problem; /* why the kernel refused the last attempt */
 } table;
 
 static void keep_port(void *, const struct netlink_link *);
+static int compare_ports(const void *, const void *);
+static const struct port *find_port(const struct scan *, int);
 static void keep_address(void *, const struct ipnet *);
-static void read_address(struct netlink *, struct scan *, struct port *);
+static bool read_port(struct netlink *, struct scan *, struct port *);
+static void link_siblings(struct scan *);
+static void write_own(
+    struct nft_batch *, const char *, const char *, const char *);
 static void write_rules(struct nft_batch *, const struct script_conf *);
-static void write_port(
-    struct nft_batch *, const struct script_conf *, const struct port *);
-static void write_table(const struct scan *);
+static void write_element(
+    struct nft_batch *, const char *, struct nft_element, bool);
+static void write_entry(
+    struct nft_batch *, const struct script_conf *, const struct entry *, bool);
+static void write_missing(struct nft_batch *, const struct script_conf *,
+    const struct entry *, size_t, const struct entry *, size_t, bool);
+static void add_own(struct entry *, struct policy_pod, struct policy_pod);
+static void fill_entry(struct entry *, const struct port *, ports_chains *);
 
 static void
 keep_port(void *arg, const struct netlink_link *link)
@@ -58,100 +84,337 @@ keep_port(void *arg, const struct netlink_link *link)
 		scan->full = true;
 }
 
+static int
+compare_ports(const void *left, const void *right)
+{
+	const struct port *a = left, *b = right;
+
+	return a->index - b->index;
+}
+
+static const struct port *
+find_port(const struct scan *scan, int index)
+{
+	size_t i = ARRAY_PLACE_BY(scan->ports, scan->n, index, (uint32_t)index);
+
+	return i < scan->n && scan->ports[i].index == index ? &scan->ports[i]
+							    : NULL;
+}
+
+/* Keeps an IPv4 address, also for its twin. */
 static void
 keep_address(void *arg, const struct ipnet *address)
 {
 	struct scan *scan = arg;
+	struct policy_port *port = scan->port;
 	struct ipnet net = *address;
+	uint32_t addr;
 
 	twin_undo(&scan->conf->twins, &net);
-	if (net.family == AF_INET && scan->port->addr == 0)
-		scan->port->addr = ipnet_ipv4(&net);
+	addr = net.family == AF_INET ? ipnet_ipv4(&net) : 0;
+	for (size_t i = 0; i < port->n; i++)
+		if (port->addrs[i] == addr)
+			return;
+	if (addr != 0 && !POLICY_IS_PORT(addr) &&
+	    port->n < POLICY_ADDRESSES_MAX)
+		port->addrs[port->n++] = addr;
 }
 
 /*
- * A pod with NET_ADMIN can choose the addresses of its end, so they count only
- * if the port's record has none.
+ * Fills in port->told. A pod with NET_ADMIN can choose the addresses of its
+ * end, so they are read only if the record has none, and only once.
+ *
+ * Returns false for a new port whose pod has no address yet: it must be able to
+ * ask for one by DHCP, and no container runs there so far.
  */
-static void
-read_address(struct netlink *netlink, struct scan *scan, struct port *port)
+static bool
+read_port(struct netlink *netlink, struct scan *scan, struct port *port)
 {
+	const struct port *known = find_port(&table.last, port->index);
+	struct policy_port *told = scan->port = &port->told;
 	struct port_record record;
 
-	scan->port = port;
-	if (port_read(netlink, port->index, &record) == -1 ||
-	    record.naddresses == 0)
-		netlink_list_addresses(
-		    netlink, port->nsid, port->peer, keep_address, scan);
+	if (port_read(netlink, port->index, &record) == -1) {
+		if (known != NULL)
+			*told = known->told;
+		return known != NULL;
+	}
+	told->key = POLICY_PORT_KEY(port->index);
+	told->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
+	told->noted = record.naddresses > 0;
+	strlcpy(told->namespace, record.namespace, sizeof(told->namespace));
+	strlcpy(told->name, record.name, sizeof(told->name));
 	for (size_t i = 0; i < record.naddresses; i++)
 		keep_address(scan, &record.addresses[i]);
+	if (told->noted)
+		return true;
+	if (known == NULL && record.has_mac && record.namespace[0] != '\0')
+		return false;
+	if (known != NULL && !known->told.noted && known->told.n > 0) {
+		told->n = known->told.n;
+		memcpy(told->addrs, known->told.addrs, sizeof(told->addrs));
+	} else
+		netlink_list_addresses(
+		    netlink, port->nsid, port->peer, keep_address, scan);
+	return true;
 }
 
-/*
- * br_netfilter does not pass on frames with a VLAN tag, but a pod takes a tag
- * with the id 0 for none. The rules must name our ports, because they see the
- * frames of all bridges.
- */
+static void
+link_siblings(struct scan *scan)
+{
+	/* by sandbox, modulo its size: 1 + the index of the last such port */
+	uint16_t last[POD_PORTS_MAX + 1] = {0};
+
+	for (size_t i = 0; i < scan->n; i++) {
+		const uint32_t sandbox = scan->ports[i].told.sandbox;
+		uint16_t *slot = &last[sandbox % (POD_PORTS_MAX + 1)];
+		size_t j = sandbox == 0 ? 0 : *slot;
+
+		while (j > 0 && scan->ports[j - 1].told.sandbox != sandbox)
+			j--;
+		scan->ports[i].sibling = j > 0 ? scan->ports[j - 1].sibling : i;
+		if (j > 0)
+			scan->ports[j - 1].sibling = i;
+		*slot = (uint16_t)(i + 1);
+	}
+}
+
+bool
+ports_scan(struct netlink *netlink, const struct script_conf *conf,
+    ports_listener *changed)
+{
+	struct scan scan = {conf}, before = table.last;
+	struct netlink_link bridge;
+	const struct port *known;
+	size_t n = 0;
+
+	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
+		return false;
+	scan.bridge = bridge.index;
+	if (netlink_list_links(netlink, keep_port, &scan) == -1 || scan.full) {
+		free(scan.ports);
+		return false;
+	}
+	sort_array(scan.ports, scan.n, sizeof(*scan.ports), compare_ports);
+	for (size_t i = 0; i < scan.n; i++)
+		if (read_port(netlink, &scan, &scan.ports[i]))
+			scan.ports[n++] = scan.ports[i];
+	scan.n = n;
+	link_siblings(&scan);
+	table.last = scan;
+	for (size_t i = 0; i < before.n; i++)
+		if (find_port(&scan, before.ports[i].index) == NULL) {
+			before.ports[i].told.gone = 1;
+			changed(&before.ports[i].told, false);
+		}
+	for (size_t i = 0; i < scan.n; i++) {
+		const struct policy_port *told = &scan.ports[i].told;
+
+		known = find_port(&before, scan.ports[i].index);
+		if (known == NULL ||
+		    memcmp(&known->told, told, sizeof(*told)) != 0)
+			changed(told, known == NULL && table.scanned);
+	}
+	free(before.ports);
+	table.scanned = true;
+	return true;
+}
+
+void
+ports_list(void (*found)(const struct policy_port *))
+{
+	for (size_t i = 0; i < table.last.n; i++)
+		found(&table.last.ports[i].told);
+}
+
+bool
+ports_have(uint32_t key)
+{
+	for (size_t i = 0; i < table.last.n; i++)
+		if (table.last.ports[i].told.key == key)
+			return true;
+	return false;
+}
+
+/* Accepts the packets that script.c judges well by their addresses. */
+static void
+write_own(struct nft_batch *batch, const char *chain, const char *port,
+    const char *address)
+{
+	nft_add_rule(batch, chain, "ether type ip %s . ip %s @own accept", port,
+	    address);
+	nft_add_rule(batch, chain, "ether type ip6 %s . ip6 %s @own6 accept",
+	    port, address);
+}
+
+/* The rules must name our ports, because they see the frames of all bridges. */
 static void
 write_rules(struct nft_batch *batch, const struct script_conf *conf)
 {
 	script_replace(batch, conf);
 	nft_add_set(batch, "ports", "iface_index", 0, 0);
+	nft_add_set(batch, "ingress", "iface_index", 0, 0);
+	nft_add_set(batch, "egress", "iface_index", 0, 0);
 	nft_add_set(batch, "own", "iface_index . ipv4_addr", 0, 0);
 	nft_add_set(batch, "own6", "iface_index . ipv6_addr", 0, 0);
+	nft_add_set(batch, "sender", "iface_index : classid", 0, 0);
 	nft_add_set(batch, "receiver", "iface_index : classid", 0, 0);
 
+	nft_add_hook(batch, "senders", "filter", NF_BR_PRE_ROUTING, PRIORITY);
+	write_own(batch, "senders", "iif", "saddr");
+	nft_add_rule(batch, "senders",
+	    "meta priority set iif map @sender ether type != { ip, ip6 } "
+	    "meta priority set 0 " NOT_IP " iif @egress drop");
+
+	/*
+	 * br_netfilter does not pass on frames with a VLAN tag, but a pod takes
+	 * a tag with the id 0 for none. So no pod may send or get such a frame,
+	 * because the pod at the other end may be isolated on another host.
+	 */
 	nft_add_chain(batch, "tagged");
 	nft_add_rule(batch, "tagged", "iif @ports drop");
 	nft_add_rule(batch, "tagged", "oif @ports drop");
+	nft_add_chain(batch, "not_ip");
+	nft_add_rule(batch, "not_ip", "oif @ingress drop");
+	nft_add_rule(batch, "not_ip",
+	    "ether type { vlan, 0x88a8 } @ll,112,16 & 0xfff == 0 jump tagged");
 
 	nft_add_hook(batch, "frames", "filter", NF_BR_FORWARD, PRIORITY);
-	nft_add_rule(
-	    batch, "frames", "ether type ip oif . ip daddr @own accept");
-	nft_add_rule(
-	    batch, "frames", "ether type ip6 oif . ip6 daddr @own6 accept");
-	nft_add_rule(batch, "frames",
-	    "ether type vlan @ll,112,16 & 0xfff == 0 jump tagged");
-	nft_add_rule(batch, "frames",
-	    "ether type 0x88a8 @ll,112,16 & 0xfff == 0 jump tagged");
+	write_own(batch, "frames", "oif", "daddr");
+	nft_add_rule(batch, "frames", NOT_IP " goto not_ip");
+	/* The sender is not judged yet, because the packet names the host. */
+	nft_add_rule(batch, "frames", SCRIPT_IS_FROM " drop");
 	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
+
+	nft_add_hook(batch, "routed", "filter", NF_BR_LOCAL_OUT, PRIORITY);
+	nft_add_rule(
+	    batch, "routed", "meta priority != " SCRIPT_ROUTED " accept");
+	nft_add_rule(batch, "routed", "meta priority set 0");
+	write_own(batch, "routed", "oif", "daddr");
+	nft_add_rule(batch, "routed", "oif @ingress drop");
 }
 
 static void
-write_port(struct nft_batch *batch, const struct script_conf *conf,
-    const struct port *port)
+write_element(struct nft_batch *batch, const char *set,
+    struct nft_element element, bool add)
 {
-	const struct ipnet twin = twin_of(&conf->twins, port->addr, 32);
-	const uint32_t addr = htonl(port->addr);
-	struct nft_element element = {0}, own, own6;
-
-	nft_key_add(&element.key, &port->index, sizeof(port->index));
-	nft_add_element(batch, "ports", &element);
-	if (port->addr == 0)
-		return;
-	own = own6 = element;
-	nft_key_add(&own.key, &addr, sizeof(addr));
-	nft_add_element(batch, "own", &own);
-	nft_key_add(&own6.key, twin.bytes, sizeof(twin.bytes));
-	if (twin.family != 0)
-		nft_add_element(batch, "own6", &own6);
-	element.value = &port->addr;
-	nft_add_element(batch, "receiver", &element);
+	if (add)
+		nft_add_element(batch, set, &element);
+	else
+		nft_delete_element(batch, set, &element.key);
 }
 
 static void
-write_table(const struct scan *scan)
+write_entry(struct nft_batch *batch, const struct script_conf *conf,
+    const struct entry *entry, bool add)
+{
+	const uint32_t to = POLICY_PORT_KEY(entry->index);
+	const uint32_t from = to | SCRIPT_FROM;
+	struct nft_element port = {0}, own;
+
+	nft_key_add(&port.key, &entry->index, sizeof(entry->index));
+	write_element(batch, "ports", port, add);
+	for (size_t i = 0; i < entry->nown; i++) {
+		const struct ipnet twin =
+		    twin_of(&conf->twins, entry->own[i], 32);
+		const uint32_t addr = htonl(entry->own[i]);
+
+		own = port;
+		nft_key_add(&own.key, &addr, sizeof(addr));
+		write_element(batch, "own", own, add);
+		own = port;
+		nft_key_add(&own.key, twin.bytes, sizeof(twin.bytes));
+		if (twin.family != 0)
+			write_element(batch, "own6", own, add);
+	}
+	if (entry->ingress)
+		write_element(batch, "ingress", port, add);
+	if (entry->egress)
+		write_element(batch, "egress", port, add);
+	if (!entry->ingress && !entry->egress)
+		return;
+	port.value = &from;
+	write_element(batch, "sender", port, add);
+	port.value = &to;
+	write_element(batch, "receiver", port, add);
+}
+
+/* Adds or deletes those of the n entries that are not among the m others. */
+static void
+write_missing(struct nft_batch *batch, const struct script_conf *conf,
+    const struct entry *entries, size_t n, const struct entry *others, size_t m,
+    bool add)
+{
+	for (size_t i = 0, j = 0; i < n; i++) {
+		while (j < m && others[j].index < entries[i].index)
+			j++;
+		if (j == m ||
+		    memcmp(&others[j], &entries[i], sizeof(*others)) != 0)
+			write_entry(batch, conf, &entries[i], add);
+	}
+}
+
+static void
+add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
+{
+	for (size_t i = 0; i < entry->nown; i++)
+		if (entry->own[i] == address.addr)
+			return;
+	if (address.addr != 0 && address.ingress == port.ingress &&
+	    address.egress == port.egress && entry->nown < POLICY_ADDRESSES_MAX)
+		entry->own[entry->nown++] = address.addr;
+}
+
+/*
+ * The entry must be zeroed. A pod sends from each of its addresses through any
+ * of its ports, and answers ARP for them there, too.
+ */
+static void
+fill_entry(struct entry *entry, const struct port *port, ports_chains *chains)
+{
+	const struct policy_pod pod = chains(port->told.key);
+	const struct port *from = port;
+
+	entry->index = port->index;
+	entry->ingress = pod.ingress != 0;
+	entry->egress = pod.egress != 0;
+	do {
+		for (size_t i = 0; i < from->told.n; i++)
+			add_own(entry, pod, chains(from->told.addrs[i]));
+	} while ((from = &table.last.ports[from->sibling]) != port);
+}
+
+void
+ports_write(const struct script_conf *conf, ports_chains *chains, bool whole)
 {
 	char name[SCRIPT_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	const size_t n = table.last.n;
+	struct entry *entries = calloc(n + 1, sizeof(*entries));
 	struct nft_batch batch;
 	struct reason why;
 
-	nft_begin(&batch, NFPROTO_BRIDGE,
-	    script_table_name(scan->conf->bridge, SCRIPT_PORTS, name));
-	write_rules(&batch, scan->conf);
-	for (size_t i = 0; i < scan->n; i++)
-		write_port(&batch, scan->conf, &scan->ports[i]);
-	table.made = nft_commit(&batch, &why);
+	if (entries == NULL)
+		fatal("no memory for the ports of the bridge");
+	for (size_t i = 0; i < n; i++)
+		fill_entry(&entries[i], &table.last.ports[i], chains);
+	script_table_name(conf->bridge, SCRIPT_PORTS, name);
+	if (table.made && !whole) {
+		nft_begin(&batch, NFPROTO_BRIDGE, name);
+		write_missing(
+		    &batch, conf, table.entries, table.n, entries, n, false);
+		write_missing(
+		    &batch, conf, entries, n, table.entries, table.n, true);
+		table.made = nft_commit(&batch, &why);
+	}
+	if (!table.made || whole) {
+		nft_begin(&batch, NFPROTO_BRIDGE, name);
+		write_rules(&batch, conf);
+		write_missing(&batch, conf, entries, n, NULL, 0, true);
+		table.made = nft_commit(&batch, &why);
+	}
+	free(table.entries);
+	table.entries = entries;
+	table.n = n;
 	reason_set(&table.problem, CAUSE_NONE);
 	if (!table.made)
 		reason_set_detail(&table.problem, CAUSE_POLICIES_PARTLY,
@@ -159,31 +422,12 @@ write_table(const struct scan *scan)
 }
 
 void
-ports_update(
-    struct netlink *netlink, const struct script_conf *conf, bool always)
+ports_inherit(const char *bridge)
 {
-	struct scan scan = {conf};
-	struct netlink_link bridge;
+	char name[SCRIPT_TABLE_MAX];
 
-	if (always)
-		table.made = false;
-	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
-		return;
-	scan.bridge = bridge.index;
-	if (netlink_list_links(netlink, keep_port, &scan) == -1 || scan.full) {
-		free(scan.ports);
-		return;
-	}
-	for (size_t i = 0; i < scan.n; i++)
-		read_address(netlink, &scan, &scan.ports[i]);
-	if (!table.made || scan.n != table.n ||
-	    (scan.n > 0 &&
-		memcmp(scan.ports, table.ports, scan.n * sizeof(*scan.ports)) !=
-		    0))
-		write_table(&scan);
-	free(table.ports);
-	table.ports = scan.ports;
-	table.n = scan.n;
+	script_table_name(bridge, SCRIPT_PORTS, name);
+	table.made = nft_has_chain(NFPROTO_BRIDGE, name, "senders");
 }
 
 const struct reason *
@@ -199,8 +443,9 @@ ports_remove(const char *bridge)
 	struct nft_batch batch;
 	struct reason why;
 
-	table.made = false;
-	reason_set(&table.problem, CAUSE_NONE);
+	free(table.last.ports);
+	free(table.entries);
+	memset(&table, 0, sizeof(table));
 	script_table_name(bridge, SCRIPT_PORTS, name);
 	if (!nft_has_chain(NFPROTO_BRIDGE, name, "frames"))
 		return;

@@ -1,11 +1,13 @@
 /*
- * A table of the family "bridge" for frames that would get around policies,
- * because the rules in script.c know pods only by their addresses.
+ * The ports of the bridge, and a table of the family "bridge" that ties packets
+ * to them.
  *
- * A pod also accepts packets that are not sent to its own address, such as
- * broadcasts and multicasts. Each copy of such a "stray" packet gets the
- * address of the pod that will receive it as its priority; script.c judges it
- * by that.
+ * A policy isolates a pod's ports, whatever addresses its packets have. But
+ * only the table of script.c can see connections, and it cannot see ports. Most
+ * packets have an address for which that table has the port's chains anyway.
+ * Each other packet of an isolated port gets the port's key as its priority,
+ * and is judged by that: broadcasts, and packets with link-local, further or
+ * false addresses. Frames that are neither IP nor ARP are dropped.
  */
 #ifndef POLICY_PORTS_H
 #define POLICY_PORTS_H
@@ -16,14 +18,37 @@
 
 struct netlink;
 
+/* "fresh" is true if the port has appeared since the last scan. */
+typedef void ports_listener(const struct policy_port *port, bool fresh);
 /*
- * Makes the table for the ports that the bridge has now, if they have changed
- * or "always" is true.
+ * Returns the chains that script.c's table has for this key. The result's
+ * "addr" is 0 if they are not known.
  */
-void ports_update(
-    struct netlink *netlink, const struct script_conf *conf, bool always);
+typedef struct policy_pod ports_chains(uint32_t key);
+
+/*
+ * Reads the ports, and calls changed() for each that has come, changed or gone.
+ * Returns false if they cannot be read.
+ */
+bool ports_scan(struct netlink *netlink, const struct script_conf *conf,
+    ports_listener *changed);
+/* Calls found() for each port of the last scan. */
+void ports_list(void (*found)(const struct policy_port *));
+bool ports_have(uint32_t key);
+/*
+ * Brings the table up to date. Writes only the differences, unless "whole" is
+ * true or the kernel refuses them.
+ */
+void ports_write(
+    const struct script_conf *conf, ports_chains *chains, bool whole);
+/*
+ * If the kernel has a table of an earlier process, makes ports_write() add to
+ * it. Otherwise ports_write() will make a new one.
+ */
+void ports_inherit(const char *bridge);
 /* Says why the kernel has refused the table, or CAUSE_NONE. */
 const struct reason *ports_problem(void);
+/* Removes the table, and forgets the ports. */
 void ports_remove(const char *bridge);
 
 #endif

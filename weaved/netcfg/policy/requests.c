@@ -8,6 +8,7 @@
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
+#include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/script.h"
 
@@ -52,7 +53,6 @@ static struct {
 	/* number of blocked packets, as last reported to the kube process */
 	uint64_t blocked;
 	uint32_t serial;
-	bool awaited; /* see struct policy_begin */
 	int refusal; /* errno with which the change was refused, or 0 */
 	/*
 	 * our new copy of the policies if the change replaces them all,
@@ -75,6 +75,7 @@ static void answer(uint32_t);
 static void report_denied(const struct policy_denied *);
 static void filter_idle(uint32_t);
 static void filter_changed(void);
+static void send_port(const struct policy_port *);
 static void send_state(void);
 static void count(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
@@ -96,7 +97,7 @@ static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
 };
 
-static const struct filter_ops ops = {filter_idle, filter_changed};
+static const struct filter_ops ops = {filter_idle, filter_changed, send_port};
 
 bool
 requests_init(struct event_base *base, void (*changed)(void))
@@ -117,6 +118,7 @@ requests_connect(int fd)
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
 	event_after(kube.count, COUNT_MS);
+	ports_list(send_port);
 	send_state();
 }
 
@@ -191,7 +193,6 @@ handle_begin(void *arg, struct imsg *imsg)
 	forget_change();
 	kube.progress = CHANGE_COMES;
 	kube.serial = begin->serial;
-	kube.awaited = begin->awaited != 0;
 	if (begin->whole && (kube.next = mirror_new()) == NULL)
 		kube.refusal = ENOMEM;
 }
@@ -261,7 +262,6 @@ apply_staged(struct nft_batch *batch)
 {
 	struct mirror *mirror = filter_mirror();
 	struct staged head;
-	bool new_pod = false;
 	int error = 0;
 
 	for (size_t at = 0; at < kube.len && error == 0;
@@ -272,7 +272,6 @@ apply_staged(struct nft_batch *batch)
 		memcpy(&head, kube.staged + at, sizeof(head));
 		if (head.type == POLICY_KNOWN) {
 			filter_known(known->number, batch);
-			new_pod = true;
 			continue;
 		}
 		if (batch != NULL)
@@ -280,9 +279,6 @@ apply_staged(struct nft_batch *batch)
 			    batch, filter_conf(), mirror, head.type, data);
 		error = mirror_apply(mirror, head.type, data);
 	}
-	/* The pod's containers may start as soon as this change is in force. */
-	if (new_pod)
-		filter_ports_changed();
 	return error;
 }
 
@@ -304,8 +300,6 @@ commit(void)
 	kube.progress = CHANGE_APPLIED;
 	if (next != NULL) {
 		kube.next = NULL;
-		if (kube.awaited)
-			filter_keep_closed(next);
 		apply_staged(NULL);
 		filter_replace(next);
 		return;
@@ -350,6 +344,16 @@ filter_changed(void)
 {
 	send_state();
 	kube.changed();
+}
+
+/* Sends at once, so that kube knows a port before the plugin asks about it. */
+static void
+send_port(const struct policy_port *port)
+{
+	if (kube.pipe == NULL)
+		return;
+	pipe_send(kube.pipe, POLICY_PORT, 0, -1, port, sizeof(*port));
+	pipe_flush(kube.pipe);
 }
 
 static void

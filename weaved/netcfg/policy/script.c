@@ -10,15 +10,16 @@
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
 #define NAME_SIZE 24 /* of a set or chain, bytes */
 
-/* The forms in which a set can have the address of a pod. */
+/* The forms in which a set can have a pod's key. */
 enum form {
 	FORM_IPV4,
 	FORM_TWIN,
-	FORM_PRIORITY, /* of a stray packet, see ports.h */
+	FORM_TO, /* the priority of a packet to a port */
+	FORM_FROM, /* the priority of a packet from a port */
 	FORMS
 };
 
-#define FAMILIES FORM_PRIORITY /* the forms before this one are addresses */
+#define FAMILIES FORM_TO /* the forms before this one are addresses */
 
 /* Each set exists once for each form, with a suffix to its name. */
 static const struct {
@@ -26,20 +27,24 @@ static const struct {
 } forms[FORMS] = {
     {"", "ipv4_addr", "ip"},
     {"_6", "ipv6_addr", "ip6"},
-    {"_strays", "classid"},
+    {"_to", "classid"},
+    {"_from", "classid"},
 };
 
 static bool has_form(const struct script_conf *, enum form);
 static bool key_of(
+    const struct script_conf *, enum form, uint32_t, struct nft_key *);
+static bool pod_key(
     const struct script_conf *, enum form, uint32_t, struct nft_key *);
 static const char *named(const char *, enum form, char[NAME_SIZE]);
 static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
 static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
-static void write_discovery(struct nft_batch *, const char *, const char *);
+static void write_neighbours(struct nft_batch *, const char *, const char *);
 static void write_stateless(struct nft_batch *, enum form);
-static void write_strays(struct nft_batch *);
+static void write_ports(struct nft_batch *);
+static void write_routed(struct nft_batch *, const struct script_conf *);
 static bool set_has_form(const struct script_conf *, uint32_t, enum form);
 static void write_member(struct nft_batch *, const struct script_conf *,
     const struct mirror_set *, enum form, struct policy_member, bool);
@@ -51,7 +56,6 @@ static void write_element(
     struct nft_batch *, const char *, enum form, struct nft_key, bool);
 static void write_entry(struct nft_batch *, const char *, enum form,
     struct nft_key, uint32_t, uint32_t);
-static void write_unnamed(struct nft_batch *, const struct script_conf *);
 static void change_set(struct nft_batch *, const struct script_conf *,
     const struct mirror_set *, const struct policy_members *);
 
@@ -74,21 +78,31 @@ has_form(const struct script_conf *conf, enum form form)
 	    (form == FORM_TWIN ? conf->twins.prefix.family != 0 : !conf->older);
 }
 
-/* Returns false if the address does not have this form. */
+/* Returns false if the pod's key does not have this form. */
 static bool
 key_of(const struct script_conf *conf, enum form form, uint32_t addr,
     struct nft_key *key)
 {
+	const uint32_t priority = form == FORM_FROM ? addr | SCRIPT_FROM : addr;
 	struct ipnet twin;
 
 	*key = (struct nft_key){0};
 	if (form == FORM_IPV4)
 		*key = nft_ipv4(addr);
-	else if (form == FORM_PRIORITY)
-		nft_key_add(key, &addr, sizeof(addr));
+	else if (form >= FAMILIES)
+		nft_key_add(key, &priority, sizeof(priority));
 	else if ((twin = twin_of(&conf->twins, addr, 32)).family != 0)
 		nft_key_add(key, twin.bytes, sizeof(twin.bytes));
 	return key->len > 0 && has_form(conf, form);
+}
+
+/* Like key_of(), but a port has only the forms of ports, and vice versa. */
+static bool
+pod_key(const struct script_conf *conf, enum form form, uint32_t addr,
+    struct nft_key *key)
+{
+	return POLICY_IS_PORT(addr) == (form >= FAMILIES) &&
+	    key_of(conf, form, addr, key);
 }
 
 static const char *
@@ -130,9 +144,9 @@ write_sets(struct nft_batch *batch, enum form form)
 	nft_add_set(batch, named("waiting", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s : verdict", type);
 	nft_add_set(batch, named("ingress", form, name), text, 0, 0);
-	if (form == FORM_PRIORITY)
-		return;
 	nft_add_set(batch, named("egress", form, name), text, 0, 0);
+	if (form >= FAMILIES)
+		return;
 	nft_add_set(batch, named("isolated", form, name), type, 0, 0);
 	snprintf(text, sizeof(text), "%s . %s", type, type);
 	nft_add_set(batch, named("itself", form, name), text, 0, 0);
@@ -149,7 +163,7 @@ write_refuse(struct nft_batch *batch, enum form form)
 	nft_add_rule(batch, "refuse",
 	    "ct original %s saddr . ct reply %s saddr @itself%s return", ip, ip,
 	    suffix);
-	nft_add_rule(batch, "refuse",
+	nft_add_rule(batch, "deny",
 	    "ct direction original meta l4proto " WITH_PORTS
 	    " update @denied%s "
 	    "{ %s saddr . %s daddr . meta l4proto . th dport timeout %dm "
@@ -158,16 +172,20 @@ write_refuse(struct nft_batch *batch, enum form form)
 }
 
 /*
- * IPv6 does not work without neighbour discovery and MLD. Both stay on the
- * link: no routed packet has the hop limit 255, and MLD is sent to groups.
+ * Lets pass what neighbours need: neighbour discovery, MLD and IGMP. They stay
+ * on the link, because no routed packet has the hop limit 255, and the other
+ * two are sent to groups.
  */
 static void
-write_discovery(struct nft_batch *batch, const char *chain, const char *verdict)
+write_neighbours(
+    struct nft_batch *batch, const char *chain, const char *verdict)
 {
 	nft_add_rule(
 	    batch, chain, "icmpv6 type 133-137 ip6 hoplimit 255 %s", verdict);
 	nft_add_rule(batch, chain,
 	    "icmpv6 type { 130-132, 143 } ip6 daddr ff00::/8 %s", verdict);
+	nft_add_rule(
+	    batch, chain, "ip protocol igmp ip daddr 224.0.0.0/4 %s", verdict);
 }
 
 static void
@@ -186,25 +204,58 @@ write_stateless(struct nft_batch *batch, enum form form)
 }
 
 /*
- * A pod that routes for others gets replies that are not sent to its address.
- * A priority that a sender has set itself can only cause an additional check.
+ * Judges a packet by the port in its priority. The pod at that port is the
+ * client if it sends in the original direction or receives in the other one.
+ * If a program sets such a priority itself, it only causes one more check.
  */
 static void
-write_strays(struct nft_batch *batch)
+write_ports(struct nft_batch *batch)
 {
-	nft_add_chain(batch, "strays");
-	nft_add_rule(batch, "strays", "ct direction != original return");
-	nft_add_rule(batch, "strays", "meta l4proto igmp return");
-	nft_add_rule(
-	    batch, "strays", "meta priority @waiting_strays jump refuse");
-	nft_add_rule(batch, "strays", "meta priority vmap @ingress_strays");
+	nft_add_chain(batch, "replies");
+	nft_add_rule(batch, "replies", "meta priority vmap @ingress_from");
+	nft_add_rule(batch, "replies", "meta priority vmap @egress_to");
+	nft_add_chain(batch, "ports");
+	nft_add_rule(batch, "ports", "ct state related return");
+	write_neighbours(batch, "ports", "return");
+	nft_add_rule(batch, "ports", "meta priority @waiting_from jump refuse");
+	nft_add_rule(batch, "ports", "meta priority @waiting_to jump refuse");
+	nft_add_rule(batch, "ports", "ct direction != original goto replies");
+	nft_add_rule(batch, "ports", "meta priority vmap @egress_from");
+	nft_add_rule(batch, "ports", "meta priority vmap @ingress_to");
+	nft_add_chain(batch, "sent");
+	nft_add_rule(batch, "sent", "jump ports");
+	nft_add_rule(batch, "sent", "meta priority set 0");
+}
+
+/*
+ * The bridge chooses the port for a routed packet only after our last hook. If
+ * the route leads by way of an isolated pod, that pod's chain decides. Other
+ * packets get SCRIPT_ROUTED, and then reach an isolated pod only by an address
+ * that the maps know as the pod's.
+ */
+static void
+write_routed(struct nft_batch *batch, const struct script_conf *conf)
+{
+	nft_add_chain(batch, "routed");
+	nft_add_rule(batch, "routed", "ct direction != original return");
+	nft_add_rule(batch, "routed", "meta priority set " SCRIPT_ROUTED);
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	     form++) {
+		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+		nft_add_rule(batch, "routed",
+		    "%s daddr != @isolated%s rt %s nexthop @isolated%s "
+		    "meta priority set 0 rt %s nexthop vmap @ingress%s",
+		    ip, suffix, ip, suffix, ip, suffix);
+	}
 }
 
 /*
  * The chains of pods, "c1" and so on, end by going to the chain "refuse". Every
  * pod may talk to its own host, and to itself by way of a service. The chain
- * "refuse" lets these packets pass and drops all others. The chain "stateless"
- * is for packets that are not part of a connection.
+ * "refuse" lets these packets pass, unless their source address is not the
+ * sender's own, and leaves all others to "deny". The chain "stateless" is for
+ * packets that are not part of a connection.
  */
 void
 script_table(struct nft_batch *batch, const struct script_conf *conf)
@@ -215,23 +266,29 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 			write_sets(batch, form);
 	nft_add_set(batch, "blocked", "ether_type", NFT_SET_EVAL, 2);
 
+	nft_add_chain(batch, "deny");
 	nft_add_chain(batch, "refuse");
+	nft_add_rule(batch, "refuse", SCRIPT_IS_FROM " goto deny");
 	nft_add_rule(batch, "refuse", "fib saddr type local return");
+	write_neighbours(batch, "refuse", "return");
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
+	write_neighbours(batch, "stateless", "accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	write_discovery(batch, "stateless", "accept");
+	/* A host has routed this neighbour discovery, whoever sent it. */
+	nft_add_rule(batch, "stateless", "icmpv6 type 133-137 drop");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	     form++) {
 		write_refuse(batch, form);
 		write_stateless(batch, form);
 	}
-	nft_add_rule(batch, "refuse",
+	nft_add_rule(batch, "refuse", "goto deny");
+	nft_add_rule(batch, "deny",
 	    "ct state new update @blocked { meta protocol counter }");
-	nft_add_rule(batch, "refuse", "drop");
+	nft_add_rule(batch, "deny", "drop");
 
-	write_strays(batch);
-	nft_add_chain(batch, "ipv6");
+	write_ports(batch);
+	write_routed(batch, conf);
 	nft_add_chain(batch, "wait");
 }
 
@@ -252,7 +309,6 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 		    batch, "twins", "ct original ip6 saddr vmap @egress_6");
 		nft_add_rule(
 		    batch, "twins", "ct reply ip6 saddr vmap @ingress_6");
-		nft_add_rule(batch, "twins", "goto ipv6");
 	}
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
@@ -261,9 +317,19 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "enforce", "jump wait");
 	nft_add_rule(batch, "enforce", "ct original ip saddr vmap @egress");
 	nft_add_rule(batch, "enforce", "ct reply ip saddr vmap @ingress");
-	nft_add_rule(batch, "enforce", "meta priority != 0 jump strays");
-	nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump %s",
-	    twins ? "twins" : "ipv6");
+	if (twins)
+		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
+	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
+	/* Only routed packets have an incoming interface here. */
+	nft_add_rule(batch, "enforce", "iif != 0 oifname \"%s\" jump routed",
+	    conf->bridge);
+	/*
+	 * Routing overwrites the priority, so judge the sender before it. A
+	 * packet to the host keeps its priority, because IPVS may pass it on.
+	 */
+	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
+	nft_add_rule(batch, "senders",
+	    SCRIPT_IS_FROM " fib daddr type != local jump sent");
 }
 
 /*
@@ -277,7 +343,7 @@ script_closed(struct nft_batch *batch, const char *bridge)
 	nft_add_chain(batch, "closed");
 	nft_add_rule(batch, "closed", "ct state established,related return");
 	nft_add_rule(batch, "closed", "fib saddr type local return");
-	write_discovery(batch, "closed", "return");
+	write_neighbours(batch, "closed", "return");
 	nft_add_rule(batch, "closed", "counter drop");
 	nft_add_hook(
 	    batch, "enforce", "filter", NF_INET_POST_ROUTING, PRIORITY);
@@ -468,36 +534,9 @@ write_entry(struct nft_batch *batch, const char *map, enum form form,
 		    &(struct nft_element){key, chain_name(after, chain)});
 }
 
-/*
- * No policy names a pod's IPv6 addresses other than its twin, such as the
- * link-local one. So that pods cannot get around the policies by these
- * addresses, their use is blocked for all pods on this host while any of them
- * is isolated. Only packets from the host itself still pass.
- */
-static void
-write_unnamed(struct nft_batch *batch, const struct script_conf *conf)
-{
-	static const char drop[] = "fib saddr type != local counter drop";
-	const struct ipnet twins = twins_subnet(&conf->twins);
-	char text[IPNET_STRLEN];
-
-	if (twins.family == 0) {
-		nft_add_rule(batch, "ipv6",
-		    "oifname \"%s\" meta l4proto " WITH_PORTS " %s",
-		    conf->bridge, drop);
-		return;
-	}
-	nft_add_rule(batch, "ipv6", "ip6 saddr fe80::/10 oifname \"%s\" %s",
-	    conf->bridge, drop);
-	nft_add_rule(batch, "ipv6",
-	    "ip6 daddr != %s ip6 daddr != ff00::/8 oifname \"%s\" %s",
-	    ipnet_format(&twins, text), conf->bridge, drop);
-}
-
 void
 script_pod(struct nft_batch *batch, const struct script_conf *conf,
-    const struct policy_pod *before, const struct policy_pod *after,
-    size_t others)
+    const struct policy_pod *before, const struct policy_pod *after)
 {
 	static const struct policy_pod none;
 	bool was = before != NULL;
@@ -507,58 +546,43 @@ script_pod(struct nft_batch *batch, const struct script_conf *conf,
 	if (before == NULL)
 		before = &none;
 	for (enum form form = 0; form < FORMS; form++) {
-		if (!key_of(conf, form, after->addr, &key))
+		if (!pod_key(conf, form, after->addr, &key))
 			continue;
 		write_entry(batch, "ingress", form, key, before->ingress,
 		    after->ingress);
-		if (form == FORM_PRIORITY)
-			continue;
 		write_entry(
 		    batch, "egress", form, key, before->egress, after->egress);
-		if (was == is)
+		if (was == is || form >= FAMILIES)
 			continue;
 		twice = key;
 		nft_key_add(&twice, key.data, key.len);
 		write_element(batch, "isolated", form, key, is);
 		write_element(batch, "itself", form, twice, is);
 	}
-	if (was == is || others > 0)
-		return;
-	if (is)
-		write_unnamed(batch, conf);
-	else
-		nft_flush_chain(batch, "ipv6");
 }
 
 /*
  * The chain "wait" has rules only while a new pod is blocked. Otherwise it is
- * empty, so that packets pass it quickly. A link-local address does not tell
- * whose it is, so meanwhile no pod can begin a connection from one.
+ * empty, so that packets pass it quickly.
  */
 void
 script_waiting(struct nft_batch *batch, const struct script_conf *conf,
-    uint32_t addr, bool closed, bool old, size_t others)
+    uint32_t addr, bool closed, bool others)
 {
-	struct nft_element element = {.comment = old ? SCRIPT_OLD : NULL};
 	char name[NAME_SIZE];
+	struct nft_key key;
 
 	for (enum form form = 0; form < FORMS; form++) {
-		if (!key_of(conf, form, addr, &element.key))
+		if (!pod_key(conf, form, addr, &key))
 			continue;
-		nft_add_element(batch, named("waiting", form, name), &element);
-		/* The kernel only deletes what is there, hence the addition. */
+		/* The kernel deletes only what is there, so add it first. */
+		write_element(batch, "waiting", form, key, true);
 		if (!closed)
-			nft_delete_element(batch, name, &element.key);
+			write_element(batch, "waiting", form, key, false);
 	}
-	if (others > 0)
+	if (others)
 		return;
-	if (!closed)
-		nft_flush_chain(batch, "wait");
-	else
-		nft_add_rule(batch, "wait",
-		    "ip6 saddr fe80::/10 ct state new oifname \"%s\" "
-		    "fib saddr type != local drop",
-		    conf->bridge);
+	nft_flush_chain(batch, "wait");
 	for (enum form form = 0;
 	     closed && form < FAMILIES && has_form(conf, form); form++) {
 		named("waiting", form, name);
@@ -595,7 +619,7 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 	const struct policy_ranges *ranges = data;
 	const struct policy_number *number = data;
 	const struct policy_rules *rules = data;
-	const struct policy_pod *pod = data, *before;
+	const struct policy_pod *pod = data;
 	struct mirror_chain chain;
 	char name[NAME_SIZE];
 
@@ -627,9 +651,7 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 		nft_delete_chain(batch, chain_name(number->number, name));
 		break;
 	default:
-		before = mirror_pod(mirror, pod->addr);
-		script_pod(
-		    batch, conf, before, pod, mirror->npods - (before != NULL));
+		script_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);
 		break;
 	}
 }

@@ -21,12 +21,22 @@
 #define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
 #define SCRIPT_TABLE_MAX 48
 
+/*
+ * The priorities by which this table and that of ports.h talk about a packet.
+ * A packet on its way to a port has the port's key as its priority. A packet
+ * from a port has the key with the bit SCRIPT_FROM. SCRIPT_ROUTED is for a
+ * packet that the host routes to the bridge, to a port that is not known yet.
+ */
+#define SCRIPT_FROM 0x08000000u
+#define SCRIPT_IS_FROM "meta priority & 0xf8000000 == 0xe8000000"
+#define SCRIPT_ROUTED "0xf0000000"
+
 /* What a table is made for. */
 struct script_conf {
 	char bridge[16];
 	struct twins twins;
 	bool owned; /* see nft_replace_owned_table() */
-	/* an older weaved made the table, without the chain "strays" */
+	/* an older weaved made the table, which knows no ports */
 	bool older;
 };
 
@@ -64,23 +74,15 @@ void script_chain(struct nft_batch *batch, uint32_t chain);
 void script_rules(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror *mirror, const struct mirror_chain *chain, size_t from,
     size_t end);
-/*
- * Changes the entries of a pod. "before" is NULL if the table has no entries of
- * this pod yet. "others" is the number of other isolated pods in the table.
- */
+/* Changes the entries of a key. "before" is NULL if the table has none yet. */
 void script_pod(struct nft_batch *batch, const struct script_conf *conf,
-    const struct policy_pod *before, const struct policy_pod *after,
-    size_t others);
-
-/* the comment of an old address in the set "waiting", see filter.c */
-#define SCRIPT_OLD "old"
+    const struct policy_pod *before, const struct policy_pod *after);
 /*
- * Blocks the connections of a new pod, or ends this block if "closed" is false.
- * If "old" is true, marks the address with SCRIPT_OLD. "others" is the number
- * of other addresses that the table blocks.
+ * Blocks the connections of a new pod by one of its keys, or ends this block if
+ * "closed" is false. "others" is true if the table blocks other keys, too.
  */
 void script_waiting(struct nft_batch *batch, const struct script_conf *conf,
-    uint32_t addr, bool closed, bool old, size_t others);
+    uint32_t addr, bool closed, bool others);
 
 /*
  * Writes the changes that apply this message to the table. They depend on what

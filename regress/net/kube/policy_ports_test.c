@@ -1,0 +1,284 @@
+/*
+ * A policy isolates a pod's port: what passes it gets the pod's verdict,
+ * whatever its addresses and protocol are, bridged or routed.
+ */
+#include <netinet/in.h>
+
+#include "regress/lib/probe.h"
+#include "regress/lib/scene.h"
+
+#define OTHER_PROTOCOL 253
+#define FAR "198.51.100.2" /* outside the cluster, behind the first node */
+#define FAR6 "fd00:99::2"
+
+static struct scene it;
+static struct tap a, b, c, node, far, uplink;
+
+static void
+start(bool guarded, bool twins)
+{
+	int outside;
+
+	if (twins)
+		nodes_use_ipv6();
+	it = scene_make(guarded);
+	outside = net_namespace(it.net);
+	net_run(outside,
+	    "ip link add eth0 address 02:00:00:00:99:02 up type veth peer name out netns %s",
+	    net_path(it.one->self.ns));
+	net_run(it.one->self.ns,
+	    "sysctl -qw net.ipv6.conf.out.disable_ipv6=0 && ip link set out up && "
+	    "ip address add 198.51.100.1/24 dev out && "
+	    "ip address add fd00:99::1/64 dev out nodad && for a in " FAR
+	    " " FAR6
+	    "; do ip neigh add $a lladdr 02:00:00:00:99:02 dev out; done");
+	a = tap_open(it.net, it.a->ns, "eth0");
+	b = tap_open(it.net, it.b->ns, "eth0");
+	c = tap_open(it.net, it.c->ns, "eth0");
+	node = tap_open(it.net, it.one->self.ns, "weave");
+	uplink = tap_open(it.net, it.one->self.ns, "out");
+	far = tap_open(it.net, outside, "eth0");
+	NET_WAIT(20,
+	    net_try(it.one->self.ns, "ip link show out | grep -q 'state UP'") ==
+		0);
+	NET_WAIT(20,
+	    net_try(outside, "ip link show eth0 | grep -q 'state UP'") == 0);
+	scene_start(&it);
+}
+
+/* Isolates pod a in these directions, except for UDP to PORT. */
+static void
+isolate(bool ingress, bool egress)
+{
+	const struct policy_rule rule = {
+	    .protocol = IPPROTO_UDP, .nports = 1, .ports = {{PORT, PORT}}};
+
+	node_begin(it.one, true);
+	node_chain(it.one, 1, false, &rule, 1);
+	node_chain(it.one, 2, true, &rule, 1);
+	node_isolate(it.one, it.a->addr, ingress ? 1 : 0, egress ? 2 : 0);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+}
+
+static struct probe
+udp(const struct tap *from, const struct tap *to, const char *source,
+    const char *destination, uint16_t port)
+{
+	return (struct probe){from, to->mac, probe_address(source),
+	    probe_address(destination), IPPROTO_UDP, port};
+}
+
+/*
+ * Sends UDP to PORT, UDP to OTHER_PORT and another protocol. Returns the bits
+ * 1, 2 and 4 for those that arrive.
+ */
+static unsigned
+passing(const struct tap *from, const struct tap *by, const struct tap *at,
+    const char *source, const char *destination)
+{
+	struct probe probe = udp(from, by, source, destination, PORT);
+	unsigned bits = probe_passes(&probe, at);
+
+	probe.port = OTHER_PORT;
+	bits += 2 * probe_passes(&probe, at);
+	/* Without ports, one direction would look like replies to the other. */
+	probe.protocol = OTHER_PROTOCOL + (from == &a);
+	return bits + 4 * probe_passes(&probe, at);
+}
+
+#define CHECK_PASSING(bits, ...)                                            \
+	do {                                                                \
+		unsigned got = passing(__VA_ARGS__);                        \
+		ATF_CHECK_MSG(got == (bits), "%u, not %u: %s", got, (bits), \
+		    #__VA_ARGS__);                                          \
+	} while (0)
+
+/* The pod routes for 192.0.2.0/24, and has a floating address. */
+ATF_TC_WITHOUT_HEAD(routed);
+ATF_TC_BODY(routed, tc)
+{
+	start(false, true);
+	net_run(it.a->ns, "ip address add 10.32.9.1/12 dev eth0");
+	net_run(it.one->self.ns,
+	    "ip route add 192.0.2.0/24 via 10.32.1.1 && "
+	    "ip route add fd00:77::/64 via fd00:32::a20:101");
+	for (unsigned i = 0; i < 3; i++) {
+		const unsigned in = i == 1 ? 1 : 7, out = i == 2 ? 1 : 7;
+
+		if (i > 0)
+			isolate(i == 1, i == 2);
+		CHECK_PASSING(in, &far, &uplink, &a, FAR, "10.32.1.1");
+		CHECK_PASSING(in, &far, &uplink, &a, FAR, "192.0.2.1");
+		CHECK_PASSING(in, &far, &uplink, &a, FAR6, "fd00:77::1");
+		/* The rules cannot know to which pod this address leads. */
+		CHECK_PASSING(
+		    i == 1 ? 0u : 7u, &far, &uplink, &a, FAR, "10.32.9.1");
+		CHECK_PASSING(in, &b, &a, &a, "10.32.1.2", "10.32.9.1");
+		CHECK_PASSING(out, &a, &node, &far, "10.32.9.1", FAR);
+		CHECK_PASSING(out, &a, &node, &far, "192.0.2.1", FAR);
+		CHECK_PASSING(out, &a, &node, &far, "fd00:77::1", FAR6);
+		/* The pod and its node reach each other by any address. */
+		net_run(it.one->self.ns, "ping -qc1 -W20 10.32.9.1 >/dev/null");
+	}
+}
+
+/* Replies need no rule, and stop when their connection is forbidden. */
+ATF_TC_WITHOUT_HEAD(replies);
+ATF_TC_BODY(replies, tc)
+{
+	start(false, false);
+	net_run(it.one->self.ns, "ip route add 192.0.2.0/24 via 10.32.1.1");
+	for (uint16_t i = 0; i < 2; i++) {
+		const uint16_t port = i == 0 ? OTHER_PORT : PORT;
+		struct probe asks[] = {
+		    udp(&a, &c, "192.0.2.1", "10.32.2.1", port),
+		    udp(&c, &a, "10.32.2.1", "192.0.2.2", port)};
+		struct probe answers[] = {
+		    udp(&c, &a, "10.32.2.1", "192.0.2.1", 999),
+		    udp(&a, &c, "192.0.2.2", "10.32.2.1", 999)};
+
+		for (int j = 0; j < 2; j++) {
+			asks[j].source_port = 999;
+			answers[j].source_port = port;
+			ATF_CHECK(probe_passes(&asks[j], j == 0 ? &c : &a));
+		}
+		isolate(true, true);
+		for (int j = 0; j < 2; j++)
+			ATF_CHECK_EQ_MSG(port == PORT,
+			    probe_passes(&answers[j], j == 0 ? &a : &c),
+			    "%u %d", port, j);
+	}
+}
+
+/* No source address frees a pod from its rules, not even that of its node. */
+ATF_TC_WITHOUT_HEAD(false_sources);
+ATF_TC_BODY(false_sources, tc)
+{
+	start(false, true);
+	isolate(false, true);
+	CHECK_PASSING(1u, &a, &c, &c, "10.32.1.2", "10.32.2.1");
+	CHECK_PASSING(1u, &a, &c, &c, "10.32.1.254", "10.32.2.1");
+	CHECK_PASSING(1u, &a, &c, &c, "fd00:32::a20:1fe", "fd00:32::a20:201");
+	/* Nor does it help to name the node as the destination. */
+	CHECK_PASSING(0u, &a, &c, &c, "10.32.9.1", "10.32.1.254");
+}
+
+/* The guard lets requests of DHCP pass, which have no source address. */
+ATF_TC_WITHOUT_HEAD(dhcp);
+ATF_TC_BODY(dhcp, tc)
+{
+	const struct tap all = {.mac = {255, 255, 255, 255, 255, 255}};
+
+	start(true, false);
+	for (int isolated = 0; isolated < 2; isolated++) {
+		struct probe probes[] = {
+		    udp(&a, &c, "0.0.0.0", "10.32.2.1", 67),
+		    udp(&a, &all, "0.0.0.0", "255.255.255.255", 67)};
+
+		if (isolated)
+			isolate(false, true);
+		for (int i = 0; i < 2; i++) {
+			probes[i].source_port = 68;
+			ATF_CHECK_EQ(!isolated, probe_passes(&probes[i], &c));
+		}
+	}
+}
+
+/* Also if pods get no IPv6 addresses. Other pods keep the use of theirs. */
+ATF_TC_WITHOUT_HEAD(link_local);
+ATF_TC_BODY(link_local, tc)
+{
+	start(false, false);
+	isolate(true, true);
+	CHECK_PASSING(1u, &a, &c, &c, "fe80::a", "fe80::c");
+	CHECK_PASSING(1u, &c, &a, &a, "fe80::c", "fe80::a");
+	CHECK_PASSING(7u, &b, &c, &c, "fe80::b", "fe80::c");
+}
+
+/* Frames that are neither IP nor ARP have no verdict. */
+ATF_TC_WITHOUT_HEAD(not_ip);
+ATF_TC_BODY(not_ip, tc)
+{
+	start(false, false);
+	for (int i = 0; i < 3; i++) {
+		if (i > 0)
+			isolate(i == 1, i == 2);
+		for (int tagged = 0; tagged < 2; tagged++) {
+			struct probe in =
+			    udp(&c, &a, "10.32.2.1", "10.32.1.1", PORT);
+			struct probe out =
+			    udp(&a, &c, "10.32.1.1", "10.32.2.1", PORT);
+
+			in.ether_type = out.ether_type = tagged ? 0 : 0x88b5;
+			in.tag = out.tag = tagged ? "\x81\0\0\7" : NULL;
+			ATF_CHECK_EQ(i != 1, probe_passes(&in, &a));
+			ATF_CHECK_EQ(i != 2, probe_passes(&out, &c));
+		}
+	}
+}
+
+/*
+ * A pod takes VLAN 0 for no VLAN. Such frames are dropped at the ports of all
+ * pods, because the pod at the other end may be isolated on another node.
+ */
+ATF_TC_WITHOUT_HEAD(vlan_zero);
+ATF_TC_BODY(vlan_zero, tc)
+{
+	static const char *const tags[] = {
+	    "\x81\0\0\0", "\x81\0\xa0\0", "\x88\xa8\0\0", "\x81\0\0\1"};
+	struct tap guest;
+
+	start(false, false);
+	/* Like the port of the overlay, this one is no veth. */
+	net_run(it.one->self.ns,
+	    "ip link add back up type veth peer name front && ip link set front up && "
+	    "ip link add tap link back up master weave type macvlan mode passthru");
+	guest = tap_open(it.net, it.one->self.ns, "front");
+	for (size_t i = 0; i < 4; i++) {
+		struct probe in =
+		    udp(&guest, &b, "10.32.9.9", "10.32.1.2", PORT);
+		struct probe out =
+		    udp(&b, &guest, "10.32.1.2", "10.32.9.9", PORT);
+
+		NET_WAIT(
+		    20, probe_passes(&in, &b) && probe_passes(&out, &guest));
+		in.tag = out.tag = tags[i];
+		ATF_CHECK_EQ_MSG(i == 3, probe_passes(&in, &b), "%zu", i);
+		ATF_CHECK_EQ_MSG(i == 3, probe_passes(&out, &guest), "%zu", i);
+	}
+}
+
+/* A waiting address is blocked with its twin, even before it has a port. */
+ATF_TC_WITHOUT_HEAD(waiting_twin);
+ATF_TC_BODY(waiting_twin, tc)
+{
+	start(false, true);
+	node_cease(it.one);
+	net_run(it.one->self.ns,
+	    "t=$(nft list tables inet | grep -o weaved.*) && "
+	    "nft add element inet $t waiting { 10.32.9.1 }");
+	node_enforce(it.one);
+	for (unsigned known = 0; known < 2; known++) {
+		node_begin(it.one, !known);
+		if (known)
+			node_known(it.one, 0x0a200901);
+		ATF_REQUIRE_EQ(0, node_commit(it.one));
+		CHECK_PASSING(7 * known, &a, &c, &c, "fd00:32::a20:901",
+		    "fd00:32::a20:201");
+		CHECK_PASSING(7 * known, &c, &a, &a, "fd00:32::a20:201",
+		    "fd00:32::a20:901");
+	}
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, routed);
+	ATF_TP_ADD_TC(tp, replies);
+	ATF_TP_ADD_TC(tp, false_sources);
+	ATF_TP_ADD_TC(tp, dhcp);
+	ATF_TP_ADD_TC(tp, link_local);
+	ATF_TP_ADD_TC(tp, not_ip);
+	ATF_TP_ADD_TC(tp, vlan_zero);
+	ATF_TP_ADD_TC(tp, waiting_twin);
+	return atf_no_error();
+}

@@ -1,0 +1,267 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/kube/policy/attached.h"
+#include "weaved/kube/policy/claims.h"
+
+static bool is_named(const struct port *);
+static bool names(const struct port *, const struct pod *);
+static bool lists(const struct port *, uint32_t);
+static uint32_t key_at(const struct port *, size_t);
+static void touch(struct cluster *, const struct port *, bool);
+static void hold(struct cluster *, struct port *, struct pod *);
+static void release(struct cluster *, const struct port *);
+static void forget(struct cluster *, struct port *);
+static struct pod *pod_by_address(const struct cluster *, const struct port *);
+static struct pod *pod_otherwise(const struct cluster *, const struct port *);
+
+static bool
+is_named(const struct port *port)
+{
+	return port->told.namespace[0] != '\0';
+}
+
+static bool
+names(const struct port *port, const struct pod *pod)
+{
+	return strcmp(port->told.namespace,
+		   term_string(pod->namespace->name)) == 0 &&
+	    strncmp(port->told.name, pod->name, sizeof(port->told.name) - 1) ==
+	    0;
+}
+
+static bool
+lists(const struct port *port, uint32_t addr)
+{
+	for (size_t i = 0; i < port->told.n; i++)
+		if (port->told.addrs[i] == addr)
+			return true;
+	return false;
+}
+
+/* Returns the port's own key, then its noted addresses, and then 0. */
+static uint32_t
+key_at(const struct port *port, size_t i)
+{
+	if (i == 0)
+		return port->told.key;
+	return port->told.noted && i <= port->told.n ? port->told.addrs[i - 1]
+						     : 0;
+}
+
+/* If "again" is true, POLICY_KNOWN will be sent again for the port's keys. */
+static void
+touch(struct cluster *cluster, const struct port *port, bool again)
+{
+	for (size_t i = 0; key_at(port, i) != 0; i++) {
+		struct address *key = address_find(cluster, key_at(port, i));
+
+		if (key == NULL || key->port != port)
+			continue;
+		address_touch(cluster, key);
+		if (again)
+			key->known = NULL;
+	}
+}
+
+static void
+hold(struct cluster *cluster, struct port *port, struct pod *pod)
+{
+	if (pod == port->pod)
+		return;
+	touch(cluster, port, true);
+	if (pod != NULL) {
+		pod->held++;
+		pod->namespace->held++;
+	}
+	if (port->pod != NULL)
+		pod_release(cluster, port->pod);
+	port->pod = pod;
+}
+
+/* Takes the port's keys from it. attached_bind() gives them out again. */
+static void
+release(struct cluster *cluster, const struct port *port)
+{
+	touch(cluster, port, true);
+	for (size_t i = 0; key_at(port, i) != 0; i++) {
+		struct address *key = address_find(cluster, key_at(port, i));
+
+		if (key != NULL && key->port == port)
+			key->port = NULL;
+	}
+}
+
+static void
+forget(struct cluster *cluster, struct port *port)
+{
+	release(cluster, port);
+	hold(cluster, port, NULL);
+	TAILQ_REMOVE(&cluster->ports, port, entry);
+	cluster->nports--;
+	free(port);
+}
+
+bool
+attached_put(struct cluster *cluster, const struct policy_port *told)
+{
+	struct port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->told.key == told->key)
+			break;
+	if (told->gone) {
+		if (port != NULL)
+			forget(cluster, port);
+		return true;
+	}
+	if (port != NULL)
+		release(cluster, port);
+	else if (cluster->nports == PLACES_MAX ||
+	    (port = calloc(1, sizeof(*port))) == NULL)
+		return false;
+	else {
+		TAILQ_INSERT_HEAD(&cluster->ports, port, entry);
+		cluster->nports++;
+	}
+	port->told = *told;
+	port->doubted = false;
+	return true;
+}
+
+void
+attached_doubt(struct cluster *cluster)
+{
+	struct port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		port->doubted = true;
+}
+
+void
+attached_sweep(struct cluster *cluster)
+{
+	struct port *port, *next;
+
+	TAILQ_FOREACH_SAFE(port, &cluster->ports, entry, next)
+		if (port->doubted)
+			forget(cluster, port);
+		else
+			port->old = true;
+}
+
+/* The API server may still give the address to a pod that had it before. */
+static struct pod *
+pod_by_address(const struct cluster *cluster, const struct port *port)
+{
+	for (size_t i = 0; i < port->told.n; i++) {
+		struct pod *pod = cluster_pod_at(cluster, port->told.addrs[i]);
+
+		if (pod != NULL && pod_is_ours(cluster, pod) &&
+		    (!is_named(port) || names(port, pod)))
+			return pod;
+	}
+	return NULL;
+}
+
+/*
+ * Returns the pod of a port that does not have the address of a running pod.
+ * A name alone is the weakest evidence, because a new pod can have the name of
+ * one that is ending.
+ */
+static struct pod *
+pod_otherwise(const struct cluster *cluster, const struct port *port)
+{
+	const struct port *other;
+	struct pod *pod = port->pod;
+
+	TAILQ_FOREACH(other, &cluster->ports, entry)
+		if (other->found && port->told.sandbox != 0 &&
+		    other->told.sandbox == port->told.sandbox &&
+		    (!is_named(port) || names(port, other->pod)))
+			return other->pod;
+	/* A pod that runs with another address was never at an unnamed port. */
+	if (!is_named(port))
+		return pod != NULL && pod->address == NULL &&
+			(pod->done || pod->deleted)
+		    ? pod
+		    : NULL;
+	if (pod != NULL)
+		return pod;
+	pod = cluster_pod(cluster, port->told.namespace, port->told.name);
+	return pod != NULL && pod_is_ours(cluster, pod) &&
+		(lists(port, pod->addr) || (!pod->leaving && !pod->done))
+	    ? pod
+	    : NULL;
+}
+
+/* If an address is noted at two ports, it belongs to the newer one. */
+bool
+attached_bind(struct cluster *cluster)
+{
+	struct address *key;
+	struct port *port;
+	struct pod *pod;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if ((port->found =
+			    (pod = pod_by_address(cluster, port)) != NULL))
+			hold(cluster, port, pod);
+	TAILQ_FOREACH(port, &cluster->ports, entry) {
+		if (!port->found)
+			hold(cluster, port, pod_otherwise(cluster, port));
+		for (size_t i = 0; key_at(port, i) != 0; i++) {
+			if ((key = address_get(cluster, key_at(port, i))) ==
+			    NULL)
+				return false;
+			if (key->port != NULL &&
+			    key->port->told.key >= port->told.key)
+				continue;
+			key->port = port;
+			key->known = NULL;
+			address_touch(cluster, key);
+		}
+	}
+	return true;
+}
+
+void
+attached_touch(struct cluster *cluster, const struct namespace *namespace,
+    const struct pod *pod)
+{
+	const struct port *port;
+
+	if (namespace != NULL && namespace->held == 0)
+		return;
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (namespace == NULL ||
+		    (port->pod != NULL && port->pod->namespace == namespace &&
+			(pod == NULL || port->pod == pod)))
+			touch(cluster, port, false);
+}
+
+bool
+attached_has(
+    const struct cluster *cluster, const struct pod *pod, uint32_t addr)
+{
+	const struct port *port;
+
+	TAILQ_FOREACH(port, &cluster->ports, entry)
+		if (port->told.noted && lists(port, addr) && names(port, pod))
+			return true;
+	return false;
+}
+
+/* An address without a port belongs to the pod that claims it. */
+bool
+attached_subject(const struct cluster *cluster, const struct address *key,
+    const struct pod **pod)
+{
+	if (key->port != NULL &&
+	    (key->port->pod != NULL || is_named(key->port))) {
+		*pod = key->port->pod;
+		return true;
+	}
+	*pod = address_owner(key);
+	return *pod != NULL && pod_is_ours(cluster, *pod);
+}

@@ -1,0 +1,51 @@
+/*
+ * The ports of our node's bridge, as netcfg reports them, and the pod of each.
+ * Policies isolate a pod at all its ports and at all addresses noted there, for
+ * as long as the port exists. So a port keeps its pod, with the last labels,
+ * after the API server has deleted the pod or has called it finished.
+ */
+#ifndef KUBE_POLICY_ATTACHED_H
+#define KUBE_POLICY_ATTACHED_H
+
+#include "weaved/kube/policy/cluster.h"
+#include "weaved/policy.h"
+
+struct port {
+	TAILQ_ENTRY(port) entry;
+	struct policy_port told;
+	struct pod *pod; /* NULL while no pod is known */
+	bool doubted; /* see attached_doubt() */
+	bool old; /* it was there at the last attached_sweep() */
+	bool found; /* one of its addresses is that of "pod" */
+};
+
+/* Takes a message POLICY_PORT. Returns false if there is no memory. */
+bool attached_put(struct cluster *cluster, const struct policy_port *told);
+/*
+ * Call the first when netcfg begins to report all ports, and the second when it
+ * has done so. That removes the ports that were not reported in between.
+ */
+void attached_doubt(struct cluster *cluster);
+void attached_sweep(struct cluster *cluster);
+/*
+ * Finds the pod of each port, and marks the keys whose pod has changed. Returns
+ * false if there is no memory.
+ */
+bool attached_bind(struct cluster *cluster);
+/*
+ * Marks the keys of all ports as changed, or only those of the pods in this
+ * namespace, or of this pod.
+ */
+void attached_touch(struct cluster *cluster, const struct namespace *namespace,
+    const struct pod *pod);
+/* Returns true if the address is noted at a port that names this pod. */
+bool attached_has(
+    const struct cluster *cluster, const struct pod *pod, uint32_t addr);
+/*
+ * Returns true if the key belongs to a pod of our node, and sets *pod to that
+ * pod. *pod is NULL for a pod that the API server does not list.
+ */
+bool attached_subject(const struct cluster *cluster, const struct address *key,
+    const struct pod **pod);
+
+#endif
