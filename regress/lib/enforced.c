@@ -52,6 +52,7 @@ static void guard_pod(
     struct nft_batch *, struct netlink *, const struct station *);
 static void ignore(void);
 static void stop(evutil_socket_t, short, void *);
+static void ports_changed(evutil_socket_t, short, void *);
 static void rules_changed(evutil_socket_t, short, void *);
 static void enforce(struct node *, int) __attribute__((noreturn));
 static void node_handle(struct node *, const struct imsg *);
@@ -231,6 +232,12 @@ stop(evutil_socket_t fd, short what, void *arg)
 }
 
 static void
+ports_changed(evutil_socket_t fd, short what, void *arg)
+{
+	filter_ports_changed();
+}
+
+static void
 enforce(struct node *node, int fd)
 {
 	const struct script_conf conf = {BRIDGE, twins, node->owns};
@@ -248,6 +255,7 @@ enforce(struct node *node, int fd)
 	    (!node->deaf && event_add(rules, NULL) == -1))
 		_exit(1);
 	event_add(evsignal_new(base, SIGTERM, stop, NULL), NULL);
+	event_add(evsignal_new(base, SIGUSR1, ports_changed, NULL), NULL);
 	filter_start(&conf, netlink_open(-1));
 	requests_connect(fd);
 	event_base_dispatch(base);

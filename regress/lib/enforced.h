@@ -78,7 +78,10 @@ struct node *node_new(struct net *net);
 struct station *node_pod(struct node *node);
 /* Puts the guard in force for all pods that there are. */
 void nodes_guard(void);
-/* Starts and ends the process that enforces policies. */
+/*
+ * Starts and ends the process that enforces policies. SIGUSR1 makes it look at
+ * the ports.
+ */
 void node_enforce(struct node *node);
 void node_cease(struct node *node);
 /* Like node_cease(), but lets the process end as it does when weaved stops. */

@@ -2,11 +2,15 @@
 
 #include <atf-c.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "common/addr.h"
+#include "common/array.h"
 #include "regress/lib/random_cluster.h"
 #include "regress/lib/random_policies.h"
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/verdict.h"
 
 #define PODS_MAX_HERE 64
@@ -24,9 +28,23 @@ static struct {
 	uint32_t addr;
 	unsigned node;
 	bool host_network; /* the pod uses its node's network and address */
+	enum random_stage stage;
+	unsigned year; /* of its creation */
 } pods[PODS_MAX_HERE];
 static size_t npods;
+/* the cluster as it would be if all pods were running */
+static struct cluster *ideal;
+/* what has been put and removed, for random_cluster_restart() */
+static struct change {
+	const struct watch_kind *kind;
+	json_t *json;
+	bool removed;
+} * changes;
+static size_t nchanges;
 
+static void apply(struct cluster *, struct change);
+static void tell_nodes(const struct watch_kind *, json_t *, bool);
+static json_t *pod_object(size_t, unsigned, const char *);
 static void put(const struct watch_kind *, json_t *);
 static json_t *object(const char *, unsigned);
 static void put_namespace(void);
@@ -34,15 +52,35 @@ static void put_pod(size_t);
 static void put_policy(void);
 static struct party party(uint32_t);
 
-/* Puts a Kubernetes object into each node's copy of the cluster. */
+static void
+apply(struct cluster *cluster, struct change change)
+{
+	ATF_REQUIRE(change.json != NULL);
+	if (change.removed)
+		change.kind->remove(cluster, change.json);
+	else
+		ATF_REQUIRE(
+		    change.kind->put(cluster, change.json) != WATCH_LEFT_OUT);
+}
+
+/* Changes each node's copy of the cluster. Takes over "json". */
+static void
+tell_nodes(const struct watch_kind *kind, json_t *json, bool removed)
+{
+	struct change *change = ARRAY_APPEND(changes, nchanges, SIZE_MAX);
+
+	ATF_REQUIRE(change != NULL);
+	*change = (struct change){kind, json, removed};
+	for (int i = 0; i < RANDOM_NODES; i++)
+		apply(nodes[i].cluster, *change);
+}
+
+/* Puts a Kubernetes object into all copies of the cluster. */
 static void
 put(const struct watch_kind *kind, json_t *json)
 {
-	ATF_REQUIRE(json != NULL);
-	for (int i = 0; i < RANDOM_NODES; i++)
-		ATF_REQUIRE(
-		    kind->put(nodes[i].cluster, json) != WATCH_LEFT_OUT);
-	json_decref(json);
+	apply(ideal, (struct change){kind, json});
+	tell_nodes(kind, json, false);
 }
 
 static json_t *
@@ -64,22 +102,101 @@ put_namespace(void)
 		namespaces[random_pick(3)], "labels", random_labels()));
 }
 
-/* Adds or changes pod i, which always stays in the same namespace. */
-static void
-put_pod(size_t i)
+/* Returns pod i with new labels. It always stays in the same namespace. */
+static json_t *
+pod_object(size_t i, unsigned node, const char *phase)
 {
 	json_t *pod = object(namespaces[i % 3], (unsigned)i);
 	char text[IPV4_STRLEN];
 
+	json_object_set_new(json_object_get(pod, "metadata"),
+	    "creationTimestamp",
+	    json_sprintf("%u-01-01T00:00:00Z", 2000 + pods[i].year));
 	json_object_set_new(pod, "spec",
 	    json_pack("{s:s, s:b, s:[{s:[{s:s, s:i}]}]}", "nodeName",
-		names[pods[i].node], "hostNetwork", pods[i].host_network,
-		"containers", "ports", "name", "web", "containerPort",
-		80 + random_pick(3)));
+		names[node], "hostNetwork", pods[i].host_network, "containers",
+		"ports", "name", "web", "containerPort", 80 + random_pick(3)));
 	json_object_set_new(pod, "status",
-	    json_pack("{s:s, s:s}", "phase", "Running", "podIP",
+	    json_pack("{s:s, s:s}", "phase", phase, "podIP",
 		ipv4_format(pods[i].addr, text)));
-	put(&pods_watch, pod);
+	return pod;
+}
+
+static void
+put_pod(size_t i)
+{
+	if (pods[i].stage == RANDOM_RUNNING)
+		put(&pods_watch, pod_object(i, pods[i].node, "Running"));
+}
+
+void
+random_cluster_stage(size_t i, enum random_stage stage)
+{
+	json_t *pod, *status;
+
+	pods[i].stage = stage;
+	pods[i].year += stage == RANDOM_PENDING || stage == RANDOM_REPLACED;
+	pod =
+	    pod_object(i, pods[i].node ^ (stage == RANDOM_REPLACED), "Running");
+	if (stage < RANDOM_DELETED)
+		apply(ideal, (struct change){&pods_watch, pod});
+	status = json_object_get(pod, "status");
+	if (stage == RANDOM_FINISHED)
+		json_object_set_new(status, "phase", json_string("Succeeded"));
+	else if (stage != RANDOM_RUNNING)
+		json_object_del(status, "podIP");
+	tell_nodes(&pods_watch, pod, stage == RANDOM_DELETED);
+}
+
+void
+random_cluster_port(unsigned node, const struct policy_port *port)
+{
+	ATF_REQUIRE(attached_put(nodes[node].cluster, port));
+}
+
+void
+random_cluster_restart(unsigned node)
+{
+	compiler_free(nodes[node].compiler);
+	cluster_free(nodes[node].cluster);
+	nodes[node].compiler = NULL;
+	ATF_REQUIRE((nodes[node].cluster = cluster_new(names[node])) != NULL);
+	nodes[node].cluster->twins = ideal->twins;
+	for (size_t i = 0; i < nchanges; i++)
+		apply(nodes[node].cluster, changes[i]);
+}
+
+void
+random_cluster_resend(unsigned node)
+{
+	if (nodes[node].compiler != NULL)
+		compiler_restart(nodes[node].compiler);
+}
+
+bool
+random_cluster_admits(
+    size_t i, bool egress, struct ipaddr peer, uint8_t protocol, uint16_t port)
+{
+	struct party own = {cluster_pod_at(ideal, pods[i].addr), pods[i].addr};
+	struct party other = explain_party(nodes[0].cluster, peer);
+	struct connection connection;
+
+	/* Each copy of the cluster has its own terms. */
+	if (other.pod != NULL)
+		other.pod = cluster_pod_at(ideal, other.addr);
+	connection = (struct connection){
+	    egress ? own : other, egress ? other : own, protocol, port};
+	return verdict_side(&connection, egress ? EGRESS : INGRESS).verdict !=
+	    VERDICT_REFUSED;
+}
+
+bool
+random_cluster_isolates(size_t i)
+{
+	const struct connection connection = {
+	    .server = {cluster_pod_at(ideal, pods[i].addr), pods[i].addr}};
+
+	return verdict_side(&connection, INGRESS).verdict != VERDICT_NO_POLICY;
 }
 
 static void
@@ -89,9 +206,8 @@ put_policy(void)
 	    object(namespaces[random_pick(3)], random_pick(POLICIES));
 
 	if (random_pick(4) == 0) {
-		for (int i = 0; i < RANDOM_NODES; i++)
-			policies_watch.remove(nodes[i].cluster, policy);
-		json_decref(policy);
+		policies_watch.remove(ideal, policy);
+		tell_nodes(&policies_watch, policy, true);
 		return;
 	}
 	json_object_set_new(policy, "spec", random_spec());
@@ -103,6 +219,8 @@ random_cluster_make(uint32_t seed, const struct twins *twins)
 {
 	random_seed(seed);
 	npods = 0;
+	ATF_REQUIRE((ideal = cluster_new("")) != NULL);
+	ideal->twins = *twins;
 	for (int i = 0; i < RANDOM_NODES; i++) {
 		ATF_REQUIRE((nodes[i].cluster = cluster_new(names[i])) != NULL);
 		nodes[i].cluster->twins = *twins;
@@ -126,6 +244,8 @@ void
 random_cluster_add(uint32_t addr, unsigned node, bool host_network)
 {
 	ATF_REQUIRE(npods < PODS_MAX_HERE);
+	pods[npods].stage = RANDOM_RUNNING;
+	pods[npods].year = 0;
 	pods[npods].addr = addr;
 	pods[npods].node = node;
 	pods[npods].host_network = host_network;
@@ -194,4 +314,9 @@ random_cluster_free(void)
 		compiler_free(nodes[i].compiler);
 		cluster_free(nodes[i].cluster);
 	}
+	cluster_free(ideal);
+	while (nchanges > 0)
+		json_decref(changes[--nchanges].json);
+	free(changes);
+	changes = NULL;
 }

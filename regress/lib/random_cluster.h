@@ -10,6 +10,7 @@
 #include <stdint.h>
 
 #include "common/twin.h"
+#include "weaved/policy.h"
 
 #define RANDOM_NODES 2
 
@@ -33,6 +34,33 @@ bool random_cluster_send(unsigned node,
 /* Returns what "weavectl policy explain" says about a TCP or UDP connection. */
 bool random_cluster_passes(
     uint32_t client, uint32_t server, uint16_t port, bool udp, bool ipv6);
+
+/* What the API server says of a pod. Its labels change only while it runs. */
+enum random_stage {
+	RANDOM_RUNNING,
+	RANDOM_PENDING, /* it has no address yet */
+	RANDOM_FINISHED,
+	RANDOM_DELETED,
+	RANDOM_REPLACED /* a pod of the other node has its name now */
+};
+
+/* Pods are numbered in the order of random_cluster_add(). */
+void random_cluster_stage(size_t pod, enum random_stage stage);
+/* Passes on a port that the node's netcfg has reported. */
+void random_cluster_port(unsigned node, const struct policy_port *port);
+/* The node's kube process forgets all, and reads the cluster again. */
+void random_cluster_restart(unsigned node);
+/* The node's netcfg has restarted, so it will get everything again. */
+void random_cluster_resend(unsigned node);
+/*
+ * Returns true if the pod's own policies allow it a connection with this peer,
+ * to a server (egress) or from a client. Knows nothing of ports and addresses
+ * of the pod, and takes it to be running with its last labels.
+ */
+bool random_cluster_admits(size_t pod, bool egress, struct ipaddr peer,
+    uint8_t protocol, uint16_t port);
+/* Returns true if that pod is isolated for ingress. */
+bool random_cluster_isolates(size_t pod);
 void random_cluster_free(void);
 
 #endif

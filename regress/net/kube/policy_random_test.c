@@ -11,6 +11,7 @@
 
 #include "regress/lib/enforced.h"
 #include "regress/lib/random_cluster.h"
+#include "regress/lib/random_life.h"
 
 #define SEEDS 40
 #define CHANGES 2 /* number of changes to each random cluster */
@@ -212,8 +213,17 @@ ATF_TC_BODY(guarded, tc)
 	run(1 + 2 * SEEDS, true);
 }
 
+ATF_TC_WITHOUT_HEAD(life);
+ATF_TC_BODY(life, tc)
+{
+	const char *first = getenv("POLICY_SEED");
+
+	random_life_run(first != NULL ? (uint32_t)atoi(first) : 1, SEEDS / 5);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, life);
 	ATF_TP_ADD_TC(tp, both_families);
 	ATF_TP_ADD_TC(tp, guarded);
 	ATF_TP_ADD_TC(tp, kernel_agrees);
