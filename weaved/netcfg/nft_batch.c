@@ -510,3 +510,17 @@ nft_delete_element(
 {
 	new_element(batch, NFT_MSG_DELSETELEM, set, key, false);
 }
+
+void
+nft_put_bound(struct nft_batch *batch, const char *set,
+    const struct nft_key *key, bool end)
+{
+	new_element(batch, NFT_MSG_NEWSETELEM, set, key, end);
+}
+
+struct nlmsghdr *
+nft_put(struct nft_batch *batch, uint16_t type, uint16_t flags)
+{
+	put_elements(batch);
+	return begin_message(batch, type, flags);
+}

@@ -42,6 +42,8 @@ start(bool owns)
 	stations_await(net, 80);
 	net_run(a->ns, "ip link set eth0 address 02:00:00:00:00:0a");
 	net_run(one->self.ns, "ip neigh flush all");
+	net_run(b->ns, "ip neigh flush all");
+	net_run(c->ns, "ip neigh flush all");
 	one->owns = owns;
 	node_enforce(one);
 }
@@ -394,8 +396,6 @@ ATF_TC_BODY(owned, tc)
 		atf_tc_skip(
 		    "this kernel has no tables that outlive their owner");
 	net_leave(net);
-	net_run(b->ns, "ip neigh flush all");
-	net_run(c->ns, "ip neigh flush all");
 	s = listener(a, PORT);
 	admit(c);
 	kill(one->pid, SIGSTOP);
@@ -414,8 +414,67 @@ ATF_TC_BODY(owned, tc)
 	    "sed 's/.*/add &; delete &/' | nft -f -");
 }
 
+/* Prints the rules, without what tells whether the tables are owned. */
+#define LIST_RULES                                                                       \
+	"for t in $(nft list tables | cut -d' ' -f2,3 --output-delimiter=: | sort); do " \
+	"nft -s list table ${t%%:*} ${t#*:}; done | grep -v 'flags\\|^table\\|^$' | sort"
+
+/*
+ * A new process owns the tables at once, without the kube process, and they
+ * stay the same. It makes no difference how the former process ended.
+ */
+ATF_TC_WITHOUT_HEAD(inherited);
+ATF_TC_BODY(inherited, tc)
+{
+	const struct policy_rule rules[] = {
+	    {.peers = 2,
+		.protocol = IPPROTO_TCP,
+		.nports = 3,
+		.ports = {{1, 9}, {10, 20}, {60000, 65535}}},
+	    {.peers = 1,
+		.protocol = IPPROTO_UDP,
+		.nports = 1,
+		.ports = {{PORT, PORT}}}};
+	int s;
+
+	start(true);
+	net_enter(two->self.ns);
+	if (!nft_open() || !nft_can_own())
+		atf_tc_skip(
+		    "this kernel has no tables that outlive their owner");
+	net_leave(net);
+	s = listener(a, PORT);
+	node_begin(one, true);
+	node_set(one, 1, POLICY_ADDRESSES);
+	node_member(one, 1, c->addr, c->addr, 0, false);
+	node_set(one, 2, POLICY_NETWORKS);
+	for (uint32_t i = 0; i < 3000; i++)
+		node_member(one, 2, i << 8, (i << 8) + i % 7, 0, false);
+	node_member(one, 2, 0xf0000000, UINT32_MAX, 0, false);
+	node_chain(one, 1, false, rules, 2);
+	node_isolate(one, a->addr, 1, 0);
+	ATF_REQUIRE_EQ(0, node_commit(one));
+	net_run(one->self.ns, LIST_RULES " >before");
+	for (int crash = 0; crash < 2; crash++) {
+		if (crash)
+			node_cease(one);
+		else
+			node_finish(one);
+		node_enforce(one);
+		node_ask_denied(one);
+		net_run(one->self.ns,
+		    "nft flush ruleset && " LIST_RULES " | diff before -");
+		require_isolated(s);
+	}
+	node_finish(one);
+	unlink("before");
+	net_run(one->self.ns,
+	    "nft list tables | sed 's/.*/add &; delete &/' | nft -f -");
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, inherited);
 	ATF_TP_ADD_TC(tp, groups);
 	ATF_TP_ADD_TC(tp, renumbered);
 	ATF_TP_ADD_TC(tp, frames);

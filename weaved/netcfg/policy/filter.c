@@ -6,6 +6,7 @@
 #include "common/log.h"
 #include "common/net/pod.h"
 #include "weaved/child.h"
+#include "weaved/netcfg/nft_copy.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/ports.h"
@@ -29,6 +30,7 @@
  * no event reports these addresses, ms.
  */
 #define PORTS_MS 5000
+#define COPY_TRIES 3
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* how many addresses of new pods can wait for the kube process */
 #define WAITING_MAX 2048
@@ -75,6 +77,8 @@ static void begin(struct nft_batch *, int);
 static bool remove_table(int);
 static bool has_chain(int, const char *);
 static void close_pods(void);
+static bool copy_tables(bool, struct reason *);
+static void take_over(void);
 static void note_waiting(const struct nft_element *, void *);
 static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
@@ -142,6 +146,7 @@ close_pods(void)
 	if (nft_commit(&batch, &filter.problem)) {
 		filter.live = 0;
 		filter.closed = true;
+		filter.live_conf.owned = false;
 		log_info(
 		    "new connections of pods are refused until the network "
 		    "policies are known");
@@ -238,6 +243,54 @@ filter_known(uint32_t addr, struct nft_batch *batch)
 		    batch, &filter.live_conf, addr, false, filter.nwaiting > 0);
 }
 
+/* Makes the tables in force owned or ordinary ones. */
+static bool
+copy_tables(bool owned, struct reason *why)
+{
+	char table[SCRIPT_TABLE_MAX];
+	bool done = false;
+
+	/* nft_copy() would misread the intervals that weaved 0.1 wrote. */
+	if (!has_chain(filter.live, "senders") &&
+	    !has_chain(filter.live, "strays")) {
+		reason_set_detail(
+		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
+		return false;
+	}
+	/* A change to any table interrupts the reading. */
+	for (int i = 0; i < COPY_TRIES && !done; i++)
+		done = nft_copy(
+		    NFPROTO_INET, name(filter.live, table), owned, why);
+	return done &&
+	    (!nft_has_chain(
+		 NFPROTO_BRIDGE, name(SCRIPT_PORTS, table), "frames") ||
+		nft_copy(NFPROTO_BRIDGE, table, owned, why));
+}
+
+/*
+ * Goes on with the tables of an earlier process. They must become ours, because
+ * we could not make them again as long as the API server is away.
+ */
+static void
+take_over(void)
+{
+	struct script_conf *live = &filter.live_conf;
+	char table[SCRIPT_TABLE_MAX], text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	name(filter.live, table);
+	nft_each_element(NFPROTO_INET, table, "waiting", note_waiting, table);
+	nft_each_element(NFPROTO_INET, table, "waiting_to", note_waiting, NULL);
+	live->older = !has_chain(filter.live, "senders");
+	if (!has_chain(filter.live, "twins"))
+		live->twins = (struct twins){0};
+	ports_inherit(live->bridge);
+	if (filter.conf.owned && !(live->owned = copy_tables(true, &why)))
+		log_warn("other programs can remove the rules for network "
+			 "policies until weaved has read the policies: %s",
+		    reason_text(&why, text));
+}
+
 /*
  * If the previous daemon ended while it replaced its table of rules by a new
  * one, the kernel enforces both until the next table is complete. This is safe,
@@ -246,28 +299,18 @@ filter_known(uint32_t addr, struct nft_batch *batch)
 void
 filter_start(const struct script_conf *conf, struct netlink *netlink)
 {
-	char table[SCRIPT_TABLE_MAX];
-
 	if (strcmp(conf->bridge, filter.conf.bridge) == 0)
 		return;
 	filter.conf = filter.live_conf = *conf;
+	filter.live_conf.owned = false;
 	filter.netlink = netlink;
 	for (int i = 0; i < SCRIPT_TABLES; i++)
 		if (has_chain(i, "enforce"))
 			filter.live = i;
 	if (filter.live == -1)
 		close_pods();
-	else if (!(filter.closed = has_chain(filter.live, "closed"))) {
-		name(filter.live, table);
-		nft_each_element(
-		    NFPROTO_INET, table, "waiting", note_waiting, table);
-		nft_each_element(
-		    NFPROTO_INET, table, "waiting_to", note_waiting, NULL);
-		filter.live_conf.older = !has_chain(filter.live, "senders");
-		ports_inherit(conf->bridge);
-	}
-	if (!has_chain(filter.live, "twins"))
-		filter.live_conf.twins = (struct twins){0};
+	else if (!(filter.closed = has_chain(filter.live, "closed")))
+		take_over();
 	filter_ports_changed();
 	if (filter.mirror != NULL)
 		build_after(0);
@@ -277,22 +320,12 @@ filter_start(const struct script_conf *conf, struct netlink *netlink)
 void
 filter_end(void)
 {
-	struct nft_batch batch;
-	const int next = !filter.live;
-
 	if (!filter.conf.owned || filter.conf.bridge[0] == '\0' ||
-	    filter.mirror == NULL || filter.live == -1)
+	    filter.live == -1 || filter.closed)
 		return;
-	filter.conf.owned = false;
-	filter.place = (struct place){0};
-	while (filter.place.at != PLACE_END) {
-		begin(&batch, next);
-		write_slice(&batch);
-		if (!nft_commit(&batch, &filter.problem))
-			return;
-	}
-	remove_table(filter.live);
-	ports_write(&filter.conf, chains_of, true);
+	/* The other table may be partly built. */
+	remove_table(!filter.live);
+	copy_tables(false, &filter.problem);
 }
 
 static struct policy_pod
@@ -658,6 +691,9 @@ filter_disturbed(bool seen)
 	uint64_t now = proc_now();
 
 	if (filter.conf.bridge[0] == '\0' || filter.live == -1)
+		return;
+	/* Other programs cannot change owned tables. */
+	if (!seen && filter.live_conf.owned)
 		return;
 	if (seen)
 		filter.restoring = true;
