@@ -683,6 +683,29 @@ ATF_TC_BODY(guesses_by_64, tc)
 	handles_free(&handles);
 }
 
+/* A newcomer's success neither prolongs nor shortens the wait of its /64. */
+ATF_TC_WITHOUT_HEAD(newcomers_of_64);
+ATF_TC_BODY(newcomers_of_64, tc)
+{
+	static struct handles handles;
+	uint64_t now = 1000;
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	ATF_REQUIRE(handles_init(&handles, sizeof(struct handle)));
+	for (int i = 0; i < PENALTY_FREE; i++)
+		ATF_CHECK(tries(&handles, "2001:db8::1", false, now += 500));
+	now += PENALTY_FIRST;
+	ATF_CHECK(!tries(&handles, "2001:db8::a", true, now - 1));
+	ATF_CHECK(tries(&handles, "2001:db8::a", true, now));
+	ATF_CHECK(tries(&handles, "2001:db8::b", true, now + 1));
+	ATF_CHECK(tries(&handles, "2001:db8::1", false, now += 500));
+	now += 2 * (uint64_t)PENALTY_FIRST;
+	ATF_CHECK(tries(&handles, "2001:db8::a", true, now - 500));
+	ATF_CHECK(!tries(&handles, "2001:db8::1", false, now - 1));
+	ATF_CHECK(tries(&handles, "2001:db8::1", false, now));
+	handles_free(&handles);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, session_keys);
@@ -704,5 +727,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, lost_runs);
 	ATF_TP_ADD_TC(tp, nothing_proved);
 	ATF_TP_ADD_TC(tp, guesses_by_64);
+	ATF_TP_ADD_TC(tp, newcomers_of_64);
 	return atf_no_error();
 }

@@ -170,6 +170,7 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 		return PENALTY_ALL;
 	}
 	penalty->busy += INTERVAL;
+	source->before = source->failed;
 	source->failed = now;
 	if (source->failures < UINT32_MAX)
 		source->failures++;
@@ -187,6 +188,7 @@ penalty_take_back(struct penalty *penalty, struct ipaddr charged,
 
 	source->failures =
 	    others && source->failures > 0 ? source->failures - 1 : 0;
+	source->failed = source->before;
 	source_get(penalty, addr, outbound, now)->success = now;
 	if (penalty->busy >= INTERVAL)
 		penalty->busy -= INTERVAL;

@@ -90,6 +90,7 @@ struct penalty {
 		bool outbound;
 		uint32_t failures;
 		uint64_t failed; /* time of the last failure */
+		uint64_t before; /* what "failed" was until then */
 		uint64_t success; /* time of the last success, or 0 */
 	} sources[PENALTY_SETS][PENALTY_WAYS];
 };
@@ -124,7 +125,8 @@ enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool stranger, uint64_t now);
 /*
  * Call this when a key exchange with addr has succeeded. Takes back the failure
- * that penalty_charge() counted for "charged" when the exchange began.
+ * that penalty_charge() counted for "charged" when the exchange began, and the
+ * wait that this failure started.
  */
 void penalty_take_back(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now);
