@@ -5,6 +5,7 @@
 
 #include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/frame.h"
+#include "weaved/engine/frame/ipv6.h"
 #include "weaved/engine/overlay/arp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
@@ -23,12 +24,33 @@ mark(const struct frame *frame)
 	free(copy);
 }
 
+static void
+cut_ipv6(const struct frame *frame, uint32_t mtu)
+{
+	uint8_t answer[IPV6_TOO_BIG_MAX], *out = malloc(FRAME_ETHERNET + mtu);
+	size_t offset = 0, before = 0, len;
+	uint64_t paid = 0;
+
+	if (ipv6_too_big(frame, mtu, 2, &paid, 0, answer) > sizeof(answer))
+		abort();
+	if (out == NULL)
+		return;
+	while ((len = ipv6_fragment(frame, mtu, 1, &offset, out)) != 0) {
+		if (len > FRAME_ETHERNET + mtu || offset <= before)
+			abort();
+		before = offset;
+	}
+	if (offset > frame->len ||
+	    (offset > 0) != ipv6_can_fragment(frame, mtu))
+		abort();
+	free(out);
+}
+
 /* The first two bytes of the input are the MTU. */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	uint8_t answer[FRAME_TOO_BIG_MAX], *out;
-	uint8_t answer6[FRAME_TOO_BIG6_MAX];
 	struct frame frame = {0};
 	size_t offset = 0, part, payload = 0;
 	uint32_t mtu;
@@ -43,9 +65,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	frame_decode(&frame);
 	arp_decode(&frame, &(struct arp_request){0});
 	mark(&frame);
-	if (frame_answerable6(&frame) &&
-	    frame_too_big6(&frame, mtu, answer6) > sizeof(answer6))
-		abort();
+	cut_ipv6(&frame, mtu);
 	if (frame.class != FRAME_IPV4)
 		return 0;
 	if (frame_answerable(&frame) &&

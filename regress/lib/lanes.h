@@ -8,8 +8,12 @@
 /* The source ports of four lanes, as lanes_send_from() takes them. */
 #define LANES_FOUR "6783 61008 61009 61010"
 #define LANES_SHARED "6783"
-/* A rule of nftables for the mesh's packets that are too long to be tests. */
-#define LANES_FRAMES "udp dport 6783 udp length > 300"
+/*
+ * A rule of nftables for the mesh's packets that are no tests. A test is short,
+ * or as large as the underlay allows by IPv6 or IPv4.
+ */
+#define LANES_FRAMES \
+	"udp dport 6783 udp length > 300 udp length != { 1460, 1480 }"
 
 /*
  * Defines the cases NAME and NAME_tsan. The second one runs the weaved that was

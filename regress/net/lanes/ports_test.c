@@ -73,6 +73,28 @@ LANES_CASES(blocked_later)
 	lanes_finish(pair.net, load);
 }
 
+/*
+ * The link that one lane's port leads to drops large packets, even if they are
+ * only one byte too large. Other lanes, whose packets just fit, keep their port.
+ */
+ATF_TC_WITHOUT_HEAD(narrow_link);
+ATF_TC_BODY(narrow_link, tc)
+{
+	struct pair pair = lanes_pair(NET_ENCRYPTED);
+	struct load *load;
+
+	/* A veth passes joined packets on whole. */
+	host_option(pair.a, "offload-udp-send", "no");
+	load = lanes_start(&pair);
+	block(pair.b, "udp sport 61009 meta length >= 1500");
+	NET_WAIT(30, lanes_send_from(pair.a, load, "6783 61008 61010"));
+	unblock(pair.b);
+	lanes_require(pair.a, load, LANES_FOUR);
+	ATF_CHECK_EQ(0, host_counter(pair.b, "overlay.drop.short_frame"));
+	ATF_CHECK_EQ(0, host_counter(pair.b, "overlay.drop.bad_special"));
+	lanes_finish(pair.net, load);
+}
+
 ATF_TC_WITHOUT_HEAD(port_in_use);
 ATF_TC_BODY(port_in_use, tc)
 {
@@ -149,6 +171,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, one_port_open);
 	ATF_TP_ADD_TC(tp, blocked_from_start);
 	LANES_ADD(tp, blocked_later);
+	ATF_TP_ADD_TC(tp, narrow_link);
 	ATF_TP_ADD_TC(tp, port_in_use);
 	ATF_TP_ADD_TC(tp, ipv6);
 	ATF_TP_ADD_TC(tp, sixteen);

@@ -158,56 +158,6 @@ ATF_TC_BODY(unanswered, tc)
 	ATF_CHECK(!answerable(16, 255));
 }
 
-static struct frame
-ipv6_frame(uint8_t *data, size_t len)
-{
-	struct frame frame = {.data = data, .len = len};
-
-	memset(data, 0, len);
-	memcpy(data, "\2\0\0\0\0\2\2\0\0\0\0\1\x86\xdd\x60", 15);
-	data[FRAME_ETHERNET + 6] = 17; /* UDP */
-	data[FRAME_ETHERNET + 8] = data[FRAME_ETHERNET + 24] = 0xfd;
-	data[FRAME_ETHERNET + 23] = 1;
-	data[FRAME_ETHERNET + 39] = 2;
-	frame_decode(&frame);
-	return frame;
-}
-
-ATF_TC_WITHOUT_HEAD(too_big6);
-ATF_TC_BODY(too_big6, tc)
-{
-	uint8_t data[FRAME_ETHERNET + 1376], out[FRAME_TOO_BIG6_MAX];
-	struct frame frame = ipv6_frame(data, sizeof(data));
-	const uint8_t *ip = out + FRAME_ETHERNET;
-
-	ATF_CHECK(frame_answerable6(&frame));
-	ATF_REQUIRE_EQ(sizeof(out), frame_too_big6(&frame, 1300, out));
-	ATF_CHECK_EQ(0, memcmp(out, "\2\0\0\0\0\1\2\0\0\0\0\2\x86\xdd", 14));
-	ATF_CHECK_EQ(0, memcmp(ip + 8, data + FRAME_ETHERNET + 24, 16));
-	ATF_CHECK_EQ(0, memcmp(ip + 24, data + FRAME_ETHERNET + 8, 16));
-	ATF_CHECK_EQ(0, memcmp(ip + 40, "\2\0", 2));
-	ATF_CHECK_EQ(0, memcmp(ip + 44, "\0\0\5\x14", 4));
-	ATF_CHECK_EQ(0, memcmp(ip + 48, data + FRAME_ETHERNET, 1280 - 48));
-	ATF_CHECK_EQ(0xffff,
-	    checksum_fold(checksum_add(
-		checksum_pseudo(ip, true, 58, 1280 - 40), ip + 40, 1280 - 40)));
-	data[FRAME_ETHERNET + 24] = 0xff; /* multicast */
-	ATF_CHECK(!frame_answerable6(&frame));
-	/* IPv4 hosts behind NAT64 have addresses in 64:ff9b::/96. */
-	memcpy(data + FRAME_ETHERNET + 24, "\0\x64\xff\x9b", 4);
-	ATF_CHECK(frame_answerable6(&frame));
-	memset(data + FRAME_ETHERNET + 24, 0, 4); /* ::2 */
-	ATF_CHECK(!frame_answerable6(&frame));
-	frame = ipv6_frame(data, sizeof(data));
-	data[FRAME_ETHERNET + 6] = 58; /* ICMPv6 */
-	data[FRAME_ETHERNET + 40] = 1; /* unreachable */
-	ATF_CHECK(!frame_answerable6(&frame));
-	data[FRAME_ETHERNET + 40] = 128; /* echo request */
-	ATF_CHECK(frame_answerable6(&frame));
-	frame.len = FRAME_ETHERNET + 40;
-	ATF_CHECK(!frame_answerable6(&frame));
-}
-
 /*
  * The longest IP header is decoded, even if the header says that the packet is
  * longer than the frame. A header that is too short, or whose options do not
@@ -252,7 +202,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, classes);
 	ATF_TP_ADD_TC(tp, fragments);
 	ATF_TP_ADD_TC(tp, too_big);
-	ATF_TP_ADD_TC(tp, too_big6);
 	ATF_TP_ADD_TC(tp, unanswered);
 	ATF_TP_ADD_TC(tp, edges);
 	return atf_no_error();

@@ -79,6 +79,20 @@ OVERLAY_TEST(silent_hole, "search to 1238 behind a hole at 1300")
 	}
 }
 
+OVERLAY_TEST(huge_broadcast, "is dropped if no datagram can hold it")
+{
+	static uint8_t frame[65500];
+
+	world_start();
+	world_connect(1, 2, true, NULL);
+	ATF_REQUIRE(run_until(both_established, 400));
+	make_ipv4(frame, 1, 0, 100, false);
+	frame[12] = 0x88;
+	tap_send(1, frame, sizeof(frame));
+	settle();
+	ATF_CHECK_EQ(1, drops(1, NAME(2), "too_big_broadcast").count);
+}
+
 static bool
 below_hole(void)
 {
@@ -386,6 +400,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, silent_hole);
 	ATF_TP_ADD_TC(tp, hole_comes_and_goes);
+	ATF_TP_ADD_TC(tp, huge_broadcast);
 	ATF_TP_ADD_TC(tp, outage);
 	ATF_TP_ADD_TC(tp, narrow_path);
 	ATF_TP_ADD_TC(tp, narrower_path);

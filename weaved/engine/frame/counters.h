@@ -49,10 +49,7 @@ enum overlay_drop {
 	DROP_TOO_BIG, /* the frame is too big, but no ICMP answer is allowed */
 	/* the frame is too big; its sender got ICMP "fragmentation needed" */
 	DROP_TOO_BIG_ANSWERED,
-	/*
-	 * Always 0, because broadcasts are fragmented. The counter stays,
-	 * because released versions export it as a metric.
-	 */
+	/* a broadcast that is not IP and fits into no datagram */
 	DROP_TOO_BIG_BROADCAST,
 	DROP_NO_BUFFER,
 	/* Errors when sending packets or writing to the TAP: */

@@ -2,10 +2,7 @@
 
 #include <string.h>
 
-#include "weaved/engine/frame/checksum.h"
-
 #define ETHERTYPE_IPV4 0x0800
-#define ETHERTYPE_IPV6 0x86dd
 /* minimum length of a frame, bytes; shorter ones are padded */
 #define ETHERNET_MIN 60
 #define IP_MIN 20
@@ -13,11 +10,6 @@
 #define IP_FLAG_MF 0x2000
 #define IP_OFFSET 0x1fff
 #define PROTOCOL_ICMP 1
-#define IP6_HEADER 40
-#define PROTOCOL_ICMP6 58
-#define ICMP6_TOO_BIG 2
-/* first type that is no error; lower types report errors */
-#define ICMP6_INFORMATIONAL 128
 #define ICMP_HEADER 8
 /*
  * An ICMP error quotes the IP header of the rejected packet and this many bytes
@@ -30,7 +22,6 @@ static void put16(uint8_t *, size_t);
 static void put_checksum(uint8_t *, size_t, size_t);
 static bool ip_options_valid(const uint8_t *, size_t);
 static bool ip_is_host(const uint8_t *);
-static bool ip6_is_host(const uint8_t *);
 static bool icmp_is_error(uint8_t);
 static void frame_decode_ipv4(struct frame *);
 
@@ -123,16 +114,6 @@ ip_is_host(const uint8_t *p)
 	return p[0] != 0 && p[0] != 127 && p[0] < 224;
 }
 
-/*
- * Returns true if the IPv6 address at p is that of a single host. Addresses
- * below 1:: have special meanings, such as "unspecified" and loopback.
- */
-static bool
-ip6_is_host(const uint8_t *p)
-{
-	return get16(p) != 0 && p[0] != 0xff;
-}
-
 /* Returns true for the types of ICMP messages that report errors. */
 static bool
 icmp_is_error(uint8_t type)
@@ -185,54 +166,6 @@ frame_too_big(
 	memcpy(icmp + ICMP_HEADER, from, quoted);
 	put_checksum(icmp, icmp_len, 2);
 	return FRAME_ETHERNET + IP_MIN + icmp_len;
-}
-
-bool
-frame_answerable6(const struct frame *frame)
-{
-	const uint8_t *ip = frame->data + FRAME_ETHERNET;
-	size_t icmp = FRAME_ETHERNET + IP6_HEADER;
-
-	return frame->class == FRAME_OTHER && frame->len > icmp &&
-	    get16(frame->data + 12) == ETHERTYPE_IPV6 && ip[0] >> 4 == 6 &&
-	    ip6_is_host(ip + 8) && ip6_is_host(ip + 24) &&
-	    (ip[6] != PROTOCOL_ICMP6 ||
-		frame->data[icmp] >= ICMP6_INFORMATIONAL);
-}
-
-size_t
-frame_too_big6(
-    const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG6_MAX])
-{
-	const uint8_t *from = frame->data + FRAME_ETHERNET;
-	uint8_t *ip = out + FRAME_ETHERNET, *icmp = ip + IP6_HEADER;
-	size_t quoted = frame->len - FRAME_ETHERNET;
-	size_t icmp_len;
-
-	if (quoted > FRAME_IPV6_MIN - IP6_HEADER - ICMP_HEADER)
-		quoted = FRAME_IPV6_MIN - IP6_HEADER - ICMP_HEADER;
-	icmp_len = ICMP_HEADER + quoted;
-
-	memcpy(out, frame->data + FRAME_MAC, FRAME_MAC);
-	memcpy(out + FRAME_MAC, frame->data, FRAME_MAC);
-	memcpy(out + 12, frame->data + 12, 2);
-
-	memset(ip, 0, IP6_HEADER + ICMP_HEADER);
-	ip[0] = 0x60;
-	put16(ip + 4, icmp_len);
-	ip[6] = PROTOCOL_ICMP6;
-	ip[7] = 64;
-	memcpy(ip + 8, from + 24, 16);
-	memcpy(ip + 24, from + 8, 16);
-
-	icmp[0] = ICMP6_TOO_BIG;
-	put16(icmp + 6, mtu);
-	memcpy(icmp + ICMP_HEADER, from, quoted);
-	checksum_put(icmp + 2,
-	    checksum_add(checksum_pseudo(ip, true, PROTOCOL_ICMP6, icmp_len),
-		icmp, icmp_len),
-	    false);
-	return FRAME_ETHERNET + IP6_HEADER + icmp_len;
 }
 
 void

@@ -14,8 +14,6 @@
 /* length of an Ethernet header, bytes; frames have no FCS */
 #define FRAME_ETHERNET 14
 #define FRAME_TOO_BIG_MAX (FRAME_ETHERNET + 20 + 8 + 60 + 8)
-#define FRAME_IPV6_MIN 1280 /* smallest MTU of IPv6, RFC 8200, section 5 */
-#define FRAME_TOO_BIG6_MAX (FRAME_ETHERNET + FRAME_IPV6_MIN)
 #define FRAME_FRAGMENT_MIN 68 /* smallest MTU for fragments, RFC 791 */
 
 struct segments;
@@ -79,15 +77,6 @@ bool frame_answerable(const struct frame *frame);
  */
 size_t frame_too_big(
     const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG_MAX]);
-
-/*
- * Like frame_answerable() and frame_too_big(), but for a FRAME_OTHER that
- * contains IPv6. The answer to it is the ICMPv6 error "packet too big" (RFC
- * 4443, 2.4 and 3.2). mtu is at least FRAME_IPV6_MIN.
- */
-bool frame_answerable6(const struct frame *frame);
-size_t frame_too_big6(
-    const struct frame *frame, uint32_t mtu, uint8_t out[FRAME_TOO_BIG6_MAX]);
 
 /* Clears DF in a FRAME_IPV4 and sets its identification. */
 void frame_clear_df(uint8_t *data, uint16_t id);

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "weaved/engine/frame/ipv6.h"
 #include "weaved/engine/frame/partial.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -64,36 +65,42 @@ overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)
 }
 
 /*
- * Sends the ICMP error in the name of the frame's receiver. So that receiver
- * must be ours, or the other host would learn its MAC address at a wrong place.
+ * Sends an ICMP error to the frame's sender. Returns true if the frame is to be
+ * dropped; a multicast is delivered in any case. The error about a unicast has
+ * the MAC address of the frame's receiver. So that receiver must be ours, or
+ * the other host would learn its address at a wrong place.
  */
 static bool
-answer(struct overlay *overlay, const struct frame *frame, uint64_t now)
+refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)
 {
-	uint8_t out[FRAME_TOO_BIG6_MAX];
+	uint8_t out[IPV6_TOO_BIG_MAX];
 	uint32_t mtu = overlay->conf.mtu;
 	struct frame error = {
 	    .data = out, .first = overlay->conf.name, .last = frame->first};
+	bool group = ipv6_is_multicast(frame);
 
-	if (mactable_lookup(overlay->macs, frame->data, now) != error.first)
+	if (!group &&
+	    mactable_lookup(overlay->macs, frame->data, now) != error.first)
 		return false;
 	if (frame->df && frame_answerable(frame))
 		error.len = frame_too_big(frame, mtu, out);
-	else if (mtu >= FRAME_IPV6_MIN && frame_answerable6(frame))
-		error.len = frame_too_big6(frame, mtu, out);
 	else
+		error.len = ipv6_too_big(
+		    frame, mtu, error.first, &overlay->too_big_paid, now, out);
+	if (error.len == 0)
 		return false;
 	frame_decode(&error);
-	overlay_drop(overlay, DROP_TOO_BIG_ANSWERED);
 	overlay_route_send(
 	    overlay, overlay_route_next_hop(overlay, error.last), &error, now);
-	return true;
+	return !group;
 }
 
 static void
 write_fragments(
     struct overlay *overlay, struct frame frame, uint8_t *copy, uint8_t *out)
 {
+	uint32_t id = (uint32_t)overlay->conf.name + overlay->next_ip_id++;
+	uint32_t mtu = overlay->conf.mtu;
 	size_t offset = 0, len;
 
 	lane_inject_deferred(overlay->lane); /* to keep the order */
@@ -101,9 +108,10 @@ write_fragments(
 	if (frame.partial)
 		partial_complete(copy, frame.len);
 	if (frame.df)
-		frame_clear_df(copy, overlay->next_ip_id++);
-	while ((len = frame_fragment(
-		    &frame, overlay->conf.mtu, &offset, out)) != 0) {
+		frame_clear_df(copy, (uint16_t)id);
+	while ((len = frame.class == FRAME_IPV4
+		       ? frame_fragment(&frame, mtu, &offset, out)
+		       : ipv6_fragment(&frame, mtu, id, &offset, out)) != 0) {
 		coalesce_put(overlay->lane->coalesce, out, len, false);
 		coalesce_flush(overlay->lane->coalesce);
 	}
@@ -115,9 +123,12 @@ overlay_too_large(
 {
 	struct packet *copy, *out;
 
-	if (answer(overlay, frame, now))
+	if (refuse(overlay, frame, now)) {
+		overlay_drop(overlay, DROP_TOO_BIG_ANSWERED);
 		return true;
-	if (frame->class != FRAME_IPV4)
+	}
+	if (frame->class != FRAME_IPV4 &&
+	    !ipv6_can_fragment(frame, overlay->conf.mtu))
 		return false;
 	copy = packet_get(overlay->pool);
 	out = packet_get(overlay->pool);

@@ -209,8 +209,9 @@ struct overlay {
 	/* The lane whose thread holds the lock, and its pool. */
 	struct lane *lane;
 	struct packet_pool *pool;
-	/* IPv4 identification for the next received packet whose DF we clear */
-	uint16_t next_ip_id;
+	/* counts the identifications that we have given to received packets */
+	uint32_t next_ip_id;
+	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
 	bool unsealing; /* we are handling the contents of a carrier frame */
 	struct mactable *macs;
 	struct overlay_fast *fast; /* NULL without a fast path */

@@ -46,8 +46,9 @@ struct sleeve {
 		unsigned frames; /* frames in the datagram being filled */
 	} path[PATHS];
 	enum sleeve_path last_ipv4_path;
-	/* IPv4 identification for the next packet whose DF we clear */
-	uint16_t next_ip_id;
+	/* counts the identifications that we have given to pods' packets */
+	uint32_t next_ip_id;
+	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
 
 	/* number of heartbeats sent since sleeve_confirm() */
 	unsigned heartbeats;
@@ -61,6 +62,7 @@ struct sleeve {
 	struct liveness liveness;
 	/* For how many more rounds of tests each lane may use its own port. */
 	uint8_t port_rounds[CTL_LANES_MAX];
+	uint64_t ports_due; /* when to test the ports of an idle connection */
 	/* No test from the mesh's port was answered since the last round. */
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
@@ -92,9 +94,12 @@ void sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
     struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
     uint64_t now);
-/* Sends len zeros as a special frame with DF, from this lane's own port. */
-void sleeve_send_special_from(
-    struct sleeve *sleeve, unsigned lane, size_t len, uint64_t now);
+/*
+ * Sends len zeros as a special frame with DF, from this lane's own port. The
+ * packet also gets this many empty frames.
+ */
+void sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
+    size_t empty, uint64_t now);
 
 /* sleeve_ports.c */
 /* Call this with each round of tests from the mesh's port. */

@@ -1,34 +1,53 @@
 /*
  * Tests whether the peer receives packets from the lanes' own source ports
- * (docs/protocol.md 15). NAT or a firewall may let only the mesh's port pass.
- * The test of lane k has the size of an MTU of PORT_TEST + k, which no search
- * for the MTU tries.
+ * (docs/protocol.md 15). NAT or a firewall may let only the mesh's port pass,
+ * and a router may choose a link with a smaller MTU by the port. So a test is
+ * as large as the largest packet with frames.
+ *
+ * The peer answers with the length of the test's frame, and that length must
+ * name the lane. So the frame is short, and empty frames, which every peer
+ * ignores, fill the packet. Each lane has SLEEVE_FRAME_HEADER lengths, so that
+ * the packet can have any size.
  */
 #include <string.h>
 
 #include "weaved/engine/sleeve/sleeve_internal.h"
 
-#define PORT_TEST 32
+#define PORT_TEST 32 /* the shortest test of lane 1, as an MTU */
+/* Below this MTU, a test of the path could be taken for that of a port. */
+#define PORT_MTU_MIN (PORT_TEST + CTL_LANES_MAX * SLEEVE_FRAME_HEADER)
 /*
  * An answer lets a lane use its port for this many rounds. A port is not given
  * up after one lost test, because each change of port can reorder packets.
  */
 #define PORT_ROUNDS 4
+#define PORT_IDLE 600000 /* between two rounds while no frames are sent, ms */
 
 /*
  * While the mesh's port gets no answers, the others are not tested, and so are
  * given up. Otherwise their packets would hide from liveness.c that the packets
- * of lane 0 get lost.
+ * of lane 0 get lost. An idle connection spares most rounds, because the tests
+ * are large.
  */
 void
 sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
 {
+	uint32_t mtu = sleeve->pmtu.mtu == PMTU_UNLIMITED
+	    ? *sleeve->conf.pod_mtu
+	    : sleeve->pmtu.mtu;
+	uint32_t len = PORT_TEST + (mtu - PORT_TEST) % SLEEVE_FRAME_HEADER;
+
+	if (!sleeve->busy && !sleeve->liveness.asked && now < sleeve->ports_due)
+		return;
+	sleeve->ports_due = now + PORT_IDLE;
 	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++) {
 		if (sleeve->port_rounds[lane] > 0)
 			sleeve->port_rounds[lane]--;
-		if (!sleeve->unanswered)
+		if (!sleeve->unanswered && mtu >= PORT_MTU_MIN)
 			sleeve_send_special_from(sleeve, lane,
-			    PORT_TEST + lane + FRAME_ETHERNET, now);
+			    len + FRAME_ETHERNET,
+			    (mtu - len) / SLEEVE_FRAME_HEADER, now);
+		len += SLEEVE_FRAME_HEADER;
 	}
 	sleeve->unanswered = true;
 }
@@ -36,11 +55,14 @@ sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
 bool
 sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu)
 {
-	if (mtu <= PORT_TEST || mtu > PORT_TEST + sleeve->conf.ports) {
+	uint32_t lane = 1 + (mtu - PORT_TEST) / SLEEVE_FRAME_HEADER;
+
+	if (mtu < PORT_TEST || lane > sleeve->conf.ports ||
+	    sleeve->pmtu.mtu < PORT_MTU_MIN) {
 		sleeve->unanswered = false;
 		return false;
 	}
-	sleeve->port_rounds[mtu - PORT_TEST] = PORT_ROUNDS;
+	sleeve->port_rounds[lane] = PORT_ROUNDS;
 	return true;
 }
 
@@ -48,6 +70,7 @@ void
 sleeve_forget_ports(struct sleeve *sleeve)
 {
 	memset(sleeve->port_rounds, 0, sizeof(sleeve->port_rounds));
+	sleeve->ports_due = 0;
 	sleeve->unanswered = false;
 }
 

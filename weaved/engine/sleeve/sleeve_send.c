@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "weaved/engine/frame/ecn.h"
+#include "weaved/engine/frame/ipv6.h"
 #include "weaved/engine/frame/partial.h"
 #include "weaved/engine/frame/segment.h"
 #include "weaved/engine/sleeve/sleeve_internal.h"
@@ -38,7 +39,7 @@ static void sleeve_send_without_df(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_refuse_too_big(
     struct sleeve *, const struct frame *, uint64_t);
-static bool sleeve_refuse_ipv6(struct sleeve *, const struct frame *, uint64_t);
+static void sleeve_send_large(struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_completed(
     struct sleeve *, const struct frame *, uint64_t);
 static void sleeve_send_fragments(
@@ -166,7 +167,9 @@ sleeve_reserve(struct sleeve *sleeve, enum sleeve_path path,
 		sleeve_close_datagram(sleeve, path);
 	if (sleeve->path[path].open == 0) {
 		if (header + need > most) {
-			sleeve_drop(sleeve, DROP_TOO_BIG);
+			sleeve_drop(sleeve,
+			    frame->broadcast ? DROP_TOO_BIG_BROADCAST
+					     : DROP_TOO_BIG);
 			return NULL;
 		}
 		if (!sleeve_begin_datagram(sleeve, path, size, now)) {
@@ -301,7 +304,7 @@ sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 	    sleeve, path, sleeve->conf.remote, 0, data, len, now);
 }
 
-/* Makes the path's next packet. Returns NULL if no buffer is free. */
+/* Begins the path's next packet. Returns NULL if no buffer is free. */
 static struct packet *
 sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
     const uint8_t *data, size_t len, uint64_t now)
@@ -323,8 +326,8 @@ sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
 		memcpy(out, data, len);
 	else
 		memset(out, 0, len);
-	packet_end_datagram(packet);
 	sleeve->path[path].packet = packet;
+	sleeve->path[path].open = packet->len;
 	return packet;
 }
 
@@ -344,14 +347,17 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
 }
 
 void
-sleeve_send_special_from(
-    struct sleeve *sleeve, unsigned lane, size_t len, uint64_t now)
+sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
+    size_t empty, uint64_t now)
 {
 	struct packet *packet =
 	    sleeve_put_special(sleeve, PATH_DF, NULL, len, now);
 
 	if (packet == NULL)
 		return;
+	while (empty-- > 0)
+		sleeve_packet_add(
+		    packet, sleeve->conf.ours, sleeve->conf.peer, 0);
 	packet->to = sleeve->conf.remote;
 	packet->lane = (uint8_t)lane;
 	sleeve_flush_path(sleeve, PATH_DF, now);
@@ -375,7 +381,7 @@ sleeve_send_without_df(
 		return;
 	}
 	memcpy(packet->data, frame->data, frame->len);
-	frame_clear_df(packet->data, sleeve->next_ip_id++);
+	frame_clear_df(packet->data, (uint16_t)sleeve->next_ip_id++);
 	copy.data = packet->data;
 	frame_decode(&copy);
 	sleeve_send(sleeve, &copy, now);
@@ -410,27 +416,35 @@ sleeve_refuse_too_big(
 }
 
 /*
- * Handles a frame that is too big and is not IPv4. If it is IPv6, and IPv6
- * accepts our MTU, drops the frame, reports the MTU to its sender by ICMPv6,
- * and returns true. Otherwise the caller sends the frame in a packet that the
- * kernel fragments.
+ * Handles a frame that is too big and is not IPv4. The sender of an IPv6 packet
+ * is told the MTU, unless that is less than IPv6 accepts. What is not refused
+ * so goes in fragments: those of the kernel if they are known to arrive, or
+ * else, for IPv6, our own.
  */
-static bool
-sleeve_refuse_ipv6(
+static void
+sleeve_send_large(
     struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 {
-	uint8_t out[FRAME_TOO_BIG6_MAX];
+	uint8_t out[IPV6_TOO_BIG_MAX];
 	struct frame answer = {
 	    .data = out, .first = frame->last, .last = frame->first};
+	bool group = ipv6_is_multicast(frame);
 
-	if (sleeve_mtu(sleeve) < FRAME_IPV6_MIN || frame->broadcast ||
-	    !frame_answerable6(frame))
-		return false;
-	sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
-	answer.len = frame_too_big6(frame, sleeve_mtu(sleeve), out);
-	frame_decode(&answer);
-	sleeve->ops->answer(sleeve->arg, &answer, now);
-	return true;
+	/* A flooded unicast's receiver may not be at frame->last. */
+	if (group || !frame->broadcast)
+		answer.len = ipv6_too_big(frame, sleeve_mtu(sleeve),
+		    frame->last, &sleeve->too_big_paid, now, out);
+	if (answer.len != 0) {
+		frame_decode(&answer);
+		sleeve->ops->answer(sleeve->arg, &answer, now);
+	}
+	if (answer.len != 0 && !group)
+		sleeve_drop(sleeve, DROP_TOO_BIG_ANSWERED);
+	else if (!sleeve_has_fragments(sleeve) &&
+	    ipv6_can_fragment(frame, sleeve_mtu(sleeve)))
+		sleeve_send_fragments(sleeve, frame, now);
+	else
+		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
 }
 
 /*
@@ -488,7 +502,7 @@ sleeve_send_fragments(
 {
 	struct packet *packet = packet_get(*sleeve->pool);
 	struct frame part = {.first = frame->first, .last = frame->last};
-	uint32_t mtu = sleeve_limit(sleeve, frame);
+	uint32_t id = (uint32_t)sleeve->conf.uid; /* random, RFC 7739 */
 	size_t offset = 0;
 
 	if (packet == NULL) {
@@ -496,9 +510,17 @@ sleeve_send_fragments(
 		return;
 	}
 	part.data = packet->data;
-	while (
-	    (part.len = frame_fragment(frame, mtu, &offset, packet->data)) != 0)
-		sleeve_put_frame(sleeve, PATH_DF, &part, now);
+	if (frame->class == FRAME_IPV4) {
+		while ((part.len = frame_fragment(frame,
+			    sleeve_limit(sleeve, frame), &offset,
+			    packet->data)) != 0)
+			sleeve_put_frame(sleeve, PATH_DF, &part, now);
+	} else {
+		id += sleeve->next_ip_id++;
+		while ((part.len = ipv6_fragment(frame, sleeve_mtu(sleeve), id,
+			    &offset, packet->data)) != 0)
+			sleeve_put_frame(sleeve, PATH_NODF, &part, now);
+	}
 	packet_put(*sleeve->pool, packet);
 }
 
@@ -576,11 +598,12 @@ sleeve_send(struct sleeve *sleeve, const struct frame *frame, uint64_t now)
 		sleeve_drop(sleeve, DROP_NO_ADDRESS);
 	else if (frame->segments != NULL)
 		sleeve_send_segments(sleeve, frame, now);
-	else if (frame->class != FRAME_IPV4) {
-		if (frame->len <= sleeve_mtu(sleeve) + FRAME_ETHERNET ||
-		    !sleeve_refuse_ipv6(sleeve, frame, now))
-			sleeve_put_frame(sleeve, PATH_NODF, frame, now);
-	} else if (frame->df && too_big)
+	else if (frame->class != FRAME_IPV4 &&
+	    frame->len > sleeve_mtu(sleeve) + FRAME_ETHERNET)
+		sleeve_send_large(sleeve, frame, now);
+	else if (frame->class != FRAME_IPV4)
+		sleeve_put_frame(sleeve, PATH_NODF, frame, now);
+	else if (frame->df && too_big)
 		sleeve_refuse_too_big(sleeve, frame, now);
 	else if (frame->df)
 		sleeve_put_frame(sleeve, PATH_DF, frame, now);
