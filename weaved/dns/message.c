@@ -1,6 +1,7 @@
 #include <sys/param.h>
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <sodium.h>
 #include <string.h>
 #include <strings.h>
@@ -14,6 +15,9 @@
 #define FLAG_TRUNCATED 0x0200
 #define FLAG_RECURSE 0x0100
 #define FLAG_CAN_RECURSE 0x0080
+#define FLAG_UNCHECKED 0x0010
+#define FLAG_CODE 0x000f
+#define OPT_DNSSEC 0x8000 /* the flag DO, RFC 3225 */
 
 #define TYPE_A 1
 #define TYPE_PTR 12
@@ -23,11 +27,11 @@
 #define CLASS_IN 1
 
 #define LABEL_MAX 63
-#define NAME_LEN_MAX 255 /* on the wire, bytes */
-#define RECORD_LEN 12 /* of a record of ours without its data, bytes */
+#define NAME_LEN_MAX 255 /* longest name on the wire, bytes */
+#define RECORD_LEN 12 /* length of our records without their data, bytes */
 #define OPT_LEN 11
 #define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
-#define EDNS_ROOM 1232 /* with EDNS: needs no fragments in the overlay */
+#define EDNS_ROOM 1232 /* the same with EDNS; so much needs no fragments */
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
 
@@ -35,7 +39,7 @@ static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
 static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
 static bool read_reverse(char *, uint32_t *);
-static void classify(char *, struct dns_question *);
+static void classify(char *, bool, struct dns_question *);
 static size_t write_name(const char *, uint8_t[NAMES_SIZE]);
 static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
 
@@ -94,22 +98,31 @@ read_reverse(char *name, uint32_t *addr)
 	return true;
 }
 
-/* A name of one label is a container's, if the question is for addresses. */
+/*
+ * A name without dots is a container's if the question is for addresses. For
+ * other types it may also be a top-level domain.
+ */
 static void
-classify(char *name, struct dns_question *question)
+classify(char *name, bool internet, struct dns_question *question)
 {
 	const char *dot = strchr(name, '.');
+	bool single = dot != NULL && dot[1] == '\0';
 
 	if (names_in_domain(name) ||
-	    (dot != NULL && dot[1] == '\0' &&
+	    (single &&
 		(question->type == TYPE_A || question->type == TYPE_AAAA ||
 		    question->type == TYPE_ANY))) {
 		question->kind = DNS_NAME;
-		if (!names_complete(name, question->name))
-			question->name[0] = '\0';
-	} else if (question->type == TYPE_PTR &&
+		if (!internet)
+			question->error = DNS_REFUSED;
+	} else if (single && internet)
+		question->kind = DNS_SHORT;
+	else if (question->type == TYPE_PTR && internet &&
 	    read_reverse(name, &question->addr))
 		question->kind = DNS_ADDRESS;
+	if ((question->kind == DNS_NAME || question->kind == DNS_SHORT) &&
+	    !names_complete(name, question->name))
+		question->name[0] = '\0';
 }
 
 bool
@@ -135,15 +148,16 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	question->end += name_len + 4;
 	after = query + question->end;
 	question->type = get16(after - 4);
+	classify(name, get16(after - 2) == CLASS_IN, question);
 	if (get16(query + 10) != 0 && len - question->end >= OPT_LEN &&
 	    after[0] == 0 && get16(after + 1) == TYPE_OPT) {
 		question->edns = true;
 		question->room =
 		    MIN(MAX(get16(after + 3), PLAIN_ROOM), EDNS_ROOM);
+		question->dnssec = (get16(after + 7) & OPT_DNSSEC) != 0;
+		if (after[6] != 0 && question->kind != DNS_OUTSIDE)
+			question->error = DNS_BADVERS;
 	}
-	classify(name, question);
-	if (question->kind == DNS_NAME && get16(after - 2) != CLASS_IN)
-		question->error = DNS_REFUSED;
 	return true;
 }
 
@@ -164,7 +178,7 @@ dns_found_add(struct dns_found *found, const struct ctl_name *row)
 	found->addrs[at] = row->addr;
 }
 
-/* Returns the name's length on the wire, or 0 if a peer has made a bad one. */
+/* Returns the length on the wire, or 0 for a bad name, which a peer can send. */
 static size_t
 write_name(const char *name, uint8_t wire[NAMES_SIZE])
 {
@@ -200,7 +214,7 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	size_t room = (tcp ? DNS_ANSWER_MAX : question->room) - question->end -
 	    (question->edns ? OPT_LEN : 0);
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
-	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE));
+	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
 	uint8_t *at = out + question->end, name[NAMES_SIZE];
 	size_t n = 0, len;
 
@@ -208,9 +222,11 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	if (found != NULL)
 		flags |= FLAG_AUTHORITY;
 	if (found == NULL)
-		flags |= code;
+		flags |= code & FLAG_CODE;
 	else if (found->naddrs == 0) {
-		if (strcasecmp(question->name, NAMES_DOMAIN) != 0)
+		/* NXDOMAIN would deny the names below, too (RFC 8020). */
+		if (!found->below &&
+		    strcasecmp(question->name, NAMES_DOMAIN) != 0)
 			flags |= DNS_NXDOMAIN;
 	} else if (question->kind == DNS_ADDRESS) {
 		/* The question is short, so the longest name has room. */
@@ -233,7 +249,41 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	if (question->edns) {
 		memset(at, 0, OPT_LEN);
 		put16(put16(at + 1, TYPE_OPT), EDNS_ROOM);
+		at[5] = (uint8_t)(code >> 4);
+		put16(at + 7, question->dnssec ? OPT_DNSSEC : 0);
 		at += OPT_LEN;
 	}
 	return (size_t)(at - out);
+}
+
+/*
+ * An answer must repeat the id and the question, with letters in either case
+ * (RFC 5452 9.1). Some servers leave the question out of an error.
+ */
+enum dns_verdict
+dns_judge(
+    const uint8_t *query, size_t query_len, const uint8_t *answer, size_t len)
+{
+	size_t end = DNS_HEADER_LEN +
+	    read_name(query + DNS_HEADER_LEN, query_len - DNS_HEADER_LEN,
+		(char[NAMES_SIZE]){0});
+	enum dns_verdict verdict = DNS_FINAL;
+	unsigned code;
+
+	if (len < DNS_HEADER_LEN || get16(answer) != get16(query) ||
+	    (get16(answer + 2) & FLAG_ANSWER) == 0)
+		return DNS_UNRELATED;
+	code = get16(answer + 2) & FLAG_CODE;
+	if (code == DNS_SERVFAIL || code == DNS_NOTIMP || code == DNS_REFUSED)
+		verdict = DNS_TRY_NEXT;
+	if (get16(answer + 4) == 0 &&
+	    (verdict == DNS_TRY_NEXT || code == DNS_FORMERR))
+		return verdict;
+	if (get16(answer + 4) != 1 || len < end + 4 ||
+	    memcmp(answer + end, query + end, 4) != 0)
+		return DNS_UNRELATED;
+	for (size_t i = DNS_HEADER_LEN; i < end; i++)
+		if (tolower(answer[i]) != tolower(query[i]))
+			return DNS_UNRELATED;
+	return verdict;
 }

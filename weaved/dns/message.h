@@ -1,6 +1,6 @@
 /*
- * Reads the question of a DNS query, and writes our own answers (RFC 1035 4.1,
- * RFC 6891 6).
+ * Reads the question of a DNS query, writes our own answers, and checks those
+ * of other servers (RFC 1035 4.1, RFC 6891 6).
  */
 #ifndef DNS_MESSAGE_H
 #define DNS_MESSAGE_H
@@ -17,24 +17,34 @@ enum dns_code {
 	DNS_SERVFAIL,
 	DNS_NXDOMAIN,
 	DNS_NOTIMP,
-	DNS_REFUSED
+	DNS_REFUSED,
+	DNS_BADVERS = 16 /* needs EDNS */
+};
+
+/* What an upstream server's message means for the query. */
+enum dns_verdict {
+	DNS_UNRELATED, /* the message does not answer this query */
+	DNS_TRY_NEXT, /* the server refuses or fails; another one may not */
+	DNS_FINAL
 };
 
 enum dns_kind {
 	DNS_OUTSIDE, /* for the upstream servers */
 	DNS_NAME, /* a name in NAMES_DOMAIN */
+	DNS_SHORT, /* a name without dots, which is ours if a container has it */
 	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
 };
 
 struct dns_question {
 	enum dns_code error; /* why the query is refused, or DNS_NOERROR */
 	enum dns_kind kind;
-	/* for DNS_NAME: the whole name, or "" if no container can have it */
+	/* the whole name in NAMES_DOMAIN, or "" if no container can have it */
 	char name[NAMES_SIZE];
 	uint32_t addr; /* for DNS_ADDRESS */
 	uint16_t type;
 	uint16_t room; /* longest answer by UDP, bytes */
 	bool edns;
+	bool dnssec; /* the query has the flag DO */
 	size_t end; /* offset of the first byte after the question */
 };
 
@@ -42,12 +52,13 @@ struct dns_question {
 struct dns_found {
 	uint32_t addrs[DNS_ADDRS_MAX];
 	size_t naddrs;
-	char name[NAMES_SIZE];
+	char name[NAMES_SIZE]; /* of the first row */
+	bool below; /* longer names end in the question's name */
 };
 
 /* Returns false if the message is no query, and so must get no answer. */
 bool dns_parse(const uint8_t *query, size_t len, struct dns_question *question);
-/* Adds a row of the table, at a random place. */
+/* Adds the address of a row of the table, at a random place in the list. */
 void dns_found_add(struct dns_found *found, const struct ctl_name *row);
 /*
  * Writes the answer to a query that dns_parse() has read, and returns its
@@ -56,5 +67,8 @@ void dns_found_add(struct dns_found *found, const struct ctl_name *row);
 size_t dns_answer(const uint8_t *query, const struct dns_question *question,
     enum dns_code code, const struct dns_found *found, bool tcp,
     uint8_t out[DNS_ANSWER_MAX]);
+/* The query must have passed dns_parse() without an error. */
+enum dns_verdict dns_judge(
+    const uint8_t *query, size_t query_len, const uint8_t *answer, size_t len);
 
 #endif

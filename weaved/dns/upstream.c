@@ -1,27 +1,30 @@
+#include <sys/ioctl.h>
+
 #include <errno.h>
 #include <event2/bufferevent.h>
 #include <fcntl.h>
-#include <stdio.h>
 #include <unistd.h>
 
 #include "common/log.h"
 #include "common/sockaddr.h"
 #include "weaved/child.h"
 #include "weaved/dns/message.h"
+#include "weaved/dns/servers.h"
 #include "weaved/dns/upstream.h"
 
 #define RESOLV_CONF "/etc/resolv.conf"
-#define SERVERS_MAX 3 /* as in the C library */
-#define REREAD_MS 5000
+#define REREAD_MS 5000 /* how long the servers of RESOLV_CONF are kept */
 #define NEXT_MS 2000 /* wait for a server's answer if there is another server */
-#define LAST_MS 5000
+#define LAST_MS 5000 /* wait for the last server's answer */
 
 /* Each attempt has a socket of its own, and so a port that is hard to guess. */
 struct upstream {
 	const uint8_t *query;
 	size_t len;
 	bool tcp;
-	size_t next; /* index of the next server to ask */
+	unsigned tried; /* see servers_next() */
+	struct server *server; /* of the present attempt */
+	uint64_t asked; /* when that attempt began, ms */
 	struct event *timer;
 	struct event *datagram;
 	struct bufferevent *stream;
@@ -29,18 +32,17 @@ struct upstream {
 	void *arg;
 };
 
-static struct {
-	struct endpoint list[SERVERS_MAX];
-	size_t n;
-	struct endpoint self;
-	uint64_t read_at; /* when to read RESOLV_CONF again, ms */
-} servers;
+static struct servers servers;
+static struct endpoint own; /* the address at which this process answers */
+static uint64_t read_at; /* when to read RESOLV_CONF again, ms */
 
 static void read_servers(void);
 static void hang_up(struct upstream *);
-static bool send_query(struct upstream *, struct endpoint);
+static uint32_t zone_index(int, const char *);
+static bool send_query(struct upstream *);
 static bool ask_next(struct upstream *);
 static void failed(evutil_socket_t, short, void *);
+static bool take_answer(struct upstream *, const uint8_t *, size_t);
 static void datagram_ready(evutil_socket_t, short, void *);
 static void stream_ready(struct bufferevent *, void *);
 static void stream_ended(struct bufferevent *, short, void *);
@@ -70,33 +72,27 @@ stream_put(struct evbuffer *stream, const uint8_t *message, size_t len)
 void
 upstream_init(struct endpoint fixed, struct endpoint self)
 {
-	servers.self = self;
+	own = self;
 	if (fixed.port == 0)
 		return;
-	servers.list[0] = fixed;
+	servers.list[0].at = fixed;
 	servers.n = !endpoint_equal(fixed, self);
-	servers.read_at = UINT64_MAX;
+	read_at = UINT64_MAX;
 }
 
 static void
 read_servers(void)
 {
-	char text[8192], word[IPADDR_STRLEN], *rest = text, *line;
+	char text[8192];
 	int fd = open(RESOLV_CONF, O_RDONLY | O_CLOEXEC);
 	ssize_t len = fd == -1 ? -1 : read(fd, text, sizeof(text) - 1);
-	struct endpoint server = {.port = 53};
 	static struct log_problem problem;
 
 	if (fd != -1)
 		close(fd);
 	text[len < 0 ? 0 : len] = '\0';
-	servers.read_at = proc_now() + REREAD_MS;
-	servers.n = 0;
-	while (servers.n < SERVERS_MAX && (line = strsep(&rest, "\n")) != NULL)
-		if (sscanf(line, "nameserver %45s", word) == 1 &&
-		    ipaddr_parse(word, &server.addr) &&
-		    !endpoint_equal(server, servers.self))
-			servers.list[servers.n++] = server;
+	read_at = proc_now() + REREAD_MS;
+	servers_parse(&servers, text, own);
 	if (servers.n > 0)
 		log_solved(&problem);
 	else
@@ -121,16 +117,30 @@ hang_up(struct upstream *upstream)
 	upstream->stream = NULL;
 }
 
+/* A zone is the name or the index of an interface. Returns 0 for none. */
+static uint32_t
+zone_index(int fd, const char *zone)
+{
+	struct ifreq link = {0};
+
+	strlcpy(link.ifr_name, zone, sizeof(link.ifr_name));
+	return (uint32_t)(ioctl(fd, SIOCGIFINDEX, &link) == 0
+		? link.ifr_ifindex
+		: strtonum(zone, 1, INT32_MAX, NULL));
+}
+
 static bool
-send_query(struct upstream *upstream, struct endpoint server)
+send_query(struct upstream *upstream)
 {
 	union sockaddr_ip to;
-	socklen_t len = sockaddr_put(server, &to);
+	socklen_t len = sockaddr_put(upstream->server->at, &to);
 	int fd = socket(to.sa.sa_family,
 	    (upstream->tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0);
 
 	if (fd == -1)
 		return false;
+	if (upstream->server->zone[0] != '\0')
+		to.sin6.sin6_scope_id = zone_index(fd, upstream->server->zone);
 	if (connect(fd, &to.sa, len) == -1 && errno != EINPROGRESS) {
 		close(fd);
 		return false;
@@ -151,15 +161,19 @@ send_query(struct upstream *upstream, struct endpoint server)
 	return bufferevent_enable(upstream->stream, EV_READ) == 0;
 }
 
+/* Returns false if no server is left that can be asked. */
 static bool
 ask_next(struct upstream *upstream)
 {
-	while (upstream->next < servers.n) {
+	upstream->asked = proc_now();
+	while ((upstream->server = servers_next(
+		    &servers, &upstream->tried, upstream->asked)) != NULL) {
 		hang_up(upstream);
-		if (send_query(upstream, servers.list[upstream->next++]))
+		if (send_query(upstream))
 			return event_after(upstream->timer,
-				   upstream->next < servers.n ? NEXT_MS
-							      : LAST_MS) == 0;
+				   upstream->tried + 1 < 1u << servers.n
+				       ? NEXT_MS
+				       : LAST_MS) == 0;
 	}
 	return false;
 }
@@ -169,8 +183,30 @@ failed(evutil_socket_t fd, short what, void *arg)
 {
 	struct upstream *upstream = arg;
 
+	server_failed(upstream->server, upstream->asked, proc_now());
 	if (!ask_next(upstream))
 		upstream->done(upstream->arg, NULL, 0);
+}
+
+/*
+ * Returns false if the message is no answer to the query. Otherwise "upstream"
+ * and the message may have been freed. Only the last server's refusal is passed
+ * on. A server that refuses keeps its place, because it may serve other names.
+ */
+static bool
+take_answer(struct upstream *upstream, const uint8_t *answer, size_t len)
+{
+	enum dns_verdict verdict =
+	    dns_judge(upstream->query, upstream->len, answer, len);
+
+	if (verdict == DNS_UNRELATED)
+		return false;
+	server_answered(upstream->server, proc_now());
+	if (verdict == DNS_FINAL || upstream->tried + 1 >= 1u << servers.n)
+		upstream->done(upstream->arg, answer, len);
+	else if (!ask_next(upstream))
+		upstream->done(upstream->arg, NULL, 0);
+	return true;
 }
 
 static void
@@ -182,9 +218,8 @@ datagram_ready(evutil_socket_t fd, short what, void *arg)
 
 	if (len == -1 && errno != EAGAIN)
 		failed(-1, 0, upstream);
-	else if (len >= DNS_HEADER_LEN &&
-	    memcmp(answer, upstream->query, 2) == 0) /* the query's id */
-		upstream->done(upstream->arg, answer, (size_t)len);
+	else if (len != -1)
+		take_answer(upstream, answer, (size_t)len);
 }
 
 static void
@@ -195,8 +230,8 @@ stream_ready(struct bufferevent *stream, void *arg)
 	const uint8_t *answer =
 	    stream_peek(bufferevent_get_input(stream), &len);
 
-	if (answer != NULL)
-		upstream->done(upstream->arg, answer, len);
+	if (answer != NULL && !take_answer(upstream, answer, len))
+		failed(-1, 0, upstream);
 }
 
 static void
@@ -213,7 +248,7 @@ upstream_ask(
 
 	if (upstream == NULL)
 		return NULL;
-	if (proc_now() >= servers.read_at)
+	if (proc_now() >= read_at)
 		read_servers();
 	*upstream = (struct upstream){query, len, tcp, .done = done, .arg = arg,
 	    .timer = timer_new(child_base(), failed, upstream)};
@@ -229,7 +264,6 @@ upstream_free(struct upstream *upstream)
 	if (upstream == NULL)
 		return;
 	hang_up(upstream);
-	if (upstream->timer != NULL)
-		event_free(upstream->timer);
+	event_free(upstream->timer);
 	free(upstream);
 }

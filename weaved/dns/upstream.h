@@ -1,4 +1,4 @@
-/* Relays a query to the upstream name servers, without reading the answer. */
+/* Relays a query to the upstream name servers, and their answer back. */
 #ifndef DNS_UPSTREAM_H
 #define DNS_UPSTREAM_H
 
@@ -17,8 +17,9 @@ typedef void upstream_done(void *arg, const uint8_t *answer, size_t len);
  */
 void upstream_init(struct endpoint fixed, struct endpoint self);
 /*
- * Asks one server after another. "query" must stay valid until the caller has
- * called upstream_free(), which done() may do. Returns NULL if no server can be
+ * Asks one server after another, until one neither refuses nor fails. The query
+ * must have passed dns_parse() without an error, and must stay valid until
+ * upstream_free(), which done() may call. Returns NULL if no server can be
  * asked.
  */
 struct upstream *upstream_ask(
@@ -26,8 +27,9 @@ struct upstream *upstream_ask(
 void upstream_free(struct upstream *upstream);
 
 /*
- * By TCP, two bytes with its length come before each message. Returns the first
- * message of a stream, which stays there, or NULL if it is not complete.
+ * On a TCP stream, each message follows two bytes with its length.
+ * stream_peek() returns the first message without removing it, or NULL if that
+ * message is not complete.
  */
 const uint8_t *stream_peek(struct evbuffer *stream, size_t *len);
 void stream_put(struct evbuffer *stream, const uint8_t *message, size_t len);

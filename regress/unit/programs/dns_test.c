@@ -1,0 +1,154 @@
+/* The name server's choice of upstream servers, and its messages. */
+#include <atf-c.h>
+#include <string.h>
+
+#include "weaved/dns/message.h"
+#include "weaved/dns/servers.h"
+
+#define QUESTION "\3www\4test\0\0\1\0\1"
+#define ONE "\0\1\0\0\0\0\0\0" /* the counts of a header */
+#define NONE "\0\0\0\0\0\0\0\0"
+#define BYTES(text) (const uint8_t *)(text), sizeof(text) - 1
+
+static struct servers servers;
+
+static void
+parse(const char *text)
+{
+	char copy[512];
+
+	strlcpy(copy, text, sizeof(copy));
+	servers_parse(
+	    &servers, copy, (struct endpoint){IPADDR4(0x7f000001), 53});
+}
+
+/* Returns the last digits of the servers' addresses, in the order of a query. */
+static const char *
+order(uint64_t now)
+{
+	static char text[SERVERS_MAX + 1];
+	const struct server *server;
+	unsigned tried = 0;
+	size_t n = 0;
+
+	while ((server = servers_next(&servers, &tried, now)) != NULL)
+		text[n++] = (char)('0' + server->at.addr.bytes[15]);
+	text[n] = '\0';
+	return text;
+}
+
+ATF_TC_WITHOUT_HEAD(resolv_conf);
+ATF_TC_BODY(resolv_conf, tc)
+{
+	parse("#nameserver 10.0.0.9\n\nnameserver\nnameserver 127.0.0.1\n"
+	      "options unknown\nnameserver 10.0.0.9%eth0\n"
+	      "nameserver fe80::9%much-too-long-a-name\n"
+	      "nameserver fe80::2%eth0\r\nnameserver\t10.0.0.3#x\n"
+	      "nameserver 10.0.0.4 ; x\nnameserver 10.0.0.5");
+	ATF_CHECK_STREQ("234", order(1));
+	ATF_CHECK_STREQ("eth0", servers.list[0].zone);
+}
+
+ATF_TC_WITHOUT_HEAD(silent_last);
+ATF_TC_BODY(silent_last, tc)
+{
+	const char *both = "nameserver 10.0.0.1\nnameserver 10.0.0.2\n";
+	struct server *first = &servers.list[0];
+
+	parse(both);
+	server_answered(first, 20);
+	server_failed(first, 10, 2010); /* only one name is slow */
+	ATF_CHECK_STREQ("12", order(2010));
+	server_failed(first, 3000, 5000);
+	parse(both);
+	ATF_CHECK_STREQ("21", order(5000));
+	/* Only one query waits for a server that may still be silent. */
+	ATF_CHECK_STREQ("12", order(5000 + SERVERS_RETRY));
+	ATF_CHECK_STREQ("21", order(5000 + SERVERS_RETRY));
+	server_answered(first, 40000);
+	ATF_CHECK_STREQ("12", order(40000));
+	server_failed(first, 50000, 52000);
+	parse("nameserver 10.0.0.3\nnameserver 10.0.0.2\n");
+	ATF_CHECK_STREQ("32", order(52000));
+}
+
+ATF_TC_WITHOUT_HEAD(answers);
+ATF_TC_BODY(answers, tc)
+{
+	static const struct {
+		const uint8_t *answer;
+		size_t len;
+		enum dns_verdict verdict;
+	} cases[] = {
+	    {BYTES("id\x81\x80" ONE QUESTION), DNS_FINAL},
+	    {BYTES("id\x81\x83" ONE "\3WWW\4tEst\0\0\1\0\1"), DNS_FINAL},
+	    {BYTES("id\x81\x81" NONE), DNS_FINAL},
+	    {BYTES("id\x81\x82" ONE QUESTION), DNS_TRY_NEXT},
+	    {BYTES("id\x81\x84" ONE QUESTION), DNS_TRY_NEXT},
+	    {BYTES("id\x81\x85" NONE), DNS_TRY_NEXT},
+	    {BYTES("iD\x81\x80" ONE QUESTION), DNS_UNRELATED},
+	    {BYTES("id\x01\x80" ONE QUESTION), DNS_UNRELATED},
+	    {BYTES("id\x81\x83" NONE), DNS_UNRELATED},
+	    {BYTES("id\x81\x80" NONE QUESTION), DNS_UNRELATED},
+	    {BYTES("id\x81\x80" ONE "\3wwx\4test\0\0\1\0\1"), DNS_UNRELATED},
+	    {BYTES("id\x81\x80" ONE "\3www\4test\0\0\2\0\1"), DNS_UNRELATED},
+	    {BYTES("id\x81\x80" ONE QUESTION) - 1, DNS_UNRELATED},
+	    {BYTES("id\x81\x85" NONE) - 1, DNS_UNRELATED},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		ATF_CHECK_EQ_MSG(cases[i].verdict,
+		    dns_judge(BYTES("id\1\0" ONE QUESTION), cases[i].answer,
+			cases[i].len),
+		    "case %zu", i);
+}
+
+static int
+error_of(const uint8_t *query, size_t len)
+{
+	struct dns_question question;
+
+	return dns_parse(query, len, &question) ? (int)question.error : -1;
+}
+
+ATF_TC_WITHOUT_HEAD(bad_queries);
+ATF_TC_BODY(bad_queries, tc)
+{
+	uint8_t query[400] = {[5] = 1};
+
+	/* Two servers must not answer each other's answers for ever. */
+	ATF_CHECK_EQ(-1, error_of(BYTES("id\x81\0" ONE QUESTION)));
+	ATF_CHECK_EQ(DNS_NOERROR, error_of(BYTES("id\1\0" ONE QUESTION)));
+	ATF_CHECK_EQ(DNS_FORMERR, error_of(BYTES("id\1\0" ONE QUESTION) - 1));
+	ATF_CHECK_EQ(DNS_FORMERR, error_of(BYTES("id\1\0" NONE QUESTION)));
+	ATF_CHECK_EQ(
+	    DNS_REFUSED, error_of(BYTES("id\1\0" ONE "\2db\0\0\1\0\3")));
+	query[DNS_HEADER_LEN] = 64;
+	ATF_CHECK_EQ(DNS_FORMERR, error_of(query, sizeof(query)));
+	memset(query + DNS_HEADER_LEN, 1, 256);
+	ATF_CHECK_EQ(DNS_FORMERR, error_of(query, sizeof(query)));
+}
+
+/* A dot or NUL within a label must not make a name pass for another one. */
+ATF_TC_WITHOUT_HEAD(odd_labels);
+ATF_TC_BODY(odd_labels, tc)
+{
+	struct dns_question question;
+
+	ATF_REQUIRE(dns_parse(
+	    BYTES("id\1\0" ONE "\10db.weave\5local\0\0\1\0\1"), &question));
+	ATF_CHECK_EQ(DNS_OUTSIDE, question.kind);
+	ATF_REQUIRE(dns_parse(
+	    BYTES("id\1\0" ONE "\2db\5weave\5local\1\0\0\0\1\0\1"), &question));
+	ATF_CHECK_EQ(DNS_OUTSIDE, question.kind);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, resolv_conf);
+	ATF_TP_ADD_TC(tp, silent_last);
+	ATF_TP_ADD_TC(tp, answers);
+	ATF_TP_ADD_TC(tp, bad_queries);
+	ATF_TP_ADD_TC(tp, odd_labels);
+	return atf_no_error();
+}
