@@ -2,6 +2,8 @@
  * Compares what "weavectl doctor" prints with regress/ctl/golden. The tests
  * make up the daemon's status and the results of the network probes.
  */
+#include <sys/socket.h>
+
 #include <atf-c.h>
 #include <errno.h>
 #include <stdio.h>
@@ -367,6 +369,51 @@ ATF_TC_BODY(mtu_of_weave_net, tc)
 	report_free(&report);
 }
 
+/* With IPv6 in pods, the daemon refuses an MTU below 1280. */
+ATF_TC_WITHOUT_HEAD(mtu_with_ipv6);
+ATF_TC_BODY(mtu_with_ipv6, tc)
+{
+	const struct twins twins = {.prefix.family = AF_INET6};
+	struct ctl_connection row = established();
+	struct doctor_checks checks;
+	struct report report;
+	struct doctor doctor;
+
+	row.mtu = 1174;
+	report = report_of(&row);
+	ADD(&report, CTL_TWINS, twins);
+	doctor = find(&report, "host2");
+	doctor_examine(&doctor, &checks);
+	ATF_CHECK(strstr(checks.list[7].advice, "set mtu: 1280") != NULL);
+	report.status.mtu = 1280;
+	doctor_examine(&doctor, &checks);
+	ATF_CHECK_EQ(DOCTOR_OK, checks.list[7].verdict);
+	report_free(&report);
+}
+
+ATF_TC_WITHOUT_HEAD(discovery_is_on);
+ATF_TC_BODY(discovery_is_on, tc)
+{
+	const struct ctl_path path = {.peer = NAME3,
+	    .via = NAME2,
+	    .kind = CTL_PATH_SEALED,
+	    .cause = CAUSE_PATH_OFF_HERE};
+	struct report report = report_of(NULL);
+	struct doctor_checks checks;
+	struct doctor doctor;
+
+	ADD(&report, CTL_PATH, path);
+	doctor = find(&report, "8a:3e:00:00:00:03");
+	for (uint8_t on = 0; on < 2; on++) {
+		report.status.discovery = on;
+		doctor_examine(&doctor, &checks);
+		ATF_CHECK_EQ(DOCTOR_PROBLEM, checks.list[8].verdict);
+		ATF_CHECK_EQ(
+		    on, strstr(checks.list[8].advice, "set discovery") == NULL);
+	}
+	report_free(&report);
+}
+
 /* An invalid port makes the whole address invalid. */
 ATF_TC_WITHOUT_HEAD(bad_port);
 ATF_TC_BODY(bad_port, tc)
@@ -412,6 +459,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, same_name);
 	ATF_TP_ADD_TC(tp, gone);
 	ATF_TP_ADD_TC(tp, mtu_of_weave_net);
+	ATF_TP_ADD_TC(tp, mtu_with_ipv6);
+	ATF_TP_ADD_TC(tp, discovery_is_on);
 	ATF_TP_ADD_TC(tp, bad_port);
 	ATF_TP_ADD_TC(tp, who);
 	return atf_no_error();

@@ -159,8 +159,9 @@ ATF_TC_BODY(shared_port, tc)
 	lanes[2].shared = 3;
 	check_doctor(0,
 	    "note     lanes      lanes share port 6783 towards 3 of 5 peers, "
-	    "because NAT or a firewall blocks UDP from their own ports, such as "
-	    "61009; for more throughput, let the peers accept any source "
+	    "because tests from their own ports, such as 61009, get no answer; "
+	    "probably NAT or a firewall blocks them, or they take a link with a "
+	    "smaller MTU; for more throughput, let the peers accept any source "
 	    "port\n" WELL);
 }
 

@@ -21,6 +21,7 @@
 #define OVERHEAD_PLAIN 62
 #define OVERHEAD_ENCRYPTED 86
 #define OVERHEAD_IPV6 20
+#define MTU_MIN 576 /* lowest value of the setting mtu */
 
 typedef void examine(const struct doctor *, const struct ctl_connection *,
     struct doctor_check *);
@@ -39,7 +40,9 @@ static examine examine_peer, examine_connection, examine_address, examine_tcp,
     examine_clock, examine_keys;
 static void examine_offered(
     const struct doctor *, const char *, struct doctor_check *);
-static unsigned path_needed(const struct ctl_connection *);
+static bool relays_suffice(const struct doctor *);
+static bool lacks_family(const struct doctor *);
+static unsigned path_needed(const struct doctor *);
 static void examine_relay(const struct doctor *, struct doctor_check *);
 
 /* The checks, in the order in which an operator would make them. */
@@ -180,7 +183,6 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
  * has more hosts than connection-limit allows, and other hosts relay the
  * traffic.
  */
-static bool lacks_family(const struct doctor *);
 static bool
 relays_suffice(const struct doctor *doctor)
 {
@@ -230,7 +232,12 @@ examine_connection(const struct doctor *doctor,
 		    "none is needed, because frames take a direct path");
 		return;
 	}
-	if (row == NULL && relays_suffice(doctor)) {
+	if (doctor_distant(doctor) && !relays_suffice(doctor)) {
+		say(check, DOCTOR_OK,
+		    "none is needed, because other hosts relay the messages");
+		return;
+	}
+	if ((row == NULL || doctor_distant(doctor)) && relays_suffice(doctor)) {
 		say(check, DOCTOR_OK,
 		    "not connected directly, because the mesh has more hosts "
 		    "than connection-limit allows");
@@ -282,7 +289,12 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 		say(check, DOCTOR_UNKNOWN, "no address is known");
 	else if (lacks_family(doctor))
 		say(check, DOCTOR_UNKNOWN, "this host has no route to %s", at);
-	else if (probe->has_echo)
+	else if (probe->no_route || probe->tcp_error == ENETUNREACH) {
+		say(check, DOCTOR_PROBLEM, "there is no route to %s", at);
+		advise(check,
+		    "check that this host has an address and a route: ip route get %s",
+		    at);
+	} else if (probe->has_echo)
 		say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms", at,
 		    probe->echo / 1000, probe->echo % 1000 / 100);
 	else if (cause_of(doctor) == CAUSE_SILENT)
@@ -296,12 +308,11 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 		    probe->tried_icmp ? " (but no ping)" : "");
 	else if (!probe->tried_ports)
 		say(check, DOCTOR_UNKNOWN, "%s was not tried", at);
-	else if (probe->tcp_error == ENETUNREACH) {
-		say(check, DOCTOR_PROBLEM, "there is no route to %s", at);
-		advise(check,
-		    "check that this host has an address and a route: ip route get %s",
-		    at);
-	} else {
+	else if (doctor_distant(doctor))
+		say(check, DOCTOR_UNKNOWN,
+		    "%s: %s; the peer may be behind NAT or a firewall", at,
+		    error_text(probe->tcp_error));
+	else {
 		say(check, DOCTOR_PROBLEM, "%s: %s", at,
 		    error_text(probe->tcp_error));
 		advise(check,
@@ -327,6 +338,10 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (!probe->tried_ports || lacks_family(doctor) ||
 	    probe->tcp_error == ENETUNREACH)
 		say(check, DOCTOR_UNKNOWN, "not tried");
+	else if (doctor_distant(doctor) && !probe->has_header)
+		say(check, DOCTOR_UNKNOWN,
+		    "the peer does not answer at port %u; it may be behind NAT or a firewall",
+		    port);
 	else if (probe->other_service) {
 		say(check, DOCTOR_PROBLEM,
 		    "port %u answers, but neither weaved nor a Weave Net "
@@ -376,6 +391,10 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		say(check, DOCTOR_UNKNOWN, "the peer does not answer at all");
 		return;
 	}
+	if (doctor_distant(doctor)) {
+		say(check, DOCTOR_UNKNOWN, "see the line path");
+		return;
+	}
 	if (!silent && !doctor_pending(doctor) &&
 	    !path_is(doctor, CTL_PATH_TCP) &&
 	    doctor->probe.udp_error != ECONNREFUSED) {
@@ -392,6 +411,11 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		say(check, DOCTOR_PROBLEM,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
+	/* The row also counts the datagrams that come sealed through a relay. */
+	else if (path_is(doctor, CTL_PATH_SEALED) &&
+	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
+		say(check, DOCTOR_PROBLEM,
+		    "UDP packets do not pass in one direction or in both, so frames go through a relay");
 	else if (doctor_pending(doctor) && row->packets_received > 0 &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
 		say(check, DOCTOR_PROBLEM,
@@ -477,11 +501,20 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 		say(check, DOCTOR_UNKNOWN, "not checked yet");
 }
 
-/* Returns the path MTU that the largest packets on this connection need. */
+/*
+ * Returns the path MTU that the largest packets on the connection need. UDP may
+ * use another family than TCP.
+ */
 static unsigned
-path_needed(const struct ctl_connection *row)
+path_needed(const struct doctor *doctor)
 {
-	return row->mtu + (row->address[0] == '[' ? OVERHEAD_IPV6 : 0) +
+	const struct ctl_connection *row = doctor->connection;
+	const char *address =
+	    doctor->path != NULL && doctor->path->address[0] != '\0'
+	    ? doctor->path->address
+	    : row->address;
+
+	return row->mtu + (address[0] == '[' ? OVERHEAD_IPV6 : 0) +
 	    (row->encrypted ? OVERHEAD_ENCRYPTED : OVERHEAD_PLAIN);
 }
 
@@ -490,6 +523,9 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	unsigned pods = doctor->report->status.mtu, theirs = pods;
+	unsigned least = report_twins(doctor->report)->prefix.family != 0
+	    ? TWIN_MTU_MIN
+	    : MTU_MIN;
 	const struct ctl_peer_mtu *told;
 
 	REPORT_FOREACH(told, doctor->report, CTL_PEER_MTU)
@@ -517,18 +553,23 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 		    "the path allows %u; pods use %u, as Weave Net has set it, "
 		    "so larger packets are fragmented or refused",
 		    row->mtu, pods);
+	else if (pods <= least)
+		say(check, DOCTOR_OK,
+		    "the path allows %u; pods use %u, the least that is possible%s, "
+		    "so larger packets are fragmented or refused",
+		    row->mtu, pods, least == TWIN_MTU_MIN ? " with IPv6" : "");
 	else {
 		say(check, DOCTOR_PROBLEM,
 		    "the path allows only %u, but pods use %u; %s", row->mtu,
 		    pods,
-		    path_needed(row) < doctor->probe.path_mtu
+		    path_needed(doctor) < doctor->probe.path_mtu
 			? "the network drops larger packets without an ICMP "
 			  "message"
 			: "larger packets are fragmented or refused");
 		advise(check,
 		    "raise the MTU of the network between the hosts, or set "
 		    "mtu: %u on all hosts",
-		    row->mtu);
+		    row->mtu < least ? least : row->mtu);
 	}
 }
 
@@ -559,6 +600,7 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	const struct ctl_route *route;
 	const struct ctl_peer *peer;
 	char relay[TEXT_PEER_MAX];
+	enum doctor_verdict verdict = DOCTOR_PROBLEM;
 	uint64_t via = 0;
 	size_t len;
 
@@ -576,9 +618,13 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	REPORT_FOREACH(peer, doctor->report, CTL_PEER)
 		if (peer->name == via)
 			text_peer(via, peer->nickname, relay);
-	say(check,
-	    relays_suffice(doctor) || lacks_family(doctor) ? DOCTOR_OK
-							   : DOCTOR_PROBLEM,
+	if (relays_suffice(doctor) || lacks_family(doctor))
+		verdict = DOCTOR_OK;
+	else if (doctor_distant(doctor) &&
+	    (doctor->path->cause == CAUSE_PATH_UNUSED ||
+		doctor->path->cause == CAUSE_PATH_TRYING))
+		verdict = DOCTOR_UNKNOWN;
+	say(check, verdict,
 	    "relayed by %s, because there is no direct connection", relay);
 	if (doctor->path == NULL)
 		return;
@@ -587,8 +633,12 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    "; frames are %s; %.200s",
 	    path_is(doctor, CTL_PATH_SEALED) ? "sealed" : "readable there",
 	    text_clean(doctor->path->why, relay));
+	if (doctor->path->cause == CAUSE_PATH_OFF_HERE &&
+	    doctor->report->status.discovery)
+		advise(check,
+		    "discovery is on, so give this host an address that the peer can reach");
 	/* For a neighbour, the line "udp" has the advice. */
-	if (!doctor->path->neighbour &&
+	else if (!doctor->path->neighbour &&
 	    doctor->path->cause != CAUSE_PATH_PROTOCOL)
 		advise(
 		    check, "%s", cause_advice((enum cause)doctor->path->cause));

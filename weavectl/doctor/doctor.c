@@ -294,6 +294,22 @@ doctor_punched(const struct doctor *doctor)
 	    doctor->path->kind == CTL_PATH_DIRECT;
 }
 
+bool
+doctor_distant(const struct doctor *doctor)
+{
+	const struct ctl_path *path = doctor->path;
+	enum cause_topic topic = doctor->connection == NULL
+	    ? TOPIC_NONE
+	    : cause_topic(report_cause(doctor->report, doctor->connection));
+
+	return path != NULL && !path->neighbour && !doctor->target &&
+	    topic != TOPIC_PASSWORD && topic != TOPIC_VERSIONS &&
+	    (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_SEALED ||
+		(path->kind == CTL_PATH_READABLE &&
+		    (path->cause == CAUSE_PATH_UNUSED ||
+			path->cause == CAUSE_PATH_TRYING)));
+}
+
 int
 doctor_run(struct report *report, const char *text, bool json)
 {

@@ -28,7 +28,7 @@
 
 /*
  * What doctor_probe() has found out about the peer's address. If that function
- * was not called, all fields are 0, except perhaps "bridged" and path_mtu.
+ * was not called, all fields are 0, except perhaps the last three.
  */
 struct doctor_probe {
 	bool tried_ports;
@@ -55,6 +55,7 @@ struct doctor_probe {
 	int32_t clock; /* how far the peer's clock is ahead, ms */
 	/* the route to the peer if it uses our bridge; otherwise family is 0 */
 	struct ipnet bridged;
+	bool no_route; /* this host has no route to the peer */
 	uint32_t path_mtu; /* path MTU that this host's kernel knows, or 0 */
 };
 
@@ -110,8 +111,10 @@ void doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe);
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.
  */
 uint32_t doctor_path_mtu(struct endpoint at);
-/* Sets doctor->probe.bridged. */
+/* Sets doctor->probe.bridged and .no_route. */
 void doctor_find_route(struct doctor *doctor);
+/* Returns true if the daemon's host has no default route of either family. */
+bool doctor_lacks_default_route(const struct report *report);
 /*
  * Returns false, and why, if the host has got a route that overlaps
  * ipalloc-range. The daemon looks for such routes only when it starts.
@@ -146,5 +149,11 @@ bool doctor_established(const struct doctor *doctor);
 bool doctor_pending(const struct doctor *doctor);
 /* Returns true if frames reach the peer directly, without a connection. */
 bool doctor_punched(const struct doctor *doctor);
+/*
+ * Returns true if the peer needs no connection to this host: nobody has asked
+ * for one, and weaved looks for a direct path when pods need one. Behind NAT,
+ * dialling such a peer always fails.
+ */
+bool doctor_distant(const struct doctor *doctor);
 
 #endif

@@ -117,22 +117,26 @@ note(struct host *host, const char *name, const char *text)
 static void
 tell_mtu(struct host *host)
 {
-	uint32_t pods = host->report->status.mtu, fits = UINT16_MAX;
+	uint32_t pods = host->report->status.mtu, least = pods,
+		 fits = UINT16_MAX;
 	const struct ctl_peer_mtu *told, *other = NULL;
 	char text[DOCTOR_TEXT_MAX], name[PEERNAME_STRLEN];
 	const struct ctl_connection *row;
 	size_t differ = 0;
 
-	REPORT_FOREACH(told, host->report, CTL_PEER_MTU)
+	REPORT_FOREACH(told, host->report, CTL_PEER_MTU) {
 		if (told->mtu != pods && differ++ == 0)
 			other = told;
+		if (told->mtu < least)
+			least = (uint32_t)told->mtu;
+	}
 	if (other != NULL && pods != POD_MTU_WEAVE) {
 		snprintf(text, sizeof(text),
 		    "pods use %u here, but %u on %s%s, so larger packets are "
-		    "fragmented or refused; set the same mtu on all hosts",
+		    "fragmented or refused; set mtu: %u on all hosts",
 		    pods, (unsigned)other->mtu,
 		    peername_format(other->peer, name),
-		    differ > 1 ? ", and more hosts differ" : "");
+		    differ > 1 ? ", and more hosts differ" : "", least);
 		note(host, "mtu", text);
 	}
 	REPORT_FOREACH(row, host->report, CTL_CONNECTION)
@@ -142,8 +146,8 @@ tell_mtu(struct host *host)
 		return;
 	snprintf(text, sizeof(text),
 	    "the paths to all peers allow %u, but pods use only %u; for more "
-	    "throughput, set mtu: auto on all hosts",
-	    fits, pods);
+	    "throughput, set mtu: %u on all hosts",
+	    fits, pods, fits);
 	note(host, "mtu", text);
 }
 
@@ -213,8 +217,8 @@ tell_shared_port(struct host *host)
 	if (worst == NULL)
 		return;
 	snprintf(text, sizeof(text),
-	    "lanes share port %u towards %u of %u peers, because NAT or a "
-	    "firewall blocks UDP from their own ports, such as %u; for more "
+	    "lanes share port %u towards %u of %u peers, because tests from their own ports, such as %u, get no answer; "
+	    "probably NAT or a firewall blocks them, or they take a link with a smaller MTU; for more "
 	    "throughput, let the peers accept any source port",
 	    host->report->status.port, worst->shared, worst->peers,
 	    worst->port);
@@ -280,6 +284,13 @@ tell_routes(struct host *host)
 	if (!doctor_range_is_free(host->report, error, sizeof(error)))
 		tell(host, "", "route", error,
 		    "or remove that route, because weaved does not start with it");
+	/* While a connection has a row, tell_connection() checks its route. */
+	if (host->report->rows[CTL_CONNECTION].count == 0 &&
+	    host->report->status.terminations > 0 &&
+	    doctor_lacks_default_route(host->report))
+		tell(host, "", "route",
+		    "this host has lost all its connections, perhaps because it has no default route",
+		    "check ip route");
 }
 
 /* Returns true if nothing is wrong although this address is not connected. */
@@ -331,7 +342,8 @@ tell_connection(struct host *host, const struct ctl_connection *row)
 	 * may be at fault. In other cases, such as a wrong password, the result
 	 * would only confuse.
 	 */
-	if (!up && row->outbound != 0 && ipaddr_is_set(doctor.at.addr) &&
+	if (!up && row->outbound != 0 && !doctor_distant(&doctor) &&
+	    ipaddr_is_set(doctor.at.addr) &&
 	    (topic == TOPIC_NONE || topic == TOPIC_UDP) &&
 	    host->probes++ < PROBES_MAX)
 		doctor_probe(

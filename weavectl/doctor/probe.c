@@ -49,6 +49,7 @@ static uint16_t checksum(const uint8_t *, size_t);
 static void over(struct trial *, int);
 static void begin_tcp(struct trial *);
 static void begin_udp(struct trial *);
+static void find_default(void *, const struct netlink_route *);
 static void begin_icmp(struct trial *);
 static void send_ping(int, uint8_t, size_t);
 static void on_tcp(struct trial *);
@@ -126,12 +127,35 @@ doctor_find_route(struct doctor *doctor)
 	if (doctor_established(doctor) || !ipaddr_is_set(doctor->at.addr) ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
-	if (netlink_lookup(netlink, doctor->at.addr, &route) == 0 &&
-	    netlink_get_link(netlink, doctor->report->status.bridge, &link) ==
-		0 &&
-	    route.index == link.index)
-		doctor->probe.bridged = route.dst;
+	/* Without the bridge, these are not the routes of the daemon. */
+	if (netlink_get_link(netlink, doctor->report->status.bridge, &link) ==
+	    0) {
+		if (netlink_lookup(netlink, doctor->at.addr, &route) == -1)
+			doctor->probe.no_route = errno == ENETUNREACH;
+		else if (route.index == link.index)
+			doctor->probe.bridged = route.dst;
+	}
 	netlink_close(netlink);
+}
+
+static void
+find_default(void *found, const struct netlink_route *route)
+{
+	*(bool *)found |= route->dst.len == 0;
+}
+
+bool
+doctor_lacks_default_route(const struct report *report)
+{
+	struct netlink *netlink = netlink_open(-1);
+	struct netlink_link link;
+	bool found = false;
+	bool known = netlink != NULL &&
+	    netlink_get_link(netlink, report->status.bridge, &link) == 0 &&
+	    netlink_list_routes(netlink, find_default, &found) == 0;
+
+	netlink_close(netlink);
+	return known && !found;
 }
 
 bool

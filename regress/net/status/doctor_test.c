@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/pair.h"
+#include "weavectl/doctor/doctor.h"
 
 #define REPORT_MAX 8192
 
@@ -176,11 +177,16 @@ ATF_TC_BODY(nobody_there, tc)
 	    "weavectl connect 10.77.0.99|problem  address    10.77.0.99");
 }
 
+/*
+ * Hosts a and c cannot reach each other, as behind NAT. That is a problem only
+ * while their pods talk.
+ */
 ATF_TC_WITHOUT_HEAD(relayed);
 ATF_TC_BODY(relayed, tc)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
+	struct pod *x, *y;
 
 	net_cut(a, c);
 	host_peer(b, a->address);
@@ -190,18 +196,83 @@ ATF_TC_BODY(relayed, tc)
 	host_start(c);
 	NET_WAIT(30, host_connected(a, b) && host_connected(b, c));
 	NET_WAIT(60,
-	    doctor_says(a, "host3", 1,
-		"ok       peer       5a:00:00:00:00:03(host3) at "
-		"10.77.0.3:6783|problem  path       relayed by "
-		"5a:00:00:00:00:02(host2)"));
+	    doctor_says(a, "host3", 0,
+		"ok       connection none is needed|may be behind NAT|unknown  path       relayed by"));
+	ATF_CHECK(doctor_says(a, "", 0, "no problem found"));
+	x = net_pod(a, PAIR_MTU);
+	y = net_pod(c, PAIR_MTU);
+	NET_WAIT(60,
+	    pod_pings(x, y, 56) &&
+		doctor_says(a, "host3", 1,
+		    "ok       peer       5a:00:00:00:00:03(host3) at "
+		    "10.77.0.3:6783|problem  path       relayed by "
+		    "5a:00:00:00:00:02(host2)"));
 	/*
 	 * Host a's list of connections shows this peer's address, but not its
 	 * name. So doctor must also accept the address as its argument.
 	 */
-	ATF_CHECK(doctor_says(a, "10.77.0.3", 1,
-	    "ok       peer       5a:00:00:00:00:03(host3) at "
-	    "10.77.0.3:6783|problem  path       relayed by "
-	    "5a:00:00:00:00:02(host2)"));
+	NET_WAIT(60,
+	    doctor_says(a, "10.77.0.3", 1,
+		"ok       peer       5a:00:00:00:00:03(host3) at "
+		"10.77.0.3:6783|problem  path       relayed by "
+		"5a:00:00:00:00:02(host2)"));
+}
+
+/* Sealed datagrams arrive, but they say nothing about the peer's UDP. */
+ATF_TC_WITHOUT_HEAD(sealed);
+ATF_TC_BODY(sealed, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
+	struct pod *x, *y;
+
+	net_cut_udp(a, c);
+	net_cut_udp(c, a);
+	host_peer(b, a->address);
+	host_peer(c, a->address);
+	host_start(a);
+	host_start(b);
+	host_start(c);
+	x = net_pod(a, PAIR_MTU);
+	y = net_pod(c, PAIR_MTU);
+	NET_WAIT(60, host_connected(b, c) && pod_pings(x, y, 56));
+	NET_WAIT(60,
+	    doctor_says(a, "host3", 1,
+		"problem  udp        UDP packets do not pass in one direction or in both"));
+}
+
+/* The peer is silent, but the fault is on this host. */
+ATF_TC_WITHOUT_HEAD(route_lost);
+ATF_TC_BODY(route_lost, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+
+	pair_start(&pair, PAIR_MTU);
+	net_run(pair.a->ns, "ip route flush dev u0");
+	NET_WAIT(
+	    60, doctor_says(pair.a, "", 1, "there is no route to 10.77.0.2"));
+}
+
+/* The daemon forgets the connections that others dialled. */
+ATF_TC_WITHOUT_HEAD(alone_without_route);
+ATF_TC_BODY(alone_without_route, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct report report = {.status = {.bridge = "u0"}};
+	struct doctor_checks checks = {0};
+	int ns = net_host(net)->ns;
+
+	net_enter(ns);
+	doctor_examine_host(&report, &checks);
+	report.status.terminations = 1;
+	doctor_examine_host(&report, &checks);
+	net_leave(net);
+	net_run(ns, "ip route add default via 10.77.0.99");
+	net_enter(ns);
+	doctor_examine_host(&report, &checks);
+	ATF_CHECK_EQ(DOCTOR_OK, checks.list[0].verdict);
+	ATF_CHECK(strstr(checks.list[1].text, "no default route") != NULL);
+	ATF_CHECK_EQ(DOCTOR_OK, checks.list[2].verdict);
 }
 
 ATF_TP_ADD_TCS(tp)
@@ -213,5 +284,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, other_versions);
 	ATF_TP_ADD_TC(tp, nobody_there);
 	ATF_TP_ADD_TC(tp, relayed);
+	ATF_TP_ADD_TC(tp, sealed);
+	ATF_TP_ADD_TC(tp, route_lost);
+	ATF_TP_ADD_TC(tp, alone_without_route);
 	return atf_no_error();
 }
