@@ -15,6 +15,7 @@
 
 #define UPSTREAM "127.0.0.3"
 #define PER_ADDRESS 64
+#define ALL_ADDRESSES 480
 #define SERVFAIL 2
 #define REFUSED 5
 #define NOTAUTH 9 /* no answer of weaved has this code */
@@ -231,6 +232,42 @@ ATF_TC_BODY(limits, tc)
 	ATF_CHECK(!host_log_has(host, "restart"));
 }
 
+/* More connections would use up the descriptors of the process. */
+ATF_TC_WITHOUT_HEAD(many_addresses);
+ATF_TC_BODY(many_addresses, tc)
+{
+	struct sockaddr_in to = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
+	struct sockaddr_in from = {AF_INET};
+	int fd = -1;
+	char c;
+
+	prepare(UPSTREAM);
+	start();
+	for (uint32_t i = 0; i <= ALL_ADDRESSES; i++) {
+		fd = traffic_socket(
+		    host->net, host->ns, AF_INET, SOCK_STREAM, 0);
+		from.sin_addr.s_addr = htonl(INADDR_LOOPBACK + i);
+		ATF_REQUIRE(
+		    bind(fd, (struct sockaddr *)&from, sizeof(from)) == 0);
+		ATF_REQUIRE(
+		    connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0);
+	}
+	ATF_CHECK(readable(fd, 8000) && recv(fd, &c, 1, 0) == 0);
+	ATF_CHECK(says("db", "10.32.0.7"));
+}
+
+/* A query must not circle if dns-upstream names the server itself. */
+ATF_TC_WITHOUT_HEAD(own_upstream);
+ATF_TC_BODY(own_upstream, tc)
+{
+	prepare("127.0.0.1");
+	start();
+	net_run(host->ns,
+	    "nft 'table ip q { chain c { type filter hook input priority 0; udp dport 53 counter; }; }'");
+	ATF_CHECK(says("example.test", "SERVFAIL"));
+	net_run(host->ns, "nft list table ip q | grep -q 'packets 1 '");
+}
+
 ATF_TC_WITHOUT_HEAD(address_absent);
 ATF_TC_BODY(address_absent, tc)
 {
@@ -269,6 +306,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, standards);
 	ATF_TP_ADD_TC(tp, not_starved);
 	ATF_TP_ADD_TC(tp, limits);
+	ATF_TP_ADD_TC(tp, many_addresses);
+	ATF_TP_ADD_TC(tp, own_upstream);
 	ATF_TP_ADD_TC(tp, address_absent);
 	ATF_TP_ADD_TC(tp, port_taken);
 	return atf_no_error();

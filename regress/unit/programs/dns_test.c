@@ -1,5 +1,6 @@
 /* The name server's choice of upstream servers, and its messages. */
 #include <atf-c.h>
+#include <sodium.h>
 #include <string.h>
 
 #include "weaved/dns/message.h"
@@ -143,6 +144,32 @@ ATF_TC_BODY(odd_labels, tc)
 	ATF_CHECK_EQ(DNS_OUTSIDE, question.kind);
 }
 
+/* Peers choose the names, and how many addresses a name has. */
+ATF_TC_WITHOUT_HEAD(bad_rows);
+ATF_TC_BODY(bad_rows, tc)
+{
+	static const char query[] =
+	    "id\1\0" ONE "\0017\0010\00232\00210\7in-addr\4arpa\0\0\x0c\0\1";
+	static const char *const names[] = {"a..b.", "nodot",
+	    "0123456789012345678901234567890123456789012345678901234567890123."};
+	static uint8_t answer[DNS_ANSWER_MAX];
+	static struct dns_found found;
+	struct dns_question question;
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	for (uint32_t addr = 1; addr <= DNS_ADDRS_MAX + 1; addr++)
+		dns_found_add(&found, &(struct ctl_name){.addr = addr});
+	ATF_REQUIRE_EQ(DNS_ADDRS_MAX, found.naddrs);
+	ATF_REQUIRE(dns_parse(BYTES(query), &question));
+	ATF_REQUIRE_EQ(DNS_ADDRESS, question.kind);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		strlcpy(found.name, names[i], sizeof(found.name));
+		dns_answer((const uint8_t *)query, &question, DNS_NOERROR,
+		    &found, false, answer);
+		ATF_CHECK_EQ(DNS_SERVFAIL, answer[3] & 0xf);
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, resolv_conf);
@@ -150,5 +177,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, answers);
 	ATF_TP_ADD_TC(tp, bad_queries);
 	ATF_TP_ADD_TC(tp, odd_labels);
+	ATF_TP_ADD_TC(tp, bad_rows);
 	return atf_no_error();
 }
