@@ -113,6 +113,7 @@ static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
     "getsockopt", "ioctl SIOCGIFNAME", /* the interface by which they come */
     "openat", /* resolv.conf(5) */
     "socket IP", "connect", "recvfrom", /* upstream servers */
+    "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
     NULL};
 
 struct sandbox_profile {
@@ -293,6 +294,9 @@ sandbox_add_call(scmp_filter_ctx ctx, const char *name)
 	if (strcmp(name, "ioctl SIOCGIFNAME") == 0)
 		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
 		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFNAME));
+	if (strcmp(name, "ioctl SIOCGIFINDEX") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFINDEX));
 	if (strcmp(name, "socket IP") == 0) {
 		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
 		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));
