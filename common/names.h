@@ -36,7 +36,9 @@ struct ctl_name {
 	/* for CTL_NAME_ADD: 1 if the name goes when no port has its address */
 	uint8_t pod;
 	uint8_t local;
-	uint8_t pad[6];
+	/* for CTL_NAME_LOOKUP: 1 adds a row of any name below "name" */
+	uint8_t below;
+	uint8_t pad[5];
 };
 
 /*

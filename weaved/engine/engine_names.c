@@ -209,6 +209,8 @@ carry_out(uint32_t type, struct ctl_name *request)
 		if (owner != PEERNAME_UNKNOWN && owner != engine.conf.name)
 			return CAUSE_NAME_ASKER;
 		names_lookup(state.table, whole, request->addr, emit_row, NULL);
+		if (request->below && whole[0] != '\0')
+			names_lookup_below(state.table, whole, emit_row, NULL);
 		break;
 	default:
 		names_list(state.table, request->local, emit_row, NULL);

@@ -1,6 +1,8 @@
 #include <sys/queue.h>
 #include <sys/tree.h>
 
+#include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -18,6 +20,7 @@ struct node {
 	struct name_entry entry;
 	RB_ENTRY(node) by_name;
 	RB_ENTRY(node) by_addr; /* only while the entry is not deleted */
+	RB_ENTRY(node) by_ending; /* likewise */
 	LIST_ENTRY(node) own;
 	SLIST_ENTRY(node) queue;
 	bool queued; /* once at most: two equal entries crash Weave Net */
@@ -31,6 +34,7 @@ struct names {
 	names_known *known;
 	RB_HEAD(name_tree, node) by_name;
 	RB_HEAD(addr_tree, node) by_addr;
+	RB_HEAD(ending_tree, node) by_ending;
 	LIST_HEAD(, node) own;
 	struct queue news; /* own entries to broadcast */
 	size_t nown; /* with deleted entries, like nothers */
@@ -58,6 +62,7 @@ struct merge {
 
 static int compare_names(const struct node *, const struct node *);
 static int compare_addrs(const struct node *, const struct node *);
+static int compare_endings(const struct node *, const struct node *);
 static struct node *find(struct names *, const struct name_entry *);
 static struct node *insert(struct names *, const struct name_entry *);
 static void forget(struct names *, struct node *);
@@ -77,6 +82,8 @@ RB_GENERATE_INTERNAL(
     name_tree, node, by_name, compare_names, __attribute__((unused)) static)
 RB_GENERATE_INTERNAL(
     addr_tree, node, by_addr, compare_addrs, __attribute__((unused)) static)
+RB_GENERATE_INTERNAL(ending_tree, node, by_ending, compare_endings,
+    __attribute__((unused)) static)
 
 #define ORDER(a, b) (((a) > (b)) - ((a) < (b)))
 
@@ -99,6 +106,21 @@ compare_addrs(const struct node *a, const struct node *b)
 	return a->entry.addr != b->entry.addr
 	    ? ORDER(a->entry.addr, b->entry.addr)
 	    : compare_names(a, b);
+}
+
+/* Reads names backwards, so that those below one name follow each other. */
+static int
+compare_endings(const struct node *a, const struct node *b)
+{
+	size_t i = strlen(a->entry.name), j = strlen(b->entry.name);
+	int order = 0;
+
+	while (order == 0 && i > 0 && j > 0)
+		order = tolower((uint8_t)a->entry.name[--i]) -
+		    tolower((uint8_t)b->entry.name[--j]);
+	if (order == 0)
+		order = ORDER(i, j);
+	return order != 0 ? order : compare_names(a, b);
 }
 
 struct names *
@@ -170,10 +192,12 @@ set_tombstone(struct names *names, struct node *node, int64_t tombstone)
 
 	if (node->entry.tombstone != 0 && tombstone == 0) {
 		RB_INSERT(addr_tree, &names->by_addr, node);
+		RB_INSERT(ending_tree, &names->by_ending, node);
 		names->nlive += own;
 		names->changes += own;
 	} else if (node->entry.tombstone == 0 && tombstone != 0) {
 		RB_REMOVE(addr_tree, &names->by_addr, node);
+		RB_REMOVE(ending_tree, &names->by_ending, node);
 		names->nlive -= own;
 		names->changes += own;
 	}
@@ -332,6 +356,29 @@ names_lookup(struct names *names, const char *name, uint32_t addr,
 	     strcasecmp(node->entry.name, name) == 0 && n < NAMES_FOUND_MAX;
 	     node = RB_NEXT(name_tree, &names->by_name, node))
 		n += show(names, node, row, arg);
+}
+
+void
+names_lookup_below(
+    struct names *names, const char *name, names_row *row, void *arg)
+{
+	struct node key = {0}, *node;
+	size_t len = strlen(name) + 1;
+
+	if (len >= sizeof(key.entry.name))
+		return;
+	snprintf(key.entry.name, sizeof(key.entry.name), ".%s", name);
+	for (node = RB_NFIND(ending_tree, &names->by_ending, &key);
+	     node != NULL;
+	     node = RB_NEXT(ending_tree, &names->by_ending, node)) {
+		size_t whole = strlen(node->entry.name);
+
+		if (whole < len ||
+		    strcasecmp(
+			node->entry.name + whole - len, key.entry.name) != 0 ||
+		    show(names, node, row, arg))
+			return;
+	}
 }
 
 void
