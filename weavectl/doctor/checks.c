@@ -411,7 +411,9 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		say(check, DOCTOR_PROBLEM,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
-	/* The row also counts the datagrams that come sealed through a relay. */
+	/*
+	 * The row also counts the datagrams that come sealed through a relay.
+	 */
 	else if (path_is(doctor, CTL_PATH_SEALED) &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
 		say(check, DOCTOR_PROBLEM,

@@ -178,7 +178,9 @@ dns_found_add(struct dns_found *found, const struct ctl_name *row)
 	found->addrs[at] = row->addr;
 }
 
-/* Returns the length on the wire, or 0 for a bad name, which a peer can send. */
+/*
+ * Returns the length on the wire, or 0 for a bad name, which a peer can send.
+ */
 static size_t
 write_name(const char *name, uint8_t wire[NAMES_SIZE])
 {

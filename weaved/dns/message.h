@@ -31,7 +31,8 @@ enum dns_verdict {
 enum dns_kind {
 	DNS_OUTSIDE, /* for the upstream servers */
 	DNS_NAME, /* a name in NAMES_DOMAIN */
-	DNS_SHORT, /* a name without dots, which is ours if a container has it */
+	/* a name without dots, which is ours if a container has it */
+	DNS_SHORT,
 	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
 };
 

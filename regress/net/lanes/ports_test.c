@@ -75,7 +75,8 @@ LANES_CASES(blocked_later)
 
 /*
  * The link that one lane's port leads to drops large packets, even if they are
- * only one byte too large. Other lanes, whose packets just fit, keep their port.
+ * only one byte too large. Other lanes, whose packets just fit, keep their
+ * port.
  */
 ATF_TC_WITHOUT_HEAD(narrow_link);
 ATF_TC_BODY(narrow_link, tc)

@@ -23,7 +23,9 @@ parse(const char *text)
 	    &servers, copy, (struct endpoint){IPADDR4(0x7f000001), 53});
 }
 
-/* Returns the last digits of the servers' addresses, in the order of a query. */
+/*
+ * Returns the last digits of the servers' addresses, in the order of a query.
+ */
 static const char *
 order(uint64_t now)
 {
