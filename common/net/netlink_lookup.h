@@ -1,4 +1,4 @@
-/* Asks the kernel which way packets to an address take. */
+/* Asks the kernel which ways and sources packets can take. */
 #ifndef COMMON_NET_NETLINK_LOOKUP_H
 #define COMMON_NET_NETLINK_LOOKUP_H
 
@@ -12,5 +12,8 @@
  */
 int netlink_lookup(
     struct netlink *netlink, struct ipaddr to, struct netlink_route *route);
+/* Lists a link's usable addresses, except temporary, old or secondary ones. */
+int netlink_list_lasting(struct netlink *netlink, int index,
+    void (*found)(void *arg, struct ipaddr addr), void *arg);
 
 #endif

@@ -1,12 +1,13 @@
 /*
  * What a member can send about a shortcut. The input is a list of steps: one
  * byte for the kind, one for the length, and that many bytes. The kind is,
- * modulo 4:
+ * modulo 5:
  *
  * 	0	a piece of a stream, as a unicast has it
  * 	1	a message on a shortcut whose handshake is taken as done
  * 	2	frames go to the peer
  * 	3	so many seconds pass
+ * 	4	a check comes on that shortcut: its source, and its number
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define PEER UINT64_C(0x0b0000000001)
+#define OURS IPADDR4(0x0a000002)
 #define RANGE 0x0a200000
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
@@ -40,12 +42,19 @@ op_heard(struct overlay *overlay, uint32_t conn)
 }
 
 static void
-op_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
-    uint8_t ttl, uint64_t now)
+op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now)
 {
 	if (!ipaddr_is_dialable(to.addr) || to.port == 0 ||
 	    ipaddr_ipv4(to.addr) >> 20 == RANGE >> 20)
 		abort();
+}
+
+static void
+op_use_path(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	op_punch(overlay, conn, local, remote, 0, 0, now);
 }
 
 static void
@@ -63,25 +72,22 @@ static const struct mesh_ops ops = {
     .overlay_control = op_control,
     .overlay_heard = op_heard,
     .overlay_punch = op_punch,
+    .overlay_use_path = op_use_path,
     .overlay_forget_path = op_forget_path,
     .overlay_peers_gone = op_peers_gone,
 };
 
 /* Handles the message on a connection that only stands in for a shortcut. */
 static void
-message(struct mesh *mesh, struct shortcut *shortcut, const uint8_t *body,
+message(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	struct connection *conn = shortcut->conn;
 	struct reason reason;
 
 	if (len == 0)
 		return;
 	conn->version = WIRE_VERSION_NEW;
 	conn->ops->message(mesh, conn, body, len, &reason, now);
-	/* We have no neighbour, so no address to offer, and would not begin. */
-	if (shortcut->punch.state == PUNCH_QUIET && shortcut->punch.reports > 0)
-		shortcut->punch.state = PUNCH_CLIMBING;
 }
 
 int
@@ -105,23 +111,31 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		 (struct endpoint){0}, true, now)) == NULL)
 		abort();
 	mesh_set_range(mesh, (struct subnet){RANGE, 12}, (struct ipnet){0});
+	mesh_hear(mesh, IMSG_UPLINKS, &(struct imsg_uplinks){{OURS}}, now);
 	done.conn->deadline = UINT64_MAX;
+	done.conn->outbound = size % 2 == 0;
 	neighbour_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];
 	     size -= 2u + data[1], data += 2 + data[1]) {
-		if (data[0] % 4 == 0)
+		if (data[0] % 5 == 0)
 			shortcut_receive(mesh, PEER, data + 2, data[1], now);
-		else if (data[0] % 4 == 1)
-			message(mesh, &done, data + 2, data[1], now);
-		else if (data[0] % 4 == 2)
+		else if (data[0] % 5 == 1)
+			message(mesh, done.conn, data + 2, data[1], now);
+		else if (data[0] % 5 == 2)
 			mesh_overlay_want(mesh, PEER, now);
-		else
+		else if (data[0] % 5 == 3)
 			now += data[1] * UINT64_C(1000);
-		punch_tick(mesh, &done, now);
+		else if (data[1] > ENDPOINT_LEN)
+			mesh_overlay_checked(mesh, done.conn->id,
+			    ipaddr_from_ipv4(0x0a000002),
+			    endpoint_get(data + 2), data[2 + ENDPOINT_LEN],
+			    now);
+		punch_tick(mesh, done.conn, now);
 		mesh_tick(mesh, now);
 		if (mesh->shortcuts.open > 1)
 			abort();
 	}
 	mesh_free(mesh);
+	buffer_free(&done.kept);
 	return 0;
 }

@@ -62,7 +62,14 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 	sleeve_send(*(struct sleeve **)arg, frame, now);
 }
 
+static void
+on_checked(void *arg, struct ipaddr to, struct endpoint from, uint8_t number,
+    uint64_t now)
+{
+}
+
 static const struct sleeve_ops ops = {
+    .checked = on_checked,
     .send = on_send,
     .control = on_control,
     .established = on_established,

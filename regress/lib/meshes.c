@@ -131,7 +131,12 @@ op_confirm(struct overlay *overlay, uint32_t conn, uint64_t now)
 	static const uint8_t body[] = {0, 1};
 	struct node *node = (void *)overlay;
 
-	if (node->deaf_overlay || mesh_connection(node->mesh, conn)->shortcut)
+	if (mesh_connection(node->mesh, conn)->shortcut) {
+		mesh_overlay_send(
+		    node->mesh, conn, WIRE_DATAGRAM, NULL, 0, now);
+		return;
+	}
+	if (node->deaf_overlay)
 		return;
 	mesh_overlay_send(node->mesh, conn, 7, body, sizeof(body), now);
 	mesh_overlay_established(node->mesh, conn, now);
@@ -162,7 +167,12 @@ op_stop(struct overlay *overlay, uint32_t conn)
 static void
 op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
 {
+	const struct node *node = (void *)overlay;
+	size_t to = mesh_connection(node->mesh, conn)->features.name -
+	    node->meshes->nodes[0].conf.name;
+
 	strlcpy(row->overlay, "sleeve", sizeof(row->overlay));
+	row->rtt = to < MESHES_MAX ? node->meshes->nodes[to].rtt : 0;
 }
 
 static void
@@ -221,8 +231,8 @@ op_heard(struct overlay *overlay, uint32_t conn)
 }
 
 static void
-op_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
-    uint8_t ttl, uint64_t now)
+op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now)
 {
 	struct node *node = (void *)overlay;
 	size_t i = node->punches++;
@@ -231,10 +241,22 @@ op_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
 		return;
 	node->punched[i].to = to;
 	node->punched[i].ttl = ttl;
+	node->punched[i].number = number;
 }
 
 static void
-op_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now)
+op_use_path(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+
+	node->uses++;
+	node->used = remote;
+	mesh_overlay_established(node->mesh, conn, now);
+}
+
+static void
+op_nothing(struct overlay *overlay, uint32_t conn, uint64_t now)
 {
 }
 
@@ -253,7 +275,9 @@ static const struct mesh_ops ops = {
     .overlay_heard = op_heard,
     .overlay_describe = op_describe,
     .overlay_punch = op_punch,
-    .overlay_forget_path = op_forget_path,
+    .overlay_use_path = op_use_path,
+    .overlay_test = op_nothing,
+    .overlay_forget_path = op_nothing,
     .overlay_peers_gone = op_peers_gone,
 };
 

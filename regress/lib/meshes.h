@@ -66,7 +66,12 @@ struct node {
 	struct {
 		struct endpoint to;
 		uint8_t ttl;
+		int number;
 	} punched[8];
+	/* number of calls of overlay_use_path, and the last address */
+	unsigned uses;
+	struct endpoint used;
+	uint32_t rtt; /* what all others measure to this node, microseconds */
 	unsigned kx_started, kx_finished, kx_cancelled;
 	bool kx_slow; /* withhold the answers of the key exchange */
 	/* how many more key exchanges of version 2 fail with CAUSE_BUSY */

@@ -301,6 +301,7 @@ static const struct mesh_ops ops = {
     .services.overlay_volume = op_volume,
     .services.overlay_settled = op_settled,
     .overlay_heard = op_volume,
+    .overlay_test = op_switch,
     .overlay_describe = op_describe,
     .overlay_peers_gone = op_peers_gone,
 };

@@ -38,6 +38,11 @@
 #endif
 
 #define BUSY_TRIES 20
+/*
+ * A new IPv6 address cannot be bound while the kernel looks for duplicates,
+ * which takes up to 2 s by default.
+ */
+#define TENTATIVE_TRIES 100
 /* pause between tries to open a busy socket or device, ns */
 #define BUSY_PAUSE 50000000
 #define LISTEN_BACKLOG 128
@@ -72,7 +77,7 @@
 #define LANE_PORTS 61000
 
 static int descriptors_fail(char *, const char *, const char *);
-static bool descriptors_be_patient(int *);
+static bool descriptors_be_patient(int *, int);
 static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_tcp(struct endpoint, char *);
@@ -119,14 +124,14 @@ descriptors_setup_stream(int fd)
 /*
  * Sleeps before the caller tries again to get a socket or device that is in
  * use. The children of a daemon that was just killed hold its sockets and
- * devices a little longer. Returns false after BUSY_TRIES tries.
+ * devices a little longer. Returns false after "most" tries.
  */
 static bool
-descriptors_be_patient(int *tries)
+descriptors_be_patient(int *tries, int most)
 {
 	const struct timespec pause = {.tv_nsec = BUSY_PAUSE};
 
-	if (++*tries == BUSY_TRIES)
+	if (++*tries >= most)
 		return false;
 	nanosleep(&pause, NULL);
 	return true;
@@ -152,7 +157,11 @@ descriptors_bind(int fd, struct endpoint at)
 	int tries = 0;
 
 	while (bind(fd, &name.sa, len) == -1)
-		if (errno != EADDRINUSE || !descriptors_be_patient(&tries))
+		if (!descriptors_be_patient(&tries,
+			errno == EADDRINUSE ? BUSY_TRIES
+			    : errno == EADDRNOTAVAIL && ipaddr_is_ipv6(at.addr)
+			    ? TENTATIVE_TRIES
+			    : 0))
 			return -1;
 	return 0;
 }
@@ -328,6 +337,8 @@ descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
 	    (!ipaddr_is_ipv4(at.addr) &&
 		(setsockopt(fd, IPPROTO_IPV6, IPV6_MTU_DISCOVER, &discover,
 		     sizeof(discover)) == -1 ||
+		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVPKTINFO, &on,
+			sizeof(on)) == -1 ||
 		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVTCLASS, &on,
 			sizeof(on)) == -1 ||
 		    setsockopt(fd, IPPROTO_IPV6, IPV6_RECVERR, &errors,
@@ -555,7 +566,7 @@ descriptors_open_queue(const char *name, int flags, char *error)
 	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
 	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
 		if ((errno != EBUSY && errno != EINVAL) ||
-		    !descriptors_be_patient(&tries)) {
+		    !descriptors_be_patient(&tries, BUSY_TRIES)) {
 			descriptors_fail(error, "TAP", name);
 			close(fd);
 			return -1;
@@ -654,7 +665,8 @@ descriptors_open_unix(
 
 	strlcpy(sun.sun_path, path, sizeof(sun.sun_path));
 	while (descriptors_unlink_stale(&sun) == -1)
-		if (errno != EADDRINUSE || !descriptors_be_patient(&tries))
+		if (errno != EADDRINUSE ||
+		    !descriptors_be_patient(&tries, BUSY_TRIES))
 			return descriptors_fail(error, key, path);
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)

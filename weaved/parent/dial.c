@@ -8,18 +8,14 @@
 #include <unistd.h>
 
 #include "common/sockaddr.h"
-#include "weaved/dispatch.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/parent/dial.h"
-
-#define RECHECK_US 10000 /* new addresses within this time share one check */
 
 struct dial {
 	LIST_ENTRY(dial) entry;
 	struct connector *connector;
 	struct event *event;
 	uint32_t id;
-	struct endpoint to;
 	int fd;
 };
 
@@ -30,15 +26,12 @@ struct connector {
 	void *arg;
 	LIST_HEAD(, dial) dials;
 	size_t ndials;
-	struct event *recheck;
 	uint64_t window;
 	/* attempts in the current second, which began at the time "window" */
 	uint32_t starts;
 };
 
-static int dial_connect(struct connector *, struct endpoint, int);
-static struct ipaddr dial_source(int);
-static void dial_recheck(evutil_socket_t, short, void *);
+static int dial_connect(const struct connector *, const struct imsg_dial *);
 static bool dial_within_limits(struct connector *, uint64_t);
 static void dial_finished(evutil_socket_t, short, void *);
 static void dial_free(struct dial *);
@@ -52,7 +45,6 @@ dial_new(
 
 	if (connector == NULL)
 		return NULL;
-	connector->recheck = timer_new(base, dial_recheck, connector);
 	connector->base = base;
 	connector->source = source;
 	connector->done = done;
@@ -80,30 +72,33 @@ dial_fail(struct connector *connector, uint32_t id, int error)
 
 /* Returns a socket that is connecting, or -1 with errno. */
 static int
-dial_connect(struct connector *connector, struct endpoint to, int type)
+dial_connect(const struct connector *connector, const struct imsg_dial *wish)
 {
+	struct ipaddr source =
+	    !ipaddr_is_set(connector->source) && ipaddr_is_set(wish->from)
+	    ? wish->from
+	    : connector->source;
 	union sockaddr_ip from, name;
-	socklen_t from_len =
-	    sockaddr_put((struct endpoint){connector->source, 0}, &from);
-	socklen_t len = sockaddr_put(to, &name);
+	socklen_t from_len = sockaddr_put((struct endpoint){source, 0}, &from);
+	socklen_t len = sockaddr_put(wish->to, &name);
 	int fd, lasting = IPV6_PREFER_SRC_PUBLIC;
 
-	if (from.sa.sa_family != name.sa.sa_family &&
+	if (ipaddr_is_ipv4(connector->source) !=
+		ipaddr_is_ipv4(wish->to.addr) &&
 	    !ipaddr_equal(connector->source, (struct ipaddr){0})) {
 		errno = EAFNOSUPPORT;
 		return -1;
 	}
-	fd = socket(name.sa.sa_family, type | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = socket(
+	    name.sa.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd == -1)
 		return -1;
-	if (type == SOCK_STREAM)
-		descriptors_setup_stream(fd);
+	descriptors_setup_stream(fd);
 	/* Peers learn our address from this, so avoid temporary ones. */
 	if (name.sa.sa_family == AF_INET6)
 		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
 		    sizeof(lasting));
-	if ((ipaddr_is_set(connector->source) &&
-		bind(fd, &from.sa, from_len) == -1) ||
+	if ((ipaddr_is_set(source) && bind(fd, &from.sa, from_len) == -1) ||
 	    (connect(fd, &name.sa, len) == -1 && errno != EINPROGRESS)) {
 		int saved_errno = errno;
 
@@ -115,13 +110,17 @@ dial_connect(struct connector *connector, struct endpoint to, int type)
 }
 
 void
-dial_start(struct connector *connector, uint32_t id, struct endpoint to,
+dial_start(struct connector *connector, const struct imsg_dial *wish,
     bool given, uint64_t now)
 {
-	const struct timeval timeout = {DIAL_TIMEOUT_S, 0};
+	const struct timeval timeout = wish->brief
+	    ? (struct timeval){1, 500000}
+	    : (struct timeval){DIAL_TIMEOUT_S, 0};
+	uint32_t id = wish->dial;
 	struct dial *dial;
 
-	if (to.port == 0 || (!given && !ipaddr_is_dialable(to.addr))) {
+	if (wish->to.port == 0 ||
+	    (!given && !ipaddr_is_dialable(wish->to.addr))) {
 		dial_fail(connector, id, EPERM);
 		return;
 	}
@@ -135,10 +134,9 @@ dial_start(struct connector *connector, uint32_t id, struct endpoint to,
 	}
 	dial->connector = connector;
 	dial->id = id;
-	dial->to = to;
 	LIST_INSERT_HEAD(&connector->dials, dial, entry);
 	connector->ndials++;
-	if ((dial->fd = dial_connect(connector, to, SOCK_STREAM)) == -1 ||
+	if ((dial->fd = dial_connect(connector, wish)) == -1 ||
 	    (dial->event = event_new(connector->base, dial->fd, EV_WRITE,
 		 dial_finished, dial)) == NULL ||
 	    event_add(dial->event, &timeout) == -1) {
@@ -186,47 +184,6 @@ dial_finished(evutil_socket_t fd, short what, void *arg)
 		return;
 	}
 	connector->done(connector->arg, id, fd, 0, sockaddr_get(&local));
-}
-
-static struct ipaddr
-dial_source(int fd)
-{
-	union sockaddr_ip local = {0};
-	socklen_t len = sizeof(local);
-
-	getsockname(fd, &local.sa, &len);
-	return sockaddr_get(&local).addr;
-}
-
-/* Connecting a UDP socket shows the kernel's choice, and sends nothing. */
-static void
-dial_recheck(evutil_socket_t unused, short what, void *arg)
-{
-	struct connector *connector = arg;
-	struct dial *dial, *next;
-
-	for (dial = LIST_FIRST(&connector->dials); dial != NULL; dial = next) {
-		int fd = dial_connect(connector, dial->to, SOCK_DGRAM);
-		uint32_t id = dial->id;
-
-		next = LIST_NEXT(dial, entry);
-		if (fd == -1)
-			continue;
-		if (!ipaddr_equal(dial_source(fd), dial_source(dial->fd))) {
-			dial_free(dial);
-			dial_fail(connector, id, EADDRNOTAVAIL);
-		}
-		close(fd);
-	}
-}
-
-void
-dial_new_address(struct connector *connector)
-{
-	const struct timeval soon = {0, RECHECK_US};
-
-	if (!evtimer_pending(connector->recheck, NULL))
-		evtimer_add(connector->recheck, &soon);
 }
 
 void

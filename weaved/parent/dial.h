@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
+#include "weaved/weaved.h"
 
 #define DIAL_MAX 64 /* maximum number of simultaneous connection attempts */
 /*
@@ -31,7 +32,8 @@ typedef void (*dial_done)(
 
 /*
  * "source" is the address of our UDP sockets. Only its family can be dialled,
- * or both if it is ::. If it is unset, the routes decide the local address.
+ * or both if it is ::. If it is unset, the engine or the routes decide the
+ * local address.
  */
 struct connector *dial_new(
     struct event_base *base, struct ipaddr source, dial_done done, void *arg);
@@ -40,14 +42,8 @@ struct connector *dial_new(
  * the result, perhaps before this function returns. The error is EPERM if the
  * address is not allowed, and EAGAIN if there are too many attempts.
  */
-void dial_start(struct connector *connector, uint32_t dial, struct endpoint to,
+void dial_start(struct connector *connector, const struct imsg_dial *wish,
     bool given, uint64_t now);
-/*
- * Call this when the host has gained an address. Attempts for which the kernel
- * would now choose another source fail with EADDRNOTAVAIL, because they would
- * most likely wait for the timeout.
- */
-void dial_new_address(struct connector *connector);
 /* Ends all attempts without calling done(), because the engine has ended. */
 void dial_cancel_all(struct connector *connector);
 

@@ -10,7 +10,7 @@ parent_handle_dial(void *arg, struct imsg *imsg)
 {
 	const struct imsg_dial *message = imsg->data;
 
-	dial_start(parent.connector, message->dial, message->to,
+	dial_start(parent.connector, message,
 	    targets_gave(&parent.targets, message->to.addr), proc_now());
 }
 

@@ -593,30 +593,21 @@ ATF_TC_BODY(redial, tc)
 	dialer_free(dialer);
 }
 
-/*
- * This host gains an address while it dials a stranded peer, or just after that
- * peer has answered. If the peer later leaves, it is not dialled for minutes.
- */
-ATF_TC_WITHOUT_HEAD(stranded_returns);
-ATF_TC_BODY(stranded_returns, tc)
+/* After a change of the network, a direct peer is dialled without a pause. */
+ATF_TC_WITHOUT_HEAD(hurry);
+ATF_TC_BODY(hurry, tc)
 {
-	struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	const struct reason failures[] = {{CAUSE_PASSWORD}, {CAUSE_DIAL}};
 
-	for (int late = 0; late < 2; late++) {
+	for (unsigned i = 0; i < 2; i++) {
 		setup();
-		dialer_strand(dialer, at, 7, now);
+		ATF_REQUIRE_EQ(
+		    0, dialer_target_add(dialer, 1, "10.0.0.5", now));
 		run();
-		ATF_REQUIRE_EQ(1, seen.count);
-		if (!late)
-			dialer_hurry(dialer);
-		dialer_connected(dialer, seen.dial);
-		if (late)
-			dialer_hurry(dialer);
+		dialer_ended(dialer, seen.dial, &failures[i], false, now);
+		dialer_hurry(dialer, now);
 		run();
-		now += 5000;
-		dialer_ended(dialer, seen.dial, &ended, false, now);
-		ATF_CHECK_EQ(DIALER_NEVER, run());
-		ATF_CHECK_EQ(1, seen.count);
+		ATF_CHECK_EQ(1 + i, seen.count);
 		dialer_free(dialer);
 	}
 }
@@ -771,7 +762,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, by_name);
 	ATF_TP_ADD_TC(tp, unresolved_backs_off);
 	ATF_TP_ADD_TC(tp, redial);
-	ATF_TP_ADD_TC(tp, stranded_returns);
+	ATF_TP_ADD_TC(tp, hurry);
 	ATF_TP_ADD_TC(tp, peer_restarts);
 	ATF_TP_ADD_TC(tp, age);
 	ATF_TP_ADD_TC(tp, age_after_inbound);

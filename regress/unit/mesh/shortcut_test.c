@@ -2,6 +2,8 @@
  * Shortcuts between nodes 1 and 2, which are connected only to node 0: their
  * life, their limits, and what a hostile member can make them do.
  */
+#include <sys/endian.h>
+
 #include <string.h>
 
 #include <atf-c.h>
@@ -9,6 +11,7 @@
 #include "regress/lib/meshes.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
+#define BAD 4 /* number of forbidden addresses */
 #define STRANGERS UINT64_C(0x0c0000000000)
 
 static struct meshes net;
@@ -36,6 +39,12 @@ shortcut(size_t from)
 	    net.nodes[from].mesh, net.nodes[3 - from].conf.name);
 }
 
+static struct neighbour *
+end_of(size_t from)
+{
+	return neighbour_of(shortcut(from)->conn);
+}
+
 static void
 want(size_t from)
 {
@@ -52,12 +61,12 @@ is_up(size_t from)
 
 /* Gives node 1 a piece of a stream, as if from this peer. */
 static void
-inject(uint64_t peer, uint8_t kind, uint64_t stream, uint8_t offset)
+inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
 {
-	uint8_t piece[14] = {kind, [12] = offset, 'w'};
+	uint8_t piece[14] = {kind, [13] = 'w'};
 
-	for (size_t i = 0; i < 8; i++)
-		piece[1 + i] = (uint8_t)(stream >> (56 - 8 * i));
+	be64enc(piece + 1, stream);
+	be32enc(piece + 9, offset);
 	shortcut_receive(
 	    net.nodes[1].mesh, peer, piece, sizeof(piece), net.now);
 }
@@ -90,8 +99,9 @@ ATF_TC_BODY(ends, tc)
 	want(1);
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
-	/* A gap ends the stream at both ends; the next frame opens one. */
-	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1);
+	/* An old peer cannot fill a gap. The next frame opens a new stream. */
+	end_of(1)->tells = false;
+	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1 << 20);
 	meshes_run(&net, 100);
 	ATF_CHECK(!is_up(1) && !is_up(2));
 	want(2);
@@ -129,7 +139,49 @@ ATF_TC_BODY(refused, tc)
 	meshes_free(&net);
 }
 
-/* Where no hole can be punched, attempts come after 35, 70 and 140 s. */
+static void
+talk(unsigned seconds)
+{
+	while (seconds-- > 0) {
+		want(1);
+		meshes_run(&net, 1000);
+	}
+}
+
+/* Bytes that a relay has lost come again, even if no later ones follow. */
+ATF_TC_WITHOUT_HEAD(lost_bytes);
+ATF_TC_BODY(lost_bytes, tc)
+{
+	struct connection *conn, *relay;
+	uint64_t stream;
+
+	begin();
+	talk(5);
+	conn = shortcut(1)->conn;
+	stream = shortcut(1)->stream;
+	for (size_t loser = 1; loser <= 2; loser++) {
+		connection_probe(conn, net.now);
+		mesh_connection_changed(net.nodes[1].mesh, conn);
+		relay = mesh_connection_to(
+		    net.nodes[loser].mesh, net.nodes[0].conf.name);
+		/* For a moment, this node has no connection to send on. */
+		RB_REMOVE(
+		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		meshes_run(&net, 1);
+		RB_INSERT(
+		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		ATF_REQUIRE(conn->probed != 0);
+		meshes_run(&net, 1000);
+		ATF_REQUIRE(is_up(1) && shortcut(1)->stream == stream);
+		ATF_CHECK_EQ(0, conn->probed);
+	}
+	/* Nobody can ask for more than was kept. */
+	inject(net.nodes[2].conf.name, 3, stream, shortcut(1)->sent + 1);
+	ATF_CHECK(!is_up(1));
+	meshes_free(&net);
+}
+
+/* Where no hole can be punched, attempts go on only while frames do. */
 ATF_TC_WITHOUT_HEAD(ladder);
 ATF_TC_BODY(ladder, tc)
 {
@@ -138,17 +190,124 @@ ATF_TC_BODY(ladder, tc)
 
 	begin();
 	want(1);
-	meshes_run(&net, 30000);
+	meshes_run(&net, 100000);
 	ATF_REQUIRE_EQ(sizeof(ttls), node->punches);
 	for (size_t i = 0; i < sizeof(ttls); i++) {
 		ATF_CHECK_EQ(ttls[i], node->punched[i].ttl);
 		ATF_CHECK_EQ(
 		    net.nodes[2].addr, ipaddr_ipv4(node->punched[i].to.addr));
 	}
-	ATF_CHECK_EQ(CAUSE_PATH_BLOCKED, shortcut(1)->missed);
-	meshes_run(&net, 210000);
-	ATF_CHECK_EQ(3 * sizeof(ttls), node->punches);
+	ATF_CHECK_EQ(CAUSE_PATH_BLOCKED, end_of(1)->punch.missed);
+	talk(160);
+	ATF_CHECK_EQ(11 * sizeof(ttls), node->punches);
 	meshes_free(&net);
+}
+
+/* Linux keeps an entry that a failed attempt has spoiled for 30 s. */
+ATF_TC_WITHOUT_HEAD(spares_nats);
+ATF_TC_BODY(spares_nats, tc)
+{
+	const struct endpoint outer = {IPADDR4(0xcb007107), MESHES_PORT};
+	struct node *node = &net.nodes[1];
+	unsigned first = 0, second = 0;
+
+	begin();
+	neighbour_of(
+	    mesh_connection_to(net.nodes[2].mesh, net.nodes[0].conf.name))
+	    ->seen = outer;
+	net.nodes[2].mesh->offer.stale = net.nodes[2].mesh->urgent = true;
+	for (unsigned i = 1; i <= 40; i++) {
+		node->punches = 0;
+		talk(1);
+		if (node->punches > 1 &&
+		    endpoint_equal(node->punched[1].to, outer))
+			*(first == 0 ? &first : &second) = i;
+	}
+	ATF_CHECK_EQ(1, first);
+	ATF_CHECK(second >= 33 && second <= 35);
+	meshes_free(&net);
+}
+
+/* The end that dialled chooses a pair that the other end has numbered. */
+ATF_TC_WITHOUT_HEAD(choice);
+ATF_TC_BODY(choice, tc)
+{
+	const struct ipaddr local = IPADDR4(0x0a000002);
+	struct endpoint from = {IPADDR4(0xcb007107)};
+	struct node *a = &net.nodes[1], *b = &net.nodes[2];
+	uint8_t number;
+
+	begin();
+	talk(1);
+	b->punches = 0;
+	for (from.port = 1; from.port <= 100; from.port++)
+		mesh_overlay_checked(
+		    b->mesh, shortcut(2)->conn->id, local, from, 0, net.now);
+	ATF_REQUIRE_EQ(PUNCH_PAIRS, b->punches);
+	ATF_CHECK_EQ(2, b->punched[1].number);
+
+	/* A check of the peer shows only one direction. */
+	mesh_overlay_checked(
+	    a->mesh, shortcut(1)->conn->id, local, from, 0, net.now);
+	for (number = 0; number < 20; number += PUNCH_PAIRS + 1)
+		connection_send(shortcut(1)->conn, WIRE_CHOICE, &number, 1);
+	meshes_run(&net, 100);
+	ATF_CHECK_EQ(0, a->uses + b->uses);
+
+	mesh_overlay_checked(
+	    a->mesh, shortcut(1)->conn->id, local, from, 2, net.now);
+	meshes_run(&net, 100);
+	ATF_CHECK(a->uses == 1 && a->used.port == from.port);
+	ATF_CHECK(b->uses == 1 && b->used.port == 2);
+
+	/* Each change costs large test packets. */
+	for (int i = 0; i < 100; i++)
+		connection_send(
+		    shortcut(1)->conn, WIRE_CHOICE, &(uint8_t){1}, 1);
+	meshes_run(&net, 100);
+	ATF_CHECK(b->uses < 10);
+	meshes_free(&net);
+}
+
+/* A peer that says again and again that it has moved gets few attempts. */
+ATF_TC_WITHOUT_HEAD(restless_peer);
+ATF_TC_BODY(restless_peer, tc)
+{
+	static const uint8_t failed[] = {255, 0};
+
+	begin();
+	talk(1);
+	for (int i = 0; i < 100; i++) {
+		connection_send(shortcut(2)->conn, WIRE_PUNCH, failed, 2);
+		offer_tell(net.nodes[2].mesh, shortcut(2)->conn);
+		end_of(2)->punch = (struct punch){0};
+		meshes_run(&net, 100);
+	}
+	ATF_CHECK(net.nodes[1].punches > 7 && net.nodes[1].punches <= 7 * 6);
+	meshes_free(&net);
+}
+
+/* Nodes 0 and 3 can relay between 1 and 2. */
+ATF_TC_WITHOUT_HEAD(nearest_relay);
+ATF_TC_BODY(nearest_relay, tc)
+{
+	static const struct {
+		uint32_t rtt[2];
+		size_t relay;
+	} cases[] = {{{3000, 200}, 0}, {{90000, 12000}, 3}, {{9000, 90000}, 0}};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		meshes_start(&net, 4, NULL);
+		net.nodes[0].rtt = cases[i].rtt[0];
+		net.nodes[3].rtt = cases[i].rtt[1];
+		meshes_cut(&net, 1, 2);
+		for (size_t node = 1; node < 4; node++)
+			node_target(&net, node, 0);
+		meshes_run(&net, 10000);
+		ATF_CHECK_EQ(net.nodes[cases[i].relay].conf.name,
+		    mesh_next_hop(net.nodes[1].mesh, net.nodes[2].conf.name));
+		meshes_free(&net);
+	}
 }
 
 ATF_TC_WITHOUT_HEAD(no_discovery);
@@ -161,8 +320,8 @@ ATF_TC_BODY(no_discovery, tc)
 	meshes_run(&net, 100000);
 	ATF_REQUIRE(is_up(1) && is_up(2));
 	ATF_CHECK_EQ(0, net.nodes[1].punches + net.nodes[2].punches);
-	ATF_CHECK_EQ(CAUSE_PATH_OFF_THERE, shortcut(1)->missed);
-	ATF_CHECK_EQ(CAUSE_PATH_OFF_HERE, shortcut(2)->missed);
+	ATF_CHECK_EQ(CAUSE_PATH_OFF_THERE, end_of(1)->punch.missed);
+	ATF_CHECK_EQ(CAUSE_PATH_OFF_HERE, end_of(2)->punch.missed);
 	meshes_free(&net);
 }
 
@@ -170,12 +329,11 @@ ATF_TC_BODY(no_discovery, tc)
 ATF_TC_WITHOUT_HEAD(forbidden);
 ATF_TC_BODY(forbidden, tc)
 {
-	static const struct endpoint bad[PUNCH_CANDIDATES] = {
-	    {IPADDR4(0x7f000001), 53}, {IPADDR4(0xa9fe0001), 53},
-	    {IPADDR4(0xe0000001), 53}, {IPADDR4(0x0a200001), 53}};
+	static const struct endpoint bad[BAD] = {{IPADDR4(0x7f000001), 53},
+	    {IPADDR4(0xa9fe0001), 53}, {IPADDR4(0xe0000001), 53},
+	    {IPADDR4(0x0a200001), 53}};
 	const struct endpoint good = {IPADDR4(0x0a000009), 53};
-	uint8_t body[2 + PUNCH_CANDIDATES * ENDPOINT_LEN] = {
-	    0, PUNCH_CANDIDATES};
+	uint8_t body[2 + BAD * ENDPOINT_LEN] = {0, BAD};
 	struct endpoint six;
 	struct ipnet prefix;
 	struct mesh *mesh;
@@ -190,17 +348,20 @@ ATF_TC_BODY(forbidden, tc)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(mesh_reach_all(mesh, net.now) && is_up(2));
 	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, good));
-	shortcut(2)->quiet = UINT64_MAX;
-	for (size_t i = 0; i < PUNCH_CANDIDATES; i++)
+	end_of(2)->punch.paid = UINT64_MAX / 2;
+	for (size_t i = 0; i < BAD; i++)
 		endpoint_put(bad[i], body + 2 + i * ENDPOINT_LEN);
 	for (; body[0] < 5; body[0]++)
 		connection_send(
 		    shortcut(2)->conn, WIRE_PUNCH, body, sizeof(body));
 	meshes_run(&net, 1000);
-	ATF_CHECK_EQ(PUNCH_REPEATING, shortcut(1)->punch.state);
+	ATF_CHECK_EQ(PUNCH_REPEATING, end_of(1)->punch.state);
+	for (size_t i = 0; i < BAD; i++)
+		mesh_overlay_checked(
+		    mesh, shortcut(1)->conn->id, good.addr, bad[i], 0, net.now);
 	ATF_CHECK_EQ(0, net.nodes[1].punches);
 	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, good));
-	for (size_t i = 0; i < PUNCH_CANDIDATES; i++)
+	for (size_t i = 0; i < BAD; i++)
 		ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, bad[i]));
 	ATF_CHECK(endpoint_parse("[fd00:32::a20:1]:53", &six));
 	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, six));
@@ -244,7 +405,12 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, on_demand);
 	ATF_TP_ADD_TC(tp, ends);
 	ATF_TP_ADD_TC(tp, refused);
+	ATF_TP_ADD_TC(tp, lost_bytes);
 	ATF_TP_ADD_TC(tp, ladder);
+	ATF_TP_ADD_TC(tp, spares_nats);
+	ATF_TP_ADD_TC(tp, choice);
+	ATF_TP_ADD_TC(tp, restless_peer);
+	ATF_TP_ADD_TC(tp, nearest_relay);
 	ATF_TP_ADD_TC(tp, no_discovery);
 	ATF_TP_ADD_TC(tp, forbidden);
 	ATF_TP_ADD_TC(tp, limit);

@@ -417,6 +417,8 @@ void connection_send(
 void connection_probe(struct connection *conn, uint64_t now);
 /* Returns true if the peer has not answered a probe in time. */
 bool connection_silent(const struct connection *conn, uint64_t now);
+/* Returns true while our kernel gets no acknowledgement for its repetitions. */
+bool connection_repeats(const struct connection *conn);
 /* Returns the number of bytes that wait to be written. */
 size_t connection_pending(const struct connection *conn);
 /*

@@ -70,7 +70,10 @@ enum wire_message {
 	WIRE_SEEN, /* from which address the receiver's UDP packets come */
 	WIRE_PUNCH,
 	/* a sleeve datagram; if empty: the sender accepts carried datagrams */
-	WIRE_DATAGRAM
+	WIRE_DATAGRAM,
+	WIRE_ADDRESSES, /* the sender's own addresses */
+	WIRE_CHOICE, /* which pair of addresses carries UDP from now on */
+	WIRE_RELAYS /* peers that could relay the frames that go by TCP */
 };
 
 /* Writes a header that offers this range of versions. */

@@ -24,8 +24,6 @@ static void attempt_dial(
     struct dialer *dialer, struct attempt *attempt, uint64_t now);
 static void attempt_look(
     struct attempt *attempt, const struct dialer_held *held, uint64_t now);
-static void attempt_insist(
-    struct attempt *attempt, const struct dialer_view *view, uint64_t now);
 static uint64_t attempt_time(const struct attempt *attempt);
 static bool nobody_answered(const struct reason *reason);
 static void attempt_fail(
@@ -193,51 +191,14 @@ dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
 }
 
 void
-dialer_strand(
-    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now)
-{
-	struct attempt *attempt = attempt_want(dialer, at, now);
-
-	if (attempt == NULL)
-		return;
-	attempt->once_peer = peer;
-	attempt->stranded_until = now + DIALER_STRANDED;
-	attempt->hurry = true;
-}
-
-bool
-dialer_hurry(struct dialer *dialer)
+dialer_hurry(struct dialer *dialer, uint64_t now)
 {
 	struct attempt *attempt;
-	bool any = false;
 
-	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		attempt->hurry = attempt->stranded_until != 0;
-		any |= attempt->hurry;
-	}
-	return any;
-}
-
-/* Keeps dialling an address that dialer_strand() has named. */
-static void
-attempt_insist(
-    struct attempt *attempt, const struct dialer_view *view, uint64_t now)
-{
-	if (now >= attempt->stranded_until || attempt->try_at == DIALER_NEVER ||
-	    (!attempt->hurry &&
-		(attempt->state == ATTEMPT_CONNECTED ||
-		    peer_held(view, attempt->once_peer) != NULL)))
-		attempt->stranded_until = 0;
-	if (attempt->stranded_until == 0 ||
-	    attempt->state == ATTEMPT_DIALLING ||
-	    attempt->state == ATTEMPT_CONNECTED)
-		return;
-	attempt->once = true;
-	if (attempt->hurry) {
-		attempt->try_at = now;
-		attempt->interval = DIALER_RETURN;
-	}
-	attempt->hurry = false;
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		if (attempt->direct && attempt->state == ATTEMPT_WAITING &&
+		    nobody_answered(&attempt->reason))
+			attempt->try_at = now;
 }
 
 bool
@@ -286,7 +247,6 @@ dialer_connected(struct dialer *dialer, uint32_t dial)
 		return;
 	attempt_answered(dialer, attempt);
 	attempt->state = ATTEMPT_CONNECTED;
-	attempt->stranded_until = 0;
 	attempt->second = false;
 	attempt->look_at = 0;
 }
@@ -601,7 +561,6 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	 * either the new connection or the old one would be ended at once.
 	 */
 	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
-		attempt_insist(attempt, view, now);
 		if (attempt->once &&
 		    peer_held(view, attempt->once_peer) != NULL)
 			attempt->once = false;
@@ -653,7 +612,7 @@ attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
 	attempt->may_introduce = attempt->direct || attempt->once;
 	attempt->once = false;
 	attempt->try_at = now;
-	if (++dialer->last_dial == 0)
+	if (++dialer->last_dial == DIALER_IDS)
 		dialer->last_dial = 1;
 	attempt->dial = dialer->last_dial;
 	attempt->yields = 0;

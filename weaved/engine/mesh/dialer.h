@@ -26,7 +26,7 @@
  */
 #define DIALER_RETURN 100
 #define DIALER_LARGEST 360000
-#define DIALER_STRANDED 600000 /* see dialer_strand(), ms */
+#define DIALER_IDS 0x80000000u /* the ids of its dials are lower */
 /*
  * If a connection ends that lasted longer than this many ms, retries start with
  * the first interval again.
@@ -193,14 +193,8 @@ void dialer_resolved(struct dialer *dialer, uint32_t target,
 void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
     uint32_t wait, uint64_t now);
 
-/*
- * Dials an address again and again, until "peer" is connected or
- * DIALER_STRANDED has passed. Call this before ending that peer's connection.
- */
-void dialer_strand(
-    struct dialer *dialer, struct endpoint at, uint64_t peer, uint64_t now);
-/* Ends the pauses of these addresses. Returns false if there are none. */
-bool dialer_hurry(struct dialer *dialer);
+/* Ends the pauses of direct peers at whose address nobody has answered. */
+void dialer_hurry(struct dialer *dialer, uint64_t now);
 
 /*
  * Finds the address of a dial in progress. Returns false if there is no such

@@ -75,11 +75,6 @@ struct attempt {
 	uint64_t retry_at; /* when to dial again if both passwords fail */
 	bool once; /* dial the address once, even if "wanted" is false */
 	uint64_t once_peer;
-	/*
-	 * until this time, "once" is set again after each failure; 0 for never
-	 */
-	uint64_t stranded_until;
-	bool hurry; /* with stranded_until: the next dial needs no pause */
 	uint64_t once_next; /* ignore dialer_redial() until this time */
 	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
 	uint64_t expected;

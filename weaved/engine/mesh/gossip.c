@@ -530,10 +530,8 @@ gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
 	struct connection *conn;
 	struct gob_encoder enc;
 	bool ok;
-	uint64_t hop = routes_unicast(mesh->routes, ROUTES_ALL, peer);
 
-	if (hop == PEERNAME_UNKNOWN ||
-	    (conn = mesh_connection_to(mesh, hop)) == NULL)
+	if ((conn = path_messenger(mesh, peer, NULL)) == NULL)
 		return false;
 	strlcpy(env.channel, channel, sizeof(env.channel));
 	ok = envelope_encode(&enc, &env);
@@ -694,15 +692,11 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
     struct envelope *env, const uint8_t *body, size_t len, uint64_t now)
 {
 	const struct gossip *gossip = &mesh->gossip;
-	struct connection *next = NULL;
+	struct connection *next = path_messenger(mesh, env->destination, conn);
 	const char *why = "this host has no route to that peer";
 	char name[PEERNAME_STRLEN];
 	uint32_t suppressed;
-	uint64_t hop;
 
-	hop = routes_unicast(mesh->routes, ROUTES_ALL, env->destination);
-	if (hop != PEERNAME_UNKNOWN)
-		next = mesh_connection_to(mesh, hop);
 	/*
 	 * A unicast is not returned to the neighbour it came from, because that
 	 * neighbour would send it here again.

@@ -300,8 +300,17 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;
 	case WIRE_SEEN:
-		if (len - 1 == ENDPOINT_LEN)
-			neighbour_of(conn)->seen = endpoint_get(body + 1);
+		offer_seen(mesh, conn, body + 1, len - 1);
+		return true;
+	case WIRE_ADDRESSES:
+		offer_told(mesh, conn, body + 1, len - 1);
+		return true;
+	case WIRE_RELAYS:
+		path_relays(mesh, conn, body + 1, len - 1);
+		return true;
+	case WIRE_PUNCH:
+	case WIRE_CHOICE:
+		punch_message(mesh, conn, body, len, now);
 		return true;
 	case WIRE_GOSSIP:
 	case WIRE_GOSSIP_UNICAST:
@@ -337,13 +346,10 @@ static bool
 on_shortcut_message(void *arg, struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason, uint64_t now)
 {
-	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
-
-	if (body[0] == WIRE_OVERLAY || body[0] == WIRE_DATAGRAM ||
-	    body[0] == WIRE_PROBE || body[0] == WIRE_PROBE_ANSWER)
+	if (body[0] == WIRE_OVERLAY || body[0] == WIRE_PROBE ||
+	    body[0] == WIRE_PROBE_ANSWER ||
+	    (body[0] >= WIRE_PUNCH && body[0] <= WIRE_CHOICE))
 		return on_message(arg, conn, body, len, reason, now);
-	if (body[0] == WIRE_PUNCH && shortcut != NULL)
-		punch_message(arg, shortcut, body + 1, len - 1, now);
 	return true;
 }
 

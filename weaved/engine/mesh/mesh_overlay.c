@@ -11,6 +11,7 @@
  * and probes do not wait long behind them.
  */
 #define DATAGRAMS_WAITING (256u << 10)
+#define DATAGRAMS_PROBE 1000 /* ms between probes while frames go by TCP */
 
 void
 mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
@@ -20,6 +21,11 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
 
 	if (found == NULL)
 		return;
+	if (tag == WIRE_DATAGRAM && len > 0 &&
+	    now >= neighbour_of(found)->punch.wanted + DATAGRAMS_PROBE) {
+		neighbour_of(found)->punch.wanted = now;
+		connection_probe(found, now);
+	}
 	if (tag == WIRE_DATAGRAM && len > 0 &&
 	    connection_pending(found) > DATAGRAMS_WAITING)
 		mesh->datagrams_dropped++;
@@ -35,6 +41,7 @@ mesh_overlay_established(struct mesh *mesh, uint32_t conn, uint64_t now)
 	if (found == NULL)
 		return;
 	found->overlay_up = true;
+	found->suspicion = CAUSE_NONE;
 }
 
 void
@@ -61,6 +68,8 @@ mesh_overlay_silent(
 		return false;
 	*reached = found->reached;
 	connection_probe(found, now);
+	if (found->shortcut)
+		path_doubt(mesh, found->features.name, now);
 	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
 }
 

@@ -18,6 +18,7 @@ union heard {
 	struct imsg_resolved resolved;
 	struct imsg_neighbour former;
 	struct imsg_host_address address;
+	struct imsg_uplinks uplinks;
 	struct imsg_passwords passwords;
 	struct imsg_password_gone gone;
 	struct imsg_parent_message message;
@@ -90,6 +91,7 @@ hear_dialling(
 		break;
 	case IMSG_TARGET_REMOVE:
 		dialer_target_remove(mesh->dialer, heard->target_id.target);
+		rescues_cancel(mesh);
 		break;
 	case IMSG_RESOLVED:
 		dialer_resolved(mesh->dialer, found->target, found->addrs,
@@ -182,8 +184,11 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 	case IMSG_HOST_ADDRESS:
 		if (heard->address.gone)
 			mesh_address_lost(mesh, heard->address.addr, now);
-		else if (dialer_hurry(mesh->dialer))
-			mesh->dial_news = mesh->urgent = true;
+		break;
+	case IMSG_UPLINKS:
+		mesh->offer.uplinks = heard->uplinks;
+		mesh->offer.stale = mesh->urgent = true;
+		rescue_alarm(mesh, now);
 		break;
 	case IMSG_PASSWORDS:
 		mesh->passwords = heard->passwords;

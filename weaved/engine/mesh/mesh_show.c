@@ -69,8 +69,8 @@ is_needless(const struct mesh *mesh, const struct dialer_row *row)
 {
 	const struct shortcut *shortcut = shortcut_find(mesh, row->expected);
 
-	return !row->direct && shortcut != NULL &&
-	    shortcut->punch.state == PUNCH_DIRECT;
+	return !row->direct && shortcut != NULL && shortcut->conn != NULL &&
+	    neighbour_of(shortcut->conn)->punch.state == PUNCH_DIRECT;
 }
 
 static void

@@ -46,7 +46,9 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	mark_due(mesh, now);
 	mesh->urgent = false;
 	mesh->ticking = true;
-	next = tick_connections(mesh, now);
+	next = offer_tick(mesh, now);
+	next = earlier(next, tick_connections(mesh, now));
+	next = earlier(next, rescues_tick(mesh, now));
 	next = earlier(next, tick_collect(mesh, now));
 	next = earlier(next, tick_routes(mesh, now));
 	next = earlier(next, tick_update(mesh, now));
@@ -78,10 +80,17 @@ mark_due(struct mesh *mesh, uint64_t now)
 static uint64_t
 tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	uint64_t due = path_tick(mesh, conn, now);
+	uint64_t due = UINT64_MAX;
 
+	if (conn->state == CONNECTION_UP)
+		due = earlier(
+		    rescue_watch(mesh, conn, now), punch_tick(mesh, conn, now));
+	due = earlier(due, path_tick(mesh, conn, now));
 	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);
+	/* The overlay has no opinion about UDP that has never passed. */
+	if (conn->established && !conn->overlay_up && !conn->by_tcp)
+		conn->suspicion = CAUSE_UDP_SENT;
 	if (conn->established &&
 	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
 		neighbour_suspend(mesh, conn, now);
@@ -180,12 +189,13 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	mesh->routes_due = 0;
 	mesh->routes_last = now;
 	routes_compute(mesh->routes, mesh->topology);
+	routes_prefer_near(mesh->routes, path_distance, mesh);
 	mesh->routes_version++;
+	mesh->offer.stale = mesh->urgent = true;
 	gossip_routed(mesh);
 	shortcuts_routed(mesh);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
-		if (conn->established)
-			neighbour_heed(mesh, conn, now);
+		neighbour_heed(mesh, conn, now);
 		if (path_lacks_udp(conn))
 			mesh_connection_changed(mesh, conn);
 	}
@@ -218,7 +228,9 @@ list_held(const struct mesh *mesh, size_t *count)
 	if (held == NULL)
 		return NULL;
 	RB_FOREACH(conn, connection_tree, &tree) {
-		if (!connection_live(conn) || conn->shortcut)
+		/* Other addresses may reach a stalled peer. */
+		if (!connection_live(conn) || conn->shortcut ||
+		    neighbour_of(conn)->stalled != 0)
 			continue;
 		held[*count].remote = conn->remote;
 		held[*count].outbound = conn->outbound;

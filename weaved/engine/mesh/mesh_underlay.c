@@ -14,10 +14,8 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 		if (!connection_live(conn) ||
 		    !ipaddr_equal(conn->local.addr, addr))
 			continue;
-		if (!conn->shortcut && (conn->added || conn->outbound))
-			dialer_strand(mesh->dialer,
-			    neighbour_dial_address(mesh, conn),
-			    conn->features.name, now);
+		if (conn->added)
+			rescue_begin(mesh, conn, now);
 		connection_end_reason(conn, &reason, now);
 		mesh->dial_news = mesh->urgent = true;
 	}
@@ -32,7 +30,7 @@ mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
     struct endpoint to, uint64_t now)
 {
 	struct connection *conn;
-	bool own = false;
+	bool own = !tcp && offer_has(&mesh->offer.own, from.addr);
 
 	RB_FOREACH(conn, connection_tree, &mesh->connections) {
 		own |= !tcp && ipaddr_equal(conn->local.addr, from.addr);

@@ -8,14 +8,18 @@
 
 /*
  * How long we wait for UDP or a route through others before TCP takes over, ms:
- * after the handshake, and after UDP has stopped working.
+ * after the first handshake, and after UDP or a connection has stopped working.
  */
 #define TCP_WAIT_NEW 3000
 #define TCP_WAIT_BROKEN 1000
+#define RELAYS_MAX 8 /* names in WIRE_RELAYS */
+#define RELAYS_PAUSE 5000 /* ms between two of them */
 
+static bool can_relay(const struct connection *, uint64_t);
+static uint64_t propose_relays(struct mesh *, struct connection *, uint64_t);
 static void print_nickname(const struct mesh *, uint64_t, char *, size_t);
 static enum cause why_not_direct(
-    const struct mesh *, const struct connection *, const struct shortcut *);
+    const struct mesh *, struct connection *, const struct shortcut *);
 
 bool
 path_lacks_udp(struct connection *conn)
@@ -25,11 +29,63 @@ path_lacks_udp(struct connection *conn)
 		conn->suspicion == CAUSE_UDP_RECEIVED);
 }
 
+/* Returns true if UDP passes to this neighbour, and it reaches the peer. */
+static bool
+can_relay(const struct connection *conn, uint64_t peer)
+{
+	const struct topology_conn *on =
+	    topology_conn_find(conn->record_of, peer);
+
+	return conn->overlay_up && conn->suspicion == CAUSE_NONE &&
+	    !conn->doubted && on != NULL && on->established;
+}
+
+/*
+ * The topology does not show which connections carry frames by TCP. So only
+ * both ends together know whether a relay is the better way.
+ */
+static uint64_t
+propose_relays(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	uint8_t body[RELAYS_MAX * PEERNAME_LEN];
+	struct connection *relay;
+	size_t len = 0;
+
+	if (now < neighbour_of(conn)->relays_due)
+		return neighbour_of(conn)->relays_due;
+	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours)
+		if (len < sizeof(body) &&
+		    can_relay(relay, conn->features.name)) {
+			peername_put(relay->features.name, body + len);
+			len += PEERNAME_LEN;
+		}
+	if (len > 0 && neighbour_of(conn)->tells)
+		connection_send(conn, WIRE_RELAYS, body, len);
+	return neighbour_of(conn)->relays_due = now + RELAYS_PAUSE;
+}
+
+void
+path_relays(
+    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+{
+	const struct connection *relay;
+
+	for (size_t i = 0; i < RELAYS_MAX && i < len / PEERNAME_LEN; i++) {
+		relay = mesh_connection_to(
+		    mesh, peername_get(body + i * PEERNAME_LEN));
+		if (relay != NULL && can_relay(relay, conn->features.name))
+			conn->by_tcp = false;
+	}
+}
+
 uint64_t
 path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	uint64_t due =
-	    conn->since + (conn->established ? TCP_WAIT_BROKEN : TCP_WAIT_NEW);
+	uint64_t due = conn->since +
+	    (conn->established || neighbour_of(conn)->successor != 0
+		    ? TCP_WAIT_BROKEN
+		    : TCP_WAIT_NEW);
+	uint64_t hop = mesh_next_hop(mesh, conn->features.name);
 	char buf[CONNECTION_STRLEN];
 
 	if (!path_lacks_udp(conn)) {
@@ -39,8 +95,11 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 		conn->by_tcp = false;
 		return UINT64_MAX;
 	}
-	if (conn->by_tcp ||
-	    mesh_next_hop(mesh, conn->features.name) != PEERNAME_UNKNOWN)
+	if (hop != PEERNAME_UNKNOWN && hop != conn->features.name)
+		conn->by_tcp = false;
+	if (conn->by_tcp)
+		return propose_relays(mesh, conn, now);
+	if (hop != PEERNAME_UNKNOWN)
 		return UINT64_MAX;
 	if (now < due)
 		return due;
@@ -48,7 +107,48 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	log_warn("%s: UDP packets do not pass and no other peer can relay, so "
 		 "frames go by TCP, which is slow",
 	    connection_format(conn, buf));
-	return UINT64_MAX;
+	return now + RELAYS_PAUSE;
+}
+
+/*
+ * Messages avoid the connections that frames avoid, because these may be dead.
+ * Older members do not, so a message from one must not go back to it.
+ */
+struct connection *
+path_messenger(
+    const struct mesh *mesh, uint64_t peer, const struct connection *from)
+{
+	struct connection *conn = mesh_connection_to(mesh, peer);
+
+	if (conn != NULL && conn->suspicion != CAUSE_SILENT &&
+	    neighbour_of(conn)->stalled == 0)
+		return conn;
+	conn = mesh_connection_to(mesh, mesh_next_hop(mesh, peer));
+	if (conn != NULL && conn != from)
+		return conn;
+	return mesh_connection_to(
+	    mesh, routes_unicast(mesh->routes, ROUTES_ALL, peer));
+}
+
+void
+path_doubt(struct mesh *mesh, uint64_t peer, uint64_t now)
+{
+	struct connection *conn = path_messenger(mesh, peer, NULL);
+
+	if (conn == NULL)
+		return;
+	connection_probe(conn, now);
+	mesh_connection_changed(mesh, conn);
+	mesh->ops->overlay_test(mesh->overlay, conn->id, now);
+}
+
+uint8_t
+path_distance(void *mesh, uint64_t neighbour)
+{
+	struct connection *conn = mesh_connection_to(mesh, neighbour);
+
+	return conn == NULL || conn->by_tcp ? UINT8_MAX
+					    : neighbour_of(conn)->distance;
 }
 
 static void
@@ -60,7 +160,7 @@ print_nickname(const struct mesh *mesh, uint64_t peer, char *out, size_t size)
 }
 
 static enum cause
-why_not_direct(const struct mesh *mesh, const struct connection *conn,
+why_not_direct(const struct mesh *mesh, struct connection *conn,
     const struct shortcut *shortcut)
 {
 	if (conn != NULL && !conn->shortcut)
@@ -71,8 +171,8 @@ why_not_direct(const struct mesh *mesh, const struct connection *conn,
 		return CAUSE_PATH_UNUSED;
 	if (conn == NULL && shortcut->ended != CAUSE_NONE)
 		return shortcut->ended;
-	if (conn != NULL && shortcut->missed != CAUSE_NONE)
-		return shortcut->missed;
+	if (conn != NULL && neighbour_of(conn)->punch.missed != CAUSE_NONE)
+		return neighbour_of(conn)->punch.missed;
 	return shortcut->frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
 }
 

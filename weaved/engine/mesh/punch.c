@@ -1,57 +1,97 @@
 /*
- * Looks for a direct path for a shortcut, through NATs and stateful firewalls
- * (docs/protocol.md 14).
+ * Looks for a pair of addresses that carries UDP in both directions, also
+ * through NATs and stateful firewalls (docs/protocol.md 14). As in ICE
+ * (RFC 8445), both ends send checks on all pairs, and the end that dialled
+ * chooses one.
  *
  * A packet that reaches the peer's NAT before the peer has sent one leaves an
  * entry there. The NAT then gives the peer another port, which our NAT does not
- * know. So both ends send rounds of heartbeats with a growing TTL, and each
- * sends a round only after the other has reported the round before. This opens
- * both NATs before anything arrives at them from outside.
+ * know. So both ends send rounds of checks with a growing TTL, and each sends a
+ * round only after the other has reported the round before. This opens both
+ * NATs before anything arrives at them from outside. It also finds the shortest
+ * path first.
  */
 #include <string.h>
 
+#include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /* WIRE_PUNCH: round(1) count(1) count * (address(16) port(2)) */
 #define MESSAGE_HEADER 2
 #define ROUND_FAILED 255 /* the sender has given up the attempt or the path */
+#define OLD_CANDIDATES 4 /* most addresses that a peer without checks accepts */
 
 #define ROUNDS 5
 #define REPEATS 2 /* how often the last round is sent again */
 #define REPEAT_PAUSE 300 /* ms */
 #define RESULT_WAIT 2000 /* ms from the last packet until we give up */
+#define FIRST_WAIT 1000 /* ms for UDP to pass the way of a new connection */
+#define QUIET 14000 /* ms from a failure to the next attempt */
 /*
- * After a failure both ends are silent for QUIET_FIRST ms, and twice as long
- * after each further one. Linux keeps a spoiled entry for 30 s.
+ * Linux keeps a spoiled entry until no packet has used it for 30 s. So after
+ * the first failure, and after each SPARE_EVERY further ones, the next attempt
+ * spares the NATs.
  */
-#define QUIET_FIRST 35000
-#define QUIET_MOST 600000
+#define SPARE_EVERY 8
+#define QUIET_OLD 35000 /* replaces both for a peer without checks, ms */
+/* Whatever the peer says, attempts are this many ms apart on average. */
+#define ATTEMPT_PAUSE 5000
+#define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
+#define IMPROVE_PAUSE 300000 /* ms between two looks for a path without NAT */
 
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
-static bool is_allowed(const struct mesh *, struct endpoint);
-static size_t add_candidate(
-    const struct mesh *, struct endpoint *, size_t, struct endpoint);
-static struct endpoint seen_by(const struct mesh *, struct connection *);
-static size_t candidates(struct mesh *, struct endpoint[PUNCH_CANDIDATES]);
-static void report(struct mesh *, struct shortcut *, unsigned);
-static void send_round(struct mesh *, struct shortcut *, uint64_t);
-static enum cause diagnose(struct mesh *, const struct punch *);
-static void give_up(struct mesh *, struct shortcut *, enum cause, uint64_t);
-static void succeed(struct mesh *, struct shortcut *, uint64_t);
-static void begin(struct mesh *, struct shortcut *, uint64_t);
+static bool is_running(const struct punch *);
+static bool lacks_path(struct connection *);
+static bool is_outer(struct connection *, struct endpoint);
+static void report(struct connection *, unsigned, const struct addresses *);
+static void send_checks(
+    struct mesh *, struct connection *, struct endpoint, uint8_t, uint64_t);
+static void send_round(struct mesh *, struct connection *, uint64_t);
+static enum cause diagnose(const struct mesh *, const struct punch *);
+static bool is_between_nats(const struct mesh *, struct connection *);
+static void give_up(struct mesh *, struct connection *, enum cause, uint64_t);
+static void succeed(struct mesh *, struct connection *, uint64_t);
+static void use(
+    struct mesh *, struct connection *, struct punch_pair, uint64_t);
+static void begin(struct mesh *, struct connection *, uint64_t);
+static void take_round(
+    struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
+static uint64_t improve(struct mesh *, struct connection *, uint64_t);
+static bool is_needed(const struct mesh *, struct connection *, uint64_t);
+static uint64_t begin_when_due(struct mesh *, struct connection *, uint64_t);
 
 /*
- * A peer must not make us send where discovery would not dial. Packets to the
- * pods' range would go through the overlay itself.
+ * A peer that does not tell its addresses knows no checks. It punches only for
+ * shortcuts, with heartbeats, and uses the address from which the last came.
  */
-static bool
-is_allowed(const struct mesh *mesh, struct endpoint at)
+bool
+punch_has_checks(struct connection *conn)
 {
-	return mesh->conf.discovery && at.port != 0 &&
-	    ipaddr_is_dialable(at.addr) && !mesh_is_twin(mesh, at.addr) &&
-	    !(mesh->range.len != 0 && ipaddr_is_ipv4(at.addr) &&
-		subnet_contains(mesh->range, ipaddr_ipv4(at.addr)));
+	return neighbour_of(conn)->tells && neighbour_of(conn)->carries &&
+	    !conn->trusted;
+}
+
+static bool
+is_running(const struct punch *punch)
+{
+	return punch->state == PUNCH_CLIMBING ||
+	    punch->state == PUNCH_REPEATING;
+}
+
+static bool
+lacks_path(struct connection *conn)
+{
+	if (conn->shortcut)
+		return !conn->overlay_up || conn->suspicion != CAUSE_NONE;
+	return path_lacks_udp(conn);
+}
+
+/* Returns true if this address of the peer is that of a NAT. */
+static bool
+is_outer(struct connection *conn, struct endpoint at)
+{
+	return !offer_has(&neighbour_of(conn)->addresses, at.addr);
 }
 
 bool
@@ -60,101 +100,95 @@ mesh_overlay_may_answer(
 {
 	const struct shortcut *shortcut = shortcut_find(mesh, peer);
 
-	return shortcut != NULL && shortcut->punch.state != PUNCH_QUIET &&
-	    is_allowed(mesh, from);
-}
-
-/* Returns the new number of candidates. */
-static size_t
-add_candidate(const struct mesh *mesh, struct endpoint *list, size_t count,
-    struct endpoint at)
-{
-	if (count == PUNCH_CANDIDATES || !is_allowed(mesh, at))
-		return count;
-	for (size_t i = 0; i < count; i++)
-		if (endpoint_equal(list[i], at))
-			return count;
-	list[count] = at;
-	return count + 1;
+	return shortcut != NULL && shortcut->conn != NULL &&
+	    neighbour_of(shortcut->conn)->punch.state != PUNCH_QUIET &&
+	    offer_allows(mesh, from);
 }
 
 /*
- * Returns from where this neighbour gets our packets. An old one does not say,
- * but its record has our address, and many NATs keep the port.
+ * The end that dialled sends checks with the number 0. The other end answers
+ * with its number for the pair, which shows that both directions work. Its own
+ * checks with the number 0 tell the first end what a NAT has made of its port.
  */
-static struct endpoint
-seen_by(const struct mesh *mesh, struct connection *conn)
+void
+mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
+    struct endpoint from, uint8_t number, uint64_t now)
 {
-	const struct topology_conn *back;
-	struct endpoint at = neighbour_of(conn)->seen;
+	struct connection *conn = mesh_connection_touch(mesh, id);
+	uint8_t seen[ENDPOINT_LEN + 1];
+	struct punch *punch;
+	size_t i = 0;
 
-	if (at.port != 0)
-		return at;
-	back = topology_conn_find(conn->record_of, mesh->conf.name);
-	if (back != NULL && endpoint_parse(back->addr, &at))
-		at.port = mesh->conf.port;
-	return at;
-}
-
-/*
- * Lists where the peer may reach us: for each family, our own address and the
- * one that neighbours see. A neighbour in our LAN sees only our own address, so
- * we look for one that sees another.
- */
-static size_t
-candidates(struct mesh *mesh, struct endpoint list[PUNCH_CANDIDATES])
-{
-	struct endpoint own[2] = {0}, outer[2] = {0}, at;
-	struct connection *conn;
-	size_t count = 0, family;
-
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
-		at = (struct endpoint){conn->local.addr, mesh->conf.port};
-		family = ipaddr_is_ipv4(at.addr);
-		if (own[family].port == 0 && is_allowed(mesh, at))
-			own[family] = at;
-		if (endpoint_equal(seen_by(mesh, conn), at) ||
-		    !is_allowed(mesh, seen_by(mesh, conn)))
-			continue;
-		if (outer[family].port == 0 ||
-		    neighbour_of(conn)->seen.port != 0)
-			outer[family] = seen_by(mesh, conn);
+	if (conn == NULL || !punch_has_checks(conn) ||
+	    !offer_allows(mesh, from))
+		return;
+	punch = &neighbour_of(conn)->punch;
+	if (number >= ADDRESSES_ASK) {
+		endpoint_put(from, seen);
+		seen[ENDPOINT_LEN] = number - ADDRESSES_ASK;
+		connection_send(conn, WIRE_SEEN, seen, sizeof(seen));
+		return;
 	}
-	for (family = 0; family < 2; family++) {
-		count = add_candidate(mesh, list, count, own[family]);
-		count = add_candidate(mesh, list, count, outer[family]);
+	if (conn->outbound && number != 0) {
+		if (punch->npairs > 0)
+			return;
+		punch->pairs[punch->npairs++] =
+		    (struct punch_pair){local, from};
+		punch->number = number;
+		return;
 	}
-	return count;
+	if (!conn->outbound) {
+		while (i < punch->npairs &&
+		    !(ipaddr_equal(punch->pairs[i].local, local) &&
+			endpoint_equal(punch->pairs[i].remote, from)))
+			i++;
+		if (i == PUNCH_PAIRS)
+			return;
+		punch->npairs += i == punch->npairs;
+		punch->pairs[i++] = (struct punch_pair){local, from};
+	}
+	mesh->ops->overlay_punch(
+	    mesh->overlay, id, local, from, 0, (int)i, now);
 }
 
-/* Only round 0 has candidates. Without any, it says that we do not punch. */
+/* Only round 0 has addresses. Without any, it says that we do not punch. */
 static void
-report(struct mesh *mesh, struct shortcut *shortcut, unsigned round)
+report(struct connection *conn, unsigned round, const struct addresses *list)
 {
-	uint8_t body[MESSAGE_HEADER + PUNCH_CANDIDATES * ENDPOINT_LEN];
-	struct endpoint list[PUNCH_CANDIDATES];
-	size_t count = round == 0 ? candidates(mesh, list) : 0;
+	uint8_t body[MESSAGE_HEADER + ADDRESSES_MAX * ENDPOINT_LEN] = {
+	    (uint8_t)round};
+	size_t len =
+	    list == NULL ? 0 : offer_write(list, body + MESSAGE_HEADER);
 
-	body[0] = (uint8_t)round;
-	body[1] = (uint8_t)count;
-	for (size_t i = 0; i < count; i++)
-		endpoint_put(list[i], body + MESSAGE_HEADER + i * ENDPOINT_LEN);
-	connection_send(shortcut->conn, WIRE_PUNCH, body,
-	    MESSAGE_HEADER + count * ENDPOINT_LEN);
+	body[1] = (uint8_t)(len / ENDPOINT_LEN);
+	connection_send(conn, WIRE_PUNCH, body, MESSAGE_HEADER + len);
+}
+
+/* Sends to this address from each of ours. */
+static void
+send_checks(struct mesh *mesh, struct connection *conn, struct endpoint to,
+    uint8_t ttl, uint64_t now)
+{
+	const struct addresses *own = &mesh->offer.own;
+
+	for (size_t i = 0; i < own->count; i++)
+		if (ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to.addr))
+			mesh->ops->overlay_punch(mesh->overlay, conn->id,
+			    own->at[i].addr, to, ttl,
+			    punch_has_checks(conn) ? 0 : -1, now);
 }
 
 static void
-send_round(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &shortcut->punch;
+	struct punch *punch = &neighbour_of(conn)->punch;
 	uint8_t ttl = ttls[punch->round < ROUNDS ? punch->round : ROUNDS - 1];
 
-	for (size_t i = 0; i < punch->count; i++)
-		if (is_allowed(mesh, punch->at[i]))
-			mesh->ops->overlay_punch(mesh->overlay,
-			    shortcut->conn->id, punch->at[i], ttl, now);
+	for (size_t i = 0; i < punch->targets.count; i++)
+		if (!punch->sparing || !is_outer(conn, punch->targets.at[i]))
+			send_checks(mesh, conn, punch->targets.at[i], ttl, now);
 	if (++punch->round < ROUNDS) {
-		report(mesh, shortcut, punch->round);
+		report(conn, punch->round, NULL);
 		return;
 	}
 	punch->state = PUNCH_REPEATING;
@@ -164,136 +198,286 @@ send_round(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
 
 /* Returns the likely reason why no packet has passed. */
 static enum cause
-diagnose(struct mesh *mesh, const struct punch *punch)
+diagnose(const struct mesh *mesh, const struct punch *punch)
 {
-	struct endpoint ours[PUNCH_CANDIDATES];
-	size_t count = candidates(mesh, ours);
+	const struct addresses *outer = &mesh->offer.outer;
 
-	for (size_t i = 0; i < count; i++)
-		if (ours[i].port != mesh->conf.port)
+	if (punch->sparing ||
+	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
+		return punch->missed;
+	for (size_t i = 0; i < outer->count; i++)
+		if (outer->at[i].port != mesh->conf.port)
 			return CAUSE_PATH_NAT_HERE;
-	for (size_t i = 1; i < punch->count; i++)
-		if (punch->at[i].port != punch->at[0].port)
+	for (size_t i = 1; i < punch->targets.count; i++)
+		if (punch->targets.at[i].port != punch->targets.at[0].port)
 			return CAUSE_PATH_NAT_THERE;
 	return CAUSE_PATH_BLOCKED;
 }
 
+/* Returns true if NATs hide both ends of the path that we last used. */
+static bool
+is_between_nats(const struct mesh *mesh, struct connection *conn)
+{
+	const struct punch *punch = &neighbour_of(conn)->punch;
+
+	return mesh->offer.outer.count > 0 &&
+	    neighbour_of(conn)->addresses.count > 0 &&
+	    is_outer(
+		conn, punch->chosen.port != 0 ? punch->chosen : conn->remote);
+}
+
+/*
+ * A neighbour goes on testing its old path, so that it sees at once when that
+ * works again. But between NATs, the tests would keep spoiled entries alive.
+ */
 static void
 give_up(
-    struct mesh *mesh, struct shortcut *shortcut, enum cause why, uint64_t now)
+    struct mesh *mesh, struct connection *conn, enum cause why, uint64_t now)
 {
 	char buf[CONNECTION_STRLEN], text[CAUSE_TEXT_MAX];
-	struct connection *conn = shortcut->conn;
-	uint64_t pause = QUIET_FIRST;
+	struct punch *punch = &neighbour_of(conn)->punch;
 	struct reason reason;
 	uint32_t suppressed;
 
 	reason_set(&reason, why);
-	if (why != shortcut->missed &&
+	if (conn->shortcut && (why != punch->missed || punch->misses == 0) &&
 	    log_limit_pass(&mesh->log_punches, now, &suppressed))
 		log_info("%s: no direct path: %s", connection_format(conn, buf),
 		    reason_text(&reason, text));
-	for (unsigned i = 0; i < shortcut->misses && pause < QUIET_MOST; i++)
-		pause *= 2;
-	shortcut->misses++;
-	shortcut->missed = why;
-	shortcut->quiet = now + (pause < QUIET_MOST ? pause : QUIET_MOST);
-	shortcut->punch = (struct punch){0};
-	conn->overlay_up = false;
-	conn->suspicion = CAUSE_NONE;
+	punch->state = PUNCH_QUIET;
+	punch->reports = 0;
+	punch->npairs = 0;
+	punch->misses++;
+	mesh->offer.stale = mesh->urgent = true;
+	punch->missed = why;
+	punch->due = now + (punch_has_checks(conn) ? QUIET : QUIET_OLD);
+	if (conn->shortcut) {
+		conn->overlay_up = false;
+		conn->suspicion = CAUSE_NONE;
+	} else if (!lacks_path(conn) || !is_between_nats(mesh, conn))
+		return;
 	mesh->ops->overlay_forget_path(mesh->overlay, conn->id, now);
 }
 
 static void
-succeed(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+succeed(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
+	struct punch *punch = &neighbour_of(conn)->punch;
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
-	shortcut->punch.state = PUNCH_DIRECT;
-	shortcut->quiet = shortcut->misses = 0;
-	shortcut->missed = CAUSE_NONE;
+	punch->state = PUNCH_DIRECT;
+	punch->reports = punch->misses = 0;
+	punch->due = 0;
+	punch->missed = CAUSE_NONE;
 	if (log_limit_pass(&mesh->log_punches, now, &suppressed))
 		log_info("%s: frames take a direct path",
-		    connection_format(shortcut->conn, buf));
+		    connection_format(conn, buf));
+}
+
+/* The rate is limited, because a new path is tested with large packets. */
+static void
+use(struct mesh *mesh, struct connection *conn, struct punch_pair pair,
+    uint64_t now)
+{
+	struct punch *punch = &neighbour_of(conn)->punch;
+
+	if (!pace_take(
+		&punch->uses_paid, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
+		return;
+	succeed(mesh, conn, now);
+	punch->chosen = pair.remote;
+	mesh->ops->overlay_use_path(
+	    mesh->overlay, conn->id, pair.local, pair.remote, now);
 }
 
 static void
-begin(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	struct endpoint list[PUNCH_CANDIDATES];
+	struct punch *punch = &neighbour_of(conn)->punch;
+	size_t most = punch_has_checks(conn) ? ADDRESSES_MAX : OLD_CANDIDATES;
+	struct addresses list = mesh->offer.own;
 
-	report(mesh, shortcut, 0);
-	shortcut->punch.state = PUNCH_CLIMBING;
-	/* A peer must not get more attempts by ending the shortcut. */
-	shortcut->quiet = now + QUIET_FIRST;
-	if (candidates(mesh, list) == 0)
-		give_up(mesh, shortcut, CAUSE_PATH_OFF_HERE, now);
+	if (punch->state == PUNCH_DIRECT)
+		punch->missed = CAUSE_PATH_BROKEN;
+	punch->state = PUNCH_CLIMBING;
+	punch->round = 0;
+	punch->npairs = 0;
+	punch->sparing =
+	    punch_has_checks(conn) && punch->misses % SPARE_EVERY == 1;
+	if (list.count >= most)
+		list.count = most - (mesh->offer.outer.count > 0);
+	for (size_t i = 0; i < mesh->offer.outer.count && !punch->sparing; i++)
+		offer_add(&list, most, mesh->offer.outer.at[i]);
+	report(conn, 0, &list);
+	if (list.count == 0)
+		give_up(mesh, conn, CAUSE_PATH_OFF_HERE, now);
 }
 
-void
-punch_message(struct mesh *mesh, struct shortcut *shortcut, const uint8_t *body,
+static void
+take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	struct punch *punch = &shortcut->punch;
-	bool quiet = punch->state == PUNCH_QUIET;
+	struct punch *punch = &neighbour_of(conn)->punch;
 
-	if (len < MESSAGE_HEADER || body[1] > PUNCH_CANDIDATES ||
+	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
 		return;
-	if (body[0] == ROUND_FAILED && quiet) {
+	if (body[0] == ROUND_FAILED && punch->state == PUNCH_QUIET) {
 		punch->reports = 0;
 	} else if (body[0] == ROUND_FAILED) {
-		give_up(mesh, shortcut,
+		give_up(mesh, conn,
 		    punch->state == PUNCH_DIRECT ? CAUSE_PATH_BROKEN
 						 : diagnose(mesh, punch),
 		    now);
 	} else if (body[0] == 0 && body[1] == 0) {
-		if (!quiet)
-			give_up(mesh, shortcut, CAUSE_PATH_OFF_THERE, now);
+		if (punch->state != PUNCH_QUIET)
+			give_up(mesh, conn, CAUSE_PATH_OFF_THERE, now);
 		else if (mesh->conf.discovery)
-			shortcut->missed = CAUSE_PATH_OFF_THERE;
-	} else if (body[0] == punch->reports && body[0] < ROUNDS) {
-		if (punch->reports++ > 0)
-			return;
-		punch->count = body[1];
-		for (size_t i = 0; i < punch->count; i++)
-			punch->at[i] = endpoint_get(
-			    body + MESSAGE_HEADER + i * ENDPOINT_LEN);
+			punch->missed = CAUSE_PATH_OFF_THERE;
+	} else if (body[0] == 0 && punch->reports == 0) {
+		punch->reports = offer_read(mesh, &punch->targets,
+		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
+		/* The peer does not know a port that is forwarded to it. */
+		if (conn->outbound && !conn->shortcut)
+			offer_add(&punch->targets, ADDRESSES_MAX, conn->remote);
+	} else if (body[0] == punch->reports && body[0] < ROUNDS)
+		punch->reports++;
+}
+
+void
+punch_message(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, uint64_t now)
+{
+	struct punch *punch = &neighbour_of(conn)->punch;
+
+	if (body[0] == WIRE_PUNCH && (conn->shortcut || punch_has_checks(conn)))
+		take_round(mesh, conn, body + 1, len - 1, now);
+	else if (body[0] == WIRE_CHOICE && !conn->outbound && len == 2 &&
+	    body[1] >= 1 && body[1] <= punch->npairs)
+		use(mesh, conn, punch->pairs[body[1] - 1], now);
+}
+
+void
+punch_afresh(struct connection *conn)
+{
+	struct punch *punch = &neighbour_of(conn)->punch;
+
+	punch->misses = 0;
+	punch->improve = 0;
+	if (!is_running(punch))
+		punch->due = 0;
+}
+
+/*
+ * Hosts that talk through NATs, as in a cloud, may also reach each other at
+ * their own addresses.
+ */
+static uint64_t
+improve(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct neighbour *peer = neighbour_of(conn);
+
+	if (!conn->outbound || !punch_has_checks(conn) ||
+	    !is_between_nats(mesh, conn))
+		return UINT64_MAX;
+	if (now < peer->punch.improve)
+		return peer->punch.improve;
+	if (pace_take(
+		&peer->punch.paid, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
+		for (size_t i = 0; i < peer->addresses.count; i++)
+			send_checks(mesh, conn, peer->addresses.at[i], 0, now);
+	return peer->punch.improve = now + IMPROVE_PAUSE;
+}
+
+/*
+ * Returns true if we should look for the path that we lack. Most attempts wait
+ * for frames, so that a mesh at rest sends nothing. Between NATs, a neighbour's
+ * attempts take the place of its tests.
+ */
+static bool
+is_needed(const struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	const struct punch *punch = &neighbour_of(conn)->punch;
+	bool wanted = punch->wanted != 0 && now < punch->wanted + QUIET;
+
+	if (conn->shortcut)
+		return neighbour_of(conn)->carries &&
+		    (wanted || punch->state == PUNCH_DIRECT);
+	return punch_has_checks(conn) && mesh->conf.discovery &&
+	    (wanted || punch->misses == 0 || is_between_nats(mesh, conn));
+}
+
+/* Begins an attempt if the peer has, or if we need one. */
+static uint64_t
+begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct punch *punch = &neighbour_of(conn)->punch;
+	uint64_t due = now + pace_wait(punch->paid, ATTEMPT_CREDIT, now);
+
+	if (punch->reports == 0 && !lacks_path(conn)) {
+		punch->due = punch->misses = 0;
+		return improve(mesh, conn, now);
 	}
+	if (punch->reports == 0 && !is_needed(mesh, conn, now))
+		return UINT64_MAX;
+	if (punch->reports == 0 && !conn->shortcut && !conn->established &&
+	    due < conn->since + FIRST_WAIT)
+		due = conn->since + FIRST_WAIT;
+	if ((punch->reports == 0 || !punch_has_checks(conn)) &&
+	    due < punch->due)
+		due = punch->due;
+	if (due > now)
+		return due;
+	pace_spend(&punch->paid, ATTEMPT_PAUSE, now);
+	begin(mesh, conn, now);
+	return UINT64_MAX;
 }
 
 uint64_t
-punch_tick(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	struct connection *conn = shortcut->conn;
-	struct punch *punch = &shortcut->punch;
+	struct punch *punch = &neighbour_of(conn)->punch;
 	enum cause why = CAUSE_NONE;
+	uint64_t due = UINT64_MAX;
 
-	if (punch->state == PUNCH_QUIET && now >= shortcut->quiet &&
-	    (shortcut->frames || punch->reports > 0))
-		begin(mesh, shortcut, now);
+	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
+	    !punch_has_checks(conn) && lacks_path(conn))
+		why = CAUSE_PATH_BROKEN;
+	else if (!is_running(punch))
+		due = begin_when_due(mesh, conn, now);
 	while (punch->state == PUNCH_CLIMBING && punch->reports > punch->round)
-		send_round(mesh, shortcut, now);
-	if (punch->state == PUNCH_REPEATING && conn->overlay_up)
-		succeed(mesh, shortcut, now);
+		send_round(mesh, conn, now);
+	/*
+	 * Checks can overtake the peer's round 0. If we chose before that came,
+	 * we would take it for a new attempt.
+	 */
+	if (conn->outbound && punch->npairs > 0 &&
+	    (!is_running(punch) || punch->round > 0)) {
+		/* Late answers of an attempt must not undo its choice. */
+		if (is_running(punch) ||
+		    (is_between_nats(mesh, conn) &&
+			!is_outer(conn, punch->pairs[0].remote))) {
+			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
+			use(mesh, conn, punch->pairs[0], now);
+		}
+		punch->npairs = 0;
+	}
+	if (punch->state == PUNCH_REPEATING && !punch_has_checks(conn) &&
+	    conn->overlay_up)
+		succeed(mesh, conn, now);
 	if (punch->state == PUNCH_REPEATING && now >= punch->due) {
 		if (punch->round < ROUNDS + REPEATS)
-			send_round(mesh, shortcut, now);
+			send_round(mesh, conn, now);
 		else
 			why = diagnose(mesh, punch);
 	}
-	if (punch->state == PUNCH_DIRECT && conn->suspicion != CAUSE_NONE)
-		why = CAUSE_PATH_BROKEN;
 	if (punch->state != PUNCH_QUIET && !mesh->conf.discovery)
 		why = CAUSE_PATH_OFF_HERE;
 	if (why != CAUSE_NONE) {
-		report(mesh, shortcut, ROUND_FAILED);
-		give_up(mesh, shortcut, why, now);
-	}
-	if (punch->state == PUNCH_REPEATING)
+		report(conn, ROUND_FAILED, NULL);
+		give_up(mesh, conn, why, now);
 		return punch->due;
-	return punch->state == PUNCH_QUIET && now < shortcut->quiet
-	    ? shortcut->quiet
-	    : UINT64_MAX;
+	}
+	return punch->state == PUNCH_REPEATING ? punch->due : due;
 }

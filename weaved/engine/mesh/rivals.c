@@ -72,10 +72,13 @@ rivals_replace(struct mesh *mesh, struct connection *conn,
 	if (conn->state != CONNECTION_HELD)
 		connection_probe(old, now);
 	conn->moved = conn->features.uid == old->features.uid &&
-	    !ipaddr_equal(conn->remote.addr, old->remote.addr);
+	    (!ipaddr_equal(conn->remote.addr, old->remote.addr) ||
+		!ipaddr_equal(conn->local.addr, old->local.addr));
 	if (conn->moved && old->probed > now + CONNECTION_PROBE_MOVED)
 		old->probed = now + CONNECTION_PROBE_MOVED;
-	if (connection_silent(old, now)) {
+	if (connection_silent(old, now) ||
+	    (conn->features.uid == old->features.uid &&
+		neighbour_of(old)->stalled != 0)) {
 		connection_end(old, CAUSE_NO_ANSWER, now);
 		return true;
 	}

@@ -12,6 +12,7 @@
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
 #define PIECE_HEADER 13
 #define PIECE_MAX 4096 /* most bytes after the header */
+#define NUDGE_PAUSE 500 /* ms without an awaited answer until bytes seem lost */
 
 /*
  * After a failed handshake we wait RETRY_FIRST ms, and four times as long after
@@ -31,14 +32,19 @@
 enum piece_kind {
 	PIECE_OPENER, /* bytes of the side that opened the stream */
 	PIECE_OTHER,
-	PIECE_CLOSE
+	PIECE_CLOSE,
+	PIECE_AGAIN /* asks for the bytes from this offset on */
 };
 
 static struct shortcut *shortcut_get(struct mesh *, uint64_t);
 static struct shortcut *shortcut_need(struct mesh *, uint64_t, uint64_t);
 static bool is_coming(const struct shortcut *, uint64_t);
 static bool send_piece(struct mesh *, const struct shortcut *, enum piece_kind,
-    const uint8_t *, size_t);
+    uint32_t, const uint8_t *, size_t);
+static bool send_last(struct mesh *, const struct shortcut *, size_t);
+static void take_bytes(struct mesh *, struct shortcut *, uint32_t,
+    const uint8_t *, size_t, uint64_t);
+static uint64_t nudge(struct mesh *, struct shortcut *, uint64_t);
 static void send_close(struct mesh *, uint64_t, uint64_t);
 static void shortcut_open(
     struct mesh *, struct shortcut *, bool, uint64_t, uint64_t);
@@ -117,12 +123,17 @@ void
 mesh_overlay_want(struct mesh *mesh, uint64_t peer, uint64_t now)
 {
 	struct shortcut *shortcut = shortcut_need(mesh, peer, now);
+	struct connection *conn = mesh_connection_to(mesh, peer);
 
-	if (shortcut == NULL || shortcut->frames)
+	if (shortcut != NULL) {
+		shortcut->frames = true;
+		conn = shortcut->conn;
+	}
+	if (conn == NULL)
 		return;
-	shortcut->frames = true;
-	if (shortcut->conn != NULL)
-		mesh_connection_changed(mesh, shortcut->conn);
+	neighbour_of(conn)->punch.wanted = now;
+	if (!conn->overlay_up || conn->suspicion != CAUSE_NONE)
+		mesh_connection_changed(mesh, conn);
 }
 
 /* Returns true if the shortcut is not up, but is likely to be in a moment. */
@@ -158,13 +169,13 @@ mesh_reach_all(struct mesh *mesh, uint64_t now)
 
 static bool
 send_piece(struct mesh *mesh, const struct shortcut *shortcut,
-    enum piece_kind kind, const uint8_t *data, size_t len)
+    enum piece_kind kind, uint32_t offset, const uint8_t *data, size_t len)
 {
 	uint8_t piece[PIECE_HEADER + PIECE_MAX];
 
 	piece[0] = (uint8_t)kind;
 	be64enc(piece + 1, shortcut->stream);
-	be32enc(piece + 9, shortcut->sent);
+	be32enc(piece + 9, offset);
 	if (len > 0)
 		memcpy(piece + PIECE_HEADER, data, len);
 	return gossip_unicast(
@@ -176,7 +187,19 @@ send_close(struct mesh *mesh, uint64_t peer, uint64_t stream)
 {
 	const struct shortcut closed = {.peer = peer, .stream = stream};
 
-	send_piece(mesh, &closed, PIECE_CLOSE, NULL, 0);
+	send_piece(mesh, &closed, PIECE_CLOSE, 0, NULL, 0);
+}
+
+/* Sends the last "len" bytes of the stream, which must have been kept. */
+static bool
+send_last(struct mesh *mesh, const struct shortcut *shortcut, size_t len)
+{
+	const struct buffer *kept = &shortcut->kept;
+
+	return send_piece(mesh, shortcut,
+	    shortcut->conn->outbound ? PIECE_OPENER : PIECE_OTHER,
+	    shortcut->sent - (uint32_t)len,
+	    len == 0 ? NULL : buffer_bytes(kept) + buffer_len(kept) - len, len);
 }
 
 size_t
@@ -184,16 +207,24 @@ shortcut_write(void *arg, struct connection *conn)
 {
 	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
 	size_t len = connection_pending(conn);
+	struct buffer *kept;
 
-	if (shortcut == NULL)
+	if (shortcut == NULL || len == 0)
 		return len;
+	kept = &shortcut->kept;
 	if (len > PIECE_MAX)
 		len = PIECE_MAX;
-	if (!send_piece(arg, shortcut,
-		conn->outbound ? PIECE_OPENER : PIECE_OTHER,
-		buffer_bytes(&conn->out), len))
-		connection_doom(conn, CAUSE_PATH_STREAM);
+	if (buffer_len(kept) + len > PIECE_MAX)
+		buffer_consume(kept, buffer_len(kept) + len - PIECE_MAX);
+	if (!buffer_reserve(kept, len)) {
+		connection_doom(conn, CAUSE_MEMORY);
+		return len;
+	}
+	memcpy(kept->data + kept->end, buffer_bytes(&conn->out), len);
+	kept->end += len;
 	shortcut->sent += (uint32_t)len;
+	if (!send_last(arg, shortcut, len) && !neighbour_of(conn)->tells)
+		connection_doom(conn, CAUSE_PATH_STREAM);
 	return len;
 }
 
@@ -215,11 +246,14 @@ shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
 	if (conn == NULL)
 		return;
 	neighbour_of(conn)->shortcut = shortcut;
+	neighbour_of(conn)->punch.paid = shortcut->punch_paid;
+	neighbour_of(conn)->punch.wanted = shortcut->frames ? now : 0;
 	conn->version_min = WIRE_VERSION_NEW;
 	conn->second = shortcut->second && mesh->passwords.version3[1] != 0;
 	shortcut->conn = conn;
 	shortcut->stream = stream;
 	shortcut->sent = shortcut->received = 0;
+	shortcut->nudge = 0;
 	shortcut->opened = shortcut->wanted = now;
 	mesh->shortcuts.open++;
 	connection_start(conn, now);
@@ -274,6 +308,29 @@ shortcut_accept(struct mesh *mesh, uint64_t peer, uint64_t stream, uint64_t now)
 	return NULL;
 }
 
+/*
+ * Skips the bytes that we have already, and asks for those that are missing. A
+ * peer that does not tell its addresses is too old to repeat any.
+ */
+static void
+take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
+    const uint8_t *data, size_t len, uint64_t now)
+{
+	struct connection *conn = shortcut->conn;
+	uint32_t had = shortcut->received - offset;
+
+	if (had < len) {
+		shortcut->received += (uint32_t)len - had;
+		shortcut->nudge = 0;
+		connection_feed(conn, data + had, len - had, now);
+	} else if (had > INT32_MAX &&
+	    (neighbour_of(conn)->tells || connection_shaking(conn)))
+		send_piece(
+		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+	else if (had > INT32_MAX)
+		connection_end(conn, CAUSE_PATH_STREAM, now);
+}
+
 void
 shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now)
@@ -284,7 +341,7 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
 	uint32_t offset;
 
 	if (len < PIECE_HEADER || len > PIECE_HEADER + PIECE_MAX ||
-	    data[0] > PIECE_CLOSE)
+	    data[0] > PIECE_AGAIN)
 		return;
 	stream = be64dec(data + 1);
 	offset = be32dec(data + 9);
@@ -302,14 +359,15 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
 	mesh_connection_changed(mesh, conn);
 	if (data[0] == PIECE_CLOSE)
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
-	else if (offset != shortcut->received ||
-	    conn->outbound != (data[0] == PIECE_OTHER))
+	else if (data[0] == PIECE_AGAIN
+		? shortcut->sent - offset > buffer_len(&shortcut->kept)
+		: conn->outbound != (data[0] == PIECE_OTHER))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
-	else {
-		shortcut->received += (uint32_t)(len - PIECE_HEADER);
-		connection_feed(
-		    conn, data + PIECE_HEADER, len - PIECE_HEADER, now);
-	}
+	else if (data[0] != PIECE_AGAIN)
+		take_bytes(mesh, shortcut, offset, data + PIECE_HEADER,
+		    len - PIECE_HEADER, now);
+	else if (offset != shortcut->sent)
+		send_last(mesh, shortcut, shortcut->sent - offset);
 }
 
 bool
@@ -331,6 +389,7 @@ shortcut_join(
 	if (log_limit_pass(&mesh->log_shortcuts, now, &suppressed))
 		log_info("%s: relays can no longer read our unicast frames",
 		    connection_format(conn, buf));
+	offer_tell(mesh, conn);
 	mesh->ops->overlay_confirm(mesh->overlay, conn->id, now);
 	return true;
 }
@@ -378,26 +437,56 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 		shortcut->frames = false;
 	else if (conn->reason.cause != CAUSE_PATH_REPLACED)
 		shortcut_failed(shortcut, now);
-	shortcut->punch = (struct punch){0};
+	shortcut->punch_paid = neighbour_of(conn)->punch.paid;
+	buffer_free(&shortcut->kept);
 	shortcut->conn = NULL;
 	neighbour_of(conn)->shortcut = NULL;
+}
+
+/*
+ * If an answer is late, a relay may have died with bytes of either end. An
+ * empty piece shows the peer what it has missed.
+ */
+static uint64_t
+nudge(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+{
+	struct connection *conn = shortcut->conn;
+	const struct neighbour *peer = neighbour_of(conn);
+
+	if (!connection_shaking(conn) && conn->probed == 0 &&
+	    !(peer->tells && peer->punch.state == PUNCH_CLIMBING)) {
+		shortcut->nudge = 0;
+		return UINT64_MAX;
+	}
+	if (now < shortcut->nudge)
+		return shortcut->nudge;
+	if (shortcut->nudge != 0) {
+		path_doubt(mesh, shortcut->peer, now);
+		send_last(mesh, shortcut, 0);
+		send_piece(
+		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+	}
+	return shortcut->nudge = now + NUDGE_PAUSE;
 }
 
 uint64_t
 shortcut_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
-	uint64_t idle, punch;
+	uint64_t idle, due, again;
 
-	if (shortcut == NULL || conn->state != CONNECTION_UP)
+	if (shortcut == NULL)
 		return UINT64_MAX;
 	idle = shortcut->wanted + SHORTCUT_IDLE;
 	if (now >= idle) {
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
 		return UINT64_MAX;
 	}
-	punch = punch_tick(mesh, shortcut, now);
-	return punch < idle ? punch : idle;
+	due = conn->state == CONNECTION_UP ? punch_tick(mesh, conn, now) : idle;
+	again = nudge(mesh, shortcut, now);
+	if (again < due)
+		due = again;
+	return due < idle ? due : idle;
 }
 
 void
@@ -422,6 +511,7 @@ shortcut_forget(struct mesh *mesh, uint64_t peer)
 	}
 	mesh->shortcuts.waiting -= shortcut->waits;
 	RB_REMOVE(shortcut_tree, &mesh->shortcuts.tree, shortcut);
+	buffer_free(&shortcut->kept);
 	free(shortcut);
 }
 
@@ -450,6 +540,7 @@ shortcuts_free(struct mesh *mesh)
 
 	while ((shortcut = RB_ROOT(&mesh->shortcuts.tree)) != NULL) {
 		RB_REMOVE(shortcut_tree, &mesh->shortcuts.tree, shortcut);
+		buffer_free(&shortcut->kept);
 		free(shortcut);
 	}
 }

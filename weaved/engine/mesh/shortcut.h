@@ -13,25 +13,8 @@
 #define SHORTCUT_CHANNEL "weaved-stream"
 #define SHORTCUTS_MAX 256 /* the parent has room for 1024 sessions in all */
 #define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
-#define PUNCH_CANDIDATES 4 /* most addresses that a host may offer */
 
 struct mesh;
-
-enum punch_state {
-	PUNCH_QUIET, /* sends nothing until the time "quiet" */
-	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
-	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
-	PUNCH_DIRECT
-};
-
-struct punch {
-	enum punch_state state;
-	unsigned round; /* the round that we send next */
-	unsigned reports; /* PUNCH messages of the peer in this attempt */
-	uint64_t due; /* in PUNCH_REPEATING: time of the next step */
-	struct endpoint at[PUNCH_CANDIDATES]; /* where the peer may be */
-	size_t count;
-};
 
 /* What we know about the way to one peer. It outlives the connection. */
 struct shortcut {
@@ -41,6 +24,8 @@ struct shortcut {
 	struct connection *conn; /* NULL if there is none */
 	uint64_t stream; /* random id of the connection's stream */
 	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
+	struct buffer kept; /* the last bytes sent, in case they get lost */
+	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
@@ -49,10 +34,7 @@ struct shortcut {
 	uint64_t retry; /* do not open it before this time */
 	unsigned failures; /* handshakes that have failed in a row */
 	enum cause ended; /* why the last handshake failed or did not begin */
-	struct punch punch;
-	uint64_t quiet; /* do not punch before this time */
-	unsigned misses; /* attempts to punch that have failed in a row */
-	enum cause missed; /* why the last of them failed */
+	uint64_t punch_paid; /* keeps that rate limit between connections */
 };
 
 RB_HEAD(shortcut_tree, shortcut);
@@ -91,10 +73,5 @@ size_t shortcut_write(void *arg, struct connection *conn);
 bool shortcut_join(
     void *arg, struct connection *conn, struct reason *reason, uint64_t now);
 void shortcut_ended(void *arg, struct connection *conn, uint64_t now);
-
-/* In punch.c. Both need a shortcut whose connection is up. */
-void punch_message(struct mesh *mesh, struct shortcut *shortcut,
-    const uint8_t *body, size_t len, uint64_t now);
-uint64_t punch_tick(struct mesh *mesh, struct shortcut *shortcut, uint64_t now);
 
 #endif

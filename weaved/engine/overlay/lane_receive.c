@@ -182,7 +182,8 @@ static void
 receive_packet(struct lane *lane, struct packet *packet, struct endpoint from,
     uint64_t now)
 {
-	struct sleeve_datagram datagram = {.from = from, .ecn = packet->ecn};
+	struct sleeve_datagram datagram = {
+	    .from = from, .to = packet->local, .ecn = packet->ecn};
 	size_t segment = packet->segment;
 
 	if (packet->len >= PACKET_DATA_MAX) {

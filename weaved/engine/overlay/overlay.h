@@ -79,6 +79,9 @@ struct overlay_ops {
 	void (*want)(struct mesh *mesh, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
+	/* See mesh_overlay_checked(). May be NULL. */
+	void (*checked)(struct mesh *mesh, uint32_t conn, struct ipaddr local,
+	    struct endpoint from, uint8_t number, uint64_t now);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*
@@ -159,8 +162,11 @@ bool overlay_settled(struct overlay *overlay, uint32_t conn);
 uint64_t overlay_heard(struct overlay *overlay, uint32_t conn);
 void overlay_describe(
     struct overlay *overlay, uint32_t conn, struct ctl_connection *row);
-void overlay_punch(struct overlay *overlay, uint32_t conn, struct endpoint to,
-    uint8_t ttl, uint64_t now);
+void overlay_test_one(struct overlay *overlay, uint32_t conn, uint64_t now);
+void overlay_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now);
+void overlay_use_path(struct overlay *overlay, uint32_t conn,
+    struct ipaddr local, struct endpoint remote, uint64_t now);
 void overlay_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now);
 void overlay_describe_path(
     struct overlay *overlay, uint32_t conn, struct ctl_path *row);

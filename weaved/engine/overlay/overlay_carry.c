@@ -39,6 +39,7 @@ needs_tcp(const struct overlay_conn *conn)
 {
 	return conn->carries && !conn->shortcut &&
 	    (!sleeve_established(conn->sleeve) ||
+		sleeve_remote(conn->sleeve).port == 0 ||
 		sleeve_suspicion(conn->sleeve) == CAUSE_UDP_SENT);
 }
 
@@ -77,7 +78,7 @@ may_seal(const struct overlay_conn *conn)
 static void
 note_use(struct overlay_conn *conn, uint64_t now)
 {
-	if (!conn->shortcut || now < conn->want_due)
+	if (now < conn->want_due || conn->overlay->ops->want == NULL)
 		return;
 	conn->want_due = now + WANT_PAUSE;
 	conn->overlay->ops->want(conn->overlay->mesh, conn->peer, now);
@@ -221,8 +222,8 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 	if (!conn->carries)
 		return;
 	if (!sleeve_works(conn->sleeve)) {
-		/* The mesh routes over this connection, or it is a shortcut. */
-		if (conn->shortcut ||
+		/* Its keys seal frames, or the mesh routes over it. */
+		if (conn->has_key ||
 		    overlay->ops->next_hop(overlay->mesh, conn->peer) ==
 			conn->peer)
 			sleeve_keep(conn->sleeve, now);
@@ -242,13 +243,26 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 }
 
 void
-overlay_punch(struct overlay *overlay, uint32_t id, struct endpoint to,
-    uint8_t ttl, uint64_t now)
+overlay_punch(struct overlay *overlay, uint32_t id, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now)
 {
 	struct overlay_conn *conn = overlay_conn_find(overlay, id);
 
 	if (conn != NULL)
-		sleeve_punch(conn->sleeve, to, ttl, now);
+		sleeve_punch(conn->sleeve, local, to, ttl, number, now);
+}
+
+void
+overlay_use_path(struct overlay *overlay, uint32_t id, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+
+	if (conn == NULL)
+		return;
+	sleeve_use_path(conn->sleeve, local, remote, now);
+	overlay_conn_touch(conn);
+	overlay_end_turn(overlay, now);
 }
 
 void

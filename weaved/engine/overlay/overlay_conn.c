@@ -15,6 +15,8 @@ static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
 static bool on_trusts(void *, struct ipaddr);
 static bool on_may_answer(void *, struct endpoint);
+static void on_checked(
+    void *, struct ipaddr, struct endpoint, uint8_t, uint64_t);
 static void on_answer(void *, struct frame *, uint64_t);
 
 const struct sleeve_ops overlay_sleeve_ops = {
@@ -29,6 +31,7 @@ const struct sleeve_ops overlay_sleeve_ops = {
     .frame = on_frame,
     .trusts = on_trusts,
     .may_answer = on_may_answer,
+    .checked = on_checked,
     .answer = on_answer,
 };
 
@@ -260,6 +263,18 @@ overlay_test(struct overlay *overlay, uint64_t now)
 	overlay_end_turn(overlay, now);
 }
 
+/* The overlay may be in the middle of a turn, so this does not end it. */
+void
+overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
+{
+	struct overlay_conn *conn = overlay_conn_find(overlay, id);
+
+	if (conn == NULL)
+		return;
+	sleeve_test(conn->sleeve, now);
+	overlay_conn_touch(conn);
+}
+
 bool
 overlay_tested(const struct overlay *overlay)
 {
@@ -416,6 +431,17 @@ on_may_answer(void *arg, struct endpoint from)
 
 	return conn->overlay->ops->may_answer(
 	    conn->overlay->mesh, conn->peer, from);
+}
+
+static void
+on_checked(void *arg, struct ipaddr to, struct endpoint from, uint8_t number,
+    uint64_t now)
+{
+	struct overlay_conn *conn = arg;
+
+	if (conn->overlay->ops->checked != NULL)
+		conn->overlay->ops->checked(
+		    conn->overlay->mesh, conn->id, to, from, number, now);
 }
 
 static void

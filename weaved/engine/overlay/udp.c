@@ -95,14 +95,25 @@ udp_send(int fd, const struct packet *packet, unsigned count, size_t len)
 	return sendmsg(fd, &msg, MSG_DONTWAIT) == -1 ? errno : 0;
 }
 
-/* Sets packet->segment and packet->ecn, if the kernel has told them. */
+/* Sets packet->local, ->segment and ->ecn, if the kernel has told them. */
 static void
 control_read(struct msghdr *msg, struct packet *packet)
 {
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(msg); c != NULL;
 	     c = CMSG_NXTHDR(msg, c)) {
+		struct in_pktinfo four;
 		int value = 0;
 
+		if (c->cmsg_level == IPPROTO_IP && c->cmsg_type == IP_PKTINFO &&
+		    c->cmsg_len == CMSG_LEN(sizeof(four))) {
+			memcpy(&four, CMSG_DATA(c), sizeof(four));
+			packet->local =
+			    ipaddr_from_ipv4(ntohl(four.ipi_spec_dst.s_addr));
+		} else if (c->cmsg_level == IPPROTO_IPV6 &&
+		    c->cmsg_type == IPV6_PKTINFO &&
+		    c->cmsg_len == CMSG_LEN(sizeof(struct in6_pktinfo)))
+			memcpy(&packet->local, CMSG_DATA(c),
+			    sizeof(packet->local));
 		if (c->cmsg_len == CMSG_LEN(sizeof(value)))
 			memcpy(&value, CMSG_DATA(c), sizeof(value));
 		else if (c->cmsg_len == CMSG_LEN(1))

@@ -5,7 +5,7 @@
 
 #include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/inet.h"
-#include "weaved/engine/sleeve/sleeve_internal.h"
+#include "weaved/engine/sleeve/sleeve_path.h"
 
 /*
  * Times are in ms. We send a heartbeat at least every HEARTBEAT_FAST ms until
@@ -24,25 +24,18 @@
  */
 #define ANSWERS_MAX 64
 
-static void sleeve_reset_mtu(struct sleeve *, struct ipaddr);
 static void sleeve_bad_packet(struct sleeve *);
-static void sleeve_send_heartbeat(
-    struct sleeve *, struct endpoint, uint8_t, uint64_t);
-static void sleeve_heartbeat(struct sleeve *, uint64_t);
 static void sleeve_fragment_test(struct sleeve *, uint64_t);
 static void sleeve_probe(struct sleeve *, uint64_t);
 static void sleeve_answer(
     struct sleeve *, uint8_t, const uint8_t *, size_t, uint64_t);
-static void sleeve_special(
-    struct sleeve *, const struct sleeve_frame *, struct endpoint, uint64_t);
-static bool sleeve_may_move(const struct sleeve *, struct endpoint);
-static void sleeve_heartbeat_heard(
-    struct sleeve *, const struct sleeve_frame *, struct endpoint, uint64_t);
-static void sleeve_move(struct sleeve *, struct endpoint, uint64_t);
+static void sleeve_special(struct sleeve *, const struct sleeve_frame *,
+    const struct sleeve_datagram *, uint64_t);
+static void sleeve_heartbeat_heard(struct sleeve *, const struct sleeve_frame *,
+    const struct sleeve_datagram *, uint64_t);
 static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
 static void sleeve_receive_one(
     struct sleeve *, struct sleeve_datagram *, uint64_t);
-static void sleeve_peer_hears(struct sleeve *, uint64_t);
 static void sleeve_mtu_changed(struct sleeve *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
@@ -51,7 +44,7 @@ static void sleeve_tell_mtu(struct sleeve *, uint64_t);
 static uint64_t min_time(uint64_t, uint64_t);
 
 /* Forgets the MTU. The path has the family of this address. */
-static void
+void
 sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr)
 {
 	pmtu_init(&sleeve->pmtu,
@@ -113,7 +106,7 @@ sleeve_bad_packet(struct sleeve *sleeve)
 	sleeve_drop(sleeve, DROP_BAD_PACKET);
 }
 
-static void
+void
 sleeve_send_heartbeat(
     struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now)
 {
@@ -126,19 +119,11 @@ sleeve_send_heartbeat(
 	    sleeve, PATH_DF, to, ttl, frame, sizeof(frame), now);
 }
 
-void
-sleeve_punch(
-    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now)
-{
-	if (sleeve->confirmed && !sleeve->heard)
-		sleeve_send_heartbeat(sleeve, to, ttl, now);
-}
-
 /*
  * Sends a heartbeat. The first ones follow each other quickly, because the peer
  * may not know this connection yet when the first one arrives.
  */
-static void
+void
 sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 {
 	static const uint64_t first[] = {50, 100, 150, 200};
@@ -202,65 +187,18 @@ sleeve_answer(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 }
 
 static void
-sleeve_move(struct sleeve *sleeve, struct endpoint from, uint64_t now)
-{
-	char before[ENDPOINT_STRLEN], after[ENDPOINT_STRLEN];
-	char peer[PEERNAME_STRLEN];
-	bool known = ipaddr_is_set(sleeve->conf.remote.addr);
-	uint32_t suppressed;
-
-	if (known) {
-		sleeve->counters->address_changes++;
-		if (log_limit_pass(&sleeve->move_limit, now, &suppressed))
-			log_info(
-			    "sleeve: the address of %s changed from %s to %s",
-			    peername_format(sleeve->conf.peer, peer),
-			    endpoint_format(sleeve->conf.remote, before),
-			    endpoint_format(from, after));
-	}
-	if (sleeve->conf.shortcut && ipaddr_is_ipv6(from.addr) &&
-	    !ipaddr_is_ipv6(sleeve->conf.remote.addr)) {
-		sleeve_flush(sleeve, now);
-		sleeve_reset_mtu(sleeve, from.addr);
-		if (sleeve->established)
-			sleeve->probe_due = now;
-		known = false;
-	}
-	sleeve->conf.remote = from;
-	sleeve_forget_ports(sleeve);
-	if (!known)
-		sleeve_heartbeat(sleeve, now);
-}
-
-/*
- * The MTU and our source address hold for one family only. A shortcut tries
- * both; IPv6 wins, so that both ends choose the same.
- */
-static bool
-sleeve_may_move(const struct sleeve *sleeve, struct endpoint from)
-{
-	bool six = ipaddr_is_ipv6(from.addr);
-
-	if (!sleeve->conf.shortcut)
-		return six == ipaddr_is_ipv6(sleeve->conf.local);
-	return (six || !ipaddr_is_ipv6(sleeve->conf.remote.addr)) &&
-	    sleeve->ops->may_answer(sleeve->arg, from);
-}
-
-static void
 sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
-    struct endpoint from, uint64_t now)
+    const struct sleeve_datagram *datagram, uint64_t now)
 {
 	uint64_t uid = 0;
 
 	for (int i = 0; i < 8; i++)
 		uid = uid << 8 | frame->data[FRAME_ETHERNET + i];
-	if (uid != sleeve->conf.uid || !sleeve_may_move(sleeve, from)) {
+	if (uid != sleeve->conf.uid ||
+	    !sleeve_follow(sleeve, datagram->to, datagram->from, now)) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return;
 	}
-	if (!endpoint_equal(sleeve->conf.remote, from))
-		sleeve_move(sleeve, from, now);
 	sleeve->silence_due = now + SILENCE_MAX;
 	if (sleeve->heard)
 		return;
@@ -270,16 +208,23 @@ sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
 
 static void
 sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
-    struct endpoint from, uint64_t now)
+    const struct sleeve_datagram *datagram, uint64_t now)
 {
 	uint8_t mtu[2];
 
 	/* A carried datagram has no source, and must not vouch for UDP. */
-	if (from.port == 0 || frame->first != sleeve->conf.peer ||
+	if (datagram->from.port == 0 || frame->first != sleeve->conf.peer ||
 	    frame->last != sleeve->conf.ours) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else if (frame->len == HEARTBEAT_LEN) {
-		sleeve_heartbeat_heard(sleeve, frame, from, now);
+		sleeve_heartbeat_heard(sleeve, frame, datagram, now);
+	} else if (frame->len == SLEEVE_CHECK_LEN &&
+	    datagram->size ==
+		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
+		/* It says nothing about the path in use. */
+		sleeve->stats.carried++;
+		sleeve->ops->checked(sleeve->arg, datagram->to, datagram->from,
+		    frame->data[FRAME_ETHERNET], now);
 	} else if (frame->len == FRAGMENT_TEST_LEN) {
 		if (sodium_is_zero(frame->data, frame->len))
 			sleeve_answer(sleeve, SLEEVE_FRAGMENTED, NULL, 0, now);
@@ -332,7 +277,7 @@ sleeve_receive_one(
 
 		frame_decode(&frame);
 		if (frame.class == FRAME_SPECIAL)
-			sleeve_special(sleeve, &in, datagram->from, now);
+			sleeve_special(sleeve, &in, datagram, now);
 		else if (!ecn_decapsulate(
 			     datagram->data - in.len, in.len, datagram->ecn))
 			sleeve_drop(sleeve, DROP_CONGESTED);
@@ -432,24 +377,11 @@ sleeve_keep(struct sleeve *sleeve, uint64_t now)
 	sleeve->silence_due = now + SILENCE_MAX;
 }
 
-void
-sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
-{
-	sleeve_flush(sleeve, now);
-	sleeve->conf.remote = (struct endpoint){0};
-	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
-	sleeve->heartbeats = 0;
-	sleeve_forget_ports(sleeve);
-	sleeve->probe_due = UINT64_MAX;
-	sleeve_reset_mtu(sleeve, sleeve->conf.local);
-	liveness_start(&sleeve->liveness, now);
-}
-
 /*
  * Handles SLEEVE_ESTABLISHED. We react only to the first of these messages,
  * because the reaction sends two test packets of 60 KB.
  */
-static void
+void
 sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
 {
 	if (sleeve->established)

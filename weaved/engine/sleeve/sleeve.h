@@ -66,6 +66,7 @@ struct sleeve_conf {
 	struct ipaddr local; /* source address of the packets that we send */
 	/* Address of the peer, 0 if it must be learnt from a heartbeat. */
 	struct endpoint remote;
+	bool chosen; /* sleeve_use_path() has set both addresses */
 };
 
 /* The result of sending the datagrams in one struct packet. */
@@ -124,6 +125,9 @@ struct sleeve_ops {
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
 	bool (*trusts)(void *arg, struct ipaddr addr);
 	bool (*may_answer)(void *arg, struct endpoint from);
+	/* Reports a check (sleeve_punch()) that came to our address "to". */
+	void (*checked)(void *arg, struct ipaddr to, struct endpoint from,
+	    uint8_t number, uint64_t now);
 	/*
 	 * "frame" contains an ICMP error about another frame, which was too
 	 * big. Delivers the error to the sender of that other frame
@@ -141,7 +145,8 @@ struct sleeve_stats {
 	uint64_t drop[OVERLAY_DROP_MAX]; /* drops, by reason */
 	uint64_t replays;
 	uint64_t bad_packets;
-	uint64_t carried; /* valid packets that did not come by UDP */
+	uint64_t
+	    carried; /* checks, and valid packets that did not come by UDP */
 };
 
 /*
@@ -205,10 +210,16 @@ void sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
 /* Defers ops->failed(), because frames have another way than UDP. */
 void sleeve_keep(struct sleeve *sleeve, uint64_t now);
-/* Sends a heartbeat to this address, unless one of the peer has arrived. */
-void sleeve_punch(
-    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
-/* Forgets the peer's address and all about the path; sends no more UDP. */
+/*
+ * Sends a check with this number. With -1, sends a heartbeat instead, unless
+ * one of the peer has arrived.
+ */
+void sleeve_punch(struct sleeve *sleeve, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now);
+/* Uses this pair of addresses, on which checks have passed both ways. */
+void sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
+    struct endpoint remote, uint64_t now);
+/* Forgets the peer's address, and sends no more UDP. */
 void sleeve_forget_path(struct sleeve *sleeve, uint64_t now);
 
 /* Returns true while UDP packets pass in both directions. */

@@ -40,6 +40,7 @@ struct sleeve_datagram {
 	uint8_t *data;
 	size_t len;
 	struct endpoint from;
+	struct ipaddr to; /* our address at which it arrived */
 	uint8_t ecn;
 	size_t size; /* "len" before sleeve_datagram_name(), which sets it */
 	/* The fields below are set by sleeve_datagrams_open(). */

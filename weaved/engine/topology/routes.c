@@ -437,6 +437,36 @@ unicast_fill(const struct table *table, struct graph *graph)
 	return true;
 }
 
+void
+routes_prefer_near(
+    struct routes *routes, uint8_t (*distance)(void *, uint64_t), void *arg)
+{
+	struct table *table = routes->table;
+	struct graph *graph = &table->graphs[ROUTES_ESTABLISHED];
+	const uint64_t *own = graph->edges + table->self * table->words;
+	uint8_t far[TOPOLOGY_PEERS_MAX] = {0};
+	uint32_t peer, relay, *next;
+	uint64_t both;
+
+	for (peer = set_next(own, table->words, 0); peer != NOBODY;
+	     peer = set_next(own, table->words, peer + 1))
+		far[peer] = distance(arg, table->names[peer]);
+	for (peer = 0; peer < table->npeers; peer++) {
+		next = &graph->next[peer];
+		if (*next == NOBODY || *next == peer || far[*next] == 0)
+			continue;
+		for (size_t i = 0; i < table->words; i++)
+			for (both =
+				 own[i] & graph->edges[peer * table->words + i];
+			     both != 0; both &= both - 1) {
+				relay = (uint32_t)(i * WORD_BITS) +
+				    (uint32_t)__builtin_ctzll(both);
+				if (far[relay] < far[*next])
+					*next = relay;
+			}
+	}
+}
+
 static void
 search_expand(struct search *search, uint32_t peer)
 {

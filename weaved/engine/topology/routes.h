@@ -31,6 +31,13 @@ void routes_free(struct routes *routes);
  * there is no memory, returns false, and the old routes stay.
  */
 bool routes_compute(struct routes *routes, const struct topology *topo);
+/*
+ * Call this after routes_compute(). Of several neighbours that can relay frames
+ * to a peer, chooses the one with the least distance, not the lowest name. Only
+ * changes routes of two hops, which cannot form a loop.
+ */
+void routes_prefer_near(struct routes *routes,
+    uint8_t (*distance)(void *arg, uint64_t neighbour), void *arg);
 
 /*
  * Sets the current time, ms. routes_broadcast() needs it, because it computes

@@ -1,0 +1,267 @@
+/* Finds out where peers may reach this host, and exchanges that with them. */
+#include <string.h>
+
+#include "common/pace.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* Two ports of one address show that a NAT changes ports; more add nothing. */
+#define OUTER_PORTS 2
+/* Each change goes to all peers, and one peer can cause any number. */
+#define CHANGE_PAUSE 1000
+#define CHANGE_CREDIT 5000
+#define ASK_PAUSE 5000 /* ms */
+#define ASK_NEIGHBOURS 2
+
+static size_t count_of(const struct addresses *, struct ipaddr);
+static struct endpoint guess(const struct mesh *, const struct connection *);
+static void list_own(struct mesh *, struct addresses *);
+static void add_outer(struct mesh *, struct endpoint, size_t);
+static void list_outer(struct mesh *);
+static bool knows_outer(struct mesh *);
+static void ask(struct mesh *, uint64_t);
+static bool is_same(const struct addresses *, const struct addresses *);
+
+/*
+ * A peer must not make us send where discovery would not dial. Packets to the
+ * pods' range would go through the overlay itself.
+ */
+bool
+offer_allows(const struct mesh *mesh, struct endpoint at)
+{
+	return mesh->conf.discovery && at.port != 0 &&
+	    ipaddr_is_dialable(at.addr) && !mesh_is_twin(mesh, at.addr) &&
+	    !(mesh->range.len != 0 && ipaddr_is_ipv4(at.addr) &&
+		subnet_contains(mesh->range, ipaddr_ipv4(at.addr)));
+}
+
+static size_t
+count_of(const struct addresses *list, struct ipaddr addr)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < list->count; i++)
+		count += ipaddr_equal(list->at[i].addr, addr);
+	return count;
+}
+
+bool
+offer_has(const struct addresses *list, struct ipaddr addr)
+{
+	return count_of(list, addr) > 0;
+}
+
+void
+offer_add(struct addresses *list, size_t most, struct endpoint at)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (endpoint_equal(list->at[i], at))
+			return;
+	if (list->count < most)
+		list->at[list->count++] = at;
+}
+
+/* Hosts in different LANs often have the same private address. */
+bool
+offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
+    const uint8_t *body, size_t len)
+{
+	struct endpoint at;
+
+	if (len % ENDPOINT_LEN != 0 || len > most * ENDPOINT_LEN)
+		return false;
+	list->count = 0;
+	for (size_t i = 0; i < len; i += ENDPOINT_LEN) {
+		at = endpoint_get(body + i);
+		if (offer_allows(mesh, at) &&
+		    (at.port != mesh->conf.port ||
+			!offer_has(&mesh->offer.own, at.addr)))
+			offer_add(list, most, at);
+	}
+	return true;
+}
+
+size_t
+offer_write(const struct addresses *list, uint8_t *body)
+{
+	for (size_t i = 0; i < list->count; i++)
+		endpoint_put(list->at[i], body + i * ENDPOINT_LEN);
+	return list->count * ENDPOINT_LEN;
+}
+
+/*
+ * An old neighbour does not say from where it gets our packets. But its record
+ * has our address, and many NATs keep the port.
+ */
+static struct endpoint
+guess(const struct mesh *mesh, const struct connection *conn)
+{
+	const struct topology_conn *back =
+	    topology_conn_find(conn->record_of, mesh->conf.name);
+	struct endpoint at = {0};
+
+	if (back != NULL && endpoint_parse(back->addr, &at))
+		at.port = mesh->conf.port;
+	return at;
+}
+
+static void
+list_own(struct mesh *mesh, struct addresses *list)
+{
+	struct endpoint at = {.port = mesh->conf.port};
+	struct connection *conn;
+
+	for (size_t i = 0; i < UPLINKS_MAX; i++) {
+		at.addr = mesh->offer.uplinks.addrs[i];
+		if (offer_allows(mesh, at))
+			offer_add(list, ADDRESSES_OWN, at);
+	}
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
+		at.addr = conn->local.addr;
+		if (offer_allows(mesh, at))
+			offer_add(list, ADDRESSES_OWN, at);
+	}
+}
+
+/* Adds an address of a NAT, unless the list has "ports" ports of it. */
+static void
+add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
+{
+	struct offer *offer = &mesh->offer;
+
+	if (offer_allows(mesh, at) && !offer_has(&offer->own, at.addr) &&
+	    count_of(&offer->outer, at.addr) < ports)
+		offer_add(&offer->outer, ADDRESSES_MAX - ADDRESSES_OWN, at);
+}
+
+/*
+ * Behind nested NATs or with several uplinks, neighbours see different
+ * addresses. What they have told comes before what we guess.
+ */
+static void
+list_outer(struct mesh *mesh)
+{
+	struct connection *conn;
+
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		add_outer(mesh, neighbour_of(conn)->seen, OUTER_PORTS);
+	for (size_t i = 0; i < ADDRESSES_OWN; i++)
+		add_outer(mesh, mesh->offer.answers[i], OUTER_PORTS);
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		if (neighbour_of(conn)->seen.port == 0)
+			add_outer(mesh, guess(mesh, conn), 1);
+}
+
+/* Returns false if we may have an IPv4 address that no connection shows. */
+static bool
+knows_outer(struct mesh *mesh)
+{
+	struct connection *conn;
+	size_t count = 0;
+
+	for (size_t i = 0; i < mesh->offer.own.count; i++)
+		count += ipaddr_is_ipv4(mesh->offer.own.at[i].addr);
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		if (count == 1 && ipaddr_is_ipv4(neighbour_of(conn)->seen.addr))
+			return true;
+	return count == 0;
+}
+
+/* Sends checks from all our IPv4 addresses to some dialled neighbours. */
+static void
+ask(struct mesh *mesh, uint64_t now)
+{
+	const struct addresses *own = &mesh->offer.own, *theirs;
+	struct connection *conn;
+	size_t asked = 0;
+
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
+		theirs = &neighbour_of(conn)->addresses;
+		if (!punch_has_checks(conn) || !conn->outbound ||
+		    conn->suspicion != CAUSE_NONE)
+			continue;
+		mesh->offer.ask_due = now + ASK_PAUSE;
+		for (size_t i = 0; i < own->count; i++)
+			for (size_t j = 0; j < theirs->count; j++)
+				if (ipaddr_is_ipv4(own->at[i].addr) &&
+				    ipaddr_is_ipv4(theirs->at[j].addr))
+					mesh->ops->overlay_punch(mesh->overlay,
+					    conn->id, own->at[i].addr,
+					    theirs->at[j], 0,
+					    ADDRESSES_ASK + (int)i, now);
+		if (++asked == ASK_NEIGHBOURS)
+			break;
+	}
+}
+
+static bool
+is_same(const struct addresses *a, const struct addresses *b)
+{
+	return a->count == b->count &&
+	    memcmp(a->at, b->at, a->count * sizeof(a->at[0])) == 0;
+}
+
+uint64_t
+offer_tick(struct mesh *mesh, uint64_t now)
+{
+	struct offer *offer = &mesh->offer, before;
+	struct connection *conn;
+
+	if (!offer->stale)
+		return UINT64_MAX;
+	if (pace_wait(offer->paid, CHANGE_CREDIT, now) > 0)
+		return offer->paid - CHANGE_CREDIT;
+	before = *offer;
+	offer->stale = false;
+	offer->own.count = offer->outer.count = 0;
+	list_own(mesh, &offer->own);
+	if (!is_same(&offer->own, &before.own))
+		memset(offer->answers, 0, sizeof(offer->answers));
+	list_outer(mesh);
+	if (now >= offer->ask_due && !knows_outer(mesh))
+		ask(mesh, now);
+	if (is_same(&offer->own, &before.own) &&
+	    is_same(&offer->outer, &before.outer))
+		return UINT64_MAX;
+	pace_spend(&offer->paid, CHANGE_PAUSE, now);
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		if (conn->state != CONNECTION_UP)
+			continue;
+		offer_tell(mesh, conn);
+		punch_afresh(conn);
+		mesh_connection_changed(mesh, conn);
+	}
+	return UINT64_MAX;
+}
+
+void
+offer_seen(
+    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+{
+	if (len == ENDPOINT_LEN)
+		neighbour_of(conn)->seen = endpoint_get(body);
+	else if (len == ENDPOINT_LEN + 1 && body[ENDPOINT_LEN] < ADDRESSES_OWN)
+		mesh->offer.answers[body[ENDPOINT_LEN]] = endpoint_get(body);
+	mesh->offer.stale = true;
+}
+
+void
+offer_tell(struct mesh *mesh, struct connection *conn)
+{
+	uint8_t body[ADDRESSES_OWN * ENDPOINT_LEN];
+
+	if (conn->features.extended)
+		connection_send(conn, WIRE_ADDRESSES, body,
+		    offer_write(&mesh->offer.own, body));
+}
+
+void
+offer_told(
+    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+{
+	struct neighbour *peer = neighbour_of(conn);
+
+	if (!offer_read(mesh, &peer->addresses, ADDRESSES_OWN, body, len))
+		return;
+	peer->tells = true;
+	punch_afresh(conn);
+}

@@ -1,0 +1,126 @@
+/*
+ * The pair of addresses between which a connection's packets go: how heartbeats
+ * move it, and what the mesh needs to look for another (docs/protocol.md 14).
+ */
+#include "weaved/engine/sleeve/sleeve_path.h"
+
+static void sleeve_set_path(
+    struct sleeve *, struct ipaddr, struct endpoint, uint64_t);
+
+/* With another address of ours, the way and its MTU are another, too. */
+static void
+sleeve_set_path(struct sleeve *sleeve, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	char before[ENDPOINT_STRLEN], after[ENDPOINT_STRLEN];
+	char peer[PEERNAME_STRLEN];
+	uint32_t suppressed;
+
+	if (ipaddr_is_set(sleeve->conf.remote.addr) &&
+	    !endpoint_equal(sleeve->conf.remote, remote)) {
+		sleeve->counters->address_changes++;
+		if (log_limit_pass(&sleeve->move_limit, now, &suppressed))
+			log_info(
+			    "sleeve: the address of %s changed from %s to %s",
+			    peername_format(sleeve->conf.peer, peer),
+			    endpoint_format(sleeve->conf.remote, before),
+			    endpoint_format(remote, after));
+	}
+	if (!ipaddr_equal(sleeve->conf.local, local)) {
+		sleeve_flush(sleeve, now);
+		sleeve_reset_mtu(sleeve, remote.addr);
+		if (sleeve->established)
+			sleeve->probe_due = now;
+	}
+	sleeve->conf.local = local;
+	sleeve->conf.remote = remote;
+	sleeve_forget_ports(sleeve);
+}
+
+/*
+ * Heartbeats move a path only within its family. The exception is a shortcut to
+ * a peer without checks: there IPv6 wins, so that both ends choose the same.
+ */
+bool
+sleeve_follow(
+    struct sleeve *sleeve, struct ipaddr to, struct endpoint from, uint64_t now)
+{
+	struct ipaddr local = sleeve->conf.shortcut ? to : sleeve->conf.local;
+	bool six = ipaddr_is_ipv6(from.addr), answers;
+
+	if (sleeve->conf.shortcut &&
+	    !sleeve->ops->may_answer(sleeve->arg, from))
+		return false;
+	if (sleeve->conf.chosen) {
+		if (!ipaddr_equal(to, sleeve->conf.local))
+			return false;
+	} else if (sleeve->conf.shortcut
+		? !six && ipaddr_is_ipv6(sleeve->conf.remote.addr)
+		: six != ipaddr_is_ipv6(local))
+		return false;
+	if (endpoint_equal(sleeve->conf.remote, from))
+		return true;
+	answers = !ipaddr_is_set(sleeve->conf.remote.addr) ||
+	    !ipaddr_equal(sleeve->conf.local, local);
+	sleeve_set_path(sleeve, local, from, now);
+	if (answers)
+		sleeve_heartbeat(sleeve, now);
+	return true;
+}
+
+void
+sleeve_punch(struct sleeve *sleeve, struct ipaddr local, struct endpoint to,
+    uint8_t ttl, int number, uint64_t now)
+{
+	const uint8_t check[SLEEVE_CHECK_LEN] = {
+	    [FRAME_ETHERNET] = (uint8_t)number};
+	struct ipaddr usual = sleeve->conf.local;
+
+	if (!sleeve->confirmed)
+		return;
+	/* Frames that wait must leave from the usual address. */
+	sleeve_flush(sleeve, now);
+	sleeve->conf.local = local;
+	if (number >= 0)
+		sleeve_send_special_to(
+		    sleeve, PATH_DF, to, ttl, check, sizeof(check), now);
+	else if (!sleeve->heard)
+		sleeve_send_heartbeat(sleeve, to, ttl, now);
+	sleeve->conf.local = usual;
+}
+
+void
+sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	bool suspected = sleeve->liveness.cause != CAUSE_NONE;
+
+	sleeve_flush(sleeve, now);
+	sleeve_set_path(sleeve, local, remote, now);
+	sleeve_reset_mtu(sleeve, remote.addr);
+	sleeve->conf.chosen = sleeve->heard = true;
+	sleeve->established = false;
+	sleeve_keep(sleeve, now);
+	sleeve_heartbeat(sleeve, now);
+	sleeve_peer_hears(sleeve, now);
+	if (suspected)
+		sleeve->ops->suspect(sleeve->arg, CAUSE_NONE, now);
+}
+
+/* A neighbour keeps its verdict on UDP, because the mesh has announced it. */
+void
+sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
+{
+	sleeve_flush(sleeve, now);
+	sleeve->conf.remote = (struct endpoint){0};
+	sleeve_forget_ports(sleeve);
+	if (!sleeve->conf.shortcut)
+		return;
+	sleeve->conf.local = (struct ipaddr){0};
+	sleeve->heard = sleeve->established = sleeve->stack_fragments = false;
+	sleeve->conf.chosen = false;
+	sleeve->heartbeats = 0;
+	sleeve->probe_due = UINT64_MAX;
+	sleeve_reset_mtu(sleeve, sleeve->conf.local);
+	liveness_start(&sleeve->liveness, now);
+}

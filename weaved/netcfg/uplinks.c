@@ -1,0 +1,91 @@
+#include "weaved/netcfg/uplinks.h"
+
+#include <string.h>
+
+#include "common/net/netlink_lookup.h"
+#include "weaved/child.h"
+
+struct search {
+	struct netlink *netlink;
+	bool ipv6; /* the daemon listens by IPv6, too */
+	bool routed; /* the link has a default route */
+	size_t count[2]; /* addresses of each family so far */
+	struct imsg_uplinks found;
+};
+
+static void add_address(void *, struct ipaddr);
+static void add_link(void *, const struct netlink_link *);
+static void add_links(struct search *);
+
+static void
+add_address(void *arg, struct ipaddr addr)
+{
+	struct search *search = arg;
+	size_t n = search->count[0] + search->count[1];
+	bool six = !ipaddr_is_ipv4(addr);
+
+	for (size_t i = 0; i < n; i++)
+		if (ipaddr_equal(search->found.addrs[i], addr))
+			return;
+	if (!ipaddr_is_dialable(addr) || (six && !search->ipv6) ||
+	    search->count[six] == UPLINKS_MAX / 2)
+		return;
+	search->count[six]++;
+	search->found.addrs[n] = addr;
+}
+
+/*
+ * Without a default route, bridges, their ports and dummies mostly serve
+ * containers and services.
+ */
+static void
+add_link(void *arg, const struct netlink_link *link)
+{
+	struct search *search = arg;
+
+	if ((link->flags & (IFF_RUNNING | IFF_LOOPBACK)) != IFF_RUNNING ||
+	    strcmp(link->name, child_settings()->bridge) == 0)
+		return;
+	if (search->routed ||
+	    (link->master == 0 && strcmp(link->kind, "bridge") != 0 &&
+		strcmp(link->kind, "dummy") != 0))
+		netlink_list_lasting(
+		    search->netlink, link->index, add_address, search);
+}
+
+static void
+add_links(struct search *search)
+{
+	/* Addresses for documentation show where the default routes lead. */
+	const struct ipaddr far[] = {
+	    IPADDR4(0xcb007101), {{0x20, 0x01, 0x0d, 0xb8, [15] = 1}}};
+	struct netlink_route route;
+	struct netlink_link link;
+
+	search->routed = true;
+	for (size_t i = 0; i < 2; i++)
+		if (netlink_lookup(search->netlink, far[i], &route) == 0 &&
+		    netlink_get_link_of(search->netlink, NETLINK_NSID_NONE,
+			route.index, &link) == 0)
+			add_link(search, &link);
+	search->routed = false;
+	netlink_list_links(search->netlink, add_link, search);
+}
+
+void
+uplinks_report(struct netlink *netlink)
+{
+	static struct imsg_uplinks told;
+	const struct settings *set = child_settings();
+	struct search search = {netlink,
+	    set->listen.automatic ? set->encryption != CONF_ENCRYPTION_NONE
+				  : !ipaddr_is_ipv4(set->listen.addr)};
+
+	if (ipaddr_is_set(set->listen.addr))
+		search.found.addrs[0] = set->listen.addr;
+	else
+		add_links(&search);
+	if (memcmp(&search.found, &told, sizeof(told)) != 0)
+		child_send(IMSG_UPLINKS, 0, &search.found, sizeof(told));
+	told = search.found;
+}
