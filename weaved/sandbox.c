@@ -83,19 +83,17 @@ static const char *const resolver_calls[] = {CALLS_COMMON,
 static const char *const netcfg_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
     "getsockopt", "setsockopt", /* the tables of iptables-legacy */
+    "uname", /* which rules the kernel can follow */
     NULL};
 
-/*
- * The kube process looks up names, as the resolver process does, and speaks TLS
- * to the API server.
- */
+/* The kube process speaks TLS to the API server, by libcurl. */
 static const char *const kube_calls[] = {CALLS_COMMON,
     CALLS_SANITIZE "mmap EACCES", "sysinfo", "write", "open", "openat", "fstat",
     "stat", "newfstatat", "lseek", "access", "pread64", "readlink", "uname",
     "getpid", "getuid", "geteuid", "getgid", "getegid", "socket", "connect",
-    "bind", "poll", "ppoll", "sendto", "sendmmsg", "recvfrom", "getsockname",
-    "getpeername", "setsockopt", "getsockopt", "shutdown", "ioctl", "time",
-    "rt_sigaction", NULL};
+    "poll", "ppoll", "sendto", "recvfrom", "getsockname", "getpeername",
+    "setsockopt", "getsockopt", "shutdown", "ioctl", "time", "rt_sigaction",
+    NULL};
 
 /*
  * The processes http and docker get their sockets from the parent, so they need

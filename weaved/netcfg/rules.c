@@ -1,3 +1,5 @@
+#include <sys/utsname.h>
+
 #include <stdio.h>
 #include <string.h>
 
@@ -16,6 +18,7 @@ static void write_untracked(struct nft_batch *, const struct rules *);
 static void write_local(struct nft_batch *, const struct rules *, bool);
 static void write_masquerade(
     struct nft_batch *, const char *, const struct ipnet *);
+static void write_bridged(struct nft_batch *, const char *);
 static void write_postrouting(struct nft_batch *, const struct rules *);
 static bool masquerades(const struct rules *);
 
@@ -144,8 +147,24 @@ write_masquerade(
 }
 
 /*
+ * Packets that the bridge only passes on, as for a pod that routes, keep their
+ * source. Unlike routed ones they have no input interface in this hook. Before
+ * Linux 5.5 no packet has one, so there they are masqueraded, too.
+ */
+static void
+write_bridged(struct nft_batch *batch, const char *bridge)
+{
+	struct utsname kernel;
+
+	if (uname(&kernel) == 0 && strverscmp(kernel.release, "5.5") >= 0)
+		nft_add_rule(batch, "postrouting",
+		    "iif 0 oifname \"%s\" fib saddr type != local return",
+		    bridge);
+}
+
+/*
  * Like Weave Net's chain, masquerades traffic between the subnet and other
- * addresses, in both directions. Two kinds of traffic are not masqueraded.
+ * addresses, in both directions. Two more kinds of traffic are exempt.
  * Multicast and broadcast keep their source, because they can be traffic from
  * pod to pod, which br_netfilter sends through this chain, too. Connections to
  * pods of this host keep their source if the pods must see the client's
@@ -163,6 +182,7 @@ write_postrouting(struct nft_batch *batch, const struct rules *rules)
 
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
+	write_bridged(batch, rules->bridge);
 	if (rules->local->on && !twins->only)
 		write_local(batch, rules, false);
 	if (rules->local->on && twins->prefix.family != 0)
