@@ -263,9 +263,7 @@ examine_connection(const struct doctor *doctor,
 	if (cause_topic(cause_of(doctor)) == TOPIC_CONNECTION)
 		advise_cause(doctor, TOPIC_CONNECTION, check);
 	else if (row->state == CTL_PENDING)
-		advise(check,
-		    "TCP is connected, but UDP does not work; see the line "
-		    "udp");
+		advise(check, "TCP is connected, but UDP does not work");
 	else if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
 		advise(check, "next try in %s", text_age(row->retry_in, retry));
 }

@@ -48,6 +48,7 @@ static void op_ended(void *, const struct reason *, const char *);
 static struct password *new_password(const uint8_t *, size_t, struct reason *);
 static bool change_here(enum password_kind, enum ctl_rotate_action,
     const struct password *, bool, struct reason *);
+static bool has_finished(const struct ctl_rotate *);
 static void give_up_old(enum password_kind);
 static bool all_have_new(enum password_kind);
 static void on_old(evutil_socket_t, short, void *);
@@ -476,6 +477,19 @@ lead(uint32_t request, const struct ctl_rotate *message,
 	return true;
 }
 
+/* A daemon that finishes rotations by itself may have done so already. */
+static bool
+has_finished(const struct ctl_rotate *message)
+{
+	const struct settings *set = &parent.conf->set;
+
+	return message->action == CTL_ROTATE_FINISH &&
+	    (set->kubernetes || set->password_reload == CONF_PASSWORD_ROTATE) &&
+	    keyring_step(passwords_keyring(message->hardened)) ==
+	    CTL_ROTATION_BEFORE &&
+	    !passwords_changing();
+}
+
 void
 rotation_driver_handle(void *arg, struct imsg *imsg)
 {
@@ -497,7 +511,8 @@ rotation_driver_handle(void *arg, struct imsg *imsg)
 	else if (message->mesh) {
 		if (!lead(id, message, password, &why))
 			parent_answer_id(id, &why);
-	} else if (message->action == CTL_ROTATE_STATUS) {
+	} else if (message->action == CTL_ROTATE_STATUS ||
+	    has_finished(message)) {
 		for (enum password_kind i = 0; i < PASSWORD_KINDS; i++)
 			if (passwords_keyring(i) != NULL)
 				passwords_answer_row(id, i);
