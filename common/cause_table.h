@@ -24,6 +24,10 @@
 #define FAST(number, name, sentence) \
 	ROW(number, name, other, FAST, "fast path not usable: " sentence, "")
 
+/* A note about the cluster, which weavectl doctor shows, too. */
+#define CLUSTER(number, name, sentence) \
+	ROW(number, name, other, CLUSTER, sentence, "")
+
 #define RENAME \
 	"if one host is a copy of the other, stop weaved on the copy, empty " \
 	"its state-directory and start weaved again; otherwise set another " \
@@ -622,9 +626,30 @@ FAST(504, FAST_MEMORY,
 REFUSAL(505, LISTEN_LOST,
     "this host no longer has the address %s, so no peer can connect; restore "
     "it, or change the setting listen and restart weaved")
+REFUSAL(506, SERVICES_INSIDE,
+    "the Service address %s is inside ipalloc-range %s, so pods reach no "
+    "Service and no DNS; on all nodes, set the cluster's range for pods (in "
+    "k3s and RKE2: 10.42.0.0/16)")
+REFUSAL(507, NO_PLUGIN,
+    "this node is not Ready, because the kubelet finds no network plugin; see "
+    "the log of the container weave-cni, and check that it writes to the "
+    "directories that the container runtime reads")
+REFUSAL(508, PODS_ELSEWHERE,
+    "pods are not on weaved's network, so they are neither encrypted nor "
+    "isolated: %s; remove any other network's file from the node's CNI "
+    "directory (/etc/cni/net.d), then delete these pods")
+CLUSTER(509, POD_CIDR,
+    "this node's podCIDR %s is outside ipalloc-range %s; if kube-proxy's "
+    "--cluster-cidr is outside, too, then it masquerades pods, and network "
+    "policies refuse allowed clients of Services; \"kubectl weave test\" tries "
+    "that")
+CLUSTER(510, PODS_UNCHECKED,
+    "weaved cannot check that this node's pods have its network, because the "
+    "API server does not let it list pods")
 
 #undef RENAME
 #undef COMPARE
 #undef FAST
+#undef CLUSTER
 #undef REFUSAL
 #undef ROW

@@ -835,6 +835,9 @@ process_rights(enum clients_who who, const uint32_t *allowed, size_t n)
 		peer = process_ready(&world, who);
 		if (type == CTL_SHOW)
 			peer_send(&peer, type, 1, &show, sizeof(show));
+		else if (type == CTL_GUARD)
+			peer_send(&peer, type, 1, &(struct ctl_guard_ask){0},
+			    sizeof(struct ctl_guard_ask));
 		else if (type == CTL_RELOAD || type == CTL_RESET)
 			peer_send(&peer, type, 1, NULL, 0);
 		else
@@ -861,9 +864,9 @@ ATF_TC_WITHOUT_HEAD(kube);
 ATF_TC_BODY(kube, tc)
 {
 	static const uint32_t allowed[] = {
-	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER};
+	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER, CTL_GUARD};
 
-	process_rights(CLIENTS_KUBE, allowed, 4);
+	process_rights(CLIENTS_KUBE, allowed, 5);
 }
 
 /*

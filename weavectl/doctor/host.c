@@ -43,12 +43,13 @@ static void add(struct doctor_checks *, const char *, enum doctor_verdict,
 static void tell_warnings(struct host *);
 static void note(struct host *, const char *, const char *);
 static void tell_mtu(struct host *);
-static void tell_fast_path(struct host *);
+static void tell_notes(struct host *);
 static void tell_load(struct host *);
 static void tell_shared_port(struct host *);
 static bool range_is_full(const struct report *);
 static void tell_ipam(struct host *);
 static void tell_routes(struct host *);
+static bool is_deleted_node(const struct doctor *);
 static bool is_harmless(const struct doctor *);
 static void subject(const struct doctor *, char *, size_t);
 static void tell_connection(struct host *, const struct ctl_connection *);
@@ -152,20 +153,21 @@ tell_mtu(struct host *host)
 }
 
 /*
- * Says why the fast path is not used. This is only a note, because the network
- * works without the fast path, too, but slower.
+ * Passes on the daemon's notes about the cluster, and why the fast path is not
+ * used. The network works without the fast path, too, but slower.
  */
 static void
-tell_fast_path(struct host *host)
+tell_notes(struct host *host)
 {
 	const struct ctl_cause *row;
 	char clean[TEXT_CLEAN_MAX];
 
 	REPORT_FOREACH(row, host->report, CTL_WARNING) {
-		if (cause_topic((enum cause)row->cause) != TOPIC_FAST)
-			continue;
 		text_clean(row->text, clean);
-		note(host, "fast-path", clean);
+		if (cause_topic((enum cause)row->cause) == TOPIC_FAST)
+			note(host, "fast-path", clean);
+		else if (cause_topic((enum cause)row->cause) == TOPIC_CLUSTER)
+			note(host, "cluster", clean);
 	}
 }
 
@@ -293,6 +295,26 @@ tell_routes(struct host *host)
 		    "check ip route");
 }
 
+/*
+ * In Kubernetes every node is a target. So a former peer that is no target has
+ * been deleted from the cluster.
+ */
+static bool
+is_deleted_node(const struct doctor *doctor)
+{
+	const struct ctl_connection *row = doctor->connection;
+	const struct ctl_process *process;
+
+	if (row->state != CTL_FAILED || row->outbound ||
+	    row->peer == PEERNAME_UNKNOWN || doctor->peer != NULL ||
+	    doctor->target)
+		return false;
+	REPORT_FOREACH(process, doctor->report, CTL_PROCESS)
+		if (strcmp(process->name, "kube") == 0)
+			return true;
+	return false;
+}
+
 /* Returns true if nothing is wrong although this address is not connected. */
 static bool
 is_harmless(const struct doctor *doctor)
@@ -303,7 +325,7 @@ is_harmless(const struct doctor *doctor)
 	case CAUSE_NEIGHBOUR:
 		return doctor->connection->state == CTL_FAILED;
 	default:
-		return false;
+		return is_deleted_node(doctor);
 	}
 }
 
@@ -411,7 +433,7 @@ doctor_host(const struct report *report, bool json)
 	REPORT_FOREACH(row, report, CTL_CONNECTION)
 		tell_connection(&host, row);
 	tell_mtu(&host);
-	tell_fast_path(&host);
+	tell_notes(&host);
 	tell_shared_port(&host);
 	finish(&host);
 	return host.problems > 0;

@@ -58,7 +58,7 @@ static const struct request_kind kinds[] = {
 	"rotate the password"},
     {CTL_POD_CLOSE, CLIENTS_ROOT, CLIENTS_NETCFG, IMSG_POD_CLOSE, NULL,
 	"attach pods"},
-    {CTL_GUARD, CLIENTS_ROOT, CLIENTS_NETCFG, IMSG_GUARD, NULL,
+    {CTL_GUARD, CLIENTS_ROOT | CLIENTS_KUBE, CLIENTS_NETCFG, IMSG_GUARD, NULL,
 	"see and guard pods"},
     {CTL_EXPLAIN, CLIENTS_ROOT, CLIENTS_POLICIES, IMSG_EXPLAIN, check_explain,
 	"ask about network policies"},

@@ -1,7 +1,6 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
@@ -30,6 +29,7 @@
 #define RESOLVE_MAX 8 /* maximum number of the API server's addresses to try */
 #define URL_MAX 8192
 #define HTTP_UNAUTHORIZED 401
+#define CA_CACHE_TIMEOUT 321 /* an option of libcurl 7.87 and later */
 
 struct api {
 	struct curl_library curl;
@@ -41,6 +41,8 @@ struct api {
 	uint16_t port;
 	bool is_name; /* "host" contains a name, not an address */
 	bool is_ipv6;
+	/* for a name: "HOST:PORT:ADDRESS,...", or empty if it is unresolved */
+	char resolved[CTL_TEXT_MAX + 8 + RESOLVE_MAX * IPADDR_STRLEN];
 	char *ca;
 	size_t ca_len;
 	char *header; /* the HTTP header "Authorization: Bearer TOKEN" */
@@ -71,7 +73,6 @@ static void api_action(struct api *, curl_socket_t, int);
 static void api_collect(struct api *);
 static void call_finish(struct api_call *, CURLcode);
 static void call_free(struct api_call *);
-static bool call_resolve(struct api_call *, char[API_ERROR_MAX]);
 static bool call_set(
     struct api_call *, const char *, const char *, const char *, unsigned);
 static bool call_set_headers(struct api_call *, const char *);
@@ -112,6 +113,27 @@ api_set_server(struct api *api, const char *host, uint16_t port)
 	api->port = port;
 	api->is_ipv6 = inet_pton(AF_INET6, host, &addr6) == 1;
 	api->is_name = !api->is_ipv6 && inet_pton(AF_INET, host, &addr) != 1;
+}
+
+void
+api_set_addresses(struct api *api, const struct ipaddr *addrs, size_t n)
+{
+	char text[IPADDR_STRLEN];
+
+	snprintf(api->resolved, sizeof(api->resolved), "%s:%u", api->host,
+	    api->port);
+	for (size_t i = 0; i < n && i < RESOLVE_MAX; i++) {
+		strlcat(
+		    api->resolved, i == 0 ? ":" : ",", sizeof(api->resolved));
+		strlcat(api->resolved, ipaddr_format(addrs[i], text),
+		    sizeof(api->resolved));
+	}
+}
+
+bool
+api_lacks_address(const struct api *api)
+{
+	return api->is_name && api->resolved[0] == '\0';
 }
 
 /*
@@ -186,6 +208,12 @@ bool
 api_has_account(const struct api *api)
 {
 	return api->ca != NULL && api->header != NULL;
+}
+
+bool
+api_ready(const struct api *api)
+{
+	return api_has_account(api) && !api_lacks_address(api);
 }
 
 /*
@@ -309,7 +337,7 @@ call_finish(struct api_call *call, CURLcode result)
 		if (wait < 0 || wait > API_WAIT_MAX)
 			wait = wait < 0 ? 0 : API_WAIT_MAX;
 	}
-	if (status == HTTP_UNAUTHORIZED)
+	if (ops != NULL && (status == HTTP_UNAUTHORIZED || status == 0))
 		call->api->stale();
 	call_free(call);
 	if (ops != NULL)
@@ -359,40 +387,6 @@ header_cb(char *data, size_t size, size_t n, void *arg)
 	if (size * n <= strlen("\r\n"))
 		write_cb(data, 1, 0, arg);
 	return size * n;
-}
-
-/*
- * Resolves the server's name here, because libcurl would start a thread to do
- * so, and the sandbox does not allow threads.
- */
-static bool
-call_resolve(struct api_call *call, char error[API_ERROR_MAX])
-{
-	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	const struct api *api = call->api;
-	char line[1024], text[INET6_ADDRSTRLEN];
-	struct addrinfo *list, *ai;
-	size_t n = 0;
-	int failed;
-
-	if (!api->is_name)
-		return true;
-	if ((failed = getaddrinfo(api->host, NULL, &hints, &list)) != 0) {
-		snprintf(error, API_ERROR_MAX, "%s: %s", api->host,
-		    gai_strerror(failed));
-		return false;
-	}
-	snprintf(line, sizeof(line), "%s:%u", api->host, api->port);
-	for (ai = list; ai != NULL && n < RESOLVE_MAX; ai = ai->ai_next) {
-		if (getnameinfo(ai->ai_addr, ai->ai_addrlen, text, sizeof(text),
-			NULL, 0, NI_NUMERICHOST) != 0)
-			continue;
-		strlcat(line, n++ == 0 ? ":" : ",", sizeof(line));
-		strlcat(line, text, sizeof(line));
-	}
-	freeaddrinfo(list);
-	call->resolve = api->curl.slist_append(NULL, line);
-	return call->resolve != NULL;
 }
 
 static bool
@@ -457,6 +451,8 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_CAPATH, NULL);
 	SET(CURLOPT_SSL_CTX_FUNCTION, trust_cb);
 	SET(CURLOPT_SSL_CTX_DATA, call->api);
+	/* The cache would keep our first CA in use for a day. */
+	curl->easy_setopt(call->easy, (CURLoption)CA_CACHE_TIMEOUT, 0L);
 	SET(CURLOPT_NOSIGNAL, 1L);
 	SET(CURLOPT_TIMEOUT, (long)seconds);
 	SET(CURLOPT_CONNECTTIMEOUT, (long)CONNECT_SECONDS);
@@ -492,7 +488,9 @@ api_start(struct api *api, const char *method, const char *path,
 	call->ops = ops;
 	call->arg = arg;
 	if ((body != NULL && (call->body = strdup(body)) == NULL) ||
-	    !call_resolve(call, error) ||
+	    (api->is_name &&
+		(call->resolve = api->curl.slist_append(NULL, api->resolved)) ==
+		    NULL) ||
 	    (call->easy = api->curl.easy_init()) == NULL ||
 	    !call_set(call, method, path, type, seconds) ||
 	    api->curl.multi_add_handle(api->multi, call->easy) != CURLM_OK) {

@@ -11,6 +11,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/addr.h"
+
 #define API_ERROR_MAX 256
 #define API_CA_MAX (1u << 20) /* maximum size of the CA certificates, bytes */
 #define API_TOKEN_MAX 65536
@@ -37,8 +39,9 @@ struct api_ops {
 
 /*
  * Loads and starts libcurl. Call this before the sandbox forbids it. stale() is
- * called whenever the server refuses our token, before the request's done(). On
- * failure, returns NULL with a message in "error".
+ * called before done() whenever a request has failed in a way that a new token,
+ * CA or address of the server may cure. On failure, returns NULL with a
+ * message in "error".
  */
 struct api *api_new(
     struct event_base *base, void (*stale)(void), char error[API_ERROR_MAX]);
@@ -47,6 +50,10 @@ struct api *api_new(
  * api_start().
  */
 void api_set_server(struct api *api, const char *host, uint16_t port);
+/* If the server has a name, sets the addresses that the name stands for. */
+void api_set_addresses(struct api *api, const struct ipaddr *addrs, size_t n);
+/* Returns true if the server has a name, and its addresses are unknown. */
+bool api_lacks_address(const struct api *api);
 /*
  * Read the service account's files. If the content is invalid, return false
  * with a message in "error".
@@ -54,6 +61,8 @@ void api_set_server(struct api *api, const char *host, uint16_t port);
 bool api_read_ca(struct api *api, int fd, char error[API_ERROR_MAX]);
 bool api_read_token(struct api *api, int fd, char error[API_ERROR_MAX]);
 bool api_has_account(const struct api *api);
+/* Returns true if we have all that api_start() needs. */
+bool api_ready(const struct api *api);
 
 /*
  * Starts a request. Copies "body", which is NULL or text of the content type

@@ -127,7 +127,7 @@ feed_timer(evutil_socket_t fd, short what, void *arg)
 	uint64_t now = proc_now(), next;
 	struct feed *feed = arg;
 
-	if (!api_has_account(server))
+	if (!api_ready(server))
 		return;
 	if ((next = watcher_tick(feed->watcher, now)) != UINT64_MAX &&
 	    event_after(feed->timer, next <= now ? 1 : next - now) == -1)

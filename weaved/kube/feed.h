@@ -16,7 +16,7 @@ void feeds_init(struct api *api);
  */
 struct watcher *feed_new(const struct watch_kind *kind, void *store,
     watch_listener *news, void *arg, void (*settle)(void));
-/* Call this when the service account has been read. */
+/* Call this when api_ready() may have become true. */
 void feeds_wake(void);
 /* Calls watcher_warn() for each feed, the oldest first. */
 void feeds_warn(struct reason *stuck, struct reason *ignored);

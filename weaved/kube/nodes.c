@@ -1,3 +1,4 @@
+#include <sys/socket.h>
 #include <sys/tree.h>
 
 #include <ctype.h>
@@ -29,7 +30,8 @@ struct nodes {
 static int node_compare(const struct node *, const struct node *);
 static struct ipaddr node_address(const json_t *, const char *, bool);
 static void node_families(const json_t *, struct node_info *);
-static bool node_available(const json_t *);
+static bool node_foreign(const json_t *);
+static void node_conditions(const json_t *, struct node_info *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
 static void store_begin(void *);
@@ -42,8 +44,9 @@ const struct watch_kind nodes_watch = {
     .plural = "nodes",
     .fields =
 	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
-	    "spec.podCIDRs", "status.addresses", "status.conditions.type",
-	    "status.conditions.status", NULL},
+	    "metadata.labels", "spec.podCIDRs", "status.addresses",
+	    "status.conditions.type", "status.conditions.status",
+	    "status.conditions.message", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,
     .page = PAGE_NODES,
@@ -138,10 +141,13 @@ node_families(const json_t *object, struct node_info *info)
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	     i++) {
 		const char *text = json_string_value(json_array_get(list, i));
+		struct ipnet net;
 
-		if (text != NULL)
-			*(strchr(text, ':') == NULL ? &info->ipv4
-						    : &info->ipv6) = true;
+		if (text == NULL)
+			continue;
+		*(strchr(text, ':') == NULL ? &info->ipv4 : &info->ipv6) = true;
+		if (ipnet_parse(text, &net))
+			info->cidrs[net.family == AF_INET6] = net;
 	}
 	if (info->ipv4 || info->ipv6)
 		return;
@@ -149,8 +155,26 @@ node_families(const json_t *object, struct node_info *info)
 	info->ipv6 = ipaddr_is_set(node_address(status, "InternalIP", false));
 }
 
+/* weaved runs neither on Windows nor on nodes that stand for a service. */
 static bool
-node_available(const json_t *status)
+node_foreign(const json_t *labels)
+{
+	static const char *const virtual[][2] = {{"type", "virtual-kubelet"},
+	    {"eks.amazonaws.com/compute-type", "fargate"}};
+	const char *value;
+
+	for (size_t i = 0; i < sizeof(virtual) / sizeof(virtual[0]); i++) {
+		value =
+		    json_string_value(json_object_get(labels, virtual[i][0]));
+		if (value != NULL && strcmp(value, virtual[i][1]) == 0)
+			return true;
+	}
+	value = json_string_value(json_object_get(labels, "kubernetes.io/os"));
+	return value != NULL && strcmp(value, "linux") != 0;
+}
+
+static void
+node_conditions(const json_t *status, struct node_info *info)
 {
 	const json_t *list = json_object_get(status, "conditions");
 
@@ -161,12 +185,18 @@ node_available(const json_t *status)
 		    json_string_value(json_object_get(entry, "type"));
 		const char *value =
 		    json_string_value(json_object_get(entry, "status"));
+		const char *message =
+		    json_string_value(json_object_get(entry, "message"));
 
-		if (type != NULL && value != NULL &&
-		    strcmp(type, "NetworkUnavailable") == 0)
-			return strcmp(value, "False") == 0;
+		if (type == NULL || value == NULL ||
+		    strcmp(value, "False") != 0)
+			continue;
+		info->available |= strcmp(type, "NetworkUnavailable") == 0;
+		info->no_plugin |= strcmp(type, "Ready") == 0 &&
+		    message != NULL &&
+		    (strstr(message, "NetworkReady=false") != NULL ||
+			strstr(message, "cni plugin") != NULL);
 	}
-	return false;
 }
 
 bool
@@ -191,7 +221,8 @@ node_parse(const json_t *object, struct node_info *info)
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
 	node_families(object, info);
-	info->available = node_available(status);
+	node_conditions(status, info);
+	info->foreign = node_foreign(json_object_get(meta, "labels"));
 	return true;
 }
 
@@ -257,6 +288,9 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	    ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
+	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&
+	    node->info.foreign == info->foreign &&
+	    node->info.no_plugin == info->no_plugin &&
 	    node->info.available == info->available;
 
 	if (node == NULL) {
@@ -316,6 +350,19 @@ nodes_count(const struct nodes *nodes)
 	return nodes->count;
 }
 
+size_t
+nodes_members(const struct nodes *nodes)
+{
+	struct node_tree tree = nodes->tree;
+	struct node *node;
+	size_t n = 0;
+
+	RB_FOREACH(node, node_tree, &tree)
+		n += !node->info.foreign ||
+		    strcmp(node->info.name, nodes->own) == 0;
+	return n;
+}
+
 void
 nodes_each(const struct nodes *nodes,
     void (*found)(const struct node_info *, void *), void *arg)
@@ -371,6 +418,7 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 
 	RB_FOREACH(node, node_tree, &tree)
 		if (ipaddr_is_set(node->info.addr) && n < max &&
+		    !node->info.foreign &&
 		    strcmp(node->info.name, nodes->own) != 0)
 			addrs[n++] = node->info.addr;
 	qsort(addrs, n, sizeof(*addrs), compare_addrs);

@@ -12,6 +12,7 @@
 #include <jansson.h>
 
 #include "common/addr.h"
+#include "common/ipnet.h"
 #include "weaved/kube/watch.h"
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
@@ -31,6 +32,9 @@ struct node_info {
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
+	struct ipnet cidrs[2]; /* its podCIDRs for IPv4 and IPv6, if any */
+	bool foreign; /* its labels say that weaved cannot run there */
+	bool no_plugin; /* the kubelet finds no network plugin */
 	bool available; /* the node's condition NetworkUnavailable is False */
 };
 
@@ -69,6 +73,8 @@ void nodes_begin(struct nodes *nodes);
 void nodes_end(struct nodes *nodes);
 bool nodes_has(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
+/* Counts our own node, and those that are not foreign. */
+size_t nodes_members(const struct nodes *nodes);
 void nodes_each(const struct nodes *nodes,
     void (*found)(const struct node_info *, void *), void *arg);
 /* Returns our own node, or NULL if nodes_put() has not added it yet. */
@@ -81,8 +87,8 @@ bool nodes_has_addr(const struct nodes *nodes, struct ipaddr addr);
  */
 bool nodes_own_available(const struct nodes *nodes);
 /*
- * Writes the sorted addresses of all other nodes, without duplicates. Returns
- * their number, at most max.
+ * Writes the sorted addresses of all other nodes that are not foreign, without
+ * duplicates. Returns their number, at most max.
  */
 size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
 

@@ -15,7 +15,7 @@
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
 /* size of the URL-escaped token that requests a list's next page, bytes */
 #define CONTINUE_MAX 4096
-#define PATH_MAX_LEN (CONTINUE_MAX + 256)
+#define PATH_MAX_LEN (CONTINUE_MAX + 512)
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
 #define HTTP_OK 200
 #define HTTP_FORBIDDEN 403
@@ -48,6 +48,7 @@ struct watcher {
 	bool
 	    expired; /* the last failure was only that our version is too old */
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
+	unsigned refusal; /* HTTP status of the last failure, until a success */
 	uint64_t retry_at; /* while watching: when the watch is too quiet */
 	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */
@@ -148,9 +149,16 @@ watcher_error(const struct watcher *watcher)
 }
 
 bool
+watcher_forbidden(const struct watcher *watcher)
+{
+	return watcher->refusal == HTTP_FORBIDDEN;
+}
+
+bool
 watcher_stuck(const struct watcher *watcher)
 {
-	return watcher->error[0] != '\0' && !watcher->expired;
+	return watcher->error[0] != '\0' && !watcher->expired &&
+	    !(watcher->kind->optional && watcher_forbidden(watcher));
 }
 
 void
@@ -195,6 +203,8 @@ static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
+	const char *query =
+	    watcher->kind->query == NULL ? "" : watcher->kind->query;
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
@@ -207,9 +217,9 @@ watcher_get(struct watcher *watcher, uint64_t now)
 		seconds = WATCH_SECONDS +
 		    watcher->ops->random(watcher->arg, WATCH_SECONDS);
 		snprintf(path, sizeof(path),
-		    "%s?watch=1&allowWatchBookmarks=true"
+		    "%s?%swatch=1&allowWatchBookmarks=true"
 		    "&timeoutSeconds=%u&resourceVersion=%s",
-		    watcher->kind->path, seconds, watcher->version);
+		    watcher->kind->path, query, seconds, watcher->version);
 		watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
 		return;
 	}
@@ -220,8 +230,8 @@ watcher_get(struct watcher *watcher, uint64_t now)
 		watcher->freed = false;
 		watcher->listed = 0;
 	}
-	snprintf(path, sizeof(path), "%s?limit=%u%s%s", watcher->kind->path,
-	    watcher->kind->page,
+	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
+	    query, watcher->kind->page,
 	    watcher->next[0] == '\0' ? "" : "&continue=", watcher->next);
 	watcher->ops->get(watcher->arg, path, GET_SECONDS);
 }
@@ -248,7 +258,8 @@ watcher_fail(
 		watcher->retry_at = watcher->hold;
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
-	if (log_limit_pass(&watcher->limit, now, &suppressed))
+	if (watcher_stuck(watcher) &&
+	    log_limit_pass(&watcher->limit, now, &suppressed))
 		log_warn("cannot read the %s: %s; trying again in %u s",
 		    watcher->kind->plural, watcher->error,
 		    (unsigned)((watcher->retry_at - now + 999) / 1000));
@@ -260,6 +271,7 @@ watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
 	watcher->version[0] = watcher->next[0] = '\0';
+	watcher->refusal = 0;
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 }
 
@@ -281,6 +293,7 @@ watcher_hear(struct watcher *watcher, uint64_t now)
 	watcher->heard = now;
 	watcher->retry_at = now + WATCH_QUIET_MS;
 	watcher->error[0] = '\0';
+	watcher->refusal = 0;
 }
 
 static void
@@ -555,6 +568,7 @@ watcher_done(
 	}
 	if (listing)
 		watcher->version[0] = watcher->next[0] = '\0';
+	watcher->refusal = status;
 	watcher_fail(watcher, error,
 	    status == 0 && watcher->sieve.seen == 0 ? BACKOFF_AWAY_MS
 						    : BACKOFF_MAX_MS,

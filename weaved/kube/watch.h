@@ -39,6 +39,7 @@ enum watch_result {
  */
 struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
+	const char *query; /* NULL, or parameters that each end with "&" */
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const *fields; /* what put() reads; see sieve_begin() */
 	const char
@@ -49,6 +50,7 @@ struct watch_kind {
 	 * because each host would read them every few minutes.
 	 */
 	bool refill;
+	bool optional; /* a missing right to read the list is no failure */
 	size_t max; /* most objects that we support in the whole list */
 	unsigned page; /* number of objects to ask for at a time */
 	/*
@@ -134,6 +136,8 @@ bool watcher_complete(const struct watcher *watcher);
 uint64_t watcher_heard(const struct watcher *watcher);
 /* Returns the error of the last attempt, or an empty string if it had none. */
 const char *watcher_error(const struct watcher *watcher);
+/* Returns true if the server's last answer denied us the right to read. */
+bool watcher_forbidden(const struct watcher *watcher);
 /* Returns true if the last attempt failed, other than by routine. */
 bool watcher_stuck(const struct watcher *watcher);
 /*

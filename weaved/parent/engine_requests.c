@@ -4,6 +4,7 @@
 #include "weaved/child.h"
 #include "weaved/parent/ipam.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/runtimes/kubernetes.h"
 
 void
 parent_handle_dial(void *arg, struct imsg *imsg)
@@ -65,6 +66,7 @@ parent_resolver_gone(void)
 	struct imsg_resolved failed = {0};
 	struct target *target;
 
+	kubernetes_resolved(NULL);
 	strlcpy(failed.error, "resolver ended", sizeof(failed.error));
 	TAILQ_FOREACH(target, &parent.targets, entry) {
 		if (!target->resolving)
@@ -87,13 +89,15 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 		spawn_distrust(arg);
 		return;
 	}
+	message->error[sizeof(message->error) - 1] = '\0';
+	if (message->target == KUBERNETES_TARGET)
+		kubernetes_resolved(message);
 	target = targets_find_id(&parent.targets, message->target);
 	if (target == NULL)
 		return;
 	target->resolving = false;
 	if (message->naddrs > 0)
 		targets_set_addrs(target, message->addrs, message->naddrs);
-	message->error[sizeof(message->error) - 1] = '\0';
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_RESOLVED, 0, -1, message,
 	    sizeof(*message));
 }

@@ -198,27 +198,6 @@ parent_watch_host(bool exposed)
 	look(-1, 0, NULL);
 }
 
-void
-parent_handle_kube_families(void *arg, struct imsg *imsg)
-{
-	const struct imsg_kube_families *node = imsg->data;
-	const struct conf *conf = parent.conf;
-	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
-	struct reason warning = {0};
-
-	if (conf->set.ipalloc_range.len == 0)
-		return;
-	subnet_format(conf->set.ipalloc_range, four);
-	if (node->ipv6 && conf->set.twins.prefix.family == 0)
-		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY,
-		    "IPv6\t%s%sfd00:32::/64", node->ipv4 ? four : "",
-		    node->ipv4 ? "," : "");
-	else if (node->ipv4 && conf->set.twins.only)
-		reason_set_detail(&warning, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
-		    four, ipnet_format(&conf->set.twins.prefix, six));
-	parent_warn_host(HOST_FAMILY, &warning);
-}
-
 /* Keeps a pod's router advertisement from changing the host's routes. */
 void
 parent_handle_netcfg_no_ra(void *arg, struct imsg *imsg)

@@ -511,6 +511,14 @@ state_load_file(
 }
 
 bool
+state_has_ipam(const struct state *state)
+{
+	struct stat st;
+
+	return fstatat(state->dir, STATE_IPAM, &st, AT_SYMLINK_NOFOLLOW) == 0;
+}
+
+bool
 state_ipam_is_older_than_boot(const struct state *state)
 {
 	struct timespec now, up;

@@ -118,6 +118,7 @@ int state_save_members(
  */
 uint8_t *state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len);
+bool state_has_ipam(const struct state *state);
 /* Returns true if IPAM's state was saved before this boot. */
 bool state_ipam_is_older_than_boot(const struct state *state);
 /*

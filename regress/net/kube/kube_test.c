@@ -396,7 +396,7 @@ ATF_TC_BODY(busy_server, tc)
 	NET_WAIT(30, host_log_has(host, text));
 	kubeapi_set_fault(api, KUBEAPI_FINE);
 	NET_WAIT(60, has_target(host, "10.77.0.80"));
-	ATF_CHECK_EQ(1, count_log(host, "answered 429"));
+	ATF_CHECK_EQ(1, count_log(host, "nodes: the API server answered 429"));
 }
 
 /*

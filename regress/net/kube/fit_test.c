@@ -1,0 +1,252 @@
+/*
+ * The daemon fits the cluster that it is put into, or says why it does not: the
+ * cluster's ranges, nodes of other kinds, and pods on another network.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/cni.h"
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/net.h"
+
+static struct net *net;
+static struct kubeapi *api;
+static struct host *host;
+static char output[65536];
+
+static struct host *
+add_node(void)
+{
+	struct host *node = net_host(net);
+	char name[16];
+
+	kubeapi_option(api, node);
+	host_option(node, "ipalloc-range", "10.32.0.0/12");
+	snprintf(name, sizeof(name), "host%d", node->number);
+	kubeapi_node(api, name, node->address);
+	net_run(node->ns, "sysctl -qw net.ipv4.ip_forward=1");
+	return node;
+}
+
+static void
+begin(void)
+{
+	net = net_new(NET_PLAIN);
+	api = kubeapi_new(net_host(net));
+	host = add_node();
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	host_ctl(host, output, sizeof(output), command);
+	return strstr(output, text) != NULL;
+}
+
+static bool
+is_well(void)
+{
+	return host_ctl(host, output, sizeof(output), "doctor") == 0;
+}
+
+static bool
+starts(const char *service, const char *range)
+{
+	static char variable[96];
+
+	snprintf(
+	    variable, sizeof(variable), "KUBERNETES_SERVICE_HOST=%s", service);
+	host->environment = variable;
+	host_option(host, "ipalloc-range", "%s", range);
+	host_launch(host);
+	NET_WAIT(30, host_ended(host) != -1 || says("status", "Version"));
+	return host->pid != 0;
+}
+
+ATF_TC_WITHOUT_HEAD(services_inside);
+ATF_TC_BODY(services_inside, tc)
+{
+	begin();
+	ATF_REQUIRE(!starts("10.43.0.1", "10.32.0.0/12"));
+	ATF_CHECK(host_log_has(host,
+	    "weaved: the Service address 10.43.0.1 is inside ipalloc-range 10.32.0.0/12"));
+	ATF_REQUIRE(!starts("10.47.255.254", "10.32.0.0/12"));
+	ATF_REQUIRE(!starts("fd00:32::a20:1", "10.32.0.0/12,fd00:32::/64"));
+	/* Pods reach what is outside their subnet through the node. */
+	host_option(host, "ipalloc-default-subnet", "10.42.0.0/16");
+	ATF_REQUIRE(starts("10.43.0.1", "10.32.0.0/12"));
+	NET_WAIT(30, says("ip allocate x", "10.42."));
+	NET_WAIT(30, is_well());
+	host_stop(host);
+	/* A node that has pods is not taken down. */
+	ATF_REQUIRE(starts("10.42.7.1", "10.32.0.0/12"));
+	NET_WAIT(30, host_doctor_says(host, "Service address 10.42.7.1"));
+}
+
+static void
+set_cidrs(const char *json, const char *named)
+{
+	kubeapi_node_has(api, "host2", json);
+	NET_WAIT(30,
+	    says("doctor", named == NULL ? "podCIDR" : named) ==
+		(named != NULL));
+	NET_WAIT(30, is_well());
+}
+
+#define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
+
+/* This is only a note, because kube-proxy may not know the cluster's range. */
+ATF_TC_WITHOUT_HEAD(pod_cidr);
+ATF_TC_BODY(pod_cidr, tc)
+{
+	begin();
+	host_start(host);
+	set_cidrs(CIDRS("\"10.244.1.0/24\""), "podCIDR 10.244.1.0/24");
+	ATF_CHECK(strstr(output, "--cluster-cidr") != NULL);
+	ATF_CHECK(says("status", "10.244.1.0/24"));
+	set_cidrs(CIDRS("\"10.47.255.0/24\""), NULL);
+	set_cidrs(CIDRS("\"10.48.0.0/24\""), "podCIDR 10.48.0.0/24");
+	set_cidrs(CIDRS("\"garbage\",7"), NULL);
+	kubeapi_node_has(
+	    api, "host2", CIDRS("\"10.32.0.0/24\",\"fd00:1::/64\""));
+	NET_WAIT(30, host_doctor_says(host, "this node has IPv6"));
+}
+
+ATF_TC_WITHOUT_HEAD(no_plugin);
+ATF_TC_BODY(no_plugin, tc)
+{
+	begin();
+	kubeapi_node_has(api, "host2",
+	    "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"False\","
+	    "\"message\":\"container runtime network not ready: "
+	    "NetworkReady=false reason:NetworkPluginNotReady\"}]}}");
+	host_start(host);
+	NET_WAIT(30, host_doctor_says(host, "weave-cni"));
+	kubeapi_node_has(api, "host2",
+	    "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"False\","
+	    "\"message\":\"PLEG is not healthy\"}]}}");
+	NET_WAIT(30, is_well());
+}
+
+/* Nodes that cannot run weaved are not dialled, and IPAM waits for none. */
+ATF_TC_WITHOUT_HEAD(foreign_nodes);
+ATF_TC_BODY(foreign_nodes, tc)
+{
+	static const char *const nodes[][3] = {
+	    {"windows", "10.77.0.80",
+		"{\"metadata\":{\"labels\":{\"kubernetes.io/os\":\"windows\"}}}"},
+	    {"virtual", "10.77.0.81",
+		"{\"metadata\":{\"labels\":{\"kubernetes.io/os\":\"linux\",\"type\":\"virtual-kubelet\"}}}"},
+	    {"fargate", "10.77.0.82",
+		"{\"metadata\":{\"labels\":{\"eks.amazonaws.com/compute-type\":\"fargate\"}}}"},
+	};
+
+	begin();
+	for (size_t i = 0; i < 3; i++) {
+		kubeapi_node(api, nodes[i][0], nodes[i][1]);
+		kubeapi_node_has(api, nodes[i][0], nodes[i][2]);
+	}
+	host_start(host);
+	NET_WAIT(30, says("status", "Status: ready"));
+	ATF_CHECK(says("ip allocate x", "10.32."));
+	kubeapi_node_has(api, "windows",
+	    "{\"metadata\":{\"labels\":{\"kubernetes.io/os\":\"linux\"}}}");
+	NET_WAIT(30, says("status targets", "10.77.0.80"));
+	ATF_CHECK_STREQ("10.77.0.80\n", output);
+}
+
+static void
+list_pod(const char *name, const char *address)
+{
+	objects_put(kubeapi_objects(api), "pods",
+	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s, s:[{s:s}]}}", "metadata",
+		"namespace", "shop", "name", name, "spec", "nodeName", "host2",
+		"status", "phase", "Running", "podIPs", "ip", address));
+}
+
+/*
+ * The pod "old" is like those that Weave Net attached: its port has no record.
+ * The other network has given "stray" an address that one of our pods has, too.
+ */
+ATF_TC_WITHOUT_HEAD(pods_elsewhere);
+ATF_TC_BODY(pods_elsewhere, tc)
+{
+	struct pod *web, *old;
+
+	begin();
+	host_start(host);
+	old = net_pod(host, 1376);
+	NET_WAIT(30, says("ip allocate old", "10.32."));
+	ATF_REQUIRE(says("ip allocate spare", "10.32."));
+	web = cni_pod_named(host, "c1", "web");
+	ATF_REQUIRE(strcmp(old->address, web->address) != 0);
+	list_pod("old", old->address);
+	list_pod("web", web->address);
+	list_pod("stray", web->address);
+	NET_WAIT(30, host_doctor_says(host, "neither encrypted nor isolated"));
+	ATF_CHECK(says("status", "shop/stray (10.32."));
+	ATF_CHECK_MSG(strstr(output, " more;") == NULL, "%s", output);
+	ATF_CHECK(host_log_has(host, "shop/stray"));
+	objects_delete(kubeapi_objects(api), "pods", "shop", "stray");
+	NET_WAIT(30, is_well());
+}
+
+/* Without the right to list pods, a note says what weaved cannot know. */
+ATF_TC_WITHOUT_HEAD(pods_forbidden);
+ATF_TC_BODY(pods_forbidden, tc)
+{
+	begin();
+	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
+	host_start(host);
+	NET_WAIT(30, says("doctor", "does not let it list pods"));
+	NET_WAIT(30, is_well());
+	ATF_CHECK(!host_log_has(host, "cannot read"));
+	kubeapi_set_fault(api, KUBEAPI_FINE);
+	NET_WAIT(30, !says("doctor", "list pods"));
+}
+
+/* Only the other node dials, so that its connection is listed as inbound. */
+ATF_TC_WITHOUT_HEAD(deleted_node);
+ATF_TC_BODY(deleted_node, tc)
+{
+	struct host *other;
+
+	begin();
+	host_start(host);
+	NET_WAIT(30, says("ip allocate x", "10.32."));
+	other = add_node();
+	net_run(other->ns,
+	    "nft 'add table t; add chain t c { type filter hook input priority "
+	    "0; }; add rule t c tcp dport 6783 reject with tcp reset'");
+	host_start(other);
+	NET_WAIT(30, host_connected(host, other));
+	host_stop(other);
+	NET_WAIT(30, !is_well());
+	kubeapi_node(api, "host3", NULL);
+	NET_WAIT(30, is_well());
+}
+
+/* With Kubernetes a node finishes by itself, so asking for that is no error. */
+ATF_TC_WITHOUT_HEAD(finish_again);
+ATF_TC_BODY(finish_again, tc)
+{
+	net = net_new(NET_ENCRYPTED);
+	api = kubeapi_new(net_host(net));
+	host_start(host = add_node());
+	ATF_CHECK_EQ_MSG(0,
+	    host_ctl(host, output, sizeof(output), "rotate-key finish"), "%s",
+	    output);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, services_inside);
+	ATF_TP_ADD_TC(tp, pod_cidr);
+	ATF_TP_ADD_TC(tp, no_plugin);
+	ATF_TP_ADD_TC(tp, foreign_nodes);
+	ATF_TP_ADD_TC(tp, pods_elsewhere);
+	ATF_TP_ADD_TC(tp, pods_forbidden);
+	ATF_TP_ADD_TC(tp, deleted_node);
+	ATF_TP_ADD_TC(tp, finish_again);
+	return atf_no_error();
+}

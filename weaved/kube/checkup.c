@@ -1,0 +1,123 @@
+#include <sys/socket.h>
+
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/kube/checkup.h"
+#include "weaved/kube/feed.h"
+
+static struct {
+	struct residents *residents;
+	const struct watcher *watcher;
+	struct reason found[KUBE_WARNINGS];
+} checkup;
+
+static void find_family(const struct node_info *, struct reason *);
+static void find_pod_cidr(const struct node_info *, struct reason *);
+static void tell(enum kube_warning, const struct reason *);
+
+struct residents *
+checkup_start(const char *node, void (*settle)(void))
+{
+	if (!node_name_valid(node))
+		return NULL;
+	if ((checkup.residents = residents_new(node)) == NULL)
+		fatalx("no memory for the pods of this node");
+	checkup.watcher = feed_new(residents_kind(checkup.residents),
+	    checkup.residents, NULL, NULL, settle);
+	return checkup.residents;
+}
+
+/* Finds an address family that the node has, but pods do not get. */
+static void
+find_family(const struct node_info *own, struct reason *why)
+{
+	const struct settings *set = child_settings();
+	char four[SUBNET_STRLEN], six[IPNET_STRLEN];
+
+	subnet_format(set->ipalloc_range, four);
+	if (own->ipv6 && set->twins.prefix.family == 0)
+		reason_set_detail(why, CAUSE_CLUSTER_FAMILY,
+		    "IPv6\t%s%sfd00:32::/64", own->ipv4 ? four : "",
+		    own->ipv4 ? "," : "");
+	else if (own->ipv4 && set->twins.only)
+		reason_set_detail(why, CAUSE_CLUSTER_FAMILY, "IPv4\t%s,%s",
+		    four, ipnet_format(&set->twins.prefix, six));
+}
+
+/*
+ * A podCIDR is a part of the cluster's range, which kube-proxy usually gets as
+ * --cluster-cidr. If it is apart from our addresses, so is probably that range.
+ * An IPv6 range is often larger than our prefix, so /48 counts as near.
+ */
+static void
+find_pod_cidr(const struct node_info *own, struct reason *why)
+{
+	const struct settings *set = child_settings();
+	char theirs[IPNET_STRLEN], text[IPNET_STRLEN];
+	struct ipnet ours[2];
+	size_t n = twin_expand(
+	    &set->twins, set->ipalloc_range.addr, set->ipalloc_range.len, ours);
+
+	for (size_t i = 0; i < n && why->cause == CAUSE_NONE; i++) {
+		bool six = ours[i].family == AF_INET6;
+		const struct ipnet *range = six ? &set->twins.prefix : &ours[i];
+		struct ipnet near = *range;
+
+		if (six && near.len > 48)
+			near.len = 48;
+		if (own->cidrs[six].family != 0 &&
+		    !ipnet_contains(&near, &own->cidrs[six]) &&
+		    !ipnet_contains(&own->cidrs[six], range))
+			reason_set_detail(why, CAUSE_POD_CIDR, "%s\t%s",
+			    ipnet_format(&own->cidrs[six], theirs),
+			    ipnet_format(range, text));
+	}
+}
+
+static void
+tell(enum kube_warning which, const struct reason *why)
+{
+	struct reason *known = &checkup.found[which];
+	char text[CAUSE_TEXT_MAX];
+
+	if (why->cause == CAUSE_NONE && known->cause != CAUSE_NONE)
+		log_info("resolved: %s", reason_text(known, text));
+	else if (why->cause != known->cause && which >= KUBE_NOTES)
+		log_info("%s", reason_text(why, text));
+	else if (why->cause != known->cause)
+		log_warn("%s", reason_text(why, text));
+	*known = *why;
+}
+
+void
+checkup_update(const struct node_info *own, bool up)
+{
+	struct reason family = {0}, cidr = {0}, pods = {0};
+
+	if (own != NULL && child_settings()->ipalloc_range.len != 0) {
+		find_family(own, &family);
+		find_pod_cidr(own, &cidr);
+	}
+	if (checkup.residents != NULL)
+		residents_warn(checkup.residents, &pods);
+	tell(KUBE_FAMILY, &family);
+	tell(KUBE_POD_CIDR, &cidr);
+	tell(KUBE_ELSEWHERE, &pods);
+	tell(KUBE_UNCHECKED,
+	    checkup.watcher != NULL && watcher_forbidden(checkup.watcher)
+		? REASON(PODS_UNCHECKED)
+		: REASON(NONE));
+	/* Not logged, because each new node is like this for some seconds. */
+	reason_set(&checkup.found[KUBE_NO_PLUGIN],
+	    up && own != NULL && own->no_plugin ? CAUSE_NO_PLUGIN : CAUSE_NONE);
+}
+
+void
+checkup_warn(struct reason *warnings)
+{
+	for (size_t i = 0; i < KUBE_WARNINGS; i++)
+		if (checkup.found[i].cause != CAUSE_NONE)
+			warnings[i] = checkup.found[i];
+}

@@ -1,0 +1,25 @@
+/*
+ * Checks that this node's pods get our network, and that the settings fit what
+ * Kubernetes says of the node.
+ */
+#ifndef KUBE_CHECKUP_H
+#define KUBE_CHECKUP_H
+
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/residents.h"
+#include "weaved/weaved.h"
+
+/*
+ * Starts to watch the pods of our node; see feed_new() for settle(). Returns
+ * them, or NULL if no node can have this name.
+ */
+struct residents *checkup_start(const char *node, void (*settle)(void));
+/*
+ * Updates the findings, and logs what has changed. "own" may be NULL. "up" says
+ * whether this host has its overlay address.
+ */
+void checkup_update(const struct node_info *own, bool up);
+/* Copies the findings to their places among the KUBE_WARNINGS warnings. */
+void checkup_warn(struct reason *warnings);
+
+#endif
