@@ -36,6 +36,7 @@ static bool sieve_drop(struct sieve *, size_t, size_t);
 static bool sieve_put(struct sieve *, char);
 static bool sieve_quoted(struct sieve *, char);
 static bool sieve_member(struct sieve *);
+static const char *sieve_skip(struct sieve *, const char *, const char *);
 static enum sieve_result sieve_close(struct sieve *, json_t **);
 static enum sieve_result sieve_byte(struct sieve *, char, json_t **);
 
@@ -174,8 +175,16 @@ sieve_member(struct sieve *sieve)
 		sieve->field = sieve->string;
 	if (found == MATCH_FIELD)
 		sieve->member = sieve->depth;
-	return found != MATCH_NONE ||
-	    sieve_drop(sieve, sieve->string, sieve->depth);
+	if (found != MATCH_NONE)
+		return true;
+	/* One DROPPED can stand for several members, which is less to parse. */
+	at = sieve->string;
+	if (at > sizeof(DROPPED) &&
+	    memcmp(sieve->text + at - sizeof(DROPPED), DROPPED ",",
+		sizeof(DROPPED)) == 0 &&
+	    strchr("{,", sieve->text[at - sizeof(DROPPED) - 1]) != NULL)
+		sieve->string -= sizeof(DROPPED);
+	return sieve_drop(sieve, sieve->string, sieve->depth);
 }
 
 /* Called after a closing bracket. */
@@ -231,6 +240,39 @@ sieve_byte(struct sieve *sieve, char c, json_t **json)
 	return closes ? sieve_close(sieve, json) : SIEVE_MORE;
 }
 
+/*
+ * Most bytes belong to dropped members, so this loop is tight. Returns where
+ * the member ends, or where the data does.
+ */
+static const char *
+sieve_skip(struct sieve *sieve, const char *at, const char *end)
+{
+	bool quoted = sieve->quoted, escaped = sieve->escaped;
+	size_t depth = sieve->depth;
+
+	for (; at < end; at++)
+		if (escaped)
+			escaped = false;
+		else if (quoted) {
+			while (at < end - 1 && *at != '"' && *at != '\\')
+				at++;
+			quoted = *at != '"';
+			escaped = *at == '\\';
+		} else if (*at == '"')
+			quoted = true;
+		else if (*at == '{' || *at == '[')
+			depth++;
+		else if (*at == '}' || *at == ']' || *at == ',') {
+			if (depth == sieve->member)
+				break;
+			depth -= *at != ',';
+		}
+	sieve->quoted = quoted;
+	sieve->escaped = escaped;
+	sieve->depth = depth;
+	return at;
+}
+
 enum sieve_result
 sieve_read(
     struct sieve *sieve, const char **data, const char *end, json_t **json)
@@ -239,8 +281,15 @@ sieve_read(
 
 	*json = NULL;
 	while (result == SIEVE_MORE && *data < end) {
-		char c = *(*data)++;
+		const char *from = *data;
+		char c;
 
+		/* The last byte takes the usual way, which checks the size. */
+		if (sieve->drop) {
+			*data = sieve_skip(sieve, from, end - 1);
+			sieve->seen += (size_t)(*data - from);
+		}
+		c = *(*data)++;
 		if (sieve->seen++ == 0)
 			sieve->damaged = false;
 		if (sieve->seen > SIEVE_OBJECT_MAX)
