@@ -55,7 +55,7 @@ measure() {		# rounds tests peer...
 
 part_overlays() {
 	# shellcheck disable=SC2086 # a list of words
-	measure "$rounds" "rest tcp1 tcp8 both udp64 load" $peers
+	measure "$rounds" "rest request tcp1 tcp8 both udp64 load" $peers
 }
 
 part_lanes() {
@@ -71,8 +71,9 @@ part_quota() {
 # advantage, such as the place of its memory.
 part_compare() {
 	for left in $(seq "${BENCH_ROUNDS:-15}" -3 1); do
-		measure $((left < 3 ? left : 3)) "rest tcp1 tcp8" \
-		    weaved-old workers-1 workers-4 || return
+		measure $((left < 3 ? left : 3)) \
+		    "rest request crowded tcp1 tcp8 udp64" \
+		    old-1 workers-1 old-4 workers-4 || return
 	done
 }
 

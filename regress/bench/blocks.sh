@@ -28,7 +28,7 @@ across() {		# heading cell subject...
 
 debian=fastd,nebula,openvpn,tinc,wireguard-go
 ours='{@ tcp1} | {@ tcp8} | {@ both} | {@ udp64_rate 1000} | {@ rest_p50} |'
-ours="$ours {@ load_p99 1000}"
+ours="$ours {@ request_p50} | {@ load_p99 1000}"
 theirs=$(echo "$ours" | sed 's|{@ \([^ }]*\)[^}]*}|& ({weaved/@ \1})|g')
 lost='{@ load_loss 0.01}'
 paths='weaved-plain weaved-daemon weaved'
@@ -48,8 +48,8 @@ as the best of Debian's fastd, nebula, openvpn, tinc and wireguard-go.
 | software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
 == overlays
-| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | under load, 99 %, ms * | lost under load, % * | processor time, s/GB * |
-|---|---|---|---|---|---|---|---|---|
+| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | processor time, s/GB * |
+|---|---|---|---|---|---|---|---|---|---|
 $(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
 rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted'
 rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \

@@ -15,8 +15,8 @@
 #        [ daemon]                         [ daemon]
 #          host a ------- under -------- host b           10.90.0.1  .2
 #
-# weaved, weave and vxlan have a bridge and pods. The other peers have the
-# address on their own interface in the host, which is a shorter path.
+# nebula and wireguard-go carry no Ethernet, so they have no bridge and no pods.
+# They have the address on their own interface, which is a shorter path.
 set -u
 export LC_ALL=C
 
@@ -239,6 +239,25 @@ test_udp64() {
 
 test_rest() {
 	packets rest echo 1 200
+}
+
+# Requests of 64 bytes on one TCP connection, each after the last answer, us.
+test_request() {
+	packets request request 1 64
+}
+
+# The same beside a busy loop for each core.
+test_crowded() {
+	loops=
+	for _ in $(seq "$(nproc)"); do
+		timeout 10 sh -c 'while :; do :; done' >/dev/null &
+		loops="$loops $!"
+	done
+	packets crowded request 1 64
+	answered=$?
+	# shellcheck disable=SC2086 # a list of pids
+	kill $loops
+	return $answered
 }
 
 # Round trips of one flow while a TCP stream uses all the bandwidth.

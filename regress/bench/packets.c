@@ -4,12 +4,15 @@
  *
  *   packets rate FROM TO ADDRESS SECONDS SIZE
  *   packets echo FROM TO ADDRESS SECONDS PACKETS-PER-SECOND
+ *   packets request FROM TO ADDRESS SECONDS SIZE
  *
  * "packets rate" searches for the highest rate at which at most 1 % of the
  * packets are lost. It makes several runs of SECONDS each. The receiving socket
  * has the kernel's default buffer, as in an ordinary application.
  * "packets echo" measures round trips. Both commands send each packet at its
- * fixed time, whatever happened to earlier ones, and print lines "NAME VALUE".
+ * fixed time, whatever happened to earlier ones. "packets request" sends on one
+ * TCP connection, each time as soon as the last answer has arrived. All print
+ * lines "NAME VALUE".
  */
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -18,6 +21,7 @@
 #include <err.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -40,6 +44,7 @@
  */
 #define ECHO_BUFFER (8 << 20)
 #define SETTLE 200000000 /* time to wait for the last packets, ns */
+#define REQUESTS_MAX 200000 /* in a second */
 #define NS 1000000000ull
 
 struct run {
@@ -54,7 +59,7 @@ struct run {
 
 static uint64_t clock_ns(void);
 static void sleep_ns(uint64_t);
-static int space_socket(const char *, const char *, bool, int);
+static int space_socket(const char *, const char *, int, bool, int);
 static void space_connect(int, const char *);
 static void run_thread(pthread_t *, void *(*)(void *), struct run *, bool);
 static void *rate_receive(void *);
@@ -66,6 +71,8 @@ static void *echo_receive(void *);
 static uint64_t echo_send(struct run *);
 static int rtt_compare(const void *, const void *);
 static void echo(struct run *);
+static void *request_answer(void *);
+static void request(struct run *);
 
 static uint64_t
 clock_ns(void)
@@ -89,11 +96,12 @@ sleep_ns(uint64_t ns)
  * the size of its receive buffer in bytes, or 0 for the kernel's default.
  */
 static int
-space_socket(const char *space, const char *address, bool bound, int buffer)
+space_socket(
+    const char *space, const char *address, int type, bool bound, int buffer)
 {
 	struct timeval patience = {0, 100000};
 	struct sockaddr_in sin = {AF_INET, htons(PORT)};
-	int fd, home, there;
+	int fd, home, there, on = 1;
 	char path[256];
 
 	snprintf(path, sizeof(path), "/run/netns/%s", space);
@@ -101,7 +109,7 @@ space_socket(const char *space, const char *address, bool bound, int buffer)
 	    (there = open(path, O_RDONLY | O_CLOEXEC)) == -1)
 		err(1, "%s", path);
 	if (setns(there, CLONE_NEWNET) == -1 ||
-	    (fd = socket(AF_INET, SOCK_DGRAM, 0)) == -1 ||
+	    (fd = socket(AF_INET, type, 0)) == -1 ||
 	    setns(home, CLONE_NEWNET) == -1)
 		err(1, "socket in %s", space);
 	close(home);
@@ -109,6 +117,11 @@ space_socket(const char *space, const char *address, bool bound, int buffer)
 	if (buffer != 0)
 		setsockopt(
 		    fd, SOL_SOCKET, SO_RCVBUFFORCE, &buffer, sizeof(buffer));
+	if (type == SOCK_STREAM) {
+		patience.tv_sec = 5;
+		setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+		setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
+	}
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	if (inet_pton(AF_INET, address, &sin.sin_addr) != 1)
 		errx(1, "no address: %s", address);
@@ -325,16 +338,61 @@ echo(struct run *run)
 	free(run->rtt);
 }
 
+static void *
+request_answer(void *arg)
+{
+	struct run *run = arg;
+	int fd = accept(run->to, NULL, NULL);
+	char bytes[SIZE_MAX_UDP];
+	ssize_t n;
+
+	while ((n = recv(fd, bytes, sizeof(bytes), 0)) > 0)
+		send(fd, bytes, (size_t)n, MSG_NOSIGNAL);
+	close(fd);
+	return NULL;
+}
+
+static void
+request(struct run *run)
+{
+	uint64_t now = clock_ns(), end = now + run->seconds * NS, sent;
+	char bytes[SIZE_MAX_UDP] = {0};
+	pthread_t there;
+	size_t n = 0;
+
+	run->room = (size_t)run->seconds * REQUESTS_MAX;
+	if ((run->rtt = calloc(run->room, sizeof(*run->rtt))) == NULL)
+		err(1, NULL);
+	run_thread(&there, request_answer, run, false);
+	do {
+		sent = now;
+		if (send(run->from, bytes, run->number, 0) != run->number ||
+		    recv(run->from, bytes, run->number, MSG_WAITALL) !=
+			run->number)
+			errx(1, "no answer");
+		now = clock_ns();
+		run->rtt[n++] = (uint32_t)(now - sent);
+	} while (now < end && n < run->room);
+	close(run->from);
+	pthread_join(there, NULL);
+	qsort(run->rtt, n, sizeof(*run->rtt), rtt_compare);
+	n /= 2;
+	printf("p50 %.1f\n", run->rtt[n] / 1e3);
+	free(run->rtt);
+}
+
 int
 main(int argc, char **argv)
 {
 	struct run run = {0};
 	bool echoes;
-	int buffer;
+	int buffer, type;
 
 	if (argc != 7)
-		errx(2, "usage: packets rate|echo FROM TO ADDRESS SECONDS N");
+		errx(2,
+		    "usage: packets rate|echo|request FROM TO ADDRESS SECONDS N");
 	echoes = strcmp(argv[1], "echo") == 0;
+	type = strcmp(argv[1], "request") == 0 ? SOCK_STREAM : SOCK_DGRAM;
 	run.seconds = (unsigned)strtonum(argv[5], 1, 3600, NULL);
 	run.number = (unsigned)strtonum(
 	    argv[6], 1, echoes ? 100000 : SIZE_MAX_UDP, NULL);
@@ -342,10 +400,14 @@ main(int argc, char **argv)
 		errx(2, "no number: %s %s", argv[5], argv[6]);
 	prctl(PR_SET_TIMERSLACK, 1);
 	buffer = echoes ? ECHO_BUFFER : 0;
-	run.from = space_socket(argv[2], argv[4], false, buffer);
-	run.to = space_socket(argv[3], argv[4], true, buffer);
+	run.from = space_socket(argv[2], argv[4], type, false, buffer);
+	run.to = space_socket(argv[3], argv[4], type, true, buffer);
+	if (type == SOCK_STREAM && listen(run.to, 1) == -1)
+		err(1, "listen");
 	space_connect(run.from, argv[4]);
-	if (echoes)
+	if (type == SOCK_STREAM)
+		request(&run);
+	else if (echoes)
 		echo(&run);
 	else
 		rate(&run);

@@ -11,6 +11,8 @@ peer_start() {
 	shared-*) shared_hosts "${peer#*-}" ;;
 	guard-*) guard_hosts yes "${peer#*-}" ;;
 	unguarded-*) guard_hosts no "${peer#*-}" ;;
+	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
+	    weaved_hosts required -o "workers=${peer#*-}" ;;
 	weaved-ipv4) start_weaved ;;
 	*) "start_$(echo "$peer" | tr - _)" ;;
 	esac
@@ -36,6 +38,21 @@ vxlan_host() {		# namespace own other
 start_vxlan() {
 	vxlan_host "$a" "$under_a" "$under_b" &&
 	    vxlan_host "$b" "$under_b" "$under_a" && pods
+}
+
+# Gives both hosts what they have with weaved: a bridge with the overlay's
+# device and a pod, and conntrack, which masquerading needs.
+bridged() {		# device mtu
+	for host in "$a" "$b"; do
+		device "$host" "$1" "$2" &&
+		    ip -n "$host" link add weave mtu "$2" up type bridge &&
+		    ip -n "$host" link set "$1" master weave &&
+		    within "$host" nft "table ip n { chain c {
+			type nat hook postrouting priority 100;
+			ip saddr $over_a/24 ip daddr != $over_a/24 masquerade;
+			}; }" || return
+	done
+	pods
 }
 
 ctl() {			# letter argument...
@@ -82,10 +99,6 @@ start_weaved_ipv6() {
 	ip -n "$a" address add fd90::1/64 dev under nodad &&
 	    ip -n "$b" address add fd90::2/64 dev under nodad &&
 	    under_a=fd90::1 && weaved_hosts required
-}
-
-start_weaved_old() {
-	weaved=$(realpath "${BENCH_OLD:?}/weaved") weaved_hosts required
 }
 
 start_weaved_plain() {
@@ -252,7 +265,7 @@ start_tinc() {
 		--pidfile="$work/tinc-a.pid" &&
 	    daemon "$b" tinc-b tincd -D -c "$work/tinc-b" \
 		--pidfile="$work/tinc-b.pid" &&
-	    device "$a" tinc '' "$over_a" && device "$b" tinc '' "$over_b"
+	    bridged tinc 1500
 }
 
 # Prints the key after "Secret: " or "Public: " in the generated file.
@@ -260,7 +273,7 @@ fastd_key() {		# letter which
 	sed -n "s/^$2: //p" "$work/fastd-$1.key"
 }
 
-fastd_host() {		# namespace letter own other-letter other-under
+fastd_host() {		# namespace letter other-letter other-under
 	cat >"$work/fastd-$2.conf" <<-END &&
 	log level warn;
 	mode tap;
@@ -270,19 +283,18 @@ fastd_host() {		# namespace letter own other-letter other-under
 	mtu 1434;
 	secret "$(fastd_key "$2" Secret)";
 	peer "other" {
-		key "$(fastd_key "$4" Public)";
-		remote $5:10000;
+		key "$(fastd_key "$3" Public)";
+		remote $4:10000;
 	}
 	END
-	    daemon "$1" "fastd-$2" fastd --config "$work/fastd-$2.conf" &&
-	    device "$1" fastd '' "$3"
+	    daemon "$1" "fastd-$2" fastd --config "$work/fastd-$2.conf"
 }
 
 start_fastd() {
 	fastd --generate-key >"$work/fastd-a.key" 2>/dev/null &&
 	    fastd --generate-key >"$work/fastd-b.key" 2>/dev/null &&
-	    fastd_host "$a" a "$over_a" b "$under_b" &&
-	    fastd_host "$b" b "$over_b" a "$under_a"
+	    fastd_host "$a" a b "$under_b" &&
+	    fastd_host "$b" b a "$under_a" && bridged fastd 1434
 }
 
 openvpn_key() {		# letter
@@ -291,21 +303,19 @@ openvpn_key() {		# letter
 	    -out "$work/openvpn-$1.crt"
 }
 
-openvpn_host() {	# namespace letter role under over other-letter other-under other-over
-	daemon "$1" "openvpn-$2" openvpn --dev ovpn --dev-type tun \
-	    --proto udp --local "$4" --remote "$7" --lport 1194 --rport 1194 \
+openvpn_host() {	# namespace letter role under other-letter other-under
+	daemon "$1" "openvpn-$2" openvpn --dev ovpn --dev-type tap \
+	    --proto udp --local "$4" --remote "$6" --lport 1194 --rport 1194 \
 	    --"$3" --dh none --cert "$work/openvpn-$2.crt" \
 	    --key "$work/openvpn-$2.key" --peer-fingerprint "$(openssl x509 \
-		-in "$work/openvpn-$6.crt" -noout -fingerprint -sha256 |
+		-in "$work/openvpn-$5.crt" -noout -fingerprint -sha256 |
 		cut -d= -f2)" --data-ciphers AES-256-GCM --disable-dco \
-	    --tun-mtu 1440 --mssfix 0 --fast-io --ifconfig "$5" "$8" &&
-	    device "$1" ovpn
+	    --tun-mtu 1426 --mssfix 0 --fast-io
 }
 
 start_openvpn() {
 	openvpn_key a && openvpn_key b &&
-	    openvpn_host "$a" a tls-server "$under_a" "$over_a" \
-		b "$under_b" "$over_b" &&
-	    openvpn_host "$b" b tls-client "$under_b" "$over_b" \
-		a "$under_a" "$over_a"
+	    openvpn_host "$a" a tls-server "$under_a" b "$under_b" &&
+	    openvpn_host "$b" b tls-client "$under_b" a "$under_a" &&
+	    bridged ovpn 1426
 }
