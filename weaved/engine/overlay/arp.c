@@ -10,7 +10,7 @@
 bool
 arp_decode(const struct frame *frame, struct arp_request *request)
 {
-	/* Ethernet type, hardware, protocol, their lengths, operation */
+	/* Ethernet type, kinds and lengths of the addresses, operation */
 	static const uint8_t head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
 	static const uint8_t all[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 

@@ -28,13 +28,14 @@ struct arp_history {
 };
 
 /*
- * Returns true if the frame is a broadcast that asks for another's address.
- * Returns false for announcements and probes (RFC 5227), which concern all.
+ * Returns true if the frame is a broadcast that asks for the address of another
+ * pod. Returns false for announcements and probes (RFC 5227), because all pods
+ * must see them.
  */
 bool arp_decode(const struct frame *frame, struct arp_request *request);
 /*
- * Remembers the request. Returns false if it is repeated, or if there is no
- * room to remember it.
+ * Remembers the request. Returns false if the request is a repetition, or if
+ * the table has no room.
  */
 bool arp_is_first(
     struct arp_history *history, struct arp_request request, uint64_t now);

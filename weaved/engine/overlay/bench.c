@@ -61,8 +61,9 @@ struct bench {
 	uint64_t session;
 	size_t len;
 	/*
-	 * Times in ms: the start, the start of the load, the start of the part
-	 * that counts for throughput, the end of the load, and the end.
+	 * When the measurement starts, when the load starts, from when the load
+	 * counts for throughput, when the load ends, and when the measurement
+	 * ends, ms.
 	 */
 	uint64_t start;
 	uint64_t load;

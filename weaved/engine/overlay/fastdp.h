@@ -41,8 +41,8 @@ struct fastdp {
 	 */
 	unsigned unreported;
 	/*
-	 * until when the peer's last heartbeat counts as recent, ms; 0 if none
-	 * has come
+	 * the peer's last heartbeat counts as recent until this time, ms; 0 if
+	 * no heartbeat has come
 	 */
 	uint64_t heard_until;
 	uint64_t answer_due; /* earliest time of our next report, ms */

@@ -38,8 +38,8 @@ mac_number(const uint8_t *mac)
 }
 
 /*
- * Returns the slot of the address, or a free one if the address has none. If
- * all are taken, returns NULL.
+ * Returns the slot of the MAC address or, if it has none, a free slot. Returns
+ * NULL if no slot is free.
  */
 static struct fast_mac *
 mac_find(struct fast *fast, uint64_t mac)

@@ -109,8 +109,9 @@ frame_digest(const struct frame *frame)
 
 /*
  * Returns true if we have just written this frame to the bridge, and a loop
- * behind the bridge has sent it back. Its sender has not moved here, and with
- * such loops on two hosts, the frame would circle for ever.
+ * behind the bridge has sent it back. We must not learn that the frame's sender
+ * has moved here. And if two hosts had such loops, the frame would circle for
+ * ever.
  */
 static bool
 forward_is_echo(
@@ -129,8 +130,8 @@ forward_is_echo(
 
 /*
  * Sends the first ARP request for an address to the peer that owns the address.
- * If we are the owner, our bridge has it already. Returns false if the frame
- * must be flooded instead.
+ * If we are the owner, our bridge has got the request already. Returns false if
+ * the frame must be flooded instead.
  */
 static bool
 forward_to_owner(struct forward *forward, struct frame *frame, uint64_t now)
@@ -182,7 +183,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 
 	/*
 	 * Only peers may send special frames, test frames and carriers. If a
-	 * pod could send them, other peers would take them for ours.
+	 * pod could send such frames, other peers would believe that this
+	 * daemon had sent them.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
 	    mac_is_group(src) || is_carrier(frame) ||

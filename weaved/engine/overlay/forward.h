@@ -16,7 +16,7 @@
 
 /* How long a frame that the bridge floods may take to come back from it, ms. */
 #define FORWARD_ECHO_TIME 250
-#define FORWARD_ECHOES 256 /* number of such frames that we remember */
+#define FORWARD_ECHOES 256 /* how many flooded frames we remember */
 /*
  * Extra copies per second that one source may cause by sending to unknown
  * unicast addresses. The bridge's rules cannot tell such frames from others.

@@ -1,9 +1,9 @@
 /*
  * A lane carries frames in one thread, with descriptors, buffers and queues of
  * its own. It takes the lock to learn where frames go, and with which keys.
- * With several lanes, what takes long is deferred until the lock is released:
- * encrypting, sending, and writing to the TAP. This file has the lock's rules,
- * and the way from the TAP.
+ * With several lanes, the slow work is deferred until the lock is released:
+ * encrypting, sending, and writing to the TAP. This file takes and releases the
+ * lock, and handles frames from the TAP.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 

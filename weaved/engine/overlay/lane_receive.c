@@ -106,7 +106,10 @@ lane_inject_deferred(struct lane *lane)
 	lane->nincoming = 0;
 }
 
-/* A frame that lies in no packet, such as our own ICMP error, cannot wait. */
+/*
+ * A frame outside the packet buffers, such as our own ICMP error, is written at
+ * once, because its memory does not last.
+ */
 void
 lane_inject(struct lane *lane, const struct frame *frame)
 {
@@ -273,7 +276,7 @@ lane_received(struct lane *lane, size_t count)
 }
 
 /*
- * Reads the packets that have arrived. If they are too many to handle at once,
+ * Reads the packets that have arrived. If there are too many to handle at once,
  * their frames wait in lane->remote, so that no flow delays the others.
  */
 void

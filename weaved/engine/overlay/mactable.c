@@ -18,7 +18,7 @@ struct mac_entry {
 	uint8_t mac[6];
 	uint64_t peer;
 	uint64_t seen;
-	uint64_t spent; /* when the credit is complete again, us */
+	uint64_t spent; /* when its credit is full again, us */
 	bool left_out; /* the mirror could not take the MAC */
 };
 

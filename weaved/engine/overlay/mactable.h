@@ -1,6 +1,6 @@
 /*
- * Maps each MAC address to the peer behind which it is (docs/protocol-weave.md
- * 9). If the table is full, a new address replaces the one that was silent for
+ * Maps each MAC address to the peer that has it (docs/protocol-weave.md 9). If
+ * the table is full, a new address replaces the one that was silent for
  * longest.
  */
 #ifndef ENGINE_OVERLAY_MACTABLE_H
@@ -55,8 +55,9 @@ void mactable_renew_mirror(struct mactable *table);
 uint64_t mactable_learn(
     struct mactable *table, const uint8_t mac[6], uint64_t peer, uint64_t now);
 /*
- * Each known address earns one second of credit per second, and saves at most
- * that much. Takes "us" microseconds of it. Returns false if it has too little.
+ * Limits how much a MAC address may flood. Each known address has a credit of
+ * at most one second, which refills as time passes. Takes "us" microseconds
+ * from that credit, or returns false if the credit is too small.
  */
 bool mactable_spend(
     struct mactable *table, const uint8_t mac[6], uint64_t us, uint64_t now);
@@ -67,8 +68,8 @@ uint64_t mactable_lookup(
 void mactable_remove_peers(
     struct mactable *table, const uint64_t *peers, size_t count);
 /*
- * Removes expired entries, and puts those into the mirror that it could not
- * take before.
+ * Removes expired entries. Also offers the mirror again the entries that it has
+ * refused.
  */
 void mactable_sweep(struct mactable *table, uint64_t now);
 /*

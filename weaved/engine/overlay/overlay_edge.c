@@ -29,9 +29,10 @@ is_lane_port(const struct overlay *overlay, uint16_t port)
 }
 
 /*
- * The fast path leaves the same packets to us (weaved/bpf/fast.c), except those
- * from lanes' own ports. They cannot circle, because it leaves us the VXLAN
- * packets around them.
+ * The fast path recognises the same packets, and leaves them to the engine
+ * (weaved/bpf/fast.c). It does not know the lanes' own ports, so it wraps
+ * packets from these ports in VXLAN. They still cannot circle, because it
+ * recognises these VXLAN packets.
  */
 bool
 overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)

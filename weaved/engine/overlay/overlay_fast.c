@@ -204,7 +204,7 @@ overlay_fast_prepare(struct overlay_conn *conn, const struct mesh_link *link)
 	conn->fast_ready = !conn->esp;
 	if (!conn->esp)
 		return;
-	/* With protocol version 3, the parent has its own key. */
+	/* With protocol version 3, the parent has the key already. */
 	if (link->session == 0)
 		memcpy(start.key, link->keys[0], sizeof(start.key));
 	overlay->ops->tell(overlay->mesh, TO_PARENT(IMSG_ESP_START, start));
@@ -379,9 +379,9 @@ log_state(struct overlay_conn *conn, uint64_t now)
 }
 
 /*
- * If the fast path fails while other packets of the peer still arrive, one of
- * the two kernels may have lost its keys for ESP, because another program has
- * removed them. So asks for new keys, but only once until the path works again,
+ * If the fast path fails while other packets of the peer still arrive, another
+ * program may have removed the keys for ESP on one of the two hosts. So this
+ * function asks for new keys. It asks only once until the path works again,
  * because a firewall may be the reason instead. Weave Net's routers cannot
  * renew keys.
  */

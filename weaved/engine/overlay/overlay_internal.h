@@ -43,7 +43,7 @@
 #define LANE_TURN_BYTES (1024 * 1024)
 /*
  * How many packets and frames a lane collects while it holds the lock. If there
- * are more, it sends or writes them with the lock.
+ * are more, the lane sends or writes them without releasing the lock.
  */
 #define LANE_OUTGOING 128
 #define LANE_INCOMING 2048
@@ -68,10 +68,10 @@ struct overlay_conn {
 	bool confirmed;
 	bool shortcut; /* see struct mesh_link */
 	bool offers; /* tell the peer that we accept carried datagrams */
-	bool carries; /* the peer has told us the same */
+	bool carries; /* the peer accepts carried datagrams */
 	/* MTU of the peer's first hop, from its last carrier, or 0 */
 	uint32_t peer_mtu;
-	uint64_t want_due; /* when to tell the mesh again that frames pass */
+	uint64_t want_due; /* when to tell the mesh again that frames use it */
 	struct endpoint told; /* the peer's address when we last reported it */
 	bool is_touched;
 	uint64_t due;
@@ -112,7 +112,7 @@ TAILQ_HEAD(conn_queue, overlay_conn);
 struct overlay_socket {
 	int fd;
 	bool df;
-	bool own; /* it has the lane's own port */
+	bool own; /* bound to the lane's own port, not to the mesh's */
 	/* Packets to send once fd is writable again. */
 	struct packet_queue waiting;
 	size_t count;
@@ -121,7 +121,7 @@ struct overlay_socket {
 /* A packet that is encrypted and sent after the lock is released. */
 struct lane_outgoing {
 	struct packet *packet;
-	size_t len; /* its length before any datagram was sent */
+	size_t len; /* the packet's length before any datagram was sent */
 	struct overlay_socket *sock;
 	unsigned run; /* maximum number of datagrams in one send */
 	bool has_key;
@@ -171,7 +171,7 @@ struct lane {
 	struct endpoint from[OVERLAY_PACKETS_IN];
 	/* how many packets the next lane_udp_readable() may receive */
 	size_t most_in;
-	/* frames that the present call has received, and their extra copies */
+	/* frames that this lane_udp_readable() has received or copied */
 	size_t frames_in;
 	/* Datagrams from one sender, collected to be decrypted together. */
 	struct sleeve_datagram batch[PACKET_DATAGRAMS];
@@ -179,7 +179,7 @@ struct lane {
 	uint64_t batch_name;
 	struct sleeve_opening opening;
 
-	/* The lane holds the lock, and leaves long work for afterwards. */
+	/* The lane holds the lock, and defers slow work until it unlocks. */
 	bool deferring;
 	size_t noutgoing;
 	size_t nincoming;
@@ -190,7 +190,7 @@ struct lane {
 	_Atomic uint64_t tap_frames_out;
 	_Atomic uint64_t drop[OVERLAY_DROP_MAX]; /* drops without the lock */
 	_Atomic uint64_t busy; /* time at work, us */
-	/* The same for the last two periods, indexed by their last bit. */
+	/* Time at work in the last two periods; the index is "number" & 1. */
 	struct {
 		_Atomic uint64_t number;
 		_Atomic uint64_t busy;
@@ -314,7 +314,8 @@ bool overlay_is_own(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
 /*
  * Handles a received frame that is too large for this host's pods: tells its
- * sender, or writes it in fragments. Returns false if neither is possible.
+ * sender, or writes it in fragments. Returns false if the frame must be written
+ * as it is.
  */
 bool overlay_too_large(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
@@ -333,7 +334,10 @@ void carry_receive_frame(
 /* Handles the body of WIRE_DATAGRAM. */
 void carry_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now);
-/* Returns false for a frame that must not come from end to end. */
+/*
+ * Returns false if a frame came by a shortcut or in a carrier, but is not from
+ * that peer to this host.
+ */
 bool carry_accepts(
     struct overlay_conn *conn, const struct frame *frame, uint64_t now);
 /* Call this before sleeve_tick(). */
@@ -348,8 +352,9 @@ void overlay_socket_send(void *arg, bool df, struct packet *packet,
 bool overlay_socket_defer(void *arg, bool df, struct packet *packet,
     const struct sleeve_sealing *sealing, uint64_t now);
 /*
- * Encrypts the packets in lane->outgoing, and sends them until that fails. This
- * needs no lock. With the lock, overlay_socket_finish() must do the rest.
+ * Encrypts the packets in lane->outgoing, and sends them until a send fails.
+ * This needs no lock. Afterwards, call overlay_socket_finish() with the lock;
+ * it sends or queues the remaining packets.
  */
 void overlay_socket_send_deferred(struct lane *lane);
 void overlay_socket_finish(struct lane *lane, uint64_t now);

@@ -31,7 +31,7 @@ show_mac(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
 	show->emit(show->arg, CTL_MAC, &row, sizeof(row));
 }
 
-/* A flow is a MAC address for which we know the other peer that has it. */
+/* Each MAC address of another peer counts as one flow. */
 static void
 count_flow(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
 {

@@ -193,8 +193,9 @@ overlay_read_errors(
 }
 
 /*
- * Sends after the error queue was read. If more errors wait than were read, the
- * kernel reports the next one instead of sending. So tries a second time.
+ * Sends datagrams after the error queue was read. If errors are left in that
+ * queue, the kernel reports the next one instead of sending. So this function
+ * tries twice.
  */
 static int
 socket_try(int fd, const struct packet *packet, unsigned count, size_t len)
@@ -301,7 +302,7 @@ socket_push(struct overlay *overlay, const struct overlay_socket *sock,
 		if (error != 0 && error != EAGAIN && error != ENOBUFS)
 			error = socket_send_again(
 			    overlay, fd, packet, error, &result->path_mtu, now);
-		/* The packet can wait only for the socket that it is for. */
+		/* A packet can wait only in the queue of its own socket. */
 		if (error == EAGAIN && fd != sock->fd)
 			error = ENOBUFS;
 		if (error == EAGAIN)
@@ -346,7 +347,7 @@ overlay_socket_send(void *arg, bool df, struct packet *packet,
 		    overlay, socket_for(conn, df, packet), packet, result, now);
 		return;
 	}
-	/* If a port's test fails, the missing answer says enough. */
+	/* Ignore errors, because the missing answer fails the port's test. */
 	udp_send(overlay->lanes[packet->lane]->sockets[LANE_OWN_DF].fd, packet,
 	    1, packet->len);
 	packet_put(overlay->pool, packet);
@@ -411,7 +412,7 @@ overlay_socket_send_deferred(struct lane *lane)
 		if (out->has_key)
 			sleeve_cipher_seal(&out->sealing, out->packet,
 			    lane->overlay->conf.name);
-		/* After a failure the others wait, to keep the order. */
+		/* After a failure, later packets wait, to keep the order. */
 		passes = passes && socket_send_all(out);
 	}
 }

@@ -133,7 +133,7 @@ udp_receive(int fd, struct packet *packet, struct endpoint *from)
 {
 	union {
 		struct cmsghdr hdr;
-		uint8_t buf[160]; /* the address, the ECN field, UDP_GRO */
+		uint8_t buf[160]; /* room for address, ECN field and UDP_GRO */
 	} control;
 	union sockaddr_ip name = {0};
 	struct iovec iov;

@@ -24,7 +24,7 @@
 struct worker {
 	struct lane *lane; /* NULL until workers_run() */
 	int inner;
-	int outer; /* worker 0 has the event loop's instead */
+	int outer; /* unused by worker 0, for which the event loop waits */
 };
 
 static struct worker workers[CTL_LANES_MAX];
@@ -89,7 +89,10 @@ worker_main(void *arg)
 	    name, sizeof(name), "weaved: lane %u", (unsigned)(self - workers));
 	prctl(PR_SET_NAME, name);
 	pthread_barrier_wait(&born);
-	/* The first event follows workers_run(); the lock shows us its work. */
+	/*
+	 * No event comes before workers_run(). Taking the lock makes what that
+	 * function has written visible to this thread.
+	 */
 	while (epoll_wait(self->outer, &event, 1, -1) != 1)
 		continue;
 	lock_take();
@@ -121,7 +124,9 @@ workers_start(unsigned count)
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
 	if (self->inner == -1 || count == 1)
 		return self->inner;
-	/* Each write makes a new edge, so nobody needs to read this. */
+	/*
+	 * Each write triggers a new event, so nobody needs to read the counter.
+	 */
 	if ((wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) == -1 ||
 	    !watch(self->inner, EPOLL_CTL_ADD, wake_fd, EPOLLIN | EPOLLET))
 		return -1;

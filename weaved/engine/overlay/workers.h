@@ -18,7 +18,7 @@
  */
 int workers_start(unsigned count);
 /*
- * Sets a worker going, after its lane got all descriptors. Returns false with
+ * Starts a worker, after its lane has got all descriptors. Returns false with
  * errno on failure.
  */
 bool workers_run(struct overlay *overlay, unsigned number);
