@@ -22,6 +22,7 @@ struct owned {
 };
 
 static int require_ipam(struct call *, struct cni_error *);
+static bool is_for_host(struct ipnet);
 static int claim(struct call *, struct result *, char *);
 static int own_add(struct call *, struct result *, struct cni_error *);
 static int delegated_add(
@@ -41,6 +42,16 @@ require_ipam(struct call *call, struct cni_error *error)
 		return 0;
 	return cni_fail(
 	    error, CNI_IPAM, NULL, "%s", reason_text(REASON(IPAM_OFF), why));
+}
+
+static bool
+is_for_host(struct ipnet address)
+{
+	uint32_t addr = ipnet_ipv4(&address);
+
+	ipnet_clear_host_bits(&address);
+	return subnet_has_host(
+	    (struct subnet){ipnet_ipv4(&address), address.len}, addr);
 }
 
 /*
@@ -73,6 +84,10 @@ claim(struct call *call, struct result *result, char *why)
 			ip->address.len = conf->subnet.len != 0
 			    ? conf->subnet.len
 			    : call->status.ipam.subnet_len;
+		if (!is_for_host(ip->address))
+			return ctlclient_fail(why,
+			    "%s is the subnet's own or its broadcast address; choose another",
+			    ipnet_format(&ip->address, text));
 		if (ctlip_claim(
 			call->daemon, call->id, &ip->address, false, why) == -1)
 			return -1;

@@ -234,6 +234,10 @@ complete_routes(
 			return -1;
 		result->routes[result->nroutes - 1].priority =
 		    call->conf.route_priority;
+		/* podman's container may have these from another network. */
+		for (size_t i = 0; i < result->nroutes; i++)
+			result->routes[i].append =
+			    call->conf.route_priority != 0;
 		return 0;
 	}
 	for (size_t i = 0; i < result->nroutes; i++)

@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,6 +20,9 @@ static json_t *describe(const struct call *, json_t *, json_t *);
 static int
 create(json_t *network, json_t **output, struct cni_error *error)
 {
+	json_t *subnet = json_array_get(json_object_get(network, "subnets"), 0);
+	const char *ipam = json_string_value(json_object_get(
+	    json_object_get(network, "ipam_options"), "driver"));
 	const char *key;
 	json_t *value;
 	uint32_t addr;
@@ -36,6 +40,15 @@ create(json_t *network, json_t **output, struct cni_error *error)
 		return cni_fail(error, CNI_CONFIG, NULL,
 		    "--internal, --ipv6, --route and a second --subnet are "
 		    "not supported; leave them out");
+	if (json_is_object(json_object_get(subnet, "lease_range")) ||
+	    json_string_length(json_object_get(subnet, "gateway")) > 0)
+		return cni_fail(error, CNI_CONFIG, NULL,
+		    "--ip-range and --gateway are not supported, because weaved chooses these addresses; leave them out");
+	if (json_string_length(json_object_get(network, "network_interface")) >
+		0 ||
+	    (ipam != NULL && strcmp(ipam, "dhcp") == 0))
+		return cni_fail(error, CNI_CONFIG, NULL,
+		    "--interface-name and --ipam-driver are not supported; leave them out");
 	json_object_set_new(network, "dns_enabled", json_false());
 	json_object_set_new(
 	    network, "ipam_options", json_pack("{ss}", "driver", "none"));
@@ -166,6 +179,13 @@ netavark_run(const char *command, const char *netns, json_t *input,
 		return -1;
 	if (!setup)
 		return 0;
+	/*
+	 * We cannot refuse: podman gives the ports to all networks of the
+	 * container, and does not say whether one of them publishes ports.
+	 */
+	if (json_array_size(json_object_get(input, "port_mappings")) > 0)
+		fprintf(stderr,
+		    "weave: this network publishes no ports; -p works only if the container is also in one of podman's own, such as --network podman\n");
 	if ((status = add_names(call, input, result, error)) == 0)
 		*output = describe(call, input, result);
 	json_decref(result);

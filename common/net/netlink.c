@@ -806,8 +806,11 @@ netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
 		    : route->gw.family != 0           ? RT_SCOPE_UNIVERSE
 						      : RT_SCOPE_LINK),
 	    .rtm_type = RTN_UNICAST};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, head);
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWROUTE,
+	    NLM_F_CREATE |
+		(route->append && route->dst.family == AF_INET ? NLM_F_APPEND
+							       : NLM_F_EXCL),
+	    head);
 	struct nlattr *metrics;
 
 	if (route->dst.len != 0)

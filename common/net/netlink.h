@@ -58,6 +58,8 @@ struct netlink_route {
 	int scope; /* scope of the route, or -1 to derive it from the gateway */
 	uint32_t table; /* routing table, or 0 for the main table */
 	uint32_t priority, mtu, advmss; /* 0 if not set */
+	/* IPv4: if another link has the same route, add this one behind it */
+	bool append;
 };
 
 /*

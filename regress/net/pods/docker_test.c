@@ -333,6 +333,17 @@ ATF_TC_BODY(copied_mac, tc)
 	ATF_CHECK(!container_start(&original));
 	container_stop(&copy);
 	ATF_CHECK(container_start(&original));
+	/* The address is kept from others while the copy is stopped, too. */
+	container_stop(&original);
+	strlcpy(copy.in[0].mac, "02:77:0a:20:00:02", sizeof(copy.in[0].mac));
+	strlcpy(copy.in[0].wanted, "10.32.0.1", sizeof(copy.in[0].wanted));
+	ATF_REQUIRE(container_start(&copy));
+	container_stop(&copy);
+	host_stop(host);
+	host_start(host);
+	ATF_REQUIRE(start(&original, host, ALL, ""));
+	ATF_CHECK(container_start(&copy));
+	container_stop(&copy);
 	strlcpy(copy.in[0].mac, "03:00:00:00:00:07", sizeof(copy.in[0].mac));
 	ATF_CHECK(!container_start(&copy));
 	DOCKER_HAS(docker_answer, "MAC address is invalid");

@@ -1,4 +1,5 @@
 /* Plays podman: runs the netavark plugin with the input that netavark gives. */
+#include <stdio.h>
 #include <string.h>
 
 #include "regress/lib/guarded.h"
@@ -10,7 +11,7 @@ plugin(struct host *host, const char *command, int ns, const char *input,
 {
 	return net_try(host->ns,
 		   "cd %s && ln -sf %s weave && out=$(echo '%s' | "
-		   "WEAVED_CONTROL=$PWD/ctl ./weave %s %s; echo status=$?) && "
+		   "WEAVED_CONTROL=$PWD/ctl ./weave %s %s 2>&1; echo status=$?) && "
 		   "echo \"$out\" && echo $out | tr -d ' \"' | grep -q '%s'",
 		   host->directory, net_program("weave-net"), input, command,
 		   net_path(ns), text) == 0;
@@ -57,8 +58,76 @@ ATF_TC_BODY(container, tc)
 	NET_WAIT(30, !has_name(host, "dns-lookup db"));
 }
 
+/* No option is ignored silently. */
+ATF_TC_WITHOUT_HEAD(options);
+ATF_TC_BODY(options, tc)
+{
+	static const char *const cases[][2] = {
+	    {"{\"subnets\":[{\"lease_range\":{}}]}", "ip-range.*status=1"},
+	    {"{\"subnets\":[{\"gateway\":\"10.32.0.1\"}]}",
+		"gateway.*status=1"},
+	    {"{\"network_interface\":\"br0\"}", "interface-name.*status=1"},
+	    {"{\"ipam_options\":{\"driver\":\"dhcp\"}}",
+		"ipam-driver.*status=1"},
+	};
+	static const char *const setups[][2] = {
+	    {"10.32.0.0", "broadcast.*status=1"},
+	    {"10.32.0.255", "broadcast.*status=1"},
+	    {"10.32.0.9", "publishesnoports.*status=0"},
+	};
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = guarded_host(net, 1);
+	int ns = net_namespace(net);
+	char input[512];
+
+	host_start(host);
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		ATF_CHECK(plugin(host, "create", ns, cases[i][0], cases[i][1]));
+	for (size_t i = 0; i < sizeof(setups) / sizeof(setups[0]); i++) {
+		snprintf(input, sizeof(input),
+		    "{\"container_id\":\"c1\",\"port_mappings\":[{}],\"network\":{\"name\":\"weave\"},"
+		    "\"network_options\":{\"interface_name\":\"eth0\",\"static_ips\":[\"%s\"]}}",
+		    setups[i][0]);
+		ATF_CHECK(plugin(host, "setup", ns, input, setups[i][1]));
+	}
+}
+
+/* Network N is 10.32.0.(16 N)/28, and container C has its address C there. */
+static void
+change(struct host *host, const char *command, int ns, int container, int n)
+{
+	char input[512];
+
+	snprintf(input, sizeof(input),
+	    "{\"container_id\":\"c%d\",\"network\":{\"name\":\"n%d\",\"subnets\":[{\"subnet\":\"10.32.0.%d/28\"}]},"
+	    "\"network_options\":{\"interface_name\":\"n%d\",\"static_ips\":[\"10.32.0.%d\"]}}",
+	    container, n, 16 * n, n, 16 * n + container);
+	ATF_REQUIRE(plugin(host, command, ns, input, "status=0"));
+}
+
+ATF_TC_WITHOUT_HEAD(two_networks);
+ATF_TC_BODY(two_networks, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = guarded_host(net, 1);
+	int api = net_namespace(net);
+
+	host_start(host);
+	for (int n = 1; n <= 2; n++) {
+		change(host, "setup", net_namespace(net), 1 + n, n);
+		change(host, "setup", api, 1, n);
+	}
+	net_run(api,
+	    "for a in 10.32.0.18 10.32.0.35 10.77.0.1; do ping -c 1 -w 30 $a || exit; done");
+	/* The second network takes over the way to the outside. */
+	change(host, "teardown", api, 1, 1);
+	net_run(api, "ping -c 1 -w 30 10.77.0.1");
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, container);
+	ATF_TP_ADD_TC(tp, options);
+	ATF_TP_ADD_TC(tp, two_networks);
 	return atf_no_error();
 }
