@@ -82,6 +82,14 @@ $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
 	  $(OUT)/obj/regress/lib/fake_mesh.o
 
+# These fuzzers replace the functions by which their parser gets its input.
+WRAP_exempt = feed_new netcfgpipe_send
+WRAP_legacy = open getsockopt setsockopt
+WRAP_port = netlink_ask netlink_request
+WRAP_weave_api = connect send
+$(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
+	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
+
 # regress/lib/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/mesh/growth_test $(OUT)/regress/unit/mesh/large_mesh_test \
