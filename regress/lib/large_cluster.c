@@ -4,6 +4,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/large_cluster.h"
+#include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/compile.h"
 
 #define NAMESPACES 100
@@ -97,6 +98,12 @@ large_cluster_make(unsigned policies, const uint32_t addrs[2])
 		large_cluster_relabel(i, i / NAMESPACES % 10);
 	for (unsigned i = 0; i < policies; i++)
 		put_policy(i, policies / PER_NAMESPACE);
+}
+
+void
+large_cluster_port(const struct policy_port *port)
+{
+	ATF_REQUIRE(attached_put(cluster, port));
 }
 
 bool

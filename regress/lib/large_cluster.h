@@ -9,10 +9,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "weaved/policy.h"
+
 #define LARGE_PODS 10000
 
 /* Pod 0 gets the first address, pod 1 the second one. */
 void large_cluster_make(unsigned policies, const uint32_t addrs[2]);
+/* Passes on a port that netcfg has reported. */
+void large_cluster_port(const struct policy_port *port);
 /* Gives a pod another label, which changes what some policies admit. */
 void large_cluster_relabel(unsigned pod, unsigned label);
 /*

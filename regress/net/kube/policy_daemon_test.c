@@ -11,6 +11,7 @@
 #include "regress/lib/kubeapi.h"
 #include "regress/lib/pair.h"
 #include "regress/lib/played_kube.h"
+#include "regress/lib/table_owner.h"
 #include "regress/lib/traffic.h"
 
 static bool
@@ -154,23 +155,13 @@ ATF_TC_BODY(ports_refused, tc)
 {
 	static const char warning[] = "broadcasts, multicasts";
 	struct pair pair = pair_new(NET_ENCRYPTED);
-	FILE *owner;
+	FILE *owner = table_own(
+	    pair.net, pair.a->ns, "bridge weaved-weave-network-ports");
 
-	net_enter(pair.a->ns);
-	owner = popen("exec nft -i >/dev/null", "we");
-	net_leave(pair.net);
-	ATF_REQUIRE(owner != NULL);
-	fputs("add table bridge weaved-weave-network-ports { flags owner; }\n",
-	    owner);
-	fflush(owner);
-	NET_WAIT(10,
-	    net_try(pair.a->ns, "nft list ruleset | grep -q 'flags owner'") ==
-		0);
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);
 	NET_WAIT(20, status_has(pair.a, warning));
 	ATF_CHECK(host_doctor_says(pair.a, warning));
-	fputs("quit\n", owner);
 	pclose(owner);
 	NET_WAIT(20, !status_has(pair.a, warning));
 }

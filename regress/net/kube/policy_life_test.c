@@ -142,7 +142,7 @@ call(const char *command, const struct pod *db, const char *ifname,
 {
 	const struct cni_answer *answer = cni_run(&(struct cni_call){host, NULL,
 	    command, "db", ifname, cni_netns(db->ns), conf,
-	    {"CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=db"}});
+	    {"CNI_ARGS=IgnoreUnknown=1;K8S_POD_NAMESPACE=shop;K8S_POD_NAME=db"}});
 
 	ATF_REQUIRE_MSG(answer->status == 0, "%s", answer->msg);
 	if (address == NULL)
@@ -249,8 +249,34 @@ ATF_TC_BODY(waiting, tc)
 	NET_WAIT(30, pings(db, "eth0", "fe80::2", false));
 }
 
+/* Another IPAM plugin gives the pod only an address outside our ranges. */
+ATF_TC_WITHOUT_HEAD(foreign_ipv6);
+ATF_TC_BODY(foreign_ipv6, tc)
+{
+	struct pod db;
+
+	begin("no");
+	db = (struct pod){.ns = net_namespace(host->net)};
+	net_run(other->ns,
+	    "sysctl -qw net.ipv6.conf.eth0.accept_dad=0 net.ipv6.conf.eth0.disable_ipv6=0 && "
+	    "ip address add fd00:77::2/64 dev eth0 nodad");
+	call("ADD", &db, "eth0",
+	    CONF("weave",
+		"\"ipam\": {\"type\": \"static\", "
+		"\"addresses\": [{\"address\": \"fd00:77::1/64\"}]}"),
+	    NULL);
+	ATF_CHECK(!pings(other, "eth0", "fd00:77::1", false));
+	put_pod("db", "free", 2026, "Running", "fd00:77::1");
+	NET_WAIT(30, pings(other, "eth0", "fd00:77::1", false));
+	put_pod("db", "db", 2026, "Running", "fd00:77::1");
+	catch_up();
+	ATF_CHECK(!pings(other, "eth0", "fd00:77::1", false));
+	ATF_CHECK(!pings(&db, "eth0", "fd00:77::2", false));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, foreign_ipv6);
 	ATF_TP_ADD_TC(tp, two_addresses);
 	ATF_TP_ADD_TC(tp, two_interfaces);
 	ATF_TP_ADD_TC(tp, deleted);

@@ -4,6 +4,7 @@
  */
 #include <netinet/in.h>
 
+#include "common/net/port.h"
 #include "regress/lib/probe.h"
 #include "regress/lib/scene.h"
 
@@ -56,7 +57,9 @@ isolate(bool ingress, bool egress)
 	node_begin(it.one, true);
 	node_chain(it.one, 1, false, &rule, 1);
 	node_chain(it.one, 2, true, &rule, 1);
-	node_isolate(it.one, it.a->addr, ingress ? 1 : 0, egress ? 2 : 0);
+	if (ingress || egress)
+		node_isolate(
+		    it.one, it.a->addr, ingress ? 1 : 0, egress ? 2 : 0);
 	ATF_REQUIRE_EQ(0, node_commit(it.one));
 }
 
@@ -200,7 +203,7 @@ ATF_TC_WITHOUT_HEAD(not_ip);
 ATF_TC_BODY(not_ip, tc)
 {
 	start(false, false);
-	for (int i = 0; i < 3; i++) {
+	for (int i = 0; i < 4; i++) {
 		if (i > 0)
 			isolate(i == 1, i == 2);
 		for (int tagged = 0; tagged < 2; tagged++) {
@@ -270,8 +273,73 @@ ATF_TC_BODY(waiting_twin, tc)
 	}
 }
 
+/* An isolated pod finds its neighbours by link-local addresses, too. */
+ATF_TC_WITHOUT_HEAD(neighbours);
+ATF_TC_BODY(neighbours, tc)
+{
+	start(false, true);
+	isolate(true, true);
+	net_run(it.a->ns, "ip address add fe80::a/64 dev eth0 nodad");
+	net_run(it.c->ns, "ip address add fe80::c/64 dev eth0 nodad");
+	net_run(it.one->self.ns, "ip address add fe80::1/64 dev weave nodad");
+	net_run(it.a->ns,
+	    "ping -qc1 -W20 -I fe80::a%%eth0 fe80::1%%eth0 >/dev/null");
+	net_run(it.a->ns,
+	    "! ping -qc1 -W0.1 -I fe80::a%%eth0 fe80::c%%eth0 >/dev/null");
+	NET_WAIT(10,
+	    net_try(it.a->ns, "ip neigh show fe80::c | grep -q lladdr") == 0);
+}
+
+/* A pod without a record cannot take the rules of an open address. */
+ATF_TC_WITHOUT_HEAD(own_choice);
+ATF_TC_BODY(own_choice, tc)
+{
+	start(false, false);
+	node_cease(it.one);
+	net_run(it.a->ns, "ip address add 10.32.9.1/12 dev eth0");
+	node_enforce(it.one);
+	isolate(true, false);
+	CHECK_PASSING(1u, &c, &a, &a, "10.32.2.1", "10.32.9.1");
+	isolate(false, true);
+	CHECK_PASSING(1u, &a, &c, &c, "10.32.9.1", "10.32.2.1");
+}
+
+static bool b_is_reported;
+
+static void
+note_port(struct node *from, const struct policy_port *port)
+{
+	b_is_reported |= port->key == POLICY_PORT_KEY(it.b->port);
+}
+
+/* While the IPAM plugin "dhcp" asks for a pod's address, no policy holds. */
+ATF_TC_WITHOUT_HEAD(no_address_yet);
+ATF_TC_BODY(no_address_yet, tc)
+{
+	struct port_record record = {
+	    .has_mac = true, .namespace = "x", .name = "new"};
+	struct netlink *netlink;
+
+	start(false, false);
+	node_cease(it.one);
+	ATF_REQUIRE((netlink = netlink_open(it.one->self.ns)) != NULL);
+	for (; record.naddresses < 2; record.naddresses++) {
+		record.addresses[0] = ipnet_from_ipv4(it.b->addr, 12);
+		ATF_REQUIRE(port_write(netlink, it.b->port, &record, ~0u) == 0);
+		it.one->on_port = note_port;
+		node_enforce(it.one);
+		node_ask_denied(it.one);
+		ATF_CHECK_EQ(record.naddresses == 1, b_is_reported);
+		node_cease(it.one);
+	}
+	netlink_close(netlink);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, neighbours);
+	ATF_TP_ADD_TC(tp, own_choice);
+	ATF_TP_ADD_TC(tp, no_address_yet);
 	ATF_TP_ADD_TC(tp, routed);
 	ATF_TP_ADD_TC(tp, replies);
 	ATF_TP_ADD_TC(tp, false_sources);

@@ -45,6 +45,12 @@ send_message(void *arg, uint32_t type, const void *data, size_t len)
 		node_send(node, type, data, len);
 }
 
+static void
+take_port(struct node *from, const struct policy_port *port)
+{
+	large_cluster_port(port);
+}
+
 /*
  * Sends netcfg the changes since the last call. Returns how many ms it takes
  * until they are in force, or 0 if there are no changes.
@@ -116,6 +122,8 @@ measure(unsigned policies)
 
 	node_enforce(node);
 	large_cluster_make(policies, addrs);
+	node->on_port = take_port;
+	node_ask_denied(node);
 	first = enforce();
 	for (unsigned i = 0; i < CHANGES; i++) {
 		/*

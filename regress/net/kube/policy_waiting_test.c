@@ -3,9 +3,11 @@
  * to it, and no longer.
  */
 #include "common/addr.h"
+#include "common/client/ctlip.h"
 #include "regress/lib/cni.h"
 #include "regress/lib/played_kube.h"
 #include "regress/lib/scene.h"
+#include "regress/lib/table_owner.h"
 #include "regress/lib/traffic.h"
 #include "weaved/weaved.h"
 
@@ -134,8 +136,52 @@ ATF_TC_BODY(waiting, tc)
 	scene_require(&it, it.b, it.a, PORT, true);
 }
 
+/*
+ * kube has decided about pod x, but the table with its rules is not in force
+ * yet. So x stays blocked, also when the last other address stops waiting.
+ */
+ATF_TC_WITHOUT_HEAD(during_rebuild);
+ATF_TC_BODY(during_rebuild, tc)
+{
+	const uint32_t other = 0x0a2000f0;
+	char why[CTLCLIENT_ERROR_MAX], path[256];
+	struct ctlip_status status;
+	struct ctlclient *daemon;
+	struct takeover kube;
+	struct node node;
+	struct host *host = host_with_policies(&kube, &node);
+	struct pod *x = cni_pod(host, "c1"), *y = cni_pod(host, "c2");
+	uint32_t addr;
+	FILE *owner;
+
+	node_begin(&node, true);
+	ATF_REQUIRE_EQ(0, node_commit(&node));
+	ATF_REQUIRE(ipv4_parse(x->address, &addr));
+	snprintf(path, sizeof(path), "%s/ctl", host->directory);
+	daemon = ctlclient_open(path, "test", 60000, why);
+	ATF_REQUIRE_MSG(daemon != NULL &&
+		ctlip_status(daemon, &status, why) == 0 &&
+		ctlip_close(daemon, addr, false, why) == 0 &&
+		ctlip_close(daemon, other, false, why) == 0,
+	    "%s", why);
+	owner = table_own(host->net, host->ns,
+	    net_try(host->ns, "nft list tables | grep -q policy-1") == 0
+		? "inet weaved-weave-network-policy-2"
+		: "inet weaved-weave-network-policy-1");
+	node_begin(&node, true);
+	node_chain(&node, 1, false, NULL, 0);
+	node_isolate(&node, addr, 1, 0);
+	node_known(&node, addr);
+	ATF_REQUIRE(node_commit(&node) != 0);
+	ATF_REQUIRE_EQ(0, ctlip_close(daemon, other, true, why));
+	ATF_CHECK(!pod_pings(y, x, 56));
+	pclose(owner);
+	ctlclient_close(daemon);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, during_rebuild);
 	ATF_TP_ADD_TC(tp, new_pod);
 	ATF_TP_ADD_TC(tp, address_returns);
 	ATF_TP_ADD_TC(tp, waiting);
