@@ -133,7 +133,8 @@ const struct ctl_refusal_name ctl_refusals[CTL_REFUSALS] = {
     [CTL_REFUSED_ADDRESS] = {"address", "from another IP address"},
     [CTL_REFUSED_NEIGHBOUR] = {"neighbour", "false ARP or neighbour discovery"},
     [CTL_REFUSED_ROUTER] = {"router", "router advertisements or redirects"},
-    [CTL_REFUSED_PROTOCOL] = {"protocol", "VLAN tags or other protocols"},
+    [CTL_REFUSED_PROTOCOL] = {"protocol",
+	"VLAN tags, other protocols, or an unknown link-local address"},
     [CTL_REFUSED_BROADCAST] = {"broadcast", "broadcasts over its budget"},
 };
 

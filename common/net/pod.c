@@ -481,6 +481,9 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	/* A pod that is not guarded could advertise itself as a router. */
 	if (guarded || pod->has_twins)
 		set_ipv6(pod, "accept_ra");
+	/* The guard knows only the link-local address that the MAC implies. */
+	if (guarded)
+		set_ipv6(pod, "addr_gen_mode");
 	if (netlink_set_up(host, port->index) == -1)
 		return pod_fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));

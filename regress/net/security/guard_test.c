@@ -13,8 +13,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/net/netlink.h"
 #include "regress/lib/guarded.h"
 #include "regress/lib/kubeapi.h"
+#include "regress/lib/table_owner.h"
 #include "regress/lib/traffic.h"
 #include "regress/lib/web.h"
 
@@ -481,8 +483,92 @@ ATF_TC_BODY(first_frame, tc)
 	net_run(pod->ns, "! ip link show eth0 2>/dev/null");
 }
 
+/*
+ * A pod whose kernel would choose a random link-local address gets the usual
+ * one. If it takes a random one later, that is refused, but is no posing.
+ */
+ATF_TC_WITHOUT_HEAD(link_local);
+ATF_TC_BODY(link_local, tc)
+{
+	static const char ping[] =
+	    "ping -qLc1 -W0.2 ff02::1%%eth0 >/dev/null 2>&1";
+	struct pod *pod;
+
+	begin(NULL, NULL);
+	pod = new_pod("");
+	net_run(db->ns,
+	    "sysctl -qw net.ipv6.conf.eth0.accept_dad=0 net.ipv6.conf.eth0.disable_ipv6=0");
+	net_run(pod->ns,
+	    "sysctl -qw net.ipv6.conf.default.addr_gen_mode=3 "
+	    "net.ipv6.conf.default.disable_ipv6=0");
+	ATF_REQUIRE_EQ(0,
+	    cni_run(&(struct cni_call){host, NULL, "ADD", "c", "eth0",
+			cni_netns(pod->ns), CNI_CONF,
+			{"CNI_ARGS=K8S_POD_NAME=random"}})
+		->status);
+	NET_WAIT(20, net_try(pod->ns, ping) == 0);
+	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
+	net_run(pod->ns,
+	    "ip link set eth0 down && sysctl -qw net.ipv6.conf.eth0.addr_gen_mode=3 && "
+	    "ip link set eth0 up");
+	NET_WAIT(20,
+	    net_try(pod->ns,
+		"ip -6 address show dev eth0 -tentative | grep -q fe80") == 0);
+	ATF_CHECK(net_try(pod->ns, ping) != 0);
+	ATF_CHECK(guarded_number(host, "random", "Refused.protocol") > 0);
+	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.address"));
+	ATF_CHECK_EQ(0, guarded_number(host, "random", "Refused.neighbour"));
+	ATF_CHECK_MSG(!says("guard", "posed as"), "%s", output);
+}
+
+/* A pod with the bridge's MAC address could pose as the host. */
+ATF_TC_WITHOUT_HEAD(bridge_mac);
+ATF_TC_BODY(bridge_mac, tc)
+{
+	struct netlink_link bridge;
+	struct netlink *netlink;
+	const uint8_t *m = bridge.mac;
+	struct pod *pod;
+	char keys[128];
+
+	begin(NULL, NULL);
+	ATF_REQUIRE((netlink = netlink_open(host->ns)) != NULL &&
+	    netlink_get_link(netlink, "weave", &bridge) == 0);
+	netlink_close(netlink);
+	snprintf(keys, sizeof(keys),
+	    ", \"runtimeConfig\": {\"mac\": \"%02x:%02x:%02x:%02x:%02x:%02x\"}",
+	    m[0], m[1], m[2], m[3], m[4], m[5]);
+	pod = guarded_pod(host, "shop", "twin", keys);
+	ATF_CHECK(!pod_pings(pod, web, 56));
+	ATF_CHECK(guarded_number(host, "shop/twin", "Refused.mac") > 0);
+	net_run(host->ns, "ping -qc1 -W20 %s >/dev/null", web->address);
+}
+
+/* No pod starts while the kernel refuses the table, which has an owner. */
+ATF_TC_WITHOUT_HEAD(table_refused);
+ATF_TC_BODY(table_refused, tc)
+{
+	struct cni_call call = {.command = "ADD",
+	    .container = "c",
+	    .ifname = "eth0",
+	    .conf = CNI_CONF};
+	FILE *owner;
+
+	call.host = host = guarded_host(net_new(NET_ENCRYPTED), 1);
+	owner = table_own(host->net, host->ns, "bridge weaved-guard-weave");
+	host_start(host);
+	call.netns = cni_netns(new_pod("")->ns);
+	ATF_CHECK_EQ(11, cni_run(&call)->code); /* try again later */
+	net_run(host->ns, "! ip link | grep vethwepl");
+	pclose(owner);
+	NET_WAIT(20, cni_run(&call)->status == 0);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, link_local);
+	ATF_TP_ADD_TC(tp, bridge_mac);
+	ATF_TP_ADD_TC(tp, table_refused);
 	ATF_TP_ADD_TC(tp, reports);
 	ATF_TP_ADD_TC(tp, mac);
 	ATF_TP_ADD_TC(tp, reserved_group);

@@ -24,6 +24,9 @@
 #define OWN_IPV6 "iif . ether saddr . ip6 saddr @ipv6"
 /* fields of neighbour discovery that directly follows the IPv6 header */
 #define TARGET "@nh,384,128"
+/* link-local addresses without the ff:fe of one that is made from a MAC */
+#define RANDOM_SOURCE "ip6 saddr fe80::/10 @nh,152,16 != 0xfffe"
+#define RANDOM_TARGET "@nh,384,16 0xfe80 @nh,472,16 != 0xfffe"
 #define OPTION "@nh,512,16"
 #define OPTION_MAC "@nh,528,48"
 
@@ -187,6 +190,17 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_rule(batch, chain,
 	    "ip6 nexthdr 44 @nh,336,16 & 0xfff8 != 0 " OWN_IPV6 " accept");
 	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
+	/*
+	 * A pod's kernel may choose such an address (RFC 7217). Nothing shows
+	 * whose it is, so it cannot be allowed. But the pod does not pose.
+	 */
+	refuse(batch, chain,
+	    RANDOM_SOURCE " iif . ether saddr . ip6 saddr != @ipv6",
+	    CTL_REFUSED_PROTOCOL);
+	refuse(batch, chain,
+	    "ip6 saddr :: icmpv6 type 135 " RANDOM_TARGET
+	    " iif . ether saddr . " TARGET " != @ipv6",
+	    CTL_REFUSED_PROTOCOL);
 	nft_add_rule(
 	    batch, chain, "icmpv6 type { 133, 135, 136 } goto discovery");
 	nft_add_rule(batch, chain, OWN_IPV6 " accept");
