@@ -15,12 +15,12 @@
 #include "common/net/netlink.h"
 #include "weaved/netcfg/nft_internal.h"
 
+#include <linux/filter.h>
 #include <linux/netfilter/nfnetlink.h>
 
 /*
  * Size of the buffer in which the kernel's reports of changes wait until we
- * read them, bytes. It is large, because the kernel also reports each of our
- * own changes.
+ * read them, bytes. It is large, because kube-proxy changes much at once.
  */
 #define MONITOR_SIZE (8 << 20)
 #define BATCH_MAX (64 << 20) /* maximum size of a transaction, bytes */
@@ -57,6 +57,7 @@ static struct {
 } nft;
 
 static void set_buffer(struct mnl_socket *, int, int, int);
+static void ignore_own_changes(void);
 static bool receive(struct mnl_socket *, visitor *, void *);
 static void note_answer(const struct nlmsghdr *, void *);
 static void talk(const void *, size_t, struct answer *);
@@ -77,6 +78,29 @@ set_buffer(struct mnl_socket *socket, int forced, int limited, int size)
 		setsockopt(fd, SOL_SOCKET, limited, &size, sizeof(size));
 }
 
+/*
+ * Makes the kernel drop the reports of our own changes. Removing a large table
+ * would overflow any buffer, and we would take that for a foreign change. All
+ * reports in one datagram come from the same transaction.
+ */
+static void
+ignore_own_changes(void)
+{
+	struct sock_filter code[] = {
+	    BPF_STMT(
+		BPF_LD | BPF_W | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_pid)),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K,
+		ntohl(mnl_socket_get_portid(nft.socket)), 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, 0),
+	    BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog program = {
+	    sizeof(code) / sizeof(code[0]), code};
+
+	setsockopt(
+	    nft_fd(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+}
+
 bool
 nft_open(void)
 {
@@ -90,6 +114,7 @@ nft_open(void)
 	    mnl_socket_bind(nft.monitor, 1U << (NFNLGRP_NFTABLES - 1),
 		MNL_SOCKET_AUTOPID) == -1)
 		return false;
+	ignore_own_changes();
 	/* An error need not repeat the whole message that caused it. */
 	mnl_socket_setsockopt(nft.socket, NETLINK_CAP_ACK, &on, sizeof(on));
 	set_buffer(nft.socket, SO_SNDBUFFORCE, SO_SNDBUF, BATCH_MAX);

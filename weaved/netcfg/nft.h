@@ -64,7 +64,7 @@ struct nft_element {
  */
 bool nft_open(void);
 /*
- * Returns a descriptor that becomes readable when any program has changed
+ * Returns a descriptor that becomes readable when another program has changed
  * rules.
  */
 int nft_fd(void);

@@ -4,11 +4,13 @@
  */
 #include <sys/socket.h>
 
+#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "regress/lib/scene.h"
+#include "regress/lib/table_owner.h"
 
 /*
  * Until the kube process has sent the policies, pods can reach only their own
@@ -345,8 +347,71 @@ ATF_TC_BODY(undisturbed, tc)
 	printf("%u datagrams\n", next);
 }
 
+/* A former table that cannot be removed would go on refusing connections. */
+ATF_TC_WITHOUT_HEAD(not_removed);
+ATF_TC_BODY(not_removed, tc)
+{
+	struct scene it = scene_new();
+	FILE *owner;
+
+	it.one->deaf = true;
+	scene_start(&it);
+	owner = table_own(
+	    it.net, it.one->self.ns, "inet weaved-weave-network-policy-2");
+	node_begin(it.one, true);
+	ATF_CHECK(node_commit(it.one) != 0);
+	ATF_CHECK_EQ(0, it.one->state.enforced);
+	pclose(owner);
+	node_begin(it.one, true);
+	ATF_CHECK_EQ(0, node_commit(it.one));
+	ATF_CHECK_EQ(1, it.one->state.enforced);
+}
+
+/*
+ * With as many rules as there is room for, removing the former table must not
+ * look like another program's change. If the kernel dropped its reports, netcfg
+ * would build the table again, and so on for ever.
+ */
+ATF_TC_WITHOUT_HEAD(largest);
+ATF_TC_BODY(largest, tc)
+{
+	struct policy_rule rules[POLICY_RULES_MAX];
+	struct scene it;
+
+	nodes_use_ipv6();
+	it = scene_new();
+	scene_start(&it);
+	for (int round = 0; round < 2; round++) {
+		node_begin(it.one, true);
+		node_set(it.one, 1, POLICY_ADDRESSES);
+		node_member(it.one, 1, it.b->addr, it.b->addr, 0, false);
+		for (uint32_t i = 0, n = 0; i < POLICY_TOTAL_RULES_MAX / 2;
+		     i++) {
+			const uint16_t port = (uint16_t)(i / 2 + 1);
+
+			rules[n++] = (struct policy_rule){.peers = 1,
+			    .protocol = i % 2 ? IPPROTO_TCP : IPPROTO_UDP,
+			    .nports = 1,
+			    .ports = {{port, port}}};
+			if (n < 128)
+				continue;
+			node_chain(it.one, 1, false, rules, n);
+			n = 0;
+		}
+		node_isolate(it.one, it.a->addr, 1, 0);
+		ATF_REQUIRE_EQ(0, node_commit(it.one));
+	}
+	/* The ninth column counts the messages that a socket has lost. */
+	net_run(it.one->self.ns,
+	    "awk 'NR > 1 && $9 > 0 { exit 1 }' /proc/net/netlink");
+	scene_require(&it, it.b, it.a, PORT, true);
+	scene_require(&it, it.c, it.a, PORT, false);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, not_removed);
+	ATF_TP_ADD_TC(tp, largest);
 	ATF_TP_ADD_TC(tp, restart);
 	ATF_TP_ADD_TC(tp, flushed);
 	ATF_TP_ADD_TC(tp, lost_messages);
