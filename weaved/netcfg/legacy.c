@@ -91,6 +91,15 @@ legacy_open(void)
 		legacy.socket = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 }
 
+void
+legacy_appeared(int fd)
+{
+	if (legacy.socket != -1)
+		close(legacy.socket);
+	legacy.socket = fd;
+	legacy.has[0] = true;
+}
+
 static struct ipt_entry *
 entry_at(const struct table *table, unsigned offset)
 {

@@ -14,6 +14,8 @@
  * that later.
  */
 void legacy_open(void);
+/* Call this if the table "filter" has appeared since. Takes over the socket. */
+void legacy_appeared(int fd);
 /*
  * Like foreign_rules_remove_weave(), removes the rules that Weave Net left,
  * with one exception: if "all" is false and the host drops forwarded packets by

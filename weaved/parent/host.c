@@ -22,6 +22,7 @@
  */
 #define BRIDGED "/proc/sys/net/bridge/bridge-nf-call-iptables"
 #define BRIDGED6 "/proc/sys/net/bridge/bridge-nf-call-ip6tables"
+#define LEGACY_TABLES "/proc/self/net/ip_tables_names"
 /*
  * interval for reading these settings of the kernel, s; the kernel does not
  * report when they change
@@ -47,6 +48,7 @@ static struct {
 static bool is_on(const char *, bool);
 static bool switch_on(const char *);
 static void look_for_bypass(void);
+static void look_for_legacy(void);
 static void look(evutil_socket_t, short, void *);
 
 void
@@ -158,6 +160,28 @@ parent_send_bypassed(void)
 	    &message, sizeof(message));
 }
 
+/*
+ * netcfg cannot notice by itself when iptables-legacy is first used, as by a
+ * Docker that starts later: asking the kernel for the table would create it.
+ */
+static void
+look_for_legacy(void)
+{
+	struct spawn *netcfg = parent.procs[PROC_NETCFG];
+	char names[256] = "";
+	static bool told;
+	int fd;
+
+	if (told || spawn_pipe(netcfg) == NULL ||
+	    (fd = open(LEGACY_TABLES, O_RDONLY | O_CLOEXEC)) == -1)
+		return;
+	told = read(fd, names, sizeof(names) - 1) > 0 &&
+	    strstr(names, "filter\n") != NULL;
+	close(fd);
+	if (told && (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
+		spawn_send(netcfg, IMSG_NETCFG_LEGACY, 0, fd, NULL, 0);
+}
+
 static void
 look(evutil_socket_t fd, short what, void *arg)
 {
@@ -167,6 +191,7 @@ look(evutil_socket_t fd, short what, void *arg)
 
 	evtimer_add(warnings.timer, &later);
 	look_for_bypass();
+	look_for_legacy();
 	if (state_is_read_only(parent.state))
 		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
 		    parent.conf->state_directory);

@@ -765,8 +765,26 @@ ATF_TC_BODY(lost_messages, tc)
 	net_run(host->ns, "nft list table inet weaved-weave >/dev/null");
 }
 
+/* Docker starts after the daemon, and is the first to use iptables-legacy. */
+ATF_TC_WITHOUT_HEAD(legacy_later);
+ATF_TC_BODY(legacy_later, tc)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+	char output[8192];
+
+	net_run(host->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
+	host_start(host);
+	ATF_REQUIRE_EQ(0, host_ctl(host, output, sizeof(output), "status"));
+	net_run(host->ns,
+	    "! grep filter /proc/net/ip_tables_names && iptables-legacy -P FORWARD DROP");
+	NET_WAIT(30,
+	    host_ctl(host, output, sizeof(output), "status") == 0 &&
+		strstr(output, "iptables-legacy") != NULL);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, legacy_later);
 	ATF_TP_ADD_TC(tp, believed);
 	ATF_TP_ADD_TC(tp, advertisement);
 	ATF_TP_ADD_TC(tp, read_only);
