@@ -268,6 +268,36 @@ ATF_TC_BODY(asked, tc)
 	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
 }
 
+/* UDP stays dead, but the peer is soon reached by another TCP connection. */
+ATF_TC_WITHOUT_HEAD(speaks_again);
+ATF_TC_BODY(speaks_again, tc)
+{
+	path_start();
+	path.busy = true;
+	path_run(5000);
+	path.most = 0;
+	path.mute = path.now + 500;
+	while (path.liveness.small < 3)
+		path_run(20);
+	ATF_REQUIRE(path.liveness.mute);
+	path.mute = 0;
+	ATF_CHECK(path_until(CAUSE_UDP_SENT, 1600));
+}
+
+/* The peer's frames take another way, and its tests no longer arrive. */
+ATF_TC_WITHOUT_HEAD(carried);
+ATF_TC_BODY(carried, tc)
+{
+	path_start();
+	for (int i = 0; i < 16; i++) {
+		ATF_REQUIRE(!path.blamed);
+		path.received += i < 12 && i % 2 == 0;
+		liveness_carried(&path.liveness, path.received, path.now);
+		path_run(500);
+	}
+	ATF_CHECK_EQ(CAUSE_UDP_RECEIVED, path.liveness.cause);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, good);
@@ -277,6 +307,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, tcp_late);
 	ATF_TP_ADD_TC(tp, hangs);
 	ATF_TP_ADD_TC(tp, queue);
+	ATF_TP_ADD_TC(tp, speaks_again);
+	ATF_TP_ADD_TC(tp, carried);
 	ATF_TP_ADD_TC(tp, asked);
 	ATF_TP_ADD_TC(tp, quiet);
 	return atf_no_error();

@@ -27,6 +27,8 @@
  * assume that the peer's packets get lost.
  */
 #define SILENT 2
+/* The same after this many ms in which only carried frames have come. */
+#define CARRIED 2500
 
 static void liveness_speaks(struct liveness *);
 static void liveness_judge(struct liveness *, uint64_t, bool);
@@ -53,14 +55,16 @@ liveness_heartbeat(struct liveness *liveness, uint64_t received, uint64_t now)
 
 /*
  * Call this when the peer answers over TCP. If it has not done so for a while,
- * starts counting again, because tests and packets that were missing meanwhile
- * say nothing about UDP.
+ * tests and packets that were missing meanwhile say little about UDP. So two
+ * more tests must fail.
  */
 static void
 liveness_speaks(struct liveness *liveness)
 {
 	if (liveness->mute)
-		liveness->small = liveness->silent = 0;
+		liveness->silent = 0;
+	if (liveness->mute && liveness->small >= LOST)
+		liveness->small = LOST - 1;
 	liveness->mute = false;
 }
 
@@ -76,6 +80,8 @@ liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
 		liveness->reached = 0;
 		return;
 	}
+	if (reached == 0)
+		return;
 	/*
 	 * Packets reach the peer, so the tests only wait in its socket. Count
 	 * only the test that was just sent.
@@ -83,6 +89,19 @@ liveness_heard(struct liveness *liveness, bool mute, uint64_t reached)
 	if (liveness->reached != 0 && reached != liveness->reached)
 		liveness->small = 1;
 	liveness->reached = reached;
+}
+
+/* A peer that sends frames also sends tests, and those always go by UDP. */
+void
+liveness_carried(struct liveness *liveness, uint64_t received, uint64_t now)
+{
+	if (liveness->carried == 0 || received != liveness->before_carried) {
+		liveness->before_carried = received;
+		liveness->carried = now;
+	} else if (now >= liveness->carried + CARRIED) {
+		liveness->silent = SILENT;
+		liveness->received = received;
+	}
 }
 
 void

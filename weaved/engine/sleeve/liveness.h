@@ -56,6 +56,8 @@ struct liveness {
 	unsigned heartbeats; /* number of heartbeats that we have sent */
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
+	/* since when only carried frames have come, and "received" then */
+	uint64_t carried, before_carried;
 	uint64_t seen; /* number of packets received up to the last test */
 	/*
 	 * true from liveness_ask() until the peer answers a test of the MTU in
@@ -82,6 +84,9 @@ void liveness_start(struct liveness *liveness, uint64_t now);
  */
 void liveness_heartbeat(
     struct liveness *liveness, uint64_t received, uint64_t now);
+/* Call this for each datagram that has come by a relay or by TCP. */
+void liveness_carried(
+    struct liveness *liveness, uint64_t received, uint64_t now);
 /*
  * Call this when the peer has answered a test. "large" says that the test was
  * at least as large as the MTU in use.
@@ -90,7 +95,7 @@ void liveness_answered(struct liveness *liveness, bool large, uint64_t now);
 /*
  * Call this after each small test. "mute" must be true if the peer has not
  * answered anything over TCP for a while. "reached" is how many of our packets
- * had reached the peer when it last said so, or 0 if it never did.
+ * had reached the peer if it has said so since the last call, else 0.
  */
 void liveness_heard(struct liveness *liveness, bool mute, uint64_t reached);
 /*

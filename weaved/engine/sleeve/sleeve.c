@@ -354,6 +354,7 @@ sleeve_receive_carried(
 	sleeve_receive_one(sleeve, datagram, now);
 	/* A malformed datagram has been counted as bad instead. */
 	sleeve->stats.carried += sleeve_received(sleeve) - by_udp;
+	liveness_carried(&sleeve->liveness, by_udp, now);
 }
 
 /*
