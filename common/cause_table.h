@@ -214,15 +214,16 @@ ROW(108, PATH_OFF_HERE, other, NONE,
     "discovery is off on this host, or it has no address to offer",
     "set discovery: yes")
 ROW(109, PATH_OFF_THERE, other, NONE,
-    "discovery is off at the peer, or it has no address to offer",
-    "set discovery: yes at the peer")
+    "the peer offers no address for a direct path, probably because its "
+    "discovery is off",
+    "run weavectl doctor on the peer")
 ROW(110, PATH_NAT_HERE, other, NONE,
-    "the NAT in front of this host changes ports, and lets no packet of the "
-    "peer in",
+    "the NAT in front of this host changes ports, so it probably lets no packet "
+    "of the peer in",
     "let that NAT forward weaved's TCP and UDP port to this host")
 ROW(111, PATH_NAT_THERE, other, NONE,
-    "the NAT in front of the peer changes ports, and lets no packet of this "
-    "host in",
+    "the NAT in front of the peer changes ports, so it probably lets no packet "
+    "of this host in",
     "let that NAT forward weaved's TCP and UDP port to the peer")
 ROW(112, PATH_BLOCKED, other, NONE,
     "no UDP packet passes between the hosts, probably because of a firewall",
@@ -646,6 +647,12 @@ CLUSTER(509, POD_CIDR,
 CLUSTER(510, PODS_UNCHECKED,
     "weaved cannot check that this node's pods have its network, because the "
     "API server does not let it list pods")
+REFUSAL(511, DNS_PORT,
+    "names are not answered here, because weaved cannot listen on %s: %s; free "
+    "that port or change the setting dns, and restart weaved")
+REFUSAL(512, DNS_ADDRESS,
+    "no container can ask for names, because this host lacks the address %s; "
+    "start Docker if its bridge has it, or change the setting dns")
 
 #undef RENAME
 #undef COMPARE

@@ -80,6 +80,7 @@ static int descriptors_fail(char *, const char *, const char *);
 static bool descriptors_be_patient(int *, int);
 static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
+static int descriptors_open_dns_socket(struct endpoint, int);
 static int descriptors_open_tcp(struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
 static int descriptors_make_udp(struct endpoint, int, bool, char *);
@@ -218,31 +219,51 @@ descriptors_open_http(struct endpoint endpoint, int shared, const char *key,
 	return fd;
 }
 
-int
-descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
-    char error[CONF_ERROR_MAX])
+static int
+descriptors_open_dns_socket(struct endpoint at, int tcp)
 {
-	char address[ENDPOINT_STRLEN];
+	int fd = descriptors_socket(at, tcp ? SOCK_STREAM : SOCK_DGRAM), error;
 	const int on = 1;
 
-	for (int tcp = 0; tcp < 2 && conf->set.dns.port != 0; tcp++) {
-		int fd = descriptors_socket(
-		    conf->set.dns, tcp ? SOCK_STREAM : SOCK_DGRAM);
+	if (fd == -1 ||
+	    (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp, sizeof(tcp)) == 0 &&
+		setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) == 0 &&
+		setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) == 0 &&
+		descriptors_bind(fd, at) == 0 &&
+		(!tcp || listen(fd, LISTEN_BACKLOG) == 0)))
+		return fd;
+	error = errno;
+	close(fd);
+	errno = error;
+	return -1;
+}
 
-		*(tcp ? &fds->dns_tcp : &fds->dns_udp) = fd;
-		if (fd == -1 ||
-		    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &tcp,
-			sizeof(tcp)) == -1 ||
-		    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)) ==
-			-1 ||
-		    setsockopt(fd, IPPROTO_IP, IP_PKTINFO, &on, sizeof(on)) ==
-			-1 ||
-		    descriptors_bind(fd, conf->set.dns) == -1 ||
-		    (tcp && listen(fd, LISTEN_BACKLOG) == -1))
-			return descriptors_fail(error, "dns",
-			    endpoint_format(conf->set.dns, address));
-	}
-	return 0;
+void
+descriptors_open_dns(struct descriptors *fds, struct endpoint at)
+{
+	fds->dns_tcp = -1;
+	fds->dns_udp = at.port == 0 ? -1 : descriptors_open_dns_socket(at, 0);
+	if (fds->dns_udp != -1)
+		fds->dns_tcp = descriptors_open_dns_socket(at, 1);
+	if (at.port == 0 || fds->dns_tcp != -1)
+		return;
+	fds->dns_error = errno;
+	if (fds->dns_udp != -1)
+		close(fds->dns_udp);
+	fds->dns_udp = -1;
+}
+
+bool
+descriptors_lacks_address(struct ipaddr addr)
+{
+	const struct endpoint at = {addr, 0};
+	int fd = descriptors_socket(at, SOCK_DGRAM);
+	bool lacks = fd != -1 && descriptors_bind(fd, at) == -1 &&
+	    errno == EADDRNOTAVAIL;
+
+	if (fd != -1)
+		close(fd);
+	return lacks;
 }
 
 /*

@@ -24,6 +24,7 @@ struct descriptors {
 	int lanes[CTL_LANES_MAX][LANE_FDS];
 	int dns_udp; /* these two are open only with the setting "dns" */
 	int dns_tcp;
+	int dns_error; /* errno if they could not be opened, or 0 */
 	int control; /* listening UNIX socket */
 	/* OFFLOAD_* flags that are configured and that this kernel supports */
 	uint32_t offloads;
@@ -37,8 +38,10 @@ struct descriptors {
 int descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
 /* Opens the responder's sockets. Their address need not exist yet. */
-int descriptors_open_dns(struct descriptors *fds, const struct conf *conf,
-    char error[CONF_ERROR_MAX]);
+/* A failure costs only the names, so it is noted in fds->dns_error. */
+void descriptors_open_dns(struct descriptors *fds, struct endpoint at);
+/* Returns true if no interface of this host has the address. */
+bool descriptors_lacks_address(struct ipaddr addr);
 /* Makes the TAP device. netcfg sets it up. */
 int descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
