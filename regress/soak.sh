@@ -8,9 +8,9 @@
 #
 # SOAK_SECONDS (600) is the duration of cases that run for a fixed time,
 # SOAK_OPERATIONS (100000) the number of operations of the others, SOAK_HOSTS
-# (200) the number of hosts of "large-star" and "large-full". "faults"
-# prints a SOAK_SEED, which repeats its order of events. WEAVER names the
-# program of the original Weave router.
+# (200) the number of hosts of "large-star" and "large-full". "faults" and
+# "networks" print a SOAK_SEED, which repeats their order of events. WEAVER
+# names the program of the original Weave router.
 set -u
 
 build=$(realpath "$1") || exit 2
@@ -32,6 +32,7 @@ large-full	net/mesh/large_test	full	the same with hosts that all know each other
 fair	net/traffic/fair_test	control	connections come and go under a flood of small packets
 churn	net/soak/soak_test	churn	five nodes under random kills and restarts
 faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
+networks	net/mesh/networks_test	random	paths die and return in a random network of NATs and firewalls
 stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
 stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
