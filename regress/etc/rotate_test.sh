@@ -88,8 +88,11 @@ finish_body() {
 atf_test_case first
 first_body() {
 	cluster 'del(.secret) | .nodes |= {a: (.a | .crashed = true)}'
+	rotate 1 'has no password' finish
 	rotate 0 'refused on all 1 nodes'
 	says mine .secret.metadata.name
+	cluster '.nodes |= {a: (.a | .down = true)}'
+	rotate 1 'runs on no node'
 }
 
 refuses() {		# pattern program

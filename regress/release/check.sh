@@ -31,9 +31,9 @@ refuses() {		# pattern command...
 	grep -E -e "$1" <<<"$said" || fail "$said"
 }
 
-clone() {		# directory
+clone() {		# directory [origin]
 	rm -rf "$1"
-	git clone -q --no-tags . "$1"
+	git clone -q --no-tags "${2:-.}" "$1"
 	mkdir "$1/build"
 	ln -s "$build/tools" "$1/build/tools"
 }
@@ -74,7 +74,7 @@ step_twice() {
 	release "$one" | grep -v '^  '
 	(
 		umask 077
-		clone "$two"
+		clone "$two" "$one"
 		TZ=UTC-9 release "$two" >/dev/null
 	)
 	diff "$out/SHA256SUMS" "$two/build/release/SHA256SUMS" || fail "the builds differ"
