@@ -19,7 +19,8 @@ image=$registry/weaved:$(echo "$version" | tr + -)@$digest
 make_chart() {
 	mkdir "$out/chart"
 	git -c tar.umask=022 archive HEAD:etc/helm/weaved | tar -C "$out/chart" -x
-	sed -i "s|^image: .*|image: \"$image\"|" "$out/chart/values.yaml"
+	# Not among the values, which "helm upgrade --reuse-values" would keep.
+	echo "annotations: {weaved/image: \"$image\"}" >>"$out/chart/Chart.yaml"
 	find "$out/chart" -exec touch -d "@$time" {} +
 	helm package "$out/chart" --version "$version" -d "$out" >/dev/null
 	rm -r "$out/chart"

@@ -1,7 +1,7 @@
 # Settings of the chart. docs/kubernetes.md explains them.
 
-# The image, as "make push" prints it. Empty means weaved:VERSION, the name of
-# an archive from "make image" that was imported on the nodes.
+# The image, as "make push" prints it. Empty means the image of the release; in
+# the sources, weaved:VERSION, an archive from "make image" that the nodes have.
 image: ""
 imagePullPolicy: IfNotPresent
 # Names of Secrets in kube-system.

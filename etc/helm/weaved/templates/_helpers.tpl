@@ -29,7 +29,7 @@
 {{- end }}
 
 {{- define "weaved.image" -}}
-{{ .Values.image | default (print "weaved:" .Chart.AppVersion) | quote }}
+{{ .Values.image | default (index .Chart.Annotations "weaved/image") | default (print "weaved:" .Chart.AppVersion) | quote }}
 {{- end }}
 
 {{- define "weaved.pull" -}}
