@@ -227,10 +227,10 @@ ATF_TC_BODY(literal, tc)
 		restart(b, LITERAL);
 		NET_WAIT(60, net_full_mesh(net));
 		ATF_CHECK(!host_log_has(a, "password changed"));
-		ATF_CHECK(host_log_has(a, "patch daemonset weave-net"));
+		ATF_CHECK(host_log_has(a, "kubectl weave rotate-key"));
 		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
 		ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));
-		ATF_CHECK(strstr(out, "\"KEY\"}}}]}]}}}}'") != NULL);
+		ATF_CHECK(strstr(out, "kubectl weave rotate-key") != NULL);
 	}
 	stranger = node(net);
 	strlcpy(stranger->password, LITERAL, sizeof(stranger->password));

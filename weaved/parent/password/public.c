@@ -2,12 +2,9 @@
 
 #include "weaved/parent/password/public.h"
 
-#define NAME_SECRET                                                             \
-	"kubectl set env cannot name a Secret; with its NAME and KEY, run: "    \
-	"kubectl -n kube-system patch daemonset weave-net -p '{\"spec\":"       \
-	"{\"template\":{\"spec\":{\"containers\":[{\"name\":\"weave\",\"env\":" \
-	"[{\"name\":\"WEAVE_PASSWORD\",\"value\":null,\"valueFrom\":"           \
-	"{\"secretKeyRef\":{\"name\":\"NAME\",\"key\":\"KEY\"}}}]}]}}}}'"
+#define NAME_SECRET                                                          \
+	"kubectl set env cannot name a Secret; to repair the DaemonSet and " \
+	"make a new password, run: kubectl weave rotate-key"
 #define MAKE_ONE \
 	"give all hosts a random one, made by: head -c 24 /dev/urandom | base64"
 
