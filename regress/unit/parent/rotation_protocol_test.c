@@ -1324,8 +1324,61 @@ ATF_TC_BODY(one_waits, tc)
 	teardown();
 }
 
+/* Removes the messages that are on their way. Returns the last one. */
+static struct session_body
+intercept(int from, int to)
+{
+	struct session_body body = {0};
+
+	for (size_t n = oldest; n < sent; n++)
+		if (messages[n % MESSAGES].from == from &&
+		    messages[n % MESSAGES].to == to)
+			body = messages[n % MESSAGES].body;
+	forget_messages(from, to);
+	return body;
+}
+
+/*
+ * An abort on a node outside the rotation first asks without an id. A node that
+ * has finished answers that question with "before". If a copy of this answer
+ * counted for the second question, the others would give up the new password.
+ */
+ATF_TC_WITHOUT_HEAD(abort_late_answer);
+ATF_TC_BODY(abort_late_answer, tc)
+{
+	struct session_body ask, late;
+
+	setup(1);
+	unchecked = nodes[4].unknown = true;
+	for (int i = 0; i < NODES - 1; i++)
+		link_set(i, 4, false);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 2, false));
+	ATF_REQUIRE(finish_leading(0, 1));
+	rotation_finishing(nodes[0].rotation, true);
+	ATF_REQUIRE(op_change(&nodes[0], CTL_ROTATE_FINISH, NULL, 0));
+	for (int i = 0; i < ROTATION_LEASE / STEP; i++)
+		run_step(1);
+	for (int i = 0; i < NODES - 1; i++)
+		link_set(i, 4, true);
+	ATF_REQUIRE(lead(4, CTL_ROTATE_ABORT, 0, false));
+	ask = intercept(4, 0);
+	rotation_receive(nodes[0].rotation, nodes[4].name, false, &ask, now);
+	late = intercept(0, 4);
+	ATF_REQUIRE_EQ(ROTATE_MESH_STATE, late.kind);
+	for (int i = 0; i < 20000 / STEP; i++) {
+		rotation_receive(
+		    nodes[4].rotation, nodes[0].name, false, &late, now);
+		intercept(4, 0);
+		run_step(1);
+	}
+	for (int i = 1; i < NODES - 1; i++)
+		ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, nodes[i].live.step);
+	teardown();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, abort_late_answer);
 	ATF_TP_ADD_TC(tp, all_the_way);
 	ATF_TP_ADD_TC(tp, step_by_step);
 	ATF_TP_ADD_TC(tp, missing);

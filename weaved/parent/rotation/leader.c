@@ -496,6 +496,8 @@ join_rotation(struct rotation *rotation)
 		return true;
 	for (size_t i = 0; i < rotation->nmembers; i++)
 		rotation->members[i].answered = false;
+	/* Late answers to the question without the id must not count. */
+	randombytes_buf(rotation->run, sizeof(rotation->run));
 	return false;
 }
 
