@@ -118,6 +118,7 @@ struct imsg_reauth_start {
 	 * re-authentication; otherwise unused
 	 */
 	uint32_t count;
+	uint32_t secondary; /* if we dialled: 1 to use the second password */
 	uint8_t share[KX3_SHARE_LEN]; /* peer's share, if the peer dialled */
 };
 
@@ -179,7 +180,7 @@ _Static_assert(
 _Static_assert(sizeof(struct imsg_kx3_started) == 148, "no padding");
 _Static_assert(sizeof(struct imsg_kx3_finish) == 144, "no padding");
 _Static_assert(sizeof(struct imsg_kx3_finished) == 60 + 224, "no padding");
-_Static_assert(sizeof(struct imsg_reauth_start) == 44, "no padding");
+_Static_assert(sizeof(struct imsg_reauth_start) == 48, "no padding");
 _Static_assert(sizeof(struct imsg_reauth_started) == 152, "no padding");
 _Static_assert(sizeof(struct imsg_reauth_finished) == 88, "no padding");
 

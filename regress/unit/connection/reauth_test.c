@@ -11,6 +11,7 @@
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/rekey.h"
 #include "weaved/engine/connection/wire.h"
+#include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/parent/exchange/kx3.h"
 
 #define SOON (REAUTH_JITTER + 1000)
@@ -591,8 +592,57 @@ ATF_TC_BODY(strengthens, tc)
 	}
 }
 
+/* If every re-authentication fails, the side that dialled gives up. */
+ATF_TC_WITHOUT_HEAD(overdue);
+ATF_TC_BODY(overdue, tc)
+{
+	connect_pair(REKEY_INTERVAL);
+	net.nodes[1].password = "another one";
+	node_set_passwords(&net.nodes[1]);
+	meshes_run(&net, REAUTH_INTERVAL + REAUTH_OVERDUE - 2000);
+	ATF_CHECK(meshes_full(&net, 2));
+	meshes_run(&net, 2000);
+	ATF_CHECK(!node_neighbours(&net, 0, 1));
+	meshes_free(&net);
+}
+
+/* The side that accepted insists, too, if the other one never begins. */
+ATF_TC_WITHOUT_HEAD(left_out);
+ATF_TC_BODY(left_out, tc)
+{
+	connect_pair(REKEY_INTERVAL);
+	reauth_init(&mesh_connection(net.nodes[0].mesh, CONN)->reauth, true,
+	    UINT32_MAX, net.now);
+	meshes_run(&net, REAUTH_INTERVAL + REAUTH_OVERDUE - 2000);
+	ATF_CHECK_EQ(0, net.nodes[1].stopped);
+	meshes_run(&net, 2000);
+	ATF_CHECK_EQ(1, net.nodes[1].stopped);
+	meshes_free(&net);
+}
+
+/* The connection lasts while the peer takes hours to get the new password. */
+ATF_TC_WITHOUT_HEAD(slow_rollout);
+ATF_TC_BODY(slow_rollout, tc)
+{
+	connect_pair(REKEY_INTERVAL);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].password = "another one";
+		net.nodes[i].second = "s3cr3t";
+		node_set_passwords(&net.nodes[i]);
+		node_reauth_all(&net, i);
+		meshes_run(&net,
+		    i == 0 ? 2 * REAUTH_INTERVAL : 2 * REAUTH_RETRY + SOON);
+	}
+	ATF_CHECK_EQ(0, net.nodes[0].stopped + net.nodes[1].stopped);
+	ATF_CHECK_EQ(node_serial("another one"), session_of(1)->keys.serial);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, overdue);
+	ATF_TP_ADD_TC(tp, left_out);
+	ATF_TP_ADD_TC(tp, slow_rollout);
 	ATF_TP_ADD_TC(tp, every_pair);
 	ATF_TP_ADD_TC(tp, reasons);
 	ATF_TP_ADD_TC(tp, hourly);

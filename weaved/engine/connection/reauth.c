@@ -217,6 +217,9 @@ take_result(
 	    randombytes_uniform(reauth->interval < REAUTH_JITTER
 		    ? (uint32_t)reauth->interval
 		    : REAUTH_JITTER);
+	/* The peer may soon accept our first password, too. */
+	if (reauth->second && reauth->due > now + REAUTH_RETRY)
+		reauth->due = now + REAUTH_RETRY;
 	return REAUTH_TELL | REAUTH_DONE;
 }
 

@@ -37,6 +37,8 @@
 #define REAUTH_RETRY 60000
 /* the connection ends if the peer does not answer within this many ms */
 #define REAUTH_SILENCE 30000
+/* the connection ends if a success is overdue by this many ms: three tries */
+#define REAUTH_OVERDUE 150000
 
 enum reauth_state {
 	REAUTH_IDLE,
@@ -63,6 +65,7 @@ enum reauth_state {
 struct reauth {
 	enum reauth_state state;
 	bool outbound; /* we dialled the peer */
+	bool second; /* if we dialled: this try uses our second password */
 	uint32_t count; /* number of the current re-authentication */
 	uint64_t interval;
 	uint64_t due; /* if we dialled: time of the next re-authentication */

@@ -36,11 +36,7 @@ hash_begin(crypto_hash_sha512_state *state, const char *label,
 	crypto_hash_sha512_update(state, number, sizeof(number));
 }
 
-/*
- * Fills in *run for a re-authentication. Sets run->slot to 0, the slot of the
- * primary password, because we use that password whenever we start a
- * re-authentication.
- */
+/* Fills in *run for a re-authentication with the primary password. */
 static void
 run_of(struct kx3 *kx3, const struct session *session, uint32_t count,
     const uint8_t *share, struct run *run)
@@ -92,6 +88,7 @@ kx3_reauth_start(struct kx3 *kx3, const struct imsg_reauth_start *start,
 	}
 	session->tried = started->count = count;
 	run_of(kx3, session, count, start->share, &run);
+	run.slot = start->secondary != 0 && kx3->secrets->has[1];
 	started->result = kx3_run_begin(kx3, &run, now, &opening);
 	started->handle = opening.handle;
 	started->len = opening.len;
