@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
 /* All entries have one size, so that the test needs no parser of its own. */
 struct entry {
-	struct ipt_entry head;
+	_Alignas(struct ipt_entry) uint8_t head[sizeof(struct ipt_entry)];
 	union {
 		struct xt_standard_target standard;
 		struct xt_error_target error;
@@ -71,9 +71,10 @@ static struct entry *
 add(const char *target, int verdict)
 {
 	struct entry *entry = &table[info.num_entries++];
+	struct ipt_entry *head = (void *)entry;
 
-	entry->head.target_offset = offsetof(struct entry, target);
-	entry->head.next_offset = sizeof(*entry);
+	head->target_offset = offsetof(struct entry, target);
+	head->next_offset = sizeof(*entry);
 	strlcpy(entry->target.error.target.u.user.name, target,
 	    XT_EXTENSION_MAXNAMELEN);
 	entry->target.standard.verdict = verdict;
@@ -99,7 +100,7 @@ add_rule(uint8_t kind, uint8_t bits)
 	    kind % 5 == 1       ? DROP
 		: kind % 5 == 2 ? ACCEPT
 				: kind / 5);
-	struct ipt_ip *ip = &entry->head.ip;
+	struct ipt_ip *ip = &((struct ipt_entry *)(void *)entry)->ip;
 
 	strlcpy(ip->iniface, links[bits & 3], IFNAMSIZ);
 	strlcpy(ip->outiface, links[bits >> 2 & 3], IFNAMSIZ);
