@@ -105,6 +105,7 @@ static uint16_t set_has(const struct set *, uint32_t);
 static void set_note(struct set *, uint32_t, uint16_t);
 static void set_update(struct compiler *, struct set *, const struct address *);
 static void send_networks(struct compiler *, struct set *, const struct term *);
+static void set_add_pods(struct compiler *, struct set *);
 static void set_fill(struct compiler *, struct set *);
 static struct set *set_get(struct compiler *, struct term *);
 static void set_free(struct compiler *, struct set *);
@@ -373,6 +374,23 @@ send_networks(
 	use(compiler, TABLE_MEMBERS, set->n);
 }
 
+/* Most policies name few namespaces, so skip the pods of the others. */
+static void
+set_add_pods(struct compiler *compiler, struct set *set)
+{
+	struct namespace *namespace;
+	struct pod *pod;
+
+	RB_FOREACH(namespace, namespace_tree, &compiler->cluster->namespaces) {
+		if (set->term->kind == TERM_PEERS &&
+		    !peers_select(set->term, namespace))
+			continue;
+		RB_FOREACH(pod, pod_tree, &namespace->pods)
+			if (pod->address != NULL)
+				set_update(compiler, set, pod->address);
+	}
+}
+
 /* Sends a new set and its members to the netcfg process. */
 static void
 set_fill(struct compiler *compiler, struct set *set)
@@ -394,9 +412,7 @@ set_fill(struct compiler *compiler, struct set *set)
 		if (set->term->kind == TERM_NAMED_PORT)
 			message.kind = POLICY_ADDRESS_PORTS;
 		emit(compiler, POLICY_SET, &message, sizeof(message));
-		for (uint32_t i = 0; i < cluster->nslots; i++)
-			if (cluster->slots[i] != NULL)
-				set_update(compiler, set, cluster->slots[i]);
+		set_add_pods(compiler, set);
 	}
 	members_flush(compiler, &compiler->added);
 }

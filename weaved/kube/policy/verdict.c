@@ -2,6 +2,7 @@
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/verdict.h"
 
+static bool peer_selects(const struct term *, const struct namespace *);
 static bool peer_is(const struct term *, const struct pod *);
 static bool peer_list_has(
     const struct term *, const struct party *, enum direction);
@@ -26,17 +27,32 @@ policy_isolates(const struct policy *policy, const struct pod *pod,
  * selector matches them, except the one that selects all namespaces.
  */
 static bool
-peer_is(const struct term *peer, const struct pod *pod)
+peer_selects(const struct term *peer, const struct namespace *namespace)
 {
 	const struct term *namespaces = peer->parts[0];
-	const struct term *labels = pod->namespace->labels;
 
-	if (namespaces->kind == TERM_TEXT ? namespaces != pod->namespace->name
-					  : namespaces->nparts > 0 &&
-		    (labels == NULL || !selector_matches(namespaces, labels)))
-		return false;
-	return peer->parts[1]->nparts == 0 ||
-	    selector_matches(peer->parts[1], pod->labels);
+	if (namespaces->kind == TERM_TEXT)
+		return namespaces == namespace->name;
+	return namespaces->nparts == 0 ||
+	    (namespace->labels != NULL &&
+		selector_matches(namespaces, namespace->labels));
+}
+
+bool
+peers_select(const struct term *peers, const struct namespace *namespace)
+{
+	for (uint32_t i = 0; i < peers->nparts; i++)
+		if (peer_selects(peers->parts[i], namespace))
+			return true;
+	return false;
+}
+
+static bool
+peer_is(const struct term *peer, const struct pod *pod)
+{
+	return peer_selects(peer, pod->namespace) &&
+	    (peer->parts[1]->nparts == 0 ||
+		selector_matches(peer->parts[1], pod->labels));
 }
 
 bool

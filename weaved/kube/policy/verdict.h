@@ -77,5 +77,7 @@ bool policy_isolates(const struct policy *policy, const struct pod *pod,
     enum direction direction);
 /* Returns true if the pod is among "peers", a term of the kind TERM_PEERS. */
 bool peers_have(const struct term *peers, const struct pod *pod);
+/* Returns true if pods of this namespace can be among them. */
+bool peers_select(const struct term *peers, const struct namespace *namespace);
 
 #endif
