@@ -443,6 +443,7 @@ call_set(struct api_call *call, const char *method, const char *path,
 	SET(CURLOPT_URL, url);
 	SET(CURLOPT_CUSTOMREQUEST, method);
 	SET(CURLOPT_PROXY, "");
+	SET(CURLOPT_ACCEPT_ENCODING, "gzip");
 	SET(CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
 	SET(CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 	SET(CURLOPT_SSL_VERIFYPEER, 1L);
