@@ -127,6 +127,13 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		    READY_WHY_MAX);
 		return false;
 	}
+	/* Only the first reading counts: later the API server may be away. */
+	if (policies != NULL && policies->state == CTL_NETPOL_READING &&
+	    policies->changed == 0) {
+		strlcpy(why, "weaved has not read the network policies yet",
+		    READY_WHY_MAX);
+		return false;
+	}
 	if (policies != NULL && policies->isolated > 0 &&
 	    (policies->state == CTL_NETPOL_REFUSED ||
 		policies->state == CTL_NETPOL_BYPASSED)) {

@@ -406,8 +406,10 @@ ATF_TC_BODY(ready, tc)
 ATF_TC_WITHOUT_HEAD(network_policies);
 ATF_TC_BODY(network_policies, tc)
 {
-	struct ctl_netpol row = {
-	    .errors = 3, .blocked = 7, .outdated_since = 1700000000};
+	struct ctl_netpol row = {.changed = 1,
+	    .errors = 3,
+	    .blocked = 7,
+	    .outdated_since = 1700000000};
 	struct report report = report_new();
 	char why[READY_WHY_MAX], *text = report_metrics(&report);
 
