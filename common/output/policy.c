@@ -118,7 +118,12 @@ output_policies_text(const struct report *report, FILE *out)
 		fprintf(out, "        Refused: %s\n",
 		    text_clean(row->refused, refused));
 	/* Before everything has been read, these numbers would be too low. */
-	if (row->state != CTL_NETPOL_READING)
+	if (row->state != CTL_NETPOL_READING && row->policies == 0)
+		fprintf(out,
+		    "   IsolatedPods: %u on this host\n"
+		    "       Policies: 0\n",
+		    row->isolated);
+	else if (row->state != CTL_NETPOL_READING)
 		fprintf(out,
 		    "   IsolatedPods: %u on this host\n"
 		    "       Policies: %u, in a cluster of %u pods and %u "
@@ -211,9 +216,11 @@ describe_end(const struct report *report, const struct ctl_opinion *row,
 
 	address_of(report, row->ingress, row->addr, addr);
 	text_clean(row->object, clean);
-	if (strcmp(addr, NO_ADDRESS) == 0)
+	/* Without policies, a pod of another node has an unknown address. */
+	if (strcmp(addr, NO_ADDRESS) == 0 &&
+	    row->verdict != CTL_VERDICT_NO_POLICY)
 		snprintf(text, size, "%s (no address yet)", clean);
-	else if (strcmp(addr, clean) == 0)
+	else if (strcmp(addr, NO_ADDRESS) == 0 || strcmp(addr, clean) == 0)
 		snprintf(text, size, "%s", clean);
 	else
 		snprintf(text, size, "%s (%s)", clean, addr);

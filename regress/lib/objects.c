@@ -33,6 +33,8 @@ struct list {
 struct objects {
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
+	bool held; /* see objects_hold() */
+	unsigned asked; /* see objects_asked() */
 	unsigned version;
 	struct list lists[3];
 };
@@ -211,6 +213,26 @@ is_selected(const json_t *object, const char *path)
 	    strncmp(node, wanted, strlen(node)) == 0;
 }
 
+void
+objects_hold(struct objects *objects, bool held)
+{
+	pthread_mutex_lock(&objects->lock);
+	objects->held = held;
+	pthread_cond_broadcast(&objects->changed);
+	pthread_mutex_unlock(&objects->lock);
+}
+
+unsigned
+objects_asked(struct objects *objects)
+{
+	unsigned asked;
+
+	pthread_mutex_lock(&objects->lock);
+	asked = objects->asked;
+	pthread_mutex_unlock(&objects->lock);
+	return asked;
+}
+
 char *
 objects_page(struct objects *objects, const char *path)
 {
@@ -224,6 +246,10 @@ objects_page(struct objects *objects, const char *path)
 
 	pthread_mutex_lock(&objects->lock);
 	list = list_of_path(objects, path);
+	if (strcmp(list->name, "pods") == 0 &&
+	    strstr(path, "fieldSelector") == NULL)
+		for (objects->asked++; objects->held;)
+			pthread_cond_wait(&objects->changed, &objects->lock);
 	for (; i < list->n && json_array_size(items) < most; i++)
 		if (list->objects[i].json != NULL &&
 		    is_selected(list->objects[i].json, path))

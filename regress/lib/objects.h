@@ -24,6 +24,10 @@ void objects_add(struct objects *objects, const char *list, json_t *object);
 /* Deletes an object. If it is a namespace, "namespace" is NULL. */
 void objects_delete(struct objects *objects, const char *list,
     const char *namespace, const char *name);
+/* While "held" is true, requests for the pods of all nodes get no answer. */
+void objects_hold(struct objects *objects, bool held);
+/* Returns how many pages of the pods of all nodes have been requested. */
+unsigned objects_asked(struct objects *objects);
 /* Returns true if path names the list of pods, namespaces or policies. */
 bool objects_serve(const char *path);
 /* Returns the page of a list that the path asks for. The caller frees it. */

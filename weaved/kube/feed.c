@@ -94,6 +94,7 @@ feed_cancel(void *arg)
 	if (feed->call != NULL)
 		api_cancel(server, feed->call);
 	feed->call = NULL;
+	event_active(feed->timer, EV_TIMEOUT, 0);
 }
 
 /*

@@ -15,6 +15,7 @@
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
 /* size of the URL-escaped token that requests a list's next page, bytes */
 #define CONTINUE_MAX 4096
+#define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
 #define PATH_MAX_LEN (CONTINUE_MAX + 512)
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
 #define HTTP_OK 200
@@ -64,6 +65,8 @@ struct watcher {
 	char version[VERSION_MAX];
 	/* token of the next page, or empty for the first one */
 	char next[CONTINUE_MAX];
+	char selector[SELECTOR_MAX]; /* empty if all objects are wanted */
+	bool selected; /* the last complete list was read with a selector */
 	struct sieve sieve;
 	bool paged; /* the present page of the list is complete */
 	struct log_limit limit;
@@ -179,6 +182,31 @@ watcher_warn(
 		    kind->plural, watcher->omitted.first, kind->left_out);
 }
 
+/* No node has a name that a URL would need to escape. */
+void
+watcher_select(struct watcher *watcher, const char *node)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789.-";
+	bool select = node != NULL && node[strspn(node, plain)] == '\0';
+
+	if (select == (watcher->selector[0] != '\0'))
+		return;
+	watcher->selector[0] = watcher->version[0] = watcher->next[0] = '\0';
+	if (select)
+		snprintf(watcher->selector, sizeof(watcher->selector),
+		    "fieldSelector=spec.nodeName%%3D%s&", node);
+	watcher->ops->cancel(watcher->arg);
+	if (watcher->state != WATCH_WAITING)
+		watcher->retry_at = 0;
+	watcher->state = WATCH_WAITING;
+}
+
+bool
+watcher_selected(const struct watcher *watcher)
+{
+	return watcher->selected;
+}
+
 uint64_t
 watcher_heard(const struct watcher *watcher)
 {
@@ -203,8 +231,8 @@ static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
-	const char *query =
-	    watcher->kind->query == NULL ? "" : watcher->kind->query;
+	const char *query = watcher->kind->query == NULL ? watcher->selector
+							 : watcher->kind->query;
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
@@ -230,9 +258,18 @@ watcher_get(struct watcher *watcher, uint64_t now)
 		watcher->freed = false;
 		watcher->listed = 0;
 	}
+	/*
+	 * With version 0 the server answers from its cache, which has an index
+	 * of nodes; otherwise it may read every object from etcd. But the cache
+	 * knows no pages, and may be older than what we have already.
+	 */
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
 	    query, watcher->kind->page,
-	    watcher->next[0] == '\0' ? "" : "&continue=", watcher->next);
+	    watcher->next[0] != '\0' ? "&continue="
+		: watcher->selector[0] != '\0' && !watcher->synced
+		? "&resourceVersion=0"
+		: "",
+	    watcher->next);
 	watcher->ops->get(watcher->arg, path, GET_SECONDS);
 }
 
@@ -452,6 +489,7 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_hear(watcher, now);
 		watcher->backoff = 0;
 		watcher->synced = true;
+		watcher->selected = watcher->selector[0] != '\0';
 		watcher_tell(watcher, WATCH_LISTED, now);
 	}
 	watcher->state = WATCH_WAITING;

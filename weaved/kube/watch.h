@@ -73,6 +73,7 @@ struct watcher_ops {
 	 * time.
 	 */
 	void (*get)(void *arg, const char *path, unsigned seconds);
+	/* Ends the GET, if there is one. watcher_tick() must follow soon. */
 	void (*cancel)(void *arg);
 	uint32_t (*random)(void *arg, uint32_t bound);
 };
@@ -120,6 +121,13 @@ void watcher_hold(struct watcher *watcher, uint64_t until);
  */
 void watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now);
+/*
+ * Reads only the pods of this node from now on, or all objects if it is NULL. A
+ * change makes the watcher read the list again.
+ */
+void watcher_select(struct watcher *watcher, const char *node);
+/* Returns true if the last complete list had only the pods of one node. */
+bool watcher_selected(const struct watcher *watcher);
 /* Returns true once the list has been read. */
 bool watcher_synced(const struct watcher *watcher);
 /*

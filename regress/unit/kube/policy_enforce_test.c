@@ -14,6 +14,7 @@
 #include "common/log.h"
 #include "regress/lib/told.h"
 #include "weaved/kube/policy/enforce.h"
+#include "weaved/kube/policy/scope.h"
 #include "weaved/kube/sieve.h"
 
 #define LIST(items) \
@@ -34,6 +35,7 @@ static struct {
 	struct told *told;
 	uint64_t now;
 	char path[ENFORCER_LISTS][512]; /* current request's path, or empty */
+	bool cancelled; /* a watcher needs another tick */
 	size_t messages;
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */
 	unsigned forbidden;
@@ -55,6 +57,7 @@ static void
 it_cancel(void *arg)
 {
 	*(char *)arg = '\0';
+	it.cancelled = true;
 }
 
 static uint32_t
@@ -123,6 +126,7 @@ begin(void)
 	it.enforcer = enforcer_new("here", &ops, NULL);
 	ATF_REQUIRE(it.enforcer != NULL);
 	enforcer_connected(it.enforcer, it.now);
+	watcher_tick(it.watchers[ENFORCER_PODS], it.now);
 	enforcer_tick(it.enforcer, it.now);
 }
 
@@ -144,7 +148,10 @@ tick(void)
 	for (size_t i = 0; i < it.nwatchers; i++)
 		if ((due = watcher_tick(it.watchers[i], it.now)) < next)
 			next = due;
+	it.cancelled = false;
 	due = enforcer_tick(it.enforcer, it.now);
+	if (it.cancelled)
+		return it.now;
 	return due < next ? due : next;
 }
 
@@ -667,8 +674,113 @@ ATF_TC_BODY(huge_pod, tc)
 	end();
 }
 
+/* Returns true if the present request is for the pods of our node only. */
+static bool
+asks_for_ours(void)
+{
+	ATF_REQUIRE(it.path[ENFORCER_PODS][0] != '\0');
+	return strstr(it.path[ENFORCER_PODS], "spec.nodeName%3Dhere") != NULL;
+}
+
+/* All pods are read from the first policy until after the last. */
+ATF_TC_WITHOUT_HEAD(scope);
+ATF_TC_BODY(scope, tc)
+{
+	static const char ours[] = LIST(POD("a", "10.32.0.1"));
+
+	begin();
+	pass(1);
+	ATF_CHECK(asks_for_ours());
+	ATF_CHECK(strstr(it.path[ENFORCER_PODS], "resourceVersion=0") != NULL);
+	answer(ENFORCER_PODS, 200, ours);
+	answer(ENFORCER_NAMESPACES, 200, LIST(""));
+	answer(ENFORCER_POLICIES, 200, LIST(""));
+	pass(100);
+	result(0);
+	ATF_CHECK(asks_for_ours() && state() == CTL_NETPOL_ENFORCED);
+
+	event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("p")));
+	pass(100);
+	ATF_CHECK_EQ(1, told_pods(it.told));
+	result(0);
+	ATF_CHECK(!asks_for_ours() && state() == CTL_NETPOL_INCOMPLETE);
+	ATF_CHECK(strstr(it.path[ENFORCER_PODS], "resourceVersion") == NULL);
+	/* A new pod's containers would not reach their peers yet. */
+	enforcer_place(it.enforcer, 7,
+	    &(struct ctl_pod){
+		.namespace = "x", .name = "a", .addr = 0x0a200001},
+	    it.now);
+	pass(100);
+	if (it.serial != 0)
+		result(0);
+	ATF_CHECK_EQ(0, it.placed);
+	answer(ENFORCER_PODS, 200, ours);
+	pass(100);
+	if (it.serial != 0)
+		result(0);
+	ATF_CHECK(it.placed == 7 && state() == CTL_NETPOL_ENFORCED);
+
+	event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	pass(100);
+	result(0);
+	pass(SCOPE_LINGER_MS - 1000);
+	ATF_CHECK(!asks_for_ours());
+	pass(1000);
+	ATF_CHECK(asks_for_ours());
+	ATF_CHECK(strstr(it.path[ENFORCER_PODS], "resourceVersion") == NULL);
+	/* A policy comes while the shorter list is on its way. */
+	event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("q")));
+	pass(100);
+	ATF_CHECK(!asks_for_ours() && told_pods(it.told) == 1);
+	end();
+}
+
+/* Returns when one of 1,000 nodes asks for all pods after this policy, ms. */
+static uint64_t
+delay_after(const char *policy)
+{
+	struct scope scope = {0};
+	struct cluster *cluster = cluster_new("here");
+	struct watcher *pods;
+	json_t *objects[] = {json_loads(POD("a", "10.32.0.1"), 0, NULL),
+	    json_loads(policy, 0, NULL)};
+	uint64_t at;
+
+	memset(&it, 0, sizeof(it));
+	pods = it_watch(NULL, &pods_watch, cluster, NULL, NULL);
+	pods_watch.put(cluster, objects[0]);
+	policies_watch.put(cluster, objects[1]);
+	at = scope_tick(&scope, cluster, pods, 1000, 1);
+	json_decref(objects[0]);
+	json_decref(objects[1]);
+	watcher_free(pods);
+	cluster_free(cluster);
+	return at == UINT64_MAX ? 0 : at - 1;
+}
+
+ATF_TC_WITHOUT_HEAD(not_all_at_once);
+ATF_TC_BODY(not_all_at_once, tc)
+{
+	size_t late = 0, late_concerned = 0;
+	uint64_t ms;
+
+	log_set_level(LOGLEVEL_ERROR);
+	for (int i = 0; i < 200; i++) {
+		ms = delay_after("{" META("y", "p") ",\"spec\":{}}") / 500;
+		ATF_REQUIRE(ms / 2 < SCOPE_SPREAD_MS);
+		late += ms >= SCOPE_SPREAD_MS;
+		ms = delay_after(POLICY("p")) / 500;
+		ATF_REQUIRE(ms / 2 < SCOPE_URGENT_MS);
+		late_concerned += ms >= SCOPE_URGENT_MS;
+	}
+	ATF_CHECK(late > 40 && late < 160);
+	ATF_CHECK(late_concerned > 40 && late_concerned < 160);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, scope);
+	ATF_TP_ADD_TC(tp, not_all_at_once);
 	ATF_TP_ADD_TC(tp, huge_pod);
 	ATF_TP_ADD_TC(tp, unconfirmed);
 	ATF_TP_ADD_TC(tp, unlisted);

@@ -170,6 +170,7 @@ struct cluster {
 	TAILQ_HEAD(, place) places; /* in the order in which they were added */
 	size_t nplaces;
 	size_t npods;
+	bool only_ours; /* the pods of other nodes are missing; see scope.h */
 	size_t nnamespaces;
 	size_t npolicies;
 	uint32_t pods_round;

@@ -9,6 +9,7 @@
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"
+#include "weaved/kube/policy/scope.h"
 
 /* ms until we try a refused change again; doubles with each further refusal */
 #define RETRY_MS 1000
@@ -50,6 +51,9 @@ struct enforcer {
 	struct watcher *watchers[ENFORCER_LISTS];
 	TAILQ_HEAD(, message) out;
 	TAILQ_HEAD(, wait) waits;
+	struct scope scope;
+	size_t nodes; /* in the cluster */
+	bool synced; /* see enforcer_synced() */
 	bool connected;
 	bool forbidden; /* we have sent POLICY_FORBIDDEN to netcfg */
 	/*
@@ -83,6 +87,7 @@ static void wait_end(struct enforcer *, struct wait *, bool);
 static void wait_expire(struct enforcer *, struct wait *);
 static void enforcer_run(struct enforcer *, uint64_t);
 static void enforcer_refuse(struct enforcer *, uint64_t);
+static uint64_t enforcer_select(struct enforcer *, uint64_t);
 static uint64_t enforcer_listen(struct enforcer *, uint64_t);
 
 static const struct watch_kind *const kinds[ENFORCER_LISTS] = {
@@ -114,6 +119,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		enforcer->watchers[i] = ops->watch(
 		    arg, kinds[i], enforcer->cluster, enforcer_hear, enforcer);
+	enforcer_select(enforcer, 0);
 	return enforcer;
 }
 
@@ -154,8 +160,12 @@ enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 		enforcer->refused_since = now;
 	if (now - enforcer->refused_since < FORBIDDEN_MS)
 		return;
-	while (watcher_synced(enforcer->watchers[list]))
+	while (
+	    list < ENFORCER_LISTS && watcher_synced(enforcer->watchers[list]))
 		list++;
+	/* We may read the pods of our node, but not the others. */
+	if (list == ENFORCER_LISTS)
+		list = ENFORCER_PODS;
 	enforcer->forbidden = true;
 	log_warn("network policies are off, because the API server does not "
 		 "let weaved read the %s; apply the Kubernetes manifest of "
@@ -167,10 +177,25 @@ enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 bool
 enforcer_synced(const struct enforcer *enforcer)
 {
+	return enforcer->synced;
+}
+
+/*
+ * The first rules need all pods that matter, because they replace those of an
+ * earlier process, under which our pods have connections.
+ */
+static uint64_t
+enforcer_select(struct enforcer *enforcer, uint64_t now)
+{
+	uint64_t next = scope_tick(&enforcer->scope, enforcer->cluster,
+	    enforcer->watchers[ENFORCER_PODS],
+	    enforcer->synced ? enforcer->nodes : 0, now);
+	bool synced = !scope_is_short(enforcer->cluster);
+
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		if (!watcher_synced(enforcer->watchers[i]))
-			return false;
-	return true;
+		synced &= watcher_synced(enforcer->watchers[i]);
+	enforcer->synced |= synced;
+	return next;
 }
 
 const struct cluster *
@@ -382,8 +407,9 @@ static bool
 wait_ready(const struct enforcer *enforcer, const struct wait *wait)
 {
 	return wait->pod.gone ||
-	    cluster_pod(
-		enforcer->cluster, wait->pod.namespace, wait->pod.name) != NULL;
+	    (!scope_is_short(enforcer->cluster) &&
+		cluster_pod(enforcer->cluster, wait->pod.namespace,
+		    wait->pod.name) != NULL);
 }
 
 static void
@@ -442,13 +468,13 @@ enforcer_listen(struct enforcer *enforcer, uint64_t now)
 uint64_t
 enforcer_tick(struct enforcer *enforcer, uint64_t now)
 {
-	uint64_t next = UINT64_MAX, due;
+	uint64_t next = enforcer_select(enforcer, now), due;
 	struct wait *wait;
 
 	while ((wait = TAILQ_FIRST(&enforcer->waits)) != NULL &&
 	    wait->until <= now)
 		wait_expire(enforcer, wait);
-	if (wait != NULL)
+	if (wait != NULL && wait->until < next)
 		next = wait->until;
 	if ((due = enforcer_listen(enforcer, now)) < next)
 		next = due;
@@ -486,6 +512,7 @@ void
 enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now)
 {
+	enforcer->nodes = nodes_count(nodes);
 	if (!bridges_set(enforcer->cluster, nodes))
 		enforcer->ops->no_memory(enforcer->arg);
 	if (enforcer->cluster->changed != NULL)
@@ -503,7 +530,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	const struct cluster *cluster = enforcer->cluster;
 	bool refused = enforcer->backoff != 0 ||
 	    (netcfg->refused > 0 && !netcfg->enforced);
-	bool complete = true;
+	bool complete = !scope_is_short(cluster);
 
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);

@@ -6,6 +6,7 @@
 #include "common/addr.h"
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/scope.h"
 #include "weaved/kube/policy/verdict.h"
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
@@ -21,7 +22,7 @@ static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
 static struct opinion judge(
     const struct cluster *, const struct connection *, enum direction);
 static void explain_side(const struct cluster *, const struct connection *,
-    enum direction, explain_row *, void *);
+    enum direction, const char *, explain_row *, void *);
 
 static const enum ctl_verdict verdicts[] = {
     [VERDICT_NO_POD] = CTL_VERDICT_NO_POD,
@@ -106,8 +107,9 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 	snprintf(
 	    namespace, sizeof(namespace), "%.*s", (int)(slash - text), text);
 	if ((pod = cluster_pod(cluster, namespace, slash + 1)) == NULL) {
+		*party = (struct party){0};
 		reason_set_detail(why, CAUSE_NO_POD, "%s", text);
-		return false;
+		return cluster->only_ours;
 	}
 	*party = (struct party){pod, pod_addr(pod)};
 	node = pod->host_network ? bridges_find_node(cluster, pod->node, ipv6)
@@ -172,9 +174,10 @@ judge(const struct cluster *cluster, const struct connection *connection,
 	return opinion;
 }
 
+/* "asked" is how the question has named this side. */
 static void
 explain_side(const struct cluster *cluster, const struct connection *connection,
-    enum direction direction, explain_row *row, void *arg)
+    enum direction direction, const char *asked, explain_row *row, void *arg)
 {
 	const struct party *party =
 	    direction == INGRESS ? &connection->server : &connection->client;
@@ -190,6 +193,12 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	size_t n = 0;
 
 	describe(party, answer.object);
+	/* Without policies, the pods of other nodes are not known. */
+	if (party->pod == NULL && cluster->only_ours) {
+		answer.verdict = CTL_VERDICT_NO_POLICY;
+		if (strchr(asked, '/') != NULL)
+			strlcpy(answer.object, asked, sizeof(answer.object));
+	}
 	if (opinion.policy != NULL)
 		describe_policy(opinion.policy, answer.policy);
 	row(arg, CTL_OPINION, &answer, sizeof(answer));
@@ -217,13 +226,17 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	    ? ipaddr_is_ipv6(addr)
 	    : cluster->twins.only;
 
+	if (scope_is_short(cluster)) {
+		reason_set(why, CAUSE_POLICIES_READING);
+		return;
+	}
 	if (!party_find(
 		cluster, question->client, ipv6, &connection.client, why) ||
 	    !party_find(
 		cluster, question->server, ipv6, &connection.server, why))
 		return;
-	explain_side(cluster, &connection, EGRESS, row, arg);
-	explain_side(cluster, &connection, INGRESS, row, arg);
+	explain_side(cluster, &connection, EGRESS, question->client, row, arg);
+	explain_side(cluster, &connection, INGRESS, question->server, row, arg);
 	reason_set(why, CAUSE_NONE);
 }
 

@@ -1,0 +1,144 @@
+/*
+ * A node reads the pods of other nodes only if there are network policies, and
+ * is ready only when it has read what it needs.
+ */
+#include <signal.h>
+#include <string.h>
+
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/traffic.h"
+#include "regress/lib/web.h"
+
+#define METRICS "127.0.0.1:6782"
+
+static struct {
+	struct kubeapi *api;
+	struct objects *objects;
+	struct host *host;
+	struct pod *db, *other, *web; /* "web" is on another node */
+} it;
+
+static void
+put_pod(const struct pod *pod, const char *name, const char *node)
+{
+	objects_put(it.objects, "pods",
+	    json_pack("{s:{s:s, s:s, s:{s:s}}, s:{s:s}, s:{s:s, s:s}}",
+		"metadata", "namespace", "shop", "name", name, "labels", "app",
+		name, "spec", "nodeName", node, "status", "phase", "Running",
+		"podIP", pod->address));
+}
+
+/* Only "web" may reach "db". */
+static void
+put_policy(void)
+{
+	objects_put(it.objects, "networkpolicies",
+	    json_pack(
+		"{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[{s:[{s:{s:{s:s}}}]}]}}",
+		"metadata", "namespace", "shop", "name", "db", "spec",
+		"podSelector", "matchLabels", "app", "db", "ingress", "from",
+		"podSelector", "matchLabels", "app", "web"));
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	char output[4096];
+
+	host_ctl(it.host, output, sizeof(output), command);
+	return strstr(output, text) != NULL;
+}
+
+static bool
+readyz(int status, const char *text)
+{
+	const struct web *page = web_get(it.host, METRICS, "/readyz");
+
+	return page->status == status && strstr(page->body, text) != NULL;
+}
+
+static void
+begin(void)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *far;
+
+	it.api = kubeapi_new(net_host(net));
+	it.objects = kubeapi_objects(it.api);
+	it.host = net_host(net);
+	kubeapi_option(it.api, it.host);
+	host_option(it.host, "expect-npc", "yes");
+	host_option(it.host, "metrics", METRICS);
+	kubeapi_node(it.api, "host2", it.host->address);
+	far = net_host(net);
+	host_peer(far, it.host->address);
+	host_start(it.host);
+	host_start(far);
+	it.db = net_pod(it.host, 1376);
+	it.other = net_pod(it.host, 1376);
+	it.web = net_pod(far, 1376);
+	put_pod(it.db, "db", "host2");
+	put_pod(it.other, "other", "host2");
+	put_pod(it.web, "web", "host3");
+	NET_WAIT(30, readyz(200, "ready"));
+	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(30, pod_sends_udp(it.other, it.db, 100));
+}
+
+/* The first policy isolates its pod while the long list is still on its way. */
+ATF_TC_WITHOUT_HEAD(first_policy);
+ATF_TC_BODY(first_policy, tc)
+{
+	begin();
+	ATF_CHECK(says("policy", "Policies: 0\n"));
+	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	    "from shop/web: allowed, because no policy"));
+	ATF_CHECK_EQ(0, objects_asked(it.objects));
+	objects_hold(it.objects, true);
+	put_policy();
+	NET_WAIT(30, !pod_sends_udp(it.other, it.db, 100));
+	NET_WAIT(30, says("policy", "not all in force"));
+	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	    cause_words(CAUSE_POLICIES_READING)));
+	NET_WAIT(30, readyz(200, "ready"));
+	objects_hold(it.objects, false);
+	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	ATF_CHECK(!pod_sends_udp(it.other, it.db, 100));
+	NET_WAIT(30, says("policy", "Status: in force\n"));
+}
+
+/* Meanwhile the former rules stay, which admit a pod of another node. */
+ATF_TC_WITHOUT_HEAD(ready_after_reading);
+ATF_TC_BODY(ready_after_reading, tc)
+{
+	unsigned asked;
+
+	begin();
+	put_policy();
+	NET_WAIT(30, says("policy", "cluster of 3 pods"));
+	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	asked = objects_asked(it.objects);
+	objects_hold(it.objects, true);
+	host_stop(it.host);
+	host_start(it.host);
+	NET_WAIT(30, objects_asked(it.objects) > asked);
+	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(30, readyz(503, "has not read the network policies"));
+	objects_hold(it.objects, false);
+	NET_WAIT(30, readyz(200, "ready"));
+
+	/* A running node stays ready if kube restarts without a server. */
+	kubeapi_pause(it.api);
+	ATF_REQUIRE(kill(host_process(it.host, "kube"), SIGKILL) == 0);
+	NET_WAIT(30, says("policy", "weaved is reading"));
+	NET_WAIT(30, says("status", cause_words(CAUSE_WATCH_STUCK)));
+	ATF_CHECK(says("policy", "LastChange"));
+	NET_WAIT(30, readyz(200, "ready"));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, first_policy);
+	ATF_TP_ADD_TC(tp, ready_after_reading);
+	return atf_no_error();
+}

@@ -1,0 +1,42 @@
+/*
+ * Decides which pods kube reads: those of our node, or all. Without a policy,
+ * the pods of other nodes do not matter, and in a large cluster they are nearly
+ * all that each node would read from the API server.
+ *
+ * A missing pod of another node can only make the rules allow less. So a first
+ * policy isolates our pods at once, and admits its peers when they are known.
+ */
+#ifndef KUBE_POLICY_SCOPE_H
+#define KUBE_POLICY_SCOPE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "weaved/kube/policy/cluster.h"
+
+/*
+ * All nodes see the first policy together. Each then waits for a random time
+ * before it lists all pods: at most this long for each node of the cluster, ms.
+ */
+#define SCOPE_SPREAD_MS 10
+#define SCOPE_URGENT_MS 1 /* the same if the policy may isolate our pods */
+/* All pods are read for this long after the last policy has gone, ms. */
+#define SCOPE_LINGER_MS 600000
+
+/* Begins as all zeros. */
+struct scope {
+	bool all; /* what the watcher was told last */
+	uint64_t change_at; /* when "all" will change, or 0 */
+};
+
+/*
+ * Tells the watcher of pods what to read. "nodes" is the size of the cluster,
+ * or 0 if there is no reason to wait. Returns when to call this again.
+ */
+uint64_t scope_tick(struct scope *scope, struct cluster *cluster,
+    struct watcher *pods, size_t nodes, uint64_t now);
+/* Returns true if pods that are needed have not been read yet. */
+bool scope_is_short(const struct cluster *cluster);
+
+#endif
