@@ -268,6 +268,16 @@ engine_names_check_pods(bool (*has_port)(const char *, uint32_t))
 		names_check_pods(state.table, has_port, time(NULL));
 }
 
+void
+engine_names_show(uint32_t parts)
+{
+	struct ctl_counter row = {
+	    "names.own", state.table == NULL ? 0 : names_own(state.table)};
+
+	if (parts & CTL_SHOW_COUNTERS)
+		engine_emit(NULL, CTL_COUNTER, &row, sizeof(row));
+}
+
 uint64_t
 engine_names_tick(uint64_t now)
 {

@@ -194,6 +194,7 @@ static const struct counter_family counter_families[] = {
 	NULL, "UDP addresses of peers that changed."},
     {"overlay.mtu_searches", "weaved_mtu_searches_total", "counter", NULL,
 	"Searches for the largest packet that a path allows."},
+    {"names.own", "weave_dns_entries", "gauge", NULL, "Number of DNS entries."},
     {"ipam.", "weaved_ipam_events_total", "counter", "event",
 	"Events of IP allocation."},
     /* printed as weave_connection_terminations_total instead */
@@ -803,7 +804,6 @@ metrics_print(const struct report *report, FILE *out)
 	    "Number of peer-to-peer connections terminated.",
 	    (double)report->status.terminations);
 	print_weave_ipam(report, out);
-	single(out, "weave_dns_entries", "gauge", "Number of DNS entries.", 0);
 	print_build(report, out);
 	print_node(report, out);
 	print_policies(report, out);

@@ -222,6 +222,8 @@ ATF_TC_BODY(spread, tc)
 	ctl(a, "dns-add 10.32.0.7 10.32.0.8 -h db");
 	ctl(a, "dns-remove 10.32.0.8");
 	NET_WAIT(10, dig_finds(b, "db", "10.32.0.7\n"));
+	ATF_CHECK_EQ(1, host_counter(a, "names.own"));
+	ATF_CHECK_EQ(0, host_counter(b, "names.own"));
 	ctl(b, "dns-lookup db");
 	ATF_CHECK_STREQ("10.32.0.7\n", out);
 	host_kill(a, SIGKILL);

@@ -111,7 +111,6 @@ ATF_TC_BODY(nothing, tc)
 	    "# HELP weave_max_ips Size of IP address space used by allocator.",
 	    "weave_max_ips 0",
 	    "# HELP weave_dns_entries Number of DNS entries.",
-	    "weave_dns_entries 0",
 	    "# HELP weave_ipam_unreachable_count Number of unreachable peers.",
 	    "weave_ipam_unreachable_count 0",
 	    "# HELP weave_ipam_unreachable_percentage Percentage of IP "
@@ -261,7 +260,7 @@ ATF_TC_BODY(counters, tc)
 	const struct ctl_counter rows[] = {{"overlay.drop.no_route", 3},
 	    {"mesh.handshake.failed", 9}, {"mesh.handshake.failed.password", 8},
 	    {"mesh.ended.overlay", 4}, {"overlay.tap.frames_in", 5},
-	    {"overlay.relayed", 6}, {"overlay.flows", 2},
+	    {"overlay.relayed", 6}, {"overlay.flows", 2}, {"names.own", 11},
 	    {"what.comes.later", 7}};
 	char *text;
 
@@ -276,6 +275,7 @@ ATF_TC_BODY(counters, tc)
 	require_line(text, "weaved_tap_frames_total{direction=\"in\"} 5");
 	require_line(text, "weaved_relayed_frames_total 6");
 	require_line(text, "weave_flows 2");
+	require_line(text, "weave_dns_entries 11");
 	require_line(text, "weaved_events_total{event=\"what.comes.later\"} 7");
 	ATF_CHECK(strstr(text, "} 9\n") == NULL);
 	free(text);

@@ -303,6 +303,12 @@ names_has_pods(const struct names *names)
 	return false;
 }
 
+size_t
+names_own(const struct names *names)
+{
+	return names->nlive;
+}
+
 uint64_t
 names_changes(const struct names *names)
 {

@@ -50,6 +50,8 @@ void names_check_pods(struct names *names,
     bool (*has_port)(const char *id, uint32_t addr), int64_t wall);
 /* Returns true if names_check_pods() has anything to check. */
 bool names_has_pods(const struct names *names);
+/* Returns how many names this host has given. */
+size_t names_own(const struct names *names);
 /* Returns a number that grows whenever this host's names change. */
 uint64_t names_changes(const struct names *names);
 
