@@ -71,13 +71,27 @@ inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
 	    net.nodes[1].mesh, peer, piece, sizeof(piece), net.now);
 }
 
-/* Without frames there is no shortcut, so a mesh at rest pays nothing. */
+/* Distant hosts meet soon, and then every six hours, even without frames. */
+ATF_TC_WITHOUT_HEAD(meet);
+ATF_TC_BODY(meet, tc)
+{
+	begin();
+	meshes_run(&net, 20000);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_run(&net, SHORTCUT_IDLE);
+	ATF_CHECK(!is_up(1) && !is_up(2));
+	meshes_run(&net, 6 * 3600000 - SHORTCUT_IDLE);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_free(&net);
+}
+
+/* A shortcut without frames ends, so a mesh at rest pays little. */
 ATF_TC_WITHOUT_HEAD(on_demand);
 ATF_TC_BODY(on_demand, tc)
 {
 	begin();
 	meshes_run(&net, 600000);
-	ATF_CHECK(shortcut(1) == NULL && shortcut(2) == NULL);
+	ATF_CHECK(!is_up(1) && !is_up(2));
 	want(1);
 	want(2);
 	meshes_run(&net, 100);
@@ -393,7 +407,8 @@ ATF_TC_BODY(limit, tc)
 	want(1);
 	ATF_CHECK_EQ(CAUSE_PATH_LIMIT, shortcut(1)->ended);
 	meshes_run(&net, 20000);
-	ATF_CHECK_EQ(0, mesh->shortcuts.open);
+	/* Only the shortcut by which nodes 1 and 2 meet may be left. */
+	ATF_CHECK_EQ(is_up(1), mesh->shortcuts.open);
 	want(1);
 	meshes_run(&net, 100);
 	ATF_CHECK(is_up(1));
@@ -402,6 +417,7 @@ ATF_TC_BODY(limit, tc)
 
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, meet);
 	ATF_TP_ADD_TC(tp, on_demand);
 	ATF_TP_ADD_TC(tp, ends);
 	ATF_TP_ADD_TC(tp, refused);

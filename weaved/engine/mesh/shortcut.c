@@ -28,6 +28,8 @@
 #define OPEN_BURST 4
 #define OPEN_WAIT 2000 /* ms for which mesh_reach_all() waits for a peer */
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
+#define MEET_LOOK 10000 /* ms between two looks for peers to meet */
+#define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
 enum piece_kind {
 	PIECE_OPENER, /* bytes of the side that opened the stream */
@@ -48,6 +50,7 @@ static uint64_t nudge(struct mesh *, struct shortcut *, uint64_t);
 static void send_close(struct mesh *, uint64_t, uint64_t);
 static void shortcut_open(
     struct mesh *, struct shortcut *, bool, uint64_t, uint64_t);
+static void meet_distant(struct mesh *, uint64_t);
 static void shortcut_failed(struct shortcut *, uint64_t);
 static struct shortcut *shortcut_accept(
     struct mesh *, uint64_t, uint64_t, uint64_t);
@@ -259,6 +262,29 @@ shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
 	connection_start(conn, now);
 }
 
+/*
+ * Opens a shortcut to each peer that was distant at two looks, even without
+ * frames. The parent then knows the peer's key, and a rotation of the password
+ * waits for the peer while it reboots.
+ */
+static void
+meet_distant(struct mesh *mesh, uint64_t now)
+{
+	const struct topology_peer *peer;
+	const struct shortcut *shortcut;
+
+	mesh->shortcuts.look = now + MEET_LOOK;
+	if (topology_count(mesh->topology) - 1 - mesh_held(mesh) >
+	    SHORTCUTS_MAX)
+		return;
+	for (peer = topology_first(mesh->topology); peer != NULL;
+	     peer = topology_next(peer))
+		if ((shortcut = shortcut_find(mesh, peer->name)) == NULL)
+			shortcut_get(mesh, peer->name);
+		else if (shortcut->conn == NULL && now >= shortcut->meet)
+			shortcut_need(mesh, peer->name, now);
+}
+
 uint64_t
 shortcuts_tick(struct mesh *mesh, uint64_t now)
 {
@@ -266,8 +292,12 @@ shortcuts_tick(struct mesh *mesh, uint64_t now)
 	struct shortcut *shortcut;
 	uint64_t stream;
 
-	if (all->waiting == 0)
+	if (!shortcuts_possible(mesh))
 		return UINT64_MAX;
+	if (now >= all->look)
+		meet_distant(mesh, now);
+	if (all->waiting == 0)
+		return all->look;
 	RB_FOREACH(shortcut, shortcut_tree, &all->tree) {
 		if (pace_wait(all->paid, OPEN_BURST * OPEN_PAUSE - 1, now) > 0)
 			return now + OPEN_PAUSE;
@@ -282,7 +312,7 @@ shortcuts_tick(struct mesh *mesh, uint64_t now)
 		randombytes_buf(&stream, sizeof(stream));
 		shortcut_open(mesh, shortcut, true, stream, now);
 	}
-	return UINT64_MAX;
+	return all->look;
 }
 
 /*
@@ -385,6 +415,7 @@ shortcut_join(
 	    !neighbour_prepare_overlay(mesh, conn, reason))
 		return false;
 	shortcut->failures = 0;
+	shortcut->meet = now + MEET_AGAIN;
 	shortcut->ended = CAUSE_NONE;
 	if (log_limit_pass(&mesh->log_shortcuts, now, &suppressed))
 		log_info("%s: relays can no longer read our unicast frames",
@@ -526,7 +557,7 @@ shortcuts_routed(struct mesh *mesh)
 		if (known == NULL || known->uid == shortcut->uid)
 			continue;
 		shortcut->uid = known->uid;
-		shortcut->retry = shortcut->failures = 0;
+		shortcut->meet = shortcut->retry = shortcut->failures = 0;
 		if (shortcut->conn != NULL && shortcut->conn->prepared &&
 		    shortcut->conn->features.uid != known->uid)
 			connection_doom(shortcut->conn, CAUSE_PATH_REPLACED);

@@ -27,6 +27,7 @@ struct shortcut {
 	struct buffer kept; /* the last bytes sent, in case they get lost */
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
+	uint64_t meet; /* when the parent must see this peer again */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
 	bool second; /* open it with our second password */
@@ -46,10 +47,11 @@ struct shortcuts {
 	    tree; /* at most one for each peer of the topology */
 	size_t open; /* how many of them have a connection */
 	size_t waiting; /* how many of them have "waits" set */
+	uint64_t look; /* when to look for peers that we have to meet */
 	uint64_t paid; /* each handshake that we begin moves this time ahead */
 };
 
-/* In shortcut.c. Returns NULL if no shortcut to the peer was ever needed. */
+/* In shortcut.c. Returns NULL if the peer has not been distant. */
 struct shortcut *shortcut_find(const struct mesh *mesh, uint64_t peer);
 /* Returns false if this host's settings allow no shortcuts. */
 bool shortcuts_possible(const struct mesh *mesh);
