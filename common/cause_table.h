@@ -190,6 +190,14 @@ ROW(76, ADDRESS_LOST, other, NONE, "this host has lost its address %s", "")
 ROW(77, THROUGH_OVERLAY, other, CONNECTION,
     "this host's route to the peer leads into the overlay itself",
     "name the peer by an address outside the overlay, or remove that route")
+ROW(78, HOST_KEY, refused_key, CONNECTION,
+    "the peer does not have the key that this host has pinned for it",
+    "run weavectl hosts; during an eviction, only pinned keys are accepted")
+ROW(79, HOST_KEY_PEER, refused_key, CONNECTION,
+    "refused by the peer: this host does not have the key that the peer has "
+    "pinned for it",
+    "if this host was reinstalled, run weavectl hosts forget on the peer; if "
+    "it was evicted, it needs the new password")
 
 /* Why frames take no direct path to a peer. */
 ROW(100, PATH_UNUSED, other, NONE,
@@ -491,6 +499,27 @@ REFUSAL(343, NAMES_FULL, "this host has too many names; remove some")
 REFUSAL(344, NAMES_UNSAVED,
     "the names have changed, but weaved cannot save them: %s")
 REFUSAL(345, NAME_ASKER, "the address that asks belongs to another host")
+REFUSAL(346, HOST_UNKNOWN, "this host does not know %s; see weavectl hosts")
+REFUSAL(347, HOSTS_UNSAVED, "cannot save the keys of the peers: %s")
+REFUSAL(348, EVICT_KUBERNETES,
+    "in Kubernetes a stolen node can read every new password; remove the node "
+    "and its access to the API server, then run kubectl weave rotate-key")
+REFUSAL(349, EVICT_PROTOCOL,
+    "an eviction needs a password and protocol: hardened, because only that "
+    "protocol proves the keys of hosts")
+REFUSAL(350, EVICT_NO_KEY,
+    "this host has no key, because it could not save one; evict on another "
+    "host")
+REFUSAL(351, EVICT_LEADERS,
+    "the setting rotation-leaders does not have the key of this host; evict on "
+    "one of those hosts")
+REFUSAL(352, EVICT_STALE,
+    "weaved has restarted since it listed the hosts; repeat the command")
+REFUSAL(353, EVICT_MANY, "at most 1024 hosts can get a new password at once")
+REFUSAL(354, EVICT_OTHER, "%s has begun an eviction; wait until that has ended")
+REFUSAL(355, EVICT_UNFINISHED,
+    "the password is marked as stolen, and --mesh could give a new one to the "
+    "thief; repeat weavectl evict")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,
@@ -653,6 +682,12 @@ REFUSAL(511, DNS_PORT,
 REFUSAL(512, DNS_ADDRESS,
     "no container can ask for names, because this host lacks the address %s; "
     "start Docker if its bridge has it, or change the setting dns")
+REFUSAL(513, KEY_CHANGED,
+    "%s has %s, unlike before, so it may be an impostor; if it was reinstalled "
+    "or downgraded, run: weavectl hosts forget %s")
+REFUSAL(514, PASSWORD_STOLEN,
+    "the password is marked as stolen, so only hosts with a pinned key can "
+    "connect; if no eviction is running, repeat weavectl evict")
 
 #undef RENAME
 #undef COMPARE

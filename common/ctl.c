@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/ctl_hosts.h"
 #include "common/ctl_policy.h"
 #include "common/docker.h"
 #include "common/names.h"
@@ -91,6 +92,9 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	{STRING(ctl_ip_pending, id)}},
     [CTL_IP_ANSWER] = {sizeof(struct ctl_ip_answer), {{0, 0}}},
     [CTL_ROTATE] = {sizeof(struct ctl_rotate), {{0, 0}}},
+    [CTL_HOSTS] = {sizeof(struct ctl_hosts), {{0, 0}}},
+    [CTL_EVICT] = {sizeof(struct ctl_evict), {{0, 0}}},
+    [CTL_HOST] = {sizeof(struct ctl_host), {STRING(ctl_host, nickname)}},
     [CTL_ROTATION_NODE] = {sizeof(struct ctl_rotation_node), {{0, 0}}},
     [CTL_ROTATION] = {sizeof(struct ctl_rotation),
 	{STRING(ctl_rotation, source), STRING(ctl_rotation, other)}},

@@ -65,6 +65,9 @@ enum ctl_type {
 	CTL_NAME_LOOKUP, /* answer: CTL_NAME */
 	CTL_NAME_LIST, /* answer: CTL_NAME */
 	CTL_ENDPOINT, /* struct ctl_endpoint (docker.h); that process only */
+	/* These two are in ctl_hosts.h. */
+	CTL_HOSTS, /* struct ctl_hosts; root only; answer: CTL_HOST */
+	CTL_EVICT, /* struct ctl_evict; root only; answered like CTL_ROTATE */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -115,6 +118,7 @@ enum ctl_type {
 	CTL_POLICY_ADDRESS, /* struct ctl_policy_address */
 	CTL_NAME, /* struct ctl_name (names.h) */
 	CTL_LANE, /* struct ctl_lane: part of CTL_SHOW_STATUS */
+	CTL_HOST, /* struct ctl_host (ctl_hosts.h) */
 	CTL_TYPE_MAX
 };
 

@@ -2,6 +2,7 @@
 #include "common/output/map.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
+#include "weavectl/hosts.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 #include "weavectl/rotate.h"
@@ -91,6 +92,13 @@ static const struct command commands[] = {
     {"compliance", NULL, "show how connections are encrypted", "", show_run,
 	CTL_SHOW, CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_SECURITY,
 	OUTPUT_COMPLIANCE, .heading = "Check security"},
+    {"hosts", NULL, "show the keys of this host and its peers", "", hosts_show,
+	CTL_HOSTS},
+    {"hosts forget", "PEER...", "accept a new key from these peers", "host4",
+	hosts_forget, CTL_HOSTS, .removes = true},
+    {"evict", "[--yes] [--known-for TIME] PEER...",
+	"shut peers out by a new password", "--known-for 7d host4", evict_run,
+	CTL_EVICT, .removes = true},
     {"guard", NULL, "show unguarded pods, and what pods have tried", "",
 	policy_guard, CTL_GUARD, CTL_SHOW_STATUS, OUTPUT_GUARD},
     {"policy", NULL, "show whether network policies are in force", "", show_run,

@@ -32,6 +32,8 @@
 #define STATE_IPAM_ASIDE "ipam.damaged"
 #define STATE_NAMES "dns-names"
 #define STATE_SECRET "secret"
+#define STATE_HOST_KEY "host-key"
+#define STATE_HOSTS "hosts"
 
 #define STATE_NO_MASQUERADE "no-masquerade"
 
@@ -245,6 +247,43 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 		return 0;
 	randombytes_buf(secret, size);
 	return replace_file(state->dir, STATE_SECRET, secret, size);
+}
+
+/* The file has the name, 6 bytes, and the seed. */
+int
+state_host_seed(
+    const struct state *state, uint64_t name, uint8_t seed[KX3_KEY_LEN])
+{
+	int fd = openat(
+	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+	uint8_t bytes[PEERNAME_LEN + KX3_KEY_LEN] = {0};
+	ssize_t len = fd == -1 ? -1 : read(fd, bytes, sizeof(bytes));
+	int result = len == -1 && errno != ENOENT ? -1 : 0;
+
+	if (fd != -1)
+		close(fd);
+	if (result == 0 &&
+	    (len != sizeof(bytes) || peername_get(bytes) != name)) {
+		randombytes_buf(bytes, sizeof(bytes));
+		peername_put(name, bytes);
+		result = replace_file(
+		    state->dir, STATE_HOST_KEY, bytes, sizeof(bytes));
+	}
+	memcpy(seed, bytes + PEERNAME_LEN, KX3_KEY_LEN);
+	sodium_memzero(bytes, sizeof(bytes));
+	return result;
+}
+
+FILE *
+state_read_hosts(const struct state *state)
+{
+	return state_read(state, STATE_HOSTS);
+}
+
+int
+state_save_hosts(const struct state *state, const char *text, size_t len)
+{
+	return replace_file(state->dir, STATE_HOSTS, text, len);
 }
 
 size_t
@@ -574,8 +613,8 @@ state_erase(struct state *state, const char *directory)
 {
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
-	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_IPAM,
-	    STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_SECRET,
+	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
+	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_SECRET,
 	    STATE_LOCK};
 	char temporary[64];
 

@@ -1,7 +1,7 @@
 /*
  * The state directory. It has a lock and files that are replaced atomically:
  * the peer's name, the direct peers that the operator added, the exposed
- * addresses, password rotations, the last neighbours, and IPAM's state.
+ * addresses, password rotations, keys, the last neighbours, and IPAM's state.
  */
 #ifndef PARENT_STATE_H
 #define PARENT_STATE_H
@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <time.h>
 
 #include "common/addr.h"
@@ -50,6 +51,16 @@ int state_forget_addresses(const struct state *state);
  * with errno if they cannot be kept.
  */
 int state_secret(const struct state *state, uint8_t *secret, size_t size);
+/*
+ * Gets the seed of this host's key. Makes a new one if the file is missing or
+ * was written under another name, as on a copied machine. Returns -1 with errno
+ * if the seed cannot be kept.
+ */
+int state_host_seed(
+    const struct state *state, uint64_t name, uint8_t seed[KX3_KEY_LEN]);
+/* Opens the file with the keys of the peers. Returns NULL with errno. */
+FILE *state_read_hosts(const struct state *state);
+int state_save_hosts(const struct state *state, const char *text, size_t len);
 
 /*
  * Loads the saved targets, one from each line, except for those that

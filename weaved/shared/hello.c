@@ -63,6 +63,14 @@ hello_nonce(const uint8_t *body)
 	return body + NONCE_AT;
 }
 
+const uint8_t *
+hello_key(const uint8_t *body, size_t len)
+{
+	return len >= HELLO_LEN + HELLO_KEY_LEN && (flags_get(body) & HELLO_KEY)
+	    ? body + HELLO_LEN
+	    : NULL;
+}
+
 bool
 hello_get(const uint8_t *body, size_t len, struct hello *hello)
 {

@@ -5,7 +5,7 @@
  *
  *	 0      2      3          35       41        45
  *	+------+------+----------+--------+---------+--------------+
- *	| "W3" | role | nonce    | name   | flags   | tail, ignored|
+ *	| "W3" | role | nonce    | name   | flags   | tail         |
  *	+------+------+----------+--------+---------+--------------+
  */
 #ifndef SHARED_HELLO_H
@@ -25,6 +25,8 @@
 #define HELLO_NEWS 0x02u
 /* this side accepts frames with partial checksums (docs/protocol.md 5) */
 #define HELLO_PARTIAL 0x04u
+#define HELLO_KEY 0x08u /* the tail begins with the public key of this host */
+#define HELLO_KEY_LEN 32
 
 enum hello_role {
 	HELLO_INITIATOR, /* the dialling side, called A in docs/protocol.md */
@@ -50,6 +52,8 @@ uint32_t hello_agreed(const uint8_t *initiator, const uint8_t *responder);
 bool hello_looks_like(const uint8_t *body, size_t len);
 /* Returns the nonce in a HELLO that hello_get() has accepted. */
 const uint8_t *hello_nonce(const uint8_t *body);
+/* Returns the key in such a HELLO, or NULL if it has none. */
+const uint8_t *hello_key(const uint8_t *body, size_t len);
 /* Returns false if the frame is not a HELLO or has an unknown role. */
 bool hello_get(const uint8_t *body, size_t len, struct hello *hello);
 

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
+#include "common/ctl_hosts.h"
 
 /* Rounds of PBKDF2 that stretch a password (docs/protocol.md 3). */
 #define KDF_ROUNDS 600000
@@ -39,7 +40,8 @@ enum kx3_result {
 	 * HELLO with a name that is not this host's
 	 */
 	KX3_NAME,
-	KX3_REJECT_MAX = KX3_NAME,
+	KX3_HOST_KEY, /* the peer has the password, but not its pinned key */
+	KX3_REJECT_MAX = KX3_HOST_KEY,
 	/*
 	 * the peer's share has an invalid encoding, or is the identity element
 	 */
@@ -157,10 +159,12 @@ struct imsg_reauth_verdict {
 
 /*
  * The peer of this session has become a neighbour (IMSG_SESSION_UP), or the
- * session's connection has ended (IMSG_SESSION_END).
+ * session's connection has ended (IMSG_SESSION_END) or must end
+ * (IMSG_SESSION_REFUSED).
  */
 struct imsg_session {
 	uint32_t session;
+	char nickname[CTL_HOST_NICKNAME]; /* the peer's, with IMSG_SESSION_UP */
 };
 
 #define KX3_MESSAGE_MAX 1024

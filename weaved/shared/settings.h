@@ -11,6 +11,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
+#include "common/ctl_hosts.h"
 #include "common/ipnet.h"
 #include "common/log.h"
 #include "common/twin.h"
@@ -55,6 +56,7 @@ enum conf_init {
 };
 
 #define CONF_SEEDS_MAX 256
+#define CONF_LEADERS_MAX 16
 
 struct conf_ipalloc_init {
 	enum conf_init mode;
@@ -75,6 +77,10 @@ struct settings {
 	uint32_t rekey_interval; /* 1 to 120 s */
 	uint32_t reauth_interval; /* 1 to 3600 s */
 	bool mesh_rotation;
+	/* keys of the hosts that may lead a rotation; if none, all may */
+	uint8_t leaders[CONF_LEADERS_MAX][CTL_HOST_KEY];
+	size_t nleaders;
+	bool strict_keys;
 	uint64_t name; /* this peer's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	struct conf_listen {

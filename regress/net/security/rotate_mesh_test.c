@@ -446,7 +446,7 @@ ATF_TC_BODY(deaf, tc)
 	pair_start(&pair, PAIR_MTU);
 	ATF_CHECK_EQ(1,
 	    host_ctl(pair.a, out, sizeof(out), "rotate-key --mesh --generate"));
-	ATF_CHECK_MSG(strstr(out, "(mesh-rotation no)") != NULL, "%s", out);
+	ATF_CHECK_MSG(strstr(out, "(mesh-rotation no") != NULL, "%s", out);
 	ATF_CHECK(has_password(pair.a, NET_PASSWORD));
 	ATF_CHECK(has_password(pair.b, NET_PASSWORD));
 	net_check(pair.net);

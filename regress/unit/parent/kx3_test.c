@@ -19,6 +19,11 @@
 #define ADDR_B 0x0a000002u
 
 static const uint8_t prs[3][KX3_PRS_LEN] = {{1}, {2}, {3}};
+static const uint8_t seeds[3][KX3_KEY_LEN] = {{1}, {2}, {3}};
+/* X25519 of the first two keys, computed from RFC 8032 and RFC 7748 */
+static const uint8_t ss[32] = {0x61, 0x0b, 0xd7, 0x35, 0x68, 0x0e, 0xd0, 0xc5,
+    0x89, 0xb0, 0x30, 0x62, 0xd5, 0x6a, 0x08, 0xd5, 0x44, 0x74, 0x71, 0x15,
+    0xfa, 0xe6, 0x01, 0x84, 0xba, 0x46, 0x09, 0x22, 0x97, 0xaa, 0x71, 0x3f};
 static struct kx3 *a, *b;
 static uint64_t now = 1000000;
 
@@ -56,6 +61,22 @@ frames(bool outbound)
 	start.hello_len[0] = HELLO_LEN;
 	start.hello_len[1] = HELLO_LEN + 4;
 	return start;
+}
+
+/* Puts these keys into the two HELLOs; NULL offers none. */
+static void
+offer_keys(
+    struct imsg_kx3_start *start, const uint8_t *of_a, const uint8_t *of_b)
+{
+	for (size_t i = 0; i < 2; i++) {
+		const uint8_t *key = i == 0 ? of_a : of_b;
+
+		if (key == NULL)
+			continue;
+		hello_offer(start->hello[i], HELLO_KEY);
+		memcpy(start->hello[i] + HELLO_LEN, key, HELLO_KEY_LEN);
+		start->hello_len[i] = HELLO_LEN + HELLO_KEY_LEN;
+	}
 }
 
 /* One key exchange between a and b, with all messages. */
@@ -529,7 +550,7 @@ hash(const struct flat *flat, uint8_t out[64])
  * specification, without the code under test.
  */
 static void
-by_hand(bool aegis)
+by_hand(bool aegis, bool keys)
 {
 	static const uint8_t zeros[76],
 	    names[2][6] = {{0x0a, 0, 0, 0, 0, 1}, {0x0a, 0, 0, 0, 0, 2}};
@@ -546,6 +567,11 @@ by_hand(bool aegis)
 	/* The dialling side always offers AEGIS-256. */
 	start.hello[0][HELLO_LEN - 1] = 1;
 	start.hello[1][HELLO_LEN - 1] = aegis;
+	if (keys) {
+		kx3_set_host_key(a, seeds[0]);
+		kx3_set_host_key(b, seeds[1]);
+		offer_keys(&start, kx3_host_key(a), kx3_host_key(b));
+	}
 	put(&flat, "weaved/3 sid", 12);
 	put(&flat, start.header, 14);
 	put_lv(&flat, start.hello[0], start.hello_len[0]);
@@ -582,6 +608,7 @@ by_hand(bool aegis)
 	hash(&flat, isk);
 	crypto_auth_hmacsha256_init(&mac, sid, 32);
 	crypto_auth_hmacsha256_update(&mac, isk, 64);
+	crypto_auth_hmacsha256_update(&mac, ss, keys ? sizeof(ss) : 0);
 	crypto_auth_hmacsha256_final(&mac, prk);
 	flat.len = 0;
 	put(&flat, "weaved/3 th", 11);
@@ -627,8 +654,9 @@ by_hand(bool aegis)
 ATF_TC_WITHOUT_HEAD(formulas);
 ATF_TC_BODY(formulas, tc)
 {
-	by_hand(false);
-	by_hand(true);
+	by_hand(false, false);
+	by_hand(true, false);
+	by_hand(true, true);
 }
 
 ATF_TC_WITHOUT_HEAD(salt);
@@ -641,8 +669,113 @@ ATF_TC_BODY(salt, tc)
 	ATF_CHECK_EQ(0, kx3_salt("weave", out, 16));
 }
 
+static void
+begin_with_keys(struct run *run, const uint8_t *of_a, const uint8_t *of_b)
+{
+	now += 3600000; /* earlier failures are forgotten */
+	run_begin(run);
+	offer_keys(&run->start[0], of_a, of_b);
+	offer_keys(&run->start[1], of_a, of_b);
+}
+
+static struct session *
+session_in(struct kx3 *kx3, const struct imsg_kx3_finished *finished)
+{
+	ATF_REQUIRE_EQ(KX3_DONE, finished->result);
+	return sessions_find(kx3_sessions(kx3), finished->session);
+}
+
+/* Returns what a thinks of b's answer in a re-authentication. */
+static uint32_t
+reauthenticate(struct run *run)
+{
+	struct imsg_reauth_start start = {.session = run->finished[0].session};
+	struct imsg_reauth_started started[2];
+	struct imsg_reauth_finished finished;
+	struct imsg_kx3_finish finish = {0};
+
+	kx3_reauth_start(a, &start, now, &started[0]);
+	start.session = run->finished[1].session;
+	start.count = started[0].count;
+	memcpy(start.share, started[0].frame, KX3_SHARE_LEN);
+	kx3_reauth_start(b, &start, now, &started[1]);
+	finish.handle = started[0].handle;
+	finish.len = started[1].len;
+	memcpy(finish.frame, started[1].frame, KX3_ANSWER_MAX);
+	kx3_reauth_finish(a, &finish, now, &finished);
+	return finished.result;
+}
+
+/* Handshake and re-authentication prove the keys, if both hosts have one. */
+ATF_TC_WITHOUT_HEAD(host_keys);
+ATF_TC_BODY(host_keys, tc)
+{
+	struct run run;
+
+	setup(prs[0], prs[0], NULL);
+	kx3_set_host_key(a, seeds[0]);
+	kx3_set_host_key(b, seeds[1]);
+	begin_with_keys(&run, kx3_host_key(a), NULL);
+	run_shares(&run);
+	run_answer(&run);
+	run_confirm(&run);
+	ATF_CHECK(
+	    sodium_is_zero(session_in(b, &run.finished[1])->key, KX3_KEY_LEN));
+
+	begin_with_keys(&run, kx3_host_key(a), kx3_host_key(b));
+	run_shares(&run);
+	run_answer(&run);
+	run_confirm(&run);
+	ATF_CHECK(memcmp(session_in(a, &run.finished[0])->key, kx3_host_key(b),
+		      KX3_KEY_LEN) == 0);
+	ATF_CHECK(memcmp(session_in(b, &run.finished[1])->key, kx3_host_key(a),
+		      KX3_KEY_LEN) == 0);
+	ATF_CHECK_EQ(KX3_DONE, reauthenticate(&run));
+	kx3_set_host_key(b, seeds[2]);
+	ATF_CHECK_EQ(KX3_PASSWORD, reauthenticate(&run));
+	teardown();
+}
+
+ATF_TC_WITHOUT_HEAD(bad_host_keys);
+ATF_TC_BODY(bad_host_keys, tc)
+{
+	/* zeros, the neutral point, and no point at all */
+	static const uint8_t invalid[][KX3_KEY_LEN] = {{0}, {1}, {2}};
+	uint8_t borrowed[KX3_KEY_LEN];
+	struct run run;
+
+	setup(prs[0], prs[0], NULL);
+	kx3_set_host_key(b, seeds[1]);
+	/* Without a private key, the engine must not get to offer one. */
+	for (size_t i = 0; i < 2; i++) {
+		begin_with_keys(
+		    &run, i ? kx3_host_key(b) : invalid[0], kx3_host_key(b));
+		kx3_start(a, &run.start[0], true, now, &run.started[0]);
+		ATF_CHECK_EQ(KX3_SHARE, run.started[0].result);
+	}
+	kx3_set_host_key(a, seeds[0]);
+	for (size_t i = 0; i < 3; i++) {
+		begin_with_keys(&run, kx3_host_key(a), invalid[i]);
+		kx3_start(a, &run.start[0], true, now, &run.started[0]);
+		ATF_CHECK_EQ(KX3_SHARE, run.started[0].result);
+	}
+	/* b has the password, and claims a key whose private part it lacks. */
+	memcpy(borrowed, kx3_host_key(b), sizeof(borrowed));
+	kx3_set_host_key(b, seeds[2]);
+	memcpy(
+	    (uint8_t *)(uintptr_t)kx3_host_key(b), borrowed, sizeof(borrowed));
+	begin_with_keys(&run, kx3_host_key(a), borrowed);
+	run_shares(&run);
+	run_answer(&run);
+	ATF_CHECK_EQ(KX3_PASSWORD, run.finished[0].result);
+	ATF_CHECK(no_keys(&run.finished[0]));
+	teardown();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, host_keys);
+	ATF_TP_ADD_TC(tp, bad_host_keys);
 	ATF_TP_ADD_TC(tp, agree);
 	ATF_TP_ADD_TC(tp, slots);
 	ATF_TP_ADD_TC(tp, bound);

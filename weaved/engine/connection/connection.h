@@ -192,6 +192,7 @@ struct connection {
 	uint64_t again; /* when to ask a busy parent again, or 0 */
 	/* version 3: we can encrypt packets with AEGIS-256 */
 	bool offers_aegis;
+	uint8_t host_key[KX3_KEY_LEN]; /* version 3: our public key, or zeros */
 	bool offers_partial; /* version 3: we accept partial checksums */
 	bool partial; /* version 3: both sides accept partial checksums */
 	/*

@@ -1,5 +1,7 @@
 #include <string.h>
 
+#include <sodium.h>
+
 #include "weaved/engine/connection/handshake3.h"
 
 #define REJECT_LEN 2
@@ -8,10 +10,11 @@
 _Static_assert(HANDSHAKE3_PASSWORD == (int)KX3_PASSWORD &&
 	HANDSHAKE3_EXPIRED == (int)KX3_EXPIRED,
     "reasons of ours are results of the parent's");
-_Static_assert(HANDSHAKE3_PEER_NAME - HANDSHAKE3_PEER_PASSWORD ==
+_Static_assert(HANDSHAKE3_PEER_HOST_KEY - HANDSHAKE3_PEER_PASSWORD ==
 	(int)KX3_REJECT_MAX - (int)KX3_PASSWORD,
     "reasons of the peer's");
-_Static_assert(KX3_ANSWER_MAX >= HELLO_LEN, "out holds any frame of ours");
+_Static_assert(
+    KX3_ANSWER_MAX >= HELLO_LEN + HELLO_KEY_LEN, "out holds any frame of ours");
 
 /* Handles an event, sets the new state, and returns what to do. */
 typedef unsigned handshake3_action(
@@ -63,6 +66,7 @@ static const enum cause causes[HANDSHAKE3_REASON_MAX] = {
     [HANDSHAKE3_FAILURES] = CAUSE_REFUSED_A_WHILE,
     [HANDSHAKE3_BUSY] = CAUSE_BUSY,
     [HANDSHAKE3_NAME] = CAUSE_NAME_HELLO,
+    [HANDSHAKE3_HOST_KEY] = CAUSE_HOST_KEY,
     [HANDSHAKE3_SHARE] = CAUSE_KEY_SHARE,
     [HANDSHAKE3_MALFORMED] = CAUSE_BAD_HANDSHAKE,
     [HANDSHAKE3_EXPIRED] = CAUSE_HANDSHAKE_SLOW,
@@ -70,6 +74,7 @@ static const enum cause causes[HANDSHAKE3_REASON_MAX] = {
     [HANDSHAKE3_PEER_FAILURES] = CAUSE_FAILURES_PEER,
     [HANDSHAKE3_PEER_BUSY] = CAUSE_BUSY_PEER,
     [HANDSHAKE3_PEER_NAME] = CAUSE_NAME_PEER,
+    [HANDSHAKE3_PEER_HOST_KEY] = CAUSE_HOST_KEY_PEER,
     [HANDSHAKE3_PEER_OTHER] = CAUSE_REFUSED,
     [HANDSHAKE3_UNEXPECTED] = CAUSE_UNEXPECTED,
     [HANDSHAKE3_TIMED_OUT] = CAUSE_HANDSHAKE_TIMEOUT,
@@ -95,6 +100,16 @@ void
 handshake3_offer(struct handshake3 *hs, uint32_t flag)
 {
 	hello_offer(hs->hello[!hs->outbound], flag);
+}
+
+void
+handshake3_offer_key(struct handshake3 *hs, const uint8_t key[HELLO_KEY_LEN])
+{
+	if (sodium_is_zero(key, HELLO_KEY_LEN))
+		return;
+	handshake3_offer(hs, HELLO_KEY);
+	memcpy(hs->hello[!hs->outbound] + HELLO_LEN, key, HELLO_KEY_LEN);
+	hs->hello_len[!hs->outbound] = HELLO_LEN + HELLO_KEY_LEN;
 }
 
 bool
@@ -187,8 +202,8 @@ do_header(struct handshake3 *hs, const uint8_t *data, size_t len)
 	if (len != KX3_HEADER_LEN)
 		return close_with(hs, HANDSHAKE3_MALFORMED);
 	memcpy(hs->header[hs->outbound], data, KX3_HEADER_LEN);
-	memcpy(hs->out, hs->hello[!hs->outbound], HELLO_LEN);
-	hs->out_len = HELLO_LEN;
+	hs->out_len = hs->hello_len[!hs->outbound];
+	memcpy(hs->out, hs->hello[!hs->outbound], hs->out_len);
 	hs->state = HANDSHAKE3_HELLO;
 	return HANDSHAKE3_SEND;
 }
@@ -270,7 +285,7 @@ do_refused(struct handshake3 *hs, const uint8_t *data, size_t len)
 
 	if (len == 1 && data[0] > KX3_DONE && data[0] < KX3_RESULT_MAX)
 		reason = (enum handshake3_reason)data[0];
-	if (reason <= HANDSHAKE3_NAME)
+	if (reason <= HANDSHAKE3_HOST_KEY)
 		return reject_with(hs, reason);
 	return close_with(hs, reason);
 }

@@ -105,18 +105,20 @@ enum handshake3_reason {
 	HANDSHAKE3_FAILURES,
 	HANDSHAKE3_BUSY,
 	HANDSHAKE3_NAME,
+	HANDSHAKE3_HOST_KEY,
 	/* the peer's share of the key exchange is not valid */
 	HANDSHAKE3_SHARE,
 	HANDSHAKE3_MALFORMED,
 	HANDSHAKE3_EXPIRED,
 	/*
-	 * The next four reasons are those that the peer reports. They have the
+	 * The next five reasons are those that the peer reports. They have the
 	 * same order as in enum kx3_result.
 	 */
 	HANDSHAKE3_PEER_PASSWORD,
 	HANDSHAKE3_PEER_FAILURES,
 	HANDSHAKE3_PEER_BUSY,
 	HANDSHAKE3_PEER_NAME,
+	HANDSHAKE3_PEER_HOST_KEY,
 	/* the peer refused to continue, for a reason that we do not know */
 	HANDSHAKE3_PEER_OTHER,
 	HANDSHAKE3_UNEXPECTED,
@@ -151,6 +153,9 @@ void handshake3_init(struct handshake3 *hs, bool outbound, uint64_t name,
  * Sets this flag of hello.h in our HELLO. Call this before the first event.
  */
 void handshake3_offer(struct handshake3 *hs, uint32_t flag);
+/* Likewise adds our public key, unless it is all zeros. */
+void handshake3_offer_key(
+    struct handshake3 *hs, const uint8_t key[HELLO_KEY_LEN]);
 /*
  * Returns true if both sides have set this flag. Valid after the peer's HELLO.
  */

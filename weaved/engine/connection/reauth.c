@@ -290,6 +290,7 @@ reauth_text(const struct reauth *reauth)
 	    [KX3_FAILURES] = "too many failed attempts with the peer's address",
 	    [KX3_BUSY] = "too many key exchanges at a time",
 	    [KX3_NAME] = "both hosts have the same peer name",
+	    [KX3_HOST_KEY] = "the key of the peer is refused",
 	    [KX3_SHARE] = "the peer sent an invalid key",
 	    [KX3_MALFORMED] = "the peer sent a malformed message",
 	    [KX3_EXPIRED] = "it took too long",
@@ -303,6 +304,7 @@ reauth_text(const struct reauth *reauth)
 		"this host answered too late",
 	    [KX3_NAME] = "refused by the peer: both hosts have the same peer "
 			 "name",
+	    [KX3_HOST_KEY] = "refused by the peer",
 	};
 
 	if (reauth->by_peer)

@@ -151,6 +151,7 @@ mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
 	conn->name = mesh->conf.name;
 	conn->version_min = mesh->conf.version_min;
 	conn->version_max = mesh->conf.version_max;
+	memcpy(conn->host_key, mesh->conf.host_key, sizeof(conn->host_key));
 	conn->offers_aegis = mesh->conf.aegis;
 	conn->offers_partial = mesh->conf.partial;
 	conn->old_gossip = mesh->conf.old_gossip;

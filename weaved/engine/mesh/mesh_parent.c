@@ -21,6 +21,7 @@ union heard {
 	struct imsg_uplinks uplinks;
 	struct imsg_passwords passwords;
 	struct imsg_password_gone gone;
+	struct imsg_session refused;
 	struct imsg_parent_message message;
 	uint32_t conn; /* the first field of all the following */
 	struct imsg_kx2_started started2;
@@ -198,6 +199,14 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 			if (conn->serial != 0 &&
 			    conn->serial == heard->gone.serial)
 				connection_doom(conn, CAUSE_RETIRED);
+		mesh->urgent = true;
+		break;
+	case IMSG_SESSION_REFUSED:
+		RB_FOREACH(conn, connection_tree, &mesh->connections)
+			if (heard->refused.session != 0
+				? conn->session == heard->refused.session
+				: conn->version == WIRE_VERSION_OLD)
+				connection_doom(conn, CAUSE_HOST_KEY);
 		mesh->urgent = true;
 		break;
 	case IMSG_REAUTH_ALL:

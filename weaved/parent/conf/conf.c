@@ -127,6 +127,11 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 		return conf_error(error,
 		    "the setting dns needs one IPv4 address of this host "
 		    "(example: 172.17.0.1:53)");
+	if (conf->set.strict_keys &&
+	    conf->set.protocol != CONF_PROTOCOL_HARDENED)
+		return conf_error(error,
+		    "strict-keys needs protocol: hardened, "
+		    "because only that protocol proves the keys of hosts");
 	if (conf->set.docker &&
 	    (conf->set.ipalloc_range.len == 0 || conf->set.twins.only))
 		return conf_error(error,

@@ -77,6 +77,8 @@ const struct conf_key conf_keys[] = {
 	.max = 3600, .fallback = "3600"},
     {"mesh-rotation", &conf_type_yesno, FIELD(set.mesh_rotation),
 	.fallback = "yes"},
+    {"rotation-leaders", &conf_type_leaders, FIELD(set.leaders)},
+    {"strict-keys", &conf_type_yesno, FIELD(set.strict_keys), .fallback = "no"},
     {"name", &conf_type_name, FIELD(set.name), .fallback = "", .fixed = true},
     {"nickname", &conf_type_text, FIELD(set.nickname), .max = NICKNAME_MAX - 1,
 	.fallback = ""},

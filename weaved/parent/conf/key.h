@@ -105,6 +105,7 @@ extern const struct conf_type conf_type_text; /* for fields of type char [] */
 extern const struct conf_type conf_type_path;
 extern const struct conf_type conf_type_name; /* for fields of type uint64_t */
 extern const struct conf_type conf_type_listen; /* only for the key listen */
+extern const struct conf_type conf_type_leaders; /* only for rotation-leaders */
 /* for fields of type uint16_t or uint32_t */
 extern const struct conf_type conf_type_number;
 /* for fields of type uint32_t: a number, or "auto", which is stored as 0 */

@@ -107,6 +107,38 @@ kx3_set_serials(struct kx3 *kx3, uint32_t primary, uint32_t secondary)
 	kx3->serial[1] = secondary;
 }
 
+void
+kx3_set_host_key(struct kx3 *kx3, const uint8_t seed[KX3_KEY_LEN])
+{
+	crypto_sign_seed_keypair(kx3->key, kx3->secrets->ed25519, seed);
+	crypto_sign_ed25519_sk_to_curve25519(
+	    kx3->secrets->x25519, kx3->secrets->ed25519);
+}
+
+const uint8_t *
+kx3_host_key(const struct kx3 *kx3)
+{
+	return kx3->key;
+}
+
+void
+kx3_sign(const struct kx3 *kx3, const uint8_t hash[KX3_KEY_LEN],
+    uint8_t signature[KX3_SIGNATURE_LEN])
+{
+	crypto_sign_detached(
+	    signature, NULL, hash, KX3_KEY_LEN, kx3->secrets->ed25519);
+}
+
+bool
+kx3_mark(const struct kx3 *kx3, size_t slot, uint8_t mark[KX3_MARK_LEN])
+{
+	static const uint8_t label[] = LABEL "stolen";
+
+	return kx3->secrets->has[slot] &&
+	    crypto_generichash(mark, KX3_MARK_LEN, label, sizeof(label) - 1,
+		kx3->secrets->prs[slot], KX3_PRS_LEN) == 0;
+}
+
 size_t
 kx3_salt(const char *mesh, uint8_t *salt, size_t size)
 {
@@ -153,11 +185,12 @@ result_of(enum penalty_verdict verdict)
 
 /*
  * Fills in *run from the engine's message. Our HELLO must have our name, and
- * the peer's HELLO another one.
+ * the peer's HELLO another one. If ours has a key, that must be our key.
  */
 static enum kx3_result
 run_read(struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)
 {
+	const uint8_t *ours, *theirs;
 	struct hello hello[2];
 	size_t own = start->outbound ? HELLO_INITIATOR : HELLO_RESPONDER;
 
@@ -172,6 +205,15 @@ run_read(struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)
 			return KX3_MALFORMED;
 	if (hello[own].name != kx3->name || hello[!own].name == kx3->name)
 		return KX3_NAME;
+	ours = hello_key(start->hello[own], start->hello_len[own]);
+	theirs = hello_key(start->hello[!own], start->hello_len[!own]);
+	if (ours != NULL && theirs != NULL) {
+		if (memcmp(ours, kx3->key, KX3_KEY_LEN) != 0 ||
+		    sodium_is_zero(ours, KX3_KEY_LEN) ||
+		    sodium_is_zero(theirs, KX3_KEY_LEN))
+			return KX3_SHARE;
+		memcpy(run->key, theirs, KX3_KEY_LEN);
+	}
 	run->remote.addr = start->addr;
 	run->remote.outbound = start->outbound;
 	run->peer = hello[!own].name;
@@ -266,6 +308,7 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
     struct opening *opening)
 {
 	enum penalty_verdict refused;
+	uint8_t point[KX3_KEY_LEN];
 	struct exchange *exchange;
 	enum kx3_result result;
 
@@ -279,9 +322,16 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
 	exchange->count = run->count;
 	exchange->aegis = run->aegis;
 	memcpy(exchange->sid, run->sid, sizeof(exchange->sid));
-	result = run->remote.outbound
-	    ? start_outbound(kx3, run, exchange, opening)
-	    : start_inbound(kx3, run, exchange, opening);
+	memcpy(exchange->key, run->key, sizeof(exchange->key));
+	if (!sodium_is_zero(run->key, KX3_KEY_LEN) &&
+	    (crypto_sign_ed25519_pk_to_curve25519(point, run->key) != 0 ||
+		crypto_scalarmult(exchange->ss, kx3->secrets->x25519, point) !=
+		    0))
+		result = KX3_SHARE;
+	else
+		result = run->remote.outbound
+		    ? start_outbound(kx3, run, exchange, opening)
+		    : start_inbound(kx3, run, exchange, opening);
 	opening->handle = exchange->handle.id;
 	if (result != KX3_DONE) {
 		handles_cancel(&kx3->handles, exchange->handle.id);
@@ -399,10 +449,14 @@ make_prk(const struct exchange *exchange, const uint8_t *scalar,
 	const struct cpace_transcript transcript = {
 	    {exchange->sid, KX3_SID_LEN}, exchange->share, {NULL, 0},
 	    slot->share, {slot->data, sizeof(slot->data)}};
-	uint8_t isk[CPACE_ISK_LEN];
+	uint8_t isk[CPACE_ISK_LEN + KX3_KEY_LEN];
 	bool ok = cpace_session(isk, scalar, peer_share, &transcript);
 
-	hkdf_extract(prk, isk, sizeof(isk), exchange->sid, KX3_SID_LEN);
+	memcpy(isk + CPACE_ISK_LEN, exchange->ss, KX3_KEY_LEN);
+	hkdf_extract(prk, isk,
+	    sodium_is_zero(exchange->key, KX3_KEY_LEN) ? CPACE_ISK_LEN
+						       : sizeof(isk),
+	    exchange->sid, KX3_SID_LEN);
 	sodium_memzero(isk, sizeof(isk));
 	return ok;
 }
@@ -458,6 +512,7 @@ begin_session(struct kx3 *kx3, const struct outcome *outcome, uint64_t now)
 		return 0;
 	session->addr = outcome->addr;
 	session->peer = outcome->peer;
+	memcpy(session->key, outcome->key, sizeof(session->key));
 	session->outbound = outcome->outbound;
 	session->authenticated = now;
 	memcpy(session->th, outcome->th, sizeof(session->th));
@@ -477,6 +532,7 @@ kx3_run_end(struct kx3 *kx3, struct exchange *exchange,
 	outcome->peer = exchange->peer;
 	outcome->outbound = exchange->handle.outbound;
 	outcome->aegis = exchange->aegis;
+	memcpy(outcome->key, exchange->key, sizeof(outcome->key));
 	if (outcome->outbound)
 		result = result_of(
 		    handles_charge(&kx3->handles, &exchange->handle, now));

@@ -16,6 +16,9 @@
 #include "weaved/parent/exchange/session.h"
 #include "weaved/weaved.h"
 
+#define KX3_SIGNATURE_LEN 64
+#define KX3_MARK_LEN 16
+
 struct kx3;
 
 /* name is this node's name; mesh is the name of the network, 1 to 63 bytes. */
@@ -35,6 +38,21 @@ void kx3_set_slots(
  * the serial of the password that it used.
  */
 void kx3_set_serials(struct kx3 *kx3, uint32_t primary, uint32_t secondary);
+/*
+ * Gives this host its lasting key, an Ed25519 key from this seed. A handshake
+ * proves the keys of both hosts if both have one. kx3_host_key() returns the
+ * public key, which is all zeros if there is none.
+ */
+void kx3_set_host_key(struct kx3 *kx3, const uint8_t seed[KX3_KEY_LEN]);
+const uint8_t *kx3_host_key(const struct kx3 *kx3);
+void kx3_sign(const struct kx3 *kx3, const uint8_t hash[KX3_KEY_LEN],
+    uint8_t signature[KX3_SIGNATURE_LEN]);
+/*
+ * Writes a hash that identifies the password in this slot on all hosts. Returns
+ * false if the slot is empty. The hash lets others check guesses, so it is only
+ * for a password that is stolen already.
+ */
+bool kx3_mark(const struct kx3 *kx3, size_t slot, uint8_t mark[KX3_MARK_LEN]);
 
 /*
  * Begins a key exchange. If we dialled, *started contains our share, to be sent

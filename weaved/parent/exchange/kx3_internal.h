@@ -29,6 +29,8 @@ struct exchange {
 	uint32_t session; /* session that is re-authenticated, or 0 */
 	uint32_t count; /* number of this re-authentication in its session */
 	bool aegis; /* both sides offered AEGIS-256 for packets */
+	uint8_t key[KX3_KEY_LEN]; /* public key of the peer, or zeros */
+	uint8_t ss[KX3_KEY_LEN]; /* X25519 of both hosts' keys */
 	uint8_t slots; /* if the peer dialled: number of slots in our answer */
 	uint8_t sid[KX3_SID_LEN];
 	/* if we dialled: hash state of the transcript after our share */
@@ -46,10 +48,12 @@ struct exchange {
 	uint32_t serial[KX3_SLOTS_MAX];
 };
 
-/* The keys stretched from the passwords, in locked memory. */
+/* The stretched passwords and this host's private key, in locked memory. */
 struct secrets {
 	bool has[KX3_SLOTS_MAX];
 	uint8_t prs[KX3_SLOTS_MAX][KX3_PRS_LEN];
+	uint8_t ed25519[crypto_sign_SECRETKEYBYTES];
+	uint8_t x25519[KX3_KEY_LEN]; /* the same key, converted */
 };
 
 struct kx3 {
@@ -58,6 +62,7 @@ struct kx3 {
 	struct sessions *sessions;
 	uint32_t serial[KX3_SLOTS_MAX];
 	uint64_t name;
+	uint8_t key[KX3_KEY_LEN]; /* our public key, or zeros */
 	char mesh[KX3_MESH_MAX + 1];
 };
 
@@ -68,6 +73,7 @@ struct run {
 	uint32_t session; /* session to be re-authenticated, or 0 */
 	uint32_t count; /* number of this re-authentication in its session */
 	bool aegis; /* both sides offered AEGIS-256 for packets */
+	uint8_t key[KX3_KEY_LEN]; /* public key of the peer, or zeros */
 	size_t slot; /* if we dialled: slot of the password that we use */
 	const uint8_t *share; /* if the peer dialled: the peer's share */
 	uint8_t sid[KX3_SID_LEN];
@@ -86,6 +92,7 @@ struct outcome {
 	uint64_t peer;
 	bool outbound;
 	bool aegis; /* the cipher for packets is AEGIS-256 */
+	uint8_t key[KX3_KEY_LEN]; /* public key of the peer, or zeros */
 	/* which slot of the responder's answer has the matching password */
 	uint32_t slot;
 	uint32_t serial; /* serial of our password that matched */

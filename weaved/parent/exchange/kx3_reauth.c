@@ -49,6 +49,7 @@ run_of(struct kx3 *kx3, const struct session *session, uint32_t count,
 	run->remote.outbound = session->outbound;
 	run->remote.known = true;
 	run->peer = session->peer;
+	memcpy(run->key, session->key, sizeof(run->key));
 	run->session = session->id;
 	run->count = count;
 	run->share = share;

@@ -63,6 +63,7 @@ struct session {
 	uint32_t id; /* 0 if the entry is free */
 	struct ipaddr addr; /* address of the peer */
 	uint64_t peer; /* name of the peer, authenticated */
+	uint8_t key[KX3_KEY_LEN]; /* public key that it has proved, or zeros */
 	uint64_t authenticated; /* time of the last authentication */
 	bool outbound; /* we dialled */
 	bool up;

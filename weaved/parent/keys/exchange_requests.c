@@ -6,6 +6,8 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -76,6 +78,10 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	answer.conn = message->conn;
 	answer.refusal = kx2_finish(parent.kx2, proc_now(), message->handle,
 	    &peer, answer.key, &answer.serial);
+	/* Version 2 proves no key. */
+	if (hosts_closed())
+		answer = (struct imsg_kx2_finished){
+		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};
 	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
 		passwords_accepted(answer.serial);
 	spawn_send(parent.procs[PROC_ENGINE], IMSG_KX2_FINISHED, 0, -1, &answer,
@@ -109,12 +115,19 @@ parent_handle_kx3_finish(void *arg, struct imsg *imsg)
 {
 	struct imsg_kx3_finished finished;
 	const struct imsg_kx3_finish *finish = imsg->data;
+	struct session *session;
 
 	if (finish->len > sizeof(finish->frame)) {
 		spawn_distrust(arg);
 		return;
 	}
 	kx3_finish(parent.kx3, finish, proc_now(), &finished);
+	session = sessions_find(parent.sessions, finished.session);
+	if (session != NULL && !hosts_admit(session, NULL)) {
+		session_end(session);
+		finished = (struct imsg_kx3_finished){
+		    .conn = finish->conn, .result = KX3_HOST_KEY};
+	}
 	spawn_send(arg, IMSG_KX3_FINISHED, 0, -1, &finished, sizeof(finished));
 	sodium_memzero(&finished, sizeof(finished));
 	report_refusals();
@@ -146,6 +159,12 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 	if (former != NULL)
 		former->up = false;
 	session->up = true;
+	/* An eviction may have begun since the handshake. */
+	if (!hosts_admit(session, message->nickname)) {
+		hosts_sweep();
+		return;
+	}
+	eviction_greet(session);
 	rotation_driver_meet(session);
 }
 

@@ -217,6 +217,16 @@ members_left(uint64_t name)
 	known->listed = false;
 }
 
+bool
+members_has(uint64_t name)
+{
+	for (size_t i = 0; i < members.nknown; i++)
+		if (members.known[i].name == name)
+			return members.known[i].up ||
+			    is_remembered(&members.known[i], time(NULL));
+	return false;
+}
+
 size_t
 members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave)
 {

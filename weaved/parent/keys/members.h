@@ -18,6 +18,7 @@ void members_engine_gone(void);
 void members_meet(uint64_t name, bool up);
 /* Notes that the peer has said that it leaves the mesh for good. */
 void members_left(uint64_t name);
+bool members_has(uint64_t name);
 /* Lists the members, with Weave Net's routers if "weave" is true. */
 size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);
 /* Writes a peer's name and nickname for the operator. */

@@ -4,6 +4,7 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/parent/keys/hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
@@ -350,13 +351,17 @@ passwords_keyring(enum password_kind kind)
 	return passwords.keyring[kind];
 }
 
-/* Returns the passwords of protocol version 3. */
+enum password_kind
+passwords_kind3(void)
+{
+	return passwords.keyring[PASSWORD_HARDENED] != NULL ? PASSWORD_HARDENED
+							    : PASSWORD_COMMON;
+}
+
 static struct keyring *
 version3(void)
 {
-	return passwords.keyring[passwords.keyring[PASSWORD_HARDENED] != NULL
-		? PASSWORD_HARDENED
-		: PASSWORD_COMMON];
+	return passwords.keyring[passwords_kind3()];
 }
 
 void
@@ -455,6 +460,7 @@ static void
 applied(void)
 {
 	passwords.busy = false;
+	hosts_passwords_changed();
 	passwords_announce();
 	reauthenticate();
 	if (parent.base == NULL)

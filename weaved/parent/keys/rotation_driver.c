@@ -3,6 +3,8 @@
 
 #include "common/log.h"
 #include "weaved/child.h"
+#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
@@ -36,7 +38,6 @@ static struct {
 } driver;
 
 static bool is_revoked(const struct session *);
-static void send_body(struct session *, const struct session_body *);
 static void op_send(void *, uint64_t, const struct session_body *);
 static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
@@ -91,9 +92,8 @@ is_revoked(const struct session *session)
 	return true;
 }
 
-/* Seals a message for the peer's parent, and lets the engine carry it. */
-static void
-send_body(struct session *session, const struct session_body *body)
+void
+rotation_driver_send(struct session *session, const struct session_body *body)
 {
 	struct imsg_parent_message message = {
 	    .session = session->id, .len = SESSION_MESSAGE_LEN};
@@ -109,13 +109,13 @@ op_send(void *arg, uint64_t peer, const struct session_body *body)
 	struct session *session = sessions_of_peer(parent.sessions, peer);
 	struct session_body copy;
 
-	if (session == NULL ||
+	if (session == NULL || !eviction_may_send(session, body) ||
 	    (body->kind == ROTATE_MESH_STAGE && is_revoked(session)))
 		return;
 	copy = *body;
 	if (KIND(arg) == PASSWORD_HARDENED)
 		copy.kind |= HARDENED_BIT;
-	send_body(session, &copy);
+	rotation_driver_send(session, &copy);
 	sodium_memzero(&copy, sizeof(copy));
 }
 
@@ -193,7 +193,7 @@ op_progress(const struct ctl_rotation_node *node)
 		log_debug(LOG_PREFIX "%s: %s",
 		    peername_format(node->peer, name),
 		    rotation_step_text((enum ctl_rotation_step)node->step));
-	if (driver.request != 0)
+	if (driver.request != 0 && !eviction_prepares())
 		pipe_row(spawn_pipe(parent.procs[PROC_CONTROL]), driver.request,
 		    CTL_ROTATION_NODE, node, sizeof(*node));
 }
@@ -203,6 +203,8 @@ op_ended(void *arg, const struct reason *why, const char *step)
 {
 	char text[CAUSE_TEXT_MAX];
 
+	if (eviction_continues(why->cause))
+		return;
 	if (why->cause == CAUSE_NONE)
 		log_info(LOG_PREFIX "%s", step);
 	else
@@ -358,8 +360,10 @@ view(void)
 	struct rotation_peer peers[ROTATION_PEERS_MAX];
 
 	if (!driver.waiting && rotation_leading(rotation))
-		rotation_view(
-		    rotation, peers, members_list(peers, false), proc_now());
+		rotation_view(rotation, peers,
+		    eviction_leading() ? eviction_view(peers)
+				       : members_list(peers, false),
+		    proc_now());
 }
 
 void
@@ -400,15 +404,25 @@ tick(evutil_socket_t fd, short what, void *arg)
 }
 
 void
-rotation_driver_receive(const struct session *from, struct session_body *body)
+rotation_driver_receive(struct session *from, struct session_body *body)
 {
 	struct rotation *rotation =
 	    driver.rotation[(body->kind & HARDENED_BIT) != 0];
+	const struct session_body no = {
+	    .kind = ROTATE_MESH_REFUSE | (body->kind & HARDENED_BIT),
+	    .step = ROTATE_MESH_DISABLED};
 
 	body->kind &= (uint8_t)~HARDENED_BIT;
-	if (body->kind == ROTATE_MESH_LEAVE)
+	if (body->kind == ROTATE_MESH_LEAVE) {
 		members_left(from->peer);
-	else
+		hosts_left(from);
+	} else if (body->kind == ROTATE_MESH_EVICT) {
+		if (!is_revoked(from))
+			eviction_receive(from, body);
+	} else if (body->kind <= ROTATE_MESH_RELEASE &&
+	    !hosts_may_lead(from->key))
+		rotation_driver_send(from, &no);
+	else if (eviction_may_take(from, body))
 		rotation_receive(
 		    rotation, from->peer, is_revoked(from), body, proc_now());
 }
@@ -421,7 +435,7 @@ rotation_driver_leave(void)
 	struct session *session = NULL;
 
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		send_body(session, &body);
+		rotation_driver_send(session, &body);
 	if (engine != NULL)
 		pipe_flush(engine);
 }
@@ -445,8 +459,14 @@ refusal(const struct ctl_rotate *message)
 					 : CAUSE_ONLY_HARDENED;
 	if (message->mesh && parent.conf->set.protocol == CONF_PROTOCOL_WEAVE)
 		return CAUSE_MESH_VERSION;
-	if (message->mesh && rotation_leading(driver.rotation[driver.leading]))
+	if (message->mesh &&
+	    (rotation_leading(driver.rotation[driver.leading]) ||
+		eviction_leading()))
 		return CAUSE_MESH_LEADING;
+	if (message->mesh && hosts_closed() &&
+	    message->action != CTL_ROTATE_STATUS &&
+	    message->action != CTL_ROTATE_ABORT)
+		return CAUSE_EVICT_UNFINISHED;
 	return CAUSE_NONE;
 }
 
@@ -488,6 +508,36 @@ has_finished(const struct ctl_rotate *message)
 	    keyring_step(passwords_keyring(message->hardened)) ==
 	    CTL_ROTATION_BEFORE &&
 	    !passwords_changing();
+}
+
+void
+rotation_driver_yield(uint64_t peer, const struct reason *why)
+{
+	for (size_t i = 0; i < PASSWORD_KINDS; i++)
+		rotation_yield(driver.rotation[i], peer, why);
+}
+
+void
+rotation_driver_take_over(uint32_t request)
+{
+	struct reason why;
+
+	reason_set_detail(&why, CAUSE_EVICT_OTHER, "this host");
+	rotation_driver_yield(parent.name, &why);
+	driver.request = request;
+}
+
+void
+rotation_driver_evict(enum ctl_rotate_action goal, bool generate)
+{
+	const struct ctl_rotate message = {goal, (uint8_t)passwords_kind3()};
+	struct password *password = NULL;
+	struct reason why;
+
+	if ((generate && (password = new_password(NULL, 0, &why)) == NULL) ||
+	    !lead(driver.request, &message, password, &why))
+		op_ended((void *)(uintptr_t)message.hardened, &why, "");
+	password_free(password);
 }
 
 void

@@ -20,13 +20,23 @@ void rotation_driver_control_gone(void);
 /* Called when a session has come up, was re-authenticated, or is to end. */
 void rotation_driver_meet(const struct session *session);
 /* Takes a message from the peer's parent. */
-void rotation_driver_receive(
-    const struct session *from, struct session_body *body);
+void rotation_driver_receive(struct session *from, struct session_body *body);
 /*
  * Tells the neighbours that this host leaves the mesh for good, so that later
  * rotations do not wait for it. Call this before the engine is stopped.
  */
 void rotation_driver_leave(void);
+/* Seals a message for the peer's parent, and lets the engine carry it. */
+void rotation_driver_send(
+    struct session *session, const struct session_body *body);
+/*
+ * For evictions. rotation_driver_yield() makes way for one that a peer leads,
+ * and rotation_driver_take_over() for one that answers this request of control.
+ * rotation_driver_evict() leads one of its rotations.
+ */
+void rotation_driver_yield(uint64_t peer, const struct reason *why);
+void rotation_driver_take_over(uint32_t request);
+void rotation_driver_evict(enum ctl_rotate_action goal, bool generate);
 /* Notes that another daemon with the same password file has finished. */
 void rotation_driver_finishing(enum password_kind kind);
 /* A client that has changed a password waits until the change is applied. */

@@ -253,6 +253,16 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 }
 
 void
+rotation_yield(
+    struct rotation *rotation, uint64_t peer, const struct reason *why)
+{
+	if (rotation->phase != PHASE_NONE)
+		stop(rotation, why, "");
+	if (rotation->leader != peer)
+		rotation->leader = 0;
+}
+
+void
 rotation_wait_view(struct rotation *rotation)
 {
 	rotation->blind = true;
@@ -645,12 +655,13 @@ late(struct rotation *rotation, uint64_t now)
 		len += put_name(
 		    text + len, sizeof(text) - len, member->name, count++);
 		if (member->refused == ROTATE_MESH_DISABLED)
-			len += strlcpy(text + len, " (mesh-rotation no)",
+			len += strlcpy(text + len,
+			    " (mesh-rotation no, or rotation-leaders)",
 			    sizeof(text) - len);
 		else if (member->refused == ROTATE_MESH_LED)
 			len += put_leader(
 			    rotation, member, text + len, sizeof(text) - len);
-		if (len > sizeof(text) - 64)
+		if (len > sizeof(text) - 96)
 			break;
 	}
 	reason_set_detail(&why,

@@ -74,6 +74,7 @@ enum rotation_kind {
 	 */
 	ROTATE_MESH_REFUSE,
 	ROTATE_MESH_LEAVE, /* the node leaves the mesh for good */
+	ROTATE_MESH_EVICT, /* see keys/eviction.h */
 	ROTATE_MESH_KIND_MAX
 };
 
@@ -174,6 +175,12 @@ void rotation_set_disabled(struct rotation *rotation, bool disabled);
 bool rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
     const uint8_t *password, size_t len, bool force, uint64_t now,
     struct reason *why);
+/*
+ * Makes way for an eviction that "peer" leads: stops leading with this reason,
+ * and ends the lease of any other leader.
+ */
+void rotation_yield(
+    struct rotation *rotation, uint64_t peer, const struct reason *why);
 bool rotation_leading(const struct rotation *rotation);
 /*
  * Call this after rotation_lead() to delay the first step until the

@@ -1,0 +1,57 @@
+/* The messages of the control protocol (ctl.h) about the keys of hosts. */
+#ifndef COMMON_CTL_HOSTS_H
+#define COMMON_CTL_HOSTS_H
+
+#include <stdint.h>
+
+#define CTL_HOSTS_MAX 4096 /* slots in the daemon's table of hosts */
+#define CTL_HOSTS_PAGE 512 /* slots that one answer covers */
+#define CTL_HOST_KEY 32 /* length of a public key, bytes */
+#define CTL_HOST_KEY_STRLEN 44 /* the same in base64 without padding, and NUL */
+#define CTL_HOST_NICKNAME 48 /* size of a nickname; longer ones are cut */
+#define CTL_EVICT_MAX 64 /* hosts in one eviction */
+
+struct ctl_hosts {
+	/* name of a peer whose key is to be forgotten, or 0 to list hosts */
+	uint64_t forget;
+	uint64_t from; /* first slot to list */
+};
+
+enum ctl_host_state {
+	CTL_HOST_OWN, /* this host; the first row of the first page */
+	/* These have no pinned key. */
+	CTL_HOST_KEYLESS,
+	CTL_HOST_EVICTED,
+	/* These have one, and say what the peer has proved last. */
+	CTL_HOST_UNSEEN, /* nothing since the daemon started */
+	CTL_HOST_SAME,
+	CTL_HOST_OTHER,
+	CTL_HOST_NONE,
+	CTL_HOST_STATES
+};
+
+struct ctl_host {
+	uint64_t name;
+	/*
+	 * The daemon numbers the keys as it pins them. The upper 32 bits are
+	 * random in each run. CTL_HOST_OWN has the latest number.
+	 */
+	uint64_t serial;
+	int64_t since; /* when the key was pinned, seconds since 1970 */
+	uint32_t slot;
+	uint32_t state; /* enum ctl_host_state */
+	uint8_t key[CTL_HOST_KEY]; /* zeros if there is none */
+	char nickname[CTL_HOST_NICKNAME]; /* the first that came with the key */
+};
+
+struct ctl_evict {
+	/* from CTL_HOST_OWN; keys that were pinned later get no password */
+	uint64_t serial;
+	/* hosts in "names"; 0 only asks whether this host can evict */
+	uint64_t count;
+	uint64_t names[CTL_EVICT_MAX];
+	/* a bit for each slot whose key shall get the new password */
+	uint8_t chosen[CTL_HOSTS_MAX / 8];
+};
+
+#endif

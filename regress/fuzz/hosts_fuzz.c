@@ -1,0 +1,132 @@
+/*
+ * Reads the input up to its first NUL as the file "hosts". The rest is an EVICT
+ * from a pinned peer; its first byte says how much of it is made valid. What
+ * the parent then saves must read back as the same table.
+ */
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+
+#define PEER UINT64_C(0x0a0000000002)
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static char directory[] = "/tmp/hosts_fuzz.XXXXXX";
+static uint8_t key[KX3_KEY_LEN], secret[crypto_sign_SECRETKEYBYTES];
+
+static void
+quiet(void *arg, enum log_level level, const char *line)
+{
+}
+
+static void
+clean(void)
+{
+	state_erase(parent.state, directory);
+}
+
+static void
+setup(void)
+{
+	static struct conf conf = {
+	    .set.mesh = "weave", .set.mesh_rotation = true};
+	static const uint8_t prs[KX3_PRS_LEN] = {1};
+	static const struct spawn_conf account;
+	static const struct spawn_ops ops;
+	char error[CONF_ERROR_MAX];
+
+	log_init(quiet, NULL);
+	parent.conf = &conf;
+	if (sodium_init() == -1 || mkdtemp(directory) == NULL ||
+	    (parent.state = state_open(directory, error)) == NULL ||
+	    (parent.base = event_base_new()) == NULL ||
+	    !parent_start_exchanges())
+		abort();
+	atexit(clean);
+	parent.procs[PROC_ENGINE] =
+	    spawn_new(parent.base, PROC_ENGINE, &account, &ops);
+	kx3_set_slots(parent.kx3, prs, NULL);
+	crypto_sign_seed_keypair(key, secret, prs);
+	rotation_driver_start();
+}
+
+static void
+evict(const uint8_t *data, size_t size)
+{
+	struct session from = {.peer = PEER};
+	struct session_body body = {
+	    .kind = ROTATE_MESH_EVICT, .step = data[0] >> 4};
+	uint8_t hash[KX3_KEY_LEN];
+
+	body.len =
+	    (uint16_t)(size - 1 < SESSION_PASSWORD_MAX ? size - 1
+						       : SESSION_PASSWORD_MAX);
+	memcpy(body.password, data + 1, body.len);
+	memcpy(from.key, key, sizeof(key));
+	hosts_admit(&from, "peer");
+	if (data[0] & 1)
+		memcpy(body.password, key, sizeof(key));
+	if (data[0] & 2)
+		kx3_mark(parent.kx3, 0, body.password + EVICT_MARKS);
+	if ((data[0] & 4) && body.len >= EVICT_NAMES) {
+		eviction_hash(&body, hash);
+		crypto_sign_detached(body.password + EVICT_SIGNATURE, NULL,
+		    hash, sizeof(hash), secret);
+	} else if (!hosts_closed()) {
+		eviction_receive(&from, &body);
+		if (hosts_closed())
+			abort();
+	}
+	eviction_receive(&from, &body);
+}
+
+/* Returns a digest of the table that does not depend on the slots. */
+static uint64_t
+digest(void)
+{
+	uint64_t sum = hosts_closed();
+
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
+		const struct ctl_host *host = hosts_at(i);
+
+		sum +=
+		    host->name * (1 + host->key[0] + strlen(host->nickname)) +
+		    (uint64_t)host->since;
+	}
+	return sum;
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	size_t len = strnlen((const char *)data, size);
+	FILE *file =
+	    len == 0 ? NULL : fmemopen((void *)(uintptr_t)data, len, "r");
+	uint64_t before;
+
+	if (parent.conf == NULL)
+		setup();
+	hosts_read(file);
+	if (file != NULL)
+		fclose(file);
+	if (size - len < 2)
+		return 0;
+	evict(data + len + 1, size - len - 1);
+	/* A random name makes sure that there is something to save. */
+	hosts_evict(PEER + 1 + randombytes_random(), true);
+	before = digest();
+	if (!hosts_save() || (file = state_read_hosts(parent.state)) == NULL)
+		abort();
+	hosts_read(file);
+	fclose(file);
+	if (digest() != before)
+		abort();
+	return 0;
+}

@@ -1,0 +1,416 @@
+/*
+ * The keys of hosts, and "weavectl evict". Host 1 leads, and the last host of
+ * the first mesh is the stolen one, unless a case says otherwise.
+ */
+#include <sys/wait.h>
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/pair.h"
+#include "regress/lib/releases.h"
+
+#define SUCCEEDS(host, command) \
+	ATF_REQUIRE_EQ_MSG(0, ctl(host, command), "%s", out)
+#define FAILS(host, command, text) \
+	ATF_REQUIRE_MSG(           \
+	    ctl(host, command) != 0 && strstr(out, text) != NULL, "%s", out)
+
+static char out[16384];
+static struct net *net;
+static struct host *h; /* h[1] is host 1 */
+
+static int
+ctl(struct host *host, const char *command)
+{
+	return host_ctl(host, out, sizeof(out), command);
+}
+
+/* Makes hosts that dial host 1, but does not start them. */
+static void
+make(int n)
+{
+	net = net_new(NET_ENCRYPTED);
+	h = net->hosts - 1;
+	for (int i = 1; i <= n; i++)
+		if (net_host(net) != &h[1])
+			host_peer(&h[i], h[1].address);
+}
+
+static void
+start_all(void)
+{
+	for (size_t i = 1; i <= net->nhosts; i++)
+		host_start(&h[i]);
+	NET_WAIT(60, net_full_mesh(net));
+}
+
+static bool
+has_file(struct host *host, const char *name)
+{
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s/%s", host->directory, name);
+	return access(path, F_OK) == 0;
+}
+
+/* Reads the password file, so that host_start() keeps what it has. */
+static const char *
+password(struct host *host)
+{
+	char path[256];
+	FILE *file;
+
+	snprintf(path, sizeof(path), "%s/password", host->directory);
+	ATF_REQUIRE((file = fopen(path, "r")) != NULL);
+	ATF_REQUIRE(
+	    fgets(host->password, sizeof(host->password), file) != NULL);
+	fclose(file);
+	host->password[strcspn(host->password, "\n")] = '\0';
+	return host->password;
+}
+
+/* Returns true if "weavectl hosts" shows this state for the other host. */
+static bool
+sees(struct host *host, const char *state, const struct host *other)
+{
+	char line[64];
+
+	snprintf(line, sizeof(line), "%-10s%s", state, other->name);
+	return ctl(host, "hosts") == 0 && strstr(out, line) != NULL;
+}
+
+static bool
+warns(struct host *host, enum cause cause)
+{
+	return ctl(host, "status") == 0 &&
+	    strstr(out, cause_words(cause)) != NULL;
+}
+
+/* Hosts 1 to "last" must have one new password, and the others must not. */
+static void
+check_changed(size_t last)
+{
+	ATF_CHECK(strcmp(password(&h[1]), NET_PASSWORD) != 0);
+	for (size_t i = 1; i <= net->nhosts; i++) {
+		ATF_CHECK_EQ_MSG(i <= last,
+		    strcmp(password(&h[i]), h[1].password) == 0, "host%zu", i);
+		if (i > last)
+			continue;
+		ATF_CHECK(!has_file(&h[i], "password.next") &&
+		    !has_file(&h[i], "password.prev"));
+		ATF_CHECK(!warns(&h[i], CAUSE_PASSWORD_STOLEN));
+		for (size_t j = last + 1; j <= net->nhosts; j++)
+			ATF_CHECK(!host_connected(&h[i], &h[j]));
+	}
+}
+
+static pid_t
+begin(struct host *host, const char *command)
+{
+	pid_t pid = net_fork();
+
+	if (pid == 0) {
+		int status = ctl(host, command);
+
+		fprintf(stderr, "%s: %d: %s\n", command, status, out);
+		_exit(status);
+	}
+	return pid;
+}
+
+/* A host is reinstalled under its old name. */
+ATF_TC_WITHOUT_HEAD(reinstalled);
+ATF_TC_BODY(reinstalled, tc)
+{
+	make(3);
+	host_option(&h[2], "strict-keys", "yes");
+	start_all();
+	host_stop(&h[3]);
+	net_run(net->home, "rm -r %s/state", h[3].directory);
+	host_peer(&h[3], h[2].address);
+	host_start(&h[3]);
+	NET_WAIT(60, host_connected(&h[1], &h[3]));
+	ATF_CHECK(sees(&h[1], "other key", &h[3]));
+	ATF_CHECK(warns(&h[1], CAUSE_KEY_CHANGED));
+	NET_WAIT(60, host_has_cause(&h[3], CAUSE_HOST_KEY_PEER));
+	ATF_CHECK(!host_connected(&h[2], &h[3]));
+	for (int i = 1; i <= 2; i++) {
+		SUCCEEDS(&h[i], "hosts forget host3");
+		NET_WAIT(60, sees(&h[i], "same", &h[3]));
+		ATF_CHECK(!warns(&h[i], CAUSE_KEY_CHANGED));
+	}
+	SUCCEEDS(&h[3], "reset");
+	NET_WAIT(60, !sees(&h[1], "same", &h[3]));
+}
+
+/*
+ * A release opens our state directory, and stays a member. It has no key, so an
+ * eviction cuts it off until it gets a copy of the password.
+ */
+static void
+release(const char *commit)
+{
+	release_build(commit);
+	make(3);
+	host_option(&h[1], "reauth-interval", "1");
+	host_option(&h[2], "reauth-interval", "1");
+	start_all();
+	host_stop(&h[2]);
+	host_start_release(&h[2], commit);
+	NET_WAIT(60,
+	    host_connected(&h[1], &h[2]) &&
+		host_log_has(&h[2], "authenticated again"));
+	ATF_CHECK(sees(&h[1], "no key", &h[2]));
+	host_stop(&h[2]);
+	host_start(&h[2]);
+	NET_WAIT(60, sees(&h[1], "same", &h[2]));
+	ATF_CHECK(!warns(&h[1], CAUSE_KEY_CHANGED));
+	host_stop(&h[2]);
+	host_start_release(&h[2], commit);
+	NET_WAIT(60, host_connected(&h[1], &h[2]));
+	SUCCEEDS(&h[1], "evict --yes host3");
+	ATF_CHECK_MSG(
+	    strstr(out, "did not show its pinned key") != NULL, "%s", out);
+	check_changed(1);
+	host_stop(&h[2]);
+	strlcpy(h[2].password, h[1].password, sizeof(h[2].password));
+	host_start_release(&h[2], commit);
+	NET_WAIT(60, host_connected(&h[1], &h[2]));
+}
+RELEASES(RELEASE_CASE, release)
+
+/*
+ * The thief, host 4, is the relay between hosts 1 and 2, and stops passing
+ * anything on. Host 5 is switched off, and host 6 runs under its name.
+ */
+ATF_TC_WITHOUT_HEAD(relay_and_impostor);
+ATF_TC_BODY(relay_and_impostor, tc)
+{
+	struct pod *a, *b;
+
+	make(6);
+	host_peer(&h[2], h[4].address);
+	host_option(&h[6], "name", "%s", h[5].name);
+	net_cut(&h[1], &h[2]);
+	host_start(&h[1]);
+	host_start(&h[2]);
+	host_start(&h[4]);
+	host_start(&h[5]);
+	a = net_pod(&h[1], PAIR_MTU);
+	b = net_pod(&h[2], PAIR_MTU);
+	NET_WAIT(60,
+	    pod_pings(a, b, 100) && sees(&h[1], "same", &h[2]) &&
+		sees(&h[1], "same", &h[5]));
+	host_stop(&h[5]);
+	host_start(&h[3]);
+	host_start(&h[6]);
+	NET_WAIT(60,
+	    host_connected(&h[3], &h[2]) && host_connected(&h[3], &h[1]) &&
+		sees(&h[1], "other key", &h[5]));
+	kill(host_process(&h[4], "engine"), SIGSTOP);
+	SUCCEEDS(&h[1], "evict --yes host4");
+	check_changed(3);
+	ATF_CHECK(!has_file(&h[6], "password.next"));
+	NET_WAIT(60, pod_pings(a, b, 100));
+	host_stop(&h[6]);
+	strlcpy(h[5].password, h[1].password, sizeof(h[5].password));
+	host_start(&h[5]);
+	NET_WAIT(60, host_connected(&h[1], &h[5]));
+	/* A later rotation does not wait for the evicted host. */
+	SUCCEEDS(&h[1], "rotate-key status --mesh");
+	net_check(net);
+}
+
+/* The thief was the only relay to host 2. */
+ATF_TC_WITHOUT_HEAD(unreachable);
+ATF_TC_BODY(unreachable, tc)
+{
+	make(3);
+	host_peer(&h[2], h[3].address);
+	net_cut(&h[1], &h[2]);
+	for (int i = 1; i <= 3; i++)
+		host_start(&h[i]);
+	/* Distant hosts meet without any traffic. */
+	NET_WAIT(60, sees(&h[1], "same", &h[2]));
+	FAILS(&h[1], "evict --yes host3", h[2].name);
+	ATF_CHECK(strstr(out, "--force") == NULL);
+	ATF_CHECK(!host_connected(&h[1], &h[3]));
+	ATF_CHECK(warns(&h[1], CAUSE_PASSWORD_STOLEN));
+	FAILS(&h[1], "rotate-key --mesh --generate",
+	    cause_words(CAUSE_EVICT_UNFINISHED));
+	SUCCEEDS(&h[1], "evict --yes host3");
+	ATF_CHECK_MSG(strstr(out, "not in the mesh now") != NULL, "%s", out);
+	check_changed(1);
+}
+
+static bool
+has_reached(struct host *host, int step)
+{
+	static bool committed;
+
+	committed |= has_file(host, "password.prev");
+	if (step == 0 && host_log_has(host, cause_words(CAUSE_PASSWORD_STOLEN)))
+		return true;
+	if (step == 1 && has_file(host, "password.next"))
+		return true;
+	if (step == 2 && committed)
+		return true;
+	return host_log_has(host, "the old one is not accepted any more");
+}
+
+/*
+ * Kills a host when it has marked (0), staged, committed or finished (3). If it
+ * was the leader, the operator repeats the command on another host.
+ */
+static void
+crash(int victim, int step)
+{
+	pid_t pid;
+	int status;
+
+	make(4);
+	start_all();
+	pid = begin(&h[1], "evict --yes host4");
+	for (uint64_t end = net_now() + 120000; !has_reached(&h[victim], step);
+	     net_pause())
+		ATF_REQUIRE(net_now() < end);
+	host_kill(&h[victim], SIGKILL);
+	password(&h[victim]);
+	host_start(&h[victim]);
+	ATF_CHECK(!host_connected(&h[victim], &h[4]));
+	ATF_REQUIRE(waitpid(pid, &status, 0) == pid);
+	if (victim == 1) {
+		NET_WAIT(60,
+		    host_connected(&h[2], &h[1]) &&
+			host_connected(&h[2], &h[3]));
+		SUCCEEDS(&h[2], "evict --yes host4");
+	} else
+		ATF_CHECK_EQ(0, status);
+	check_changed(3);
+	ATF_CHECK(!has_file(&h[4], "password.next"));
+}
+
+#define CRASH(name, victim, step)    \
+	ATF_TC_WITHOUT_HEAD(name);   \
+	ATF_TC_BODY(name, tc)        \
+	{                            \
+		crash(victim, step); \
+	}
+CRASH(leader_marked, 1, 0)
+CRASH(leader_staged, 1, 1)
+CRASH(leader_committed, 1, 2)
+CRASH(leader_finished, 1, 3)
+CRASH(follower_marked, 2, 0)
+CRASH(follower_staged, 2, 1)
+CRASH(follower_committed, 2, 2)
+CRASH(follower_finished, 2, 3)
+
+/* The thief knows the new password of a rotation that cannot be aborted. */
+ATF_TC_WITHOUT_HEAD(rotation_under_way);
+ATF_TC_BODY(rotation_under_way, tc)
+{
+	make(3);
+	start_all();
+	SUCCEEDS(&h[3], "rotate-key stage --mesh --generate");
+	SUCCEEDS(&h[3], "rotate-key commit --mesh");
+	SUCCEEDS(&h[2], "rotate-key finish");
+	SUCCEEDS(&h[1], "evict --yes host3");
+	check_changed(2);
+}
+
+/* A follower must also shut out version 2, in which the thief needs no key. */
+ATF_TC_WITHOUT_HEAD(mixed_follower);
+ATF_TC_BODY(mixed_follower, tc)
+{
+	pid_t pid;
+	int status;
+
+	make(5);
+	host_option(&h[2], "protocol", "mixed");
+	host_option(&h[5], "protocol", "weave");
+	host_peer(&h[5], h[2].address);
+	for (int i = 1; i <= 5; i++)
+		host_start(&h[i]);
+	NET_WAIT(60,
+	    host_connected(&h[2], &h[5]) &&
+		host_connections(&h[1], "established", NULL) == 3 &&
+		sees(&h[2], "same", &h[1]));
+	FAILS(&h[2], "evict --yes host4", cause_words(CAUSE_EVICT_PROTOCOL));
+	/* Host 3 holds the eviction up. */
+	kill(h[3].pid, SIGSTOP);
+	pid = begin(&h[1], "evict --yes host4");
+	NET_WAIT(60, !host_connected(&h[2], &h[5]));
+	host_stop(&h[5]);
+	host_start(&h[5]);
+	NET_WAIT(60,
+	    host_connected(&h[2], &h[5]) ||
+		host_counter(&h[2], "mesh.handshake.failed.refused_key") > 0);
+	ATF_CHECK(!host_connected(&h[2], &h[5]));
+	kill(h[3].pid, SIGCONT);
+	ATF_REQUIRE(waitpid(pid, &status, 0) == pid && status == 0);
+	check_changed(3);
+}
+
+/* With rotation-leaders, a thief who acts first changes nothing. */
+ATF_TC_WITHOUT_HEAD(leaders);
+ATF_TC_BODY(leaders, tc)
+{
+	char key[64];
+
+	make(3);
+	host_start(&h[1]);
+	SUCCEEDS(&h[1], "hosts");
+	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", key));
+	host_stop(&h[1]);
+	for (int i = 1; i <= 2; i++)
+		host_option(&h[i], "rotation-leaders", "%s", key);
+	start_all();
+	FAILS(&h[3], "rotate-key status --mesh", "rotation-leaders");
+	FAILS(&h[2], "evict --yes host3", cause_words(CAUSE_EVICT_LEADERS));
+	begin(&h[3], "evict --yes host1");
+	NET_WAIT(60, !host_connected(&h[1], &h[3]));
+	SUCCEEDS(&h[1], "evict --yes host3");
+	check_changed(2);
+}
+
+ATF_TC_WITHOUT_HEAD(asks);
+ATF_TC_BODY(asks, tc)
+{
+	make(4);
+	host_option(&h[4], "nickname", "host3");
+	start_all();
+	FAILS(&h[1], "evict --yes host3", "2 hosts are called host3");
+	FAILS(&h[1], "evict --yes host1", "is this host");
+	FAILS(&h[1], "evict --yes 5a:00:00:00:00:99", "no host is called");
+	FAILS(&h[1], "evict --known-for 7 host2", "needs a time");
+	FAILS(&h[1], "evict --yes", "give 1 to 64");
+	FAILS(&h[1], "evict host2 </dev/null", "nothing was changed");
+	ATF_CHECK(strstr(out, h[3].name) != NULL && net_full_mesh(net));
+	SUCCEEDS(&h[1], "-j evict --known-for 1d host2 <<E 2>&1\ny\nE\n#");
+	ATF_CHECK_MSG(strstr(out, "\"Changed\": []") != NULL, "%s", out);
+	check_changed(1);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, reinstalled);
+	RELEASES(RELEASE_ADD, release);
+	ATF_TP_ADD_TC(tp, relay_and_impostor);
+	ATF_TP_ADD_TC(tp, unreachable);
+	ATF_TP_ADD_TC(tp, leader_marked);
+	ATF_TP_ADD_TC(tp, leader_staged);
+	ATF_TP_ADD_TC(tp, leader_committed);
+	ATF_TP_ADD_TC(tp, leader_finished);
+	ATF_TP_ADD_TC(tp, follower_marked);
+	ATF_TP_ADD_TC(tp, follower_staged);
+	ATF_TP_ADD_TC(tp, follower_committed);
+	ATF_TP_ADD_TC(tp, follower_finished);
+	ATF_TP_ADD_TC(tp, rotation_under_way);
+	ATF_TP_ADD_TC(tp, mixed_follower);
+	ATF_TP_ADD_TC(tp, leaders);
+	ATF_TP_ADD_TC(tp, asks);
+	return atf_no_error();
+}

@@ -1,0 +1,324 @@
+/*
+ * "weavectl evict": shows the operator which keys would get a new password, and
+ * has weaved give it to exactly those.
+ */
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/output/text.h"
+#include "weavectl/hosts.h"
+#include "weavectl/rotate.h"
+
+enum fate {
+	UNAFFECTED, /* this host, and hosts that were evicted earlier */
+	EVICTED,
+	CHOSEN, /* gets the new password; after the eviction: has it */
+	TOO_NEW, /* like those below, but all hosts also forget its key */
+	ABSENT,
+	KEYLESS,
+	UNPROVED, /* was chosen, but its pinned key has not turned up */
+	FATES
+};
+
+static const char *const reasons[FATES] = {
+    [TOO_NEW] = "its key is too new",
+    [ABSENT] = "not in the mesh now",
+    [KEYLESS] = "has shown no key; its weaved may be too old",
+    [UNPROVED] = "did not show its pinned key",
+};
+
+struct plan {
+	struct report report;
+	const struct ctl_host *hosts;
+	size_t n;
+	enum fate *fates; /* one for each host */
+	bool *finished; /* likewise: it has said that it has the new password */
+	bool yes;
+	uint64_t known_for; /* seconds */
+	struct ctl_evict request;
+};
+
+static bool parse_time(const char *, uint64_t *);
+static bool parse_options(char *const *, struct plan *);
+static bool name_hosts(char *const *, struct plan *);
+static void sort_hosts(struct plan *);
+static void print_group(const struct plan *, enum fate, enum fate, FILE *,
+    const char *, const char *);
+static bool confirm(const struct plan *, FILE *);
+static const char *take_row(void *, uint32_t, const void *, size_t);
+static json_t *names_json(const struct plan *, enum fate, enum fate);
+static void print_result(struct plan *, bool);
+static bool carry_out(struct call *, struct plan *);
+
+/* Parses a time like "7d". */
+static bool
+parse_time(const char *text, uint64_t *seconds)
+{
+	static const char units[] = "smhd";
+	static const unsigned factors[] = {1, 60, 3600, 86400};
+	size_t digits = text == NULL ? 0 : strspn(text, "0123456789");
+	const char *unit;
+
+	if (digits == 0 || digits > 9 || strlen(text) != digits + 1 ||
+	    (unit = strchr(units, text[digits])) == NULL)
+		return false;
+	*seconds = strtoull(text, NULL, 10) * factors[unit - units];
+	return true;
+}
+
+static bool
+parse_options(char *const *arg, struct plan *plan)
+{
+	size_t peers = 0;
+
+	for (; *arg != NULL; arg++)
+		if (strcmp(*arg, "--yes") == 0)
+			plan->yes = true;
+		else if (strcmp(*arg, "--known-for") == 0) {
+			if (parse_time(*++arg, &plan->known_for))
+				continue;
+			complain("evict: --known-for needs a time such as 7d, "
+				 "12h, 30m or 90s");
+			return false;
+		} else if (**arg == '-') {
+			complain("evict: unexpected argument: %.100s", *arg);
+			return false;
+		} else
+			peers++;
+	if (peers == 0 || peers > CTL_EVICT_MAX)
+		complain("evict: give 1 to %d peers", CTL_EVICT_MAX);
+	return peers > 0 && peers <= CTL_EVICT_MAX;
+}
+
+/* Evicts the hosts in the arguments, and other names with the same key. */
+static bool
+name_hosts(char *const *arg, struct plan *plan)
+{
+	const struct ctl_host *host;
+
+	for (; *arg != NULL; arg++) {
+		if (**arg == '-') {
+			arg += strcmp(*arg, "--known-for") == 0;
+			continue;
+		}
+		if ((host = hosts_find(&plan->report, *arg)) == NULL)
+			return false;
+		plan->request.names[plan->request.count++] = host->name;
+		for (size_t i = 1; i < plan->n; i++)
+			if (&plan->hosts[i] == host ||
+			    (host->state >= CTL_HOST_UNSEEN &&
+				memcmp(plan->hosts[i].key, host->key,
+				    CTL_HOST_KEY) == 0))
+				plan->fates[i] = EVICTED;
+	}
+	return true;
+}
+
+/*
+ * Decides on all other hosts, and completes the request. Hosts for which EVICT
+ * has no room get no password either, and so are out a little later.
+ */
+static void
+sort_hosts(struct plan *plan)
+{
+	struct ctl_evict *request = &plan->request;
+
+	request->serial = plan->hosts[0].serial;
+	for (size_t i = 1; i < plan->n; i++) {
+		const struct ctl_host *host = &plan->hosts[i];
+		bool present = hosts_peer(&plan->report, host->name) != NULL;
+		enum fate *fate = &plan->fates[i];
+		bool named = false;
+
+		if (*fate == EVICTED || host->state == CTL_HOST_EVICTED)
+			;
+		else if (host->state < CTL_HOST_UNSEEN)
+			*fate = present ? KEYLESS : ABSENT;
+		else if (hosts_age(host) < plan->known_for)
+			*fate = TOO_NEW;
+		else
+			*fate = present ? CHOSEN : ABSENT;
+		if (*fate == CHOSEN && host->slot < CTL_HOSTS_MAX)
+			request->chosen[host->slot / 8] |=
+			    (uint8_t)(1u << host->slot % 8);
+		for (size_t j = 0; j < request->count; j++)
+			named |= request->names[j] == host->name;
+		if ((*fate == EVICTED || *fate == TOO_NEW) && !named &&
+		    request->count < CTL_EVICT_MAX)
+			request->names[request->count++] = host->name;
+	}
+}
+
+/* Lists the hosts with a fate in this range, unless there are none. */
+static void
+print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
+    const char *heading, const char *file)
+{
+	for (size_t i = 1; i < plan->n; i++) {
+		enum fate fate = plan->fates[i];
+
+		if (fate < first || fate > last)
+			continue;
+		if (heading != NULL)
+			fprintf(out,
+			    file == NULL ? "%s:\n" : "%s %s to them:\n",
+			    heading, file);
+		heading = NULL;
+		fputs("  ", out);
+		hosts_print(&plan->report, &plan->hosts[i], out);
+		if (reasons[fate] != NULL)
+			fprintf(out, " - %s", reasons[fate]);
+		else if (fate == CHOSEN &&
+		    plan->hosts[i].state >= CTL_HOST_OTHER)
+			fputs(" - only if it shows this key again", out);
+		fputc('\n', out);
+	}
+}
+
+static bool
+confirm(const struct plan *plan, FILE *out)
+{
+	char answer[16], file[TEXT_CLEAN_MAX];
+
+	print_group(
+	    plan, EVICTED, EVICTED, out, "These hosts lose access", NULL);
+	print_group(plan, CHOSEN, CHOSEN, out,
+	    "These hosts get a new password. Do you know all of them", NULL);
+	print_group(plan, TOO_NEW, UNPROVED, out,
+	    "These hosts are cut off until you copy",
+	    text_clean(plan->report.status.password_source, file));
+	fflush(out);
+	if (plan->yes)
+		return true;
+	fputs("Go on? [y/N] ", stderr);
+	if (fgets(answer, sizeof(answer), stdin) != NULL &&
+	    (strcasecmp(answer, "y\n") == 0 ||
+		strcasecmp(answer, "yes\n") == 0))
+		return true;
+	complain("nothing was changed");
+	return false;
+}
+
+static const char *
+take_row(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const struct ctl_rotation_node *row = data;
+	struct plan *plan = arg;
+
+	for (size_t i = 1; type == CTL_ROTATION_NODE && i < plan->n; i++)
+		if (plan->hosts[i].name == row->peer && !row->progress)
+			plan->finished[i] = row->step == CTL_ROTATION_FINISHED;
+	return NULL;
+}
+
+static json_t *
+names_json(const struct plan *plan, enum fate first, enum fate last)
+{
+	char name[PEERNAME_STRLEN];
+	json_t *list = json_array();
+
+	for (size_t i = 1; i < plan->n; i++)
+		if (plan->fates[i] >= first && plan->fates[i] <= last)
+			json_array_append_new(list,
+			    json_string(
+				peername_format(plan->hosts[i].name, name)));
+	return list;
+}
+
+static void
+print_result(struct plan *plan, bool json)
+{
+	char text[TEXT_CLEAN_MAX];
+	size_t count = 1;
+
+	for (size_t i = 1; i < plan->n; i++) {
+		if (plan->fates[i] == CHOSEN && !plan->finished[i])
+			plan->fates[i] = UNPROVED;
+		count += plan->fates[i] == CHOSEN;
+	}
+	if (json) {
+		output_json_print(
+		    json_pack("{s:o, s:o, s:o}", "Evicted",
+			names_json(plan, EVICTED, EVICTED), "Changed",
+			names_json(plan, CHOSEN, CHOSEN), "CutOff",
+			names_json(plan, TOO_NEW, UNPROVED)),
+		    stdout);
+		return;
+	}
+	if (count == 1)
+		puts("Only this host has the new password.");
+	else
+		printf("%zu hosts have the new password, this one included.\n",
+		    count);
+	print_group(plan, TOO_NEW, UNPROVED, stdout,
+	    "These hosts still have the stolen one; copy",
+	    text_clean(plan->report.status.password_source, text));
+	if (plan->report.rows[CTL_IPAM].count == 0)
+		return;
+	fputs("To take over the addresses of the evicted: weavectl rmpeer",
+	    stdout);
+	for (size_t i = 1; i < plan->n; i++)
+		if (plan->fates[i] == EVICTED)
+			printf(
+			    " %s", peername_format(plan->hosts[i].name, text));
+	putchar('\n');
+}
+
+static bool
+carry_out(struct call *call, struct plan *plan)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+
+	/* The daemon may have closed the connection while the operator read. */
+	ctlclient_close(call->link);
+	call->link = NULL;
+	if (call_link(call, ROTATE_MESH_SECONDS * 1000) == NULL)
+		return false;
+	fputs("evicting; this takes a minute if a host does not answer\n",
+	    stderr);
+	if (ctlclient_ask(call->link, CTL_EVICT, &plan->request,
+		sizeof(plan->request), take_row, plan, error) == 0) {
+		print_result(plan, call->json);
+		return true;
+	}
+	if (ctlclient_refusal(call->link) == CAUSE_MESH_FORCE &&
+	    strrchr(error, ';') != NULL)
+		*strrchr(error, ';') = '\0'; /* evict has no --force */
+	complain("%s", error);
+	complain(
+	    "the eviction is not finished; repeat the command, and add any "
+	    "host that cannot take part");
+	return false;
+}
+
+int
+evict_run(struct call *call)
+{
+	struct plan plan = {0};
+	bool done;
+
+	if (!parse_options(call->arguments, &plan))
+		return EXIT_USAGE;
+	/* The empty request only asks whether this host can evict. */
+	done = call_ask(call, CTL_EVICT, &plan.request, sizeof(plan.request),
+		   NULL) &&
+	    hosts_ask(call, &plan.report);
+	plan.hosts = plan.report.rows[CTL_HOST].data;
+	plan.n = plan.report.rows[CTL_HOST].count;
+	plan.fates = calloc(plan.n + 1, sizeof(*plan.fates));
+	plan.finished = calloc(plan.n + 1, sizeof(*plan.finished));
+	if (plan.fates == NULL || plan.finished == NULL) {
+		complain("out of memory");
+		done = false;
+	}
+	done = done && name_hosts(call->arguments, &plan);
+	if (done)
+		sort_hosts(&plan);
+	done = done && confirm(&plan, call->json ? stderr : stdout) &&
+	    carry_out(call, &plan);
+	free(plan.fates);
+	free(plan.finished);
+	report_free(&plan.report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}

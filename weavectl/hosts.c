@@ -1,0 +1,206 @@
+/* "weavectl hosts": the keys that this host has pinned. */
+#include <jansson.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/output/text.h"
+#include "weavectl/hosts.h"
+
+static const char *const words[CTL_HOST_STATES] = {
+    [CTL_HOST_OWN] = "this host",
+    [CTL_HOST_KEYLESS] = "no key",
+    [CTL_HOST_EVICTED] = "evicted",
+    [CTL_HOST_UNSEEN] = "not seen",
+    [CTL_HOST_SAME] = "same",
+    [CTL_HOST_OTHER] = "other key",
+    [CTL_HOST_NONE] = "no key",
+};
+
+static int compare(const void *, const void *);
+static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
+static const char *word_of(const struct ctl_host *);
+static json_t *host_json(const struct report *, const struct ctl_host *);
+
+static int
+compare(const void *a, const void *b)
+{
+	const struct ctl_host *x = a, *y = b;
+
+	return (x->name > y->name) - (x->name < y->name);
+}
+
+bool
+hosts_ask(struct call *call, struct report *report)
+{
+	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_MESH};
+	struct rows *rows = &report->rows[CTL_HOST];
+	const struct ctl_host *host;
+	const struct ctl_peer *peer;
+
+	if (!call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+		return false;
+	for (struct ctl_hosts page = {0}; page.from < CTL_HOSTS_MAX;
+	     page.from += CTL_HOSTS_PAGE)
+		if (!call_ask(call, CTL_HOSTS, &page, sizeof(page), report))
+			return false;
+	if (rows->count == 0) {
+		complain("weaved did not tell its key");
+		return false;
+	}
+	/* Peers with which this host has never had a handshake of version 3. */
+	REPORT_FOREACH(peer, report, CTL_PEER) {
+		struct ctl_host row = {peer->name, .state = CTL_HOST_KEYLESS};
+		const char *error;
+
+		REPORT_FOREACH(host, report, CTL_HOST)
+			if (host->name == peer->name)
+				row.name = 0;
+		strlcpy(row.nickname, peer->nickname, sizeof(row.nickname));
+		if (row.name != 0 &&
+		    (error = report_add(report, CTL_HOST, &row, sizeof(row))) !=
+			NULL) {
+			complain("%s", error);
+			return false;
+		}
+	}
+	qsort((struct ctl_host *)rows->data + 1, rows->count - 1, rows->size,
+	    compare);
+	return true;
+}
+
+const struct ctl_peer *
+hosts_peer(const struct report *report, uint64_t name)
+{
+	const struct ctl_peer *peer;
+
+	REPORT_FOREACH(peer, report, CTL_PEER)
+		if (peer->name == name)
+			return peer;
+	return NULL;
+}
+
+const struct ctl_host *
+hosts_find(const struct report *report, const char *text)
+{
+	const struct ctl_host *host, *found = NULL;
+	uint64_t name;
+	/* A peer could take the name of another one as its nickname. */
+	bool by_name = peername_parse(text, &name);
+	size_t n = 0;
+
+	REPORT_FOREACH(host, report, CTL_HOST)
+		if (by_name ? host->name == name
+			    : *text != '\0' &&
+			    (strcmp(host->nickname, text) == 0 ||
+				strcmp(report_nickname(report, host->name),
+				    text) == 0)) {
+			found = host;
+			n++;
+		}
+	if (n == 0)
+		complain("no host is called %.100s; see weavectl hosts", text);
+	else if (n > 1)
+		complain("%zu hosts are called %.100s; give the name that "
+			 "weavectl hosts shows, such as 8a:3e:00:00:00:04",
+		    n, text);
+	else if (found->state == CTL_HOST_OWN)
+		complain("%.100s is this host", text);
+	else
+		return found;
+	return NULL;
+}
+
+uint64_t
+hosts_age(const struct ctl_host *host)
+{
+	time_t now = time(NULL);
+
+	return now > host->since ? (uint64_t)(now - host->since) : 0;
+}
+
+/* Returns NULL if there is no key. */
+static const char *
+key_text(const struct ctl_host *host, char text[CTL_HOST_KEY_STRLEN])
+{
+	return sodium_is_zero(host->key, sizeof(host->key))
+	    ? NULL
+	    : sodium_bin2base64(text, CTL_HOST_KEY_STRLEN, host->key,
+		  sizeof(host->key), sodium_base64_VARIANT_ORIGINAL_NO_PADDING);
+}
+
+static const char *
+word_of(const struct ctl_host *host)
+{
+	return host->state < CTL_HOST_STATES ? words[host->state] : "unknown";
+}
+
+void
+hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
+{
+	const char *now = report_nickname(report, host->name);
+	char peer[TEXT_PEER_MAX], key[CTL_HOST_KEY_STRLEN], age[TEXT_AGE_MAX];
+
+	fprintf(out, "%-30s", text_peer(host->name, host->nickname, peer));
+	if (key_text(host, key) != NULL)
+		fprintf(out, " %s", key);
+	if (host->state >= CTL_HOST_UNSEEN)
+		fprintf(out, " known for %s", text_age(hosts_age(host), age));
+	if (*now != '\0' &&
+	    strncmp(now, host->nickname, sizeof(host->nickname) - 1) != 0)
+		fprintf(out, " (now calls itself %s)", text_clean(now, peer));
+}
+
+static json_t *
+host_json(const struct report *report, const struct ctl_host *host)
+{
+	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char nickname[TEXT_CLEAN_MAX], since[TEXT_TIME_MAX];
+
+	return json_pack("{s:s, s:s, s:s?, s:s?, s:s, s:b}", "Name",
+	    peername_format(host->name, name), "NickName",
+	    text_clean(host->nickname, nickname), "Key", key_text(host, key),
+	    "Pinned",
+	    host->state >= CTL_HOST_UNSEEN ? text_time_utc(host->since, since)
+					   : NULL,
+	    "State", word_of(host), "InMesh",
+	    hosts_peer(report, host->name) != NULL);
+}
+
+int
+hosts_show(struct call *call)
+{
+	struct report report = {0};
+	bool done = hosts_ask(call, &report);
+	json_t *list = done && call->json ? json_array() : NULL;
+	const struct ctl_host *host;
+
+	REPORT_FOREACH(host, &report, CTL_HOST)
+		if (done && call->json)
+			json_array_append_new(list, host_json(&report, host));
+		else if (done) {
+			printf("%-10s", word_of(host));
+			hosts_print(&report, host, stdout);
+			putchar('\n');
+		}
+	if (list != NULL)
+		output_json_print(list, stdout);
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+int
+hosts_forget(struct call *call)
+{
+	struct report report = {0};
+	bool listed = hosts_ask(call, &report), done = listed;
+	const struct ctl_host *host;
+
+	for (char *const *arg = call->arguments; listed && *arg != NULL; arg++)
+		if ((host = hosts_find(&report, *arg)) == NULL ||
+		    !call_ask(call, CTL_HOSTS, &(struct ctl_hosts){host->name},
+			sizeof(struct ctl_hosts), NULL))
+			done = false;
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}

@@ -1,0 +1,30 @@
+/* The commands "hosts", "hosts forget" and "evict". */
+#ifndef WEAVECTL_HOSTS_H
+#define WEAVECTL_HOSTS_H
+
+#include "common/ctl_hosts.h"
+#include "weavectl/command.h"
+
+command_run hosts_show, hosts_forget, evict_run;
+
+/*
+ * Fills the report with the status, the peers of the mesh, and a CTL_HOST for
+ * each host that is known or in the mesh; this host is first. If that fails,
+ * complains and returns false.
+ */
+bool hosts_ask(struct call *call, struct report *report);
+/* Returns the peer's row if it is in the mesh now, otherwise NULL. */
+const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
+/*
+ * Finds another host by its name, or by its first or present nickname.
+ * Complains and returns NULL unless exactly one fits.
+ */
+const struct ctl_host *hosts_find(
+    const struct report *report, const char *text);
+/* Prints name, nickname, key and the age of the pin, without a newline. */
+void hosts_print(
+    const struct report *report, const struct ctl_host *host, FILE *out);
+/* Returns for how many seconds the key has been pinned. */
+uint64_t hosts_age(const struct ctl_host *host);
+
+#endif

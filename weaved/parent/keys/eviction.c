@@ -1,0 +1,323 @@
+#include <sodium.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/child.h"
+#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+
+#define BUSY_MS 100 /* wait while a change of our password is not in use yet */
+
+_Static_assert(
+    EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PASSWORD_MAX &&
+	EVICT_NAMES - EVICT_MARKS == sizeof(struct marks),
+    "the text of EVICT");
+
+static struct {
+	struct session_body last; /* the last EVICT that changed something */
+	/* The other fields are used while this host leads. */
+	enum {
+		IDLE,
+		ABORTING, /* a rotation that may be under way */
+		FINISHING, /* that rotation, because it cannot be aborted */
+		ROTATING
+	} phase;
+	struct session_body own;
+	struct chosen {
+		uint64_t name;
+		uint8_t key[KX3_KEY_LEN];
+		/* false while only another key has come under this name */
+		bool awaited;
+		bool done; /* it has obeyed our EVICT */
+	} chosen[ROTATION_PEERS_MAX];
+	size_t nchosen;
+	struct event *timer;
+} eviction;
+
+static struct chosen *chosen_of(const struct session *);
+static void send_as(
+    struct session *, const struct session_body *, enum evict_step);
+static void obey(const struct session_body *, bool);
+static enum cause refusal(const struct ctl_evict *);
+static bool choose(const struct ctl_evict *);
+static void lead(evutil_socket_t, short, void *);
+
+/* Returns NULL unless the peer has proved a key that the operator chose. */
+static struct chosen *
+chosen_of(const struct session *session)
+{
+	for (size_t i = 0; session != NULL && i < eviction.nchosen; i++)
+		if (eviction.chosen[i].name == session->peer &&
+		    memcmp(eviction.chosen[i].key, session->key, KX3_KEY_LEN) ==
+			0)
+			return &eviction.chosen[i];
+	return NULL;
+}
+
+static void
+send_as(
+    struct session *to, const struct session_body *body, enum evict_step step)
+{
+	struct session_body copy = *body;
+
+	copy.step = (uint8_t)step;
+	rotation_driver_send(to, &copy);
+}
+
+void
+eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN])
+{
+	static const uint8_t label[] = "weaved/3 eviction";
+
+	crypto_generichash(hash, KX3_KEY_LEN, body->password + EVICT_MARKS,
+	    body->len - EVICT_MARKS, label, sizeof(label) - 1);
+}
+
+/*
+ * Passes the message on only if it has changed something, so that it comes to
+ * rest. The leader alone could not reach all hosts, because an evicted relay
+ * can block its shortcuts.
+ */
+static void
+obey(const struct session_body *body, bool own)
+{
+	bool news = hosts_mark((const void *)(body->password + EVICT_MARKS));
+	struct session *session = NULL;
+	char text[PEERNAME_STRLEN];
+
+	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
+		uint64_t name = peername_get(body->password + at);
+
+		if (hosts_evict(name, own)) {
+			log_warn("%s is evicted", peername_format(name, text));
+			news = true;
+		}
+	}
+	hosts_save();
+	if (!news)
+		return;
+	hosts_sweep();
+	eviction.last = *body;
+	while ((session = sessions_next(parent.sessions, session)) != NULL)
+		send_as(session, body, EVICT_PASSED);
+}
+
+void
+eviction_receive(struct session *from, const struct session_body *body)
+{
+	const uint8_t *signer = body->password;
+	struct chosen *chosen = chosen_of(from);
+	char name[ROTATION_NAME_MAX];
+	uint8_t hash[KX3_KEY_LEN];
+	struct reason why;
+
+	if (chosen != NULL && body->step == EVICT_DONE &&
+	    memcmp(body->password, eviction.own.password,
+		sizeof(body->password)) == 0)
+		chosen->done = true;
+	if (!parent.conf->set.mesh_rotation || parent.conf->set.kubernetes ||
+	    body->len < EVICT_NAMES ||
+	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0 ||
+	    !hosts_proved(from) || !hosts_pinned(signer) ||
+	    !hosts_may_lead(signer) ||
+	    !hosts_accept_any((const void *)(body->password + EVICT_MARKS)))
+		return;
+	eviction_hash(body, hash);
+	if (crypto_sign_verify_detached(body->password + EVICT_SIGNATURE, hash,
+		sizeof(hash), signer) != 0)
+		return;
+	obey(body, false);
+	/* The sender's session is wiped if the message has evicted it. */
+	if (body->step != EVICT_LEADING ||
+	    memcmp(from->key, signer, KX3_KEY_LEN) != 0)
+		return;
+	members_describe(from->peer, name);
+	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
+	rotation_driver_yield(from->peer, &why);
+	if (passwords_keyring(PASSWORD_COMMON) != NULL &&
+	    passwords_keyring(PASSWORD_HARDENED) != NULL) {
+		static struct log_problem problem;
+
+		log_problem(&problem,
+		    "this host takes no part in the eviction, because the thief "
+		    "could return with its other password; set protocol: "
+		    "hardened");
+	} else if (!passwords_changing()) /* or a password may be unmarked */
+		send_as(from, body, EVICT_DONE);
+}
+
+void
+eviction_greet(struct session *session)
+{
+	if (hosts_closed() && eviction.last.kind != 0)
+		send_as(session, &eviction.last, EVICT_PASSED);
+}
+
+bool
+eviction_leading(void)
+{
+	return eviction.phase != IDLE;
+}
+
+bool
+eviction_prepares(void)
+{
+	return eviction.phase == ABORTING || eviction.phase == FINISHING;
+}
+
+size_t
+eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX])
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < eviction.nchosen; i++) {
+		struct chosen *chosen = &eviction.chosen[i];
+		const struct session *session =
+		    sessions_of_peer(parent.sessions, chosen->name);
+		bool up = session != NULL &&
+		    memcmp(session->key, chosen->key, KX3_KEY_LEN) == 0;
+
+		if ((chosen->awaited |= up))
+			peers[n++] = (struct rotation_peer){chosen->name, up};
+	}
+	return n;
+}
+
+bool
+eviction_may_send(struct session *to, const struct session_body *body)
+{
+	if (!eviction_leading())
+		return true;
+	if (chosen_of(to) == NULL)
+		return false;
+	if (body->kind == ROTATE_MESH_ASK)
+		send_as(to, &eviction.own, EVICT_LEADING);
+	return true;
+}
+
+/* A host takes part only after it has shut the thief out. */
+bool
+eviction_may_take(const struct session *from, const struct session_body *body)
+{
+	const struct chosen *chosen = chosen_of(from);
+
+	return !eviction_leading() ||
+	    (chosen != NULL &&
+		(chosen->done || body->kind != ROTATE_MESH_STATE));
+}
+
+bool
+eviction_continues(enum cause cause)
+{
+	if (eviction.phase == ABORTING && cause == CAUSE_MESH_NO_ABORT)
+		eviction.phase = FINISHING;
+	else if (eviction_prepares() &&
+	    (cause == CAUSE_NONE || cause == CAUSE_MESH_ALL_FINISHED))
+		eviction.phase = ROTATING;
+	else {
+		eviction.phase = IDLE;
+		return false;
+	}
+	event_after(eviction.timer, 0);
+	return true;
+}
+
+static void
+lead(evutil_socket_t fd, short what, void *arg)
+{
+	if (passwords_changing())
+		event_after(eviction.timer, BUSY_MS);
+	else
+		rotation_driver_evict(eviction.phase == ABORTING
+			? CTL_ROTATE_ABORT
+			: CTL_ROTATE_FINISH,
+		    eviction.phase == ROTATING);
+}
+
+static enum cause
+refusal(const struct ctl_evict *request)
+{
+	const struct settings *set = &parent.conf->set;
+	const uint8_t *key = kx3_host_key(parent.kx3);
+
+	if (set->kubernetes)
+		return CAUSE_EVICT_KUBERNETES;
+	if (set->encryption == CONF_ENCRYPTION_NONE ||
+	    set->protocol != CONF_PROTOCOL_HARDENED)
+		return CAUSE_EVICT_PROTOCOL;
+	if (sodium_is_zero(key, KX3_KEY_LEN))
+		return CAUSE_EVICT_NO_KEY;
+	if (!hosts_may_lead(key))
+		return CAUSE_EVICT_LEADERS;
+	if (request->count > CTL_EVICT_MAX)
+		return CAUSE_ROTATION_MALFORMED;
+	if (request->count > 0 && !hosts_listed(request->serial))
+		return CAUSE_EVICT_STALE;
+	if (eviction_leading())
+		return CAUSE_MESH_LEADING;
+	return passwords_changing() ? CAUSE_PASSWORD_CHANGING : CAUSE_NONE;
+}
+
+/* Returns false if the request chooses too many hosts. */
+static bool
+choose(const struct ctl_evict *request)
+{
+	size_t n = 0;
+
+	for (size_t slot = 0; slot < CTL_HOSTS_MAX; slot++) {
+		const struct ctl_host *host = hosts_at(slot);
+		bool wanted = (request->chosen[slot / 8] >> slot % 8 & 1) &&
+		    host->state >= CTL_HOST_UNSEEN &&
+		    host->serial <= request->serial;
+
+		for (size_t i = 0; i < request->count; i++)
+			wanted &= request->names[i] != host->name;
+		if (!wanted)
+			continue;
+		if (n == ROTATION_PEERS_MAX)
+			return false;
+		eviction.chosen[n] = (struct chosen){
+		    host->name, .awaited = host->state < CTL_HOST_OTHER};
+		memcpy(eviction.chosen[n++].key, host->key, KX3_KEY_LEN);
+	}
+	eviction.nchosen = n;
+	return true;
+}
+
+void
+eviction_handle(void *arg, struct imsg *imsg)
+{
+	const struct ctl_evict *request = imsg->data;
+	struct session_body *own = &eviction.own;
+	uint8_t hash[KX3_KEY_LEN];
+	struct reason why;
+
+	reason_set(&why, refusal(request));
+	if (why.cause == CAUSE_NONE &&
+	    keyring_may_generate(passwords_keyring(passwords_kind3()), &why) &&
+	    request->count > 0 && !choose(request))
+		reason_set(&why, CAUSE_EVICT_MANY);
+	if (why.cause != CAUSE_NONE || request->count == 0) {
+		parent_answer_id(imsg->hdr.id, &why);
+		return;
+	}
+	*own = (struct session_body){
+	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES};
+	memcpy(own->password, kx3_host_key(parent.kx3), KX3_KEY_LEN);
+	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
+		kx3_mark(parent.kx3, i,
+		    own->password + EVICT_MARKS + i * KX3_MARK_LEN);
+	for (size_t i = 0; i < request->count; i++, own->len += PEERNAME_LEN)
+		peername_put(request->names[i], own->password + own->len);
+	eviction_hash(own, hash);
+	kx3_sign(parent.kx3, hash, own->password + EVICT_SIGNATURE);
+	rotation_driver_take_over(imsg->hdr.id);
+	eviction.phase = ABORTING;
+	obey(own, true);
+	if (eviction.timer == NULL)
+		eviction.timer = timer_new(parent.base, lead, NULL);
+	lead(-1, 0, NULL);
+}

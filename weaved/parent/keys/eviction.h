@@ -1,0 +1,45 @@
+/*
+ * Evicts hosts (docs/protocol.md 7). The signed message EVICT makes each host
+ * forget their keys and mark its passwords as stolen. The leader then ends any
+ * rotation that is under way, and runs a new one, only with the keys that the
+ * operator has chosen.
+ */
+#ifndef PARENT_KEYS_EVICTION_H
+#define PARENT_KEYS_EVICTION_H
+
+#include "weaved/dispatch.h"
+#include "weaved/parent/rotation/rotation.h"
+
+/* Where the parts of EVICT's text begin; the signer's key is first. */
+#define EVICT_SIGNATURE 32
+#define EVICT_MARKS 96
+#define EVICT_NAMES 128
+/* Values of EVICT's field "step", which is not signed. */
+enum evict_step {
+	EVICT_PASSED,
+	EVICT_LEADING, /* the signer leads now, and wants EVICT_DONE */
+	EVICT_DONE
+};
+
+dispatch_handler eviction_handle; /* for IMSG_EVICT from control */
+/* Writes the hash that the signature of an EVICT covers. */
+void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
+/* Takes an EVICT, which may be forged or repeated. */
+void eviction_receive(struct session *from, const struct session_body *body);
+/* Tells a peer that has just connected of an unfinished eviction. */
+void eviction_greet(struct session *session);
+
+/* Returns true while this host leads an eviction. */
+bool eviction_leading(void);
+/* Returns true while it is still ending an earlier rotation. */
+bool eviction_prepares(void);
+/* Lists the hosts that the eviction's rotations have to reach. */
+size_t eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX]);
+/* These two return false if an eviction forbids this message of a rotation. */
+bool eviction_may_send(struct session *to, const struct session_body *body);
+bool eviction_may_take(
+    const struct session *from, const struct session_body *body);
+/* Call this when we stop leading. Returns true if the eviction goes on. */
+bool eviction_continues(enum cause cause);
+
+#endif
