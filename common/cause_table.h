@@ -688,6 +688,8 @@ REFUSAL(513, KEY_CHANGED,
 REFUSAL(514, PASSWORD_STOLEN,
     "the password is marked as stolen, so only hosts with a pinned key can "
     "connect; if no eviction is running, repeat weavectl evict")
+REFUSAL(515, SEALED_ONLY,
+    "sealed-only drops the packets for %s, because relays could read them: %s")
 
 #undef RENAME
 #undef COMPARE

@@ -365,6 +365,7 @@ enum ctl_path_kind {
 	CTL_PATH_SEALED, /* through relays, which cannot read the frames */
 	CTL_PATH_READABLE, /* through relays, which can */
 	CTL_PATH_TCP, /* inside the TCP connection to the peer */
+	CTL_PATH_BLOCKED, /* it would be readable, which sealed-only forbids */
 	CTL_PATH_KINDS
 };
 

@@ -165,6 +165,10 @@ text_relays(const struct report *report, FILE *out)
 		    "Packets for %u more hosts pass through peers, which can "
 		    "read them.\n",
 		    count_readable(report));
+	if (output_path_count(report, CTL_PATH_BLOCKED) > 0)
+		fprintf(out,
+		    "Unicast packets for %zu more hosts are blocked by sealed-only.\n",
+		    output_path_count(report, CTL_PATH_BLOCKED));
 	if (keyed > 0)
 		fprintf(out,
 		    "Unicast packets for %u more hosts are encrypted from end to "
@@ -321,7 +325,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I, s:I, s:I, s:o}",
+			 "s:I, s:I, s:I, s:I, s:o}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -332,6 +336,7 @@ output_compliance_json(const struct report *report)
 	    "Protocols", json_protocols(report), "Peers", peers, "RelayedHosts",
 	    (json_int_t)count_relayed(report), "SealedHosts",
 	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
-	    "ReadableHosts", (json_int_t)count_readable(report), "Guard",
+	    "ReadableHosts", (json_int_t)count_readable(report), "BlockedHosts",
+	    (json_int_t)output_path_count(report, CTL_PATH_BLOCKED), "Guard",
 	    output_guard_state(report));
 }

@@ -15,6 +15,8 @@ static const struct {
     [CTL_PATH_SEALED] = {"sealed", "sealed through ", "sealed through a relay"},
     [CTL_PATH_READABLE] = {"readable", "relayed by ", "readable by a relay"},
     [CTL_PATH_TCP] = {"tcp", "by TCP", "by TCP, which is slow"},
+    [CTL_PATH_BLOCKED] = {"blocked", "blocked by sealed-only",
+	"blocked by sealed-only"},
 };
 
 static int compare_peer(const void *, const void *);

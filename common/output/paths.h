@@ -14,7 +14,7 @@
 const struct ctl_path *output_path_find(
     const struct report *report, uint64_t peer);
 size_t output_path_count(const struct report *report, enum ctl_path_kind kind);
-/* Returns "none", "direct", "sealed", "readable" or "tcp". */
+/* Returns "none", "direct", "sealed", "readable", "tcp" or "blocked". */
 const char *output_path_word(uint32_t kind);
 /* Returns a text like "sealed through host1", without the reason. */
 const char *output_path_way(

@@ -624,6 +624,8 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    (doctor->path->cause == CAUSE_PATH_UNUSED ||
 		doctor->path->cause == CAUSE_PATH_TRYING))
 		verdict = DOCTOR_UNKNOWN;
+	if (path_is(doctor, CTL_PATH_BLOCKED))
+		verdict = DOCTOR_PROBLEM;
 	say(check, verdict,
 	    "relayed by %s, because there is no direct connection", relay);
 	if (doctor->path == NULL)
@@ -631,7 +633,9 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	len = strlen(check->text);
 	snprintf(check->text + len, sizeof(check->text) - len,
 	    "; frames are %s; %.200s",
-	    path_is(doctor, CTL_PATH_SEALED) ? "sealed" : "readable there",
+	    path_is(doctor, CTL_PATH_SEALED)        ? "sealed"
+		: path_is(doctor, CTL_PATH_BLOCKED) ? "blocked by sealed-only"
+						    : "readable there",
 	    text_clean(doctor->path->why, relay));
 	if (doctor->path->cause == CAUSE_PATH_OFF_HERE &&
 	    doctor->report->status.discovery)

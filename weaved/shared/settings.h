@@ -81,6 +81,7 @@ struct settings {
 	uint8_t leaders[CONF_LEADERS_MAX][CTL_HOST_KEY];
 	size_t nleaders;
 	bool strict_keys;
+	bool sealed_only;
 	uint64_t name; /* this peer's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	struct conf_listen {

@@ -420,8 +420,44 @@ ATF_TC_BODY(rotation, tc)
 	NET_WAIT(30, pod_pings(pod_of(a), pod_of(b), 56));
 }
 
+/* Host 4 agrees on no keys, as if the relay dropped those messages. */
+ATF_TC_WITHOUT_HEAD(sealed_only);
+ATF_TC_BODY(sealed_only, tc)
+{
+	struct host *a, *b, *old;
+
+	begin();
+	a = behind(make_nat(2, "random", false), 2);
+	b = behind(make_nat(3, "random", false), 3);
+	old = behind(make_nat(4, "random", false), 4);
+	host_option(a, "sealed-only", "yes");
+	host_option(b, "sealed-only", "yes");
+	host_option(relay, "protocol", "mixed");
+	host_option(old, "protocol", "weave");
+	start();
+	NET_WAIT(30, pod_pings(pod_of(a), pod_of(b), 56));
+	ATF_CHECK(!relay_reads(a, b));
+	for (struct host *host = a; host <= old; host++)
+		net_run(pod_of(host)->ns,
+		    "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6 && "
+		    "ip address add fd00::%d/64 dev eth0 nodad",
+		    host->number);
+	NET_WAIT(30, net_try(pod_of(a)->ns, "ping -q -c1 -W1 fd00::3") == 0);
+	ATF_CHECK(net_try(pod_of(a)->ns, "ping -q -c1 -W2 fd00::4") != 0);
+	NET_WAIT(30, pod_pings(pod_of(relay), pod_of(old), 56));
+	ATF_CHECK(!pod_pings(pod_of(a), pod_of(old), 56));
+	NET_WAIT(30,
+	    says(a, "status connections", "blocked     5a:00:00:00:00:04") &&
+		says(a, "status", "sealed-only"));
+	ATF_CHECK(says(a, "status",
+	    "sealed-only drops the packets for 5a:00:00:00:00:04"));
+	ATF_CHECK(says(a, "doctor host4", "blocked by sealed-only"));
+	ATF_CHECK(says(a, "compliance", "1 more hosts are blocked"));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, sealed_only);
 	ATF_TP_ADD_TC(tp, direct);
 	ATF_TP_ADD_TC(tp, old_relay);
 	ATF_TP_ADD_TC(tp, sealed);

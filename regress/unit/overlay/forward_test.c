@@ -277,8 +277,64 @@ ATF_TC_BODY(unknown_unicast, tc)
 	ATF_CHECK_EQ(8, counted.drop[DROP_LOCAL_FLOOD]);
 }
 
+/* A frame for an unknown MAC goes to the owner of its address, or nowhere. */
+ATF_TC_WITHOUT_HEAD(sealed_only);
+ATF_TC_BODY(sealed_only, tc)
+{
+	static const struct {
+		uint8_t bytes[60];
+		unsigned sent;
+	} cases[] = {
+	    {{2, [6] = 4, [12] = 8, 0, 0x45, 0, 0, 46, [30] = 10, 0, THIRD, 1},
+		1},
+	    {{2, [6] = 4, [12] = 8, 6, [38] = 10, 0, THIRD, 1}, 1},
+	    {{2, [6] = 4, [12] = 0x86, 0xdd, 0x60, [38] = 0xfd, [50] = 10, 0,
+		 THIRD, 1},
+		1},
+	    {{2, [6] = 4, [12] = 0x86, 0xdd, 0x60, [38] = 0xfe, [50] = 10, 0,
+		 THIRD, 1},
+		0},
+	    {{2, [6] = 4, [12] = 8, 6, [38] = 10, 0, OURS, 1}, 0},
+	    {{2, [6] = 4, [12] = 0x88, 0x99}, 0},
+	    {{0x33, 0x33, [6] = 4, [12] = 0x86, 0xdd}, 2}, /* multicast */
+	};
+	struct overlay_counters counters = {0};
+	struct seen seen;
+	static struct forward forward;
+	uint8_t bytes[60];
+	struct frame frame;
+
+	forward = (struct forward){.ours = OURS,
+	    .sealed_only = true,
+	    .twins = {0x0a000000, 16},
+	    .macs = mactable_new(16),
+	    .counters = &counters,
+	    .ops = &ops,
+	    .arg = &seen};
+	ATF_REQUIRE(ipnet_parse("fd00::/64", &forward.twins.prefix));
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		seen = (struct seen){0};
+		memcpy(bytes, cases[i].bytes, sizeof(bytes));
+		frame = (struct frame){.data = bytes, .len = sizeof(bytes)};
+		frame_decode(&frame);
+		forward_local(&forward, &frame, 1000);
+		ATF_CHECK_EQ_MSG(cases[i].sent, seen.sent, "case %zu", i);
+		ATF_CHECK(seen.sent == 0 || seen.last == THIRD);
+	}
+	/* Nor is a frame flooded that another host has sealed for us. */
+	seen = (struct seen){0};
+	memcpy(bytes, cases[0].bytes, sizeof(bytes));
+	frame = (struct frame){
+	    .data = bytes, .len = sizeof(bytes), .first = OTHER, .last = OURS};
+	frame_decode(&frame);
+	forward_remote(&forward, OTHER, &frame, 1000);
+	ATF_CHECK(seen.injected == 1 && seen.sent == 0);
+	mactable_free(forward.macs);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, sealed_only);
 	ATF_TP_ADD_TC(tp, test_frames);
 	ATF_TP_ADD_TC(tp, moves);
 	ATF_TP_ADD_TC(tp, echo);

@@ -27,6 +27,7 @@ static void describe_keys(
     const struct show *, const struct connection *, struct ctl_connection *);
 static void show_warning(const struct show *, const struct reason *);
 static void show_by_tcp(const struct show *);
+static void show_blocked(const struct show *);
 static void show_warnings(const struct show *);
 static void show_note(const struct show *, const struct reason *);
 static void show_relayed(const struct show *);
@@ -531,6 +532,31 @@ show_by_tcp(const struct show *show)
 	}
 }
 
+/* Warns of peers with which no keys could be agreed, under sealed-only. */
+static void
+show_blocked(const struct show *show)
+{
+	const struct topology_peer *peer = topology_first(show->mesh->topology);
+	char name[PEERNAME_STRLEN];
+	struct reason warning;
+	struct ctl_path path;
+
+	for (size_t n = 0;
+	     show->mesh->conf.sealed_only && peer != NULL && n < WARNINGS_MAX;
+	     peer = topology_next(peer)) {
+		if (peer->name == show->mesh->conf.name)
+			continue;
+		path_describe(show->mesh, peer->name, &path);
+		if (path.kind != CTL_PATH_BLOCKED ||
+		    path.cause == CAUSE_PATH_UNUSED)
+			continue;
+		reason_set_detail(&warning, CAUSE_SEALED_ONLY, "%s(%s)\t%s",
+		    peername_format(path.peer, name), path.nickname, path.why);
+		show_warning(show, &warning);
+		n++;
+	}
+}
+
 static void
 show_warnings(const struct show *show)
 {
@@ -605,6 +631,7 @@ mesh_show(const struct mesh *mesh, uint32_t parts, mesh_emit emit, void *arg,
 
 	if (parts & CTL_SHOW_STATUS) {
 		show_warnings(&show);
+		show_blocked(&show);
 		show_by_tcp(&show);
 		show_relayed(&show);
 		show_no_range(&show);

@@ -196,6 +196,12 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 		conn = shortcut->conn;
 	if (conn != NULL && neighbour_of(conn)->carries)
 		mesh->ops->overlay_describe_path(mesh->overlay, conn->id, row);
+	/* A shortcut that has ended unused comes back with the next frame. */
+	if (row->kind == CTL_PATH_READABLE && mesh->conf.sealed_only)
+		row->kind = conn == NULL && shortcut != NULL &&
+			shortcut->meet != 0 && shortcut->ended == CAUSE_NONE
+		    ? CTL_PATH_SEALED
+		    : CTL_PATH_BLOCKED;
 	if (row->kind == CTL_PATH_DIRECT || row->via == peer)
 		row->via = PEERNAME_UNKNOWN;
 	if (row->kind != CTL_PATH_DIRECT)

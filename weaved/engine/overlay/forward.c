@@ -1,5 +1,9 @@
 #include "weaved/engine/overlay/forward.h"
 
+#include <sys/endian.h>
+#include <sys/socket.h>
+
+#include <net/ethernet.h>
 #include <string.h>
 
 #include "weaved/engine/overlay/bench.h"
@@ -10,6 +14,7 @@
 static void forward_drop(struct forward *, enum overlay_drop);
 static void forward_towards(
     struct forward *, uint64_t, struct frame *, uint64_t);
+static uint64_t forward_guess(struct forward *, const struct frame *);
 static void forward_flood(struct forward *, uint64_t, struct frame *, uint64_t);
 static void forward_learn(struct forward *, const struct frame *, uint64_t);
 static uint64_t frame_digest(const struct frame *);
@@ -57,6 +62,32 @@ forward_towards(
 }
 
 /*
+ * Returns the peer that owns the address to which an IP packet or an ARP
+ * message goes, or PEERNAME_UNKNOWN.
+ */
+static uint64_t
+forward_guess(struct forward *forward, const struct frame *frame)
+{
+	const uint8_t *packet = frame->data + FRAME_ETHERNET;
+	uint16_t type = be16dec(packet - 2);
+	struct ipnet twin = {.family = AF_INET6, .len = 128};
+	uint32_t addr;
+
+	if (frame->class == FRAME_IPV4)
+		addr = be32dec(packet + 16);
+	else if (type == ETHERTYPE_ARP && frame->len >= FRAME_ETHERNET + 28)
+		addr = be32dec(packet + 24);
+	else if (type == ETHERTYPE_IPV6 && frame->len >= FRAME_ETHERNET + 40) {
+		memcpy(twin.bytes, packet + 24, 16);
+		if (!twin_undo(&forward->twins, &twin))
+			return PEERNAME_UNKNOWN;
+		addr = ipnet_ipv4(&twin);
+	} else
+		return PEERNAME_UNKNOWN;
+	return forward->ops->address_owner(forward->arg, addr);
+}
+
+/*
  * Sends a broadcast to the next hops, but never back to the neighbour that it
  * came from. Our routes may name that neighbour as a next hop while they
  * briefly differ from its own routes.
@@ -70,6 +101,18 @@ forward_flood(
 	    forward->ops->broadcast_hops(forward->arg, frame->first, &hops);
 	size_t sent = 0;
 
+	if (forward->sealed_only && !mac_is_group(frame->data)) {
+		/* Try one peer instead; its answer teaches us the MAC. */
+		frame->last = frame->first == forward->ours
+		    ? forward_guess(forward, frame)
+		    : PEERNAME_UNKNOWN;
+		if (frame->last == PEERNAME_UNKNOWN ||
+		    frame->last == forward->ours)
+			forward_drop(forward, DROP_READABLE);
+		else
+			forward_towards(forward, from, frame, now);
+		return;
+	}
 	frame->broadcast = true;
 	for (size_t i = 0; i < count; i++) {
 		frame->last = hops[i];

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/twin.h"
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/arp.h"
@@ -51,6 +52,8 @@ struct forward_ops {
 
 struct forward {
 	uint64_t ours;
+	bool sealed_only; /* flood no unicast frame */
+	struct twins twins;
 	struct mactable *macs;
 	struct overlay_counters *counters;
 	const struct forward_ops *ops;

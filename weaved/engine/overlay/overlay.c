@@ -37,6 +37,8 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	overlay->lane = overlay->lanes[0];
 	overlay->pool = overlay->lane->pool;
 	overlay->forward = (struct forward){.ours = conf->name,
+	    .sealed_only = conf->sealed_only,
+	    .twins = conf->twins,
 	    .macs = overlay->macs,
 	    .counters = &overlay->counters,
 	    .ops = &overlay_forward_ops,

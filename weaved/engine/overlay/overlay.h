@@ -20,6 +20,7 @@
 
 #include "common/addr.h"
 #include "common/ctl.h"
+#include "common/twin.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/shared/lanes.h"
@@ -38,6 +39,8 @@ struct overlay_conf {
 	 */
 	bool fast_always;
 	unsigned threads; /* number of lanes besides lane 0 */
+	bool sealed_only; /* give relays no unicast frame that they can read */
+	struct twins twins;
 };
 
 /*

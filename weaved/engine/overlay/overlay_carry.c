@@ -97,8 +97,11 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 	conn = overlay_conn_of_peer(overlay, frame->last);
 	if (conn == NULL && overlay->ops->want != NULL)
 		overlay->ops->want(overlay->mesh, frame->last, now);
+	/* An ARP request to the owner of an address is still a broadcast. */
 	if (!may_seal(conn))
-		return hop;
+		return overlay->conf.sealed_only && (frame->data[0] & 1) == 0
+		    ? NULL
+		    : hop;
 	note_use(conn, now);
 	sleeve_carry(conn->sleeve,
 	    conn->shortcut && sleeve_works(conn->sleeve)

@@ -324,6 +324,7 @@ bool overlay_too_large(
 /*
  * Returns the connection whose sleeve is to send a frame that the routes give
  * to the neighbour "hop", and sets the way for that sleeve's packets.
+ * Returns NULL if sealed-only forbids the frame.
  */
 struct overlay_conn *carry_choose(
     struct overlay_conn *hop, const struct frame *frame, uint64_t now);

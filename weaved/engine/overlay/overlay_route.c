@@ -103,7 +103,10 @@ overlay_route_send(
 	}
 	if (packet_pool_left(overlay->pool) < LANE_PACKETS_LOW)
 		overlay_flush(overlay, now);
-	conn = carry_choose(conn, frame, now);
+	if ((conn = carry_choose(conn, frame, now)) == NULL) {
+		overlay_drop(overlay, DROP_READABLE);
+		return;
+	}
 	sleeve_send(conn->sleeve, frame, now);
 	overlay_conn_touch(conn);
 }

@@ -79,6 +79,8 @@ const struct conf_key conf_keys[] = {
 	.fallback = "yes"},
     {"rotation-leaders", &conf_type_leaders, FIELD(set.leaders)},
     {"strict-keys", &conf_type_yesno, FIELD(set.strict_keys), .fallback = "no"},
+    {"sealed-only", &conf_type_yesno, FIELD(set.sealed_only), .fallback = "no",
+	.fixed = true},
     {"name", &conf_type_name, FIELD(set.name), .fallback = "", .fixed = true},
     {"nickname", &conf_type_text, FIELD(set.nickname), .max = NICKNAME_MAX - 1,
 	.fallback = ""},
