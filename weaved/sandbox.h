@@ -1,6 +1,6 @@
 /*
  * Confinement of the processes, as tables of what each of them may still do
- * after its start. docs/architecture.md lists the measures and the order in
+ * after its start. docs/security.md lists the measures and the order in
  * which they are taken.
  */
 #ifndef WEAVED_SANDBOX_H

@@ -45,7 +45,8 @@ struct map_host {
 	uint32_t addresses; /* number of addresses that the host owns in IPAM */
 	/* our connection to the host, established or pending, or NULL */
 	const struct ctl_connection *connection;
-	const struct ctl_path *path; /* of our frames; NULL if not told */
+	/* path of our frames to the host; NULL if the daemon reports none */
+	const struct ctl_path *path;
 	uint32_t place; /* position among all hosts sorted by label, from 0 */
 };
 

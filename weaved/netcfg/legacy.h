@@ -17,12 +17,12 @@ void legacy_open(void);
 /* Call this if the table "filter" has appeared since. Takes over the socket. */
 void legacy_appeared(int fd);
 /*
- * Like foreign_rules_remove_weave(), removes the rules that Weave Net left,
- * with one exception: if "all" is false and the host drops forwarded packets by
- * default, the rule that drops packets forwarded to the bridge is changed to
- * accept them instead. If that rule were only removed, the host would still
- * drop these packets, because the chains of Weave Net that accepted them are
- * gone. Returns true if rules were removed.
+ * Like foreign_rules_remove_weave(), removes the rules that Weave Net left.
+ * Returns true if rules were removed.
+ *
+ * A host that drops forwarded packets by default needs Weave Net's chains to
+ * accept those for pods. So on such a host, unless "all" is true, Weave Net's
+ * last rule for the bridge stays, and accepts instead of dropping.
  */
 bool legacy_remove_weave(const char *bridge, bool all);
 /*
