@@ -19,6 +19,7 @@
 #include "regress/lib/takeover.h"
 #include "regress/lib/traffic.h"
 #include "weaved/netcfg/guard/table.h"
+#include "weaved/netcfg/kept.h"
 #include "weaved/netcfg/nft.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/requests.h"
@@ -171,7 +172,7 @@ guard_pod(
 	    inside != NULL && netlink_get_link(inside, "eth0", &link) == 0);
 	netlink_close(inside);
 	memcpy(record.mac, link.mac, sizeof(record.mac));
-	guard_table_add(batch, link.peer, &record);
+	guard_table_change(batch, link.peer, &record, true);
 	ATF_REQUIRE(port_fix_mac(host, link.peer, link.mac, true) == 0 &&
 	    port_pin(host, link.peer, true) == 0);
 }
@@ -256,6 +257,8 @@ enforce(struct node *node, int fd)
 		_exit(1);
 	event_add(evsignal_new(base, SIGTERM, stop, NULL), NULL);
 	event_add(evsignal_new(base, SIGUSR1, ports_changed, NULL), NULL);
+	if (!kept_open(netlink_open(-1)))
+		_exit(1);
 	filter_start(&conf, netlink_open(-1));
 	requests_connect(fd);
 	event_base_dispatch(base);

@@ -215,7 +215,8 @@ write_guard(unsigned node)
 			note(&record, i, OWN);
 			if (it.pods[i].second)
 				note(&record, i, SECOND);
-			guard_table_add(&batch, it.pods[i].ports[j], &record);
+			guard_table_change(
+			    &batch, it.pods[i].ports[j], &record, true);
 		}
 	ATF_REQUIRE(nft_commit(&batch, &why));
 }

@@ -6,6 +6,7 @@
 #include "common/net/pod.h"
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
+#include "weaved/netcfg/kept.h"
 #include "weaved/netcfg/links.h"
 
 struct search {
@@ -85,14 +86,19 @@ match_owner(void *arg, const struct netlink_link *link)
 
 /*
  * Docker moves the inner end back to the host when a container ends. That end
- * is also on the host while a container starts, but has not been up then.
+ * is also on the host while a container starts, but has not been up then. The
+ * kernel reports no such move, so the port is read again.
  */
 static void
 remove_unused(const struct ctl_endpoint *endpoint, struct reason *why)
 {
 	struct search search = {endpoint->owner};
 
-	if (netlink_list_links(links_netlink(), match_owner, &search) == -1 ||
+	if (kept_list(match_owner, &search) == -1 ||
+	    (search.port.index != 0 &&
+		netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
+		    search.port.index, &search.port) == -1 &&
+		errno != ENODEV) ||
 	    (endpoint->ended && !search.port.had_carrier) ||
 	    (search.port.index != 0 &&
 		(search.port.nsid != NETLINK_NSID_NONE ||

@@ -4,6 +4,7 @@
 
 #include "common/net/netlink_lookup.h"
 #include "weaved/child.h"
+#include "weaved/netcfg/kept.h"
 
 struct search {
 	struct netlink *netlink;
@@ -69,7 +70,7 @@ add_links(struct search *search)
 			route.index, &link) == 0)
 			add_link(search, &link);
 	search->routed = false;
-	netlink_list_links(search->netlink, add_link, search);
+	kept_list(add_link, search);
 }
 
 void

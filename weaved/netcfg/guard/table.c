@@ -40,8 +40,10 @@ static void add_discovery(struct nft_batch *);
 static void add_ipv6(struct nft_batch *);
 static void add_budget(struct nft_batch *, uint32_t);
 static void add_hook(struct nft_batch *);
-static void add_address(
-    struct nft_batch *, struct nft_element, const struct ipnet *);
+static void write_element(
+    struct nft_batch *, const char *, const struct nft_element *, bool);
+static void write_address(
+    struct nft_batch *, struct nft_element, const struct ipnet *, bool);
 static void read_refused(const struct nft_element *, void *);
 static void read_claimed(const struct nft_element *, void *);
 
@@ -289,19 +291,29 @@ guard_table_clear(struct nft_batch *batch)
 		nft_flush_set(batch, granted[i].name);
 }
 
+static void
+write_element(struct nft_batch *batch, const char *set,
+    const struct nft_element *element, bool add)
+{
+	if (add)
+		nft_add_element(batch, set, element);
+	else
+		nft_delete_element(batch, set, &element->key);
+}
+
 /* The key of "element" has the port and its MAC address already. */
 static void
-add_address(struct nft_batch *batch, struct nft_element element,
-    const struct ipnet *address)
+write_address(struct nft_batch *batch, struct nft_element element,
+    const struct ipnet *address, bool add)
 {
 	nft_key_add(&element.key, address->bytes, ipnet_size(address));
-	nft_add_element(
-	    batch, address->family == AF_INET ? "ipv4" : "ipv6", &element);
+	write_element(
+	    batch, address->family == AF_INET ? "ipv4" : "ipv6", &element, add);
 }
 
 void
-guard_table_add(
-    struct nft_batch *batch, int index, const struct port_record *record)
+guard_table_change(struct nft_batch *batch, int index,
+    const struct port_record *record, bool add)
 {
 	const uint8_t *mac = record->mac;
 	/* the address that the pod's kernel makes (RFC 4291, appendix A) */
@@ -311,14 +323,14 @@ guard_table_add(
 	struct nft_element element = {0};
 
 	nft_key_add(&element.key, &index, sizeof(index));
-	nft_add_element(batch, "ports", &element);
+	write_element(batch, "ports", &element, add);
 	if (!record->has_mac)
 		return;
 	nft_key_add(&element.key, mac, sizeof(record->mac));
-	nft_add_element(batch, "macs", &element);
-	add_address(batch, element, &link_local);
+	write_element(batch, "macs", &element, add);
+	write_address(batch, element, &link_local, add);
 	for (size_t i = 0; i < record->naddresses; i++)
-		add_address(batch, element, &record->addresses[i]);
+		write_address(batch, element, &record->addresses[i], add);
 }
 
 static void

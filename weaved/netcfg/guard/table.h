@@ -27,9 +27,12 @@ const char *guard_table_name(const char *bridge, char name[GUARD_TABLE_MAX]);
 void guard_table_make(struct nft_batch *batch, uint32_t broadcasts);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
-/* Guards a port. If the record has no MAC address, it can send nothing. */
-void guard_table_add(
-    struct nft_batch *batch, int index, const struct port_record *record);
+/*
+ * Guards a port, or undoes that for the same record. If the record has no MAC
+ * address, the port can send nothing.
+ */
+void guard_table_change(struct nft_batch *batch, int index,
+    const struct port_record *record, bool add);
 /* Returns false if the table is missing. */
 bool guard_table_read(const char *table, const struct guard_table_ops *ops);
 

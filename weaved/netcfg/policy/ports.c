@@ -9,7 +9,7 @@
 #include "common/log.h"
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
-#include "common/sort.h"
+#include "weaved/netcfg/kept.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of script.c */
@@ -53,7 +53,6 @@ static struct {
 } table;
 
 static void keep_port(void *, const struct netlink_link *);
-static int compare_ports(const void *, const void *);
 static const struct port *find_port(const struct scan *, int);
 static void keep_address(void *, const struct ipnet *);
 static bool read_port(struct netlink *, struct scan *, struct port *);
@@ -82,14 +81,6 @@ keep_port(void *arg, const struct netlink_link *link)
 		*port = (struct port){link->index, link->peer, link->nsid};
 	else
 		scan->full = true;
-}
-
-static int
-compare_ports(const void *left, const void *right)
-{
-	const struct port *a = left, *b = right;
-
-	return a->index - b->index;
 }
 
 static const struct port *
@@ -134,7 +125,7 @@ read_port(struct netlink *netlink, struct scan *scan, struct port *port)
 	struct policy_port *told = scan->port = &port->told;
 	struct port_record record;
 
-	if (port_read(netlink, port->index, &record) == -1) {
+	if (kept_record(port->index, &record) == -1) {
 		if (known != NULL)
 			*told = known->told;
 		return known != NULL;
@@ -191,11 +182,10 @@ ports_scan(struct netlink *netlink, const struct script_conf *conf,
 	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
 		return false;
 	scan.bridge = bridge.index;
-	if (netlink_list_links(netlink, keep_port, &scan) == -1 || scan.full) {
+	if (kept_list(keep_port, &scan) == -1 || scan.full) {
 		free(scan.ports);
 		return false;
 	}
-	sort_array(scan.ports, scan.n, sizeof(*scan.ports), compare_ports);
 	for (size_t i = 0; i < scan.n; i++)
 		if (read_port(netlink, &scan, &scan.ports[i]))
 			scan.ports[n++] = scan.ports[i];
