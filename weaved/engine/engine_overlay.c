@@ -18,6 +18,7 @@ const struct overlay_ops engine_overlay_ops = {
     .address_owner = engine_ipam_owner,
     .want = mesh_overlay_want,
     .may_answer = mesh_overlay_may_answer,
+    .refused = mesh_overlay_refused,
     .checked = mesh_overlay_checked,
     .own_packet = mesh_own_packet,
     .trusts = mesh_trusts,

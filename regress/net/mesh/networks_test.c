@@ -311,9 +311,9 @@ watch(uint64_t dwell)
 		/* At first the status may still show the paths of before. */
 		if (net_now() - changed >= dwell && all_best())
 			best = net_now();
-		else if (net_now() - changed > BEST * patience)
+		if (net_now() - changed > BEST * patience)
 			atf_tc_fail(
-			    "%.1f s: not the best path: %s", seconds(), out);
+			    "%.1f s: no best path in time: %s", seconds(), out);
 	} while (best == 0);
 	printf("\tlongest silence %u ms, best paths within %u ms\n",
 	    (unsigned)longest, (unsigned)(best - changed));

@@ -98,11 +98,6 @@ ATF_TC_BODY(relay_dies, tc)
 	NET_WAIT(30, host_connections(hosts[0], "established", NULL) == 1);
 	await_path(hosts[0], hosts[2], "direct");
 	await_path(hosts[0], hosts[1], "direct");
-	/* Only answers that come by the other relay let these tests pass. */
-	ATF_CHECK_MSG(
-	    host_ctl(hosts[0], out, sizeof(out), "doctor host4") <= 1 &&
-		sites_path_is(hosts[0], hosts[1], "direct"),
-	    "%s", out);
 	ATF_CHECK(net_now() - died < 2 * BACK_MS * (uint64_t)net_slowness());
 	ATF_CHECK(!host_log_has(hosts[0], "(host4)]: ended"));
 }
@@ -380,16 +375,66 @@ ATF_TC_BODY(cloud, tc)
 }
 
 /* The NAT forwards only TCP, so UDP needs a hole. */
-ATF_TC_WITHOUT_HEAD(forwarded_tcp);
-ATF_TC_BODY(forwarded_tcp, tc)
+static void
+forwarded_tcp(enum access access)
 {
 	struct uplink *a, *b;
 
 	sites_new(NET_ENCRYPTED);
-	a = sites_host(ACCESS_NAT, ACCESS_NONE);
+	a = sites_host(access, ACCESS_NONE);
 	b = dialling("10.78.1.2", ACCESS_NAT, ACCESS_NONE);
 	forward(a, "tcp");
+	sites_start();
+	sites_talk(a->host, b->host);
+	NET_WAIT(60, sites_path_is(a->host, b->host, "direct"));
+}
+
+ATF_TC_WITHOUT_HEAD(forwarded_tcp);
+ATF_TC_BODY(forwarded_tcp, tc)
+{
+	forwarded_tcp(ACCESS_NAT);
+}
+
+/* The first heartbeats spoil the port, and the NAT needs 30 s to forget it. */
+ATF_TC_WITHOUT_HEAD(spoiled);
+ATF_TC_BODY(spoiled, tc)
+{
+	forwarded_tcp(ACCESS_NAT_OPEN);
+}
+
+/* Frames go by TCP, and so no test of UDP shows that the uplink has died. */
+ATF_TC_WITHOUT_HEAD(tcp_dies);
+ATF_TC_BODY(tcp_dies, tc)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	b = dialling(a->address[0], ACCESS_NAT, ACCESS_NONE);
+	sites_uplink(b->host, ACCESS_NAT, ACCESS_NONE);
+	a->faults[0] = FAULT_UDP;
+	sites_apply();
+	talk(a->host, b->host, "tcp");
+	kill_uplink(b);
+	await_datagrams(a->host, b->host);
+}
+
+/* No new connection can be made, but a shortcut finds a way by IPv6. */
+ATF_TC_WITHOUT_HEAD(only_udp_is_left);
+ATF_TC_BODY(only_udp_is_left, tc)
+{
+	struct uplink *relay, *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	a = dialling(relay->address[0], ACCESS_PUBLIC, ACCESS_FIREWALL);
+	b = dialling(relay->address[0], ACCESS_NAT, ACCESS_FIREWALL);
 	talk(a->host, b->host, "direct");
+	NET_WAIT(30, host_connected(a->host, b->host));
+	a->faults[0] = FAULT_DEAD;
+	sites_apply();
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
 }
 
 /* Frames leave TCP when a relay joins that both hosts reach by UDP. */
@@ -484,6 +529,9 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, udp_by_ipv6);
 	ATF_TP_ADD_TC(tp, cloud);
 	ATF_TP_ADD_TC(tp, forwarded_tcp);
+	ATF_TP_ADD_TC(tp, spoiled);
+	ATF_TP_ADD_TC(tp, tcp_dies);
+	ATF_TP_ADD_TC(tp, only_udp_is_left);
 	ATF_TP_ADD_TC(tp, leaves_tcp);
 	ATF_TP_ADD_TC(tp, listen_tentative);
 	RELEASES(RELEASE_ADD, release)

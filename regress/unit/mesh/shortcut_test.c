@@ -217,28 +217,44 @@ ATF_TC_BODY(ladder, tc)
 	meshes_free(&net);
 }
 
+/* Returns after how many seconds of frames node 1 next punches this address. */
+static unsigned
+next_attempt(struct endpoint to)
+{
+	struct node *node = &net.nodes[1];
+	unsigned seconds = 0;
+
+	do {
+		node->punches = 0;
+		talk(1);
+		ATF_REQUIRE(++seconds < 60);
+	} while (node->punches < 2 || !endpoint_equal(node->punched[1].to, to));
+	talk(1);
+	return seconds;
+}
+
 /* Linux keeps an entry that a failed attempt has spoiled for 30 s. */
 ATF_TC_WITHOUT_HEAD(spares_nats);
 ATF_TC_BODY(spares_nats, tc)
 {
 	const struct endpoint outer = {IPADDR4(0xcb007107), MESHES_PORT};
-	struct node *node = &net.nodes[1];
-	unsigned first = 0, second = 0;
+	const struct endpoint own = {IPADDR4(MESHES_NET + 3), MESHES_PORT};
+	struct mesh *mesh;
+	unsigned spared = 0;
 
 	begin();
-	neighbour_of(
-	    mesh_connection_to(net.nodes[2].mesh, net.nodes[0].conf.name))
-	    ->seen = outer;
-	net.nodes[2].mesh->offer.stale = net.nodes[2].mesh->urgent = true;
-	for (unsigned i = 1; i <= 40; i++) {
-		node->punches = 0;
-		talk(1);
-		if (node->punches > 1 &&
-		    endpoint_equal(node->punched[1].to, outer))
-			*(first == 0 ? &first : &second) = i;
-	}
-	ATF_CHECK_EQ(1, first);
-	ATF_CHECK(second >= 33 && second <= 35);
+	mesh = net.nodes[2].mesh;
+	neighbour_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->seen =
+	    outer;
+	mesh->offer.stale = mesh->urgent = true;
+	ATF_CHECK_EQ(1, next_attempt(outer));
+	mesh_overlay_refused(net.nodes[1].mesh, own, net.now);
+	ATF_CHECK(next_attempt(outer) < 18);
+	mesh_overlay_refused(net.nodes[1].mesh, outer, net.now);
+	ATF_CHECK(next_attempt(outer) > 30);
+	for (int i = 0; i < 15; i++)
+		spared += next_attempt(outer) > 30;
+	ATF_CHECK_EQ(1, spared);
 	meshes_free(&net);
 }
 

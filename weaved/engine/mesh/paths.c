@@ -11,7 +11,7 @@
  * after the first handshake, and after UDP or a connection has stopped working.
  */
 #define TCP_WAIT_NEW 3000
-#define TCP_WAIT_BROKEN 1000
+#define TCP_WAIT_BROKEN 300
 #define RELAYS_MAX 8 /* names in WIRE_RELAYS */
 #define RELAYS_PAUSE 5000 /* ms between two of them */
 

@@ -54,6 +54,7 @@ struct punch {
 	unsigned round; /* the round that we send next */
 	unsigned reports; /* PUNCH messages of the peer in this attempt */
 	bool sparing; /* this attempt leaves out the addresses of NATs */
+	uint64_t spoiled; /* attempts spare the NATs until this time */
 	struct addresses targets; /* what the peer offers in this attempt */
 	/*
 	 * If the peer dialled: the pairs on which its checks came. Else the

@@ -28,12 +28,13 @@
 #define FIRST_WAIT 1000 /* ms for UDP to pass the way of a new connection */
 #define QUIET 14000 /* ms from a failure to the next attempt */
 /*
- * Linux keeps a spoiled entry until no packet has used it for 30 s. So after
- * the first failure, and after each SPARE_EVERY further ones, the next attempt
- * spares the NATs.
+ * Linux keeps a spoiled entry until no packet has used it for 30 s, and refuses
+ * these packets by ICMP. So the next attempt, but not the one after it, spares
+ * the NATs. Because ICMP may be filtered, so does every SPARE_EVERY-th.
  */
-#define SPARE_EVERY 8
-#define QUIET_OLD 35000 /* replaces both for a peer without checks, ms */
+#define SPOILED (3 * QUIET / 2)
+#define SPARE_EVERY 16
+#define QUIET_OLD 35000 /* replaces all that for a peer without checks, ms */
 /* Whatever the peer says, attempts are this many ms apart on average. */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
@@ -149,6 +150,19 @@ mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
 	}
 	mesh->ops->overlay_punch(
 	    mesh->overlay, id, local, from, 0, (int)i, now);
+}
+
+void
+mesh_overlay_refused(struct mesh *mesh, struct endpoint to, uint64_t now)
+{
+	struct connection *conn;
+	struct punch *punch;
+
+	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+		punch = &neighbour_of(conn)->punch;
+		if (offer_has(&punch->targets, to.addr) && is_outer(conn, to))
+			punch->spoiled = now + SPOILED;
+	}
 }
 
 /* Only round 0 has addresses. Without any, it says that we do not punch. */
@@ -303,8 +317,8 @@ begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 	punch->state = PUNCH_CLIMBING;
 	punch->round = 0;
 	punch->npairs = 0;
-	punch->sparing =
-	    punch_has_checks(conn) && punch->misses % SPARE_EVERY == 1;
+	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
+	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0);
 	if (list.count >= most)
 		list.count = most - (mesh->offer.outer.count > 0);
 	for (size_t i = 0; i < mesh->offer.outer.count && !punch->sparing; i++)

@@ -82,9 +82,10 @@ struct overlay_ops {
 	void (*want)(struct mesh *mesh, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
-	/* See mesh_overlay_checked(). May be NULL. */
+	/* See mesh_overlay_checked() and _refused(). Both may be NULL. */
 	void (*checked)(struct mesh *mesh, uint32_t conn, struct ipaddr local,
 	    struct endpoint from, uint8_t number, uint64_t now);
+	void (*refused)(struct mesh *mesh, struct endpoint to, uint64_t now);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*

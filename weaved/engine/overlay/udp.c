@@ -189,6 +189,7 @@ udp_receive_error(int fd, struct udp_error *error)
 		return false;
 	error->to = sockaddr_get(&name);
 	error->path_mtu = 0;
+	error->refused = false;
 	least = ipaddr_is_ipv6(error->to.addr) ? ICMP6_PATH_MIN : ICMP_PATH_MIN;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&msg); c != NULL;
 	     c = CMSG_NXTHDR(&msg, c)) {
@@ -198,6 +199,7 @@ udp_receive_error(int fd, struct udp_error *error)
 		    c->cmsg_len < CMSG_LEN(sizeof(ee)))
 			continue;
 		memcpy(&ee, CMSG_DATA(c), sizeof(ee));
+		error->refused = ee.ee_errno == ECONNREFUSED;
 		if (ee.ee_errno == EMSGSIZE)
 			error->path_mtu = ee.ee_info;
 		if (ee.ee_origin != SO_EE_ORIGIN_LOCAL &&

@@ -16,6 +16,7 @@ struct udp_error {
 	/* destination of the packet; the address is unset if unknown */
 	struct endpoint to;
 	uint32_t path_mtu; /* 0 if the error does not contain one */
+	bool refused; /* "port unreachable" */
 };
 
 /*

@@ -1,0 +1,88 @@
+/*
+ * Node 1 loses the address of its connection to node 0, and dials that peer.
+ * Only the rescue does: node 0 has dialled, and node 1 has no direct peer.
+ */
+#include <atf-c.h>
+
+#include "regress/lib/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+static struct meshes net;
+
+static void
+begin(void)
+{
+	meshes_start(&net, 3, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE(node_neighbours(&net, 1, 0));
+	NODE_HEAR(&net, 1, IMSG_HOST_ADDRESS,
+	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
+	node_stop(&net, 0);
+	meshes_run(&net, 1000);
+}
+
+static unsigned
+dials_in(uint64_t ms)
+{
+	net.nodes[1].dials = 0;
+	meshes_run(&net, ms);
+	return net.nodes[1].dials;
+}
+
+/* A host without any connection keeps trying, and accepts the peer again. */
+ATF_TC_WITHOUT_HEAD(alone);
+ATF_TC_BODY(alone, tc)
+{
+	unsigned dials;
+
+	begin();
+	meshes_run(&net, 3600000);
+	dials = dials_in(60000);
+	ATF_CHECK_MSG(dials > 15 && dials < 30, "%u", dials);
+	node_start(&net, 0);
+	meshes_run(&net, 3000);
+	ATF_CHECK(node_neighbours(&net, 1, 0));
+	ATF_CHECK_EQ(0, dials_in(60000));
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(gives_up);
+ATF_TC_BODY(gives_up, tc)
+{
+	begin();
+	node_target(&net, 2, 1);
+	meshes_run(&net, 500000);
+	ATF_CHECK(dials_in(100000) > 0);
+	ATF_CHECK_EQ(0, dials_in(600000));
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(forget);
+ATF_TC_BODY(forget, tc)
+{
+	begin();
+	NODE_HEAR(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
+	ATF_CHECK_EQ(0, dials_in(60000));
+	meshes_free(&net);
+}
+
+/* The address now belongs to another mesh, which counts our wrong passwords. */
+ATF_TC_WITHOUT_HEAD(stranger);
+ATF_TC_BODY(stranger, tc)
+{
+	begin();
+	net.nodes[0].password = "another";
+	node_start(&net, 0);
+	ATF_CHECK(dials_in(300000) < 15);
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, alone);
+	ATF_TP_ADD_TC(tp, gives_up);
+	ATF_TP_ADD_TC(tp, forget);
+	ATF_TP_ADD_TC(tp, stranger);
+	return atf_no_error();
+}
