@@ -414,6 +414,39 @@ ATF_TC_BODY(discovery_is_on, tc)
 	report_free(&report);
 }
 
+/*
+ * A failed connection to an idle peer is no problem, unless the operator has
+ * asked for it, or it has failed for another reason than the network.
+ */
+ATF_TC_WITHOUT_HEAD(idle_peer);
+ATF_TC_BODY(idle_peer, tc)
+{
+	const struct ctl_path path = {.peer = NAME3,
+	    .via = NAME2,
+	    .kind = CTL_PATH_READABLE,
+	    .cause = CAUSE_PATH_UNUSED};
+
+	for (int i = 0; i < 3; i++) {
+		const struct ctl_cause why = {
+		    .cause = i == 2 ? CAUSE_LIMIT : CAUSE_DIAL,
+		    .of = CTL_CONNECTION};
+		struct ctl_connection row = failed("refused");
+		struct doctor_checks checks;
+		struct report report;
+		struct doctor doctor;
+
+		strlcpy(row.address, "192.168.77.13:6790", sizeof(row.address));
+		row.direct = i == 1;
+		report = report_of(&row);
+		ADD(&report, CTL_CAUSE, why);
+		ADD(&report, CTL_PATH, path);
+		doctor = find(&report, "8a:3e:00:00:00:03");
+		doctor_examine(&doctor, &checks);
+		ATF_CHECK_EQ_MSG(i > 0, doctor_ill(&checks), "case %d", i);
+		report_free(&report);
+	}
+}
+
 /* An invalid port makes the whole address invalid. */
 ATF_TC_WITHOUT_HEAD(bad_port);
 ATF_TC_BODY(bad_port, tc)
@@ -461,6 +494,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, mtu_of_weave_net);
 	ATF_TP_ADD_TC(tp, mtu_with_ipv6);
 	ATF_TP_ADD_TC(tp, discovery_is_on);
+	ATF_TP_ADD_TC(tp, idle_peer);
 	ATF_TP_ADD_TC(tp, bad_port);
 	ATF_TP_ADD_TC(tp, who);
 	return atf_no_error();

@@ -303,7 +303,7 @@ doctor_distant(const struct doctor *doctor)
 	    : cause_topic(report_cause(doctor->report, doctor->connection));
 
 	return path != NULL && !path->neighbour && !doctor->target &&
-	    topic != TOPIC_PASSWORD && topic != TOPIC_VERSIONS &&
+	    topic == TOPIC_NONE &&
 	    (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_SEALED ||
 		(path->kind == CTL_PATH_READABLE &&
 		    (path->cause == CAUSE_PATH_UNUSED ||
