@@ -222,7 +222,7 @@ install: all
 	ln -sfr $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(NETAVARKDIR)/weave
 	for page in $(MANUALS); do install -D -m 644 $$page \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
-	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md
+	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md SECURITY.md
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs docs/*.*
 	install -D -m 644 etc/completion/weavectl.bash \
 	    $(DESTDIR)$(BASHDIR)/weavectl
@@ -252,7 +252,8 @@ uninstall:
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
 	for page in $(MANUALS); do rm -f \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
-	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md $(wildcard docs/*.*))
+	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md SECURITY.md \
+	    $(wildcard docs/*.*))
 	rmdir $(DESTDIR)$(DOCDIR)/docs $(DESTDIR)$(DOCDIR) 2>/dev/null || :
 	cmp -s etc/weaved.conf $(DESTDIR)$(CONFDIR)/weaved.conf && \
 	    rm $(DESTDIR)$(CONFDIR)/weaved.conf || :

@@ -222,8 +222,7 @@ output_compliance_text(const struct report *report, FILE *out)
 	line(out, "NetworkPolicies",
 	    output_policies_sentence(report->rows[CTL_NETPOL].data, policies));
 	line(out, "Guard", output_guard_sentence(report, guard));
-	fprintf(
-	    out, "%18s%s\n", "", "(pods of other hosts: ask each of those)");
+	fprintf(out, "%18s%s\n", "", "(only for the pods of this host)");
 	for (uint32_t version = status->protocol_max;
 	     version >= status->protocol_min && version > 0; version--)
 		text_algorithms(report, version, out);

@@ -58,9 +58,9 @@ struct sieve {
  */
 void sieve_begin(struct sieve *sieve, const char *const *fields, bool list);
 /*
- * Reads from *data, and advances it, until "end" or until something is
- * complete. That is then in *json, which the caller releases; NULL if it is
- * invalid. After a failure, call sieve_begin() before this function.
+ * Reads from *data, and advances it, until "end" or until an item, a page or an
+ * event is complete. Sets *json to that object, which the caller releases, or
+ * to NULL if the object is invalid. After a failure, call sieve_begin() first.
  */
 enum sieve_result sieve_read(
     struct sieve *sieve, const char **data, const char *end, json_t **json);
