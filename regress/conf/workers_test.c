@@ -154,6 +154,21 @@ ATF_TC_BODY(version1, tc)
 	stop_pretending();
 }
 
+ATF_TC_WITHOUT_HEAD(polling);
+ATF_TC_BODY(polling, tc)
+{
+	pretend();
+	put("/proc/self/cgroup", "0::/\n");
+	ATF_CHECK(workers_may_poll(CTL_LANES_MAX));
+	put(TOP "/cpu.max", "199000 100000\n");
+	ATF_CHECK(!workers_may_poll(1));
+	put(TOP "/cpu.max", "200000 100000\n");
+	ATF_CHECK(workers_may_poll(1) && !workers_may_poll(2));
+	cores = 1;
+	ATF_CHECK(!workers_may_poll(1));
+	stop_pretending();
+}
+
 /* What cannot be understood is no quota. */
 ATF_TC_WITHOUT_HEAD(nonsense);
 ATF_TC_BODY(nonsense, tc)
@@ -198,6 +213,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, real_affinity);
 	ATF_TP_ADD_TC(tp, version2);
 	ATF_TP_ADD_TC(tp, version1);
+	ATF_TP_ADD_TC(tp, polling);
 	ATF_TP_ADD_TC(tp, nonsense);
 	ATF_TP_ADD_TC(tp, real_group);
 	return atf_no_error();

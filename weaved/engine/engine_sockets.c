@@ -46,7 +46,7 @@ engine_start_workers(const struct imsg_start *start)
 	if (start->lanes == 0 || start->lanes > CTL_LANES_MAX)
 		fatal_bug("the parent process sent an invalid number of lanes");
 	engine.lanes = start->lanes;
-	if ((fd = workers_start(engine.lanes)) == -1)
+	if ((fd = workers_start(engine.lanes, start->poll != 0)) == -1)
 		fatalx("cannot start %u workers: %s; raise the limit on "
 		       "processes, or set workers to 1",
 		    engine.lanes, strerror(errno));

@@ -147,7 +147,8 @@ int
 spawn_start(struct spawn *spawn)
 {
 	struct imsg_start start = {spawn->conf.uid, spawn->conf.gid,
-	    spawn->conf.policy, log_get_level(), spawn->conf.lanes};
+	    spawn->conf.policy, log_get_level(), spawn->conf.lanes,
+	    spawn->conf.poll};
 	int pair[2];
 	pid_t pid;
 

@@ -41,6 +41,7 @@ struct spawn_conf {
 	uint32_t gid;
 	enum sandbox_policy policy;
 	uint32_t lanes; /* see struct imsg_start */
+	bool poll;
 };
 
 /* A struct spawn is never freed, because it lives as long as the parent. */

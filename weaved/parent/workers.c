@@ -12,6 +12,7 @@
 
 static unsigned long read_number(const char *, const char *, const char *, int);
 static unsigned long quota_cores(const char *, char *, unsigned long);
+static unsigned long count_cores(void);
 
 /*
  * Returns the first (0) or second (1) word of a group's file as a number.
@@ -59,16 +60,15 @@ quota_cores(const char *mount, char *group, unsigned long cores)
 	}
 }
 
-unsigned
-workers_count(const struct conf *conf)
+/* Returns how many whole cores the affinity and the quotas allow. */
+static unsigned long
+count_cores(void)
 {
 	cpu_set_t allowed[8]; /* Linux supports up to 8192 processors */
 	char line[PATH_MAX];
 	unsigned long cores;
 	FILE *file;
 
-	if (conf->set.workers != CONF_WORKERS_AUTO)
-		return conf->set.workers;
 	if (sched_getaffinity(0, sizeof(allowed), allowed) == -1)
 		return 1;
 	cores = (unsigned long)CPU_COUNT_S(sizeof(allowed), allowed);
@@ -91,5 +91,19 @@ workers_count(const struct conf *conf)
 		}
 		fclose(file);
 	}
-	return (unsigned)MAX(1, MIN(cores / 2, AUTO_MAX));
+	return cores;
+}
+
+unsigned
+workers_count(const struct conf *conf)
+{
+	return conf->set.workers != CONF_WORKERS_AUTO
+	    ? conf->set.workers
+	    : (unsigned)MAX(1, MIN(count_cores() / 2, AUTO_MAX));
+}
+
+bool
+workers_may_poll(unsigned lanes)
+{
+	return lanes <= count_cores() / 2;
 }

@@ -4,10 +4,14 @@
 
 #include "weaved/parent/conf/conf.h"
 
-/*
- * Returns 1 to CTL_LANES_MAX. For "auto" it reads /proc and /sys, so call it
- * before the parent confines itself.
- */
+/* Both functions read /proc and /sys, which the confined parent cannot. */
+
+/* Returns 1 to CTL_LANES_MAX. */
 unsigned workers_count(const struct conf *conf);
+/*
+ * Returns true if so many lanes may poll: if all did so without a pause, they
+ * would use at most half of the cores and of the quota.
+ */
+bool workers_may_poll(unsigned lanes);
 
 #endif

@@ -44,7 +44,7 @@
 
 static void leave(struct lane *, uint64_t);
 static size_t handle_local(struct overlay *, struct fair_frame *, uint64_t);
-static void read_tap(struct lane *);
+static size_t read_tap(struct lane *);
 static void serve_local(struct lane *, uint64_t);
 
 struct lane *
@@ -218,9 +218,9 @@ handle_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
 
 /*
  * Reads all frames that the TAP has, because flows can take turns only after
- * their frames are in lane->local.
+ * their frames are in lane->local. Returns their bytes.
  */
-static void
+static size_t
 read_tap(struct lane *lane)
 {
 	struct virtio_net_hdr header;
@@ -246,6 +246,7 @@ read_tap(struct lane *lane)
 		lane->drop[DROP_LOCAL_FULL] += dropped;
 	if (more == -1)
 		lane->drop[DROP_TAP_ERROR]++;
+	return bytes;
 }
 
 static void
@@ -273,10 +274,12 @@ serve_local(struct lane *lane, uint64_t now)
 	fair_done(lane->local);
 }
 
-void
+size_t
 lane_tap_readable(struct lane *lane, uint64_t now)
 {
-	read_tap(lane);
+	size_t bytes = read_tap(lane);
+
 	if (!fair_empty(lane->local))
 		serve_local(lane, now);
+	return bytes;
 }

@@ -279,7 +279,7 @@ lane_received(struct lane *lane, size_t count)
  * Reads the packets that have arrived. If there are too many to handle at once,
  * their frames wait in lane->remote, so that no flow delays the others.
  */
-void
+size_t
 lane_udp_readable(struct lane *lane, uint64_t now)
 {
 	size_t count, bytes;
@@ -299,4 +299,5 @@ lane_udp_readable(struct lane *lane, uint64_t now)
 		    (struct ipaddr){0}, now);
 	overlay_end_turn(lane->overlay, now);
 	lane_unlock(lane, now);
+	return bytes;
 }

@@ -8,11 +8,17 @@
 #include <errno.h>
 #include <malloc.h>
 #include <pthread.h>
+#include <sched.h>
 #include <stdio.h>
 
 #include "common/clock.h"
 #include "weaved/engine/overlay/overlay_internal.h"
+#include "weaved/engine/overlay/polling.h"
 #include "weaved/shared/lock.h"
+
+/* While lane 0 polls, the event loop waits. This is for how long, us. */
+#define POLL_MAX 1000
+#define READY_MAX (LANE_FDS + 2)
 
 /*
  * A worker's descriptors are in the epoll(7) "inner", and the worker waits for
@@ -25,16 +31,19 @@ struct worker {
 	struct lane *lane; /* NULL until workers_run() */
 	int inner;
 	int outer; /* unused by worker 0, for which the event loop waits */
+	struct polling polling;
 };
 
 static struct worker workers[CTL_LANES_MAX];
 static _Thread_local struct worker *self;
 static pthread_barrier_t born;
+static bool may_poll;
 static int miss_fd = -1;
 static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
 static bool woken; /* worker 0 has not had a turn since the last wake-up */
 
 static bool watch(int, int, int, uint32_t);
+static uint64_t worker_serve(const struct epoll_event *, int);
 static void worker_turn(void);
 static void *worker_main(void *);
 static bool worker_spawn(struct worker *);
@@ -49,14 +58,14 @@ watch(int set, int change, int fd, uint32_t events)
 
 /*
  * Reads the UDP socket first and the TAP device last. If a pod at once answers
- * a packet that came by UDP, the answer is then read in the same turn.
+ * a packet that came by UDP, the answer is then read in the same turn. Returns
+ * the time at the end, us.
  */
-static void
-worker_turn(void)
+static uint64_t
+worker_serve(const struct epoll_event *ready, int n)
 {
-	struct epoll_event ready[LANE_FDS + 2];
-	int n = epoll_wait(self->inner, ready, LANE_FDS + 2, 0);
-	uint64_t start = clock_us(CLOCK_MONOTONIC), now = start / 1000;
+	uint64_t start = clock_us(CLOCK_MONOTONIC), now = start / 1000, end;
+	size_t bytes = 0;
 	struct lane *lane = self->lane;
 	bool udp = false, miss = false;
 
@@ -69,13 +78,36 @@ worker_turn(void)
 			miss = true;
 	}
 	if (udp)
-		lane_udp_readable(lane, now);
+		bytes = lane_udp_readable(lane, now);
 	else
 		lane_deliver(lane);
 	if (miss)
 		lane_miss_readable(lane, now);
-	lane_tap_readable(lane, now);
-	lane_worked(lane, start, clock_us(CLOCK_MONOTONIC));
+	bytes += lane_tap_readable(lane, now);
+	end = clock_us(CLOCK_MONOTONIC);
+	lane_worked(lane, start, end);
+	polling_turn(&self->polling, start, end, bytes);
+	return end;
+}
+
+/* Each poll first yields, because the pod may need this processor to answer. */
+static void
+worker_turn(void)
+{
+	struct epoll_event ready[READY_MAX];
+	int n = epoll_wait(self->inner, ready, READY_MAX, 0);
+	uint64_t now = worker_serve(ready, n), until = now + POLL_MAX, before;
+
+	while (may_poll && now < until && !lane_has_work(self->lane) &&
+	    polling_wanted(&self->polling, now)) {
+		sched_yield();
+		n = epoll_wait(self->inner, ready, READY_MAX, 0);
+		before = now;
+		now = clock_us(CLOCK_MONOTONIC);
+		polling_polled(&self->polling, before, now);
+		if (n > 0)
+			now = worker_serve(ready, n);
+	}
 }
 
 static void *
@@ -118,8 +150,9 @@ worker_spawn(struct worker *worker)
 }
 
 int
-workers_start(unsigned count)
+workers_start(unsigned count, bool poll)
 {
+	may_poll = poll;
 	self = workers;
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
 	if (self->inner == -1 || count == 1)

@@ -14,9 +14,9 @@
  * Prepares "count" workers, which wait for workers_run(). Call this in a
  * callback of the event loop, before the system call filter is installed.
  * Returns a descriptor that is readable when workers_turn() is due, or -1 with
- * errno.
+ * errno. "poll" allows the workers to poll; see polling.h.
  */
-int workers_start(unsigned count);
+int workers_start(unsigned count, bool poll);
 /*
  * Starts a worker, after its lane has got all descriptors. Returns false with
  * errno on failure.

@@ -1,0 +1,43 @@
+/*
+ * Decides when a lane polls its descriptors instead of sleeping. To wake a
+ * thread takes longer than to carry a small packet, so a request and its answer
+ * pass much sooner if the lane stays awake between them. All times are in us.
+ */
+#ifndef ENGINE_OVERLAY_POLLING_H
+#define ENGINE_OVERLAY_POLLING_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Polling begins after so many small turns, each soon after the last. */
+#define POLLING_TURNS 8
+#define POLLING_SMALL 2048 /* bytes that a small turn reads at most */
+#define POLLING_SOON 400
+#define POLLING_WAIT 100 /* how long the lane polls for the next packet */
+/* If one poll takes longer, another task has had the processor. */
+#define POLLING_LOST 1000
+/* Pause after polling has not paid. It doubles while that keeps happening. */
+#define POLLING_PAUSE 25000
+#define POLLING_PAUSE_MAX 1600000
+
+/* Begins as all zeros. */
+struct polling {
+	uint64_t last; /* end of the last turn that read something */
+	unsigned turns; /* small turns in a row, at most POLLING_TURNS */
+	bool waiting; /* the lane has polled since "last" */
+	/* rises with each wait in vain, and falls with each successful one */
+	unsigned misses;
+	uint64_t pause; /* length of the last pause */
+	uint64_t resume; /* its end */
+};
+
+/* Notes a turn of the lane, in which it has read so many bytes. */
+void polling_turn(
+    struct polling *polling, uint64_t start, uint64_t end, size_t bytes);
+/* Returns true if the lane shall poll once more. */
+bool polling_wanted(struct polling *polling, uint64_t now);
+/* Notes how long that poll took. */
+void polling_polled(struct polling *polling, uint64_t start, uint64_t end);
+
+#endif
