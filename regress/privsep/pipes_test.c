@@ -61,6 +61,9 @@ static const struct {
     {"control", PROC_DNS, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
     {"control", PROC_DOCKER, {CTL_SHOW, sizeof(struct ctl_show)}, true, true},
     {"dns", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
+    {"dns", PROC_NETCFG, {IMSG_DNS_NETWORKS, sizeof(struct imsg_dns_networks)},
+	false, true},
+    {"netcfg", PROC_DNS, {IMSG_DNS_ASKER, sizeof(uint32_t)}, false, true},
     {"docker", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false,
 	true},
     {"kube", PROC_CONTROL, {CTL_HELLO, sizeof(struct ctl_hello)}, false, true},
@@ -339,7 +342,7 @@ ATF_TC_BODY(strangers_are_not_accused, tc)
 	    {"engine", "netcfg", PROC_NETCFG},
 	    {"control", "resolver", PROC_RESOLVER},
 	    {"kube", "engine", PROC_ENGINE},
-	    {"netcfg", "control", PROC_CONTROL},
+	    {"netcfg", "engine", PROC_ENGINE},
 	};
 	struct pair pair = all_start();
 

@@ -1,0 +1,27 @@
+/*
+ * A name can have addresses in several networks, and a container reaches only
+ * those in its own networks. This module asks netcfg which networks these are.
+ */
+#ifndef DNS_REACH_H
+#define DNS_REACH_H
+
+#include "weaved/dns/message.h"
+
+struct reach;
+
+/* Gets what to answer. The caller must then call reach_free(). */
+typedef void reach_done(void *arg, const struct dns_found *found);
+
+/* Takes over fd, a pipe to netcfg, and closes the previous pipe. */
+void reach_connect(int fd);
+/*
+ * Calls done() with those of the addresses that are in a network of the
+ * container with the address "asker". If there are none, or netcfg is too slow,
+ * done() gets all addresses. Returns NULL if netcfg cannot be asked now.
+ */
+struct reach *reach_ask(
+    uint32_t asker, const struct dns_found *found, reach_done *done, void *arg);
+/* Cancels the question if it is still open. Accepts NULL. */
+void reach_free(struct reach *reach);
+
+#endif
