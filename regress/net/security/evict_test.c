@@ -162,7 +162,7 @@ release(const char *commit)
 	host_start_release(&h[2], commit);
 	NET_WAIT(60,
 	    host_connected(&h[1], &h[2]) &&
-		host_log_has(&h[2], "authenticated again"));
+		host_log_has(&h[2], "]: authenticated a"));
 	ATF_CHECK(sees(&h[1], "no key", &h[2]));
 	host_stop(&h[2]);
 	host_start(&h[2]);

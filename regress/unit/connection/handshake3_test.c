@@ -238,7 +238,7 @@ ATF_TC_BODY(rejections, tc)
 		ATF_CHECK_EQ(HANDSHAKE3_CLOSE,
 		    handshake3_event(
 			&hs, HANDSHAKE3_GOT_REJECT, body, sizeof(body)));
-		if (reason >= 1 && reason <= 4)
+		if (reason >= 1 && reason <= 5)
 			ATF_CHECK_EQ(HANDSHAKE3_PEER_PASSWORD + reason - 1,
 			    (unsigned)hs.reason);
 		else

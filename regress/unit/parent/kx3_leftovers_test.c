@@ -257,8 +257,36 @@ ATF_TC_BODY(reauthentication, tc)
 	check_secrets();
 }
 
+static void
+use_host_key(void)
+{
+	static uint8_t signature[KX3_SIGNATURE_LEN], mark[KX3_MARK_LEN];
+
+	kx3_set_host_key(parent.kx3, leftovers_random);
+	kx3_sign(parent.kx3, it.run.sid, signature);
+	kx3_mark(parent.kx3, 0, mark);
+}
+
+ATF_TC_WITHOUT_HEAD(host_key);
+ATF_TC_BODY(host_key, tc)
+{
+	setup();
+	leftovers_run(use_host_key);
+	check_secrets();
+	/* The first byte is changed when the key is used. */
+	leftovers_check("the private key", parent.kx3->secrets->x25519 + 1);
+	memcpy(it.run.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
+	it.run.remote.outbound = true;
+	leftovers_run(begin);
+	ATF_REQUIRE_EQ(KX3_DONE, it.result);
+	leftovers_check("the private key", parent.kx3->secrets->x25519 + 1);
+	leftovers_check("ss",
+	    kx3_exchange(parent.kx3, it.opening.handle, false, proc_now())->ss);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, host_key);
 	ATF_TP_ADD_TC(tp, handshake);
 	ATF_TP_ADD_TC(tp, wrong_tags);
 	ATF_TP_ADD_TC(tp, reauthentication);

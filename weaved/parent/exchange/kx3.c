@@ -113,6 +113,7 @@ kx3_set_host_key(struct kx3 *kx3, const uint8_t seed[KX3_KEY_LEN])
 	crypto_sign_seed_keypair(kx3->key, kx3->secrets->ed25519, seed);
 	crypto_sign_ed25519_sk_to_curve25519(
 	    kx3->secrets->x25519, kx3->secrets->ed25519);
+	sodium_stackzero(KX3_STACK);
 }
 
 const uint8_t *
@@ -127,6 +128,7 @@ kx3_sign(const struct kx3 *kx3, const uint8_t hash[KX3_KEY_LEN],
 {
 	crypto_sign_detached(
 	    signature, NULL, hash, KX3_KEY_LEN, kx3->secrets->ed25519);
+	sodium_stackzero(KX3_STACK);
 }
 
 bool
@@ -134,9 +136,12 @@ kx3_mark(const struct kx3 *kx3, size_t slot, uint8_t mark[KX3_MARK_LEN])
 {
 	static const uint8_t label[] = LABEL "stolen";
 
-	return kx3->secrets->has[slot] &&
-	    crypto_generichash(mark, KX3_MARK_LEN, label, sizeof(label) - 1,
-		kx3->secrets->prs[slot], KX3_PRS_LEN) == 0;
+	if (!kx3->secrets->has[slot])
+		return false;
+	crypto_generichash(mark, KX3_MARK_LEN, label, sizeof(label) - 1,
+	    kx3->secrets->prs[slot], KX3_PRS_LEN);
+	sodium_stackzero(KX3_STACK);
+	return true;
 }
 
 size_t
@@ -337,6 +342,7 @@ kx3_run_begin(struct kx3 *kx3, const struct run *run, uint64_t now,
 		handles_cancel(&kx3->handles, exchange->handle.id);
 		sodium_memzero(opening, sizeof(*opening));
 	}
+	sodium_stackzero(KX3_STACK);
 	return result;
 }
 
@@ -541,6 +547,7 @@ kx3_run_end(struct kx3 *kx3, struct exchange *exchange,
 		    ? finish_outbound(exchange, finish, outcome, out)
 		    : finish_inbound(exchange, finish, outcome);
 	handles_end(&kx3->handles, &exchange->handle, result == KX3_DONE, now);
+	sodium_stackzero(KX3_STACK);
 	return result;
 }
 
@@ -570,6 +577,7 @@ kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish, uint64_t now,
 	} else
 		sodium_memzero(finished->frame, sizeof(finished->frame));
 	sodium_memzero(&outcome, sizeof(outcome));
+	sodium_stackzero(KX3_STACK);
 }
 
 /*

@@ -15,6 +15,8 @@
 #include "weaved/parent/exchange/session.h"
 
 #define KX3_SID_LEN 32
+/* bytes of the stack to wipe, because libsodium leaves secrets there */
+#define KX3_STACK 8192
 #define KX3_MESH_MAX 63
 /*
  * maximum length of the protocol version, both peers' names and the mesh's name

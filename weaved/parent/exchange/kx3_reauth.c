@@ -121,6 +121,7 @@ kx3_reauth_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish,
 	if (finished->result != KX3_DONE) {
 		sodium_memzero(finished->frame, sizeof(finished->frame));
 		sodium_memzero(&outcome, sizeof(outcome));
+		sodium_stackzero(KX3_STACK);
 		return NULL;
 	}
 	finished->slot = outcome.slot;
@@ -134,6 +135,7 @@ kx3_reauth_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish,
 		session_renew(session, &keys, count, now);
 	sodium_memzero(&keys, sizeof(keys));
 	sodium_memzero(&outcome, sizeof(outcome));
+	sodium_stackzero(KX3_STACK);
 	return session->outbound ? NULL : session;
 }
 
