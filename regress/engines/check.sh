@@ -59,15 +59,115 @@ both_ways() {
 	echo "ok: $1"
 }
 
+# refused HOST TEXT COMMAND ...: the command must fail and print this text.
+refused() {
+	local output
+	! output=$(on "$1" "${@:3}" 2>&1) || fail "not refused: ${*:3}"
+	grep -q -- "$2" <<<"$output" || fail "${*:3}: $output"
+}
+
+# yaml SECTION: prints the compose file of this section of the guide.
+# shellcheck disable=SC2016
+yaml() { section containers "$1" | sed -n '/^```yaml/,/^```$/{/^```/d; p}'; }
+
+# is_told HOST CONTAINER NAME ADDRESS: the name has one address, which begins so.
+is_told() {
+	[[ $(on "$1" "${engine:-docker}" exec "$2" nslookup -type=a "$3.weave.local" |
+	    sed -n '/^Name:/,$s/^Address: *//p' | xargs) =~ ^$4[0-9]*$ ]]
+}
+
+has_addresses() { [ "$(on "$1" weavectl report | grep -c '"docker/ethwe/')" = "$2" ]; }
+
+check_addresses() {
+	local run=(docker run -d --init --net=weave) create=(docker network create -d weave --ipam-driver weave)
+
+	refused 1 'set mtu' "${create[@]}" -o com.docker.network.driver.mtu=9000 other
+	refused 1 broadcast docker run --rm --net=weave --ip 10.32.255.255 busybox true
+	on 1 "${run[@]}" --name fixed --hostname node7 --ip 10.32.7.0 busybox httpd -f
+	eventually reaches 2 app-web-1 node7
+	on 1 "${create[@]}" --subnet 10.32.7.0/24 small
+	on 1 docker network rm small
+	refused 2 'in use' docker run --rm --net=weave --ip 10.32.7.0 busybox true
+	refused 2 'belongs to 10.32.7.0' docker run --rm --net=weave --mac-address 02:77:0a:20:07:00 busybox true
+	on 1 docker rm -f fixed
+	on 1 "${run[@]}" --name next --ip 10.32.7.0 busybox httpd -f
+	eventually reaches 2 app-web-1 next
+	eventually unknown 2 'fixed\|node7'
+	on 1 systemctl stop weaved
+	on 1 docker rm -f next
+	on 1 systemctl start weaved
+	eventually has_addresses 1 1
+	eventually unknown 2 next
+	echo "ok: options, --hostname, one owner for each address"
+}
+
+check_networks() {
+	local n
+
+	for n in 1 2; do yaml 'More networks' | on $n sh -c 'mkdir /shop && cat >/shop/compose.yaml'; done
+	on 1 env -C /shop docker compose up -d api
+	on 2 env -C /shop docker compose up -d proxy store
+	eventually reaches 1 shop-api-1 proxy
+	eventually reaches 1 shop-api-1 store
+	for n in 1 2 3 4 5; do
+		is_told 2 shop-proxy-1 api 10.33.1. || fail "proxy is told an address outside front"
+		is_told 2 shop-store-1 api 10.33.2. || fail "store is told an address outside back"
+		reaches 2 shop-proxy-1 api >/dev/null || fail "proxy does not reach api"
+	done
+	yaml 'More networks' | sed 's/, config: .*/}/' | on 1 sh -c 'mkdir /bare && cat >/bare/compose.yaml'
+	refused 1 'config: \[{subnet' env -C /bare docker compose up -d api
+	on 1 env -C /bare docker compose down
+	echo "ok: compose with two networks"
+}
+
+check_podman() {
+	local create=(podman network create -d weave -o dns=10.0.1.13)
+
+	hosts podman 3
+	on 3 sh -ec "$(commands containers podman)"
+	eventually reaches 1 app-db-1 cache
+	engine=podman eventually reaches 3 cache db
+	on 3 podman run -d --name site --hostname node8 --network podman --network weave:ip=10.32.9.9 \
+	    -p 8080:80 busybox httpd -f
+	eventually reaches 1 app-db-1 node8
+	eventually on 1 curl -sm 5 http://10.0.1.13:8080/
+	on 3 podman run --rm --network weave -p 8081:80 busybox true 2>&1 | grep 'publishes no ports'
+	refused 3 'not supported' "${create[@]}" --subnet 10.33.3.0/24 --ip-range 10.33.3.0/25 other
+	refused 3 'not supported' "${create[@]}" --subnet 10.33.3.0/24 --gateway 10.33.3.1 other
+
+	on 3 "${create[@]}" --subnet 10.33.1.0/24 front
+	on 3 "${create[@]}" --subnet 10.33.2.0/24 back
+	on 3 podman run -d --name both --network front --network back busybox httpd -f
+	engine=podman eventually reaches 3 both proxy
+	engine=podman eventually reaches 3 both store
+	eventually is_told 2 shop-store-1 both 10.33.2.
+	on 3 podman run -d --name one --network front busybox httpd -f
+	engine=podman eventually is_told 3 one api 10.33.1.
+	on 3 podman rm -f -t 0 cache site both one
+	eventually unknown 1 'cache\|site\|both'
+	hosts stop 3
+	echo "ok: podman without Docker"
+}
+
+check_live_restore() {
+	on 2 sh -c 'echo "{\"live-restore\": true}" >/etc/docker/daemon.json && systemctl reload docker'
+	on 2 docker run -d --init --name blue --net=weave busybox httpd -f
+	eventually reaches 1 app-db-1 blue
+	eventually on 2 sh -c 'docker info | grep "Live Restore Enabled: true"'
+	on 2 systemctl restart docker
+	on 2 docker rename blue green
+	eventually reaches 1 app-db-1 green
+	eventually unknown 1 blue
+	echo "ok: live-restore"
+}
+
 step_fresh() {
 	local n service=(- db web)
 
 	begin trixie
 	for n in 1 2; do
 		on $n sh -ec "$(commands containers Docker)"
-		# shellcheck disable=SC2016
-		section containers Docker |
-		    sed -n '/^```yaml/,/^```$/{/^```/d; s/db:/'"${service[n]}"':/; p}' |
+		yaml Docker | sed "s/db:/${service[n]}:/" |
 		    on $n sh -c 'mkdir /app && cat >/app/compose.yaml'
 	done
 	for n in 1 2; do on $n env -C /app docker compose up -d; done
@@ -93,18 +193,10 @@ step_fresh() {
 	eventually unknown 2 'shop\|site'
 	echo "ok: --ip, -p, rename, removal"
 
-	on 2 sh -c 'docker save busybox | podman load -q'
-	on 2 sh -ec "$(commands containers podman)"
-	eventually reaches 1 app-db-1 cache
-	engine=podman eventually reaches 2 cache db
-	on 2 podman run -d --name site --network podman --network weave:ip=10.32.9.9 \
-	    -p 8080:80 busybox httpd -f
-	eventually reaches 1 app-db-1 10.32.9.9
-	# From the host itself, because Docker's firewall drops podman's forwarding.
-	eventually on 2 curl -sm 5 http://10.0.1.12:8080/
-	on 2 podman rm -f -t 0 cache site
-	eventually unknown 1 'cache\|site'
-	echo "ok: podman"
+	check_addresses
+	check_networks
+	check_podman
+	check_live_restore
 
 	on 1 systemctl stop docker
 	on 1 systemctl restart weaved

@@ -9,6 +9,7 @@
 #   hosts.sh image NAME DIR    make a folder image NAME on all hosts
 #   hosts.sh stop N            pull the plug of a host; its disk stays
 #   hosts.sh start N           switch it on again, or add another one
+#   hosts.sh podman N          add a host on which Docker never runs
 #   hosts.sh down              end all and remove all but the root
 #   hosts.sh root              only make the root that all hosts begin with
 #
@@ -156,7 +157,27 @@ start() {
 		    "$me" _init "$n" "$group" >"$dir/$n/init.log" 2>&1 </dev/null
 	) &
 	until_ok 30 pid "$n"
-	until_ok 300 on "$n" docker version
+	if [ -L "$dir/$n/disk/etc/systemd/system/docker.service" ]; then
+		until_ok 300 on "$n" systemctl is-active multi-user.target
+	else
+		until_ok 300 on "$n" docker version
+	fi
+}
+
+install_weaved() {
+	[ -z "${WEAVED:-}" ] || on "$1" env DEBIAN_FRONTEND=noninteractive \
+	    apt-get install -qq -y /share/weaved.deb >/dev/null
+}
+
+podman() {
+	local units=$dir/$1/disk/etc/systemd/system unit
+	mkdir -p "$units"
+	for unit in docker.service docker.socket containerd.service; do
+		ln -s /dev/null "$units/$unit"
+	done
+	start "$1"
+	install_weaved "$1"
+	tar -C "$root/busybox" --owner=0 --group=0 -c . | on "$1" podman import -q - busybox >/dev/null
 }
 
 stop() {
@@ -188,8 +209,7 @@ up() {
 	[ -z "${WEAVED:-}" ] || cp "$WEAVED" "$dir/share/weaved.deb"
 	for n in $(seq "${1:-2}"); do
 		start "$n"
-		[ -z "${WEAVED:-}" ] || on "$n" env DEBIAN_FRONTEND=noninteractive \
-		    apt-get install -qq -y /share/weaved.deb >/dev/null
+		install_weaved "$n"
 	done
 	image busybox:latest "$root/busybox"
 	echo "the hosts are up, with $(on 1 docker -v)"
@@ -202,6 +222,6 @@ down() {
 }
 
 case ${1:-} in
-up | down | start | stop | on | image | root | _init) "$@" ;;
+up | down | start | stop | on | image | podman | root | _init) "$@" ;;
 *) sed -n '2,/^set -eu/{/^#/s/^# \{0,1\}//p}' "$0"; exit 2 ;;
 esac
