@@ -130,7 +130,10 @@ hosts_read(FILE *file)
 	struct marks stolen = {0};
 	long long since;
 
-	memset(hosts.all, 0, sizeof(hosts.all));
+	/* Slots that were never written take no memory. */
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (hosts.all[i].name != 0)
+			hosts.all[i] = (struct ctl_host){0};
 	hosts.stolen = stolen;
 	hosts.serial = (uint64_t)randombytes_random() << 32;
 	for (size_t n = 0; file != NULL && fgets(line, sizeof(line), file);) {
