@@ -1,6 +1,7 @@
 #include <string.h>
 
 #include "common/ctl.h"
+#include "common/ctl_flows.h"
 #include "common/ctl_hosts.h"
 #include "common/ctl_policy.h"
 #include "common/docker.h"
@@ -123,6 +124,9 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_NAME_LOOKUP] = NAME_FORMAT,
     [CTL_NAME_LIST] = NAME_FORMAT,
     [CTL_NAME] = NAME_FORMAT,
+    [CTL_FLOWS] = {sizeof(struct ctl_flows), {{0, 0}}},
+    [CTL_FLOWS_TEXT] = {sizeof(struct ctl_flows_text),
+	{STRING(ctl_flows_text, text)}},
     [CTL_DENIED] = {0, {{0, 0}}},
     [CTL_DENIAL] = {sizeof(struct ctl_denial),
 	{STRING(ctl_denial, client), STRING(ctl_denial, server)}},

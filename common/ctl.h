@@ -68,6 +68,8 @@ enum ctl_type {
 	/* These two are in ctl_hosts.h. */
 	CTL_HOSTS, /* struct ctl_hosts; root only; answer: CTL_HOST */
 	CTL_EVICT, /* struct ctl_evict; root only; answered like CTL_ROTATE */
+	/* struct ctl_flows (ctl_flows.h); root only; answer: CTL_FLOWS_TEXT */
+	CTL_FLOWS,
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -119,6 +121,7 @@ enum ctl_type {
 	CTL_NAME, /* struct ctl_name (names.h) */
 	CTL_LANE, /* struct ctl_lane: part of CTL_SHOW_STATUS */
 	CTL_HOST, /* struct ctl_host (ctl_hosts.h) */
+	CTL_FLOWS_TEXT, /* struct ctl_flows_text (ctl_flows.h) */
 	CTL_TYPE_MAX
 };
 

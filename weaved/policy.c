@@ -122,6 +122,7 @@ policy_valid(uint32_t type, const void *data, size_t len)
 	const struct policy_number *number = data;
 	const struct policy_set *set = data;
 	const struct policy_pod *pod = data;
+	const struct policy_seen *seen = data;
 
 	switch (type) {
 	case POLICY_BEGIN:
@@ -154,6 +155,12 @@ policy_valid(uint32_t type, const void *data, size_t len)
 		return len == sizeof(struct policy_state);
 	case POLICY_DENIED:
 		return len == sizeof(struct policy_denied);
+	case POLICY_SEEN:
+		return len == sizeof(*seen) && seen->n <= POLICY_SEEN_MAX;
+	case POLICY_SEEN_END:
+		return len == sizeof(struct policy_seen_end);
+	case POLICY_SEEN_ASK:
+	case POLICY_SEEN_STOP:
 	case POLICY_FORBIDDEN:
 	case POLICY_DENIED_ASK:
 	case POLICY_DENIED_END:

@@ -75,6 +75,12 @@ enum policy_type {
 	/* part of a change: struct policy_ranges, cut after the last range */
 	POLICY_RANGES,
 
+	/* from kube, no data: asks for the connections since the last time */
+	POLICY_SEEN_ASK,
+	POLICY_SEEN_STOP, /* from kube, no data: ends their recording */
+	POLICY_SEEN, /* from netcfg, struct policy_seen: a part of the answer */
+	POLICY_SEEN_END, /* from netcfg, struct policy_seen_end */
+
 	POLICY_TYPE_MAX
 };
 
@@ -262,6 +268,19 @@ struct policy_denied {
 	uint8_t protocol;
 	uint8_t pad;
 	uint64_t packets;
+};
+
+#define POLICY_SEEN_MAX 256
+
+struct policy_seen {
+	uint32_t n;
+	uint32_t refused; /* 0 if these connections have passed */
+	struct policy_denied list[POLICY_SEEN_MAX];
+};
+
+struct policy_seen_end {
+	uint64_t lost; /* packets that the kernel has not noted */
+	uint64_t recording; /* 0 if the kernel has refused the table */
 };
 
 _Static_assert(sizeof(struct policy_port) == 240, "no padding");

@@ -31,6 +31,7 @@
 #define STATE_IPAM "ipam"
 #define STATE_IPAM_ASIDE "ipam.damaged"
 #define STATE_NAMES "dns-names"
+#define STATE_FLOWS "flows"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
@@ -42,7 +43,8 @@ struct state {
 	int lock; /* lock file, which stays locked while the process lives */
 };
 
-static const char *const child_files[STATE_FILES] = {STATE_IPAM, STATE_NAMES};
+static const char *const child_files[STATE_FILES] = {
+    STATE_IPAM, STATE_NAMES, STATE_FLOWS};
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
@@ -614,8 +616,8 @@ state_erase(struct state *state, const char *directory)
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
-	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_SECRET,
-	    STATE_LOCK};
+	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_FLOWS,
+	    STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

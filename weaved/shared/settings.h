@@ -130,6 +130,7 @@ struct settings {
 	bool no_masq_local;
 	/* the operator expects network policies to be enforced */
 	bool expect_npc;
+	bool flows; /* record who talks to whom */
 	bool guard;
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
 	bool docker;

@@ -45,6 +45,7 @@ ATF_TC_BODY(lengths, tc)
 	ATF_CHECK(valid_only_with(POLICY_DENIED, &denied, sizeof(denied)));
 	for (uint32_t type = 0; type <= POLICY_TYPE_MAX; type++) {
 		bool empty = type == POLICY_FORBIDDEN ||
+		    type == POLICY_SEEN_ASK || type == POLICY_SEEN_STOP ||
 		    type == POLICY_DENIED_ASK || type == POLICY_DENIED_END;
 
 		ATF_CHECK_EQ_MSG(

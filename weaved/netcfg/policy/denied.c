@@ -5,6 +5,7 @@
 
 struct listener {
 	void (*found)(const struct policy_denied *);
+	uint32_t seconds; /* life of an element */
 };
 
 static void report(const struct nft_element *, void *);
@@ -27,20 +28,27 @@ report(const struct nft_element *element, void *arg)
 	rest = key + 2 * len;
 	denied.protocol = rest[0];
 	denied.port = (uint16_t)(rest[4] << 8 | rest[5]);
-	if (element->expires / 1000 < DENIED_SECONDS)
+	if (element->expires / 1000 < listener->seconds)
 		denied.ago =
-		    DENIED_SECONDS - (uint32_t)(element->expires / 1000);
+		    listener->seconds - (uint32_t)(element->expires / 1000);
 	listener->found(&denied);
+}
+
+bool
+denied_read(const char *table, const char *set, uint32_t seconds,
+    void (*found)(const struct policy_denied *denied))
+{
+	struct listener listener = {found, seconds};
+
+	return nft_each_element(NFPROTO_INET, table, set, report, &listener);
 }
 
 void
 denied_list(
     const char *table, void (*found)(const struct policy_denied *denied))
 {
-	struct listener listener = {found};
-
-	nft_each_element(NFPROTO_INET, table, "denied", report, &listener);
-	nft_each_element(NFPROTO_INET, table, "denied_6", report, &listener);
+	denied_read(table, "denied", DENIED_SECONDS, found);
+	denied_read(table, "denied_6", DENIED_SECONDS, found);
 }
 
 static void
@@ -52,10 +60,10 @@ add_packets(const struct nft_element *element, void *arg)
 }
 
 uint64_t
-denied_count(const char *table)
+denied_count(const char *table, const char *set)
 {
 	uint64_t sum = 0;
 
-	nft_each_element(NFPROTO_INET, table, "blocked", add_packets, &sum);
+	nft_each_element(NFPROTO_INET, table, set, add_packets, &sum);
 	return sum;
 }

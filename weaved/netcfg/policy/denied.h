@@ -9,7 +9,13 @@
 /* Calls "found" for each connection that was refused lately. */
 void denied_list(
     const char *table, void (*found)(const struct policy_denied *denied));
-/* Returns how many packets of new connections were refused. */
-uint64_t denied_count(const char *table);
+/*
+ * The same for any set of connections, whose elements live for "seconds".
+ * Returns false if there is no such set.
+ */
+bool denied_read(const char *table, const char *set, uint32_t seconds,
+    void (*found)(const struct policy_denied *denied));
+/* Returns how many packets the elements of the set have counted. */
+uint64_t denied_count(const char *table, const char *set);
 
 #endif

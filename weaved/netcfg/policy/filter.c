@@ -10,6 +10,7 @@
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/ports.h"
+#include "weaved/netcfg/policy/seen.h"
 
 /*
  * A new table is built in several transactions, so that netcfg can answer other
@@ -407,6 +408,7 @@ filter_stop(const char *bridge)
 		if (has_chain(i, "enforce") || has_chain(i, "refuse"))
 			remove_table(i);
 	ports_remove(bridge);
+	seen_remove(bridge);
 	mirror_free(filter.mirror);
 	filter.mirror = NULL;
 	filter.conf.bridge[0] = '\0';
@@ -581,7 +583,7 @@ static void
 finish(int live)
 {
 	if (filter_table() != NULL)
-		filter.blocked += denied_count(filter_table());
+		filter.blocked += denied_count(filter_table(), "blocked");
 	filter.live = live;
 	filter.live_conf = filter.conf;
 	filter.closed = filter.building = false;
@@ -714,7 +716,7 @@ filter_state(struct policy_state *state)
 	state->restored = filter.restored;
 	state->blocked = filter.blocked;
 	if (filter_table() != NULL)
-		state->blocked += denied_count(filter_table());
+		state->blocked += denied_count(filter_table(), "blocked");
 }
 
 void

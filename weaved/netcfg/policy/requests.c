@@ -11,6 +11,7 @@
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/requests.h"
 #include "weaved/netcfg/policy/script.h"
+#include "weaved/netcfg/policy/seen.h"
 
 /*
  * Maximum number of set members and rules that one transaction changes. For a
@@ -79,7 +80,7 @@ static void send_port(const struct policy_port *);
 static void send_state(void);
 static void count(evutil_socket_t, short, void *);
 static dispatch_handler handle_begin, handle_change, handle_commit,
-    handle_forbidden, handle_denied_ask, handle_exempt;
+    handle_forbidden, handle_denied_ask, handle_exempt, handle_seen;
 
 static const struct dispatch_entry table[] = {
     DISPATCH(POLICY_BEGIN, struct policy_begin, handle_begin),
@@ -95,6 +96,8 @@ static const struct dispatch_entry table[] = {
     DISPATCH_EMPTY(POLICY_FORBIDDEN, handle_forbidden),
     DISPATCH_EMPTY(POLICY_DENIED_ASK, handle_denied_ask),
     DISPATCH(POLICY_EXEMPT, struct policy_exempt, handle_exempt),
+    DISPATCH_EMPTY(POLICY_SEEN_ASK, handle_seen),
+    DISPATCH_EMPTY(POLICY_SEEN_STOP, handle_seen),
 };
 
 static const struct filter_ops ops = {filter_idle, filter_changed, send_port};
@@ -406,4 +409,18 @@ handle_exempt(void *arg, struct imsg *imsg)
 {
 	if (check(true, imsg))
 		guard_exempt(imsg->data);
+}
+
+static void
+handle_seen(void *arg, struct imsg *imsg)
+{
+	const struct script_conf *conf = filter_conf();
+	const struct policy_seen_end off = {0};
+
+	if (imsg->hdr.type == POLICY_SEEN_STOP)
+		seen_remove(conf->bridge);
+	else if (conf->bridge[0] != '\0')
+		seen_report(kube.pipe, conf, filter_table());
+	else
+		pipe_send(kube.pipe, POLICY_SEEN_END, 0, -1, &off, sizeof(off));
 }

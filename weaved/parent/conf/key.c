@@ -157,6 +157,7 @@ const struct conf_key conf_keys[] = {
 	.fallback = "/var/run/secrets/kubernetes.io/serviceaccount",
 	.fixed = true},
     {"expect-npc", &conf_type_yesno, FIELD(set.expect_npc), .fallback = "no"},
+    {"flows", &conf_type_yesno, FIELD(set.flows), .fallback = "no"},
     {"guard", &conf_type_yesno, FIELD(set.guard), .fallback = "no"},
     {"guard-broadcasts", &conf_type_number, FIELD(set.guard_broadcasts),
 	.max = 100000, .fallback = "200"},
