@@ -97,7 +97,8 @@ join(uint64_t name, uint8_t key)
 	struct imsg_session message = {session->id};
 
 	session->peer = NAME(name);
-	session->keys.serial = keyring_slot(passwords_keyring(0), 0).serial;
+	session->keys.serial =
+	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
 	make_key(key, session->key);
 	parent_handle_session_up(NULL, &(struct imsg){.data = &message});
 	return session;
@@ -325,6 +326,29 @@ ATF_TC_BODY(lease, tc)
 	ATF_CHECK(access("password.next", F_OK) == 0);
 }
 
+/*
+ * The thief could return by version 2 with the other password. So this host
+ * shuts him out, but does not let the eviction succeed.
+ */
+ATF_TC_WITHOUT_HEAD(two_passwords);
+ATF_TC_BODY(two_passwords, tc)
+{
+	static char hardened[] = "hardened";
+	struct session *leader;
+	struct session_body body;
+
+	write_file(hardened, "the password of version 3\n");
+	conf.password_hardened = hardened;
+	conf.set.protocol = CONF_PROTOCOL_MIXED;
+	setup();
+	leader = join(2, 2);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(leader, body);
+	ATF_CHECK(hosts_closed());
+	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
+}
+
 ATF_TC_WITHOUT_HEAD(only_chosen);
 ATF_TC_BODY(only_chosen, tc)
 {
@@ -342,6 +366,9 @@ ATF_TC_BODY(only_chosen, tc)
 	request.serial = hosts_at(2)->serial;
 	late = join(5, 5);
 	request.chosen[0] = 0x0b; /* the slots of 2, 3 and 5 */
+	conf.set.kubernetes = true;
+	eviction_handle(NULL, &imsg);
+	conf.set.kubernetes = false;
 	request.serial ^= UINT64_C(1) << 63;
 	eviction_handle(NULL, &imsg);
 	ATF_CHECK(!eviction_leading() && !hosts_closed());
@@ -371,6 +398,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, forged);
 	ATF_TP_ADD_TC(tp, obeys);
 	ATF_TP_ADD_TC(tp, lease);
+	ATF_TP_ADD_TC(tp, two_passwords);
 	ATF_TP_ADD_TC(tp, only_chosen);
 	return atf_no_error();
 }
