@@ -690,6 +690,17 @@ REFUSAL(514, PASSWORD_STOLEN,
     "connect; if no eviction is running, repeat weavectl evict")
 REFUSAL(515, SEALED_ONLY,
     "sealed-only drops the packets for %s, because relays could read them: %s")
+REFUSAL(516, TIERS_DOUBTED,
+    "weaved does not understand all of the ClusterNetworkPolicy %s, such as "
+    "domainNames; such a rule accepts nothing, or denies everything if its "
+    "action is Deny or Pass")
+CLUSTER(517, TIERS_FORBIDDEN,
+    "if the cluster has ClusterNetworkPolicies, they are not in force, because "
+    "the API server does not let weaved list them; apply the Kubernetes "
+    "manifest of this weaved version")
+REFUSAL(518, NEEDS_PORT,
+    "a ClusterNetworkPolicy decides by the port here; give one, as in "
+    "shop/web:80")
 
 #undef RENAME
 #undef COMPARE

@@ -21,7 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CTL_VERSION 3
+#define CTL_VERSION 4
 #define CTL_VERSION_OLD 1 /* oldest version that weaved supports */
 #define CTL_SOCKET_PATH "/run/weaved/weaved.sock"
 
@@ -110,7 +110,7 @@ enum ctl_type {
 	CTL_SELECTING,
 	CTL_DENIAL, /* struct ctl_denial */
 	CTL_NETPOL, /* struct ctl_netpol: part of CTL_SHOW_STATUS */
-	/* Only clients of control protocol 3 get rows of the types below. */
+	/* Rows of the types below need control protocol 3. */
 	CTL_SUBNET6, /* struct ipnet: one trusted IPv6 subnet */
 	CTL_TWINS, /* struct twins: the IPv6 range of pods, if there is one */
 	CTL_GUARD_STATE, /* struct ctl_guard: part of CTL_SHOW_STATUS */
@@ -122,10 +122,14 @@ enum ctl_type {
 	CTL_LANE, /* struct ctl_lane: part of CTL_SHOW_STATUS */
 	CTL_HOST, /* struct ctl_host (ctl_hosts.h) */
 	CTL_FLOWS_TEXT, /* struct ctl_flows_text (ctl_flows.h) */
+	/* Rows of the types below need control protocol 4. */
+	CTL_TIERS, /* struct ctl_tiers: part of CTL_SHOW_STATUS */
+	CTL_DECIDER, /* struct ctl_decider */
 	CTL_TYPE_MAX
 };
 
 #define CTL_ROWS_3 CTL_SUBNET6
+#define CTL_ROWS_4 CTL_TIERS
 
 #define CTL_TEXT_MAX 256
 #define CTL_CAUSE_MAX 512

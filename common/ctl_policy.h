@@ -82,6 +82,7 @@ enum ctl_verdict {
 	CTL_VERDICT_REFUSED,
 	/* refused: the policies of the pod's namespace need too much room */
 	CTL_VERDICT_NO_ROOM,
+	CTL_VERDICT_DENIED, /* refused by a rule of a cluster policy */
 	CTL_VERDICT_MAX
 };
 
@@ -89,14 +90,14 @@ struct ctl_opinion {
 	uint32_t ingress; /* 0: the client's egress, 1: the server's ingress */
 	uint32_t verdict; /* enum ctl_verdict */
 	/*
-	 * number of the policy's rule that admits the connection, counted from
-	 * 1, or 0 if no rule does
+	 * number of the policy's rule that admits or denies the connection,
+	 * counted from 1, or 0 if no rule does
 	 */
 	uint32_t rule;
 	uint32_t addr; /* address of this end, or 0 if the pod has none yet */
 	/* the pod at this end, or the address of this end if it is not a pod */
 	char object[CTL_OBJECT_MAX];
-	/* the policy that admits the connection, or empty */
+	/* the policy of that rule, or empty */
 	char policy[CTL_OBJECT_MAX];
 };
 
@@ -129,6 +130,30 @@ struct ctl_denial {
 struct ctl_policy_address {
 	uint32_t place;
 	uint8_t addr[16];
+};
+
+/* The numbers of ClusterNetworkPolicies. Sent only if they are known. */
+struct ctl_tiers {
+	uint32_t admin;
+	uint32_t baseline;
+};
+
+enum ctl_action {
+	CTL_ACCEPT,
+	CTL_DENY,
+	CTL_PASS
+};
+
+/* The rule that matches a connection in one tier of the cluster policies. */
+struct ctl_decider {
+	uint32_t place; /* as in struct ctl_policy_address */
+	uint32_t rule; /* counted from 1 */
+	uint8_t baseline; /* 0: the tier Admin */
+	uint8_t action; /* enum ctl_action */
+	uint8_t doubt; /* 1: it denies only because something is unknown */
+	uint8_t pad;
+	char policy[256];
+	char name[104]; /* of the rule, or empty */
 };
 
 /*

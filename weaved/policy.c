@@ -7,7 +7,7 @@ static bool exempt_valid(const struct policy_exempt *);
 static bool port_valid(const struct policy_port *);
 static bool members_valid(const struct policy_members *, size_t);
 static bool ranges_valid(const struct policy_ranges *, size_t);
-static bool rule_valid(const struct policy_rule *);
+static bool rule_valid(const struct policy_rule *, bool);
 static bool rules_valid(const struct policy_rules *, size_t);
 
 size_t
@@ -86,13 +86,14 @@ ranges_valid(const struct policy_ranges *message, size_t len)
 }
 
 static bool
-rule_valid(const struct policy_rule *rule)
+rule_valid(const struct policy_rule *rule, bool tiered)
 {
 	bool ports = rule->protocol == IPPROTO_TCP ||
 	    rule->protocol == IPPROTO_UDP || rule->protocol == IPPROTO_SCTP;
 
-	if (rule->nports > POLICY_PORTS_MAX || rule->pad[0] != 0 ||
-	    rule->pad[1] != 0 || (!ports && rule->protocol != 0) ||
+	if (rule->nports > POLICY_PORTS_MAX ||
+	    rule->action > (tiered ? POLICY_REFUSE : POLICY_ACCEPT) ||
+	    rule->lower > tiered || (!ports && rule->protocol != 0) ||
 	    (!ports && (rule->nports > 0 || rule->servers != 0)))
 		return false;
 	for (size_t i = 0; i < rule->nports; i++)
@@ -107,10 +108,10 @@ rules_valid(const struct policy_rules *message, size_t len)
 {
 	if (len < policy_rules_len(0) || message->chain == 0 ||
 	    message->n > POLICY_RULES_MAX || message->egress > 1 ||
-	    message->pad != 0 || len != policy_rules_len(message->n))
+	    message->tiered > 1 || len != policy_rules_len(message->n))
 		return false;
 	for (size_t i = 0; i < message->n; i++)
-		if (!rule_valid(&message->rules[i]))
+		if (!rule_valid(&message->rules[i], message->tiered))
 			return false;
 	return true;
 }
@@ -126,7 +127,8 @@ policy_valid(uint32_t type, const void *data, size_t len)
 
 	switch (type) {
 	case POLICY_BEGIN:
-		return len == sizeof(*begin) && begin->whole <= 1;
+		return len == sizeof(*begin) && begin->whole <= 1 &&
+		    begin->tiered <= begin->whole;
 	case POLICY_SET:
 		return len == sizeof(*set) && set->set != 0 &&
 		    set->kind < POLICY_KINDS;

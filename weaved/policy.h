@@ -7,6 +7,10 @@
  * of rules that each admit some connections. A connection that none of these
  * rules admits is refused. Rules refer to sets of addresses.
  *
+ * A pod that a cluster policy selects gets a "tiered" chain, which has two
+ * lists: that of the tier Admin, and a lower one. In each, the first rule that
+ * matches decides, and the last rule must match every connection.
+ *
  * netcfg reports the ports of the bridge. kube gives a pod's chains to each of
  * the pod's "keys". A key is either a port (POLICY_PORT_KEY) or an IPv4
  * address, which also stands for its twin (common/twin.h).
@@ -95,6 +99,8 @@ struct policy_begin {
 	uint32_t serial;
 	/* 1: netcfg forgets everything that it got before this message */
 	uint32_t whole;
+	/* only with "whole": 1 if chains may be tiered from now on */
+	uint32_t tiered;
 };
 
 struct policy_serial {
@@ -164,8 +170,16 @@ struct policy_ranges {
 
 #define POLICY_PORTS_MAX 13
 
+/* Only the rules of a tiered chain do something else than accept. */
+enum policy_action {
+	POLICY_ACCEPT,
+	POLICY_DENY,
+	POLICY_PASS, /* goes to the lower list; in that list, accepts */
+	POLICY_REFUSE /* denies, except to the pod itself and its node */
+};
+
 /*
- * Admits connections that fulfil all conditions. In a chain for ingress,
+ * Matches connections that fulfil all conditions. In a chain for ingress,
  * "peers" are the clients. In a chain for egress, they are the servers.
  */
 struct policy_rule {
@@ -177,7 +191,8 @@ struct policy_rule {
 	uint32_t servers;
 	uint8_t protocol; /* IPPROTO_TCP, _UDP or _SCTP; 0 for all, also ICMP */
 	uint8_t nports; /* number of port ranges, or 0 for all ports */
-	uint8_t pad[2];
+	uint8_t action; /* enum policy_action */
+	uint8_t lower; /* 1: in the lower list of a tiered chain */
 	struct {
 		uint16_t first;
 		uint16_t last;
@@ -190,7 +205,7 @@ struct policy_rules {
 	uint32_t chain;
 	uint16_t n; /* number of rules; a chain without rules admits nobody */
 	uint8_t egress;
-	uint8_t pad;
+	uint8_t tiered;
 	struct policy_rule rules[POLICY_RULES_MAX];
 };
 
@@ -254,7 +269,7 @@ struct policy_state {
 	uint32_t refused; /* how many times the kernel refused a change */
 	/* how often netcfg restored rules that another program had changed */
 	uint32_t restored;
-	uint32_t pad;
+	uint32_t tiered; /* 1: the kernel has rules of cluster policies */
 	/* packets of new connections that were refused; reported every 10 s */
 	uint64_t blocked;
 };

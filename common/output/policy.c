@@ -16,6 +16,8 @@ static void describe_end(
     const struct report *, const struct ctl_opinion *, char *, size_t);
 static void print_selecting(
     const struct report *, const struct ctl_opinion *, FILE *);
+static void print_decider(const struct ctl_decider *, FILE *);
+static json_t *json_deciders(const struct report *, uint32_t);
 static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
 static const char *protocol_name(uint8_t);
@@ -41,6 +43,7 @@ static const struct {
     [CTL_VERDICT_NO_ROOM] = {"no-room",
 	"refused, because the policies of the pod's namespace need too much "
 	"room on this host"},
+    [CTL_VERDICT_DENIED] = {"denied", "refused"},
 };
 
 static const struct {
@@ -104,6 +107,7 @@ output_policies_text(const struct report *report, FILE *out)
 {
 	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
 	char moment[TEXT_TIME_MAX], status[OUTPUT_POLICIES_MAX];
+	const struct ctl_tiers *tiers = report->rows[CTL_TIERS].data;
 	char refused[TEXT_CLEAN_MAX];
 
 	fprintf(out, "        Service: policy\n         Status: %s\n",
@@ -129,6 +133,10 @@ output_policies_text(const struct report *report, FILE *out)
 		    "       Policies: %u, in a cluster of %u pods and %u "
 		    "namespaces\n",
 		    row->isolated, row->policies, row->pods, row->namespaces);
+	if (tiers != NULL && tiers->admin + tiers->baseline > 0)
+		fprintf(out,
+		    "ClusterPolicies: %u in the tier Admin, %u in Baseline\n",
+		    tiers->admin, tiers->baseline);
 	if (row->changed != 0)
 		fprintf(out, "     LastChange: %s\n",
 		    text_time_utc((time_t)row->changed, moment));
@@ -162,6 +170,7 @@ output_policies_json(const struct report *report)
 {
 	const struct ctl_netpol *row = report->rows[CTL_NETPOL].data;
 	char moment[TEXT_TIME_MAX] = "", outdated[TEXT_TIME_MAX] = "";
+	const struct ctl_tiers *tiers = report->rows[CTL_TIERS].data;
 
 	if (row == NULL)
 		return json_null();
@@ -170,14 +179,17 @@ output_policies_json(const struct report *report)
 	if (row->outdated_since != 0)
 		text_time_utc((time_t)row->outdated_since, outdated);
 	return json_pack(
-	    "{s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:i, s:i, s:I, s:s, s:o}",
+	    "{s:s, s:b, s:i, s:i, s:i, s:i, s:s, s:i, s:i, s:I, s:s, s:o, s:o*}",
 	    "State", output_policies_state(row), "Closed", row->closed != 0,
 	    "IsolatedPods", (int)row->isolated, "Policies", (int)row->policies,
 	    "Pods", (int)row->pods, "Namespaces", (int)row->namespaces,
 	    "LastChange", moment, "Errors", (int)row->errors, "Restored",
 	    (int)row->restored, "BlockedPackets", (json_int_t)row->blocked,
 	    "OutdatedSince", outdated, "RefusedNamespaces",
-	    json_names(row->refused));
+	    json_names(row->refused), "ClusterPolicies",
+	    tiers == NULL ? NULL
+			  : json_pack("{s:i, s:i}", "Admin", (int)tiers->admin,
+				"Baseline", (int)tiers->baseline));
 }
 
 static bool
@@ -245,14 +257,33 @@ print_selecting(
 		fputc('\n', out);
 }
 
+static void
+print_decider(const struct ctl_decider *row, FILE *out)
+{
+	char clean[TEXT_CLEAN_MAX];
+
+	fprintf(out, "%s rule %u", row->place % 2 ? "ingress" : "egress",
+	    row->rule);
+	if (row->name[0] != '\0')
+		fprintf(out, " (%s)", text_clean(row->name, clean));
+	fprintf(out, " of the cluster policy %s, tier %s%s",
+	    text_clean(row->policy, clean),
+	    row->baseline ? "Baseline" : "Admin",
+	    row->doubt ? ", because the rule or labels are not understood"
+		       : "");
+}
+
 void
 output_opinions_text(const struct report *report, FILE *out)
 {
 	char end[TEXT_CLEAN_MAX + 64], clean[TEXT_CLEAN_MAX];
+	const struct ctl_decider *decider;
 	const struct ctl_opinion *row;
 
 	fprintf(out, "%s\n", allowed(report) ? "allowed" : "refused");
 	REPORT_FOREACH(row, report, CTL_OPINION) {
+		bool named = false;
+
 		describe_end(report, row, end, sizeof(end));
 		fprintf(out, "  %s %s: ", row->ingress ? "to" : "from", end);
 		if (row->verdict < CTL_VERDICT_MAX)
@@ -260,11 +291,25 @@ output_opinions_text(const struct report *report, FILE *out)
 		/* The address may be a service's; weaved knows only pods. */
 		if (row->verdict == CTL_VERDICT_NO_POD && row->ingress)
 			fputs("; for a service, name one of its pods", out);
-		if (row->rule != 0)
+		REPORT_FOREACH(decider, report, CTL_DECIDER)
+			if (decider->place == row->ingress &&
+			    decider->action != CTL_PASS) {
+				fputs(" by ", out);
+				print_decider(decider, out);
+				named = true;
+			}
+		if (row->rule != 0 && !named)
 			fprintf(out, " by %s rule %u of %s",
 			    row->ingress ? "ingress" : "egress", row->rule,
 			    text_clean(row->policy, clean));
 		fputc('\n', out);
+		REPORT_FOREACH(decider, report, CTL_DECIDER)
+			if (decider->place == row->ingress &&
+			    decider->action == CTL_PASS) {
+				fputs("    passed on by ", out);
+				print_decider(decider, out);
+				fputc('\n', out);
+			}
 		print_selecting(report, row, out);
 	}
 }
@@ -275,6 +320,31 @@ json_clean(const char *text)
 	char clean[TEXT_CLEAN_MAX];
 
 	return json_string(text_clean(text, clean));
+}
+
+/* Returns NULL if no rule of a cluster policy matches at this place. */
+static json_t *
+json_deciders(const struct report *report, uint32_t place)
+{
+	const struct ctl_decider *row;
+	json_t *list = NULL;
+
+	REPORT_FOREACH(row, report, CTL_DECIDER) {
+		if (row->place != place)
+			continue;
+		if (list == NULL)
+			list = json_array();
+		json_array_append_new(list,
+		    json_pack("{s:o, s:s, s:i, s:o, s:s, s:b}", "Policy",
+			json_clean(row->policy), "Tier",
+			row->baseline ? "Baseline" : "Admin", "Rule",
+			(int)row->rule, "Name", json_clean(row->name), "Action",
+			row->action == CTL_ACCEPT     ? "Accept"
+			    : row->action == CTL_PASS ? "Pass"
+						      : "Deny",
+			"InDoubt", row->doubt));
+	}
+	return list;
 }
 
 static json_t *
@@ -289,13 +359,14 @@ json_opinion(const struct report *report, const struct ctl_opinion *opinion)
 		if (row->ingress == opinion->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
-	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o}", "Name",
+	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*}", "Name",
 	    json_clean(opinion->object), "Address",
 	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
 	    opinion->verdict < CTL_VERDICT_MAX ? verdicts[opinion->verdict].word
 					       : "refused",
 	    "Policy", json_clean(opinion->policy), "Rule", (int)opinion->rule,
-	    "IsolatedBy", selecting);
+	    "IsolatedBy", selecting, "ClusterRules",
+	    json_deciders(report, opinion->ingress));
 }
 
 json_t *
@@ -337,7 +408,9 @@ void
 output_denials_text(const struct report *report, FILE *out)
 {
 	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
+	const struct ctl_decider *decider;
 	const struct ctl_denial *row;
+	uint32_t number = 0;
 
 	REPORT_FOREACH(row, report, CTL_DENIAL) {
 		const bool ipv6 = strchr(row->server, ':') != NULL;
@@ -351,6 +424,14 @@ output_denials_text(const struct report *report, FILE *out)
 		    (unsigned long long)row->packets,
 		    row->packets == 1 ? "" : "s", text_age(row->ago, age),
 		    refused_by(row));
+		REPORT_FOREACH(decider, report, CTL_DECIDER)
+			if (decider->place / 2 == number &&
+			    decider->action == CTL_DENY) {
+				fputs("    denied by ", out);
+				print_decider(decider, out);
+				fputc('\n', out);
+			}
+		number++;
 	}
 }
 
@@ -367,7 +448,7 @@ output_denials_json(const struct report *report)
 		address_of(report, place++, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
-			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b}",
+			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*}",
 			"Client", json_clean(row->client), "ClientAddress",
 			client, "Server", json_clean(row->server),
 			"ServerAddress", server, "Port", (int)row->port,
@@ -376,7 +457,10 @@ output_denials_json(const struct report *report)
 			"RefusedByEgress",
 			row->refused_by & CTL_REFUSED_BY_EGRESS,
 			"RefusedByIngress",
-			row->refused_by & CTL_REFUSED_BY_INGRESS));
+			row->refused_by & CTL_REFUSED_BY_INGRESS,
+			"EgressClusterRules", json_deciders(report, place - 2),
+			"IngressClusterRules",
+			json_deciders(report, place - 1)));
 	}
 	return rows;
 }

@@ -14,6 +14,7 @@
 #include "common/log.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/policy.h"
 
 #define STEPS_MAX 200
@@ -29,12 +30,16 @@ enum kind {
 	REMOVE_POLICY,
 	LIST_PODS, /* an empty list of pods, which removes all pods */
 	COMPILE,
+	PUT_TIERED,
+	REMOVE_TIERED,
+	PUT_NODE,
 	KINDS
 };
 
 static struct {
 	struct cluster *cluster;
 	struct compiler *compiler;
+	struct nodes *nodes;
 	bool begun;
 } it;
 
@@ -98,7 +103,14 @@ step(enum kind kind, const char *data, size_t len)
 		pods_watch.begin(it.cluster);
 		pods_watch.end(it.cluster);
 	} else if ((object = json_loadb(data, len, 0, NULL)) != NULL) {
-		if (kind < REMOVE_POD)
+		if (kind == PUT_NODE) {
+			nodes_watch.put(it.nodes, object);
+			require(tiers_set_nodes(it.cluster, it.nodes));
+		} else if (kind == PUT_TIERED)
+			tiers_watch.put(it.cluster, object);
+		else if (kind == REMOVE_TIERED)
+			tiers_watch.remove(it.cluster, object);
+		else if (kind < REMOVE_POD)
 			kinds[kind]->put(it.cluster, object);
 		else
 			kinds[kind - REMOVE_POD]->remove(it.cluster, object);
@@ -113,7 +125,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	log_set_level(LOGLEVEL_ERROR);
 	it.cluster = cluster_new("here");
-	require(it.cluster != NULL);
+	it.nodes = nodes_new("here");
+	require(it.cluster != NULL && it.nodes != NULL);
+	require(tiers_set_nodes(it.cluster, it.nodes));
 	it.cluster->twins =
 	    (struct twins){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
 	it.compiler = compiler_new(it.cluster, on_send, NULL);
@@ -136,5 +150,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	require(isolated == compiler_isolated(it.compiler));
 	compiler_free(it.compiler);
 	cluster_free(it.cluster);
+	nodes_free(it.nodes);
 	return 0;
 }

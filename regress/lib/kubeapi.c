@@ -458,7 +458,7 @@ talk_serve(struct talk *talk)
 			serve_watch(talk, path);
 		else
 			serve_list(talk, path);
-	} else if (objects_serve(path))
+	} else if (objects_serve(api->objects, path))
 		serve_objects(talk, path);
 	else if (strncmp(path, "/api/v1/nodes/", 14) == 0 &&
 	    strcmp(method, "PATCH") == 0)
@@ -577,7 +577,9 @@ serve_objects(struct talk *talk, const char *path)
 	pthread_mutex_lock(&api->lock);
 	fault = api->fault;
 	pthread_mutex_unlock(&api->lock);
-	if (fault == KUBEAPI_FORBIDDEN) {
+	if (fault == KUBEAPI_FORBIDDEN ||
+	    (fault == KUBEAPI_NO_TIERS &&
+		strstr(path, "/clusternetworkpolicies") != NULL)) {
 		talk_answer(talk, 403,
 		    "{\"kind\":\"Status\",\"message\":\"it is forbidden\"}");
 		return;

@@ -33,7 +33,8 @@ enum kubeapi_fault {
 	/* answers have status 429 and ask to wait KUBEAPI_BUSY_SECONDS */
 	KUBEAPI_BUSY,
 	/* answers about pods, namespaces and policies have status 403 */
-	KUBEAPI_FORBIDDEN
+	KUBEAPI_FORBIDDEN,
+	KUBEAPI_NO_TIERS /* the same only for ClusterNetworkPolicies */
 };
 
 enum kubeapi_count {

@@ -36,10 +36,12 @@ struct objects {
 	bool held; /* see objects_hold() */
 	unsigned asked; /* see objects_asked() */
 	unsigned version;
-	struct list lists[3];
+	struct list lists[4];
+	_Atomic bool has_tiers;
 };
 
-static const char *const names[] = {"pods", "namespaces", "networkpolicies"};
+static const char *const names[] = {
+    "pods", "namespaces", "networkpolicies", "clusternetworkpolicies"};
 
 static struct list *list_find(struct objects *, const char *, size_t);
 static struct list *list_of_path(struct objects *, const char *);
@@ -58,7 +60,7 @@ objects_new(void)
 	pthread_mutex_init(&objects->lock, NULL);
 	pthread_cond_init(&objects->changed, NULL);
 	objects->version = 10;
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < 4; i++)
 		objects->lists[i].name = names[i];
 	return objects;
 }
@@ -66,7 +68,7 @@ objects_new(void)
 static struct list *
 list_find(struct objects *objects, const char *name, size_t len)
 {
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < 4; i++)
 		if (strlen(names[i]) == len &&
 		    strncmp(names[i], name, len) == 0)
 			return &objects->lists[i];
@@ -84,9 +86,20 @@ list_of_path(struct objects *objects, const char *path)
 	return list_find(objects, begin, (size_t)(end - begin));
 }
 
-bool
-objects_serve(const char *path)
+void
+objects_define_tiers(struct objects *objects, bool defined)
 {
+	objects->has_tiers = defined;
+}
+
+bool
+objects_serve(struct objects *objects, const char *path)
+{
+	static const char tiers[] =
+	    "/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies?";
+
+	if (strncmp(path, tiers, sizeof(tiers) - 1) == 0)
+		return objects->has_tiers;
 	return strncmp(path, "/api/v1/pods?", 13) == 0 ||
 	    strncmp(path, "/api/v1/namespaces?", 19) == 0 ||
 	    strncmp(path, "/apis/networking.k8s.io/v1/networkpolicies?", 43) ==

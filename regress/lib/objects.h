@@ -15,8 +15,9 @@ struct objects;
 
 struct objects *objects_new(void);
 /*
- * Adds or replaces an object. "list" is "pods", "namespaces" or
- * "networkpolicies". Takes over the caller's reference to the object.
+ * Adds or replaces an object. "list" is "pods", "namespaces",
+ * "networkpolicies" or "clusternetworkpolicies". Takes over the caller's
+ * reference to the object.
  */
 void objects_put(struct objects *objects, const char *list, json_t *object);
 /* Like objects_put(), but fast, for an object that is certainly new. */
@@ -28,8 +29,10 @@ void objects_delete(struct objects *objects, const char *list,
 void objects_hold(struct objects *objects, bool held);
 /* Returns how many pages of the pods of all nodes have been requested. */
 unsigned objects_asked(struct objects *objects);
-/* Returns true if path names the list of pods, namespaces or policies. */
-bool objects_serve(const char *path);
+/* Installs the kind ClusterNetworkPolicy, which is missing at first. */
+void objects_define_tiers(struct objects *objects, bool defined);
+/* Returns true if path names a list that the server has. */
+bool objects_serve(struct objects *objects, const char *path);
 /* Returns the page of a list that the path asks for. The caller frees it. */
 char *objects_page(struct objects *objects, const char *path);
 /*

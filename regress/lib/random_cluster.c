@@ -11,6 +11,7 @@
 #include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
 #define PODS_MAX_HERE 64
@@ -32,6 +33,7 @@ static struct {
 	unsigned year; /* of its creation */
 } pods[PODS_MAX_HERE];
 static size_t npods;
+static struct nodes *listed; /* NULL without tiers */
 /* the cluster as it would be if all pods were running */
 static struct cluster *ideal;
 /* what has been put and removed, for random_cluster_restart() */
@@ -50,6 +52,8 @@ static json_t *object(const char *, unsigned);
 static void put_namespace(void);
 static void put_pod(size_t);
 static void put_policy(void);
+static void put_tiered(void);
+static void put_node(size_t);
 static struct party party(uint32_t);
 
 static void
@@ -215,6 +219,44 @@ put_policy(void)
 }
 
 void
+random_cluster_use_tiers(void)
+{
+	ATF_REQUIRE((listed = nodes_new("")) != NULL);
+}
+
+static void
+put_tiered(void)
+{
+	json_t *policy = object("", random_pick(POLICIES));
+
+	if (random_pick(3) == 0) {
+		tiers_watch.remove(ideal, policy);
+		tell_nodes(&tiers_watch, policy, true);
+		return;
+	}
+	json_object_set_new(policy, "spec", random_tier_spec());
+	put(&tiers_watch, policy);
+}
+
+/* Gives new labels to the node whose network pod i uses. */
+static void
+put_node(size_t i)
+{
+	const struct ipnet twin = twin_of(&ideal->twins, pods[i].addr, 32);
+	json_t *node = object("", pods[i].node);
+	char four[IPV4_STRLEN], six[IPNET_STRLEN];
+
+	json_object_set_new(node, "status",
+	    json_pack("{s:[{s:s}, {s:s}]}", "addresses", "address",
+		ipv4_format(pods[i].addr, four), "address",
+		twin.family == 0 ? "name" : ipnet_format_address(&twin, six)));
+	nodes_watch.put(listed, node);
+	json_decref(node);
+	for (int j = 0; j < RANDOM_NODES; j++)
+		ATF_REQUIRE(tiers_set_nodes(nodes[j].cluster, listed));
+}
+
+void
 random_cluster_make(uint32_t seed, const struct twins *twins)
 {
 	random_seed(seed);
@@ -238,6 +280,13 @@ random_cluster_change(void)
 		put_pod(random_pick((unsigned)npods));
 	for (unsigned i = random_pick(5) + 1; i > 0; i--)
 		put_policy();
+	if (listed == NULL)
+		return;
+	for (unsigned i = random_pick(4); i > 0; i--)
+		put_tiered();
+	for (size_t i = 0; i < npods; i++)
+		if (pods[i].host_network && random_pick(2) == 0)
+			put_node(i);
 }
 
 void
@@ -249,6 +298,8 @@ random_cluster_add(uint32_t addr, unsigned node, bool host_network)
 	pods[npods].addr = addr;
 	pods[npods].node = node;
 	pods[npods].host_network = host_network;
+	if (listed != NULL && host_network)
+		put_node(npods);
 	put_pod(npods++);
 }
 

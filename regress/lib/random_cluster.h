@@ -14,6 +14,8 @@
 
 #define RANDOM_NODES 2
 
+/* From now on, clusters also get ClusterNetworkPolicies, and nodes for them. */
+void random_cluster_use_tiers(void);
 /* Makes namespaces and policies. The same seed leads to the same ones. */
 void random_cluster_make(uint32_t seed, const struct twins *twins);
 /* Changes labels and policies. */

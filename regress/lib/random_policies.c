@@ -1,5 +1,6 @@
 #include "regress/lib/random_policies.h"
 
+#include <stdbool.h>
 #include <stdio.h>
 
 static uint32_t state;
@@ -7,6 +8,9 @@ static uint32_t state;
 static json_t *random_peer(void);
 static json_t *random_port(void);
 static json_t *random_rules(const char *);
+static json_t *random_tier_peer(bool);
+static json_t *random_protocol(void);
+static json_t *random_tier_rules(bool);
 
 void
 random_seed(uint32_t seed)
@@ -132,5 +136,75 @@ random_spec(void)
 	json_object_set_new(spec, "podSelector", random_selector());
 	json_object_set_new(spec, "ingress", random_rules("from"));
 	json_object_set_new(spec, "egress", random_rules("to"));
+	return spec;
+}
+
+static json_t *
+random_tier_peer(bool egress)
+{
+	unsigned kind = random_pick(egress ? 5 : 2);
+	json_t *namespaces = random_selector();
+
+	if (kind == 0)
+		return json_pack("{s:o}", "namespaces", namespaces);
+	if (kind == 1)
+		return json_pack("{s:{s:o, s:o}}", "pods", "namespaceSelector",
+		    namespaces, "podSelector", random_selector());
+	if (kind == 2)
+		return json_pack("{s:o}", "nodes", namespaces);
+	json_decref(namespaces);
+	return json_pack("{s:[o]}", "networks",
+	    kind == 3 ? json_sprintf("10.32.%u.0/%u", 1 + random_pick(2),
+			    random_pick(2) ? 24 : 30)
+		      : json_sprintf("fd00:32::a20:%u00/%u", 1 + random_pick(2),
+			    random_pick(2) ? 120 : 126));
+}
+
+static json_t *
+random_protocol(void)
+{
+	const char *protocol = random_pick(2) ? "tcp" : "udp";
+	unsigned kind = random_pick(3), port = 80 + random_pick(3);
+
+	if (kind == 0)
+		return json_pack("{s:s}", "destinationNamedPort", "web");
+	return json_pack("{s:{s:o}}", protocol, "destinationPort",
+	    kind == 1 ? json_pack("{s:i}", "number", port)
+		      : json_pack("{s:{s:i, s:i}}", "range", "start", port,
+			    "end", 83));
+}
+
+static json_t *
+random_tier_rules(bool egress)
+{
+	static const char *const actions[] = {"Accept", "Deny", "Pass"};
+	json_t *rules = json_array(), *rule, *peers;
+
+	for (unsigned i = random_pick(4); i > 0; i--) {
+		peers = json_array();
+		for (unsigned j = 1 + random_pick(2); j > 0; j--)
+			json_array_append_new(peers,
+			    random_pick(40) == 0 ? json_object()
+						 : random_tier_peer(egress));
+		rule = json_pack("{s:s, s:o}", "action",
+		    actions[random_pick(3)], egress ? "to" : "from", peers);
+		if (random_pick(2) > 0)
+			json_object_set_new(rule, "protocols",
+			    json_pack("[o]", random_protocol()));
+		json_array_append_new(rules, rule);
+	}
+	return rules;
+}
+
+json_t *
+random_tier_spec(void)
+{
+	json_t *spec =
+	    json_pack("{s:s}", "tier", random_pick(2) ? "Admin" : "Baseline");
+
+	json_object_set_new(spec, "priority", json_integer(random_pick(3)));
+	json_object_set_new(spec, "subject", random_tier_peer(false));
+	json_object_set_new(spec, "ingress", random_tier_rules(false));
+	json_object_set_new(spec, "egress", random_tier_rules(true));
 	return spec;
 }

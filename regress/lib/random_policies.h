@@ -19,5 +19,7 @@ json_t *random_labels(void);
 json_t *random_selector(void);
 /* Returns a random value for the field "spec" of a NetworkPolicy. */
 json_t *random_spec(void);
+/* The same for a ClusterNetworkPolicy. A few rules are not understood. */
+json_t *random_tier_spec(void);
 
 #endif

@@ -10,11 +10,13 @@
 
 #define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
 #define CONDITIONS_MAX 64
+#define LABELS_BYTES_MAX 16384 /* of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
 
 struct node {
 	RB_ENTRY(node) entry;
 	struct node_info info;
+	char *detail; /* see nodes_each_detail(), or NULL */
 	uint32_t round;
 };
 
@@ -24,14 +26,17 @@ struct nodes {
 	struct node_tree tree;
 	size_t count;
 	uint32_t round;
+	bool listed;
 	char own[NODE_NAME_MAX];
 };
 
 static int node_compare(const struct node *, const struct node *);
+static bool address_parse(const json_t *, struct ipaddr *);
 static struct ipaddr node_address(const json_t *, const char *, bool);
 static void node_families(const json_t *, struct node_info *);
 static bool node_foreign(const json_t *);
 static void node_conditions(const json_t *, struct node_info *);
+static char *node_detail(const json_t *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
 static void store_begin(void *);
@@ -102,27 +107,33 @@ kube_ipv4_parse(const char *text, char last, uint32_t *addr)
 	return true;
 }
 
+static bool
+address_parse(const json_t *json, struct ipaddr *addr)
+{
+	const char *text = json_string_value(json);
+	uint32_t four;
+
+	if (text == NULL || !kube_ipv4_parse(text, '\0', &four))
+		return text != NULL && ipaddr_parse(text, addr);
+	*addr = ipaddr_from_ipv4(four);
+	return true;
+}
+
 /* Returns the last address of this type and family, as Weave Net does. */
 static struct ipaddr
 node_address(const json_t *status, const char *type, bool ipv4)
 {
 	const json_t *list = json_object_get(status, "addresses");
 	struct ipaddr found = {0}, addr;
-	uint32_t four;
 
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
 	     i++) {
 		const json_t *entry = json_array_get(list, i);
 		const char *is =
 		    json_string_value(json_object_get(entry, "type"));
-		const char *text =
-		    json_string_value(json_object_get(entry, "address"));
 
-		if (is == NULL || text == NULL || strcmp(is, type) != 0)
-			continue;
-		if (kube_ipv4_parse(text, '\0', &four))
-			addr = ipaddr_from_ipv4(four);
-		else if (!ipaddr_parse(text, &addr))
+		if (is == NULL || strcmp(is, type) != 0 ||
+		    !address_parse(json_object_get(entry, "address"), &addr))
 			continue;
 		if (ipaddr_is_ipv4(addr) == ipv4 && ipaddr_is_unicast(addr) &&
 		    !ipaddr_is_loopback(addr) && !ipaddr_needs_zone(addr))
@@ -226,6 +237,33 @@ node_parse(const json_t *object, struct node_info *info)
 	return true;
 }
 
+/* Returns NULL if there is no memory. */
+static char *
+node_detail(const json_t *object)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(object, "status"), "addresses");
+	json_t *labels =
+	    json_object_get(json_object_get(object, "metadata"), "labels");
+	json_t *addresses = json_array(), *detail;
+	char text[IPADDR_STRLEN], *dump;
+	struct ipaddr addr;
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
+		if (address_parse(
+			json_object_get(json_array_get(list, i), "address"),
+			&addr))
+			json_array_append_new(
+			    addresses, json_string(ipaddr_format(addr, text)));
+	if (json_dumpb(labels, NULL, 0, JSON_COMPACT) > LABELS_BYTES_MAX)
+		labels = json_false();
+	detail =
+	    json_pack("{s:O?, s:o}", "labels", labels, "addresses", addresses);
+	dump = json_dumps(detail, JSON_COMPACT);
+	json_decref(detail);
+	return dump;
+}
+
 /*
  * Accepts null for an empty list of items, because the API server may send
  * that.
@@ -265,6 +303,7 @@ nodes_free(struct nodes *nodes)
 		return;
 	RB_FOREACH_SAFE(node, node_tree, &nodes->tree, next) {
 		RB_REMOVE(node_tree, &nodes->tree, node);
+		free(node->detail);
 		free(node);
 	}
 	free(nodes);
@@ -315,6 +354,7 @@ nodes_delete(struct nodes *nodes, const char *name)
 		return;
 	RB_REMOVE(node_tree, &nodes->tree, node);
 	nodes->count--;
+	free(node->detail);
 	free(node);
 }
 
@@ -329,11 +369,13 @@ nodes_end(struct nodes *nodes)
 {
 	struct node *node, *next;
 
+	nodes->listed = true;
 	RB_FOREACH_SAFE(node, node_tree, &nodes->tree, next) {
 		if (node->round == nodes->round)
 			continue;
 		RB_REMOVE(node_tree, &nodes->tree, node);
 		nodes->count--;
+		free(node->detail);
 		free(node);
 	}
 }
@@ -372,6 +414,24 @@ nodes_each(const struct nodes *nodes,
 
 	RB_FOREACH(node, node_tree, &tree)
 		found(&node->info, arg);
+}
+
+void
+nodes_each_detail(const struct nodes *nodes,
+    void (*found)(const struct node_info *, const char *, void *), void *arg)
+{
+	struct node_tree tree = nodes->tree;
+	struct node *node;
+
+	RB_FOREACH(node, node_tree, &tree)
+		if (node->detail != NULL)
+			found(&node->info, node->detail, arg);
+}
+
+bool
+nodes_listed(const struct nodes *nodes)
+{
+	return nodes->listed;
 }
 
 const struct node_info *
@@ -443,10 +503,21 @@ store_end(void *nodes)
 static enum watch_result
 store_put(void *nodes, const json_t *object)
 {
+	enum watch_result result;
 	struct node_info info;
+	struct node *node;
+	char *detail;
 
-	return node_parse(object, &info) ? nodes_put(nodes, &info)
-					 : WATCH_LEFT_OUT;
+	if (!node_parse(object, &info) ||
+	    (result = nodes_put(nodes, &info)) == WATCH_LEFT_OUT ||
+	    (detail = node_detail(object)) == NULL)
+		return WATCH_LEFT_OUT;
+	node = nodes_find(nodes, info.name);
+	if (node->detail == NULL || strcmp(node->detail, detail) != 0)
+		result = WATCH_CHANGED;
+	free(node->detail);
+	node->detail = detail;
+	return result;
 }
 
 static bool

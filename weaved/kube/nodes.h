@@ -77,6 +77,14 @@ size_t nodes_count(const struct nodes *nodes);
 size_t nodes_members(const struct nodes *nodes);
 void nodes_each(const struct nodes *nodes,
     void (*found)(const struct node_info *, void *), void *arg);
+/*
+ * Like nodes_each(), with a JSON object for each node that nodes_watch has put:
+ * its "labels", or false if they are too long, and all its IP "addresses".
+ */
+void nodes_each_detail(const struct nodes *nodes,
+    void (*found)(const struct node_info *, const char *, void *), void *arg);
+/* Returns true once nodes_end() has been called. */
+bool nodes_listed(const struct nodes *nodes);
 /* Returns our own node, or NULL if nodes_put() has not added it yet. */
 const struct node_info *nodes_own(const struct nodes *nodes);
 /* Returns true if a node other than ours has this address. */

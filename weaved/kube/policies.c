@@ -184,6 +184,8 @@ netcfg_answer(uint32_t type, const void *data)
 		enforcer_port(policies.enforcer, data, proc_now());
 	else if (type == POLICY_STATE) {
 		memcpy(&policies.netcfg, data, sizeof(policies.netcfg));
+		if (policies.netcfg.tiered)
+			enforcer_expect_tiers(policies.enforcer);
 		if (!policies.connected)
 			enforcer_connected(policies.enforcer, proc_now());
 		policies.connected = true;
@@ -262,6 +264,9 @@ handle_status(void *arg, struct imsg *imsg)
 	policies_settle();
 	if (policies.enforcer != NULL) {
 		enforcer_describe(policies.enforcer, netcfg, &status.policies);
+		status.has_tiers =
+		    enforcer_describe_tiers(policies.enforcer, &status.tiers,
+			&warnings[KUBE_NO_TIERS], &warnings[KUBE_DOUBTED]);
 		enforcer_warn(policies.enforcer, &warnings[KUBE_STUCK],
 		    &warnings[KUBE_IGNORED], &warnings[KUBE_UNKNOWN]);
 	}

@@ -20,6 +20,7 @@
 #define GET_SECONDS 30 /* time limit for one page of a list, s */
 #define HTTP_OK 200
 #define HTTP_FORBIDDEN 403
+#define HTTP_NOT_FOUND 404
 #define HTTP_GONE 410
 
 enum watcher_state {
@@ -49,7 +50,9 @@ struct watcher {
 	bool
 	    expired; /* the last failure was only that our version is too old */
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
-	unsigned refusal; /* HTTP status of the last failure, until a success */
+	unsigned lack; /* HTTP status by which the list counts as empty, or 0 */
+	bool expected; /* see watcher_expect() */
+	uint64_t lack_since; /* when a row of such answers began, or 0 */
 	uint64_t retry_at; /* while watching: when the watch is too quiet */
 	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */
@@ -88,6 +91,7 @@ static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum sieve_result, const json_t *);
 static void list_done(struct watcher *, uint64_t);
+static bool watcher_lacks(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
 static const char no_list[] = "the API server's answer is not a list";
@@ -117,6 +121,12 @@ watcher_free(struct watcher *watcher)
 		return;
 	sieve_free(&watcher->sieve);
 	free(watcher);
+}
+
+void
+watcher_expect(struct watcher *watcher)
+{
+	watcher->expected = true;
 }
 
 void
@@ -154,14 +164,13 @@ watcher_error(const struct watcher *watcher)
 bool
 watcher_forbidden(const struct watcher *watcher)
 {
-	return watcher->refusal == HTTP_FORBIDDEN;
+	return watcher->lack == HTTP_FORBIDDEN;
 }
 
 bool
 watcher_stuck(const struct watcher *watcher)
 {
-	return watcher->error[0] != '\0' && !watcher->expired &&
-	    !(watcher->kind->optional && watcher_forbidden(watcher));
+	return watcher->error[0] != '\0' && !watcher->expired;
 }
 
 void
@@ -295,7 +304,7 @@ watcher_fail(
 		watcher->retry_at = watcher->hold;
 	watcher->retry_at += watcher->ops->random(watcher->arg, half);
 	watcher->state = WATCH_WAITING;
-	if (watcher_stuck(watcher) &&
+	if (error[0] != '\0' &&
 	    log_limit_pass(&watcher->limit, now, &suppressed))
 		log_warn("cannot read the %s: %s; trying again in %u s",
 		    watcher->kind->plural, watcher->error,
@@ -308,7 +317,6 @@ watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
 {
 	watcher->ops->cancel(watcher->arg);
 	watcher->version[0] = watcher->next[0] = '\0';
-	watcher->refusal = 0;
 	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
 }
 
@@ -330,7 +338,6 @@ watcher_hear(struct watcher *watcher, uint64_t now)
 	watcher->heard = now;
 	watcher->retry_at = now + WATCH_QUIET_MS;
 	watcher->error[0] = '\0';
-	watcher->refusal = 0;
 }
 
 static void
@@ -566,6 +573,40 @@ watcher_hold(struct watcher *watcher, uint64_t until)
 	watcher->hold = until;
 }
 
+/*
+ * Returns true if this answer has made an optional list empty. That is the only
+ * sign of objects that went with their kind while we did not watch.
+ */
+static bool
+watcher_lacks(struct watcher *watcher, unsigned status, uint64_t now)
+{
+	const bool forbidden = status == HTTP_FORBIDDEN &&
+	    (!watcher->synced || !watcher->expected);
+
+	if (!watcher->kind->optional ||
+	    (status != HTTP_NOT_FOUND && !forbidden)) {
+		watcher->lack_since = 0;
+		if (status == HTTP_OK)
+			watcher->lack = 0;
+		return false;
+	}
+	watcher->version[0] = watcher->next[0] = '\0';
+	if (watcher->lack_since == 0)
+		watcher->lack_since = now;
+	if (watcher->expected && now - watcher->lack_since < WATCH_LACK_MS)
+		return false;
+	watcher->lack = status;
+	watcher->expected = false;
+	watcher->kind->begin(watcher->store);
+	watcher->kind->end(watcher->store);
+	watcher->omitted = (struct omission){0};
+	watcher->synced = true;
+	watcher->heard = now;
+	watcher_fail(watcher, "", BACKOFF_MAX_MS, now);
+	watcher_tell(watcher, WATCH_LISTED, now);
+	return true;
+}
+
 void
 watcher_done(
     struct watcher *watcher, unsigned status, const char *error, uint64_t now)
@@ -578,7 +619,10 @@ watcher_done(
 		return;
 	if (steady)
 		watcher->backoff = 0;
+	if (watcher_lacks(watcher, status, now))
+		return;
 	if (status == HTTP_OK && error == NULL) {
+		watcher->expected = true;
 		if (listing)
 			list_done(watcher, now);
 		else if (sieve_is_inside(&watcher->sieve))
@@ -606,7 +650,6 @@ watcher_done(
 	}
 	if (listing)
 		watcher->version[0] = watcher->next[0] = '\0';
-	watcher->refusal = status;
 	watcher_fail(watcher, error,
 	    status == 0 && watcher->sieve.seen == 0 ? BACKOFF_AWAY_MS
 						    : BACKOFF_MAX_MS,

@@ -24,6 +24,8 @@
  */
 #define WATCH_QUIET_MS 120000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
+/* A server that is starting may lack a kind, or our right, this long, ms. */
+#define WATCH_LACK_MS 5000
 #define WATCH_ERROR_MAX 256
 
 enum watch_result {
@@ -50,7 +52,11 @@ struct watch_kind {
 	 * because each host would read them every few minutes.
 	 */
 	bool refill;
-	bool optional; /* a missing right to read the list is no failure */
+	/*
+	 * The list counts as empty if the server lacks the kind, or has never
+	 * let us read it.
+	 */
+	bool optional;
 	size_t max; /* most objects that we support in the whole list */
 	unsigned page; /* number of objects to ask for at a time */
 	/*
@@ -96,6 +102,11 @@ struct watcher;
 struct watcher *watcher_new(const struct watch_kind *kind, void *store,
     const struct watcher_ops *ops, void *arg);
 void watcher_free(struct watcher *watcher);
+/*
+ * Call this before the first request if an optional list has had objects. Then
+ * it counts as empty only after WATCH_LACK_MS, as if we had read it before.
+ */
+void watcher_expect(struct watcher *watcher);
 /* Sets the function that gets the news, or none if it is NULL. */
 void watcher_listen(struct watcher *watcher, watch_listener *news, void *arg);
 /*
@@ -144,7 +155,7 @@ bool watcher_complete(const struct watcher *watcher);
 uint64_t watcher_heard(const struct watcher *watcher);
 /* Returns the error of the last attempt, or an empty string if it had none. */
 const char *watcher_error(const struct watcher *watcher);
-/* Returns true if the server's last answer denied us the right to read. */
+/* Returns true if an optional list counts as empty for lack of the right. */
 bool watcher_forbidden(const struct watcher *watcher);
 /* Returns true if the last attempt failed, other than by routine. */
 bool watcher_stuck(const struct watcher *watcher);

@@ -25,6 +25,7 @@ static struct {
 	struct twins twins;
 	struct node *nodes[NODES];
 	struct station *pods[PODS];
+	bool tiers;
 } it;
 
 /*
@@ -120,6 +121,22 @@ enforce(void)
 			ATF_REQUIRE_EQ(0, node_commit(it.nodes[i]));
 }
 
+/* Adds an attempt from each pod to each node. Returns their number. */
+static size_t
+to_nodes(struct attempt *attempts, int turn)
+{
+	for (int i = 0; i < PODS * NODES; i++) {
+		struct attempt *to = &attempts[i];
+
+		*to = (struct attempt){it.pods[i / NODES],
+		    it.nodes[i % NODES]->self.addr, 80, .udp = turn % 2 == 1,
+		    .ipv6 = it.twins.prefix.family != 0 && turn / 2 % 2 == 1};
+		to->allowed = random_cluster_passes(
+		    to->from->addr, to->addr, 80, to->udp, to->ipv6);
+	}
+	return (size_t)PODS * NODES;
+}
+
 /*
  * Tries to reach each port of each pod from all pods and nodes, over TCP and
  * UDP. One of these two attempts goes directly to the pod, the other through
@@ -130,7 +147,8 @@ enforce(void)
 static void
 compare(uint32_t seed)
 {
-	static struct attempt attempts[(PODS + NODES) * PODS * PORTS * 2];
+	static struct attempt
+	    attempts[(PODS + NODES) * PODS * PORTS * 2 + PODS * NODES];
 	static int turn;
 	size_t n = 0, allowed = 0;
 
@@ -152,10 +170,13 @@ compare(uint32_t seed)
 			    .port = port,
 			    .udp = udp,
 			    .ipv6 = ipv6,
-			    .allowed = random_cluster_passes(client->addr,
-				it.pods[server]->addr, port, udp, ipv6)};
+			    .allowed = (i == server && !service) ||
+				random_cluster_passes(client->addr,
+				    it.pods[server]->addr, port, udp, ipv6)};
 			allowed += attempts[n - 1].allowed;
 		}
+	if (it.tiers)
+		n += to_nodes(attempts + n, turn);
 	if (attempts_run(it.net, attempts, n) > 0)
 		for (size_t i = 0; i < n; i++)
 			if (attempts[i].done != attempts[i].allowed)
@@ -221,11 +242,21 @@ ATF_TC_BODY(life, tc)
 	random_life_run(first != NULL ? (uint32_t)atoi(first) : 1, SEEDS / 5);
 }
 
+ATF_TC_WITHOUT_HEAD(tiers);
+ATF_TC_BODY(tiers, tc)
+{
+	it.twins = *nodes_use_ipv6();
+	it.tiers = true;
+	random_cluster_use_tiers();
+	run(1 + 3 * SEEDS, true);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, life);
 	ATF_TP_ADD_TC(tp, both_families);
 	ATF_TP_ADD_TC(tp, guarded);
 	ATF_TP_ADD_TC(tp, kernel_agrees);
+	ATF_TP_ADD_TC(tp, tiers);
 	return atf_no_error();
 }

@@ -28,13 +28,16 @@
 #define POLICY(name) "{" META("x", name) ",\"spec\":{}}"
 #define EVENT(type, object) "{\"type\":\"" type "\",\"object\":" object "}\n"
 
+#define TIERS ENFORCER_LISTS
+
 static struct {
 	struct enforcer *enforcer;
-	struct watcher *watchers[ENFORCER_LISTS];
+	struct watcher *watchers[ENFORCER_LISTS + 1]; /* the last: TIERS */
+	bool has_tiers; /* otherwise the server lacks their kind */
 	size_t nwatchers;
 	struct told *told;
 	uint64_t now;
-	char path[ENFORCER_LISTS][512]; /* current request's path, or empty */
+	char path[ENFORCER_LISTS + 1][512]; /* of the request, or empty */
 	bool cancelled; /* a watcher needs another tick */
 	size_t messages;
 	uint32_t serial; /* serial of a change that netcfg must answer, or 0 */
@@ -51,6 +54,10 @@ it_get(void *arg, const char *path, unsigned seconds)
 {
 	ATF_REQUIRE(*(char *)arg == '\0');
 	strlcpy(arg, path, sizeof(it.path[0]));
+	if (arg == it.path[TIERS] && !it.has_tiers) {
+		it.path[TIERS][0] = '\0';
+		watcher_done(it.watchers[TIERS], 404, NULL, it.now);
+	}
 }
 
 static void
@@ -76,8 +83,10 @@ it_watch(void *arg, const struct watch_kind *kind, void *store,
 
 	ATF_REQUIRE(watcher != NULL);
 	watcher_listen(watcher, news, news_arg);
-	watcher_tick(watcher, it.now);
-	return it.watchers[it.nwatchers++] = watcher;
+	it.watchers[it.nwatchers++] = watcher;
+	if (!kind->optional)
+		watcher_tick(watcher, it.now);
+	return watcher;
 }
 
 static bool
@@ -144,13 +153,14 @@ static uint64_t
 tick(void)
 {
 	uint64_t next = UINT64_MAX, due;
+	const size_t before = it.nwatchers;
 
 	for (size_t i = 0; i < it.nwatchers; i++)
 		if ((due = watcher_tick(it.watchers[i], it.now)) < next)
 			next = due;
 	it.cancelled = false;
 	due = enforcer_tick(it.enforcer, it.now);
-	if (it.cancelled)
+	if (it.cancelled || it.nwatchers > before)
 		return it.now;
 	return due < next ? due : next;
 }
@@ -777,6 +787,122 @@ ATF_TC_BODY(not_all_at_once, tc)
 	ATF_CHECK(late_concerned > 40 && late_concerned < 160);
 }
 
+#define FENCE(peer)                                                        \
+	"{\"metadata\":{\"name\":\"fence\"},\"spec\":{\"tier\":\"Admin\"," \
+	"\"priority\":1,\"subject\":{\"namespaces\":{}},\"egress\":[{"     \
+	"\"action\":\"Deny\",\"to\":[{\"" peer "\":{}}]}]}}"
+
+/* Reads a pod that no NetworkPolicy isolates. The tiers are yet to come. */
+static void
+begin_tiers(bool expected)
+{
+	begin();
+	it.has_tiers = true;
+	if (expected)
+		enforcer_expect_tiers(it.enforcer);
+	answer(ENFORCER_POLICIES, 200, LIST(""));
+	answer(ENFORCER_NAMESPACES, 200, LIST(""));
+	pass(100);
+	ATF_CHECK_STREQ("", it.path[TIERS]);
+	answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	pass(100);
+	ATF_CHECK_EQ(0, it.messages);
+}
+
+/* Answers the next request. Returns how many pods are isolated then. */
+static size_t
+answer_tiers(unsigned status, const char *text)
+{
+	while (it.path[TIERS][0] == '\0')
+		pass(100);
+	answer(TIERS, status, text);
+	pass(100);
+	if (strstr(it.path[ENFORCER_PODS], "pods?limit") != NULL) {
+		answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+		pass(100);
+	}
+	if (it.serial != 0)
+		result(0);
+	pass(100);
+	if (it.serial != 0)
+		result(0);
+	return told_pods(it.told);
+}
+
+/* The kind comes later, a server denies it by mistake, and then it goes. */
+ATF_TC_WITHOUT_HEAD(tiers_come_and_go);
+ATF_TC_BODY(tiers_come_and_go, tc)
+{
+	uint64_t since;
+
+	begin_tiers(false);
+	ATF_CHECK_EQ(0, answer_tiers(404, ""));
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	ATF_CHECK_EQ(0, outdated_since());
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(1, answer_tiers(404, ""));
+		ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+		pass(WATCH_LACK_MS);
+	}
+	/* Losing the right does not remove them. */
+	for (int i = 0; i < 6; i++)
+		ATF_CHECK_EQ(1, answer_tiers(403, ""));
+	ATF_CHECK(outdated_since() != 0);
+	ATF_CHECK_EQ(1, answer_tiers(404, ""));
+	for (since = it.now; answer_tiers(404, "") == 1;)
+		ATF_REQUIRE(it.now < since + WATCH_LACK_MS);
+	ATF_CHECK_EQ(0, outdated_since());
+	end();
+}
+
+/* If the kernel has such rules, a new process does not believe one answer. */
+ATF_TC_WITHOUT_HEAD(tiers_expected);
+ATF_TC_BODY(tiers_expected, tc)
+{
+	for (unsigned status = 403; status <= 404; status++) {
+		uint64_t since;
+
+		begin_tiers(true);
+		for (since = it.now; it.messages == 0; answer_tiers(status, ""))
+			ATF_REQUIRE(it.now < since + 3 * WATCH_LACK_MS);
+		ATF_CHECK(it.now >= since + WATCH_LACK_MS);
+		end();
+	}
+}
+
+/* The first rules would lack the Deny for the pods of other nodes. */
+ATF_TC_WITHOUT_HEAD(tiers_await_pods);
+ATF_TC_BODY(tiers_await_pods, tc)
+{
+	begin_tiers(false);
+	answer(TIERS, 200, LIST(FENCE("namespaces")));
+	pass(100);
+	ATF_CHECK(!asks_for_ours() && it.messages == 0);
+	answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	pass(100);
+	ATF_CHECK_EQ(1, told_pods(it.told));
+	end();
+}
+
+/* A Deny of nodes would miss those that have not been read yet. */
+ATF_TC_WITHOUT_HEAD(tiers_await_nodes);
+ATF_TC_BODY(tiers_await_nodes, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin_tiers(false);
+	enforcer_set_nodes(it.enforcer, nodes, it.now);
+	answer_tiers(200, LIST(FENCE("nodes")));
+	ATF_CHECK_EQ(0, it.messages);
+	nodes_end(nodes);
+	enforcer_set_nodes(it.enforcer, nodes, it.now);
+	pass(100);
+	ATF_CHECK_EQ(1, told_pods(it.told));
+	end();
+	nodes_free(nodes);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, scope);
@@ -793,5 +919,9 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, netcfg_restarts);
 	ATF_TP_ADD_TC(tp, forbidden);
 	ATF_TP_ADD_TC(tp, pod_is_awaited);
+	ATF_TP_ADD_TC(tp, tiers_come_and_go);
+	ATF_TP_ADD_TC(tp, tiers_expected);
+	ATF_TP_ADD_TC(tp, tiers_await_pods);
+	ATF_TP_ADD_TC(tp, tiers_await_nodes);
 	return atf_no_error();
 }

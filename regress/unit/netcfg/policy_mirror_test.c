@@ -143,10 +143,46 @@ ATF_TC_BODY(limits, tc)
 	mirror_free(mirror);
 }
 
+static bool
+rules_valid(const struct policy_rules *message)
+{
+	return policy_valid(POLICY_RULES, message, policy_rules_len(1));
+}
+
+/* Only tiered chains have actions, and only tiered tables have such chains. */
+ATF_TC_WITHOUT_HEAD(tiers);
+ATF_TC_BODY(tiers, tc)
+{
+	struct policy_rules message = {.chain = 1, .n = 1, .tiered = 2};
+	const struct policy_begin begin = {.tiered = 1};
+
+	ATF_CHECK(!policy_valid(POLICY_BEGIN, &begin, sizeof(begin)));
+	ATF_CHECK(!rules_valid(&message));
+	for (unsigned i = 0; i < 2 * 3 * (POLICY_REFUSE + 2); i++) {
+		const uint8_t lower = i / 2 % 3, action = (uint8_t)(i / 6);
+
+		message.tiered = i % 2;
+		message.rules[0].lower = lower;
+		message.rules[0].action = action;
+		ATF_CHECK_EQ(message.tiered
+			? lower < 2 && action <= POLICY_REFUSE
+			: lower == 0 && action == POLICY_ACCEPT,
+		    rules_valid(&message));
+	}
+	message = (struct policy_rules){.chain = 1, .n = 1, .tiered = 1};
+	mirror = mirror_new();
+	ATF_CHECK_EQ(EINVAL, mirror_apply(mirror, POLICY_RULES, &message));
+	mirror->tiered = true;
+	ATF_CHECK_EQ(0, mirror_apply(mirror, POLICY_RULES, &message));
+	ATF_CHECK_EQ(EINVAL, chain(1, false, 0, 0));
+	mirror_free(mirror);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, references);
 	ATF_TP_ADD_TC(tp, members);
 	ATF_TP_ADD_TC(tp, limits);
+	ATF_TP_ADD_TC(tp, tiers);
 	return atf_no_error();
 }

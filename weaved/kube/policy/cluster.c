@@ -6,6 +6,7 @@
 #include "weaved/kube/policy/claims.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
+#include "weaved/kube/policy/tiers.h"
 
 /*
  * How many objects to ask the API server for at a time. In its answer, most
@@ -127,6 +128,7 @@ cluster_new(const char *node)
 	RB_INIT(&cluster->namespaces);
 	RB_INIT(&cluster->addresses);
 	TAILQ_INIT(&cluster->places);
+	TAILQ_INIT(&cluster->tiers);
 	TAILQ_INIT(&cluster->ports);
 	return cluster;
 }
@@ -140,6 +142,9 @@ cluster_free(struct cluster *cluster)
 	attached_doubt(cluster);
 	attached_sweep(cluster);
 	/* An empty list removes all stored objects of its kind. */
+	tiers_watch.begin(cluster);
+	tiers_watch.end(cluster);
+	tiers_set_nodes(cluster, NULL);
 	policies_begin(cluster);
 	policies_end(cluster);
 	pods_begin(cluster);
@@ -204,6 +209,7 @@ namespace_get(struct cluster *cluster, const char *name)
 		free(namespace);
 		return NULL;
 	}
+	namespace->cluster = cluster;
 	RB_INIT(&namespace->pods);
 	RB_INIT(&namespace->policies);
 	RB_INSERT(namespace_tree, &cluster->namespaces, namespace);

@@ -41,6 +41,7 @@ enum table {
 };
 
 struct chain;
+struct nodes;
 struct pod;
 struct port;
 
@@ -50,6 +51,7 @@ RB_HEAD(policy_tree, policy);
 struct namespace
 {
 	RB_ENTRY(namespace) entry;
+	const struct cluster *cluster;
 	struct term *name;
 	/* NULL while the namespace is known only from its pods and policies */
 	struct term *labels;
@@ -168,6 +170,12 @@ struct cluster {
 	size_t nports;
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, place) places; /* in the order in which they were added */
+	TAILQ_HEAD(, tiered) tiers; /* see tiers.h */
+	size_t ntiered[2]; /* in the tiers Admin and Baseline */
+	uint32_t tiers_round;
+	bool tiers_changed; /* since compile.c has last looked */
+	const struct nodes *nodes; /* NULL until they have been read */
+	struct term *node_peers; /* made of "nodes" when needed, or NULL */
 	size_t nplaces;
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */

@@ -8,6 +8,7 @@
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/rows.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 #include "weaved/policy.h"
 
@@ -54,6 +55,9 @@ struct set {
  * connections with some peers on some ports. It has two parts: a term for the
  * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
  * term for the ports, of a kind that a TERM_PORT_LIST can contain.
+ *
+ * The chain's data is its direction, and one more byte if it is tiered. Then
+ * the order of its rows counts, and rows with data do what that says.
  */
 struct chain {
 	TAILQ_ENTRY(chain) entry;
@@ -74,6 +78,7 @@ struct compiler {
 	uint32_t serial;
 	size_t isolated;
 	bool whole;
+	bool tiered; /* see struct policy_begin */
 	bool begun; /* POLICY_BEGIN has been sent for this change */
 	bool failed; /* there was no memory for this change */
 	bool full; /* this change exceeds even the limits of netcfg */
@@ -110,6 +115,11 @@ static void set_fill(struct compiler *, struct set *);
 static struct set *set_get(struct compiler *, struct term *);
 static void set_free(struct compiler *, struct set *);
 static bool is_set(const struct term *);
+static void add_rule(struct compiler *, const struct pod *, const struct term *,
+    enum direction, struct draft *);
+static void add_last(struct draft *, enum policy_action, bool);
+static bool add_tier(struct compiler *, const struct pod *, enum direction,
+    bool, struct draft *);
 static struct term *chain_term(
     struct compiler *, const struct pod *, enum direction);
 static struct term *closed_term(struct compiler *, enum direction);
@@ -125,6 +135,7 @@ static void pod_send(
 static void namespace_evict(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
 static void forget_use(struct compiler *);
+static void follow_tiers(struct compiler *);
 static bool fits(const struct compiler *);
 static uint32_t run(struct compiler *);
 
@@ -188,7 +199,8 @@ compiler_isolated(const struct compiler *compiler)
 static void
 begin(struct compiler *compiler)
 {
-	struct policy_begin message = {.whole = compiler->whole};
+	struct policy_begin message = {.whole = compiler->whole,
+	    .tiered = compiler->whole && compiler->tiered};
 
 	if (compiler->begun)
 		return;
@@ -466,14 +478,58 @@ is_set(const struct term *term)
 	    term_is_networks(term);
 }
 
-/* Returns NULL if the pod is not isolated in this direction. */
+static void
+add_rule(struct compiler *compiler, const struct pod *pod,
+    const struct term *rule, enum direction direction, struct draft *rows)
+{
+	if (stopped(compiler) ||
+	    rows_add(compiler->cluster, pod, rule, direction, rows))
+		return;
+	if (compiler->payer != NULL)
+		compiler->payer->refused = true;
+	else
+		compiler->full = true;
+}
+
+/* Adds the row that ends one of the two lists of a tiered chain. */
+static void
+add_last(struct draft *rows, enum policy_action action, bool lower)
+{
+	struct draft row = {rows->terms}, empty = {rows->terms};
+
+	draft_add(&row, draft_finish(&empty, TERM_EVERYBODY));
+	draft_add(&row, draft_finish(&empty, TERM_ANY_PORT));
+	draft_add_data(&row, &(struct row_action){action, lower},
+	    sizeof(struct row_action));
+	draft_add(rows, draft_finish(&row, TERM_ROW));
+}
+
+/* Returns true if a rule of this tier applies to the pod. */
+static bool
+add_tier(struct compiler *compiler, const struct pod *pod,
+    enum direction direction, bool baseline, struct draft *rows)
+{
+	struct tier_walk walk = {compiler->cluster, pod, direction, baseline};
+	const struct term *rule;
+	bool any = false;
+
+	for (; (rule = tiers_next(&walk)) != NULL; any = true)
+		if (!pod->namespace->refused)
+			add_rule(compiler, pod, rule, direction, rows);
+	return any;
+}
+
+/*
+ * Returns NULL if the pod is not isolated in this direction. A namespace must
+ * not escape a Deny of its pods' own node by needing too much room.
+ */
 static struct term *
 chain_term(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
-	uint8_t egress = direction == EGRESS;
+	const uint8_t data[2] = {direction == EGRESS};
 	struct draft rows = {compiler->cluster->terms};
-	bool isolated = pod->namespace->incomplete;
+	bool isolated = pod->namespace->incomplete, tiered;
 	struct policy *policy;
 	struct term *term;
 
@@ -485,21 +541,24 @@ chain_term(
 		isolated = true;
 		if (pod->namespace->refused)
 			break;
-		for (uint32_t i = 0; i < rules->nparts && !stopped(compiler);
-		     i++) {
-			if (rows_add(compiler->cluster, pod, rules->parts[i],
-				direction, &rows))
-				continue;
-			if (compiler->payer != NULL)
-				compiler->payer->refused = true;
-			else
-				compiler->full = true;
-		}
+		for (uint32_t i = 0; i < rules->nparts; i++)
+			add_rule(
+			    compiler, pod, rules->parts[i], direction, &rows);
 	}
-	if (!isolated)
-		return NULL;
 	draft_sort(&rows);
-	draft_add_data(&rows, &egress, sizeof(egress));
+	tiered = add_tier(compiler, pod, direction, false, &rows);
+	if (!isolated)
+		tiered |= add_tier(compiler, pod, direction, true, &rows);
+	if (!isolated && !tiered)
+		return NULL;
+	if (tiered && pod->namespace->refused)
+		add_last(&rows,
+		    direction == EGRESS ? POLICY_DENY : POLICY_REFUSE, false);
+	else if (tiered) {
+		add_last(&rows, POLICY_PASS, false);
+		add_last(&rows, isolated ? POLICY_REFUSE : POLICY_ACCEPT, true);
+	}
+	draft_add_data(&rows, data, 1 + tiered);
 	term = draft_finish(&rows, TERM_CHAIN);
 	compiler->failed |= term == NULL;
 	return term;
@@ -544,7 +603,10 @@ static void
 row_send(struct compiler *compiler, const struct term *row)
 {
 	const struct term *peers = row->parts[0], *ports = row->parts[1];
-	struct policy_rule rule = {0};
+	const struct row_action *does = term_data(row);
+	struct policy_rule rule = {
+	    .action = row->len > 0 ? does->action : POLICY_ACCEPT,
+	    .lower = row->len > 0 ? does->lower : compiler->rules.tiered};
 	const struct range *ranges = NULL;
 	const struct set *set;
 	size_t n = 0;
@@ -620,6 +682,7 @@ chain_get(
 		return chain;
 	compiler->rules.chain = chain->number;
 	compiler->rules.egress = direction == EGRESS;
+	compiler->rules.tiered = term->len > 1;
 	rules = compiler->used[TABLE_RULES];
 	for (uint32_t i = 0; i < term->nparts && !stopped(compiler); i++)
 		row_send(compiler, term->parts[i]);
@@ -786,6 +849,27 @@ fits(const struct compiler *compiler)
 }
 
 /*
+ * A cluster policy may select any pod, and a namespace may need less room now.
+ * The first and the last such policy change the frame of netcfg's table.
+ */
+static void
+follow_tiers(struct compiler *compiler)
+{
+	struct cluster *cluster = compiler->cluster;
+	struct namespace *namespace;
+
+	if (!cluster->tiers_changed)
+		return;
+	cluster->tiers_changed = false;
+	if (compiler->tiered == TAILQ_EMPTY(&cluster->tiers))
+		compiler_restart(compiler);
+	compiler->tiered = !TAILQ_EMPTY(&cluster->tiers);
+	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
+	namespace->refused = false;
+	cluster_touch_ours(cluster);
+}
+
+/*
  * If there is no room for the change, sends all rules instead, because we count
  * what each namespace needs only then. If there is no room for all rules,
  * reduces the share of a single namespace step by step. So the namespaces that
@@ -796,6 +880,7 @@ compiler_run(struct compiler *compiler, bool *failed)
 {
 	uint32_t serial;
 
+	follow_tiers(compiler);
 	compiler->share = SHARE_ALL;
 	while ((serial = run(compiler)) == 0 && !compiler->failed &&
 	    !fits(compiler)) {

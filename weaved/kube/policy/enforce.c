@@ -10,6 +10,7 @@
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/tiers.h"
 
 /* ms until we try a refused change again; doubles with each further refusal */
 #define RETRY_MS 1000
@@ -48,7 +49,10 @@ struct enforcer {
 	void *arg;
 	struct cluster *cluster;
 	struct compiler *compiler;
-	struct watcher *watchers[ENFORCER_LISTS];
+	/* the last is for cluster policies; see enforcer_watch_tiers() */
+	struct watcher *watchers[ENFORCER_LISTS + 1];
+	size_t nwatchers;
+	bool expects_tiers;
 	TAILQ_HEAD(, message) out;
 	TAILQ_HEAD(, wait) waits;
 	struct scope scope;
@@ -79,7 +83,10 @@ struct enforcer {
 };
 
 static watch_listener enforcer_hear;
+static void enforcer_hear_tiers(void *, enum watch_news, uint64_t);
 static void enforcer_forbid(struct enforcer *, uint64_t);
+static bool lists_synced(const struct enforcer *);
+static void enforcer_watch_tiers(struct enforcer *);
 static void enforcer_send(void *, uint32_t, const void *, size_t);
 static void enforcer_forget(struct enforcer *);
 static bool wait_ready(const struct enforcer *, const struct wait *);
@@ -119,6 +126,7 @@ enforcer_new(const char *node, const struct enforcer_ops *ops, void *arg)
 	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
 		enforcer->watchers[i] = ops->watch(
 		    arg, kinds[i], enforcer->cluster, enforcer_hear, enforcer);
+	enforcer->nwatchers = ENFORCER_LISTS;
 	enforcer_select(enforcer, 0);
 	return enforcer;
 }
@@ -147,13 +155,21 @@ enforcer_hear(void *arg, enum watch_news news, uint64_t now)
 		enforcer->due = now + ENFORCE_GATHER_MS;
 }
 
+/* The other policies do not need the right to read these. */
+static void
+enforcer_hear_tiers(void *arg, enum watch_news news, uint64_t now)
+{
+	if (news != WATCH_FORBIDDEN)
+		enforcer_hear(arg, news, now);
+}
+
 /* Tells netcfg if the API server keeps us from ever reading the lists. */
 static void
 enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 {
 	enum enforcer_list list = 0;
 
-	if (enforcer->forbidden || enforcer_synced(enforcer) ||
+	if (enforcer->forbidden || enforcer->synced || lists_synced(enforcer) ||
 	    !enforcer->connected)
 		return;
 	if (enforcer->refused_since == 0)
@@ -174,10 +190,45 @@ enforcer_forbid(struct enforcer *enforcer, uint64_t now)
 	enforcer_send(enforcer, POLICY_FORBIDDEN, NULL, 0);
 }
 
+static bool
+lists_synced(const struct enforcer *enforcer)
+{
+	for (size_t i = 0; i < ENFORCER_LISTS; i++)
+		if (!watcher_synced(enforcer->watchers[i]))
+			return false;
+	return !scope_is_short(enforcer->cluster);
+}
+
+/*
+ * A server that is starting refuses every request. So ask for the cluster
+ * policies only when it has sent the other lists. Its first answer can then be
+ * believed, and a cluster without such policies need not wait for a second.
+ */
+static void
+enforcer_watch_tiers(struct enforcer *enforcer)
+{
+	struct watcher *watcher;
+
+	if (enforcer->nwatchers > ENFORCER_LISTS || !enforcer->connected ||
+	    !lists_synced(enforcer))
+		return;
+	watcher = enforcer->ops->watch(enforcer->arg, &tiers_watch,
+	    enforcer->cluster, enforcer_hear_tiers, enforcer);
+	enforcer->watchers[enforcer->nwatchers++] = watcher;
+	if (enforcer->expects_tiers)
+		watcher_expect(watcher);
+}
+
+void
+enforcer_expect_tiers(struct enforcer *enforcer)
+{
+	enforcer->expects_tiers = true;
+}
+
 bool
 enforcer_synced(const struct enforcer *enforcer)
 {
-	return enforcer->synced;
+	return enforcer->synced && !tiers_await_nodes(enforcer->cluster);
 }
 
 /*
@@ -190,11 +241,10 @@ enforcer_select(struct enforcer *enforcer, uint64_t now)
 	uint64_t next = scope_tick(&enforcer->scope, enforcer->cluster,
 	    enforcer->watchers[ENFORCER_PODS],
 	    enforcer->synced ? enforcer->nodes : 0, now);
-	bool synced = !scope_is_short(enforcer->cluster);
 
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
-		synced &= watcher_synced(enforcer->watchers[i]);
-	enforcer->synced |= synced;
+	if (enforcer->nwatchers > ENFORCER_LISTS && lists_synced(enforcer) &&
+	    watcher_synced(enforcer->watchers[ENFORCER_LISTS]))
+		enforcer->synced = true;
 	return next;
 }
 
@@ -446,7 +496,7 @@ enforcer_listen(struct enforcer *enforcer, uint64_t now)
 	uint64_t heard = now;
 	bool stuck = false;
 
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
+	for (size_t i = 0; i < enforcer->nwatchers; i++) {
 		const struct watcher *watcher = enforcer->watchers[i];
 
 		if (watcher_heard(watcher) != 0 &&
@@ -476,6 +526,7 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 		wait_expire(enforcer, wait);
 	if (wait != NULL && wait->until < next)
 		next = wait->until;
+	enforcer_watch_tiers(enforcer);
 	if ((due = enforcer_listen(enforcer, now)) < next)
 		next = due;
 	if (enforcer->serial != 0 && now - enforcer->sent >= ENFORCE_CONFIRM_MS)
@@ -513,9 +564,12 @@ enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now)
 {
 	enforcer->nodes = nodes_count(nodes);
-	if (!bridges_set(enforcer->cluster, nodes))
+	if (!bridges_set(enforcer->cluster, nodes) ||
+	    !tiers_set_nodes(
+		enforcer->cluster, nodes_listed(nodes) ? nodes : NULL))
 		enforcer->ops->no_memory(enforcer->arg);
-	if (enforcer->cluster->changed != NULL)
+	if (enforcer->cluster->changed != NULL ||
+	    enforcer->cluster->tiers_changed)
 		enforcer_hear(enforcer, WATCH_PUT, now);
 }
 
@@ -532,7 +586,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	    (netcfg->refused > 0 && !netcfg->enforced);
 	bool complete = !scope_is_short(cluster);
 
-	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++)
+	for (size_t i = 0; i < enforcer->nwatchers; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);
 	policies->state = refused ? CTL_NETPOL_REFUSED
 	    : enforcer->changed != 0 && enforcer->unconfirmed
@@ -560,8 +614,28 @@ enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
 {
 	const char *pod = cluster_missed(enforcer->cluster);
 
-	for (enum enforcer_list i = ENFORCER_LISTS; i-- > 0;)
+	for (size_t i = enforcer->nwatchers; i-- > 0;)
 		watcher_warn(enforcer->watchers[i], stuck, ignored);
 	if (pod != NULL && enforcer->changed != 0)
 		reason_set_detail(unknown, CAUSE_POD_UNKNOWN, "%s", pod);
+}
+
+bool
+enforcer_describe_tiers(const struct enforcer *enforcer,
+    struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted)
+{
+	const struct cluster *cluster = enforcer->cluster;
+	const char *name = tiers_doubted(cluster);
+
+	if (!enforcer_synced(enforcer))
+		return false;
+	if (watcher_forbidden(enforcer->watchers[ENFORCER_LISTS])) {
+		reason_set(forbidden, CAUSE_TIERS_FORBIDDEN);
+		return false;
+	}
+	if (name != NULL)
+		reason_set_detail(doubted, CAUSE_TIERS_DOUBTED, "%s", name);
+	*tiers = (struct ctl_tiers){
+	    (uint32_t)cluster->ntiered[0], (uint32_t)cluster->ntiered[1]};
+	return true;
 }

@@ -50,7 +50,8 @@ struct enforcer_ops {
 	/*
 	 * Returns a watcher for this kind and store, whose listener is news().
 	 * The caller runs it, and calls enforcer_tick() after each of its
-	 * events. enforcer_new() asks in the order of enum enforcer_list.
+	 * events. enforcer_new() asks in the order of enum enforcer_list; the
+	 * cluster policies follow when these lists have been read.
 	 */
 	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
 	    void *store, watch_listener *news, void *news_arg);
@@ -92,6 +93,8 @@ void enforcer_set_nodes(
  * gets all policies, not only those that have changed.
  */
 void enforcer_connected(struct enforcer *enforcer, uint64_t now);
+/* Call this before enforcer_connected() if the kernel has cluster policies. */
+void enforcer_expect_tiers(struct enforcer *enforcer);
 void enforcer_disconnected(struct enforcer *enforcer);
 void enforcer_drained(struct enforcer *enforcer);
 /* Call this when netcfg has sent a POLICY_PORT. */
@@ -121,6 +124,12 @@ void enforcer_describe(const struct enforcer *enforcer,
 /* Like watcher_warn(), and warns of a pod that the server does not list. */
 void enforcer_warn(const struct enforcer *enforcer, struct reason *stuck,
     struct reason *ignored, struct reason *unknown);
+/*
+ * Counts the cluster policies, and notes if we may not read them or do not
+ * understand one. Returns false if their number is not known.
+ */
+bool enforcer_describe_tiers(const struct enforcer *enforcer,
+    struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted);
 /* Returns true once all lists of objects have been read from the API server. */
 bool enforcer_synced(const struct enforcer *enforcer);
 const struct cluster *enforcer_cluster(const struct enforcer *enforcer);

@@ -7,6 +7,7 @@
 #include "weaved/kube/policy/bridges.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/scope.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
 #define SELECTING_MAX 256 /* maximum number of isolating policies to list */
@@ -16,6 +17,10 @@ static const struct pod *pod_of_node(
 static bool party_find(const struct cluster *, const char *, bool,
     struct party *, struct reason *);
 static void send_address(const struct party *, uint32_t, explain_row *, void *);
+static void send_deciders(
+    const struct opinion *, uint32_t, explain_row *, void *);
+static bool is_tiered(const struct cluster *, const struct pod *,
+    enum direction, const struct opinion *);
 static bool is_group(struct ipaddr);
 static void describe(const struct party *, char[CTL_OBJECT_MAX]);
 static void describe_policy(const struct policy *, char[CTL_OBJECT_MAX]);
@@ -33,6 +38,7 @@ static const enum ctl_verdict verdicts[] = {
     [VERDICT_ADMITTED] = CTL_VERDICT_ADMITTED,
     [VERDICT_REFUSED] = CTL_VERDICT_REFUSED,
     [VERDICT_NO_ROOM] = CTL_VERDICT_NO_ROOM,
+    [VERDICT_DENIED] = CTL_VERDICT_DENIED,
 };
 
 /*
@@ -138,6 +144,33 @@ send_address(
 }
 
 static void
+send_deciders(
+    const struct opinion *opinion, uint32_t place, explain_row *row, void *arg)
+{
+	for (size_t i = 0; i < 2; i++) {
+		const struct term *rule = opinion->tiers[i].rule;
+		struct ctl_decider decider = {place, .baseline = (uint8_t)i};
+
+		if (rule == NULL)
+			continue;
+		decider.rule = tier_rule(rule)->number;
+		decider.doubt = tier_rule(rule)->doubt;
+		decider.action = tier_rule(rule)->row.action == POLICY_ACCEPT
+		    ? CTL_ACCEPT
+		    : tier_rule(rule)->row.action == POLICY_PASS ? CTL_PASS
+								 : CTL_DENY;
+		strlcpy(decider.policy, opinion->tiers[i].policy->name,
+		    sizeof(decider.policy));
+		strlcpy(decider.name, term_string(rule->parts[2]),
+		    sizeof(decider.name));
+		/* The pod itself and its node get past what is in doubt. */
+		if (decider.action != CTL_DENY ||
+		    opinion->verdict == VERDICT_DENIED)
+			row(arg, CTL_DECIDER, &decider, sizeof(decider));
+	}
+}
+
+static void
 describe(const struct party *party, char text[CTL_OBJECT_MAX])
 {
 	const struct pod *pod = party->pod;
@@ -156,6 +189,19 @@ describe_policy(const struct policy *policy, char text[CTL_OBJECT_MAX])
 	    term_string(policy->namespace->name), policy->name);
 }
 
+/* Returns true if compile.c gives the pod a tiered chain. */
+static bool
+is_tiered(const struct cluster *cluster, const struct pod *pod,
+    enum direction direction, const struct opinion *opinion)
+{
+	struct tier_walk admin = {cluster, pod, direction, false},
+			 baseline = {cluster, pod, direction, true};
+
+	return tiers_next(&admin) != NULL ||
+	    (opinion->verdict == VERDICT_NO_POLICY &&
+		tiers_next(&baseline) != NULL);
+}
+
 /*
  * Returns what the policies decide, unless they are not in force on our node
  * because they need too much room.
@@ -168,8 +214,13 @@ judge(const struct cluster *cluster, const struct connection *connection,
 						     : connection->client.pod;
 	struct opinion opinion = verdict_side(connection, direction);
 
-	if (opinion.verdict == VERDICT_ADMITTED && pod->namespace->refused &&
-	    pod_is_ours(cluster, pod))
+	if (opinion.verdict < VERDICT_NO_POLICY ||
+	    opinion.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
+	    !pod_is_ours(cluster, pod))
+		return opinion;
+	if (opinion.verdict == VERDICT_ADMITTED ||
+	    (is_tiered(cluster, pod, direction, &opinion) &&
+		(direction == EGRESS || opinion.verdict == VERDICT_NO_POLICY)))
 		return (struct opinion){VERDICT_NO_ROOM};
 	return opinion;
 }
@@ -188,6 +239,8 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	    .rule = opinion.rule,
 	    .addr = party->addr,
 	};
+	const struct decider *last =
+	    &opinion.tiers[opinion.tiers[1].rule != NULL];
 	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
 	struct policy *policy;
 	size_t n = 0;
@@ -201,8 +254,16 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	if (opinion.policy != NULL)
 		describe_policy(opinion.policy, answer.policy);
+	else if (last->rule != NULL &&
+	    (opinion.verdict == VERDICT_ADMITTED ||
+		opinion.verdict == VERDICT_DENIED)) {
+		strlcpy(
+		    answer.policy, last->policy->name, sizeof(answer.policy));
+		answer.rule = tier_rule(last->rule)->number;
+	}
 	row(arg, CTL_OPINION, &answer, sizeof(answer));
 	send_address(party, direction == INGRESS, row, arg);
+	send_deciders(&opinion, direction == INGRESS, row, arg);
 	if (party->pod == NULL || opinion.verdict == VERDICT_NO_POD ||
 	    opinion.verdict == VERDICT_HOST_NETWORK)
 		return;
@@ -235,6 +296,11 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	    !party_find(
 		cluster, question->server, ipv6, &connection.server, why))
 		return;
+	if (verdict_side(&connection, EGRESS).needs_port ||
+	    verdict_side(&connection, INGRESS).needs_port) {
+		reason_set(why, CAUSE_NEEDS_PORT);
+		return;
+	}
 	explain_side(cluster, &connection, EGRESS, question->client, row, arg);
 	explain_side(cluster, &connection, INGRESS, question->server, row, arg);
 	reason_set(why, CAUSE_NONE);
@@ -256,6 +322,8 @@ explain_denial(const struct cluster *cluster,
 	    explain_party(cluster, denied->client),
 	    explain_party(cluster, denied->server), denied->protocol,
 	    denied->port};
+	const struct opinion egress = judge(cluster, &connection, EGRESS);
+	const struct opinion ingress = judge(cluster, &connection, INGRESS);
 	struct ctl_denial answer = {
 	    .packets = denied->packets,
 	    .client_addr = connection.client.addr,
@@ -267,13 +335,17 @@ explain_denial(const struct cluster *cluster,
 
 	describe(&connection.client, answer.client);
 	describe(&connection.server, answer.server);
-	if (judge(cluster, &connection, EGRESS).verdict >= VERDICT_REFUSED)
+	if (egress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_EGRESS;
 	else if (connection.server.pod == NULL && is_group(denied->server))
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
-	if (judge(cluster, &connection, INGRESS).verdict >= VERDICT_REFUSED)
+	if (ingress.verdict >= VERDICT_REFUSED)
 		answer.refused_by |= CTL_REFUSED_BY_INGRESS;
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
 	send_address(&connection.client, 2 * number, row, arg);
 	send_address(&connection.server, 2 * number + 1, row, arg);
+	if (egress.verdict == VERDICT_DENIED)
+		send_deciders(&egress, 2 * number, row, arg);
+	if (ingress.verdict == VERDICT_DENIED)
+		send_deciders(&ingress, 2 * number + 1, row, arg);
 }

@@ -71,6 +71,9 @@ rows_add(const struct cluster *cluster, const struct pod *pod,
 
 			draft_add(&row, term_keep(peers.parts[j]));
 			draft_add(&row, term_keep(part));
+			if (rule->len > 0)
+				draft_add_data(&row, term_data(rule),
+				    sizeof(struct row_action));
 			draft_add(rows, draft_finish(&row, TERM_ROW));
 		}
 		term_drop(terms, part);

@@ -11,10 +11,10 @@ static bool is_concerned(struct cluster *);
 static bool
 needs_all(const struct cluster *cluster)
 {
-	return cluster->npolicies > 0;
+	return cluster->npolicies > 0 || !TAILQ_EMPTY(&cluster->tiers);
 }
 
-/* Returns true if a policy is in the namespace of one of the known pods. */
+/* Returns true if a policy may apply to one of the known pods. */
 static bool
 is_concerned(struct cluster *cluster)
 {
@@ -23,7 +23,7 @@ is_concerned(struct cluster *cluster)
 	RB_FOREACH(namespace, namespace_tree, &cluster->namespaces)
 		if (namespace->npolicies > 0 && !RB_EMPTY(&namespace->pods))
 			return true;
-	return false;
+	return !TAILQ_EMPTY(&cluster->tiers);
 }
 
 bool

@@ -3,8 +3,9 @@
  * the pods of other nodes do not matter, and in a large cluster they are nearly
  * all that each node would read from the API server.
  *
- * A missing pod of another node can only make the rules allow less. So a first
- * policy isolates our pods at once, and admits its peers when they are known.
+ * A missing pod of another node never makes the rules allow more than before.
+ * So a first policy isolates our pods at once, and admits or denies its peers
+ * when they are known.
  */
 #ifndef KUBE_POLICY_SCOPE_H
 #define KUBE_POLICY_SCOPE_H

@@ -12,7 +12,6 @@
  * separate sets that other policies can share; see group_peers().
  */
 #define SHARED_MAX 16
-#define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
 
 static const struct {
 	const char *name;
@@ -32,11 +31,9 @@ static struct term *namespaces_parse(struct terms *, struct term *, json_t *);
 static void peer_parse(
     struct terms *, struct term *, const json_t *, struct draft *);
 static void group_peers(struct draft *, struct draft *);
-static struct term *peers_parse(struct terms *, struct term *, const json_t *);
 static struct term *constant(struct terms *, enum term_kind);
 static bool is_given(const json_t *, const char *);
 static void port_parse(const json_t *, struct draft *, struct draft *);
-static struct term *ports_parse(struct terms *, const json_t *);
 static bool policy_type(const json_t *, enum direction);
 static struct term *rules_parse(
     struct terms *, struct term *, const json_t *, enum direction);
@@ -185,8 +182,8 @@ group_peers(struct draft *peers, struct draft *all)
  * Reads the list "from" or "to" of a rule. If the list is missing or empty, the
  * rule applies to everybody.
  */
-static struct term *
-peers_parse(struct terms *terms, struct term *namespace, const json_t *list)
+struct term *
+spec_peers(struct terms *terms, struct term *namespace, const json_t *list)
 {
 	struct draft all = {terms}, peers = {terms}, ipv4 = {terms},
 		     ipv6 = {terms};
@@ -291,8 +288,8 @@ port_parse(const json_t *item, struct draft *list, struct draft *numbers)
 }
 
 /* Reads "ports". Without items, it means every port and protocol. */
-static struct term *
-ports_parse(struct terms *terms, const json_t *json)
+struct term *
+spec_ports(struct terms *terms, const json_t *json)
 {
 	struct draft list = {terms}, numbers[NPROTOCOLS];
 	const struct range *all;
@@ -336,10 +333,10 @@ rules_parse(struct terms *terms, struct term *namespace, const json_t *list,
 		if (!json_is_object(item))
 			continue;
 		draft_add(&rule,
-		    peers_parse(terms, namespace,
+		    spec_peers(terms, namespace,
 			json_object_get(item, peer_fields[direction])));
 		draft_add(
-		    &rule, ports_parse(terms, json_object_get(item, "ports")));
+		    &rule, spec_ports(terms, json_object_get(item, "ports")));
 		draft_add(&rules, draft_finish(&rule, TERM_RULE));
 	}
 	return draft_finish(&rules, TERM_RULES);

@@ -8,7 +8,7 @@
  *     TERM_EVERYBODY
  *     TERM_PEERS: any number of TERM_PEER, each with two parts: first the name
  *       of a namespace (TERM_TEXT) or a selector of namespaces, then a selector
- *       of pods
+ *       of pods; if it has data, unknown labels match
  *     TERM_NETWORKS, TERM_NETWORKS6: see networks.h
  *   TERM_PORT_LIST, which has any number of these parts:
  *     TERM_ANY_PORT: all ports of all protocols, and protocols without ports
@@ -31,6 +31,14 @@
 struct range {
 	uint32_t first;
 	uint32_t last;
+};
+
+#define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
+
+/* Begins the data of a TERM_RULE or TERM_ROW. Without data, they admit. */
+struct row_action {
+	uint8_t action; /* enum policy_action */
+	uint8_t lower; /* see struct policy_rule */
 };
 
 enum direction {
@@ -61,6 +69,10 @@ bool spec_parse(struct terms *terms, struct term *namespace, const json_t *json,
     struct spec *spec);
 void spec_clear(struct terms *terms, struct spec *spec);
 bool spec_equal(const struct spec *a, const struct spec *b);
+/* Read the lists "from" or "to", and "ports". NULL means all of them. */
+struct term *spec_peers(
+    struct terms *terms, struct term *namespace, const json_t *list);
+struct term *spec_ports(struct terms *terms, const json_t *json);
 
 /*
  * Returns the number of the protocol with this name, or 0 if the name is

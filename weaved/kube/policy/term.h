@@ -39,6 +39,9 @@ enum term_kind {
 	/* cluster.h */
 	TERM_POD_PORT,
 	TERM_POD_PORTS,
+	/* tier_spec.c */
+	TERM_NODE,
+	TERM_NODES,
 	/* compile.c */
 	TERM_BRIDGES,
 	TERM_ROW,

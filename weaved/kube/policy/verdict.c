@@ -1,14 +1,20 @@
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-static bool peer_selects(const struct term *, const struct namespace *);
-static bool peer_is(const struct term *, const struct pod *);
+static bool may_match(const struct term *, const struct term *, bool);
+static bool peer_selects(const struct term *, const struct namespace *, bool);
+static bool peer_is(const struct term *, const struct pod *, bool);
 static bool peer_list_has(
     const struct term *, const struct party *, enum direction);
 static bool port_admits(const struct term *, const struct connection *);
 static bool rule_admits(
     const struct term *, const struct connection *, enum direction);
+static enum policy_action judge_tier(
+    const struct connection *, enum direction, bool, struct opinion *);
+static void judge_namespace(
+    const struct connection *, enum direction, struct opinion *);
 
 /*
  * A policy whose selector is not understood isolates all pods of its namespace.
@@ -23,43 +29,51 @@ policy_isolates(const struct policy *policy, const struct pod *pod,
 }
 
 /*
- * While we do not know the labels of the pod's namespace, we assume that no
- * selector matches them, except the one that selects all namespaces.
+ * An empty selector matches all labels. Others match unknown labels only if
+ * "maybe" is true. "labels" is NULL for a namespace that we have not seen yet.
  */
 static bool
-peer_selects(const struct term *peer, const struct namespace *namespace)
+may_match(const struct term *selector, const struct term *labels, bool maybe)
+{
+	if (selector->nparts == 0)
+		return true;
+	return labels == NULL || labels_unknown(labels)
+	    ? maybe
+	    : selector_matches(selector, labels);
+}
+
+static bool
+peer_selects(
+    const struct term *peer, const struct namespace *namespace, bool maybe)
 {
 	const struct term *namespaces = peer->parts[0];
 
 	if (namespaces->kind == TERM_TEXT)
 		return namespaces == namespace->name;
-	return namespaces->nparts == 0 ||
-	    (namespace->labels != NULL &&
-		selector_matches(namespaces, namespace->labels));
+	return may_match(namespaces, namespace->labels, maybe);
 }
 
 bool
 peers_select(const struct term *peers, const struct namespace *namespace)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
-		if (peer_selects(peers->parts[i], namespace))
+		if (peer_selects(peers->parts[i], namespace, peers->len > 0))
 			return true;
 	return false;
 }
 
 static bool
-peer_is(const struct term *peer, const struct pod *pod)
+peer_is(const struct term *peer, const struct pod *pod, bool maybe)
 {
-	return peer_selects(peer, pod->namespace) &&
-	    (peer->parts[1]->nparts == 0 ||
-		selector_matches(peer->parts[1], pod->labels));
+	return peer_selects(peer, pod->namespace, maybe) &&
+	    may_match(peer->parts[1], pod->labels, maybe);
 }
 
 bool
 peers_have(const struct term *peers, const struct pod *pod)
 {
 	for (uint32_t i = 0; i < peers->nparts; i++)
-		if (peer_is(peers->parts[i], pod))
+		if (peer_is(peers->parts[i], pod, peers->len > 0))
 			return true;
 	return false;
 }
@@ -107,7 +121,8 @@ port_admits(const struct term *ports, const struct connection *connection)
 	    connection->protocol != ports_protocol(ports))
 		return false;
 	if (ports->kind == TERM_NAMED_PORT) {
-		port = connection->server.pod == NULL
+		port = connection->server.pod == NULL ||
+			connection->server.pod->host_network
 		    ? 0
 		    : pod_port(connection->server.pod, ports);
 		return port != 0 &&
@@ -135,6 +150,57 @@ rule_admits(const struct term *rule, const struct connection *connection,
 	return false;
 }
 
+/* Returns what the first matching rule of the tier does, or POLICY_PASS. */
+static enum policy_action
+judge_tier(const struct connection *connection, enum direction direction,
+    bool baseline, struct opinion *opinion)
+{
+	const struct pod *pod = direction == INGRESS ? connection->server.pod
+						     : connection->client.pod;
+	struct tier_walk walk = {
+	    pod->namespace->cluster, pod, direction, baseline};
+	const struct term *rule;
+
+	while ((rule = tiers_next(&walk)) != NULL) {
+		if (!rule_admits(rule, connection, direction))
+			continue;
+		opinion->tiers[baseline] = (struct decider){walk.policy, rule};
+		opinion->needs_port |= connection->port == 0 &&
+		    rule->parts[1]->parts[0]->kind != TERM_ANY_PORT &&
+		    tier_rule(rule)->row.action != POLICY_ACCEPT;
+		return tier_rule(rule)->row.action;
+	}
+	return POLICY_PASS;
+}
+
+static void
+judge_namespace(const struct connection *connection, enum direction direction,
+    struct opinion *opinion)
+{
+	const struct pod *pod = direction == INGRESS ? connection->server.pod
+						     : connection->client.pod;
+	struct policy *policy;
+
+	if (pod->namespace->incomplete)
+		opinion->verdict = VERDICT_REFUSED;
+	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
+		const struct term *rules = policy->spec.rules[direction];
+
+		if (!policy_isolates(policy, pod, direction))
+			continue;
+		opinion->verdict = VERDICT_REFUSED;
+		for (uint32_t i = 0; i < rules->nparts; i++) {
+			if (!rule_admits(
+				rules->parts[i], connection, direction))
+				continue;
+			opinion->verdict = VERDICT_ADMITTED;
+			opinion->policy = policy;
+			opinion->rule = i + 1;
+			return;
+		}
+	}
+}
+
 struct opinion
 verdict_side(const struct connection *connection, enum direction direction)
 {
@@ -145,27 +211,24 @@ verdict_side(const struct connection *connection, enum direction direction)
 	    ingress ? &connection->client : &connection->server;
 	const struct pod *pod = own->pod;
 	struct opinion opinion = {VERDICT_NO_POLICY};
-	struct policy *policy;
+	enum policy_action action;
 
 	if (pod == NULL ||
 	    (pod->address == NULL && pod->held == 0 && !pod->host_network))
 		return (struct opinion){VERDICT_NO_POD};
 	if (pod->host_network)
 		return (struct opinion){VERDICT_HOST_NETWORK};
-	if (pod->namespace->incomplete)
-		opinion.verdict = VERDICT_REFUSED;
-	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
-		const struct term *rules = policy->spec.rules[direction];
-
-		if (!policy_isolates(policy, pod, direction))
-			continue;
-		opinion.verdict = VERDICT_REFUSED;
-		for (uint32_t i = 0; i < rules->nparts; i++)
-			if (rule_admits(rules->parts[i], connection, direction))
-				return (struct opinion){
-				    VERDICT_ADMITTED, policy, i + 1};
+	if ((action = judge_tier(connection, direction, false, &opinion)) ==
+	    POLICY_PASS) {
+		judge_namespace(connection, direction, &opinion);
+		if (opinion.verdict == VERDICT_NO_POLICY)
+			action =
+			    judge_tier(connection, direction, true, &opinion);
 	}
-	if (opinion.verdict == VERDICT_NO_POLICY)
+	if (action != POLICY_PASS)
+		opinion.verdict =
+		    action == POLICY_ACCEPT ? VERDICT_ADMITTED : VERDICT_DENIED;
+	if (opinion.verdict != VERDICT_REFUSED && action != POLICY_REFUSE)
 		return opinion;
 	if (other->addr == own->addr)
 		opinion.verdict = VERDICT_ITSELF;
@@ -178,6 +241,6 @@ verdict_side(const struct connection *connection, enum direction direction)
 bool
 verdict_passes(const struct connection *connection)
 {
-	return verdict_side(connection, EGRESS).verdict != VERDICT_REFUSED &&
-	    verdict_side(connection, INGRESS).verdict != VERDICT_REFUSED;
+	return verdict_side(connection, EGRESS).verdict < VERDICT_REFUSED &&
+	    verdict_side(connection, INGRESS).verdict < VERDICT_REFUSED;
 }

@@ -44,7 +44,14 @@ enum verdict {
 	 * refused: the policies of the pod's namespace need too much room;
 	 * verdict_side() does not know that and never returns this value
 	 */
-	VERDICT_NO_ROOM
+	VERDICT_NO_ROOM,
+	VERDICT_DENIED /* refused by a rule of a cluster policy */
+};
+
+/* A rule of a cluster policy (tiers.h). Both are NULL if there is none. */
+struct decider {
+	const struct tiered *policy;
+	const struct term *rule;
 };
 
 /* What the policies decide at one end of a connection, and why. */
@@ -57,6 +64,10 @@ struct opinion {
 	 * one; 0 if none does
 	 */
 	uint32_t rule;
+	/* the rules that match in the tiers Admin and Baseline */
+	struct decider tiers[2];
+	/* the connection has no port, but these rules apply only to some */
+	bool needs_port;
 };
 
 /* Returns the address that this end has in the connection. */

@@ -482,7 +482,7 @@ write_chain(struct nft_batch *batch, size_t *left)
 	size_t n = chain->n - place->j < most ? chain->n - place->j : most;
 
 	if (place->j == 0)
-		script_chain(batch, chain->number);
+		script_chain(batch, chain->number, chain->tiered);
 	script_rules(
 	    batch, &filter.conf, filter.mirror, chain, place->j, place->j + n);
 	*left -= n * RULE_WEIGHT < *left ? n * RULE_WEIGHT : *left;
@@ -503,6 +503,8 @@ write_slice(struct nft_batch *batch)
 
 	if (place->at == PLACE_TABLE) {
 		script_table(batch, &filter.conf);
+		if (mirror->tiered)
+			script_spare_node(batch);
 		place->at++;
 	}
 	/*
@@ -535,6 +537,8 @@ write_slice(struct nft_batch *batch)
 		script_waiting(
 		    batch, &filter.conf, filter.waiting[i], true, i > 0);
 	script_enforce(batch, &filter.conf);
+	if (mirror->tiered)
+		script_enforce_node(batch, &filter.conf);
 }
 
 /*
@@ -712,6 +716,8 @@ filter_state(struct policy_state *state)
 	state->enforced = filter.mirror != NULL && filter.live != -1 &&
 	    filter.problem.cause == CAUSE_NONE;
 	state->closed = filter.closed;
+	state->tiered =
+	    filter.live != -1 && has_chain(filter.live, SCRIPT_NODE);
 	state->refused = filter.refused;
 	state->restored = filter.restored;
 	state->blocked = filter.blocked;

@@ -352,7 +352,10 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	for (size_t j = 0; j < message->n; j++)
 		if (!rule_fits(mirror, &message->rules[j]))
 			return EINVAL;
-	if (known && mirror->chains[i].egress != message->egress)
+	if (message->tiered > mirror->tiered ||
+	    (known &&
+		(mirror->chains[i].egress != message->egress ||
+		    mirror->chains[i].tiered != message->tiered)))
 		return EINVAL;
 	if (mirror->rules + message->n > POLICY_TOTAL_RULES_MAX ||
 	    (!known && mirror->nchains == POLICY_CHAINS_MAX))
@@ -369,8 +372,9 @@ add_rules(struct mirror *mirror, const struct policy_rules *message)
 	if (!known) {
 		memmove(&chains[i + 1], &chains[i],
 		    (mirror->nchains++ - i) * sizeof(*chains));
-		chains[i] = (struct mirror_chain){
-		    .number = message->chain, .egress = message->egress};
+		chains[i] = (struct mirror_chain){.number = message->chain,
+		    .egress = message->egress,
+		    .tiered = message->tiered};
 	}
 	chains[i].rules = rules;
 	memcpy(

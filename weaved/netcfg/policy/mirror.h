@@ -33,10 +33,12 @@ struct mirror_chain {
 	uint32_t egress;
 	size_t n;
 	struct policy_rule *rules;
+	bool tiered;
 };
 
 /* Sets and chains are sorted by number, pods by key. */
 struct mirror {
+	bool tiered; /* see struct policy_begin */
 	struct mirror_set *sets;
 	size_t nsets;
 	struct mirror_chain *chains;

@@ -198,6 +198,8 @@ handle_begin(void *arg, struct imsg *imsg)
 	kube.serial = begin->serial;
 	if (begin->whole && (kube.next = mirror_new()) == NULL)
 		kube.refusal = ENOMEM;
+	else if (begin->whole)
+		kube.next->tiered = begin->tiered;
 }
 
 /* Keeps the message until the change is complete. Returns 0 or an errno. */

@@ -7,6 +7,8 @@
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
+/* of the hook for input: after IPVS has taken the packets to its services */
+#define PRIORITY_INPUT 200
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
 #define NAME_SIZE 24 /* of a set or chain, bytes */
 
@@ -39,6 +41,7 @@ static bool pod_key(
 static const char *named(const char *, enum form, char[NAME_SIZE]);
 static const char *set_name(uint32_t, enum form, char[NAME_SIZE]);
 static const char *chain_name(uint32_t, char[NAME_SIZE]);
+static const char *lower_name(uint32_t, char[NAME_SIZE]);
 static void write_sets(struct nft_batch *, enum form);
 static void write_refuse(struct nft_batch *, enum form);
 static void write_neighbours(struct nft_batch *, const char *, const char *);
@@ -51,6 +54,8 @@ static void write_member(struct nft_batch *, const struct script_conf *,
 static void write_range(struct nft_batch *, const struct script_conf *,
     uint32_t, const struct policy_range *);
 static void write_rule(struct nft_batch *, const struct mirror_chain *,
+    const struct policy_rule *, enum form);
+static bool rule_has_form(const struct script_conf *, const struct mirror *,
     const struct policy_rule *, enum form);
 static void write_element(
     struct nft_batch *, const char *, enum form, struct nft_key, bool);
@@ -123,6 +128,14 @@ static const char *
 chain_name(uint32_t number, char buf[NAME_SIZE])
 {
 	snprintf(buf, NAME_SIZE, "c%u", number);
+	return buf;
+}
+
+/* Names the lower list of a tiered chain. */
+static const char *
+lower_name(uint32_t number, char buf[NAME_SIZE])
+{
+	snprintf(buf, NAME_SIZE, "l%u", number);
 	return buf;
 }
 
@@ -332,6 +345,37 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	    SCRIPT_IS_FROM " fib daddr type != local jump sent");
 }
 
+void
+script_spare_node(struct nft_batch *batch)
+{
+	nft_insert_rule(batch, "refuse", "fib daddr type local return");
+}
+
+/* Packets to this host do not pass the hook of the chain "enforce". */
+void
+script_enforce_node(struct nft_batch *batch, const struct script_conf *conf)
+{
+	nft_add_hook(
+	    batch, SCRIPT_NODE, "filter", NF_INET_LOCAL_IN, PRIORITY_INPUT);
+	nft_add_rule(
+	    batch, SCRIPT_NODE, "iifname != \"%s\" accept", conf->bridge);
+	nft_add_rule(batch, SCRIPT_NODE, "ct state related accept");
+	nft_add_rule(batch, SCRIPT_NODE, "ct direction != original accept");
+	write_neighbours(batch, SCRIPT_NODE, "accept");
+	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
+	     form++) {
+		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
+
+		nft_add_rule(batch, SCRIPT_NODE,
+		    "ct original %s saddr @waiting%s goto deny", ip, suffix);
+		nft_add_rule(batch, SCRIPT_NODE,
+		    "ct original %s saddr vmap @egress%s", ip, suffix);
+	}
+	nft_add_rule(
+	    batch, SCRIPT_NODE, "meta priority @waiting_from goto deny");
+	nft_add_rule(batch, SCRIPT_NODE, "meta priority vmap @egress_from");
+}
+
 /*
  * This table never has an owner, so that an older weaved can remove it if the
  * operator goes back to one.
@@ -437,7 +481,7 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
 {
 	char protocol[24] = "", peers[48] = "", servers[64] = "";
 	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
-	char name[NAME_SIZE];
+	char name[NAME_SIZE], verdict[NAME_SIZE + 8] = "return";
 	bool list = rule->nports > 1;
 
 	if (rule->protocol != 0)
@@ -458,16 +502,36 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
 		len += (size_t)snprintf(ports + len, sizeof(ports) - len,
 		    "%u-%u%s", rule->ports[i].first, rule->ports[i].last,
 		    i + 1 < rule->nports ? ", " : " ");
-	nft_insert_rule(batch, chain_name(chain->number, name),
-	    "%s%s%s%s%sreturn", protocol, peers, servers, ports,
-	    list ? "} " : "");
+	if (rule->action == POLICY_PASS && !rule->lower)
+		snprintf(verdict, sizeof(verdict), "goto %s",
+		    lower_name(chain->number, name));
+	else if (rule->action == POLICY_DENY || rule->action == POLICY_REFUSE)
+		snprintf(verdict, sizeof(verdict), "goto %s",
+		    rule->action == POLICY_DENY ? "deny" : "refuse");
+	(chain->tiered ? nft_add_rule : nft_insert_rule)(batch,
+	    (rule->lower ? lower_name : chain_name)(chain->number, name),
+	    "%s%s%s%s%s%s", protocol, peers, servers, ports, list ? "} " : "",
+	    verdict);
+}
+
+/* A rule without a set applies to both families, and is written only once. */
+static bool
+rule_has_form(const struct script_conf *conf, const struct mirror *mirror,
+    const struct policy_rule *rule, enum form form)
+{
+	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
+
+	if (rule->peers == 0 && rule->servers == 0)
+		return form == FORM_IPV4;
+	return set_has_form(
+	    conf, peers != NULL ? peers->kind : POLICY_ADDRESSES, form);
 }
 
 /*
- * Inserts each rule at the start of the chain, because the last rule of the
- * chain refuses all other packets. Rules without a set take the least time and
- * apply to both families. They are inserted last, so that they stand before the
- * others and packets meet them first.
+ * The rules of a tiered chain keep their order. Others are inserted at the
+ * start of the chain, because its last rule refuses all other packets. Rules
+ * without a set take the least time. They are inserted last, so that they stand
+ * before the others and packets meet them first.
  */
 void
 script_rules(struct nft_batch *batch, const struct script_conf *conf,
@@ -476,29 +540,39 @@ script_rules(struct nft_batch *batch, const struct script_conf *conf,
 {
 	const struct policy_rule *rules = chain->rules;
 
+	if (chain->tiered) {
+		for (size_t i = from; i < end; i++)
+			for (enum form form = 0; form < FAMILIES; form++)
+				if (rule_has_form(
+					conf, mirror, &rules[i], form))
+					write_rule(
+					    batch, chain, &rules[i], form);
+		return;
+	}
 	for (enum form form = FAMILIES; form-- > 0;)
-		for (size_t i = from; i < end; i++) {
-			const struct mirror_set *peers =
-			    mirror_set(mirror, rules[i].peers);
-
+		for (size_t i = from; i < end; i++)
 			if ((rules[i].peers != 0 || rules[i].servers != 0) &&
-			    set_has_form(conf,
-				peers != NULL ? peers->kind : POLICY_ADDRESSES,
-				form))
+			    rule_has_form(conf, mirror, &rules[i], form))
 				write_rule(batch, chain, &rules[i], form);
-		}
 	for (size_t i = from; i < end; i++)
 		if (rules[i].peers == 0 && rules[i].servers == 0)
 			write_rule(batch, chain, &rules[i], FORM_IPV4);
 }
 
+/* No set has link-local addresses, so they would get around every Deny. */
 void
-script_chain(struct nft_batch *batch, uint32_t chain)
+script_chain(struct nft_batch *batch, uint32_t chain, bool tiered)
 {
 	char name[NAME_SIZE];
 
 	nft_add_chain(batch, chain_name(chain, name));
-	nft_add_rule(batch, name, "goto refuse");
+	if (!tiered) {
+		nft_add_rule(batch, name, "goto refuse");
+		return;
+	}
+	nft_add_rule(batch, name, "ct original ip6 saddr fe80::/10 goto deny");
+	nft_add_rule(batch, name, "ct reply ip6 saddr fe80::/10 goto deny");
+	nft_add_chain(batch, lower_name(chain, name));
 }
 
 static void
@@ -620,6 +694,7 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 	const struct policy_number *number = data;
 	const struct policy_rules *rules = data;
 	const struct policy_pod *pod = data;
+	const struct mirror_chain *gone;
 	struct mirror_chain chain;
 	char name[NAME_SIZE];
 
@@ -642,13 +717,18 @@ script_change(struct nft_batch *batch, const struct script_conf *conf,
 		break;
 	case POLICY_RULES:
 		if (mirror_chain(mirror, rules->chain) == NULL)
-			script_chain(batch, rules->chain);
+			script_chain(batch, rules->chain, rules->tiered);
 		chain = (struct mirror_chain){rules->chain, rules->egress,
-		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules};
+		    rules->n, (struct policy_rule *)(uintptr_t)rules->rules,
+		    rules->tiered};
 		script_rules(batch, conf, mirror, &chain, 0, rules->n);
 		break;
 	case POLICY_CHAIN_GONE:
+		gone = mirror_chain(mirror, number->number);
 		nft_delete_chain(batch, chain_name(number->number, name));
+		if (gone != NULL && gone->tiered)
+			nft_delete_chain(
+			    batch, lower_name(number->number, name));
 		break;
 	default:
 		script_pod(batch, conf, mirror_pod(mirror, pod->addr), pod);

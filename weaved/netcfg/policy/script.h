@@ -20,6 +20,7 @@
 #define SCRIPT_PORTS SCRIPT_TABLES /* the slot of the table in ports.h */
 #define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
 #define SCRIPT_TABLE_MAX 48
+#define SCRIPT_NODE "node" /* the chain of script_enforce_node() */
 
 /*
  * The priorities by which this table and that of ports.h talk about a packet.
@@ -55,6 +56,13 @@ void script_table(struct nft_batch *batch, const struct script_conf *conf);
 /* Puts the table in force. */
 void script_enforce(struct nft_batch *batch, const struct script_conf *conf);
 /*
+ * Only a cluster policy can keep a pod from its own node. For a table with such
+ * policies, call these after script_table() and after script_enforce().
+ */
+void script_spare_node(struct nft_batch *batch);
+void script_enforce_node(
+    struct nft_batch *batch, const struct script_conf *conf);
+/*
  * Makes a table that refuses all new connections of pods on the bridge, except
  * those between a pod and this host.
  */
@@ -67,9 +75,10 @@ void script_members(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror_set *set, size_t from, size_t end);
 /*
  * Makes a chain that lets a pod talk only with its own host and with itself,
- * until script_rules() adds rules to the chain.
+ * until script_rules() adds rules to the chain. A tiered chain is of use only
+ * with all its rules.
  */
-void script_chain(struct nft_batch *batch, uint32_t chain);
+void script_chain(struct nft_batch *batch, uint32_t chain, bool tiered);
 /* Adds the rules with the indexes "from" to "end" - 1 to the chain. */
 void script_rules(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror *mirror, const struct mirror_chain *chain, size_t from,

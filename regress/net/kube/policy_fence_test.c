@@ -1,0 +1,238 @@
+/*
+ * ClusterNetworkPolicies in a daemon, from a fake API server to the packet. The
+ * pods shop/web and shop/db run on one node, which listens on port 6782.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "regress/lib/cni.h"
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/traffic.h"
+
+#define TIERS "clusternetworkpolicies"
+
+static struct kubeapi *api;
+static struct objects *objects;
+static struct host *host;
+static struct pod *web, *db;
+static char output[65536];
+
+static bool
+says(const char *command, const char *text)
+{
+	host_ctl(host, output, sizeof(output), command);
+	return strstr(output, text) != NULL;
+}
+
+static void
+list_pod(const char *name)
+{
+	objects_put(objects, "pods",
+	    json_pack("{s:{s:s, s:s, s:{s:s}}, s:{s:s}}", "metadata",
+		"namespace", "shop", "name", name, "labels", "app", name,
+		"spec", "nodeName", "host2"));
+}
+
+static void
+begin(bool defined)
+{
+	struct net *net = net_new(NET_PLAIN);
+
+	api = kubeapi_new(net_host(net));
+	objects = kubeapi_objects(api);
+	objects_define_tiers(objects, defined);
+	objects_put(objects, "namespaces",
+	    json_pack("{s:{s:s}}", "metadata", "name", "shop"));
+	host = net_host(net);
+	kubeapi_option(api, host);
+	kubeapi_node(api, "host2", host->address);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "ipalloc-range", "10.32.0.0/24");
+	host_option(host, "metrics", "0.0.0.0:6782");
+	host_start(host);
+	NET_WAIT(30, kubeapi_has_bridge(api, "host2"));
+	list_pod("web");
+	web = cni_pod_named(host, "web", "web");
+	list_pod("db");
+	db = cni_pod_named(host, "db", "db");
+	NET_WAIT(30, pod_sends_udp(web, db, 100));
+}
+
+/* Gives web one rule for egress. */
+static void
+put_fence(const char *action, const char *peer)
+{
+	objects_put(objects, TIERS,
+	    json_pack(
+		"{s:{s:s}, s:{s:s, s:i, s:{s:{s:{s:{s:s}}}}, s:[{s:s, s:s, s:[o]}]}}",
+		"metadata", "name", "fence", "spec", "tier", "Admin",
+		"priority", 1, "subject", "pods", "podSelector", "matchLabels",
+		"app", "web", "egress", "name", "stop", "action", action, "to",
+		json_loads(peer, 0, NULL)));
+}
+
+static bool
+has_rule(const char *text)
+{
+	return net_try(host->ns, "nft list ruleset | grep -q '%s'", text) == 0;
+}
+
+/* The kind comes later. A Deny holds against a NetworkPolicy that allows. */
+ATF_TC_WITHOUT_HEAD(deny_holds);
+ATF_TC_BODY(deny_holds, tc)
+{
+	begin(false);
+	ATF_CHECK(!has_rule("chain node") && !host_log_has(host, "404"));
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:[{}], s:[{}]}}", "metadata",
+		"namespace", "shop", "name", "open", "spec", "ingress",
+		"egress"));
+	put_fence("Deny", "{\"namespaces\":{}}");
+	objects_define_tiers(objects, true);
+	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	ATF_CHECK(pod_sends_udp(db, web, 100));
+	NET_WAIT(30, says("policy", "ClusterPolicies: 1 in the tier Admin, 0"));
+	ATF_CHECK(says("-j policy", "\"Admin\": 1"));
+	ATF_CHECK(says("policy explain shop/web shop/db:80",
+	    "refused by egress rule 1 (stop) of the cluster policy fence, tier Admin"));
+	ATF_CHECK(says(
+	    "-j policy explain shop/web shop/db:80", "\"Name\": \"stop\""));
+	NET_WAIT(30, says("policy denied", "denied by egress rule 1 (stop)"));
+	ATF_CHECK(says("-j policy denied", "EgressClusterRules"));
+
+	/* A new process meets a server that lacks the kind for a moment. */
+	objects_define_tiers(objects, false);
+	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
+	NET_WAIT(30, says("status", "404"));
+	ATF_CHECK(!pod_sends_udp(web, db, 100));
+	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(30, !has_rule("chain node") && !says("status", "404"));
+}
+
+static bool
+reaches_node(struct pod *pod, const char *address)
+{
+	return net_try(pod->ns, "curl -sfm 1 http://%s:6782/metrics >/dev/null",
+		   address) == 0;
+}
+
+static void
+add_link_local(int ns, const char *link, int number)
+{
+	net_run(ns,
+	    "sysctl -qw net.ipv6.conf.%s.disable_ipv6=0 && ip addr add fe80::%d/64 dev %s nodad",
+	    link, number, link);
+}
+
+static bool
+pings_link_local(int number)
+{
+	return net_try(web->ns, "ping -qc1 -W1 fe80::%d%%eth0 >/dev/null",
+		   number) == 0;
+}
+
+/* The node's other addresses are no way around a Deny, and probes go on. */
+ATF_TC_WITHOUT_HEAD(own_node);
+ATF_TC_BODY(own_node, tc)
+{
+	const char *gateway = "$(ip route | awk '/default/ { print $3 }')";
+	struct cni_call late;
+	struct pod pod;
+	pid_t plugin;
+
+	begin(true);
+	add_link_local(host->ns, "weave", 1);
+	add_link_local(db->ns, "eth0", 2);
+	add_link_local(web->ns, "eth0", 3);
+	NET_WAIT(
+	    30, reaches_node(web, host->address) && reaches_node(web, gateway));
+	NET_WAIT(30, pings_link_local(1) && pings_link_local(2));
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[s]}}", "metadata",
+		"namespace", "shop", "name", "closed", "spec", "podSelector",
+		"matchLabels", "app", "db", "policyTypes", "Egress"));
+	put_fence("Deny", "{\"nodes\":{}}");
+	NET_WAIT(30,
+	    says("policy", "IsolatedPods: 2") &&
+		!reaches_node(web, host->address));
+	ATF_CHECK(!reaches_node(web, gateway));
+	ATF_CHECK(!pings_link_local(1));
+	ATF_CHECK(!pings_link_local(2));
+	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(30, reaches_node(db, host->address));
+	NET_WAIT(30,
+	    net_try(host->ns, "ping -qc1 -W1 %s >/dev/null", web->address) ==
+		0);
+	/* A pod that the API server does not list yet may be one like web. */
+	late = (struct cni_call){host, .command = "ADD", .container = "late",
+	    .ifname = "eth0",
+	    .netns = cni_netns(pod.ns = net_namespace(host->net)),
+	    .conf = CNI_CONF,
+	    .more = {"CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=late"}};
+	plugin = cni_start(&late);
+	NET_WAIT(30, net_try(pod.ns, "ip route | grep -q default") == 0);
+	ATF_CHECK(!reaches_node(&pod, host->address));
+	list_pod("late");
+	ATF_CHECK_EQ(0, cni_wait(plugin)->status);
+	NET_WAIT(30, reaches_node(&pod, host->address));
+}
+
+ATF_TC_WITHOUT_HEAD(doctor);
+ATF_TC_BODY(doctor, tc)
+{
+	begin(true);
+	put_fence("Accept", "{\"domainNames\":[\"example.org\"]}");
+	NET_WAIT(30, host_doctor_says(host, "ClusterNetworkPolicy fence"));
+	objects_delete(objects, TIERS, NULL, "fence");
+	NET_WAIT(30,
+	    !says("status", "ClusterNetworkPolicy") && !has_rule("chain node"));
+	kubeapi_set_fault(api, KUBEAPI_NO_TIERS);
+	host_stop(host);
+	host_start(host);
+	NET_WAIT(30,
+	    says("doctor", "ClusterNetworkPolicies, they are not in force"));
+	NET_WAIT(30, says("policy", "Status: in force\n"));
+	ATF_CHECK(!says("-j policy", "ClusterPolicies"));
+}
+
+/* The policies that the guide offers do what it says. */
+ATF_TC_WITHOUT_HEAD(examples);
+ATF_TC_BODY(examples, tc)
+{
+	json_t *list, *policy;
+	size_t i;
+
+	begin(true);
+	net_run(host->ns,
+	    "python3 -c \"import json, sys, yaml; "
+	    "print(json.dumps([yaml.safe_load(part[4:]) for part in "
+	    "sys.stdin.read().split(3 * chr(96)) if part[:4] == 'yaml']))\" "
+	    "<%s/docs/policies.md >examples",
+	    getenv("WEAVED_SRCDIR"));
+	list = json_load_file("examples", 0, NULL);
+	ATF_REQUIRE_EQ(2, json_array_size(list));
+	json_array_foreach(list, i, policy)
+		objects_put(objects, TIERS, json_incref(policy));
+	json_decref(list);
+	NET_WAIT(30, says("policy", "1 in the tier Admin, 1 in Baseline"));
+	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{s:[{}], s:[{}]}}", "metadata",
+		"namespace", "shop", "name", "open", "spec", "ingress",
+		"egress"));
+	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	ATF_CHECK(says("policy explain shop/web 192.168.100.1",
+	    "refused by egress rule 1 (management)"));
+	ATF_CHECK(!says("status", "ClusterNetworkPolicy"));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, deny_holds);
+	ATF_TP_ADD_TC(tp, own_node);
+	ATF_TP_ADD_TC(tp, doctor);
+	ATF_TP_ADD_TC(tp, examples);
+	return atf_no_error();
+}

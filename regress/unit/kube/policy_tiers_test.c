@@ -1,0 +1,364 @@
+/*
+ * What ClusterNetworkPolicies mean: their order, and that nothing opens which
+ * is not understood. The pod x/a (10.32.0.1) is the client of y/b (10.32.0.2).
+ * JSON is written with single quotes.
+ */
+#include <netinet/in.h>
+
+#include <atf-c.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "weaved/kube/policy/compile.h"
+#include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/tiers.h"
+
+#define ALL "{'namespaces':{}}"
+#define RULE(action, peer) "{'action':'" action "','to':[" peer "]}"
+#define X16 "xxxxxxxxxxxxxxxx"
+#define TCP(port) "{'tcp':{'destinationPort':" port "}}"
+
+static struct cluster *cluster;
+
+static enum watch_result __attribute__((format(printf, 3, 4)))
+put(const struct watch_kind *kind, void *store, const char *fmt, ...)
+{
+	enum watch_result result;
+	char text[2048], *quote;
+	json_t *json;
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(text, sizeof(text), fmt, ap);
+	va_end(ap);
+	while ((quote = strchr(text, '\'')) != NULL)
+		*quote = '"';
+	ATF_REQUIRE_MSG((json = json_loads(text, 0, NULL)) != NULL, "%s", text);
+	result = kind->put(store, json);
+	json_decref(json);
+	return result;
+}
+
+static void
+put_pod(const char *in, const char *name, int number, const char *labels)
+{
+	put(&pods_watch, cluster,
+	    "{'metadata':{'namespace':'%s','name':'%s','labels':%s},"
+	    "'spec':{'nodeName':'here'},'status':{'podIP':'10.32.0.%d'}}",
+	    in, name, labels, number);
+}
+
+static enum watch_result
+put_policy(const char *name, const char *tier, int priority,
+    const char *subject, const char *rules)
+{
+	return put(&tiers_watch, cluster,
+	    "{'metadata':{'name':'%s'},'spec':{'tier':'%s','priority':%d,"
+	    "'subject':%s,'egress':[%s]}}",
+	    name, tier, priority, subject, rules);
+}
+
+static void
+begin(void)
+{
+	cluster_free(cluster);
+	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
+	put(&namespaces_watch, cluster, "{'metadata':{'name':'x'}}");
+	put(&namespaces_watch, cluster, "{'metadata':{'name':'y'}}");
+	put_pod("x", "a", 1, "{}");
+	put_pod("y", "b", 2, "{}");
+}
+
+static struct {
+	struct ctl_opinion opinions[2];
+	struct ctl_decider last;
+	struct reason why;
+} said;
+
+static void
+note_row(void *arg, uint32_t type, const void *row, size_t len)
+{
+	const struct ctl_opinion *opinion = row;
+
+	ATF_REQUIRE(ctl_valid(type, row, len));
+	if (type == CTL_OPINION)
+		said.opinions[opinion->ingress] = *opinion;
+	else if (type == CTL_DECIDER)
+		memcpy(&said.last, row, len);
+}
+
+/* Returns the verdict at the client. */
+static enum ctl_verdict
+ask(const char *server, uint16_t port)
+{
+	struct ctl_explain question = {
+	    "x/a", .port = port, .protocol = port == 0 ? 0 : IPPROTO_TCP};
+
+	memset(&said, 0, sizeof(said));
+	strlcpy(question.server, server, sizeof(question.server));
+	explain(cluster, &question, note_row, NULL, &said.why);
+	return (enum ctl_verdict)said.opinions[0].verdict;
+}
+
+/* Returns the name of the policy that decides. */
+static const char *
+decides(enum ctl_verdict verdict)
+{
+	ATF_CHECK_EQ(verdict, ask("y/b", 80));
+	return said.opinions[0].policy;
+}
+
+ATF_TC_WITHOUT_HEAD(order);
+ATF_TC_BODY(order, tc)
+{
+	begin();
+	put_policy("base", "Baseline", 0, ALL, RULE("Deny", ALL));
+	ATF_CHECK_STREQ("base", decides(CTL_VERDICT_DENIED));
+	put(&policies_watch, cluster,
+	    "{'metadata':{'namespace':'x','name':'p'},'spec':{'egress':[{}]}}");
+	ATF_CHECK_STREQ("x/p", decides(CTL_VERDICT_ADMITTED));
+	put_policy("m", "Admin", 10, ALL, RULE("Deny", ALL));
+	put_policy("n", "Admin", 10, ALL, RULE("Accept", ALL));
+	ATF_CHECK_STREQ("m", decides(CTL_VERDICT_DENIED));
+	put_policy("n", "Admin", 9, ALL, RULE("Accept", ALL));
+	ATF_CHECK_STREQ("n", decides(CTL_VERDICT_ADMITTED));
+	put_policy("z", "Admin", 1, ALL,
+	    RULE("Deny",
+		"{'networks':['10.9.0.0/16']}") ",{'name':'on','action':'Pass','to':[" ALL
+						"]}");
+	ATF_CHECK_STREQ("x/p", decides(CTL_VERDICT_ADMITTED));
+	ATF_CHECK(said.last.action == CTL_PASS && said.last.rule == 2);
+	ATF_CHECK_STREQ("on", said.last.name);
+	ATF_CHECK(tiers_doubted(cluster) == NULL);
+}
+
+/* Each of these is the rest of a rule, after its action. */
+static const char *const unknown[] = {
+    "'to':[{}]",
+    "'to':[]",
+    "'to':7",
+    "'from':[" ALL "]",
+    "'to':[" ALL ",{'domainNames':['example.org']}]",
+    "'to':[{'namespaces':{},'networks':['0.0.0.0/0']}]",
+    "'to':[{'namespaces':null}]",
+    "'to':[{'namespaces':{'matchNames':['y']}}]",
+    "'to':[{'namespaces':{'matchExpressions':[{'key':'k','operator':'Gt'}]}}]",
+    "'to':[{'pods':{}}]",
+    "'to':[{'pods':{'podSelector':{},'serviceAccounts':['s']}}]",
+    "'to':[" ALL ",{'nodes':{'matchLabels':7}}]",
+    "'to':[{'networks':['0.0.0.0/0','10.0.0.0/33']}]",
+    "'to':[" ALL ",{'networks':[]}]",
+    "'to':[" ALL "],'ports':[{'port':81}]",
+    "'to':[" ALL "],'protocols':{}",
+    "'to':[" ALL "],'protocols':[{'icmp':{}}]",
+    "'to':[" ALL "],'protocols':[{'tcp':{}}]",
+    "'to':[" ALL "],'protocols':[" TCP("{'number':80,'flags':1}") "]",
+    "'to':[" ALL "],'protocols':[" TCP("{'number':0}") "]",
+    "'to':[" ALL "],'protocols':[" TCP("{'number':65616}") "]",
+    "'to':[" ALL "],'protocols':[" TCP("{'range':{'start':9,'end':8}}") "]",
+    "'to':[" ALL "],'protocols':[{'destinationNamedPort':'" X16 X16 X16 X16
+    "'}]",
+};
+
+ATF_TC_WITHOUT_HEAD(unknown_rules);
+ATF_TC_BODY(unknown_rules, tc)
+{
+	static const char *const actions[] = {"Accept", "Deny", "Pass"};
+	char rule[256];
+
+	begin();
+	for (size_t i = 0; i < sizeof(unknown) / sizeof(unknown[0]) * 3; i++) {
+		snprintf(rule, sizeof(rule), "{'action':'%s',%s}",
+		    actions[i % 3], unknown[i / 3]);
+		put_policy("p", "Admin", 1, ALL, rule);
+		ATF_CHECK_MSG(ask("y/b", 80) ==
+			    (i % 3 == 0 ? CTL_VERDICT_NO_POLICY
+					: CTL_VERDICT_DENIED) &&
+			tiers_doubted(cluster) != NULL,
+		    "%s", rule);
+	}
+	put_policy(
+	    "p", "Admin", 1, ALL, RULE("Log", "{'networks':['10.9.0.0/16']}"));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("192.0.2.1", 80));
+	ATF_CHECK(said.last.doubt);
+	put(&tiers_watch, cluster,
+	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','priority':1,'subject':" ALL
+	    ",'ingress':[{'action':'Accept','from':[{'networks':['0.0.0.0/0']}]}]}}");
+	ATF_CHECK(tiers_doubted(cluster) != NULL);
+	/* The kubelet's probes go on, although everybody else is denied. */
+	put(&tiers_watch, cluster,
+	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','priority':1,'subject':" ALL
+	    ",'ingress':'all'}}");
+	put(&pods_watch, cluster,
+	    "{'metadata':{'namespace':'x','name':'node'},'spec':{'nodeName':'here','hostNetwork':true},'status':{'podIP':'10.77.0.1'}}");
+	ask("y/b", 80);
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, said.opinions[1].verdict);
+	explain(cluster, &(struct ctl_explain){"x/node", "y/b"}, note_row, NULL,
+	    &said.why);
+	ATF_CHECK_EQ(CTL_VERDICT_OWN_NODE, said.opinions[1].verdict);
+}
+
+#define LABELLED "{'pods':{'podSelector':{'matchLabels':{'k':'v'}}}}"
+#define OWNED "{'namespaces':{'matchLabels':{'k':'v'}}}"
+
+/* A policy that may apply accepts nothing, and denies in place of a Pass. */
+static void
+check_doubt(const char *tier, const char *subject, const char *peer)
+{
+	static const char *const actions[] = {"Accept", "Deny", "Pass"};
+	char rule[256];
+
+	for (size_t i = 0; i < 3; i++) {
+		snprintf(rule, sizeof(rule), "{'action':'%s','to':[%s]}",
+		    actions[i], peer);
+		put_policy("p", tier, 1, subject, rule);
+		ATF_CHECK_MSG(ask("y/b", 80) ==
+			(i == 0 ? CTL_VERDICT_NO_POLICY : CTL_VERDICT_DENIED),
+		    "%s %s", subject, rule);
+		ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("192.0.2.1", 80));
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(unknown_subjects_and_labels);
+ATF_TC_BODY(unknown_subjects_and_labels, tc)
+{
+	begin();
+	check_doubt("Admin", "{'serviceAccounts':{}}", ALL);
+	check_doubt("Platform", ALL, ALL);
+	ATF_CHECK_STREQ("p", tiers_doubted(cluster));
+	put(&tiers_watch, cluster,
+	    "{'metadata':{'name':'p'},'spec':{'tier':'Admin','subject':" ALL
+	    ",'egress':[" RULE("Accept", ALL) "]}}");
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("y/b", 80));
+	put_pod("x", "a", 1, "false");
+	check_doubt("Admin", LABELLED, ALL);
+	put_pod("y", "b", 2, "false");
+	check_doubt("Baseline", ALL, LABELLED);
+	put(&namespaces_watch, cluster, "{'metadata':{'name':'y','labels':7}}");
+	check_doubt("Admin", ALL, OWNED);
+	namespaces_watch.begin(cluster);
+	namespaces_watch.end(cluster);
+	check_doubt("Admin", OWNED, ALL);
+}
+
+static void
+put_node(struct nodes *nodes, const char *labels)
+{
+	ATF_CHECK_EQ(WATCH_CHANGED,
+	    put(&nodes_watch, nodes,
+		"{'metadata':{'name':'n','labels':%s,'annotations':{'" NODE_BRIDGE_ANNOTATION
+		"':'10.32.9.1'}},"
+		"'status':{'addresses':[{'type':'InternalIP','address':'10.77.0.1'},{'type':'ExternalIP','address':'192.0.2.9'},{'address':'n'}]}}",
+		labels));
+	ATF_REQUIRE(tiers_set_nodes(cluster, nodes));
+}
+
+ATF_TC_WITHOUT_HEAD(nodes);
+ATF_TC_BODY(nodes, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin();
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Deny", "{'nodes':{'matchLabels':{'k':'v'}}}"));
+	put_node(nodes, "{'k':'v'}");
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.77.0.1", 22));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("192.0.2.9", 22));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.32.9.1", 22));
+	put_node(nodes, "{'k':'w'}");
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.77.0.1", 22));
+	put_node(nodes, "7");
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.77.0.1", 22));
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Accept", "{'nodes':{'matchLabels':{'k':'v'}}}"));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.77.0.1", 22));
+	nodes_free(nodes);
+}
+
+ATF_TC_WITHOUT_HEAD(without_port);
+ATF_TC_BODY(without_port, tc)
+{
+	begin();
+	put_policy("p", "Admin", 1, ALL, RULE("Deny", ALL));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("y/b", 0));
+	put_policy("p", "Admin", 1, ALL,
+	    "{'action':'Deny','to':[" ALL
+	    "],'protocols':[" TCP("{'number':22}") "]}");
+	ask("y/b", 0);
+	ATF_CHECK_EQ(CAUSE_NEEDS_PORT, said.why.cause);
+}
+
+ATF_TC_WITHOUT_HEAD(too_many);
+ATF_TC_BODY(too_many, tc)
+{
+	char name[16];
+
+	begin();
+	for (int i = 0; i <= TIERED_MAX; i++) {
+		snprintf(name, sizeof(name), "p%d", i);
+		ATF_CHECK_EQ(i == TIERED_MAX,
+		    put_policy(name, "Admin", i, ALL, "") == WATCH_LEFT_OUT);
+	}
+	ATF_CHECK_EQ(WATCH_CHANGED, put_policy("p7", "Admin", 1, ALL, ""));
+}
+
+static struct policy_rules egress;
+
+static void
+note_rules(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const struct policy_rules *rules = data;
+
+	ATF_REQUIRE(policy_valid(type, data, len));
+	if (type == POLICY_RULES && rules->egress)
+		memcpy(&egress, data, len);
+}
+
+/* A namespace that needs too much room does not get to its pods' node. */
+ATF_TC_WITHOUT_HEAD(no_room);
+ATF_TC_BODY(no_room, tc)
+{
+	json_t *rules = json_array(), *policy;
+	struct compiler *compiler;
+	char names[64];
+	bool failed;
+
+	begin();
+	put_pod("y", "b", 2, "{'k':'v'}");
+	put_policy("p", "Admin", 1,
+	    "{'pods':{'podSelector':{'matchExpressions':[{'key':'k','operator':'DoesNotExist'}]}}}",
+	    RULE("Deny", "{'networks':['10.77.0.0/24']}"));
+	for (unsigned i = 0; i < 17000; i++)
+		json_array_append_new(rules,
+		    json_pack("{s:[{s:{s:o}}]}", "to", "ipBlock", "cidr",
+			json_sprintf("9.%u.%u.1/32", i / 256, i % 256)));
+	policy = json_pack("{s:{s:s, s:s}, s:{s:o}}", "metadata", "namespace",
+	    "x", "name", "large", "spec", "egress", rules);
+	policies_watch.put(cluster, policy);
+	json_decref(policy);
+	compiler = compiler_new(cluster, note_rules, NULL);
+	ATF_REQUIRE(compiler_run(compiler, &failed) != 0);
+	ATF_CHECK_STREQ("x", compiler_refused(compiler, names, sizeof(names)));
+	ATF_CHECK(egress.tiered && egress.n == 1);
+	ATF_CHECK(egress.rules[0].action == POLICY_DENY &&
+	    egress.rules[0].peers == 0);
+	ATF_CHECK_EQ(CTL_VERDICT_NO_ROOM, ask("x/a", 80));
+	/* Only a tiered chain may have such a rule. */
+	egress.tiered = 0;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &egress, policy_rules_len(1)));
+	egress.rules[0] = (struct policy_rule){.lower = 1};
+	ATF_CHECK(!policy_valid(POLICY_RULES, &egress, policy_rules_len(1)));
+	compiler_free(compiler);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, order);
+	ATF_TP_ADD_TC(tp, unknown_rules);
+	ATF_TP_ADD_TC(tp, unknown_subjects_and_labels);
+	ATF_TP_ADD_TC(tp, nodes);
+	ATF_TP_ADD_TC(tp, without_port);
+	ATF_TP_ADD_TC(tp, too_many);
+	ATF_TP_ADD_TC(tp, no_room);
+	return atf_no_error();
+}

@@ -1,0 +1,407 @@
+#include <string.h>
+
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/networks.h"
+#include "weaved/kube/policy/tier_spec.h"
+
+#define RULE_NAME_MAX 101 /* with NUL, bytes */
+
+/* The peers of a rule, or the subject. */
+struct peers {
+	struct draft pods, ipv4, ipv6;
+	bool maybe; /* include those whose labels are unknown */
+};
+
+struct node_list {
+	const struct cluster *cluster;
+	struct draft draft;
+};
+
+static bool has_only(const json_t *, const char *const *);
+static bool is_word(const json_t *, const char *, const char *);
+static struct term *strict_selector(struct terms *, json_t *);
+static bool pods_parse(const json_t *, struct peers *);
+static struct term *pods_finish(struct peers *);
+static void add_node(const struct node_info *, const char *, void *);
+static bool nodes_parse(struct cluster *, json_t *, struct peers *);
+static bool networks_list_parse(json_t *, struct peers *);
+static struct term *peer_list_parse(struct cluster *, const json_t *,
+    enum direction, bool, struct tier_spec *, bool *);
+static bool protocol_translate(json_t *, json_t *);
+static struct term *protocols_parse(struct terms *, json_t *, bool *);
+static struct term *rule_new(struct terms *, struct term *, struct term *,
+    const json_t *, struct tier_rule);
+static void rule_parse(struct cluster *, json_t *, enum direction, uint32_t,
+    struct tier_spec *, struct draft *);
+static void subject_parse(
+    struct terms *, const json_t *, bool, struct tier_spec *);
+
+/* Returns true for an object with no other keys than these. */
+static bool
+has_only(const json_t *object, const char *const *keys)
+{
+	size_t n = 0;
+
+	for (; *keys != NULL; keys++)
+		n += json_object_get(object, *keys) != NULL;
+	return json_is_object(object) && n == json_object_size(object);
+}
+
+#define HAS_ONLY(object, ...) \
+	has_only((object), (const char *const[]){__VA_ARGS__, NULL})
+
+static bool
+is_word(const json_t *object, const char *key, const char *word)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	return text != NULL && strcmp(text, word) == 0;
+}
+
+/* Like selector_parse(), but a missing selector or another key is unknown. */
+static struct term *
+strict_selector(struct terms *terms, json_t *json)
+{
+	return selector_parse(terms,
+	    HAS_ONLY(json, "matchLabels", "matchExpressions") ? json
+							      : json_false());
+}
+
+/* Adds an item with "namespaces" or "pods". Returns false if it is unknown. */
+static bool
+pods_parse(const json_t *item, struct peers *peers)
+{
+	json_t *pods = json_object_get(item, "pods");
+	json_t *namespaces = json_object_get(pods, "namespaceSelector");
+	struct terms *terms = peers->pods.terms;
+	struct draft draft = {terms};
+	struct term *peer;
+
+	if (json_object_size(item) != 1 ||
+	    (pods != NULL &&
+		!HAS_ONLY(pods, "namespaceSelector", "podSelector")))
+		return false;
+	if (pods == NULL)
+		namespaces = json_object_get(item, "namespaces");
+	draft_add(&draft,
+	    pods != NULL && namespaces == NULL
+		? selector_parse(terms, NULL)
+		: strict_selector(terms, namespaces));
+	draft_add(&draft,
+	    pods == NULL
+		? selector_parse(terms, NULL)
+		: strict_selector(terms, json_object_get(pods, "podSelector")));
+	peer = draft_finish(&draft, TERM_PEER);
+	if (peer != NULL &&
+	    (labels_unknown(peer->parts[0]) ||
+		labels_unknown(peer->parts[1]))) {
+		term_drop(terms, peer);
+		return false;
+	}
+	draft_add(&peers->pods, peer);
+	return true;
+}
+
+static struct term *
+pods_finish(struct peers *peers)
+{
+	draft_sort(&peers->pods);
+	if (peers->maybe)
+		draft_add_data(&peers->pods, "?", 1);
+	return draft_finish(&peers->pods, TERM_PEERS);
+}
+
+/*
+ * Adds a TERM_NODE. The node's address in the overlay counts, too, because pods
+ * reach the same programs there.
+ */
+static void
+add_node(const struct node_info *info, const char *detail, void *arg)
+{
+	json_t *json = json_loads(detail, 0, NULL), *entry;
+	struct node_list *list = arg;
+	struct draft node = {list->draft.terms};
+	struct ipnet twin = twin_of(&list->cluster->twins, info->bridge, 32);
+	struct ipaddr addr = ipaddr_from_ipv4(info->bridge);
+	size_t i;
+
+	draft_add(
+	    &node, labels_parse(node.terms, json_object_get(json, "labels")));
+	if (info->bridge != 0)
+		draft_add_data(&node, &addr, sizeof(addr));
+	if (info->bridge != 0 && twin.family != 0)
+		draft_add_data(&node, twin.bytes, sizeof(addr));
+	json_array_foreach(json_object_get(json, "addresses"), i, entry)
+		if (ipaddr_parse(json_string_value(entry), &addr))
+			draft_add_data(&node, &addr, sizeof(addr));
+	node.failed |= json == NULL;
+	draft_add(&list->draft, draft_finish(&node, TERM_NODE));
+	json_decref(json);
+}
+
+/* Adds the addresses of the nodes that the selector matches. */
+static bool
+nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
+{
+	struct term *selector = strict_selector(cluster->terms, json);
+	struct node_list list = {cluster, {cluster->terms}};
+	const bool known = selector == NULL || !labels_unknown(selector);
+
+	if (cluster->node_peers == NULL) {
+		if (cluster->nodes != NULL)
+			nodes_each_detail(cluster->nodes, add_node, &list);
+		cluster->node_peers = draft_finish(&list.draft, TERM_NODES);
+	}
+	peers->ipv4.failed |= selector == NULL || cluster->node_peers == NULL;
+	for (uint32_t i = 0;
+	     !peers->ipv4.failed && i < cluster->node_peers->nparts; i++) {
+		const struct term *node = cluster->node_peers->parts[i];
+		const struct ipaddr *addrs = term_data(node);
+
+		if (selector->nparts > 0 &&
+		    !(labels_unknown(node->parts[0])
+			    ? peers->maybe
+			    : selector_matches(selector, node->parts[0])))
+			continue;
+		for (size_t j = 0; j < node->len / sizeof(*addrs); j++)
+			networks_add(ipaddr_is_ipv4(addrs[j]) ? &peers->ipv4
+							      : &peers->ipv6,
+			    addrs[j], addrs[j]);
+	}
+	term_drop(cluster->terms, selector);
+	return known;
+}
+
+static bool
+networks_list_parse(json_t *list, struct peers *peers)
+{
+	bool known = json_array_size(list) > 0;
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		json_t *block =
+		    json_pack("{s:O}", "cidr", json_array_get(list, i));
+		size_t before = peers->ipv4.len + peers->ipv6.len;
+
+		networks_parse(block, &peers->ipv4, &peers->ipv6);
+		known &= peers->ipv4.len + peers->ipv6.len > before;
+		json_decref(block);
+	}
+	return known;
+}
+
+/* Reads "from" or "to". Clears *known unless all of it is understood. */
+static struct term *
+peer_list_parse(struct cluster *cluster, const json_t *list,
+    enum direction direction, bool maybe, struct tier_spec *spec, bool *known)
+{
+	struct terms *terms = cluster->terms;
+	struct peers peers = {{terms}, {terms}, {terms}, maybe};
+	struct draft all = {terms};
+	json_t *value;
+
+	*known &= json_array_size(list) > 0;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *item = json_array_get(list, i);
+		bool addresses =
+		    direction == EGRESS && json_object_size(item) == 1;
+
+		if (addresses &&
+		    (value = json_object_get(item, "nodes")) != NULL) {
+			spec->names_nodes = true;
+			*known &= nodes_parse(cluster, value, &peers);
+		} else if (addresses &&
+		    (value = json_object_get(item, "networks")) != NULL)
+			*known &= networks_list_parse(value, &peers);
+		else
+			*known &= pods_parse(item, &peers);
+	}
+	if (peers.pods.nparts > 0 || peers.pods.failed)
+		draft_add(&all, pods_finish(&peers));
+	if (peers.ipv4.len > 0 || peers.ipv4.failed)
+		draft_add(&all, networks_finish(&peers.ipv4, TERM_NETWORKS));
+	if (peers.ipv6.len > 0 || peers.ipv6.failed)
+		draft_add(&all, networks_finish(&peers.ipv6, TERM_NETWORKS6));
+	return draft_finish(&all, TERM_PEER_LIST);
+}
+
+/*
+ * Appends an item of "protocols" as the "ports" of a NetworkPolicy. Returns
+ * false if it is not understood.
+ */
+static bool
+protocol_translate(json_t *item, json_t *ports)
+{
+	static const char *const names[][2] = {
+	    {"tcp", "TCP"}, {"udp", "UDP"}, {"sctp", "SCTP"}};
+	const size_t before = json_array_size(ports);
+	json_int_t first, last;
+	const char *name;
+
+	for (size_t i = 0; i < 3; i++) {
+		if (json_unpack_ex(item, NULL, JSON_STRICT, "{s:s}",
+			"destinationNamedPort", &name) == 0 &&
+		    strlen(name) < PORT_NAME_MAX) {
+			json_array_append_new(ports,
+			    json_pack("{s:s, s:s}", "protocol", names[i][1],
+				"port", name));
+			continue;
+		}
+		if (json_unpack_ex(item, NULL, JSON_STRICT, "{s:{s:{s:I}}}",
+			names[i][0], "destinationPort", "number", &first) == 0)
+			last = first;
+		else if (json_unpack_ex(item, NULL, JSON_STRICT,
+			     "{s:{s:{s:{s:I, s:I}}}}", names[i][0],
+			     "destinationPort", "range", "start", &first, "end",
+			     &last) != 0)
+			continue;
+		if (first > 0 && first <= last && last <= UINT16_MAX)
+			json_array_append_new(ports,
+			    json_pack("{s:s, s:I, s:I}", "protocol",
+				names[i][1], "port", first, "endPort", last));
+	}
+	return json_array_size(ports) > before;
+}
+
+static struct term *
+protocols_parse(struct terms *terms, json_t *list, bool *known)
+{
+	json_t *ports = json_array();
+	struct term *term;
+
+	*known &= list == NULL || json_is_null(list) || json_is_array(list);
+	for (size_t i = 0; i < json_array_size(list); i++)
+		*known &= protocol_translate(json_array_get(list, i), ports);
+	term = spec_ports(terms, ports);
+	json_decref(ports);
+	return term;
+}
+
+/* Takes over the references to "peers" and "ports". */
+static struct term *
+rule_new(struct terms *terms, struct term *peers, struct term *ports,
+    const json_t *json, struct tier_rule data)
+{
+	const char *given = json_string_value(json_object_get(json, "name"));
+	struct draft rule = {terms};
+	char name[RULE_NAME_MAX];
+
+	strlcpy(name, given == NULL ? "" : given, sizeof(name));
+	draft_add(&rule, peers);
+	draft_add(&rule, ports);
+	draft_add(&rule, term_text(terms, name));
+	draft_add_data(&rule, &data, sizeof(data));
+	return draft_finish(&rule, TERM_RULE);
+}
+
+/*
+ * A Deny or Pass that is not understood denies everything, as the API demands.
+ * Only the pod's node still gets in, for the kubelet's probes.
+ */
+static void
+rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
+    uint32_t number, struct tier_spec *spec, struct draft *rules)
+{
+	const char *field = direction == INGRESS ? "from" : "to";
+	const json_t *list = json_object_get(json, field);
+	const bool accept = is_word(json, "action", "Accept");
+	const bool pass = is_word(json, "action", "Pass");
+	const bool deny = is_word(json, "action", "Deny");
+	bool known = (accept || pass || deny) &&
+	    HAS_ONLY(json, "name", "action", "protocols", field);
+	struct terms *terms = cluster->terms;
+	struct term *ports =
+	    protocols_parse(terms, json_object_get(json, "protocols"), &known);
+	struct term *peers =
+	    peer_list_parse(cluster, list, direction, deny, spec, &known);
+	struct tier_rule data = {
+	    {POLICY_DENY, spec->baseline}, 1, !known || pass, number};
+
+	if (known && !deny) {
+		draft_add(rules,
+		    rule_new(terms, peers, term_keep(ports), json,
+			(struct tier_rule){
+			    {accept ? POLICY_ACCEPT : POLICY_PASS,
+				spec->baseline},
+			    .number = number}));
+		peers = accept ? NULL
+			       : peer_list_parse(cluster, list, direction, true,
+				     spec, &known);
+	}
+	if (known && !accept) {
+		draft_add(rules, rule_new(terms, peers, ports, json, data));
+		return;
+	}
+	term_drop(terms, peers);
+	term_drop(terms, ports);
+	spec->doubted |= !known;
+	if (accept)
+		return;
+	if (direction == INGRESS)
+		data.row.action = POLICY_REFUSE;
+	draft_add(rules,
+	    rule_new(terms, spec_peers(terms, NULL, NULL),
+		spec_ports(terms, NULL), json, data));
+}
+
+/* Unless "placed" is true, the policy certainly applies to no pod. */
+static void
+subject_parse(struct terms *terms, const json_t *json, bool placed,
+    struct tier_spec *spec)
+{
+	struct peers sure = {{terms}}, maybe = {{terms}, .maybe = true};
+	json_t *all = json_pack("{s:{}}", "namespaces");
+
+	if (!pods_parse(json, &maybe)) {
+		maybe.pods.failed |= !pods_parse(all, &maybe);
+		placed = false;
+	}
+	if (placed)
+		pods_parse(json, &sure);
+	spec->doubted |= !placed;
+	spec->sure = pods_finish(&sure);
+	spec->maybe = pods_finish(&maybe);
+	json_decref(all);
+}
+
+/* With an unknown tier or priority, the policy comes first and only denies. */
+bool
+tier_spec_parse(struct cluster *cluster, json_t *json, struct tier_spec *spec)
+{
+	const json_t *priority = json_object_get(json, "priority");
+	const bool baseline = is_word(json, "tier", "Baseline");
+	const bool placed = json_is_integer(priority) &&
+	    (baseline || is_word(json, "tier", "Admin"));
+	bool good;
+
+	*spec = (struct tier_spec){.baseline = baseline,
+	    .priority = placed ? json_integer_value(priority) : -1};
+	subject_parse(
+	    cluster->terms, json_object_get(json, "subject"), placed, spec);
+	good = spec->sure != NULL && spec->maybe != NULL;
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		json_t *list =
+		    json_object_get(json, i == INGRESS ? "ingress" : "egress");
+		struct draft rules = {cluster->terms};
+
+		if (list != NULL && !json_is_null(list) && !json_is_array(list))
+			rule_parse(cluster, NULL, i, 1, spec, &rules);
+		for (uint32_t j = 0; j < json_array_size(list); j++)
+			rule_parse(cluster, json_array_get(list, j), i, j + 1,
+			    spec, &rules);
+		spec->rules[i] = draft_finish(&rules, TERM_RULES);
+		good &= spec->rules[i] != NULL;
+	}
+	if (!good)
+		tier_spec_clear(cluster->terms, spec);
+	return good;
+}
+
+void
+tier_spec_clear(struct terms *terms, struct tier_spec *spec)
+{
+	term_drop(terms, spec->sure);
+	term_drop(terms, spec->maybe);
+	for (enum direction i = 0; i < DIRECTIONS; i++)
+		term_drop(terms, spec->rules[i]);
+}

@@ -1,0 +1,43 @@
+/*
+ * What a ClusterNetworkPolicy demands, as the terms of spec.h.
+ *
+ * What is unknown must never open anything: the labels of a pod or namespace,
+ * or a part of the policy. So Accept and Pass apply only if they certainly
+ * match. Deny applies if it may match, and so does a Deny that follows each
+ * Pass. A rule of the policy thus becomes no, one or two TERM_RULEs.
+ */
+#ifndef KUBE_POLICY_TIER_SPEC_H
+#define KUBE_POLICY_TIER_SPEC_H
+
+#include "weaved/kube/policy/cluster.h"
+
+/* The data of a TERM_RULE. Its third part is the rule's name, a TERM_TEXT. */
+struct tier_rule {
+	struct row_action row;
+	uint8_t guards; /* 1: it applies also if the subject is in doubt */
+	uint8_t doubt; /* 1: it denies only because something is unknown */
+	uint32_t number; /* of the policy's rule, counted from 1 */
+};
+
+struct tier_spec {
+	bool baseline; /* the tier; otherwise Admin */
+	bool doubted; /* a part of the policy is not understood */
+	bool names_nodes;
+	json_int_t priority;
+	/* TERM_PEERS: the pods that the subject selects, certainly or maybe */
+	struct term *sure, *maybe;
+	struct term *rules[DIRECTIONS]; /* TERM_RULES */
+};
+
+/* Reads the field "spec". Returns false if there is no memory. */
+bool tier_spec_parse(
+    struct cluster *cluster, json_t *json, struct tier_spec *spec);
+void tier_spec_clear(struct terms *terms, struct tier_spec *spec);
+
+static inline const struct tier_rule *
+tier_rule(const struct term *rule)
+{
+	return term_data(rule);
+}
+
+#endif
