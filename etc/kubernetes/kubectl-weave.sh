@@ -9,6 +9,7 @@ set -eu
 PARALLEL=16 # nodes that are asked at the same time
 ANSWER_SECONDS=60 # for one command in a pod
 START_SECONDS=${KUBECTL_WEAVE_WAIT:-120} # for pods to start
+CLUSTER_POLICIES=clusternetworkpolicies.policy.networking.k8s.io
 
 usage() {
 	cat <<-END
@@ -225,6 +226,8 @@ command_status() {
 command_doctor() {
 	find_nodes
 	ask_nodes 'weavectl -j doctor;'
+	# Most clusters do not have this kind.
+	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
 	query 'def told($result): .doctor.Checks[]? | select(.Result == $result) |
 		(.Peer // "" | if . == "" then ""
 		else "to \((sub(".* at "; "") | node_at) // .): " end) +
@@ -232,10 +235,14 @@ command_doctor() {
 	    (findings(absence, told("problem"), cleartext, guard_findings, pods_network,
 		(select(any(.connections[]?; (.Cause // "" | test("^password mismatch")) and peer_node)) |
 		    "nodes have different passwords; run: kubectl weave rotate-key finish"),
+		(select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
+		    "the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
+		    "this version with policies=true, and their API version v1alpha2"),
 		(select(.status and .doctor == null) | "weavectl doctor did not answer")) |
 	    if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
 	    else "problem  " + grouped end),
-	    (findings(told("note")) | "note     " + grouped)' >"$work/doctor"
+	    (findings(told("note")) | "note     " + grouped)' \
+	    --argjson tiers "${tiers:-false}" >"$work/doctor"
 	cat "$work/doctor"
 	! grep -q '^problem' "$work/doctor"
 }
@@ -539,6 +546,7 @@ command_report() {	# [file]
 	report_objects peers -n kube-system configmap weave-net
 	report_objects events -n kube-system events
 	report_objects policies -A networkpolicies
+	report_objects cluster-policies $CLUSTER_POLICIES
 	for_each "$work/daemons" report_node
 	(umask 077 && tar -C "$work" -czf - weave-report >"$archive")
 	echo "wrote $archive; it has names and addresses of nodes and pods, but no password"

@@ -255,6 +255,28 @@ step_pod() {
 	kubectl delete pod/self service/self >/dev/null
 }
 
+# The operator's Deny holds against a NetworkPolicy that allows everything. The
+# kind is defined while the daemons run.
+step_cluster_policy() {
+	local address fetch
+	pod server 2 "$image" 'touch /tmp/file; httpd -f -p 80 -h /tmp'
+	pod client 1 "$image" 'sleep 3600'
+	address=$(kubectl get pod server -o 'jsonpath={.status.podIP}')
+	[[ $address != *:* ]] || address=[$address]
+	fetch=(kubectl exec client -- timeout 3 wget -q --spider "http://$address/file")
+	eventually 60 "${fetch[@]}"
+	# The first attempt defines the kind.
+	eventually 60 kubectl apply -f regress/cluster/tiers.yaml
+	eventually 90 prints 'terminated with exit code' "${fetch[@]}"
+	eventually 60 prints 'refused by .*cluster policy no-web, tier Admin' \
+	    kubectl weave --node node2 policy explain default/client default/server:80
+	eventually 60 kubectl weave doctor
+	kubectl delete crd clusternetworkpolicies.policy.networking.k8s.io >/dev/null
+	eventually 60 "${fetch[@]}"
+	kubectl delete pod/server pod/client networkpolicy/open >/dev/null
+	eventually 60 kubectl weave status
+}
+
 # What guides for Weave Net tell people to type.
 step_guides() {
 	local n
@@ -538,9 +560,9 @@ finish() {
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
-	set -- start validation missing_secret install rights pod guides report \
-	    leftover read_only rotation rotate_key rollback secret_first set_env \
-	    udp_blocked settings wrong_password reboot cleartext
+	set -- start validation missing_secret install rights pod cluster_policy \
+	    guides report leftover read_only rotation rotate_key rollback secret_first \
+	    set_env udp_blocked settings wrong_password reboot cleartext
 	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart k3s cluster_cidr
 fi
 rm -rf "$work/failed"

@@ -56,7 +56,7 @@ wellformed_body() {
 	    docs['ClusterRoleBinding']['roleRef']['name']]"
 	# The daemon may access only nodes, what network policies need, and its
 	# one ConfigMap.
-	says "nodes pods list watch, nodes/status patch, namespaces list watch, networkpolicies list watch" \
+	says "nodes pods list watch, nodes/status patch, namespaces list watch, networkpolicies list watch, clusternetworkpolicies list watch" \
 	    "', '.join(' '.join(r['resources'] + r['verbs']) for r in docs['ClusterRole']['rules'])"
 	says "[(['configmaps'], ['get', 'update'], ['weave-net']), (['configmaps'], ['create'], None)]" "[(r['resources'], r['verbs'], r.get('resourceNames'))
 	    for r in docs['Role']['rules']]"

@@ -36,6 +36,7 @@ cluster() {
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
 	*'get '*configmap*) cat map.json ;;
+	*'get cluster'*) cat tiers.json ;;
 	*'get '*) echo '{"items": []}' ;;
 	*'-j status'*) cat "$pod.status" "$pod.connections" "$pod.doctor" ;;
 	*logs*) [ ! -e "$pod.log" ] || cat "$pod.log" ;;
@@ -109,6 +110,17 @@ pods_network_body() {
 	weave_says 1 '^problem  b: the CNI configuration' doctor
 }
 
+atf_test_case cluster_policies
+cluster_policies_body() {
+	cluster
+	echo '{"items": []}' >tiers.json
+	weave_says 0 'no problem found' doctor
+	echo '{"items": [{}]}' >tiers.json
+	change a.status '.Policy = {ClusterPolicies: {Admin: 0, Baseline: 1}}'
+	change b.status '.Policy = {ClusterPolicies: {Admin: 0, Baseline: 0}}'
+	weave_says 1 '^problem  b, c: the ClusterNetworkPolicies are not in force' doctor
+}
+
 # A node that does not answer is named, and the others are shown.
 atf_test_case down
 down_body() {
@@ -168,6 +180,7 @@ atf_init_test_cases() {
 	atf_add_test_case healthy
 	atf_add_test_case faults
 	atf_add_test_case pods_network
+	atf_add_test_case cluster_policies
 	atf_add_test_case down
 	atf_add_test_case report
 	atf_add_test_case arguments
