@@ -94,6 +94,7 @@ ATF_TC_BODY(missing_twice, tc)
 	residents_begin(residents, now);
 	put("b", "{}");
 	residents_end(residents);
+	ATF_CHECK_EQ(now + RESIDENTS_SOON_MS, residents_due(residents));
 	ATF_CHECK_STREQ("x/a (fd00::7)", survey("", ""));
 	ATF_CHECK_STREQ("x/a (fd00::7) and 1 more", survey("", ""));
 	/* With another address, the pod may be on our network now. */
