@@ -256,6 +256,7 @@ ATF_TC_BODY(forged, tc)
 	make_key(2, conf.set.leaders[conf.set.nleaders++]);
 	say(leader, evict(3, 2));
 	ATF_CHECK(!hosts_closed() && pinned(2) && pinned(3));
+	ATF_CHECK_EQ_MSG(0, leader->sent, "nothing was passed on");
 	say(leader, evict(2, 3));
 	ATF_CHECK(hosts_closed() && pinned(2) && !pinned(3));
 }
