@@ -397,7 +397,7 @@ ATF_TC_BODY(version, tc)
 	    "control protocol 1, weaved 9.0 speaks 3");
 	check_open(serve_other_hello, PATIENCE_MS,
 	    "weaved speaks control "
-	    "protocol 4, weavectl " VERSION " speaks 3; upgrade the older one");
+	    "protocol 5, weavectl " VERSION " speaks 4; upgrade the older one");
 }
 
 ATF_TC_WITHOUT_HEAD(old_daemon);
