@@ -82,6 +82,9 @@ bool ip_ask(struct call *call, uint32_t request, const void *data, size_t len,
 /* policy.c: what network policies and the guard do */
 command_run policy_guard, policy_explain, policy_denied;
 
+/* flows.c */
+command_run flows_show, flows_try;
+
 /*
  * claim.c: claims the addresses of pods that run already, before IPAM gives
  * them to others. The container runtime keeps these addresses in the results of

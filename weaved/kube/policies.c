@@ -8,6 +8,7 @@
 #include "weaved/kube/policies.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/recorder.h"
 
 /*
  * While this many messages wait in the pipe to the netcfg process, the enforcer
@@ -72,6 +73,7 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH(IMSG_EXPLAIN, struct ctl_explain, handle_explain),
     DISPATCH(IMSG_POD, struct ctl_pod, handle_pod),
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
+    DISPATCH(IMSG_FLOWS, struct ctl_flows, recorder_handle_request),
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
@@ -86,6 +88,7 @@ policies_init(void (*warn)(struct reason *))
 	policies.warn = warn;
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
+	recorder_init(&policies.service, policies_settle);
 }
 
 void
@@ -97,6 +100,7 @@ policies_start(
 	    NULL)
 		no_memory(NULL);
 	enforcer_set_twins(policies.enforcer, twins);
+	recorder_start(policies.enforcer);
 	policies_nodes_changed();
 }
 
@@ -164,6 +168,7 @@ static void
 netcfg_gone(enum pipe_end end)
 {
 	policies.connected = false;
+	recorder_connected(false);
 	denied_end(REASON(POLICIES_READING));
 	if (policies.enforcer != NULL)
 		enforcer_disconnected(policies.enforcer);
@@ -186,13 +191,17 @@ netcfg_answer(uint32_t type, const void *data)
 		memcpy(&policies.netcfg, data, sizeof(policies.netcfg));
 		if (policies.netcfg.tiered)
 			enforcer_expect_tiers(policies.enforcer);
-		if (!policies.connected)
+		if (!policies.connected) {
 			enforcer_connected(policies.enforcer, proc_now());
+			recorder_connected(true);
+		}
 		policies.connected = true;
 	} else if (type == POLICY_DENIED)
 		denied_row(data);
 	else if (type == POLICY_DENIED_END)
 		denied_end(REASON(NONE));
+	else if (type == POLICY_SEEN || type == POLICY_SEEN_END)
+		recorder_hear(type, data);
 	policies_settle();
 }
 

@@ -224,6 +224,8 @@ pod_unclaim(struct cluster *cluster, struct pod *pod)
 
 	if (pod->address == NULL)
 		return;
+	if (cluster->unclaims != NULL)
+		cluster->unclaims(pod);
 	link = &pod->address->claims;
 	while (*link != pod)
 		link = &(*link)->next_claim;

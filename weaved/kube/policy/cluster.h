@@ -179,6 +179,9 @@ struct cluster {
 	size_t nplaces;
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */
+	bool wants_all; /* read those pods even without a policy */
+	/* if not NULL, is called before a pod loses its address */
+	void (*unclaims)(const struct pod *);
 	size_t nnamespaces;
 	size_t npolicies;
 	uint32_t pods_round;

@@ -248,7 +248,7 @@ enforcer_select(struct enforcer *enforcer, uint64_t now)
 	return next;
 }
 
-const struct cluster *
+struct cluster *
 enforcer_cluster(const struct enforcer *enforcer)
 {
 	return enforcer->cluster;

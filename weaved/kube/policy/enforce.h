@@ -132,6 +132,6 @@ bool enforcer_describe_tiers(const struct enforcer *enforcer,
     struct ctl_tiers *tiers, struct reason *forbidden, struct reason *doubted);
 /* Returns true once all lists of objects have been read from the API server. */
 bool enforcer_synced(const struct enforcer *enforcer);
-const struct cluster *enforcer_cluster(const struct enforcer *enforcer);
+struct cluster *enforcer_cluster(const struct enforcer *enforcer);
 
 #endif

@@ -36,7 +36,7 @@ uint64_t
 scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
     size_t nodes, uint64_t now)
 {
-	if (needs_all(cluster) == scope->all)
+	if ((needs_all(cluster) || cluster->wants_all) == scope->all)
 		scope->change_at = 0;
 	else if (scope->change_at == 0 && scope->all)
 		scope->change_at = now + SCOPE_LINGER_MS;
@@ -49,7 +49,9 @@ scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
 		scope->change_at = 0;
 		scope->all = !scope->all;
 		log_info("%s",
-		    scope->all
+		    cluster->wants_all
+			? "flows are recorded; reading the pods of all nodes"
+			: scope->all
 			? "there are network policies; reading the pods of all nodes"
 			: "there is no network policy any more; reading only "
 			  "the pods of this node");

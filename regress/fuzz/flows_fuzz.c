@@ -1,0 +1,74 @@
+/*
+ * A saved record of flows, then a zero byte, then a file for "policy try". Each
+ * line of an answer must be JSON, and a record that loads must load again after
+ * it has been saved.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/kube/policy/trial.h"
+
+#define NOW 1800000000
+
+int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
+
+static void
+require(bool good)
+{
+	if (!good)
+		abort();
+}
+
+static void
+try(struct flows *flows, const char *file, size_t size)
+{
+	char *text, *rest, *line;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+
+	trial_run(flows, file, size, NOW, out);
+	require(fclose(out) == 0);
+	for (rest = text; (line = strsep(&rest, "\n")), rest != NULL;) {
+		json_t *object = json_loads(line, 0, NULL);
+
+		require(json_is_object(object));
+		json_decref(object);
+	}
+	free(text);
+}
+
+static void
+save_and_load(struct flows *flows)
+{
+	struct flows *again = flows_new(flows->cluster, NOW);
+	char *text;
+	size_t len;
+	FILE *out = open_memstream(&text, &len);
+
+	flows_save(flows, out);
+	require(fclose(out) == 0 && flows_load(again, text, len));
+	flows_free(again);
+	free(text);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+	const char *text = (const char *)data;
+	const size_t len = size == 0 ? 0 : strnlen(text, size);
+	struct cluster *cluster = cluster_new("here");
+	struct flows *flows = flows_new(cluster, NOW);
+
+	log_set_level(LOGLEVEL_ERROR);
+	if (flows_load(flows, text, len)) {
+		try(flows, NULL, 0);
+		if (len < size)
+			try(flows, text + len + 1, size - len - 1);
+		save_and_load(flows);
+		flows_expire(flows, NOW);
+	}
+	flows_free(flows);
+	cluster_free(cluster);
+	return 0;
+}

@@ -1,0 +1,280 @@
+/*
+ * The record of flows on a real daemon, and "policy try". Host 1 is the API
+ * server. Pod i has the label app=pI, and talks by UDP.
+ */
+#include <arpa/inet.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/cni.h"
+#include "regress/lib/kubeapi.h"
+#include "regress/lib/random_policies.h"
+#include "regress/lib/traffic.h"
+
+#define PODS 4
+#define PORTS 2 /* 80 and 81 */
+#define SEEDS 12
+#define TABLE "inet weaved-weave-network-flows"
+
+static struct kubeapi *api;
+static struct host *host;
+static struct pod *pods[PODS];
+static int servers[PODS][PORTS];
+static char output[65536], conf[256];
+
+static int
+ctl(const char *command)
+{
+	return host_ctl(host, output, sizeof(output), command);
+}
+
+static bool
+says(const char *command, const char *text)
+{
+	return ctl(command) == 0 && strstr(output, text) != NULL;
+}
+
+static void
+put_pod(const char *name, json_t *labels, const char *address)
+{
+	objects_put(kubeapi_objects(api), "pods",
+	    json_pack(
+		"{s:{s:s, s:s, s:O}, s:{s:s, s:[{s:[{s:s, s:s, s:i}]}]}, s:{s:s}}",
+		"metadata", "namespace", "shop", "name", name, "labels", labels,
+		"spec", "nodeName", "host2", "containers", "ports", "name",
+		"web", "protocol", "UDP", "containerPort", 80, "status",
+		"podIP", address));
+}
+
+static void
+add_pod(int i)
+{
+	json_t *labels = random_labels();
+	char name[8];
+
+	snprintf(name, sizeof(name), "p%d", i);
+	json_object_set_new(labels, "app", json_string(name));
+	put_pod(name, labels, "");
+	pods[i] = cni_pod_with(host, name, "shop", name, CNI_CONF);
+	put_pod(name, labels, pods[i]->address);
+	json_decref(labels);
+	for (int j = 0; j < PORTS; j++) {
+		const struct sockaddr_in6 any = {
+		    AF_INET6, htons((uint16_t)(80 + j))};
+
+		servers[i][j] = traffic_socket(
+		    host->net, pods[i]->ns, AF_INET6, SOCK_DGRAM, 0);
+		ATF_REQUIRE(bind(servers[i][j], (const struct sockaddr *)&any,
+				sizeof(any)) == 0);
+	}
+}
+
+static void
+begin(void)
+{
+	struct net *net = net_new(NET_PLAIN);
+
+	api = kubeapi_new(net_host(net));
+	host = net_host(net);
+	kubeapi_option(api, host);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "ipalloc-range", "10.32.0.0/24,fd00:32::/64");
+	snprintf(conf, sizeof(conf), "%s/flows.conf", host->directory);
+	net_write_file(conf, "flows: yes\n");
+	host->file = conf;
+	net_run(host->ns, "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
+	kubeapi_node(api, "host2", host->address);
+	objects_put(kubeapi_objects(api), "namespaces",
+	    json_pack("{s:{s:s}}", "metadata", "name", "shop"));
+	host_start(host);
+	random_seed(1);
+	for (int i = 0; i < PODS; i++)
+		add_pod(i);
+	NET_WAIT(30, says("flows", "Recorded for"));
+}
+
+/* Sends one datagram on a new connection. Returns true if it arrives. */
+static bool
+talks(int from, int to, int port, bool ipv6, bool expected)
+{
+	struct sockaddr_in6 server = {AF_INET6, htons((uint16_t)(80 + port))};
+	struct pollfd ready = {servers[to][port], POLLIN};
+	int s =
+	    traffic_socket(host->net, pods[from]->ns, AF_INET6, SOCK_DGRAM, 0);
+	char text[64];
+
+	snprintf(text, sizeof(text), "%s%s",
+	    ipv6 ? "fd00:32::" : "::ffff:", pods[to]->address);
+	ATF_REQUIRE(inet_pton(AF_INET6, text, &server.sin6_addr) == 1);
+	traffic_drain(ready.fd);
+	sendto(s, "x", 1, 0, (const struct sockaddr *)&server, sizeof(server));
+	close(s);
+	return poll(&ready, 1, expected ? 200 : 1) == 1;
+}
+
+/* Takes over "spec". */
+static json_t *
+policy(json_t *spec)
+{
+	return json_pack("{s:s, s:s, s:{s:s, s:s}, s:o}", "apiVersion",
+	    "networking.k8s.io/v1", "kind", "NetworkPolicy", "metadata",
+	    "namespace", "shop", "name", "tried", "spec", spec);
+}
+
+static int
+try(const json_t *object, const char *option)
+{
+	char path[256], command[300];
+
+	snprintf(path, sizeof(path), "%s/tried.json", host->directory);
+	ATF_REQUIRE(json_dump_file(object, path, 0) == 0);
+	snprintf(command, sizeof(command), "%s policy try -f %s", option, path);
+	return ctl(command);
+}
+
+/* Returns true if exactly the flows that are not in the list pass. */
+static bool
+all_pass_but(const json_t *refused)
+{
+	bool stops[PODS][PODS][PORTS][2] = {0};
+	json_t *flow;
+	size_t n;
+
+	json_array_foreach(refused, n, flow) {
+		const char *client, *server;
+		int port, ipv6;
+
+		ATF_REQUIRE(json_unpack(flow, "{s:{s:s}, s:{s:s}, s:i, s:b}",
+				"Client", "Name", &client, "Server", "Name",
+				&server, "Port", &port, "IPv6", &ipv6) == 0);
+		ATF_REQUIRE(strncmp(client, "shop/p", 6) == 0 &&
+		    strncmp(server, "shop/p", 6) == 0);
+		stops[client[6] - '0'][server[6] - '0'][port - 80][ipv6] = true;
+	}
+	for (int i = 0; i < PODS * PODS * PORTS * 2; i++) {
+		const int from = i % PODS, to = i / PODS % PODS,
+			  port = i / PODS / PODS % PORTS;
+		const bool ipv6 = i >= PODS * PODS * PORTS;
+		const bool passes = !stops[from][to][port][ipv6];
+
+		if (from != to && talks(from, to, port, ipv6, passes) != passes)
+			return false;
+	}
+	return true;
+}
+
+/* When a random policy is applied, exactly the predicted flows stop. */
+ATF_TC_WITHOUT_HEAD(kernel_judges);
+ATF_TC_BODY(kernel_judges, tc)
+{
+	size_t stopped = 0;
+
+	begin();
+	for (uint32_t seed = 1; seed <= SEEDS; seed++) {
+		json_t *object, *answer, *refused;
+		int status;
+
+		random_seed(seed);
+		object = policy(random_spec());
+		NET_WAIT(
+		    30, says("policy", "Policies: 0\n") && all_pass_but(NULL));
+		status = try(object, "-j");
+		answer = json_loads(output, JSON_DISABLE_EOF_CHECK, NULL);
+		refused = json_object_get(answer, "Flows");
+		ATF_REQUIRE_MSG(refused != NULL, "%s", output);
+		ATF_REQUIRE_EQ(json_array_size(refused) > 0, status);
+		ATF_REQUIRE_EQ(PODS * (PODS - 1) * PORTS * 2,
+		    json_integer_value(json_object_get(answer, "Passing")));
+		printf("seed %u: %zu flows stop\n", seed,
+		    json_array_size(refused));
+		stopped += json_array_size(refused);
+		objects_put(kubeapi_objects(api), "networkpolicies", object);
+		NET_WAIT(30,
+		    says("policy", "Policies: 1,") && all_pass_but(refused));
+		objects_delete(
+		    kubeapi_objects(api), "networkpolicies", "shop", "tried");
+		json_decref(answer);
+	}
+	ATF_CHECK(stopped > 0);
+}
+
+ATF_TC_WITHOUT_HEAD(shown);
+ATF_TC_BODY(shown, tc)
+{
+	json_t *deny = policy(json_pack("{s:{}}", "podSelector"));
+
+	begin();
+	ATF_CHECK_EQ(2, try(deny, ""));
+	ATF_CHECK(strstr(output, "no flow of the namespace shop") != NULL);
+	NET_WAIT(30, pod_exchanges_tcp(pods[0], pods[1], 10));
+	/* A scan of closed ports leaves nothing. */
+	net_try(pods[2]->ns, "bash -c 'echo >/dev/tcp/%s/81' 2>/dev/null",
+	    pods[1]->address);
+	ATF_CHECK_MSG(
+	    says("flows -n shop", "shop/p0  shop/p1  7777/tcp"), "%s", output);
+	ATF_CHECK(strstr(output, "p2") == NULL);
+	ATF_CHECK(!says("flows -n other", "p0"));
+	ATF_CHECK_EQ(1, try(deny, ""));
+	ATF_CHECK_MSG(
+	    strstr(output, "would refuse  shop/p0 to shop/p1:7777/tcp") !=
+		    NULL &&
+		strstr(output,
+		    "no ingress rule allows it; isolated by shop/tried") !=
+		    NULL,
+	    "%s", output);
+	ATF_CHECK(pod_exchanges_tcp(pods[0], pods[1], 10));
+	ATF_CHECK_EQ(2, ctl("policy try -f /dev/null"));
+	ATF_CHECK_EQ(2, ctl("policy try -f /dev/zero"));
+	ATF_CHECK(strstr(output, "larger than 1 MiB") != NULL);
+
+	objects_put(kubeapi_objects(api), "networkpolicies", json_incref(deny));
+	NET_WAIT(30, !talks(3, 1, 0, false, true));
+	NET_WAIT(30,
+	    says("flows", "shop/p3  shop/p1  80/udp") &&
+		strstr(output, "allowed") == NULL);
+}
+
+/* The record outlives the daemon and the kernel's table. */
+ATF_TC_WITHOUT_HEAD(saved);
+ATF_TC_BODY(saved, tc)
+{
+	begin();
+	NET_WAIT(30, talks(0, 1, 0, false, true));
+	ATF_REQUIRE(says("flows", "shop/p0"));
+	NET_WAIT(90,
+	    net_try(host->ns, "grep -qs shop/p0 $(find %s -name flows)",
+		host->directory) == 0);
+	host_stop(host);
+	net_run(host->ns, "nft delete table " TABLE);
+	host_start(host);
+	NET_WAIT(30, says("flows", "shop/p0  shop/p1  80/udp"));
+
+	host_stop(host);
+	net_run(host->ns,
+	    "nft delete table " TABLE
+	    " && truncate -s -9 $(find %s -name flows)",
+	    host->directory);
+	host_start(host);
+	NET_WAIT(30, says("flows", "Recorded for"));
+	ATF_CHECK(strstr(output, "shop/p0") == NULL);
+	ATF_CHECK(host_log_has(host, "record of flows is damaged"));
+
+	net_write_file(conf, "flows: no\n");
+	ATF_REQUIRE_EQ(0, ctl("reload"));
+	NET_WAIT(30, ctl("flows") != 0);
+	NET_WAIT(30,
+	    net_try(host->ns,
+		"! nft list table " TABLE " >/dev/null 2>&1 && "
+		"test ! -s $(find %s -name flows)",
+		host->directory) == 0);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, kernel_judges);
+	ATF_TP_ADD_TC(tp, shown);
+	ATF_TP_ADD_TC(tp, saved);
+	return atf_no_error();
+}

@@ -1,0 +1,313 @@
+/* Commands that show who talks to whom, and try policies against that. */
+#include <sys/param.h>
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/ctl_flows.h"
+#include "common/output/text.h"
+#include "weavectl/command.h"
+
+#define ANSWER_MS 30000
+#define EXIT_WOULD_REFUSE 1
+#define EXIT_CANNOT_TELL 2
+
+static const char *take_text(void *, uint32_t, const void *, size_t);
+static json_t *parse_answer(char *);
+static json_t *ask(struct call *, const struct ctl_flows *);
+static json_int_t number(const json_t *, const char *);
+static const char *name_of(const json_t *, const char *, char[TEXT_CLEAN_MAX]);
+static bool touches(const json_t *, const char *);
+static void print_table(const json_t *);
+static bool print_losses(const json_t *, const char *, FILE *);
+static json_t *send_file(struct call *, const char *);
+static void print_refusal(const json_t *);
+static int conclude(json_t *, FILE *);
+
+static const char *
+take_text(void *file, uint32_t type, const void *row, size_t len)
+{
+	if (type == CTL_FLOWS_TEXT)
+		fputs(((const struct ctl_flows_text *)row)->text, file);
+	return NULL;
+}
+
+/* Returns the last line, with the others in it as "Flows". */
+static json_t *
+parse_answer(char *text)
+{
+	json_t *flows = json_array(), *last = json_object();
+	const char *line;
+
+	for (bool first = true;
+	     (line = strsep(&text, "\n")) != NULL && *line != '\0';
+	     first = false) {
+		if (first)
+			json_decref(last);
+		else
+			json_array_append_new(flows, last);
+		if ((last = json_loads(line, 0, NULL)) == NULL)
+			break;
+	}
+	if (json_object_set_new(last, "Flows", flows) == 0)
+		return last;
+	json_decref(last);
+	return json_pack("{s:s}", "Error", "weaved sent a malformed answer");
+}
+
+/* Complains and returns NULL on failure. */
+static json_t *
+ask(struct call *call, const struct ctl_flows *request)
+{
+	char why[CTLCLIENT_ERROR_MAX] = "no memory", clean[TEXT_CLEAN_MAX],
+	     *text = NULL;
+	const char *error = why;
+	json_t *answer = NULL;
+	size_t len;
+	FILE *file;
+	bool done;
+
+	if (call_link(call, ANSWER_MS) == NULL)
+		return NULL;
+	file = open_memstream(&text, &len);
+	done = file != NULL &&
+	    ctlclient_ask(call->link, CTL_FLOWS, request, sizeof(*request),
+		take_text, file, why) == 0;
+	if (file != NULL && fclose(file) == 0 && done &&
+	    (answer = parse_answer(text)) != NULL)
+		error = json_string_value(json_object_get(answer, "Error"));
+	free(text);
+	if (error == NULL)
+		return answer;
+	complain("%s", text_clean(error, clean));
+	json_decref(answer);
+	return NULL;
+}
+
+static json_int_t
+number(const json_t *object, const char *key)
+{
+	return json_integer_value(json_object_get(object, key));
+}
+
+/* Returns a text of the flow, or the name of one of its ends, cleaned. */
+static const char *
+name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
+{
+	const json_t *value = json_object_get(flow, key);
+	const char *text = json_string_value(
+	    json_is_object(value) ? json_object_get(value, "Name") : value);
+
+	return text_clean(text != NULL ? text : "", buf);
+}
+
+static bool
+touches(const json_t *flow, const char *namespace)
+{
+	char text[TEXT_CLEAN_MAX];
+
+	return strcmp(
+		   name_of(json_object_get(flow, "Client"), "Namespace", text),
+		   namespace) == 0 ||
+	    strcmp(name_of(json_object_get(flow, "Server"), "Namespace", text),
+		namespace) == 0;
+}
+
+static void
+print_table(const json_t *flows)
+{
+	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], port[32],
+	    age[TEXT_AGE_MAX];
+	int widths[2] = {6, 6};
+	const json_t *flow;
+	size_t i;
+
+	json_array_foreach(flows, i, flow) {
+		widths[0] = MAX(
+		    widths[0], (int)strlen(name_of(flow, "Client", client)));
+		widths[1] = MAX(
+		    widths[1], (int)strlen(name_of(flow, "Server", server)));
+	}
+	printf("%-*s  %-*s  %-11s  %-10s  NOW\n", widths[0], "CLIENT",
+	    widths[1], "SERVER", "PORT", "LAST");
+	json_array_foreach(flows, i, flow) {
+		snprintf(port, sizeof(port), "%u/%.4s%s",
+		    (unsigned)number(flow, "Port"),
+		    name_of(flow, "Protocol", client),
+		    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
+		text_age((uint64_t)number(flow, "SecondsAgo"), age);
+		strlcat(age, " ago", sizeof(age));
+		printf("%-*s  %-*s  %-11s  %-10s  %s\n", widths[0],
+		    name_of(flow, "Client", client), widths[1],
+		    name_of(flow, "Server", server), port, age,
+		    json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
+								   : "refused");
+	}
+}
+
+/* Returns true if the answer is incomplete. */
+static bool
+print_losses(const json_t *answer, const char *prefix, FILE *out)
+{
+	char age[TEXT_AGE_MAX];
+
+	if (number(answer, "Lost") > 0)
+		fprintf(out,
+		    "%s%lld packets or connections were not recorded, the last %s ago\n",
+		    prefix, (long long)number(answer, "Lost"),
+		    text_age((uint64_t)number(answer, "LostSecondsAgo"), age));
+	if (number(answer, "Omitted") > 0)
+		fprintf(out,
+		    "%s%lld flows were left out, because the answer was too large or too slow\n",
+		    prefix, (long long)number(answer, "Omitted"));
+	return number(answer, "Lost") > 0 || number(answer, "Omitted") > 0;
+}
+
+int
+flows_show(struct call *call)
+{
+	const struct ctl_flows request = {CTL_FLOWS_LIST};
+	char *const *arguments = call->arguments;
+	char age[TEXT_AGE_MAX];
+	json_t *answer, *flows, *flow;
+	size_t i;
+
+	if (arguments[0] != NULL &&
+	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
+		complain("flows: usage: weavectl flows [-n NAMESPACE]");
+		return EXIT_USAGE;
+	}
+	if ((answer = ask(call, &request)) == NULL)
+		return EXIT_FAILED;
+	flows = json_array();
+	json_array_foreach(json_object_get(answer, "Flows"), i, flow)
+		if (arguments[0] == NULL || touches(flow, arguments[1]))
+			json_array_append(flows, flow);
+	json_object_set_new(answer, "Flows", flows);
+	json_object_del(answer, "Namespaces");
+	json_object_del(answer, "Passing");
+	if (call->json) {
+		json_dumpf(answer, stdout, JSON_INDENT(2));
+		putchar('\n');
+	} else {
+		print_table(flows);
+		printf("Recorded for %s.\n",
+		    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
+		print_losses(answer, "incomplete: ", stdout);
+	}
+	json_decref(answer);
+	return EXIT_DONE;
+}
+
+/* Only weaved reads the file. Complains and returns NULL on failure. */
+static json_t *
+send_file(struct call *call, const char *path)
+{
+	struct ctl_flows request = {CTL_FLOWS_PART, arc4random()};
+	FILE *file = strcmp(path, "-") == 0 ? stdin : fopen(path, "re");
+	json_t *answer = NULL;
+
+	while (file != NULL && request.action == CTL_FLOWS_PART) {
+		request.offset += request.len;
+		request.len = (uint32_t)fread(
+		    request.data, 1, sizeof(request.data), file);
+		if (ferror(file))
+			break;
+		if (feof(file))
+			request.action = CTL_FLOWS_TRY;
+		json_decref(answer);
+		if ((answer = ask(call, &request)) == NULL)
+			break;
+	}
+	if (file == NULL || ferror(file)) {
+		complain("cannot read %.256s: %s", path, strerror(errno));
+		json_decref(answer);
+		answer = NULL;
+	}
+	if (file != NULL)
+		fclose(file);
+	return answer;
+}
+
+static void
+print_refusal(const json_t *flow)
+{
+	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
+	    text[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
+	const json_t *names, *name;
+	const char *side;
+	size_t i;
+
+	printf("would refuse  %s to %s:%u/%s%s, last seen %s ago\n",
+	    name_of(flow, "Client", client), name_of(flow, "Server", server),
+	    (unsigned)number(flow, "Port"), name_of(flow, "Protocol", text),
+	    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "",
+	    text_age((uint64_t)number(flow, "SecondsAgo"), age));
+	json_object_foreach(json_object_get(flow, "IsolatedBy"), side, names) {
+		printf("%14sno %s rule allows it", "",
+		    strcmp(side, "Egress") == 0 ? "egress" : "ingress");
+		json_array_foreach(names, i, name)
+			if (json_is_string(name))
+				printf("%s%s", i == 0 ? "; isolated by " : ", ",
+				    text_clean(json_string_value(name), text));
+		putchar('\n');
+	}
+}
+
+/* Prints why the answer may be too good, and returns the exit status. */
+static int
+conclude(json_t *answer, FILE *out)
+{
+	bool doubt = print_losses(answer, "cannot tell   ", out);
+	char clean[TEXT_CLEAN_MAX];
+	const char *namespace;
+	const json_t *flows;
+
+	json_object_foreach(
+	    json_object_get(answer, "Namespaces"), namespace, flows)
+		if (json_integer_value(flows) == 0) {
+			fprintf(out,
+			    "cannot tell   no flow of the namespace %s has been recorded\n",
+			    text_clean(namespace, clean));
+			doubt = true;
+		}
+	if (json_array_size(json_object_get(answer, "Flows")) > 0)
+		return EXIT_WOULD_REFUSE;
+	return doubt ? EXIT_CANNOT_TELL : EXIT_DONE;
+}
+
+int
+flows_try(struct call *call)
+{
+	char age[TEXT_AGE_MAX];
+	const json_t *flows, *flow;
+	json_t *answer;
+	int status;
+	size_t i;
+
+	if (strcmp(call->arguments[0], "-f") != 0) {
+		complain("policy try: usage: weavectl policy try -f FILE");
+		return EXIT_USAGE;
+	}
+	if ((answer = send_file(call, call->arguments[1])) == NULL)
+		return EXIT_CANNOT_TELL;
+	flows = json_object_get(answer, "Flows");
+	if (call->json) {
+		json_dumpf(answer, stdout, JSON_INDENT(2));
+		putchar('\n');
+		status = conclude(answer, stderr);
+	} else {
+		json_array_foreach(flows, i, flow)
+			print_refusal(flow);
+		status = conclude(answer, stdout);
+		printf(
+		    "%zu of %lld flows that pass now would be refused. Recorded for %s. Nothing was changed.\n",
+		    json_array_size(flows),
+		    (long long)number(answer, "Passing"),
+		    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
+	}
+	json_decref(answer);
+	return status;
+}
