@@ -34,12 +34,6 @@
 		for (size_t b = 0; b < HOSTS; b++) \
 			if (a != b)
 
-enum traffic {
-	TCP,
-	UDP,
-	UDP_ONE_WAY
-};
-
 struct fault {
 	struct uplink *uplink;
 	unsigned faults[2];
@@ -114,16 +108,12 @@ draw_network(void)
  */
 
 static bool
-passes(const struct uplink *a, const struct uplink *b, size_t six,
-    enum traffic what)
+passes(const struct uplink *a, const struct uplink *b, size_t six, bool udp)
 {
-	static const unsigned harmful[][2] = {[TCP] = {0, 0},
-	    [UDP] = {FAULT_UDP, FAULT_UDP},
-	    [UDP_ONE_WAY] = {FAULT_UDP_OUT, FAULT_UDP_IN}};
+	unsigned harmful = FAULT_DEAD | (udp ? FAULT_UDP : 0);
 
 	return a->access[six] != ACCESS_NONE && b->access[six] != ACCESS_NONE &&
-	    (a->faults[six] & (FAULT_DEAD | harmful[what][0])) == 0 &&
-	    (b->faults[six] & (FAULT_DEAD | harmful[what][1])) == 0 &&
+	    ((a->faults[six] | b->faults[six]) & harmful) == 0 &&
 	    (a->cut & 1u << b->number) == 0 && (b->cut & 1u << a->number) == 0;
 }
 
@@ -134,8 +124,9 @@ can_punch(enum access a, enum access b)
 	    (a != ACCESS_RANDOM && b != ACCESS_RANDOM);
 }
 
+/* Returns true if UDP, or else TCP, can pass between two hosts. */
 static bool
-is_possible(size_t a, size_t b, enum traffic what)
+is_possible(size_t a, size_t b, bool udp)
 {
 	const struct uplink *end = sites->uplinks + sites->count;
 
@@ -144,7 +135,7 @@ is_possible(size_t a, size_t b, enum traffic what)
 			for (size_t six = 0; six < 2; six++)
 				if (x->host == &hosts[a] &&
 				    y->host == &hosts[b] &&
-				    passes(x, y, six, what) &&
+				    passes(x, y, six, udp) &&
 				    can_punch(x->access[six], y->access[six]))
 					return true;
 	return false;
@@ -154,7 +145,7 @@ is_possible(size_t a, size_t b, enum traffic what)
 static bool
 is_connected(size_t a, size_t b)
 {
-	return a == b || ((a < SEEDS || b < SEEDS) && is_possible(a, b, TCP));
+	return a == b || ((a < SEEDS || b < SEEDS) && is_possible(a, b, false));
 }
 
 static void
@@ -178,18 +169,13 @@ is_best(size_t a, size_t b, const char *kind)
 {
 	bool relay = false;
 
-	if (is_possible(a, b, UDP))
+	if (is_possible(a, b, true))
 		return strcmp(kind, "direct") == 0;
 	for (size_t seed = 0; seed < SEEDS; seed++)
-		relay |= seed != a && seed != b && is_possible(a, seed, UDP) &&
-		    is_possible(seed, b, UDP);
-	if (strcmp(kind, "sealed") == 0)
-		return true;
-	/* If the peer answers by TCP, our frames may still go by UDP. */
-	return !relay &&
-	    (strcmp(kind, "tcp") == 0 ||
-		(strcmp(kind, "direct") == 0 &&
-		    is_possible(a, b, UDP_ONE_WAY)));
+		relay |= seed != a && seed != b && is_possible(a, seed, true) &&
+		    is_possible(seed, b, true);
+	return strcmp(kind, "sealed") == 0 ||
+	    (!relay && strcmp(kind, "tcp") == 0);
 }
 
 static bool
@@ -207,10 +193,8 @@ is_true(size_t a, size_t b, enum cause cause)
 {
 	if (cause == CAUSE_PATH_NAT_HERE || cause == CAUSE_PATH_NAT_THERE)
 		return has_random_nat(cause == CAUSE_PATH_NAT_HERE ? a : b);
-	if (is_possible(a, b, UDP))
+	if (is_possible(a, b, true))
 		return cause == CAUSE_NONE;
-	if (cause == CAUSE_NONE)
-		return is_possible(a, b, UDP_ONE_WAY);
 	return cause == CAUSE_PATH_BLOCKED || cause == CAUSE_PATH_BROKEN ||
 	    cause == CAUSE_PATH_UDP;
 }
@@ -277,10 +261,9 @@ doctor_is_right(size_t a, size_t b)
 
 	snprintf(command, sizeof(command), "doctor host%zu", b + 1);
 	host_ctl(&hosts[a], out, sizeof(out), command);
-	if (!is_possible(a, b, UDP))
+	if (!is_possible(a, b, true))
 		return !finds("ok", "udp        packets") &&
-		    (is_possible(a, b, UDP_ONE_WAY) ||
-			!finds("ok", "path       direct, overlay"));
+		    !finds("ok", "path       direct, overlay");
 	return !finds("problem", "udp") && !finds("problem", "path") &&
 	    (narrow[a] || narrow[b] || !finds("problem", "mtu"));
 }

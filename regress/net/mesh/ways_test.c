@@ -286,6 +286,9 @@ temporary(const char *release)
 	if (release != NULL)
 		host_start_release(ends[1]->host, release);
 	talk(ends[0]->host, ends[1]->host, "direct");
+	ATF_CHECK_MSG(
+	    says(ends[1]->host, "status connections", "-- [fd79:2::2]:"), "%s",
+	    out);
 }
 
 ATF_TC_WITHOUT_HEAD(temporary);

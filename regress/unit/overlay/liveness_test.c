@@ -284,6 +284,20 @@ ATF_TC_BODY(speaks_again, tc)
 	ATF_CHECK(path_until(CAUSE_UDP_SENT, 1600));
 }
 
+/* The peer's count stands still, but not every test brings news of it. */
+ATF_TC_WITHOUT_HEAD(no_news);
+ATF_TC_BODY(no_news, tc)
+{
+	path_start();
+	path.busy = true;
+	path.most = 0;
+	for (int i = 0; i < 8; i++) {
+		path.reached = i % 2 == 0 ? 7 : 0;
+		path_run(500);
+	}
+	ATF_CHECK_EQ(CAUSE_UDP_SENT, path.liveness.cause);
+}
+
 /* The peer's frames take another way, and its tests no longer arrive. */
 ATF_TC_WITHOUT_HEAD(carried);
 ATF_TC_BODY(carried, tc)
@@ -308,6 +322,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, hangs);
 	ATF_TP_ADD_TC(tp, queue);
 	ATF_TP_ADD_TC(tp, speaks_again);
+	ATF_TP_ADD_TC(tp, no_news);
 	ATF_TP_ADD_TC(tp, carried);
 	ATF_TP_ADD_TC(tp, asked);
 	ATF_TP_ADD_TC(tp, quiet);

@@ -196,6 +196,9 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 		conn = shortcut->conn;
 	if (conn != NULL && neighbour_of(conn)->carries)
 		mesh->ops->overlay_describe_path(mesh->overlay, conn->id, row);
+	/* Even if our frames pass by UDP, those of the peer do not. */
+	if (conn != NULL && conn->by_tcp && row->via == peer)
+		row->kind = CTL_PATH_TCP;
 	/* A shortcut that has ended unused comes back with the next frame. */
 	if (row->kind == CTL_PATH_READABLE && mesh->conf.sealed_only)
 		row->kind = conn == NULL && shortcut != NULL &&
