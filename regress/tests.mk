@@ -34,7 +34,8 @@ DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
-	  openssl libatf-dev libssl-dev nftables bind9-dnsutils
+	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
+	  containernetworking-plugins
 
 # Each test program has one source file, NAME_test.c or NAME_test.sh; shared
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
@@ -101,6 +102,12 @@ $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+
+$(OUT)/regress/bench/attach_bench: $(OUT)/obj/regress/bench/attach_bench.o \
+	    $(TESTLIB) $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
 
 # These functions with wide vectors are static, so their ABI is irrelevant.
 $(OUT)/obj/regress/lib/emulated_aegis%.o: WARN += -Wno-psabi
@@ -270,7 +277,8 @@ bench:
 	@etc/deps.sh $(DEPS_BENCH)
 	@$(MAKE) --no-print-directory $(JOBS) all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
-	    net/kube/policy_size_test net/kube/policy_cluster_test)
+	    bench/attach_bench net/kube/policy_size_test \
+	    net/kube/policy_cluster_test)
 	@regress/bench/bench.sh $(OUT)
 
 fuzz:

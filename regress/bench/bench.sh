@@ -18,9 +18,9 @@ rounds=${BENCH_ROUNDS:-3}
 seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
-# The guard is last, because the kernel needs a while to remove its pods.
+# The last two have many pods, which the kernel needs a while to remove.
 parts=${parts:-lanes quota overlays way ipv6 punched shared names ciphers \
-policies meshes guard}
+policies meshes attach guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
 export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
@@ -96,6 +96,12 @@ part_shared() {
 part_guard() {
 	measure $((3 * rounds)) tcp1 unguarded-2 guard-2 &&
 	    measure $((3 * rounds)) local unguarded-2 guard-2 guard-500
+}
+
+part_attach() {
+	(cd "$out" && ../regress/bench/attach_bench times) \
+	    >"$out/attach.txt" 2>&1 &&
+	    grep -E '^(weaved|bridge)-[0-9]+ ' "$out/attach.txt"
 }
 
 part_names() {

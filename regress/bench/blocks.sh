@@ -112,6 +112,13 @@ across 'the longest of 200 such changes | -' '{@ worst_ms} ms' $policies)
 $(across 'memory of the process netcfg | -' '{@ netcfg_kib 1024} MiB' $policies
 across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
     policies-0 $policies)
+== attach
+| pods on the host | ADD, ms | by bridge and host-local | DEL, ms | by bridge and host-local |
+|---|---|---|---|---|
+$(rows '{weaved-@ add} | {bridge-@ add} ({weaved-@:bridge-@ add}) | '\
+'{weaved-@ del} | {bridge-@ del} ({weaved-@:bridge-@ del})' 1=1 110=110 1000=1,000)
+
+Medians of {#weaved-1 add} rounds.
 == guard
 | | without the guard | with it | median of {#guard-2 packet} rounds' ratios |
 |---|---|---|---|

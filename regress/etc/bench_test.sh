@@ -1,5 +1,5 @@
 # Tests how "make bench" writes its figures into the documentation. Nothing is
-# measured: bench_raw.txt has the values of a short run on a busy machine.
+# measured: bench_raw.txt has sample values.
 
 prepare() {
 	cp "$WEAVED_SRCDIR/regress/etc/bench_raw.txt" raw
