@@ -67,14 +67,23 @@ step_refusals() {
 	refuses 'has no section' release "$bad" VERSION=99.0.0
 }
 
+# Tags the commit if it could be a release.
+tag() {			# directory
+	local version
+	version=$(sed -n 's/^VERSION\t= //p' "$1/Makefile")
+	! grep -qsE "^## $version( |$)" "$1/CHANGES.md" || git -C "$1" tag "v$version"
+}
+
 # The second build has a longer path, and other times, umask and time zone.
 step_twice() {
 	local two=$work/and/another
 	clone "$one"
+	tag "$one"
 	release "$one" | grep -v '^  '
 	(
 		umask 077
 		clone "$two" "$one"
+		tag "$two"
 		TZ=UTC-9 release "$two" >/dev/null
 	)
 	diff "$out/SHA256SUMS" "$two/build/release/SHA256SUMS" || fail "the builds differ"
