@@ -42,10 +42,11 @@ leftovers_remove(void)
 	    &leftovers.request, CTL_SHOW, sizeof(struct ctl_show), listed);
 }
 
+/* Asks again if weaved has needed longer than the deadline to start. */
 static void
 listed(struct request *request, const char *error)
 {
-	if (error != NULL)
+	if (error != NULL && proc_now() >= request->deadline)
 		leftovers_remove();
 	else
 		try_next();
