@@ -87,7 +87,7 @@ check_addresses() {
 	eventually reaches 2 app-web-1 node7
 	on 1 "${create[@]}" --subnet 10.32.7.0/24 small
 	on 1 docker network rm small
-	refused 2 'in use' docker run --rm --net=weave --ip 10.32.7.0 busybox true
+	refused 2 'uses it' docker run --rm --net=weave --ip 10.32.7.0 busybox true
 	refused 2 'belongs to 10.32.7.0' docker run --rm --net=weave --mac-address 02:77:0a:20:07:00 busybox true
 	on 1 docker rm -f fixed
 	on 1 "${run[@]}" --name next --ip 10.32.7.0 busybox httpd -f
