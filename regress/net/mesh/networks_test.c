@@ -29,11 +29,6 @@
 #define NARROW 1340 /* MTU of a narrow link */
 #define BUSY 3 /* by this factor, the short test allows more time */
 
-#define EACH_PAIR(a, b)                            \
-	for (size_t a = 0; a < HOSTS; a++)         \
-		for (size_t b = 0; b < HOSTS; b++) \
-			if (a != b)
-
 struct fault {
 	struct uplink *uplink;
 	unsigned faults[2];
@@ -145,7 +140,7 @@ is_possible(size_t a, size_t b, bool udp)
 static bool
 is_connected(size_t a, size_t b)
 {
-	return a == b || ((a < SEEDS || b < SEEDS) && is_possible(a, b, false));
+	return (a < SEEDS || b < SEEDS) && is_possible(a, b, false);
 }
 
 static void
@@ -154,14 +149,18 @@ find_paths(void)
 	bool before[HOSTS][HOSTS];
 
 	memcpy(before, reaches, sizeof(before));
-	EACH_PAIR(a, b)
-	reaches[a][b] = is_connected(a, b);
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++)
+			reaches[a][b] = a != b && is_connected(a, b);
 	for (size_t via = 0; via < HOSTS; via++)
-		EACH_PAIR(a, b)
-	reaches[a][b] |= reaches[a][via] && reaches[via][b];
-	EACH_PAIR(a, b)
-	if (!before[a][b])
-		sites_forgive(&hosts[a], &hosts[b]);
+		for (size_t a = 0; a < HOSTS; a++)
+			for (size_t b = 0; b < HOSTS; b++)
+				reaches[a][b] |= a != b && reaches[a][via] &&
+				    reaches[via][b];
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++)
+			if (!before[a][b])
+				sites_forgive(&hosts[a], &hosts[b]);
 }
 
 static bool
@@ -208,18 +207,18 @@ check_silence(uint64_t *longest)
 {
 	uint64_t silence;
 
-	EACH_PAIR(a, b)
-	{
-		silence = sites_silence(&hosts[a], &hosts[b]);
-		if (!reaches[a][b])
-			continue;
-		if (silence > *longest)
-			*longest = silence;
-		if (silence > SILENCE * patience)
-			atf_tc_fail(
-			    "%.1f s: host%zu has not heard host%zu for %u ms",
-			    seconds(), b + 1, a + 1, (unsigned)silence);
-	}
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++) {
+			silence = sites_silence(&hosts[a], &hosts[b]);
+			if (!reaches[a][b])
+				continue;
+			if (silence > *longest)
+				*longest = silence;
+			if (silence > SILENCE * patience)
+				atf_tc_fail(
+				    "%.1f s: host%zu has not heard host%zu for %u ms",
+				    seconds(), b + 1, a + 1, (unsigned)silence);
+		}
 }
 
 /* Returns false, with the first wrong path in "out", unless all are best. */
@@ -350,9 +349,10 @@ change(void)
 static bool
 all_heard(void)
 {
-	EACH_PAIR(a, b)
-	if (sites_heard(&hosts[a], &hosts[b]) == 0)
-		return false;
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++)
+			if (a != b && sites_heard(&hosts[a], &hosts[b]) == 0)
+				return false;
 	return true;
 }
 
@@ -372,8 +372,10 @@ ATF_TC_BODY(random, tc)
 	draw_network();
 	sites_start();
 	started = net_now();
-	EACH_PAIR(a, b)
-	sites_talk(&hosts[a], &hosts[b]);
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++)
+			if (a < b)
+				sites_talk(&hosts[a], &hosts[b]);
 	NET_WAIT(30, all_heard());
 	for (size_t seed_host = 0; seed_host < SEEDS; seed_host++)
 		NET_WAIT(30,
