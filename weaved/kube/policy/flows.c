@@ -348,9 +348,12 @@ flows_note(struct flows *flows, const struct policy_denied *connection,
 		[EGRESS] = connection->client, [INGRESS] = connection->server}};
 	bool ours;
 
-	/* No policy can refuse these, such as the kubelet's probes. */
-	if (ipaddr_equal(connection->client, connection->server) ||
-	    (node != NULL && node->node == flows->cluster->node))
+	if (ipaddr_equal(connection->client, connection->server))
+		return;
+	/* No policy can refuse our own node, as with the kubelet's probes. */
+	if (node != NULL && node->node == flows->cluster->node &&
+	    pod_at(flows->cluster, ipaddr_ipv4(connection->client), &ours) ==
+		NULL)
 		return;
 	flow.first = flow.last = now - connection->ago;
 	ours = resolve(flows, &flow, EGRESS);
