@@ -19,6 +19,9 @@ usage() {
 	  doctor                  find out what is wrong, on all nodes
 	  test                    start pods on all nodes and try the network
 	  report [FILE]           write an archive for a bug report, without secrets
+	  flows [-j] [-n NS]      show which workloads have talked to each other
+	  policy try -f FILE      show which flows these policies would refuse
+	  policy suggest -n NS    print policies that allow the recorded flows
 	  rotate-key              change the password on all nodes
 	  rotate-key finish       bring the password of the Secret to all nodes
 	  --node NODE COMMAND...  run weavectl on that node, such as "status ipam"
@@ -47,6 +50,9 @@ def names: unique | if length > 8
 	then (.[:8] | join(", ")) + " and \(length - 8) more" else join(", ") end;
 def grouped: group_by(.text) | map("\(map(.node) | names): \(.[0].text | clean)")
 	| sort[];
+def table: map(map(tostring | clean)) | (transpose | map(map(length) | max)) as $widths |
+	.[] | [., $widths] | transpose | map(.[0] + " " * (.[1] + 2 - (.[0] | length))) |
+	add | sub(" +$"; "");
 def host: sub(":[0-9]+$"; "") | ltrimstr("[") | rtrimstr("]");
 def node_at: $cluster[0].at[host];
 def peer_node: if .NickName != "" then .NickName else .Address | node_at end;
@@ -192,10 +198,14 @@ ask_nodes() {		# [command;]
 	rm -rf "$work/answer"
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_node "${1:-}"
+	merge_answers status
+}
+
+merge_answers() {	# the field that each good answer has
 	find "$work/answer" -name '*.json' -exec cat {} + |
-	    jq -s --slurpfile cluster "$work/cluster.json" 'add as $answers |
+	    jq -s --slurpfile cluster "$work/cluster.json" --arg field "$1" 'add as $answers |
 		$cluster[0].nodes[] | . + ($answers[.node] // {error: ""}) |
-		if .status == null and (.state | startswith("is") and endswith("ready"))
+		if .[$field] == null and (.state | startswith("is") and endswith("ready"))
 		then .state = "does not answer" else . end' >"$work/answers.json"
 }
 
@@ -210,10 +220,7 @@ print_status() {
 		    (established | map(select(.Attrs.encrypted)) | length),
 		    (if .status.Guard.On then "on" else "off" end),
 		    .status.Policy.State // "off"]
-		else ["down", "-", "-", "-", "-", "-"] end | map(tostring | clean))) |
-	    (transpose | map(map(length) | max)) as $widths | .[] |
-	    [., $widths] | transpose | map(.[0] + " " * (.[1] + 2 - (.[0] | length))) |
-	    add | sub(" +$"; ""))'
+		else ["down", "-", "-", "-", "-", "-"] end)) | table)'
 }
 
 command_status() {
@@ -772,12 +779,157 @@ command_rotate_key() {	# [finish]
 	echo "The old password is refused on all $(query 'map(select(.hash)) | length') nodes that run."
 }
 
+# Flows. Both nodes of a connection record it, so equal flows are merged.
+
+FLOWS='
+def age: if . < 120 then "\(.) s" elif . < 7200 then "\(. / 60 | floor) min"
+	elif . < 172800 then "\(. / 3600 | floor) h" else "\(. / 86400 | floor) days" end;
+def port: "\(.Port)/\(.Protocol)\(if .IPv6 then "6" else "" end)";
+def flows: [.[].record.Flows[]?] |
+	group_by([.Client.Name, .Server.Name, .Port, .Protocol, .IPv6, .Client, .Server]) |
+	map(.[0] + {FirstSecondsAgo: map(.FirstSecondsAgo) | max,
+		SecondsAgo: map(.SecondsAgo) | min, Passed: any(.Passed), Allowed: all(.Allowed)});
+def recorded: map(.record.RecordedSeconds // empty) | min // 0;
+def gaps: [findings(if .record then .record |
+	(select(.Lost > 0) | "some connections were not recorded"),
+	(select(.Omitted > 0) | "some flows were left out of the answer")
+	else absence end) | grouped];
+'
+
+# Writes the node's answer. "policy try" prints one also if its status is not 0.
+ask_record() {		# node pod argument...
+	name=$1 pod=$2 file=$work/answer/$1
+	shift 2
+	kube -n kube-system exec "$pod" -i -c weave -- timeout $ANSWER_SECONDS \
+	    weavectl -j "$@" <"$work/input" >"$file.out" 2>"$file.error" || :
+	jq -e -s --arg node "$name" '.[0] | select(.Flows) | {($node): {record: .}}' \
+	    "$file.out" >"$file.json" 2>/dev/null ||
+	    jq -n --arg node "$name" --arg error "$(last_error "$file.error")" \
+	    '{($node): {error: $error | ltrimstr("weavectl: ")}}' >"$file.json"
+}
+
+ask_records() {		# argument...
+	find_nodes
+	mkdir "$work/answer"
+	touch "$work/input"
+	for_each "$work/daemons" ask_record "$@"
+	merge_answers record
+}
+
+# Sets "only", "path" and "json". Not "namespace": remove_pods deletes that one.
+flow_options() {	# letters argument...
+	letters=$1 only='' path='' json=false
+	shift
+	while getopts ":$letters" letter; do
+		case $letter in
+		n) only=$OPTARG ;;
+		f) path=$OPTARG ;;
+		j) json=true ;;
+		*) die "wrong option -$OPTARG; see kubectl weave help" ;;
+		esac
+	done
+	[ $OPTIND -gt $# ] || die "too many arguments; see kubectl weave help"
+}
+
+warn_of_gaps() {
+	query "$FLOWS"'gaps[] | "incomplete: " + .' >&2
+	query "$FLOWS"'gaps == []' -e >/dev/null
+}
+
+command_flows() {
+	flow_options jn: "$@"
+	ask_records flows ${only:+-n "$only"}
+	query "$FLOWS"'if $json then {Flows: flows, RecordedSeconds: recorded, Incomplete: gaps}
+	    else ([["CLIENT", "SERVER", "PORT", "LAST", "NOW"]] + (flows | map([.Client.Name,
+		.Server.Name, port, (.SecondsAgo | age) + " ago",
+		if .Allowed then "allowed" else "refused" end])) | table),
+	    "Recorded for \(recorded | age)." end' --argjson json $json
+	warn_of_gaps
+}
+
+# The API server checks the file and turns it into JSON, but stores nothing.
+try_file() {
+	flow_options f:n: "$@"
+	[ -n "$path" ] || die "policy try needs -f FILE"
+	# Status 1 is only for flows that would be refused.
+	trap 'rm -rf "$work"; exit 2' EXIT
+	kube ${only:+-n "$only"} apply --dry-run=server -o json -f "$path" >"$work/checked"
+	jq -c -s '{items: map(.items[]? // . | {apiVersion, kind, spec,
+	    metadata: .metadata | {name, namespace}})}' "$work/checked" >"$work/input"
+	ask_records policy try -f -
+	query "$FLOWS"'(flows[] | ("would refuse  \(.Client.Name) to \(.Server.Name):\(port), " +
+		"last seen \(.SecondsAgo | age) ago"), (.IsolatedBy | to_entries[] |
+		"              no \(.key | ascii_downcase) rule allows it" + (.value |
+		if . == [] then "" else "; isolated by " + join(", ") end)) | clean),
+	    (gaps[], ([.[].record.Namespaces // {} | to_entries[]] | group_by(.key)[] |
+		select(all(.value == 0)) | "no flow of the namespace \(.[0].key) has been recorded") |
+		"cannot tell   " + clean),
+	    "\(flows | length) flows would be refused. Recorded for \(recorded | age). " +
+		"Nothing was changed."' >"$work/trial"
+	cat "$work/trial"
+	trap 'rm -rf "$work"' EXIT
+	! grep -q '^would refuse' "$work/trial" || exit 1
+	! grep -q '^cannot tell' "$work/trial" || exit 2
+}
+
+# A rule is {peer, port}. A peer without labels stands for its whole namespace.
+SUGGEST='
+def word: if type == "string" and test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and
+	(test("\\A(true|false|null|yes|no|on|off)\\z"; "i") | not) then . else tojson end;
+def yaml: if type == "object" and . != {} then to_entries[] | (.key | word) as $key |
+		.value | if (type == "object" or type == "array") and length > 0
+		then "\($key):", "  " + yaml else "\($key): \(word)" end
+	elif type == "array" and . != [] then .[] | [yaml] | "- " + .[0], "  " + .[1:][]
+	else word end;
+def peer($six): if .Namespace then
+	(if .Namespace == $only then {} else {namespaceSelector:
+		{matchLabels: {"kubernetes.io/metadata.name": .Namespace}}} end) +
+	{podSelector: (if .Labels == {} then {} else {matchLabels: .Labels} end)}
+	else {ipBlock: {cidr: (if .Address == null then (if $six then "::/0" else "0.0.0.0/0" end)
+		elif .Address | contains(":") then .Address + "/128" else .Address + "/32" end)}} end;
+def rule(other): . as $flow | {peer: other | peer($flow.IPv6),
+	port: {port: .Port, protocol: .Protocol | ascii_upcase}};
+def dns: {Server: {Namespace: "kube-system", Labels: {"k8s-app": "kube-dns"}},
+	Port: 53, Protocol: ("udp", "tcp")};
+def rules($side): group_by(.peer) | map({peer: .[0].peer, ports: map(.port) | unique}) |
+	group_by(.ports) | map({($side): map(.peer), ports: .[0].ports});
+def title: .Name | sub("^[^/]*/"; "") | ascii_downcase | gsub("[^a-z0-9]+"; "-") |
+	ltrimstr("-") | rtrimstr("-");
+flows | map(select(.Passed and .Allowed)) | . as $flows |
+[.[] | .Client, .Server | select(.Namespace == $only)] | unique | group_by(title)[] |
+to_entries[] | .key as $number | .value | . as $self |
+if .Labels == {} then "# \(.Name | clean) has no lasting label, so no policy can select it."
+else "---", ({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
+	metadata: {name: (title + if $number > 0 then ".\($number + 1)" else "" end), namespace: $only},
+	spec: {podSelector: {matchLabels: .Labels}, policyTypes: ["Ingress", "Egress"],
+		ingress: [$flows[] | select(.Server == $self) | rule(.Client)] | rules("from"),
+		egress: [($flows[] | select(.Client == $self)), dns | rule(.Server)] | rules("to")}} |
+	yaml) end
+'
+
+suggest() {
+	flow_options n: "$@"
+	[ -n "$only" ] || die "policy suggest needs -n NAMESPACE"
+	ask_records flows -n "$only"
+	query "$FLOWS $SUGGEST" --arg only "$only" | tee "$work/suggested"
+	warn_of_gaps
+	[ -s "$work/suggested" ] || give_up "no flow of the namespace $only has been recorded"
+}
+
+command_policy() {	# try|suggest argument...
+	case $1 in
+	try) shift; try_file "$@" ;;
+	suggest) shift; suggest "$@" ;;
+	esac
+}
+
 run_weavectl() {	# node argument...
 	pod=$(kube -n kube-system get pods -l name=weave-net \
 	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
 	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
 	shift
 	terminal=
+	case " $* " in *" -f - "*) terminal=-i ;; esac
 	[ ! -t 0 ] || [ ! -t 1 ] || terminal=-it
 	kube -n kube-system exec $terminal "$pod" -c weave -- weavectl "$@"
 }
@@ -801,6 +953,13 @@ if [ -n "$node" ]; then
 	exit
 fi
 case $#,${1:-} in
+*,flows) ;;
+*,policy)
+	case ${2:-} in
+	try | suggest) ;;
+	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+	esac
+	;;
 1,help | 1,-h | 1,--help) usage; exit ;;
 1,status | 1,doctor | 1,test | [12],report | 1,rotate-key) ;;
 2,rotate-key) [ "$2" = finish ] || die "after rotate-key, only finish can follow" ;;

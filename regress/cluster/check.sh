@@ -277,6 +277,37 @@ step_cluster_policy() {
 	eventually 60 kubectl weave status
 }
 
+# From no policy to default-deny, with traffic that goes through Services.
+step_flows() {
+	local name serve='touch /tmp/file; httpd -p 81 -h /tmp; httpd -f -p 80 -h /tmp'
+	fetch() { kubectl -n shop exec "$1" -- timeout 3 wget -q --spider "http://$2/file"; }
+	kubectl create namespace shop >/dev/null
+	eventually 60 kubectl -n shop get serviceaccount default
+	for name in web:1 db:2 idle:3; do
+		kubectl -n shop run "${name%:*}" --image "$image" --image-pull-policy Never \
+		    --overrides '{"spec": {"nodeName": "node'"${name#*:}"'", "terminationGracePeriodSeconds": 1}}' \
+		    --labels "app=${name%:*}" --command -- sh -c "$serve" >/dev/null
+	done
+	kubectl -n shop wait pods --all --for condition=Ready --timeout 2m >/dev/null
+	kubectl -n shop expose pod db --port 80,81 >/dev/null
+	eventually 60 fetch web db.shop.svc.cluster.local
+	eventually 60 prints '^shop/web +shop/db +80/tcp' kubectl weave flows -n shop
+	cat "$work/last"
+	echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata":
+	    {"name": "default-deny", "namespace": "shop"},
+	    "spec": {"podSelector": {}, "policyTypes": ["Ingress", "Egress"]}}' >"$work/deny.json"
+	prints '^would refuse  shop/web to shop/db:80' kubectl weave policy try -f "$work/deny.json"
+	kubectl weave policy suggest -n shop >"$work/shop.yaml"
+	kubectl weave policy try -f "$work/shop.yaml"
+	kubectl apply -f "$work/shop.yaml"
+	eventually 60 prints 'terminated with exit code' fetch idle db.shop.svc.cluster.local
+	! fetch web db.shop.svc.cluster.local:81 || fail "a port passes that was never used"
+	kubectl weave policy try -f "$work/deny.json"
+	kubectl apply -f "$work/deny.json"
+	fetch web db.shop.svc.cluster.local
+	kubectl delete namespace shop >/dev/null
+}
+
 # What guides for Weave Net tell people to type.
 step_guides() {
 	local n
@@ -561,7 +592,7 @@ finish() {
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
 	set -- start validation missing_secret install rights pod cluster_policy \
-	    guides report leftover read_only rotation rotate_key rollback secret_first \
+	    flows guides report leftover read_only rotation rotate_key rollback secret_first \
 	    set_env udp_blocked settings wrong_password reboot cleartext
 	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart k3s cluster_cidr
 fi
