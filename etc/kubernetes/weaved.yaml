@@ -188,6 +188,8 @@ spec:
             - "guard=yes"
             - -o
             - "kubernetes=yes"
+            - -o
+            - "flows=yes"
           env:
             - name: HOSTNAME
               valueFrom:

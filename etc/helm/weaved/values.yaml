@@ -18,6 +18,8 @@ mtu: ""
 fastPath: auto
 # Enforce network policies.
 policies: true
+# Record who talks to whom, for "kubectl weave flows". This needs policies.
+flows: true
 # Let a pod send only from its own addresses.
 guard: true
 # Let a pod reach itself through a Service.

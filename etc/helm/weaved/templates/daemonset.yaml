@@ -78,6 +78,10 @@ spec:
             - -o
             - {{ print $key "=" (include "weaved.value" $value) | toJson }}
             {{- end }}
+            {{- if and .Values.flows .Values.policies (not (hasKey $settings "flows")) }}
+            - -o
+            - "flows=yes"
+            {{- end }}
           env:
             - name: HOSTNAME
               valueFrom:
