@@ -16,7 +16,6 @@
 #include "weavectl/pods.h"
 
 #define BOOT_LEN 8 /* how many characters of the kernel's boot id are used */
-#define NAMED "/run/netns/" /* where ip(8) keeps named namespaces */
 #define LOCK_PAUSE 50000 /* time between two tries to lock a namespace, us */
 /* number of tries to lock a pod's namespace; together they take 30 s */
 #define LOCK_TRIES 600
@@ -161,8 +160,8 @@ open_request(struct request *request, char *const *arguments, char *error)
 	pod->hairpin = wants_hairpin();
 	pod->has_twins = request->status.twins.prefix.family != 0;
 	name = arguments[0];
-	if (strncmp(name, NAMED, strlen(NAMED)) == 0)
-		name += strlen(NAMED);
+	if (strncmp(name, PODS_NAMED, strlen(PODS_NAMED)) == 0)
+		name += strlen(PODS_NAMED);
 	strlcpy(pod->name, name, sizeof(pod->name));
 	pod->guard = request->status.guard ? ctlip_guard : NULL;
 	pod->daemon = request->client;

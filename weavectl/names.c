@@ -5,6 +5,7 @@
 #include "common/net/pod.h"
 #include "common/output/text.h"
 #include "weavectl/names.h"
+#include "weavectl/pods.h"
 
 #define CONTAINER_LEN 64 /* of a container's id */
 #define CONTAINER_SHOWN 12
@@ -138,8 +139,10 @@ find_container(struct ctlclient *client, struct change *change, char *error)
 		return ctlclient_fail(error,
 		    "several containers have an id that begins with %.64s",
 		    change->prefix);
-	if (change->id[0] == '\0')
+	if (change->id[0] == '\0') {
 		strlcpy(change->id, change->prefix, sizeof(change->id));
+		pods_resolve(change->id);
+	}
 	return 0;
 }
 

@@ -13,10 +13,13 @@
 #include "common/net/pod.h"
 
 #define PODS_IFNAME "ethwe" /* interface in the pod, as in Weave Net */
+#define PODS_NAMED "/run/netns/" /* where ip(8) keeps named namespaces */
 
 /* A line that "weavectl ps" prints. */
 struct pods_row {
 	char id[CTL_IP_ID_MAX];
+	/* name in ip(8) by which the namespace was attached, or empty */
+	char netns[PORT_NAME_MAX];
 	bool has_mac;
 	uint8_t mac[6];
 	char ifname[IF_NAMESIZE]; /* interface in the pod, or empty */
@@ -43,11 +46,13 @@ int pods_attach(struct ctlclient *client, char *const *arguments, bool json,
 int pods_detach(struct ctlclient *client, char *const *arguments, bool json,
     FILE *out, char error[CTLCLIENT_ERROR_MAX]);
 /*
- * Lists the pods whose id begins with one of the strings in "ids", or all pods
- * if "ids" is empty.
+ * Lists the pods whose id begins with one of the strings in "ids", or whose
+ * namespace has such a name. Lists all pods if "ids" is empty.
  */
 int pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
     char error[CTLCLIENT_ERROR_MAX]);
+/* If "id" is the name of an attached namespace, replaces it by its id. */
+void pods_resolve(char id[CTL_IP_ID_MAX]);
 /* Sorts the rows, with exposed addresses first, and prints them. */
 void pods_print(struct pods_row *rows, size_t n, bool json, FILE *out);
 

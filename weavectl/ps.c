@@ -1,4 +1,6 @@
 /* "weavectl ps": the pods of this host, with their addresses. */
+#include <sys/stat.h>
+
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,6 +10,7 @@
 #include "common/client/ctlip.h"
 #include "common/output/output.h"
 #include "common/output/text.h"
+#include "common/podid.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
 
@@ -23,8 +26,10 @@ struct listing {
 	const struct twins *twins;
 };
 
-static bool is_asked(char *const *, const char *);
-static struct pods_row *new_row(struct listing *, const char *);
+static bool is_asked(char *const *, const char *, const char *);
+static struct pods_row *new_row(struct listing *, const char *, const char *);
+static void read_netns(const struct pod_row *, char[PORT_NAME_MAX]);
+static void resolve_pod(void *, const struct pod_row *);
 static void keep_pod(void *, const struct pod_row *);
 static void keep_allocated(void *, const struct ctl_address *);
 static int keep_bridge(struct listing *, const char *, char *);
@@ -45,12 +50,13 @@ pods_check_root(char error[CTLCLIENT_ERROR_MAX])
 }
 
 static bool
-is_asked(char *const *ids, const char *id)
+is_asked(char *const *ids, const char *id, const char *netns)
 {
 	if (*ids == NULL)
 		return true;
 	for (; *ids != NULL; ids++)
-		if (strncmp(*ids, id, strlen(*ids)) == 0)
+		if (strncmp(*ids, id, strlen(*ids)) == 0 ||
+		    strcmp(*ids, netns) == 0)
 			return true;
 	return false;
 }
@@ -60,25 +66,73 @@ is_asked(char *const *ids, const char *id)
  * if there is no memory.
  */
 static struct pods_row *
-new_row(struct listing *rows, const char *id)
+new_row(struct listing *rows, const char *id, const char *netns)
 {
 	struct pods_row *row;
 
-	if (!is_asked(rows->ids, id))
+	if (!is_asked(rows->ids, id, netns))
 		return NULL;
 	if ((row = ARRAY_APPEND(rows->list, rows->n, SIZE_MAX)) == NULL)
 		rows->full = true;
-	else
+	else {
 		strlcpy(row->id, id, sizeof(row->id));
+		strlcpy(row->netns, netns, sizeof(row->netns));
+	}
 	return row;
+}
+
+/*
+ * The port's record has the argument of "attach", which can also be a pid or a
+ * path. It counts as a name only if ip(8) knows the pod's namespace by it.
+ */
+static void
+read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
+{
+	char path[sizeof(PODS_NAMED) + PORT_NAME_MAX];
+	struct port_record record;
+	struct netlink *netlink;
+	struct stat st;
+
+	name[0] = '\0';
+	if (strncmp(pod->id, PODID_NETNS, strlen(PODID_NETNS)) != 0 ||
+	    (netlink = netlink_open(-1)) == NULL)
+		return;
+	if (port_read(netlink, pod->port.index, &record) == 0) {
+		snprintf(path, sizeof(path), PODS_NAMED "%s", record.name);
+		if (stat(path, &st) == 0 &&
+		    st.st_ino ==
+			strtoull(pod->id + strlen(PODID_NETNS), NULL, 10))
+			strlcpy(name, record.name, PORT_NAME_MAX);
+	}
+	netlink_close(netlink);
+}
+
+static void
+resolve_pod(void *id, const struct pod_row *pod)
+{
+	char netns[PORT_NAME_MAX];
+
+	read_netns(pod, netns);
+	if (netns[0] != '\0' && strcmp(netns, id) == 0)
+		strlcpy(id, pod->id, CTL_IP_ID_MAX);
+}
+
+void
+pods_resolve(char id[CTL_IP_ID_MAX])
+{
+	char ignored[POD_ERROR_MAX];
+
+	pod_list(NULL, resolve_pod, id, ignored);
 }
 
 static void
 keep_pod(void *arg, const struct pod_row *from)
 {
-	struct pods_row *row = new_row(arg, from->id);
+	char netns[PORT_NAME_MAX];
+	struct pods_row *row;
 
-	if (row == NULL)
+	read_netns(from, netns);
+	if ((row = new_row(arg, from->id, netns)) == NULL)
 		return;
 	strlcpy(row->port, from->port.name, sizeof(row->port));
 	row->has_mac = from->inside.index != 0;
@@ -104,7 +158,7 @@ keep_allocated(void *arg, const struct ctl_address *from)
 			row = &rows->list[i];
 	if (row != NULL && row->has_mac)
 		return;
-	if (row == NULL && (row = new_row(rows, from->id)) == NULL)
+	if (row == NULL && (row = new_row(rows, from->id, "")) == NULL)
 		return;
 	if (row->naddresses + 2 <= POD_ADDRESSES_MAX)
 		row->naddresses += twin_expand(rows->twins, from->addr,
@@ -120,7 +174,7 @@ keep_bridge(struct listing *rows, const char *bridge, char *error)
 	struct pods_row *row;
 	int n = pod_bridge_addresses(bridge, list, error);
 
-	if (n <= 0 || (row = new_row(rows, CTL_EXPOSE_ID)) == NULL)
+	if (n <= 0 || (row = new_row(rows, CTL_EXPOSE_ID, "")) == NULL)
 		return n;
 	memcpy(row->addresses, list, sizeof(row->addresses));
 	row->naddresses = (size_t)n;
@@ -241,6 +295,9 @@ print_json(const struct pods_row *rows, size_t n, FILE *out)
 		    json_pack("{s:s, s:s, s:s, s:s, s:o}", "ID", row->id, "MAC",
 			row->has_mac ? mac : "", "Interface", row->ifname,
 			"Port", row->port, "Addresses", addresses));
+		if (row->netns[0] != '\0')
+			json_object_set_new(json_array_get(list, i),
+			    "Namespace", json_string(row->netns));
 		if (row->names[0] != '\0')
 			json_add_names(json_array_get(list, i), row->names);
 	}
@@ -256,7 +313,7 @@ print_text(const struct pods_row *row, FILE *out)
 	bool container = len == CONTAINER_LEN &&
 	    strspn(row->id, "0123456789abcdef") == CONTAINER_LEN;
 
-	text_clean(row->id, clean);
+	text_clean(row->netns[0] != '\0' ? row->netns : row->id, clean);
 	fprintf(out, "%.*s %s",
 	    container ? CONTAINER_SHOWN : (int)sizeof(clean), clean,
 	    row->has_mac ? peername_format(peername_get(row->mac), mac) : "-");

@@ -34,6 +34,9 @@ check(bool json, const char *golden)
 		.ifname = "eth0",
 		.port = "vethwepl2345672",
 		.naddresses = 1},
+	    {.id = "netns:4026532333@0badcafe",
+		.netns = "blue",
+		.has_mac = true},
 	    {.id = "gone\033", .naddresses = 1},
 	    {.id = CTL_EXPOSE_ID,
 		.has_mac = true,
@@ -48,8 +51,8 @@ check(bool json, const char *golden)
 	rows[0].addresses[0] = ipnet_from_ipv4(0x0a200002, 12);
 	rows[0].addresses[1] = ipnet_from_ipv4(0xc0a80102, 24);
 	rows[1].addresses[0] = ipnet_from_ipv4(0x0a200001, 12);
-	rows[2].addresses[0] = ipnet_from_ipv4(0x0a200003, 12);
-	rows[3].addresses[0] = ipnet_from_ipv4(0x0a200004, 12);
+	rows[3].addresses[0] = ipnet_from_ipv4(0x0a200003, 12);
+	rows[4].addresses[0] = ipnet_from_ipv4(0x0a200004, 12);
 	ATF_REQUIRE((f = open_memstream(&text, &len)) != NULL);
 	pods_print(rows, sizeof(rows) / sizeof(rows[0]), json, f);
 	fclose(f);
