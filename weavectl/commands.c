@@ -17,7 +17,7 @@
 
 static const struct command commands[] = {
     {"status", "[" WATCH "]", "show the daemon and its warnings", "",
-	show_status, CTL_SHOW, CTL_SHOW_STATUS, OUTPUT_STATUS,
+	show_status, CTL_SHOW, VERDICT_PARTS, OUTPUT_STATUS,
 	.heading = "Look at the network"},
     STATUS("status connections", "show connections, and why others failed",
 	CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, OUTPUT_CONNECTIONS),
@@ -31,8 +31,8 @@ static const struct command commands[] = {
 	CTL_SHOW_IPAM, OUTPUT_IPAM),
     {"status dns", NULL, "show the names of all hosts' containers", "",
 	names_status, CTL_NAME_LIST},
-    STATUS("status mesh", "show which hosts are not connected directly",
-	MAP_PARTS, OUTPUT_MESH),
+    STATUS("status mesh", "show path and traffic for each peer", MAP_PARTS,
+	OUTPUT_MESH),
     {"doctor", "[PEER]", "find out what is wrong here or with a peer", "host4",
 	show_doctor, CTL_SHOW, DOCTOR_PARTS, .heading = "Find a fault"},
     {"bench", "PEER [SECONDS [MBITS]]",

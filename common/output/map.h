@@ -9,10 +9,10 @@
 #include <stdint.h>
 
 #include "common/output/report.h"
+#include "common/output/verdict.h"
 
 /* The parts of a report that a map needs. */
-#define MAP_PARTS \
-	(CTL_SHOW_STATUS | CTL_SHOW_MESH | CTL_SHOW_CONNECTIONS | CTL_SHOW_IPAM)
+#define MAP_PARTS (VERDICT_PARTS | CTL_SHOW_MESH)
 
 #define MAP_HOSTS_MAX 8192
 #define MAP_GAPS_MAX 20000 /* maximum number of host pairs in map.gaps */

@@ -1,5 +1,4 @@
 #include <jansson.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/output/mesh.h"
@@ -8,15 +7,15 @@
 
 #define LINES_MAX 20 /* maximum number of lines in a section */
 #define NAMES_MAX 8 /* maximum number of hosts in a line */
-#define COLUMN_MAX 40 /* maximum width of the first column */
+#define COLUMN_MAX 40 /* longer texts do not widen a column */
 
 static void text_group(const struct map *, size_t, size_t, FILE *);
 static void text_relayed(const struct map *, FILE *);
 static void text_gone(const struct map *, FILE *);
 static void text_failed(const struct report *, FILE *);
-static int compare_trips(const void *, const void *, void *);
-static uint32_t trip_of(const struct map_host *);
-static void text_trips(const struct map *, FILE *);
+static int widen(int, const char *);
+static bool is_peer(const struct map_host *);
+static void text_peers(const struct map *, bool, FILE *);
 static json_t *json_host(const struct map *, const struct map_host *);
 static json_t *json_relayed(const struct map *);
 static json_t *json_failed(const struct report *);
@@ -133,62 +132,86 @@ text_failed(const struct report *report, FILE *out)
 		fprintf(out, "  and %zu more\n", n - LINES_MAX);
 }
 
-static uint32_t
-trip_of(const struct map_host *host)
+const char *
+output_mesh_way(const struct map *map, const struct map_host *host,
+    char buf[OUTPUT_PATH_MAX])
 {
-	return host->connection == NULL ? 0 : host->connection->rtt;
+	if (host->path != NULL && host->path->kind != CTL_PATH_NONE)
+		return output_path_way(host->path, buf);
+	if (host->way != MAP_RELAYED)
+		return host->way == MAP_SELF  ? "this host"
+		    : host->way == MAP_DIRECT ? "direct"
+					      : "gone";
+	snprintf(buf, OUTPUT_PATH_MAX, "relayed by %s",
+	    map->hosts[host->relay].label);
+	return buf;
 }
 
-/*
- * Sorts the longest delays first, because only the beginning of a long list is
- * shown. Delays that are shown as the same text count as equal, so that small
- * changes seldom change the order.
- */
+/* Prefers the connection's counters, because they include the fast path. */
+struct mesh_figures
+output_mesh_figures(const struct map_host *host)
+{
+	const struct ctl_connection *row = host->connection;
+	const struct ctl_path *path = host->path;
+	struct mesh_figures figures = {"-", "-", "-"};
+
+	if (row != NULL && row->rtt != 0 && host->way == MAP_DIRECT)
+		text_delay(row->rtt, figures.trip);
+	if (row != NULL) {
+		text_bytes(row->bytes_sent, figures.sent);
+		text_bytes(row->bytes_received, figures.received);
+	} else if (path != NULL &&
+	    (path->bytes_sent > 0 || path->bytes_received > 0)) {
+		text_bytes(path->bytes_sent, figures.sent);
+		text_bytes(path->bytes_received, figures.received);
+	}
+	return figures;
+}
+
 static int
-compare_trips(const void *left, const void *right, void *arg)
+widen(int width, const char *text)
 {
-	const struct map_host *hosts = arg;
-	const struct map_host *a = &hosts[*(const uint32_t *)left];
-	const struct map_host *b = &hosts[*(const uint32_t *)right];
+	int len = (int)strlen(text);
 
-	uint64_t longest = text_delay_round(trip_of(a));
-	uint64_t other = text_delay_round(trip_of(b));
-
-	if (longest != other)
-		return longest > other ? -1 : 1;
-	return a->place < b->place ? -1 : a->place > b->place;
+	return len > width && len <= COLUMN_MAX ? len : width;
 }
 
-static void
-text_trips(const struct map *map, FILE *out)
+static bool
+is_peer(const struct map_host *host)
 {
-	uint32_t *direct = calloc(map->count + 1, sizeof(*direct));
-	char first[TEXT_DELAY_MAX], last[TEXT_DELAY_MAX];
-	size_t n = 0, shown;
-	int width = 0, len;
+	return host->way == MAP_DIRECT || host->way == MAP_RELAYED;
+}
 
-	for (uint32_t i = 0; direct != NULL && i < map->count; i++)
-		if (map->hosts[i].way == MAP_DIRECT)
-			direct[n++] = i;
-	shown = n > LINES_MAX ? LINES_MAX - 1 : n;
-	if (n > 0) {
-		qsort_r(direct, n, sizeof(*direct), compare_trips, map->hosts);
-		fprintf(out, "\nRound trips from %s:\n",
-		    map->hosts[map->self].label);
+/* Sorts by name, so that no line moves while somebody watches. */
+static void
+text_peers(const struct map *map, bool steady, FILE *out)
+{
+	int names = widen(0, "Peer"), ways = widen(0, "Path");
+	char buf[OUTPUT_PATH_MAX];
+
+	if (map->reached < 2)
+		return;
+	for (size_t i = 0; i < map->count; i++) {
+		if (!is_peer(&map->hosts[i]))
+			continue;
+		names = widen(names, map->hosts[i].label);
+		ways = widen(ways, output_mesh_way(map, &map->hosts[i], buf));
 	}
-	for (size_t i = 0; i < shown; i++) {
-		len = (int)strlen(map->hosts[direct[i]].label);
-		if (len > width && len <= COLUMN_MAX)
-			width = len;
+	fprintf(out, "\n%-*s  %-*s%s\n", names, "Peer", steady ? 0 : ways,
+	    "Path", steady ? "" : "  Round trip      Sent  Received");
+	for (size_t i = 0; i < map->count; i++) {
+		const struct map_host *host = &map->hosts[map->order[i]];
+		struct mesh_figures figures = output_mesh_figures(host);
+
+		if (!is_peer(host))
+			continue;
+		fprintf(out, "%-*s  %-*s", names, host->label,
+		    steady ? 0 : ways, output_mesh_way(map, host, buf));
+		if (!steady)
+			fprintf(out, "  %10s  %8s  %8s", figures.trip,
+			    figures.sent, figures.received);
+		fputc('\n', out);
 	}
-	for (size_t i = 0; i < shown; i++)
-		fprintf(out, "  %-*s  %s\n", width, map->hosts[direct[i]].label,
-		    text_delay(trip_of(&map->hosts[direct[i]]), first));
-	if (n > shown)
-		fprintf(out, "  and %zu others, from %s to %s\n", n - shown,
-		    text_delay(trip_of(&map->hosts[direct[n - 1]]), first),
-		    text_delay(trip_of(&map->hosts[direct[shown]]), last));
-	free(direct);
 }
 
 void
@@ -202,10 +225,9 @@ output_mesh_text(const struct report *report, FILE *out)
 	}
 	output_mesh_head(map, out);
 	text_relayed(map, out);
-	output_paths_summary(report, out);
 	text_gone(map, out);
 	text_failed(report, out);
-	text_trips(map, out);
+	text_peers(map, report->steady, out);
 	map_free(map);
 }
 

@@ -3,20 +3,16 @@
 
 #include "common/output/paths.h"
 
-#define NAMES_MAX 8 /* maximum number of hosts in a line */
-
 static const struct {
 	const char *word;
 	const char *way; /* the relay follows, if there is one */
-	const char *group;
 } kinds[CTL_PATH_KINDS] = {
-    [CTL_PATH_NONE] = {"none", "no path", "no path"},
-    [CTL_PATH_DIRECT] = {"direct", "direct", "direct, without a connection"},
-    [CTL_PATH_SEALED] = {"sealed", "sealed through ", "sealed through a relay"},
-    [CTL_PATH_READABLE] = {"readable", "relayed by ", "readable by a relay"},
-    [CTL_PATH_TCP] = {"tcp", "by TCP", "by TCP, which is slow"},
-    [CTL_PATH_BLOCKED] = {"blocked", "blocked by sealed-only",
-	"blocked by sealed-only"},
+    [CTL_PATH_NONE] = {"none", "no path"},
+    [CTL_PATH_DIRECT] = {"direct", "direct"},
+    [CTL_PATH_SEALED] = {"sealed", "sealed through "},
+    [CTL_PATH_READABLE] = {"readable", "relayed by "},
+    [CTL_PATH_TCP] = {"tcp", "by TCP"},
+    [CTL_PATH_BLOCKED] = {"blocked", "blocked by sealed-only"},
 };
 
 static int compare_peer(const void *, const void *);
@@ -108,38 +104,6 @@ output_paths_distant(const struct report *report, FILE *out)
 		if (path->why[0] != '\0')
 			fprintf(out, ", %s", text_clean(path->why, text));
 		fputc('\n', out);
-	}
-}
-
-void
-output_paths_summary(const struct report *report, FILE *out)
-{
-	const struct ctl_path *path;
-	char text[TEXT_PEER_MAX];
-	bool begun = false;
-
-	for (uint32_t kind = CTL_PATH_DIRECT; kind < CTL_PATH_KINDS; kind++) {
-		size_t n = 0;
-
-		REPORT_FOREACH(path, report, CTL_PATH) {
-			if (path->kind != kind ||
-			    (path->neighbour && kind == CTL_PATH_DIRECT) ||
-			    n++ >= NAMES_MAX)
-				continue;
-			if (!begun)
-				fputs("\nFrames of this host (other hosts know "
-				      "their own paths):\n",
-				    out);
-			begun = true;
-			if (n == 1)
-				fprintf(out, "  %s:", kinds[kind].group);
-			fprintf(out, "%s %s", n == 1 ? "" : ",",
-			    label(path->peer, path->nickname, text));
-		}
-		if (n > NAMES_MAX)
-			fprintf(out, " and %zu more", n - NAMES_MAX);
-		if (n > 0)
-			fputc('\n', out);
 	}
 }
 

@@ -21,8 +21,6 @@ const char *output_path_way(
     const struct ctl_path *path, char buf[OUTPUT_PATH_MAX]);
 /* Prints the lines of "status connections" for peers that are no neighbours. */
 void output_paths_distant(const struct report *report, FILE *out);
-/* Prints a section of "status mesh", unless all are direct neighbours. */
-void output_paths_summary(const struct report *report, FILE *out);
 /* Returns NULL if path is NULL. */
 json_t *output_path_json(const struct ctl_path *path);
 

@@ -10,6 +10,7 @@
 #include "common/output/policy.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
+#include "common/output/verdict.h"
 
 typedef void text_view(const struct report *, FILE *);
 
@@ -19,6 +20,7 @@ static text_view text_guard, text_lanes, text_policies, text_status,
     text_status_router, text_status_processes, text_connections, text_peers,
     text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
     text_rotation, text_rotation_nodes;
+static verdict_line text_verdict;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
 static void text_round_trip(FILE *, const char *, uint32_t, uint32_t, uint32_t);
@@ -95,6 +97,7 @@ text_status_router(const struct report *report, FILE *out)
 	const struct ctl_status *status = &report->status;
 	char clean[TEXT_CLEAN_MAX], peer[TEXT_PEER_MAX];
 
+	fputc('\n', out);
 	text_line(out, "Version", "%s", text_clean(status->version, clean));
 	fputc('\n', out);
 	text_line(out, "Service", "router");
@@ -120,18 +123,22 @@ text_status_router(const struct report *report, FILE *out)
 	text_lanes(report, out);
 }
 
+static void
+text_verdict(FILE *out, bool ok, const char *text)
+{
+	fprintf(out, "%s: %s\n", ok ? "ok" : "Warning", text);
+}
+
 /* There is no status row if the engine has not answered. */
 static void
 text_status(const struct report *report, FILE *out)
 {
-	const struct ctl_cause *warning, *note;
+	const struct ctl_cause *note;
 	char clean[TEXT_CLEAN_MAX];
 
+	output_verdict(report, text_verdict, out);
 	if (report->has_status)
 		text_status_router(report, out);
-	REPORT_FOREACH(warning, report, CTL_CAUSE)
-		text_line(
-		    out, "Warning", "%s", text_clean(warning->text, clean));
 	REPORT_FOREACH(note, report, CTL_WARNING)
 		text_line(out, "Note", "%s", text_clean(note->text, clean));
 	text_status_ipam(report, out);
@@ -145,7 +152,7 @@ text_status(const struct report *report, FILE *out)
 static void
 text_status_ipam(const struct report *report, FILE *out)
 {
-	char state[TEXT_IPAM_MAX], subnet[TWINS_STRLEN], clean[TEXT_CLEAN_MAX];
+	char state[TEXT_IPAM_MAX], subnet[TWINS_STRLEN];
 	const struct ctl_ipam *row = report->rows[CTL_IPAM].data;
 	const struct twins *twins = report_twins(report);
 	struct ipnet net;
@@ -161,10 +168,6 @@ text_status_ipam(const struct report *report, FILE *out)
 				      : twins_format(twins, subnet));
 	net = twin_shown(twins, row->subnet_addr, row->subnet_len);
 	text_line(out, "DefaultSubnet", "%s", ipnet_format(&net, subnet));
-	if (row->save_error[0] != '\0')
-		text_line(out, "Warning",
-		    "weaved cannot save which addresses are assigned: %s",
-		    text_clean(row->save_error, clean));
 }
 
 /* Prints the peers in Weave Net's format, and conflicts below them. */

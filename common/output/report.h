@@ -23,6 +23,8 @@ struct rows {
 struct report {
 	time_t now; /* when the report was made, to convert ages to times */
 	bool has_status;
+	/* The text of the mesh leaves out figures that change all the time. */
+	bool steady;
 	struct ctl_status status;
 	/*
 	 * The rows of each type, indexed by enum ctl_type. Two elements hold

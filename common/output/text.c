@@ -111,6 +111,20 @@ text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX])
 }
 
 const char *
+text_bytes(uint64_t bytes, char buf[TEXT_BYTES_MAX])
+{
+	static const char *const units[] = {"", "k", "M", "G", "T", "P", "E"};
+	double value = (double)bytes;
+	size_t i = 0;
+
+	for (; value >= 999.5; i++)
+		value /= 1000;
+	snprintf(buf, TEXT_BYTES_MAX, "%.*f %sB", i > 0 && value < 9.95, value,
+	    units[i]);
+	return buf;
+}
+
+const char *
 text_state(uint32_t state)
 {
 	static const char *const names[CTL_STATE_MAX] = {

@@ -44,6 +44,9 @@ const char *text_age(uint64_t seconds, char buf[TEXT_AGE_MAX]);
 #define TEXT_DELAY_MAX 24
 const char *text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX]);
 uint64_t text_delay_round(uint32_t delay);
+/* Returns a text like "512 B", "1.5 kB" or "23 GB". */
+#define TEXT_BYTES_MAX 16
+const char *text_bytes(uint64_t bytes, char buf[TEXT_BYTES_MAX]);
 const char *text_state(uint32_t state);
 /* Returns the name of an enum ctl_rotation_step. */
 const char *text_node_step(uint32_t step);

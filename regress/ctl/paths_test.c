@@ -57,7 +57,8 @@ ATF_TC_BODY(everywhere, tc)
 {
 	static const char *const wanted[] = {", by TCP\n",
 	    " sealed      8a:3e:00:00:00:03(host\"3) mtu=1356, a <firewall>\n",
-	    "  readable by a relay: idle\n", "  by TCP, which is slow: host2\n",
+	    "\nhost2  by TCP  ", "\nhost3  sealed through <b>",
+	    "relays can read the packets for 1 host\n",
 	    "Packets for 1 more hosts pass through peers, which can read",
 	    "Unicast packets for 1 more hosts are encrypted from end to end",
 	    "\"Kind\": \"sealed\"", "weaved_paths{path=\"readable\"} 1\n",

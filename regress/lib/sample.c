@@ -62,6 +62,9 @@ add_connection(struct report *report, size_t i)
 	    .peer = SAMPLE_NAME(i),
 	    .overlay = "sleeve",
 	    .rtt = (uint32_t)(210 + i * 7919 % 300),
+	    .cipher = "aegis-256",
+	    .bytes_sent = i * i * i * 190000,
+	    .bytes_received = i * 41000,
 	    .version = 3};
 
 	if (i % 10 == 3) /* a distant peer, with a longer round-trip time */

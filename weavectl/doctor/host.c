@@ -8,6 +8,7 @@
 
 #include "common/net/pod.h"
 #include "common/output/text.h"
+#include "common/output/verdict.h"
 #include "weavectl/doctor/doctor.h"
 
 /*
@@ -15,12 +16,6 @@
  * one takes up to DOCTOR_PROBE_MS.
  */
 #define PROBES_MAX 5
-
-/*
- * Show an IPAM conflict only if it was last reported less than this many
- * seconds ago; older ones have been resolved.
- */
-#define CONFLICT_NEW 60
 
 /* number of addresses that no pod gets: the first and the last of the range */
 #define NEVER_USED 2
@@ -272,7 +267,7 @@ tell_ipam(struct host *host)
 		}
 	}
 	REPORT_FOREACH(conflict, host->report, CTL_IPAM_CONFLICT)
-		if (conflict->last < CONFLICT_NEW)
+		if (conflict->last < VERDICT_CONFLICT_NEW)
 			tell(host, "", "ipam",
 			    text_clean(conflict->text, clean),
 			    "weavectl(8) explains conflicts under status ipam");

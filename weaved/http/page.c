@@ -59,19 +59,23 @@ static void list_host(FILE *, const struct map *, const struct map_host *);
 static void list_hosts(FILE *, const struct map *);
 static void list_failed(FILE *, const struct report *);
 static void list_pages(FILE *);
+static verdict_line put_verdict;
+static void put_encryption(FILE *, const struct report *);
 
 static const char style[] =
     ":root{color-scheme:light dark;--back:#fff;--text:#1c2430;--faint:#5b6675;"
     "--line:#c9d1dc;--direct:#1d6fd1;--relayed:#a65300;--gone:#c62828;"
-    "--mark:#fff3c4}"
+    "--ok:#1b7a36;--mark:#fff3c4}"
     "@media(prefers-color-scheme:dark){:root{--back:#12161c;--text:#e4e9f0;"
     "--faint:#a0abba;--line:#3c4654;--direct:#6cb0ff;--relayed:#ffae57;"
-    "--gone:#ff7b74;--mark:#4a3f14}}"
+    "--gone:#ff7b74;--ok:#6fd08c;--mark:#4a3f14}}"
     "body{margin:0 auto;padding:1rem;max-width:80rem;background:var(--back);"
     "color:var(--text);font:1rem/1.4 system-ui,sans-serif}"
     "h1{margin:0;font-size:1.4rem;overflow-wrap:anywhere}"
     "h2{margin:1.5rem 0 .3rem;font-size:1.1rem}"
-    "p{margin:.2rem 0}"
+    "p{margin:.2rem 0;overflow-wrap:anywhere}"
+    ".ok,.warning{padding:.2rem .6rem;border-left:.3rem solid}"
+    ".ok{color:var(--ok)}.warning{color:var(--gone)}"
     "svg{display:block;width:100%;max-width:50rem;margin:0 auto}"
     "svg path,svg line{fill:none;stroke:var(--line);stroke-width:2}"
     "svg text{fill:var(--text);stroke:var(--back);stroke-width:6px;"
@@ -90,12 +94,13 @@ static const char style[] =
     "text-align:left;vertical-align:top}"
     "th{color:var(--faint);font-weight:normal;white-space:nowrap}"
     "td{min-width:4.5rem;overflow-wrap:anywhere}"
-    "td.number{white-space:nowrap}"
+    "td.number{min-width:0;white-space:nowrap}"
     "tr:target{background:var(--mark)}"
     "a{color:var(--direct)}"
     "nav a{display:inline-block;padding:.3rem .8rem .3rem 0}"
     "@media(max-width:40rem){svg text{font-size:32px}"
-    "svg.many text{display:none}}"
+    "svg.many text{display:none}table{font-size:.8rem}"
+    "th,td{padding-right:.3rem}th{white-space:normal}}"
     "@media(min-width:64rem){main{display:grid;gap:0 2rem;"
     "grid-template-columns:3fr 2fr}h2:first-child{margin-top:0}}";
 
@@ -178,25 +183,7 @@ put_way(FILE *out, const struct map *map, const struct map_host *host)
 {
 	char way[OUTPUT_PATH_MAX];
 
-	if (host->path != NULL && host->path->kind != CTL_PATH_NONE) {
-		put(out, output_path_way(host->path, way));
-		return;
-	}
-	switch (host->way) {
-	case MAP_SELF:
-		fputs("this host", out);
-		break;
-	case MAP_DIRECT:
-		fputs("direct", out);
-		break;
-	case MAP_RELAYED:
-		fputs("relayed by ", out);
-		put(out, map->hosts[host->relay].label);
-		break;
-	case MAP_GONE:
-		fputs("gone", out);
-		break;
-	}
+	put(out, output_mesh_way(map, host, way));
 }
 
 static double
@@ -426,7 +413,8 @@ static void
 list_host(FILE *out, const struct map *map, const struct map_host *host)
 {
 	const struct ctl_connection *row = host->connection;
-	char delay[TEXT_DELAY_MAX], name[PEERNAME_STRLEN];
+	struct mesh_figures figures = output_mesh_figures(host);
+	char name[PEERNAME_STRLEN];
 
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
 	    (size_t)(host - map->hosts), way_class(host),
@@ -444,10 +432,10 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 		fputs(": ", out);
 		put(out, host->path->why);
 	}
-	fputs("<td class=\"number\">", out);
-	if (host->way == MAP_DIRECT && row != NULL)
-		fputs(text_delay(row->rtt, delay), out);
-	fputc('\n', out);
+	fprintf(out,
+	    "<td class=\"number\">%s<td class=\"number\">%s"
+	    "<td class=\"number\">%s\n",
+	    figures.trip, figures.sent, figures.received);
 }
 
 /* Lists all hosts, those with a problem first. */
@@ -455,7 +443,7 @@ static void
 list_hosts(FILE *out, const struct map *map)
 {
 	fputs("<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
-	      "<th>Round trip\n",
+	      "<th>Round trip<th>Sent<th>Received\n",
 	    out);
 	for (int way = MAP_GONE; way >= MAP_SELF; way--)
 		for (size_t i = 0; i < map->count; i++)
@@ -500,6 +488,50 @@ list_pages(FILE *out)
 	fputs("</nav>\n", out);
 }
 
+static void
+put_verdict(FILE *out, bool ok, const char *text)
+{
+	fputs(ok ? "<p class=\"ok\"><strong>ok:</strong> "
+		 : "<p class=\"warning\"><strong>Warning:</strong> ",
+	    out);
+	put(out, text);
+	fputc('\n', out);
+}
+
+/* A host knows only how its own connections are encrypted. */
+static void
+put_encryption(FILE *out, const struct report *report)
+{
+	size_t all = 0, encrypted = 0,
+	       readable = output_path_count(report, CTL_PATH_READABLE);
+	const struct ctl_connection *row;
+	char ciphers[128] = "";
+
+	if (!report->status.encryption) {
+		fputs("<p><strong>Not encrypted:</strong> no password is set\n",
+		    out);
+		return;
+	}
+	REPORT_FOREACH(row, report, CTL_CONNECTION) {
+		all += row->state == CTL_ESTABLISHED;
+		if (row->state != CTL_ESTABLISHED || !row->encrypted)
+			continue;
+		encrypted++;
+		if (strstr(ciphers, row->cipher) != NULL)
+			continue;
+		strlcat(ciphers, ciphers[0] == '\0' ? ", with " : " or ",
+		    sizeof(ciphers));
+		strlcat(ciphers, row->cipher, sizeof(ciphers));
+	}
+	fprintf(out, "<p>Encrypted: %zu of this host's %zu connection%s",
+	    encrypted, all, all == 1 ? "" : "s");
+	put(out, ciphers);
+	if (readable > 0)
+		fprintf(out, "; relays can read the packets for %zu host%s",
+		    readable, readable == 1 ? "" : "s");
+	fputc('\n', out);
+}
+
 int
 page_print(const struct report *report, FILE *out)
 {
@@ -521,8 +553,11 @@ page_print(const struct report *report, FILE *out)
 	fprintf(out, " - weaved</title>\n<style>%s</style></head>\n<body><h1>",
 	    style);
 	put(out, report->status.nickname);
-	fputs("</h1>\n<p>", out);
+	fputs("</h1>\n", out);
+	output_verdict(report, put_verdict, out);
+	fputs("<p>", out);
 	output_mesh_head(map, out);
+	put_encryption(out, report);
 	fputs("<main><div>\n", out);
 	draw(out, map);
 	fputs("</div><div>\n", out);

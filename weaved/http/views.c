@@ -33,7 +33,7 @@ const struct view views[VIEWS] = {
 	"text/plain; version=0.0.4; charset=utf-8", .print = print_metrics},
     {"/healthz", CTL_SHOW_STATUS, FRESH, true, TEXT, .print = print_healthz},
     {"/readyz", READY_PARTS, FRESH, true, TEXT, .print = print_readyz},
-    {"/status", CTL_SHOW_STATUS, SAME(OUTPUT_STATUS)},
+    {"/status", VERDICT_PARTS, SAME(OUTPUT_STATUS)},
     {"/status/connections", CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS,
 	SAME(OUTPUT_CONNECTIONS)},
     {"/status/peers", CTL_SHOW_STATUS | CTL_SHOW_PEERS, SAME(OUTPUT_PEERS)},

@@ -99,7 +99,7 @@ relay(enum net_cipher cipher)
 	if (cipher == NET_ENCRYPTED)
 		NET_WAIT(30,
 		    says(&net->hosts[1], "status mesh",
-			"sealed through a relay: host3"));
+			"host3  sealed through host1"));
 	NET_WAIT(30, lanes_send_from(&net->hosts[1], load, LANES_FOUR));
 	NET_WAIT(30, lanes_send_from(&net->hosts[2], load, LANES_FOUR));
 	lanes_require(&net->hosts[0], load, LANES_FOUR);

@@ -309,7 +309,7 @@ ATF_TC_BODY(sealed, tc)
 	ATF_CHECK(pod_pings(pod_of(a), pod_of(b), 8000));
 	NET_WAIT(30, pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
 	ATF_CHECK(says(a, "doctor host3", cause_words(CAUSE_PATH_NAT_HERE)));
-	ATF_CHECK(says(a, "status mesh", "sealed through a relay: host3\n"));
+	ATF_CHECK(says(a, "status mesh", "host3  sealed through host1"));
 	ATF_CHECK(says(a, "compliance", "1 more hosts are encrypted from end"));
 
 	kill(host_process(b, "engine"), SIGKILL);

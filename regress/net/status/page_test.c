@@ -82,6 +82,10 @@ ATF_TC_BODY(served, tc)
 	ATF_CHECK(strstr(web->body, "Mesh: 3 hosts") != NULL);
 	ATF_CHECK(strstr(web->body, "<td>host3<td>relayed by host2") != NULL);
 	ATF_CHECK(strstr(web->body, "<td>host4<td>gone") != NULL);
+	ATF_CHECK(
+	    strstr(web->body, "Warning:</strong> 1 connection is") != NULL);
+	ATF_CHECK(strstr(web->body, "1 connection, with aegis-256") != NULL);
+	ATF_CHECK(strstr(web->body, ">1.5 MB<") != NULL);
 	ATF_CHECK(strstr(web->body,
 		      "<a href=\"status/keys\">/status/keys</a>") != NULL);
 	web = web_get(host, ADDRESS, "/status/mesh");
@@ -228,8 +232,8 @@ ATF_TC_BODY(browser, tc)
 	struct report report = {.now = 0};
 
 	browser_start(host);
-	check_picture(host, "127.0.0.1:8003", 3, 640);
-	check_picture(host, "127.0.0.1:8100", 100, 900);
+	check_picture(host, "127.0.0.1:8003", 3, 740);
+	check_picture(host, "127.0.0.1:8100", 100, 1000);
 	sample_report(&report, 12);
 	add_evil(&report);
 	serve(host, ADDRESS, &report);
@@ -312,6 +316,10 @@ ATF_TC_BODY(live, tc)
 		_exit(127);
 	}
 	NET_WAIT(20, file_has("watched", "host1 - host3: by host2\n"));
+	NET_WAIT(20, file_has("watched", "host2  direct\n")); /* no figures */
+	NET_WAIT(20,
+	    host_ctl(b, out, sizeof(out), "status") == 0 &&
+		strstr(out, "ok: 2 peers are connected\n") == out);
 	ATF_REQUIRE_EQ_MSG(
 	    0, host_ctl(c, out, sizeof(out), "ip allocate x"), "%s", out);
 	host_kill(c, SIGKILL);
@@ -319,6 +327,12 @@ ATF_TC_BODY(live, tc)
 	NET_WAIT(20,
 	    strstr(web_get(a, ADDRESS, "/")->body, "<td>host3<td>gone") !=
 		NULL);
+	NET_WAIT(20,
+	    host_ctl(b, out, sizeof(out), "status") == 0 &&
+		strstr(out, "Warning: 1 connection is not") == out);
+	NET_WAIT(20,
+	    strstr(web_get(a, ADDRESS, "/status")->body,
+		"Warning: 1 unreachable host owns") != NULL);
 	/* Check the audit of the only connection that is left. */
 	ATF_REQUIRE((audit = host_show(a, "compliance")) != NULL);
 	peer = json_array_get(json_object_get(audit, "Peers"), 0);
