@@ -18,7 +18,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-static char directory[] = "/tmp/hosts_fuzz.XXXXXX";
+static char directory[] = "/dev/shm/hosts_fuzz.XXXXXX"; /* saves are fast */
 static uint8_t key[KX3_KEY_LEN], secret[crypto_sign_SECRETKEYBYTES];
 
 static void

@@ -28,7 +28,7 @@
 #define FIRST 30 /* the first source address is 10.77.0.30 */
 #define FRAME(len) (WIRE_LENGTH_LEN + (len))
 #define OLD_INTRO (WIRE_HEADER_LEN + 1 + 32) /* header, flag and key */
-#define NEW_INTRO (WIRE_HEADER_LEN + FRAME(HELLO_LEN))
+#define NEW_INTRO (WIRE_HEADER_LEN + FRAME(HELLO_LEN + HELLO_KEY_LEN))
 #define REJECT_LEN 2
 #define WAIT_MS 15000 /* longer than the daemon's limit for a handshake */
 
