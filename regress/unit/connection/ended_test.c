@@ -497,8 +497,8 @@ ATF_TC_BODY(password_slots, tc)
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	set_passwords(1, "new", "old");
 	expect_slot(1, CTL_SLOT_SECONDARY);
-	node_reauth_all(&net, 0);
-	meshes_run(&net, REAUTH_JITTER + 1000);
+	/* After a failure, node 0 tries its two passwords in turn. */
+	meshes_run(&net, 2 * REAUTH_RETRY + 1000);
 	expect_slot(0, CTL_SLOT_PRIMARY);
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	set_passwords(0, "newer", NULL);

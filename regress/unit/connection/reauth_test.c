@@ -382,7 +382,7 @@ ATF_TC_BODY(second_password, tc)
 	net.nodes[1].password = "another one";
 	net.nodes[1].second = "s3cr3t";
 	node_set_passwords(&net.nodes[1]);
-	meshes_run(&net, REAUTH_RETRY + SOON);
+	meshes_run(&net, 2 * REAUTH_RETRY + SOON);
 	ATF_CHECK(session_of(0)->keys.serial != old);
 	ATF_CHECK(session_of(1)->keys.serial != old);
 	meshes_free(&net);
