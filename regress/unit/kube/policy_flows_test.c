@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/trial.h"
 
 #define ADDR(n) (0x0a200000u + (n))
@@ -151,6 +152,35 @@ ATF_TC_BODY(present_policies, tc)
 	end();
 }
 
+static void
+put_tiered(const char *tier, const char *action)
+{
+	put(&tiers_watch,
+	    json_pack(
+		"{s:{s:s}, s:{s:s, s:i, s:{s:{}}, s:[{s:s, s:[{s:{}}]}]}}",
+		"metadata", "name", "all", "spec", "tier", tier, "priority", 1,
+		"subject", "namespaces", "ingress", "action", action, "from",
+		"namespaces"));
+}
+
+/* The file's policies are tried between the tiers of the cluster's. */
+ATF_TC_WITHOUT_HEAD(tiers);
+ATF_TC_BODY(tiers, tc)
+{
+	begin();
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	put_tiered("Admin", "Accept");
+	ATF_CHECK_EQ(0, count(POLICY("x", "{'podSelector': {}}"), "'Client'"));
+	put_tiered("Baseline", "Deny");
+	put(&policies_watch,
+	    json_loads(quoted(POLICY("x", "{'ingress': [{}]}")), 0, NULL));
+	ATF_CHECK_EQ(1,
+	    count(
+		POLICY("x", "{'podSelector': {'matchLabels': {'app': 'web'}}}"),
+		"rule 1 of ClusterNetworkPolicy all"));
+	end();
+}
+
 ATF_TC_WITHOUT_HEAD(many_addresses);
 ATF_TC_BODY(many_addresses, tc)
 {
@@ -235,6 +265,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, workloads);
 	ATF_TP_ADD_TC(tp, present_policies);
+	ATF_TP_ADD_TC(tp, tiers);
 	ATF_TP_ADD_TC(tp, many_addresses);
 	ATF_TP_ADD_TC(tp, scan);
 	ATF_TP_ADD_TC(tp, file);

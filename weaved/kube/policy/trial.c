@@ -216,18 +216,19 @@ add_reasons(const struct connection *connection, json_t *reasons)
 		const struct pod *pod = i == INGRESS ? connection->server.pod
 						     : connection->client.pod;
 		const struct opinion opinion = verdict_side(connection, i);
-		const struct tiered *denier =
-		    opinion.tiers[opinion.tiers[1].policy != NULL].policy;
+		const struct decider *last =
+		    &opinion.tiers[opinion.tiers[1].rule != NULL];
 		struct policy *policy;
 		json_t *names;
 
 		if (opinion.verdict < VERDICT_REFUSED)
 			continue;
 		names = json_array();
-		if (opinion.verdict == VERDICT_DENIED && denier != NULL)
+		if (opinion.verdict == VERDICT_DENIED && last->rule != NULL)
 			json_array_append_new(names,
-			    json_sprintf(
-				"ClusterNetworkPolicy %s", denier->name));
+			    json_sprintf("rule %u of ClusterNetworkPolicy %s",
+				tier_rule(last->rule)->number,
+				last->policy->name));
 		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
 			if (json_array_size(names) < 8 &&
 			    policy_isolates(policy, pod, i))
