@@ -95,6 +95,7 @@ static bool watcher_lacks(struct watcher *, unsigned, uint64_t);
 static const char *event_take(struct watcher *, const json_t *, uint64_t);
 
 static const char no_list[] = "the API server's answer is not a list";
+static const char other_kind[] = "another kind of object"; /* never shown */
 static const char no_event[] = "the API server sent a malformed change";
 static const char discarded[] =
     "the API server has discarded changes that weaved still needs";
@@ -478,6 +479,9 @@ list_take(struct watcher *watcher, enum sieve_result part, const json_t *json)
 		watcher_put(watcher, json);
 		return NULL;
 	}
+	if (watcher->kind->optional && !watcher->expected &&
+	    json_is_object(json) && items == NULL)
+		return other_kind;
 	watcher->paged = (json_is_array(items) || json_is_null(items)) &&
 	    version_take(watcher, json) && continue_take(watcher, json);
 	return watcher->paged ? NULL : no_list;
@@ -561,7 +565,10 @@ watcher_data(
 	}
 	if (error == discarded)
 		watcher_expire(watcher, error, now);
-	else if (error != NULL)
+	else if (error == other_kind) {
+		watcher->ops->cancel(watcher->arg);
+		watcher_lacks(watcher, HTTP_NOT_FOUND, now);
+	} else if (error != NULL)
 		watcher_refuse(watcher, error, now);
 	else if (!listing && watcher->version[0] == '\0')
 		watcher->retry_at = now; /* see watcher_forgive() */

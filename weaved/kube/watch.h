@@ -54,7 +54,8 @@ struct watch_kind {
 	bool refill;
 	/*
 	 * The list counts as empty if the server lacks the kind, or has never
-	 * let us read it.
+	 * let us read it. So it does if the server sends an object without
+	 * items instead, but never after a list or watcher_expect().
 	 */
 	bool optional;
 	size_t max; /* most objects that we support in the whole list */

@@ -871,6 +871,31 @@ ATF_TC_BODY(tiers_expected, tc)
 	}
 }
 
+/* Another object in place of the list removes no policy that is in force. */
+ATF_TC_WITHOUT_HEAD(tiers_no_list);
+ATF_TC_BODY(tiers_no_list, tc)
+{
+	static const char other[] = "{\"kind\":\"ConfigMap\"}";
+
+	begin_tiers(false);
+	answer_tiers(200, "{\"kind\"]");
+	ATF_CHECK_EQ(0, it.messages);
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(0, answer_tiers(200, other));
+		ATF_CHECK(
+		    state() == CTL_NETPOL_ENFORCED && outdated_since() == 0);
+	}
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	for (int i = 0; i < 8; i++)
+		ATF_CHECK_EQ(1, answer_tiers(200, other));
+	end();
+	begin_tiers(true);
+	for (int i = 0; i < 8; i++)
+		answer_tiers(200, other);
+	ATF_CHECK_EQ(0, it.messages);
+	end();
+}
+
 /* The first rules would lack the Deny for the pods of other nodes. */
 ATF_TC_WITHOUT_HEAD(tiers_await_pods);
 ATF_TC_BODY(tiers_await_pods, tc)
@@ -921,6 +946,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, pod_is_awaited);
 	ATF_TP_ADD_TC(tp, tiers_come_and_go);
 	ATF_TP_ADD_TC(tp, tiers_expected);
+	ATF_TP_ADD_TC(tp, tiers_no_list);
 	ATF_TP_ADD_TC(tp, tiers_await_pods);
 	ATF_TP_ADD_TC(tp, tiers_await_nodes);
 	return atf_no_error();
