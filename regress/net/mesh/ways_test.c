@@ -476,11 +476,11 @@ ATF_TC_BODY(listen_tentative, tc)
 }
 
 /*
- * An old member relays for two hosts behind NAT. One of them changes its
- * uplink, and later the two cannot reach each other directly.
+ * An old member relays for two hosts behind NAT, whose direct path dies. If the
+ * member knows probes, the uplink to it dies, too.
  */
 static void
-old_relay(struct host *old, const char *protocol)
+old_relay(struct host *old, const char *protocol, bool probes)
 {
 	const char *address =
 	    sites_uplink(old, ACCESS_PUBLIC, ACCESS_NONE)->address[0];
@@ -492,7 +492,9 @@ old_relay(struct host *old, const char *protocol)
 	host_option(b->host, "protocol", "%s", protocol);
 	talk(a->host, b->host, "direct");
 	NET_WAIT(30, net_pings_all(old->net));
-	kill_uplink(a);
+	a->faults[0] = probes ? FAULT_DEAD : 0;
+	a->cut = 1u << b->number;
+	sites_apply();
 	await_path(a->host, b->host, "sealed");
 	NET_WAIT(30, net_pings_all(old->net));
 }
@@ -503,7 +505,7 @@ release(const char *commit)
 	struct host *old = net_host(sites_new(NET_ENCRYPTED)->net);
 
 	host_start_release(old, commit);
-	old_relay(old, "hardened");
+	old_relay(old, "hardened", strcmp(commit, "be8d0bc") != 0);
 }
 RELEASES(RELEASE_CASE, release)
 
@@ -511,7 +513,7 @@ ATF_TC_WITHOUT_HEAD(router);
 ATF_TC_BODY(router, tc)
 {
 	weaver_required();
-	old_relay(weaver_host(sites_new(NET_ENCRYPTED)->net), "mixed");
+	old_relay(weaver_host(sites_new(NET_ENCRYPTED)->net), "mixed", false);
 }
 
 ATF_TP_ADD_TCS(tp)

@@ -78,11 +78,37 @@ ATF_TC_BODY(stranger, tc)
 	meshes_free(&net);
 }
 
+/* The peer answers, but both ends keep the old connection. */
+ATF_TC_WITHOUT_HEAD(loses);
+ATF_TC_BODY(loses, tc)
+{
+	struct connection *old[2];
+
+	meshes_start(&net, 2, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	for (size_t i = 0; i < 2; i++) {
+		old[i] = mesh_connection_to(
+		    net.nodes[i].mesh, net.nodes[!i].conf.name);
+		old[i]->features.answers = false;
+		old[i]->uid = 0;
+	}
+	rescue_begin(net.nodes[1].mesh, old[1], net.now);
+	/* The kernel never reports that a pair of sockets has stalled. */
+	for (int i = 0; i < 100; i++) {
+		neighbour_of(old[1])->stalled = net.now;
+		meshes_run(&net, 100);
+	}
+	ATF_CHECK_MSG(net.nodes[1].dials > 6, "%u", net.nodes[1].dials);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, alone);
 	ATF_TP_ADD_TC(tp, gives_up);
 	ATF_TP_ADD_TC(tp, forget);
 	ATF_TP_ADD_TC(tp, stranger);
+	ATF_TP_ADD_TC(tp, loses);
 	return atf_no_error();
 }

@@ -127,6 +127,8 @@ bool rescue_dialled(struct mesh *mesh, uint32_t dial, int fd,
 /* These two do what is due, and return when to call them again. */
 uint64_t rescue_watch(struct mesh *mesh, struct connection *conn, uint64_t now);
 uint64_t rescues_tick(struct mesh *mesh, uint64_t now);
+/* Call this for a new connection to a peer that has one already. */
+void rescue_met(struct mesh *mesh, const struct connection *conn);
 /* Stops dialling the peers that have no connection. */
 void rescues_cancel(struct mesh *mesh);
 

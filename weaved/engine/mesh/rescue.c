@@ -300,6 +300,25 @@ rescue_dialled(struct mesh *mesh, uint32_t dial, int fd, struct endpoint local,
 	return true;
 }
 
+/*
+ * Of two connections, a peer without probes keeps the one with the lower random
+ * UID, even if that is dead. So it may take many handshakes to replace one.
+ */
+void
+rescue_met(struct mesh *mesh, const struct connection *conn)
+{
+	struct rescue *rescue;
+
+	TAILQ_FOREACH(rescue, &mesh->rescues.list, entry) {
+		if (rescue->conn != conn->id ||
+		    rescue->peer != conn->features.name)
+			continue;
+		for (size_t i = 0; i < rescue->to.count; i++)
+			if (endpoint_equal(rescue->to.at[i], conn->remote))
+				rescue->paid[i] = 0;
+	}
+}
+
 void
 rescues_cancel(struct mesh *mesh)
 {
