@@ -7,6 +7,7 @@
 
 #include <netinet/in.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -120,6 +121,39 @@ ATF_TC_BODY(missed_report, tc)
 	ATF_CHECK_STREQ("guarded", guarded_text(host, "shop/one", "State"));
 }
 
+/* Waits until the monitor has written down all earlier changes. */
+static void
+await_monitor(struct host *host, const char *marker)
+{
+	NET_WAIT(10,
+	    net_try(host->ns,
+		"nft 'add table ip %s; delete table ip %s' && "
+		"grep -q 'ip %s' %s/changes",
+		marker, marker, marker, host->directory) == 0);
+}
+
+/* A new pod adds its own element to the guard, and touches no other. */
+ATF_TC_WITHOUT_HEAD(guard_differences);
+ATF_TC_BODY(guard_differences, tc)
+{
+	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
+
+	host_start(host);
+	guarded_pod(host, "shop", "one", "");
+	if (net_fork() == 0) {
+		net_enter(host->ns);
+		if (chdir(host->directory) == 0 &&
+		    freopen("changes", "w", stdout) != NULL)
+			execlp("nft", "nft", "monitor", NULL);
+		_exit(1);
+	}
+	await_monitor(host, "before");
+	guarded_pod(host, "shop", "two", "");
+	await_monitor(host, "after");
+	net_run(host->ns, "test $(grep -c 'element .* macs ' %s/changes) = 1",
+	    host->directory);
+}
+
 /* Sends a datagram to each of so many ports. */
 static void
 track(const char *from, const char *to, int ports)
@@ -209,6 +243,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, kept_links);
 	ATF_TP_ADD_TC(tp, missed_report);
+	ATF_TP_ADD_TC(tp, guard_differences);
 	ATF_TP_ADD_TC(tp, connections);
 	ATF_TP_ADD_TC(tp, foreign_chains);
 	return atf_no_error();
