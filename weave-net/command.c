@@ -1,6 +1,7 @@
 #include <sys/socket.h>
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -25,6 +26,7 @@ static int add_route(struct result *, const struct ipnet *,
 static int rate_gateway(const struct ipnet *, const struct ipnet *);
 static int find_gateway(const struct call *, const struct ipnet *,
     struct ipnet *, int *, struct cni_error *);
+static bool expose_in_subnet(const struct call *, struct ipnet *);
 static int choose_gateway(
     const struct call *, struct result *, struct cni_error *);
 static const struct ipnet *gateway_of(
@@ -164,6 +166,32 @@ find_gateway(const struct call *call, const struct ipnet *pod,
 }
 
 /*
+ * Gives the bridge an address in the subnet of podman's network, because podman
+ * has no other way to name a gateway. A failure is only a warning: the
+ * container still reaches its network.
+ */
+static bool
+expose_in_subnet(const struct call *call, struct ipnet *gateway)
+{
+	char why[CTLCLIENT_ERROR_MAX];
+	struct ctl_expose got;
+	struct ipnet address;
+
+	if (ctlip_allocate(call->daemon, CTL_EXPOSE_ID, call->conf.subnet,
+		&address, why) == 0 &&
+	    expose_host(call->daemon,
+		&(struct ctl_expose){ipnet_ipv4(&address), address.len},
+		CTLIP_WAIT_MS, &got, why) == 0) {
+		*gateway = address;
+		return true;
+	}
+	fprintf(stderr,
+	    "weave: the container cannot reach this host, which gets no address in its subnet: %s\n",
+	    why);
+	return false;
+}
+
+/*
  * If the configuration has neither gateway nor routes, makes the bridge the
  * pod's gateway, as Weave Net does. The bridge gets an address if it has none
  * in the pod's subnet.
@@ -187,6 +215,10 @@ choose_gateway(
 		return -1;
 	if (rate > 0 || first->address.family != AF_INET ||
 	    !call->status.has_ipam)
+		return 0;
+	if (call->conf.route_priority != 0 && call->conf.subnet.len != 0 &&
+	    !subnet_contains(subnet, ipnet_ipv4(&first->address)) &&
+	    expose_in_subnet(call, &first->gateway))
 		return 0;
 	/*
 	 * IPAM would give the bridge an address in the default subnet. That

@@ -105,23 +105,37 @@ change(struct host *host, const char *command, int ns, int container, int n)
 	ATF_REQUIRE(plugin(host, command, ns, input, "status=0"));
 }
 
-ATF_TC_WITHOUT_HEAD(two_networks);
-ATF_TC_BODY(two_networks, tc)
+static void
+two_networks(const char *default_subnet)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = guarded_host(net, 1);
 	int api = net_namespace(net);
 
+	host_option(host, "ipalloc-default-subnet", "%s", default_subnet);
 	host_start(host);
 	for (int n = 1; n <= 2; n++) {
-		change(host, "setup", net_namespace(net), 1 + n, n);
-		change(host, "setup", api, 1, n);
+		change(host, "setup", net_namespace(net), 5, n);
+		change(host, "setup", api, 6, n);
 	}
 	net_run(api,
-	    "for a in 10.32.0.18 10.32.0.35 10.77.0.1; do ping -c 1 -w 30 $a || exit; done");
+	    "for a in 10.32.0.21 10.32.0.37 10.77.0.1; do ping -c 1 -w 30 $a || exit; done");
 	/* The second network takes over the way to the outside. */
-	change(host, "teardown", api, 1, 1);
+	change(host, "teardown", api, 6, 1);
 	net_run(api, "ping -c 1 -w 30 10.77.0.1");
+}
+
+ATF_TC_WITHOUT_HEAD(two_networks);
+ATF_TC_BODY(two_networks, tc)
+{
+	two_networks("10.32.0.0/24");
+}
+
+/* The host's usual address gives it no route to these networks. */
+ATF_TC_WITHOUT_HEAD(outside_default_subnet);
+ATF_TC_BODY(outside_default_subnet, tc)
+{
+	two_networks("10.32.0.0/28");
 }
 
 ATF_TP_ADD_TCS(tp)
@@ -129,5 +143,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, container);
 	ATF_TP_ADD_TC(tp, options);
 	ATF_TP_ADD_TC(tp, two_networks);
+	ATF_TP_ADD_TC(tp, outside_default_subnet);
 	return atf_no_error();
 }
