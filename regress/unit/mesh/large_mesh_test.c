@@ -175,6 +175,7 @@ ATF_TC_BODY(crowded, tc)
 	for (size_t i = 1; i < sim.count; i++)
 		ATF_CHECK(sim_hops(&sim, 0, i) <= 4);
 	ATF_CHECK(looked_at(&sim.hosts[0]) < 30);
+	sim_run(&sim, 60000); /* distant hosts meet once, by shortcuts */
 	before = connections();
 	sim_run(&sim, 600000);
 	ATF_CHECK_EQ(before, connections());

@@ -78,9 +78,9 @@ ATF_TC_BODY(meet, tc)
 	begin();
 	meshes_run(&net, 20000);
 	ATF_CHECK(is_up(1) && is_up(2));
-	meshes_run(&net, SHORTCUT_IDLE);
+	meshes_run(&net, 20000);
 	ATF_CHECK(!is_up(1) && !is_up(2));
-	meshes_run(&net, 6 * 3600000 - SHORTCUT_IDLE);
+	meshes_run(&net, 6 * 3600000 - 10000);
 	ATF_CHECK(is_up(1) && is_up(2));
 	meshes_free(&net);
 }

@@ -29,6 +29,7 @@
 #define OPEN_WAIT 2000 /* ms for which mesh_reach_all() waits for a peer */
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
 #define MEET_LOOK 10000 /* ms between two looks for peers to meet */
+#define MEET_IDLE 20000 /* ms after which a shortcut only for that ends */
 #define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
 enum piece_kind {
@@ -110,6 +111,7 @@ shortcut_need(struct mesh *mesh, uint64_t peer, uint64_t now)
 	if (shortcut == NULL)
 		return NULL;
 	shortcut->wanted = now;
+	shortcut->brief = false;
 	if (shortcut->conn != NULL || shortcut->waits || now < shortcut->retry)
 		return shortcut;
 	if (mesh->shortcuts.open + mesh->shortcuts.waiting >= SHORTCUTS_MAX) {
@@ -271,7 +273,7 @@ static void
 meet_distant(struct mesh *mesh, uint64_t now)
 {
 	const struct topology_peer *peer;
-	const struct shortcut *shortcut;
+	struct shortcut *shortcut;
 
 	mesh->shortcuts.look = now + MEET_LOOK;
 	if (topology_count(mesh->topology) - 1 - mesh_held(mesh) >
@@ -281,8 +283,10 @@ meet_distant(struct mesh *mesh, uint64_t now)
 	     peer = topology_next(peer))
 		if ((shortcut = shortcut_find(mesh, peer->name)) == NULL)
 			shortcut_get(mesh, peer->name);
-		else if (shortcut->conn == NULL && now >= shortcut->meet)
-			shortcut_need(mesh, peer->name, now);
+		else if (shortcut->conn == NULL && !shortcut->waits &&
+		    now >= shortcut->meet &&
+		    shortcut_need(mesh, peer->name, now) != NULL)
+			shortcut->brief = true;
 }
 
 uint64_t
@@ -508,7 +512,8 @@ shortcut_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 	if (shortcut == NULL)
 		return UINT64_MAX;
-	idle = shortcut->wanted + SHORTCUT_IDLE;
+	idle = shortcut->wanted +
+	    (shortcut->brief && conn->outbound ? MEET_IDLE : SHORTCUT_IDLE);
 	if (now >= idle) {
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
 		return UINT64_MAX;

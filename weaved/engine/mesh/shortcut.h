@@ -28,6 +28,7 @@ struct shortcut {
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
 	uint64_t meet; /* when the parent must see this peer again */
+	bool brief; /* we need it only to meet the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
 	bool second; /* open it with our second password */
