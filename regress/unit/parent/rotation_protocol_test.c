@@ -608,8 +608,8 @@ ATF_TC_BODY(forced, tc)
 	 * --force does not override.
 	 */
 	ATF_CHECK(nodes[0].ended && !nodes[0].good);
-	check_why(
-	    0, CAUSE_MESH_MISSING, "00:00:00:00:00:05 (mesh-rotation no)");
+	check_why(0, CAUSE_MESH_MISSING,
+	    "00:00:00:00:00:05 (mesh-rotation no, or rotation-leaders)");
 	rotation_set_disabled(nodes[4].rotation, false);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, true));
 	run_forced();
