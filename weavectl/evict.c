@@ -14,9 +14,9 @@ enum fate {
 	UNAFFECTED, /* this host, and hosts that were evicted earlier */
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
-	TOO_NEW, /* like those below, but all hosts also forget its key */
-	ABSENT,
+	TOO_NEW, /* this and the next: cut off, and all hosts forget its key */
 	KEYLESS,
+	ABSENT,
 	UNPROVED, /* was chosen, but its pinned key has not turned up */
 	FATES
 };
@@ -144,8 +144,10 @@ sort_hosts(struct plan *plan)
 			    (uint8_t)(1u << host->slot % 8);
 		for (size_t j = 0; j < request->count; j++)
 			named |= request->names[j] == host->name;
-		if ((*fate == EVICTED || *fate == TOO_NEW) && !named &&
-		    request->count < CTL_EVICT_MAX)
+		/* A thief can hide his key from us, and show it to others. */
+		if ((*fate == EVICTED || *fate == TOO_NEW ||
+			*fate == KEYLESS) &&
+		    !named && request->count < CTL_EVICT_MAX)
 			request->names[request->count++] = host->name;
 	}
 }

@@ -193,6 +193,7 @@ ATF_TC_BODY(relay_and_impostor, tc)
 
 	make(6);
 	host_peer(&h[2], h[4].address);
+	host_peer(&h[6], h[3].address);
 	host_option(&h[6], "name", "%s", h[5].name);
 	net_cut(&h[1], &h[2]);
 	host_start(&h[1]);
@@ -209,9 +210,15 @@ ATF_TC_BODY(relay_and_impostor, tc)
 	host_start(&h[6]);
 	NET_WAIT(60,
 	    host_connected(&h[3], &h[2]) && host_connected(&h[3], &h[1]) &&
-		sees(&h[1], "other key", &h[5]));
+		sees(&h[1], "other key", &h[5]) &&
+		host_connected(&h[3], &h[5]));
 	kill(host_process(&h[4], "engine"), SIGSTOP);
 	SUCCEEDS(&h[1], "evict --yes host4");
+	for (int i = 1; i <= 3; i++)
+		ATF_CHECK(!host_connected(&h[i], &h[4]));
+	/* Host 3 never met host 5, and has pinned the impostor's key. */
+	NET_WAIT(
+	    60, !host_connected(&h[2], &h[5]) && !host_connected(&h[3], &h[5]));
 	check_changed(3);
 	ATF_CHECK(!has_file(&h[6], "password.next"));
 	NET_WAIT(60, pod_pings(a, b, 100));
