@@ -285,6 +285,9 @@ state_read_hosts(const struct state *state)
 int
 state_save_hosts(const struct state *state, const char *text, size_t len)
 {
+	/* The last pins are saved at exit, which may follow state_erase(). */
+	if (state->dir == -1)
+		return 0;
 	return replace_file(state->dir, STATE_HOSTS, text, len);
 }
 
