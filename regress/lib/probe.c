@@ -125,7 +125,7 @@ write_packet(uint8_t *out, const struct probe *probe, const char *token)
 }
 
 bool
-probe_passes(const struct probe *probe, const struct tap *at)
+probe_reaches(const struct probe *probe, const struct tap *taps, size_t ntaps)
 {
 	static unsigned serial;
 	uint8_t frame[256] = {0}, got[2048];
@@ -135,8 +135,9 @@ probe_passes(const struct probe *probe, const struct tap *at)
 	ssize_t n;
 
 	let_packets_pass();
-	while (recv(at->s, got, sizeof(got), MSG_DONTWAIT) > 0)
-		;
+	for (size_t i = 0; i < ntaps; i++)
+		while (recv(taps[i].s, got, sizeof(got), MSG_DONTWAIT) > 0)
+			;
 	snprintf(token, sizeof(token), "probe %010u", serial++);
 	memcpy(frame, probe->to_mac, 6);
 	memcpy(frame + 6, probe->from->mac, 6);
@@ -147,7 +148,16 @@ probe_passes(const struct probe *probe, const struct tap *at)
 	len += write_packet(frame + len, probe, token);
 	ATF_REQUIRE(send(probe->from->s, frame, len, 0) > 0);
 	let_packets_pass();
-	while ((n = recv(at->s, got, sizeof(got), MSG_DONTWAIT)) > 0)
-		arrived |= memmem(got, (size_t)n, token, TOKEN_LEN) != NULL;
+	for (size_t i = 0; i < ntaps; i++)
+		while (
+		    (n = recv(taps[i].s, got, sizeof(got), MSG_DONTWAIT)) > 0)
+			arrived |=
+			    memmem(got, (size_t)n, token, TOKEN_LEN) != NULL;
 	return arrived;
+}
+
+bool
+probe_passes(const struct probe *probe, const struct tap *at)
+{
+	return probe_reaches(probe, at, 1);
 }

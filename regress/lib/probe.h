@@ -26,6 +26,9 @@ struct probe {
 struct tap tap_open(struct net *net, int ns, const char *link);
 /* Returns true if the packet arrives at the interface "at". */
 bool probe_passes(const struct probe *probe, const struct tap *at);
+/* The same for any one of several taps. */
+bool probe_reaches(
+    const struct probe *probe, const struct tap *taps, size_t ntaps);
 /* Parses an address of either family. */
 struct ipaddr probe_address(const char *text);
 

@@ -277,7 +277,7 @@ probe_once(uint32_t seed)
 	    IPPROTO_TCP, IPPROTO_UDP, (uint8_t)(200 + i)};
 	struct probe probe = {
 	    &client->links[random_pick((unsigned)client->nlinks)], at->mac};
-	bool routed, allowed, arrived = false;
+	bool routed, allowed, arrived;
 
 	from = from == SECOND && !client->second ? OWN : from;
 	to = to == SECOND && !server->second ? OWN : to;
@@ -298,10 +298,9 @@ probe_once(uint32_t seed)
 		allowed &= to != FLOATING || i % 2 != j % 2 ||
 		    !random_cluster_isolates(j);
 	}
-	/* The node chooses the interface. */
-	for (size_t k = 0; k < server->nlinks; k++)
-		if (routed || at == &server->links[k])
-			arrived |= probe_passes(&probe, &server->links[k]);
+	/* The node chooses the interface, and may change its mind. */
+	arrived = routed ? probe_reaches(&probe, server->links, server->nlinks)
+			 : probe_passes(&probe, at);
 	it.probed[allowed]++;
 	ATF_REQUIRE_MSG(arrived == allowed,
 	    "seed %u: pod %zu (stage %d, kind %d) to %zu (stage %d, kind %d), "

@@ -187,11 +187,12 @@ process_sockets(pid_t pid)
  * The open sockets of each process:
  *   engine    pipes to the parent and the control process, TCP listener, two
  *             UDP sockets, one connection; also the TAP device
- *   control   pipes to the parent and the engine, listener; clients come and go
+ *   control   pipes to the parent, the engine and netcfg, listener; clients
+ *             come and go
  *   resolver  pipe to the parent
- *   netcfg    pipe to the parent, one for iptables-legacy, and netlink: two
- *             each for links, nftables, IPsec, conntrack and the limits of the
- *             kernel
+ *   netcfg    pipes to the parent and the control process, one for
+ *             iptables-legacy, and netlink: three for links, and two each for
+ *             nftables, IPsec, conntrack and the limits of the kernel
  * These pipes are socket pairs, so /proc shows them as "socket:". What it shows
  * as "pipe:" is the event loop's own pipe for signals.
  */
@@ -210,9 +211,9 @@ ATF_TC_BODY(descriptors_are_few, tc)
 	netcfg = host_process(pair.a, "netcfg");
 	NET_WAIT(10, process_sockets(engine) == 6);
 	ATF_CHECK_EQ(1, process_descriptors(engine, "/dev/net/tun"));
-	NET_WAIT(10, process_sockets(control) == 3);
+	NET_WAIT(10, process_sockets(control) == 4);
 	NET_WAIT(10, process_sockets(resolver) == 1);
-	NET_WAIT(10, process_sockets(netcfg) == 12);
+	NET_WAIT(10, process_sockets(netcfg) == 14);
 	for (i = 0; i < 4; i++) {
 		pid_t pid = i == 3 ? netcfg : host_process(pair.a, children[i]);
 		size_t known = process_sockets(pid) +

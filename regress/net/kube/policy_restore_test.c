@@ -379,7 +379,8 @@ ATF_TC_BODY(largest, tc)
 	struct scene it;
 
 	nodes_use_ipv6();
-	it = scene_new();
+	/* With the guard, the test would have a socket that nobody reads. */
+	it = scene_make(false);
 	scene_start(&it);
 	for (int round = 0; round < 2; round++) {
 		node_begin(it.one, true);
