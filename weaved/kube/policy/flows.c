@@ -47,7 +47,7 @@ RB_GENERATE(flow_tree, flow, entry, flow_compare)
 static int
 end_compare(const struct end *a, const struct end *b)
 {
-	return a == b ? 0 : strcmp(a->shown, b->shown);
+	return a->shown == b->shown ? 0 : strcmp(a->shown, b->shown);
 }
 
 static int
