@@ -4,6 +4,7 @@
  */
 #include <arpa/inet.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -236,6 +237,19 @@ ATF_TC_BODY(shown, tc)
 		strstr(output, "allowed") == NULL);
 }
 
+/* Returns how long ago the second flow was seen. */
+static json_int_t
+second_age(void)
+{
+	json_t *answer = host_show(host, "flows");
+	json_t *flow = json_array_get(json_object_get(answer, "Flows"), 1);
+	const json_int_t age =
+	    json_integer_value(json_object_get(flow, "SecondsAgo"));
+
+	json_decref(answer);
+	return age;
+}
+
 /* The record outlives the daemon and the kernel's table. */
 ATF_TC_WITHOUT_HEAD(saved);
 ATF_TC_BODY(saved, tc)
@@ -246,6 +260,12 @@ ATF_TC_BODY(saved, tc)
 	NET_WAIT(90,
 	    net_try(host->ns, "grep -qs shop/p0 $(find %s -name flows)",
 		host->directory) == 0);
+	/* What kube has not saved yet is still in the kernel. */
+	NET_WAIT(30, talks(2, 3, 0, false, true));
+	NET_WAIT(30, second_age() >= 4);
+	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
+	NET_WAIT(10, says("flows", "shop/p2  shop/p3"));
+
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);

@@ -121,6 +121,7 @@ requests_connect(int fd)
 	if (kube.pipe == NULL)
 		fatal("cannot use the pipe to the kube process");
 	event_after(kube.count, COUNT_MS);
+	seen_repeat();
 	ports_list(send_port);
 	send_state();
 }

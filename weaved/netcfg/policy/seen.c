@@ -11,6 +11,7 @@
 
 static struct {
 	bool made; /* this process has made the table */
+	bool told; /* this kube process has had an answer */
 	uint64_t read_at; /* ms */
 	uint64_t lost; /* the kernel's count at that time */
 	/* the answer that is being made */
@@ -112,9 +113,9 @@ seen_report(
 
 	table_name(conf->bridge, table);
 	seen.kube = kube;
-	seen.newer = seen.read_at == 0
-	    ? SEEN_SECONDS
-	    : (uint32_t)((now - seen.read_at) / 1000 + 1);
+	seen.newer = seen.told ? (uint32_t)((now - seen.read_at) / 1000 + 1)
+			       : SEEN_SECONDS;
+	seen.told = true;
 	seen.part.refused = 0;
 	there = denied_read(table, "seen", SEEN_SECONDS, add) &&
 	    denied_read(table, "seen_6", SEEN_SECONDS, add);
@@ -126,7 +127,8 @@ seen_report(
 	lost = there && seen.made ? denied_count(table, "lost") : 0;
 	end.lost = lost - (lost >= seen.lost ? seen.lost : 0);
 	/* The table was removed, or its elements have expired unread. */
-	if (seen.made && (!there || seen.newer > SEEN_SECONDS))
+	if (seen.made &&
+	    (!there || now - seen.read_at > SEEN_SECONDS * 1000ULL))
 		end.lost++;
 	seen.lost = lost;
 	seen.read_at = now;
@@ -135,6 +137,12 @@ seen_report(
 		seen.made = make_table(conf);
 	end.recording = seen.made;
 	pipe_send(kube, POLICY_SEEN_END, 0, -1, &end, sizeof(end));
+}
+
+void
+seen_repeat(void)
+{
+	seen.told = false;
 }
 
 void
