@@ -123,6 +123,7 @@ part_ciphers() {
 part_policies() {
 	(cd "$out" &&
 	    ../regress/net/kube/policy_size_test sizes &&
+	    ../regress/net/kube/policy_size_test flows &&
 	    ../regress/net/kube/policy_cluster_test large_cluster) \
 	    >"$out/policies.txt" 2>&1 && awk '
 	/^policies / {

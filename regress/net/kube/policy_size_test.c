@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "regress/lib/enforced.h"
+#include "regress/lib/full_record.h"
 #include "regress/lib/large_cluster.h"
 #include "regress/lib/process.h"
 #include "regress/lib/traffic.h"
@@ -75,11 +76,11 @@ compare(const void *a, const void *b)
 }
 
 /*
- * Sends UDP packets from one pod to the other in ROUNDS batches. Returns the
+ * Sends UDP packets from one pod to the other in that many batches. Returns the
  * average time per packet in the fastest batch, ns.
  */
 static double
-packet_ns(void)
+packet_ns(int rounds)
 {
 	const struct sockaddr_in sin = {.sin_family = AF_INET,
 	    .sin_port = htons(PORT),
@@ -97,7 +98,7 @@ packet_ns(void)
 	ATF_REQUIRE(
 	    connect(client, (const struct sockaddr *)&sin, sizeof(sin)) == 0);
 	setsockopt(server, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
-	for (int i = 0; i < ROUNDS; i++) {
+	for (int i = 0; i < rounds; i++) {
 		begin = now_ms();
 		for (int j = 0; j < BATCH; j++)
 			ATF_REQUIRE(send(client, "x", 1, 0) == 1);
@@ -141,14 +142,14 @@ measure(unsigned policies)
 	printf("policies %u\tfirst_ms %.0f\tchange_ms %.1f\tworst_ms %.1f\t"
 	       "netcfg_kib %d\tpacket_ns %.0f\n",
 	    policies, first, changes[n / 2], changes[n - 1], atoi(peak),
-	    packet_ns());
+	    packet_ns(ROUNDS));
 	ATF_CHECK(atoi(peak) < NETCFG_MAX);
 	large_cluster_free();
 	node_cease(node);
 }
 
-ATF_TC_WITHOUT_HEAD(sizes);
-ATF_TC_BODY(sizes, tc)
+static void
+make_node(void)
 {
 	node = node_new(net_new(NET_PLAIN));
 	for (int i = 0; i < 2; i++) {
@@ -157,13 +158,50 @@ ATF_TC_BODY(sizes, tc)
 	}
 	station_listen(node->net, &node->self, 80);
 	stations_await(node->net, 80);
-	printf("policies 0\tpacket_ns %.0f\n", packet_ns());
+}
+
+ATF_TC_WITHOUT_HEAD(sizes);
+ATF_TC_BODY(sizes, tc)
+{
+	make_node();
+	printf("policies 0\tpacket_ns %.0f\n", packet_ns(ROUNDS));
 	measure(20);
 	measure(1000);
 }
 
+/* What recording adds to a packet under 20 policies, measured in turns. */
+ATF_TC_WITHOUT_HEAD(flows);
+ATF_TC_BODY(flows, tc)
+{
+	double ratios[9], ns[2];
+
+	make_node();
+	node_enforce(node);
+	large_cluster_make(
+	    20, (const uint32_t[]){pods[0]->addr, pods[1]->addr});
+	node->on_port = take_port;
+	node_ask_denied(node);
+	enforce();
+	for (size_t i = 0; i < 9; i++) {
+		for (int on = 0; on < 2; on++) {
+			node_send(node, on ? POLICY_SEEN_ASK : POLICY_SEEN_STOP,
+			    NULL, 0);
+			node_ask_denied(node);
+			ns[on] = packet_ns(ROUNDS / 10);
+		}
+		ratios[i] = ns[1] / ns[0];
+	}
+	net_run(node->self.ns,
+	    "nft list table inet weaved-weave-network-flows | grep -q 'udp . %d'",
+	    PORT);
+	qsort(ratios, 9, sizeof(ratios[0]), compare);
+	printf("flows\tpacket_ratio %.3f\ttry_ms %.0f\n", ratios[4],
+	    full_record_try_ms());
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, flows);
 	ATF_TP_ADD_TC(tp, sizes);
 	return atf_no_error();
 }
