@@ -745,6 +745,17 @@ ATF_TC_BODY(scope, tc)
 	end();
 }
 
+/* Rules made from our own pods would end the connections with other nodes. */
+ATF_TC_WITHOUT_HEAD(first_rules_wait);
+ATF_TC_BODY(first_rules_wait, tc)
+{
+	begin();
+	answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	pass(100);
+	read_lists();
+	end();
+}
+
 /* Returns when one of 1,000 nodes asks for all pods after this policy, ms. */
 static uint64_t
 delay_after(const char *policy)
@@ -931,6 +942,7 @@ ATF_TC_BODY(tiers_await_nodes, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, scope);
+	ATF_TP_ADD_TC(tp, first_rules_wait);
 	ATF_TP_ADD_TC(tp, not_all_at_once);
 	ATF_TP_ADD_TC(tp, huge_pod);
 	ATF_TP_ADD_TC(tp, unconfirmed);
