@@ -166,6 +166,24 @@ ATF_TC_BODY(false_sources, tc)
 	CHECK_PASSING(0u, &a, &c, &c, "10.32.9.1", "10.32.1.254");
 }
 
+/* With cluster policies, the rules let a pod reach its node, but only that. */
+ATF_TC_WITHOUT_HEAD(tiered_table);
+ATF_TC_BODY(tiered_table, tc)
+{
+	struct policy_begin begin = {.whole = 1, .tiered = 1};
+
+	start(false, false);
+	begin.serial = ++it.one->serial;
+	node_send(it.one, POLICY_BEGIN, &begin, sizeof(begin));
+	node_chain(it.one, 1, false, NULL, 0);
+	node_chain(it.one, 2, true, NULL, 0);
+	node_isolate(it.one, it.a->addr, 1, 2);
+	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	CHECK_PASSING(0u, &a, &c, &c, "10.32.1.1", "10.32.1.254");
+	CHECK_PASSING(0u, &b, &a, &a, "10.32.1.2", "10.32.1.254");
+	net_run(it.a->ns, "ping -qc1 -W20 10.32.1.254 >/dev/null");
+}
+
 /* The guard lets requests of DHCP pass, which have no source address. */
 ATF_TC_WITHOUT_HEAD(dhcp);
 ATF_TC_BODY(dhcp, tc)
@@ -343,6 +361,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, routed);
 	ATF_TP_ADD_TC(tp, replies);
 	ATF_TP_ADD_TC(tp, false_sources);
+	ATF_TP_ADD_TC(tp, tiered_table);
 	ATF_TP_ADD_TC(tp, dhcp);
 	ATF_TP_ADD_TC(tp, link_local);
 	ATF_TP_ADD_TC(tp, not_ip);

@@ -345,10 +345,15 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	    SCRIPT_IS_FROM " fib daddr type != local jump sent");
 }
 
+/*
+ * A frame to another pod can have the node's address, too. It has no incoming
+ * interface when it is judged.
+ */
 void
 script_spare_node(struct nft_batch *batch)
 {
-	nft_insert_rule(batch, "refuse", "fib daddr type local return");
+	nft_insert_rule(
+	    batch, "refuse", "iif != 0 fib daddr type local return");
 }
 
 /* Packets to this host do not pass the hook of the chain "enforce". */
