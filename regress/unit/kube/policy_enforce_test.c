@@ -939,6 +939,24 @@ ATF_TC_BODY(tiers_await_nodes, tc)
 	nodes_free(nodes);
 }
 
+/* Once rules are in force, missing nodes must not hold up other changes. */
+ATF_TC_WITHOUT_HEAD(tiers_before_nodes);
+ATF_TC_BODY(tiers_before_nodes, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin_tiers(false);
+	enforcer_set_nodes(it.enforcer, nodes, it.now);
+	ATF_CHECK_EQ(0, answer_tiers(404, ""));
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("nodes"))));
+	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, state());
+	nodes_end(nodes);
+	enforcer_set_nodes(it.enforcer, nodes, it.now);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, state());
+	end();
+	nodes_free(nodes);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, scope);
@@ -961,5 +979,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, tiers_no_list);
 	ATF_TP_ADD_TC(tp, tiers_await_pods);
 	ATF_TP_ADD_TC(tp, tiers_await_nodes);
+	ATF_TP_ADD_TC(tp, tiers_before_nodes);
 	return atf_no_error();
 }

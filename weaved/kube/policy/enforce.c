@@ -228,12 +228,12 @@ enforcer_expect_tiers(struct enforcer *enforcer)
 bool
 enforcer_synced(const struct enforcer *enforcer)
 {
-	return enforcer->synced && !tiers_await_nodes(enforcer->cluster);
+	return enforcer->synced;
 }
 
 /*
- * The first rules need all pods that matter, because they replace those of an
- * earlier process, under which our pods have connections.
+ * The first rules need all pods and nodes that matter, because they replace
+ * those of an earlier process, under which our pods have connections.
  */
 static uint64_t
 enforcer_select(struct enforcer *enforcer, uint64_t now)
@@ -243,7 +243,8 @@ enforcer_select(struct enforcer *enforcer, uint64_t now)
 	    enforcer->synced ? enforcer->nodes : 0, now);
 
 	if (enforcer->nwatchers > ENFORCER_LISTS && lists_synced(enforcer) &&
-	    watcher_synced(enforcer->watchers[ENFORCER_LISTS]))
+	    watcher_synced(enforcer->watchers[ENFORCER_LISTS]) &&
+	    !tiers_await_nodes(enforcer->cluster))
 		enforcer->synced = true;
 	return next;
 }
@@ -584,7 +585,7 @@ enforcer_describe(const struct enforcer *enforcer,
 	const struct cluster *cluster = enforcer->cluster;
 	bool refused = enforcer->backoff != 0 ||
 	    (netcfg->refused > 0 && !netcfg->enforced);
-	bool complete = !scope_is_short(cluster);
+	bool complete = !scope_is_short(cluster) && !tiers_await_nodes(cluster);
 
 	for (size_t i = 0; i < enforcer->nwatchers; i++)
 		complete &= watcher_complete(enforcer->watchers[i]);
