@@ -7,8 +7,9 @@ numbers, so take "object" and "checksum" from the same one.
   checksum  for the pods, so that a new password restarts them
   ignored   true if password.value is a retired password
 
-Helm makes the Secret by a hook, and only if it must. So the Secret is no part of
-a revision: a rollback leaves it alone, and somebody else may have made it.
+Helm makes the Secret by a hook, and only if it must. So a rollback leaves the
+Secret alone, and somebody else may have made it. The revision still stores the
+hook's text.
 
 Helm repeats password.value at later upgrades. Therefore the Secret's key
 "retired-passwords" has the SHA-256 of the base64 of each former password, and
