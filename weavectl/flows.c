@@ -188,6 +188,7 @@ flows_show(struct call *call)
 	json_object_set_new(answer, "Flows", flows);
 	json_object_del(answer, "Namespaces");
 	json_object_del(answer, "Passing");
+	json_object_del(answer, "Uncertain");
 	if (call->json) {
 		json_dumpf(answer, stdout, JSON_INDENT(2));
 		putchar('\n');
@@ -273,6 +274,12 @@ conclude(json_t *answer, FILE *out)
 			    text_clean(namespace, clean));
 			doubt = true;
 		}
+	if (number(answer, "Uncertain") > 0) {
+		fprintf(out,
+		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart\n",
+		    (long long)number(answer, "Uncertain"));
+		doubt = true;
+	}
 	if (json_array_size(json_object_get(answer, "Flows")) > 0)
 		return EXIT_WOULD_REFUSE;
 	return doubt ? EXIT_CANNOT_TELL : EXIT_DONE;

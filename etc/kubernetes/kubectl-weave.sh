@@ -792,7 +792,9 @@ def flows: [.[].record.Flows[]?] |
 def recorded: map(.record.RecordedSeconds // empty) | min // 0;
 def gaps: [findings(if .record then .record |
 	(select(.Lost > 0) | "some connections were not recorded"),
-	(select(.Omitted > 0) | "some flows were left out of the answer")
+	(select(.Omitted > 0) | "some flows were left out of the answer"),
+	(select(.Uncertain > 0) |
+		"some flows stand for several pods or addresses, which the file may tell apart")
 	else absence end) | grouped];
 '
 

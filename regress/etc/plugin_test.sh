@@ -204,6 +204,8 @@ try_body() {
 	change b.flows '.Flows = []'
 	weave_says 0 '^0 flows would be refused' policy try -f p.json
 	weave_says 2 missing.json policy try -f missing.json
+	change b.flows '.Uncertain = 1'
+	weave_says 2 '^cannot tell   b: some flows stand for several' policy try -f p.json
 	change b.flows '.Lost = 1'
 	weave_says 2 '^cannot tell   b: some connections' policy try -f p.json
 	rm b.flows

@@ -57,6 +57,7 @@ add_pod(int i)
 
 	snprintf(name, sizeof(name), "p%d", i);
 	json_object_set_new(labels, "app", json_string(name));
+	json_object_set_new(labels, "job-name", json_string("j"));
 	put_pod(name, labels, "");
 	pods[i] = cni_pod_with(host, name, "shop", name, CNI_CONF);
 	put_pod(name, labels, pods[i]->address);
@@ -204,6 +205,8 @@ ATF_TC_BODY(kernel_judges, tc)
 ATF_TC_WITHOUT_HEAD(shown);
 ATF_TC_BODY(shown, tc)
 {
+	json_t *by_job = policy(json_pack(
+	    "{s:{s:{s:s}}}", "podSelector", "matchLabels", "job-name", "k"));
 	json_t *deny = policy(json_pack("{s:{}}", "podSelector"));
 
 	begin();
@@ -226,6 +229,8 @@ ATF_TC_BODY(shown, tc)
 		    NULL,
 	    "%s", output);
 	ATF_CHECK(pod_exchanges_tcp(pods[0], pods[1], 10));
+	ATF_CHECK_EQ(2, try(by_job, ""));
+	ATF_CHECK(strstr(output, "1 flows stand for several pods") != NULL);
 	ATF_CHECK_EQ(2, ctl("policy try -f /dev/null"));
 	ATF_CHECK_EQ(2, ctl("policy try -f /dev/zero"));
 	ATF_CHECK(strstr(output, "larger than 1 MiB") != NULL);

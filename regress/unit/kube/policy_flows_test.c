@@ -209,6 +209,35 @@ ATF_TC_BODY(many_addresses, tc)
 	end();
 }
 
+/* The record keeps only the last of several pods, or of other addresses. */
+ATF_TC_WITHOUT_HEAD(uncertain);
+ATF_TC_BODY(uncertain, tc)
+{
+	static const char except[] = POLICY("x",
+	    "{'podSelector': {}, 'ingress': [{'from': [{'ipBlock': "
+	    "{'cidr': '0.0.0.0/0', 'except': ['198.18.0.17/32']}}]}]}");
+
+	begin();
+	put_pod("x", "db-2", "db", 3);
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	note(ADDR(1), ADDR(3), 80, true, NOW);
+	ATF_CHECK_EQ(1,
+	    count(POLICY("x",
+		      "{'podSelector': {'matchLabels': "
+		      "{'pod-template-hash': 'db-1'}}}"),
+		"'Uncertain':1"));
+	ATF_CHECK_EQ(1,
+	    count(POLICY("x",
+		      "{'podSelector': {'matchLabels': {'job-name': 'j'}}}"),
+		"'Uncertain':0"));
+	ATF_CHECK_EQ(1, count(except, "'Uncertain':0"));
+	for (unsigned i = 0; i < 20; i++)
+		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
+	ATF_CHECK_EQ(0, count(except, "'Client'"));
+	ATF_CHECK_EQ(1, count(except, "'Uncertain':1"));
+	end();
+}
+
 /* A scan fills only the share of its own namespace. */
 ATF_TC_WITHOUT_HEAD(scan);
 ATF_TC_BODY(scan, tc)
@@ -267,6 +296,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, present_policies);
 	ATF_TP_ADD_TC(tp, tiers);
 	ATF_TP_ADD_TC(tp, many_addresses);
+	ATF_TP_ADD_TC(tp, uncertain);
 	ATF_TP_ADD_TC(tp, scan);
 	ATF_TP_ADD_TC(tp, file);
 	return atf_no_error();

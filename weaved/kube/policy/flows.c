@@ -153,6 +153,20 @@ flows_drop(struct flows *flows, struct end *end)
 	free(end);
 }
 
+uint32_t
+flows_changing_labels(const char *json)
+{
+	uint32_t found = 0;
+	char quoted[64];
+
+	for (size_t i = 0; changing[i] != NULL; i++) {
+		snprintf(quoted, sizeof(quoted), "\"%s\"", changing[i]);
+		if (strstr(json, quoted) != NULL)
+			found |= 1u << i;
+	}
+	return found;
+}
+
 /* Without a lasting label, each pod is a workload of its own. */
 static json_t *
 workload_name(const struct pod *pod, json_t *lasting)

@@ -96,6 +96,12 @@ void flows_expire(struct flows *flows, int64_t now);
 const struct bridge *flows_node(
     const struct cluster *cluster, struct ipaddr addr);
 
+/*
+ * Returns a bit for each label in this text that differs between the pods of a
+ * workload.
+ */
+uint32_t flows_changing_labels(const char *json);
+
 /* For flows_file.c. */
 /*
  * Finds or adds an end, and takes a reference to it. Frees the two objects; the

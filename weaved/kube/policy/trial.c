@@ -16,6 +16,9 @@
 struct tried {
 	struct namespace namespace;
 	size_t flows; /* that pass now and have an end in it */
+	/* what the file's policies have; see is_uncertain() */
+	uint32_t changing_labels;
+	bool except;
 };
 
 /* What stands for an end when it is judged. */
@@ -31,6 +34,7 @@ struct trial {
 	struct tried tried[NAMESPACES_TRIED_MAX];
 	size_t ntried;
 	struct stand_in *stand_ins;
+	json_int_t uncertain;
 };
 
 static struct namespace copy_namespace(const struct trial *, struct term *);
@@ -44,6 +48,7 @@ static bool passes(const struct trial *, const struct flow *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
 static void print_flow(const struct flow *, bool, json_t *, int64_t, FILE *);
 static void print_line(json_t *, FILE *);
+static bool is_uncertain(const struct flow *, const struct tried *);
 static bool judge(struct trial *, const struct flow *, int64_t, FILE *);
 
 /* The copy shares all with the namespace, which may be missing. */
@@ -81,6 +86,7 @@ add_policy(struct trial *trial, const json_t *object)
 	struct policy *policy;
 	struct tried *tried;
 	struct term *term;
+	char *text;
 
 	if (kind == NULL || strcmp(kind, "NetworkPolicy") != 0 ||
 	    version == NULL || strcmp(version, "networking.k8s.io/v1") != 0 ||
@@ -96,6 +102,11 @@ add_policy(struct trial *trial, const json_t *object)
 		tried->namespace = copy_namespace(trial, term);
 		RB_INIT(&tried->namespace.policies);
 	}
+	if ((text = json_dumps(spec, JSON_COMPACT)) == NULL)
+		return "no memory";
+	tried->changing_labels |= flows_changing_labels(text);
+	tried->except |= strstr(text, "\"except\":[\"") != NULL;
+	free(text);
 	if ((policy = calloc(1, sizeof(*policy) + strlen(name) + 1)) == NULL)
 		return "no memory";
 	policy->name = memcpy(policy + 1, name, strlen(name));
@@ -221,7 +232,7 @@ add_reasons(const struct connection *connection, json_t *reasons)
 		struct policy *policy;
 		json_t *names;
 
-		if (opinion.verdict < VERDICT_REFUSED)
+		if (pod == NULL || opinion.verdict < VERDICT_REFUSED)
 			continue;
 		names = json_array();
 		if (opinion.verdict == VERDICT_DENIED && last->rule != NULL)
@@ -324,6 +335,22 @@ print_flow(const struct flow *flow, bool allowed, json_t *reasons, int64_t now,
 	fputs("}\n", out);
 }
 
+/*
+ * A flow can stand for several pods or addresses, but only the last is known.
+ * Returns true if the file's policies in this namespace may tell them apart.
+ */
+static bool
+is_uncertain(const struct flow *flow, const struct tried *tried)
+{
+	for (enum direction i = 0; tried != NULL && i < DIRECTIONS; i++)
+		if ((tried->except && flow->ends[i]->kind == END_OTHERS) ||
+		    (tried->changing_labels != 0 &&
+			(tried->changing_labels &
+			    flows_changing_labels(flow->ends[i]->pod)) != 0))
+			return true;
+	return false;
+}
+
 /* Prints the flow if the answer needs it. Returns true if it passes now. */
 static bool
 judge(struct trial *trial, const struct flow *flow, int64_t now, FILE *out)
@@ -346,6 +373,9 @@ judge(struct trial *trial, const struct flow *flow, int64_t now, FILE *out)
 	reasons = json_object();
 	if (!passes(trial, flow, true, reasons))
 		print_flow(flow, true, reasons, now, out);
+	else if (is_uncertain(flow, client->tried) ||
+	    is_uncertain(flow, server->tried))
+		trial->uncertain++;
 	json_decref(reasons);
 	return true;
 }
@@ -397,10 +427,10 @@ trial_run(
 		    term_string(trial->tried[i].namespace.name),
 		    json_integer((json_int_t)trial->tried[i].flows));
 	print_line(
-	    json_pack("{s:I, s:I, s:I, s:I, s:I, s:o}", "RecordedSeconds",
+	    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "RecordedSeconds",
 		(json_int_t)MAX(now - flows->since, 0), "Passing", passing,
-		"Omitted", omitted, "Lost", (json_int_t)flows->lost,
-		"LostSecondsAgo",
+		"Uncertain", trial->uncertain, "Omitted", omitted, "Lost",
+		(json_int_t)flows->lost, "LostSecondsAgo",
 		(json_int_t)(flows->lost > 0 ? MAX(now - flows->lost_at, 0)
 					     : 0),
 		"Namespaces", namespaces),
