@@ -103,6 +103,32 @@ ATF_TC_BODY(loses, tc)
 	meshes_free(&net);
 }
 
+/* A reload turns discovery off after the peer has told its addresses. */
+ATF_TC_WITHOUT_HEAD(no_discovery);
+ATF_TC_BODY(no_discovery, tc)
+{
+	struct node *node = &net.nodes[1];
+	struct connection *conn;
+	unsigned dials;
+
+	meshes_start(&net, 2, "password");
+	NODE_HEAR(&net, 0, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 9)}});
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
+	ATF_REQUIRE_EQ(2, neighbour_of(conn)->addresses.count);
+	mesh_address_lost(node->mesh, conn->local.addr, net.now);
+	node_stop(&net, 0);
+	meshes_run(&net, 100000);
+	dials = dials_in(60000);
+	node->conf.discovery = false;
+	mesh_reconfigure(node->mesh, &node->conf, net.now);
+	/* Of two addresses, that of the failed connection is left. */
+	ATF_CHECK(dials_in(60000) < dials * 2 / 3 && node->dials > 0);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, alone);
@@ -110,5 +136,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, forget);
 	ATF_TP_ADD_TC(tp, stranger);
 	ATF_TP_ADD_TC(tp, loses);
+	ATF_TP_ADD_TC(tp, no_discovery);
 	return atf_no_error();
 }

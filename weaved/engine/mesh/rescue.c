@@ -195,7 +195,8 @@ is_alternative(
 
 /*
  * A round dials the peer's addresses first from the source that the kernel
- * chooses, then from each of ours. Returns false at the end of a round.
+ * chooses, then from each of ours. Returns false at the end of a round. All but
+ * the first address come from the peer, and a reload may have forbidden them.
  */
 static bool
 next_pair(const struct mesh *mesh, struct rescue *rescue,
@@ -211,7 +212,8 @@ next_pair(const struct mesh *mesh, struct rescue *rescue,
 		    rescue->to.at[to], .brief = 1};
 		if (from > 0)
 			dial->from = own->at[from - 1].addr;
-		if (pace_wait(rescue->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
+		if ((to == 0 || offer_allows(mesh, dial->to)) &&
+		    pace_wait(rescue->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
 		    (from == 0 ||
 			is_alternative(own, dial->from, dial->to.addr)))
 			return true;
