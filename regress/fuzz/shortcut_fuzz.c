@@ -1,13 +1,15 @@
 /*
  * What a member can send about a shortcut. The input is a list of steps: one
  * byte for the kind, one for the length, and that many bytes. The kind is,
- * modulo 5:
+ * modulo 7:
  *
  * 	0	a piece of a stream, as a unicast has it
  * 	1	a message on a shortcut whose handshake is taken as done
  * 	2	frames go to the peer
  * 	3	so many seconds pass
  * 	4	a check comes on that shortcut: its source, and its number
+ * 	5	the body of WIRE_SEEN
+ * 	6	the body of WIRE_RELAYS
  */
 #include <stdlib.h>
 #include <string.h>
@@ -117,14 +119,18 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	neighbour_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];
 	     size -= 2u + data[1], data += 2 + data[1]) {
-		if (data[0] % 5 == 0)
+		if (data[0] % 7 == 0)
 			shortcut_receive(mesh, PEER, data + 2, data[1], now);
-		else if (data[0] % 5 == 1)
+		else if (data[0] % 7 == 1)
 			message(mesh, done.conn, data + 2, data[1], now);
-		else if (data[0] % 5 == 2)
+		else if (data[0] % 7 == 2)
 			mesh_overlay_want(mesh, PEER, now);
-		else if (data[0] % 5 == 3)
+		else if (data[0] % 7 == 3)
 			now += data[1] * UINT64_C(1000);
+		else if (data[0] % 7 == 5)
+			offer_seen(mesh, done.conn, data + 2, data[1]);
+		else if (data[0] % 7 == 6)
+			path_relays(mesh, done.conn, data + 2, data[1]);
 		else if (data[1] > ENDPOINT_LEN)
 			mesh_overlay_checked(mesh, done.conn->id,
 			    ipaddr_from_ipv4(0x0a000002),
@@ -134,6 +140,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		mesh_tick(mesh, now);
 		if (mesh->shortcuts.open > 1)
 			abort();
+		/* What we offer to others must be allowed, too. */
+		for (size_t i = 0; i < mesh->offer.outer.count; i++)
+			op_punch(NULL, 0, (struct ipaddr){0},
+			    mesh->offer.outer.at[i], 0, 0, now);
 	}
 	mesh_free(mesh);
 	buffer_free(&done.kept);
