@@ -1,6 +1,6 @@
 /*
- * The daemon does not start if it cannot confine its children. It refuses an
- * unsafe directory as their root. If it is started without standard
+ * The daemon does not start if it cannot confine itself or its children. It
+ * refuses an unsafe directory as their root. If it is started without standard
  * descriptors, it opens /dev/null in their place.
  */
 #include <sys/mount.h>
@@ -18,26 +18,69 @@
 
 #include "regress/lib/net.h"
 #include "regress/lib/process.h"
+#include "weaved/landlock.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
 
 #define DIRECTORY "/run/weaved"
 
+static void fail_call(int, uint32_t);
 static void no_landlock(void);
+static void parent_unconfined(const char *);
 static void refused(const char *);
 
-/* Makes this process and its children see a kernel without Landlock. */
+/* Makes a system call fail for this process and its children. */
 static void
-no_landlock(void)
+fail_call(int call, uint32_t error)
 {
 	scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_ALLOW);
 
 	ATF_REQUIRE(ctx != NULL);
-	ATF_REQUIRE_EQ(0,
-	    seccomp_rule_add(ctx, SCMP_ACT_ERRNO(ENOSYS),
-		SCMP_SYS(landlock_create_ruleset), 0));
+	ATF_REQUIRE_EQ(
+	    0, seccomp_rule_add(ctx, SCMP_ACT_ERRNO(error), call, 0));
 	ATF_REQUIRE_EQ(0, seccomp_load(ctx));
 	seccomp_release(ctx);
+}
+
+static void
+no_landlock(void)
+{
+	fail_call(SCMP_SYS(landlock_create_ruleset), ENOSYS);
+}
+
+/* The parent ends before any child starts, unless told to do its best. */
+static void
+parent_unconfined(const char *measure)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host = net_host(net);
+	int status;
+
+	host_launch(host);
+	NET_WAIT(10, (status = host_ended(host)) != -1);
+	ATF_CHECK_EQ(1, status);
+	ATF_CHECK(host_log_has(host, "cannot confine this process"));
+	ATF_CHECK(host_log_has(host, measure));
+	ATF_CHECK(!host_log_has(host, "engine: "));
+	host_option(host, "sandbox", "best-effort");
+	host_start(host);
+}
+
+ATF_TC_WITHOUT_HEAD(parent_landlock_fails);
+ATF_TC_BODY(parent_landlock_fails, tc)
+{
+	if (landlock_version() == 0)
+		atf_tc_skip("this kernel has no Landlock");
+	fail_call(SCMP_SYS(landlock_restrict_self), EPERM);
+	parent_unconfined("missing: landlock");
+}
+
+ATF_TC_WITHOUT_HEAD(parent_seccomp_fails);
+ATF_TC_BODY(parent_seccomp_fails, tc)
+{
+	/* libseccomp takes this error for a sign that the call exists. */
+	fail_call(SCMP_SYS(seccomp), EINVAL);
+	parent_unconfined("missing: seccomp");
 }
 
 ATF_TC_WITHOUT_HEAD(strict_without_landlock);
@@ -201,6 +244,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, syslog_at_start);
 	ATF_TP_ADD_TC(tp, strict_without_landlock);
 	ATF_TP_ADD_TC(tp, required_without_landlock);
+	ATF_TP_ADD_TC(tp, parent_landlock_fails);
+	ATF_TP_ADD_TC(tp, parent_seccomp_fails);
 	ATF_TP_ADD_TC(tp, root_of_children);
 	ATF_TP_ADD_TC(tp, closed);
 	return atf_no_error();
