@@ -15,6 +15,7 @@
 #include "regress/lib/causes.h"
 #include "common/cause.h"
 #include "common/ctl.h"
+#include "common/docker.h"
 #include "common/imsg.h"
 #include "common/log.h"
 #include "version.h"
@@ -1032,6 +1033,48 @@ ATF_TC_BODY(status_parts, tc)
 	clients_free(world.clients);
 }
 
+/*
+ * Docker's requests for addresses wait side by side, and end in any order. Only
+ * the engine can end them.
+ */
+ATF_TC_WITHOUT_HEAD(docker_aside);
+ATF_TC_BODY(docker_aside, tc)
+{
+	const struct ctl_ip ip = {DOCKER_OWNER_PREFIX "1", .wait = 1000};
+	const struct reason end = {0};
+	struct world world;
+	struct peer peer;
+
+	world_open(&world);
+	peer = process_ready(&world, CLIENTS_DOCKER);
+	for (uint32_t id = 1; id <= 2; id++)
+		peer_send(&peer, CTL_IP_ALLOCATE, id, &ip, sizeof(ip));
+	world_run(&world);
+	ATF_REQUIRE_EQ(2, world.nasked);
+	ATF_CHECK(clients_end(world.clients, CLIENTS_POLICIES,
+	    world.asked[0].id, &end, sizeof(end), world.now));
+	ATF_CHECK(clients_end(world.clients, CLIENTS_ENGINE, world.asked[1].id,
+	    &end, sizeof(end), world.now));
+	peer_expect_end(&world, &peer, 2, CAUSE_NONE);
+	clients_server_gone(world.clients, CLIENTS_ENGINE, world.now);
+	peer_expect_end(&world, &peer, 1, CAUSE_ENGINE_RESTARTED);
+	clients_free(world.clients);
+	imsgbuf_free(peer.buf);
+}
+
+ATF_TC_WITHOUT_HEAD(status_unterminated);
+ATF_TC_BODY(status_unterminated, tc)
+{
+	struct imsg_mesh_status mesh = {0};
+	struct world world;
+
+	world_open(&world);
+	ATF_CHECK(clients_mesh_status(world.clients, 1, &mesh, world.now));
+	memset(mesh.status.nickname, 'x', sizeof(mesh.status.nickname));
+	ATF_CHECK(!clients_mesh_status(world.clients, 1, &mesh, world.now));
+	clients_free(world.clients);
+}
+
 /* Processes that do not answer delay only the first request. */
 ATF_TC_WITHOUT_HEAD(status_late);
 ATF_TC_BODY(status_late, tc)
@@ -1085,5 +1128,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, kube);
 	ATF_TP_ADD_TC(tp, kube_names_nodes);
 	ATF_TP_ADD_TC(tp, http_place);
+	ATF_TP_ADD_TC(tp, docker_aside);
+	ATF_TP_ADD_TC(tp, status_unterminated);
 	return atf_no_error();
 }
