@@ -901,6 +901,8 @@ ATF_TC_BODY(tiers_no_list, tc)
 		ATF_CHECK_EQ(1, answer_tiers(200, other));
 	end();
 	begin_tiers(true);
+	watcher_data(it.watchers[TIERS], other, strlen(other), it.now);
+	ATF_CHECK(watcher_stuck(it.watchers[TIERS]));
 	for (int i = 0; i < 8; i++)
 		answer_tiers(200, other);
 	ATF_CHECK_EQ(0, it.messages);
