@@ -300,7 +300,11 @@ step_flows() {
 	kubectl weave policy suggest -n shop >"$work/shop.yaml"
 	kubectl weave policy try -f "$work/shop.yaml"
 	kubectl apply -f "$work/shop.yaml"
-	eventually 60 prints 'terminated with exit code' fetch idle db.shop.svc.cluster.local
+	# A connection that passed before the policy is in force would be a flow, too.
+	eventually 60 prints refused kubectl weave --node node2 policy explain shop/idle shop/db:80
+	# By address, because a lookup would be a flow that default-deny refuses.
+	eventually 60 prints 'terminated with exit code' fetch idle \
+	    "$(kubectl -n shop get service db -o 'jsonpath={.spec.clusterIP}' | sed 's/.*:.*/[&]/')"
 	! fetch web db.shop.svc.cluster.local:81 || fail "a port passes that was never used"
 	kubectl weave policy try -f "$work/deny.json"
 	kubectl apply -f "$work/deny.json"
