@@ -125,8 +125,8 @@ output_policies_text(const struct report *report, FILE *out)
 	if (row->state != CTL_NETPOL_READING && row->policies == 0)
 		fprintf(out,
 		    "   IsolatedPods: %u on this host\n"
-		    "       Policies: 0\n",
-		    row->isolated);
+		    "       Policies: 0, in a cluster of %u namespaces\n",
+		    row->isolated, row->namespaces);
 	else if (row->state != CTL_NETPOL_READING)
 		fprintf(out,
 		    "   IsolatedPods: %u on this host\n"

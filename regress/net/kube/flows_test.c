@@ -181,7 +181,7 @@ ATF_TC_BODY(kernel_judges, tc)
 		random_seed(seed);
 		object = policy(random_spec());
 		NET_WAIT(
-		    30, says("policy", "Policies: 0\n") && all_pass_but(NULL));
+		    30, says("policy", "Policies: 0,") && all_pass_but(NULL));
 		status = try(object, "-j");
 		answer = json_loads(output, JSON_DISABLE_EOF_CHECK, NULL);
 		refused = json_object_get(answer, "Flows");

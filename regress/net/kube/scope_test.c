@@ -90,7 +90,7 @@ ATF_TC_WITHOUT_HEAD(first_policy);
 ATF_TC_BODY(first_policy, tc)
 {
 	begin();
-	ATF_CHECK(says("policy", "Policies: 0\n"));
+	ATF_CHECK(says("policy", "Policies: 0,"));
 	ATF_CHECK(says("policy explain shop/web shop/db:80",
 	    "from shop/web: allowed, because no policy"));
 	ATF_CHECK_EQ(0, objects_asked(it.objects));
