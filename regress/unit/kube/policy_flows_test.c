@@ -235,6 +235,13 @@ ATF_TC_BODY(uncertain, tc)
 		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
 	ATF_CHECK_EQ(0, count(except, "'Client'"));
 	ATF_CHECK_EQ(1, count(except, "'Uncertain':1"));
+	/* A present policy admits the client to only one of the servers. */
+	put(&policies_watch,
+	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[{}]}}", "metadata",
+		"namespace", "x", "name", "last", "spec", "podSelector",
+		"matchLabels", "pod-template-hash", "db-2", "ingress"));
+	ATF_CHECK_EQ(
+	    0, count(POLICY("x", "{'podSelector': {}}"), "'Uncertain':0"));
 	end();
 }
 

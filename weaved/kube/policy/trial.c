@@ -16,7 +16,7 @@
 struct tried {
 	struct namespace namespace;
 	size_t flows; /* that pass now and have an end in it */
-	/* what the file's policies have; see is_uncertain() */
+	/* what its policies would have; see is_uncertain() */
 	uint32_t changing_labels;
 	bool except;
 };
@@ -40,6 +40,7 @@ struct trial {
 static struct namespace copy_namespace(const struct trial *, struct term *);
 static struct tried *find_tried(struct trial *, const char *);
 static const char *add_policy(struct trial *, const json_t *);
+static uint32_t changing_labels(const struct term *);
 static bool add_present(struct trial *, struct tried *);
 static const char *read_file(struct trial *, const char *, size_t);
 static struct stand_in *stand_in_for(struct trial *, struct end *);
@@ -121,6 +122,22 @@ add_policy(struct trial *trial, const json_t *object)
 	    : "no memory";
 }
 
+/* Like flows_changing_labels(), for a part of a policy, or NULL. */
+static uint32_t
+changing_labels(const struct term *term)
+{
+	uint32_t found = 0;
+	char quoted[64];
+
+	if (term != NULL && term->kind == TERM_TEXT) {
+		snprintf(quoted, sizeof(quoted), "\"%s\"", term_string(term));
+		return flows_changing_labels(quoted);
+	}
+	for (uint32_t i = 0; term != NULL && i < term->nparts; i++)
+		found |= changing_labels(term->parts[i]);
+	return found;
+}
+
 /* Adds copies of the present policies, except those that the file replaces. */
 static bool
 add_present(struct trial *trial, struct tried *tried)
@@ -135,9 +152,11 @@ add_present(struct trial *trial, struct tried *tried)
 		if ((copy = malloc(sizeof(*copy))) == NULL)
 			return false;
 		*copy = *policy;
-		term_keep(copy->spec.pods);
+		tried->changing_labels |=
+		    changing_labels(term_keep(copy->spec.pods));
 		for (enum direction i = 0; i < DIRECTIONS; i++)
-			term_keep(copy->spec.rules[i]);
+			tried->changing_labels |=
+			    changing_labels(term_keep(copy->spec.rules[i]));
 		RB_INSERT(policy_tree, &tried->namespace.policies, copy);
 	}
 	return true;
@@ -337,7 +356,7 @@ print_flow(const struct flow *flow, bool allowed, json_t *reasons, int64_t now,
 
 /*
  * A flow can stand for several pods or addresses, but only the last is known.
- * Returns true if the file's policies in this namespace may tell them apart.
+ * Returns true if the policies of this namespace may tell them apart.
  */
 static bool
 is_uncertain(const struct flow *flow, const struct tried *tried)
