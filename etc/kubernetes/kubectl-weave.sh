@@ -896,7 +896,9 @@ def dns: {Server: {Namespace: "kube-system", Labels: {"k8s-app": "kube-dns"}},
 def rules($side): group_by(.peer) | map({peer: .[0].peer, ports: map(.port) | unique}) |
 	group_by(.ports) | map({($side): map(.peer), ports: .[0].ports});
 def title: .Name | sub("^[^/]*/"; "") | ascii_downcase | gsub("[^a-z0-9]+"; "-") |
-	ltrimstr("-") | rtrimstr("-");
+	.[:200] | ltrimstr("-") | rtrimstr("-") | if . == "" then "workload" else . end;
+def note: if test("cidr: \"(0.0.0.0|::)/0")
+	then . + "  # too many addresses to list; this admits all pods, too" else . end;
 flows | map(select(.Passed and .Allowed)) | . as $flows |
 [.[] | .Client, .Server | select(.Namespace == $only)] | unique | group_by(title)[] |
 to_entries[] | .key as $number | .value | . as $self |
@@ -906,7 +908,7 @@ else "---", ({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
 	spec: {podSelector: {matchLabels: .Labels}, policyTypes: ["Ingress", "Egress"],
 		ingress: [$flows[] | select(.Server == $self) | rule(.Client)] | rules("from"),
 		egress: [($flows[] | select(.Client == $self)), dns | rule(.Server)] | rules("to")}} |
-	yaml) end
+	yaml | note) end
 '
 
 suggest() {

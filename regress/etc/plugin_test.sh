@@ -220,6 +220,8 @@ suggest_body() {
 	record
 	weave policy suggest -n shop >out
 	atf_check -o file:"$WEAVED_SRCDIR/regress/etc/suggested.yaml" cat out
+	change a.flows '.Flows[1].Client |= . + {Name: "other/", Labels: {app: ""}}'
+	weave_says 0 '^  name: workload$' policy suggest -n other
 	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
 	weave_says 2 'needs -n' policy suggest
 }

@@ -75,7 +75,7 @@ spec:
           protocol: UDP
     - to:
         - ipBlock:
-            cidr: "0.0.0.0/0"
+            cidr: "0.0.0.0/0"  # too many addresses to list; this admits all pods, too
       ports:
         - port: 443
           protocol: TCP
