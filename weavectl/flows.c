@@ -20,6 +20,7 @@ static json_t *ask(struct call *, const struct ctl_flows *);
 static json_int_t number(const json_t *, const char *);
 static const char *name_of(const json_t *, const char *, char[TEXT_CLEAN_MAX]);
 static bool touches(const json_t *, const char *);
+static void print_deciders(const json_t *);
 static void print_table(const json_t *);
 static bool print_losses(const json_t *, const char *, FILE *);
 static json_t *send_file(struct call *, const char *);
@@ -115,6 +116,23 @@ touches(const json_t *flow, const char *namespace)
 		namespace) == 0;
 }
 
+/* Ends the line of a flow. */
+static void
+print_deciders(const json_t *deciders)
+{
+	char text[TEXT_CLEAN_MAX];
+	const char *before = " by ";
+
+	for (int i = 0; i < 2; i++)
+		if (*name_of(deciders, i == 0 ? "Egress" : "Ingress", text) !=
+		    '\0') {
+			printf("%s%s %s", before, i == 0 ? "egress" : "ingress",
+			    text);
+			before = " and ";
+		}
+	putchar('\n');
+}
+
 static void
 print_table(const json_t *flows)
 {
@@ -139,11 +157,12 @@ print_table(const json_t *flows)
 		    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
 		text_age((uint64_t)number(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
-		printf("%-*s  %-*s  %-11s  %-10s  %s\n", widths[0],
+		printf("%-*s  %-*s  %-11s  %-10s  %s", widths[0],
 		    name_of(flow, "Client", client), widths[1],
 		    name_of(flow, "Server", server), port, age,
 		    json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
 								   : "refused");
+		print_deciders(json_object_get(flow, "DecidedBy"));
 	}
 }
 

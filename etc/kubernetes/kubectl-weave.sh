@@ -844,7 +844,9 @@ command_flows() {
 	query "$FLOWS"'if $json then {Flows: flows, RecordedSeconds: recorded, Incomplete: gaps}
 	    else ([["CLIENT", "SERVER", "PORT", "LAST", "NOW"]] + (flows | map([.Client.Name,
 		.Server.Name, port, (.SecondsAgo | age) + " ago",
-		if .Allowed then "allowed" else "refused" end])) | table),
+		(if .Allowed then "allowed" else "refused" end) + (.DecidedBy // {} | to_entries |
+		    map("\(.key | ascii_downcase) \(.value)") | sort |
+		    if . == [] then "" else " by " + join(" and ") end)])) | table),
 	    "Recorded for \(recorded | age)." end' --argjson json $json
 	warn_of_gaps
 }

@@ -172,7 +172,8 @@ record() {
 		{Client: app("shop"; "web"), Server: app("shop"; "db"), Port: 5432},
 		{Client: app("other"; "no"), Server: app("shop"; "web")},
 		{Client: {Name: "other/\u001b[2J", Namespace: "other", Labels: {}}, Server: app("shop"; "web")},
-		{Client: app("shop"; "scan"), Server: app("shop"; "db"), Allowed: false},
+		{Client: app("shop"; "scan"), Server: app("shop"; "db"), Allowed: false,
+		    DecidedBy: {Ingress: "rule 2 of ClusterNetworkPolicy all"}},
 		{Client: app("shop"; "web"), Server: {Name: "other addresses"}, Port: 443} |
 		{Port: 80, Protocol: "tcp", IPv6: false, FirstSecondsAgo: 900, SecondsAgo: 600,
 		    Passed: true, Allowed: true, IsolatedBy: {Ingress: ["shop/p"]}} + .]}' >a.flows
@@ -186,6 +187,7 @@ flows_body() {
 	weave_says 0 '^shop/web  *shop/db  *5432/tcp  5 s ago  *allowed$' flows -n shop
 	atf_check -o inline:'1\n' grep -c 5432 out
 	atf_check -o match:'^other/ \[2J ' -o match:'Recorded for 2 h' cat out
+	atf_check -o match:' refused by ingress rule 2 of ClusterNetworkPolicy all$' cat out
 	weave flows -j >out
 	atf_check -o inline:'5\n' jq '.Flows | length' out
 	rm c.flows

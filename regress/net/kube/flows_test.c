@@ -88,6 +88,7 @@ begin(void)
 	host->file = conf;
 	net_run(host->ns, "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
 	kubeapi_node(api, "host2", host->address);
+	objects_define_tiers(kubeapi_objects(api), true);
 	objects_put(kubeapi_objects(api), "namespaces",
 	    json_pack("{s:{s:s}}", "metadata", "name", "shop"));
 	host_start(host);
@@ -240,6 +241,15 @@ ATF_TC_BODY(shown, tc)
 	NET_WAIT(30,
 	    says("flows", "shop/p3  shop/p1  80/udp") &&
 		strstr(output, "allowed") == NULL);
+	objects_put(kubeapi_objects(api), "clusternetworkpolicies",
+	    json_pack(
+		"{s:{s:s}, s:{s:s, s:i, s:{s:{}}, s:[{s:s, s:[{s:{}}]}]}}",
+		"metadata", "name", "all", "spec", "tier", "Admin", "priority",
+		1, "subject", "namespaces", "ingress", "action", "Accept",
+		"from", "namespaces"));
+	NET_WAIT(30,
+	    says("flows",
+		"allowed by ingress rule 1 of ClusterNetworkPolicy all\n"));
 }
 
 /* Returns how long ago the second flow was seen. */

@@ -169,9 +169,16 @@ ATF_TC_BODY(tiers, tc)
 {
 	begin();
 	note(ADDR(1), ADDR(2), 80, true, NOW);
+	ATF_CHECK_EQ(0, count(NULL, "DecidedBy"));
+	put_tiered("Admin", "Pass");
+	ATF_CHECK_EQ(0, count(NULL, "DecidedBy"));
 	put_tiered("Admin", "Accept");
+	ATF_CHECK_EQ(
+	    1, count(NULL, "'Allowed':true,'DecidedBy':{'Ingress':'rule 1 of"));
 	ATF_CHECK_EQ(0, count(POLICY("x", "{'podSelector': {}}"), "'Client'"));
 	put_tiered("Baseline", "Deny");
+	ATF_CHECK_EQ(1,
+	    count(NULL, "'Allowed':false,'DecidedBy':{'Ingress':'rule 1 of"));
 	put(&policies_watch,
 	    json_loads(quoted(POLICY("x", "{'ingress': [{}]}")), 0, NULL));
 	ATF_CHECK_EQ(1,

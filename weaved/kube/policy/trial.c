@@ -46,8 +46,11 @@ static const char *read_file(struct trial *, const char *, size_t);
 static struct stand_in *stand_in_for(struct trial *, struct end *);
 static void finish(struct trial *);
 static bool passes(const struct trial *, const struct flow *, bool, json_t *);
+static json_t *name_decider(const struct opinion *);
+static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
-static void print_flow(const struct flow *, bool, json_t *, int64_t, FILE *);
+static void print_flow(
+    const struct flow *, bool, const char *, json_t *, int64_t, FILE *);
 static void print_line(json_t *, FILE *);
 static bool is_uncertain(const struct flow *, const struct tried *);
 static bool judge(struct trial *, const struct flow *, int64_t, FILE *);
@@ -238,6 +241,38 @@ finish(struct trial *trial)
 	free(trial);
 }
 
+/* Returns NULL unless a rule of a cluster policy has had the last word. */
+static json_t *
+name_decider(const struct opinion *opinion)
+{
+	const struct decider *last =
+	    &opinion->tiers[opinion->tiers[1].rule != NULL];
+
+	if (last->rule == NULL ||
+	    (opinion->verdict != VERDICT_DENIED &&
+		(opinion->verdict != VERDICT_ADMITTED ||
+		    tier_rule(last->rule)->row.action != POLICY_ACCEPT)))
+		return NULL;
+	return json_sprintf("rule %u of ClusterNetworkPolicy %s",
+	    tier_rule(last->rule)->number, last->policy->name);
+}
+
+/* Adds the rules of cluster policies that have led to this outcome. */
+static void
+add_deciders(
+    const struct connection *connection, bool allowed, json_t *deciders)
+{
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		const struct opinion opinion = verdict_side(connection, i);
+		json_t *name;
+
+		if ((opinion.verdict < VERDICT_REFUSED) == allowed &&
+		    (name = name_decider(&opinion)) != NULL)
+			json_object_set_new(deciders,
+			    i == INGRESS ? "Ingress" : "Egress", name);
+	}
+}
+
 /* Adds the sides that refuse, each with the policies that isolate its pod. */
 static void
 add_reasons(const struct connection *connection, json_t *reasons)
@@ -246,19 +281,14 @@ add_reasons(const struct connection *connection, json_t *reasons)
 		const struct pod *pod = i == INGRESS ? connection->server.pod
 						     : connection->client.pod;
 		const struct opinion opinion = verdict_side(connection, i);
-		const struct decider *last =
-		    &opinion.tiers[opinion.tiers[1].rule != NULL];
 		struct policy *policy;
 		json_t *names;
 
 		if (pod == NULL || opinion.verdict < VERDICT_REFUSED)
 			continue;
 		names = json_array();
-		if (opinion.verdict == VERDICT_DENIED && last->rule != NULL)
-			json_array_append_new(names,
-			    json_sprintf("rule %u of ClusterNetworkPolicy %s",
-				tier_rule(last->rule)->number,
-				last->policy->name));
+		if (opinion.verdict == VERDICT_DENIED)
+			json_array_append_new(names, name_decider(&opinion));
 		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
 			if (json_array_size(names) < 8 &&
 			    policy_isolates(policy, pod, i))
@@ -272,7 +302,8 @@ add_reasons(const struct connection *connection, json_t *reasons)
 }
 
 /*
- * Judges the flow with or without the file's policies. "reasons" may be NULL.
+ * Judges the flow with or without the file's policies. "reasons" may be NULL;
+ * it gets IsolatedBy with the file, and DecidedBy without it.
  * END_OTHERS passes with the file only if both ends of the address space do.
  */
 static bool
@@ -319,7 +350,9 @@ passes(const struct trial *trial, const struct flow *flow, bool with_file,
 			    (struct ipaddr){{i == 0 ? 0x20 : 0xfe, 1}};
 		good = verdict_passes(&connection);
 	}
-	if (!good && reasons != NULL)
+	if (!with_file && reasons != NULL)
+		add_deciders(&connection, good, reasons);
+	else if (!good && reasons != NULL)
 		add_reasons(&connection, reasons);
 	return good;
 }
@@ -334,8 +367,8 @@ print_line(json_t *object, FILE *out)
 }
 
 static void
-print_flow(const struct flow *flow, bool allowed, json_t *reasons, int64_t now,
-    FILE *out)
+print_flow(const struct flow *flow, bool allowed, const char *key,
+    json_t *reasons, int64_t now, FILE *out)
 {
 	fprintf(out,
 	    "{\"Client\":%s,\"Server\":%s,\"Port\":%u,\"Protocol\":\"%s\",\"IPv6\":%s,"
@@ -347,8 +380,8 @@ print_flow(const struct flow *flow, bool allowed, json_t *reasons, int64_t now,
 	    flow->ipv6 ? "true" : "false", (long long)MAX(now - flow->first, 0),
 	    (long long)MAX(now - flow->last, 0),
 	    flow->passed ? "true" : "false", allowed ? "true" : "false");
-	if (reasons != NULL) {
-		fputs(",\"IsolatedBy\":", out);
+	if (json_object_size(reasons) > 0) {
+		fprintf(out, ",\"%s\":", key);
 		json_dumpf(reasons, out, JSON_COMPACT);
 	}
 	fputs("}\n", out);
@@ -376,11 +409,12 @@ judge(struct trial *trial, const struct flow *flow, int64_t now, FILE *out)
 {
 	const struct stand_in *client = flow->ends[EGRESS]->made,
 			      *server = flow->ends[INGRESS]->made;
-	const bool allowed = passes(trial, flow, false, NULL);
-	json_t *reasons;
+	json_t *reasons = trial->ntried == 0 ? json_object() : NULL;
+	const bool allowed = passes(trial, flow, false, reasons);
 
 	if (trial->ntried == 0)
-		print_flow(flow, allowed, NULL, now, out);
+		print_flow(flow, allowed, "DecidedBy", reasons, now, out);
+	json_decref(reasons);
 	if (!allowed || !flow->passed)
 		return false;
 	if (client->tried != NULL)
@@ -391,7 +425,7 @@ judge(struct trial *trial, const struct flow *flow, int64_t now, FILE *out)
 		return true;
 	reasons = json_object();
 	if (!passes(trial, flow, true, reasons))
-		print_flow(flow, true, reasons, now, out);
+		print_flow(flow, true, "IsolatedBy", reasons, now, out);
 	else if (is_uncertain(flow, client->tried) ||
 	    is_uncertain(flow, server->tried))
 		trial->uncertain++;
