@@ -695,6 +695,25 @@ ATF_TC_BODY(adopted, tc)
 	ATF_CHECK(!has_table(pair.a, "10.33.0.0/16"));
 }
 
+/* The first request for an address makes the hosts divide the range. */
+ATF_TC_WITHOUT_HEAD(first_division);
+ATF_TC_BODY(first_division, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	char out[256];
+
+	for (struct host *host = pair.a; host <= pair.b; host++) {
+		host_option(host, "ipalloc-range", "10.32.0.0/24");
+		host_option(host, "ipalloc-init", "consensus=2");
+		host_option(host, "expose", "10.32.0.%d/24", host->number);
+		host_start(host);
+		NET_WAIT(60, host_log_has(host, "that were in use"));
+	}
+	NET_WAIT(60, net_full_mesh(pair.net));
+	ATF_REQUIRE_EQ(0, host_ctl(pair.a, out, sizeof(out), "ip allocate x"));
+	ATF_CHECK_MSG(strstr(out, "10.32.0.3/24") != NULL, "%s", out);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, allocated);
@@ -714,5 +733,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, kept);
 	ATF_TP_ADD_TC(tp, flushed);
 	ATF_TP_ADD_TC(tp, adopted);
+	ATF_TP_ADD_TC(tp, first_division);
 	return atf_no_error();
 }

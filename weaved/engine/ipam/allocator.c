@@ -554,6 +554,12 @@ ipam_adopt(struct ipam *ipam)
 void
 ipam_ring_changed(struct ipam *ipam, uint64_t now)
 {
+	/* With the first ring, tick at once to claim what this host uses. */
+	if (ipam->settled_at == 0 && ipam->conf.settle > 0) {
+		ipam->next_tick = ipam->settled_at = now;
+		if (ipam->establishing && ipam->ring.nentries > 1)
+			ipam->settled_at += ipam->conf.settle;
+	}
 	ipam->establishing = false;
 	paxos_free(&ipam->paxos);
 	paxos_init(&ipam->paxos, ipam->conf.name, ipam->paxos.self.uid);
@@ -842,7 +848,8 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 	uint64_t next, retry;
 
 	if (now >= ipam->next_tick) {
-		ipam->next_tick = now + IPAM_TICK_MS;
+		ipam->next_tick = now < ipam->settled_at ? ipam->settled_at
+							 : now + IPAM_TICK_MS;
 		if (ipam->establishing && !ipam_has_ring(ipam))
 			propose(ipam, now);
 		/*

@@ -67,6 +67,11 @@ struct ipam_conf {
 	bool await; /* assign no addresses before ipam_set_members() */
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
+	/*
+	 * how long to assign no address after the first division, ms; meanwhile
+	 * the other peers claim the addresses that they already use
+	 */
+	uint32_t settle;
 	uint64_t seeds[IPAM_SEEDS_MAX];
 	size_t nseeds;
 };

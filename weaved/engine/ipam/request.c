@@ -454,7 +454,7 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	if (owner != NULL)
 		decide(ipam, request, owner->addr, request->subnet.len, false,
 		    round->now);
-	else if (!ipam_has_ring(ipam))
+	else if (!ipam_has_ring(ipam) || round->now < ipam->settled_at)
 		waiting_for_ring(ipam, request);
 	else if (!find_address(ipam, request, round, &addr))
 		return;
