@@ -492,9 +492,11 @@ ATF_TC_BODY(check, tc)
 		"the pod has no route to 0.0.0.0/0"},
 	    {false, "ip link set eth0 address 0a:00:00:00:00:01",
 		"eth0 of the pod has another MAC"},
+	    /* The daemon would take back a port that is in no bridge. */
 	    {true,
+		"ip link add other type bridge; "
 		"ip link set $(ip -o link | sed -n "
-		"'s/.*\\(vethwepl[a-z0-9]*\\).*/\\1/p') nomaster",
+		"'s/.*\\(vethwepl[a-z0-9]*\\).*/\\1/p') master other",
 		"is not a port of weave"},
 	    {true,
 		"bridge link set dev $(ip -o link | sed -n "
