@@ -1,8 +1,8 @@
 /*
  * Replays steps that were derived from the conformance suite of
- * kubernetes-sigs/network-policy-api. The variable CLUSTER_POLICY_STEPS names
- * their file, which is not part of this project. Each probe must end as the
- * suite expects, both in the kernel and in "weavectl policy explain".
+ * kubernetes-sigs/network-policy-api. Their file is not part of this project,
+ * and the test is skipped without it. Each probe must end as the suite expects,
+ * both in the kernel and in "weavectl policy explain".
  */
 #include <sys/socket.h>
 
@@ -16,6 +16,9 @@
 
 #include "regress/lib/enforced.h"
 #include "regress/lib/traffic.h"
+#include "regress/lib/vectors.h"
+
+#define STEPS "../shared/spec/suites/cluster-policy-steps.json"
 
 /* Both the tests' library and kube have a struct pod. */
 #define pod kube_pod
@@ -282,12 +285,12 @@ probe(const json_t *step, const char *test, size_t number)
 ATF_TC_WITHOUT_HEAD(replay);
 ATF_TC_BODY(replay, tc)
 {
-	const char *path = getenv("CLUSTER_POLICY_STEPS"), *verb;
+	const char *path = vectors_path(STEPS), *verb;
 	json_t *suite, *test, *step, *object;
 	size_t i, j, probes = 0;
 
-	if (path == NULL)
-		atf_tc_skip("CLUSTER_POLICY_STEPS is not set");
+	if (access(path, R_OK) != 0)
+		atf_tc_skip("there is no file %s", path);
 	ATF_REQUIRE((suite = json_load_file(path, 0, NULL)) != NULL);
 	begin(suite);
 	json_array_foreach(json_object_get(suite, "tests"), i, test)
