@@ -554,11 +554,10 @@ ipam_adopt(struct ipam *ipam)
 void
 ipam_ring_changed(struct ipam *ipam, uint64_t now)
 {
-	/* With the first ring, tick at once to claim what this host uses. */
-	if (ipam->settled_at == 0 && ipam->conf.settle > 0) {
-		ipam->next_tick = ipam->settled_at = now;
-		if (ipam->establishing && ipam->ring.nentries > 1)
-			ipam->settled_at += ipam->conf.settle;
+	/* After the first division, tick at once to claim what we use. */
+	if (ipam->paxos.known.n > 1 && ipam->conf.settle > 0) {
+		ipam->next_tick = now;
+		ipam->settled_at = now + ipam->conf.settle;
 	}
 	ipam->establishing = false;
 	paxos_free(&ipam->paxos);

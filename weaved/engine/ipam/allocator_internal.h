@@ -127,7 +127,7 @@ struct ipam {
 	} denials[DENIALS_MAX];
 	size_t ndenials;
 	uint64_t next_tick;
-	uint64_t settled_at; /* end of conf.settle; 0 until the ring changes */
+	uint64_t settled_at; /* when conf.settle has passed */
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
 	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
