@@ -30,7 +30,9 @@
 /*
  * Linux keeps a spoiled entry until no packet has used it for 30 s, and refuses
  * these packets by ICMP. So the next attempt, but not the one after it, spares
- * the NATs. Because ICMP may be filtered, so does every SPARE_EVERY-th.
+ * the NATs. The ICMP error may be filtered, or go to the one socket of our port
+ * that takes no errors. So every SPARE_EVERY-th attempt spares them too, and so
+ * does a neighbour's second one, because its first heartbeats spoil the entry.
  */
 #define SPOILED (3 * QUIET / 2)
 #define SPARE_EVERY 16
@@ -318,7 +320,9 @@ begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 	punch->round = 0;
 	punch->npairs = 0;
 	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
-	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0);
+	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0 ||
+		(!conn->shortcut && punch->misses == 1 &&
+		    is_between_nats(mesh, conn)));
 	if (list.count >= most)
 		list.count = most - (mesh->offer.outer.count > 0);
 	for (size_t i = 0; i < mesh->offer.outer.count && !punch->sparing; i++)
