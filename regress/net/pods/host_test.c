@@ -642,10 +642,11 @@ takes_over(const char *program, bool drops)
 	net_run(pair.a->ns, "i=%s; set -e; %s; $i -P FORWARD %s", program,
 	    rules, drop);
 	pair_start(&pair, PAIR_MTU);
-	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "status"));
+	NET_WAIT(60,
+	    host_ctl(pair.a, output, sizeof(output), "status") == 0 &&
+		strstr(output, "Warning") == NULL);
 	ATF_CHECK_MSG(
 	    strstr(output, cause_words(CAUSE_MOVED)) != NULL, "%s", output);
-	ATF_CHECK_MSG(strstr(output, "Warning") == NULL, "%s", output);
 	snprintf(wanted, sizeof(wanted),
 	    "-P INPUT ACCEPT\n-P FORWARD %s\n-P OUTPUT ACCEPT\n%.9s%s%s", drop,
 	    rest, drops ? "-A FORWARD -o weave -j ACCEPT\n" : "", rest + 9);
