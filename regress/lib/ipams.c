@@ -518,3 +518,17 @@ ipams_agree(struct ipams *ipams)
 		ipam_state_free(&first);
 	return same;
 }
+
+void
+ipams_start_seeded(struct ipams *ipams, size_t n)
+{
+	ipams_init(ipams, n, 1);
+	for (size_t i = 0; i < n; i++) {
+		ipams->nodes[i].conf.init = IPAM_INIT_SEED;
+		ipams->nodes[i].conf.nseeds = n;
+		for (size_t j = 0; j < n; j++)
+			ipams->nodes[i].conf.seeds[j] =
+			    ipams->nodes[j].conf.name;
+	}
+	ipams_start_all(ipams);
+}

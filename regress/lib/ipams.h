@@ -84,6 +84,11 @@ void ipams_init(struct ipams *ipams, size_t n, uint64_t seed);
 void ipams_free(struct ipams *ipams);
 void ipams_start(struct ipams *ipams, size_t i);
 void ipams_start_all(struct ipams *ipams);
+/*
+ * Starts n nodes whose configuration divides the range among them. Node 0 gets
+ * the first part.
+ */
+void ipams_start_seeded(struct ipams *ipams, size_t n);
 /* Kills a node as SIGKILL does: it loses everything that is not on its disk. */
 void ipams_kill(struct ipams *ipams, size_t i);
 uint32_t ipams_random(struct ipams *ipams, uint32_t bound);
