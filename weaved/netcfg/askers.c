@@ -12,7 +12,7 @@
 #include "weaved/netcfg/links.h"
 
 /*
- * A query from outside the mesh makes us search all namespaces in vain. So
+ * A query from outside the mesh makes us search all namespaces, to no use. So
  * searches take at most 1/SEARCH_SHARE of our time, with bursts (pace.h).
  */
 #define SEARCH_SHARE 4

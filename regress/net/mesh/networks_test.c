@@ -290,7 +290,7 @@ watch(uint64_t dwell)
 	do {
 		usleep(500000);
 		check_silence(&longest);
-		/* At first the status may still show the paths of before. */
+		/* At first the status may still show the earlier paths. */
 		if (net_now() - changed >= dwell && all_best())
 			best = net_now();
 		if (net_now() - changed > BEST * patience)

@@ -26,7 +26,7 @@ struct polling {
 	uint64_t last; /* end of the last turn that read something */
 	unsigned turns; /* small turns in a row, at most POLLING_TURNS */
 	bool waiting; /* the lane has polled since "last" */
-	/* rises with each wait in vain, and falls with each successful one */
+	/* rises with each futile wait, and falls with each successful one */
 	unsigned misses;
 	uint64_t pause; /* length of the last pause */
 	uint64_t resume; /* its end */

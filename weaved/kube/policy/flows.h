@@ -35,7 +35,7 @@ struct end {
 	char *shown; /* the JSON object that users see; it tells ends apart */
 	char *pod; /* JSON: what policies need of the last pod, as in a Pod */
 	char namespace[64]; /* of a workload */
-	void *made; /* for whoever walks through the flows */
+	void *made; /* for the code that walks the flows */
 };
 
 /* The arrays have the client at EGRESS, and the server at INGRESS. */

@@ -288,7 +288,7 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	write_neighbours(batch, "stateless", "accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	/* A host has routed this neighbour discovery, whoever sent it. */
+	/* A host has routed this neighbour discovery, from any sender. */
 	nft_add_rule(batch, "stateless", "icmpv6 type 133-137 drop");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	     form++) {
