@@ -564,8 +564,10 @@ command_report() {	# [file]
 # restarted daemon accepts both passwords until it is told to finish.
 #
 # What is left to do follows from what the nodes answer. The only state is the
-# Secret's annotation UNFINISHED. Passwords are never in a file or an argument.
+# Secret's annotation UNFINISHED. Passwords and their hashes pass only through
+# pipes and variables, never through a file, an argument or the environment.
 UNFINISHED=weaved/rotation
+unset stored wanted # the caller may have exported these names
 
 sha256() {
 	if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi |
@@ -650,12 +652,16 @@ repair_variable() {
 	echo "WEAVE_PASSWORD comes from the Secret $secret again."
 }
 
-# Writes which password a node was started with, and what else it accepts.
+# Writes whether a node was started with the Secret's password, and what else it
+# accepts.
 ask_password() {	# node pod [command;]
-	in_daemon "$2" "${3:-}"' weavectl -j rotate-key status && weavectl -j status keys &&
-	    printf %s "$WEAVE_PASSWORD" | base64 | tr -d "\n" | sha256sum | sed "s/ .*/\"/; s/^/\"/"' \
-	    2>"$work/answer/$1.error" | jq -s --arg node "$1" 'select(length == 3) | {($node): {
-		hash: .[2], finished: all(.[0][]; .Step == "before"),
+	{
+		in_daemon "$2" "${3:-}"' weavectl -j rotate-key status && weavectl -j status keys &&
+		    printf %s "$WEAVE_PASSWORD" | base64 | tr -d "\n" | sha256sum |
+		    sed "s/ .*/\"/; s/^/\"/"' 2>"$work/answer/$1.error"
+		printf '"%s"' "$wanted"
+	} | jq -s --arg node "$1" 'select(length == 4) | {($node): {
+		answers: true, stale: (.[2] != .[3]), finished: all(.[0][]; .Step == "before"),
 		former: any(.[1][]; .Password == "former")}}' >"$work/answer/$1.json" || :
 }
 
@@ -666,9 +672,9 @@ survey() {		# [command;]
 	mkdir "$work/answer"
 	for_each "$work/daemons" ask_password "$@"
 	find "$work/answer" -name '*.json' -exec cat {} + |
-	    jq -s --slurpfile cluster "$work/cluster.json" --arg wanted "$wanted" '
-		add as $answers | $cluster[0].nodes[] | select(.pod) | . + $answers[.node] |
-		.stale = (.hash != $wanted)' >"$work/answers.json"
+	    jq -s --slurpfile cluster "$work/cluster.json" 'add as $answers |
+		$cluster[0].nodes[] | select(.pod) | . + ($answers[.node] // {stale: true})' \
+	    >"$work/answers.json"
 }
 
 names_of() {		# condition
@@ -710,7 +716,7 @@ restart_batch() {
 # Restarts the stale pods of the nodes that are up; first those that do not work.
 # A pod that does not answer gets only one restart.
 restart_stale() {
-	query '.[] | select(.up and .stale and (.hash or $round == 1)) |
+	query '.[] | select(.up and .stale and (.answers or $round == 1)) |
 	    "\(.node) \(.pod) \(if .state == "is ready" then "ready" else "idle" end)"' \
 	    --argjson round "$round" | sort -s -k 3,3 >"$work/stale"
 	count=$(($(wc -l <"$work/stale"))) restarted=0
@@ -726,9 +732,10 @@ spread_password() {
 	for round in 1 2 3 4 5; do
 		read_secret
 		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
-		! of_secret '.data["retired-passwords"] // "" | @base64d' | grep -q "$wanted" ||
-		    give_up "something has put a retired password into the Secret $secret;" \
-		    "change it at its source, then run: kubectl weave rotate-key finish"
+		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
+		*"$wanted"*) give_up "something has put a retired password into the Secret" \
+		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
+		esac
 		survey
 		# Such a pod ends when its kubelet is back, also without a reboot.
 		absent=$(query '.[] | select(.up | not).pod')
@@ -738,7 +745,7 @@ spread_password() {
 		restart_stale
 		[ $count != 0 ] || return 0
 	done
-	give_up "$(names_of '.hash and .stale'): the pods do not get the Secret's password"
+	give_up "$(names_of '.answers and .stale'): the pods do not get the Secret's password"
 }
 
 # A connection that last proved the old password may stay for ten minutes.
@@ -750,18 +757,18 @@ refuse_old_password() {
 		sleep 5
 		survey
 	done
-	left=$(names_of '.up and (if .hash then .stale or (.finished | not)
+	left=$(names_of '.up and (if .answers then .stale or (.finished | not)
 	    else .state | startswith("is not running") | not end)')
 	[ -z "$left" ] ||
 	    give_up "$left may still accept the old password; run this command again"
-	[ -n "$(names_of .hash)" ] || give_up "weaved runs on no node; see kubectl weave status"
+	[ -n "$(names_of .answers)" ] || give_up "weaved runs on no node; see kubectl weave status"
 }
 
 command_rotate_key() {	# [finish]
 	find_secret
 	read_secret
 	survey
-	mute=$(names_of '.up and .state == "is ready" and .hash == null')
+	mute=$(names_of '.up and .state == "is ready" and .answers == null')
 	[ -z "$mute" ] || give_up "$mute: weavectl does not answer:" \
 	    "$(cat "$work"/answer/*.error | last_error -)"
 	if [ $# = 0 ] && [ -z "$(of_secret '.metadata.annotations[$mark] // ""')" ]; then
@@ -774,9 +781,9 @@ command_rotate_key() {	# [finish]
 	spread_password
 	refuse_old_password
 	kube -n kube-system annotate secret "$secret" $UNFINISHED- >/dev/null
-	query 'findings(select(.hash | not) | if .up then "weaved \(.state)" else "down" end +
+	query 'findings(select(.answers | not) | if .up then "weaved \(.state)" else "down" end +
 	    "; it gets the new password when it is back") | grouped'
-	echo "The old password is refused on all $(query 'map(select(.hash)) | length') nodes that run."
+	echo "The old password is refused on all $(query 'map(select(.answers)) | length') nodes that run."
 }
 
 # Flows. Both nodes of a connection record it, so equal flows are merged.

@@ -56,6 +56,28 @@ absent_body() {
 	atf_check -s exit:1 grep -F -f password out calls
 }
 
+# Any user can read the arguments of a process. The command finds only programs
+# that first write down their arguments and environment.
+atf_test_case discreet
+discreet_body() {
+	cluster
+	mkdir spies
+	for name in base64 cat cut date find grep head jq kubectl mkdir mktemp rm sed \
+	    sha256sum sleep sort tail tr wc; do
+		printf '#!/bin/sh\nPATH="%s"\n{ echo "$@"; export -p; } >>seen\nexec %s "$@"\n' \
+		    "$PATH" $name >spies/$name
+	done
+	chmod +x spies/*
+	atf_check -o match:'refused on all 3 nodes' env PATH="$PWD/spies" stored= wanted= \
+	    /bin/sh "$WEAVED_SRCDIR/etc/kubernetes/kubectl-weave.sh" rotate-key
+	new=$(jq -r .secret.data.it cluster.json)
+	for secret in "$new" "$(echo "$new" | base64 -d)" \
+	    "$(printf %s "$new" | sha256sum | cut -c 1-64)" \
+	    "$(printf %s $OLD | sha256sum | cut -c 1-64)"; do
+		atf_check -s exit:1 grep -F -e "$secret" seen
+	done
+}
+
 # A node that breaks stops the command, which then goes on with the same password.
 atf_test_case again
 again_body() {
@@ -114,6 +136,7 @@ refusals_body() {
 
 atf_init_test_cases() {
 	atf_add_test_case absent
+	atf_add_test_case discreet
 	atf_add_test_case again
 	atf_add_test_case late
 	atf_add_test_case finish
