@@ -26,5 +26,6 @@ docker_endpoint_ok(const struct ctl_endpoint *endpoint)
 	    (docker_is_id(endpoint->tag, DOCKER_TAG_DIGITS)
 		    ? endpoint->addr == 0 || docker_is_owner(endpoint->owner)
 		    : endpoint->tag[0] == '\0' &&
-			docker_is_owner(endpoint->owner));
+			(endpoint->owner[0] == '\0' ||
+			    docker_is_owner(endpoint->owner)));
 }

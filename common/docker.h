@@ -15,14 +15,14 @@
 /*
  * Makes the veth pair of an endpoint, or removes it if addr is 0. Without a
  * tag, removes the pair of "owner", and fails if a container still has that.
+ * Without an owner too, only lists the pairs of ended containers, each as a
+ * CTL_PORT whose id is the owner.
  */
 struct ctl_endpoint {
 	char owner[CTL_IP_ID_MAX]; /* the id under which IPAM has addr */
 	char tag[DOCKER_TAG_DIGITS + 1];
 	uint8_t mac[6];
 	uint32_t addr;
-	/* without a tag: if 1, the pair must exist and have been in use */
-	uint32_t ended;
 };
 
 /* Returns true if text has exactly this many hexadecimal digits. */

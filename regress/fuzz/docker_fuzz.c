@@ -100,8 +100,7 @@ queue_look_up(struct request *request, uint32_t addr, request_done *done)
 }
 
 void
-queue_release(
-    struct request *request, const char *owner, bool ended, request_done *done)
+queue_release(struct request *request, const char *owner, request_done *done)
 {
 	if (strcmp(owner, OWNER) != 0)
 		abort();

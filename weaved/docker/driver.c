@@ -292,7 +292,7 @@ former_found(struct request *request, const char *error)
 	    strncmp(id, driver.owner, strlen(driver.owner)) == 0)
 		ask_address(request, error);
 	else
-		queue_release(request, id, false, ask_address);
+		queue_release(request, id, ask_address);
 }
 
 static void
@@ -358,7 +358,7 @@ owner_found(struct request *request, const char *error)
 	if (error != NULL || request->address.id[0] == '\0')
 		finished(request, error);
 	else
-		queue_release(request, request->address.id, false, finished);
+		queue_release(request, request->address.id, finished);
 }
 
 /* With Docker's own IPAM, all hosts would assign the same addresses. */

@@ -1,6 +1,7 @@
 #include <stdlib.h>
 
 #include "common/array.h"
+#include "common/ctl_policy.h"
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/docker/leftovers.h"
@@ -10,7 +11,7 @@
 
 static struct {
 	struct request request;
-	struct ctl_address *list; /* the addresses that are yet to be tried */
+	struct ctl_port *list; /* the pairs that are yet to be removed */
 	size_t n, size;
 	size_t released;
 } leftovers;
@@ -22,12 +23,12 @@ static void try_next(void);
 static void
 keep(uint32_t type, const void *row)
 {
-	const struct ctl_address *address = row;
+	const struct ctl_port *port = row;
 
-	if (type == CTL_ADDRESS && docker_is_owner(address->id) &&
+	if (type == CTL_PORT &&
 	    ARRAY_RESERVE(
 		leftovers.list, leftovers.size, leftovers.n + 1, SIZE_MAX))
-		leftovers.list[leftovers.n++] = *address;
+		leftovers.list[leftovers.n++] = *port;
 }
 
 void
@@ -37,9 +38,9 @@ leftovers_remove(void)
 	leftovers.request =
 	    (struct request){.deadline = proc_now() + REQUEST_MS,
 		.row = keep,
-		.data.show.parts = CTL_SHOW_IPAM | CTL_SHOW_ADDRESSES};
-	queue_send(
-	    &leftovers.request, CTL_SHOW, sizeof(struct ctl_show), listed);
+		.data.endpoint = {.owner = ""}};
+	queue_send(&leftovers.request, CTL_ENDPOINT,
+	    sizeof(struct ctl_endpoint), listed);
 }
 
 /* Asks again if weaved has needed longer than the deadline to start. */
@@ -52,7 +53,6 @@ listed(struct request *request, const char *error)
 		try_next();
 }
 
-/* The attempt fails for each container that is running or starting. */
 static void
 tried(struct request *request, const char *error)
 {
@@ -66,7 +66,7 @@ try_next(void)
 	if (leftovers.n > 0) {
 		leftovers.request.deadline = proc_now() + REQUEST_MS;
 		queue_release(&leftovers.request,
-		    leftovers.list[--leftovers.n].id, true, tried);
+		    leftovers.list[--leftovers.n].id, tried);
 		return;
 	}
 	if (leftovers.released > 0)

@@ -205,12 +205,11 @@ queue_look_up(struct request *request, uint32_t addr, request_done *done)
 }
 
 void
-queue_release(
-    struct request *request, const char *owner, bool ended, request_done *done)
+queue_release(struct request *request, const char *owner, request_done *done)
 {
 	struct ctl_endpoint *endpoint = &request->data.endpoint;
 
-	*endpoint = (struct ctl_endpoint){.ended = ended};
+	*endpoint = (struct ctl_endpoint){0};
 	strlcpy(endpoint->owner, owner, sizeof(endpoint->owner));
 	request->released = done;
 	queue_send(request, CTL_ENDPOINT, sizeof(*endpoint), pair_removed);

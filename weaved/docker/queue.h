@@ -55,10 +55,9 @@ void queue_send(
 void queue_look_up(struct request *request, uint32_t addr, request_done *done);
 /*
  * Removes the veth pair of this owner, and releases the owner's addresses.
- * Fails if a container still has the pair. With "ended", also fails unless the
- * pair exists and has been in use.
+ * Fails if a container still has the pair.
  */
 void queue_release(
-    struct request *request, const char *owner, bool ended, request_done *done);
+    struct request *request, const char *owner, request_done *done);
 
 #endif

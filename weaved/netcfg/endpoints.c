@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/net/conntrack.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/endpoints.h"
@@ -14,8 +15,14 @@ struct search {
 	struct netlink_link port; /* its index is 0 if there is none */
 };
 
+struct asker {
+	struct pipe *pipe;
+	uint32_t id; /* of the request */
+};
+
 static void match_owner(void *, const struct netlink_link *);
-static void remove_unused(const struct ctl_endpoint *, struct reason *);
+static void remove_unused(const char *, struct reason *);
+static void tell_ended(void *, const struct netlink_link *);
 static int remove_pair(const char *);
 static int make_pair(
     const struct ctl_endpoint *, const char *, const char *, struct reason *);
@@ -85,37 +92,53 @@ match_owner(void *arg, const struct netlink_link *link)
 }
 
 /*
- * Docker moves the inner end back to the host when a container ends. That end
- * is also on the host while a container starts, but has not been up then. The
- * kernel reports no such move, so the port is read again.
+ * Docker moves the inner end back to the host when a container ends. The kernel
+ * reports no such move, so the port is read again.
  */
 static void
-remove_unused(const struct ctl_endpoint *endpoint, struct reason *why)
+remove_unused(const char *owner, struct reason *why)
 {
-	struct search search = {endpoint->owner};
+	struct search search = {owner};
 
 	if (kept_list(match_owner, &search) == -1 ||
 	    (search.port.index != 0 &&
-		netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
-		    search.port.index, &search.port) == -1 &&
-		errno != ENODEV) ||
-	    (endpoint->ended && !search.port.had_carrier) ||
-	    (search.port.index != 0 &&
-		(search.port.nsid != NETLINK_NSID_NONE ||
+		((netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
+		      search.port.index, &search.port) == -1 &&
+		     errno != ENODEV) ||
+		    search.port.nsid != NETLINK_NSID_NONE ||
 		    remove_pair(search.port.name) == -1)))
-		reason_set_detail(
-		    why, CAUSE_ADDRESS_OWNED, "%s", endpoint->owner);
+		reason_set_detail(why, CAUSE_ADDRESS_OWNED, "%s", owner);
+}
+
+/* A starting container's end is also on the host, but has not been up yet. */
+static void
+tell_ended(void *arg, const struct netlink_link *link)
+{
+	const struct asker *asker = arg;
+	struct ctl_port row = {0};
+
+	pod_port_id(link, row.id);
+	if (docker_is_owner(row.id) && link->nsid == NETLINK_NSID_NONE &&
+	    link->had_carrier)
+		pipe_row(asker->pipe, asker->id, CTL_PORT, &row, sizeof(row));
 }
 
 void
-endpoints_change(
-    const struct ctl_endpoint *endpoint, const char *bridge, struct reason *why)
+endpoints_handle(struct pipe *pipe, const struct imsg *imsg, const char *bridge,
+    struct reason *why)
 {
+	const struct ctl_endpoint *endpoint = imsg->data;
+	struct asker asker = {pipe, imsg->hdr.id};
 	char name[IF_NAMESIZE];
 
 	reason_set(why, CAUSE_NONE);
 	if (endpoint->tag[0] == '\0') {
-		remove_unused(endpoint, why);
+		if (endpoint->owner[0] != '\0')
+			remove_unused(endpoint->owner, why);
+		else if (netlink_list_links(
+			     links_netlink(), tell_ended, &asker) == -1)
+			reason_set_detail(
+			    why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return;
 	}
 	snprintf(name, sizeof(name), DOCKER_PORT_PREFIX "%s", endpoint->tag);

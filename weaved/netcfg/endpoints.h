@@ -7,9 +7,13 @@
 
 #include "common/cause.h"
 #include "common/docker.h"
+#include "weaved/dispatch.h"
 
-/* Sets *why to CAUSE_NONE on success. A failure leaves no pair behind. */
-void endpoints_change(const struct ctl_endpoint *endpoint, const char *bridge,
-    struct reason *why);
+/*
+ * Carries out a valid IMSG_ENDPOINT, and sends any rows to the pipe. Sets *why
+ * to CAUSE_NONE on success. A failure leaves no new pair behind.
+ */
+void endpoints_handle(struct pipe *pipe, const struct imsg *imsg,
+    const char *bridge, struct reason *why);
 
 #endif

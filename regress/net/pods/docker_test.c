@@ -387,7 +387,10 @@ ATF_TC_BODY(waiting, tc)
 	ATF_CHECK(tells(a, "-j status ipam", "\"PendingAllocates\": 0"));
 }
 
-/* A new driver removes what ended containers have left, and nothing else. */
+/*
+ * A new driver removes what ended containers have left, and nothing else. It
+ * does not ask netcfg about each of the others, so it seldom has to wait.
+ */
 ATF_TC_WITHOUT_HEAD(leftovers);
 ATF_TC_BODY(leftovers, tc)
 {
@@ -397,8 +400,8 @@ ATF_TC_BODY(leftovers, tc)
 	host_start(host);
 	ATF_REQUIRE(start(&ended, host, ALL, "10.32.0.1"));
 	ATF_REQUIRE(start(&running, host, ALL, "10.32.0.2"));
-	/* Two containers are starting; only one has its pair already. */
-	for (int i = 3; i <= 4; i++)
+	/* Many containers are starting; only one has its pair already. */
+	for (int i = 3; i <= 250; i++)
 		docker_call(host, "IpamDriver.RequestAddress",
 		    "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.%d'}", i);
 	DOCKER_HAS(docker_call(host, "NetworkDriver.CreateEndpoint",
@@ -410,6 +413,9 @@ ATF_TC_BODY(leftovers, tc)
 	container_stop(&ended);
 	host_start(host);
 	NET_WAIT(30, host_log_has(host, "addresses of 1 containers"));
+	net_run(host->ns,
+	    "awk '/^voluntary_ctxt/ {print; exit $2 > 100}' /proc/%d/status",
+	    (int)host_process(host, "docker"));
 	ATF_CHECK(!tells(host, "report", "\"10.32.0.1/24"));
 	ATF_CHECK(tells(host, "report", "\"10.32.0.4/24"));
 	net_run(host->ns, "test $(ip -o link | grep -c ': vethwl') = 2");
