@@ -2,7 +2,6 @@
 #include <string.h>
 
 #include "weaved/child.h"
-#include "weaved/parent/ipam.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 
@@ -116,11 +115,4 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 		parent.neighbours[parent.nneighbours++] = at;
 	if (!message->up && i < parent.nneighbours)
 		parent.neighbours[i] = parent.neighbours[--parent.nneighbours];
-}
-
-void
-parent_handle_ipam_damaged(void *arg, struct imsg *imsg)
-{
-	if (!ipam_handle_damaged(parent.conf, parent.state))
-		spawn_distrust(arg);
 }

@@ -37,6 +37,9 @@ static struct {
 	uint64_t paid; /* rate limit (pace.h): a save costs twice its time */
 } turn;
 
+static bool ipam_aside; /* IPAM's file was renamed, because it is damaged */
+
+static void set_ipam_aside(void);
 static void save(evutil_socket_t, short, void *);
 
 bool
@@ -56,6 +59,50 @@ files_load(struct spawn *child, enum state_file which)
 	free(data);
 	errno = error;
 	return error == 0 || error == ENOENT;
+}
+
+static void
+set_ipam_aside(void)
+{
+	const char *directory = parent.conf->state_directory;
+
+	ipam_aside = true;
+	if (state_set_ipam_aside(parent.state) == -1)
+		log_warn_errno(
+		    "IPAM: cannot rename the damaged file %s/ipam", directory);
+	else
+		log_error("IPAM: %s/ipam is damaged and was renamed to "
+			  "ipam.damaged; addresses in use on this host may be "
+			  "assigned twice unless you claim them again with "
+			  "weavectl",
+		    directory);
+}
+
+void
+files_start_engine(struct spawn *engine)
+{
+	const struct settings *set = &parent.conf->set;
+
+	ipam_aside = false;
+	if (set->ipalloc_range.len != 0) {
+		in_use_send(engine);
+		if (!files_load(engine, STATE_FILE_IPAM)) {
+			log_error("IPAM: cannot read the saved state: %s",
+			    strerror(errno));
+			set_ipam_aside();
+		}
+	}
+	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
+		log_warn_errno("cannot read the saved names");
+}
+
+void
+files_handle_damaged(void *engine, struct imsg *imsg)
+{
+	if (ipam_aside)
+		spawn_distrust(engine);
+	else
+		set_ipam_aside();
 }
 
 void

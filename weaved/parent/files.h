@@ -17,8 +17,12 @@
  * exists but cannot be read, sends an empty one and returns false with errno.
  */
 bool files_load(struct spawn *child, enum state_file which);
+/* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
+void files_start_engine(struct spawn *engine);
 /* Until the next files_load(), only pretends to save this file. */
 void files_discard(enum state_file which);
 dispatch_handler files_handle;
+/* For IMSG_IPAM_DAMAGED, which each engine may send once. */
+dispatch_handler files_handle_damaged;
 
 #endif

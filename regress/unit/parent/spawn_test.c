@@ -15,7 +15,6 @@
 #include "common/log.h"
 #include "weaved/child.h"
 #include "weaved/parent/files.h"
-#include "weaved/parent/ipam.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -195,7 +194,7 @@ ATF_TC_BODY(damaged_once, tc)
 	struct imsg imsg = {0};
 
 	for (int i = 0; i < FLOOD; i++)
-		parent_handle_ipam_damaged(spawn, &imsg);
+		files_handle_damaged(spawn, &imsg);
 	/*
 	 * The first line says that the saved state is damaged. An engine may
 	 * report this only once. So its second report is invalid, and the
@@ -288,7 +287,7 @@ ATF_TC_BODY(saves_when_cleared, tc)
 	ATF_REQUIRE_EQ(0, state_save_list(parent.state, "abc"));
 	ATF_CHECK(
 	    kubernetes_handle_member(&message, parent.conf, parent.state));
-	ipam_start_engine(spawn, parent.conf, parent.state);
+	files_start_engine(spawn);
 	ATF_CHECK(
 	    !kubernetes_handle_member(&message, parent.conf, parent.state));
 	ATF_REQUIRE(access("state/ipam", F_OK) == -1);
