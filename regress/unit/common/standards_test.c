@@ -114,7 +114,8 @@ case_x25519(const json_t *group, const json_t *test)
 	if (good)
 		ATF_CHECK(memcmp(shared, out, sizeof(out)) == 0);
 	ATF_CHECK_EQ(good,
-	    kx2_derive_session(private_key, public_key, &password, session));
+	    kx2_derive_session(
+		private_key, public_key, &password, password.newline, session));
 	free(private_key);
 	free(public_key);
 	free(shared);

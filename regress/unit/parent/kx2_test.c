@@ -85,8 +85,8 @@ other_new(const uint8_t *our_key, const char *text)
 
 	randombytes_buf(other.secret, sizeof(other.secret));
 	crypto_scalarmult_base(other.public_key, other.secret);
-	ATF_REQUIRE(
-	    kx2_derive_session(other.secret, our_key, password, other.session));
+	ATF_REQUIRE(kx2_derive_session(
+	    other.secret, our_key, password, password->newline, other.session));
 	password_free(password);
 	return other;
 }
@@ -108,8 +108,8 @@ ATF_TC_BODY(session_keys, tc)
 		text = vectors_bytes(entry, "password_hex", &password->len);
 		memcpy(password->bytes, text, password->len);
 		expected = vectors_bytes(entry, "session_key", NULL);
-		ATF_CHECK(
-		    kx2_derive_session(private_a, public_b, password, got));
+		ATF_CHECK(kx2_derive_session(
+		    private_a, public_b, password, password->newline, got));
 		ATF_CHECK_MSG(
 		    memcmp(got, expected, sizeof(got)) == 0, "password %zu", i);
 		password_free(password);

@@ -175,7 +175,8 @@ run_begin(void)
 			&run.finish.handle, key) == CAUSE_NONE);
 	crypto_scalarmult_base(run.finish.key, peer);
 	ATF_REQUIRE(crypto_box_beforenm(run.shared, key, peer) == 0);
-	ATF_REQUIRE(kx2_derive_session(peer, key, password, run.session));
+	ATF_REQUIRE(kx2_derive_session(
+	    peer, key, password, password->newline, run.session));
 	run.finish.outbound = run.finish.has_frame = 1;
 	run.finish.frame_len = sizeof(features) + crypto_secretbox_MACBYTES;
 	crypto_secretbox_easy(run.finish.frame, (const uint8_t *)features,
@@ -185,7 +186,8 @@ run_begin(void)
 static void
 run_derive(void)
 {
-	kx2_derive_session(leftovers_random, run.finish.key, password, out);
+	kx2_derive_session(
+	    leftovers_random, run.finish.key, password, password->newline, out);
 }
 
 static void

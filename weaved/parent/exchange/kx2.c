@@ -18,8 +18,6 @@ struct kx2 {
 };
 
 static enum cause refusal_cause(enum penalty_verdict);
-static bool derive_session(const uint8_t[KX2_LEN], const uint8_t[KX2_LEN],
-    const struct password *, bool, uint8_t[KX2_LEN]);
 static bool keys_open_frame(const struct kx2_peer *, const uint8_t *);
 static enum cause keys_try(const struct kx2 *, const struct exchange *,
     const struct kx2_peer *, uint8_t *, uint32_t *);
@@ -122,15 +120,6 @@ kx2_start(struct kx2 *keys, uint64_t now, const struct kx_remote *remote,
 bool
 kx2_derive_session(const uint8_t private_key[KX2_LEN],
     const uint8_t peer_key[KX2_LEN], const struct password *password,
-    uint8_t session[KX2_LEN])
-{
-	return derive_session(
-	    private_key, peer_key, password, password->newline, session);
-}
-
-static bool
-derive_session(const uint8_t private_key[KX2_LEN],
-    const uint8_t peer_key[KX2_LEN], const struct password *password,
     bool newline, uint8_t session[KX2_LEN])
 {
 	uint8_t shared[crypto_box_BEFORENMBYTES];
@@ -188,7 +177,7 @@ keys_try(const struct kx2 *keys, const struct exchange *exchange,
 		if (password == NULL)
 			continue;
 		*serial = keys->serial[i / 2];
-		if (!derive_session(exchange->secret, peer->key, password,
+		if (!kx2_derive_session(exchange->secret, peer->key, password,
 			password->newline != (i % 2 == 1), session))
 			return CAUSE_KEY;
 		if (peer->frame == NULL || keys_open_frame(peer, session))

@@ -71,12 +71,12 @@ uint64_t kx2_throttled(const struct kx2 *keys);
 
 /*
  * Computes the session key of protocol version 2: SHA-256(crypto_box_beforenm ‖
- * password), docs/protocol-weave.md 1.2. If password->newline is set, a newline
+ * password), docs/protocol-weave.md 1.2. If "newline" is true, a newline
  * is hashed after the password. Returns false if the peer's public key is of
  * low order.
  */
 bool kx2_derive_session(const uint8_t private_key[KX2_LEN],
     const uint8_t peer_key[KX2_LEN], const struct password *password,
-    uint8_t session[KX2_LEN]);
+    bool newline, uint8_t session[KX2_LEN]);
 
 #endif
