@@ -24,7 +24,6 @@ enum output_view {
 	OUTPUT_OPINIONS,
 	OUTPUT_DENIALS,
 	OUTPUT_GUARD,
-	OUTPUT_DOCTOR, /* only weavectl prints this view */
 	OUTPUT_VIEWS
 };
 

@@ -77,26 +77,17 @@ text_age(uint64_t seconds, char buf[TEXT_AGE_MAX])
 	return buf;
 }
 
-/*
- * Rounds to two significant digits, and to a multiple of 10 us. A delay from 1
- * to 9 us becomes 10 us, because 0 means that the delay is unknown.
- */
-uint64_t
-text_delay_round(uint32_t delay)
+/* Rounds to two significant digits and a multiple of 10 us, but not to 0. */
+const char *
+text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX])
 {
 	uint64_t unit = 10, rounded;
+	double ms;
 
 	while (delay / unit >= 100)
 		unit *= 10;
 	rounded = (delay + unit / 2) / unit * unit;
-	return delay > 0 && rounded == 0 ? unit : rounded;
-}
-
-const char *
-text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX])
-{
-	double ms = (double)text_delay_round(delay) / 1000;
-
+	ms = (double)(rounded == 0 ? unit : rounded) / 1000;
 	if (delay == 0)
 		strlcpy(buf, "unknown", TEXT_DELAY_MAX);
 	else if (ms >= 1000)

@@ -37,13 +37,11 @@ const char *text_time_utc(time_t when, char buf[TEXT_TIME_MAX]);
 /* Returns a text like "4s", "2m5s", "3h2m" or "5d1h". */
 const char *text_age(uint64_t seconds, char buf[TEXT_AGE_MAX]);
 /*
- * text_delay() returns a text like "0.41 ms", "12 ms" or "1.2 s", or "unknown"
- * if the delay is 0. text_delay_round() rounds a delay as text_delay() does,
- * and returns it in microseconds. Both take microseconds.
+ * Returns a text like "0.41 ms", "12 ms" or "1.2 s" for a delay in
+ * microseconds, or "unknown" if the delay is 0.
  */
 #define TEXT_DELAY_MAX 24
 const char *text_delay(uint32_t delay, char buf[TEXT_DELAY_MAX]);
-uint64_t text_delay_round(uint32_t delay);
 /* Returns a text like "512 B", "1.5 kB" or "23 GB". */
 #define TEXT_BYTES_MAX 16
 const char *text_bytes(uint64_t bytes, char buf[TEXT_BYTES_MAX]);
