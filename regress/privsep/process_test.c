@@ -251,26 +251,28 @@ ATF_TC_BODY(parent_keeps_little, tc)
 	ATF_CHECK_EQ(0, bounding & ~0x411e0ULL);
 }
 
-/* Whatever the source of the password, only the parent has it in memory. */
+/* Only the parent has the password in memory. */
 ATF_TC_WITHOUT_HEAD(password_stays);
 ATF_TC_BODY(password_stays, tc)
 {
+	static const char *const all[] = {"engine", "control", "resolver",
+	    "netcfg", "http", "kube", "dns", "docker"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
-	size_t i, found;
+	size_t found;
 	pid_t pid;
 
+	pair_option_all(&pair);
+	host_option_containers(pair.a);
 	snprintf(pair.a->password, sizeof(pair.a->password), CANARY);
 	snprintf(pair.b->password, sizeof(pair.b->password), CANARY);
 	pair_start(&pair, PAIR_MTU);
 	/* Check that the search works: it must find the peer's nickname. */
 	ATF_CHECK(
 	    process_memory_has(host_process(pair.a, "engine"), "host2", 6) > 0);
-	for (i = 0; i < 4; i++) {
-		const char *name = i == 3 ? "netcfg" : children[i];
-
-		ATF_REQUIRE((pid = host_process(pair.a, name)) > 0);
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+		ATF_REQUIRE((pid = host_process(pair.a, all[i])) > 0);
 		found = process_memory_has(pid, CANARY, strlen(CANARY));
-		ATF_CHECK_EQ_MSG(0, found, "%zu times in %s", found, name);
+		ATF_CHECK_EQ_MSG(0, found, "%zu times in %s", found, all[i]);
 	}
 	ATF_CHECK(!host_log_has(pair.a, CANARY));
 	net_check(pair.net);
