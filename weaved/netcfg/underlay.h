@@ -19,7 +19,7 @@ uint32_t underlay_mtu(
     struct netlink *netlink, int bridge, struct ipaddr listen, bool encrypted);
 /*
  * Calls changed() for each address that the host has lost since the last call,
- * and then for each that it has gained.
+ * and then for each that it has gained. Returns false if it cannot list them.
  */
 bool underlay_compare(
     struct netlink *netlink, void (*changed)(struct ipaddr addr, bool gone));
