@@ -7,7 +7,7 @@
 # Objects and programs are built in build/, sanitized ones
 # (SANITIZE=address,undefined) in build/sanitize/. V=1 shows the commands.
 
-VERSION	= 0.2.0
+VERSION	= 0.3.0
 BUILD	?= build
 OUT	:= $(BUILD)$(if $(SANITIZE),/sanitize)
 
@@ -139,7 +139,7 @@ $(OUT)/%.a:
 	@rm -f $@
 	$Q$(AR) rcs $@ $^
 
-# Two builds of a repository tell themselves apart: "0.2.0+1a2b3c4".
+# Two builds of a repository tell themselves apart: "0.3.0+1a2b3c4".
 $(OUT)/version.h: FORCE
 	@mkdir -p $(@D)
 	@commit=$$([ ! -e .git ] || git --no-optional-locks describe --always \
@@ -222,7 +222,7 @@ install: all
 	ln -sfr $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(NETAVARKDIR)/weave
 	for page in $(MANUALS); do install -D -m 644 $$page \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
-	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md SECURITY.md
+	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md CHANGES.md SECURITY.md
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs docs/*.*
 	install -D -m 644 etc/completion/weavectl.bash \
 	    $(DESTDIR)$(BASHDIR)/weavectl
@@ -252,8 +252,8 @@ uninstall:
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
 	for page in $(MANUALS); do rm -f \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
-	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md SECURITY.md \
-	    $(wildcard docs/*.*))
+	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md CHANGES.md \
+	    SECURITY.md $(wildcard docs/*.*))
 	rmdir $(DESTDIR)$(DOCDIR)/docs $(DESTDIR)$(DOCDIR) 2>/dev/null || :
 	cmp -s etc/weaved.conf $(DESTDIR)$(CONFDIR)/weaved.conf && \
 	    rm $(DESTDIR)$(CONFDIR)/weaved.conf || :

@@ -16,11 +16,10 @@ install -D -m 644 -t "$root/usr/lib/weaved" "$root/etc/weaved/weaved.conf" \
 install -D -m 644 -t "$root/usr/share/doc/weaved/examples" \
     etc/weaved.conf.example
 install -m 644 LICENSE "$root/usr/share/doc/weaved/copyright"
-# The changes themselves are in the repository's log.
 gzip -9n >"$root/usr/share/doc/weaved/changelog.gz" <<END
 weaved ($version) unstable; urgency=medium
 
-  * Built from the repository; "git log" there lists the changes.
+  * See /usr/share/doc/weaved/CHANGES.md.
 
  -- $(sed -n 's/^Maintainer: //p' etc/debian/control)  $(date -Ru -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
 END

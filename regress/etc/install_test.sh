@@ -26,6 +26,7 @@ install_body() {
 	    usr/local/share/man/man8/weaved.8 \
 	    usr/local/share/man/man8/weavectl.8 \
 	    usr/local/share/man/man8/weave-net.8 \
+	    usr/local/share/doc/weaved/CHANGES.md \
 	    usr/local/share/doc/weaved/docs/password.md \
 	    usr/local/share/bash-completion/completions/weavectl \
 	    usr/local/share/zsh/site-functions/_weavectl etc/weaved/weaved.conf; do
