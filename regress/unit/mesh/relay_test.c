@@ -16,7 +16,8 @@
 
 enum {
 	OPENER,
-	OTHER
+	OTHER,
+	AGAIN = 3
 };
 
 static struct meshes net;
@@ -180,6 +181,33 @@ ATF_TC_BODY(seen_number, tc)
 	meshes_free(&net);
 }
 
+/* A request of 13 bytes draws up to 4096, so few requests are answered. */
+ATF_TC_WITHOUT_HEAD(repeats);
+ATF_TC_BODY(repeats, tc)
+{
+	uint8_t piece[HEADER] = {AGAIN};
+	struct connection *relay;
+	struct mesh *mesh;
+	size_t kept, sent;
+
+	begin();
+	answer_by(2);
+	mesh = net.nodes[1].mesh;
+	relay = mesh_connection_to(mesh, net.nodes[0].conf.name);
+	be64enc(piece + 1, shortcut(1, 2)->stream);
+	for (int burst = 0; burst < 2; burst++) {
+		kept = buffer_len(&shortcut(1, 2)->kept);
+		sent = connection_pending(relay);
+		for (int i = 0; i < 1000; i++)
+			shortcut_receive(mesh, net.nodes[2].conf.name, piece,
+			    sizeof(piece), net.now);
+		sent = connection_pending(relay) - sent;
+		ATF_CHECK_MSG(sent > kept && sent < 10 * kept, "%zu", sent);
+		meshes_run(&net, 500);
+	}
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, honest);
@@ -190,5 +218,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, long_piece);
 	ATF_TP_ADD_TC(tp, no_gossip);
 	ATF_TP_ADD_TC(tp, seen_number);
+	ATF_TP_ADD_TC(tp, repeats);
 	return atf_no_error();
 }

@@ -13,6 +13,9 @@
 #define PIECE_HEADER 13
 #define PIECE_MAX 4096 /* most bytes after the header */
 #define NUDGE_PAUSE 500 /* ms without an awaited answer until bytes seem lost */
+/* Rate limit (pace.h) for repeating bytes, ms; a request is much shorter. */
+#define REPEAT_PAUSE 100
+#define REPEAT_CREDIT 400
 
 /*
  * After a failed handshake we wait RETRY_FIRST ms, and four times as long after
@@ -400,7 +403,9 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
 	else if (data[0] != PIECE_AGAIN)
 		take_bytes(mesh, shortcut, offset, data + PIECE_HEADER,
 		    len - PIECE_HEADER, now);
-	else if (offset != shortcut->sent)
+	else if (offset != shortcut->sent &&
+	    pace_take(
+		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
 		send_last(mesh, shortcut, shortcut->sent - offset);
 }
 

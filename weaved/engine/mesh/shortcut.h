@@ -25,6 +25,7 @@ struct shortcut {
 	uint64_t stream; /* random id of the connection's stream */
 	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
 	struct buffer kept; /* the last bytes sent, in case they get lost */
+	uint64_t repeats_paid; /* rate limit for sending these bytes again */
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
 	uint64_t meet; /* when the parent must see this peer again */
