@@ -129,6 +129,31 @@ ATF_TC_BODY(no_discovery, tc)
 	meshes_free(&net);
 }
 
+/* A member connects under ever new names, and lets each connection stall. */
+ATF_TC_WITHOUT_HEAD(limit);
+ATF_TC_BODY(limit, tc)
+{
+	struct neighbour peer = {0};
+	struct mesh *mesh;
+
+	meshes_start(&net, 1, "password");
+	mesh = net.nodes[0].mesh;
+	for (uint64_t name = 1; name <= RESCUES_MAX + 1; name++) {
+		peer.conn.features.name = name;
+		rescue_begin(mesh, &peer.conn, ++net.now);
+	}
+	/* Only the oldest rescue has ended, so only that one begins again. */
+	for (uint64_t name = RESCUES_MAX + 1; name > 1; name--) {
+		peer.conn.features.name = name;
+		rescue_begin(mesh, &peer.conn, net.now);
+	}
+	ATF_CHECK_EQ(RESCUES_MAX + 1, mesh->rescues.last_id);
+	peer.conn.features.name = 1;
+	rescue_begin(mesh, &peer.conn, net.now);
+	ATF_CHECK_EQ(RESCUES_MAX + 2, mesh->rescues.last_id);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, alone);
@@ -137,5 +162,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, stranger);
 	ATF_TP_ADD_TC(tp, loses);
 	ATF_TP_ADD_TC(tp, no_discovery);
+	ATF_TP_ADD_TC(tp, limit);
 	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 /* A check with this number plus n asks from where our n-th address comes. */
 #define ADDRESSES_ASK 128
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
+#define RESCUES_MAX 1024 /* with one more, the oldest rescue ends */
 
 struct mesh;
 

@@ -74,11 +74,17 @@ void
 rescue_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
 	const struct addresses *told = &neighbour_of(conn)->addresses;
-	struct rescue *rescue;
+	struct rescue *rescue, *oldest = NULL;
+	size_t count = 0;
 
-	TAILQ_FOREACH(rescue, &mesh->rescues.list, entry)
+	TAILQ_FOREACH(rescue, &mesh->rescues.list, entry) {
 		if (rescue->peer == conn->features.name)
 			return;
+		if (count++ == 0 || rescue->began < oldest->began)
+			oldest = rescue;
+	}
+	if (count == RESCUES_MAX)
+		rescue_free(mesh, oldest);
 	if ((rescue = calloc(1, sizeof(*rescue))) == NULL)
 		return;
 	rescue->id = ++mesh->rescues.last_id % RESCUE_IDS;
