@@ -340,6 +340,64 @@ ATF_TC_BODY(nearest_relay, tc)
 	}
 }
 
+static struct connection *
+link_to(size_t node)
+{
+	return mesh_connection_to(net.nodes[0].mesh, net.nodes[node].conf.name);
+}
+
+static void
+suspect(size_t node, enum cause cause)
+{
+	mesh_overlay_suspect(
+	    net.nodes[0].mesh, link_to(node)->id, cause, net.now);
+	meshes_run(&net, 1000);
+}
+
+/* Returns how many of 1000 unicasts for node 3 node 0 sends to this node. */
+static unsigned
+passed_to(size_t node, const struct connection *from)
+{
+	unsigned count = 0;
+
+	for (int i = 0; i < 1000; i++)
+		count += path_messenger(net.nodes[0].mesh,
+			     net.nodes[3].conf.name, from) == link_to(node);
+	return count;
+}
+
+/*
+ * Node 0 sends unicasts for node 3 on the detour 0 - 1 - 2 - 3. If node 2 were
+ * old, its shortest route could lead back to node 0, and close a circle.
+ */
+ATF_TC_WITHOUT_HEAD(no_circle);
+ATF_TC_BODY(no_circle, tc)
+{
+	struct connection *ended;
+	unsigned straight;
+
+	meshes_start(&net, 4, "password");
+	meshes_cut(&net, 1, 3);
+	for (size_t node = 1; node < 4; node++)
+		node_target(&net, node, 0);
+	meshes_run(&net, 10000);
+	suspect(3, CAUSE_SILENT);
+	ATF_CHECK_EQ(1000, passed_to(2, link_to(1)));
+
+	suspect(2, CAUSE_SILENT);
+	ATF_CHECK_EQ(1000, passed_to(1, NULL));
+	ATF_CHECK_EQ(1000, passed_to(1, link_to(3)));
+	straight = passed_to(3, link_to(2));
+	ATF_CHECK_MSG(straight > 0 && straight < 200, "%u", straight);
+
+	/* The routes may still name a connection that has ended. */
+	ended = link_to(3);
+	RB_REMOVE(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
+	ATF_CHECK_EQ(1000, passed_to(1, link_to(2)));
+	RB_INSERT(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
+	meshes_free(&net);
+}
+
 ATF_TC_WITHOUT_HEAD(no_discovery);
 ATF_TC_BODY(no_discovery, tc)
 {
@@ -443,6 +501,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, choice);
 	ATF_TP_ADD_TC(tp, restless_peer);
 	ATF_TP_ADD_TC(tp, nearest_relay);
+	ATF_TP_ADD_TC(tp, no_circle);
 	ATF_TP_ADD_TC(tp, no_discovery);
 	ATF_TP_ADD_TC(tp, forbidden);
 	ATF_TP_ADD_TC(tp, limit);

@@ -4,6 +4,8 @@
  */
 #include <string.h>
 
+#include <sodium.h>
+
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /*
@@ -14,6 +16,7 @@
 #define TCP_WAIT_BROKEN 300
 #define RELAYS_MAX 8 /* names in WIRE_RELAYS */
 #define RELAYS_PAUSE 5000 /* ms between two of them */
+#define DETOUR_ODDS 16 /* see path_messenger() */
 
 static bool can_relay(const struct connection *, uint64_t);
 static uint64_t propose_relays(struct mesh *, struct connection *, uint64_t);
@@ -112,22 +115,29 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 /*
  * Messages avoid the connections that frames avoid, because these may be dead.
- * Older members do not, so a message from one must not go back to it.
+ * Older members always take the shortest route, so they can undo our detour. A
+ * message from one must not go back to it. A longer circle is invisible to us,
+ * and messages have no hop limit. So one in DETOUR_ODDS of those that we pass
+ * on leaves a long detour for the shortest route, which ends every circle.
  */
 struct connection *
 path_messenger(
     const struct mesh *mesh, uint64_t peer, const struct connection *from)
 {
-	struct connection *conn = mesh_connection_to(mesh, peer);
+	struct connection *conn = mesh_connection_to(mesh, peer), *shortest;
 
 	if (conn != NULL && conn->suspicion != CAUSE_SILENT &&
 	    neighbour_of(conn)->stalled == 0)
 		return conn;
 	conn = mesh_connection_to(mesh, mesh_next_hop(mesh, peer));
-	if (conn != NULL && conn != from)
-		return conn;
-	return mesh_connection_to(
+	shortest = mesh_connection_to(
 	    mesh, routes_unicast(mesh->routes, ROUTES_ALL, peer));
+	if (conn == NULL || conn == from)
+		return shortest;
+	if (from == NULL || shortest == NULL || shortest == from ||
+	    topology_conn_find(conn->record_of, peer) != NULL)
+		return conn;
+	return randombytes_uniform(DETOUR_ODDS) == 0 ? shortest : conn;
 }
 
 void
