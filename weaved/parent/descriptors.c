@@ -333,15 +333,16 @@ descriptors_await_udp(struct endpoint at, char *error)
 
 /*
  * A socket of both families needs the options of both: those of IPv6 have no
- * effect on its IPv4 packets. The values of "discover" are equal in both.
+ * effect on its IPv4 packets. The values of "discover" are equal in both. The
+ * kernel gives an ICMP error to any socket of the port, so all sockets of the
+ * mesh's port take errors.
  */
 static int
 descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
 {
 	struct sock_filter drop = BPF_STMT(BPF_RET | BPF_K, 0);
 	struct sock_fprog deaf = {1, &drop};
-	int buffer = UDP_BUFFER, fd, on = 1,
-	    errors = discover == IP_PMTUDISC_DO && !own;
+	int buffer = UDP_BUFFER, fd, on = 1, errors = !own;
 
 	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)

@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "regress/lib/overlays.h"
+#include "weaved/engine/overlay/workers.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
+#include "weaved/parent/descriptors.h"
 
 static struct {
 	bool no_buffers; /* every send fails with ENOBUFS */
@@ -309,6 +311,58 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 	close(tun);
 }
 
+static unsigned refusals;
+
+static void
+on_refused(struct mesh *mesh, struct endpoint to, uint64_t now)
+{
+	refusals++;
+}
+
+/*
+ * The kernel gives an ICMP error to any socket of the port, by a hash of the
+ * addresses. This case uses the parent's sockets and the engine's worker.
+ */
+OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
+{
+	static const struct overlay_ops ops = {.refused = on_refused};
+	static struct conf conf = {.set.port = PORT + 2};
+	const struct overlay_conf own = {NAME(1), PORT + 2, 1500};
+	struct descriptors fds = {.nlanes = 1};
+	struct pollfd ready = {.events = POLLIN};
+	char error[CONF_ERROR_MAX];
+	struct overlay *overlay;
+	int tap[2];
+
+	world_start();
+	ATF_REQUIRE_EQ(0, descriptors_open_sockets(&fds, &conf, error));
+	ATF_REQUIRE_EQ(0, pipe2(tap, O_NONBLOCK));
+	overlay = overlay_new(&own, &ops, NULL, world.now);
+	overlay_set_fd(overlay, 0, LANE_DF, fds.lanes[0][LANE_DF]);
+	overlay_set_fd(overlay, 0, LANE_NODF, fds.lanes[0][LANE_NODF]);
+	overlay_set_fd(overlay, 0, LANE_TAP, tap[0]);
+	ready.fd = workers_start(1, false);
+	ATF_REQUIRE(workers_run(overlay, 0));
+	for (uint16_t port = 1; port <= 40; port++) {
+		struct sockaddr_in closed = address(LOOPBACK + 1, port);
+
+		ATF_REQUIRE_EQ(1,
+		    sendto(fds.lanes[0][LANE_DF], "", 1, 0,
+			(struct sockaddr *)&closed, sizeof(closed)));
+		ATF_REQUIRE_EQ(1, poll(&ready, 1, 10000));
+		workers_turn();
+		ATF_REQUIRE_EQ(port, refusals);
+		/* The socket is watched even after it has been full. */
+		if (port == 20) {
+			workers_watch_write(
+			    NULL, fds.lanes[0][LANE_NODF], true);
+			workers_watch_write(
+			    NULL, fds.lanes[0][LANE_NODF], false);
+		}
+	}
+	overlay_free(overlay);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, full_socket);
@@ -317,5 +371,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, many_errors);
 	ATF_TP_ADD_TC(tp, stale_receive);
 	ATF_TP_ADD_TC(tp, heartbeat_overtakes);
+	ATF_TP_ADD_TC(tp, every_error);
 	return atf_no_error();
 }

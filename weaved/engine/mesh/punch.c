@@ -30,9 +30,9 @@
 /*
  * Linux keeps a spoiled entry until no packet has used it for 30 s, and refuses
  * these packets by ICMP. So the next attempt, but not the one after it, spares
- * the NATs. The ICMP error may be filtered, or go to the one socket of our port
- * that takes no errors. So every SPARE_EVERY-th attempt spares them too, and so
- * does a neighbour's second one, because its first heartbeats spoil the entry.
+ * the NATs. A firewall may drop the ICMP error. So every SPARE_EVERY-th attempt
+ * spares them too, and so does a neighbour's second one, because its first
+ * heartbeats spoil the entry.
  */
 #define SPOILED (3 * QUIET / 2)
 #define SPARE_EVERY 16

@@ -187,9 +187,11 @@ uint32_t overlay_offloads(const struct overlay *overlay);
  * lock. Each call does a bounded amount of work. If lane 0 has work left,
  * overlay_tick() returns the present time, so that the caller calls these
  * functions again at once. Call lane_udp_readable() also when there are entries
- * in the error queue of the socket LANE_DF. The results are the bytes read.
+ * in the error queue of the socket LANE_DF, and lane_udp_errors() for those of
+ * LANE_NODF. The results are the bytes read.
  */
 size_t lane_udp_readable(struct lane *lane, uint64_t now);
+void lane_udp_errors(struct lane *lane, int fd, uint64_t now);
 void lane_udp_writable(struct lane *lane, int fd, uint64_t now);
 size_t lane_tap_readable(struct lane *lane, uint64_t now);
 /* Reads from the TAP device that overlay_set_fast() was given. */

@@ -194,6 +194,15 @@ overlay_read_errors(
 	return path_mtu;
 }
 
+void
+lane_udp_errors(struct lane *lane, int fd, uint64_t now)
+{
+	now = lane_lock(lane, now);
+	overlay_read_errors(lane->overlay, fd, (struct ipaddr){0}, now);
+	overlay_end_turn(lane->overlay, now);
+	lane_unlock(lane, now);
+}
+
 /*
  * Sends datagrams after the error queue was read. If errors are left in that
  * queue, the kernel reports the next one instead of sending. So this function

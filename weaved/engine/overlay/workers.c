@@ -74,6 +74,9 @@ worker_serve(const struct epoll_event *ready, int n)
 			lane_udp_writable(lane, ready[i].data.fd, now);
 		if (ready[i].data.fd == lane->sockets[LANE_DF].fd)
 			udp = ready[i].events != EPOLLOUT;
+		else if ((ready[i].events & EPOLLERR) != 0 &&
+		    ready[i].data.fd == lane->sockets[LANE_NODF].fd)
+			lane_udp_errors(lane, ready[i].data.fd, now);
 		else if (self == workers && ready[i].data.fd == miss_fd)
 			miss = true;
 	}
@@ -175,6 +178,10 @@ workers_start(unsigned count, bool poll)
 	return self->inner;
 }
 
+/*
+ * Worker 0 watches LANE_NODF for errors. It waits for edges, because a socket
+ * that never receives can keep EPOLLERR after its error queue was read.
+ */
 bool
 workers_run(struct overlay *overlay, unsigned number)
 {
@@ -184,8 +191,10 @@ workers_run(struct overlay *overlay, unsigned number)
 	return watch(worker->inner, EPOLL_CTL_ADD, lane->sockets[LANE_DF].fd,
 		   EPOLLIN) &&
 	    watch(worker->inner, EPOLL_CTL_ADD, lane->tap.fd, EPOLLIN) &&
-	    (number == 0 ||
-		watch(worker->outer, EPOLL_CTL_ADD, worker->inner, EPOLLIN));
+	    (number == 0 ? watch(worker->inner, EPOLL_CTL_ADD,
+			       lane->sockets[LANE_NODF].fd, EPOLLET)
+			 : watch(worker->outer, EPOLL_CTL_ADD, worker->inner,
+			       EPOLLIN));
 }
 
 bool
@@ -212,6 +221,9 @@ workers_watch_write(struct mesh *mesh, int fd, bool on)
 	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd)
 		watch(self->inner, EPOLL_CTL_MOD, fd,
 		    on ? EPOLLIN | EPOLLOUT : EPOLLIN);
+	else if (self == workers && self->lane != NULL &&
+	    fd == self->lane->sockets[LANE_NODF].fd)
+		watch(self->inner, EPOLL_CTL_MOD, fd, on ? EPOLLOUT : EPOLLET);
 	else
 		watch(self->inner, on ? EPOLL_CTL_ADD : EPOLL_CTL_DEL, fd,
 		    EPOLLOUT);
