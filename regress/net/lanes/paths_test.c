@@ -49,6 +49,12 @@ LANES_CASES(full_socket)
 		host_counter(pair.a, "overlay.drop.socket_full") > 0));
 	net_run(pair.a->ns,
 	    "tc qdisc change dev u0 root tbf rate 10gbit burst 1m limit 200m");
+	NET_WAIT(30, load_passes(load));
+	/*
+	 * Any processor may take a packet from a qdisc, and a veth queues it on
+	 * that processor. So the link itself can reorder a flow.
+	 */
+	net_run(pair.a->ns, "tc qdisc delete dev u0 root");
 	lanes_require_pair(&pair, load);
 	lanes_finish(pair.net, load);
 }
