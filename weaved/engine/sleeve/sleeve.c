@@ -5,7 +5,7 @@
 
 #include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/inet.h"
-#include "weaved/engine/sleeve/sleeve_path.h"
+#include "weaved/engine/sleeve/sleeve_internal.h"
 
 /*
  * Times are in ms. We send a heartbeat at least every HEARTBEAT_FAST ms until

@@ -2,6 +2,7 @@
  * Shared by the files that work on struct sleeve:
  *
  *   sleeve.c        received packets, heartbeats, the state of the connection
+ *   sleeve_path.c   the pair of addresses between which packets go
  *   sleeve_send.c   frames and packets to be sent
  *   sleeve_ports.c  tests of the lanes' source ports
  */
@@ -16,6 +17,7 @@
 
 #define SLEEVE_UDP_IP_HEADER 28
 #define SLEEVE_UDP_IP6_HEADER 48
+#define SLEEVE_CHECK_LEN (FRAME_ETHERNET + 1) /* see sleeve_punch() */
 
 enum sleeve_path {
 	PATH_NODF,
@@ -79,6 +81,16 @@ struct sleeve {
 
 /* sleeve.c */
 void sleeve_drop(struct sleeve *sleeve, enum overlay_drop drop);
+void sleeve_reset_mtu(struct sleeve *sleeve, struct ipaddr addr);
+void sleeve_send_heartbeat(
+    struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
+void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
+void sleeve_peer_hears(struct sleeve *sleeve, uint64_t now);
+
+/* sleeve_path.c */
+/* Takes the addresses of a heartbeat. Returns false if they are not allowed. */
+bool sleeve_follow(struct sleeve *sleeve, struct ipaddr to,
+    struct endpoint from, uint64_t now);
 
 /* sleeve_send.c */
 /* Returns the length of the header of a packet. */

@@ -2,7 +2,7 @@
  * The pair of addresses between which a connection's packets go: how heartbeats
  * move it, and what the mesh needs to look for another (docs/protocol.md 14).
  */
-#include "weaved/engine/sleeve/sleeve_path.h"
+#include "weaved/engine/sleeve/sleeve_internal.h"
 
 static void sleeve_set_path(
     struct sleeve *, struct ipaddr, struct endpoint, uint64_t);
