@@ -82,6 +82,7 @@ static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_dns_socket(struct endpoint, int);
 static int descriptors_open_tcp(struct endpoint, char *);
+static int descriptors_bind_udp(int, struct endpoint, char *);
 static int descriptors_await_udp(struct endpoint, char *);
 static int descriptors_make_udp(struct endpoint, int, bool, char *);
 static int descriptors_open_udp(struct endpoint, int, char *);
@@ -184,8 +185,7 @@ descriptors_open_tcp(struct endpoint at, char *error)
 		if (errno == EADDRINUSE)
 			snprintf(error, CONF_ERROR_MAX,
 			    "port %u in use: stop the program that has it, or "
-			    "set "
-			    "another port",
+			    "set another port",
 			    at.port);
 		else
 			descriptors_fail(
@@ -304,6 +304,23 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 	    sizeof(program));
 }
 
+/* Binds a socket to the mesh's port. Returns fd, or closes it and returns -1. */
+static int
+descriptors_bind_udp(int fd, struct endpoint at, char *error)
+{
+	if (descriptors_bind(fd, at) == 0)
+		return fd;
+	if (errno == EADDRINUSE)
+		snprintf(error, CONF_ERROR_MAX,
+		    "UDP port %u in use: stop the program that has it, or "
+		    "set another port",
+		    at.port);
+	else
+		descriptors_fail(error, "UDP", "bind");
+	close(fd);
+	return -1;
+}
+
 /*
  * Waits for other processes to release the UDP port, but only for a short time.
  * The first sockets of the SO_REUSEPORT group get all packets, and must be our
@@ -314,21 +331,14 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 static int
 descriptors_await_udp(struct endpoint at, char *error)
 {
-	int fd, bound;
+	int fd = descriptors_socket(at, SOCK_DGRAM);
 
-	fd = descriptors_socket(at, SOCK_DGRAM);
 	if (fd == -1)
 		return descriptors_fail(error, "UDP", "socket");
-	bound = descriptors_bind(fd, at);
-	if (bound == -1 && errno == EADDRINUSE)
-		snprintf(error, CONF_ERROR_MAX,
-		    "UDP port %u in use: stop the program that has it, or "
-		    "set another port",
-		    at.port);
-	else if (bound == -1)
-		descriptors_fail(error, "UDP", "bind");
+	if (descriptors_bind_udp(fd, at, error) == -1)
+		return -1;
 	close(fd);
-	return bound;
+	return 0;
 }
 
 /*
@@ -383,19 +393,7 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
 	if (fd == -1)
 		return -1;
 	setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof(on));
-	if (descriptors_bind(fd, at) == -1) {
-		if (errno == EADDRINUSE)
-			snprintf(error, CONF_ERROR_MAX,
-			    "UDP port %u in use: stop the program that has it, "
-			    "or "
-			    "set another port",
-			    at.port);
-		else
-			descriptors_fail(error, "UDP", "bind");
-		close(fd);
-		return -1;
-	}
-	return fd;
+	return descriptors_bind_udp(fd, at, error);
 }
 
 /*

@@ -20,6 +20,8 @@
 #include "weaved/engine/overlay/switch.h"
 #include "weaved/engine/overlay/vxlan.h"
 
+#define FASTDP_ESP_LEN 64 /* length of the body of FASTDP_ESP, bytes */
+
 #define CONN 3
 #define OURS UINT64_C(1) /* names of both hosts, which are also short ids */
 #define PEER UINT64_C(2)

@@ -17,7 +17,6 @@
 #define FASTDP_HEARD 0
 /* Tag of the control message by which the parents of both hosts set up ESP. */
 #define FASTDP_ESP 1
-#define FASTDP_ESP_LEN 64 /* length of the body of FASTDP_ESP, bytes */
 
 struct fastdp {
 	bool on; /* both ends support the fast path */

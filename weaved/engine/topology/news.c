@@ -29,7 +29,6 @@
  * 	| flags | short id | since | removed | new or changed |
  * 	+-------+----------+-------+---------+----------------+
  */
-#define ENTRY_LEN (PEERNAME_LEN + 8 + 8 + TOPOLOGY_CHECK_LEN)
 #define LENGTH_LEN 4
 #define FLAG_SHORT_ID 0x01u
 #define FLAG_CHANGES 0x02u

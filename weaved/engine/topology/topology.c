@@ -154,7 +154,7 @@ topology_changes(const struct topology *topo)
 }
 
 struct topology_conn *
-topology_peer_conn(struct topology_peer *peer, uint64_t name)
+topology_peer_conn(const struct topology_peer *peer, uint64_t name)
 {
 	size_t i = ARRAY_PLACE_BY(peer->conns, peer->nconns, peer, name);
 
@@ -166,11 +166,7 @@ topology_peer_conn(struct topology_peer *peer, uint64_t name)
 const struct topology_conn *
 topology_conn_find(const struct topology_peer *peer, uint64_t name)
 {
-	size_t i = ARRAY_PLACE_BY(peer->conns, peer->nconns, peer, name);
-
-	if (i == peer->nconns || peer->conns[i].peer != name)
-		return NULL;
-	return &peer->conns[i];
+	return topology_peer_conn(peer, name);
 }
 
 void

@@ -42,7 +42,7 @@ struct topology_peer *topology_peer_new(struct topology *topo, uint64_t name);
 void topology_peer_remove(struct topology *topo, struct topology_peer *peer);
 /* Like topology_conn_find(), but the caller can change the connection. */
 struct topology_conn *topology_peer_conn(
-    struct topology_peer *peer, uint64_t name);
+    const struct topology_peer *peer, uint64_t name);
 
 /* Call this before the peer's record changes. */
 void topology_record_changes(struct topology *topo, struct topology_peer *peer);
