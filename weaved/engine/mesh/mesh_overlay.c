@@ -18,16 +18,16 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
     const uint8_t *body, size_t len, uint64_t now)
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
+	bool datagram = tag == WIRE_DATAGRAM && len > 0;
 
 	if (found == NULL)
 		return;
-	if (tag == WIRE_DATAGRAM && len > 0 &&
+	if (datagram &&
 	    now >= neighbour_of(found)->punch.wanted + DATAGRAMS_PROBE) {
 		neighbour_of(found)->punch.wanted = now;
 		connection_probe(found, now);
 	}
-	if (tag == WIRE_DATAGRAM && len > 0 &&
-	    connection_pending(found) > DATAGRAMS_WAITING)
+	if (datagram && connection_pending(found) > DATAGRAMS_WAITING)
 		mesh->datagrams_dropped++;
 	else
 		connection_send(found, tag, body, len);

@@ -22,14 +22,14 @@
 
 #define STAGGER 100 /* between two dials of one peer */
 /*
- * Between two rounds over all pairs: at first, after HASTE, and while others
- * reach the peer.
+ * Pause between two rounds over all pairs: at first, once the rescue is older
+ * than HASTE, and while others reach the peer.
  */
 #define PAUSE_FIRST 800
 #define PAUSE_LATER 2500
 #define PAUSE_RELAYED 8000
 #define HASTE 60000
-#define LIFE 600000 /* a host without any neighbour goes on after that */
+#define LIFE 600000 /* then a rescue ends, unless we have no neighbour */
 /* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
 #define DIALS_MAX 32
 #define DIAL_PAUSE 10
@@ -97,7 +97,7 @@ rescue_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 	mesh->urgent = true;
 }
 
-/* Idle connections would take much longer to notice the same fault. */
+/* Probes all neighbours, because idle connections would notice a fault late. */
 void
 rescue_alarm(struct mesh *mesh, uint64_t now)
 {
@@ -327,6 +327,7 @@ rescue_met(struct mesh *mesh, const struct connection *conn)
 	}
 }
 
+/* mesh_free() calls this after it has deleted all connections. */
 void
 rescues_cancel(struct mesh *mesh)
 {

@@ -50,6 +50,7 @@ static bool send_piece(struct mesh *, const struct shortcut *, enum piece_kind,
 static bool send_last(struct mesh *, const struct shortcut *, size_t);
 static void take_bytes(struct mesh *, struct shortcut *, uint32_t,
     const uint8_t *, size_t, uint64_t);
+static void repeat_bytes(struct mesh *, struct shortcut *, uint32_t, uint64_t);
 static uint64_t nudge(struct mesh *, struct shortcut *, uint64_t);
 static void send_close(struct mesh *, uint64_t, uint64_t);
 static void shortcut_open(
@@ -368,6 +369,18 @@ take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 }
 
+static void
+repeat_bytes(
+    struct mesh *mesh, struct shortcut *shortcut, uint32_t len, uint64_t now)
+{
+	if (len > buffer_len(&shortcut->kept))
+		connection_end(shortcut->conn, CAUSE_PATH_STREAM, now);
+	else if (len > 0 &&
+	    pace_take(
+		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
+		send_last(mesh, shortcut, len);
+}
+
 void
 shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now)
@@ -396,17 +409,13 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
 	mesh_connection_changed(mesh, conn);
 	if (data[0] == PIECE_CLOSE)
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
-	else if (data[0] == PIECE_AGAIN
-		? shortcut->sent - offset > buffer_len(&shortcut->kept)
-		: conn->outbound != (data[0] == PIECE_OTHER))
+	else if (data[0] == PIECE_AGAIN)
+		repeat_bytes(mesh, shortcut, shortcut->sent - offset, now);
+	else if (conn->outbound != (data[0] == PIECE_OTHER))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
-	else if (data[0] != PIECE_AGAIN)
+	else
 		take_bytes(mesh, shortcut, offset, data + PIECE_HEADER,
 		    len - PIECE_HEADER, now);
-	else if (offset != shortcut->sent &&
-	    pace_take(
-		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
-		send_last(mesh, shortcut, shortcut->sent - offset);
 }
 
 bool

@@ -45,12 +45,11 @@ int shortcut_compare(const struct shortcut *a, const struct shortcut *b);
 RB_PROTOTYPE(shortcut_tree, shortcut, entry, shortcut_compare)
 
 struct shortcuts {
-	struct shortcut_tree
-	    tree; /* at most one for each peer of the topology */
+	struct shortcut_tree tree; /* at most one for each known peer */
 	size_t open; /* how many of them have a connection */
 	size_t waiting; /* how many of them have "waits" set */
 	uint64_t look; /* when to look for peers that we have to meet */
-	uint64_t paid; /* each handshake that we begin moves this time ahead */
+	uint64_t paid; /* rate limit (pace.h) of handshakes that we begin */
 };
 
 /* In shortcut.c. Returns NULL if the peer has not been distant. */

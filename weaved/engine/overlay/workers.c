@@ -16,7 +16,7 @@
 #include "weaved/engine/overlay/polling.h"
 #include "weaved/shared/lock.h"
 
-/* While lane 0 polls, the event loop waits. This is for how long, us. */
+/* Longest polling in one turn, us; the event loop waits while lane 0 polls. */
 #define POLL_MAX 1000
 #define READY_MAX (LANE_FDS + 2)
 

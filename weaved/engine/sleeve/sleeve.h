@@ -145,8 +145,7 @@ struct sleeve_stats {
 	uint64_t drop[OVERLAY_DROP_MAX]; /* drops, by reason */
 	uint64_t replays;
 	uint64_t bad_packets;
-	uint64_t
-	    carried; /* checks, and valid packets that did not come by UDP */
+	uint64_t carried; /* checks, and valid packets that came without UDP */
 };
 
 /*

@@ -7,7 +7,7 @@
 static void sleeve_set_path(
     struct sleeve *, struct ipaddr, struct endpoint, uint64_t);
 
-/* With another address of ours, the way and its MTU are another, too. */
+/* Forgets the MTU if our address changes, because the route may differ. */
 static void
 sleeve_set_path(struct sleeve *sleeve, struct ipaddr local,
     struct endpoint remote, uint64_t now)

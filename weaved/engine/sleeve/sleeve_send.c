@@ -417,9 +417,9 @@ sleeve_refuse_too_big(
 
 /*
  * Handles a frame that is too big and is not IPv4. The sender of an IPv6 packet
- * is told the MTU, unless that is less than IPv6 accepts. What is not refused
- * so goes in fragments: those of the kernel if they are known to arrive, or
- * else, for IPv6, our own.
+ * is told the MTU, unless that is less than IPv6 accepts. Multicasts, and frames
+ * without such an answer, go in fragments. The kernel makes these if its
+ * fragments are known to arrive; otherwise we fragment IPv6 ourselves.
  */
 static void
 sleeve_send_large(
