@@ -9,8 +9,8 @@ enum lane_fd {
 	/* UDP socket of the mesh's port, for output without DF */
 	LANE_NODF,
 	/*
-	 * The same for output with DF. It has IP_RECVERR and IP_PKTINFO, and
-	 * receives the lane's part of all input.
+	 * The same for output with DF. It receives the lane's part of all
+	 * input. Both have IP_RECVERR, because either may get an ICMP error.
 	 */
 	LANE_DF,
 	/*
