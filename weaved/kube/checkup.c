@@ -9,7 +9,7 @@
 
 static struct {
 	struct residents *residents;
-	const struct watcher *watcher;
+	struct watcher *watcher;
 	struct reason found[KUBE_WARNINGS];
 } checkup;
 
@@ -24,8 +24,13 @@ checkup_start(const char *node, void (*settle)(void))
 		return NULL;
 	if ((checkup.residents = residents_new(node)) == NULL)
 		fatalx("no memory for the pods of this node");
-	checkup.watcher = feed_new(residents_kind(checkup.residents),
-	    checkup.residents, NULL, NULL, settle);
+	checkup.watcher =
+	    feed_new(&residents_watch, checkup.residents, NULL, NULL, settle);
+	/*
+	 * The first list then comes from the server's cache. An outdated one
+	 * can only cause a warning, which ends when the watch has caught up.
+	 */
+	watcher_select(checkup.watcher, node);
 	return checkup.residents;
 }
 

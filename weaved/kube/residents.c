@@ -23,9 +23,7 @@ struct resident {
 };
 
 struct residents {
-	struct watch_kind kind;
 	char node[NODE_NAME_MAX];
-	char selector[NODE_NAME_MAX + 32];
 	struct resident *list;
 	size_t n;
 	uint64_t surveyed; /* when the last survey began, or 0 */
@@ -40,7 +38,7 @@ static enum watch_result store_put(void *, const json_t *);
 static bool store_remove(void *, const json_t *);
 static bool is_behind(const struct resident *, const struct ctl_port *);
 
-static const struct watch_kind kind = {
+const struct watch_kind residents_watch = {
     .path = "/api/v1/pods",
     .plural = "pods of this node",
     .fields = (const char *const[]){"metadata.deletionTimestamp",
@@ -61,13 +59,8 @@ residents_new(const char *node)
 {
 	struct residents *residents = calloc(1, sizeof(*residents));
 
-	if (residents == NULL)
-		return NULL;
-	strlcpy(residents->node, node, sizeof(residents->node));
-	snprintf(residents->selector, sizeof(residents->selector),
-	    "fieldSelector=spec.nodeName%%3D%s&", residents->node);
-	residents->kind = kind;
-	residents->kind.query = residents->selector;
+	if (residents != NULL)
+		strlcpy(residents->node, node, sizeof(residents->node));
 	return residents;
 }
 
@@ -77,12 +70,6 @@ residents_free(struct residents *residents)
 	if (residents != NULL)
 		free(residents->list);
 	free(residents);
-}
-
-const struct watch_kind *
-residents_kind(const struct residents *residents)
-{
-	return &residents->kind;
 }
 
 static bool

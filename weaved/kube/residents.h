@@ -21,11 +21,12 @@
 
 struct residents;
 
-/* "node" must be a valid name. Returns NULL if there is no memory. */
+/* Pass this to watcher_new(), with a struct residents as "store". */
+extern const struct watch_kind residents_watch;
+
+/* "node" is the name of our own node. Returns NULL if there is no memory. */
 struct residents *residents_new(const char *node);
 void residents_free(struct residents *residents);
-/* Pass the result to watcher_new(), with "residents" as the store. */
-const struct watch_kind *residents_kind(const struct residents *residents);
 /* Returns when the bridge's ports must be surveyed, or UINT64_MAX. */
 uint64_t residents_due(const struct residents *residents);
 /*

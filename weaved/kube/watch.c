@@ -241,8 +241,6 @@ static void
 watcher_get(struct watcher *watcher, uint64_t now)
 {
 	char path[PATH_MAX_LEN];
-	const char *query = watcher->kind->query == NULL ? watcher->selector
-							 : watcher->kind->query;
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
@@ -257,7 +255,8 @@ watcher_get(struct watcher *watcher, uint64_t now)
 		snprintf(path, sizeof(path),
 		    "%s?%swatch=1&allowWatchBookmarks=true"
 		    "&timeoutSeconds=%u&resourceVersion=%s",
-		    watcher->kind->path, query, seconds, watcher->version);
+		    watcher->kind->path, watcher->selector, seconds,
+		    watcher->version);
 		watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
 		return;
 	}
@@ -274,7 +273,7 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	 * knows no pages, and may be older than what we have already.
 	 */
 	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
-	    query, watcher->kind->page,
+	    watcher->selector, watcher->kind->page,
 	    watcher->next[0] != '\0' ? "&continue="
 		: watcher->selector[0] != '\0' && !watcher->synced
 		? "&resourceVersion=0"

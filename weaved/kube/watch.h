@@ -41,7 +41,6 @@ enum watch_result {
  */
 struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
-	const char *query; /* NULL, or parameters that each end with "&" */
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const *fields; /* what put() reads; see sieve_begin() */
 	const char

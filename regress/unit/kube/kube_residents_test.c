@@ -23,7 +23,7 @@ put(const char *name, const char *more)
 	if (residents == NULL)
 		ATF_REQUIRE((residents = residents_new("here")) != NULL);
 	ATF_REQUIRE_EQ(0, json_object_update_recursive(pod, extra));
-	result = residents_kind(residents)->put(residents, pod);
+	result = residents_watch.put(residents, pod);
 	json_decref(pod);
 	json_decref(extra);
 	return result;
@@ -100,8 +100,8 @@ ATF_TC_BODY(missing_twice, tc)
 	/* With another address, the pod may be on our network now. */
 	put("a", "{\"status\":{\"podIPs\":[{\"ip\":\"10.32.0.9\"}]}}");
 	ATF_CHECK_STREQ("x/b (fd00::7)", warning());
-	residents_kind(residents)->begin(residents);
-	residents_kind(residents)->end(residents);
+	residents_watch.begin(residents);
+	residents_watch.end(residents);
 	ATF_CHECK_STREQ("", warning());
 	residents_free(residents);
 }
