@@ -4,7 +4,7 @@
  * (see enum kind), a length of two bytes, and that many bytes of JSON. Each
  * message for the netcfg process must be valid. If everything is compiled
  * again, as after a restart of that process, the same number of pods must be
- * isolated.
+ * isolated. The pods also go to the check of this node's ports.
  */
 #include <sys/socket.h>
 
@@ -15,6 +15,7 @@
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/tiers.h"
+#include "weaved/kube/residents.h"
 #include "weaved/policy.h"
 
 #define STEPS_MAX 200
@@ -40,6 +41,7 @@ static struct {
 	struct cluster *cluster;
 	struct compiler *compiler;
 	struct nodes *nodes;
+	struct residents *residents;
 	bool begun;
 } it;
 
@@ -90,6 +92,26 @@ ask(void)
 	explain_denial(it.cluster, &denied, 0, on_row, NULL);
 }
 
+/* A pod that is missing twice gets a warning, whose detail is plain text. */
+static void
+survey(void)
+{
+	static const struct ctl_port ports[] = {
+	    {.name = "a/a"}, {.address = "10.32.0.2"}};
+	struct reason why;
+
+	for (int i = 0; i < 2; i++) {
+		residents_begin(it.residents, 1);
+		residents_port(it.residents, &ports[0]);
+		residents_port(it.residents, &ports[1]);
+		residents_end(it.residents);
+	}
+	require(residents_due(it.residents) > RESIDENTS_AGAIN_MS);
+	residents_warn(it.residents, &why);
+	for (const char *c = why.detail; *c != '\0'; c++)
+		require(*c >= ' ' && *c < 127);
+}
+
 static void
 step(enum kind kind, const char *data, size_t len)
 {
@@ -102,6 +124,8 @@ step(enum kind kind, const char *data, size_t len)
 	else if (kind == LIST_PODS) {
 		pods_watch.begin(it.cluster);
 		pods_watch.end(it.cluster);
+		residents_watch.begin(it.residents);
+		residents_watch.end(it.residents);
 	} else if ((object = json_loadb(data, len, 0, NULL)) != NULL) {
 		if (kind == PUT_NODE) {
 			nodes_watch.put(it.nodes, object);
@@ -114,6 +138,10 @@ step(enum kind kind, const char *data, size_t len)
 			kinds[kind]->put(it.cluster, object);
 		else
 			kinds[kind - REMOVE_POD]->remove(it.cluster, object);
+		if (kind == PUT_POD)
+			residents_watch.put(it.residents, object);
+		else if (kind == REMOVE_POD)
+			residents_watch.remove(it.residents, object);
 		json_decref(object);
 	}
 }
@@ -126,7 +154,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	log_set_level(LOGLEVEL_ERROR);
 	it.cluster = cluster_new("here");
 	it.nodes = nodes_new("here");
-	require(it.cluster != NULL && it.nodes != NULL);
+	it.residents = residents_new("here");
+	require(it.cluster != NULL && it.nodes != NULL && it.residents != NULL);
 	require(tiers_set_nodes(it.cluster, it.nodes));
 	it.cluster->twins =
 	    (struct twins){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
@@ -144,6 +173,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	compile();
 	ask();
+	survey();
 	isolated = compiler_isolated(it.compiler);
 	compiler_restart(it.compiler);
 	compile();
@@ -151,5 +181,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	compiler_free(it.compiler);
 	cluster_free(it.cluster);
 	nodes_free(it.nodes);
+	residents_free(it.residents);
 	return 0;
 }
