@@ -16,7 +16,7 @@
 struct node {
 	RB_ENTRY(node) entry;
 	struct node_info info;
-	char *detail; /* see nodes_each_detail(), or NULL */
+	char *detail; /* see nodes_each(), or NULL */
 	uint32_t round;
 };
 
@@ -37,6 +37,7 @@ static void node_families(const json_t *, struct node_info *);
 static bool node_foreign(const json_t *);
 static void node_conditions(const json_t *, struct node_info *);
 static char *node_detail(const json_t *);
+static void node_forget(struct nodes *, struct node *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
 static void store_begin(void *);
@@ -294,18 +295,20 @@ nodes_new(const char *own)
 	return nodes;
 }
 
+static void
+node_forget(struct nodes *nodes, struct node *node)
+{
+	RB_REMOVE(node_tree, &nodes->tree, node);
+	nodes->count--;
+	free(node->detail);
+	free(node);
+}
+
 void
 nodes_free(struct nodes *nodes)
 {
-	struct node *node, *next;
-
-	if (nodes == NULL)
-		return;
-	RB_FOREACH_SAFE(node, node_tree, &nodes->tree, next) {
-		RB_REMOVE(node_tree, &nodes->tree, node);
-		free(node->detail);
-		free(node);
-	}
+	while (nodes != NULL && !RB_EMPTY(&nodes->tree))
+		node_forget(nodes, RB_ROOT(&nodes->tree));
 	free(nodes);
 }
 
@@ -350,12 +353,8 @@ nodes_delete(struct nodes *nodes, const char *name)
 {
 	struct node *node = nodes_find(nodes, name);
 
-	if (node == NULL)
-		return;
-	RB_REMOVE(node_tree, &nodes->tree, node);
-	nodes->count--;
-	free(node->detail);
-	free(node);
+	if (node != NULL)
+		node_forget(nodes, node);
 }
 
 void
@@ -370,14 +369,9 @@ nodes_end(struct nodes *nodes)
 	struct node *node, *next;
 
 	nodes->listed = true;
-	RB_FOREACH_SAFE(node, node_tree, &nodes->tree, next) {
-		if (node->round == nodes->round)
-			continue;
-		RB_REMOVE(node_tree, &nodes->tree, node);
-		nodes->count--;
-		free(node->detail);
-		free(node);
-	}
+	RB_FOREACH_SAFE(node, node_tree, &nodes->tree, next)
+		if (node->round != nodes->round)
+			node_forget(nodes, node);
 }
 
 bool
@@ -407,25 +401,13 @@ nodes_members(const struct nodes *nodes)
 
 void
 nodes_each(const struct nodes *nodes,
-    void (*found)(const struct node_info *, void *), void *arg)
-{
-	struct node_tree tree = nodes->tree;
-	struct node *node;
-
-	RB_FOREACH(node, node_tree, &tree)
-		found(&node->info, arg);
-}
-
-void
-nodes_each_detail(const struct nodes *nodes,
     void (*found)(const struct node_info *, const char *, void *), void *arg)
 {
 	struct node_tree tree = nodes->tree;
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &tree)
-		if (node->detail != NULL)
-			found(&node->info, node->detail, arg);
+		found(&node->info, node->detail, arg);
 }
 
 bool
@@ -458,9 +440,9 @@ nodes_has_addr(const struct nodes *nodes, struct ipaddr addr)
 bool
 nodes_own_available(const struct nodes *nodes)
 {
-	const struct node *node = nodes_find(nodes, nodes->own);
+	const struct node_info *own = nodes_own(nodes);
 
-	return node == NULL || node->info.available;
+	return own == NULL || own->available;
 }
 
 static int

@@ -75,13 +75,12 @@ bool nodes_has(const struct nodes *nodes, const char *name);
 size_t nodes_count(const struct nodes *nodes);
 /* Counts our own node, and those that are not foreign. */
 size_t nodes_members(const struct nodes *nodes);
-void nodes_each(const struct nodes *nodes,
-    void (*found)(const struct node_info *, void *), void *arg);
 /*
- * Like nodes_each(), with a JSON object for each node that nodes_watch has put:
- * its "labels", or false if they are too long, and all its IP "addresses".
+ * Calls found() for each node. The text is a JSON object with the node's
+ * "labels", or false if they are too long, and all its IP "addresses". It is
+ * NULL unless nodes_watch has put the node.
  */
-void nodes_each_detail(const struct nodes *nodes,
+void nodes_each(const struct nodes *nodes,
     void (*found)(const struct node_info *, const char *, void *), void *arg);
 /* Returns true once nodes_end() has been called. */
 bool nodes_listed(const struct nodes *nodes);

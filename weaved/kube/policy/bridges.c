@@ -12,14 +12,14 @@ struct filling {
 	bool failed;
 };
 
-static void add_node(const struct node_info *, void *);
+static void add_node(const struct node_info *, const char *, void *);
 static int compare_bridges(const void *, const void *);
 static void free_list(struct cluster *, struct bridge *, size_t);
 static bool is_missing(const struct bridge *, const struct term *);
 
 /* Adds an entry for each family in which the node has an address. */
 static void
-add_node(const struct node_info *info, void *arg)
+add_node(const struct node_info *info, const char *detail, void *arg)
 {
 	struct filling *filling = arg;
 	struct cluster *cluster = filling->cluster;

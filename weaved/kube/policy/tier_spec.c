@@ -150,7 +150,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 
 	if (cluster->node_peers == NULL) {
 		if (cluster->nodes != NULL)
-			nodes_each_detail(cluster->nodes, add_node, &list);
+			nodes_each(cluster->nodes, add_node, &list);
 		cluster->node_peers = draft_finish(&list.draft, TERM_NODES);
 	}
 	peers->ipv4.failed |= selector == NULL || cluster->node_peers == NULL;
