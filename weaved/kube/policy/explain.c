@@ -210,11 +210,10 @@ static struct opinion
 judge(const struct cluster *cluster, const struct connection *connection,
     enum direction direction)
 {
-	const struct pod *pod = direction == INGRESS ? connection->server.pod
-						     : connection->client.pod;
+	const struct pod *pod = verdict_party(connection, direction)->pod;
 	struct opinion opinion = verdict_side(connection, direction);
 
-	if (opinion.verdict < VERDICT_NO_POLICY ||
+	if (pod == NULL || opinion.verdict < VERDICT_NO_POLICY ||
 	    opinion.verdict >= VERDICT_REFUSED || !pod->namespace->refused ||
 	    !pod_is_ours(cluster, pod))
 		return opinion;
@@ -230,8 +229,7 @@ static void
 explain_side(const struct cluster *cluster, const struct connection *connection,
     enum direction direction, const char *asked, explain_row *row, void *arg)
 {
-	const struct party *party =
-	    direction == INGRESS ? &connection->server : &connection->client;
+	const struct party *party = verdict_party(connection, direction);
 	struct opinion opinion = judge(cluster, connection, direction);
 	struct ctl_opinion answer = {
 	    .ingress = direction == INGRESS,
@@ -239,8 +237,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	    .rule = opinion.rule,
 	    .addr = party->addr,
 	};
-	const struct decider *last =
-	    &opinion.tiers[opinion.tiers[1].rule != NULL];
+	const struct decider *last = verdict_decider(&opinion);
 	struct ctl_selecting selecting = {.ingress = direction == INGRESS};
 	struct policy *policy;
 	size_t n = 0;
@@ -254,9 +251,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	if (opinion.policy != NULL)
 		describe_policy(opinion.policy, answer.policy);
-	else if (last->rule != NULL &&
-	    (opinion.verdict == VERDICT_ADMITTED ||
-		opinion.verdict == VERDICT_DENIED)) {
+	else if (last != NULL) {
 		strlcpy(
 		    answer.policy, last->policy->name, sizeof(answer.policy));
 		answer.rule = tier_rule(last->rule)->number;

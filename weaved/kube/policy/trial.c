@@ -245,13 +245,9 @@ finish(struct trial *trial)
 static json_t *
 name_decider(const struct opinion *opinion)
 {
-	const struct decider *last =
-	    &opinion->tiers[opinion->tiers[1].rule != NULL];
+	const struct decider *last = verdict_decider(opinion);
 
-	if (last->rule == NULL ||
-	    (opinion->verdict != VERDICT_DENIED &&
-		(opinion->verdict != VERDICT_ADMITTED ||
-		    tier_rule(last->rule)->row.action != POLICY_ACCEPT)))
+	if (last == NULL)
 		return NULL;
 	return json_sprintf("rule %u of ClusterNetworkPolicy %s",
 	    tier_rule(last->rule)->number, last->policy->name);
@@ -278,8 +274,7 @@ static void
 add_reasons(const struct connection *connection, json_t *reasons)
 {
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct pod *pod = i == INGRESS ? connection->server.pod
-						     : connection->client.pod;
+		const struct pod *pod = verdict_party(connection, i)->pod;
 		const struct opinion opinion = verdict_side(connection, i);
 		struct policy *policy;
 		json_t *names;

@@ -140,9 +140,7 @@ rule_admits(const struct term *rule, const struct connection *connection,
 	const struct term *ports = rule->parts[1];
 
 	if (!peer_list_has(rule->parts[0],
-		direction == INGRESS ? &connection->client
-				     : &connection->server,
-		direction))
+		verdict_party(connection, !direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
 		if (port_admits(ports->parts[i], connection))
@@ -155,8 +153,7 @@ static enum policy_action
 judge_tier(const struct connection *connection, enum direction direction,
     bool baseline, struct opinion *opinion)
 {
-	const struct pod *pod = direction == INGRESS ? connection->server.pod
-						     : connection->client.pod;
+	const struct pod *pod = verdict_party(connection, direction)->pod;
 	struct tier_walk walk = {
 	    pod->namespace->cluster, pod, direction, baseline};
 	const struct term *rule;
@@ -177,8 +174,7 @@ static void
 judge_namespace(const struct connection *connection, enum direction direction,
     struct opinion *opinion)
 {
-	const struct pod *pod = direction == INGRESS ? connection->server.pod
-						     : connection->client.pod;
+	const struct pod *pod = verdict_party(connection, direction)->pod;
 	struct policy *policy;
 
 	if (pod->namespace->incomplete)
@@ -204,11 +200,8 @@ judge_namespace(const struct connection *connection, enum direction direction,
 struct opinion
 verdict_side(const struct connection *connection, enum direction direction)
 {
-	bool ingress = direction == INGRESS;
-	const struct party *own =
-	    ingress ? &connection->server : &connection->client;
-	const struct party *other =
-	    ingress ? &connection->client : &connection->server;
+	const struct party *own = verdict_party(connection, direction);
+	const struct party *other = verdict_party(connection, !direction);
 	const struct pod *pod = own->pod;
 	struct opinion opinion = {VERDICT_NO_POLICY};
 	enum policy_action action;
@@ -243,4 +236,17 @@ verdict_passes(const struct connection *connection)
 {
 	return verdict_side(connection, EGRESS).verdict < VERDICT_REFUSED &&
 	    verdict_side(connection, INGRESS).verdict < VERDICT_REFUSED;
+}
+
+const struct decider *
+verdict_decider(const struct opinion *opinion)
+{
+	const struct decider *last =
+	    &opinion->tiers[opinion->tiers[1].rule != NULL];
+
+	return last->rule != NULL && opinion->policy == NULL &&
+		(opinion->verdict == VERDICT_ADMITTED ||
+		    opinion->verdict == VERDICT_DENIED)
+	    ? last
+	    : NULL;
 }

@@ -70,6 +70,13 @@ struct opinion {
 	bool needs_port;
 };
 
+/* Returns the end whose policies for this direction judge the connection. */
+static inline const struct party *
+verdict_party(const struct connection *connection, enum direction direction)
+{
+	return direction == INGRESS ? &connection->server : &connection->client;
+}
+
 /* Returns the address that this end has in the connection. */
 struct ipaddr party_address(const struct party *party);
 /*
@@ -79,6 +86,8 @@ struct ipaddr party_address(const struct party *party);
 struct opinion verdict_side(
     const struct connection *connection, enum direction direction);
 bool verdict_passes(const struct connection *connection);
+/* Returns the rule of a cluster policy that has decided, or NULL. */
+const struct decider *verdict_decider(const struct opinion *opinion);
 
 /*
  * Returns true if the policy isolates the pod in this direction. The pod must
