@@ -99,7 +99,7 @@ policies_start(
 	if ((policies.enforcer = enforcer_new(node, &enforcer_ops, NULL)) ==
 	    NULL)
 		no_memory(NULL);
-	enforcer_set_twins(policies.enforcer, twins);
+	enforcer_cluster(policies.enforcer)->twins = *twins;
 	recorder_start(policies.enforcer);
 	policies_nodes_changed();
 }

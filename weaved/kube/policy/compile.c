@@ -120,9 +120,10 @@ static void add_rule(struct compiler *, const struct pod *, const struct term *,
 static void add_last(struct draft *, enum policy_action, bool);
 static bool add_tier(struct compiler *, const struct pod *, enum direction,
     bool, struct draft *);
+static struct term *chain_finish(
+    struct compiler *, struct draft *, enum direction, bool);
 static struct term *chain_term(
     struct compiler *, const struct pod *, enum direction);
-static struct term *closed_term(struct compiler *, enum direction);
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
 static void row_send(struct compiler *, const struct term *);
@@ -519,6 +520,19 @@ add_tier(struct compiler *compiler, const struct pod *pod,
 	return any;
 }
 
+static struct term *
+chain_finish(struct compiler *compiler, struct draft *rows,
+    enum direction direction, bool tiered)
+{
+	const uint8_t data[2] = {direction == EGRESS};
+	struct term *term;
+
+	draft_add_data(rows, data, 1 + tiered);
+	term = draft_finish(rows, TERM_CHAIN);
+	compiler->failed |= term == NULL;
+	return term;
+}
+
 /*
  * Returns NULL if the pod is not isolated in this direction. A namespace must
  * not escape a Deny of its pods' own node by needing too much room.
@@ -527,11 +541,9 @@ static struct term *
 chain_term(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
-	const uint8_t data[2] = {direction == EGRESS};
 	struct draft rows = {compiler->cluster->terms};
 	bool isolated = pod->namespace->incomplete, tiered;
 	struct policy *policy;
-	struct term *term;
 
 	RB_FOREACH(policy, policy_tree, &pod->namespace->policies) {
 		const struct term *rules = policy->spec.rules[direction];
@@ -558,24 +570,7 @@ chain_term(
 		add_last(&rows, POLICY_PASS, false);
 		add_last(&rows, isolated ? POLICY_REFUSE : POLICY_ACCEPT, true);
 	}
-	draft_add_data(&rows, data, 1 + tiered);
-	term = draft_finish(&rows, TERM_CHAIN);
-	compiler->failed |= term == NULL;
-	return term;
-}
-
-/* Returns the term of a chain that admits nobody. */
-static struct term *
-closed_term(struct compiler *compiler, enum direction direction)
-{
-	uint8_t egress = direction == EGRESS;
-	struct draft rows = {compiler->cluster->terms};
-	struct term *term;
-
-	draft_add_data(&rows, &egress, sizeof(egress));
-	term = draft_finish(&rows, TERM_CHAIN);
-	compiler->failed |= term == NULL;
-	return term;
+	return chain_finish(compiler, &rows, direction, tiered);
 }
 
 static void
@@ -638,15 +633,17 @@ row_send(struct compiler *compiler, const struct term *row)
 /*
  * Returns the chain that this pod needs, or NULL if the pod is not isolated. If
  * the chain is new, sends it to netcfg, after any new sets that its rules use.
- * "pod" is NULL for a pod that the API server does not list.
+ * "pod" is NULL for a pod that the API server does not list; its chain admits
+ * nobody.
  */
 static struct chain *
 chain_get(
     struct compiler *compiler, const struct pod *pod, enum direction direction)
 {
 	struct terms *terms = compiler->cluster->terms;
-	struct term *term = pod != NULL ? chain_term(compiler, pod, direction)
-					: closed_term(compiler, direction);
+	struct term *term = pod != NULL
+	    ? chain_term(compiler, pod, direction)
+	    : chain_finish(compiler, &(struct draft){terms}, direction, false);
 	struct chain *chain;
 	uint32_t rules;
 

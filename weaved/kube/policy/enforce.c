@@ -82,8 +82,7 @@ struct enforcer {
 	struct log_problem no_room;
 };
 
-static watch_listener enforcer_hear;
-static void enforcer_hear_tiers(void *, enum watch_news, uint64_t);
+static watch_listener enforcer_hear, enforcer_hear_tiers;
 static void enforcer_forbid(struct enforcer *, uint64_t);
 static bool lists_synced(const struct enforcer *);
 static void enforcer_watch_tiers(struct enforcer *);
@@ -552,12 +551,6 @@ enforcer_tick(struct enforcer *enforcer, uint64_t now)
 	if (enforcer->again_at < next)
 		next = enforcer->again_at;
 	return enforcer->due < next ? enforcer->due : next;
-}
-
-void
-enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins)
-{
-	enforcer->cluster->twins = *twins;
 }
 
 void

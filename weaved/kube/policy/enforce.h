@@ -83,8 +83,6 @@ struct enforcer *enforcer_new(
     const char *node, const struct enforcer_ops *ops, void *arg);
 /* Does not free the watchers. */
 void enforcer_free(struct enforcer *enforcer);
-/* If pods have IPv6 addresses, call this before anything else. */
-void enforcer_set_twins(struct enforcer *enforcer, const struct twins *twins);
 /* Call this at the start, and whenever the nodes have changed. */
 void enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now);
