@@ -26,7 +26,7 @@ struct question {
 	uint32_t id;
 	char *file; /* the policies to try, or NULL */
 	size_t len;
-	bool asked; /* netcfg's next answer is new enough for it */
+	bool asked; /* netcfg was asked after this question had come */
 };
 
 /* A connection that waits until the pods at its ends are known. */
@@ -251,7 +251,7 @@ note(const struct policy_denied *connection, bool passed, int64_t now)
 		flows_note(recorder.flows, connection, passed, now);
 }
 
-/* A question must not miss a flow, so strangers do not wait then. */
+/* Strangers stop waiting when a question comes, so that it misses no flow. */
 static void
 note_strangers(int64_t now)
 {

@@ -47,12 +47,11 @@ struct watcher {
 	struct omission omitted; /* of the caller's list */
 	struct omission omitting; /* of the list that is being read */
 	bool freed; /* an object was deleted while the list was incomplete */
-	bool
-	    expired; /* the last failure was only that our version is too old */
+	bool expired; /* the last failure was only an outdated version */
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
 	unsigned lack; /* HTTP status by which the list counts as empty, or 0 */
 	bool expected; /* see watcher_expect() */
-	uint64_t lack_since; /* when a row of such answers began, or 0 */
+	uint64_t lack_since; /* when a series of such answers began, or 0 */
 	uint64_t retry_at; /* while watching: when the watch is too quiet */
 	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
 	uint64_t hold; /* the server allows no request before this time */

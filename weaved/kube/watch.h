@@ -43,8 +43,7 @@ struct watch_kind {
 	const char *path; /* path of the list, such as "/api/v1/nodes" */
 	const char *plural; /* name of the objects, such as "nodes" */
 	const char *const *fields; /* what put() reads; see sieve_begin() */
-	const char
-	    *left_out; /* for the warning: effect of leaving out an object */
+	const char *left_out; /* tells users the effect of omitting an object */
 	/*
 	 * If objects were left out and others have been deleted since, read the
 	 * list again at the end of the watch. Do not set this for long lists,
@@ -53,8 +52,8 @@ struct watch_kind {
 	bool refill;
 	/*
 	 * The list counts as empty if the server lacks the kind, or has never
-	 * let us read it. So it does if the server sends an object without
-	 * items instead, but never after a list or watcher_expect().
+	 * let us read it. An answer without "items" also means that the kind is
+	 * missing, except after a good list or watcher_expect().
 	 */
 	bool optional;
 	size_t max; /* most objects that we support in the whole list */

@@ -1,6 +1,6 @@
 /*
  * Keeps track of which pod has which address. This is the part that only
- * cluster.c and attached.c need; cluster.h declares the rest.
+ * cluster.c, attached.c and flows.c need; cluster.h declares the rest.
  */
 #ifndef KUBE_POLICY_CLAIMS_H
 #define KUBE_POLICY_CLAIMS_H

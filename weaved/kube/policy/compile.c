@@ -56,8 +56,8 @@ struct set {
  * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
  * term for the ports, of a kind that a TERM_PORT_LIST can contain.
  *
- * The chain's data is its direction, and one more byte if it is tiered. Then
- * the order of its rows counts, and rows with data do what that says.
+ * The chain's data is its direction, and one more byte if it is tiered. In a
+ * tiered chain the order of rows counts, and a row's data is its row_action.
  */
 struct chain {
 	TAILQ_ENTRY(chain) entry;

@@ -154,7 +154,7 @@ enforcer_hear(void *arg, enum watch_news news, uint64_t now)
 		enforcer->due = now + ENFORCE_GATHER_MS;
 }
 
-/* The other policies do not need the right to read these. */
+/* NetworkPolicies stay on even if we may not read the cluster policies. */
 static void
 enforcer_hear_tiers(void *arg, enum watch_news news, uint64_t now)
 {

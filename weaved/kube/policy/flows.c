@@ -12,8 +12,8 @@
 #include "weaved/kube/policy/labels.h"
 
 #define END_MAX 8192 /* length of each text of an end, bytes */
-#define ENDS_MAX (8u << 20) /* of all these texts, bytes */
-#define ENDED_SECONDS 120 /* how long a pod's end is remembered */
+#define ENDS_MAX (8u << 20) /* length of all these texts, bytes */
+#define ENDED_SECONDS 120 /* how long an ended pod keeps its free address */
 
 /* Labels that differ between the pods or releases of one workload. */
 static const char *const changing[] = {"pod-template-hash",

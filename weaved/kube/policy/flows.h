@@ -16,8 +16,8 @@
 #include "weaved/policy.h"
 
 #define FLOWS_MAX 16384
-#define FLOWS_EACH_MAX 4096 /* that the pods of one namespace can cause */
-#define FLOWS_ADDRESSES_MAX 16 /* outside ones, for one workload and port */
+#define FLOWS_EACH_MAX 4096 /* flows that the pods of one namespace cause */
+#define FLOWS_ADDRESSES_MAX 16 /* outside addresses of a workload and port */
 #define FLOWS_KEEP_SECONDS (8 * 86400) /* long enough for weekly jobs */
 #define FLOWS_ENDED_MAX 1024
 
@@ -49,7 +49,7 @@ struct flow {
 	uint16_t port;
 	/* The fields above tell flows apart. */
 	bool passed; /* false if its packets have only been refused */
-	uint8_t addresses; /* with END_OTHERS: the flows with END_ADDRESS */
+	uint8_t addresses; /* with END_OTHERS: number of END_ADDRESS flows */
 	struct ipaddr last_addrs[DIRECTIONS];
 	int64_t first, last; /* 0 while the flow only counts addresses */
 };
@@ -77,7 +77,7 @@ struct flows {
 	int64_t since; /* when the record began */
 	uint64_t lost; /* packets and connections that found no room */
 	int64_t lost_at;
-	bool changed; /* more than times; the caller resets this */
+	bool changed; /* not only in times; the caller resets this */
 };
 
 /* Returns NULL if there is no memory. */

@@ -7,7 +7,7 @@
 static bool needs_all(const struct cluster *);
 static bool is_concerned(struct cluster *);
 
-/* Each feature that needs the pods of other nodes must say so here. */
+/* Returns true if rules can depend on the pods of other nodes. */
 static bool
 needs_all(const struct cluster *cluster)
 {

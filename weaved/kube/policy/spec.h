@@ -35,7 +35,7 @@ struct range {
 
 #define PORT_NAME_MAX 64 /* size of a port's name with NUL, bytes */
 
-/* Begins the data of a TERM_RULE or TERM_ROW. Without data, they admit. */
+/* Begins the data of a TERM_RULE or TERM_ROW. Without data, they accept. */
 struct row_action {
 	uint8_t action; /* enum policy_action */
 	uint8_t lower; /* see struct policy_rule */

@@ -344,7 +344,10 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 		spec_ports(terms, NULL), json, data));
 }
 
-/* Unless "placed" is true, the policy certainly applies to no pod. */
+/*
+ * "placed" is false if the tier or priority is unknown. Then no pod is a sure
+ * subject, so the policy can only deny.
+ */
 static void
 subject_parse(struct terms *terms, const json_t *json, bool placed,
     struct tier_spec *spec)

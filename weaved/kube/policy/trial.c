@@ -15,13 +15,13 @@
 /* A namespace of the file, as it would be with the file's policies. */
 struct tried {
 	struct namespace namespace;
-	size_t flows; /* that pass now and have an end in it */
+	size_t flows; /* number of its flows that pass now */
 	/* what its policies would have; see is_uncertain() */
 	uint32_t changing_labels;
 	bool except;
 };
 
-/* What stands for an end when it is judged. */
+/* The pod that represents an end of a flow when the flow is judged. */
 struct stand_in {
 	struct pod pod;
 	struct namespace namespace; /* a copy of the present one */
@@ -55,7 +55,7 @@ static void print_line(json_t *, FILE *);
 static bool is_uncertain(const struct flow *, const struct tried *);
 static bool judge(struct trial *, const struct flow *, int64_t, FILE *);
 
-/* The copy shares all with the namespace, which may be missing. */
+/* Returns a shallow copy, or an empty namespace if the cluster lacks it. */
 static struct namespace copy_namespace(
     const struct trial *trial, struct term *name)
 {
@@ -298,8 +298,8 @@ add_reasons(const struct connection *connection, json_t *reasons)
 
 /*
  * Judges the flow with or without the file's policies. "reasons" may be NULL;
- * it gets IsolatedBy with the file, and DecidedBy without it.
- * END_OTHERS passes with the file only if both ends of the address space do.
+ * it gets IsolatedBy with the file, and DecidedBy without the file. With the
+ * file, END_OTHERS passes only if a very low and a very high address do, too.
  */
 static bool
 passes(const struct trial *trial, const struct flow *flow, bool with_file,

@@ -7,8 +7,9 @@
 
 #include "weaved/kube/policy/flows.h"
 
-#define TRIAL_BYTES_MAX (12u << 20) /* the flows beyond it are "Omitted" */
-#define TRIAL_MS 1500 /* as are those that there is no time for */
+/* The size and time of an answer. The flows beyond them are "Omitted". */
+#define TRIAL_BYTES_MAX (12u << 20)
+#define TRIAL_MS 1500
 
 /*
  * Writes the answer that struct ctl_flows_text describes. Without a file, it

@@ -35,7 +35,7 @@
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* how many addresses of new pods can wait for the kube process */
 #define WAITING_MAX 2048
-#define WAITS UINT32_MAX /* stands for the chains of such a pod */
+#define WAITS UINT32_MAX /* a chain's number for a pod that waits */
 
 /* How far a new table is built: the next transaction continues from here. */
 struct place {

@@ -92,7 +92,7 @@ find_port(const struct scan *scan, int index)
 							    : NULL;
 }
 
-/* Keeps an IPv4 address, also for its twin. */
+/* Keeps an IPv4 address. An IPv6 twin counts as its IPv4 address. */
 static void
 keep_address(void *arg, const struct ipnet *address)
 {
@@ -226,7 +226,7 @@ ports_have(uint32_t key)
 	return false;
 }
 
-/* Accepts the packets that script.c judges well by their addresses. */
+/* Accepts the packets whose address tells script.c the port's chains. */
 static void
 write_own(struct nft_batch *batch, const char *chain, const char *port,
     const char *address)
