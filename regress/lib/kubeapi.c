@@ -13,11 +13,9 @@
 #include <unistd.h>
 
 #include <atf-c.h>
-#include <openssl/pem.h>
-#include <openssl/ssl.h>
-#include <openssl/x509v3.h>
 
 #include "regress/lib/kubeapi.h"
+#include "regress/lib/kubeapi_tls.h"
 #include "regress/lib/net.h"
 
 #define NODES_MAX 4096
@@ -76,13 +74,8 @@ struct talk {
 	unsigned expiries; /* as when the request was let in */
 };
 
-static EVP_PKEY *key_new(void);
-static X509 *certificate_new(
-    EVP_PKEY *, const char *, X509 *, EVP_PKEY *, const char *);
-static void certificate_extend(X509 *, X509 *, int, const char *);
 static void account_write(struct kubeapi *, const char *, const char *);
-static void account_write_ca(struct kubeapi *, X509 *);
-static void tls_init(struct kubeapi *, const char *);
+static void tls_init(struct kubeapi *);
 static void *accept_main(void *);
 static void *talk_main(void *);
 static bool talk_read(struct talk *);
@@ -97,68 +90,12 @@ static void serve_objects(struct talk *, const char *);
 static void serve_map(struct talk *, const char *);
 static void serve_put(struct talk *);
 static void serve_patch(struct talk *, const char *);
+static struct node *node_find(struct kubeapi *, const char *);
+static void node_changed(struct kubeapi *, struct node *);
 static json_t *node_object(const struct node *);
 static void talk_chunk(struct talk *, const char *);
 static bool talk_event(struct talk *, const struct node *);
 static unsigned long query_number(const char *, const char *, unsigned long);
-
-static EVP_PKEY *
-key_new(void)
-{
-	EVP_PKEY *key = EVP_EC_gen("P-256");
-
-	ATF_REQUIRE(key != NULL);
-	return key;
-}
-
-static void
-certificate_extend(X509 *certificate, X509 *issuer, int nid, const char *value)
-{
-	X509_EXTENSION *extension;
-	X509V3_CTX ctx;
-
-	X509V3_set_ctx(&ctx, issuer, certificate, NULL, NULL, 0);
-	extension = X509V3_EXT_conf_nid(NULL, &ctx, nid, value);
-	ATF_REQUIRE(extension != NULL);
-	ATF_REQUIRE(X509_add_ext(certificate, extension, -1));
-	X509_EXTENSION_free(extension);
-}
-
-/*
- * Makes a self-signed CA if issuer is NULL, otherwise a server certificate for
- * address.
- */
-static X509 *
-certificate_new(EVP_PKEY *key, const char *name, X509 *issuer,
-    EVP_PKEY *issuer_key, const char *address)
-{
-	X509 *certificate = X509_new();
-	X509_NAME *subject;
-	char san[64];
-
-	ATF_REQUIRE(certificate != NULL);
-	X509_set_version(certificate, 2);
-	ASN1_INTEGER_set(X509_get_serialNumber(certificate), rand() + 1L);
-	X509_gmtime_adj(X509_getm_notBefore(certificate), -3600);
-	X509_gmtime_adj(X509_getm_notAfter(certificate), 86400);
-	X509_set_pubkey(certificate, key);
-	subject = X509_get_subject_name(certificate);
-	X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC,
-	    (const unsigned char *)name, -1, -1, 0);
-	X509_set_issuer_name(certificate,
-	    issuer == NULL ? subject : X509_get_subject_name(issuer));
-	if (issuer == NULL)
-		certificate_extend(certificate, certificate,
-		    NID_basic_constraints, "critical,CA:TRUE");
-	else {
-		snprintf(san, sizeof(san), "IP:%s,DNS:" KUBEAPI_NAME, address);
-		certificate_extend(
-		    certificate, issuer, NID_subject_alt_name, san);
-	}
-	ATF_REQUIRE(X509_sign(
-	    certificate, issuer == NULL ? key : issuer_key, EVP_sha256()));
-	return certificate;
-}
 
 /* Replaces the file atomically, as the kubelet does. */
 static void
@@ -173,34 +110,12 @@ account_write(struct kubeapi *api, const char *name, const char *text)
 }
 
 static void
-account_write_ca(struct kubeapi *api, X509 *ca)
+tls_init(struct kubeapi *api)
 {
-	BIO *bio = BIO_new(BIO_s_mem());
-	char text[4096] = "";
+	char ca[KUBEAPI_CA_MAX];
 
-	ATF_REQUIRE(bio != NULL && PEM_write_bio_X509(bio, ca));
-	ATF_REQUIRE(BIO_read(bio, text, sizeof(text) - 1) > 0);
-	account_write(api, "ca.crt", text);
-	BIO_free(bio);
-}
-
-static void
-tls_init(struct kubeapi *api, const char *address)
-{
-	EVP_PKEY *ca_key = key_new(), *key = key_new();
-	X509 *ca = certificate_new(ca_key, "test CA", NULL, NULL, NULL);
-	X509 *own = certificate_new(key, "kube-apiserver", ca, ca_key, address);
-	SSL_CTX *tls = SSL_CTX_new(TLS_server_method());
-
-	ATF_REQUIRE(tls != NULL);
-	ATF_REQUIRE(SSL_CTX_use_certificate(tls, own) == 1);
-	ATF_REQUIRE(SSL_CTX_use_PrivateKey(tls, key) == 1);
-	api->tls = tls;
-	account_write_ca(api, ca);
-	X509_free(own);
-	X509_free(ca);
-	EVP_PKEY_free(key);
-	EVP_PKEY_free(ca_key);
+	api->tls = kubeapi_tls_new("test CA", api->host->address, ca);
+	account_write(api, "ca.crt", ca);
 }
 
 struct kubeapi *
@@ -221,7 +136,7 @@ kubeapi_new(struct host *host)
 	snprintf(
 	    api->account, sizeof(api->account), "%s/account", host->directory);
 	ATF_REQUIRE(mkdir(api->account, 0755) == 0 || errno == EEXIST);
-	tls_init(api, host->address);
+	tls_init(api);
 	kubeapi_set_token(api, "first-token", true);
 	api->version = 10;
 	api->objects = objects_new();
@@ -476,6 +391,25 @@ query_number(const char *path, const char *key, unsigned long otherwise)
 	const char *at = strstr(path, key);
 
 	return at == NULL ? otherwise : strtoul(at + strlen(key), NULL, 10);
+}
+
+/* Needs the lock, as does node_changed(). Returns NULL for an unknown node. */
+static struct node *
+node_find(struct kubeapi *api, const char *name)
+{
+	for (size_t i = 0; i < api->nnodes; i++)
+		if (strcmp(api->nodes[i].name, name) == 0)
+			return &api->nodes[i];
+	return NULL;
+}
+
+static void
+node_changed(struct kubeapi *api, struct node *node)
+{
+	if (api->nevents == EVENTS_MAX)
+		abort();
+	node->version = ++api->version;
+	api->events[api->nevents++] = *node;
 }
 
 static json_t *
@@ -735,8 +669,7 @@ serve_patch(struct talk *talk, const char *name)
 		node->available = strcmp(status, "False") == 0;
 		if (bridge != NULL)
 			strlcpy(node->bridge, bridge, sizeof(node->bridge));
-		node->version = ++api->version;
-		api->events[api->nevents++] = *node;
+		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
 	json_decref(patch);
@@ -746,23 +679,19 @@ serve_patch(struct talk *talk, const char *name)
 void
 kubeapi_node(struct kubeapi *api, const char *name, const char *address)
 {
-	struct node *node = NULL;
-	size_t i;
+	struct node *node;
 
 	pthread_mutex_lock(&api->lock);
-	for (i = 0; i < api->nnodes; i++)
-		if (strcmp(api->nodes[i].name, name) == 0)
-			node = &api->nodes[i];
+	node = node_find(api, name);
 	if (node == NULL && api->nnodes < NODES_MAX)
 		node = &api->nodes[api->nnodes++];
-	if (node != NULL && api->nevents < EVENTS_MAX) {
+	if (node != NULL) {
 		snprintf(node->name, sizeof(node->name), "%s", name);
 		if (address != NULL)
 			snprintf(node->address, sizeof(node->address), "%s",
 			    address);
 		node->gone = address == NULL;
-		node->version = ++api->version;
-		api->events[api->nevents++] = *node;
+		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
 }
@@ -770,15 +699,12 @@ kubeapi_node(struct kubeapi *api, const char *name, const char *address)
 void
 kubeapi_node_has(struct kubeapi *api, const char *name, const char *json)
 {
-	pthread_mutex_lock(&api->lock);
-	for (size_t i = 0; i < api->nnodes; i++) {
-		struct node *node = &api->nodes[i];
+	struct node *node;
 
-		if (strcmp(node->name, name) != 0)
-			continue;
+	pthread_mutex_lock(&api->lock);
+	if ((node = node_find(api, name)) != NULL) {
 		node->more = json;
-		node->version = ++api->version;
-		api->events[api->nevents++] = *node;
+		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
 }
@@ -786,16 +712,13 @@ kubeapi_node_has(struct kubeapi *api, const char *name, const char *json)
 void
 kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 {
-	pthread_mutex_lock(&api->lock);
-	for (size_t i = 0; i < api->nnodes; i++) {
-		struct node *node = &api->nodes[i];
+	struct node *node;
 
-		if (strcmp(node->name, name) != 0)
-			continue;
+	pthread_mutex_lock(&api->lock);
+	if ((node = node_find(api, name)) != NULL) {
 		node->available = node->gone = false;
 		node->bridge[0] = '\0';
-		node->version = ++api->version;
-		api->events[api->nevents++] = *node;
+		node_changed(api, node);
 	}
 	pthread_mutex_unlock(&api->lock);
 }
@@ -803,12 +726,11 @@ kubeapi_set_unavailable(struct kubeapi *api, const char *name)
 bool
 kubeapi_has_bridge(struct kubeapi *api, const char *name)
 {
-	bool has = false;
+	const struct node *node;
+	bool has;
 
 	pthread_mutex_lock(&api->lock);
-	for (size_t i = 0; i < api->nnodes; i++)
-		has |= strcmp(api->nodes[i].name, name) == 0 &&
-		    api->nodes[i].bridge[0] != '\0';
+	has = (node = node_find(api, name)) != NULL && node->bridge[0] != '\0';
 	pthread_mutex_unlock(&api->lock);
 	return has;
 }
@@ -863,18 +785,16 @@ kubeapi_expire_token(struct kubeapi *api, const char *token)
 void
 kubeapi_spoil_ca(struct kubeapi *api)
 {
-	EVP_PKEY *key = key_new();
-	X509 *ca = certificate_new(key, "another CA", NULL, NULL, NULL);
+	char ca[KUBEAPI_CA_MAX];
 
-	account_write_ca(api, ca);
-	X509_free(ca);
-	EVP_PKEY_free(key);
+	SSL_CTX_free(kubeapi_tls_new("another CA", api->host->address, ca));
+	account_write(api, "ca.crt", ca);
 }
 
 void
 kubeapi_renew_ca(struct kubeapi *api)
 {
-	tls_init(api, api->host->address);
+	tls_init(api);
 	kubeapi_set_fault(api, KUBEAPI_FINE);
 }
 
@@ -898,13 +818,11 @@ kubeapi_get(struct kubeapi *api, enum kubeapi_count count)
 bool
 kubeapi_available(struct kubeapi *api, const char *name)
 {
-	bool available = false;
-	size_t i;
+	const struct node *node;
+	bool available;
 
 	pthread_mutex_lock(&api->lock);
-	for (i = 0; i < api->nnodes; i++)
-		available |= strcmp(api->nodes[i].name, name) == 0 &&
-		    api->nodes[i].available;
+	available = (node = node_find(api, name)) != NULL && node->available;
 	pthread_mutex_unlock(&api->lock);
 	return available;
 }
