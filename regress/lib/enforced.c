@@ -309,6 +309,17 @@ node_send(struct node *node, uint32_t type, const void *data, size_t len)
 }
 
 void
+node_relay(void *arg, uint32_t type, const void *data, size_t len)
+{
+	struct node *node = arg;
+
+	if (type == POLICY_BEGIN)
+		memcpy(&node->serial, data, sizeof(node->serial));
+	if (type != POLICY_COMMIT)
+		node_send(node, type, data, len);
+}
+
+void
 node_begin(struct node *node, bool whole)
 {
 	const struct policy_begin begin = {++node->serial, whole};

@@ -88,6 +88,11 @@ void node_cease(struct node *node);
 void node_finish(struct node *node);
 
 void node_send(struct node *node, uint32_t type, const void *data, size_t len);
+/*
+ * A compiler_send for the node "arg". It holds back POLICY_COMMIT, so call
+ * node_commit() afterwards.
+ */
+void node_relay(void *arg, uint32_t type, const void *data, size_t len);
 void node_begin(struct node *node, bool whole);
 /*
  * Ends the change that node_begin() began, so that netcfg applies it. Returns

@@ -52,7 +52,6 @@ static struct {
 static uint32_t ipv4_of(size_t, enum kind);
 static struct ipaddr address_of(size_t, enum kind, bool);
 static void take_port(struct node *, const struct policy_port *);
-static void send_message(void *, uint32_t, const void *, size_t);
 static void note(struct port_record *, size_t, enum kind);
 static void await_port(size_t, int, bool);
 static void add_link(size_t, size_t);
@@ -91,17 +90,6 @@ take_port(struct node *node, const struct policy_port *port)
 	ATF_REQUIRE(index < 4096);
 	it.reported[node->number - 1][index] = *port;
 	random_cluster_port((unsigned)node->number - 1, port);
-}
-
-static void
-send_message(void *arg, uint32_t type, const void *data, size_t len)
-{
-	struct node *node = arg;
-
-	if (type == POLICY_BEGIN)
-		memcpy(&node->serial, data, sizeof(node->serial));
-	if (type != POLICY_COMMIT)
-		node_send(node, type, data, len);
 }
 
 static void
@@ -397,7 +385,7 @@ random_life_run(uint32_t first, unsigned seeds)
 				step(seed);
 			for (unsigned j = 0; j < RANDOM_NODES; j++)
 				if (random_cluster_send(
-					j, send_message, it.nodes[j]))
+					j, node_relay, it.nodes[j]))
 					ATF_REQUIRE_EQ(
 					    0, node_commit(it.nodes[j]));
 			for (int j = 0; j < PROBES; j++)

@@ -50,6 +50,15 @@ scene_start(struct scene *it)
 }
 
 void
+scene_isolate(struct scene *it)
+{
+	node_begin(it->one, false);
+	node_chain(it->one, 1, false, NULL, 0);
+	node_isolate(it->one, it->a->addr, 1, 0);
+	ATF_REQUIRE_EQ(0, node_commit(it->one));
+}
+
+void
 scene_require(const struct scene *it, const struct station *from,
     const struct station *to, uint16_t port, bool allowed)
 {

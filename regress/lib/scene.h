@@ -24,6 +24,8 @@ struct scene scene_make(bool guarded);
 struct scene scene_new(void);
 /* Starts both nodes without any policy. */
 void scene_start(struct scene *it);
+/* Gives the pod "a" the chain 1 for ingress, which admits nobody. */
+void scene_isolate(struct scene *it);
 /*
  * Requires that both TCP and UDP pass if "allowed" is true, and that neither
  * passes if it is false.

@@ -92,17 +92,6 @@ make_net(bool guarded)
 }
 
 static void
-send_message(void *arg, uint32_t type, const void *data, size_t len)
-{
-	struct node *node = arg;
-
-	if (type == POLICY_BEGIN)
-		memcpy(&node->serial, data, sizeof(node->serial));
-	if (type != POLICY_COMMIT)
-		node_send(node, type, data, len);
-}
-
-static void
 make_cluster(uint32_t seed)
 {
 	random_cluster_make(seed, &it.twins);
@@ -117,7 +106,7 @@ static void
 enforce(void)
 {
 	for (unsigned i = 0; i < NODES; i++)
-		if (random_cluster_send(i, send_message, it.nodes[i]))
+		if (random_cluster_send(i, node_relay, it.nodes[i]))
 			ATF_REQUIRE_EQ(0, node_commit(it.nodes[i]));
 }
 

@@ -61,10 +61,7 @@ ATF_TC_BODY(flushed, tc)
 	struct scene it = scene_new();
 
 	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_isolate(&it);
 	for (uint32_t i = 0; i < 2; i++) {
 		net_run(it.one->self.ns, "%s", commands[i]);
 		NET_WAIT(10, (node_read(it.one), it.one->state.restored > i));
@@ -95,10 +92,7 @@ ATF_TC_BODY(lost_messages, tc)
 	struct scene it = scene_new();
 
 	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_isolate(&it);
 	net_lose_messages(it.one->self.ns, it.one->pid, "many",
 	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft flush map inet $t ingress");

@@ -41,10 +41,7 @@ ATF_TC_BODY(ingress, tc)
 	    .from = it.c, .addr = it.a->addr, .port = PORT, .udp = true};
 
 	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_isolate(&it);
 	scene_require(&it, it.b, it.a, PORT, false);
 	scene_require(&it, it.c, it.a, PORT, false);
 	scene_require(&it, &it.two->self, it.a, PORT, false);
@@ -119,10 +116,7 @@ ATF_TC_BODY(denied, tc)
 	struct scene it = scene_new();
 
 	scene_start(&it);
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_isolate(&it);
 	node_ask_denied(it.one);
 	ATF_CHECK_EQ(0, it.one->ndenied);
 	scene_require(&it, it.c, it.a, PORT, false);
@@ -221,10 +215,7 @@ ATF_TC_BODY(ipv6, tc)
 	    send(client, &byte, 1, 0) == 1 &&
 		(let_packets_pass(),
 		    recv(server, &byte, 1, MSG_DONTWAIT) == 1));
-	node_begin(it.one, false);
-	node_chain(it.one, 1, false, NULL, 0);
-	node_isolate(it.one, it.a->addr, 1, 0);
-	ATF_REQUIRE_EQ(0, node_commit(it.one));
+	scene_isolate(&it);
 	while (recv(server, &byte, 1, MSG_DONTWAIT) == 1)
 		;
 	ATF_REQUIRE(send(client, &byte, 1, 0) == 1);

@@ -68,17 +68,6 @@ pod_named(const char *name, size_t len)
 	atf_tc_fail("no pod %s", name);
 }
 
-static void
-send_message(void *arg, uint32_t type, const void *data, size_t len)
-{
-	struct node *node = arg;
-
-	if (type == POLICY_BEGIN)
-		memcpy(&node->serial, data, sizeof(node->serial));
-	if (type != POLICY_COMMIT)
-		node_send(node, type, data, len);
-}
-
 /* Takes over "object". */
 static void
 change(const struct watch_kind *kind, json_t *object, bool removed)
@@ -191,7 +180,7 @@ begin(json_t *suite)
 		node_enforce(it.nodes[i]);
 		it.clusters[i] = cluster_new(names[i]);
 		it.compilers[i] =
-		    compiler_new(it.clusters[i], send_message, it.nodes[i]);
+		    compiler_new(it.clusters[i], node_relay, it.nodes[i]);
 		ATF_REQUIRE(tiers_set_nodes(it.clusters[i], it.listed));
 	}
 	json_array_foreach(json_object_get(suite, "namespaces"), i, item) {
