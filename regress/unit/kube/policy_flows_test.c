@@ -129,6 +129,30 @@ ATF_TC_BODY(workloads, tc)
 	end();
 }
 
+/* The runs of a CronJob are one workload, also without a lasting label. */
+ATF_TC_WITHOUT_HEAD(cron_job);
+ATF_TC_BODY(cron_job, tc)
+{
+	static const char *const jobs[] = {"backup-29808480", "backup-29808481",
+	    "backup-2", "backup-29808480x"};
+
+	begin();
+	for (unsigned i = 0; i < 4; i++) {
+		put(&pods_watch,
+		    json_pack("{s:{s:s, s:s+, s:{s:s}}, s:{s:s}, s:{s:o}}",
+			"metadata", "namespace", "x", "name", jobs[i], "-xkxxh",
+			"labels", "job-name", jobs[i], "spec", "nodeName",
+			"here", "status", "podIP",
+			json_sprintf("10.32.0.%u", 10 + i)));
+		note(ADDR(10 + i), ADDR(2), 80, true, NOW);
+	}
+	ATF_CHECK_EQ(3, flows->n);
+	ATF_CHECK_EQ(1, count(NULL, "'x/backup'"));
+	ATF_CHECK_EQ(1, count(NULL, "'x/backup-2'"));
+	ATF_CHECK_EQ(1, count(NULL, "'x/backup-29808480x'"));
+	end();
+}
+
 /* The file replaces a policy of its name, and adds to the others. */
 ATF_TC_WITHOUT_HEAD(present_policies);
 ATF_TC_BODY(present_policies, tc)
@@ -275,6 +299,41 @@ ATF_TC_BODY(scan, tc)
 	end();
 }
 
+/* Puts a pod whose labels have about this many bytes. */
+static void
+put_labelled(const char *name, unsigned n, size_t bytes)
+{
+	json_t *labels = json_object();
+	char key[64];
+
+	for (size_t i = 0; i < bytes / 64; i++) {
+		snprintf(key, sizeof(key), "k%056zu", i);
+		json_object_set_new(labels, key, json_string("v"));
+	}
+	put(&pods_watch,
+	    json_pack("{s:{s:s, s:s, s:o}, s:{s:s}, s:{s:o}}", "metadata",
+		"namespace", "x", "name", name, "labels", labels, "spec",
+		"nodeName", "here", "status", "podIP",
+		json_sprintf("10.32.0.%u", n)));
+}
+
+/* The answer says what was too large for the record, or for the answer. */
+ATF_TC_WITHOUT_HEAD(too_large);
+ATF_TC_BODY(too_large, tc)
+{
+	begin();
+	put_labelled("large", 3, 7000);
+	put_labelled("too-large", 4, 9000);
+	note(ADDR(3), ADDR(2), 1, true, NOW);
+	note(ADDR(4), ADDR(2), 1, true, NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'Omitted':0,'Lost':1"));
+	for (struct flow flow = *RB_ROOT(&flows->all);
+	     flow.port++ < TRIAL_BYTES_MAX / 6000;)
+		ATF_REQUIRE(flows_put(flows, &flow));
+	ATF_CHECK_EQ(0, count(NULL, "'Omitted':0"));
+	end();
+}
+
 ATF_TC_WITHOUT_HEAD(file);
 ATF_TC_BODY(file, tc)
 {
@@ -307,11 +366,13 @@ ATF_TC_BODY(file, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, workloads);
+	ATF_TP_ADD_TC(tp, cron_job);
 	ATF_TP_ADD_TC(tp, present_policies);
 	ATF_TP_ADD_TC(tp, tiers);
 	ATF_TP_ADD_TC(tp, many_addresses);
 	ATF_TP_ADD_TC(tp, uncertain);
 	ATF_TP_ADD_TC(tp, scan);
+	ATF_TP_ADD_TC(tp, too_large);
 	ATF_TP_ADD_TC(tp, file);
 	return atf_no_error();
 }

@@ -13,6 +13,7 @@
 
 #define END_MAX 8192 /* length of each text of an end, bytes */
 #define ENDS_MAX (8u << 20) /* length of all these texts, bytes */
+#define CRON_DIGITS 8 /* a CronJob appends the minutes since 1970 */
 #define ENDED_SECONDS 120 /* how long an ended pod keeps its free address */
 
 /* Labels that differ between the pods or releases of one workload. */
@@ -30,7 +31,8 @@ static const char *const naming[] = {
 static int end_compare(const struct end *, const struct end *);
 static int flow_compare(const struct flow *, const struct flow *);
 static char *dump(json_t *);
-static json_t *workload_name(const struct pod *, json_t *);
+static int job_stem(const char *);
+static json_t *workload_name(const struct pod *, json_t *, const char *);
 static json_t *named_ports(const struct pod *);
 static struct end *workload_end(struct flows *, const struct pod *);
 static size_t find_ended(const struct flows *, uint32_t, int64_t);
@@ -167,9 +169,24 @@ flows_changing_labels(const char *json)
 	return found;
 }
 
-/* Without a lasting label, each pod is a workload of its own. */
+/* Returns the length of a Job's name without the time that a CronJob appends. */
+static int
+job_stem(const char *job)
+{
+	const char *dash = strrchr(job, '-');
+	const size_t digits = dash == NULL ? 0 : strspn(dash + 1, "0123456789");
+
+	return (int)(digits >= CRON_DIGITS && dash[1 + digits] == '\0'
+		? (size_t)(dash - job)
+		: strlen(job));
+}
+
+/*
+ * Without a lasting label, the runs of a CronJob are one workload, because they
+ * would soon fill the record. Each other Job or pod is a workload of its own.
+ */
 static json_t *
-workload_name(const struct pod *pod, json_t *lasting)
+workload_name(const struct pod *pod, json_t *lasting, const char *job)
 {
 	const char *namespace = term_string(pod->namespace->name);
 	const char *part = json_string_value(
@@ -185,6 +202,8 @@ workload_name(const struct pod *pod, json_t *lasting)
 	json_object_foreach(lasting, key, value)
 		if (first == NULL || strcmp(key, first) < 0)
 			first = key;
+	if (first == NULL && job != NULL)
+		return json_sprintf("%s/%.*s", namespace, job_stem(job), job);
 	return first == NULL
 	    ? json_sprintf("%s/%s", namespace, pod->name)
 	    : json_sprintf("%s/%s=%s", namespace, first,
@@ -214,7 +233,7 @@ named_ports(const struct pod *pod)
 static struct end *
 workload_end(struct flows *flows, const struct pod *pod)
 {
-	json_t *labels = json_object(), *lasting;
+	json_t *labels = json_object(), *lasting, *name;
 
 	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
 		const struct term *label = pod->labels->parts[i];
@@ -225,14 +244,15 @@ workload_end(struct flows *flows, const struct pod *pod)
 	lasting = json_copy(labels);
 	for (size_t i = 0; changing[i] != NULL; i++)
 		json_object_del(lasting, changing[i]);
+	name = workload_name(pod, lasting,
+	    json_string_value(json_object_get(labels, "job-name")));
 	if (labels_unknown(pod->labels)) {
 		json_decref(labels);
 		labels = json_false();
 	}
 	return flows_end(flows,
-	    json_pack("{s:o, s:s, s:o}", "Name", workload_name(pod, lasting),
-		"Namespace", term_string(pod->namespace->name), "Labels",
-		lasting),
+	    json_pack("{s:o, s:s, s:o}", "Name", name, "Namespace",
+		term_string(pod->namespace->name), "Labels", lasting),
 	    json_pack("{s:{s:o}, s:{s:[{s:o}]}}", "metadata", "labels", labels,
 		"spec", "containers", "ports", named_ports(pod)));
 }
