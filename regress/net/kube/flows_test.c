@@ -17,6 +17,9 @@
 #define PODS 4
 #define PORTS 2 /* 80 and 81 */
 #define SEEDS 12
+#define KERNEL_MAX 16384 /* connections that the kernel notes for a family */
+#define ADDRESSES_MAX 16 /* that the record lists for a workload and port */
+#define EXCESS 500
 #define TABLE "inet weaved-weave-network-flows"
 
 static struct kubeapi *api;
@@ -98,22 +101,33 @@ begin(void)
 	NET_WAIT(30, says("flows", "Recorded for"));
 }
 
-/* Sends one datagram on a new connection. Returns true if it arrives. */
-static bool
-talks(int from, int to, int port, bool ipv6, bool expected)
+/* Sends a datagram to each of n addresses, from this one upwards. */
+static void
+send_to(int from, const char *prefix, const char *address, int port, unsigned n)
 {
-	struct sockaddr_in6 server = {AF_INET6, htons((uint16_t)(80 + port))};
-	struct pollfd ready = {servers[to][port], POLLIN};
+	struct sockaddr_in6 server = {AF_INET6, htons((uint16_t)port)};
+	uint32_t *low = &server.sin6_addr.s6_addr32[3];
 	int s =
 	    traffic_socket(host->net, pods[from]->ns, AF_INET6, SOCK_DGRAM, 0);
 	char text[64];
 
-	snprintf(text, sizeof(text), "%s%s",
-	    ipv6 ? "fd00:32::" : "::ffff:", pods[to]->address);
+	snprintf(text, sizeof(text), "%s%s", prefix, address);
 	ATF_REQUIRE(inet_pton(AF_INET6, text, &server.sin6_addr) == 1);
-	traffic_drain(ready.fd);
-	sendto(s, "x", 1, 0, (const struct sockaddr *)&server, sizeof(server));
+	for (; n > 0; n--, *low = htonl(ntohl(*low) + 1))
+		sendto(s, "x", 1, 0, (const struct sockaddr *)&server,
+		    sizeof(server));
 	close(s);
+}
+
+/* Sends one datagram on a new connection. Returns true if it arrives. */
+static bool
+talks(int from, int to, int port, bool ipv6, bool expected)
+{
+	struct pollfd ready = {servers[to][port], POLLIN};
+
+	traffic_drain(ready.fd);
+	send_to(from, ipv6 ? "fd00:32::" : "::ffff:", pods[to]->address,
+	    80 + port, 1);
 	return poll(&ready, 1, expected ? 200 : 1) == 1;
 }
 
@@ -230,6 +244,8 @@ ATF_TC_BODY(shown, tc)
 		    NULL,
 	    "%s", output);
 	ATF_CHECK(pod_exchanges_tcp(pods[0], pods[1], 10));
+	ATF_CHECK(
+	    says("flows", "allowed") && strstr(output, "refused") == NULL);
 	ATF_CHECK_EQ(2, try(by_job, ""));
 	ATF_CHECK(strstr(output, "1 flows stand for several pods") != NULL);
 	ATF_CHECK_EQ(2, ctl("policy try -f /dev/null"));
@@ -250,6 +266,107 @@ ATF_TC_BODY(shown, tc)
 	NET_WAIT(30,
 	    says("flows",
 		"allowed by ingress rule 1 of ClusterNetworkPolicy all\n"));
+}
+
+/* Returns a number in the answer of "flows", or the length of a list there. */
+static json_int_t
+shown_number(const char *key)
+{
+	json_t *answer, *value;
+	json_int_t n;
+
+	if (ctl("-j flows") != 0)
+		return -1;
+	value = json_object_get(answer = json_loads(output, 0, NULL), key);
+	n = json_integer_value(value) + (json_int_t)json_array_size(value);
+	json_decref(answer);
+	return n;
+}
+
+/* Each flow has the right ends, and their names stay text. */
+ATF_TC_WITHOUT_HEAD(ends);
+ATF_TC_BODY(ends, tc)
+{
+	const char *other;
+
+	begin();
+	other = host->net->hosts[0].address;
+	kubeapi_node(api, "host1", other);
+	/* A finished job keeps its address in the API server. */
+	objects_put(kubeapi_objects(api), "pods",
+	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s, s:s}}", "metadata",
+		"namespace", "shop", "name", "job", "spec", "nodeName", "host2",
+		"status", "phase", "Succeeded", "podIP", pods[0]->address));
+	objects_put(kubeapi_objects(api), "pods",
+	    json_pack("{s:{s:s, s:s}, s:{s:s, s:b}, s:{s:s}}", "metadata",
+		"namespace", "shop", "name", "agent", "spec", "nodeName",
+		"host1", "hostNetwork", true, "status", "podIP", other));
+	put_pod(
+	    "p2", json_pack("{s:s}", "app", "\"\n\033[2J"), pods[2]->address);
+	NET_WAIT(30,
+	    says("-j policy", "\"Pods\": 6") && talks(2, 3, 0, false, true) &&
+		says("flows", "shop/\""));
+	ATF_CHECK(strchr(output, '\033') == NULL);
+	ATF_CHECK(strstr(output, "\"\n") == NULL);
+	ATF_CHECK(says("-j flows", "\"app\": \"\\\"\\n\\u001B[2J\""));
+
+	/* A Service has another address and port than its pod. */
+	net_run(host->ns,
+	    "sysctl -qw net.ipv4.ip_forward=1 && "
+	    "nft 'table ip service { chain prerouting { "
+	    "type nat hook prerouting priority dstnat; "
+	    "ip daddr 10.96.0.10 udp dport 53 dnat to %s:81; }; }'",
+	    pods[1]->address);
+	NET_WAIT(30, pod_exchanges_tcp(pods[0], pods[3], 10));
+	NET_WAIT(30,
+	    (send_to(0, "::ffff:", other, 9100, 1),
+		says("flows", "node host1  9100/udp")));
+	send_to(0, "::ffff:", "10.96.0.10", 53, 1);
+	ATF_CHECK_MSG(says("flows", "shop/p1     81/udp") &&
+		strstr(output, "job") == NULL &&
+		strstr(output, "10.96.0.10") == NULL,
+	    "%s", output);
+	/* Answers go to the client's port, but are no flows. */
+	ATF_CHECK(strstr(output, "\nshop/p3") == NULL);
+}
+
+/*
+ * A pod sends to more addresses than the kernel notes. They all belong to the
+ * host. The record sums them up, so only the kernel loses something.
+ */
+ATF_TC_WITHOUT_HEAD(flooded);
+ATF_TC_BODY(flooded, tc)
+{
+	json_t *open =
+	    policy(json_pack("{s:{}, s:[{}]}", "podSelector", "ingress"));
+
+	begin();
+	net_run(host->ns,
+	    "sysctl -qw net.ipv6.conf.lo.disable_ipv6=0 && "
+	    "ip route add local 198.18.0.0/16 dev lo && "
+	    "ip route add local 2001:db8::/64 dev lo");
+	NET_WAIT(30, talks(0, 1, 0, false, true) && talks(0, 1, 0, true, true));
+	NET_WAIT(30,
+	    (send_to(0, "::ffff:", "198.18.0.1", 9, 1),
+		send_to(0, "2001:db8::", "1", 9, 1),
+		shown_number("Flows") == 4));
+	ATF_CHECK_EQ(0, try(open, ""));
+
+	send_to(0, "::ffff:", "198.18.0.1", 9, KERNEL_MAX - 1 + EXCESS);
+	ATF_CHECK_EQ(EXCESS, shown_number("Lost"));
+	ATF_CHECK_EQ(4 + ADDRESSES_MAX, shown_number("Flows"));
+	ATF_CHECK(says("flows", "incomplete: 500 packets or connections"));
+	ATF_CHECK_EQ(2, try(open, ""));
+	ATF_CHECK(strstr(output, "cannot tell   500 packets") != NULL);
+	NET_WAIT(30, pod_exchanges_tcp(pods[2], pods[3], 10));
+
+	/* A loss outlives a process that has not saved or reported it yet. */
+	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
+	NET_WAIT(10, shown_number("Lost") >= EXCESS);
+	send_to(0, "2001:db8::", "1", 9, KERNEL_MAX - 1 + 4 * EXCESS);
+	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
+	NET_WAIT(10, shown_number("Lost") >= 5 * EXCESS);
+	NET_WAIT(30, talks(2, 3, 0, true, true));
 }
 
 /* Returns how long ago the second flow was seen. */
@@ -310,6 +427,8 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, kernel_judges);
 	ATF_TP_ADD_TC(tp, shown);
+	ATF_TP_ADD_TC(tp, ends);
+	ATF_TP_ADD_TC(tp, flooded);
 	ATF_TP_ADD_TC(tp, saved);
 	return atf_no_error();
 }

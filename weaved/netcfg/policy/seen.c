@@ -61,8 +61,12 @@ make_table(const struct script_conf *conf)
 		    "meta l4proto . ct reply proto-src timeout %dm } accept",
 		    family[0], family[1], family[1], SEEN_SECONDS / 60);
 	}
-	nft_add_set(&batch, "lost", "ether_type", NFT_SET_EVAL, 2);
-	nft_add_rule(&batch, "note", "update @lost { meta protocol counter }");
+	/* An expired counter takes up room until the kernel has removed it. */
+	nft_add_set(
+	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_rule(&batch, "note",
+	    "update @lost { meta protocol timeout %dm counter }",
+	    SEEN_SECONDS / 60);
 
 	nft_add_chain(&batch, "pods");
 	nft_add_rule(&batch, "pods", "ct direction != original accept");
@@ -101,7 +105,11 @@ add(const struct policy_denied *connection)
 		flush();
 }
 
-/* The sets are never emptied, so nothing is lost between two readings. */
+/*
+ * The sets are never emptied, so nothing is lost between two readings. After a
+ * restart, the losses of the last minute are reported again, because they may
+ * not have been saved.
+ */
 void
 seen_report(
     struct pipe *kube, const struct script_conf *conf, const char *policies)
@@ -124,7 +132,7 @@ seen_report(
 	if (policies != NULL)
 		denied_list(policies, add);
 	flush();
-	lost = there && seen.made ? denied_count(table, "lost") : 0;
+	lost = there ? denied_count(table, "lost") : 0;
 	end.lost = lost - (lost >= seen.lost ? seen.lost : 0);
 	/* The table was removed, or its elements have expired unread. */
 	if (seen.made &&
@@ -133,8 +141,8 @@ seen_report(
 	seen.lost = lost;
 	seen.read_at = now;
 	/* A table of an earlier process is made again, to own it. */
-	if (!there || !seen.made)
-		seen.made = make_table(conf);
+	if ((!there || !seen.made) && (seen.made = make_table(conf)))
+		seen.lost = 0;
 	end.recording = seen.made;
 	pipe_send(kube, POLICY_SEEN_END, 0, -1, &end, sizeof(end));
 }
@@ -143,6 +151,7 @@ void
 seen_repeat(void)
 {
 	seen.told = false;
+	seen.lost = 0;
 }
 
 void
