@@ -224,6 +224,9 @@ suggest_body() {
 	atf_check -o file:"$WEAVED_SRCDIR/regress/etc/suggested.yaml" cat out
 	change a.flows '.Flows[1].Client |= . + {Name: "other/", Labels: {app: ""}}'
 	weave_says 0 '^  name: workload$' policy suggest -n other
+	change a.flows '.Flows[1].Client.Labels = {"a: b": "\"\n---"}'
+	weave policy suggest -n other >out
+	atf_check -o ignore grep -xF '      "a: b": "\"\n---"' out
 	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
 	weave_says 2 'needs -n' policy suggest
 }
