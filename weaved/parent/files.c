@@ -106,6 +106,16 @@ files_handle_damaged(void *engine, struct imsg *imsg)
 }
 
 void
+files_child_gone(const struct spawn *child)
+{
+	for (struct file *file = files; file < files + STATE_FILES; file++)
+		if (file->owner == child) {
+			free(file->data);
+			*file = (struct file){0};
+		}
+}
+
+void
 files_discard(enum state_file which)
 {
 	files[which].discard = true;

@@ -19,6 +19,8 @@
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
 void files_start_engine(struct spawn *engine);
+/* Drops the child's waiting saves, so that its successor gets no answer. */
+void files_child_gone(const struct spawn *child);
 /* Until the next files_load(), only pretends to save this file. */
 void files_discard(enum state_file which);
 dispatch_handler files_handle;

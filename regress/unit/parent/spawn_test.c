@@ -222,6 +222,24 @@ ATF_TC_BODY(saves_at_once, tc)
 	reap(spawn);
 }
 
+/*
+ * A save that waits for its turn ends with its child. The next child would take
+ * the answer for a bug, because it has not asked.
+ */
+ATF_TC_WITHOUT_HEAD(saves_after_end);
+ATF_TC_BODY(saves_after_end, tc)
+{
+	struct spawn *spawn = engine();
+	struct imsg imsg = {0};
+
+	files_handle(spawn, &imsg);
+	files_child_gone(spawn);
+	event_base_loop(base, EVLOOP_NONBLOCK);
+	ATF_CHECK_EQ(0, syncs);
+	spawn_kill(spawn);
+	reap(spawn);
+}
+
 /* A child can save only the files that the parent has sent to it. */
 ATF_TC_WITHOUT_HEAD(saves_foreign);
 ATF_TC_BODY(saves_foreign, tc)
@@ -385,6 +403,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, logs_for_ever);
 	ATF_TP_ADD_TC(tp, damaged_once);
 	ATF_TP_ADD_TC(tp, saves_at_once);
+	ATF_TP_ADD_TC(tp, saves_after_end);
 	ATF_TP_ADD_TC(tp, saves_foreign);
 	ATF_TP_ADD_TC(tp, saves_for_ever);
 	ATF_TP_ADD_TC(tp, saves_when_cleared);
