@@ -18,6 +18,7 @@
 static const char *const children[] = {"engine", "control", "resolver"};
 
 static void process_require(pid_t, const char *, const char *);
+static long process_number(pid_t, const char *);
 static void process_has(pid_t, const char *);
 static void process_is_confined(pid_t, const char *);
 static void process_empty_root(pid_t);
@@ -30,6 +31,15 @@ process_require(pid_t pid, const char *key, const char *want)
 
 	ATF_REQUIRE(process_status(pid, key, value, sizeof(value)));
 	ATF_CHECK_STREQ_MSG(want, value, "%s of %d", key, (int)pid);
+}
+
+static long
+process_number(pid_t pid, const char *key)
+{
+	char value[32];
+
+	ATF_REQUIRE(process_status(pid, key, value, sizeof(value)));
+	return strtol(value, NULL, 10);
 }
 
 /*
@@ -65,6 +75,10 @@ process_is_confined(pid_t pid, const char *caps)
 	process_has(pid, caps);
 	process_require(pid, "NoNewPrivs", "1");
 	process_require(pid, "Seccomp", "2");
+	/* The first filter is inherited from the parent. */
+	ATF_CHECK(process_number(pid, "Seccomp_filters") >
+	    process_number(
+		(pid_t)process_number(pid, "PPid"), "Seccomp_filters"));
 	ATF_CHECK_MSG(process_file(pid, "environ", value, sizeof(value)) == 0,
 	    "%d has an environment", (int)pid);
 	ATF_CHECK_EQ(0, process_limit(pid, "Max processes"));
@@ -294,6 +308,10 @@ ATF_TC_BODY(engine_comes_back, tc)
 		pair_require(&pair);
 		process_has(pid, NO_CAPS);
 		process_require(pid, "Seccomp", "2");
+		/* The first filter is inherited from the parent. */
+		ATF_CHECK(process_number(pid, "Seccomp_filters") >
+		    process_number(
+			(pid_t)process_number(pid, "PPid"), "Seccomp_filters"));
 	}
 	net_check(pair.net);
 }

@@ -412,6 +412,24 @@ ATF_TC_BODY(passed_on, tc)
 	meshes_free(&net);
 }
 
+/* Passes on all further bytes, so that only the nodes can stop a connection. */
+static void
+pass_rest(struct man man)
+{
+	const int ends[2] = {man.a, man.b};
+	uint8_t bytes[8192];
+	ssize_t len;
+
+	for (int i = 0; i < 40; i++) {
+		while ((len = recv(ends[i % 2], bytes, sizeof(bytes),
+			    MSG_DONTWAIT)) > 0)
+			send(ends[!(i % 2)], bytes, (size_t)len, MSG_NOSIGNAL);
+		if (len == 0)
+			shutdown(ends[!(i % 2)], SHUT_WR);
+		meshes_run(&net, 5);
+	}
+}
+
 /*
  * Drops a frame, changes its last byte, or sends it twice. The connection must
  * fail.
@@ -442,9 +460,10 @@ meddle(int which, int how)
 		if (i == which && how == 2)
 			raw_write(to, frame, len);
 	}
-	meshes_run(&net, 100);
 	if (how == 0)
-		meshes_run(&net, 6000);
+		meshes_run(&net, 6100);
+	else
+		pass_rest(man);
 	ATF_CHECK_MSG(node_rows(&net, 0, CTL_ESTABLISHED) == 0 &&
 		node_rows(&net, 1, CTL_ESTABLISHED) == 0,
 	    "frame %d, way %d", which, how);
@@ -460,10 +479,21 @@ meddle(int which, int how)
 ATF_TC_WITHOUT_HEAD(meddled_with);
 ATF_TC_BODY(meddled_with, tc)
 {
+	struct man man = man_between("hardened", "hardened");
+
+	/* A man in the middle who changes nothing gets a connection. */
+	pass_rest(man);
+	ATF_CHECK_EQ(1, node_rows(&net, 0, CTL_ESTABLISHED));
+	close(man.a);
+	close(man.b);
+	meshes_free(&net);
+	man = man_between("hardened", "hardened");
+	pass_header(man.a, man.b, "weave\2\3");
+	pass_rest(man);
+	man_done(man);
 	for (int which = 0; which < 5; which++)
 		for (int how = 0; how < 3; how++)
-			if (which != 0 || how != 1)
-				meddle(which, how);
+			meddle(which, how);
 }
 
 /*

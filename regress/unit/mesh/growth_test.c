@@ -167,6 +167,31 @@ ATF_TC_BODY(memory, tc)
 	topology_free(topo);
 }
 
+/* A member invents more connections than a host keeps, in several messages. */
+ATF_TC_WITHOUT_HEAD(limit);
+ATF_TC_BODY(limit, tc)
+{
+	const uint64_t most = TOPOLOGY_EDGES_MAX / TOPOLOGY_CONNS_MAX;
+	struct topology *topo = topology_new(2 * most, "", 1, lowest, NULL);
+	struct topology_update update;
+	char cause[128];
+
+	ATF_REQUIRE(topo != NULL);
+	for (uint64_t name = 1; name <= most + 10; name++) {
+		struct topology_record *record = calloc(1, sizeof(*record));
+
+		ATF_REQUIRE(record != NULL);
+		make_record(record, name);
+		ATF_REQUIRE(topology_merge_records(
+		    topo, 1, record, 1, &update, cause, sizeof(cause)));
+		ATF_CHECK_EQ(name > most, update.left_out);
+		topology_update_free(&update);
+		topology_records_free(record, 1);
+	}
+	ATF_CHECK_EQ(TOPOLOGY_EDGES_MAX, topology_count_edges(topo));
+	topology_free(topo);
+}
+
 ATF_TC_WITHOUT_HEAD(half_is_cut_off);
 ATF_TC_BODY(half_is_cut_off, tc)
 {
@@ -186,6 +211,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, costs);
 	ATF_TP_ADD_TC(tp, half_is_cut_off);
+	ATF_TP_ADD_TC(tp, limit);
 	ATF_TP_ADD_TC(tp, memory);
 	return atf_no_error();
 }

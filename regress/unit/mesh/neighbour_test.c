@@ -16,6 +16,7 @@
 #include "regress/lib/meshes.h"
 #include "weaved/engine/mesh/envelope.h"
 #include "weaved/engine/mesh/gossip.h"
+#include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/topology/topology.h"
 #include "weaved/engine/connection/wire.h"
 
@@ -740,6 +741,7 @@ ATF_TC_BODY(half_open_flood, tc)
 	node_target(&net, 1, 0);
 	meshes_run(&net, 300);
 	ATF_CHECK(meshes_full(&net, 2));
+	ATF_CHECK(net.nodes[0].mesh->nconnections <= 128);
 	for (i = 0; i < 150; i++)
 		close(fds[i]);
 	meshes_free(&net);

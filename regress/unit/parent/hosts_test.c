@@ -299,6 +299,7 @@ ATF_TC_BODY(obeys, tc)
 	thief = join(3, 3); /* recovered, and given the new password */
 	say(thief, body);
 	ATF_CHECK(thief->id != 0 && !hosts_closed());
+	ATF_CHECK_EQ_MSG(0, thief->sent, "the replay was obeyed and passed on");
 	/* The sessions of the stolen password end long before ten minutes. */
 	while (late->id != 0)
 		event_base_loop(parent.base, EVLOOP_ONCE);

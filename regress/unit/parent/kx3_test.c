@@ -161,6 +161,11 @@ ATF_TC_BODY(agree, tc)
 	run_all(&again);
 	ATF_CHECK(memcmp(run.finished[0].keys.tcp, again.finished[0].keys.tcp,
 		      sizeof(again.finished[0].keys.tcp)) != 0);
+	/* One fixed scalar would let any member decrypt a recording. */
+	ATF_CHECK(memcmp(run.started[0].frame, again.started[0].frame,
+		      KX3_SHARE_LEN) != 0);
+	ATF_CHECK(memcmp(run.started[1].frame + 1, again.started[1].frame + 1,
+		      KX3_SHARE_LEN) != 0);
 	/* A handle can be used only once. */
 	kx3_finish(b, &run.finish[1], now, &run.finished[1]);
 	ATF_CHECK_EQ(KX3_EXPIRED, run.finished[1].result);
