@@ -199,7 +199,7 @@ tcp() {			# seconds option...
 		select(. > 0)' "$work/iperf3-client.log"
 }
 
-packets() {		# prefix mode seconds number
+packets() {		# prefix mode milliseconds number
 	"$build/regress/bench/packets" "$2" "$from" "$to" "$over_b" "$3" "$4" \
 	    >"$work/packets.log" && sed "s/^/$1_/" "$work/packets.log"
 }
@@ -234,16 +234,16 @@ test_slow() {
 }
 
 test_udp64() {
-	packets udp64 rate 1 64
+	packets udp64 rate 500 64
 }
 
 test_rest() {
-	packets rest echo 1 200
+	packets rest echo 1000 200
 }
 
 # Requests of 64 bytes on one TCP connection, each after the last answer, us.
 test_request() {
-	packets request request 1 64
+	packets request request 1000 64
 }
 
 # The same beside a busy loop for each core.
@@ -253,7 +253,7 @@ test_crowded() {
 		timeout 10 sh -c 'while :; do :; done' >/dev/null &
 		loops="$loops $!"
 	done
-	packets crowded request 1 64
+	packets crowded request 1000 64
 	answered=$?
 	# shellcheck disable=SC2086 # a list of pids
 	kill $loops
@@ -264,7 +264,7 @@ test_crowded() {
 test_load() {
 	tcp $((seconds + 1)) >/dev/null &
 	sleep 0.5
-	packets load echo "$seconds" 5000
+	packets load echo $((seconds * 1000)) 5000
 	echoed=$?
 	wait $! && return $echoed
 }

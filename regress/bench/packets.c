@@ -2,12 +2,12 @@
  * Sends small packets from one network namespace to another. Both ends are in
  * this process, so it knows what has arrived without asking over the network.
  *
- *   packets rate FROM TO ADDRESS SECONDS SIZE
- *   packets echo FROM TO ADDRESS SECONDS PACKETS-PER-SECOND
- *   packets request FROM TO ADDRESS SECONDS SIZE
+ *   packets rate FROM TO ADDRESS MS SIZE
+ *   packets echo FROM TO ADDRESS MS PACKETS-PER-SECOND
+ *   packets request FROM TO ADDRESS MS SIZE
  *
  * "packets rate" searches for the highest rate at which at most 1 % of the
- * packets are lost. It makes several runs of SECONDS each. The receiving socket
+ * packets are lost. It makes several runs of MS each. The receiving socket
  * has the kernel's default buffer, as in an ordinary application.
  * "packets echo" measures round trips. Both commands send each packet at its
  * fixed time, whatever happened to earlier ones. "packets request" sends on one
@@ -50,7 +50,7 @@
 struct run {
 	int from, to; /* sockets */
 	/* "number" is the argument SIZE or PACKETS-PER-SECOND. */
-	unsigned seconds, number;
+	unsigned ms, number;
 	atomic_ullong received;
 	atomic_bool stop;
 	uint32_t *rtt; /* round-trip times of received packets, ns */
@@ -186,7 +186,7 @@ static uint64_t
 rate_send(struct run *run, double packets)
 {
 	char bytes[SIZE_MAX_UDP] = {0};
-	uint64_t start = clock_ns(), end = start + run->seconds * NS;
+	uint64_t start = clock_ns(), end = start + run->ms * (NS / 1000);
 	uint64_t sent = 0, due = UINT64_MAX;
 
 	for (uint64_t now = start; now < end; now = clock_ns()) {
@@ -220,7 +220,7 @@ rate_run(struct run *run, double packets, double *loss)
 	run->stop = true;
 	pthread_join(thread, NULL);
 	*loss = sent == 0 ? 1 : 1 - (double)run->received / (double)sent;
-	return (double)run->received / run->seconds;
+	return (double)run->received * 1000 / run->ms;
 }
 
 static void
@@ -316,7 +316,7 @@ echo(struct run *run)
 	uint64_t sent;
 	size_t n, at50, at99;
 
-	run->room = (size_t)run->seconds * run->number;
+	run->room = (size_t)run->ms * run->number / 1000;
 	if ((run->rtt = calloc(run->room, sizeof(*run->rtt))) == NULL)
 		err(1, NULL);
 	run_thread(&there, echo_return, run, true);
@@ -355,12 +355,12 @@ request_answer(void *arg)
 static void
 request(struct run *run)
 {
-	uint64_t now = clock_ns(), end = now + run->seconds * NS, sent;
+	uint64_t now = clock_ns(), end = now + run->ms * (NS / 1000), sent;
 	char bytes[SIZE_MAX_UDP] = {0};
 	pthread_t there;
 	size_t n = 0;
 
-	run->room = (size_t)run->seconds * REQUESTS_MAX;
+	run->room = (size_t)run->ms * REQUESTS_MAX / 1000;
 	if ((run->rtt = calloc(run->room, sizeof(*run->rtt))) == NULL)
 		err(1, NULL);
 	run_thread(&there, request_answer, run, false);
@@ -389,14 +389,14 @@ main(int argc, char **argv)
 	int buffer, type;
 
 	if (argc != 7)
-		errx(2,
-		    "usage: packets rate|echo|request FROM TO ADDRESS SECONDS N");
+		errx(
+		    2, "usage: packets rate|echo|request FROM TO ADDRESS MS N");
 	echoes = strcmp(argv[1], "echo") == 0;
 	type = strcmp(argv[1], "request") == 0 ? SOCK_STREAM : SOCK_DGRAM;
-	run.seconds = (unsigned)strtonum(argv[5], 1, 3600, NULL);
+	run.ms = (unsigned)strtonum(argv[5], 100, 3600000, NULL);
 	run.number = (unsigned)strtonum(
 	    argv[6], 1, echoes ? 100000 : SIZE_MAX_UDP, NULL);
-	if (run.seconds == 0 || run.number == 0)
+	if (run.ms == 0 || run.number == 0)
 		errx(2, "no number: %s %s", argv[5], argv[6]);
 	prctl(PR_SET_TIMERSLACK, 1);
 	buffer = echoes ? ECHO_BUFFER : 0;
