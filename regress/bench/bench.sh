@@ -20,7 +20,7 @@ parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
 parts=${parts:-lanes quota overlays way ipv6 punched shared names ciphers \
-policies meshes attach guard}
+policies flows meshes attach guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
 export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
@@ -40,6 +40,9 @@ machine() {
 	echo "weaved $("$build/weaved" -V)"
 	echo "packages $(dpkg-query -W -f '${Package} ${Version}, ' fastd \
 	    nebula openvpn tinc wireguard-go iperf3 | sed 's/, $//')"
+	# Its version is a date, such as 0.0.20250522.
+	[ -z "${WIREGUARD_GO:-}" ] || echo "wireguard $("$WIREGUARD_GO" --version |
+	    sed -n '1s/.*0\.0\.\(20..\).*/\1/p' | grep . || echo an unknown year)"
 	echo "command $(variables 'BENCH_(ROUNDS|SECONDS)=')" \
 	    "${WEAVER:+WEAVER=PATH} ${WIREGUARD_GO:+WIREGUARD_GO=PATH} make bench"
 	# What the page does not describe; page.sh refuses such a run.
@@ -123,7 +126,6 @@ part_ciphers() {
 part_policies() {
 	(cd "$out" &&
 	    ../regress/net/kube/policy_size_test sizes &&
-	    ../regress/net/kube/policy_size_test flows &&
 	    ../regress/net/kube/policy_cluster_test large_cluster) \
 	    >"$out/policies.txt" 2>&1 && awk '
 	/^policies / {
@@ -133,6 +135,11 @@ part_policies() {
 	/^change in force/ { print "cluster change_ms", $5 }
 	/^change in force/ { print "cluster worst_ms", $8 }
 	/^memory now/ { print "cluster kube_kib", $5 }' "$out/policies.txt"
+}
+
+part_flows() {
+	(cd "$out" && ../regress/net/kube/policy_size_test flows) \
+	    >"$out/flows.txt" 2>&1 && grep -E '^flows-(on|off) ' "$out/flows.txt"
 }
 
 # In the phase "rest", mesh_bench measures two minutes.

@@ -37,9 +37,11 @@ policies='policies-20 policies-1000'
 # shellcheck disable=SC2086 # lists of words
 cat <<END
 == headline
-With both hosts on {machine cores} cores, weaved carries {weaved tcp1 1000} Gbit/s of encrypted TCP. That is {weaved/$debian tcp1} times as much
-as the best of Debian's fastd, nebula, openvpn, tinc and wireguard-go.
-?weave It is {weaved/weave tcp1} times as much as Weave Net 2.8.1.
+With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} Gbit/s** of encrypted TCP. That is
+?wireguard-go-new {~weaved/wireguard-go-new tcp1} times as much as wireguard-go of {machine wireguard}, and
+{~weaved/$debian tcp1} times as much as the best of Debian 12's fastd, nebula, openvpn, tinc and wireguard-go of 2022.
+?weave It is {~weaved/weave tcp1} times as much as Weave Net 2.8.1 of 2021 in user space.
+!wireguard-go-new Newer versions of wireguard-go are much faster, and were not measured.
 == machine
 | condition | value |
 |---|---|
@@ -53,8 +55,9 @@ as the best of Debian's fastd, nebula, openvpn, tinc and wireguard-go.
 $(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
 rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted'
 rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \
-    nebula=nebula openvpn=openvpn tinc=tinc wireguard-go=wireguard-go \
-    '?wireguard-go-new=a newer wireguard-go' \
+    nebula=nebula openvpn=openvpn tinc=tinc \
+    'wireguard-go=wireguard-go of 2022' \
+    '?wireguard-go-new=wireguard-go of {machine wireguard}' \
     '?weave=Weave Net 2.8.1, encrypted')
 
 Medians of {#weaved tcp1} rounds.
@@ -112,6 +115,13 @@ across 'the longest of 200 such changes | -' '{@ worst_ms} ms' $policies)
 $(across 'memory of the process netcfg | -' '{@ netcfg_kib 1024} MiB' $policies
 across 'a UDP packet between two pods of this host' '{@ packet_ns 1000} µs' \
     policies-0 $policies)
+== flows
+| between two pods of a host | without the record | with it | median of {#flows-on packet} rounds' ratios |
+|---|---|---|---|
+| a small packet | {flows-off packet 1000} µs | {flows-on packet 1000} µs | {flows-on:flows-off packet} |
+| one TCP stream | {flows-off stream 1000} Gbit/s | {flows-on stream 1000} Gbit/s | {flows-on:flows-off stream} |
+
+\`policy try\` takes {flows-on try_ms} ms to judge a full record of 16,384 flows.
 == attach
 | pods on the host | ADD, ms | by bridge and host-local | DEL, ms | by bridge and host-local |
 |---|---|---|---|---|

@@ -10,7 +10,9 @@
 #   {A:B METRIC}	the median of the rounds' own ratios, which slow changes
 #			of the machine affect least
 #   {#A METRIC}		the number of rounds
+#   {~...}		one of the above, rounded to two digits
 #   ?A LINE		a line that appears only if A was measured
+#   !A LINE		a line that appears only if A was not measured
 #
 # A value that is missing, or that is no number, is an error.
 
@@ -45,18 +47,23 @@ function number(x) {
 		return x
 	if (x <= 0)
 		return 0
+	if (rounded)
+		x = sprintf("%.2g", x) + 0
+	if (rounded && x >= 1 && x < 10)
+		return sprintf("%.1f", x)
 	return sprintf(x >= 10 ? "%.0f" : x >= 0.1 ? "%.2f" : "%.2g", x)
 }
 
 # Leaves out zeros at the end, which the measurement may not have had.
 function amount(x) {
 	x = number(x)
-	if (x ~ /\./)
+	if (x ~ /\./ && !rounded)
 		sub(/\.?0*$/, "", x)
 	return x
 }
 
 function figure(text,	word, pair, others, metric, i, x, best) {
+	rounded = sub(/^~/, "", text)
 	split(text, word, " ")
 	metric = " " word[2]
 	if ((word[1] metric) in texts)
@@ -95,8 +102,8 @@ FILENAME == ARGV[1] {
 	next
 }
 
-/^\?/ {
-	if (!(substr($1, 2) in measured))
+/^[?!]/ {
+	if ((substr($1, 2) in measured) != ($1 ~ /^\?/))
 		next
 	sub(/^[^ ]* /, "")
 }

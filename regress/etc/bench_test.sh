@@ -34,7 +34,7 @@ complete_body() {
 	prose before >expected
 	prose after >got
 	atf_check cmp expected got
-	atf_check -s exit:1 grep -E 'STALE|[{}@]|^\?' after
+	atf_check -s exit:1 grep -E 'STALE|[{}@]|^\?|^![a-z]' after
 
 	# With other values, each line that has a figure changes.
 	mv after first
@@ -53,7 +53,8 @@ prose_head() {
 }
 prose_body() {
 	prepare
-	prose before >text
+	# Fenced text is an example of output.
+	prose before | sed '/^```/,/^```/d' >text
 	atf_check -s exit:1 grep -E \
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
@@ -69,7 +70,8 @@ missing_body() {
 	    'vxlan both' 'tinc tcp1' 'weave rest_p50' 'punched tcp1' \
 	    'names-10 lookup' 'vxlan kilobyte' 'secretbox decrypt74' \
 	    'cluster kube_kib' 'guard-500 packet' 'mesh-100 heal' \
-	    'workers-4 both' 'slow-1 slow'; do
+	    'workers-4 both' 'slow-1 slow' 'flows-off stream' \
+	    'flows-on try_ms' 'machine wireguard'; do
 		grep -v "^$key " raw >less
 		refused less "no value for $key"
 	done
@@ -83,15 +85,19 @@ missing_body() {
 
 atf_test_case optional
 optional_head() {
-	atf_set descr "Weave Net has its lines only if it was measured"
+	atf_set descr "optional peers have their lines only if measured"
 }
 optional_body() {
 	prepare
 	write raw
-	atf_check -o inline:'2\n' grep -cE '^(\| |It is .*)Weave Net 2' after
-	grep -v '^weave ' raw >less
+	atf_check -o inline:'2\n' grep -cE 'Weave Net 2.8.1(,| of)' after
+	atf_check -o inline:'2\n' grep -c 'wireguard-go of 2025' after
+	atf_check -s exit:1 grep '^Newer versions' after
+	grep -vE '^(weave|wireguard-go-new|machine wireguard) ' raw >less
 	write less
-	atf_check -s exit:1 grep -E '^(\| |It is .*)Weave Net 2' after
+	atf_check -s exit:1 grep -E \
+	    'Weave Net 2.8.1(,| of)|wireguard-go of 2025' after
+	atf_check grep -q '^Newer versions .* not measured' README.md
 }
 
 atf_test_case markers
@@ -150,6 +156,9 @@ arithmetic_body() {
 	} >raw
 	echo '{a x} {c x} {a x 1000} {#c x} {a/b x} {a/b,c x} {b:a x} {a/z x}' >in
 	atf_check -o inline:'20 5 0.02 4 5.00 4.00 0.20 -\n' \
+	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
+	echo '{~a x 6.2} {~a/b x} {~a x 0.165} {~a x 2.005} {~b/a x} {a x 6.2}' >in
+	atf_check -o inline:'3.2 5.0 120 10 0.20 3.23\n' \
 	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
 }
 

@@ -4,6 +4,7 @@
  * of the netcfg process, and the time that each packet takes. "make bench" puts
  * the figures into a table.
  */
+#include <sys/param.h>
 #include <sys/socket.h>
 
 #include <netinet/in.h>
@@ -24,6 +25,9 @@
 #define BATCH 50 /* packets on their way at a time */
 #define ROUNDS 2000
 #define PORT 7777
+#define STREAM_PORT 7007
+#define STREAM (4 << 20) /* bytes of TCP that are timed together */
+#define TURNS 15
 
 static struct node *node;
 static struct station *pods[2];
@@ -113,6 +117,47 @@ packet_ns(int rounds)
 	return best;
 }
 
+/*
+ * Sends one TCP stream from one pod to the other, in that many pieces. Returns
+ * the rate of the fastest piece, Mbit/s.
+ */
+static double
+stream_rate(int pieces)
+{
+	static char buf[1 << 16];
+	struct sockaddr_in sin = {.sin_family = AF_INET,
+	    .sin_port = htons(STREAM_PORT),
+	    .sin_addr.s_addr = htonl(pods[1]->addr)};
+	int client =
+	    traffic_socket(node->net, pods[0]->ns, AF_INET, SOCK_STREAM, 0);
+	int listener =
+	    traffic_socket(node->net, pods[1]->ns, AF_INET, SOCK_STREAM, 0);
+	double best = 0;
+	int server;
+
+	setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+	ATF_REQUIRE(bind(listener, (struct sockaddr *)&sin, sizeof(sin)) == 0);
+	ATF_REQUIRE(listen(listener, 1) == 0);
+	ATF_REQUIRE(connect(client, (struct sockaddr *)&sin, sizeof(sin)) == 0);
+	ATF_REQUIRE((server = accept(listener, NULL, NULL)) != -1);
+	for (int i = 0; i < pieces; i++) {
+		double begin = now_ms(), got = 0;
+		ssize_t n;
+
+		while (got < STREAM) {
+			ATF_REQUIRE(now_ms() - begin < 10000);
+			send(client, buf, sizeof(buf), MSG_DONTWAIT);
+			n = recv(server, buf, sizeof(buf), MSG_DONTWAIT);
+			got += n > 0 ? (double)n : 0;
+		}
+		best = MAX(best, got * 8 / 1000 / (now_ms() - begin));
+	}
+	close(server);
+	close(client);
+	close(listener);
+	return best;
+}
+
 static void
 measure(unsigned policies)
 {
@@ -169,34 +214,34 @@ ATF_TC_BODY(sizes, tc)
 	measure(1000);
 }
 
-/* What recording adds to a packet under 20 policies, measured in turns. */
+/* What recording costs under 20 policies, measured in turns. */
 ATF_TC_WITHOUT_HEAD(flows);
 ATF_TC_BODY(flows, tc)
 {
-	double ratios[9], ns[2];
-
 	make_node();
 	node_enforce(node);
 	large_cluster_make(
 	    20, (const uint32_t[]){pods[0]->addr, pods[1]->addr});
+	/* With this label, the policies admit the first pod to STREAM_PORT. */
+	large_cluster_relabel(0, 3);
 	node->on_port = take_port;
 	node_ask_denied(node);
 	enforce();
-	for (size_t i = 0; i < 9; i++) {
-		for (int on = 0; on < 2; on++) {
-			node_send(node, on ? POLICY_SEEN_ASK : POLICY_SEEN_STOP,
-			    NULL, 0);
-			node_ask_denied(node);
-			ns[on] = packet_ns(ROUNDS / 10);
-		}
-		ratios[i] = ns[1] / ns[0];
+	for (int i = 0; i < 2 * TURNS; i++) {
+		const char *name = i % 2 ? "flows-on" : "flows-off";
+
+		node_send(
+		    node, i % 2 ? POLICY_SEEN_ASK : POLICY_SEEN_STOP, NULL, 0);
+		node_ask_denied(node);
+		printf("%s packet %.0f\n", name, packet_ns(ROUNDS / 10));
+		printf("%s stream %.0f\n", name, stream_rate(ROUNDS / 50));
 	}
-	net_run(node->self.ns,
-	    "nft list table inet weaved-weave-network-flows | grep -q 'udp . %d'",
-	    PORT);
-	qsort(ratios, 9, sizeof(ratios[0]), compare);
-	printf("flows\tpacket_ratio %.3f\ttry_ms %.0f\n", ratios[4],
-	    full_record_try_ms());
+	for (int tcp = 0; tcp < 2; tcp++)
+		net_run(node->self.ns,
+		    "nft list table inet weaved-weave-network-flows | "
+		    "grep -q '%s . %d'",
+		    tcp ? "tcp" : "udp", tcp ? STREAM_PORT : PORT);
+	printf("flows-on try_ms %.0f\n", full_record_try_ms());
 }
 
 ATF_TP_ADD_TCS(tp)
