@@ -150,9 +150,9 @@ conntrack_open(void)
 }
 
 /*
- * To close a socket of netfilter waits until the kernel has freed what the last
- * change of nftables deleted. Such a change ends the attaching of a pod, so the
- * plugin must not leave its sockets open until it exits.
+ * If two changes of nftables have just followed each other, closing a socket of
+ * netfilter waits some 15 ms until the kernel has finished both. Such changes
+ * end the attaching of a pod, so the plugin must not keep its sockets that long.
  */
 void
 conntrack_forget(const struct ipnet *addresses, size_t n)

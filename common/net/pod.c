@@ -496,8 +496,6 @@ make_inside(struct netlink *inside, const struct pod *pod,
 {
 	char text[IPNET_STRLEN];
 
-	/* A former pod with these addresses may have vanished without DEL. */
-	conntrack_forget(pod->addresses, pod->naddresses);
 	if (netlink_get_link(inside, pod->ifname, &links->inside) == -1 ||
 	    netlink_set_up(inside, links->inside.index) == -1)
 		return pod_fail(error, "cannot set %s of the pod up: %s",
@@ -552,6 +550,7 @@ pod_configure(
 	int result = -1;
 
 	fill_record(pod, &record);
+	conntrack_forget(pod->addresses, pod->naddresses);
 	if (host == NULL || inside == NULL)
 		pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
@@ -581,6 +580,11 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 		return pod_fail(
 		    error, "the pod already has an interface %s", pod->ifname);
 	}
+	/*
+	 * A former pod with these addresses may have vanished without DEL. This
+	 * comes before make_port(), whose changes of nftables would delay it.
+	 */
+	conntrack_forget(pod->addresses, pod->naddresses);
 	if (make_port(host, pod, links, error) == -1 ||
 	    make_inside(inside, pod, links, error) == -1)
 		return -1;
