@@ -15,7 +15,7 @@ DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) \
 	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
 	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
 	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables \
-	  lintian
+	  lintian crun
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
