@@ -24,7 +24,10 @@ esac
 if [ "$(cat "$root/packages" 2>/dev/null)" != "$release $packages" ]; then
 	echo "unpacking libraries of Debian $release for $architecture to $root"
 	rm -rf "$root"
+	# The security updates of Debian 11 have ended, and vanish from the mirrors.
+	# shellcheck disable=SC2016 # the hook's shell expands this
 	mmdebstrap --quiet --arch="$architecture" --variant=extract \
+	    --setup-hook='sed -i /bullseye-security/d "$1/etc/apt/sources.list"' \
 	    --include="$(echo "$packages" | tr ' ' ,)" "$release" "$root"
 	# Absolute links would lead to the host's files.
 	find "$root" -type l -lname '/*' | while read -r link; do

@@ -25,7 +25,9 @@ unpack_kernel() {
 	echo "unpacking the kernel of Debian $release to $guest"
 	rm -rf "$guest"
 	mkdir -p "$guest"
+	# shellcheck disable=SC2016 # the hook's shell expands this; see etc/cross.sh
 	mmdebstrap --quiet --variant=extract --include=linux-image-amd64 \
+	    --setup-hook='sed -i /bullseye-security/d "$1/etc/apt/sources.list"' \
 	    "$release" "$guest/kernel"
 	[ -e "$guest/kernel/lib" ] || ln -s usr/lib "$guest/kernel/lib"
 	depmod -b "$guest/kernel" "$(ls "$guest/kernel/lib/modules")"
