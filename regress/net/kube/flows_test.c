@@ -360,7 +360,11 @@ ATF_TC_BODY(flooded, tc)
 	ATF_CHECK(strstr(output, "cannot tell   500 packets") != NULL);
 	NET_WAIT(30, pod_exchanges_tcp(pods[2], pods[3], 10));
 
-	/* A loss outlives a process that has not saved or reported it yet. */
+	/*
+	 * A loss outlives a process that has not saved or reported it yet. The
+	 * counter expires, or each restart would report an old loss as new.
+	 */
+	net_run(host->ns, "nft list set " TABLE " lost | grep -q expires");
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
 	NET_WAIT(10, shown_number("Lost") >= EXCESS);
 	send_to(0, "2001:db8::", "1", 9, KERNEL_MAX - 1 + 4 * EXCESS);

@@ -141,8 +141,8 @@ seen_report(
 	seen.lost = lost;
 	seen.read_at = now;
 	/* A table of an earlier process is made again, to own it. */
-	if ((!there || !seen.made) && (seen.made = make_table(conf)))
-		seen.lost = 0;
+	if (!there || !seen.made)
+		seen.made = make_table(conf);
 	end.recording = seen.made;
 	pipe_send(kube, POLICY_SEEN_END, 0, -1, &end, sizeof(end));
 }
