@@ -240,6 +240,30 @@ ATF_TC_BODY(many_addresses, tc)
 	end();
 }
 
+/* Strangers knock at a port that admits only one block of addresses. */
+ATF_TC_WITHOUT_HEAD(refused_addresses);
+ATF_TC_BODY(refused_addresses, tc)
+{
+	static const char deny[] = POLICY("x", "{'podSelector': {}}");
+
+	begin();
+	put(&policies_watch,
+	    json_loads(quoted(POLICY("x",
+			   "{'podSelector': {}, 'ingress': [{'from': "
+			   "[{'ipBlock': {'cidr': '198.18.0.0/24'}}]}]}")),
+		0, NULL));
+	for (unsigned i = 0; i < 100; i++)
+		note(OUTSIDE(256 + i), ADDR(1), 80, false, NOW);
+	note(OUTSIDE(1), ADDR(1), 80, true, NOW);
+	ATF_CHECK_EQ(1, count(deny, "'198.18.0.1'"));
+	ATF_CHECK_EQ(0, count(deny, "other addresses"));
+	for (unsigned i = 0; i < 100; i++)
+		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
+	note(OUTSIDE(1000), ADDR(1), 80, false, NOW);
+	ATF_CHECK_EQ(1, count(deny, "other addresses"));
+	end();
+}
+
 /* The record keeps only the last of several pods, or of other addresses. */
 ATF_TC_WITHOUT_HEAD(uncertain);
 ATF_TC_BODY(uncertain, tc)
@@ -370,6 +394,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, present_policies);
 	ATF_TP_ADD_TC(tp, tiers);
 	ATF_TP_ADD_TC(tp, many_addresses);
+	ATF_TP_ADD_TC(tp, refused_addresses);
 	ATF_TP_ADD_TC(tp, uncertain);
 	ATF_TP_ADD_TC(tp, scan);
 	ATF_TP_ADD_TC(tp, too_large);

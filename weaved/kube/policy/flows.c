@@ -479,6 +479,10 @@ counter_of(struct flows *flows, const struct flow *flow, bool make)
 	return counter;
 }
 
+/*
+ * Refused clients get only half of the addresses, and never stand for other
+ * addresses that have passed. Otherwise a scan would hide the real clients.
+ */
 bool
 flows_put(struct flows *flows, const struct flow *like)
 {
@@ -486,12 +490,15 @@ flows_put(struct flows *flows, const struct flow *like)
 	struct flow *counter =
 	    flow == NULL ? counter_of(flows, like, true) : NULL;
 
-	if (counter != NULL && counter->addresses == FLOWS_ADDRESSES_MAX)
+	if (counter != NULL &&
+	    counter->addresses >= FLOWS_ADDRESSES_MAX / (like->passed ? 1 : 2))
 		flow = counter;
 	else if ((flow = flow_get(flows, like)) == NULL)
 		return false;
 	else if (counter != NULL)
 		counter->addresses++;
+	if (flow == counter && flow->passed && !like->passed)
+		return true;
 	flows->changed |= flow->last == 0 || (like->passed && !flow->passed);
 	flow->passed |= like->passed;
 	if (flow->first == 0)
