@@ -16,13 +16,14 @@ root=$build/root
 release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 
 # Kyua runs a script for each test program, because the kernel may not know
-# how to run one for arm64.
+# how to run one for arm64. The default processor has SVE and pointer
+# authentication, which are very slow to emulate.
 emulate() {
 	rm -rf "$build/emulated"
 	for program in "$build"/regress/unit/*/*_test; do
 		script=$build/emulated/${program#"$build"/}
 		mkdir -p "${script%/*}"
-		printf '#!/bin/sh\nexec qemu-aarch64-static -L %s %s "$@"\n' \
+		printf '#!/bin/sh\nexec qemu-aarch64-static -cpu cortex-a72 -L %s %s "$@"\n' \
 		    "$root" "$program" >"$script"
 		chmod +x "$script"
 	done
