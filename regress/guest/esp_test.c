@@ -147,6 +147,8 @@ with_router(enum net_cipher cipher)
 		 */
 		watch_ignore_vxlan(pair.net->watch, pair.b->address);
 	}
+	if (net_try(pair.b->ns, "genl ctrl get name ovs_datapath") != 0)
+		atf_tc_skip("this kernel has no Open vSwitch");
 	count_packets(&pair);
 	host_option(pair.a, "protocol", "mixed");
 	host_option(pair.b, "no-fastdp", "false");
