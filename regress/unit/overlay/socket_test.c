@@ -335,7 +335,11 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 	int tap[2];
 
 	world_start();
-	ATF_REQUIRE_EQ(0, descriptors_open_sockets(&fds, &conf, error));
+	if (descriptors_open_sockets(&fds, &conf, error) == -1) {
+		ATF_REQUIRE_MSG(
+		    strstr(error, strerror(ENOPROTOOPT)) != NULL, "%s", error);
+		atf_tc_skip("an emulator lacks a socket option: %s", error);
+	}
 	ATF_REQUIRE_EQ(0, pipe2(tap, O_NONBLOCK));
 	overlay = overlay_new(&own, &ops, NULL, world.now);
 	overlay_set_fd(overlay, 0, LANE_DF, fds.lanes[0][LANE_DF]);
