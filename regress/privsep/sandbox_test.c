@@ -365,6 +365,9 @@ ATF_TC_BODY(escapes, tc)
 	static const enum proc_id procs[] = {
 	    PROC_ENGINE, PROC_CONTROL, PROC_NETCFG};
 
+#ifdef WEAVED_SANITIZE
+	atf_tc_skip("the sanitizers' runtime needs more calls");
+#endif
 	prepare();
 	for (size_t i = 0; i < sizeof(procs) / sizeof(procs[0]); i++)
 		for (long which = 0; which <= 12; which++) {
@@ -579,6 +582,9 @@ ATF_TC_BODY(kube_limits, tc)
 {
 	int status;
 
+#ifdef WEAVED_SANITIZE
+	atf_tc_skip("the sanitizers' runtime needs more calls");
+#endif
 	prepare();
 	for (long which = 0; which <= 3; which++) {
 		status = run(PROC_KUBE, act_kube, which);

@@ -321,6 +321,9 @@ ATF_TC_BODY(all, tc)
 	char path[160];
 	pid_t tracer;
 
+#ifdef WEAVED_SANITIZE
+	atf_tc_skip("the sanitizers' runtime needs more calls");
+#endif
 	host_option(pair.a, "ipalloc-init", "consensus=1");
 	host_option(pair.a, "workers", "2");
 	host_option(pair.a, "metrics", "127.0.0.1:6782");
