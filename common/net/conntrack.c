@@ -152,7 +152,8 @@ conntrack_open(void)
 /*
  * If two changes of nftables have just followed each other, closing a socket of
  * netfilter waits some 15 ms until the kernel has finished both. Such changes
- * end the attaching of a pod, so the plugin must not keep its sockets that long.
+ * end the attaching of a pod, so the plugin must not keep its sockets that
+ * long.
  */
 void
 conntrack_forget(const struct ipnet *addresses, size_t n)

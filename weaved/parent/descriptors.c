@@ -304,7 +304,7 @@ descriptors_steer(int fd, uint16_t port, uint32_t lanes)
 	    sizeof(program));
 }
 
-/* Binds a socket to the mesh's port. Returns fd, or closes it and returns -1. */
+/* Binds fd to the mesh's port. Returns fd, or closes it and returns -1. */
 static int
 descriptors_bind_udp(int fd, struct endpoint at, char *error)
 {

@@ -1,6 +1,6 @@
 /*
- * How the nodes of a Kubernetes cluster share their addresses, and the ConfigMap
- * that lists them.
+ * How the nodes of a Kubernetes cluster share their addresses, and the
+ * ConfigMap that lists them.
  */
 #include <signal.h>
 #include <stdio.h>

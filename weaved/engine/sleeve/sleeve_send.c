@@ -417,8 +417,8 @@ sleeve_refuse_too_big(
 
 /*
  * Handles a frame that is too big and is not IPv4. The sender of an IPv6 packet
- * is told the MTU, unless that is less than IPv6 accepts. Multicasts, and frames
- * without such an answer, go in fragments. The kernel makes these if its
+ * is told the MTU, unless that is less than IPv6 accepts. Multicasts, and
+ * frames without such an answer, go in fragments. The kernel makes these if its
  * fragments are known to arrive; otherwise we fragment IPv6 ourselves.
  */
 static void

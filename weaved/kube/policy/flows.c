@@ -169,7 +169,7 @@ flows_changing_labels(const char *json)
 	return found;
 }
 
-/* Returns the length of a Job's name without the time that a CronJob appends. */
+/* Returns the length of a Job's name without the time that CronJobs append. */
 static int
 job_stem(const char *job)
 {

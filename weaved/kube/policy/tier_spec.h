@@ -3,8 +3,9 @@
  *
  * What is unknown must never open anything: the labels of a pod or namespace,
  * or a part of the policy. So Accept and Pass apply only if they certainly
- * match. Deny applies if it may match. Each Pass is followed by such a Deny, for
- * what the Pass may have meant. So a rule becomes zero, one or two TERM_RULEs.
+ * match. Deny applies if it may match. Each Pass is followed by such a Deny,
+ * for what the Pass may have meant. So a rule becomes zero, one or two
+ * TERM_RULEs.
  */
 #ifndef KUBE_POLICY_TIER_SPEC_H
 #define KUBE_POLICY_TIER_SPEC_H
