@@ -54,7 +54,7 @@ prose_head() {
 prose_body() {
 	prepare
 	# Fenced text is an example of output.
-	prose before | sed '/^```/,/^```/d' >text
+	prose before | sed '/^`\{3\}/,//d' >text
 	atf_check -s exit:1 grep -E \
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
