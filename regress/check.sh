@@ -2,7 +2,8 @@
 # Runs the test programs below BUILD/regress, reports those that failed or were
 # skipped, and ends with the line "N passed, N failed[, N skipped]".
 #
-# Five tests run at a time on each processor, because most of them wait a lot.
+# Five tests run at a time on each processor, because most of them wait a lot;
+# of the slow ones, which compute more, three.
 # If only a few fail, they run again one at a time, because a busy machine can
 # break deadlines. The second result counts, and the last lines name the tests
 # that passed only then.
@@ -95,7 +96,8 @@ if [ -n "${PART:-}" ]; then
 	# shellcheck disable=SC2086 # a list of names
 	set -- $names
 fi
-run $((5 * $(nproc))) "$@"
+[ "${PART:-}" = slow ] && each=3 || each=5
+run $((each * $(nproc))) "$@"
 [ -e "$results" ] || exit 1
 
 tell_failed
