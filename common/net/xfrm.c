@@ -50,6 +50,7 @@ static int install_policy(
 static int remove_policy(const struct xfrm_selector *, uint8_t);
 static int install_guard(uint8_t);
 static int install_key(const struct xfrm_sa *);
+static bool copy_head(const struct nlmsghdr *, void *, size_t);
 static void remove_if_ours(struct nlmsghdr *);
 static void remove_ours(uint16_t);
 
@@ -336,24 +337,34 @@ xfrm_test(struct reason *why)
 	return false;
 }
 
+/* Netlink aligns messages to 4 bytes, but the structures of XFRM need 8. */
+static bool
+copy_head(const struct nlmsghdr *hdr, void *head, size_t size)
+{
+	if (!nlmsg_valid_hdr(hdr, (int)size))
+		return false;
+	memcpy(head, nlmsg_data(hdr), size);
+	return true;
+}
+
 /* Removes a listed policy or key if this daemon installed it for a peer. */
 static void
 remove_if_ours(struct nlmsghdr *hdr)
 {
-	const struct xfrm_userpolicy_info *policy = nlmsg_data(hdr);
-	const struct xfrm_usersa_info *sa = nlmsg_data(hdr);
+	struct xfrm_userpolicy_info policy;
+	struct xfrm_usersa_info sa;
 
 	if (hdr->nlmsg_type == XFRM_MSG_NEWPOLICY &&
-	    nlmsg_valid_hdr(hdr, sizeof(*policy)) &&
-	    policy->priority == PRIORITY_PEER &&
-	    policy->sel.dport == htons(xfrm.port))
-		remove_policy(&policy->sel, policy->dir);
+	    copy_head(hdr, &policy, sizeof(policy)) &&
+	    policy.priority == PRIORITY_PEER &&
+	    policy.sel.dport == htons(xfrm.port))
+		remove_policy(&policy.sel, policy.dir);
 	if (hdr->nlmsg_type == XFRM_MSG_NEWSA &&
-	    nlmsg_valid_hdr(hdr, sizeof(*sa)) && sa->id.proto == IPPROTO_ESP &&
-	    sa->reqid >> 16 == xfrm.port) {
-		const struct xfrm_usersa_id id = {.daddr = sa->id.daddr,
-		    .spi = sa->id.spi,
-		    .family = sa->family,
+	    copy_head(hdr, &sa, sizeof(sa)) && sa.id.proto == IPPROTO_ESP &&
+	    sa.reqid >> 16 == xfrm.port) {
+		const struct xfrm_usersa_id id = {.daddr = sa.id.daddr,
+		    .spi = sa.id.spi,
+		    .family = sa.family,
 		    .proto = IPPROTO_ESP};
 
 		ask(netlink_message(XFRM_MSG_DELSA, 0, &id, sizeof(id)));
