@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -279,6 +280,40 @@ ATF_TC_BODY(core_without_secrets, tc)
 	member_leave(&member);
 }
 
+/* Returns true if the process has handled all signals and sleeps again. */
+static bool
+is_idle(pid_t pid)
+{
+	char pending[32], state[32];
+
+	return process_status(pid, "ShdPnd", pending, sizeof(pending)) &&
+	    strspn(pending, "0") == strlen(pending) &&
+	    process_status(pid, "State", state, sizeof(state)) &&
+	    state[0] == 'S';
+}
+
+/*
+ * For a signal, the kernel saves the registers on the stack. After an exchange
+ * they often still hold the keys that went to the engine.
+ */
+ATF_TC_WITHOUT_HEAD(after_signal);
+ATF_TC_BODY(after_signal, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *host = daemon_start(net);
+	struct member member;
+
+	for (int i = 0; i < 4; i++) {
+		member_join(&member, &net->hosts[1], host, PASSWORD);
+		ATF_REQUIRE(kill(host->pid, SIGCHLD) == 0);
+		NET_WAIT(20, is_idle(host->pid));
+		ATF_CHECK_EQ(
+		    0, process_memory_has(host->pid, member.chain, 16));
+		member_leave(&member);
+		NET_WAIT(20, !host_connected(host, &net->hosts[1]));
+	}
+}
+
 /*
  * A daemon takes over the stretched key from the daemon before it. A core dump
  * must not contain that key.
@@ -310,5 +345,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, parent_is_out_of_reach);
 	ATF_TP_ADD_TC(tp, no_core);
 	ATF_TP_ADD_TC(tp, core_without_secrets);
+	ATF_TP_ADD_TC(tp, after_signal);
 	return atf_no_error();
 }
