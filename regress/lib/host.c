@@ -24,6 +24,7 @@
 
 #define ARGS_MAX (2 * NET_OPTIONS_MAX + NET_HOSTS_MAX + 8)
 #define OUTPUT_MAX (1 << 20)
+#define CRASH_LINES 200 /* how much of a log is shown from a crash on */
 
 static void host_environment(struct host *);
 static void host_write_password(struct host *);
@@ -31,6 +32,8 @@ static size_t host_arguments(struct host *, const char **);
 static bool host_set_machine(const char *);
 static void host_exec(struct host *, const char **) __attribute__((noreturn));
 static bool host_answers(struct host *);
+static bool is_crash(int);
+static bool tells_of_crash(const char *);
 static size_t host_read_log(struct host *, char *, size_t);
 static size_t count_rows(json_t *, const char *, const struct host *);
 static bool connected_to_all(struct host *);
@@ -276,7 +279,54 @@ host_ended(struct host *host)
 	if (host->pid == 0 || waitpid(host->pid, &status, WNOHANG) != host->pid)
 		return host->pid == 0 ? 0 : -1;
 	host->pid = 0;
+	if (WIFSIGNALED(status) && is_crash(WTERMSIG(status)))
+		host->crashed = true;
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128;
+}
+
+static bool
+is_crash(int signal)
+{
+	return signal == SIGABRT || signal == SIGBUS || signal == SIGFPE ||
+	    signal == SIGILL || signal == SIGSEGV || signal == SIGSYS ||
+	    signal == SIGTRAP;
+}
+
+static bool
+tells_of_crash(const char *line)
+{
+	const char *killed = strstr(line, "process was killed by signal ");
+	int signal;
+
+	if (killed != NULL && sscanf(killed, "%*[a-z ]%d", &signal) == 1)
+		return is_crash(signal);
+	return strstr(line, "bug in weaved") != NULL ||
+	    strstr(line, "Sanitizer") != NULL ||
+	    strstr(line, ": runtime error: ") != NULL;
+}
+
+bool
+host_crashed(struct host *host)
+{
+	char *line = NULL;
+	size_t size, shown = 0;
+	FILE *f;
+
+	host_ended(host);
+	if (host->crashed)
+		fprintf(stderr, "--- host%d crashed\n", host->number);
+	if (host->kind == HOST_WEAVER || (f = fopen(host->log, "re")) == NULL)
+		return host->crashed;
+	while (shown < CRASH_LINES && getline(&line, &size, f) != -1) {
+		if (shown == 0 && !tells_of_crash(line))
+			continue;
+		if (shown++ == 0)
+			fprintf(stderr, "--- crash on host%d\n", host->number);
+		fputs(line, stderr);
+	}
+	free(line);
+	fclose(f);
+	return host->crashed || shown > 0;
 }
 
 static size_t

@@ -85,19 +85,9 @@ lanes_start(struct pair *pair)
 void
 lanes_finish(struct net *net, struct load *load)
 {
-	for (struct host *host = net->hosts; host < net->hosts + net->nhosts;
-	     host++) {
-		if (host->kind != HOST_WEAVED || host->pid == 0)
-			continue;
-		host_stop(host);
-		ATF_CHECK_MSG(net_try(host->ns,
-				  "! sed -n '/ThreadSanitizer/,/^SUMMARY/p; "
-				  "/process exited with status [^1]/p; "
-				  "/process was killed by signal [^9]/p' %s | "
-				  "head -200 | grep . >&2",
-				  host->log) == 0,
-		    "host%d: a data race or a crash", host->number);
-	}
+	for (size_t i = 0; i < net->nhosts; i++)
+		if (net->hosts[i].kind == HOST_WEAVED && net->hosts[i].pid != 0)
+			host_stop(&net->hosts[i]);
 	load_stop(load);
 	net_check(net);
 }

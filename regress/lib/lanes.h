@@ -59,9 +59,8 @@ void lanes_require_pair(struct pair *pair, struct load *load);
 /* Starts the pair and a load between its pods; then lanes_require_pair(). */
 struct load *lanes_start(struct pair *pair);
 /*
- * Stops the daemons under load. Fails if ThreadSanitizer has reported anything,
- * or if a process has ended other than by SIGKILL. Includes load_stop() and
- * net_check().
+ * Stops the daemons under load, so that ThreadSanitizer sees that too. Includes
+ * load_stop() and net_check().
  */
 void lanes_finish(struct net *net, struct load *load);
 

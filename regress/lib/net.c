@@ -117,16 +117,22 @@ net_new(enum net_cipher cipher)
 	return net;
 }
 
-/* Removes the test's hosts and files. Runs whenever the test exits. */
+/*
+ * Removes the test's hosts and files. Runs whenever the test exits. A crash
+ * fails the test here, because the parent replaces a child too quickly for most
+ * tests to notice.
+ */
 static void
 net_clean(int status, void *arg)
 {
 	struct net *net = arg;
+	bool crashed = false;
 	size_t i;
 
 	if (getpid() != net_owner)
 		return;
 	for (i = 0; i < net->nhosts; i++) {
+		crashed |= host_crashed(&net->hosts[i]);
 		if (net->hosts[i].pid != 0) {
 			kill(net->hosts[i].pid, SIGKILL);
 			waitpid(net->hosts[i].pid, NULL, 0);
@@ -139,6 +145,10 @@ net_clean(int status, void *arg)
 	watch_stop(net->watch);
 	umount2(net->directory, MNT_DETACH);
 	nftw(net->directory, net_remove, 16, FTW_DEPTH | FTW_PHYS);
+	if (crashed) {
+		fflush(NULL);
+		_exit(NET_CRASHED);
+	}
 }
 
 static void

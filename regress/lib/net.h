@@ -31,6 +31,7 @@
 
 #include "regress/lib/causes.h"
 
+#define NET_CRASHED 70 /* exit status of a test in which a daemon has crashed */
 #define NET_HOSTS_MAX 200
 #define NET_PODS_MAX 16
 #define NET_OPTIONS_MAX 24
@@ -72,6 +73,7 @@ struct host {
 	 */
 	const char *machine;
 	pid_t pid; /* 0 if not running */
+	bool crashed; /* a fault has ended the parent */
 	long log_start; /* offset in the log where the current run begins */
 };
 
@@ -216,6 +218,11 @@ void host_kill(struct host *host, int signal);
  * Returns the exit status if the daemon has ended by itself, -1 while it runs.
  */
 int host_ended(struct host *host);
+/*
+ * Returns true if a process of any run of the daemon has crashed, or if a
+ * sanitizer has reported anything. Prints that part of the log.
+ */
+bool host_crashed(struct host *host);
 bool host_log_has(struct host *host, const char *text);
 
 /*

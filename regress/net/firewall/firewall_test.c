@@ -148,7 +148,6 @@ beside(const char *name, int cures)
 	NET_WAIT(20, !pod_sends_udp(x, y, 100));
 	ATF_CHECK(pod_sends_udp(y, x, 100));
 	net_run(host->ns, "iptables-nft -S >/dev/null");
-	ATF_CHECK(!host_log_has(host, "killed by signal"));
 }
 
 #define BESIDE(name, cures)             \

@@ -4,12 +4,14 @@
  * SIGTERM.
  */
 #include <sys/socket.h>
+#include <sys/wait.h>
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -217,6 +219,42 @@ ATF_TC_BODY(tap_deleted_and_reload, tc)
 	delete_tap(true);
 }
 
+/*
+ * Returns the exit status of a test that sends the signal to the engine or the
+ * parent, and then ends without complaint.
+ */
+static int
+crash_verdict(bool of_engine, int signal)
+{
+	struct host *host;
+	int status;
+	pid_t pid;
+
+	if ((pid = net_fork()) == 0) {
+		host = net_host(net_new(NET_PLAIN));
+		host_start(host);
+		if (of_engine) {
+			ATF_REQUIRE((pid = host_process(host, "engine")) > 0);
+			kill(pid, signal);
+			NET_WAIT(20, host_log_has(host, "killed by signal"));
+		} else
+			host_kill(host, signal);
+		exit(0);
+	}
+	ATF_REQUIRE(waitpid(pid, &status, 0) == pid && WIFEXITED(status));
+	return WEXITSTATUS(status);
+}
+
+/* Every test of a network fails if a process of a daemon has crashed. */
+ATF_TC_WITHOUT_HEAD(fails_the_test);
+ATF_TC_BODY(fails_the_test, tc)
+{
+	ATF_CHECK_EQ(0, crash_verdict(true, SIGKILL));
+	ATF_CHECK_EQ(0, crash_verdict(false, SIGKILL));
+	ATF_CHECK_EQ(NET_CRASHED, crash_verdict(true, SIGSEGV));
+	ATF_CHECK_EQ(NET_CRASHED, crash_verdict(false, SIGSYS));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, engine);
@@ -225,5 +263,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, terminated);
 	ATF_TP_ADD_TC(tp, tap_deleted);
 	ATF_TP_ADD_TC(tp, tap_deleted_and_reload);
+	ATF_TP_ADD_TC(tp, fails_the_test);
 	return atf_no_error();
 }
