@@ -16,6 +16,7 @@
 
 static struct meshes net;
 static json_t *file;
+static uint8_t *own_secret;
 
 static void
 setup(size_t index, const char *password, const char *secret)
@@ -23,9 +24,9 @@ setup(size_t index, const char *password, const char *secret)
 	file = vectors_load("handshake.json");
 	meshes_init(&net);
 	net.nodes[index].password = password;
-	if (secret != NULL)
-		net.nodes[index].secret =
-		    vectors_bytes(vectors_get(file, "keys"), secret, NULL);
+	net.nodes[index].secret = own_secret = secret == NULL
+	    ? NULL
+	    : vectors_bytes(vectors_get(file, "keys"), secret, NULL);
 	node_start(&net, index);
 }
 
@@ -35,6 +36,7 @@ teardown(int fd)
 	if (fd != -1)
 		close(fd);
 	meshes_free(&net);
+	free(own_secret);
 	json_decref(file);
 }
 
@@ -141,14 +143,13 @@ ATF_TC_BODY(transcripts_refused, tc)
 ATF_TC_WITHOUT_HEAD(reaction_to_raw_bytes);
 ATF_TC_BODY(reaction_to_raw_bytes, tc)
 {
-	json_t *all, *one;
+	json_t *vectors = vectors_load("handshake.json"), *all, *one;
 	uint8_t *bytes;
 	size_t i, len;
 	bool password;
 	int fd;
 
-	all = vectors_get(vectors_load("handshake.json"),
-	    "inbound_side_reaction_to_raw_bytes");
+	all = vectors_get(vectors, "inbound_side_reaction_to_raw_bytes");
 	json_array_foreach(all, i, one) {
 		password = json_is_true(vectors_get(one, "local_has_password"));
 		setup(1, password ? "s3cr3t" : NULL, NULL);
@@ -163,6 +164,7 @@ ATF_TC_BODY(reaction_to_raw_bytes, tc)
 		    up(1), "%s", vectors_text(one, "label"));
 		teardown(fd);
 	}
+	json_decref(vectors);
 }
 
 /* The handshake works if each byte arrives separately. */

@@ -126,8 +126,7 @@ ATF_TC_BODY(busy, tc)
 ATF_TC_WITHOUT_HEAD(small);
 ATF_TC_BODY(small, tc)
 {
-	begin(2, 0, 0);
-	sim_free(&sim);
+	log_set_level(LOGLEVEL_ERROR);
 	sim_init(&sim, 3, 1);
 	sim_target(&sim, 1, 0);
 	sim_target(&sim, 2, 0);

@@ -90,7 +90,7 @@ ATF_TC_WITHOUT_HEAD(kept);
 ATF_TC_BODY(kept, tc)
 {
 	const struct former_entry none[FORMER_MAX] = {{NULL, 0}};
-	struct former *former = setup();
+	struct former *former = setup(), *other;
 	char bytes[8192];
 	struct stat st;
 	ssize_t len;
@@ -111,9 +111,11 @@ ATF_TC_BODY(kept, tc)
 	 * if somebody renames the file to the name that is used for the
 	 * passwords of the option password-hardened.
 	 */
-	ATF_CHECK(!finds(former_new(SOCKET, another, false)));
+	ATF_CHECK(!finds(other = former_new(SOCKET, another, false)));
+	former_free(other);
 	ATF_REQUIRE(rename(FILE_PATH, "run/weaved.sock.hardened") == 0);
-	ATF_CHECK(!finds(former_new(SOCKET, another, true)));
+	ATF_CHECK(!finds(other = former_new(SOCKET, another, true)));
+	former_free(other);
 	save(former);
 	/* A file that others can read, or a damaged one, is not used. */
 	ATF_REQUIRE(chmod(FILE_PATH, 0644) == 0);
@@ -129,6 +131,7 @@ ATF_TC_BODY(kept, tc)
 	ATF_CHECK(!finds(former));
 	former_save(former, none);
 	ATF_CHECK(stat(FILE_PATH, &st) == -1);
+	former_free(former);
 }
 
 /*

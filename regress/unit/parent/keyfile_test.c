@@ -42,7 +42,7 @@ static void write_file(const uint8_t *, size_t);
 static struct keyfile *
 setup(void)
 {
-	struct keyfile *file;
+	static struct keyfile *file;
 
 	ATF_REQUIRE(sodium_init() != -1);
 	ATF_REQUIRE(mkdir("run", 0755) == 0);
@@ -164,6 +164,7 @@ ATF_TC_BODY(anything_else, tc)
 	other = keyfile_new(SOCKET, another);
 	ATF_CHECK(!finds(other, PASSWORD, "mesh"));
 	ATF_CHECK(finds(file, PASSWORD, "mesh"));
+	keyfile_free(other);
 }
 
 /* While the password is rotated, the file holds the keys of both passwords. */

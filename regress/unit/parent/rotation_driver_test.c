@@ -86,6 +86,7 @@ keep_old(const struct conf *conf, const char *old, uint64_t left)
 	strlcpy(entries[0].password->bytes, old, PASSWORD_MAX);
 	entries[0].ends = former_now() + left;
 	former_save(former, entries);
+	former_free(former);
 }
 
 /*

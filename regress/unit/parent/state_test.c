@@ -12,14 +12,16 @@
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state.h"
 
+static struct state *opened; /* stays open until the process ends */
+
 static struct state *
 open_state(void)
 {
 	char error[CONF_ERROR_MAX];
-	struct state *state = state_open("a/b", error);
 
-	ATF_REQUIRE_MSG(state != NULL, "%s", error);
-	return state;
+	opened = state_open("a/b", error);
+	ATF_REQUIRE_MSG(opened != NULL, "%s", error);
+	return opened;
 }
 
 static void
@@ -126,6 +128,9 @@ ATF_TC_BODY(damaged_targets_are_skipped, tc)
 	ATF_REQUIRE_EQ(state_load_targets(state, &targets), 2);
 	ATF_CHECK_STREQ(targets[0], "10.0.0.1");
 	ATF_CHECK_STREQ(targets[1], "10.0.0.2");
+	free(targets[0]);
+	free(targets[1]);
+	free(targets);
 }
 
 ATF_TC_WITHOUT_HEAD(members_are_kept);
@@ -177,7 +182,7 @@ ATF_TC_BODY(others_may_not_write, tc)
 	    "state-directory open: must belong to root and be writable by "
 	    "nobody else");
 	ATF_REQUIRE(chmod("open", 0755) == 0);
-	ATF_CHECK(state_open("open", error) != NULL);
+	ATF_CHECK((opened = state_open("open", error)) != NULL);
 }
 
 /*
