@@ -319,3 +319,13 @@ process_rss(pid_t pid)
 	    ? strtoull(buf, NULL, 10)
 	    : 0;
 }
+
+bool
+process_fits(uint64_t memory, uint64_t limit)
+{
+#ifdef WEAVED_SANITIZE
+	return true;
+#else
+	return memory < limit;
+#endif
+}

@@ -52,5 +52,10 @@ size_t process_core_has(pid_t pid, const void *bytes, size_t len);
  */
 bool process_dumpable(pid_t pid);
 uint64_t process_rss(pid_t pid); /* resident memory, KiB */
+/*
+ * Returns true if this much memory is below the limit. With sanitizers it
+ * always does, because they keep freed memory and add their own.
+ */
+bool process_fits(uint64_t memory, uint64_t limit);
 
 #endif

@@ -173,7 +173,7 @@ ATF_TC_BODY(server_misbehaves, tc)
 		ATF_CHECK_EQ(1, count_targets(host));
 	}
 	ATF_CHECK_EQ(pid, host_process(host, "kube"));
-	ATF_CHECK(process_rss(pid) < 200 * 1024);
+	ATF_CHECK(process_fits(process_rss(pid), 200 * 1024));
 }
 
 /* The kube process ends a request if the answer takes too long. */

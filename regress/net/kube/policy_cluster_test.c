@@ -467,7 +467,7 @@ ATF_TC_BODY(large_cluster, tc)
 	    memory(host, "kube", "VmRSS"), memory(host, "kube", "VmHWM"),
 	    memory(host, "netcfg", "VmRSS"), memory(host, "netcfg", "VmHWM"));
 	ATF_CHECK(times[CHANGES / 2] < 1000);
-	ATF_CHECK(memory(host, "kube", "VmRSS") < 80 * 1024);
+	ATF_CHECK(process_fits(memory(host, "kube", "VmRSS"), 80 * 1024));
 }
 
 /* One pod sends packets to another, without a break, until "over" is set. */

@@ -188,7 +188,7 @@ measure(unsigned policies)
 	       "netcfg_kib %d\tpacket_ns %.0f\n",
 	    policies, first, changes[n / 2], changes[n - 1], atoi(peak),
 	    packet_ns(ROUNDS));
-	ATF_CHECK(atoi(peak) < NETCFG_MAX);
+	ATF_CHECK(process_fits((uint64_t)atoi(peak), NETCFG_MAX));
 	large_cluster_free();
 	node_cease(node);
 }

@@ -198,12 +198,12 @@ large_check(bool full)
 	net_pod(first, 1376);
 	net_pod(&net->hosts[hosts - 1], 1376);
 	NET_WAIT(60, net_pings_all(net));
-	ATF_CHECK(large_resident(first) < max);
+	ATF_CHECK(process_fits(large_resident(first), max));
 	if (getenv("SOAK_HOSTS") != NULL) {
 		large_idle(first, hosts - 1);
 		large_engines(net);
 	}
-	ATF_CHECK(large_resident(first) < max);
+	ATF_CHECK(process_fits(large_resident(first), max));
 	net_check(net);
 }
 

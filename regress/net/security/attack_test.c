@@ -306,8 +306,8 @@ stall_at(enum step step, const char *protocol)
 	    (unsigned long long)rss, (unsigned long long)attack.told->opened,
 	    (unsigned long long)attack.told->closed,
 	    (unsigned long long)attack.told->most);
-	ATF_CHECK_MSG(
-	    rss < RSS_MAX, "memory grew by %llu KiB", (unsigned long long)rss);
+	ATF_CHECK_MSG(process_fits(rss, RSS_MAX), "memory grew by %llu KiB",
+	    (unsigned long long)rss);
 	ATF_CHECK_EQ(0, attack.told->sealed);
 	if (getenv("SOAK_SECONDS") != NULL)
 		ATF_CHECK_MSG(most < 1000, "back after %llu ms",

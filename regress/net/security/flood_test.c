@@ -288,7 +288,7 @@ ATF_TC_BODY(garbage, tc)
 	ATF_CHECK(ours > 0);
 	ATF_CHECK(host_counter(flood.pair.a, "overlay.drop.bad_packet") > 1000);
 	ATF_CHECK_EQ(engine, host_process(flood.pair.a, "engine"));
-	ATF_CHECK(process_rss(engine) < rss + RSS_MAX);
+	ATF_CHECK(process_fits(process_rss(engine), rss + RSS_MAX));
 	ATF_CHECK(log_lines(flood.pair.a) <=
 	    lines + LINES_PER_S * (1 + (net_now() - begun) / 1000));
 	pair_require(&flood.pair);

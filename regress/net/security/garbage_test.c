@@ -69,7 +69,8 @@ garbage_end(struct pair *pair, const struct before *before)
 	NET_WAIT(90,
 	    process_descriptors(before->engine, NULL) <=
 		before->descriptors + 2);
-	ATF_CHECK_MSG(process_rss(before->engine) < before->rss + 32768,
+	ATF_CHECK_MSG(
+	    process_fits(process_rss(before->engine), before->rss + 32768),
 	    "memory grew from %llu to %llu KiB",
 	    (unsigned long long)before->rss,
 	    (unsigned long long)process_rss(before->engine));

@@ -151,10 +151,9 @@ soak_compare(struct host *host, const struct size *before)
 	for (i = 0; i < 4; i++) {
 		ATF_CHECK_EQ_MSG(before[i].pid, after[i].pid,
 		    "%s was restarted", processes[i]);
-#ifndef WEAVED_SANITIZE /* the sanitizer keeps freed memory */
-		ATF_CHECK_MSG(after[i].rss <= before[i].rss + RSS_NOISE,
+		ATF_CHECK_MSG(
+		    process_fits(after[i].rss, before[i].rss + RSS_NOISE),
 		    "memory of %s has grown", processes[i]);
-#endif
 		ATF_CHECK_MSG(after[i].descriptors <= before[i].descriptors,
 		    "descriptors of %s have grown", processes[i]);
 	}

@@ -364,9 +364,7 @@ ATF_TC_BODY(greedy, tc)
 	/* Continue until the daemon has closed all connections. */
 	for (uint64_t end = net_now() + 1000 * SLOW_S; open > 0; net_pause()) {
 		ATF_REQUIRE(net_now() < end);
-#ifndef WEAVED_SANITIZE /* the sanitizer keeps freed memory */
-		ATF_REQUIRE(process_rss(http) < GREEDY_RSS);
-#endif
+		ATF_REQUIRE(process_fits(process_rss(http), GREEDY_RSS));
 		open = 0;
 		for (int i = 0; i < SLOW; i++)
 			open += send(fds[i], text, len,
@@ -525,7 +523,8 @@ ATF_TC_BODY(flooded, tc)
 		ATF_CHECK(pod_pings(pair.x, pair.y, 56));
 		ATF_CHECK_EQ(0, host_ctl(pair.b, out, sizeof(out), "status"));
 		for (size_t i = 0; i < 3; i++)
-			ATF_CHECK(process_rss(pids[i]) < FLOOD_RSS);
+			ATF_CHECK(
+			    process_fits(process_rss(pids[i]), FLOOD_RSS));
 	}
 	printf("longest scrape: %u ms, %u KiB\n", (unsigned)longest,
 	    (unsigned)process_rss(pids[0]));
