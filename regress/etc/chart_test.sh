@@ -268,7 +268,7 @@ setting_names_body() {
 atf_test_case released
 released_body() {
 	find_helm
-	old=${WEAVED_BUILDDIR%/sanitize}/6bd124bc/etc/helm/weaved
+	old=$WEAVED_BUILDDIR/6bd124bc/etc/helm/weaved
 	[ -d "$old" ] || atf_skip "the release is missing"
 	cat >changed.yaml <<-END
 	imagePullPolicy: Never
