@@ -19,15 +19,6 @@ cd "$(dirname "$0")/.." || exit 2
 WEAVED_SRCDIR=$PWD
 WEAVED_BUILDDIR=$(realpath "$1") || exit 2
 export WEAVED_SRCDIR WEAVED_BUILDDIR
-# An ATF program leaks memory when it lists its test cases. Suppress that report
-# if all programs are sanitized. This hides all leaks, so do not suppress it for
-# the corpora of other builds, which do not look for leaks when listing.
-case $WEAVED_BUILDDIR in
-*/sanitize*)
-	supp=$WEAVED_SRCDIR/regress/lsan.supp
-	export LSAN_OPTIONS="print_suppressions=0:suppressions=$supp"
-	;;
-esac
 # "make SANITIZE=... check" exports this. For a test that runs
 # "make install", it would name a directory below WEAVED_BUILDDIR.
 unset SANITIZE

@@ -153,6 +153,11 @@ $(addprefix $(OUT)/,$(RELEASES)):
 	    BUILD=build all; fi
 	@mv $@.new $@
 
+ifneq ($(findstring address,$(SANITIZE)),)
+$(OUT)/weaved: $(OUT)/obj/regress/asan/report.o
+$(TESTS_C): $(OUT)/obj/regress/asan/leaks.o
+endif
+
 # A weaved for the tests of the lanes, with ThreadSanitizer in the code that
 # several threads can reach. The ciphers' inner loops would be too slow with it.
 # The runtime is GCC's, because Debian installs it with the compiler.

@@ -149,8 +149,6 @@ takeover_child(const char *name, struct imsgbuf **pipe)
 		if (dup2(fcntl(pair[1], F_DUPFD, 10), PROC_PIPE_FD) == -1 ||
 		    close_range(PROC_PIPE_FD + 1, ~0U, 0) == -1)
 			_exit(126);
-		/* The search for leaks cannot run in a confined process. */
-		setenv("ASAN_OPTIONS", "detect_leaks=0", 1);
 		execl(
 		    net_program("weaved"), "weaved", "-P", name, (char *)NULL);
 		_exit(127);
