@@ -13,13 +13,13 @@
 #include <signal.h>
 #include <sodium.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/member.h"
 #include "regress/lib/process.h"
 #include "weaved/engine/cipher/aegis.h"
-#include "weaved/weaved.h"
 
 #define PASSWORD "a password that is looked for, 8c1d"
 
@@ -178,9 +178,12 @@ ATF_TC_BODY(parent_is_out_of_reach, tc)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
+	char uid[64];
 	int status;
 	pid_t pid;
 
+	ATF_REQUIRE(process_status(
+	    host_process(host, "engine"), "Uid", uid, sizeof(uid)));
 	/*
 	 * Check that the search works: root must find the password in the
 	 * parent's memory.
@@ -189,7 +192,7 @@ ATF_TC_BODY(parent_is_out_of_reach, tc)
 	    process_memory_has(host->pid, PASSWORD, strlen(PASSWORD)) > 0);
 	ATF_REQUIRE((pid = fork()) != -1);
 	if (pid == 0)
-		_exit(try_parent(host->pid, WEAVED_UID_FALLBACK));
+		_exit(try_parent(host->pid, (uint32_t)atoi(uid)));
 	ATF_REQUIRE(waitpid(pid, &status, 0) == pid);
 	ATF_CHECK_MSG(WIFEXITED(status) && WEXITSTATUS(status) == 0,
 	    "status %#x", (unsigned)status);
