@@ -112,6 +112,7 @@ stop_host() {
 # After a failure kyua has killed systemd-nspawn, and the host lives on without
 # a parent. So this finds the processes by their network namespaces.
 end_namespaces() {
+	[ -s namespaces ] || return 0
 	xargs -n 1 ip netns pids <namespaces | xargs -r kill -KILL
 	xargs -n 1 ip netns delete <namespaces
 } 2>/dev/null
