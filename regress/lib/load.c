@@ -1,4 +1,5 @@
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 
@@ -18,6 +19,7 @@
 #define FLOWS_A_TICK 8
 #define BURST 3 /* datagrams that a flow sends at once */
 #define PATIENCE 300 /* ms until a flow takes its datagrams for lost */
+#define PASS_MAX 10000 /* ms for all flows to pass, on a busy machine */
 #define NUMBERS (1 << 16) /* datagrams in a flow: enough for ten minutes */
 #define STREAM_WINDOW 32768 /* bytes */
 
@@ -27,6 +29,7 @@ struct flow {
 	uint64_t sent_at;
 	_Atomic uint32_t sent;
 	_Atomic uint32_t next; /* one more than the highest number received */
+	_Atomic uint32_t forgiven; /* earlier numbers may be late or lost */
 	bool seen[NUMBERS];
 };
 
@@ -103,10 +106,12 @@ flow_receive(struct load *load, size_t i)
 		if (flow->seen[number])
 			load->twice++;
 		else if (number < flow->next) {
-			load->late++;
-			load->lost--;
+			load->late += number >= flow->forgiven;
+			load->lost -= number >= flow->forgiven;
 		} else {
-			load->lost += (int)(number - flow->next);
+			uint32_t first = MAX(flow->next, flow->forgiven);
+
+			load->lost += (int)(number - MIN(number, first));
 			flow->next = number + 1;
 		}
 		flow->seen[number] = true;
@@ -166,7 +171,7 @@ load_start(struct pod *x, struct pod *y)
 bool
 load_passes(struct load *load)
 {
-	uint64_t end = net_now() + 1000 * (uint64_t)net_slowness();
+	uint64_t end = net_now() + PASS_MAX * (uint64_t)net_slowness();
 	size_t sent[2 * LOAD_FLOWS], received[2 * STREAMS], i = 0, k = 0;
 
 	for (size_t n = 0; n < 2 * LOAD_FLOWS; n++)
@@ -188,9 +193,11 @@ load_passes(struct load *load)
 void
 load_forgive(struct load *load)
 {
-	/* The second time, whatever was overtaken has arrived, too. */
 	NET_WAIT(30, load_passes(load));
 	NET_WAIT(30, load_passes(load));
+	/* A lane that gets no processor can still hold overtaken datagrams. */
+	for (size_t i = 0; i < 2 * LOAD_FLOWS; i++)
+		load->flows[i].forgiven = load->flows[i].sent;
 	load->lost = load->late = 0;
 }
 

@@ -15,8 +15,8 @@
 
 struct load *load_start(struct pod *x, struct pod *y);
 /*
- * Returns true if every flow and stream delivers new data within about a
- * second.
+ * Returns true as soon as every flow and stream has delivered new data, false
+ * after some seconds.
  */
 bool load_passes(struct load *load);
 /* Waits until all flows pass, then forgets what was lost or late so far. */

@@ -1,9 +1,15 @@
 /* Every kind of path and of frame, through hosts with four lanes. */
+#include <sys/pidfd.h>
+#include <sys/socket.h>
+
+#include <netinet/in.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/lanes.h"
 
 #define OVERHEAD 86 /* bytes, see docs/protocol-weave.md 7.1 */
+#define DESCRIPTORS 256 /* more than the engine has */
 
 static bool
 says(struct host *host, const char *command, const char *text)
@@ -36,17 +42,46 @@ LANES_CASES(falling_mtu)
 	lanes_finish(pair.net, load);
 }
 
-/* Packets in the queue of a slow link count against their sockets. */
+/* Sets the send buffers of the engine's UDP sockets, bytes. */
+static void
+set_buffers(struct host *host, int size)
+{
+	int pidfd = pidfd_open(host_process(host, "engine"), 0), n = 0;
+
+	for (int fd = 0; fd < DESCRIPTORS; fd++) {
+		int s = pidfd_getfd(pidfd, fd, 0), protocol;
+		socklen_t len = sizeof(protocol);
+
+		if (s == -1)
+			continue;
+		n += getsockopt(s, SOL_SOCKET, SO_PROTOCOL, &protocol, &len) ==
+			0 &&
+		    protocol == IPPROTO_UDP &&
+		    setsockopt(s, SOL_SOCKET, SO_SNDBUFFORCE, &size,
+			sizeof(size)) == 0;
+		close(s);
+	}
+	close(pidfd);
+	ATF_REQUIRE(n >= 4);
+}
+
+/*
+ * Packets in the queue of a slow link count against their sockets. The buffers
+ * are made small, because a daemon with little processor time would need so
+ * long to fill them that it would first give up the path.
+ */
 LANES_CASES(full_socket)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
 
+	set_buffers(pair.a, 16384);
 	net_run(pair.a->ns,
 	    "tc qdisc add dev u0 root tbf rate 10mbit burst 16k limit 200m");
 	NET_WAIT(30,
 	    (load_burst(pair.x, pair.y->address, 1300, 50),
 		host_counter(pair.a, "overlay.drop.socket_full") > 0));
+	set_buffers(pair.a, 1 << 22);
 	net_run(pair.a->ns,
 	    "tc qdisc change dev u0 root tbf rate 10gbit burst 1m limit 200m");
 	NET_WAIT(30, load_passes(load));
