@@ -155,7 +155,7 @@ $(OUT)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	@echo "  BPF   $@"
 	$Qheaders=$$($(CC) -print-sysroot 2>/dev/null || :)/usr/include && \
 	clang -target bpf -std=gnu17 -O2 -g -Wall -Werror -I. \
-	    -fdebug-compilation-dir=. -ffile-prefix-map=$(CURDIR)=. \
+	    -fdebug-compilation-dir=. -ffile-prefix-map="$(CURDIR)"=. \
 	    -isystem $$headers -isystem $$headers/$$($(CC) -print-multiarch) \
 	    -c -o $(@:.h=.o) $<
 	$Qod -An -v -tx1 $(@:.h=.o) | sed 's/ \(..\)/0x\1,/g' >$@
