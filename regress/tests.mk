@@ -145,13 +145,14 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 # "make check" builds only the last one, so that it does not grow slower with
 # each release. regress/lib/releases.h has the same list.
 RELEASES = be8d0bc 173ffb0b 6bd124bc
-$(addprefix $(OUT)/,$(RELEASES)):
-	@mkdir -p $@.new
-	$Qif git cat-file -e $(@F)^{commit} 2>/dev/null; then \
-	    git archive $(@F) | tar -x -C $@.new && \
+$(addprefix $(OUT)/,$(RELEASES)): FORCE
+	@mkdir -p $@
+	$Qif [ -d $@/build ]; then :; \
+	elif git cat-file -e $(@F)^{commit}; then \
+	    mkdir -p $@.new && git archive $(@F) | tar -x -C $@.new && \
 	    $(MAKE) -s -C $@.new OPT=-O0 CFLAGS= WARN=-w SANITIZE= \
-	    BUILD=build all; fi
-	@mv $@.new $@
+	    BUILD=build all && mv -T $@.new $@; \
+	else echo "git cannot read $(@F); the tests beside it are skipped"; fi
 
 ifneq ($(findstring address,$(SANITIZE)),)
 $(OUT)/weaved: $(OUT)/obj/regress/asan/report.o
@@ -213,6 +214,8 @@ check: PART = quick
 check-slow: PART = slow
 check-slow: MORE = tests-slow
 check check-slow:
+	$(if $(word 2,$(CURDIR)),$(error the tests need a directory without \
+	    spaces in its path; move this one))
 	@etc/deps.sh $(DEPS_CHECK)
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"

@@ -17,6 +17,6 @@ release_build(const char *commit)
 	    commit);
 	ATF_REQUIRE(asprintf(&build, "%s/build", source) != -1);
 	if (access(build, X_OK) != 0)
-		atf_tc_skip("the history has no commit %s", commit);
+		atf_tc_skip("git cannot read the commit %s", commit);
 	return build;
 }
