@@ -259,7 +259,10 @@ has_reached(struct host *host, int step)
 	static bool committed;
 
 	committed |= has_file(host, "password.prev");
-	if (step == 0 && host_log_has(host, cause_words(CAUSE_PASSWORD_STOLEN)))
+	/* The parent logs the mark, then saves it, and only then answers. */
+	if (step == 0 &&
+	    host_log_has(host, cause_words(CAUSE_PASSWORD_STOLEN)) &&
+	    warns(host, CAUSE_PASSWORD_STOLEN))
 		return true;
 	if (step == 1 && has_file(host, "password.next"))
 		return true;
