@@ -66,7 +66,7 @@ child(void)
 {
 	static const struct spawn_conf conf;
 	static const struct spawn_ops ops = {.gone = gone};
-	struct spawn *spawn;
+	static struct spawn *spawn;
 
 	log_init(count, NULL);
 	ATF_REQUIRE((base = event_base_new()) != NULL);
