@@ -152,7 +152,10 @@ try_signal(void)
 	_exit(kill(sibling, 0) == 0 ? 0 : errno);
 }
 
-/* The children share a user, who may otherwise signal all of them. */
+/*
+ * Landlock must stop a child from reaching an abstract socket outside its
+ * sandbox, and from signalling another child, although both have the same uid.
+ */
 ATF_TC_WITHOUT_HEAD(landlock_outside);
 ATF_TC_BODY(landlock_outside, tc)
 {
