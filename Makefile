@@ -119,7 +119,7 @@ LIB_OBJ	:= $(LIB_SRC:%.c=$(OUT)/obj/%.o)
 
 MANUALS	:= $(wildcard *.5 man/*.8)
 
-all: $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net
+all: $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net $(OUT)/kubectl-weave
 
 # The plugin is linked statically because it is copied from its image to hosts
 # with any set of libraries.
@@ -132,6 +132,12 @@ endif
 $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net: $(OUT)/%: $(OUT)/obj/%/main.o $(LIB)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+
+$(OUT)/kubectl-weave: $(shell find etc/kubernetes/kubectl-weave)
+	@mkdir -p $(@D)
+	@echo "  JOIN  $@"
+	$Qetc/kubernetes/kubectl-weave/build.sh >$@.new
+	$Qchmod 755 $@.new && mv $@.new $@
 
 $(LIB): $(LIB_OBJ)
 $(OUT)/%.a:
@@ -215,7 +221,7 @@ install: all
 	    $(DESTDIR)$(CNIBINDIR)
 	install $(OUT)/weaved $(DESTDIR)$(SBINDIR)
 	install $(OUT)/weavectl $(DESTDIR)$(BINDIR)
-	install etc/kubernetes/kubectl-weave.sh $(DESTDIR)$(BINDIR)/kubectl-weave
+	install $(OUT)/kubectl-weave $(DESTDIR)$(BINDIR)
 	install $(OUT)/weave-net $(DESTDIR)$(CNIBINDIR)
 	ln -sf weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam
 	install -d $(DESTDIR)$(NETAVARKDIR)

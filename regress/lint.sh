@@ -72,6 +72,7 @@ regress/lint_includes.sh || failed=1
 check_comments
 check_links
 regress/lint_docs.sh || failed=1
+regress/lint_plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words
 {
@@ -81,7 +82,8 @@ regress/lint_docs.sh || failed=1
 	    failed=1
 	shellcheck .ci/run etc/*.init etc/debian/pre* etc/debian/post* \
 	    etc/completion/*.bash $(find etc regress -name '*.sh' \
-	    -not -name '*_test.sh') || failed=1
+	    -not -name '*_test.sh' -not -path '*/kubectl-weave/*') \
+	    etc/kubernetes/kubectl-weave/build.sh || failed=1
 	# Test programs have no #! line; ATF's shell runs them.
 	shellcheck --shell=sh --exclude=SC2034 \
 	    $(find regress -name '*_test.sh') /dev/null || failed=1

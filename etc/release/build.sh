@@ -50,7 +50,8 @@ mkdir "$out"
 git -c tar.umask=022 archive --prefix "weaved-$version/" -o "$out/weaved-$version.tar" HEAD
 gzip -9n "$out/weaved-$version.tar"
 cp "$@" "$build/weaved-image.tar" "$out/"
-install etc/kubernetes/kubectl-weave.sh "$out/kubectl-weave"
+etc/kubernetes/kubectl-weave/build.sh >"$out/kubectl-weave"
+chmod 755 "$out/kubectl-weave"
 make_chart
 make_manifest >"$out/weaved.yaml"
 for package; do

@@ -601,7 +601,7 @@ if [ $# = 0 ]; then
 	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart k3s cluster_cidr
 fi
 rm -rf "$work/failed"
-install -D etc/kubernetes/kubectl-weave.sh "$work/bin/kubectl-weave"
+etc/kubernetes/kubectl-weave/build.sh | install -D /dev/stdin "$work/bin/kubectl-weave"
 trap finish EXIT
 trap 'exit 1' INT TERM HUP
 for step; do

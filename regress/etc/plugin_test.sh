@@ -2,7 +2,7 @@
 # check-cluster" runs it on a real cluster.
 
 weave() {
-	sh "$WEAVED_SRCDIR/etc/kubernetes/kubectl-weave.sh" "$@"
+	sh "$WEAVED_BUILDDIR/kubectl-weave" "$@"
 }
 
 # weave_says STATUS PATTERN ARGUMENT...
@@ -80,9 +80,9 @@ faults_body() {
 	change c.status '.Guard.On = false | .Warnings = ["odd\u001b[2J"]'
 	change b.status '.Guard.On = false'
 	change c.connections '.[0].Attrs.encrypted = false | .[1] += {State: "failed",
-	    NickName: "", Address: "[fd00::2]:6783", Cause: "password mismatch, or so"}'
+	    NickName: "", Address: "[fd00::2]:6783", Cause: "the peer says no", CauseNumber: 25}'
 	weave_says 1 '^warning: b, c: the guard is off' status
-	atf_check -o match:'^warning: c: no connection to b: password mismatch, or so$' \
+	atf_check -o match:'^warning: c: no connection to b: the peer says no$' \
 	    -o match:'^warning: c: the connection to a is not encrypted$' \
 	    -o match:'^warning: c: odd \[2J$' cat out
 	atf_check -o inline:'b\nc\na\n' sed -n 's/^\([abc]\) .*/\1/p' out

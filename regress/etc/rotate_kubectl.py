@@ -11,6 +11,8 @@ A node has "password", which its pod was started with, "step" of its rotation an
   slow     the next pod still gets the former password
   keeps    weaved refuses to finish
   former   it has a connection with the old password at so many more looks
+
+The cluster's "failures" is how many requests for a node's pods get no answer.
 """
 import base64, fcntl, json, os, subprocess, sys
 
@@ -66,6 +68,8 @@ if 'get nodes' in line:
         'addresses': [{'address': name}],
         'conditions': [{'type': 'Ready', 'status': 'Unknown' if node.get('down') else 'True'}]}}
         for name, node in nodes.items()]}
+elif 'nodeName' in line and cluster.get('failures'):
+    cluster['failures'] -= 1
 elif 'get pods' in line:
     answer = {'items': [pod(name, node) for name, node in nodes.items()
                         if 'nodeName' not in line or 'nodeName=' + name in line]}

@@ -26,7 +26,7 @@ cluster() {
 # rotate STATUS PATTERN [ARGUMENT]
 rotate() {
 	status=0
-	sh "$WEAVED_SRCDIR/etc/kubernetes/kubectl-weave.sh" rotate-key ${3:+"$3"} >out 2>&1 ||
+	sh "$WEAVED_BUILDDIR/kubectl-weave" rotate-key ${3:+"$3"} >out 2>&1 ||
 	    status=$?
 	[ "$status" = "$1" ] || atf_fail "status $status: $(cat out)"
 	atf_check -o match:"$2" cat out
@@ -69,7 +69,7 @@ discreet_body() {
 	done
 	chmod +x spies/*
 	atf_check -o match:'refused on all 3 nodes' env PATH="$PWD/spies" stored= wanted= \
-	    /bin/sh "$WEAVED_SRCDIR/etc/kubernetes/kubectl-weave.sh" rotate-key
+	    /bin/sh "$WEAVED_BUILDDIR/kubectl-weave" rotate-key
 	new=$(jq -r .secret.data.it cluster.json)
 	for secret in "$new" "$(echo "$new" | base64 -d)" \
 	    "$(printf %s "$new" | sha256sum | cut -c 1-64)" \
@@ -88,6 +88,16 @@ again_body() {
 	new=$(jq -r .secret.data.it cluster.json)
 	rotate 0 '^a: weaved is not running'
 	says "$new $new" '"\(.secret.data.it) \(.nodes.c.password)"'
+}
+
+# A request that fails does not count as the answer that the new pod is ready.
+atf_test_case failed_request
+failed_request_body() {
+	cluster '.nodes.a.breaks = true | .failures = 1'
+	export KUBECTL_WEAVE_WAIT=0
+	rotate 1 'a is not ready'
+	deleted a-0
+	says 0 .failures
 }
 
 atf_test_case late
@@ -138,6 +148,7 @@ atf_init_test_cases() {
 	atf_add_test_case absent
 	atf_add_test_case discreet
 	atf_add_test_case again
+	atf_add_test_case failed_request
 	atf_add_test_case late
 	atf_add_test_case finish
 	atf_add_test_case first

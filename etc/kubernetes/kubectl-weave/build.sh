@@ -1,0 +1,42 @@
+#!/bin/sh
+# Prints kubectl-weave, the one file that is installed. Its sources are:
+#
+#   COMMAND.sh      one for each command, between common.sh and options.sh
+#   jq/NAME.jq      a program of jq; the scripts have it as $jq_NAME
+#   jq/lib/NAME.jq  functions of jq, which a program gets by: include "NAME";
+#   pod/NAME.sh     a script that runs in a pod, as $pod_NAME
+#
+# A program lists the variables that it needs in a line "# Variables: a b", so
+# that regress/lint_plugin.sh can compile it.
+set -eu
+
+cd "$(dirname "$0")"
+export LC_ALL=C
+
+# Prints an assignment of each file's text to a variable.
+embed() {		# prefix file...
+	prefix=$1
+	shift
+	for file; do
+		name=${file##*/}
+		printf "\n%s_%s='" "$prefix" "${name%.*}"
+		sed -e "s/'/'\\\\''/g" -e "s/^include \"\(.*\)\";\$/'\"\$jq_\1\"'/" "$file"
+		echo "'"
+	done
+}
+
+cat <<'END'
+#!/bin/sh
+# "kubectl weave": looks at weaved on all nodes of a cluster. Install this file
+# as kubectl-weave in a directory of PATH. It needs kubectl and jq.
+# kubectl-weave(8) is its manual. It is made from etc/kubernetes/kubectl-weave/.
+#
+# shellcheck disable=SC2016 # jq and the pods' shells expand their own variables
+set -eu
+END
+embed jq jq/lib/*.jq jq/*.jq
+embed pod pod/*.sh
+for part in common status doctor test report rotate_key flows policy options; do
+	echo
+	cat $part.sh
+done

@@ -1,0 +1,44 @@
+# Functions for what the nodes have answered. A finding is {node, text}; equal
+# texts share one line.
+
+def clean: gsub("[[:cntrl:]]"; " ");
+def names: unique | if length > 8
+	then (.[:8] | join(", ")) + " and \(length - 8) more" else join(", ") end;
+def grouped: group_by(.text) | map("\(map(.node) | names): \(.[0].text | clean)")
+	| sort[];
+def table: map(map(tostring | clean)) | (transpose | map(map(length) | max)) as $widths |
+	.[] | [., $widths] | transpose | map(.[0] + " " * (.[1] + 2 - (.[0] | length))) |
+	add | sub(" +$"; "");
+def host: sub(":[0-9]+$"; "") | ltrimstr("[") | rtrimstr("]");
+def node_at: $cluster[0].at[host];
+def peer_node: if .NickName != "" then .NickName else .Address | node_at end;
+def established: [.connections[]? | select(.State == "established")];
+def guard_findings: select(.status) | .status.Guard |
+	if .On != true then "the guard is off, so a pod can pose as any other; " +
+		"set guard=true in the chart"
+	elif .InForce == false then "the guard is not in force" else empty end;
+def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
+	else "weaved \(.state)\(.error | if . == "" then "" else ": " + . end)" end;
+def unconnected: .node as $self | [established[] | peer_node] as $good |
+	[.connections[]? | peer_node as $peer |
+		select($peer != null and $peer != $self and
+			($good | index([$peer]) | not)) | . + {peer: $peer}] |
+	group_by(.peer)[] | "no connection to \(.[0].peer): " +
+		((map(select(.Cause != "")) | sort_by(.Outbound) | last.Cause) //
+		if any(.State == "pending") then "no UDP packet has passed yet"
+		else "still connecting" end);
+def cleartext: select(.status) |
+	if .status.Router.Encryption | not then "encryption is off"
+	else established[] | select(.Attrs.encrypted != true) |
+		"the connection to \(peer_node) is not encrypted" end;
+def pods_network: select(.status) |
+	(.unready // empty | "the node is NotReady: " + .),
+	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
+		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
+		"that of weaved, so new pods get another network; remove it");
+def warnings: absence, .status.Warnings[]?, unconnected, cleartext, guard_findings,
+	pods_network,
+	(select(.status and .running and (.ready | not)) | "the pod \(.pod) is not ready");
+def exit($status): "" | halt_error($status);
+def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];

@@ -1,0 +1,30 @@
+# Makes cluster.json from the lists of nodes and of pods. "state" is only for
+# messages; decide by "pod", "up", "running" and "ready".
+
+(.[1].items | sort_by(.metadata.creationTimestamp) |
+map(select(.spec.nodeName) | {(.spec.nodeName): .}) | add // {}) as $pods |
+.[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
+    (.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
+    .type != "virtual-kubelet" and
+    .["eks.amazonaws.com/compute-type"] != "fargate"))) | {
+    pods: $pods | length,
+    at: [.[] | {(.status.addresses[]?.address): .metadata.name}] | add,
+    nodes: map(.metadata.name as $node | $pods[$node] as $pod |
+	[.status.conditions[]? | select(.type == "Ready")][0] as $ready |
+	[$pod.status.containerStatuses[]? | select(.name == "weave")][0] as $c | {
+	    node: $node,
+	    up: ($ready.status != "Unknown"),
+	    unready: ($ready | if .status == "False" or .status == "Unknown"
+		then .message // .reason // "" else null end),
+	    installer: [$pod.status.containerStatuses[]? |
+		select(.name == "weave-cni") | .state | del(.running)[] |
+		.reason // "starting"][0],
+	    pod: $pod.metadata.name,
+	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    ready: ($c.ready == true),
+	    running: ($c.ready or $c.state.running != null),
+	    state: (if $pod == null then "has no pod on this node"
+		elif $c.ready then "is ready"
+		elif $c.state.running then "is not ready"
+		else "is not running (\($c.state[]?.reason // "starting"))" end)
+    })}

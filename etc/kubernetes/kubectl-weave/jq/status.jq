@@ -1,0 +1,14 @@
+# Prints the warnings, and a line for each node.
+# Variables: cluster
+
+(findings(warnings) | grouped | "warning: " + .),
+(select(findings(warnings) != []) | ""),
+([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
+(map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
+    map([.node] + if .status then [
+	(if .count == 0 then "ok" else "warning" end), .status.Version,
+	(established | length),
+	(established | map(select(.Attrs.encrypted)) | length),
+	(if .status.Guard.On then "on" else "off" end),
+	.status.Policy.State // "off"]
+    else ["down", "-", "-", "-", "-", "-"] end)) | table)

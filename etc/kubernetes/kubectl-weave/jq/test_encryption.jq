@@ -1,0 +1,13 @@
+# Says how many pairs of nodes are encrypted. Where two nodes have no connection
+# of their own, others relay for them.
+# Variables: cluster
+
+(length * (length - 1) / 2) as $pairs | map(.node) as $nodes |
+(map({(.node): true}) | add) as $known |
+([.[] | .node as $self | established[] | select(.Attrs.encrypted) |
+    peer_node | select($known[.]) | [$self, .] | sort] | unique | length) as $direct |
+if findings(absence, cleartext) != [] then
+    "Only \($direct) of \($pairs) pairs of nodes are known to be encrypted."
+elif $direct == $pairs then "Every pair of nodes is encrypted: \($pairs) of \($pairs)."
+else "\($direct) of \($pairs) pairs of nodes have an encrypted connection. " +
+    "The others have none of their own." end

@@ -1,0 +1,19 @@
+# Prints the objects of the test: a client and a server for each node, and a
+# Service.
+# Variables: cluster server
+
+{apiVersion: "v1", kind: "List", items: [
+{apiVersion: "v1", kind: "ServiceAccount", metadata: {name: "test"}},
+{apiVersion: "v1", kind: "Service", metadata: {name: "server"}, spec: {
+    selector: {role: "server"}, ipFamilyPolicy: "PreferDualStack",
+    ports: [{port: 80, targetPort: 8080}]}},
+(map(select(.status)) | to_entries[] | .key as $number | .value |
+    ("client", "server") as $role | {apiVersion: "v1", kind: "Pod",
+    metadata: {name: "\($role)-\($number)", labels: {role: $role}},
+    spec: {nodeName: .node, tolerations: [{operator: "Exists"}],
+	serviceAccountName: "test", automountServiceAccountToken: false,
+	terminationGracePeriodSeconds: 1, activeDeadlineSeconds: 3600,
+	containers: [{name: "test", image, imagePullPolicy: "IfNotPresent"} +
+	    if $role == "client" then {command: ["sleep", "3600"],
+		securityContext: {capabilities: {add: ["NET_ADMIN", "NET_RAW"]}}}
+	    else {command: ["sh", "-c", $server]} end]}})]}

@@ -1,0 +1,194 @@
+# A new password. It goes into the Secret, and then the pods are deleted, so the
+# DaemonSet stays as Helm made it, and a node that is down holds up nothing. A
+# restarted daemon accepts both passwords until it is told to finish.
+#
+# What is left to do follows from what the nodes answer. The only state is the
+# Secret's annotation UNFINISHED. Passwords and their hashes pass only through
+# pipes and variables, never through a file, an argument or the environment.
+UNFINISHED=weaved/rotation
+unset stored wanted # the caller may have exported these names
+
+sha256() {
+	if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi |
+	    cut -c 1-64
+}
+
+# Sets secret and key, and how many nodes may restart at once. "overwritten" is
+# true after the "kubectl set env" of guides, which leaves the reference as text.
+find_secret() {
+	kube -n kube-system get daemonset weave-net -o json | jq -r "$jq_rotate_secret" >"$work/secret"
+	read -r secret key overwritten budget <"$work/secret" || exit 1
+	[ -n "$key" ] || case $secret in
+	moving) give_up "a restart would also update pods that wait to be deleted;" \
+	    "first finish that, or the move from Weave Net" ;;
+	*) give_up "the DaemonSet takes no WEAVE_PASSWORD from a Secret" ;;
+	esac
+}
+
+# Sets "stored" to the Secret, and "wanted" to the hash of its password's base64.
+# Both are empty if there is none.
+read_secret() {
+	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json)
+	wanted=$(of_secret '.data[$key] // ""')
+	[ -z "$wanted" ] || wanted=$(printf %s "$wanted" | sha256)
+}
+
+of_secret() {		# program
+	printf %s "$stored" | jq -r --arg key "$key" --arg mark $UNFINISHED "$1"
+}
+
+# The chart never uses a password again whose hash is in "retired-passwords".
+# The resourceVersion lets only one of two commands at the same time succeed.
+write_secret() {
+	owner=$(of_secret '.metadata.ownerReferences[0] // empty | "\(.kind) \(.name)"')
+	[ -z "$owner" ] || give_up "the Secret $secret comes from $owner; change the" \
+	    "password there, then run: kubectl weave rotate-key finish"
+	if [ -n "$stored" ]; then
+		set -- patch secret "$secret" --type merge --patch-file /dev/stdin
+	else
+		set -- create -f -
+	fi
+	{
+		head -c 24 /dev/urandom | base64 | jq -R .
+		printf '%s\n' "$stored"
+		[ -z "$wanted" ] || printf '"%s\\n"' "$wanted"
+	} | jq -s --arg name "$secret" --arg key "$key" --arg mark $UNFINISHED "$jq_rotate_patch" | kube -n kube-system "$@" >/dev/null
+}
+
+# Afterwards nobody owns the variable's fields, so that Helm may change them.
+repair_variable() {
+	kube -n kube-system patch daemonset weave-net --field-manager kubectl-weave \
+	    --show-managed-fields -o json -p "$(jq -n --arg name "$secret" --arg key "$key" "$jq_rotate_variable")" |
+	    jq "$jq_rotate_disown" |
+	    kube -n kube-system patch daemonset weave-net --type json \
+	    --patch-file /dev/stdin >/dev/null
+	echo "WEAVE_PASSWORD comes from the Secret $secret again."
+}
+
+# Writes whether a node was started with the Secret's password, and what else it
+# accepts.
+ask_password() {	# node pod [command;]
+	{
+		in_daemon "$2" "${3:-}"' weavectl -j rotate-key status && weavectl -j status keys &&
+		    printf %s "$WEAVE_PASSWORD" | base64 | tr -d "\n" | sha256sum |
+		    sed "s/ .*/\"/; s/^/\"/"' 2>"$work/answer/$1.error"
+		printf '"%s"' "$wanted"
+	} | jq -s --arg node "$1" "$jq_rotate_answer" >"$work/answer/$1.json" || :
+}
+
+# Writes answers.json. "stale" are the pods that may have another password.
+survey() {		# [command;]
+	find_nodes
+	rm -rf "$work/answer"
+	mkdir "$work/answer"
+	for_each "$work/daemons" ask_password "$@"
+	find "$work/answer" -name '*.json' -exec cat {} + |
+	    jq -s --slurpfile cluster "$work/cluster.json" "$jq_rotate_answers" \
+	    >"$work/answers.json"
+}
+
+names_of() {		# condition
+	query "map(select($1).node) | names"
+}
+
+await_pod() {		# node former-pod ready|idle
+	until kube -n kube-system get pods -l name=weave-net -o json \
+	    --field-selector "spec.nodeName=$1" | holds --arg old "$2" --arg was "$3" "$jq_rotate_started"
+	do
+		[ "$(date +%s)" -lt "$end" ] || return 1
+		sleep 1
+	done
+}
+
+# Deletes the pods of the nodes in the file "batch", and waits for the next ones.
+# A node that worked before has to work again, or else the others stay as they
+# are. One that did not may have been waiting for the others' new password.
+restart_batch() {
+	# shellcheck disable=SC2046 # a list of words
+	kube -n kube-system delete pod --wait=false --ignore-not-found \
+	    $(cut -d ' ' -f 2 "$work/batch") >/dev/null
+	end=$(($(date +%s) + START_SECONDS))
+	while read -r name old was; do
+		restarted=$((restarted + 1))
+		if await_pod "$name" "$old" "$was" </dev/null; then
+			echo "$name: restarted ($restarted of $count)"
+		elif [ "$was" = ready ]; then
+			give_up "$name is not ready after $START_SECONDS s; see kubectl weave" \
+			    "status, then run this command again"
+		else
+			echo "$name: weaved still does not run ($restarted of $count)"
+		fi
+	done <"$work/batch"
+}
+
+# Restarts the stale pods of the nodes that are up; first those that do not work.
+# A pod that does not answer gets only one restart.
+restart_stale() {
+	query "$jq_rotate_stale" \
+	    --argjson round "$round" | sort -s -k 3,3 >"$work/stale"
+	count=$(($(wc -l <"$work/stale"))) restarted=0
+	while [ $restarted -lt $count ]; do
+		sed -n "$((restarted + 1)),$((restarted + budget))p" "$work/stale" >"$work/batch"
+		restart_batch
+	done
+}
+
+# Nodes come back, and a kubelet may not have seen the new Secret yet. So this
+# asks again until no node has another password.
+spread_password() {
+	for round in 1 2 3 4 5; do
+		read_secret
+		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
+		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
+		*"$wanted"*) give_up "something has put a retired password into the Secret" \
+		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
+		esac
+		survey
+		# Such a pod ends when its kubelet is back, also without a reboot.
+		absent=$(query '.[] | select(.up | not).pod')
+		# shellcheck disable=SC2086 # a list of words
+		[ -z "$absent" ] || kube -n kube-system delete pod --wait=false \
+		    --ignore-not-found $absent >/dev/null
+		restart_stale
+		[ $count != 0 ] || return 0
+	done
+	give_up "$(names_of '.answers and .stale'): the pods do not get the Secret's password"
+}
+
+# A connection that last proved the old password may stay for ten minutes.
+refuse_old_password() {
+	survey 'weavectl rotate-key finish >/dev/null 2>&1;'
+	[ -z "$(names_of .former)" ] || echo "$(names_of .former): waiting for connections" \
+	    "with the old password to end; that takes up to ten minutes"
+	while [ -n "$(names_of .former)" ]; do
+		sleep 5
+		survey
+	done
+	left=$(names_of '.up and (if .answers then .stale or (.finished | not)
+	    else .running end)')
+	[ -z "$left" ] ||
+	    give_up "$left may still accept the old password; run this command again"
+	[ -n "$(names_of .answers)" ] || give_up "weaved runs on no node; see kubectl weave status"
+}
+
+command_rotate_key() {	# [finish]
+	find_secret
+	read_secret
+	survey
+	mute=$(names_of '.up and .ready and .answers == null')
+	[ -z "$mute" ] || give_up "$mute: weavectl does not answer:" \
+	    "$(cat "$work"/answer/*.error | last_error -)"
+	if [ $# = 0 ] && [ -z "$(of_secret '.metadata.annotations[$mark] // ""')" ]; then
+		write_secret
+		echo "The Secret $secret has a new password."
+	else
+		echo "Going on with the password that the Secret $secret has."
+	fi
+	[ "$overwritten" = false ] || repair_variable
+	spread_password
+	refuse_old_password
+	kube -n kube-system annotate secret "$secret" $UNFINISHED- >/dev/null
+	query 'findings(select(.answers | not) | if .up then "weaved \(.state)" else "down" end +
+	    "; it gets the new password when it is back") | grouped'
+	echo "The old password is refused on all $(query 'map(select(.answers)) | length') nodes that run."
+}

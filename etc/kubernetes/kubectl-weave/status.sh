@@ -1,0 +1,12 @@
+# "status": warnings, and a line for each node.
+
+print_status() {
+	query "$jq_status"
+}
+
+command_status() {
+	find_nodes
+	ask_nodes
+	print_status
+	[ "$(query 'findings(warnings) == []')" = true ]
+}

@@ -1,0 +1,125 @@
+# The test. Each node gets a client and a server, of weaved's own image, which
+# the node has already. A server has the ports 8080 and 8081, and notes what it
+# hears on UDP port 9.
+
+test_objects() {
+	query "$jq_test_objects" --arg server "$pod_server"
+}
+
+begin_line() {
+	printf '%-44s' "$1"
+}
+
+# Runs a command that prints faults, one a line, and shows the verdict.
+step() {		# title command...
+	begin_line "$1"
+	shift
+	"$@" >"$work/faults" 2>&1 || echo "the step did not finish" >>"$work/faults"
+	if [ -s "$work/faults" ]; then
+		echo FAILED
+		sed 's/^/    /' "$work/faults"
+		: >"$work/failed"
+	else
+		echo ok
+	fi
+}
+
+# Lists the clients that run in the file "clients".
+start_pods() {
+	: >"$work/clients"
+	jq -n --arg name "$namespace" "$jq_test_namespace" | create || return
+	test_objects | create || return
+	end=$(($(date +%s) + START_SECONDS))
+	until kube -n "$namespace" get pods -o json >"$work/test.json" &&
+	    holds 'all(.items[]; .status.phase == "Running" and .status.podIP)' \
+	    <"$work/test.json" || [ "$(date +%s)" -ge $end ]; do
+		sleep 1
+	done
+	kube -n "$namespace" get events -o json >"$work/events.json"
+	query "$jq_test_pending" --slurpfile test "$work/test.json" \
+	    --slurpfile events "$work/events.json"
+	jq "$jq_test_running" \
+	    "$work/test.json" >"$work/running.json"
+	jq -r '.[] | select(.metadata.labels.role == "client") |
+	    "\(.spec.nodeName) \(.metadata.name)"' "$work/running.json" >"$work/clients"
+	servers=$(jq -r '.[] | select(.metadata.labels.role == "server") |
+	    "\(.spec.nodeName)=\(.status.podIPs[]?.ip)"' "$work/running.json")
+	services=$(kube -n "$namespace" get service server \
+	    -o 'jsonpath={.spec.clusterIPs[*]}')
+}
+
+try_on() {		# node pod command
+	file=$work/tried/$1
+	kube -n "$namespace" exec "$2" -- env NODE="$1" SERVERS="$servers" \
+	    SERVICES="$services" sh -c "$pod_client $3; :" >"$file.out" 2>"$file.error" ||
+	    echo "the test cannot run: $(last_error "$file.error")" >>"$file.out"
+	jq -R --arg node "$1" '{node: $node, text: .}' "$file.out" >"$file.json"
+}
+
+# Runs a command in all clients, and prints the faults that they find.
+try() {			# command
+	rm -rf "$work/tried"
+	mkdir "$work/tried"
+	for_each "$work/clients" try_on "$1"
+	find "$work/tried" -name '*.json' -exec cat {} + >"$work/tried.json"
+	query '$tried | grouped' --slurpfile tried "$work/tried.json"
+}
+
+try_guard() {
+	query 'findings(guard_findings) | grouped' && try guard
+}
+
+try_policy() {
+	try 'all unprotected'
+	jq -n "$jq_test_policy" | create || return
+	query 'findings(select(.status and .status.Policy == null) |
+	    "network policies are off; set policies=true in the chart") | grouped' |
+	    grep . || try "all policy; $after_policy"
+}
+
+lacks_dns() {
+	kube -n kube-system get services -o json | holds \
+	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
+}
+
+try_pods() {
+	step "pod to pod, on and between all nodes" try 'all reach'
+	step "large packets" try 'all large'
+	step Services try services
+	after_policy=admitted
+	[ ! -s "$work/faults" ] || after_policy=:
+	if lacks_dns; then
+		begin_line DNS
+		echo "skipped: the cluster has none"
+	else
+		step DNS try dns
+	fi
+	step "the guard stops a forged address" try_guard
+	step "a network policy" try_policy
+}
+
+remove_pods() {
+	[ -n "$namespace" ] || return 0
+	begin_line "remove the pods"
+	kube delete namespace "$namespace" --ignore-not-found --timeout=60s \
+	    >/dev/null 2>&1 && echo ok ||
+	    echo "not finished: see kubectl get namespace $namespace"
+	namespace=
+}
+
+command_test() {
+	find_nodes
+	ask_nodes
+	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
+	step "the nodes are connected" query 'findings(unconnected) | grouped'
+	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
+	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
+	step "start pods in $namespace" start_pods
+	[ ! -s "$work/clients" ] || try_pods
+	remove_pods
+	query "$jq_test_encryption"
+	[ -e "$work/failed" ] || { echo "The test passed."; return; }
+	echo "The test failed. \"kubectl weave doctor\" may tell why."
+	return 1
+}

@@ -1,0 +1,24 @@
+#!/bin/sh
+# Checks the sources of "kubectl weave": compiles each program of jq, and lints
+# the built file and the scripts for pods.
+set -u
+
+cd "$(dirname "$0")/../etc/kubernetes/kubectl-weave" || exit 2
+failed=0
+
+# Without input, jq compiles a program but does not run it. query() in common.sh
+# puts findings.jq before the program, and so does this.
+for file in jq/*.jq; do
+	variables=$(sed -n '/^# Variables:/{s///; s/ \([a-z_]*\)/ --arg \1 x/gp;}' "$file")
+	# shellcheck disable=SC2046,SC2086 # lists of words
+	jq $variables "$(cat jq/lib/findings.jq \
+	    $(sed -n 's|^include "\(.*\)";$|jq/lib/\1.jq|p' "$file") "$file" |
+	    grep -v '^include ')" </dev/null || { echo "$file does not compile"; failed=1; }
+done
+if grep -nE '(jq|query) .*-e( |$)' ./*.sh; then
+	echo "jq -e succeeds on empty input; use holds() of common.sh"
+	failed=1
+fi
+./build.sh | shellcheck - || failed=1
+shellcheck --shell=sh pod/*.sh || failed=1
+exit $failed
