@@ -20,7 +20,7 @@ release=$(. /etc/os-release && echo "$VERSION_CODENAME")
 # authentication, which are very slow to emulate.
 emulate() {
 	rm -rf "$build/emulated"
-	for program in "$build"/regress/unit/*/*_test; do
+	find "$build/regress/unit" -name '*_test' | while read -r program; do
 		script=$build/emulated/${program#"$build"/}
 		mkdir -p "${script%/*}"
 		printf '#!/bin/sh\nexec qemu-aarch64-static -cpu cortex-a72 -L %s %s "$@"\n' \

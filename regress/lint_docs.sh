@@ -50,7 +50,7 @@ check_files() {		# page
 # Tests that a page names in backquotes: a program, perhaps with a case after a
 # colon.
 check_tests() {		# page
-	tr '`' '\n' <"$1" | grep -xE '[a-z/]+/[a-z0-9_]+_test(:[a-z0-9_]+)?' |
+	tr '`' '\n' <"$1" | grep -xE '[a-z/-]+/[a-z0-9_]+_test(:[a-z0-9_]+)?' |
 	    grep -v '^build/\|^regress/' | sort -u | while IFS=: read -r program case; do
 		cat "regress/$program".* 2>/dev/null |
 		    grep -qE "(ADD_TC\(tp, |atf_add_test_case )${case:-.*}\b" ||

@@ -29,7 +29,7 @@ none='offload-tap=no offload-udp-send=no offload-udp-receive=no coalesce=no'
 soaks="\
 large-star	net/mesh/large_test	star	many hosts that know one: its memory, and its time at rest
 large-full	net/mesh/large_test	full	the same with hosts that all know each other
-fair	net/traffic/fair_test	control	connections come and go under a flood of small packets
+fair	net/traffic/starvation_test	control	connections come and go under a flood of small packets
 churn	net/soak/soak_test	churn	five nodes under random kills and restarts
 faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
 networks	net/mesh/networks_test	random	paths die and return in a random network of NATs and firewalls
@@ -38,10 +38,10 @@ stalled-header	net/security/attack_test	stalled_header	2000 that stop after the 
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO
 stalled-share	net/security/attack_test	stalled_share	2000 that stop after their share
 stalled-old	net/security/attack_test	stalled_old	2000 that stop at version 2
-stranger-dials	unit/connection/stranger_test	dials_hardened	a stranger dials a node and guesses its password
-stranger-dialled	unit/connection/stranger_test	listens_hardened	a node dials a stranger, who guesses its password
-stranger-dials-old	unit/connection/stranger_test	dials_mixed	a stranger dials a node in mixed mode with version 2
-stranger-dialled-old	unit/connection/stranger_test	listens_mixed	a node in mixed mode dials a stranger with version 2
+stranger-dials	unit/engine/connection/connection_stranger_test	dials_hardened	a stranger dials a node and guesses its password
+stranger-dialled	unit/engine/connection/connection_stranger_test	listens_hardened	a node dials a stranger, who guesses its password
+stranger-dials-old	unit/engine/connection/connection_stranger_test	dials_mixed	a stranger dials a node in mixed mode with version 2
+stranger-dialled-old	unit/engine/connection/connection_stranger_test	listens_mixed	a node in mixed mode dials a stranger with version 2
 rekey	net/soak/rekey_soak_test	none_lost	keys change every second under 50,000 packets a second
 rekey-none	net/soak/rekey_soak_test	one_key	the same with one key for two minutes
 rekey-lossy	net/soak/rekey_soak_test	lossy_control	the same with 5 % loss on the control connection

@@ -41,12 +41,12 @@ DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
 # for libFuzzer, and the test NAME_fuzz_test, which runs the corpus.
 TESTLIB	:= $(OUT)/libtest.a
-TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/*/*_test.c \
-	  regress/*/*/*_test.c))
+TEST_SRC := $(sort $(shell find regress -name '*.c' 2>/dev/null))
+TESTS_C	:= $(patsubst %.c,$(OUT)/%,$(filter %_test.c,$(TEST_SRC)))
 TESTS	:= $(TESTS_C) $(patsubst %.sh,$(OUT)/%,$(wildcard regress/*/*_test.sh))
 FUZZ	:= $(patsubst %.c,$(OUT)/%,$(wildcard regress/fuzz/*_fuzz.c))
 
-$(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(wildcard regress/lib/*.c))
+$(TESTLIB): $(patsubst %.c,$(OUT)/obj/%.o,$(filter regress/lib/%,$(TEST_SRC)))
 
 $(OUT)/regress/%_test: $(OUT)/obj/regress/%_test.o $(TESTLIB) $(LIB)
 	@mkdir -p $(@D)
@@ -76,12 +76,12 @@ $(OUT)/regress/fuzz/%_fuzz: $(OUT)/obj/regress/fuzz/%_fuzz.o $(LIB)
 	$Q$(CC) -fsanitize=fuzzer $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
 $(OUT)/regress/fuzz/cipher_fuzz $(OUT)/regress/fuzz/cipher_fuzz_test: \
-	  $(OUT)/obj/regress/lib/plain_aegis.o
+	  $(OUT)/obj/regress/lib/vectors/plain_aegis.o
 
 $(addprefix $(OUT)/regress/,fuzz/miss_fuzz fuzz/miss_fuzz_test \
 	  fuzz/carry_fuzz fuzz/carry_fuzz_test \
 	  fuzz/switch_fuzz fuzz/switch_fuzz_test bench/overlay_bench): \
-	  $(OUT)/obj/regress/lib/fake_mesh.o
+	  $(OUT)/obj/regress/lib/fakes/fake_mesh.o
 
 # These fuzzers replace the functions by which their parser gets its input.
 WRAP_exempt = feed_new netcfgpipe_send
@@ -91,14 +91,14 @@ WRAP_weave_api = connect send
 $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 	  %_fuzz,%,$(@F:%_test=%))),-Wl,--wrap=$f)
 
-# regress/lib/streams.c replaces these functions of the kernel.
+# regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
-$(OUT)/regress/unit/mesh/growth_test $(OUT)/regress/unit/mesh/large_mesh_test \
+$(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
 $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \
-	    $(OUT)/obj/regress/lib/simulator.o \
-	    $(OUT)/obj/regress/lib/streams.o $(LIB)
+	    $(OUT)/obj/regress/lib/fakes/simulator.o \
+	    $(OUT)/obj/regress/lib/fakes/streams.o $(LIB)
 	@mkdir -p $(@D)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
@@ -110,7 +110,7 @@ $(OUT)/regress/bench/attach_bench: $(OUT)/obj/regress/bench/attach_bench.o \
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
 
 # These functions with wide vectors are static, so their ABI is irrelevant.
-$(OUT)/obj/regress/lib/emulated_aegis%.o: WARN += -Wno-psabi
+$(OUT)/obj/regress/lib/vectors/emulated_aegis%.o: WARN += -Wno-psabi
 
 # Most tests take longer to compile than to run. Their shared code
 # does the work.
@@ -143,7 +143,7 @@ $(OUT)/corpora.needed: $(FUZZ:$(OUT)/%=$(OUT)/obj/%.o) $(LIB)
 # The programs of the releases, which the tests of compatibility run beside
 # those of today. A shallow clone lacks their sources and skips these tests.
 # "make check" builds only the last one, so that it does not grow slower with
-# each release. regress/lib/releases.h has the same list.
+# each release. regress/lib/hosts/releases.h has the same list.
 RELEASES = be8d0bc 173ffb0b 6bd124bc
 $(addprefix $(OUT)/,$(RELEASES)): FORCE
 	@mkdir -p $@
@@ -163,10 +163,10 @@ endif
 # several threads can reach. The ciphers' inner loops would be too slow with it.
 # The runtime is GCC's, because Debian installs it with the compiler.
 TSAN_OBJ := $(patsubst %.c,$(OUT)/obj/tsan/%.o,regress/tsan/unconfined.c \
-	  common/imsg.c common/log.c weaved/child.c weaved/dispatch.c \
+	  common/imsg.c common/log.c weaved/privsep/child.c weaved/privsep/dispatch.c \
 	  $(addprefix weaved/engine/cipher/,aegis.c cipher.c cipher_batch.c) \
 	  $(wildcard weaved/shared/*.c weaved/engine/*.c $(foreach d,connection \
-	  frame mesh overlay sleeve topology,weaved/engine/$d/*.c)))
+	  frame mesh mesh/* overlay sleeve topology,weaved/engine/$d/*.c)))
 TSAN_CC	?= gcc
 TSAN_WRAP = $(foreach f,chroot dup2 setrlimit seccomp_load,-Wl,--wrap=$(f))
 
@@ -312,8 +312,8 @@ lint:
 	[ -z "$$failed" ] || { echo "lint failed:$$failed"; exit 1; }; \
 	echo "lint passed"
 
-tidy: $(patsubst %.c,$(OUT)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c \
-	  regress/*/*.c regress/*/*/*.c))
+tidy: $(patsubst %.c,$(OUT)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c) \
+	  $(TEST_SRC))
 
 # Depends on the object, which depends on the headers, so that only files that
 # changed are checked. The log has a count of warnings in system headers, too;

@@ -1,4 +1,4 @@
-/* "weavectl claim": records the addresses of pods that run already. */
+/* "weavectl claim": notes the addresses of pods that run already. */
 #include <sys/socket.h>
 
 #include <jansson.h>
@@ -51,22 +51,22 @@ static void
 name_pod(const struct claim *claim, const struct results_address *row,
     const char *id)
 {
-	struct port_record record = {0};
+	struct port_note note = {0};
 	char weave[IF_NAMESIZE] = POD_PORT_PREFIX;
 
 	if (row->pod_namespace == NULL || row->pod_name == NULL)
 		return;
 	strlcat(weave, row->container, sizeof(weave));
-	strlcpy(record.namespace, row->pod_namespace, sizeof(record.namespace));
-	strlcpy(record.name, row->pod_name, sizeof(record.name));
+	strlcpy(note.namespace, row->pod_namespace, sizeof(note.namespace));
+	strlcpy(note.name, row->pod_name, sizeof(note.name));
 	for (size_t i = 0; i < claim->npods; i++) {
 		const struct pod_row *pod = &claim->pods[i];
 
 		if (strcmp(pod->id, id) == 0 ||
 		    (pod->port.alias[0] == '\0' &&
 			strcmp(pod->port.name, weave) == 0))
-			port_write(claim->netlink, pod->port.index, &record,
-			    PORT_NAMES);
+			port_write(
+			    claim->netlink, pod->port.index, &note, PORT_NAMES);
 	}
 }
 

@@ -54,13 +54,13 @@ command_run show_run, show_status, show_doctor, show_bench;
 #define WATCH "--watch"
 
 /* watch.c: prints the output of a command again whenever it changes */
-command_run watch_run;
+command_run refresh_run;
 
 /*
- * tell.c: commands that change what weaved does; tell_targets runs "connect"
- * and "forget"
+ * change.c: commands that change what weaved does; change_targets runs
+ * "connect" and "forget"
  */
-command_run tell_targets, tell_reload, tell_log_level;
+command_run change_targets, change_reload, change_log_level;
 
 /* leave.c: commands for hosts that have left the mesh, or that leave it now */
 command_run leave_rmpeer, leave_reset;

@@ -82,14 +82,14 @@ new_row(struct listing *rows, const char *id, const char *netns)
 }
 
 /*
- * The port's record has the argument of "attach", which can also be a pid or a
+ * The port's note has the argument of "attach", which can also be a pid or a
  * path. It counts as a name only if ip(8) knows the pod's namespace by it.
  */
 static void
 read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 {
 	char path[sizeof(PODS_NAMED) + PORT_NAME_MAX];
-	struct port_record record;
+	struct port_note note;
 	struct netlink *netlink;
 	struct stat st;
 
@@ -97,12 +97,12 @@ read_netns(const struct pod_row *pod, char name[PORT_NAME_MAX])
 	if (strncmp(pod->id, PODID_NETNS, strlen(PODID_NETNS)) != 0 ||
 	    (netlink = netlink_open(-1)) == NULL)
 		return;
-	if (port_read(netlink, pod->port.index, &record) == 0) {
-		snprintf(path, sizeof(path), PODS_NAMED "%s", record.name);
+	if (port_read(netlink, pod->port.index, &note) == 0) {
+		snprintf(path, sizeof(path), PODS_NAMED "%s", note.name);
 		if (stat(path, &st) == 0 &&
 		    st.st_ino ==
 			strtoull(pod->id + strlen(PODID_NETNS), NULL, 10))
-			strlcpy(name, record.name, PORT_NAME_MAX);
+			strlcpy(name, note.name, PORT_NAME_MAX);
 	}
 	netlink_close(netlink);
 }

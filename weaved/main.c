@@ -7,7 +7,7 @@
 
 #include "common/streams.h"
 #include "version.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/parent.h"
 
 #define OPTIONS_MAX 256 /* maximum number of options -o and -v together */

@@ -1,15 +1,9 @@
+/* Netlink sockets, their requests and answers. */
 #include <sys/socket.h>
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/if_addr.h>
-#include <linux/if_bridge.h>
-#include <linux/ip.h>
-#include <linux/if_link.h>
-#include <linux/net_namespace.h>
 #include <linux/rtnetlink.h>
-#include <linux/veth.h>
 #include <netlink/attr.h>
 #include <netlink/msg.h>
 #include <netlink/netlink.h>
@@ -31,7 +25,6 @@
 
 #define DUMP_TRIES 64 /* attempts to dump a list that keeps changing */
 #define DUMP_MAX ((size_t)64 << 20) /* maximum length of a dump, bytes */
-#define INCOMPLETE NLMSG_OVERRUN /* type of a request that lacks an attribute */
 
 struct netlink {
 	struct nl_sock *sock;
@@ -51,22 +44,6 @@ struct held {
 	bool full;
 };
 
-/* Which entries of a dump are wanted, and the function to call for each. */
-struct list {
-	/*
-	 * index of the link whose addresses are wanted; the kernel may list
-	 * those of other links, too
-	 */
-	int index;
-	union {
-		void (*link)(void *, const struct netlink_link *);
-		void (*address)(void *, const struct ipnet *);
-		void (*route)(void *, const struct netlink_route *);
-	} found;
-	void *arg;
-	bool sources; /* leave out addresses that are still tentative */
-};
-
 static int connect_in(struct netlink *, int, int);
 static int handle_any(struct nl_msg *, void *);
 static int handle_interrupted(struct nl_msg *, void *);
@@ -76,17 +53,6 @@ static int handle_error(struct sockaddr_nl *, struct nlmsgerr *, void *);
 static void hold(struct nlmsghdr *, void *);
 static int request_whole(
     struct netlink *, struct nl_msg *, netlink_parse, void *, struct held *);
-static void copy_string(char *, size_t, const struct nlattr *);
-static void parse_linkinfo(struct nlattr *, struct netlink_link *);
-static void parse_link(struct nlmsghdr *, void *);
-static void parse_listed_link(struct nlmsghdr *, void *);
-static int request_link(
-    struct netlink *, struct nl_msg *, struct netlink_link *);
-static void parse_address(struct nlmsghdr *, void *);
-static void parse_route(struct nlmsghdr *, void *);
-static void parse_nsid(struct nlmsghdr *, void *);
-static int change_address(
-    struct netlink *, int, int, int, const struct ipnet *);
 
 int
 netlink_enter(int ns)
@@ -297,7 +263,7 @@ void
 netlink_put(struct nl_msg *msg, int type, const void *data, size_t len)
 {
 	if (msg != NULL && nla_put(msg, type, (int)len, data) != 0)
-		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+		nlmsg_hdr(msg)->nlmsg_type = NETLINK_INCOMPLETE;
 }
 
 void
@@ -312,7 +278,7 @@ netlink_nest(struct nl_msg *msg, int type)
 	struct nlattr *nest = NULL;
 
 	if (msg != NULL && (nest = nla_nest_start(msg, type)) == NULL)
-		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+		nlmsg_hdr(msg)->nlmsg_type = NETLINK_INCOMPLETE;
 	return nest;
 }
 
@@ -320,7 +286,7 @@ void
 netlink_end(struct nl_msg *msg, struct nlattr *nest)
 {
 	if (nest != NULL && nla_nest_end(msg, nest) != 0)
-		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
+		nlmsg_hdr(msg)->nlmsg_type = NETLINK_INCOMPLETE;
 }
 
 int
@@ -329,7 +295,7 @@ netlink_ask(
 {
 	int error = 0;
 
-	if (msg == NULL || nlmsg_hdr(msg)->nlmsg_type == INCOMPLETE) {
+	if (msg == NULL || nlmsg_hdr(msg)->nlmsg_type == NETLINK_INCOMPLETE) {
 		nlmsg_free(msg);
 		errno = ENOMEM;
 		return -1;
@@ -402,6 +368,13 @@ request_whole(struct netlink *netlink, struct nl_msg *msg, netlink_parse parse,
 }
 
 int
+netlink_dump_again(
+    struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
+{
+	return request_whole(netlink, msg, parse, arg, NULL);
+}
+
+int
 netlink_dump(
     struct netlink *netlink, struct nl_msg *msg, netlink_parse parse, void *arg)
 {
@@ -420,462 +393,6 @@ netlink_dump(
 	}
 	free(held.bytes);
 	return result;
-}
-
-static void
-copy_string(char *to, size_t size, const struct nlattr *from)
-{
-	if (from != NULL)
-		nla_strlcpy(to, from, size);
-}
-
-static void
-parse_linkinfo(struct nlattr *info, struct netlink_link *link)
-{
-	struct nlattr *in[IFLA_INFO_MAX + 1], *port[IFLA_BRPORT_MAX + 1];
-
-	if (nla_parse_nested(in, IFLA_INFO_MAX, info, NULL) != 0)
-		return;
-	copy_string(link->kind, sizeof(link->kind), in[IFLA_INFO_KIND]);
-	if (in[IFLA_INFO_SLAVE_DATA] == NULL ||
-	    in[IFLA_INFO_SLAVE_KIND] == NULL ||
-	    strcmp(nla_get_string(in[IFLA_INFO_SLAVE_KIND]), "bridge") != 0 ||
-	    nla_parse_nested(
-		port, IFLA_BRPORT_MAX, in[IFLA_INFO_SLAVE_DATA], NULL) != 0 ||
-	    port[IFLA_BRPORT_MODE] == NULL)
-		return;
-	link->hairpin = nla_get_u8(port[IFLA_BRPORT_MODE]) != 0;
-	link->forwards = port[IFLA_BRPORT_STATE] != NULL &&
-	    nla_get_u8(port[IFLA_BRPORT_STATE]) == BR_STATE_FORWARDING;
-}
-
-static void
-parse_link(struct nlmsghdr *hdr, void *arg)
-{
-	struct netlink_link *link = arg;
-	const struct ifinfomsg *head = nlmsg_data(hdr);
-	struct nlattr *in[IFLA_MAX + 1];
-
-	memset(link, 0, sizeof(*link));
-	link->nsid = NETLINK_NSID_NONE;
-	if (hdr->nlmsg_type != RTM_NEWLINK ||
-	    nlmsg_parse(hdr, sizeof(*head), in, IFLA_MAX, NULL) != 0)
-		return;
-	link->index = head->ifi_index;
-	link->flags = head->ifi_flags;
-	copy_string(link->name, sizeof(link->name), in[IFLA_IFNAME]);
-	copy_string(link->alias, sizeof(link->alias), in[IFLA_IFALIAS]);
-	if (in[IFLA_MTU] != NULL)
-		link->mtu = nla_get_u32(in[IFLA_MTU]);
-	if (in[IFLA_MASTER] != NULL)
-		link->master = (int)nla_get_u32(in[IFLA_MASTER]);
-	if (in[IFLA_CARRIER_UP_COUNT] != NULL)
-		link->had_carrier = nla_get_u32(in[IFLA_CARRIER_UP_COUNT]) > 0;
-	if (in[IFLA_LINK] != NULL)
-		link->peer = (int)nla_get_u32(in[IFLA_LINK]);
-	if (in[IFLA_LINK_NETNSID] != NULL)
-		link->nsid = nla_get_s32(in[IFLA_LINK_NETNSID]);
-	if (in[IFLA_ADDRESS] != NULL &&
-	    nla_len(in[IFLA_ADDRESS]) == sizeof(link->mac))
-		memcpy(
-		    link->mac, nla_data(in[IFLA_ADDRESS]), sizeof(link->mac));
-	if (in[IFLA_LINKINFO] != NULL)
-		parse_linkinfo(in[IFLA_LINKINFO], link);
-}
-
-static void
-parse_listed_link(struct nlmsghdr *hdr, void *arg)
-{
-	const struct list *list = arg;
-	struct netlink_link link;
-
-	parse_link(hdr, &link);
-	if (link.index != 0)
-		list->found.link(list->arg, &link);
-}
-
-static int
-request_link(
-    struct netlink *netlink, struct nl_msg *msg, struct netlink_link *link)
-{
-	link->index = 0;
-	if (netlink_ask(netlink, msg, parse_link, link) == -1)
-		return -1;
-	if (link->index != 0)
-		return 0;
-	errno = ENODEV;
-	return -1;
-}
-
-int
-netlink_get_link(
-    struct netlink *netlink, const char *name, struct netlink_link *link)
-{
-	struct nl_msg *msg = netlink_link_message(RTM_GETLINK, AF_UNSPEC, 0);
-
-	netlink_put_string(msg, IFLA_IFNAME, name);
-	return request_link(netlink, msg, link);
-}
-
-int
-netlink_get_link_of(
-    struct netlink *netlink, int nsid, int index, struct netlink_link *link)
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_GETLINK, AF_UNSPEC, index);
-
-	if (nsid != NETLINK_NSID_NONE)
-		NETLINK_PUT(msg, IFLA_TARGET_NETNSID, int32_t, nsid);
-	return request_link(netlink, msg, link);
-}
-
-static void
-parse_nsid(struct nlmsghdr *hdr, void *arg)
-{
-	struct nlattr *in[NETNSA_MAX + 1];
-	int *nsid = arg;
-
-	if (hdr->nlmsg_type == RTM_NEWNSID &&
-	    nlmsg_parse(hdr, sizeof(struct rtgenmsg), in, NETNSA_MAX, NULL) ==
-		0 &&
-	    in[NETNSA_NSID] != NULL)
-		*nsid = nla_get_s32(in[NETNSA_NSID]);
-}
-
-int
-netlink_get_nsid(struct netlink *netlink, int ns, int *nsid)
-{
-	const struct rtgenmsg head = {.rtgen_family = AF_UNSPEC};
-	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETNSID, 0, head);
-
-	*nsid = NETLINK_NSID_NONE;
-	NETLINK_PUT(msg, NETNSA_FD, uint32_t, ns);
-	return netlink_ask(netlink, msg, parse_nsid, nsid);
-}
-
-int
-netlink_list_links(struct netlink *netlink,
-    void (*found)(void *, const struct netlink_link *), void *arg)
-{
-	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct list list = {.found.link = found, .arg = arg};
-
-	return netlink_dump(netlink,
-	    NETLINK_MESSAGE(RTM_GETLINK, NLM_F_DUMP, head), parse_listed_link,
-	    &list);
-}
-
-struct nl_msg *
-netlink_new_link(const char *name, unsigned flags)
-{
-	const struct ifinfomsg head = {.ifi_flags = flags, .ifi_change = flags};
-	struct nl_msg *msg =
-	    NETLINK_MESSAGE(RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, head);
-
-	netlink_put_string(msg, IFLA_IFNAME, name);
-	return msg;
-}
-
-int
-netlink_make_bridge(
-    struct netlink *netlink, const char *name, const uint8_t mac[6])
-{
-	struct nl_msg *msg = netlink_new_link(name, 0);
-	struct nlattr *info;
-
-	netlink_put(msg, IFLA_ADDRESS, mac, 6);
-	info = netlink_nest(msg, IFLA_LINKINFO);
-	netlink_put_string(msg, IFLA_INFO_KIND, "bridge");
-	netlink_end(msg, info);
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_make_veth(struct netlink *netlink, const struct netlink_veth *veth)
-{
-	struct ifinfomsg head = {.ifi_family = AF_UNSPEC};
-	struct nl_msg *msg = netlink_new_link(veth->name, 0);
-	struct nlattr *info, *data, *peer;
-
-	NETLINK_PUT(msg, IFLA_MTU, uint32_t, veth->mtu);
-	info = netlink_nest(msg, IFLA_LINKINFO);
-	netlink_put_string(msg, IFLA_INFO_KIND, "veth");
-	data = netlink_nest(msg, IFLA_INFO_DATA);
-	peer = netlink_nest(msg, VETH_INFO_PEER);
-	if (msg != NULL &&
-	    nlmsg_append(msg, &head, sizeof(head), NLMSG_ALIGNTO) != 0)
-		nlmsg_hdr(msg)->nlmsg_type = INCOMPLETE;
-	netlink_put_string(msg, IFLA_IFNAME, veth->peer);
-	NETLINK_PUT(msg, IFLA_MTU, uint32_t, veth->mtu);
-	if (veth->mac != NULL)
-		netlink_put(msg, IFLA_ADDRESS, veth->mac, 6);
-	if (veth->ns != -1)
-		NETLINK_PUT(msg, IFLA_NET_NS_FD, uint32_t, veth->ns);
-	netlink_end(msg, peer);
-	netlink_end(msg, data);
-	netlink_end(msg, info);
-	return netlink_request(netlink, msg);
-}
-
-struct nl_msg *
-netlink_link_message(int type, uint8_t family, int index)
-{
-	const struct ifinfomsg head = {
-	    .ifi_family = family, .ifi_index = index};
-
-	return NETLINK_MESSAGE(type, 0, head);
-}
-
-int
-netlink_set_port(
-    struct netlink *netlink, int index, int master, const char *alias)
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
-
-	if (alias != NULL)
-		netlink_put_string(msg, IFLA_IFALIAS, alias);
-	NETLINK_PUT(msg, IFLA_MASTER, uint32_t, master);
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_set_hairpin(struct netlink *netlink, int index, bool on)
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_SETLINK, AF_BRIDGE, index);
-	struct nlattr *port = netlink_nest(msg, IFLA_PROTINFO | NLA_F_NESTED);
-
-	NETLINK_PUT(msg, IFLA_BRPORT_MODE, uint8_t, on);
-	netlink_end(msg, port);
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_set_up(struct netlink *netlink, int index)
-{
-	const struct ifinfomsg head = {.ifi_family = AF_UNSPEC,
-	    .ifi_index = index,
-	    .ifi_flags = IFF_UP,
-	    .ifi_change = IFF_UP};
-
-	return netlink_ask(
-	    netlink, NETLINK_MESSAGE(RTM_NEWLINK, 0, head), NULL, NULL);
-}
-
-int
-netlink_set_mtu(struct netlink *netlink, int index, uint32_t mtu)
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
-
-	NETLINK_PUT(msg, IFLA_MTU, uint32_t, mtu);
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_set_mac(struct netlink *netlink, int index, const uint8_t mac[6])
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, index);
-
-	netlink_put(msg, IFLA_ADDRESS, mac, 6);
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_announce(struct netlink *netlink, const struct netlink_link *link)
-{
-	struct nl_msg *msg =
-	    netlink_link_message(RTM_NEWLINK, AF_UNSPEC, link->index);
-	struct nlattr *families = netlink_nest(msg, IFLA_AF_SPEC);
-	struct nlattr *family = netlink_nest(msg, AF_INET);
-	struct nlattr *conf = netlink_nest(msg, IFLA_INET_CONF);
-
-	NETLINK_PUT(msg, IPV4_DEVCONF_ARP_NOTIFY, uint32_t, 1);
-	netlink_end(msg, conf);
-	netlink_end(msg, family);
-	netlink_end(msg, families);
-	if (netlink_request(netlink, msg) == -1)
-		return -1;
-	return netlink_set_mac(netlink, link->index, link->mac);
-}
-
-int
-netlink_delete_link(struct netlink *netlink, int index)
-{
-	return netlink_ask(netlink,
-	    netlink_link_message(RTM_DELLINK, AF_UNSPEC, index), NULL, NULL);
-}
-
-static int
-change_address(struct netlink *netlink, int type, int flags, int index,
-    const struct ipnet *address)
-{
-	const struct ifaddrmsg head = {.ifa_family = address->family,
-	    .ifa_prefixlen = address->len,
-	    .ifa_index = (unsigned)index,
-	    .ifa_flags = address->family == AF_INET6 ? IFA_F_NODAD : 0};
-	struct nl_msg *msg = NETLINK_MESSAGE(type, flags, head);
-
-	netlink_put(msg, IFA_LOCAL, address->bytes, ipnet_size(address));
-	netlink_put(msg, IFA_ADDRESS, address->bytes, ipnet_size(address));
-	if (type == RTM_NEWADDR && address->family == AF_INET &&
-	    address->len < 31)
-		NETLINK_PUT(msg, IFA_BROADCAST, uint32_t,
-		    htonl(ipnet_ipv4(address) | UINT32_MAX >> address->len));
-	return netlink_request(netlink, msg);
-}
-
-int
-netlink_add_address(
-    struct netlink *netlink, int index, const struct ipnet *address)
-{
-	return change_address(
-	    netlink, RTM_NEWADDR, NLM_F_CREATE | NLM_F_REPLACE, index, address);
-}
-
-int
-netlink_delete_address(
-    struct netlink *netlink, int index, const struct ipnet *address)
-{
-	return change_address(netlink, RTM_DELADDR, 0, index, address);
-}
-
-static void
-parse_address(struct nlmsghdr *hdr, void *arg)
-{
-	const struct list *list = arg;
-	const struct ifaddrmsg *head = nlmsg_data(hdr);
-	struct nlattr *in[IFA_MAX + 1], *address;
-	struct ipnet net = {0};
-
-	if (hdr->nlmsg_type != RTM_NEWADDR ||
-	    nlmsg_parse(hdr, sizeof(*head), in, IFA_MAX, NULL) != 0 ||
-	    (head->ifa_family != AF_INET && head->ifa_family != AF_INET6) ||
-	    (list->index != 0 && (int)head->ifa_index != list->index))
-		return;
-	if (list->sources &&
-	    (head->ifa_flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) ==
-		IFA_F_TENTATIVE)
-		return;
-	address = in[IFA_LOCAL] != NULL ? in[IFA_LOCAL] : in[IFA_ADDRESS];
-	net.family = head->ifa_family;
-	net.len = head->ifa_prefixlen;
-	if (address == NULL || nla_len(address) != (int)ipnet_size(&net))
-		return;
-	memcpy(net.bytes, nla_data(address), ipnet_size(&net));
-	list->found.address(list->arg, &net);
-}
-
-int
-netlink_list_addresses(struct netlink *netlink, int nsid, int index,
-    void (*found)(void *, const struct ipnet *), void *arg)
-{
-	const struct ifaddrmsg head = {
-	    .ifa_family = AF_UNSPEC, .ifa_index = (unsigned)index};
-	struct list list = {index, {.address = found}, arg, false};
-	struct nl_msg *msg = NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head);
-
-	if (nsid != NETLINK_NSID_NONE)
-		NETLINK_PUT(msg, IFA_TARGET_NETNSID, int32_t, nsid);
-	return netlink_dump(netlink, msg, parse_address, &list);
-}
-
-int
-netlink_list_sources(struct netlink *netlink,
-    void (*found)(void *, const struct ipnet *), void *arg)
-{
-	const struct ifaddrmsg head = {.ifa_family = AF_UNSPEC};
-	struct list list = {0, {.address = found}, arg, true};
-
-	return netlink_dump(netlink,
-	    NETLINK_MESSAGE(RTM_GETADDR, NLM_F_DUMP, head), parse_address,
-	    &list);
-}
-
-int
-netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
-{
-	uint32_t table = route->table == 0 ? RT_TABLE_MAIN : route->table;
-	const struct rtmsg head = {.rtm_family = route->dst.family,
-	    .rtm_dst_len = route->dst.len,
-	    .rtm_table = (uint8_t)(table < 256 ? table : RT_TABLE_UNSPEC),
-	    .rtm_protocol = RTPROT_BOOT,
-	    .rtm_scope = (uint8_t)(route->scope != -1 ? route->scope
-		    : route->gw.family != 0           ? RT_SCOPE_UNIVERSE
-						      : RT_SCOPE_LINK),
-	    .rtm_type = RTN_UNICAST};
-	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWROUTE,
-	    NLM_F_CREATE |
-		(route->append && route->dst.family == AF_INET ? NLM_F_APPEND
-							       : NLM_F_EXCL),
-	    head);
-	struct nlattr *metrics;
-
-	if (route->dst.len != 0)
-		netlink_put(
-		    msg, RTA_DST, route->dst.bytes, ipnet_size(&route->dst));
-	if (route->gw.family != 0)
-		netlink_put(
-		    msg, RTA_GATEWAY, route->gw.bytes, ipnet_size(&route->gw));
-	NETLINK_PUT(msg, RTA_TABLE, uint32_t, table);
-	NETLINK_PUT(msg, RTA_OIF, uint32_t, route->index);
-	if (route->priority != 0)
-		NETLINK_PUT(msg, RTA_PRIORITY, uint32_t, route->priority);
-	if (route->mtu != 0 || route->advmss != 0) {
-		metrics = netlink_nest(msg, RTA_METRICS);
-		if (route->mtu != 0)
-			NETLINK_PUT(msg, RTAX_MTU, uint32_t, route->mtu);
-		if (route->advmss != 0)
-			NETLINK_PUT(msg, RTAX_ADVMSS, uint32_t, route->advmss);
-		netlink_end(msg, metrics);
-	}
-	return netlink_request(netlink, msg) == 0 || errno == EEXIST ? 0 : -1;
-}
-
-static void
-parse_route(struct nlmsghdr *hdr, void *arg)
-{
-	const struct list *list = arg;
-	const struct rtmsg *head = nlmsg_data(hdr);
-	struct netlink_route route = {.scope = -1};
-	struct nlattr *in[RTA_MAX + 1];
-
-	if (hdr->nlmsg_type != RTM_NEWROUTE ||
-	    nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0 ||
-	    (head->rtm_family != AF_INET && head->rtm_family != AF_INET6) ||
-	    head->rtm_type != RTN_UNICAST)
-		return;
-	route.dst.family = head->rtm_family;
-	route.dst.len = head->rtm_dst_len;
-	if (in[RTA_DST] != NULL &&
-	    nla_len(in[RTA_DST]) == (int)ipnet_size(&route.dst))
-		memcpy(route.dst.bytes, nla_data(in[RTA_DST]),
-		    ipnet_size(&route.dst));
-	if (in[RTA_GATEWAY] != NULL &&
-	    nla_len(in[RTA_GATEWAY]) == (int)ipnet_size(&route.dst)) {
-		route.gw.family = head->rtm_family;
-		memcpy(route.gw.bytes, nla_data(in[RTA_GATEWAY]),
-		    ipnet_size(&route.dst));
-	}
-	if (in[RTA_OIF] != NULL)
-		route.index = (int)nla_get_u32(in[RTA_OIF]);
-	route.table = in[RTA_TABLE] != NULL ? nla_get_u32(in[RTA_TABLE])
-					    : head->rtm_table;
-	list->found.route(list->arg, &route);
-}
-
-int
-netlink_list_routes(struct netlink *netlink,
-    void (*found)(void *, const struct netlink_route *), void *arg)
-{
-	const struct rtmsg head = {.rtm_family = AF_UNSPEC};
-	struct list list = {.found.route = found, .arg = arg};
-
-	return request_whole(netlink,
-	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route, &list,
-	    NULL);
 }
 
 const struct nlattr *

@@ -7,6 +7,9 @@
 
 #include "common/net/netlink.h"
 
+/* type of a request that lacks an attribute */
+#define NETLINK_INCOMPLETE NLMSG_OVERRUN
+
 typedef void (*netlink_parse)(struct nlmsghdr *answer, void *arg);
 
 /* These begin a message. They return NULL if there is no memory. */
@@ -38,6 +41,12 @@ int netlink_ask(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
 /* Like netlink_ask(), but calls parse() only for a consistent list. */
 int netlink_dump(struct netlink *netlink, struct nl_msg *msg,
+    netlink_parse parse, void *arg);
+/*
+ * Like netlink_dump(), for a list that is too long to keep. If the list changes
+ * meanwhile, parse() gets its entries again.
+ */
+int netlink_dump_again(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
 
 #endif

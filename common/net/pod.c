@@ -54,11 +54,11 @@ static int remove_inside(struct netlink *, int, const char *, char *);
 static bool has_link(struct netlink *, const char *);
 static int make_pair(
     struct netlink *, const struct pod *, const uint8_t[6], char *);
-static int write_record(struct netlink *, const struct pod *, int,
-    const struct port_record *, unsigned, char *);
+static int write_note(struct netlink *, const struct pod *, int,
+    const struct port_note *, unsigned, char *);
 static int ask_guard(const struct pod *, int, char *);
-static void fill_record(const struct pod *, struct port_record *);
-static int change_record(
+static void fill_note(const struct pod *, struct port_note *);
+static int change_note(
     struct netlink *, const struct pod *, const struct ipnet *, bool, char *);
 static int make_port(
     struct netlink *, const struct pod *, struct pod_links *, char *);
@@ -224,10 +224,10 @@ remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 		return pod_fail(error, "cannot list the network interfaces: %s",
 		    strerror(errno));
 	for (size_t i = 0; i < victims.n; i++) {
-		struct port_record record;
+		struct port_note note;
 
-		if (port_read(netlink, victims.indices[i], &record) == -1)
-			record.naddresses = 0;
+		if (port_read(netlink, victims.indices[i], &note) == -1)
+			note.naddresses = 0;
 		/* The link may have disappeared with the pod's namespace. */
 		if (netlink_delete_link(netlink, victims.indices[i]) == -1 &&
 		    errno != ENODEV)
@@ -235,7 +235,7 @@ remove_ports(struct netlink *netlink, const char *id, bool adopted, char *error)
 			    "cannot remove the veth of %s: %s", id,
 			    strerror(errno));
 		shaper_remove(netlink, victims.indices[i]);
-		conntrack_forget(record.addresses, record.naddresses);
+		conntrack_forget(note.addresses, note.naddresses);
 	}
 	return (int)victims.n;
 }
@@ -402,28 +402,28 @@ set_ipv6(const struct pod *pod, const char *setting)
  * new interface, because a running pod could change it before that.
  */
 static void
-fill_record(const struct pod *pod, struct port_record *record)
+fill_note(const struct pod *pod, struct port_note *note)
 {
-	*record = (struct port_record){.has_mac = true,
+	*note = (struct port_note){.has_mac = true,
 	    .naddresses = pod->naddresses,
 	    .exempt = pod->exempt};
-	memcpy(record->mac, pod->mac, sizeof(record->mac));
+	memcpy(note->mac, pod->mac, sizeof(note->mac));
 	if (!pod->has_mac) {
-		arc4random_buf(record->mac, sizeof(record->mac));
-		record->mac[0] =
-		    (record->mac[0] & 0xfc) | 0x02; /* unicast, local */
+		arc4random_buf(note->mac, sizeof(note->mac));
+		note->mac[0] =
+		    (note->mac[0] & 0xfc) | 0x02; /* unicast, local */
 	}
-	memcpy(record->addresses, pod->addresses, sizeof(record->addresses));
-	memcpy(record->namespace, pod->namespace, sizeof(record->namespace));
-	memcpy(record->name, pod->name, sizeof(record->name));
+	memcpy(note->addresses, pod->addresses, sizeof(note->addresses));
+	memcpy(note->namespace, pod->namespace, sizeof(note->namespace));
+	memcpy(note->name, pod->name, sizeof(note->name));
 }
 
-/* While the guard is off, a kernel that cannot keep the record is no error. */
+/* While the guard is off, a kernel that cannot keep the note is no error. */
 static int
-write_record(struct netlink *host, const struct pod *pod, int port,
-    const struct port_record *record, unsigned parts, char *error)
+write_note(struct netlink *host, const struct pod *pod, int port,
+    const struct port_note *note, unsigned parts, char *error)
 {
-	if (port_write(host, port, record, parts) == 0 || pod->guard == NULL)
+	if (port_write(host, port, note, parts) == 0 || pod->guard == NULL)
 		return 0;
 	return pod_fail(error,
 	    "cannot note the pod's addresses for the guard, which needs Linux 5.5: %s",
@@ -449,11 +449,11 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 {
 	char alias[NETLINK_ALIAS_MAX], path[128];
 	const struct netlink_link *port = &links->port;
-	struct port_record record;
+	struct port_note note;
 	int guarded;
 
-	fill_record(pod, &record);
-	if (make_pair(host, pod, record.mac, error) == -1)
+	fill_note(pod, &note);
+	if (make_pair(host, pod, note.mac, error) == -1)
 		return -1;
 	if (find_port(host, pod->id, &links->port) == -1)
 		return pod_fail(
@@ -463,7 +463,7 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra",
 	    port->name);
 	write_sysctl(path, "0");
-	if (write_record(host, pod, port->index, &record, ~0u, error) == -1)
+	if (write_note(host, pod, port->index, &note, ~0u, error) == -1)
 		return -1;
 	if (netlink_set_port(host, port->index, links->bridge.index, alias) ==
 	    -1)
@@ -546,16 +546,16 @@ pod_configure(
 {
 	struct netlink *host = netlink_open(-1);
 	struct netlink *inside = netlink_open(pod->ns);
-	struct port_record record;
+	struct port_note note;
 	int result = -1;
 
-	fill_record(pod, &record);
+	fill_note(pod, &note);
 	conntrack_forget(pod->addresses, pod->naddresses);
 	if (host == NULL || inside == NULL)
 		pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
-	else if (write_record(host, pod, links->port.index, &record,
-		     PORT_ADDRESSES, error) == 0 &&
+	else if (write_note(host, pod, links->port.index, &note, PORT_ADDRESSES,
+		     error) == 0 &&
 	    ask_guard(pod, links->port.index, error) != -1 &&
 	    (result = make_inside(inside, pod, links, error)) == 0)
 		announce_addresses(inside, pod->ns, &links->inside,
@@ -727,13 +727,12 @@ pod_confirm_mac(const struct pod *pod, const struct pod_links *links,
 {
 	struct netlink *host = netlink_open(-1);
 	int port = links->port.index, result = 0;
-	struct port_record record;
+	struct port_note note;
 
-	if (host != NULL && port_read(host, port, &record) == 0 &&
-	    record.has_mac && pod->has_mac) {
-		memcpy(record.mac, pod->mac, sizeof(record.mac));
-		result =
-		    write_record(host, pod, port, &record, PORT_MAC, error);
+	if (host != NULL && port_read(host, port, &note) == 0 && note.has_mac &&
+	    pod->has_mac) {
+		memcpy(note.mac, pod->mac, sizeof(note.mac));
+		result = write_note(host, pod, port, &note, PORT_MAC, error);
 	}
 	netlink_close(host);
 	return result == -1 || ask_guard(pod, port, error) == -1 ? -1 : 0;
@@ -767,15 +766,15 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 }
 
 /*
- * The record of a pod that an older program attached stays without addresses,
+ * The note of a pod that an older program attached stays without addresses,
  * until the guard takes all that the pod has.
  */
 static int
-change_record(struct netlink *host, const struct pod *pod,
+change_note(struct netlink *host, const struct pod *pod,
     const struct ipnet *address, bool add, char *error)
 {
 	const unsigned parts = PORT_ADDRESSES | PORT_EXEMPT;
-	struct port_record old, new;
+	struct port_note old, new;
 	struct netlink_link port;
 
 	if (find_port(host, pod->id, &port) == -1 ||
@@ -795,7 +794,7 @@ change_record(struct netlink *host, const struct pod *pod,
 		    "a guarded pod can have only %d addresses",
 		    PORT_GRANTS_MAX);
 	}
-	if (write_record(host, pod, port.index, &new, parts, error) == 0 &&
+	if (write_note(host, pod, port.index, &new, parts, error) == 0 &&
 	    ask_guard(pod, port.index, error) != -1)
 		return 0;
 	port_write(host, port.index, &old, parts);
@@ -819,7 +818,7 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	else if (netlink_get_link(inside, pod->ifname, &link) == -1)
 		result =
 		    pod_fail(error, "the pod has no interface %s", pod->ifname);
-	else if (change_record(host, pod, address, add, error) == -1)
+	else if (change_note(host, pod, address, add, error) == -1)
 		result = -1;
 	else if (add && netlink_add_address(inside, link.index, address) == -1)
 		result = pod_fail(error, "cannot give %s the address %s: %s",

@@ -45,7 +45,7 @@ struct pod {
 	bool exempt; /* the guard shall leave this pod alone */
 	/*
 	 * NULL if the guard is off. Otherwise called with "daemon" after the
-	 * port's record has changed; see ctlip_guard().
+	 * port's note has changed; see ctlip_guard().
 	 */
 	int (*guard)(void *daemon, int port, char *error, size_t size);
 	void *daemon;

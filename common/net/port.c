@@ -38,7 +38,7 @@ static const struct {
     [KEY_ANNOTATED] = {"annotated", PORT_ANNOTATED},
 };
 
-/* The alternative names of one port that make up some parts of its record. */
+/* The alternative names of one port that make up some parts of its note. */
 struct entries {
 	int index;
 	unsigned parts;
@@ -146,32 +146,32 @@ read_entries(struct netlink *netlink, struct entries *entries)
 }
 
 int
-port_read(struct netlink *netlink, int index, struct port_record *record)
+port_read(struct netlink *netlink, int index, struct port_note *note)
 {
 	struct entries entries = {.index = index, .parts = ~0u};
 	uint64_t mac;
 
-	memset(record, 0, sizeof(*record));
+	memset(note, 0, sizeof(*note));
 	if (read_entries(netlink, &entries) == -1)
 		return -1;
-	record->pinned = entries.pinned;
+	note->pinned = entries.pinned;
 	for (size_t i = 0; i < entries.n; i++) {
 		const char *value = strchr(entries.list[i].text, '=') + 1;
 		enum key key = entries.list[i].key;
 
 		if (key == KEY_MAC && peername_parse(value, &mac)) {
-			record->has_mac = true;
-			peername_put(mac, record->mac);
+			note->has_mac = true;
+			peername_put(mac, note->mac);
 		} else if (key == KEY_ADDRESS &&
-		    record->naddresses < PORT_GRANTS_MAX)
-			record->naddresses += ipnet_parse_address(
-			    value, &record->addresses[record->naddresses]);
+		    note->naddresses < PORT_GRANTS_MAX)
+			note->naddresses += ipnet_parse_address(
+			    value, &note->addresses[note->naddresses]);
 		else if (key == KEY_NAMESPACE)
-			strlcpy(record->namespace, value, PORT_NAMESPACE_MAX);
+			strlcpy(note->namespace, value, PORT_NAMESPACE_MAX);
 		else if (key == KEY_NAME)
-			strlcpy(record->name, value, PORT_NAME_MAX);
-		record->exempt |= key == KEY_EXEMPT;
-		record->annotated |= key == KEY_ANNOTATED;
+			strlcpy(note->name, value, PORT_NAME_MAX);
+		note->exempt |= key == KEY_EXEMPT;
+		note->annotated |= key == KEY_ANNOTATED;
 	}
 	return 0;
 }
@@ -202,22 +202,22 @@ change_entries(struct netlink *netlink, int type, const struct entries *entries,
 
 /* Adds before it deletes, so that a reader never finds a port without MAC. */
 int
-port_write(struct netlink *netlink, int index, const struct port_record *record,
+port_write(struct netlink *netlink, int index, const struct port_note *note,
     unsigned parts)
 {
 	struct entries old = {.index = index, .parts = parts}, new = old;
 	char text[IPNET_STRLEN];
 
-	if (record->has_mac)
+	if (note->has_mac)
 		add_entry(&new, KEY_MAC,
-		    peername_format(peername_get(record->mac), text));
-	for (size_t i = 0; i < record->naddresses; i++)
+		    peername_format(peername_get(note->mac), text));
+	for (size_t i = 0; i < note->naddresses; i++)
 		add_entry(&new, KEY_ADDRESS,
-		    ipnet_format_address(&record->addresses[i], text));
-	add_entry(&new, KEY_NAMESPACE, record->namespace);
-	add_entry(&new, KEY_NAME, record->name);
-	add_entry(&new, KEY_EXEMPT, record->exempt ? "yes" : "");
-	add_entry(&new, KEY_ANNOTATED, record->annotated ? "yes" : "");
+		    ipnet_format_address(&note->addresses[i], text));
+	add_entry(&new, KEY_NAMESPACE, note->namespace);
+	add_entry(&new, KEY_NAME, note->name);
+	add_entry(&new, KEY_EXEMPT, note->exempt ? "yes" : "");
+	add_entry(&new, KEY_ANNOTATED, note->annotated ? "yes" : "");
 	if (read_entries(netlink, &old) == -1 ||
 	    change_entries(netlink, RTM_NEWLINKPROP, &new, &old) == -1)
 		return -1;

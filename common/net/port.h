@@ -1,13 +1,13 @@
 /*
  * What a port of the bridge says about its pod, for the guard. The program that
- * attaches a pod writes this record, also while the guard is off, and netcfg
+ * attaches a pod writes this note, also while the guard is off, and netcfg
  * enforces it. The kernel keeps it as alternative names of the port
  * (Linux 5.5):
  *
  *	weaved.17.mac=0a:58:0a:20:00:07
  *	weaved.17.address=10.32.0.7
  *
- * So the record outlives the daemon, ends with the port, and is out of the
+ * So the note outlives the daemon, ends with the port, and is out of the
  * pod's reach. The number is the port's index, because names must be unique.
  *
  * All functions return 0, or -1 with errno.
@@ -26,14 +26,14 @@
 #define PORT_NAMESPACE_MAX 64 /* with NUL */
 #define PORT_NAME_MAX 100 /* with NUL; longer names are cut */
 
-/* The parts of a record that can be written separately. */
+/* The parts of a note that can be written separately. */
 #define PORT_MAC 0x01u
 #define PORT_ADDRESSES 0x02u
 #define PORT_NAMES 0x04u
 #define PORT_EXEMPT 0x08u
 #define PORT_ANNOTATED 0x10u
 
-struct port_record {
+struct port_note {
 	bool has_mac; /* if false, the addresses are not known either */
 	uint8_t mac[6];
 	struct ipnet addresses[PORT_GRANTS_MAX];
@@ -45,10 +45,10 @@ struct port_record {
 	bool pinned; /* port_pin() is in effect; this is never written */
 };
 
-int port_read(struct netlink *netlink, int index, struct port_record *record);
-/* Replaces these parts of the port's record, and leaves the others. */
-int port_write(struct netlink *netlink, int index,
-    const struct port_record *record, unsigned parts);
+int port_read(struct netlink *netlink, int index, struct port_note *note);
+/* Replaces these parts of the port's note, and leaves the others. */
+int port_write(struct netlink *netlink, int index, const struct port_note *note,
+    unsigned parts);
 
 /*
  * Pins the port, or undoes that. The bridge learns no MAC addresses from a

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "common/clock.h"
-#include "regress/lib/cni.h"
-#include "regress/lib/kubeapi.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kubeapi.h"
 
 #define ROUNDS 9
 #define PAUSE_US 200000 /* lets the daemon and the kernel finish their work */

@@ -1,7 +1,7 @@
 /*
  * Simulates meshes of many hosts and prints what they cost. The hosts share one
  * process and a fake clock, so this needs no root and no network; see
- * regress/lib/simulator.h.
+ * regress/lib/fakes/simulator.h.
  *
  *	make build/regress/bench/mesh_bench
  *	build/regress/bench/mesh_bench [-rv] [-l LIMIT] [-p PHASE] [-s SEED]
@@ -50,7 +50,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "regress/lib/simulator.h"
+#include "regress/lib/fakes/simulator.h"
 
 #define PATIENCE 600000 /* ms until we no longer expect a mesh to form */
 #define STEP 100 /* ms between two looks at the mesh */

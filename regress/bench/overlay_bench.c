@@ -23,7 +23,7 @@
 
 #include "common/log.h"
 #include "weaved/shared/offload.h"
-#include "regress/lib/fake_mesh.h"
+#include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/cipher/aegis.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/overlay.h"

@@ -86,9 +86,8 @@ registered_body() {
 	atf_check -o save:list kyua --config=none list \
 	    --kyuafile="$WEAVED_SRCDIR/regress/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/regress"
-	for source in "$WEAVED_SRCDIR"/regress/*/*_test.* \
-	    "$WEAVED_SRCDIR"/regress/*/*/*_test.* \
-	    "$WEAVED_SRCDIR"/regress/fuzz/*_fuzz.c; do
+	find "$WEAVED_SRCDIR/regress" -name '*_test.*' -o -name '*_fuzz.c' |
+	    while read -r source; do
 		name=${source#"$WEAVED_SRCDIR/regress/"}
 		name=${name%.*}
 		case $name in *_fuzz) name=${name}_test ;; esac
@@ -108,7 +107,7 @@ includes_body() {
 	cp "$WEAVED_SRCDIR/regress/includes" regress
 	echo '#include "weaved/engine/mesh/mesh.h"' >weaved/engine/ipam/a.c
 	atf_check "$lint" .
-	for header in '"weaved/engine/mesh/gossip.h"' '"../mesh/gossip.h"' \
+	for header in '"weaved/engine/mesh/gossip/gossip.h"' '"../mesh/gossip.h"' \
 	    '<event2/event.h>' '"common/imsg.h"' '"common/net/pod.h"'; do
 		echo "#include $header" >weaved/engine/ipam/a.c
 		atf_check -s exit:1 -o match:'a.c:1: .* forbids' "$lint" .

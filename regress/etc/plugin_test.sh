@@ -24,7 +24,7 @@ change() {
 # Makes a healthy cluster of the nodes a, b and c. The answers of weavectl come
 # from the golden files, so that the plugin's fields are those of weavectl.
 cluster() {
-	golden=$WEAVED_SRCDIR/regress/ctl/golden
+	golden=$WEAVED_SRCDIR/regress/golden
 	mkdir bin
 	cat >bin/kubectl <<-'END'
 	#!/bin/sh

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/plain_aegis.h"
+#include "regress/lib/vectors/plain_aegis.h"
 #include "weaved/engine/cipher/aegis.h"
 
 #define PACKETS 80

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/control/rights.h"
 #include "weaved/docker/driver.h"
 #include "weaved/docker/queue.h"

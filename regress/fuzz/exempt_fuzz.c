@@ -8,8 +8,8 @@
 #include "common/ctl_policy.h"
 #include "common/log.h"
 #include "weaved/kube/exempt.h"
-#include "weaved/kube/feed.h"
-#include "weaved/policy.h"
+#include "weaved/kube/api/feed.h"
+#include "weaved/shared/policy.h"
 
 #define ANSWERS_MAX 50
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/kube/policy/trial.h"
+#include "weaved/kube/flows/trial.h"
 
 #define NOW 1800000000
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/engine/mesh/envelope.h"
+#include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/features.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);

@@ -10,7 +10,7 @@
 
 #include "common/log.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -70,7 +70,7 @@ evict(const uint8_t *data, size_t size)
 						       : SESSION_PASSWORD_MAX);
 	memcpy(body.password, data + 1, body.len);
 	memcpy(from.key, key, sizeof(key));
-	hosts_admit(&from, "peer");
+	known_hosts_admit(&from, "peer");
 	if (data[0] & 1)
 		memcpy(body.password, key, sizeof(key));
 	if (data[0] & 2)
@@ -79,9 +79,9 @@ evict(const uint8_t *data, size_t size)
 		eviction_hash(&body, hash);
 		crypto_sign_detached(body.password + EVICT_SIGNATURE, NULL,
 		    hash, sizeof(hash), secret);
-	} else if (!hosts_closed()) {
+	} else if (!known_hosts_closed()) {
 		eviction_receive(&from, &body);
-		if (hosts_closed())
+		if (known_hosts_closed())
 			abort();
 	}
 	eviction_receive(&from, &body);
@@ -91,10 +91,10 @@ evict(const uint8_t *data, size_t size)
 static uint64_t
 digest(void)
 {
-	uint64_t sum = hosts_closed();
+	uint64_t sum = known_hosts_closed();
 
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
-		const struct ctl_host *host = hosts_at(i);
+		const struct ctl_host *host = known_hosts_at(i);
 
 		sum +=
 		    host->name * (1 + host->key[0] + strlen(host->nickname)) +
@@ -113,18 +113,19 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
 	if (parent.conf == NULL)
 		setup();
-	hosts_read(file);
+	known_hosts_read(file);
 	if (file != NULL)
 		fclose(file);
 	if (size - len < 2)
 		return 0;
 	evict(data + len + 1, size - len - 1);
 	/* A random name makes sure that there is something to save. */
-	hosts_evict(PEER + 1 + randombytes_random(), true);
+	known_hosts_evict(PEER + 1 + randombytes_random(), true);
 	before = digest();
-	if (!hosts_save() || (file = state_read_hosts(parent.state)) == NULL)
+	if (!known_hosts_save() ||
+	    (file = state_read_hosts(parent.state)) == NULL)
 		abort();
-	hosts_read(file);
+	known_hosts_read(file);
 	fclose(file);
 	if (digest() != before)
 		abort();

@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 #include "weaved/weaved.h"
 
 static void

@@ -10,9 +10,9 @@
 
 #include "common/log.h"
 #include "weaved/kube/announce.h"
-#include "weaved/kube/answer.h"
-#include "weaved/kube/reclaim.h"
-#include "weaved/kube/watch.h"
+#include "weaved/kube/api/answer.h"
+#include "weaved/kube/membership.h"
+#include "weaved/kube/api/watch.h"
 
 #define OWN UINT64_C(0x8a0000000001)
 #define STEPS_MAX 200
@@ -33,7 +33,7 @@ enum kind {
 static struct {
 	struct nodes *nodes;
 	struct watcher *watcher;
-	struct reclaim *reclaim;
+	struct membership *membership;
 	bool getting;
 	/* a request for the ConfigMap is waiting for the server's answer */
 	bool asking;
@@ -129,7 +129,7 @@ on_take(void *arg, uint64_t peer)
 }
 
 static const struct watcher_ops watcher_ops = {on_get, on_cancel, on_random};
-static const struct reclaim_ops reclaim_ops = {
+static const struct membership_ops membership_ops = {
     on_request, on_member, on_survey, on_alive, on_owns, on_take, on_random};
 
 /* Answers the waiting request, as the control process would. */
@@ -138,15 +138,15 @@ control(unsigned what)
 {
 	if (it.missing) {
 		it.missing = false;
-		reclaim_cleared(it.reclaim, it.now);
+		membership_cleared(it.membership, it.now);
 	} else if (it.surveying) {
 		it.surveying = false;
-		reclaim_surveyed(it.reclaim, what & 1, it.now);
+		membership_surveyed(it.membership, what & 1, it.now);
 	} else if (it.taking) {
 		it.taking = false;
-		reclaim_taken(it.reclaim, what & 1 ? NULL : "no", it.now);
+		membership_taken(it.membership, what & 1 ? NULL : "no", it.now);
 	} else
-		reclaim_abort(it.reclaim, it.now);
+		membership_abort(it.membership, it.now);
 }
 
 static void
@@ -155,7 +155,7 @@ map_answer(unsigned status, const uint8_t *data, size_t len)
 	if (!it.asking)
 		return;
 	it.asking = false;
-	reclaim_done(it.reclaim, status, (const char *)data, len,
+	membership_done(it.membership, status, (const char *)data, len,
 	    status == 200 ? NULL : "refused", it.now);
 }
 
@@ -201,7 +201,8 @@ step(enum kind kind, const uint8_t *data, size_t len)
 	}
 	watcher_tick(it.watcher, it.now);
 	if (watcher_synced(it.watcher) && !it.asking)
-		reclaim_tick(it.reclaim, watcher_complete(it.watcher), it.now);
+		membership_tick(
+		    it.membership, watcher_complete(it.watcher), it.now);
 }
 
 /*
@@ -248,8 +249,10 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	it.nodes = nodes_new("own");
 	it.watcher = watcher_new(&nodes_watch, it.nodes, &watcher_ops, NULL);
 	watcher_listen(it.watcher, on_news, NULL);
-	it.reclaim = reclaim_new(it.nodes, OWN, "own", &reclaim_ops, NULL);
-	require(it.nodes != NULL && it.watcher != NULL && it.reclaim != NULL);
+	it.membership =
+	    membership_new(it.nodes, OWN, "own", &membership_ops, NULL);
+	require(
+	    it.nodes != NULL && it.watcher != NULL && it.membership != NULL);
 	watcher_tick(it.watcher, it.now);
 	for (unsigned i = 0; i < STEPS_MAX && size >= 3; i++) {
 		size_t len = (size_t)data[1] << 8 | data[2];
@@ -261,7 +264,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		size -= 3 + len;
 	}
 	announced();
-	reclaim_free(it.reclaim);
+	membership_free(it.membership);
 	watcher_free(it.watcher);
 	nodes_free(it.nodes);
 	return 0;

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/netcfg/legacy.h"
+#include "weaved/netcfg/foreign/legacy.h"
 
 #define RULES_MAX 128
 #define HOOKS (1 << NF_INET_LOCAL_IN | 1 << NF_INET_FORWARD)

@@ -15,7 +15,7 @@
 
 #include "weaved/shared/fast.h"
 #include "common/log.h"
-#include "regress/lib/fake_mesh.h"
+#include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/overlay/overlay.h"
 
 #define OURS 1

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/netcfg/foreign_rule.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/foreign/foreign_parse.h"
+#include "weaved/netcfg/nft/nft.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 

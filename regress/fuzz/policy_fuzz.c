@@ -15,8 +15,8 @@
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/tiers.h"
-#include "weaved/kube/residents.h"
-#include "weaved/policy.h"
+#include "weaved/kube/local_pods.h"
+#include "weaved/shared/policy.h"
 
 #define STEPS_MAX 200
 
@@ -41,7 +41,7 @@ static struct {
 	struct cluster *cluster;
 	struct compiler *compiler;
 	struct nodes *nodes;
-	struct residents *residents;
+	struct local_pods *local_pods;
 	bool begun;
 } it;
 
@@ -101,13 +101,13 @@ survey(void)
 	struct reason why;
 
 	for (int i = 0; i < 2; i++) {
-		residents_begin(it.residents, 1);
-		residents_port(it.residents, &ports[0]);
-		residents_port(it.residents, &ports[1]);
-		residents_end(it.residents);
+		local_pods_begin(it.local_pods, 1);
+		local_pods_port(it.local_pods, &ports[0]);
+		local_pods_port(it.local_pods, &ports[1]);
+		local_pods_end(it.local_pods);
 	}
-	require(residents_due(it.residents) > RESIDENTS_AGAIN_MS);
-	residents_warn(it.residents, &why);
+	require(local_pods_due(it.local_pods) > LOCAL_PODS_AGAIN_MS);
+	local_pods_warn(it.local_pods, &why);
 	for (const char *c = why.detail; *c != '\0'; c++)
 		require(*c >= ' ' && *c < 127);
 }
@@ -124,8 +124,8 @@ step(enum kind kind, const char *data, size_t len)
 	else if (kind == LIST_PODS) {
 		pods_watch.begin(it.cluster);
 		pods_watch.end(it.cluster);
-		residents_watch.begin(it.residents);
-		residents_watch.end(it.residents);
+		local_pods_watch.begin(it.local_pods);
+		local_pods_watch.end(it.local_pods);
 	} else if ((object = json_loadb(data, len, 0, NULL)) != NULL) {
 		if (kind == PUT_NODE) {
 			nodes_watch.put(it.nodes, object);
@@ -139,9 +139,9 @@ step(enum kind kind, const char *data, size_t len)
 		else
 			kinds[kind - REMOVE_POD]->remove(it.cluster, object);
 		if (kind == PUT_POD)
-			residents_watch.put(it.residents, object);
+			local_pods_watch.put(it.local_pods, object);
 		else if (kind == REMOVE_POD)
-			residents_watch.remove(it.residents, object);
+			local_pods_watch.remove(it.local_pods, object);
 		json_decref(object);
 	}
 }
@@ -154,8 +154,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	log_set_level(LOGLEVEL_ERROR);
 	it.cluster = cluster_new("here");
 	it.nodes = nodes_new("here");
-	it.residents = residents_new("here");
-	require(it.cluster != NULL && it.nodes != NULL && it.residents != NULL);
+	it.local_pods = local_pods_new("here");
+	require(
+	    it.cluster != NULL && it.nodes != NULL && it.local_pods != NULL);
 	require(tiers_set_nodes(it.cluster, it.nodes));
 	it.cluster->twins =
 	    (struct twins){0x0a200000, 12, 0, {AF_INET6, 64, {0xfd}}};
@@ -181,6 +182,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	compiler_free(it.compiler);
 	cluster_free(it.cluster);
 	nodes_free(it.nodes);
-	residents_free(it.residents);
+	local_pods_free(it.local_pods);
 	return 0;
 }

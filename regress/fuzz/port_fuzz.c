@@ -49,7 +49,7 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	struct ifinfomsg head = {.ifi_index = INDEX};
-	struct port_record record;
+	struct port_note record;
 	struct nlattr *names;
 
 	link_row = nlmsg_alloc_size(60000);

@@ -81,7 +81,7 @@ op_password(void *arg, size_t slot, size_t *len)
 }
 
 static void
-op_keep(void *arg, const struct rotation_record *record)
+op_keep(void *arg, const struct rotation_saved *record)
 {
 }
 
@@ -176,7 +176,7 @@ step(struct fuzz *fuzz, uint8_t what, const uint8_t *data, size_t len,
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	struct rotation_record record = {0};
+	struct rotation_saved record = {0};
 	struct fuzz fuzz = {.primary = 1, .second = 2};
 	uint64_t now = 1000000;
 	size_t at = 1, len;

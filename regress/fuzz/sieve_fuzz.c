@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "weaved/kube/policy/object.h"
-#include "weaved/kube/sieve.h"
+#include "weaved/kube/api/json_filter.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -33,13 +33,13 @@ static json_t *
 sift(const char *data, size_t size, bool list)
 {
 	const char *end = data + size;
-	struct sieve sieve = {0};
+	struct json_filter filter = {0};
 	json_t *json;
 
-	sieve_begin(&sieve, pod_fields, list);
-	while (sieve_read(&sieve, &data, end, &json) == SIEVE_ITEM)
+	json_filter_begin(&filter, pod_fields, list);
+	while (json_filter_read(&filter, &data, end, &json) == JSON_FILTER_ITEM)
 		json_decref(json);
-	sieve_free(&sieve);
+	json_filter_free(&filter);
 	return json;
 }
 
@@ -50,8 +50,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	json_t *whole = json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
 	json_t *list = sift(text, size, true), *event = sift(text, size, false);
 
-	if (json_is_object(whole) && depth_of(whole) < SIEVE_DEPTH_MAX &&
-	    size < SIEVE_KEPT_MAX) {
+	if (json_is_object(whole) && depth_of(whole) < JSON_FILTER_DEPTH_MAX &&
+	    size < JSON_FILTER_KEPT_MAX) {
 		name = object_name(json_object_get(whole, "object"), "name");
 		kept = object_name(json_object_get(event, "object"), "name");
 		/*

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "regress/lib/fake_mesh.h"
+#include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/overlay/overlay.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);

@@ -10,9 +10,9 @@
 #include <string.h>
 
 #include "common/net/xfrm.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/watch.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/traffic/cleartext.h"
+#include "regress/lib/hosts/weaver.h"
 
 #define TCP_BYTES 1000000
 

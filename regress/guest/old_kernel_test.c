@@ -11,8 +11,8 @@
 #include <seccomp.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define LAST_CALL_OF_5_4 435 /* clone3(2) */
 

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/watch.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/traffic/cleartext.h"
 #include "common/net/xfrm.h"
 
 #define PORT 6784

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "common/addr.h"
-#include "regress/lib/cni.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/releases.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/weaver.h"
 #include "weaved/engine/cipher/aegis.h"
 
 #define OUTPUT_MAX (1 << 20)

@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/hosts/weaver.h"
 
 #define SECONDS 12 /* enough to run each of the loads once */
 #define TCP_BYTES 20000000

@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/guarded.h"
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/hosts/weaver.h"
 
 #define RANGE "10.32.0.0/24"
 #define HOSTS 3

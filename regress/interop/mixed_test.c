@@ -4,9 +4,9 @@
  */
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/hosts/weaver.h"
 
 static void mixed_keys(struct host *, const struct host *);
 static void mixed_meets(bool);

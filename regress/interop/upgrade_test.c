@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/dig.h"
-#include "regress/lib/guarded.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/releases.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/dig.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/releases.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define RELEASE "6bd124bc"
 

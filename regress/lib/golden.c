@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "regress/lib/golden.h"
-#include "regress/lib/vectors.h"
+#include "regress/lib/vectors/vectors.h"
 
 #define GOLDEN_MAX 65536
 
@@ -17,7 +17,7 @@ golden_load(const char *name)
 	char path[128], *text = calloc(1, GOLDEN_MAX);
 	FILE *file;
 
-	snprintf(path, sizeof(path), "regress/ctl/golden/%s", name);
+	snprintf(path, sizeof(path), "regress/golden/%s", name);
 	file = fopen(vectors_path(path), "r");
 	ATF_REQUIRE(text != NULL);
 	if (file != NULL) {

@@ -1,4 +1,4 @@
-/* Compares output with the expected output in regress/ctl/golden. */
+/* Compares output with the expected output in regress/golden. */
 #ifndef REGRESS_GOLDEN_H
 #define REGRESS_GOLDEN_H
 

@@ -20,8 +20,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "weaved/landlock.h"
-#include "weaved/sandbox.h"
+#include "weaved/privsep/landlock.h"
+#include "weaved/privsep/sandbox.h"
 
 #define UID WEAVED_UID_FALLBACK
 

@@ -17,8 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/member.h"
-#include "regress/lib/process.h"
+#include "regress/lib/clients/member.h"
+#include "regress/lib/hosts/process.h"
 #include "weaved/engine/cipher/aegis.h"
 
 #define PASSWORD "a password that is looked for, 8c1d"

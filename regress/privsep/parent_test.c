@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "weaved/landlock.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "weaved/privsep/landlock.h"
 #include "weaved/parent/confine.h"
 
 /* A confined process cannot write ATF's files, so it reports on stderr. */

@@ -14,11 +14,11 @@
 
 #include "weaved/shared/hello.h"
 #include "common/log.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "regress/lib/takeover.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/takeover.h"
 #include "weaved/parent/exchange/kx3.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 #include "weaved/weaved.h"
 
 #define FLOOD_MS 3000

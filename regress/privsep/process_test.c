@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define NO_CAPS "0000000000000000"
 #define ONLY_NET_ADMIN "0000000000001000"

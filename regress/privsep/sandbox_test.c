@@ -20,12 +20,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/process.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/descriptors.h"
-#include "weaved/sandbox.h"
+#include "weaved/privsep/sandbox.h"
 
 #define CALL_MAX 470 /* higher than any system call number in current kernels */
 

@@ -16,9 +16,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
-#include "weaved/landlock.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
+#include "weaved/privsep/landlock.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
 

@@ -14,11 +14,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/dig.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "weaved/child.h"
-#include "weaved/sandbox.h"
+#include "regress/lib/clients/dig.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/sandbox.h"
 
 #define CALLS_MAX 128
 #define PIDS_MAX 64

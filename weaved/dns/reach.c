@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/dns/reach.h"
 
 #define PATIENCE_MS 1000 /* resolvers ask again after 2 s at the earliest */

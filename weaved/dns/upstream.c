@@ -7,7 +7,7 @@
 
 #include "common/log.h"
 #include "common/sockaddr.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/dns/message.h"
 #include "weaved/dns/servers.h"
 #include "weaved/dns/upstream.h"

@@ -8,8 +8,8 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
-#include "weaved/ctlpipe.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/ctlpipe.h"
 #include "weaved/docker/driver.h"
 #include "weaved/docker/leftovers.h"
 #include "weaved/docker/queue.h"

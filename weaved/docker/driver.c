@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/docker/driver.h"
 #include "weaved/docker/queue.h"
 #include "weaved/docker/watcher.h"

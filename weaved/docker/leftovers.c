@@ -3,7 +3,7 @@
 #include "common/array.h"
 #include "common/ctl_policy.h"
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/docker/leftovers.h"
 #include "weaved/docker/queue.h"
 

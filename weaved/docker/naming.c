@@ -3,7 +3,7 @@
 #include <strings.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/docker/naming.h"
 
 #define NAMES_MAX 256 /* of one container, on all its networks together */

@@ -1,8 +1,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
-#include "weaved/ctlpipe.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/ctlpipe.h"
 #include "weaved/docker/queue.h"
 
 #define TICK_MS 200 /* interval for repetitions and for checking deadlines */

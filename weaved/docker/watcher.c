@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/docker/naming.h"
 #include "weaved/docker/watcher.h"
 

@@ -6,7 +6,7 @@
 #ifndef DOCKER_WATCHER_H
 #define DOCKER_WATCHER_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 
 void watcher_init(void);
 /*

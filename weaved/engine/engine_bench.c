@@ -5,7 +5,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 
 struct search {

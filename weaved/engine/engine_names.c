@@ -11,7 +11,7 @@
 #include <time.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/names/table.h"
 

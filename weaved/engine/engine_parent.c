@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 
 static void collect_peer(void *, uint64_t, const char *, uint32_t);

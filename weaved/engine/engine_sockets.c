@@ -11,7 +11,7 @@
 
 #include "common/log.h"
 #include "common/sockaddr.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/overlay/workers.h"
 

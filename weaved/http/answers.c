@@ -9,8 +9,8 @@
 #include "common/log.h"
 #include "common/output/report.h"
 #include "common/output/text.h"
-#include "weaved/child.h"
-#include "weaved/ctlpipe.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/ctlpipe.h"
 #include "weaved/http/answers.h"
 #include "weaved/http/page.h"
 

@@ -12,8 +12,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
-#include "weaved/ctlpipe.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/ctlpipe.h"
 #include "weaved/http/answers.h"
 #include "weaved/http/views.h"
 
@@ -54,7 +54,7 @@ struct connection {
 	struct bufferevent *bev; /* NULL if the entry is free */
 	uint64_t deadline;
 	/* time from which the connection may be closed to make room */
-	uint64_t evictable;
+	uint64_t expendable;
 };
 
 struct endpoint_server {
@@ -76,7 +76,7 @@ static struct bufferevent *http_accepted(struct event_base *, void *);
 static bool connection_is_over(const struct connection *);
 static void connection_end(const struct connection *);
 static bool http_sweep_endpoint(struct endpoint_server *);
-static void http_evict(struct endpoint_server *, uint64_t);
+static void http_make_room(struct endpoint_server *, uint64_t);
 static void http_sweep(evutil_socket_t, short, void *);
 static void http_gone(struct evhttp_connection *, void *);
 static void http_request(struct evhttp_request *, void *);
@@ -163,7 +163,7 @@ connection_end(const struct connection *connection)
  * request at once.
  */
 static void
-http_evict(struct endpoint_server *endpoint, uint64_t now)
+http_make_room(struct endpoint_server *endpoint, uint64_t now)
 {
 	for (unsigned n = 0; n < EVICT_MAX; n++) {
 		struct connection *oldest = NULL;
@@ -171,15 +171,15 @@ http_evict(struct endpoint_server *endpoint, uint64_t now)
 		for (size_t i = 0; i < CONNECTIONS_MAX; i++) {
 			struct connection *one = &endpoint->connections[i];
 
-			if (one->evictable <= now &&
+			if (one->expendable <= now &&
 			    (oldest == NULL ||
-				one->evictable < oldest->evictable))
+				one->expendable < oldest->expendable))
 				oldest = one;
 		}
 		if (oldest == NULL)
 			return;
 		connection_end(oldest);
-		oldest->evictable = UINT64_MAX;
+		oldest->expendable = UINT64_MAX;
 	}
 }
 
@@ -206,7 +206,7 @@ http_sweep_endpoint(struct endpoint_server *endpoint)
 			connection_end(connection);
 	}
 	if (full)
-		http_evict(endpoint, now);
+		http_make_room(endpoint, now);
 	if (endpoint->bound == NULL)
 		return full;
 	if (full)
@@ -266,7 +266,7 @@ http_accepted(struct event_base *base, void *arg)
 	bufferevent_setwatermark(
 	    place->bev, EV_READ, 0, HEADERS_MAX + BODY_MAX);
 	place->deadline = proc_now() + REQUEST_MS;
-	place->evictable = proc_now() + REQUEST_FULL_MS;
+	place->expendable = proc_now() + REQUEST_FULL_MS;
 	if (free_places == 1)
 		evconnlistener_disable(
 		    evhttp_bound_socket_get_listener(endpoint->bound));
@@ -302,7 +302,7 @@ http_request(struct evhttp_request *request, void *arg)
 		    evhttp_connection_get_bufferevent(connection)) {
 			endpoint->connections[i].deadline =
 			    proc_now() + REPLY_MS;
-			endpoint->connections[i].evictable =
+			endpoint->connections[i].expendable =
 			    proc_now() + REPLY_FULL_MS;
 		}
 	if (view == NULL && !links)

@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/kube/checkup.h"
-#include "weaved/kube/feed.h"
+#include "weaved/kube/api/feed.h"
 
 static struct {
-	struct residents *residents;
+	struct local_pods *local_pods;
 	struct watcher *watcher;
 	struct reason found[KUBE_WARNINGS];
 } checkup;
@@ -17,21 +17,21 @@ static void find_family(const struct node_info *, struct reason *);
 static void find_pod_cidr(const struct node_info *, struct reason *);
 static void tell(enum kube_warning, const struct reason *);
 
-struct residents *
+struct local_pods *
 checkup_start(const char *node, void (*settle)(void))
 {
 	if (!node_name_valid(node))
 		return NULL;
-	if ((checkup.residents = residents_new(node)) == NULL)
+	if ((checkup.local_pods = local_pods_new(node)) == NULL)
 		fatalx("no memory for the pods of this node");
 	checkup.watcher =
-	    feed_new(&residents_watch, checkup.residents, NULL, NULL, settle);
+	    feed_new(&local_pods_watch, checkup.local_pods, NULL, NULL, settle);
 	/*
 	 * The first list then comes from the server's cache. An outdated one
 	 * can only cause a warning, which ends when the watch has caught up.
 	 */
 	watcher_select(checkup.watcher, node);
-	return checkup.residents;
+	return checkup.local_pods;
 }
 
 /* Finds an address family that the node has, but pods do not get. */
@@ -105,8 +105,8 @@ checkup_update(const struct node_info *own, bool up)
 		find_family(own, &family);
 		find_pod_cidr(own, &cidr);
 	}
-	if (checkup.residents != NULL)
-		residents_warn(checkup.residents, &pods);
+	if (checkup.local_pods != NULL)
+		local_pods_warn(checkup.local_pods, &pods);
 	tell(KUBE_FAMILY, &family);
 	tell(KUBE_POD_CIDR, &cidr);
 	tell(KUBE_ELSEWHERE, &pods);

@@ -6,14 +6,14 @@
 #define KUBE_CHECKUP_H
 
 #include "weaved/kube/nodes.h"
-#include "weaved/kube/residents.h"
+#include "weaved/kube/local_pods.h"
 #include "weaved/weaved.h"
 
 /*
  * Starts to watch the pods of our node; see feed_new() for settle(). Returns
  * them, or NULL if no node can have this name.
  */
-struct residents *checkup_start(const char *node, void (*settle)(void));
+struct local_pods *checkup_start(const char *node, void (*settle)(void));
 /*
  * Updates the findings, and logs what has changed. "own" may be NULL. "up" says
  * whether this host has its overlay address.

@@ -1,5 +1,5 @@
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/kube/netcfgpipe.h"
 
 static struct {

@@ -1,6 +1,6 @@
 /*
  * The pipe to the netcfg process, which installs the kernel's rules for network
- * policies and the guard. The messages are described in weaved/policy.h.
+ * policies and the guard. The messages are described in weaved/shared/policy.h.
  */
 #ifndef KUBE_NETCFGPIPE_H
 #define KUBE_NETCFGPIPE_H
@@ -8,8 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/dispatch.h"
-#include "weaved/policy.h"
+#include "weaved/privsep/dispatch.h"
+#include "weaved/shared/policy.h"
 
 struct netcfgpipe_ops {
 	/*

@@ -7,7 +7,7 @@
 #include "common/net/pod.h"
 #include "weaved/netcfg/endpoints.h"
 #include "weaved/netcfg/guard/guard.h"
-#include "weaved/netcfg/kept.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
 
 struct search {
@@ -45,7 +45,7 @@ static int
 make_pair(const struct ctl_endpoint *endpoint, const char *name,
     const char *bridge_name, struct reason *why)
 {
-	struct port_record record = {.has_mac = true,
+	struct port_note note = {.has_mac = true,
 	    .addresses = {ipnet_from_ipv4(endpoint->addr, 32)},
 	    .naddresses = 1};
 	char inside[IF_NAMESIZE], alias[NETLINK_ALIAS_MAX];
@@ -61,7 +61,7 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	snprintf(
 	    inside, sizeof(inside), DOCKER_INSIDE_PREFIX "%s", endpoint->tag);
 	snprintf(alias, sizeof(alias), POD_ALIAS_PREFIX "%s", endpoint->owner);
-	memcpy(record.mac, endpoint->mac, sizeof(record.mac));
+	memcpy(note.mac, endpoint->mac, sizeof(note.mac));
 	if (netlink_get_link(netlink, bridge_name, &bridge) == -1)
 		return -1;
 	/* See pod_choose_mtu(). */
@@ -70,13 +70,13 @@ make_pair(const struct ctl_endpoint *endpoint, const char *name,
 	if (netlink_make_veth(netlink, &veth) == -1 ||
 	    netlink_get_link(netlink, name, &port) == -1)
 		return -1;
-	/* Kernels before 5.5 keep no record, but have no guard either. */
-	if ((port_write(netlink, port.index, &record, ~0u) == -1 &&
+	/* Kernels before 5.5 keep no note, but have no guard either. */
+	if ((port_write(netlink, port.index, &note, ~0u) == -1 &&
 		errno != EOPNOTSUPP) ||
 	    netlink_set_port(netlink, port.index, bridge.index, alias) == -1 ||
 	    !guard_admit(port.index, why))
 		return -1;
-	conntrack_forget(record.addresses, record.naddresses);
+	conntrack_forget(note.addresses, note.naddresses);
 	return netlink_set_up(netlink, port.index);
 }
 
@@ -100,7 +100,7 @@ remove_unused(const char *owner, struct reason *why)
 {
 	struct search search = {owner};
 
-	if (kept_list(match_owner, &search) == -1 ||
+	if (link_cache_list(match_owner, &search) == -1 ||
 	    (search.port.index != 0 &&
 		((netlink_get_link_of(links_netlink(), NETLINK_NSID_NONE,
 		      search.port.index, &search.port) == -1 &&

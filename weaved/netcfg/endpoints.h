@@ -7,7 +7,7 @@
 
 #include "common/cause.h"
 #include "common/docker.h"
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 
 /*
  * Carries out a valid IMSG_ENDPOINT, and sends any rows to the pipe. Sets *why

@@ -3,7 +3,7 @@
 
 #include "common/log.h"
 #include "common/net/xfrm.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/netcfg/esp.h"
 
 static struct xfrm_peer direction(const struct imsg_esp_peer *, bool);

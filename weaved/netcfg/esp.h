@@ -5,7 +5,7 @@
 #ifndef NETCFG_ESP_H
 #define NETCFG_ESP_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 
 dispatch_handler esp_handle_key, esp_handle_clear, esp_handle_remove;
 

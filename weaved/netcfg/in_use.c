@@ -20,7 +20,7 @@
  */
 #define HIDDEN_ADDRESSES_MAX 256
 
-struct port {
+struct port_addresses {
 	struct netlink_link link;
 	bool hidden; /* the addresses at the link's other end cannot be read */
 	size_t reported;
@@ -32,28 +32,28 @@ struct port {
  */
 struct learnt {
 	uint8_t mac[6];
-	struct port *port;
+	struct port_addresses *port;
 };
 
 struct scan {
 	const struct in_use *in_use;
-	struct port *ports;
+	struct port_addresses *ports;
 	size_t nports;
 	struct learnt *learnt;
 	size_t nlearnt;
 	char id[CTL_IP_ID_MAX]; /* owner of the addresses that are being read */
 	/* the port whose addresses are being read, or NULL for the bridge */
-	struct port *port;
+	struct port_addresses *port;
 	size_t reported;
 	bool full;
 };
 
 static void keep_port(void *, const struct netlink_link *);
-static bool may_report(struct port *, bool);
+static bool may_report(struct port_addresses *, bool);
 static void report(struct scan *, uint32_t, uint8_t);
 static void add_row(struct scan *, uint32_t, uint8_t);
 static void report_address(void *, const struct ipnet *);
-static void report_pod_addresses(struct scan *, struct port *);
+static void report_pod_addresses(struct scan *, struct port_addresses *);
 static void keep_learnt(void *, const uint8_t[6], int);
 static void match_neighbour(void *, uint32_t, const uint8_t[6]);
 static void report_learnt_addresses(struct scan *);
@@ -62,7 +62,7 @@ static void
 keep_port(void *arg, const struct netlink_link *link)
 {
 	struct scan *scan = arg;
-	struct port *port;
+	struct port_addresses *port;
 
 	/* List a pod's port even if somebody has taken it out of the bridge. */
 	if ((link->master != scan->in_use->bridge &&
@@ -77,7 +77,7 @@ keep_port(void *arg, const struct netlink_link *link)
 }
 
 static bool
-may_report(struct port *port, bool quiet)
+may_report(struct port_addresses *port, bool quiet)
 {
 	size_t most = port->hidden ? HIDDEN_ADDRESSES_MAX : PORT_ADDRESSES_MAX;
 
@@ -127,7 +127,7 @@ report_address(void *arg, const struct ipnet *net)
  * which is in the pod's namespace.
  */
 static void
-report_pod_addresses(struct scan *scan, struct port *port)
+report_pod_addresses(struct scan *scan, struct port_addresses *port)
 {
 	const struct netlink_link *link = &port->link;
 

@@ -20,21 +20,21 @@
 #include "common/net/shaper.h"
 #include "weaved/netcfg/bridge.h"
 #include "weaved/netcfg/in_use.h"
-#include "weaved/netcfg/kept.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/underlay.h"
 
 /* 169.254/16: automatic addresses, which no operator chose */
 #define LINK_LOCAL 0xa9fe
 
-struct port {
+struct bridge_port {
 	int index;
 	bool hairpin;
 };
 
 struct ports {
 	int master; /* interface index of the bridge */
-	struct port *list; /* the ports, and the bridge itself */
+	struct bridge_port *list; /* the ports, and the bridge itself */
 	size_t n;
 	uint32_t mtu; /* largest MTU of a pod's port, at most MTU_MAX */
 	struct netlink_link smallest; /* port with the smallest MTU, if any */
@@ -87,7 +87,7 @@ static void note_leftover(void *, const struct netlink_link *);
 static void clear_leftovers(void);
 static void note_pod(void *, const struct netlink_link *);
 static bool ports_have(const struct ports *, int);
-static const struct port *find_port(const struct ports *, int);
+static const struct bridge_port *find_port(const struct ports *, int);
 
 static bool
 fail(char *error, const char *fmt, ...)
@@ -106,7 +106,7 @@ links_open(void)
 	links.netlink = netlink_open(-1);
 	links.monitor = nl_socket_alloc();
 	if (links.netlink == NULL || links.monitor == NULL ||
-	    !kept_open(links.netlink))
+	    !link_cache_open(links.netlink))
 		return false;
 	nl_join_groups(links.monitor,
 	    RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR);
@@ -219,7 +219,7 @@ note_orphan(void *arg, const struct netlink_link *link)
 static void
 note_taken(void *taken, const struct netlink_link *listed)
 {
-	const struct port *port;
+	const struct bridge_port *port;
 	struct netlink_link link;
 
 	if (!is_orphan(listed) ||
@@ -242,7 +242,7 @@ move_ports(const struct ports *ports)
 	struct netlink_link link;
 
 	for (size_t i = 0; i < ports->n; i++) {
-		const struct port *port = &ports->list[i];
+		const struct bridge_port *port = &ports->list[i];
 
 		if (netlink_get_link_of(links.netlink, NETLINK_NSID_NONE,
 			port->index, &link) == -1 ||
@@ -364,9 +364,9 @@ adopt_bridge(char *error)
 		former = links.ports;
 		links.ports = (struct ports){0};
 	} else
-		kept_list(note_taken, &former);
+		link_cache_list(note_taken, &former);
 	if (!links.set_up)
-		kept_list(note_orphan, &former);
+		link_cache_list(note_orphan, &former);
 	if ((is_new || !links.set_up) &&
 	    bridge_stop_snooping(links.netlink, bridge.index) == -1)
 		log_warn_errno(
@@ -459,7 +459,7 @@ ports_have(const struct ports *ports, int index)
 }
 
 /* Needs a list that is sorted by index, as links.ports is. */
-static const struct port *
+static const struct bridge_port *
 find_port(const struct ports *ports, int index)
 {
 	size_t at =
@@ -473,10 +473,11 @@ find_port(const struct ports *ports, int index)
 static bool
 add_port(struct ports *ports, const struct netlink_link *link)
 {
-	struct port *port = ARRAY_APPEND(ports->list, ports->n, SIZE_MAX);
+	struct bridge_port *port =
+	    ARRAY_APPEND(ports->list, ports->n, SIZE_MAX);
 
 	if (port != NULL)
-		*port = (struct port){link->index, link->hairpin};
+		*port = (struct bridge_port){link->index, link->hairpin};
 	return port != NULL;
 }
 
@@ -504,7 +505,7 @@ report_new_ports(void)
 {
 	struct ports now = {.master = links.bridge};
 
-	if (kept_list(report_new_port, &now) == -1)
+	if (link_cache_list(report_new_port, &now) == -1)
 		log_warn_errno("cannot list the network interfaces");
 	/*
 	 * If the new list lacks the bridge itself, the bridge is being deleted.
@@ -542,7 +543,7 @@ clear_leftovers(void)
 {
 	struct leftovers leftovers = {0};
 
-	kept_list(note_leftover, &leftovers);
+	link_cache_list(note_leftover, &leftovers);
 	for (size_t i = 0; i < leftovers.n; i++)
 		if (netlink_delete_link(
 			links.netlink, leftovers.links[i].index) == 0)
@@ -760,7 +761,7 @@ links_configure(const struct links_conf *conf)
 {
 	links.conf = *conf;
 	links.set_up = false;
-	kept_forget();
+	link_cache_forget();
 }
 
 bool
@@ -832,7 +833,7 @@ links_erase(struct reason *why)
 
 	links.set_up = false;
 	reason_set(why, CAUSE_NONE);
-	if (kept_list(note_pod, &pods) == -1) {
+	if (link_cache_list(note_pod, &pods) == -1) {
 		reason_set_detail(why, CAUSE_NO_LINKS, "%s", strerror(errno));
 		return false;
 	}

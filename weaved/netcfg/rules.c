@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/rules.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */

@@ -9,7 +9,7 @@
 #include "common/array.h"
 #include "common/net/netlink_lookup.h"
 #include "common/sort.h"
-#include "weaved/netcfg/kept.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/weaved.h"
 
 /* Bytes around a pod's packet (docs/protocol-weave.md 7.1). */
@@ -104,7 +104,7 @@ underlay_mtu(
 			netlink, NETLINK_NSID_NONE, route.index, &link) == 0)
 			note_link(&search, &link);
 	if (search.room == 0)
-		kept_list(note_link, &search);
+		link_cache_list(note_link, &search);
 	if (search.room == 0)
 		return 0;
 	return MIN(MAX(search.room, MTU_MIN + around) - around, MTU_MAX);

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/net/netlink_lookup.h"
-#include "weaved/child.h"
-#include "weaved/netcfg/kept.h"
+#include "weaved/privsep/child.h"
+#include "weaved/netcfg/link_cache.h"
 
 struct search {
 	struct netlink *netlink;
@@ -70,7 +70,7 @@ add_links(struct search *search)
 			route.index, &link) == 0)
 			add_link(search, &link);
 	search->routed = false;
-	kept_list(add_link, search);
+	link_cache_list(add_link, search);
 }
 
 void

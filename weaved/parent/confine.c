@@ -12,9 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "weaved/landlock.h"
+#include "weaved/privsep/landlock.h"
 #include "weaved/parent/confine.h"
-#include "weaved/sandbox.h"
+#include "weaved/privsep/sandbox.h"
 
 #define REPLACE (LANDLOCK_WRITE | LANDLOCK_MAKE_FILE | LANDLOCK_REMOVE_FILE)
 #define SETTINGS "/proc/sys/net"

@@ -1,16 +1,9 @@
-#include <sys/ioctl.h>
+/* The sockets for TCP and UDP (descriptors.h). */
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <linux/filter.h>
-#include <linux/if_tun.h>
-#include <linux/sockios.h>
-#include <net/if.h>
-#include <net/if_arp.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <netinet/udp.h>
@@ -22,7 +15,7 @@
 #include "common/log.h"
 #include "common/sockaddr.h"
 #include "weaved/shared/offload.h"
-#include "weaved/parent/descriptors.h"
+#include "weaved/parent/descriptors_internal.h"
 #include "weaved/weaved.h"
 
 /* The headers of the C library may be too old for these. */
@@ -32,12 +25,7 @@
 #ifndef UDP_GRO
 #define UDP_GRO 104 /* Linux 5.0 */
 #endif
-#ifndef TUN_F_USO4
-#define TUN_F_USO4 0x20 /* Linux 6.2; USO4 and USO6 work only together */
-#define TUN_F_USO6 0x40
-#endif
 
-#define BUSY_TRIES 20
 /*
  * A new IPv6 address cannot be bound while the kernel looks for duplicates,
  * which takes up to 2 s by default.
@@ -45,9 +33,6 @@
 #define TENTATIVE_TRIES 100
 /* pause between tries to open a busy socket or device, ns */
 #define BUSY_PAUSE 50000000
-#define LISTEN_BACKLOG 128
-/* maximum number of frames that wait in the TAP device for the engine */
-#define TAP_QUEUE 1000
 /*
  * Maximum size of a segment of a control connection, bytes. Every host must
  * accept IP packets of 576 bytes (RFC 791, 3.1), so segments of this size pass
@@ -76,8 +61,6 @@
 /* The lanes' own ports begin above those that Linux gives to connections. */
 #define LANE_PORTS 61000
 
-static int descriptors_fail(char *, const char *, const char *);
-static bool descriptors_be_patient(int *, int);
 static int descriptors_socket(struct endpoint, int);
 static int descriptors_bind(int, struct endpoint);
 static int descriptors_open_dns_socket(struct endpoint, int);
@@ -90,14 +73,9 @@ static int descriptors_open_own(int[LANE_FDS], struct endpoint, char *);
 static int descriptors_open_lanes(
     struct descriptors *, struct endpoint, char *);
 static int descriptors_steer(int, uint16_t, uint32_t);
-static int descriptors_open_queue(const char *, int, char *);
 static void descriptors_offload_udp(struct descriptors *, const struct conf *);
-static void descriptors_offload_tap(struct descriptors *, const struct conf *);
-static void descriptors_set_queue(const char *);
-static int descriptors_unlink_stale(const struct sockaddr_un *);
-static int descriptors_directory(const char *, mode_t, char *);
 
-static int
+int
 descriptors_fail(char *error, const char *what, const char *name)
 {
 	snprintf(
@@ -123,12 +101,7 @@ descriptors_setup_stream(int fd)
 	    fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &give_up, sizeof(give_up));
 }
 
-/*
- * Sleeps before the caller tries again to get a socket or device that is in
- * use. The children of a daemon that was just killed hold its sockets and
- * devices a little longer. Returns false after "most" tries.
- */
-static bool
+bool
 descriptors_be_patient(int *tries, int most)
 {
 	const struct timespec pause = {.tv_nsec = BUSY_PAUSE};
@@ -513,229 +486,4 @@ descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
 		return -1;
 	descriptors_offload_udp(fds, conf);
 	return 0;
-}
-
-uint64_t
-descriptors_bridge_name(const char *bridge)
-{
-	struct ifreq ifr = {0};
-	uint64_t name = PEERNAME_UNKNOWN;
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	if (fd == -1)
-		return name;
-	strlcpy(ifr.ifr_name, bridge, sizeof(ifr.ifr_name));
-	if (ioctl(fd, SIOCGIFHWADDR, &ifr) == 0 &&
-	    ifr.ifr_hwaddr.sa_family == ARPHRD_ETHER)
-		name = peername_get((const uint8_t *)ifr.ifr_hwaddr.sa_data);
-	close(fd);
-	return name;
-}
-
-static void
-descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
-{
-	const unsigned tcp =
-	    TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 | TUN_F_TSO_ECN;
-	int tap = fds->lanes[0][LANE_TAP];
-
-	if (!conf->set.offload_tap)
-		return;
-	fds->offloads |= OFFLOAD_TAP;
-	if (ioctl(tap, TUNSETOFFLOAD, tcp | TUN_F_USO4 | TUN_F_USO6) == 0)
-		fds->offloads |= OFFLOAD_TAP_UDP;
-	else if (ioctl(tap, TUNSETOFFLOAD, tcp) == 0)
-		log_info("this kernel supports offload-tap only for TCP");
-	else
-		log_info("this kernel supports offload-tap only for checksums");
-	if (conf->set.coalesce)
-		fds->offloads |= OFFLOAD_COALESCE;
-}
-
-/*
- * Makes the device's queue longer. Small packets fill the kernel's default of
- * 500 frames while the engine waits some milliseconds for a processor.
- */
-static void
-descriptors_set_queue(const char *name)
-{
-	struct ifreq ifr = {.ifr_qlen = TAP_QUEUE};
-	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-
-	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
-	if (fd == -1 || ioctl(fd, SIOCSIFTXQLEN, &ifr) == -1)
-		log_warn("cannot enlarge the queue of %s: %s", name,
-		    strerror(errno));
-	if (fd != -1)
-		close(fd);
-}
-
-/*
- * The device of a dying daemon gives EBUSY, or EINVAL if it has another number
- * of queues.
- */
-static int
-descriptors_open_queue(const char *name, int flags, char *error)
-{
-	struct ifreq ifr = {.ifr_flags = (short)flags};
-	int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
-	int tries = 0;
-
-	if (fd == -1)
-		return descriptors_fail(error, "TAP", "/dev/net/tun");
-	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
-	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
-		if ((errno != EBUSY && errno != EINVAL) ||
-		    !descriptors_be_patient(&tries, BUSY_TRIES)) {
-			descriptors_fail(error, "TAP", name);
-			close(fd);
-			return -1;
-		}
-	return fd;
-}
-
-/*
- * A TAP with several queues would move each flow to the queue on which its last
- * answer was written, and so reorder it. So all lanes write to one more queue,
- * which is detached. Without IFF_TUN_EXCL, the first queue could join the
- * device of a dying daemon.
- */
-int
-descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
-    char error[CONF_ERROR_MAX])
-{
-	struct ifreq detach = {.ifr_flags = IFF_DETACH_QUEUE};
-	bool several = fds->nlanes > 1;
-	int flags = IFF_TAP | IFF_NO_PI | (several ? IFF_MULTI_QUEUE : 0) |
-	    (conf->set.offload_tap ? IFF_VNET_HDR : 0);
-	int out;
-
-	snprintf(fds->tap_name, sizeof(fds->tap_name), "%.11s-tap",
-	    conf->set.bridge);
-	for (uint32_t i = 0; i < fds->nlanes; i++)
-		if ((fds->lanes[i][LANE_TAP] =
-			    descriptors_open_queue(fds->tap_name,
-				flags | (several && i == 0 ? IFF_TUN_EXCL : 0),
-				error)) == -1)
-			return -1;
-	descriptors_offload_tap(fds, conf);
-	descriptors_set_queue(fds->tap_name);
-	if (!several)
-		return 0;
-	if ((out = descriptors_open_queue(fds->tap_name, flags, error)) == -1)
-		return -1;
-	for (uint32_t i = 0; i < fds->nlanes; i++)
-		fds->lanes[i][LANE_TAP_OUT] = out;
-	if (ioctl(out, TUNSETQUEUE, &detach) == -1)
-		return descriptors_fail(error, "TAP", fds->tap_name);
-	return 0;
-}
-
-int
-descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
-    char error[CONF_ERROR_MAX])
-{
-	struct ifreq ifr = {0};
-
-	if (ioctl(fds->lanes[0][LANE_TAP], TUNGETIFF, &ifr) == 0)
-		return 0;
-	log_warn("%s was removed; creating it again", fds->tap_name);
-	close(fds->lanes[0][LANE_TAP_OUT]);
-	for (uint32_t i = 0; i < fds->nlanes; i++) {
-		close(fds->lanes[i][LANE_TAP]);
-		fds->lanes[i][LANE_TAP] = fds->lanes[i][LANE_TAP_OUT] = -1;
-	}
-	return descriptors_open_tap(fds, conf, error);
-}
-
-/*
- * Removes an old UNIX socket on which no process listens. Returns 0 if the
- * path is free then, or -1 with errno.
- */
-static int
-descriptors_unlink_stale(const struct sockaddr_un *sun)
-{
-	struct stat st;
-	int fd, busy;
-
-	if (lstat(sun->sun_path, &st) == -1)
-		return errno == ENOENT ? 0 : -1;
-	if (!S_ISSOCK(st.st_mode)) {
-		errno = EEXIST;
-		return -1;
-	}
-	if ((fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
-		return -1;
-	busy = connect(fd, (const struct sockaddr *)sun, sizeof(*sun)) == 0;
-	close(fd);
-	if (busy) {
-		errno = EADDRINUSE;
-		return -1;
-	}
-	return unlink(sun->sun_path);
-}
-
-int
-descriptors_open_unix(
-    const char *path, uint32_t gid, const char *key, char error[CONF_ERROR_MAX])
-{
-	struct sockaddr_un sun = {.sun_family = AF_UNIX};
-	int fd, bound, tries = 0;
-	mode_t mask;
-
-	strlcpy(sun.sun_path, path, sizeof(sun.sun_path));
-	while (descriptors_unlink_stale(&sun) == -1)
-		if (errno != EADDRINUSE ||
-		    !descriptors_be_patient(&tries, BUSY_TRIES))
-			return descriptors_fail(error, key, path);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd == -1)
-		return descriptors_fail(error, key, path);
-	/*
-	 * Create the socket with the right group. To change the group later
-	 * needs CAP_CHOWN, which a container may lack.
-	 */
-	mask = umask(0177);
-	bound = setegid(gid) == -1
-	    ? -1
-	    : bind(fd, (struct sockaddr *)&sun, sizeof(sun));
-	umask(mask);
-	if (setegid(getgid()) == -1 || bound == -1 ||
-	    chmod(sun.sun_path, 0660) == -1 || listen(fd, LISTEN_BACKLOG) == -1)
-		return descriptors_fail(error, key, path);
-	return fd;
-}
-
-/*
- * Makes a directory with this mode, whatever the umask is. Users reach the
- * control socket through /run/weaved, so they must be able to enter that
- * directory. Fails if the directory exists and somebody other than root owns it
- * or can write to it, because that user could replace its contents.
- */
-static int
-descriptors_directory(const char *path, mode_t mode, char *error)
-{
-	mode_t mask = umask(0);
-	int made = mkdir(path, mode), saved_errno = errno;
-	struct stat st;
-
-	umask(mask);
-	errno = saved_errno;
-	if ((made == -1 && errno != EEXIST) || lstat(path, &st) == -1)
-		return descriptors_fail(error, "directory", path);
-	if (S_ISDIR(st.st_mode) && st.st_uid == 0 &&
-	    (st.st_mode & 0222 & ~mode) == 0)
-		return 0;
-	snprintf(error, CONF_ERROR_MAX,
-	    "directory %s: must belong to root and have mode %03o", path,
-	    (unsigned int)mode);
-	return -1;
-}
-
-int
-descriptors_make_root(char error[CONF_ERROR_MAX])
-{
-	if (descriptors_directory("/run/weaved", 0755, error) == -1)
-		return -1;
-	return descriptors_directory(EMPTY_ROOT, 0555, error);
 }

@@ -1,7 +1,7 @@
 /* Dials peers and looks up their names for the engine. */
 #include <string.h>
 
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 

@@ -7,7 +7,7 @@
 #include "common/array.h"
 #include "common/log.h"
 #include "common/pace.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/files.h"
 #include "weaved/parent/parent_internal.h"
 

@@ -1,5 +1,5 @@
 /*
- * Chooses this peer's name. If a machine is copied with its state directory,
+ * Chooses this host's name. If a machine is copied with its state directory,
  * the copy gets a new name.
  */
 #include <ctype.h>

@@ -10,7 +10,7 @@
 
 #include "common/encode.h"
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/spawn.h"
 
 /* A child that ran at least this long is restarted without delay. */

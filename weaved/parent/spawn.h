@@ -7,8 +7,8 @@
 
 #include <event2/event.h>
 
-#include "weaved/dispatch.h"
-#include "weaved/sandbox.h"
+#include "weaved/privsep/dispatch.h"
+#include "weaved/privsep/sandbox.h"
 #include "weaved/weaved.h"
 
 /*

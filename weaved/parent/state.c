@@ -445,12 +445,12 @@ state_rotation_file(bool hardened)
 }
 
 /*
- * The file has one line: all fields of struct rotation_record in their
+ * The file has one line: all fields of struct rotation_saved in their
  * order, the ids in hexadecimal.
  */
 void
 state_load_rotation(
-    const struct state *state, bool hardened, struct rotation_record *record)
+    const struct state *state, bool hardened, struct rotation_saved *record)
 {
 	FILE *file = state_read(state, state_rotation_file(hardened));
 	char id[2 * SESSION_ROTATION_LEN + 1];
@@ -477,7 +477,7 @@ state_load_rotation(
 
 int
 state_save_rotation(const struct state *state, bool hardened,
-    const struct rotation_record *record)
+    const struct rotation_saved *record)
 {
 	char id[2 * SESSION_ROTATION_LEN + 1];
 	char finished[2 * SESSION_ROTATION_LEN + 1], text[160];

@@ -1,6 +1,6 @@
 /*
  * The state directory. It has a lock and files that are replaced atomically:
- * the peer's name, the direct peers that the operator added, the exposed
+ * the peer's name, the targets that the operator added, the exposed
  * addresses, password rotations, keys, the last neighbours, and IPAM's state.
  */
 #ifndef PARENT_STATE_H
@@ -20,7 +20,7 @@
 #define STATE_MACHINE_LEN 32
 
 struct state;
-struct rotation_record;
+struct rotation_saved;
 
 /*
  * Creates the directory (mode 0700) if it is missing, and locks it. On failure,
@@ -101,9 +101,9 @@ int state_save_exposed(
  * if there is no valid file.
  */
 void state_load_rotation(
-    const struct state *state, bool hardened, struct rotation_record *record);
+    const struct state *state, bool hardened, struct rotation_saved *record);
 int state_save_rotation(const struct state *state, bool hardened,
-    const struct rotation_record *record);
+    const struct rotation_saved *record);
 
 /*
  * A peer that was connected with protocol version 3, and the wall-clock time
@@ -139,8 +139,8 @@ bool state_ipam_is_older_than_boot(const struct state *state);
 int state_save_file(const struct state *state, enum state_file which,
     const uint8_t *data, size_t len);
 /*
- * Load and save the UID of the Kubernetes peer list in which this peer was last
- * seen. The UID is empty if this peer has never been in such a list.
+ * Load and save the UID of the Kubernetes peer list in which this host was last
+ * seen. The UID is empty if this host has never been in such a list.
  * state_save_list() returns 0, or -1 with errno.
  */
 void state_load_list(const struct state *state, char *uid, size_t size);

@@ -1,5 +1,5 @@
 /*
- * The direct peers: those of the configuration, those that the operator added
+ * The targets: those of the configuration, those that the operator added
  * while the daemon was running, and the nodes of Kubernetes. The parent keeps
  * them, so that it can tell each new engine about them. It also keeps the IP
  * addresses to which their names resolve. The parent may dial all of these

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "common/sockaddr.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 
 static dispatch_handler resolver_handle_lookup;
 static void resolver_collect(

@@ -82,7 +82,7 @@ struct settings {
 	size_t nleaders;
 	bool strict_keys;
 	bool sealed_only;
-	uint64_t name; /* this peer's name, or PEERNAME_UNKNOWN if not given */
+	uint64_t name; /* this host's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	struct conf_listen {
 		struct ipaddr addr; /* not set: all addresses */

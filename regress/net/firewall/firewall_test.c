@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/pair.h"
 
 #define GATEWAY "10.32.9.1"
 #define CURES_MAX 4

@@ -2,9 +2,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "weaved/netcfg/foreign_rules.h"
-#include "weaved/netcfg/nft.h"
+#include "regress/lib/hosts/net.h"
+#include "weaved/netcfg/foreign/foreign_rules.h"
+#include "weaved/netcfg/nft/nft.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define DROPS "type filter hook forward priority 0; policy drop; "

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/guarded.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/pair.h"
 
 #define GATEWAY "10.32.9.1"
 #define VXLAN_PORT (NET_PORT + 1)

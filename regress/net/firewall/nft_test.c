@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "weaved/netcfg/nft.h"
+#include "regress/lib/hosts/net.h"
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/rules.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))

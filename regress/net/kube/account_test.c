@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/net.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/net.h"
 
 static char output[65536];
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/kube_net.h"
+#include "regress/lib/kube/kube_net.h"
 #include "weaved/kube/peers.h"
 
 static char output[65536];

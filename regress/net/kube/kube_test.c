@@ -9,10 +9,10 @@
 #include <string.h>
 
 #include "common/ctl.h"
-#include "regress/lib/kube_net.h"
-#include "regress/lib/process.h"
-#include "regress/lib/takeover.h"
-#include "regress/lib/web.h"
+#include "regress/lib/kube/kube_net.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/takeover.h"
+#include "regress/lib/clients/web.h"
 #include "weaved/weaved.h"
 
 static char output[65536];

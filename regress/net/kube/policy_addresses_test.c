@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/traffic/traffic.h"
 
 static struct kubeapi *api;
 static struct net *net;

@@ -15,12 +15,12 @@
 #include <string.h>
 #include <time.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/web.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/clients/web.h"
 
 static struct {
 	struct kubeapi *api;

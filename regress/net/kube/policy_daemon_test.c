@@ -8,11 +8,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/played_kube.h"
-#include "regress/lib/table_owner.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/kube/played_kube.h"
+#include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/traffic/traffic.h"
 
 static bool
 has_table(const struct host *host)

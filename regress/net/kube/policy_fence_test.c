@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define TIERS "clusternetworkpolicies"
 

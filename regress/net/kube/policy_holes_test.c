@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "common/net/port.h"
-#include "regress/lib/enforced.h"
-#include "regress/lib/traffic.h"
-#include "weaved/netcfg/nft.h"
+#include "regress/lib/kube/enforced.h"
+#include "regress/lib/traffic/traffic.h"
+#include "weaved/netcfg/nft/nft.h"
 
 #define PORT 5000
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -149,7 +149,7 @@ ATF_TC_BODY(groups, tc)
 ATF_TC_WITHOUT_HEAD(renumbered);
 ATF_TC_BODY(renumbered, tc)
 {
-	struct port_record record = {.naddresses = 1};
+	struct port_note record = {.naddresses = 1};
 	struct netlink *netlink;
 	struct netlink_link port;
 	int s;

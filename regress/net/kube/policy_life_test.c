@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define CONF(name, rest)                                \
 	"{\"cniVersion\": \"1.0.0\", \"name\": \"" name \

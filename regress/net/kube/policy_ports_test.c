@@ -5,8 +5,8 @@
 #include <netinet/in.h>
 
 #include "common/net/port.h"
-#include "regress/lib/probe.h"
-#include "regress/lib/scene.h"
+#include "regress/lib/kube/probe.h"
+#include "regress/lib/kube/policy_scene.h"
 
 #define OTHER_PROTOCOL 253
 #define FAR "198.51.100.2" /* outside the cluster, behind the first node */
@@ -334,7 +334,7 @@ note_port(struct node *from, const struct policy_port *port)
 ATF_TC_WITHOUT_HEAD(no_address_yet);
 ATF_TC_BODY(no_address_yet, tc)
 {
-	struct port_record record = {
+	struct port_note record = {
 	    .has_mac = true, .namespace = "x", .name = "new"};
 	struct netlink *netlink;
 

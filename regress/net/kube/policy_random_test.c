@@ -9,9 +9,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/enforced.h"
-#include "regress/lib/random_cluster.h"
-#include "regress/lib/random_life.h"
+#include "regress/lib/kube/enforced.h"
+#include "regress/lib/kube/random_cluster.h"
+#include "regress/lib/kube/random_life.h"
 
 #define SEEDS 40
 #define CHANGES 2 /* number of changes to each random cluster */

@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "regress/lib/scene.h"
-#include "regress/lib/table_owner.h"
+#include "regress/lib/kube/policy_scene.h"
+#include "regress/lib/hosts/table_owner.h"
 
 /*
  * Until the kube process has sent the policies, pods can reach only their own

@@ -8,8 +8,8 @@
 #include <netinet/in.h>
 
 #include "common/addr.h"
-#include "regress/lib/scene.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/kube/policy_scene.h"
+#include "regress/lib/traffic/traffic.h"
 
 /* Without policies, everybody reaches everybody. */
 ATF_TC_WITHOUT_HEAD(open);

@@ -14,11 +14,11 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "regress/lib/enforced.h"
-#include "regress/lib/full_record.h"
-#include "regress/lib/large_cluster.h"
-#include "regress/lib/process.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/kube/enforced.h"
+#include "regress/lib/kube/full_record.h"
+#include "regress/lib/kube/large_cluster.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define NETCFG_MAX 30720 /* KiB */
 #define CHANGES 200

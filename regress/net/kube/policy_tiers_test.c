@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/enforced.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/vectors.h"
+#include "regress/lib/kube/enforced.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/vectors/vectors.h"
 
 #define STEPS "../shared/spec/suites/cluster-policy-steps.json"
 

@@ -4,11 +4,11 @@
  */
 #include "common/addr.h"
 #include "common/client/ctlip.h"
-#include "regress/lib/cni.h"
-#include "regress/lib/played_kube.h"
-#include "regress/lib/scene.h"
-#include "regress/lib/table_owner.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/kube/played_kube.h"
+#include "regress/lib/kube/policy_scene.h"
+#include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/traffic/traffic.h"
 #include "weaved/weaved.h"
 
 /* Starts a host on which the test takes the place of the kube process. */

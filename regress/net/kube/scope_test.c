@@ -5,9 +5,9 @@
 #include <signal.h>
 #include <string.h>
 
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/web.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/clients/web.h"
 
 #define METRICS "127.0.0.1:6782"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define OLD NET_PASSWORD
 #define NEW "what the Secret has now"

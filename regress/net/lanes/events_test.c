@@ -1,7 +1,7 @@
 /* Keys, connections and processes change while four lanes carry a load. */
 #include <signal.h>
 
-#include "regress/lib/lanes.h"
+#include "regress/lib/hosts/lanes.h"
 
 #define REKEYS 4
 

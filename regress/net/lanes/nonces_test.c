@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/lanes.h"
-#include "regress/lib/record.h"
+#include "regress/lib/hosts/lanes.h"
+#include "regress/lib/traffic/capture.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
 

@@ -2,8 +2,8 @@
  * Each lane sends from a port of its own where the network lets it, and from
  * the mesh's port elsewhere.
  */
-#include "regress/lib/ipv6.h"
-#include "regress/lib/lanes.h"
+#include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/hosts/lanes.h"
 
 /* Drops and counts the arriving packets that match. */
 static void

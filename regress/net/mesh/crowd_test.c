@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "weaved/shared/kx3.h"
-#include "regress/lib/member.h"
+#include "regress/lib/clients/member.h"
 
 #define PEERS 60
 #define FIRST 30 /* the first peer's address is 10.77.0.30 */

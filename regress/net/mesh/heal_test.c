@@ -2,8 +2,8 @@
  * A partition drops packets without any error message. Each side keeps working
  * alone, and the sides join again when the network heals.
  */
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
 
 ATF_TC_WITHOUT_HEAD(heals);
 ATF_TC_BODY(heals, tc)
@@ -30,8 +30,8 @@ ATF_TC_BODY(heals, tc)
 	NET_WAIT(10, !pod_pings(&net->pods[0], &net->pods[1], 56));
 	/*
 	 * The connections would end after a minute of silence;
-	 * unit/connection/ended_test tests that. To save time, ss ends them
-	 * now, if the kernel allows it.
+	 * unit/engine/connection/ended_test tests that. To save time, ss ends
+	 * them now, if the kernel allows it.
 	 */
 	net_try(a->ns, "ss -K state established sport = :%d", NET_PORT);
 	net_try(b->ns, "ss -K state established dst %s", a->address);

@@ -13,9 +13,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 20
 #define HOSTS_FULL 200 /* RESIDENT_MAX is the limit with this many hosts */

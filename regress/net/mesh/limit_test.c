@@ -1,8 +1,8 @@
 /* What happens when a host reaches connection-limit. */
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
 
 /*
  * With connection-limit 1, a host refuses the second connection until the first

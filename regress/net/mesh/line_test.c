@@ -1,6 +1,6 @@
 /* Hosts 1 and 3 know only host 2, which relays between them. */
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
 
 static struct net *line_new(enum net_cipher);
 static void line_relays(enum net_cipher);

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define NAT_SYSCTL "/proc/sys/net/netfilter"
 

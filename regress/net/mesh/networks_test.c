@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/sites.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/sites.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 5
 #define SEEDS 2 /* the public hosts */

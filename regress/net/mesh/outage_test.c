@@ -15,7 +15,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define TRIES 4
 #define OUTAGE_MAX 1000 /* ms */

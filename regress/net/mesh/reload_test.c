@@ -11,9 +11,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 #include "weaved/parent/conf/conf.h"
-#include "regress/lib/web.h"
+#include "regress/lib/clients/web.h"
 #include "weaved/weaved.h"
 
 static char reload_file[256];

@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 /*
  * Time limit for data to arrive, in seconds. It is long, because TCP doubles

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 static void targets_do(struct host *, const char *, const char *);
 static bool targets_has(struct host *, const char *);

@@ -12,8 +12,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/pair.h"
 
 #define RANGE "10.32.0.0/24"
 

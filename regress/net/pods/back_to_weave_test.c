@@ -12,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
+#include "regress/lib/hosts/net.h"
 
 #define PORT 6784
 #define RANGE "10.32.0.0/24"

@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/guarded.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define BYTES 400000
 /* BYTES at 8 Mbit/s, less the burst of 100 ms */

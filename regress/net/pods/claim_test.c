@@ -11,8 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/pair.h"
 
 #define RANGE "10.32.0.0/24"
 #define OLD "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
+#include "regress/lib/clients/cni.h"
 
 static struct host *host_only(void);
 static char *fill(char, size_t);

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/docker.h"
+#include "regress/lib/clients/docker.h"
 
 #define ALL "10.32.0.0/24"
 

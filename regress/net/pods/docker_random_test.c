@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/docker.h"
+#include "regress/lib/clients/docker.h"
 
 #define CONTAINERS 8
 #define NETWORKS 3

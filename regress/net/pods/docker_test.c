@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/docker.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/clients/docker.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define ALL "10.32.0.0/24"
 

@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "common/ctl.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define ADDRESS "10.32.9.1"
 #define TABLE "inet weaved-weave"

@@ -19,8 +19,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define PREFIX "2001:db8:bad:"
 

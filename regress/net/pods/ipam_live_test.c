@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
-#include "regress/lib/weaver.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/weaver.h"
 #include "common/ctl.h"
 #include "common/client/ctlclient.h"
 

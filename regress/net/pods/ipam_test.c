@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "regress/lib/web.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/clients/web.h"
 
 #define RANGE "10.32.0.0/24"
 

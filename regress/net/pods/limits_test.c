@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 #include "weaved/netcfg/limits.h"
 
 static char output[8192];

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/guarded.h"
+#include "regress/lib/hosts/guarded.h"
 
 /* Returns true if the output, without white space, has the text. */
 static bool

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "common/ctl.h"
-#include "regress/lib/net.h"
+#include "regress/lib/hosts/net.h"
 
 #define HOSTS 3
 

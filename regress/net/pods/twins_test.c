@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/ipv6.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/pair.h"
 
 #define BOTH "10.32.0.0/12,fd00:32::/64"
 #define ALONE "fd00:32::/64"

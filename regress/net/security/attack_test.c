@@ -25,8 +25,8 @@
 
 #include "weaved/shared/hello.h"
 #include "common/imsg.h"
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
 
 #define CONNECTIONS 2000
 #define SOURCES 200

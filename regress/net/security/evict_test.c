@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/releases.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/releases.h"
 
 #define SUCCEEDS(host, command) \
 	ATF_REQUIRE_EQ_MSG(0, ctl(host, command), "%s", out)

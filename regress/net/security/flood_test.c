@@ -23,8 +23,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define RATE 200000 /* packets a second */
 #define BATCH 64

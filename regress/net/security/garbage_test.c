@@ -19,9 +19,9 @@
 
 #include "common/ctl.h"
 #include "common/imsg.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "regress/lib/record.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/capture.h"
 
 #define PACKETS 100000
 #define SOAK_PACKETS 10000000

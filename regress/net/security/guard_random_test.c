@@ -16,8 +16,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/guarded.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define FRAMES 20000
 #define BATCH 50

@@ -14,11 +14,11 @@
 #include <unistd.h>
 
 #include "common/net/netlink.h"
-#include "regress/lib/guarded.h"
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/table_owner.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/web.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/clients/web.h"
 
 #define OTHER "10.32.0.99" /* an address that no pod was given */
 #define NEW_MAC "02:00:00:00:00:42"

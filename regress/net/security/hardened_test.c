@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/traffic/traffic.h"
 
 static struct pair pair_of(const char *, const char *);
 static void password_change(struct host *, const char *);

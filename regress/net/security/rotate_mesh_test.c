@@ -14,8 +14,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define HOSTS 5
 #define NEW "canary-5f0c: the password of tomorrow"
@@ -370,7 +370,7 @@ ATF_TC_BODY(killed_then_back, tc)
 
 /*
  * If a host is down, the rotation's error names it, and --force goes on without
- * it. unit/parent/rotation_protocol_test checks that without --force the
+ * it. unit/parent/rotation/rotation_test checks that without --force the
  * rotation waits for a minute and then stops.
  */
 ATF_TC_WITHOUT_HEAD(missing);

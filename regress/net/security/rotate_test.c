@@ -9,8 +9,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define OLD NET_PASSWORD
 #define NEW "canary-91be: the password to come"

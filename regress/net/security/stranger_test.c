@@ -19,8 +19,8 @@
 
 #include "weaved/shared/hello.h"
 #include "weaved/shared/kx3.h"
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
 #include "weaved/engine/connection/wire.h"
 
 #define TRIES 200

@@ -10,8 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/process.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/process.h"
 
 #define HOSTS 3
 #define SLOTS 12 /* maximum number of pods at a time, four on each host */

@@ -18,10 +18,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/process.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/watch.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/traffic/cleartext.h"
 
 #define HOSTS 5
 #define SILENCE 5000 /* longest silence that is allowed, ms */

@@ -10,7 +10,6 @@
  * large that no two fit into one datagram. So each dropped datagram is exactly
  * one lost packet.
  */
-#include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
@@ -21,9 +20,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/traffic.h"
-#include "regress/lib/watch.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/traffic/traffic.h"
+#include "regress/lib/traffic/cleartext.h"
 
 #define SECONDS 10
 #define RATE 2000 /* packets a second, both directions together */
@@ -39,7 +39,6 @@
 /* length of the TAP device's queue, frames; Linux 7.3 refuses more */
 #define TAP_QUEUE 32767
 #define SEGMENTS 64 /* the kernel may count this many lost datagrams as one */
-#define DESCRIPTORS 64 /* an engine's UDP sockets have descriptors below 64 */
 
 enum losses {
 	LOSES_NOTHING,
@@ -305,16 +304,12 @@ know(struct pod *pod, const struct pod *other)
 static void
 lengthen_queues(struct host *host)
 {
-	int type, size = BUFFER, process, fd, sockets = 0;
+	pid_t engine = host_process(host, "engine");
+	int type, size = BUFFER, next = 0, fd, sockets = 0;
 	socklen_t len = sizeof(type);
 
 	net_run(host->ns, "ip link set weave-tap txqueuelen %d", TAP_QUEUE);
-	process = pidfd_open(host_process(host, "engine"), 0);
-	ATF_REQUIRE(process != -1);
-	for (int i = 0; i < DESCRIPTORS; i++) {
-		fd = pidfd_getfd(process, i, 0);
-		if (fd == -1)
-			continue;
+	while ((fd = process_next_fd(engine, &next)) != -1) {
 		if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) == 0 &&
 		    type == SOCK_DGRAM &&
 		    setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size,
@@ -322,7 +317,6 @@ lengthen_queues(struct host *host)
 			sockets++;
 		close(fd);
 	}
-	close(process);
 	ATF_REQUIRE(sockets >= 2);
 }
 

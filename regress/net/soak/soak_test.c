@@ -8,9 +8,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/process.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 5
 #define SECONDS 30

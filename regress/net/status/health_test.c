@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/kubeapi.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "regress/lib/web.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/clients/web.h"
 
 #define HTTP "127.0.0.1:6782"
 #define NOTICED_MS 10000 /* a fault must show within this time */

@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
-#include "regress/lib/web.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/clients/web.h"
 
 #define METRICS "127.0.0.1:6782"
 #define GREEDY_RSS (64 * 1024) /* KiB */

@@ -9,10 +9,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/browser.h"
-#include "regress/lib/httpd.h"
-#include "regress/lib/sample.h"
-#include "regress/lib/web.h"
+#include "regress/lib/clients/browser.h"
+#include "regress/lib/fakes/httpd.h"
+#include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/clients/web.h"
 
 #define ADDRESS "127.0.0.1:6784"
 #define EVIL "\"><img src=x onerror=alert(1)><script>alert(2)</script>&amp;"

@@ -13,8 +13,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/pair.h"
-#include "regress/lib/web.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/clients/web.h"
 
 #define METRICS "127.0.0.1:6782"
 #define PROMETHEUS "127.0.0.1:9090"

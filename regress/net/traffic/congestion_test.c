@@ -5,8 +5,8 @@
 #include <poll.h>
 #include <unistd.h>
 
-#include "regress/lib/ipv6.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/hosts/pair.h"
 
 #define CE 3
 #define MARK_IPV4 "ip ecn != not-ect ip ecn set ce"

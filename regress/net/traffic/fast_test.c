@@ -3,7 +3,6 @@
  * cannot do so, for whatever reason, the pods still reach each other.
  */
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 
 #include <bpf/bpf.h>
@@ -18,11 +17,10 @@
 #include "weaved/shared/fast.h"
 #include "common/net/xfrm.h"
 #include "regress/lib/causes.h"
-#include "regress/lib/pair.h"
-#include "regress/lib/process.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
 
 #define TCP_BYTES 20000000
-#define DESCRIPTORS 256 /* more than a daemon has open */
 
 /* Returns how many packets the host has sent by VXLAN. */
 static unsigned long
@@ -239,23 +237,20 @@ ATF_TC_BODY(filtered, tc)
 static struct fast *
 table_of(const struct host *host)
 {
-	int process = pidfd_open(host->pid, 0), fd;
+	int next = 0, fd;
 	struct fast *fast = MAP_FAILED;
 
-	ATF_REQUIRE(process != -1);
-	for (int i = 0; i < DESCRIPTORS && fast == MAP_FAILED; i++) {
+	while (fast == MAP_FAILED &&
+	    (fd = process_next_fd(host->pid, &next)) != -1) {
 		struct bpf_map_info info = {0};
 		uint32_t len = sizeof(info);
 
-		if ((fd = pidfd_getfd(process, i, 0)) == -1)
-			continue;
 		if (bpf_obj_get_info_by_fd(fd, &info, &len) == 0 &&
 		    strcmp(info.name, "weaved.bss") == 0)
 			fast = mmap(NULL, sizeof(*fast), PROT_READ | PROT_WRITE,
 			    MAP_SHARED, fd, 0);
 		close(fd);
 	}
-	close(process);
 	ATF_REQUIRE_MSG(fast != MAP_FAILED, "no table of host%d", host->number);
 	return fast;
 }

@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/pair.h"
 
 /* Returns how many ARP requests for the address have come to the socket. */
 static unsigned

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/net.h"
-#include "regress/lib/traffic.h"
+#include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/traffic.h"
 
 #define ADDRESS "10.40.0.9"
 

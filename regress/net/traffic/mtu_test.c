@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/cni.h"
-#include "regress/lib/pair.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/pair.h"
 
 #define OVERHEAD_ENCRYPTED 86 /* bytes, see docs/protocol-weave.md 7.1 */
 #define OVERHEAD_PLAIN 62

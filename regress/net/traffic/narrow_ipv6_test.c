@@ -1,5 +1,5 @@
 /* IPv6 of pods over a narrow path that drops the hosts' fragments. */
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define HEADERS 48 /* of IPv6 and of an echo request, bytes */
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define TCP_BYTES 8000000
 #define ETHERTYPE 0x88b5

@@ -1,5 +1,5 @@
 /* Two hosts with a pod each: every kind of Ethernet frame arrives unchanged. */
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define TCP_BYTES 4000000
 #define ETHERTYPE 0x88b5 /* reserved for local experiments */

@@ -2,7 +2,7 @@
  * Two hosts send each other unencrypted frames only if each of them trusts the
  * subnet of the other.
  */
-#include "regress/lib/pair.h"
+#include "regress/lib/hosts/pair.h"
 
 #define SUBNET "10.77.0.0/24"
 

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "regress/lib/ipv6.h"
+#include "regress/lib/hosts/ipv6.h"
 
 #define BACK_MS 3000 /* longest time for which a new address cuts pods off */
 

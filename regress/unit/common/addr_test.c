@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "regress/lib/vectors.h"
+#include "regress/lib/vectors/vectors.h"
 
 ATF_TC_WITHOUT_HEAD(peer_names);
 ATF_TC_BODY(peer_names, tc)

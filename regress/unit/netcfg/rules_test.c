@@ -2,7 +2,7 @@
 #include <atf-c.h>
 
 #include "weaved/netcfg/rules.h"
-#include "weaved/owned_ranges.h"
+#include "weaved/shared/owned_ranges.h"
 
 /*
  * The engine sends its address ranges to the parent, which sends them on to

@@ -10,7 +10,7 @@
 
 #include "weaved/shared/hkdf.h"
 #include "regress/lib/leftovers.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/exchange/cpace.h"
 #include "weaved/parent/password/kdf.h"
 #include "weaved/parent/exchange/kx2.h"

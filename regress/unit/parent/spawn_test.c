@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/files.h"
 #include "weaved/parent/runtimes/kubernetes.h"
 #include "weaved/parent/parent_internal.h"

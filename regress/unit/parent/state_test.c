@@ -193,7 +193,7 @@ ATF_TC_WITHOUT_HEAD(erased);
 ATF_TC_BODY(erased, tc)
 {
 	static const char *const targets[] = {"10.1.2.3"};
-	static const struct rotation_record record;
+	static const struct rotation_saved record;
 	static const struct ctl_expose address = {.addr = 1, .len = 8};
 	struct state *state = open_state();
 	struct stat st;

@@ -8,7 +8,7 @@
 
 /*
  * The self-test uses lengths on both sides of block boundaries, and more
- * packets than any implementation has lanes.
+ * packets than any implementation has slots.
  */
 #define TEST_TEXT 100
 #define TEST_PACKETS 21
@@ -83,7 +83,7 @@ aegis_use_code(const struct aegis_code *code)
 
 /*
  * Sorts the packets by length, the longest first, so that packets in
- * neighbouring lanes have similar lengths. An insertion sort is fast here,
+ * neighbouring slots have similar lengths. An insertion sort is fast here,
  * because packets of equal length usually follow each other.
  */
 static void

@@ -3,12 +3,12 @@
 
 #include <immintrin.h>
 
-#define LANES 1
+#define SLOTS 1
 #define TARGET __attribute__((target("aes,avx")))
 #define ROUND(a, b) ((vector)_mm_aesenc_si128((__m128i)(a), (__m128i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+x"(v))
 
-#include "weaved/engine/cipher/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_slots.h"
 
 static bool supported(void);
 

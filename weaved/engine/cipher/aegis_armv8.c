@@ -5,7 +5,7 @@
 
 #include <arm_neon.h>
 
-#define LANES 1
+#define SLOTS 1
 #define TARGET __attribute__((target("+crypto")))
 /*
  * An AES round as AES-NI has it, with the round key b added last. ARM's
@@ -15,7 +15,7 @@
 	((vector)vaesmcq_u8(vaeseq_u8((uint8x16_t)(a), vdupq_n_u8(0))) ^ (b))
 #define IN_REGISTER(v) __asm__("" : "+w"(v))
 
-#include "weaved/engine/cipher/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_slots.h"
 
 static bool supported(void);
 

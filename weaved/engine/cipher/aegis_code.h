@@ -1,6 +1,6 @@
 /*
  * The interface of an implementation of AEGIS-256, which handles as many
- * packets at once as its vectors have lanes. aegis.c calls it.
+ * packets at once as its vectors have slots. aegis.c calls it.
  */
 #ifndef ENGINE_CIPHER_AEGIS_CODE_H
 #define ENGINE_CIPHER_AEGIS_CODE_H

@@ -4,12 +4,12 @@
 #include <cpuid.h>
 #include <immintrin.h>
 
-#define LANES 2
+#define SLOTS 2
 #define TARGET __attribute__((target("vaes,avx2")))
 #define ROUND(a, b) ((vector)_mm256_aesenc_epi128((__m256i)(a), (__m256i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+x"(v))
 
-#include "weaved/engine/cipher/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_slots.h"
 
 static bool supported(void);
 

@@ -3,12 +3,12 @@
 
 #include <immintrin.h>
 
-#define LANES 4
+#define SLOTS 4
 #define TARGET __attribute__((target("vaes,avx512f")))
 #define ROUND(a, b) ((vector)_mm512_aesenc_epi128((__m512i)(a), (__m512i)(b)))
 #define IN_REGISTER(v) __asm__("" : "+v"(v))
 
-#include "weaved/engine/cipher/aegis_lanes.h"
+#include "weaved/engine/cipher/aegis_slots.h"
 
 static bool supported(void);
 

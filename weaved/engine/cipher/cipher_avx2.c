@@ -7,7 +7,7 @@
 
 #include <immintrin.h>
 
-#define LANES 8
+#define SLOTS 8
 #define LIMBS 5 /* number of limbs of a 130-bit number, 26 bits each */
 #define TARGET __attribute__((target("avx2")))
 
@@ -107,10 +107,10 @@ poly_limbs(const struct poly *poly, pairs limbs[3])
 const struct cipher_code cipher_avx2 = {
     .name = "avx2",
     .supported = supported,
-    .lanes = LANES,
+    .slots = SLOTS,
     .stream = salsa_stream,
     .auth_min = 2,
-    .auth_lanes = PACKETS,
+    .auth_slots = PACKETS,
     .auth = poly_auth,
 };
 

@@ -7,7 +7,7 @@
 
 #include <immintrin.h>
 
-#define LANES 16
+#define SLOTS 16
 #define LIMBS 3 /* number of limbs of a 130-bit number: 44, 44 and 42 bits */
 #define TARGET __attribute__((target("avx512f,avx512ifma")))
 
@@ -93,10 +93,10 @@ poly_limbs(const struct poly *poly, pairs limbs[3])
 const struct cipher_code cipher_avx512 = {
     .name = "avx512",
     .supported = supported,
-    .lanes = LANES,
+    .slots = SLOTS,
     .stream = salsa_stream,
     .auth_min = 3,
-    .auth_lanes = PACKETS,
+    .auth_slots = PACKETS,
     .auth = poly_auth,
 };
 

@@ -1,5 +1,5 @@
 /*
- * Distributes the blocks of a batch over vector lanes. Block 0 of a packet's
+ * Distributes the blocks of a batch over vector slots. Block 0 of a packet's
  * key stream gives the key of Poly1305 and the stream for the first 32 bytes of
  * text. Block i > 0 gives the stream for the 64 bytes from 64 * i - 32 on.
  */
@@ -24,14 +24,14 @@ struct group {
 	const struct cipher_key *key;
 	struct cipher_packet *packets;
 	size_t n;
-	size_t filled; /* number of lanes in use */
-	struct cipher_lanes lanes;
+	size_t filled; /* number of slots in use */
+	struct cipher_slots slots;
 	struct cipher_auth auth[GROUP];
 	uint8_t first[GROUP][CIPHER_BLOCK];
 };
 
 static void group_start(struct group *, struct cipher_packet *, size_t);
-static void group_lane(
+static void group_slot(
     struct group *, const struct cipher_packet *, size_t, uint8_t *, size_t);
 static void group_flush(struct group *);
 static void group_first(struct group *);
@@ -54,43 +54,43 @@ group_start(struct group *group, struct cipher_packet *packets, size_t n)
 static void
 group_flush(struct group *group)
 {
-	struct cipher_lanes *lanes = &group->lanes;
+	struct cipher_slots *slots = &group->slots;
 
 	if (group->filled == 0)
 		return;
-	for (size_t i = group->filled; i < group->code->lanes; i++)
-		lanes->len[i] = 0;
-	group->code->stream(group->key, lanes);
+	for (size_t i = group->filled; i < group->code->slots; i++)
+		slots->len[i] = 0;
+	group->code->stream(group->key, slots);
 	group->filled = 0;
 }
 
 static void
-group_lane(struct group *group, const struct cipher_packet *packet,
+group_slot(struct group *group, const struct cipher_packet *packet,
     size_t block, uint8_t *text, size_t len)
 {
-	struct cipher_lanes *lanes = &group->lanes;
+	struct cipher_slots *slots = &group->slots;
 	size_t i = group->filled++;
 
 	/* Bytes 16 to 23 of the nonce are seqdf in network byte order. */
-	lanes->low[i] = __builtin_bswap32((uint32_t)(packet->seqdf >> 32));
-	lanes->high[i] = __builtin_bswap32((uint32_t)packet->seqdf);
-	lanes->block[i] = (uint32_t)block;
-	lanes->text[i] = text;
-	lanes->len[i] = len;
-	if (group->filled == group->code->lanes)
+	slots->low[i] = __builtin_bswap32((uint32_t)(packet->seqdf >> 32));
+	slots->high[i] = __builtin_bswap32((uint32_t)packet->seqdf);
+	slots->block[i] = (uint32_t)block;
+	slots->text[i] = text;
+	slots->len[i] = len;
+	if (group->filled == group->code->slots)
 		group_flush(group);
 }
 
 /*
- * Puts the first block of each packet into a lane. Whenever all lanes are full,
- * their blocks are computed. Blocks that are left over wait in their lanes for
+ * Puts the first block of each packet into a slot. Whenever all slots are full,
+ * their blocks are computed. Blocks that are left over wait in their slots for
  * more blocks or for group_flush().
  */
 static void
 group_first(struct group *group)
 {
 	for (size_t i = 0; i < group->n; i++)
-		group_lane(group, &group->packets[i], 0, group->first[i],
+		group_slot(group, &group->packets[i], 0, group->first[i],
 		    CIPHER_BLOCK);
 }
 
@@ -105,7 +105,7 @@ group_rest(struct group *group, size_t i)
 
 		if (len > CIPHER_BLOCK)
 			len = CIPHER_BLOCK;
-		group_lane(group, packet, block, packet->text + at, len);
+		group_slot(group, packet, block, packet->text + at, len);
 		at += len;
 	}
 }
@@ -133,7 +133,7 @@ group_auth(struct group *group)
 
 	/*
 	 * Sort by length, the longest first, so that packets in neighbouring
-	 * lanes have similar lengths. An insertion sort is fast, because equal
+	 * slots have similar lengths. An insertion sort is fast, because equal
 	 * lengths come in runs.
 	 */
 	for (size_t i = 0; i < group->n; i++) {
@@ -148,8 +148,8 @@ group_auth(struct group *group)
 	while (code->auth_min > 0 && group->n - done >= code->auth_min) {
 		size_t n = group->n - done;
 
-		if (n > code->auth_lanes)
-			n = code->auth_lanes;
+		if (n > code->auth_slots)
+			n = code->auth_slots;
 		code->auth(order + done, n);
 		done += n;
 	}

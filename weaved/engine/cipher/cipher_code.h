@@ -1,7 +1,7 @@
 /*
  * The interface between cipher_batch.c and an implementation of the cipher. An
  * implementation computes as many blocks of the key stream at once as its
- * vectors have lanes; the blocks may belong to different packets. It also
+ * vectors have slots; the blocks may belong to different packets. It also
  * computes the tags of several packets at once.
  */
 #ifndef ENGINE_CIPHER_CIPHER_CODE_H
@@ -10,17 +10,17 @@
 #include "weaved/engine/cipher/cipher.h"
 
 #define CIPHER_BLOCK 64 /* bytes in a block of Salsa20 */
-#define CIPHER_LANES_MAX 16
+#define CIPHER_SLOTS_MAX 16
 
-/* Each lane holds one block of one packet. Unused lanes have len 0. */
-struct cipher_lanes {
-	/* The last 8 bytes of the nonce of each lane, as two words. */
-	uint32_t low[CIPHER_LANES_MAX];
-	uint32_t high[CIPHER_LANES_MAX];
-	uint32_t block[CIPHER_LANES_MAX];
-	/* bytes of text in each lane, up to CIPHER_BLOCK */
-	size_t len[CIPHER_LANES_MAX];
-	uint8_t *text[CIPHER_LANES_MAX];
+/* Each slot holds one block of one packet. Unused slots have len 0. */
+struct cipher_slots {
+	/* The last 8 bytes of the nonce of each slot, as two words. */
+	uint32_t low[CIPHER_SLOTS_MAX];
+	uint32_t high[CIPHER_SLOTS_MAX];
+	uint32_t block[CIPHER_SLOTS_MAX];
+	/* bytes of text in each slot, up to CIPHER_BLOCK */
+	size_t len[CIPHER_SLOTS_MAX];
+	uint8_t *text[CIPHER_SLOTS_MAX];
 };
 
 struct cipher_auth {
@@ -33,19 +33,19 @@ struct cipher_auth {
 struct cipher_code {
 	const char *name;
 	bool (*supported)(void);
-	size_t lanes;
-	/* XORs the key stream into the text of each lane. */
+	size_t slots;
+	/* XORs the key stream into the text of each slot. */
 	void (*stream)(
-	    const struct cipher_key *key, const struct cipher_lanes *lanes);
+	    const struct cipher_key *key, const struct cipher_slots *slots);
 	/*
 	 * 0 if this implementation has no auth(). Otherwise, auth() is called
 	 * only for at least this many packets. Where auth() is not called,
 	 * libsodium computes the tags.
 	 */
 	size_t auth_min;
-	size_t auth_lanes;
+	size_t auth_slots;
 	/*
-	 * Computes the tags of up to auth_lanes packets. The caller must have
+	 * Computes the tags of up to auth_slots packets. The caller must have
 	 * sorted them by length, the longest first.
 	 */
 	void (*auth)(struct cipher_auth *const *packets, size_t n);

@@ -1,7 +1,7 @@
 /*
- * Poly1305 over vectors. Each lane handles a packet of its own, which is
- * simpler than dividing a packet among the lanes. Each lane has 64 bits, so
- * there are half as many as LANES, which counts lanes of 32 bits. An
+ * Poly1305 over vectors. Each slot handles a packet of its own, which is
+ * simpler than dividing a packet among the slots. Each slot has 64 bits, so
+ * there are half as many as SLOTS, which counts slots of 32 bits. An
  * implementation defines LIMBS, includes this file after cipher_salsa.h, and
  * defines poly_key(), poly_block() and poly_limbs().
  *
@@ -11,7 +11,7 @@
 #include <sodium.h>
 #include <string.h>
 
-#define PACKETS (LANES / 2)
+#define PACKETS (SLOTS / 2)
 #define POLY_BLOCK 16
 /*
  * Poly1305 sets bit 128 in each full block. Here that is bit 40 of a word,
@@ -23,7 +23,7 @@
 typedef uint64_t two __attribute__((vector_size(16)));
 typedef uint64_t four __attribute__((vector_size(32)));
 
-/* 16 bytes of every lane, as a lower and an upper word. */
+/* 16 bytes of every slot, as a lower and an upper word. */
 struct poly_words {
 	pairs low;
 	pairs high;
@@ -65,12 +65,12 @@ poly_load(const uint8_t *const at[PACKETS], size_t offset)
 
 #pragma GCC unroll 5
 	for (int i = 0; i < 2; i++) {
-		const uint8_t *const *lane = at + i * PACKETS / 2;
+		const uint8_t *const *slot = at + i * PACKETS / 2;
 #if PACKETS == 4
-		half[i] = poly_load2(lane[0] + offset, lane[1] + offset);
+		half[i] = poly_load2(slot[0] + offset, slot[1] + offset);
 #else
-		four a = poly_load2(lane[0] + offset, lane[1] + offset);
-		four b = poly_load2(lane[2] + offset, lane[3] + offset);
+		four a = poly_load2(slot[0] + offset, slot[1] + offset);
+		four b = poly_load2(slot[2] + offset, slot[3] + offset);
 
 		half[i] = VECTOR_JOIN(pairs, a, b, 0, 1, 2, 3, 4, 5, 6, 7);
 #endif
@@ -100,7 +100,7 @@ poly_store(struct poly_words words, uint8_t at[PACKETS][POLY_BLOCK])
  */
 INLINE void
 poly_block_ragged(
-    struct poly *poly, const struct cipher_auth *const lanes[PACKETS], size_t i)
+    struct poly *poly, const struct cipher_auth *const slots[PACKETS], size_t i)
 {
 	uint8_t blocks[PACKETS][POLY_BLOCK] = {0};
 	/*
@@ -116,14 +116,14 @@ poly_block_ragged(
 
 	for (int k = 0; k < PACKETS; k++) {
 		size_t left =
-		    lanes[k]->len > offset ? lanes[k]->len - offset : 0;
+		    slots[k]->len > offset ? slots[k]->len - offset : 0;
 
 		states[k][0] = left > 0 ? UINT64_MAX : 0;
 		states[k][1] = left >= POLY_BLOCK ? POLY_WHOLE : 0;
 		if (left >= POLY_BLOCK)
-			memcpy(blocks[k], lanes[k]->text + offset, POLY_BLOCK);
+			memcpy(blocks[k], slots[k]->text + offset, POLY_BLOCK);
 		else if (left > 0) {
-			memcpy(blocks[k], lanes[k]->text + offset, left);
+			memcpy(blocks[k], slots[k]->text + offset, left);
 			blocks[k][left] = 1;
 		}
 		at[k] = blocks[k];
@@ -181,7 +181,7 @@ poly_finish(const struct poly *poly, struct poly_words key)
 static TARGET void
 poly_auth(struct cipher_auth *const *packets, size_t n)
 {
-	const struct cipher_auth *lanes[PACKETS];
+	const struct cipher_auth *slots[PACKETS];
 	const uint8_t *keys[PACKETS], *texts[PACKETS];
 	uint8_t tags[PACKETS][POLY_BLOCK];
 	struct poly poly;
@@ -189,11 +189,11 @@ poly_auth(struct cipher_auth *const *packets, size_t n)
 	size_t common = packets[n - 1]->len / POLY_BLOCK;
 	size_t end = (packets[0]->len + POLY_BLOCK - 1) / POLY_BLOCK;
 
-	/* Unused lanes repeat the last packet. */
+	/* Unused slots repeat the last packet. */
 	for (size_t i = 0; i < PACKETS; i++) {
-		lanes[i] = packets[i < n ? i : n - 1];
-		keys[i] = lanes[i]->key;
-		texts[i] = lanes[i]->text;
+		slots[i] = packets[i < n ? i : n - 1];
+		keys[i] = slots[i]->key;
+		texts[i] = slots[i]->text;
 	}
 	r = poly_load(keys, 0);
 	r.low &= UINT64_C(0x0ffffffc0fffffff);
@@ -203,7 +203,7 @@ poly_auth(struct cipher_auth *const *packets, size_t n)
 		poly_block(&poly, poly_load(texts, i * POLY_BLOCK),
 		    (pairs){0} + POLY_WHOLE);
 	for (size_t i = common; i < end; i++)
-		poly_block_ragged(&poly, lanes, i);
+		poly_block_ragged(&poly, slots, i);
 	poly_store(poly_finish(&poly, poly_load(keys, POLY_BLOCK)), tags);
 	for (size_t i = 0; i < n; i++)
 		memcpy(packets[i]->tag, tags[i], POLY_BLOCK);

@@ -2,7 +2,7 @@
  * The cipher with vectors of 128 bits, which compilers support on every
  * machine.
  */
-#define LANES 4
+#define SLOTS 4
 #define TARGET
 
 #include "weaved/engine/cipher/cipher_salsa.h"
@@ -25,6 +25,6 @@ const struct cipher_code cipher_portable = {
     .name = "portable",
 #endif
     .supported = supported,
-    .lanes = LANES,
+    .slots = SLOTS,
     .stream = salsa_stream,
 };

@@ -1,6 +1,6 @@
 /*
- * Salsa20 over vectors: vector i holds word i of the states of all lanes. Each
- * implementation defines LANES (4, 8 or 16) and TARGET, the attribute that lets
+ * Salsa20 over vectors: vector i holds word i of the states of all slots. Each
+ * implementation defines SLOTS (4, 8 or 16) and TARGET, the attribute that lets
  * the compiler use the CPU's vector instructions, and then includes this file
  * once.
  */
@@ -12,10 +12,10 @@
 
 #define WORDS 16
 /* number of vectors that hold one block after salsa_transpose() */
-#define ROWS (WORDS / LANES)
+#define ROWS (WORDS / SLOTS)
 
-typedef uint32_t vector __attribute__((vector_size(4 * LANES)));
-typedef uint64_t pairs __attribute__((vector_size(4 * LANES)));
+typedef uint32_t vector __attribute__((vector_size(4 * SLOTS)));
+typedef uint64_t pairs __attribute__((vector_size(4 * SLOTS)));
 
 struct block {
 	vector row[ROWS];
@@ -44,12 +44,12 @@ _Static_assert(sizeof(struct block) == CIPHER_BLOCK, "block of Salsa20");
  */
 #define SHUFFLE(a, b, ...) ((vector)VECTOR_SHUFFLE(a, b, __VA_ARGS__))
 #define SHUFFLE2(a, b, ...) SHUFFLE((pairs)(a), (pairs)(b), __VA_ARGS__)
-#if LANES == 4
+#if SLOTS == 4
 #define WORDS_LOW(a, b) SHUFFLE(a, b, 0, 4, 1, 5)
 #define WORDS_HIGH(a, b) SHUFFLE(a, b, 2, 6, 3, 7)
 #define PAIRS_LOW(a, b) SHUFFLE2(a, b, 0, 2)
 #define PAIRS_HIGH(a, b) SHUFFLE2(a, b, 1, 3)
-#elif LANES == 8
+#elif SLOTS == 8
 #define WORDS_LOW(a, b) SHUFFLE(a, b, 0, 8, 1, 9, 4, 12, 5, 13)
 #define WORDS_HIGH(a, b) SHUFFLE(a, b, 2, 10, 3, 11, 6, 14, 7, 15)
 #define PAIRS_LOW(a, b) SHUFFLE2(a, b, 0, 4, 2, 6)
@@ -86,8 +86,8 @@ salsa_rounds(vector x[WORDS])
 }
 
 /*
- * Transposes four words of every lane: afterwards x[k] holds the four words of
- * lane k, then those of lane k + 4, and so on.
+ * Transposes four words of every slot: afterwards x[k] holds the four words of
+ * slot k, then those of slot k + 4, and so on.
  */
 INLINE void
 salsa_transpose4(vector x[4])
@@ -102,17 +102,17 @@ salsa_transpose4(vector x[4])
 }
 
 INLINE void
-salsa_transpose(vector x[WORDS], struct block blocks[LANES])
+salsa_transpose(vector x[WORDS], struct block blocks[SLOTS])
 {
 #pragma GCC unroll 4
 	for (int i = 0; i < WORDS; i += 4)
 		salsa_transpose4(x + i);
 #pragma GCC unroll 4
 	for (int k = 0; k < 4; k++) {
-#if LANES == 4
+#if SLOTS == 4
 		for (int i = 0; i < ROWS; i++)
 			blocks[k].row[i] = x[4 * i + k];
-#elif LANES == 8
+#elif SLOTS == 8
 		blocks[k].row[0] = HALVES_LOW(x[k], x[4 + k]);
 		blocks[k].row[1] = HALVES_LOW(x[8 + k], x[12 + k]);
 		blocks[4 + k].row[0] = HALVES_HIGH(x[k], x[4 + k]);
@@ -160,13 +160,13 @@ salsa_mix_part(uint8_t *text, size_t len, const struct block *stream)
 }
 
 static TARGET void
-salsa_stream(const struct cipher_key *key, const struct cipher_lanes *lanes)
+salsa_stream(const struct cipher_key *key, const struct cipher_slots *slots)
 {
 	static const uint32_t sigma[4] = {
 	    0x61707865, 0x3320646e, 0x79622d32, 0x6b206574};
 	uint32_t k[CIPHER_KEY_LEN / 4];
 	vector start[WORDS], x[WORDS];
-	struct block blocks[LANES] UNINITIALIZED;
+	struct block blocks[SLOTS] UNINITIALIZED;
 
 	memcpy(k, key->key, sizeof(k));
 	for (int i = 0; i < 4; i++) {
@@ -174,9 +174,9 @@ salsa_stream(const struct cipher_key *key, const struct cipher_lanes *lanes)
 		start[1 + i] = (vector){0} + k[i];
 		start[11 + i] = (vector){0} + k[4 + i];
 	}
-	memcpy(&start[6], lanes->low, sizeof(vector));
-	memcpy(&start[7], lanes->high, sizeof(vector));
-	memcpy(&start[8], lanes->block, sizeof(vector));
+	memcpy(&start[6], slots->low, sizeof(vector));
+	memcpy(&start[7], slots->high, sizeof(vector));
+	memcpy(&start[8], slots->block, sizeof(vector));
 	start[9] = (vector){0};
 #pragma GCC unroll 16
 	for (int i = 0; i < WORDS; i++)
@@ -186,11 +186,11 @@ salsa_stream(const struct cipher_key *key, const struct cipher_lanes *lanes)
 	for (int i = 0; i < WORDS; i++)
 		x[i] += start[i];
 	salsa_transpose(x, blocks);
-	for (int i = 0; i < LANES; i++) {
-		if (lanes->len[i] == CIPHER_BLOCK)
-			salsa_mix(lanes->text[i], &blocks[i]);
-		else if (lanes->len[i] > 0)
+	for (int i = 0; i < SLOTS; i++) {
+		if (slots->len[i] == CIPHER_BLOCK)
+			salsa_mix(slots->text[i], &blocks[i]);
+		else if (slots->len[i] > 0)
 			salsa_mix_part(
-			    lanes->text[i], lanes->len[i], &blocks[i]);
+			    slots->text[i], slots->len[i], &blocks[i]);
 	}
 }

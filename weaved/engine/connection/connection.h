@@ -85,7 +85,7 @@ enum connection_state {
 	CONNECTION_FEATURES, /* waits for the peer's features */
 	/*
 	 * waits until we know whether it can replace an older connection, see
-	 * rivals.c
+	 * duplicates.c
 	 */
 	CONNECTION_HELD,
 	CONNECTION_UP,

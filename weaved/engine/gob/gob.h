@@ -55,14 +55,14 @@ struct gob_encoder;
 struct gob_ref;
 
 typedef bool gob_read(
-    struct gob_decoder *dec, const struct gob_ref *ref, void *record);
-typedef void gob_write(struct gob_encoder *enc, const void *record);
+    struct gob_decoder *dec, const struct gob_ref *ref, void *object);
+typedef void gob_write(struct gob_encoder *enc, const void *object);
 
 struct gob_field {
 	const char *name;
 	const struct gob_schema *schema;
 	/*
-	 * For gob_decode_record() and gob_encode_record(): offset and size of
+	 * For gob_decode_object() and gob_encode_object(): offset and size of
 	 * the value in our own structure, as GOB_AT() gives them. In our
 	 * structure, the value is a bool (GOB_BOOL), an int64_t (GOB_INT), an
 	 * unsigned integer (GOB_UINT), a peer's name as uint64_t (GOB_BYTES), a
@@ -76,7 +76,7 @@ struct gob_field {
 	const char *refusal;
 	/*
 	 * Custom functions to read and write the value, or NULL. Their
-	 * parameter "record" points to the whole structure. A value whose bytes
+	 * parameter "object" points to the whole structure. A value whose bytes
 	 * in the structure are all 0 is not written.
 	 */
 	gob_read *read;
@@ -192,12 +192,12 @@ void gob_decode_struct(
 int gob_decode_field(
     struct gob_decoder *dec, struct gob_struct *st, struct gob_ref *ref);
 /*
- * Reads a structure from the stream into our own structure "record". The schema
+ * Reads a structure from the stream into our own structure "object". The schema
  * says at which offset each field is stored. Text that is too long is cut.
  * Returns false on error.
  */
-bool gob_decode_record(
-    struct gob_decoder *dec, const struct gob_ref *ref, void *record);
+bool gob_decode_object(
+    struct gob_decoder *dec, const struct gob_ref *ref, void *object);
 /* Sets the decoder's error, unless it is set already. Returns false. */
 bool gob_decode_refuse(struct gob_decoder *dec, const char *error);
 /* Skips a value of any type. */
@@ -260,8 +260,8 @@ void gob_encode_struct_end(struct gob_encoder *enc);
  * Writes a structure, as the schema's fields say. Like Go, omits fields that
  * are 0, false or an empty string.
  */
-void gob_encode_record(struct gob_encoder *enc, const struct gob_schema *schema,
-    const void *record);
+void gob_encode_object(struct gob_encoder *enc, const struct gob_schema *schema,
+    const void *object);
 
 /*
  * Each of these functions writes a message that consists of one scalar value.

@@ -44,10 +44,10 @@ enum ipam_init {
 };
 
 struct ipam_conf {
-	uint64_t name; /* this peer's name */
+	uint64_t name; /* this host's name */
 	char nickname[NICKNAME_MAX];
 	/*
-	 * random id of this peer's process, used when the peers agree on the
+	 * random id of this host's process, used when the peers agree on the
 	 * first ring
 	 */
 	uint64_t uid;

@@ -166,7 +166,7 @@ read_entries(struct gob_decoder *dec, const struct gob_ref *ref, void *ring)
 	for (; count > 0; count--) {
 		struct ring_entry entry = {0};
 
-		if (!gob_decode_record(dec, &elem, &entry))
+		if (!gob_decode_object(dec, &elem, &entry))
 			return false;
 		if (!ring_append(ring, &entry))
 			return gob_decode_refuse(dec,
@@ -226,8 +226,8 @@ read_paxos(struct gob_decoder *dec, const struct gob_ref *ref, void *record)
 			return gob_decode_refuse(dec,
 			    "too many peers vote on how to share the "
 			    "addresses");
-		if (!gob_decode_record(dec, &key, &claims->node) ||
-		    !gob_decode_record(dec, &elem, claims))
+		if (!gob_decode_object(dec, &key, &claims->node) ||
+		    !gob_decode_object(dec, &elem, claims))
 			return false;
 	}
 	return true;
@@ -239,7 +239,7 @@ read_ring(struct gob_decoder *dec, const struct gob_ref *ref, void *record)
 	struct ipam_state *state = record;
 
 	state->has_ring = true;
-	return gob_decode_record(dec, ref, &state->ring);
+	return gob_decode_object(dec, ref, &state->ring);
 }
 
 /*
@@ -259,7 +259,7 @@ read_top(const struct gob_schema *schema, void *record, const uint8_t *data,
 	if (got == 0)
 		return "the data is missing";
 	if (got == 1)
-		gob_decode_record(&dec, &ref, record);
+		gob_decode_object(&dec, &ref, record);
 	return dec.error;
 }
 
@@ -373,7 +373,7 @@ write_entries(struct gob_encoder *enc, const void *record)
 
 	gob_encode_count(enc, ring->nentries);
 	for (size_t i = 0; i < ring->nentries; i++)
-		gob_encode_record(enc, &entry_schema, &ring->entries[i]);
+		gob_encode_object(enc, &entry_schema, &ring->entries[i]);
 }
 
 static void
@@ -396,8 +396,8 @@ write_paxos(struct gob_encoder *enc, const void *record)
 
 	gob_encode_count(enc, table->n);
 	for (size_t i = 0; i < table->n; i++) {
-		gob_encode_record(enc, &node_schema, &table->claims[i].node);
-		gob_encode_record(enc, &claims_schema, &table->claims[i]);
+		gob_encode_object(enc, &node_schema, &table->claims[i].node);
+		gob_encode_object(enc, &claims_schema, &table->claims[i]);
 	}
 }
 
@@ -406,14 +406,14 @@ write_ring(struct gob_encoder *enc, const void *record)
 {
 	const struct ipam_state *state = record;
 
-	gob_encode_record(enc, &ring_schema, &state->ring);
+	gob_encode_object(enc, &ring_schema, &state->ring);
 }
 
 void
 ipam_state_encode(struct gob_encoder *enc, const struct ipam_state *state)
 {
 	gob_encode_begin(enc, &state_schema);
-	gob_encode_record(enc, &state_schema, state);
+	gob_encode_object(enc, &state_schema, state);
 	gob_encode_end(enc);
 }
 
@@ -428,6 +428,6 @@ ipam_unicast_encode(struct gob_encoder *enc, const struct ipam_unicast *unicast)
 		return;
 	}
 	gob_encode_begin(enc, &range_schema);
-	gob_encode_record(enc, &range_schema, &unicast->range);
+	gob_encode_object(enc, &range_schema, &unicast->range);
 	gob_encode_end(enc);
 }

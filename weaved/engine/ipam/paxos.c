@@ -57,7 +57,7 @@ claims_compare(const void *a, const void *b)
 }
 
 /*
- * Returns the node's element of table->claims, or NULL if there is none.
+ * Returns the host's element of table->claims, or NULL if there is none.
  * Searches only the first n elements, which must be sorted.
  */
 static struct paxos_claims *
@@ -227,7 +227,7 @@ claims_copy(struct paxos_table *table, const struct paxos_claims *theirs)
 
 /*
  * If memory or room runs out, keeps the claims that were merged until then.
- * They remain true, because nodes never withdraw claims.
+ * They remain true, because hosts never withdraw claims.
  */
 int
 paxos_update(struct paxos *paxos, const struct paxos_table *theirs)
@@ -309,7 +309,7 @@ promise_highest(struct paxos *paxos)
 
 /*
  * If a quorum has promised to follow our proposal, chooses the proposal's value
- * and accepts the proposal on this node. Returns false if memory is short.
+ * and accepts the proposal on this host. Returns false if memory is short.
  */
 static bool
 decide(struct paxos *paxos, struct paxos_claims *own)
@@ -350,7 +350,7 @@ propose_members(const struct paxos *paxos, struct paxos_claims *own)
 }
 
 /*
- * Sets *promised to the number of nodes that have made this promise. Returns
+ * Sets *promised to the number of hosts that have made this promise. Returns
  * the claims of the one among them that has accepted the highest proposal, or
  * NULL if none of them has accepted a proposal.
  */

@@ -31,7 +31,7 @@ struct paxos_proposal {
 };
 
 struct paxos_claims {
-	struct paxos_node node; /* the node that the fields below describe */
+	struct paxos_node node; /* the host that the fields below describe */
 	struct paxos_proposal promise;
 	struct paxos_proposal accepted;
 	/* The proposal that first had the accepted value. */
@@ -40,7 +40,7 @@ struct paxos_claims {
 	size_t nvalue, value_size;
 };
 
-/* Sorted by node, except while it is being filled. */
+/* Sorted by host, except while it is being filled. */
 struct paxos_table {
 	struct paxos_claims *claims;
 	size_t n, size;
@@ -48,7 +48,7 @@ struct paxos_table {
 
 struct paxos {
 	struct paxos_node self;
-	/* number of nodes that must agree, or 0 if not set yet */
+	/* number of hosts that must agree, or 0 if not set yet */
 	size_t quorum;
 	struct paxos_table known;
 };
@@ -62,7 +62,7 @@ struct paxos_claims *paxos_table_append(struct paxos_table *table);
 bool paxos_claims_append(struct paxos_claims *claims, uint64_t name);
 /*
  * Sorts the table. Call this once all claims are in it. Returns false if the
- * table has two claims of one node.
+ * table has two claims of one host.
  */
 bool paxos_table_sort(struct paxos_table *table);
 
@@ -73,7 +73,7 @@ size_t paxos_quorum(size_t members);
 
 /*
  * Return 1 if something changed that other peers should hear of, 0 if not, and
- * -1 if there is no memory or no room for more nodes, or if the round already
+ * -1 if there is no memory or no room for more hosts, or if the round already
  * has the highest possible number. paxos_propose() and paxos_think() change
  * only our own claims.
  */

@@ -1,6 +1,6 @@
 /*
  * Reclaims the addresses of containers that are gone but were never detached,
- * for example because the host crashed. Looks for such addresses when this peer
+ * for example because the host crashed. Looks for such addresses when this host
  * has no free address left, or when another peer disputes an address.
  */
 #include <string.h>

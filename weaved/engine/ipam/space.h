@@ -1,5 +1,5 @@
 /*
- * The addresses of this peer: which ranges it owns, and which addresses in them
+ * The addresses of this host: which ranges it owns, and which addresses in them
  * are free (docs/protocol-weave.md 10.1, 10.6). Addresses are in host byte
  * order.
  */

@@ -22,7 +22,7 @@
 static bool half_open(const struct connection *);
 static size_t half_open_count(const struct mesh *);
 static size_t half_open_from(const struct mesh *, struct ipaddr);
-static void half_open_evict(struct mesh *, uint64_t);
+static void half_open_displace(struct mesh *, uint64_t);
 
 /*
  * Returns true if the peer has dialled us and the handshake has not ended yet.
@@ -68,7 +68,7 @@ half_open_from(const struct mesh *mesh, struct ipaddr addr)
  * only for milliseconds.
  */
 static void
-half_open_evict(struct mesh *mesh, uint64_t now)
+half_open_displace(struct mesh *mesh, uint64_t now)
 {
 	struct connection *conn, *victim = NULL;
 	uint64_t count, most = 0;
@@ -134,7 +134,7 @@ mesh_accepted(struct mesh *mesh, int fd, struct endpoint local,
 		return;
 	}
 	if (half_open_count(mesh) >= HALF_OPEN_MAX)
-		half_open_evict(mesh, now);
+		half_open_displace(mesh, now);
 	conn = mesh_connection_new(mesh, fd, local, remote, false, now);
 	if (conn == NULL)
 		return;

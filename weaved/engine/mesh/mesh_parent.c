@@ -92,7 +92,7 @@ hear_dialling(
 		break;
 	case IMSG_TARGET_REMOVE:
 		dialer_target_remove(mesh->dialer, heard->target_id.target);
-		rescues_cancel(mesh);
+		failovers_cancel(mesh);
 		break;
 	case IMSG_RESOLVED:
 		dialer_resolved(mesh->dialer, found->target, found->addrs,
@@ -189,7 +189,7 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 	case IMSG_UPLINKS:
 		mesh->offer.uplinks = heard->uplinks;
 		mesh->offer.stale = mesh->urgent = true;
-		rescue_alarm(mesh, now);
+		failover_alarm(mesh, now);
 		break;
 	case IMSG_PASSWORDS:
 		mesh->passwords = heard->passwords;

@@ -70,7 +70,7 @@ is_needless(const struct mesh *mesh, const struct dialer_row *row)
 {
 	const struct shortcut *shortcut = shortcut_find(mesh, row->expected);
 
-	return !row->direct && shortcut != NULL && shortcut->conn != NULL &&
+	return !row->targeted && shortcut != NULL && shortcut->conn != NULL &&
 	    neighbour_of(shortcut->conn)->punch.state == PUNCH_DIRECT;
 }
 
@@ -192,7 +192,7 @@ show_connection(const struct show *show, const struct connection *conn)
 	row.outbound = conn->outbound;
 	row.encrypted = conn->encrypted && !conn->trusted;
 	row.direct = conn->outbound &&
-	    dialer_is_direct(show->mesh->dialer, conn->remote);
+	    dialer_is_target(show->mesh->dialer, conn->remote);
 	row.has_peer = 1;
 	endpoint_format(conn->remote, row.address);
 	row.peer = conn->features.name;
@@ -237,7 +237,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	memset(&row, 0, sizeof(row));
 	row.state = from->state;
 	row.outbound = 1;
-	row.direct = from->direct;
+	row.direct = from->targeted;
 	strlcpy(row.address, from->address, sizeof(row.address));
 	strlcpy(row.overlay, "none", sizeof(row.overlay));
 	row.age = from->age;

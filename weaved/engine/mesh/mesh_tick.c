@@ -48,7 +48,7 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	mesh->ticking = true;
 	next = offer_tick(mesh, now);
 	next = earlier(next, tick_connections(mesh, now));
-	next = earlier(next, rescues_tick(mesh, now));
+	next = earlier(next, failovers_tick(mesh, now));
 	next = earlier(next, tick_collect(mesh, now));
 	next = earlier(next, tick_routes(mesh, now));
 	next = earlier(next, tick_update(mesh, now));
@@ -83,8 +83,8 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	uint64_t due = UINT64_MAX;
 
 	if (conn->state == CONNECTION_UP)
-		due = earlier(
-		    rescue_watch(mesh, conn, now), punch_tick(mesh, conn, now));
+		due = earlier(failover_watch(mesh, conn, now),
+		    punch_tick(mesh, conn, now));
 	due = earlier(due, path_tick(mesh, conn, now));
 	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);

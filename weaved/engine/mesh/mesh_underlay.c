@@ -15,7 +15,7 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 		    !ipaddr_equal(conn->local.addr, addr))
 			continue;
 		if (conn->added)
-			rescue_begin(mesh, conn, now);
+			failover_begin(mesh, conn, now);
 		connection_end_reason(conn, &reason, now);
 		mesh->dial_news = mesh->urgent = true;
 	}

@@ -54,7 +54,7 @@ read_entries(struct gob_decoder *dec, const struct gob_ref *at,
 	while (count-- > 0) {
 		struct name_entry entry = {0};
 
-		if (!gob_decode_record(dec, &elem, &entry))
+		if (!gob_decode_object(dec, &elem, &entry))
 			return;
 		if (take != NULL && is_word(entry.id, sizeof(entry.id)) &&
 		    is_word(entry.name, sizeof(entry.name)) &&
@@ -101,7 +101,7 @@ entries_encode(struct gob_encoder *enc, int64_t timestamp,
 		gob_encode_count(enc, n);
 	}
 	for (size_t i = 0; i < n; i++)
-		gob_encode_record(enc, &entry_schema, entries[i]);
+		gob_encode_object(enc, &entry_schema, entries[i]);
 	gob_encode_struct_end(enc);
 	gob_encode_end(enc);
 	return !enc->failed;

@@ -627,7 +627,7 @@ neighbours_wanted(size_t n)
  * Counts, for each next hop other than "except", how many destinations are
  * behind it. Stores this count in "weights", at the index that the next hop has
  * in table->names. Returns the sum of the counts. Sets *reached to the number
- * of all peers that can be reached, including this node and those behind
+ * of all peers that can be reached, including this host and those behind
  * "except".
  */
 static uint32_t

@@ -46,13 +46,13 @@ void routes_prefer_near(struct routes *routes,
 void routes_tick(struct routes *routes, uint64_t now);
 
 /*
- * Returns true if the peer "name" can be reached in this graph or is this node.
+ * Returns true if the peer "name" can be reached in this graph or is this host.
  */
 bool routes_reaches(
     const struct routes *routes, enum routes_graph graph, uint64_t name);
 /*
  * Returns the next hop on the way to the peer "name", or 0 if there is no way
- * or if the peer is this node. Takes O(log n).
+ * or if the peer is this host. Takes O(log n).
  */
 uint64_t routes_unicast(
     const struct routes *routes, enum routes_graph graph, uint64_t name);

@@ -472,7 +472,7 @@ topology_names(const struct topology *topo, size_t *count)
  * from joining by filling the table with invented ones.
  */
 bool
-topology_evict(struct topology *topo, uint64_t *name)
+topology_make_room(struct topology *topo, uint64_t *name)
 {
 	struct topology_peer *peer, *victim = NULL;
 	uint32_t seen = 0;

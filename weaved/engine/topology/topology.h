@@ -116,7 +116,7 @@ struct topology;
 typedef uint32_t (*topology_random)(void *arg, uint32_t bound);
 
 /*
- * The new topology contains only this node, at version 0, with a random short
+ * The new topology contains only this host, at version 0, with a random short
  * id. Returns NULL if there is no memory.
  */
 struct topology *topology_new(uint64_t name, const char *nickname, uint64_t uid,
@@ -124,8 +124,8 @@ struct topology *topology_new(uint64_t name, const char *nickname, uint64_t uid,
 void topology_free(struct topology *topo);
 
 /*
- * A pointer to a peer stays valid until topology_evict() or topology_collect()
- * removes that peer.
+ * A pointer to a peer stays valid until topology_make_room() or
+ * topology_collect() removes that peer.
  */
 const struct topology_peer *topology_self(const struct topology *topo);
 const struct topology_peer *topology_find(
@@ -188,7 +188,7 @@ struct topology_update {
 	/* number of records with versions that no peer can have */
 	size_t hostile;
 	/*
-	 * the message had a newer record of this node than our own, so we have
+	 * the message had a newer record of this host than our own, so we have
 	 * raised the version of our own record and must announce it
 	 */
 	bool self_raised;
@@ -265,7 +265,7 @@ bool topology_can_spare(struct topology *topo, uint64_t name);
  * to make room for a new neighbour, and sets *name to the name of the removed
  * peer. Returns false if none was removed.
  */
-bool topology_evict(struct topology *topo, uint64_t *name);
+bool topology_make_room(struct topology *topo, uint64_t *name);
 /*
  * Removes peers that are neither reachable nor held (see topology_hold()), and
  * returns their number. Sets *removed to an array of their names, which the

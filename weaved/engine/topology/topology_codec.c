@@ -78,7 +78,7 @@ decode_conns(struct reading *reading, const struct gob_ref *ref,
 		return;
 	}
 	for (; count > 0; count--)
-		if (!gob_decode_record(
+		if (!gob_decode_object(
 			dec, &elem, &record->conns[record->nconns++]))
 			return;
 	conns_sort(record);
@@ -143,7 +143,7 @@ decode_all(struct reading *reading)
 	while (gob_decode_next(dec, &peer_schema, &ref) == 1) {
 		if ((record = record_new(reading)) == NULL)
 			return;
-		if (!gob_decode_record(dec, &ref, record))
+		if (!gob_decode_object(dec, &ref, record))
 			return;
 		if (gob_decode_next(dec, &conns_schema, &ref) != 1) {
 			reading->count--;
@@ -202,13 +202,13 @@ encode_peer(struct gob_encoder *enc, const struct topology_peer *peer)
 
 	memcpy(record.nickname, peer->nickname, sizeof(record.nickname));
 	gob_encode_begin(enc, &peer_schema);
-	gob_encode_record(enc, &peer_schema, &record);
+	gob_encode_object(enc, &peer_schema, &record);
 	gob_encode_end(enc);
 
 	gob_encode_begin(enc, &conns_schema);
 	gob_encode_count(enc, peer->nconns);
 	for (size_t i = 0; i < peer->nconns; i++)
-		gob_encode_record(enc, &conn_schema, &peer->conns[i]);
+		gob_encode_object(enc, &conn_schema, &peer->conns[i]);
 	gob_encode_end(enc);
 }
 

@@ -10,7 +10,7 @@
  * A peer raises its version by one with each change, so a real version never
  * reaches VERSION_SANE, and never grows by VERSION_JUMP at once. We refuse a
  * record whose version breaks one of these rules. If we accepted such a record
- * about this node, we would have to raise our own version above it, which could
+ * about this host, we would have to raise our own version above it, which could
  * overflow. If we accepted one about another peer, we would then ignore that
  * peer's true records, because their versions are lower.
  */
@@ -63,7 +63,7 @@ static void merge_apply(struct merge *, struct topology_update *);
 static const char *merge_records(struct merge *, struct topology_update *);
 
 /*
- * If gossip has a newer record of this node than our own, raises our version
+ * If gossip has a newer record of this host than our own, raises our version
  * above that record's, because otherwise no peer would accept ours any more.
  * Such a record is from before a restart, or another peer made it up. It cannot
  * be one that this process sent, because each change of ours raises the
@@ -152,7 +152,7 @@ record_hostile(const struct merge *merge, const struct topology_peer *peer,
 		far_ahead(record->version, peer->version));
 }
 
-/* Returns true if the record is believable and does not describe this node. */
+/* Returns true if the record is believable and does not describe this host. */
 static bool
 record_foreign(const struct merge *merge, const struct topology_peer *peer,
     const struct topology_record *record)

@@ -154,7 +154,7 @@ search_run(struct search *search, struct topology_peer *from)
 }
 
 /*
- * Searches from the peer until it finds a neighbour of this node. Even in a
+ * Searches from the peer until it finds a neighbour of this host. Even in a
  * large mesh, that soon succeeds. If the peer cannot be reached, it usually has
  * few connections, so the search ends soon, too.
  */

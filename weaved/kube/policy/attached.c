@@ -4,25 +4,27 @@
 #include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/claims.h"
 
-static bool is_named(const struct port *);
-static bool names(const struct port *, const struct pod *);
-static bool lists(const struct port *, uint32_t);
-static uint32_t key_at(const struct port *, size_t);
-static void touch(struct cluster *, const struct port *, bool);
-static void hold(struct cluster *, struct port *, struct pod *);
-static void release(struct cluster *, const struct port *);
-static void forget(struct cluster *, struct port *);
-static struct pod *pod_by_address(const struct cluster *, const struct port *);
-static struct pod *pod_otherwise(const struct cluster *, const struct port *);
+static bool is_named(const struct attached_port *);
+static bool names(const struct attached_port *, const struct pod *);
+static bool lists(const struct attached_port *, uint32_t);
+static uint32_t key_at(const struct attached_port *, size_t);
+static void touch(struct cluster *, const struct attached_port *, bool);
+static void hold(struct cluster *, struct attached_port *, struct pod *);
+static void release(struct cluster *, const struct attached_port *);
+static void forget(struct cluster *, struct attached_port *);
+static struct pod *pod_by_address(
+    const struct cluster *, const struct attached_port *);
+static struct pod *pod_otherwise(
+    const struct cluster *, const struct attached_port *);
 
 static bool
-is_named(const struct port *port)
+is_named(const struct attached_port *port)
 {
 	return port->told.namespace[0] != '\0';
 }
 
 static bool
-names(const struct port *port, const struct pod *pod)
+names(const struct attached_port *port, const struct pod *pod)
 {
 	return strcmp(port->told.namespace,
 		   term_string(pod->namespace->name)) == 0 &&
@@ -31,7 +33,7 @@ names(const struct port *port, const struct pod *pod)
 }
 
 static bool
-lists(const struct port *port, uint32_t addr)
+lists(const struct attached_port *port, uint32_t addr)
 {
 	for (size_t i = 0; i < port->told.n; i++)
 		if (port->told.addrs[i] == addr)
@@ -41,7 +43,7 @@ lists(const struct port *port, uint32_t addr)
 
 /* Returns the port's own key, then its noted addresses, and then 0. */
 static uint32_t
-key_at(const struct port *port, size_t i)
+key_at(const struct attached_port *port, size_t i)
 {
 	if (i == 0)
 		return port->told.key;
@@ -51,7 +53,7 @@ key_at(const struct port *port, size_t i)
 
 /* If "again" is true, POLICY_KNOWN will be sent again for the port's keys. */
 static void
-touch(struct cluster *cluster, const struct port *port, bool again)
+touch(struct cluster *cluster, const struct attached_port *port, bool again)
 {
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
 		struct address *key = address_find(cluster, key_at(port, i));
@@ -65,7 +67,7 @@ touch(struct cluster *cluster, const struct port *port, bool again)
 }
 
 static void
-hold(struct cluster *cluster, struct port *port, struct pod *pod)
+hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 {
 	if (pod == port->pod)
 		return;
@@ -81,7 +83,7 @@ hold(struct cluster *cluster, struct port *port, struct pod *pod)
 
 /* Takes the port's keys from it. attached_bind() gives them out again. */
 static void
-release(struct cluster *cluster, const struct port *port)
+release(struct cluster *cluster, const struct attached_port *port)
 {
 	touch(cluster, port, true);
 	for (size_t i = 0; key_at(port, i) != 0; i++) {
@@ -93,7 +95,7 @@ release(struct cluster *cluster, const struct port *port)
 }
 
 static void
-forget(struct cluster *cluster, struct port *port)
+forget(struct cluster *cluster, struct attached_port *port)
 {
 	release(cluster, port);
 	hold(cluster, port, NULL);
@@ -105,7 +107,7 @@ forget(struct cluster *cluster, struct port *port)
 bool
 attached_put(struct cluster *cluster, const struct policy_port *told)
 {
-	struct port *port;
+	struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		if (port->told.key == told->key)
@@ -132,7 +134,7 @@ attached_put(struct cluster *cluster, const struct policy_port *told)
 void
 attached_doubt(struct cluster *cluster)
 {
-	struct port *port;
+	struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		port->doubted = true;
@@ -141,7 +143,7 @@ attached_doubt(struct cluster *cluster)
 void
 attached_sweep(struct cluster *cluster)
 {
-	struct port *port, *next;
+	struct attached_port *port, *next;
 
 	TAILQ_FOREACH_SAFE(port, &cluster->ports, entry, next)
 		if (port->doubted)
@@ -152,7 +154,7 @@ attached_sweep(struct cluster *cluster)
 
 /* The API server may still give the address to a pod that had it before. */
 static struct pod *
-pod_by_address(const struct cluster *cluster, const struct port *port)
+pod_by_address(const struct cluster *cluster, const struct attached_port *port)
 {
 	for (size_t i = 0; i < port->told.n; i++) {
 		struct pod *pod = cluster_pod_at(cluster, port->told.addrs[i]);
@@ -170,9 +172,9 @@ pod_by_address(const struct cluster *cluster, const struct port *port)
  * one that is ending.
  */
 static struct pod *
-pod_otherwise(const struct cluster *cluster, const struct port *port)
+pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 {
-	const struct port *other;
+	const struct attached_port *other;
 	struct pod *pod = port->pod;
 
 	TAILQ_FOREACH(other, &cluster->ports, entry)
@@ -200,7 +202,7 @@ bool
 attached_bind(struct cluster *cluster)
 {
 	struct address *key;
-	struct port *port;
+	struct attached_port *port;
 	struct pod *pod;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
@@ -229,7 +231,7 @@ void
 attached_touch(struct cluster *cluster, const struct namespace *namespace,
     const struct pod *pod)
 {
-	const struct port *port;
+	const struct attached_port *port;
 
 	if (namespace != NULL && namespace->held == 0)
 		return;
@@ -244,7 +246,7 @@ bool
 attached_has(
     const struct cluster *cluster, const struct pod *pod, uint32_t addr)
 {
-	const struct port *port;
+	const struct attached_port *port;
 
 	TAILQ_FOREACH(port, &cluster->ports, entry)
 		if (port->told.noted && lists(port, addr) && names(port, pod))

@@ -8,10 +8,10 @@
 #define KUBE_POLICY_ATTACHED_H
 
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
-struct port {
-	TAILQ_ENTRY(port) entry;
+struct attached_port {
+	TAILQ_ENTRY(attached_port) entry;
 	struct policy_port told;
 	struct pod *pod; /* NULL while no pod is known */
 	bool doubted; /* see attached_doubt() */

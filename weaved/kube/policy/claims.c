@@ -162,7 +162,7 @@ cluster_missed(const struct cluster *cluster)
 {
 	static char name[sizeof(struct policy_port)];
 	const struct place *place;
-	const struct port *port;
+	const struct attached_port *port;
 
 	TAILQ_FOREACH(place, &cluster->places, entry)
 		if (place->unlisted &&

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "weaved/kube/policy/attached.h"
-#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/claims.h"
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
@@ -138,7 +138,7 @@ cluster_free(struct cluster *cluster)
 {
 	if (cluster == NULL)
 		return;
-	bridges_set(cluster, NULL);
+	node_addresses_set(cluster, NULL);
 	attached_doubt(cluster);
 	attached_sweep(cluster);
 	/* An empty list removes all stored objects of its kind. */

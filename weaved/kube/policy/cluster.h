@@ -22,7 +22,7 @@
 
 #include "common/twin.h"
 #include "weaved/kube/policy/spec.h"
-#include "weaved/kube/watch.h"
+#include "weaved/kube/api/watch.h"
 
 /* the limits that Kubernetes supports for pods and namespaces */
 #define PODS_MAX 150000
@@ -31,7 +31,7 @@
 #define POLICIES_EACH_MAX 10000 /* policies in one namespace */
 #define PLACES_MAX 4096 /* maximum number of pods on our node */
 
-/* The tables of netcfg whose size is limited, see weaved/policy.h. */
+/* The tables of netcfg whose size is limited, see weaved/shared/policy.h. */
 enum table {
 	TABLE_SETS,
 	TABLE_MEMBERS,
@@ -43,7 +43,7 @@ enum table {
 struct chain;
 struct nodes;
 struct pod;
-struct port;
+struct attached_port;
 
 RB_HEAD(pod_tree, pod);
 RB_HEAD(policy_tree, policy);
@@ -107,14 +107,15 @@ struct pod_port {
 };
 
 /*
- * An address that a pod claims, or a key (weaved/policy.h) of a port. When it
- * is neither any more, the next cluster_settle() deletes it.
+ * An address that a pod claims, or a key (weaved/shared/policy.h) of a port.
+ * When it is neither any more, the next cluster_settle() deletes it.
  */
 struct address {
 	RB_ENTRY(address) entry;
 	struct address *next_changed;
 	struct pod *claims;
-	const struct port *port; /* the port that has this key, or NULL */
+	const struct attached_port
+	    *port; /* the port that has this key, or NULL */
 	uint32_t addr;
 	uint32_t slot; /* small unique number, used as index in bitmaps */
 	bool changed;
@@ -141,7 +142,7 @@ struct place {
 	char pod[]; /* the pod as "NAMESPACE/NAME" */
 };
 
-/* A node in one family, see bridges.h. */
+/* A node in one family, see node_addresses.h. */
 struct bridge {
 	struct ipaddr addr; /* of the node */
 	struct ipaddr bridge; /* unset if the node has not told it */
@@ -160,13 +161,13 @@ struct cluster {
 	struct twins twins; /* must be set before the first pod comes */
 	struct bridge *bridges; /* sorted by the node's address */
 	size_t nbridges;
-	uint32_t bridges_version; /* counts their changes */
+	uint32_t node_addresses_version; /* counts their changes */
 	struct namespace_tree namespaces;
 	struct address_tree addresses;
 	struct address **slots; /* address in each slot; NULL in free slots */
 	uint32_t nslots;
 	uint32_t first_free; /* all slots before this one are in use */
-	TAILQ_HEAD(, port) ports; /* see attached.h */
+	TAILQ_HEAD(, attached_port) ports; /* see attached.h */
 	size_t nports;
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, place) places; /* in the order in which they were added */

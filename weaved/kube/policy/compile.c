@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "weaved/kube/policy/attached.h"
-#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/networks.h"
 #include "weaved/kube/policy/rows.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 /*
  * The most that all rules together may take up in each table of netcfg. netcfg
@@ -27,9 +27,10 @@ static const uint32_t room[TABLES] = {
 /*
  * Our record of a set that the netcfg process has. The set is made from one
  * term: a TERM_PEERS, TERM_NAMED_PORT, TERM_NETWORKS, TERM_NETWORKS6 or
- * TERM_BRIDGES. The last stands for the bridges that are missing (bridges.h) in
- * the networks that are its only part. Its data is the cluster's
- * bridges_version, so that a change of the nodes leads to a new set.
+ * TERM_BRIDGES. The last stands for the bridges that are missing
+ * (node_addresses.h) in the networks that are its only part. Its data is the
+ * cluster's node_addresses_version, so that a change of the nodes leads to a
+ * new set.
  */
 struct set {
 	TAILQ_ENTRY(set) entry;
@@ -133,7 +134,7 @@ static void chain_free(struct compiler *, struct chain *);
 static void pod_update(struct compiler *, struct address *);
 static void pod_send(
     struct compiler *, struct address *, struct chain *const[DIRECTIONS]);
-static void namespace_evict(struct compiler *, struct namespace *);
+static void namespace_shed(struct compiler *, struct namespace *);
 static void remove_unused(struct compiler *);
 static void forget_use(struct compiler *);
 static void follow_tiers(struct compiler *);
@@ -415,7 +416,7 @@ set_fill(struct compiler *compiler, struct set *set)
 	compiler->added.set = set->number;
 	if (term_is_networks(set->term)) {
 		networks = set->term->kind == TERM_BRIDGES
-		    ? bridges_missing(cluster, set->term->parts[0])
+		    ? node_addresses_missing(cluster, set->term->parts[0])
 		    : term_keep(set->term);
 		if (networks != NULL)
 			send_networks(compiler, set, networks);
@@ -734,7 +735,7 @@ pod_update(struct compiler *compiler, struct address *address)
 	if (compiler->failed || compiler->full)
 		return;
 	if (payer != NULL && payer->refused) {
-		namespace_evict(compiler, payer);
+		namespace_shed(compiler, payer);
 		return;
 	}
 	if (memcmp(chains, address->chains, sizeof(chains)) != 0)
@@ -775,7 +776,7 @@ pod_send(struct compiler *compiler, struct address *address,
  * isolated, but get chains without rules.
  */
 static void
-namespace_evict(struct compiler *compiler, struct namespace *namespace)
+namespace_shed(struct compiler *compiler, struct namespace *namespace)
 {
 	const struct cluster *cluster = compiler->cluster;
 	const struct pod *pod;

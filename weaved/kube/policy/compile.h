@@ -1,7 +1,8 @@
 /*
  * Turns the state of the cluster into the rules that the netcfg process needs
- * for the pods of this node (weaved/policy.h). After a change, sends only what
- * differs. The rules depend only on the present state, not on earlier ones.
+ * for the pods of this node (weaved/shared/policy.h). After a change, sends
+ * only what differs. The rules depend only on the present state, not on earlier
+ * ones.
  *
  * netcfg has limited room for rules. If all rules together need more, the
  * namespaces that need most are refused, until the others fit. Isolated pods of
@@ -16,7 +17,7 @@
 
 #include "weaved/kube/policy/cluster.h"
 
-/* Sends a message of weaved/policy.h. */
+/* Sends a message of weaved/shared/policy.h. */
 typedef void compiler_send(
     void *arg, uint32_t type, const void *data, size_t len);
 

@@ -6,7 +6,7 @@
 
 #include "common/log.h"
 #include "weaved/kube/policy/attached.h"
-#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/enforce.h"
 #include "weaved/kube/policy/scope.h"
@@ -558,7 +558,7 @@ enforcer_set_nodes(
     struct enforcer *enforcer, const struct nodes *nodes, uint64_t now)
 {
 	enforcer->nodes = nodes_count(nodes);
-	if (!bridges_set(enforcer->cluster, nodes) ||
+	if (!node_addresses_set(enforcer->cluster, nodes) ||
 	    !tiers_set_nodes(
 		enforcer->cluster, nodes_listed(nodes) ? nodes : NULL))
 		enforcer->ops->no_memory(enforcer->arg);

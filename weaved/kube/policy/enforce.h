@@ -18,7 +18,7 @@
 #include "common/ctl_policy.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/cluster.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 /*
  * Delay before a change is sent, ms. Changes that follow within this time are
@@ -56,9 +56,9 @@ struct enforcer_ops {
 	struct watcher *(*watch)(void *arg, const struct watch_kind *kind,
 	    void *store, watch_listener *news, void *news_arg);
 	/*
-	 * Sends a message of weaved/policy.h to netcfg. If too many messages
-	 * are waiting, does nothing and returns false. In this case, call
-	 * enforcer_drained() when there is room again.
+	 * Sends a message of weaved/shared/policy.h to netcfg. If too many
+	 * messages are waiting, does nothing and returns false. In this case,
+	 * call enforcer_drained() when there is room again.
 	 */
 	bool (*send)(void *arg, uint32_t type, const void *data, size_t len);
 	/*

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "common/addr.h"
-#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/scope.h"
 #include "weaved/kube/policy/tiers.h"
@@ -65,7 +65,7 @@ pod_of_node(
 struct party
 explain_party(const struct cluster *cluster, struct ipaddr addr)
 {
-	const struct bridge *node = bridges_find(cluster, addr);
+	const struct bridge *node = node_addresses_find(cluster, addr);
 	struct party party = {.addr = ipaddr_ipv4(addr)};
 	struct ipnet net = {AF_INET6, 128};
 
@@ -104,7 +104,7 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 			return false;
 		}
 		*party = explain_party(cluster, addr);
-		node = bridges_find(cluster, addr);
+		node = node_addresses_find(cluster, addr);
 		if (party->pod == NULL)
 			party->pod = pod_of_node(cluster, party->addr,
 			    node != NULL ? node->node : NULL);
@@ -118,8 +118,9 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 		return cluster->only_ours;
 	}
 	*party = (struct party){pod, pod_addr(pod)};
-	node = pod->host_network ? bridges_find_node(cluster, pod->node, ipv6)
-				 : NULL;
+	node = pod->host_network
+	    ? node_addresses_find_node(cluster, pod->node, ipv6)
+	    : NULL;
 	if (node != NULL)
 		party->bridge = node->bridge;
 	if (ipv6 && node != NULL)

@@ -9,7 +9,7 @@
 #include <jansson.h>
 
 #include "weaved/kube/policy/term.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 /* Adds the addresses of an ipBlock to the draft for its family. */
 void networks_parse(

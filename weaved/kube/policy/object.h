@@ -11,7 +11,7 @@
  */
 const char *object_name(const json_t *object, const char *field);
 
-/* The fields that are read of each kind; see sieve_begin(). */
+/* The fields that are read of each kind; see json_filter_begin(). */
 extern const char *const pod_fields[], *const namespace_fields[],
 					   *const policy_fields[];
 

@@ -1,6 +1,6 @@
-#include "weaved/kube/policy/bridges.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/rows.h"
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 /*
  * Maximum number of rows that we make for one pod. It is larger than the room
@@ -35,11 +35,11 @@ list_peers(const struct cluster *cluster, const struct term *list,
 			continue;
 		draft_add(peers, term_keep(part));
 		if (direction == EGRESS || !term_is_networks(part) ||
-		    !bridges_are_missing(cluster, part))
+		    !node_addresses_are_missing(cluster, part))
 			continue;
 		draft_add(&bridges, term_keep(part));
-		draft_add_data(&bridges, &cluster->bridges_version,
-		    sizeof(cluster->bridges_version));
+		draft_add_data(&bridges, &cluster->node_addresses_version,
+		    sizeof(cluster->node_addresses_version));
 		draft_add(peers, draft_finish(&bridges, TERM_BRIDGES));
 	}
 }

@@ -57,6 +57,6 @@ scope_tick(struct scope *scope, struct cluster *cluster, struct watcher *pods,
 			  "the pods of this node");
 	}
 	watcher_select(pods, scope->all ? NULL : term_string(cluster->node));
-	cluster->only_ours = watcher_selected(pods);
+	cluster->only_ours = watcher_has_one_node(pods);
 	return scope->change_at != 0 ? scope->change_at : UINT64_MAX;
 }

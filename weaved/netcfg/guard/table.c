@@ -32,7 +32,7 @@
 
 static void refuse(
     struct nft_batch *, const char *, const char *, enum ctl_refusal);
-static void note(
+static void note_claim(
     struct nft_batch *, const char *, const char *, const char *, const char *);
 static void add_ipv4(struct nft_batch *);
 static void add_arp(struct nft_batch *);
@@ -87,7 +87,7 @@ refuse(struct nft_batch *batch, const char *chain, const char *condition,
  * keeps a single pod from filling the set.
  */
 static void
-note(struct nft_batch *batch, const char *chain, const char *condition,
+note_claim(struct nft_batch *batch, const char *chain, const char *condition,
     const char *set, const char *field)
 {
 	nft_add_rule(batch, chain,
@@ -111,7 +111,7 @@ add_ipv4(struct nft_batch *batch)
 	nft_add_rule(batch, "from_ipv4",
 	    "ip saddr 0.0.0.0 ip frag-off & 0x3fff == 0 ip protocol 17 "
 	    "th sport 68 th dport 67 iif . @th,288,48 @macs accept");
-	note(batch, "from_ipv4", "", "claimed4", "ip saddr");
+	note_claim(batch, "from_ipv4", "", "claimed4", "ip saddr");
 	refuse(batch, "from_ipv4", "", CTL_REFUSED_ADDRESS);
 }
 
@@ -129,7 +129,7 @@ add_arp(struct nft_batch *batch)
 	    "%s arp operation 1 arp saddr ip 0.0.0.0 "
 	    "iif . arp saddr ether @macs accept",
 	    ethernet);
-	note(batch, "from_arp", "", "claimed4", "arp saddr ip");
+	note_claim(batch, "from_arp", "", "claimed4", "arp saddr ip");
 	refuse(batch, "from_arp", "", CTL_REFUSED_NEIGHBOUR);
 }
 
@@ -154,7 +154,7 @@ add_discovery(struct nft_batch *batch)
 	nft_add_rule(batch, chain, "%s ip6 length 24 accept", duplicate);
 	nft_add_rule(batch, chain, "%s ip6 length 32 " OPTION " 0x0e01 accept",
 	    duplicate);
-	note(batch, chain, false_target, "claimed6", TARGET);
+	note_claim(batch, chain, false_target, "claimed6", TARGET);
 	refuse(batch, chain, false_target, CTL_REFUSED_NEIGHBOUR);
 	refuse(batch, chain, "iif . ether saddr . ip6 saddr != @ipv6",
 	    CTL_REFUSED_NEIGHBOUR);
@@ -209,7 +209,7 @@ add_ipv6(struct nft_batch *batch)
 	/* Reports of multicast listeners precede the first address. */
 	nft_add_rule(batch, chain,
 	    "ip6 saddr :: ip6 nexthdr 0 icmpv6 type { 131, 143 } accept");
-	note(batch, chain, "", "claimed6", "ip6 saddr");
+	note_claim(batch, chain, "", "claimed6", "ip6 saddr");
 	refuse(batch, chain, "", CTL_REFUSED_ADDRESS);
 }
 
@@ -312,10 +312,10 @@ write_address(struct nft_batch *batch, struct nft_element element,
 }
 
 void
-guard_table_change(struct nft_batch *batch, int index,
-    const struct port_record *record, bool add)
+guard_table_change(
+    struct nft_batch *batch, int index, const struct port_note *note, bool add)
 {
-	const uint8_t *mac = record->mac;
+	const uint8_t *mac = note->mac;
 	/* the address that the pod's kernel makes (RFC 4291, appendix A) */
 	const struct ipnet link_local = {AF_INET6, 128,
 	    {0xfe, 0x80, [8] = mac[0] ^ 0x02, mac[1], mac[2], 0xff, 0xfe,
@@ -324,13 +324,13 @@ guard_table_change(struct nft_batch *batch, int index,
 
 	nft_key_add(&element.key, &index, sizeof(index));
 	write_element(batch, "ports", &element, add);
-	if (!record->has_mac)
+	if (!note->has_mac)
 		return;
-	nft_key_add(&element.key, mac, sizeof(record->mac));
+	nft_key_add(&element.key, mac, sizeof(note->mac));
 	write_element(batch, "macs", &element, add);
 	write_address(batch, element, &link_local, add);
-	for (size_t i = 0; i < record->naddresses; i++)
-		write_address(batch, element, &record->addresses[i], add);
+	for (size_t i = 0; i < note->naddresses; i++)
+		write_address(batch, element, &note->addresses[i], add);
 }
 
 static void

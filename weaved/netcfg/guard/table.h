@@ -8,7 +8,7 @@
 #include "common/ctl.h"
 #include "common/ctl_policy.h"
 #include "common/net/port.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/nft/nft.h"
 
 #define GUARD_TABLE_MAX 32
 
@@ -28,11 +28,11 @@ void guard_table_make(struct nft_batch *batch, uint32_t broadcasts);
 /* Removes all ports from the table, but keeps its counters and budgets. */
 void guard_table_clear(struct nft_batch *batch);
 /*
- * Guards a port, or undoes that for the same record. If the record has no MAC
+ * Guards a port, or undoes that for the same note. If the note has no MAC
  * address, the port can send nothing.
  */
-void guard_table_change(struct nft_batch *batch, int index,
-    const struct port_record *record, bool add);
+void guard_table_change(
+    struct nft_batch *batch, int index, const struct port_note *note, bool add);
 /* Returns false if the table is missing. */
 bool guard_table_read(const char *table, const struct guard_table_ops *ops);
 

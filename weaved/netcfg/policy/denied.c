@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 
 struct listener {

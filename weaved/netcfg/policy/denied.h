@@ -2,7 +2,7 @@
 #ifndef POLICY_DENIED_H
 #define POLICY_DENIED_H
 
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 #define DENIED_SECONDS 600 /* how long a refused connection is remembered, s */
 

@@ -5,8 +5,8 @@
 
 #include "common/log.h"
 #include "common/net/pod.h"
-#include "weaved/child.h"
-#include "weaved/netcfg/nft_copy.h"
+#include "weaved/privsep/child.h"
+#include "weaved/netcfg/nft/nft_copy.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/ports.h"

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "weaved/policy.h"
+#include "weaved/shared/policy.h"
 
 struct mirror_set {
 	uint32_t number;

@@ -9,7 +9,7 @@
 #include "common/log.h"
 #include "common/net/netlink.h"
 #include "common/net/pod.h"
-#include "weaved/netcfg/kept.h"
+#include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/policy/ports.h"
 
 /* before br_netfilter passes the frame to the rules of script.c */
@@ -26,7 +26,7 @@ struct entry {
 };
 
 /* A port that is one end of a veth. */
-struct port {
+struct isolated_port {
 	int index;
 	int peer, nsid; /* the other end, see struct netlink_link */
 	struct policy_port told;
@@ -37,7 +37,7 @@ struct port {
 struct scan {
 	const struct script_conf *conf;
 	int bridge;
-	struct port *ports; /* by ascending index */
+	struct isolated_port *ports; /* by ascending index */
 	size_t n;
 	bool full;
 	struct policy_port *port; /* whose addresses are being read */
@@ -53,9 +53,9 @@ static struct {
 } table;
 
 static void keep_port(void *, const struct netlink_link *);
-static const struct port *find_port(const struct scan *, int);
+static const struct isolated_port *find_port(const struct scan *, int);
 static void keep_address(void *, const struct ipnet *);
-static bool read_port(struct netlink *, struct scan *, struct port *);
+static bool read_port(struct netlink *, struct scan *, struct isolated_port *);
 static void link_siblings(struct scan *);
 static void write_own(
     struct nft_batch *, const char *, const char *, const char *);
@@ -67,23 +67,25 @@ static void write_entry(
 static void write_missing(struct nft_batch *, const struct script_conf *,
     const struct entry *, size_t, const struct entry *, size_t, bool);
 static void add_own(struct entry *, struct policy_pod, struct policy_pod);
-static void fill_entry(struct entry *, const struct port *, ports_chains *);
+static void fill_entry(
+    struct entry *, const struct isolated_port *, ports_chains *);
 
 static void
 keep_port(void *arg, const struct netlink_link *link)
 {
 	struct scan *scan = arg;
-	struct port *port;
+	struct isolated_port *port;
 
 	if (link->master != scan->bridge || strcmp(link->kind, "veth") != 0)
 		return;
 	if ((port = ARRAY_APPEND(scan->ports, scan->n, SIZE_MAX)) != NULL)
-		*port = (struct port){link->index, link->peer, link->nsid};
+		*port =
+		    (struct isolated_port){link->index, link->peer, link->nsid};
 	else
 		scan->full = true;
 }
 
-static const struct port *
+static const struct isolated_port *
 find_port(const struct scan *scan, int index)
 {
 	size_t i = ARRAY_PLACE_BY(scan->ports, scan->n, index, (uint32_t)index);
@@ -113,33 +115,34 @@ keep_address(void *arg, const struct ipnet *address)
 
 /*
  * Fills in port->told. A pod with NET_ADMIN can choose the addresses of its
- * end, so they are read only if the record has none, and only once.
+ * end, so they are read only if the note has none, and only once.
  *
  * Returns false for a new port whose pod has no address yet: it must be able to
  * ask for one by DHCP, and no container runs there so far.
  */
 static bool
-read_port(struct netlink *netlink, struct scan *scan, struct port *port)
+read_port(
+    struct netlink *netlink, struct scan *scan, struct isolated_port *port)
 {
-	const struct port *known = find_port(&table.last, port->index);
+	const struct isolated_port *known = find_port(&table.last, port->index);
 	struct policy_port *told = scan->port = &port->told;
-	struct port_record record;
+	struct port_note note;
 
-	if (kept_record(port->index, &record) == -1) {
+	if (link_cache_note(port->index, &note) == -1) {
 		if (known != NULL)
 			*told = known->told;
 		return known != NULL;
 	}
 	told->key = POLICY_PORT_KEY(port->index);
 	told->sandbox = (uint32_t)(port->nsid - NETLINK_NSID_NONE);
-	told->noted = record.naddresses > 0;
-	strlcpy(told->namespace, record.namespace, sizeof(told->namespace));
-	strlcpy(told->name, record.name, sizeof(told->name));
-	for (size_t i = 0; i < record.naddresses; i++)
-		keep_address(scan, &record.addresses[i]);
+	told->noted = note.naddresses > 0;
+	strlcpy(told->namespace, note.namespace, sizeof(told->namespace));
+	strlcpy(told->name, note.name, sizeof(told->name));
+	for (size_t i = 0; i < note.naddresses; i++)
+		keep_address(scan, &note.addresses[i]);
 	if (told->noted)
 		return true;
-	if (known == NULL && record.has_mac && record.namespace[0] != '\0')
+	if (known == NULL && note.has_mac && note.namespace[0] != '\0')
 		return false;
 	if (known != NULL && !known->told.noted && known->told.n > 0) {
 		told->n = known->told.n;
@@ -176,13 +179,13 @@ ports_scan(struct netlink *netlink, const struct script_conf *conf,
 {
 	struct scan scan = {conf}, before = table.last;
 	struct netlink_link bridge;
-	const struct port *known;
+	const struct isolated_port *known;
 	size_t n = 0;
 
 	if (netlink_get_link(netlink, conf->bridge, &bridge) == -1)
 		return false;
 	scan.bridge = bridge.index;
-	if (kept_list(keep_port, &scan) == -1 || scan.full) {
+	if (link_cache_list(keep_port, &scan) == -1 || scan.full) {
 		free(scan.ports);
 		return false;
 	}
@@ -360,10 +363,11 @@ add_own(struct entry *entry, struct policy_pod port, struct policy_pod address)
  * of its ports, and answers ARP for them there, too.
  */
 static void
-fill_entry(struct entry *entry, const struct port *port, ports_chains *chains)
+fill_entry(
+    struct entry *entry, const struct isolated_port *port, ports_chains *chains)
 {
 	const struct policy_pod pod = chains(port->told.key);
-	const struct port *from = port;
+	const struct isolated_port *from = port;
 
 	entry->index = port->index;
 	entry->ingress = pod.ingress != 0;

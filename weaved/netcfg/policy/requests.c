@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/netcfg/guard/guard.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/ports.h"

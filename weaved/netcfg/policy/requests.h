@@ -1,7 +1,8 @@
 /*
  * Handles the pipe from the kube process, which tells this process, netcfg,
  * which connections the network policies allow. The messages are described in
- * weaved/policy.h. A change takes effect only when all its messages have come.
+ * weaved/shared/policy.h. A change takes effect only when all its messages have
+ * come.
  */
 #ifndef POLICY_REQUESTS_H
 #define POLICY_REQUESTS_H

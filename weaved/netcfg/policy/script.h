@@ -13,7 +13,7 @@
 #include <stdbool.h>
 
 #include "common/twin.h"
-#include "weaved/netcfg/nft.h"
+#include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 #define SCRIPT_TABLES 2

@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/netcfg/policy/denied.h"
 #include "weaved/netcfg/policy/seen.h"
 

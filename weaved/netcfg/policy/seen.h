@@ -5,7 +5,7 @@
 #ifndef POLICY_SEEN_H
 #define POLICY_SEEN_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 #include "weaved/netcfg/policy/script.h"
 
 /*

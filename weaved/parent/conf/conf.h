@@ -21,7 +21,7 @@
 /* The settings, and what only the parent needs: peers and paths. */
 struct conf {
 	struct settings set;
-	char **peers; /* direct peers, each "host[:port]", without duplicates */
+	char **peers; /* targets, each "host[:port]", without duplicates */
 	size_t npeers;
 	/* path of the password file, or NULL if not given */
 	char *password_file;
@@ -80,7 +80,7 @@ void conf_free(struct conf *conf);
  */
 int conf_print(const struct conf *conf, FILE *out);
 /*
- * Checks the address of a direct peer: a host name or an IP address, with or
+ * Checks the address of a target: a host name or an IP address, with or
  * without a port. If it is invalid, returns false and writes the reason, one
  * line, to "error".
  */

@@ -31,7 +31,7 @@
 struct kx_remote {
 	struct ipaddr addr;
 	bool outbound; /* we dialled the peer */
-	bool known; /* the address belongs to a direct peer (targets.h) */
+	bool known; /* the address belongs to a target (targets.h) */
 };
 
 /* First member of the structure in which a key exchange keeps its data. */

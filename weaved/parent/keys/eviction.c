@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
@@ -84,22 +84,23 @@ eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN])
 static void
 obey(const struct session_body *body, bool own)
 {
-	bool news = hosts_mark((const void *)(body->password + EVICT_MARKS));
+	bool news =
+	    known_hosts_mark((const void *)(body->password + EVICT_MARKS));
 	struct session *session = NULL;
 	char text[PEERNAME_STRLEN];
 
 	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
 		uint64_t name = peername_get(body->password + at);
 
-		if (hosts_evict(name, own)) {
+		if (known_hosts_evict(name, own)) {
 			log_warn("%s is evicted", peername_format(name, text));
 			news = true;
 		}
 	}
-	hosts_save();
+	known_hosts_save();
 	if (!news)
 		return;
-	hosts_sweep();
+	known_hosts_sweep();
 	eviction.last = *body;
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		send_as(session, body, EVICT_PASSED);
@@ -121,9 +122,10 @@ eviction_receive(struct session *from, const struct session_body *body)
 	if (!parent.conf->set.mesh_rotation || parent.conf->set.kubernetes ||
 	    body->len < EVICT_NAMES ||
 	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0 ||
-	    !hosts_proved(from) || !hosts_pinned(signer) ||
-	    !hosts_may_lead(signer) ||
-	    !hosts_accept_any((const void *)(body->password + EVICT_MARKS)))
+	    !known_hosts_proved(from) || !known_hosts_pinned(signer) ||
+	    !known_hosts_may_lead(signer) ||
+	    !known_hosts_accept_any(
+		(const void *)(body->password + EVICT_MARKS)))
 		return;
 	eviction_hash(body, hash);
 	if (crypto_sign_verify_detached(body->password + EVICT_SIGNATURE, hash,
@@ -152,7 +154,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 void
 eviction_greet(struct session *session)
 {
-	if (hosts_closed() && eviction.last.kind != 0)
+	if (known_hosts_closed() && eviction.last.kind != 0)
 		send_as(session, &eviction.last, EVICT_PASSED);
 }
 
@@ -250,11 +252,11 @@ refusal(const struct ctl_evict *request)
 		return CAUSE_EVICT_PROTOCOL;
 	if (sodium_is_zero(key, KX3_KEY_LEN))
 		return CAUSE_EVICT_NO_KEY;
-	if (!hosts_may_lead(key))
+	if (!known_hosts_may_lead(key))
 		return CAUSE_EVICT_LEADERS;
 	if (request->count > CTL_EVICT_MAX)
 		return CAUSE_ROTATION_MALFORMED;
-	if (request->count > 0 && !hosts_listed(request->serial))
+	if (request->count > 0 && !known_hosts_listed(request->serial))
 		return CAUSE_EVICT_STALE;
 	if (eviction_leading())
 		return CAUSE_MESH_LEADING;
@@ -268,7 +270,7 @@ choose(const struct ctl_evict *request)
 	size_t n = 0;
 
 	for (size_t slot = 0; slot < CTL_HOSTS_MAX; slot++) {
-		const struct ctl_host *host = hosts_at(slot);
+		const struct ctl_host *host = known_hosts_at(slot);
 		bool wanted = (request->chosen[slot / 8] >> slot % 8 & 1) &&
 		    host->state >= CTL_HOST_UNSEEN &&
 		    host->serial <= request->serial;

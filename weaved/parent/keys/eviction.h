@@ -7,7 +7,7 @@
 #ifndef PARENT_KEYS_EVICTION_H
 #define PARENT_KEYS_EVICTION_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 #include "weaved/parent/rotation/rotation.h"
 
 /* Where the parts of EVICT's text begin; the signer's key is first. */

@@ -5,9 +5,9 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -79,7 +79,7 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	answer.refusal = kx2_finish(parent.kx2, proc_now(), message->handle,
 	    &peer, answer.key, &answer.serial);
 	/* Version 2 proves no key. */
-	if (hosts_closed())
+	if (known_hosts_closed())
 		answer = (struct imsg_kx2_finished){
 		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};
 	if (answer.refusal == CAUSE_NONE && peer.frame != NULL)
@@ -123,7 +123,7 @@ parent_handle_kx3_finish(void *arg, struct imsg *imsg)
 	}
 	kx3_finish(parent.kx3, finish, proc_now(), &finished);
 	session = sessions_find(parent.sessions, finished.session);
-	if (session != NULL && !hosts_admit(session, NULL)) {
+	if (session != NULL && !known_hosts_admit(session, NULL)) {
 		session_end(session);
 		finished = (struct imsg_kx3_finished){
 		    .conn = finish->conn, .result = KX3_HOST_KEY};
@@ -160,8 +160,8 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 		former->up = false;
 	session->up = true;
 	/* An eviction may have begun since the handshake. */
-	if (!hosts_admit(session, message->nickname)) {
-		hosts_sweep();
+	if (!known_hosts_admit(session, message->nickname)) {
+		known_hosts_sweep();
 		return;
 	}
 	eviction_greet(session);

@@ -3,7 +3,7 @@
 
 #include "common/encode.h"
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/parent_internal.h"
 

@@ -5,7 +5,7 @@
 #ifndef PARENT_KEYS_MEMBERS_H
 #define PARENT_KEYS_MEMBERS_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 #include "weaved/parent/rotation/rotation.h"
 
 void members_start(void);

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
-#include "weaved/parent/keys/hosts.h"
+#include "weaved/privsep/child.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
@@ -460,7 +460,7 @@ static void
 applied(void)
 {
 	passwords.busy = false;
-	hosts_passwords_changed();
+	known_hosts_passwords_changed();
 	passwords_announce();
 	reauthenticate();
 	if (parent.base == NULL)

@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/keys/eviction.h"
-#include "weaved/parent/keys/hosts.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
@@ -43,7 +43,7 @@ static enum ctl_rotation_step op_step(void *);
 static const uint8_t *op_password(void *, size_t, size_t *);
 static bool op_change(void *, enum ctl_rotate_action, const uint8_t *, size_t);
 static bool op_may_finish(void *);
-static void op_keep(void *, const struct rotation_record *);
+static void op_keep(void *, const struct rotation_saved *);
 static void op_progress(const struct ctl_rotation_node *);
 static void op_ended(void *, const struct reason *, const char *);
 static struct password *new_password(const uint8_t *, size_t, struct reason *);
@@ -176,7 +176,7 @@ op_may_finish(void *arg)
 }
 
 static void
-op_keep(void *arg, const struct rotation_record *record)
+op_keep(void *arg, const struct rotation_saved *record)
 {
 	if (state_save_rotation(
 		parent.state, KIND(arg) == PASSWORD_HARDENED, record) == -1)
@@ -219,7 +219,7 @@ op_ended(void *arg, const struct reason *why, const char *step)
 void
 rotation_driver_start(void)
 {
-	struct rotation_record record;
+	struct rotation_saved record;
 
 	for (uintptr_t i = 0; i < PASSWORD_KINDS; i++) {
 		state_load_rotation(
@@ -386,7 +386,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 	view();
 }
 
-/* Sends the messages of a rotation that this node leads, again and again. */
+/* Sends the messages of a rotation that this host leads, again and again. */
 static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
@@ -415,12 +415,12 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	body->kind &= (uint8_t)~HARDENED_BIT;
 	if (body->kind == ROTATE_MESH_LEAVE) {
 		members_left(from->peer);
-		hosts_left(from);
+		known_hosts_left(from);
 	} else if (body->kind == ROTATE_MESH_EVICT) {
 		if (!is_revoked(from))
 			eviction_receive(from, body);
 	} else if (body->kind <= ROTATE_MESH_RELEASE &&
-	    !hosts_may_lead(from->key))
+	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &no);
 	else if (eviction_may_take(from, body))
 		rotation_receive(
@@ -463,7 +463,7 @@ refusal(const struct ctl_rotate *message)
 	    (rotation_leading(driver.rotation[driver.leading]) ||
 		eviction_leading()))
 		return CAUSE_MESH_LEADING;
-	if (message->mesh && hosts_closed() &&
+	if (message->mesh && known_hosts_closed() &&
 	    message->action != CTL_ROTATE_STATUS &&
 	    message->action != CTL_ROTATE_ABORT)
 		return CAUSE_EVICT_UNFINISHED;

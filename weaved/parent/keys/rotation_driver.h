@@ -6,7 +6,7 @@
 #ifndef PARENT_KEYS_ROTATION_DRIVER_H
 #define PARENT_KEYS_ROTATION_DRIVER_H
 
-#include "weaved/dispatch.h"
+#include "weaved/privsep/dispatch.h"
 #include "weaved/parent/exchange/session.h"
 #include "weaved/parent/keys/passwords.h"
 

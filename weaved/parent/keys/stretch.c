@@ -3,7 +3,7 @@
 #include <sodium.h>
 
 #include "common/log.h"
-#include "weaved/child.h"
+#include "weaved/privsep/child.h"
 #include "weaved/parent/keys/stretch.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/kdf.h"

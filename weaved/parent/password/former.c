@@ -9,8 +9,8 @@
 /*
  * Two passwords are saved: the last one in use, and the one before it. After a
  * restart with a new password, the daemon also accepts one of these two. It
- * prefers the older one, because some nodes may know no other. But if the older
- * one expires within FORMER_LEAST ms, perhaps before all nodes have restarted,
+ * prefers the older one, because some hosts may know no other. But if the older
+ * one expires within FORMER_LEAST ms, perhaps before all hosts have restarted,
  * the daemon chooses the newer one.
  */
 #define FORMER_LEAST 3600000
@@ -165,9 +165,9 @@ former_now(void)
 }
 
 /*
- * Prefers the older of the two saved passwords. Perhaps some nodes never got
+ * Prefers the older of the two saved passwords. Perhaps some hosts never got
  * the newer one, because it was soon replaced. They know only the older one,
- * and all other nodes still accept it, too.
+ * and all other hosts still accept it, too.
  */
 static bool
 is_better(const struct former_entry *entry, const struct former_entry *best,

@@ -1,7 +1,7 @@
 /*
  * A file with the passwords that this host has used. If the daemon is restarted
  * with a new password, it reads the old one from this file and still accepts it
- * for some time. Peers may need that, because the nodes of a Kubernetes cluster
+ * for some time. Peers may need that, because the hosts of a Kubernetes cluster
  * restart one after the other. The file is beside the control socket
  * (memfile.h). It is encrypted, and the key is derived from the secret in the
  * state directory. Times are milliseconds of CLOCK_BOOTTIME.

@@ -1,5 +1,5 @@
 /*
- * Replaces one password of the mesh on this node while the mesh runs
+ * Replaces one password of the mesh on this host while the mesh runs
  * (docs/protocol.md 7):
  *
  *	before --stage--> staged --commit--> committed --finish--> before
@@ -101,9 +101,9 @@ bool keyring_may_generate(const struct keyring *keyring, struct reason *why);
  * the password files show another step of the current rotation, continues from
  * that step.
  *
- * If this node does not accept "password" yet, or if "password" is the old one
- * that was given to keyring_accept_old(), the node dials with "password" from
- * now on. If "automatic" is true, the node still accepts the password that it
+ * If this host does not accept "password" yet, or if "password" is the old one
+ * that was given to keyring_accept_old(), the host dials with "password" from
+ * now on. If "automatic" is true, the host still accepts the password that it
  * dialled with before, until keyring_finish(). Otherwise, that password is
  * revoked now.
  */

@@ -1,4 +1,4 @@
-/* What each node does in a rotation of the mesh: it obeys a leader. */
+/* What each host does in a rotation of the mesh: it obeys a leader. */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "weaved/parent/rotation/internal.h"
 
 /*
- * If our operator began a rotation on this node alone, a leader can take
+ * If our operator began a rotation on this host alone, a leader can take
  * control of that rotation only by sending the same new password. So that
  * nobody can guess it, we accept only this many wrong passwords, and then
  * refuse all.
@@ -22,7 +22,7 @@
 
 static void keep(struct rotation *);
 static bool change(struct rotation *, enum ctl_rotate_action);
-static void count_finished(struct rotation_record *);
+static void count_finished(struct rotation_saved *);
 static bool follows(struct rotation *, uint64_t, bool, uint64_t);
 static bool insists(const struct rotation *, uint64_t);
 static void name_leader(const struct rotation *, uint64_t,
@@ -36,7 +36,7 @@ static void answer(struct rotation *, const struct session_body *, uint8_t,
     struct session_body *);
 
 struct rotation *
-rotation_new(uint64_t name, const struct rotation_record *record,
+rotation_new(uint64_t name, const struct rotation_saved *record,
     const struct rotation_ops *ops, void *arg)
 {
 	struct rotation *rotation = calloc(1, sizeof(*rotation));
@@ -104,7 +104,7 @@ rotation_has_password(const struct rotation *rotation, size_t slot,
 }
 
 static void
-count_finished(struct rotation_record *record)
+count_finished(struct rotation_saved *record)
 {
 	uint64_t last = record->finished_generation;
 
@@ -118,7 +118,7 @@ count_finished(struct rotation_record *record)
 void
 rotation_settle(struct rotation *rotation)
 {
-	struct rotation_record *record = &rotation->record;
+	struct rotation_saved *record = &rotation->record;
 
 	enum ctl_rotation_step step = step_of(rotation);
 
@@ -161,8 +161,8 @@ follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
 }
 
 /*
- * Returns true if this node leads a rotation and continues to lead although the
- * peer wants to lead, too. If two nodes begin at the same time, the one with
+ * Returns true if this host leads a rotation and continues to lead although the
+ * peer wants to lead, too. If two hosts begin at the same time, the one with
  * the lower name continues.
  */
 static bool
@@ -191,9 +191,9 @@ name_leader(const struct rotation *rotation, uint64_t peer,
 }
 
 /*
- * Returns true if the operator began our rotation without --mesh, for this node
- * alone. Perhaps the operator wants to exclude another node from the mesh, and
- * does not give it the new password. So a node that leads a rotation of the
+ * Returns true if the operator began our rotation without --mesh, for this host
+ * alone. Perhaps the operator wants to exclude another host from the mesh, and
+ * does not give it the new password. So a host that leads a rotation of the
  * whole mesh may control our rotation only if it knows our new password.
  */
 static bool
@@ -204,7 +204,7 @@ began_by_hand(const struct rotation *rotation)
 }
 
 /*
- * Called when a leader wants this node to join its rotation, but this node is
+ * Called when a leader wants this host to join its rotation, but this host is
  * in a rotation already. Returns true if the leader has the same new password,
  * because then its rotation is the same as ours. If our operator began our
  * rotation by hand, refuses all leaders after a few wrong passwords, so that
@@ -230,7 +230,7 @@ may_join(struct rotation *rotation, const struct session_body *body)
 static uint8_t
 obey_stage(struct rotation *rotation, const struct session_body *body)
 {
-	struct rotation_record *record = &rotation->record;
+	struct rotation_saved *record = &rotation->record;
 	enum ctl_rotation_step step = step_of(rotation);
 	bool done;
 
@@ -261,7 +261,7 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 
 /*
  * Finishes the rotation. First notes on disk that it does so, because after a
- * crash, this node must know whether the rotation was finished or aborted.
+ * crash, this host must know whether the rotation was finished or aborted.
  */
 static uint8_t
 obey_finish(struct rotation *rotation)
@@ -311,7 +311,7 @@ static void
 answer(struct rotation *rotation, const struct session_body *body,
     uint8_t refusal, struct session_body *out)
 {
-	const struct rotation_record *record = &rotation->record;
+	const struct rotation_saved *record = &rotation->record;
 
 	memset(out, 0, sizeof(*out));
 	out->kind = refusal != 0 ? ROTATE_MESH_REFUSE : ROTATE_MESH_STATE;

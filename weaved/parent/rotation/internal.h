@@ -14,39 +14,39 @@
 #define RUN_LEN 8
 /*
  * length of an answer that refuses a leader's request and names the leader that
- * the node follows instead
+ * the host follows instead
  */
 #define REFUSAL_LEN (RUN_LEN + PEERNAME_LEN)
 
 enum phase {
 	PHASE_NONE,
-	PHASE_ASKING, /* waiting for the state of all nodes */
-	PHASE_ACTING /* waiting until all nodes have obeyed the command */
+	PHASE_ASKING, /* waiting for the state of all hosts */
+	PHASE_ACTING /* waiting until all hosts have obeyed the command */
 };
 
-/* A node as the leader sees it. members[0] is the leader itself. */
+/* A host as the leader sees it. members[0] is the leader itself. */
 struct member {
 	uint64_t name;
 	bool up;
-	bool was_up; /* value of "up" before the node list was last updated */
-	bool skipped; /* the rotation continues without this node (--force) */
-	uint8_t turns; /* how often the node has changed its answer */
+	bool was_up; /* value of "up" before the host list was last updated */
+	bool skipped; /* the rotation continues without this host (--force) */
+	uint8_t turns; /* how often the host has changed its answer */
 	/*
-	 * the node has told us its state and lets us lead; its last such answer
+	 * the host has told us its state and lets us lead; its last such answer
 	 * came at the time "answered_at"
 	 */
 	bool answered;
 	uint64_t answered_at; /* 0 if it has never answered */
 	uint64_t sent_at;
-	/* why the node refused, an enum rotation_refusal, or 0 */
+	/* why the host refused, an enum rotation_refusal, or 0 */
 	uint8_t refused;
 	/*
-	 * if the node refused because it has another leader: the name of that
-	 * leader, or 0 if the node did not say
+	 * if the host refused because it has another leader: the name of that
+	 * leader, or 0 if the host did not say
 	 */
 	uint64_t leader;
 	enum ctl_rotation_step step;
-	bool waits; /* the node has committed and cannot finish yet */
+	bool waits; /* the host has committed and cannot finish yet */
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;
 };
@@ -56,22 +56,22 @@ struct rotation {
 	const struct rotation_ops *ops;
 	void *arg;
 	bool disabled;
-	struct rotation_record record;
-	uint64_t leader; /* node that may command this one, or 0 */
+	struct rotation_saved record;
+	uint64_t leader; /* host that may command this one, or 0 */
 	uint64_t leader_until;
 	/* random number that our leader sent, and that our answers repeat */
 	uint8_t leader_run[RUN_LEN];
 	/* wrong guesses at the password since this rotation began */
 	uint8_t guesses;
 
-	/* The fields below are used while this node leads. */
+	/* The fields below are used while this host leads. */
 	enum phase phase;
 	enum ctl_rotate_action goal;
 	bool force;
-	bool blind; /* the other nodes are not known yet */
-	bool granted; /* all nodes have accepted us as leader at least once */
-	bool finished; /* this node has finished the rotation that it leads */
-	bool acted; /* this node has sent a command as leader */
+	bool blind; /* the other hosts are not known yet */
+	bool granted; /* all hosts have accepted us as leader at least once */
+	bool finished; /* this host has finished the rotation that it leads */
+	bool acted; /* this host has sent a command as leader */
 	uint8_t run[RUN_LEN];
 	enum rotation_kind command;
 	uint64_t deadline;
@@ -109,17 +109,17 @@ bool rotation_has_password(const struct rotation *rotation, size_t slot,
 void rotation_settle(struct rotation *rotation);
 /*
  * Handles a message from a leader. Returns true if it has written an answer to
- * *out. Returns false if the message needs no answer, or if this node cannot
+ * *out. Returns false if the message needs no answer, or if this host cannot
  * answer before its current step has ended.
  */
 bool rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now, struct session_body *out);
 
 /* In leader.c. */
-/* Notes what a node has answered. Does nothing if this node does not lead. */
+/* Notes what a host has answered. Does nothing if this host does not lead. */
 void rotation_take_answer(struct rotation *rotation, uint64_t peer,
     const struct session_body *body, uint64_t now);
-/* Sends what is due and, if all nodes have answered, begins the next step. */
+/* Sends what is due and, if all hosts have answered, begins the next step. */
 void rotation_drive(struct rotation *rotation, uint64_t now);
 
 #endif

@@ -1,23 +1,23 @@
-/* What the leader does in a rotation of the mesh: it commands all nodes. */
+/* What the leader does in a rotation of the mesh: it commands all hosts. */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "weaved/parent/rotation/internal.h"
 
-#define STATUS_WAIT 5000 /* longest wait for the state of all nodes, ms */
+#define STATUS_WAIT 5000 /* longest wait for the state of all hosts, ms */
 /*
- * The leader repeats its question to a node this many ms after the node's last
- * answer, because a node that hears nothing for long would accept another
+ * The leader repeats its question to a host this many ms after the host's last
+ * answer, because a host that hears nothing for long would accept another
  * leader.
  */
 #define REASK 5000
 /*
- * How often a node may change its answer during a rotation. Three changes are
- * normal, one for each step; a node that restarts needs more.
+ * How often a host may change its answer during a rotation. Three changes are
+ * normal, one for each step; a host that restarts needs more.
  */
 #define TURNS_MAX 16
-/* maximum length of the text that names missing nodes, bytes */
+/* maximum length of the text that names missing hosts, bytes */
 #define MISSING_MAX 471
 
 static bool goes_forward(enum ctl_rotate_action);
@@ -96,7 +96,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 	member->refused = 0;
 	member->step = (enum ctl_rotation_step)body->step;
 	/*
-	 * An answer to ROTATE_MESH_STAGE does not say whether the node can
+	 * An answer to ROTATE_MESH_STAGE does not say whether the host can
 	 * finish the rotation, so "waits" keeps its value.
 	 */
 	if (rotation->phase != PHASE_ACTING ||
@@ -107,7 +107,7 @@ rotation_take_answer(struct rotation *rotation, uint64_t peer,
 }
 
 /*
- * Sends a question or a command to a node. Our own node gets it by a function
+ * Sends a question or a command to a host. Our own host gets it by a function
  * call.
  */
 static void
@@ -136,8 +136,8 @@ send_to(struct rotation *rotation, struct member *member,
 }
 
 /*
- * Returns true if the leader must consider this node. A leader that aborts a
- * rotation ignores nodes that take part in another one.
+ * Returns true if the leader must consider this host. A leader that aborts a
+ * rotation ignores hosts that take part in another one.
  */
 static bool
 counts(const struct rotation *rotation, const struct member *member)
@@ -228,7 +228,7 @@ rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
 	memcpy(rotation->id, rotation->record.id, sizeof(rotation->id));
 	rotation->generation = rotation->record.generation;
 	/*
-	 * If we have already finished the last rotation, some other nodes may
+	 * If we have already finished the last rotation, some other hosts may
 	 * still be in it. Lead that rotation, so that they finish it,
 	 * too.
 	 */
@@ -269,7 +269,7 @@ rotation_wait_view(struct rotation *rotation)
 }
 
 /*
- * Updates the list of nodes. A node that is no longer connected remains a
+ * Updates the list of hosts. A host that is no longer connected remains a
  * member, because the rotation must still reach it.
  */
 void
@@ -299,7 +299,7 @@ rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
 			continue;
 		member->up = peers[i].up;
 		/*
-		 * A node that was skipped takes part again when it comes back.
+		 * A host that was skipped takes part again when it comes back.
 		 */
 		member->skipped =
 		    member->skipped && (member->was_up || !member->up);
@@ -325,14 +325,14 @@ rotation_tick(struct rotation *rotation, uint64_t now)
 }
 
 /*
- * If the node has a problem that waiting cannot solve, returns that problem.
+ * If the host has a problem that waiting cannot solve, returns that problem.
  * Otherwise returns CAUSE_NONE.
  */
 static enum cause
 fault(const struct rotation *rotation, const struct member *member)
 {
 	/*
-	 * Do not wait for a node that keeps changing its answer, because it
+	 * Do not wait for a host that keeps changing its answer, because it
 	 * could delay the rotation for ever.
 	 */
 	if (member->turns > TURNS_MAX)
@@ -365,9 +365,9 @@ rotation_drive(struct rotation *rotation, uint64_t now)
 		    (why = fault(rotation, member)) == CAUSE_NONE)
 			continue;
 		/*
-		 * With --force, the rotation continues without a node that
+		 * With --force, the rotation continues without a host that
 		 * failed or keeps changing its answers. If the rotation stopped
-		 * instead, such a node could prevent its own exclusion.
+		 * instead, such a host could prevent its own exclusion.
 		 */
 		if (!rotation->force || i == 0 ||
 		    (member->refused != ROTATE_MESH_FAILED &&
@@ -416,7 +416,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 
 		/*
 		 * This member has refused our command, because we are not its
-		 * leader any more. Ask all nodes for their state again, which
+		 * leader any more. Ask all hosts for their state again, which
 		 * also asks them to accept us as leader.
 		 */
 		if (member->refused == ROTATE_MESH_LED) {
@@ -430,7 +430,7 @@ drive_acting(struct rotation *rotation, uint64_t now)
 		if (member->up && now >= member->sent_at + ROTATION_RESEND)
 			send_to(rotation, member, rotation->command, now);
 		/*
-		 * Do not command others to do what this node itself has not
+		 * Do not command others to do what this host itself has not
 		 * done.
 		 */
 		if (i == 0 &&
@@ -445,8 +445,8 @@ drive_acting(struct rotation *rotation, uint64_t now)
 
 /*
  * Chooses the next command. If we continue the rotation, the command depends on
- * the step of the node that is furthest behind. If we abort the rotation, it
- * depends on the step of the node that is furthest ahead.
+ * the step of the host that is furthest behind. If we abort the rotation, it
+ * depends on the step of the host that is furthest ahead.
  */
 static void
 decide(struct rotation *rotation, uint64_t now)
@@ -480,9 +480,9 @@ decide(struct rotation *rotation, uint64_t now)
 
 /*
  * Finds out which rotation to abort. Returns true if we know that already, for
- * example because this node is in the rotation, or if no node is in a rotation.
- * Otherwise chooses the newest rotation that any node is in, and returns false.
- * We must then ask all nodes again, now with the id of that rotation, to learn
+ * example because this host is in the rotation, or if no host is in a rotation.
+ * Otherwise chooses the newest rotation that any host is in, and returns false.
+ * We must then ask all hosts again, now with the id of that rotation, to learn
  * which of them have finished it and which never began it.
  */
 static bool
@@ -513,7 +513,7 @@ join_rotation(struct rotation *rotation)
 
 /*
  * Chooses the rotation to begin or continue. A new rotation gets a higher
- * generation than all that were finished. If a node takes part in another
+ * generation than all that were finished. If a host takes part in another
  * rotation, or the password is too long, ends the attempt and returns false.
  */
 static bool
@@ -546,8 +546,8 @@ choose_rotation(struct rotation *rotation)
 }
 
 /*
- * Makes the nodes that are still at the step "low" take the next step, which
- * all other nodes have already taken.
+ * Makes the hosts that are still at the step "low" take the next step, which
+ * all other hosts have already taken.
  */
 static void
 decide_forward(
@@ -579,8 +579,8 @@ decide_forward(
 }
 
 /*
- * Returns false if a node cannot finish the rotation yet. If the others
- * finished it, they would lock out that node when it restarts with the old
+ * Returns false if a host cannot finish the rotation yet. If the others
+ * finished it, they would lock out that host when it restarts with the old
  * password.
  */
 static bool
@@ -628,7 +628,7 @@ act(struct rotation *rotation, enum rotation_kind command, uint64_t now)
 }
 
 /*
- * Called when nodes have not answered in time. Stops with an error that names
+ * Called when hosts have not answered in time. Stops with an error that names
  * them, or continues without them if --force was given.
  */
 static void
@@ -684,7 +684,7 @@ put_name(char *out, size_t size, uint64_t name, size_t before)
 	return len < 0 ? 0 : (size_t)len;
 }
 
-/* Appends the name of the leader that the node follows instead of us. */
+/* Appends the name of the leader that the host follows instead of us. */
 static size_t
 put_leader(const struct rotation *rotation, const struct member *member,
     char *out, size_t size)
@@ -711,7 +711,7 @@ stop_for(
 }
 
 /*
- * Stops leading, and releases all nodes, so that another node can lead them
+ * Stops leading, and releases all hosts, so that another host can lead them
  * before our lease ends.
  */
 static void

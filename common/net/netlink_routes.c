@@ -1,0 +1,100 @@
+/* Reads and adds routes (netlink.h). */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <string.h>
+
+#include "common/net/netlink_message.h"
+
+/* The function to call for each route of a dump. */
+struct list {
+	void (*found)(void *, const struct netlink_route *);
+	void *arg;
+};
+
+static void parse_route(struct nlmsghdr *, void *);
+
+int
+netlink_add_route(struct netlink *netlink, const struct netlink_route *route)
+{
+	uint32_t table = route->table == 0 ? RT_TABLE_MAIN : route->table;
+	const struct rtmsg head = {.rtm_family = route->dst.family,
+	    .rtm_dst_len = route->dst.len,
+	    .rtm_table = (uint8_t)(table < 256 ? table : RT_TABLE_UNSPEC),
+	    .rtm_protocol = RTPROT_BOOT,
+	    .rtm_scope = (uint8_t)(route->scope != -1 ? route->scope
+		    : route->gw.family != 0           ? RT_SCOPE_UNIVERSE
+						      : RT_SCOPE_LINK),
+	    .rtm_type = RTN_UNICAST};
+	struct nl_msg *msg = NETLINK_MESSAGE(RTM_NEWROUTE,
+	    NLM_F_CREATE |
+		(route->append && route->dst.family == AF_INET ? NLM_F_APPEND
+							       : NLM_F_EXCL),
+	    head);
+	struct nlattr *metrics;
+
+	if (route->dst.len != 0)
+		netlink_put(
+		    msg, RTA_DST, route->dst.bytes, ipnet_size(&route->dst));
+	if (route->gw.family != 0)
+		netlink_put(
+		    msg, RTA_GATEWAY, route->gw.bytes, ipnet_size(&route->gw));
+	NETLINK_PUT(msg, RTA_TABLE, uint32_t, table);
+	NETLINK_PUT(msg, RTA_OIF, uint32_t, route->index);
+	if (route->priority != 0)
+		NETLINK_PUT(msg, RTA_PRIORITY, uint32_t, route->priority);
+	if (route->mtu != 0 || route->advmss != 0) {
+		metrics = netlink_nest(msg, RTA_METRICS);
+		if (route->mtu != 0)
+			NETLINK_PUT(msg, RTAX_MTU, uint32_t, route->mtu);
+		if (route->advmss != 0)
+			NETLINK_PUT(msg, RTAX_ADVMSS, uint32_t, route->advmss);
+		netlink_end(msg, metrics);
+	}
+	return netlink_request(netlink, msg) == 0 || errno == EEXIST ? 0 : -1;
+}
+
+static void
+parse_route(struct nlmsghdr *hdr, void *arg)
+{
+	const struct list *list = arg;
+	const struct rtmsg *head = nlmsg_data(hdr);
+	struct netlink_route route = {.scope = -1};
+	struct nlattr *in[RTA_MAX + 1];
+
+	if (hdr->nlmsg_type != RTM_NEWROUTE ||
+	    nlmsg_parse(hdr, sizeof(*head), in, RTA_MAX, NULL) != 0 ||
+	    (head->rtm_family != AF_INET && head->rtm_family != AF_INET6) ||
+	    head->rtm_type != RTN_UNICAST)
+		return;
+	route.dst.family = head->rtm_family;
+	route.dst.len = head->rtm_dst_len;
+	if (in[RTA_DST] != NULL &&
+	    nla_len(in[RTA_DST]) == (int)ipnet_size(&route.dst))
+		memcpy(route.dst.bytes, nla_data(in[RTA_DST]),
+		    ipnet_size(&route.dst));
+	if (in[RTA_GATEWAY] != NULL &&
+	    nla_len(in[RTA_GATEWAY]) == (int)ipnet_size(&route.dst)) {
+		route.gw.family = head->rtm_family;
+		memcpy(route.gw.bytes, nla_data(in[RTA_GATEWAY]),
+		    ipnet_size(&route.dst));
+	}
+	if (in[RTA_OIF] != NULL)
+		route.index = (int)nla_get_u32(in[RTA_OIF]);
+	route.table = in[RTA_TABLE] != NULL ? nla_get_u32(in[RTA_TABLE])
+					    : head->rtm_table;
+	list->found(list->arg, &route);
+}
+
+int
+netlink_list_routes(struct netlink *netlink,
+    void (*found)(void *, const struct netlink_route *), void *arg)
+{
+	const struct rtmsg head = {.rtm_family = AF_UNSPEC};
+	struct list list = {.found = found, .arg = arg};
+
+	return netlink_dump_again(netlink,
+	    NETLINK_MESSAGE(RTM_GETROUTE, NLM_F_DUMP, head), parse_route,
+	    &list);
+}

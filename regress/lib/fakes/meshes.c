@@ -1,0 +1,899 @@
+#include <sys/socket.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <atf-c.h>
+#include <sodium.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/connection/features.h"
+#include "weaved/engine/connection/wire.h"
+#include "weaved/parent/exchange/kx3.h"
+
+#define HANDLES 1024
+
+/*
+ * A request to the parent. meshes_run() answers it later, because the real
+ * parent never answers before the function that sent the request returns.
+ */
+struct task {
+	struct task *next;
+	struct node *node;
+	uint32_t type;
+	union parent_request is;
+};
+
+static uint8_t secrets[HANDLES][crypto_scalarmult_SCALARBYTES];
+static uint32_t last_handle;
+
+static void
+op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
+{
+	struct node *node = arg;
+	struct watch_fd *watch, *place = NULL;
+
+	for (watch = node->watches; watch < node->watches + MESHES_WATCHES_MAX;
+	     watch++) {
+		if (watch->fd == -1) {
+			place = place == NULL ? watch : place;
+		} else if (watch->conn == conn) {
+			place = watch;
+			break;
+		}
+	}
+	ATF_REQUIRE(place != NULL);
+	place->conn = conn;
+	place->fd = read || write ? fd : -1;
+	place->read = read;
+	place->write = write;
+}
+
+static void
+task_new(struct node *node, uint32_t type, const void *data, size_t len)
+{
+	struct task *task = calloc(1, sizeof(*task)), **end;
+
+	ATF_REQUIRE(task != NULL);
+	task->node = node;
+	task->type = type;
+	memcpy(&task->is, data, len);
+	for (end = &node->meshes->tasks; *end != NULL; end = &(*end)->next)
+		;
+	*end = task;
+}
+
+static void
+op_tell(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const union parent_request *is = data;
+	struct node *node = arg;
+	struct session *session;
+
+	switch (type) {
+	case IMSG_RESOLVE:
+		break;
+	case IMSG_NEIGHBOUR:
+		ATF_CHECK_EQ(MESHES_PORT, is->IMSG_NEIGHBOUR.at.port);
+		node->now_up += is->IMSG_NEIGHBOUR.up ? 1 : UINT64_MAX;
+		break;
+	case IMSG_KX3_CANCEL:
+		kx3_cancel(node->kx3, is->IMSG_KX3_CANCEL.handle);
+		/* FALLTHROUGH */
+	case IMSG_KX2_CANCEL:
+		node->kx_cancelled++;
+		break;
+	case IMSG_REAUTH_VERDICT:
+		kx3_reauth_verdict(node->kx3, data, node->meshes->now);
+		break;
+	case IMSG_SESSION_UP:
+	case IMSG_SESSION_END:
+		session = sessions_find(
+		    kx3_sessions(node->kx3), is->IMSG_SESSION_UP.session);
+		ATF_REQUIRE(session != NULL);
+		if (type == IMSG_SESSION_UP)
+			session->up = true;
+		else
+			session_end(session);
+		break;
+	case IMSG_PARENT_MESSAGE:
+		node->messages++;
+		node->message = is->IMSG_PARENT_MESSAGE;
+		break;
+	default:
+		node->dials += type == IMSG_DIAL;
+		task_new(node, type, data, len);
+	}
+}
+
+static enum cause
+op_prepare(struct overlay *overlay, uint32_t conn, const struct mesh_link *link)
+{
+	struct node *node = (void *)overlay;
+
+	if (link->has_overlays && strstr(link->overlays, "sleeve") == NULL)
+		return CAUSE_NO_OVERLAY;
+	node->prepared++;
+	node->aegis = link->aegis;
+	node->partial = link->partial;
+	memcpy(node->udp_keys, link->keys, sizeof(node->udp_keys));
+	return CAUSE_NONE;
+}
+
+static void
+op_confirm(struct overlay *overlay, uint32_t conn, uint64_t now)
+{
+	static const uint8_t body[] = {0, 1};
+	struct node *node = (void *)overlay;
+
+	if (mesh_connection(node->mesh, conn)->shortcut) {
+		mesh_overlay_send(
+		    node->mesh, conn, WIRE_DATAGRAM, NULL, 0, now);
+		return;
+	}
+	if (node->deaf_overlay)
+		return;
+	mesh_overlay_send(node->mesh, conn, 7, body, sizeof(body), now);
+	mesh_overlay_established(node->mesh, conn, now);
+}
+
+static void
+op_control(struct overlay *overlay, uint32_t conn, uint8_t tag,
+    const uint8_t *body, size_t len, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+
+	node->controls++;
+	node->control[0] = tag;
+	if (len > sizeof(node->control) - 1)
+		len = sizeof(node->control) - 1;
+	memcpy(node->control + 1, body, len);
+	node->control_len = len + 1;
+}
+
+static void
+op_stop(struct overlay *overlay, uint32_t conn)
+{
+	struct node *node = (void *)overlay;
+
+	node->stopped++;
+}
+
+static void
+op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
+{
+	const struct node *node = (void *)overlay;
+	size_t to = mesh_connection(node->mesh, conn)->features.name -
+	    node->meshes->nodes[0].conf.name;
+
+	strlcpy(row->overlay, "sleeve", sizeof(row->overlay));
+	row->rtt = to < MESHES_MAX ? node->meshes->nodes[to].rtt : 0;
+}
+
+static void
+op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
+{
+}
+
+static void
+op_rekey(struct overlay *overlay, uint32_t conn,
+    const uint8_t keys[2][WIRE_KEY_LEN], uint64_t now)
+{
+	struct node *node = (void *)overlay;
+
+	node->rekeys++;
+	memcpy(node->udp_keys, keys, sizeof(node->udp_keys));
+}
+
+static void
+op_switch(struct overlay *overlay, uint32_t conn, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+
+	node->switches++;
+}
+
+static void
+op_hold(struct overlay *overlay, uint32_t conn)
+{
+	struct node *node = (void *)overlay;
+
+	node->holds++;
+}
+
+static uint64_t
+op_volume(struct overlay *overlay, uint32_t conn)
+{
+	const struct node *node = (void *)overlay;
+
+	return node->volume;
+}
+
+static bool
+op_settled(struct overlay *overlay, uint32_t conn)
+{
+	const struct node *node = (void *)overlay;
+
+	return !node->unsettled;
+}
+
+static uint64_t
+op_heard(struct overlay *overlay, uint32_t conn)
+{
+	const struct node *node = (void *)overlay;
+
+	return node->received;
+}
+
+static void
+op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+	size_t i = node->punches++;
+
+	if (i >= sizeof(node->punched) / sizeof(node->punched[0]))
+		return;
+	node->punched[i].to = to;
+	node->punched[i].ttl = ttl;
+	node->punched[i].number = number;
+}
+
+static void
+op_use_path(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	struct node *node = (void *)overlay;
+
+	node->uses++;
+	node->used = remote;
+	mesh_overlay_established(node->mesh, conn, now);
+}
+
+static void
+op_nothing(struct overlay *overlay, uint32_t conn, uint64_t now)
+{
+}
+
+static const struct mesh_ops ops = {
+    .watch = op_watch,
+    .services.tell = op_tell,
+    .overlay_prepare = op_prepare,
+    .overlay_confirm = op_confirm,
+    .overlay_control = op_control,
+    .overlay_stop = op_stop,
+    .services.overlay_rekey = op_rekey,
+    .services.overlay_switch = op_switch,
+    .services.overlay_hold = op_hold,
+    .services.overlay_volume = op_volume,
+    .services.overlay_settled = op_settled,
+    .overlay_heard = op_heard,
+    .overlay_describe = op_describe,
+    .overlay_punch = op_punch,
+    .overlay_use_path = op_use_path,
+    .overlay_test = op_nothing,
+    .overlay_forget_path = op_nothing,
+    .overlay_peers_gone = op_peers_gone,
+};
+
+void
+meshes_init(struct meshes *meshes)
+{
+	struct node *node;
+	size_t i, j;
+
+	ATF_REQUIRE(sodium_init() != -1);
+	memset(meshes, 0, sizeof(*meshes));
+	meshes->now = 1000000;
+	meshes->ephemeral = 40000;
+	meshes->raw_uid = 5;
+	for (i = 0; i < MESHES_MAX; i++) {
+		node = &meshes->nodes[i];
+		node->meshes = meshes;
+		node->conf.name = UINT64_C(0x0a0000000001) + i;
+		snprintf(node->conf.nickname, sizeof(node->conf.nickname),
+		    "host%zu", i + 1);
+		node->conf.port = MESHES_PORT;
+		node->conf.discovery = true;
+		node->conf.version_min = node->conf.version_max = 2;
+		node->conf.rekey_interval = 120000;
+		node->conf.reauth_interval = 3600000;
+		node->uid = 1000 + i;
+		node->addr = MESHES_NET + (uint32_t)i + 1;
+		strlcpy(node->overlays, "sleeve", sizeof(node->overlays));
+		for (j = 0; j < MESHES_WATCHES_MAX; j++)
+			node->watches[j].fd = -1;
+	}
+}
+
+void
+meshes_free(struct meshes *meshes)
+{
+	struct task *task;
+	size_t i;
+
+	for (i = 0; i < MESHES_MAX; i++)
+		node_stop(meshes, i);
+	while ((task = meshes->tasks) != NULL) {
+		meshes->tasks = task->next;
+		free(task);
+	}
+}
+
+void
+meshes_start(struct meshes *meshes, size_t count, const char *password)
+{
+	meshes_init(meshes);
+	for (size_t i = 0; i < count; i++) {
+		meshes->nodes[i].password = password;
+		node_start(meshes, i);
+	}
+}
+
+void
+node_start(struct meshes *meshes, size_t index)
+{
+	struct node *node = &meshes->nodes[index];
+
+	node->conf.encrypted = node->password != NULL;
+	node->kx3 = kx3_new(node->conf.name, "weave");
+	ATF_REQUIRE(node->kx3 != NULL);
+	node->mesh = mesh_new(
+	    &node->conf, node->overlays, node->uid, &ops, node, meshes->now);
+	/*
+	 * The fake overlay has no data of its own, so its functions get the
+	 * node instead.
+	 */
+	mesh_set_overlay(node->mesh, (void *)node);
+	ATF_REQUIRE(node->mesh != NULL);
+	node_set_passwords(node);
+}
+
+void
+node_protocol(struct meshes *meshes, size_t index, const char *protocol)
+{
+	struct mesh_conf *conf = &meshes->nodes[index].conf;
+
+	conf->version_min = strcmp(protocol, "hardened") == 0 ? 3 : 2;
+	conf->version_max = strcmp(protocol, "weave") == 0 ? 2 : 3;
+	conf->listen_first = strcmp(protocol, "mixed") == 0;
+}
+
+uint32_t
+node_serial(const char *password)
+{
+	uint32_t hash = 1;
+
+	for (; *password != '\0'; password++)
+		hash = hash * 31 + (uint8_t)*password;
+	return hash;
+}
+
+/*
+ * Hashes the passwords in one quick round. The slow function of the real daemon
+ * matters only against attackers.
+ */
+void
+node_set_passwords(struct node *node)
+{
+	const char *passwords[2] = {node->password, node->second};
+	uint8_t prs[2][KX3_PRS_LEN];
+	struct imsg_passwords known;
+	uint32_t serials[2];
+
+	for (size_t i = 0; i < 2; i++)
+		if (passwords[i] != NULL)
+			crypto_hash_sha256(prs[i],
+			    (const uint8_t *)passwords[i],
+			    strlen(passwords[i]));
+	kx3_set_slots(node->kx3, passwords[0] != NULL ? prs[0] : NULL,
+	    passwords[1] != NULL ? prs[1] : NULL);
+	for (size_t i = 0; i < 2; i++)
+		serials[i] =
+		    passwords[i] != NULL ? node_serial(passwords[i]) : 0;
+	kx3_set_serials(node->kx3, serials[0], serials[1]);
+	if (node->mesh == NULL)
+		return;
+	memcpy(known.version2, serials, sizeof(known.version2));
+	memcpy(known.version3, serials, sizeof(known.version3));
+	mesh_hear(node->mesh, IMSG_PASSWORDS, &known, node->meshes->now);
+}
+
+void
+node_stop(struct meshes *meshes, size_t index)
+{
+	struct node *node = &meshes->nodes[index];
+	struct task *task;
+
+	for (task = meshes->tasks; task != NULL; task = task->next) {
+		if (task->node == node)
+			task->node = NULL;
+	}
+	mesh_free(node->mesh);
+	node->mesh = NULL;
+	kx3_free(node->kx3);
+	node->kx3 = NULL;
+	node->now_up = 0;
+}
+
+void
+node_password_gone(struct meshes *meshes, size_t index, uint32_t serial)
+{
+	NODE_HEAR(meshes, index, IMSG_PASSWORD_GONE,
+	    (struct imsg_password_gone){serial});
+}
+
+void
+node_reauth_all(struct meshes *meshes, size_t index)
+{
+	mesh_hear(
+	    meshes->nodes[index].mesh, IMSG_REAUTH_ALL, NULL, meshes->now);
+}
+
+void
+node_target(struct meshes *meshes, size_t index, size_t to)
+{
+	struct imsg_target target = {(uint32_t)to + 1};
+
+	ipv4_format(meshes->nodes[to].addr, target.text);
+	NODE_HEAR(meshes, index, IMSG_TARGET_ADD, target);
+}
+
+static void
+pair(int fds[2])
+{
+	ATF_REQUIRE_EQ(
+	    0, socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds));
+	ATF_REQUIRE(fds[0] < 1024 && fds[1] < 1024);
+}
+
+static struct endpoint
+ephemeral(struct meshes *meshes, uint32_t addr)
+{
+	struct endpoint at = {
+	    .addr = IPADDR4(addr), .port = meshes->ephemeral++};
+
+	return at;
+}
+
+static void
+do_dial(struct node *from, const struct imsg_dial *dial)
+{
+	struct meshes *meshes = from->meshes;
+	struct node *to;
+	struct endpoint local = ephemeral(meshes, from->addr);
+	size_t a = (size_t)(from - meshes->nodes), b;
+	int fds[2];
+
+	if (ipaddr_ipv4(dial->to.addr) == meshes->raw_listen) {
+		pair(fds);
+		meshes->raw_accepted = fds[1];
+		mesh_dialled(
+		    from->mesh, dial->dial, fds[0], local, 0, meshes->now);
+		return;
+	}
+	b = ipaddr_ipv4(dial->to.addr) - MESHES_NET - 1;
+	if (b >= MESHES_MAX || dial->to.port != MESHES_PORT ||
+	    meshes->nodes[b].mesh == NULL || meshes->cut[a][b] ||
+	    meshes->silent[a][b]) {
+		mesh_dialled(from->mesh, dial->dial, -1, local,
+		    b < MESHES_MAX && meshes->cut[a][b] ? EHOSTUNREACH
+							: ECONNREFUSED,
+		    meshes->now);
+		return;
+	}
+	to = &meshes->nodes[b];
+	pair(fds);
+	meshes->peer_of[fds[0]] = to->addr;
+	meshes->peer_of[fds[1]] = from->addr;
+	mesh_accepted(to->mesh, fds[1], dial->to, local, meshes->now);
+	mesh_dialled(from->mesh, dial->dial, fds[0], local, 0, meshes->now);
+}
+
+static struct imsg_kx2_started
+kx2_start(struct node *node, const struct imsg_kx2_start *start)
+{
+	struct imsg_kx2_started started = {
+	    start->conn, ++last_handle % HANDLES};
+
+	if (node->kx_busy > 0) {
+		node->kx_busy--;
+		return (struct imsg_kx2_started){
+		    start->conn, .refusal = CAUSE_BUSY};
+	}
+	if (node->secret != NULL)
+		memcpy(secrets[started.handle], node->secret, 32);
+	else
+		randombytes_buf(secrets[started.handle], 32);
+	crypto_scalarmult_base(started.key, secrets[started.handle]);
+	return started;
+}
+
+static struct imsg_kx2_finished
+kx2_finish(const struct node *node, const struct imsg_kx2_finish *finish)
+{
+	struct imsg_kx2_finished done = {
+	    finish->conn, node_serial(node->password)};
+	uint8_t nonce[24] = {finish->outbound ? 0x40 : 0xc0}, text[2048];
+	crypto_hash_sha256_state hash;
+
+	if (crypto_box_beforenm(
+		done.key, finish->key, secrets[finish->handle]) != 0)
+		done.refusal = CAUSE_KEY;
+	crypto_hash_sha256_init(&hash);
+	crypto_hash_sha256_update(&hash, done.key, sizeof(done.key));
+	crypto_hash_sha256_update(
+	    &hash, (const uint8_t *)node->password, strlen(node->password));
+	crypto_hash_sha256_final(&hash, done.key);
+	if (done.refusal == CAUSE_NONE && finish->has_frame &&
+	    crypto_secretbox_open_easy(
+		text, finish->frame, finish->frame_len, nonce, done.key) != 0)
+		done.refusal = CAUSE_PASSWORD;
+	return done;
+}
+
+static void
+do_task(struct node *node, uint32_t type, const union parent_request *is)
+{
+	uint64_t now = node->meshes->now;
+	union {
+		struct imsg_kx2_started started2;
+		struct imsg_kx2_finished finished2;
+		struct imsg_kx3_started started3;
+		struct imsg_kx3_finished finished3;
+		struct imsg_reauth_started restarted;
+		struct imsg_reauth_finished refinished;
+	} answer;
+
+	node->kx_started += type == IMSG_KX2_START || type == IMSG_KX3_START;
+	node->kx_finished += type == IMSG_KX2_FINISH || type == IMSG_KX3_FINISH;
+	switch (type) {
+	case IMSG_DIAL:
+		do_dial(node, &is->IMSG_DIAL);
+		break;
+	case IMSG_KX2_START:
+		answer.started2 = kx2_start(node, &is->IMSG_KX2_START);
+		mesh_hear(node->mesh, IMSG_KX2_STARTED, &answer, now);
+		break;
+	case IMSG_KX2_FINISH:
+		answer.finished2 = kx2_finish(node, &is->IMSG_KX2_FINISH);
+		mesh_hear(node->mesh, IMSG_KX2_FINISHED, &answer, now);
+		break;
+	case IMSG_KX3_START:
+		kx3_start(node->kx3, &is->IMSG_KX3_START,
+		    ipaddr_ipv4(is->IMSG_KX3_START.addr) == node->known, now,
+		    &answer.started3);
+		mesh_hear(node->mesh, IMSG_KX3_STARTED, &answer, now);
+		break;
+	case IMSG_KX3_FINISH:
+		kx3_finish(
+		    node->kx3, &is->IMSG_KX3_FINISH, now, &answer.finished3);
+		mesh_hear(node->mesh, IMSG_KX3_FINISHED, &answer, now);
+		break;
+	case IMSG_REAUTH_START:
+		kx3_reauth_start(
+		    node->kx3, &is->IMSG_REAUTH_START, now, &answer.restarted);
+		mesh_hear(node->mesh, IMSG_REAUTH_STARTED, &answer, now);
+		break;
+	case IMSG_REAUTH_FINISH:
+		kx3_reauth_finish(node->kx3, &is->IMSG_REAUTH_FINISH, now,
+		    &answer.refinished);
+		mesh_hear(node->mesh, IMSG_REAUTH_FINISHED, &answer, now);
+		break;
+	default:
+		atf_tc_fail("the mesh sent request %u", type);
+	}
+}
+
+static bool
+run_tasks(struct meshes *meshes)
+{
+	struct task *task, **at = &meshes->tasks;
+	bool any = false;
+
+	while ((task = *at) != NULL) {
+		if (task->node != NULL && task->node->kx_slow &&
+		    task->type != IMSG_DIAL) {
+			at = &task->next;
+			continue;
+		}
+		*at = task->next;
+		if (task->node != NULL)
+			do_task(task->node, task->type, &task->is);
+		free(task);
+		any = true;
+		at = &meshes->tasks;
+	}
+	return any;
+}
+
+static bool
+is_silent(const struct node *node, int fd)
+{
+	const struct meshes *meshes = node->meshes;
+	size_t to = meshes->peer_of[fd] - MESHES_NET - 1;
+
+	return to < MESHES_MAX && meshes->silent[node - meshes->nodes][to];
+}
+
+static bool
+run_watch(struct node *node, struct watch_fd *watch)
+{
+	struct pollfd pfd = {.fd = watch->fd,
+	    .events = (short)((watch->read ? POLLIN : 0) |
+		(watch->write ? POLLOUT : 0))};
+	uint32_t conn = watch->conn;
+
+	if (watch->fd == -1 || node->mesh == NULL ||
+	    is_silent(node, watch->fd) || poll(&pfd, 1, 0) <= 0)
+		return false;
+	if (watch->write && pfd.revents & (POLLOUT | POLLERR | POLLHUP))
+		mesh_writable(node->mesh, conn, node->meshes->now);
+	if (watch->read && watch->fd != -1 && watch->conn == conn &&
+	    pfd.revents & (POLLIN | POLLERR | POLLHUP))
+		mesh_readable(node->mesh, conn, node->meshes->now);
+	return true;
+}
+
+static bool
+run_sockets(struct meshes *meshes)
+{
+	struct node *node;
+	bool any = false;
+	size_t i, j;
+
+	for (i = 0; i < MESHES_MAX; i++) {
+		node = &meshes->nodes[i];
+		for (j = 0; j < MESHES_WATCHES_MAX; j++)
+			any = run_watch(node, &node->watches[j]) || any;
+	}
+	return any;
+}
+
+static uint64_t
+run_ticks(struct meshes *meshes)
+{
+	uint64_t at, next = UINT64_MAX;
+	size_t i;
+
+	for (i = 0; i < MESHES_MAX; i++) {
+		if (meshes->nodes[i].mesh == NULL)
+			continue;
+		at = mesh_tick(meshes->nodes[i].mesh, meshes->now);
+		next = at < next ? at : next;
+	}
+	return next;
+}
+
+void
+meshes_run(struct meshes *meshes, uint64_t ms)
+{
+	uint64_t end = meshes->now + ms, next;
+	unsigned rounds = 0;
+	bool any;
+
+	for (;;) {
+		next = run_ticks(meshes);
+		any = run_tasks(meshes);
+		any = run_sockets(meshes) || any;
+		if (any || next <= meshes->now) {
+			/*
+			 * Fail instead of looping forever if the mesh never
+			 * becomes idle.
+			 */
+			ATF_REQUIRE(++rounds < 100000);
+			continue;
+		}
+		rounds = 0;
+		if (next > end)
+			break;
+		meshes->now = next;
+	}
+	meshes->now = end;
+}
+
+static void
+shut_between(struct meshes *meshes, struct node *node, uint32_t addr)
+{
+	struct watch_fd *watch;
+
+	for (watch = node->watches; watch < node->watches + MESHES_WATCHES_MAX;
+	     watch++) {
+		if (watch->fd != -1 && meshes->peer_of[watch->fd] == addr)
+			shutdown(watch->fd, SHUT_RDWR);
+	}
+}
+
+void
+meshes_cut(struct meshes *meshes, size_t a, size_t b)
+{
+	meshes->cut[a][b] = meshes->cut[b][a] = true;
+	shut_between(meshes, &meshes->nodes[a], meshes->nodes[b].addr);
+	shut_between(meshes, &meshes->nodes[b], meshes->nodes[a].addr);
+}
+
+void
+meshes_heal(struct meshes *meshes, size_t a, size_t b)
+{
+	meshes->cut[a][b] = meshes->cut[b][a] = false;
+}
+
+int
+node_raw(struct meshes *meshes, size_t index, uint32_t from)
+{
+	struct node *node = &meshes->nodes[index];
+	struct endpoint local = {
+	    .addr = IPADDR4(node->addr), .port = MESHES_PORT};
+	int fds[2];
+
+	pair(fds);
+	meshes->peer_of[fds[1]] = from;
+	mesh_accepted(
+	    node->mesh, fds[1], local, ephemeral(meshes, from), meshes->now);
+	return fds[0];
+}
+
+bool
+raw_read(struct meshes *meshes, int fd, void *buf, size_t len)
+{
+	uint8_t *to = buf;
+	unsigned rounds;
+	ssize_t n;
+
+	for (rounds = 0; len > 0 && rounds < 1000; rounds++) {
+		meshes_run(meshes, 0);
+		n = recv(fd, to, len, MSG_DONTWAIT);
+		if (n == 0 || (n == -1 && errno != EAGAIN))
+			return false;
+		if (n > 0) {
+			to += n;
+			len -= (size_t)n;
+		}
+	}
+	return len == 0;
+}
+
+void
+raw_write(int fd, const void *data, size_t len)
+{
+	if (len > 0)
+		ATF_REQUIRE_EQ((ssize_t)len, send(fd, data, len, MSG_NOSIGNAL));
+}
+
+bool
+raw_closed(struct meshes *meshes, int fd)
+{
+	uint8_t buf[4096];
+	ssize_t n;
+
+	meshes_run(meshes, 0);
+	do {
+		n = recv(fd, buf, sizeof(buf), MSG_DONTWAIT);
+	} while (n > 0);
+	return n == 0 || errno != EAGAIN;
+}
+
+int
+node_join_raw(struct meshes *meshes, size_t index, uint8_t number)
+{
+	struct features features = {.name = UINT64_C(0x0b0000000000) + number,
+	    .uid = meshes->raw_uid,
+	    .conn_id = number,
+	    .has_overlays = true,
+	    .overlays = "sleeve"};
+	uint8_t intro[12 + FEATURES_MAX] = "weave\2\2\0", got[8];
+	size_t len;
+	int fd;
+
+	len = features_encode(&features, intro + 12, FEATURES_MAX);
+	ATF_REQUIRE(len > 0);
+	wire_length_put(len, intro + 8);
+	fd = node_raw(meshes, index, MESHES_NET + 90 + number);
+	raw_write(fd, intro, 12 + len);
+	ATF_REQUIRE(raw_read(meshes, fd, got, sizeof(got)));
+	meshes_run(meshes, 2000);
+	return fd;
+}
+
+bool
+node_reaches(const struct meshes *meshes, size_t a, size_t b)
+{
+	return mesh_next_hop(meshes->nodes[a].mesh,
+		   meshes->nodes[b].conf.name) != PEERNAME_UNKNOWN;
+}
+
+bool
+node_neighbours(const struct meshes *meshes, size_t a, size_t b)
+{
+	uint64_t name = meshes->nodes[b].conf.name;
+
+	return mesh_next_hop(meshes->nodes[a].mesh, name) == name;
+}
+
+bool
+meshes_full(const struct meshes *meshes, size_t count)
+{
+	size_t a, b;
+
+	for (a = 0; a < count; a++) {
+		for (b = 0; b < count; b++) {
+			if (a != b && !node_neighbours(meshes, a, b))
+				return false;
+		}
+	}
+	return true;
+}
+
+struct search {
+	enum cause cause;
+	bool found;
+	enum ctl_connection_state state;
+	size_t rows;
+};
+
+static void
+search_row(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const struct ctl_connection *row = data;
+	const struct ctl_cause *cause = data;
+	struct search *search = arg;
+
+	if (type == CTL_CAUSE && cause_fits(cause->cause, search->cause))
+		search->found = true;
+	if (type != CTL_CONNECTION)
+		return;
+	ATF_REQUIRE_EQ(sizeof(*row), len);
+	if (row->state == search->state)
+		search->rows++;
+}
+
+bool
+node_has_cause(const struct meshes *meshes, size_t index, enum cause cause)
+{
+	struct search search = {.cause = cause, .state = CTL_STATE_MAX};
+
+	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_ALL, search_row, &search,
+	    meshes->now);
+	return search.found;
+}
+
+size_t
+node_rows(
+    const struct meshes *meshes, size_t index, enum ctl_connection_state state)
+{
+	struct search search = {.state = state};
+
+	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_ALL, search_row, &search,
+	    meshes->now);
+	return search.rows;
+}
+
+struct counter_search {
+	const char *name;
+	uint64_t value;
+};
+
+static void
+counter_row(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const struct ctl_counter *row = data;
+	struct counter_search *search = arg;
+
+	if (type == CTL_COUNTER && strcmp(row->name, search->name) == 0)
+		search->value = row->value;
+}
+
+uint64_t
+node_counter(const struct meshes *meshes, size_t index, const char *name)
+{
+	struct counter_search search = {.name = name, .value = UINT64_MAX};
+
+	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_COUNTERS, counter_row,
+	    &search, meshes->now);
+	return search.value;
+}

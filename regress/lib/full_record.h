@@ -1,8 +1,0 @@
-/* A record of flows that is as large as it can be. */
-#ifndef REGRESS_FULL_RECORD_H
-#define REGRESS_FULL_RECORD_H
-
-/* Returns how long it takes to try a policy against that record. */
-double full_record_try_ms(void);
-
-#endif

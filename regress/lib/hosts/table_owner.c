@@ -1,0 +1,20 @@
+#include "regress/lib/hosts/table_owner.h"
+
+FILE *
+table_own(struct net *net, int ns, const char *table)
+{
+	FILE *owner;
+
+	net_enter(ns);
+	owner = popen("exec nft -i >/dev/null", "we");
+	net_leave(net);
+	ATF_REQUIRE(owner != NULL);
+	fprintf(owner,
+	    "add table %s; delete table %s\nadd table %s { flags owner; }\n",
+	    table, table, table);
+	fflush(owner);
+	NET_WAIT(10,
+	    net_try(ns, "nft list table %s 2>&1 | grep -q 'flags owner'",
+		table) == 0);
+	return owner;
+}

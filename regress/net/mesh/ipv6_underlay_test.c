@@ -1,0 +1,193 @@
+/* Hosts that reach each other by IPv6, alone or beside IPv4. */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <seccomp.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/weaver.h"
+#include "regress/lib/clients/web.h"
+
+static char out[8192];
+
+static bool
+shows(struct host *host, const char *command, const char *text)
+{
+	host_ctl(host, out, sizeof(out), command);
+	return strstr(out, text) != NULL;
+}
+
+/* The headers of IPv6 take 20 bytes more from the MTU. */
+ATF_TC_WITHOUT_HEAD(alone);
+ATF_TC_BODY(alone, tc)
+{
+	struct pair pair = pair_ipv6(NET_ENCRYPTED);
+
+	host_option(pair.a, "metrics", "[::]:6782");
+	pair_start(&pair, PAIR_MTU);
+	pair_require(&pair);
+	NET_WAIT(20, shows(pair.b, "status connections", "mtu=1394"));
+	ATF_CHECK(strstr(out, "[fd77::1]:6783") != NULL);
+	ATF_CHECK_EQ(0, host_ctl(pair.b, out, sizeof(out), "doctor fd77::1"));
+	ATF_CHECK_MSG(strstr(out, "fd77::1 answers a ping") != NULL, "%s", out);
+	ATF_CHECK_EQ(
+	    200, web_get(pair.b, "[fd77::1]:6782", "/metrics")->status);
+	ATF_CHECK_EQ(
+	    200, web_get(pair.a, "127.0.0.1:6782", "/metrics")->status);
+
+	net_set_mtu(pair.net, 1280);
+	NET_WAIT(20,
+	    pod_exchanges_tcp(pair.x, pair.y, 100000) &&
+		shows(pair.a, "status connections", "mtu=1174"));
+	net_check(pair.net);
+}
+
+/* Without a password, IPv6 is closed until the operator asks for it. */
+ATF_TC_WITHOUT_HEAD(plain);
+ATF_TC_BODY(plain, tc)
+{
+	struct pair pair = pair_ipv6(NET_PLAIN);
+
+	host_start(pair.a);
+	host_start(pair.b);
+	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
+	ATF_CHECK_EQ(-1, web_connect(pair.b, "[fd77::1]:6783"));
+	host_stop(pair.a);
+	host_stop(pair.b);
+	host_option(pair.a, "listen", "::");
+	host_option(pair.b, "listen", "fd77::2");
+	pair_start(&pair, PAIR_MTU);
+	pair_require(&pair);
+	ATF_CHECK(host_uses(pair.a, "sleeve"));
+	net_check(pair.net);
+}
+
+/* A subnet trusts only addresses of its own family. */
+ATF_TC_WITHOUT_HEAD(trusted);
+ATF_TC_BODY(trusted, tc)
+{
+	struct pair pair = pair_ipv6(NET_ENCRYPTED);
+	struct host *four = net_host(pair.net);
+
+	net_run(pair.a->ns, "ip address add 10.77.0.1/24 dev u0");
+	host_option(pair.a, "trusted-subnets", "::/0");
+	host_option(pair.b, "trusted-subnets", "10.0.0.0/8,fd77::/64");
+	host_option(four, "trusted-subnets", "0.0.0.0/0");
+	host_peer(four, "10.77.0.1");
+	pair_start(&pair, PAIR_MTU);
+	host_start(four);
+	pair_require(&pair);
+	ATF_CHECK(shows(pair.b, "status", "10.0.0.0/8, fd77::/64"));
+	ATF_CHECK(shows(pair.b, "compliance", "10.0.0.0/8, fd77::/64"));
+	ATF_CHECK(shows(pair.b, "status connections", "unencrypted"));
+	NET_WAIT(20, host_connected(four, pair.a));
+	ATF_CHECK(!shows(four, "status connections", "unencrypted"));
+}
+
+/*
+ * Hosts without a common family are relayed, which is no problem. Hosts with
+ * both families keep the connection by IPv4.
+ */
+ATF_TC_WITHOUT_HEAD(mixed);
+ATF_TC_BODY(mixed, tc)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *both = net_host(net), *four = net_host(net);
+	struct host *six = net_host(net), *late = net_host(net);
+
+	host_ipv6(both, false);
+	host_ipv6(six, true);
+	host_ipv6(late, false);
+	host_peer(four, both->address);
+	host_peer(six, "fd77::1");
+	host_peer(late, "fd77::1");
+	for (size_t i = 0; i < net->nhosts; i++) {
+		host_start(&net->hosts[i]);
+		net_pod(&net->hosts[i], PAIR_MTU);
+	}
+	NET_WAIT(30, host_connected(late, six) && host_connected(late, four));
+	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(30, host_log_has(six, "no common address family"));
+	NET_WAIT(30, !shows(six, "status connections", "10.77."));
+	ATF_CHECK_EQ_MSG(0,
+	    host_ctl(six, out, sizeof(out), "doctor 5a:00:00:00:00:02"), "%s",
+	    out);
+	ATF_CHECK(strstr(out, "no common address family") != NULL);
+
+	ATF_REQUIRE_EQ(
+	    0, host_ctl(late, out, sizeof(out), "connect 10.77.0.1"));
+	NET_WAIT(30,
+	    shows(late, "status connections", "10.77.0.1:6783") &&
+		strstr(out, "[fd77::1]") == NULL && host_connected(late, both));
+	net_check(net);
+}
+
+ATF_TC_WITHOUT_HEAD(same_name);
+ATF_TC_BODY(same_name, tc)
+{
+	struct pair pair = pair_ipv6(NET_ENCRYPTED);
+	struct host *copy = net_host(pair.net);
+
+	pair_start(&pair, PAIR_MTU);
+	host_ipv6(copy, true);
+	host_option(copy, "name", "%s", pair.b->name);
+	host_peer(copy, pair.a->address);
+	host_start(copy);
+	NET_WAIT(20, host_doctor_says(copy, "fd77::2 and fd77::3"));
+}
+
+/* A router of Weave Net accepts TCP by IPv6, but could not use it. */
+ATF_TC_WITHOUT_HEAD(router);
+ATF_TC_BODY(router, tc)
+{
+	struct host *router, *host;
+	struct net *net;
+
+	weaver_required();
+	net = net_new(NET_ENCRYPTED);
+	router = weaver_host(net);
+	host = net_host(net);
+	host_ipv6(router, false);
+	host_ipv6(host, false);
+	host_option(host, "protocol", "weave");
+	host_peer(host, "fd77::1");
+	host_start(router);
+	host_start(host);
+	NET_WAIT(30, host_has_cause(host, CAUSE_ROUTER_IPV6));
+	ATF_CHECK(!host_log_has(host, "connection added"));
+}
+
+/* The daemons inherit a filter that answers like a kernel without IPv6. */
+ATF_TC_WITHOUT_HEAD(no_kernel_support);
+ATF_TC_BODY(no_kernel_support, tc)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
+
+	ATF_REQUIRE(filter != NULL);
+	ATF_REQUIRE_EQ(0,
+	    seccomp_rule_add(filter, SCMP_ACT_ERRNO(EAFNOSUPPORT),
+		SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET6)));
+	ATF_REQUIRE_EQ(0, seccomp_load(filter));
+	seccomp_release(filter);
+	host_peer(pair.b, "fd77::1");
+	pair_start(&pair, PAIR_MTU);
+	pair_require(&pair);
+	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
+	net_run(pair.a->ns, "ss -Hltn | grep -q 0.0.0.0:6783");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, alone);
+	ATF_TP_ADD_TC(tp, plain);
+	ATF_TP_ADD_TC(tp, trusted);
+	ATF_TP_ADD_TC(tp, mixed);
+	ATF_TP_ADD_TC(tp, same_name);
+	ATF_TP_ADD_TC(tp, router);
+	ATF_TP_ADD_TC(tp, no_kernel_support);
+	return atf_no_error();
+}

@@ -1,0 +1,545 @@
+/*
+ * Hosts find the pair of addresses that works, and another one when it fails.
+ * sites.h draws the network. The limits of time are those for a busy machine,
+ * but far below the minute after which a silent connection ends by itself.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/releases.h"
+#include "regress/lib/hosts/sites.h"
+#include "regress/lib/hosts/weaver.h"
+
+#define BACK_MS 15000
+
+static char out[1 << 16];
+
+static bool
+says(struct host *host, const char *command, const char *text)
+{
+	host_ctl(host, out, sizeof(out), command);
+	return strstr(out, text) != NULL;
+}
+
+/* Adds a host that dials this address. */
+static struct uplink *
+dialling(const char *address, enum access four, enum access six)
+{
+	struct uplink *uplink = sites_host(four, six);
+
+	host_peer(uplink->host, address);
+	return uplink;
+}
+
+static void
+await_path(struct host *a, struct host *b, const char *kind)
+{
+	uint64_t begun = net_now();
+
+	NET_WAIT(60, sites_path_is(a, b, kind));
+	printf("%s after %u ms\n", kind, (unsigned)(net_now() - begun));
+	ATF_CHECK(net_now() - begun < 2 * BACK_MS * (uint64_t)net_slowness());
+}
+
+/* Lets two hosts talk, and waits until they do so on this path. */
+static void
+talk(struct host *a, struct host *b, const char *kind)
+{
+	sites_start();
+	sites_talk(a, b);
+	await_path(a, b, kind);
+	sites_forgive(a, b);
+	sites_forgive(b, a);
+}
+
+/* Call this after a fault. Waits for datagrams that were sent after it. */
+static void
+await_datagrams(struct host *a, struct host *b)
+{
+	uint64_t fault = net_now() + 300, silence;
+
+	NET_WAIT(60, sites_heard(a, b) > fault && sites_heard(b, a) > fault);
+	silence = sites_silence(a, b);
+	printf("silent for %u ms\n", (unsigned)silence);
+	ATF_CHECK(silence < BACK_MS * (uint64_t)net_slowness());
+}
+
+static void
+kill_uplink(struct uplink *uplink)
+{
+	uplink->faults[0] = uplink->faults[1] = FAULT_DEAD;
+	sites_apply();
+}
+
+/* The relay that carried their messages dies. */
+ATF_TC_WITHOUT_HEAD(relay_dies);
+ATF_TC_BODY(relay_dies, tc)
+{
+	struct uplink *first, *second;
+	struct host *hosts[3];
+	uint64_t died;
+
+	sites_new(NET_ENCRYPTED);
+	first = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	second = dialling(first->address[0], ACCESS_PUBLIC, ACCESS_NONE);
+	for (size_t i = 0; i < 3; i++) {
+		hosts[i] =
+		    dialling(first->address[0], ACCESS_NAT_OPEN, ACCESS_NONE)
+			->host;
+		host_peer(hosts[i], second->address[0]);
+	}
+	talk(hosts[0], hosts[1], "direct");
+	for (size_t i = 0; i < 3; i++)
+		NET_WAIT(
+		    30, host_connections(hosts[i], "established", NULL) == 2);
+	kill_uplink(first);
+	died = net_now();
+	NET_WAIT(30, host_connections(hosts[0], "established", NULL) == 1);
+	await_path(hosts[0], hosts[2], "direct");
+	await_path(hosts[0], hosts[1], "direct");
+	ATF_CHECK(net_now() - died < 2 * BACK_MS * (uint64_t)net_slowness());
+	ATF_CHECK(!host_log_has(hosts[0], "(host4)]: ended"));
+}
+
+/* The old address stays, deprecated, but is no longer routed (RFC 8978). */
+ATF_TC_WITHOUT_HEAD(prefix_changes);
+ATF_TC_BODY(prefix_changes, tc)
+{
+	struct sites *sites = sites_new(NET_ENCRYPTED);
+	struct uplink *a = sites_host(ACCESS_NONE, ACCESS_PUBLIC);
+	struct uplink *b =
+	    dialling(a->address[1], ACCESS_NONE, ACCESS_FIREWALL);
+
+	talk(a->host, b->host, "direct");
+	net_run(b->gateway, "ip address add fd79:2:0:1::1/64 dev d2");
+	net_run(sites->core, "ip route add blackhole fd79:2::/64");
+	net_run(b->host->ns,
+	    "ip address add fd79:2:0:1::2/64 dev u2 && "
+	    "ip address change fd79:2::2/64 dev u2 preferred_lft 0");
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+}
+
+/* The provider gives a NAT another address, unseen by the host behind it. */
+ATF_TC_WITHOUT_HEAD(nat_moves);
+ATF_TC_BODY(nat_moves, tc)
+{
+	struct uplink *relay, *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	a = dialling(relay->address[0], ACCESS_NAT, ACCESS_NONE);
+	b = dialling(relay->address[0], ACCESS_NAT, ACCESS_NONE);
+	talk(a->host, b->host, "direct");
+	net_run(a->gateway,
+	    "ip -4 address flush dev u2 && ip address add 10.78.2.9/24 dev u2 && "
+	    "ip route add default via 10.78.2.1");
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+	ATF_CHECK_MSG(
+	    says(b->host, "status connections", "-- 10.78.2.9:"), "%s", out);
+}
+
+/* The default route still leads to the dead uplink. */
+static void
+second_uplink(enum net_cipher cipher)
+{
+	struct uplink *a, *b;
+
+	sites_new(cipher);
+	a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	b = dialling(a->address[0], ACCESS_NAT, ACCESS_NONE);
+	sites_uplink(b->host, ACCESS_RANDOM, ACCESS_NONE);
+	talk(a->host, b->host, "direct");
+	kill_uplink(b);
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+}
+
+ATF_TC_WITHOUT_HEAD(second_uplink);
+ATF_TC_BODY(second_uplink, tc)
+{
+	second_uplink(NET_ENCRYPTED);
+}
+
+ATF_TC_WITHOUT_HEAD(second_uplink_plain);
+ATF_TC_BODY(second_uplink_plain, tc)
+{
+	second_uplink(NET_PLAIN);
+}
+
+/* Without discovery, a host uses only the addresses that it was given. */
+static void
+ipv4_dies(const char *release, bool given)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	b = dialling(a->address[0], ACCESS_NAT, ACCESS_FIREWALL);
+	if (given) {
+		host_peer(b->host, a->address[1]);
+		host_option(b->host, "discovery", "no");
+	}
+	if (release != NULL)
+		host_start_release(a->host, release);
+	talk(a->host, b->host, "direct");
+	NET_WAIT(30,
+	    says(a->host, "status connections", "10.78.2.2") &&
+		strstr(out, "fd79") == NULL);
+	b->faults[0] = FAULT_DEAD;
+	sites_apply();
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+}
+
+ATF_TC_WITHOUT_HEAD(ipv4_dies);
+ATF_TC_BODY(ipv4_dies, tc)
+{
+	ipv4_dies(NULL, false);
+}
+
+ATF_TC_WITHOUT_HEAD(ipv4_dies_old_peer);
+ATF_TC_BODY(ipv4_dies_old_peer, tc)
+{
+	ipv4_dies("6bd124bc", true);
+}
+
+/* Two hosts know only this family of a public host, and punch by the other. */
+static void
+other_family(bool six, enum access four)
+{
+	struct uplink *relay, *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	a = dialling(relay->address[six], four, ACCESS_FIREWALL);
+	b = dialling(
+	    relay->address[six], four, six ? ACCESS_NONE : ACCESS_FIREWALL);
+	if (six) {
+		b->host->npeers = 0;
+		host_peer(b->host, relay->address[0]);
+	}
+	talk(a->host, b->host, "direct");
+	ATF_CHECK_MSG(says(a->host, "status connections",
+			  six ? "-- 10.78.3.2:" : "-- [fd79:3::2]"),
+	    "%s", out);
+}
+
+ATF_TC_WITHOUT_HEAD(punch_by_ipv6);
+ATF_TC_BODY(punch_by_ipv6, tc)
+{
+	other_family(false, ACCESS_RANDOM);
+}
+
+/* No connection shows the address of the NAT. */
+ATF_TC_WITHOUT_HEAD(punch_by_ipv4);
+ATF_TC_BODY(punch_by_ipv4, tc)
+{
+	other_family(true, ACCESS_NAT_OPEN);
+}
+
+/* A member between the two NATs sees another address than the public one. */
+ATF_TC_WITHOUT_HEAD(nested);
+ATF_TC_BODY(nested, tc)
+{
+	struct sites *sites = sites_new(NET_ENCRYPTED);
+	struct uplink *relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	struct uplink *a =
+	    dialling(relay->address[0], ACCESS_NESTED, ACCESS_NONE);
+	struct uplink *b = dialling(relay->address[0], ACCESS_NAT, ACCESS_NONE);
+	struct host *between = net_host(sites->net);
+
+	net_run(between->ns, "ip link delete u0");
+	net_run(a->gateway,
+	    "ip link add mid up type veth peer name u0 netns %s && "
+	    "ip address add 172.17.0.1/24 dev mid",
+	    net_path(between->ns));
+	net_run(between->ns,
+	    "ip address add 172.17.0.2/24 dev u0 && ip link set u0 up && "
+	    "ip route add default via 172.17.0.1");
+	host_option(between, "discovery", "no");
+	host_peer(a->host, "172.17.0.2");
+	sites_start();
+	NET_WAIT(30, host_connections(a->host, "established", NULL) == 2);
+	talk(a->host, b->host, "direct");
+}
+
+/* The hosts prefer temporary addresses (RFC 8981), but offer lasting ones. */
+static void
+temporary(const char *release)
+{
+	struct uplink *relay, *ends[2];
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_NONE, ACCESS_PUBLIC);
+	for (int i = 0; i < 2; i++)
+		ends[i] =
+		    dialling(relay->address[1], ACCESS_NONE, ACCESS_FIREWALL);
+	for (int n = 2; n <= (release == NULL ? 3 : 2); n++)
+		net_run(ends[n - 2]->host->ns,
+		    "echo 2 >/proc/sys/net/ipv6/conf/u%d/use_tempaddr && "
+		    "ip address change fd79:%d::2/64 dev u%d mngtmpaddr && "
+		    "ip address show temporary | grep -q fd79",
+		    n, n, n);
+	if (release != NULL)
+		host_start_release(ends[1]->host, release);
+	talk(ends[0]->host, ends[1]->host, "direct");
+	ATF_CHECK_MSG(
+	    says(ends[1]->host, "status connections", "-- [fd79:2::2]:"), "%s",
+	    out);
+}
+
+ATF_TC_WITHOUT_HEAD(temporary);
+ATF_TC_BODY(temporary, tc)
+{
+	temporary(NULL);
+}
+
+ATF_TC_WITHOUT_HEAD(temporary_old_peer);
+ATF_TC_BODY(temporary_old_peer, tc)
+{
+	temporary("6bd124bc");
+}
+
+/* IPv6 passes in one direction only, and must not keep IPv4 from being used. */
+ATF_TC_WITHOUT_HEAD(one_way);
+ATF_TC_BODY(one_way, tc)
+{
+	struct uplink *relay, *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	a = dialling(relay->address[0], ACCESS_NAT, ACCESS_FIREWALL);
+	b = dialling(relay->address[0], ACCESS_NAT, ACCESS_FIREWALL);
+	a->faults[1] = FAULT_UDP_IN;
+	sites_apply();
+	talk(a->host, b->host, "direct");
+
+	a->faults[0] = FAULT_UDP_OUT;
+	a->faults[1] = 0;
+	sites_apply();
+	await_datagrams(a->host, b->host);
+	NET_WAIT(30, says(a->host, "status connections", "-- [fd79:3::2]"));
+}
+
+/* By IPv4 only TCP passes. */
+ATF_TC_WITHOUT_HEAD(udp_by_ipv6);
+ATF_TC_BODY(udp_by_ipv6, tc)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	b = dialling(a->address[0], ACCESS_PUBLIC, ACCESS_PUBLIC);
+	a->faults[0] = FAULT_UDP;
+	sites_apply();
+	talk(a->host, b->host, "direct");
+	NET_WAIT(30, says(a->host, "status connections", "mtu=1394"));
+	NET_WAIT(30,
+	    pod_exchanges_tcp(sites_pod(a->host), sites_pod(b->host), 200000));
+}
+
+static void
+forward(const struct uplink *uplink, const char *protocols)
+{
+	net_run(uplink->gateway,
+	    "nft 'table ip g { chain d { type nat hook prerouting priority -100; "
+	    "iifname u%d meta l4proto %s th dport 6783 dnat to %s; }; }'",
+	    uplink->number, protocols, uplink->address[0]);
+}
+
+/* Hosts behind 1:1 NATs dial public addresses, and have a private network. */
+ATF_TC_WITHOUT_HEAD(cloud);
+ATF_TC_BODY(cloud, tc)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(ACCESS_NAT, ACCESS_NONE);
+	b = dialling("10.78.1.2", ACCESS_NAT, ACCESS_NONE);
+	forward(a, "{ tcp, udp }");
+	net_run(a->gateway,
+	    "ip link add p up type veth peer name p netns %s && "
+	    "ip route add 192.168.2.0/24 via 192.168.2.1 dev p onlink",
+	    net_path(b->gateway));
+	net_run(b->gateway,
+	    "ip link set p up && "
+	    "ip route add 192.168.1.0/24 via 192.168.1.1 dev p onlink");
+	talk(a->host, b->host, "direct");
+	NET_WAIT(30,
+	    host_log_has(a->host, "to 192.168.2.2:6783") &&
+		host_log_has(b->host, "to 192.168.1.2:6783"));
+
+	net_run(a->gateway, "ip link delete p");
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+}
+
+/* The NAT forwards only TCP, so UDP needs a hole. */
+static void
+forwarded_tcp(enum access access)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(access, ACCESS_NONE);
+	b = dialling("10.78.1.2", ACCESS_NAT, ACCESS_NONE);
+	forward(a, "tcp");
+	sites_start();
+	sites_talk(a->host, b->host);
+	NET_WAIT(60, sites_path_is(a->host, b->host, "direct"));
+}
+
+ATF_TC_WITHOUT_HEAD(forwarded_tcp);
+ATF_TC_BODY(forwarded_tcp, tc)
+{
+	forwarded_tcp(ACCESS_NAT);
+}
+
+/* The first heartbeats spoil the port, and the NAT needs 30 s to forget it. */
+ATF_TC_WITHOUT_HEAD(spoiled);
+ATF_TC_BODY(spoiled, tc)
+{
+	forwarded_tcp(ACCESS_NAT_OPEN);
+}
+
+/* Frames go by TCP, and so no test of UDP shows that the uplink has died. */
+ATF_TC_WITHOUT_HEAD(tcp_dies);
+ATF_TC_BODY(tcp_dies, tc)
+{
+	struct uplink *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	b = dialling(a->address[0], ACCESS_NAT, ACCESS_NONE);
+	sites_uplink(b->host, ACCESS_NAT, ACCESS_NONE);
+	a->faults[0] = FAULT_UDP;
+	sites_apply();
+	talk(a->host, b->host, "tcp");
+	kill_uplink(b);
+	await_datagrams(a->host, b->host);
+}
+
+/* No new connection can be made, but a shortcut finds a way by IPv6. */
+ATF_TC_WITHOUT_HEAD(only_udp_is_left);
+ATF_TC_BODY(only_udp_is_left, tc)
+{
+	struct uplink *relay, *a, *b;
+
+	sites_new(NET_ENCRYPTED);
+	relay = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	a = dialling(relay->address[0], ACCESS_PUBLIC, ACCESS_FIREWALL);
+	b = dialling(relay->address[0], ACCESS_NAT, ACCESS_FIREWALL);
+	talk(a->host, b->host, "direct");
+	NET_WAIT(30, host_connected(a->host, b->host));
+	a->faults[0] = FAULT_DEAD;
+	sites_apply();
+	await_datagrams(a->host, b->host);
+	await_path(a->host, b->host, "direct");
+}
+
+/* Frames leave TCP when a relay joins that both hosts reach by UDP. */
+ATF_TC_WITHOUT_HEAD(leaves_tcp);
+ATF_TC_BODY(leaves_tcp, tc)
+{
+	struct sites *sites = sites_new(NET_ENCRYPTED);
+	struct uplink *a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	struct uplink *b = dialling(a->address[0], ACCESS_PUBLIC, ACCESS_NONE);
+	struct uplink *relay =
+	    dialling(a->address[0], ACCESS_PUBLIC, ACCESS_NONE);
+
+	net_run(sites->core,
+	    "nft 'table ip u { chain f { type filter hook forward priority 0; "
+	    "iifname != d3 oifname != d3 meta l4proto udp drop; }; }'");
+	kill_uplink(relay);
+	talk(a->host, b->host, "tcp");
+	relay->faults[0] = 0;
+	sites_apply();
+	await_path(a->host, b->host, "sealed");
+}
+
+/* The host's link comes up just before the daemon starts. */
+ATF_TC_WITHOUT_HEAD(listen_tentative);
+ATF_TC_BODY(listen_tentative, tc)
+{
+	struct host *host;
+
+	sites_new(NET_ENCRYPTED);
+	host = sites_host(ACCESS_NONE, ACCESS_PUBLIC)->host;
+	host_option(host, "listen", "fd79:1::9");
+	net_run(host->ns,
+	    "echo 1 >/proc/sys/net/ipv6/conf/u1/accept_dad && "
+	    "ip address add fd79:1::9/64 dev u1");
+	host_start(host);
+}
+
+/*
+ * An old member relays for two hosts behind NAT, whose direct path dies. If the
+ * member knows probes, the uplink to it dies, too.
+ */
+static void
+old_relay(struct host *old, const char *protocol, bool probes)
+{
+	const char *address =
+	    sites_uplink(old, ACCESS_PUBLIC, ACCESS_NONE)->address[0];
+	struct uplink *a = dialling(address, ACCESS_NAT, ACCESS_NONE);
+	struct uplink *b = dialling(address, ACCESS_NAT, ACCESS_NONE);
+
+	sites_uplink(a->host, ACCESS_RANDOM, ACCESS_NONE);
+	host_option(a->host, "protocol", "%s", protocol);
+	host_option(b->host, "protocol", "%s", protocol);
+	talk(a->host, b->host, "direct");
+	NET_WAIT(30, net_pings_all(old->net));
+	a->faults[0] = probes ? FAULT_DEAD : 0;
+	a->cut = 1u << b->number;
+	sites_apply();
+	await_path(a->host, b->host, "sealed");
+	NET_WAIT(30, net_pings_all(old->net));
+}
+
+static void
+release(const char *commit)
+{
+	struct host *old = net_host(sites_new(NET_ENCRYPTED)->net);
+
+	host_start_release(old, commit);
+	old_relay(old, "hardened", strcmp(commit, "be8d0bc") != 0);
+}
+RELEASES(RELEASE_CASE, release)
+
+ATF_TC_WITHOUT_HEAD(router);
+ATF_TC_BODY(router, tc)
+{
+	weaver_required();
+	old_relay(weaver_host(sites_new(NET_ENCRYPTED)->net), "mixed", false);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, relay_dies);
+	ATF_TP_ADD_TC(tp, prefix_changes);
+	ATF_TP_ADD_TC(tp, nat_moves);
+	ATF_TP_ADD_TC(tp, second_uplink);
+	ATF_TP_ADD_TC(tp, second_uplink_plain);
+	ATF_TP_ADD_TC(tp, ipv4_dies);
+	ATF_TP_ADD_TC(tp, ipv4_dies_old_peer);
+	ATF_TP_ADD_TC(tp, punch_by_ipv6);
+	ATF_TP_ADD_TC(tp, punch_by_ipv4);
+	ATF_TP_ADD_TC(tp, nested);
+	ATF_TP_ADD_TC(tp, temporary);
+	ATF_TP_ADD_TC(tp, temporary_old_peer);
+	ATF_TP_ADD_TC(tp, one_way);
+	ATF_TP_ADD_TC(tp, udp_by_ipv6);
+	ATF_TP_ADD_TC(tp, cloud);
+	ATF_TP_ADD_TC(tp, forwarded_tcp);
+	ATF_TP_ADD_TC(tp, spoiled);
+	ATF_TP_ADD_TC(tp, tcp_dies);
+	ATF_TP_ADD_TC(tp, only_udp_is_left);
+	ATF_TP_ADD_TC(tp, leaves_tcp);
+	ATF_TP_ADD_TC(tp, listen_tentative);
+	RELEASES(RELEASE_ADD, release)
+	ATF_TP_ADD_TC(tp, router);
+	return atf_no_error();
+}

@@ -1,0 +1,250 @@
+/*
+ * What netcfg and the plugin read from the kernel must not grow with the links
+ * and connections of others, and what netcfg keeps in memory for that must stay
+ * true. Cost is counted in bytes, which do not depend on the machine's load.
+ */
+#include <sys/socket.h>
+
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/net/conntrack.h"
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/received.h"
+#include "weaved/netcfg/link_cache.h"
+
+/* Makes more reports about the link "noise" than netcfg's sockets can hold. */
+#define NOISE                                                             \
+	"seq 4000 | awk '{print \"link set noise mtu\", 1000 + $1 % 2}' " \
+	"| ip -batch -"
+#define TRACKED "grep -q 'src=%s ' /proc/net/nf_conntrack"
+
+struct wanted {
+	const char *name;
+	struct netlink_link link;
+	struct port_note record;
+};
+
+static void
+match(void *arg, const struct netlink_link *link)
+{
+	struct wanted *wanted = arg;
+
+	if (strcmp(link->name, wanted->name) == 0)
+		wanted->link = *link;
+	ATF_REQUIRE_EQ(0,
+	    link_cache_note(link->index,
+		link->index == wanted->link.index ? &wanted->record
+						  : &(struct port_note){0}));
+}
+
+/* Asks for all records, as netcfg does. The index is 0 if the link is gone. */
+static struct wanted
+look(const char *name)
+{
+	struct wanted wanted = {name};
+
+	ATF_REQUIRE_EQ(0, link_cache_list(match, &wanted));
+	return wanted;
+}
+
+ATF_TC_WITHOUT_HEAD(kept_links);
+ATF_TC_BODY(kept_links, tc)
+{
+	struct net *net = net_new(NET_PLAIN);
+	int ns = net_namespace(net);
+	size_t all;
+
+	net_run(ns,
+	    "ip link add br0 up type bridge && ip link add name one index 99 master "
+	    "br0 type veth && for i in $(seq 40); do echo link add p$i up "
+	    "master br0 type veth; done | ip -batch -");
+	net_enter(ns);
+	ATF_REQUIRE(link_cache_open(netlink_open(-1)));
+	net_leave(net);
+	received_take();
+	ATF_CHECK_EQ(99, look("one").link.index);
+	all = received_take();
+
+	/* The kernel does not report this, because the port is down. */
+	net_run(ns, "ip link property add dev one altname weaved.99.name=one");
+	ATF_CHECK_STREQ("one", look("one").record.name);
+	net_run(ns, "ip link set one up");
+	look("one");
+	net_run(
+	    ns, "ip link property add dev one altname weaved.99.exempt=yes");
+	received_take();
+	ATF_CHECK(look("one").record.exempt);
+	ATF_CHECK(received_take() < all / 10);
+
+	/* No report shows this either, so it takes a full reading. */
+	net_run(ns, "ip link set veth0 alias unreported");
+	ATF_CHECK_STREQ("", look("veth0").link.alias);
+	link_cache_forget();
+	ATF_CHECK_STREQ("unreported", look("veth0").link.alias);
+
+	net_run(
+	    ns, "ip link del one && ip link add name two index 98 type veth");
+	ATF_CHECK_EQ(0, look("one").link.index);
+	ATF_CHECK_EQ(98, look("two").link.index);
+}
+
+/* The kernel drops the report that a pod's port has left the bridge. */
+ATF_TC_WITHOUT_HEAD(missed_report);
+ATF_TC_BODY(missed_report, tc)
+{
+	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
+	const char *on_bridge = "ip link show master weave | grep -q vethwepl";
+	pid_t netcfg;
+
+	host_start(host);
+	net_run(host->ns, "ip link add noise type veth");
+	guarded_pod(host, "shop", "one", "");
+	/* After a start, netcfg certainly knows the port. */
+	host_stop(host);
+	host_start(host);
+	netcfg = host_process(host, "netcfg");
+	ATF_CHECK_STREQ("guarded", guarded_text(host, "shop/one", "State"));
+	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
+	net_run(host->ns, "%s", NOISE);
+	net_run(host->ns,
+	    "awk '$9 ~ /^[1-9]/ {n++} END {exit n < 2}' /proc/net/netlink");
+	net_run(host->ns,
+	    "ip link set $(ip -o link | grep -o -m1 'vethwepl[a-z0-9]*') "
+	    "nomaster && ! %s",
+	    on_bridge);
+	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
+	NET_WAIT(10, net_try(host->ns, "%s", on_bridge) == 0);
+	ATF_CHECK_STREQ("guarded", guarded_text(host, "shop/one", "State"));
+}
+
+/* Waits until the monitor has written down all earlier changes. */
+static void
+await_monitor(struct host *host, const char *marker)
+{
+	NET_WAIT(10,
+	    net_try(host->ns,
+		"nft 'add table ip %s; delete table ip %s' && "
+		"grep -q 'ip %s' %s/changes",
+		marker, marker, marker, host->directory) == 0);
+}
+
+/* A new pod adds its own element to the guard, and touches no other. */
+ATF_TC_WITHOUT_HEAD(guard_differences);
+ATF_TC_BODY(guard_differences, tc)
+{
+	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
+
+	host_start(host);
+	guarded_pod(host, "shop", "one", "");
+	if (net_fork() == 0) {
+		net_enter(host->ns);
+		if (chdir(host->directory) == 0 &&
+		    freopen("changes", "w", stdout) != NULL)
+			execlp("nft", "nft", "monitor", NULL);
+		_exit(1);
+	}
+	await_monitor(host, "before");
+	guarded_pod(host, "shop", "two", "");
+	await_monitor(host, "after");
+	net_run(host->ns, "test $(grep -c 'element .* macs ' %s/changes) = 1",
+	    host->directory);
+}
+
+/* Sends a datagram to each of so many ports. */
+static void
+track(const char *from, const char *to, int ports)
+{
+	struct sockaddr_in6 a = {AF_INET6}, b = {AF_INET6};
+	int fd = socket(AF_INET6, SOCK_DGRAM, 0);
+	struct ipaddr addr;
+
+	ATF_REQUIRE(ipaddr_parse(from, &addr));
+	memcpy(&a.sin6_addr, addr.bytes, sizeof(addr.bytes));
+	ATF_REQUIRE(ipaddr_parse(to, &addr));
+	memcpy(&b.sin6_addr, addr.bytes, sizeof(addr.bytes));
+	ATF_REQUIRE(bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0);
+	for (int i = 1; i <= ports; i++) {
+		b.sin6_port = htons((uint16_t)i);
+		ATF_REQUIRE(sendto(fd, "", 0, 0, (struct sockaddr *)&b,
+				sizeof(b)) == 0);
+	}
+	close(fd);
+}
+
+/* The pod is client and server, in both families, among few and among many. */
+ATF_TC_WITHOUT_HEAD(connections);
+ATF_TC_BODY(connections, tc)
+{
+	static const char pod6[] = "fd00:0000:0000:0000:0000:0000:0000:0009";
+	struct net *net = net_new(NET_PLAIN);
+	int ns = net_namespace(net);
+	struct ipnet pod[2];
+
+	ATF_REQUIRE(ipnet_parse("127.0.0.9/32", &pod[0]));
+	ATF_REQUIRE(ipnet_parse("fd00::9/128", &pod[1]));
+	net_run(ns,
+	    "sysctl -qw net.ipv6.conf.lo.disable_ipv6=0 && "
+	    "ip addr add fd00::9 dev lo nodad && "
+	    "ip addr add fd00::1 dev lo nodad && "
+	    "echo 600 >/proc/sys/net/netfilter/nf_conntrack_udp_timeout; "
+	    "nft 'table inet t { chain c { type filter hook output priority 0; "
+	    "ct state new accept; }; }'");
+	for (int others = 1; others <= 3000; others *= 3000) {
+		net_enter(ns);
+		track("127.0.0.1", "127.0.0.2", others);
+		track("fd00::1", "::1", 1);
+		track("127.0.0.9", "127.0.0.1", 2);
+		track("127.0.0.1", "127.0.0.9", 2);
+		track("fd00::9", "fd00::1", 2);
+		track("fd00::1", "fd00::9", 2);
+		net_leave(net);
+		net_run(ns, TRACKED " && " TRACKED, "127.0.0.9", pod6);
+		net_enter(ns);
+		received_take();
+		conntrack_forget(pod, 2);
+		ATF_CHECK(received_take() < 20000);
+		net_leave(net);
+		net_run(ns, "! " TRACKED " && ! " TRACKED, "127.0.0.9", pod6);
+		net_run(ns, TRACKED " && grep -q ipv6 /proc/net/nf_conntrack",
+		    "127.0.0.2");
+	}
+}
+
+/* The warning follows a chain, although netcfg seldom lists all chains. */
+ATF_TC_WITHOUT_HEAD(foreign_chains);
+ATF_TC_BODY(foreign_chains, tc)
+{
+	static const char *const mendings[] = {
+	    "nft chain inet t c '{ policy accept; }'",
+	    "nft delete chain inet t c"};
+	struct host *host = net_host(net_new(NET_PLAIN));
+	char status[8192];
+
+	host_start(host);
+	for (size_t i = 0; i < sizeof(mendings) / sizeof(mendings[0]); i++) {
+		net_run(host->ns,
+		    "nft 'table inet t { chain c { type filter hook forward "
+		    "priority 0; policy drop; }; }; flush chain inet t c'");
+		NET_WAIT(10,
+		    host_ctl(host, status, sizeof(status), "status") == 0 &&
+			strstr(status, cause_words(CAUSE_CHAIN_DROPS)) != NULL);
+		net_run(host->ns, "%s", mendings[i]);
+		NET_WAIT(10,
+		    host_ctl(host, status, sizeof(status), "status") == 0 &&
+			strstr(status, cause_words(CAUSE_CHAIN_DROPS)) == NULL);
+	}
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, kept_links);
+	ATF_TP_ADD_TC(tp, missed_report);
+	ATF_TP_ADD_TC(tp, guard_differences);
+	ATF_TP_ADD_TC(tp, connections);
+	ATF_TP_ADD_TC(tp, foreign_chains);
+	return atf_no_error();
+}

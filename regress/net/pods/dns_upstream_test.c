@@ -1,0 +1,314 @@
+/* The name server towards upstream servers, under load, and without a port. */
+#include <sys/mount.h>
+#include <sys/stat.h>
+
+#include <arpa/inet.h>
+#include <poll.h>
+#include <sched.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/sockaddr.h"
+#include "regress/lib/clients/dig.h"
+#include "regress/lib/traffic/traffic.h"
+
+#define UPSTREAM "127.0.0.3"
+#define PER_ADDRESS 64
+#define ALL_ADDRESSES 480
+#define SERVFAIL 2
+#define REFUSED 5
+#define NOTAUTH 9 /* no answer of weaved has this code */
+
+static struct host *host;
+
+static void
+prepare(const char *upstream)
+{
+	host = net_host(net_new(NET_PLAIN));
+	host_option(host, "dns", "127.0.0.1:53");
+	if (upstream != NULL)
+		host_option(host, "dns-upstream", "%s:53", upstream);
+}
+
+static void
+ctl(const char *command)
+{
+	char out[1024];
+
+	ATF_REQUIRE_MSG(
+	    host_ctl(host, out, sizeof(out), command) == 0, "%s", out);
+}
+
+static void
+start(void)
+{
+	host_start(host);
+	ctl("dns-add 10.32.0.7 -h db");
+	NET_WAIT(10, dig_finds(host, "db", "10.32.0.7\n"));
+}
+
+static bool
+says(const char *question, const char *text)
+{
+	char arguments[256];
+
+	snprintf(
+	    arguments, sizeof(arguments), "@127.0.0.1 +time=20 %s", question);
+	return strstr(dig(host->net, host->ns, arguments), text) != NULL;
+}
+
+static void
+use_resolv_conf(const char *text)
+{
+	net_write_file("resolv.conf", text);
+	ATF_REQUIRE(chmod("resolv.conf", 0644) == 0);
+	ATF_REQUIRE(unshare(CLONE_NEWNS) == 0);
+	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
+	if (mount("resolv.conf", "/etc/resolv.conf", NULL, MS_BIND, NULL) == -1)
+		atf_tc_skip("this machine has no /etc/resolv.conf");
+}
+
+/* Returns a socket that is bound to port 53 of this address, or connected. */
+static int
+port_53(const char *address, int type, bool server)
+{
+	struct endpoint at = {.port = 53};
+	union sockaddr_ip name;
+	socklen_t len;
+	int fd;
+
+	ATF_REQUIRE(ipaddr_parse(address, &at.addr));
+	len = sockaddr_put(at, &name);
+	fd = traffic_socket(host->net, host->ns, name.sa.sa_family, type, 0);
+	ATF_REQUIRE((server ? bind(fd, &name.sa, len)
+			    : connect(fd, &name.sa, len)) == 0);
+	ATF_REQUIRE(!server || type == SOCK_DGRAM || listen(fd, 8) == 0);
+	return fd;
+}
+
+/*
+ * Answers each query with this code. By UDP, an answer to another question
+ * comes first.
+ */
+static void
+serve(const char *address, int type, uint8_t code)
+{
+	int listener = port_53(address, type, true);
+	uint8_t bytes[512] = {0},
+		*message = bytes + (type == SOCK_STREAM ? 2 : 0);
+
+	if (net_fork() != 0)
+		return;
+	for (;;) {
+		int fd = type == SOCK_STREAM ? accept(listener, NULL, NULL)
+					     : listener;
+		union sockaddr_ip from;
+		socklen_t size = sizeof(from);
+		ssize_t len =
+		    recvfrom(fd, bytes, sizeof(bytes), 0, &from.sa, &size);
+
+		if (len <= 0)
+			_exit(1);
+		message[2] |= 0x80;
+		if (type == SOCK_DGRAM) {
+			message[13] ^= 1;
+			sendto(fd, bytes, (size_t)len, 0, &from.sa, size);
+			message[13] ^= 1;
+		}
+		message[3] = code;
+		sendto(fd, bytes, (size_t)len, 0, &from.sa, size);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(next_server);
+ATF_TC_BODY(next_server, tc)
+{
+	prepare(NULL);
+	use_resolv_conf(
+	    "nameserver 127.0.0.2\nnameserver 127.0.0.3\nnameserver 127.0.0.4\n");
+	for (int tcp = 0; tcp < 2; tcp++) {
+		serve("127.0.0.2", tcp ? SOCK_STREAM : SOCK_DGRAM, REFUSED);
+		serve("127.0.0.3", tcp ? SOCK_STREAM : SOCK_DGRAM, SERVFAIL);
+	}
+	start();
+	ATF_CHECK(says("example.test", "SERVFAIL"));
+	serve("127.0.0.4", SOCK_DGRAM, NOTAUTH);
+	serve("127.0.0.4", SOCK_STREAM, NOTAUTH);
+	ATF_CHECK(says("example.test", "NOTAUTH"));
+	ATF_CHECK(says("+tcp example.test", "NOTAUTH"));
+}
+
+/* The first server is silent, and the second has a link-local address. */
+ATF_TC_WITHOUT_HEAD(silent_server);
+ATF_TC_BODY(silent_server, tc)
+{
+	int silent;
+
+	prepare(NULL);
+	net_run(host->ns,
+	    "sysctl -qw net.ipv6.conf.u0.disable_ipv6=0 net.ipv6.conf.lo.disable_ipv6=0 "
+	    "net.ipv6.bindv6only=1 && ip address add fe80::53/64 dev u0 nodad");
+	use_resolv_conf("nameserver 127.0.0.2\nnameserver fe80::53%u0\n");
+	silent = port_53("127.0.0.2", SOCK_DGRAM, true);
+	serve("::", SOCK_DGRAM, NOTAUTH);
+	start();
+	ATF_CHECK(says("a.test b.test c.test", "NOTAUTH"));
+	ATF_CHECK_EQ(1, traffic_drain(silent));
+}
+
+ATF_TC_WITHOUT_HEAD(standards);
+ATF_TC_BODY(standards, tc)
+{
+	prepare(UPSTREAM);
+	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
+	start();
+	ATF_CHECK(says("db MX", "NOERROR"));
+	ATF_CHECK(says("org MX", "NOTAUTH"));
+	ATF_CHECK(says("+edns=1 +noednsnegotiation db", "BADVERS"));
+	ATF_CHECK(says("+dnssec db", "flags: do;"));
+	ATF_CHECK(!says("db", "flags: do;"));
+
+	ctl("dns-add 10.32.0.8 -h a.db.shop.weave.local");
+	ATF_CHECK(says("SHOP.weave.local", "NOERROR"));
+	ATF_CHECK(dig_finds(host, "db.shop.weave.local", ""));
+	ATF_CHECK(says("hop.weave.local", "NXDOMAIN"));
+	ATF_CHECK(says("shop MX", "NOTAUTH"));
+	ctl("dns-remove 10.32.0.8");
+	ATF_CHECK(says("shop.weave.local", "NXDOMAIN"));
+}
+
+static bool
+readable(int fd, int ms)
+{
+	return poll(&(struct pollfd){fd, POLLIN, 0}, 1, ms) == 1;
+}
+
+/*
+ * Queries that wait for a silent server are limited, and leave room for the
+ * names of containers. After a while the oldest gives way to a new one.
+ */
+ATF_TC_WITHOUT_HEAD(not_starved);
+ATF_TC_BODY(not_starved, tc)
+{
+	static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1";
+	int silent, client;
+	size_t relayed;
+
+	prepare(UPSTREAM);
+	silent = port_53(UPSTREAM, SOCK_DGRAM, true);
+	start();
+	client = port_53("127.0.0.1", SOCK_DGRAM, false);
+	for (int i = 0; i < 2 * PER_ADDRESS; i++)
+		send(client, query, sizeof(query) - 1, 0);
+	ATF_CHECK(says("db", "10.32.0.7"));
+	relayed = traffic_drain(silent);
+	ATF_CHECK(relayed >= PER_ADDRESS);
+	ATF_CHECK(relayed <= PER_ADDRESS + traffic_drain(client));
+	NET_WAIT(10,
+	    send(client, query, sizeof(query) - 1, 0) > 0 &&
+		readable(silent, 100));
+	ATF_CHECK(traffic_drain(client) >= 1);
+}
+
+ATF_TC_WITHOUT_HEAD(limits);
+ATF_TC_BODY(limits, tc)
+{
+	static const uint8_t large[2 + 1025] = {4, 1, [7] = 1};
+	int fd;
+	char c;
+
+	prepare(UPSTREAM);
+	start();
+	fd = port_53("127.0.0.1", SOCK_STREAM, false);
+	ATF_REQUIRE(send(fd, large, sizeof(large), 0) == sizeof(large));
+	ATF_CHECK(recv(fd, &c, 1, 0) <= 0);
+	for (int i = 0; i <= PER_ADDRESS; i++)
+		fd = port_53("127.0.0.1", SOCK_STREAM, false);
+	/* An accepted connection would stay for 10 s. */
+	ATF_CHECK(readable(fd, 8000) && recv(fd, &c, 1, 0) == 0);
+	ATF_CHECK(says("db", "10.32.0.7"));
+	ATF_CHECK(says("-b 127.0.0.9 +tcp db", "10.32.0.7"));
+	ATF_CHECK(!host_log_has(host, "restart"));
+}
+
+/* More connections would use up the descriptors of the process. */
+ATF_TC_WITHOUT_HEAD(many_addresses);
+ATF_TC_BODY(many_addresses, tc)
+{
+	struct sockaddr_in to = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
+	struct sockaddr_in from = {AF_INET};
+	int fd = -1;
+	char c;
+
+	prepare(UPSTREAM);
+	start();
+	for (uint32_t i = 0; i <= ALL_ADDRESSES; i++) {
+		fd = traffic_socket(
+		    host->net, host->ns, AF_INET, SOCK_STREAM, 0);
+		from.sin_addr.s_addr = htonl(INADDR_LOOPBACK + i);
+		ATF_REQUIRE(
+		    bind(fd, (struct sockaddr *)&from, sizeof(from)) == 0);
+		ATF_REQUIRE(
+		    connect(fd, (struct sockaddr *)&to, sizeof(to)) == 0);
+	}
+	ATF_CHECK(readable(fd, 8000) && recv(fd, &c, 1, 0) == 0);
+	ATF_CHECK(says("db", "10.32.0.7"));
+}
+
+/* A query must not circle if dns-upstream names the server itself. */
+ATF_TC_WITHOUT_HEAD(own_upstream);
+ATF_TC_BODY(own_upstream, tc)
+{
+	prepare("127.0.0.1");
+	start();
+	net_run(host->ns,
+	    "nft 'table ip q { chain c { type filter hook input priority 0; udp dport 53 counter; }; }'");
+	ATF_CHECK(says("example.test", "SERVFAIL"));
+	net_run(host->ns, "nft list table ip q | grep -q 'packets 1 '");
+}
+
+ATF_TC_WITHOUT_HEAD(address_absent);
+ATF_TC_BODY(address_absent, tc)
+{
+	prepare(UPSTREAM);
+	host_option(host, "dns", "172.17.0.1:53");
+	host_start(host);
+	ATF_CHECK(host_doctor_says(host, "lacks the address 172.17.0.1"));
+	net_run(host->ns, "ip address add 172.17.0.1/16 dev u0");
+	ATF_CHECK(!host_doctor_says(host, "172.17.0.1"));
+}
+
+/* The host still tells its names to the others. */
+ATF_TC_WITHOUT_HEAD(port_taken);
+ATF_TC_BODY(port_taken, tc)
+{
+	struct host *other;
+
+	prepare(UPSTREAM);
+	port_53("127.0.0.1", SOCK_STREAM, true);
+	other = net_host(host->net);
+	host_option(other, "dns", "127.0.0.1:53");
+	host_peer(other, host->address);
+	host_start(host);
+	host_start(other);
+	ctl("dns-add 10.32.0.7 -h db");
+	NET_WAIT(10, dig_finds(other, "db", "10.32.0.7\n"));
+	ATF_CHECK(host_doctor_says(host, "127.0.0.1:53"));
+	ATF_CHECK_EQ(0, host_process(host, "dns"));
+	port_53("127.0.0.1", SOCK_DGRAM, true);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, next_server);
+	ATF_TP_ADD_TC(tp, silent_server);
+	ATF_TP_ADD_TC(tp, standards);
+	ATF_TP_ADD_TC(tp, not_starved);
+	ATF_TP_ADD_TC(tp, limits);
+	ATF_TP_ADD_TC(tp, many_addresses);
+	ATF_TP_ADD_TC(tp, own_upstream);
+	ATF_TP_ADD_TC(tp, address_absent);
+	ATF_TP_ADD_TC(tp, port_taken);
+	return atf_no_error();
+}

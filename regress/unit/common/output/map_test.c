@@ -1,0 +1,220 @@
+/* Tests the map of the mesh, also against routes that Weave Net computed. */
+#include <atf-c.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/output/map.h"
+#include "common/output/text.h"
+#include "regress/lib/vectors/topology_vectors.h"
+#include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/vectors/vectors.h"
+
+static void report_topology(struct report *, const struct topology *);
+static size_t find(const struct map *, uint64_t);
+static uint64_t hop(const json_t *, uint64_t);
+static void check_routes(const struct map *, json_t *, uint64_t);
+
+/* Adds to the report the rows that the engine would send for this topology. */
+static void
+report_topology(struct report *report, const struct topology *topo)
+{
+	const struct ctl_status status = {.name = topology_self(topo)->name};
+	const struct topology_peer *peer;
+
+	sample_add(report, CTL_STATUS, &status, sizeof(status));
+	for (peer = topology_first(topo); peer != NULL;
+	     peer = topology_next(peer)) {
+		struct ctl_peer row = {.name = peer->name};
+		struct ctl_neighbours far = {.peer = peer->name};
+
+		sample_add(report, CTL_PEER, &row, sizeof(row));
+		for (size_t i = 0; i < peer->nconns; i++)
+			if (peer->conns[i].established)
+				far.names[far.count++] = peer->conns[i].peer;
+		sample_add(report, CTL_NEIGHBOURS, &far, sizeof(far));
+	}
+}
+
+static size_t
+find(const struct map *map, uint64_t name)
+{
+	for (size_t i = 0; i < map->count; i++)
+		if (map->hosts[i].name == name)
+			return i;
+	atf_tc_fail("the map lacks a host");
+}
+
+/* Returns the next hop to a peer, or PEERNAME_UNKNOWN without a route. */
+static uint64_t
+hop(const json_t *routes, uint64_t to)
+{
+	char text[PEERNAME_STRLEN];
+	const char *via = json_string_value(
+	    json_object_get(routes, peername_format(to, text)));
+	uint64_t name = PEERNAME_UNKNOWN;
+
+	ATF_REQUIRE(via == NULL || peername_parse(via, &name));
+	return name;
+}
+
+/* Checks that the map shows the same next hops as this host's routes. */
+static void
+check_routes(const struct map *map, json_t *routes, uint64_t from)
+{
+	for (size_t i = 0; i < map->ngaps; i++) {
+		const struct map_gap *gap = &map->gaps[i];
+
+		if (map->hosts[gap->host].name == from)
+			ATF_CHECK_EQ(map->hosts[gap->relay].name,
+			    hop(routes, map->hosts[gap->other].name));
+	}
+	if (map->hosts[map->self].name != from)
+		return;
+	for (size_t i = 0; i < map->count; i++) {
+		const struct map_host *host = &map->hosts[i];
+		uint64_t via = hop(routes, host->name);
+
+		ATF_CHECK_EQ(via == host->name, host->way == MAP_DIRECT);
+		if (host->way == MAP_RELAYED)
+			ATF_CHECK_EQ(via, map->hosts[host->relay].name);
+		if (host->way == MAP_GONE)
+			ATF_CHECK_EQ(PEERNAME_UNKNOWN, via);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(routes);
+ATF_TC_BODY(routes, tc)
+{
+	json_t *file = vectors_load("routes.json"), *mesh, *at, *from;
+	size_t i, j, k, relayed = 0;
+
+	json_array_foreach(vectors_get(file, "meshes"), i, mesh) {
+		json_t *all = vectors_get(mesh, "routes_at_each_peer");
+
+		json_array_foreach(all, j, at) {
+			struct topology *topo = peers_topology(
+			    vectors_get(mesh, "peers"), peers_name(at, "at"));
+			struct report report = {.now = 0};
+			struct map *map;
+
+			report_topology(&report, topo);
+			ATF_REQUIRE((map = map_new(&report)) != NULL);
+			relayed += map_count(map, MAP_RELAYED);
+			json_array_foreach(all, k, from)
+				check_routes(map, vectors_get(from, "unicast"),
+				    peers_name(from, "at"));
+			map_free(map);
+			report_free(&report);
+			topology_free(topo);
+		}
+	}
+	ATF_CHECK(relayed > 0);
+	json_decref(file);
+}
+
+ATF_TC_WITHOUT_HEAD(sample);
+ATF_TC_BODY(sample, tc)
+{
+	struct report report = {.now = 0};
+	struct map *map;
+
+	sample_report(&report, 100);
+	ATF_REQUIRE((map = map_new(&report)) != NULL);
+	ATF_CHECK_EQ(101, map->count);
+	ATF_CHECK_EQ(100, map->reached);
+	ATF_CHECK_EQ(4950, map->pairs);
+	ATF_CHECK_EQ(98, map->missing);
+	ATF_CHECK_EQ(98, map->ngaps);
+	ATF_CHECK_EQ(98, map_group_end(map, 0));
+	ATF_CHECK_STREQ("host67", map->hosts[map->gaps[0].host].label);
+	ATF_CHECK_STREQ("host7", map->hosts[map->gaps[0].relay].label);
+	ATF_CHECK(map_group_is_all(map, 0));
+	ATF_CHECK_STREQ("host10", map->hosts[map->order[9]].label);
+	ATF_CHECK_EQ(98, map_count(map, MAP_DIRECT));
+	ATF_CHECK_EQ(1, map_count(map, MAP_RELAYED));
+	ATF_CHECK_EQ(1, map_count(map, MAP_GONE));
+	ATF_CHECK_EQ(16384, map->hosts[find(map, SAMPLE_NAME(36))].addresses);
+	map_free(map);
+	report_free(&report);
+}
+
+/* A connection does not count if only one of its two ends reports it. */
+ATF_TC_WITHOUT_HEAD(one_sided);
+ATF_TC_BODY(one_sided, tc)
+{
+	const struct ctl_neighbours liar = {.peer = SAMPLE_NAME(3),
+	    .count = UINT32_MAX,
+	    .names = {SAMPLE_NAME(1), SAMPLE_NAME(3), 7}};
+	struct report report = {.now = 0};
+	struct map *map;
+
+	sample_report(&report, 3);
+	sample_add(&report, CTL_NEIGHBOURS, &liar, sizeof(liar));
+	ATF_REQUIRE((map = map_new(&report)) != NULL);
+	ATF_CHECK_EQ(1, map->missing);
+	ATF_CHECK_EQ(MAP_RELAYED, map->hosts[find(map, SAMPLE_NAME(3))].way);
+	map_free(map);
+	report_free(&report);
+}
+
+/* Peers with the same nickname, or none, are told apart by their names. */
+ATF_TC_WITHOUT_HEAD(labels);
+ATF_TC_BODY(labels, tc)
+{
+	const struct ctl_peer twin = {
+	    .name = SAMPLE_NAME(8), .nickname = "host2"};
+	const struct ctl_peer nameless = {.name = SAMPLE_NAME(9)};
+	struct report report = {.now = 0};
+	struct map *map;
+
+	sample_report(&report, 3);
+	sample_add(&report, CTL_PEER, &twin, sizeof(twin));
+	sample_add(&report, CTL_PEER, &nameless, sizeof(nameless));
+	ATF_REQUIRE((map = map_new(&report)) != NULL);
+	ATF_CHECK_STREQ("host1", map->hosts[0].label);
+	ATF_CHECK_STREQ("8a:3e:00:00:00:02(host2)", map->hosts[1].label);
+	ATF_CHECK_STREQ("8a:3e:00:00:00:08(host2)", map->hosts[3].label);
+	ATF_CHECK_STREQ("8a:3e:00:00:00:09", map->hosts[4].label);
+	map_free(map);
+	report_free(&report);
+}
+
+/* A report without rows, as from a daemon that knows nobody. */
+ATF_TC_WITHOUT_HEAD(empty);
+ATF_TC_BODY(empty, tc)
+{
+	struct report report = {.now = 0};
+	struct map *map = map_new(&report);
+
+	ATF_REQUIRE(map != NULL);
+	ATF_CHECK_EQ(0, map->count);
+	map_free(map);
+}
+
+ATF_TC_WITHOUT_HEAD(delays);
+ATF_TC_BODY(delays, tc)
+{
+	static const struct {
+		uint32_t delay;
+		const char *text;
+	} cases[] = {{0, "unknown"}, {1, "0.01 ms"}, {414, "0.41 ms"},
+	    {999, "1.0 ms"}, {4149, "4.1 ms"}, {9960, "10 ms"},
+	    {41499, "41 ms"}, {414000, "410 ms"}, {1234567, "1.2 s"},
+	    {UINT32_MAX, "4300.0 s"}};
+	char text[TEXT_DELAY_MAX];
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+		ATF_CHECK_STREQ(
+		    cases[i].text, text_delay(cases[i].delay, text));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, routes);
+	ATF_TP_ADD_TC(tp, sample);
+	ATF_TP_ADD_TC(tp, one_sided);
+	ATF_TP_ADD_TC(tp, labels);
+	ATF_TP_ADD_TC(tp, empty);
+	ATF_TP_ADD_TC(tp, delays);
+	return atf_no_error();
+}

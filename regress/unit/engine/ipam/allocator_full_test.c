@@ -1,0 +1,79 @@
+/* If addresses are scarce, one that any host frees can be had at once. */
+#include <stdio.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define HOSTS 6
+
+static struct ipams net;
+
+/* Asks for an address, and lets no time pass. Returns 0 if none has come. */
+static uint32_t
+allocate(size_t host, const char *id, struct subnet subnet)
+{
+	static uint32_t serial;
+	uint32_t request = 2 + serial++ % (IPAMS_ANSWERS_MAX - 2);
+	const struct ipam_answer *answer;
+
+	net.nodes[host].answers[request].request = 0;
+	ipam_allocate(net.nodes[host].ipam, request, IPAM_POD, id, subnet,
+	    net.now + 60000, net.now);
+	ipams_settle(&net);
+	answer = ipams_answer(&net, host, request);
+	ipam_cancel(net.nodes[host].ipam, request, net.now);
+	return answer == NULL ? 0 : answer->addr;
+}
+
+/* Fills the subnet, then moves one address after another to the next host. */
+static void
+pass_around(const char *text, unsigned size)
+{
+	uint32_t addresses[256];
+	struct subnet subnet;
+	char id[16];
+
+	ATF_REQUIRE(subnet_parse(text, &subnet));
+	for (uint64_t seed = 1; seed <= 3; seed++) {
+		ipams_init(&net, HOSTS, seed);
+		ipams_start_all(&net);
+		ATF_REQUIRE(ipams_allocate(&net, 0, "first") != 0);
+		ATF_REQUIRE(ipams_release(&net, 0, "first"));
+		for (unsigned i = 0; i < size; i++) {
+			snprintf(id, sizeof(id), "c%u", i);
+			addresses[i] = allocate(i % HOSTS, id, subnet);
+			ATF_REQUIRE_MSG(addresses[i] != 0, "%s", id);
+		}
+		ipams_run(&net, 60000);
+		ATF_REQUIRE_EQ(0, allocate(0, "surplus", subnet));
+		for (unsigned i = 0; i < 30; i++) {
+			snprintf(id, sizeof(id), "c%u", i);
+			ATF_REQUIRE(ipams_release(&net, i % HOSTS, id));
+			ipams_settle(&net);
+			ATF_REQUIRE_EQ_MSG(addresses[i],
+			    allocate((i + 1) % HOSTS, id, subnet), "%s", id);
+		}
+		ipams_free(&net);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(range);
+ATF_TC_BODY(range, tc)
+{
+	pass_around("10.32.0.0/24", 254);
+}
+
+/* Hosts with many free addresses outside the subnet deny the request first. */
+ATF_TC_WITHOUT_HEAD(subnet);
+ATF_TC_BODY(subnet, tc)
+{
+	pass_around("10.32.0.64/26", 62);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, range);
+	ATF_TP_ADD_TC(tp, subnet);
+	return atf_no_error();
+}

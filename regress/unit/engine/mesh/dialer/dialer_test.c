@@ -1,0 +1,772 @@
+/*
+ * The dialer, which connects to configured and discovered peers, under a fake
+ * clock.
+ */
+#include <string.h>
+
+#include <atf-c.h>
+#include <sodium.h>
+
+#include "weaved/engine/mesh/dialer/dialer.h"
+
+#define PORT 6783
+
+static struct {
+	unsigned count;
+	uint32_t dial;
+	struct endpoint to;
+	bool direct;
+	unsigned lookups;
+	uint32_t target;
+	char host[CTL_TEXT_MAX];
+} seen;
+
+static struct dialer *dialer;
+static struct dialer_view view;
+static uint64_t now;
+
+static void
+op_dial(void *arg, uint32_t dial, struct endpoint to, bool direct)
+{
+	seen.count++;
+	seen.dial = dial;
+	seen.to = to;
+	seen.direct = direct;
+}
+
+static void
+op_resolve(void *arg, uint32_t target, const char *host)
+{
+	seen.lookups++;
+	seen.target = target;
+	strlcpy(seen.host, host, sizeof(seen.host));
+}
+
+static const struct reason ended = {CAUSE_CLOSED, ""};
+static void
+op_full(void *arg, uint64_t at)
+{
+}
+
+static const struct dialer_ops ops = {op_dial, op_resolve, op_full};
+
+static void
+setup(void)
+{
+	ATF_REQUIRE(sodium_init() != -1);
+	memset(&seen, 0, sizeof(seen));
+	memset(&view, 0, sizeof(view));
+	view.seek = SIZE_MAX;
+	now = 500000;
+	dialer = dialer_new(PORT, &ops, NULL);
+	ATF_REQUIRE(dialer != NULL);
+}
+
+static void
+add(uint32_t target, const char *text)
+{
+	ATF_REQUIRE_EQ(0, dialer_target_add(dialer, target, text, now));
+}
+
+static uint64_t
+run(void)
+{
+	return dialer_run(dialer, &view, now);
+}
+
+/* Lets time pass until the next dial, and returns how long that took. */
+static uint64_t
+wait_for_dial(void)
+{
+	uint64_t start = now, next;
+	unsigned before = seen.count;
+
+	for (;;) {
+		next = run();
+		if (seen.count != before)
+			return now - start;
+		ATF_REQUIRE(next != DIALER_NEVER);
+		ATF_REQUIRE(next > now);
+		now = next;
+	}
+}
+
+static void
+keep_row(void *arg, const struct dialer_row *row)
+{
+	*(struct dialer_row *)arg = *row;
+}
+
+ATF_TC_WITHOUT_HEAD(port_completed);
+ATF_TC_BODY(port_completed, tc)
+{
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	ATF_CHECK_EQ(PORT, seen.to.port);
+	ATF_CHECK(seen.direct);
+	ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+	add(2, "10.0.0.2:77");
+	run();
+	ATF_CHECK_EQ(2, seen.count);
+	ATF_CHECK_EQ(77, seen.to.port);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(back_off);
+ATF_TC_BODY(back_off, tc)
+{
+	uint64_t interval = DIALER_FIRST, waited;
+	unsigned i;
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	for (i = 0; i < 30; i++) {
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+		waited = wait_for_dial();
+		ATF_CHECK(waited >= interval / 2);
+		ATF_CHECK(waited < interval / 2 + interval);
+		interval = interval * 3 / 2;
+		if (interval > DIALER_LARGEST)
+			interval = DIALER_LARGEST;
+	}
+	ATF_CHECK_EQ(31, seen.count);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(second_password);
+ATF_TC_BODY(second_password, tc)
+{
+	uint64_t interval = DIALER_FIRST, waited;
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	for (unsigned i = 0; i < 5; i++) {
+		ATF_CHECK(!dialer_is_second(dialer, seen.dial));
+		dialer_refused(dialer, seen.dial, &ended, now);
+		ATF_CHECK_EQ(0, wait_for_dial());
+		ATF_CHECK(dialer_is_second(dialer, seen.dial));
+		dialer_refused(dialer, seen.dial, &ended, now);
+		waited = wait_for_dial();
+		ATF_CHECK(waited >= interval / 2);
+		ATF_CHECK(waited < interval / 2 + interval);
+		interval = interval * 3 / 2;
+	}
+	/*
+	 * If the second password fails for a reason other than a refusal, the
+	 * first one is tried again.
+	 */
+	dialer_refused(dialer, seen.dial, &ended, now);
+	wait_for_dial();
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	wait_for_dial();
+	ATF_CHECK(!dialer_is_second(dialer, seen.dial));
+	/*
+	 * The first password is also tried again when a connection that was
+	 * made with the second one has ended.
+	 */
+	dialer_refused(dialer, seen.dial, &ended, now);
+	wait_for_dial();
+	dialer_connected(dialer, seen.dial);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	wait_for_dial();
+	ATF_CHECK(!dialer_is_second(dialer, seen.dial));
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(reset_after_a_minute);
+ATF_TC_BODY(reset_after_a_minute, tc)
+{
+	unsigned i;
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	for (i = 0; i < 10; i++) {
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+		wait_for_dial();
+	}
+	dialer_connected(dialer, seen.dial);
+	now += DIALER_RESET_AFTER + 1;
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	ATF_CHECK_EQ(0, wait_for_dial());
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(never_until_asked);
+ATF_TC_BODY(never_until_asked, tc)
+{
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	dialer_ended(dialer, seen.dial, &ended, true, now);
+	now += 86400000;
+	ATF_CHECK_EQ(DIALER_NEVER, run());
+	ATF_CHECK_EQ(1, seen.count);
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK_EQ(2, seen.count);
+	dialer_free(dialer);
+}
+
+/*
+ * A target that was given without a port is not dialled while we have a
+ * connection that a peer opened from the target's IP address.
+ */
+ATF_TC_WITHOUT_HEAD(inbound_suffices);
+ATF_TC_BODY(inbound_suffices, tc)
+{
+	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 7};
+
+	setup();
+	view.held = &held;
+	view.nheld = 1;
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK_EQ(0, seen.count);
+	add(2, "10.0.0.1:6783");
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	dialer_target_remove(dialer, 2);
+	view.nheld = 0;
+	wait_for_dial();
+	ATF_CHECK_EQ(2, seen.count);
+	dialer_free(dialer);
+}
+
+/*
+ * The peer is connected from another address. The configured address is still
+ * tried from time to time, because another host may have it now.
+ */
+ATF_TC_WITHOUT_HEAD(peer_held_elsewhere);
+ATF_TC_BODY(peer_held_elsewhere, tc)
+{
+	struct dialer_held held = {{IPADDR4(0x0a000002), 40000}, false, 7};
+	struct dialer_row row = {.state = CTL_STATE_MAX};
+	uint64_t wait = DIALER_LOOK_FIRST;
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK(!dialer_looks(dialer, seen.to));
+	dialer_met(dialer, seen.dial, 7);
+	dialer_connected(dialer, seen.dial);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	view.held = &held;
+	view.nheld = 1;
+	for (unsigned i = 0; i < 10; i++) {
+		ATF_CHECK_EQ(wait, wait_for_dial());
+		ATF_CHECK(dialer_looks(dialer, seen.to));
+		ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+		run();
+		dialer_met(dialer, seen.dial, 7);
+		dialer_ended(dialer, seen.dial, &ended, false, now);
+		wait = wait * 2 < DIALER_LOOK_LARGEST ? wait * 2
+						      : DIALER_LOOK_LARGEST;
+		dialer_show(dialer, keep_row, &row, now);
+		ATF_CHECK_EQ(CTL_STATE_MAX, row.state);
+	}
+	view.nheld = 0;
+	ATF_CHECK_EQ(0, wait_for_dial());
+	ATF_CHECK(!dialer_looks(dialer, seen.to));
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(held_is_not_dialled);
+ATF_TC_BODY(held_is_not_dialled, tc)
+{
+	struct dialer_held held = {{IPADDR4(0x0a000001), PORT}, true, 7};
+
+	setup();
+	view.held = &held;
+	view.nheld = 1;
+	add(1, "10.0.0.1:6783");
+	run();
+	ATF_CHECK_EQ(0, seen.count);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(discovered);
+ATF_TC_BODY(discovered, tc)
+{
+	struct dialer_found found[] = {{{IPADDR4(0x0a000001), PORT}},
+	    {{IPADDR4(0x7f000001), PORT}}, {{IPADDR4(0xe0000001), PORT}},
+	    {{IPADDR4(0), PORT}}, {{IPADDR4(0xffffffff), PORT}},
+	    {{IPADDR4(0xa9fe0001), PORT}}, {{IPADDR4(0x0a000002), 0}}};
+
+	setup();
+	view.found = found;
+	view.nfound = sizeof(found) / sizeof(found[0]);
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	ATF_CHECK_EQ(0x0a000001, ipaddr_ipv4(seen.to.addr));
+	ATF_CHECK(!seen.direct);
+	ATF_CHECK(!dialer_may_introduce(dialer, seen.dial));
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	view.nfound = 0;
+	ATF_CHECK_EQ(DIALER_NEVER, run());
+	dialer_free(dialer);
+}
+
+/*
+ * The dialer waits for the time in the field "wait" before it first dials a
+ * discovered address. Meanwhile the status does not show the address.
+ */
+ATF_TC_WITHOUT_HEAD(found_waits);
+ATF_TC_BODY(found_waits, tc)
+{
+	struct dialer_found found = {{IPADDR4(0x0a000001), PORT}, 7, 1000};
+	struct dialer_row row = {.state = CTL_STATE_MAX};
+	uint64_t waited;
+
+	setup();
+	view.found = &found;
+	view.nfound = 1;
+	run();
+	dialer_show(dialer, keep_row, &row, now);
+	ATF_CHECK_EQ(CTL_STATE_MAX, row.state);
+	waited = wait_for_dial();
+	ATF_CHECK(waited >= 1000 && waited <= 1000 + DIALER_GROUP);
+	dialer_free(dialer);
+}
+
+/*
+ * In a mesh larger than the connection limit, the dialer dials at most
+ * view.seek discovered addresses at a time. A direct peer counts towards this
+ * number only if its address has also been discovered.
+ */
+ATF_TC_WITHOUT_HEAD(seeks_few);
+ATF_TC_BODY(seeks_few, tc)
+{
+	static struct dialer_found found[20];
+
+	setup();
+	for (uint32_t i = 0; i < 20; i++)
+		found[i].at = (struct endpoint){IPADDR4(0x0a000100 + i), PORT};
+	view.found = found;
+	view.nfound = 20;
+	view.seek = 3;
+	add(1, "10.0.0.1");
+	add(2, "10.0.1.0");
+	run();
+	ATF_CHECK_EQ(1 + 3, seen.count);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	run();
+	ATF_CHECK_EQ(1 + 4, seen.count);
+	dialer_connected(dialer, seen.dial);
+	view.seek = 2;
+	run();
+	ATF_CHECK_EQ(1 + 4, seen.count);
+	dialer_free(dialer);
+}
+
+/*
+ * If we have enough connections, we do not dial a peer that is known to be in
+ * the mesh, not even one that the operator told us to dial.
+ */
+ATF_TC_WITHOUT_HEAD(rests);
+ATF_TC_BODY(rests, tc)
+{
+	struct dialer_found found = {
+	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_REST};
+
+	setup();
+	view.found = &found;
+	view.nfound = 1;
+	view.seek = 0;
+	add(1, "10.0.0.1");
+	ATF_CHECK_EQ(DIALER_NEVER, run());
+	ATF_CHECK_EQ(0, seen.count);
+	view.nfound = 0;
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	dialer_free(dialer);
+}
+
+/*
+ * While a host connects to us, we do not dial its address. If its connection
+ * never comes up, we dial after all.
+ */
+ATF_TC_WITHOUT_HEAD(yields);
+ATF_TC_BODY(yields, tc)
+{
+	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 0};
+
+	setup();
+	view.held = &held;
+	view.nheld = 1;
+	add(1, "10.0.0.1");
+	ATF_CHECK_EQ(DIALER_YIELD * DIALER_YIELDS_MAX, wait_for_dial());
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(limits);
+ATF_TC_BODY(limits, tc)
+{
+	static struct dialer_found found[200];
+	size_t i;
+
+	setup();
+	for (i = 0; i < 200; i++) {
+		found[i].at.addr = ipaddr_from_ipv4(0x0a000100 + (uint32_t)i);
+		found[i].at.port = PORT;
+	}
+	view.found = found;
+	view.nfound = 200;
+	run();
+	ATF_CHECK_EQ(DIALER_ATTEMPTS_MAX, seen.count);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	run();
+	ATF_CHECK_EQ(DIALER_ATTEMPTS_MAX + 1, seen.count);
+	dialer_free(dialer);
+
+	setup();
+	view.full = true;
+	view.limit = 5;
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK_EQ(0, seen.count);
+	dialer_free(dialer);
+
+	/*
+	 * When the connection limit is reached, a direct peer is still dialled
+	 * if another connection can be given up for it.
+	 */
+	setup();
+	view.full = view.spare = true;
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	dialer_free(dialer);
+}
+
+/*
+ * However many addresses come from gossip, they must not crowd out the
+ * operator's peers.
+ */
+ATF_TC_WITHOUT_HEAD(found_leave_room);
+ATF_TC_BODY(found_leave_room, tc)
+{
+	static struct dialer_found found[DIALER_ADDRS_MAX];
+	size_t i;
+
+	setup();
+	for (i = 0; i < DIALER_ADDRS_MAX; i++) {
+		found[i].at.addr = ipaddr_from_ipv4(0x0a010000 + (uint32_t)i);
+		found[i].at.port = PORT;
+	}
+	view.found = found;
+	view.nfound = DIALER_ADDRS_MAX;
+	run();
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	add(1, "10.0.0.1");
+	run();
+	ATF_CHECK(seen.direct);
+	ATF_CHECK_EQ(0x0a000001, ipaddr_ipv4(seen.to.addr));
+	dialer_free(dialer);
+}
+
+/*
+ * A target's name can have several addresses. The target counts as this node
+ * only if all of them are this node's.
+ */
+ATF_TC_WITHOUT_HEAD(partly_ourself);
+ATF_TC_BODY(partly_ourself, tc)
+{
+	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
+
+	setup();
+	add(9, "all.example");
+	run();
+	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
+	run();
+	ATF_REQUIRE_EQ(2, seen.count);
+	dialer_ended(dialer, seen.dial, &ended, true, now);
+	ATF_CHECK_EQ(0, dialer_targets_self(dialer));
+	dialer_ended(dialer, seen.dial - 1, &ended, true, now);
+	ATF_CHECK_EQ(1, dialer_targets_self(dialer));
+	dialer_free(dialer);
+
+	/*
+	 * /etc/hosts may have a loopback address for the host's own name, so a
+	 * loopback address is ignored.
+	 */
+	setup();
+	add(9, "own.example");
+	run();
+	addrs[0] = ipaddr_from_ipv4(0x7f000101);
+	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
+	run();
+	ATF_CHECK_EQ(0, dialer_targets_self(dialer));
+	dialer_ended(dialer, seen.dial - !ipaddr_equal(seen.to.addr, addrs[1]),
+	    &ended, true, now);
+	ATF_CHECK_EQ(1, dialer_targets_self(dialer));
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(by_name);
+ATF_TC_BODY(by_name, tc)
+{
+	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
+
+	setup();
+	add(9, "node.example:77");
+	run();
+	ATF_CHECK_EQ(0, seen.count);
+	ATF_CHECK_EQ(1, seen.lookups);
+	ATF_CHECK_EQ(9, seen.target);
+	ATF_CHECK_STREQ("node.example", seen.host);
+	dialer_resolved(dialer, 9, addrs, 1, NULL, now);
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	ATF_CHECK_EQ(77, seen.to.port);
+
+	/* The next dial looks up the name again and uses the new address. */
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	now += 10000;
+	run();
+	ATF_CHECK_EQ(2, seen.lookups);
+	ATF_CHECK_EQ(1, seen.count);
+	dialer_resolved(dialer, 9, addrs + 1, 1, NULL, now);
+	run();
+	ATF_CHECK_EQ(2, seen.count);
+	ATF_CHECK_EQ(0x0a000002, ipaddr_ipv4(seen.to.addr));
+
+	/* If the lookup fails, the previous address is used. */
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	now += 10000;
+	run();
+	ATF_CHECK_EQ(3, seen.lookups);
+	dialer_resolved(dialer, 9, NULL, 0, "timeout", now);
+	run();
+	ATF_CHECK_EQ(3, seen.count);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(unresolved_backs_off);
+ATF_TC_BODY(unresolved_backs_off, tc)
+{
+	uint64_t next;
+
+	setup();
+	add(9, "node.example");
+	run();
+	dialer_resolved(dialer, 9, NULL, 0, "no such name", now);
+	next = run();
+	ATF_CHECK_EQ(1, seen.lookups);
+	ATF_CHECK(next >= now + DIALER_FIRST / 2 && next < now + 3000);
+	now = next;
+	run();
+	ATF_CHECK_EQ(2, seen.lookups);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(redial);
+ATF_TC_BODY(redial, tc)
+{
+	struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	struct dialer_held held = {{IPADDR4(0x0a000005), 40000}, false, 7};
+
+	setup();
+	dialer_redial(dialer, at, 7, 20, now);
+	ATF_CHECK_EQ(now + 20, run());
+	ATF_CHECK_EQ(0, seen.count);
+	now += 20;
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	ATF_CHECK(dialer_may_introduce(dialer, seen.dial));
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	ATF_CHECK_EQ(DIALER_NEVER, run());
+
+	/* There is no redial if the peer has connected in the meantime. */
+	now += 60000;
+	dialer_redial(dialer, at, 7, 20, now);
+	view.held = &held;
+	view.nheld = 1;
+	now += 20;
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	dialer_free(dialer);
+}
+
+/* After a change of the network, a direct peer is dialled without a pause. */
+ATF_TC_WITHOUT_HEAD(hurry);
+ATF_TC_BODY(hurry, tc)
+{
+	const struct reason failures[] = {{CAUSE_PASSWORD}, {CAUSE_DIAL}};
+
+	for (unsigned i = 0; i < 2; i++) {
+		setup();
+		ATF_REQUIRE_EQ(
+		    0, dialer_target_add(dialer, 1, "10.0.0.5", now));
+		run();
+		dialer_ended(dialer, seen.dial, &failures[i], false, now);
+		dialer_hurry(dialer, now);
+		run();
+		ATF_CHECK_EQ(1 + i, seen.count);
+		dialer_free(dialer);
+	}
+}
+
+/*
+ * A peer that was connected is dialled again and again while it restarts. These
+ * attempts end after a failure that a restart does not explain.
+ */
+ATF_TC_WITHOUT_HEAD(peer_restarts);
+ATF_TC_BODY(peer_restarts, tc)
+{
+	const struct reason refused = {CAUSE_DIAL, "connection refused"};
+	struct endpoint at = {IPADDR4(0x0a000005), PORT};
+	uint64_t lost;
+	unsigned i;
+
+	setup();
+	add(1, "10.0.0.5");
+	run();
+	dialer_connected(dialer, seen.dial);
+	now += 100000;
+	lost = now;
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	dialer_redial(dialer, at, 7, 20, now);
+	ATF_CHECK_EQ(20, wait_for_dial());
+	for (i = 0; now < lost + 1000; i++) {
+		dialer_ended(dialer, seen.dial, &refused, false, now);
+		wait_for_dial();
+	}
+	ATF_CHECK_MSG(i >= 3 && i <= 8, "%u dials in a second", i);
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	ATF_CHECK(wait_for_dial() >= DIALER_FIRST / 2);
+	dialer_free(dialer);
+}
+
+/*
+ * For a target without a connection, the status shows the time since the last
+ * connection was lost or, if there was none, since the target was added.
+ */
+ATF_TC_WITHOUT_HEAD(age);
+ATF_TC_BODY(age, tc)
+{
+	struct dialer_row row = {.state = CTL_STATE_MAX};
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	now += 5000;
+	dialer_show(dialer, keep_row, &row, now);
+	ATF_CHECK_EQ(CTL_FAILED, row.state);
+	ATF_CHECK_EQ(5, row.age);
+	wait_for_dial();
+	dialer_connected(dialer, seen.dial);
+	now += 100000;
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	now += 3000;
+	dialer_show(dialer, keep_row, &row, now);
+	ATF_CHECK_EQ(3, row.age);
+	dialer_free(dialer);
+}
+
+/*
+ * A target's dial fails, then the target connects to this host. If that
+ * connection is lost later, the status shows neither the time nor the cause of
+ * the failed dial.
+ */
+ATF_TC_WITHOUT_HEAD(age_after_inbound);
+ATF_TC_BODY(age_after_inbound, tc)
+{
+	struct dialer_held held = {{IPADDR4(0x0a000001), 50000}, false, 7};
+	struct dialer_row row = {.state = CTL_STATE_MAX};
+
+	setup();
+	add(1, "10.0.0.1");
+	run();
+	dialer_ended(dialer, seen.dial, &ended, false, now);
+	view.held = &held;
+	view.nheld = 1;
+	now += 1000;
+	run();
+	dialer_show(dialer, keep_row, &row, now);
+	ATF_CHECK_EQ(CTL_STATE_MAX, row.state);
+	now += 100000;
+	view.nheld = 0;
+	run();
+	now += 2000;
+	dialer_show(dialer, keep_row, &row, now);
+	ATF_CHECK_EQ(2, row.age);
+	ATF_CHECK_EQ(CAUSE_NONE, row.reason->cause);
+	dialer_free(dialer);
+}
+
+ATF_TC_WITHOUT_HEAD(bad_targets);
+ATF_TC_BODY(bad_targets, tc)
+{
+	setup();
+	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, "", now));
+	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, "host:0", now));
+	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, "host:70000", now));
+	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, ":5", now));
+	ATF_CHECK_EQ(0, dialer_target_count(dialer));
+	dialer_free(dialer);
+}
+
+/*
+ * The IPv6 address of a name waits for its IPv4 address, and rests while that
+ * one is connected.
+ */
+ATF_TC_WITHOUT_HEAD(ipv4_first);
+ATF_TC_BODY(ipv4_first, tc)
+{
+	struct ipaddr addrs[] = {{{0xfd, [15] = 1}}, IPADDR4(0x0a000001)};
+	struct dialer_held held = {
+	    .remote = {addrs[1], PORT}, .outbound = true, .peer = 7};
+
+	setup();
+	add(9, "both");
+	run();
+	dialer_resolved(dialer, 9, addrs, 2, NULL, now);
+	ATF_CHECK_EQ(now + DIALER_IPV6_WAIT, run());
+	ATF_CHECK(seen.count == 1 && ipaddr_is_ipv4(seen.to.addr));
+	view.held = &held;
+	view.nheld = 1;
+	now += DIALER_IPV6_WAIT;
+	run();
+	ATF_CHECK_EQ(1, seen.count);
+	view.nheld = 0;
+	run();
+	ATF_CHECK(seen.count == 2 && ipaddr_is_ipv6(seen.to.addr));
+	dialer_free(dialer);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, port_completed);
+	ATF_TP_ADD_TC(tp, back_off);
+	ATF_TP_ADD_TC(tp, second_password);
+	ATF_TP_ADD_TC(tp, reset_after_a_minute);
+	ATF_TP_ADD_TC(tp, never_until_asked);
+	ATF_TP_ADD_TC(tp, inbound_suffices);
+	ATF_TP_ADD_TC(tp, peer_held_elsewhere);
+	ATF_TP_ADD_TC(tp, held_is_not_dialled);
+	ATF_TP_ADD_TC(tp, discovered);
+	ATF_TP_ADD_TC(tp, found_waits);
+	ATF_TP_ADD_TC(tp, seeks_few);
+	ATF_TP_ADD_TC(tp, rests);
+	ATF_TP_ADD_TC(tp, yields);
+	ATF_TP_ADD_TC(tp, limits);
+	ATF_TP_ADD_TC(tp, found_leave_room);
+	ATF_TP_ADD_TC(tp, partly_ourself);
+	ATF_TP_ADD_TC(tp, by_name);
+	ATF_TP_ADD_TC(tp, unresolved_backs_off);
+	ATF_TP_ADD_TC(tp, redial);
+	ATF_TP_ADD_TC(tp, hurry);
+	ATF_TP_ADD_TC(tp, peer_restarts);
+	ATF_TP_ADD_TC(tp, age);
+	ATF_TP_ADD_TC(tp, age_after_inbound);
+	ATF_TP_ADD_TC(tp, bad_targets);
+	ATF_TP_ADD_TC(tp, ipv4_first);
+	return atf_no_error();
+}

@@ -1,0 +1,58 @@
+#include <atf-c.h>
+#include <string.h>
+
+#include "weaved/engine/mesh/gossip/surrogate.h"
+
+ATF_TC_WITHOUT_HEAD(duplicates);
+ATF_TC_BODY(duplicates, tc)
+{
+	struct surrogate *sur = surrogate_new();
+	const uint8_t data[] = {1, 2, 3};
+
+	ATF_REQUIRE(sur != NULL);
+	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 3, 1000));
+	ATF_CHECK(surrogate_seen(sur, "a", 0, data, 3, 1001));
+	ATF_CHECK(!surrogate_seen(sur, "b", 0, data, 3, 1001));
+	ATF_CHECK(!surrogate_seen(sur, "a", 7, data, 3, 1001));
+	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 2, 1001));
+	ATF_CHECK(!surrogate_seen(sur, "a", 0, NULL, 0, 1001));
+	ATF_CHECK(surrogate_seen(sur, "a", 0, data, 3, 999 + SURROGATE_LIFE));
+	ATF_CHECK(!surrogate_seen(sur, "a", 0, data, 3, 1000 + SURROGATE_LIFE));
+	surrogate_free(sur);
+}
+
+/*
+ * When the cache is full, each new message removes only the oldest entry, even
+ * if the message is very long.
+ */
+ATF_TC_WITHOUT_HEAD(full);
+ATF_TC_BODY(full, tc)
+{
+	static const uint8_t big[9000000];
+	struct surrogate *sur = surrogate_new();
+	uint32_t i;
+
+	ATF_REQUIRE(sur != NULL);
+	for (i = 0; i < SURROGATE_ENTRIES_MAX - 10; i++)
+		ATF_REQUIRE(!surrogate_seen(
+		    sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
+	for (i = 0; i < 10; i++)
+		ATF_CHECK(
+		    !surrogate_seen(sur, "a", 0, big, sizeof(big) - i, 1));
+	for (i = 0; i < 10; i++)
+		ATF_CHECK(surrogate_seen(sur, "a", 0, big, sizeof(big) - i, 1));
+	i = 0;
+	ATF_CHECK(
+	    surrogate_seen(sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
+	ATF_CHECK(!surrogate_seen(sur, "b", 0, big, 1, 1));
+	ATF_CHECK(
+	    !surrogate_seen(sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
+	surrogate_free(sur);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, duplicates);
+	ATF_TP_ADD_TC(tp, full);
+	return atf_no_error();
+}

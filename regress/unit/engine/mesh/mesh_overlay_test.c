@@ -1,0 +1,43 @@
+/* Frames that go by TCP, because UDP does not pass. */
+#include <atf-c.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define QUEUE_MAX (256u << 10) /* docs/protocol.md 14 */
+
+/* Pods that send faster than TCP lose frames, and the connection stays. */
+ATF_TC_WITHOUT_HEAD(queue_limit);
+ATF_TC_BODY(queue_limit, tc)
+{
+	static const uint8_t datagram[1400];
+	static struct meshes net;
+	struct connection *conn;
+
+	meshes_init(&net);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].password = "password";
+		node_protocol(&net, i, "hardened");
+		node_start(&net, i);
+	}
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name);
+	ATF_REQUIRE(conn != NULL);
+	for (int i = 0; i < 1000; i++)
+		mesh_overlay_send(net.nodes[0].mesh, conn->id, WIRE_DATAGRAM,
+		    datagram, sizeof(datagram), net.now);
+	ATF_CHECK(connection_pending(conn) > QUEUE_MAX);
+	ATF_CHECK(connection_pending(conn) < QUEUE_MAX + 2 * sizeof(datagram));
+	ATF_CHECK(node_counter(&net, 0, "mesh.datagrams.dropped") > 0);
+	meshes_run(&net, 1000);
+	ATF_CHECK(node_neighbours(&net, 0, 1));
+	ATF_CHECK_EQ(0, node_counter(&net, 0, "mesh.terminations"));
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, queue_limit);
+	return atf_no_error();
+}

@@ -1,0 +1,167 @@
+/*
+ * Node 1 loses the address of its connection to node 0, and dials that peer.
+ * Only the failover does: node 0 has dialled, and node 1 has no target.
+ */
+#include <atf-c.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+static struct meshes net;
+
+static void
+begin(void)
+{
+	meshes_start(&net, 3, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE(node_neighbours(&net, 1, 0));
+	NODE_HEAR(&net, 1, IMSG_HOST_ADDRESS,
+	    (struct imsg_host_address){ipaddr_from_ipv4(net.nodes[1].addr), 1});
+	node_stop(&net, 0);
+	meshes_run(&net, 1000);
+}
+
+static unsigned
+dials_in(uint64_t ms)
+{
+	net.nodes[1].dials = 0;
+	meshes_run(&net, ms);
+	return net.nodes[1].dials;
+}
+
+/* A host without any connection keeps trying, and accepts the peer again. */
+ATF_TC_WITHOUT_HEAD(alone);
+ATF_TC_BODY(alone, tc)
+{
+	unsigned dials;
+
+	begin();
+	meshes_run(&net, 3600000);
+	dials = dials_in(60000);
+	ATF_CHECK_MSG(dials > 15 && dials < 30, "%u", dials);
+	node_start(&net, 0);
+	meshes_run(&net, 3000);
+	ATF_CHECK(node_neighbours(&net, 1, 0));
+	ATF_CHECK_EQ(0, dials_in(60000));
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(gives_up);
+ATF_TC_BODY(gives_up, tc)
+{
+	begin();
+	node_target(&net, 2, 1);
+	meshes_run(&net, 500000);
+	ATF_CHECK(dials_in(100000) > 0);
+	ATF_CHECK_EQ(0, dials_in(600000));
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(forget);
+ATF_TC_BODY(forget, tc)
+{
+	begin();
+	NODE_HEAR(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
+	ATF_CHECK_EQ(0, dials_in(60000));
+	meshes_free(&net);
+}
+
+/* The address now belongs to another mesh, which counts our wrong passwords. */
+ATF_TC_WITHOUT_HEAD(stranger);
+ATF_TC_BODY(stranger, tc)
+{
+	begin();
+	net.nodes[0].password = "another";
+	node_start(&net, 0);
+	ATF_CHECK(dials_in(300000) < 15);
+	meshes_free(&net);
+}
+
+/* The peer answers, but both ends keep the old connection. */
+ATF_TC_WITHOUT_HEAD(loses);
+ATF_TC_BODY(loses, tc)
+{
+	struct connection *old[2];
+
+	meshes_start(&net, 2, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	for (size_t i = 0; i < 2; i++) {
+		old[i] = mesh_connection_to(
+		    net.nodes[i].mesh, net.nodes[!i].conf.name);
+		old[i]->features.answers = false;
+		old[i]->uid = 0;
+	}
+	failover_begin(net.nodes[1].mesh, old[1], net.now);
+	/* The kernel never reports that a pair of sockets has stalled. */
+	for (int i = 0; i < 100; i++) {
+		neighbour_of(old[1])->stalled = net.now;
+		meshes_run(&net, 100);
+	}
+	ATF_CHECK_MSG(net.nodes[1].dials > 6, "%u", net.nodes[1].dials);
+	meshes_free(&net);
+}
+
+/* A reload turns discovery off after the peer has told its addresses. */
+ATF_TC_WITHOUT_HEAD(no_discovery);
+ATF_TC_BODY(no_discovery, tc)
+{
+	struct node *node = &net.nodes[1];
+	struct connection *conn;
+	unsigned dials;
+
+	meshes_start(&net, 2, "password");
+	NODE_HEAR(&net, 0, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 9)}});
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
+	ATF_REQUIRE_EQ(2, neighbour_of(conn)->addresses.count);
+	mesh_address_lost(node->mesh, conn->local.addr, net.now);
+	node_stop(&net, 0);
+	meshes_run(&net, 100000);
+	dials = dials_in(60000);
+	node->conf.discovery = false;
+	mesh_reconfigure(node->mesh, &node->conf, net.now);
+	/* Of two addresses, that of the failed connection is left. */
+	ATF_CHECK(dials_in(60000) < dials * 2 / 3 && node->dials > 0);
+	meshes_free(&net);
+}
+
+/* A member connects under ever new names, and lets each connection stall. */
+ATF_TC_WITHOUT_HEAD(limit);
+ATF_TC_BODY(limit, tc)
+{
+	struct neighbour peer = {0};
+	struct mesh *mesh;
+
+	meshes_start(&net, 1, "password");
+	mesh = net.nodes[0].mesh;
+	for (uint64_t name = 1; name <= FAILOVERS_MAX + 1; name++) {
+		peer.conn.features.name = name;
+		failover_begin(mesh, &peer.conn, ++net.now);
+	}
+	/* Only the oldest failover has ended, so only that one begins again. */
+	for (uint64_t name = FAILOVERS_MAX + 1; name > 1; name--) {
+		peer.conn.features.name = name;
+		failover_begin(mesh, &peer.conn, net.now);
+	}
+	ATF_CHECK_EQ(FAILOVERS_MAX + 1, mesh->failovers.last_id);
+	peer.conn.features.name = 1;
+	failover_begin(mesh, &peer.conn, net.now);
+	ATF_CHECK_EQ(FAILOVERS_MAX + 2, mesh->failovers.last_id);
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, alone);
+	ATF_TP_ADD_TC(tp, gives_up);
+	ATF_TP_ADD_TC(tp, forget);
+	ATF_TP_ADD_TC(tp, stranger);
+	ATF_TP_ADD_TC(tp, loses);
+	ATF_TP_ADD_TC(tp, no_discovery);
+	ATF_TP_ADD_TC(tp, limit);
+	return atf_no_error();
+}

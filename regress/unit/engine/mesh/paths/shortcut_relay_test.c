@@ -1,0 +1,223 @@
+/*
+ * What a hostile relay can do to a shortcut. Nodes 1 to 3 are connected only to
+ * node 0. The test takes its place, and carries the bytes of the stream.
+ */
+#include <sys/endian.h>
+
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define HEADER 13 /* of a piece: kind(1) stream(8) offset(4) */
+#define BYTES_MAX 4096
+
+enum {
+	OPENER,
+	OTHER,
+	AGAIN = 3
+};
+
+static struct meshes net;
+
+static void
+begin(void)
+{
+	meshes_init(&net);
+	for (size_t i = 0; i < 4; i++) {
+		net.nodes[i].password = "password";
+		node_protocol(&net, i, "mixed");
+		node_start(&net, i);
+	}
+	for (size_t i = 1; i < 4; i++) {
+		meshes_cut(&net, i, i % 3 + 1);
+		node_target(&net, i, 0);
+	}
+	meshes_run(&net, 5000);
+	ATF_REQUIRE(node_reaches(&net, 1, 2) && node_reaches(&net, 1, 3));
+	for (size_t i = 1; i < 4; i++)
+		net.silent[i][0] = true;
+	mesh_overlay_want(net.nodes[1].mesh, net.nodes[2].conf.name, net.now);
+	meshes_run(&net, 1);
+}
+
+static struct shortcut *
+shortcut(size_t from, size_t to)
+{
+	return shortcut_find(net.nodes[from].mesh, net.nodes[to].conf.name);
+}
+
+/* Gives node "to" all bytes that "sender" has sent, as if from node "as". */
+static void
+carry(const struct shortcut *sender, uint8_t kind, size_t as, size_t to)
+{
+	uint8_t piece[HEADER + BYTES_MAX] = {kind};
+	size_t len = buffer_len(&sender->kept);
+
+	if (len == 0)
+		return;
+	be64enc(piece + 1, sender->stream);
+	memcpy(piece + HEADER, buffer_bytes(&sender->kept), len);
+	shortcut_receive(net.nodes[to].mesh, net.nodes[as].conf.name, piece,
+	    HEADER + len, net.now);
+	meshes_run(&net, 1);
+}
+
+/* Lets this node answer the stream that node 1 has opened to node 2. */
+static void
+answer_by(size_t node)
+{
+	for (int i = 0; i < 8 && shortcut(1, 2)->conn != NULL; i++) {
+		carry(shortcut(1, 2), OPENER, 1, node);
+		carry(shortcut(node, 1), OTHER, 2, 1);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(honest);
+ATF_TC_BODY(honest, tc)
+{
+	begin();
+	answer_by(2);
+	ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
+	ATF_CHECK_EQ(CONNECTION_UP, shortcut(1, 2)->conn->state);
+	meshes_free(&net);
+}
+
+/* Node 3 has the password, but must not get the keys for node 2's frames. */
+ATF_TC_WITHOUT_HEAD(other_member);
+ATF_TC_BODY(other_member, tc)
+{
+	begin();
+	answer_by(3);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	ATF_CHECK_EQ(CAUSE_NAME_CHANGED, shortcut(1, 2)->ended);
+	meshes_free(&net);
+}
+
+/* A node does not take its own bytes for an answer. */
+ATF_TC_WITHOUT_HEAD(reflected);
+ATF_TC_BODY(reflected, tc)
+{
+	begin();
+	carry(shortcut(1, 2), OPENER, 2, 1);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	ATF_CHECK_EQ(CAUSE_PATH_STREAM, shortcut(1, 2)->ended);
+	meshes_free(&net);
+}
+
+/* Node 3 proves its own name, and then gives node 2's in its features. */
+ATF_TC_WITHOUT_HEAD(two_names);
+ATF_TC_BODY(two_names, tc)
+{
+	begin();
+	carry(shortcut(1, 2), OPENER, 1, 3);
+	net.nodes[3].mesh->conf.name = net.nodes[2].conf.name;
+	answer_by(3);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	ATF_CHECK_EQ(CAUSE_NAME_CHANGED, shortcut(1, 2)->ended);
+	meshes_free(&net);
+}
+
+/* Version 2 would give the relay data for guessing the password offline. */
+ATF_TC_WITHOUT_HEAD(downgrade);
+ATF_TC_BODY(downgrade, tc)
+{
+	uint8_t piece[HEADER + WIRE_HEADER_LEN] = {OTHER};
+
+	begin();
+	be64enc(piece + 1, shortcut(1, 2)->stream);
+	wire_header_put(piece + HEADER, WIRE_VERSION_OLD, WIRE_VERSION_OLD);
+	shortcut_receive(net.nodes[1].mesh, net.nodes[2].conf.name, piece,
+	    sizeof(piece), net.now);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	ATF_CHECK_EQ(CAUSE_VERSIONS_OURS, shortcut(1, 2)->ended);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(long_piece);
+ATF_TC_BODY(long_piece, tc)
+{
+	static const uint8_t piece[HEADER + BYTES_MAX + 1] = {OPENER};
+
+	begin();
+	shortcut_receive(net.nodes[1].mesh, net.nodes[3].conf.name, piece,
+	    sizeof(piece), net.now);
+	ATF_CHECK(shortcut(1, 3) == NULL || shortcut(1, 3)->opened == 0);
+	meshes_free(&net);
+}
+
+/* A shortcut ignores gossip. On a connection, this message would end it. */
+ATF_TC_WITHOUT_HEAD(no_gossip);
+ATF_TC_BODY(no_gossip, tc)
+{
+	begin();
+	answer_by(2);
+	connection_send(shortcut(2, 1)->conn, WIRE_GOSSIP, NULL, 0);
+	meshes_run(&net, 1);
+	answer_by(2);
+	ATF_CHECK_EQ(shortcut(2, 1)->sent, shortcut(1, 2)->received);
+	ATF_CHECK(shortcut(1, 2)->conn != NULL);
+	meshes_free(&net);
+}
+
+/* WIRE_SEEN names one of our addresses by a number, which is too high here. */
+ATF_TC_WITHOUT_HEAD(seen_number);
+ATF_TC_BODY(seen_number, tc)
+{
+	uint8_t body[ENDPOINT_LEN + 1];
+	struct offer before;
+	struct mesh *mesh;
+
+	begin();
+	mesh = net.nodes[1].mesh;
+	before = mesh->offer;
+	memset(body, ADDRESSES_OWN, sizeof(body));
+	offer_seen(mesh, mesh_connection_to(mesh, net.nodes[0].conf.name), body,
+	    sizeof(body));
+	ATF_CHECK_EQ(before.ask_due, mesh->offer.ask_due);
+	ATF_CHECK_EQ(before.paid, mesh->offer.paid);
+	meshes_free(&net);
+}
+
+/* A request of 13 bytes draws up to 4096, so few requests are answered. */
+ATF_TC_WITHOUT_HEAD(repeats);
+ATF_TC_BODY(repeats, tc)
+{
+	uint8_t piece[HEADER] = {AGAIN};
+	struct connection *relay;
+	struct mesh *mesh;
+	size_t kept, sent;
+
+	begin();
+	answer_by(2);
+	mesh = net.nodes[1].mesh;
+	relay = mesh_connection_to(mesh, net.nodes[0].conf.name);
+	be64enc(piece + 1, shortcut(1, 2)->stream);
+	for (int burst = 0; burst < 2; burst++) {
+		kept = buffer_len(&shortcut(1, 2)->kept);
+		sent = connection_pending(relay);
+		for (int i = 0; i < 1000; i++)
+			shortcut_receive(mesh, net.nodes[2].conf.name, piece,
+			    sizeof(piece), net.now);
+		sent = connection_pending(relay) - sent;
+		ATF_CHECK_MSG(sent > kept && sent < 10 * kept, "%zu", sent);
+		meshes_run(&net, 500);
+	}
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, honest);
+	ATF_TP_ADD_TC(tp, other_member);
+	ATF_TP_ADD_TC(tp, reflected);
+	ATF_TP_ADD_TC(tp, two_names);
+	ATF_TP_ADD_TC(tp, downgrade);
+	ATF_TP_ADD_TC(tp, long_piece);
+	ATF_TP_ADD_TC(tp, no_gossip);
+	ATF_TP_ADD_TC(tp, seen_number);
+	ATF_TP_ADD_TC(tp, repeats);
+	return atf_no_error();
+}

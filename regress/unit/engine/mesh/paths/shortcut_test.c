@@ -1,0 +1,509 @@
+/*
+ * Shortcuts between nodes 1 and 2, which are connected only to node 0: their
+ * life, their limits, and what a hostile member can make them do.
+ */
+#include <sys/endian.h>
+
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define BAD 4 /* number of forbidden addresses */
+#define STRANGERS UINT64_C(0x0c0000000000)
+
+static struct meshes net;
+
+static void
+begin(void)
+{
+	meshes_init(&net);
+	for (size_t i = 0; i < 3; i++) {
+		net.nodes[i].password = "password";
+		node_protocol(&net, i, "hardened");
+		node_start(&net, i);
+	}
+	meshes_cut(&net, 1, 2);
+	node_target(&net, 1, 0);
+	node_target(&net, 2, 0);
+	meshes_run(&net, 5000);
+	ATF_REQUIRE(node_reaches(&net, 1, 2) && !node_neighbours(&net, 1, 2));
+}
+
+static struct shortcut *
+shortcut(size_t from)
+{
+	return shortcut_find(
+	    net.nodes[from].mesh, net.nodes[3 - from].conf.name);
+}
+
+static struct neighbour *
+end_of(size_t from)
+{
+	return neighbour_of(shortcut(from)->conn);
+}
+
+static void
+want(size_t from)
+{
+	mesh_overlay_want(
+	    net.nodes[from].mesh, net.nodes[3 - from].conf.name, net.now);
+}
+
+static bool
+is_up(size_t from)
+{
+	return shortcut(from) != NULL && shortcut(from)->conn != NULL &&
+	    shortcut(from)->conn->state == CONNECTION_UP;
+}
+
+/* Gives node 1 a piece of a stream, as if from this peer. */
+static void
+inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
+{
+	uint8_t piece[14] = {kind, [13] = 'w'};
+
+	be64enc(piece + 1, stream);
+	be32enc(piece + 9, offset);
+	shortcut_receive(
+	    net.nodes[1].mesh, peer, piece, sizeof(piece), net.now);
+}
+
+/* Distant hosts meet soon, and then every six hours, even without frames. */
+ATF_TC_WITHOUT_HEAD(meet);
+ATF_TC_BODY(meet, tc)
+{
+	begin();
+	meshes_run(&net, 20000);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_run(&net, 20000);
+	ATF_CHECK(!is_up(1) && !is_up(2));
+	meshes_run(&net, 6 * 3600000 - 10000);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_free(&net);
+}
+
+/* A shortcut without frames ends, so a mesh at rest pays little. */
+ATF_TC_WITHOUT_HEAD(on_demand);
+ATF_TC_BODY(on_demand, tc)
+{
+	begin();
+	meshes_run(&net, 600000);
+	ATF_CHECK(!is_up(1) && !is_up(2));
+	want(1);
+	want(2);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+	ATF_CHECK(shortcut(1)->conn->outbound && !shortcut(2)->conn->outbound);
+	ATF_CHECK_EQ(1, mesh_held(net.nodes[1].mesh));
+	meshes_run(&net, SHORTCUT_IDLE - 1000);
+	ATF_CHECK(is_up(1) && is_up(2));
+	meshes_run(&net, 2000);
+	ATF_CHECK(!is_up(1) && !is_up(2));
+	ATF_CHECK_EQ(0, net.nodes[1].mesh->shortcuts.open);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(ends);
+ATF_TC_BODY(ends, tc)
+{
+	begin();
+	want(1);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+	/* An old peer cannot fill a gap. The next frame opens a new stream. */
+	end_of(1)->tells = false;
+	inject(net.nodes[2].conf.name, 1, shortcut(1)->stream, 1 << 20);
+	meshes_run(&net, 100);
+	ATF_CHECK(!is_up(1) && !is_up(2));
+	want(2);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+
+	node_password_gone(&net, 1, node_serial("password"));
+	meshes_run(&net, 10);
+	ATF_CHECK(!is_up(1));
+	meshes_run(&net, 70000);
+	want(1);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+
+	meshes_heal(&net, 1, 2);
+	node_target(&net, 1, 2);
+	meshes_run(&net, 200000);
+	ATF_CHECK(node_neighbours(&net, 1, 2) && !is_up(1) && !is_up(2));
+	meshes_free(&net);
+}
+
+/* After failed handshakes we ask seldom, however many frames go. */
+ATF_TC_WITHOUT_HEAD(refused);
+ATF_TC_BODY(refused, tc)
+{
+	begin();
+	net.nodes[2].password = "another";
+	node_set_passwords(&net.nodes[2]);
+	for (int i = 0; i < 1000; i++) {
+		want(1);
+		meshes_run(&net, 100);
+	}
+	ATF_CHECK(!is_up(1));
+	ATF_CHECK_EQ(5, shortcut(1)->failures);
+	meshes_free(&net);
+}
+
+static void
+talk(unsigned seconds)
+{
+	while (seconds-- > 0) {
+		want(1);
+		meshes_run(&net, 1000);
+	}
+}
+
+/* Bytes that a relay has lost come again, even if no later ones follow. */
+ATF_TC_WITHOUT_HEAD(lost_bytes);
+ATF_TC_BODY(lost_bytes, tc)
+{
+	struct connection *conn, *relay;
+	uint64_t stream;
+
+	begin();
+	talk(5);
+	conn = shortcut(1)->conn;
+	stream = shortcut(1)->stream;
+	for (size_t loser = 1; loser <= 2; loser++) {
+		connection_probe(conn, net.now);
+		mesh_connection_changed(net.nodes[1].mesh, conn);
+		relay = mesh_connection_to(
+		    net.nodes[loser].mesh, net.nodes[0].conf.name);
+		/* For a moment, this node has no connection to send on. */
+		RB_REMOVE(
+		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		meshes_run(&net, 1);
+		RB_INSERT(
+		    neighbour_tree, &net.nodes[loser].mesh->neighbours, relay);
+		ATF_REQUIRE(conn->probed != 0);
+		meshes_run(&net, 1000);
+		ATF_REQUIRE(is_up(1) && shortcut(1)->stream == stream);
+		ATF_CHECK_EQ(0, conn->probed);
+	}
+	/* Nobody can ask for more than was kept. */
+	inject(net.nodes[2].conf.name, 3, stream, shortcut(1)->sent + 1);
+	ATF_CHECK(!is_up(1));
+	meshes_free(&net);
+}
+
+/* Where no hole can be punched, attempts go on only while frames do. */
+ATF_TC_WITHOUT_HEAD(ladder);
+ATF_TC_BODY(ladder, tc)
+{
+	static const uint8_t ttls[] = {2, 3, 4, 5, 64, 64, 64};
+	const struct node *node = &net.nodes[1];
+
+	begin();
+	want(1);
+	meshes_run(&net, 100000);
+	ATF_REQUIRE_EQ(sizeof(ttls), node->punches);
+	for (size_t i = 0; i < sizeof(ttls); i++) {
+		ATF_CHECK_EQ(ttls[i], node->punched[i].ttl);
+		ATF_CHECK_EQ(
+		    net.nodes[2].addr, ipaddr_ipv4(node->punched[i].to.addr));
+	}
+	ATF_CHECK_EQ(CAUSE_PATH_BLOCKED, end_of(1)->punch.missed);
+	talk(160);
+	ATF_CHECK_EQ(11 * sizeof(ttls), node->punches);
+	meshes_free(&net);
+}
+
+/* Returns after how many seconds of frames node 1 next punches this address. */
+static unsigned
+next_attempt(struct endpoint to)
+{
+	struct node *node = &net.nodes[1];
+	unsigned seconds = 0;
+
+	do {
+		node->punches = 0;
+		talk(1);
+		ATF_REQUIRE(++seconds < 60);
+	} while (node->punches < 2 || !endpoint_equal(node->punched[1].to, to));
+	talk(1);
+	return seconds;
+}
+
+/* Linux keeps an entry that a failed attempt has spoiled for 30 s. */
+ATF_TC_WITHOUT_HEAD(spares_nats);
+ATF_TC_BODY(spares_nats, tc)
+{
+	const struct endpoint outer = {IPADDR4(0xcb007107), MESHES_PORT};
+	const struct endpoint own = {IPADDR4(MESHES_NET + 3), MESHES_PORT};
+	struct mesh *mesh;
+	unsigned spared = 0;
+
+	begin();
+	mesh = net.nodes[2].mesh;
+	neighbour_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->seen =
+	    outer;
+	mesh->offer.stale = mesh->urgent = true;
+	ATF_CHECK_EQ(1, next_attempt(outer));
+	mesh_overlay_refused(net.nodes[1].mesh, own, net.now);
+	ATF_CHECK(next_attempt(outer) < 18);
+	mesh_overlay_refused(net.nodes[1].mesh, outer, net.now);
+	ATF_CHECK(next_attempt(outer) > 30);
+	for (int i = 0; i < 15; i++)
+		spared += next_attempt(outer) > 30;
+	ATF_CHECK_EQ(1, spared);
+	meshes_free(&net);
+}
+
+/* The end that dialled chooses a pair that the other end has numbered. */
+ATF_TC_WITHOUT_HEAD(choice);
+ATF_TC_BODY(choice, tc)
+{
+	const struct ipaddr local = IPADDR4(0x0a000002);
+	struct endpoint from = {IPADDR4(0xcb007107)};
+	struct node *a = &net.nodes[1], *b = &net.nodes[2];
+	uint8_t number;
+
+	begin();
+	talk(1);
+	b->punches = 0;
+	for (from.port = 1; from.port <= 100; from.port++)
+		mesh_overlay_checked(
+		    b->mesh, shortcut(2)->conn->id, local, from, 0, net.now);
+	ATF_REQUIRE_EQ(PUNCH_PAIRS, b->punches);
+	ATF_CHECK_EQ(2, b->punched[1].number);
+
+	/* A check of the peer shows only one direction. */
+	mesh_overlay_checked(
+	    a->mesh, shortcut(1)->conn->id, local, from, 0, net.now);
+	for (number = 0; number < 20; number += PUNCH_PAIRS + 1)
+		connection_send(shortcut(1)->conn, WIRE_CHOICE, &number, 1);
+	meshes_run(&net, 100);
+	ATF_CHECK_EQ(0, a->uses + b->uses);
+
+	mesh_overlay_checked(
+	    a->mesh, shortcut(1)->conn->id, local, from, 2, net.now);
+	meshes_run(&net, 100);
+	ATF_CHECK(a->uses == 1 && a->used.port == from.port);
+	ATF_CHECK(b->uses == 1 && b->used.port == 2);
+
+	/* Each change costs large test packets. */
+	for (int i = 0; i < 100; i++)
+		connection_send(
+		    shortcut(1)->conn, WIRE_CHOICE, &(uint8_t){1}, 1);
+	meshes_run(&net, 100);
+	ATF_CHECK(b->uses < 10);
+	meshes_free(&net);
+}
+
+/* A peer that says again and again that it has moved gets few attempts. */
+ATF_TC_WITHOUT_HEAD(restless_peer);
+ATF_TC_BODY(restless_peer, tc)
+{
+	static const uint8_t failed[] = {255, 0};
+
+	begin();
+	talk(1);
+	for (int i = 0; i < 100; i++) {
+		connection_send(shortcut(2)->conn, WIRE_PUNCH, failed, 2);
+		offer_tell(net.nodes[2].mesh, shortcut(2)->conn);
+		end_of(2)->punch = (struct punch){0};
+		meshes_run(&net, 100);
+	}
+	ATF_CHECK(net.nodes[1].punches > 7 && net.nodes[1].punches <= 7 * 6);
+	meshes_free(&net);
+}
+
+/* Nodes 0 and 3 can relay between 1 and 2. */
+ATF_TC_WITHOUT_HEAD(nearest_relay);
+ATF_TC_BODY(nearest_relay, tc)
+{
+	static const struct {
+		uint32_t rtt[2];
+		size_t relay;
+	} cases[] = {{{3000, 200}, 0}, {{90000, 12000}, 3}, {{9000, 90000}, 0}};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		meshes_start(&net, 4, NULL);
+		net.nodes[0].rtt = cases[i].rtt[0];
+		net.nodes[3].rtt = cases[i].rtt[1];
+		meshes_cut(&net, 1, 2);
+		for (size_t node = 1; node < 4; node++)
+			node_target(&net, node, 0);
+		meshes_run(&net, 10000);
+		ATF_CHECK_EQ(net.nodes[cases[i].relay].conf.name,
+		    mesh_next_hop(net.nodes[1].mesh, net.nodes[2].conf.name));
+		meshes_free(&net);
+	}
+}
+
+static struct connection *
+link_to(size_t node)
+{
+	return mesh_connection_to(net.nodes[0].mesh, net.nodes[node].conf.name);
+}
+
+static void
+suspect(size_t node, enum cause cause)
+{
+	mesh_overlay_suspect(
+	    net.nodes[0].mesh, link_to(node)->id, cause, net.now);
+	meshes_run(&net, 1000);
+}
+
+/* Returns how many of 1000 unicasts for node 3 node 0 sends to this node. */
+static unsigned
+passed_to(size_t node, const struct connection *from)
+{
+	unsigned count = 0;
+
+	for (int i = 0; i < 1000; i++)
+		count += path_messenger(net.nodes[0].mesh,
+			     net.nodes[3].conf.name, from) == link_to(node);
+	return count;
+}
+
+/*
+ * Node 0 sends unicasts for node 3 on the detour 0 - 1 - 2 - 3. If node 2 were
+ * old, its shortest route could lead back to node 0, and close a circle.
+ */
+ATF_TC_WITHOUT_HEAD(no_circle);
+ATF_TC_BODY(no_circle, tc)
+{
+	struct connection *ended;
+	unsigned straight;
+
+	meshes_start(&net, 4, "password");
+	meshes_cut(&net, 1, 3);
+	for (size_t node = 1; node < 4; node++)
+		node_target(&net, node, 0);
+	meshes_run(&net, 10000);
+	suspect(3, CAUSE_SILENT);
+	ATF_CHECK_EQ(1000, passed_to(2, link_to(1)));
+
+	suspect(2, CAUSE_SILENT);
+	ATF_CHECK_EQ(1000, passed_to(1, NULL));
+	ATF_CHECK_EQ(1000, passed_to(1, link_to(3)));
+	straight = passed_to(3, link_to(2));
+	ATF_CHECK_MSG(straight > 0 && straight < 200, "%u", straight);
+
+	/* The routes may still name a connection that has ended. */
+	ended = link_to(3);
+	RB_REMOVE(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
+	ATF_CHECK_EQ(1000, passed_to(1, link_to(2)));
+	RB_INSERT(neighbour_tree, &net.nodes[0].mesh->neighbours, ended);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(no_discovery);
+ATF_TC_BODY(no_discovery, tc)
+{
+	begin();
+	net.nodes[2].conf.discovery = false;
+	mesh_reconfigure(net.nodes[2].mesh, &net.nodes[2].conf, net.now);
+	want(1);
+	meshes_run(&net, 100000);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+	ATF_CHECK_EQ(0, net.nodes[1].punches + net.nodes[2].punches);
+	ATF_CHECK_EQ(CAUSE_PATH_OFF_THERE, end_of(1)->punch.missed);
+	ATF_CHECK_EQ(CAUSE_PATH_OFF_HERE, end_of(2)->punch.missed);
+	meshes_free(&net);
+}
+
+/* Node 2 names forbidden addresses. The fake overlay sends no packets. */
+ATF_TC_WITHOUT_HEAD(forbidden);
+ATF_TC_BODY(forbidden, tc)
+{
+	static const struct endpoint bad[BAD] = {{IPADDR4(0x7f000001), 53},
+	    {IPADDR4(0xa9fe0001), 53}, {IPADDR4(0xe0000001), 53},
+	    {IPADDR4(0x0a200001), 53}};
+	const struct endpoint good = {IPADDR4(0x0a000009), 53};
+	uint8_t body[2 + BAD * ENDPOINT_LEN] = {0, BAD};
+	struct endpoint six;
+	struct ipnet prefix;
+	struct mesh *mesh;
+	uint64_t peer;
+
+	begin();
+	mesh = net.nodes[1].mesh;
+	peer = net.nodes[2].conf.name;
+	mesh_set_range(
+	    mesh, (struct subnet){0x0a200000, 12}, (struct ipnet){0});
+	ATF_CHECK(!mesh_reach_all(mesh, net.now));
+	meshes_run(&net, 100);
+	ATF_REQUIRE(mesh_reach_all(mesh, net.now) && is_up(2));
+	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, good));
+	end_of(2)->punch.paid = UINT64_MAX / 2;
+	for (size_t i = 0; i < BAD; i++)
+		endpoint_put(bad[i], body + 2 + i * ENDPOINT_LEN);
+	for (; body[0] < 5; body[0]++)
+		connection_send(
+		    shortcut(2)->conn, WIRE_PUNCH, body, sizeof(body));
+	meshes_run(&net, 1000);
+	ATF_CHECK_EQ(PUNCH_REPEATING, end_of(1)->punch.state);
+	for (size_t i = 0; i < BAD; i++)
+		mesh_overlay_checked(
+		    mesh, shortcut(1)->conn->id, good.addr, bad[i], 0, net.now);
+	ATF_CHECK_EQ(0, net.nodes[1].punches);
+	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, good));
+	for (size_t i = 0; i < BAD; i++)
+		ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, bad[i]));
+	ATF_CHECK(endpoint_parse("[fd00:32::a20:1]:53", &six));
+	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, six));
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &prefix));
+	mesh_set_range(mesh, (struct subnet){0x0a200000, 12}, prefix);
+	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, six));
+	meshes_free(&net);
+}
+
+/* A member invents peers, and opens streams in their names. */
+ATF_TC_WITHOUT_HEAD(limit);
+ATF_TC_BODY(limit, tc)
+{
+	struct mesh *mesh;
+
+	begin();
+	mesh = net.nodes[1].mesh;
+	inject(STRANGERS, 0, 1, 0);
+	inject(net.nodes[0].conf.name, 0, 1, 0);
+	inject(net.nodes[1].conf.name, 0, 1, 0);
+	ATF_CHECK_EQ(0, mesh->shortcuts.open);
+	for (uint64_t i = 0; i < 1000; i++) {
+		ATF_REQUIRE(topology_add(mesh->topology, STRANGERS + i, "", 1,
+				false, 0) != NULL);
+		inject(STRANGERS + i, 0, 1, 0);
+		inject(STRANGERS + i, 0, 2, 0);
+	}
+	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->shortcuts.open);
+	want(1);
+	ATF_CHECK_EQ(CAUSE_PATH_LIMIT, shortcut(1)->ended);
+	meshes_run(&net, 20000);
+	/* Only the shortcut by which nodes 1 and 2 meet may be left. */
+	ATF_CHECK_EQ(is_up(1), mesh->shortcuts.open);
+	want(1);
+	meshes_run(&net, 100);
+	ATF_CHECK(is_up(1));
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, meet);
+	ATF_TP_ADD_TC(tp, on_demand);
+	ATF_TP_ADD_TC(tp, ends);
+	ATF_TP_ADD_TC(tp, refused);
+	ATF_TP_ADD_TC(tp, lost_bytes);
+	ATF_TP_ADD_TC(tp, ladder);
+	ATF_TP_ADD_TC(tp, spares_nats);
+	ATF_TP_ADD_TC(tp, choice);
+	ATF_TP_ADD_TC(tp, restless_peer);
+	ATF_TP_ADD_TC(tp, nearest_relay);
+	ATF_TP_ADD_TC(tp, no_circle);
+	ATF_TP_ADD_TC(tp, no_discovery);
+	ATF_TP_ADD_TC(tp, forbidden);
+	ATF_TP_ADD_TC(tp, limit);
+	return atf_no_error();
+}

@@ -1,0 +1,142 @@
+/* Checks that protect the overlay from its peers and from its own threads. */
+#include <sys/socket.h>
+
+#include <atf-c.h>
+#include <poll.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "regress/lib/fakes/overlays.h"
+#include "weaved/engine/frame/inet.h"
+#include "weaved/engine/overlay/overlay_internal.h"
+#include "weaved/engine/sleeve/sleeve_packet.h"
+
+static struct overlay *overlay;
+
+static void
+want(struct mesh *mesh, uint64_t peer, uint64_t now)
+{
+}
+
+static bool
+urgent(const struct mesh *mesh)
+{
+	return true;
+}
+
+static void
+connect_to_1(uint32_t id, bool has_key, bool shortcut)
+{
+	const struct mesh_link link = {.peer = NAME(1),
+	    .uid = UID,
+	    .has_key = has_key,
+	    .shortcut = shortcut,
+	    .has_overlays = true,
+	    .overlays = "sleeve",
+	    .offered = "sleeve"};
+
+	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, id, &link));
+	overlay_confirm(overlay, id, world.now);
+}
+
+/* Sends an unencrypted datagram of node 1 with one frame. */
+static void
+send_frame(uint32_t to, uint64_t first, uint64_t last)
+{
+	uint8_t bytes[200], *at = bytes + SLEEVE_PLAIN_HEADER;
+	size_t len = make_ipv4(at + SLEEVE_FRAME_HEADER, 1, 2, 100, false);
+	struct sockaddr_in sin = address(to, PORT);
+
+	peername_put(NAME(1), bytes);
+	peername_put(first, at);
+	peername_put(last, at + PEERNAME_LEN);
+	inet_put16(at + 12, len);
+	len += SLEEVE_PLAIN_HEADER + SLEEVE_FRAME_HEADER;
+	ATF_REQUIRE_EQ((ssize_t)len,
+	    sendto(world.nodes[1].df, bytes, len, 0, (struct sockaddr *)&sin,
+		sizeof(sin)));
+}
+
+/* Returns true if node 2 delivers or relays such a frame. */
+static bool
+takes(uint64_t first, uint64_t last)
+{
+	uint64_t relayed = overlay->counters.relayed;
+	uint8_t frame[200];
+
+	send_frame(LOOPBACK + 2, first, last);
+	settle();
+	return tap_get(2, frame, sizeof(frame)) != 0 ||
+	    overlay->counters.relayed != relayed;
+}
+
+static void
+require_end_to_end(void)
+{
+	ATF_CHECK(takes(NAME(1), NAME(2)));
+	ATF_CHECK(!takes(NAME(3), NAME(2)));
+	ATF_CHECK(!takes(NAME(1), NAME(3)));
+}
+
+OVERLAY_TEST(end_to_end, "shortcuts and carriers bring only the peer's frames")
+{
+	static struct overlay_ops ops;
+
+	world_start();
+	overlay = world.nodes[2].overlay;
+	ops = *overlay->ops;
+	ops.want = want;
+	overlay->ops = &ops;
+	connect_to_1(1, false, false);
+	ATF_CHECK(takes(NAME(3), NAME(2)));
+	ATF_CHECK(takes(NAME(1), NAME(3)));
+	overlay->unsealing = true;
+	require_end_to_end();
+	overlay->unsealing = false;
+	overlay_stop(overlay, 1);
+	connect_to_1(1, false, true);
+	require_end_to_end();
+}
+
+/*
+ * A lane calls wake() when it gives up the lock. So this does what the event
+ * loop may do while the lane decrypts: it replaces the connection.
+ */
+static void
+replace_connection(struct mesh *mesh)
+{
+	if (overlay_conn_find(overlay, 1) != NULL) {
+		connect_to_1(2, true, false);
+		overlay_stop(overlay, 1);
+	}
+}
+
+OVERLAY_TEST(ends_while_decrypting, "the packets are dropped, not handled")
+{
+	const struct overlay_conf conf = {NAME(4), PORT, 1500, .threads = 1};
+	static const struct overlay_ops ops = {
+	    .urgent = urgent, .wake = replace_connection};
+	int fd;
+
+	world_start();
+	ATF_REQUIRE(
+	    (overlay = overlay_new(&conf, &ops, NULL, world.now)) != NULL);
+	fd = udp_socket(LOOPBACK + 4, PORT, IP_PMTUDISC_DO);
+	overlay_set_fd(overlay, 1, LANE_DF, fd);
+	/* With several lanes, the overlay reads the real clock. */
+	world.now = clock_ms(CLOCK_MONOTONIC);
+	connect_to_1(1, true, false);
+	send_frame(LOOPBACK + 4, NAME(1), NAME(4));
+	ATF_REQUIRE_EQ(1, poll(&(struct pollfd){fd, POLLIN, 0}, 1, -1));
+	lane_udp_readable(overlay_lane(overlay, 1), world.now);
+	ATF_CHECK_EQ(1, overlay->counters.drop[DROP_UNKNOWN_NAME]);
+	ATF_CHECK_EQ(0, overlay->counters.drop[DROP_BAD_PACKET]);
+	overlay_free(overlay);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, end_to_end);
+	ATF_TP_ADD_TC(tp, ends_while_decrypting);
+	return atf_no_error();
+}

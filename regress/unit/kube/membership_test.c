@@ -1,0 +1,616 @@
+/*
+ * Nodes come and go at random, with a fake API server that checks resource
+ * versions. Daemons die and return, and any answer can be lost. The address
+ * ranges of a peer are taken over at most once, and never while the peer lives.
+ * In the end the ranges of all dead peers have been taken over.
+ */
+#include <atf-c.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/addr.h"
+#include "common/log.h"
+#include "weaved/kube/membership.h"
+
+#define NODES 5
+#define NOBODY NODES
+/* a Weave router that was removed */
+#define GONE_ROUTER UINT64_C(0x8a0000000099)
+#define RUNS 400
+#define STEPS 400
+#define CALM_STEPS 20000
+
+enum wait {
+	WAIT_NONE,
+	WAIT_REQUEST,
+	WAIT_CLEARED,
+	WAIT_SURVEY,
+	WAIT_TAKEN
+};
+
+/* One node: its kube process, and an engine that owns address ranges. */
+struct member {
+	uint64_t peer;
+	char name[16];
+	bool in_cluster; /* the API server has its Node object */
+	bool alive; /* the node's daemon runs */
+	/* the engine has joined IPAM and allocates addresses */
+	bool joined;
+	/* the engine has discarded the addresses of its former run */
+	bool cleared;
+	struct nodes *nodes; /* Kubernetes nodes known to this member */
+	struct membership *membership; /* NULL if not running */
+	enum wait wait;
+	char method[8];
+	char path[128];
+	char *body;
+	uint64_t take;
+	uint64_t due;
+};
+
+static struct {
+	struct member members[NODES];
+	unsigned
+	    /* current owner of the ranges that each member owned at first */
+	    owner[NODES];
+	json_t *map; /* the ConfigMap, or NULL if there is none yet */
+	unsigned version;
+	bool calm;
+	uint64_t now;
+	uint32_t seed;
+	unsigned takes;
+	unsigned conflicts;
+	unsigned void_notes;
+} w;
+
+static uint32_t
+dice(uint32_t bound)
+{
+	w.seed = w.seed * 1664525 + 1013904223;
+	return (uint32_t)((uint64_t)(w.seed >> 8) * bound >> 24);
+}
+
+static unsigned
+member_of(uint64_t peer)
+{
+	for (unsigned i = 0; i < NODES; i++)
+		if (w.members[i].peer == peer)
+			return i;
+	atf_tc_fail("a peer of nobody");
+}
+
+static void
+op_request(void *arg, const char *method, const char *path, const char *body)
+{
+	struct member *m = arg;
+
+	ATF_REQUIRE(m->wait == WAIT_NONE);
+	strlcpy(m->path, path, sizeof(m->path));
+	m->wait = WAIT_REQUEST;
+	strlcpy(m->method, method, sizeof(m->method));
+	m->body = body == NULL ? NULL : strdup(body);
+}
+
+/*
+ * If this member is missing in the cluster's list, others may have taken over
+ * its addresses, so it discards them. Otherwise it joins IPAM.
+ */
+static void
+op_member(void *arg, bool missing, const char *uid, uint32_t room)
+{
+	struct member *m = arg;
+
+	if (missing) {
+		ATF_REQUIRE(m->wait == WAIT_NONE);
+		m->wait = WAIT_CLEARED;
+		return;
+	}
+	m->joined = true;
+	if (w.owner[member_of(m->peer)] == NOBODY)
+		w.owner[member_of(m->peer)] = member_of(m->peer);
+}
+
+static void
+op_survey(void *arg)
+{
+	struct member *m = arg;
+
+	ATF_REQUIRE(m->wait == WAIT_NONE);
+	m->wait = WAIT_SURVEY;
+}
+
+/* Even a running peer can be unreachable for a while. */
+static bool
+op_alive(void *arg, uint64_t peer)
+{
+	return w.members[member_of(peer)].alive && (w.calm || dice(3) != 0);
+}
+
+static bool
+op_owns(void *arg, uint64_t peer)
+{
+	for (unsigned i = 0; i < NODES; i++)
+		if (w.owner[i] == member_of(peer))
+			return true;
+	return false;
+}
+
+static void
+op_take(void *arg, uint64_t peer)
+{
+	struct member *m = arg;
+
+	ATF_REQUIRE(m->wait == WAIT_NONE);
+	m->wait = WAIT_TAKEN;
+	m->take = peer;
+}
+
+static uint32_t
+op_random(void *arg, uint32_t bound)
+{
+	return bound == 0 ? 0 : dice(bound);
+}
+
+static const struct membership_ops ops = {
+    op_request, op_member, op_survey, op_alive, op_owns, op_take, op_random};
+
+static void
+member_forget(struct member *m)
+{
+	m->wait = WAIT_NONE;
+	free(m->body);
+	m->body = NULL;
+}
+
+static void
+member_down(struct member *m)
+{
+	membership_free(m->membership);
+	m->membership = NULL;
+	m->alive = m->joined = m->cleared = false;
+	member_forget(m);
+}
+
+static void
+member_up(struct member *m)
+{
+	m->membership = membership_new(m->nodes, m->peer, m->name, &ops, m);
+	ATF_REQUIRE(m->membership != NULL);
+	m->alive = true;
+	m->due = 0;
+}
+
+/*
+ * Gives the member the current list of nodes. The member learns of changes only
+ * through this function.
+ */
+static void
+member_sync(struct member *m)
+{
+	nodes_begin(m->nodes);
+	for (unsigned i = 0; i < NODES; i++) {
+		struct node_info info = {.addr = IPADDR4(i + 1)};
+
+		if (!w.members[i].in_cluster)
+			continue;
+		strlcpy(info.name, w.members[i].name, sizeof(info.name));
+		nodes_put(m->nodes, &info);
+	}
+	nodes_end(m->nodes);
+	if (m->membership != NULL)
+		membership_hurry(m->membership, w.now);
+}
+
+static const char *
+version_of(const json_t *map)
+{
+	return json_string_value(json_object_get(
+	    json_object_get(map, "metadata"), "resourceVersion"));
+}
+
+static void
+map_store(json_t *map)
+{
+	char text[16];
+
+	snprintf(text, sizeof(text), "%u", ++w.version);
+	json_object_set_new(json_object_get(map, "metadata"), "resourceVersion",
+	    json_string(text));
+	json_decref(w.map);
+	w.map = map;
+}
+
+/*
+ * Returns the answer to m's request for the node with a certain name: a list of
+ * one node, or an empty list.
+ */
+static char *
+serve_node(const struct member *m)
+{
+	static const char ask[] =
+	    "/api/v1/nodes?fieldSelector=metadata.name%3D";
+	json_t *items = json_array(), *list;
+	char *text;
+
+	ATF_REQUIRE(strncmp(m->path, ask, sizeof(ask) - 1) == 0);
+	for (unsigned i = 0; i < NODES; i++)
+		if (w.members[i].in_cluster &&
+		    strcmp(w.members[i].name, m->path + sizeof(ask) - 1) == 0)
+			json_array_append_new(items, json_object());
+	list = json_pack("{s:s, s:o}", "kind", "NodeList", "items", items);
+	text = json_dumps(list, 0);
+	json_decref(list);
+	return text;
+}
+
+/*
+ * If m removes another member from the peer list, requires that the list names
+ * m as the one that takes over the other member's ranges.
+ */
+static void
+require_noted(const struct member *m)
+{
+	struct peers old = {0}, new = {0};
+	char *text = json_dumps(w.map, 0);
+	uint64_t taker;
+
+	ATF_REQUIRE(peers_parse(&old, text, strlen(text)));
+	ATF_REQUIRE(peers_parse(&new, m->body, strlen(m->body)));
+	for (unsigned i = 0; i < NODES; i++) {
+		uint64_t peer = w.members[i].peer;
+
+		if (peers_has_peer(&old, peer) && !peers_has_peer(&new, peer))
+			ATF_REQUIRE_MSG(
+			    peers_taker(&old, peer, &taker) && taker == m->peer,
+			    "%s removes n%u from the list", m->name, i);
+	}
+	peers_clear(&old);
+	peers_clear(&new);
+	free(text);
+}
+
+/*
+ * Executes the request that this member has sent, and returns the HTTP status.
+ */
+static unsigned
+serve(const struct member *m)
+{
+	json_t *map = m->body == NULL ? NULL : json_loads(m->body, 0, NULL);
+	const char *version = version_of(map);
+
+	if (strcmp(m->method, "GET") == 0)
+		return w.map == NULL ? 404 : 200;
+	ATF_REQUIRE(json_is_object(map));
+	if (strcmp(m->method, "POST") == 0) {
+		if (w.map != NULL) {
+			json_decref(map);
+			return 409;
+		}
+		map_store(map);
+		return 201;
+	}
+	ATF_REQUIRE_STREQ("PUT", m->method);
+	if (w.map == NULL || version == NULL ||
+	    strcmp(version, version_of(w.map)) != 0) {
+		w.conflicts++;
+		json_decref(map);
+		return 409;
+	}
+	require_noted(m);
+	map_store(map);
+	return 200;
+}
+
+static void
+answer_request(struct member *m, bool lost)
+{
+	bool of_map = strncmp(m->path,
+			  "/api/v1/namespaces/kube-system/configmaps", 41) == 0;
+	unsigned status = of_map ? serve(m) : 200;
+	char *text = of_map ? json_dumps(w.map, 0) : serve_node(m);
+
+	member_forget(m);
+	if (lost)
+		membership_done(m->membership, 0, NULL, 0, "timed out", w.now);
+	else if (status == 200 || status == 201)
+		membership_done(
+		    m->membership, status, text, strlen(text), NULL, w.now);
+	else
+		membership_done(
+		    m->membership, status, NULL, 0, "refused", w.now);
+	free(text);
+}
+
+/*
+ * Plays the engine, which was asked to take over the ranges of another peer. If
+ * that peer has restarted, discarded these ranges and joined IPAM again, the
+ * engine refuses, because it can reach the peer. If the peer still allocates
+ * addresses from these ranges, the test fails, because the engine should not
+ * have been asked to take them over.
+ */
+static void
+answer_take(struct member *m, bool lost)
+{
+	unsigned from = member_of(m->take), to = member_of(m->peer);
+	const struct member *other = &w.members[from];
+
+	member_forget(m);
+	if (other->alive && other->joined && other->cleared) {
+		membership_taken(m->membership, "it can be reached", w.now);
+		return;
+	}
+	ATF_REQUIRE_MSG(!other->alive || !other->joined,
+	    "%s takes from %s, which lives", m->name, other->name);
+	for (unsigned i = 0; i < NODES; i++)
+		if (w.owner[i] == from)
+			w.owner[i] = to;
+	w.takes++;
+	membership_taken(m->membership, lost ? "cut off" : NULL, w.now);
+}
+
+static void
+member_answer(struct member *m, bool lost)
+{
+	switch (m->wait) {
+	case WAIT_REQUEST:
+		answer_request(m, lost);
+		break;
+	case WAIT_CLEARED:
+		/*
+		 * The member discards its addresses, because others may have
+		 * taken them over while it was away.
+		 */
+		member_forget(m);
+		m->cleared = !m->joined;
+		membership_cleared(m->membership, w.now);
+		break;
+	case WAIT_SURVEY:
+		member_forget(m);
+		membership_surveyed(m->membership, !lost, w.now);
+		break;
+	case WAIT_TAKEN:
+		answer_take(m, lost);
+		break;
+	default:
+		break;
+	}
+}
+
+static void
+member_step(struct member *m, bool lossy)
+{
+	/*
+	 * An engine can be slow to take over ranges. So a member that waits for
+	 * this mostly goes on waiting, while the other members act.
+	 */
+	if (m->membership == NULL || (m->wait == WAIT_TAKEN && dice(12) != 0))
+		return;
+	if (m->wait != WAIT_NONE)
+		member_answer(m, lossy && dice(8) == 0);
+	else
+		membership_tick(m->membership, true, w.now);
+}
+
+/*
+ * Adds the annotation by which a Weave router announces that it takes over the
+ * member's ranges. That router has itself been removed from the cluster, so
+ * the other members must ignore the annotation.
+ */
+static void
+leave_void_note(const struct member *m)
+{
+	struct peers peers = {0};
+	char *text = json_dumps(w.map, 0);
+	uint64_t taker;
+
+	if (text != NULL && peers_parse(&peers, text, strlen(text)) &&
+	    peers_has_peer(&peers, m->peer) &&
+	    !peers_taker(&peers, m->peer, &taker)) {
+		ATF_REQUIRE(peers_set_taker(&peers, m->peer, GONE_ROUTER));
+		map_store(json_incref(peers.map));
+		w.void_notes++;
+	}
+	peers_clear(&peers);
+	free(text);
+}
+
+/* Makes one random change to the cluster. */
+static void
+upheaval(void)
+{
+	struct member *m = &w.members[dice(NODES)];
+
+	switch (dice(6)) {
+	case 0:
+		if (m->membership != NULL)
+			member_down(m);
+		break;
+	case 1:
+		/*
+		 * When weaved starts, its node is already in the cluster:
+		 * weaved runs in a pod, and a kubelet creates its Node object
+		 * before it starts any pod.
+		 */
+		if (m->membership == NULL) {
+			m->in_cluster = true;
+			member_up(m);
+		}
+		break;
+	case 2:
+		/*
+		 * A node is removed only after its pods have stopped. weaved
+		 * runs in one of them, so it is not running any more.
+		 */
+		if (m->membership == NULL)
+			m->in_cluster = false;
+		break;
+	case 3:
+		/* Only the kube process restarts; the engine keeps running. */
+		if (m->membership != NULL) {
+			bool joined = m->joined, cleared = m->cleared;
+
+			member_down(m);
+			member_up(m);
+			m->joined = joined;
+			m->cleared = cleared;
+		}
+		break;
+	case 4:
+		leave_void_note(m);
+		break;
+	default:
+		if (m->membership != NULL)
+			membership_abort(m->membership, w.now);
+		if (m->wait == WAIT_SURVEY || m->wait == WAIT_TAKEN)
+			member_forget(m);
+		break;
+	}
+	for (unsigned i = 0; i < NODES; i++)
+		if (dice(2) == 0)
+			member_sync(&w.members[i]);
+}
+
+static void
+world_begin(uint32_t seed)
+{
+	memset(&w, 0, sizeof(w));
+	w.seed = seed;
+	w.now = 1;
+	for (unsigned i = 0; i < NODES; i++) {
+		struct member *m = &w.members[i];
+
+		m->peer = UINT64_C(0x8a0000000000) + i + 1;
+		snprintf(m->name, sizeof(m->name), "n%u", i);
+		m->nodes = nodes_new(m->name);
+		ATF_REQUIRE(m->nodes != NULL);
+		m->in_cluster = true;
+		w.owner[i] = NOBODY;
+		member_up(m);
+	}
+	for (unsigned i = 0; i < NODES; i++)
+		member_sync(&w.members[i]);
+}
+
+static void
+world_end(void)
+{
+	for (unsigned i = 0; i < NODES; i++) {
+		member_down(&w.members[i]);
+		nodes_free(w.members[i].nodes);
+	}
+	json_decref(w.map);
+}
+
+/*
+ * Returns true if the peer list has all running members with their nodes, and
+ * nothing is left of the dead ones: they are not in the list, they own no
+ * ranges, and the list has no note that somebody takes over their ranges. Such
+ * a note about a running member is allowed, because it may remain after the
+ * member has returned.
+ */
+static bool
+world_is_settled(void)
+{
+	struct peers peers = {0};
+	char *text = json_dumps(w.map, 0);
+	uint64_t taker;
+	bool good;
+
+	good = text != NULL && peers_parse(&peers, text, strlen(text));
+	for (unsigned i = 0; good && i < NODES; i++) {
+		const struct member *m = &w.members[i];
+
+		good = peers_has_peer(&peers, m->peer) == m->alive &&
+		    peers_has(&peers, m->peer, m->name) == m->alive &&
+		    (m->alive || !peers_taker(&peers, m->peer, &taker)) &&
+		    (w.owner[i] == NOBODY || w.members[w.owner[i]].alive);
+	}
+	peers_clear(&peers);
+	free(text);
+	return good;
+}
+
+/*
+ * Stops the random changes, removes dead members from the cluster, and runs
+ * until nothing changes any more.
+ */
+static void
+world_calm(void)
+{
+	bool any = false;
+
+	w.calm = true;
+	for (unsigned i = 0; i < NODES; i++)
+		any = any || w.members[i].alive;
+	if (!any) {
+		w.members[0].in_cluster = true;
+		member_up(&w.members[0]);
+	}
+	for (unsigned i = 0; i < NODES; i++)
+		w.members[i].in_cluster = w.members[i].alive;
+	for (unsigned i = 0; i < NODES; i++)
+		member_sync(&w.members[i]);
+	for (unsigned i = 0; i < CALM_STEPS && !world_is_settled(); i++) {
+		w.now += dice(1000);
+		member_step(&w.members[dice(NODES)], false);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(taken_once);
+ATF_TC_BODY(taken_once, tc)
+{
+	unsigned takes = 0, conflicts = 0, void_notes = 0;
+
+	log_set_level(LOGLEVEL_ERROR);
+	for (uint32_t run = 0; run < RUNS; run++) {
+		world_begin(run);
+		for (unsigned i = 0; i < STEPS; i++) {
+			w.now += dice(20) == 0 ? dice(60000) : dice(50);
+			if (dice(12) == 0)
+				upheaval();
+			member_step(&w.members[dice(NODES)], true);
+		}
+		world_calm();
+		ATF_REQUIRE_MSG(world_is_settled(), "run %u", run);
+		takes += w.takes;
+		conflicts += w.conflicts;
+		void_notes += w.void_notes;
+		world_end();
+	}
+	printf("%u takes, %u conflicts, %u void notes\n", takes, conflicts,
+	    void_notes);
+	ATF_CHECK(takes > RUNS / 2);
+	ATF_CHECK(conflicts > RUNS);
+	ATF_CHECK(void_notes > RUNS);
+}
+
+/*
+ * The kube process waits as long as the server's Retry-After says, even if a
+ * node is removed meanwhile.
+ */
+ATF_TC_WITHOUT_HEAD(server_asks_to_wait);
+ATF_TC_BODY(server_asks_to_wait, tc)
+{
+	struct member *m = &w.members[0];
+	uint64_t due;
+
+	log_set_level(LOGLEVEL_ERROR);
+	world_begin(1);
+	membership_tick(m->membership, true, w.now);
+	ATF_REQUIRE_EQ(WAIT_REQUEST, m->wait);
+	member_forget(m);
+	membership_hold(m->membership, w.now + 20000);
+	membership_done(m->membership, 429, NULL, 0, "refused", w.now);
+	membership_hurry(m->membership, w.now);
+	due = membership_tick(m->membership, true, w.now);
+	ATF_CHECK(due >= w.now + 20000 && due < w.now + 21000);
+	world_end();
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, server_asks_to_wait);
+	ATF_TP_ADD_TC(tp, taken_once);
+	return atf_no_error();
+}

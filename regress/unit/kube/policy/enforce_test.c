@@ -1,0 +1,477 @@
+/*
+ * Tests when network policies are sent to netcfg: all of them as soon as every
+ * list has been read from the API server, then small changes, one at a time,
+ * and all policies again after each failure.
+ */
+#include <atf-c.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "regress/lib/kube/enforcer_rig.h"
+#include "weaved/kube/api/json_filter.h"
+
+ATF_TC_WITHOUT_HEAD(changes);
+ATF_TC_BODY(changes, tc)
+{
+	size_t before;
+
+	rig_begin();
+	rig_read_lists();
+	ATF_CHECK_EQ(CTL_NETPOL_READING, rig_state());
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	/* Events that come soon after each other are sent as one change. */
+	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("c", "10.32.0.3")));
+	rig_pass(ENFORCE_GATHER_MS / 2);
+	rig_event(ENFORCER_PODS, EVENT("DELETED", POD("a", "10.32.0.1")));
+	ATF_CHECK_EQ(0, rig.serial);
+	rig_pass(ENFORCE_GATHER_MS / 2);
+	ATF_CHECK(rig.serial != 0);
+	ATF_CHECK_EQ(2, told_pods(rig.told));
+	/* The next change waits until netcfg has answered. */
+	before = rig.messages;
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	rig_pass(1000);
+	ATF_CHECK_EQ(before, rig.messages);
+	rig_result(0);
+	rig_pass(1);
+	ATF_CHECK_EQ(0, told_pods(rig.told));
+	rig_result(0);
+	/* If a list is read again, objects that it lacks are removed. */
+	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("q")));
+	rig_pass(100);
+	rig_result(0);
+	rig_answer(ENFORCER_PODS, 410, "");
+	rig_pass(2000);
+	rig_answer(ENFORCER_PODS, 200, LIST(POD("d", "10.32.0.4")));
+	rig_pass(100);
+	ATF_CHECK_EQ(1, told_pods(rig.told));
+	rig_end();
+}
+
+/*
+ * While the rules leave out a policy, pod or namespace, the state is
+ * CTL_NETPOL_INCOMPLETE.
+ */
+ATF_TC_WITHOUT_HEAD(incomplete);
+ATF_TC_BODY(incomplete, tc)
+{
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	for (enum enforcer_list i = 0; i < ENFORCER_LISTS; i++) {
+		ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+		/*
+		 * An object without a name is left out, just like one for which
+		 * there is no room.
+		 */
+		rig_event(i, EVENT("ADDED", "{" META("x", "") "}"));
+		rig_pass(100);
+		ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, rig_state());
+		rig_answer(i, 410, "");
+		rig_pass(2000);
+		rig_answer(i, 200, LIST(""));
+		rig_pass(100);
+		if (rig.serial != 0)
+			rig_result(0);
+	}
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	/*
+	 * After a policy was deleted, there may be room for one that was left
+	 * out. So the list of policies is read again when the watch ends.
+	 */
+	rig_event(ENFORCER_POLICIES, EVENT("ADDED", "{" META("x", "") "}"));
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	rig_answer(ENFORCER_POLICIES, 200, "");
+	rig_pass(2000);
+	ATF_CHECK(strstr(rig.path[ENFORCER_POLICIES], "watch=1") == NULL);
+	rig_answer(ENFORCER_POLICIES, 200, LIST(""));
+	rig_pass(100);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+/*
+ * Each time the kernel refuses the policies, the kube process waits longer
+ * before it sends all of them again.
+ */
+ATF_TC_WITHOUT_HEAD(refused);
+ATF_TC_BODY(refused, tc)
+{
+	const struct ctl_pod pod = {
+	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
+
+	rig_begin();
+	rig_read_lists();
+	for (unsigned delay = 1000; delay <= 64000; delay *= 2) {
+		rig_result(ENOSPC);
+		ATF_CHECK_EQ(CTL_NETPOL_REFUSED, rig_state());
+		/* A new pod must not make the next attempt come earlier. */
+		enforcer_place(rig.enforcer, 1, &pod, rig.now);
+		rig_pass((delay > 60000 ? 60000 : delay) - 10);
+		ATF_CHECK_EQ(0, rig.serial);
+		rig_pass(20);
+		ATF_REQUIRE(rig.serial != 0);
+		ATF_CHECK_EQ(2, told_pods(rig.told));
+	}
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	/*
+	 * Another program has removed the rules, and the kernel does not let
+	 * netcfg restore them.
+	 */
+	rig.netcfg = (struct policy_state){.refused = 8};
+	ATF_CHECK_EQ(CTL_NETPOL_REFUSED, rig_state());
+	rig.netcfg.enforced = 1;
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+/*
+ * While the netcfg process does not run, no policies are sent to it. After its
+ * restart, it gets all of them.
+ */
+ATF_TC_WITHOUT_HEAD(netcfg_restarts);
+ATF_TC_BODY(netcfg_restarts, tc)
+{
+	size_t before;
+
+	rig_begin();
+	rig_read_lists();
+	enforcer_disconnected(rig.enforcer);
+	rig.serial = 0;
+	before = rig.messages;
+	rig_event(ENFORCER_PODS, EVENT("DELETED", POD("a", "10.32.0.1")));
+	rig_pass(1000);
+	ATF_CHECK_EQ(before, rig.messages);
+	enforcer_connected(rig.enforcer, rig.now);
+	/* Messages wait while the pipe to netcfg is full. */
+	rig.full = true;
+	rig_pass(10);
+	ATF_CHECK_EQ(before, rig.messages);
+	rig.full = false;
+	enforcer_drained(rig.enforcer);
+	ATF_CHECK(rig.serial != 0);
+	ATF_CHECK_EQ(1, told_pods(rig.told));
+	rig_end();
+}
+
+/*
+ * If the kube process has no right to read the policies, it tells the netcfg
+ * process so only once, however often the API server refuses.
+ */
+ATF_TC_WITHOUT_HEAD(forbidden);
+ATF_TC_BODY(forbidden, tc)
+{
+	const struct ctl_pod pod = {
+	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
+
+	rig_begin();
+	/*
+	 * The API server refuses everybody while it starts, so a refusal counts
+	 * only if it lasts.
+	 */
+	rig_answer(ENFORCER_POLICIES, 403, "");
+	rig_pass(2000);
+	ATF_CHECK_EQ(0, rig.forbidden);
+	for (unsigned i = 0; i < 3; i++) {
+		rig_answer(ENFORCER_POLICIES, 403, "");
+		rig_pass(60000);
+	}
+	ATF_CHECK_EQ(1, rig.forbidden);
+	ATF_CHECK_EQ(CTL_NETPOL_FORBIDDEN, rig_state());
+	/*
+	 * The answer to enforcer_place() normally waits until the rules for the
+	 * new pod are in force. But the kube process cannot read the policies,
+	 * so there will be no rules. The answer must come at once, and say that
+	 * no rules are in force.
+	 */
+	enforcer_place(rig.enforcer, 7, &pod, rig.now);
+	ATF_CHECK_EQ(7, rig.placed);
+	ATF_CHECK(!rig.placed_done);
+	rig_read_lists();
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	/*
+	 * Policies stay in force if the kube process loses the right to read
+	 * pods.
+	 */
+	rig_answer(ENFORCER_PODS, 403, "");
+	rig_pass(60000);
+	ATF_CHECK_EQ(1, rig.forbidden);
+	ATF_CHECK_EQ(2, told_pods(rig.told));
+	rig_end();
+}
+
+/*
+ * When a new pod is reported to the enforcer, the enforcer answers only once
+ * the pod's policies are in force.
+ */
+ATF_TC_WITHOUT_HEAD(pod_is_awaited);
+ATF_TC_BODY(pod_is_awaited, tc)
+{
+	struct ctl_pod pod = {
+	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
+
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	enforcer_place(rig.enforcer, 7, &pod, rig.now);
+	rig_pass(100);
+	ATF_CHECK_EQ(0, rig.placed);
+	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("new", "")));
+	rig_pass(100);
+	ATF_CHECK_EQ(3, told_pods(rig.told));
+	ATF_CHECK_EQ_MSG(0, rig.placed, "netcfg has not answered yet");
+	rig_result(0);
+	ATF_CHECK_EQ(7, rig.placed);
+	ATF_CHECK(rig.placed_done);
+	pod.gone = 1;
+	enforcer_place(rig.enforcer, 8, &pod, rig.now);
+	rig_pass(100);
+	rig_result(0);
+	ATF_CHECK_EQ(8, rig.placed);
+	ATF_CHECK_EQ(2, told_pods(rig.told));
+	/* The pod is gone already, so there is nothing to change. */
+	enforcer_place(rig.enforcer, 9, &pod, rig.now);
+	rig_pass(100);
+	ATF_CHECK_EQ(9, rig.placed);
+	/* The API server never reports this pod. */
+	strlcpy(pod.name, "never", sizeof(pod.name));
+	pod.gone = 0;
+	enforcer_place(rig.enforcer, 10, &pod, rig.now);
+	rig_pass(ENFORCE_PLACE_MS + 1);
+	ATF_CHECK_EQ(10, rig.placed);
+	ATF_CHECK(!rig.placed_done);
+	rig_end();
+}
+
+/*
+ * If the API server tells nothing about one of the lists for some minutes, the
+ * policies in force may be outdated. The state then says since when.
+ */
+ATF_TC_WITHOUT_HEAD(silent);
+ATF_TC_BODY(silent, tc)
+{
+	uint64_t begun = (uint64_t)time(NULL);
+
+	rig_begin();
+	rig_pass(ENFORCE_SILENT_MS);
+	ATF_CHECK(rig_outdated_since() != 0);
+	rig_read_lists();
+	ATF_CHECK_EQ(0, rig_outdated_since());
+	rig_result(0);
+	rig_pass(ENFORCE_SILENT_MS - 1000);
+	ATF_CHECK_EQ(0, rig_outdated_since());
+	rig_event(ENFORCER_PODS, EVENT("BOOKMARK", POD("a", "10.32.0.1")));
+	rig_event(ENFORCER_NAMESPACES, EVENT("BOOKMARK", POLICY("x")));
+	rig_pass(1000);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	ATF_CHECK(rig_outdated_since() >= begun - ENFORCE_SILENT_MS / 1000 - 1);
+	ATF_CHECK(rig_outdated_since() <=
+	    (uint64_t)time(NULL) - ENFORCE_SILENT_MS / 1000 + 1);
+	/* The server accepts the new watch, and sends no bookmarks. */
+	rig_event(ENFORCER_POLICIES, "");
+	rig_pass(2000);
+	ATF_CHECK_EQ(0, rig_outdated_since());
+	for (unsigned i = 0; i < 10; i++) {
+		rig_pass(WATCH_QUIET_MS);
+		ATF_CHECK_EQ(0, rig_outdated_since());
+		for (enum enforcer_list j = 0; j < ENFORCER_LISTS; j++)
+			rig_event(j, "");
+	}
+	/* A failure shows at once. */
+	rig_answer(ENFORCER_PODS, 500, "");
+	rig_pass(1);
+	ATF_CHECK(rig_outdated_since() != 0);
+	rig_end();
+}
+
+/*
+ * If the policies of a namespace need too much room, the state names that
+ * namespace. All rules are sent again from time to time, because there may be
+ * enough room later.
+ */
+ATF_TC_WITHOUT_HEAD(no_room);
+ATF_TC_BODY(no_room, tc)
+{
+	struct ctl_netpol policies = {0};
+	size_t len, before;
+	char *text;
+	FILE *out = open_memstream(&text, &len);
+
+	ATF_REQUIRE(out != NULL);
+	fputs("{\"type\":\"ADDED\",\"object\":{" META(
+		  "x", "large") ",\"spec\":{\"ingress\":[{}",
+	    out);
+	for (unsigned i = 0; i < 17000; i++)
+		fprintf(out,
+		    ",{\"from\":[{\"ipBlock\":{\"cidr\":\"9.%u.%u.1/32\"}}]}",
+		    i / 256, i % 256);
+	fputs("]}}}\n", out);
+	ATF_REQUIRE_EQ(0, fclose(out));
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	rig_event(ENFORCER_POLICIES, text);
+	free(text);
+	rig_pass(100);
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_NO_ROOM, rig_state());
+	enforcer_describe(rig.enforcer, &rig.netcfg, &policies);
+	ATF_CHECK_STREQ("x", policies.refused);
+	before = rig.messages;
+	rig_pass(ENFORCE_AGAIN_MS - 200);
+	ATF_CHECK_EQ(before, rig.messages);
+	rig_pass(200);
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_NO_ROOM, rig_state());
+	/* The other policy of the namespace admits nobody either. */
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("large")));
+	rig_pass(100);
+	ATF_CHECK_EQ(0, rig.serial);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+/* Policies are in force only while the kernel has confirmed the last change. */
+ATF_TC_WITHOUT_HEAD(unconfirmed);
+ATF_TC_BODY(unconfirmed, tc)
+{
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	rig_pass(100);
+	rig_pass(ENFORCE_CONFIRM_MS);
+	rig_pass(0);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, rig_state());
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	enforcer_disconnected(rig.enforcer);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, rig_state());
+	enforcer_connected(rig.enforcer, rig.now);
+	rig_pass(100);
+	ATF_CHECK_EQ(CTL_NETPOL_UNCONFIRMED, rig_state());
+	rig_result(0);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+static const char *
+unknown_pod(void)
+{
+	static struct reason stuck, ignored, unknown;
+
+	reason_set(&unknown, CAUSE_NONE);
+	enforcer_warn(rig.enforcer, &stuck, &ignored, &unknown);
+	return unknown.detail;
+}
+
+/*
+ * A pod that the API server does not list is named, until it goes or is listed.
+ */
+ATF_TC_WITHOUT_HEAD(unlisted);
+ATF_TC_BODY(unlisted, tc)
+{
+	struct ctl_pod pod = {0x0a200009, 0, "x", "static"};
+
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	for (pod.gone = 0; pod.gone < 2; pod.gone++) {
+		enforcer_place(rig.enforcer, 1, &pod, rig.now);
+		ATF_CHECK_STREQ("", unknown_pod());
+		rig_pass(ENFORCE_PLACE_MS);
+		ATF_CHECK_STREQ(pod.gone ? "" : "x/static", unknown_pod());
+	}
+	pod.gone = 0;
+	enforcer_place(rig.enforcer, 1, &pod, rig.now);
+	rig_pass(ENFORCE_PLACE_MS);
+	rig_event(ENFORCER_PODS, EVENT("ADDED", POD("static", "")));
+	rig_event(ENFORCER_PODS, EVENT("DELETED", POD("static", "")));
+	ATF_CHECK_STREQ("", unknown_pod());
+	rig_end();
+}
+
+/*
+ * A policy that is too large to read isolates its namespace, and is named. When
+ * it has been deleted, the policies are read again.
+ */
+ATF_TC_WITHOUT_HEAD(huge_policy);
+ATF_TC_BODY(huge_policy, tc)
+{
+	static char filler[JSON_FILTER_KEPT_MAX];
+	struct reason stuck = {0}, ignored = {0}, unknown = {0};
+
+	memset(filler, '1', sizeof(filler) - 1);
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	rig_event(ENFORCER_POLICIES,
+	    "{\"type\":\"MODIFIED\",\"object\":{" META(
+		"x", "p") ",\"spec\":{\"ingress\":[");
+	rig_event(ENFORCER_POLICIES, filler);
+	rig_event(ENFORCER_POLICIES, "]}}}\n");
+	rig_pass(100);
+	ATF_CHECK_EQ(2, told_pods(rig.told));
+	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, rig_state());
+	enforcer_warn(rig.enforcer, &stuck, &ignored, &unknown);
+	ATF_CHECK(strstr(ignored.detail, "\tx/p\t") != NULL);
+	if (rig.serial != 0)
+		rig_result(0);
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	rig_pass(100);
+	rig_answer(ENFORCER_POLICIES, 200, LIST(""));
+	rig_pass(100);
+	ATF_CHECK_EQ(0, told_pods(rig.told));
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+/* A pod cannot leave its isolation by becoming too large to read. */
+ATF_TC_WITHOUT_HEAD(huge_pod);
+ATF_TC_BODY(huge_pod, tc)
+{
+	static char filler[JSON_FILTER_KEPT_MAX];
+
+	memset(filler, 'x', sizeof(filler) - 1);
+	rig_begin();
+	rig_read_lists();
+	rig_result(0);
+	for (size_t less = 0; less < 300; less += 20) {
+		rig_event(ENFORCER_PODS,
+		    "{\"type\":\"MODIFIED\",\"object\":{" META(
+			"x", "a") ",\"spec\":{\"containers\":[{\"ports\":\"");
+		rig_event(ENFORCER_PODS, filler + less);
+		rig_event(ENFORCER_PODS,
+		    "\"}],\"nodeName\":\"here\"},\"status\":{\"podIP\":\"10.32.0.1\"}}}\n");
+		rig_pass(100);
+		ATF_CHECK_EQ(2, told_pods(rig.told));
+		if (rig.serial != 0)
+			rig_result(0);
+		ATF_CHECK(less > 0 || rig_state() == CTL_NETPOL_INCOMPLETE);
+	}
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, huge_pod);
+	ATF_TP_ADD_TC(tp, unconfirmed);
+	ATF_TP_ADD_TC(tp, unlisted);
+	ATF_TP_ADD_TC(tp, huge_policy);
+	ATF_TP_ADD_TC(tp, no_room);
+	ATF_TP_ADD_TC(tp, silent);
+	ATF_TP_ADD_TC(tp, changes);
+	ATF_TP_ADD_TC(tp, incomplete);
+	ATF_TP_ADD_TC(tp, refused);
+	ATF_TP_ADD_TC(tp, netcfg_restarts);
+	ATF_TP_ADD_TC(tp, forbidden);
+	ATF_TP_ADD_TC(tp, pod_is_awaited);
+	return atf_no_error();
+}

@@ -1,0 +1,300 @@
+/*
+ * Which lists the enforcer reads before it sends rules: the pods of our node or
+ * all pods, the cluster policies, and the nodes.
+ */
+#include <atf-c.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "regress/lib/kube/enforcer_rig.h"
+#include "weaved/kube/policy/scope.h"
+
+/* Returns true if the present request is for the pods of our node only. */
+static bool
+asks_for_ours(void)
+{
+	ATF_REQUIRE(rig.path[ENFORCER_PODS][0] != '\0');
+	return strstr(rig.path[ENFORCER_PODS], "spec.nodeName%3Dhere") != NULL;
+}
+
+/* All pods are read from the first policy until after the last. */
+ATF_TC_WITHOUT_HEAD(scope);
+ATF_TC_BODY(scope, tc)
+{
+	static const char ours[] = LIST(POD("a", "10.32.0.1"));
+
+	rig_begin();
+	rig_pass(1);
+	ATF_CHECK(asks_for_ours());
+	ATF_CHECK(strstr(rig.path[ENFORCER_PODS], "resourceVersion=0") != NULL);
+	rig_answer(ENFORCER_PODS, 200, ours);
+	rig_answer(ENFORCER_NAMESPACES, 200, LIST(""));
+	rig_answer(ENFORCER_POLICIES, 200, LIST(""));
+	rig_pass(100);
+	rig_result(0);
+	ATF_CHECK(asks_for_ours() && rig_state() == CTL_NETPOL_ENFORCED);
+
+	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("p")));
+	rig_pass(100);
+	ATF_CHECK_EQ(1, told_pods(rig.told));
+	rig_result(0);
+	ATF_CHECK(!asks_for_ours() && rig_state() == CTL_NETPOL_INCOMPLETE);
+	ATF_CHECK(strstr(rig.path[ENFORCER_PODS], "resourceVersion") == NULL);
+	/* A new pod's containers would not reach their peers yet. */
+	enforcer_place(rig.enforcer, 7,
+	    &(struct ctl_pod){
+		.namespace = "x", .name = "a", .addr = 0x0a200001},
+	    rig.now);
+	rig_pass(100);
+	if (rig.serial != 0)
+		rig_result(0);
+	ATF_CHECK_EQ(0, rig.placed);
+	rig_answer(ENFORCER_PODS, 200, ours);
+	rig_pass(100);
+	if (rig.serial != 0)
+		rig_result(0);
+	ATF_CHECK(rig.placed == 7 && rig_state() == CTL_NETPOL_ENFORCED);
+
+	rig_event(ENFORCER_POLICIES, EVENT("DELETED", POLICY("p")));
+	rig_pass(100);
+	rig_result(0);
+	rig_pass(SCOPE_LINGER_MS - 1000);
+	ATF_CHECK(!asks_for_ours());
+	rig_pass(1000);
+	ATF_CHECK(asks_for_ours());
+	ATF_CHECK(strstr(rig.path[ENFORCER_PODS], "resourceVersion") == NULL);
+	/* A policy comes while the shorter list is on its way. */
+	rig_event(ENFORCER_POLICIES, EVENT("ADDED", POLICY("q")));
+	rig_pass(100);
+	ATF_CHECK(!asks_for_ours() && told_pods(rig.told) == 1);
+	rig_end();
+}
+
+/* Rules made from our own pods would end the connections with other nodes. */
+ATF_TC_WITHOUT_HEAD(first_rules_wait);
+ATF_TC_BODY(first_rules_wait, tc)
+{
+	rig_begin();
+	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	rig_pass(100);
+	rig_read_lists();
+	rig_end();
+}
+
+/* Returns when one of 1,000 nodes asks for all pods after this policy, ms. */
+static uint64_t
+delay_after(const char *policy)
+{
+	struct scope scope = {0};
+	struct cluster *cluster = cluster_new("here");
+	struct watcher *pods;
+	json_t *objects[] = {json_loads(POD("a", "10.32.0.1"), 0, NULL),
+	    json_loads(policy, 0, NULL)};
+	uint64_t at;
+
+	memset(&rig, 0, sizeof(rig));
+	pods = rig_watch(NULL, &pods_watch, cluster, NULL, NULL);
+	pods_watch.put(cluster, objects[0]);
+	policies_watch.put(cluster, objects[1]);
+	at = scope_tick(&scope, cluster, pods, 1000, 1);
+	json_decref(objects[0]);
+	json_decref(objects[1]);
+	watcher_free(pods);
+	cluster_free(cluster);
+	return at == UINT64_MAX ? 0 : at - 1;
+}
+
+ATF_TC_WITHOUT_HEAD(not_all_at_once);
+ATF_TC_BODY(not_all_at_once, tc)
+{
+	size_t late = 0, late_concerned = 0;
+	uint64_t ms;
+
+	log_set_level(LOGLEVEL_ERROR);
+	for (int i = 0; i < 200; i++) {
+		ms = delay_after("{" META("y", "p") ",\"spec\":{}}") / 500;
+		ATF_REQUIRE(ms / 2 < SCOPE_SPREAD_MS);
+		late += ms >= SCOPE_SPREAD_MS;
+		ms = delay_after(POLICY("p")) / 500;
+		ATF_REQUIRE(ms / 2 < SCOPE_URGENT_MS);
+		late_concerned += ms >= SCOPE_URGENT_MS;
+	}
+	ATF_CHECK(late > 40 && late < 160);
+	ATF_CHECK(late_concerned > 40 && late_concerned < 160);
+}
+
+#define FENCE(peer)                                                        \
+	"{\"metadata\":{\"name\":\"fence\"},\"spec\":{\"tier\":\"Admin\"," \
+	"\"priority\":1,\"subject\":{\"namespaces\":{}},\"egress\":[{"     \
+	"\"action\":\"Deny\",\"to\":[{\"" peer "\":{}}]}]}}"
+
+/* Reads a pod that no NetworkPolicy isolates. The tiers are yet to come. */
+static void
+begin_tiers(bool expected)
+{
+	rig_begin();
+	rig.has_tiers = true;
+	if (expected)
+		enforcer_expect_tiers(rig.enforcer);
+	rig_answer(ENFORCER_POLICIES, 200, LIST(""));
+	rig_answer(ENFORCER_NAMESPACES, 200, LIST(""));
+	rig_pass(100);
+	ATF_CHECK_STREQ("", rig.path[TIERS]);
+	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	rig_pass(100);
+	ATF_CHECK_EQ(0, rig.messages);
+}
+
+/* Answers the next request. Returns how many pods are isolated then. */
+static size_t
+answer_tiers(unsigned status, const char *text)
+{
+	while (rig.path[TIERS][0] == '\0')
+		rig_pass(100);
+	rig_answer(TIERS, status, text);
+	rig_pass(100);
+	if (strstr(rig.path[ENFORCER_PODS], "pods?limit") != NULL) {
+		rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+		rig_pass(100);
+	}
+	if (rig.serial != 0)
+		rig_result(0);
+	rig_pass(100);
+	if (rig.serial != 0)
+		rig_result(0);
+	return told_pods(rig.told);
+}
+
+/* The kind comes later, a server denies it by mistake, and then it goes. */
+ATF_TC_WITHOUT_HEAD(tiers_come_and_go);
+ATF_TC_BODY(tiers_come_and_go, tc)
+{
+	uint64_t since;
+
+	begin_tiers(false);
+	ATF_CHECK_EQ(0, answer_tiers(404, ""));
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	ATF_CHECK_EQ(0, rig_outdated_since());
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(1, answer_tiers(404, ""));
+		ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+		rig_pass(WATCH_LACK_MS);
+	}
+	/* Losing the right does not remove them. */
+	for (int i = 0; i < 6; i++)
+		ATF_CHECK_EQ(1, answer_tiers(403, ""));
+	ATF_CHECK(rig_outdated_since() != 0);
+	ATF_CHECK_EQ(1, answer_tiers(404, ""));
+	for (since = rig.now; answer_tiers(404, "") == 1;)
+		ATF_REQUIRE(rig.now < since + WATCH_LACK_MS);
+	ATF_CHECK_EQ(0, rig_outdated_since());
+	rig_end();
+}
+
+/* If the kernel has such rules, a new process does not believe one answer. */
+ATF_TC_WITHOUT_HEAD(tiers_expected);
+ATF_TC_BODY(tiers_expected, tc)
+{
+	for (unsigned status = 403; status <= 404; status++) {
+		uint64_t since;
+
+		begin_tiers(true);
+		for (since = rig.now; rig.messages == 0;
+		     answer_tiers(status, ""))
+			ATF_REQUIRE(rig.now < since + 3 * WATCH_LACK_MS);
+		ATF_CHECK(rig.now >= since + WATCH_LACK_MS);
+		rig_end();
+	}
+}
+
+/* Another object in place of the list removes no policy that is in force. */
+ATF_TC_WITHOUT_HEAD(tiers_no_list);
+ATF_TC_BODY(tiers_no_list, tc)
+{
+	static const char other[] = "{\"kind\":\"ConfigMap\"}";
+
+	begin_tiers(false);
+	answer_tiers(200, "{\"kind\"]");
+	ATF_CHECK_EQ(0, rig.messages);
+	for (int i = 0; i < 2; i++) {
+		ATF_CHECK_EQ(0, answer_tiers(200, other));
+		ATF_CHECK(rig_state() == CTL_NETPOL_ENFORCED &&
+		    rig_outdated_since() == 0);
+	}
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("namespaces"))));
+	for (int i = 0; i < 8; i++)
+		ATF_CHECK_EQ(1, answer_tiers(200, other));
+	rig_end();
+	begin_tiers(true);
+	watcher_data(rig.watchers[TIERS], other, strlen(other), rig.now);
+	ATF_CHECK(watcher_stuck(rig.watchers[TIERS]));
+	for (int i = 0; i < 8; i++)
+		answer_tiers(200, other);
+	ATF_CHECK_EQ(0, rig.messages);
+	rig_end();
+}
+
+/* The first rules would lack the Deny for the pods of other nodes. */
+ATF_TC_WITHOUT_HEAD(tiers_await_pods);
+ATF_TC_BODY(tiers_await_pods, tc)
+{
+	begin_tiers(false);
+	rig_answer(TIERS, 200, LIST(FENCE("namespaces")));
+	rig_pass(100);
+	ATF_CHECK(!asks_for_ours() && rig.messages == 0);
+	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
+	rig_pass(100);
+	ATF_CHECK_EQ(1, told_pods(rig.told));
+	rig_end();
+}
+
+/* A Deny of nodes would miss those that have not been read yet. */
+ATF_TC_WITHOUT_HEAD(tiers_await_nodes);
+ATF_TC_BODY(tiers_await_nodes, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin_tiers(false);
+	enforcer_set_nodes(rig.enforcer, nodes, rig.now);
+	answer_tiers(200, LIST(FENCE("nodes")));
+	ATF_CHECK_EQ(0, rig.messages);
+	nodes_end(nodes);
+	enforcer_set_nodes(rig.enforcer, nodes, rig.now);
+	rig_pass(100);
+	ATF_CHECK_EQ(1, told_pods(rig.told));
+	rig_end();
+	nodes_free(nodes);
+}
+
+/* Once rules are in force, missing nodes must not hold up other changes. */
+ATF_TC_WITHOUT_HEAD(tiers_before_nodes);
+ATF_TC_BODY(tiers_before_nodes, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin_tiers(false);
+	enforcer_set_nodes(rig.enforcer, nodes, rig.now);
+	ATF_CHECK_EQ(0, answer_tiers(404, ""));
+	ATF_CHECK_EQ(1, answer_tiers(200, LIST(FENCE("nodes"))));
+	ATF_CHECK_EQ(CTL_NETPOL_INCOMPLETE, rig_state());
+	nodes_end(nodes);
+	enforcer_set_nodes(rig.enforcer, nodes, rig.now);
+	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
+	rig_end();
+	nodes_free(nodes);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, scope);
+	ATF_TP_ADD_TC(tp, first_rules_wait);
+	ATF_TP_ADD_TC(tp, not_all_at_once);
+	ATF_TP_ADD_TC(tp, tiers_come_and_go);
+	ATF_TP_ADD_TC(tp, tiers_expected);
+	ATF_TP_ADD_TC(tp, tiers_no_list);
+	ATF_TP_ADD_TC(tp, tiers_await_pods);
+	ATF_TP_ADD_TC(tp, tiers_await_nodes);
+	ATF_TP_ADD_TC(tp, tiers_before_nodes);
+	return atf_no_error();
+}

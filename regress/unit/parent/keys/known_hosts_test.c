@@ -1,0 +1,406 @@
+/*
+ * The parent of one host, whose peers the test plays: which keys it pins and
+ * admits, which EVICT it obeys, and whom it gives the new password.
+ */
+#include <atf-c.h>
+#include <fcntl.h>
+#include <sodium.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "regress/lib/leftovers.h"
+#include "weaved/parent/keys/eviction.h"
+#include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+
+#define NAME(n) (UINT64_C(0x0a0000000000) + (n))
+#define FIRST 1 /* serial of the first password in a new process */
+#define NO_KEY 0
+
+static char directory[] = "state", path[] = "password";
+static struct conf conf = {.set.mesh = "weave",
+    .set.protocol = CONF_PROTOCOL_HARDENED,
+    .set.mesh_rotation = true,
+    .state_directory = directory,
+    .password_file = path};
+
+static void
+write_file(const char *name, const char *text)
+{
+	int fd = open(name, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+
+	ATF_REQUIRE(fd != -1 && write(fd, text, strlen(text)) >= 0);
+	close(fd);
+}
+
+static void
+setup(void)
+{
+	char error[CONF_ERROR_MAX];
+	struct passwords_read read;
+
+	ATF_REQUIRE(sodium_init() != -1);
+	write_file(path, "the password that all have now\n");
+	TAILQ_INIT(&parent.targets);
+	parent.conf = &conf;
+	parent.name = NAME(1);
+	ATF_REQUIRE((parent.state = state_open(directory, error)) != NULL);
+	ATF_REQUIRE(parent_start_exchanges() && parent_start_esp());
+	ATF_REQUIRE_MSG(passwords_read(&conf, &read, error), "%s", error);
+	known_hosts_start();
+	passwords_start(&read);
+	ATF_REQUIRE((parent.base = event_base_new()) != NULL);
+	parent.procs[PROC_ENGINE] = leftovers_child();
+	parent.procs[PROC_CONTROL] = leftovers_child();
+	rotation_driver_start();
+}
+
+/* Keys have numbers. Returns the private part in a static buffer. */
+static const uint8_t *
+make_key(uint8_t number, uint8_t key[KX3_KEY_LEN])
+{
+	static uint8_t secret[crypto_sign_SECRETKEYBYTES];
+	const uint8_t seed[KX3_KEY_LEN] = {number};
+
+	crypto_sign_seed_keypair(key, secret, seed);
+	if (number == NO_KEY)
+		memset(key, 0, KX3_KEY_LEN);
+	return secret;
+}
+
+static bool
+admits(uint64_t name, uint8_t key)
+{
+	struct session session = {.peer = NAME(name), .keys.serial = FIRST};
+
+	make_key(key, session.key);
+	return known_hosts_admit(&session, "nick\nname");
+}
+
+static bool
+pinned(uint8_t number)
+{
+	uint8_t key[KX3_KEY_LEN];
+
+	make_key(number, key);
+	return known_hosts_pinned(key);
+}
+
+/* Brings a session up. Its id is 0 if it was refused. */
+static struct session *
+join(uint64_t name, uint8_t key)
+{
+	struct session *session = sessions_add(parent.sessions);
+	struct imsg_session message = {session->id};
+
+	session->peer = NAME(name);
+	session->keys.serial =
+	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
+	make_key(key, session->key);
+	parent_handle_session_up(NULL, &(struct imsg){.data = &message});
+	return session;
+}
+
+static void
+sign(struct session_body *body, uint8_t signer)
+{
+	uint8_t hash[KX3_KEY_LEN];
+
+	eviction_hash(body, hash);
+	crypto_sign_detached(body->password + EVICT_SIGNATURE, NULL, hash,
+	    sizeof(hash), make_key(signer, body->password));
+}
+
+static struct session_body
+evict(uint8_t signer, uint64_t name)
+{
+	struct session_body body = {
+	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES + PEERNAME_LEN};
+
+	ATF_REQUIRE(kx3_mark(parent.kx3, 0, body.password + EVICT_MARKS));
+	peername_put(NAME(name), body.password + EVICT_NAMES);
+	sign(&body, signer);
+	return body;
+}
+
+static void
+say(struct session *from, struct session_body body)
+{
+	rotation_driver_receive(from, &body);
+}
+
+static void
+take(enum ctl_rotate_action action)
+{
+	struct password *password = password_generate();
+	struct reason why;
+
+	ATF_REQUIRE(passwords_change(0, action, password, true, &why));
+	password_free(password);
+	while (passwords_changing())
+		event_base_loop(parent.base, EVLOOP_ONCE);
+}
+
+ATF_TC_WITHOUT_HEAD(pins);
+ATF_TC_BODY(pins, tc)
+{
+	const struct session_body leave = {.kind = ROTATE_MESH_LEAVE};
+	struct session *other;
+
+	setup();
+	ATF_CHECK(admits(2, 2) && admits(3, NO_KEY));
+	ATF_CHECK(admits(2, 9) && admits(2, NO_KEY));
+	ATF_CHECK(pinned(2) && !pinned(9));
+	other = join(2, 9);
+	say(other, leave);
+	ATF_CHECK(pinned(2));
+	conf.set.strict_keys = true;
+	known_hosts_sweep();
+	ATF_CHECK_EQ(0, other->id);
+	ATF_CHECK(!admits(2, 9) && !admits(2, NO_KEY) && admits(2, 2));
+	ATF_CHECK(admits(3, 3) && admits(4, NO_KEY) && !admits(3, NO_KEY));
+	ATF_REQUIRE(known_hosts_save());
+	known_hosts_start();
+	ATF_CHECK(!admits(2, 9) && admits(2, 2));
+	ATF_CHECK_STREQ("nick?name", known_hosts_at(0)->nickname);
+	say(join(2, 2), leave);
+	ATF_CHECK(admits(2, 9));
+}
+
+/* The key lasts, but a copy of the machine, with its new name, has another. */
+ATF_TC_WITHOUT_HEAD(own_key);
+ATF_TC_BODY(own_key, tc)
+{
+	uint8_t key[KX3_KEY_LEN];
+
+	setup();
+	memcpy(key, kx3_host_key(parent.kx3), sizeof(key));
+	known_hosts_start();
+	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) == 0);
+	parent.name++;
+	known_hosts_start();
+	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
+}
+
+ATF_TC_WITHOUT_HEAD(damaged);
+ATF_TC_BODY(damaged, tc)
+{
+	char text[1024], hex[2 * KX3_KEY_LEN + 1];
+	uint8_t key[KX3_KEY_LEN];
+
+	setup();
+	make_key(2, key);
+	sodium_bin2hex(hex, sizeof(hex), key, sizeof(key));
+	snprintf(text, sizeof(text),
+	    "\nstolen 12\n0a:00:00:00:00:03 %.62s 1 cut\nnobody %s 1 x\n"
+	    "0a:00:00:00:00:02 %s 5 good\n0a:00:00:00:00:02 none 6 twice\n0a:00",
+	    hex, hex, hex);
+	write_file("state/hosts", text);
+	known_hosts_start();
+	ATF_CHECK(pinned(2) && !known_hosts_closed());
+	ATF_CHECK_STREQ("good", known_hosts_at(0)->nickname);
+	ATF_CHECK_EQ(0, known_hosts_at(1)->name);
+}
+
+/* Many new names push out no member, and with strict-keys no pin at all. */
+ATF_TC_WITHOUT_HEAD(full);
+ATF_TC_BODY(full, tc)
+{
+	setup();
+	join(2, 2);
+	ATF_REQUIRE(admits(3, 3));
+	for (uint64_t i = 2; i < CTL_HOSTS_MAX; i++)
+		ATF_REQUIRE(admits(100 + i, 9));
+	conf.set.strict_keys = true;
+	ATF_CHECK(!admits(4, 4) && pinned(3));
+	conf.set.strict_keys = false;
+	ATF_CHECK(admits(4, 4) && pinned(4) && pinned(2) && !pinned(3));
+}
+
+ATF_TC_WITHOUT_HEAD(forged);
+ATF_TC_BODY(forged, tc)
+{
+	struct session *leader, *thief;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	thief = join(3, 3);
+	body = evict(2, 3);
+	body.password[EVICT_NAMES + PEERNAME_LEN - 1] = 2; /* another victim */
+	say(thief, body);
+	say(thief, evict(9, 2)); /* nobody has this key */
+	body = evict(3, 2);
+	body.password[EVICT_MARKS] ^= 1; /* for another password */
+	sign(&body, 3);
+	say(thief, body);
+	body = evict(3, 2);
+	body.len--;
+	sign(&body, 3);
+	say(thief, body);
+	body.len = 2;
+	say(thief, body);
+	ATF_REQUIRE(admits(4, 4));
+	say(join(4, 9), evict(2, 3)); /* from an impostor */
+	thief->keys.serial = 99;
+	say(thief, evict(3, 2)); /* with a revoked password */
+	thief->keys.serial = FIRST;
+	conf.set.kubernetes = true;
+	say(leader, evict(2, 3));
+	conf.set.kubernetes = conf.set.mesh_rotation = false;
+	say(leader, evict(2, 3));
+	conf.set.mesh_rotation = true;
+	make_key(2, conf.set.leaders[conf.set.nleaders++]);
+	say(leader, evict(3, 2));
+	ATF_CHECK(!known_hosts_closed() && pinned(2) && pinned(3));
+	ATF_CHECK_EQ_MSG(0, leader->sent, "nothing was passed on");
+	say(leader, evict(2, 3));
+	ATF_CHECK(known_hosts_closed() && pinned(2) && !pinned(3));
+}
+
+ATF_TC_WITHOUT_HEAD(obeys);
+ATF_TC_BODY(obeys, tc)
+{
+	struct session *leader, *thief, *old, *late;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	thief = join(3, 3);
+	old = join(4, NO_KEY);
+	ATF_REQUIRE(admits(5, 5));
+	say(leader, body = evict(2, 3));
+	ATF_CHECK(thief->id == 0 && old->id == 0 && leader->id != 0);
+	/* It passes the message on once, and tells hosts that come later. */
+	say(leader, body);
+	ATF_CHECK_EQ(1, leader->sent);
+	ATF_CHECK_EQ(0, join(6, 6)->id);
+	late = join(5, 5);
+	ATF_CHECK_EQ(1, late->sent);
+	say(late, evict(3, 2));
+	ATF_CHECK(pinned(2));
+	say(late, (struct session_body){.kind = ROTATE_MESH_LEAVE});
+	ATF_CHECK(pinned(5));
+	known_hosts_start();
+	ATF_CHECK(
+	    !admits(3, 3) && !admits(6, 6) && !admits(2, 3) && admits(2, 2));
+
+	take(CTL_ROTATE_STAGE);
+	say(leader, body); /* must not mark the new password */
+	take(CTL_ROTATE_COMMIT);
+	ATF_CHECK(known_hosts_closed());
+	take(CTL_ROTATE_FINISH);
+	ATF_CHECK(!known_hosts_closed());
+	/* This handshake began while the stolen password was accepted. */
+	ATF_CHECK(!admits(6, 6));
+	thief = join(3, 3); /* recovered, and given the new password */
+	say(thief, body);
+	ATF_CHECK(thief->id != 0 && !known_hosts_closed());
+	ATF_CHECK_EQ_MSG(0, thief->sent, "the replay was obeyed and passed on");
+	/* The sessions of the stolen password end long before ten minutes. */
+	while (late->id != 0)
+		event_base_loop(parent.base, EVLOOP_ONCE);
+	ATF_CHECK(thief->id != 0);
+}
+
+/* The thief's lease, or his rotation, must not hold the eviction up. */
+ATF_TC_WITHOUT_HEAD(lease);
+ATF_TC_BODY(lease, tc)
+{
+	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
+	const struct session_body stage = {
+	    ROTATE_MESH_STAGE, {1}, 1, .len = 12, .password = "a new secret"};
+	struct session *leader;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	say(join(3, 3), ask);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(leader, body);
+	ATF_CHECK_EQ(2, leader->sent);
+	say(leader, ask);
+	say(leader, stage);
+	ATF_CHECK(access("password.next", F_OK) == 0);
+}
+
+/*
+ * The thief could return by version 2 with the other password. So this host
+ * shuts him out, but does not let the eviction succeed.
+ */
+ATF_TC_WITHOUT_HEAD(two_passwords);
+ATF_TC_BODY(two_passwords, tc)
+{
+	static char hardened[] = "hardened";
+	struct session *leader;
+	struct session_body body;
+
+	write_file(hardened, "the password of version 3\n");
+	conf.password_hardened = hardened;
+	conf.set.protocol = CONF_PROTOCOL_MIXED;
+	setup();
+	leader = join(2, 2);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(leader, body);
+	ATF_CHECK(known_hosts_closed());
+	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
+}
+
+ATF_TC_WITHOUT_HEAD(only_chosen);
+ATF_TC_BODY(only_chosen, tc)
+{
+	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+	const struct session_body stage = {.kind = ROTATE_MESH_STAGE};
+	const struct session_body state = {.kind = ROTATE_MESH_STATE};
+	struct rotation_peer peers[ROTATION_PEERS_MAX];
+	struct session *good, *spared, *late, impostor;
+	struct imsg imsg = {.data = &request};
+
+	setup();
+	good = join(2, 2);
+	join(3, 3);
+	spared = join(4, 4);
+	request.serial = known_hosts_at(2)->serial;
+	late = join(5, 5);
+	request.chosen[0] = 0x0b; /* the slots of 2, 3 and 5 */
+	conf.set.kubernetes = true;
+	eviction_handle(NULL, &imsg);
+	conf.set.kubernetes = false;
+	request.serial ^= UINT64_C(1) << 63;
+	eviction_handle(NULL, &imsg);
+	ATF_CHECK(!eviction_leading() && !known_hosts_closed());
+	request.serial ^= UINT64_C(1) << 63;
+	eviction_handle(NULL, &imsg);
+	ATF_REQUIRE(eviction_leading() && known_hosts_closed());
+	ATF_CHECK(eviction_view(peers) == 1 && peers[0].name == NAME(2));
+	good->sent = 0;
+	rotation_driver_handle_peers_end(NULL, NULL);
+	ATF_CHECK_EQ_MSG(2, good->sent, "EVICT and ASK");
+	impostor = *good;
+	impostor.key[0] ^= 1;
+	ATF_CHECK(eviction_may_send(good, &stage));
+	ATF_CHECK(!eviction_may_send(&impostor, &stage));
+	ATF_CHECK(!eviction_may_send(spared, &stage));
+	ATF_CHECK(!eviction_may_send(late, &stage));
+	/* A host's answers count only after it has obeyed. */
+	ATF_CHECK(!eviction_may_take(good, &state));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, pins);
+	ATF_TP_ADD_TC(tp, own_key);
+	ATF_TP_ADD_TC(tp, damaged);
+	ATF_TP_ADD_TC(tp, full);
+	ATF_TP_ADD_TC(tp, forged);
+	ATF_TP_ADD_TC(tp, obeys);
+	ATF_TP_ADD_TC(tp, lease);
+	ATF_TP_ADD_TC(tp, two_passwords);
+	ATF_TP_ADD_TC(tp, only_chosen);
+	return atf_no_error();
+}

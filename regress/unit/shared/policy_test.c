@@ -1,0 +1,135 @@
+/*
+ * The messages by which the kube process tells the netcfg process what network
+ * policies allow: every wrong length and every number out of range is refused.
+ */
+#include <atf-c.h>
+#include <netinet/in.h>
+#include <string.h>
+
+#include "common/imsg.h"
+#include "weaved/shared/policy.h"
+
+static bool
+valid_only_with(uint32_t type, const void *data, size_t len)
+{
+	static uint8_t copy[IMSG_DATA_MAX];
+
+	memcpy(copy, data, len);
+	return policy_valid(type, copy, len) &&
+	    !policy_valid(type, copy, len - 1) &&
+	    !policy_valid(type, copy, len + 1);
+}
+
+ATF_TC_WITHOUT_HEAD(lengths);
+ATF_TC_BODY(lengths, tc)
+{
+	const struct policy_begin begin = {.serial = 7, .whole = 1};
+	const struct policy_set set = {1, POLICY_ADDRESS_PORTS};
+	const struct policy_number number = {1};
+	const struct policy_pod pod = {.addr = 0x0a200001};
+	const struct policy_denied denied = {0};
+	const struct policy_result result = {0};
+	const struct policy_state state = {0};
+	static const uint8_t zeros[IMSG_DATA_MAX];
+
+	ATF_CHECK(valid_only_with(POLICY_BEGIN, &begin, sizeof(begin)));
+	ATF_CHECK(valid_only_with(POLICY_SET, &set, sizeof(set)));
+	ATF_CHECK(valid_only_with(POLICY_SET_GONE, &number, sizeof(number)));
+	ATF_CHECK(valid_only_with(POLICY_CHAIN_GONE, &number, sizeof(number)));
+	ATF_CHECK(valid_only_with(POLICY_KNOWN, &number, sizeof(number)));
+	ATF_CHECK(valid_only_with(POLICY_POD, &pod, sizeof(pod)));
+	ATF_CHECK(valid_only_with(
+	    POLICY_COMMIT, &begin.serial, sizeof(struct policy_serial)));
+	ATF_CHECK(valid_only_with(POLICY_RESULT, &result, sizeof(result)));
+	ATF_CHECK(valid_only_with(POLICY_STATE, &state, sizeof(state)));
+	ATF_CHECK(valid_only_with(POLICY_DENIED, &denied, sizeof(denied)));
+	for (uint32_t type = 0; type <= POLICY_TYPE_MAX; type++) {
+		bool empty = type == POLICY_FORBIDDEN ||
+		    type == POLICY_SEEN_ASK || type == POLICY_SEEN_STOP ||
+		    type == POLICY_DENIED_ASK || type == POLICY_DENIED_END;
+
+		ATF_CHECK_EQ_MSG(
+		    empty, policy_valid(type, zeros, 0), "type %u", type);
+		ATF_CHECK_MSG(
+		    !policy_valid(type, zeros, sizeof(zeros)), "type %u", type);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(members);
+ATF_TC_BODY(members, tc)
+{
+	static struct policy_members all = {.set = 1, .n = POLICY_MEMBERS_MAX};
+	struct policy_members message = {.set = 1, .n = 2};
+	size_t len = policy_members_len(2);
+
+	ATF_CHECK(sizeof(all) <= IMSG_DATA_MAX);
+	ATF_CHECK(policy_valid(POLICY_MEMBERS, &all, sizeof(all)));
+	ATF_CHECK(valid_only_with(POLICY_MEMBERS, &message, len));
+	message.gone = 2;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, len));
+	message.gone = 1;
+	message.members[1].first = 1;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, len));
+	message.members[1].last = 1;
+	ATF_CHECK(policy_valid(POLICY_MEMBERS, &message, len));
+	message.members[1].pad = 1;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, len));
+	message.members[1].pad = 0;
+	message.set = 0;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, len));
+	message.set = 1;
+	message.n = 0;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, 8));
+	message.n = UINT16_MAX;
+	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, sizeof(message)));
+}
+
+ATF_TC_WITHOUT_HEAD(rules);
+ATF_TC_BODY(rules, tc)
+{
+	static struct policy_rules all = {.chain = 1, .n = POLICY_RULES_MAX};
+	struct policy_rules message = {.chain = 1, .n = 1};
+	struct policy_rule *rule = &message.rules[0];
+	const struct policy_rule tcp = {.protocol = IPPROTO_TCP,
+	    .nports = 2,
+	    .ports = {{0, 80}, {90, UINT16_MAX}}};
+	size_t len = policy_rules_len(1);
+
+	ATF_CHECK(sizeof(all) <= IMSG_DATA_MAX);
+	ATF_CHECK(policy_valid(POLICY_RULES, &all, sizeof(all)));
+	ATF_CHECK(valid_only_with(POLICY_RULES, &message, len));
+	*rule = tcp;
+	ATF_CHECK(policy_valid(POLICY_RULES, &message, len));
+	rule->protocol = IPPROTO_ICMP;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	/* A rule with ports is valid only for protocols that have ports. */
+	rule->protocol = 0;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	*rule = (struct policy_rule){.servers = 1};
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	*rule = tcp;
+	rule->ports[1].first = 80;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	*rule = tcp;
+	rule->ports[0].first = 81;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	*rule = tcp;
+	rule->nports = POLICY_PORTS_MAX + 1;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	*rule = tcp;
+	message.egress = 2;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, len));
+	message.egress = 0;
+	message.n = 0;
+	ATF_CHECK(policy_valid(POLICY_RULES, &message, policy_rules_len(0)));
+	message.chain = 0;
+	ATF_CHECK(!policy_valid(POLICY_RULES, &message, policy_rules_len(0)));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, lengths);
+	ATF_TP_ADD_TC(tp, members);
+	ATF_TP_ADD_TC(tp, rules);
+	return atf_no_error();
+}

@@ -1,0 +1,125 @@
+/* "--watch": prints the output of a command again whenever it changes. */
+#include <sys/ioctl.h>
+
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/output/text.h"
+#include "version.h"
+#include "weavectl/command.h"
+
+#define WATCH_MS 2000 /* pause between two requests to weaved, ms */
+
+static char *look(struct call *, char[CTLCLIENT_ERROR_MAX]);
+static void redraw(const char *, const char *);
+static bool show(const struct call *, const char *);
+
+/*
+ * Asks weaved for new data and returns what the command prints. The caller must
+ * free it. On failure, returns NULL with the reason in error, and the next call
+ * connects again.
+ */
+static char *
+look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
+{
+	const struct ctl_show request = {call->command->parts};
+	struct report report = {.now = time(NULL)};
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out;
+
+	/* Otherwise each packet would add the whole output to a log. */
+	report.steady = !isatty(STDOUT_FILENO);
+	if (call->link == NULL)
+		call->link = ctlclient_open(call->path, "weavectl " VERSION,
+		    CTLCLIENT_TIMEOUT_MS, error);
+	if (call->link != NULL &&
+	    ctlclient_ask(call->link, CTL_SHOW, &request, sizeof(request),
+		report_add, &report, error) == 0) {
+		if ((out = open_memstream(&text, &len)) != NULL) {
+			call_print(call, &report, out);
+			fclose(out);
+		} else
+			strlcpy(error, "no memory", CTLCLIENT_ERROR_MAX);
+	}
+	if (text == NULL) {
+		ctlclient_close(call->link);
+		call->link = NULL;
+	}
+	report_free(&report);
+	return text;
+}
+
+/*
+ * Writes over what the terminal shows. Leaves out lines that do not fit, and
+ * the end of lines that are too long.
+ */
+static void
+redraw(const char *head, const char *text)
+{
+	struct winsize size = {0};
+	unsigned rows = 24;
+
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_row > 0)
+		rows = size.ws_row;
+	printf("\033[?7l\033[H%s\033[K\n", head);
+	for (unsigned row = 2; *text != '\0' && row < rows; row++) {
+		int len = (int)strcspn(text, "\n");
+
+		printf("%.*s\033[K\n", len, text);
+		text += len + (text[len] == '\n');
+	}
+	printf("\033[J\033[?7h");
+}
+
+/* Returns false if the output could not be written. */
+static bool
+show(const struct call *call, const char *text)
+{
+	char when[TEXT_TIME_MAX];
+
+	text_time(time(NULL), when);
+	if (call->json)
+		fputs(text, stdout);
+	else if (isatty(STDOUT_FILENO))
+		redraw(when, text);
+	else
+		printf("%s\n%s\n", when, text);
+	return fflush(stdout) == 0;
+}
+
+/*
+ * Prints the command's output again whenever it has changed. If weaved stops,
+ * says so, and continues when weaved is back.
+ */
+int
+refresh_run(struct call *call)
+{
+	char error[CTLCLIENT_ERROR_MAX], *last = NULL, *text;
+	bool failed = false;
+
+	for (;; poll(NULL, 0, WATCH_MS)) {
+		if ((text = look(call, error)) == NULL) {
+			if (!failed)
+				complain("%s", error);
+			if (last == NULL)
+				return EXIT_FAILED;
+			failed = true;
+			continue;
+		}
+		if (!failed && last != NULL && strcmp(text, last) == 0) {
+			free(text);
+			continue;
+		}
+		free(last);
+		last = text;
+		failed = false;
+		if (!show(call, text))
+			break;
+	}
+	free(last);
+	return EXIT_FAILED;
+}

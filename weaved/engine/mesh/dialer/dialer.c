@@ -1,0 +1,743 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "weaved/engine/mesh/dialer/dialer_internal.h"
+
+/* least time between two dials of one address by dialer_redial(), ms */
+#define REDIAL_PAUSE 10000
+
+static struct attempt *attempt_by_dial(
+    const struct dialer *dialer, uint32_t dial);
+static struct attempt *attempt_want(
+    struct dialer *dialer, struct endpoint at, uint64_t now);
+static void attempt_drop(struct dialer *dialer, struct attempt *attempt);
+static void attempt_restart(struct attempt *attempt, uint64_t now);
+static void attempt_resume(struct attempt *attempt, uint64_t now);
+static void attempt_answered(struct dialer *dialer, struct attempt *attempt);
+static bool attempt_yields(
+    struct attempt *attempt, const struct dialer_view *view, uint64_t now);
+static bool attempt_ready(
+    struct dialer *dialer, struct attempt *attempt, uint64_t now);
+static void attempt_dial(
+    struct dialer *dialer, struct attempt *attempt, uint64_t now);
+static void attempt_look(
+    struct attempt *attempt, const struct dialer_held *held, uint64_t now);
+static uint64_t attempt_time(const struct attempt *attempt);
+static bool nobody_answered(const struct reason *reason);
+static void attempt_fail(
+    struct attempt *attempt, const struct reason *reason, uint64_t now);
+static void attempt_await_name(
+    struct dialer *dialer, struct attempt *attempt, uint64_t now);
+static bool attempt_due(struct dialer *dialer, struct attempt *attempt,
+    const struct dialer_view *view, uint64_t now);
+static bool make_found_room(struct dialer *dialer, struct attempt **next);
+static void want_found(struct dialer *dialer, const struct dialer_found *found,
+    struct attempt **next, uint64_t now);
+static void find_wanted(
+    struct dialer *dialer, const struct dialer_view *view, uint64_t now);
+static bool inbound_from(const struct dialer_view *view, struct ipaddr addr);
+static const struct dialer_held *peer_held(
+    const struct dialer_view *view, uint64_t peer);
+static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
+    bool targeted, uint64_t now);
+static void settle_unwanted(struct dialer *dialer);
+static bool held_by_ipv4(
+    const struct dialer_target *target, const struct dialer_view *view);
+static void want_target(struct dialer *dialer, struct dialer_target *target,
+    const struct dialer_view *view, uint64_t now);
+
+RB_GENERATE(attempt_tree, attempt, entry, attempt_compare)
+
+int
+attempt_compare(const struct attempt *a, const struct attempt *b)
+{
+	if (!ipaddr_equal(a->at.addr, b->at.addr))
+		return ipaddr_compare(a->at.addr, b->at.addr);
+	return (a->at.port > b->at.port) - (a->at.port < b->at.port);
+}
+
+struct dialer *
+dialer_new(uint16_t port, const struct dialer_ops *ops, void *arg)
+{
+	struct dialer *dialer = calloc(1, sizeof(*dialer));
+
+	if (dialer == NULL)
+		return NULL;
+	dialer->port = port;
+	dialer->ops = ops;
+	dialer->arg = arg;
+	TAILQ_INIT(&dialer->targets);
+	RB_INIT(&dialer->attempts);
+	return dialer;
+}
+
+void
+dialer_free(struct dialer *dialer)
+{
+	struct attempt *attempt;
+
+	if (dialer == NULL)
+		return;
+	dialer_targets_free(dialer);
+	while ((attempt = RB_ROOT(&dialer->attempts)) != NULL)
+		attempt_drop(dialer, attempt);
+	free(dialer);
+}
+
+struct attempt *
+dialer_attempt_at(const struct dialer *dialer, struct endpoint at)
+{
+	struct attempt key;
+	struct attempt_tree tree = dialer->attempts;
+
+	key.at = at;
+	return RB_FIND(attempt_tree, &tree, &key);
+}
+
+static struct attempt *
+attempt_by_dial(const struct dialer *dialer, uint32_t dial)
+{
+	struct attempt_tree tree = dialer->attempts;
+	struct attempt *attempt;
+
+	RB_FOREACH(attempt, attempt_tree, &tree) {
+		if (attempt->dial == dial &&
+		    (attempt->state == ATTEMPT_DIALLING ||
+			attempt->state == ATTEMPT_CONNECTED))
+			return attempt;
+	}
+	return NULL;
+}
+
+static void
+attempt_drop(struct dialer *dialer, struct attempt *attempt)
+{
+	RB_REMOVE(attempt_tree, &dialer->attempts, attempt);
+	dialer->nattempts--;
+	free(attempt);
+}
+
+static void
+attempt_restart(struct attempt *attempt, uint64_t now)
+{
+	attempt->try_at = now;
+	attempt->interval = DIALER_FIRST;
+}
+
+/*
+ * Called when the peer at this address, which was connected in another way, no
+ * longer is. The time and the cause of an earlier failure are out of date then.
+ */
+static void
+attempt_resume(struct attempt *attempt, uint64_t now)
+{
+	attempt->since = now;
+	reason_set(&attempt->reason, CAUSE_NONE);
+}
+
+static struct attempt *
+attempt_want(struct dialer *dialer, struct endpoint at, uint64_t now)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	if (attempt != NULL)
+		return attempt;
+	if (dialer->nattempts == DIALER_ADDRS_MAX)
+		return NULL;
+	attempt = calloc(1, sizeof(*attempt));
+	if (attempt == NULL)
+		return NULL;
+	attempt->at = at;
+	attempt->since = now;
+	attempt_restart(attempt, now);
+	RB_INSERT(attempt_tree, &dialer->attempts, attempt);
+	dialer->nattempts++;
+	return attempt;
+}
+
+uint64_t
+dialer_back_off(uint64_t *interval, uint64_t now)
+{
+	uint64_t at;
+
+	at = now + *interval / 2 + randombytes_uniform((uint32_t)*interval);
+	*interval = *interval * 3 / 2;
+	if (*interval > DIALER_LARGEST)
+		*interval = DIALER_LARGEST;
+	return at;
+}
+
+void
+dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
+    uint32_t wait, uint64_t now)
+{
+	struct attempt *attempt = attempt_want(dialer, at, now);
+
+	if (attempt == NULL || attempt->try_at == DIALER_NEVER ||
+	    (attempt->state != ATTEMPT_WAITING &&
+		attempt->state != ATTEMPT_SUSPENDED) ||
+	    now < attempt->once_next)
+		return;
+	if (attempt->state == ATTEMPT_SUSPENDED)
+		attempt_resume(attempt, now);
+	attempt->state = ATTEMPT_WAITING;
+	attempt->once = true;
+	attempt->once_peer = peer;
+	attempt->once_next = now + REDIAL_PAUSE;
+	attempt->try_at = now + wait;
+	attempt->interval = DIALER_RETURN;
+}
+
+void
+dialer_hurry(struct dialer *dialer, uint64_t now)
+{
+	struct attempt *attempt;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		if (attempt->targeted && attempt->state == ATTEMPT_WAITING &&
+		    nobody_answered(&attempt->reason))
+			attempt->try_at = now;
+}
+
+bool
+dialer_address(const struct dialer *dialer, uint32_t dial, struct endpoint *at)
+{
+	const struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	if (attempt == NULL)
+		return false;
+	*at = attempt->at;
+	return true;
+}
+
+bool
+dialer_may_introduce(const struct dialer *dialer, uint32_t dial)
+{
+	const struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	return attempt != NULL && attempt->may_introduce;
+}
+
+void
+dialer_met(struct dialer *dialer, uint32_t dial, uint64_t peer)
+{
+	struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	if (attempt != NULL)
+		attempt->peer = peer;
+}
+
+/* Call this when a dial is no longer in progress. */
+static void
+attempt_answered(struct dialer *dialer, struct attempt *attempt)
+{
+	dialer->dialling--;
+	dialer->seeking -= attempt->sought;
+	attempt->sought = false;
+}
+
+void
+dialer_connected(struct dialer *dialer, uint32_t dial)
+{
+	struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	if (attempt == NULL || attempt->state != ATTEMPT_DIALLING)
+		return;
+	attempt_answered(dialer, attempt);
+	attempt->state = ATTEMPT_CONNECTED;
+	attempt->second = false;
+	attempt->look_at = 0;
+}
+
+bool
+dialer_looks(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL && attempt->state == ATTEMPT_DIALLING &&
+	    attempt->look_at != 0;
+}
+
+/*
+ * Called while the peer that last answered at this address is connected. If it
+ * is connected at another address, plans a dial that shows which peer has this
+ * address now.
+ */
+static void
+attempt_look(
+    struct attempt *attempt, const struct dialer_held *held, uint64_t now)
+{
+	if (attempt->state == ATTEMPT_DIALLING)
+		return;
+	if (!attempt->wanted || !attempt->targeted ||
+	    attempt->try_at == DIALER_NEVER ||
+	    ipaddr_equal(held->remote.addr, attempt->at.addr)) {
+		attempt->wanted = false;
+		attempt->look_at = 0;
+	} else if (attempt->look_at == 0) {
+		attempt->look_wait = DIALER_LOOK_FIRST;
+		attempt->look_at = now + attempt->look_wait;
+	}
+}
+
+static uint64_t
+attempt_time(const struct attempt *attempt)
+{
+	return attempt->look_at != 0 && !attempt->once ? attempt->look_at
+						       : attempt->try_at;
+}
+
+/*
+ * Returns true if nobody answered. Then it is worth dialling again soon,
+ * because the peer may be about to start.
+ */
+static bool
+nobody_answered(const struct reason *reason)
+{
+	return reason->cause == CAUSE_DIAL || reason->cause == CAUSE_FAMILY ||
+	    reason->cause == CAUSE_LOST || reason->cause == CAUSE_CLOSED_HEADER;
+}
+
+static void
+attempt_fail(struct attempt *attempt, const struct reason *reason, uint64_t now)
+{
+	if (attempt->interval < DIALER_FIRST && !nobody_answered(reason))
+		attempt->interval = DIALER_FIRST;
+	if (attempt->state == ATTEMPT_CONNECTED)
+		attempt->since = now;
+	attempt->reason = *reason;
+	if (attempt->look_at != 0) {
+		attempt->look_wait *= 2;
+		if (attempt->look_wait > DIALER_LOOK_LARGEST)
+			attempt->look_wait = DIALER_LOOK_LARGEST;
+		attempt->look_at = now + attempt->look_wait;
+	} else if (attempt->second && attempt->state == ATTEMPT_DIALLING)
+		attempt->try_at =
+		    attempt->retry_at > now ? attempt->retry_at : now;
+	else if (attempt->state == ATTEMPT_CONNECTED &&
+	    reason->cause != CAUSE_ROOM &&
+	    now > attempt->try_at + DIALER_RESET_AFTER)
+		attempt_restart(attempt, now);
+	else
+		attempt->try_at = dialer_back_off(&attempt->interval, now);
+	if (reason->cause == CAUSE_OVERLAY)
+		attempt->try_at += DIALER_NO_UDP_WAIT;
+	attempt->second = false;
+	attempt->state = ATTEMPT_WAITING;
+}
+
+/*
+ * Plans the next dial after a name collision. The name may become free at any
+ * time, and nobody tells us, so the pause does not grow. All addresses share
+ * it, because one connection is enough to get back into the mesh.
+ */
+static void
+attempt_await_name(struct dialer *dialer, struct attempt *attempt, uint64_t now)
+{
+	if (dialer->name_at < now)
+		dialer->name_at = now;
+	dialer->name_at +=
+	    DIALER_NAME_WAIT + randombytes_uniform(DIALER_NAME_WAIT);
+	attempt_restart(attempt, dialer->name_at);
+}
+
+void
+dialer_ended(struct dialer *dialer, uint32_t dial, const struct reason *reason,
+    bool never, uint64_t now)
+{
+	struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	if (attempt == NULL)
+		return;
+	if (attempt->state == ATTEMPT_DIALLING)
+		attempt_answered(dialer, attempt);
+	attempt_fail(attempt, reason, now);
+	if (never)
+		attempt->try_at = DIALER_NEVER;
+	else if (reason->cause == CAUSE_NAME_TWICE)
+		attempt_await_name(dialer, attempt, now);
+}
+
+void
+dialer_refused(struct dialer *dialer, uint32_t dial,
+    const struct reason *reason, uint64_t now)
+{
+	struct attempt *attempt = attempt_by_dial(dialer, dial);
+	bool second = attempt != NULL && attempt->second;
+	bool introduce = attempt != NULL && attempt->may_introduce;
+
+	dialer_ended(dialer, dial, reason, false, now);
+	if (attempt == NULL || second)
+		return;
+	attempt->second = true;
+	attempt->once = introduce && !attempt->targeted;
+	attempt->retry_at = attempt->try_at;
+	attempt->try_at = now;
+}
+
+void
+dialer_defer(struct dialer *dialer, uint32_t dial, const struct reason *reason,
+    uint64_t now)
+{
+	struct attempt *attempt = attempt_by_dial(dialer, dial);
+	bool second = attempt != NULL && attempt->second;
+
+	dialer_ended(dialer, dial, reason, false, now);
+	if (!second)
+		return;
+	attempt->second = true;
+	attempt->try_at = attempt->retry_at =
+	    dialer_back_off(&attempt->interval, now);
+}
+
+bool
+dialer_is_second(const struct dialer *dialer, uint32_t dial)
+{
+	const struct attempt *attempt = attempt_by_dial(dialer, dial);
+
+	return attempt != NULL && attempt->second;
+}
+
+static bool
+inbound_from(const struct dialer_view *view, struct ipaddr addr)
+{
+	for (size_t i = 0; i < view->nheld; i++) {
+		if (!view->held[i].outbound &&
+		    view->held[i].peer != PEERNAME_UNKNOWN &&
+		    ipaddr_equal(view->held[i].remote.addr, addr))
+			return true;
+	}
+	return false;
+}
+
+static const struct dialer_held *
+peer_held(const struct dialer_view *view, uint64_t peer)
+{
+	if (peer == PEERNAME_UNKNOWN)
+		return NULL;
+	for (size_t i = 0; i < view->nheld; i++) {
+		if (view->held[i].peer == peer)
+			return &view->held[i];
+	}
+	return NULL;
+}
+
+/* Returns true if a peer is connected at an IPv4 address of this name. */
+static bool
+held_by_ipv4(const struct dialer_target *target, const struct dialer_view *view)
+{
+	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
+		for (size_t j = 0;
+		     j < view->nheld && ipaddr_is_ipv4(target->addrs[i]); j++)
+			if (view->held[j].peer != PEERNAME_UNKNOWN &&
+			    ipaddr_equal(
+				view->held[j].remote.addr, target->addrs[i]))
+				return true;
+	return false;
+}
+
+static void
+want_target(struct dialer *dialer, struct dialer_target *target,
+    const struct dialer_view *view, uint64_t now)
+{
+	struct attempt *attempt;
+	struct endpoint at;
+
+	for (size_t i = 0; i < target->naddrs; i++) {
+		bool ipv6 = ipaddr_is_ipv6(target->addrs[i]);
+
+		at.addr = target->addrs[i];
+		at.port = target->port != 0 ? target->port : dialer->port;
+		attempt = attempt_want(dialer, at, now);
+		if (attempt == NULL)
+			continue;
+		attempt->targeted = true;
+		if (target->host[0] == '\0')
+			attempt->known = true;
+		else
+			attempt->owner = target;
+		if ((target->port != 0 || !inbound_from(view, at.addr)) &&
+		    !(ipv6 && held_by_ipv4(target, view)))
+			attempt->wanted = true;
+		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
+		    attempt->state != ATTEMPT_CONNECTED)
+			attempt_restart(attempt, now);
+		if (ipv6 && attempt->state == ATTEMPT_WAITING &&
+		    attempt->try_at < target->ipv6_at)
+			attempt->try_at = target->ipv6_at;
+	}
+	if (target->naddrs > 0)
+		target->restart = false;
+}
+
+/*
+ * Drops an address that the dialer has, to make room for a new one from the
+ * list of discovered addresses. The caller goes through that list, beginning
+ * with the most reliable address, and sets "wanted" for each address that it
+ * keeps. An address whose "wanted" is still false is therefore less reliable
+ * than the new one, or not in the list, and can be dropped. The search for such
+ * an address begins at *next.
+ */
+static bool
+make_found_room(struct dialer *dialer, struct attempt **next)
+{
+	struct attempt *attempt;
+
+	while ((attempt = *next) != NULL) {
+		*next = RB_NEXT(attempt_tree, &dialer->attempts, attempt);
+		if (attempt->wanted || attempt->targeted || attempt->once ||
+		    attempt->state != ATTEMPT_WAITING)
+			continue;
+		attempt_drop(dialer, attempt);
+		return true;
+	}
+	return false;
+}
+
+/*
+ * Adds an address from gossip to those that we dial. Ignores loopback,
+ * multicast and broadcast addresses: other hosts choose what gossip contains,
+ * and must not be able to make us dial such addresses.
+ */
+static void
+want_found(struct dialer *dialer, const struct dialer_found *found,
+    struct attempt **next, uint64_t now)
+{
+	struct attempt *attempt = dialer_attempt_at(dialer, found->at);
+
+	if (!ipaddr_is_dialable(found->at.addr) || found->at.port == 0)
+		return;
+	if (found->wait == DIALER_REST) {
+		if (attempt != NULL)
+			attempt->wanted = false;
+		return;
+	}
+	if (attempt == NULL) {
+		if (dialer->nattempts >= DIALER_FOUND_MAX &&
+		    !make_found_room(dialer, next))
+			return;
+		attempt = attempt_want(dialer, found->at, now);
+		if (attempt == NULL)
+			return;
+		if (found->wait > 0)
+			attempt->try_at =
+			    (now + found->wait) / DIALER_GROUP * DIALER_GROUP +
+			    DIALER_GROUP;
+	}
+	attempt->wanted = true;
+	attempt->known = true;
+	attempt->listed = true;
+	attempt->expected = found->peer;
+}
+
+static void
+find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
+{
+	const struct dialer_held *held;
+	struct attempt *attempt;
+	struct dialer_target *target;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		attempt->wanted = attempt->targeted = attempt->known = false;
+		attempt->listed = false;
+		attempt->owner = NULL;
+	}
+	TAILQ_FOREACH(target, &dialer->targets, entry)
+		want_target(dialer, target, view, now);
+	attempt = RB_MIN(attempt_tree, &dialer->attempts);
+	for (size_t i = 0; i < view->nfound; i++)
+		want_found(dialer, &view->found[i], &attempt, now);
+	for (size_t i = 0; i < view->nheld; i++) {
+		attempt = dialer_attempt_at(dialer, view->held[i].remote);
+		if (attempt != NULL) {
+			attempt->wanted = false;
+			attempt->once = false;
+		}
+	}
+	/*
+	 * Do not keep dialling a peer that is already connected: each time,
+	 * either the new connection or the old one would be ended at once.
+	 */
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		if (attempt->once &&
+		    peer_held(view, attempt->once_peer) != NULL)
+			attempt->once = false;
+		held = peer_held(view, attempt->peer);
+		if (held != NULL)
+			attempt_look(attempt, held, now);
+		else if (attempt->look_at != 0) {
+			attempt->look_at = 0;
+			attempt_resume(attempt, now);
+		}
+	}
+}
+
+static void
+settle_unwanted(struct dialer *dialer)
+{
+	struct attempt *attempt, *next;
+
+	RB_FOREACH_SAFE(attempt, attempt_tree, &dialer->attempts, next) {
+		if (attempt->wanted || attempt->once ||
+		    attempt->state == ATTEMPT_DIALLING ||
+		    attempt->state == ATTEMPT_CONNECTED)
+			continue;
+		if (attempt->targeted)
+			attempt->state = ATTEMPT_SUSPENDED;
+		else
+			attempt_drop(dialer, attempt);
+	}
+}
+
+/*
+ * Returns false if the address may be out of date. Then also starts a look-up
+ * of the host name from which the address came.
+ */
+static bool
+attempt_ready(struct dialer *dialer, struct attempt *attempt, uint64_t now)
+{
+	if (attempt->known || attempt->once || attempt->owner == NULL ||
+	    now <= attempt->owner->usable_until)
+		return true;
+	dialer_look_up(dialer, attempt->owner, now);
+	return false;
+}
+
+static void
+attempt_dial(struct dialer *dialer, struct attempt *attempt, uint64_t now)
+{
+	attempt->state = ATTEMPT_DIALLING;
+	attempt->may_introduce = attempt->targeted || attempt->once;
+	attempt->once = false;
+	attempt->try_at = now;
+	if (++dialer->last_dial == DIALER_IDS)
+		dialer->last_dial = 1;
+	attempt->dial = dialer->last_dial;
+	attempt->yields = 0;
+	attempt->sought = attempt->listed;
+	dialer->dialling++;
+	dialer->seeking += attempt->sought;
+	dialer->ops->dial(
+	    dialer->arg, attempt->dial, attempt->at, attempt->targeted);
+}
+
+/*
+ * Puts a dial off and returns true if it would probably lead to a second
+ * connection to the same peer. There are two such cases. We may already be
+ * connected to the peer that others reach at this address. Or a host with this
+ * IP address is connecting to us: it is probably the peer that we would dial.
+ */
+static bool
+attempt_yields(
+    struct attempt *attempt, const struct dialer_view *view, uint64_t now)
+{
+	if (!attempt->targeted && !attempt->once &&
+	    peer_held(view, attempt->expected) != NULL) {
+		attempt->try_at = now + DIALER_YIELD;
+		return true;
+	}
+	if (attempt->yields == DIALER_YIELDS_MAX || attempt->look_at != 0)
+		return false;
+	for (size_t i = 0; i < view->nheld; i++) {
+		if (view->held[i].outbound ||
+		    view->held[i].peer != PEERNAME_UNKNOWN ||
+		    !ipaddr_equal(view->held[i].remote.addr, attempt->at.addr))
+			continue;
+		attempt->yields++;
+		attempt->try_at = now + DIALER_YIELD;
+		return true;
+	}
+	return false;
+}
+
+/*
+ * Dials this attempt's address if it is time. Returns false if too many dials
+ * are already in progress.
+ */
+static bool
+attempt_due(struct dialer *dialer, struct attempt *attempt,
+    const struct dialer_view *view, uint64_t now)
+{
+	struct reason reason;
+
+	if (view->full && !(view->spare && attempt->targeted)) {
+		reason_set_detail(&reason, CAUSE_LIMIT, "%u", view->limit);
+		attempt->once = false;
+		if (attempt->targeted)
+			dialer->ops->full(dialer->arg, now);
+		attempt_fail(attempt, &reason, now);
+		return true;
+	}
+	if (dialer->dialling >= DIALER_ATTEMPTS_MAX)
+		return false;
+	if (attempt_yields(attempt, view, now))
+		return true;
+	if (attempt_ready(dialer, attempt, now))
+		attempt_dial(dialer, attempt, now);
+	return true;
+}
+
+static uint64_t
+dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
+    uint64_t now)
+{
+	struct attempt *attempt;
+	uint64_t at, next = DIALER_NEVER;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts) {
+		if (attempt->targeted != targeted ||
+		    (!attempt->wanted && !attempt->once) ||
+		    attempt->state == ATTEMPT_DIALLING ||
+		    attempt->state == ATTEMPT_CONNECTED)
+			continue;
+		if (attempt->state == ATTEMPT_SUSPENDED)
+			attempt_resume(attempt, now);
+		attempt->state = ATTEMPT_WAITING;
+		if (attempt->listed && !attempt->once &&
+		    dialer->seeking >= view->seek)
+			continue;
+		if (attempt_time(attempt) <= now &&
+		    !attempt_due(dialer, attempt, view, now))
+			return next;
+		if (attempt->state != ATTEMPT_WAITING)
+			continue;
+		at = attempt_time(attempt);
+		if (at <= now)
+			at = now + DIALER_RESOLVE;
+		if (at < next)
+			next = at;
+	}
+	return next;
+}
+
+uint64_t
+dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
+{
+	uint64_t at, next;
+
+	find_wanted(dialer, view, now);
+	settle_unwanted(dialer);
+	next = dialer_look_up_new(dialer, now);
+	at = dial_due(dialer, view, true, now);
+	if (at < next)
+		next = at;
+	at = dial_due(dialer, view, false, now);
+	return at < next ? at : next;
+}
+
+bool
+dialer_is_target(const struct dialer *dialer, struct endpoint at)
+{
+	const struct attempt *attempt = dialer_attempt_at(dialer, at);
+
+	return attempt != NULL && attempt->targeted;
+}
+
+bool
+dialer_knows(const struct dialer *dialer, struct ipaddr addr)
+{
+	return dialer_attempt_at(
+		   dialer, (struct endpoint){addr, dialer->port}) != NULL;
+}

@@ -1,0 +1,268 @@
+/*
+ * The dialer (docs/protocol-weave.md 6) decides which addresses to
+ * dial, and when.
+ *
+ * The mesh tells the dialer the targets
+ * (weaved/parent/targets.h), the existing connections and the addresses that
+ * the topology suggests. The mesh dials when the dialer asks it to.
+ * All times are in ms of one monotonic clock.
+ */
+#ifndef ENGINE_MESH_DIALER_DIALER_H
+#define ENGINE_MESH_DIALER_DIALER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/addr.h"
+#include "common/cause.h"
+#include "common/ctl.h"
+
+#define DIALER_FIRST 2000 /* first retry interval, ms */
+/*
+ * First retry interval of a peer that was connected, ms. It is short, because
+ * the peer may only be restarting. If the peer does not know our address, it
+ * cannot dial us, so only we can restore the connection.
+ */
+#define DIALER_RETURN 100
+#define DIALER_LARGEST 360000
+#define DIALER_IDS 0x80000000u /* the ids of its dials are lower */
+/*
+ * If a connection ends that lasted longer than this many ms, retries start with
+ * the first interval again.
+ */
+#define DIALER_RESET_AFTER 60000
+/*
+ * If the peer that last answered at a target's address is now connected from
+ * another address, we dial the target's address only now and then, to find out
+ * which peer has it now. These are the first and the longest wait before such a
+ * dial, ms.
+ */
+#define DIALER_LOOK_FIRST 300000
+#define DIALER_LOOK_LARGEST 3600000
+/*
+ * If a host is connecting to us from an address that we want to dial, we put
+ * off our dial by DIALER_YIELD ms, at most DIALER_YIELDS_MAX times.
+ */
+#define DIALER_YIELD 250
+#define DIALER_YIELDS_MAX 4
+/*
+ * Newly discovered addresses are dialled in groups: every DIALER_GROUP ms, we
+ * dial all those whose wait is over.
+ */
+#define DIALER_GROUP 50
+/*
+ * ms by which a peer's IPv6 addresses are dialled later than its IPv4 ones,
+ * which have the larger MTU and the fast path
+ */
+#define DIALER_IPV6_WAIT 300
+/*
+ * If no UDP came on a connection, its address waits this many ms longer, so
+ * that the other family gets a chance.
+ */
+#define DIALER_NO_UDP_WAIT 1000
+/*
+ * While another host has our name, we dial the peers that refused us in turn,
+ * with one to two times this many ms between two dials.
+ */
+#define DIALER_NAME_WAIT 1000
+#define DIALER_ATTEMPTS_MAX 64 /* maximum number of simultaneous dials */
+/* maximum number of addresses that the dialer knows */
+#define DIALER_ADDRS_MAX 4096
+/*
+ * once the dialer knows this many addresses, it adds a discovered address only
+ * in place of another one
+ */
+#define DIALER_FOUND_MAX 2048
+#define DIALER_NEVER UINT64_MAX
+
+struct dialer;
+
+struct dialer_ops {
+	void (*dial)(
+	    void *arg, uint32_t dial, struct endpoint to, bool targeted);
+	void (*resolve)(void *arg, uint32_t id, const char *host);
+	/*
+	 * Called when a target cannot be dialled, because the connection
+	 * limit is reached.
+	 */
+	void (*full)(void *arg, uint64_t now);
+};
+
+/* An existing connection, in any state. */
+struct dialer_held {
+	struct endpoint remote;
+	bool outbound;
+	/*
+	 * name of the peer, or PEERNAME_UNKNOWN until its features have arrived
+	 */
+	uint64_t peer;
+};
+
+/* the value of "wait" for an address that is not to be dialled */
+#define DIALER_REST UINT32_MAX
+
+/* An address at which others reach a peer, so we may reach it there too. */
+struct dialer_found {
+	struct endpoint at;
+	uint64_t peer; /* or PEERNAME_UNKNOWN */
+	/*
+	 * ms to wait before the first dial. DIALER_REST means that we have
+	 * enough connections: the address is then not dialled, even if it
+	 * belongs to a target.
+	 */
+	uint32_t wait;
+};
+
+/* The input of dialer_run(). The caller owns the arrays. */
+struct dialer_view {
+	const struct dialer_held *held;
+	size_t nheld;
+	const struct dialer_found *found;
+	size_t nfound;
+	/*
+	 * how many of the addresses in "found" may be dialled at a time; an
+	 * address counts even if it also belongs to a target
+	 */
+	size_t seek;
+	uint32_t limit; /* maximum number of connections, or 0 for no limit */
+	bool full; /* the number of connections has reached the limit */
+	/*
+	 * a target may be dialled although the limit is reached, because
+	 * we can give up another connection for it
+	 */
+	bool spare;
+};
+
+/* An address that has no connection, as dialer_show() reports it. */
+struct dialer_row {
+	char address[CTL_TEXT_MAX];
+	uint32_t state; /* enum ctl_connection_state */
+	bool targeted;
+	uint32_t age; /* how long the address has been in this state, seconds */
+	uint32_t retry_in; /* seconds until the next dial, or CTL_RETRY_NEVER */
+	/* the peer that last answered at this address, or PEERNAME_UNKNOWN */
+	uint64_t peer;
+	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
+	uint64_t expected;
+	const struct reason *reason;
+};
+
+typedef void (*dialer_emit)(void *arg, const struct dialer_row *row);
+
+/*
+ * "port" is the port on which this host listens. Peers for which no port is
+ * given are assumed to listen on the same one. Returns NULL if there is no
+ * memory.
+ */
+struct dialer *dialer_new(
+    uint16_t port, const struct dialer_ops *ops, void *arg);
+void dialer_free(struct dialer *dialer);
+
+/*
+ * Adds a target. "id" is its number, and "text" its
+ * address: "a.b.c.d", "a.b.c.d:port", "host" or "host:port". A target that has
+ * this id already is replaced, and dialled again without a pause. Returns -1 if
+ * there are too many targets or "text" is malformed.
+ */
+int dialer_target_add(
+    struct dialer *dialer, uint32_t id, const char *text, uint64_t now);
+void dialer_target_remove(struct dialer *dialer, uint32_t id);
+size_t dialer_target_count(const struct dialer *dialer);
+/*
+ * Returns the number of targets that are no longer dialled, because all of
+ * their addresses turned out to be this host's.
+ */
+size_t dialer_targets_self(const struct dialer *dialer);
+/*
+ * Returns the text of the target with this index, or NULL after the last one.
+ */
+const char *dialer_target_text(const struct dialer *dialer, size_t index);
+/*
+ * Delivers the addresses that the dialer requested with ops->resolve. If the
+ * lookup failed, "error" says why; otherwise it is NULL.
+ */
+void dialer_resolved(struct dialer *dialer, uint32_t id,
+    const struct ipaddr *addrs, size_t naddrs, const char *error, uint64_t now);
+/*
+ * Dials an address after "wait" ms, unless "peer" is given (not
+ * PEERNAME_UNKNOWN) and is connected by then. The peer that answers is accepted
+ * even if the topology does not contain it yet. If nobody answers, the dialer
+ * forgets the address, or tries again soon if the address belongs to a target
+ * or was discovered.
+ */
+void dialer_redial(struct dialer *dialer, struct endpoint at, uint64_t peer,
+    uint32_t wait, uint64_t now);
+
+/* Ends the pauses of targets at whose address nobody has answered. */
+void dialer_hurry(struct dialer *dialer, uint64_t now);
+
+/*
+ * Finds the address of a dial in progress. Returns false if there is no such
+ * dial.
+ */
+bool dialer_address(
+    const struct dialer *dialer, uint32_t dial, struct endpoint *at);
+/*
+ * Returns true if the peer that answers this dial is to be accepted even if the
+ * topology does not contain it yet.
+ */
+bool dialer_may_introduce(const struct dialer *dialer, uint32_t dial);
+/*
+ * Call this when the peer has answered at the dialled address. The address is
+ * not dialled again while the peer is connected, with one exception: if the
+ * address belongs to a target, but the peer is now connected at another
+ * address, we sometimes dial the target's address to see which peer has it now.
+ */
+void dialer_met(struct dialer *dialer, uint32_t dial, uint64_t peer);
+/*
+ * Returns true if we are dialling this address only to see which peer has it
+ * now, because the peer that last answered there is connected at another
+ * address. The dial must not disturb that connection.
+ */
+bool dialer_looks(const struct dialer *dialer, struct endpoint at);
+/*
+ * Call this when the connection made for this dial was added to our topology
+ * record.
+ */
+void dialer_connected(struct dialer *dialer, uint32_t dial);
+/*
+ * Call this when the dial has failed or its connection has ended. If "never" is
+ * true, the address is not tried again.
+ */
+void dialer_ended(struct dialer *dialer, uint32_t dial,
+    const struct reason *reason, bool never, uint64_t now);
+
+/*
+ * If there is a second password, call this when the connection ended because
+ * the password did not match. Dials again at once with the second password,
+ * unless this dial used it already.
+ */
+void dialer_refused(struct dialer *dialer, uint32_t dial,
+    const struct reason *reason, uint64_t now);
+/*
+ * Call this when the connection ended before this dial's password was checked.
+ * The next dial uses that password again.
+ */
+void dialer_defer(struct dialer *dialer, uint32_t dial,
+    const struct reason *reason, uint64_t now);
+/* Returns true if this dial must use the second password. */
+bool dialer_is_second(const struct dialer *dialer, uint32_t dial);
+/* Returns true if we dial this address, or would if it were not connected. */
+bool dialer_knows(const struct dialer *dialer, struct ipaddr addr);
+
+/*
+ * Dials what is due. Returns when to call again, or DIALER_NEVER if there is
+ * nothing to do until something changes.
+ */
+uint64_t dialer_run(
+    struct dialer *dialer, const struct dialer_view *view, uint64_t now);
+/*
+ * Returns true if this address belongs to a peer that was added with
+ * dialer_target_add().
+ */
+bool dialer_is_target(const struct dialer *dialer, struct endpoint at);
+void dialer_show(
+    const struct dialer *dialer, dialer_emit emit, void *arg, uint64_t now);
+
+#endif

@@ -1,0 +1,139 @@
+/*
+ * Declarations shared by the files of the dialer: dialer.c (addresses, and when
+ * to dial them), dialer_targets.c (targets) and dialer_show.c.
+ */
+#ifndef ENGINE_MESH_DIALER_DIALER_INTERNAL_H
+#define ENGINE_MESH_DIALER_DIALER_INTERNAL_H
+
+#include <sys/queue.h>
+#include <sys/tree.h>
+
+#include "weaved/engine/mesh/dialer/dialer.h"
+#include "weaved/engine/mesh/mesh.h"
+
+/* ms until a look-up of a host name counts as failed */
+#define DIALER_RESOLVE 15000
+
+enum attempt_state {
+	ATTEMPT_WAITING,
+	ATTEMPT_DIALLING, /* dialling, or in the handshake */
+	ATTEMPT_CONNECTED,
+	ATTEMPT_SUSPENDED
+};
+
+/* A target (weaved/parent/targets.h): an address or host name to dial. */
+struct dialer_target {
+	TAILQ_ENTRY(dialer_target) entry;
+	uint32_t id;
+	char text[CTL_TEXT_MAX];
+	/* host name, or empty if "text" is an address */
+	char host[CTL_TEXT_MAX];
+	uint16_t port; /* port given in "text", or 0 if there is none */
+	struct ipaddr addrs[MESH_TARGET_ADDRS_MAX];
+	size_t naddrs;
+	bool has_ipv4; /* the name has an IPv4 address, not a loopback one */
+	uint64_t ipv6_at; /* its IPv6 addresses wait until this time */
+	/* the operator added this target again, so dial without a pause */
+	bool restart;
+	bool resolving;
+	uint64_t asked_at;
+	uint64_t usable_until;
+	/*
+	 * when to look up the host name next; not used once an address of the
+	 * host is known
+	 */
+	uint64_t try_at;
+	uint64_t interval;
+	/*
+	 * when the peer was added, or when its name could no longer be resolved
+	 */
+	uint64_t since;
+	char error[128];
+};
+
+struct attempt {
+	RB_ENTRY(attempt) entry;
+	struct endpoint at;
+	enum attempt_state state;
+	uint64_t try_at;
+	uint64_t interval;
+	uint32_t dial; /* id of the dial, valid while dialling or connected */
+	uint64_t peer; /* the peer that last answered at this address */
+	/*
+	 * when to dial this address only to see which peer has it now, because
+	 * its former peer is connected at another address; 0 for never
+	 */
+	uint64_t look_at;
+	uint64_t look_wait;
+	/* accept the peer that answers, even if the topology lacks it */
+	bool may_introduce;
+	/*
+	 * the dial in progress or, if there is none, the next one uses the
+	 * second password
+	 */
+	bool second;
+	uint64_t retry_at; /* when to dial again if both passwords fail */
+	bool once; /* dial the address once, even if "wanted" is false */
+	uint64_t once_peer;
+	uint64_t once_next; /* ignore dialer_redial() until this time */
+	/* the peer that others reach at this address, or PEERNAME_UNKNOWN */
+	uint64_t expected;
+	/* how often we waited for an inbound connection from this address */
+	unsigned yields;
+	bool listed; /* find_wanted() got this address from view->found */
+	bool sought; /* the current dial counts towards the limit view->seek */
+	/* set by find_wanted() if this address should be dialled */
+	bool wanted;
+	bool targeted;
+	bool known; /* the address does not come from looking up a host name */
+	/* the target whose host name resolved to this address */
+	struct dialer_target *owner;
+	/* when the address was added, or when its peer was last connected */
+	uint64_t since;
+	/* the last failure, or CAUSE_NONE if the peer was connected after it */
+	struct reason reason;
+};
+
+TAILQ_HEAD(target_list, dialer_target);
+RB_HEAD(attempt_tree, attempt);
+
+struct dialer {
+	uint16_t port;
+	const struct dialer_ops *ops;
+	void *arg;
+	struct target_list targets;
+	size_t ntargets;
+	struct attempt_tree attempts;
+	size_t nattempts;
+	size_t dialling;
+	/* how many dials to discovered addresses are in progress */
+	size_t seeking;
+	uint32_t last_dial;
+	/* time of the last dial that attempt_await_name() has planned */
+	uint64_t name_at;
+};
+
+int attempt_compare(const struct attempt *a, const struct attempt *b);
+RB_PROTOTYPE(attempt_tree, attempt, entry, attempt_compare)
+
+/* Returns NULL if the dialer does not have this address. */
+struct attempt *dialer_attempt_at(
+    const struct dialer *dialer, struct endpoint at);
+/*
+ * Returns a random time, half to one and a half intervals from now, and makes
+ * the next interval longer.
+ */
+uint64_t dialer_back_off(uint64_t *interval, uint64_t now);
+
+/* In dialer_targets.c. */
+void dialer_targets_free(struct dialer *dialer);
+/* Looks up the host name of a target, unless that is in progress. */
+void dialer_look_up(
+    struct dialer *dialer, struct dialer_target *target, uint64_t now);
+/*
+ * Looks up the names of the targets that have no address yet. Returns when
+ * to call again.
+ */
+uint64_t dialer_look_up_new(struct dialer *dialer, uint64_t now);
+
+#endif

@@ -1,0 +1,881 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include <sodium.h>
+
+#include "common/pace.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define TOPOLOGY "topology"
+#define IPAM "IPallocation"
+/* highest kind of message in an IPAM unicast (docs/protocol-weave.md 10.2) */
+#define IPAM_KIND_LAST 2
+#define HOPS_MAX 64 /* maximum number of random neighbours to send gossip to */
+/* bytes; GOSSIP_PASS_TOTAL does not limit messages shorter than this */
+#define GOSSIP_SMALL 65536
+
+/*
+ * Data to pass on: the topology records of the peers in "names", or the bytes
+ * in "blob".
+ */
+struct payload {
+	const uint64_t *names;
+	size_t nnames;
+	struct blob *blob;
+};
+
+static struct blob *blob_new(const uint8_t *, size_t);
+static void blob_release(struct blob *);
+static struct gossip_item *item_new(
+    struct channel *, uint8_t, uint64_t, uint64_t);
+static void item_free(struct gossip_item *);
+static struct gossip_item *item_find(const struct gossip_queue *,
+    const struct channel *, uint8_t, uint64_t, uint64_t);
+static size_t item_add(struct gossip_item *, const struct payload *);
+static struct channel *channel_find(struct mesh *, const char *);
+static void enqueue(struct mesh *, struct connection *, struct channel *,
+    uint8_t, uint64_t, const struct payload *);
+static void enqueue_to(struct mesh *, uint64_t, struct channel *, uint8_t,
+    uint64_t, const struct payload *);
+static void pass_on(struct mesh *, struct channel *, uint8_t, uint64_t,
+    uint64_t, const struct payload *);
+static void pass_gossip(
+    struct mesh *, struct channel *, uint64_t, const struct payload *);
+static void pass_broadcast(
+    struct mesh *, struct channel *, uint64_t, const struct payload *);
+static void defer(struct mesh *, struct channel *, uint8_t, uint64_t, uint64_t,
+    const struct payload *);
+static bool receive_topology(struct mesh *, const struct connection *,
+    const struct envelope *, struct reason *, uint64_t);
+static void receive_unicast(struct mesh *, struct connection *,
+    struct envelope *, const uint8_t *, size_t, uint64_t);
+static bool unicast_harmful(const uint8_t *, size_t, struct envelope *);
+static void receive_other(struct mesh *, struct connection *, struct channel *,
+    const struct envelope *, uint64_t);
+static bool send_envelope(struct connection *, const struct gossip_item *,
+    uint64_t, const uint8_t *, size_t);
+static void told_forget(struct gossip_told *);
+static const struct gossip_told *tell(
+    struct mesh *, const struct nameset *, bool);
+static bool send_names(
+    struct mesh *, struct connection *, struct gossip_item *);
+static bool send_blob(struct mesh *, struct connection *, struct gossip_item *);
+static bool send_state(
+    struct mesh *, struct connection *, const struct gossip_item *);
+static struct gossip_item *next_item(const struct connection *);
+static uint32_t pick(void *, uint32_t);
+
+static uint32_t
+pick(void *arg, uint32_t bound)
+{
+	return randombytes_uniform(bound);
+}
+
+static struct blob *
+blob_new(const uint8_t *data, size_t len)
+{
+	struct blob *blob = malloc(sizeof(*blob) + len);
+
+	if (blob == NULL)
+		return NULL;
+	blob->refs = 1;
+	blob->len = len;
+	if (len > 0)
+		memcpy(blob->data, data, len);
+	return blob;
+}
+
+static void
+blob_release(struct blob *blob)
+{
+	if (--blob->refs == 0)
+		free(blob);
+}
+
+static struct gossip_item *
+item_new(struct channel *channel, uint8_t tag, uint64_t source, uint64_t except)
+{
+	struct gossip_item *item = calloc(1, sizeof(*item));
+
+	if (item == NULL)
+		return NULL;
+	item->channel = channel;
+	item->tag = tag;
+	item->source = source;
+	item->except = except;
+	TAILQ_INIT(&item->blobs);
+	return item;
+}
+
+static void
+item_free(struct gossip_item *item)
+{
+	struct gossip_blob *link;
+
+	while ((link = TAILQ_FIRST(&item->blobs)) != NULL) {
+		TAILQ_REMOVE(&item->blobs, link, entry);
+		blob_release(link->blob);
+		free(link);
+	}
+	nameset_free(&item->names);
+	free(item);
+}
+
+/*
+ * Topology gossip has only one item, whatever "except" is. So what several
+ * neighbours tell us is passed on in one message.
+ */
+static struct gossip_item *
+item_find(const struct gossip_queue *queue, const struct channel *channel,
+    uint8_t tag, uint64_t source, uint64_t except)
+{
+	struct gossip_item *item;
+
+	TAILQ_FOREACH(item, queue, entry)
+		if (item->channel == channel && item->tag == tag &&
+		    item->source == source &&
+		    (channel->topology || item->except == except))
+			return item;
+	return NULL;
+}
+
+/* Returns the number of bytes by which the item has grown. */
+static size_t
+item_add(struct gossip_item *item, const struct payload *payload)
+{
+	struct gossip_blob *link;
+	size_t before = item->names.count;
+
+	if (payload->blob == NULL) {
+		nameset_add_all(&item->names, payload->names, payload->nnames);
+		return (item->names.count - before) * sizeof(uint64_t);
+	}
+	link = malloc(sizeof(*link));
+	if (link == NULL)
+		return 0;
+	link->blob = payload->blob;
+	payload->blob->refs++;
+	TAILQ_INSERT_TAIL(&item->blobs, link, entry);
+	return payload->blob->len + sizeof(*link);
+}
+
+bool
+gossip_init(struct gossip *gossip, uint64_t now)
+{
+	memset(gossip, 0, sizeof(*gossip));
+	strlcpy(gossip->topology.name, TOPOLOGY, sizeof(gossip->topology.name));
+	gossip->topology.topology = true;
+	/*
+	 * Add the known channels first. Otherwise peers could fill the list
+	 * with channels of other names, and leave no room for these.
+	 */
+	strlcpy(gossip->channels[gossip->nchannels++].name, IPAM,
+	    sizeof(gossip->channels[0].name));
+	strlcpy(gossip->channels[gossip->nchannels++].name, "nameserver",
+	    sizeof(gossip->channels[0].name));
+	TAILQ_INIT(&gossip->deferred);
+	gossip->periodic = now + GOSSIP_INTERVAL;
+	gossip->seen = surrogate_new();
+	return gossip->seen != NULL;
+}
+
+void
+gossip_free(struct gossip *gossip)
+{
+	struct gossip_item *item;
+
+	while ((item = TAILQ_FIRST(&gossip->deferred)) != NULL) {
+		TAILQ_REMOVE(&gossip->deferred, item, entry);
+		item_free(item);
+	}
+	surrogate_free(gossip->seen);
+	told_forget(&gossip->told[false]);
+	told_forget(&gossip->told[true]);
+}
+
+void
+gossip_queue_free(struct connection *conn)
+{
+	struct gossip_item *item;
+
+	while ((item = TAILQ_FIRST(&conn->queue)) != NULL) {
+		TAILQ_REMOVE(&conn->queue, item, entry);
+		item_free(item);
+	}
+	conn->queued = 0;
+	news_wants_free(&neighbour_of(conn)->wants);
+}
+
+/*
+ * Returns the channel with this name, and adds it first if it is new. Returns
+ * NULL if there are too many channels to add one.
+ */
+static struct channel *
+channel_find(struct mesh *mesh, const char *name)
+{
+	struct gossip *gossip = &mesh->gossip;
+	struct channel *channel;
+
+	if (strcmp(name, TOPOLOGY) == 0)
+		return &gossip->topology;
+	if (gossip->local.local && strcmp(name, gossip->local.name) == 0)
+		return &gossip->local;
+	for (size_t i = 0; i < gossip->nchannels; i++)
+		if (strcmp(gossip->channels[i].name, name) == 0)
+			return &gossip->channels[i];
+	if (gossip->nchannels == GOSSIP_CHANNELS_MAX) {
+		mesh->channels_refused++;
+		return NULL;
+	}
+	channel = &gossip->channels[gossip->nchannels++];
+	strlcpy(channel->name, name, sizeof(channel->name));
+	return channel;
+}
+
+/*
+ * Returns true if len more bytes may wait for this neighbour. Each neighbour's
+ * output buffer gets its own copy of a message, so there is also a limit for
+ * all output buffers together. Small messages are exempt from that limit.
+ */
+static bool
+has_room(const struct mesh *mesh, const struct connection *to, size_t len)
+{
+	struct connection_tree tree = mesh->connections;
+	struct connection *conn;
+	size_t total = len;
+
+	if (to->queued + len > GOSSIP_PASS_QUEUE)
+		return false;
+	if (len < GOSSIP_SMALL)
+		return true;
+	RB_FOREACH(conn, connection_tree, &tree)
+		total += connection_pending(conn);
+	return total <= GOSSIP_PASS_TOTAL;
+}
+
+static void
+enqueue(struct mesh *mesh, struct connection *conn, struct channel *channel,
+    uint8_t tag, uint64_t source, const struct payload *payload)
+{
+	struct gossip_item *item;
+
+	if (!connection_live(conn) ||
+	    (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
+		gossip_dns_harms(mesh, conn)))
+		return;
+	if (payload->blob != NULL &&
+	    !has_room(mesh, conn, payload->blob->len)) {
+		mesh->gossip_dropped++;
+		return;
+	}
+	item = item_find(&conn->queue, channel, tag, source, 0);
+	if (item == NULL) {
+		item = item_new(channel, tag, source, 0);
+		if (item == NULL)
+			return;
+		TAILQ_INSERT_TAIL(&conn->queue, item, entry);
+		conn->queued += sizeof(*item);
+	}
+	conn->queued += item_add(item, payload);
+	if (conn->queued > GOSSIP_QUEUE_MAX) {
+		connection_doom(conn, CAUSE_SLOW_GOSSIP);
+		mesh->urgent = true;
+	}
+	gossip_drain(mesh, conn);
+}
+
+static void
+enqueue_to(struct mesh *mesh, uint64_t peer, struct channel *channel,
+    uint8_t tag, uint64_t source, const struct payload *payload)
+{
+	struct connection *conn = mesh_connection_to(mesh, peer);
+
+	if (conn != NULL)
+		enqueue(mesh, conn, channel, tag, source, payload);
+}
+
+static void
+pass_gossip(struct mesh *mesh, struct channel *channel, uint64_t except,
+    const struct payload *payload)
+{
+	uint64_t hops[HOPS_MAX];
+	size_t i, n;
+
+	n = routes_random_neighbours(
+	    mesh->routes, except, pick, NULL, hops, HOPS_MAX);
+	mesh->gossip.passing = true;
+	for (i = 0; i < n; i++)
+		enqueue_to(mesh, hops[i], channel, WIRE_GOSSIP, 0, payload);
+	mesh->gossip.passing = false;
+	mesh->gossip.state = NULL;
+}
+
+static void
+pass_broadcast(struct mesh *mesh, struct channel *channel, uint64_t source,
+    const struct payload *payload)
+{
+	const uint64_t *hops;
+	size_t i, n;
+
+	n = routes_broadcast(mesh->routes, ROUTES_ALL, source, &hops);
+	mesh->gossip.passing = true;
+	for (i = 0; i < n; i++)
+		enqueue_to(mesh, hops[i], channel, WIRE_GOSSIP_BROADCAST,
+		    source, payload);
+	mesh->gossip.passing = false;
+	mesh->gossip.state = NULL;
+}
+
+/*
+ * Gossip and broadcasts need up-to-date routes (docs/protocol-weave.md 4.2), so
+ * they are deferred if the routes must first be computed again.
+ */
+static void
+pass_on(struct mesh *mesh, struct channel *channel, uint8_t tag,
+    uint64_t source, uint64_t except, const struct payload *payload)
+{
+	if (mesh->routes_due != 0)
+		defer(mesh, channel, tag, source, except, payload);
+	else if (tag == WIRE_GOSSIP)
+		pass_gossip(mesh, channel, except, payload);
+	else
+		pass_broadcast(mesh, channel, source, payload);
+}
+
+static void
+defer(struct mesh *mesh, struct channel *channel, uint8_t tag, uint64_t source,
+    uint64_t except, const struct payload *payload)
+{
+	struct gossip *gossip = &mesh->gossip;
+	struct gossip_item *item;
+
+	item = item_find(&gossip->deferred, channel, tag, source, except);
+	if (item != NULL && item->except != except)
+		item->except = PEERNAME_UNKNOWN;
+	if (item == NULL) {
+		item = item_new(channel, tag, source, except);
+		if (item == NULL)
+			return;
+		TAILQ_INSERT_TAIL(&gossip->deferred, item, entry);
+		gossip->ndeferred++;
+	}
+	gossip->deferred_bytes += item_add(item, payload);
+	if (gossip->ndeferred > GOSSIP_DEFERRED_MAX ||
+	    gossip->deferred_bytes > GOSSIP_DEFERRED_BYTES)
+		gossip_routed(mesh);
+}
+
+void
+gossip_routed(struct mesh *mesh)
+{
+	struct payload payload;
+	struct gossip_item *item;
+	struct gossip_blob *link;
+
+	mesh->gossip.deferred_bytes = 0;
+	while ((item = TAILQ_FIRST(&mesh->gossip.deferred)) != NULL) {
+		payload.names = item->names.names;
+		payload.nnames = item->names.count;
+		payload.blob = NULL;
+		link = TAILQ_FIRST(&item->blobs);
+		do {
+			if (link != NULL)
+				payload.blob = link->blob;
+			if (item->tag == WIRE_GOSSIP)
+				pass_gossip(mesh, item->channel, item->except,
+				    &payload);
+			else
+				pass_broadcast(mesh, item->channel,
+				    item->source, &payload);
+		} while (
+		    link != NULL && (link = TAILQ_NEXT(link, entry)) != NULL);
+		TAILQ_REMOVE(&mesh->gossip.deferred, item, entry);
+		mesh->gossip.ndeferred--;
+		item_free(item);
+	}
+}
+
+void
+gossip_send_names(
+    struct mesh *mesh, const struct nameset *names, uint64_t except)
+{
+	struct payload payload = {
+	    .names = names->names, .nnames = names->count};
+
+	pass_on(mesh, &mesh->gossip.topology, WIRE_GOSSIP, 0, except, &payload);
+}
+
+void
+gossip_send_self(struct mesh *mesh, struct connection *conn)
+{
+	const struct payload payload = {.names = &mesh->conf.name, .nnames = 1};
+
+	if (conn->news)
+		gossip_news_self(mesh, conn);
+	else
+		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
+		    &payload);
+}
+
+void
+gossip_send_all(struct mesh *mesh, struct connection *conn)
+{
+	struct payload payload = {0};
+	uint64_t *names = NULL;
+
+	if (conn->news)
+		gossip_news_digest(mesh, conn);
+	else
+		names = topology_names(mesh->topology, &payload.nnames);
+	payload.names = names;
+	if (names != NULL)
+		enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP, 0,
+		    &payload);
+	free(names);
+	gossip_dns_tell(mesh, conn);
+	if (mesh->gossip.local.local)
+		enqueue(mesh, conn, &mesh->gossip.local, WIRE_GOSSIP, 0,
+		    &(struct payload){0});
+}
+
+/*
+ * Sends all that we know to some neighbours, as Weave Net does. Skips a
+ * neighbour that was told already if nothing has changed since, because TCP
+ * does not lose data.
+ */
+static void
+tell_neighbours(struct mesh *mesh, uint64_t now)
+{
+	uint64_t changes = topology_changes(mesh->topology);
+	struct payload payload;
+	uint64_t hops[HOPS_MAX], *names;
+	size_t n;
+
+	names = topology_names(mesh->topology, &payload.nnames);
+	if (names == NULL)
+		return;
+	payload.names = names;
+	payload.blob = NULL;
+	n = routes_random_neighbours(
+	    mesh->routes, 0, pick, NULL, hops, HOPS_MAX);
+	while (n-- > 0) {
+		struct connection *conn = mesh_connection_to(mesh, hops[n]);
+
+		if (conn == NULL || (conn->told == changes && now < conn->tell))
+			continue;
+		conn->told = changes;
+		conn->tell = now + GOSSIP_REPEAT;
+		if (conn->news)
+			gossip_news_digest(mesh, conn);
+		else
+			enqueue(mesh, conn, &mesh->gossip.topology, WIRE_GOSSIP,
+			    0, &payload);
+	}
+	free(names);
+}
+
+uint64_t
+gossip_tick(struct mesh *mesh, uint64_t now)
+{
+	uint64_t next = gossip_news_tick(mesh, now);
+
+	told_forget(&mesh->gossip.told[false]);
+	told_forget(&mesh->gossip.told[true]);
+	if (now >= mesh->gossip.periodic) {
+		mesh->gossip.periodic = now + GOSSIP_INTERVAL;
+		tell_neighbours(mesh, now);
+		gossip_dns_tell(mesh, NULL);
+		if (mesh->gossip.local.local)
+			pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP, 0, 0,
+			    &(struct payload){0});
+	}
+	return next < mesh->gossip.periodic ? next : mesh->gossip.periodic;
+}
+
+void
+gossip_broadcast(struct mesh *mesh, uint64_t source)
+{
+	pass_on(mesh, &mesh->gossip.local, WIRE_GOSSIP_BROADCAST, source, 0,
+	    &(struct payload){0});
+}
+
+void
+gossip_put_names(struct mesh *mesh, struct connection *conn, uint64_t source,
+    uint64_t except, const uint8_t *data, size_t len)
+{
+	struct channel *channel = &mesh->gossip.channels[GOSSIP_NAMES];
+	const struct payload payload = {.blob = blob_new(data, len)};
+
+	if (payload.blob == NULL)
+		return;
+	if (conn != NULL)
+		enqueue(mesh, conn, channel, WIRE_GOSSIP, 0, &payload);
+	else if (source == PEERNAME_UNKNOWN)
+		pass_on(mesh, channel, WIRE_GOSSIP, 0, except, &payload);
+	else
+		pass_on(
+		    mesh, channel, WIRE_GOSSIP_BROADCAST, source, 0, &payload);
+	blob_release(payload.blob);
+}
+
+bool
+gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
+    const uint8_t *data, size_t len)
+{
+	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
+	    .source = mesh->conf.name,
+	    .destination = peer,
+	    .data = data,
+	    .len = len};
+	struct connection *conn;
+	struct gob_encoder enc;
+	bool ok;
+
+	if ((conn = path_messenger(mesh, peer, NULL)) == NULL)
+		return false;
+	strlcpy(env.channel, channel, sizeof(env.channel));
+	ok = envelope_encode(&enc, &env);
+	if (ok)
+		connection_send(conn, enc.data[0], enc.data + 1, enc.len - 1);
+	gob_encode_free(&enc);
+	return ok;
+}
+
+bool
+gossip_receive(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, struct reason *reason, uint64_t now)
+{
+	struct channel *channel;
+	struct envelope env;
+
+	if (!envelope_parse(body, len, &env)) {
+		reason_set(reason, CAUSE_BAD_GOSSIP);
+		return false;
+	}
+	if (env.odd) {
+		mesh->channels_refused++;
+		return true;
+	}
+	if (env.tag == WIRE_GOSSIP_UNICAST) {
+		receive_unicast(mesh, conn, &env, body, len, now);
+		return true;
+	}
+	/*
+	 * Do not pass our own broadcast on when it comes back, because it would
+	 * circulate for ever.
+	 */
+	if (env.tag == WIRE_GOSSIP_BROADCAST && env.source == mesh->conf.name)
+		return true;
+	channel = channel_find(mesh, env.channel);
+	if (channel == NULL)
+		return true;
+	if (channel->topology)
+		return receive_topology(mesh, conn, &env, reason, now);
+	if (channel->local) /* ops->receive() informs other peers if needed */
+		mesh->gossip.ops->receive(mesh->gossip.arg,
+		    env.tag == WIRE_GOSSIP_BROADCAST ? env.source
+						     : PEERNAME_UNKNOWN,
+		    env.data, env.len, now);
+	else if (channel == &mesh->gossip.channels[GOSSIP_NAMES] &&
+	    mesh->gossip.names != NULL)
+		gossip_dns_receive(mesh, conn, &env, now);
+	else
+		receive_other(mesh, conn, channel, &env, now);
+	return true;
+}
+
+void
+gossip_learnt(
+    struct mesh *mesh, const struct topology_update *update, uint64_t now)
+{
+	uint32_t suppressed;
+
+	if (update->nfresh > 0 || update->left_out > 0)
+		mesh_collect_later(mesh, now);
+	mesh->left_out += update->left_out;
+	mesh->hostile += update->hostile;
+	if (update->left_out > 0 &&
+	    log_limit_pass(&mesh->log_caps, now, &suppressed))
+		log_warn("the mesh has too many peers; this host ignores %zu "
+			 "of them",
+		    update->left_out);
+	if (update->nfresh > 0) {
+		mesh_routes_changed(mesh, now);
+		mesh->dial_news |=
+		    mesh_held(mesh) + 1 < topology_count(mesh->topology);
+	}
+	if (topology_settle_short_id(mesh->topology) || update->self_raised)
+		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+	/*
+	 * These peers have restarted, but their new records have lower versions
+	 * than their old ones. Announce the old records, so that each peer
+	 * gives its new record a higher version than the old one has.
+	 */
+	for (size_t i = 0; i < update->noutdone; i++)
+		mesh_announce(mesh, update->outdone[i], now);
+}
+
+static bool
+receive_topology(struct mesh *mesh, const struct connection *conn,
+    const struct envelope *env, struct reason *reason, uint64_t now)
+{
+	struct topology_update update;
+	struct payload payload = {0};
+	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
+
+	if (!broadcast && topology_stale(mesh->topology, env->data, env->len))
+		return true;
+	reason_set(reason, CAUSE_BAD_TOPOLOGY);
+	if (!topology_merge(mesh->topology, conn->features.name, env->data,
+		env->len, &update, reason->detail, sizeof(reason->detail)))
+		return false;
+	gossip_learnt(mesh, &update, now);
+	payload.names = broadcast ? update.named : update.fresh;
+	payload.nnames = broadcast ? update.nnamed : update.nfresh;
+	if (payload.nnames > 0)
+		pass_on(mesh, &mesh->gossip.topology, env->tag,
+		    broadcast ? env->source : 0, broadcast ? 0 : env->source,
+		    &payload);
+	topology_update_free(&update);
+	return true;
+}
+
+/*
+ * Handles a message on a channel that this host does not use, but only passes
+ * on. IPAM's channel is such a channel if IPAM is off on this host.
+ */
+static void
+receive_other(struct mesh *mesh, struct connection *conn,
+    struct channel *channel, const struct envelope *env, uint64_t now)
+{
+	struct payload payload = {0};
+	bool broadcast = env->tag == WIRE_GOSSIP_BROADCAST;
+
+	if (pace_wait(conn->passed_paid, GOSSIP_PASS_CREDIT, now) > 0) {
+		mesh->gossip_dropped++;
+		return;
+	}
+	if (surrogate_seen(mesh->gossip.seen, channel->name,
+		broadcast ? env->source : PEERNAME_UNKNOWN, env->data, env->len,
+		now))
+		return;
+	pace_spend(&conn->passed_paid, GOSSIP_PASS_PAUSE, now);
+	payload.blob = blob_new(env->data, env->len);
+	if (payload.blob == NULL)
+		return;
+	pass_on(mesh, channel, env->tag, broadcast ? env->source : 0,
+	    broadcast ? 0 : env->source, &payload);
+	blob_release(payload.blob);
+}
+
+/*
+ * Returns true for unicasts that make a Weave Net router crash, stop receiving
+ * (docs/protocol-weave.md 13), or close the connection to the peer that passed
+ * them on.
+ */
+static bool
+unicast_harmful(const uint8_t *body, size_t len, struct envelope *env)
+{
+	if (!envelope_parse_data(body, len, env) ||
+	    strcmp(env->channel, TOPOLOGY) == 0)
+		return true;
+	return strcmp(env->channel, IPAM) == 0 &&
+	    (env->len == 0 || env->data[0] > IPAM_KIND_LAST);
+}
+
+/*
+ * A bad unicast is dropped but does not end the connection, because the
+ * neighbour may only have passed it on.
+ */
+static void
+receive_unicast(struct mesh *mesh, struct connection *conn,
+    struct envelope *env, const uint8_t *body, size_t len, uint64_t now)
+{
+	const struct gossip *gossip = &mesh->gossip;
+	struct connection *next = path_messenger(mesh, env->destination, conn);
+	const char *why = "this host has no route to that peer";
+	char name[PEERNAME_STRLEN];
+	uint32_t suppressed;
+
+	/*
+	 * A unicast is not returned to the neighbour it came from, because that
+	 * neighbour would send it here again.
+	 */
+	if (unicast_harmful(body, len, env)) {
+		why = "malformed";
+	} else if (env->destination == mesh->conf.name) {
+		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
+			shortcut_receive(
+			    mesh, env->source, env->data, env->len, now);
+		else if (gossip->local.local &&
+		    strcmp(env->channel, gossip->local.name) == 0)
+			gossip->ops->unicast(
+			    gossip->arg, env->source, env->data, env->len, now);
+		return;
+	} else if (next != NULL &&
+	    connection_pending(next) > GOSSIP_PASS_OUTPUT) {
+		why = "the next peer on the way reads too slowly";
+		mesh->gossip_dropped++;
+	} else if (next != NULL && next != conn) {
+		connection_send(next, env->tag, body + 1, len - 1);
+		return;
+	}
+	if (log_limit_pass(&mesh->log_gossip, now, &suppressed))
+		log_warn("dropped a message that another peer sent to %s: %s "
+			 "(%u similar lines left out)",
+		    peername_format(env->destination, name), why, suppressed);
+}
+
+/*
+ * Returns the oldest item that is not a broadcast or, if only broadcasts wait,
+ * the oldest broadcast.
+ */
+static struct gossip_item *
+next_item(const struct connection *conn)
+{
+	struct gossip_item *item;
+
+	TAILQ_FOREACH(item, &conn->queue, entry)
+		if (item->tag == WIRE_GOSSIP)
+			return item;
+	return TAILQ_FIRST(&conn->queue);
+}
+
+void
+gossip_drain(struct mesh *mesh, struct connection *conn)
+{
+	struct gossip_item *item;
+	bool done;
+
+	while (conn->state == CONNECTION_UP && conn->doom == CAUSE_NONE &&
+	    connection_pending(conn) < CONNECTION_OUTPUT_LOW &&
+	    (item = next_item(conn)) != NULL) {
+		if (item->channel->topology)
+			done = send_names(mesh, conn, item);
+		else if (item->channel->local)
+			done = send_state(mesh, conn, item);
+		else
+			done = send_blob(mesh, conn, item);
+		if (!done)
+			continue;
+		TAILQ_REMOVE(&conn->queue, item, entry);
+		conn->queued -= sizeof(*item);
+		item_free(item);
+	}
+}
+
+static bool
+send_envelope(struct connection *conn, const struct gossip_item *item,
+    uint64_t self, const uint8_t *data, size_t len)
+{
+	struct envelope env = {.tag = item->tag, .data = data, .len = len};
+	struct gob_encoder enc;
+	bool ok;
+
+	strlcpy(env.channel, item->channel->name, sizeof(env.channel));
+	env.source = item->tag == WIRE_GOSSIP ? self : item->source;
+	ok = envelope_encode(&enc, &env);
+	if (ok)
+		connection_send(conn, enc.data[0], enc.data + 1, enc.len - 1);
+	gob_encode_free(&enc);
+	return ok;
+}
+
+static void
+told_forget(struct gossip_told *told)
+{
+	if (told->changes == 0)
+		return;
+	nameset_free(&told->names);
+	gob_encode_free(&told->enc);
+	memset(told, 0, sizeof(*told));
+}
+
+/*
+ * Returns a message with as many records of these peers as fit into it. If the
+ * last message was about the same peers, and the topology has not changed
+ * since, returns that message again. Returns NULL if there is no memory.
+ */
+static const struct gossip_told *
+tell(struct mesh *mesh, const struct nameset *names, bool news)
+{
+	struct gossip_told *told = &mesh->gossip.told[news];
+	uint8_t kind = NEWS_RECORDS;
+	bool ok;
+
+	if (told->changes == topology_changes(mesh->topology) &&
+	    names->count > 0 && told->names.count == names->count &&
+	    memcmp(told->names.names, names->names,
+		names->count * sizeof(*names->names)) == 0)
+		return told;
+	told_forget(told);
+	gob_encode_init(&told->enc, WIRE_BODY_MAX);
+	if (news) {
+		gob_encode_raw(&told->enc, &kind, sizeof(kind));
+		ok = news_encode(mesh->topology, names->names, names->count,
+		    &told->done, false, &told->enc);
+	} else {
+		ok = topology_encode(mesh->topology, names->names, names->count,
+		    &told->done, &told->enc);
+	}
+	nameset_add_all(&told->names, names->names, names->count);
+	told->changes = topology_changes(mesh->topology);
+	if (ok && told->names.count == names->count)
+		return told;
+	told_forget(told);
+	return NULL;
+}
+
+/*
+ * Sends one message with as many records as fit. Returns true if no records are
+ * left.
+ */
+static bool
+send_names(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
+{
+	bool news = conn->news && item->tag == WIRE_GOSSIP;
+	const struct gossip_told *told = tell(mesh, &item->names, news);
+	size_t done = told == NULL ? item->names.count : told->done;
+
+	if (told != NULL && news)
+		connection_send(conn, WIRE_NEWS, told->enc.data, told->enc.len);
+	else if (told != NULL)
+		send_envelope(
+		    conn, item, mesh->conf.name, told->enc.data, told->enc.len);
+	nameset_drop(&item->names, done);
+	conn->queued -= done * sizeof(uint64_t);
+	return item->names.count == 0;
+}
+
+static bool
+send_state(
+    struct mesh *mesh, struct connection *conn, const struct gossip_item *item)
+{
+	struct gossip *gossip = &mesh->gossip;
+
+	if (!gossip->passing || gossip->state == NULL)
+		gossip->state =
+		    gossip->ops->gossip(gossip->arg, &gossip->state_len);
+	if (gossip->state != NULL)
+		send_envelope(conn, item, mesh->conf.name, gossip->state,
+		    gossip->state_len);
+	if (!gossip->passing)
+		gossip->state = NULL;
+	return true;
+}
+
+static bool
+send_blob(struct mesh *mesh, struct connection *conn, struct gossip_item *item)
+{
+	struct gossip_blob *link = TAILQ_FIRST(&item->blobs);
+
+	if (link == NULL)
+		return true;
+	send_envelope(
+	    conn, item, mesh->conf.name, link->blob->data, link->blob->len);
+	TAILQ_REMOVE(&item->blobs, link, entry);
+	conn->queued -= link->blob->len + sizeof(*link);
+	blob_release(link->blob);
+	free(link);
+	return TAILQ_EMPTY(&item->blobs);
+}

@@ -1,0 +1,344 @@
+/*
+ * Replaces connections whose way has died. As soon as the peer's kernel stops
+ * acknowledging, dials all its addresses from all of ours, one pair after the
+ * other. The old connection stays until a new one replaces it (duplicates.c),
+ * because the old way may come back.
+ */
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/pace.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* All times are in ms. */
+#define STALL 600 /* a probe that is older shows a dead way */
+#define WATCH_PAUSE 200 /* between two looks at the kernel's state after that */
+#define ALARM_PAUSE 5000
+/*
+ * A connection that has stalled for this long ends if others reach its peer, so
+ * that a shortcut can look for a direct path. Old peers would not notice that.
+ */
+#define STALL_MAX 10000
+
+#define STAGGER 100 /* between two dials of one peer */
+/*
+ * Pause between two rounds over all pairs: at first, once the failover is older
+ * than HASTE, and while others reach the peer.
+ */
+#define PAUSE_FIRST 800
+#define PAUSE_LATER 2500
+#define PAUSE_RELAYED 8000
+#define HASTE 60000
+#define LIFE 600000 /* then a failover ends, unless we have no neighbour */
+/* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
+#define DIALS_MAX 32
+#define DIAL_PAUSE 10
+/* Handshakes at one address are rare, because it may be another host's. */
+#define HANDSHAKE_PAUSE 30000
+#define HANDSHAKE_CREDIT 60000
+
+/* The id of a dial is DIALER_IDS + ADDRESSES_MAX * failover + address. */
+#define FAILOVER_IDS (DIALER_IDS / ADDRESSES_MAX)
+
+struct failover {
+	TAILQ_ENTRY(failover) entry;
+	uint32_t id;
+	uint64_t peer;
+	uint64_t began;
+	uint64_t due;
+	struct addresses to;
+	uint64_t paid[ADDRESSES_MAX]; /* rate limits of handshakes */
+	size_t next; /* the pair to dial next, see next_pair() */
+	uint32_t conn; /* the connection that we made last */
+};
+
+static void failover_free(struct mesh *, struct failover *);
+static bool is_relayed(const struct mesh *, uint64_t);
+static bool is_over(const struct mesh *, const struct failover *, uint64_t);
+static bool is_shaking(const struct mesh *, const struct failover *);
+static bool must_end(const struct mesh *, struct connection *, uint64_t);
+static bool is_alternative(
+    const struct addresses *, struct ipaddr, struct ipaddr);
+static bool next_pair(
+    const struct mesh *, struct failover *, struct imsg_dial *, uint64_t);
+static void dial_next(struct mesh *, struct failover *, uint64_t);
+
+static void
+failover_free(struct mesh *mesh, struct failover *failover)
+{
+	TAILQ_REMOVE(&mesh->failovers.list, failover, entry);
+	free(failover);
+}
+
+void
+failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	const struct addresses *told = &neighbour_of(conn)->addresses;
+	struct failover *failover, *oldest = NULL;
+	size_t count = 0;
+
+	TAILQ_FOREACH(failover, &mesh->failovers.list, entry) {
+		if (failover->peer == conn->features.name)
+			return;
+		if (count++ == 0 || failover->began < oldest->began)
+			oldest = failover;
+	}
+	if (count == FAILOVERS_MAX)
+		failover_free(mesh, oldest);
+	if ((failover = calloc(1, sizeof(*failover))) == NULL)
+		return;
+	failover->id = ++mesh->failovers.last_id % FAILOVER_IDS;
+	failover->peer = conn->features.name;
+	failover->began = now;
+	offer_add(&failover->to, 1, neighbour_dial_address(mesh, conn));
+	for (size_t i = 0; i < told->count; i++)
+		offer_add(&failover->to, ADDRESSES_MAX, told->at[i]);
+	TAILQ_INSERT_HEAD(&mesh->failovers.list, failover, entry);
+	mesh->urgent = true;
+}
+
+/* Probes all neighbours, because idle connections would notice a fault late. */
+void
+failover_alarm(struct mesh *mesh, uint64_t now)
+{
+	struct connection *conn;
+	struct failover *failover;
+
+	if (!pace_take(
+		&mesh->failovers.alarm_paid, ALARM_PAUSE, ALARM_PAUSE, now))
+		return;
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
+		connection_probe(conn, now);
+		mesh_connection_changed(mesh, conn);
+	}
+	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+		failover->due = now;
+	dialer_hurry(mesh->dialer, now);
+	mesh->dial_news = mesh->urgent = true;
+}
+
+static bool
+is_relayed(const struct mesh *mesh, uint64_t peer)
+{
+	uint64_t hop = mesh_next_hop(mesh, peer);
+
+	return hop != PEERNAME_UNKNOWN && hop != peer;
+}
+
+/*
+ * Returns true if a stalled connection is in the way. If the peer has ended it,
+ * the peer lacks the keys for our sealed frames. If frames go by TCP, no tests
+ * of UDP take it out of the routes.
+ */
+static bool
+must_end(const struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	const struct neighbour *peer = neighbour_of(conn);
+
+	if (!peer->carries)
+		return false;
+	return topology_conn_find(conn->record_of, mesh->conf.name) == NULL ||
+	    (conn->by_tcp && connection_silent(conn, now)) ||
+	    (peer->tells && now >= peer->stalled + STALL_MAX &&
+		is_relayed(mesh, conn->features.name));
+}
+
+uint64_t
+failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct neighbour *peer = neighbour_of(conn);
+	bool stalled;
+
+	if (conn->probed != 0 && peer->stalled == 0 &&
+	    now + CONNECTION_PROBE < conn->probed + STALL)
+		return conn->probed + STALL - CONNECTION_PROBE;
+	stalled = conn->probed != 0 && connection_repeats(conn);
+	mesh->dial_news |= stalled != (peer->stalled != 0);
+	if (!stalled) {
+		peer->stalled = 0;
+	} else if (peer->stalled == 0) {
+		peer->stalled = now;
+		mesh->ops->overlay_test(mesh->overlay, conn->id, now);
+		failover_begin(mesh, conn, now);
+		failover_alarm(mesh, now);
+		rivals_changed(mesh);
+	} else if (must_end(mesh, conn, now))
+		connection_doom(conn, CAUSE_SILENT);
+	if (conn->probed == 0)
+		return UINT64_MAX;
+	return now + (now < conn->probed ? 1 : 5) * WATCH_PAUSE;
+}
+
+static bool
+is_over(const struct mesh *mesh, const struct failover *failover, uint64_t now)
+{
+	struct connection *conn = mesh_connection_to(mesh, failover->peer);
+
+	if (conn != NULL)
+		return neighbour_of(conn)->stalled == 0;
+	return now >= failover->began + LIFE && mesh->nneighbours > 0;
+}
+
+static bool
+is_shaking(const struct mesh *mesh, const struct failover *failover)
+{
+	const struct connection *conn = mesh_connection(mesh, failover->conn);
+
+	return conn != NULL && connection_shaking(conn);
+}
+
+/* Returns true if the kernel might not choose "from" to reach "to". */
+static bool
+is_alternative(
+    const struct addresses *own, struct ipaddr from, struct ipaddr to)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < own->count; i++)
+		count += ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to);
+	return count > 1 && ipaddr_is_ipv4(from) == ipaddr_is_ipv4(to);
+}
+
+/*
+ * A round dials the peer's addresses first from the source that the kernel
+ * chooses, then from each of ours. Returns false at the end of a round. All but
+ * the first address come from the peer, and a reload may have forbidden them.
+ */
+static bool
+next_pair(const struct mesh *mesh, struct failover *failover,
+    struct imsg_dial *dial, uint64_t now)
+{
+	const struct addresses *own = &mesh->offer.own;
+	size_t from, to;
+
+	while ((from = failover->next / failover->to.count) <= own->count) {
+		to = failover->next++ % failover->to.count;
+		*dial = (struct imsg_dial){
+		    DIALER_IDS + ADDRESSES_MAX * failover->id + (uint32_t)to,
+		    failover->to.at[to], .brief = 1};
+		if (from > 0)
+			dial->from = own->at[from - 1].addr;
+		if ((to == 0 || offer_allows(mesh, dial->to)) &&
+		    pace_wait(failover->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
+		    (from == 0 ||
+			is_alternative(own, dial->from, dial->to.addr)))
+			return true;
+	}
+	failover->next = 0;
+	return false;
+}
+
+static void
+dial_next(struct mesh *mesh, struct failover *failover, uint64_t now)
+{
+	struct imsg_dial dial;
+
+	failover->due = now + STAGGER;
+	if (is_shaking(mesh, failover))
+		return;
+	if (next_pair(mesh, failover, &dial, now)) {
+		mesh->failovers.dialling++;
+		pace_spend(&mesh->failovers.paid, DIAL_PAUSE, now);
+		MESH_TELL(mesh, IMSG_DIAL, dial);
+	} else if (is_relayed(mesh, failover->peer) &&
+	    now >= failover->began + STALL_MAX)
+		failover->due = now + PAUSE_RELAYED;
+	else
+		failover->due = now +
+		    (now < failover->began + HASTE ? PAUSE_FIRST : PAUSE_LATER);
+}
+
+uint64_t
+failovers_tick(struct mesh *mesh, uint64_t now)
+{
+	struct failovers *all = &mesh->failovers;
+	struct failover *failover, *next;
+	uint64_t due = UINT64_MAX;
+
+	for (failover = TAILQ_FIRST(&all->list); failover != NULL;
+	     failover = next) {
+		next = TAILQ_NEXT(failover, entry);
+		if (is_over(mesh, failover, now)) {
+			failover_free(mesh, failover);
+			continue;
+		}
+		if (failover->due <= now && all->dialling < DIALS_MAX &&
+		    pace_wait(all->paid, DIALS_MAX * DIAL_PAUSE, now) == 0) {
+			dial_next(mesh, failover, now);
+			TAILQ_REMOVE(&all->list, failover, entry);
+			TAILQ_INSERT_TAIL(&all->list, failover, entry);
+		}
+		if (failover->due < due)
+			due = failover->due;
+	}
+	return due > now ? due : now + STAGGER;
+}
+
+bool
+failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
+    struct endpoint local, uint64_t now)
+{
+	size_t to = dial % ADDRESSES_MAX;
+	struct connection *conn;
+	struct failover *failover;
+
+	if (dial < DIALER_IDS)
+		return false;
+	mesh->failovers.dialling--;
+	if (fd == -1)
+		return true;
+	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+		if (failover->id == (dial - DIALER_IDS) / ADDRESSES_MAX)
+			break;
+	/* While a new address is tentative, the source is link-local. */
+	if (failover == NULL || is_shaking(mesh, failover) ||
+	    (!ipaddr_is_dialable(local.addr) &&
+		ipaddr_is_dialable(failover->to.at[to].addr)) ||
+	    is_over(mesh, failover, now)) {
+		close(fd);
+		return true;
+	}
+	conn = mesh_connection_new(
+	    mesh, fd, local, failover->to.at[to], true, now);
+	if (conn == NULL)
+		return true;
+	failover->conn = conn->id;
+	pace_spend(&failover->paid[to], HANDSHAKE_PAUSE, now);
+	neighbour_of(conn)->successor = failover->peer;
+	connection_start(conn, now);
+	return true;
+}
+
+/*
+ * Of two connections, a peer without probes keeps the one with the lower random
+ * UID, even if that is dead. So it may take many handshakes to replace one.
+ */
+void
+failover_met(struct mesh *mesh, const struct connection *conn)
+{
+	struct failover *failover;
+
+	TAILQ_FOREACH(failover, &mesh->failovers.list, entry) {
+		if (failover->conn != conn->id ||
+		    failover->peer != conn->features.name)
+			continue;
+		for (size_t i = 0; i < failover->to.count; i++)
+			if (endpoint_equal(failover->to.at[i], conn->remote))
+				failover->paid[i] = 0;
+	}
+}
+
+/* mesh_free() calls this after it has deleted all connections. */
+void
+failovers_cancel(struct mesh *mesh)
+{
+	struct failover *failover, *next;
+
+	for (failover = TAILQ_FIRST(&mesh->failovers.list); failover != NULL;
+	     failover = next) {
+		next = TAILQ_NEXT(failover, entry);
+		if (RB_EMPTY(&mesh->connections) ||
+		    mesh_connection_to(mesh, failover->peer) == NULL)
+			failover_free(mesh, failover);
+	}
+}

@@ -1,0 +1,161 @@
+/*
+ * How this host finds a way to a peer, and another one when that fails
+ * (docs/protocol.md 14):
+ *
+ *   offer.c      the addresses of both hosts
+ *   punch.c      which pair of them carries UDP
+ *   failover.c     which pair of them can replace a dead TCP connection
+ *   paths.c      which way frames take meanwhile
+ */
+#ifndef ENGINE_MESH_PATHS_PATHS_H
+#define ENGINE_MESH_PATHS_PATHS_H
+
+#include "weaved/engine/connection/connection.h"
+
+#define ADDRESSES_OWN 8 /* most addresses of its own that a host tells */
+#define ADDRESSES_MAX 16 /* the same with those that NATs give it */
+/* A check with this number plus n asks from where our n-th address comes. */
+#define ADDRESSES_ASK 128
+#define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
+#define FAILOVERS_MAX 1024 /* with one more, the oldest failover ends */
+
+struct mesh;
+
+struct addresses {
+	size_t count;
+	struct endpoint at[ADDRESSES_MAX];
+};
+
+/* Where peers may reach this host. */
+struct offer {
+	struct imsg_uplinks uplinks;
+	struct addresses own;
+	struct addresses outer; /* what NATs make of them */
+	/* what neighbours have answered to our checks, for each of "own" */
+	struct endpoint answers[ADDRESSES_OWN];
+	uint64_t ask_due; /* do not ask before this time */
+	bool stale; /* both lists must be made again */
+	uint64_t paid; /* rate limit of changes */
+};
+
+enum punch_state {
+	PUNCH_QUIET, /* no attempt runs */
+	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
+	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
+	PUNCH_DIRECT /* the last attempt has succeeded */
+};
+
+struct punch_pair {
+	struct ipaddr local;
+	struct endpoint remote;
+};
+
+struct punch {
+	enum punch_state state;
+	unsigned round; /* the round that we send next */
+	unsigned reports; /* PUNCH messages of the peer in this attempt */
+	bool sparing; /* this attempt leaves out the addresses of NATs */
+	uint64_t spoiled; /* attempts spare the NATs until this time */
+	struct addresses targets; /* what the peer offers in this attempt */
+	/*
+	 * If the peer dialled: the pairs on which its checks came. Else the
+	 * first pair that works, to which the peer has given "number".
+	 */
+	struct punch_pair pairs[PUNCH_PAIRS];
+	size_t npairs;
+	uint8_t number;
+	struct endpoint chosen; /* port 0 while UDP goes the way of TCP */
+	uint64_t due; /* time of the next round, or of the next attempt */
+	uint64_t improve; /* when to check for a path without NAT */
+	uint64_t wanted; /* when frames last needed a path to the peer, or 0 */
+	uint64_t paid; /* rate limit of attempts (pace.h) */
+	uint64_t uses_paid; /* rate limit of changes of the path */
+	unsigned misses; /* attempts that have failed in a row */
+	enum cause missed; /* why the last of them failed */
+};
+
+struct failovers {
+	TAILQ_HEAD(, failover)
+	list; /* the failover that dialled last is last */
+	uint32_t last_id;
+	unsigned dialling;
+	uint64_t paid; /* rate limit of dials */
+	uint64_t alarm_paid; /* rate limit of failover_alarm() */
+};
+
+/* In offer.c. Returns true if peers may make us send to this address. */
+bool offer_allows(const struct mesh *mesh, struct endpoint at);
+bool offer_has(const struct addresses *list, struct ipaddr addr);
+/* Appends an address, unless the list has it or has "most" entries. */
+void offer_add(struct addresses *list, size_t most, struct endpoint at);
+/*
+ * Reads a list of "len" bytes from a peer, without the addresses that we must
+ * not use. Returns false if it is malformed or has more than "most" entries.
+ */
+bool offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
+    const uint8_t *body, size_t len);
+/* Returns the number of bytes written. */
+size_t offer_write(const struct addresses *list, uint8_t *body);
+/*
+ * Updates mesh->offer if it is stale, and tells the peers of a change. Returns
+ * when to call it again.
+ */
+uint64_t offer_tick(struct mesh *mesh, uint64_t now);
+/* Handles WIRE_SEEN. */
+void offer_seen(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len);
+/* Send and receive WIRE_ADDRESSES. */
+void offer_tell(struct mesh *mesh, struct connection *conn);
+void offer_told(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len);
+
+/* In punch.c. Handles WIRE_PUNCH and WIRE_CHOICE, with their tags. */
+void punch_message(struct mesh *mesh, struct connection *conn,
+    const uint8_t *body, size_t len, uint64_t now);
+/* Returns false for a peer that is too old, or without keys for packets. */
+bool punch_has_checks(struct connection *conn);
+/* Call this when an address of either host has changed. */
+void punch_afresh(struct connection *conn);
+/* Needs a connection that is up. Returns when to call it again. */
+uint64_t punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+
+/* In failover.c. Dials the peer of this connection until it has a live one. */
+void failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Call this if the host's network may have changed. */
+void failover_alarm(struct mesh *mesh, uint64_t now);
+/* Like mesh_dialled(). Returns false if the dial was not that of a failover. */
+bool failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
+    struct endpoint local, uint64_t now);
+/* These two do what is due, and return when to call them again. */
+uint64_t failover_watch(
+    struct mesh *mesh, struct connection *conn, uint64_t now);
+uint64_t failovers_tick(struct mesh *mesh, uint64_t now);
+/* Call this for a new connection to a peer that has one already. */
+void failover_met(struct mesh *mesh, const struct connection *conn);
+/* Stops dialling the peers that have no connection. */
+void failovers_cancel(struct mesh *mesh);
+
+/*
+ * In paths.c. path_lacks_udp() returns true for a neighbour whose frames could
+ * go by TCP, and cannot go by UDP. path_tick() sets conn->by_tcp, and returns
+ * when to call it again; also call it after the routes have changed.
+ */
+bool path_lacks_udp(struct connection *conn);
+uint64_t path_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Handles WIRE_RELAYS. */
+void path_relays(struct mesh *mesh, struct connection *conn,
+    const uint8_t *body, size_t len);
+/*
+ * Returns the connection on which a unicast to this peer leaves, or NULL. The
+ * unicast came on "from", which is NULL if it is ours.
+ */
+struct connection *path_messenger(
+    const struct mesh *mesh, uint64_t peer, const struct connection *from);
+/* Tests the connection on which messages to this peer leave. */
+void path_doubt(struct mesh *mesh, uint64_t peer, uint64_t now);
+/* The function "distance" of routes_prefer_near(). */
+uint8_t path_distance(void *mesh, uint64_t neighbour);
+void path_describe(
+    const struct mesh *mesh, uint64_t peer, struct ctl_path *row);
+
+#endif

@@ -1,0 +1,94 @@
+/*
+ * Shortcuts (docs/protocol.md 14): connections of protocol version 3 to peers
+ * that are not neighbours. A shortcut has no socket; its bytes travel in gossip
+ * unicasts. It is not in the topology, so no route uses it. It only gives both
+ * ends keys for their own frames, which then pass relays sealed, or go by UDP
+ * if punch.c has found a direct path.
+ */
+#ifndef ENGINE_MESH_PATHS_SHORTCUT_H
+#define ENGINE_MESH_PATHS_SHORTCUT_H
+
+#include "weaved/engine/connection/connection.h"
+
+#define SHORTCUT_CHANNEL "weaved-stream"
+#define SHORTCUTS_MAX 256 /* the parent has room for 1024 sessions in all */
+#define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
+
+struct mesh;
+
+/* What we know about the way to one peer. It outlives the connection. */
+struct shortcut {
+	RB_ENTRY(shortcut) entry;
+	uint64_t peer;
+	uint64_t uid; /* the peer's UID when we last looked */
+	struct connection *conn; /* NULL if there is none */
+	uint64_t stream; /* random id of the connection's stream */
+	uint32_t sent, received; /* bytes of the stream, modulo 2^32 */
+	struct buffer kept; /* the last bytes sent, in case they get lost */
+	uint64_t repeats_paid; /* rate limit for sending these bytes again */
+	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
+	uint64_t wanted; /* when the shortcut was last needed */
+	uint64_t meet; /* when the parent must see this peer again */
+	bool brief; /* we need it only to meet the peer */
+	bool waits; /* to be opened as soon as the limit on the rate allows */
+	bool frames; /* frames have used the connection, so punch for it */
+	bool second; /* open it with our second password */
+	uint64_t opened; /* when the last handshake began */
+	uint64_t retry; /* do not open it before this time */
+	unsigned failures; /* handshakes that have failed in a row */
+	enum cause ended; /* why the last handshake failed or did not begin */
+	uint64_t punch_paid; /* keeps that rate limit between connections */
+};
+
+RB_HEAD(shortcut_tree, shortcut);
+int shortcut_compare(const struct shortcut *a, const struct shortcut *b);
+RB_PROTOTYPE(shortcut_tree, shortcut, entry, shortcut_compare)
+
+struct shortcuts {
+	struct shortcut_tree tree; /* at most one for each known peer */
+	size_t open; /* how many of them have a connection */
+	size_t waiting; /* how many of them have "waits" set */
+	uint64_t look; /* when to look for peers that we have to meet */
+	uint64_t paid; /* rate limit (pace.h) of handshakes that we begin */
+};
+
+/* In shortcut.c. Returns NULL if the peer has not been distant. */
+struct shortcut *shortcut_find(const struct mesh *mesh, uint64_t peer);
+/* Returns false if this host's settings allow no shortcuts. */
+bool shortcuts_possible(const struct mesh *mesh);
+/* Ends the shortcut to a peer that has become a neighbour. */
+void shortcut_replace(struct mesh *mesh, uint64_t peer, uint64_t now);
+/* Forgets a peer that has left the topology. */
+void shortcut_forget(struct mesh *mesh, uint64_t peer);
+/* Call this after the topology has changed; notices restarted peers. */
+void shortcuts_routed(struct mesh *mesh);
+/* These two do what is due, and return when to call them again. */
+uint64_t shortcuts_tick(struct mesh *mesh, uint64_t now);
+uint64_t shortcut_tick(
+    struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Call this after the connections have been deleted. */
+void shortcuts_free(struct mesh *mesh);
+/* Functions of struct connection_ops. */
+bool shortcut_join(
+    void *arg, struct connection *conn, struct reason *reason, uint64_t now);
+void shortcut_ended(void *arg, struct connection *conn, uint64_t now);
+/*
+ * Accepts a new stream, which replaces the present one. If both ends open one
+ * at the same time, that of the lower name stays. Returns NULL if we refuse.
+ */
+struct shortcut *shortcut_accept(
+    struct mesh *mesh, uint64_t peer, uint64_t stream, uint64_t now);
+
+/* In shortcut_stream.c. */
+/* Handles a unicast of SHORTCUT_CHANNEL; any member may have made it. */
+void shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
+    size_t len, uint64_t now);
+/* A function of struct connection_ops. */
+size_t shortcut_write(void *arg, struct connection *conn);
+/* Tells the peer that this stream has ended, or is unknown. */
+void shortcut_send_close(struct mesh *mesh, uint64_t peer, uint64_t stream);
+/* Asks for lost bytes if an answer is late. Returns when to call it again. */
+uint64_t shortcut_nudge(
+    struct mesh *mesh, struct shortcut *shortcut, uint64_t now);
+
+#endif

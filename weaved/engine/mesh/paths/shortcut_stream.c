@@ -1,0 +1,191 @@
+/*
+ * Carries the bytes of a shortcut in gossip unicasts, and repeats those that a
+ * relay has lost.
+ */
+#include <sys/endian.h>
+
+#include <string.h>
+
+#include "common/pace.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* A piece of a stream: kind(1) stream(8) offset(4) bytes */
+#define PIECE_HEADER 13
+#define PIECE_MAX 4096 /* most bytes after the header */
+#define NUDGE_PAUSE 500 /* ms without an awaited answer until bytes seem lost */
+/* Rate limit (pace.h) for repeating bytes, ms; a request is much shorter. */
+#define REPEAT_PAUSE 100
+#define REPEAT_CREDIT 400
+
+enum piece_kind {
+	PIECE_OPENER, /* bytes of the side that opened the stream */
+	PIECE_OTHER,
+	PIECE_CLOSE,
+	PIECE_AGAIN /* asks for the bytes from this offset on */
+};
+
+static bool send_piece(struct mesh *, const struct shortcut *, enum piece_kind,
+    uint32_t, const uint8_t *, size_t);
+static bool send_last(struct mesh *, const struct shortcut *, size_t);
+static void take_bytes(struct mesh *, struct shortcut *, uint32_t,
+    const uint8_t *, size_t, uint64_t);
+static void repeat_bytes(struct mesh *, struct shortcut *, uint32_t, uint64_t);
+
+static bool
+send_piece(struct mesh *mesh, const struct shortcut *shortcut,
+    enum piece_kind kind, uint32_t offset, const uint8_t *data, size_t len)
+{
+	uint8_t piece[PIECE_HEADER + PIECE_MAX];
+
+	piece[0] = (uint8_t)kind;
+	be64enc(piece + 1, shortcut->stream);
+	be32enc(piece + 9, offset);
+	if (len > 0)
+		memcpy(piece + PIECE_HEADER, data, len);
+	return gossip_unicast(
+	    mesh, SHORTCUT_CHANNEL, shortcut->peer, piece, PIECE_HEADER + len);
+}
+
+void
+shortcut_send_close(struct mesh *mesh, uint64_t peer, uint64_t stream)
+{
+	const struct shortcut closed = {.peer = peer, .stream = stream};
+
+	send_piece(mesh, &closed, PIECE_CLOSE, 0, NULL, 0);
+}
+
+/* Sends the last "len" bytes of the stream, which must have been kept. */
+static bool
+send_last(struct mesh *mesh, const struct shortcut *shortcut, size_t len)
+{
+	const struct buffer *kept = &shortcut->kept;
+
+	return send_piece(mesh, shortcut,
+	    shortcut->conn->outbound ? PIECE_OPENER : PIECE_OTHER,
+	    shortcut->sent - (uint32_t)len,
+	    len == 0 ? NULL : buffer_bytes(kept) + buffer_len(kept) - len, len);
+}
+
+size_t
+shortcut_write(void *arg, struct connection *conn)
+{
+	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+	size_t len = connection_pending(conn);
+	struct buffer *kept;
+
+	if (shortcut == NULL || len == 0)
+		return len;
+	kept = &shortcut->kept;
+	if (len > PIECE_MAX)
+		len = PIECE_MAX;
+	if (buffer_len(kept) + len > PIECE_MAX)
+		buffer_consume(kept, buffer_len(kept) + len - PIECE_MAX);
+	if (!buffer_reserve(kept, len)) {
+		connection_doom(conn, CAUSE_MEMORY);
+		return len;
+	}
+	memcpy(kept->data + kept->end, buffer_bytes(&conn->out), len);
+	kept->end += len;
+	shortcut->sent += (uint32_t)len;
+	if (!send_last(arg, shortcut, len) && !neighbour_of(conn)->tells)
+		connection_doom(conn, CAUSE_PATH_STREAM);
+	return len;
+}
+
+/*
+ * Skips the bytes that we have already, and asks for those that are missing. A
+ * peer that does not tell its addresses is too old to repeat any.
+ */
+static void
+take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
+    const uint8_t *data, size_t len, uint64_t now)
+{
+	struct connection *conn = shortcut->conn;
+	uint32_t had = shortcut->received - offset;
+
+	if (had < len) {
+		shortcut->received += (uint32_t)len - had;
+		shortcut->nudge = 0;
+		connection_feed(conn, data + had, len - had, now);
+	} else if (had > INT32_MAX &&
+	    (neighbour_of(conn)->tells || connection_shaking(conn)))
+		send_piece(
+		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+	else if (had > INT32_MAX)
+		connection_end(conn, CAUSE_PATH_STREAM, now);
+}
+
+static void
+repeat_bytes(
+    struct mesh *mesh, struct shortcut *shortcut, uint32_t len, uint64_t now)
+{
+	if (len > buffer_len(&shortcut->kept))
+		connection_end(shortcut->conn, CAUSE_PATH_STREAM, now);
+	else if (len > 0 &&
+	    pace_take(
+		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
+		send_last(mesh, shortcut, len);
+}
+
+void
+shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
+    size_t len, uint64_t now)
+{
+	struct shortcut *shortcut = shortcut_find(mesh, peer);
+	struct connection *conn;
+	uint64_t stream;
+	uint32_t offset;
+
+	if (len < PIECE_HEADER || len > PIECE_HEADER + PIECE_MAX ||
+	    data[0] > PIECE_AGAIN)
+		return;
+	stream = be64dec(data + 1);
+	offset = be32dec(data + 9);
+	if (shortcut == NULL || shortcut->conn == NULL ||
+	    shortcut->stream != stream) {
+		shortcut = NULL;
+		if (data[0] == PIECE_OPENER && offset == 0)
+			shortcut = shortcut_accept(mesh, peer, stream, now);
+		else if (data[0] != PIECE_CLOSE)
+			shortcut_send_close(mesh, peer, stream);
+		if (shortcut == NULL)
+			return;
+	}
+	conn = shortcut->conn;
+	mesh_connection_changed(mesh, conn);
+	if (data[0] == PIECE_CLOSE)
+		connection_end(conn, CAUSE_PATH_CLOSED, now);
+	else if (data[0] == PIECE_AGAIN)
+		repeat_bytes(mesh, shortcut, shortcut->sent - offset, now);
+	else if (conn->outbound != (data[0] == PIECE_OTHER))
+		connection_end(conn, CAUSE_PATH_STREAM, now);
+	else
+		take_bytes(mesh, shortcut, offset, data + PIECE_HEADER,
+		    len - PIECE_HEADER, now);
+}
+
+/*
+ * If an answer is late, a relay may have died with bytes of either end. An
+ * empty piece shows the peer what it has missed.
+ */
+uint64_t
+shortcut_nudge(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+{
+	struct connection *conn = shortcut->conn;
+	const struct neighbour *peer = neighbour_of(conn);
+
+	if (!connection_shaking(conn) && conn->probed == 0 &&
+	    !(peer->tells && peer->punch.state == PUNCH_CLIMBING)) {
+		shortcut->nudge = 0;
+		return UINT64_MAX;
+	}
+	if (now < shortcut->nudge)
+		return shortcut->nudge;
+	if (shortcut->nudge != 0) {
+		path_doubt(mesh, shortcut->peer, now);
+		send_last(mesh, shortcut, 0);
+		send_piece(
+		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+	}
+	return shortcut->nudge = now + NUDGE_PAUSE;
+}

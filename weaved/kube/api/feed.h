@@ -1,0 +1,26 @@
+/*
+ * Runs watchers (watch.h) on the event loop. A feed owns the request to the API
+ * server and the timer of one watcher, and lasts until the process ends.
+ */
+#ifndef KUBE_API_FEED_H
+#define KUBE_API_FEED_H
+
+#include "weaved/kube/api/api.h"
+#include "weaved/kube/api/watch.h"
+
+void feeds_init(struct api *api);
+/*
+ * Starts to keep "store" up to date. news() may be NULL; it must not start a
+ * request, because libcurl may be running. settle() may, and is called after
+ * each part of an answer and each timeout.
+ */
+struct watcher *feed_new(const struct watch_kind *kind, void *store,
+    watch_listener *news, void *arg, void (*settle)(void));
+/* Call this when api_ready() may have become true. */
+void feeds_wake(void);
+/* Calls watcher_warn() for each feed, the oldest first. */
+void feeds_warn(struct reason *stuck, struct reason *ignored);
+/* Returns a random number below "bound", or 0. Ignores "arg". */
+uint32_t feed_random(void *arg, uint32_t bound);
+
+#endif

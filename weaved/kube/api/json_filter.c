@@ -1,0 +1,315 @@
+/*
+ * Knows only strings, brackets, commas and colons, and leaves the rest of the
+ * syntax to the JSON library. A member that is dropped becomes DROPPED, so the
+ * commas around it can stay.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "weaved/kube/api/json_filter.h"
+
+#define DROPPED "\"\":0"
+/*
+ * Beyond JSON_FILTER_KEPT_MAX, there is room for small fields and punctuation.
+ */
+#define TEXT_MAX (JSON_FILTER_KEPT_MAX + (1u << 20))
+/* A field up to this size stays, because it may be a pod's node or address. */
+#define SMALL 4096
+#define ITEM_DEPTH 3 /* {"items":[{ */
+#define OBJECT_DEPTH 2 /* {"object":{ */
+
+enum match {
+	MATCH_NONE,
+	MATCH_WAY, /* the path leads to a field that is kept */
+	MATCH_FIELD
+};
+
+static const char *const envelope[] = {
+    "type", "metadata.resourceVersion", "metadata.continue", NULL};
+/* "code" is the HTTP status in an event of the type ERROR. */
+static const char *const identity[] = {"metadata.name", "metadata.namespace",
+    "metadata.resourceVersion", "code", NULL};
+
+static enum match match(const char *const *, const char *);
+static enum match json_filter_match(const struct json_filter *);
+static size_t field_depth(const struct json_filter *);
+static bool json_filter_drop(struct json_filter *, size_t, size_t);
+static bool json_filter_put(struct json_filter *, char);
+static bool json_filter_quoted(struct json_filter *, char);
+static bool json_filter_member(struct json_filter *);
+static const char *json_filter_skip(
+    struct json_filter *, const char *, const char *);
+static enum json_filter_result json_filter_close(
+    struct json_filter *, json_t **);
+static enum json_filter_result json_filter_byte(
+    struct json_filter *, char, json_t **);
+
+void
+json_filter_begin(
+    struct json_filter *filter, const char *const *fields, bool list)
+{
+	json_filter_free(filter);
+	*filter = (struct json_filter){.fields = fields, .list = list};
+}
+
+void
+json_filter_free(struct json_filter *filter)
+{
+	free(filter->text);
+}
+
+bool
+json_filter_is_inside(const struct json_filter *filter)
+{
+	return filter->depth > 0;
+}
+
+/* The path is not empty, and ends with a dot. */
+static enum match
+match(const char *const *fields, const char *path)
+{
+	size_t len = strlen(path) - 1;
+
+	for (; *fields != NULL; fields++) {
+		if (strncmp(*fields, path, len) != 0)
+			continue;
+		if ((*fields)[len] == '\0')
+			return MATCH_FIELD;
+		if ((*fields)[len] == '.')
+			return MATCH_WAY;
+	}
+	return MATCH_NONE;
+}
+
+static enum match
+json_filter_match(const struct json_filter *filter)
+{
+	const char *root = filter->list ? "items." : "object.";
+	const char *path = filter->path;
+	enum match found;
+
+	if (strncmp(path, root, strlen(root)) != 0)
+		return match(envelope, path);
+	path += strlen(root);
+	if (*path == '\0')
+		return MATCH_WAY;
+	found = match(identity, path);
+	return found != MATCH_NONE ? found : match(filter->fields, path);
+}
+
+/* Returns the depth of members such as metadata.labels or spec.ingress. */
+static size_t
+field_depth(const struct json_filter *filter)
+{
+	return (filter->list ? ITEM_DEPTH : OBJECT_DEPTH) + 1;
+}
+
+/* Drops the member that begins here in the text, and all that follows of it. */
+static bool
+json_filter_drop(struct json_filter *filter, size_t start, size_t depth)
+{
+	filter->len = start + strlen(DROPPED);
+	filter->member = depth;
+	filter->drop = true;
+	if (!ARRAY_RESERVE(filter->text, filter->room, filter->len, TEXT_MAX))
+		return false;
+	memcpy(filter->text + start, DROPPED, filter->len - start);
+	return true;
+}
+
+/*
+ * If there is no room, drops the present field, so that the object's name and
+ * version can still be read.
+ */
+static bool
+json_filter_put(struct json_filter *filter, char c)
+{
+	if (filter->drop)
+		return true;
+	if (filter->len >= JSON_FILTER_KEPT_MAX && filter->field != 0 &&
+	    filter->len - filter->field > SMALL) {
+		filter->damaged = true;
+		return json_filter_drop(
+		    filter, filter->field, field_depth(filter));
+	}
+	if (filter->len == filter->room &&
+	    !ARRAY_RESERVE(
+		filter->text, filter->room, filter->len + 1, TEXT_MAX))
+		return false;
+	filter->text[filter->len++] = c;
+	return true;
+}
+
+/* Takes a byte of a string, after the opening quote. */
+static bool
+json_filter_quoted(struct json_filter *filter, char c)
+{
+	bool last = filter->digits == 1;
+	char *digits;
+
+	if (filter->digits > 0)
+		filter->digits--;
+	else if (filter->escaped && c == 'u')
+		filter->digits = 4;
+	filter->quoted = filter->escaped || c != '"';
+	filter->escaped = !filter->escaped && c == '\\';
+	if (!json_filter_put(filter, (unsigned char)c > 127 ? '?' : c))
+		return false;
+	if (!last || filter->drop)
+		return true;
+	digits = filter->text + filter->len - 4;
+	if (memcmp(digits, "0000", 4) == 0 || memcmp(digits, "007g", 4) > 0)
+		memcpy(digits, (const char[]){'0', '0', '3', 'f'}, 4);
+	return true;
+}
+
+/* Decides about the member whose key and colon are at the end of the text. */
+static bool
+json_filter_member(struct json_filter *filter)
+{
+	size_t at = filter->ends[filter->depth], len;
+	enum match found = MATCH_NONE;
+
+	if (filter->len < filter->string + strlen("\"\":"))
+		return false;
+	len = filter->len - filter->string - strlen("\"\":");
+	if (at + len + 2 <= sizeof(filter->path)) {
+		memcpy(
+		    filter->path + at, filter->text + filter->string + 1, len);
+		memcpy(filter->path + at + len, ".", 2);
+		found = json_filter_match(filter);
+	}
+	if (filter->depth == field_depth(filter))
+		filter->field = filter->string;
+	if (found == MATCH_FIELD)
+		filter->member = filter->depth;
+	if (found != MATCH_NONE)
+		return true;
+	/* One DROPPED can stand for several members, which is less to parse. */
+	at = filter->string;
+	if (at > sizeof(DROPPED) &&
+	    memcmp(filter->text + at - sizeof(DROPPED), DROPPED ",",
+		sizeof(DROPPED)) == 0 &&
+	    strchr("{,", filter->text[at - sizeof(DROPPED) - 1]) != NULL)
+		filter->string -= sizeof(DROPPED);
+	return json_filter_drop(filter, filter->string, filter->depth);
+}
+
+/* Called after a closing bracket. */
+static enum json_filter_result
+json_filter_close(struct json_filter *filter, json_t **json)
+{
+	size_t start = filter->depth == 0 ? 0 : filter->item;
+
+	if (filter->depth > 0 &&
+	    (filter->depth != ITEM_DEPTH - 1 || start == 0))
+		return JSON_FILTER_MORE;
+	*json = json_loadb(filter->text + start, filter->len - start, 0, NULL);
+	filter->len = filter->string = start;
+	filter->item = filter->seen = 0;
+	if (filter->depth == 0)
+		return JSON_FILTER_WHOLE;
+	filter->text[filter->len++] = '0'; /* takes the place of the item */
+	return JSON_FILTER_ITEM;
+}
+
+/* Takes a byte that is neither white space nor a part of a string. */
+static enum json_filter_result
+json_filter_byte(struct json_filter *filter, char c, json_t **json)
+{
+	bool opens = c == '{' || c == '[', closes = c == '}' || c == ']';
+
+	if (filter->depth == 0 && c != '{')
+		return JSON_FILTER_MALFORMED;
+	if (closes || c == ',') {
+		if (filter->depth == filter->member) {
+			filter->member = 0;
+			filter->drop = false;
+		}
+		if (filter->depth == field_depth(filter))
+			filter->field = 0;
+	}
+	filter->digits = 0;
+	if ((filter->quoted = c == '"') && !filter->drop)
+		filter->string = filter->len;
+	if (!json_filter_put(filter, c))
+		return JSON_FILTER_MALFORMED;
+	filter->depth = filter->depth + opens - closes;
+	if (filter->member != 0)
+		return JSON_FILTER_MORE;
+	if (filter->depth == JSON_FILTER_DEPTH_MAX ||
+	    (c == ':' && !json_filter_member(filter)))
+		return JSON_FILTER_MALFORMED;
+	if (opens) {
+		filter->ends[filter->depth] = strlen(filter->path);
+		if (filter->list && filter->depth == ITEM_DEPTH)
+			filter->item = filter->len - 1;
+	} else if (closes || c == ',')
+		filter->path[filter->ends[filter->depth]] = '\0';
+	return closes ? json_filter_close(filter, json) : JSON_FILTER_MORE;
+}
+
+/*
+ * Most bytes belong to dropped members, so this loop is tight. Returns where
+ * the member ends, or where the data does.
+ */
+static const char *
+json_filter_skip(struct json_filter *filter, const char *at, const char *end)
+{
+	bool quoted = filter->quoted, escaped = filter->escaped;
+	size_t depth = filter->depth;
+
+	for (; at < end; at++)
+		if (escaped)
+			escaped = false;
+		else if (quoted) {
+			while (at < end - 1 && *at != '"' && *at != '\\')
+				at++;
+			quoted = *at != '"';
+			escaped = *at == '\\';
+		} else if (*at == '"')
+			quoted = true;
+		else if (*at == '{' || *at == '[')
+			depth++;
+		else if (*at == '}' || *at == ']' || *at == ',') {
+			if (depth == filter->member)
+				break;
+			depth -= *at != ',';
+		}
+	filter->quoted = quoted;
+	filter->escaped = escaped;
+	filter->depth = depth;
+	return at;
+}
+
+enum json_filter_result
+json_filter_read(struct json_filter *filter, const char **data, const char *end,
+    json_t **json)
+{
+	enum json_filter_result result = JSON_FILTER_MORE;
+
+	*json = NULL;
+	while (result == JSON_FILTER_MORE && *data < end) {
+		const char *from = *data;
+		char c;
+
+		/* The last byte takes the usual way, which checks the size. */
+		if (filter->drop) {
+			*data = json_filter_skip(filter, from, end - 1);
+			filter->seen += (size_t)(*data - from);
+		}
+		c = *(*data)++;
+		if (filter->seen++ == 0)
+			filter->damaged = false;
+		if (filter->seen > JSON_FILTER_OBJECT_MAX)
+			result = JSON_FILTER_ENDLESS;
+		else if (filter->quoted)
+			result = json_filter_quoted(filter, c)
+			    ? JSON_FILTER_MORE
+			    : JSON_FILTER_MALFORMED;
+		else if (c != ' ' && c != '\n' && c != '\t' && c != '\r')
+			result = json_filter_byte(filter, c, json);
+	}
+	return result;
+}

@@ -1,0 +1,665 @@
+#include <ctype.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/kube/api/json_filter.h"
+#include "weaved/kube/api/watch.h"
+
+#define BACKOFF_MS 1000
+#define BACKOFF_MAX_MS 30000
+/* the same if nothing answers, because then a try costs the server nothing */
+#define BACKOFF_AWAY_MS 4000
+#define STEADY_MS 10000 /* a watch that lasts this long has worked */
+#define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
+#define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
+/* size of the URL-escaped token that requests a list's next page, bytes */
+#define CONTINUE_MAX 4096
+#define SELECTOR_MAX 320 /* size of the part of a URL that names a node */
+#define PATH_MAX_LEN (CONTINUE_MAX + 512)
+#define GET_SECONDS 30 /* time limit for one page of a list, s */
+#define HTTP_OK 200
+#define HTTP_FORBIDDEN 403
+#define HTTP_NOT_FOUND 404
+#define HTTP_GONE 410
+
+enum watcher_state {
+	WATCH_WAITING, /* waits until the time in the field retry_at */
+	WATCH_LISTING,
+	WATCH_WATCHING
+};
+
+/* The objects of the server that this process has not stored. */
+struct omission {
+	char first[NAME_MAX_LEN]; /* empty if there are none */
+	bool more;
+};
+
+struct watcher {
+	const struct watch_kind *kind;
+	void *store;
+	const struct watcher_ops *ops;
+	void *arg;
+	watch_listener *news;
+	void *news_arg;
+	enum watcher_state state;
+	bool synced; /* a complete list has been read at least once */
+	struct omission omitted; /* of the caller's list */
+	struct omission omitting; /* of the list that is being read */
+	bool freed; /* an object was deleted while the list was incomplete */
+	bool expired; /* the last failure was only an outdated version */
+	uint64_t begun; /* when the server accepted the present watch, or 0 */
+	unsigned lack; /* HTTP status by which the list counts as empty, or 0 */
+	bool expected; /* see watcher_expect() */
+	uint64_t lack_since; /* when a series of such answers began, or 0 */
+	uint64_t retry_at; /* while watching: when the watch is too quiet */
+	uint64_t heard; /* see watcher_heard(), or 0 before the first tick */
+	uint64_t hold; /* the server allows no request before this time */
+	/* last delay after a failure, ms, or 0 after a success */
+	uint64_t backoff;
+	/*
+	 * number of objects read so far from the current list, plus 1 for each
+	 * page, because even empty pages could follow each other for ever; if
+	 * this gets too high, we stop reading the list
+	 */
+	size_t listed;
+	/* resource version to watch from; if empty, the list must be read */
+	char version[VERSION_MAX];
+	/* token of the next page, or empty for the first one */
+	char next[CONTINUE_MAX];
+	char selector[SELECTOR_MAX]; /* empty if all objects are wanted */
+	bool selected; /* the last complete list was read with a selector */
+	struct json_filter filter;
+	bool paged; /* the present page of the list is complete */
+	struct log_limit limit;
+	struct log_problem problem; /* about objects that were left out */
+	char error[WATCH_ERROR_MAX];
+};
+
+static void watcher_tell(struct watcher *, enum watch_news, uint64_t);
+static void watcher_get(struct watcher *, uint64_t);
+static void watcher_fail(struct watcher *, const char *, uint64_t, uint64_t);
+static void watcher_refuse(struct watcher *, const char *, uint64_t);
+static void watcher_expire(struct watcher *, const char *, uint64_t);
+static void watcher_hear(struct watcher *, uint64_t);
+static void object_name(const json_t *, char[NAME_MAX_LEN]);
+static void watcher_forgive(struct watcher *, const json_t *);
+static bool watcher_put(struct watcher *, const json_t *);
+static bool version_take(struct watcher *, const json_t *);
+static bool continue_take(struct watcher *, const json_t *);
+static const char *list_take(
+    struct watcher *, enum json_filter_result, const json_t *);
+static void list_done(struct watcher *, uint64_t);
+static bool watcher_lacks(struct watcher *, unsigned, uint64_t);
+static const char *event_take(struct watcher *, const json_t *, uint64_t);
+
+static const char no_list[] = "the API server's answer is not a list";
+static const char other_kind[] = "another kind of object"; /* never shown */
+static const char no_event[] = "the API server sent a malformed change";
+static const char discarded[] =
+    "the API server has discarded changes that weaved still needs";
+
+struct watcher *
+watcher_new(const struct watch_kind *kind, void *store,
+    const struct watcher_ops *ops, void *arg)
+{
+	struct watcher *watcher = calloc(1, sizeof(*watcher));
+
+	if (watcher == NULL)
+		return NULL;
+	watcher->kind = kind;
+	watcher->store = store;
+	watcher->ops = ops;
+	watcher->arg = arg;
+	return watcher;
+}
+
+void
+watcher_free(struct watcher *watcher)
+{
+	if (watcher == NULL)
+		return;
+	json_filter_free(&watcher->filter);
+	free(watcher);
+}
+
+void
+watcher_expect(struct watcher *watcher)
+{
+	watcher->expected = true;
+}
+
+void
+watcher_listen(struct watcher *watcher, watch_listener *news, void *arg)
+{
+	watcher->news = news;
+	watcher->news_arg = arg;
+}
+
+static void
+watcher_tell(struct watcher *watcher, enum watch_news news, uint64_t now)
+{
+	if (watcher->news != NULL)
+		watcher->news(watcher->news_arg, news, now);
+}
+
+bool
+watcher_complete(const struct watcher *watcher)
+{
+	return watcher->synced && watcher->omitted.first[0] == '\0';
+}
+
+bool
+watcher_synced(const struct watcher *watcher)
+{
+	return watcher->synced;
+}
+
+const char *
+watcher_error(const struct watcher *watcher)
+{
+	return watcher->error;
+}
+
+bool
+watcher_forbidden(const struct watcher *watcher)
+{
+	return watcher->lack == HTTP_FORBIDDEN;
+}
+
+bool
+watcher_stuck(const struct watcher *watcher)
+{
+	return watcher->error[0] != '\0' && !watcher->expired;
+}
+
+void
+watcher_warn(
+    const struct watcher *watcher, struct reason *stuck, struct reason *ignored)
+{
+	const struct watch_kind *kind = watcher->kind;
+	char error[WATCH_ERROR_MAX];
+
+	/* A tab would separate the details. */
+	strlcpy(error, watcher->error, sizeof(error));
+	error[strcspn(error, "\t")] = '\0';
+	if (stuck->cause == CAUSE_NONE && watcher_stuck(watcher))
+		reason_set_detail(
+		    stuck, CAUSE_WATCH_STUCK, "%s\t%s", kind->plural, error);
+	if (ignored->cause == CAUSE_NONE && watcher->omitted.first[0] != '\0')
+		reason_set_detail(ignored, CAUSE_OBJECT_IGNORED, "%s\t%s\t%s",
+		    kind->plural, watcher->omitted.first, kind->left_out);
+}
+
+/* No node has a name that a URL would need to escape. */
+void
+watcher_select(struct watcher *watcher, const char *node)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyz0123456789.-";
+	bool select = node != NULL && node[strspn(node, plain)] == '\0';
+
+	if (select == (watcher->selector[0] != '\0'))
+		return;
+	watcher->selector[0] = watcher->version[0] = watcher->next[0] = '\0';
+	if (select)
+		snprintf(watcher->selector, sizeof(watcher->selector),
+		    "fieldSelector=spec.nodeName%%3D%s&", node);
+	watcher->ops->cancel(watcher->arg);
+	if (watcher->state != WATCH_WAITING)
+		watcher->retry_at = 0;
+	watcher->state = WATCH_WAITING;
+}
+
+bool
+watcher_has_one_node(const struct watcher *watcher)
+{
+	return watcher->selected;
+}
+
+uint64_t
+watcher_heard(const struct watcher *watcher)
+{
+	return watcher->heard;
+}
+
+uint64_t
+watcher_tick(struct watcher *watcher, uint64_t now)
+{
+	if (watcher->heard == 0)
+		watcher->heard = now;
+	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
+		if (watcher->state == WATCH_WATCHING)
+			watcher->ops->cancel(watcher->arg);
+		watcher_get(watcher, now);
+	}
+	/* watcher_get() may have failed at once and set a new time. */
+	return watcher->state != WATCH_LISTING ? watcher->retry_at : UINT64_MAX;
+}
+
+static void
+watcher_get(struct watcher *watcher, uint64_t now)
+{
+	char path[PATH_MAX_LEN];
+	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
+	unsigned seconds;
+
+	json_filter_begin(&watcher->filter, watcher->kind->fields, list);
+	watcher->paged = false;
+	watcher->begun = 0;
+	if (!list) {
+		watcher->state = WATCH_WATCHING;
+		watcher->retry_at = now + WATCH_QUIET_MS;
+		seconds = WATCH_SECONDS +
+		    watcher->ops->random(watcher->arg, WATCH_SECONDS);
+		snprintf(path, sizeof(path),
+		    "%s?%swatch=1&allowWatchBookmarks=true"
+		    "&timeoutSeconds=%u&resourceVersion=%s",
+		    watcher->kind->path, watcher->selector, seconds,
+		    watcher->version);
+		watcher->ops->get(watcher->arg, path, seconds + GET_SECONDS);
+		return;
+	}
+	watcher->state = WATCH_LISTING;
+	if (watcher->next[0] == '\0') {
+		watcher->kind->begin(watcher->store);
+		watcher->omitting = (struct omission){0};
+		watcher->freed = false;
+		watcher->listed = 0;
+	}
+	/*
+	 * With version 0 the server answers from its cache, which has an index
+	 * of nodes; otherwise it may read every object from etcd. But the cache
+	 * knows no pages, and may be older than what we have already.
+	 */
+	snprintf(path, sizeof(path), "%s?%slimit=%u%s%s", watcher->kind->path,
+	    watcher->selector, watcher->kind->page,
+	    watcher->next[0] != '\0' ? "&continue="
+		: watcher->selector[0] != '\0' && !watcher->synced
+		? "&resourceVersion=0"
+		: "",
+	    watcher->next);
+	watcher->ops->get(watcher->arg, path, GET_SECONDS);
+}
+
+/*
+ * Plans the next attempt after a delay. Half of the delay is random, so that
+ * the hosts do not all retry at the same time.
+ */
+static void
+watcher_fail(
+    struct watcher *watcher, const char *error, uint64_t max, uint64_t now)
+{
+	uint32_t half, suppressed;
+
+	strlcpy(watcher->error, error, sizeof(watcher->error));
+	watcher->expired = false;
+	watcher->backoff =
+	    watcher->backoff == 0 ? BACKOFF_MS : watcher->backoff * 2;
+	if (watcher->backoff > max)
+		watcher->backoff = max;
+	half = (uint32_t)watcher->backoff / 2;
+	watcher->retry_at = now + half;
+	if (watcher->retry_at < watcher->hold)
+		watcher->retry_at = watcher->hold;
+	watcher->retry_at += watcher->ops->random(watcher->arg, half);
+	watcher->state = WATCH_WAITING;
+	if (error[0] != '\0' &&
+	    log_limit_pass(&watcher->limit, now, &suppressed))
+		log_warn("cannot read the %s: %s; trying again in %u s",
+		    watcher->kind->plural, watcher->error,
+		    (unsigned)((watcher->retry_at - now + 999) / 1000));
+}
+
+/* The answer cannot be used, so the whole list is read again. */
+static void
+watcher_refuse(struct watcher *watcher, const char *error, uint64_t now)
+{
+	watcher->ops->cancel(watcher->arg);
+	watcher->version[0] = watcher->next[0] = '\0';
+	watcher_fail(watcher, error, BACKOFF_MAX_MS, now);
+}
+
+/*
+ * The server cannot continue the watch from our version. That is routine,
+ * especially after it was away, so the list is read without a long delay.
+ */
+static void
+watcher_expire(struct watcher *watcher, const char *error, uint64_t now)
+{
+	watcher->backoff = 0;
+	watcher_refuse(watcher, error, now);
+	watcher->expired = true;
+}
+
+static void
+watcher_hear(struct watcher *watcher, uint64_t now)
+{
+	watcher->heard = now;
+	watcher->retry_at = now + WATCH_QUIET_MS;
+	watcher->error[0] = '\0';
+}
+
+static void
+object_name(const json_t *object, char text[NAME_MAX_LEN])
+{
+	const json_t *meta = json_object_get(object, "metadata");
+	const char *in = json_string_value(json_object_get(meta, "namespace"));
+	const char *name = json_string_value(json_object_get(meta, "name"));
+
+	snprintf(text, NAME_MAX_LEN, "%.63s%s%.253s", in == NULL ? "" : in,
+	    in == NULL ? "" : "/",
+	    name == NULL || name[0] == '\0' ? "one of them" : name);
+}
+
+/*
+ * Call this when an object has been stored or deleted during a watch. If it is
+ * the one that was left out, the list may be complete again. In doubt, only
+ * reading it again can tell.
+ */
+static void
+watcher_forgive(struct watcher *watcher, const json_t *object)
+{
+	char name[NAME_MAX_LEN];
+
+	if (watcher->omitted.first[0] == '\0')
+		return;
+	object_name(object, name);
+	if (strcmp(name, watcher->omitted.first) != 0)
+		return;
+	if (watcher->omitted.more)
+		watcher->freed = true;
+	else if (watcher->kind->refill)
+		watcher->version[0] = '\0';
+	else
+		watcher->omitted.first[0] = '\0';
+}
+
+/*
+ * Puts an object that the API server has sent into the caller's list. An object
+ * that is left out is removed from there, because its old form may allow too
+ * much. Returns true if the list has changed, or if the object was left out.
+ */
+static bool
+watcher_put(struct watcher *watcher, const json_t *object)
+{
+	const struct watch_kind *kind = watcher->kind;
+	bool listing = watcher->state == WATCH_LISTING;
+	struct omission *omitted =
+	    listing ? &watcher->omitting : &watcher->omitted;
+	enum watch_result result = watcher->filter.damaged
+	    ? WATCH_LEFT_OUT
+	    : kind->put(watcher->store, object);
+	struct reason stuck = {0}, ignored = {0};
+	char name[NAME_MAX_LEN], text[CAUSE_TEXT_MAX];
+
+	if (result != WATCH_LEFT_OUT) {
+		if (!listing)
+			watcher_forgive(watcher, object);
+		return result == WATCH_CHANGED;
+	}
+	kind->remove(watcher->store, object);
+	if (kind->lacks != NULL)
+		kind->lacks(watcher->store, object);
+	object_name(object, name);
+	if (omitted->first[0] == '\0')
+		strlcpy(omitted->first, name, sizeof(omitted->first));
+	omitted->more |= strcmp(name, omitted->first) != 0;
+	if (listing && watcher->omitted.first[0] == '\0')
+		watcher->omitted = *omitted;
+	watcher_warn(watcher, &stuck, &ignored);
+	log_problem(&watcher->problem, "%s", reason_text(&ignored, text));
+	return true;
+}
+
+/*
+ * Stores the resource version, a text that only the API server understands.
+ * Accepts only letters and digits, because the text becomes part of a URL.
+ */
+static bool
+version_take(struct watcher *watcher, const json_t *object)
+{
+	const char *text = json_string_value(json_object_get(
+	    json_object_get(object, "metadata"), "resourceVersion"));
+
+	if (text == NULL || text[0] == '\0' || strlen(text) >= VERSION_MAX)
+		return false;
+	for (const char *c = text; *c != '\0'; c++)
+		if (!isascii((unsigned char)*c) || !isalnum((unsigned char)*c))
+			return false;
+	strlcpy(watcher->version, text, sizeof(watcher->version));
+	return true;
+}
+
+/*
+ * Stores the token that requests the next page of the list, escaped for use in
+ * a URL. After the last page, the token is empty.
+ */
+static bool
+continue_take(struct watcher *watcher, const json_t *list)
+{
+	const char *text = json_string_value(
+	    json_object_get(json_object_get(list, "metadata"), "continue"));
+	size_t len = 0;
+
+	watcher->next[0] = '\0';
+	for (; text != NULL && *text != '\0'; text++) {
+		if (len + 4 > sizeof(watcher->next)) {
+			watcher->next[0] = '\0';
+			return false;
+		}
+		len += (size_t)snprintf(watcher->next + len,
+		    sizeof(watcher->next) - len,
+		    isascii((unsigned char)*text) &&
+			    isalnum((unsigned char)*text)
+			? "%c"
+			: "%%%02X",
+		    (unsigned char)*text);
+	}
+	return true;
+}
+
+/*
+ * Takes an item of a page, or the rest of the page. Accepts null for an empty
+ * list of items, because some API servers send that. Returns NULL, or the
+ * reason why the list cannot be used.
+ */
+static const char *
+list_take(
+    struct watcher *watcher, enum json_filter_result part, const json_t *json)
+{
+	const json_t *items = json_object_get(json, "items");
+
+	if (json == NULL || watcher->paged)
+		return no_list;
+	/* A list this long may be endless. */
+	if (++watcher->listed > 4 * watcher->kind->max)
+		return "the API server's list is far longer than weaved supports";
+	if (part == JSON_FILTER_ITEM) {
+		watcher_put(watcher, json);
+		return NULL;
+	}
+	if (watcher->kind->optional && !watcher->expected &&
+	    json_is_object(json) && items == NULL)
+		return other_kind;
+	watcher->paged = (json_is_array(items) || json_is_null(items)) &&
+	    version_take(watcher, json) && continue_take(watcher, json);
+	return watcher->paged ? NULL : no_list;
+}
+
+static void
+list_done(struct watcher *watcher, uint64_t now)
+{
+	if (!watcher->paged) {
+		watcher_refuse(watcher, no_list, now);
+		return;
+	}
+	if (watcher->next[0] == '\0') {
+		watcher->kind->end(watcher->store);
+		watcher->omitted = watcher->omitting;
+		watcher_hear(watcher, now);
+		watcher->backoff = 0;
+		watcher->synced = true;
+		watcher->selected = watcher->selector[0] != '\0';
+		watcher_tell(watcher, WATCH_LISTED, now);
+	}
+	watcher->state = WATCH_WAITING;
+	watcher->retry_at = now;
+}
+
+/* Returns NULL, or the reason why the watch cannot go on. */
+static const char *
+event_take(struct watcher *watcher, const json_t *event, uint64_t now)
+{
+	const char *type = json_string_value(json_object_get(event, "type"));
+	const json_t *object = json_object_get(event, "object");
+
+	if (type == NULL || !json_is_object(object))
+		return no_event;
+	if (strcmp(type, "ERROR") == 0)
+		return json_integer_value(json_object_get(object, "code")) ==
+			HTTP_GONE
+		    ? discarded
+		    : "the API server reported an error instead of a change";
+	if (!version_take(watcher, object))
+		return "the API server sent a change without a resourceVersion";
+	if (strcmp(type, "DELETED") == 0) {
+		watcher->freed |=
+		    !watcher_complete(watcher) && watcher->kind->refill;
+		watcher_forgive(watcher, object);
+		if (watcher->kind->remove(watcher->store, object))
+			watcher_tell(watcher, WATCH_WENT, now);
+	} else if ((strcmp(type, "ADDED") == 0 ||
+		       strcmp(type, "MODIFIED") == 0) &&
+	    watcher_put(watcher, object))
+		watcher_tell(watcher, WATCH_PUT, now);
+	watcher->backoff = 0;
+	return NULL; /* A BOOKMARK changes only the version. */
+}
+
+void
+watcher_data(
+    struct watcher *watcher, const void *data, size_t len, uint64_t now)
+{
+	bool listing = watcher->state == WATCH_LISTING;
+	const char *next = data, *end = next + len, *error = NULL;
+	enum json_filter_result part;
+	json_t *json;
+
+	if (watcher->state == WATCH_WAITING)
+		return;
+	if (!listing && watcher->begun == 0) {
+		watcher->begun = now;
+		watcher_hear(watcher, now);
+	}
+	while (error == NULL && (listing || watcher->version[0] != '\0') &&
+	    (part = json_filter_read(&watcher->filter, &next, end, &json)) !=
+		JSON_FILTER_MORE) {
+		error = part == JSON_FILTER_ENDLESS
+		    ? "the API server sent an object larger than 64 MiB"
+		    : listing ? list_take(watcher, part, json)
+			      : event_take(watcher, json, now);
+		json_decref(json);
+		if (!listing && error == NULL)
+			watcher_hear(watcher, now);
+	}
+	if (error == discarded)
+		watcher_expire(watcher, error, now);
+	else if (error == other_kind) {
+		watcher->ops->cancel(watcher->arg);
+		watcher_lacks(watcher, HTTP_NOT_FOUND, now);
+	} else if (error != NULL)
+		watcher_refuse(watcher, error, now);
+	else if (!listing && watcher->version[0] == '\0')
+		watcher->retry_at = now; /* see watcher_forgive() */
+}
+
+void
+watcher_hold(struct watcher *watcher, uint64_t until)
+{
+	watcher->hold = until;
+}
+
+/*
+ * Returns true if this answer has made an optional list empty. That is the only
+ * sign of objects that went with their kind while we did not watch.
+ */
+static bool
+watcher_lacks(struct watcher *watcher, unsigned status, uint64_t now)
+{
+	const bool forbidden = status == HTTP_FORBIDDEN &&
+	    (!watcher->synced || !watcher->expected);
+
+	if (!watcher->kind->optional ||
+	    (status != HTTP_NOT_FOUND && !forbidden)) {
+		watcher->lack_since = 0;
+		if (status == HTTP_OK)
+			watcher->lack = 0;
+		return false;
+	}
+	watcher->version[0] = watcher->next[0] = '\0';
+	if (watcher->lack_since == 0)
+		watcher->lack_since = now;
+	if (watcher->expected && now - watcher->lack_since < WATCH_LACK_MS)
+		return false;
+	watcher->lack = status;
+	watcher->expected = false;
+	watcher->kind->begin(watcher->store);
+	watcher->kind->end(watcher->store);
+	watcher->omitted = (struct omission){0};
+	watcher->synced = true;
+	watcher->heard = now;
+	watcher_fail(watcher, "", BACKOFF_MAX_MS, now);
+	watcher_tell(watcher, WATCH_LISTED, now);
+	return true;
+}
+
+void
+watcher_done(
+    struct watcher *watcher, unsigned status, const char *error, uint64_t now)
+{
+	bool listing = watcher->state == WATCH_LISTING;
+	bool steady = watcher->begun != 0 && now - watcher->begun >= STEADY_MS;
+	char text[WATCH_ERROR_MAX];
+
+	if (watcher->state == WATCH_WAITING)
+		return;
+	if (steady)
+		watcher->backoff = 0;
+	if (watcher_lacks(watcher, status, now))
+		return;
+	if (status == HTTP_OK && error == NULL) {
+		watcher->expected = true;
+		if (listing)
+			list_done(watcher, now);
+		else if (json_filter_is_inside(&watcher->filter))
+			watcher_refuse(watcher, no_event, now);
+		else {
+			/* The time is up. If it was short, do not hurry. */
+			if (watcher->freed)
+				watcher->version[0] = '\0';
+			watcher_hear(watcher, now);
+			watcher->state = WATCH_WAITING;
+			watcher->retry_at = steady ? now
+						   : now + BACKOFF_MS +
+				watcher->ops->random(watcher->arg, BACKOFF_MS);
+		}
+		return;
+	}
+	if (error == NULL) {
+		snprintf(
+		    text, sizeof(text), "the API server answered %u", status);
+		error = text;
+	}
+	if (status == HTTP_GONE && !listing) {
+		watcher_expire(watcher, error, now);
+		return;
+	}
+	if (listing)
+		watcher->version[0] = watcher->next[0] = '\0';
+	watcher_fail(watcher, error,
+	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_AWAY_MS
+						     : BACKOFF_MAX_MS,
+	    now);
+	if (status == HTTP_FORBIDDEN)
+		watcher_tell(watcher, WATCH_FORBIDDEN, now);
+}

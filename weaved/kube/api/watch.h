@@ -1,0 +1,169 @@
+/*
+ * Keeps the caller's list of the cluster's objects of one kind up to date:
+ * reads the API server's list in pages, then watches for changes from that
+ * list's resource version. After a failure, tries again with increasing delays,
+ * and reads the whole list again if necessary. Apart from the caller's list, at
+ * most one object is held in memory. This code does no I/O: the
+ * caller passes in data and time (milliseconds), and requests go through
+ * watcher_ops.
+ */
+#ifndef KUBE_API_WATCH_H
+#define KUBE_API_WATCH_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "common/cause.h"
+
+/*
+ * A watch that is silent for this long is begun again, to see whether the
+ * server still answers, ms. The server need not send bookmarks.
+ */
+#define WATCH_QUIET_MS 120000
+#define WATCH_SECONDS 300 /* shortest watch that we request, s */
+/* A server that is starting may lack a kind, or our right, this long, ms. */
+#define WATCH_LACK_MS 5000
+#define WATCH_ERROR_MAX 256
+
+enum watch_result {
+	WATCH_SAME,
+	WATCH_CHANGED,
+	/* the object is invalid, or there is no room for it */
+	WATCH_LEFT_OUT
+};
+
+/*
+ * A kind of objects, and what is done with them. The functions get the pointer
+ * "store" that was given to watcher_new().
+ */
+struct watch_kind {
+	const char *path; /* path of the list, such as "/api/v1/nodes" */
+	const char *plural; /* name of the objects, such as "nodes" */
+	const char *const
+	    *fields; /* what put() reads; see json_filter_begin() */
+	const char *left_out; /* tells users the effect of omitting an object */
+	/*
+	 * If objects were left out and others have been deleted since, read the
+	 * list again at the end of the watch. Do not set this for long lists,
+	 * because each host would read them every few minutes.
+	 */
+	bool refill;
+	/*
+	 * The list counts as empty if the server lacks the kind, or has never
+	 * let us read it. An answer without "items" also means that the kind is
+	 * missing, except after a good list or watcher_expect().
+	 */
+	bool optional;
+	size_t max; /* most objects that we support in the whole list */
+	unsigned page; /* number of objects to ask for at a time */
+	/*
+	 * Called before and after a complete list. end() deletes all objects
+	 * that put() has not accepted since begin().
+	 */
+	void (*begin)(void *store);
+	void (*end)(void *store);
+	enum watch_result (*put)(void *store, const json_t *object);
+	/* Returns false if the object is invalid. */
+	bool (*remove)(void *store, const json_t *object);
+	/* If not NULL, called after an object was left out and removed. */
+	void (*lacks)(void *store, const json_t *object);
+};
+
+struct watcher_ops {
+	/*
+	 * Starts a GET that may take this many seconds. watcher_data() delivers
+	 * the answer and watcher_done() its end. There is only one GET at a
+	 * time.
+	 */
+	void (*get)(void *arg, const char *path, unsigned seconds);
+	/* Ends the GET, if there is one. watcher_tick() must follow soon. */
+	void (*cancel)(void *arg);
+	uint32_t (*random)(void *arg, uint32_t bound);
+};
+
+enum watch_news {
+	WATCH_LISTED, /* a list has been read completely */
+	WATCH_PUT, /* an object was added, changed or left out */
+	WATCH_WENT, /* an object was deleted */
+	WATCH_FORBIDDEN /* the server has denied us the right to read */
+};
+
+typedef void watch_listener(void *arg, enum watch_news news, uint64_t now);
+
+struct watcher;
+
+/*
+ * "kind" and "store" still belong to the caller. Returns NULL if there is no
+ * memory.
+ */
+struct watcher *watcher_new(const struct watch_kind *kind, void *store,
+    const struct watcher_ops *ops, void *arg);
+void watcher_free(struct watcher *watcher);
+/*
+ * Call this before the first request if an optional list has had objects. Then
+ * it counts as empty only after WATCH_LACK_MS, as if we had read it before.
+ */
+void watcher_expect(struct watcher *watcher);
+/* Sets the function that gets the news, or none if it is NULL. */
+void watcher_listen(struct watcher *watcher, watch_listener *news, void *arg);
+/*
+ * Does what is due. Returns the time of the next call, or UINT64_MAX if there
+ * is nothing to do before the next answer.
+ */
+uint64_t watcher_tick(struct watcher *watcher, uint64_t now);
+/*
+ * Call this with each part of the API server's answer, and with no data when a
+ * successful answer begins. If it is malformed, the watcher calls
+ * ops->cancel().
+ */
+void watcher_data(
+    struct watcher *watcher, const void *data, size_t len, uint64_t now);
+/*
+ * If the server refused the request and named the earliest time for the next
+ * one, call this before watcher_done().
+ */
+void watcher_hold(struct watcher *watcher, uint64_t until);
+/*
+ * Call this when the request has ended. "status" is the HTTP status, or 0 if
+ * the API server has not answered. "error" is NULL or says what failed.
+ */
+void watcher_done(
+    struct watcher *watcher, unsigned status, const char *error, uint64_t now);
+/*
+ * Reads only the pods of this node from now on, or all objects if it is NULL. A
+ * change makes the watcher read the list again.
+ */
+void watcher_select(struct watcher *watcher, const char *node);
+/* Returns true if the last complete list had only the pods of one node. */
+bool watcher_has_one_node(const struct watcher *watcher);
+/* Returns true once the list has been read. */
+bool watcher_synced(const struct watcher *watcher);
+/*
+ * Returns true if the list has all objects of the server, so that an object
+ * which is not in the list no longer exists.
+ */
+bool watcher_complete(const struct watcher *watcher);
+/*
+ * Returns when the server last sent a complete list, a change or a bookmark, or
+ * began or ended a watch as planned, ms. Changes since then may be missing. If
+ * the server has sent none of these yet, returns when watcher_tick() was first
+ * called.
+ */
+uint64_t watcher_heard(const struct watcher *watcher);
+/* Returns the error of the last attempt, or an empty string if it had none. */
+const char *watcher_error(const struct watcher *watcher);
+/* Returns true if an optional list counts as empty for lack of the right. */
+bool watcher_forbidden(const struct watcher *watcher);
+/* Returns true if the last attempt failed, other than by routine. */
+bool watcher_stuck(const struct watcher *watcher);
+/*
+ * Warns if the watcher is stuck, and if it has left out an object. Does not
+ * replace a warning that has a cause already.
+ */
+void watcher_warn(const struct watcher *watcher, struct reason *stuck,
+    struct reason *ignored);
+
+#endif

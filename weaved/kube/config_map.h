@@ -1,0 +1,16 @@
+/* Reads and writes the ConfigMap with the list of peers, for membership.c. */
+#ifndef KUBE_CONFIG_MAP_H
+#define KUBE_CONFIG_MAP_H
+
+#include "weaved/kube/api/api.h"
+#include "weaved/kube/membership.h"
+
+/* settle() is called after each answer. */
+void config_map_start(
+    struct api *api, struct membership *membership, void (*settle)(void));
+bool config_map_is_busy(void);
+/* A function of struct membership_ops. */
+void config_map_request(
+    void *arg, const char *method, const char *path, const char *body);
+
+#endif

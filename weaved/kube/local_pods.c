@@ -1,0 +1,267 @@
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/ipnet.h"
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/policy/cluster.h"
+#include "weaved/kube/local_pods.h"
+
+#define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
+#define PORT_NAME_LEN 99 /* a port's record keeps this much of a pod's name */
+#define MISSES_SURE 2
+
+struct local_pod {
+	char name[NAME_LEN];
+	struct ipnet addrs[2];
+	bool listed; /* the list that is being read has this pod */
+	bool sought; /* the present survey has not found its port yet */
+	bool judged; /* it has been part of a whole survey */
+	bool asked; /* it is part of the present survey */
+	unsigned misses; /* surveys in a row without its port */
+};
+
+struct local_pods {
+	char node[NODE_NAME_MAX];
+	struct local_pod *list;
+	size_t n;
+	uint64_t surveyed; /* when the last survey began, or 0 */
+};
+
+static bool pod_name(const json_t *, char[NAME_LEN]);
+static bool pod_runs_at(const json_t *, const char *);
+static struct local_pod *find(const struct local_pods *, const char *);
+static void store_begin(void *);
+static void store_end(void *);
+static enum watch_result store_put(void *, const json_t *);
+static bool store_remove(void *, const json_t *);
+static bool is_behind(const struct local_pod *, const struct ctl_port *);
+
+const struct watch_kind local_pods_watch = {
+    .path = "/api/v1/pods",
+    .plural = "pods of this node",
+    .fields = (const char *const[]){"metadata.deletionTimestamp",
+	"spec.nodeName", "spec.hostNetwork", "status.phase", "status.podIPs",
+	"status.containerStatuses.state.running", NULL},
+    .left_out = "weaved cannot tell whether that pod has its network",
+    .optional = true,
+    .max = PODS_MAX,
+    .page = 500,
+    .begin = store_begin,
+    .end = store_end,
+    .put = store_put,
+    .remove = store_remove,
+};
+
+struct local_pods *
+local_pods_new(const char *node)
+{
+	struct local_pods *local_pods = calloc(1, sizeof(*local_pods));
+
+	if (local_pods != NULL)
+		strlcpy(local_pods->node, node, sizeof(local_pods->node));
+	return local_pods;
+}
+
+void
+local_pods_free(struct local_pods *local_pods)
+{
+	if (local_pods != NULL)
+		free(local_pods->list);
+	free(local_pods);
+}
+
+static bool
+pod_name(const json_t *pod, char text[NAME_LEN])
+{
+	const json_t *meta = json_object_get(pod, "metadata");
+	const char *in = json_string_value(json_object_get(meta, "namespace"));
+	const char *name = json_string_value(json_object_get(meta, "name"));
+
+	return in != NULL && name != NULL && node_name_valid(in) &&
+	    node_name_valid(name) &&
+	    snprintf(text, NAME_LEN, "%s/%s", in, name) < NAME_LEN;
+}
+
+/*
+ * After a reboot, a pod keeps the phase Running while it waits for its network.
+ * So one of its containers must run, too.
+ */
+static bool
+pod_runs_at(const json_t *pod, const char *own)
+{
+	const json_t *spec = json_object_get(pod, "spec");
+	const json_t *status = json_object_get(pod, "status");
+	const json_t *containers = json_object_get(status, "containerStatuses");
+	const char *node = json_string_value(json_object_get(spec, "nodeName"));
+	const char *phase = json_string_value(json_object_get(status, "phase"));
+	bool runs = containers == NULL;
+
+	for (size_t i = 0; i < json_array_size(containers); i++)
+		runs |= json_is_object(json_object_get(
+		    json_object_get(json_array_get(containers, i), "state"),
+		    "running"));
+	return runs && node != NULL && strcmp(node, own) == 0 &&
+	    phase != NULL && strcmp(phase, "Running") == 0 &&
+	    !json_is_true(json_object_get(spec, "hostNetwork")) &&
+	    !json_is_string(json_object_get(
+		json_object_get(pod, "metadata"), "deletionTimestamp"));
+}
+
+static struct local_pod *
+find(const struct local_pods *local_pods, const char *name)
+{
+	for (size_t i = 0; i < local_pods->n; i++)
+		if (strcmp(local_pods->list[i].name, name) == 0)
+			return &local_pods->list[i];
+	return NULL;
+}
+
+static void
+store_begin(void *store)
+{
+	struct local_pods *local_pods = store;
+
+	for (size_t i = 0; i < local_pods->n; i++)
+		local_pods->list[i].listed = false;
+}
+
+static void
+store_end(void *store)
+{
+	struct local_pods *local_pods = store;
+
+	for (size_t i = local_pods->n; i-- > 0;)
+		if (!local_pods->list[i].listed)
+			local_pods->list[i] = local_pods->list[--local_pods->n];
+}
+
+static enum watch_result
+store_put(void *store, const json_t *pod)
+{
+	const json_t *ips =
+	    json_object_get(json_object_get(pod, "status"), "podIPs");
+	struct local_pods *local_pods = store;
+	struct local_pod new = {0}, *known;
+
+	if (!pod_runs_at(pod, local_pods->node)) {
+		store_remove(store, pod);
+		return WATCH_SAME;
+	}
+	if (!pod_name(pod, new.name))
+		return WATCH_LEFT_OUT;
+	for (size_t i = 0; i < 2; i++) {
+		const char *ip = json_string_value(
+		    json_object_get(json_array_get(ips, i), "ip"));
+
+		if (ip == NULL || !ipnet_parse_address(ip, &new.addrs[i]))
+			new.addrs[i] = (struct ipnet){0};
+	}
+	if ((known = find(local_pods, new.name)) == NULL &&
+	    (known = ARRAY_APPEND(
+		 local_pods->list, local_pods->n, LOCAL_PODS_MAX)) == NULL)
+		return WATCH_LEFT_OUT;
+	/* With other addresses, the pod has been attached again. */
+	if (known->name[0] == '\0' ||
+	    memcmp(known->addrs, new.addrs, sizeof(new.addrs)) != 0)
+		*known = new;
+	known->listed = true;
+	return WATCH_CHANGED;
+}
+
+static bool
+store_remove(void *store, const json_t *pod)
+{
+	struct local_pods *local_pods = store;
+	struct local_pod *known;
+	char name[NAME_LEN];
+
+	if (!pod_name(pod, name))
+		return false;
+	if ((known = find(local_pods, name)) != NULL)
+		*known = local_pods->list[--local_pods->n];
+	return true;
+}
+
+uint64_t
+local_pods_due(const struct local_pods *local_pods)
+{
+	for (size_t i = 0; i < local_pods->n; i++)
+		if (!local_pods->list[i].judged ||
+		    local_pods->list[i].misses % MISSES_SURE != 0)
+			return local_pods->surveyed + LOCAL_PODS_SOON_MS;
+	return local_pods->n == 0 ? UINT64_MAX
+				  : local_pods->surveyed + LOCAL_PODS_AGAIN_MS;
+}
+
+void
+local_pods_begin(struct local_pods *local_pods, uint64_t now)
+{
+	local_pods->surveyed = now;
+	for (size_t i = 0; i < local_pods->n; i++)
+		local_pods->list[i].asked = local_pods->list[i].sought = true;
+}
+
+/*
+ * The address counts only if the port does not name its pod, as with those that
+ * Weave Net made. Another network may well assign the same addresses as we do.
+ */
+static bool
+is_behind(const struct local_pod *pod, const struct ctl_port *port)
+{
+	struct ipnet addr;
+
+	if (strchr(port->name, '/') != NULL)
+		return strncmp(pod->name, port->name,
+			   strcspn(pod->name, "/") + 1 + PORT_NAME_LEN) == 0;
+	return ipnet_parse_address(port->address, &addr) &&
+	    (ipnet_equal_address(&addr, &pod->addrs[0]) ||
+		ipnet_equal_address(&addr, &pod->addrs[1]));
+}
+
+void
+local_pods_port(struct local_pods *local_pods, const struct ctl_port *port)
+{
+	for (size_t i = 0; i < local_pods->n; i++)
+		if (local_pods->list[i].sought &&
+		    is_behind(&local_pods->list[i], port))
+			local_pods->list[i].sought = false;
+}
+
+void
+local_pods_end(struct local_pods *local_pods)
+{
+	for (size_t i = 0; i < local_pods->n; i++) {
+		struct local_pod *pod = &local_pods->list[i];
+
+		if (!pod->asked)
+			continue;
+		pod->judged = true;
+		if (!pod->sought)
+			pod->misses = 0;
+		else if (pod->misses < MISSES_SURE)
+			pod->misses++;
+	}
+}
+
+void
+local_pods_warn(const struct local_pods *local_pods, struct reason *warning)
+{
+	const struct local_pod *first = NULL;
+	char addr[IPNET_STRLEN] = "no address", more[32] = "";
+	size_t n = 0;
+
+	for (size_t i = 0; i < local_pods->n; i++)
+		if (local_pods->list[i].misses == MISSES_SURE && n++ == 0)
+			first = &local_pods->list[i];
+	reason_set(warning, CAUSE_NONE);
+	if (first == NULL)
+		return;
+	if (first->addrs[0].family != 0)
+		ipnet_format_address(&first->addrs[0], addr);
+	if (n > 1)
+		snprintf(more, sizeof(more), " and %zu more", n - 1);
+	reason_set_detail(warning, CAUSE_PODS_ELSEWHERE, "%.160s (%s)%s",
+	    first->name, addr, more);
+}

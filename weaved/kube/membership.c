@@ -1,0 +1,516 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/addr.h"
+#include "common/log.h"
+#include "weaved/kube/guide_config.h"
+#include "weaved/kube/membership.h"
+
+#define MAPS "/api/v1/namespaces/kube-system/configmaps"
+#define MAP MAPS "/weave-net"
+#define NODE_OF "/api/v1/nodes?fieldSelector=metadata.name%%3D%s"
+#define NEW_MAP                                                 \
+	"{\"apiVersion\":\"v1\",\"kind\":\"ConfigMap\","        \
+	"\"metadata\":{\"name\":\"weave-net\",\"namespace\":\"" \
+	"kube-system\"}}"
+
+#define BACKOFF_MS 1000
+#define BACKOFF_MAX_MS 60000
+/* longest delay of the next try if another peer changed the ConfigMap */
+#define CONFLICT_MS 2000
+#define HURRY_MS 5000
+#define PERIOD_MS 600000
+/* delay of the next try if a peer's ranges cannot be taken yet */
+#define AGAIN_MS 30000
+/* delay of the next try if IPAM has not divided its range among peers yet */
+#define NOT_READY_MS 15000
+
+enum {
+	HTTP_OK = 200,
+	HTTP_CREATED = 201,
+	HTTP_NOT_FOUND = 404,
+	HTTP_CONFLICT = 409
+};
+
+enum membership_state {
+	MEMBERSHIP_IDLE, /* waits until the time in "due" */
+	MEMBERSHIP_READING,
+	MEMBERSHIP_CREATING,
+	/* the parent gives up our ranges if other peers have taken them */
+	MEMBERSHIP_CLEARING,
+	MEMBERSHIP_ADDING, /* adds this host to the cluster's list of peers */
+	MEMBERSHIP_SURVEYING,
+	MEMBERSHIP_NOTING, /* saves a note that we take another peer's ranges */
+	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
+	MEMBERSHIP_TAKING,
+	MEMBERSHIP_REMOVING /* removes the dead peer from the cluster's list */
+};
+
+struct membership {
+	struct nodes *nodes;
+	uint64_t peer; /* our own peer name */
+	char node[NODE_NAME_MAX];
+	const struct membership_ops *ops;
+	void *arg;
+	enum membership_state state;
+	uint64_t due;
+	uint64_t backoff;
+	uint64_t hold; /* the server allows no request before this time */
+	struct peers peers;
+	bool complete; /* no node is missing in the list of nodes */
+	bool cleared;
+	/* this process has made sure that this host is in the list of peers */
+	bool joined;
+	bool surveyed; /* the engine has reported all peers in this pass */
+	uint64_t taking; /* peer whose ranges to take, or PEERNAME_UNKNOWN */
+	char taking_node[NODE_NAME_MAX]; /* node of the peer in "taking" */
+	/*
+	 * the peer in "taking" is surely gone: its node has left the cluster,
+	 * or the peer was this host under a former name
+	 */
+	bool node_is_gone;
+	bool later; /* a peer is gone, but its ranges cannot be taken yet */
+	/*
+	 * we have taken over the ranges of the peer in the field "taking", and
+	 * must now remove that peer from the cluster's list
+	 */
+	bool taken;
+	size_t at; /* index in "peers" of the next peer to look at */
+	struct log_limit limit;
+};
+
+static void wait_until(struct membership *, uint64_t);
+static void fail(struct membership *, const char *, uint64_t);
+static void read_map(struct membership *);
+static void put_map(struct membership *, enum membership_state, bool, uint64_t);
+static void handle_map(struct membership *, uint64_t);
+static bool is_gone(const struct membership *, const struct peers_entry *);
+static void next_peer(struct membership *, uint64_t);
+static void take_peer(struct membership *, uint64_t);
+static bool is_noted(const struct peers *, uint64_t, uint64_t);
+static bool is_left_to_other(const struct membership *, uint64_t);
+static void ask_node(struct membership *);
+static void handle_nodes(struct membership *, const char *, size_t, uint64_t);
+static bool answer_refused(struct membership *, unsigned, uint64_t);
+
+struct membership *
+membership_new(struct nodes *nodes, uint64_t own_peer, const char *own_node,
+    const struct membership_ops *ops, void *arg)
+{
+	struct membership *membership = calloc(1, sizeof(*membership));
+
+	if (membership == NULL)
+		return NULL;
+	membership->nodes = nodes;
+	membership->peer = own_peer;
+	strlcpy(membership->node, own_node, sizeof(membership->node));
+	membership->ops = ops;
+	membership->arg = arg;
+	membership->taking = PEERNAME_UNKNOWN;
+	return membership;
+}
+
+void
+membership_free(struct membership *membership)
+{
+	if (membership == NULL)
+		return;
+	peers_clear(&membership->peers);
+	free(membership);
+}
+
+static void
+wait_until(struct membership *membership, uint64_t due)
+{
+	membership->state = MEMBERSHIP_IDLE;
+	membership->due = due;
+	peers_clear(&membership->peers);
+}
+
+static void
+fail(struct membership *membership, const char *error, uint64_t now)
+{
+	uint32_t half, suppressed;
+	uint64_t from;
+
+	membership->backoff =
+	    membership->backoff == 0 ? BACKOFF_MS : membership->backoff * 2;
+	if (membership->backoff > BACKOFF_MAX_MS)
+		membership->backoff = BACKOFF_MAX_MS;
+	half = (uint32_t)membership->backoff / 2;
+	from = now + half < membership->hold ? membership->hold : now + half;
+	wait_until(
+	    membership, from + membership->ops->random(membership->arg, half));
+	if (log_limit_pass(&membership->limit, now, &suppressed))
+		log_warn("cannot update the cluster's list of peers: %s; "
+			 "trying again in %u s",
+		    error, (unsigned)((membership->due - now + 999) / 1000));
+}
+
+uint64_t
+membership_tick(struct membership *membership, bool complete, uint64_t now)
+{
+	membership->complete = complete;
+	if (membership->state == MEMBERSHIP_IDLE && membership->due <= now) {
+		membership->surveyed = membership->later = false;
+		membership->at = 0;
+		read_map(membership);
+	}
+	/*
+	 * If read_map() has failed already, the state is MEMBERSHIP_IDLE again,
+	 * and reclaim->due is the time of the next try.
+	 */
+	return membership->state == MEMBERSHIP_IDLE ? membership->due
+						    : UINT64_MAX;
+}
+
+void
+membership_hurry(struct membership *membership, uint64_t now)
+{
+	uint64_t due = now + membership->ops->random(membership->arg, HURRY_MS);
+
+	if (due < membership->due && due >= membership->hold)
+		membership->due = due;
+}
+
+static void
+read_map(struct membership *membership)
+{
+	membership->state = MEMBERSHIP_READING;
+	membership->ops->request(membership->arg, "GET", MAP, NULL);
+}
+
+static void
+put_map(struct membership *membership, enum membership_state state, bool good,
+    uint64_t now)
+{
+	char *body = good ? peers_format(&membership->peers) : NULL;
+
+	if (body == NULL) {
+		fail(membership, "no memory", now);
+		return;
+	}
+	membership->state = state;
+	membership->ops->request(membership->arg, "PUT", MAP, body);
+	free(body);
+}
+
+/*
+ * Returns true if the list of peers has a note by "taker" that it takes over
+ * the ranges of "peer".
+ */
+static bool
+is_noted(const struct peers *peers, uint64_t peer, uint64_t taker)
+{
+	uint64_t found;
+
+	return peers_taker(peers, peer, &found) && found == taker;
+}
+
+/*
+ * Does the next step after the server has sent the ConfigMap, which holds the
+ * list of peers.
+ *
+ * The ConfigMap may have a note that another peer takes over our address
+ * ranges, because our node seemed to have left the cluster. If this process
+ * finds the note before it has joined the list, it gives up the ranges, because
+ * the other peer may already have taken them. If the note appears later, this
+ * process keeps the ranges and deletes the note. That is safe: before the other
+ * peer takes the ranges, it asks the server whether our node exists, and stops
+ * because the node does.
+ */
+static void
+handle_map(struct membership *membership, uint64_t now)
+{
+	struct peers *peers = &membership->peers;
+	char uid[KUBE_LIST_MAX];
+	uint64_t taker;
+	bool noted = peers_taker(peers, membership->peer, &taker) &&
+	    taker != membership->peer;
+
+	peers_uid(peers, uid);
+	if (membership->taking != PEERNAME_UNKNOWN && membership->taken &&
+	    is_noted(peers, membership->taking, membership->peer)) {
+		put_map(membership, MEMBERSHIP_REMOVING,
+		    peers_remove(peers, membership->taking), now);
+		return;
+	}
+	if ((!peers_has_peer(peers, membership->peer) ||
+		(noted && !membership->joined)) &&
+	    !membership->cleared) {
+		membership->state = MEMBERSHIP_CLEARING;
+		membership->ops->member(
+		    membership->arg, true, uid, peers_room(peers));
+		return;
+	}
+	if (noted || !peers_has(peers, membership->peer, membership->node)) {
+		put_map(membership, MEMBERSHIP_ADDING,
+		    peers_remove(peers, membership->peer) &&
+			peers_add(peers, membership->peer, membership->node),
+		    now);
+		return;
+	}
+	membership->cleared = false;
+	membership->joined = true;
+	membership->backoff = 0;
+	membership->ops->member(membership->arg, false, uid, peers_room(peers));
+	next_peer(membership, now);
+}
+
+void
+membership_cleared(struct membership *membership, uint64_t now)
+{
+	if (membership->state != MEMBERSHIP_CLEARING)
+		return;
+	membership->cleared = true;
+	handle_map(membership, now);
+}
+
+/*
+ * Returns true if the entry's peer is gone: either its node has left the
+ * cluster, or its node is our own, but this host has another peer name now.
+ */
+static bool
+is_gone(const struct membership *membership, const struct peers_entry *entry)
+{
+	if (entry->peer == membership->peer)
+		return false;
+	return !nodes_has(membership->nodes, entry->node) ||
+	    strcmp(entry->node, membership->node) == 0;
+}
+
+/*
+ * Returns true if another host has noted that it takes over the ranges of
+ * "peer". The note does not count if that host is no longer in the cluster's
+ * list of peers.
+ */
+static bool
+is_left_to_other(const struct membership *membership, uint64_t peer)
+{
+	uint64_t taker;
+
+	return peers_taker(&membership->peers, peer, &taker) &&
+	    taker != membership->peer &&
+	    peers_has_peer(&membership->peers, taker);
+}
+
+/*
+ * Looks for the next peer that is gone. Does nothing if the list of nodes lacks
+ * our own node, because that list must then be wrong.
+ */
+static void
+next_peer(struct membership *membership, uint64_t now)
+{
+	struct peers *peers = &membership->peers;
+	struct peers_entry entry;
+	uint32_t period;
+
+	membership->taking = PEERNAME_UNKNOWN;
+	membership->taken = false;
+	for (; membership->complete &&
+	     nodes_has(membership->nodes, membership->node) &&
+	     membership->at < peers_count(peers);
+	     membership->at++) {
+		if (!peers_get(peers, membership->at, &entry) ||
+		    !is_gone(membership, &entry))
+			continue;
+		if (!membership->surveyed) {
+			membership->state = MEMBERSHIP_SURVEYING;
+			membership->ops->survey(membership->arg);
+			return;
+		}
+		if (membership->ops->alive(membership->arg, entry.peer) ||
+		    is_left_to_other(membership, entry.peer)) {
+			membership->later = true;
+			continue;
+		}
+		membership->taking = entry.peer;
+		strlcpy(membership->taking_node, entry.node,
+		    sizeof(membership->taking_node));
+		membership->node_is_gone =
+		    strcmp(entry.node, membership->node) == 0;
+		take_peer(membership, now);
+		return;
+	}
+	period = membership->later ? AGAIN_MS : PERIOD_MS;
+	wait_until(membership,
+	    now + period + membership->ops->random(membership->arg, period));
+}
+
+/*
+ * Asks the server whether the peer's node still exists, because our own list of
+ * nodes may be outdated.
+ */
+static void
+ask_node(struct membership *membership)
+{
+	char path[sizeof(NODE_OF) + NODE_NAME_MAX];
+
+	snprintf(path, sizeof(path), NODE_OF, membership->taking_node);
+	membership->state = MEMBERSHIP_ASKING;
+	membership->ops->request(membership->arg, "GET", path, NULL);
+}
+
+static void
+handle_nodes(
+    struct membership *membership, const char *data, size_t len, uint64_t now)
+{
+	size_t count;
+
+	if (!node_list_count(data, len, &count)) {
+		fail(membership, "the API server sent no list of nodes", now);
+		return;
+	}
+	if (count == 0) {
+		membership->node_is_gone = true;
+		take_peer(membership, now);
+		return;
+	}
+	membership->later = true;
+	membership->at++;
+	next_peer(membership, now);
+}
+
+/*
+ * Takes over the ranges of a peer whose node is gone. Each call does the next
+ * step: note the takeover in the list of peers, ask the API server once more
+ * whether the node exists, take the ranges, remove the peer from the list.
+ */
+static void
+take_peer(struct membership *membership, uint64_t now)
+{
+	struct peers *peers = &membership->peers;
+	char name[PEERNAME_STRLEN];
+
+	if (!is_noted(peers, membership->taking, membership->peer)) {
+		put_map(membership, MEMBERSHIP_NOTING,
+		    peers_set_taker(
+			peers, membership->taking, membership->peer),
+		    now);
+		return;
+	}
+	if (!membership->node_is_gone) {
+		ask_node(membership);
+		return;
+	}
+	peername_format(membership->taking, name);
+	if (!membership->ops->owns(membership->arg, membership->taking)) {
+		log_info("the node of peer %s is gone; removed the peer, which "
+			 "owned no addresses, from the cluster's list",
+		    name);
+		membership->taken = true;
+		handle_map(membership, now);
+		return;
+	}
+	log_info("the node of peer %s is gone, so this host is taking over its "
+		 "addresses",
+	    name);
+	membership->state = MEMBERSHIP_TAKING;
+	membership->ops->take(membership->arg, membership->taking);
+}
+
+void
+membership_surveyed(struct membership *membership, bool ready, uint64_t now)
+{
+	if (membership->state != MEMBERSHIP_SURVEYING)
+		return;
+	if (!ready) {
+		wait_until(membership, now + NOT_READY_MS);
+		return;
+	}
+	membership->surveyed = true;
+	next_peer(membership, now);
+}
+
+void
+membership_taken(struct membership *membership, const char *error, uint64_t now)
+{
+	if (membership->state != MEMBERSHIP_TAKING)
+		return;
+	if (error != NULL) {
+		fail(membership, error, now);
+		return;
+	}
+	membership->taken = true;
+	read_map(membership);
+}
+
+void
+membership_abort(struct membership *membership, uint64_t now)
+{
+	if (membership->state == MEMBERSHIP_SURVEYING ||
+	    membership->state == MEMBERSHIP_TAKING)
+		wait_until(membership, now + BACKOFF_MS);
+}
+
+/*
+ * Handles a PUT that conflicts with another change, and a missing ConfigMap.
+ * Returns false if the server refused the request for another reason.
+ */
+static bool
+answer_refused(struct membership *membership, unsigned status, uint64_t now)
+{
+	if (status == HTTP_CONFLICT) /* another peer changed the ConfigMap */
+		wait_until(membership,
+		    now +
+			membership->ops->random(membership->arg, CONFLICT_MS));
+	else if (status == HTTP_NOT_FOUND &&
+	    membership->state == MEMBERSHIP_READING) {
+		membership->state = MEMBERSHIP_CREATING;
+		membership->ops->request(
+		    membership->arg, "POST", MAPS, NEW_MAP);
+	} else
+		return false;
+	return true;
+}
+
+void
+membership_hold(struct membership *membership, uint64_t until)
+{
+	membership->hold = until;
+}
+
+void
+membership_done(struct membership *membership, unsigned status,
+    const char *data, size_t len, const char *error, uint64_t now)
+{
+	enum membership_state was = membership->state;
+
+	if (was == MEMBERSHIP_IDLE)
+		return;
+	if (status != HTTP_OK && status != HTTP_CREATED) {
+		if (!answer_refused(membership, status, now))
+			fail(membership,
+			    error == NULL ? "no answer from the API server"
+					  : error,
+			    now);
+		return;
+	}
+	if (was == MEMBERSHIP_ASKING) {
+		handle_nodes(membership, data, len, now);
+		return;
+	}
+	if (!peers_parse(&membership->peers, data, len)) {
+		fail(membership, "ConfigMap kube-system/weave-net is malformed",
+		    now);
+		return;
+	}
+	guide_config_tell(membership->peers.map);
+	switch (was) {
+	case MEMBERSHIP_NOTING:
+		/* If the peer has come back meanwhile, it keeps its ranges. */
+		if (!membership->ops->alive(
+			membership->arg, membership->taking))
+			take_peer(membership, now);
+		else
+			next_peer(membership, now);
+		break;
+	case MEMBERSHIP_REMOVING:
+		membership->backoff = 0;
+		membership->at = 0;
+		next_peer(membership, now);
+		break;
+	default:
+		handle_map(membership, now);
+	}
+}

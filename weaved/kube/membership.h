@@ -1,0 +1,106 @@
+/*
+ * Keeps this host in the cluster's list of peers and takes over the address
+ * ranges of peers whose node is gone. Before a peer takes over such ranges, it
+ * writes a note about that into the list. Only the first peer that does this
+ * takes the ranges. A note is void if its writer is not in the list; routers of
+ * Weave Net leave such notes behind.
+ *
+ * A peer's ranges are taken only if its node is not in the cluster, this host
+ * cannot reach the peer, and our own node is in the list of nodes. After
+ * writing the note, the taking peer asks the server once more for the node, and
+ * gives up if the node is back. If the node comes back only after that, its
+ * daemon starts even later. So the daemon finds the note, and starts with no
+ * ranges instead of using those that were taken.
+ *
+ * This code does no I/O: requests go through reclaim_ops, one at a time. Times
+ * are in milliseconds.
+ */
+#ifndef KUBE_MEMBERSHIP_H
+#define KUBE_MEMBERSHIP_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/peers.h"
+
+struct membership_ops {
+	/*
+	 * Sends a request to the API server. "body" may be NULL. When the
+	 * request has ended, membership_done() must be called.
+	 */
+	void (*request)(
+	    void *arg, const char *method, const char *path, const char *body);
+	/*
+	 * Tells the parent whether this host is in the cluster's list of peers,
+	 * and the result of peers_room(). If "missing" is true,
+	 * membership_cleared() must be called when the parent has answered.
+	 */
+	void (*member)(void *arg, bool missing, const char *uid, uint32_t room);
+	/*
+	 * Asks the engine for its peers and their ranges. When the engine has
+	 * answered, membership_surveyed() must be called. From then on, alive()
+	 * and owns() report what the engine answered.
+	 */
+	void (*survey)(void *arg);
+	bool (*alive)(void *arg, uint64_t peer);
+	bool (*owns)(void *arg, uint64_t peer);
+	/*
+	 * Takes over the peer's ranges. Then membership_taken() must be called.
+	 */
+	void (*take)(void *arg, uint64_t peer);
+	uint32_t (*random)(void *arg, uint32_t bound);
+};
+
+struct membership;
+
+/*
+ * "nodes" still belongs to the caller; own_node is copied. Returns NULL if
+ * there is no memory.
+ */
+struct membership *membership_new(struct nodes *nodes, uint64_t own_peer,
+    const char *own_node, const struct membership_ops *ops, void *arg);
+void membership_free(struct membership *membership);
+/*
+ * Does what is due. Do not call it before the list of nodes has been read.
+ * "complete" says whether all nodes are in that list. Returns when to call this
+ * function again, or UINT64_MAX while a request waits for its answer.
+ */
+uint64_t membership_tick(
+    struct membership *membership, bool complete, uint64_t now);
+/*
+ * Call this when a node has gone. The cluster's list of peers is then checked
+ * within five seconds, after a random delay, so that the peers do not all ask
+ * at once.
+ */
+void membership_hurry(struct membership *membership, uint64_t now);
+/*
+ * If the server refused the request and named the earliest time for the next
+ * one, call this before membership_done().
+ */
+void membership_hold(struct membership *membership, uint64_t until);
+/*
+ * Passes on the API server's answer to the last request. "status" is the HTTP
+ * status. If it is 2xx, "data" is the body of the answer. If there was no
+ * answer, "status" is 0, and "error" says why.
+ */
+void membership_done(struct membership *membership, unsigned status,
+    const char *data, size_t len, const char *error, uint64_t now);
+void membership_cleared(struct membership *membership, uint64_t now);
+/*
+ * Call this when the engine has answered reclaim_ops.survey(). "ready" is true
+ * if the answer is complete and says who owns which addresses.
+ */
+void membership_surveyed(
+    struct membership *membership, bool ready, uint64_t now);
+/* "error" says why the ranges were not taken, or is NULL if they were. */
+void membership_taken(
+    struct membership *membership, const char *error, uint64_t now);
+/*
+ * Call this when the control process has ended. Gives up a survey or takeover
+ * that waits for its answer.
+ */
+void membership_abort(struct membership *membership, uint64_t now);
+
+#endif

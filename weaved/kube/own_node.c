@@ -1,0 +1,154 @@
+#include <stdio.h>
+#include <time.h>
+
+#include "common/log.h"
+#include "common/output/text.h"
+#include "weaved/kube/own_node.h"
+#include "weaved/kube/policy_loop.h"
+#include "weaved/privsep/child.h"
+
+#define REQUEST_SECONDS 30
+/* interval between attempts to set the node's condition NetworkUnavailable */
+#define CONDITION_MS 15000
+
+static struct {
+	struct api *api;
+	const struct nodes *nodes;
+	const char *name;
+	void (*settle)(void);
+	struct api_call *condition;
+	uint64_t condition_at;
+	uint32_t bridge; /* the host's overlay address, or 0 */
+	/* what we put into our node's annotation, until the watch shows it */
+	uint32_t annotated;
+	uint32_t annotating; /* what the request in progress puts there */
+} own_node;
+
+static bool annotation_is_due(void);
+static bool condition_is_due(void);
+static void condition_answer_data(void *, const void *, size_t);
+static void condition_answer_done(void *, unsigned, unsigned, const char *);
+
+static const struct api_ops condition_answer = {
+    condition_answer_data, condition_answer_done};
+
+void
+own_node_start(struct api *api, const struct nodes *nodes, const char *name,
+    void (*settle)(void))
+{
+	own_node.api = api;
+	own_node.nodes = nodes;
+	own_node.name = name;
+	own_node.settle = settle;
+}
+
+void
+own_node_set_bridge(uint32_t bridge)
+{
+	own_node.bridge = bridge;
+}
+
+bool
+own_node_begin(uint64_t now)
+{
+	if (!condition_is_due() || own_node.condition != NULL ||
+	    own_node.condition_at > now)
+		return false;
+	own_node.condition_at = now + CONDITION_MS;
+	return true;
+}
+
+uint64_t
+own_node_due(void)
+{
+	return condition_is_due() ? own_node.condition_at : UINT64_MAX;
+}
+
+/* Once our annotation has shown, it is put again if it gets lost. */
+void
+own_node_changed(void)
+{
+	const struct node_info *own = nodes_own(own_node.nodes);
+
+	if (own != NULL && own->bridge == own_node.annotated)
+		own_node.annotated = 0;
+}
+
+/* Other nodes need our bridge's address for their network policies. */
+static bool
+annotation_is_due(void)
+{
+	const struct node_info *own = nodes_own(own_node.nodes);
+
+	return policies_are_on() && own != NULL &&
+	    own->bridge != own_node.bridge &&
+	    (own_node.bridge == 0 || own_node.annotated != own_node.bridge);
+}
+
+static bool
+condition_is_due(void)
+{
+	return !nodes_own_available(own_node.nodes) || annotation_is_due();
+}
+
+/*
+ * Reports to the API server that this node has a network. The reason and the
+ * message are the same as Weave Net's, because other programs may search for
+ * them.
+ */
+void
+own_node_write(uint64_t now)
+{
+	char body[512], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
+	char at[TEXT_TIME_MAX], annotation[128] = "", addr[IPV4_STRLEN];
+
+	text_time_utc(time(NULL), at);
+	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
+	own_node.annotating = policies_are_on() ? own_node.bridge : 0;
+	if (annotation_is_due())
+		snprintf(annotation, sizeof(annotation),
+		    "\"metadata\":{\"annotations\":{\"" NODE_BRIDGE_ANNOTATION
+		    "\":\"%s\"}},",
+		    own_node.bridge == 0 ? ""
+					 : ipv4_format(own_node.bridge, addr));
+	snprintf(body, sizeof(body),
+	    "{%s\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\","
+	    "\"status\":\"False\",\"reason\":\"WeaveIsUp\","
+	    "\"message\":\"Weave pod has set this\","
+	    "\"lastHeartbeatTime\":\"%s\",\"lastTransitionTime\":\"%s\"}]}}",
+	    annotation, at, at);
+	own_node.condition = api_start(own_node.api, "PATCH", path,
+	    "application/strategic-merge-patch+json", body, REQUEST_SECONDS,
+	    &condition_answer, NULL, error);
+	own_node.condition_at = now + CONDITION_MS;
+	if (own_node.condition == NULL)
+		log_warn(
+		    "node %s: cannot set the condition NetworkUnavailable: %s",
+		    own_node.name, error);
+}
+
+/* The server answers with the whole Node, which is not needed. */
+static void
+condition_answer_data(void *arg, const void *data, size_t len)
+{
+}
+
+static void
+condition_answer_done(
+    void *arg, unsigned status, unsigned wait, const char *error)
+{
+	own_node.condition = NULL;
+	if (own_node.condition_at < proc_now() + wait * UINT64_C(1000))
+		own_node.condition_at = proc_now() + wait * UINT64_C(1000);
+	if (error == NULL)
+		own_node.annotated = own_node.annotating;
+	if (error == NULL)
+		log_info(
+		    "node %s: the condition NetworkUnavailable is now False",
+		    own_node.name);
+	else
+		log_warn(
+		    "node %s: cannot set the condition NetworkUnavailable: %s",
+		    own_node.name, error);
+	own_node.settle();
+}

@@ -1,0 +1,151 @@
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/sort.h"
+#include "weaved/kube/policy/node_addresses.h"
+#include "weaved/kube/policy/networks.h"
+
+struct filling {
+	struct cluster *cluster;
+	struct bridge *list;
+	size_t n;
+	bool failed;
+};
+
+static void add_node(const struct node_info *, const char *, void *);
+static int compare_bridges(const void *, const void *);
+static void free_list(struct cluster *, struct bridge *, size_t);
+static bool is_missing(const struct bridge *, const struct term *);
+
+/* Adds an entry for each family in which the node has an address. */
+static void
+add_node(const struct node_info *info, const char *detail, void *arg)
+{
+	struct filling *filling = arg;
+	struct cluster *cluster = filling->cluster;
+	const struct ipnet twin = twin_of(&cluster->twins, info->bridge, 32);
+	struct bridge both[] = {
+	    {info->addr, ipaddr_from_ipv4(info->bridge)}, {info->addr6}};
+
+	memcpy(both[1].bridge.bytes, twin.bytes, sizeof(twin.bytes));
+	for (int i = 0; i < 2; i++) {
+		if (i == 0 ? !ipaddr_is_ipv4(info->addr)
+			   : !ipaddr_is_set(info->addr6))
+			continue;
+		both[i].node = term_text(cluster->terms, info->name);
+		filling->failed |= both[i].node == NULL;
+		filling->list[filling->n++] = both[i];
+	}
+}
+
+static int
+compare_bridges(const void *left, const void *right)
+{
+	const struct bridge *a = left, *b = right;
+
+	return ipaddr_compare(a->addr, b->addr);
+}
+
+static void
+free_list(struct cluster *cluster, struct bridge *list, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		term_drop(cluster->terms, list[i].node);
+	free(list);
+}
+
+bool
+node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
+{
+	struct filling new = {cluster};
+
+	if (nodes != NULL && nodes_count(nodes) > 0) {
+		new.list = calloc(2 * nodes_count(nodes), sizeof(*new.list));
+		if (new.list == NULL)
+			return false;
+		nodes_each(nodes, add_node, &new);
+		sort_array(new.list, new.n, sizeof(*new.list), compare_bridges);
+	}
+	if (new.n != cluster->nbridges ||
+	    (new.n > 0 &&
+		memcmp(new.list, cluster->bridges, new.n * sizeof(*new.list)) !=
+		    0)) {
+		cluster->node_addresses_version++;
+		cluster_touch_ours(cluster);
+	}
+	free_list(cluster, cluster->bridges, cluster->nbridges);
+	cluster->bridges = new.list;
+	cluster->nbridges = new.n;
+	return !new.failed;
+}
+
+const struct bridge *
+node_addresses_find(const struct cluster *cluster, struct ipaddr addr)
+{
+	const struct bridge key = {addr};
+
+	return cluster->nbridges == 0
+	    ? NULL
+	    : bsearch(&key, cluster->bridges, cluster->nbridges, sizeof(key),
+		  compare_bridges);
+}
+
+const struct bridge *
+node_addresses_find_node(
+    const struct cluster *cluster, const struct term *node, bool ipv6)
+{
+	for (size_t i = 0; i < cluster->nbridges; i++)
+		if (cluster->bridges[i].node == node &&
+		    ipaddr_is_ipv6(cluster->bridges[i].addr) == ipv6)
+			return &cluster->bridges[i];
+	return NULL;
+}
+
+static bool
+is_missing(const struct bridge *entry, const struct term *networks)
+{
+	return networks_have(networks, entry->addr) &&
+	    ipaddr_is_set(entry->bridge) &&
+	    !networks_have(networks, entry->bridge);
+}
+
+bool
+node_addresses_are_missing(
+    const struct cluster *cluster, const struct term *networks)
+{
+	size_t n, low = 0, high = cluster->nbridges;
+	const struct policy_range *ranges = networks_ranges(networks, &n);
+
+	/* Skip the nodes before the first network and after the last. */
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (ipaddr_compare(
+			cluster->bridges[middle].addr, ranges[0].first) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	for (; low < cluster->nbridges &&
+	     ipaddr_compare(cluster->bridges[low].addr, ranges[n - 1].last) <=
+		 0;
+	     low++)
+		if (is_missing(&cluster->bridges[low], networks))
+			return true;
+	return false;
+}
+
+struct term *
+node_addresses_missing(
+    const struct cluster *cluster, const struct term *networks)
+{
+	struct draft draft = {cluster->terms};
+
+	for (size_t i = 0; i < cluster->nbridges; i++) {
+		const struct bridge *entry = &cluster->bridges[i];
+
+		if (is_missing(entry, networks))
+			networks_add(&draft, entry->bridge, entry->bridge);
+	}
+	return networks_finish(&draft, networks->kind);
+}

@@ -1,0 +1,32 @@
+/*
+ * The addresses of the nodes' bridges. Programs on a node reach pods from that
+ * address. So an ipBlock that has a node's own address must admit it, too.
+ */
+#ifndef KUBE_POLICY_NODE_ADDRESSES_H
+#define KUBE_POLICY_NODE_ADDRESSES_H
+
+#include "weaved/kube/nodes.h"
+#include "weaved/kube/policy/cluster.h"
+
+/*
+ * Takes over what the nodes say now, or forgets all nodes if "nodes" is NULL.
+ * Returns false if there is no memory.
+ */
+bool node_addresses_set(struct cluster *cluster, const struct nodes *nodes);
+/* Returns the node that has this address, or NULL. */
+const struct bridge *node_addresses_find(
+    const struct cluster *cluster, struct ipaddr addr);
+/* Returns the node with this name in one family, or NULL. */
+const struct bridge *node_addresses_find_node(
+    const struct cluster *cluster, const struct term *node, bool ipv6);
+/* Returns true if these networks have a node, but not its bridge. */
+bool node_addresses_are_missing(
+    const struct cluster *cluster, const struct term *networks);
+/*
+ * Returns networks of the same kind that consist of these missing bridges, or
+ * NULL if there is no memory.
+ */
+struct term *node_addresses_missing(
+    const struct cluster *cluster, const struct term *networks);
+
+#endif

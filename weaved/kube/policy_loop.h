@@ -1,0 +1,30 @@
+/*
+ * Network policies in the kube process: connects policy/enforce.h with the API
+ * server, the pipe to netcfg and the event loop.
+ */
+#ifndef KUBE_POLICY_LOOP_H
+#define KUBE_POLICY_LOOP_H
+
+#include "common/cause.h"
+#include "common/twin.h"
+#include "weaved/kube/nodes.h"
+
+/*
+ * Call this before child_run(), which receives the pipe to the netcfg process.
+ * warn() adds to the KUBE_WARNINGS warnings of the status.
+ */
+void policies_init(void (*warn)(struct reason *warnings));
+/*
+ * Starts to enforce network policies as soon as netcfg is connected. "node" is
+ * the name of our own node; it and "twins" are copied.
+ */
+void policies_start(
+    const char *node, const struct twins *twins, const struct nodes *nodes);
+/* Call this when the nodes that policies_start() was given have changed. */
+void policies_nodes_changed(void);
+/* Returns true if this host enforces network policies. */
+bool policies_are_on(void);
+/* Takes over fd, a pipe on which the control process asks about policies. */
+void policies_serve(int fd);
+
+#endif

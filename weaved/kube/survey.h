@@ -1,0 +1,23 @@
+/*
+ * Which peers the daemon reaches, and which own addresses, from the rows that
+ * the control process sends.
+ */
+#ifndef KUBE_SURVEY_H
+#define KUBE_SURVEY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+void survey_begin(void);
+void survey_row(uint32_t type, const void *data);
+/*
+ * Returns true if the survey lists all peers that this host can reach, and all
+ * owners of addresses. Otherwise, peers that it lacks would look gone. "error"
+ * is that of the request, or NULL.
+ */
+bool survey_is_whole(const char *error);
+/* Functions of struct membership_ops. */
+bool survey_has_peer(void *arg, uint64_t peer);
+bool survey_has_owner(void *arg, uint64_t peer);
+
+#endif

@@ -1,0 +1,205 @@
+/*
+ * This uses libmnl alone, because libnftnl refuses a rule with an expression
+ * that it does not know, and ends the process if an attribute has changed.
+ */
+#include <netinet/in.h>
+
+#include <endian.h>
+#include <libmnl/libmnl.h>
+#include <linux/netfilter.h>
+#include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nf_tables_compat.h>
+#include <linux/netfilter/nfnetlink.h>
+#include <string.h>
+
+#include "weaved/netcfg/foreign/foreign_parse.h"
+
+/* A sequence of attributes, or the value of one. Empty if it is missing. */
+struct bytes {
+	const char *at;
+	size_t len;
+};
+
+static struct bytes attributes(const struct nlmsghdr *);
+static bool next(struct bytes *, uint16_t *, struct bytes *);
+static struct bytes get(struct bytes, uint16_t);
+static uint32_t number(struct bytes);
+static const char *text(struct bytes);
+static enum foreign_link read_link(struct bytes, const char *);
+static void read_verdict(struct bytes, struct foreign_rule *);
+static void read_other(const char *, struct bytes, struct foreign_rule *);
+
+static struct bytes
+attributes(const struct nlmsghdr *hdr)
+{
+	const size_t head = MNL_NLMSG_HDRLEN + sizeof(struct nfgenmsg);
+
+	if (hdr->nlmsg_len < head)
+		return (struct bytes){0};
+	return (struct bytes){(const char *)hdr + head, hdr->nlmsg_len - head};
+}
+
+/* Takes the first attribute from the list. Returns false at the list's end. */
+static bool
+next(struct bytes *list, uint16_t *type, struct bytes *value)
+{
+	const struct nlattr *attr = (const void *)list->at;
+	size_t len;
+
+	if (list->len == 0 || !mnl_attr_ok(attr, (int)list->len))
+		return false;
+	*type = mnl_attr_get_type(attr);
+	*value = (struct bytes){
+	    mnl_attr_get_payload(attr), mnl_attr_get_payload_len(attr)};
+	len = MNL_ALIGN(attr->nla_len);
+	len = len < list->len ? len : list->len;
+	*list = (struct bytes){list->at + len, list->len - len};
+	return true;
+}
+
+static struct bytes
+get(struct bytes list, uint16_t wanted)
+{
+	struct bytes value;
+	uint16_t type;
+
+	while (next(&list, &type, &value))
+		if (type == wanted)
+			return value;
+	return (struct bytes){0};
+}
+
+/* Returns UINT32_MAX if the value is no number of 32 bits. */
+static uint32_t
+number(struct bytes value)
+{
+	uint32_t n = UINT32_MAX;
+
+	if (value.len == sizeof(n))
+		memcpy(&n, value.at, sizeof(n));
+	return be32toh(n);
+}
+
+/* Returns "" if the value is no string. */
+static const char *
+text(struct bytes value)
+{
+	return value.len > 0 && memchr(value.at, '\0', value.len) != NULL
+	    ? value.at
+	    : "";
+}
+
+bool
+foreign_chain_parse(const struct nlmsghdr *hdr, struct foreign_chain *chain)
+{
+	const struct nfgenmsg *head = mnl_nlmsg_get_payload(hdr);
+	const struct bytes list = attributes(hdr);
+
+	memset(chain, 0, sizeof(*chain));
+	if (list.len == 0)
+		return false;
+	chain->family = head->nfgen_family;
+	strlcpy(chain->table, text(get(list, NFTA_CHAIN_TABLE)),
+	    sizeof(chain->table));
+	strlcpy(
+	    chain->name, text(get(list, NFTA_CHAIN_NAME)), sizeof(chain->name));
+	chain->hook =
+	    number(get(get(list, NFTA_CHAIN_HOOK), NFTA_HOOK_HOOKNUM));
+	chain->drops = number(get(list, NFTA_CHAIN_POLICY)) == NF_DROP;
+	return chain->table[0] != '\0' && chain->name[0] != '\0';
+}
+
+/*
+ * Reads a comparison with the name of an interface. A name without NUL stands
+ * for all names that begin so.
+ */
+static enum foreign_link
+read_link(struct bytes cmp, const char *bridge)
+{
+	const struct bytes name = get(get(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+	const uint32_t op = number(get(cmp, NFTA_CMP_OP));
+
+	if (strcmp(text(name), bridge) != 0)
+		return LINK_OTHER;
+	if (op == NFT_CMP_EQ)
+		return LINK_BRIDGE;
+	return op == NFT_CMP_NEQ ? LINK_NOT_BRIDGE : LINK_OTHER;
+}
+
+static void
+read_verdict(struct bytes immediate, struct foreign_rule *rule)
+{
+	const struct bytes verdict =
+	    get(get(immediate, NFTA_IMMEDIATE_DATA), NFTA_DATA_VERDICT);
+	const uint32_t code = number(get(verdict, NFTA_VERDICT_CODE));
+
+	strlcpy(rule->target, text(get(verdict, NFTA_VERDICT_CHAIN)),
+	    sizeof(rule->target));
+	if (rule->target[0] != '\0')
+		rule->verdict = VERDICT_JUMP;
+	else if (code == NF_ACCEPT)
+		rule->verdict = VERDICT_ACCEPT;
+	else if (code == NF_DROP)
+		rule->verdict = VERDICT_DROP;
+	else
+		rule->more = true;
+}
+
+/* Reads an expression that is not about an interface. */
+static void
+read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
+{
+	const char *match =
+	    strcmp(kind, "match") == 0 ? text(get(data, NFTA_MATCH_NAME)) : "";
+
+	if (strcmp(kind, "immediate") == 0)
+		read_verdict(data, rule);
+	else if (strcmp(match, "conntrack") == 0 || strcmp(match, "state") == 0)
+		rule->state = true;
+	else if (strcmp(kind, "counter") != 0 && strcmp(match, "comment") != 0)
+		rule->more = true;
+	if ((strcmp(kind, "log") == 0 && get(data, NFTA_LOG_GROUP).len > 0) ||
+	    (strcmp(kind, "target") == 0 &&
+		strcmp(text(get(data, NFTA_TARGET_NAME)), "NFLOG") == 0))
+		rule->nflog = true;
+}
+
+bool
+foreign_rule_parse(
+    const struct nlmsghdr *hdr, const char *bridge, struct foreign_rule *rule)
+{
+	const struct bytes list = attributes(hdr);
+	const struct bytes handle = get(list, NFTA_RULE_HANDLE);
+	struct bytes exprs = get(list, NFTA_RULE_EXPRESSIONS), expr;
+	/* the link whose name the previous expression has loaded, or NULL */
+	enum foreign_link *loaded = NULL;
+	uint16_t type;
+
+	memset(rule, 0, sizeof(*rule));
+	strlcpy(
+	    rule->chain, text(get(list, NFTA_RULE_CHAIN)), sizeof(rule->chain));
+	if (rule->chain[0] == '\0' || handle.len != sizeof(rule->handle))
+		return false;
+	memcpy(&rule->handle, handle.at, sizeof(rule->handle));
+	rule->handle = be64toh(rule->handle);
+	while (next(&exprs, &type, &expr)) {
+		const char *kind = text(get(expr, NFTA_EXPR_NAME));
+		const struct bytes data = get(expr, NFTA_EXPR_DATA);
+		const uint32_t key = strcmp(kind, "meta") == 0
+		    ? number(get(data, NFTA_META_KEY))
+		    : UINT32_MAX;
+
+		if (key == NFT_META_IIFNAME || key == NFT_META_OIFNAME) {
+			loaded =
+			    key == NFT_META_IIFNAME ? &rule->in : &rule->out;
+			*loaded = LINK_OTHER;
+			continue;
+		}
+		if (loaded != NULL && strcmp(kind, "cmp") == 0)
+			*loaded = read_link(data, bridge);
+		else
+			read_other(kind, data, rule);
+		loaded = NULL;
+	}
+	return true;
+}

@@ -1,0 +1,434 @@
+#include <stdio.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/netcfg/foreign/foreign_rules.h"
+#include "weaved/netcfg/nft/nft.h"
+
+/* We look at this many chains that drop by default. A host has a few. */
+#define DROPPING_MAX 32
+
+struct dropping {
+	const struct foreign_needs *needs;
+	struct foreign_chain chains[DROPPING_MAX];
+	size_t n;
+};
+
+/* What the rules of one chain do with packets of the bridge. */
+struct survey {
+	const char *bridge;
+	unsigned passes;
+	/* a rule without further conditions accepts: */
+	bool from; /* all packets from the bridge */
+	bool to; /* all packets to the bridge */
+	bool replies; /* packets of known connections to the bridge */
+	bool to_weave; /* a rule jumps to a chain of Weave Net */
+	/* firewalld: the chain of the bridge's zone, or of the default zone */
+	char zone[FOREIGN_NAME_MAX];
+	bool own_zone; /* the bridge was added to that zone */
+};
+
+/* The removal of Weave Net's rules from one table. */
+struct removal {
+	struct nft_batch batch;
+	const char *table, *bridge;
+	bool all;
+	bool found;
+	void (*each_chain)(struct nft_batch *, const char *);
+};
+
+static bool is_word(const char *);
+static void note_dropping(const struct nlmsghdr *, void *);
+static void note_rule(const struct nlmsghdr *, void *);
+static bool survey(
+    struct survey *, const char *, uint8_t, const char *, const char *);
+static void accept_in(const struct foreign_needs *, uint8_t);
+static const char *program_for(const struct foreign_chain *);
+static void look_for_firewalld(const char *, struct reason *);
+static void look_for_weave(const char *, struct reason[HOST_WARNINGS]);
+static void find_dropping(struct dropping *);
+static bool must_go(const struct foreign_rule *, bool);
+static void remove_rule(const struct nlmsghdr *, void *);
+static void remove_chain(const struct nlmsghdr *, void *);
+static bool remove_from(uint8_t, const char *, const char *, bool);
+
+/* Returns true if the name has no character that a shell or nft interprets. */
+static bool
+is_word(const char *name)
+{
+	static const char letters[] = "abcdefghijklmnopqrstuvwxyz"
+				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-";
+
+	return name[0] != '-' && name[strspn(name, letters)] == '\0';
+}
+
+bool
+foreign_rules_is_weave(const char *name)
+{
+	return strncmp(name, "WEAVE", 5) == 0 &&
+	    (name[5] == '\0' || name[5] == '-') && is_word(name);
+}
+
+/*
+ * A rule for packets from the bridge counts also if it has further conditions,
+ * because its author has then decided what pods may do.
+ */
+unsigned
+foreign_rules_passes(const struct foreign_rule *rule)
+{
+	static const unsigned from_bridge[] = {
+	    [LINK_ANY] = PASSES_BRIDGED | PASSES_OUTWARD,
+	    [LINK_BRIDGE] = PASSES_BRIDGED,
+	    [LINK_NOT_BRIDGE] = PASSES_OUTWARD,
+	    [LINK_OTHER] = PASSES_OUTWARD};
+
+	if (rule->verdict != VERDICT_ACCEPT)
+		return 0;
+	if (rule->in == LINK_BRIDGE)
+		return from_bridge[rule->out];
+	return rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
+		!rule->state && !rule->more
+	    ? PASSES_BRIDGED
+	    : 0;
+}
+
+static void
+note_dropping(const struct nlmsghdr *hdr, void *arg)
+{
+	struct dropping *dropping = arg;
+	struct foreign_chain chain;
+
+	if (foreign_chain_parse(hdr, &chain) && chain.drops &&
+	    (chain.hook == NF_INET_FORWARD || chain.hook == NF_INET_LOCAL_IN) &&
+	    (chain.family == NFPROTO_IPV4 || chain.family == NFPROTO_INET ||
+		(chain.family == NFPROTO_IPV6 && dropping->needs->ipv6)) &&
+	    dropping->n < DROPPING_MAX)
+		dropping->chains[dropping->n++] = chain;
+}
+
+/*
+ * The chain of a firewalld zone is called filter_FWD_ZONE, or filter_FWDI_ZONE
+ * before version 1.0 of firewalld. The rule for the default zone is the last.
+ */
+static void
+note_rule(const struct nlmsghdr *hdr, void *arg)
+{
+	struct survey *survey = arg;
+	struct foreign_rule rule;
+
+	if (!foreign_rule_parse(hdr, survey->bridge, &rule))
+		return;
+	survey->passes |= foreign_rules_passes(&rule);
+	survey->to_weave |= foreign_rules_is_weave(rule.target);
+	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
+		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
+			survey->from |= !rule.state;
+		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE)
+			*(rule.state ? &survey->replies : &survey->to) = true;
+	}
+	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
+	    survey->zone[0] == '\0' &&
+	    (rule.in == LINK_BRIDGE || (rule.in == LINK_ANY && !rule.more))) {
+		memcpy(survey->zone, rule.target, sizeof(survey->zone));
+		survey->own_zone = rule.in == LINK_BRIDGE;
+	}
+}
+
+/*
+ * Returns false if the rules changed meanwhile. The kernel then reports that
+ * change, and netcfg looks again.
+ */
+static bool
+survey(struct survey *result, const char *bridge, uint8_t family,
+    const char *table, const char *chain)
+{
+	*result = (struct survey){bridge};
+	return nft_dump(
+	    NFT_MSG_GETRULE, family, table, chain, note_rule, result);
+}
+
+/*
+ * The rules are at the end of the chain, so that they accept only packets that
+ * its other rules have not dropped. iptables-nft must be able to read them;
+ * otherwise it would refuse to work on the whole table.
+ */
+static void
+accept_in(const struct foreign_needs *needs, uint8_t family)
+{
+	struct dropping dropping = {needs};
+	char said[CAUSE_TEXT_MAX];
+	struct nft_batch batch;
+	struct survey has;
+	struct reason why;
+	bool to;
+
+	nft_get_chain(family, "filter", "FORWARD", note_dropping, &dropping);
+	if (dropping.n == 0 ||
+	    !survey(&has, needs->bridge, family, "filter", "FORWARD"))
+		return;
+	to = !has.to && (needs->inbound || (needs->exposed && !has.replies));
+	if (has.from && !to)
+		return;
+	nft_begin(&batch, family, "filter");
+	if (!has.from)
+		nft_add_rule(&batch, "FORWARD", "iifname \"%s\" counter accept",
+		    needs->bridge);
+	if (to)
+		nft_add_rule(&batch, "FORWARD",
+		    "oifname \"%s\" %s counter accept", needs->bridge,
+		    needs->inbound ? "" : "xt ct state established,related");
+	if (nft_commit(&batch, &why))
+		log_info("iptables drops forwarded packets; added rules to its "
+			 "chain FORWARD that accept those of pods");
+	else
+		log_warn("%s", reason_text(&why, said));
+}
+
+void
+foreign_rules_accept(const struct foreign_needs *needs)
+{
+	accept_in(needs, NFPROTO_IPV4);
+	if (needs->ipv6)
+		accept_in(needs, NFPROTO_IPV6);
+}
+
+/* Returns the iptables(8) that makes chains with these names, or NULL. */
+static const char *
+program_for(const struct foreign_chain *chain)
+{
+	const char *name = chain->hook == NF_INET_FORWARD ? "FORWARD" : "INPUT";
+
+	if (chain->family == NFPROTO_INET || strcmp(chain->name, name) != 0 ||
+	    (strcmp(chain->table, "filter") != 0 &&
+		strcmp(chain->table, "mangle") != 0 &&
+		strcmp(chain->table, "security") != 0))
+		return NULL;
+	return chain->family == NFPROTO_IPV4 ? "iptables-nft" : "ip6tables-nft";
+}
+
+/*
+ * No rule in our own table can help: a packet that one table drops is lost,
+ * even if another accepts it. Operators paste the command into a shell, so
+ * there is no warning about a chain whose names a shell would interpret.
+ */
+void
+foreign_rules_warn(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes, const char *program,
+    struct reason found[HOST_WARNINGS])
+{
+	const bool forward = chain->hook == NF_INET_FORWARD;
+	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
+	    (needs->exposed ? PASSES_OUTWARD : 0);
+	struct reason *warning = &found[forward ? HOST_DROP : HOST_INPUT];
+	const char *bridge = needs->bridge;
+	const char *family = chain->family == NFPROTO_INET ? "inet"
+	    : chain->family == NFPROTO_IPV4                ? "ip"
+							   : "ip6";
+	char where[160], insert[160];
+
+	if ((passes & needed) == needed || warning->cause != CAUSE_NONE ||
+	    !is_word(chain->table) || !is_word(chain->name))
+		return;
+	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
+	    family, chain->table);
+	snprintf(insert, sizeof(insert), "insert rule %s %.64s %.64s", family,
+	    chain->table, chain->name);
+	if (!forward && program == NULL)
+		reason_set_detail(warning, CAUSE_INPUT_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept", where, bridge, insert,
+		    bridge);
+	else if (program == NULL)
+		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
+		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
+		    "ct state established,related accept",
+		    where, bridge, insert, bridge, insert, bridge);
+	else
+		reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
+		    "%s of %s\t%s\t%s -t %s -A FORWARD -i %s -j ACCEPT && "
+		    "%s -t %s -A FORWARD -o %s %s-j ACCEPT",
+		    chain->name, program, bridge, program, chain->table, bridge,
+		    program, chain->table, bridge,
+		    needs->inbound
+			? ""
+			: "-m conntrack --ctstate ESTABLISHED,RELATED ");
+}
+
+/*
+ * firewalld rejects packets from the bridge if the bridge was not added to a
+ * zone, and the default zone is not "trusted".
+ */
+static void
+look_for_firewalld(const char *bridge, struct reason *warning)
+{
+	struct survey has;
+
+	survey(&has, bridge, NFPROTO_INET, "firewalld", "filter_FORWARD_ZONES");
+	if (has.zone[0] == '\0')
+		survey(&has, bridge, NFPROTO_INET, "firewalld",
+		    "filter_FORWARD_IN_ZONES");
+	if (has.zone[0] != '\0' && !has.own_zone &&
+	    strcmp(strrchr(has.zone, '_'), "_trusted") != 0)
+		reason_set_detail(
+		    warning, CAUSE_FIREWALLD, "%s\t%s", bridge, bridge);
+}
+
+static void
+look_for_weave(const char *bridge, struct reason found[HOST_WARNINGS])
+{
+	static const struct {
+		enum host_warning which;
+		enum cause cause;
+		const char *table, *chain;
+	} places[] = {
+	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
+	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
+	    {HOST_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
+	};
+	struct survey has;
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++) {
+		survey(&has, bridge, NFPROTO_IPV4, places[i].table,
+		    places[i].chain);
+		if (has.to_weave)
+			reason_set_detail(&found[places[i].which],
+			    places[i].cause,
+			    "iptables -t %s -S | sed -n '/-[io] "
+			    "weave \\|-j WEAVE/{s/\\\\//g;s/^-A/-D/p}' | xargs "
+			    "-rL1 iptables -t %s",
+			    places[i].table, places[i].table);
+	}
+}
+
+/*
+ * kube-proxy has tens of thousands of chains, but few with a hook. So all are
+ * listed only if such a chain is new or has changed. Otherwise it is enough to
+ * look whether the known ones are still there.
+ */
+static void
+find_dropping(struct dropping *dropping)
+{
+	static struct dropping known;
+	static bool complete;
+
+	if (nft_same_hooks() && complete)
+		for (size_t i = 0; i < known.n; i++)
+			nft_get_chain(known.chains[i].family,
+			    known.chains[i].table, known.chains[i].name,
+			    note_dropping, dropping);
+	else {
+		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
+		    NULL, note_dropping, dropping);
+		known = *dropping;
+	}
+}
+
+/* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
+void
+foreign_rules_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+{
+	struct dropping dropping = {needs};
+	struct survey has;
+
+	memset(found, 0, HOST_WARNINGS * sizeof(found[0]));
+	look_for_firewalld(needs->bridge, &found[HOST_DROP]);
+	find_dropping(&dropping);
+	for (size_t i = 0; i < dropping.n; i++) {
+		const struct foreign_chain *chain = &dropping.chains[i];
+
+		survey(&has, needs->bridge, chain->family, chain->table,
+		    chain->name);
+		foreign_rules_warn(needs, chain, has.passes,
+		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
+		    found);
+	}
+	look_for_weave(needs->bridge, found);
+}
+
+static bool
+must_go(const struct foreign_rule *rule, bool all)
+{
+	bool forward = strcmp(rule->chain, "FORWARD") == 0;
+
+	if (foreign_rules_is_weave(rule->chain))
+		return false;
+	if (foreign_rules_is_weave(rule->target))
+		return true;
+	if (all)
+		return (forward || strcmp(rule->chain, "INPUT") == 0) &&
+		    (rule->in == LINK_BRIDGE || rule->out == LINK_BRIDGE);
+	/* Weave Net logs and drops what its chains did not accept. */
+	return forward && rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
+	    (rule->nflog ||
+		(rule->verdict == VERDICT_DROP && !rule->state && !rule->more));
+}
+
+static void
+remove_rule(const struct nlmsghdr *hdr, void *arg)
+{
+	struct removal *removal = arg;
+	struct foreign_rule rule;
+
+	if (foreign_rule_parse(hdr, removal->bridge, &rule) &&
+	    must_go(&rule, removal->all)) {
+		nft_delete_rule(&removal->batch, rule.chain, rule.handle);
+		removal->found = true;
+	}
+}
+
+static void
+remove_chain(const struct nlmsghdr *hdr, void *arg)
+{
+	struct removal *removal = arg;
+	struct foreign_chain chain;
+
+	if (foreign_chain_parse(hdr, &chain) &&
+	    strcmp(chain.table, removal->table) == 0 &&
+	    foreign_rules_is_weave(chain.name)) {
+		removal->each_chain(&removal->batch, chain.name);
+		removal->found = true;
+	}
+}
+
+/* The kernel deletes a chain only after all rules that jump to it. */
+static bool
+remove_from(uint8_t family, const char *table, const char *bridge, bool all)
+{
+	struct removal removal = {.table = table, .bridge = bridge, .all = all};
+	char said[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	nft_begin(&removal.batch, family, table);
+	removal.each_chain = nft_flush_chain;
+	nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain, &removal);
+	if (removal.found || all) {
+		nft_dump(NFT_MSG_GETRULE, family, table, NULL, remove_rule,
+		    &removal);
+		removal.each_chain = nft_delete_chain;
+		nft_dump(NFT_MSG_GETCHAIN, family, NULL, NULL, remove_chain,
+		    &removal);
+	}
+	if (!nft_commit(&removal.batch, &why)) {
+		log_warn(
+		    "cannot remove the rules of Weave Net from table %s: %s",
+		    table, reason_text(&why, said));
+		return false;
+	}
+	if (removal.found)
+		log_info("removed the rules of Weave Net from table %s %s",
+		    family == NFPROTO_IPV4 ? "ip" : "ip6", table);
+	return removal.found;
+}
+
+bool
+foreign_rules_remove_weave(const char *bridge, bool all)
+{
+	static const char *const tables[] = {"filter", "nat", "mangle"};
+	bool removed = false;
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+		removed |= remove_from(NFPROTO_IPV4, tables[i], bridge, all);
+	if (all)
+		removed |= remove_from(NFPROTO_IPV6, "filter", bridge, all);
+	return removed;
+}

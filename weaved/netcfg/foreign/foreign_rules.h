@@ -1,0 +1,64 @@
+/*
+ * Deals with rules that other programs made in nftables: those that block the
+ * traffic of pods, and those that Weave Net left behind.
+ */
+#ifndef NETCFG_FOREIGN_FOREIGN_RULES_H
+#define NETCFG_FOREIGN_FOREIGN_RULES_H
+
+#include <stdbool.h>
+
+#include "weaved/netcfg/foreign/foreign_parse.h"
+#include "weaved/weaved.h"
+
+/* What must be able to pass the host's firewall. */
+struct foreign_needs {
+	const char *bridge;
+	/* pods can reach the host, and other networks by way of the host */
+	bool exposed;
+	/*
+	 * other networks can connect to pods, as the services of a cluster do
+	 */
+	bool inbound;
+	bool ipv6; /* pods have IPv6 addresses */
+};
+
+/* Bits for the packets from the bridge that a chain accepts. */
+enum {
+	PASSES_BRIDGED = 1, /* those to other pods */
+	PASSES_OUTWARD = 2 /* all others */
+};
+
+/*
+ * If the chain FORWARD of iptables-nft drops packets by default, as it does on
+ * hosts with Docker, appends rules to it that accept what is needed.
+ */
+void foreign_rules_accept(const struct foreign_needs *needs);
+/*
+ * Looks for other programs' rules that block what is needed. Fills the array
+ * "found", whose index is an enum host_warning: each entry describes such a
+ * rule, or is CAUSE_NONE if there is none.
+ */
+void foreign_rules_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS]);
+/*
+ * Removes from the tables filter, nat and mangle Weave Net's chains, the rules
+ * that jump to them, and the rules that log and drop what they did not accept.
+ * If "all" is true, also removes all other rules about the bridge from FORWARD
+ * and INPUT, whoever made them. Returns true if rules were removed.
+ */
+bool foreign_rules_remove_weave(const char *bridge, bool all);
+
+/* Returns the PASSES_ bits for what this rule accepts. */
+unsigned foreign_rules_passes(const struct foreign_rule *rule);
+/*
+ * Describes a chain that drops by default, with the command that mends it,
+ * unless "passes" says that the chain accepts what is needed. "program" is the
+ * iptables(8) that manages the chain, or NULL for nft(8).
+ */
+void foreign_rules_warn(const struct foreign_needs *needs,
+    const struct foreign_chain *chain, unsigned passes, const char *program,
+    struct reason found[HOST_WARNINGS]);
+/* Returns true if a chain with this name belongs to Weave Net. */
+bool foreign_rules_is_weave(const char *chain);
+
+#endif

@@ -1,0 +1,508 @@
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <linux/netfilter_ipv4/ip_tables.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/array.h"
+#include "common/log.h"
+#include "weaved/netcfg/foreign/legacy.h"
+
+/*
+ * Lists the tables that exist in this namespace. We ask the kernel only about
+ * these, because it would create any other table that we ask about.
+ */
+#define TABLES_FILE "/proc/self/net/ip_tables_names"
+#define TRIES 5 /* attempts if other programs change the same table */
+
+/*
+ * A table is a sequence of entries (struct ipt_entry). The chain of a hook
+ * begins at the offset info.hook_entry[hook] and ends with its policy, at the
+ * offset info.underflow[hook]. Each other chain begins with an entry whose
+ * target is ERROR and has the chain's name. A rule that jumps to the chain
+ * contains the offset of the entry after the ERROR one.
+ */
+struct rule {
+	unsigned offset;
+	unsigned moved; /* the rule's offset in the new table */
+	bool weave; /* the rule is in a chain of Weave Net */
+	bool gone;
+};
+
+struct table {
+	struct ipt_getinfo info;
+	struct ipt_get_entries *entries;
+	struct rule *rules;
+	size_t nrules;
+	const char *bridge;
+	bool all; /* true to remove all rules about the bridge */
+};
+
+static const char *const tables[] = {"filter", "nat", "mangle"};
+
+static struct {
+	int socket;
+	bool has[sizeof(tables) / sizeof(tables[0])];
+} legacy = {.socket = -1};
+
+static struct ipt_entry *entry_at(const struct table *, unsigned);
+static struct xt_entry_target *target_of(struct ipt_entry *);
+static int *verdict_of(struct ipt_entry *);
+static const char *chain_of(struct ipt_entry *);
+static struct rule *find_rule(const struct table *, unsigned);
+static bool is_in(const struct table *, const struct rule *, unsigned);
+static bool is_jump(const struct table *, struct ipt_entry *, unsigned);
+static bool drops_by_default(const struct table *, unsigned);
+static bool is_about(const struct table *, const struct ipt_entry *);
+static bool has_only_output(const struct table *, const struct ipt_entry *);
+static bool must_go(const struct table *, const struct rule *);
+static bool read_table(struct table *, const char *);
+static bool list_rules(struct table *);
+static bool mark_rules(struct table *);
+static unsigned moved_to(const struct table *, unsigned);
+static unsigned move_rules(struct table *);
+static void restore_counters(const struct table *, struct xt_counters_info *);
+static bool write_table(struct table *);
+static int remove_from(const char *, const char *, bool);
+static enum foreign_link link_of(const char *, bool, const char *);
+static unsigned forward_passes(const struct table *);
+
+void
+legacy_open(void)
+{
+	int file = open(TABLES_FILE, O_RDONLY | O_CLOEXEC);
+	char names[256] = "", *name, *rest = names;
+	ssize_t n;
+
+	if (file == -1)
+		return;
+	if ((n = read(file, names, sizeof(names) - 1)) > 0)
+		names[n] = '\0';
+	close(file);
+	while ((name = strsep(&rest, "\n")) != NULL)
+		for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+			legacy.has[i] |= strcmp(name, tables[i]) == 0;
+	if (names[0] != '\0')
+		legacy.socket = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+}
+
+void
+legacy_appeared(int fd)
+{
+	if (legacy.socket != -1)
+		close(legacy.socket);
+	legacy.socket = fd;
+	legacy.has[0] = true;
+}
+
+static struct ipt_entry *
+entry_at(const struct table *table, unsigned offset)
+{
+	return (struct ipt_entry *)(void *)((char *)table->entries->entrytable +
+	    offset);
+}
+
+static struct xt_entry_target *
+target_of(struct ipt_entry *entry)
+{
+	return (struct xt_entry_target *)(void *)((char *)entry +
+	    entry->target_offset);
+}
+
+/*
+ * Returns the field that says which verdict an entry has or where it jumps.
+ * Returns NULL if the entry has neither, but a target such as MASQUERADE.
+ */
+static int *
+verdict_of(struct ipt_entry *entry)
+{
+	struct xt_entry_target *target = target_of(entry);
+
+	return target->u.user.name[0] != '\0'
+	    ? NULL
+	    : &((struct xt_standard_target *)(void *)target)->verdict;
+}
+
+/* Returns the name of the chain that begins with this entry, or NULL. */
+static const char *
+chain_of(struct ipt_entry *entry)
+{
+	struct xt_entry_target *target = target_of(entry);
+
+	return strcmp(target->u.user.name, XT_ERROR_TARGET) != 0
+	    ? NULL
+	    : ((struct xt_error_target *)(void *)target)->errorname;
+}
+
+static struct rule *
+find_rule(const struct table *table, unsigned offset)
+{
+	size_t i = ARRAY_PLACE_BY(table->rules, table->nrules, offset, offset);
+
+	return i < table->nrules && table->rules[i].offset == offset
+	    ? &table->rules[i]
+	    : NULL;
+}
+
+/* Returns true if the rule is in the chain of this hook. */
+static bool
+is_in(const struct table *table, const struct rule *rule, unsigned hook)
+{
+	return (table->info.valid_hooks & 1U << hook) != 0 &&
+	    rule->offset >= table->info.hook_entry[hook] &&
+	    rule->offset < table->info.underflow[hook];
+}
+
+/*
+ * Returns true if the rule jumps to a chain. A rule without a target also
+ * contains a jump, but only to the next rule, so it does not count.
+ */
+static bool
+is_jump(const struct table *table, struct ipt_entry *entry, unsigned offset)
+{
+	const int *verdict = verdict_of(entry);
+
+	return verdict != NULL && *verdict >= 0 &&
+	    (unsigned)*verdict != offset + entry->next_offset;
+}
+
+static bool
+drops_by_default(const struct table *table, unsigned hook)
+{
+	const int *verdict =
+	    verdict_of(entry_at(table, table->info.underflow[hook]));
+
+	return verdict != NULL && *verdict == -NF_DROP - 1;
+}
+
+static bool
+is_about(const struct table *table, const struct ipt_entry *entry)
+{
+	return strncmp(entry->ip.iniface, table->bridge, IFNAMSIZ) == 0 ||
+	    strncmp(entry->ip.outiface, table->bridge, IFNAMSIZ) == 0;
+}
+
+/*
+ * Returns true if the rule applies to all IP packets that leave by the bridge.
+ */
+static bool
+has_only_output(const struct table *table, const struct ipt_entry *entry)
+{
+	struct ipt_ip plain = {0};
+
+	memcpy(plain.outiface, entry->ip.outiface, IFNAMSIZ);
+	memcpy(plain.outiface_mask, entry->ip.outiface_mask, IFNAMSIZ);
+	return memcmp(&plain, &entry->ip, sizeof(plain)) == 0 &&
+	    strncmp(plain.outiface, table->bridge, IFNAMSIZ) == 0;
+}
+
+/*
+ * Returns true for a rule that Weave Net added to a chain of somebody else: a
+ * jump to one of its own chains, or a rule that logs or drops the packets that
+ * its own chains have not accepted.
+ */
+static bool
+must_go(const struct table *table, const struct rule *rule)
+{
+	struct ipt_entry *entry = entry_at(table, rule->offset);
+	bool forward = is_in(table, rule, NF_INET_FORWARD);
+	const struct rule *to;
+	int *verdict = verdict_of(entry);
+
+	if (is_jump(table, entry, rule->offset))
+		return (to = find_rule(table, (unsigned)*verdict)) != NULL &&
+		    to->weave;
+	if (table->all && (forward || is_in(table, rule, NF_INET_LOCAL_IN)))
+		return is_about(table, entry);
+	if (!forward || !has_only_output(table, entry))
+		return false;
+	if (verdict == NULL)
+		return strcmp(target_of(entry)->u.user.name, "NFLOG") == 0;
+	if (entry->target_offset != sizeof(*entry) || *verdict != -NF_DROP - 1)
+		return false;
+	if (!drops_by_default(table, NF_INET_FORWARD))
+		return true;
+	*verdict = -NF_ACCEPT - 1;
+	return false;
+}
+
+/* Returns false with errno if the kernel refuses. */
+static bool
+read_table(struct table *table, const char *name)
+{
+	socklen_t len = sizeof(table->info);
+	struct ipt_get_entries *entries;
+
+	memset(&table->info, 0, sizeof(table->info));
+	strlcpy(table->info.name, name, sizeof(table->info.name));
+	if (getsockopt(legacy.socket, IPPROTO_IP, IPT_SO_GET_INFO, &table->info,
+		&len) == -1)
+		return false;
+	len = (socklen_t)(sizeof(*entries) + table->info.size);
+	if ((entries = calloc(1, len)) == NULL)
+		return false;
+	table->entries = entries;
+	strlcpy(entries->name, name, sizeof(entries->name));
+	entries->size = table->info.size;
+	return getsockopt(legacy.socket, IPPROTO_IP, IPT_SO_GET_ENTRIES,
+		   entries, &len) == 0;
+}
+
+static bool
+list_rules(struct table *table)
+{
+	const unsigned size = table->info.size;
+	unsigned offset = 0;
+
+	table->rules = calloc(table->info.num_entries, sizeof(struct rule));
+	while (table->rules != NULL && offset < size &&
+	    table->nrules < table->info.num_entries) {
+		const struct ipt_entry *entry = entry_at(table, offset);
+
+		if (size - offset < sizeof(*entry) ||
+		    entry->next_offset < entry->target_offset +
+			    sizeof(struct xt_standard_target) ||
+		    entry->next_offset > size - offset)
+			break;
+		table->rules[table->nrules++].offset = offset;
+		offset += entry->next_offset;
+	}
+	errno = table->rules == NULL ? ENOMEM : EINVAL;
+	return table->nrules == table->info.num_entries && offset == size;
+}
+
+/*
+ * Marks the rules that must be removed. Returns false if there are none. If the
+ * table has no chain of Weave Net, marks rules only if table->all is set.
+ */
+static bool
+mark_rules(struct table *table)
+{
+	bool weave = false, found = false, marked = false;
+	const char *chain;
+
+	for (size_t i = 0; i < table->nrules; i++) {
+		chain = chain_of(entry_at(table, table->rules[i].offset));
+		if (chain != NULL)
+			weave = foreign_rules_is_weave(chain);
+		table->rules[i].weave = weave;
+		found |= weave;
+	}
+	for (size_t i = 0; (found || table->all) && i < table->nrules; i++) {
+		table->rules[i].gone =
+		    table->rules[i].weave || must_go(table, &table->rules[i]);
+		marked |= table->rules[i].gone;
+	}
+	return marked;
+}
+
+/* Returns where the rule at "offset" will be in the new table. */
+static unsigned
+moved_to(const struct table *table, unsigned offset)
+{
+	const struct rule *rule = find_rule(table, offset);
+
+	return rule == NULL ? 0 : rule->moved;
+}
+
+/*
+ * Removes from our copy of the table all rules whose flag "gone" is set.
+ * Returns how many rules remain in it.
+ */
+static unsigned
+move_rules(struct table *table)
+{
+	struct ipt_getinfo *info = &table->info;
+	unsigned to = 0, n = 0;
+
+	for (size_t i = 0; i < table->nrules; i++) {
+		struct rule *rule = &table->rules[i];
+
+		rule->moved = to;
+		if (!rule->gone)
+			to += entry_at(table, rule->offset)->next_offset;
+	}
+	for (unsigned i = 0; i < NF_INET_NUMHOOKS; i++) {
+		if ((info->valid_hooks & 1U << i) == 0)
+			continue;
+		info->hook_entry[i] = moved_to(table, info->hook_entry[i]);
+		info->underflow[i] = moved_to(table, info->underflow[i]);
+	}
+	for (size_t i = 0; i < table->nrules; i++) {
+		const struct rule *rule = &table->rules[i];
+		struct ipt_entry *entry = entry_at(table, rule->offset);
+		int *verdict = verdict_of(entry);
+
+		if (rule->gone)
+			continue;
+		if (verdict != NULL && *verdict >= 0)
+			*verdict = (int)moved_to(table, (unsigned)*verdict);
+		memmove(
+		    entry_at(table, rule->moved), entry, entry->next_offset);
+		n++;
+	}
+	info->size = to;
+	return n;
+}
+
+/*
+ * Gives the rules their old counters again, because the kernel sets the
+ * counters of a new table to 0.
+ */
+static void
+restore_counters(const struct table *table, struct xt_counters_info *counters)
+{
+	unsigned offset = 0;
+
+	memcpy(counters->name, table->info.name, sizeof(counters->name));
+	for (unsigned i = 0; i < counters->num_counters; i++) {
+		const struct ipt_entry *entry = entry_at(table, offset);
+
+		counters->counters[i] = entry->counters;
+		offset += entry->next_offset;
+	}
+	setsockopt(legacy.socket, IPPROTO_IP, IPT_SO_SET_ADD_COUNTERS, counters,
+	    (socklen_t)(sizeof(*counters) +
+		counters->num_counters * sizeof(struct xt_counters)));
+}
+
+/*
+ * Replaces the kernel's table with our changed copy. The kernel refuses this
+ * with EAGAIN if the number of its rules has changed since we made the copy.
+ */
+static bool
+write_table(struct table *table)
+{
+	const struct ipt_getinfo *info = &table->info;
+	unsigned left = move_rules(table);
+	struct ipt_replace *new = calloc(1, sizeof(*new) + info->size);
+	struct xt_counters_info *counters = calloc(1,
+	    sizeof(*counters) + info->num_entries * sizeof(struct xt_counters));
+	bool done = false;
+
+	if (counters != NULL && new != NULL) {
+		memcpy(new->name, info->name, sizeof(new->name));
+		new->valid_hooks = info->valid_hooks;
+		new->num_entries = left;
+		new->size = info->size;
+		memcpy(
+		    new->hook_entry, info->hook_entry, sizeof(new->hook_entry));
+		memcpy(new->underflow, info->underflow, sizeof(new->underflow));
+		new->num_counters = info->num_entries;
+		new->counters = counters->counters;
+		memcpy(new->entries, table->entries->entrytable, new->size);
+		done = setsockopt(legacy.socket, IPPROTO_IP, IPT_SO_SET_REPLACE,
+			   new, (socklen_t)(sizeof(*new) + new->size)) == 0;
+		counters->num_counters = left;
+		if (done)
+			restore_counters(table, counters);
+	}
+	free(counters);
+	free(new);
+	return done;
+}
+
+/*
+ * Returns 1 if rules were removed, 0 if there were none, or -1 with errno on
+ * failure.
+ */
+static int
+remove_from(const char *name, const char *bridge, bool all)
+{
+	struct table table = {.bridge = bridge, .all = all};
+	int result = -1;
+
+	if (read_table(&table, name) && list_rules(&table))
+		result = !mark_rules(&table) ? 0 : write_table(&table) ? 1 : -1;
+	free(table.rules);
+	free(table.entries);
+	return result;
+}
+
+bool
+legacy_remove_weave(const char *bridge, bool all)
+{
+	bool removed = false;
+	int result = 0;
+
+	for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
+		if (!legacy.has[i] || legacy.socket == -1)
+			continue;
+		for (int n = 0; n < TRIES; n++)
+			if ((result = remove_from(tables[i], bridge, all)) !=
+				-1 ||
+			    errno != EAGAIN)
+				break;
+		if (result == 1)
+			log_info("removed the rules of Weave Net from table %s "
+				 "of iptables-legacy",
+			    tables[i]);
+		else if (result == -1)
+			log_warn_errno("cannot remove the rules of Weave Net "
+				       "from table %s of iptables-legacy",
+			    tables[i]);
+		removed |= result == 1;
+	}
+	return removed;
+}
+
+static enum foreign_link
+link_of(const char *name, bool negated, const char *bridge)
+{
+	if (name[0] == '\0')
+		return LINK_ANY;
+	if (strncmp(name, bridge, IFNAMSIZ) != 0)
+		return LINK_OTHER;
+	return negated ? LINK_NOT_BRIDGE : LINK_BRIDGE;
+}
+
+/* Returns the PASSES_ bits for what the rules of the chain FORWARD accept. */
+static unsigned
+forward_passes(const struct table *table)
+{
+	unsigned passes = 0;
+
+	for (size_t i = 0; i < table->nrules; i++) {
+		struct ipt_entry *entry =
+		    entry_at(table, table->rules[i].offset);
+		const struct ipt_ip *ip = &entry->ip;
+		const int *verdict = verdict_of(entry);
+
+		if (!is_in(table, &table->rules[i], NF_INET_FORWARD) ||
+		    verdict == NULL || *verdict != -NF_ACCEPT - 1)
+			continue;
+		passes |= foreign_rules_passes(&(struct foreign_rule){
+		    .in = link_of(ip->iniface, ip->invflags & IPT_INV_VIA_IN,
+			table->bridge),
+		    .out = link_of(ip->outiface, ip->invflags & IPT_INV_VIA_OUT,
+			table->bridge),
+		    .more = !has_only_output(table, entry) ||
+			entry->target_offset != sizeof(*entry),
+		    .verdict = VERDICT_ACCEPT});
+	}
+	return passes;
+}
+
+bool
+legacy_look(
+    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+{
+	static const struct foreign_chain chain = {
+	    NFPROTO_IPV4, "filter", "FORWARD", true, NF_INET_FORWARD};
+	struct table table = {.bridge = needs->bridge};
+
+	if (!legacy.has[0] || legacy.socket == -1)
+		return false;
+	if (read_table(&table, chain.table) && list_rules(&table) &&
+	    drops_by_default(&table, NF_INET_FORWARD))
+		foreign_rules_warn(needs, &chain, forward_passes(&table),
+		    "iptables-legacy", found);
+	free(table.rules);
+	free(table.entries);
+	return true;
+}

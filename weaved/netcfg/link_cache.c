@@ -1,0 +1,176 @@
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <linux/rtnetlink.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "weaved/netcfg/link_cache.h"
+
+/* room for the reports about some hundred pods that start together, bytes */
+#define REPORTS_SIZE (4 << 20)
+
+struct entry {
+	bool stale; /* the link must be read again */
+	bool has_note;
+	struct netlink_link link;
+	struct port_note note;
+};
+
+static struct {
+	struct netlink *netlink;
+	int reports;
+	bool complete; /* no link is missing from the list */
+	struct entry *list; /* by ascending index */
+	size_t n, room;
+} kept;
+
+static struct entry *find(int, bool);
+static void keep(void *, const struct netlink_link *);
+static void read_reports(void);
+static int read_stale(void);
+
+bool
+link_cache_open(struct netlink *netlink)
+{
+	const struct sockaddr_nl links = {AF_NETLINK, .nl_groups = RTMGRP_LINK};
+	const int size = REPORTS_SIZE;
+	int fd = netlink_socket(-1, AF_NETLINK, SOCK_RAW, NETLINK_ROUTE);
+
+	kept.netlink = netlink;
+	kept.reports = fd;
+	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size));
+	return bind(fd, (const struct sockaddr *)&links, sizeof(links)) == 0;
+}
+
+void
+link_cache_forget(void)
+{
+	kept.complete = false;
+}
+
+/* If "add" is true, makes a missing entry. Without memory, forgets the list. */
+static struct entry *
+find(int index, bool add)
+{
+	size_t at =
+	    ARRAY_PLACE_BY(kept.list, kept.n, link.index, (uint32_t)index);
+
+	if (at < kept.n && kept.list[at].link.index == index)
+		return &kept.list[at];
+	if (!add)
+		return NULL;
+	if (!ARRAY_RESERVE(kept.list, kept.room, kept.n + 1, SIZE_MAX)) {
+		link_cache_forget();
+		return NULL;
+	}
+	memmove(&kept.list[at + 1], &kept.list[at],
+	    (kept.n++ - at) * sizeof(*kept.list));
+	kept.list[at] = (struct entry){.link.index = index};
+	return &kept.list[at];
+}
+
+static void
+keep(void *arg, const struct netlink_link *link)
+{
+	struct entry *entry = find(link->index, true);
+
+	if (entry != NULL)
+		entry->link = *link;
+}
+
+/*
+ * A report only tells which link to read again, because a bridge's reports
+ * about its ports lack most fields. The kernel drops reports that find no room.
+ */
+static void
+read_reports(void)
+{
+	struct {
+		struct nlmsghdr hdr;
+		struct ifinfomsg head;
+	} report;
+	struct entry *entry;
+	ssize_t len;
+
+	while ((len = recv(kept.reports, &report, sizeof(report),
+		    MSG_DONTWAIT)) != -1 ||
+	    errno == ENOBUFS)
+		if (len != (ssize_t)sizeof(report))
+			link_cache_forget();
+		else if (kept.complete &&
+		    (entry = find(report.head.ifi_index, true)) != NULL)
+			entry->stale = true;
+}
+
+/*
+ * The kernel reports no new alias or note of a link that is down, as a pod's
+ * port is while the plugin writes them. So such a port is always read again.
+ */
+static int
+read_stale(void)
+{
+	int error = 0;
+	size_t n = 0;
+
+	for (size_t i = 0; i < kept.n; i++) {
+		struct entry *entry = &kept.list[i];
+		struct netlink_link link;
+
+		if (entry->stale ||
+		    ((entry->link.flags & IFF_UP) == 0 &&
+			entry->link.master != 0)) {
+			if (netlink_get_link_of(kept.netlink, NETLINK_NSID_NONE,
+				entry->link.index, &link) == 0)
+				*entry = (struct entry){.link = link};
+			else if (errno == ENODEV)
+				continue;
+			else
+				error = errno;
+		}
+		if (n++ != i)
+			kept.list[n - 1] = *entry;
+	}
+	kept.n = n;
+	errno = error;
+	return error == 0 ? 0 : -1;
+}
+
+int
+link_cache_list(void (*found)(void *, const struct netlink_link *), void *arg)
+{
+	read_reports();
+	if (!kept.complete) {
+		kept.n = 0;
+		kept.complete = true;
+		if (netlink_list_links(kept.netlink, keep, NULL) == -1)
+			link_cache_forget();
+		else if (!kept.complete)
+			errno = ENOMEM;
+	} else if (read_stale() == -1)
+		return -1;
+	if (!kept.complete)
+		return -1;
+	for (size_t i = 0; i < kept.n; i++)
+		found(arg, &kept.list[i].link);
+	return 0;
+}
+
+int
+link_cache_note(int index, struct port_note *note)
+{
+	struct entry *entry = find(index, false);
+
+	if (entry != NULL && entry->has_note) {
+		memcpy(note, &entry->note, sizeof(*note));
+		return 0;
+	}
+	if (port_read(kept.netlink, index, note) == -1)
+		return -1;
+	if (entry != NULL) {
+		memcpy(&entry->note, note, sizeof(*note));
+		entry->has_note = true;
+	}
+	return 0;
+}

@@ -1,0 +1,29 @@
+/*
+ * The host's links and the notes at their ports, kept in memory, so that
+ * attaching one pod costs the same beside a thousand others. Only links whose
+ * change the kernel has reported are read again.
+ */
+#ifndef NETCFG_LINK_CACHE_H
+#define NETCFG_LINK_CACHE_H
+
+#include <stdbool.h>
+
+#include "common/net/netlink.h"
+#include "common/net/port.h"
+
+/* Opens a socket, so call this before the sandbox forbids it. */
+bool link_cache_open(struct netlink *netlink);
+/*
+ * Brings the links up to date, and lists them by ascending index. found() must
+ * not call link_cache_list(). Returns 0, or -1 with errno.
+ */
+int link_cache_list(
+    void (*found)(void *arg, const struct netlink_link *link), void *arg);
+/*
+ * Like port_read(), but the note may be as old as the last link_cache_list().
+ */
+int link_cache_note(int index, struct port_note *note);
+/* Makes the next link_cache_list() read all links and notes again. */
+void link_cache_forget(void);
+
+#endif

@@ -1,0 +1,386 @@
+/*
+ * The netlink sockets to the kernel's nftables: sends transactions, reads
+ * lists, and reads the reports of changes.
+ */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <libmnl/libmnl.h>
+#include <libnftnl/common.h>
+#include <libnftnl/expr.h>
+#include <libnftnl/set.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/net/netlink.h"
+#include "weaved/netcfg/nft/nft_internal.h"
+
+#include <linux/filter.h>
+#include <linux/netfilter/nfnetlink.h>
+
+/*
+ * Size of the buffer in which the kernel's reports of changes wait until we
+ * read them, bytes. It is large, because kube-proxy changes much at once.
+ */
+#define MONITOR_SIZE (8 << 20)
+#define BATCH_MAX (64 << 20) /* maximum size of a transaction, bytes */
+#define REQUEST_MAX 1024 /* room for a request with two names, bytes */
+
+typedef void visitor(const struct nlmsghdr *, void *);
+
+/* The kernel's answers to one request or transaction. */
+struct answer {
+	visitor *found; /* gets each message with data, or NULL */
+	void *arg;
+	bool ended; /* the kernel has confirmed the request or ended the list */
+	bool interrupted; /* the rules changed while the kernel listed them */
+	int error; /* the first errno */
+	uint32_t refused; /* sequence number of the message with that error */
+};
+
+/* A search for changes that other programs have made to our tables. */
+struct watch {
+	const char *const *tables;
+	size_t n;
+	unsigned disturbed;
+};
+
+struct element_visitor {
+	void (*found)(const struct nft_element *, void *);
+	void *arg;
+};
+
+static struct {
+	struct mnl_socket *socket, *monitor;
+	bool usable;
+	bool same_hooks; /* see nft_same_hooks() */
+} nft;
+
+static void set_buffer(struct mnl_socket *, int, int, int);
+static void ignore_own_changes(void);
+static bool receive(struct mnl_socket *, visitor *, void *);
+static void note_answer(const struct nlmsghdr *, void *);
+static void talk(const void *, size_t, struct answer *);
+static const char *table_of(const struct nlmsghdr *);
+static void note_change(const struct nlmsghdr *, void *);
+static struct answer ask(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
+    const char *, visitor *, void *);
+static int report_element(struct nftnl_set_elem *, void *);
+static void report_elements(const struct nlmsghdr *, void *);
+
+/* In a user namespace only the option that obeys the host's limit works. */
+static void
+set_buffer(struct mnl_socket *socket, int forced, int limited, int size)
+{
+	int fd = mnl_socket_get_fd(socket);
+
+	if (setsockopt(fd, SOL_SOCKET, forced, &size, sizeof(size)) == -1)
+		setsockopt(fd, SOL_SOCKET, limited, &size, sizeof(size));
+}
+
+/*
+ * Makes the kernel drop the reports of our own changes. Removing a large table
+ * would overflow any buffer, and we would take that for a foreign change. All
+ * reports in one datagram come from the same transaction.
+ */
+static void
+ignore_own_changes(void)
+{
+	struct sock_filter code[] = {
+	    BPF_STMT(
+		BPF_LD | BPF_W | BPF_ABS, offsetof(struct nlmsghdr, nlmsg_pid)),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K,
+		ntohl(mnl_socket_get_portid(nft.socket)), 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, 0),
+	    BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog program = {
+	    sizeof(code) / sizeof(code[0]), code};
+
+	setsockopt(
+	    nft_fd(), SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+}
+
+bool
+nft_open(void)
+{
+	const int flags = SOCK_CLOEXEC | SOCK_NONBLOCK;
+	int on = 1;
+
+	if ((nft.socket = mnl_socket_open2(NETLINK_NETFILTER, flags)) == NULL ||
+	    (nft.monitor = mnl_socket_open2(NETLINK_NETFILTER, flags)) ==
+		NULL ||
+	    mnl_socket_bind(nft.socket, 0, MNL_SOCKET_AUTOPID) == -1 ||
+	    mnl_socket_bind(nft.monitor, 1U << (NFNLGRP_NFTABLES - 1),
+		MNL_SOCKET_AUTOPID) == -1)
+		return false;
+	ignore_own_changes();
+	/* An error need not repeat the whole message that caused it. */
+	mnl_socket_setsockopt(nft.socket, NETLINK_CAP_ACK, &on, sizeof(on));
+	set_buffer(nft.socket, SO_SNDBUFFORCE, SO_SNDBUF, BATCH_MAX);
+	set_buffer(nft.monitor, SO_RCVBUFFORCE, SO_RCVBUF, MONITOR_SIZE);
+	/* The sockets exist also in a kernel that has only iptables-legacy. */
+	nft.usable = true;
+	nft.usable = ask(NFT_MSG_GETGEN, NLM_F_ACK, NFPROTO_UNSPEC, NULL, 0,
+	    NULL, NULL, NULL)
+			 .ended;
+	return nft.usable;
+}
+
+int
+nft_fd(void)
+{
+	return mnl_socket_get_fd(nft.monitor);
+}
+
+/*
+ * Calls "found" for each message that waits at the socket. Returns false if the
+ * kernel has dropped messages.
+ */
+static bool
+receive(struct mnl_socket *socket, visitor *found, void *arg)
+{
+	static char buf[65536] __attribute__((aligned(8)));
+	bool complete = true;
+
+	for (;;) {
+		const struct nlmsghdr *hdr = (void *)buf;
+		int left = (int)mnl_socket_recvfrom(socket, buf, sizeof(buf));
+
+		if (left == -1 && errno != ENOBUFS && errno != ENOSPC)
+			return complete;
+		if (left == -1)
+			complete = false;
+		for (; mnl_nlmsg_ok(hdr, left);
+		     hdr = mnl_nlmsg_next(hdr, &left))
+			found(hdr, arg);
+	}
+}
+
+static void
+note_answer(const struct nlmsghdr *hdr, void *arg)
+{
+	struct answer *answer = arg;
+	const int *error = mnl_nlmsg_get_payload(hdr);
+
+	if (hdr->nlmsg_flags & NLM_F_DUMP_INTR)
+		answer->interrupted = true;
+	if (hdr->nlmsg_type != NLMSG_ERROR && hdr->nlmsg_type != NLMSG_DONE) {
+		if (answer->found != NULL)
+			answer->found(hdr, answer->arg);
+	} else if (*error == 0)
+		answer->ended = true;
+	else if (answer->error == 0) {
+		answer->error = -*error;
+		answer->refused = hdr->nlmsg_seq;
+	}
+}
+
+/*
+ * This never waits: the kernel handles a request during the call that sends it,
+ * and writes the next part of a list during each call that receives a part.
+ */
+static void
+talk(const void *request, size_t len, struct answer *answer)
+{
+	if (mnl_socket_sendto(nft.socket, request, len) == -1)
+		answer->error = errno;
+	if (!receive(nft.socket, note_answer, answer) && answer->error == 0)
+		answer->error = ENOBUFS;
+	if (answer->error != 0)
+		answer->ended = false;
+}
+
+/*
+ * Returns the name of the table that a message is about, or "". All messages
+ * about tables and their contents have it in the same attribute.
+ */
+static const char *
+table_of(const struct nlmsghdr *hdr)
+{
+	const struct nlattr *attr;
+
+	if (NFNL_SUBSYS_ID(hdr->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
+	    NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWGEN)
+		return "";
+	attr = netlink_attribute(hdr, sizeof(struct nfgenmsg), NFTA_TABLE_NAME);
+	if (attr == NULL || mnl_attr_validate(attr, MNL_TYPE_NUL_STRING) != 0)
+		return "";
+	return mnl_attr_get_str(attr);
+}
+
+bool
+nft_send(const char *messages, size_t len, struct reason *why)
+{
+	static const char *const changes[] = {
+	    [NFT_MSG_NEWTABLE] = "making",
+	    [NFT_MSG_DELTABLE] = "deleting",
+	    [NFT_MSG_NEWCHAIN] = "adding a chain to",
+	    [NFT_MSG_DELCHAIN] = "deleting a chain of",
+	    [NFT_MSG_NEWRULE] = "adding a rule to",
+	    [NFT_MSG_DELRULE] = "deleting a rule of",
+	    [NFT_MSG_NEWSET] = "adding a set to",
+	    [NFT_MSG_DELSET] = "deleting a set of",
+	    [NFT_MSG_NEWSETELEM] = "adding an element to a set of",
+	    [NFT_MSG_DELSETELEM] = "deleting an element from a set of",
+	};
+	struct answer answer = {0};
+	const struct nlmsghdr *hdr;
+
+	if (!nft.usable) {
+		reason_set(why, CAUSE_NO_NFTABLES);
+		return false;
+	}
+	talk(messages, len, &answer);
+	if (answer.ended)
+		return true;
+	hdr = (const void *)(messages + answer.refused);
+	if (answer.refused < len && table_of(hdr)[0] != '\0')
+		reason_set_detail(why, CAUSE_NFTABLES, "%s table %s: %s",
+		    changes[NFNL_MSG_TYPE(hdr->nlmsg_type)], table_of(hdr),
+		    strerror(answer.error));
+	else
+		reason_set_detail(why, CAUSE_NFTABLES, "%s",
+		    answer.error == 0 ? "no answer" : strerror(answer.error));
+	return false;
+}
+
+static void
+note_change(const struct nlmsghdr *hdr, void *arg)
+{
+	struct watch *watch = arg;
+	const char *table;
+
+	if (hdr->nlmsg_pid == mnl_socket_get_portid(nft.socket) ||
+	    (table = table_of(hdr))[0] == '\0')
+		return;
+	if (NFNL_MSG_TYPE(hdr->nlmsg_type) == NFT_MSG_NEWCHAIN &&
+	    netlink_attribute(hdr, sizeof(struct nfgenmsg), NFTA_CHAIN_HOOK) !=
+		NULL)
+		nft.same_hooks = false;
+	for (size_t i = 0; i < watch->n; i++)
+		if (strcmp(table, watch->tables[i]) == 0)
+			watch->disturbed |= 1U << i;
+}
+
+unsigned
+nft_disturbed(const char *const *tables, size_t n, bool *lost)
+{
+	struct watch watch = {tables, n};
+
+	if (!receive(nft.monitor, note_change, &watch)) {
+		*lost = true;
+		nft.same_hooks = false;
+	}
+	return watch.disturbed;
+}
+
+bool
+nft_same_hooks(void)
+{
+	char unread;
+	bool same = nft.same_hooks &&
+	    recv(nft_fd(), &unread, 1, MSG_PEEK) == -1 && errno == EAGAIN;
+
+	nft.same_hooks = nft.usable;
+	return same;
+}
+
+/* Asks about a table, or about the object in it that has this name. */
+static struct answer
+ask(uint16_t type, uint16_t flags, uint8_t family, const char *table,
+    uint16_t attribute, const char *name, visitor *found, void *arg)
+{
+	char buf[REQUEST_MAX] __attribute__((aligned(8))) = {0};
+	struct nlmsghdr *hdr =
+	    nftnl_nlmsg_build_hdr(buf, type, family, flags, 0);
+	struct answer answer = {found, arg};
+
+	if (nft.usable &&
+	    (table == NULL ||
+		mnl_attr_put_strz_check(
+		    hdr, sizeof(buf), NFTA_TABLE_NAME, table)) &&
+	    (name == NULL ||
+		mnl_attr_put_strz_check(hdr, sizeof(buf), attribute, name)))
+		talk(hdr, hdr->nlmsg_len, &answer);
+	return answer;
+}
+
+bool
+nft_get_chain(uint8_t family, const char *table, const char *chain,
+    visitor *found, void *arg)
+{
+	return ask(NFT_MSG_GETCHAIN, NLM_F_ACK, family, table, NFTA_CHAIN_NAME,
+	    chain, found, arg)
+	    .ended;
+}
+
+bool
+nft_has_chain(uint8_t family, const char *table, const char *chain)
+{
+	return nft_get_chain(family, table, chain, NULL, NULL);
+}
+
+bool
+nft_dump(uint16_t type, uint8_t family, const char *table, const char *chain,
+    visitor *found, void *arg)
+{
+	struct answer answer = ask(type, NLM_F_DUMP, family, table,
+	    NFTA_RULE_CHAIN, chain, found, arg);
+
+	return answer.ended && !answer.interrupted;
+}
+
+static int
+report_element(struct nftnl_set_elem *elem, void *arg)
+{
+	const struct element_visitor *visit = arg;
+	struct nft_element element = {0};
+	const struct nftnl_expr *counter;
+	const char *data;
+	uint32_t len;
+
+	data = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_KEY, &len);
+	if (data == NULL || len > sizeof(element.key.data))
+		return 0;
+	nft_key_add(&element.key, data, len);
+	/* User data has a byte for its type and one for its length. */
+	data = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_USERDATA, &len);
+	if (data != NULL && len > 2 && data[0] == NFT_COMMENT &&
+	    memchr(data + 2, '\0', len - 2) != NULL)
+		element.comment = data + 2;
+	counter = nftnl_set_elem_get(elem, NFTNL_SET_ELEM_EXPR, &len);
+	if (counter != NULL &&
+	    strcmp(nftnl_expr_get_str(counter, NFTNL_EXPR_NAME), "counter") ==
+		0)
+		element.packets =
+		    nftnl_expr_get_u64(counter, NFTNL_EXPR_CTR_PACKETS);
+	if (nftnl_set_elem_is_set(elem, NFTNL_SET_ELEM_EXPIRATION))
+		element.expires =
+		    nftnl_set_elem_get_u64(elem, NFTNL_SET_ELEM_EXPIRATION);
+	visit->found(&element, visit->arg);
+	return 0;
+}
+
+static void
+report_elements(const struct nlmsghdr *hdr, void *arg)
+{
+	struct nftnl_set *set = nftnl_set_alloc();
+
+	if (set == NULL)
+		return;
+	if (nftnl_set_elems_nlmsg_parse(hdr, set) == 0)
+		nftnl_set_elem_foreach(set, report_element, arg);
+	nftnl_set_free(set);
+}
+
+bool
+nft_each_element(uint8_t family, const char *table, const char *set,
+    void (*found)(const struct nft_element *, void *), void *arg)
+{
+	struct element_visitor visit = {found, arg};
+
+	return ask(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
+	    NFTA_SET_ELEM_LIST_SET, set, report_elements, &visit)
+	    .ended;
+}

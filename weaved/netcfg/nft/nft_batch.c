@@ -1,0 +1,526 @@
+/*
+ * Writes changes of tables, chains and sets as the messages of a transaction.
+ */
+#include <libmnl/libmnl.h>
+#include <libnftnl/chain.h>
+#include <libnftnl/common.h>
+#include <libnftnl/rule.h>
+#include <libnftnl/set.h>
+#include <libnftnl/udata.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/netcfg/nft/nft_internal.h"
+
+/*
+ * libnftnl does not check for room when it writes a message, so there are
+ * always MESSAGE_MAX bytes free. The largest message is one with ELEMENTS_MAX
+ * elements, each of less than 500 bytes.
+ */
+#define MESSAGE_MAX 65536
+#define ELEMENTS_MAX 128
+#define NAME_MAX_LEN 127 /* of a comment or a chain in an element, bytes */
+/* NFT_TABLE_F_OWNER and NFT_TABLE_F_PERSIST, which older headers lack */
+#define TABLE_OWNED (0x2 | 0x4)
+#define TYPE_BITS 6 /* that each part has in the number of a key's type */
+
+/*
+ * The kernel only stores the number of a set's type and its byte order. nft(8)
+ * needs them to list the set. We store nothing else for it, because some of its
+ * versions crash on what later ones store.
+ */
+enum {
+	ORDER_HOST = 1,
+	ORDER_NETWORK
+};
+
+struct type {
+	const char *name;
+	uint32_t number, len, order;
+};
+
+static const struct type types[] = {
+    {"ipv4_addr", 7, 4, ORDER_NETWORK},
+    {"ipv6_addr", 8, 16, ORDER_NETWORK},
+    {"ether_addr", 9, 6, ORDER_NETWORK},
+    {"ether_type", 10, 2, ORDER_NETWORK},
+    {"inet_proto", 12, 1, ORDER_NETWORK},
+    {"inet_service", 13, 2, ORDER_NETWORK},
+    {"mark", 19, 4, ORDER_HOST},
+    {"iface_index", 20, 4, ORDER_HOST},
+    {"classid", 23, 4, ORDER_HOST},
+    {"icmpv6_type", 29, 1, ORDER_NETWORK},
+    {"ifname", 41, 16, ORDER_HOST},
+    {"verdict", NFT_DATA_VERDICT, 0, 0},
+};
+
+static bool have(struct nft_batch *, bool);
+static bool make_room(struct nft_batch *);
+static struct nlmsghdr *begin_message(struct nft_batch *, uint16_t, uint16_t);
+static void put_elements(struct nft_batch *);
+static void put_named(struct nft_batch *, uint16_t, uint16_t, const char *);
+static bool read_type(const char **, struct type *);
+static bool describe_set(struct nftnl_set *, const char *, uint32_t);
+static struct nftnl_set_elem *new_element(
+    struct nft_batch *, uint16_t, const char *, const struct nft_key *, bool);
+
+void
+nft_fail(struct nft_batch *batch, const char *what, const char *text)
+{
+	if (batch->failure.cause == CAUSE_NONE)
+		reason_set_detail(
+		    &batch->failure, CAUSE_NFTABLES, "%s: %s", what, text);
+}
+
+/* Returns "allocated". If that is false, the transaction will fail. */
+static bool
+have(struct nft_batch *batch, bool allocated)
+{
+	if (!allocated)
+		reason_set(&batch->failure, CAUSE_NO_MEMORY);
+	return allocated;
+}
+
+/* Ends the last message. Returns false if the transaction has failed. */
+static bool
+make_room(struct nft_batch *batch)
+{
+	size_t room;
+	char *messages;
+
+	if (batch->failure.cause != CAUSE_NONE)
+		return false;
+	if (batch->messages != NULL) {
+		const struct nlmsghdr *last =
+		    (void *)(batch->messages + batch->last);
+
+		batch->len = batch->last + last->nlmsg_len;
+	}
+	if (batch->room - batch->len >= MESSAGE_MAX)
+		return true;
+	room = 2 * batch->len + MESSAGE_MAX + MESSAGE_MAX / 8;
+	if (!have(batch, (messages = realloc(batch->messages, room)) != NULL))
+		return false;
+	batch->messages = messages;
+	batch->room = room;
+	return true;
+}
+
+/* Returns NULL if the transaction has failed. */
+static struct nlmsghdr *
+begin_message(struct nft_batch *batch, uint16_t type, uint16_t flags)
+{
+	if (!make_room(batch))
+		return NULL;
+	batch->last = batch->len;
+	return nftnl_nlmsg_build_hdr(batch->messages + batch->last, type,
+	    batch->family, flags, (uint32_t)batch->last);
+}
+
+/* Must be called before any other message is begun. */
+static void
+put_elements(struct nft_batch *batch)
+{
+	struct nlmsghdr *hdr;
+
+	if (batch->elements == NULL)
+		return;
+	hdr = begin_message(batch, batch->elements_type,
+	    batch->elements_type == NFT_MSG_NEWSETELEM ? NLM_F_CREATE : 0);
+	if (hdr != NULL)
+		nftnl_set_elems_nlmsg_build_payload(hdr, batch->elements);
+	nftnl_set_free(batch->elements);
+	batch->elements = NULL;
+	batch->nelements = 0;
+}
+
+void
+nft_begin(struct nft_batch *batch, uint8_t family, const char *table)
+{
+	memset(batch, 0, sizeof(*batch));
+	batch->family = family;
+	strlcpy(batch->table, table, sizeof(batch->table));
+	if (make_room(batch))
+		nftnl_batch_begin(batch->messages, 0);
+}
+
+void
+nft_cancel(struct nft_batch *batch)
+{
+	if (batch->elements != NULL)
+		nftnl_set_free(batch->elements);
+	free(batch->messages);
+}
+
+bool
+nft_commit(struct nft_batch *batch, struct reason *why)
+{
+	struct nlmsghdr *hdr;
+	bool done = false;
+
+	put_elements(batch);
+	if (!make_room(batch))
+		*why = batch->failure;
+	else if (batch->last == 0)
+		done = true;
+	else {
+		/* The kernel confirms this after it has applied all changes. */
+		hdr = (void *)(batch->messages + batch->last);
+		hdr->nlmsg_flags |= NLM_F_ACK;
+		hdr = nftnl_batch_end(batch->messages + batch->len, 0);
+		done =
+		    nft_send(batch->messages, batch->len + hdr->nlmsg_len, why);
+	}
+	nft_cancel(batch);
+	return done;
+}
+
+/*
+ * Adds a message that consists only of the table's name and, unless "name" is
+ * NULL, of an object's name in this attribute.
+ */
+static void
+put_named(struct nft_batch *batch, uint16_t type, uint16_t attribute,
+    const char *name)
+{
+	struct nlmsghdr *hdr;
+
+	put_elements(batch);
+	if ((hdr = begin_message(batch, type, 0)) == NULL)
+		return;
+	mnl_attr_put_strz(hdr, NFTA_TABLE_NAME, batch->table);
+	if (name != NULL)
+		mnl_attr_put_strz(hdr, attribute, name);
+}
+
+/* The kernel deletes only what is there, so make the table first. */
+void
+nft_remove_table(struct nft_batch *batch)
+{
+	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
+	put_named(batch, NFT_MSG_DELTABLE, 0, NULL);
+}
+
+void
+nft_replace_table(struct nft_batch *batch)
+{
+	nft_remove_table(batch);
+	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
+}
+
+void
+nft_replace_owned_table(struct nft_batch *batch)
+{
+	nft_replace_table(batch);
+	if (batch->failure.cause == CAUSE_NONE)
+		mnl_attr_put_u32((void *)(batch->messages + batch->last),
+		    NFTA_TABLE_FLAGS, htonl(TABLE_OWNED));
+}
+
+bool
+nft_can_own(void)
+{
+	struct nft_batch batch;
+	struct reason why;
+
+	nft_begin(&batch, NFPROTO_INET, "weaved-test-of-ownership");
+	nft_replace_owned_table(&batch);
+	nft_remove_table(&batch);
+	return nft_commit(&batch, &why);
+}
+
+void
+nft_add_chain(struct nft_batch *batch, const char *chain)
+{
+	put_named(batch, NFT_MSG_NEWCHAIN, NFTA_CHAIN_NAME, chain);
+}
+
+void
+nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
+    uint32_t hook, int priority)
+{
+	struct nftnl_chain *chain = nftnl_chain_alloc();
+
+	if (!have(batch, chain != NULL))
+		return;
+	nftnl_chain_set_u32(chain, NFTNL_CHAIN_HOOKNUM, hook);
+	nftnl_chain_set_s32(chain, NFTNL_CHAIN_PRIO, priority);
+	nftnl_chain_set_u32(chain, NFTNL_CHAIN_POLICY, NF_ACCEPT);
+	have(batch, nftnl_chain_set_str(chain, NFTNL_CHAIN_TYPE, type) == 0);
+	nft_add_chain(batch, name);
+	if (batch->failure.cause == CAUSE_NONE)
+		nftnl_chain_nlmsg_build_payload(
+		    (void *)(batch->messages + batch->last), chain);
+	nftnl_chain_free(chain);
+}
+
+void
+nft_flush_chain(struct nft_batch *batch, const char *chain)
+{
+	put_named(batch, NFT_MSG_DELRULE, NFTA_RULE_CHAIN, chain);
+}
+
+void
+nft_delete_chain(struct nft_batch *batch, const char *chain)
+{
+	put_named(batch, NFT_MSG_DELCHAIN, NFTA_CHAIN_NAME, chain);
+}
+
+void
+nft_put_rule(struct nft_batch *batch, uint16_t type, uint16_t flags,
+    const char *chain, struct nftnl_rule *rule)
+{
+	struct nlmsghdr *hdr;
+
+	if (!have(batch, rule != NULL))
+		return;
+	put_named(batch, type, NFTA_RULE_CHAIN, chain);
+	if (batch->failure.cause == CAUSE_NONE) {
+		hdr = (void *)(batch->messages + batch->last);
+		hdr->nlmsg_flags |= flags;
+		nftnl_rule_nlmsg_build_payload(hdr, rule);
+	}
+	nftnl_rule_free(rule);
+}
+
+void
+nft_delete_rule(struct nft_batch *batch, const char *chain, uint64_t handle)
+{
+	struct nftnl_rule *rule = nftnl_rule_alloc();
+
+	if (rule != NULL)
+		nftnl_rule_set_u64(rule, NFTNL_RULE_HANDLE, handle);
+	nft_put_rule(batch, NFT_MSG_DELRULE, 0, chain, rule);
+}
+
+/* Reads a type such as "ipv4_addr . inet_service", and advances *text. */
+static bool
+read_type(const char **text, struct type *type)
+{
+	const struct type *end = types + sizeof(types) / sizeof(types[0]);
+
+	*type = (struct type){0};
+	for (;; *text += 3) {
+		size_t len = strcspn(*text, " ");
+		const struct type *part = types;
+
+		while (part < end &&
+		    (strncmp(part->name, *text, len) != 0 ||
+			part->name[len] != '\0'))
+			part++;
+		if (part == end)
+			return false;
+		if (type->number == 0)
+			*type = *part;
+		else
+			*type = (struct type){
+			    .number = type->number << TYPE_BITS | part->number,
+			    .len = MNL_ALIGN(type->len) + MNL_ALIGN(part->len)};
+		*text += len;
+		if (strncmp(*text, " . ", 3) != 0)
+			return true;
+	}
+}
+
+static bool
+describe_set(struct nftnl_set *set, const char *text, uint32_t flags)
+{
+	struct nftnl_udata_buf *notes;
+	struct type key, value = {0};
+	bool done;
+
+	if (!read_type(&text, &key))
+		return false;
+	nftnl_set_set_u32(set, NFTNL_SET_KEY_TYPE, key.number);
+	nftnl_set_set_u32(set, NFTNL_SET_KEY_LEN, key.len);
+	if (strncmp(text, " : ", 3) == 0) {
+		text += 3;
+		if (!read_type(&text, &value))
+			return false;
+		nftnl_set_set_u32(set, NFTNL_SET_DATA_TYPE, value.number);
+		nftnl_set_set_u32(set, NFTNL_SET_DATA_LEN, value.len);
+		flags |= NFT_SET_MAP;
+	}
+	nftnl_set_set_u32(set, NFTNL_SET_FLAGS, flags);
+	if (*text != '\0' || (notes = nftnl_udata_buf_alloc(32)) == NULL)
+		return false;
+	nftnl_udata_put_u32(notes, NFTNL_UDATA_SET_KEYBYTEORDER, key.order);
+	if (flags & NFT_SET_MAP)
+		nftnl_udata_put_u32(
+		    notes, NFTNL_UDATA_SET_DATABYTEORDER, value.order);
+	done =
+	    nftnl_set_set_data(set, NFTNL_SET_USERDATA,
+		nftnl_udata_buf_data(notes), nftnl_udata_buf_len(notes)) == 0;
+	nftnl_udata_buf_free(notes);
+	return done;
+}
+
+void
+nft_add_set(struct nft_batch *batch, const char *name, const char *type,
+    uint32_t flags, uint32_t size)
+{
+	struct nftnl_set *set = nftnl_set_alloc();
+	struct nlmsghdr *hdr;
+
+	if (!have(batch, set != NULL))
+		return;
+	if (!describe_set(set, type, flags))
+		nft_fail(batch, "cannot make a set of this type", type);
+	if (size != 0)
+		nftnl_set_set_u32(set, NFTNL_SET_DESC_SIZE, size);
+	put_named(batch, NFT_MSG_NEWSET, NFTA_SET_NAME, name);
+	nftnl_set_set_u32(set, NFTNL_SET_ID, ++batch->nsets);
+	if (batch->failure.cause == CAUSE_NONE) {
+		hdr = (void *)(batch->messages + batch->last);
+		hdr->nlmsg_flags |= NLM_F_CREATE;
+		nftnl_set_nlmsg_build_payload(hdr, set);
+	}
+	nftnl_set_free(set);
+}
+
+void
+nft_flush_set(struct nft_batch *batch, const char *set)
+{
+	put_named(batch, NFT_MSG_DELSETELEM, NFTA_SET_ELEM_LIST_SET, set);
+}
+
+void
+nft_delete_set(struct nft_batch *batch, const char *set)
+{
+	put_named(batch, NFT_MSG_DELSET, NFTA_SET_NAME, set);
+}
+
+/* If a key has several parts, each is padded to a multiple of 4 bytes. */
+void
+nft_key_add(struct nft_key *key, const void *part, size_t len)
+{
+	size_t at = MNL_ALIGN(key->len);
+
+	if (at + len > sizeof(key->data))
+		abort();
+	memcpy(key->data + at, part, len);
+	key->len = (uint32_t)(at == 0 ? len : at + MNL_ALIGN(len));
+}
+
+struct nft_key
+nft_ipv4(uint32_t addr)
+{
+	struct nft_key key = {0};
+
+	addr = htonl(addr);
+	nft_key_add(&key, &addr, sizeof(addr));
+	return key;
+}
+
+/*
+ * Adds an element to those that wait for their message. The end of an interval
+ * stays in the message that has its start, because the kernel checks them
+ * together. Returns NULL if there is no memory.
+ */
+static struct nftnl_set_elem *
+new_element(struct nft_batch *batch, uint16_t type, const char *name,
+    const struct nft_key *key, bool end)
+{
+	struct nftnl_set *set = batch->elements;
+	struct nftnl_set_elem *elem;
+
+	if (set == NULL || batch->elements_type != type ||
+	    (batch->nelements >= ELEMENTS_MAX && !end) ||
+	    strcmp(nftnl_set_get_str(set, NFTNL_SET_NAME), name) != 0) {
+		put_elements(batch);
+		if (!have(batch, (set = nftnl_set_alloc()) != NULL))
+			return NULL;
+		if (!have(batch,
+			nftnl_set_set_str(set, NFTNL_SET_NAME, name) == 0 &&
+			    nftnl_set_set_str(
+				set, NFTNL_SET_TABLE, batch->table) == 0)) {
+			nftnl_set_free(set);
+			return NULL;
+		}
+		if (strcmp(name, NFT_ANONYMOUS) == 0)
+			nftnl_set_set_u32(set, NFTNL_SET_ID, batch->nsets);
+		batch->elements = set;
+		batch->elements_type = type;
+	}
+	if (!have(batch, (elem = nftnl_set_elem_alloc()) != NULL))
+		return NULL;
+	nftnl_set_elem_set(elem, NFTNL_SET_ELEM_KEY, key->data, key->len);
+	if (end)
+		nftnl_set_elem_set_u32(
+		    elem, NFTNL_SET_ELEM_FLAGS, NFT_SET_ELEM_INTERVAL_END);
+	nftnl_set_elem_add(set, elem);
+	batch->nelements++;
+	return elem;
+}
+
+void
+nft_add_element(
+    struct nft_batch *batch, const char *set, const struct nft_element *element)
+{
+	struct nftnl_set_elem *elem =
+	    new_element(batch, NFT_MSG_NEWSETELEM, set, &element->key, false);
+	char note[2 + NAME_MAX_LEN + 1] = {NFT_COMMENT};
+
+	if (elem == NULL)
+		return;
+	if (element->jump != NULL) {
+		nftnl_set_elem_set_u32(
+		    elem, NFTNL_SET_ELEM_VERDICT, (uint32_t)NFT_JUMP);
+		have(batch,
+		    strlen(element->jump) <= NAME_MAX_LEN &&
+			nftnl_set_elem_set_str(
+			    elem, NFTNL_SET_ELEM_CHAIN, element->jump) == 0);
+	}
+	if (element->value != NULL)
+		nftnl_set_elem_set(elem, NFTNL_SET_ELEM_DATA, element->value,
+		    sizeof(*element->value));
+	if (element->comment != NULL) {
+		uint32_t len;
+
+		strlcpy(note + 2, element->comment, sizeof(note) - 2);
+		len = (uint32_t)strlen(note + 2) + 1;
+		note[1] = (char)len;
+		have(batch,
+		    nftnl_set_elem_set(
+			elem, NFTNL_SET_ELEM_USERDATA, note, 2 + len) == 0);
+	}
+}
+
+/*
+ * The kernel stores an interval as its first value and the value after its
+ * last. An interval that includes the highest value has no end.
+ */
+void
+nft_add_range(struct nft_batch *batch, const char *set,
+    const struct nft_key *first, const struct nft_key *last)
+{
+	struct nft_key end = *last;
+
+	new_element(batch, NFT_MSG_NEWSETELEM, set, first, false);
+	for (uint32_t i = end.len; i-- > 0;)
+		if (++end.data[i] != 0) {
+			new_element(batch, NFT_MSG_NEWSETELEM, set, &end, true);
+			return;
+		}
+}
+
+void
+nft_delete_element(
+    struct nft_batch *batch, const char *set, const struct nft_key *key)
+{
+	new_element(batch, NFT_MSG_DELSETELEM, set, key, false);
+}
+
+void
+nft_put_bound(struct nft_batch *batch, const char *set,
+    const struct nft_key *key, bool end)
+{
+	new_element(batch, NFT_MSG_NEWSETELEM, set, key, end);
+}
+
+struct nlmsghdr *
+nft_put(struct nft_batch *batch, uint16_t type, uint16_t flags)
+{
+	put_elements(batch);
+	return begin_message(batch, type, flags);
+}

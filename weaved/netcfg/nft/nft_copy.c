@@ -1,0 +1,175 @@
+/* Copies a table, by sending the kernel's own description back to it. */
+#include <libmnl/libmnl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/array.h"
+#include "common/net/netlink.h"
+#include "common/sort.h"
+#include "weaved/netcfg/nft/nft_copy.h"
+#include "weaved/netcfg/nft/nft_internal.h"
+
+#include <linux/netfilter/nfnetlink.h>
+
+#define BIT(attribute) (1u << (attribute))
+
+struct set {
+	char name[32];
+	uint32_t flags;
+};
+
+struct copy {
+	struct nft_batch batch;
+	struct set *sets;
+	size_t nsets;
+	struct nft_key *bounds; /* of the intervals in one set */
+	size_t nbounds;
+};
+
+/* The attributes to send back. The kernel refuses others, such as handles. */
+static const uint32_t kept[NFT_MSG_NEWSETELEM + 1] = {
+    [NFT_MSG_NEWCHAIN] = BIT(NFTA_CHAIN_TABLE) | BIT(NFTA_CHAIN_NAME) |
+	BIT(NFTA_CHAIN_HOOK) | BIT(NFTA_CHAIN_POLICY) | BIT(NFTA_CHAIN_TYPE),
+    [NFT_MSG_NEWRULE] = BIT(NFTA_RULE_TABLE) | BIT(NFTA_RULE_CHAIN) |
+	BIT(NFTA_RULE_EXPRESSIONS),
+    [NFT_MSG_NEWSET] = BIT(NFTA_SET_TABLE) | BIT(NFTA_SET_NAME) |
+	BIT(NFTA_SET_KEY_TYPE) | BIT(NFTA_SET_KEY_LEN) |
+	BIT(NFTA_SET_DATA_TYPE) | BIT(NFTA_SET_DATA_LEN) | BIT(NFTA_SET_DESC) |
+	BIT(NFTA_SET_USERDATA),
+    [NFT_MSG_NEWSETELEM] = BIT(NFTA_SET_ELEM_LIST_TABLE) |
+	BIT(NFTA_SET_ELEM_LIST_SET) | BIT(NFTA_SET_ELEM_LIST_ELEMENTS),
+};
+
+static const struct nlattr *attribute(const struct nlmsghdr *, uint16_t);
+static void keep_set(struct copy *, const struct nlmsghdr *, struct nlmsghdr *);
+static void send_back(const struct nlmsghdr *, void *);
+static void keep_bound(const struct nft_element *, void *);
+static int compare_keys(const void *, const void *);
+static bool copy_elements(struct copy *, const struct set *);
+
+static const struct nlattr *
+attribute(const struct nlmsghdr *hdr, uint16_t type)
+{
+	return netlink_attribute(hdr, sizeof(struct nfgenmsg), type);
+}
+
+/*
+ * The kernel lists each rule that fills a set with a timeout, even if that is
+ * 0, and takes such a rule back only if the set can have timeouts.
+ */
+static void
+keep_set(struct copy *copy, const struct nlmsghdr *from, struct nlmsghdr *to)
+{
+	const struct nlattr *name = attribute(from, NFTA_SET_NAME);
+	const struct nlattr *flags = attribute(from, NFTA_SET_FLAGS);
+	struct set *set = ARRAY_APPEND(copy->sets, copy->nsets, SIZE_MAX);
+
+	if (set == NULL || name == NULL) {
+		nft_fail(
+		    &copy->batch, "cannot copy a set of", copy->batch.table);
+		return;
+	}
+	strlcpy(set->name, mnl_attr_get_str(name), sizeof(set->name));
+	set->flags = flags == NULL ? 0 : ntohl(mnl_attr_get_u32(flags));
+	if (set->flags & NFT_SET_EVAL)
+		set->flags |= NFT_SET_TIMEOUT;
+	mnl_attr_put_u32(to, NFTA_SET_FLAGS, htonl(set->flags));
+	mnl_attr_put_u32(to, NFTA_SET_ID, htonl(++copy->batch.nsets));
+}
+
+/* The kernel's messages are shorter than 32 KiB, so they fit. */
+static void
+send_back(const struct nlmsghdr *from, void *arg)
+{
+	struct copy *copy = arg;
+	const uint16_t type = NFNL_MSG_TYPE(from->nlmsg_type);
+	const struct nlattr *attr = attribute(from, NFTA_TABLE_NAME);
+	struct nlmsghdr *to;
+
+	if (type > NFT_MSG_NEWSETELEM || attr == NULL ||
+	    strcmp(mnl_attr_get_str(attr), copy->batch.table) != 0 ||
+	    (to = nft_put(&copy->batch, type, NLM_F_CREATE | NLM_F_APPEND)) ==
+		NULL)
+		return;
+	for (uint16_t i = 0; i < 32; i++)
+		if ((kept[type] & BIT(i)) &&
+		    (attr = attribute(from, i)) != NULL)
+			mnl_attr_put(to, attr->nla_type,
+			    mnl_attr_get_payload_len(attr),
+			    mnl_attr_get_payload(attr));
+	if (type == NFT_MSG_NEWSET)
+		keep_set(copy, from, to);
+}
+
+static void
+keep_bound(const struct nft_element *element, void *arg)
+{
+	struct copy *copy = arg;
+	struct nft_key *key =
+	    ARRAY_APPEND(copy->bounds, copy->nbounds, SIZE_MAX);
+
+	if (key != NULL)
+		*key = element->key;
+	else
+		nft_fail(
+		    &copy->batch, "cannot copy a set of", copy->batch.table);
+}
+
+static int
+compare_keys(const void *a, const void *b)
+{
+	return memcmp(a, b, NFT_DATA_VALUE_MAXLEN);
+}
+
+/*
+ * The kernel takes intervals only with their start first, but lists them in
+ * another order. Starts and ends alternate, because ours do not overlap. Where
+ * two adjoin, the end comes first.
+ */
+static bool
+copy_elements(struct copy *copy, const struct set *set)
+{
+	struct nft_batch *batch = &copy->batch;
+
+	if (set->flags & NFT_SET_EVAL)
+		return true;
+	if ((set->flags & NFT_SET_INTERVAL) == 0)
+		return nft_dump(NFT_MSG_GETSETELEM, batch->family, batch->table,
+		    set->name, send_back, copy);
+	free(copy->bounds);
+	copy->bounds = NULL;
+	copy->nbounds = 0;
+	if (!nft_each_element(
+		batch->family, batch->table, set->name, keep_bound, copy))
+		return false;
+	sort_array(
+	    copy->bounds, copy->nbounds, sizeof(*copy->bounds), compare_keys);
+	for (size_t i = 0; i < copy->nbounds; i++)
+		nft_put_bound(batch, set->name, &copy->bounds[i], i % 2 == 1);
+	return true;
+}
+
+bool
+nft_copy(uint8_t family, const char *table, bool owned, struct reason *why)
+{
+	struct copy copy = {0};
+	bool whole;
+
+	nft_begin(&copy.batch, family, table);
+	if (owned)
+		nft_replace_owned_table(&copy.batch);
+	else
+		nft_replace_table(&copy.batch);
+	whole =
+	    nft_dump(NFT_MSG_GETCHAIN, family, table, NULL, send_back, &copy) &&
+	    nft_dump(NFT_MSG_GETSET, family, table, NULL, send_back, &copy);
+	for (size_t i = 0; whole && i < copy.nsets; i++)
+		whole = copy_elements(&copy, &copy.sets[i]);
+	if (!whole ||
+	    !nft_dump(NFT_MSG_GETRULE, family, table, NULL, send_back, &copy))
+		nft_fail(
+		    &copy.batch, "the rules changed while weaved read", table);
+	free(copy.sets);
+	free(copy.bounds);
+	return nft_commit(&copy.batch, why);
+}

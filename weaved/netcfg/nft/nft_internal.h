@@ -1,0 +1,34 @@
+/* What the files nft*.c need from each other. */
+#ifndef NETCFG_NFT_NFT_INTERNAL_H
+#define NETCFG_NFT_NFT_INTERNAL_H
+
+#include "weaved/netcfg/nft/nft.h"
+
+/* The name of each set that belongs to one rule. The kernel fills in "%d". */
+#define NFT_ANONYMOUS "__set%d"
+/* marks the comment in the user data of an element */
+#define NFT_COMMENT 0
+
+struct nftnl_rule;
+
+/*
+ * Sends a transaction, in which each message has its offset as its sequence
+ * number. Returns true if the kernel has accepted it.
+ */
+bool nft_send(const char *messages, size_t len, struct reason *why);
+/* Makes the transaction fail, unless it has failed already. */
+void nft_fail(struct nft_batch *batch, const char *what, const char *text);
+/*
+ * Begins a message, which has room for 60 KiB of attributes. Returns NULL if
+ * the transaction has failed.
+ */
+struct nlmsghdr *nft_put(
+    struct nft_batch *batch, uint16_t type, uint16_t flags);
+/* Adds the first value of an interval to a set, or the one after its last. */
+void nft_put_bound(struct nft_batch *batch, const char *set,
+    const struct nft_key *key, bool end);
+/* Adds a message about a rule, and frees the rule. */
+void nft_put_rule(struct nft_batch *batch, uint16_t type, uint16_t flags,
+    const char *chain, struct nftnl_rule *rule);
+
+#endif

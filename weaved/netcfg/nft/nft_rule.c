@@ -1,0 +1,808 @@
+/*
+ * Translates the text of one of our rules into the kernel's expressions, as
+ * nft(8) would. nft.h describes the language.
+ */
+#include <arpa/inet.h>
+#include <libmnl/libmnl.h>
+#include <libnftnl/expr.h>
+#include <libnftnl/rule.h>
+#include <net/ethernet.h>
+#include <netinet/ether.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/netcfg/nft/nft_internal.h"
+
+#include <linux/netfilter/nf_conntrack_common.h>
+#include <linux/netfilter/nf_conntrack_tuple_common.h>
+#include <linux/netfilter/nf_nat.h>
+#include <linux/netfilter/x_tables.h>
+#include <linux/netfilter/xt_conntrack.h>
+#include <linux/rtnetlink.h>
+
+#define TEXT_MAX 512
+#define WORD_MAX 96
+#define VALUE_MAX 16 /* length of the longest field, bytes */
+#define PARTS_MAX 4 /* fields in one key */
+#define LIST_MAX 16 /* values between "{" and "}" */
+#define REGISTER NFT_REG32_00
+
+enum source {
+	META,
+	PACKET,
+	CT,
+	ROUTE,
+	FIB
+};
+
+enum form {
+	NUMBER, /* in network byte order */
+	NATIVE, /* a number in the byte order of the host */
+	FLAGS, /* like NATIVE; matches if any of the given bits is set */
+	ADDRESS,
+	NAME /* of an interface, in quotes */
+};
+
+struct field {
+	const char *name;
+	enum source source;
+	uint32_t key; /* what the source loads; for PACKET, from which header */
+	uint32_t at; /* PACKET: the offset; CT: 1 + the direction, or 0 */
+	uint32_t len;
+	enum form form;
+	uint16_t network; /* the packet must have this ETHERTYPE_, or 0 */
+	uint8_t transport; /* the packet must have this IPPROTO_, or 0 */
+	const char *type; /* for a set of its values, see nft_add_set() */
+};
+
+#define LL PACKET, NFT_PAYLOAD_LL_HEADER
+#define NH PACKET, NFT_PAYLOAD_NETWORK_HEADER
+#define TH PACKET, NFT_PAYLOAD_TRANSPORT_HEADER
+#define ORIGINAL (1 + IP_CT_DIR_ORIGINAL)
+#define REPLY (1 + IP_CT_DIR_REPLY)
+
+static const struct field fields[] = {
+    {"iif", META, NFT_META_IIF, 0, 4, NATIVE},
+    {"oif", META, NFT_META_OIF, 0, 4, NATIVE},
+    {"iifname", META, NFT_META_IIFNAME, 0, 16, NAME},
+    {"oifname", META, NFT_META_OIFNAME, 0, 16, NAME},
+    {"meta l4proto", META, NFT_META_L4PROTO, 0, 1, .type = "inet_proto"},
+    {"meta mark", META, NFT_META_MARK, 0, 4, NATIVE},
+    {"meta nfproto", META, NFT_META_NFPROTO, 0, 1},
+    {"meta priority", META, NFT_META_PRIORITY, 0, 4, NATIVE},
+    {"meta protocol", META, NFT_META_PROTOCOL, 0, 2, .type = "ether_type"},
+    {"ether daddr", LL, 0, 6, ADDRESS},
+    {"ether saddr", LL, 6, 6, ADDRESS},
+    {"ether type", LL, 12, 2, .type = "ether_type"},
+    {"arp htype", NH, 0, 2, NUMBER, ETHERTYPE_ARP},
+    {"arp ptype", NH, 2, 2, NUMBER, ETHERTYPE_ARP},
+    {"arp hlen", NH, 4, 1, NUMBER, ETHERTYPE_ARP},
+    {"arp plen", NH, 5, 1, NUMBER, ETHERTYPE_ARP},
+    {"arp operation", NH, 6, 2, NUMBER, ETHERTYPE_ARP},
+    {"arp saddr ether", NH, 8, 6, ADDRESS, ETHERTYPE_ARP},
+    {"arp saddr ip", NH, 14, 4, ADDRESS, ETHERTYPE_ARP},
+    {"ip frag-off", NH, 6, 2, NUMBER, ETHERTYPE_IP},
+    {"ip protocol", NH, 9, 1, NUMBER, ETHERTYPE_IP, 0, "inet_proto"},
+    {"ip saddr", NH, 12, 4, ADDRESS, ETHERTYPE_IP},
+    {"ip daddr", NH, 16, 4, ADDRESS, ETHERTYPE_IP},
+    {"ip6 length", NH, 4, 2, NUMBER, ETHERTYPE_IPV6},
+    {"ip6 nexthdr", NH, 6, 1, NUMBER, ETHERTYPE_IPV6, 0, "inet_proto"},
+    {"ip6 hoplimit", NH, 7, 1, NUMBER, ETHERTYPE_IPV6},
+    {"ip6 saddr", NH, 8, 16, ADDRESS, ETHERTYPE_IPV6},
+    {"ip6 daddr", NH, 24, 16, ADDRESS, ETHERTYPE_IPV6},
+    {"icmp type", TH, 0, 1, NUMBER, ETHERTYPE_IP, IPPROTO_ICMP},
+    {"icmpv6 type", TH, 0, 1, NUMBER, ETHERTYPE_IPV6, IPPROTO_ICMPV6,
+	"icmpv6_type"},
+    {"th sport", TH, 0, 2, .type = "inet_service"},
+    {"th dport", TH, 2, 2, .type = "inet_service"},
+    {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
+    {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
+    {"ct direction", CT, NFT_CT_DIRECTION, 0, 1},
+    {"ct original ip saddr", CT, NFT_CT_SRC_IP, ORIGINAL, 4, ADDRESS},
+    {"ct original ip6 saddr", CT, NFT_CT_SRC_IP6, ORIGINAL, 16, ADDRESS},
+    {"ct reply ip saddr", CT, NFT_CT_SRC_IP, REPLY, 4, ADDRESS},
+    {"ct reply ip6 saddr", CT, NFT_CT_SRC_IP6, REPLY, 16, ADDRESS},
+    {"ct reply proto-src", CT, NFT_CT_PROTO_SRC, REPLY, 2,
+	.type = "inet_service"},
+    {"rt ip nexthop", ROUTE, NFT_RT_NEXTHOP4, 0, 4, ADDRESS, ETHERTYPE_IP},
+    {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
+    {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
+    {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
+};
+
+static const struct {
+	const char *name;
+	uint32_t value;
+} names[] = {
+    {"ip", ETHERTYPE_IP},
+    {"ip6", ETHERTYPE_IPV6},
+    {"arp", ETHERTYPE_ARP},
+    {"vlan", ETHERTYPE_VLAN},
+    {"ipv4", NFPROTO_IPV4},
+    {"ipv6", NFPROTO_IPV6},
+    {"igmp", IPPROTO_IGMP},
+    {"tcp", IPPROTO_TCP},
+    {"udp", IPPROTO_UDP},
+    {"icmpv6", IPPROTO_ICMPV6},
+    {"sctp", IPPROTO_SCTP},
+    {"nd-router-advert", 134},
+    {"invalid", NF_CT_STATE_INVALID_BIT},
+    {"established", NF_CT_STATE_BIT(IP_CT_ESTABLISHED)},
+    {"related", NF_CT_STATE_BIT(IP_CT_RELATED)},
+    {"new", NF_CT_STATE_BIT(IP_CT_NEW)},
+    {"untracked", NF_CT_STATE_UNTRACKED_BIT},
+    {"original", IP_CT_DIR_ORIGINAL},
+    {"local", RTN_LOCAL},
+};
+
+struct rule {
+	struct nft_batch *batch;
+	struct nftnl_rule *made;
+	const char *rest; /* the text that is not translated yet */
+	/* the protocols that the rule has tested for so far, or 0 */
+	uint16_t network;
+	uint8_t transport;
+};
+
+struct key {
+	struct field parts[PARTS_MAX];
+	size_t n;
+};
+
+/* One value, or the values from "first" to "last". */
+struct range {
+	struct nft_key first, last;
+};
+
+static bool take(struct rule *, const char *);
+static bool take_word(struct rule *, char[WORD_MAX]);
+static bool take_number(struct rule *, const char *, uint32_t *);
+static bool take_field(struct rule *, struct field *);
+static bool take_key(struct rule *, struct key *);
+static bool take_range(struct rule *, const struct field *, struct range *);
+static bool parse_number(const char *, uint64_t *);
+static bool parse_value(const struct field *, char *, struct nft_key *);
+static struct nftnl_expr *new_expr(const char *);
+static struct nftnl_expr *add(struct rule *, const char *);
+static void compare(struct rule *, uint32_t, const void *, uint32_t);
+static void mask(struct rule *, const struct nft_key *);
+static void load_field(struct rule *, const struct field *, uint32_t);
+static void load_meta(struct rule *, uint32_t);
+static void load(struct rule *, const struct key *);
+static struct nftnl_expr *look_up(struct rule *, const char *, bool);
+static bool look_up_map(struct rule *, uint32_t);
+static bool match_list(struct rule *, const struct field *, bool);
+static bool match_prefix(struct rule *, const struct field *, bool);
+static bool match_value(struct rule *, const struct field *, bool, bool);
+static bool assign(struct rule *, const struct field *);
+static bool match(struct rule *);
+static struct nftnl_expr *take_stateful(struct rule *);
+static bool update(struct rule *);
+static bool match_replies(struct rule *);
+static bool verdict(struct rule *, int, bool);
+static bool statement(struct rule *);
+static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
+    va_list) __attribute__((format(printf, 4, 0)));
+
+/* If the text goes on with these whole words, skips them and returns true. */
+static bool
+take(struct rule *rule, const char *words)
+{
+	size_t len = strlen(words);
+
+	if (strncmp(rule->rest, words, len) != 0 ||
+	    (rule->rest[len] != ' ' && rule->rest[len] != '\0'))
+		return false;
+	rule->rest += len + strspn(rule->rest + len, " ");
+	return true;
+}
+
+/* Takes the next word, without a comma at its end. */
+static bool
+take_word(struct rule *rule, char word[WORD_MAX])
+{
+	size_t len = strcspn(rule->rest, " ");
+
+	if (len == 0 || len >= WORD_MAX)
+		return false;
+	strlcpy(word, rule->rest, len + (rule->rest[len - 1] != ','));
+	rule->rest += len + strspn(rule->rest + len, " ");
+	return true;
+}
+
+/* Takes a number that is followed by this unit, as in "10m". */
+static bool
+take_number(struct rule *rule, const char *unit, uint32_t *number)
+{
+	char word[WORD_MAX], *end;
+
+	if (!take_word(rule, word))
+		return false;
+	*number = (uint32_t)strtoul(word, &end, 10);
+	return end != word && strcmp(end, unit) == 0;
+}
+
+static bool
+take_field(struct rule *rule, struct field *field)
+{
+	static const char *const headers[] = {[NFT_PAYLOAD_LL_HEADER] = "@ll,",
+	    [NFT_PAYLOAD_NETWORK_HEADER] = "@nh,",
+	    [NFT_PAYLOAD_TRANSPORT_HEADER] = "@th,"};
+	char word[WORD_MAX], *end;
+	unsigned long at, len;
+
+	for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++)
+		if (take(rule, fields[i].name)) {
+			*field = fields[i];
+			return true;
+		}
+	for (uint32_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++) {
+		if (strncmp(rule->rest, headers[i], 4) != 0 ||
+		    !take_word(rule, word))
+			continue;
+		at = strtoul(word + 4, &end, 10);
+		len = *end == ',' ? strtoul(end + 1, &end, 10) : 0;
+		*field = (struct field){
+		    "", PACKET, i, (uint32_t)at / 8, (uint32_t)len / 8};
+		return *end == '\0' && at % 8 == 0 && len % 8 == 0 && len > 0 &&
+		    len / 8 <= VALUE_MAX;
+	}
+	return false;
+}
+
+static bool
+take_key(struct rule *rule, struct key *key)
+{
+	key->n = 0;
+	do {
+		if (key->n == PARTS_MAX ||
+		    !take_field(rule, &key->parts[key->n++]))
+			return false;
+	} while (take(rule, "."));
+	return true;
+}
+
+static bool
+parse_number(const char *text, uint64_t *number)
+{
+	char *end;
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strcmp(text, names[i].name) == 0) {
+			*number = names[i].value;
+			return true;
+		}
+	*number = strtoull(text, &end, 0);
+	return text[0] >= '0' && text[0] <= '9' && *end == '\0';
+}
+
+static bool
+parse_value(const struct field *field, char *text, struct nft_key *value)
+{
+	size_t len = strlen(text);
+	uint64_t number = 0, part;
+	uint32_t native;
+
+	*value = (struct nft_key){.len = field->len};
+	if (field->form == NAME) {
+		if (len < 3 || len - 2 >= field->len || text[0] != '"' ||
+		    text[len - 1] != '"')
+			return false;
+		memcpy(value->data, text + 1, len - 2);
+		return true;
+	}
+	if (field->form == ADDRESS && field->len == ETHER_ADDR_LEN)
+		return ether_aton_r(text, (void *)value->data) != NULL;
+	if (field->form == ADDRESS)
+		return inet_pton(field->len == 4 ? AF_INET : AF_INET6, text,
+			   value->data) == 1;
+	while (text != NULL) {
+		if (!parse_number(
+			strsep(&text, field->form == FLAGS ? "," : ""), &part))
+			return false;
+		number |= part;
+	}
+	native = (uint32_t)number;
+	for (uint32_t i = field->len; i-- > 0; number >>= 8)
+		value->data[i] = (uint8_t)number;
+	if (field->form != NUMBER)
+		memcpy(value->data, &native, sizeof(native));
+	return number == 0;
+}
+
+/* Only a field in network byte order can have ranges. */
+static bool
+take_range(struct rule *rule, const struct field *field, struct range *range)
+{
+	char word[WORD_MAX], *last;
+
+	if (!take_word(rule, word))
+		return false;
+	if (field->form == NUMBER && word[0] >= '0' && word[0] <= '9' &&
+	    (last = strchr(word, '-')) != NULL) {
+		*last++ = '\0';
+		return parse_value(field, word, &range->first) &&
+		    parse_value(field, last, &range->last);
+	}
+	if (!parse_value(field, word, &range->first))
+		return false;
+	range->last = range->first;
+	return true;
+}
+
+/*
+ * Like each small allocation in libnftnl's functions that we cannot check, this
+ * fails only if the process has no memory at all. It is then started again.
+ */
+static struct nftnl_expr *
+new_expr(const char *kind)
+{
+	struct nftnl_expr *expr = nftnl_expr_alloc(kind);
+
+	if (expr == NULL)
+		fatal("no memory for a firewall rule");
+	return expr;
+}
+
+static struct nftnl_expr *
+add(struct rule *rule, const char *kind)
+{
+	struct nftnl_expr *expr = new_expr(kind);
+
+	nftnl_rule_add_expr(rule->made, expr);
+	return expr;
+}
+
+static void
+compare(struct rule *rule, uint32_t op, const void *value, uint32_t len)
+{
+	struct nftnl_expr *expr = add(rule, "cmp");
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_SREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_CMP_OP, op);
+	nftnl_expr_set(expr, NFTNL_EXPR_CMP_DATA, value, len);
+}
+
+static void
+mask(struct rule *rule, const struct nft_key *bits)
+{
+	static const uint8_t zero[VALUE_MAX];
+	struct nftnl_expr *expr = add(rule, "bitwise");
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_SREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_DREG, REGISTER);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_BITWISE_LEN, bits->len);
+	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_MASK, bits->data, bits->len);
+	nftnl_expr_set(expr, NFTNL_EXPR_BITWISE_XOR, zero, bits->len);
+}
+
+static void
+load_field(struct rule *rule, const struct field *field, uint32_t to)
+{
+	struct nftnl_expr *expr;
+
+	switch (field->source) {
+	case META:
+		expr = add(rule, "meta");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_META_DREG, to);
+		break;
+	case PACKET:
+		expr = add(rule, "payload");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_BASE, field->key);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_OFFSET, field->at);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_LEN, field->len);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_PAYLOAD_DREG, to);
+		break;
+	case CT:
+		expr = add(rule, "ct");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
+		if (field->at != 0)
+			nftnl_expr_set_u8(
+			    expr, NFTNL_EXPR_CT_DIR, (uint8_t)(field->at - 1));
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_DREG, to);
+		break;
+	case ROUTE:
+		expr = add(rule, "rt");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_KEY, field->key);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_RT_DREG, to);
+		break;
+	case FIB:
+		expr = add(rule, "fib");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_FLAGS, field->key);
+		nftnl_expr_set_u32(
+		    expr, NFTNL_EXPR_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_DREG, to);
+		break;
+	}
+}
+
+static void
+load_meta(struct rule *rule, uint32_t key)
+{
+	load_field(rule, &(struct field){.source = META, .key = key}, REGISTER);
+}
+
+/* Tests for the protocols that the key's fields imply, then loads the key. */
+static void
+load(struct rule *rule, const struct key *key)
+{
+	uint32_t to = REGISTER;
+
+	for (size_t i = 0; i < key->n; i++) {
+		const struct field *field = &key->parts[i];
+		const uint16_t type = htons(field->network);
+		const uint8_t family = field->network == ETHERTYPE_IP
+		    ? NFPROTO_IPV4
+		    : NFPROTO_IPV6;
+
+		if (field->network != 0 && field->network != rule->network) {
+			rule->network = field->network;
+			if (rule->batch->family == NFPROTO_BRIDGE) {
+				load_meta(rule, NFT_META_PROTOCOL);
+				compare(rule, NFT_CMP_EQ, &type, sizeof(type));
+			} else {
+				load_meta(rule, NFT_META_NFPROTO);
+				compare(rule, NFT_CMP_EQ, &family, 1);
+			}
+		}
+		if (field->transport != 0 &&
+		    field->transport != rule->transport) {
+			rule->transport = field->transport;
+			load_meta(rule, NFT_META_L4PROTO);
+			compare(rule, NFT_CMP_EQ, &field->transport, 1);
+		}
+	}
+	for (size_t i = 0; i < key->n; i++) {
+		load_field(rule, &key->parts[i], to);
+		to += MNL_ALIGN(key->parts[i].len) / NFT_REG32_SIZE;
+	}
+}
+
+static struct nftnl_expr *
+look_up(struct rule *rule, const char *set, bool negated)
+{
+	struct nftnl_expr *expr = add(rule, "lookup");
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_LOOKUP_SREG, REGISTER);
+	nftnl_expr_set_str(expr, NFTNL_EXPR_LOOKUP_SET, set);
+	if (negated)
+		nftnl_expr_set_u32(
+		    expr, NFTNL_EXPR_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
+	return expr;
+}
+
+/* Takes "@MAP", and loads the map's value into the register "to". */
+static bool
+look_up_map(struct rule *rule, uint32_t to)
+{
+	char word[WORD_MAX];
+
+	if (!take_word(rule, word) || word[0] != '@')
+		return false;
+	nftnl_expr_set_u32(
+	    look_up(rule, word + 1, false), NFTNL_EXPR_LOOKUP_DREG, to);
+	return true;
+}
+
+static bool
+match_list(struct rule *rule, const struct field *field, bool negated)
+{
+	struct range list[LIST_MAX];
+	uint32_t flags = NFT_SET_ANONYMOUS | NFT_SET_CONSTANT, n;
+
+	for (n = 0; !take(rule, "}"); n++) {
+		if (n == LIST_MAX || !take_range(rule, field, &list[n]))
+			return false;
+		if (memcmp(list[n].first.data, list[n].last.data, field->len) !=
+		    0)
+			flags |= NFT_SET_INTERVAL;
+	}
+	if (n == 0 || field->type == NULL)
+		return false;
+	/* With the size, the kernel can choose a faster kind of set. */
+	nft_add_set(rule->batch, NFT_ANONYMOUS, field->type, flags,
+	    flags & NFT_SET_INTERVAL ? 0 : n);
+	for (uint32_t i = 0; i < n; i++)
+		if (flags & NFT_SET_INTERVAL)
+			nft_add_range(rule->batch, NFT_ANONYMOUS,
+			    &list[i].first, &list[i].last);
+		else
+			nft_add_element(rule->batch, NFT_ANONYMOUS,
+			    &(struct nft_element){list[i].first});
+	nftnl_expr_set_u32(look_up(rule, NFT_ANONYMOUS, negated),
+	    NFTNL_EXPR_LOOKUP_SET_ID, rule->batch->nsets);
+	return true;
+}
+
+static bool
+match_prefix(struct rule *rule, const struct field *field, bool negated)
+{
+	struct nft_key address, bits = {.len = field->len};
+	char word[WORD_MAX], *length = word;
+	uint64_t n;
+
+	if (!take_word(rule, word) ||
+	    !parse_value(field, strsep(&length, "/"), &address) ||
+	    length == NULL || !parse_number(length, &n) ||
+	    n > UINT64_C(8) * field->len)
+		return false;
+	for (uint64_t i = 0; i < n; i++)
+		bits.data[i / 8] |= (uint8_t)(0x80 >> i % 8);
+	for (uint32_t i = 0; i < field->len; i++)
+		address.data[i] &= bits.data[i];
+	if (n < UINT64_C(8) * field->len)
+		mask(rule, &bits);
+	compare(
+	    rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, address.data, field->len);
+	return true;
+}
+
+/* "plain" is true if the rule has neither a mask nor an operator. */
+static bool
+match_value(
+    struct rule *rule, const struct field *field, bool negated, bool plain)
+{
+	static const uint8_t zero[VALUE_MAX];
+	struct range range;
+	const uint8_t *value = range.first.data;
+
+	if (!take_range(rule, field, &range))
+		return false;
+	if (memcmp(value, range.last.data, field->len) != 0) {
+		compare(rule, NFT_CMP_GTE, value, field->len);
+		compare(rule, NFT_CMP_LTE, range.last.data, field->len);
+		return !negated;
+	}
+	if (field->form == FLAGS && plain) {
+		mask(rule, &range.first);
+		compare(rule, NFT_CMP_NEQ, zero, field->len);
+		return true;
+	}
+	compare(rule, negated ? NFT_CMP_NEQ : NFT_CMP_EQ, value, field->len);
+	if (!plain)
+		return true;
+	if (strcmp(field->name, "ether type") == 0 ||
+	    strcmp(field->name, "meta protocol") == 0)
+		rule->network = (uint16_t)(value[0] << 8 | value[1]);
+	else if (strcmp(field->name, "meta nfproto") == 0)
+		rule->network =
+		    value[0] == NFPROTO_IPV4 ? ETHERTYPE_IP : ETHERTYPE_IPV6;
+	else if (field->type != NULL && strcmp(field->type, "inet_proto") == 0)
+		rule->transport = value[0];
+	return true;
+}
+
+/* Takes what follows "FIELD set". */
+static bool
+assign(struct rule *rule, const struct field *field)
+{
+	struct nftnl_expr *expr;
+	struct range range;
+	struct key key;
+
+	if (take_key(rule, &key)) {
+		load(rule, &key);
+		if (!take(rule, "map") || !look_up_map(rule, REGISTER))
+			return false;
+	} else if (take_range(rule, field, &range)) {
+		expr = add(rule, "immediate");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, REGISTER);
+		nftnl_expr_set(
+		    expr, NFTNL_EXPR_IMM_DATA, range.first.data, field->len);
+	} else
+		return false;
+	expr = add(rule, "meta");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_SREG, REGISTER);
+	return field->source == META;
+}
+
+/* Takes a statement that begins with a field. */
+static bool
+match(struct rule *rule)
+{
+	struct key key;
+	const struct field *field = &key.parts[0];
+	bool plain = true, negated;
+	char word[WORD_MAX];
+	struct range bits;
+
+	if (!take_key(rule, &key))
+		return false;
+	if (key.n == 1 && take(rule, "set"))
+		return assign(rule, field);
+	load(rule, &key);
+	if (take(rule, "vmap"))
+		return look_up_map(rule, NFT_REG_VERDICT);
+	if (key.n == 1 && take(rule, "&")) {
+		if (!take_range(rule, field, &bits))
+			return false;
+		mask(rule, &bits.first);
+		plain = false;
+	}
+	if ((negated = take(rule, "!=")) || take(rule, "=="))
+		plain = false;
+	if (rule->rest[0] == '@' && take_word(rule, word)) {
+		look_up(rule, word + 1, negated);
+		return true;
+	}
+	if (key.n > 1)
+		return false;
+	if (take(rule, "{"))
+		return match_list(rule, field, negated);
+	if (field->form == ADDRESS &&
+	    rule->rest[strcspn(rule->rest, "/ ")] == '/')
+		return match_prefix(rule, field, negated);
+	return match_value(rule, field, negated, plain);
+}
+
+/* Takes a counter or a limit. Returns NULL if the text goes on otherwise. */
+static struct nftnl_expr *
+take_stateful(struct rule *rule)
+{
+	const char *start = rule->rest;
+	struct nftnl_expr *expr;
+	uint32_t rate, burst;
+	bool over, bytes;
+
+	if (take(rule, "counter"))
+		return new_expr("counter");
+	if (!take(rule, "limit rate"))
+		return NULL;
+	over = take(rule, "over");
+	bytes = rule->rest[strspn(rule->rest, "0123456789")] == ' ';
+	if (!take_number(rule, bytes ? "" : "/second", &rate) ||
+	    (bytes && !take(rule, "bytes/second")) || !take(rule, "burst") ||
+	    !take_number(rule, "", &burst) ||
+	    !take(rule, bytes ? "bytes" : "packets")) {
+		rule->rest = start;
+		return NULL;
+	}
+	expr = new_expr("limit");
+	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_RATE, rate);
+	nftnl_expr_set_u64(expr, NFTNL_EXPR_LIMIT_UNIT, 1);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_LIMIT_BURST, burst);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_LIMIT_TYPE,
+	    bytes ? NFT_LIMIT_PKT_BYTES : NFT_LIMIT_PKTS);
+	nftnl_expr_set_u32(
+	    expr, NFTNL_EXPR_LIMIT_FLAGS, over ? NFT_LIMIT_F_INV : 0);
+	return expr;
+}
+
+/* Takes what follows "update". */
+static bool
+update(struct rule *rule)
+{
+	struct nftnl_expr *expr, *stateful;
+	char set[WORD_MAX];
+	uint32_t minutes;
+	struct key key;
+
+	if (!take_word(rule, set) || set[0] != '@' || !take(rule, "{") ||
+	    !take_key(rule, &key))
+		return false;
+	load(rule, &key);
+	expr = add(rule, "dynset");
+	nftnl_expr_set_str(expr, NFTNL_EXPR_DYNSET_SET_NAME, set + 1);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_OP, NFT_DYNSET_OP_UPDATE);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_DYNSET_SREG_KEY, REGISTER);
+	if (take(rule, "timeout")) {
+		if (!take_number(rule, "m", &minutes))
+			return false;
+		nftnl_expr_set_u64(
+		    expr, NFTNL_EXPR_DYNSET_TIMEOUT, minutes * UINT64_C(60000));
+	}
+	if ((stateful = take_stateful(rule)) != NULL)
+		nftnl_expr_set(expr, NFTNL_EXPR_DYNSET_EXPR, stateful, 0);
+	return take(rule, "}");
+}
+
+/*
+ * Matches like "ct state established,related", but by the kernel's module for
+ * iptables(8). That program refuses to work on a table that has "ct state".
+ */
+static bool
+match_replies(struct rule *rule)
+{
+	struct nftnl_expr *expr = add(rule, "match");
+	const uint32_t size = XT_ALIGN(sizeof(struct xt_conntrack_mtinfo3));
+	struct xt_conntrack_mtinfo3 *info = calloc(1, size);
+
+	if (info == NULL)
+		return false;
+	info->match_flags = XT_CONNTRACK_STATE;
+	info->state_mask = XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |
+	    XT_CONNTRACK_STATE_BIT(IP_CT_RELATED);
+	nftnl_expr_set_str(expr, NFTNL_EXPR_MT_NAME, "conntrack");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_MT_REV, 3);
+	/* The expression now owns the memory. */
+	nftnl_expr_set(expr, NFTNL_EXPR_MT_INFO, info, size);
+	return true;
+}
+
+static bool
+verdict(struct rule *rule, int code, bool has_chain)
+{
+	struct nftnl_expr *expr = add(rule, "immediate");
+	char chain[WORD_MAX];
+
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_DREG, NFT_REG_VERDICT);
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_IMM_VERDICT, (uint32_t)code);
+	return !has_chain ||
+	    (take_word(rule, chain) &&
+		nftnl_expr_set_str(expr, NFTNL_EXPR_IMM_CHAIN, chain) == 0);
+}
+
+static bool
+statement(struct rule *rule)
+{
+	struct nftnl_expr *stateful;
+
+	if (take(rule, "accept"))
+		return verdict(rule, NF_ACCEPT, false);
+	if (take(rule, "drop"))
+		return verdict(rule, NF_DROP, false);
+	if (take(rule, "return"))
+		return verdict(rule, NFT_RETURN, false);
+	if (take(rule, "jump"))
+		return verdict(rule, NFT_JUMP, true);
+	if (take(rule, "goto"))
+		return verdict(rule, NFT_GOTO, true);
+	if (take(rule, "update"))
+		return update(rule);
+	if (take(rule, "xt ct state established,related"))
+		return match_replies(rule);
+	if (take(rule, "notrack"))
+		add(rule, "notrack");
+	else if (take(rule, "masquerade fully-random"))
+		nftnl_expr_set_u32(add(rule, "masq"), NFTNL_EXPR_MASQ_FLAGS,
+		    NF_NAT_RANGE_PROTO_RANDOM_FULLY);
+	else if ((stateful = take_stateful(rule)) != NULL)
+		nftnl_rule_add_expr(rule->made, stateful);
+	else
+		return match(rule);
+	return true;
+}
+
+static void
+put_rule(struct nft_batch *batch, const char *chain, uint16_t flags,
+    const char *format, va_list ap)
+{
+	char text[TEXT_MAX];
+	struct rule rule = {batch, nftnl_rule_alloc(), text};
+	int len = vsnprintf(text, sizeof(text), format, ap);
+	bool ok = len > 0 && len < TEXT_MAX;
+
+	while (ok && rule.made != NULL && rule.rest[0] != '\0')
+		ok = statement(&rule);
+	if (!ok)
+		nft_fail(batch, "cannot translate this rule", text);
+	nft_put_rule(
+	    batch, NFT_MSG_NEWRULE, NLM_F_CREATE | flags, chain, rule.made);
+}
+
+void
+nft_add_rule(
+    struct nft_batch *batch, const char *chain, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	put_rule(batch, chain, NLM_F_APPEND, format, ap);
+	va_end(ap);
+}
+
+void
+nft_insert_rule(
+    struct nft_batch *batch, const char *chain, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	put_rule(batch, chain, 0, format, ap);
+	va_end(ap);
+}

@@ -1,0 +1,163 @@
+/* The TAP device and its queues (descriptors.h). */
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/if_tun.h>
+#include <linux/sockios.h>
+#include <net/if.h>
+#include <net/if_arp.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "weaved/parent/descriptors_internal.h"
+#include "weaved/shared/offload.h"
+
+/* The headers of the C library may be too old for these. */
+#ifndef TUN_F_USO4
+#define TUN_F_USO4 0x20 /* Linux 6.2; USO4 and USO6 work only together */
+#define TUN_F_USO6 0x40
+#endif
+
+/* maximum number of frames that wait in the TAP device for the engine */
+#define TAP_QUEUE 1000
+
+static void descriptors_offload_tap(struct descriptors *, const struct conf *);
+static void descriptors_set_queue(const char *);
+static int descriptors_open_queue(const char *, int, char *);
+
+uint64_t
+descriptors_bridge_name(const char *bridge)
+{
+	struct ifreq ifr = {0};
+	uint64_t name = PEERNAME_UNKNOWN;
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	if (fd == -1)
+		return name;
+	strlcpy(ifr.ifr_name, bridge, sizeof(ifr.ifr_name));
+	if (ioctl(fd, SIOCGIFHWADDR, &ifr) == 0 &&
+	    ifr.ifr_hwaddr.sa_family == ARPHRD_ETHER)
+		name = peername_get((const uint8_t *)ifr.ifr_hwaddr.sa_data);
+	close(fd);
+	return name;
+}
+
+static void
+descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
+{
+	const unsigned tcp =
+	    TUN_F_CSUM | TUN_F_TSO4 | TUN_F_TSO6 | TUN_F_TSO_ECN;
+	int tap = fds->lanes[0][LANE_TAP];
+
+	if (!conf->set.offload_tap)
+		return;
+	fds->offloads |= OFFLOAD_TAP;
+	if (ioctl(tap, TUNSETOFFLOAD, tcp | TUN_F_USO4 | TUN_F_USO6) == 0)
+		fds->offloads |= OFFLOAD_TAP_UDP;
+	else if (ioctl(tap, TUNSETOFFLOAD, tcp) == 0)
+		log_info("this kernel supports offload-tap only for TCP");
+	else
+		log_info("this kernel supports offload-tap only for checksums");
+	if (conf->set.coalesce)
+		fds->offloads |= OFFLOAD_COALESCE;
+}
+
+/*
+ * Makes the device's queue longer. Small packets fill the kernel's default of
+ * 500 frames while the engine waits some milliseconds for a processor.
+ */
+static void
+descriptors_set_queue(const char *name)
+{
+	struct ifreq ifr = {.ifr_qlen = TAP_QUEUE};
+	int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
+	if (fd == -1 || ioctl(fd, SIOCSIFTXQLEN, &ifr) == -1)
+		log_warn("cannot enlarge the queue of %s: %s", name,
+		    strerror(errno));
+	if (fd != -1)
+		close(fd);
+}
+
+/*
+ * The device of a dying daemon gives EBUSY, or EINVAL if it has another number
+ * of queues.
+ */
+static int
+descriptors_open_queue(const char *name, int flags, char *error)
+{
+	struct ifreq ifr = {.ifr_flags = (short)flags};
+	int fd = open("/dev/net/tun", O_RDWR | O_NONBLOCK | O_CLOEXEC);
+	int tries = 0;
+
+	if (fd == -1)
+		return descriptors_fail(error, "TAP", "/dev/net/tun");
+	strlcpy(ifr.ifr_name, name, sizeof(ifr.ifr_name));
+	while (ioctl(fd, TUNSETIFF, &ifr) == -1)
+		if ((errno != EBUSY && errno != EINVAL) ||
+		    !descriptors_be_patient(&tries, BUSY_TRIES)) {
+			descriptors_fail(error, "TAP", name);
+			close(fd);
+			return -1;
+		}
+	return fd;
+}
+
+/*
+ * A TAP with several queues would move each flow to the queue on which its last
+ * answer was written, and so reorder it. So all lanes write to one more queue,
+ * which is detached. Without IFF_TUN_EXCL, the first queue could join the
+ * device of a dying daemon.
+ */
+int
+descriptors_open_tap(struct descriptors *fds, const struct conf *conf,
+    char error[CONF_ERROR_MAX])
+{
+	struct ifreq detach = {.ifr_flags = IFF_DETACH_QUEUE};
+	bool several = fds->nlanes > 1;
+	int flags = IFF_TAP | IFF_NO_PI | (several ? IFF_MULTI_QUEUE : 0) |
+	    (conf->set.offload_tap ? IFF_VNET_HDR : 0);
+	int out;
+
+	snprintf(fds->tap_name, sizeof(fds->tap_name), "%.11s-tap",
+	    conf->set.bridge);
+	for (uint32_t i = 0; i < fds->nlanes; i++)
+		if ((fds->lanes[i][LANE_TAP] =
+			    descriptors_open_queue(fds->tap_name,
+				flags | (several && i == 0 ? IFF_TUN_EXCL : 0),
+				error)) == -1)
+			return -1;
+	descriptors_offload_tap(fds, conf);
+	descriptors_set_queue(fds->tap_name);
+	if (!several)
+		return 0;
+	if ((out = descriptors_open_queue(fds->tap_name, flags, error)) == -1)
+		return -1;
+	for (uint32_t i = 0; i < fds->nlanes; i++)
+		fds->lanes[i][LANE_TAP_OUT] = out;
+	if (ioctl(out, TUNSETQUEUE, &detach) == -1)
+		return descriptors_fail(error, "TAP", fds->tap_name);
+	return 0;
+}
+
+int
+descriptors_renew_tap(struct descriptors *fds, const struct conf *conf,
+    char error[CONF_ERROR_MAX])
+{
+	struct ifreq ifr = {0};
+
+	if (ioctl(fds->lanes[0][LANE_TAP], TUNGETIFF, &ifr) == 0)
+		return 0;
+	log_warn("%s was removed; creating it again", fds->tap_name);
+	close(fds->lanes[0][LANE_TAP_OUT]);
+	for (uint32_t i = 0; i < fds->nlanes; i++) {
+		close(fds->lanes[i][LANE_TAP]);
+		fds->lanes[i][LANE_TAP] = fds->lanes[i][LANE_TAP_OUT] = -1;
+	}
+	return descriptors_open_tap(fds, conf, error);
+}

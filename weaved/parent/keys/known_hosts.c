@@ -1,0 +1,513 @@
+/*
+ * The file "hosts" has a line "NAME KEY SINCE NICKNAME" for each peer, where
+ * KEY is hexadecimal, "none" or "evicted", and a line "stolen MARKS".
+ */
+#include <errno.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/privsep/child.h"
+#include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/rotation_driver.h"
+#include "weaved/parent/parent_internal.h"
+
+#define SAVE_MS 1000 /* new pins share one save, ms */
+/*
+ * Sessions of a stolen password end this many ms after we have given it up.
+ * Honest peers have proved the new one by then.
+ */
+#define STOLEN_GRACE 15000
+
+static struct {
+	struct ctl_host all[CTL_HOSTS_MAX];
+	uint64_t serial; /* of the latest pin */
+	struct marks stolen;
+	bool changed; /* since the last save */
+	bool closing; /* STOLEN_GRACE is running */
+	struct event *save, *grace;
+} hosts;
+
+static bool has_pin(const struct ctl_host *);
+static struct ctl_host *find(uint64_t);
+static struct ctl_host *add(uint64_t);
+static void pin(struct ctl_host *, const uint8_t *);
+static void save_soon(void);
+static void on_timer(evutil_socket_t, short, void *);
+static bool unhex(void *, size_t, const char *);
+static void warn_of_keys(const struct ctl_host *);
+static void refuse(struct session *);
+static bool has_mark(const struct marks *, const uint8_t *);
+static void forget(uint64_t, struct reason *);
+
+static bool
+has_pin(const struct ctl_host *host)
+{
+	return host != NULL && host->state >= CTL_HOST_UNSEEN;
+}
+
+/* With the name 0, finds a free slot. */
+static struct ctl_host *
+find(uint64_t name)
+{
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (hosts.all[i].name == name)
+			return &hosts.all[i];
+	return NULL;
+}
+
+/*
+ * If the table is full, replaces the oldest host that is no member. With
+ * strict-keys that must not be a pin, because any member can fill the table.
+ * Returns NULL if there is no room.
+ */
+static struct ctl_host *
+add(uint64_t name)
+{
+	struct ctl_host *place = find(0);
+	bool full = place == NULL;
+
+	for (size_t i = 0; full && i < CTL_HOSTS_MAX; i++)
+		if ((place == NULL || hosts.all[i].since < place->since) &&
+		    !(parent.conf->set.strict_keys && has_pin(&hosts.all[i])) &&
+		    !members_has(hosts.all[i].name))
+			place = &hosts.all[i];
+	if (place != NULL)
+		*place = (struct ctl_host){.name = name};
+	return place;
+}
+
+/* A key of zeros leaves the host without a pin. */
+static void
+pin(struct ctl_host *host, const uint8_t *key)
+{
+	memcpy(host->key, key, KX3_KEY_LEN);
+	host->state =
+	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
+	host->serial = ++hosts.serial;
+	host->since = time(NULL);
+	save_soon();
+}
+
+static void
+save_soon(void)
+{
+	hosts.changed = true;
+	if (hosts.save == NULL)
+		hosts.save = timer_new(parent.base, on_timer, NULL);
+	if (!evtimer_pending(hosts.save, NULL))
+		event_after(hosts.save, SAVE_MS);
+}
+
+/* For both timers; "grace" is not NULL at the end of STOLEN_GRACE. */
+static void
+on_timer(evutil_socket_t fd, short what, void *grace)
+{
+	struct session *session = NULL;
+
+	known_hosts_save();
+	if (grace == NULL)
+		return;
+	hosts.closing = false;
+	while ((session = sessions_next(parent.sessions, session)) != NULL)
+		if (!passwords_accepts(session->keys.serial))
+			refuse(session);
+}
+
+static bool
+unhex(void *bytes, size_t len, const char *text)
+{
+	return strlen(text) == 2 * len &&
+	    sodium_hex2bin(bytes, len, text, 2 * len, NULL, NULL, NULL) == 0;
+}
+
+void
+known_hosts_read(FILE *file)
+{
+	char line[256], name[32], key[80];
+	struct marks stolen = {0};
+	long long since;
+
+	/* Slots that were never written take no memory. */
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (hosts.all[i].name != 0)
+			hosts.all[i] = (struct ctl_host){0};
+	hosts.stolen = stolen;
+	hosts.serial = (uint64_t)randombytes_random() << 32;
+	for (size_t n = 0; file != NULL && fgets(line, sizeof(line), file);) {
+		struct ctl_host host = {.serial = hosts.serial};
+		int fields = sscanf(line, "%31s %79s %18lld %47[!-~]", name,
+		    key, &since, host.nickname);
+
+		if (fields == 2 && strcmp(name, "stolen") == 0 &&
+		    unhex(&stolen, sizeof(stolen), key)) {
+			hosts.stolen = stolen;
+			continue;
+		}
+		if (fields >= 3 && strcmp(key, "none") == 0)
+			host.state = CTL_HOST_KEYLESS;
+		else if (fields >= 3 && strcmp(key, "evicted") == 0)
+			host.state = CTL_HOST_EVICTED;
+		else if (fields >= 3 && unhex(host.key, KX3_KEY_LEN, key) &&
+		    !sodium_is_zero(host.key, KX3_KEY_LEN))
+			host.state = CTL_HOST_UNSEEN;
+		if (host.state == CTL_HOST_OWN || n == CTL_HOSTS_MAX ||
+		    !peername_parse(name, &host.name) ||
+		    find(host.name) != NULL)
+			log_warn("ignored a damaged line among the saved keys");
+		else {
+			host.since = since;
+			hosts.all[n++] = host;
+		}
+	}
+}
+
+void
+known_hosts_start(void)
+{
+	FILE *file = state_read_hosts(parent.state);
+	char text[CTL_HOST_KEY_STRLEN];
+	uint8_t seed[KX3_KEY_LEN];
+
+	if (file == NULL && errno != ENOENT)
+		log_warn_errno("cannot read the keys of the peers");
+	known_hosts_read(file);
+	if (file != NULL)
+		fclose(file);
+	if (state_host_seed(parent.state, parent.name, seed) == 0) {
+		kx3_set_host_key(parent.kx3, seed);
+		log_info("Our key is %s",
+		    sodium_bin2base64(text, sizeof(text),
+			kx3_host_key(parent.kx3), KX3_KEY_LEN,
+			sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
+	} else
+		log_warn_errno(
+		    "this host has no key, because it cannot keep one");
+	sodium_memzero(seed, sizeof(seed));
+}
+
+bool
+known_hosts_save(void)
+{
+	static struct log_problem problem;
+	char *text = NULL, name[PEERNAME_STRLEN], hex[2 * KX3_KEY_LEN + 1];
+	size_t len = 0;
+	FILE *out;
+	int error;
+
+	if (!hosts.changed)
+		return true;
+	if ((out = open_memstream(&text, &len)) == NULL)
+		return false;
+	if (known_hosts_closed())
+		fprintf(out, "stolen %s\n",
+		    sodium_bin2hex(hex, sizeof(hex),
+			(const uint8_t *)&hosts.stolen, sizeof(hosts.stolen)));
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
+		const struct ctl_host *host = &hosts.all[i];
+
+		if (host->name == 0)
+			continue;
+		sodium_bin2hex(hex, sizeof(hex), host->key, KX3_KEY_LEN);
+		fprintf(out, "%s %s %lld %s\n",
+		    peername_format(host->name, name),
+		    has_pin(host)                         ? hex
+			: host->state == CTL_HOST_EVICTED ? "evicted"
+							  : "none",
+		    (long long)host->since, host->nickname);
+	}
+	hosts.changed = fclose(out) == EOF ||
+	    state_save_hosts(parent.state, text, len) == -1;
+	error = errno;
+	free(text);
+	if (hosts.changed)
+		log_problem(&problem, "cannot save the keys of the peers: %s",
+		    strerror(error));
+	else
+		log_solved(&problem);
+	errno = error;
+	return !hosts.changed;
+}
+
+const struct ctl_host *
+known_hosts_at(size_t slot)
+{
+	return &hosts.all[slot];
+}
+
+bool
+known_hosts_listed(uint64_t serial)
+{
+	return serial >> 32 == hosts.serial >> 32;
+}
+
+/* Warns of this host if it lacks its pinned key, or else of any that does. */
+static void
+warn_of_keys(const struct ctl_host *host)
+{
+	char name[PEERNAME_STRLEN];
+	struct reason warning = {0};
+
+	for (size_t i = 0; host->state < CTL_HOST_OTHER && i < CTL_HOSTS_MAX;)
+		host = &hosts.all[i++];
+	peername_format(host->name, name);
+	if (host->state >= CTL_HOST_OTHER)
+		reason_set_detail(&warning, CAUSE_KEY_CHANGED, "%s(%s)\t%s\t%s",
+		    name, host->nickname,
+		    host->state == CTL_HOST_OTHER ? "another key" : "no key",
+		    name);
+	parent_warn_host(HOST_KEYS, &warning);
+}
+
+bool
+known_hosts_proved(const struct session *session)
+{
+	const struct ctl_host *host = find(session->peer);
+
+	return has_pin(host) &&
+	    memcmp(host->key, session->key, KX3_KEY_LEN) == 0;
+}
+
+bool
+known_hosts_admit(const struct session *session, const char *nickname)
+{
+	bool keyless = sodium_is_zero(session->key, KX3_KEY_LEN);
+	bool strict = parent.conf->set.strict_keys;
+	struct ctl_host *host = find(session->peer);
+	enum ctl_host_state state = known_hosts_proved(session) ? CTL_HOST_SAME
+	    : keyless                                           ? CTL_HOST_NONE
+		      : CTL_HOST_OTHER;
+
+	/* A handshake with a stolen password can end after its mark has. */
+	if (state != CTL_HOST_SAME &&
+	    (known_hosts_closed() ||
+		(hosts.closing && !passwords_accepts(session->keys.serial))))
+		return false;
+	if (session->peer == 0 ||
+	    (host == NULL && (host = add(session->peer)) == NULL))
+		return !strict;
+	if (!has_pin(host)) {
+		if (!keyless || host->state != CTL_HOST_KEYLESS) {
+			host->nickname[0] = '\0';
+			pin(host, session->key);
+		}
+		state = host->state;
+	}
+	/* An impostor changes nothing while the real host is connected. */
+	if (state != host->state &&
+	    (session->up ||
+		sessions_of_peer(parent.sessions, host->name) == NULL)) {
+		host->state = state;
+		warn_of_keys(host);
+	}
+	if (state >= CTL_HOST_OTHER)
+		return !strict;
+	if (nickname == NULL || *nickname == '\0' || *host->nickname != '\0')
+		return true;
+	for (size_t i = 0; i + 1 < CTL_HOST_NICKNAME && nickname[i] != 0; i++) {
+		host->nickname[i] =
+		    nickname[i] > ' ' && nickname[i] <= '~' ? nickname[i] : '?';
+		host->nickname[i + 1] = '\0';
+	}
+	save_soon();
+	return true;
+}
+
+/* NULL stands for all connections of version 2, which prove no key. */
+static void
+refuse(struct session *session)
+{
+	const struct imsg_session message = {session == NULL ? 0 : session->id};
+
+	spawn_send(parent.procs[PROC_ENGINE], IMSG_SESSION_REFUSED, 0, -1,
+	    &message, sizeof(message));
+	if (session == NULL)
+		return;
+	session->up = false;
+	rotation_driver_meet(session);
+	session_end(session);
+}
+
+void
+known_hosts_sweep(void)
+{
+	struct session *session = NULL;
+
+	while ((session = sessions_next(parent.sessions, session)) != NULL)
+		if (!known_hosts_admit(session, NULL))
+			refuse(session);
+	if (known_hosts_closed() && parent.engine_started)
+		refuse(NULL);
+}
+
+bool
+known_hosts_pinned(const uint8_t key[KX3_KEY_LEN])
+{
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (has_pin(&hosts.all[i]) &&
+		    memcmp(hosts.all[i].key, key, KX3_KEY_LEN) == 0)
+			return true;
+	return false;
+}
+
+bool
+known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN])
+{
+	const struct settings *set = &parent.conf->set;
+
+	for (size_t i = 0; i < set->nleaders; i++)
+		if (memcmp(set->leaders[i], key, KX3_KEY_LEN) == 0)
+			return true;
+	return set->nleaders == 0;
+}
+
+void
+known_hosts_left(const struct session *session)
+{
+	struct ctl_host *host = find(session->peer);
+
+	/* Without its pin, it could stay connected and not be evicted. */
+	if (host == NULL || known_hosts_closed() ||
+	    (has_pin(host) && !known_hosts_proved(session)))
+		return;
+	*host = (struct ctl_host){0};
+	warn_of_keys(host);
+	save_soon();
+}
+
+bool
+known_hosts_evict(uint64_t name, bool note)
+{
+	static const uint8_t none[KX3_KEY_LEN];
+	struct ctl_host *host = find(name);
+	bool had = has_pin(host);
+
+	if (name == 0 || (host != NULL && host->state == CTL_HOST_EVICTED) ||
+	    (host == NULL && (!note || (host = add(name)) == NULL)))
+		return false;
+	pin(host, none);
+	host->state = CTL_HOST_EVICTED;
+	warn_of_keys(host);
+	/* Later rotations must not wait for it. */
+	members_left(name);
+	members_meet(name, false);
+	return had;
+}
+
+static bool
+has_mark(const struct marks *marks, const uint8_t *mark)
+{
+	return sodium_memcmp(marks->of[0], mark, KX3_MARK_LEN) == 0 ||
+	    sodium_memcmp(marks->of[1], mark, KX3_MARK_LEN) == 0;
+}
+
+bool
+known_hosts_accept_any(const struct marks *marks)
+{
+	uint8_t mark[KX3_MARK_LEN];
+
+	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
+		if (kx3_mark(parent.kx3, i, mark) && has_mark(marks, mark))
+			return true;
+	return false;
+}
+
+bool
+known_hosts_mark(const struct marks *marks)
+{
+	struct marks stolen = {0};
+	uint8_t mark[KX3_MARK_LEN];
+	bool news = false;
+
+	for (size_t i = 0; i < KX3_SLOTS_MAX; i++)
+		if (kx3_mark(parent.kx3, i, mark) &&
+		    (has_mark(marks, mark) || has_mark(&hosts.stolen, mark))) {
+			news |= !has_mark(&hosts.stolen, mark);
+			memcpy(stolen.of[i], mark, sizeof(mark));
+		}
+	hosts.stolen = stolen;
+	hosts.changed |= news;
+	parent_warn_host(HOST_STOLEN,
+	    known_hosts_closed() ? REASON(PASSWORD_STOLEN) : REASON(NONE));
+	return news;
+}
+
+bool
+known_hosts_closed(void)
+{
+	return !sodium_is_zero(
+	    (const uint8_t *)&hosts.stolen, sizeof(hosts.stolen));
+}
+
+void
+known_hosts_passwords_changed(void)
+{
+	if (!known_hosts_closed())
+		return;
+	/* This keeps only the marks of passwords that we still accept. */
+	known_hosts_mark(&(struct marks){0});
+	if (known_hosts_closed())
+		return;
+	hosts.changed = true;
+	known_hosts_save();
+	if (parent.base == NULL)
+		return;
+	if (hosts.grace == NULL)
+		hosts.grace = timer_new(parent.base, on_timer, &hosts);
+	hosts.closing = true;
+	event_after(hosts.grace, STOLEN_GRACE);
+}
+
+/* If the peer is connected, pins the key that it has now. */
+static void
+forget(uint64_t name, struct reason *why)
+{
+	const struct session *session = sessions_of_peer(parent.sessions, name);
+	struct ctl_host *host = find(name);
+	char text[PEERNAME_STRLEN];
+
+	if (host == NULL) {
+		reason_set_detail(
+		    why, CAUSE_HOST_UNKNOWN, "%s", peername_format(name, text));
+		return;
+	}
+	log_info("forgot the key of %s", peername_format(name, text));
+	if (session != NULL && !known_hosts_closed())
+		pin(host, session->key);
+	else
+		*host = (struct ctl_host){0};
+	warn_of_keys(host);
+	known_hosts_sweep();
+	hosts.changed = true;
+	if (!known_hosts_save())
+		reason_set_detail(
+		    why, CAUSE_HOSTS_UNSAVED, "%s", strerror(errno));
+}
+
+void
+known_hosts_handle(void *control, struct imsg *imsg)
+{
+	const struct ctl_hosts *request = imsg->data;
+	struct ctl_host row = {.name = parent.name, .serial = hosts.serial};
+	struct pipe *pipe = spawn_pipe(control);
+	struct reason why = {0};
+
+	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
+	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
+	if (request->forget != 0)
+		forget(request->forget, &why);
+	else if (request->from == 0)
+		pipe_row(pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
+	for (uint64_t i = request->from; request->forget == 0 &&
+	     i < CTL_HOSTS_MAX && i < request->from + CTL_HOSTS_PAGE;
+	     i++) {
+		row = hosts.all[i];
+		row.slot = (uint32_t)i;
+		if (row.name != 0)
+			pipe_row(
+			    pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
+	}
+	parent_answer_id(imsg->hdr.id, &why);
+}

@@ -1,0 +1,61 @@
+/*
+ * Which key each peer has proved first, and who may therefore connect
+ * (docs/protocol.md 4). While a password is marked as stolen, only these pinned
+ * keys may, and no key is pinned.
+ */
+#ifndef PARENT_KEYS_KNOWN_HOSTS_H
+#define PARENT_KEYS_KNOWN_HOSTS_H
+
+#include <stdio.h>
+
+#include "weaved/privsep/dispatch.h"
+#include "weaved/parent/exchange/kx3.h"
+
+/* The marks (kx3_mark()) of up to two passwords; unused ones are zeros. */
+struct marks {
+	uint8_t of[KX3_SLOTS_MAX][KX3_MARK_LEN];
+};
+
+/* Loads our key and the pins. Call this before passwords_start(). */
+void known_hosts_start(void);
+/* Replaces pins and marks by those in the file, without its damaged lines. */
+void known_hosts_read(FILE *file);
+/* Saves pins and marks if they have changed. Returns false with errno. */
+bool known_hosts_save(void);
+/* Returns the host in this slot, with the name 0 if the slot is free. */
+const struct ctl_host *known_hosts_at(size_t slot);
+/* Returns false if this serial (struct ctl_host) is not of this run. */
+bool known_hosts_listed(uint64_t serial);
+
+/*
+ * Decides on a session after its handshake, and again when it comes up. May pin
+ * its key. Returns false if the session must end. nickname may be NULL.
+ */
+bool known_hosts_admit(const struct session *session, const char *nickname);
+/* Ends the sessions and connections that are no longer admitted. */
+void known_hosts_sweep(void);
+/* Returns true if the peer has proved its pinned key. */
+bool known_hosts_proved(const struct session *session);
+/* Returns true if this key is pinned for any peer. */
+bool known_hosts_pinned(const uint8_t key[KX3_KEY_LEN]);
+/* Returns false if the setting rotation-leaders excludes this key. */
+bool known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN]);
+/* Forgets a peer that has said that it leaves the mesh for good. */
+void known_hosts_left(const struct session *session);
+/*
+ * Removes a peer's pin, and returns true if it had one. With "note", also lists
+ * an unknown peer as evicted, so that the operator can repeat the command.
+ */
+bool known_hosts_evict(uint64_t name, bool note);
+
+/* Returns true if we accept one of these passwords. */
+bool known_hosts_accept_any(const struct marks *marks);
+/* Marks these passwords as stolen. Returns true if one of ours was not yet. */
+bool known_hosts_mark(const struct marks *marks);
+bool known_hosts_closed(void);
+/* Call this when the accepted passwords have changed. */
+void known_hosts_passwords_changed(void);
+
+dispatch_handler known_hosts_handle; /* for IMSG_HOSTS from control */
+
+#endif

@@ -1,0 +1,217 @@
+/*
+ * The kernel's settings in /proc/sys, and which of them harm pods. weaved
+ * changes only those settings that protect pods and host: it turns off
+ * accept_ra on its own links, and turns on what network policies need. Others
+ * may be intended, so log and status show the command that changes them.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <net/if.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "weaved/parent/parent_internal.h"
+
+#define FORWARDING "/proc/sys/net/ipv4/ip_forward"
+#define FORWARDING6 "/proc/sys/net/ipv6/conf/all/forwarding"
+/*
+ * Setting of br_netfilter. If it is on, firewall rules also see packets that a
+ * bridge forwards.
+ */
+#define BRIDGED "/proc/sys/net/bridge/bridge-nf-call-iptables"
+#define BRIDGED6 "/proc/sys/net/bridge/bridge-nf-call-ip6tables"
+#define LEGACY_TABLES "/proc/self/net/ip_tables_names"
+/*
+ * interval for reading these settings of the kernel, s; the kernel does not
+ * report when they change
+ */
+#define LOOK_S 5
+
+static struct {
+	/*
+	 * the warning HOST_DROP from netcfg; shown only if firewall rules apply
+	 * to pods' traffic
+	 */
+	struct reason drop;
+	bool exposed;
+	/*
+	 * whether packets between pods bypass the firewall rules, as we last
+	 * told the netcfg process
+	 */
+	bool bypassed;
+	struct event *timer;
+} sysctls;
+
+static bool is_on(const char *, bool);
+static bool switch_on(const char *);
+static void look_for_bypass(void);
+static void look_for_legacy(void);
+static void look(evutil_socket_t, short, void *);
+
+static bool
+is_on(const char *path, bool missing)
+{
+	int file = open(path, O_RDONLY | O_CLOEXEC);
+	char value;
+	bool on = missing;
+
+	if (file == -1)
+		return missing;
+	if (read(file, &value, 1) == 1)
+		on = value != '0';
+	close(file);
+	return on;
+}
+
+/* Returns true if the setting is on now. */
+static bool
+switch_on(const char *path)
+{
+	int file;
+	bool done;
+
+	if (is_on(path, false))
+		return true;
+	if ((file = open(path, O_WRONLY | O_CLOEXEC)) == -1)
+		return false;
+	done = write(file, "1", 1) == 1;
+	close(file);
+	if (done)
+		log_info(
+		    "changed %s to 1, because network policies need it", path);
+	return done;
+}
+
+/*
+ * Unless the settings BRIDGED and BRIDGED6 are on, firewall rules do not see
+ * packets between two pods of this host.
+ */
+static void
+look_for_bypass(void)
+{
+	bool wanted = settings_want_policies(&parent.conf->set);
+	bool bypassed = wanted && (!switch_on(BRIDGED) || !switch_on(BRIDGED6));
+
+	parent_warn_host(
+	    HOST_BYPASSED, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
+	if (bypassed == sysctls.bypassed)
+		return;
+	sysctls.bypassed = bypassed;
+	parent_send_bypassed();
+}
+
+void
+parent_send_bypassed(void)
+{
+	const struct imsg_bypassed message = {sysctls.bypassed};
+
+	spawn_send(parent.procs[PROC_NETCFG], IMSG_NETCFG_BYPASSED, 0, -1,
+	    &message, sizeof(message));
+}
+
+/*
+ * netcfg cannot notice by itself when iptables-legacy is first used, as by a
+ * Docker that starts later: asking the kernel for the table would create it.
+ */
+static void
+look_for_legacy(void)
+{
+	struct spawn *netcfg = parent.procs[PROC_NETCFG];
+	char names[256] = "";
+	static bool told;
+	int fd;
+
+	if (told || spawn_pipe(netcfg) == NULL ||
+	    (fd = open(LEGACY_TABLES, O_RDONLY | O_CLOEXEC)) == -1)
+		return;
+	told = read(fd, names, sizeof(names) - 1) > 0 &&
+	    strstr(names, "filter\n") != NULL;
+	close(fd);
+	if (told && (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) != -1)
+		spawn_send(netcfg, IMSG_NETCFG_LEGACY, 0, fd, NULL, 0);
+}
+
+static void
+look(evutil_socket_t fd, short what, void *arg)
+{
+	const struct twins *twins = &parent.conf->set.twins;
+	const struct timeval later = {LOOK_S, 0};
+	struct reason warning = {0};
+
+	evtimer_add(sysctls.timer, &later);
+	look_for_bypass();
+	look_for_legacy();
+	if (state_is_read_only(parent.state))
+		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
+		    parent.conf->state_directory);
+	parent_warn_host(HOST_STATE, &warning);
+	reason_set(&warning, CAUSE_NONE);
+	if (sysctls.exposed && !twins->only && !is_on(FORWARDING, true))
+		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
+	parent_warn_host(HOST_FORWARDING, &warning);
+	parent_warn_host(HOST_FORWARDING6,
+	    sysctls.exposed && twins->prefix.family != 0 &&
+		    !is_on(FORWARDING6, true)
+		? REASON(NO_FORWARDING6)
+		: REASON(NONE));
+	reason_set(&warning, CAUSE_NONE);
+	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
+		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
+	parent_warn_host(HOST_SERVICES, &warning);
+	parent_warn_host(HOST_DROP,
+	    sysctls.exposed || is_on(BRIDGED, false) ? &sysctls.drop
+						     : REASON(NONE));
+}
+
+void
+parent_note_drop(const struct reason *drop)
+{
+	sysctls.drop = *drop;
+	if (sysctls.timer != NULL)
+		look(-1, 0, NULL);
+}
+
+void
+parent_watch_host(bool exposed)
+{
+	sysctls.exposed = exposed;
+	if (sysctls.timer == NULL)
+		sysctls.timer = timer_new(parent.base, look, NULL);
+	look(-1, 0, NULL);
+}
+
+/* Keeps a pod's router advertisement from changing the host's routes. */
+void
+parent_handle_netcfg_no_ra(void *arg, struct imsg *imsg)
+{
+	static bool logged;
+	const struct imsg_netcfg_link *message = imsg->data;
+	char link[IF_NAMESIZE], path[128];
+	int fd;
+
+	if (if_indextoname(message->index, link) == NULL)
+		return;
+	snprintf(
+	    path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/accept_ra", link);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	/*
+	 * If the host has no IPv6, the file is missing and there is nothing to
+	 * do.
+	 */
+	if (fd == -1 && errno == ENOENT)
+		return;
+	/*
+	 * This is usual in a container, and the rule is enough. Log it only
+	 * once, because the reason is the same for all links.
+	 */
+	if ((fd == -1 || write(fd, "0", 1) != 1) && !logged) {
+		log_info("cannot write to %s: %s; a packet filter rule drops "
+			 "IPv6 router advertisements instead",
+		    path, strerror(errno));
+		logged = true;
+	}
+	if (fd != -1)
+		close(fd);
+}

@@ -1,0 +1,263 @@
+#include <sys/param.h>
+#include <sys/prctl.h>
+
+#include <sodium.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/clock.h"
+#include "common/log.h"
+#include "weaved/privsep/child.h"
+#include "weaved/privsep/sandbox.h"
+
+#define PENDING_MAX (IMSG_QUEUE_MAX / 2)
+
+static struct {
+	enum proc_id proc;
+	struct event_base *base;
+	struct pipe *pipe;
+	void (*last)(void);
+	void (*prepare)(const struct imsg_start *);
+	const struct imsg_start *start; /* valid during child_start() */
+	bool started;
+	struct imsg_conf conf;
+	void (*changed)(const struct imsg_conf *);
+	struct child_file {
+		struct evbuffer *parts; /* NULL once the file is loaded */
+		void (*loaded)(struct evbuffer *);
+		void (*saved)(const char *);
+	} files[STATE_FILES];
+} child;
+
+static void child_log(void *, enum log_level, const char *);
+static void child_pipe_ended(void *, enum pipe_end);
+static void child_prepare(void);
+
+static const char *const names[PROC_MAX] = {
+    [PROC_PARENT] = "parent",
+    [PROC_ENGINE] = "engine",
+    [PROC_CONTROL] = "control",
+    [PROC_RESOLVER] = "resolver",
+    [PROC_NETCFG] = "netcfg",
+    [PROC_HTTP] = "http",
+    [PROC_KUBE] = "kube",
+    [PROC_DNS] = "dns",
+    [PROC_DOCKER] = "docker",
+};
+
+const char *
+proc_name(enum proc_id proc)
+{
+	return names[proc];
+}
+
+uint64_t
+proc_now(void)
+{
+	return clock_ms(CLOCK_MONOTONIC);
+}
+
+uint64_t
+proc_slept(void)
+{
+	uint64_t now = proc_now(), since = clock_ms(CLOCK_BOOTTIME);
+
+	return since > now ? since - now : 0;
+}
+
+struct event_base *
+child_base(void)
+{
+	return child.base;
+}
+
+static void
+child_log(void *arg, enum log_level level, const char *line)
+{
+	uint8_t data[sizeof(uint32_t) + LOG_LINE_MAX];
+	uint32_t number = level;
+	size_t len = strnlen(line, LOG_LINE_MAX - 1);
+
+	if (child_is_ahead())
+		return;
+	memcpy(data, &number, sizeof(number));
+	memcpy(data + sizeof(number), line, len);
+	pipe_send(child.pipe, IMSG_LOG, 0, -1, data, sizeof(number) + len);
+	if (level == LOGLEVEL_ERROR)
+		pipe_flush(child.pipe);
+}
+
+/*
+ * The parent has exited or sent an invalid message, so this process has nothing
+ * left to do.
+ */
+static void
+child_pipe_ended(void *arg, enum pipe_end end)
+{
+	if (child.last != NULL)
+		child.last();
+	exit(end == PIPE_EOF ? 0 : 1);
+}
+
+void
+child_init(enum proc_id proc, const struct dispatch_entry *table,
+    size_t entries, void *arg)
+{
+	char title[16];
+
+	child.proc = proc;
+	snprintf(title, sizeof(title), "weaved: %s", names[proc]);
+	prctl(PR_SET_NAME, title);
+	/*
+	 * The terminal and kill(1) can signal the whole process group. Only the
+	 * parent handles such signals.
+	 */
+	signal(SIGINT, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
+	signal(SIGPIPE, SIG_IGN);
+	if (sodium_init() == -1 || (child.base = event_base_new()) == NULL ||
+	    (child.pipe = pipe_new(child.base, PROC_PIPE_FD, table, entries,
+		 child_pipe_ended, arg)) == NULL)
+		fatal("%s: cannot start", names[proc]);
+	log_init(child_log, NULL);
+}
+
+void
+child_run(void)
+{
+	event_base_dispatch(child.base);
+	fatal_bug("the event loop ended");
+}
+
+void
+child_at_end(void (*last)(void))
+{
+	child.last = last;
+}
+
+void
+child_before_filter(void (*prepare)(const struct imsg_start *))
+{
+	child.prepare = prepare;
+}
+
+static void
+child_prepare(void)
+{
+	if (child.prepare != NULL)
+		child.prepare(child.start);
+}
+
+bool
+child_is_ahead(void)
+{
+	return pipe_pending(child.pipe) > PENDING_MAX;
+}
+
+void
+child_send(uint32_t type, uint32_t id, const void *data, size_t len)
+{
+	pipe_send(child.pipe, type, id, -1, data, len);
+}
+
+void
+child_on_file(enum state_file which, void (*loaded)(struct evbuffer *),
+    void (*saved)(const char *))
+{
+	child.files[which] = (struct child_file){evbuffer_new(), loaded, saved};
+	if (child.files[which].parts == NULL)
+		fatalx("out of memory");
+}
+
+void
+child_handle_file(void *arg, struct imsg *imsg)
+{
+	const struct imsg_file_saved *answer = imsg->data;
+	struct child_file *file = &child.files[imsg->hdr.id % STATE_FILES];
+
+	if (file->loaded == NULL ||
+	    (file->parts == NULL) != (imsg->hdr.type == IMSG_FILE_SAVED))
+		fatal_bug("the parent process sent an unexpected file");
+	if (imsg->hdr.type == IMSG_FILE_SAVED)
+		file->saved(
+		    answer->error == 0 ? NULL : strerror((int)answer->error));
+	else if (imsg->hdr.type == IMSG_FILE_END) {
+		file->loaded(file->parts);
+		evbuffer_free(file->parts);
+		file->parts = NULL;
+	} else if (evbuffer_add(file->parts, imsg->data, imsg->len) == -1)
+		fatalx("out of memory");
+}
+
+void
+child_save(enum state_file which, const uint8_t *data, size_t len)
+{
+	for (size_t at = 0; at < len; at += IMSG_DATA_MAX)
+		child_send(IMSG_FILE_PART, which, data + at,
+		    MIN(len - at, IMSG_DATA_MAX));
+	child_send(IMSG_FILE_END, which, NULL, 0);
+}
+
+void
+child_distrust(enum proc_id proc)
+{
+	struct imsg_pipe message = {.proc = proc};
+
+	child_send(IMSG_DISTRUST, 0, &message, sizeof(message));
+}
+
+void
+child_start(void *arg, struct imsg *imsg)
+{
+	struct imsg_ready ready = {0};
+	const struct imsg_start *start = imsg->data;
+
+	if (child.started || start->log_level > LOGLEVEL_ERROR ||
+	    start->sandbox > SANDBOX_BEST_EFFORT)
+		fatal_bug("the parent process sent an invalid start message");
+	child.started = true;
+	child.start = start;
+	log_set_level((enum log_level)start->log_level);
+	if (!sandbox_enter(child.proc, (enum sandbox_policy)start->sandbox,
+		start->uid, start->gid, child_prepare, ready.sandbox))
+		fatalx("sandbox: these measures failed: %s", ready.sandbox);
+	ready.uid = start->uid;
+	child_send(IMSG_READY, 0, &ready, sizeof(ready));
+}
+
+void
+child_configure(void *arg, struct imsg *imsg)
+{
+	memcpy(&child.conf, imsg->data, sizeof(child.conf));
+	if (child.changed != NULL)
+		child.changed(&child.conf);
+}
+
+const struct settings *
+child_settings(void)
+{
+	return &child.conf.set;
+}
+
+void
+child_at_conf(void (*changed)(const struct imsg_conf *))
+{
+	child.changed = changed;
+}
+
+void
+child_ping(void *arg, struct imsg *imsg)
+{
+	child_send(IMSG_PING, 0, NULL, 0);
+}
+
+void
+child_log_level(void *arg, struct imsg *imsg)
+{
+	const struct imsg_log_level *message = imsg->data;
+
+	if (message->level <= LOGLEVEL_ERROR)
+		log_set_level((enum log_level)message->level);
+}

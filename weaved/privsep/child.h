@@ -1,0 +1,98 @@
+/*
+ * What all children share. A child is this program, re-executed with one pipe
+ * to the parent. The parent's first message makes the child enter its sandbox.
+ * The child logs through the pipe, and exits when the pipe ends.
+ */
+#ifndef PRIVSEP_CHILD_H
+#define PRIVSEP_CHILD_H
+
+#include <event2/buffer.h>
+
+#include "weaved/privsep/dispatch.h"
+#include "weaved/weaved.h"
+
+/* The first entries of each child's table of messages from the parent. */
+#define CHILD_DISPATCH                                              \
+	DISPATCH(IMSG_START, struct imsg_start, child_start),       \
+	    DISPATCH(IMSG_CONF, struct imsg_conf, child_configure), \
+	    DISPATCH_EMPTY(IMSG_PING, child_ping),                  \
+	    DISPATCH(IMSG_LOG_LEVEL, struct imsg_log_level, child_log_level)
+
+/* The entries of a child for which the parent keeps files. */
+#define CHILD_FILES_DISPATCH                                          \
+	{IMSG_FILE_PART, 1, IMSG_DATA_MAX, false, child_handle_file}, \
+	    DISPATCH_EMPTY(IMSG_FILE_END, child_handle_file),         \
+	    DISPATCH(                                                 \
+		IMSG_FILE_SAVED, struct imsg_file_saved, child_handle_file)
+
+/*
+ * Initialises libraries, event base, logging and the pipe to the parent. The
+ * array "table" lists the messages that the parent may send; "arg" is passed to
+ * their handlers. Exits on failure.
+ */
+void child_init(enum proc_id proc, const struct dispatch_entry *table,
+    size_t entries, void *arg);
+/* Runs the event loop and never returns. */
+void child_run(void) __attribute__((noreturn));
+
+/* The main function of each child process. */
+void engine_main(void) __attribute__((noreturn));
+void control_main(void) __attribute__((noreturn));
+void resolver_main(void) __attribute__((noreturn));
+void netcfg_main(void) __attribute__((noreturn));
+void http_main(void) __attribute__((noreturn));
+void kube_main(void) __attribute__((noreturn));
+void dns_main(void) __attribute__((noreturn));
+void docker_main(void) __attribute__((noreturn));
+
+struct event_base *child_base(void);
+/* Returns the settings of the last IMSG_CONF; all are zero before the first. */
+const struct settings *child_settings(void);
+/* Sets a function to be called after each IMSG_CONF. */
+void child_at_conf(void (*changed)(const struct imsg_conf *conf));
+/*
+ * Sets a function to be called when the parent has gone, before this process
+ * exits.
+ */
+void child_at_end(void (*last)(void));
+/*
+ * Sets a function to be called inside the sandbox, just before new threads are
+ * forbidden and the system call filter is installed.
+ */
+void child_before_filter(void (*prepare)(const struct imsg_start *start));
+/*
+ * Returns true if many messages to the parent still wait to be sent. Callers
+ * then drop their message if it is less important.
+ */
+bool child_is_ahead(void);
+/* Sends a message to the parent. */
+void child_send(uint32_t type, uint32_t id, const void *data, size_t len);
+/*
+ * Reports that another child sent an invalid message to this one, so that the
+ * parent restarts that other child.
+ */
+void child_distrust(enum proc_id proc);
+
+/*
+ * Sets the functions for one of this child's files. loaded() is called once,
+ * with an empty buffer if there is no file. saved() gets NULL, or the reason
+ * why child_save() has failed.
+ */
+void child_on_file(enum state_file which, void (*loaded)(struct evbuffer *file),
+    void (*saved)(const char *error));
+/* Has the parent save a file. Wait for saved() before you save it again. */
+void child_save(enum state_file which, const uint8_t *data, size_t len);
+
+dispatch_handler child_start, child_configure, child_ping, child_log_level,
+    child_handle_file;
+
+const char *proc_name(enum proc_id proc);
+/* Returns the time of CLOCK_MONOTONIC, ms. */
+uint64_t proc_now(void);
+/*
+ * Returns how long this host has been suspended since boot, ms: CLOCK_BOOTTIME
+ * minus CLOCK_MONOTONIC.
+ */
+uint64_t proc_slept(void);
+
+#endif

@@ -1,0 +1,282 @@
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/privsep/dispatch.h"
+#include "weaved/shared/lock.h"
+#include "weaved/weaved.h"
+
+struct pipe {
+	struct imsgbuf *buf;
+	struct event *read;
+	struct event *write;
+	const struct dispatch_entry *table;
+	size_t entries;
+	void (*ended)(void *, enum pipe_end);
+	void (*drained)(void *);
+	void *arg;
+	struct lock_call wake; /* calls pipe_wake() */
+	bool dead;
+	bool dispatching;
+	bool freed;
+	bool overflow;
+};
+
+static void pipe_event(evutil_socket_t, short, void *);
+static void pipe_readable(struct pipe *);
+static void pipe_writable(struct pipe *);
+static void pipe_wake(void *);
+static bool pipe_dispatch(struct pipe *);
+static void pipe_end(struct pipe *, enum pipe_end);
+static void pipe_destroy(struct pipe *);
+
+struct pipe *
+pipe_new(struct event_base *base, int fd, const struct dispatch_entry *table,
+    size_t entries, void (*ended)(void *, enum pipe_end), void *arg)
+{
+	struct pipe *pipe;
+
+	if ((pipe = calloc(1, sizeof(*pipe))) == NULL)
+		return NULL;
+	pipe->table = table;
+	pipe->entries = entries;
+	pipe->ended = ended;
+	pipe->arg = arg;
+	pipe->wake = (struct lock_call){pipe_wake, pipe};
+	pipe->buf = imsgbuf_new(fd);
+	pipe->read =
+	    event_new(base, fd, EV_READ | EV_PERSIST, pipe_event, pipe);
+	pipe->write = event_new(base, fd, EV_WRITE, pipe_event, pipe);
+	if (pipe->buf == NULL || pipe->read == NULL || pipe->write == NULL ||
+	    event_add(pipe->read, NULL) == -1) {
+		pipe_destroy(pipe);
+		return NULL;
+	}
+	return pipe;
+}
+
+static void
+pipe_destroy(struct pipe *pipe)
+{
+	if (pipe->read != NULL)
+		event_free(pipe->read);
+	if (pipe->write != NULL)
+		event_free(pipe->write);
+	imsgbuf_free(pipe->buf);
+	free(pipe);
+}
+
+/*
+ * If a handler frees the pipe whose message it handles, the memory is released
+ * only after the handler has returned.
+ */
+void
+pipe_free(struct pipe *pipe)
+{
+	if (pipe == NULL)
+		return;
+	pipe->dead = true;
+	pipe->freed = true;
+	if (!pipe->dispatching)
+		pipe_destroy(pipe);
+}
+
+const struct dispatch_entry *
+dispatch_check(
+    const struct dispatch_entry *table, size_t entries, const struct imsg *imsg)
+{
+	for (size_t i = 0; i < entries; i++) {
+		if (table[i].type != imsg->hdr.type)
+			continue;
+		if (imsg->len < table[i].min || imsg->len > table[i].max ||
+		    table[i].with_fd != (imsg->fd != -1))
+			return NULL;
+		return &table[i];
+	}
+	return NULL;
+}
+
+/*
+ * Handles all messages received so far. Returns false if the other process sent
+ * an invalid message.
+ */
+static bool
+pipe_dispatch(struct pipe *pipe)
+{
+	struct imsg imsg;
+	int got;
+
+	while ((got = imsg_get(pipe->buf, &imsg)) == 1) {
+		const struct dispatch_entry *entry =
+		    dispatch_check(pipe->table, pipe->entries, &imsg);
+
+		if (entry == NULL) {
+			log_error(
+			    "another process of weaved sent an unexpected "
+			    "message (type %u, %zu bytes)",
+			    imsg.hdr.type, imsg.len);
+			imsg_free(&imsg);
+			return false;
+		}
+		entry->handler(pipe->arg, &imsg);
+		imsg_free(&imsg);
+		if (pipe->dead)
+			return true;
+	}
+	return got == 0;
+}
+
+static void
+pipe_end(struct pipe *pipe, enum pipe_end end)
+{
+	if (pipe->dead)
+		return;
+	pipe->dead = true;
+	event_del(pipe->read);
+	event_del(pipe->write);
+	pipe->ended(pipe->arg, end);
+}
+
+static void
+pipe_event(evutil_socket_t fd, short what, void *pipe)
+{
+	lock_take();
+	if ((what & EV_READ) != 0)
+		pipe_readable(pipe);
+	else
+		pipe_writable(pipe);
+	lock_release();
+}
+
+static void
+pipe_readable(struct pipe *pipe)
+{
+	int got;
+
+	pipe->dispatching = true;
+	got = imsgbuf_read(pipe->buf);
+	if (got == -1)
+		pipe_end(pipe, errno == EPROTO ? PIPE_BROKEN : PIPE_EOF);
+	else if (!pipe_dispatch(pipe))
+		pipe_end(pipe, PIPE_BROKEN);
+	else if (got == 0)
+		pipe_end(pipe, PIPE_EOF);
+	pipe->dispatching = false;
+	if (pipe->freed)
+		pipe_destroy(pipe);
+}
+
+/*
+ * Sends queued messages. If pipe_send() found no room in the queue, ends the
+ * pipe instead. If a write fails, does nothing, because pipe_readable() then
+ * sees the end of file and ends the pipe.
+ */
+static void
+pipe_writable(struct pipe *pipe)
+{
+	if (pipe->dead)
+		return;
+	if (pipe->overflow) {
+		log_error(
+		    "another process of weaved reads its messages too slowly");
+		pipe->dispatching = true;
+		pipe_end(pipe, PIPE_BROKEN);
+		pipe->dispatching = false;
+		if (pipe->freed)
+			pipe_destroy(pipe);
+		return;
+	}
+	if (imsgbuf_write(pipe->buf) == -1)
+		return;
+	if (imsgbuf_pending(pipe->buf) > 0)
+		event_add(pipe->write, NULL);
+	else if (pipe->drained != NULL)
+		pipe->drained(pipe->arg);
+}
+
+void
+pipe_on_drain(struct pipe *pipe, void (*drained)(void *))
+{
+	pipe->drained = drained;
+}
+
+/* Makes the event loop call pipe_writable(). */
+static void
+pipe_wake(void *arg)
+{
+	struct pipe *pipe = arg;
+
+	if (pipe->dead)
+		return;
+	if (pipe->overflow)
+		event_active(pipe->write, EV_WRITE, 0);
+	else
+		event_add(pipe->write, NULL);
+}
+
+void
+pipe_send(struct pipe *pipe, uint32_t type, uint32_t id, int fd,
+    const void *data, size_t len)
+{
+	if (imsg_compose(pipe->buf, type, id, fd, data, len) == -1)
+		pipe->overflow = true;
+	lock_call(&pipe->wake);
+}
+
+void
+pipe_row(
+    struct pipe *pipe, uint32_t id, uint32_t type, const void *row, size_t len)
+{
+	uint8_t data[IMSG_DATA_MAX];
+
+	if (len > sizeof(data) - sizeof(type))
+		fatal_bug("a row is too long for a message");
+	memcpy(data, &type, sizeof(type));
+	memcpy(data + sizeof(type), row, len);
+	if (pipe != NULL)
+		pipe_send(pipe, IMSG_ROW, id, -1, data, sizeof(type) + len);
+}
+
+size_t
+pipe_pending(const struct pipe *pipe)
+{
+	return imsgbuf_pending(pipe->buf);
+}
+
+void
+pipe_flush(struct pipe *pipe)
+{
+	imsgbuf_write(pipe->buf);
+}
+
+struct event *
+timer_new(struct event_base *base, event_callback_fn call, void *arg)
+{
+	struct event *timer = evtimer_new(base, call, arg);
+
+	if (timer == NULL)
+		fatalx("out of memory");
+	return timer;
+}
+
+struct event *
+watch_new(struct event_base *base, int fd, short what, event_callback_fn call,
+    void *arg)
+{
+	struct event *event =
+	    event_new(base, fd, (short)(what | EV_PERSIST), call, arg);
+
+	if (event == NULL || event_add(event, NULL) == -1)
+		fatal("cannot add an event to the event loop");
+	return event;
+}
+
+int
+event_after(struct event *event, uint64_t ms)
+{
+	const struct timeval delay = {
+	    (time_t)(ms / 1000), (suseconds_t)(ms % 1000 * 1000)};
+
+	return event_add(event, &delay);
+}

@@ -1,0 +1,58 @@
+#include <fcntl.h>
+#include <unistd.h>
+
+#include "weaved/privsep/landlock.h"
+
+/* system calls; they have these numbers on all processors */
+#define CREATE_RULESET 444
+#define ADD_RULE 445
+#define RESTRICT_SELF 446
+
+#define ASK_VERSION 1
+#define RULE_PATH 1
+
+int
+landlock_version(void)
+{
+	long version = syscall(CREATE_RULESET, NULL, 0, ASK_VERSION);
+
+	return version < 1 ? 0 : (int)version;
+}
+
+int
+landlock_deny(struct landlock_rights rights)
+{
+	static const uint64_t known[] = {
+	    0, 0x1fff, 0x3fff, 0x7fff, 0x7fff, LANDLOCK_FILES};
+	int version = landlock_version();
+
+	rights.files &= known[version < 5 ? version : 5];
+	if (version < 4)
+		rights.network = 0;
+	if (version < 6)
+		rights.outside = 0;
+	return (int)syscall(CREATE_RULESET, &rights, sizeof(rights), 0);
+}
+
+void
+landlock_allow(int rules, const char *path, uint64_t files)
+{
+	struct __attribute__((packed)) {
+		uint64_t files;
+		int32_t fd;
+	} rule = {files, open(path, O_PATH | O_CLOEXEC)};
+
+	if (rule.fd == -1)
+		return;
+	syscall(ADD_RULE, rules, RULE_PATH, &rule, 0);
+	close(rule.fd);
+}
+
+int
+landlock_enforce(int rules)
+{
+	int result = (int)syscall(RESTRICT_SELF, rules, 0);
+
+	close(rules);
+	return result;
+}

@@ -1,0 +1,446 @@
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <linux/capability.h>
+#include <linux/tcp.h>
+#include <netinet/in.h>
+#include <seccomp.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weaved/privsep/landlock.h"
+#include "weaved/privsep/sandbox.h"
+
+/*
+ * Calls that every child needs, for memory, its event loop, its pipes and exit.
+ * libevent reads the time by gettimeofday(2), which is a system call only if
+ * the kernel's clock source has no vDSO, as on machines without a stable TSC.
+ */
+#define CALLS_COMMON                                                          \
+	"read", "readv", "writev", "recvmsg", "sendmsg", "close",             \
+	    "epoll_wait", "epoll_pwait", "epoll_ctl", "fcntl",                \
+	    "clock_gettime", "gettimeofday", "getrandom", "futex", "mmap",    \
+	    "mprotect", "munmap", "mremap", "madvise", "brk", "rt_sigreturn", \
+	    "rt_sigprocmask", "restart_syscall", "exit", "exit_group"
+
+#ifdef WEAVED_SANITIZE
+/*
+ * The sanitizers' runtime uses these to write reports, find symbols and scan
+ * memory.
+ */
+#define CALLS_SANITIZE                                                        \
+	"write", "sigaltstack", "getpid", "gettid", "tgkill", "rt_sigaction", \
+	    "openat", "open", "readlink", "newfstatat", "fstat", "lseek",     \
+	    "sched_yield", "prctl", "clone", "clone3", "wait4", "ptrace",     \
+	    "process_vm_readv", "sched_getaffinity", "getdents64", "ioctl",   \
+	    "set_robust_list", "pipe2", "pipe", "kill", "getppid",            \
+	    "prlimit64", "getuid", "sysinfo", "uname",
+#else
+#define CALLS_SANITIZE
+#endif
+
+static const char *const engine_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "accept4", /* connections from neighbours */
+    "sched_yield", /* gives the CPU to pods that receive frames from the TAP */
+    "getsockname", /* local address of an accepted connection */
+    "sendto", "recvfrom", /* data from and to neighbours */
+    /* reads the round-trip time, and whether a peer acknowledges data */
+    "getsockopt TCP_INFO",
+    "shutdown", /* ends a handshake without losing its last frame */
+    NULL};
+
+static const char *const control_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "accept4", /* connections from clients */
+    "getsockopt", /* reads SO_PEERCRED, to learn who the client is */
+    NULL};
+
+/*
+ * getaddrinfo(3) reads files in /etc and talks to name servers. On a kernel
+ * without Landlock, getaddrinfo(3) can also open the modules that
+ * nsswitch.conf(5) names, but not load them: mapping a module as code fails
+ * with EACCES, and getaddrinfo(3) tries the next module. To sort the addresses
+ * that it found, getaddrinfo(3) calls qsort(3), which calls sysinfo(2) if there
+ * are hundreds of them.
+ */
+static const char *const resolver_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "mmap EACCES", "sysinfo", "write", "open", "openat", "fstat",
+    "stat", "newfstatat", "lseek", "access", "pread64", "getdents64",
+    "readlink", "uname", "getpid", "getuid", "socket", "connect", "bind",
+    "poll", "ppoll", "sendto", "sendmmsg", "recvfrom", "getsockname",
+    "getpeername", "setsockopt", "getsockopt", "ioctl", "time", "rt_sigaction",
+    "statx", "fstatfs", "statfs", "fadvise64", "geteuid", NULL};
+
+/* All sockets of the netcfg process were opened before the sandbox. */
+static const char *const netcfg_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "sendto", "recvfrom", /* netlink */
+    "getsockopt", "setsockopt", /* the tables of iptables-legacy */
+    "uname", /* which rules the kernel can follow */
+    NULL};
+
+/* The kube process speaks TLS to the API server, by libcurl. */
+static const char *const kube_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "mmap EACCES", "sysinfo", "write", "open", "openat", "fstat",
+    "stat", "newfstatat", "lseek", "access", "pread64", "readlink", "uname",
+    "getpid", "getuid", "geteuid", "getgid", "getegid", "socket", "connect",
+    "poll", "ppoll", "sendto", "recvfrom", "getsockname", "getpeername",
+    "setsockopt", "getsockopt", "shutdown", "ioctl", "time", "rt_sigaction",
+    NULL};
+
+/*
+ * The processes http and docker get their sockets from the parent, so they need
+ * neither socket(2) nor listen(2). libevent uses the ioctl FIONREAD to read
+ * from connections.
+ */
+static const char *const http_calls[] = {CALLS_COMMON,
+    CALLS_SANITIZE "accept4", /* connections from clients */
+    "ioctl FIONREAD", "shutdown", /* closes finished or slow connections */
+    "sysinfo", /* qsort(3) makes this call for large arrays */
+    NULL};
+
+static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
+    "sendto", "ioctl FIONREAD", /* clients */
+    "getsockopt", "ioctl SIOCGIFNAME", /* the interface by which they come */
+    "openat", /* resolv.conf(5) */
+    "socket IP", "connect", "recvfrom", /* upstream servers */
+    "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
+    NULL};
+
+struct sandbox_profile {
+	const char *const *calls;
+	bool empty_root;
+	/* directories that Landlock lets the process read */
+	const char *const *readable;
+	uint64_t caps; /* the capabilities that the process keeps */
+	const char *caps_note;
+	bool connects; /* Landlock lets the process connect by TCP */
+};
+
+static const char *const resolver_paths[] = {"/etc", "/run/systemd/resolve",
+    "/run/resolvconf", "/run/NetworkManager", NULL};
+
+static const char *const no_paths[] = {NULL};
+
+#define NO_CAPS "no capabilities"
+
+static const struct sandbox_profile profiles[PROC_MAX] = {
+    [PROC_ENGINE] = {engine_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_CONTROL] = {control_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_RESOLVER] = {resolver_calls, false, resolver_paths, 0, NO_CAPS, true},
+    [PROC_NETCFG] = {netcfg_calls, true, no_paths, UINT64_C(1) << CAP_NET_ADMIN,
+	"only CAP_NET_ADMIN"},
+    [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_DOCKER] = {http_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
+    [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
+};
+
+/*
+ * The capabilities that the parent keeps (docs/security.md). All others are
+ * removed, even from the bounding set.
+ */
+static const int parent_caps[] = {
+    CAP_NET_ADMIN, /* for the TAP device; netcfg inherits this capability */
+    /* to confine child processes */
+    CAP_SETUID, CAP_SETGID, CAP_SETPCAP, CAP_SYS_CHROOT,
+    CAP_KILL, /* to signal children that have another uid */
+};
+
+static bool sandbox_root(void);
+static bool sandbox_caps_bounding(uint64_t);
+static bool sandbox_caps_set(uint64_t);
+static bool sandbox_caps_are(uint64_t);
+static bool sandbox_uid(uint32_t, uint32_t);
+static int sandbox_landlock(const struct sandbox_profile *);
+static bool sandbox_seccomp(const struct sandbox_profile *);
+static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
+static int sandbox_add_call(scmp_filter_ctx, const char *);
+static void sandbox_limit(int, rlim_t);
+static void sandbox_note(char[CTL_TEXT_MAX], const char *);
+
+const char *const *
+sandbox_allowed(enum proc_id proc)
+{
+	return profiles[proc].calls;
+}
+
+static void
+sandbox_limit(int resource, rlim_t value)
+{
+	struct rlimit limit = {value, value};
+
+	setrlimit(resource, &limit);
+}
+
+/*
+ * Enters the children's root directory. Returns false unless the directory
+ * belongs to root and its mode lets nobody write to it.
+ */
+static bool
+sandbox_root(void)
+{
+	struct stat st;
+
+	if (stat(EMPTY_ROOT, &st) == -1 || !S_ISDIR(st.st_mode) ||
+	    st.st_uid != 0 || (st.st_mode & 0222) != 0)
+		return false;
+	return chroot(EMPTY_ROOT) == 0 && chdir("/") == 0;
+}
+
+static bool
+sandbox_caps_bounding(uint64_t keep)
+{
+	/* The kernel may know more capabilities than our headers. */
+	for (int cap = 0; cap < 64; cap++) {
+		if (keep & (UINT64_C(1) << cap))
+			continue;
+		if (prctl(PR_CAPBSET_READ, cap) == 1 &&
+		    prctl(PR_CAPBSET_DROP, cap) == -1)
+			return false;
+	}
+	return true;
+}
+
+static bool
+sandbox_caps_set(uint64_t caps)
+{
+	struct __user_cap_header_struct header = {
+	    _LINUX_CAPABILITY_VERSION_3, 0};
+	struct __user_cap_data_struct data[2] = {0};
+
+	for (int i = 0; i < 2; i++) {
+		data[i].effective = (uint32_t)(caps >> (32 * i));
+		data[i].permitted = (uint32_t)(caps >> (32 * i));
+	}
+	prctl(PR_CAP_AMBIENT, PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0);
+	return syscall(SYS_capset, &header, data) == 0;
+}
+
+static bool
+sandbox_caps_are(uint64_t caps)
+{
+	struct __user_cap_header_struct header = {
+	    _LINUX_CAPABILITY_VERSION_3, 0};
+	struct __user_cap_data_struct data[2];
+
+	if (syscall(SYS_capget, &header, data) == -1)
+		return false;
+	for (int i = 0; i < 2; i++)
+		if (data[i].effective != (uint32_t)(caps >> (32 * i)) ||
+		    data[i].permitted != (uint32_t)(caps >> (32 * i)) ||
+		    data[i].inheritable != 0)
+			return false;
+	return true;
+}
+
+static bool
+sandbox_uid(uint32_t uid, uint32_t gid)
+{
+	if (setgroups(0, NULL) == -1 || setresgid(gid, gid, gid) == -1 ||
+	    setresuid(uid, uid, uid) == -1)
+		return false;
+	/* A process that has given up root must not be able to get it back. */
+	return uid == 0 || (setuid(0) == -1 && geteuid() == uid);
+}
+
+/*
+ * Applies Landlock as far as this kernel supports it. From then on, the process
+ * can only read files, and only those below the profile's paths. From ABI 4 on,
+ * TCP is blocked too, unless profile->connects is true. From ABI 6 on, the
+ * process can reach no abstract UNIX socket outside the sandbox, and send no
+ * signal to a process outside it. Returns the ABI, 0 if the kernel has no
+ * Landlock, or -1 on failure.
+ */
+static int
+sandbox_landlock(const struct sandbox_profile *profile)
+{
+	int version = landlock_version(), rules;
+
+	if (version == 0)
+		return 0;
+	rules = landlock_deny((struct landlock_rights){LANDLOCK_FILES,
+	    profile->connects ? 0 : LANDLOCK_TCP,
+	    LANDLOCK_ABSTRACT_SOCKET | LANDLOCK_SIGNAL});
+	if (rules == -1)
+		return -1;
+	for (size_t i = 0; profile->readable[i] != NULL; i++)
+		landlock_allow(rules, profile->readable[i], LANDLOCK_READ);
+	return landlock_enforce(rules) == -1 ? -1 : version;
+}
+
+/*
+ * Adds a rule for one system call. If a call is harmless only with certain
+ * arguments, the rule allows only those.
+ */
+static int
+sandbox_add_call(scmp_filter_ctx ctx, const char *name)
+{
+	int call = seccomp_syscall_resolve_name(name);
+
+	if (strcmp(name, "getsockopt TCP_INFO") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
+		    SCMP_SYS(getsockopt), 2, SCMP_A1(SCMP_CMP_EQ, IPPROTO_TCP),
+		    SCMP_A2(SCMP_CMP_EQ, TCP_INFO));
+	if (strcmp(name, "ioctl SIOCGIFNAME") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFNAME));
+	if (strcmp(name, "ioctl SIOCGIFINDEX") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, SIOCGIFINDEX));
+	if (strcmp(name, "socket IP") == 0) {
+		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW,
+		    SCMP_SYS(socket), 1, SCMP_A0(SCMP_CMP_EQ, AF_INET));
+
+		return error != 0
+		    ? error
+		    : seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(socket), 1,
+			  SCMP_A0(SCMP_CMP_EQ, AF_INET6));
+	}
+	if (strcmp(name, "ioctl FIONREAD") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, SCMP_SYS(ioctl), 1,
+		    SCMP_A1(SCMP_CMP_EQ, FIONREAD));
+#ifndef WEAVED_SANITIZE
+	if (strcmp(name, "mmap EACCES") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ERRNO(EACCES),
+		    SCMP_SYS(mmap), 2,
+		    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, PROT_EXEC),
+		    SCMP_A3(SCMP_CMP_MASKED_EQ, MAP_ANONYMOUS, 0));
+#endif
+	if (call == __NR_SCMP_ERROR)
+		return -ENOSYS;
+#ifndef WEAVED_SANITIZE
+	if (strcmp(name, "mmap") == 0 || strcmp(name, "mprotect") == 0)
+		return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 1,
+		    SCMP_A2(SCMP_CMP_MASKED_EQ, PROT_EXEC, 0));
+	if (strcmp(name, "fcntl") == 0) {
+		int error = seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 1,
+		    SCMP_A1(SCMP_CMP_EQ, F_GETFL));
+
+		return error != 0 ? error
+				  : seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call,
+					1, SCMP_A1(SCMP_CMP_EQ, F_SETFL));
+	}
+#endif
+	return seccomp_rule_add(ctx, SCMP_ACT_ALLOW, call, 0);
+}
+
+static bool
+sandbox_add_calls(scmp_filter_ctx ctx, const char *const *calls)
+{
+	for (; *calls != NULL; calls++) {
+		int error = sandbox_add_call(ctx, *calls);
+
+		/* A call that this architecture does not have needs no rule. */
+		if (error != 0 && error != -ENOSYS && error != -EDOM &&
+		    error != -EEXIST)
+			return false;
+	}
+	return true;
+}
+
+static bool
+sandbox_seccomp(const struct sandbox_profile *profile)
+{
+	scmp_filter_ctx ctx = seccomp_init(SCMP_ACT_KILL_PROCESS);
+	bool done;
+
+	if (ctx == NULL)
+		return false;
+	done = seccomp_attr_set(ctx, SCMP_FLTATR_CTL_TSYNC, 1) == 0 &&
+	    sandbox_add_calls(ctx, profile->calls) && seccomp_load(ctx) == 0;
+	seccomp_release(ctx);
+	return done;
+}
+
+static void
+sandbox_note(char text[CTL_TEXT_MAX], const char *what)
+{
+	if (text[0] != '\0')
+		strlcat(text, ", ", CTL_TEXT_MAX);
+	strlcat(text, what, CTL_TEXT_MAX);
+}
+
+bool
+sandbox_enter(enum proc_id proc, enum sandbox_policy policy, uint32_t uid,
+    uint32_t gid, void (*prepare)(void), char text[CTL_TEXT_MAX])
+{
+	const struct sandbox_profile *profile = &profiles[proc];
+	char missing[CTL_TEXT_MAX] = "", note[64];
+	int landlock;
+
+	text[0] = '\0';
+	if (profile->empty_root)
+		sandbox_note(sandbox_root() ? text : missing, "empty root");
+	if (!sandbox_caps_bounding(0))
+		sandbox_note(missing, "bounding set");
+	/*
+	 * Keep the permitted capabilities across the change of uid;
+	 * sandbox_caps_set() then reduces them to the profile's.
+	 */
+	prctl(PR_SET_KEEPCAPS, profile->caps != 0);
+	snprintf(note, sizeof(note), "uid %u", uid);
+	sandbox_note(sandbox_uid(uid, gid) ? text : missing, note);
+	prctl(PR_SET_KEEPCAPS, 0);
+	sandbox_note(
+	    sandbox_caps_set(profile->caps) && sandbox_caps_are(profile->caps)
+		? text
+		: missing,
+	    profile->caps_note);
+	sandbox_note(
+	    prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 ? text : missing,
+	    "no new privileges");
+	prctl(PR_SET_DUMPABLE, 0);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	sandbox_limit(RLIMIT_CORE, 0);
+	sandbox_limit(RLIMIT_FSIZE, 0);
+	if ((landlock = sandbox_landlock(profile)) > 0) {
+		snprintf(note, sizeof(note), "landlock %d", landlock);
+		sandbox_note(text, note);
+	} else if (landlock == -1 || policy == SANDBOX_STRICT)
+		sandbox_note(missing, "landlock");
+	if (prepare != NULL)
+		prepare();
+	sandbox_limit(RLIMIT_NPROC, 0);
+	sandbox_note(sandbox_seccomp(profile) ? text : missing, "seccomp");
+	if (missing[0] == '\0')
+		return true;
+	if (policy == SANDBOX_BEST_EFFORT) {
+		strlcat(text, "; missing: ", CTL_TEXT_MAX);
+		strlcat(text, missing, CTL_TEXT_MAX);
+		return true;
+	}
+	strlcpy(text, missing, CTL_TEXT_MAX);
+	return false;
+}
+
+int
+sandbox_hide_parent(void)
+{
+	sandbox_limit(RLIMIT_CORE, 0);
+	return prctl(PR_SET_DUMPABLE, 0);
+}
+
+int
+sandbox_limit_parent(void)
+{
+	uint64_t keep = 0;
+
+	for (size_t i = 0; i < sizeof(parent_caps) / sizeof(parent_caps[0]);
+	     i++)
+		keep |= UINT64_C(1) << parent_caps[i];
+	if (!sandbox_caps_bounding(keep) || !sandbox_caps_set(keep))
+		return -1;
+	/*
+	 * Make the process undumpable again, because a change of uid or gid has
+	 * reset that.
+	 */
+	return sandbox_hide_parent();
+}

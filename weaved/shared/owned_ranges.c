@@ -1,0 +1,17 @@
+#include "weaved/shared/owned_ranges.h"
+
+bool
+owned_ranges_ok(const struct imsg_owned_ranges *local)
+{
+	uint32_t last = 0;
+
+	if (local->n > OWNED_RANGES_MAX || local->on > 1)
+		return false;
+	for (size_t i = 0; i < local->n; i++) {
+		if (local->ranges[i].start < last ||
+		    local->ranges[i].start >= local->ranges[i].end)
+			return false;
+		last = local->ranges[i].end;
+	}
+	return true;
+}

@@ -1,0 +1,173 @@
+#include <netinet/in.h>
+#include <string.h>
+
+#include "weaved/shared/policy.h"
+
+static bool exempt_valid(const struct policy_exempt *);
+static bool port_valid(const struct policy_port *);
+static bool members_valid(const struct policy_members *, size_t);
+static bool ranges_valid(const struct policy_ranges *, size_t);
+static bool rule_valid(const struct policy_rule *, bool);
+static bool rules_valid(const struct policy_rules *, size_t);
+
+size_t
+policy_members_len(size_t n)
+{
+	return offsetof(struct policy_members, members) +
+	    n * sizeof(struct policy_member);
+}
+
+size_t
+policy_ranges_len(size_t n)
+{
+	return offsetof(struct policy_ranges, ranges) +
+	    n * sizeof(struct policy_range);
+}
+
+size_t
+policy_rules_len(size_t n)
+{
+	return offsetof(struct policy_rules, rules) +
+	    n * sizeof(struct policy_rule);
+}
+
+static bool
+exempt_valid(const struct policy_exempt *message)
+{
+	for (size_t i = 0; i < EXEMPT_MAX; i++)
+		if (memchr(message->namespaces[i], '\0',
+			sizeof(message->namespaces[i])) == NULL)
+			return false;
+	return message->n <= EXEMPT_MAX;
+}
+
+static bool
+port_valid(const struct policy_port *port)
+{
+	if (!POLICY_IS_PORT(port->key) || port->n > POLICY_ADDRESSES_MAX)
+		return false;
+	for (size_t i = 0; i < port->n; i++)
+		if (port->addrs[i] == 0 || POLICY_IS_PORT(port->addrs[i]))
+			return false;
+	return memchr(port->namespace, '\0', sizeof(port->namespace)) != NULL &&
+	    memchr(port->name, '\0', sizeof(port->name)) != NULL;
+}
+
+static bool
+members_valid(const struct policy_members *message, size_t len)
+{
+	if (len < policy_members_len(1) || message->set == 0 ||
+	    message->n > POLICY_MEMBERS_MAX || message->gone > 1 ||
+	    message->pad != 0 || len != policy_members_len(message->n))
+		return false;
+	for (size_t i = 0; i < message->n; i++)
+		if (message->members[i].first > message->members[i].last ||
+		    message->members[i].pad != 0)
+			return false;
+	return true;
+}
+
+static bool
+ranges_valid(const struct policy_ranges *message, size_t len)
+{
+	const struct policy_range *ranges = message->ranges;
+
+	if (len < policy_ranges_len(1) || message->set == 0 ||
+	    message->n > POLICY_RANGES_MAX ||
+	    len != policy_ranges_len(message->n))
+		return false;
+	for (size_t i = 0; i < message->n; i++)
+		if (ipaddr_compare(ranges[i].first, ranges[i].last) > 0 ||
+		    (i > 0 &&
+			ipaddr_compare(ranges[i - 1].last, ranges[i].first) >=
+			    0))
+			return false;
+	return true;
+}
+
+static bool
+rule_valid(const struct policy_rule *rule, bool tiered)
+{
+	bool ports = rule->protocol == IPPROTO_TCP ||
+	    rule->protocol == IPPROTO_UDP || rule->protocol == IPPROTO_SCTP;
+
+	if (rule->nports > POLICY_PORTS_MAX ||
+	    rule->action > (tiered ? POLICY_REFUSE : POLICY_ACCEPT) ||
+	    rule->lower > tiered || (!ports && rule->protocol != 0) ||
+	    (!ports && (rule->nports > 0 || rule->servers != 0)))
+		return false;
+	for (size_t i = 0; i < rule->nports; i++)
+		if (rule->ports[i].first > rule->ports[i].last ||
+		    (i > 0 && rule->ports[i].first <= rule->ports[i - 1].last))
+			return false;
+	return true;
+}
+
+static bool
+rules_valid(const struct policy_rules *message, size_t len)
+{
+	if (len < policy_rules_len(0) || message->chain == 0 ||
+	    message->n > POLICY_RULES_MAX || message->egress > 1 ||
+	    message->tiered > 1 || len != policy_rules_len(message->n))
+		return false;
+	for (size_t i = 0; i < message->n; i++)
+		if (!rule_valid(&message->rules[i], message->tiered))
+			return false;
+	return true;
+}
+
+bool
+policy_valid(uint32_t type, const void *data, size_t len)
+{
+	const struct policy_begin *begin = data;
+	const struct policy_number *number = data;
+	const struct policy_set *set = data;
+	const struct policy_pod *pod = data;
+	const struct policy_seen *seen = data;
+
+	switch (type) {
+	case POLICY_BEGIN:
+		return len == sizeof(*begin) && begin->whole <= 1 &&
+		    begin->tiered <= begin->whole;
+	case POLICY_SET:
+		return len == sizeof(*set) && set->set != 0 &&
+		    set->kind < POLICY_KINDS;
+	case POLICY_SET_GONE:
+	case POLICY_CHAIN_GONE:
+	case POLICY_KNOWN:
+		return len == sizeof(*number) && number->number != 0;
+	case POLICY_MEMBERS:
+		return members_valid(data, len);
+	case POLICY_RANGES:
+		return ranges_valid(data, len);
+	case POLICY_RULES:
+		return rules_valid(data, len);
+	case POLICY_POD:
+		return len == sizeof(*pod) && pod->addr != 0;
+	case POLICY_COMMIT:
+		return len == sizeof(struct policy_serial);
+	case POLICY_EXEMPT:
+		return len == sizeof(struct policy_exempt) &&
+		    exempt_valid(data);
+	case POLICY_RESULT:
+		return len == sizeof(struct policy_result);
+	case POLICY_PORT:
+		return len == sizeof(struct policy_port) && port_valid(data);
+	case POLICY_STATE:
+		return len == sizeof(struct policy_state);
+	case POLICY_DENIED:
+		return len == sizeof(struct policy_denied);
+	case POLICY_SEEN:
+		return len == sizeof(*seen) && seen->n <= POLICY_SEEN_MAX;
+	case POLICY_SEEN_END:
+		return len == sizeof(struct policy_seen_end);
+	case POLICY_SEEN_ASK:
+	case POLICY_SEEN_STOP:
+	case POLICY_FORBIDDEN:
+	case POLICY_DENIED_ASK:
+	case POLICY_DENIED_END:
+		return len == 0;
+	default:
+		return false;
+	}
+}

@@ -1,0 +1,318 @@
+/*
+ * Messages between the kube process, which reads network policies, and the
+ * netcfg process, which has the kernel enforce them. Of policies, netcfg learns
+ * only numbers and addresses.
+ *
+ * kube decides which pods are isolated, and gives each of them a chain: a list
+ * of rules that each admit some connections. A connection that none of these
+ * rules admits is refused. Rules refer to sets of addresses.
+ *
+ * A pod that a cluster policy selects gets a "tiered" chain, which has two
+ * lists: that of the tier Admin, and a lower one. In each, the first rule that
+ * matches decides, and the last rule must match every connection.
+ *
+ * netcfg reports the ports of the bridge. kube gives a pod's chains to each of
+ * the pod's "keys". A key is either a port (POLICY_PORT_KEY) or an IPv4
+ * address, which also stands for its twin (common/twin.h).
+ *
+ * A change begins with POLICY_BEGIN and ends with POLICY_COMMIT. Only then does
+ * netcfg apply the change, and answer with POLICY_RESULT. kube must wait for
+ * that answer before the next POLICY_BEGIN. If the answer is an error, netcfg
+ * may have applied a part of the change, so the next change must send all sets,
+ * chains and pods again.
+ *
+ * kube can cancel a change before POLICY_COMMIT by a new POLICY_BEGIN that
+ * begins to send everything again.
+ */
+#ifndef SHARED_POLICY_H
+#define SHARED_POLICY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "common/addr.h"
+
+enum policy_type {
+	/* from the process kube to the process netcfg: parts of a change */
+	POLICY_BEGIN = 1, /* struct policy_begin */
+	POLICY_SET, /* struct policy_set: makes an empty set */
+	POLICY_SET_GONE, /* struct policy_number: removes an unused set */
+	/* struct policy_members, cut after the last member */
+	POLICY_MEMBERS,
+	/*
+	 * struct policy_rules, sent only up to its last rule: makes a chain of
+	 * these rules, or adds them to the chain if it exists already
+	 */
+	POLICY_RULES,
+	POLICY_CHAIN_GONE, /* struct policy_number: removes an unused chain */
+	POLICY_POD, /* struct policy_pod */
+	/*
+	 * struct policy_number with a key: the kube process has decided which
+	 * policies apply to the pod that now has this key. Until this message
+	 * comes, netcfg blocks a new pod.
+	 */
+	POLICY_KNOWN,
+	POLICY_COMMIT, /* struct policy_serial; answered by POLICY_RESULT */
+
+	/* from the process kube to the process netcfg, at any time */
+	/*
+	 * no data: the API server does not let the kube process read policies.
+	 * Until netcfg gets the first policies after the host's boot, it blocks
+	 * new connections of all pods. This message ends that block.
+	 */
+	POLICY_FORBIDDEN,
+	POLICY_DENIED_ASK, /* no data: asks for POLICY_DENIED messages */
+	POLICY_EXEMPT, /* struct policy_exempt; also without policies */
+
+	/* from the process netcfg to the process kube */
+	POLICY_RESULT, /* struct policy_result */
+	/*
+	 * struct policy_port, after each change. On a new pipe, netcfg reports
+	 * all ports before the first POLICY_STATE.
+	 */
+	POLICY_PORT,
+	POLICY_STATE, /* struct policy_state: at the start and after changes */
+	POLICY_DENIED, /* struct policy_denied */
+	POLICY_DENIED_END, /* no data: end of the list of refused connections */
+
+	/* part of a change: struct policy_ranges, cut after the last range */
+	POLICY_RANGES,
+
+	/* from kube, no data: asks for the connections since the last time */
+	POLICY_SEEN_ASK,
+	POLICY_SEEN_STOP, /* from kube, no data: ends their recording */
+	POLICY_SEEN, /* from netcfg, struct policy_seen: a part of the answer */
+	POLICY_SEEN_END, /* from netcfg, struct policy_seen_end */
+
+	POLICY_TYPE_MAX
+};
+
+/* If a change exceeds one of these limits, POLICY_RESULT reports ENOSPC. */
+#define POLICY_SETS_MAX 32768
+#define POLICY_CHAINS_MAX 32768
+#define POLICY_PODS_MAX 32768 /* keys of the isolated pods of this node */
+#define POLICY_TOTAL_MEMBERS_MAX (1u << 21) /* members in all sets */
+#define POLICY_TOTAL_RULES_MAX 131072 /* rules in all chains together */
+
+struct policy_begin {
+	uint32_t serial;
+	/* 1: netcfg forgets everything that it got before this message */
+	uint32_t whole;
+	/* only with "whole": 1 if chains may be tiered from now on */
+	uint32_t tiered;
+};
+
+struct policy_serial {
+	uint32_t serial;
+};
+
+/*
+ * The number of a set or a chain, or a pod's key; never 0. If a change removes
+ * a set or a chain, the same change must not give that number to a new one.
+ */
+struct policy_number {
+	uint32_t number;
+};
+
+enum policy_kind {
+	POLICY_ADDRESSES,
+	/*
+	 * Ranges of addresses, which neither overlap nor adjoin. A set of this
+	 * kind gets all its members in the change that creates it, and they
+	 * stay the same.
+	 */
+	POLICY_NETWORKS,
+	POLICY_ADDRESS_PORTS, /* pairs of an address and a port */
+	POLICY_NETWORKS6, /* like POLICY_NETWORKS, filled by POLICY_RANGES */
+	POLICY_KINDS
+};
+
+struct policy_set {
+	uint32_t set;
+	uint32_t kind; /* enum policy_kind */
+};
+
+struct policy_member {
+	/* first and last address; equal unless the set is POLICY_NETWORKS */
+	uint32_t first;
+	uint32_t last;
+	uint16_t port; /* 0 except for POLICY_ADDRESS_PORTS */
+	uint16_t pad;
+};
+
+#define POLICY_MEMBERS_MAX 1024
+
+/*
+ * Members to add to a set or to remove from it. What is added must not be in
+ * the set, and what is removed must be in it.
+ */
+struct policy_members {
+	uint32_t set;
+	uint16_t n;
+	uint8_t gone; /* 1: remove these members from the set */
+	uint8_t pad;
+	struct policy_member members[POLICY_MEMBERS_MAX];
+};
+
+struct policy_range {
+	struct ipaddr first, last;
+};
+
+#define POLICY_RANGES_MAX 256
+
+/* IPv6 ranges to add to a set, in ascending order, above all that it has. */
+struct policy_ranges {
+	uint32_t set;
+	uint32_t n;
+	struct policy_range ranges[POLICY_RANGES_MAX];
+};
+
+#define POLICY_PORTS_MAX 13
+
+/* Only the rules of a tiered chain do something else than accept. */
+enum policy_action {
+	POLICY_ACCEPT,
+	POLICY_DENY,
+	POLICY_PASS, /* goes to the lower list; in that list, accepts */
+	POLICY_REFUSE /* denies, except to the pod itself and its node */
+};
+
+/*
+ * Matches connections that fulfil all conditions. In a chain for ingress,
+ * "peers" are the clients. In a chain for egress, they are the servers.
+ */
+struct policy_rule {
+	uint32_t peers; /* set of addresses or networks, or 0 for everybody */
+	/*
+	 * set of kind POLICY_ADDRESS_PORTS that must contain the server's
+	 * address and port, or 0 if there is no such condition
+	 */
+	uint32_t servers;
+	uint8_t protocol; /* IPPROTO_TCP, _UDP or _SCTP; 0 for all, also ICMP */
+	uint8_t nports; /* number of port ranges, or 0 for all ports */
+	uint8_t action; /* enum policy_action */
+	uint8_t lower; /* 1: in the lower list of a tiered chain */
+	struct {
+		uint16_t first;
+		uint16_t last;
+	} ports[POLICY_PORTS_MAX]; /* the server ports that the rule admits */
+};
+
+#define POLICY_RULES_MAX 250
+
+struct policy_rules {
+	uint32_t chain;
+	uint16_t n; /* number of rules; a chain without rules admits nobody */
+	uint8_t egress;
+	uint8_t tiered;
+	struct policy_rule rules[POLICY_RULES_MAX];
+};
+
+/*
+ * The key of the port with this interface index. As an address it would be a
+ * multicast address, which no pod has.
+ */
+#define POLICY_PORT_KEY(index) (0xe0000000u | ((uint32_t)(index)&0x07ffffff))
+#define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
+#define POLICY_ADDRESSES_MAX 16
+
+/* A port of the bridge, with what its record (common/net/port.h) says. */
+struct policy_port {
+	uint32_t key;
+	/* the same for all ports into one network namespace, or 0 if unknown */
+	uint32_t sandbox;
+	uint8_t gone; /* 1: the port no longer exists */
+	/*
+	 * 0: the port has no record, so the addresses are those that the pod
+	 * itself has set. They only help to find the pod.
+	 */
+	uint8_t noted;
+	uint16_t n;
+	uint32_t addrs[POLICY_ADDRESSES_MAX];
+	char namespace[64]; /* empty unless the port was made for Kubernetes */
+	char name[100]; /* a longer name is cut */
+};
+
+/*
+ * The chains for one key of a pod of this node. Replaces what an earlier
+ * message said about that key. If both chains are 0, netcfg forgets the key.
+ */
+struct policy_pod {
+	uint32_t addr; /* the key */
+	/* chain for connections to the pod, or 0 if all are allowed */
+	uint32_t ingress;
+	/* chain for connections from the pod, or 0 if all are allowed */
+	uint32_t egress;
+};
+
+#define EXEMPT_MAX 250
+
+/* The namespaces whose annotation exempts their pods from the guard. */
+struct policy_exempt {
+	uint32_t n;
+	char namespaces[EXEMPT_MAX][64];
+};
+
+struct policy_result {
+	uint32_t serial;
+	uint32_t error; /* errno, or 0 if the change is in force */
+};
+
+struct policy_state {
+	/* 1 if the kernel enforces the policies, including their last change */
+	uint32_t enforced;
+	/* 1: new connections of pods are blocked until policies are known */
+	uint32_t closed;
+	/* 1: packets between pods of this host bypass the firewall rules */
+	uint32_t bypassed;
+	uint32_t refused; /* how many times the kernel refused a change */
+	/* how often netcfg restored rules that another program had changed */
+	uint32_t restored;
+	uint32_t tiered; /* 1: the kernel has rules of cluster policies */
+	/* packets of new connections that were refused; reported every 10 s */
+	uint64_t blocked;
+};
+
+/* Recently refused connections from one client to one port of one server. */
+struct policy_denied {
+	struct ipaddr client;
+	struct ipaddr server;
+	uint32_t ago; /* seconds since the last refused packet */
+	uint16_t port; /* the server's port */
+	uint8_t protocol;
+	uint8_t pad;
+	uint64_t packets;
+};
+
+#define POLICY_SEEN_MAX 256
+
+struct policy_seen {
+	uint32_t n;
+	uint32_t refused; /* 0 if these connections have passed */
+	struct policy_denied list[POLICY_SEEN_MAX];
+};
+
+struct policy_seen_end {
+	uint64_t lost; /* packets that the kernel has not noted */
+	uint64_t recording; /* 0 if the kernel has refused the table */
+};
+
+_Static_assert(sizeof(struct policy_port) == 240, "no padding");
+_Static_assert(sizeof(struct policy_member) == 12, "no padding");
+_Static_assert(sizeof(struct policy_rule) == 64, "no padding");
+_Static_assert(sizeof(struct policy_denied) == 48, "no padding");
+_Static_assert(sizeof(struct policy_state) == 32, "no padding");
+
+/*
+ * Returns true if the data of this message has exactly the right length, and
+ * all numbers are in range. The receiver must still check that the sets and
+ * chains in the message exist.
+ */
+bool policy_valid(uint32_t type, const void *data, size_t len);
+/* Return the length of a message with n members, ranges or rules. */
+size_t policy_ranges_len(size_t n);
+size_t policy_members_len(size_t n);
+size_t policy_rules_len(size_t n);
+
+#endif
