@@ -22,6 +22,8 @@ export WEAVED_SRCDIR WEAVED_BUILDDIR
 # "make SANITIZE=... check" exports this. For a test that runs
 # "make install", it would name a directory below WEAVED_BUILDDIR.
 unset SANITIZE
+# Such a test cannot use the job server of "make -j check" either.
+unset MAKEFLAGS
 shift
 
 again_max=${AGAIN_MAX-5}
