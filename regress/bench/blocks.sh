@@ -67,7 +67,7 @@ Medians of {#weaved tcp1} rounds.
 $(rows '{@ tcp1} | {#punched tcp1}' \
     'weaved-ipv6:weaved-ipv4=TCP by [IPv6](ipv6.md) between the hosts, to IPv4' \
     'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
-| time to look up a [name](names.md) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+| time to look up a [name](containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
 == lanes
 | workers | TCP, Mbit/s | 8 streams | both ways | round trip, µs | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
 |---|---|---|---|---|---|---|

@@ -91,9 +91,9 @@ containers_body() {
 	ip netns exec $there weavectl -s "$PWD/there.sock" \
 	    attach 10.32.0.100/12 $there-pod >/dev/null
 
-	# The page's namespaces get names that are unique on this machine.
-	printf '%s\n' "shop$$" "job$$" >>namespaces
-	sed -n "1,/^## Attach/d; s/\<\(shop\|job\)\>/&$$/g; s/^    //p" \
+	# The page's namespace gets a name that is unique on this machine.
+	echo "shop$$" >>namespaces
+	sed -n "1,/^## Attach/d; s/\<shop\>/&$$/g; s/^    //p" \
 	    "$WEAVED_SRCDIR/docs/containers.md" >page
 	atf_check test -s page
 	atf_check -o save:out -e save:err \

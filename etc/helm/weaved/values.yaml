@@ -1,4 +1,4 @@
-# Settings of the chart. docs/kubernetes.md explains them.
+# Settings of the chart. docs/helm.md explains them.
 
 # The image, as "make push" prints it. Empty means the image of the release; in
 # the sources, weaved:VERSION, an archive from "make image" that the nodes have.

@@ -202,7 +202,7 @@ check_layout(const char *address, int width, int height)
 
 /*
  * Checks the page of a mesh of this size on a phone and on a larger screen. If
- * WEAVED_PICTURES names a folder, saves the picture for docs/status.md there.
+ * WEAVED_PICTURES names a folder, saves the picture for the manual there.
  */
 static void
 check_picture(struct host *host, const char *address, size_t hosts, int height)
