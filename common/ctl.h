@@ -7,10 +7,11 @@
  * any number of rows and one CTL_END. Rows are fixed structures; strings in
  * them end with NUL within their array and have no control characters.
  *
- * Version 2 adds CTL_IP_PENDING, CTL_SHOW_TEST, CTL_POD_CLOSE and CTL_CAUSE,
- * which says by number why something failed. Clients of version 1 do not get
- * CTL_CAUSE; they recognise a cause by its text. Version 3 adds the rows from
- * CTL_ROWS_3 on.
+ * Clients up to version 4 refuse rows that they do not know, so each gets only
+ * the rows of its version. Those of version 1 recognise a cause by its text,
+ * because they get no CTL_CAUSE. From version 5 on, clients skip unknown rows,
+ * so a new row needs no new version. Raise the version only if a client must
+ * know that the daemon has a new request.
  *
  * The messages about network policies and the guard are in ctl_policy.h.
  */
@@ -21,7 +22,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CTL_VERSION 4
+#define CTL_VERSION 5
 #define CTL_VERSION_OLD 1 /* oldest version that weaved supports */
 #define CTL_SOCKET_PATH "/run/weaved/weaved.sock"
 
@@ -125,11 +126,23 @@ enum ctl_type {
 	/* Rows of the types below need control protocol 4. */
 	CTL_TIERS, /* struct ctl_tiers: part of CTL_SHOW_STATUS */
 	CTL_DECIDER, /* struct ctl_decider */
+	/* Rows of the types below need control protocol 5 or later. */
 	CTL_TYPE_MAX
 };
 
 #define CTL_ROWS_3 CTL_SUBNET6
 #define CTL_ROWS_4 CTL_TIERS
+#define CTL_ROWS_5 (CTL_DECIDER + 1)
+
+/* The only process that may make a row of a certain type. */
+enum ctl_sender {
+	CTL_BY_NOBODY,
+	CTL_BY_CONTROL,
+	CTL_BY_ENGINE,
+	CTL_BY_PARENT,
+	CTL_BY_KUBE,
+	CTL_BY_NETCFG
+};
 
 #define CTL_TEXT_MAX 256
 #define CTL_CAUSE_MAX 512
@@ -761,5 +774,7 @@ struct ctl_rotation_node {
  * string in it ends within its array. Does not check what the strings contain.
  */
 bool ctl_valid(uint32_t type, const void *data, size_t len);
+/* Returns CTL_BY_NOBODY for a type that is no row. */
+enum ctl_sender ctl_sender(uint32_t type);
 
 #endif

@@ -149,7 +149,10 @@ ctlclient_wait(struct ctlclient *client, uint64_t deadline, char *error)
 	}
 }
 
-/* Receives the next message, which the caller frees. */
+/*
+ * Receives the next message, which the caller frees. Its type may be one that
+ * only a later release knows.
+ */
 static int
 ctlclient_next(
     struct ctlclient *client, uint64_t deadline, struct imsg *imsg, char *error)
@@ -167,7 +170,8 @@ ctlclient_next(
 			break;
 	}
 	if (got == 1 && imsg->fd == -1 &&
-	    ctl_valid(imsg->hdr.type, imsg->data, imsg->len))
+	    (imsg->hdr.type >= CTL_TYPE_MAX ||
+		ctl_valid(imsg->hdr.type, imsg->data, imsg->len)))
 		return 0;
 	if (got == 1)
 		imsg_free(imsg);
@@ -325,7 +329,8 @@ ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
 		end = imsg.hdr.type == CTL_END && imsg.hdr.id == client->id;
 		if (end)
 			result = ctlclient_failed(client, &imsg, error);
-		else if (ctlclient_explained(client, &imsg))
+		else if (imsg.hdr.type >= CTL_TYPE_MAX ||
+		    ctlclient_explained(client, &imsg))
 			;
 		else if (imsg.hdr.id != client->id || imsg.hdr.type < CTL_END ||
 		    row == NULL)

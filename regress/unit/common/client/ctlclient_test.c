@@ -311,6 +311,8 @@ serve_answer(int fd)
 	uint32_t id = greet(fd);
 
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
+	/* The client must skip this row of a later release. */
+	put(fd, CTL_TYPE_MAX, id, "later", 5);
 	put(fd, CTL_TARGET, id, &row, sizeof(row));
 	put(fd, CTL_END, id, &end, sizeof(end));
 	take(fd);
@@ -397,7 +399,7 @@ ATF_TC_BODY(version, tc)
 	    "control protocol 1, weaved 9.0 speaks 3");
 	check_open(serve_other_hello, PATIENCE_MS,
 	    "weaved speaks control "
-	    "protocol 5, weavectl " VERSION " speaks 4; upgrade the older one");
+	    "protocol 6, weavectl " VERSION " speaks 5; upgrade the older one");
 }
 
 ATF_TC_WITHOUT_HEAD(old_daemon);
