@@ -72,6 +72,8 @@ regress/lint_includes.sh || failed=1
 check_comments
 check_links
 regress/lint_docs.sh || failed=1
+regress/manual/metrics_page.sh "$build" | diff docs/metrics.md - ||
+    wrong 'docs/metrics.md is not current; run "make manual"'
 regress/lint_plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words

@@ -129,7 +129,17 @@ $(OUT)/regress/bench/%_bench: $(OUT)/obj/regress/bench/%_bench.o $(LIB)
 $(OUT)/obj/regress/fuzz/%_fuzz.o $(OUT)/obj/regress/fuzz/%_fuzz.tidy: \
 	  WARN += -Wno-missing-prototypes
 
-programs: all $(TESTS_C)
+$(OUT)/regress/manual/all_metrics: $(OUT)/obj/regress/manual/all_metrics.o $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+
+# Writes the tables of metrics and alerts.
+manual: $(OUT)/regress/manual/all_metrics
+	$Qregress/manual/metrics_page.sh $(OUT) >$(OUT)/metrics.md
+	$Qcp $(OUT)/metrics.md docs/
+
+programs: all $(TESTS_C) $(OUT)/regress/manual/all_metrics
 guest: all $(filter $(OUT)/regress/guest/%,$(TESTS_C))
 fuzzers: $(FUZZ)
 corpora: $(FUZZ:%=%_test)
@@ -331,5 +341,5 @@ deps-dev:
 
 .PHONY: bench check check-arm64 check-bare check-cluster check-guest \
 	  check-oldest check-engines check-release check-slow \
-	  corpora demo deps-dev fuzz fuzzers guest lint programs prove soak tests \
-	  tests-slow tidy
+	  corpora demo deps-dev fuzz fuzzers guest lint manual programs prove soak \
+	  tests tests-slow tidy

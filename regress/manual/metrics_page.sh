@@ -1,0 +1,85 @@
+#!/bin/sh
+# Prints docs/metrics.md. Its tables come from the daemon's own help texts, and
+# from the alerts for Prometheus. "make manual" writes the page, and "make lint"
+# checks that it is current.
+#
+#   metrics_page.sh BUILD
+# shellcheck disable=SC2016 # the backquotes are Markdown
+set -eu
+export LC_ALL=C
+
+cd "$(dirname "$0")/../.."
+rules=etc/prometheus/weaved.rules.yml
+served=$("$1/regress/manual/all_metrics")
+
+# A metric that only some hosts have could be missing from the sample.
+grep -ohE '"weave(d|npc)?_[a-z_]*[a-z]' weaved/http/*.c | tr -d '"' |
+    while read -r name; do
+	echo "$served" | grep -q "^# HELP $name " && continue
+	echo "regress/manual/all_metrics.c does not print $name" >&2
+	exit 1
+done
+
+metrics() {
+	echo "$served" | awk '
+	$2 == "HELP" { name = $3; sub(/^# HELP [^ ]* /, ""); help[name] = $0; next }
+	$2 == "TYPE" { type[name] = $4; next }
+	{
+		gsub(/="[^"]*"/, "")
+		if (sub(/^[^{]*\{/, "`") && sub(/\}.*/, "`")) {
+			gsub(/,/, "`, `")
+			labels[name] = $0
+		}
+	}
+	END {
+		for (name in help)
+			printf "| `%s` | %s | %s | %s |\n", name, type[name],
+			    labels[name], help[name]
+	}' | tr -s ' ' | sort
+}
+
+alerts() {
+	python3 - $rules <<'END'
+import re, sys, yaml
+
+def plain(text):
+    text = re.sub(r"{{ \$labels\.(\w+) }}", lambda m: m[1].upper(), text)
+    text = re.sub(r"}}B\b", "}} bytes", text)
+    return re.sub(r"{{ \$value[^}]*}}", "N", text).replace("INSTANCE", "HOST")
+
+for group in yaml.safe_load(open(sys.argv[1]))["groups"]:
+    for rule in group["rules"]:
+        notes = rule["annotations"]
+        print("| `%s` | %s | %s | %s. %s |" % (rule["alert"],
+            rule["labels"]["severity"], rule.get("for", "0m"),
+            plain(notes["summary"]), plain(notes["description"])))
+END
+}
+
+cat <<'END'
+# Metrics and alerts
+
+<!-- "make manual" writes this page; see regress/manual/metrics_page.sh. -->
+
+All [metrics](#metrics) that weaved serves at `/metrics`, and all [alerts](#alerts) that come with it.
+[Monitoring](monitoring.md#prometheus-and-grafana) tells how to switch them on. `etc/grafana/weaved.json` is a dashboard for Grafana.
+
+## Metrics
+
+Those that begin with `weave_` or `weavenpc_` have the names of Weave Net's metrics. Those of network policies and of the guard
+appear only while the feature is on. The label `peer` is a peer ID; `weaved_peer_info` has the nickname for it.
+
+| metric | type | labels | meaning |
+|---|---|---|---|
+END
+metrics
+cat <<END
+
+## Alerts
+
+\`$rules\` has the expressions. An alert fires when its expression has held for the time in the third column.
+
+| alert | severity | after | meaning |
+|---|---|---|---|
+END
+alerts
