@@ -73,6 +73,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	    STRING(ctl_connection, cipher), STRING(ctl_connection, exchange)},
 	CTL_BY_ENGINE},
     [CTL_PEER_MTU] = {sizeof(struct ctl_peer_mtu), {{0, 0}}, CTL_BY_ENGINE},
+    [CTL_TRIP] = {sizeof(struct ctl_trip), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_DROP] = {sizeof(struct ctl_drop), {STRING(ctl_drop, reason)},
 	CTL_BY_ENGINE},
     [CTL_PEER] = {sizeof(struct ctl_peer), {STRING(ctl_peer, nickname)},

@@ -127,6 +127,7 @@ enum ctl_type {
 	CTL_TIERS, /* struct ctl_tiers: part of CTL_SHOW_STATUS */
 	CTL_DECIDER, /* struct ctl_decider */
 	/* Rows of the types below need control protocol 5 or later. */
+	CTL_TRIP, /* struct ctl_trip: part of CTL_SHOW_CONNECTIONS */
 	CTL_TYPE_MAX
 };
 
@@ -404,6 +405,17 @@ struct ctl_path {
 	char nickname[64];
 	char via_nickname[64];
 	char why[160]; /* the sentence of "cause" */
+};
+
+/*
+ * What pings have lately shown of the way that a CTL_PATH describes. The rows
+ * ascend by peer. Weave Net hosts, weaved before 0.4, and peers to which
+ * relays have carried no sealed frames lately have none.
+ */
+struct ctl_trip {
+	uint64_t peer;
+	uint32_t rtt; /* smoothed round trip, microseconds */
+	uint32_t loss; /* of 1000 pings or their answers */
 };
 
 /*
