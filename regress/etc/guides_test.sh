@@ -1,0 +1,268 @@
+# Runs the commands of the guides as a reader would type them. A line
+# "host1# COMMAND" runs on that host, and the lines below it must be in its
+# output. Each host is a set of namespaces with its own /etc, /run and /var/lib;
+# small scripts stand in for systemctl and scp.
+#
+#   host2 ------------- host1 ------------------ router, with 198.51.100.1
+#     .12  10.0.1.0/24  .11  .2  192.168.5.0/24  .1
+#
+# The guides for containers are run by containers_test.sh and regress/engines,
+# and those for Kubernetes by regress/cluster.
+
+on() {			# host command
+	timeout 60 nsenter -t "$(cat "$1.pid")" -n -m -u -p -w sh -c "$2"
+}
+
+await() {		# description command...
+	what=$1 tries=300
+	shift
+	until "$@" >awaited 2>&1; do
+		tries=$((tries - 1))
+		[ $tries -gt 0 ] || atf_fail "not in time: $what: $(cat awaited)"
+		sleep 0.1
+	done
+}
+
+programs() {
+	mkdir bin
+	ln -s "$WEAVED_BUILDDIR/weaved" "$WEAVED_BUILDDIR/weavectl" bin/
+	cat >bin/systemctl <<-'END'
+		#!/bin/sh
+		case $* in
+		'start weaved') [ ! -s /run/main.pid ] || exit 0 ;;
+		'restart weaved') ;;
+		*) echo "the test has no: systemctl $*"; exit 1 ;;
+		esac
+		if [ -s /run/main.pid ]; then
+			kill "$(cat /run/main.pid)"
+			tail -s 0.1 --pid="$(cat /run/main.pid)" -f /dev/null
+		fi
+		weaved -d >>log 2>&1 &
+		echo $! >/run/main.pid
+		until weavectl status >/dev/null 2>&1; do
+			kill -0 $! || { cat log; exit 1; }
+			sleep 0.1
+		done
+	END
+	# scp -p FILE 10.0.1.1N:PATH; a host's folder is also its home.
+	cat >bin/scp <<-'END'
+		#!/bin/sh
+		host=${3%%:*}
+		cp -p "$2" "../host${host#10.0.1.1}/${3#*:}"
+	END
+	chmod +x bin/systemctl bin/scp
+	PATH=$PWD/bin:$PATH
+}
+
+# Starts a host with the files of a new installation. All its processes end with
+# the one whose ID is in NAME.pid.
+host() {		# name
+	mkdir -p "$1/etc/weaved"
+	cp "$WEAVED_SRCDIR/etc/weaved.conf" "$1/etc/weaved/"
+	# shellcheck disable=SC2016
+	(cd "$1" && exec unshare -n -m -u -p -f sh -ec '
+		read -r pid _ </proc/self/stat
+		mount -t proc proc /proc
+		mount -t tmpfs tmpfs /run
+		mount -t tmpfs tmpfs /var/lib
+		mkdir /run/upper /run/work
+		mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc
+		mkdir -p /etc/weaved
+		mount --bind etc/weaved /etc/weaved
+		hostname $0
+		ip link set lo up
+		echo $pid >../$0.pid
+		sleep 600 & wait' "$1") >"$1/log" 2>&1 &
+	await "$1" sh -c "cat $1/log; test -s $1.pid"
+}
+
+wire() {		# host interface address host interface address
+	atf_check ip link add "$2" netns "$(cat "$1.pid")" type veth \
+	    peer name "$5" netns "$(cat "$4.pid")"
+	holds "$1" "ip address add $3 dev $2 && ip link set $2 up"
+	holds "$4" "ip address add $6 dev $5 && ip link set $5 up"
+}
+
+begin() {
+	programs
+	for name in host1 host2 router; do
+		host $name
+	done
+	wire host1 eth0 10.0.1.11/24 host2 eth0 10.0.1.12/24
+	wire host1 eth1 192.168.5.2/24 router eth0 192.168.5.1/24
+	holds host1 'ip route add default via 192.168.5.1'
+	holds router 'ip address add 198.51.100.1/32 dev lo'
+}
+
+end() {
+	cat host1/log host2/log
+	cat ./*.pid | xargs kill -KILL
+}
+
+holds() {		# host command
+	echo "$1# $2"
+	on "$1" "$2" >output 2>&1 </dev/null ||
+	    atf_fail "$1# $2: $(cat output)"
+}
+
+# Succeeds if the command prints all lines of the file "expected".
+prints() {		# host command
+	on "$1" "$2" >output 2>&1 </dev/null
+	cat output
+	! grep -qvxFf output expected
+}
+
+# Prints a section of a page, or with the title ".*" all its sections.
+section() {		# page title
+	awk -v title="^## $2\$" '/^## / { inside = $0 ~ title }
+	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/$1.md"
+}
+
+# Runs the commands of a section. One whose output the page shows is repeated
+# until it prints that; all others must succeed at once.
+follow() {		# page title
+	section "$1" "$2" | sed 's/^    //' >text
+	grep -nE '^(host[12]|router|both)# ' text >steps ||
+	    atf_fail "$1.md has no commands under $2"
+	while IFS= read -r step; do
+		line=${step%%:*} command=${step#*# } where=${step%%# *}
+		sed -nE "1,${line}d; /^((host[12]|router|both)# |\$)/q; p" text \
+		    >expected
+		for name in $(echo "${where#*:}" | sed 's/both/host1 host2/'); do
+			if [ -s expected ]; then
+				await "$name# $command" prints "$name" "$command"
+			else
+				holds "$name" "$command"
+			fi
+		done
+	done <steps
+}
+
+connected() {
+	for name in host1 host2; do
+		await "$name is ok" on $name 'weavectl status | grep "^ok: 1 peer"'
+	done
+}
+
+reaches() {		# host address
+	await "the pod of $1 reaches $2" on "$1" "ip netns exec pod ping -c 1 -W 1 $2"
+}
+
+two_pods() {
+	begin
+	follow hosts 'Connect two hosts'
+	follow hosts 'Attach a network namespace'
+}
+
+requirements() {
+	atf_set require.user root
+	atf_set require.progs 'curl jq ping tcpdump'
+}
+
+atf_test_case hosts cleanup
+hosts_head() {
+	atf_set descr "the commands of docs/hosts.md do what it says"
+	requirements
+}
+hosts_body() {
+	two_pods
+	holds host1 '! ip netns exec pod ping -c 1 198.51.100.1'
+	follow hosts 'Reach the Internet'
+	reaches host1 198.51.100.1
+	holds host1 'ping -c 1 10.32.0.2'
+	follow hosts 'Reach a LAN'
+	reaches host2 192.168.5.1
+	holds router 'ping -c 1 10.32.0.2'
+	follow hosts 'Attach a virtual machine'
+	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
+
+	kill -KILL "$(cat host2.pid)"
+	rm host2.pid
+	await "host2 is gone" on host1 'weavectl status ipam | grep unreachable'
+	follow hosts 'Remove a host'
+	holds host1 'weavectl status ipam | grep 100.0%'
+}
+hosts_cleanup() { end; }
+
+atf_test_case operate cleanup
+operate_head() {
+	atf_set descr "the commands of the guides for running hosts work"
+	requirements
+}
+operate_body() {
+	two_pods
+	for page in troubleshooting monitoring ipv6; do
+		follow $page '.*'
+	done
+	holds host1 'curl -sf http://127.0.0.1:6784/ | grep host2'
+	for title in 'On all hosts at once' 'Step by step'; do
+		cp host1/etc/weaved/password before
+		follow password "$title"
+		atf_check cmp host1/etc/weaved/password host2/etc/weaved/password
+		atf_check -s exit:1 cmp -s host1/etc/weaved/password before
+		connected
+	done
+
+	# These pages show the output of a larger mesh.
+	for page in monitoring paths guard eviction; do
+		section $page '.*' | sed -n 's/^    # //p'
+	done >samples
+	atf_check grep -q evict samples
+	while read -r command; do
+		holds host1 "echo y | $command"
+	done <samples
+	atf_check -s exit:1 cmp -s host?/etc/weaved/password
+}
+operate_cleanup() { end; }
+
+atf_test_case cleartext cleanup
+cleartext_head() {
+	atf_set descr "the check of the encryption notices a mesh without it"
+	requirements
+}
+cleartext_body() {
+	begin
+	echo 'encryption: none' | tee -a host?/etc/weaved/weaved.conf
+	follow hosts 'Connect two hosts'
+	follow hosts 'Attach a network namespace'
+	section monitoring 'Verify the encryption' | sed -n 's/^    host1# //p' >steps
+	holds host1 "$(grep ping steps)"
+	holds host1 "$(grep eth0 steps) | grep '^[1-9]'"
+}
+cleartext_cleanup() { end; }
+
+atf_test_case readme cleanup
+readme_head() {
+	atf_set descr "the README's commands for plain hosts connect them"
+	requirements
+}
+readme_body() {
+	begin
+	sed -n '/^    apt install/,/^$/{/apt install/d; s/PASSWORD/dPp2m9xQ4vLk7Rw1/; p}' \
+	    "$WEAVED_SRCDIR/README.md" >script
+	holds host1 'sh -e ../script'
+	holds host2 'sh -e ../script'
+	connected
+}
+readme_cleanup() { end; }
+
+atf_test_case commands
+commands_head() {
+	atf_set descr "weavectl has each command that the manual names"
+}
+commands_body() {
+	cat "$WEAVED_SRCDIR/README.md" "$WEAVED_SRCDIR"/docs/*.md | tr -s '\n ' ' ' |
+	    grep -oE '`weavectl (-j )?[a-z][a-z-]*' | sed 's/.* //' | sort -u >names
+	atf_check grep -qx doctor names
+	while read -r name; do
+		atf_check -o ignore "$WEAVED_BUILDDIR/weavectl" help "$name"
+	done <names
+}
+
+atf_init_test_cases() {
+	atf_add_test_case hosts
+	atf_add_test_case operate
+	atf_add_test_case cleartext
+	atf_add_test_case readme
+	atf_add_test_case commands
+}
