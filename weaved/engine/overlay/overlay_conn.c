@@ -90,11 +90,11 @@ overlay_conn_free(struct overlay_conn *conn)
 	if (conn->is_touched)
 		TAILQ_REMOVE(&conn->overlay->touched, conn, touched);
 	overlay_fast_stop(conn);
-	if (conn->esp)
+	if (conn->esp && conn->confirmed)
 		conn->overlay->ops->tell(conn->overlay->mesh,
 		    TO_PARENT(IMSG_ESP_END, (struct imsg_esp_conn){conn->id}));
 	sleeve_free(conn->sleeve);
-	free(conn);
+	freezero(conn, sizeof(*conn));
 }
 
 void
@@ -179,7 +179,7 @@ overlay_confirm(struct overlay *overlay, uint32_t id, uint64_t now)
 	if (conn->offers)
 		overlay->ops->control(
 		    overlay->mesh, id, WIRE_DATAGRAM, NULL, 0, now);
-	overlay_fast_start(conn, now);
+	overlay_fast_confirm(conn, now);
 	overlay_conn_touch(conn);
 	overlay_end_turn(overlay, now);
 }

@@ -183,39 +183,47 @@ overlay_fast_renew(struct overlay *overlay, uint64_t now)
 
 /*
  * If a password is set, the kernel blocks all VXLAN packets to and from the
- * peer at first. This function asks the parent to let them pass: protected by
- * ESP, or unprotected if both hosts trust each other.
+ * peer at first. This function prepares the request that the parent let them
+ * pass: protected by ESP, or unprotected if both hosts trust each other.
  */
 void
 overlay_fast_prepare(struct overlay_conn *conn, const struct mesh_link *link)
 {
 	struct overlay *overlay = conn->overlay;
-	struct imsg_esp_start start = {.peer = link->peer,
-	    .conn = conn->id,
-	    .session = link->session,
-	    .local = ipaddr_ipv4(link->local.addr),
-	    .remote = ipaddr_ipv4(link->remote.addr),
-	    .trusted = link->trusted};
 
 	if (overlay->fast == NULL || !switch_has(&conn->sw, OVERLAY_FASTDP) ||
 	    (link->has_key && link->weaved && !overlay->conf.fast_always))
 		return;
 	conn->esp = link->has_key || link->trusted;
 	conn->fast_ready = !conn->esp;
-	if (!conn->esp)
-		return;
+	conn->esp_start = (struct imsg_esp_start){.peer = link->peer,
+	    .conn = conn->id,
+	    .session = link->session,
+	    .local = ipaddr_ipv4(link->local.addr),
+	    .remote = ipaddr_ipv4(link->remote.addr),
+	    .trusted = link->trusted};
 	/* With protocol version 3, the parent has the key already. */
 	if (link->session == 0)
-		memcpy(start.key, link->keys[0], sizeof(start.key));
-	overlay->ops->tell(overlay->mesh, TO_PARENT(IMSG_ESP_START, start));
-	explicit_bzero(&start, sizeof(start));
+		memcpy(conn->esp_start.key, link->keys[0],
+		    sizeof(conn->esp_start.key));
 }
 
+/*
+ * The kernel has one IPsec policy for a pair of addresses. So ESP begins only
+ * now: a second connection to the peer, which may yet lose against the first,
+ * must not replace that policy.
+ */
 void
-overlay_fast_start(struct overlay_conn *conn, uint64_t now)
+overlay_fast_confirm(struct overlay_conn *conn, uint64_t now)
 {
-	if (conn->fast_ready && conn->confirmed && !conn->fastdp.on)
+	struct overlay *overlay = conn->overlay;
+
+	if (conn->esp)
+		overlay->ops->tell(
+		    overlay->mesh, TO_PARENT(IMSG_ESP_START, conn->esp_start));
+	else if (conn->fast_ready)
 		fastdp_start(&conn->fastdp, now);
+	explicit_bzero(&conn->esp_start, sizeof(conn->esp_start));
 }
 
 void
@@ -236,7 +244,8 @@ overlay_hear(
 		return;
 	}
 	conn->fast_ready = true;
-	overlay_fast_start(conn, now);
+	if (!conn->fastdp.on)
+		fastdp_start(&conn->fastdp, now);
 	overlay_conn_touch(conn);
 	overlay_end_turn(overlay, now);
 }

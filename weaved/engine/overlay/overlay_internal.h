@@ -80,7 +80,11 @@ struct overlay_conn {
 	struct overlay_switch sw;
 	struct sleeve *sleeve;
 	struct fastdp fastdp;
-	bool esp; /* the parent has been asked to protect the fast path */
+	/*
+	 * the parent has to protect the fast path; it is asked at confirmation
+	 */
+	bool esp;
+	struct imsg_esp_start esp_start; /* that request, until it is sent */
 	/*
 	 * frames may use the fast path, because ESP protects them or they need
 	 * no protection
@@ -295,12 +299,12 @@ void overlay_fast_changed(struct overlay *overlay);
 void overlay_fast_renew(struct overlay *overlay, uint64_t now);
 /*
  * Call overlay_fast_prepare() when the connection is prepared,
- * overlay_fast_start() when it is confirmed, and overlay_fast_stop() before it
- * is freed.
+ * overlay_fast_confirm() when it is confirmed, and overlay_fast_stop() before
+ * it is freed.
  */
 void overlay_fast_prepare(
     struct overlay_conn *conn, const struct mesh_link *link);
-void overlay_fast_start(struct overlay_conn *conn, uint64_t now);
+void overlay_fast_confirm(struct overlay_conn *conn, uint64_t now);
 void overlay_fast_stop(struct overlay_conn *conn);
 void overlay_fast_control(struct overlay_conn *conn,
     const struct overlay_message *message, uint64_t now);

@@ -149,6 +149,7 @@ asks(struct overlay *overlay, const struct mesh_link *link)
 	unsigned started = told.started, ended = told.ended;
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, link));
+	overlay_confirm(overlay, CONN, 0);
 	overlay_stop(overlay, CONN);
 	ATF_CHECK_EQ(told.started - started, told.ended - ended);
 	return told.started != started;
@@ -186,6 +187,7 @@ ATF_TC_BODY(messages, tc)
 	uint8_t message[2 + FASTDP_ESP_LEN] = {0, FASTDP_ESP, 'x'};
 
 	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN, &link));
+	overlay_confirm(overlay, CONN, 0);
 	hear(overlay, IMSG_ESP_MESSAGE, message + 2);
 	ATF_CHECK_EQ(sizeof(message), told.sent_len);
 	ATF_CHECK(memcmp(message, told.sent, sizeof(message)) == 0);
@@ -338,6 +340,22 @@ ATF_TC_BODY(lost_keys, tc)
 	overlay_free(overlay);
 }
 
+/*
+ * Both hosts dial at once. The connection that loses is never confirmed, and
+ * must leave the IPsec policy of the other one alone.
+ */
+ATF_TC_WITHOUT_HEAD(loser);
+ATF_TC_BODY(loser, tc)
+{
+	const struct mesh_link link = link_to("fastdp sleeve");
+	struct overlay *overlay = overlay_on_fast_path();
+
+	ATF_REQUIRE_EQ(CAUSE_NONE, overlay_prepare(overlay, CONN + 1, &link));
+	overlay_stop(overlay, CONN + 1);
+	ATF_CHECK(told.started == 1 && told.ended == 0 && is_fast(overlay));
+	overlay_free(overlay);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, whom);
@@ -345,5 +363,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, silence);
 	ATF_TP_ADD_TC(tp, refused);
 	ATF_TP_ADD_TC(tp, lost_keys);
+	ATF_TP_ADD_TC(tp, loser);
 	return atf_no_error();
 }
