@@ -142,12 +142,12 @@ ATF_TC_BODY(nat_moves, tc)
 }
 
 /* The default route still leads to the dead uplink. */
-static void
-second_uplink(enum net_cipher cipher)
+ATF_TC_WITHOUT_HEAD(second_uplink);
+ATF_TC_BODY(second_uplink, tc)
 {
 	struct uplink *a, *b;
 
-	sites_new(cipher);
+	sites_new(NET_ENCRYPTED);
 	a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
 	b = dialling(a->address[0], ACCESS_NAT, ACCESS_NONE);
 	sites_uplink(b->host, ACCESS_RANDOM, ACCESS_NONE);
@@ -155,18 +155,6 @@ second_uplink(enum net_cipher cipher)
 	kill_uplink(b);
 	await_datagrams(a->host, b->host);
 	await_path(a->host, b->host, "direct");
-}
-
-ATF_TC_WITHOUT_HEAD(second_uplink);
-ATF_TC_BODY(second_uplink, tc)
-{
-	second_uplink(NET_ENCRYPTED);
-}
-
-ATF_TC_WITHOUT_HEAD(second_uplink_plain);
-ATF_TC_BODY(second_uplink_plain, tc)
-{
-	second_uplink(NET_PLAIN);
 }
 
 /* Without discovery, a host uses only the addresses that it was given. */
@@ -522,7 +510,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, prefix_changes);
 	ATF_TP_ADD_TC(tp, nat_moves);
 	ATF_TP_ADD_TC(tp, second_uplink);
-	ATF_TP_ADD_TC(tp, second_uplink_plain);
 	ATF_TP_ADD_TC(tp, ipv4_dies);
 	ATF_TP_ADD_TC(tp, ipv4_dies_old_peer);
 	ATF_TP_ADD_TC(tp, punch_by_ipv6);

@@ -23,12 +23,14 @@ static bool is_same(const struct addresses *, const struct addresses *);
 
 /*
  * A peer must not make us send where discovery would not dial. Packets to the
- * pods' range would go through the overlay itself.
+ * pods' range would go through the overlay itself. Without encryption, hosts
+ * offer and take no address, because the operator may rely on a private network
+ * that the other addresses are not in.
  */
 bool
 offer_allows(const struct mesh *mesh, struct endpoint at)
 {
-	return mesh->conf.discovery && at.port != 0 &&
+	return mesh->conf.encrypted && mesh->conf.discovery && at.port != 0 &&
 	    ipaddr_is_dialable(at.addr) && !mesh_is_twin(mesh, at.addr) &&
 	    !(mesh->range.len != 0 && ipaddr_is_ipv4(at.addr) &&
 		subnet_contains(mesh->range, ipaddr_ipv4(at.addr)));

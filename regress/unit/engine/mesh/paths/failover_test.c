@@ -154,6 +154,36 @@ ATF_TC_BODY(limit, tc)
 	meshes_free(&net);
 }
 
+/*
+ * Without encryption, hosts tell no further addresses, take none from an older
+ * peer, and dial from no other uplink.
+ */
+ATF_TC_WITHOUT_HEAD(plain);
+ATF_TC_BODY(plain, tc)
+{
+	const struct addresses told = {
+	    .count = 1, .at = {{IPADDR4(MESHES_NET + 9), MESHES_PORT}}};
+	struct node *node = &net.nodes[1];
+	uint8_t body[ENDPOINT_LEN];
+	struct connection *conn;
+
+	meshes_start(&net, 2, NULL);
+	for (uint32_t i = 0; i < 2; i++)
+		NODE_HEAR(&net, i, IMSG_UPLINKS,
+		    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 7 + i)}});
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
+	ATF_CHECK_EQ(0, neighbour_of(conn)->addresses.count);
+	offer_told(node->mesh, conn, body, offer_write(&told, body));
+	mesh_address_lost(node->mesh, conn->local.addr, net.now);
+	node_stop(&net, 0);
+	meshes_run(&net, 3600000);
+	/* One pair of addresses gets a dial every 2.6 s. */
+	ATF_CHECK_MSG(dials_in(60000) < 30, "%u", node->dials);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, alone);
@@ -163,5 +193,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, loses);
 	ATF_TP_ADD_TC(tp, no_discovery);
 	ATF_TP_ADD_TC(tp, limit);
+	ATF_TP_ADD_TC(tp, plain);
 	return atf_no_error();
 }
