@@ -7,7 +7,7 @@
 # Objects and programs are built in build/, sanitized ones
 # (SANITIZE=address,undefined) in build/sanitize/. V=1 shows the commands.
 
-VERSION	= 0.3.0
+VERSION	= 0.4.0
 BUILD	?= build
 OUT	:= $(BUILD)$(if $(SANITIZE),/sanitize)
 
@@ -145,7 +145,7 @@ $(OUT)/%.a:
 	@rm -f $@
 	$Q$(AR) rcs $@ $^
 
-# Two builds of a repository tell themselves apart: "0.3.0+1a2b3c4".
+# Two builds of a repository tell themselves apart: "0.4.0+1a2b3c4".
 $(OUT)/version.h: FORCE
 	@mkdir -p $(@D)
 	@commit=$$([ ! -e .git ] || git --no-optional-locks describe --always \
