@@ -8,8 +8,8 @@
 #
 # SOAK_SECONDS (600) is the duration of cases that run for a fixed time,
 # SOAK_OPERATIONS (100000) the number of operations of the others, SOAK_HOSTS
-# (200) the number of hosts of "large-star" and "large-full". "faults" and
-# "networks" print a SOAK_SEED, which repeats their order of events. WEAVER
+# (200) the number of hosts of "large-star" and "large-full". "faults",
+# "networks" and "chaos" print a SOAK_SEED, which repeats their events. WEAVER
 # names the program of the original Weave router.
 set -u
 
@@ -49,6 +49,7 @@ grace	net/security/rotate_test	grace	a session with a revoked password ends afte
 flood	net/security/flood_test	garbage	garbage at the UDP port beside an honest flow
 garbage	net/security/garbage_test	udp	ten million malformed packets at the UDP port
 policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice nothing while the API server is away
+chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
 addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
 cni	net/soak/cni_soak_test	leaks	pods come and go while plugins and daemons are killed
 addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
