@@ -4,6 +4,8 @@
  * another part of the status: whether the password of a connection is now the
  * primary, the secondary or a former one.
  */
+#include <sys/socket.h>
+
 #include <atf-c.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -323,10 +325,15 @@ ATF_TC_BODY(restarted, tc)
 ATF_TC_WITHOUT_HEAD(two_of_one_name);
 ATF_TC_BODY(two_of_one_name, tc)
 {
+	static const uint8_t heartbeat[] = {0, 0, 0, 1, WIRE_HEARTBEAT};
 	int fds[64];
 
 	fds[0] = connect_raw();
 	for (unsigned i = 1; i < 64; i++) {
+		/* Otherwise the connection that stays would time out. */
+		for (unsigned j = 0; j < i; j++)
+			send(fds[j], heartbeat, sizeof(heartbeat),
+			    MSG_NOSIGNAL | MSG_DONTWAIT);
 		net.raw_uid = 5 + i % 2;
 		fds[i] = node_join_raw(&net, 0, RAW);
 	}
