@@ -223,6 +223,7 @@ node_start(int number)
 
 	node->number = number;
 	node->watched = -1;
+	conf.sealed_only = world.sealed_only && number == 1;
 	node->overlay = overlay_new(&conf, &ops, (void *)node, world.now);
 	ATF_REQUIRE(node->overlay != NULL);
 	node->lane = overlay_lane(node->overlay, 0);

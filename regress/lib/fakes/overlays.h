@@ -81,6 +81,7 @@ struct world {
 	/* TCP frames may have partial checksums on encrypted connections */
 	bool partial;
 	uint32_t offloads;
+	bool sealed_only; /* that setting, of node 1 */
 	struct message queue[256];
 	size_t head, tail;
 	/*

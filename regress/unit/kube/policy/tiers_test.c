@@ -275,6 +275,23 @@ ATF_TC_BODY(nodes, tc)
 	nodes_free(nodes);
 }
 
+/* A node's programs also reach pods from the IPv6 address of its bridge. */
+ATF_TC_WITHOUT_HEAD(nodes_ipv6);
+ATF_TC_BODY(nodes_ipv6, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin();
+	cluster->twins = (struct twins){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->twins.prefix));
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Deny", "{'nodes':{'matchLabels':{'k':'v'}}}"));
+	put_node(nodes, "{'k':'v'}");
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("fd00:32::10.32.9.1", 22));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("2001:db8::1", 22));
+	nodes_free(nodes);
+}
+
 ATF_TC_WITHOUT_HEAD(without_port);
 ATF_TC_BODY(without_port, tc)
 {
@@ -357,6 +374,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, unknown_rules);
 	ATF_TP_ADD_TC(tp, unknown_subjects_and_labels);
 	ATF_TP_ADD_TC(tp, nodes);
+	ATF_TP_ADD_TC(tp, nodes_ipv6);
 	ATF_TP_ADD_TC(tp, without_port);
 	ATF_TP_ADD_TC(tp, too_many);
 	ATF_TP_ADD_TC(tp, no_room);
