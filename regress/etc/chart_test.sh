@@ -265,10 +265,9 @@ setting_names_body() {
 
 # What the released chart gave for its values, the chart still gives. The second
 # round is "helm upgrade --reuse-values", which lacks all newer defaults.
-atf_test_case released
-released_body() {
+check_released() {	# commit
 	find_helm
-	old=$WEAVED_BUILDDIR/6bd124bc/etc/helm/weaved
+	old=$WEAVED_BUILDDIR/$1/etc/helm/weaved
 	[ -d "$old" ] || atf_skip "the release is missing"
 	cat >changed.yaml <<-END
 	imagePullPolicy: Never
@@ -292,7 +291,8 @@ released_body() {
 	# Lists may grow at their end. The other changes are on purpose.
 	kept='{DaemonSet, Service, ServiceAccount, ServiceMonitor,
 	    password: .Secret.data["weave-passwd"]} | del(.DaemonSet.spec.template |
-	    .metadata.annotations["checksum/password"], .spec.dnsPolicy)'
+	    .metadata.annotations["checksum/password"], .spec.dnsPolicy) |
+	    del(.[] | objects | .metadata.labels["app.kubernetes.io/version"])'
 	cp -r "$chart" reused
 	cp "$old/values.yaml" reused/
 	for values in changed value off; do
@@ -305,6 +305,16 @@ released_body() {
 			says '{"matchLabels":{"name":"weave-net"}}' .DaemonSet.spec.selector
 		done
 	done
+}
+
+atf_test_case released_6bd124bc
+released_6bd124bc_body() {
+	check_released 6bd124bc
+}
+
+atf_test_case released_cbfe96fc
+released_cbfe96fc_body() {
+	check_released cbfe96fc
 }
 
 atf_test_case monitoring
@@ -347,7 +357,8 @@ atf_init_test_cases() {
 	atf_add_test_case rights
 	atf_add_test_case pods
 	atf_add_test_case setting_names
-	atf_add_test_case released
+	atf_add_test_case released_6bd124bc
+	atf_add_test_case released_cbfe96fc
 	atf_add_test_case monitoring
 	atf_add_test_case bad_values
 }

@@ -106,6 +106,16 @@ static const char *const third_commands[] = {
     NULL,
 };
 
+/* The commands that the fourth release added. */
+static const char *const fourth_commands[] = {
+    "hosts",
+    "hosts forget other",
+    "hosts forget nobody",
+    "evict --yes nobody",
+    "flows",
+    NULL,
+};
+
 /* Commands that rotate the password, or show how far the rotation is. */
 static const char *const rotations[] = {
     "rotate-key status",
@@ -194,6 +204,7 @@ run_all(struct net *net, const char *daemon, const char *client)
 	struct host *a = net_host(net), *b = net_host(net);
 	bool second = strstr(old_build, "/be8d0bc/") == NULL;
 	bool third = second && strstr(old_build, "/173ffb0b/") == NULL;
+	bool fourth = third && strstr(old_build, "/6bd124bc/") == NULL;
 	struct results results = {0};
 	int ns = net_namespace(net);
 	char output[1024];
@@ -225,6 +236,8 @@ run_all(struct net *net, const char *daemon, const char *client)
 		run_command(&results, a, second_commands[i]);
 	for (size_t i = 0; third && third_commands[i] != NULL; i++)
 		run_command(&results, a, third_commands[i]);
+	for (size_t i = 0; fourth && fourth_commands[i] != NULL; i++)
+		run_command(&results, a, fourth_commands[i]);
 	for (size_t i = 0; i < 2; i++)
 		for (size_t j = 0; j < sizeof(calls) / sizeof(calls[0]); j++)
 			run_plugin(&results, a, plugins[i], calls[j], ns);

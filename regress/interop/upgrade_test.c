@@ -1,6 +1,7 @@
 /*
- * A host with running pods is upgraded from 6bd124bc. The new daemon takes over
- * what that release left: saved names, notes at ports, and tables of nftables.
+ * A host with running pods is upgraded from a release. The new daemon takes
+ * over what that release left: its files, notes at ports, and tables of
+ * nftables.
  */
 #include <stdio.h>
 #include <string.h>
@@ -10,8 +11,6 @@
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/traffic/traffic.h"
-
-#define RELEASE "6bd124bc"
 
 static char out[1 << 14];
 
@@ -24,8 +23,8 @@ says(struct host *host, const char *command, const char *text)
 	return strstr(out, text) != NULL;
 }
 
-ATF_TC_WITHOUT_HEAD(names);
-ATF_TC_BODY(names, tc)
+static void
+names(const char *release)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = guarded_host(net, 2), *b = guarded_host(net, 2);
@@ -36,7 +35,7 @@ ATF_TC_BODY(names, tc)
 		host_option(host, "dns", "127.0.0.1:53");
 		host_option(host, "dns-upstream", "127.0.0.3:53");
 	}
-	net_set_build(release_build(RELEASE));
+	net_set_build(release_build(release));
 	host_start(a);
 	host_start(b);
 	snprintf(command, sizeof(command), "attach --name web 10.32.0.9/24 %s",
@@ -50,20 +49,21 @@ ATF_TC_BODY(names, tc)
 	net_set_build(NULL);
 	host_start(a);
 	NET_WAIT(60, dig_finds(a, "db web", "10.32.0.7\n10.32.0.9\n"));
-	host_start_release(b, RELEASE);
+	host_start_release(b, release);
 	NET_WAIT(60, dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
 	snprintf(command, sizeof(command), "detach %s", net_path(ns));
 	says(a, command, "");
 	NET_WAIT(60, dig_finds(b, "db web", "10.32.0.7\n"));
 }
+RELEASES_SINCE_0_2(RELEASE_CASE, names)
 
-ATF_TC_WITHOUT_HEAD(guard);
-ATF_TC_BODY(guard, tc)
+static void
+guard(const char *release)
 {
 	struct host *host = guarded_host(net_new(NET_ENCRYPTED), 1);
 	struct pod *pod, *router, *other;
 
-	net_set_build(release_build(RELEASE));
+	net_set_build(release_build(release));
 	host_start(host);
 	pod = guarded_pod(host, "shop", "pod", "");
 	router = guarded_pod(host, "shop", "router", ", \"guard\": false");
@@ -78,6 +78,7 @@ ATF_TC_BODY(guard, tc)
 	pod = guarded_pod(host, "shop", "new", "");
 	ATF_CHECK(!guarded_poses(pod, "10.32.0.99", other));
 }
+RELEASES_SINCE_0_2(RELEASE_CASE, guard)
 
 static void
 put_pod(struct objects *objects, const struct pod *pod, const char *name)
@@ -90,32 +91,48 @@ put_pod(struct objects *objects, const struct pod *pod, const char *name)
 }
 
 /*
- * The isolated pod stays isolated during the upgrade. Afterwards no table of
- * the release isolates it once the policy is gone.
+ * Starts a node of the release with two pods, of which one talks to the other.
  */
-ATF_TC_WITHOUT_HEAD(policies);
-ATF_TC_BODY(policies, tc)
+static struct host *
+start_node(const char *release, struct objects **all, struct pod **web,
+    struct pod **db)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
 	struct objects *objects = kubeapi_objects(api);
 	struct host *host = net_host(net);
-	struct pod *web, *db;
 
 	kubeapi_option(api, host);
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "expect-npc", "yes");
+	if (strcmp(release, "6bd124bc") != 0)
+		host_option(host, "flows", "yes");
 	host_option(host, "guard", "yes");
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
 	objects_put(objects, "namespaces",
 	    json_pack("{s:{s:s, s:{}}}", "metadata", "name", "shop", "labels"));
-	net_set_build(release_build(RELEASE));
+	net_set_build(release_build(release));
 	host_start(host);
 	NET_WAIT(60, host_log_has(host, "divided the addresses"));
-	put_pod(objects, web = cni_pod(host, "c1"), "web");
+	put_pod(objects, *web = cni_pod(host, "c1"), "web");
 	put_pod(objects, &(struct pod){.address = ""}, "db");
-	put_pod(objects, db = cni_pod_named(host, "c2", "db"), "db");
-	NET_WAIT(60, pod_sends_udp(web, db, 100));
+	put_pod(objects, *db = cni_pod_named(host, "c2", "db"), "db");
+	NET_WAIT(60, pod_sends_udp(*web, *db, 100));
+	*all = objects;
+	return host;
+}
+
+/*
+ * The isolated pod stays isolated during the upgrade. Afterwards no table of
+ * the release isolates it once the policy is gone.
+ */
+static void
+policies(const char *release)
+{
+	struct objects *objects;
+	struct pod *web, *db;
+	struct host *host = start_node(release, &objects, &web, &db);
+
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}}}", "metadata",
 		"namespace", "shop", "name", "closed", "spec", "podSelector",
@@ -131,11 +148,84 @@ ATF_TC_BODY(policies, tc)
 	objects_delete(objects, "networkpolicies", "shop", "closed");
 	NET_WAIT(60, pod_sends_udp(web, db, 100));
 }
+RELEASES_SINCE_0_2(RELEASE_CASE, policies)
+
+/* Only the file "flows" has the record, as after a reboot. */
+static void
+flows(const char *release)
+{
+	struct objects *objects;
+	struct pod *web, *db;
+	struct host *host = start_node(release, &objects, &web, &db);
+
+	NET_WAIT(
+	    60, pod_sends_udp(web, db, 100) && says(host, "flows", "shop/web"));
+	NET_WAIT(90,
+	    net_try(host->ns, "grep -qs shop/web $(find %s -name flows)",
+		host->directory) == 0);
+	host_stop(host);
+	net_run(host->ns, "nft flush ruleset");
+	net_set_build(NULL);
+	host_start(host);
+	NET_WAIT(60, says(host, "flows", "shop/web  shop/db"));
+}
+RELEASE_CASE(flows, cbfe96fc)
+
+/* Returns "Key" and "Pinned" of each entry of "weavectl -j hosts", as text. */
+static char *
+known_keys(struct host *host)
+{
+	json_t *all = host_show(host, "hosts"), *keys = json_object(), *one;
+	size_t i;
+
+	json_array_foreach(all, i, one)
+		json_object_set_new(keys, cni_text(one, "Name"),
+		    json_pack("[O, O]", json_object_get(one, "Key"),
+			json_object_get(one, "Pinned")));
+	ATF_REQUIRE_EQ(3, json_object_size(keys));
+	return json_dumps(keys, JSON_SORT_KEYS);
+}
+
+/*
+ * The files "host-key", "hosts" and "members". Host c stays away, so that only
+ * these files can tell of it. Host b keeps the release, and admits only the key
+ * that it has pinned.
+ */
+static void
+keys(const char *release)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
+	const char *before;
+
+	host_option(b, "strict-keys", "yes");
+	host_peer(a, b->address);
+	host_peer(c, b->address);
+	for (struct host *host = a; host <= c; host++)
+		host_start_release(host, release);
+	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(60,
+	    net_try(a->ns,
+		"cd %s/state && grep -qs %s hosts && grep -qs %s members",
+		a->directory, c->name, c->name) == 0);
+	before = known_keys(a);
+	host_stop(a);
+	host_stop(c);
+	host_start(a);
+	NET_WAIT(60, host_connected(a, b));
+	ATF_CHECK_STREQ(before, known_keys(a));
+	NET_WAIT(60, says(a, "rotate-key status --mesh", c->name));
+	ATF_CHECK_MSG(
+	    strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL, "%s", out);
+}
+RELEASE_CASE(keys, cbfe96fc)
 
 ATF_TP_ADD_TCS(tp)
 {
-	ATF_TP_ADD_TC(tp, names);
-	ATF_TP_ADD_TC(tp, guard);
-	ATF_TP_ADD_TC(tp, policies);
+	RELEASES_SINCE_0_2(RELEASE_ADD, names)
+	RELEASES_SINCE_0_2(RELEASE_ADD, guard)
+	RELEASES_SINCE_0_2(RELEASE_ADD, policies)
+	RELEASE_ADD(flows, cbfe96fc)
+	RELEASE_ADD(keys, cbfe96fc)
 	return atf_no_error();
 }

@@ -10,7 +10,8 @@
  * RELEASES(RELEASE_ADD, NAME) in the list of cases.
  */
 #define RELEASES(each, name) \
-	each(name, be8d0bc) each(name, 173ffb0b) each(name, 6bd124bc)
+	each(name, be8d0bc) each(name, 173ffb0b) RELEASES_SINCE_0_2(each, name)
+#define RELEASES_SINCE_0_2(each, name) each(name, 6bd124bc) each(name, cbfe96fc)
 #define RELEASE_CASE(name, commit)            \
 	ATF_TC_WITHOUT_HEAD(name##_##commit); \
 	ATF_TC_BODY(name##_##commit, tc)      \

@@ -147,8 +147,8 @@ ATF_TC_BODY(reinstalled, tc)
 }
 
 /*
- * A release opens our state directory, and stays a member. It has no key, so an
- * eviction cuts it off until it gets a copy of the password.
+ * A release before 0.3 opens our state directory, and stays a member. It has no
+ * key, so an eviction cuts it off until it gets a copy of the password.
  */
 static void
 release(const char *commit)
@@ -180,7 +180,9 @@ release(const char *commit)
 	host_start_release(&h[2], commit);
 	NET_WAIT(60, host_connected(&h[1], &h[2]));
 }
-RELEASES(RELEASE_CASE, release)
+RELEASE_CASE(release, be8d0bc)
+RELEASE_CASE(release, 173ffb0b)
+RELEASE_CASE(release, 6bd124bc)
 
 /*
  * The thief, host 4, is the relay between hosts 1 and 2, and stops passing
@@ -407,7 +409,9 @@ ATF_TC_BODY(asks, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, reinstalled);
-	RELEASES(RELEASE_ADD, release);
+	RELEASE_ADD(release, be8d0bc)
+	RELEASE_ADD(release, 173ffb0b)
+	RELEASE_ADD(release, 6bd124bc)
 	ATF_TP_ADD_TC(tp, relay_and_impostor);
 	ATF_TP_ADD_TC(tp, unreachable);
 	ATF_TP_ADD_TC(tp, leader_marked);
