@@ -69,10 +69,11 @@ $(rows '{@ tcp1} | {#punched tcp1}' \
     'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
 | time to look up a [name](containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
 == lanes
-| workers | TCP, Mbit/s | 8 streams | both ways | round trip, µs | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
+| workers | TCP | 8 streams | both ways | round trip | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
 |---|---|---|---|---|---|---|
-$(rows '{workers-@ tcp1} | {workers-@ tcp8} | {workers-@ both} | '\
-'{workers-@ rest_p50} | {workers-@ memory 1024} | '\
+$(rows '{workers-@/workers-1 tcp1} | {workers-@/workers-1 tcp8} | '\
+'{workers-@/workers-1 both} | {workers-@/workers-1 rest_p50} | '\
+'{workers-@ memory 1024} | '\
 '{slow-@ slow} ({slow-@/slow-1 slow})' 1=1 2=2 4=4)
 
 Medians of {#workers-1 tcp1} rounds, in the last column of {#slow-1 slow}.
@@ -130,12 +131,12 @@ $(rows '{weaved-@ add} | {bridge-@ add} ({weaved-@:bridge-@ add}) | '\
 
 Medians of {#weaved-1 add} rounds.
 == guard
-| | without the guard | with it | median of {#guard-2 packet} rounds' ratios |
-|---|---|---|---|
-$(rows '{unguarded-2 packet 1000} µs | {@ packet 1000} µs | {@:unguarded-2 packet}' \
-    'guard-2=small packet between the two pods of a host' \
+| with the guard, divided by without it | median of {#guard-2 packet} rounds' ratios |
+|---|---|
+$(rows '{@:unguarded-2 packet}' \
+    'guard-2=time for a small packet between the two pods of a host' \
     'guard-500=the same, if the guarded host has 500 pods')
-| TCP between hosts | {unguarded-2 tcp1 1000} Gbit/s | {guard-2 tcp1 1000} Gbit/s | {guard-2:unguarded-2 tcp1} |
+| TCP throughput between hosts | {guard-2:unguarded-2 tcp1} |
 == meshes
 | hosts | mesh is formed after | forming | at rest | one host restarts | ten hosts join | halves meet again | memory |
 |---|---|---|---|---|---|---|---|
