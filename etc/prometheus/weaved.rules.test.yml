@@ -73,7 +73,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "a knows fewer peers than others do"
-              description: "The mesh is parted, or this peer is just joining."
+              description: "The mesh is split, or this host is just joining."
   - name: WeavedConnectionsFlap
     interval: 1m
     input_series:
@@ -88,7 +88,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "Connections of a come and go"
-              description: "30 ended in a quarter of an hour."
+              description: "30 connections ended in a quarter of an hour."
   - name: WeavedConnectionLimit
     interval: 1m
     input_series:
@@ -120,7 +120,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, cause: password}
             exp_annotations:
               summary: "Somebody has another password than a"
-              description: "A host was left out when the password changed, or a stranger tries."
+              description: "A host was left out when the password changed, or a stranger tries to connect."
   - name: WeavedForgedPackets
     interval: 1m
     input_series:
@@ -233,7 +233,7 @@ tests:
           - exp_labels: {severity: critical, instance: a, process: engine}
             exp_annotations:
               summary: "The engine process on a keeps dying"
-              description: "The log says how; report it."
+              description: "The log says how it ended; report this as a bug."
   - name: WeavedProcessDown
     interval: 1m
     input_series:
@@ -263,7 +263,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, process: engine}
             exp_annotations:
               summary: "The engine process on a uses 572.2MiB"
-              description: "A router is not expected to; report it."
+              description: "weaved should need far less; report this as a bug."
   - name: WeavedWarning
     interval: 1m
     input_series:
@@ -312,7 +312,7 @@ tests:
           - exp_labels: {severity: info, instance: a}
             exp_annotations:
               summary: "a has given out nearly all addresses that it owns"
-              description: "It asks others for more."
+              description: "It asks its peers for more addresses."
   - name: WeavedAddressesUnreachable
     interval: 1m
     input_series:
@@ -327,7 +327,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "25 percent of the addresses belong to peers that are gone"
-              description: "If they do not come back, weavectl rmpeer."
+              description: "If they will not come back, run weavectl rmpeer on one host."
   - name: WeavedAllocationsWait
     interval: 1m
     input_series:
@@ -344,7 +344,7 @@ tests:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations:
               summary: "Pods on a wait for addresses"
-              description: "weavectl status says for what."
+              description: "weavectl status says why."
   - name: WeavedAddressConflict
     interval: 1m
     input_series:
@@ -403,7 +403,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, reason: neighbour}
             exp_annotations:
               summary: "A pod on a poses as another or as a router"
-              description: "weavectl guard says which. If it may, exempt it from the guard."
+              description: "weavectl guard says which. If the pod is meant to do that, exempt it from the guard."
   - name: WeavedPodFloods
     interval: 1m
     input_series:

@@ -33,7 +33,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} knows fewer peers than others do"
-          description: "The mesh is parted, or this peer is just joining."
+          description: "The mesh is split, or this host is just joining."
 
       - alert: WeavedConnectionsFlap
         expr: rate(weave_connection_terminations_total[15m]) * 900 > 10
@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Connections of {{ $labels.instance }} come and go"
-          description: "{{ $value | humanize }} ended in a quarter of an hour."
+          description: "{{ $value | humanize }} connections ended in a quarter of an hour."
 
       - alert: WeavedConnectionLimit
         expr: weaved_connection_limit > 0 and on (instance) sum by (instance) (weave_connections{state="established"}) >= on (instance) 0.9 * weaved_connection_limit
@@ -56,7 +56,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Somebody has another password than {{ $labels.instance }}"
-          description: "A host was left out when the password changed, or a stranger tries."
+          description: "A host was left out when the password changed, or a stranger tries to connect."
 
       - alert: WeavedForgedPackets
         expr: rate(weaved_peer_authentication_failures_total[5m]) > 1
@@ -111,7 +111,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The {{ $labels.process }} process on {{ $labels.instance }} keeps dying"
-          description: "The log says how; report it."
+          description: "The log says how it ended; report this as a bug."
 
       - alert: WeavedProcessDown
         expr: weaved_process_up == 0
@@ -127,7 +127,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.process }} process on {{ $labels.instance }} uses {{ $value | humanize1024 }}B"
-          description: "A router is not expected to; report it."
+          description: "weaved should need far less; report this as a bug."
 
       - alert: WeavedWarning
         expr: weaved_warning == 1
@@ -151,7 +151,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} has given out nearly all addresses that it owns"
-          description: "It asks others for more."
+          description: "It asks its peers for more addresses."
 
       - alert: WeavedAddressesUnreachable
         expr: weave_ipam_unreachable_percentage > 0
@@ -159,7 +159,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value | humanize }} percent of the addresses belong to peers that are gone"
-          description: "If they do not come back, weavectl rmpeer."
+          description: "If they will not come back, run weavectl rmpeer on one host."
 
       - alert: WeavedAllocationsWait
         expr: weave_ipam_pending_allocates + weave_ipam_pending_claims > 0
@@ -167,7 +167,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Pods on {{ $labels.instance }} wait for addresses"
-          description: "weavectl status says for what."
+          description: "weavectl status says why."
 
       - alert: WeavedAddressConflict
         expr: weaved_ipam_conflicts > 0
@@ -197,7 +197,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A pod on {{ $labels.instance }} poses as another or as a router"
-          description: "weavectl guard says which. If it may, exempt it from the guard."
+          description: "weavectl guard says which. If the pod is meant to do that, exempt it from the guard."
 
       - alert: WeavedPodFloods
         expr: rate(weaved_guard_refused_frames_total{reason="broadcast"}[5m]) > 0
