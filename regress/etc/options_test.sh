@@ -70,8 +70,9 @@ example_body() {
 	sed -i '/^password-file: .etc/d' all
 	(umask 077 && echo "a password" >password)
 	for file in "$WEAVED_SRCDIR/etc/weaved.conf" all; do
-		atf_check -o ignore -e ignore "$WEAVED_BUILDDIR/weaved" -n \
-		    -o "password-file=$PWD/password" -f "$file"
+		# Without this machine's routes, which may overlap the range.
+		atf_check -o ignore -e ignore unshare -n "$WEAVED_BUILDDIR/weaved" \
+		    -n -o "password-file=$PWD/password" -f "$file"
 	done
 }
 
