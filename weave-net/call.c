@@ -1,7 +1,41 @@
+#include <poll.h>
 #include <string.h>
 
+#include "common/clock.h"
 #include "version.h"
 #include "weave-net/call.h"
+
+/*
+ * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
+ * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
+ * commands only wait out a restart.
+ */
+#define START_MS 15000
+#define RESTART_MS 1000
+#define PAUSE_MS 50
+
+static int connect_daemon(struct call *, const char *, char *);
+
+static int
+connect_daemon(struct call *call, const char *path, char *why)
+{
+	const enum cni_command command = call->env.command;
+	const uint64_t end = clock_ms(CLOCK_MONOTONIC) +
+	    (command == COMMAND_ADD || command == COMMAND_CHECK ? START_MS
+								: RESTART_MS);
+
+	for (;;) {
+		call->daemon = ctlclient_open(
+		    path, "weave-net " VERSION, CTLCLIENT_TIMEOUT_MS, why);
+		if (call->daemon != NULL &&
+		    ctlip_status(call->daemon, &call->status, why) == 0)
+			return 0;
+		call_close(call);
+		if (clock_ms(CLOCK_MONOTONIC) >= end)
+			return -1;
+		poll(NULL, 0, PAUSE_MS);
+	}
+}
 
 int
 call_ask_daemon(struct call *call, struct cni_error *error)
@@ -15,13 +49,8 @@ call_ask_daemon(struct call *call, struct cni_error *error)
 		path = call->env.control;
 	else if (call->conf.control != NULL)
 		path = call->conf.control;
-	call->daemon = ctlclient_open(
-	    path, "weave-net " VERSION, CTLCLIENT_TIMEOUT_MS, why);
-	if (call->daemon == NULL ||
-	    ctlip_status(call->daemon, &call->status, why) == -1) {
-		call_close(call);
+	if (connect_daemon(call, path, why) == -1)
 		return cni_fail(error, CNI_AGAIN, NULL, "%s", why);
-	}
 	if (call->conf.bridge == NULL ||
 	    strcmp(call->conf.bridge, call->status.status.bridge) == 0)
 		return 0;

@@ -18,8 +18,9 @@ struct call {
 };
 
 /*
- * Connects to the daemon unless that has been done. On failure returns -1 and
- * sets error; its code is CNI_AGAIN if the daemon does not answer.
+ * Connects to the daemon unless that has been done, and waits a limited time
+ * for a daemon that is starting. On failure returns -1 and sets error; its code
+ * is CNI_AGAIN if the daemon does not answer.
  */
 int call_ask_daemon(struct call *call, struct cni_error *error);
 void call_close(struct call *call);

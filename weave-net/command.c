@@ -421,6 +421,10 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
  * If another plugin manages the addresses, it is called before the interface is
  * removed, because the plugin "dhcp" releases its lease through the interface.
  * The interface is removed even if that plugin fails.
+ *
+ * DEL succeeds without the daemon, because on a full node the daemon's next pod
+ * can start only after another pod has been deleted. The daemon later frees the
+ * addresses of ports that are gone.
  */
 static int
 net_del(struct call *call, json_t **output, struct cni_error *error)
@@ -441,7 +445,15 @@ net_del(struct call *call, json_t **output, struct cni_error *error)
 		status = cni_fail(error, CNI_SETUP, NULL, "%s", why);
 	if (ns != -1)
 		close(ns);
-	return status == -1 || delegated ? status : addresses_del(call, error);
+	if (status == -1 || delegated)
+		return status;
+	if (call_ask_daemon(call, error) == 0)
+		return addresses_del(call, error);
+	if (error->code != CNI_AGAIN)
+		return -1;
+	fprintf(
+	    stderr, "weave: the address is released later: %s\n", error->msg);
+	return 0;
 }
 
 static int

@@ -443,6 +443,8 @@ ATF_TC_BODY(keys, tc)
 	call.bare = true;
 	require_ok(&call);
 	call.more[0] = "WEAVED_CONTROL=/run/nobody";
+	call.program = "weave-ipam";
+	call.command = "DEL";
 	refused(&call, 11, "weaved is not running (no socket /run/nobody)");
 }
 
@@ -700,6 +702,38 @@ ATF_TC_BODY(garbage, tc)
 	call.conf = conf_of("1.1.0", "\"cni.dev/attachments\": []");
 	require_ok(&call);
 	ATF_CHECK_EQ(2, addresses(host));
+}
+
+/* On a full node, the daemon's next pod waits until a pod has been deleted. */
+ATF_TC_WITHOUT_HEAD(del_without_daemon);
+ATF_TC_BODY(del_without_daemon, tc)
+{
+	struct host *host = one_host();
+	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));
+
+	require_ok(&call);
+	host_stop(host);
+	call.command = "DEL";
+	require_ok(&call);
+	ATF_CHECK_EQ(0, ports(host));
+}
+
+ATF_TC_WITHOUT_HEAD(add_before_daemon);
+ATF_TC_BODY(add_before_daemon, tc)
+{
+	struct host *host = one_host();
+	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));
+	pid_t early;
+
+	host_stop(host);
+	early = cni_start(&call);
+	/* STATUS gives up sooner, so ADD has been waiting when it ends. */
+	net_run(host->ns,
+	    "! echo '%s' | CNI_COMMAND=STATUS WEAVED_CONTROL=%s/ctl %s >/dev/null",
+	    conf_of("1.1.0", ""), host->directory, net_program("weave-net"));
+	host_start(host);
+	ATF_CHECK_EQ(0, cni_wait(early)->status);
+	ATF_CHECK_EQ(1, ports(host));
 }
 
 ATF_TC_WITHOUT_HEAD(status);
@@ -1092,6 +1126,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, crowd);
 	ATF_TP_ADD_TC(tp, other_range);
 	ATF_TP_ADD_TC(tp, garbage);
+	ATF_TP_ADD_TC(tp, del_without_daemon);
+	ATF_TP_ADD_TC(tp, add_before_daemon);
 	ATF_TP_ADD_TC(tp, status);
 	ATF_TP_ADD_TC(tp, others);
 	ATF_TP_ADD_TC(tp, dual_stack);
