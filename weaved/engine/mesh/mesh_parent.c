@@ -109,6 +109,7 @@ hear_dialling(
 			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
 		    now);
 		mesh->redials++;
+		mesh->dial_last = 0; /* pods wait, so dial without a pause */
 	}
 }
 
