@@ -28,11 +28,12 @@
 
 /*
  * A new IPv6 address cannot be bound while the kernel looks for duplicates,
- * which takes up to 2 s by default.
+ * which takes up to 2 s by default. At a boot, the address in the setting
+ * "listen" may also come late.
  */
-#define TENTATIVE_TRIES 100
+#define ADDRESS_TRIES 1000
 /* pause between tries to open a busy socket or device, ns */
-#define BUSY_PAUSE 50000000
+#define BUSY_PAUSE 5000000
 /*
  * Maximum size of a segment of a control connection, bytes. Every host must
  * accept IP packets of 576 bytes (RFC 791, 3.1), so segments of this size pass
@@ -135,7 +136,7 @@ descriptors_bind(int fd, struct endpoint at)
 		if (!descriptors_be_patient(&tries,
 			errno == EADDRINUSE ? BUSY_TRIES
 			    : errno == EADDRNOTAVAIL && ipaddr_is_ipv6(at.addr)
-			    ? TENTATIVE_TRIES
+			    ? ADDRESS_TRIES
 			    : 0))
 			return -1;
 	return 0;
@@ -144,8 +145,12 @@ descriptors_bind(int fd, struct endpoint at)
 static int
 descriptors_open_tcp(struct endpoint at, char *error)
 {
-	int fd, on = 1;
+	int fd, on = 1, tries = 0;
 
+	/* descriptors_bind() waits only for IPv6 addresses. */
+	while (ipaddr_is_ipv4(at.addr) && descriptors_lacks_address(at.addr) &&
+	    descriptors_be_patient(&tries, ADDRESS_TRIES))
+		;
 	fd = descriptors_socket(at, SOCK_STREAM);
 	if (fd == -1)
 		return descriptors_fail(error, "TCP", "socket");

@@ -85,6 +85,19 @@ ATF_TC_BODY(new_address_ipv6, tc)
 	renumbered(NET_ENCRYPTED, true);
 }
 
+ATF_TC_WITHOUT_HEAD(listen_late);
+ATF_TC_BODY(listen_late, tc)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+
+	host_option(host, "listen", "10.77.0.99");
+	host_launch(host);
+	NET_WAIT(30, host_log_has(host, "starting"));
+	net_run(host->ns, "ip address add 10.77.0.99/24 dev u0");
+	NET_WAIT(30, host_ended(host) != -1 || host_log_has(host, "Our name"));
+	ATF_CHECK_EQ(-1, host_ended(host));
+}
+
 /* A host that listens on one address cannot follow a change, and says so. */
 ATF_TC_WITHOUT_HEAD(listen_lost);
 ATF_TC_BODY(listen_lost, tc)
@@ -247,6 +260,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, new_address);
 	ATF_TP_ADD_TC(tp, new_address_fast);
 	ATF_TP_ADD_TC(tp, new_address_ipv6);
+	ATF_TP_ADD_TC(tp, listen_late);
 	ATF_TP_ADD_TC(tp, listen_lost);
 	ATF_TP_ADD_TC(tp, overlay_peer);
 	ATF_TP_ADD_TC(tp, overlay_peer_fast);
