@@ -144,6 +144,18 @@ cause_topic(enum cause cause)
 }
 
 const char *
+cause_subject(enum cause cause)
+{
+	static const char *const names[] = {"host", "connection", "udp",
+	    "versions", "password", "fast-path", "cluster", "mtu", "keys",
+	    "ipam", "lanes"};
+
+	_Static_assert(sizeof(names) / sizeof(names[0]) == TOPIC_LANES + 1,
+	    "one for each");
+	return names[cause_topic(cause)];
+}
+
+const char *
 cause_advice(enum cause cause)
 {
 	return row_of(cause)->advice;

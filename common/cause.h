@@ -32,7 +32,11 @@ enum cause_topic {
 	TOPIC_VERSIONS,
 	TOPIC_PASSWORD,
 	TOPIC_FAST,
-	TOPIC_CLUSTER
+	TOPIC_CLUSTER,
+	TOPIC_MTU,
+	TOPIC_KEYS,
+	TOPIC_IPAM,
+	TOPIC_LANES
 };
 
 #define CAUSE_TEXT_MAX 512
@@ -74,6 +78,8 @@ const char *reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX]);
 enum cause cause_kind(enum cause cause);
 const char *cause_word(enum cause cause);
 enum cause_topic cause_topic(enum cause cause);
+/* Returns the name of the topic, such as "ipam", or "host" if there is none. */
+const char *cause_subject(enum cause cause);
 /*
  * Returns what the operator can do, or an empty string. %s stands for the
  * source of the password.

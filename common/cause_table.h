@@ -4,7 +4,9 @@
  * its part of the table (causes, refusals, warnings or notes).
  *
  * ROW(number, name, metric word, line of weavectl doctor, sentence, advice)
- * REFUSAL(number, name, sentence), also for warnings
+ * REFUSAL(number, name, sentence), also for the daemon's warnings, whose advice
+ *     follows the first "; "
+ * FINDING(number, name, line of weavectl doctor, what is wrong, advice)
  *
  * The metric words are permanent, too. Causes 1 to 19 have one each; later
  * causes reuse one of these words. There is a counter of failed handshakes for
@@ -27,6 +29,10 @@
 /* A note about the cluster, which weavectl doctor shows, too. */
 #define CLUSTER(number, name, sentence) \
 	ROW(number, name, other, CLUSTER, sentence, "")
+
+/* The newline separates what is wrong from what to do. */
+#define FINDING(number, name, topic, wrong, advice) \
+	ROW(number, name, other, topic, wrong "\n" advice, "")
 
 #define RENAME \
 	"if one host is a copy of the other, stop weaved on the copy, empty " \
@@ -241,6 +247,9 @@ ROW(113, PATH_BROKEN, other, NONE,
 ROW(114, PATH_UDP, other, NONE,
     "UDP packets do not pass between the hosts",
     "open weaved's UDP port in both directions")
+ROW(115, PATH_SLOW, other, NONE,
+    "the direct path works, but is much slower than the way through a relay",
+    "")
 
 /* Refused requests. */
 REFUSAL(200, DENIED, "permission denied: only root may %s")
@@ -543,7 +552,7 @@ REFUSAL(405, WEAVE_NAT,
     "not masquerade; to remove them, run: %s")
 REFUSAL(406, NO_POLICIES,
     "expect-npc: network policies are enforced only with kubernetes: yes, so "
-    "all pods can reach each other")
+    "all pods can reach each other; set that, or expect-npc: no")
 REFUSAL(407, WEAK_WEAVE,
     "the password is weak: with protocol weave, anyone who can connect can "
     "guess it offline; choose a longer one")
@@ -554,11 +563,12 @@ REFUSAL(409, INPUT_DROPS,
     "chain %s drops packets that pods on %s send to this host; run: nft '%s'")
 REFUSAL(410, OTHER_RANGE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
-    "addresses, set the same range on all")
+    "addresses; set the same range on all")
 REFUSAL(411, PASSWORD_STRAY, "%s")
 REFUSAL(412, PEERS_FULL,
     "the cluster's list of peers has room for about %s nodes and is nearly "
-    "full; nodes beyond that will get no addresses for pods")
+    "full, and nodes beyond that will get no addresses for pods; remove nodes "
+    "that are gone")
 REFUSAL(413, POLICIES_BYPASSED,
     "network policies are not in force, because packets between pods bypass "
     "the firewall rules; run: modprobe br_netfilter; sysctl -w "
@@ -608,7 +618,8 @@ REFUSAL(445, PROCESS_SILENT,
     "weaved's %s process does not answer; if that lasts, restart weaved")
 REFUSAL(446, PROCESS_DYING, "weaved's %s process keeps dying; see the log")
 REFUSAL(447, WATCH_STUCK,
-    "weaved cannot read changes of the cluster's %s: %s")
+    "weaved cannot read changes of the cluster's %s: %s; check the API server "
+    "and the way to it")
 REFUSAL(448, OBJECT_IGNORED,
     "the list of %s is incomplete, because %s is invalid or too large, or "
     "there are too many; %s")
@@ -620,14 +631,14 @@ REFUSAL(440, BY_TCP,
     "frames to %s go by TCP, which is slow, because UDP packets do not pass; "
     "open UDP port %s in both directions")
 REFUSAL(442, PORTS_SHORT,
-    "the bridge is close to the kernel's limit of %s ports; beyond it, pods "
-    "cannot be attached on this host")
+    "the bridge is close to the kernel's limit of %s ports, beyond which pods "
+    "cannot be attached on this host; move pods to other hosts")
 REFUSAL(443, NEIGHBOURS_SHORT,
     "the neighbour table, which all pods of this host share, is close to its "
-    "limit of %s entries; beyond it, packets are lost; raise the sysctl "
+    "limit of %s entries, beyond which packets are lost; raise the sysctl "
     "net.%s.neigh.default.gc_thresh3")
 REFUSAL(444, CONNTRACK_SHORT,
-    "conntrack is close to its limit of %s connections; beyond it, new "
+    "conntrack is close to its limit of %s connections, beyond which new "
     "connections are dropped; raise the sysctl net.netfilter.nf_conntrack_max")
 
 /* Notes about this host, which are no problems. */
@@ -640,6 +651,57 @@ REFUSAL(451, RELAYED,
 REFUSAL(452, NO_RANGE,
     "other hosts assign addresses from %s, but this host has no ipalloc-range, "
     "so its pods may get addresses that are in use; set the same range here")
+
+/* Findings that common/output/findings.c derives from the status. */
+FINDING(470, NO_STATUS, NONE, "the state of the mesh is unknown",
+    "see the log")
+FINDING(471, NO_TAP, NONE, "weaved has not created its TAP device yet",
+    "if that lasts, see the log")
+FINDING(472, PROCESS_STARTING, NONE, "the %s process is still starting",
+    "if that lasts, see the log")
+FINDING(473, GUARD_PENDING, NONE, "the guard is not in force", "see the log")
+FINDING(474, POLICIES_STATE, NONE, "network policies: %s",
+    "see weavectl policy")
+FINDING(475, NOT_ESTABLISHED, CONNECTION, "%s for %s", "%s")
+FINDING(476, NO_PATH, CONNECTION, "no path leads to %s",
+    "see weavectl status mesh")
+FINDING(477, PATH_NARROW, MTU,
+    "the path allows only %s, but pods use %s; larger packets are fragmented "
+    "or refused",
+    "raise the MTU of the network between the hosts, or set mtu: %s on all "
+    "hosts")
+FINDING(478, PASSWORD_FORMER, PASSWORD,
+    "the connection has a password that this host no longer accepts, so it "
+    "ends within ten minutes",
+    "give both hosts the same password, and run weavectl reload")
+FINDING(479, KEYS_OLD, KEYS, "the keys are %s old, which is too old to send with",
+    "%s does not renew the keys; see its log")
+FINDING(480, IPAM_UNSAVED, IPAM,
+    "weaved cannot save which addresses are assigned: %s",
+    "make room in the state-directory, or repair its file system")
+FINDING(481, RANGE_FULL, IPAM, "all addresses of %s are in use",
+    "remove containers, or set a larger ipalloc-range on all hosts")
+FINDING(482, PODS_WAIT, IPAM, "new pods get no address: %s",
+    "see weavectl status ipam")
+FINDING(483, OWNERS_GONE, IPAM, "%s unreachable %s addresses",
+    "see weavectl status ipam")
+FINDING(484, IPAM_CONFLICT, IPAM, "hosts disagree about addresses: %s",
+    "weavectl(8) explains conflicts under status ipam")
+FINDING(485, LANE_BUSY, LANES,
+    "lane %s is %s% busy, which limits throughput%s",
+    "if a CPU quota (cgroup) or other programs hold weaved back, give it more "
+    "cores%s; one flow uses only one lane")
+FINDING(486, LANES_SHARE, LANES,
+    "lanes share port %s towards %s of %s peers, because tests from their own "
+    "ports, such as %s, get no answer; probably NAT or a firewall blocks them, "
+    "or they take a link with a smaller MTU",
+    "for more throughput, let the peers accept any source port")
+FINDING(487, MTU_DIFFERS, MTU,
+    "pods use %s here, but %s on %s, so larger packets are fragmented or "
+    "refused", "set mtu: %s on all hosts")
+FINDING(488, MTU_SMALL, MTU,
+    "the paths to all peers allow %s, but pods use only %s",
+    "for more throughput, set mtu: %s on all hosts")
 
 /* More warnings. The last row must have the highest number. */
 REFUSAL(500, PASSWORD_PUBLIC,
@@ -689,11 +751,12 @@ REFUSAL(514, PASSWORD_STOLEN,
     "the password is marked as stolen, so only hosts with a pinned key can "
     "connect; if no eviction is running, repeat weavectl evict")
 REFUSAL(515, SEALED_ONLY,
-    "sealed-only drops the packets for %s, because relays could read them: %s")
+    "sealed-only drops the packets for %s, because relays could read them: %s; "
+    "run weavectl doctor with that peer")
 REFUSAL(516, TIERS_DOUBTED,
     "weaved does not understand all of the ClusterNetworkPolicy %s, such as "
-    "domainNames; such a rule accepts nothing, or denies everything if its "
-    "action is Deny or Pass")
+    "domainNames, and such a rule accepts nothing, or denies everything if its "
+    "action is Deny or Pass; remove such rules")
 CLUSTER(517, TIERS_FORBIDDEN,
     "if the cluster has ClusterNetworkPolicies, they are not in force, because "
     "the API server does not let weaved list them; apply the Kubernetes "
@@ -704,6 +767,7 @@ REFUSAL(518, NEEDS_PORT,
 
 #undef RENAME
 #undef COMPARE
+#undef FINDING
 #undef FAST
 #undef CLUSTER
 #undef REFUSAL

@@ -17,7 +17,7 @@
 
 static const struct command commands[] = {
     {"status", "[" WATCH "]", "show the daemon and its warnings", "",
-	show_status, CTL_SHOW, VERDICT_PARTS, OUTPUT_STATUS,
+	show_status, CTL_SHOW, FINDINGS_PARTS, OUTPUT_STATUS,
 	.heading = "Look at the network"},
     STATUS("status connections", "show connections, and why others failed",
 	CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS, OUTPUT_CONNECTIONS),

@@ -3,6 +3,7 @@
 #include <jansson.h>
 
 #include "common/output/compliance.h"
+#include "common/output/findings.h"
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
@@ -27,6 +28,7 @@ static json_view json_guard, json_policies, json_peers, json_counters,
     json_router, json_status, json_connections, json_targets, json_report,
     json_ipam, json_addresses, json_bench, json_keys, json_rotation_nodes,
     json_rotation;
+static findings_take add_line, add_finding;
 static json_t *json_unicast(const struct report *, uint32_t);
 static json_t *json_broadcast(const struct report *, uint32_t);
 static json_t *json_root(const struct report *, json_t *, json_t *);
@@ -226,16 +228,30 @@ output_trusted(const struct report *report)
 	return list;
 }
 
-static json_t *
-json_warning(const struct report *report, const void *data)
+/* "arg" is an array with the lists of lines and of their numbers. */
+static void
+add_line(void *arg, const struct finding *finding)
 {
-	return json_text(((const struct ctl_cause *)data)->text);
+	char line[TEXT_CLEAN_MAX];
+	json_t **lists = arg;
+
+	json_array_append_new(
+	    lists[0], json_text(findings_line(finding, line)));
+	json_array_append_new(lists[1], json_number(finding->number));
 }
 
-static json_t *
-json_warning_number(const struct report *report, const void *data)
+static void
+add_finding(void *list, const struct finding *finding)
 {
-	return json_number(((const struct ctl_cause *)data)->cause);
+	const struct ctl_connection *row = finding->row;
+
+	json_array_append_new(list,
+	    json_pack("{s:i, s:s, s:s, s:o, s:s, s:s}", "Number",
+		(int)finding->number, "Severity",
+		finding->warning ? "warning" : "note", "Subject",
+		finding->subject, "Peer",
+		json_text(row == NULL ? "" : row->address), "Text",
+		finding->text, "Advice", finding->advice));
 }
 
 static json_t *
@@ -384,18 +400,20 @@ static json_t *
 json_root(const struct report *report, json_t *router, json_t *counters)
 {
 	bool policies = report->rows[CTL_NETPOL].count > 0;
-	json_t *notes = report->rows[CTL_WARNING].count == 0
-	    ? NULL
-	    : json_list(report, CTL_WARNING, json_warning);
+	json_t *warnings[] = {json_array(), json_array()};
+	json_t *notes[] = {json_array(), NULL}, *findings = json_array();
 
+	findings_list(report, add_finding, findings);
+	findings_summary(report, true, add_line, warnings);
+	if (findings_summary(report, false, add_line, notes) == 0)
+		json_decrefp(&notes[0]);
 	return json_pack(
-	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o*, s:o, s:o*, s:o*, s:o*, s:o*}",
+	    "{s:b, s:o, s:o, s:o, s:o, s:o*, s:o, s:o*, s:o, s:o*, s:o*, s:o*, s:o*}",
 	    "Ready", report->status.tap[0] != '\0', "Version",
 	    json_text(report->status.version), "Warning",
-	    json_text(report->status.warning), "Warnings",
-	    json_list(report, CTL_CAUSE, json_warning), "WarningNumbers",
-	    json_list(report, CTL_CAUSE, json_warning_number), "Notes", notes,
-	    "Router", router, "Processes",
+	    json_text(report->status.warning), "Warnings", warnings[0],
+	    "WarningNumbers", warnings[1], "Notes", notes[0], "Findings",
+	    findings, "Router", router, "Processes",
 	    json_list(report, CTL_PROCESS, json_process), "Counters", counters,
 	    "IPAM", json_ipam_object(report, counters != NULL), "Policy",
 	    policies ? output_policies_json(report) : NULL, "Guard",

@@ -8,11 +8,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "common/output/report.h"
-#include "common/output/verdict.h"
+#include "common/output/findings.h"
 
 /* The parts of a report that a map needs. */
-#define MAP_PARTS (VERDICT_PARTS | CTL_SHOW_MESH)
+#define MAP_PARTS (FINDINGS_PARTS | CTL_SHOW_MESH)
 
 #define MAP_HOSTS_MAX 8192
 #define MAP_GAPS_MAX 20000 /* maximum number of host pairs in map.gaps */

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/output/compliance.h"
+#include "common/output/findings.h"
 #include "common/output/guard.h"
 #include "common/output/keys.h"
 #include "common/output/mesh.h"
@@ -10,7 +11,6 @@
 #include "common/output/policy.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
-#include "common/output/verdict.h"
 
 typedef void text_view(const struct report *, FILE *);
 
@@ -20,7 +20,7 @@ static text_view text_guard, text_lanes, text_policies, text_status,
     text_status_router, text_status_processes, text_connections, text_peers,
     text_targets, text_status_ipam, text_ipam_peers, text_addresses, text_bench,
     text_rotation, text_rotation_nodes;
-static verdict_line text_verdict;
+static findings_take text_finding;
 static void text_status_connections(const struct ctl_status *, FILE *);
 static void text_status_peers(const struct ctl_status *, FILE *);
 static void text_round_trip(FILE *, const char *, uint32_t, uint32_t, uint32_t);
@@ -124,23 +124,26 @@ text_status_router(const struct report *report, FILE *out)
 }
 
 static void
-text_verdict(FILE *out, bool ok, const char *text)
+text_finding(void *out, const struct finding *finding)
 {
-	fprintf(out, "%s: %s\n", ok ? "ok" : "Warning", text);
+	char line[TEXT_CLEAN_MAX];
+
+	fprintf(out, "%*s: %s\n", finding->warning ? 0 : 15,
+	    finding->warning ? "Warning" : "Note",
+	    findings_line(finding, line));
 }
 
 /* There is no status row if the engine has not answered. */
 static void
 text_status(const struct report *report, FILE *out)
 {
-	const struct ctl_cause *note;
-	char clean[TEXT_CLEAN_MAX];
+	char ok[TEXT_TIME_MAX];
 
-	output_verdict(report, text_verdict, out);
+	if (findings_summary(report, true, text_finding, out) == 0)
+		fprintf(out, "ok: %s\n", findings_ok(report, ok));
 	if (report->has_status)
 		text_status_router(report, out);
-	REPORT_FOREACH(note, report, CTL_WARNING)
-		text_line(out, "Note", "%s", text_clean(note->text, clean));
+	findings_summary(report, false, text_finding, out);
 	text_status_ipam(report, out);
 	if (report->rows[CTL_NETPOL].count > 0) {
 		fputc('\n', out);

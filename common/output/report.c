@@ -63,6 +63,17 @@ report_fault(const struct report *report)
 	return NULL;
 }
 
+const struct ctl_cause *
+report_warning(const struct report *report, enum cause cause)
+{
+	const struct ctl_cause *warning;
+
+	REPORT_FOREACH(warning, report, CTL_CAUSE)
+		if (warning->cause == cause)
+			return warning;
+	return NULL;
+}
+
 static const char *
 explain(struct report *report, const struct ctl_cause *cause)
 {

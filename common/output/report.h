@@ -67,6 +67,9 @@ enum cause report_cause(
     const struct report *report, const struct ctl_connection *row);
 /* Returns the first warning about a silent or dying process, or NULL. */
 const char *report_fault(const struct report *report);
+/* Returns the daemon's first warning with this number, or NULL. */
+const struct ctl_cause *report_warning(
+    const struct report *report, enum cause cause);
 /* Removes all addresses from the report except those of this id. */
 void report_keep_addresses(struct report *report, const char *id);
 void report_free(struct report *report);

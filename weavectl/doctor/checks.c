@@ -1,6 +1,5 @@
 /* The checks of "weavectl doctor PEER", each with its finding and advice. */
 #include <errno.h>
-#include <stdarg.h>
 #include <string.h>
 
 #include "weavectl/doctor/doctor.h"
@@ -11,8 +10,6 @@
 
 /* clocks that differ by this many ms make logs hard to compare */
 #define CLOCK_APART 5000
-/* seconds after which a key encrypts no frames of pods (docs/protocol.md 6) */
-#define KEY_OLD 180
 
 /*
  * how many bytes the overlay's headers take from the MTU between hosts
@@ -21,15 +18,11 @@
 #define OVERHEAD_PLAIN 62
 #define OVERHEAD_ENCRYPTED 86
 #define OVERHEAD_IPV6 20
-#define MTU_MIN 576 /* lowest value of the setting mtu */
 
 typedef void examine(const struct doctor *, const struct ctl_connection *,
     struct doctor_check *);
 
-static void say(struct doctor_check *, enum doctor_verdict, const char *, ...)
-    __attribute__((format(printf, 3, 4)));
-static void advise(struct doctor_check *, const char *, ...)
-    __attribute__((format(printf, 2, 3)));
+static findings_take adopt;
 static enum cause cause_of(const struct doctor *);
 static void advise_cause(
     const struct doctor *, enum cause_topic, struct doctor_check *);
@@ -66,40 +59,44 @@ _Static_assert(
     sizeof(examinations) / sizeof(examinations[0]) <= DOCTOR_CHECKS_MAX,
     "room for each");
 
+/* A finding about the connection replaces the line of the same name. */
+static void
+adopt(void *arg, const struct finding *finding)
+{
+	struct doctor_check *check = arg;
+
+	if (finding->number != CAUSE_NOT_ESTABLISHED &&
+	    strcmp(finding->subject, check->name) == 0)
+		doctor_adopt(check, finding);
+}
+
+/* If other hosts relay well, what is wrong with the direct way is a note. */
 void
 doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 {
+	const struct ctl_connection *row = doctor->connection;
+	bool relayed = !doctor_established(doctor) &&
+	    findings_relayed(doctor->report, doctor->path, cause_of(doctor));
 	size_t n = sizeof(examinations) / sizeof(examinations[0]);
 
-	memset(checks, 0, sizeof(*checks));
+	checks->count = 0;
 	for (size_t i = 0; i < n; i++) {
-		struct doctor_check *check = &checks->list[checks->count++];
+		struct doctor_check *check =
+		    doctor_add(checks, examinations[i].name);
 
-		check->name = examinations[i].name;
-		examinations[i].run(doctor, doctor->connection, check);
+		if (row != NULL)
+			findings_of(doctor->report, row, adopt, check);
+		if (row == NULL || check->number == CAUSE_NONE)
+			examinations[i].run(doctor, row, check);
+		else if (check->number == CAUSE_PATH_NARROW &&
+		    path_needed(doctor) < doctor->probe.path_mtu)
+			strlcat(check->text,
+			    ", and the network drops them without an ICMP message",
+			    sizeof(check->text));
+		if (relayed && check->verdict == DOCTOR_PROBLEM &&
+		    examinations[i].run != examine_clock)
+			check->verdict = DOCTOR_NOTE;
 	}
-}
-
-static void
-say(struct doctor_check *check, enum doctor_verdict verdict, const char *fmt,
-    ...)
-{
-	va_list ap;
-
-	check->verdict = verdict;
-	va_start(ap, fmt);
-	vsnprintf(check->text, sizeof(check->text), fmt, ap);
-	va_end(ap);
-}
-
-static void
-advise(struct doctor_check *check, const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(check->advice, sizeof(check->advice), fmt, ap);
-	va_end(ap);
 }
 
 /* Returns why the last connection to the peer ended or failed. */
@@ -124,7 +121,7 @@ advise_cause(const struct doctor *doctor, enum cause_topic topic,
 	enum cause cause = cause_of(doctor);
 
 	if (cause_topic(cause) == topic)
-		advise(check, "%s",
+		doctor_advise(check, "%s",
 		    cause_print(cause_advice(cause),
 			source[0] == '\0' ? "none" : text_clean(source, clean),
 			advice));
@@ -153,28 +150,29 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 	else
 		endpoint_format(doctor->at, at);
 	if (doctor->peer != NULL)
-		say(check, DOCTOR_OK, "%s at %s",
+		doctor_say(check, DOCTOR_OK, "%s at %s",
 		    text_peer(doctor->peer->name, doctor->peer->nickname, peer),
 		    at);
 	else if (doctor->gone != NULL) {
 		text_peer(doctor->gone->peer, doctor->gone->nickname, peer);
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "%s at %s is gone, but still owns %u addresses", peer, at,
 		    doctor->gone->addresses);
-		advise(check, "if it will never return, run weavectl rmpeer %s",
+		doctor_advise(check,
+		    "if it will never return, run weavectl rmpeer %s",
 		    text_clean(doctor->text, clean));
 	} else if (doctor->target)
-		say(check, DOCTOR_OK, "%s, which this host dials", at);
+		doctor_say(check, DOCTOR_OK, "%s, which this host dials", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "this host knows no peer at %s and does not dial it", at);
-		advise(check, "weavectl connect %s",
+		doctor_advise(check, "weavectl connect %s",
 		    text_clean(doctor->text, clean));
 	} else {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "%s is neither a known peer nor an address",
 		    text_clean(doctor->text, clean));
-		advise(check, "weavectl status peers lists all peers");
+		doctor_advise(check, "weavectl status peers lists all peers");
 	}
 }
 
@@ -222,50 +220,51 @@ examine_connection(const struct doctor *doctor,
 	char cause[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], retry[TEXT_AGE_MAX];
 
 	if (lacks_family(doctor)) {
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "not connected directly, because the hosts have no common "
 		    "address family; other hosts relay");
 		return;
 	}
 	if (doctor_punched(doctor) && !doctor->target) {
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "none is needed, because frames take a direct path");
 		return;
 	}
 	if (doctor_distant(doctor) && !relays_suffice(doctor)) {
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "none is needed, because other hosts relay the messages");
 		return;
 	}
 	if ((row == NULL || doctor_distant(doctor)) && relays_suffice(doctor)) {
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "not connected directly, because the mesh has more hosts "
 		    "than connection-limit allows");
 		return;
 	}
 	if (row == NULL) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "not connected, and this host does not dial the peer");
 		if (!doctor->report->status.discovery && !doctor->target)
-			advise(check,
+			doctor_advise(check,
 			    "discovery is off, so name the peer: weavectl "
 			    "connect ADDRESS");
 		return;
 	}
 	if (row->state == CTL_ESTABLISHED) {
-		say(check, DOCTOR_OK, "established %s ago",
+		doctor_say(check, DOCTOR_OK, "established %s ago",
 		    text_age(row->age, age));
 		return;
 	}
-	say(check, DOCTOR_PROBLEM, "%s for %s%s%s", text_state(row->state),
-	    text_age(row->age, age), row->cause[0] == '\0' ? "" : ": ",
-	    text_clean(row->cause, cause));
+	doctor_say(check, DOCTOR_PROBLEM, "%s for %s%s%s",
+	    text_state(row->state), text_age(row->age, age),
+	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, cause));
 	if (cause_topic(cause_of(doctor)) == TOPIC_CONNECTION)
 		advise_cause(doctor, TOPIC_CONNECTION, check);
 	else if (row->state == CTL_PENDING)
-		advise(check, "TCP is connected, but UDP does not work");
+		doctor_advise(check, "TCP is connected, but UDP does not work");
 	else if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
-		advise(check, "next try in %s", text_age(row->retry_in, retry));
+		doctor_advise(
+		    check, "next try in %s", text_age(row->retry_in, retry));
 }
 
 static void
@@ -277,43 +276,45 @@ examine_address(const struct doctor *doctor, const struct ctl_connection *row,
 
 	ipaddr_format(doctor->at.addr, at);
 	if (probe->bridged.family != 0) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "the route %s leads to %s through the overlay itself",
 		    ipnet_format(&probe->bridged, route), at);
-		advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
+		doctor_advise(check, "%s", cause_advice(CAUSE_THROUGH_OVERLAY));
 		return;
 	}
 	if (!ipaddr_is_set(doctor->at.addr))
-		say(check, DOCTOR_UNKNOWN, "no address is known");
+		doctor_say(check, DOCTOR_UNKNOWN, "no address is known");
 	else if (lacks_family(doctor))
-		say(check, DOCTOR_UNKNOWN, "this host has no route to %s", at);
+		doctor_say(
+		    check, DOCTOR_UNKNOWN, "this host has no route to %s", at);
 	else if (probe->no_route || probe->tcp_error == ENETUNREACH) {
-		say(check, DOCTOR_PROBLEM, "there is no route to %s", at);
-		advise(check,
+		doctor_say(
+		    check, DOCTOR_PROBLEM, "there is no route to %s", at);
+		doctor_advise(check,
 		    "check that this host has an address and a route: ip route get %s",
 		    at);
 	} else if (probe->has_echo)
-		say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms", at,
-		    probe->echo / 1000, probe->echo % 1000 / 100);
+		doctor_say(check, DOCTOR_OK, "%s answers a ping in %u.%u ms",
+		    at, probe->echo / 1000, probe->echo % 1000 / 100);
 	else if (cause_of(doctor) == CAUSE_SILENT)
-		say(check, DOCTOR_PROBLEM, "%s no longer answers", at);
+		doctor_say(check, DOCTOR_PROBLEM, "%s no longer answers", at);
 	else if (doctor_established(doctor) || doctor_pending(doctor))
-		say(check, DOCTOR_OK, "%s is connected%s", at,
+		doctor_say(check, DOCTOR_OK, "%s is connected%s", at,
 		    probe->tried_icmp ? " (no answer to a ping)" : "");
 	else if (probe->tried_ports &&
 	    (probe->tcp_error == 0 || probe->tcp_error == ECONNREFUSED))
-		say(check, DOCTOR_OK, "%s answers TCP%s", at,
+		doctor_say(check, DOCTOR_OK, "%s answers TCP%s", at,
 		    probe->tried_icmp ? " (but no ping)" : "");
 	else if (!probe->tried_ports)
-		say(check, DOCTOR_UNKNOWN, "%s was not tried", at);
+		doctor_say(check, DOCTOR_UNKNOWN, "%s was not tried", at);
 	else if (doctor_distant(doctor))
-		say(check, DOCTOR_UNKNOWN,
+		doctor_say(check, DOCTOR_UNKNOWN,
 		    "%s: %s; the peer may be behind NAT or a firewall", at,
 		    error_text(probe->tcp_error));
 	else {
-		say(check, DOCTOR_PROBLEM, "%s: %s", at,
+		doctor_say(check, DOCTOR_PROBLEM, "%s: %s", at,
 		    error_text(probe->tcp_error));
-		advise(check,
+		doctor_advise(check,
 		    "check that the host is up, the address is right and there "
 		    "is a route: ip route get %s",
 		    at);
@@ -328,31 +329,31 @@ examine_tcp(const struct doctor *doctor, const struct ctl_connection *row,
 	unsigned port = doctor->at.port;
 
 	if (cause_of(doctor) == CAUSE_SILENT)
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "connected, but the peer sends nothing");
 	else if (doctor_established(doctor) || doctor_pending(doctor))
-		say(check, DOCTOR_OK, "connected: %s dialled",
+		doctor_say(check, DOCTOR_OK, "connected: %s dialled",
 		    row->outbound ? "this host" : "the peer");
 	else if (!probe->tried_ports || lacks_family(doctor) ||
 	    probe->tcp_error == ENETUNREACH)
-		say(check, DOCTOR_UNKNOWN, "not tried");
+		doctor_say(check, DOCTOR_UNKNOWN, "not tried");
 	else if (doctor_distant(doctor) && !probe->has_header)
-		say(check, DOCTOR_UNKNOWN,
+		doctor_say(check, DOCTOR_UNKNOWN,
 		    "the peer does not answer at port %u; it may be behind NAT or a firewall",
 		    port);
 	else if (probe->other_service) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "port %u answers, but neither weaved nor a Weave Net "
 		    "router listens there",
 		    port);
-		advise(check,
+		doctor_advise(check,
 		    "compare the setting port in weaved.conf on both hosts");
 	} else if (probe->tcp_error == 0)
-		say(check, DOCTOR_OK, "port %u answers", port);
+		doctor_say(check, DOCTOR_OK, "port %u answers", port);
 	else {
-		say(check, DOCTOR_PROBLEM, "port %u: %s", port,
+		doctor_say(check, DOCTOR_PROBLEM, "port %u: %s", port,
 		    error_text(probe->tcp_error));
-		advise(check,
+		doctor_advise(check,
 		    probe->tcp_error == ECONNREFUSED
 			? "check that weaved runs there and uses this port"
 			: "allow TCP port %u in the firewalls between the "
@@ -375,38 +376,39 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 	    (!doctor->probe.tried_ports || doctor->probe.tcp_error == 0);
 
 	if (doctor_punched(doctor)) {
-		say(check, DOCTOR_OK, "packets arrive");
+		doctor_say(check, DOCTOR_OK, "packets arrive");
 		return;
 	}
 	if (doctor_established(doctor) && !path_is(doctor, CTL_PATH_TCP)) {
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "packets arrive: %llu sent, %llu received",
 		    (unsigned long long)row->packets_sent,
 		    (unsigned long long)row->packets_received);
 		return;
 	}
 	if (cause_of(doctor) == CAUSE_SILENT) {
-		say(check, DOCTOR_UNKNOWN, "the peer does not answer at all");
+		doctor_say(
+		    check, DOCTOR_UNKNOWN, "the peer does not answer at all");
 		return;
 	}
 	if (doctor_distant(doctor)) {
-		say(check, DOCTOR_UNKNOWN, "see the line path");
+		doctor_say(check, DOCTOR_UNKNOWN, "see the line path");
 		return;
 	}
 	if (!silent && !doctor_pending(doctor) &&
 	    !path_is(doctor, CTL_PATH_TCP) &&
 	    doctor->probe.udp_error != ECONNREFUSED) {
-		say(check, DOCTOR_UNKNOWN,
+		doctor_say(check, DOCTOR_UNKNOWN,
 		    "port %u can be tested only after TCP connects", port);
 		return;
 	}
 	if (path_is(doctor, CTL_PATH_TCP))
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass, so frames go by TCP");
 	else if (doctor->probe.udp_error == ECONNREFUSED)
-		say(check, DOCTOR_PROBLEM, "port %u is closed", port);
+		doctor_say(check, DOCTOR_PROBLEM, "port %u is closed", port);
 	else if (cause_of(doctor) == CAUSE_UDP_SENT)
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
 	/*
@@ -414,17 +416,17 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 	 */
 	else if (path_is(doctor, CTL_PATH_SEALED) &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "UDP packets do not pass in one direction or in both, so frames go through a relay");
 	else if (doctor_pending(doctor) && row->packets_received > 0 &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "packets from the peer arrive, but those of this host do "
 		    "not reach it");
 	else
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "no UDP packet from the peer arrives, although TCP connects");
-	advise(check,
+	doctor_advise(check,
 	    "allow UDP port %u in both directions in firewalls and NAT", port);
 }
 
@@ -438,20 +440,21 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 	snprintf(ours, sizeof(ours), "%u-%u", status->protocol_min,
 	    status->protocol_max);
 	if (row != NULL && row->version != 0)
-		say(check, DOCTOR_OK, "version %u (this host supports %s)%s",
-		    row->version, ours,
+		doctor_say(check, DOCTOR_OK,
+		    "version %u (this host supports %s)%s", row->version, ours,
 		    row->weaved ? "" : "; the peer is a Weave Net router");
 	else if (cause_of(doctor) == CAUSE_DOWNGRADE) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "both hosts support protocol version 3, but their "
 		    "handshake used version 2");
 		advise_cause(doctor, TOPIC_VERSIONS, check);
 	} else if (doctor->probe.has_header)
 		examine_offered(doctor, ours, check);
 	else if (cause_topic(cause_of(doctor)) == TOPIC_VERSIONS)
-		say(check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
+		doctor_say(
+		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
 	else
-		say(check, DOCTOR_UNKNOWN,
+		doctor_say(check, DOCTOR_UNKNOWN,
 		    "this host supports versions %s, those of the peer are "
 		    "unknown",
 		    ours);
@@ -466,14 +469,15 @@ examine_offered(
 
 	if (probe->version_max >= status->protocol_min &&
 	    probe->version_min <= status->protocol_max) {
-		say(check, DOCTOR_OK, "the peer supports %u-%u, this host %s",
-		    probe->version_min, probe->version_max, ours);
+		doctor_say(check, DOCTOR_OK,
+		    "the peer supports %u-%u, this host %s", probe->version_min,
+		    probe->version_max, ours);
 		return;
 	}
-	say(check, DOCTOR_PROBLEM,
+	doctor_say(check, DOCTOR_PROBLEM,
 	    "incompatible: the peer supports %u-%u, this host %s",
 	    probe->version_min, probe->version_max, ours);
-	advise(check,
+	doctor_advise(check,
 	    "set protocol: mixed on the host that has protocol: hardened");
 }
 
@@ -485,20 +489,22 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 	bool up = doctor_established(doctor) || doctor_pending(doctor);
 
 	if (up && !row->has_key)
-		say(check, DOCTOR_OK, "no password is set on either host");
+		doctor_say(
+		    check, DOCTOR_OK, "no password is set on either host");
 	else if (up)
-		say(check, DOCTOR_OK, "accepted %s ago%s%s%s",
+		doctor_say(check, DOCTOR_OK, "accepted %s ago%s%s%s",
 		    text_age(row->auth_age, age),
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : " (",
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : output_keys_slot(row),
 		    row->slot == CTL_SLOT_UNKNOWN ? "" : ")");
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
-		say(check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
+		doctor_say(
+		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
 		advise_cause(doctor, TOPIC_PASSWORD, check);
 	} else if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
-		say(check, DOCTOR_OK, "accepted through a relay");
+		doctor_say(check, DOCTOR_OK, "accepted through a relay");
 	else
-		say(check, DOCTOR_UNKNOWN, "not checked yet");
+		doctor_say(check, DOCTOR_UNKNOWN, "not checked yet");
 }
 
 /*
@@ -523,9 +529,7 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
 	unsigned pods = doctor->report->status.mtu, theirs = pods;
-	unsigned least = report_twins(doctor->report)->prefix.family != 0
-	    ? TWIN_MTU_MIN
-	    : MTU_MIN;
+	unsigned least = findings_least_mtu(doctor->report);
 	const struct ctl_peer_mtu *told;
 
 	REPORT_FOREACH(told, doctor->report, CTL_PEER_MTU)
@@ -533,44 +537,31 @@ examine_mtu(const struct doctor *doctor, const struct ctl_connection *row,
 			theirs = (unsigned)told->mtu;
 	if (row == NULL || !doctor_established(doctor) || row->mtu == 0) {
 		if (doctor->probe.path_mtu != 0)
-			say(check, DOCTOR_UNKNOWN,
+			doctor_say(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected; the "
 			    "route allows %u",
 			    doctor->probe.path_mtu);
 		else
-			say(check, DOCTOR_UNKNOWN,
+			doctor_say(check, DOCTOR_UNKNOWN,
 			    "measured only while the peer is connected");
 	} else if (row->mtu >= pods && theirs != pods)
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u here but %u there, so "
 		    "larger packets are fragmented or refused",
 		    row->mtu, pods, theirs);
 	else if (row->mtu >= pods)
-		say(check, DOCTOR_OK, "the path allows %u, pods use %u",
+		doctor_say(check, DOCTOR_OK, "the path allows %u, pods use %u",
 		    row->mtu, pods);
 	else if (pods == POD_MTU_WEAVE)
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, as Weave Net has set it, "
 		    "so larger packets are fragmented or refused",
 		    row->mtu, pods);
-	else if (pods <= least)
-		say(check, DOCTOR_OK,
+	else
+		doctor_say(check, DOCTOR_OK,
 		    "the path allows %u; pods use %u, the least that is possible%s, "
 		    "so larger packets are fragmented or refused",
 		    row->mtu, pods, least == TWIN_MTU_MIN ? " with IPv6" : "");
-	else {
-		say(check, DOCTOR_PROBLEM,
-		    "the path allows only %u, but pods use %u; %s", row->mtu,
-		    pods,
-		    path_needed(doctor) < doctor->probe.path_mtu
-			? "the network drops larger packets without an ICMP "
-			  "message"
-			: "larger packets are fragmented or refused");
-		advise(check,
-		    "raise the MTU of the network between the hosts, or set "
-		    "mtu: %u on all hosts",
-		    row->mtu < least ? least : row->mtu);
-	}
 }
 
 static void
@@ -580,16 +571,16 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
 	char overlay[TEXT_CLEAN_MAX];
 
 	if (doctor_punched(doctor))
-		say(check, DOCTOR_OK, "direct to %s, MTU %u",
+		doctor_say(check, DOCTOR_OK, "direct to %s, MTU %u",
 		    text_clean(doctor->path->address, overlay),
 		    doctor->path->mtu);
 	else if (path_is(doctor, CTL_PATH_TCP))
-		say(check, DOCTOR_OK, "direct, but by TCP, which is slow");
+		doctor_say(
+		    check, DOCTOR_OK, "direct, but by TCP, which is slow");
 	else if (!doctor_established(doctor))
 		examine_relay(doctor, check);
 	else
-		say(check, DOCTOR_OK,
-		    "direct, overlay %s%s; the hosts support no faster one",
+		doctor_say(check, DOCTOR_OK, "direct, overlay %s%s",
 		    text_clean(row->overlay, overlay),
 		    row->trusted ? ", not encrypted (trusted-subnets)" : "");
 }
@@ -609,7 +600,7 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 		    route->peer == doctor->peer->name)
 			via = route->via;
 	if (via == 0) {
-		say(check, DOCTOR_PROBLEM,
+		doctor_say(check, DOCTOR_PROBLEM,
 		    "there is none, so packets for the peer's pods are "
 		    "dropped");
 		return;
@@ -626,7 +617,7 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 		verdict = DOCTOR_UNKNOWN;
 	if (path_is(doctor, CTL_PATH_BLOCKED))
 		verdict = DOCTOR_PROBLEM;
-	say(check, verdict,
+	doctor_say(check, verdict,
 	    "relayed by %s, because there is no direct connection", relay);
 	if (doctor->path == NULL)
 		return;
@@ -639,12 +630,12 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	    text_clean(doctor->path->why, relay));
 	if (doctor->path->cause == CAUSE_PATH_OFF_HERE &&
 	    doctor->report->status.discovery)
-		advise(check,
+		doctor_advise(check,
 		    "discovery is on, so give this host an address that the peer can reach");
 	/* For a neighbour, the line "udp" has the advice. */
 	else if (!doctor->path->neighbour &&
 	    doctor->path->cause != CAUSE_PATH_PROTOCOL)
-		advise(
+		doctor_advise(
 		    check, "%s", cause_advice((enum cause)doctor->path->cause));
 }
 
@@ -657,20 +648,21 @@ examine_clock(const struct doctor *doctor, const struct ctl_connection *row,
 	int32_t apart = clock < 0 ? -clock : clock;
 
 	if (!doctor->probe.tried_icmp)
-		say(check, DOCTOR_UNKNOWN, "%s",
+		doctor_say(check, DOCTOR_UNKNOWN, "%s",
 		    !ipaddr_is_set(doctor->at.addr) ? "no address is known"
 			: doctor->probe.lacks_raw
 			? "not checked; this needs CAP_NET_RAW"
 			: "not checked; run as root");
 	else if (!doctor->probe.has_clock)
-		say(check, DOCTOR_UNKNOWN,
+		doctor_say(check, DOCTOR_UNKNOWN,
 		    "the peer does not answer ICMP timestamps");
 	else if (apart < CLOCK_APART)
-		say(check, DOCTOR_OK, "less than %d s apart", apart / 1000 + 1);
+		doctor_say(
+		    check, DOCTOR_OK, "less than %d s apart", apart / 1000 + 1);
 	else {
-		say(check, DOCTOR_PROBLEM, "the peer's clock is %d s %s",
+		doctor_say(check, DOCTOR_PROBLEM, "the peer's clock is %d s %s",
 		    apart / 1000, clock < 0 ? "behind" : "ahead");
-		advise(check,
+		doctor_advise(check,
 		    "run a time service, so that the times in both logs match");
 	}
 }
@@ -682,23 +674,16 @@ examine_keys(const struct doctor *doctor, const struct ctl_connection *row,
 	char age[TEXT_AGE_MAX];
 
 	if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
-		say(check, DOCTOR_OK, "agreed from end to end");
+		doctor_say(check, DOCTOR_OK, "agreed from end to end");
 	else if (!doctor_established(doctor))
-		say(check, DOCTOR_UNKNOWN, "none yet");
+		doctor_say(check, DOCTOR_UNKNOWN, "none yet");
 	else if (!row->has_key)
-		say(check, DOCTOR_OK, "none: no password is set");
+		doctor_say(check, DOCTOR_OK, "none: no password is set");
 	else if (row->rekey_in == CTL_RETRY_NEVER)
-		say(check, DOCTOR_OK,
+		doctor_say(check, DOCTOR_OK,
 		    "%s old; protocol version %u cannot renew them",
 		    text_age(row->key_age, age), row->version);
-	else if (row->key_age < KEY_OLD)
-		say(check, DOCTOR_OK, "%s old, epoch %u",
+	else
+		doctor_say(check, DOCTOR_OK, "%s old, epoch %u",
 		    text_age(row->key_age, age), row->epoch);
-	else {
-		say(check, DOCTOR_PROBLEM,
-		    "%s old, which is too old to send with",
-		    text_age(row->key_age, age));
-		advise(check, "%s does not renew the keys; see its log",
-		    row->outbound ? "this host" : "the peer");
-	}
 }

@@ -1,14 +1,12 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
-#include <jansson.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <string.h>
 
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
-#include "common/output/output.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
 
@@ -24,12 +22,6 @@ static bool row_better(
 static void find_connection(struct doctor *);
 static bool address_told(struct doctor *);
 static bool find_peer_at(struct doctor *);
-
-static const char *const verdicts[] = {
-    [DOCTOR_OK] = "ok",
-    [DOCTOR_PROBLEM] = "problem",
-    [DOCTOR_UNKNOWN] = "unknown",
-};
 
 bool
 doctor_established(const struct doctor *doctor)
@@ -336,56 +328,4 @@ doctor_run(struct report *report, const char *text, bool json)
 	else
 		doctor_text(&checks, stdout);
 	return doctor_ill(&checks);
-}
-
-bool
-doctor_ill(const struct doctor_checks *checks)
-{
-	for (size_t i = 0; i < checks->count; i++)
-		if (checks->list[i].verdict == DOCTOR_PROBLEM)
-			return true;
-	return false;
-}
-
-void
-doctor_text(const struct doctor_checks *checks, FILE *out)
-{
-	for (size_t i = 0; i < checks->count; i++) {
-		const struct doctor_check *check = &checks->list[i];
-
-		fprintf(out, "%-8s %-10s %s%s%s\n", verdicts[check->verdict],
-		    check->name, check->text,
-		    check->advice[0] == '\0' ? "" : "; ", check->advice);
-	}
-}
-
-void
-doctor_json(
-    const struct doctor *doctor, const struct doctor_checks *checks, FILE *out)
-{
-	char clean[TEXT_CLEAN_MAX], name[PEERNAME_STRLEN];
-	char address[ENDPOINT_STRLEN];
-	json_t *list = json_array(), *root;
-	uint64_t peer = doctor->peer != NULL ? doctor->peer->name
-	    : doctor->gone != NULL           ? doctor->gone->peer
-					     : PEERNAME_UNKNOWN;
-
-	for (size_t i = 0; i < checks->count; i++) {
-		const struct doctor_check *check = &checks->list[i];
-
-		json_array_append_new(list,
-		    json_pack("{s:s, s:s, s:s, s:s}", "Check", check->name,
-			"Result", verdicts[check->verdict], "Text", check->text,
-			"Advice", check->advice));
-	}
-	root = json_pack("{s:s, s:o, s:o, s:s, s:o}", "Peer",
-	    text_clean(doctor->text, clean), "Name",
-	    peer == PEERNAME_UNKNOWN ? json_null()
-				     : json_string(peername_format(peer, name)),
-	    "Address",
-	    !ipaddr_is_set(doctor->at.addr)
-		? json_null()
-		: json_string(endpoint_format(doctor->at, address)),
-	    "Result", doctor_ill(checks) ? "problem" : "ok", "Checks", list);
-	output_json_print(root, out);
 }

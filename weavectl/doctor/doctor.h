@@ -15,13 +15,11 @@
 
 #include "common/addr.h"
 #include "common/ipnet.h"
-#include "common/output/report.h"
+#include "common/output/findings.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
-#define DOCTOR_PARTS                                               \
-	(CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_PEERS | \
-	    CTL_SHOW_TARGETS | CTL_SHOW_ROUTES | CTL_SHOW_IPAM |   \
-	    CTL_SHOW_RING)
+#define DOCTOR_PARTS \
+	(FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS | CTL_SHOW_ROUTES)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
 #define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
@@ -78,7 +76,8 @@ struct doctor {
 enum doctor_verdict {
 	DOCTOR_OK,
 	DOCTOR_PROBLEM,
-	DOCTOR_UNKNOWN
+	DOCTOR_UNKNOWN,
+	DOCTOR_NOTE /* worth knowing, but pods do not suffer */
 };
 
 struct doctor_check {
@@ -86,6 +85,7 @@ struct doctor_check {
 	enum doctor_verdict verdict;
 	char text[DOCTOR_TEXT_MAX]; /* what the check found */
 	char advice[DOCTOR_TEXT_MAX]; /* what to do about it, or empty */
+	enum cause number; /* of the finding that this line shows, or 0 */
 };
 
 struct doctor_checks {
@@ -135,6 +135,19 @@ int doctor_host(const struct report *report, bool json);
 /* Adds the problems of this host, or says that it has none. */
 void doctor_examine_host(
     const struct report *report, struct doctor_checks *checks);
+
+/* Appends a line. If there is no room, it replaces the last one. */
+struct doctor_check *doctor_add(struct doctor_checks *checks, const char *name);
+void doctor_say(struct doctor_check *check, enum doctor_verdict verdict,
+    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+void doctor_advise(struct doctor_check *check, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Makes the line show this finding. */
+void doctor_adopt(struct doctor_check *check, const struct finding *finding);
+/* "peer" is the peer that the line is about. JSON leaves it out if NULL. */
+void doctor_line(const char *peer, const struct doctor_check *check, FILE *out);
+struct json_t *doctor_check_json(
+    const char *peer, const struct doctor_check *check);
 /* Returns true if any check found a problem. */
 bool doctor_ill(const struct doctor_checks *checks);
 void doctor_text(const struct doctor_checks *checks, FILE *out);

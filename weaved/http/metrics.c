@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "common/ctl_policy.h"
+#include "common/output/findings.h"
 #include "common/output/paths.h"
 #include "common/output/text.h"
 #include "weaved/http/metrics.h"
@@ -64,6 +65,8 @@ static void print_weave_connections(const struct report *, FILE *);
 static void print_weave_ipam(const struct report *, FILE *);
 static void print_build(const struct report *, FILE *);
 static void print_fast_path(const struct report *, FILE *);
+static findings_take count_finding;
+static void print_findings(const struct report *, FILE *);
 static void print_node(const struct report *, FILE *);
 static void print_processes(const struct report *, FILE *);
 static void print_lanes(const struct report *, FILE *);
@@ -379,6 +382,36 @@ print_fast_path(const struct report *report, FILE *out)
 		fputs("weaved_fast_path_unusable 0\n", out);
 }
 
+/* "arg" counts the notes and the warnings of each number. */
+static void
+count_finding(void *arg, const struct finding *finding)
+{
+	uint32_t(*counts)[2] = arg;
+
+	counts[finding->number < CAUSE_MAX ? finding->number : CAUSE_OTHER]
+	      [finding->warning]++;
+}
+
+static void
+print_findings(const struct report *report, FILE *out)
+{
+	uint32_t counts[CAUSE_MAX][2] = {0};
+
+	single(out, "weaved_warning", "gauge",
+	    "Whether the status has a warning.",
+	    findings_list(report, count_finding, counts) > 0);
+	family(out, "weaved_findings", "gauge",
+	    "Warnings and notes of the status, by their number.");
+	for (enum cause i = 0; i < CAUSE_MAX; i++)
+		for (size_t warning = 0; warning < 2; warning++)
+			if (counts[i][warning] > 0)
+				fprintf(out,
+				    "weaved_findings{number=\"%u\",severity=\"%s\","
+				    "subject=\"%s\"} %u\n",
+				    i, warning ? "warning" : "note",
+				    cause_subject(i), counts[i][warning]);
+}
+
 static void
 print_node(const struct report *report, FILE *out)
 {
@@ -391,9 +424,7 @@ print_node(const struct report *report, FILE *out)
 	single(out, "weaved_uptime_seconds", "gauge",
 	    "Time since weaved's engine process started.",
 	    (double)status->uptime);
-	single(out, "weaved_warning", "gauge",
-	    "Whether the status has a warning.",
-	    report->rows[CTL_CAUSE].count > 0);
+	print_findings(report, out);
 	print_fast_path(report, out);
 	single(out, "weaved_mtu_bytes", "gauge", "MTU of bridge and pods.",
 	    status->mtu);

@@ -59,7 +59,7 @@ static void list_host(FILE *, const struct map *, const struct map_host *);
 static void list_hosts(FILE *, const struct map *);
 static void list_failed(FILE *, const struct report *);
 static void list_pages(FILE *);
-static verdict_line put_verdict;
+static findings_take put_finding;
 static void put_encryption(FILE *, const struct report *);
 
 static const char style[] =
@@ -489,12 +489,15 @@ list_pages(FILE *out)
 }
 
 static void
-put_verdict(FILE *out, bool ok, const char *text)
+put_finding(void *out, const struct finding *finding)
 {
-	fputs(ok ? "<p class=\"ok\"><strong>ok:</strong> "
-		 : "<p class=\"warning\"><strong>Warning:</strong> ",
+	char line[TEXT_CLEAN_MAX];
+
+	fputs(finding->warning
+		? "<p class=\"warning\"><strong>Warning:</strong> "
+		: "<p><strong>Note:</strong> ",
 	    out);
-	put(out, text);
+	put(out, findings_line(finding, line));
 	fputc('\n', out);
 }
 
@@ -536,6 +539,7 @@ int
 page_print(const struct report *report, FILE *out)
 {
 	struct map *map = map_new(report);
+	char ok[TEXT_TIME_MAX];
 
 	if (map == NULL) {
 		fputs("<!DOCTYPE html><title>weaved</title>"
@@ -554,7 +558,10 @@ page_print(const struct report *report, FILE *out)
 	    style);
 	put(out, report->status.nickname);
 	fputs("</h1>\n", out);
-	output_verdict(report, put_verdict, out);
+	if (findings_summary(report, true, put_finding, out) == 0)
+		fprintf(out, "<p class=\"ok\"><strong>ok:</strong> %s\n",
+		    findings_ok(report, ok));
+	findings_summary(report, false, put_finding, out);
 	fputs("<p>", out);
 	output_mesh_head(map, out);
 	put_encryption(out, report);

@@ -29,11 +29,11 @@ static int print_readyz(const struct report *, FILE *);
 
 const struct view views[VIEWS] = {
     {"/", MAP_PARTS, FRESH, false, HTML, .print = page_print, .refresh = "10"},
-    {"/metrics", READY_PARTS | CTL_SHOW_COUNTERS | CTL_SHOW_IPAM, FRESH, true,
+    {"/metrics", READY_PARTS | FINDINGS_PARTS | CTL_SHOW_COUNTERS, FRESH, true,
 	"text/plain; version=0.0.4; charset=utf-8", .print = print_metrics},
     {"/healthz", CTL_SHOW_STATUS, FRESH, true, TEXT, .print = print_healthz},
     {"/readyz", READY_PARTS, FRESH, true, TEXT, .print = print_readyz},
-    {"/status", VERDICT_PARTS, SAME(OUTPUT_STATUS)},
+    {"/status", FINDINGS_PARTS, SAME(OUTPUT_STATUS)},
     {"/status/connections", CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS,
 	SAME(OUTPUT_CONNECTIONS)},
     {"/status/peers", CTL_SHOW_STATUS | CTL_SHOW_PEERS, SAME(OUTPUT_PEERS)},

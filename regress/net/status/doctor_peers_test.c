@@ -178,8 +178,8 @@ ATF_TC_BODY(nobody_there, tc)
 }
 
 /*
- * Hosts a and c cannot reach each other, as behind NAT. That is a problem only
- * while their pods talk.
+ * Hosts a and c cannot reach each other, as behind NAT. That is no problem, but
+ * while their pods talk, doctor notes why the path is not direct.
  */
 ATF_TC_WITHOUT_HEAD(relayed);
 ATF_TC_BODY(relayed, tc)
@@ -203,18 +203,18 @@ ATF_TC_BODY(relayed, tc)
 	y = net_pod(c, PAIR_MTU);
 	NET_WAIT(60,
 	    pod_pings(x, y, 56) &&
-		doctor_says(a, "host3", 1,
+		doctor_says(a, "host3", 0,
 		    "ok       peer       5a:00:00:00:00:03(host3) at "
-		    "10.77.0.3:6783|problem  path       relayed by "
+		    "10.77.0.3:6783|note     path       relayed by "
 		    "5a:00:00:00:00:02(host2)"));
 	/*
 	 * Host a's list of connections shows this peer's address, but not its
 	 * name. So doctor must also accept the address as its argument.
 	 */
 	NET_WAIT(60,
-	    doctor_says(a, "10.77.0.3", 1,
+	    doctor_says(a, "10.77.0.3", 0,
 		"ok       peer       5a:00:00:00:00:03(host3) at "
-		"10.77.0.3:6783|problem  path       relayed by "
+		"10.77.0.3:6783|note     path       relayed by "
 		"5a:00:00:00:00:02(host2)"));
 }
 
@@ -237,8 +237,8 @@ ATF_TC_BODY(sealed, tc)
 	y = net_pod(c, PAIR_MTU);
 	NET_WAIT(60, host_connected(b, c) && pod_pings(x, y, 56));
 	NET_WAIT(60,
-	    doctor_says(a, "host3", 1,
-		"problem  udp        UDP packets do not pass in one direction or in both"));
+	    doctor_says(a, "host3", 0,
+		"note     udp        UDP packets do not pass in one direction or in both"));
 }
 
 /* The peer is silent, but the fault is on this host. */
@@ -258,7 +258,8 @@ ATF_TC_WITHOUT_HEAD(alone_without_route);
 ATF_TC_BODY(alone_without_route, tc)
 {
 	struct net *net = net_new(NET_PLAIN);
-	struct report report = {.status = {.bridge = "u0"}};
+	struct report report = {
+	    .has_status = true, .status = {.bridge = "u0", .tap = "tap"}};
 	struct doctor_checks checks = {0};
 	int ns = net_host(net)->ns;
 

@@ -22,7 +22,7 @@ static struct net *three_hosts(void);
 
 /*
  * Returns true if "weavectl doctor" on the host has a line for this check with
- * these words.
+ * these words. The line is only a note while another host relays well.
  */
 static bool
 doctor_finds(struct host *host, const char *check, const char *words)
@@ -34,11 +34,12 @@ doctor_finds(struct host *host, const char *check, const char *words)
 	result = host_ctl(host, buf, sizeof(buf), "doctor");
 	net_leave(host->net);
 	fprintf(stderr, "%s: doctor exits %d:\n%s", host->name, result, buf);
-	snprintf(start, sizeof(start), "problem  %s ", check);
+	snprintf(start, sizeof(start), "%-8s %s ",
+	    result == 1 ? "problem" : "note", check);
 	while ((line = strsep(&rest, "\n")) != NULL)
 		if (strncmp(line, start, strlen(start)) == 0 &&
 		    strstr(line, words) != NULL)
-			return result == 1;
+			return true;
 	return false;
 }
 

@@ -241,7 +241,7 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	strlcpy(row.address, from->address, sizeof(row.address));
 	strlcpy(row.overlay, "none", sizeof(row.overlay));
 	row.age = from->age;
-	row.peer = from->peer;
+	row.peer = from->peer != PEERNAME_UNKNOWN ? from->peer : from->expected;
 	row.retry_in = from->retry_in;
 	show_failure(show, &row, from->reason);
 }

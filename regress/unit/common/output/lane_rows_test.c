@@ -16,7 +16,7 @@ static char *text;
 static struct ctl_lane *
 lanes_new(uint32_t count)
 {
-	const struct ctl_status status = {.port = 6783};
+	const struct ctl_status status = {.port = 6783, .tap = "tap"};
 
 	report_free(&report);
 	sample_add(&report, CTL_STATUS, &status, sizeof(status));

@@ -720,7 +720,10 @@ check_verdict(uint32_t type, const void *row, size_t len, const char *wanted)
 	const struct ctl_status status = {.tap = "tap", .connections = {1}};
 	const struct ctl_process kube = {.name = "kube"};
 	const struct ctl_ipam ipam = {.state = CTL_IPAM_READY};
-	const struct ctl_path path = {.peer = NAME2, .kind = CTL_PATH_DIRECT};
+	const struct ctl_path path = {.peer = NAME2,
+	    .kind = CTL_PATH_DIRECT,
+	    .neighbour = type == CTL_CONNECTION &&
+		((const struct ctl_connection *)row)->has_peer};
 	struct report report = {0};
 	char *text;
 
@@ -761,8 +764,8 @@ ATF_TC_BODY(verdict, tc)
 	VERDICT("Warning: network policies", CTL_NETPOL, ctl_netpol,
 	    CTL_NETPOL_ENFORCED, .outdated_since = 1);
 	for (uint32_t i = CTL_PENDING; i < CTL_STATE_MAX; i++)
-		VERDICT(
-		    "Warning: 1 connection", CTL_CONNECTION, ctl_connection, i);
+		VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,
+		    i, .direct = 1);
 	VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,
 	    CTL_PENDING, .has_peer = 1, .peer = NAME2);
 	VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,

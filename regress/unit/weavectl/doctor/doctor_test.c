@@ -407,7 +407,7 @@ ATF_TC_BODY(discovery_is_on, tc)
 	for (uint8_t on = 0; on < 2; on++) {
 		report.status.discovery = on;
 		doctor_examine(&doctor, &checks);
-		ATF_CHECK_EQ(DOCTOR_PROBLEM, checks.list[8].verdict);
+		ATF_CHECK_EQ(DOCTOR_NOTE, checks.list[8].verdict);
 		ATF_CHECK_EQ(
 		    on, strstr(checks.list[8].advice, "set discovery") == NULL);
 	}
@@ -415,8 +415,8 @@ ATF_TC_BODY(discovery_is_on, tc)
 }
 
 /*
- * A failed connection to an idle peer is no problem, unless the operator has
- * asked for it, or it has failed for another reason than the network.
+ * A failed connection to an idle peer is no problem, even if the operator has
+ * asked for it, unless it has failed for another reason than the network.
  */
 ATF_TC_WITHOUT_HEAD(idle_peer);
 ATF_TC_BODY(idle_peer, tc)
@@ -428,7 +428,7 @@ ATF_TC_BODY(idle_peer, tc)
 
 	for (int i = 0; i < 3; i++) {
 		const struct ctl_cause why = {
-		    .cause = i == 2 ? CAUSE_LIMIT : CAUSE_DIAL,
+		    .cause = i == 2 ? CAUSE_PASSWORD : CAUSE_DIAL,
 		    .of = CTL_CONNECTION};
 		struct ctl_connection row = failed("refused");
 		struct doctor_checks checks;
@@ -442,7 +442,7 @@ ATF_TC_BODY(idle_peer, tc)
 		ADD(&report, CTL_PATH, path);
 		doctor = find(&report, "8a:3e:00:00:00:03");
 		doctor_examine(&doctor, &checks);
-		ATF_CHECK_EQ_MSG(i > 0, doctor_ill(&checks), "case %d", i);
+		ATF_CHECK_EQ_MSG(i == 2, doctor_ill(&checks), "case %d", i);
 		report_free(&report);
 	}
 }

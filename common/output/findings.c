@@ -1,0 +1,465 @@
+#include <sys/param.h>
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "common/output/findings.h"
+#include "common/output/paths.h"
+#include "common/output/policy.h"
+
+#define CONFLICT_NEW 60 /* an older conflict of IPAM has been resolved, s */
+#define NEVER_USED 2 /* no pod gets the first and the last address */
+#define LOAD_LIMIT 85 /* a lane that is this busy is at its limit, per cent */
+#define KEY_OLD 180 /* such a key encrypts no frames (docs/protocol.md 6), s */
+#define MTU_MIN 576 /* lowest value of the setting mtu */
+/* MTU of pods that Weave Net has attached without its fast path */
+#define MTU_WEAVE 65535
+
+struct list {
+	const struct report *report;
+	findings_take *take;
+	void *arg;
+	const struct ctl_connection *row; /* the one being looked at, or NULL */
+	size_t warnings;
+};
+
+struct summary {
+	struct list list;
+	bool warnings;
+	size_t counts[CAUSE_MAX]; /* of the findings about connections */
+	const struct ctl_connection *shown[CAUSE_MAX];
+};
+
+static void give(struct list *, enum cause, bool, const char *, const char *);
+static void tell(struct list *, bool, enum cause, const char *, ...)
+    __attribute__((format(printf, 4, 5)));
+static void pass_on(struct list *, bool, const struct ctl_cause *);
+static void check_host(struct list *);
+static bool is_idle(const struct ctl_path *);
+static bool is_mistake(enum cause);
+static bool has_healed(const struct report *, const struct ctl_connection *);
+static bool is_deleted_node(
+    const struct report *, const struct ctl_connection *);
+static void check_missing(struct list *);
+static void check_connection(struct list *);
+static void check_mesh(struct list *);
+static void check_ipam(struct list *);
+static void check_lanes(struct list *);
+static void check_mtu(struct list *);
+static findings_take count, merge;
+
+static void
+give(struct list *list, enum cause number, bool warning, const char *text,
+    const char *advice)
+{
+	list->warnings += warning;
+	list->take(list->arg,
+	    &(struct finding){number, warning, cause_subject(number), list->row,
+		text, advice});
+}
+
+/* Adds a FINDING() of cause_table.h. Tabs separate the texts for its %s. */
+static void
+tell(struct list *list, bool warning, enum cause number, const char *fmt, ...)
+{
+	struct reason reason = {.cause = number};
+	char text[CAUSE_TEXT_MAX], *advice = text;
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(reason.detail, sizeof(reason.detail), fmt, ap);
+	va_end(ap);
+	reason_text(&reason, text);
+	strsep(&advice, "\n");
+	give(list, number, warning, text, advice == NULL ? "" : advice);
+}
+
+/* In the daemon's sentences, the advice follows the first semicolon. */
+static void
+pass_on(struct list *list, bool warning, const struct ctl_cause *row)
+{
+	char text[TEXT_CLEAN_MAX], *end;
+
+	text_clean(row->text, text);
+	if ((end = strstr(text, "; ")) != NULL)
+		*end = '\0';
+	give(list, row->cause, warning, text, end == NULL ? "" : end + 2);
+}
+
+/* Leaves out what only follows from one of the daemon's own warnings. */
+static void
+check_host(struct list *list)
+{
+	const struct report *report = list->report;
+	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
+	const struct ctl_guard *guard = report->rows[CTL_GUARD_STATE].data;
+	bool fault = report_fault(report) != NULL;
+	char clean[TEXT_CLEAN_MAX], sentence[OUTPUT_POLICIES_MAX];
+	const struct ctl_process *process;
+	const struct ctl_cause *row;
+
+	REPORT_FOREACH(row, report, CTL_CAUSE)
+		pass_on(list, true, row);
+	if (fault)
+		return;
+	if (!report->has_status)
+		tell(list, true, CAUSE_NO_STATUS, "%s", "");
+	else if (report->status.tap[0] == '\0')
+		tell(list, true, CAUSE_NO_TAP, "%s", "");
+	REPORT_FOREACH(process, report, CTL_PROCESS)
+		if (strcmp(process->sandbox, CTL_STARTING) == 0)
+			tell(list, true, CAUSE_PROCESS_STARTING, "%s",
+			    text_clean(process->name, clean));
+	if (guard != NULL && guard->on && !guard->in_force &&
+	    report_warning(report, CAUSE_GUARD_FAILED) == NULL)
+		tell(list, true, CAUSE_GUARD_PENDING, "%s", "");
+	if (policies != NULL &&
+	    (policies->state != CTL_NETPOL_ENFORCED ||
+		policies->outdated_since != 0) &&
+	    report_warning(report, CAUSE_POLICIES_BYPASSED) == NULL &&
+	    report_warning(report, CAUSE_POLICIES_REFUSED) == NULL)
+		tell(list, true, CAUSE_POLICIES_STATE, "%s",
+		    output_policies_sentence(policies, sentence));
+}
+
+static bool
+is_idle(const struct ctl_path *path)
+{
+	return path->cause == CAUSE_PATH_UNUSED ||
+	    path->cause == CAUSE_PATH_TRYING;
+}
+
+/* Returns true if the cause is a wrong setting, which no path makes up for. */
+static bool
+is_mistake(enum cause cause)
+{
+	return cause_topic(cause) != TOPIC_NONE &&
+	    cause_topic(cause) != TOPIC_UDP && cause != CAUSE_SILENT &&
+	    cause != CAUSE_LIMIT && cause != CAUSE_FAMILY;
+}
+
+bool
+findings_relayed(
+    const struct report *report, const struct ctl_path *path, enum cause cause)
+{
+	if (path == NULL || path->kind == CTL_PATH_NONE || is_mistake(cause))
+		return false;
+	if (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_TCP)
+		return !path->neighbour;
+	return path->kind == CTL_PATH_SEALED || is_idle(path) ||
+	    !report->status.encryption;
+}
+
+/*
+ * The daemon lists a failure for some time. It is over once its peer or its
+ * address is connected. Hosts can share an address or, by mistake, a name, so a
+ * wrong setting counts if the failure is newer than that connection.
+ */
+static bool
+has_healed(const struct report *report, const struct ctl_connection *row)
+{
+	bool mistake = is_mistake(report_cause(report, row));
+	const struct ctl_connection *other;
+	char host[ENDPOINT_STRLEN];
+	struct endpoint at;
+	size_t len = 0;
+
+	if (endpoint_parse(row->address, &at)) {
+		at.port = 1;
+		len = strlen(endpoint_format(at, host)) - 1;
+	}
+	REPORT_FOREACH(other, report, CTL_CONNECTION)
+		if (other->has_peer && (!mistake || other->age <= row->age) &&
+		    (other->peer == row->peer ||
+			(len > 0 && !(row->outbound && other->outbound) &&
+			    strncmp(other->address, host, len) == 0)))
+			return true;
+	return false;
+}
+
+/* In Kubernetes, a former peer that this host does not dial was deleted. */
+static bool
+is_deleted_node(const struct report *report, const struct ctl_connection *row)
+{
+	const struct ctl_process *process;
+
+	REPORT_FOREACH(process, report, CTL_PROCESS)
+		if (strcmp(process->name, "kube") == 0)
+			return !row->outbound &&
+			    row->peer != PEERNAME_UNKNOWN &&
+			    output_path_find(report, row->peer) == NULL;
+	return false;
+}
+
+/* Judges a connection that is not established. */
+static void
+check_missing(struct list *list)
+{
+	const struct report *report = list->report;
+	const struct ctl_connection *row = list->row;
+	const struct ctl_path *path = output_path_find(report, row->peer);
+	enum cause cause = report_cause(report, row);
+	bool relayed = findings_relayed(report, path, cause);
+	char clean[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX], advice[CAUSE_TEXT_MAX];
+
+	if (!row->has_peer &&
+	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
+		cause == CAUSE_NEIGHBOUR || has_healed(report, row) ||
+		is_deleted_node(report, row)))
+		return;
+	/* Nobody has asked for a connection to a stranger, or through NAT. */
+	if (!row->has_peer && !row->direct &&
+	    cause_topic(cause) == TOPIC_NONE &&
+	    (row->peer == PEERNAME_UNKNOWN || (relayed && is_idle(path))))
+		return;
+	if (relayed && path->kind == CTL_PATH_DIRECT)
+		return;
+	text_clean(report->status.password_source, clean);
+	if (cause_print(cause_advice(cause), clean[0] == '\0' ? "none" : clean,
+		advice)[0] == '\0')
+		strlcpy(advice, "run weavectl doctor", sizeof(advice));
+	tell(list, !relayed, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
+	    text_state(row->state), text_age(row->age, age),
+	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
+	    advice);
+}
+
+unsigned
+findings_least_mtu(const struct report *report)
+{
+	return report_twins(report)->prefix.family != 0 ? TWIN_MTU_MIN
+							: MTU_MIN;
+}
+
+static void
+check_connection(struct list *list)
+{
+	const struct ctl_connection *row = list->row;
+	unsigned pods = list->report->status.mtu;
+	unsigned least = findings_least_mtu(list->report);
+	char age[TEXT_AGE_MAX];
+
+	if (row->state != CTL_ESTABLISHED) {
+		check_missing(list);
+		return;
+	}
+	if (row->mtu != 0 && row->mtu < pods && pods != MTU_WEAVE &&
+	    pods > least)
+		tell(list, true, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
+		    pods, MAX(row->mtu, least));
+	if (row->has_key && row->slot == CTL_SLOT_FORMER)
+		tell(list, true, CAUSE_PASSWORD_FORMER, "%s", "");
+	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
+	    row->key_age >= KEY_OLD)
+		tell(list, true, CAUSE_KEYS_OLD, "%s\t%s",
+		    text_age(row->key_age, age),
+		    row->outbound ? "this host" : "the peer");
+}
+
+void
+findings_of(const struct report *report, const struct ctl_connection *row,
+    findings_take *take, void *arg)
+{
+	check_connection(&(struct list){report, take, arg, row});
+}
+
+/* Paths are missing because connections are, if any of these has a warning. */
+static void
+check_mesh(struct list *list)
+{
+	size_t before = list->warnings;
+	size_t n = output_path_count(list->report, CTL_PATH_NONE);
+
+	REPORT_FOREACH(list->row, list->report, CTL_CONNECTION)
+		check_connection(list);
+	list->row = NULL;
+	if (n > 0 && list->warnings == before)
+		tell(list, true, CAUSE_NO_PATH, "%zu host%s", n,
+		    n == 1 ? "" : "s");
+}
+
+static void
+check_ipam(struct list *list)
+{
+	const struct report *report = list->report;
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	const struct ctl_ipam_conflict *conflict;
+	const struct ctl_ring_entry *entry;
+	const struct ctl_ipam_peer *peer;
+	char text[TEXT_CLEAN_MAX];
+	uint64_t gone = 0, free = 0;
+
+	if (ipam == NULL)
+		return;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
+		free += entry->free;
+	if (ipam->save_error[0] != '\0')
+		tell(list, true, CAUSE_IPAM_UNSAVED, "%.300s",
+		    text_clean(ipam->save_error, text));
+	else if (report->rows[CTL_RING_ENTRY].count > 0 && free <= NEVER_USED)
+		tell(list, true, CAUSE_RANGE_FULL, "%s",
+		    text_subnet(
+			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
+			text));
+	else if (ipam->state > CTL_IPAM_READY ||
+	    (ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0))
+		tell(list, true, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
+	REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
+		gone += !peer->self && !peer->reachable && peer->addresses > 0;
+	if (gone > 0)
+		tell(list, true, CAUSE_OWNERS_GONE, "%u\t%s", (unsigned)gone,
+		    gone == 1 ? "host owns" : "hosts own");
+	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
+		if (conflict->last < CONFLICT_NEW)
+			tell(list, true, CAUSE_IPAM_CONFLICT, "%.400s",
+			    text_clean(conflict->text, text));
+}
+
+/* A shared port is only a note, because packets arrive from either port. */
+static void
+check_lanes(struct list *list)
+{
+	size_t lanes = list->report->rows[CTL_LANE].count, full = 0;
+	const struct ctl_lane *row, *busiest = NULL, *worst = NULL;
+	char others[64] = "", more[64] = "";
+
+	REPORT_FOREACH(row, list->report, CTL_LANE) {
+		full += row->load >= LOAD_LIMIT;
+		if (busiest == NULL || row->load > busiest->load)
+			busiest = row;
+		if (row->shared > (worst == NULL ? 0 : worst->shared))
+			worst = row;
+	}
+	if (lanes > 1)
+		snprintf(others, sizeof(others),
+		    " (lanes at their limit: %zu of %zu)", full, lanes);
+	if (lanes < CTL_LANES_MAX)
+		snprintf(more, sizeof(more),
+		    "; if cores are idle, set workers above %zu and restart",
+		    lanes);
+	if (full > 0)
+		tell(list, true, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
+		    busiest->number, busiest->load, others, more);
+	if (worst != NULL)
+		tell(list, false, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
+		    list->report->status.port, worst->shared, worst->peers,
+		    worst->port);
+}
+
+/* Notes if neighbours have another MTU, or all paths allow a quarter more. */
+static void
+check_mtu(struct list *list)
+{
+	uint32_t pods = list->report->status.mtu, least = pods;
+	const struct ctl_peer_mtu *told, *other = NULL;
+	const struct ctl_connection *row;
+	char name[PEERNAME_STRLEN];
+	uint32_t fits = UINT16_MAX;
+	size_t differ = 0;
+
+	REPORT_FOREACH(told, list->report, CTL_PEER_MTU) {
+		if (told->mtu != pods && differ++ == 0)
+			other = told;
+		least = (uint32_t)MIN(least, told->mtu);
+	}
+	if (other != NULL && pods != MTU_WEAVE)
+		tell(list, false, CAUSE_MTU_DIFFERS, "%u\t%u\t%s%s\t%u", pods,
+		    (unsigned)other->mtu, peername_format(other->peer, name),
+		    differ > 1 ? ", and more hosts differ" : "", least);
+	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
+		if (row->state == CTL_ESTABLISHED)
+			fits = MIN(fits, row->mtu);
+	if (fits != UINT16_MAX && fits > pods && fits >= pods + pods / 4)
+		tell(list, false, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods,
+		    fits);
+}
+
+size_t
+findings_list(const struct report *report, findings_take *take, void *arg)
+{
+	struct list list = {report, take, arg};
+	const struct ctl_cause *note;
+
+	check_host(&list);
+	check_mesh(&list);
+	check_ipam(&list);
+	check_lanes(&list);
+	check_mtu(&list);
+	REPORT_FOREACH(note, report, CTL_WARNING)
+		pass_on(&list, false, note);
+	return list.warnings;
+}
+
+/* Of several connections, shows the first one whose cause is known. */
+static void
+count(void *arg, const struct finding *finding)
+{
+	struct summary *summary = arg;
+	enum cause number = finding->number;
+
+	if (finding->row != NULL && finding->warning == summary->warnings &&
+	    (summary->counts[number]++ == 0 ||
+		(summary->shown[number]->cause[0] == '\0' &&
+		    finding->row->cause[0] != '\0')))
+		summary->shown[number] = finding->row;
+}
+
+static void
+merge(void *arg, const struct finding *finding)
+{
+	const struct ctl_connection *row = finding->row;
+	char text[TEXT_CLEAN_MAX], whole[TEXT_CLEAN_MAX], more[32] = "";
+	struct summary *summary = arg;
+	struct finding merged = *finding;
+	size_t n = row == NULL ? 0 : summary->counts[finding->number];
+
+	if (finding->warning != summary->warnings ||
+	    (row != NULL && row != summary->shown[finding->number]))
+		return;
+	if (n > 1)
+		snprintf(more, sizeof(more), " and %zu more", n - 1);
+	if (row != NULL && finding->number == CAUSE_NOT_ESTABLISHED) {
+		snprintf(whole, sizeof(whole),
+		    "%zu connection%s not established (%s: %s)%s", n,
+		    n == 1 ? " is" : "s are", row->address,
+		    row->cause[0] != '\0' ? row->cause : text_state(row->state),
+		    finding->warning ? "" : ", but other hosts relay");
+		merged.advice = "run weavectl doctor";
+	} else if (row != NULL)
+		snprintf(whole, sizeof(whole), "%s%s: %s",
+		    row->nickname[0] != '\0' ? row->nickname : row->address,
+		    more, finding->text);
+	if (row != NULL)
+		merged.text = text_clean(whole, text);
+	summary->list.warnings++;
+	summary->list.take(summary->list.arg, &merged);
+}
+
+size_t
+findings_summary(
+    const struct report *report, bool warnings, findings_take *take, void *arg)
+{
+	struct summary summary = {{report, take, arg}, warnings};
+
+	findings_list(report, count, &summary);
+	findings_list(report, merge, &summary);
+	return summary.list.warnings;
+}
+
+const char *
+findings_ok(const struct report *report, char buf[TEXT_TIME_MAX])
+{
+	uint32_t n = report->status.connections[CTL_ESTABLISHED];
+
+	snprintf(buf, TEXT_TIME_MAX, "%u peer%s connected", n,
+	    n == 1 ? " is" : "s are");
+	return buf;
+}
+
+const char *
+findings_line(const struct finding *finding, char buf[TEXT_CLEAN_MAX])
+{
+	snprintf(buf, TEXT_CLEAN_MAX, "%s%s%s", finding->text,
+	    finding->advice[0] == '\0' ? "" : "; ", finding->advice);
+	return buf;
+}

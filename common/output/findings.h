@@ -1,0 +1,55 @@
+/*
+ * The one list of what is wrong on a host. Status, doctor, page, metrics and
+ * "kubectl weave" all show it. It has the daemon's own warnings and notes, and
+ * what follows from the other rows of a report.
+ */
+#ifndef COMMON_OUTPUT_FINDINGS_H
+#define COMMON_OUTPUT_FINDINGS_H
+
+#include "common/output/report.h"
+#include "common/output/text.h"
+
+/* The parts of a report that the list needs. */
+#define FINDINGS_PARTS \
+	(CTL_SHOW_STATUS | CTL_SHOW_CONNECTIONS | CTL_SHOW_IPAM | CTL_SHOW_RING)
+
+/* All texts are safe for a terminal, and valid only during the callback. */
+struct finding {
+	enum cause number;
+	/* pods suffer or are less protected, now or soon; false for a note */
+	bool warning;
+	const char *subject; /* such as "host", "connection" or "ipam" */
+	const struct ctl_connection *row; /* the one concerned, or NULL */
+	const char *text; /* what is wrong */
+	const char *advice; /* what to do; a note may have none */
+};
+
+typedef void findings_take(void *arg, const struct finding *finding);
+
+/* Calls take() for each finding. Returns the number of warnings. */
+size_t findings_list(
+    const struct report *report, findings_take *take, void *arg);
+/* Lists only the findings about one connection. */
+void findings_of(const struct report *report, const struct ctl_connection *row,
+    findings_take *take, void *arg);
+/*
+ * Lists only the warnings or only the notes, and returns their number. Merges
+ * those about connections, so that a large mesh needs no more lines.
+ */
+size_t findings_summary(
+    const struct report *report, bool warnings, findings_take *take, void *arg);
+/* Returns the verdict if there is no warning: "2 peers are connected". */
+const char *findings_ok(const struct report *report, char buf[TEXT_TIME_MAX]);
+/* Returns text and advice as one line. */
+const char *findings_line(
+    const struct finding *finding, char buf[TEXT_CLEAN_MAX]);
+/*
+ * Returns true if pods lose nothing, although the connection to a peer has
+ * failed for this cause, because their frames take "path", which may be NULL.
+ */
+bool findings_relayed(
+    const struct report *report, const struct ctl_path *path, enum cause cause);
+/* Returns the smallest MTU that pods can have. */
+unsigned findings_least_mtu(const struct report *report);
+
+#endif

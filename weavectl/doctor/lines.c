@@ -1,0 +1,113 @@
+/* The lines that "weavectl doctor" collects and prints. */
+#include <jansson.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include "common/output/output.h"
+#include "weavectl/doctor/doctor.h"
+
+static const char *const verdicts[] = {
+    [DOCTOR_OK] = "ok",
+    [DOCTOR_PROBLEM] = "problem",
+    [DOCTOR_UNKNOWN] = "unknown",
+    [DOCTOR_NOTE] = "note",
+};
+
+struct doctor_check *
+doctor_add(struct doctor_checks *checks, const char *name)
+{
+	checks->count += checks->count < DOCTOR_CHECKS_MAX;
+	checks->list[checks->count - 1] = (struct doctor_check){name};
+	return &checks->list[checks->count - 1];
+}
+
+void
+doctor_say(struct doctor_check *check, enum doctor_verdict verdict,
+    const char *fmt, ...)
+{
+	va_list ap;
+
+	check->verdict = verdict;
+	va_start(ap, fmt);
+	vsnprintf(check->text, sizeof(check->text), fmt, ap);
+	va_end(ap);
+}
+
+void
+doctor_advise(struct doctor_check *check, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vsnprintf(check->advice, sizeof(check->advice), fmt, ap);
+	va_end(ap);
+}
+
+void
+doctor_adopt(struct doctor_check *check, const struct finding *finding)
+{
+	doctor_say(check, finding->warning ? DOCTOR_PROBLEM : DOCTOR_NOTE, "%s",
+	    finding->text);
+	doctor_advise(check, "%s", finding->advice);
+	check->number = finding->number;
+}
+
+bool
+doctor_ill(const struct doctor_checks *checks)
+{
+	for (size_t i = 0; i < checks->count; i++)
+		if (checks->list[i].verdict == DOCTOR_PROBLEM)
+			return true;
+	return false;
+}
+
+void
+doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
+{
+	fprintf(out, "%-8s %-10s %s%s%s%s%s\n", verdicts[check->verdict],
+	    check->name, peer, peer[0] == '\0' ? "" : ": ", check->text,
+	    check->advice[0] == '\0' ? "" : "; ", check->advice);
+}
+
+void
+doctor_text(const struct doctor_checks *checks, FILE *out)
+{
+	for (size_t i = 0; i < checks->count; i++)
+		doctor_line("", &checks->list[i], out);
+}
+
+json_t *
+doctor_check_json(const char *peer, const struct doctor_check *check)
+{
+	return json_pack("{s:s*, s:s, s:s, s:s, s:s, s:o*}", "Peer", peer,
+	    "Check", check->name, "Result", verdicts[check->verdict], "Text",
+	    check->text, "Advice", check->advice, "Number",
+	    check->number == CAUSE_NONE ? NULL : json_integer(check->number));
+}
+
+void
+doctor_json(
+    const struct doctor *doctor, const struct doctor_checks *checks, FILE *out)
+{
+	char clean[TEXT_CLEAN_MAX], name[PEERNAME_STRLEN];
+	char address[ENDPOINT_STRLEN];
+	json_t *list = json_array();
+	uint64_t peer = doctor->peer != NULL ? doctor->peer->name
+	    : doctor->gone != NULL           ? doctor->gone->peer
+					     : PEERNAME_UNKNOWN;
+
+	for (size_t i = 0; i < checks->count; i++)
+		json_array_append_new(
+		    list, doctor_check_json(NULL, &checks->list[i]));
+	output_json_print(
+	    json_pack("{s:s, s:s?, s:s?, s:s, s:o}", "Peer",
+		text_clean(doctor->text, clean), "Name",
+		peer == PEERNAME_UNKNOWN ? NULL : peername_format(peer, name),
+		"Address",
+		ipaddr_is_set(doctor->at.addr)
+		    ? endpoint_format(doctor->at, address)
+		    : NULL,
+		"Result", doctor_ill(checks) ? "problem" : "ok", "Checks",
+		list),
+	    out);
+}
