@@ -174,7 +174,9 @@ hosts_body() {
 	reaches host2 192.168.5.1
 	holds router 'ping -c 1 10.32.0.2'
 	follow hosts 'Attach a virtual machine'
+	follow hosts 'Change a setting'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
+	reaches host1 10.32.0.2
 
 	kill -KILL "$(cat host2.pid)"
 	rm host2.pid
