@@ -10,13 +10,12 @@
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 
 bool
-names_in_domain(const char *whole)
+names_in_zone(const char *whole, const char *zone)
 {
-	size_t len = strlen(whole), domain = strlen(NAMES_DOMAIN);
+	size_t len = strlen(whole), end = strlen(zone);
 
-	return len >= domain &&
-	    strcasecmp(whole + len - domain, NAMES_DOMAIN) == 0 &&
-	    (len == domain || whole[len - domain - 1] == '.');
+	return len >= end && strcasecmp(whole + len - end, zone) == 0 &&
+	    (len == end || whole[len - end - 1] == '.');
 }
 
 bool
@@ -34,7 +33,7 @@ names_complete(const char *name, char whole[NAMES_SIZE])
 		if (label == 0 || label > LABEL_MAX || at[label] != '.')
 			return false;
 	}
-	return names_in_domain(whole);
+	return names_in_zone(whole, NAMES_DOMAIN);
 }
 
 bool

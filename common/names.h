@@ -38,7 +38,9 @@ struct ctl_name {
 	uint8_t local;
 	/* for CTL_NAME_LOOKUP: 1 adds a row of any name below "name" */
 	uint8_t below;
-	uint8_t pad[5];
+	/* 1 for the container's own name, which a reverse look-up gives */
+	uint8_t primary;
+	uint8_t pad[4];
 };
 
 /*
@@ -49,7 +51,7 @@ struct ctl_name {
 bool names_complete(const char *name, char whole[NAMES_SIZE]);
 /* The same for the name of a container, which may have dots of its own. */
 bool names_complete_label(const char *label, char whole[NAMES_SIZE]);
-/* Returns true if this whole name is NAMES_DOMAIN or below it. */
-bool names_in_domain(const char *whole);
+/* Returns true if this whole name is the zone's or below it. */
+bool names_in_zone(const char *whole, const char *zone);
 
 #endif

@@ -12,7 +12,7 @@
 static int create(json_t *, json_t **, struct cni_error *);
 static int translate(json_t *, const char *, struct call *, struct cni_error *);
 static int add_name(
-    struct call *, const json_t *, uint32_t, struct cni_error *);
+    struct call *, const json_t *, uint32_t, bool, struct cni_error *);
 static int add_names(struct call *, json_t *, json_t *, struct cni_error *);
 static json_t *describe(const struct call *, json_t *, json_t *);
 
@@ -93,10 +93,10 @@ translate(json_t *input, const char *netns, struct call *call,
 
 /* Leaves out a name that podman allows and the DNS does not. */
 static int
-add_name(struct call *call, const json_t *label, uint32_t addr,
+add_name(struct call *call, const json_t *label, uint32_t addr, bool primary,
     struct cni_error *error)
 {
-	struct ctl_name name = {.addr = addr, .pod = 1};
+	struct ctl_name name = {.addr = addr, .pod = 1, .primary = primary};
 	char why[CTLCLIENT_ERROR_MAX];
 
 	strlcpy(name.id, call->id, sizeof(name.id));
@@ -125,11 +125,12 @@ add_names(
 	    !ipnet_parse(text, &address) || address.family != AF_INET)
 		return 0;
 	json_array_foreach(aliases, i, alias) {
-		if (add_name(call, alias, ipnet_ipv4(&address), error) == -1)
+		if (add_name(call, alias, ipnet_ipv4(&address), false, error) ==
+		    -1)
 			return -1;
 	}
 	return add_name(call, json_object_get(input, "container_name"),
-	    ipnet_ipv4(&address), error);
+	    ipnet_ipv4(&address), true, error);
 }
 
 /* Turns the result of ADD into netavark's status block. */

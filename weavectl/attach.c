@@ -568,6 +568,7 @@ add_name(struct request *request, struct ctl_name *name,
     const struct ipnet *list, size_t n, char *error)
 {
 	strlcpy(name->id, request->id, sizeof(name->id));
+	name->primary = 1;
 	for (size_t i = 0; i < n; i++) {
 		if (list[i].family != AF_INET)
 			continue;

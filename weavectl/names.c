@@ -257,7 +257,8 @@ names_status(struct call *call)
 	REPORT_FOREACH(row, &report, CTL_NAME) {
 		size_t len = strlen(text_clean(row->name, name));
 
-		if (len > strlen(NAMES_DOMAIN) && names_in_domain(name))
+		if (len > strlen(NAMES_DOMAIN) &&
+		    names_in_zone(name, NAMES_DOMAIN))
 			name[len - strlen(NAMES_DOMAIN) - 1] = '\0';
 		if (strlen(text_clean(row->id, id)) == CONTAINER_LEN)
 			id[CONTAINER_SHOWN] = '\0';

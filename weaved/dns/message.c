@@ -20,6 +20,7 @@
 #define OPT_DNSSEC 0x8000 /* the flag DO, RFC 3225 */
 
 #define TYPE_A 1
+#define TYPE_SOA 6
 #define TYPE_PTR 12
 #define TYPE_AAAA 28
 #define TYPE_OPT 41
@@ -28,20 +29,31 @@
 
 #define LABEL_MAX 63
 #define NAME_LEN_MAX 255 /* longest name on the wire, bytes */
+#define POINTER 0xc0 /* marks the first byte of a compressed name */
 #define RECORD_LEN 12 /* length of our records without their data, bytes */
+#define FIELDS_LEN 10 /* of a record, between its name and its data */
 #define OPT_LEN 11
 #define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
 #define EDNS_ROOM 1232 /* the same with EDNS; so much needs no fragments */
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
+#define LOCALHOST "localhost."
+#define SHORT_ID_DIGITS 12 /* engines give a container this much of its id */
 
 static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
 static size_t read_name(const uint8_t *, size_t, char[NAMES_SIZE]);
 static bool read_reverse(char *, uint32_t *);
 static void classify(char *, bool, struct dns_question *);
-static size_t write_name(const char *, uint8_t[NAMES_SIZE]);
+static size_t skip_name(const uint8_t *, size_t, size_t);
+static enum dns_code read_options(
+    const uint8_t *, size_t, struct dns_question *);
+static size_t write_name(const char *, uint8_t *);
+static uint8_t *put_fields(uint8_t *, uint16_t, const void *, size_t);
 static uint8_t *put_record(uint8_t *, uint16_t, const void *, size_t);
+static uint8_t *put_soa(uint8_t *, const struct dns_question *, bool);
+static uint8_t *put_answers(uint8_t *, size_t, const struct dns_question *,
+    const struct dns_found *, size_t *, unsigned *);
 
 static uint16_t
 get16(const uint8_t *at)
@@ -107,11 +119,13 @@ classify(char *name, bool internet, struct dns_question *question)
 {
 	const char *dot = strchr(name, '.');
 	bool single = dot != NULL && dot[1] == '\0';
+	bool address = question->type == TYPE_A ||
+	    question->type == TYPE_AAAA || question->type == TYPE_ANY;
 
-	if (names_in_domain(name) ||
-	    (single &&
-		(question->type == TYPE_A || question->type == TYPE_AAAA ||
-		    question->type == TYPE_ANY))) {
+	question->in_domain = names_in_zone(name, NAMES_DOMAIN);
+	if (internet && names_in_zone(name, LOCALHOST))
+		question->kind = DNS_LOCALHOST;
+	else if (question->in_domain || (single && address)) {
 		question->kind = DNS_NAME;
 		if (!internet)
 			question->error = DNS_REFUSED;
@@ -120,9 +134,58 @@ classify(char *name, bool internet, struct dns_question *question)
 	else if (question->type == TYPE_PTR && internet &&
 	    read_reverse(name, &question->addr))
 		question->kind = DNS_ADDRESS;
+	else if (dot != NULL && address && internet) {
+		name[strlen(name) - 1] = '\0';
+		if (names_complete_label(name, question->name))
+			question->kind = DNS_DOTTED;
+		else
+			question->name[0] = '\0';
+	}
 	if ((question->kind == DNS_NAME || question->kind == DNS_SHORT) &&
 	    !names_complete(name, question->name))
 		question->name[0] = '\0';
+}
+
+/* Returns the offset after the name, which exceeds len if the name does. */
+static size_t
+skip_name(const uint8_t *query, size_t len, size_t at)
+{
+	while (at < len && query[at] != 0 && query[at] < POINTER)
+		at += 1 + (size_t)query[at];
+	return at + (at < len && query[at] != 0 ? 2 : 1);
+}
+
+/*
+ * Looks for the record OPT, also in a query that is refused, because the error
+ * must then have one, too (RFC 6891 7). Returns what is wrong with the record.
+ */
+static enum dns_code
+read_options(const uint8_t *query, size_t len, struct dns_question *question)
+{
+	const size_t others = (size_t)get16(query + 6) + get16(query + 8);
+	enum dns_code error = DNS_NOERROR;
+	size_t at = DNS_HEADER_LEN, name;
+
+	for (size_t i = get16(query + 4); i > 0 && at < len; i--)
+		at = skip_name(query, len, at) + 4;
+	for (size_t i = 0; i < others + get16(query + 10); i++) {
+		name = at;
+		if ((at = skip_name(query, len, at)) + FIELDS_LEN > len)
+			break;
+		if (i >= others && get16(query + at) == TYPE_OPT) {
+			if (question->edns || query[name] != 0)
+				error = DNS_FORMERR;
+			else if (query[at + 5] != 0)
+				error = DNS_BADVERS;
+			question->edns = true;
+			question->room = MIN(
+			    MAX(get16(query + at + 2), PLAIN_ROOM), EDNS_ROOM);
+			question->dnssec =
+			    (get16(query + at + 6) & OPT_DNSSEC) != 0;
+		}
+		at += FIELDS_LEN + (size_t)get16(query + at + 8);
+	}
+	return error;
 }
 
 bool
@@ -130,12 +193,14 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 {
 	const uint8_t *after;
 	char name[NAMES_SIZE];
+	enum dns_code options;
 	size_t name_len;
 
 	*question =
 	    (struct dns_question){.room = PLAIN_ROOM, .end = DNS_HEADER_LEN};
 	if (len < DNS_HEADER_LEN || (get16(query + 2) & FLAG_ANSWER) != 0)
 		return false;
+	options = read_options(query, len, question);
 	name_len =
 	    read_name(query + DNS_HEADER_LEN, len - DNS_HEADER_LEN, name);
 	if ((get16(query + 2) & FLAG_OPCODE) != 0)
@@ -149,25 +214,23 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 	after = query + question->end;
 	question->type = get16(after - 4);
 	classify(name, get16(after - 2) == CLASS_IN, question);
-	if (get16(query + 10) != 0 && len - question->end >= OPT_LEN &&
-	    after[0] == 0 && get16(after + 1) == TYPE_OPT) {
-		question->edns = true;
-		question->room =
-		    MIN(MAX(get16(after + 3), PLAIN_ROOM), EDNS_ROOM);
-		question->dnssec = (get16(after + 7) & OPT_DNSSEC) != 0;
-		if (after[6] != 0 && question->kind != DNS_OUTSIDE)
-			question->error = DNS_BADVERS;
-	}
+	if (options != DNS_NOERROR)
+		question->error = options;
 	return true;
 }
 
 void
 dns_found_add(struct dns_found *found, const struct ctl_name *row)
 {
+	/* Older hosts mark no name as primary, but an id is the worst one. */
+	const int rank = (row->primary != 0) +
+	    2 * (strncmp(row->name, row->id, SHORT_ID_DIGITS) != 0);
 	size_t at;
 
-	if (found->naddrs == 0)
+	if (found->naddrs == 0 || rank > found->rank) {
 		strlcpy(found->name, row->name, sizeof(found->name));
+		found->rank = rank;
+	}
 	for (at = 0; at < found->naddrs; at++)
 		if (found->addrs[at] == row->addr)
 			return;
@@ -182,7 +245,7 @@ dns_found_add(struct dns_found *found, const struct ctl_name *row)
  * Returns the length on the wire, or 0 for a bad name, which a peer can send.
  */
 static size_t
-write_name(const char *name, uint8_t wire[NAMES_SIZE])
+write_name(const char *name, uint8_t *wire)
 {
 	size_t at = 0, label;
 
@@ -198,14 +261,83 @@ write_name(const char *name, uint8_t wire[NAMES_SIZE])
 	return at + 1;
 }
 
+/* Writes a record without its name. */
 static uint8_t *
-put_record(uint8_t *at, uint16_t type, const void *data, size_t len)
+put_fields(uint8_t *at, uint16_t type, const void *data, size_t len)
 {
-	at = put16(at, 0xc000 | DNS_HEADER_LEN); /* the question's name */
 	at = put16(put16(at, type), CLASS_IN);
 	at = put16(put16(put16(at, 0), TTL_S), len);
 	memcpy(at, data, len);
 	return at + len;
+}
+
+/* Writes a record with the question's name. */
+static uint8_t *
+put_record(uint8_t *at, uint16_t type, const void *data, size_t len)
+{
+	at = put16(at, POINTER << 8 | DNS_HEADER_LEN);
+	return put_fields(at, type, data, len);
+}
+
+/*
+ * The record SOA tells how long a negative answer is valid (RFC 2308 3). Its
+ * name must be the question's or one above it. Outside our domain, only names
+ * without dots can be "missing", and above these is the root.
+ */
+static uint8_t *
+put_soa(uint8_t *at, const struct dns_question *question, bool missing)
+{
+	/* serial number, refresh, retry, expiry, validity of a denial */
+	const uint32_t numbers[] = {
+	    htonl(1), htonl(3600), htonl(600), htonl(86400), htonl(TTL_S)};
+	uint8_t data[NAMES_SIZE];
+	size_t len = write_name(NAMES_DOMAIN, data);
+
+	len += write_name("nobody.invalid.", data + len);
+	memcpy(data + len, numbers, sizeof(numbers));
+	len += sizeof(numbers);
+	if (!question->in_domain && !missing)
+		return put_record(at, TYPE_SOA, data, len);
+	at += write_name(question->in_domain ? NAMES_DOMAIN : "", at);
+	return put_fields(at, TYPE_SOA, data, len);
+}
+
+/* Writes and counts the records that answer the question, and adds flags. */
+static uint8_t *
+put_answers(uint8_t *at, size_t room, const struct dns_question *question,
+    const struct dns_found *found, size_t *n, unsigned *flags)
+{
+	const bool ipv4 =
+	    question->type == TYPE_A || question->type == TYPE_ANY;
+	uint8_t name[NAMES_SIZE];
+	size_t len;
+
+	if (question->kind == DNS_LOCALHOST) {
+		if ((*n = ipv4 || question->type == TYPE_AAAA) == 1)
+			at = ipv4
+			    ? put_record(at, TYPE_A, "\177\0\0\1", 4)
+			    : put_record(at, TYPE_AAAA, &in6addr_loopback, 16);
+	} else if (found->naddrs == 0) {
+		if (strcasecmp(question->name, NAMES_DOMAIN) == 0) {
+			if ((*n = question->type == TYPE_SOA) == 1)
+				at = put_soa(at, question, false);
+		} else if (!found->below)
+			/* This denies the names below, too (RFC 8020). */
+			*flags |= DNS_NXDOMAIN;
+	} else if (question->kind == DNS_ADDRESS) {
+		/* The question is short, so the longest name has room. */
+		if ((*n = (len = write_name(found->name, name)) > 0) == 1)
+			at = put_record(at, TYPE_PTR, name, len);
+		else
+			*flags |= DNS_SERVFAIL;
+	} else if (ipv4) {
+		for (; *n < MIN(found->naddrs, room / (RECORD_LEN + 4)); ++*n)
+			at = put_record(at, TYPE_A,
+			    &(uint32_t){htonl(found->addrs[*n])}, 4);
+		if (*n < found->naddrs)
+			*flags |= FLAG_TRUNCATED;
+	}
+	return at;
 }
 
 size_t
@@ -217,37 +349,23 @@ dns_answer(const uint8_t *query, const struct dns_question *question,
 	    (question->edns ? OPT_LEN : 0);
 	unsigned flags = FLAG_ANSWER | FLAG_CAN_RECURSE |
 	    (get16(query + 2) & (FLAG_OPCODE | FLAG_RECURSE | FLAG_UNCHECKED));
-	uint8_t *at = out + question->end, name[NAMES_SIZE];
-	size_t n = 0, len;
+	uint8_t *at = out + question->end;
+	bool negative = false;
+	size_t n = 0;
 
 	memcpy(out, query, question->end);
-	if (found != NULL)
-		flags |= FLAG_AUTHORITY;
 	if (found == NULL)
 		flags |= code & FLAG_CODE;
-	else if (found->naddrs == 0) {
-		/* NXDOMAIN would deny the names below, too (RFC 8020). */
-		if (!found->below &&
-		    strcasecmp(question->name, NAMES_DOMAIN) != 0)
-			flags |= DNS_NXDOMAIN;
-	} else if (question->kind == DNS_ADDRESS) {
-		/* The question is short, so the longest name has room. */
-		if ((len = write_name(found->name, name)) == 0)
-			flags |= DNS_SERVFAIL;
-		else {
-			at = put_record(at, TYPE_PTR, name, len);
-			n = 1;
-		}
-	} else if (question->type == TYPE_A || question->type == TYPE_ANY) {
-		for (; n < MIN(found->naddrs, room / (RECORD_LEN + 4)); n++)
-			at = put_record(
-			    at, TYPE_A, &(uint32_t){htonl(found->addrs[n])}, 4);
-		if (n < found->naddrs)
-			flags |= FLAG_TRUNCATED;
+	else {
+		flags |= FLAG_AUTHORITY;
+		at = put_answers(at, room, question, found, &n, &flags);
+		negative = n == 0 && (flags & FLAG_CODE) != DNS_SERVFAIL;
 	}
+	if (negative)
+		at = put_soa(at, question, (flags & FLAG_CODE) == DNS_NXDOMAIN);
 	put16(out + 2, flags);
 	put16(out + 4, question->end > DNS_HEADER_LEN);
-	put16(put16(put16(out + 6, n), 0), question->edns);
+	put16(put16(put16(out + 6, n), negative), question->edns);
 	if (question->edns) {
 		memset(at, 0, OPT_LEN);
 		put16(put16(at + 1, TYPE_OPT), EDNS_ROOM);

@@ -33,6 +33,8 @@ enum dns_kind {
 	DNS_NAME, /* a name in NAMES_DOMAIN */
 	/* a name without dots, which is ours if a container has it */
 	DNS_SHORT,
+	DNS_DOTTED, /* the same for the address of a name with dots */
+	DNS_LOCALHOST, /* "localhost" or a name below it (RFC 6761 6.3) */
 	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
 };
 
@@ -44,6 +46,7 @@ struct dns_question {
 	uint32_t addr; /* for DNS_ADDRESS */
 	uint16_t type;
 	uint16_t room; /* longest answer by UDP, bytes */
+	bool in_domain; /* the query itself names NAMES_DOMAIN */
 	bool edns;
 	bool dnssec; /* the query has the flag DO */
 	size_t end; /* offset of the first byte after the question */
@@ -53,7 +56,8 @@ struct dns_question {
 struct dns_found {
 	uint32_t addrs[DNS_ADDRS_MAX];
 	size_t naddrs;
-	char name[NAMES_SIZE]; /* of the first row */
+	char name[NAMES_SIZE]; /* of the row that best names its container */
+	int rank; /* how well "name" does that */
 	bool below; /* longer names end in the question's name */
 };
 

@@ -12,6 +12,7 @@
 struct reach {
 	LIST_ENTRY(reach) entry;
 	uint32_t id; /* of the question, or 0 once done() has been called */
+	bool strict;
 	struct event *timer;
 	reach_done *done;
 	void *arg;
@@ -26,8 +27,7 @@ static struct {
 } state;
 
 static void finish(evutil_socket_t, short, void *);
-static void keep_reachable(
-    struct dns_found *, const struct imsg_dns_networks *);
+static void keep_reachable(struct reach *, const struct imsg_dns_networks *);
 static dispatch_handler handle_networks;
 static void ended(void *, enum pipe_end);
 
@@ -46,9 +46,9 @@ finish(evutil_socket_t fd, short what, void *arg)
 }
 
 static void
-keep_reachable(
-    struct dns_found *found, const struct imsg_dns_networks *networks)
+keep_reachable(struct reach *reach, const struct imsg_dns_networks *networks)
 {
+	struct dns_found *found = &reach->found;
 	size_t kept = 0;
 
 	for (size_t i = 0; i < found->naddrs; i++)
@@ -59,7 +59,7 @@ keep_reachable(
 				found->addrs[kept++] = found->addrs[i];
 				break;
 			}
-	if (kept > 0)
+	if (kept > 0 || (reach->strict && networks->n > 0))
 		found->naddrs = kept;
 }
 
@@ -71,7 +71,7 @@ handle_networks(void *arg, struct imsg *imsg)
 	state.unanswered -= state.unanswered > 0;
 	LIST_FOREACH(reach, &state.all, entry)
 		if (reach->id != 0 && reach->id == imsg->hdr.id) {
-			keep_reachable(&reach->found, imsg->data);
+			keep_reachable(reach, imsg->data);
 			finish(-1, 0, reach);
 			return;
 		}
@@ -99,8 +99,8 @@ reach_connect(int fd)
 }
 
 struct reach *
-reach_ask(
-    uint32_t asker, const struct dns_found *found, reach_done *done, void *arg)
+reach_ask(uint32_t asker, bool strict, const struct dns_found *found,
+    reach_done *done, void *arg)
 {
 	struct reach *reach;
 
@@ -110,6 +110,7 @@ reach_ask(
 	if (++state.last_id == 0)
 		state.last_id = 1;
 	*reach = (struct reach){.id = state.last_id,
+	    .strict = strict,
 	    .timer = timer_new(child_base(), finish, reach),
 	    .done = done,
 	    .arg = arg,

@@ -16,11 +16,12 @@ typedef void reach_done(void *arg, const struct dns_found *found);
 void reach_connect(int fd);
 /*
  * Calls done() with those of the addresses that are in a network of the
- * container with the address "asker". If there are none, or netcfg is too slow,
- * done() gets all addresses. Returns NULL if netcfg cannot be asked now.
+ * container with the address "asker". If its networks are unknown, done() gets
+ * all addresses; unless "strict" is true, also if no address is in them.
+ * Returns NULL if netcfg cannot be asked now.
  */
-struct reach *reach_ask(
-    uint32_t asker, const struct dns_found *found, reach_done *done, void *arg);
+struct reach *reach_ask(uint32_t asker, bool strict,
+    const struct dns_found *found, reach_done *done, void *arg);
 /* Cancels the question if it is still open. Accepts NULL. */
 void reach_free(struct reach *reach);
 

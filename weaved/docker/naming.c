@@ -15,36 +15,39 @@ static struct {
 	struct {
 		char name[NAMES_SIZE];
 		uint32_t addr;
+		bool primary;
 	} list[NAMES_MAX];
 	size_t n, next;
 	struct ctl_name stale; /* a name to remove, unless its addr is 0 */
 	void (*done)(const char *);
 } naming;
 
-static void keep(const char *, uint32_t);
-static void keep_label(const json_t *, uint32_t);
+static void keep(const char *, uint32_t, bool);
+static void keep_label(const json_t *, uint32_t, bool);
 static void keep_network(const json_t *, const json_t *);
 static void find_stale(uint32_t, const void *);
 static request_done next_address, owner_found, ask_names, names_found, add_next;
 
 /* Leaves out a name that Docker allows and the DNS does not. */
 static void
-keep(const char *name, uint32_t addr)
+keep(const char *name, uint32_t addr, bool primary)
 {
-	if (naming.n < NAMES_MAX &&
-	    names_complete(name, naming.list[naming.n].name))
-		naming.list[naming.n++].addr = addr;
+	if (naming.n == NAMES_MAX ||
+	    !names_complete(name, naming.list[naming.n].name))
+		return;
+	naming.list[naming.n].addr = addr;
+	naming.list[naming.n++].primary = primary;
 }
 
 /* Keeps a name, and appends the domain unless the name ends in it. */
 static void
-keep_label(const json_t *label, uint32_t addr)
+keep_label(const json_t *label, uint32_t addr, bool primary)
 {
 	const char *text = json_string_value(label);
 	char name[NAMES_SIZE];
 
 	if (text != NULL && names_complete_label(text + (*text == '/'), name))
-		keep(name, addr);
+		keep(name, addr, primary);
 }
 
 static void
@@ -63,14 +66,14 @@ keep_network(const json_t *description, const json_t *network)
 
 	if (address == NULL || !ipv4_parse(address, &addr) || addr == 0)
 		return;
-	keep_label(json_object_get(description, "Name"), addr);
-	keep_label(json_object_get(config, "Hostname"), addr);
+	keep_label(json_object_get(description, "Name"), addr, true);
+	keep_label(json_object_get(config, "Hostname"), addr, false);
 	if (host != NULL && domain != NULL && *domain != '\0') {
 		snprintf(name, sizeof(name), "%s.%s", host, domain);
-		keep(name, addr);
+		keep(name, addr, false);
 	}
 	json_array_foreach(json_object_get(network, "Aliases"), i, alias) {
-		keep_label(alias, addr);
+		keep_label(alias, addr, false);
 	}
 }
 
@@ -114,7 +117,8 @@ ask_names(struct request *request, const char *error)
 
 /*
  * A name is stale if the container has been renamed, or if the name is that of
- * an earlier container with this address. An operator's names stay.
+ * an earlier container with this address. A former name that is still an alias
+ * is stale, too, and is added again as such. An operator's names stay.
  */
 static void
 find_stale(uint32_t type, const void *row)
@@ -127,7 +131,8 @@ find_stale(uint32_t type, const void *row)
 	for (size_t i = 0; i < naming.n; i++)
 		if (naming.list[i].addr == name->addr &&
 		    strcasecmp(naming.list[i].name, name->name) == 0 &&
-		    strcmp(naming.id, name->id) == 0)
+		    strcmp(naming.id, name->id) == 0 &&
+		    (naming.list[i].primary || !name->primary))
 			return;
 	naming.stale = *name;
 }
@@ -154,7 +159,9 @@ add_next(struct request *request, const char *error)
 		next_address(request, error);
 		return;
 	}
-	*name = (struct ctl_name){.addr = request->address.addr, .pod = 1};
+	*name = (struct ctl_name){.addr = request->address.addr,
+	    .pod = 1,
+	    .primary = naming.list[naming.next].primary};
 	strlcpy(name->id, naming.id, sizeof(name->id));
 	strlcpy(
 	    name->name, naming.list[naming.next++].name, sizeof(name->name));

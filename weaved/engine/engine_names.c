@@ -3,6 +3,7 @@
  * the file that the parent keeps, and the clients of the control process.
  *
  * The file has a line "ADDRESS pod|kept NAME ID" for each name of this host.
+ * The word "primary" follows if it is the container's own name.
  */
 #include <sys/param.h>
 
@@ -100,14 +101,15 @@ channel_receive(uint64_t source, uint64_t neighbour, const uint8_t *data,
 static void
 load_line(const char *line)
 {
-	char addr[IPV4_STRLEN], kind[8], name[NAMES_SIZE];
+	char addr[IPV4_STRLEN], kind[8], name[NAMES_SIZE], mark[8] = "";
 	struct ctl_name row = {0};
 	uint32_t suppressed;
 
-	if (sscanf(line, "%15s %7s %255s %190[!-~]", addr, kind, name,
-		row.id) == 4 &&
+	if (sscanf(line, "%15s %7s %255s %190[!-~] %7s", addr, kind, name,
+		row.id, mark) >= 4 &&
 	    ipv4_parse(addr, &row.addr) && names_complete(name, row.name)) {
 		row.pod = strcmp(kind, "pod") == 0;
+		row.primary = strcmp(mark, "primary") == 0;
 		if (names_add(state.table, &row, time(NULL)))
 			return;
 	}
@@ -136,9 +138,9 @@ save_row(void *file, const struct ctl_name *row)
 {
 	char addr[IPV4_STRLEN];
 
-	if (evbuffer_add_printf(file, "%s %s %s %s\n",
+	if (evbuffer_add_printf(file, "%s %s %s %s%s\n",
 		ipv4_format(row->addr, addr), row->pod ? "pod" : "kept",
-		row->name, row->id) == -1)
+		row->name, row->id, row->primary ? " primary" : "") == -1)
 		fatalx("no memory for names");
 }
 

@@ -5,6 +5,7 @@
 #include <arpa/inet.h>
 #include <poll.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -168,6 +169,21 @@ ATF_TC_BODY(standards, tc)
 	ATF_CHECK(says("+edns=1 +noednsnegotiation db", "BADVERS"));
 	ATF_CHECK(says("+dnssec db", "flags: do;"));
 	ATF_CHECK(!says("db", "flags: do;"));
+	ATF_CHECK(says("+opcode=2 db", "OPT PSEUDOSECTION"));
+	ATF_CHECK(says("+header-only", "OPT PSEUDOSECTION"));
+
+	ctl("dns-add 10.32.0.9 -h localhost");
+	ATF_CHECK(dig_finds(
+	    host, "localhost A a.LocalHost AAAA", "127.0.0.1\n::1\n"));
+	ATF_CHECK(says("localhost MX", "ANSWER: 0, AUTHORITY: 1,"));
+	ATF_CHECK(says("notlocalhost.test", "NOTAUTH"));
+
+	ATF_CHECK(says("web.weave.local", "\nweave.local.\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(
+	    says("db.weave.local AAAA", "\nweave.local.\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(says("db AAAA", "\ndb.\t\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(says("web", "\n.\t\t\t1\tIN\tSOA\t"));
+	ATF_CHECK(says("weave.local SOA", "ANSWER: 1, AUTHORITY: 0,"));
 
 	ctl("dns-add 10.32.0.8 -h a.db.shop.weave.local");
 	ATF_CHECK(says("SHOP.weave.local", "NOERROR"));
@@ -176,6 +192,30 @@ ATF_TC_BODY(standards, tc)
 	ATF_CHECK(says("shop MX", "NOTAUTH"));
 	ctl("dns-remove 10.32.0.8");
 	ATF_CHECK(says("shop.weave.local", "NXDOMAIN"));
+}
+
+/* Only a container's addresses hide those of an outside name. */
+ATF_TC_WITHOUT_HEAD(dotted);
+ATF_TC_BODY(dotted, tc)
+{
+	pid_t control;
+
+	prepare(UPSTREAM);
+	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
+	serve(UPSTREAM, SOCK_STREAM, NOTAUTH);
+	start();
+	ctl("dns-add 10.32.0.8 -h api.shop.test.weave.local");
+	ATF_CHECK(dig_finds(host, "api.SHOP.test", "10.32.0.8\n"));
+	ATF_CHECK(says("api.shop.test AAAA", "ANSWER: 0, AUTHORITY: 1,"));
+	ATF_CHECK(says("api.shop.test MX", "NOTAUTH"));
+	ATF_CHECK(says("shop.test", "NOTAUTH"));
+
+	/* Outside names are answered while nobody looks names up. */
+	ATF_REQUIRE((control = host_process(host, "control")) > 0);
+	kill(control, SIGSTOP);
+	ATF_CHECK(says("a.test", "NOTAUTH"));
+	ATF_CHECK(says("+tcp b.test", "NOTAUTH"));
+	kill(control, SIGCONT);
 }
 
 static bool
@@ -304,6 +344,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, next_server);
 	ATF_TP_ADD_TC(tp, silent_server);
 	ATF_TP_ADD_TC(tp, standards);
+	ATF_TP_ADD_TC(tp, dotted);
 	ATF_TP_ADD_TC(tp, not_starved);
 	ATF_TP_ADD_TC(tp, limits);
 	ATF_TP_ADD_TC(tp, many_addresses);

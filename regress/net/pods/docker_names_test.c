@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/clients/dig.h"
 #include "regress/lib/clients/docker.h"
 
 #define ALL "10.32.0.0/24"
@@ -22,6 +23,7 @@ named_host(void)
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 
 	host_option(host, "dns", "10.77.0.1:53");
+	host_option(host, "dns-upstream", "127.0.0.3:53");
 	docker_start(host);
 	host_start(host);
 	return host;
@@ -172,6 +174,14 @@ ATF_TC_BODY(networks, tc)
 	NET_WAIT(30, is_told(&proxy, "", "10.32.0.17"));
 	NET_WAIT(30, is_told(&proxy, "+tcp", "10.32.0.17"));
 
+	/* A name with dots hides the outside one only in its own network. */
+	ATF_REQUIRE(
+	    tells(host, "dns-add 10.32.0.18 -h in.test.weave.local", ""));
+	ATF_REQUIRE(
+	    tells(host, "dns-add 10.32.0.34 -h out.test.weave.local", ""));
+	NET_WAIT(
+	    30, is_told(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
+
 	/* Another container gets the same address on Docker's bridge. */
 	net_run(host->ns,
 	    "ip link delete gw1 && ip neighbour flush dev docker_gwbridge");
@@ -202,6 +212,37 @@ ATF_TC_BODY(long_answer, tc)
 	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0."));
 }
 
+/* All hosts give the container's own name, also after a restart of its host. */
+ATF_TC_WITHOUT_HEAD(reverse);
+ATF_TC_BODY(reverse, tc)
+{
+	static const char format[] =
+	    "{\"Name\":\"/%s\",\"Config\":{\"Hostname\":\"node\"},\"NetworkSettings\":{\"Networks\":{"
+	    "\"weave\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":[\"api\",\"shop\",\"www\"]}}}}";
+	struct host *host = named_host(), *other = net_host(host->net);
+	struct container shop;
+	char text[256];
+
+	host_option(other, "dns", "127.0.0.1:53");
+	host_peer(other, host->address);
+	host_start(other);
+	start(&shop, host, "shop", ALL, "10.32.0.1");
+	snprintf(text, sizeof(text), format, "shop");
+	pretend(host, shop.number, text);
+	NET_WAIT(30, dig_finds(other, "www", "10.32.0.1\n"));
+	ATF_CHECK(dig_finds(other, "-x 10.32.0.1", "shop.weave.local.\n"));
+	snprintf(text, sizeof(text), format, "store");
+	pretend(host, shop.number, text);
+	NET_WAIT(30,
+	    dig_finds(
+		other, "-x 10.32.0.1 shop", "store.weave.local.\n10.32.0.1\n"));
+	host_stop(host);
+	NET_WAIT(30, dig_finds(other, "www", ""));
+	host_option(host, "docker", "no");
+	host_start(host);
+	NET_WAIT(30, dig_finds(other, "-x 10.32.0.1", "store.weave.local.\n"));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, kinds);
@@ -209,5 +250,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, restarts);
 	ATF_TP_ADD_TC(tp, networks);
 	ATF_TP_ADD_TC(tp, long_answer);
+	ATF_TP_ADD_TC(tp, reverse);
 	return atf_no_error();
 }

@@ -32,7 +32,7 @@ ATF_TC_BODY(container, tc)
 	static const char input[] =
 	    "{\"container_id\":\"c1\",\"container_name\":\"db\",\"network\":"
 	    "{\"name\":\"weave\",\"subnets\":null,\"options\":{\"dns\":"
-	    "\"10.77.0.1\"}},\"network_options\":{\"aliases\":[\"a+b\",\"sql\"],"
+	    "\"10.77.0.1\"}},\"network_options\":{\"aliases\":[\"a+b\",\"cache\"],"
 	    "\"interface_name\":\"eth0\",\"static_ips\":[\"10.32.0.9\"],"
 	    "\"static_mac\":null}}";
 	struct net *net = net_new(NET_PLAIN);
@@ -52,7 +52,9 @@ ATF_TC_BODY(container, tc)
 	    "ips:.10.77.0.1.*eth0.*ipnet:10.32.0.9/24.*status=0"));
 	net_run(ns, "ip route | grep -q '^default .* metric 1000'");
 	ATF_CHECK(has_name(host, "dns-lookup db"));
-	ATF_CHECK(has_name(host, "dns-lookup sql"));
+	ATF_CHECK(has_name(host, "dns-lookup cache"));
+	net_run(host->ns,
+	    "dig -r @10.77.0.1 +short -x 10.32.0.9 | grep -x db.weave.local.");
 	ATF_CHECK(plugin(host, "teardown", ns, input, "^status=0"));
 	ATF_CHECK(net_try(ns, "ip link show eth0") != 0);
 	NET_WAIT(30, !has_name(host, "dns-lookup db"));

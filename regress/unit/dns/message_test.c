@@ -172,6 +172,65 @@ ATF_TC_BODY(bad_rows, tc)
 	}
 }
 
+#define OPT "\0\0\x29\4\0\0\0\0\0\0\0"
+
+/* An error has the record OPT if the query has one, wherever that stands. */
+ATF_TC_WITHOUT_HEAD(options);
+ATF_TC_BODY(options, tc)
+{
+	static const struct {
+		const uint8_t *query;
+		size_t len;
+		enum dns_code error;
+		bool edns;
+	} cases[] = {
+	    {BYTES("id\x10\0\0\1\0\0\0\0\0\1" QUESTION OPT), DNS_NOTIMP, true},
+	    {BYTES("id\1\0\0\0\0\0\0\0\0\1" OPT), DNS_FORMERR, true},
+	    {BYTES("id\1\0\0\2\0\0\0\0\0\1" QUESTION "\xc0\x0c\0\1\0\1" OPT),
+		DNS_FORMERR, true},
+	    {BYTES("id\1\0\0\1\0\0\0\0\0\2" QUESTION OPT OPT), DNS_FORMERR,
+		true},
+	    {BYTES("id\1\0\0\1\0\0\0\0\0\1" QUESTION "\1a" OPT), DNS_FORMERR,
+		true},
+	    {BYTES("id\1\0\0\1\0\0\0\0\0\2" QUESTION
+		   "\xc0\x0c\0\x10\0\1\0\0\0\0\0\2\1x" OPT),
+		DNS_NOERROR, true},
+	    {BYTES("id\1\0\0\1\0\0\0\1\0\0" QUESTION OPT), DNS_NOERROR, false},
+	    {BYTES("id\1\0\0\1\0\0\0\0\0\1" QUESTION OPT) - 1, DNS_NOERROR,
+		false},
+	};
+	static uint8_t answer[DNS_ANSWER_MAX];
+	struct dns_question question;
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		ATF_REQUIRE(dns_parse(cases[i].query, cases[i].len, &question));
+		ATF_CHECK_EQ_MSG(cases[i].error, question.error, "case %zu", i);
+		dns_answer(cases[i].query, &question, question.error, NULL,
+		    false, answer);
+		ATF_CHECK_EQ_MSG(cases[i].edns, answer[11], "case %zu", i);
+	}
+}
+
+/*
+ * An older host may seem to mark any name as primary, also the container's id.
+ */
+ATF_TC_WITHOUT_HEAD(best_name);
+ATF_TC_BODY(best_name, tc)
+{
+	static const struct ctl_name rows[] = {
+	    {"0123456789abcdef", "0123456789ab.weave.local.", .primary = 1},
+	    {"0123456789abcdef", "alias.weave.local."},
+	    {"0123456789abcdef", "web.weave.local.", .primary = 1},
+	    {"0123456789abcdef", "www.weave.local."}};
+	static struct dns_found found;
+
+	ATF_REQUIRE(sodium_init() >= 0);
+	for (size_t i = 0; i < 4; i++) {
+		dns_found_add(&found, &rows[i]);
+		ATF_CHECK_STREQ(rows[i < 2 ? i : 2].name, found.name);
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, resolv_conf);
@@ -180,5 +239,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, bad_queries);
 	ATF_TP_ADD_TC(tp, odd_labels);
 	ATF_TP_ADD_TC(tp, bad_rows);
+	ATF_TP_ADD_TC(tp, options);
+	ATF_TP_ADD_TC(tp, best_name);
 	return atf_no_error();
 }

@@ -25,6 +25,7 @@ struct node {
 	SLIST_ENTRY(node) queue;
 	bool queued; /* once at most: two equal entries crash Weave Net */
 	bool pod;
+	bool primary; /* only for own entries; see change_own() */
 	bool missed; /* its port, or another host, was missing last time */
 };
 SLIST_HEAD(queue, node);
@@ -212,11 +213,16 @@ enqueue(struct queue *queue, struct node *node)
 	node->queued = true;
 }
 
+/*
+ * Weave Net's entries have no field that tells a container's own name from its
+ * aliases, so an odd version marks that name.
+ */
 static void
 change_own(struct names *names, struct node *node, int64_t tombstone)
 {
 	set_tombstone(names, node, tombstone);
-	node->entry.version++;
+	node->entry.version +=
+	    (node->entry.version & 1) == node->primary ? 2 : 1;
 	enqueue(&names->news, node);
 }
 
@@ -238,6 +244,11 @@ names_add(struct names *names, const struct ctl_name *name, int64_t wall)
 		if (names->nlive == NAMES_OWN_MAX ||
 		    (node == NULL && (node = insert(names, &entry)) == NULL))
 			return false;
+		node->primary = name->primary != 0;
+		change_own(names, node, 0);
+	} else if (name->primary != 0 && !node->primary) {
+		node->primary = true;
+		names->changes++;
 		change_own(names, node, 0);
 	}
 	names->changes += node->pod != (name->pod != 0);
@@ -331,6 +342,7 @@ show(const struct names *names, const struct node *node, names_row *emit,
 	struct ctl_name row = {.peer = entry->origin,
 	    .addr = entry->addr,
 	    .pod = node->pod,
+	    .primary = (uint8_t)(entry->version & 1),
 	    .local = entry->origin == names->self};
 
 	if (entry->tombstone != 0 || !is_known(names, node))

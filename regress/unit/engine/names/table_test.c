@@ -105,7 +105,7 @@ ATF_TC_BODY(corrections, tc)
 	entry.version = 50;
 	entry.tombstone = WALL;
 	hear(names, &entry, WALL);
-	ATF_CHECK(nsent == 1 && sent.version == 51 && sent.tombstone == 0);
+	ATF_CHECK(nsent == 1 && sent.version == 52 && sent.tombstone == 0);
 	ATF_CHECK_EQ(1, found(names));
 	names_free(names);
 }
@@ -176,6 +176,28 @@ ATF_TC_BODY(limits, tc)
 	names_free(names);
 }
 
+/* The mark of a container's own name survives a correction of the version. */
+ATF_TC_WITHOUT_HEAD(primary);
+ATF_TC_BODY(primary, tc)
+{
+	struct names *names = names_new(SELF, is_known);
+	struct name_entry entry = {"id", NAME, SELF, 7};
+	struct ctl_name name = {"id", NAME, .addr = 7};
+
+	for (; name.primary < 2; name.primary++) {
+		names_add(names, &name, WALL);
+		names_tell_news(names, note_message, NULL, WALL);
+		ATF_CHECK_EQ(name.primary, sent.version & 1);
+		for (int ahead = 1; ahead <= 2; ahead++) {
+			entry.version = sent.version + ahead;
+			hear(names, &entry, WALL);
+			ATF_CHECK(sent.version > entry.version);
+			ATF_CHECK_EQ(name.primary, sent.version & 1);
+		}
+	}
+	names_free(names);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, merge);
@@ -183,5 +205,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, highest_version);
 	ATF_TP_ADD_TC(tp, unknown_host);
 	ATF_TP_ADD_TC(tp, limits);
+	ATF_TP_ADD_TC(tp, primary);
 	return atf_no_error();
 }
