@@ -200,9 +200,62 @@ ATF_TC_BODY(docker_alone, tc)
 	    "test \"$(iptables-nft -S FORWARD | grep weave)\" = '"
 	    "-A FORWARD -i weave -j ACCEPT\n"
 	    "-A FORWARD -o weave -m conntrack --ctstate RELATED,ESTABLISHED "
-	    "-j ACCEPT'");
+	    "-j ACCEPT\n"
+	    "-A FORWARD -o weave -m conntrack --ctstate DNAT -j ACCEPT'");
 	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "reset"));
 	net_run(pair.a->ns, "! iptables-nft -S | grep weave");
+}
+
+/*
+ * The outside reaches what the host redirects to a pod, but not the pod's own
+ * address. "rules" are added to the rule set before the daemon starts.
+ */
+static void
+publish(const char *name, const char *rules, int cures)
+{
+	struct net *net = net_new(NET_PLAIN);
+	struct host *host = net_host(net), *outside = net_host(net);
+	struct pod *pod;
+
+	load(host, name);
+	net_run(host->ns, "%s", rules);
+	host_option(host, "expose", GATEWAY "/16");
+	host_start(host);
+	pod = net_pod(host, PAIR_MTU);
+	net_run(host->ns,
+	    "nft 'table ip published { chain c { type nat hook prerouting priority dstnat; "
+	    "ip daddr 192.0.2.1 dnat to %s; }; }'",
+	    pod->address);
+	net_run(outside->ns, "ip route add default via %s", host->address);
+	ATF_CHECK_EQ(cures, cure(host));
+	NET_WAIT(20,
+	    net_try(outside->ns, "ping -qc1 -W1 192.0.2.1 >/dev/null") == 0);
+	ATF_CHECK(net_try(outside->ns, "ping -qc1 -W1 %s >/dev/null",
+		      pod->address) != 0);
+}
+
+/* An older weaved has left these rules. */
+ATF_TC_WITHOUT_HEAD(published);
+ATF_TC_BODY(published, tc)
+{
+	publish("docker",
+	    "iptables-nft -A FORWARD -i weave -j ACCEPT && iptables-nft -A FORWARD "
+	    "-o weave -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT",
+	    0);
+}
+
+ATF_TC_WITHOUT_HEAD(published_legacy);
+ATF_TC_BODY(published_legacy, tc)
+{
+	publish("docker_legacy", ":", 1);
+}
+
+ATF_TC_WITHOUT_HEAD(published_nft);
+ATF_TC_BODY(published_nft, tc)
+{
+	publish("proxy_nftables",
+	    "nft 'table inet wall { chain c { type filter hook forward priority 0; policy drop; }; }'",
+	    1);
 }
 
 /* The daemon adds no rules to a table other than "filter". */
@@ -277,6 +330,9 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, expressions);
 	ATF_TP_ADD_TC(tp, newer_nft);
 	ATF_TP_ADD_TC(tp, docker_alone);
+	ATF_TP_ADD_TC(tp, published);
+	ATF_TP_ADD_TC(tp, published_legacy);
+	ATF_TP_ADD_TC(tp, published_nft);
 	ATF_TP_ADD_TC(tp, mangle);
 	ATF_TP_ADD_TC(tp, settings);
 	ATF_TP_ADD_TC(tp, weave);

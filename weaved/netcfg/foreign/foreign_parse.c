@@ -7,9 +7,11 @@
 #include <endian.h>
 #include <libmnl/libmnl.h>
 #include <linux/netfilter.h>
+#include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nf_tables_compat.h>
 #include <linux/netfilter/nfnetlink.h>
+#include <linux/netfilter/xt_conntrack.h>
 #include <string.h>
 
 #include "weaved/netcfg/foreign/foreign_parse.h"
@@ -27,6 +29,7 @@ static uint32_t number(struct bytes);
 static const char *text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
 static void read_verdict(struct bytes, struct foreign_rule *);
+static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_other(const char *, struct bytes, struct foreign_rule *);
 
 static struct bytes
@@ -145,6 +148,24 @@ read_verdict(struct bytes immediate, struct foreign_rule *rule)
 		rule->more = true;
 }
 
+/* Takes any test whose data we cannot read for one that lets replies pass. */
+static void
+read_states(const char *module, struct bytes match, struct foreign_rule *rule)
+{
+	const struct bytes data = get(match, NFTA_MATCH_INFO);
+	struct xt_conntrack_mtinfo3 info;
+
+	rule->state = rule->replies = true;
+	if (strcmp(module, "conntrack") != 0 || data.len < sizeof(info))
+		return;
+	memcpy(&info, data.at, sizeof(info));
+	if (info.invert_flags & XT_CONNTRACK_STATE)
+		info.state_mask = (uint16_t)~info.state_mask;
+	rule->replies =
+	    (info.state_mask & XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED)) != 0;
+	rule->redirected = (info.state_mask & XT_CONNTRACK_STATE_DNAT) != 0;
+}
+
 /* Reads an expression that is not about an interface. */
 static void
 read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
@@ -155,7 +176,7 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 	if (strcmp(kind, "immediate") == 0)
 		read_verdict(data, rule);
 	else if (strcmp(match, "conntrack") == 0 || strcmp(match, "state") == 0)
-		rule->state = true;
+		read_states(match, data, rule);
 	else if (strcmp(kind, "counter") != 0 && strcmp(match, "comment") != 0)
 		rule->more = true;
 	if ((strcmp(kind, "log") == 0 && get(data, NFTA_LOG_GROUP).len > 0) ||

@@ -41,6 +41,8 @@ struct foreign_rule {
 	uint64_t handle;
 	enum foreign_link in, out;
 	bool state; /* the rule tests conntrack's data with iptables' module */
+	/* that test lets replies pass, and connections that DNAT redirects */
+	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
 	bool nflog; /* the rule sends packets to a logging program */
 	enum foreign_verdict verdict;

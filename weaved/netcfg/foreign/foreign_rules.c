@@ -21,6 +21,7 @@ struct survey {
 	/* a rule without further conditions accepts: */
 	bool from; /* all packets from the bridge */
 	bool to; /* all packets to the bridge */
+	bool published; /* connections that DNAT has redirected to the bridge */
 	bool replies; /* packets of known connections to the bridge */
 	bool to_weave; /* a rule jumps to a chain of Weave Net */
 	/* firewalld: the chain of the bridge's zone, or of the default zone */
@@ -123,8 +124,11 @@ note_rule(const struct nlmsghdr *hdr, void *arg)
 	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
 		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
 			survey->from |= !rule.state;
-		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE)
-			*(rule.state ? &survey->replies : &survey->to) = true;
+		if (rule.in == LINK_ANY && rule.out == LINK_BRIDGE) {
+			survey->to |= !rule.state;
+			survey->replies |= !rule.state || rule.replies;
+			survey->published |= !rule.state || rule.redirected;
+		}
 	}
 	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
 	    survey->zone[0] == '\0' &&
@@ -150,7 +154,9 @@ survey(struct survey *result, const char *bridge, uint8_t family,
 /*
  * The rules are at the end of the chain, so that they accept only packets that
  * its other rules have not dropped. iptables-nft must be able to read them;
- * otherwise it would refuse to work on the whole table.
+ * otherwise it would refuse to work on the whole table. Whoever redirects a
+ * port to a pod wants it to be reached, so such connections are accepted, as
+ * Docker does for its own containers.
  */
 static void
 accept_in(const struct foreign_needs *needs, uint8_t family)
@@ -160,23 +166,29 @@ accept_in(const struct foreign_needs *needs, uint8_t family)
 	struct nft_batch batch;
 	struct survey has;
 	struct reason why;
-	bool to;
+	bool to, replies, published;
 
 	nft_get_chain(family, "filter", "FORWARD", note_dropping, &dropping);
 	if (dropping.n == 0 ||
 	    !survey(&has, needs->bridge, family, "filter", "FORWARD"))
 		return;
-	to = !has.to && (needs->inbound || (needs->exposed && !has.replies));
-	if (has.from && !to)
+	to = needs->inbound && !has.to;
+	replies = !needs->inbound && needs->exposed && !has.replies;
+	published = !needs->inbound && needs->exposed && !has.published;
+	if (has.from && !to && !replies && !published)
 		return;
 	nft_begin(&batch, family, "filter");
 	if (!has.from)
 		nft_add_rule(&batch, "FORWARD", "iifname \"%s\" counter accept",
 		    needs->bridge);
-	if (to)
+	if (to || replies)
 		nft_add_rule(&batch, "FORWARD",
 		    "oifname \"%s\" %s counter accept", needs->bridge,
-		    needs->inbound ? "" : "xt ct state established,related");
+		    to ? "" : "xt ct state established,related");
+	if (published)
+		nft_add_rule(&batch, "FORWARD",
+		    "oifname \"%s\" xt ct status dnat counter accept",
+		    needs->bridge);
 	if (nft_commit(&batch, &why))
 		log_info("iptables drops forwarded packets; added rules to its "
 			 "chain FORWARD that accept those of pods");
@@ -240,8 +252,10 @@ foreign_rules_warn(const struct foreign_needs *needs,
 	else if (program == NULL)
 		reason_set_detail(warning, CAUSE_CHAIN_DROPS,
 		    "%s\t%s\t%s iifname \"%s\" accept; %s oifname \"%s\" "
-		    "ct state established,related accept",
-		    where, bridge, insert, bridge, insert, bridge);
+		    "ct state established,related accept; "
+		    "%s oifname \"%s\" ct status dnat accept",
+		    where, bridge, insert, bridge, insert, bridge, insert,
+		    bridge);
 	else
 		reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
 		    "%s of %s\t%s\t%s -t %s -A FORWARD -i %s -j ACCEPT && "
@@ -250,7 +264,7 @@ foreign_rules_warn(const struct foreign_needs *needs,
 		    program, chain->table, bridge,
 		    needs->inbound
 			? ""
-			: "-m conntrack --ctstate ESTABLISHED,RELATED ");
+			: "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT ");
 }
 
 /*

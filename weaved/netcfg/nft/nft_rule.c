@@ -181,7 +181,7 @@ static bool assign(struct rule *, const struct field *);
 static bool match(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
 static bool update(struct rule *);
-static bool match_replies(struct rule *);
+static bool match_states(struct rule *, uint16_t);
 static bool verdict(struct rule *, int, bool);
 static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
@@ -702,11 +702,11 @@ update(struct rule *rule)
 }
 
 /*
- * Matches like "ct state established,related", but by the kernel's module for
+ * Matches like "ct state" and "ct status", but by the kernel's module for
  * iptables(8). That program refuses to work on a table that has "ct state".
  */
 static bool
-match_replies(struct rule *rule)
+match_states(struct rule *rule, uint16_t states)
 {
 	struct nftnl_expr *expr = add(rule, "match");
 	const uint32_t size = XT_ALIGN(sizeof(struct xt_conntrack_mtinfo3));
@@ -715,8 +715,7 @@ match_replies(struct rule *rule)
 	if (info == NULL)
 		return false;
 	info->match_flags = XT_CONNTRACK_STATE;
-	info->state_mask = XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |
-	    XT_CONNTRACK_STATE_BIT(IP_CT_RELATED);
+	info->state_mask = states;
 	nftnl_expr_set_str(expr, NFTNL_EXPR_MT_NAME, "conntrack");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_MT_REV, 3);
 	/* The expression now owns the memory. */
@@ -755,7 +754,11 @@ statement(struct rule *rule)
 	if (take(rule, "update"))
 		return update(rule);
 	if (take(rule, "xt ct state established,related"))
-		return match_replies(rule);
+		return match_states(rule,
+		    XT_CONNTRACK_STATE_BIT(IP_CT_ESTABLISHED) |
+			XT_CONNTRACK_STATE_BIT(IP_CT_RELATED));
+	if (take(rule, "xt ct status dnat"))
+		return match_states(rule, XT_CONNTRACK_STATE_DNAT);
 	if (take(rule, "notrack"))
 		add(rule, "notrack");
 	else if (take(rule, "masquerade fully-random"))
