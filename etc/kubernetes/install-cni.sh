@@ -3,9 +3,12 @@
 # are mounted below /host. In the image this is /usr/lib/weaved/install-cni.
 #
 # An existing configuration is kept, as with Weave Net, and so are the host's
-# other plugins. portmap and loopback are installed if the host lacks them.
+# other plugins. portmap and loopback are installed if the host lacks them, or
+# if its own are too old for the configuration.
 #
 #   install-cni [stay]
+#
+# With "stay", it looks at the configuration again whenever that has changed.
 #
 # The kubelet reports its node as Ready as soon as there is a configuration. So
 # with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
@@ -61,16 +64,90 @@ wait_for_network() {
 	echo "the network is up"
 }
 
+# Changes the configuration with sed, which sees the whole file as one line.
+edit() {		# script
+	tr '\n' '\f' <"$ours" | sed "$1" | tr '\f' '\n' >"$new" &&
+	    [ -s "$new" ] || return
+	cmp -s "$ours" "$new" || mv -f "$new" "$ours"
+	rm -f "$new"
+}
+
+# Prints the strings that have this key in the configuration.
+values() {		# key
+	grep -o "\"$1\" *: *\"[[:alnum:]._-]*\"" "$ours" | cut -d '"' -f 4
+}
+
 # The runtime tells the plugin of a pod's limits on bandwidth only if the
 # configuration asks for them. Those of Weave Net and of weaved 0.1 do not.
 ask_for_bandwidth() {
 	! grep -q bandwidth "$ours" || return 0
-	edit='s/"capabilities": {"ips": true, "mac": true/&, "bandwidth": true/'
-	grep capabilities "$ours" | grep -qv portMappings ||
-	    edit='s/"type": "weave-net",/& "capabilities": {"bandwidth": true},/'
-	sed "$edit" "$ours" >"$new"
-	cmp -s "$ours" "$new" || mv -f "$new" "$ours"
-	rm -f "$new"
+	if grep capabilities "$ours" | grep -qv portMappings; then
+		edit 's/"capabilities": {"ips": true, "mac": true/&, "bandwidth": true/'
+	else
+		edit 's/"type": "weave-net",/& "capabilities": {"bandwidth": true},/'
+	fi
+}
+
+# Only one plugin of the chain can limit a pod's bandwidth; a second one fails,
+# and the pod does not start. So while the operator has chained the plugin
+# bandwidth, the capability of weave-net, which comes first, has another name.
+share_bandwidth() {
+	if ! values type | grep -qx bandwidth; then
+		edit 's/"bandwidth-is-chained"/"bandwidth"/'
+	elif [ "$(grep -o '"bandwidth" *: *true' "$ours" | wc -l)" -gt 1 ]; then
+		edit 's/"bandwidth" *: *true/"bandwidth-is-chained": true/'
+	fi
+}
+
+# Prints the versions of CNI that a plugin supports. Prints nothing for a plugin
+# that does not run in this container, because it needs the host's libraries.
+versions() {		# program
+	CNI_COMMAND=VERSION timeout 10 "$1" </dev/null 2>/dev/null | tr -d '\n' |
+	    grep -o '"supportedVersions"[^]]*'
+}
+
+lacks() {		# program version
+	versions "$1" | grep -qvF "\"$2\""
+}
+
+# No pod starts unless each plugin supports the configuration's version.
+fit_plugins() {
+	version=$(values cniVersion | head -n 1)
+	for name in ${version:+$(values type)}; do
+		lacks "$bin/$name" "$version" || continue
+		if [ -e "$others/$name" ] && ! lacks "$others/$name" "$version"; then
+			place "$others/$name" "$bin/$name"
+			echo "replaced the host's $name, which lacks version $version of CNI"
+		else
+			echo "warning: the plugin $name lacks version $version of CNI, so no" \
+			    "pod starts; update it, or remove it from ${ours##*/}"
+		fi
+	done
+}
+
+# With version 1.1.0, a runtime asks weave-net whether the daemon runs, and makes
+# the node NotReady if not. It then uses that version with all plugins.
+offer_status() {
+	s='[[:space:]]*'
+	for name in $(values type | grep -v '^weave-'); do
+		[ -e "$bin/$name" ] || continue
+		! versions "$bin/$name" | grep -qF '"1.1.0"' || continue
+		edit "s/$s\"cniVersions\":$s\\[$s\"1.0.0\",$s\"1.1.0\"$s],//"
+		return
+	done
+	grep -q cniVersions "$ours" ||
+	    edit 's/"cniVersion": *"1.0.0",/& "cniVersions": ["1.0.0", "1.1.0"],/'
+}
+
+# Changes when the configuration or a plugin does.
+fingerprint() {
+	stat -L -c '%n %i %s %z' "$ours" "$bin"/* 2>&1 || :
+}
+
+fit_chain() {
+	share_bandwidth
+	fit_plugins
+	offer_status
 }
 
 # Weave Net's plugins are links to weave-plugin-VERSION, which is removed.
@@ -97,12 +174,17 @@ if [ ! -s "$ours" ]; then
 	mv -f "$new" "$ours"
 fi
 ask_for_bandwidth
+fit_chain
 name_first_configuration
 
 if [ "${1:-}" = stay ]; then
 	trap 'kill $!; exit 0' TERM
+	seen=
 	while :; do
-		sleep 86400 &
+		sleep 3 &
 		wait $!
+		now=$(fingerprint)
+		[ "$now" = "$seen" ] || [ ! -s "$ours" ] || fit_chain || :
+		seen=$now
 	done
 fi

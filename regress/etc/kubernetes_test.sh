@@ -332,6 +332,61 @@ old_name_body() {
 	    sh "$WEAVED_SRCDIR/etc/kubernetes/weave.sh" status
 }
 
+plugin() {		# file versions
+	printf '#!/bin/sh\necho '\''{"cniVersion":"1.0.0","supportedVersions":[%s]}'\''\n' "$2" >"$1"
+	chmod +x "$1"
+}
+
+# Another network has left plugins that lack the configuration's version.
+atf_test_case old_plugins
+old_plugins_body() {
+	fake_host
+	mkdir others
+	export CNI_OTHERS="$PWD/others"
+	plugin others/portmap '"0.4.0","1.0.0"'
+	plugin host/opt/cni/bin/portmap '"1.0.0","1.1.0"'
+	atf_check sh "$install"
+	atf_check -o match:1.1.0 cat host/opt/cni/bin/portmap
+	atf_check -o inline:'["1.0.0","1.1.0"]\n' jq -c .cniVersions $conf
+	jq . $conf >changed
+	mv changed $conf
+	plugin host/opt/cni/bin/portmap '"0.4.0"'
+	atf_check -o match:"replaced the host's portmap" sh "$install"
+	atf_check cmp others/portmap host/opt/cni/bin/portmap
+	atf_check -o inline:"$(jq -c . "$CNI_CONFLIST")\n" jq -c . $conf
+	plugin host/opt/cni/bin/tuning '"0.4.0"'
+	jq '.plugins += [{type: "tuning"}]' "$CNI_CONFLIST" >$conf
+	atf_check -o match:'^warning: the plugin tuning lacks version 1.0.0' sh "$install"
+}
+
+# limited_by PLUGIN: waits until the runtime tells only that plugin of limits.
+limited_by() {
+	for _ in $(seq 300); do
+		[ "$(jq -r '.plugins[] | select(.capabilities.bandwidth).type' "$conf")" != "$1" ] || return 0
+		sleep 0.1
+	done
+	atf_fail "not limited by $1 alone: $(cat "$conf")"
+}
+
+# The operator chains the plugin bandwidth while install-cni runs.
+atf_test_case chained_bandwidth
+chained_bandwidth_body() {
+	fake_host
+	sh "$install" stay &
+	limited_by weave-net
+	jq -c '.plugins += [{type: "bandwidth", capabilities: {bandwidth: true}}]' $conf >changed
+	mv changed $conf
+	limited_by bandwidth
+	kill $!
+	wait $!
+	atf_check sh "$install"
+	limited_by bandwidth
+	jq 'del(.plugins[-1])' $conf >changed
+	mv changed $conf
+	atf_check sh "$install"
+	limited_by weave-net
+}
+
 atf_init_test_cases() {
 	atf_add_test_case wellformed
 	atf_add_test_case known_variables
@@ -344,4 +399,6 @@ atf_init_test_cases() {
 	atf_add_test_case other_owner
 	atf_add_test_case alone
 	atf_add_test_case old_name
+	atf_add_test_case old_plugins
+	atf_add_test_case chained_bandwidth
 }
