@@ -1,8 +1,18 @@
+#include <errno.h>
 #include <string.h>
 
 #include "weaved/kube/announce.h"
 
+/*
+ * After this many seconds an address counts as stuck. A host that refuses the
+ * connection is probably the right one, whose daemon has yet to start.
+ */
+#define SILENT_S 3
+#define REFUSED_S 120
+
 static size_t place(const struct ipaddr *, size_t, struct ipaddr);
+static bool *find_stuck(struct announce *, struct ipaddr);
+static bool is_stuck(void *, struct ipaddr);
 
 /*
  * Returns the index of addr in a sorted array, or the index where it belongs.
@@ -27,6 +37,54 @@ void
 announce_want(struct announce *announce, const struct nodes *nodes)
 {
 	announce->nwanted = nodes_addrs(nodes, announce->wanted, ANNOUNCE_MAX);
+}
+
+/* Returns NULL if the address is no target. */
+static bool *
+find_stuck(struct announce *announce, struct ipaddr addr)
+{
+	size_t at = place(announce->told, announce->ntold, addr);
+
+	return at < announce->ntold && ipaddr_equal(announce->told[at], addr)
+	    ? &announce->stuck[at]
+	    : NULL;
+}
+
+static bool
+is_stuck(void *announce, struct ipaddr addr)
+{
+	const bool *stuck = find_stuck(announce, addr);
+
+	return stuck != NULL && *stuck;
+}
+
+/*
+ * An address with a connection is stuck, too, because nodes in two private
+ * networks can have the same address.
+ */
+void
+announce_row(struct announce *announce, struct nodes *nodes,
+    const struct ctl_connection *row)
+{
+	bool refused = strcasestr(row->cause, strerror(ECONNREFUSED)) != NULL;
+	struct endpoint at;
+	bool *stuck;
+
+	if (!endpoint_parse(row->address, &at))
+		return;
+	if (row->has_peer)
+		nodes_met(nodes, row->nickname, at.addr);
+	if (row->age >= (refused ? REFUSED_S : SILENT_S) &&
+	    (stuck = find_stuck(announce, at.addr)) != NULL)
+		*stuck = true;
+}
+
+void
+announce_choose(struct announce *announce, struct nodes *nodes)
+{
+	nodes_choose(nodes, is_stuck, announce);
+	memset(announce->stuck, 0, sizeof(announce->stuck));
+	announce_want(announce, nodes);
 }
 
 void

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "common/ctl.h"
 #include "weaved/kube/nodes.h"
 
 /*
@@ -23,10 +24,20 @@ struct announce {
 	size_t nwanted;
 	struct ipaddr told[2 * ANNOUNCE_MAX]; /* daemon's targets, sorted */
 	size_t ntold;
+	/* for each of "told": no further node will be found at this address */
+	bool stuck[2 * ANNOUNCE_MAX];
 };
 
 /* Sets the nodes whose addresses the daemon should have as targets. */
 void announce_want(struct announce *announce, const struct nodes *nodes);
+/*
+ * Give announce_row() each row of the daemon's connections. announce_choose()
+ * then decides at which addresses to dial each node; see nodes_choose(). The
+ * targets must not change between these calls.
+ */
+void announce_row(struct announce *announce, struct nodes *nodes,
+    const struct ctl_connection *row);
+void announce_choose(struct announce *announce, struct nodes *nodes);
 /* Notes a target that the daemon already has, whoever added it. */
 void announce_found(struct announce *announce, struct ipaddr addr);
 /* Forgets which targets the daemon has. */

@@ -9,6 +9,8 @@
 #include "weaved/kube/nodes.h"
 
 #define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
+#define DIAL_FIRST 1u /* values of "dialled" in struct node */
+#define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
 #define CONDITIONS_MAX 64
 #define LABELS_BYTES_MAX 16384 /* of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
@@ -18,6 +20,8 @@ struct node {
 	struct node_info info;
 	char *detail; /* see nodes_each(), or NULL */
 	uint32_t round;
+	unsigned dialled; /* a bit for each index of node_addr() */
+	bool met; /* since the last nodes_choose() */
 };
 
 RB_HEAD(node_tree, node);
@@ -27,12 +31,17 @@ struct nodes {
 	size_t count;
 	uint32_t round;
 	bool listed;
+	bool choice;
 	char own[NODE_NAME_MAX];
 };
 
 static int node_compare(const struct node *, const struct node *);
 static bool address_parse(const json_t *, struct ipaddr *);
+static bool entry_parse(const json_t *, const char *, struct ipaddr *);
 static struct ipaddr node_address(const json_t *, const char *, bool);
+static struct ipaddr node_addr(const struct node_info *, size_t);
+static size_t node_index(const struct node_info *, struct ipaddr);
+static void node_others(const json_t *, const char *, struct node_info *);
 static void node_families(const json_t *, struct node_info *);
 static bool node_foreign(const json_t *);
 static void node_conditions(const json_t *, struct node_info *);
@@ -120,6 +129,20 @@ address_parse(const json_t *json, struct ipaddr *addr)
 	return true;
 }
 
+/*
+ * Returns true if the entry has this type, and an address that can be dialled.
+ */
+static bool
+entry_parse(const json_t *entry, const char *type, struct ipaddr *addr)
+{
+	const char *is = json_string_value(json_object_get(entry, "type"));
+
+	return is != NULL && strcmp(is, type) == 0 &&
+	    address_parse(json_object_get(entry, "address"), addr) &&
+	    ipaddr_is_unicast(*addr) && !ipaddr_is_loopback(*addr) &&
+	    !ipaddr_needs_zone(*addr);
+}
+
 /* Returns the last address of this type and family, as Weave Net does. */
 static struct ipaddr
 node_address(const json_t *status, const char *type, bool ipv4)
@@ -127,20 +150,44 @@ node_address(const json_t *status, const char *type, bool ipv4)
 	const json_t *list = json_object_get(status, "addresses");
 	struct ipaddr found = {0}, addr;
 
-	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
-	     i++) {
-		const json_t *entry = json_array_get(list, i);
-		const char *is =
-		    json_string_value(json_object_get(entry, "type"));
-
-		if (is == NULL || strcmp(is, type) != 0 ||
-		    !address_parse(json_object_get(entry, "address"), &addr))
-			continue;
-		if (ipaddr_is_ipv4(addr) == ipv4 && ipaddr_is_unicast(addr) &&
-		    !ipaddr_is_loopback(addr) && !ipaddr_needs_zone(addr))
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
+		if (entry_parse(json_array_get(list, i), type, &addr) &&
+		    ipaddr_is_ipv4(addr) == ipv4)
 			found = addr;
-	}
 	return found;
+}
+
+static struct ipaddr
+node_addr(const struct node_info *info, size_t index)
+{
+	return index == 0 ? info->addr : info->others[index - 1];
+}
+
+/* Returns NODE_ADDRS_MAX if the node lacks this address. */
+static size_t
+node_index(const struct node_info *info, struct ipaddr addr)
+{
+	size_t i = 0;
+
+	while (i < NODE_ADDRS_MAX && !ipaddr_equal(node_addr(info, i), addr))
+		i++;
+	return i;
+}
+
+/* Adds the addresses of this type to info->others, as far as there is room. */
+static void
+node_others(const json_t *status, const char *type, struct node_info *info)
+{
+	const json_t *list = json_object_get(status, "addresses");
+	struct ipaddr addr;
+	size_t unused;
+
+	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX; i++)
+		if (entry_parse(json_array_get(list, i), type, &addr) &&
+		    node_index(info, addr) == NODE_ADDRS_MAX &&
+		    (unused = node_index(info, (struct ipaddr){0})) <
+			NODE_ADDRS_MAX)
+			info->others[unused - 1] = addr;
 }
 
 static void
@@ -230,6 +277,8 @@ node_parse(const json_t *object, struct node_info *info)
 	for (int i = 0; i < 2 && !ipaddr_is_set(info->addr6); i++)
 		info->addr6 = node_address(
 		    status, i == 0 ? "InternalIP" : "ExternalIP", false);
+	node_others(status, "ExternalIP", info);
+	node_others(status, "InternalIP", info);
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
 	node_families(object, info);
@@ -326,8 +375,10 @@ enum watch_result
 nodes_put(struct nodes *nodes, const struct node_info *info)
 {
 	struct node *node = nodes_find(nodes, info->name);
-	bool same = node != NULL && ipaddr_equal(node->info.addr, info->addr) &&
-	    ipaddr_equal(node->info.addr6, info->addr6) &&
+	bool same_addrs = node != NULL &&
+	    ipaddr_equal(node->info.addr, info->addr) &&
+	    memcmp(node->info.others, info->others, sizeof(info->others)) == 0;
+	bool same = same_addrs && ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&
@@ -345,6 +396,9 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	}
 	node->info = *info;
 	node->round = nodes->round;
+	if (!same_addrs)
+		node->dialled = DIAL_FIRST;
+	nodes->choice |= ipaddr_is_set(info->others[0]);
 	return same ? WATCH_SAME : WATCH_CHANGED;
 }
 
@@ -458,16 +512,58 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 	struct node *node;
 	size_t n = 0, kept = 0;
 
-	RB_FOREACH(node, node_tree, &tree)
-		if (ipaddr_is_set(node->info.addr) && n < max &&
-		    !node->info.foreign &&
-		    strcmp(node->info.name, nodes->own) != 0)
-			addrs[n++] = node->info.addr;
+	/* Each node gets one address in before any node gets more. */
+	for (int more = 0; more < 2; more++)
+		RB_FOREACH(node, node_tree, &tree) {
+			unsigned rest = node->dialled & (node->dialled - 1);
+			unsigned bits = more ? rest : node->dialled ^ rest;
+
+			if (node->info.foreign ||
+			    strcmp(node->info.name, nodes->own) == 0)
+				continue;
+			for (size_t i = 0; bits >> i != 0 && n < max; i++)
+				if ((bits >> i & 1) != 0 &&
+				    ipaddr_is_set(node_addr(&node->info, i)))
+					addrs[n++] = node_addr(&node->info, i);
+		}
 	qsort(addrs, n, sizeof(*addrs), compare_addrs);
 	for (size_t i = 0; i < n; i++)
 		if (kept == 0 || !ipaddr_equal(addrs[kept - 1], addrs[i]))
 			addrs[kept++] = addrs[i];
 	return kept;
+}
+
+void
+nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
+{
+	struct node *node = nodes_find(nodes, name);
+	size_t index;
+
+	if (node == NULL)
+		return;
+	index = node_index(&node->info, addr);
+	node->dialled = index < NODE_ADDRS_MAX ? 1u << index : DIAL_FIRST;
+	node->met = true;
+}
+
+void
+nodes_choose(
+    struct nodes *nodes, bool (*stuck)(void *, struct ipaddr), void *arg)
+{
+	struct node *node;
+
+	RB_FOREACH(node, node_tree, &nodes->tree) {
+		if (!node->met)
+			node->dialled |=
+			    stuck(arg, node->info.addr) ? DIAL_ALL : DIAL_FIRST;
+		node->met = false;
+	}
+}
+
+bool
+nodes_have_choice(const struct nodes *nodes)
+{
+	return nodes->choice;
 }
 
 static void

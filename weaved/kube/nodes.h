@@ -17,6 +17,7 @@
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */
+#define NODE_ADDRS_MAX 8 /* of a node, that can be dialled */
 
 /* tells the address from which programs on the node reach pods */
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
@@ -29,6 +30,8 @@ struct node_info {
 	 */
 	struct ipaddr addr;
 	struct ipaddr addr6; /* the same, but only for IPv6 */
+	/* its other addresses, external ones first; unused entries are unset */
+	struct ipaddr others[NODE_ADDRS_MAX - 1];
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
@@ -94,9 +97,23 @@ bool nodes_has_addr(const struct nodes *nodes, struct ipaddr addr);
  */
 bool nodes_own_available(const struct nodes *nodes);
 /*
- * Writes the sorted addresses of all other nodes that are not foreign, without
- * duplicates. Returns their number, at most max.
+ * Writes the sorted addresses at which to dial the other nodes that are not
+ * foreign, without duplicates. Returns their number, at most max.
  */
 size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
+
+/*
+ * A node is dialled at its first address, because traffic between external
+ * addresses often costs money. While that address leads nowhere, the node is
+ * dialled at all its addresses; once it is connected, at the one that works.
+ *
+ * Call nodes_met() for each connected peer, with its nickname and address. Then
+ * call nodes_choose(); stuck() tells whether an address leads nowhere.
+ */
+void nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr);
+void nodes_choose(
+    struct nodes *nodes, bool (*stuck)(void *, struct ipaddr), void *arg);
+/* Returns true if a node has been seen with more than one address. */
+bool nodes_have_choice(const struct nodes *nodes);
 
 #endif

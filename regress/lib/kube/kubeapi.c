@@ -419,17 +419,16 @@ node_object(const struct node *node)
 	char version[16];
 
 	snprintf(version, sizeof(version), "%u", node->version);
-	object =
-	    json_pack("{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:{s:[{s:s, s:s}, "
-		      "{s:s, s:s}, {s:s, s:s}], s:[{s:s, s:s}]}}",
-		"kind", "Node", "apiVersion", "v1", "metadata", "name",
-		node->name, "resourceVersion", version, "annotations",
-		"weaved/bridge-address", node->bridge, "status", "addresses",
-		"type", "Hostname", "address", node->name, "type", "ExternalIP",
-		"address", "198.51.100.1", "type", "InternalIP", "address",
-		node->address[0] == '\0' ? "10.0.0.1" : node->address,
-		"conditions", "type", "NetworkUnavailable", "status",
-		node->available ? "False" : "True");
+	object = json_pack(
+	    "{s:s, s:s, s:{s:s, s:s, s:{s:s}}, s:{s:[{s:s, s:s}, "
+	    "{s:s, s:s}], s:[{s:s, s:s}]}}",
+	    "kind", "Node", "apiVersion", "v1", "metadata", "name", node->name,
+	    "resourceVersion", version, "annotations", "weaved/bridge-address",
+	    node->bridge, "status", "addresses", "type", "Hostname", "address",
+	    node->name, "type", "InternalIP", "address",
+	    node->address[0] == '\0' ? "10.0.0.1" : node->address, "conditions",
+	    "type", "NetworkUnavailable", "status",
+	    node->available ? "False" : "True");
 	more = json_loads(node->more == NULL ? "{}" : node->more, 0, NULL);
 	if (json_object_update_recursive(object, more) == -1)
 		abort();

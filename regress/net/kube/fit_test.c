@@ -238,6 +238,33 @@ ATF_TC_BODY(finish_again, tc)
 	    output);
 }
 
+/* The nodes' internal addresses lead nowhere. The status must not mind that. */
+ATF_TC_WITHOUT_HEAD(external_addresses);
+ATF_TC_BODY(external_addresses, tc)
+{
+	static char json[2][256];
+	struct host *nodes[2];
+
+	begin();
+	nodes[0] = host;
+	nodes[1] = add_node();
+	for (int i = 0; i < 2; i++) {
+		snprintf(json[i], sizeof(json[i]),
+		    "{\"status\":{\"addresses\":[{\"type\":\"InternalIP\",\"address\":\"192.168.%d.2\"},"
+		    "{\"type\":\"ExternalIP\",\"address\":\"%s\"}]}}",
+		    i, nodes[i]->address);
+		kubeapi_node_has(api, i == 0 ? "host2" : "host3", json[i]);
+	}
+	host_start(nodes[0]);
+	host_start(nodes[1]);
+	NET_WAIT(40, host_connected(nodes[0], nodes[1]));
+	for (int i = 0; i < 2; i++) {
+		host = nodes[i];
+		NET_WAIT(30, says("status", "ok: 1 peer is connected"));
+		ATF_CHECK(says("status targets", nodes[1 - i]->address));
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, services_inside);
@@ -248,5 +275,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, pods_forbidden);
 	ATF_TP_ADD_TC(tp, deleted_node);
 	ATF_TP_ADD_TC(tp, finish_again);
+	ATF_TP_ADD_TC(tp, external_addresses);
 	return atf_no_error();
 }

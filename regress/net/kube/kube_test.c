@@ -59,13 +59,7 @@ ATF_TC_BODY(nodes_become_targets, tc)
 	kubeapi_node(it.api, "evil3", "0.0.0.0");
 	kubeapi_node(it.api, "last", "10.77.0.97");
 	NET_WAIT(30, kube_has_target(&it.net->hosts[1], "10.77.0.97"));
-	/*
-	 * The nodes evil1 to evil3 also have an external address, the same for
-	 * all three. It is dialled, because their internal addresses are
-	 * invalid.
-	 */
-	ATF_CHECK_EQ(4, count_targets(&it.net->hosts[1]));
-	ATF_CHECK(kube_has_target(&it.net->hosts[1], "198.51.100.1"));
+	ATF_CHECK_EQ(3, count_targets(&it.net->hosts[1]));
 	net_check(it.net);
 }
 

@@ -319,6 +319,77 @@ ATF_TC_BODY(ipv6, tc)
 	ATF_CHECK_STREQ("fd00::1", ipaddr_format(info.addr, text));
 }
 
+/*
+ * Shows kube a connection with this peer, or without a nickname a failed one.
+ * Returns the daemon's targets after that.
+ */
+static const char *
+choose(struct nodes *nodes, const char *address, const char *nickname,
+    uint32_t age, const char *cause)
+{
+	static struct announce announce;
+	static char targets[256];
+	struct ctl_connection row = {.has_peer = *nickname != '\0', .age = age};
+	char text[IPADDR_STRLEN];
+
+	snprintf(row.address, sizeof(row.address), "%s:6783", address);
+	strlcpy(row.nickname, nickname, sizeof(row.nickname));
+	strlcpy(row.cause, cause, sizeof(row.cause));
+	announce_row(&announce, nodes, &row);
+	announce_choose(&announce, nodes);
+	tell(&announce, 100);
+	targets[0] = '\0';
+	for (size_t i = 0; i < announce.ntold; i++) {
+		strlcat(targets, " ", sizeof(targets));
+		strlcat(targets, ipaddr_format(announce.told[i], text),
+		    sizeof(targets));
+	}
+	return targets;
+}
+
+ATF_TC_WITHOUT_HEAD(choice);
+ATF_TC_BODY(choice, tc)
+{
+	static const char first[] = " 10.0.0.1",
+			  all[] = " 10.0.0.1 192.0.2.1 fd00::1";
+	struct nodes *nodes = nodes_new("own");
+	struct node_info info;
+	struct ipaddr addrs[2];
+
+	ATF_REQUIRE(
+	    parse("{\"metadata\":{\"name\":\"a\"},\"status\":{\"addresses\":["
+		  "{\"type\":\"ExternalIP\",\"address\":\"192.0.2.1\"},"
+		  "{\"type\":\"ExternalIP\",\"address\":\"127.0.0.1\"},"
+		  "{\"type\":\"InternalIP\",\"address\":\"10.0.0.1\"},"
+		  "{\"type\":\"InternalIP\",\"address\":\"fd00::1\"}]}}",
+		&info));
+	ATF_CHECK(!nodes_have_choice(nodes));
+	nodes_put(nodes, &info);
+	ATF_CHECK(nodes_have_choice(nodes));
+	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 0, ""));
+	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 1, "timeout"));
+	ATF_CHECK_STREQ(
+	    first, choose(nodes, "10.0.0.1", "", 60, "connection refused"));
+	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "a", 60, ""));
+	ATF_CHECK_STREQ(
+	    all, choose(nodes, "10.0.0.1", "", 600, "connection refused"));
+	ATF_CHECK_STREQ(" 192.0.2.1", choose(nodes, "192.0.2.1", "a", 0, ""));
+	/* The address that has worked stays while the node is away. */
+	nodes_put(nodes, &info);
+	ATF_CHECK_STREQ(
+	    " 10.0.0.1 192.0.2.1", choose(nodes, "192.0.2.1", "", 0, ""));
+	ATF_CHECK_STREQ(first, choose(nodes, "203.0.113.9", "a", 0, ""));
+	/* In our network, another node has the same internal address. */
+	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "b", 9, ""));
+
+	/* Further addresses take no room from another node. */
+	info = info_of(1, ADDR(10, 0, 0, 2));
+	nodes_put(nodes, &info);
+	ATF_REQUIRE_EQ(2, nodes_addrs(nodes, addrs, 2));
+	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
+	nodes_free(nodes);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, node);
@@ -330,5 +401,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, announced);
 	ATF_TP_ADD_TC(tp, announce_is_bounded);
 	ATF_TP_ADD_TC(tp, ipv6);
+	ATF_TP_ADD_TC(tp, choice);
 	return atf_no_error();
 }
