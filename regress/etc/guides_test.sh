@@ -18,7 +18,7 @@ await() {		# description command...
 	shift
 	until "$@" >awaited 2>&1; do
 		tries=$((tries - 1))
-		[ $tries -gt 0 ] || atf_fail "not in time: $what: $(cat awaited)"
+		[ $tries -gt 0 ] || { cat awaited; atf_fail "not in time: $what"; }
 		sleep 0.1
 	done
 }
@@ -94,15 +94,14 @@ begin() {
 	holds router 'ip address add 198.51.100.1/32 dev lo'
 }
 
+# kyua has ended the hosts by now, because they are in the test's process group.
 end() {
 	cat host1/log host2/log
-	cat ./*.pid | xargs kill -KILL
 }
 
 holds() {		# host command
 	echo "$1# $2"
-	on "$1" "$2" >output 2>&1 </dev/null ||
-	    atf_fail "$1# $2: $(cat output)"
+	on "$1" "$2" </dev/null || atf_fail "$1# $2"
 }
 
 # Succeeds if the command prints all lines of the file "expected".
@@ -179,7 +178,6 @@ hosts_body() {
 	reaches host1 10.32.0.2
 
 	kill -KILL "$(cat host2.pid)"
-	rm host2.pid
 	await "host2 is gone" on host1 'weavectl status ipam | grep unreachable'
 	follow hosts 'Remove a host'
 	holds host1 'weavectl status ipam | grep 100.0%'
