@@ -73,22 +73,17 @@ keyring_is_held(const struct password_place *place)
 	    !password_files_writable(place->path);
 }
 
-/*
- * Returns the step and the passwords that the files show. Ignores FILE.next or
- * FILE.prev if it has the same password as FILE.
- */
+/* Returns the step and the passwords that the files show. */
 struct found
 keyring_files_say(const struct password_files *files)
 {
 	const struct password *now = files->file[PASSWORD_NOW];
-	const struct password *next = files->file[PASSWORD_NEXT];
-	const struct password *prev = files->file[PASSWORD_PREV];
+	const struct password *next =
+	    password_files_second(files, PASSWORD_NEXT);
+	const struct password *prev =
+	    password_files_second(files, PASSWORD_PREV);
 	struct found found = {CTL_ROTATION_BEFORE, now, NULL};
 
-	if (password_equal(next, now))
-		next = NULL;
-	if (password_equal(prev, now))
-		prev = NULL;
 	if ((next == NULL) == (prev == NULL))
 		return found;
 	found.step =

@@ -10,9 +10,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "common/log.h"
 #include "weaved/parent/password/password_files.h"
 
 #define TEMPORARY ".tmp"
+#define DIGEST_LEN 8 /* hexadecimal digits for each password in FILE.pair */
 /*
  * How often we try to lock the password file. If several daemons start or
  * reload at the same time, each of them holds the lock for a moment, and the
@@ -21,7 +23,8 @@
 #define LOCK_TRIES 50
 #define LOCK_PAUSE 10000000 /* ns */
 
-static const char *const suffixes[PASSWORD_FILES] = {"", ".next", ".prev"};
+static const char *const suffixes[PASSWORD_FILES] = {
+    "", ".next", ".prev", ".pair"};
 
 static bool files_fail(
     const struct password_files *, const char *, struct reason *);
@@ -32,6 +35,11 @@ static bool files_try_lock(struct password_files *);
 static bool files_lock(struct password_files *, struct reason *);
 static void files_name(
     const struct password_files *, const char *, char[NAME_MAX + 1]);
+static void digest(const struct password *, char[DIGEST_LEN + 1]);
+static bool is_paired(const struct password_files *, enum password_file);
+static bool write_pair(
+    struct password_files *, const struct password *, struct reason *);
+static void tidy_pair(const struct password_files *);
 static bool is_forbidden(const char *);
 static bool files_write_bytes(int, const struct password *);
 
@@ -152,12 +160,79 @@ password_files_open(
 		    errno == ENOENT)
 			continue;
 		files->file[i] = password_read(name, why->detail);
-		if (files->file[i] != NULL)
+		if (files->file[i] != NULL || i == PASSWORD_PAIR)
 			continue;
 		password_files_close(files);
 		return false;
 	}
 	return true;
+}
+
+static void
+digest(const struct password *password, char text[DIGEST_LEN + 1])
+{
+	uint8_t hash[crypto_generichash_BYTES_MIN];
+
+	crypto_generichash(hash, sizeof(hash), (const uint8_t *)password->bytes,
+	    password->len, NULL, 0);
+	sodium_bin2hex(text, DIGEST_LEN + 1, hash, DIGEST_LEN / 2);
+	sodium_memzero(hash, sizeof(hash));
+}
+
+static bool
+is_paired(const struct password_files *files, enum password_file which)
+{
+	const struct password *pair = files->file[PASSWORD_PAIR];
+	char text[DIGEST_LEN + 1];
+
+	digest(files->file[which], text);
+	return pair != NULL &&
+	    memmem(pair->bytes, pair->len, text, DIGEST_LEN) != NULL;
+}
+
+/* An older release, or the operator, writes a second file without FILE.pair. */
+const struct password *
+password_files_second(
+    const struct password_files *files, enum password_file which)
+{
+	if (files->file[which] == NULL ||
+	    password_equal(files->file[which], files->file[PASSWORD_NOW]) ||
+	    (is_paired(files, which) && !is_paired(files, PASSWORD_NOW)))
+		return NULL;
+	return files->file[which];
+}
+
+static bool
+write_pair(struct password_files *files, const struct password *second,
+    struct reason *why)
+{
+	char text[2 * DIGEST_LEN + 1];
+	struct password *pair;
+	bool done;
+
+	digest(files->file[PASSWORD_NOW], text);
+	digest(second, text + DIGEST_LEN);
+	reason_set(why, CAUSE_ROTATION_MEMORY);
+	done =
+	    (pair = password_of((uint8_t *)text, sizeof(text) - 1)) != NULL &&
+	    password_files_write(files, PASSWORD_PAIR, pair, why);
+	password_free(pair);
+	return done;
+}
+
+/* Removes FILE.pair unless there is a second file. */
+static void
+tidy_pair(const struct password_files *files)
+{
+	char name[NAME_MAX + 1];
+	struct stat st;
+
+	for (enum password_file i = PASSWORD_NEXT; i <= PASSWORD_PAIR; i++) {
+		files_name(files, suffixes[i], name);
+		if (i != PASSWORD_PAIR && fstatat(files->fd, name, &st, 0) == 0)
+			return;
+	}
+	unlinkat(files->fd, name, 0);
 }
 
 void
@@ -242,6 +317,10 @@ password_files_write(struct password_files *files, enum password_file which,
 	bool done;
 	int fd;
 
+	if (which != PASSWORD_PAIR &&
+	    !password_equal(password, files->file[PASSWORD_NOW]) &&
+	    !write_pair(files, password, why))
+		return false;
 	files_name(files, TEMPORARY, temporary);
 	files_name(files, suffixes[which], name);
 	/*
@@ -293,6 +372,7 @@ password_files_remove(
 		return files_fail(files, suffixes[which], why);
 	password_free(files->file[which]);
 	files->file[which] = NULL;
+	tidy_pair(files);
 	return true;
 }
 
@@ -304,9 +384,18 @@ password_files_clean(struct password_files *files, struct reason *why)
 	files_name(files, TEMPORARY, temporary);
 	if (unlinkat(files->fd, temporary, 0) == -1 && errno != ENOENT)
 		return files_fail(files, TEMPORARY, why);
-	for (enum password_file i = PASSWORD_NEXT; i <= PASSWORD_PREV; i++)
-		if (password_equal(files->file[i], files->file[PASSWORD_NOW]) &&
-		    !password_files_remove(files, i, why))
+	for (enum password_file i = PASSWORD_NEXT; i <= PASSWORD_PREV; i++) {
+		if (files->file[i] == NULL ||
+		    password_files_second(files, i) != NULL)
+			continue;
+		if (!password_equal(files->file[i], files->file[PASSWORD_NOW]))
+			log_info(
+			    "password rotation: removing %s%s, because the "
+			    "password was replaced since",
+			    files->base, suffixes[i]);
+		if (!password_files_remove(files, i, why))
 			return false;
+	}
+	tidy_pair(files);
 	return true;
 }

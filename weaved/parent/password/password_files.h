@@ -4,6 +4,10 @@
  * with the former one. Each step ends with a rename, so that after a crash the
  * files are as before the step or as after it. A function that reports success
  * has written its change to disk. Several daemons may use the same files.
+ *
+ * FILE.pair has short hashes of the two passwords of the rotation. It shows
+ * when the operator has replaced FILE since, for example after an eviction. The
+ * second file is then obsolete.
  */
 #ifndef PARENT_PASSWORD_PASSWORD_FILES_H
 #define PARENT_PASSWORD_PASSWORD_FILES_H
@@ -21,6 +25,7 @@ enum password_file {
 	PASSWORD_NOW,
 	PASSWORD_NEXT,
 	PASSWORD_PREV,
+	PASSWORD_PAIR,
 	PASSWORD_FILES
 };
 
@@ -40,6 +45,12 @@ struct password_files {
  */
 bool password_files_open(
     struct password_files *files, const char *path, struct reason *why);
+/*
+ * Returns the password of FILE.next or FILE.prev. Returns NULL if that file is
+ * missing, has the same password as FILE, or belongs to an earlier FILE.
+ */
+const struct password *password_files_second(
+    const struct password_files *files, enum password_file which);
 /* Unlocks the files, and wipes the passwords from memory. */
 void password_files_close(struct password_files *files);
 /* Writes the path of one of the files to "text". */
@@ -69,8 +80,7 @@ bool password_files_remove(
     struct password_files *files, enum password_file which, struct reason *why);
 /*
  * Tidies up after a crash, or after somebody has changed the files by hand:
- * removes a half-written file, and also FILE.next or FILE.prev if it has the
- * same password as FILE.
+ * removes a half-written file, and the second files that no rotation needs.
  */
 bool password_files_clean(struct password_files *files, struct reason *why);
 

@@ -1283,6 +1283,39 @@ ATF_TC_BODY(describe, tc)
 	keyring_free(keyring);
 }
 
+/*
+ * The daemon stops during a rotation, and the operator copies a third password
+ * over the file. An evicted host may know both passwords of that rotation.
+ */
+ATF_TC_WITHOUT_HEAD(replaced);
+ATF_TC_BODY(replaced, tc)
+{
+	struct keyring *keyring;
+
+	for (int committed = 0; committed < 2; committed++) {
+		write_file("password", OLD);
+		keyring = start(PASSWORD_FILE);
+		require_stage(keyring, NEW);
+		if (committed)
+			require_commit(keyring);
+		write_file("password", THIRD);
+		keyring = restart(keyring);
+		check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
+		check_files(THIRD, NULL, NULL);
+		ATF_CHECK(!exists("password.pair"));
+		keyring_free(keyring);
+	}
+	/* A damaged password.pair does not stop a rotation. */
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	write_file("password.pair", "");
+	keyring = restart(keyring);
+	require_commit(keyring);
+	require_finish(keyring);
+	ATF_CHECK(!exists("password.pair"));
+	keyring_free(keyring);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, steps);
@@ -1313,5 +1346,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, moved_in_vain);
 	ATF_TP_ADD_TC(tp, foreign_temporary);
 	ATF_TP_ADD_TC(tp, describe);
+	ATF_TP_ADD_TC(tp, replaced);
 	return atf_no_error();
 }
