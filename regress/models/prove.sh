@@ -91,4 +91,12 @@ row rotation.pml - BREAK_RUN
 row rotation.pml - BREAK_ORDER
 row rotation.pml - BREAK_FINISHED
 row rotation.pml - BREAK_LEASE
+
+# a host that has met a member with the new password is closed to the thief
+row rotation.pml + EVICT
+row rotation.pml - EVICT REACHES
+row rotation.pml - EVICT FORGETS UNTIED WAY=RELOAD
+row rotation.pml - EVICT FORGETS UNTIED WAY=RESTART
+row rotation.pml - EVICT FORGETS
+row rotation.pml - EVICT UNTIED
 exit $bad

@@ -11,6 +11,7 @@
  * UNMET    a leader does not wait for a host that is down, because the two have
  *          not met yet (meet_distant() of the engine)
  * BREAK_*  damage the protocol
+ * EVICT    the same hosts evict a thief instead; see eviction.pml
  */
 #ifndef COMMANDS
 #define COMMANDS 2
@@ -226,6 +227,9 @@ inline calmly(l, g) {
 	:: d_step { has_acted(l) -> command[l] = 0 } \
 	:: d_step { goal[l] -> stop(l) }
 
+#ifdef EVICT
+#include "eviction.pml"
+#else
 active proctype mesh() {
 	do
 #ifdef FORCE
@@ -257,3 +261,4 @@ active proctype mesh() {
 		    pw[0] == pw[1] && pw[1] == pw[2])
 	}
 }
+#endif
