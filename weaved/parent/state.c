@@ -35,6 +35,7 @@
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
+#define STATE_EVICTIONS "evictions"
 
 #define STATE_NO_MASQUERADE "no-masquerade"
 
@@ -289,6 +290,18 @@ state_save_hosts(const struct state *state, const char *text, size_t len)
 	if (state->dir == -1)
 		return 0;
 	return replace_file(state->dir, STATE_HOSTS, text, len);
+}
+
+FILE *
+state_read_evictions(const struct state *state)
+{
+	return state_read(state, STATE_EVICTIONS);
+}
+
+int
+state_save_evictions(const struct state *state, const void *data, size_t len)
+{
+	return replace_file(state->dir, STATE_EVICTIONS, data, len);
 }
 
 size_t
@@ -620,7 +633,7 @@ state_erase(struct state *state, const char *directory)
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
 	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_FLOWS,
-	    STATE_SECRET, STATE_LOCK};
+	    STATE_EVICTIONS, STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

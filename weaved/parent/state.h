@@ -61,6 +61,10 @@ int state_host_seed(
 /* Opens the file with the keys of the peers. Returns NULL with errno. */
 FILE *state_read_hosts(const struct state *state);
 int state_save_hosts(const struct state *state, const char *text, size_t len);
+/* The same for the file with the latest evictions (keys/eviction.c). */
+FILE *state_read_evictions(const struct state *state);
+int state_save_evictions(
+    const struct state *state, const void *data, size_t len);
 
 /*
  * Loads the saved targets, one from each line, except for those that

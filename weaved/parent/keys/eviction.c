@@ -1,3 +1,5 @@
+#include <sys/endian.h>
+
 #include <sodium.h>
 #include <string.h>
 
@@ -10,6 +12,12 @@
 #include "weaved/parent/parent_internal.h"
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
+/*
+ * A host keeps more evictions than it tells, so that it does not take one that
+ * a peer still tells for news.
+ */
+#define KEPT_MAX 16
+#define TOLD_MAX 4
 
 _Static_assert(
     EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PASSWORD_MAX &&
@@ -17,7 +25,13 @@ _Static_assert(
     "the text of EVICT");
 
 static struct {
-	struct session_body last; /* the last EVICT that changed something */
+	/*
+	 * The texts of EVICT, the latest first. Their file has the same form.
+	 */
+	struct kept {
+		uint8_t len[2]; /* big-endian; 0 if the entry is free */
+		uint8_t text[SESSION_PASSWORD_MAX];
+	} kept[KEPT_MAX];
 	/* The other fields are used while this host leads. */
 	enum {
 		IDLE,
@@ -40,7 +54,16 @@ static struct {
 static struct chosen *chosen_of(const struct session *);
 static void send_as(
     struct session *, const struct session_body *, enum evict_step);
+static bool is_signed(const struct session_body *);
+static struct session_body recall(size_t);
+static bool is_kept(const struct session_body *);
+static void keep(const struct session_body *);
+static bool evict_names(const struct session_body *, bool, bool);
+static void pass_on(const struct session_body *, enum evict_step);
 static void obey(const struct session_body *, bool);
+static bool has_other_password(void);
+static bool give_up_others(size_t, const struct marks *);
+static bool catch_up(const struct session_body *, size_t);
 static enum cause refusal(const struct ctl_evict *);
 static bool choose(const struct ctl_evict *);
 static void lead(evutil_socket_t, short, void *);
@@ -76,6 +99,111 @@ eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN])
 	    body->len - EVICT_MARKS, label, sizeof(label) - 1);
 }
 
+static bool
+is_signed(const struct session_body *body)
+{
+	uint8_t hash[KX3_KEY_LEN];
+
+	if (body->len < EVICT_NAMES || body->len > sizeof(body->password) ||
+	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0)
+		return false;
+	eviction_hash(body, hash);
+	return crypto_sign_verify_detached(body->password + EVICT_SIGNATURE,
+		   hash, sizeof(hash), body->password) == 0;
+}
+
+static struct session_body
+recall(size_t index)
+{
+	struct session_body body = {.kind = ROTATE_MESH_EVICT,
+	    .len = be16dec(eviction.kept[index].len)};
+
+	memcpy(body.password, eviction.kept[index].text, sizeof(body.password));
+	return body;
+}
+
+void
+eviction_start(void)
+{
+	FILE *file = state_read_evictions(parent.state);
+	struct session_body body;
+	size_t n = 0;
+
+	for (size_t i = 0; file != NULL && i < KEPT_MAX &&
+	     fread(&eviction.kept[n], sizeof(struct kept), 1, file) == 1;
+	     i++) {
+		body = recall(n);
+		if (is_signed(&body))
+			n++;
+		else if (body.len != 0)
+			log_warn(
+			    "ignored a damaged one of the saved evictions");
+	}
+	memset(eviction.kept + n, 0, (KEPT_MAX - n) * sizeof(struct kept));
+	if (file != NULL)
+		fclose(file);
+}
+
+static bool
+is_kept(const struct session_body *body)
+{
+	for (size_t i = 0; i < KEPT_MAX; i++)
+		if (be16dec(eviction.kept[i].len) == body->len &&
+		    memcmp(eviction.kept[i].text, body->password, body->len) ==
+			0)
+			return true;
+	return false;
+}
+
+static void
+keep(const struct session_body *body)
+{
+	struct kept *kept = eviction.kept;
+
+	if (is_kept(body))
+		return;
+	memmove(kept + 1, kept, (KEPT_MAX - 1) * sizeof(*kept));
+	be16enc(kept->len, body->len);
+	memcpy(kept->text, body->password, sizeof(kept->text));
+	if (state_save_evictions(parent.state, kept, sizeof(eviction.kept)) ==
+	    -1)
+		log_warn_errno(
+		    "cannot save the eviction for hosts that return");
+}
+
+/*
+ * Returns true if a name has lost its pin. With "late", spares peers that are
+ * connected, because these have been given the new password since.
+ */
+static bool
+evict_names(const struct session_body *body, bool own, bool late)
+{
+	char text[PEERNAME_STRLEN];
+	bool news = false;
+
+	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
+		uint64_t name = peername_get(body->password + at);
+
+		if (!(late &&
+			sessions_of_peer(parent.sessions, name) != NULL) &&
+		    known_hosts_evict(name, own)) {
+			log_warn("%s is evicted", peername_format(name, text));
+			news = true;
+		}
+	}
+	known_hosts_save();
+	return news;
+}
+
+static void
+pass_on(const struct session_body *body, enum evict_step step)
+{
+	struct session *session = NULL;
+
+	while ((session = sessions_next(parent.sessions, session)) != NULL)
+		send_as(session, body, step);
+}
+
 /*
  * Passes the message on only if it has changed something, so that it comes to
  * rest. The leader alone could not reach all hosts, because an evicted relay
@@ -86,50 +214,117 @@ obey(const struct session_body *body, bool own)
 {
 	bool news =
 	    known_hosts_mark((const void *)(body->password + EVICT_MARKS));
-	struct session *session = NULL;
-	char text[PEERNAME_STRLEN];
 
-	for (size_t at = EVICT_NAMES; at < body->len; at += PEERNAME_LEN) {
-		uint64_t name = peername_get(body->password + at);
-
-		if (known_hosts_evict(name, own)) {
-			log_warn("%s is evicted", peername_format(name, text));
-			news = true;
-		}
-	}
-	known_hosts_save();
+	news |= evict_names(body, own, false);
+	keep(body);
 	if (!news)
 		return;
 	known_hosts_sweep();
-	eviction.last = *body;
-	while ((session = sessions_next(parent.sessions, session)) != NULL)
-		send_as(session, body, EVICT_PASSED);
+	pass_on(body, EVICT_PASSED);
+}
+
+/* Returns true, and warns, if version 2 has a password of its own here. */
+static bool
+has_other_password(void)
+{
+	static struct log_problem problem;
+
+	if (passwords_keyring(PASSWORD_COMMON) == NULL ||
+	    passwords_keyring(PASSWORD_HARDENED) == NULL)
+		return false;
+	log_problem(&problem,
+	    "this host takes no part in the eviction, because the thief could "
+	    "return with its other password; set protocol: hardened");
+	return true;
+}
+
+/*
+ * Ends our rotation, so that only the password in this slot is left. A staged
+ * password stays unless it is marked, because the operator may have staged it
+ * in order to exclude the sender. Returns false on failure.
+ */
+static bool
+give_up_others(size_t slot, const struct marks *marks)
+{
+	enum ctl_rotation_step step =
+	    keyring_step(passwords_keyring(passwords_kind3()));
+
+	if (slot == 1)
+		return step == CTL_ROTATION_STAGED &&
+		    parent.conf->set.mesh_rotation &&
+		    rotation_driver_step(CTL_ROTATE_COMMIT) &&
+		    rotation_driver_step(CTL_ROTATE_FINISH);
+	if (step == CTL_ROTATION_COMMITTED)
+		return rotation_driver_step(CTL_ROTATE_FINISH);
+	return !known_hosts_accept_any(marks) ||
+	    rotation_driver_step(CTL_ROTATE_ABORT);
+}
+
+/*
+ * A peer that has proved the password in this slot tells of a finished
+ * eviction. If we have missed that, the thief may know every other password
+ * that we have had, also one that the leader never saw. A host that has obeyed
+ * the eviction leaves its honest peers their time of grace, because it has shut
+ * the thief out already. Returns false if the other password stays; it is then
+ * marked.
+ */
+static bool
+catch_up(const struct session_body *body, size_t slot)
+{
+	const struct marks *marks =
+	    (const void *)(body->password + EVICT_MARKS);
+	bool news = !is_kept(body), obeyed = !news && known_hosts_closed();
+
+	if (!news && !known_hosts_accept_any(marks))
+		return true;
+	if (!give_up_others(slot, marks)) {
+		known_hosts_mark(marks);
+		known_hosts_save();
+		known_hosts_sweep();
+		return false;
+	}
+	if (!obeyed &&
+	    keyring_next(passwords_keyring(passwords_kind3())) !=
+		KEYRING_NEVER) {
+		log_warn("this host has missed an eviction, so it ends all "
+			 "connections that have proved an earlier password");
+		has_other_password();
+		known_hosts_end_revoked();
+	}
+	if (!news)
+		return true;
+	if (parent.conf->set.mesh_rotation &&
+	    known_hosts_pinned(body->password))
+		evict_names(body, false, true);
+	keep(body);
+	pass_on(body, EVICT_OVER);
+	return true;
 }
 
 void
 eviction_receive(struct session *from, const struct session_body *body)
 {
 	const uint8_t *signer = body->password;
+	const struct marks *marks =
+	    (const void *)(body->password + EVICT_MARKS);
+	size_t slot = from->keys.serial !=
+	    keyring_slot(passwords_keyring(passwords_kind3()), 0).serial;
 	struct chosen *chosen = chosen_of(from);
 	char name[ROTATION_NAME_MAX];
-	uint8_t hash[KX3_KEY_LEN];
 	struct reason why;
 
 	if (chosen != NULL && body->step == EVICT_DONE &&
 	    memcmp(body->password, eviction.own.password,
 		sizeof(body->password)) == 0)
 		chosen->done = true;
-	if (!parent.conf->set.mesh_rotation || parent.conf->set.kubernetes ||
-	    body->len < EVICT_NAMES ||
-	    (body->len - EVICT_NAMES) % PEERNAME_LEN != 0 ||
-	    !known_hosts_proved(from) || !known_hosts_pinned(signer) ||
-	    !known_hosts_may_lead(signer) ||
-	    !known_hosts_accept_any(
-		(const void *)(body->password + EVICT_MARKS)))
+	if (parent.conf->set.kubernetes || !known_hosts_may_lead(signer) ||
+	    !is_signed(body))
 		return;
-	eviction_hash(body, hash);
-	if (crypto_sign_verify_detached(body->password + EVICT_SIGNATURE, hash,
-		sizeof(hash), signer) != 0)
+	if (body->step == EVICT_OVER && !passwords_changing() &&
+	    !known_hosts_is_stolen(slot, marks) && catch_up(body, slot))
+		return;
+	if (!parent.conf->set.mesh_rotation || !known_hosts_proved(from) ||
+	    !known_hosts_pinned(signer) || !known_hosts_accept_any(marks))
 		return;
 	obey(body, false);
 	/* The sender's session is wiped if the message has evicted it. */
@@ -139,23 +334,21 @@ eviction_receive(struct session *from, const struct session_body *body)
 	members_describe(from->peer, name);
 	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
 	rotation_driver_yield(from->peer, &why);
-	if (passwords_keyring(PASSWORD_COMMON) != NULL &&
-	    passwords_keyring(PASSWORD_HARDENED) != NULL) {
-		static struct log_problem problem;
-
-		log_problem(&problem,
-		    "this host takes no part in the eviction, because the thief "
-		    "could return with its other password; set protocol: "
-		    "hardened");
-	} else if (!passwords_changing()) /* or a password may be unmarked */
+	/* While our passwords change, one of them may be unmarked. */
+	if (!has_other_password() && !passwords_changing())
 		send_as(from, body, EVICT_DONE);
 }
 
 void
 eviction_greet(struct session *session)
 {
-	if (known_hosts_closed() && eviction.last.kind != 0)
-		send_as(session, &eviction.last, EVICT_PASSED);
+	for (size_t i = TOLD_MAX; i-- > 0;) {
+		const struct session_body body = recall(i);
+
+		if (body.len != 0)
+			send_as(session, &body,
+			    known_hosts_closed() ? EVICT_PASSED : EVICT_OVER);
+	}
 }
 
 bool

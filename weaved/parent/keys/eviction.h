@@ -2,7 +2,8 @@
  * Evicts hosts (docs/protocol.md 7). The signed message EVICT makes each host
  * forget their keys and mark its passwords as stolen. The leader then ends any
  * rotation that is under way, and runs a new one, only with the keys that the
- * operator has chosen.
+ * operator has chosen. Hosts keep the message, and give it to those that return
+ * with the new password.
  */
 #ifndef PARENT_KEYS_EVICTION_H
 #define PARENT_KEYS_EVICTION_H
@@ -18,15 +19,18 @@
 enum evict_step {
 	EVICT_PASSED,
 	EVICT_LEADING, /* the signer leads now, and wants EVICT_DONE */
-	EVICT_DONE
+	EVICT_DONE,
+	EVICT_OVER /* the sender has given up the stolen passwords */
 };
 
+/* Loads the evictions that this host has kept. */
+void eviction_start(void);
 dispatch_handler eviction_handle; /* for IMSG_EVICT from control */
 /* Writes the hash that the signature of an EVICT covers. */
 void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
 /* Takes an EVICT, which may be forged or repeated. */
 void eviction_receive(struct session *from, const struct session_body *body);
-/* Tells a peer that has just connected of an unfinished eviction. */
+/* Tells a peer that has just proved a password of the latest evictions. */
 void eviction_greet(struct session *session);
 
 /* Returns true while this host leads an eviction. */

@@ -201,6 +201,7 @@ renewed(const struct session *session)
 {
 	if (session == NULL || !session->up)
 		return;
+	eviction_greet(sessions_find(parent.sessions, session->id));
 	rotation_driver_meet(session);
 	parent_renew_esp(session);
 }

@@ -9,6 +9,7 @@
 
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
@@ -36,6 +37,8 @@ static struct ctl_host *add(uint64_t);
 static void pin(struct ctl_host *, const uint8_t *);
 static void save_soon(void);
 static void on_timer(evutil_socket_t, short, void *);
+static void begin_grace(void);
+static void refuse_revoked(void);
 static bool unhex(void *, size_t, const char *);
 static void warn_of_keys(const struct ctl_host *);
 static void refuse(struct session *);
@@ -111,9 +114,38 @@ on_timer(evutil_socket_t fd, short what, void *grace)
 	if (grace == NULL)
 		return;
 	hosts.closing = false;
+	refuse_revoked();
+	/* A host that was left out may have connected before the end. */
+	while ((session = sessions_next(parent.sessions, session)) != NULL)
+		eviction_greet(session);
+}
+
+static void
+begin_grace(void)
+{
+	if (hosts.grace == NULL)
+		hosts.grace = timer_new(parent.base, on_timer, &hosts);
+	hosts.closing = true;
+	event_after(hosts.grace, STOLEN_GRACE);
+}
+
+static void
+refuse_revoked(void)
+{
+	struct session *session = NULL;
+
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		if (!passwords_accepts(session->keys.serial))
 			refuse(session);
+}
+
+/* The grace is only for handshakes that are under way. */
+void
+known_hosts_end_revoked(void)
+{
+	refuse_revoked();
+	refuse(NULL);
+	begin_grace();
 }
 
 static bool
@@ -415,6 +447,15 @@ known_hosts_accept_any(const struct marks *marks)
 }
 
 bool
+known_hosts_is_stolen(size_t slot, const struct marks *marks)
+{
+	uint8_t mark[KX3_MARK_LEN];
+
+	return !kx3_mark(parent.kx3, slot, mark) || has_mark(marks, mark) ||
+	    has_mark(&hosts.stolen, mark);
+}
+
+bool
 known_hosts_mark(const struct marks *marks)
 {
 	struct marks stolen = {0};
@@ -452,12 +493,8 @@ known_hosts_passwords_changed(void)
 		return;
 	hosts.changed = true;
 	known_hosts_save();
-	if (parent.base == NULL)
-		return;
-	if (hosts.grace == NULL)
-		hosts.grace = timer_new(parent.base, on_timer, &hosts);
-	hosts.closing = true;
-	event_after(hosts.grace, STOLEN_GRACE);
+	if (parent.base != NULL)
+		begin_grace();
 }
 
 /* If the peer is connected, pins the key that it has now. */

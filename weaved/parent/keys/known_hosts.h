@@ -34,6 +34,8 @@ bool known_hosts_listed(uint64_t serial);
 bool known_hosts_admit(const struct session *session, const char *nickname);
 /* Ends the sessions and connections that are no longer admitted. */
 void known_hosts_sweep(void);
+/* Ends the connections whose password was revoked, without a time of grace. */
+void known_hosts_end_revoked(void);
 /* Returns true if the peer has proved its pinned key. */
 bool known_hosts_proved(const struct session *session);
 /* Returns true if this key is pinned for any peer. */
@@ -50,6 +52,8 @@ bool known_hosts_evict(uint64_t name, bool note);
 
 /* Returns true if we accept one of these passwords. */
 bool known_hosts_accept_any(const struct marks *marks);
+/* Returns true if our password in this slot is marked, or one of these. */
+bool known_hosts_is_stolen(size_t slot, const struct marks *marks);
 /* Marks these passwords as stolen. Returns true if one of ours was not yet. */
 bool known_hosts_mark(const struct marks *marks);
 bool known_hosts_closed(void);

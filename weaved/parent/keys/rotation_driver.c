@@ -232,6 +232,7 @@ rotation_driver_start(void)
 	driver.timer = timer_new(parent.base, tick, NULL);
 	driver.old = timer_new(parent.base, on_old, NULL);
 	members_start();
+	eviction_start();
 	rotation_driver_configure();
 	on_old(-1, 0, NULL);
 }
@@ -291,6 +292,19 @@ change_here(enum password_kind kind, enum ctl_rotate_action action,
 		return true;
 	if (finish)
 		rotation_finishing(driver.rotation[kind], false);
+	return false;
+}
+
+bool
+rotation_driver_step(enum ctl_rotate_action action)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	if (change_here(passwords_kind3(), action, NULL, false, &why))
+		return true;
+	log_warn("cannot give up a password that an evicted host may know: %s",
+	    reason_text(&why, text));
 	return false;
 }
 

@@ -37,6 +37,8 @@ void rotation_driver_send(
 void rotation_driver_yield(uint64_t peer, const struct reason *why);
 void rotation_driver_take_over(uint32_t request);
 void rotation_driver_evict(enum ctl_rotate_action goal, bool generate);
+/* Takes a step on this host alone. Logs a failure, and returns false. */
+bool rotation_driver_step(enum ctl_rotate_action action);
 /* Notes that another daemon with the same password file has finished. */
 void rotation_driver_finishing(enum password_kind kind);
 /* A client that has changed a password waits until the change is applied. */

@@ -299,11 +299,12 @@ ATF_TC_BODY(obeys, tc)
 	thief = join(3, 3); /* recovered, and given the new password */
 	say(thief, body);
 	ATF_CHECK(thief->id != 0 && !known_hosts_closed());
-	ATF_CHECK_EQ_MSG(0, thief->sent, "the replay was obeyed and passed on");
+	ATF_CHECK_EQ_MSG(1, thief->sent, "greeted, but nothing is passed on");
 	/* The sessions of the stolen password end long before ten minutes. */
 	while (late->id != 0)
 		event_base_loop(parent.base, EVLOOP_ONCE);
 	ATF_CHECK(thief->id != 0);
+	ATF_CHECK_EQ_MSG(2, thief->sent, "told again at the end");
 }
 
 /* The thief's lease, or his rotation, must not hold the eviction up. */
@@ -391,6 +392,231 @@ ATF_TC_BODY(only_chosen, tc)
 	ATF_CHECK(!eviction_may_take(good, &state));
 }
 
+static void
+settle(void)
+{
+	while (passwords_changing())
+		event_base_loop(parent.base, EVLOOP_ONCE);
+}
+
+static enum ctl_rotation_step
+step(void)
+{
+	return keyring_step(passwords_keyring(PASSWORD_COMMON));
+}
+
+/* The operator copies the new password to this host, and reloads it. */
+static void
+copy_password(void)
+{
+	char error[CONF_ERROR_MAX];
+	struct passwords_read read;
+	struct reason why;
+
+	write_file(path, "the password after the eviction\n");
+	ATF_REQUIRE(passwords_read(&conf, &read, error));
+	ATF_REQUIRE(passwords_reload(&read, &conf, &why));
+	settle();
+}
+
+/* Returns what a member tells of an eviction that has marked our password. */
+static struct session_body
+over(uint8_t signer, uint64_t name)
+{
+	struct session_body body = evict(signer, name);
+
+	body.step = EVICT_OVER;
+	return body;
+}
+
+static bool
+is_evicted(uint64_t name)
+{
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (known_hosts_at(i)->name == NAME(name))
+			return known_hosts_at(i)->state == CTL_HOST_EVICTED;
+	return false;
+}
+
+/* Returns a session that has proved our second password. */
+static struct session *
+join_second(uint64_t name)
+{
+	struct session *session = join(name, (uint8_t)name);
+
+	session->keys.serial =
+	    keyring_slot(passwords_keyring(PASSWORD_COMMON), 1).serial;
+	return session;
+}
+
+/* This host was absent. The thief is connected, also under a second name. */
+static void
+returns(void)
+{
+	struct session *thief, *twin, *member, *other, *recovered;
+	struct session_body body;
+
+	setup();
+	ATF_REQUIRE(admits(2, 2));
+	body = over(2, 3);
+	peername_put(NAME(7), body.password + body.len);
+	body.len += PEERNAME_LEN;
+	sign(&body, 2);
+	thief = join(3, 3);
+	twin = join(4, 4);
+	copy_password();
+	member = join(5, 5);
+	other = join(6, 6);
+	recovered = join(7, 7);
+	ATF_CHECK(thief->id != 0 && twin->id != 0);
+	say(member, body);
+	ATF_CHECK(thief->id == 0 && twin->id == 0 && is_evicted(3));
+	ATF_CHECK(member->id != 0 && recovered->id != 0 && pinned(7));
+	ATF_CHECK_MSG(!admits(8, 8), "a handshake with the stolen password");
+	settle();
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !known_hosts_closed());
+	/* It tells others once, and each peer that connects after a restart. */
+	say(member, body);
+	ATF_CHECK_EQ(1, other->sent);
+	eviction_start();
+	ATF_CHECK_EQ(1, join(9, 9)->sent);
+	eviction_greet(other);
+	ATF_CHECK_EQ(2, other->sent);
+	/* An eviction that it knows does not cut a later rotation short. */
+	take(CTL_ROTATE_STAGE);
+	take(CTL_ROTATE_COMMIT);
+	say(join(5, 5), body);
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
+}
+
+ATF_TC_WITHOUT_HEAD(returns);
+ATF_TC_BODY(returns, tc)
+{
+	returns();
+}
+
+ATF_TC_WITHOUT_HEAD(returns_rotating);
+ATF_TC_BODY(returns_rotating, tc)
+{
+	conf.set.password_reload = CONF_PASSWORD_ROTATE;
+	returns();
+}
+
+/* The operator gives this host the new password by "rotate-key stage". */
+ATF_TC_WITHOUT_HEAD(returns_staged);
+ATF_TC_BODY(returns_staged, tc)
+{
+	struct session *thief, *member;
+	struct session_body body;
+
+	setup();
+	body = over(2, 3);
+	thief = join(3, 3);
+	take(CTL_ROTATE_STAGE);
+	member = join_second(2);
+	/* Only its operator may change the password of such a host. */
+	conf.set.mesh_rotation = false;
+	say(member, body);
+	ATF_CHECK(step() == CTL_ROTATION_STAGED && known_hosts_closed());
+	conf.set.mesh_rotation = true;
+	say(member, body);
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
+	ATF_CHECK(passwords_accepts(member->keys.serial));
+}
+
+/* An older release has left a staged password that the thief knows. */
+ATF_TC_WITHOUT_HEAD(returns_marked);
+ATF_TC_BODY(returns_marked, tc)
+{
+	struct session *thief;
+	struct session_body body;
+
+	write_file("password.next", "staged before the eviction\n");
+	setup();
+	thief = join_second(3);
+	body = over(2, 3);
+	ATF_REQUIRE(kx3_mark(parent.kx3, 1, body.password + EVICT_MARKS));
+	sign(&body, 2);
+	say(join(2, 2), body);
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
+	ATF_CHECK(access("password.next", F_OK) == -1);
+}
+
+/* Returns a finished eviction of passwords that this host never had. */
+static struct session_body
+foreign(uint8_t signer, uint64_t name)
+{
+	struct session_body body = over(signer, name);
+
+	randombytes_buf(body.password + EVICT_MARKS, KX3_MARK_LEN);
+	sign(&body, signer);
+	return body;
+}
+
+/* What a thief could try with the news of a finished eviction. */
+ATF_TC_WITHOUT_HEAD(over_refused);
+ATF_TC_BODY(over_refused, tc)
+{
+	struct session_body real, body;
+	struct session *thief;
+
+	setup();
+	ATF_REQUIRE(admits(2, 2) && admits(4, 4));
+	real = over(2, 5);
+	/* The operator changes the password by hand, to exclude him. */
+	take(CTL_ROTATE_STAGE);
+	thief = join(3, 3);
+	say(thief, foreign(9, 4));
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, step());
+	ATF_CHECK_MSG(pinned(4), "nobody has the signer's key");
+	conf.set.mesh_rotation = false;
+	say(thief, foreign(3, 4));
+	ATF_CHECK(pinned(4));
+	conf.set.mesh_rotation = true;
+	take(CTL_ROTATE_COMMIT);
+	say(thief, foreign(3, 4)); /* with the old password */
+	thief = join(3, 3);
+	body = foreign(3, 4);
+	body.password[EVICT_SIGNATURE] ^= 1;
+	say(thief, body);
+	conf.set.kubernetes = true;
+	say(thief, foreign(3, 4));
+	conf.set.kubernetes = false;
+	make_key(2, conf.set.leaders[conf.set.nleaders++]);
+	say(thief, foreign(3, 4));
+	ATF_CHECK(step() == CTL_ROTATION_COMMITTED && pinned(4));
+	/* He replays a real one, by a password that it has marked. */
+	take(CTL_ROTATE_ABORT);
+	say(join(3, 3), real);
+	ATF_CHECK(known_hosts_closed() && step() == CTL_ROTATION_STAGED);
+	/* A peer that has missed this eviction tells of an earlier one. */
+	take(CTL_ROTATE_COMMIT);
+	body = evict(2, 5);
+	say(join(2, 2), body);
+	say(join(2, 2), foreign(2, 6));
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
+}
+
+ATF_TC_WITHOUT_HEAD(kept_damaged);
+ATF_TC_BODY(kept_damaged, tc)
+{
+	struct session *member;
+	int fd;
+
+	setup();
+	member = join(2, 2);
+	for (int i = 0; i < 3; i++)
+		say(member, foreign(2, 3));
+	ATF_REQUIRE((fd = open("state/evictions", O_WRONLY)) != -1);
+	ATF_REQUIRE_EQ(2, pwrite(fd, "\xff\xfe", 2, 0));
+	close(fd);
+	eviction_start();
+	ATF_CHECK_EQ(2, join(4, 4)->sent);
+	for (int i = 0; i < 40; i++)
+		say(member, foreign(2, 3));
+	ATF_CHECK_EQ(4, join(5, 5)->sent);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, pins);
@@ -402,5 +628,11 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, lease);
 	ATF_TP_ADD_TC(tp, two_passwords);
 	ATF_TP_ADD_TC(tp, only_chosen);
+	ATF_TP_ADD_TC(tp, returns);
+	ATF_TP_ADD_TC(tp, returns_rotating);
+	ATF_TP_ADD_TC(tp, returns_staged);
+	ATF_TP_ADD_TC(tp, returns_marked);
+	ATF_TP_ADD_TC(tp, over_refused);
+	ATF_TP_ADD_TC(tp, kept_damaged);
 	return atf_no_error();
 }
