@@ -406,6 +406,92 @@ ATF_TC_BODY(asks, tc)
 	check_changed(1);
 }
 
+/*
+ * Host 3 is off while host 2 is evicted. Returns the pods of hosts 1 and 2. The
+ * new password is then in the field "password" of host 1.
+ */
+static void
+evict_without_third(struct pod *pods[2], const char *before)
+{
+	make(3);
+	host_peer(&h[3], h[2].address);
+	start_all();
+	for (int i = 0; i < 2; i++)
+		pods[i] = net_pod(&h[1 + i], PAIR_MTU);
+	NET_WAIT(60, pod_pings(pods[1], pods[0], 100));
+	if (before != NULL)
+		SUCCEEDS(&h[1], before);
+	host_stop(&h[3]);
+	NET_WAIT(60,
+	    ctl(&h[1], "status peers") == 0 && strstr(out, h[3].name) == NULL);
+	SUCCEEDS(&h[1], "evict --yes host2");
+	password(&h[1]);
+}
+
+/* Host 3 meets the thief first, and then gets the password by a reload. */
+ATF_TC_WITHOUT_HEAD(absent_reload);
+ATF_TC_BODY(absent_reload, tc)
+{
+	struct pod *pods[2];
+
+	evict_without_third(pods, NULL);
+	/* The eviction outlasts a restart of the only member. */
+	host_stop(&h[1]);
+	host_start(&h[1]);
+	host_start(&h[3]);
+	NET_WAIT(60, host_connected(&h[3], &h[2]));
+	net_run(
+	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
+	SUCCEEDS(&h[3], "reload");
+	SUCCEEDS(&h[1], "connect 10.77.0.3");
+	NET_WAIT(60, host_connected(&h[3], &h[1]));
+	NET_WAIT(60, !host_connected(&h[3], &h[2]));
+	ATF_CHECK(sees(&h[3], "evicted", &h[2]));
+	ATF_CHECK(!pod_pings(pods[1], pods[0], 100));
+}
+
+/* Host 3 has gone down with a staged password, which the thief knows. */
+ATF_TC_WITHOUT_HEAD(absent_staged);
+ATF_TC_BODY(absent_staged, tc)
+{
+	struct pod *pods[2];
+
+	evict_without_third(pods, "rotate-key stage --mesh --generate");
+	strlcpy(h[3].password, h[1].password, sizeof(h[3].password));
+	host_start(&h[3]);
+	ATF_CHECK(!has_file(&h[3], "password.next"));
+	NET_WAIT(60,
+	    host_connected(&h[3], &h[1]) &&
+		host_has_cause(&h[3], CAUSE_PASSWORD));
+	ATF_CHECK(!host_connected(&h[3], &h[2]));
+}
+
+/* Host 3 joins while host 2 is off, and has never met it. */
+ATF_TC_WITHOUT_HEAD(newcomer);
+ATF_TC_BODY(newcomer, tc)
+{
+	pid_t pid;
+	int status;
+
+	make(4);
+	host_start(&h[1]);
+	host_start(&h[2]);
+	NET_WAIT(60, host_connected(&h[1], &h[2]));
+	host_stop(&h[2]);
+	NET_WAIT(60, !host_connected(&h[1], &h[2]));
+	host_start(&h[3]);
+	host_start(&h[4]);
+	NET_WAIT(
+	    60, sees(&h[3], "same", &h[4]) && sees(&h[3], "no key", &h[2]));
+	FAILS(&h[3], "evict host4 </dev/null", h[2].name);
+	ATF_CHECK_MSG(strstr(out, "not in the mesh now") != NULL, "%s", out);
+	FAILS(&h[3], "rotate-key status --mesh", h[2].name);
+	pid = begin(&h[3], "rotate-key --mesh --generate");
+	host_start(&h[2]);
+	ATF_REQUIRE(waitpid(pid, &status, 0) == pid && status == 0);
+	check_changed(4);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, reinstalled);
@@ -426,5 +512,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, mixed_follower);
 	ATF_TP_ADD_TC(tp, leaders);
 	ATF_TP_ADD_TC(tp, asks);
+	ATF_TP_ADD_TC(tp, absent_reload);
+	ATF_TP_ADD_TC(tp, absent_staged);
+	ATF_TP_ADD_TC(tp, newcomer);
 	return atf_no_error();
 }

@@ -8,6 +8,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/parent/keys/eviction.h"
 #include "weaved/parent/keys/known_hosts.h"
+#include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
@@ -166,6 +167,7 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 	}
 	eviction_greet(session);
 	rotation_driver_meet(session);
+	members_greet(session);
 }
 
 void

@@ -30,6 +30,7 @@ static struct {
 	bool closing; /* STOLEN_GRACE is running */
 	struct event *save, *grace;
 } hosts;
+static const uint8_t no_key[KX3_KEY_LEN];
 
 static bool has_pin(const struct ctl_host *);
 static struct ctl_host *find(uint64_t);
@@ -395,6 +396,18 @@ known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN])
 	return set->nleaders == 0;
 }
 
+bool
+known_hosts_note(uint64_t name)
+{
+	struct ctl_host *host = find(name);
+
+	if (host != NULL)
+		return host->state != CTL_HOST_EVICTED;
+	if (find(0) != NULL)
+		pin(add(name), no_key);
+	return true;
+}
+
 void
 known_hosts_left(const struct session *session)
 {
@@ -412,14 +425,13 @@ known_hosts_left(const struct session *session)
 bool
 known_hosts_evict(uint64_t name, bool note)
 {
-	static const uint8_t none[KX3_KEY_LEN];
 	struct ctl_host *host = find(name);
 	bool had = has_pin(host);
 
 	if (name == 0 || (host != NULL && host->state == CTL_HOST_EVICTED) ||
 	    (host == NULL && (!note || (host = add(name)) == NULL)))
 		return false;
-	pin(host, none);
+	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
 	warn_of_keys(host);
 	/* Later rotations must not wait for it. */

@@ -42,6 +42,11 @@ bool known_hosts_proved(const struct session *session);
 bool known_hosts_pinned(const uint8_t key[KX3_KEY_LEN]);
 /* Returns false if the setting rotation-leaders excludes this key. */
 bool known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN]);
+/*
+ * Lists a peer of which we have only heard, so that an eviction names it as cut
+ * off. Returns false if that peer is evicted.
+ */
+bool known_hosts_note(uint64_t name);
 /* Forgets a peer that has said that it leaves the mesh for good. */
 void known_hosts_left(const struct session *session);
 /*

@@ -1,10 +1,14 @@
+#include <sys/endian.h>
+
 #include <string.h>
 #include <time.h>
 
 #include "common/encode.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
+#include "weaved/parent/keys/known_hosts.h"
 #include "weaved/parent/keys/members.h"
+#include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
 
 /* a rotation must reach all peers connected in the last REMEMBERED seconds */
@@ -19,6 +23,8 @@
  * save updates the times when the peers were last connected
  */
 #define KEEP_EVERY 3600000
+/* An entry of MISSING: name(6), and minutes since it was connected(2) */
+#define MISSING_LEN (PEERNAME_LEN + 2)
 
 /*
  * A peer that we know because the engine reported it, because we had a session
@@ -34,6 +40,11 @@ struct known {
 	 * engine's list no longer has it, because it may come back
 	 */
 	bool left;
+	bool parted; /* like "left", but only the peer's return resets it */
+	/*
+	 * its last session was a shortcut, so its end says nothing of the peer
+	 */
+	bool distant;
 	/* the peer is in the engine's list, and is no router of Weave Net */
 	bool listed;
 	/* the peer is in the engine's list, and is a router of Weave Net */
@@ -54,6 +65,7 @@ static struct known *known_find(uint64_t);
 static bool is_remembered(const struct known *, time_t);
 static void keep_known(bool);
 static void on_keep(evutil_socket_t, short, void *);
+static void keep_soon(void);
 
 void
 members_start(void)
@@ -146,6 +158,14 @@ on_keep(evutil_socket_t fd, short what, void *arg)
 	event_after(members.keep, KEEP_EVERY);
 }
 
+static void
+keep_soon(void)
+{
+	if (!members.keep_soon)
+		event_after(members.keep, KEEP_SOON);
+	members.keep_soon = true;
+}
+
 void
 members_handle_part(void *arg, struct imsg *imsg)
 {
@@ -202,10 +222,9 @@ members_meet(uint64_t name, bool up)
 
 	known->up = up;
 	known->left &= !up;
+	known->parted &= !up;
 	known->met = known->left ? 0 : time(NULL);
-	if (!members.keep_soon)
-		event_after(members.keep, KEEP_SOON);
-	members.keep_soon = true;
+	keep_soon();
 }
 
 void
@@ -213,8 +232,65 @@ members_left(uint64_t name)
 {
 	struct known *known = known_find(name);
 
-	known->left = true;
+	known->left = known->parted = true;
 	known->listed = false;
+}
+
+/* The engine gives a shortcut an address in 100::/16. */
+void
+members_greet(struct session *session)
+{
+	known_find(session->peer)->distant =
+	    be16dec(session->addr.bytes) == 0x0100;
+	members_tell(session);
+}
+
+/* Ages are rounded up, so that peers cannot keep each other's memory alive. */
+void
+members_tell(struct session *to)
+{
+	struct session_body body = {.kind = ROTATE_MESH_MISSING};
+	time_t now = time(NULL);
+
+	for (size_t i = 0;
+	     i < members.nknown && body.len < sizeof(body.password); i++) {
+		const struct known *known = &members.known[i];
+		uint8_t *entry = body.password + body.len;
+
+		if (known->up || known->distant || known->name == to->peer ||
+		    !is_remembered(known, now))
+			continue;
+		peername_put(known->name, entry);
+		be16enc(entry + PEERNAME_LEN,
+		    known->met < now ? (uint16_t)((now - known->met) / 60 + 1)
+				     : 1);
+		body.len += MISSING_LEN;
+	}
+	if (body.len > 0)
+		rotation_driver_send(to, &body);
+}
+
+/*
+ * What a peer says pushes no entry out, and brings back no host that has left.
+ */
+void
+members_hear(const struct session_body *missing)
+{
+	for (size_t at = 0; at + MISSING_LEN <= missing->len &&
+	     members.nknown < ROTATION_PEERS_MAX;
+	     at += MISSING_LEN) {
+		uint64_t name = peername_get(missing->password + at);
+		time_t age =
+		    60 * (time_t)be16dec(missing->password + at + PEERNAME_LEN);
+		struct known *known;
+
+		if (name == 0 || name == parent.name || age >= REMEMBERED ||
+		    (known = known_find(name))->parted ||
+		    known->met >= time(NULL) - age || !known_hosts_note(name))
+			continue;
+		known->met = time(NULL) - age;
+		keep_soon();
+	}
 }
 
 bool

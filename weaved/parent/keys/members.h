@@ -1,6 +1,8 @@
 /*
  * The peers that a rotation must reach: those in the mesh, and those that were
- * connected in the last 24 hours, also before a restart of the daemon.
+ * connected in the last 24 hours, also before a restart of the daemon. Hosts
+ * tell each other which neighbours they miss, because a new host has never met
+ * these.
  */
 #ifndef PARENT_KEYS_MEMBERS_H
 #define PARENT_KEYS_MEMBERS_H
@@ -18,6 +20,11 @@ void members_engine_gone(void);
 void members_meet(uint64_t name, bool up);
 /* Notes that the peer has said that it leaves the mesh for good. */
 void members_left(uint64_t name);
+/* Call this when a session has come up; it calls members_tell(). */
+void members_greet(struct session *session);
+/* Sends the message MISSING, unless we miss nobody. */
+void members_tell(struct session *to);
+void members_hear(const struct session_body *missing);
 bool members_has(uint64_t name);
 /* Lists the members, with Weave Net's routers if "weave" is true. */
 size_t members_list(struct rotation_peer peers[ROTATION_PEERS_MAX], bool weave);

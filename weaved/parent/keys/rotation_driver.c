@@ -433,12 +433,20 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	} else if (body->kind == ROTATE_MESH_EVICT) {
 		if (!is_revoked(from))
 			eviction_receive(from, body);
+	} else if (body->kind == ROTATE_MESH_MISSING) {
+		if (!is_revoked(from))
+			members_hear(body);
+		view();
 	} else if (body->kind <= ROTATE_MESH_RELEASE &&
 	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &no);
-	else if (eviction_may_take(from, body))
+	else if (eviction_may_take(from, body)) {
+		/* The leader must know this before it has our state. */
+		if (body->kind == ROTATE_MESH_ASK)
+			members_tell(from);
 		rotation_receive(
 		    rotation, from->peer, is_revoked(from), body, proc_now());
+	}
 }
 
 void

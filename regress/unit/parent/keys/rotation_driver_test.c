@@ -334,7 +334,7 @@ ATF_TC_BODY(remembered, tc)
 	tell(parent_handle_session_up, session);
 	begin();
 	list();
-	ATF_REQUIRE_EQ(1, session->sent);
+	ATF_REQUIRE_EQ_MSG(2, session->sent, "MISSING and ASK");
 	memset(&body, 0, sizeof(body));
 	say_body(ROTATE_MESH_STATE, (const char *)leftovers_random, 8);
 	ATF_CHECK(access("password.next", F_OK) != 0);
