@@ -119,7 +119,7 @@ state_is_read_only(const struct state *state)
 }
 
 struct state *
-state_open(const char *directory, char error[CONF_ERROR_MAX])
+state_open_unlocked(const char *directory, char error[CONF_ERROR_MAX])
 {
 	struct state *state = calloc(1, sizeof(*state));
 
@@ -139,21 +139,43 @@ state_open(const char *directory, char error[CONF_ERROR_MAX])
 		free(state);
 		return NULL;
 	}
-	state->lock = state_open_lock(state->dir);
-	if (state->lock == -1 || flock(state->lock, LOCK_EX | LOCK_NB) == -1) {
+	if ((state->lock = state_open_lock(state->dir)) == -1) {
 		snprintf(error, CONF_ERROR_MAX, "state-directory %s: %s",
-		    directory,
-		    errno == EWOULDBLOCK
-			? "in use by another weaved; set another directory for "
-			  "this one"
-			: strerror(errno));
+		    directory, strerror(errno));
 		close(state->dir);
-		if (state->lock != -1)
-			close(state->lock);
 		free(state);
 		return NULL;
 	}
 	return state;
+}
+
+bool
+state_lock(const struct state *state)
+{
+	return flock(state->lock, LOCK_EX | LOCK_NB) == 0;
+}
+
+void
+state_unlock(const struct state *state)
+{
+	flock(state->lock, LOCK_UN);
+}
+
+struct state *
+state_open(const char *directory, char error[CONF_ERROR_MAX])
+{
+	struct state *state = state_open_unlocked(directory, error);
+
+	if (state == NULL || state_lock(state))
+		return state;
+	snprintf(error, CONF_ERROR_MAX, "state-directory %s: %s", directory,
+	    errno == EWOULDBLOCK
+		? "in use by another weaved; set another directory for this one"
+		: strerror(errno));
+	close(state->dir);
+	close(state->lock);
+	free(state);
+	return NULL;
 }
 
 static FILE *

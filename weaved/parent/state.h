@@ -28,6 +28,14 @@ struct rotation_saved;
  * one line and returns NULL.
  */
 struct state *state_open(const char *directory, char error[CONF_ERROR_MAX]);
+/*
+ * The same in two steps, for the keeper, whose parents inherit the lock.
+ * state_lock() returns false if another daemon has the lock.
+ */
+struct state *state_open_unlocked(
+    const char *directory, char error[CONF_ERROR_MAX]);
+bool state_lock(const struct state *state);
+void state_unlock(const struct state *state);
 bool state_is_read_only(const struct state *state);
 /* Returns PEERNAME_UNKNOWN if no name was saved. */
 uint64_t state_load_name(const struct state *state);

@@ -9,6 +9,8 @@
 #include "weaved/parent/password/kdf.h"
 #include "weaved/parent/password/keyfile.h"
 
+#define SALT_MAX 128
+
 /*
  * The key stretched from a password, or an intermediate result while the key is
  * still being computed. "serial" is 0 if there is no password.
@@ -27,6 +29,16 @@ static struct {
 	struct keyfile *file;
 } hardened;
 
+/* What stretch_ahead() has computed, and from what. */
+static struct {
+	struct kdf *kdf;
+	struct password *password;
+	struct settings set;
+} ahead;
+
+static struct kdf_input input_of(
+    const struct password *, const char *, uint8_t[SALT_MAX]);
+static void forget_ahead(void);
 static struct stretched stretch(
     const struct password_slot *, const struct stretched *);
 static void stretched_free(struct stretched *);
@@ -59,6 +71,43 @@ stretch_forget(void)
 	hardened.file = NULL;
 }
 
+static struct kdf_input
+input_of(
+    const struct password *password, const char *mesh, uint8_t salt[SALT_MAX])
+{
+	return (struct kdf_input){.password = (const uint8_t *)password->bytes,
+	    .password_len = password->len,
+	    .salt = salt,
+	    .salt_len = kx3_salt(mesh, salt, SALT_MAX),
+	    .rounds = KDF_ROUNDS,
+	    .len = KX3_PRS_LEN};
+}
+
+static void
+forget_ahead(void)
+{
+	kdf_free(ahead.kdf);
+	password_free(ahead.password);
+	ahead.kdf = NULL;
+	ahead.password = NULL;
+}
+
+void
+stretch_ahead(const struct password *password, const struct settings *set)
+{
+	uint8_t salt[SALT_MAX];
+	const struct kdf_input input = input_of(password, set->mesh, salt);
+
+	if (ahead.kdf != NULL)
+		return;
+	ahead.set = *set;
+	if ((ahead.password = password_copy(password)) == NULL ||
+	    (ahead.kdf = kdf_new(&input)) == NULL)
+		fatalx("no memory for the password");
+	while (!kdf_run(ahead.kdf, UINT32_MAX))
+		;
+}
+
 /*
  * If the array "before" has an entry for this password, returns that entry, so
  * that the password need not be stretched again. Otherwise begins to stretch
@@ -68,21 +117,22 @@ static struct stretched
 stretch(const struct password_slot *slot, const struct stretched *before)
 {
 	struct stretched stretched = {.serial = slot->serial};
-	struct kdf_input input = {.rounds = KDF_ROUNDS, .len = KX3_PRS_LEN};
-	uint8_t salt[128];
+	const char *mesh = parent.conf->set.mesh;
+	struct kdf_input input;
+	uint8_t salt[SALT_MAX];
 
 	if (slot->password == NULL)
 		return stretched;
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		if (before[i].serial == slot->serial)
 			return before[i];
-	input.password = (const uint8_t *)slot->password->bytes;
-	input.password_len = slot->password->len;
-	input.salt = salt;
-	input.salt_len = kx3_salt(parent.conf->set.mesh, salt, sizeof(salt));
+	input = input_of(slot->password, mesh, salt);
 	if ((stretched.key.kdf = kdf_new(&input)) == NULL ||
 	    !keyfile_find(hardened.file, &input, &stretched.key))
 		fatalx("no memory for the password");
+	if (ahead.kdf != NULL && strcmp(ahead.set.mesh, mesh) == 0 &&
+	    password_equal(ahead.password, slot->password))
+		kdf_set_result(stretched.key.kdf, kdf_result(ahead.kdf));
 	return stretched;
 }
 
@@ -102,6 +152,7 @@ stretch_passwords(
 	memcpy(before, hardened.stretched, sizeof(before));
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		hardened.stretched[i] = stretch(&slots[i], before);
+	forget_ahead();
 	for (size_t i = 0; i < PASSWORD_SLOTS; i++)
 		if (before[i].key.kdf != hardened.stretched[0].key.kdf &&
 		    before[i].key.kdf != hardened.stretched[1].key.kdf)

@@ -21,6 +21,11 @@ void stretch_forget(void);
  */
 void stretch_passwords(
     const struct password_slot slots[PASSWORD_SLOTS], void (*done)(void));
+/*
+ * Stretches a password while another daemon still runs, so that the first call
+ * of stretch_passwords() need not.
+ */
+void stretch_ahead(const struct password *password, const struct settings *set);
 void stretch_free(void);
 
 #endif

@@ -1,0 +1,337 @@
+/*
+ * A new daemon takes over from the running one, as in an update with maxSurge.
+ * Both run on host b, with the same options and directories.
+ */
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/hosts/pair.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/releases.h"
+#include "weaved/parent/keeper/keeper.h"
+
+static struct pair pair;
+static struct host *old, *new;
+
+/* Gives a daemon its own log and record, as a pod has. */
+static void
+name(struct host *host, const char *word)
+{
+	char *variable;
+
+	snprintf(
+	    host->log, sizeof(host->log), "%s/%s.log", pair.b->directory, word);
+	ATF_REQUIRE(asprintf(&variable, "WEAVED_HANDOVER=%s/%s.role",
+			pair.b->directory, word) != -1);
+	host->environment = variable;
+}
+
+static struct host *
+another(const char *word)
+{
+	struct host *host = malloc(sizeof(*host));
+
+	ATF_REQUIRE(host != NULL);
+	*host = *pair.b;
+	host->pid = 0;
+	for (size_t i = 0; i < host->noptions; i++)
+		host->options[i] = strdup(host->options[i]);
+	name(host, word);
+	return host;
+}
+
+static void
+begin(enum net_cipher cipher)
+{
+	pair = pair_new(cipher);
+	old = pair.b;
+	name(old, "old");
+	pair_start(&pair, PAIR_MTU);
+	new = another("new");
+}
+
+static bool
+is(const struct host *host, const char *role)
+{
+	FILE *file = fopen(strchr(host->environment, '=') + 1, "re");
+	char word[16] = "";
+
+	if (file == NULL)
+		return false;
+	if (fscanf(file, "%15s", word) != 1)
+		word[0] = '\0';
+	fclose(file);
+	return strcmp(word, role) == 0;
+}
+
+/* The process that the test has started is the keeper. */
+static pid_t
+parent_of(const struct host *host)
+{
+	pid_t children[PROCESS_CHILDREN_MAX];
+
+	ATF_REQUIRE_EQ(1, process_children(host->pid, children));
+	return children[0];
+}
+
+static void
+require_runs(struct host *host)
+{
+	NET_WAIT(20, is(host, "active"));
+	NET_WAIT(20, host_log_has(host, "fully established"));
+	pair_require(&pair);
+	ATF_REQUIRE_EQ(-1, host_ended(host));
+}
+
+static void
+take_over(void)
+{
+	host_launch(new);
+	require_runs(new);
+	ATF_REQUIRE(is(old, "aside"));
+}
+
+static void
+upgrade_with(enum net_cipher cipher)
+{
+	begin(cipher);
+	take_over();
+	/* The old daemon's end must remove nothing of the new one. */
+	host_stop(old);
+	ATF_CHECK(!host_log_has(new, "stopping"));
+	pair_require(&pair);
+	old = new;
+	new = another("third");
+	take_over();
+	net_check(pair.net);
+}
+
+ATF_TC_WITHOUT_HEAD(encrypted);
+ATF_TC_BODY(encrypted, tc)
+{
+	upgrade_with(NET_ENCRYPTED);
+}
+
+ATF_TC_WITHOUT_HEAD(fast_path);
+ATF_TC_BODY(fast_path, tc)
+{
+	upgrade_with(NET_PLAIN);
+	host_await_fast(new);
+}
+
+ATF_TC_WITHOUT_HEAD(wrong_configuration);
+ATF_TC_BODY(wrong_configuration, tc)
+{
+	begin(NET_PLAIN);
+	host_option(new, "ipalloc-range", "10.77.0.0/16");
+	host_launch(new);
+	NET_WAIT(20, host_ended(new) == 1);
+	ATF_CHECK(host_log_has(new, "weaved: "));
+	new = another("unreachable");
+	host_option(new, "listen", "10.77.0.99");
+	host_launch(new);
+	NET_WAIT(20, host_ended(new) == 1);
+	ATF_CHECK(!host_log_has(old, "stepping aside"));
+	require_runs(old);
+}
+
+/* After its restart, the new daemon leaves the old one alone. */
+ATF_TC_WITHOUT_HEAD(crashes);
+ATF_TC_BODY(crashes, tc)
+{
+	begin(NET_PLAIN);
+	take_over();
+	kill(parent_of(new), SIGKILL);
+	NET_WAIT(20, host_ended(new) == 1);
+	require_runs(old);
+	host_launch(new);
+	NET_WAIT(20, host_log_has(new, "does not take over again"));
+	ATF_CHECK(is(new, "failed"));
+	require_runs(old);
+	host_stop(old);
+	require_runs(new);
+}
+
+static void
+require_given_back(void)
+{
+	NET_WAIT(20, host_ended(new) == 1);
+	ATF_CHECK(host_log_has(new, "gives the host back"));
+	require_runs(old);
+}
+
+ATF_TC_WITHOUT_HEAD(cannot_connect);
+ATF_TC_BODY(cannot_connect, tc)
+{
+	begin(NET_ENCRYPTED);
+	host_option(new, "mesh", "other");
+	host_launch(new);
+	require_given_back();
+	net_check(pair.net);
+}
+
+ATF_TC_WITHOUT_HEAD(hangs);
+ATF_TC_BODY(hangs, tc)
+{
+	begin(NET_PLAIN);
+	take_over();
+	kill(parent_of(new), SIGSTOP);
+	require_given_back();
+}
+
+ATF_TC_WITHOUT_HEAD(engine_hangs);
+ATF_TC_BODY(engine_hangs, tc)
+{
+	begin(NET_PLAIN);
+	take_over();
+	kill(process_child(parent_of(new), "engine"), SIGSTOP);
+	require_given_back();
+}
+
+/* Returns a connection to the old keeper that has sent this byte. */
+static int
+send_byte(char byte, uid_t uid)
+{
+	struct sockaddr_un sun = {.sun_family = AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM, 0);
+
+	ATF_REQUIRE(chdir(old->directory) == 0);
+	strlcpy(sun.sun_path, "ctl" KEEPER_SOCKET, sizeof(sun.sun_path));
+	ATF_REQUIRE(chmod(".", 0755) == 0);
+	ATF_REQUIRE(seteuid(uid) == 0);
+	ATF_REQUIRE(connect(fd, (struct sockaddr *)&sun, sizeof(sun)) == 0);
+	ATF_REQUIRE(seteuid(0) == 0);
+	send(fd, &byte, 1, MSG_NOSIGNAL);
+	return fd;
+}
+
+static bool
+is_closed(int fd)
+{
+	return poll(&(struct pollfd){fd, POLLIN}, 1, 0) == 1;
+}
+
+/* The user has the group of root, and so gets past the socket's mode. */
+ATF_TC_WITHOUT_HEAD(requests);
+ATF_TC_BODY(requests, tc)
+{
+	int fd;
+
+	begin(NET_PLAIN);
+	fd = send_byte(KEEPER_ASK, 65534);
+	NET_WAIT(20, is_closed(fd));
+	fd = send_byte('?', 0);
+	NET_WAIT(20, is_closed(fd));
+	ATF_CHECK(!host_log_has(old, "stepping aside"));
+	/* This one asks, but never takes the lock. */
+	fd = send_byte(KEEPER_ASK, 0);
+	NET_WAIT(20, host_log_has(old, "runs again"));
+	require_runs(old);
+}
+
+/*
+ * Kills the keeper or the parent of one daemon as soon as a step shows in a
+ * log. The survivor is the old daemon of the next round.
+ */
+static void
+kill_at_each_step(bool kill_old, bool kill_keeper)
+{
+	static const struct {
+		bool of_old;
+		const char *text;
+	} steps[] = {{false, ""}, {false, "asking"}, {true, "stepping aside"},
+	    {true, "parent: stopping"}, {true, "parent: stopped"},
+	    {false, "starting"}, {false, "parent: sandbox"},
+	    {false, "engine: cipher"}, {false, "fully established"}};
+	pid_t children[PROCESS_CHILDREN_MAX];
+	struct host *victim;
+	char word[16];
+	size_t n;
+
+	begin(NET_ENCRYPTED);
+	for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+		const uint64_t begun = net_now();
+
+		snprintf(word, sizeof(word), "round%zu", i);
+		new = another(word);
+		victim = kill_old ? old : new;
+		ATF_REQUIRE(truncate(old->log, 0) == 0);
+		old->log_start = 0;
+		host_launch(new);
+		while (steps[i].text[0] != '\0' &&
+		    !host_log_has(steps[i].of_old ? old : new, steps[i].text)) {
+			ATF_REQUIRE_MSG(
+			    net_now() - begun < 60000, "no %s", steps[i].text);
+			usleep(500);
+		}
+		n = kill_keeper ? 0 : process_children(victim->pid, children);
+		if (n == 0)
+			kill(victim->pid, SIGKILL);
+		while (n > 0)
+			kill(children[--n], SIGKILL);
+		if (kill_old) {
+			require_runs(new);
+			old = new;
+			continue;
+		}
+		NET_WAIT(20, host_ended(new) != -1);
+		NET_WAIT(20,
+		    is(old, "active") && pod_pings(pair.x, pair.y, 100) &&
+			is(old, "active"));
+		ATF_REQUIRE_EQ(-1, host_ended(old));
+	}
+	net_check(pair.net);
+}
+
+#define KILL_CASE(name, kill_old, kill_keeper)            \
+	ATF_TC_WITHOUT_HEAD(name);                        \
+	ATF_TC_BODY(name, tc)                             \
+	{                                                 \
+		kill_at_each_step(kill_old, kill_keeper); \
+	}
+
+KILL_CASE(kill_old_keeper, true, true)
+KILL_CASE(kill_old_parent, true, false)
+KILL_CASE(kill_new_keeper, false, true)
+KILL_CASE(kill_new_parent, false, false)
+
+ATF_TC_WITHOUT_HEAD(after_release);
+ATF_TC_BODY(after_release, tc)
+{
+	begin(NET_ENCRYPTED);
+	host_stop(old);
+	host_start_release(old, "cbfe96fc");
+	pair_require(&pair);
+	host_launch(new);
+	NET_WAIT(20, is(new, "waiting"));
+	pair_require(&pair);
+	host_stop(old);
+	require_runs(new);
+	net_check(pair.net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, encrypted);
+	ATF_TP_ADD_TC(tp, fast_path);
+	ATF_TP_ADD_TC(tp, wrong_configuration);
+	ATF_TP_ADD_TC(tp, crashes);
+	ATF_TP_ADD_TC(tp, cannot_connect);
+	ATF_TP_ADD_TC(tp, hangs);
+	ATF_TP_ADD_TC(tp, engine_hangs);
+	ATF_TP_ADD_TC(tp, requests);
+	ATF_TP_ADD_TC(tp, kill_old_keeper);
+	ATF_TP_ADD_TC(tp, kill_old_parent);
+	ATF_TP_ADD_TC(tp, kill_new_keeper);
+	ATF_TP_ADD_TC(tp, kill_new_parent);
+	ATF_TP_ADD_TC(tp, after_release);
+	return atf_no_error();
+}

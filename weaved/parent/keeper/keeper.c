@@ -1,0 +1,418 @@
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/log.h"
+#include "weaved/parent/descriptors.h"
+#include "weaved/parent/keeper/keeper.h"
+
+#define LOCK_MS 5 /* interval between attempts to get the lock */
+#define ANSWER_MS 2000 /* time for another keeper's next byte */
+#define STOP_MS 2000 /* a parent that takes longer to end is killed */
+#define CHECK_MS 250 /* interval for asking a new daemon whether it works */
+#define TRIAL_MS 5000 /* how long a new daemon may go without working */
+#define ROLE_LEN 9 /* bytes in the record, with the newline */
+
+enum role {
+	ROLE_STARTING,
+	ROLE_WAITING, /* for the end of a daemon that cannot step aside */
+	ROLE_ACTIVE,
+	ROLE_ASIDE,
+	ROLE_FAILED, /* an earlier keeper of this record ended while active */
+	ROLES
+};
+
+struct kept {
+	pid_t pid; /* 0 if there is no such parent */
+	int fd;
+	int status; /* with which the parent has ended */
+};
+
+static const char roles[ROLES][ROLE_LEN + 1] = {
+    "starting\n", "waiting \n", "active  \n", "aside   \n", "failed  \n"};
+
+static struct {
+	struct state *state;
+	int (*run)(int);
+	char path[2 * sizeof(((struct sockaddr_un *)NULL)->sun_path)];
+	enum role role;
+	int record;
+	int signals;
+	int listener;
+	int former; /* connection to the keeper that we took over from */
+	int next; /* connection from the keeper that takes over from us */
+	struct kept running, spare;
+} keeper = {
+    .listener = -1, .former = -1, .next = -1, .running.fd = -1, .spare.fd = -1};
+
+static void shut(int *);
+static bool say(int, enum keeper_message);
+static int hear(int);
+static void set_role(enum role);
+static enum role open_record(const char *);
+static void note_end(struct kept *, pid_t, int);
+static void reap(void);
+static void stop(struct kept *);
+static void leave(int) __attribute__((noreturn));
+static void handle_signal(void);
+static int await(int, int, int);
+static void fork_spare(void);
+static void prepare_spare(void);
+static void ask(void);
+static void acquire(void);
+static void start(void);
+static bool accept_request(void);
+static void serve(void);
+static void step_aside(void);
+
+static void
+shut(int *fd)
+{
+	if (*fd != -1)
+		close(*fd);
+	*fd = -1;
+}
+
+static bool
+say(int fd, enum keeper_message message)
+{
+	return send(fd, &(char){(char)message}, 1,
+		   MSG_NOSIGNAL | MSG_DONTWAIT) == 1;
+}
+
+/* Returns the byte that has arrived, or -1. */
+static int
+hear(int fd)
+{
+	unsigned char byte;
+
+	return recv(fd, &byte, 1, MSG_DONTWAIT) == 1 ? byte : -1;
+}
+
+static void
+set_role(enum role role)
+{
+	keeper.role = role;
+	if (pwrite(keeper.record, roles[role], ROLE_LEN, 0) != ROLE_LEN)
+		log_warn_errno("cannot write the file in WEAVED_HANDOVER");
+}
+
+/*
+ * Returns the role to begin with. The record outlives a container's restart, so
+ * a daemon that keeps crashing takes the host from a working one only once.
+ */
+static enum role
+open_record(const char *path)
+{
+	char text[ROLE_LEN + 1] = "";
+
+	keeper.record =
+	    open(path, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	if (keeper.record == -1 || read(keeper.record, text, ROLE_LEN) == -1)
+		fatal("WEAVED_HANDOVER: %s", path);
+	if (strcmp(text, roles[ROLE_ACTIVE]) == 0 ||
+	    strcmp(text, roles[ROLE_FAILED]) == 0)
+		return ROLE_FAILED;
+	return strcmp(text, roles[ROLE_ASIDE]) == 0 ? ROLE_ASIDE
+						    : ROLE_STARTING;
+}
+
+static void
+note_end(struct kept *kept, pid_t pid, int status)
+{
+	if (pid != kept->pid)
+		return;
+	if (WIFSIGNALED(status))
+		log_error("the parent process was killed by signal %d (%s)",
+		    WTERMSIG(status), strsignal(WTERMSIG(status)));
+	kept->pid = 0;
+	kept->status = WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+	shut(&kept->fd);
+}
+
+/* As process 1 of a container, the keeper also gets orphans. */
+static void
+reap(void)
+{
+	int status;
+	pid_t pid;
+
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+		note_end(&keeper.running, pid, status);
+		note_end(&keeper.spare, pid, status);
+	}
+}
+
+/* A parent ends when its socket to the keeper does. */
+static void
+stop(struct kept *kept)
+{
+	const uint64_t end = clock_ms(CLOCK_MONOTONIC) + STOP_MS;
+
+	shut(&kept->fd);
+	for (; kept->pid != 0; reap()) {
+		if (clock_ms(CLOCK_MONOTONIC) > end)
+			kill(kept->pid, SIGKILL);
+		poll(NULL, 0, 1);
+	}
+}
+
+/* The lock is free when this process has ended. */
+static void
+leave(int status)
+{
+	stop(&keeper.running);
+	if (keeper.spare.pid != 0)
+		kill(keeper.spare.pid, SIGKILL);
+	if (keeper.listener != -1)
+		unlink(keeper.path);
+	exit(status);
+}
+
+static void
+handle_signal(void)
+{
+	struct signalfd_siginfo info;
+
+	if (read(keeper.signals, &info, sizeof(info)) != sizeof(info))
+		return;
+	if (info.ssi_signo == SIGCHLD)
+		reap();
+	else if (info.ssi_signo != SIGHUP)
+		leave(0);
+	else if (keeper.running.pid != 0)
+		kill(keeper.running.pid, SIGHUP);
+}
+
+/*
+ * Waits until one of two descriptors is readable, and returns it. Returns -1
+ * after "ms" or a signal. Ends the keeper if the parent that it needs is gone.
+ */
+static int
+await(int a, int b, int ms)
+{
+	const struct kept *needed =
+	    keeper.role == ROLE_ACTIVE ? &keeper.running : &keeper.spare;
+	struct pollfd fds[] = {
+	    {keeper.signals, POLLIN}, {a, POLLIN}, {b, POLLIN}};
+
+	if (needed->pid == 0)
+		leave(needed->status);
+	poll(fds, 3, ms);
+	if (fds[0].revents != 0)
+		handle_signal();
+	return fds[1].revents != 0 ? a : fds[2].revents != 0 ? b : -1;
+}
+
+static void
+fork_spare(void)
+{
+	sigset_t none;
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == -1 ||
+	    (keeper.spare.pid = fork()) == -1) {
+		log_warn_errno("cannot start a parent process");
+		keeper.spare = (struct kept){.fd = -1, .status = 1};
+		return;
+	}
+	if (keeper.spare.pid != 0) {
+		close(pair[1]);
+		keeper.spare.fd = pair[0];
+		return;
+	}
+	close(pair[0]);
+	shut(&keeper.record);
+	shut(&keeper.signals);
+	shut(&keeper.listener);
+	shut(&keeper.former);
+	shut(&keeper.next);
+	shut(&keeper.running.fd);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	exit(keeper.run(pair[1]));
+}
+
+/* Returns when the spare parent is prepared, or has ended. */
+static void
+prepare_spare(void)
+{
+	say(keeper.spare.fd, KEEPER_PREPARE);
+	while (keeper.spare.pid != 0 && hear(keeper.spare.fd) != KEEPER_PREPARE)
+		await(keeper.spare.fd, -1, -1);
+}
+
+static void
+ask(void)
+{
+	struct sockaddr_un sun = {.sun_family = AF_UNIX};
+
+	strlcpy(sun.sun_path, keeper.path, sizeof(sun.sun_path));
+	keeper.former =
+	    socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	if (connect(keeper.former, (struct sockaddr *)&sun, sizeof(sun)) == 0 &&
+	    say(keeper.former, KEEPER_ASK)) {
+		log_info("asking the running weaved to step aside");
+		set_role(ROLE_STARTING);
+		return;
+	}
+	shut(&keeper.former);
+	if (keeper.role == ROLE_WAITING)
+		return;
+	log_info("the running weaved cannot step aside; waiting until it ends");
+	set_role(ROLE_WAITING);
+}
+
+/* Waits for the lock, with a prepared parent. */
+static void
+acquire(void)
+{
+	const bool asks = keeper.role == ROLE_STARTING;
+
+	if (keeper.role == ROLE_FAILED)
+		log_warn("another weaved runs, and this one does not take over "
+			 "again, because it has failed before; see its earlier "
+			 "log, and replace its pod for another attempt");
+	do {
+		if (asks && keeper.former == -1 && keeper.spare.pid != 0)
+			ask();
+		if (await(keeper.former, -1, LOCK_MS) != -1)
+			shut(&keeper.former);
+	} while (!state_lock(keeper.state));
+	say(keeper.former, KEEPER_TOOK);
+}
+
+static void
+start(void)
+{
+	char error[CONF_ERROR_MAX];
+
+	if (keeper.role == ROLE_ASIDE)
+		log_warn("the other weaved has ended, so this one runs again");
+	set_role(ROLE_ACTIVE);
+	keeper.running = keeper.spare;
+	keeper.spare = (struct kept){.fd = -1};
+	say(keeper.running.fd, KEEPER_START);
+	shut(&keeper.next);
+	if (descriptors_make_root(error) == -1 ||
+	    (keeper.listener = descriptors_open_unix(
+		 keeper.path, 0, "socket", error)) == -1)
+		log_warn("no other weaved can take over: %s", error);
+}
+
+/* Returns true if root asks us to step aside; then "next" is the connection. */
+static bool
+accept_request(void)
+{
+	struct ucred client;
+	socklen_t len = sizeof(client);
+
+	keeper.next = accept4(keeper.listener, NULL, NULL, SOCK_CLOEXEC);
+	if (getsockopt(keeper.next, SOL_SOCKET, SO_PEERCRED, &client, &len) ==
+		0 &&
+	    client.uid == 0 && await(keeper.next, -1, ANSWER_MS) != -1 &&
+	    hear(keeper.next) == KEEPER_ASK) {
+		if (keeper.spare.pid == 0)
+			fork_spare();
+		prepare_spare();
+		/* The other keeper may have ended meanwhile. */
+		if (await(keeper.next, -1, 0) == -1)
+			return true;
+	}
+	shut(&keeper.next);
+	return false;
+}
+
+/*
+ * Returns when another keeper wants to take over. The daemon is on trial as
+ * long as the former keeper waits.
+ */
+static void
+serve(void)
+{
+	uint64_t worked = clock_ms(CLOCK_MONOTONIC);
+	int fd;
+
+	for (;;) {
+		fd = await(keeper.listener, keeper.former,
+		    keeper.former == -1 ? -1 : CHECK_MS);
+		if (fd != -1 && fd == keeper.former)
+			shut(&keeper.former);
+		else if (fd != -1 && accept_request())
+			return;
+		if (keeper.former == -1)
+			continue;
+		while (hear(keeper.running.fd) == KEEPER_WORKS)
+			worked = clock_ms(CLOCK_MONOTONIC);
+		if (clock_ms(CLOCK_MONOTONIC) - worked > TRIAL_MS) {
+			log_error("this weaved does not work, so it gives the "
+				  "host back to the one that ran before");
+			leave(1);
+		}
+		say(keeper.running.fd, KEEPER_WORKS);
+	}
+}
+
+/*
+ * If the other keeper does not take the lock, closes the connection to it, so
+ * that it asks again whoever has the lock then.
+ */
+static void
+step_aside(void)
+{
+	struct pollfd next = {keeper.next, POLLIN};
+
+	log_info("stepping aside for another weaved");
+	set_role(ROLE_ASIDE);
+	shut(&keeper.listener);
+	shut(&keeper.former);
+	stop(&keeper.running);
+	state_unlock(keeper.state);
+	poll(&next, 1, ANSWER_MS);
+	if (hear(keeper.next) != KEEPER_TOOK)
+		shut(&keeper.next);
+}
+
+void
+keeper_run(const char *record, const struct conf *conf, struct state *state,
+    int (*run)(int))
+{
+	sigset_t signals;
+
+	keeper.state = state;
+	keeper.run = run;
+	snprintf(keeper.path, sizeof(keeper.path), "%s" KEEPER_SOCKET,
+	    conf->control_socket);
+	if (strlen(keeper.path) >= sizeof(keeper.path) / 2)
+		fatalx("control-socket: the path is too long for a hand-over");
+	set_role(open_record(record));
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGCHLD);
+	sigaddset(&signals, SIGHUP);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGTERM);
+	if (sigprocmask(SIG_BLOCK, &signals, NULL) == -1 ||
+	    (keeper.signals = signalfd(-1, &signals, SFD_CLOEXEC)) == -1)
+		fatal("cannot wait for signals");
+	fork_spare();
+	if (!state_lock(state)) {
+		prepare_spare();
+		acquire();
+	}
+	for (;;) {
+		start();
+		serve();
+		step_aside();
+		acquire();
+	}
+}

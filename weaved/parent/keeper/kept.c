@@ -1,0 +1,65 @@
+/* What a parent does for its keeper; see keeper.h. */
+#include <sys/socket.h>
+
+#include <unistd.h>
+
+#include "weaved/parent/keeper/keeper.h"
+#include "weaved/parent/parent_internal.h"
+#include "weaved/parent/runtimes/kubernetes.h"
+#include "weaved/privsep/child.h"
+
+#define API_MS 60000 /* time for a new daemon to read the API server */
+
+static uint64_t started;
+
+static bool works(void);
+static void answer(evutil_socket_t, short, void *);
+
+bool
+kept_await_start(int keeper, bool (*prepare)(void))
+{
+	char byte;
+
+	while (recv(keeper, &byte, 1, 0) == 1) {
+		if (byte == KEEPER_START)
+			return true;
+		if (!prepare())
+			break;
+		send(keeper, &byte, 1, MSG_NOSIGNAL);
+	}
+	return false;
+}
+
+/* A neighbour counts only when packets pass between the two hosts. */
+static bool
+works(void)
+{
+	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
+		if (spawn_fault(parent.procs[i]) != CAUSE_NONE)
+			return false;
+	if (kubernetes_awaits(parent.conf) &&
+	    parent.conf->set.ipalloc_range.len != 0 &&
+	    proc_now() - started > API_MS)
+		return false;
+	return parent.started &&
+	    (parent.nneighbours > 0 || !parent.had_neighbours);
+}
+
+static void
+answer(evutil_socket_t keeper, short what, void *arg)
+{
+	char byte;
+
+	if (recv(keeper, &byte, 1, MSG_DONTWAIT) != 1) {
+		event_del(event_base_get_running_event(parent.base));
+		parent_stop();
+	} else if (works())
+		send(keeper, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void
+kept_watch(int keeper)
+{
+	started = proc_now();
+	watch_new(parent.base, keeper, EV_READ, answer, NULL);
+}
