@@ -764,6 +764,18 @@ CLUSTER(517, TIERS_FORBIDDEN,
 REFUSAL(518, NEEDS_PORT,
     "a ClusterNetworkPolicy decides by the port here; give one, as in "
     "shop/web:80")
+REFUSAL(519, RESTART_DUE,
+    "the setting %s has changed in %s, which takes effect only after a "
+    "restart; run: systemctl restart weaved")
+REFUSAL(520, RELOAD_DUE,
+    "the setting %s has changed in %s, but is not in force yet; run: weavectl "
+    "reload")
+REFUSAL(521, CONF_BROKEN,
+    "%s has an error now, so weaved would not start again; correct what "
+    "\"weaved -n\" names")
+REFUSAL(522, FORMER_RANGE,
+    "pods still have addresses of the former ipalloc-range, so the bridge "
+    "keeps %s; replace these pods")
 
 #undef RENAME
 #undef COMPARE
