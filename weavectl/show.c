@@ -10,6 +10,7 @@
 #include "common/net/pod.h"
 #include "weavectl/command.h"
 #include "weavectl/doctor/doctor.h"
+#include "weavectl/names.h"
 
 #define GREETING_MS 5000 /* so that a failing control process shows soon */
 
@@ -113,16 +114,20 @@ int
 show_doctor(struct call *call)
 {
 	struct report report = {.now = time(NULL)};
+	char ignored[CTLCLIENT_ERROR_MAX];
 	int result = EXIT_FAILED;
 
 	if (ask(call, &report)) {
+		if (call->arguments[0] != NULL)
+			names_ask(call->link, CTL_NAME_LIST,
+			    &(struct ctl_name){0}, &report, ignored);
 		report_sort(&report);
 		/* This host's pods can have another MTU than configured. */
 		report.status.mtu =
 		    pod_choose_mtu(report.status.bridge, report.status.mtu);
 		result = call->arguments[0] == NULL
 		    ? doctor_host(&report, call->json)
-		    : doctor_run(&report, call->arguments[0], call->json);
+		    : doctor_run(&report, call->arguments, call->json);
 	} else if (report_fault(&report) != NULL)
 		doctor_host(&report, call->json);
 	else if (call->link == NULL && call->arguments[0] == NULL)

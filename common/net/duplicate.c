@@ -66,27 +66,36 @@ probe(int fd, const struct netlink_link *bridge, uint32_t addr, uint8_t *mac)
 	return false;
 }
 
+int
+duplicate_ask(
+    const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6])
+{
+	struct netlink_link bridge;
+	bool found = false;
+	int fd;
+
+	if (!find_bridge(status, &bridge) ||
+	    (fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) == -1)
+		return -1;
+	for (int i = 0; i < probes && !found; i++)
+		found = probe(fd, &bridge, addr, mac);
+	close(fd);
+	return found;
+}
+
 bool
 duplicate_find(
     const struct ctl_status *status, uint32_t addr, char *error, size_t size)
 {
 	char address[IPV4_STRLEN], owner[PEERNAME_STRLEN];
-	struct netlink_link bridge;
 	uint8_t mac[ETH_ALEN];
-	bool found = false;
-	int fd;
 
-	if (status->peers <= 1 || !find_bridge(status, &bridge) ||
-	    (fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) == -1)
+	if (status->peers <= 1 || duplicate_ask(status, addr, PROBES, mac) != 1)
 		return false;
-	for (int i = 0; i < PROBES && !found; i++)
-		found = probe(fd, &bridge, addr, mac);
-	close(fd);
-	if (found)
-		snprintf(error, size,
-		    "%s is in use in the mesh, by the MAC address %s; remove it "
-		    "there first, or choose another address",
-		    ipv4_format(addr, address),
-		    peername_format(peername_get(mac), owner));
-	return found;
+	snprintf(error, size,
+	    "%s is in use in the mesh, by the MAC address %s; remove it "
+	    "there first, or choose another address",
+	    ipv4_format(addr, address),
+	    peername_format(peername_get(mac), owner));
+	return true;
 }

@@ -9,6 +9,12 @@
 #include "common/ctl.h"
 
 /*
+ * Sends up to this many probes, 150 ms apart. Returns 1, and who has answered,
+ * or 0 if nobody has, or -1 if probing is impossible.
+ */
+int duplicate_ask(
+    const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6]);
+/*
  * Returns true, with a message in "error", if somebody behind the daemon's
  * bridge answers for the address. That takes 0.3 s if nobody does. Returns
  * false at once if the host has no peer, or if probing is impossible: without

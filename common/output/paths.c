@@ -17,7 +17,6 @@ static const struct {
 
 static int compare_peer(const void *, const void *);
 static uint32_t known_kind(uint32_t);
-static const char *label(uint64_t, const char *, char[TEXT_PEER_MAX]);
 
 static int
 compare_peer(const void *key, const void *row)
@@ -61,13 +60,6 @@ output_path_word(uint32_t kind)
 	return kinds[known_kind(kind)].word;
 }
 
-static const char *
-label(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
-{
-	return nickname[0] == '\0' ? peername_format(name, buf)
-				   : text_clean(nickname, buf);
-}
-
 const char *
 output_path_way(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
 {
@@ -75,7 +67,7 @@ output_path_way(const struct ctl_path *path, char buf[OUTPUT_PATH_MAX])
 
 	strlcpy(buf, kinds[known_kind(path->kind)].way, OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_SEALED || path->kind == CTL_PATH_READABLE)
-		strlcat(buf, label(path->via, path->via_nickname, via),
+		strlcat(buf, text_label(path->via, path->via_nickname, via),
 		    OUTPUT_PATH_MAX);
 	if (path->kind == CTL_PATH_READABLE)
 		strlcat(buf, ", which can read", OUTPUT_PATH_MAX);
@@ -96,7 +88,7 @@ output_paths_distant(const struct report *report, FILE *out)
 			    out, "-- %-21s", text_clean(path->address, text));
 		else
 			fprintf(out, "-- by %-18s",
-			    label(path->via, path->via_nickname, text));
+			    text_label(path->via, path->via_nickname, text));
 		fprintf(out, " %-11s %s", output_path_word(path->kind),
 		    text_peer(path->peer, path->nickname, peer));
 		if (path->mtu != 0)

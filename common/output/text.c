@@ -35,6 +35,13 @@ text_peer(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 }
 
 const char *
+text_label(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
+{
+	return nickname[0] == '\0' ? peername_format(name, buf)
+				   : text_clean(nickname, buf);
+}
+
+const char *
 text_time(time_t when, char buf[TEXT_TIME_MAX])
 {
 	struct tm tm;

@@ -30,6 +30,9 @@ const char *text_clean(const char *text, char buf[TEXT_CLEAN_MAX]);
  */
 const char *text_peer(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
+/* Returns the nickname, or the name if the nickname is empty. */
+const char *text_label(
+    uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Returns "2026-11-23 10:00:05", local time. */
 const char *text_time(time_t when, char buf[TEXT_TIME_MAX]);
 /* Returns "2026-11-23T10:00:05Z". */

@@ -302,27 +302,48 @@ doctor_distant(const struct doctor *doctor)
 			path->cause == CAUSE_PATH_TRYING)));
 }
 
-int
-doctor_run(struct report *report, const char *text, bool json)
+void
+doctor_try(struct doctor *doctor)
 {
-	struct doctor_checks checks;
-	struct doctor doctor;
-	char error[CAUSE_TEXT_MAX];
+	if (ipaddr_is_set(doctor->at.addr))
+		doctor_probe(doctor->at,
+		    !doctor_established(doctor) && !doctor_pending(doctor) &&
+			!doctor_punched(doctor),
+		    &doctor->probe);
+	doctor_find_route(doctor);
+}
+
+int
+doctor_run(struct report *report, char *const *targets, bool json)
+{
+	struct doctor doctor = {report, targets[0]};
+	struct doctor_checks checks = {.count = 0};
+	char error[TEXT_CLEAN_MAX];
+	bool one = targets[1] == NULL;
 	struct reason why;
 
-	reason_set_detail(&why, doctor_find(report, text, &doctor), "%s", text);
-	if (why.cause != CAUSE_NONE) {
-		fprintf(stderr, "weavectl: %s\n", reason_text(&why, error));
-		return 2;
+	for (; *targets != NULL && !doctor_ill(&checks); targets++) {
+		doctor.text = *targets;
+		if (doctor_follow(report, *targets, one, &checks, &doctor.at))
+			continue;
+		if (!one) {
+			doctor_say(doctor_add(&checks, "address"),
+			    DOCTOR_PROBLEM,
+			    "%s is neither a known pod nor an address",
+			    text_clean(*targets, error));
+			break;
+		}
+		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
+		    "%s", *targets);
+		if (why.cause != CAUSE_NONE) {
+			fprintf(
+			    stderr, "weavectl: %s\n", reason_text(&why, error));
+			return 2;
+		}
+		doctor_try(&doctor);
+		doctor_examine(&doctor, &checks);
+		doctor_examine_host(report, &checks);
 	}
-	if (ipaddr_is_set(doctor.at.addr))
-		doctor_probe(doctor.at,
-		    !doctor_established(&doctor) && !doctor_pending(&doctor) &&
-			!doctor_punched(&doctor),
-		    &doctor.probe);
-	doctor_find_route(&doctor);
-	doctor_examine(&doctor, &checks);
-	doctor_examine_host(report, &checks);
 	if (json)
 		doctor_json(&doctor, &checks, stdout);
 	else

@@ -29,6 +29,7 @@
  * was not called, all fields are 0, except perhaps the last three.
  */
 struct doctor_probe {
+	struct ipaddr from; /* source address for the tests; may be unset */
 	bool tried_ports;
 	int tcp_error; /* errno of connecting by TCP, or 0 if that worked */
 	/*
@@ -122,11 +123,19 @@ bool doctor_lacks_default_route(const struct report *report);
 bool doctor_range_is_free(
     const struct report *report, char *error, size_t size);
 void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
+/* Probes the peer as far as the daemon's connection leaves something open. */
+void doctor_try(struct doctor *doctor);
 /*
- * Finds, probes and examines one peer, and prints the result. Returns the exit
- * status of weavectl, after an error message if one is needed.
+ * Adds the steps to a pod or an outside address, up to the first problem, and
+ * sets *at. Returns false if "text" has no address or, with "peers", is a peer.
  */
-int doctor_run(struct report *report, const char *text, bool json);
+bool doctor_follow(const struct report *report, const char *text, bool peers,
+    struct doctor_checks *checks, struct endpoint *at);
+/*
+ * Examines one peer, or one or two pods, and prints the result. Returns the
+ * exit status of weavectl, after an error message if one is needed.
+ */
+int doctor_run(struct report *report, char *const *targets, bool json);
 /*
  * Prints the problems of this host and of all its connections. Returns the exit
  * status of weavectl.
@@ -144,6 +153,9 @@ void doctor_advise(struct doctor_check *check, const char *fmt, ...)
     __attribute__((format(printf, 2, 3)));
 /* Makes the line show this finding. */
 void doctor_adopt(struct doctor_check *check, const struct finding *finding);
+/* The same, if the list of findings has one with this number. */
+void doctor_blame(
+    const struct report *report, enum cause number, struct doctor_check *check);
 /* "peer" is the peer that the line is about. JSON leaves it out if NULL. */
 void doctor_line(const char *peer, const struct doctor_check *check, FILE *out);
 struct json_t *doctor_check_json(

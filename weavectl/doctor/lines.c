@@ -6,6 +6,8 @@
 #include "common/output/output.h"
 #include "weavectl/doctor/doctor.h"
 
+static findings_take adopt_wanted;
+
 static const char *const verdicts[] = {
     [DOCTOR_OK] = "ok",
     [DOCTOR_PROBLEM] = "problem",
@@ -50,6 +52,26 @@ doctor_adopt(struct doctor_check *check, const struct finding *finding)
 	    finding->text);
 	doctor_advise(check, "%s", finding->advice);
 	check->number = finding->number;
+}
+
+static void
+adopt_wanted(void *arg, const struct finding *finding)
+{
+	struct doctor_check *check = arg;
+
+	if (finding->number == check->number)
+		doctor_adopt(check, finding);
+}
+
+void
+doctor_blame(
+    const struct report *report, enum cause number, struct doctor_check *check)
+{
+	struct doctor_check found = {check->name, .number = number};
+
+	findings_list(report, adopt_wanted, &found);
+	if (found.verdict == DOCTOR_PROBLEM)
+		*check = found;
 }
 
 bool

@@ -47,6 +47,7 @@ struct trial {
 
 static uint16_t checksum(const uint8_t *, size_t);
 static void over(struct trial *, int);
+static int open_socket(const struct trial *, int, int);
 static void begin_tcp(struct trial *);
 static void begin_udp(struct trial *);
 static void find_default(void *, const struct netlink_route *);
@@ -79,14 +80,29 @@ over(struct trial *trial, int wait)
 	trial->waits[wait].fd = -1;
 }
 
+static int
+open_socket(const struct trial *trial, int type, int protocol)
+{
+	union sockaddr_ip from;
+	socklen_t len =
+	    sockaddr_put((struct endpoint){trial->probe->from}, &from);
+	int fd = socket(trial->to.sa.sa_family,
+	    type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
+
+	if (fd == -1 || !ipaddr_is_set(trial->probe->from) ||
+	    bind(fd, &from.sa, len) == 0)
+		return fd;
+	close(fd);
+	return -1;
+}
+
 static void
 begin_tcp(struct trial *trial)
 {
 	struct pollfd *wait = &trial->waits[WAIT_TCP];
 
 	trial->probe->tcp_error = ETIMEDOUT;
-	wait->fd = socket(trial->to.sa.sa_family,
-	    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	wait->fd = open_socket(trial, SOCK_STREAM, 0);
 	wait->events = POLLOUT;
 	if (wait->fd == -1 ||
 	    (connect(wait->fd, &trial->to.sa, trial->to_len) == -1 &&
@@ -106,8 +122,7 @@ begin_udp(struct trial *trial)
 {
 	struct pollfd *wait = &trial->waits[WAIT_UDP];
 
-	wait->fd = socket(trial->to.sa.sa_family,
-	    SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	wait->fd = open_socket(trial, SOCK_DGRAM, 0);
 	wait->events = POLLIN;
 	if (wait->fd == -1 ||
 	    connect(wait->fd, &trial->to.sa, trial->to_len) == -1 ||
@@ -206,9 +221,8 @@ begin_icmp(struct trial *trial)
 {
 	struct pollfd *wait = &trial->waits[WAIT_ICMP];
 
-	wait->fd = socket(trial->to.sa.sa_family,
-	    SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC,
-	    trial->ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
+	wait->fd = open_socket(
+	    trial, SOCK_RAW, trial->ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
 	wait->events = POLLIN;
 	trial->probe->tried_icmp = wait->fd != -1;
 	trial->probe->lacks_raw = wait->fd == -1 && geteuid() == 0;

@@ -1,0 +1,234 @@
+/*
+ * "weavectl doctor" follows the way to a pod or to an outside address, and its
+ * last line names the step that is broken.
+ */
+#include <sys/socket.h>
+
+#include <netinet/in.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/pair.h"
+
+#define DROP(hook, rule)                                                    \
+	"nft 'table inet t { chain c { type filter hook " hook " priority " \
+	"0; " rule "; }; }'"
+
+static struct pair it;
+static char out[8192];
+
+/* Returns true if the last line begins with "step", and has these words. */
+static bool
+ends(struct host *host, const char *target, const char *step, const char *words)
+{
+	char command[128], *last;
+	int status;
+
+	snprintf(command, sizeof(command), "doctor %s", target);
+	status = host_ctl(host, out, sizeof(out), command);
+	fprintf(stderr, "host%d# weavectl %s\n%s", host->number, command, out);
+	last = memrchr(out, '\n', strlen(out) - 1);
+	last = last == NULL ? out : last + 1;
+	return status == (step[0] == 'p') &&
+	    strncmp(last, step, strlen(step)) == 0 &&
+	    strstr(last, words) != NULL;
+}
+
+#define WELL(host, target) \
+	NET_WAIT(30, ends(host, target, "ok       answer", ""))
+#define BROKEN(host, target, step, words) \
+	NET_WAIT(30, ends(host, target, "problem  " step, words))
+
+static void
+ctl(struct host *host, const char *command)
+{
+	ATF_REQUIRE_MSG(
+	    host_ctl(host, out, sizeof(out), command) == 0, "%s", out);
+}
+
+/* Pod "web" is on host a, and pod "db" on host b. Both hosts are exposed. */
+static void
+begin(const char *range)
+{
+	char command[64];
+
+	it.net = net_new(NET_ENCRYPTED);
+	it.a = guarded_host(it.net, 2);
+	it.b = guarded_host(it.net, 2);
+	host_peer(it.b, it.a->address);
+	for (struct host *host = it.a; host <= it.b; host++) {
+		if (range != NULL) {
+			net_run(host->ns,
+			    "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
+			host_option(host, "ipalloc-range", "%s", range);
+		}
+		host_option(host, "dns", "127.0.0.1:53");
+		host_option(host, "dns-upstream", "127.0.0.3:53");
+		host_start(host);
+	}
+	it.x = guarded_pod(it.a, "shop", "web", "");
+	it.y = guarded_pod(it.b, "shop", "db", "");
+	snprintf(command, sizeof(command), "dns-add %s -h db", it.y->address);
+	ctl(it.b, command);
+	WELL(it.a, "db");
+}
+
+static void
+listen_in(int ns, uint16_t port)
+{
+	struct sockaddr_in any = {AF_INET, htons(port)};
+	int fd;
+
+	net_enter(ns);
+	fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	net_leave(it.net);
+	ATF_REQUIRE(bind(fd, (struct sockaddr *)&any, sizeof(any)) == 0 &&
+	    listen(fd, 64) == 0);
+}
+
+ATF_TC_WITHOUT_HEAD(well);
+ATF_TC_BODY(well, tc)
+{
+	json_t *root;
+
+	begin(NULL);
+	ATF_CHECK(ends(it.a, it.y->address, "ok       answer", "ping"));
+	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
+	ATF_CHECK(strstr(out, "ok       path       to host2: direct") != NULL);
+	ATF_CHECK(
+	    ends(it.a, "DB.weave.local", "ok       answer", it.y->address));
+	ATF_CHECK(ends(it.b, "shop/db", "ok       answer", it.y->address));
+	ATF_CHECK(strstr(out, "is the pod db on this host") != NULL);
+	ATF_CHECK(ends(it.a, "web db", "ok       answer", it.y->address));
+	ATF_CHECK(strstr(out, "the pod uses its own addresses") != NULL);
+	ATF_CHECK(ends(it.a, "web nobody", "problem  address", "neither"));
+	root = host_show(it.a, "doctor db");
+	ATF_CHECK_STREQ("ok", cni_text(root, "Result"));
+	ATF_CHECK_STREQ("path", cni_text(root, "Checks.1.Check"));
+	json_decref(root);
+	cni_pod(it.a, "0123456789abcdef");
+	ATF_CHECK(ends(it.a, "01234567", "ok       answer", ""));
+	/* A peer stays a peer. */
+	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.2");
+	ATF_CHECK(strstr(out, "ok       peer ") == out);
+	/* In the DaemonSet's container, root may send neither pings nor ARP. */
+	net_run(it.a->ns,
+	    "setpriv --bounding-set=-net_raw,-sys_admin %s -s %s/ctl doctor web db | "
+	    "grep -c 'answers TCP' | grep -qx 2",
+	    net_program("weavectl"), it.a->directory);
+	ctl(it.a, "hide");
+	ATF_CHECK(ends(it.a, "db", "ok       answer", "answers ARP"));
+}
+
+ATF_TC_WITHOUT_HEAD(ipv6);
+ATF_TC_BODY(ipv6, tc)
+{
+	char twin[64];
+	unsigned b[4];
+
+	begin("10.32.0.0/16,fd00:32::/64");
+	sscanf(it.y->address, "%u.%u.%u.%u", &b[0], &b[1], &b[2], &b[3]);
+	snprintf(twin, sizeof(twin), "fd00:32::%x:%x", b[0] << 8 | b[1],
+	    b[2] << 8 | b[3]);
+	WELL(it.a, twin);
+	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
+}
+
+ATF_TC_WITHOUT_HEAD(at_the_pod);
+ATF_TC_BODY(at_the_pod, tc)
+{
+	begin(NULL);
+	net_run(it.x->ns, "ip link set eth0 mtu 1300");
+	BROKEN(it.a, "web db", "mtu", "the pod uses 1300");
+	net_run(it.x->ns, "ip link set eth0 mtu 1376");
+	net_run(it.x->ns, "ip address add 10.32.99.99/16 dev eth0");
+	BROKEN(it.a, "10.32.99.99 db", "guard", "was not given 10.32.99.99");
+	WELL(it.a, "web db");
+	net_run(it.x->ns, "ip link set eth0 address 02:00:00:00:00:99");
+	BROKEN(it.a, "web db", "guard", "MAC address");
+	net_run(it.x->ns, "ip link set eth0 down");
+	BROKEN(it.a, "web db", "link", "interface is down");
+	net_run(it.a->ns, "ip link set %s down",
+	    guarded_text(it.a, "shop/web", "Port"));
+	BROKEN(it.a, "web db", "link", "has set down the port");
+}
+
+ATF_TC_WITHOUT_HEAD(no_answer);
+ATF_TC_BODY(no_answer, tc)
+{
+	begin(NULL);
+	BROKEN(it.a, "db:80", "answer", "refuses TCP port 80");
+	listen_in(it.y->ns, 80);
+	WELL(it.a, "db:80");
+	net_run(it.y->ns, DROP("input", "tcp dport 80 drop"));
+	BROKEN(it.a, "db:80", "answer", "not at TCP port 80");
+	net_run(it.y->ns, DROP("input", "drop"));
+	BROKEN(it.a, "db", "answer", "answers ARP, but neither");
+	net_run(it.y->ns, "ip link delete eth0");
+	BROKEN(it.a, it.y->address, "answer", " on host2");
+	BROKEN(it.b, it.y->address, "address", "no pod has it");
+}
+
+ATF_TC_WITHOUT_HEAD(firewall);
+ATF_TC_BODY(firewall, tc)
+{
+	begin(NULL);
+	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
+	net_run(it.a->ns, DROP("forward", "policy drop"));
+	NET_WAIT(30, host_doctor_says(it.a, "drops forwarded packets"));
+	WELL(it.a, "db");
+	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
+	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
+}
+
+ATF_TC_WITHOUT_HEAD(between_hosts);
+ATF_TC_BODY(between_hosts, tc)
+{
+	begin(NULL);
+	net_set_mtu(it.net, 1280);
+	NET_WAIT(60,
+	    pod_pings(it.x, it.y, 1300) &&
+		ends(it.a, "db", "problem  mtu", "allows only 1194"));
+	host_stop(it.a);
+	BROKEN(it.b, it.x->address, "path", "check that weaved runs there");
+	strlcpy(it.a->password, "another one", sizeof(it.a->password));
+	host_start(it.a);
+	BROKEN(it.b, it.x->address, "path", "password");
+	net_cut(it.a, it.b);
+	BROKEN(it.b, it.x->address, "path", "check that the host is up");
+}
+
+/* The outside is a third machine on the underlay, without a route to pods. */
+ATF_TC_WITHOUT_HEAD(outside);
+ATF_TC_BODY(outside, tc)
+{
+	const char *far;
+
+	begin(NULL);
+	far = net_host(it.net)->address;
+	net_run(it.a->ns, "sysctl -qw net.ipv4.ip_forward=0");
+	BROKEN(it.a, far, "forwarding", "ip_forward");
+	net_run(it.a->ns, "sysctl -qw net.ipv4.ip_forward=1");
+	NET_WAIT(30, ends(it.a, far, "ok       masquerade", ""));
+	BROKEN(it.a, "192.0.2.1", "route", "no route");
+	BROKEN(it.a, "10.77.0.99", "answer", "does not even answer");
+	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.3:6783");
+	ATF_CHECK(strstr(out, "weavectl connect 10.77.0.3") != NULL);
+	ctl(it.a, "hide");
+	BROKEN(it.a, far, "route", "weavectl expose");
+	ctl(it.a, "expose --without-masquerade");
+	BROKEN(it.a, far, "masquerade", "no address of the pods' network");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, well);
+	ATF_TP_ADD_TC(tp, ipv6);
+	ATF_TP_ADD_TC(tp, at_the_pod);
+	ATF_TP_ADD_TC(tp, no_answer);
+	ATF_TP_ADD_TC(tp, firewall);
+	ATF_TP_ADD_TC(tp, between_hosts);
+	ATF_TP_ADD_TC(tp, outside);
+	return atf_no_error();
+}

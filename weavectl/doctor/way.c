@@ -1,0 +1,611 @@
+/*
+ * "weavectl doctor" for pods and outside addresses. It follows the way of their
+ * packets, and stops at the first step that fails:
+ *
+ *	a pod of this host:	address, link, mtu, guard, firewall, answer
+ *	a pod of another host:	address, path, mtu, firewall, answer
+ *	an outside address:	address, route, forwarding, answer, masquerade
+ */
+#include <sys/socket.h>
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/ctl_policy.h"
+#include "common/names.h"
+#include "common/net/duplicate.h"
+#include "common/net/netlink_lookup.h"
+#include "common/net/pod.h"
+#include "common/output/paths.h"
+#include "weavectl/doctor/doctor.h"
+
+#define ID_SHORT 4 /* so many letters of a container's id are enough */
+#define ARP_TRIES 10
+#define PORT_DISCARD 9 /* a refusal at this port shows that somebody is there */
+
+struct way {
+	const struct report *report;
+	struct netlink *netlink;
+	struct netlink_link bridge;
+	char name[CTL_TEXT_MAX]; /* the argument without its port */
+	struct endpoint at; /* the port is 0 unless the user gave one */
+	struct ipnet net; /* the same address */
+	char address[IPADDR_STRLEN];
+	bool inside; /* the address is in the pods' network */
+	struct ipaddr gateway; /* this host's address there, or unset */
+	struct pod_row pod; /* port.index is 0 unless the pod is on this host */
+	struct port_note note;
+	const struct ctl_ipam_peer *owner; /* by IPAM, or NULL */
+	struct doctor host; /* the pod's host, if that is another one */
+	char label[TEXT_PEER_MAX]; /* of the pod's host */
+	char peer[PEERNAME_STRLEN];
+	struct doctor_probe probe;
+};
+
+typedef void step(struct way *, struct doctor_check *);
+
+static bool is_on(const char *);
+static void set_address(struct way *, const struct ipnet *);
+static bool is_named(const struct way *, const char *, const char *);
+static void match_pod(void *, const struct pod_row *);
+static void match_name(struct way *);
+static void find_owner(struct way *);
+static bool locate(struct way *, const char *, bool);
+static bool has_answered(const struct doctor_probe *);
+static void probe(struct way *, struct ipaddr, struct doctor_probe *);
+static int ask_pod(struct way *, uint8_t[6]);
+static void say_port(const struct way *, struct doctor_check *);
+static bool is_meant_as_peer(struct way *);
+static step step_address, step_link, step_path, step_mtu, step_guard,
+    step_firewall, step_answer, step_route, step_forwarding, step_outside,
+    step_masquerade;
+
+#define HERE 1u /* for pods of this host */
+#define THERE 2u
+#define OUTSIDE 4u
+
+static const struct {
+	const char *name;
+	step *run;
+	unsigned targets;
+} steps[] = {
+    {"address", step_address, HERE | THERE | OUTSIDE},
+    {"link", step_link, HERE},
+    {"path", step_path, THERE},
+    {"mtu", step_mtu, HERE | THERE},
+    {"guard", step_guard, HERE},
+    {"route", step_route, OUTSIDE},
+    {"forwarding", step_forwarding, OUTSIDE},
+    {"firewall", step_firewall, HERE | THERE | OUTSIDE},
+    {"answer", step_answer, HERE | THERE},
+    {"answer", step_outside, OUTSIDE},
+    {"masquerade", step_masquerade, OUTSIDE},
+};
+
+static bool
+is_on(const char *sysctl)
+{
+	FILE *file = fopen(sysctl, "re");
+	bool on = file != NULL && fgetc(file) != '0';
+
+	if (file != NULL)
+		fclose(file);
+	return on;
+}
+
+static void
+set_address(struct way *way, const struct ipnet *net)
+{
+	way->net = *net;
+	ipaddr_parse(
+	    ipnet_format_address(net, (char[IPNET_STRLEN]){0}), &way->at.addr);
+	ipaddr_format(way->at.addr, way->address);
+}
+
+static bool
+is_named(const struct way *way, const char *id, const char *name)
+{
+	size_t len = strlen(way->name);
+
+	if (strrchr(id, '/') != NULL) /* see podid_make() */
+		id = strrchr(id, '/') + 1;
+	return way->net.family == 0 && len > 0 &&
+	    (strcasecmp(name, way->name) == 0 ||
+		strncmp(id, way->name, len + (len < ID_SHORT)) == 0);
+}
+
+/* The note has the pod's addresses even if we may not look into the pod. */
+static void
+match_pod(void *arg, const struct pod_row *pod)
+{
+	char whole[PORT_NAMESPACE_MAX + PORT_NAME_MAX];
+	struct way *way = arg;
+	struct port_note note = {0};
+	const struct ipnet *nets = pod->addresses;
+	size_t n = pod->naddresses;
+
+	port_read(way->netlink, pod->port.index, &note);
+	if (pod->inside.index == 0) {
+		nets = note.addresses;
+		n = note.naddresses;
+	}
+	snprintf(whole, sizeof(whole), "%s/%s", note.namespace, note.name);
+	if (n > 0 &&
+	    (is_named(way, pod->id, note.name) || is_named(way, "", whole)))
+		set_address(way, &nets[0]);
+	for (size_t i = 0; i < n && way->net.family != 0; i++) {
+		way->inside |= ipnet_contains(&nets[i], &way->net);
+		if (!ipnet_equal_address(&nets[i], &way->net))
+			continue;
+		way->pod = *pod;
+		way->note = note;
+	}
+}
+
+static void
+match_name(struct way *way)
+{
+	char whole[NAMES_SIZE] = "";
+	const struct ctl_name *row;
+	struct ipnet net;
+
+	names_complete(way->name, whole);
+	REPORT_FOREACH(row, way->report, CTL_NAME) {
+		if (!is_named(way, row->id, "") &&
+		    (way->net.family != 0 || strcasecmp(row->name, whole) != 0))
+			continue;
+		net = twin_shown(report_twins(way->report), row->addr, 32);
+		set_address(way, &net);
+	}
+}
+
+/* Finds out whose address it is, and this host's address beside it. */
+static void
+find_owner(struct way *way)
+{
+	const struct report *report = way->report;
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	struct ipnet net = way->net, own[POD_ADDRESSES_MAX];
+	char ignored[POD_ERROR_MAX];
+	const struct ctl_ring_entry *entry;
+	const struct ctl_ipam_peer *peer;
+	int n = pod_bridge_addresses(report->status.bridge, own, ignored);
+
+	pod_list(report->status.bridge, match_pod, way, ignored);
+	while (n-- > 0) {
+		way->inside |= ipnet_contains(&own[n], &net);
+		if (own[n].family == net.family)
+			ipaddr_parse(ipnet_format_address(&own[n], ignored),
+			    &way->gateway);
+	}
+	twin_undo(report_twins(report), &net);
+	if (ipam == NULL || net.family != AF_INET ||
+	    ipnet_ipv4(&net) - ipam->range_addr >= ipam->total)
+		return;
+	way->inside = true;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
+		if ((ipnet_ipv4(&net) - entry->token) % ipam->total <
+		    entry->size)
+			REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
+				if (peer->peer == entry->peer)
+					way->owner = peer;
+}
+
+/* Returns false if the argument is a peer, or nothing that has an address. */
+static bool
+locate(struct way *way, const char *text, bool peers)
+{
+	char *colon, ignored[POD_ERROR_MAX];
+	const struct ctl_peer *peer;
+	struct doctor host = {0};
+	struct ipnet net;
+	uint64_t name;
+
+	REPORT_FOREACH(peer, way->report, CTL_PEER)
+		if (peers && strcmp(peer->nickname, text) == 0)
+			return false;
+	strlcpy(way->name, text, sizeof(way->name));
+	if (peername_parse(text, &name))
+		return false;
+	if (!endpoint_parse(text, &way->at)) {
+		if ((colon = strrchr(way->name, ':')) != NULL &&
+		    (way->at.port = (uint16_t)strtonum(
+			 colon + 1, 1, UINT16_MAX, NULL)) != 0)
+			*colon = '\0';
+		pod_list(way->report->status.bridge, match_pod, way, ignored);
+		match_name(way);
+	}
+	if (way->net.family == 0) {
+		doctor_find(way->report, text, &host);
+		if (!ipaddr_is_set(host.at.addr))
+			return false;
+		ipnet_parse_address(ipaddr_format(host.at.addr, ignored), &net);
+		set_address(way, &net);
+	}
+	find_owner(way);
+	return !peers ||
+	    (!host.target && host.gone == NULL &&
+		(way->inside ||
+		    (host.peer == NULL && host.connection == NULL &&
+			!is_meant_as_peer(way))));
+}
+
+static bool
+has_answered(const struct doctor_probe *found)
+{
+	return found->has_echo ||
+	    (found->tried_ports &&
+		(found->tcp_error == 0 || found->tcp_error == ECONNREFUSED));
+}
+
+static void
+probe(struct way *way, struct ipaddr from, struct doctor_probe *found)
+{
+	struct endpoint at = way->at;
+
+	if (at.port == 0)
+		at.port = way->inside ? PORT_DISCARD : way->report->status.port;
+	found->from = from;
+	doctor_probe(at, true, found);
+}
+
+/*
+ * Returns 1 if the pod answers at least ARP, 0 if not, and -1 if this host
+ * cannot ask. Only the bridge may carry packets to the address of a pod.
+ */
+static int
+ask_pod(struct way *way, uint8_t mac[6])
+{
+	const struct ctl_status *status = &way->report->status;
+	struct netlink_route route;
+	int found = -1;
+
+	if (!way->probe.tried_ports &&
+	    netlink_lookup(way->netlink, way->at.addr, &route) == 0 &&
+	    route.index == way->bridge.index)
+		probe(way, (struct ipaddr){0}, &way->probe);
+	if (has_answered(&way->probe))
+		return 1;
+	if (way->net.family == AF_INET)
+		found = duplicate_ask(
+		    status, ipnet_ipv4(&way->net), ARP_TRIES, mac);
+	return found == -1 && way->probe.tried_ports ? 0 : found;
+}
+
+/* A device other than a pod may have the address, so ask before blaming. */
+static void
+step_address(struct way *way, struct doctor_check *check)
+{
+	const struct ctl_ipam_peer *owner = way->owner;
+	char clean[TEXT_CLEAN_MAX];
+	uint8_t mac[6];
+
+	strlcpy(way->label, "its host", sizeof(way->label));
+	if (!way->inside)
+		doctor_say(check, DOCTOR_OK,
+		    "%s is outside the mesh (to examine it as a peer, add the "
+		    "port %u)",
+		    way->address, way->report->status.port);
+	else if (way->pod.port.index != 0)
+		doctor_say(check, DOCTOR_OK, "%s is the pod %.64s on this host",
+		    way->address,
+		    text_clean(way->note.name[0] != '\0' ? way->note.name
+							 : way->pod.id,
+			clean));
+	else if (owner == NULL)
+		doctor_say(check, DOCTOR_UNKNOWN,
+		    "IPAM does not know which host has %s", way->address);
+	else if (owner->self && ask_pod(way, mac) != 1) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "%s belongs to this host, but no pod has it", way->address);
+		doctor_advise(check, "weavectl ps lists the pods");
+	} else {
+		text_label(owner->peer, owner->nickname, way->label);
+		doctor_say(check, DOCTOR_OK, "%s belongs to %s", way->address,
+		    owner->self ? "this host" : way->label);
+	}
+}
+
+static void
+step_link(struct way *way, struct doctor_check *check)
+{
+	const struct netlink_link *port = &way->pod.port;
+	char name[TEXT_CLEAN_MAX];
+
+	text_clean(port->name, name);
+	if (port->forwards && (port->flags & IFF_RUNNING) != 0) {
+		doctor_say(check, DOCTOR_OK, "the port %s is up", name);
+		return;
+	}
+	doctor_say(check, DOCTOR_PROBLEM, "%s %s",
+	    (port->flags & IFF_UP) == 0
+		? "somebody has set down the port"
+		: "the pod's interface is down at the port",
+	    name);
+	doctor_advise(check, "undo that, or replace the pod");
+}
+
+/* If there is no path, names the most basic fault that a probe finds. */
+static void
+step_path(struct way *way, struct doctor_check *check)
+{
+	static const char *const causes[] = {"path", "connection", "peer",
+	    "udp", "password", "versions", "tcp", "address"};
+	size_t n = sizeof(causes) / sizeof(causes[0]);
+	struct doctor *host = &way->host;
+	const struct ctl_path *path;
+	struct doctor_checks all;
+	char text[OUTPUT_PATH_MAX];
+
+	if (way->owner == NULL || way->owner->self)
+		return;
+	doctor_find(
+	    way->report, peername_format(way->owner->peer, way->peer), host);
+	path = host->path;
+	if (host->peer != NULL &&
+	    (path == NULL || doctor_established(host) ||
+		path->kind == CTL_PATH_READABLE ||
+		findings_relayed(way->report, path, CAUSE_NONE))) {
+		doctor_say(check, DOCTOR_OK, "to %s: %s", way->label,
+		    path == NULL ? "it is in the mesh"
+				 : output_path_way(path, text));
+		return;
+	}
+	if (path != NULL && path->kind == CTL_PATH_BLOCKED)
+		n = 1;
+	doctor_try(host);
+	doctor_examine(host, &all);
+	for (size_t i = 0; i < n; i++)
+		for (size_t j = 0; j < all.count; j++) {
+			if (all.list[j].verdict != DOCTOR_PROBLEM ||
+			    strcmp(all.list[j].name, causes[i]) != 0)
+				continue;
+			doctor_say(check, DOCTOR_PROBLEM, "none to %s: %s",
+			    way->label, all.list[j].text);
+			doctor_advise(check, "%s", all.list[j].advice);
+		}
+}
+
+static void
+step_mtu(struct way *way, struct doctor_check *check)
+{
+	const struct pod_row *pod = &way->pod;
+	struct doctor_checks all;
+
+	if (pod->port.index == 0) {
+		if (way->host.peer == NULL)
+			return;
+		doctor_examine(&way->host, &all);
+		for (size_t i = 0; i < all.count; i++)
+			if (strcmp(all.list[i].name, "mtu") == 0)
+				*check = all.list[i];
+	} else if (pod->inside.index != 0 && pod->inside.mtu != pod->port.mtu) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "the pod uses %u, but its port %u, so large packets are lost",
+		    pod->inside.mtu, pod->port.mtu);
+		doctor_advise(check, "undo that change, or replace the pod");
+	} else {
+		doctor_say(check, DOCTOR_OK, "the pod uses %u", pod->port.mtu);
+		if (pod->port.mtu < way->bridge.mtu)
+			doctor_blame(way->report, CAUSE_MTU_MIXED, check);
+	}
+}
+
+static void
+step_guard(struct way *way, struct doctor_check *check)
+{
+	const struct ctl_guard *guard = way->report->rows[CTL_GUARD_STATE].data;
+	const struct port_note *note = &way->note;
+	bool granted = false;
+
+	for (size_t i = 0; i < note->naddresses; i++)
+		granted |= ipnet_equal_address(&note->addresses[i], &way->net);
+	if (guard == NULL || !guard->in_force || !note->has_mac ||
+	    note->exempt || note->annotated)
+		doctor_say(check, DOCTOR_OK, "it does not apply to this pod");
+	else if (granted &&
+	    (way->pod.inside.index == 0 ||
+		memcmp(way->pod.inside.mac, note->mac, sizeof(note->mac)) == 0))
+		doctor_say(check, DOCTOR_OK, "the pod uses its own addresses");
+	else {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "it drops the pod's frames, because the pod was not given %s",
+		    granted ? "its present MAC address" : way->address);
+		doctor_advise(check,
+		    "undo that change, or exempt the pod; see weavectl guard");
+	}
+}
+
+/* Frames between pods pass the firewall only with br_netfilter. */
+static void
+step_firewall(struct way *way, struct doctor_check *check)
+{
+	static const enum cause causes[] = {CAUSE_FIREWALLD, CAUSE_CHAIN_DROPS,
+	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
+
+	doctor_say(check, DOCTOR_OK, "weaved knows of no rule here that drops");
+	if (way->inside &&
+	    !is_on("/proc/sys/net/bridge/bridge-nf-call-iptables"))
+		return;
+	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
+		doctor_blame(way->report, causes[i], check);
+}
+
+static void
+say_port(const struct way *way, struct doctor_check *check)
+{
+	const struct doctor_probe *found = &way->probe;
+
+	if (way->at.port == 0 || found->tcp_error == 0)
+		doctor_say(check, DOCTOR_OK, "%s %s", way->address,
+		    way->at.port != 0     ? "accepts the connection"
+			: found->has_echo ? "answers a ping"
+					  : "answers TCP");
+	else if (found->tcp_error == ECONNREFUSED) {
+		doctor_say(check, DOCTOR_PROBLEM, "%s refuses TCP port %u",
+		    way->address, way->at.port);
+		doctor_advise(check,
+		    "check that a program listens there, and not only on "
+		    "localhost");
+	} else {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "%s answers a ping, but not at TCP port %u", way->address,
+		    way->at.port);
+		doctor_advise(check, "open that port in its firewall");
+	}
+}
+
+/* Policies always admit a pod's own node, but may refuse all others. */
+static void
+step_answer(struct way *way, struct doctor_check *check)
+{
+	bool here = way->pod.port.index != 0;
+	bool policies = !here && way->report->rows[CTL_NETPOL].count > 0;
+	char text[PEERNAME_STRLEN];
+	uint8_t mac[6];
+	int found = ask_pod(way, mac);
+
+	if (has_answered(&way->probe))
+		say_port(way, check);
+	else if (found == 1 && !way->probe.tried_ports) {
+		doctor_say(check,
+		    way->at.port == 0 ? DOCTOR_OK : DOCTOR_UNKNOWN,
+		    "%s answers ARP, from %s", way->address,
+		    peername_format(peername_get(mac), text));
+		doctor_advise(check, "for more tests, run weavectl expose");
+	} else if (found == -1) {
+		doctor_say(
+		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
+		doctor_advise(check, "run as root, after weavectl expose");
+	} else if (found == 1 || here) {
+		doctor_say(check, DOCTOR_PROBLEM, "%s %s", way->address,
+		    found == 1 ? "answers ARP, but neither a ping nor TCP"
+			       : "does not answer");
+		doctor_advise(check, "check the pod's routes and its firewall");
+	} else {
+		doctor_say(
+		    check, DOCTOR_PROBLEM, "%s does not answer", way->address);
+		doctor_advise(check, "run weavectl doctor %s on %s",
+		    way->address, way->label);
+	}
+	if (policies && way->probe.tcp_error == ETIMEDOUT &&
+	    (found == 1 || way->probe.lacks_raw) &&
+	    check->verdict == DOCTOR_PROBLEM) {
+		check->verdict = DOCTOR_UNKNOWN;
+		doctor_advise(check, "a network policy may refuse this host");
+	}
+}
+
+static void
+step_route(struct way *way, struct doctor_check *check)
+{
+	struct netlink_route route;
+	char text[IPNET_STRLEN];
+
+	if (!ipaddr_is_set(way->gateway)) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "this host has no such address in the pods' network, so it "
+		    "cannot be their gateway");
+		doctor_advise(check, "run weavectl expose");
+	} else if (netlink_lookup(way->netlink, way->at.addr, &route) == -1) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "this host has no route to %s", way->address);
+		doctor_advise(check, "check ip route");
+	} else {
+		doctor_say(check, DOCTOR_OK, "this host has the route %s",
+		    ipnet_format(&route.dst, text));
+		doctor_advise(check, "pods need one via %s",
+		    ipaddr_format(way->gateway, text));
+	}
+}
+
+static void
+step_forwarding(struct way *way, struct doctor_check *check)
+{
+	doctor_say(check, DOCTOR_OK, "this host forwards packets");
+	doctor_blame(way->report,
+	    way->net.family == AF_INET ? CAUSE_NO_FORWARDING
+				       : CAUSE_NO_FORWARDING6,
+	    check);
+}
+
+static void
+step_outside(struct way *way, struct doctor_check *check)
+{
+	if (!way->probe.tried_ports)
+		probe(way, (struct ipaddr){0}, &way->probe);
+	if (has_answered(&way->probe)) {
+		say_port(way, check);
+		return;
+	}
+	doctor_say(check, DOCTOR_PROBLEM, "%s does not even answer this host",
+	    way->address);
+	doctor_advise(check, "check the address, and the network on the way");
+}
+
+/* Packets from the gateway's address are masqueraded like those of pods. */
+static void
+step_masquerade(struct way *way, struct doctor_check *check)
+{
+	struct doctor_probe found = {0};
+
+	probe(way, way->gateway, &found);
+	if (has_answered(&found)) {
+		doctor_say(check, DOCTOR_OK,
+		    "%s answers an address of the pods' network, too",
+		    way->address);
+		return;
+	}
+	doctor_say(check, DOCTOR_PROBLEM,
+	    "%s answers this host, but no address of the pods' network",
+	    way->address);
+	doctor_advise(check,
+	    "let weaved masquerade (weavectl expose; for IPv6 also the setting "
+	    "masquerade-ipv6), or route the pods' range back to this host");
+}
+
+/*
+ * An unknown address may be meant as a peer. It is taken for one if the port is
+ * that of the mesh, if weaved answers there, or if this host has no pod
+ * network.
+ */
+static bool
+is_meant_as_peer(struct way *way)
+{
+	if (way->at.port == way->report->status.port ||
+	    (way->report->rows[CTL_IPAM].count == 0 &&
+		!ipaddr_is_set(way->gateway)))
+		return true;
+	probe(way, (struct ipaddr){0}, &way->probe);
+	return way->probe.has_header;
+}
+
+bool
+doctor_follow(const struct report *report, const char *text, bool peers,
+    struct doctor_checks *checks, struct endpoint *at)
+{
+	struct way way = {report, netlink_open(-1)};
+	/* Without the bridge, this is not the daemon's network namespace. */
+	bool found = way.netlink != NULL &&
+	    netlink_get_link(way.netlink, report->status.bridge, &way.bridge) ==
+		0 &&
+	    locate(&way, text, peers);
+	unsigned target = !way.inside ? OUTSIDE
+	    : way.pod.port.index != 0 ? HERE
+				      : THERE;
+
+	for (size_t i = 0; found && i < sizeof(steps) / sizeof(steps[0]) &&
+	     !doctor_ill(checks);
+	     i++) {
+		struct doctor_check check = {steps[i].name};
+
+		if (steps[i].targets & target)
+			steps[i].run(&way, &check);
+		if (check.text[0] != '\0')
+			*doctor_add(checks, check.name) = check;
+	}
+	*at = way.at;
+	netlink_close(way.netlink);
+	return found;
+}
