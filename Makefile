@@ -56,7 +56,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
 INDIRECT = deps deps-dev print-deps clean uninstall deb image push release \
-	  publish check check-% demo soak fuzz lint bench
+	  publish check check-% demo soak fuzz lint bench coverage
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 ifeq ($(shell command -v $(PKG_CONFIG)),)
 $(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)

@@ -2,7 +2,7 @@
 #
 # Targets: check check-slow check-bare check-arm64 check-guest check-oldest
 #          check-cluster check-engines check-release demo soak fuzz prove lint bench
-#          deps-dev
+#          coverage deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
@@ -32,6 +32,7 @@ TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
 DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
+DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-14-dev llvm-14
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
@@ -169,6 +170,17 @@ $(OUT)/weaved: $(OUT)/obj/regress/asan/report.o
 $(TESTS_C): $(OUT)/obj/regress/asan/leaks.o
 endif
 
+# With COVERAGE=yes, the product counts how often each line runs. "%c" keeps
+# the counters in a mapped file, which all runs of one program ("%m") share.
+ifneq ($(COVERAGE),)
+PROFILE	= -fprofile-instr-generate=$(abspath $(OUT))/counters/%m%c
+ALL_LDFLAGS += $(PROFILE)
+$(LIB_OBJ) $(OUT)/obj/%/main.o: CPPFLAGS += $(PROFILE) -fcoverage-mapping \
+	  -mllvm -runtime-counter-relocation
+$(OUT)/weaved: $(OUT)/obj/regress/coverage/confined.o
+$(OUT)/weaved: private ALL_LDFLAGS += -Wl,--wrap=landlock_enforce
+endif
+
 # A weaved for the tests of the lanes, with ThreadSanitizer in the code that
 # several threads can reach. The ciphers' inner loops would be too slow with it.
 # The runtime is GCC's, because Debian installs it with the compiler.
@@ -233,6 +245,14 @@ check check-slow:
 	    echo "the tests beside ufw and firewalld will be skipped"
 	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests $(MORE)
 	@PART=$(PART) regress/check.sh $(OUT)
+
+# Shows which lines no test with hosts and no unit test runs. ONLY selects tests.
+coverage:
+	@etc/deps.sh $(DEPS_COVERAGE)
+	@$(MAKE) --no-print-directory $(JOBS) CC=clang BUILD=$(BUILD)/coverage \
+	    COVERAGE=yes OPT=-O1 CFLAGS= programs \
+	    $(addprefix $(BUILD)/coverage/,$(RELEASES))
+	@regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
 # Runs the README's two commands in a clone of HEAD, on a Debian 12 that has only
 # git and make.
@@ -337,9 +357,9 @@ $(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 # Installs the packages that all targets together need.
 deps-dev:
 	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) \
-	    $(DEPS_BENCH) $(DEPS_PROVE))
+	    $(DEPS_BENCH) $(DEPS_COVERAGE) $(DEPS_PROVE))
 
 .PHONY: bench check check-arm64 check-bare check-cluster check-guest \
 	  check-oldest check-engines check-release check-slow \
-	  corpora demo deps-dev fuzz fuzzers guest lint manual programs prove soak \
+	  corpora coverage demo deps-dev fuzz fuzzers guest lint manual programs prove soak \
 	  tests tests-slow tidy

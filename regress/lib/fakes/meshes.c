@@ -84,7 +84,7 @@ op_tell(void *arg, uint32_t type, const void *data, size_t len)
 		break;
 	case IMSG_KX3_CANCEL:
 		kx3_cancel(node->kx3, is->IMSG_KX3_CANCEL.handle);
-		/* FALLTHROUGH */
+		__attribute__((fallthrough));
 	case IMSG_KX2_CANCEL:
 		node->kx_cancelled++;
 		break;
