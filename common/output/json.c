@@ -350,27 +350,39 @@ json_router(const struct report *report)
 	const struct ctl_status *status = &report->status;
 	char interface[TEXT_CLEAN_MAX + 16];
 	char tap[TEXT_CLEAN_MAX];
-	/* An older daemon reports no lanes. */
-	json_t *lanes = report->rows[CTL_LANE].count == 0
-	    ? NULL
-	    : json_list(report, CTL_LANE, json_lane);
+	json_t *router = json_object();
 
 	snprintf(interface, sizeof(interface), "%s (via tap)",
 	    text_clean(status->tap, tap));
-	return json_pack("{s:o, s:o, s:o, s:b, s:b, s:o, s:o, s:i, s:s, s:o, "
-			 "s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}",
-	    "Protocol", json_text(status->protocol), "ProtocolMinVersion",
-	    json_number(status->protocol_min), "ProtocolMaxVersion",
-	    json_number(status->protocol_max), "Encryption", status->encryption,
-	    "PeerDiscovery", status->discovery, "Name", json_name(status->name),
-	    "NickName", json_text(status->nickname), "Port", (int)status->port,
-	    "Interface", interface, "Bridge", json_text(status->bridge), "MTU",
-	    json_number(status->mtu), "Offloads", json_text(status->offloads),
-	    "ConnectionLimit", json_number(status->connection_limit),
-	    "TerminationCount", json_number(status->terminations),
-	    "PasswordSource", json_text(status->password_source),
-	    "TrustedSubnets", output_trusted(report), "Uptime",
-	    json_number(status->uptime), "Lanes", lanes);
+	json_object_set_new(router, "Protocol", json_text(status->protocol));
+	json_object_set_new(
+	    router, "ProtocolMinVersion", json_number(status->protocol_min));
+	json_object_set_new(
+	    router, "ProtocolMaxVersion", json_number(status->protocol_max));
+	json_object_set_new(
+	    router, "Encryption", json_boolean(status->encryption));
+	json_object_set_new(
+	    router, "PeerDiscovery", json_boolean(status->discovery));
+	json_object_set_new(router, "Name", json_name(status->name));
+	json_object_set_new(router, "NickName", json_text(status->nickname));
+	json_object_set_new(router, "Port", json_number(status->port));
+	json_object_set_new(router, "Interface", json_string(interface));
+	json_object_set_new(router, "Bridge", json_text(status->bridge));
+	json_object_set_new(router, "MTU", json_number(status->mtu));
+	json_object_set_new(router, "Offloads", json_text(status->offloads));
+	json_object_set_new(
+	    router, "ConnectionLimit", json_number(status->connection_limit));
+	json_object_set_new(
+	    router, "TerminationCount", json_number(status->terminations));
+	json_object_set_new(
+	    router, "PasswordSource", json_text(status->password_source));
+	json_object_set_new(router, "TrustedSubnets", output_trusted(report));
+	json_object_set_new(router, "Uptime", json_number(status->uptime));
+	/* An older daemon reports no lanes. */
+	if (report->rows[CTL_LANE].count > 0)
+		json_object_set_new(
+		    router, "Lanes", json_list(report, CTL_LANE, json_lane));
+	return router;
 }
 
 /* Returns NULL for an older daemon. */
