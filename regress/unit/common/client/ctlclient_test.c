@@ -558,6 +558,7 @@ ATF_TC_BODY(answer, tc)
 	    ctlclient_ask(link, CTL_SHOW, &show, sizeof(show), report_add,
 		&report, error));
 	ATF_CHECK_EQ(2, report.rows[CTL_TARGET].count);
+	ATF_CHECK_EQ(2 * sizeof(struct ctl_target), report.bytes);
 	report_free(&report);
 	ctlclient_close(link);
 	daemon_stop(pid);
