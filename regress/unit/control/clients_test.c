@@ -1,135 +1,12 @@
 /*
- * The control process and its clients, over real socket pairs: the clients'
- * rights, request ids, cancelled requests, limits, and what happens to clients
- * that break the protocol.
+ * The control process and its clients: request ids, cancelled requests, limits,
+ * and what happens to clients that break the protocol.
  */
-#include <sys/socket.h>
+#include "regress/unit/control/clients_fixture.h"
 
-#include <atf-c.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
-
-#include "regress/lib/causes.h"
-#include "common/cause.h"
-#include "common/ctl.h"
-#include "common/docker.h"
-#include "common/imsg.h"
-#include "common/log.h"
-#include "version.h"
-#include "weaved/control/clients.h"
-#include "weaved/control/status.h"
-#include "weaved/weaved.h"
-
-#define ASKED_MAX 64
-
-/*
- * Requests that were passed on to the engine and the parent, and the
- * descriptors that are watched.
- */
-struct world {
-	struct clients *clients;
-	uint64_t now;
-	bool reachable;
-	size_t nasked;
-	struct {
-		enum clients_server server;
-		uint32_t type;
-		uint32_t id;
-	} asked[ASKED_MAX];
-	struct {
-		bool read;
-		bool write;
-	} slots[CLIENTS_SLOTS];
-	/* how often one of our own processes was reported as untrustworthy */
-	unsigned distrusted;
-};
-
-struct peer {
-	struct imsgbuf *buf;
-	struct imsg imsg;
-};
-
-static void world_open(struct world *);
-static void world_watch(void *, unsigned, int, bool, bool);
-static bool world_ask(
-    void *, enum clients_server, uint32_t, uint32_t, const void *, size_t);
-static void world_run(struct world *);
 static unsigned world_watched(const struct world *);
-static void world_distrust(void *, enum clients_who);
-static struct peer peer_new(struct world *, uid_t);
-static struct peer peer_hello(struct world *, struct peer);
-static struct peer peer_hello_version(struct world *, struct peer, uint32_t);
-static struct peer process_ready(struct world *, enum clients_who);
-static struct peer peer_ready(struct world *, uid_t);
-static void peer_send(struct peer *, uint32_t, uint32_t, const void *, size_t);
-static bool peer_get(struct peer *);
-static bool peer_closed(struct peer *);
-static void peer_expect_end(
-    struct world *, struct peer *, uint32_t, enum cause);
 static void peer_expect_end1(struct peer *, const char *);
 static void row_send(struct world *, uint32_t);
-
-static const struct clients_ops ops = {
-    .watch = world_watch, .distrust = world_distrust, .ask = world_ask};
-static const struct ctl_show show = {.parts = CTL_SHOW_TARGETS};
-
-static void
-world_open(struct world *world)
-{
-	memset(world, 0, sizeof(*world));
-	world->now = 1000;
-	world->reachable = true;
-	world->clients = clients_new(&ops, world);
-	ATF_REQUIRE(world->clients != NULL);
-}
-
-static void
-world_watch(void *arg, unsigned slot, int fd, bool read, bool write)
-{
-	struct world *world = arg;
-
-	ATF_REQUIRE(slot < CLIENTS_SLOTS && fcntl(fd, F_GETFD) != -1);
-	world->slots[slot].read = read;
-	world->slots[slot].write = write;
-}
-
-static void
-world_distrust(void *arg, enum clients_who who)
-{
-	struct world *world = arg;
-
-	world->distrusted++;
-}
-
-static bool
-world_ask(void *arg, enum clients_server server, uint32_t type, uint32_t id,
-    const void *data, size_t len)
-{
-	struct world *world = arg;
-
-	if (!world->reachable && server == CLIENTS_ENGINE)
-		return false;
-	ATF_REQUIRE(world->nasked < ASKED_MAX);
-	world->asked[world->nasked].server = server;
-	world->asked[world->nasked].type = type;
-	world->asked[world->nasked++].id = id;
-	return true;
-}
-
-/* Runs the event loop once, as if every watched descriptor were ready. */
-static void
-world_run(struct world *world)
-{
-	for (unsigned i = 0; i < CLIENTS_SLOTS; i++) {
-		if (world->slots[i].read)
-			clients_readable(world->clients, i, world->now);
-		if (world->slots[i].write)
-			clients_writable(world->clients, i, world->now);
-	}
-}
 
 static unsigned
 world_watched(const struct world *world)
@@ -139,121 +16,6 @@ world_watched(const struct world *world)
 	for (unsigned i = 0; i < CLIENTS_SLOTS; i++)
 		n += world->slots[i].read || world->slots[i].write;
 	return n;
-}
-
-static struct peer
-peer_new(struct world *world, uid_t uid)
-{
-	struct peer peer = {0};
-	int fds[2];
-
-	ATF_REQUIRE(
-	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) == 0);
-	clients_accepted(world->clients, fds[0], uid, world->now);
-	peer.buf = imsgbuf_new(fds[1]);
-	ATF_REQUIRE(peer.buf != NULL);
-	return peer;
-}
-
-static struct peer
-peer_hello(struct world *world, struct peer peer)
-{
-	return peer_hello_version(world, peer, CTL_VERSION);
-}
-
-static struct peer
-peer_hello_version(struct world *world, struct peer peer, uint32_t version)
-{
-	struct ctl_hello hello = {.version = version};
-
-	peer_send(&peer, CTL_HELLO, 7, &hello, sizeof(hello));
-	world_run(world);
-	ATF_REQUIRE(peer_get(&peer));
-	ATF_REQUIRE_EQ(CTL_HELLO, peer.imsg.hdr.type);
-	ATF_REQUIRE_EQ(7, peer.imsg.hdr.id);
-	memcpy(&hello, peer.imsg.data, sizeof(hello));
-	ATF_CHECK_EQ(version, hello.version);
-	return peer;
-}
-
-static struct peer
-peer_ready(struct world *world, uid_t uid)
-{
-	return peer_hello(world, peer_new(world, uid));
-}
-
-/* Connects like one of the daemon's own processes, through a pipe. */
-static struct peer
-process_ready(struct world *world, enum clients_who who)
-{
-	struct peer peer = {0};
-	int fds[2];
-
-	ATF_REQUIRE(
-	    socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) == 0);
-	clients_set_process(world->clients, fds[0], who, world->now);
-	peer.buf = imsgbuf_new(fds[1]);
-	ATF_REQUIRE(peer.buf != NULL);
-	return peer_hello(world, peer);
-}
-
-static void
-peer_send(
-    struct peer *peer, uint32_t type, uint32_t id, const void *data, size_t len)
-{
-	ATF_REQUIRE(imsg_compose(peer->buf, type, id, -1, data, len) == 0);
-	ATF_REQUIRE(imsgbuf_write(peer->buf) == 0);
-	ATF_REQUIRE_EQ(0, imsgbuf_pending(peer->buf));
-}
-
-static bool
-peer_get(struct peer *peer)
-{
-	if (imsg_get(peer->buf, &peer->imsg) == 1)
-		return true;
-	return imsgbuf_read(peer->buf) == 1 &&
-	    imsg_get(peer->buf, &peer->imsg) == 1;
-}
-
-/*
- * Returns true if the control process has closed the connection. A reset means
- * the same; it occurs if the control process had not read all that we sent.
- */
-static bool
-peer_closed(struct peer *peer)
-{
-	int got = imsgbuf_read(peer->buf);
-
-	return got == 0 || (got == -1 && errno == ECONNRESET);
-}
-
-/*
- * Expects CTL_END, the last message of an answer. If the request was refused,
- * the message CTL_CAUSE with the number of the cause must come before it.
- */
-static void
-peer_expect_end(
-    struct world *world, struct peer *peer, uint32_t id, enum cause wanted)
-{
-	struct ctl_cause cause = {0};
-	struct ctl_end end;
-
-	world_run(world);
-	ATF_REQUIRE(peer_get(peer));
-	if (wanted != CAUSE_NONE) {
-		ATF_REQUIRE_EQ(CTL_CAUSE, peer->imsg.hdr.type);
-		ATF_CHECK_EQ(id, peer->imsg.hdr.id);
-		memcpy(&cause, peer->imsg.data, sizeof(cause));
-		ATF_CHECK_EQ(CTL_END, cause.of);
-		ATF_REQUIRE(peer_get(peer));
-	}
-	ATF_CHECK_EQ(wanted, cause.cause);
-	ATF_REQUIRE_EQ(CTL_END, peer->imsg.hdr.type);
-	ATF_CHECK_EQ(id, peer->imsg.hdr.id);
-	ATF_REQUIRE_EQ(sizeof(end), peer->imsg.len);
-	memcpy(&end, peer->imsg.data, sizeof(end));
-	ATF_CHECK_EQ(wanted == CAUSE_NONE, end.status == 0);
-	ATF_CHECK_STREQ(cause.text, end.text);
 }
 
 /* Expects a refusal in the form of control protocol 1. */
@@ -279,63 +41,6 @@ row_send(struct world *world, uint32_t id)
 
 	ATF_REQUIRE(clients_row(
 	    world->clients, CLIENTS_ENGINE, id, &row, sizeof(row), world->now));
-}
-
-ATF_TC_WITHOUT_HEAD(rights);
-ATF_TC_BODY(rights, tc)
-{
-	const struct ctl_target target = {"host1"};
-	const struct ctl_log_level level = {LOGLEVEL_DEBUG};
-	const struct ctl_bench bench = {"host1", 5, 100};
-	const struct ctl_expose expose = {.addr = 0x0a200001, .len = 12};
-	const struct ctl_rotate rotate = {.action = CTL_ROTATE_STATUS};
-	const struct {
-		uint32_t type;
-		const void *data;
-		size_t len;
-		uint32_t relayed;
-		bool root; /* only root may send this request */
-	} cases[] = {
-	    {CTL_SHOW, &show, sizeof(show), IMSG_SHOW, false},
-	    {CTL_CONNECT, &target, sizeof(target), IMSG_CONNECT, true},
-	    {CTL_FORGET, &target, sizeof(target), IMSG_FORGET, true},
-	    {CTL_RELOAD, NULL, 0, IMSG_RELOAD, true},
-	    {CTL_LOG_LEVEL, &level, sizeof(level), IMSG_SET_LOG_LEVEL, true},
-	    {CTL_BENCH, &bench, sizeof(bench), IMSG_BENCH, true},
-	    {CTL_EXPOSE, &expose, sizeof(expose), IMSG_EXPOSE, true},
-	    {CTL_HIDE, &expose, sizeof(expose), IMSG_HIDE, true},
-	    {CTL_ERASE, NULL, 0, IMSG_ERASE, true},
-	    {CTL_ROTATE, &rotate, sizeof(rotate), IMSG_ROTATE, true},
-	};
-	const struct reason end = {0};
-
-	for (uid_t uid = 0; uid <= 1000; uid += 1000) {
-		for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-			struct world world;
-			struct peer peer;
-
-			world_open(&world);
-			peer = peer_ready(&world, uid);
-			peer_send(&peer, cases[i].type, 99, cases[i].data,
-			    cases[i].len);
-			world_run(&world);
-			if (uid == 0 || !cases[i].root) {
-				ATF_REQUIRE_EQ(1, world.nasked);
-				ATF_CHECK_EQ(
-				    cases[i].relayed, world.asked[0].type);
-				ATF_CHECK(clients_end(world.clients,
-				    world.asked[0].server, world.asked[0].id,
-				    &end, sizeof(end), world.now));
-				peer_expect_end(&world, &peer, 99, CAUSE_NONE);
-			} else {
-				ATF_CHECK_EQ(0, world.nasked);
-				peer_expect_end(
-				    &world, &peer, 99, CAUSE_DENIED);
-			}
-			imsgbuf_free(peer.buf);
-			clients_free(world.clients);
-		}
-	}
 }
 
 ATF_TC_WITHOUT_HEAD(ids);
@@ -585,64 +290,6 @@ ATF_TC_BODY(malformed, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
-{
-	const struct ctl_show no_part = {0}, bad_part = {CTL_SHOW_ALL + 1};
-	const struct ctl_log_level level = {LOGLEVEL_ERROR + 1};
-	const struct ctl_expose loopback = {.addr = 0x7f000001, .len = 8};
-	const struct ctl_bench long_bench = {"host2", 31, 1};
-	const struct ctl_bench fast_bench = {"host2", 1, 1001};
-	const struct ctl_bench no_bench = {"", 1, 1};
-	const struct ctl_rotate no_step = {.action = CTL_ROTATE_ACTION_MAX};
-	const struct ctl_rotate no_ring = {.hardened = 2};
-	const struct ctl_rotate too_long = {.length = CTL_PASSWORD_MAX + 1};
-	const struct ctl_target empty = {""}, bad = {"a\033b"};
-	const struct ctl_ip nobody = {.wait = 1}, spaced = {"a b", .wait = 1};
-	const struct ctl_ip longer = {"a", 1, 33, .wait = 1};
-	const struct ctl_ip never = {"a"}, nothing = {"a", .wait = 1};
-	const struct {
-		uint32_t type;
-		const void *data;
-		size_t len;
-		enum cause cause;
-	} cases[] = {
-	    {CTL_SHOW, &no_part, sizeof(no_part), CAUSE_NO_PART},
-	    {CTL_SHOW, &bad_part, sizeof(bad_part), CAUSE_NO_PART},
-	    {CTL_LOG_LEVEL, &level, sizeof(level), CAUSE_NO_LOG_LEVEL},
-	    {CTL_CONNECT, &empty, sizeof(empty), CAUSE_ADDRESS_EMPTY},
-	    {CTL_FORGET, &bad, sizeof(bad), CAUSE_ADDRESS_CHARACTERS},
-	    {CTL_RMPEER, &empty, sizeof(empty), CAUSE_ADDRESS_EMPTY},
-	    {CTL_IP_ALLOCATE, &nobody, sizeof(nobody), CAUSE_ID_EMPTY},
-	    {CTL_IP_RELEASE, &spaced, sizeof(spaced), CAUSE_ID_CHARACTERS},
-	    {CTL_IP_CLAIM, &longer, sizeof(longer), CAUSE_PREFIX_LENGTH},
-	    {CTL_IP_ALLOCATE, &never, sizeof(never), CAUSE_WAIT_RANGE},
-	    {CTL_IP_CLAIM, &nothing, sizeof(nothing), CAUSE_CLAIM_NOTHING},
-	    {CTL_EXPOSE, &loopback, sizeof(loopback), CAUSE_NOT_FOR_HOSTS},
-	    {CTL_HIDE, &loopback, sizeof(loopback), CAUSE_NOT_FOR_HOSTS},
-	    {CTL_BENCH, &long_bench, sizeof(long_bench), CAUSE_BENCH_SECONDS},
-	    {CTL_BENCH, &fast_bench, sizeof(fast_bench), CAUSE_BENCH_RATE},
-	    {CTL_BENCH, &no_bench, sizeof(no_bench), CAUSE_ADDRESS_EMPTY},
-	    {CTL_ROTATE, &no_step, sizeof(no_step), CAUSE_NO_ROTATION_STEP},
-	    {CTL_ROTATE, &no_ring, sizeof(no_ring), CAUSE_NO_SUCH_PASSWORD},
-	    {CTL_ROTATE, &too_long, sizeof(too_long), CAUSE_PASSWORD_LENGTH},
-	};
-	struct world world;
-	struct peer peer;
-
-	world_open(&world);
-	peer = peer_ready(&world, 0);
-	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-		peer_send(
-		    &peer, cases[i].type, 40, cases[i].data, cases[i].len);
-		world_run(&world);
-		peer_expect_end(&world, &peer, 40, cases[i].cause);
-	}
-	ATF_CHECK_EQ(0, world.nasked);
-	imsgbuf_free(peer.buf);
-	clients_free(world.clients);
-}
-
 ATF_TC_WITHOUT_HEAD(descriptor);
 ATF_TC_BODY(descriptor, tc)
 {
@@ -816,83 +463,6 @@ ATF_TC_BODY(many, tc)
 }
 
 /*
- * Requires that "who", which is the http or the kube process, may send only the
- * allowed requests. If it sends any other, it must be reported and
- * disconnected.
- */
-static void
-process_rights(enum clients_who who, const uint32_t *allowed, size_t n)
-{
-	const struct ctl_target target = {"host1"};
-
-	for (uint32_t type = 0; type < CTL_TYPE_MAX; type++) {
-		struct world world;
-		struct peer peer;
-		bool may = false;
-
-		for (size_t i = 0; i < n; i++)
-			may |= allowed[i] == type;
-		world_open(&world);
-		peer = process_ready(&world, who);
-		if (type == CTL_SHOW)
-			peer_send(&peer, type, 1, &show, sizeof(show));
-		else if (type == CTL_GUARD)
-			peer_send(&peer, type, 1, &(struct ctl_guard_ask){0},
-			    sizeof(struct ctl_guard_ask));
-		else if (type == CTL_RELOAD || type == CTL_RESET)
-			peer_send(&peer, type, 1, NULL, 0);
-		else
-			peer_send(&peer, type, 1, &target, sizeof(target));
-		world_run(&world);
-		ATF_CHECK_EQ_MSG(
-		    may ? 0 : 1, world.distrusted, "type %u", type);
-		ATF_CHECK_EQ_MSG(may ? 1 : 0, world.nasked, "type %u", type);
-		ATF_CHECK_EQ(may, !peer_closed(&peer));
-		clients_free(world.clients);
-		imsgbuf_free(peer.buf);
-	}
-}
-
-ATF_TC_WITHOUT_HEAD(http);
-ATF_TC_BODY(http, tc)
-{
-	static const uint32_t allowed[] = {CTL_SHOW};
-
-	process_rights(CLIENTS_HTTP, allowed, 1);
-}
-
-ATF_TC_WITHOUT_HEAD(kube);
-ATF_TC_BODY(kube, tc)
-{
-	static const uint32_t allowed[] = {
-	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER, CTL_GUARD};
-
-	process_rights(CLIENTS_KUBE, allowed, 5);
-}
-
-/*
- * If the kube process adds a target, the control process tells the parent that
- * the target is a Kubernetes node, and was not added by the operator.
- */
-ATF_TC_WITHOUT_HEAD(kube_names_nodes);
-ATF_TC_BODY(kube_names_nodes, tc)
-{
-	const struct ctl_target target = {"10.0.0.1"};
-	struct world world;
-	struct peer peer;
-
-	world_open(&world);
-	peer = process_ready(&world, CLIENTS_KUBE);
-	peer_send(&peer, CTL_CONNECT, 1, &target, sizeof(target));
-	world_run(&world);
-	ATF_CHECK_EQ(1, world.nasked);
-	ATF_CHECK_EQ(IMSG_NODE_ADD, world.asked[0].type);
-	ATF_CHECK_EQ(CLIENTS_PARENT, world.asked[0].server);
-	clients_free(world.clients);
-	imsgbuf_free(peer.buf);
-}
-
-/*
  * The http process can always connect, even if the limit of clients is reached.
  * A new http process replaces the old one.
  */
@@ -920,50 +490,6 @@ ATF_TC_BODY(http_place, tc)
 	clients_free(world.clients);
 	for (size_t i = 0; i < CLIENTS_MAX; i++)
 		imsgbuf_free(others[i].buf);
-}
-
-ATF_TC_WITHOUT_HEAD(servers);
-ATF_TC_BODY(servers, tc)
-{
-	struct {
-		uint32_t type;
-		uint8_t row[sizeof(struct ctl_target)];
-	} row = {.type = CTL_TARGET};
-	struct {
-		uint32_t type;
-		struct ctl_rotation row;
-	} rotation = {.type = CTL_ROTATION};
-	struct reason end = {0};
-	struct world world;
-
-	/*
-	 * The first checks show who may send which row; the others send
-	 * malformed rows.
-	 */
-	world_open(&world);
-	ATF_CHECK(clients_row(
-	    world.clients, CLIENTS_PARENT, 1, &rotation, sizeof(rotation), 0));
-	ATF_CHECK(!clients_row(
-	    world.clients, CLIENTS_ENGINE, 1, &rotation, sizeof(rotation), 0));
-	ATF_CHECK(clients_row(
-	    world.clients, CLIENTS_ENGINE, 1, &row, sizeof(row), 0));
-	ATF_CHECK(!clients_row(
-	    world.clients, CLIENTS_PARENT, 1, &row, sizeof(row), 0));
-	ATF_CHECK(!clients_row(
-	    world.clients, CLIENTS_ENGINE, 1, &row, sizeof(row) - 1, 0));
-	ATF_CHECK(!clients_row(world.clients, CLIENTS_ENGINE, 1, &row, 3, 0));
-	memset(row.row, 'a', sizeof(row.row));
-	ATF_CHECK(!clients_row(
-	    world.clients, CLIENTS_ENGINE, 1, &row, sizeof(row), 0));
-	row.type = CTL_END;
-	ATF_CHECK(!clients_row(
-	    world.clients, CLIENTS_ENGINE, 1, &row, sizeof(row), 0));
-	ATF_CHECK(clients_end(
-	    world.clients, CLIENTS_ENGINE, 1, &end, sizeof(end), 0));
-	memset(end.detail, 'a', sizeof(end.detail));
-	ATF_CHECK(!clients_end(
-	    world.clients, CLIENTS_ENGINE, 1, &end, sizeof(end), 0));
-	clients_free(world.clients);
 }
 
 /* Reads the rows of an answer up to the first one of this type. */
@@ -1107,7 +633,6 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, status_parts);
 	ATF_TP_ADD_TC(tp, status_late);
-	ATF_TP_ADD_TC(tp, rights);
 	ATF_TP_ADD_TC(tp, ids);
 	ATF_TP_ADD_TC(tp, new_ids);
 	ATF_TP_ADD_TC(tp, cancel);
@@ -1116,17 +641,12 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, causes);
 	ATF_TP_ADD_TC(tp, hello_timeout);
 	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, refused);
 	ATF_TP_ADD_TC(tp, descriptor);
 	ATF_TP_ADD_TC(tp, queue);
 	ATF_TP_ADD_TC(tp, large);
 	ATF_TP_ADD_TC(tp, slow);
 	ATF_TP_ADD_TC(tp, stalled);
 	ATF_TP_ADD_TC(tp, many);
-	ATF_TP_ADD_TC(tp, servers);
-	ATF_TP_ADD_TC(tp, http);
-	ATF_TP_ADD_TC(tp, kube);
-	ATF_TP_ADD_TC(tp, kube_names_nodes);
 	ATF_TP_ADD_TC(tp, http_place);
 	ATF_TP_ADD_TC(tp, docker_aside);
 	ATF_TP_ADD_TC(tp, status_unterminated);

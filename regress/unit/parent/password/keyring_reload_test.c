@@ -1,0 +1,320 @@
+/* What a reload makes of a password file that has changed. */
+#include "regress/unit/parent/password/keyring_fixture.h"
+
+ATF_TC_WITHOUT_HEAD(shared_reload);
+ATF_TC_BODY(shared_reload, tc)
+{
+	struct reason why;
+	uint32_t serial;
+	struct keyring *a, *b;
+
+	write_file("password", OLD);
+	a = start(PASSWORD_FILE);
+	b = start(PASSWORD_FILE);
+	serial = keyring_slot(b, 0).serial;
+	require_stage(a, NEW);
+	ATF_CHECK(reload(b, false, &why));
+	check_state(b, CTL_ROTATION_STAGED, OLD, NEW);
+	ATF_CHECK_EQ(serial, keyring_slot(b, 0).serial);
+	require_commit(a);
+	ATF_CHECK(reload(b, true, &why));
+	check_state(b, CTL_ROTATION_COMMITTED, NEW, OLD);
+	ATF_CHECK_EQ(serial, keyring_slot(b, 1).serial);
+	require_finish(a);
+	ATF_CHECK(reload(b, true, &why));
+	check_state(b, CTL_ROTATION_BEFORE, NEW, NULL);
+	ATF_CHECK(keyring_next(b) == KEYRING_GRACE);
+	keyring_free(a);
+	keyring_free(b);
+}
+
+ATF_TC_WITHOUT_HEAD(reload_at_once);
+ATF_TC_BODY(reload_at_once, tc)
+{
+	struct reason why;
+	struct keyring *keyring;
+	uint32_t serial;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	serial = keyring_slot(keyring, 0).serial;
+	write_file("password", NEW);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, NEW, NULL);
+	/*
+	 * Peers that have only the old password are disconnected KEYRING_GRACE
+	 * ms after the reload.
+	 */
+	ATF_CHECK_EQ(KEYRING_GRACE, keyring_next(keyring));
+	ATF_CHECK_EQ(serial, keyring_expire(keyring, KEYRING_GRACE));
+	check_files(NEW, NULL, NULL);
+	require_stage(keyring, OLD);
+	write_file("password", THIRD);
+	ATF_CHECK(!reload(keyring, false, &why));
+	ATF_CHECK(!reload(keyring, true, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD, why.cause);
+	check_state(keyring, CTL_ROTATION_STAGED, NEW, OLD);
+	keyring_free(keyring);
+}
+
+/*
+ * If the operator writes the staged password to the file by hand, a reload
+ * commits it. The old password is still accepted.
+ */
+ATF_TC_WITHOUT_HEAD(put_in_place);
+ATF_TC_BODY(put_in_place, tc)
+{
+	struct reason why;
+	struct keyring *keyring;
+
+	for (int automatic = 0; automatic < 2; automatic++) {
+		write_file("password", OLD);
+		keyring = start(PASSWORD_FILE);
+		require_stage(keyring, NEW);
+		write_file("password", NEW);
+		ATF_CHECK_MSG(
+		    reload(keyring, automatic, &why), "%s", said(&why));
+		check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+		check_files(NEW, NULL, OLD);
+		keyring = restart(keyring);
+		check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+		require_finish(keyring);
+		keyring_free(keyring);
+	}
+}
+
+/*
+ * If the password file is overwritten during a rotation, a reload fails. The
+ * advice in its error message works.
+ */
+ATF_TC_WITHOUT_HEAD(written_over);
+ATF_TC_BODY(written_over, tc)
+{
+	struct reason why;
+	struct keyring *keyring;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	write_file("password", THIRD);
+	ATF_CHECK(!reload(keyring, false, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD, why.cause);
+	require_abort(keyring);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
+	require_stage(keyring, NEW);
+	require_commit(keyring);
+	write_file("password", OLD);
+	ATF_CHECK(!reload(keyring, false, &why));
+	ATF_CHECK_EQ(CAUSE_PASSWORD_THIRD_PREV, why.cause);
+	ATF_REQUIRE(rename("password.prev", "password") == 0);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
+	write_file("password", OLD);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	keyring_free(keyring);
+}
+
+ATF_TC_WITHOUT_HEAD(reload_automatic);
+ATF_TC_BODY(reload_automatic, tc)
+{
+	struct reason why;
+	struct keyring *keyring;
+	uint32_t serial;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	serial = keyring_slot(keyring, 0).serial;
+	write_file("password", NEW);
+	ATF_CHECK_MSG(reload(keyring, true, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+	check_files(NEW, NULL, OLD);
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	keyring = restart(keyring);
+	check_state(keyring, CTL_ROTATION_COMMITTED, NEW, OLD);
+	serial = keyring_slot(keyring, 1).serial;
+	/*
+	 * The password file changes again before the first rotation is
+	 * finished.
+	 */
+	write_file("password", THIRD);
+	ATF_CHECK_MSG(reload(keyring, true, &why), "%s", said(&why));
+	check_state(keyring, CTL_ROTATION_COMMITTED, THIRD, NEW);
+	check_files(THIRD, NULL, NEW);
+	ATF_CHECK_EQ(serial, keyring_expire(keyring, KEYRING_GRACE));
+	keyring_free(keyring);
+}
+
+ATF_TC_WITHOUT_HEAD(grace);
+ATF_TC_BODY(grace, tc)
+{
+	struct reason why;
+	struct ctl_rotation row;
+	struct keyring *keyring;
+	uint32_t old, new;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	old = keyring_slot(keyring, 0).serial;
+	require_stage(keyring, NEW);
+	new = keyring_slot(keyring, 1).serial;
+	ATF_CHECK(old != 0 && new != 0 && old != new);
+	require_commit(keyring);
+	ATF_CHECK_EQ(new, keyring_slot(keyring, 0).serial);
+	ATF_CHECK_EQ(old, keyring_slot(keyring, 1).serial);
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	ATF_CHECK(keyring_finish(keyring, 5000, &why));
+	ATF_CHECK_EQ(5000 + KEYRING_GRACE, keyring_next(keyring));
+	keyring_describe(keyring, 5000, &row);
+	ATF_CHECK_EQ(600, row.expires);
+	ATF_CHECK_EQ(0, keyring_expire(keyring, 4999 + KEYRING_GRACE));
+	ATF_CHECK_EQ(old, keyring_expire(keyring, 5000 + KEYRING_GRACE));
+	ATF_CHECK_EQ(0, keyring_expire(keyring, 5000 + KEYRING_GRACE));
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	/*
+	 * A password that was staged and then revoked also expires at the end
+	 * of the grace period.
+	 */
+	require_stage(keyring, THIRD);
+	new = keyring_slot(keyring, 1).serial;
+	require_abort(keyring);
+	ATF_CHECK_EQ(new, keyring_expire(keyring, KEYRING_GRACE));
+	keyring_free(keyring);
+}
+
+/*
+ * If a revoked password is set again within the grace period, for example to
+ * correct a mistake, it keeps its serial. Sessions made with it continue.
+ */
+ATF_TC_WITHOUT_HEAD(comes_back);
+ATF_TC_BODY(comes_back, tc)
+{
+	struct reason why;
+	struct keyring *keyring;
+	uint32_t old, new;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	old = keyring_slot(keyring, 0).serial;
+	write_file("password", NEW);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	new = keyring_slot(keyring, 0).serial;
+	write_file("password", OLD);
+	ATF_CHECK_MSG(reload(keyring, false, &why), "%s", said(&why));
+	ATF_CHECK_EQ(old, keyring_slot(keyring, 0).serial);
+	require_stage(keyring, NEW);
+	ATF_CHECK_EQ(new, keyring_slot(keyring, 1).serial);
+	ATF_CHECK(keyring_next(keyring) == KEYRING_NEVER);
+	require_abort(keyring);
+	ATF_CHECK_EQ(new, keyring_expire(keyring, KEYRING_GRACE));
+	require_stage(keyring, NEW);
+	ATF_CHECK(new != keyring_slot(keyring, 1).serial);
+	keyring_free(keyring);
+}
+
+/*
+ * However many passwords are revoked within the grace period, each expires
+ * exactly once.
+ */
+ATF_TC_WITHOUT_HEAD(many_drops);
+ATF_TC_BODY(many_drops, tc)
+{
+	char text[16];
+	uint32_t serial, given_up = 0, heard[32] = {0};
+	struct keyring *keyring;
+	size_t n = 0;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	for (size_t i = 1; i <= 20; i++) {
+		snprintf(text, sizeof(text), "%zu", i);
+		require_stage(keyring, text);
+		require_commit(keyring);
+		given_up += keyring_slot(keyring, 1).serial;
+		require_finish(keyring);
+		while ((serial = keyring_expire(keyring, 0)) != 0)
+			heard[n++] = serial;
+	}
+	ATF_CHECK(n > 0 && n < 20);
+	while ((serial = keyring_expire(keyring, KEYRING_GRACE)) != 0)
+		heard[n++] = serial;
+	ATF_CHECK_EQ(20, n);
+	for (size_t i = 0; i < n; i++)
+		given_up -= heard[i];
+	ATF_CHECK_EQ(0, given_up);
+	keyring_free(keyring);
+}
+
+/*
+ * A failed reload changes neither the password nor the place from which it is
+ * read.
+ */
+ATF_TC_WITHOUT_HEAD(moved_in_vain);
+ATF_TC_BODY(moved_in_vain, tc)
+{
+	struct password_place place = {
+	    .origin = PASSWORD_FILE, .path = "elsewhere"};
+	struct password *password = password_from(NEW);
+	struct reason why;
+	struct keyring *keyring;
+
+	write_file("password", OLD);
+	keyring = start(PASSWORD_FILE);
+	write_file("elsewhere", NEW);
+	write_file("elsewhere.next", "");
+	ATF_CHECK(!keyring_reload(keyring, &place, password, false, 0, &why));
+	ATF_CHECK(strstr(keyring_place(keyring)->path, "elsewhere") == NULL);
+	check_state(keyring, CTL_ROTATION_BEFORE, OLD, NULL);
+	require_stage(keyring, THIRD);
+	check_files(OLD, THIRD, NULL);
+	password_free(password);
+	keyring_free(keyring);
+}
+
+/*
+ * The daemon stops during a rotation, and the operator copies a third password
+ * over the file. An evicted host may know both passwords of that rotation.
+ */
+ATF_TC_WITHOUT_HEAD(replaced);
+ATF_TC_BODY(replaced, tc)
+{
+	struct keyring *keyring;
+
+	for (int committed = 0; committed < 2; committed++) {
+		write_file("password", OLD);
+		keyring = start(PASSWORD_FILE);
+		require_stage(keyring, NEW);
+		if (committed)
+			require_commit(keyring);
+		write_file("password", THIRD);
+		keyring = restart(keyring);
+		check_state(keyring, CTL_ROTATION_BEFORE, THIRD, NULL);
+		check_files(THIRD, NULL, NULL);
+		ATF_CHECK(!exists("password.pair"));
+		keyring_free(keyring);
+	}
+	/* A damaged password.pair does not stop a rotation. */
+	keyring = start(PASSWORD_FILE);
+	require_stage(keyring, NEW);
+	write_file("password.pair", "");
+	keyring = restart(keyring);
+	require_commit(keyring);
+	require_finish(keyring);
+	ATF_CHECK(!exists("password.pair"));
+	keyring_free(keyring);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, shared_reload);
+	ATF_TP_ADD_TC(tp, reload_at_once);
+	ATF_TP_ADD_TC(tp, put_in_place);
+	ATF_TP_ADD_TC(tp, written_over);
+	ATF_TP_ADD_TC(tp, reload_automatic);
+	ATF_TP_ADD_TC(tp, grace);
+	ATF_TP_ADD_TC(tp, comes_back);
+	ATF_TP_ADD_TC(tp, many_drops);
+	ATF_TP_ADD_TC(tp, moved_in_vain);
+	ATF_TP_ADD_TC(tp, replaced);
+	return atf_no_error();
+}
