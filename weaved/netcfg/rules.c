@@ -8,12 +8,14 @@
 #include "weaved/netcfg/rules.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */
+#define PRIORITY_SOURCES (-90) /* after destinations have changed */
 #define PRIORITY_SRCNAT 100
 /* a UDP packet to the given port that has the header of VXLAN */
 #define VXLAN "udp dport %u @th,64,32 0x08000000"
 
 static void write_input(struct nft_batch *, const struct rules *);
 static void write_forward(struct nft_batch *, const struct rules *);
+static void write_sources(struct nft_batch *, const struct rules *);
 static void write_untracked(struct nft_batch *, const struct rules *);
 static void write_local(struct nft_batch *, const struct rules *, bool);
 static void write_masquerade(
@@ -66,6 +68,39 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 	nft_add_rule(batch, "forward", "oifname \"%s\" accept", rules->bridge);
 	nft_add_rule(batch, "forward", "udp dport %u iifname \"%s\" drop",
 	    rules->vxlan_port, rules->bridge);
+}
+
+/*
+ * Drops packets from outside the mesh that have a pod's address as their
+ * source, because policies and pods believe that address. The routes decide, so
+ * a host that routes a part of the range through another interface still gets
+ * packets from there. The hook is not "forward", because IPVS bypasses that.
+ * Pods that are not masqueraded reach the other hosts themselves through the
+ * underlay.
+ */
+static void
+write_sources(struct nft_batch *batch, const struct rules *rules)
+{
+	struct ipnet nets[2];
+	size_t n = twin_expand(
+	    &rules->twins, rules->protected.addr, rules->protected.len, nets);
+	char net[IPNET_STRLEN];
+
+	nft_add_hook(
+	    batch, "sources", "filter", NF_INET_PRE_ROUTING, PRIORITY_SOURCES);
+	for (size_t i = 0; i < n; i++) {
+		bool ipv6 = nets[i].family == AF_INET6;
+		bool hidden =
+		    masquerades(rules) && (!ipv6 || rules->masquerade6);
+
+		ipnet_clear_host_bits(&nets[i]);
+		nft_add_rule(batch, "sources",
+		    "iifname != \"%s\" %s saddr %s %sfib saddr . iif oif 0 "
+		    "counter drop",
+		    rules->bridge, ipv6 ? "ip6" : "ip",
+		    ipnet_format(&nets[i], net),
+		    hidden ? "" : "fib daddr type != local ");
+	}
 }
 
 /*
@@ -212,6 +247,8 @@ rules_apply(const struct rules *rules, struct reason *why)
 	nft_replace_table(&batch);
 	write_input(&batch, rules);
 	write_forward(&batch, rules);
+	if (rules->protected.len != 0)
+		write_sources(&batch, rules);
 	if (rules->fast)
 		write_untracked(&batch, rules);
 	if (masquerades(rules))

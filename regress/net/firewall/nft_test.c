@@ -38,6 +38,7 @@ static const char *const inet_rules[] = {
     "meta l4proto 17 ct reply ip6 saddr . ct reply proto-src @pairs",
     "ct state invalid,untracked ct direction original fib saddr type != local",
     "ct original ip saddr vmap @to",
+    "ip saddr 10.32.0.0/12 fib saddr . iif oif 0 drop",
     "ct original ip6 saddr @ranges ct reply ip saddr @a",
     "udp dport 6784 @th,64,32 0x8000000 fib daddr type local notrack",
     "meta mark 5 meta mark set 0 meta priority set oif map @class",

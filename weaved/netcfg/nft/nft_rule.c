@@ -111,6 +111,9 @@ static const struct field fields[] = {
     {"rt ip6 nexthop", ROUTE, NFT_RT_NEXTHOP6, 0, 16, ADDRESS, ETHERTYPE_IPV6},
     {"fib saddr type", FIB, NFTA_FIB_F_SADDR, 0, 4, NATIVE},
     {"fib daddr type", FIB, NFTA_FIB_F_DADDR, 0, 4, NATIVE},
+    /* 0 unless the route to the source leaves by the incoming interface */
+    {"fib saddr . iif oif", FIB, NFTA_FIB_F_SADDR | NFTA_FIB_F_IIF, 0, 4,
+	NATIVE},
 };
 
 static const struct {
@@ -413,8 +416,9 @@ load_field(struct rule *rule, const struct field *field, uint32_t to)
 	case FIB:
 		expr = add(rule, "fib");
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_FLAGS, field->key);
-		nftnl_expr_set_u32(
-		    expr, NFTNL_EXPR_FIB_RESULT, NFT_FIB_RESULT_ADDRTYPE);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_RESULT,
+		    field->key & NFTA_FIB_F_IIF ? NFT_FIB_RESULT_OIF
+						: NFT_FIB_RESULT_ADDRTYPE);
 		nftnl_expr_set_u32(expr, NFTNL_EXPR_FIB_DREG, to);
 		break;
 	}
