@@ -4,6 +4,7 @@
 #include "common/addr.h"
 #include "common/net/pod.h"
 #include "weavectl/command.h"
+#include "weavectl/docker_networks.h"
 
 #define RESET_SECONDS 70
 
@@ -66,12 +67,16 @@ leave_reset(struct call *call)
 	const struct ctl_show show = {CTL_SHOW_STATUS | CTL_SHOW_IPAM};
 	char error[POD_ERROR_MAX];
 	struct report report = {0};
+	const struct ctl_process *process;
 	const struct ctl_ipam *ipam;
 	int result = EXIT_FAILED;
 	unsigned pods = 0;
 
 	if (call_link(call, RESET_SECONDS * 1000) != NULL &&
 	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report)) {
+		REPORT_FOREACH(process, &report, CTL_PROCESS)
+			if (strcmp(process->name, "docker") == 0)
+				docker_networks_warn();
 		pod_list(report.status.bridge, count_pod, &pods, error);
 		ipam = report.rows[CTL_IPAM].data;
 		result = ipam != NULL && ipam->state != CTL_IPAM_LEFT

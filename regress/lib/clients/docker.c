@@ -12,6 +12,11 @@
 
 #include "regress/lib/clients/docker.h"
 
+#define NETWORKS                                                         \
+	"[{\"Name\":\"bridge\",\"Driver\":\"bridge\"},7,"                \
+	"{\"Name\":\"shop_front\",\"Driver\":\"weave\"},"                \
+	"{\"Name\":\"a;b\",\"Id\":\"c0ffee\",\"Driver\":\"weavemesh\"}," \
+	"{\"Name\":\"mixed\",\"Driver\":\"bridge\",\"IPAM\":{\"Driver\":\"weave\"}}]"
 #define OK "HTTP/1.0 200 OK\r\nServer: test\r\n\r\n"
 
 char docker_answer[8192];
@@ -150,6 +155,9 @@ serve(const struct host *host, int listener, int events)
 			dprintf(reader = fd, OK);
 		} else if (strstr(text, "GET /containers/json ") != NULL) {
 			send_list(host, fd);
+			close(fd);
+		} else if (strstr(text, "GET /networks ") != NULL) {
+			dprintf(fd, OK NETWORKS);
 			close(fd);
 		} else if (strstr(text, "/000999999") == NULL) {
 			send_description(host, fd, text + strlen(inspect));

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "regress/lib/clients/docker.h"
@@ -461,6 +462,35 @@ ATF_TC_BODY(too_many, tc)
 			DOCKER_HAS(docker_finish(calls[i].fd), "calls wait");
 }
 
+/* Before reset does anything, it names the networks that need the driver. */
+ATF_TC_WITHOUT_HEAD(reset);
+ATF_TC_BODY(reset, tc)
+{
+	static const char *const said[] = {
+	    "docker network ls", "docker network rm shop_front c0ffee mixed\n"};
+	struct net *net = net_new(NET_PLAIN);
+	char text[4096];
+
+	for (int runs = 0; runs < 2; runs++) {
+		struct host *host = docker_host(net, 1);
+		const char *at;
+
+		host->npeers = 0;
+		host_start(host);
+		if (runs)
+			docker_start(host);
+		snprintf(text, sizeof(text), "unix://%s",
+		    docker_socket(host, "docker.sock").sun_path);
+		setenv("DOCKER_HOST", text, 1);
+		net_enter(host->ns);
+		ATF_CHECK_EQ(0, host_ctl(host, text, sizeof(text), "reset"));
+		net_leave(net);
+		ATF_CHECK_MSG((at = strstr(text, said[runs])) != NULL &&
+			strstr(at, "removed the bridge") != NULL,
+		    "%s", text);
+	}
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, containers);
@@ -474,5 +504,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, leftovers);
 	ATF_TP_ADD_TC(tp, overlap);
 	ATF_TP_ADD_TC(tp, too_many);
+	ATF_TP_ADD_TC(tp, reset);
 	return atf_no_error();
 }

@@ -1,0 +1,123 @@
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "weavectl/command.h"
+#include "weavectl/docker_networks.h"
+
+#define SCHEME "unix://"
+#define REQUEST "GET /networks HTTP/1.0\r\nHost: docker\r\n\r\n"
+#define PATIENCE_S 5
+#define ANSWER_MAX (4u << 20) /* bytes */
+#define WHY \
+	"each start of Docker will wait a minute or more for weaved's driver"
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+
+static int open_docker(void);
+static json_t *read_networks(void);
+static bool is_ours(const json_t *);
+static const char *word_for(const json_t *);
+
+/*
+ * Returns -1 unless Docker runs, because a connection makes systemd start it.
+ */
+static int
+open_docker(void)
+{
+	const struct timeval patience = {PATIENCE_S};
+	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
+	const char *host = getenv("DOCKER_HOST");
+	int fd;
+
+	if (host != NULL && strncmp(host, SCHEME, strlen(SCHEME)) == 0)
+		strlcpy(
+		    sun.sun_path, host + strlen(SCHEME), sizeof(sun.sun_path));
+	else if (access("/run/docker.pid", F_OK) == -1)
+		return -1;
+	if ((fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0)) == -1)
+		return -1;
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
+	if (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
+	    send(fd, REQUEST, strlen(REQUEST), MSG_NOSIGNAL) != -1)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* Returns Docker's answer, or NULL. */
+static json_t *
+read_networks(void)
+{
+	static char answer[ANSWER_MAX];
+	int fd = open_docker();
+	const char *body;
+	ssize_t len;
+
+	if (fd == -1)
+		return NULL;
+	len = recv(fd, answer, sizeof(answer) - 1, MSG_WAITALL);
+	close(fd);
+	if (len <= 0 || (body = strstr(answer, "\r\n\r\n")) == NULL)
+		return NULL;
+	return json_loads(body, JSON_ALLOW_NUL, NULL);
+}
+
+/* The object is a network, or its member IPAM. */
+static bool
+is_ours(const json_t *object)
+{
+	const char *driver =
+	    json_string_value(json_object_get(object, "Driver"));
+
+	return driver != NULL &&
+	    (strcmp(driver, "weave") == 0 || strcmp(driver, "weavemesh") == 0);
+}
+
+/* Returns the name, or the id if a shell would interpret the name, or NULL. */
+static const char *
+word_for(const json_t *network)
+{
+	for (int i = 0; i < 2; i++) {
+		const char *word = json_string_value(
+		    json_object_get(network, i == 0 ? "Name" : "Id"));
+
+		if (word != NULL && strspn(word, LETTERS) > 0 &&
+		    word[strspn(word, LETTERS "_.-")] == '\0')
+			return word;
+	}
+	return NULL;
+}
+
+void
+docker_networks_warn(void)
+{
+	json_t *networks = read_networks(), *network;
+	size_t i, n = 0;
+
+	if (!json_is_array(networks))
+		complain(
+		    "if Docker has networks of the driver weave, " WHY
+		    "; find them with: docker network ls -f driver=weave -f driver=weavemesh");
+	json_array_foreach(networks, i, network) {
+		if ((!is_ours(network) &&
+			!is_ours(json_object_get(network, "IPAM"))) ||
+		    word_for(network) == NULL)
+			continue;
+		if (n++ == 0)
+			fputs("weavectl: " WHY
+			      " until its networks are gone; remove "
+			      "their containers, and run: docker network rm",
+			    stderr);
+		fprintf(stderr, " %s", word_for(network));
+	}
+	if (n > 0)
+		fputc('\n', stderr);
+	json_decref(networks);
+}

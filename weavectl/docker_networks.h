@@ -1,0 +1,12 @@
+/* Docker's networks that depend on weaved's driver. */
+#ifndef WEAVECTL_DOCKER_NETWORKS_H
+#define WEAVECTL_DOCKER_NETWORKS_H
+
+/*
+ * Says on standard error which networks to remove, because without the driver
+ * each start of Docker waits for it. Asks Docker at the socket in DOCKER_HOST,
+ * or at its usual one.
+ */
+void docker_networks_warn(void);
+
+#endif
