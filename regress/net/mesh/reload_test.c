@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/causes.h"
 #include "regress/lib/hosts/pair.h"
 #include "weaved/parent/conf/conf.h"
 #include "regress/lib/clients/web.h"
@@ -276,6 +277,41 @@ ATF_TC_BODY(good, tc)
 	net_check(pair.net);
 }
 
+static bool
+warns(struct host *host, enum cause cause)
+{
+	char out[8192];
+
+	host_ctl(host, out, sizeof(out), "status");
+	ATF_CHECK(strstr(out, "s3cret") == NULL);
+	return strstr(out, cause_words(cause)) != NULL;
+}
+
+/* The status says what it takes to bring the file into force. */
+ATF_TC_WITHOUT_HEAD(due);
+ATF_TC_BODY(due, tc)
+{
+	static const struct {
+		const char *text;
+		enum cause cause;
+	} files[] = {{"discovery: no\ndns: 127.0.0.1:53\n", CAUSE_RESTART_DUE},
+	    {"# another comment\n", CAUSE_NONE},
+	    {"mtu: s3cret\n", CAUSE_CONF_BROKEN},
+	    {"discovery: no\n", CAUSE_RELOAD_DUE}};
+	struct pair pair = pair_new(NET_PLAIN);
+	char out[1024];
+
+	reload_start(&pair);
+	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+		net_write_file(reload_file, files[i].text);
+		for (enum cause c = CAUSE_RESTART_DUE; c <= CAUSE_CONF_BROKEN;
+		     c++)
+			NET_WAIT(10, warns(pair.b, c) == (c == files[i].cause));
+	}
+	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
+	NET_WAIT(10, !warns(pair.b, CAUSE_RELOAD_DUE));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, bad);
@@ -286,5 +322,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, linked);
 	ATF_TP_ADD_TC(tp, many_peers);
 	ATF_TP_ADD_TC(tp, good);
+	ATF_TP_ADD_TC(tp, due);
 	return atf_no_error();
 }

@@ -308,19 +308,25 @@ key_print(const struct conf_key *key, const struct conf *conf, FILE *out)
 	}
 }
 
+const char *
+conf_difference(const struct conf *a, const struct conf *b, bool fixed)
+{
+	for (const struct conf_key *key = conf_keys;
+	     key < conf_keys + conf_nkeys; key++)
+		if (key->fixed == fixed && !key_equal(key, a, b))
+			return key->name;
+	return NULL;
+}
+
 bool
 conf_can_reload(const struct conf *running, const struct conf *wanted,
     char error[CONF_ERROR_MAX])
 {
-	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + conf_nkeys; key++) {
-		if (!key->fixed || key_equal(key, running, wanted))
-			continue;
-		conf_error(
-		    error, "%s cannot change without a restart", key->name);
-		return false;
-	}
-	return true;
+	const char *name = conf_difference(running, wanted, true);
+
+	if (name != NULL)
+		conf_error(error, "%s cannot change without a restart", name);
+	return name == NULL;
 }
 
 /*

@@ -92,6 +92,12 @@ bool conf_check_peer(const char *text, char error[CONF_ERROR_MAX]);
 void conf_environment_idle(
     const struct conf_source *source, void (*note)(const char *name));
 /*
+ * Returns the name of the first key that differs, or NULL. Compares the keys
+ * that a reload cannot change if "fixed" is true, and otherwise the others.
+ */
+const char *conf_difference(
+    const struct conf *a, const struct conf *b, bool fixed);
+/*
  * Returns true if a reload can replace the configuration "running" by "wanted".
  * For that, each key whose value cannot change while the daemon runs must have
  * the same value in both. Otherwise returns false, and "error" names the first
