@@ -691,7 +691,14 @@ struct ctl_expose {
 	uint32_t addr;
 	uint8_t len; /* 1 to 32 */
 	uint8_t no_masquerade;
-	uint8_t pad[2];
+	uint8_t origin; /* enum ctl_origin; clients send 0 */
+	uint8_t pad;
+};
+
+enum ctl_origin {
+	CTL_ORIGIN_OPERATOR,
+	CTL_ORIGIN_IPAM, /* IPAM has assigned it to this node of Kubernetes */
+	CTL_ORIGIN_FORMER /* the same, but ipalloc-range has changed since */
 };
 
 struct ctl_pod_close {

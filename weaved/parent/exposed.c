@@ -23,20 +23,32 @@ static struct {
 	/* address from IPAM for this host; own.addr is 0 if there is none */
 	struct ctl_expose own;
 	bool hidden; /* the operator has removed the address in "own" */
+	bool former_unused; /* no pod needs an address of the former range */
 } host;
 
 static bool save(void);
-static bool is_exposed(uint32_t);
+static struct ctl_expose *find(uint32_t);
 static void forget(uint32_t);
 static void keep(const struct ctl_expose *);
 static void expose_own(void);
+static void hide_former(void);
 static void hide_lost(void);
 
 void
 exposed_load(void)
 {
+	const struct settings *set = &parent.conf->set;
+	const struct subnet pods = set->ipalloc_subnet.len != 0
+	    ? set->ipalloc_subnet
+	    : set->ipalloc_range;
+
 	host.adopt =
 	    state_load_exposed(parent.state, host.exposed, &host.n) == -1;
+	for (struct ctl_expose *at = host.exposed; at < host.exposed + host.n;
+	     at++)
+		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
+		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
+			at->origin = CTL_ORIGIN_FORMER;
 	if (parent.conf->set.expose.addr != 0)
 		keep(&parent.conf->set.expose);
 }
@@ -50,13 +62,13 @@ save(void)
 	return false;
 }
 
-static bool
-is_exposed(uint32_t addr)
+static struct ctl_expose *
+find(uint32_t addr)
 {
 	for (size_t i = 0; i < host.n; i++)
 		if (host.exposed[i].addr == addr)
-			return true;
-	return false;
+			return &host.exposed[i];
+	return NULL;
 }
 
 /* Removes an address from the exposed ones, or all of them if addr is 0. */
@@ -83,9 +95,37 @@ keep(const struct ctl_expose *address)
 static void
 expose_own(void)
 {
-	if (host.own.addr != 0 && !is_exposed(host.own.addr) &&
+	const struct ctl_expose *present = find(host.own.addr);
+
+	if (host.own.addr != 0 &&
+	    (present == NULL ||
+		(present->origin != CTL_ORIGIN_IPAM &&
+		    !present->no_masquerade)) &&
 	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
 		parent_ask_netcfg(IMSG_EXPOSE, &host.own);
+}
+
+/* Waits for the new address, because that may be the same one. */
+static void
+hide_former(void)
+{
+	const struct ctl_expose *own = find(host.own.addr);
+
+	if (!host.former_unused || own == NULL ||
+	    own->origin == CTL_ORIGIN_FORMER)
+		return;
+	host.former_unused = false;
+	for (size_t i = 0; i < host.n; i++)
+		if (host.exposed[i].origin == CTL_ORIGIN_FORMER)
+			parent_ask_netcfg(IMSG_HIDE, &host.exposed[i]);
+}
+
+void
+exposed_note_former(const struct reason *warning)
+{
+	parent_warn_host(HOST_FORMER, warning);
+	host.former_unused = warning->cause == CAUSE_NONE;
+	hide_former();
 }
 
 /*
@@ -125,7 +165,9 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 		return;
 	}
 	if (!host.hidden)
-		host.own = *address;
+		host.own = (struct ctl_expose){.addr = address->addr,
+		    .len = address->len,
+		    .origin = CTL_ORIGIN_IPAM};
 	expose_own();
 	exposed_tell_kube();
 }
@@ -147,7 +189,7 @@ exposed_tell_kube(void)
 
 	if (conf->set.ipalloc_range.len == 0 || conf->set.expose.addr != 0
 		? parent.host_ready
-		: host.hidden || is_exposed(host.own.addr))
+		: host.hidden || find(host.own.addr) != NULL)
 		spawn_send(parent.procs[PROC_KUBE], IMSG_KUBE_EXPOSED, 0, -1,
 		    &message, sizeof(message));
 }
@@ -221,9 +263,11 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 		    reason_text(why, text));
 	else
 		log_info(request->type == IMSG_HIDE
-			? "removed address %s of this host, because another "
-			  "peer owns it now"
+			? "removed address %s of this host, because it no "
+			  "longer owns it"
 			: "this host uses the address %s to reach pods",
 		    ipv4_format(addr, text));
+	if (done)
+		hide_former();
 	exposed_tell_kube();
 }

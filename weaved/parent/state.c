@@ -38,6 +38,7 @@
 #define STATE_EVICTIONS "evictions"
 
 #define STATE_NO_MASQUERADE "no-masquerade"
+#define STATE_FROM_IPAM "ipam"
 
 struct state {
 	int dir; /* descriptor of the directory, or -1 after state_erase() */
@@ -418,7 +419,7 @@ state_save_neighbours(const struct state *state, const char *key,
 	return result;
 }
 
-/* Parses a line such as "10.32.0.1/12" or "10.32.0.1/12 no-masquerade". */
+/* Parses a line such as "10.32.0.1/12", which may end in one of two words. */
 static bool
 state_parse_exposed(char *line, struct ctl_expose *exposed)
 {
@@ -435,6 +436,8 @@ state_parse_exposed(char *line, struct ctl_expose *exposed)
 	exposed->len = net.len;
 	exposed->no_masquerade =
 	    word != NULL && strcmp(word, STATE_NO_MASQUERADE) == 0;
+	if (word != NULL && strcmp(word, STATE_FROM_IPAM) == 0)
+		exposed->origin = CTL_ORIGIN_IPAM;
 	return ctl_expose_ok(exposed);
 }
 
@@ -468,6 +471,8 @@ state_save_exposed(
 		strlcat(text, ipnet_format(&address, net), sizeof(text));
 		if (exposed[i].no_masquerade)
 			strlcat(text, " " STATE_NO_MASQUERADE, sizeof(text));
+		else if (exposed[i].origin != CTL_ORIGIN_OPERATOR)
+			strlcat(text, " " STATE_FROM_IPAM, sizeof(text));
 		strlcat(text, "\n", sizeof(text));
 	}
 	return replace_file(state->dir, STATE_EXPOSED, text, strlen(text));

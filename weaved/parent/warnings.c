@@ -45,6 +45,8 @@ parent_handle_host_warning(void *arg, struct imsg *imsg)
 		spawn_distrust(arg);
 	else if (message->which == HOST_DROP)
 		parent_note_drop(&message->warning);
+	else if (message->which == HOST_FORMER)
+		exposed_note_former(&message->warning);
 	else if (message->which == HOST_MOVED) /* netcfg has logged it */
 		warnings[HOST_MOVED] = message->warning;
 	else

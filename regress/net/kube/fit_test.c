@@ -265,6 +265,51 @@ ATF_TC_BODY(external_addresses, tc)
 	}
 }
 
+static bool
+bridge_has(const char *addresses)
+{
+	return net_try(host->ns,
+		   "ip -4 -br address show weave | awk '{ $1 = $2 = \"\"; print }' | "
+		   "xargs -n 1 | sort | xargs | grep -x '%s'",
+		   addresses) == 0;
+}
+
+static void
+restart_with(const char *range)
+{
+	host_stop(host);
+	host_option(host, "ipalloc-range", "%s", range);
+	host_start(host);
+}
+
+/*
+ * The node's former address stays only as long as pods need it as their
+ * gateway. The operator's address stays.
+ */
+ATF_TC_WITHOUT_HEAD(changed_range);
+ATF_TC_BODY(changed_range, tc)
+{
+	int pod;
+
+	begin();
+	host_start(host);
+	NET_WAIT(30, bridge_has("10.32.0.1/12"));
+	ATF_REQUIRE(says("expose 192.168.9.1/24", "192.168.9.1"));
+	pod = net_namespace(net);
+	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
+	    host->directory, net_path(pod));
+	restart_with("10.64.0.0/16");
+	NET_WAIT(30, bridge_has("10.32.0.1/12 10.64.0.1/16 192.168.9.1/24"));
+	NET_WAIT(30, says("status", "former ipalloc-range"));
+	net_run(pod, "ping -c 1 -w 30 10.32.0.1 && ip link delete ethwe");
+	NET_WAIT(30, bridge_has("10.64.0.1/16 192.168.9.1/24"));
+	ATF_CHECK(!says("status", "former ipalloc-range"));
+	restart_with("10.64.0.0/14");
+	NET_WAIT(30, bridge_has("10.64.0.1/14 192.168.9.1/24"));
+	restart_with("10.32.0.0/12");
+	NET_WAIT(30, bridge_has("10.32.0.1/12 192.168.9.1/24"));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, services_inside);
@@ -276,5 +321,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, deleted_node);
 	ATF_TP_ADD_TC(tp, finish_again);
 	ATF_TP_ADD_TC(tp, external_addresses);
+	ATF_TP_ADD_TC(tp, changed_range);
 	return atf_no_error();
 }
