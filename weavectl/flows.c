@@ -11,6 +11,8 @@
 #include "weavectl/command.h"
 
 #define ANSWER_MS 30000
+#define PORT_TEXT_MAX 32
+#define NAMES_SHOWN 8
 #define EXIT_WOULD_REFUSE 1
 #define EXIT_CANNOT_TELL 2
 
@@ -20,11 +22,15 @@ static json_t *ask(struct call *, const struct ctl_flows *);
 static json_int_t number(const json_t *, const char *);
 static const char *name_of(const json_t *, const char *, char[TEXT_CLEAN_MAX]);
 static bool touches(const json_t *, const char *);
+static void keep_namespace(json_t *, const char *, const char *);
+static const char *port_of(const json_t *, char[PORT_TEXT_MAX]);
+static void print_flow(const json_t *, FILE *);
 static void print_deciders(const json_t *);
 static void print_table(const json_t *);
 static bool print_losses(const json_t *, const char *, FILE *);
 static json_t *send_file(struct call *, const char *);
 static void print_refusal(const json_t *);
+static bool print_selects(json_t *, bool, FILE *);
 static int conclude(json_t *, FILE *);
 
 static const char *
@@ -104,16 +110,67 @@ name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 	return text_clean(text != NULL ? text : "", buf);
 }
 
+/* Also takes a loss. */
 static bool
 touches(const json_t *flow, const char *namespace)
 {
+	const json_t *namespaces = json_object_get(flow, "Namespaces"), *one;
 	char text[TEXT_CLEAN_MAX];
+	size_t i;
 
+	json_array_foreach(namespaces, i, one)
+		if (json_is_string(one) &&
+		    strcmp(json_string_value(one), namespace) == 0)
+			return true;
+	if (namespaces != NULL)
+		return json_array_size(namespaces) == 0;
 	return strcmp(
 		   name_of(json_object_get(flow, "Client"), "Namespace", text),
 		   namespace) == 0 ||
 	    strcmp(name_of(json_object_get(flow, "Server"), "Namespace", text),
 		namespace) == 0;
+}
+
+/* Removes what concerns only other namespaces from a list of the answer. */
+static void
+keep_namespace(json_t *answer, const char *key, const char *namespace)
+{
+	json_t *kept = json_array(), *item;
+	json_int_t lost = number(answer, "Lost");
+	size_t i;
+
+	json_array_foreach(json_object_get(answer, key), i, item)
+		if (touches(item, namespace))
+			json_array_append(kept, item);
+		else
+			lost -= number(item, "Lost");
+	json_object_set_new(answer, key, kept);
+	json_object_set_new(answer, "Lost", json_integer(lost));
+}
+
+static const char *
+port_of(const json_t *flow, char buf[PORT_TEXT_MAX])
+{
+	char protocol[TEXT_CLEAN_MAX], end[16] = "";
+
+	if (number(flow, "EndPort") != 0)
+		snprintf(
+		    end, sizeof(end), "-%u", (unsigned)number(flow, "EndPort"));
+	snprintf(buf, PORT_TEXT_MAX, "%u%s/%.4s%s",
+	    (unsigned)number(flow, "Port"), end,
+	    name_of(flow, "Protocol", protocol),
+	    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
+	return buf;
+}
+
+static void
+print_flow(const json_t *flow, FILE *out)
+{
+	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
+	    port[PORT_TEXT_MAX];
+
+	fprintf(out, "%s to %s:%s", name_of(flow, "Client", client),
+	    name_of(flow, "Server", server), port_of(flow, port));
 }
 
 /* Ends the line of a flow. */
@@ -136,9 +193,9 @@ print_deciders(const json_t *deciders)
 static void
 print_table(const json_t *flows)
 {
-	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX], port[32],
-	    age[TEXT_AGE_MAX];
-	int widths[2] = {6, 6};
+	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
+	    port[PORT_TEXT_MAX], age[TEXT_AGE_MAX];
+	int widths[3] = {6, 6, 11};
 	const json_t *flow;
 	size_t i;
 
@@ -147,19 +204,17 @@ print_table(const json_t *flows)
 		    widths[0], (int)strlen(name_of(flow, "Client", client)));
 		widths[1] = MAX(
 		    widths[1], (int)strlen(name_of(flow, "Server", server)));
+		widths[2] = MAX(widths[2], (int)strlen(port_of(flow, port)));
 	}
-	printf("%-*s  %-*s  %-11s  %-10s  NOW\n", widths[0], "CLIENT",
-	    widths[1], "SERVER", "PORT", "LAST");
+	printf("%-*s  %-*s  %-*s  %-10s  NOW\n", widths[0], "CLIENT", widths[1],
+	    "SERVER", widths[2], "PORT", "LAST");
 	json_array_foreach(flows, i, flow) {
-		snprintf(port, sizeof(port), "%u/%.4s%s",
-		    (unsigned)number(flow, "Port"),
-		    name_of(flow, "Protocol", client),
-		    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "");
 		text_age((uint64_t)number(flow, "SecondsAgo"), age);
 		strlcat(age, " ago", sizeof(age));
-		printf("%-*s  %-*s  %-11s  %-10s  %s", widths[0],
+		printf("%-*s  %-*s  %-*s  %-10s  %s", widths[0],
 		    name_of(flow, "Client", client), widths[1],
-		    name_of(flow, "Server", server), port, age,
+		    name_of(flow, "Server", server), widths[2],
+		    port_of(flow, port), age,
 		    json_is_true(json_object_get(flow, "Allowed")) ? "allowed"
 								   : "refused");
 		print_deciders(json_object_get(flow, "DecidedBy"));
@@ -170,13 +225,25 @@ print_table(const json_t *flows)
 static bool
 print_losses(const json_t *answer, const char *prefix, FILE *out)
 {
-	char age[TEXT_AGE_MAX];
+	char age[TEXT_AGE_MAX], by[TEXT_CLEAN_MAX];
+	json_t *culprits = json_object();
+	const json_t *loss;
+	size_t i;
 
-	if (number(answer, "Lost") > 0)
+	if (number(answer, "Lost") > 0) {
 		fprintf(out,
-		    "%s%lld packets or connections were not recorded, the last %s ago\n",
+		    "%s%lld packets or connections were not recorded, the last %s ago",
 		    prefix, (long long)number(answer, "Lost"),
 		    text_age((uint64_t)number(answer, "LostSecondsAgo"), age));
+		json_array_foreach(json_object_get(answer, "Losses"), i, loss)
+			if (*name_of(loss, "By", by) != '\0' &&
+			    json_object_get(culprits, by) == NULL) {
+				fprintf(out, "; %s has too many flows", by);
+				json_object_set(culprits, by, json_true());
+			}
+		fputc('\n', out);
+	}
+	json_decref(culprits);
 	if (number(answer, "Omitted") > 0)
 		fprintf(out,
 		    "%s%lld flows were left out, because the answer was too large or too slow\n",
@@ -190,8 +257,7 @@ flows_show(struct call *call)
 	const struct ctl_flows request = {CTL_FLOWS_LIST};
 	char *const *arguments = call->arguments;
 	char age[TEXT_AGE_MAX];
-	json_t *answer, *flows, *flow;
-	size_t i;
+	json_t *answer;
 
 	if (arguments[0] != NULL &&
 	    (strcmp(arguments[0], "-n") != 0 || arguments[1] == NULL)) {
@@ -200,11 +266,11 @@ flows_show(struct call *call)
 	}
 	if ((answer = ask(call, &request)) == NULL)
 		return EXIT_FAILED;
-	flows = json_array();
-	json_array_foreach(json_object_get(answer, "Flows"), i, flow)
-		if (arguments[0] == NULL || touches(flow, arguments[1]))
-			json_array_append(flows, flow);
-	json_object_set_new(answer, "Flows", flows);
+	if (arguments[0] != NULL) {
+		keep_namespace(answer, "Flows", arguments[1]);
+		keep_namespace(answer, "FromOwnNode", arguments[1]);
+		keep_namespace(answer, "Losses", arguments[1]);
+	}
 	json_object_del(answer, "Namespaces");
 	json_object_del(answer, "Passing");
 	json_object_del(answer, "Uncertain");
@@ -212,7 +278,7 @@ flows_show(struct call *call)
 		json_dumpf(answer, stdout, JSON_INDENT(2));
 		putchar('\n');
 	} else {
-		print_table(flows);
+		print_table(json_object_get(answer, "Flows"));
 		printf("Recorded for %s.\n",
 		    text_age((uint64_t)number(answer, "RecordedSeconds"), age));
 		print_losses(answer, "incomplete: ", stdout);
@@ -254,20 +320,29 @@ send_file(struct call *call, const char *path)
 static void
 print_refusal(const json_t *flow)
 {
-	char client[TEXT_CLEAN_MAX], server[TEXT_CLEAN_MAX],
-	    text[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
+	char text[TEXT_CLEAN_MAX], age[TEXT_AGE_MAX];
 	const json_t *names, *name;
-	const char *side;
+	const char *side, *first;
 	size_t i;
 
-	printf("would refuse  %s to %s:%u/%s%s, last seen %s ago\n",
-	    name_of(flow, "Client", client), name_of(flow, "Server", server),
-	    (unsigned)number(flow, "Port"), name_of(flow, "Protocol", text),
-	    json_is_true(json_object_get(flow, "IPv6")) ? "6" : "",
-	    text_age((uint64_t)number(flow, "SecondsAgo"), age));
+	printf("would refuse  ");
+	print_flow(flow, stdout);
+	printf(", last seen %s ago%s\n",
+	    text_age((uint64_t)number(flow, "SecondsAgo"), age),
+	    json_is_true(json_object_get(flow, "Partly"))
+		? ", for some of its pods, ports or addresses"
+		: "");
 	json_object_foreach(json_object_get(flow, "IsolatedBy"), side, names) {
-		printf("%14sno %s rule allows it", "",
-		    strcmp(side, "Egress") == 0 ? "egress" : "ingress");
+		const char *direction =
+		    strcmp(side, "Egress") == 0 ? "egress" : "ingress";
+
+		first = json_string_value(json_array_get(names, 0));
+		if (first != NULL && strncmp(first, "rule ", 5) == 0) {
+			printf("%14sdenied by %s %s\n", "", direction,
+			    text_clean(first, text));
+			continue;
+		}
+		printf("%14sno %s rule allows it", "", direction);
 		json_array_foreach(names, i, name)
 			if (json_is_string(name))
 				printf("%s%s", i == 0 ? "; isolated by " : ", ",
@@ -276,15 +351,54 @@ print_refusal(const json_t *flow)
 	}
 }
 
+/* Returns true if a policy selects nothing. */
+static bool
+print_selects(json_t *answer, bool only_doubts, FILE *out)
+{
+	char text[TEXT_CLEAN_MAX];
+	const json_t *names, *name;
+	const char *policy;
+	bool idle = false;
+	size_t i;
+
+	json_object_foreach(json_object_get(answer, "Selects"), policy, names) {
+		const bool none = json_array_size(names) == 0;
+
+		if (!none && only_doubts)
+			continue;
+		fprintf(out, "%-14s%s selects%s",
+		    none ? "cannot tell" : "policy", text_clean(policy, text),
+		    none ? " no workload; check its labels and namespace" : "");
+		json_array_foreach(names, i, name)
+			if (i < NAMES_SHOWN && json_is_string(name))
+				fprintf(out, "%s %s", i > 0 ? "," : "",
+				    text_clean(json_string_value(name), text));
+		fputs(i > NAMES_SHOWN ? " and more\n" : "\n", out);
+		idle |= none;
+	}
+	if (number(answer, "LeftOut") > 0 && !only_doubts)
+		fprintf(out,
+		    "left out      %lld objects that are no policies\n",
+		    (long long)number(answer, "LeftOut"));
+	return idle;
+}
+
 /* Prints why the answer may be too good, and returns the exit status. */
 static int
 conclude(json_t *answer, FILE *out)
 {
-	bool doubt = print_losses(answer, "cannot tell   ", out);
+	bool doubt = print_selects(answer, out == stderr, out);
 	char clean[TEXT_CLEAN_MAX];
 	const char *namespace;
-	const json_t *flows;
+	const json_t *flows, *flow;
+	size_t i;
 
+	doubt |= print_losses(answer, "cannot tell   ", out);
+	if (number(answer, "Passing") == 0 &&
+	    json_object_size(json_object_get(answer, "Namespaces")) == 0) {
+		fputs("cannot tell   no flow has been recorded\n", out);
+		doubt = true;
+	}
 	json_object_foreach(
 	    json_object_get(answer, "Namespaces"), namespace, flows)
 		if (json_integer_value(flows) == 0) {
@@ -293,12 +407,20 @@ conclude(json_t *answer, FILE *out)
 			    text_clean(namespace, clean));
 			doubt = true;
 		}
-	if (number(answer, "Uncertain") > 0) {
+	if (number(answer, "Waiting") > 0)
+		fputs(
+		    "cannot tell   a pod has talked that the API server does not list yet; try again in a minute\n",
+		    out);
+	if (number(answer, "Uncertain") > 0)
 		fprintf(out,
 		    "cannot tell   %lld flows stand for several pods or addresses, which the file may tell apart\n",
 		    (long long)number(answer, "Uncertain"));
-		doubt = true;
+	json_array_foreach(json_object_get(answer, "Doubts"), i, flow) {
+		fprintf(out, "%14s", "");
+		print_flow(flow, out);
+		fputc('\n', out);
 	}
+	doubt |= number(answer, "Waiting") + number(answer, "Uncertain") > 0;
 	if (json_array_size(json_object_get(answer, "Flows")) > 0)
 		return EXIT_WOULD_REFUSE;
 	return doubt ? EXIT_CANNOT_TELL : EXIT_DONE;

@@ -1,7 +1,7 @@
 /*
- * A saved record of flows, then a zero byte, then a file for "policy try". Each
- * line of an answer must be JSON, and a record that loads must load again after
- * it has been saved.
+ * A saved record of flows, ours or another node's, then a zero byte, then a
+ * file for "policy try". Each line of an answer must be JSON, and a record that
+ * loads must load again after it has been saved.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -10,6 +10,7 @@
 #include "weaved/kube/flows/trial.h"
 
 #define NOW 1800000000
+#define RANGE ((struct subnet){0x0a200000, 12})
 
 int LLVMFuzzerTestOneInput(const uint8_t *, size_t);
 
@@ -41,7 +42,7 @@ try(struct flows *flows, const char *file, size_t size)
 static void
 save_and_load(struct flows *flows)
 {
-	struct flows *again = flows_new(flows->cluster, NOW);
+	struct flows *again = flows_new(flows->cluster, RANGE, NOW);
 	char *text;
 	size_t len;
 	FILE *out = open_memstream(&text, &len);
@@ -58,7 +59,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	const char *text = (const char *)data;
 	const size_t len = size == 0 ? 0 : strnlen(text, size);
 	struct cluster *cluster = cluster_new("here");
-	struct flows *flows = flows_new(cluster, NOW);
+	struct flows *flows = flows_new(cluster, RANGE, NOW);
 
 	log_set_level(LOGLEVEL_ERROR);
 	if (flows_load(flows, text, len)) {
@@ -68,6 +69,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		save_and_load(flows);
 		flows_expire(flows, NOW);
 	}
+	flows_adopt(flows, text, len, NOW);
+	try(flows, NULL, 0);
 	flows_free(flows);
 	cluster_free(cluster);
 	return 0;

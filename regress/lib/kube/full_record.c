@@ -22,7 +22,7 @@ full_record_try_ms(void)
 	    "\"metadata\": {\"namespace\": \"a\", \"name\": \"new\"}, "
 	    "\"spec\": {\"podSelector\": {}, \"policyTypes\": [\"Egress\"]}}";
 	struct cluster *cluster = cluster_new("here");
-	struct flows *flows = flows_new(cluster, 1);
+	struct flows *flows = flows_new(cluster, (struct subnet){0}, 1);
 	FILE *out = tmpfile();
 	double took;
 

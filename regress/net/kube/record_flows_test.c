@@ -198,10 +198,14 @@ ATF_TC_BODY(kernel_judges, tc)
 		NET_WAIT(
 		    30, says("policy", "Policies: 0,") && all_pass_but(NULL));
 		status = try(object, "-j");
-		answer = json_loads(output, JSON_DISABLE_EOF_CHECK, NULL);
+		answer = json_loads(
+		    strchr(output, '{'), JSON_DISABLE_EOF_CHECK, NULL);
 		refused = json_object_get(answer, "Flows");
 		ATF_REQUIRE_MSG(refused != NULL, "%s", output);
-		ATF_REQUIRE_EQ(json_array_size(refused) > 0, status);
+		ATF_REQUIRE_EQ(json_array_size(refused) > 0             ? 1
+			: strstr(output, "selects no workload") != NULL ? 2
+									: 0,
+		    status);
 		ATF_REQUIRE_EQ(PODS * (PODS - 1) * PORTS * 2,
 		    json_integer_value(json_object_get(answer, "Passing")));
 		printf("seed %u: %zu flows stop\n", seed,
@@ -239,6 +243,7 @@ ATF_TC_BODY(shown, tc)
 	ATF_CHECK_MSG(
 	    strstr(output, "would refuse  shop/p0 to shop/p1:7777/tcp") !=
 		    NULL &&
+		strstr(output, "shop/tried selects shop/p0, shop/p1") != NULL &&
 		strstr(output,
 		    "no ingress rule allows it; isolated by shop/tried") !=
 		    NULL,
@@ -247,7 +252,7 @@ ATF_TC_BODY(shown, tc)
 	ATF_CHECK(
 	    says("flows", "allowed") && strstr(output, "refused") == NULL);
 	ATF_CHECK_EQ(2, try(by_job, ""));
-	ATF_CHECK(strstr(output, "1 flows stand for several pods") != NULL);
+	ATF_CHECK(strstr(output, "shop/tried selects no workload") != NULL);
 	ATF_CHECK_EQ(2, ctl("policy try -f /dev/null"));
 	ATF_CHECK_EQ(2, ctl("policy try -f /dev/zero"));
 	ATF_CHECK(strstr(output, "larger than 1 MiB") != NULL);
@@ -354,7 +359,7 @@ ATF_TC_BODY(flooded, tc)
 
 	send_to(0, "::ffff:", "198.18.0.1", 9, KERNEL_MAX - 1 + EXCESS);
 	ATF_CHECK_EQ(EXCESS, shown_number("Lost"));
-	ATF_CHECK_EQ(4 + ADDRESSES_MAX, shown_number("Flows"));
+	ATF_CHECK_EQ(3 + ADDRESSES_MAX, shown_number("Flows"));
 	ATF_CHECK(says("flows", "incomplete: 500 packets or connections"));
 	ATF_CHECK_EQ(2, try(open, ""));
 	ATF_CHECK(strstr(output, "cannot tell   500 packets") != NULL);

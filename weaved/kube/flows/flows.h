@@ -1,39 +1,45 @@
 /*
  * The record of who has talked to whom: one flow for each client, server,
- * protocol and port. Its ends are workloads, nodes or addresses. A workload is
- * a namespace and those labels of a pod that last from one pod to the next.
+ * protocol and port. Its ends are workloads (workload.h), nodes or addresses.
+ * If two ends have many flows, the closest ones are folded into one flow with a
+ * range of ports or addresses.
  *
- * The record keeps only flows with a pod of our node. Times are seconds since
- * 1970, because the record outlives the process.
+ * The record has the flows of our node's pods, and those that it has adopted
+ * from deleted nodes. Times are seconds since 1970, because the record outlives
+ * the process.
  */
 #ifndef KUBE_FLOWS_FLOWS_H
 #define KUBE_FLOWS_FLOWS_H
 
 #include <stdio.h>
 
-#include "common/addr.h"
+#include "weaved/kube/flows/span.h"
 #include "weaved/kube/policy/cluster.h"
 #include "weaved/shared/policy.h"
 
 #define FLOWS_MAX 16384
 #define FLOWS_EACH_MAX 4096 /* flows that the pods of one namespace cause */
-#define FLOWS_ADDRESSES_MAX 16 /* outside addresses of a workload and port */
+/* Beyond these limits, flows are folded. A group is defined in struct flow. */
+#define FLOWS_GROUP_MAX 64
+#define FLOWS_ADDRESSES_MAX 16 /* flows of a group with the same port */
 #define FLOWS_KEEP_SECONDS (8 * 86400) /* long enough for weekly jobs */
 #define FLOWS_ENDED_MAX 1024
+/* how long a connection waits for the API server to list a pod at its ends */
+#define FLOWS_WAIT_SECONDS 60
 
 enum end_kind {
 	END_WORKLOAD,
 	END_NODE,
-	END_ADDRESS,
-	END_OTHERS /* the addresses beyond FLOWS_ADDRESSES_MAX */
+	END_ADDRESSES /* one end for all of them; the flow has the addresses */
 };
 
 struct end {
 	RB_ENTRY(end) entry;
 	enum end_kind kind;
 	uint32_t refs;
-	char *shown; /* the JSON object that users see; it tells ends apart */
-	char *pod; /* JSON: what policies need of the last pod, as in a Pod */
+	char *key; /* tells ends apart */
+	char *shown; /* the JSON object that users see */
+	char *pod; /* JSON: workload_sample() of the last pod */
 	char namespace[64]; /* of a workload */
 	void *made; /* for the code that walks the flows */
 };
@@ -42,16 +48,29 @@ struct end {
 struct flow {
 	RB_ENTRY(flow) entry;
 	struct end *ends[DIRECTIONS];
-	/* the pod has used another address than the one that selectors admit */
-	bool further[DIRECTIONS];
-	bool ipv6;
-	uint8_t protocol;
-	uint16_t port;
-	/* The fields above tell flows apart. */
-	bool passed; /* false if its packets have only been refused */
-	uint8_t addresses; /* with END_OTHERS: number of END_ADDRESS flows */
+	struct flow_traits {
+		uint8_t protocol;
+		bool ipv6;
+		/* the pod has used another address than selectors admit */
+		bool further[DIRECTIONS];
+		bool own_node; /* the END_NODE is the node of the pod */
+		uint8_t zone; /* of END_ADDRESSES */
+		bool passed; /* false if its packets have only been refused */
+	} is;
+	/* Flows that agree in the fields above are a group. */
+	uint16_t port, end_port; /* inclusive; both have been seen */
+	struct span span; /* of END_ADDRESSES; both bounds have been seen */
+	/* the last connection */
 	struct ipaddr last_addrs[DIRECTIONS];
-	int64_t first, last; /* 0 while the flow only counts addresses */
+	uint16_t last_port;
+	int64_t first, last;
+};
+
+/* A connection that waits until the pods at its ends are known. */
+struct waiting {
+	struct policy_denied connection;
+	bool passed;
+	int64_t at;
 };
 
 RB_HEAD(end_tree, end);
@@ -61,6 +80,7 @@ RB_PROTOTYPE(flow_tree, flow, entry, flow_compare)
 
 struct flows {
 	struct cluster *cluster;
+	struct zones zones;
 	struct end_tree ends;
 	struct flow_tree all;
 	size_t n;
@@ -74,47 +94,59 @@ struct flows {
 		struct end *end;
 	} ended[FLOWS_ENDED_MAX];
 	size_t next_ended;
+	struct waiting *waiting;
+	size_t nwaiting;
+	json_t *unlisted; /* its keys are addresses that have waited in vain */
+	uint32_t id; /* tells this record from a former one of our node, or 0 */
 	int64_t since; /* when the record began */
-	uint64_t lost; /* packets and connections that found no room */
-	int64_t lost_at;
+	/*
+	 * Packets and connections that found no room. Each member has Lost (a
+	 * number), At (the last time), By (the workload that took the room) and
+	 * Namespaces. If that list is empty, the loss may concern any of them.
+	 */
+	json_t *losses;
 	bool changed; /* not only in times; the caller resets this */
 };
 
-/* Returns NULL if there is no memory. */
-struct flows *flows_new(struct cluster *cluster, int64_t now);
+/* "range" is that of the pods. Returns NULL if there is no memory. */
+struct flows *flows_new(
+    struct cluster *cluster, struct subnet range, int64_t now);
 void flows_free(struct flows *flows);
-/* Returns true if an address in "range" is neither a pod's nor a node's. */
-bool flows_has_stranger(const struct flows *flows,
-    const struct policy_denied *connection, struct subnet range);
-void flows_note(struct flows *flows, const struct policy_denied *connection,
-    bool passed, int64_t now);
-void flows_lose(struct flows *flows, uint64_t n, int64_t now);
-/* Call this before a pod loses its address. */
-void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
-void flows_expire(struct flows *flows, int64_t now);
-/* Returns the node that has this address, also at its bridge, or NULL. */
-const struct bridge *flows_node(
-    const struct cluster *cluster, struct ipaddr addr);
-
-/*
- * Returns a bit for each label in this text that differs between the pods of a
- * workload.
- */
-uint32_t flows_changing_labels(const char *json);
-
-/* For flows_file.c. */
 /*
  * Finds or adds an end, and takes a reference to it. Frees the two objects; the
  * second may be NULL. Returns NULL if there is no room.
  */
 struct end *flows_end(struct flows *flows, json_t *shown, json_t *pod);
 void flows_drop(struct flows *flows, struct end *end);
-/* Adds the flow, or renews the equal one. Returns false if there is no room. */
-bool flows_put(struct flows *flows, const struct flow *flow);
+/* Adds the flow, or renews one that covers it. Counts a loss if it fails. */
+void flows_put(struct flows *flows, const struct flow *flow, bool fold);
+/* The namespaces and the culprit may be empty. */
+void flows_lose(struct flows *flows, uint64_t n, const char *client_namespace,
+    const char *server_namespace, const char *culprit, int64_t now);
+void flows_expire(struct flows *flows, int64_t now);
+/* Returns the side that has END_ADDRESSES, or DIRECTIONS. */
+enum direction flow_outside(const struct flow *flow);
 
-/* flows_file.c: the record as lines of JSON. */
+/* notes.c: finds the ends of the connections that the kernel has seen. */
+void flows_note(struct flows *flows, const struct policy_denied *connection,
+    bool passed, int64_t now);
+/* Counts the packets that the kernel could not note between two addresses. */
+void flows_note_lost(
+    struct flows *flows, const struct policy_denied *connection, int64_t now);
+/* Notes the waiting connections whose pods are known, or whose time is up. */
+void flows_retry(struct flows *flows, int64_t now);
+/* Returns the namespace that may still get this connection, or NULL. */
+const char *flows_awaits(
+    const struct flows *flows, const struct waiting *waiting);
+/* Call this before a pod loses its address. */
+void flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now);
+
+/* flows_file.c: the record as lines of JSON, of which the last is "{}". */
 void flows_save(struct flows *flows, FILE *file);
 /* Fills an empty record. Returns false if the file is damaged. */
 bool flows_load(struct flows *flows, const char *text, size_t len);
+/* Adds the saved record of a node that no longer has it. */
+void flows_adopt(
+    struct flows *flows, const char *text, size_t len, int64_t now);
 
 #endif

@@ -1,14 +1,21 @@
 /*
  * The saved record of flows, as lines of JSON:
  *
- *	{"Version": 1, "Since": TIME, "Lost": N, "LostAt": TIME, "Ends": N}
+ *	{"Version": 1, "Since": TIME, "Lost": N, "LostAt": TIME, "Ends": N,
+ *	    "Id": N, "Losses": {...}}
  *	[SHOWN, POD]		for each end; see struct end
  *	[CLIENT, SERVER, CLIENT-FURTHER, SERVER-FURTHER, PROTOCOL, PORT, PASSED,
- *	    FIRST, LAST, CLIENT-ADDRESS, SERVER-ADDRESS]	for each flow
+ *	    FIRST, LAST, CLIENT-ADDRESS, SERVER-ADDRESS,
+ *	    END-PORT, LAST-PORT, OWN-NODE, LOW, HIGH]	for each flow
  *	{}
  *
- * CLIENT and SERVER count the ends from 0.
+ * CLIENT and SERVER count the ends from 0. LOW and HIGH are empty unless the
+ * flow has a span of one zone. weaved 0.3 neither writes nor reads the last row
+ * of the header and of a flow. It has an end for each address, and only it
+ * needs Lost and LostAt, which sum up Losses.
  */
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,43 +24,79 @@
 #define ENDS_MAX (2 * FLOWS_MAX + FLOWS_ENDED_MAX)
 #define TIME_MAX ((json_int_t)1 << 40)
 
-struct reader {
-	const char *text;
-	size_t len;
+struct loaded_end {
+	struct end *end;
+	bool address; /* a single address of weaved 0.3 */
+	bool our_node;
 };
 
+struct reader {
+	struct flows *flows;
+	const char *text;
+	size_t len;
+	int64_t now; /* 0 unless the record is another node's */
+	struct loaded_end *ends;
+	size_t nends;
+};
+
+static void save_flow(const struct flow *, FILE *);
 static json_t *next_line(struct reader *);
-static bool is_time(json_int_t);
-static struct end *load_end(struct flows *, json_t *);
-static bool load_flow(struct flows *, json_t *, struct end **, size_t);
+static bool take_time(const struct reader *, json_int_t *);
+static bool load_losses(struct reader *, json_t *);
+static bool load_header(struct reader *, json_t *, json_int_t *);
+static bool load_end(struct reader *, json_t *);
+static bool load_span(
+    const struct reader *, struct flow *, bool, const char *const *);
+static bool load_flow(struct reader *, json_t *);
+static bool load(struct reader *);
+
+static void
+save_flow(const struct flow *flow, FILE *file)
+{
+	const bool spans =
+	    flow_outside(flow) != DIRECTIONS && flow->is.zone != ZONE_ANY;
+	char texts[4][IPADDR_STRLEN];
+
+	fprintf(file,
+	    "[%zu,%zu,%d,%d,%d,%d,%d,%lld,%lld,\"%s\",\"%s\",%d,%d,%d,\"%s\",\"%s\"]\n",
+	    (size_t)flow->ends[EGRESS]->made, (size_t)flow->ends[INGRESS]->made,
+	    flow->is.further[EGRESS], flow->is.further[INGRESS],
+	    flow->is.protocol, flow->port, flow->is.passed,
+	    (long long)flow->first, (long long)flow->last,
+	    ipaddr_format(flow->last_addrs[EGRESS], texts[0]),
+	    ipaddr_format(flow->last_addrs[INGRESS], texts[1]), flow->end_port,
+	    flow->last_port, flow->is.own_node,
+	    spans ? ipaddr_format(flow->span.low, texts[2]) : "",
+	    spans ? ipaddr_format(flow->span.high, texts[3]) : "");
+}
 
 void
 flows_save(struct flows *flows, FILE *file)
 {
-	char client[IPADDR_STRLEN], server[IPADDR_STRLEN];
+	json_int_t lost = 0, lost_at = 0;
 	struct flow *flow;
 	struct end *end;
+	const char *key;
+	json_t *loss;
 	uintptr_t n = 0;
 
 	RB_FOREACH(end, end_tree, &flows->ends)
 		end->made = (void *)n++;
+	json_object_foreach(flows->losses, key, loss) {
+		lost += json_integer_value(json_object_get(loss, "Lost"));
+		lost_at = MAX(
+		    lost_at, json_integer_value(json_object_get(loss, "At")));
+	}
 	fprintf(file,
-	    "{\"Version\":1,\"Since\":%lld,\"Lost\":%llu,\"LostAt\":%lld,\"Ends\":%zu}\n",
-	    (long long)flows->since, (unsigned long long)flows->lost,
-	    (long long)flows->lost_at, (size_t)n);
+	    "{\"Version\":1,\"Since\":%lld,\"Lost\":%lld,\"LostAt\":%lld,\"Ends\":%zu,\"Id\":%u,\"Losses\":",
+	    (long long)flows->since, MIN(lost, UINT32_MAX), lost_at, (size_t)n,
+	    flows->id);
+	json_dumpf(flows->losses, file, JSON_COMPACT);
+	fputs("}\n", file);
 	RB_FOREACH(end, end_tree, &flows->ends)
 		fprintf(file, "[%s,%s]\n", end->shown, end->pod);
 	RB_FOREACH(flow, flow_tree, &flows->all)
-		if (flow->last != 0)
-			fprintf(file,
-			    "[%zu,%zu,%d,%d,%d,%d,%d,%lld,%lld,\"%s\",\"%s\"]\n",
-			    (size_t)flow->ends[EGRESS]->made,
-			    (size_t)flow->ends[INGRESS]->made,
-			    flow->further[EGRESS], flow->further[INGRESS],
-			    flow->protocol, flow->port, flow->passed,
-			    (long long)flow->first, (long long)flow->last,
-			    ipaddr_format(flow->last_addrs[EGRESS], client),
-			    ipaddr_format(flow->last_addrs[INGRESS], server));
+		save_flow(flow, file);
 	fputs("{}\n", file);
 }
 
@@ -72,88 +115,186 @@ next_line(struct reader *reader)
 	return json_loadb(line, (size_t)(end - line), 0, NULL);
 }
 
+/* Another node's clock may be ahead, but its flows must expire in time. */
 static bool
-is_time(json_int_t time)
+take_time(const struct reader *reader, json_int_t *time)
 {
-	return time > 0 && time < TIME_MAX;
+	if (reader->now != 0)
+		*time = MIN(*time, reader->now);
+	return *time > 0 && *time < TIME_MAX;
 }
 
-static struct end *
-load_end(struct flows *flows, json_t *line)
+static bool
+load_losses(struct reader *reader, json_t *losses)
+{
+	const char *key, *by, *texts[2];
+	json_t *loss, *namespaces;
+	json_int_t lost, at;
+
+	json_object_foreach(losses, key, loss) {
+		if (json_unpack(loss, "{s:I, s:I, s:s, s:o}", "Lost", &lost,
+			"At", &at, "By", &by, "Namespaces",
+			&namespaces) == -1 ||
+		    lost < 0 || !take_time(reader, &at) || strlen(by) > 1024)
+			return false;
+		for (size_t i = 0; i < 2; i++) {
+			texts[i] =
+			    json_string_value(json_array_get(namespaces, i));
+			if (texts[i] == NULL || strlen(texts[i]) > 63)
+				texts[i] = "";
+		}
+		flows_lose(
+		    reader->flows, (uint64_t)lost, texts[0], texts[1], by, at);
+	}
+	return true;
+}
+
+static bool
+load_header(struct reader *reader, json_t *line, json_int_t *nends)
+{
+	struct flows *flows = reader->flows;
+	json_int_t version, since, lost, lost_at, id = 0;
+	json_t *losses = NULL;
+
+	if (json_unpack(line, "{s:I, s:I, s:I, s:I, s:I, s?I, s?o}", "Version",
+		&version, "Since", &since, "Lost", &lost, "LostAt", &lost_at,
+		"Ends", nends, "Id", &id, "Losses", &losses) == -1 ||
+	    version != 1 || !take_time(reader, &since) || lost < 0 ||
+	    (lost > 0 && !take_time(reader, &lost_at)) || *nends < 0 ||
+	    *nends > ENDS_MAX)
+		return false;
+	flows->since = reader->now != 0 ? MIN(flows->since, since) : since;
+	if (reader->now == 0)
+		flows->id = (uint32_t)id;
+	if (losses == NULL)
+		flows_lose(flows, (uint64_t)lost, "", "", "", lost_at);
+	return load_losses(reader, losses);
+}
+
+static bool
+load_end(struct reader *reader, json_t *line)
 {
 	json_t *shown = json_array_get(line, 0), *pod = json_array_get(line, 1);
-	struct end *end = NULL;
+	const char *node = json_string_value(json_object_get(shown, "Node"));
+	struct loaded_end *loaded = &reader->ends[reader->nends];
 
-	if (json_is_string(json_object_get(shown, "Name")) &&
-	    json_is_object(pod))
-		end = flows_end(flows, json_incref(shown), json_incref(pod));
-	json_decref(line);
-	return end;
+	if (!json_is_string(json_object_get(shown, "Name")) ||
+	    !json_is_object(pod))
+		return false;
+	loaded->our_node = node != NULL &&
+	    strcmp(node, term_string(reader->flows->cluster->node)) == 0;
+	loaded->address =
+	    node == NULL && json_object_get(shown, "Address") != NULL;
+	loaded->end = flows_end(reader->flows,
+	    loaded->address ? json_pack("{s:s}", "Name", "other addresses")
+			    : json_incref(shown),
+	    json_incref(pod));
+	reader->nends += loaded->end != NULL;
+	return loaded->end != NULL;
+}
+
+/* Sets span and zone of a flow that has END_ADDRESSES. */
+static bool
+load_span(const struct reader *reader, struct flow *flow, bool single,
+    const char *const *bounds)
+{
+	const struct ipaddr last = flow->last_addrs[flow_outside(flow)];
+	struct span *span = &flow->span;
+
+	*span = (struct span){last, last};
+	flow->is.zone = zone_of(&reader->flows->zones, last);
+	if (bounds[0][0] != '\0')
+		return ipaddr_parse(bounds[0], &span->low) &&
+		    ipaddr_parse(bounds[1], &span->high) &&
+		    span_covers(*span, (struct span){last, last});
+	if (single)
+		return true;
+	flow->is.zone = ZONE_ANY;
+	*span = (struct span){IPADDR4(1), IPADDR4(UINT32_MAX)};
+	if (flow->is.ipv6) {
+		span->low = (struct ipaddr){{1}};
+		memset(&span->high, UINT8_MAX, sizeof(span->high));
+	}
+	return true;
 }
 
 static bool
-load_flow(struct flows *flows, json_t *line, struct end **ends, size_t nends)
+load_flow(struct reader *reader, json_t *line)
 {
-	int client, server, further[2], protocol, port, passed;
-	const char *addrs[2];
+	int at[DIRECTIONS], further[DIRECTIONS], protocol, ports[3], passed,
+	    own_node;
+	const char *addrs[DIRECTIONS], *bounds[2] = {"", ""};
+	const bool older = json_array_size(line) == 11;
 	json_int_t first, last;
-	struct flow flow;
+	struct flow flow = {0};
+	enum direction outside;
 
-	if (json_unpack(line, "[iiiiiiiIIss]", &client, &server, &further[0],
-		&further[1], &protocol, &port, &passed, &first, &last,
-		&addrs[0], &addrs[1]) == -1 ||
-	    (size_t)client >= nends || (size_t)server >= nends ||
-	    !is_time(first) || !is_time(last))
+	if (json_unpack(line, older ? "[iiiiiiiIIss]" : "[iiiiiiiIIssiiiss]",
+		&at[EGRESS], &at[INGRESS], &further[EGRESS], &further[INGRESS],
+		&protocol, &ports[0], &passed, &first, &last, &addrs[EGRESS],
+		&addrs[INGRESS], &ports[1], &ports[2], &own_node, &bounds[0],
+		&bounds[1]) == -1 ||
+	    !take_time(reader, &first) || !take_time(reader, &last))
 		return false;
-	flow = (struct flow){
-	    .ends = {[EGRESS] = ends[client], [INGRESS] = ends[server]},
-	    .further =
-		{[EGRESS] = further[0] != 0, [INGRESS] = further[1] != 0},
-	    .protocol = (uint8_t)protocol,
-	    .port = (uint16_t)port,
-	    .passed = passed != 0,
-	    .first = first,
-	    .last = last};
-	if (!ipaddr_parse(addrs[0], &flow.last_addrs[EGRESS]) ||
-	    !ipaddr_parse(addrs[1], &flow.last_addrs[INGRESS]))
+	for (enum direction i = 0; i < DIRECTIONS; i++) {
+		if ((size_t)at[i] >= reader->nends ||
+		    !ipaddr_parse(addrs[i], &flow.last_addrs[i]))
+			return false;
+		flow.ends[i] = reader->ends[at[i]].end;
+		flow.is.further[i] = further[i] != 0;
+	}
+	flow.is.protocol = (uint8_t)protocol;
+	flow.is.ipv6 = ipaddr_is_ipv6(flow.last_addrs[INGRESS]);
+	flow.is.passed = passed != 0;
+	flow.is.own_node =
+	    older ? reader->ends[at[INGRESS]].our_node : own_node != 0;
+	flow.port = (uint16_t)ports[0];
+	flow.end_port = (uint16_t)ports[older ? 0 : 1];
+	flow.last_port = (uint16_t)ports[older ? 0 : 2];
+	flow.first = first;
+	flow.last = last;
+	if (flow.end_port < flow.port ||
+	    ((outside = flow_outside(&flow)) != DIRECTIONS &&
+		!load_span(
+		    reader, &flow, reader->ends[at[outside]].address, bounds)))
 		return false;
-	flow.ipv6 = ipaddr_is_ipv6(flow.last_addrs[INGRESS]);
-	if (!flows_put(flows, &flow) && flow.passed)
-		flows_lose(flows, 1, last);
+	flows_put(reader->flows, &flow, reader->now != 0);
 	return true;
+}
+
+static bool
+load(struct reader *reader)
+{
+	json_t *line = next_line(reader);
+	json_int_t nends;
+	bool good = load_header(reader, line, &nends) &&
+	    (reader->ends = calloc((size_t)nends + 1, sizeof(*reader->ends))) !=
+		NULL;
+
+	json_decref(line);
+	for (; good && reader->nends < (size_t)nends; json_decref(line))
+		good = load_end(reader, line = next_line(reader));
+	for (bool last = false; good && !last; json_decref(line)) {
+		line = next_line(reader);
+		last = json_is_object(line);
+		good = last || load_flow(reader, line);
+	}
+	while (reader->nends > 0)
+		flows_drop(reader->flows, reader->ends[--reader->nends].end);
+	free(reader->ends);
+	return good;
 }
 
 bool
 flows_load(struct flows *flows, const char *text, size_t len)
 {
-	struct reader reader = {text, len};
-	json_t *line = next_line(&reader);
-	json_int_t version, since, lost, lost_at, nends;
-	struct end **ends = NULL;
-	size_t n = 0;
-	bool good = json_unpack(line, "{s:I, s:I, s:I, s:I, s:I}", "Version",
-			&version, "Since", &since, "Lost", &lost, "LostAt",
-			&lost_at, "Ends", &nends) == 0 &&
-	    version == 1 && is_time(since) && lost >= 0 && lost < TIME_MAX &&
-	    (lost_at == 0 || is_time(lost_at)) && nends >= 0 &&
-	    nends <= ENDS_MAX &&
-	    (ends = calloc((size_t)nends + 1, sizeof(struct end *))) != NULL;
+	return load(&(struct reader){flows, text, len});
+}
 
-	json_decref(line);
-	if (!good)
-		return false;
-	flows->since = since;
-	flows_lose(flows, (uint64_t)lost, lost_at);
-	while (good && n < (size_t)nends)
-		good =
-		    (ends[n++] = load_end(flows, next_line(&reader))) != NULL;
-	for (bool last = false; good && !last; json_decref(line)) {
-		line = next_line(&reader);
-		last = json_is_object(line);
-		good = last || load_flow(flows, line, ends, n);
-	}
-	while (n > 0)
-		flows_drop(flows, ends[--n]);
-	free(ends);
-	return good;
+void
+flows_adopt(struct flows *flows, const char *text, size_t len, int64_t now)
+{
+	if (!load(&(struct reader){flows, text, len, now}))
+		flows_lose(flows, 1, "", "", "", now);
+	flows->changed = true;
 }

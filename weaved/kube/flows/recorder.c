@@ -5,7 +5,6 @@
 #include <string.h>
 #include <time.h>
 
-#include "common/array.h"
 #include "common/log.h"
 #include "weaved/privsep/child.h"
 #include "weaved/kube/netcfgpipe.h"
@@ -18,22 +17,12 @@
 #define SAVE_SOON_SECONDS 30
 #define SAVE_SECONDS 3600 /* if only times have changed */
 #define QUESTIONS_MAX 4
-/* The API server learns a new pod's address some seconds after its start. */
-#define STRANGER_SECONDS 8
-#define STRANGERS_MAX 4096
 
 struct question {
 	uint32_t id;
 	char *file; /* the policies to try, or NULL */
 	size_t len;
 	bool asked; /* netcfg was asked after this question had come */
-};
-
-/* A connection that waits until the pods at its ends are known. */
-struct stranger {
-	struct policy_denied connection;
-	bool passed;
-	int64_t at;
 };
 
 static struct {
@@ -49,8 +38,6 @@ static struct {
 	bool saving;
 	int64_t saved_at;
 	struct log_problem unsaved;
-	struct stranger *strangers;
-	size_t nstrangers;
 	struct question questions[QUESTIONS_MAX];
 	size_t nquestions;
 	/* the file that is being received */
@@ -67,8 +54,6 @@ static void follow_setting(void);
 static bool knows_pods(void);
 static void ask(void);
 static void tick(evutil_socket_t, short, void *);
-static void note(const struct policy_denied *, bool, int64_t);
-static void note_strangers(int64_t);
 static void answer(struct question *, const char *);
 static void answer_all(const char *);
 static const char *take_part(const struct ctl_flows *);
@@ -143,16 +128,16 @@ follow_setting(void)
 {
 	struct cluster *cluster = enforcer_cluster(recorder.enforcer);
 	const size_t len = evbuffer_get_length(recorder.saved);
+	const struct subnet range = child_settings()->ipalloc_range;
 	const bool on = child_settings()->flows;
 
 	if (!on && !recorder.saving && (recorder.flows != NULL || len > 0)) {
 		flows_free(recorder.flows);
 		recorder.flows = NULL;
-		recorder.nstrangers = 0;
 		save(time(NULL));
 	}
 	if (on && recorder.flows == NULL) {
-		recorder.flows = flows_new(cluster, time(NULL));
+		recorder.flows = flows_new(cluster, range, time(NULL));
 		if (recorder.flows != NULL && len > 0 &&
 		    !flows_load(recorder.flows,
 			(const char *)evbuffer_pullup(recorder.saved, -1),
@@ -160,7 +145,7 @@ follow_setting(void)
 			log_warn(
 			    "the saved record of flows is damaged, so a new one begins");
 			flows_free(recorder.flows);
-			recorder.flows = flows_new(cluster, time(NULL));
+			recorder.flows = flows_new(cluster, range, time(NULL));
 		}
 		if (recorder.flows == NULL)
 			fatalx("no memory for the record of flows");
@@ -237,42 +222,6 @@ recorder_connected(bool connected)
 		answer_all("a part of weaved has restarted; try again");
 }
 
-static void
-note(const struct policy_denied *connection, bool passed, int64_t now)
-{
-	struct stranger *stranger;
-
-	if (flows_has_stranger(
-		recorder.flows, connection, child_settings()->ipalloc_range) &&
-	    (stranger = ARRAY_APPEND(recorder.strangers, recorder.nstrangers,
-		 STRANGERS_MAX)) != NULL)
-		*stranger = (struct stranger){*connection, passed, now};
-	else
-		flows_note(recorder.flows, connection, passed, now);
-}
-
-/* Strangers stop waiting when a question comes, so that it misses no flow. */
-static void
-note_strangers(int64_t now)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < recorder.nstrangers; i++) {
-		const struct stranger *stranger = &recorder.strangers[i];
-
-		if (recorder.nquestions > 0 ||
-		    llabs(now - stranger->at) >= STRANGER_SECONDS)
-			flows_note(recorder.flows, &stranger->connection,
-			    stranger->passed, stranger->at);
-		else
-			recorder.strangers[n++] = *stranger;
-	}
-	if ((recorder.nstrangers = n) == 0) {
-		free(recorder.strangers);
-		recorder.strangers = NULL;
-	}
-}
-
 void
 recorder_hear(uint32_t type, const void *data)
 {
@@ -283,18 +232,19 @@ recorder_hear(uint32_t type, const void *data)
 
 	if (type == POLICY_SEEN) {
 		for (size_t i = 0; recorder.flows != NULL && i < seen->n; i++)
-			note(&seen->list[i], !seen->refused, now);
+			flows_note(recorder.flows, &seen->list[i],
+			    !seen->refused, now);
 		return;
 	}
 	recorder.asking = false;
 	if (recorder.flows == NULL || !end->recording) {
 		if (recorder.flows != NULL)
-			flows_lose(recorder.flows, 1, now);
+			flows_lose(recorder.flows, 1, "", "", "", now);
 		answer_all("the kernel has no table for the record of flows");
 		return;
 	}
-	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), now);
-	note_strangers(now);
+	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), "", "", "", now);
+	flows_retry(recorder.flows, now);
 	for (size_t i = 0; i < recorder.nquestions; i++)
 		if (recorder.questions[i].asked)
 			answer(&recorder.questions[i], NULL);

@@ -5,352 +5,51 @@
 #include <string.h>
 
 #include "common/clock.h"
-#include "weaved/kube/policy/explain.h"
+#include "weaved/kube/flows/judge.h"
+#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/flows/workload.h"
 #include "weaved/kube/policy/object.h"
 #include "weaved/kube/policy/tiers.h"
-#include "weaved/kube/flows/trial.h"
+#include "weaved/kube/policy/verdict.h"
 
-#define NAMESPACES_TRIED_MAX 100
-
-/* A namespace of the file, as it would be with the file's policies. */
-struct tried {
-	struct namespace namespace;
-	size_t flows; /* number of its flows that pass now */
-	/* what its policies would have; see is_uncertain() */
-	uint32_t changing_labels;
-	bool except;
-};
-
-/* The pod that represents an end of a flow when the flow is judged. */
-struct stand_in {
-	struct pod pod;
-	struct namespace namespace; /* a copy of the present one */
-	struct tried *tried; /* NULL if the file does not name the namespace */
-	struct stand_in *next;
-};
+#define NAMES_MAX 32 /* in the lists of Selects and Doubts */
 
 struct trial {
-	struct cluster *cluster;
-	struct tried tried[NAMESPACES_TRIED_MAX];
-	size_t ntried;
-	struct stand_in *stand_ins;
-	json_int_t uncertain;
+	struct flows *flows;
+	struct tried *tried; /* NULL if the flows are only listed */
+	struct judge judge;
+	int64_t now;
+	uint64_t until; /* ms */
+	FILE *out;
+	json_int_t passing, uncertain, omitted;
+	json_t *namespaces; /* the file's, with their flows that pass now */
+	json_t *doubts, *from_own_node;
+	size_t bytes; /* about the length of from_own_node */
 };
 
-static struct namespace copy_namespace(const struct trial *, struct term *);
-static struct tried *find_tried(struct trial *, const char *);
-static const char *add_policy(struct trial *, const json_t *);
-static uint32_t changing_labels(const struct term *);
-static bool add_present(struct trial *, struct tried *);
-static const char *read_file(struct trial *, const char *, size_t);
-static struct stand_in *stand_in_for(struct trial *, struct end *);
-static void finish(struct trial *);
-static bool passes(const struct trial *, const struct flow *, bool, json_t *);
-static json_t *name_decider(const struct opinion *);
-static void add_deciders(const struct connection *, bool, json_t *);
-static void add_reasons(const struct connection *, json_t *);
-static void print_flow(
-    const struct flow *, bool, const char *, json_t *, int64_t, FILE *);
+/* One of the file's policies; the other pointer is NULL. */
+struct selecting {
+	const struct policy *policy;
+	const struct tiered *tiered;
+	json_t *names; /* its keys are the selected workloads */
+};
+
 static void print_line(json_t *, FILE *);
-static bool is_uncertain(const struct flow *, const struct tried *);
-static bool judge(struct trial *, const struct flow *, int64_t, FILE *);
-
-/* Returns a shallow copy, or an empty namespace if the cluster lacks it. */
-static struct namespace copy_namespace(
-    const struct trial *trial, struct term *name)
-{
-	struct namespace key = {.cluster = trial->cluster, .name = name};
-	const struct namespace *found =
-	    RB_FIND(namespace_tree, &trial->cluster->namespaces, &key);
-
-	return found != NULL ? *found : key;
-}
-
-static struct tried *
-find_tried(struct trial *trial, const char *name)
-{
-	for (size_t i = 0; i < trial->ntried; i++)
-		if (strcmp(term_string(trial->tried[i].namespace.name), name) ==
-		    0)
-			return &trial->tried[i];
-	return NULL;
-}
-
-/* Returns NULL, or what is wrong. */
-static const char *
-add_policy(struct trial *trial, const json_t *object)
-{
-	const char *kind = json_string_value(json_object_get(object, "kind"));
-	const char *version =
-	    json_string_value(json_object_get(object, "apiVersion"));
-	const char *in = object_name(object, "namespace"),
-		   *name = object_name(object, "name");
-	const json_t *spec = json_object_get(object, "spec");
-	struct terms *terms = trial->cluster->terms;
-	struct policy *policy;
-	struct tried *tried;
-	struct term *term;
-	char *text;
-
-	if (kind == NULL || strcmp(kind, "NetworkPolicy") != 0 ||
-	    version == NULL || strcmp(version, "networking.k8s.io/v1") != 0 ||
-	    !json_is_object(spec))
-		return "the file may have only NetworkPolicies of networking.k8s.io/v1";
-	if (in == NULL || name == NULL)
-		return "each policy needs a name and a namespace";
-	if ((tried = find_tried(trial, in)) == NULL) {
-		if (trial->ntried == NAMESPACES_TRIED_MAX ||
-		    (term = term_text(terms, in)) == NULL)
-			return "the file has policies of more than 100 namespaces";
-		tried = &trial->tried[trial->ntried++];
-		tried->namespace = copy_namespace(trial, term);
-		RB_INIT(&tried->namespace.policies);
-	}
-	if ((text = json_dumps(spec, JSON_COMPACT)) == NULL)
-		return "no memory";
-	tried->changing_labels |= flows_changing_labels(text);
-	tried->except |= strstr(text, "\"except\":[\"") != NULL;
-	free(text);
-	if ((policy = calloc(1, sizeof(*policy) + strlen(name) + 1)) == NULL)
-		return "no memory";
-	policy->name = memcpy(policy + 1, name, strlen(name));
-	policy->namespace = &tried->namespace;
-	if (RB_INSERT(policy_tree, &tried->namespace.policies, policy) !=
-	    NULL) {
-		free(policy);
-		return "the file has two policies with the same name";
-	}
-	return spec_parse(terms, tried->namespace.name, spec, &policy->spec)
-	    ? NULL
-	    : "no memory";
-}
-
-/* Like flows_changing_labels(), for a part of a policy, or NULL. */
-static uint32_t
-changing_labels(const struct term *term)
-{
-	uint32_t found = 0;
-	char quoted[64];
-
-	if (term != NULL && term->kind == TERM_TEXT) {
-		snprintf(quoted, sizeof(quoted), "\"%s\"", term_string(term));
-		return flows_changing_labels(quoted);
-	}
-	for (uint32_t i = 0; term != NULL && i < term->nparts; i++)
-		found |= changing_labels(term->parts[i]);
-	return found;
-}
-
-/* Adds copies of the present policies, except those that the file replaces. */
-static bool
-add_present(struct trial *trial, struct tried *tried)
-{
-	struct namespace present = copy_namespace(trial, tried->namespace.name);
-	struct policy *policy, *copy;
-
-	RB_FOREACH(policy, policy_tree, &present.policies) {
-		if (RB_FIND(policy_tree, &tried->namespace.policies, policy) !=
-		    NULL)
-			continue;
-		if ((copy = malloc(sizeof(*copy))) == NULL)
-			return false;
-		*copy = *policy;
-		tried->changing_labels |=
-		    changing_labels(term_keep(copy->spec.pods));
-		for (enum direction i = 0; i < DIRECTIONS; i++)
-			tried->changing_labels |=
-			    changing_labels(term_keep(copy->spec.rules[i]));
-		RB_INSERT(policy_tree, &tried->namespace.policies, copy);
-	}
-	return true;
-}
-
-/* Takes one policy or a List. Returns NULL, or what is wrong. */
-static const char *
-read_file(struct trial *trial, const char *file, size_t len)
-{
-	json_t *root = json_loadb(file, len, JSON_REJECT_DUPLICATES, NULL);
-	const json_t *items = json_object_get(root, "items");
-	const char *error = NULL;
-
-	if (root == NULL)
-		return "the file is no JSON; kubectl weave policy try also takes YAML";
-	if (items == NULL)
-		error = add_policy(trial, root);
-	for (size_t i = 0; error == NULL && i < json_array_size(items); i++)
-		error = add_policy(trial, json_array_get(items, i));
-	json_decref(root);
-	for (size_t i = 0; error == NULL && i < trial->ntried; i++)
-		if (!add_present(trial, &trial->tried[i]))
-			error = "no memory";
-	return error == NULL && trial->ntried == 0 ? "the file has no policy"
-						   : error;
-}
-
-/*
- * Returns NULL if there is no memory. A workload's pod counts as one of our
- * node, because a node at the other end can only have talked to such a pod.
- */
-static struct stand_in *
-stand_in_for(struct trial *trial, struct end *end)
-{
-	struct stand_in *stand_in = end->made;
-	struct terms *terms = trial->cluster->terms;
-	json_t *json;
-	bool good;
-
-	if (stand_in != NULL ||
-	    (stand_in = calloc(1, sizeof(*stand_in))) == NULL)
-		return stand_in;
-	stand_in->next = trial->stand_ins;
-	trial->stand_ins = stand_in;
-	json = json_loads(end->pod, 0, NULL);
-	good = json != NULL && pod_parse(trial->cluster, json, &stand_in->pod);
-	json_decref(json);
-	stand_in->namespace.name = term_text(terms, end->namespace);
-	if (!good || stand_in->namespace.name == NULL)
-		return NULL;
-	stand_in->namespace = copy_namespace(trial, stand_in->namespace.name);
-	stand_in->tried = find_tried(trial, end->namespace);
-	return end->made = stand_in;
-}
-
-static void
-finish(struct trial *trial)
-{
-	struct terms *terms = trial->cluster->terms;
-	struct stand_in *stand_in;
-	struct policy *policy;
-
-	while ((stand_in = trial->stand_ins) != NULL) {
-		trial->stand_ins = stand_in->next;
-		pod_clear(terms, &stand_in->pod);
-		term_drop(terms, stand_in->namespace.name);
-		free(stand_in);
-	}
-	for (size_t i = 0; i < trial->ntried; i++) {
-		struct namespace *namespace = &trial->tried[i].namespace;
-
-		while ((policy = RB_ROOT(&namespace->policies)) != NULL) {
-			RB_REMOVE(policy_tree, &namespace->policies, policy);
-			spec_clear(terms, &policy->spec);
-			free(policy);
-		}
-		term_drop(terms, namespace->name);
-	}
-	free(trial);
-}
-
-/* Returns NULL unless a rule of a cluster policy has had the last word. */
-static json_t *
-name_decider(const struct opinion *opinion)
-{
-	const struct decider *last = verdict_decider(opinion);
-
-	if (last == NULL)
-		return NULL;
-	return json_sprintf("rule %u of ClusterNetworkPolicy %s",
-	    tier_rule(last->rule)->number, last->policy->name);
-}
-
-/* Adds the rules of cluster policies that have led to this outcome. */
-static void
-add_deciders(
-    const struct connection *connection, bool allowed, json_t *deciders)
-{
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct opinion opinion = verdict_side(connection, i);
-		json_t *name;
-
-		if ((opinion.verdict < VERDICT_REFUSED) == allowed &&
-		    (name = name_decider(&opinion)) != NULL)
-			json_object_set_new(deciders,
-			    i == INGRESS ? "Ingress" : "Egress", name);
-	}
-}
-
-/* Adds the sides that refuse, each with the policies that isolate its pod. */
-static void
-add_reasons(const struct connection *connection, json_t *reasons)
-{
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		const struct pod *pod = verdict_party(connection, i)->pod;
-		const struct opinion opinion = verdict_side(connection, i);
-		struct policy *policy;
-		json_t *names;
-
-		if (pod == NULL || opinion.verdict < VERDICT_REFUSED)
-			continue;
-		names = json_array();
-		if (opinion.verdict == VERDICT_DENIED)
-			json_array_append_new(names, name_decider(&opinion));
-		RB_FOREACH(policy, policy_tree, &pod->namespace->policies)
-			if (json_array_size(names) < 8 &&
-			    policy_isolates(policy, pod, i))
-				json_array_append_new(names,
-				    json_sprintf("%s/%s",
-					term_string(pod->namespace->name),
-					policy->name));
-		json_object_set_new(
-		    reasons, i == INGRESS ? "Ingress" : "Egress", names);
-	}
-}
-
-/*
- * Judges the flow with or without the file's policies. "reasons" may be NULL;
- * it gets IsolatedBy with the file, and DecidedBy without the file. With the
- * file, END_OTHERS passes only if a very low and a very high address do, too.
- */
-static bool
-passes(const struct trial *trial, const struct flow *flow, bool with_file,
-    json_t *reasons)
-{
-	static struct address claimed;
-	struct connection connection = {
-	    .protocol = flow->protocol, .port = flow->port};
-	struct party *others = NULL;
-	struct pod pods[DIRECTIONS];
-	bool good;
-
-	for (enum direction i = 0; i < DIRECTIONS; i++) {
-		struct party *party =
-		    i == INGRESS ? &connection.server : &connection.client;
-		struct stand_in *stand_in = flow->ends[i]->made;
-		const enum end_kind kind = flow->ends[i]->kind;
-		const struct bridge *node = kind == END_NODE
-		    ? flows_node(trial->cluster, flow->last_addrs[i])
-		    : NULL;
-
-		pods[i] = stand_in->pod;
-		pods[i].namespace = with_file && stand_in->tried != NULL
-		    ? &stand_in->tried->namespace
-		    : &stand_in->namespace;
-		pods[i].node = node != NULL ? node->node : trial->cluster->node;
-		pods[i].host_network = node != NULL;
-		pods[i].address =
-		    kind == END_WORKLOAD && !flow->further[i] ? &claimed : NULL;
-		pods[i].held = 1;
-		*party = explain_party(trial->cluster, flow->last_addrs[i]);
-		party->pod =
-		    kind == END_WORKLOAD || node != NULL ? &pods[i] : NULL;
-		/* Both addresses of a node admit its bridge. */
-		party->bridge = node != NULL ? node->addr : (struct ipaddr){0};
-		others = kind == END_OTHERS ? party : others;
-	}
-	good = verdict_passes(&connection);
-	for (int i = 0; good && with_file && others != NULL && i < 2; i++) {
-		others->addr = i == 0 ? 1 : UINT32_MAX;
-		if (flow->ipv6)
-			others->ipv6 =
-			    (struct ipaddr){{i == 0 ? 0x20 : 0xfe, 1}};
-		good = verdict_passes(&connection);
-	}
-	if (!with_file && reasons != NULL)
-		add_deciders(&connection, good, reasons);
-	else if (!good && reasons != NULL)
-		add_reasons(&connection, reasons);
-	return good;
-}
+static bool is_late(const struct trial *);
+static bool concerns(const struct trial *, const char *);
+static json_t *show_addresses(const struct trial *, const struct flow *);
+static json_t *show_end(const struct trial *, const struct flow *, int);
+static json_t *show_flow(const struct trial *, const struct flow *, bool);
+static void list_flow(struct trial *, const struct flow *);
+static void try_flow(struct trial *, const struct flow *);
+static bool selects(const struct selecting *, const struct pod *);
+static void select_running(struct selecting *, struct namespace *);
+static json_t *list_selected(struct trial *, const char *, const json_t *);
+static json_t *list_selects(struct trial *);
+static void add_losses(const struct trial *, json_t *);
+static json_t *summary(struct trial *);
+static void visit(struct trial *, const struct flow *);
+static void answer(struct flows *, struct tried *, int64_t, FILE *);
 
 /* Frees the object. */
 static void
@@ -361,71 +60,285 @@ print_line(json_t *object, FILE *out)
 	json_decref(object);
 }
 
-static void
-print_flow(const struct flow *flow, bool allowed, const char *key,
-    json_t *reasons, int64_t now, FILE *out)
+static bool
+is_late(const struct trial *trial)
 {
-	fprintf(out,
-	    "{\"Client\":%s,\"Server\":%s,\"Port\":%u,\"Protocol\":\"%s\",\"IPv6\":%s,"
-	    "\"FirstSecondsAgo\":%lld,\"SecondsAgo\":%lld,\"Passed\":%s,\"Allowed\":%s",
-	    flow->ends[EGRESS]->shown, flow->ends[INGRESS]->shown, flow->port,
-	    flow->protocol == IPPROTO_TCP       ? "tcp"
-		: flow->protocol == IPPROTO_UDP ? "udp"
-						: "sctp",
-	    flow->ipv6 ? "true" : "false", (long long)MAX(now - flow->first, 0),
-	    (long long)MAX(now - flow->last, 0),
-	    flow->passed ? "true" : "false", allowed ? "true" : "false");
-	if (json_object_size(reasons) > 0) {
-		fprintf(out, ",\"%s\":", key);
-		json_dumpf(reasons, out, JSON_COMPACT);
+	return clock_ms(CLOCK_MONOTONIC) > trial->until;
+}
+
+static bool
+concerns(const struct trial *trial, const char *namespace)
+{
+	return trial->tried == NULL || trial->tried->has_tiers ||
+	    json_object_get(trial->namespaces, namespace) != NULL;
+}
+
+/* Except has the zones inside the prefix, whose addresses are not meant. */
+static json_t *
+show_addresses(const struct trial *trial, const struct flow *flow)
+{
+	const struct zones *zones = &trial->flows->zones;
+	const bool single = ipaddr_equal(flow->span.low, flow->span.high);
+	const bool unlisted = flow->is.zone == ZONE_PODS;
+	char text[IPNET_STRLEN], other[IPNET_STRLEN];
+	json_t *except = json_array();
+
+	if (single)
+		ipaddr_format(flow->span.low, text);
+	else
+		span_format(flow->span, text);
+	for (size_t i = 0; !single && i < ZONE_NETWORKS; i++)
+		if (ipaddr_is_set(zones->networks[i].high) &&
+		    zone_of(zones, zones->networks[i].high) != flow->is.zone &&
+		    span_length(zones->networks[i]) > span_length(flow->span) &&
+		    span_covers(span_prefix(flow->span), zones->networks[i]))
+			json_array_append_new(except,
+			    json_string(
+				span_format(zones->networks[i], other)));
+	if (json_array_size(except) == 0) {
+		json_decref(except);
+		except = NULL;
 	}
-	fputs("}\n", out);
+	return json_pack("{s:s+, s:s, s:o*, s:o*}", "Name",
+	    unlisted ? "unknown pod " : "", text,
+	    single ? "Address" : "Network", text, "Except", except, "Unlisted",
+	    unlisted ? json_true() : NULL);
 }
 
-/*
- * A flow can stand for several pods or addresses, but only the last is known.
- * Returns true if the policies of this namespace may tell them apart.
- */
-static bool
-is_uncertain(const struct flow *flow, const struct tried *tried)
+static json_t *
+show_end(const struct trial *trial, const struct flow *flow, int side)
 {
-	for (enum direction i = 0; tried != NULL && i < DIRECTIONS; i++)
-		if ((tried->except && flow->ends[i]->kind == END_OTHERS) ||
-		    (tried->changing_labels != 0 &&
-			(tried->changing_labels &
-			    flows_changing_labels(flow->ends[i]->pod)) != 0))
-			return true;
-	return false;
+	const struct stand_in *stand_in = flow->ends[side]->made;
+
+	if (flow->ends[side]->kind == END_ADDRESSES &&
+	    flow->is.zone != ZONE_ANY)
+		return show_addresses(trial, flow);
+	return json_incref(stand_in->shown);
 }
 
-/* Prints the flow if the answer needs it. Returns true if it passes now. */
-static bool
-judge(struct trial *trial, const struct flow *flow, int64_t now, FILE *out)
+static json_t *
+show_flow(const struct trial *trial, const struct flow *flow, bool allowed)
 {
-	const struct stand_in *client = flow->ends[EGRESS]->made,
-			      *server = flow->ends[INGRESS]->made;
-	json_t *reasons = trial->ntried == 0 ? json_object() : NULL;
-	const bool allowed = passes(trial, flow, false, reasons);
+	return json_pack("{s:o, s:o, s:i, s:o*, s:s, s:b, s:I, s:I, s:b, s:b}",
+	    "Client", show_end(trial, flow, EGRESS), "Server",
+	    show_end(trial, flow, INGRESS), "Port", flow->port, "EndPort",
+	    flow->end_port != flow->port ? json_integer(flow->end_port) : NULL,
+	    "Protocol",
+	    flow->is.protocol == IPPROTO_TCP       ? "tcp"
+		: flow->is.protocol == IPPROTO_UDP ? "udp"
+						   : "sctp",
+	    "IPv6", flow->is.ipv6, "FirstSecondsAgo",
+	    (json_int_t)MAX(trial->now - flow->first, 0), "SecondsAgo",
+	    (json_int_t)MAX(trial->now - flow->last, 0), "Passed",
+	    flow->is.passed, "Allowed", allowed);
+}
 
-	if (trial->ntried == 0)
-		print_flow(flow, allowed, "DecidedBy", reasons, now, out);
+static void
+list_flow(struct trial *trial, const struct flow *flow)
+{
+	json_t *deciders = json_object();
+	const bool allowed = judge_present(&trial->judge, flow, deciders);
+	json_t *line = show_flow(trial, flow, allowed);
+
+	trial->passing += allowed && flow->is.passed;
+	if (json_object_size(deciders) > 0)
+		json_object_set(line, "DecidedBy", deciders);
+	json_decref(deciders);
+	print_line(line, trial->out);
+}
+
+static void
+try_flow(struct trial *trial, const struct flow *flow)
+{
+	const char *client = flow->ends[EGRESS]->namespace,
+		   *server = flow->ends[INGRESS]->namespace;
+	json_t *reasons = json_object(), *line, *count;
+	enum outcome outcome = OUTCOME_REFUSED_NOW;
+
+	if (concerns(trial, client) || concerns(trial, server))
+		outcome = judge_tried(&trial->judge, flow, reasons);
+	else if (judge_present(&trial->judge, flow, NULL))
+		outcome = OUTCOME_PASSES;
+	trial->passing += outcome != OUTCOME_REFUSED_NOW;
+	for (int i = strcmp(client, server) == 0;
+	     outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
+		count = json_object_get(
+		    trial->namespaces, i == 0 ? client : server);
+		json_integer_set(count, json_integer_value(count) + 1);
+	}
+	if (outcome == OUTCOME_UNCERTAIN && trial->uncertain++ < NAMES_MAX)
+		json_array_append_new(
+		    trial->doubts, show_flow(trial, flow, true));
+	if (outcome >= OUTCOME_BREAKS_SOME) {
+		line = show_flow(trial, flow, true);
+		json_object_set(line, "IsolatedBy", reasons);
+		if (outcome == OUTCOME_BREAKS_SOME)
+			json_object_set(line, "Partly", json_true());
+		print_line(line, trial->out);
+	}
 	json_decref(reasons);
-	if (!allowed || !flow->passed)
+}
+
+static bool
+selects(const struct selecting *it, const struct pod *pod)
+{
+	if (json_object_size(it->names) == NAMES_MAX)
 		return false;
-	if (client->tried != NULL)
-		client->tried->flows++;
-	if (server->tried != NULL && server->tried != client->tried)
-		server->tried->flows++;
-	if (client->tried == NULL && server->tried == NULL)
-		return true;
-	reasons = json_object();
-	if (!passes(trial, flow, true, reasons))
-		print_flow(flow, true, "IsolatedBy", reasons, now, out);
-	else if (is_uncertain(flow, client->tried) ||
-	    is_uncertain(flow, server->tried))
-		trial->uncertain++;
-	json_decref(reasons);
-	return true;
+	if (it->tiered != NULL)
+		return peers_have(it->tiered->spec.maybe, pod);
+	return pod->namespace->name == it->policy->namespace->name &&
+	    (policy_isolates(it->policy, pod, INGRESS) ||
+		policy_isolates(it->policy, pod, EGRESS));
+}
+
+static void
+select_running(struct selecting *it, struct namespace *namespace)
+{
+	const struct term *last = NULL;
+	struct pod *pod;
+	json_t *shown;
+
+	RB_FOREACH(pod, pod_tree, &namespace->pods) {
+		if (pod->host_network || (last != NULL && pod->owner == last) ||
+		    !selects(it, pod))
+			continue;
+		last = pod->owner;
+		shown = workload_describe(pod);
+		json_object_set(it->names,
+		    json_string_value(json_object_get(shown, "Name")),
+		    json_true());
+		json_decref(shown);
+	}
+}
+
+/* Names the workloads that a policy selects, among the running and recorded. */
+static json_t *
+list_selected(struct trial *trial, const char *key, const json_t *object)
+{
+	struct selecting it = {.names = json_object()};
+	json_t *list = json_array(), *value;
+	struct namespace *namespace;
+	struct policy *policy;
+	const char *name;
+
+	if ((name = strchr(key, '/')) == NULL) {
+		TAILQ_FOREACH(it.tiered, &trial->tried->cluster.tiers, entry)
+			if (strcmp(it.tiered->name, key) == 0)
+				break;
+		RB_FOREACH(namespace, namespace_tree,
+		    &trial->flows->cluster->namespaces)
+			select_running(&it, namespace);
+	} else {
+		namespace = tried_namespace(
+		    trial->tried, object_name(object, "namespace"));
+		RB_FOREACH(policy, policy_tree, &namespace->policies)
+			if (strcmp(policy->name, name + 1) == 0)
+				it.policy = policy;
+		select_running(&it, namespace);
+	}
+	for (const struct stand_in *stand_in = trial->judge.stand_ins;
+	     stand_in != NULL; stand_in = stand_in->next)
+		if (stand_in->pods[0] == &stand_in->last &&
+		    json_object_get(stand_in->shown, "Namespace") != NULL &&
+		    selects(&it, &stand_in->last))
+			json_object_set(it.names,
+			    json_string_value(
+				json_object_get(stand_in->shown, "Name")),
+			    json_true());
+	json_object_foreach(it.names, name, value)
+		json_array_append_new(list, json_string(name));
+	json_decref(it.names);
+	return list;
+}
+
+static json_t *
+list_selects(struct trial *trial)
+{
+	json_t *all = json_object();
+	const json_t *object;
+	const char *key;
+
+	json_object_foreach(trial->tried->policies, key, object)
+		if (is_late(trial))
+			trial->omitted++;
+		else if (!tried_deletes(object))
+			json_object_set_new(
+			    all, key, list_selected(trial, key, object));
+	return all;
+}
+
+/* Adds the losses that concern the question, and their sum. */
+static void
+add_losses(const struct trial *trial, json_t *summary)
+{
+	json_t *list = json_array(), *loss, *namespaces, *namespace;
+	json_int_t sum = 0, last = 0, ago;
+	const char *key;
+	size_t i;
+
+	json_object_foreach(trial->flows->losses, key, loss) {
+		bool counts;
+
+		namespaces = json_object_get(loss, "Namespaces");
+		counts = json_array_size(namespaces) == 0;
+		json_array_foreach(namespaces, i, namespace)
+			counts |= concerns(trial, json_string_value(namespace));
+		if (!counts)
+			continue;
+		ago = trial->now -
+		    json_integer_value(json_object_get(loss, "At"));
+		ago = MAX(ago, 0);
+		last = sum == 0 ? ago : MIN(last, ago);
+		sum += json_integer_value(json_object_get(loss, "Lost"));
+		json_array_append_new(list,
+		    json_pack("{s:O, s:I, s:O, s:O}", "Lost",
+			json_object_get(loss, "Lost"), "SecondsAgo", ago, "By",
+			json_object_get(loss, "By"), "Namespaces", namespaces));
+	}
+	json_object_set_new(summary, "Lost", json_integer(sum));
+	json_object_set_new(summary, "LostSecondsAgo", json_integer(last));
+	json_object_set_new(summary, "Losses", list);
+}
+
+static json_t *
+summary(struct trial *trial)
+{
+	const struct flows *flows = trial->flows;
+	json_t *selected = trial->tried != NULL ? list_selects(trial) : NULL;
+	json_t *line = json_pack("{s:I, s:I, s:I, s:I}", "RecordedSeconds",
+	    (json_int_t)MAX(trial->now - flows->since, 0), "Passing",
+	    trial->passing, "Uncertain", trial->uncertain, "Omitted",
+	    trial->omitted);
+	json_t *more, *ranges;
+	json_int_t waiting = 0;
+	char text[IPNET_STRLEN];
+
+	add_losses(trial, line);
+	if (trial->tried != NULL) {
+		for (size_t i = 0; i < flows->nwaiting; i++) {
+			const char *namespace =
+			    flows_awaits(flows, &flows->waiting[i]);
+
+			waiting +=
+			    namespace != NULL && concerns(trial, namespace);
+		}
+		more = json_pack("{s:o, s:O, s:I, s:I}", "Selects", selected,
+		    "Doubts", trial->doubts, "Waiting", waiting, "LeftOut",
+		    (json_int_t)trial->tried->left_out);
+	} else {
+		ranges = json_array();
+		for (size_t i = 0; i < 2; i++)
+			if (ipaddr_is_set(flows->zones.networks[i].high))
+				json_array_append_new(ranges,
+				    json_string(span_format(
+					flows->zones.networks[i], text)));
+		more = json_pack("{s:O, s:o}", "FromOwnNode",
+		    trial->from_own_node, "PodRanges", ranges);
+	}
+	json_object_set(line, "Namespaces", trial->namespaces);
+	json_object_update(line, more);
+	json_decref(more);
+	return line;
 }
 
 void
@@ -434,54 +347,64 @@ trial_fail(const char *error, FILE *out)
 	print_line(json_pack("{s:s}", "Error", error), out);
 }
 
+/* No policy can refuse a pod's own node, so its flows are listed apart. */
+static void
+visit(struct trial *trial, const struct flow *flow)
+{
+	if ((size_t)ftell(trial->out) + trial->bytes > TRIAL_BYTES_MAX ||
+	    is_late(trial) ||
+	    judge_stand_in(&trial->judge, flow->ends[EGRESS]) == NULL ||
+	    judge_stand_in(&trial->judge, flow->ends[INGRESS]) == NULL) {
+		trial->omitted++;
+	} else if (flow->is.own_node && flow->ends[EGRESS]->kind == END_NODE) {
+		if (trial->tried != NULL || !flow->is.passed)
+			return;
+		json_array_append_new(
+		    trial->from_own_node, show_flow(trial, flow, true));
+		trial->bytes += strlen(flow->ends[INGRESS]->shown) + 200;
+	} else if (trial->tried == NULL)
+		list_flow(trial, flow);
+	else if (flow->is.passed)
+		try_flow(trial, flow);
+}
+
+static void
+answer(struct flows *flows, struct tried *tried, int64_t now, FILE *out)
+{
+	struct trial trial = {flows, tried, .now = now,
+	    clock_ms(CLOCK_MONOTONIC) + TRIAL_MS, out,
+	    .namespaces = json_object(), json_array(), json_array()};
+	struct flow *flow;
+
+	for (size_t i = 0; tried != NULL && i < tried->nnamespaces; i++)
+		json_object_set_new(trial.namespaces,
+		    term_string(tried->namespaces[i].name), json_integer(0));
+	if (judge_begin(&trial.judge, flows, tried)) {
+		RB_FOREACH(flow, flow_tree, &flows->all)
+			visit(&trial, flow);
+		print_line(summary(&trial), out);
+	} else
+		trial_fail("no memory", out);
+	judge_end(&trial.judge);
+	json_decref(trial.namespaces);
+	json_decref(trial.doubts);
+	json_decref(trial.from_own_node);
+}
+
 void
 trial_run(
     struct flows *flows, const char *file, size_t len, int64_t now, FILE *out)
 {
-	const uint64_t until = clock_ms(CLOCK_MONOTONIC) + TRIAL_MS;
-	struct trial *trial = calloc(1, sizeof(*trial));
-	json_int_t passing = 0, omitted = 0;
-	const char *error;
-	json_t *namespaces;
-	struct flow *flow;
-	struct end *end;
+	struct tried *tried = file != NULL ? calloc(1, sizeof(*tried)) : NULL;
+	const char *error = file != NULL ? "no memory" : NULL;
 
-	if (trial == NULL) {
-		trial_fail("no memory", out);
-		return;
-	}
-	trial->cluster = flows->cluster;
-	if (file != NULL && (error = read_file(trial, file, len)) != NULL) {
+	if (tried != NULL)
+		error = tried_read(tried, flows->cluster, file, len);
+	if (error != NULL)
 		trial_fail(error, out);
-		finish(trial);
-		return;
-	}
-	RB_FOREACH(end, end_tree, &flows->ends)
-		end->made = NULL;
-	RB_FOREACH(flow, flow_tree, &flows->all) {
-		if (flow->last == 0)
-			continue;
-		if (ftell(out) > (long)TRIAL_BYTES_MAX ||
-		    clock_ms(CLOCK_MONOTONIC) > until ||
-		    stand_in_for(trial, flow->ends[EGRESS]) == NULL ||
-		    stand_in_for(trial, flow->ends[INGRESS]) == NULL)
-			omitted++;
-		else
-			passing += judge(trial, flow, now, out);
-	}
-	namespaces = json_object();
-	for (size_t i = 0; i < trial->ntried; i++)
-		json_object_set_new(namespaces,
-		    term_string(trial->tried[i].namespace.name),
-		    json_integer((json_int_t)trial->tried[i].flows));
-	print_line(
-	    json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "RecordedSeconds",
-		(json_int_t)MAX(now - flows->since, 0), "Passing", passing,
-		"Uncertain", trial->uncertain, "Omitted", omitted, "Lost",
-		(json_int_t)flows->lost, "LostSecondsAgo",
-		(json_int_t)(flows->lost > 0 ? MAX(now - flows->lost_at, 0)
-					     : 0),
-		"Namespaces", namespaces),
-	    out);
-	finish(trial);
+	else
+		answer(flows, tried, now, out);
+	if (tried != NULL)
+		tried_clear(tried);
+	free(tried);
 }

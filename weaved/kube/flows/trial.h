@@ -13,8 +13,8 @@
 
 /*
  * Writes the answer that struct ctl_flows_text describes. Without a file, it
- * lists all flows. Otherwise the file has NetworkPolicies in JSON, and it lists
- * the flows that pass now but would be refused with them.
+ * lists all flows. Otherwise the file is as tried_read() takes it, and it lists
+ * the flows that pass now but would be refused with it.
  */
 void trial_run(
     struct flows *flows, const char *file, size_t len, int64_t now, FILE *out);

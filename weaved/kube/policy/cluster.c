@@ -366,7 +366,7 @@ pods_put(void *store, const json_t *object)
 	const char *name = object_name(object, "name");
 	struct namespace *namespace;
 	struct pod *pod, parsed;
-	bool good;
+	bool good, missed;
 
 	if (in == NULL || name == NULL ||
 	    (namespace = namespace_get(cluster, in)) == NULL)
@@ -393,16 +393,23 @@ pods_put(void *store, const json_t *object)
 	}
 	if (pod->created != parsed.created)
 		pod_renew(pod);
+	/* A short job may get its address listed only when it has ended. */
+	missed = pod->labels != NULL && pod->addr == 0 && parsed.done &&
+	    parsed.addr != 0 && !pod_is_ours(cluster, pod) &&
+	    cluster_pod_at(cluster, parsed.addr) == NULL;
 	pod_unclaim(cluster, pod);
 	pod_clear(cluster->terms, pod);
 	pod->labels = parsed.labels;
 	pod->ports = parsed.ports;
 	pod->node = parsed.node;
+	pod->owner = parsed.owner;
 	pod->addr = parsed.addr;
 	pod->created = parsed.created;
 	pod->host_network = parsed.host_network;
 	pod->done = parsed.done;
 	pod->leaving = parsed.leaving;
+	if (missed && !pod->host_network && cluster->unclaims != NULL)
+		cluster->unclaims(pod);
 	if (pod->held > 0)
 		attached_touch(cluster, namespace, pod);
 	return pod_claim(cluster, pod) ? WATCH_CHANGED : WATCH_LEFT_OUT;

@@ -89,6 +89,7 @@ struct pod {
 	 */
 	struct term *ports;
 	struct term *node; /* name of the pod's node, or empty */
+	struct term *owner; /* such as "Deployment/web", or NULL */
 	uint32_t addr; /* address according to the API server, or 0 */
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
@@ -181,7 +182,7 @@ struct cluster {
 	size_t npods;
 	bool only_ours; /* the pods of other nodes are missing; see scope.h */
 	bool wants_all; /* read those pods even without a policy */
-	/* if not NULL, is called before a pod loses its address */
+	/* if not NULL, is called when a pod loses its address */
 	void (*unclaims)(const struct pod *);
 	size_t nnamespaces;
 	size_t npolicies;

@@ -6,18 +6,23 @@
 #include "weaved/kube/policy/object.h"
 
 #define PORTS_MAX 256 /* maximum number of named ports of a pod */
+#define CRON_DIGITS 8 /* a CronJob appends the minutes since 1970 */
 
 static uint32_t time_parse(const char *);
 static uint32_t ip_parse(const struct twins *, const json_t *);
 static uint32_t addr_parse(const struct twins *, const json_t *);
 static void pod_ports(struct terms *, const json_t *, bool, struct draft *);
+static int stem_without(const char *, const json_t *, const char *);
+static struct term *owner_parse(struct terms *, const json_t *);
 
 const char *const namespace_fields[] = {"metadata.labels", NULL};
 const char *const policy_fields[] = {"spec.podSelector", "spec.policyTypes",
     "spec.ingress", "spec.egress", NULL};
-const char *const pod_fields[] = {"metadata.labels",
-    "metadata.creationTimestamp", "metadata.deletionTimestamp", "spec.nodeName",
-    "spec.hostNetwork", "spec.containers.ports", "spec.initContainers.ports",
+const char *const pod_fields[] = {"metadata.labels", "metadata.generateName",
+    "metadata.ownerReferences.controller", "metadata.ownerReferences.kind",
+    "metadata.ownerReferences.name", "metadata.creationTimestamp",
+    "metadata.deletionTimestamp", "spec.nodeName", "spec.hostNetwork",
+    "spec.containers.ports", "spec.initContainers.ports",
     "spec.initContainers.restartPolicy", "status.phase", "status.podIP",
     "status.podIPs", NULL};
 
@@ -116,6 +121,77 @@ pod_ports(struct terms *terms, const json_t *containers, bool init,
 	}
 }
 
+int
+job_stem(const char *job)
+{
+	const char *dash = strrchr(job, '-');
+	const size_t digits = dash == NULL ? 0 : strspn(dash + 1, "0123456789");
+
+	return (int)(digits >= CRON_DIGITS && dash[1 + digits] == '\0'
+		? (size_t)(dash - job)
+		: strlen(job));
+}
+
+/*
+ * If the name ends in a dash and the value of this label, returns the length of
+ * the rest. Otherwise returns 0.
+ */
+static int
+stem_without(const char *name, const json_t *meta, const char *label)
+{
+	const char *hash = json_string_value(
+	    json_object_get(json_object_get(meta, "labels"), label));
+	const char *dash = strrchr(name, '-');
+
+	return hash != NULL && dash != NULL && strcmp(dash + 1, hash) == 0
+	    ? (int)(dash - name)
+	    : 0;
+}
+
+/*
+ * The name of a ReplicaSet or Job tells who has made it, so we need not read
+ * those. A single Job does not count, because each run may have another name.
+ * Pods without a controller belong together if they have the same generateName.
+ */
+static struct term *
+owner_parse(struct terms *terms, const json_t *meta)
+{
+	const json_t *owners = json_object_get(meta, "ownerReferences"), *owner;
+	const char *kind = "Pod";
+	const char *name =
+	    json_string_value(json_object_get(meta, "generateName"));
+	char text[2 * NODE_NAME_MAX];
+	int len = 0;
+	size_t i;
+
+	json_array_foreach(owners, i, owner)
+		if (json_is_true(json_object_get(owner, "controller"))) {
+			kind =
+			    json_string_value(json_object_get(owner, "kind"));
+			name =
+			    json_string_value(json_object_get(owner, "name"));
+		}
+	if (kind == NULL || name == NULL || strlen(kind) >= NODE_NAME_MAX ||
+	    strchr(kind, '/') != NULL || !node_name_valid(name) ||
+	    strcmp(kind, "Node") == 0)
+		return NULL;
+	if (strcmp(kind, "Job") == 0) {
+		if (name[len = job_stem(name)] == '\0')
+			return NULL;
+		kind = "CronJob";
+	} else if (strcmp(kind, "ReplicaSet") == 0) {
+		if ((len = stem_without(name, meta, "pod-template-hash")) > 0)
+			kind = "Deployment";
+		else if ((len = stem_without(
+			      name, meta, "rollouts-pod-template-hash")) > 0)
+			kind = "Rollout";
+	}
+	if (len == 0)
+		len = (int)strlen(name) - (name[strlen(name) - 1] == '-');
+	snprintf(text, sizeof(text), "%s/%.*s", kind, len, name);
+	return term_text(terms, text);
+}
+
 bool
 pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 {
@@ -136,6 +212,7 @@ pod_parse(struct cluster *cluster, const json_t *object, struct pod *pod)
 	    .ports = draft_finish(&ports, TERM_POD_PORTS),
 	    .node = term_text(cluster->terms,
 		node != NULL && node_name_valid(node) ? node : ""),
+	    .owner = owner_parse(cluster->terms, meta),
 	    .addr = addr_parse(&cluster->twins, status),
 	    .created = time_parse(
 		json_string_value(json_object_get(meta, "creationTimestamp"))),
@@ -155,13 +232,14 @@ pod_clear(struct terms *terms, struct pod *pod)
 	term_drop(terms, pod->labels);
 	term_drop(terms, pod->ports);
 	term_drop(terms, pod->node);
+	term_drop(terms, pod->owner);
 }
 
 bool
 pod_equal(const struct pod *a, const struct pod *b)
 {
 	return a->labels == b->labels && a->ports == b->ports &&
-	    a->node == b->node && a->addr == b->addr &&
+	    a->node == b->node && a->owner == b->owner && a->addr == b->addr &&
 	    a->created == b->created && a->host_network == b->host_network &&
 	    a->done == b->done && a->leaving == b->leaving;
 }

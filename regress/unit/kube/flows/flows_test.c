@@ -6,12 +6,20 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
+#include "weaved/kube/flows/judge.h"
 #include "weaved/kube/flows/trial.h"
 
 #define ADDR(n) (0x0a200000u + (n))
 #define OUTSIDE(n) (0xc6120000u + (n))
 #define NOW 1800000000
+#define RANGE ((struct subnet){ADDR(0), 12})
+#define IP(a, b, c, d) ((uint32_t)(a) << 24 | (b) << 16 | (c) << 8 | (d))
+#define FROM(peer) \
+	POLICY("x", "{'podSelector': {}, 'ingress': [{'from': [" peer "]}]}")
+#define BLOCK(block) FROM("{'ipBlock': {'cidr': " block "}}")
+#define DENY POLICY("x", "{'podSelector': {}}")
 #define POLICY(namespace, spec)                                                  \
 	"{'apiVersion': 'networking.k8s.io/v1', 'kind': 'NetworkPolicy', "       \
 	"'metadata': {'name': 'p', 'namespace': '" namespace "'}, 'spec': " spec \
@@ -63,7 +71,7 @@ begin(void)
 {
 	log_set_level(LOGLEVEL_ERROR);
 	ATF_REQUIRE((cluster = cluster_new("here")) != NULL);
-	ATF_REQUIRE((flows = flows_new(cluster, NOW - 100)) != NULL);
+	ATF_REQUIRE((flows = flows_new(cluster, RANGE, NOW - 100)) != NULL);
 	cluster->unclaims = pod_ends;
 	put_pod("x", "web-1", "web", 1);
 	put_pod("x", "db-1", "db", 2);
@@ -103,6 +111,203 @@ count(const char *file, const char *wanted)
 	for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;)
 		n += strstr(line, wanted) != NULL;
 	return n;
+}
+
+/* Returns what "policy try" makes of the file. */
+static const char *
+verdict(const char *file)
+{
+	ATF_REQUIRE_EQ(0, count(file, "'Error'"));
+	if (count(file, "'Partly'") > 0)
+		return "partly";
+	if (count(file, "'IsolatedBy'") > 0)
+		return "refused";
+	return count(file, "'Uncertain':0,'Omitted':0,'Lost':0") > 0 &&
+		count(file, "'Waiting':0") > 0
+	    ? "harmless"
+	    : "cannot tell";
+}
+
+static json_t *
+parsed(const char *json)
+{
+	json_t *object = json_loads(quoted(json), 0, NULL);
+
+	ATF_REQUIRE(object != NULL);
+	return object;
+}
+
+/* Puts a pod with the address n, whose controller is "KIND/NAME". */
+static void
+put_owned(const char *owner, const char *labels, unsigned n)
+{
+	const char *slash = strchr(owner, '/');
+
+	put(&pods_watch,
+	    json_pack(
+		"{s:{s:s, s:o, s:o, s:[{s:s%, s:s, s:b}]}, s:{s:s}, s:{s:o}}",
+		"metadata", "namespace", "x", "name", json_sprintf("p%u", n),
+		"labels", parsed(labels), "ownerReferences", "kind", owner,
+		(size_t)(slash - owner), "name", slash + 1, "controller", true,
+		"spec", "nodeName", "here", "status", "podIP",
+		json_sprintf("10.32.0.%u", n)));
+}
+
+/* A workload is its controller, whatever labels its pods have. */
+ATF_TC_WITHOUT_HEAD(controllers);
+ATF_TC_BODY(controllers, tc)
+{
+	begin();
+	put_owned("ReplicaSet/shop-h1",
+	    "{'app': 'a', 'pod-template-hash': 'h1', 'dd': '1'}", 10);
+	put_owned("ReplicaSet/shop-h2",
+	    "{'app': 'a', 'pod-template-hash': 'h2', 'dd': '2'}", 11);
+	put_owned("ReplicaSet/twin-h2",
+	    "{'app': 'a', 'pod-template-hash': 'h2', 'dd': '2'}", 12);
+	put_owned("ReplicaSet/lone-h1", "{'app': 'a'}", 13);
+	put_owned("Job/backup-29808480", "{'run': '1'}", 14);
+	put_owned("Job/backup-29808481", "{'run': '2'}", 15);
+	put_owned(
+	    "Job/once-abcde", "{'app': 'once', 'job-name': 'once-abcde'}", 16);
+	put_owned(
+	    "Job/once-fghij", "{'app': 'once', 'job-name': 'once-fghij'}", 17);
+	put_owned("Node/here", "{'app': 'static'}", 18);
+	for (unsigned n = 10; n <= 18; n++)
+		note(ADDR(n), ADDR(2), 80, true, NOW);
+	ATF_CHECK_EQ(6, flows->n);
+	ATF_CHECK_EQ(1,
+	    count(NULL,
+		"{'Kind':'Deployment','Labels':{'app':'a'},'Name':'x/shop'"));
+	ATF_CHECK_EQ(1,
+	    count(NULL,
+		"'Deployment','Labels':{'app':'a','dd':'2'},'Name':'x/twin'"));
+	ATF_CHECK_EQ(1,
+	    count(
+		NULL, "'ReplicaSet','Labels':{'app':'a'},'Name':'x/lone-h1'"));
+	ATF_CHECK_EQ(1, count(NULL, "'CronJob','Labels':{},'Name':'x/backup'"));
+	ATF_CHECK_EQ(
+	    1, count(NULL, "'Job','Labels':{'app':'once'},'Name':'x/once'"));
+	ATF_CHECK_EQ(1, count(NULL, "'None','Labels':{'app':'static'}"));
+	end();
+}
+
+/*
+ * A flow is judged for the pods that run now, not for those that have talked.
+ */
+ATF_TC_WITHOUT_HEAD(releases);
+ATF_TC_BODY(releases, tc)
+{
+	static const char second[] =
+	    FROM("{'podSelector': {'matchLabels': {'v': '2'}}}");
+
+	begin();
+	put_owned("StatefulSet/shop", "{'v': '1'}", 10);
+	note(ADDR(10), ADDR(2), 80, true, NOW);
+	ATF_CHECK_STREQ("refused", verdict(second));
+	put_owned("StatefulSet/shop", "{'v': '2'}", 11);
+	ATF_CHECK_STREQ("partly", verdict(second));
+	put_owned("StatefulSet/shop", "{'v': '2'}", 10);
+	ATF_CHECK_STREQ("harmless", verdict(second));
+	/* A present policy by version leaves no doubt, even with many pods. */
+	put(&policies_watch, parsed(second));
+	for (unsigned n = 12; n < 12 + 2 * JUDGE_PODS_MAX; n++) {
+		char labels[32];
+
+		snprintf(labels, sizeof(labels), "{'v': '%u'}", n);
+		put_owned("StatefulSet/shop", labels, n);
+	}
+	ATF_CHECK_STREQ("harmless", verdict(second));
+	/* Beyond the limit, it is not known what the other pods would do. */
+	ATF_CHECK_STREQ("cannot tell",
+	    verdict(FROM(
+		"{'podSelector': {}}, {'podSelector': {'matchExpressions': [{'key': 'v', 'operator': 'In', "
+		"'values': ['12', '13', '14', '15', '16', '17', '18', '19', '20', '21', '22', '23', '24', '25', '26', '27']}]}}")));
+	end();
+}
+
+/* No address of the pods' range is a stranger. */
+ATF_TC_WITHOUT_HEAD(late_pods);
+ATF_TC_BODY(late_pods, tc)
+{
+	static const char inside[] = FROM("{'podSelector': {}}");
+
+	begin();
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	for (unsigned n = 7; n <= 9; n++)
+		note(ADDR(n), ADDR(2), 80, true, NOW - 5);
+	flows_retry(flows, NOW);
+	ATF_CHECK_EQ(1, count(inside, "'Waiting':3"));
+	ATF_CHECK_EQ(1, count(POLICY("y", "{}"), "'Waiting':0"));
+	put_pod("x", "late", "late", 7);
+	/* A job of another node has its address listed only after its end. */
+	put(&pods_watch,
+	    parsed("{'metadata': {'namespace': 'x', 'name': 'short'}}"));
+	put(&pods_watch,
+	    parsed("{'metadata': {'namespace': 'x', 'name': 'short'}, "
+		   "'status': {'phase': 'Succeeded', 'podIP': '10.32.0.8'}}"));
+	flows_retry(flows, NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'x/late'"));
+	ATF_CHECK_EQ(1, count(NULL, "'x/short'"));
+	ATF_CHECK_EQ(0, count(NULL, "10.32.0.9"));
+	flows_retry(flows, NOW + FLOWS_WAIT_SECONDS);
+	ATF_CHECK_EQ(1, count(NULL, "'unknown pod 10.32.0.9'"));
+	ATF_CHECK_STREQ("cannot tell", verdict(inside));
+	/* A container outside Kubernetes goes on talking. */
+	note(ADDR(9), ADDR(2), 80, true, NOW);
+	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'10.32.0.0/24'")));
+	end();
+}
+
+/* The flows of a pod's own node are no flows that a policy could refuse. */
+ATF_TC_WITHOUT_HEAD(own_node);
+ATF_TC_BODY(own_node, tc)
+{
+	static const char closed[] = POLICY(
+	    "x", "{'podSelector': {}, 'policyTypes': ['Ingress', 'Egress']}");
+	struct nodes *nodes = nodes_new("here");
+
+	begin();
+	nodes_put(nodes, &(struct node_info){"here", IPADDR4(OUTSIDE(1))});
+	nodes_put(nodes, &(struct node_info){"there", IPADDR4(OUTSIDE(2))});
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	note(OUTSIDE(1), ADDR(1), 9443, true, NOW);
+	note(ADDR(1), OUTSIDE(1), 6443, true, NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'FromOwnNode':[{'Client'"));
+	ATF_CHECK_EQ(1, count(NULL, "'Passing':1,"));
+	ATF_CHECK_STREQ("harmless", verdict(closed));
+	note(ADDR(1), OUTSIDE(2), 6443, true, NOW);
+	ATF_CHECK_EQ(1, count(closed, "IsolatedBy"));
+	nodes_free(nodes);
+	end();
+}
+
+/* The answer names what each policy selects, and counts the other objects. */
+ATF_TC_WITHOUT_HEAD(selects);
+ATF_TC_BODY(selects, tc)
+{
+	static const char job[] =
+	    POLICY("x", "{'podSelector': {'matchLabels': {'app': 'job'}}}");
+	json_t *gone =
+	    parsed("{'metadata': {'namespace': 'x', 'name': 'job'}}");
+
+	begin();
+	ATF_CHECK_EQ(1, count(DENY, "'Selects':{'x/p':['x/db','x/web']}"));
+	ATF_CHECK_EQ(1, count(job, "'Selects':{'x/p':[]}"));
+	put_pod("x", "job", "job", 4);
+	note(ADDR(4), ADDR(2), 80, true, NOW);
+	pods_watch.remove(cluster, gone);
+	json_decref(gone);
+	ATF_CHECK_EQ(1, count(job, "'Selects':{'x/p':['x/job']}"));
+	ATF_CHECK_EQ(1,
+	    count("{'items': [{'kind': 'Service'}, " DENY "]}", "'LeftOut':1"));
+	ATF_CHECK_EQ(
+	    1, count("{'items': [{'items': []}, " DENY "]}", "'Error'"));
+	ATF_CHECK_EQ(1, count("{'items': [" DENY ", " DENY "]}", "'Error'"));
+	ATF_CHECK_STREQ("refused",
+	    verdict(
+		"{'apiVersion': 'networking.k8s.io/v1', 'kind': 'NetworkPolicyList', "
+		"'items': [{'metadata': {'name': 'p', 'namespace': 'x'}, 'spec': {}}]}"));
+	end();
 }
 
 ATF_TC_WITHOUT_HEAD(workloads);
@@ -212,31 +417,130 @@ ATF_TC_BODY(tiers, tc)
 	end();
 }
 
+#define TIERED(name, rest)                                                                     \
+	"{'apiVersion': 'policy.networking.k8s.io/v1alpha2', 'kind': 'ClusterNetworkPolicy', " \
+	"'metadata': {'name': '" name "'}, " rest "}"
+#define DENYING(name, priority)                               \
+	TIERED(name,                                          \
+	    "'spec': {'tier': 'Admin', 'priority': " priority \
+	    ", 'subject': {'namespaces': {}}, "               \
+	    "'ingress': [{'action': 'Deny', 'from': [{'namespaces': {}}]}]}")
+
+ATF_TC_WITHOUT_HEAD(tried_tiers);
+ATF_TC_BODY(tried_tiers, tc)
+{
+	begin();
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	ATF_CHECK_EQ(1,
+	    count(
+		DENYING("new", "2"), "['rule 1 of ClusterNetworkPolicy new']"));
+	ATF_CHECK_EQ(1, count(DENYING("new", "2"), "'new':['x/db','x/web']"));
+	put_tiered("Admin", "Accept");
+	ATF_CHECK_STREQ("harmless", verdict(DENYING("new", "2")));
+	ATF_CHECK_STREQ("refused", verdict(DENYING("new", "0")));
+	ATF_CHECK_STREQ("refused", verdict(DENYING("all", "2")));
+	ATF_CHECK_EQ(1, count(NULL, "'Allowed':true"));
+	end();
+}
+
+ATF_TC_WITHOUT_HEAD(deletion);
+ATF_TC_BODY(deletion, tc)
+{
+	static const char without_p[] = POLICY("x", "null, '$patch': 'delete'");
+	static const char without_all[] = TIERED("all", "'$patch': 'delete'");
+	json_t *deny = parsed(DENY);
+
+	begin();
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	put(&policies_watch, parsed(FROM("{'podSelector': {}}")));
+	ATF_CHECK_STREQ("harmless", verdict(without_p));
+	json_object_set_new(
+	    json_object_get(deny, "metadata"), "name", json_string("deny"));
+	put(&policies_watch, deny);
+	ATF_CHECK_STREQ("refused", verdict(without_p));
+	put_tiered("Admin", "Accept");
+	ATF_CHECK_STREQ("harmless", verdict(without_p));
+	ATF_CHECK_STREQ("harmless", verdict(without_all));
+	put(&policies_watch, parsed(DENY));
+	ATF_CHECK_STREQ("refused", verdict(without_all));
+	end();
+}
+
 ATF_TC_WITHOUT_HEAD(many_addresses);
 ATF_TC_BODY(many_addresses, tc)
 {
 	begin();
-	for (unsigned i = 0; i < 1000; i++)
-		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
-	ATF_CHECK_EQ(FLOWS_ADDRESSES_MAX + 1, count(NULL, "'Client'"));
-	ATF_CHECK_EQ(0, flows->lost);
-	/* Nobody knows whether the other addresses are all in this block. */
-	ATF_CHECK_EQ(1,
-	    count(POLICY("x",
-		      "{'podSelector': {}, 'ingress': [{'from': "
-		      "[{'ipBlock': {'cidr': '198.18.0.0/15'}}]}]}"),
-		"other addresses"));
-	ATF_CHECK_EQ(0,
-	    count(POLICY("x",
-		      "{'podSelector': {}, 'ingress': [{'from': "
-		      "[{'ipBlock': {'cidr': '0.0.0.0/0'}}]}]}"),
-		"'Client'"));
+	for (unsigned i = 0; i < 1000; i++) {
+		note(IP(192, 168, 0, 0) + i * 61, ADDR(1), 80, true, NOW);
+		note(IP(203, 0, 113, 0) + i % 200, ADDR(1), 80, true, NOW);
+		note(IP(198, 18, 0, 0) + i, ADDR(1), 80, true, NOW);
+	}
+	ATF_CHECK(flows->n <= 2 * (size_t)FLOWS_ADDRESSES_MAX);
+	ATF_CHECK_STREQ("harmless",
+	    verdict(FROM("{'ipBlock': {'cidr': '192.168.0.0/16'}}, "
+			 "{'ipBlock': {'cidr': '203.0.113.0/24'}}, "
+			 "{'ipBlock': {'cidr': '198.18.0.0/22'}}")));
+	ATF_CHECK_STREQ("refused",
+	    verdict(BLOCK("'0.0.0.0/0', 'except': ['192.168.0.0/16']")));
+	/* Of a prefix, only the bounds and the last address are known. */
+	ATF_CHECK_STREQ("partly",
+	    verdict(BLOCK("'0.0.0.0/0', 'except': ['192.168.0.0/32']")));
+	ATF_CHECK_STREQ("cannot tell",
+	    verdict(BLOCK("'0.0.0.0/0', 'except': ['192.168.0.61/32']")));
 	flows_expire(flows, NOW + FLOWS_KEEP_SECONDS);
-	ATF_CHECK_EQ(FLOWS_ADDRESSES_MAX + 1, flows->n);
-	flows_expire(flows, NOW + FLOWS_KEEP_SECONDS + 1);
+	ATF_CHECK(flows->n > 0);
 	flows_expire(flows, NOW + FLOWS_KEEP_SECONDS + 1);
 	ATF_CHECK_EQ(0, flows->n);
 	ATF_CHECK_EQ(0, flows->bytes);
+	end();
+}
+
+/* Clients from all over the internet, with any port, are never private ones. */
+ATF_TC_WITHOUT_HEAD(internet);
+ATF_TC_BODY(internet, tc)
+{
+	uint32_t addr = 1;
+
+	begin();
+	for (unsigned i = 0; i < 3000; i++) {
+		addr = addr * 1664525 + 1013904223;
+		if (zone_of(&flows->zones, ipaddr_from_ipv4(addr)) ==
+		    ZONE_PUBLIC)
+			note(addr, ADDR(1),
+			    i < 2000 ? 443 : 1024 + addr % 60000, true, NOW);
+	}
+	ATF_CHECK_EQ(FLOWS_GROUP_MAX, flows->n);
+	ATF_CHECK(count(NULL, "'Except':['10.32.0.0/12','10.0.0.0/8'") > 0);
+	ATF_CHECK_STREQ("harmless",
+	    verdict(
+		BLOCK("'0.0.0.0/0', 'except': ['10.0.0.0/8', '172.16.0.0/12', "
+		      "'192.168.0.0/16', '169.254.169.254/32']")));
+	ATF_CHECK(
+	    strcmp("harmless",
+		verdict(BLOCK("'0.0.0.0/0', 'except': ['8.0.0.0/8']"))) != 0);
+	end();
+}
+
+ATF_TC_WITHOUT_HEAD(many_ports);
+ATF_TC_BODY(many_ports, tc)
+{
+#define PORTS(list)                                                                         \
+	POLICY("x",                                                                         \
+	    "{'podSelector': {}, 'ingress': [{'ports': [{'port': 80}, {'port': 443}, " list \
+	    "]}]}")
+	begin();
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	note(ADDR(1), ADDR(2), 443, true, NOW);
+	for (unsigned i = 0; i < 5000; i++)
+		note(ADDR(1), ADDR(2), 30000 + i * 7919 % 30000, true, NOW);
+	ATF_CHECK_EQ(FLOWS_GROUP_MAX, flows->n);
+	ATF_CHECK_STREQ(
+	    "harmless", verdict(PORTS("{'port': 30000, 'endPort': 60000}")));
+	ATF_CHECK_STREQ(
+	    "partly", verdict(PORTS("{'port': 30001, 'endPort': 60000}")));
+	ATF_CHECK_STREQ("cannot tell",
+	    verdict(
+		PORTS("{'port': 30000}, {'port': 30002, 'endPort': 60000}")));
 	end();
 }
 
@@ -244,82 +548,48 @@ ATF_TC_BODY(many_addresses, tc)
 ATF_TC_WITHOUT_HEAD(refused_addresses);
 ATF_TC_BODY(refused_addresses, tc)
 {
-	static const char deny[] = POLICY("x", "{'podSelector': {}}");
-
 	begin();
-	put(&policies_watch,
-	    json_loads(quoted(POLICY("x",
-			   "{'podSelector': {}, 'ingress': [{'from': "
-			   "[{'ipBlock': {'cidr': '198.18.0.0/24'}}]}]}")),
-		0, NULL));
 	for (unsigned i = 0; i < 100; i++)
 		note(OUTSIDE(256 + i), ADDR(1), 80, false, NOW);
+	note(OUTSIDE(1), ADDR(1), 80, false, NOW);
 	note(OUTSIDE(1), ADDR(1), 80, true, NOW);
-	ATF_CHECK_EQ(1, count(deny, "'198.18.0.1'"));
-	ATF_CHECK_EQ(0, count(deny, "other addresses"));
-	for (unsigned i = 0; i < 100; i++)
-		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
-	note(OUTSIDE(1000), ADDR(1), 80, false, NOW);
-	ATF_CHECK_EQ(1, count(deny, "other addresses"));
+	note(OUTSIDE(1), ADDR(1), 80, false, NOW);
+	ATF_CHECK_EQ(1, count(NULL, "'198.18.0.1'"));
+	ATF_CHECK_STREQ("refused", verdict(DENY));
+	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'198.18.0.0/24'")));
 	end();
 }
 
-/* The record keeps only the last of several pods, or of other addresses. */
-ATF_TC_WITHOUT_HEAD(uncertain);
-ATF_TC_BODY(uncertain, tc)
-{
-	static const char except[] = POLICY("x",
-	    "{'podSelector': {}, 'ingress': [{'from': [{'ipBlock': "
-	    "{'cidr': '0.0.0.0/0', 'except': ['198.18.0.17/32']}}]}]}");
-
-	begin();
-	put_pod("x", "db-2", "db", 3);
-	note(ADDR(1), ADDR(2), 80, true, NOW);
-	note(ADDR(1), ADDR(3), 80, true, NOW);
-	ATF_CHECK_EQ(1,
-	    count(POLICY("x",
-		      "{'podSelector': {'matchLabels': "
-		      "{'pod-template-hash': 'db-1'}}}"),
-		"'Uncertain':1"));
-	ATF_CHECK_EQ(1,
-	    count(POLICY("x",
-		      "{'podSelector': {'matchLabels': {'job-name': 'j'}}}"),
-		"'Uncertain':0"));
-	ATF_CHECK_EQ(1, count(except, "'Uncertain':0"));
-	for (unsigned i = 0; i < 20; i++)
-		note(OUTSIDE(i), ADDR(1), 80, true, NOW);
-	ATF_CHECK_EQ(0, count(except, "'Client'"));
-	ATF_CHECK_EQ(1, count(except, "'Uncertain':1"));
-	/* A present policy admits the client to only one of the servers. */
-	put(&policies_watch,
-	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[{}]}}", "metadata",
-		"namespace", "x", "name", "last", "spec", "podSelector",
-		"matchLabels", "pod-template-hash", "db-2", "ingress"));
-	ATF_CHECK_EQ(
-	    0, count(POLICY("x", "{'podSelector': {}}"), "'Uncertain':0"));
-	end();
-}
-
-/* A scan fills only the share of its own namespace. */
+/* A scan fills only the share of its own namespace, and has a name. */
 ATF_TC_WITHOUT_HEAD(scan);
 ATF_TC_BODY(scan, tc)
 {
-	begin();
-	for (unsigned port = 1; port <= FLOWS_EACH_MAX; port++)
-		note(ADDR(1), ADDR(2), port, false, NOW);
-	ATF_CHECK_EQ(FLOWS_EACH_MAX / 2, flows->n);
-	ATF_CHECK_EQ(0, flows->lost);
-	for (unsigned i = 0; i < 5; i++) {
-		const char name[] = {(char)('a' + i), '\0'};
+	char name[8];
 
-		put_pod(name, name, name, 10 + i);
-		for (unsigned port = 0; port <= FLOWS_EACH_MAX; port++)
-			note(ADDR(10 + i), ADDR(2), port, true, NOW);
-		if (i == 0)
-			ATF_CHECK_EQ(1, flows->lost);
+	begin();
+	put_pod("a", "scanner", "scanner", 3);
+	put_pod("a", "quiet", "quiet", 4);
+	put_pod("c", "far", "far", 5);
+	note(ADDR(1), ADDR(2), 80, true, NOW);
+	for (unsigned i = 0; i < FLOWS_EACH_MAX / FLOWS_GROUP_MAX; i++) {
+		snprintf(name, sizeof(name), "w%u", i);
+		put_pod("b", name, name, 10 + i);
+		for (unsigned port = 1; port <= FLOWS_GROUP_MAX; port++)
+			note(ADDR(3), ADDR(10 + i), port, true, NOW);
 	}
-	ATF_CHECK_EQ(FLOWS_MAX, flows->n);
-	ATF_CHECK_EQ(0, count(POLICY("a", "{'podSelector': {}}"), "'Lost':0"));
+	ATF_CHECK_EQ(1 + FLOWS_EACH_MAX, flows->n);
+	note(ADDR(4), ADDR(2), 80, false, NOW);
+	ATF_CHECK_EQ(0, json_object_size(flows->losses));
+	note(ADDR(4), ADDR(5), 80, true, NOW);
+	ATF_CHECK_STREQ("harmless", verdict(FROM("{'podSelector': {}}")));
+	ATF_CHECK_EQ(1,
+	    count(
+		POLICY("a", "{}"), "'By':'a/scanner','Namespaces':['a','c']"));
+	ATF_CHECK_EQ(1, count(POLICY("c", "{}"), "'By':'a/scanner'"));
+	flows_lose(flows, 1, "", "", "", NOW);
+	ATF_CHECK_STREQ("cannot tell", verdict(FROM("{'podSelector': {}}")));
+	flows_expire(flows, NOW + FLOWS_KEEP_SECONDS + 1);
+	ATF_CHECK_EQ(0, json_object_size(flows->losses));
 	end();
 }
 
@@ -352,8 +622,8 @@ ATF_TC_BODY(too_large, tc)
 	note(ADDR(4), ADDR(2), 1, true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'Omitted':0,'Lost':1"));
 	for (struct flow flow = *RB_ROOT(&flows->all);
-	     flow.port++ < TRIAL_BYTES_MAX / 6000;)
-		ATF_REQUIRE(flows_put(flows, &flow));
+	     (flow.end_port = ++flow.port) < TRIAL_BYTES_MAX / 6000;)
+		flows_put(flows, &flow, false);
 	ATF_CHECK_EQ(0, count(NULL, "'Omitted':0"));
 	end();
 }
@@ -369,13 +639,15 @@ ATF_TC_BODY(file, tc)
 	note(ADDR(1), ADDR(2), 80, true, NOW);
 	for (unsigned i = 0; i < 20; i++)
 		note(ADDR(1), OUTSIDE(i), 443, i > 0, NOW - i);
-	flows_lose(flows, 3, NOW);
+	for (unsigned i = 0; i <= FLOWS_GROUP_MAX; i++)
+		note(ADDR(2), ADDR(1), 1000 + i, true, NOW);
+	flows_lose(flows, 3, "x", "y", "x/web", NOW);
 	ATF_REQUIRE((out = open_memstream(&first, &len)) != NULL);
 	flows_save(flows, out);
 	fclose(out);
-	for (size_t cut = 0; cut <= len; cut += cut < len - 40 ? 37 : 1) {
+	for (size_t cut = 0; cut <= len; cut += cut < len - 40 ? 137 : 1) {
 		flows_free(flows);
-		flows = flows_new(cluster, NOW);
+		flows = flows_new(cluster, RANGE, NOW);
 		ATF_REQUIRE_EQ(cut == len, flows_load(flows, first, cut));
 	}
 	ATF_REQUIRE((out = open_memstream(&second, &other)) != NULL);
@@ -387,6 +659,41 @@ ATF_TC_BODY(file, tc)
 	end();
 }
 
+/* weaved 0.3.0 has written this. */
+ATF_TC_WITHOUT_HEAD(older_file);
+ATF_TC_BODY(older_file, tc)
+{
+	static const char older[] =
+	    "{'Version':1,'Since':1799990000,'Lost':2,'LostAt':1799999000,'Ends':4}\n"
+	    "[{'Address':'198.18.0.2','Name':'node here','Node':'here'},{}]\n"
+	    "[{'Address':'198.18.0.9','Name':'198.18.0.9'},{}]\n"
+	    "[{'Labels':{'app':'web'},'Name':'x/web','Namespace':'x'},"
+	    "{'metadata':{'labels':{'app':'web'}},'spec':{'containers':[{'ports':[]}]}}]\n"
+	    "[{'Name':'other addresses'},{}]\n"
+	    "[1,2,0,0,6,80,1,1799999990,1799999995,'198.18.0.9','10.32.0.1']\n"
+	    "[2,0,0,0,6,6443,1,1799999990,1799999995,'10.32.0.1','198.18.0.2']\n"
+	    "[3,2,0,0,6,80,1,1799999990,1799999995,'198.18.0.77','10.32.0.1']\n{}\n";
+
+	begin();
+	ATF_REQUIRE(flows_load(flows, quoted(older), strlen(older)));
+	ATF_CHECK_EQ(3,
+	    count(NULL, "'FirstSecondsAgo':10,'SecondsAgo':5,'Passed':true"));
+	ATF_CHECK_EQ(
+	    1, count(NULL, "{'Name':'198.18.0.9','Address':'198.18.0.9'}"));
+	ATF_CHECK_EQ(1, count(NULL, "{'Name':'other addresses'}"));
+	ATF_CHECK_EQ(1, count(NULL, "'RecordedSeconds':10000"));
+	ATF_CHECK_EQ(1, count(NULL, "'Lost':2,'LostSecondsAgo':1000"));
+	json_object_clear(flows->losses);
+	ATF_CHECK_STREQ(
+	    "harmless", verdict(POLICY("x", "{'policyTypes': ['Egress']}")));
+	ATF_CHECK_STREQ("harmless", verdict(BLOCK("'0.0.0.0/0'")));
+	ATF_CHECK_STREQ("cannot tell", verdict(BLOCK("'198.18.0.0/15'")));
+	/* The same pods go on with the same flow. */
+	note(OUTSIDE(9), ADDR(1), 80, true, NOW);
+	ATF_CHECK_EQ(3, flows->n);
+	end();
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, workloads);
@@ -395,7 +702,16 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, tiers);
 	ATF_TP_ADD_TC(tp, many_addresses);
 	ATF_TP_ADD_TC(tp, refused_addresses);
-	ATF_TP_ADD_TC(tp, uncertain);
+	ATF_TP_ADD_TC(tp, controllers);
+	ATF_TP_ADD_TC(tp, releases);
+	ATF_TP_ADD_TC(tp, late_pods);
+	ATF_TP_ADD_TC(tp, own_node);
+	ATF_TP_ADD_TC(tp, selects);
+	ATF_TP_ADD_TC(tp, tried_tiers);
+	ATF_TP_ADD_TC(tp, deletion);
+	ATF_TP_ADD_TC(tp, internet);
+	ATF_TP_ADD_TC(tp, many_ports);
+	ATF_TP_ADD_TC(tp, older_file);
 	ATF_TP_ADD_TC(tp, scan);
 	ATF_TP_ADD_TC(tp, too_large);
 	ATF_TP_ADD_TC(tp, file);

@@ -1,0 +1,64 @@
+/*
+ * Judges flows by the present policies and by tried ones. A flow stands for
+ * many connections: between all running pods of its workloads, and with all
+ * ports and addresses of its ranges. One connection is judged for each
+ * difference that a policy makes.
+ */
+#ifndef KUBE_FLOWS_JUDGE_H
+#define KUBE_FLOWS_JUDGE_H
+
+#include "weaved/kube/flows/flows.h"
+#include "weaved/kube/flows/tried.h"
+
+#define JUDGE_PODS_MAX 16 /* pods of a workload that policies tell apart */
+
+/* What represents an end of a flow. It is the end's "made". */
+struct stand_in {
+	json_t *shown;
+	struct ipaddr addr; /* of a node */
+	/* the running pods that differ, or else only "last" */
+	const struct pod *pods[JUDGE_PODS_MAX];
+	size_t npods;
+	bool more; /* there are more pods that differ */
+	struct pod last; /* the workload's last pod in the record */
+	struct namespace namespaces[2]; /* without and with the file */
+	struct stand_in *next;
+};
+
+struct judge {
+	struct flows *flows;
+	struct tried *tried; /* NULL if no file is tried */
+	struct stand_in *stand_ins;
+	/* What policies tell apart; each array is sorted. */
+	uint64_t *texts; /* addresses of the keys and values in selectors */
+	uint32_t *ports; /* the first ports of ranges, and those after them */
+	struct ipaddr *addrs; /* the same for addresses */
+	size_t ntexts, nports, naddrs;
+	bool failed;
+};
+
+enum outcome {
+	OUTCOME_REFUSED_NOW,
+	OUTCOME_PASSES,
+	OUTCOME_UNCERTAIN,
+	OUTCOME_BREAKS_SOME, /* only for some pods, ports or addresses */
+	OUTCOME_BREAKS
+};
+
+/* Returns false if there is no memory. Call judge_end() in both cases. */
+bool judge_begin(struct judge *judge, struct flows *flows, struct tried *tried);
+void judge_end(struct judge *judge);
+/* Returns NULL if there is no memory. */
+struct stand_in *judge_stand_in(struct judge *judge, struct end *end);
+/*
+ * These two need the stand-ins of the flow's ends. The first returns true if
+ * the present policies allow the flow's last connection between any pods of its
+ * ends. It fills in DecidedBy unless "deciders" is NULL. The second fills in
+ * IsolatedBy if the flow breaks.
+ */
+bool judge_present(
+    const struct judge *judge, const struct flow *flow, json_t *deciders);
+enum outcome judge_tried(
+    const struct judge *judge, const struct flow *flow, json_t *reasons);
+
+#endif

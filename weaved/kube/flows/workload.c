@@ -1,0 +1,174 @@
+#include <netinet/in.h>
+#include <string.h>
+
+#include "weaved/kube/flows/workload.h"
+#include "weaved/kube/policy/labels.h"
+#include "weaved/kube/policy/object.h"
+
+/* Labels that never tell workloads apart. Records of weaved 0.3 lack them. */
+static const char *const changing[] = {"pod-template-hash",
+    "pod-template-generation", "controller-revision-hash",
+    "rollouts-pod-template-hash", "controller-uid", "job-name",
+    "batch.kubernetes.io/controller-uid", "batch.kubernetes.io/job-name",
+    "batch.kubernetes.io/job-completion-index",
+    "statefulset.kubernetes.io/pod-name", "apps.kubernetes.io/pod-index",
+    "app.kubernetes.io/version", "helm.sh/chart", NULL};
+/* Labels that name a workload without an owner, the best first. */
+static const char *const naming[] = {
+    "app.kubernetes.io/name", "app", "k8s-app", "name", "run", NULL};
+
+static bool is_changing(const char *);
+static const char *label_text(const struct pod *, uint32_t, int);
+static json_t *name_by_labels(const struct pod *, json_t *, const char *);
+static json_t *named_ports(const struct pod *);
+
+static bool
+is_changing(const char *key)
+{
+	for (size_t i = 0; changing[i] != NULL; i++)
+		if (strcmp(key, changing[i]) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the key (part 0) or the value (part 1) of a label. */
+static const char *
+label_text(const struct pod *pod, uint32_t label, int part)
+{
+	return term_string(pod->labels->parts[label]->parts[part]);
+}
+
+static json_t *
+name_by_labels(const struct pod *pod, json_t *lasting, const char *job)
+{
+	const char *namespace = term_string(pod->namespace->name);
+	const char *part = json_string_value(
+	    json_object_get(lasting, "app.kubernetes.io/component"));
+	const char *key, *first = NULL;
+	json_t *value;
+
+	for (size_t i = 0; naming[i] != NULL; i++)
+		if ((value = json_object_get(lasting, naming[i])) != NULL)
+			return json_sprintf("%s/%s%s%s", namespace,
+			    json_string_value(value), part != NULL ? "-" : "",
+			    part != NULL ? part : "");
+	json_object_foreach(lasting, key, value)
+		if (first == NULL || strcmp(key, first) < 0)
+			first = key;
+	if (first == NULL && job != NULL)
+		return json_sprintf("%s/%.*s", namespace, job_stem(job), job);
+	return first == NULL
+	    ? json_sprintf("%s/%s", namespace, pod->name)
+	    : json_sprintf("%s/%s=%s", namespace, first,
+		  json_string_value(json_object_get(lasting, first)));
+}
+
+json_t *
+workload_describe(const struct pod *pod)
+{
+	const char *namespace = term_string(pod->namespace->name);
+	const char *job = NULL, *owner, *slash;
+	json_t *lasting = json_object();
+
+	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
+		const char *key = label_text(pod, i, 0);
+
+		if (strcmp(key, "job-name") == 0)
+			job = label_text(pod, i, 1);
+		if (!is_changing(key))
+			json_object_set_new(
+			    lasting, key, json_string(label_text(pod, i, 1)));
+	}
+	if (pod->owner == NULL)
+		return json_pack("{s:o, s:s, s:s, s:o}", "Name",
+		    name_by_labels(pod, lasting, job), "Namespace", namespace,
+		    "Kind", job != NULL ? "Job" : "None", "Labels", lasting);
+	slash = strchr(owner = term_string(pod->owner), '/');
+	return json_pack("{s:s+, s:s, s:s%, s:o}", "Name", namespace, slash,
+	    "Namespace", namespace, "Kind", owner, (size_t)(slash - owner),
+	    "Labels", lasting);
+}
+
+static json_t *
+named_ports(const struct pod *pod)
+{
+	json_t *ports = json_array();
+
+	for (uint32_t i = 0; i < pod->ports->nparts; i++) {
+		const struct term *port = pod->ports->parts[i];
+		const struct pod_port *number = term_data(port);
+
+		json_array_append_new(ports,
+		    json_pack("{s:s, s:i, s:s}", "name",
+			term_string(port->parts[0]), "containerPort",
+			(int)number->port, "protocol",
+			number->protocol == IPPROTO_TCP       ? "TCP"
+			    : number->protocol == IPPROTO_UDP ? "UDP"
+							      : "SCTP"));
+	}
+	return ports;
+}
+
+json_t *
+workload_sample(const struct pod *pod)
+{
+	json_t *labels =
+	    labels_unknown(pod->labels) ? json_false() : json_object();
+
+	for (uint32_t i = 0; i < pod->labels->nparts; i++)
+		json_object_set_new(labels, label_text(pod, i, 0),
+		    json_string(label_text(pod, i, 1)));
+	return json_pack("{s:{s:o}, s:{s:[{s:o}]}}", "metadata", "labels",
+	    labels, "spec", "containers", "ports", named_ports(pod));
+}
+
+const char *
+workload_owner_kind(const json_t *workload)
+{
+	const char *kind = json_string_value(json_object_get(workload, "Kind"));
+
+	return kind == NULL || strcmp(kind, "Job") == 0 ||
+		strcmp(kind, "None") == 0
+	    ? NULL
+	    : kind;
+}
+
+bool
+workload_has(const json_t *workload, const struct pod *pod)
+{
+	const json_t *labels = json_object_get(workload, "Labels");
+	const char *kind = workload_owner_kind(workload), *value;
+	const char *name =
+	    strchr(json_string_value(json_object_get(workload, "Name")), '/');
+	size_t n = 0;
+
+	if (kind != NULL)
+		return pod->owner != NULL && name != NULL &&
+		    strncmp(term_string(pod->owner), kind, strlen(kind)) == 0 &&
+		    strcmp(term_string(pod->owner) + strlen(kind), name) == 0;
+	if (pod->owner != NULL && json_object_get(workload, "Kind") != NULL)
+		return false;
+	for (uint32_t i = 0; i < pod->labels->nparts; i++) {
+		value = json_string_value(
+		    json_object_get(labels, label_text(pod, i, 0)));
+		if (value != NULL && strcmp(value, label_text(pod, i, 1)) == 0)
+			n++;
+		else if (!is_changing(label_text(pod, i, 0)))
+			return false;
+	}
+	return n == json_object_size(labels) &&
+	    (n > 0 || (name != NULL && strcmp(name + 1, pod->name) == 0));
+}
+
+void
+workload_keep_shared(json_t *workload, const json_t *other)
+{
+	json_t *labels = json_object_get(workload, "Labels"), *value;
+	const json_t *others = json_object_get(other, "Labels");
+	const char *key;
+	void *next;
+
+	json_object_foreach_safe(labels, next, key,
+	    value) if (!json_equal(value, json_object_get(others, key)))
+	    json_object_del(labels, key);
+}
