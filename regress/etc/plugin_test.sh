@@ -33,8 +33,6 @@ cluster() {
 	case $* in
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
 	*exec*weave-cni*) for script; do :; done; sh -c "cd $pod.cni${script#*net.d}" ;;
-	*'weavectl -j flows'* | *'policy try'*) cat >"$pod.input"; cat "$pod.flows" ;;
-	*--dry-run=server*) for file; do :; done; cat "$file" ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
 	*'get '*configmap*) cat map.json ;;
@@ -164,73 +162,6 @@ report_body() {
 	atf_check -o not-match:secret cat calls
 }
 
-# Nodes a and b have both recorded that web talks to db. Node c has no flows.
-record() {
-	cluster
-	jq -n 'def app($in; $name): {Name: "\($in)/\($name)", Namespace: $in, Labels: {app: $name}};
-	    {RecordedSeconds: 7200, Lost: 0, Omitted: 0, Namespaces: {shop: 1}, Flows: [
-		{Client: app("shop"; "web"), Server: app("shop"; "db"), Port: 5432},
-		{Client: app("other"; "no"), Server: app("shop"; "web")},
-		{Client: {Name: "other/\u001b[2J", Namespace: "other", Labels: {}}, Server: app("shop"; "web")},
-		{Client: app("shop"; "scan"), Server: app("shop"; "db"), Allowed: false,
-		    DecidedBy: {Ingress: "rule 2 of ClusterNetworkPolicy all"}},
-		{Client: app("shop"; "web"), Server: {Name: "other addresses"}, Port: 443} |
-		{Port: 80, Protocol: "tcp", IPv6: false, FirstSecondsAgo: 900, SecondsAgo: 600,
-		    Passed: true, Allowed: true, IsolatedBy: {Ingress: ["shop/p"]}} + .]}' >a.flows
-	jq '.Flows |= [.[0] + {SecondsAgo: 5}]' a.flows >b.flows
-	jq '.Flows = [] | .Namespaces.shop = 0' a.flows >c.flows
-}
-
-atf_test_case flows
-flows_body() {
-	record
-	weave_says 0 '^shop/web  *shop/db  *5432/tcp  5 s ago  *allowed$' flows -n shop
-	atf_check -o inline:'1\n' grep -c 5432 out
-	atf_check -o match:'^other/ \[2J ' -o match:'Recorded for 2 h' cat out
-	atf_check -o match:' refused by ingress rule 2 of ClusterNetworkPolicy all$' cat out
-	weave flows -j >out
-	atf_check -o inline:'5\n' jq '.Flows | length' out
-	rm c.flows
-	weave_says 1 '^incomplete: c: weaved does not answer' flows
-	atf_check -o not-match:delete cat calls
-}
-
-atf_test_case try
-try_body() {
-	record
-	echo '{"kind": "NetworkPolicy", "metadata": {"name": "p"}}' >p.json
-	weave_says 1 '^would refuse  shop/web to shop/db:5432/tcp' policy try -f p.json
-	atf_check -o match:'no ingress rule allows it; isolated by shop/p$' cat out
-	atf_check -o inline:'"p"\n' jq '.items[].metadata.name' c.input
-	change a.flows '.Flows = []'
-	change b.flows '.Flows = []'
-	weave_says 0 '^0 flows would be refused' policy try -f p.json
-	weave_says 2 missing.json policy try -f missing.json
-	change b.flows '.Uncertain = 1'
-	weave_says 2 '^cannot tell   b: some flows stand for several' policy try -f p.json
-	change b.flows '.Lost = 1'
-	weave_says 2 '^cannot tell   b: some connections' policy try -f p.json
-	rm b.flows
-	weave_says 2 '^cannot tell   b: weaved does not answer' policy try -f p.json
-	cp c.flows a.flows
-	cp c.flows b.flows
-	weave_says 2 '^cannot tell   no flow of the namespace shop' policy try -f p.json
-}
-
-atf_test_case suggest
-suggest_body() {
-	record
-	weave policy suggest -n shop >out
-	atf_check -o file:"$WEAVED_SRCDIR/regress/etc/suggested.yaml" cat out
-	change a.flows '.Flows[1].Client |= . + {Name: "other/", Labels: {app: ""}}'
-	weave_says 0 '^  name: workload$' policy suggest -n other
-	change a.flows '.Flows[1].Client.Labels = {"a: b": "\"\n---"}'
-	weave policy suggest -n other >out
-	atf_check -o ignore grep -xF '      "a: b": "\"\n---"' out
-	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
-	weave_says 2 'needs -n' policy suggest
-}
-
 atf_test_case arguments
 arguments_body() {
 	cluster
@@ -252,8 +183,5 @@ atf_init_test_cases() {
 	atf_add_test_case cluster_policies
 	atf_add_test_case down
 	atf_add_test_case report
-	atf_add_test_case flows
-	atf_add_test_case try
-	atf_add_test_case suggest
 	atf_add_test_case arguments
 }

@@ -1,9 +1,13 @@
+# Without recorded flows, and so without a policy: shop/idle
 ---
+# shop/db may use DNS, and its pods may talk to each other.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: db
+  name: suggested-deployment-db.new
   namespace: shop
+  labels:
+    weaved/suggested: "true"
 spec:
   podSelector:
     matchLabels:
@@ -15,11 +19,19 @@ spec:
     - from:
         - podSelector:
             matchLabels:
+              app: db
+    - from:
+        - podSelector:
+            matchLabels:
               app: web
       ports:
         - port: 5432
           protocol: TCP
   egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app: db
     - to:
         - namespaceSelector:
             matchLabels:
@@ -33,11 +45,17 @@ spec:
         - port: 53
           protocol: UDP
 ---
+# shop/web may use DNS, and its pods may talk to each other.
+# Pods move and nodes are replaced, so 10.0.0.0/22 stands for all nodes. Check that this is their network.
+# The record lacks some addresses, so 0.0.0.0/0 is allowed.
+# other/no has no controller with a selector. Check that the labels used for it stay the same in its next release.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: web
+  name: suggested-deployment-web
   namespace: shop
+  labels:
+    weaved/suggested: "true"
 spec:
   podSelector:
     matchLabels:
@@ -47,10 +65,12 @@ spec:
     - Egress
   ingress:
     - from:
-        - namespaceSelector:
+        - podSelector:
             matchLabels:
-              kubernetes.io/metadata.name: other
-          podSelector: {}
+              app: web
+    - from:
+        - ipBlock:
+            cidr: "10.0.0.0/22"
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: other
@@ -61,6 +81,18 @@ spec:
         - port: 80
           protocol: TCP
   egress:
+    - to:
+        - podSelector:
+            matchLabels:
+              app: web
+    - to:
+        - ipBlock:
+            cidr: "0.0.0.0/0"
+            except:
+              - "10.32.0.0/12"
+      ports:
+        - port: 25
+          protocol: TCP
     - to:
         - namespaceSelector:
             matchLabels:
@@ -73,12 +105,6 @@ spec:
           protocol: TCP
         - port: 53
           protocol: UDP
-    - to:
-        - ipBlock:
-            cidr: "0.0.0.0/0"  # too many addresses to list; this admits all pods, too
-      ports:
-        - port: 443
-          protocol: TCP
     - to:
         - podSelector:
             matchLabels:

@@ -10,7 +10,8 @@ ask_record() {		# node pod argument...
 	    "$file.out" >"$file.json" 2>/dev/null || :
 	[ -s "$file.json" ] ||
 	    jq -n --arg node "$name" --arg error "$(last_error "$file.error")" \
-	    '{($node): {error: $error | ltrimstr("weavectl: ")}}' >"$file.json"
+	    '{($node): {error: $error,
+		refusal: (($error | select(startswith("weavectl: "))[10:]) // null)}}' >"$file.json"
 }
 
 ask_records() {		# argument...
@@ -21,14 +22,13 @@ ask_records() {		# argument...
 	merge_answers record
 }
 
-# Sets "only", "path" and "json". Not "namespace": remove_pods deletes that one.
+# Sets "only" and "json". Not "namespace": remove_pods deletes that one.
 flow_options() {	# letters argument...
-	letters=$1 only='' path='' json=false
+	letters=$1 only='' json=false
 	shift
 	while getopts ":$letters" letter; do
 		case $letter in
 		n) only=$OPTARG ;;
-		f) path=$OPTARG ;;
 		j) json=true ;;
 		*) die "wrong option -$OPTARG; see kubectl weave help" ;;
 		esac

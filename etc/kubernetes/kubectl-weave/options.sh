@@ -10,6 +10,8 @@ usage() {
 	  report [FILE]           write an archive for a bug report, without secrets
 	  flows [-j] [-n NS]      show which workloads have talked to each other
 	  policy try -f FILE      show which flows these policies would refuse
+	  policy try --delete TYPE/NAME
+	                          show which flows would be refused without it
 	  policy suggest -n NS    print policies that allow the recorded flows
 	  rotate-key              change the password on all nodes
 	  rotate-key finish       bring the password of the Secret to all nodes

@@ -1,25 +1,104 @@
 # "policy try" and "policy suggest", which work on the recorded flows.
 
-# The API server checks the file and turns it into JSON, but stores nothing.
+# the objects that make the API server call a Service
+CALLERS=validatingwebhookconfigurations,mutatingwebhookconfigurations,apiservices
+
+# Writes the objects of the files that these options of kubectl name. This asks
+# no API server, so unknown kinds and missing rights do not matter.
+read_files() {		# option...
+	kube annotate --local -o json "$@" weaved- >"$work/files"
+	jq -s "$jq_objects"'{apiVersion: "v1", kind: "List",
+	    items: [objects_of | select(.kind == "Namespace")]}' "$work/files" >"$work/namespaces"
+	: >"$work/present"
+	holds '.items == []' "$work/namespaces" ||
+	    kube get --ignore-not-found -o json -f "$work/namespaces" >"$work/present"
+	jq -s --arg only "$only" --slurpfile present "$work/present" "$jq_policy_sort" \
+	    "$work/files" >"$work/sorted"
+	jq .others "$work/sorted" >"$work/others"
+	jq .policies "$work/sorted" >"$work/policies"
+	jq '.early[]' "$work/sorted" >"$work/checked"
+}
+
+# The API server checks the policies and fills in defaults, but stores nothing.
+check_policies() {
+	holds '.items != []' "$work/policies" || return 0
+	if $delete; then
+		set -- get
+	else
+		# shellcheck disable=SC2086 # a list of words
+		set -- apply --dry-run=server $apply_options
+	fi
+	kube ${only:+-n "$only"} "$@" ${selector:+-l "$selector"} -o json \
+	    -f "$work/policies" >>"$work/checked"
+}
+
+# Takes the options of kubectl apply or, with --delete, those of kubectl delete.
 try_file() {
-	flow_options f:n: "$@"
-	[ -n "$path" ] || die "policy try needs -f FILE"
+	only='' selector='' apply_options='' named='' delete=false option=''
+	for word; do
+		shift
+		case $option$word in
+		-[fknl] | -Rf | --filename | --kustomize | --namespace | --selector | --field-manager)
+			option=$word=; continue ;;
+		-f* | -k* | -Rf* | --filename=* | --kustomize=* | -R | --recursive | --recursive=*)
+			set -- "$@" "$option$word" ;;
+		-n=* | --namespace=*) only=$option$word only=${only#*=} ;;
+		-n*) only=${word#-n} ;;
+		-l=* | --selector=*) selector=$option$word selector=${selector#*=} ;;
+		-l*) selector=${word#-l} ;;
+		--server-side* | --force-conflicts* | --field-manager=* | --validate* | --overwrite*)
+			apply_options="$apply_options $option$word" ;;
+		--delete) delete=true ;;
+		--prune*) die "policy try cannot prune; name those policies after --delete" ;;
+		-*) die "wrong option $word; see kubectl weave help" ;;
+		*) named="$named $word" ;;
+		esac
+		option=
+	done
+	[ -z "$option" ] || die "${option%=} needs a value"
+	[ -z "$named" ] || { $delete && [ $# = 0 ]; } ||
+	    die "too many arguments; give each file its own -f"
+	[ -n "$named$*" ] || die "policy try needs -f FILE, -k DIRECTORY or --delete TYPE/NAME"
 	# Status 1 is only for flows that would be refused.
 	trap 'rm -rf "$work"; exit 2' EXIT
-	kube ${only:+-n "$only"} apply --dry-run=server -o json -f "$path" >"$work/checked"
-	jq -c -s "$jq_policy_objects" "$work/checked" >"$work/input"
+	if [ -n "$named" ]; then
+		echo '[]' >"$work/others"
+		# shellcheck disable=SC2086 # a list of words
+		kube ${only:+-n "$only"} get -o json $named >"$work/checked"
+	else
+		read_files "$@"
+		check_policies
+	fi
+	jq -c -s --argjson delete $delete "$jq_policy_objects" "$work/checked" >"$work/input"
+	holds '.items != []' "$work/input" ||
+	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
 	ask_records policy try -f -
 	verdict=0
-	query "$jq_policy_try" || verdict=$?
+	query "$jq_policy_try" --slurpfile others "$work/others" || verdict=$?
 	trap 'rm -rf "$work"' EXIT
 	exit $((verdict < 2 ? verdict : 2))
+}
+
+# Writes context.json. The nodes may not read these objects, but the user may.
+read_context() {
+	query "$jq_policy_namespaces" --arg only "$only" >"$work/namespaces"
+	while read -r name; do
+		kube -n "$name" get -o json \
+		    pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch </dev/null
+	done <"$work/namespaces" >"$work/objects"
+	kube -n "$only" get -o json "services,networkpolicies.networking.k8s.io,$CALLERS" \
+	    >>"$work/objects"
+	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 
 suggest() {
 	flow_options n: "$@"
 	[ -n "$only" ] || die "policy suggest needs -n NAMESPACE"
 	ask_records flows -n "$only"
-	query "$jq_policy_suggest" --arg only "$only" | tee "$work/suggested"
+	read_context
+	query "$jq_policy_suggest" --arg only "$only" --slurpfile context "$work/context.json" \
+	    >"$work/suggested"
+	cat "$work/suggested"
 	warn_of_gaps
 	[ -s "$work/suggested" ] || give_up "no flow of the namespace $only has been recorded"
 }

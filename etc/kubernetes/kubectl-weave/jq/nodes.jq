@@ -13,6 +13,8 @@ map(select(.spec.nodeName) | {(.spec.nodeName): .}) | add // {}) as $pods |
 	[.status.conditions[]? | select(.type == "Ready")][0] as $ready |
 	[$pod.status.containerStatuses[]? | select(.name == "weave")][0] as $c | {
 	    node: $node,
+	    created: .metadata.creationTimestamp,
+	    internal: [.status.addresses[]? | select(.type == "InternalIP").address],
 	    up: ($ready.status != "Unknown"),
 	    unready: ($ready | if .status == "False" or .status == "Unknown"
 		then .message // .reason // "" else null end),

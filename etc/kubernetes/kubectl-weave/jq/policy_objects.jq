@@ -1,4 +1,9 @@
-# Keeps only those fields of the checked objects that the nodes need.
+# Keeps only those fields of the checked objects that the nodes need. Of two
+# policies with one name the last one counts, as with kubectl apply.
+# Variables: delete
+include "objects";
 
-{items: map(.items[]? // . | {apiVersion, kind, spec,
-metadata: .metadata | {name, namespace}})}
+{items: [objects_of | select(is_policy) |
+	{apiVersion, kind, metadata: .metadata | {name, namespace}} +
+	if $delete then {"$patch": "delete"} else {spec} end] |
+group_by(.metadata) | map(last)}

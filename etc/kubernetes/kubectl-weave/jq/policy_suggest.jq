@@ -1,8 +1,11 @@
 # Prints, as YAML, policies that allow the recorded flows of the namespace
-# $only. A rule is {peer, port}. A peer without labels stands for its whole
-# namespace.
-# Variables: cluster only
+# $only, and those that will follow from them when pods and nodes are replaced.
+# A grant is {peer, port, note}.
+# Variables: cluster context only
 include "records";
+include "objects";
+include "blocks";
+include "workloads";
 
 def word: if type == "string" and test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and
 	(test("\\A(true|false|null|yes|no|on|off)\\z"; "i") | not) then . else tojson end;
@@ -11,29 +14,121 @@ def yaml: if type == "object" and . != {} then to_entries[] | (.key | word) as $
 		then "\($key):", "  " + yaml else "\($key): \(word)" end
 	elif type == "array" and . != [] then .[] | [yaml] | "- " + .[0], "  " + .[1:][]
 	else word end;
-def peer($six): if .Namespace then
-	(if .Namespace == $only then {} else {namespaceSelector:
-		{matchLabels: {"kubernetes.io/metadata.name": .Namespace}}} end) +
-	{podSelector: (if .Labels == {} then {} else {matchLabels: .Labels} end)}
-	else {ipBlock: {cidr: (if .Address == null then (if $six then "::/0" else "0.0.0.0/0" end)
-		elif .Address | contains(":") then .Address + "/128" else .Address + "/32" end)}} end;
-def rule(other): . as $flow | {peer: other | peer($flow.IPv6),
-	port: {port: .Port, protocol: .Protocol | ascii_upcase}};
-def dns: {Server: {Namespace: "kube-system", Labels: {"k8s-app": "kube-dns"}},
-	Port: 53, Protocol: ("udp", "tcp")};
-def rules($side): group_by(.peer) | map({peer: .[0].peer, ports: map(.port) | unique}) |
-	group_by(.ports) | map({($side): map(.peer), ports: .[0].ports});
-def title: .Name | sub("^[^/]*/"; "") | ascii_downcase | gsub("[^a-z0-9]+"; "-") |
-	.[:200] | ltrimstr("-") | rtrimstr("-") | if . == "" then "workload" else . end;
-def note: if test("cidr: \"(0.0.0.0|::)/0")
-	then . + "  # too many addresses to list; this admits all pods, too" else . end;
-flows | map(select(.Passed and .Allowed)) | . as $flows |
-[.[] | .Client, .Server | select(.Namespace == $only)] | unique | group_by(title)[] |
-to_entries[] | .key as $number | .value | . as $self |
-if .Labels == {} then "# \(.Name | clean) has no lasting label, so no policy can select it."
-else "---", ({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
-	metadata: {name: (title + if $number > 0 then ".\($number + 1)" else "" end), namespace: $only},
-	spec: {podSelector: {matchLabels: .Labels}, policyTypes: ["Ingress", "Egress"],
-		ingress: [$flows[] | select(.Server == $self) | rule(.Client)] | rules("from"),
-		egress: [($flows[] | select(.Client == $self)), dns | rule(.Server)] | rules("to")}} |
-	yaml | note) end
+def comment: "# " + gsub("[^ -~]"; " ");
+
+([.[].record.PodRanges[]?] | unique) as $pod_ranges |
+flows as $all |
+([.[].record.FromOwnNode[]?] | merged) as $from_own_node |
+([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique |
+	map({key: tojson, value: with_controller}) | from_entries) as $named |
+([$named[]] | group_by(identity) | map(merged_end)) as $recorded |
+($recorded | map({key: identity | tojson, value: described($recorded)}) | from_entries) as $workloads |
+def resolved: (.Client, .Server) |= if .Namespace
+	then $workloads[$named[tojson] | identity | tojson] else . end;
+($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
+($from_own_node | map(resolved)) as $from_own_node |
+([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
+	[networks_around]) as $node_networks |
+
+def pods: (if .Namespace == $only then {} else {namespaceSelector:
+	{matchLabels: {"kubernetes.io/metadata.name": .Namespace}}} end) + {podSelector: .selector};
+def nodes($six): $node_networks[] | select($six == null or is_six == $six) |
+	{peer: block($pod_ranges[]), note: "Pods move and nodes are replaced, so \(.) stands for all nodes. Check that this is their network."};
+def outside($six; $why): everywhere($six) | {peer: block($pod_ranges[]),
+	note: "\($why), so \(.) is allowed\(if $pod_ranges == [] then ", which has all pods, too" else "" end)."};
+def peers($six):
+	if .Namespace then {peer: pods, note: (.notes[]?, null)}
+	elif .Unlisted then {note: "\(.Name) is left out. If it is a host or container outside Kubernetes, add an ipBlock for it."}
+	elif .Node then nodes($six), (.Address | single | . as $address |
+		select(all($node_networks[]; . as $net | $address | . != $net and (lies_in($net) | not))) |
+		select(is_six | not) | {peer: block(empty), note: "\(.) is a further or former address of a node."})
+	elif .Address then {peer: .Address | single | block(empty)}
+	elif .Network == null then outside($six; "The record lacks some addresses")
+	elif .Network | prefix_length < (if $six then 24 else 12 end) and (. as $net |
+		all(private_networks; . as $private | $net | . != $private and (lies_in($private) | not)) and
+		(test("^f[c-f]..:") | not))
+	then {peer: everywhere($six) | block(private_networks, $pod_ranges[]),
+		note: "The addresses are all over the internet, so all public ones are allowed."}
+	else {peer: (.Except as $except | {ipBlock: ({cidr: .Network} + if $except then {except: $except} else {} end)}),
+		note: "\(.Network) stands for many addresses."} end;
+def port_of: {port: .Port, protocol: .Protocol | ascii_upcase} +
+	if .EndPort then {endPort: .EndPort} else {} end;
+def dns_ports: {port: 53, protocol: ("TCP", "UDP")};
+
+# These take a workload. A port of a Service or probe may be a name.
+def numbers($port): if $port | type == "number" then $port
+	else .pods[].ports[] | select(.name == $port).containerPort end;
+def service_ports: . as $self | objects_near | select(.kind == "Service" and .spec.selector) |
+	select(.spec.selector as $selector |
+		any($self.Labels, $self.pods[].labels; . as $labels | $selector | contained_in($labels))) |
+	. as $service | .spec.ports[]? | . as $port | $self | numbers($port.targetPort // $port.port) |
+	{service: $service, number: $port.port, port: {port: ., protocol: ($port.protocol // "TCP")}};
+def webhooks: service_ports | . as $it | select(any($context[0][].calls[]?;
+	.namespace == $only and .name == $it.service.name and (.port // 443) == $it.number)) |
+	{port} + (nodes(null), {note: "The API server calls the Service \(.service.name)."});
+def published($flow): [service_ports | select(.port == ($flow | port_of)).service |
+	select(.spec.type == "NodePort" or .spec.type == "LoadBalancer")];
+# kube-proxy shows a client's address only on the node where the client arrives.
+def from_outside($flow): published($flow) as $services |
+	($services[] | select(.spec.externalTrafficPolicy != "Local") | nodes($flow.IPv6),
+		if .spec.loadBalancerSourceRanges then .spec.loadBalancerSourceRanges[] |
+			{peer: gsub(" "; "") | block($pod_ranges[])}
+		else outside($flow.IPv6; "The Service \(.name) is open to the outside") end),
+	(select($services == [] and ($flow.Client | .Node or .Unlisted | not)) | nodes($flow.IPv6),
+		{note: "Clients from outside can also come through another node."});
+def from_own_node: . as $self | $from_own_node[] | select(.Server == $self) | . as $flow |
+	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
+	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
+def ingress: . as $self | webhooks, from_own_node,
+	($flows[] | select(.Server == $self) | . as $flow |
+		if .Port == 53 and .Client.Namespace and
+			($self.Labels["k8s-app"] == "kube-dns" or .Client.Namespace != $only)
+		then {port: dns_ports, peer: {namespaceSelector: {}},
+			note: "All pods may ask this name server, also those that have not done so yet."}
+		else {port: port_of} + ((.Client | peers($flow.IPv6)),
+			(select(.Client.Namespace | not) | $self | from_outside($flow))) end);
+def name_servers: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app": "kube-dns"}}},
+	($flows[] | select(.Port == 53 and .Client.Namespace == $only).Server |
+		select(.Namespace or (.Address // "" | startswith("169.254."))));
+def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
+def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + peers(false)),
+	($flows[] | select(.Client == $self and (.Port == 53 and (.Server | is_cluster_dns) | not)) |
+		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
+
+# Programs that choose their ports by chance will also hit the gaps between ranges.
+def joined: unique | [group_by(.protocol)[] | map(select(.endPort)) as $ranges |
+	if $ranges == [] then .[] else {port: $ranges | map(.port) | min,
+		endPort: $ranges | map(.endPort) | max, protocol: .[0].protocol} as $range |
+	$range, (.[] | select(.port < $range.port or .port > $range.endPort)) end];
+def rules($side): map(select(.peer)) | group_by(.peer) |
+	map({peer: .[0].peer, ports: map(.port) | joined}) | group_by(.ports) |
+	map({($side): map(.peer), ports: .[0].ports});
+def title: "suggested-\(if owned or is_job then .Kind else "pods" end)-\(short_name)" |
+	ascii_downcase | gsub("[^a-z0-9]+"; "-") | .[:200] | rtrimstr("-");
+def free_name: if . as $name | any($context[0][]; .kind == "NetworkPolicy" and
+	.namespace == $only and .name == $name and (.suggested | not))
+	then . + ".new" | free_name else . end;
+
+([name_servers | select(is_cluster_dns | not)] | unique) as $name_servers |
+[$workloads[] | select(.Namespace == $only) | . as $self |
+	. + {ingress: [ingress], egress: [egress($name_servers)]} |
+	select(.ingress != [] or any($flows[]; .Client == $self))] as $subjects |
+($subjects[] | select(.selector.matchLabels == null and .pods[0].controller == null and (is_job | not)) |
+	"\(.Name) has no lasting label, so no policy can select it." | comment),
+([$context[0][] | select(.controller and .namespace == $only) | "\(.namespace)/\(.name)"] -
+	[$subjects[].Name] | select(. != [] and $subjects != []) |
+	"Without recorded flows, and so without a policy: \(names)" | comment),
+($subjects | map(select(.selector.matchLabels or .pods[0].controller or is_job)) |
+	group_by(.selector) | map(.[0] + {ingress: map(.ingress[]), egress: map(.egress[])}) |
+	group_by(title)[] | to_entries[] | .key as $number | .value |
+	"---",
+	("\(.Name) may use DNS, and its pods may talk to each other.",
+		([.notes[], (.ingress[], .egress[] | .note // empty,
+			(select(.port.endPort) | "A range of ports stands for many that were seen."))] |
+		unique[]) | comment),
+	({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
+	metadata: {name: (title + if $number > 0 then ".\($number + 1)" else "" end | free_name),
+		namespace: $only, labels: {"weaved/suggested": "true"}},
+	spec: {podSelector: .selector, policyTypes: ["Ingress", "Egress"],
+		ingress: ([{from: [pods]}] + (.ingress | rules("from"))),
+		egress: ([{to: [pods]}] + (.egress | rules("to")))}} | yaml))

@@ -1,15 +1,34 @@
 # Prints the flows that would be refused. The exit status is 1 if there are any,
-# and otherwise 2 if the records do not suffice to tell.
-# Variables: cluster
+# and otherwise 2 if the records do not suffice to tell. $others has the kinds
+# of the objects that were left out.
+# Variables: cluster others
 include "records";
 
-def unknown: gaps[], ([.[].record.Namespaces // {} | to_entries[]] | group_by(.key)[] |
-	select(all(.value == 0)) | "no flow of the namespace \(.[0].key) has been recorded");
-(flows[] | ("would refuse  \(.Client.Name) to \(.Server.Name):\(port), " +
-	"last seen \(.SecondsAgo | age) ago"), (.IsolatedBy | to_entries[] |
-	"              no \(.key | ascii_downcase) rule allows it" + (.value |
-	if . == [] then "" else "; isolated by " + join(", ") end)) | clean),
+def by_key(f): [.[].record | f // {} | to_entries[]] | group_by(.key)[] |
+	{key: .[0].key, values: map(.value)};
+def selects: by_key(.Selects) | .values |= (add | unique);
+def unknown: gaps[],
+	(by_key(.Namespaces) | select(all(.values[]; . == 0)) |
+		"no flow of the namespace \(.key) has been recorded"),
+	(map(.record // empty) | select(. != [] and all(.Passing == 0 and .Namespaces == {})) |
+		"no flow has been recorded"),
+	(selects | select(.values == []) |
+		"\(.key) selects no workload; check its labels and namespace");
+def reason: (.key | ascii_downcase) as $side | .value |
+	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
+	else "no \($side) rule allows it" +
+		if . == [] then "" else "; isolated by " + join(", ") end end;
+
+flows as $flows |
+($flows[] | "would refuse  \(flow), last seen \(.SecondsAgo | age) ago" +
+	if .Partly then ", for some of its pods, ports or addresses" else "" end,
+	(.IsolatedBy | to_entries[] | "              " + reason) | clean),
+(selects | select(.values != []) | "policy        \(.key) selects " +
+	(.values | (.[:8] | join(", ")) + if length > 8 then " and more" else "" end) | clean),
+($others[0] | select(. != []) |
+	"left out      \(length) objects that are no policies: \(names)" | clean),
 (unknown | "cannot tell   " + clean),
-"\(flows | length) flows would be refused. Recorded for \(recorded | age). " +
-	"Nothing was changed.",
-exit(if flows != [] then 1 elif [unknown] != [] then 2 else 0 end)
+(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
+	" Nothing was changed."),
+exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)

@@ -1,0 +1,245 @@
+# Tests "kubectl weave flows" and "policy" with nodes that answer from files.
+# net/kube/policy_story_test runs them with real daemons.
+#
+# shellcheck disable=SC2016 # jq expands its own variables
+
+weave() {
+	sh "$WEAVED_BUILDDIR/kubectl-weave" "$@"
+}
+
+# weave_says STATUS PATTERN ARGUMENT...
+weave_says() {
+	wanted=$1 pattern=$2
+	shift 2
+	status=0
+	weave "$@" >out 2>&1 || status=$?
+	[ "$status" = "$wanted" ] || atf_fail "status $status: $(cat out)"
+	atf_check -o match:"$pattern" cat out
+}
+
+FUNCTIONS='
+def app($name): {Name: "shop/\($name)", Namespace: "shop", Kind: "Deployment", Labels: {app: $name}};
+def flow($client; $server; $port): {Client: $client, Server: $server, Port: $port, Protocol: "tcp",
+	IPv6: false, FirstSecondsAgo: 900, SecondsAgo: 600, Passed: true, Allowed: true};
+def object($kind; $name): {kind: $kind, metadata: {name: $name, namespace: "shop"}};
+def deployment($name): object("Deployment"; $name) + {spec: {selector: {matchLabels: {app: $name}},
+	template: {metadata: {labels: {app: $name, release: "1"}}, spec: {containers: [{
+	ports: [{name: "hook", containerPort: 9443}], livenessProbe: {httpGet: {port: 8081}}}]}}}};
+def service($app; $spec): object("Service"; $app) + {spec: ({selector: {app: $app}} + $spec)};
+def node($name; $address): {Name: "node \($name)", Node: $name, Address: $address};
+'
+
+# change FILE PROGRAM: edits JSON with jq.
+change() {
+	jq "$FUNCTIONS $2" "$1" >changed || atf_fail "cannot change $1"
+	mv changed "$1"
+}
+
+# The nodes a and b have both recorded that web talks to db.
+cluster() {
+	mkdir bin
+	ln -s "$WEAVED_SRCDIR/regress/etc/flows_kubectl.sh" bin/kubectl
+	export PATH="$PWD/bin:$PATH" CLUSTER="$PWD"
+	jq -n '{items: [["a", "10.0.0.5"], ["b", "10.0.2.7"] | {metadata: {name: .[0]},
+	    status: {addresses: [{type: "InternalIP", address: .[1]}]}}]}' >nodes.json
+	jq '.items |= map({metadata: {name: "pod-\(.metadata.name)"}, spec: {nodeName: .metadata.name},
+	    status: {containerStatuses: [{name: "weave", ready: true}]}})' nodes.json >daemons.json
+	jq -n "$FUNCTIONS"'[deployment("web", "db")]' >objects.json
+	jq -n "$FUNCTIONS"'{RecordedSeconds: 7200, Namespaces: {shop: 1}, PodRanges: ["10.32.0.0/12"],
+	    Flows: [flow(app("web"); app("db"); 5432) + {IsolatedBy: {Ingress: ["shop/p"]}}]}' >a.flows
+	cp a.flows b.flows
+	for node in a b; do
+		printf '#!/bin/sh\ncat >%s.input; cat %s.flows\n' $node $node >pod-$node
+		chmod +x pod-$node
+	done
+	echo '{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+	    "metadata": {"name": "p"}, "spec": {}}' >p.json
+}
+
+atf_test_case flows
+flows_body() {
+	cluster
+	change b.flows '.Flows[0] |= (.SecondsAgo = 5 | .Client.Labels.release = "2") | .Flows += [
+	    flow(app("\u001b[2J"); app("db"); 30000) + {EndPort: 40000, Allowed: false,
+		DecidedBy: {Ingress: "rule 2 of ClusterNetworkPolicy all"}}]'
+	weave_says 0 '^shop/web  *shop/db  *5432/tcp  *5 s ago  *allowed$' flows -n shop
+	atf_check -o match:'^shop/ \[2J .* 30000-40000/tcp ' -o match:'Recorded for 2 h' \
+	    -o match:' refused by ingress rule 2 of ClusterNetworkPolicy all$' cat out
+	weave flows -j >out
+	atf_check -o inline:'2\n' jq '.Flows | length' out
+	# A young record counts only on a node that is older.
+	change b.flows '.RecordedSeconds = 60'
+	weave_says 0 'Recorded for 60 s' flows
+	change nodes.json '.items[1].metadata.creationTimestamp = (now - 100 | todate)'
+	weave_says 0 'Recorded for 2 h' flows
+	rm b.flows
+	weave_says 1 '^incomplete: b: weaved does not answer' flows
+	atf_check -o not-match:delete cat calls
+}
+
+atf_test_case try
+try_body() {
+	cluster
+	change b.flows '.Selects = {"shop/p": ["shop/db"]} | .Flows += [flow(app("db"); app("web"); 1) +
+	    {Partly: true, IsolatedBy: {Egress: ["rule 1 of ClusterNetworkPolicy c"]}}]'
+	weave_says 1 '^would refuse  shop/web to shop/db:5432/tcp' policy try -f p.json
+	atf_check -o match:'no ingress rule allows it; isolated by shop/p$' \
+	    -o match:'web:1/tcp, .* for some of its pods' -o match:' denied by egress rule 1 of' \
+	    -o match:'^policy  *shop/p selects shop/db$' cat out
+	change a.flows '.Flows = [] | .Selects = {"shop/p": []}'
+	cp a.flows empty
+	change b.flows '.Flows = []'
+	weave_says 0 '^0 flows would be refused' policy try -f p.json
+	cp empty b.flows
+	change b.flows '.Namespaces.shop = 0 | .Waiting = 1 | .Lost = 1 | .Losses = [{By: "shop/scan"}] |
+	    .Uncertain = 1 | .Doubts = [flow(app("web"); app("db"); 1)]'
+	change a.flows '.Namespaces.shop = 0'
+	weave_says 2 '^cannot tell   shop/p selects no workload' policy try -f p.json
+	atf_check -o match:'b: some flows stand for several.*: shop/web to shop/db:1/tcp$' \
+	    -o match:'b: some connections were not recorded; .* shop/scan$' \
+	    -o match:'b: a pod has talked that' -o match:'no flow of the namespace shop' cat out
+	printf '#!/bin/sh\necho "weavectl: too large" >&2\n' >pod-b
+	weave_says 2 '^cannot tell   b: too large$' policy try -f p.json
+	atf_check -o not-match:'0 flows' cat out
+}
+
+# The nodes get these policies.
+tried() {		# JSON
+	atf_check -o inline:"$1\n" jq -c '[.items[] | .metadata.namespace, .metadata.name,
+	    .["$patch"] // empty]' a.input
+}
+
+atf_test_case forms
+forms_body() {
+	cluster
+	cat >chart.yaml <<-END
+	{apiVersion: v1, kind: Namespace, metadata: {name: new}}
+	---
+	{apiVersion: projectcalico.org/v3, kind: NetworkPolicy, metadata: {name: theirs}}
+	---
+	apiVersion: v1
+	kind: List
+	items:
+	- {apiVersion: v1, kind: List, items: []}
+	- {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: p}}
+	- {apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: q, namespace: new}}
+	- {apiVersion: policy.networking.k8s.io/v1alpha2, kind: ClusterNetworkPolicy, metadata: {name: c}}
+	END
+	weave_says 1 '^left out      2 objects .*: Namespace, NetworkPolicy$' \
+	    policy try -f chart.yaml --filename=- -R --namespace shop --server-side -l a=b <p.json
+	tried '[null,"c","shop","p","new","q"]'
+	atf_check -o inline:'{}\n' jq -c '.items[1].spec' a.input
+	atf_check -o match:'^annotate .* -f=chart.yaml --filename=- -R ' \
+	    -o match:'^-n shop apply --dry-run=server --server-side -l a=b' cat calls
+	change objects.json '. += [object("NetworkPolicy"; "p") + {apiVersion: "networking.k8s.io/v1"}]'
+	weave_says 1 'would refuse' policy try --delete networkpolicy/p -nshop
+	tried '["shop","p","delete"]'
+	rm a.input
+	weave_says 1 'would refuse' policy try -f p.json --delete
+	tried '["shop","p","delete"]'
+	weave_says 2 missing.json policy try -f missing.json
+	weave_says 2 'found no NetworkPolicy' policy try -f /dev/null
+	weave_says 2 'its own -f' policy try -f p.json chart.yaml
+	weave_says 2 'cannot prune' policy try -f p.json --prune
+}
+
+atf_test_case suggest
+suggest_body() {
+	cluster
+	change a.flows '.Flows += [flow(app("scan"); app("db"); 1) + {Allowed: false},
+	    flow(app("web") | del(.Kind) | .Labels.release = "0"; {Name: "other addresses"}; 25),
+	    flow({Name: "other/no", Namespace: "other", Kind: "None",
+		Labels: {app: "no", sha: "1", team: "x"}}; app("web"); 80),
+	    flow(node("b"; "10.0.2.7"); app("web"); 80)]'
+	change objects.json '. += [deployment("idle"), object("NetworkPolicy"; "suggested-deployment-db"),
+	    (object("NetworkPolicy"; "suggested-deployment-web") | .metadata.labels["weaved/suggested"] = "true")]'
+	weave policy suggest -n shop >out
+	atf_check -o file:"$WEAVED_SRCDIR/regress/etc/suggested.yaml" cat out
+	change a.flows '.Flows[3].Client |= . + {Name: "other/\n---", Labels: {"a: b": "\"\n---"}}'
+	weave policy suggest -n other >out
+	atf_check -o ignore grep -xF '      "a: b": "\"\n---"' out
+	atf_check -o inline:'1\n' grep -c '^---' out
+	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
+	weave_says 2 'needs -n' policy suggest
+}
+
+# Writes the file "rules", with a line for each selector, and for each peer and port.
+suggest_rules() {
+	weave policy suggest -n shop >out.yaml || atf_fail "suggest has failed"
+	kubectl annotate --local -f out.yaml | jq -r 'def selector: [(.matchLabels // {} |
+	    to_entries[] | "\(.key)=\(.value)"), (.matchExpressions[]? | "\(.key):\(.operator)")] | join(",");
+	    (.metadata.name | ltrimstr("suggested-")) as $name | .spec | "\($name) is \(.podSelector | selector)",
+	    ((.ingress[], .egress[]) | select(.ports) | "\($name) \(if .from then "from" else "to" end) " +
+	    ((.from // .to)[] | if .ipBlock then .ipBlock | [.cidr, .except[]?] | join("-")
+		else .podSelector // {} | "pods(\(selector))" end) + " " +
+	    (.ports[] | "\(.port)\(.endPort // "" | if . == "" then . else "-\(.)" end)/\(.protocol)"))' >rules
+}
+
+has_rules() {		# line...
+	for line; do
+		grep -qxF "$line" rules || atf_fail "no rule \"$line\" in: $(xargs <rules)"
+	done
+}
+
+# A selector has nothing that the next release may change, and no neighbour.
+atf_test_case selectors
+selectors_body() {
+	cluster
+	change objects.json 'def cron($name; $labels): object("CronJob"; $name) +
+		{spec: {jobTemplate: {spec: {template: {metadata: {labels: $labels}}}}}};
+	    . += [cron("backup"; {app: "db", task: "backup", "git-id": "7"}), cron("bare"; null),
+		(object("Pod"; "pg-2") | .metadata += {labels: {cluster: "pg", a: "replica"},
+		    ownerReferences: [{controller: true, kind: "Cluster", name: "pg"}]})]'
+	change a.flows 'def of($kind; $name; $labels): app($name) + {Kind: $kind, Labels: $labels};
+	    .Flows += [flow(of("CronJob"; "backup"; {app: "db", task: "backup", "git-id": "7"}),
+		of("CronJob"; "bare"; {}), of("Cluster"; "pg"; {cluster: "pg", a: "primary"}),
+		of("None"; "redis"; {app: "redis", role: ("master", "slave"), version: "1"}),
+		of("None"; "naked"; {}); app("web"); 80)]'
+	suggest_rules
+	has_rules 'deployment-db is app=db,job-name:DoesNotExist' \
+	    'cronjob-backup is app=db,task=backup,job-name:Exists' \
+	    'cronjob-bare is job-name:Exists,app:DoesNotExist' 'cluster-pg is cluster=pg' \
+	    'pods-redis is app=redis,role=master' 'pods-redis.2 is app=redis,role=slave'
+	atf_check -o match:'^# shop/pg has no controller with a selector' \
+	    -o match:'^# shop/naked has no lasting label, so no policy' cat out.yaml
+}
+
+# The rules hold when pods move, nodes are replaced, and new clients come.
+atf_test_case placement
+placement_body() {
+	cluster
+	change objects.json '. += [deployment("hook", "lb", "local", "agent", "probed"),
+	    service("hook"; {ports: [{port: 443, targetPort: "hook"}]}),
+	    service("lb"; {type: "NodePort", ports: [{port: 80}]}),
+	    service("local"; {type: "NodePort", externalTrafficPolicy: "Local", ports: [{port: 80}]}),
+	    {kind: "ValidatingWebhookConfiguration",
+		webhooks: [{clientConfig: {service: {namespace: "shop", name: "hook"}}}]}]'
+	change a.flows 'def net($it): {Name: $it, Network: $it};
+	    .FromOwnNode = [flow({Node: ""}; app("hook", "agent", "probed"); 8081),
+		flow({Node: ""}; app("agent"); 9100)] |
+	    .Flows += [flow(node("b"; "10.0.2.7"); app("lb"); 80),
+		flow({Name: "out", Address: "203.0.113.9"}; app("local", "web"); 80),
+		flow(app("web"); node("a"; "10.0.0.5"); 6443),
+		flow(app("web"); net("64.0.0.0/3", "192.168.0.0/17"); 443),
+		flow({Name: "unknown pod", Address: "10.32.0.9", Unlisted: true}; app("db"); 5432),
+		flow(app("x") | .Namespace = "other"; app("db"); 53),
+		(flow(app("web"); {Name: "cache", Address: "169.254.20.10"}; 53) | .Protocol = "udp"),
+		(flow(app("web"); app("db"); 30000, 40000) | .EndPort = .Port + 9000)]'
+	suggest_rules
+	has_rules 'deployment-hook from 10.0.0.0/22 9443/TCP' 'deployment-agent from 10.0.0.0/22 9100/TCP' \
+	    'deployment-lb from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-local from 203.0.113.9/32 80/TCP' \
+	    'deployment-web from 10.0.0.0/22 80/TCP' 'deployment-web to 10.0.0.0/22 6443/TCP' \
+	    'deployment-web to 192.168.0.0/17 443/TCP' 'deployment-db from pods() 53/UDP' \
+	    'deployment-web to 0.0.0.0/0-10.0.0.0/8-100.64.0.0/10-169.254.0.0/16-172.16.0.0/12-192.168.0.0/16 443/TCP' \
+	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49000/TCP'
+	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
+}
+
+atf_init_test_cases() {
+	atf_add_test_case flows
+	atf_add_test_case try
+	atf_add_test_case forms
+	atf_add_test_case suggest
+	atf_add_test_case selectors
+	atf_add_test_case placement
+}
