@@ -52,6 +52,7 @@ policies	net/kube/policy_cluster_test	nothing_is_lost	allowed connections notice
 chaos	chaos/chaos_test	random	operators, disks and networks do their worst to five hosts
 addresses	net/pods/ipam_live_test	of_weaved	random requests for addresses
 cni	net/soak/cni_soak_test	leaks	pods come and go while plugins and daemons are killed
+memory	net/soak/memory_soak_test	level	no process grows while pods come and go for hours, by quick clocks
 addresses-real	net/pods/ipam_live_test	with_real	the same with real routers
 load-real	interop/load_test	both_ways	TCP and UDP at full speed with a real router
 load-real-plain	interop/load_test	both_ways_plain	the same without encryption

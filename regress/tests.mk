@@ -203,6 +203,14 @@ $(OUT)/tsan/weaved: $(OUT)/obj/weaved/main.o $(TSAN_OBJ) $(LIB)
 	$Q$(TSAN_CC) -fsanitize=thread $(TSAN_WRAP) -o $@ $^ $(LIBS)
 	$Qln -sf ../weavectl $(@D)
 
+# A weaved whose clocks run fast, for "make soak".
+$(OUT)/quick/weaved: $(OUT)/obj/weaved/main.o $(OUT)/obj/regress/quick/clock.o \
+	    $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+	$Qln -sf ../weavectl ../weave-net $(@D)
+
 # What the cases of regress/slow need beyond "tests".
 tests-slow: $(addprefix $(OUT)/,$(RELEASES) $(if $(SANITIZE),,tsan/weaved))
 
@@ -308,7 +316,7 @@ demo:
 
 soak:
 	@etc/deps.sh $(DEPS_CHECK)
-	@$(MAKE) --no-print-directory tests tests-slow
+	@$(MAKE) --no-print-directory tests tests-slow $(OUT)/quick/weaved
 	@regress/soak.sh $(OUT) $(SOAKS)
 
 bench:
