@@ -19,7 +19,8 @@ DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) \
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
-	  libssl-dev nftables procps qemu-system-x86 mmdebstrap
+	  libssl-dev nftables procps qemu-system-x86 mmdebstrap iperf3 \
+	  iputils-ping jq wireguard-tools
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps runc

@@ -22,7 +22,8 @@ parts=${parts:-${BENCH_OLD:+compare}}
 parts=${parts:-lanes quota overlays way ipv6 punched shared names ciphers \
 policies flows meshes attach guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
-openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave}}
+openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
+$($here/kernel_peers.sh)}
 export WEAVED_SRCDIR="$PWD" WEAVED_BUILDDIR="$build"
 
 # Prints the variables that are set, if their line in env(1) begins like this.

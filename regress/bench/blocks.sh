@@ -53,7 +53,9 @@ With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} G
 | overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | processor time, s/GB * |
 |---|---|---|---|---|---|---|---|---|---|
 $(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
-rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted'
+rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted' \
+    '?wireguard-kernel=WireGuard in the kernel' \
+    '?weaved-esp=weaved with fast-path: yes (ESP in the kernel)'
 rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \
     nebula=nebula openvpn=openvpn tinc=tinc \
     'wireguard-go=wireguard-go of 2022' \
@@ -61,6 +63,8 @@ rows "$theirs | $lost | {@ tcp1_cpu} ({weaved/@ tcp1_cpu})" fastd=fastd \
     '?weave=Weave Net 2.8.1, encrypted')
 
 Medians of {#weaved tcp1} rounds.
+!wireguard-kernel WireGuard in the kernel is missing, because this kernel lacks it.
+!weaved-esp weaved with ESP is missing, because this kernel lacks ESP.
 == ratios
 | compared | ratio | rounds |
 |---|---|---|

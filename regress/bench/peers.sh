@@ -21,7 +21,7 @@ peer_start() {
 # Succeeds if the packets take the path that the peer's name promises.
 peer_is_ready() {
 	case $peer in
-	weaved-plain) ctl a status connections | grep fastdp ;;
+	weaved-plain | weaved-esp) ctl a status connections | grep fastdp ;;
 	punched) ctl a status connections | grep '^-- .* direct .*(b)' ;;
 	ordinary) ctl a status connections | grep ' established .*(b)' ;;
 	esac
@@ -103,6 +103,10 @@ start_weaved_ipv6() {
 
 start_weaved_plain() {
 	weaved_hosts none
+}
+
+start_weaved_esp() {
+	weaved_hosts required -o fast-path=yes
 }
 
 start_weaved_daemon() {
@@ -200,8 +204,12 @@ wireguard_keys() {	# letter
 # Namespaces share the directory of control sockets, so each interface needs a
 # unique name.
 wireguard_host() {	# program namespace letter own other-letter other-under other
-	WG_PROCESS_FOREGROUND=1 LOG_LEVEL=error \
-	    daemon "$2" "wireguard-$3" "$1" -f "$id$3" &&
+	if [ "$1" = kernel ]; then
+		ip -n "$2" link add "$id$3" type wireguard
+	else
+		WG_PROCESS_FOREGROUND=1 LOG_LEVEL=error \
+		    daemon "$2" "wireguard-$3" "$1" -f "$id$3"
+	fi &&
 	    device "$2" "$id$3" 1420 "$4" &&
 	    await 5 within "$2" wg show "$id$3" &&
 	    within "$2" wg set "$id$3" listen-port 51820 \
@@ -209,10 +217,14 @@ wireguard_host() {	# program namespace letter own other-letter other-under other
 		allowed-ips "$7/32" endpoint "$6:51820"
 }
 
-wireguard_hosts() {	# program
+wireguard_hosts() {	# program, or "kernel"
 	wireguard_keys a && wireguard_keys b &&
 	    wireguard_host "$1" "$a" a "$over_a" b "$under_b" "$over_b" &&
 	    wireguard_host "$1" "$b" b "$over_b" a "$under_a" "$over_a"
+}
+
+start_wireguard_kernel() {
+	wireguard_hosts kernel
 }
 
 start_wireguard_go() {
