@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "common/client/ctlip.h"
+#include "common/ctl_policy.h"
+#include "common/output/map.h"
 #include "version.h"
 #include "weavectl/command.h"
 
@@ -90,9 +92,32 @@ call_local(struct call *call)
 }
 
 void
+call_name_pods(struct call *call, struct report *report)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	const struct ctl_guard_ask all = {0};
+
+	if (call->terminal && ctlclient_version(call->link) >= 3)
+		ctlclient_ask(call->link, CTL_GUARD, &all, sizeof(all),
+		    report_add, report, ignored);
+}
+
+uint32_t
+call_parts(const struct call *call)
+{
+	return call->terminal && call->command->view == OUTPUT_STATUS &&
+		ctlclient_version(call->link) != CTL_VERSION_OLD
+	    ? MAP_PARTS
+	    : call->command->parts;
+}
+
+void
 call_print(const struct call *call, struct report *report, FILE *out)
 {
 	report_sort(report);
-	(call->json ? output_json : output_text)(
-	    report, call->command->view, out);
+	report->verbose = call->verbose;
+	(call->json ? output_json
+		: call->terminal
+		? output_terminal
+		: output_text)(report, call->command->view, out);
 }

@@ -24,6 +24,8 @@ struct call {
 	const char *path; /* path of the control socket */
 	int seconds; /* how long to wait for an address, s */
 	bool json;
+	bool terminal; /* the text goes to a terminal */
+	bool verbose;
 	struct ctlclient *link; /* connection to weaved, or NULL if none yet */
 };
 
@@ -57,6 +59,12 @@ int call_act(struct call *call, uint32_t request, const void *data, size_t len);
  * only for addresses. Returns the exit status.
  */
 int call_local(struct call *call);
+/*
+ * For a terminal, adds the rows with the names of pods, if weaved tells them.
+ */
+void call_name_pods(struct call *call, struct report *report);
+/* Returns the parts of CTL_SHOW that the command needs. */
+uint32_t call_parts(const struct call *call);
 /*
  * Sorts the report and prints it, either as JSON or in the command's own text
  * format.

@@ -16,7 +16,7 @@
 	}
 
 static const struct command commands[] = {
-    {"status", "[" WATCH "]", "show the daemon and its warnings", "",
+    {"status", "[" WATCH "]", "show the warnings and the peers", "",
 	show_status, CTL_SHOW, FINDINGS_PARTS, OUTPUT_STATUS,
 	.heading = "Look at the network"},
     STATUS("status connections", "show connections, and why others failed",

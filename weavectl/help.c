@@ -27,7 +27,7 @@ help_usage(FILE *out)
 	const struct command *command;
 
 	fprintf(
-	    out, "usage: weavectl [-hjV] [-s socket] [-w seconds] command\n");
+	    out, "usage: weavectl [-hjvV] [-s socket] [-w seconds] command\n");
 	for (size_t i = 0; (command = command_at(i)) != NULL; i++) {
 		if (command->heading != NULL)
 			fprintf(out, "\n%s:\n", command->heading);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/output/table.h"
 #include "common/output/text.h"
 #include "weavectl/hosts.h"
 
@@ -20,6 +21,7 @@ static const char *const words[CTL_HOST_STATES] = {
 static int compare(const void *, const void *);
 static const char *key_text(const struct ctl_host *, char[CTL_HOST_KEY_STRLEN]);
 static const char *word_of(const struct ctl_host *);
+static void print_table(const struct report *);
 static json_t *host_json(const struct report *, const struct ctl_host *);
 
 static int
@@ -151,6 +153,37 @@ hosts_print(const struct report *report, const struct ctl_host *host, FILE *out)
 		fprintf(out, " (now calls itself %s)", text_clean(now, peer));
 }
 
+/* Shows the ID, too, because peers choose their nicknames. */
+static void
+print_table(const struct report *report)
+{
+	char name[TEXT_PEER_MAX], id[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char age[TEXT_AGE_MAX];
+	const struct ctl_host *host;
+	struct table table;
+	FILE *out =
+	    table_begin(&table, "HOST\tID\tSTATE\tKNOWN FOR\tKEY", stdout);
+
+	REPORT_FOREACH(host, report, CTL_HOST) {
+		const char *now = report_nickname(report, host->name);
+
+		fprintf(out, "%s\t%s\t%s\t%s\t%s",
+		    text_clean(host->nickname, name),
+		    peername_format(host->name, id), word_of(host),
+		    host->state >= CTL_HOST_UNSEEN
+			? text_age(hosts_age(host), age)
+			: "-",
+		    key_text(host, key) != NULL ? key : "-");
+		if (*now != '\0' &&
+		    strncmp(now, host->nickname, sizeof(host->nickname) - 1) !=
+			0)
+			fprintf(out, " (now calls itself %s)",
+			    text_clean(now, name));
+		fputc('\n', out);
+	}
+	table_end(&table);
+}
+
 static json_t *
 host_json(const struct report *report, const struct ctl_host *host)
 {
@@ -178,11 +211,13 @@ hosts_show(struct call *call)
 	REPORT_FOREACH(host, &report, CTL_HOST)
 		if (done && call->json)
 			json_array_append_new(list, host_json(&report, host));
-		else if (done) {
+		else if (done && !call->terminal) {
 			printf("%-10s", word_of(host));
 			hosts_print(&report, host, stdout);
 			putchar('\n');
 		}
+	if (done && call->terminal)
+		print_table(&report);
 	if (list != NULL)
 		output_json_print(list, stdout);
 	report_free(&report);

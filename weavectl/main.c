@@ -2,6 +2,7 @@
 #include <getopt.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/streams.h"
 #include "version.h"
@@ -9,12 +10,14 @@
 
 static const char *socket_path(const char *);
 static bool parse_seconds(const char *, int *);
+static void take_options(char **, struct call *);
 static int run(char **, struct call *);
 static int finish(int);
 
 static const struct option long_options[] = {
     {"help", no_argument, NULL, 'h'},
     {"json", no_argument, NULL, 'j'},
+    {"verbose", no_argument, NULL, 'v'},
     {"version", no_argument, NULL, 'V'},
     {NULL, 0, NULL, 0},
 };
@@ -44,6 +47,23 @@ parse_seconds(const char *text, int *seconds)
 	return error == NULL;
 }
 
+/* Removes -j and -v from the words of the command. */
+static void
+take_options(char **args, struct call *call)
+{
+	char **kept = args;
+
+	for (; *args != NULL; args++)
+		if (strcmp(*args, "-j") == 0 || strcmp(*args, "--json") == 0)
+			call->json = true;
+		else if (strcmp(*args, "-v") == 0 ||
+		    strcmp(*args, "--verbose") == 0)
+			call->verbose = true;
+		else
+			*kept++ = *args;
+	*kept = NULL;
+}
+
 static int
 run(char **args, struct call *call)
 {
@@ -56,6 +76,8 @@ run(char **args, struct call *call)
 			return help_show(args);
 		}
 	}
+	take_options(args, call);
+	call->terminal = !call->json && isatty(STDOUT_FILENO);
 	call->command = parse_command(args, &call->arguments, error);
 	if (call->command == NULL) {
 		complain("%s", error);
@@ -80,7 +102,7 @@ main(int argc, char *argv[])
 
 	if (streams_open() == -1)
 		return EXIT_FAILED;
-	while ((c = getopt_long(argc, argv, "+hjs:Vw:", long_options, NULL)) !=
+	while ((c = getopt_long(argc, argv, "+hjs:vVw:", long_options, NULL)) !=
 	    -1) {
 		switch (c) {
 		case 'h':
@@ -91,6 +113,9 @@ main(int argc, char *argv[])
 			break;
 		case 's':
 			call.path = optarg;
+			break;
+		case 'v':
+			call.verbose = true;
 			break;
 		case 'w':
 			if (!parse_seconds(optarg, &call.seconds))

@@ -3,12 +3,10 @@
 
 #include "common/client/ctlip.h"
 #include "common/net/pod.h"
+#include "common/output/table.h"
 #include "common/output/text.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
-
-#define CONTAINER_LEN 64 /* of a container's id */
-#define CONTAINER_SHOWN 12
 
 /* What "dns-add" or "dns-remove" is about. */
 struct change {
@@ -98,7 +96,7 @@ parse_change(const struct call *call, struct change *change)
 static void
 note_id(struct change *change, const char *id)
 {
-	if (strlen(id) != CONTAINER_LEN ||
+	if (strlen(id) != TEXT_CONTAINER_LEN ||
 	    strncmp(id, change->prefix, strlen(change->prefix)) != 0)
 		return;
 	change->ambiguous |=
@@ -249,24 +247,40 @@ int
 names_status(struct call *call)
 {
 	char name[TEXT_CLEAN_MAX], id[TEXT_CLEAN_MAX], addr[IPV4_STRLEN],
-	    peer[PEERNAME_STRLEN];
+	    peer[TEXT_PEER_MAX];
 	struct report report = {0};
 	const struct ctl_name *row;
 	int result = ask_rows(call, &(struct ctl_name){0}, &report);
+	const struct ctl_show show = {CTL_SHOW_MESH};
+	struct table table;
+	FILE *out = NULL;
 
+	if (result == EXIT_DONE && call->terminal &&
+	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report)) {
+		call_name_pods(call, &report);
+		out = table_begin(&table, "NAME\tADDRESS\tPOD\tHOST", stdout);
+	}
 	REPORT_FOREACH(row, &report, CTL_NAME) {
 		size_t len = strlen(text_clean(row->name, name));
 
 		if (len > strlen(NAMES_DOMAIN) &&
 		    names_in_zone(name, NAMES_DOMAIN))
 			name[len - strlen(NAMES_DOMAIN) - 1] = '\0';
-		if (strlen(text_clean(row->id, id)) == CONTAINER_LEN)
-			id[CONTAINER_SHOWN] = '\0';
-		if (!call->json)
+		if (strlen(text_clean(row->id, id)) == TEXT_CONTAINER_LEN)
+			id[TEXT_CONTAINER_SHOWN] = '\0';
+		if (out != NULL)
+			fprintf(out, "%s\t%s\t%s\t%s\n", name,
+			    ipv4_format(row->addr, addr),
+			    text_pod(&report, row->id, id),
+			    text_label(row->peer,
+				report_nickname(&report, row->peer), peer));
+		else if (!call->json)
 			printf("%-12s %-15s %-12s %s\n", name,
 			    ipv4_format(row->addr, addr), id,
 			    peername_format(row->peer, peer));
 	}
+	if (out != NULL)
+		table_end(&table);
 	report_free(&report);
 	return result;
 }

@@ -9,14 +9,12 @@
 #include "common/array.h"
 #include "common/client/ctlip.h"
 #include "common/output/output.h"
+#include "common/output/table.h"
 #include "common/output/text.h"
 #include "common/podid.h"
+#include "weavectl/call.h"
 #include "weavectl/names.h"
 #include "weavectl/pods.h"
-
-/* length of a container's id, and how much of it is shown */
-#define CONTAINER_LEN 64
-#define CONTAINER_SHOWN 12
 
 struct listing {
 	struct pods_row *list;
@@ -38,6 +36,7 @@ static void keep_names(struct listing *, struct ctlclient *);
 static void json_add_names(json_t *, const char *);
 static int compare_rows(const void *, const void *);
 static void print_json(const struct pods_row *, size_t, FILE *);
+static void print_table(const struct listing *, struct ctlclient *, FILE *);
 static void print_text(const struct pods_row *, FILE *);
 
 int
@@ -245,7 +244,10 @@ pods_list(struct ctlclient *client, char *const *ids, bool json, FILE *out,
 		ctlclient_fail(error, "no memory");
 	else {
 		keep_names(&rows, client);
-		pods_print(rows.list, rows.n, json, out);
+		if (!json && isatty(fileno(out)))
+			print_table(&rows, client, out);
+		else
+			pods_print(rows.list, rows.n, json, out);
 		result = 0;
 	}
 	free(rows.list);
@@ -310,16 +312,52 @@ print_text(const struct pods_row *row, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN], mac[PEERNAME_STRLEN];
 	size_t len = strlen(row->id);
-	bool container = len == CONTAINER_LEN &&
-	    strspn(row->id, "0123456789abcdef") == CONTAINER_LEN;
+	bool container = len == TEXT_CONTAINER_LEN &&
+	    strspn(row->id, "0123456789abcdef") == TEXT_CONTAINER_LEN;
 
 	text_clean(row->netns[0] != '\0' ? row->netns : row->id, clean);
 	fprintf(out, "%.*s %s",
-	    container ? CONTAINER_SHOWN : (int)sizeof(clean), clean,
+	    container ? TEXT_CONTAINER_SHOWN : (int)sizeof(clean), clean,
 	    row->has_mac ? peername_format(peername_get(row->mac), mac) : "-");
 	for (size_t i = 0; i < row->naddresses; i++)
 		fprintf(out, " %s", ipnet_format(&row->addresses[i], text));
 	fprintf(out, "%s\n", text_clean(row->names, clean));
+}
+
+/* Leaves out a line of IPAM if an interface has its address. */
+static void
+print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
+{
+	char clean[TEXT_CLEAN_MAX], text[IPNET_STRLEN];
+	const struct pods_row *row, *other, *end = rows->list + rows->n;
+	struct report report = {0};
+	struct table table;
+
+	call_name_pods(
+	    &(struct call){.terminal = true, .link = client}, &report);
+	if (rows->n > 1)
+		qsort(rows->list, rows->n, sizeof(*row), compare_rows);
+	out = table_begin(&table, "POD\tMAC\tADDRESSES\tDNS NAMES", out);
+	for (row = rows->list; row < end; row++) {
+		for (other = rows->list; other < end; other++)
+			if (!row->has_mac && other->has_mac &&
+			    ipnet_equal_address(
+				row->addresses, other->addresses))
+				break;
+		if (other < end)
+			continue;
+		fprintf(out, "%s\t%s\t", text_pod(&report, row->id, clean),
+		    row->has_mac ? peername_format(peername_get(row->mac), text)
+				 : "-");
+		for (size_t i = 0; i < row->naddresses; i++)
+			fprintf(out, "%s%s", i == 0 ? "" : " ",
+			    ipnet_format(&row->addresses[i], text));
+		fprintf(out, "\t%s\n",
+		    row->names[0] == '\0' ? "-"
+					  : text_clean(row->names + 1, clean));
+	}
+	table_end(&table);
+	report_free(&report);
 }
 
 void

@@ -25,7 +25,6 @@ static bool show(const struct call *, const char *);
 static char *
 look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 {
-	const struct ctl_show request = {call->command->parts};
 	struct report report = {.now = time(NULL)};
 	char *text = NULL;
 	size_t len = 0;
@@ -37,7 +36,8 @@ look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 		call->link = ctlclient_open(call->path, "weavectl " VERSION,
 		    CTLCLIENT_TIMEOUT_MS, error);
 	if (call->link != NULL &&
-	    ctlclient_ask(call->link, CTL_SHOW, &request, sizeof(request),
+	    ctlclient_ask(call->link, CTL_SHOW,
+		&(struct ctl_show){call_parts(call)}, sizeof(struct ctl_show),
 		report_add, &report, error) == 0) {
 		if ((out = open_memstream(&text, &len)) != NULL) {
 			call_print(call, &report, out);
@@ -84,7 +84,7 @@ show(const struct call *call, const char *text)
 	text_time(time(NULL), when);
 	if (call->json)
 		fputs(text, stdout);
-	else if (isatty(STDOUT_FILENO))
+	else if (call->terminal)
 		redraw(when, text);
 	else
 		printf("%s\n%s\n", when, text);

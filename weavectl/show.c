@@ -23,12 +23,13 @@ static bool find_peer(struct call *, struct ctl_bench *);
 static bool
 ask(struct call *call, struct report *report)
 {
-	struct ctl_show request = {call->command->parts};
+	struct ctl_show request;
 
 	if (call_link(call, GREETING_MS) == NULL ||
 	    call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL ||
 	    !is_supported(call))
 		return false;
+	request.parts = call_parts(call);
 	if (call->command->run == show_doctor &&
 	    ctlclient_version(call->link) != CTL_VERSION_OLD)
 		request.parts |= CTL_SHOW_TEST;
@@ -39,6 +40,7 @@ ask(struct call *call, struct report *report)
 		const struct twins twins = call_twins(call);
 
 		report_add(report, CTL_TWINS, &twins, sizeof(twins));
+		call_name_pods(call, report);
 	}
 	if ((request.parts & CTL_SHOW_STATUS) == 0 || report->has_status)
 		return true;

@@ -45,7 +45,8 @@ static size_t expand(const struct matrix *, uint32_t, uint32_t, uint32_t *,
     uint64_t *, uint64_t *);
 static bool find_relays(const struct matrix *, uint32_t, uint32_t *);
 static bool find_ways(struct map *, const struct matrix *, uint32_t *);
-static void add_connections(struct map *, const struct report *);
+static struct map_host *find_any(const struct map *, uint64_t);
+static void add_figures(struct map *, const struct report *);
 static bool add_gaps(struct map *, const struct matrix *, uint32_t *);
 static void add_gaps_of(struct map *, const struct matrix *, uint32_t,
     const uint32_t *, const uint64_t *);
@@ -363,21 +364,47 @@ find_ways(struct map *map, const struct matrix *matrix, uint32_t *relays)
 	return true;
 }
 
+/* Like find_host(), but also finds the hosts that only IPAM knows. */
+static struct map_host *
+find_any(const struct map *map, uint64_t name)
+{
+	size_t i = find_host(map, name);
+
+	if (i == MAP_NOBODY)
+		for (i = map->known;
+		     i < map->count && map->hosts[i].name != name; i++)
+			;
+	return i < map->count ? &map->hosts[i] : NULL;
+}
+
 /* If there are several connections to a peer, prefers an established one. */
 static void
-add_connections(struct map *map, const struct report *report)
+add_figures(struct map *map, const struct report *report)
 {
+	const struct ctl_ring_entry *entry;
 	const struct ctl_connection *row;
+	const struct ctl_trip *trip;
+	struct map_host *host;
 
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
-		uint32_t i =
-		    row->has_peer ? find_host(map, row->peer) : MAP_NOBODY;
-
-		if (i != MAP_NOBODY &&
-		    (map->hosts[i].connection == NULL ||
-			row->state < map->hosts[i].connection->state))
-			map->hosts[i].connection = row;
+		if ((host = find_any(map, row->peer)) == NULL ||
+		    (host->connection != NULL &&
+			host->connection->state <= row->state))
+			continue;
+		host->address = row->address;
+		if (row->has_peer)
+			host->connection = row;
+		host->rtt = host->way == MAP_DIRECT ? row->rtt : 0;
 	}
+	REPORT_FOREACH(trip, report, CTL_TRIP)
+		if ((host = find_any(map, trip->peer)) != NULL) {
+			host->trip = trip;
+			host->rtt = trip->rtt;
+		}
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
+		if ((host = find_any(map, entry->peer)) != NULL &&
+		    entry->free <= entry->size)
+			host->used += entry->size - entry->free;
 }
 
 /*
@@ -468,13 +495,14 @@ map_new(const struct report *report)
 
 	if (done) {
 		add_gone(map, report);
-		add_connections(map, report);
 		relays = calloc(map->count + 1, sizeof(*relays));
 		done = relays != NULL && add_labels(map) &&
 		    matrix_fill(&matrix, map, report) &&
 		    find_ways(map, &matrix, relays) &&
 		    add_gaps(map, &matrix, relays);
 	}
+	if (done)
+		add_figures(map, report);
 	free(matrix.bits);
 	free(relays);
 	if (done)

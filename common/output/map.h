@@ -46,6 +46,10 @@ struct map_host {
 	const struct ctl_connection *connection;
 	/* path of our frames to the host; NULL if the daemon reports none */
 	const struct ctl_path *path;
+	const struct ctl_trip *trip; /* recent figures of that path, or NULL */
+	uint32_t rtt; /* round trip, microseconds, or 0 if unknown */
+	const char *address; /* of a connection to the host, or NULL */
+	uint32_t used; /* how many of its addresses in IPAM are assigned */
 	uint32_t place; /* position among all hosts sorted by label, from 0 */
 };
 

@@ -153,10 +153,17 @@ output_mesh_figures(const struct map_host *host)
 {
 	const struct ctl_connection *row = host->connection;
 	const struct ctl_path *path = host->path;
-	struct mesh_figures figures = {"-", "-", "-"};
+	struct endpoint at;
+	struct mesh_figures figures = {"-", "-", "-", "-", "-"};
 
-	if (row != NULL && row->rtt != 0 && host->way == MAP_DIRECT)
-		text_delay(row->rtt, figures.trip);
+	if ((path != NULL && endpoint_parse(path->address, &at)) ||
+	    (host->address != NULL && endpoint_parse(host->address, &at)))
+		ipaddr_format(at.addr, figures.address);
+	if (host->rtt != 0)
+		text_delay(host->rtt, figures.trip);
+	if (host->trip != NULL)
+		snprintf(figures.loss, sizeof(figures.loss), "%g%%",
+		    host->trip->loss / 10.0);
 	if (row != NULL) {
 		text_bytes(row->bytes_sent, figures.sent);
 		text_bytes(row->bytes_received, figures.received);
@@ -214,20 +221,29 @@ text_peers(const struct map *map, bool steady, FILE *out)
 	}
 }
 
-void
-output_mesh_text(const struct report *report, FILE *out)
+struct map *
+output_mesh_summary(const struct report *report, FILE *out)
 {
 	struct map *map = map_new(report);
 
 	if (map == NULL) {
 		fprintf(out, "the mesh is too large to show\n");
-		return;
+		return NULL;
 	}
 	output_mesh_head(map, out);
 	text_relayed(map, out);
 	text_gone(map, out);
 	text_failed(report, out);
-	text_peers(map, report->steady, out);
+	return map;
+}
+
+void
+output_mesh_text(const struct report *report, FILE *out)
+{
+	struct map *map = output_mesh_summary(report, out);
+
+	if (map != NULL)
+		text_peers(map, report->steady, out);
 	map_free(map);
 }
 
@@ -252,15 +268,17 @@ json_host(const struct map *map, const struct map_host *host)
 	    [MAP_GONE] = "gone",
 	};
 	char nickname[TEXT_CLEAN_MAX];
-	uint32_t rtt = host->connection == NULL ? 0 : host->connection->rtt;
 
-	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:I, s:I, s:o*}", "Name",
-	    json_name_of(map, (uint32_t)(host - map->hosts)), "NickName",
-	    text_clean(host->nickname, nickname), "Way", ways[host->way],
-	    "Relay", json_name_of(map, host->relay), "RoundTripMicroseconds",
-	    rtt == 0 ? json_null() : json_integer(rtt), "UnconnectedTo",
-	    (json_int_t)host->gaps, "IPs", (json_int_t)host->addresses, "Path",
-	    output_path_json(host->path));
+	return json_pack("{s:o, s:s, s:s, s:o, s:o, s:o, s:I, s:I, s:o*}",
+	    "Name", json_name_of(map, (uint32_t)(host - map->hosts)),
+	    "NickName", text_clean(host->nickname, nickname), "Way",
+	    ways[host->way], "Relay", json_name_of(map, host->relay),
+	    "RoundTripMicroseconds",
+	    host->rtt == 0 ? json_null() : json_integer(host->rtt),
+	    "LossPerThousand",
+	    host->trip == NULL ? json_null() : json_integer(host->trip->loss),
+	    "UnconnectedTo", (json_int_t)host->gaps, "IPs",
+	    (json_int_t)host->addresses, "Path", output_path_json(host->path));
 }
 
 static json_t *

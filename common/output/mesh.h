@@ -10,12 +10,18 @@
 
 /* What this host has measured of another one. Unknown figures are "-". */
 struct mesh_figures {
+	char address[IPADDR_STRLEN];
 	char trip[TEXT_DELAY_MAX];
+	char loss[TEXT_BYTES_MAX];
 	char sent[TEXT_BYTES_MAX];
 	char received[TEXT_BYTES_MAX];
 };
 
 void output_mesh_text(const struct report *report, FILE *out);
+/*
+ * Prints only the text above the table. Returns the map to be freed, or NULL.
+ */
+struct map *output_mesh_summary(const struct report *report, FILE *out);
 struct json_t *output_mesh_json(const struct report *report);
 /*
  * Prints the first line: how many hosts there are and how they are connected.

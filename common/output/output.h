@@ -36,6 +36,14 @@ typedef void (*output_form)(
  */
 void output_text(const struct report *report, enum output_view view, FILE *out);
 void output_json(const struct report *report, enum output_view view, FILE *out);
+/* Like output_text(), with tables and colours. The status needs MAP_PARTS. */
+void output_terminal(
+    const struct report *report, enum output_view view, FILE *out);
+/*
+ * Parts of output_text(): the status below its verdict, and IPAM's conflicts.
+ */
+void output_details(const struct report *report, bool notes, FILE *out);
+void output_conflicts(const struct report *report, FILE *out);
 /* Prints a JSON value and releases it. */
 struct json_t;
 void output_json_print(struct json_t *root, FILE *out);

@@ -133,7 +133,6 @@ text_finding(void *out, const struct finding *finding)
 	    findings_line(finding, line));
 }
 
-/* There is no status row if the engine has not answered. */
 static void
 text_status(const struct report *report, FILE *out)
 {
@@ -141,9 +140,17 @@ text_status(const struct report *report, FILE *out)
 
 	if (findings_summary(report, true, text_finding, out) == 0)
 		fprintf(out, "ok: %s\n", findings_ok(report, ok));
+	output_details(report, true, out);
+}
+
+/* There is no status row if the engine has not answered. */
+void
+output_details(const struct report *report, bool notes, FILE *out)
+{
 	if (report->has_status)
 		text_status_router(report, out);
-	findings_summary(report, false, text_finding, out);
+	if (notes)
+		findings_summary(report, false, text_finding, out);
 	text_status_ipam(report, out);
 	if (report->rows[CTL_NETPOL].count > 0) {
 		fputc('\n', out);
@@ -177,9 +184,8 @@ text_status_ipam(const struct report *report, FILE *out)
 static void
 text_ipam_peers(const struct report *report, FILE *out)
 {
-	char peer[TEXT_PEER_MAX], info[64], clean[TEXT_CLEAN_MAX];
+	char peer[TEXT_PEER_MAX], info[64];
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
-	const struct ctl_ipam_conflict *conflict;
 	const struct ctl_ipam_peer *row;
 
 	if (ipam == NULL)
@@ -197,6 +203,15 @@ text_ipam_peers(const struct report *report, FILE *out)
 			(ipam->total == 0 ? 1 : ipam->total),
 		    info);
 	}
+	output_conflicts(report, out);
+}
+
+void
+output_conflicts(const struct report *report, FILE *out)
+{
+	const struct ctl_ipam_conflict *conflict;
+	char clean[TEXT_CLEAN_MAX];
+
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
 		fprintf(out, "conflict: %s (%u times, last %us ago)\n",
 		    text_clean(conflict->text, clean), conflict->count,

@@ -25,6 +25,7 @@ struct report {
 	bool has_status;
 	/* The text of the mesh leaves out figures that change all the time. */
 	bool steady;
+	bool verbose; /* the status on a terminal has all details */
 	struct ctl_status status;
 	/*
 	 * The rows of each type, indexed by enum ctl_type. Two elements hold

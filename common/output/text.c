@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/ctl_policy.h"
 #include "common/encode.h"
 #include "common/output/text.h"
+#include "common/podid.h"
 
 static void text_append(char *, size_t, const char *, ...)
     __attribute__((format(printf, 3, 4)));
@@ -39,6 +41,22 @@ text_label(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 {
 	return nickname[0] == '\0' ? peername_format(name, buf)
 				   : text_clean(nickname, buf);
+}
+
+const char *
+text_pod(const struct report *report, const char *id, char buf[TEXT_CLEAN_MAX])
+{
+	const struct ctl_port *port;
+
+	REPORT_FOREACH(port, report, CTL_PORT)
+		if (port->name[0] != '\0' && strcmp(port->id, id) == 0)
+			return text_clean(port->name, buf);
+	if (strncmp(id, PODID_NETNS, strlen(PODID_NETNS)) == 0)
+		return "(a namespace)";
+	if (strspn(text_clean(id, buf), "0123456789abcdef") ==
+	    TEXT_CONTAINER_LEN)
+		buf[TEXT_CONTAINER_SHOWN] = '\0';
+	return buf;
 }
 
 const char *

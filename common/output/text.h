@@ -21,6 +21,9 @@
 #define TEXT_TIME_MAX 64
 #define TEXT_AGE_MAX 32
 #define TEXT_INFO_MAX 8192
+/* length of a container's id, and how much of it is shown */
+#define TEXT_CONTAINER_LEN 64
+#define TEXT_CONTAINER_SHOWN 12
 
 /* Encodes everything that a terminal could interpret, and returns buf. */
 const char *text_clean(const char *text, char buf[TEXT_CLEAN_MAX]);
@@ -33,6 +36,9 @@ const char *text_peer(
 /* Returns the nickname, or the name if the nickname is empty. */
 const char *text_label(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
+/* Returns the name that a CTL_PORT row has for the id, or else the short id. */
+const char *text_pod(
+    const struct report *report, const char *id, char buf[TEXT_CLEAN_MAX]);
 /* Returns "2026-11-23 10:00:05", local time. */
 const char *text_time(time_t when, char buf[TEXT_TIME_MAX]);
 /* Returns "2026-11-23T10:00:05Z". */

@@ -2,8 +2,10 @@
 #include <jansson.h>
 #include <stdarg.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/output/output.h"
+#include "common/output/table.h"
 #include "weavectl/doctor/doctor.h"
 
 static findings_take adopt_wanted;
@@ -83,12 +85,26 @@ doctor_ill(const struct doctor_checks *checks)
 	return false;
 }
 
+/* A terminal gets the verdict in colour, and the advice on its own line. */
 void
 doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 {
-	fprintf(out, "%-8s %-10s %s%s%s%s%s\n", verdicts[check->verdict],
-	    check->name, peer, peer[0] == '\0' ? "" : ": ", check->text,
-	    check->advice[0] == '\0' ? "" : "; ", check->advice);
+	const char *word = verdicts[check->verdict];
+	bool terminal = isatty(fileno(out));
+
+	if (terminal)
+		table_paint(check->verdict == DOCTOR_OK    ? TABLE_GREEN
+			: check->verdict == DOCTOR_PROBLEM ? TABLE_RED
+							   : TABLE_YELLOW,
+		    word, out);
+	else
+		fputs(word, out);
+	fprintf(out, "%*s %-10s %s%s%s", 8 - (int)strlen(word), "", check->name,
+	    peer, peer[0] == '\0' ? "" : ": ", check->text);
+	if (check->advice[0] != '\0')
+		fprintf(
+		    out, terminal ? "\n%20s%s" : "; %s%s", "", check->advice);
+	fputc('\n', out);
 }
 
 void

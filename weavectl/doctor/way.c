@@ -380,6 +380,10 @@ step_mtu(struct way *way, struct doctor_check *check)
 		for (size_t i = 0; i < all.count; i++)
 			if (strcmp(all.list[i].name, "mtu") == 0)
 				*check = all.list[i];
+		if (check->verdict == DOCTOR_UNKNOWN &&
+		    way->host.path != NULL && way->host.path->mtu != 0)
+			doctor_say(check, DOCTOR_OK, "the path allows %u",
+			    way->host.path->mtu);
 	} else if (pod->inside.index != 0 && pod->inside.mtu != pod->port.mtu) {
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "the pod uses %u, but its port %u, so large packets are lost",

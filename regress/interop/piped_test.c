@@ -1,0 +1,133 @@
+/*
+ * A pipe gets each line that the weavectl of 0.3.0 prints about the same
+ * daemon, and -j each field. Only a terminal gets headings and colours.
+ */
+#include <ctype.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/hosts/releases.h"
+
+#define OUTPUT_MAX (1 << 17)
+
+/* A command, and the heading that a terminal gets. */
+static const char *const commands[][2] = {
+    {"status", "ROUND TRIP"},
+    {"status connections", "DETAILS"},
+    {"status peers", "STATE"},
+    {"status targets", "TARGET"},
+    {"status keys", "CIPHER"},
+    {"status ipam", "SHARE"},
+    {"status dns", "shop/web  host1"},
+    {"status mesh", "LOSS"},
+    {"ps", "DNS NAMES"},
+    {"ip list", "  shop/web"},
+    {"hosts", "KNOWN FOR"},
+    {"guard", "Guard"},
+    {"policy", "Service"},
+    {"compliance", "Encryption"},
+    {"doctor", "problem"},
+};
+
+static char old[OUTPUT_MAX], now[OUTPUT_MAX];
+static const char *old_build;
+
+/* Makes each number a 0, with its unit, because ages and counters move on. */
+static void
+blur(char *text)
+{
+	char *to = text;
+
+	for (const char *from = text; *from != '\0'; from++) {
+		if (!isdigit((unsigned char)*from)) {
+			if (*from != ' ' || to == text || to[-1] != ' ')
+				*to++ = *from;
+			continue;
+		}
+		from += strspn(from, "0123456789. mskMB") - 1;
+		*to++ = '0';
+	}
+	*to = '\0';
+}
+
+/* Returns true if today's output has the old lines, in the same order. */
+static bool
+keeps_lines(struct host *host, const char *options, const char *command)
+{
+	char whole[64], *rest = old, *line, *at = now;
+	int status;
+
+	snprintf(whole, sizeof(whole), "%s%s", options, command);
+	net_set_build(old_build);
+	status = host_ctl(host, old, sizeof(old), whole);
+	net_set_build(NULL);
+	now[0] = '\n';
+	if (host_ctl(host, now + 1, sizeof(now) - 1, whole) != status)
+		return false;
+	ATF_REQUIRE(strlen(old) > 5 && strchr(now, '\033') == NULL);
+	blur(old);
+	blur(now);
+	while ((line = strsep(&rest, "\n")) != NULL) {
+		char wanted[1024];
+		size_t len = strlen(line);
+
+		/* In JSON, a new member may follow what was the last one. */
+		if (options[0] != '\0' && len > 0 && line[len - 1] == ',')
+			line[len - 1] = '\0';
+		snprintf(wanted, sizeof(wanted),
+		    options[0] != '\0' ? "\n%s" : "\n%s\n", line);
+		if (len == 0 || strstr(line, ": []") != NULL)
+			continue;
+		if ((at = strstr(at, wanted)) == NULL) {
+			fprintf(stderr, "%s: no line \"%s\" in:%s", whole, line,
+			    now);
+			return false;
+		}
+		at++;
+	}
+	return true;
+}
+
+/* The host has a peer, a pod with a name, and a target that refuses. */
+ATF_TC_WITHOUT_HEAD(kept);
+ATF_TC_BODY(kept, tc)
+{
+	struct net *net;
+	struct host *a, *b;
+
+	old_build = release_build("cbfe96fc");
+	net = net_new(NET_ENCRYPTED);
+	a = guarded_host(net, 2);
+	b = guarded_host(net, 2);
+	host_option(a, "dns", "127.0.0.1:53");
+	host_option(a, "dns-upstream", "127.0.0.3:53");
+	host_peer(a, b->address);
+	host_peer(a, net_host(net)->address);
+	host_start(b);
+	host_start(a);
+	snprintf(old, sizeof(old), "dns-add %s weave/eth0/web -h web",
+	    guarded_pod(a, "shop", "web", "")->address);
+	ATF_REQUIRE_EQ_MSG(0, host_ctl(a, now, sizeof(now), old), "%s", now);
+	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
+		NET_WAIT(30, keeps_lines(a, "", commands[i][0]));
+		NET_WAIT(30, keeps_lines(a, "-j ", commands[i][0]));
+		net_run(a->ns,
+		    "script -qc '%s -s %s/ctl %s' /dev/null </dev/null | grep -q '%s'",
+		    net_program("weavectl"), a->directory, commands[i][0],
+		    commands[i][1]);
+	}
+	for (int verbose = 0; verbose < 2; verbose++)
+		ATF_CHECK_EQ(!verbose,
+		    net_try(a->ns,
+			"script -qc '%s -s %s/ctl status %s' /dev/null </dev/null | grep -q seccomp",
+			net_program("weavectl"), a->directory,
+			verbose ? "-v" : "") != 0);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, kept);
+	return atf_no_error();
+}

@@ -1,0 +1,99 @@
+/* What a terminal gets. The tests make up the rows. */
+#include <atf-c.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/ctl_policy.h"
+#include "common/output/output.h"
+#include "common/output/table.h"
+#include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/golden.h"
+
+#define ADD(type, name, ...) \
+	sample_add(          \
+	    &report, (type), &(struct name){__VA_ARGS__}, sizeof(struct name))
+
+static struct report report;
+static char *text;
+static size_t len;
+
+static FILE *
+begin(void)
+{
+	FILE *out;
+
+	free(text);
+	ATF_REQUIRE((out = open_memstream(&text, &len)) != NULL);
+	return out;
+}
+
+ATF_TC_WITHOUT_HEAD(views);
+ATF_TC_BODY(views, tc)
+{
+	static const enum output_view views[] = {OUTPUT_STATUS,
+	    OUTPUT_CONNECTIONS, OUTPUT_PEERS, OUTPUT_TARGETS, OUTPUT_KEYS,
+	    OUTPUT_IPAM, OUTPUT_ADDRESSES, OUTPUT_MESH};
+	FILE *out = begin();
+
+	setenv("NO_COLOR", "1", 1);
+	sample_report(&report, 3);
+	ADD(CTL_PEER_CONNECTION, ctl_peer_connection, SAMPLE_NAME(2),
+	    "a\tb\033[2J", "10.0.0.2:6783", 1, 1);
+	ADD(CTL_TRIP, ctl_trip, SAMPLE_NAME(2), 280000, 25);
+	ADD(CTL_PATH, ctl_path, SAMPLE_NAME(3), SAMPLE_NAME(2),
+	    .kind = CTL_PATH_SEALED, .nickname = "host3",
+	    .via_nickname = "host2");
+	ADD(CTL_TARGET, ctl_target, "10.0.0.4");
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_READY, .total = 65536);
+	ADD(CTL_ADDRESS, ctl_address, "netns:4026534631@e0406f93", 0x0a200001,
+	    12);
+	ADD(CTL_ADDRESS, ctl_address, "printer", 0x0a200002, 12);
+	ADD(CTL_PORT, ctl_port, .id = "netns:4026534631@e0406f93",
+	    .name = "blue");
+	for (size_t i = 0; i < sizeof(views) / sizeof(views[0]); i++) {
+		fputs(i == 0 ? "" : "----\n", out);
+		output_terminal(&report, views[i], out);
+	}
+	fclose(out);
+	golden_check("terminal.txt", text);
+	report.verbose = true;
+	output_terminal(&report, OUTPUT_STATUS, out = begin());
+	fclose(out);
+	ATF_CHECK(strstr(text, "Offloads:") != NULL);
+	report_free(&report);
+}
+
+static void
+check_table(const char *wanted)
+{
+	struct table table;
+	FILE *out = begin(), *cells = table_begin(&table, "A\tB", out);
+
+	table_paint(TABLE_RED, "gone", cells);
+	fprintf(cells, "\tx\n%060d\ty\n", 0);
+	table_end(&table);
+	fclose(out);
+	ATF_CHECK_MSG(strncmp(text, wanted, strlen(wanted)) == 0, "%s", text);
+	ATF_CHECK(strstr(text, "00  y\n") != NULL);
+}
+
+/* Neither a colour nor a very long cell widens a column. */
+ATF_TC_WITHOUT_HEAD(colours);
+ATF_TC_BODY(colours, tc)
+{
+	setenv("NO_COLOR", "", 1);
+	setenv("TERM", "xterm", 1);
+	check_table("\033[1mA     B\033[m\n\033[31mgone\033[m  x\n");
+	setenv("TERM", "dumb", 1);
+	check_table("A     B\ngone  x\n");
+	setenv("TERM", "xterm", 1);
+	setenv("NO_COLOR", "1", 1);
+	check_table("A     B\ngone  x\n");
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, views);
+	ATF_TP_ADD_TC(tp, colours);
+	return atf_no_error();
+}
