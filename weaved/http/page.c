@@ -24,14 +24,11 @@
 #define RADIUS_ROOMY 250.0
 #define RADIUS 300.0
 #define EDGE 490.0
+#define BEND 0.35 /* of an arc, relative to its length */
 #define FONT_MAX 26.0
 #define FONT_WIDTH 0.62 /* width of a letter, relative to the font's height */
-/*
- * If a host reaches at most this many others through the same relay, the
- * picture has a line from the relay to each of those others. If there are more,
- * these lines are left out.
- */
-#define FAN_MAX 8
+
+#define WHY "<tr class=\"why\"><td><td colspan=\"7\">" /* a row below a host */
 
 struct point {
 	double x;
@@ -45,7 +42,7 @@ static const char *way_class(const struct map_host *);
 static void put_way(FILE *, const struct map *, const struct map_host *);
 static double radius_of(const struct map *);
 static struct point *place_hosts(const struct map *);
-static void draw_line(FILE *, struct point, struct point);
+static void draw_arc(FILE *, const struct map *, struct point, struct point);
 static void draw_lines(FILE *, const struct map *, const struct point *);
 static void draw_mark(FILE *, const struct map_host *);
 static void draw_label(
@@ -77,7 +74,8 @@ static const char style[] =
     ".ok,.warning{padding:.2rem .6rem;border-left:.3rem solid}"
     ".ok{color:var(--ok)}.warning{color:var(--gone)}"
     "svg{display:block;width:100%;max-width:50rem;margin:0 auto}"
-    "svg path,svg line{fill:none;stroke:var(--line);stroke-width:2}"
+    "svg path{fill:none;stroke:var(--direct);stroke-width:3}"
+    "svg.many>:first-child{stroke-width:1.5;opacity:.5}"
     "svg text{fill:var(--text);stroke:var(--back);stroke-width:6px;"
     "paint-order:stroke}"
     "svg .more{fill:var(--faint);font-size:80%}"
@@ -95,14 +93,17 @@ static const char style[] =
     "th{color:var(--faint);font-weight:normal;white-space:nowrap}"
     "td{min-width:4.5rem;overflow-wrap:anywhere}"
     "td.number{min-width:0;white-space:nowrap}"
+    "tr:has(+.why) td{border:0}.why td{padding-top:0;color:var(--faint)}"
     "tr:target{background:var(--mark)}"
     "a{color:var(--direct)}"
     "nav a{display:inline-block;padding:.3rem .8rem .3rem 0}"
     "@media(max-width:40rem){svg text{font-size:32px}"
     "svg.many text{display:none}table{font-size:.8rem}"
-    "th,td{padding-right:.3rem}th{white-space:normal}}"
+    "th,td{padding-right:.3rem}th{white-space:normal}"
+    "#hosts tr>:nth-child(n+6){display:none}#hosts td.number{white-space:normal}}"
     "@media(min-width:64rem){main{display:grid;gap:0 2rem;"
-    "grid-template-columns:3fr 2fr}h2:first-child{margin-top:0}}";
+    "grid-template-columns:minmax(0,1fr) auto}table{font-size:.85rem}"
+    "main>div+div{width:38rem}h2:first-child{margin-top:0}}";
 
 const char *
 page_policy(void)
@@ -192,7 +193,10 @@ radius_of(const struct map *map)
 	return map->count - 1 <= ROOMY ? RADIUS_ROOMY : RADIUS;
 }
 
-/* Puts this host in the middle, and the others clockwise, from the top. */
+/*
+ * Puts this host in the middle, and the others clockwise, from the top. Two
+ * others stand above it, because the three would otherwise be in one line.
+ */
 static struct point *
 place_hosts(const struct map *map)
 {
@@ -204,24 +208,37 @@ place_hosts(const struct map *map)
 
 		if (map->order[i] == map->self)
 			continue;
-		point->angle = 360.0 * (double)n++ / (double)others - 90;
+		point->angle = others == 2
+		    ? 100.0 * (double)n++ - 140
+		    : 360.0 * (double)n++ / (double)others - 90;
 		point->x = radius_of(map) * cos(point->angle * M_PI / 180);
 		point->y = radius_of(map) * sin(point->angle * M_PI / 180);
 	}
 	return points;
 }
 
+/*
+ * A relay's line is an arc, so that it covers neither this host nor one of its
+ * straight connections. Near the rim it bends inwards, away from the labels.
+ */
 static void
-draw_line(FILE *out, struct point from, struct point to)
+draw_arc(FILE *out, const struct map *map, struct point from, struct point to)
 {
-	fprintf(out, "M%.0f %.0fL%.0f %.0f", from.x, from.y, to.x, to.y);
+	double x = (from.x + to.x) / 2, y = (from.y + to.y) / 2;
+	double dx = (to.y - from.y) * BEND, dy = (from.x - to.x) * BEND;
+	double side =
+	    (dx * x + dy * y < -1) != (hypot(x, y) > 0.7 * radius_of(map)) ? -1
+									   : 1;
+
+	fprintf(out,
+	    "<path class=\"by\" d=\"M%.0f %.0fQ%.0f %.0f %.0f %.0f\"/>\n",
+	    from.x, from.y, x + side * dx, y + side * dy, to.x, to.y);
 }
 
 /*
- * Draws a line from this host to each host that is connected to it. Then draws
- * lines for the hosts that reach others only through a relay: one from the host
- * to its relay and, if the host reaches at most FAN_MAX others through this
- * relay, one from the relay to each of those others.
+ * Draws a line from this host to each host that is connected to it. A host that
+ * needs a relay gets an arc to it. Arcs go on from the relay only to a single
+ * host, or for this host's own paths; more would make all hosts look relayed.
  */
 static void
 draw_lines(FILE *out, const struct map *map, const struct point *points)
@@ -236,21 +253,20 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 	fputs("<path d=\"", out);
 	for (size_t i = 0; i < map->count; i++)
 		if (map->hosts[i].way == MAP_DIRECT)
-			draw_line(out,
-			    (struct point){
-				points[i].x * begin, points[i].y * begin, 0},
-			    points[i]);
-	fputs("\"/>\n<path class=\"by\" d=\"", out);
+			fprintf(out, "M%.0f %.0fL%.0f %.0f",
+			    points[i].x * begin, points[i].y * begin,
+			    points[i].x, points[i].y);
+	fputs("\"/>\n", out);
 	for (size_t i = 0; i < map->ngaps && groups++ < GROUPS_MAX; i = end) {
 		const struct map_gap *gap = &map->gaps[i];
 
 		end = map_group_end(map, i);
-		draw_line(out, points[gap->host], points[gap->relay]);
-		for (size_t n = i; n < end && end - i <= FAN_MAX; n++)
-			draw_line(out, points[gap->relay],
+		draw_arc(out, map, points[gap->host], points[gap->relay]);
+		for (size_t n = i;
+		     n < end && (end - i == 1 || gap->host == map->self); n++)
+			draw_arc(out, map, points[gap->relay],
 			    points[map->gaps[n].other]);
 	}
-	fputs("\"/>\n", out);
 }
 
 /*
@@ -310,8 +326,8 @@ draw_label(FILE *out, const struct map *map, const struct map_host *host,
 	if (roomy && host->way != MAP_SELF) {
 		fprintf(out, "<tspan class=\"more\" x=\"%.0f\" dy=\"1.2em\">",
 		    left ? -x : x);
-		if (host->way == MAP_DIRECT && host->connection != NULL)
-			fputs(text_delay(host->connection->rtt, delay), out);
+		if (host->way == MAP_DIRECT)
+			fputs(text_delay(host->rtt, delay), out);
 		else if (host->path != NULL && host->way == MAP_RELAYED &&
 		    host->path->kind != CTL_PATH_READABLE)
 			fputs(output_path_word(host->path->kind), out);
@@ -354,7 +370,8 @@ draw(FILE *out, const struct map *map)
 	    "<svg viewBox=\"-500 -%d 1000 %d\"%s role=\"img\" "
 	    "aria-label=\"The hosts and their connections, as in the "
 	    "tables\">\n",
-	    height / 2, height, many ? " class=\"many\"" : "");
+	    height / 2, map->count <= 3 ? height / 2 + 70 : height,
+	    many ? " class=\"many\"" : "");
 	draw_lines(out, map, points);
 	for (int way = MAP_SELF; way <= MAP_GONE; way++)
 		for (size_t i = 0; i < map->count; i++)
@@ -414,7 +431,14 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 {
 	const struct ctl_connection *row = host->connection;
 	struct mesh_figures figures = output_mesh_figures(host);
-	char name[PEERNAME_STRLEN];
+	char name[PEERNAME_STRLEN], pods[16] = "-";
+	const char *const cells[] = {figures.address, pods, figures.trip,
+	    figures.loss, figures.sent, figures.received};
+	const char *why =
+	    host->way == MAP_RELAYED && row != NULL && row->cause[0] != '\0'
+	    ? row->cause
+	    : host->path != NULL ? host->path->why
+				 : "";
 
 	fprintf(out, "<tr id=\"h%zu\" class=\"%s\" title=\"%s\"><td>",
 	    (size_t)(host - map->hosts), way_class(host),
@@ -422,28 +446,26 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	put(out, host->label);
 	fputs("<td>", out);
 	put_way(out, map, host);
+	if (host->addresses > 0)
+		snprintf(pods, sizeof(pods), "%u", host->used);
+	for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
+		fprintf(out, "<td class=\"number\">%s", cells[i]);
 	if (host->way == MAP_GONE && host->addresses > 0)
-		fprintf(out, ", still owns %u addresses", host->addresses);
-	if (host->way == MAP_RELAYED && row != NULL && row->cause[0] != '\0') {
-		fputs(": ", out);
-		put(out, row->cause);
-	} else if (host->way != MAP_GONE && host->path != NULL &&
-	    host->path->why[0] != '\0') {
-		fputs(": ", out);
-		put(out, host->path->why);
+		fprintf(out, WHY "still owns %u addresses", host->addresses);
+	else if (host->way != MAP_GONE && why[0] != '\0') {
+		fputs(WHY, out);
+		put(out, why);
 	}
-	fprintf(out,
-	    "<td class=\"number\">%s<td class=\"number\">%s"
-	    "<td class=\"number\">%s\n",
-	    figures.trip, figures.sent, figures.received);
+	fputc('\n', out);
 }
 
 /* Lists all hosts, those with a problem first. */
 static void
 list_hosts(FILE *out, const struct map *map)
 {
-	fputs("<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
-	      "<th>Round trip<th>Sent<th>Received\n",
+	fputs(
+	    "<h2>Hosts</h2>\n<table id=\"hosts\"><tr><th>Host<th>Connection"
+	    "<th>Address<th title=\"addresses in use, with those of the host itself\">Pods<th>Round trip<th>Loss<th>Sent<th>Received\n",
 	    out);
 	for (int way = MAP_GONE; way >= MAP_SELF; way--)
 		for (size_t i = 0; i < map->count; i++)

@@ -22,7 +22,9 @@ static void add_evil(struct report *);
 static size_t count(const char *, const char *);
 static bool holds(const char *);
 static void check_layout(const char *, int, int);
-static void check_picture(struct host *, const char *, size_t, int);
+static void check_lines(void);
+static void check_picture(struct host *, struct report *, const char *, int);
+static void star(struct report *, size_t, size_t);
 static const char *way(struct host *, const struct host *);
 static bool file_has(const char *, const char *);
 
@@ -200,25 +202,91 @@ check_layout(const char *address, int width, int height)
 	json_decref(wrong);
 }
 
+/* No relay's line passes a host on its way, or lies on a connection. */
+static void
+check_lines(void)
+{
+	ATF_CHECK(holds(
+	    "[...document.querySelectorAll('.by')].every(e => {"
+	    " const at = f => e.getPointAtLength(f * e.getTotalLength()),"
+	    "  grey = document.querySelector('svg path'), parts = [.3, .4, .5, .6, .7];"
+	    " return parts.every(f => Math.hypot(at(f).x, at(f).y) > 40) &&"
+	    "  !parts.every(f => grey.isPointInStroke(at(f))); })"));
+}
+
 /*
- * Checks the page of a mesh of this size on a phone and on a larger screen. If
- * WEAVED_PICTURES names a folder, saves the picture for the manual there.
+ * Checks the page of a mesh on a phone and on a larger screen. If
+ * WEAVED_PICTURES names a folder, saves the picture for the docs there.
  */
 static void
-check_picture(struct host *host, const char *address, size_t hosts, int height)
+check_picture(
+    struct host *host, struct report *report, const char *name, int height)
 {
 	const char *folder = getenv("WEAVED_PICTURES");
-	struct report report = {.now = 0};
-	char path[256];
+	char path[256], address[32];
+	static int port = 8000;
 
-	sample_report(&report, hosts);
-	serve(host, address, &report);
+	snprintf(address, sizeof(address), "127.0.0.1:%d", ++port);
+	serve(host, address, report);
 	check_layout(address, 360, 740);
 	check_layout(address, 1280, height);
-	snprintf(path, sizeof(path), "%s/mesh-%zu.webp",
-	    folder == NULL ? "." : folder, hosts);
+	check_lines();
+	snprintf(path, sizeof(path), "%s/mesh-%s.webp",
+	    folder == NULL ? "." : folder, name);
 	browser_picture(path, 1280, height);
-	report_free(&report);
+	report_free(report);
+}
+
+/* Makes a mesh in which only the host "hub" is connected to the others. */
+static void
+star(struct report *report, size_t hosts, size_t hub)
+{
+	const struct ctl_status status = {.name = SAMPLE_NAME(1),
+	    .nickname = "host1",
+	    .encryption = 1,
+	    .tap = "tap",
+	    .connections = {hub == 1 ? (uint32_t)hosts - 1 : 1}};
+
+	sample_add(report, CTL_STATUS, &status, sizeof(status));
+	for (uint32_t i = 1; i <= hosts; i++) {
+		bool direct = hub == 1 || i == hub;
+		struct ctl_peer peer = {.name = SAMPLE_NAME(i), .self = i == 1};
+		struct ctl_neighbours links = {peer.name};
+		struct ctl_connection row = {.encrypted = 1,
+		    .has_peer = 1,
+		    .peer = peer.name,
+		    .cipher = "aegis-256",
+		    .bytes_sent = i * UINT64_C(750000),
+		    .bytes_received = i * UINT64_C(41000)};
+		struct ctl_path path = {peer.name, SAMPLE_NAME(hub), 310000,
+		    12000, CTL_PATH_SEALED, .via_nickname = "host2",
+		    .why =
+			"no UDP packet passes between the hosts, probably because of a firewall"};
+		const struct ctl_ipam_peer owner = {
+		    peer.name, .addresses = 256, .reachable = 1};
+		const struct ctl_ring_entry entry = {
+		    peer.name, .size = 256, .free = 256 - 7 * i};
+		const struct ctl_trip trip = {
+		    peer.name, 150 * i, direct ? 0 : 12};
+
+		snprintf(peer.nickname, sizeof(peer.nickname), "host%u", i);
+		snprintf(
+		    row.address, sizeof(row.address), "10.0.1.%u:6783", 10 + i);
+		for (size_t far = 1; far <= hosts; far++)
+			if (far != i && (i == hub || far == hub))
+				links.names[links.count++] = SAMPLE_NAME(far);
+		sample_add(report, CTL_PEER, &peer, sizeof(peer));
+		sample_add(report, CTL_NEIGHBOURS, &links, sizeof(links));
+		sample_add(report, CTL_IPAM_PEER, &owner, sizeof(owner));
+		sample_add(report, CTL_RING_ENTRY, &entry, sizeof(entry));
+		if (i == 1)
+			continue;
+		sample_add(report, CTL_TRIP, &trip, sizeof(trip));
+		if (direct)
+			sample_add(report, CTL_CONNECTION, &row, sizeof(row));
+		else
+			sample_add(report, CTL_PATH, &path, sizeof(path));
+	}
 }
 
 ATF_TC(browser);
@@ -232,8 +300,20 @@ ATF_TC_BODY(browser, tc)
 	struct report report = {.now = 0};
 
 	browser_start(host);
-	check_picture(host, "127.0.0.1:8003", 3, 740);
-	check_picture(host, "127.0.0.1:8100", 100, 1000);
+	star(&report, 2, 1);
+	check_picture(host, &report, "2", 560);
+	star(&report, 3, 1);
+	check_picture(host, &report, "3-hub", 560);
+	star(&report, 3, 2);
+	check_picture(host, &report, "3", 560);
+	ATF_CHECK(holds("document.querySelectorAll('.by').length === 2"));
+	ATF_CHECK(holds(
+	    "[...document.querySelectorAll('#h1 td')].map(e => e.textContent.trim()).join() === "
+	    "'host2,direct,10.0.1.12,14,0.30 ms,0%,1.5 MB,82 kB'"));
+	sample_report(&report, 10);
+	check_picture(host, &report, "10", 900);
+	sample_report(&report, 100);
+	check_picture(host, &report, "100", 1000);
 	sample_report(&report, 12);
 	add_evil(&report);
 	serve(host, ADDRESS, &report);
