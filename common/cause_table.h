@@ -652,6 +652,12 @@ REFUSAL(452, NO_RANGE,
     "other hosts assign addresses from %s, but this host has no ipalloc-range, "
     "so its pods may get addresses that are in use; set the same range here")
 
+/* A warning of the engine. */
+REFUSAL(469, REAUTH_REFUSED,
+    "%s now has another password than this host, so their connection may end "
+    "within ten minutes; give both hosts the same password, and run weavectl "
+    "reload")
+
 /* Findings that common/output/findings.c derives from the status. */
 FINDING(470, NO_STATUS, NONE, "the state of the mesh is unknown",
     "see the log")

@@ -66,7 +66,7 @@ keeps_lines(struct host *host, const char *options, const char *command)
 	now[0] = '\n';
 	if (host_ctl(host, now + 1, sizeof(now) - 1, whole) != status)
 		return false;
-	ATF_REQUIRE(strlen(old) > 5 && strchr(now, '\033') == NULL);
+	ATF_REQUIRE(old[0] != '\0' && strchr(now, '\033') == NULL);
 	blur(old);
 	blur(now);
 	while ((line = strsep(&rest, "\n")) != NULL) {

@@ -28,6 +28,8 @@ static void describe_keys(
 static void show_warning(const struct show *, const struct reason *);
 static void show_by_tcp(const struct show *);
 static void show_blocked(const struct show *);
+static bool has_other_password(
+    const struct mesh *, const struct connection *, struct reason *);
 static void show_warnings(const struct show *);
 static void show_note(const struct show *, const struct reason *);
 static void show_relayed(const struct show *);
@@ -557,6 +559,21 @@ show_blocked(const struct show *show)
 	}
 }
 
+/* The host that has revoked the password learns that from its own row. */
+static bool
+has_other_password(const struct mesh *mesh, const struct connection *conn,
+    struct reason *warning)
+{
+	char nickname[64];
+
+	if (!conn->added || conn->reauth.result != KX3_PASSWORD ||
+	    slot_of(mesh, conn) == CTL_SLOT_FORMER)
+		return false;
+	connection_print(nickname, sizeof(nickname), conn->features.nickname);
+	reason_set_detail(warning, CAUSE_REAUTH_REFUSED, "%s", nickname);
+	return true;
+}
+
 static void
 show_warnings(const struct show *show)
 {
@@ -567,7 +584,8 @@ show_warnings(const struct show *show)
 
 	RB_FOREACH(conn, connection_tree, &tree)
 		if (n < WARNINGS_MAX &&
-		    neighbour_has_other_range(show->mesh, conn, &warning)) {
+		    (neighbour_has_other_range(show->mesh, conn, &warning) ||
+			has_other_password(show->mesh, conn, &warning))) {
 			show_warning(show, &warning);
 			n++;
 		}

@@ -29,7 +29,6 @@ static void report_build(struct report *);
 static char *print(output_form, enum output_view, const struct report *);
 static void check(
     output_form, enum output_view, const struct report *, const char *);
-static void check_verdict(uint32_t, const void *, size_t, const char *);
 
 #define ADD(report, type, row) add((report), (type), &(row), sizeof(row))
 
@@ -713,81 +712,6 @@ ATF_TC_BODY(bytes, tc)
 	ATF_CHECK_STREQ("18 EB", text_bytes(UINT64_MAX, buf));
 }
 
-/* Checks how the status of a healthy host begins if it has one more row. */
-static void
-check_verdict(uint32_t type, const void *row, size_t len, const char *wanted)
-{
-	const struct ctl_status status = {.tap = "tap", .connections = {1}};
-	const struct ctl_process kube = {.name = "kube"};
-	const struct ctl_ipam ipam = {.state = CTL_IPAM_READY};
-	const struct ctl_path path = {.peer = NAME2,
-	    .kind = CTL_PATH_DIRECT,
-	    .neighbour = type == CTL_CONNECTION &&
-		((const struct ctl_connection *)row)->has_peer};
-	struct report report = {0};
-	char *text;
-
-	if (type != CTL_STATUS && type != CTL_SUBNET)
-		ADD(&report, CTL_STATUS, status);
-	if (type != CTL_IPAM)
-		ADD(&report, CTL_IPAM, ipam);
-	ADD(&report, CTL_PROCESS, kube);
-	ADD(&report, CTL_PATH, path);
-	add(&report, type, row, len);
-	text = print(output_text, OUTPUT_STATUS, &report);
-	ATF_CHECK_MSG(strstr(text, wanted) == text, "%s:\n%s", wanted, text);
-	ATF_CHECK(strstr(text, "\nok") == NULL);
-	free(text);
-	report_free(&report);
-}
-
-#define OK "ok: 1 peer is connected\n"
-#define VERDICT(wanted, type, name, ...)                   \
-	check_verdict((type), &(struct name){__VA_ARGS__}, \
-	    sizeof(struct name), (wanted))
-
-ATF_TC_WITHOUT_HEAD(verdict);
-ATF_TC_BODY(verdict, tc)
-{
-	/* With this row, check_verdict() leaves out the engine's status. */
-	VERDICT("Warning: the state of the mesh", CTL_SUBNET, ctl_subnet, 0);
-	VERDICT("Warning: weaved has not created", CTL_STATUS, ctl_status,
-	    .peers = 1);
-	VERDICT("Warning: a\\nok", CTL_WARNING, ctl_warning, "a\nok");
-	VERDICT("Warning: the dns process", CTL_PROCESS, ctl_process,
-	    .name = "dns", .sandbox = CTL_STARTING);
-	VERDICT("Warning: the guard", CTL_GUARD_STATE, ctl_guard, .on = 1);
-	VERDICT(OK, CTL_GUARD_STATE, ctl_guard, .on = 0);
-	for (uint32_t i = CTL_NETPOL_READING; i <= CTL_NETPOL_STATES; i++)
-		VERDICT(i == CTL_NETPOL_ENFORCED ? OK : "Warning: network pol",
-		    CTL_NETPOL, ctl_netpol, i);
-	VERDICT("Warning: network policies", CTL_NETPOL, ctl_netpol,
-	    CTL_NETPOL_ENFORCED, .outdated_since = 1);
-	for (uint32_t i = CTL_PENDING; i < CTL_STATE_MAX; i++)
-		VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,
-		    i, .direct = 1);
-	VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,
-	    CTL_PENDING, .has_peer = 1, .peer = NAME2);
-	VERDICT("Warning: 1 connection", CTL_CONNECTION, ctl_connection,
-	    CTL_FAILED, .outbound = 1, .peer = NAME3);
-	/* This host itself, a peer's second address, and a deleted node. */
-	VERDICT(OK, CTL_CONNECTION, ctl_connection, CTL_FAILED,
-	    .cause = "cannot connect to ourself");
-	VERDICT(OK, CTL_CONNECTION, ctl_connection, CTL_FAILED, .outbound = 1,
-	    .peer = NAME2);
-	VERDICT(OK, CTL_CONNECTION, ctl_connection, CTL_FAILED, .peer = NAME3);
-	VERDICT("Warning: no path", CTL_PATH, ctl_path, NAME3);
-	VERDICT(OK, CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING);
-	VERDICT("Warning: new pods", CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING,
-	    .pending_allocates = 1);
-	VERDICT("Warning: new pods", CTL_IPAM, ctl_ipam, CTL_IPAM_UNREACHABLE);
-	VERDICT("Warning: 1 unreachable", CTL_IPAM_PEER, ctl_ipam_peer,
-	    .addresses = 1);
-	VERDICT(
-	    "Warning: hosts", CTL_IPAM_CONFLICT, ctl_ipam_conflict, .last = 59);
-	VERDICT(OK, CTL_IPAM_CONFLICT, ctl_ipam_conflict, .last = 60);
-}
-
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, text);
@@ -805,6 +729,5 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, hostile);
 	ATF_TP_ADD_TC(tp, ages);
 	ATF_TP_ADD_TC(tp, bytes);
-	ATF_TP_ADD_TC(tp, verdict);
 	return atf_no_error();
 }

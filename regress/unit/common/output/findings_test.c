@@ -1,0 +1,298 @@
+/*
+ * Each finding comes with its rows and goes without them, in status, JSON,
+ * doctor, page and metrics alike. The tests make up the rows.
+ */
+#include <atf-c.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/ctl_policy.h"
+#include "common/output/output.h"
+#include "regress/lib/fakes/status_rows.h"
+#include "weavectl/doctor/doctor.h"
+#include "weaved/http/metrics.h"
+#include "weaved/http/page.h"
+
+#define PEER SAMPLE_NAME(2)
+#define ADD(type, name, ...) \
+	sample_add(          \
+	    &report, (type), &(struct name){__VA_ARGS__}, sizeof(struct name))
+#define CONNECTION(...) ADD(CTL_CONNECTION, ctl_connection, __VA_ARGS__)
+#define UP(...)                                                              \
+	CONNECTION(.has_peer = 1, .peer = PEER, .address = "127.0.0.2:4000", \
+	    __VA_ARGS__)
+#define FAILED(why, ...)                                              \
+	(CONNECTION(CTL_FAILED, .address = "127.0.0.2", __VA_ARGS__), \
+	    ADD(CTL_CAUSE, ctl_cause, (why), CTL_CONNECTION, "it failed"))
+#define PATH(how, ...) ADD(CTL_PATH, ctl_path, PEER, .kind = (how), __VA_ARGS__)
+#define WARNS(number) check(__LINE__, CAUSE_##number, "warning")
+#define NOTES(number) check(__LINE__, CAUSE_##number, "note")
+#define WELL() check(__LINE__, CAUSE_NONE, "")
+
+static struct report report;
+
+static void
+begin(void)
+{
+	report_free(&report);
+	ADD(CTL_STATUS, ctl_status, .tap = "tap", .mtu = 1376, .encryption = 1);
+}
+
+/* Returns the output of one of five views. The caller must free it. */
+static char *
+print(int view)
+{
+	FILE *out, *saved = stdout;
+	char *text;
+	size_t len;
+
+	ATF_REQUIRE((out = open_memstream(&text, &len)) != NULL);
+	if (view < 2)
+		(view == 0 ? output_text : output_json)(
+		    &report, OUTPUT_STATUS, out);
+	else if (view == 2) {
+		stdout = out;
+		doctor_host(&report, true);
+		stdout = saved;
+	} else if (view == 3)
+		metrics_print(&report, out);
+	else
+		page_print(&report, out);
+	fclose(out);
+	return text;
+}
+
+static size_t
+count(const char *text, const char *word)
+{
+	size_t n = 0;
+
+	for (; (text = strstr(text, word)) != NULL; text++)
+		n++;
+	return n;
+}
+
+/* Checks that all views show only this finding, and begins a new report. */
+static void
+check(int line, enum cause number, const char *severity)
+{
+	bool warning = strcmp(severity, "warning") == 0;
+	size_t found = number != CAUSE_NONE;
+	char field[32], series[64], *text[5];
+
+	for (int i = 0; i < 5; i++)
+		text[i] = print(i);
+	snprintf(field, sizeof(field), "\"Number\": %u", number);
+	snprintf(series, sizeof(series), "{number=\"%u\",severity=\"%s\"",
+	    number, severity);
+	ATF_CHECK_MSG((strncmp(text[0], "Warning: ", 9) == 0) == warning &&
+		count(text[0], "Warning: ") + count(text[0], "Note: ") == found,
+	    "line %d: %s", line, text[0]);
+	ATF_CHECK_MSG(count(text[1], "\"Severity\"") == found &&
+		count(text[1], field) == found &&
+		count(text[1], "\"Warnings\": []") == !warning &&
+		count(text[1], "\"Advice\": \"\"") == 0,
+	    "line %d: %s", line, text[1]);
+	ATF_CHECK_MSG(count(text[2], field) == found &&
+		(count(text[2], "\"Result\": \"problem\"") > 0) == warning,
+	    "line %d: %s", line, text[2]);
+	ATF_CHECK_MSG(count(text[3], "\nweaved_findings") == found &&
+		count(text[3], series) == found &&
+		count(text[3], "\nweaved_warning 1") == warning,
+	    "line %d: metrics", line);
+	ATF_CHECK_MSG(count(text[4], "Warning:") == warning &&
+		count(text[4], "Note:") == found - warning,
+	    "line %d: page", line);
+	for (int i = 0; i < 5; i++)
+		free(text[i]);
+	begin();
+}
+
+ATF_TC_WITHOUT_HEAD(host);
+ATF_TC_BODY(host, tc)
+{
+	WARNS(NO_STATUS);
+	WELL();
+	report.status.tap[0] = '\0';
+	WARNS(NO_TAP);
+	ADD(CTL_PROCESS, ctl_process, "dns", .sandbox = CTL_STARTING);
+	WARNS(PROCESS_STARTING);
+	ADD(CTL_GUARD_STATE, ctl_guard, .on = 0);
+	WELL();
+	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
+	WARNS(GUARD_PENDING);
+	for (uint32_t i = CTL_NETPOL_READING; i <= CTL_NETPOL_STATES; i++) {
+		ADD(CTL_NETPOL, ctl_netpol, i);
+		if (i == CTL_NETPOL_ENFORCED)
+			WELL();
+		else
+			WARNS(POLICIES_STATE);
+	}
+	ADD(CTL_NETPOL, ctl_netpol, CTL_NETPOL_ENFORCED, .outdated_since = 1);
+	WARNS(POLICIES_STATE);
+	ADD(CTL_LANE, ctl_lane, .load = 85);
+	WARNS(LANE_BUSY);
+	ADD(CTL_LANE, ctl_lane, .load = 84, .shared = 1);
+	NOTES(LANES_SHARE);
+	/* The daemon's own, also one that only a newer daemon knows. */
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_NO_FORWARDING, CTL_WARNING, "a\nok; b");
+	WARNS(NO_FORWARDING);
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_MOVED, CTL_NOTE, "a; b");
+	NOTES(MOVED);
+	ADD(CTL_CAUSE, ctl_cause, UINT32_MAX, CTL_WARNING, "a; b");
+	for (int view = 0; view < 5; view++)
+		free(print(view));
+}
+
+ATF_TC_WITHOUT_HEAD(first_cause);
+ATF_TC_BODY(first_cause, tc)
+{
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_PROCESS_DYING, CTL_WARNING, "a; b");
+	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
+	WARNS(PROCESS_DYING);
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_GUARD_FAILED, CTL_WARNING, "a; b");
+	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
+	WARNS(GUARD_FAILED);
+	ADD(CTL_CAUSE, ctl_cause, CAUSE_POLICIES_BYPASSED, CTL_WARNING, "a; b");
+	ADD(CTL_NETPOL, ctl_netpol, CTL_NETPOL_BYPASSED);
+	WARNS(POLICIES_BYPASSED);
+	UP(.state = CTL_PENDING);
+	PATH(CTL_PATH_NONE, .neighbour = 1);
+	WARNS(NOT_ESTABLISHED);
+	PATH(CTL_PATH_NONE, .neighbour = 0);
+	WARNS(NO_PATH);
+}
+
+ATF_TC_WITHOUT_HEAD(connected);
+ATF_TC_BODY(connected, tc)
+{
+	begin();
+	UP(.mtu = 1376, .has_key = 1, .key_age = 179);
+	WELL();
+	UP(.mtu = 1375);
+	WARNS(PATH_NARROW);
+	UP(.mtu = 8914);
+	NOTES(MTU_SMALL);
+	ADD(CTL_PEER_MTU, ctl_peer_mtu, PEER, 1300);
+	NOTES(MTU_DIFFERS);
+	UP(.has_key = 1, .key_age = 180);
+	WARNS(KEYS_OLD);
+	UP(.has_key = 1, .key_age = 180, .rekey_in = CTL_RETRY_NEVER);
+	WELL();
+	UP(.has_key = 1, .slot = CTL_SLOT_FORMER);
+	WARNS(PASSWORD_FORMER);
+}
+
+ATF_TC_WITHOUT_HEAD(relayed);
+ATF_TC_BODY(relayed, tc)
+{
+	begin();
+	UP(.state = CTL_PENDING);
+	PATH(CTL_PATH_SEALED, .neighbour = 1, .cause = CAUSE_PATH_UDP);
+	NOTES(NOT_ESTABLISHED);
+	UP(.state = CTL_PENDING);
+	PATH(CTL_PATH_DIRECT, .neighbour = 1);
+	WARNS(NOT_ESTABLISHED);
+	FAILED(CAUSE_DIAL, .peer = PEER);
+	PATH(CTL_PATH_DIRECT, .neighbour = 0);
+	WELL();
+	/* Behind NAT, without traffic; but the operator may have named it. */
+	FAILED(CAUSE_DIAL, .peer = PEER);
+	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_UNUSED);
+	WELL();
+	FAILED(CAUSE_DIAL, .peer = PEER, .direct = 1);
+	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_UNUSED);
+	NOTES(NOT_ESTABLISHED);
+	/* A relay that can read matters only with a password. */
+	FAILED(CAUSE_DIAL, .peer = PEER);
+	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_OLD);
+	WARNS(NOT_ESTABLISHED);
+	report.status.encryption = 0;
+	FAILED(CAUSE_DIAL, .peer = PEER);
+	PATH(CTL_PATH_READABLE, .cause = CAUSE_PATH_PROTOCOL);
+	NOTES(NOT_ESTABLISHED);
+	FAILED(CAUSE_NAME, .peer = PEER);
+	PATH(CTL_PATH_SEALED, .cause = CAUSE_PATH_BLOCKED);
+	WARNS(NOT_ESTABLISHED);
+}
+
+ATF_TC_WITHOUT_HEAD(failures);
+ATF_TC_BODY(failures, tc)
+{
+	begin();
+	FAILED(CAUSE_DIAL, .direct = 1);
+	WARNS(NOT_ESTABLISHED);
+	FAILED(CAUSE_OURSELF, .direct = 1);
+	WELL();
+	FAILED(CAUSE_BAD_HEADER, .peer = 0); /* a port scan */
+	WELL();
+	FAILED(CAUSE_CLOSED, .peer = PEER);
+	WARNS(NOT_ESTABLISHED);
+	ADD(CTL_PROCESS, ctl_process, "kube"); /* the node was deleted */
+	FAILED(CAUSE_CLOSED, .peer = PEER);
+	WELL();
+	FAILED(CAUSE_PASSWORD, .age = 10);
+	UP(.age = 9);
+	WELL();
+	FAILED(CAUSE_PASSWORD, .age = 10); /* another host behind that NAT */
+	UP(.age = 11);
+	WARNS(NOT_ESTABLISHED);
+	FAILED(CAUSE_PASSWORD, .age = 10);
+	CONNECTION(.has_peer = 1, .peer = PEER, .address = "127.0.0.22:4000");
+	WARNS(NOT_ESTABLISHED);
+}
+
+ATF_TC_WITHOUT_HEAD(addresses);
+ATF_TC_BODY(addresses, tc)
+{
+	begin();
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING);
+	WELL();
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING, .pending_allocates = 1);
+	WARNS(PODS_WAIT);
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_UNREACHABLE);
+	WARNS(PODS_WAIT);
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_WAITING, .save_error = "full");
+	WARNS(IPAM_UNSAVED);
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_WAITING);
+	ADD(CTL_RING_ENTRY, ctl_ring_entry, .size = 8, .free = 2);
+	WARNS(RANGE_FULL);
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_READY);
+	ADD(CTL_RING_ENTRY, ctl_ring_entry, .size = 8, .free = 3);
+	ADD(CTL_IPAM_CONFLICT, ctl_ipam_conflict, .last = 60);
+	WELL();
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_READY);
+	ADD(CTL_IPAM_CONFLICT, ctl_ipam_conflict, .last = 59);
+	WARNS(IPAM_CONFLICT);
+	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_READY);
+	ADD(CTL_IPAM_PEER, ctl_ipam_peer, .addresses = 1);
+	WARNS(OWNERS_GONE);
+}
+
+ATF_TC_WITHOUT_HEAD(merged);
+ATF_TC_BODY(merged, tc)
+{
+	char *text;
+
+	begin();
+	for (int i = 0; i < 100; i++)
+		UP(.mtu = 1200, .nickname = "a\nok");
+	text = print(0);
+	ATF_CHECK_EQ(1, count(text, "Warning: "));
+	ATF_CHECK_MSG(
+	    strstr(text, "Warning: a\\nok and 99 more: the path") == text, "%s",
+	    text);
+	free(text);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, host);
+	ATF_TP_ADD_TC(tp, first_cause);
+	ATF_TP_ADD_TC(tp, connected);
+	ATF_TP_ADD_TC(tp, relayed);
+	ATF_TP_ADD_TC(tp, failures);
+	ATF_TP_ADD_TC(tp, addresses);
+	ATF_TP_ADD_TC(tp, merged);
+	return atf_no_error();
+}
