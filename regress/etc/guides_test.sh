@@ -205,7 +205,7 @@ operate_body() {
 
 	# These pages show the output of a larger mesh.
 	for page in monitoring paths guard eviction; do
-		section $page '.*' | sed -n 's/^    # //p'
+		section $page '.*' | sed -n 's/^    # weavectl/weavectl/p'
 	done >samples
 	atf_check grep -q evict samples
 	while read -r command; do
