@@ -32,7 +32,11 @@ cluster() {
 	pod=$(echo "$*" | sed -n 's/.*\(exec\|logs\) pod-\([a-z]\).*/\2/p')
 	case $* in
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
-	*exec*weave-cni*) for script; do :; done; sh -c "cd $pod.cni${script#*net.d}" ;;
+	*exec*weave-cni*) for script; do :; done
+		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
+	*'create -f -') cat >>created ;;
+	*'get secret login'*) cat login.json ;;
+	*weave-test-*'get '*) echo '{"items": []}' ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
 	*'get '*configmap*) cat map.json ;;
@@ -57,7 +61,8 @@ cluster() {
 		jq --arg self $node '[.[0] + {NickName: (["a", "b", "c"] - [$self])[]}]' \
 		    "$golden/connections.json" >$node.connections
 		jq '.Checks = []' "$golden/doctor-well.json" >$node.doctor
-		mkdir $node.cni
+		mkdir $node.cni $node.bin
+		touch $node.bin/weave-net $node.bin/portmap
 		cp "$WEAVED_SRCDIR/etc/cni/10-weave.conflist" $node.cni/
 	done
 }
@@ -176,6 +181,39 @@ arguments_body() {
 	weave_says 0 usage: help
 }
 
+# No pod starts while a plugin of the chain is missing or too old.
+atf_test_case plugins
+plugins_body() {
+	cluster
+	rm a.bin/portmap
+	for node in b=0.4.0 c=1.0.0; do
+		printf '#!/bin/sh\necho '\''{"supportedVersions": ["%s"]}'\' "${node#*=}" \
+		    >"${node%=*}.bin/portmap"
+	done
+	chmod +x b.bin/portmap c.bin/portmap
+	weave_says 1 '^warning: a, b: no pod can start, because the CNI plugin portmap' status
+}
+
+# The pods of the test get what the cluster demands of pods, and nothing more.
+atf_test_case test_objects
+test_objects_body() {
+	cluster
+	weave test >out
+	atf_check -o not-match:'"(Secret|NetworkPolicy)"' -o match:'"Pod"' cat created
+	echo '{"kind": "Secret", "type": "t", "data": {"a": "aHVudGVy"},
+	    "metadata": {"name": "login", "namespace": "kube-system", "uid": "1"}}' >login.json
+	change pods.json '.items[].spec.imagePullSecrets = [{name: "login"}, {name: "missing"}]'
+	change b.status '.Policy.ClusterPolicies.Baseline = 1'
+	rm created
+	weave test >out
+	jq -c '(.items // [.])[] | select(.kind | test("Secret|Pod|Policy")) |
+	    [.metadata.name, .metadata.namespace // empty, .data.a // empty,
+	    .spec.imagePullSecrets[]?.name] | select(.[0] | test("-[12]") | not)' created >found
+	atf_check -o inline:'["open-server"]\n["open-client"]\n["login","aHVudGVy"]\n["client-0","login","missing"]\n["server-0","login","missing"]\n' \
+	    cat found
+	atf_check -o not-match:aHVudGVy cat calls out
+}
+
 atf_init_test_cases() {
 	atf_add_test_case healthy
 	atf_add_test_case faults
@@ -184,4 +222,6 @@ atf_init_test_cases() {
 	atf_add_test_case down
 	atf_add_test_case report
 	atf_add_test_case arguments
+	atf_add_test_case plugins
+	atf_add_test_case test_objects
 }

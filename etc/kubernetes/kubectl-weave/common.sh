@@ -83,9 +83,9 @@ in_installer() {	# pod script
 # daemon knows it of those that run. The runtime takes the first configuration,
 # which may pass pods on to us, as Multus does.
 ask_cni() {		# pod
-	if foreign=$(in_installer "$1" "$pod_foreign" 2>/dev/null)
+	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
 	then
-		jq -n --arg foreign "$foreign" '{foreign: $foreign}'
+		jq -n --arg said "$said" '$said | split("\n") | {foreign: .[0], misfits: .[1:]}'
 	else
 		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
 		    jq -R '{installer_log: .}'

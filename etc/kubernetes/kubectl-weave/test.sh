@@ -3,7 +3,25 @@
 # hears on UDP port 9.
 
 test_objects() {
-	query "$jq_test_objects" --arg server "$pod_server"
+	query "$jq_test_objects" --arg server "$pod_server" --arg secrets "$secrets"
+}
+
+# A node may demand credentials even for an image that it has, and a pod can use
+# only Secrets of its own namespace. Most nodes do not, so failures are ignored.
+copy_pull_secrets() {
+	secrets=$(jq -r '[.items[].spec.imagePullSecrets[]?.name] | unique[]' "$work/pods.json")
+	for secret in $secrets; do
+		kube -n kube-system get secret "$secret" -o json |
+		    jq '{apiVersion, kind, type, data, metadata: {name: .metadata.name}}' |
+		    create || :
+	done >/dev/null 2>&1
+}
+
+# Without need the pods get no policy, so that the guard alone is what stops a
+# forged address.
+open_namespace() {
+	opened=$(query 'select(any(.status.Policy.ClusterPolicies.Baseline > 0)) | "yes"')
+	[ -z "$opened" ] || jq -n "$jq_test_open" | create
 }
 
 begin_line() {
@@ -28,6 +46,8 @@ step() {		# title command...
 start_pods() {
 	: >"$work/clients"
 	jq -n --arg name "$namespace" "$jq_test_namespace" | create || return
+	open_namespace || return
+	copy_pull_secrets
 	test_objects | create || return
 	end=$(($(date +%s) + START_SECONDS))
 	until kube -n "$namespace" get pods -o json >"$work/test.json" &&
@@ -72,6 +92,8 @@ try_guard() {
 try_policy() {
 	try 'all unprotected'
 	jq -n "$jq_test_policy" | create || return
+	[ -z "$opened" ] ||
+	    kube -n "$namespace" delete networkpolicy open-server >/dev/null || return
 	query 'findings(select(.status and .status.Policy == null) |
 	    "network policies are off; set policies=true in the chart") | grouped' |
 	    grep . || try "all policy; $after_policy"

@@ -1,6 +1,6 @@
 # Prints the objects of the test: a client and a server for each node, and a
 # Service.
-# Variables: cluster server
+# Variables: cluster secrets server
 
 {apiVersion: "v1", kind: "List", items: [
 {apiVersion: "v1", kind: "ServiceAccount", metadata: {name: "test"}},
@@ -12,6 +12,7 @@
     metadata: {name: "\($role)-\($number)", labels: {role: $role}},
     spec: {nodeName: .node, tolerations: [{operator: "Exists"}],
 	serviceAccountName: "test", automountServiceAccountToken: false,
+	imagePullSecrets: [{name: ($secrets | split("\n")[])}],
 	terminationGracePeriodSeconds: 1, activeDeadlineSeconds: 3600,
 	containers: [{name: "test", image, imagePullPolicy: "IfNotPresent"} +
 	    if $role == "client" then {command: ["sleep", "3600"],

@@ -35,6 +35,8 @@ def pods_network: select(.status) |
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
+		"update it, or remove it from 10-weave.conflist"),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it");
 def warnings: absence, .status.Warnings[]?, unconnected, cleartext, guard_findings,
