@@ -114,12 +114,19 @@ doctor_text(const struct doctor_checks *checks, FILE *out)
 		doctor_line("", &checks->list[i], out);
 }
 
+/* For this host's warnings and notes, programs expect the advice in "Text". */
 json_t *
 doctor_check_json(const char *peer, const struct doctor_check *check)
 {
-	return json_pack("{s:s*, s:s, s:s, s:s, s:s, s:o*}", "Peer", peer,
+	bool joined = check->advice[0] != '\0' &&
+	    (strcmp(check->name, "host") == 0 ||
+		(check->verdict == DOCTOR_NOTE && peer != NULL &&
+		    *peer == '\0'));
+
+	return json_pack("{s:s*, s:s, s:s, s:s++, s:s, s:o*}", "Peer", peer,
 	    "Check", check->name, "Result", verdicts[check->verdict], "Text",
-	    check->text, "Advice", check->advice, "Number",
+	    check->text, joined ? "; " : "", joined ? check->advice : "",
+	    "Advice", joined ? "" : check->advice, "Number",
 	    check->number == CAUSE_NONE ? NULL : json_integer(check->number));
 }
 
