@@ -37,6 +37,14 @@ cluster() {
 	*'create -f -') cat >>created ;;
 	*'get secret login'*) cat login.json ;;
 	*weave-test-*'get '*) echo '{"items": []}' ;;
+	*' -- pod '* | *' -- service '*) for name; do :; done
+		case $* in *' -- pod '*) kind=pod ;; *) kind=service ;; esac
+		[ ! -e "$name.$kind" ] || cat "$name.$kind" ;;
+	*'get endpointslices'*) cat slices.json ;;
+	*'-j policy explain'*) cat "$pod.explain" ;;
+	*'-c weavectl -j doctor '*) for script; do :; done
+		said=$pod.$(echo "${script##* }" | tr -d "'")
+		if [ -e "$said" ]; then cat "$said"; else cat well; fi ;;
 	*'get nodes'*) cat nodes.json ;;
 	*'get '*pods*) cat pods.json ;;
 	*'get '*configmap*) cat map.json ;;
@@ -57,7 +65,7 @@ cluster() {
 		state: {running: {}}}]}})' nodes.json >pods.json
 	echo '{}' >map.json
 	for node in a b c; do
-		jq '.Warnings = [] | .Guard = {On: true}' "$golden/status.json" >$node.status
+		jq '.Warnings = [] | .Findings = [] | .Guard = {On: true}' "$golden/status.json" >$node.status
 		jq --arg self $node '[.[0] + {NickName: (["a", "b", "c"] - [$self])[]}]' \
 		    "$golden/connections.json" >$node.connections
 		jq '.Checks = []' "$golden/doctor-well.json" >$node.doctor
@@ -77,10 +85,11 @@ healthy_body() {
 	weave_says 0 'no problem found on 3 nodes' doctor
 }
 
+# Node c runs 0.3, whose status has no list of findings.
 atf_test_case faults
 faults_body() {
 	cluster
-	change c.status '.Guard.On = false | .Warnings = ["odd\u001b[2J"]'
+	change c.status 'del(.Findings) | .Guard.On = false | .Warnings = ["odd\u001b[2J"]'
 	change b.status '.Guard.On = false'
 	change c.connections '.[0].Attrs.encrypted = false | .[1] += {State: "failed",
 	    NickName: "", Address: "[fd00::2]:6783", Cause: "the peer says no", CauseNumber: 25}'
@@ -94,6 +103,83 @@ faults_body() {
 	weave_says 1 '^problem  a: to c: no UDP; open it$' doctor
 	atf_check -o match:'b, c: the guard is off' \
 	    -o match:'^problem  c: nodes have different passwords; .* rotate-key finish$' cat out
+}
+
+# Each finding of a node is said once, and not what follows from a node that is down.
+atf_test_case findings
+findings_body() {
+	cluster
+	change a.connections '.[0] += {State: "pending", Address: "10.0.0.2:6783", Cause: "no UDP"} |
+	    .[1] += {State: "failed", NickName: "", Address: "10.0.0.3:6783", Cause: "refused"}'
+	change a.status '.Warnings = ["merged"] | .Guard.InForce = false | .Findings = [
+	    {Number: 475, Peer: "10.0.0.2:6783", Severity: "note"}, {Number: 475, Peer: "10.0.0.3:6783"},
+	    {Number: 475, Peer: "10.9.9.9:6783", Text: "failed"}, {Number: 483, Text: "owns addresses"},
+	    {Number: 473, Text: "the guard is not in force"} |
+	    {Severity: "warning", Peer: "", Text: "firewall", Advice: "act"} + .]'
+	weave_says 1 '^warning: a: no connection to c: refused$' status
+	atf_check -o match:'^note: a: no connection to b: no UDP$' -o match:'owns addresses; act' \
+	    -o match:'^warning: a: to 10.9.9.9:6783: failed; act$' -o not-match:merged cat out
+	atf_check -o inline:'1\n' grep -c 'the guard' out
+	jq '{Checks: .Findings | map(.Result = if .Severity == "note" then "note" else "problem" end |
+	    select(.Peer != "10.0.0.2:6783"))}' a.status >a.doctor
+	weave_says 1 '^problem  a: to c: firewall' doctor
+	rm c.status c.connections c.doctor
+	change pods.json '.items[2] |= {metadata, status: {phase: "Pending", conditions: [{type: "PodScheduled",
+	    message: "Insufficient cpu"}]}, spec: {affinity: {nodeAffinity: {requiredDuringSchedulingIgnoredDuringExecution:
+	    {nodeSelectorTerms: [{matchFields: [{values: ["c"]}]}]}}}}}'
+	for command in status doctor; do
+		weave_says 1 'c: weaved is not running \(Pending\): Insufficient cpu$' $command
+		atf_check -o not-match:'to c|firewall|owns addresses' cat out
+	done
+	printf '%s\n' '2026-12-26T10:00:00.000Z error parent: the range overlaps a route' \
+	    '2026-12-26T10:00:00.001Z info parent: stopped' >c.log
+	weave_says 1 'c: weaved is not running .*: the range overlaps a route$' status
+	weave -o json status >out
+	atf_check -o inline:'[2,0,1]\n' jq -c '.Nodes | map(.Warnings | length)' out
+	weave doctor --output=json >out
+	atf_check -o inline:'"problem"\n' jq .Result out
+}
+
+# Pod web is on node a, and pod db, behind the Service store, on node b.
+atf_test_case way
+way_body() {
+	cluster
+	for pod in web,a,1 db,b,2; do
+		jq -n --arg pod $pod '$pod | split(",") | {metadata: {namespace: "shop", name: .[0]},
+		    spec: {nodeName: .[1]}, status: {phase: "Running", podIP: "10.32.0.\(.[2])"}}' >"${pod%%,*}.pod"
+	done
+	echo '{"Checks": [{"Check": "address", "Result": "ok", "Text": "fine", "Advice": ""}]}' >well
+	jq '.Server += {Verdict: "no-policy", IsolatedBy: []}' "$golden/explain.json" | tee a.explain >b.explain
+	weave_says 0 '^ok       policy     a: egress of shop/web is allowed by rule 2 of shop/out$' \
+	    doctor shop/web shop/db:5432
+	atf_check -o match:"pod-b .* doctor '10.32.0.2:5432'" -o match:'pod-a .* doctor 10.32.0.2$' \
+	    -o match:'pod-b .* doctor 10.32.0.1$' -o match:'pod-b .* explain shop/web shop/db:5432' cat calls
+	weave_says 0 'a: fine' doctor -n shop web '[fd00::9]:53/udp'
+	atf_check -o match:'^-n shop get .* pod web$' -o match:"doctor '.fd00::9.'" cat calls
+	weave_says 1 '^problem  pod        there is no pod or Service none$' doctor web none:80
+	weave_says 2 'write doctor' doctor web 'db:80;id'
+
+	echo '{"metadata": {"namespace": "shop", "name": "store"}, "spec": {"clusterIP": "10.96.0.7",
+	    "ports": [{"name": "sql", "port": 1, "protocol": "TCP"}]}}' >store.service
+	echo '{"items": [{"ports": [{"name": "other", "port": 7}, {"name": "sql", "port": 5432, "protocol": "TCP"}],
+	    "endpoints": [{"targetRef": {"kind": "Pod", "namespace": "shop", "name": "db"}}]}]}' >slices.json
+	weave_says 0 'ready pods of shop/store at port 1: 1' doctor shop/web shop/store
+	weave_says 1 'shop/store has no port 2' doctor shop/web svc/store:2
+	jq '.Checks[0] += {Check: "answer", Result: "problem"}' well >a.10.96.0.7:1
+	weave_says 1 '^problem  service    a: .* kube-proxy' doctor shop/web shop/store:1
+	cp "$golden/explain.json" b.explain
+	weave_says 1 'b: ingress of .* refused: no rule of shop/closed, shop/db allows it' doctor shop/web shop/store:1
+	jq '.Checks[0] += {Check: "guard", Result: "problem"}' well >b.10.32.0.2:5432
+	weave doctor shop/web shop/store:1 -o json >out
+	atf_check -o inline:'"b guard"\n' jq '.Checks[-1] | "\(.Node) \(.Check)"' out
+	jq '.Name = null' "$golden/doctor-well.json" >a.10.32.0.1
+	weave_says 1 '^unknown  weaved     a: this version cannot' doctor web db:5432
+	change slices.json '.items[0].endpoints[0].conditions.ready = false'
+	weave_says 1 'has no ready pod' doctor shop/web shop/store:1
+	change pods.json 'del(.items[1])'
+	weave_says 1 'db is on b, where weaved has no pod' doctor web db
+	change db.pod '.status = {phase: "Pending"}'
+	weave_says 1 'db is Pending' doctor web db
 }
 
 # "ok" means that pods get our network.
@@ -171,7 +257,7 @@ atf_test_case arguments
 arguments_body() {
 	cluster
 	weave --context=x doctor --node b 'two words' -j --kubeconfig y
-	atf_check -o match:'^--context=x --kubeconfig=y .* pod/it .* weavectl doctor two words -j$' \
+	atf_check -o match:'^--context=x --kubeconfig=y .* pod/it .* weavectl -j doctor two words$' \
 	    tail -n 1 calls
 	weave_says 2 'z is no node' --node=z status
 	weave_says 2 'name the node' status ipam
@@ -179,6 +265,20 @@ arguments_body() {
 	weave_says 2 'only finish' rotate-key abort
 	weave_says 2 usage:
 	weave_says 0 usage: help
+	for command in status 'doctor web' 'policy try' flows rotate-key; do
+		# shellcheck disable=SC2086 # a list of words
+		weave_says 0 usage: $command --help
+	done
+	weave --namespace shop --filename=- --node b policy try -o json </dev/null
+	atf_check -o match:' -i .* weavectl -j policy try -n shop -f -$' tail -n 1 calls
+	weave -n shop flows >/dev/null 2>&1
+	atf_check -o match:'-j flows -n shop$' tail -n 1 calls
+	weave flows --namespace=shop -A >/dev/null 2>&1
+	atf_check -o match:'-j flows$' tail -n 1 calls
+	weave --filename 'a b' policy try >/dev/null 2>&1
+	atf_check -o match:'annotate .* --filename=a b ' cat calls
+	weave_says 2 'only format' status -o wide
+	weave_says 2 'no output in JSON' test -o json
 }
 
 # No pod starts while a plugin of the chain is missing or too old.
@@ -217,6 +317,8 @@ test_objects_body() {
 atf_init_test_cases() {
 	atf_add_test_case healthy
 	atf_add_test_case faults
+	atf_add_test_case findings
+	atf_add_test_case way
 	atf_add_test_case pods_network
 	atf_add_test_case cluster_policies
 	atf_add_test_case down

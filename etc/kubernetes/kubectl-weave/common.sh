@@ -93,7 +93,7 @@ ask_cni() {		# pod
 }
 
 # Writes the node's answer as one JSON object. If weaved does not answer, the
-# end of its log usually says why.
+# first error near the end of its log usually says why.
 ask_node() {		# node pod more
 	file=$work/answer/$1
 	in_daemon "$2" "weavectl -j status && weavectl -j status connections && { $3 :; }" \
@@ -102,10 +102,10 @@ ask_node() {		# node pod more
 	    "$file.out" >"$file.daemon" 2>>"$file.error" && [ -s "$file.daemon" ] &&
 	    ask_cni "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
 	    >"$file.json" && return
-	! kube -n kube-system logs "$2" -c weave --tail=1 >"$file.log" 2>&1 ||
-	    ! grep -q '^weaved: ' "$file.log" || mv "$file.log" "$file.error"
-	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" \
-	    '{($node): {error: $error | ltrimstr("weaved: ")}}' >"$file.json"
+	logged=$(kube -n kube-system logs "$2" -c weave --tail=30 2>/dev/null |
+	    sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' | head -n 1)
+	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
+	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
 }
 
 # Writes answers.json, with an object for each node.

@@ -22,27 +22,12 @@ ask_records() {		# argument...
 	merge_answers record
 }
 
-# Sets "only" and "json". Not "namespace": remove_pods deletes that one.
-flow_options() {	# letters argument...
-	letters=$1 only='' json=false
-	shift
-	while getopts ":$letters" letter; do
-		case $letter in
-		n) only=$OPTARG ;;
-		j) json=true ;;
-		*) die "wrong option -$OPTARG; see kubectl weave help" ;;
-		esac
-	done
-	[ $OPTIND -gt $# ] || die "too many arguments; see kubectl weave help"
-}
-
 warn_of_gaps() {
 	query "$jq_flows_gaps" >&2
 }
 
 command_flows() {
-	flow_options jn: "$@"
 	ask_records flows ${only:+-n "$only"}
-	query "$jq_flows" --argjson json $json
+	query "$jq_flows" --argjson json "$json"
 	warn_of_gaps
 }

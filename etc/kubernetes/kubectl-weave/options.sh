@@ -2,13 +2,14 @@
 
 usage() {
 	cat <<-END
-	usage: kubectl weave [--context NAME] [--kubeconfig FILE] COMMAND
+	usage: kubectl weave [OPTION...] COMMAND
 
 	  status                  show a line for each node, warnings first
 	  doctor                  find out what is wrong, on all nodes
+	  doctor POD POD[:PORT]   follow the way from a pod to a pod or Service
 	  test                    start pods on all nodes and try the network
 	  report [FILE]           write an archive for a bug report, without secrets
-	  flows [-j] [-n NS]      show which workloads have talked to each other
+	  flows [-n NS | -A]      show which workloads have talked to each other
 	  policy try -f FILE      show which flows these policies would refuse
 	  policy try --delete TYPE/NAME
 	                          show which flows would be refused without it
@@ -16,6 +17,13 @@ usage() {
 	  rotate-key              change the password on all nodes
 	  rotate-key finish       bring the password of the Secret to all nodes
 	  --node NODE COMMAND...  run weavectl on that node, such as "status ipam"
+
+	Options may stand before or after the command:
+	  --context NAME, --kubeconfig FILE
+	  -n, --namespace NS      the namespace of flows, policies and pods
+	  -A, --all-namespaces    all of them, which is the default for flows
+	  -f, --filename FILE     the policies to try
+	  -o json, -j             print JSON: status, doctor, flows, --node
 	END
 }
 
@@ -24,40 +32,69 @@ run_weavectl() {	# node argument...
 	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
 	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
 	shift
-	terminal=
+	terminal='' file=''
+	for word; do
+		shift
+		case $word in -f=* | --filename=*) file=${word#*=} ;; *) set -- "$@" "$word" ;; esac
+	done
+	set -- "$@" ${only:+-n "$only"} ${file:+-f "$file"}
+	! $json || set -- -j "$@"
 	case " $* " in *" -f - "*) terminal=-i ;; esac
 	[ ! -t 0 ] || [ ! -t 1 ] || terminal=-it
 	kube -n kube-system exec $terminal "$pod" -c weave -- weavectl "$@"
 }
 
-# Our options may stand anywhere. The other words stay in "$@".
-context='' kubeconfig='' node='' namespace='' option=''
+# Options may stand anywhere. Those with a value become one word, and the other
+# words stay in "$@". "only" is the user's namespace; "namespace" is that of the
+# test, which remove_pods deletes.
+context='' kubeconfig='' node='' namespace='' only='' json=false help=false option=''
 for word; do
 	shift
-	case $option$word in
-	--context | --kubeconfig | --node) option=$word=; continue ;;
-	--context=*) context=$option$word context=${context#*=} ;;
-	--kubeconfig=*) kubeconfig=$option$word kubeconfig=${kubeconfig#*=} ;;
-	--node=*) node=$option$word node=${node#*=} ;;
+	word=$option$word option=
+	case $word in
+	-[fklno] | -Rf | --context | --kubeconfig | --node | --namespace | --output | --filename | \
+	    --kustomize | --selector | --field-manager) option=$word= ;;
+	--context=*) context=${word#*=} ;;
+	--kubeconfig=*) kubeconfig=${word#*=} ;;
+	--node=*) node=${word#*=} ;;
+	-n=* | --namespace=*) only=${word#*=} ;;
+	-n*) only=${word#-n} ;;
+	-A | --all-namespaces) only= ;;
+	-j | --json | -ojson | -o=json | --output=json) json=true ;;
+	-o* | --output=*) die "the only format for -o is json" ;;
 	*) set -- "$@" "$word" ;;
 	esac
-	option=
 done
 [ -z "$option" ] || die "${option%=} needs a value"
 if [ -n "$node" ]; then
 	run_weavectl "$node" "$@"
 	exit
 fi
+# The command and its arguments come first, then the options that are left.
+words=$#
+for word; do
+	case $word in -*) ;; *) set -- "$@" "$word" ;; esac
+done
+for word; do
+	[ $((words -= 1)) -ge 0 ] || break
+	shift
+	case $word in -h | --help) help=true ;; -*) set -- "$@" "$word" ;; esac
+done
+if $help || [ "${1:-}" = help ]; then
+	usage
+	exit
+fi
+case $json,${1:-} in
+true,test | true,report | true,rotate-key | true,policy) die "$1 has no output in JSON" ;;
+esac
 case $#,${1:-} in
-*,flows) ;;
 *,policy)
 	case ${2:-} in
 	try | suggest) ;;
 	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
 	esac
 	;;
-1,help | 1,-h | 1,--help) usage; exit ;;
-1,status | 1,doctor | 1,test | [12],report | 1,rotate-key) ;;
+1,status | [13],doctor | 1,flows | 1,test | [12],report | 1,rotate-key) ;;
 2,rotate-key) [ "$2" = finish ] || die "after rotate-key, only finish can follow" ;;
 0,) usage >&2; exit 2 ;;
 *) die "name the node that shall run this: kubectl weave --node NODE $*" ;;

@@ -34,28 +34,22 @@ check_policies() {
 
 # Takes the options of kubectl apply or, with --delete, those of kubectl delete.
 try_file() {
-	only='' selector='' apply_options='' named='' delete=false option=''
+	selector='' apply_options='' named='' delete=false
 	for word; do
 		shift
-		case $option$word in
-		-[fknl] | -Rf | --filename | --kustomize | --namespace | --selector | --field-manager)
-			option=$word=; continue ;;
+		case $word in
 		-f* | -k* | -Rf* | --filename=* | --kustomize=* | -R | --recursive | --recursive=*)
-			set -- "$@" "$option$word" ;;
-		-n=* | --namespace=*) only=$option$word only=${only#*=} ;;
-		-n*) only=${word#-n} ;;
-		-l=* | --selector=*) selector=$option$word selector=${selector#*=} ;;
+			set -- "$@" "$word" ;;
+		-l=* | --selector=*) selector=${word#*=} ;;
 		-l*) selector=${word#-l} ;;
 		--server-side* | --force-conflicts* | --field-manager=* | --validate* | --overwrite*)
-			apply_options="$apply_options $option$word" ;;
+			apply_options="$apply_options $word" ;;
 		--delete) delete=true ;;
 		--prune*) die "policy try cannot prune; name those policies after --delete" ;;
 		-*) die "wrong option $word; see kubectl weave help" ;;
 		*) named="$named $word" ;;
 		esac
-		option=
 	done
-	[ -z "$option" ] || die "${option%=} needs a value"
 	[ -z "$named" ] || { $delete && [ $# = 0 ]; } ||
 	    die "too many arguments; give each file its own -f"
 	[ -n "$named$*" ] || die "policy try needs -f FILE, -k DIRECTORY or --delete TYPE/NAME"
@@ -92,7 +86,7 @@ read_context() {
 }
 
 suggest() {
-	flow_options n: "$@"
+	[ $# = 0 ] || die "too many arguments; see kubectl weave help"
 	[ -n "$only" ] || die "policy suggest needs -n NAMESPACE"
 	ask_records flows -n "$only"
 	read_context

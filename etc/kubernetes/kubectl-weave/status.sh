@@ -1,7 +1,7 @@
 # "status": warnings, and a line for each node.
 
 print_status() {
-	query "$jq_status"
+	query "$jq_status" --argjson json "$json"
 }
 
 command_status() {

@@ -2,7 +2,8 @@
 # messages; decide by "pod", "up", "running" and "ready".
 
 (.[1].items | sort_by(.metadata.creationTimestamp) |
-map(select(.spec.nodeName) | {(.spec.nodeName): .}) | add // {}) as $pods |
+map({(.spec.nodeName // .spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution
+    .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {}) as $pods |
 .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
     (.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
     .type != "virtual-kubelet" and
@@ -22,11 +23,14 @@ map(select(.spec.nodeName) | {(.spec.nodeName): .}) | add // {}) as $pods |
 		select(.name == "weave-cni") | .state | del(.running)[] |
 		.reason // "starting"][0],
 	    pod: $pod.metadata.name,
+	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
+		$c.state.waiting | .message // empty][0] // ""),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),
 	    state: (if $pod == null then "has no pod on this node"
 		elif $c.ready then "is ready"
 		elif $c.state.running then "is not ready"
-		else "is not running (\($c.state[]?.reason // "starting"))" end)
-    })}
+		else "is not running (\($c.state[]?.reason // $pod.status.phase // "starting"))" end)
+    })} |
+.down = ([.nodes[] | select(.up and .running | not) | {(.node): true}] | add // {})

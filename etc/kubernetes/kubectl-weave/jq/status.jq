@@ -1,8 +1,10 @@
 # Prints the warnings, and a line for each node.
-# Variables: cluster
+# Variables: cluster json
 
-(findings(warnings) | grouped | "warning: " + .),
-(select(findings(warnings) != []) | ""),
+if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [listed("note")],
+    Status: .status})} else
+([(findings(warnings) | grouped | "warning: " + .),
+    (findings(listed("note")) | grouped | "note: " + .)] | select(. != []) | .[], ""),
 ([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
 (map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
     map([.node] + if .status then [
@@ -11,4 +13,4 @@
 	(established | map(select(.Attrs.encrypted)) | length),
 	(if .status.Guard.On then "on" else "off" end),
 	.status.Policy.State // "off"]
-    else ["down", "-", "-", "-", "-", "-"] end)) | table)
+    else ["down", "-", "-", "-", "-", "-"] end)) | table) end

@@ -17,8 +17,10 @@ def guard_findings: select(.status) | .status.Guard |
 	if .On != true then "the guard is off, so a pod can pose as any other; " +
 		"set guard=true in the chart"
 	elif .InForce == false then "the guard is not in force" else empty end;
+def node_is_down: $cluster[0].down[. // ""];
 def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
-	else "weaved \(.state)\(.error | if . == "" then "" else ": " + . end)" end;
+	else "weaved \(.state)" + ([if .running then .error else .logged, .waiting end |
+		select(. != null and . != "") | ": " + .][0] // "") end;
 def unconnected: .node as $self | [established[] | peer_node] as $good |
 	[.connections[]? | peer_node as $peer |
 		select($peer != null and $peer != $self and
@@ -27,6 +29,19 @@ def unconnected: .node as $self | [established[] | peer_node] as $good |
 		((map(select(.Cause != "")) | sort_by(.Outbound) | last.Cause) //
 		if any(.State == "pending") then "no UDP packet has passed yet"
 		else "still connecting" end);
+# The list of weavectl, without what follows from a node that is down. The numbers
+# are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
+def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
+	(.Number == 483 and $cluster[0].down != {});
+def sentence: (.Peer // "" | if . == "" then ""
+	else "to \((sub(".* at "; "") | node_at) // .): " end) +
+	.Text + (.Advice | if . == "" then "" else "; " + . end);
+def listed($severity): if .status.Findings then
+	[.status.Findings[] | select(.Severity == $severity and (follows | not))] as $all |
+	[$all[] | select(.Number == 475).Peer | select(node_at)] as $failed |
+	($all[] | select(.Number == 475 and (.Peer | node_at) | not) | sentence),
+	(.connections |= map(select(.Address | IN($failed[]))) | unconnected)
+	elif $severity == "warning" then .status.Warnings[]?, unconnected else empty end;
 def cleartext: select(.status) |
 	if .status.Router.Encryption | not then "encryption is off"
 	else established[] | select(.Attrs.encrypted != true) |
@@ -39,8 +54,10 @@ def pods_network: select(.status) |
 		"update it, or remove it from 10-weave.conflist"),
 	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
 		"that of weaved, so new pods get another network; remove it");
-def warnings: absence, .status.Warnings[]?, unconnected, cleartext, guard_findings,
-	pods_network,
-	(select(.status and .running and (.ready | not)) | "the pod \(.pod) is not ready");
+# What only the cluster shows, after "own", the list of the node itself.
+def beside(own): [absence, own, cleartext, pods_network,
+	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
+	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
+def warnings: beside(listed("warning"));
 def exit($status): "" | halt_error($status);
 def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];

@@ -1,0 +1,53 @@
+# Functions that judge one step of "doctor POD POD". Each gets an array with the
+# answer, which is empty if there is none, and prints lines like weavectl's.
+# Variables: cluster port
+
+def line($result; $check; $text; $advice):
+	{Check: $check, Result: $result, Text: $text, Advice: $advice};
+def pod($name): .[0] | .spec.nodeName as $at |
+	[$cluster[0].nodes[] | select(.node == $at)][0] as $node |
+	if . == null then line("problem"; "pod"; "there is no pod or Service \($name)"; "")
+	elif .status.phase != "Running" or .status.podIP == null then
+		line("problem"; "pod"; "\($name) is \(.status.phase)"; "see kubectl describe pod")
+	elif $node.up and $node.running | not then
+		line("problem"; "pod"; "\($name) is on \($at), " + if $node.up == false
+			then "which is down" else "where weaved \($node.state // "cannot run")" end;
+			"see kubectl weave status")
+	else line("ok"; "pod"; "\($name) runs on \($at) with \(.status.podIP)" +
+		if .spec.hostNetwork then ", in the node's own network" else "" end; "") end;
+# Older versions take a pod for a peer that they do not know.
+def steps($error): .[0] |
+	if . == null then line("problem"; "weaved"; "weavectl did not answer: \($error)"; "")
+	elif .Checks[0].Check == "peer" and .Name == null then
+		line("unknown"; "weaved"; "this version cannot follow the way to a pod"; "upgrade it")
+	else .Checks[] end;
+def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
+	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")
+	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
+		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
+		line(if $refused then "problem" else "ok" end; "policy";
+			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
+			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
+			elif .Verdict == "no-room" then ", because the policies need too much room"
+			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end;
+			if $refused then "change the policy" else "" end) +
+		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
+# Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
+def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
+	[$service.spec.ports[]? | select($port == "" or
+		($port | ascii_upcase | sub("(?<n>^[0-9]+$)"; "\(.n)/TCP")) == "\(.port)/\(.protocol)")][0] as $used |
+	([.[1].items[] | [.ports[]? | select((.name // "") == ($used.name // ""))][0] as $to |
+		select($to) | .endpoints[]? | select(.conditions.ready != false) |
+		(.targetRef // empty | select(.kind == "Pod") | "\(.namespace)/\(.name)") //
+		(.addresses[0] | if contains(":") then "[\(.)]" else . end) |
+		"\(.) \($to.port)/\($to.protocol)"] | unique) as $backends |
+	if $used == null then line("problem"; "service"; "\($name) has no port \($port)";
+		"see kubectl describe service")
+	elif $backends == [] then line("problem"; "service"; "\($name) has no ready pod at port \($used.port)";
+		"compare its selector and targetPort with the pods, and check their readiness")
+	else line("ok"; "service"; "ready pods of \($name) at port \($used.port): \($backends | length)"; "") +
+		{Backends: $backends, Address: ($service.spec.clusterIP |
+			if . == "None" or $used.protocol != "TCP" then ""
+			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
+def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
+	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
