@@ -14,6 +14,7 @@
 #include "weaved/parent/keys/members.h"
 #include "weaved/parent/keys/rotation_driver.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/parent/password/former.h"
 
 #define SAVE_MS 1000 /* new pins share one save, ms */
 /*
@@ -21,20 +22,26 @@
  * Honest peers have proved the new one by then.
  */
 #define STOLEN_GRACE 15000
+#define CLOCK_MS 10000 /* time between two looks at the clock, ms */
+#define CLOCK_STEP 3 /* a smaller change of the clock may be rounding, s */
+#define EARLIEST 1735689600 /* 2025-01-01; weaved pinned no key before that */
 
 static struct {
 	struct ctl_host all[CTL_HOSTS_MAX];
 	uint64_t serial; /* of the latest pin */
+	time_t booted; /* by the clock at our last look at it */
 	struct marks stolen;
 	bool changed; /* since the last save */
 	bool closing; /* STOLEN_GRACE is running */
-	struct event *save, *grace;
+	struct event *save, *grace, *clock;
 } hosts;
 static const uint8_t no_key[KX3_KEY_LEN];
 
 static bool has_pin(const struct ctl_host *);
 static struct ctl_host *find(uint64_t);
 static struct ctl_host *add(uint64_t);
+static void follow_clock(void);
+static void on_clock(evutil_socket_t, short, void *);
 static void pin(struct ctl_host *, const uint8_t *);
 static void save_soon(void);
 static void on_timer(evutil_socket_t, short, void *);
@@ -83,10 +90,47 @@ add(uint64_t name)
 	return place;
 }
 
+/*
+ * A host often boots with a wrong clock. When the clock is set, the keys that
+ * this run has pinned keep their age, or "evict --known-for" would take them
+ * for old ones. The age of a key with an impossible date begins now.
+ */
+static void
+follow_clock(void)
+{
+	time_t now = time(NULL), booted = now - (time_t)(former_now() / 1000);
+	time_t step = booted - hosts.booted;
+
+	if (step > -CLOCK_STEP && step < CLOCK_STEP)
+		return;
+	hosts.booted = booted;
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++) {
+		struct ctl_host *host = &hosts.all[i];
+
+		if (host->name == 0)
+			continue;
+		if ((uint32_t)host->serial != 0)
+			host->since += step;
+		else if (host->since < EARLIEST && now >= EARLIEST)
+			host->since = now;
+		else
+			continue;
+		hosts.changed = true;
+	}
+}
+
+static void
+on_clock(evutil_socket_t fd, short what, void *arg)
+{
+	known_hosts_save();
+	event_after(hosts.clock, CLOCK_MS);
+}
+
 /* A key of zeros leaves the host without a pin. */
 static void
 pin(struct ctl_host *host, const uint8_t *key)
 {
+	follow_clock();
 	memcpy(host->key, key, KX3_KEY_LEN);
 	host->state =
 	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
@@ -99,8 +143,11 @@ static void
 save_soon(void)
 {
 	hosts.changed = true;
-	if (hosts.save == NULL)
+	if (hosts.save == NULL) {
 		hosts.save = timer_new(parent.base, on_timer, NULL);
+		hosts.clock = timer_new(parent.base, on_clock, NULL);
+		event_after(hosts.clock, CLOCK_MS);
+	}
 	if (!evtimer_pending(hosts.save, NULL))
 		event_after(hosts.save, SAVE_MS);
 }
@@ -168,6 +215,8 @@ known_hosts_read(FILE *file)
 		if (hosts.all[i].name != 0)
 			hosts.all[i] = (struct ctl_host){0};
 	hosts.stolen = stolen;
+	hosts.booted =
+	    -CLOCK_STEP; /* so that follow_clock() checks the dates */
 	hosts.serial = (uint64_t)randombytes_random() << 32;
 	for (size_t n = 0; file != NULL && fgets(line, sizeof(line), file);) {
 		struct ctl_host host = {.serial = hosts.serial};
@@ -230,6 +279,7 @@ known_hosts_save(void)
 	FILE *out;
 	int error;
 
+	follow_clock();
 	if (!hosts.changed)
 		return true;
 	if ((out = open_memstream(&text, &len)) == NULL)
@@ -509,12 +559,15 @@ known_hosts_passwords_changed(void)
 		begin_grace();
 }
 
-/* If the peer is connected, pins the key that it has now. */
+/*
+ * If the peer is connected, pins the key that it has now. Otherwise rotations
+ * no longer wait for it. Changes nothing if that cannot be saved.
+ */
 static void
 forget(uint64_t name, struct reason *why)
 {
 	const struct session *session = sessions_of_peer(parent.sessions, name);
-	struct ctl_host *host = find(name);
+	struct ctl_host *host = find(name), before;
 	char text[PEERNAME_STRLEN];
 
 	if (host == NULL) {
@@ -522,17 +575,25 @@ forget(uint64_t name, struct reason *why)
 		    why, CAUSE_HOST_UNKNOWN, "%s", peername_format(name, text));
 		return;
 	}
-	log_info("forgot the key of %s", peername_format(name, text));
+	before = *host;
 	if (session != NULL && !known_hosts_closed())
 		pin(host, session->key);
 	else
 		*host = (struct ctl_host){0};
-	warn_of_keys(host);
-	known_hosts_sweep();
 	hosts.changed = true;
-	if (!known_hosts_save())
+	if (!known_hosts_save()) {
 		reason_set_detail(
 		    why, CAUSE_HOSTS_UNSAVED, "%s", strerror(errno));
+		*host = before;
+		return;
+	}
+	log_info("forgot the key of %s", peername_format(name, text));
+	warn_of_keys(host);
+	known_hosts_sweep();
+	if (session == NULL) {
+		members_left(name);
+		members_meet(name, false);
+	}
 }
 
 void
@@ -543,6 +604,7 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	struct pipe *pipe = spawn_pipe(control);
 	struct reason why = {0};
 
+	follow_clock();
 	memcpy(row.key, kx3_host_key(parent.kx3), KX3_KEY_LEN);
 	strlcpy(row.nickname, parent.conf->set.nickname, sizeof(row.nickname));
 	if (request->forget != 0)

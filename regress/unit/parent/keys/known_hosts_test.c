@@ -3,11 +3,14 @@
  * admits, which EVICT it obeys, and whom it gives the new password.
  */
 #include <sys/endian.h>
+#include <sys/stat.h>
 
 #include <atf-c.h>
 #include <fcntl.h>
 #include <sodium.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "common/log.h"
@@ -28,6 +31,18 @@ static struct conf conf = {.set.mesh = "weave",
     .set.mesh_rotation = true,
     .state_directory = directory,
     .password_file = path};
+
+static time_t clock_error; /* seconds by which this host's clock is wrong */
+
+/* Replaces the C library's function. */
+time_t
+time(time_t *out)
+{
+	struct timespec now;
+
+	clock_gettime(CLOCK_REALTIME, &now);
+	return now.tv_sec + clock_error;
+}
 
 static void
 write_file(const char *name, const char *text)
@@ -711,6 +726,67 @@ ATF_TC_BODY(missing_told, tc)
 	ATF_CHECK_EQ(1, join(6, 6)->sent);
 }
 
+static void
+ask_hosts(uint64_t forget)
+{
+	struct ctl_hosts request = {forget};
+
+	known_hosts_handle(
+	    parent.procs[PROC_CONTROL], &(struct imsg){.data = &request});
+}
+
+static time_t
+age(size_t slot)
+{
+	ask_hosts(0);
+	return time(NULL) - known_hosts_at(slot)->since;
+}
+
+/* A key that was pinned a moment ago must never look old. */
+ATF_TC_WITHOUT_HEAD(wrong_clock);
+ATF_TC_BODY(wrong_clock, tc)
+{
+	const time_t day = 86400, right = 1900000000 - time(NULL);
+
+	clock_error = right - 40 * day;
+	setup();
+	ATF_REQUIRE(admits(2, 2) && known_hosts_save());
+	/* Forty days later, the host boots with a clock that is behind. */
+	clock_error = right - 30 * day;
+	known_hosts_start();
+	ATF_REQUIRE(admits(3, 3));
+	clock_error = right;
+	ATF_REQUIRE(admits(4, 4));
+	ATF_CHECK(age(0) >= 40 * day && age(1) < 60 && labs(age(2)) < 60);
+	clock_error = right + day;
+	ATF_CHECK(age(1) < 60);
+	clock_error = right + 2 * day;
+	ATF_REQUIRE(known_hosts_save());
+	known_hosts_start();
+	ATF_CHECK(age(1) < 60);
+	/* It runs in 1970, and the clock is set only after it has stopped. */
+	clock_error = right - 1900000000 + day;
+	ATF_REQUIRE(admits(5, 5) && known_hosts_save());
+	clock_error = right;
+	known_hosts_start();
+	ATF_CHECK(age(0) >= 40 * day && age(3) < 60);
+}
+
+ATF_TC_WITHOUT_HEAD(forget_key);
+ATF_TC_BODY(forget_key, tc)
+{
+	setup();
+	leave(join(2, 2));
+	ask_hosts(NAME(9));
+	/* The file cannot be replaced. */
+	ATF_REQUIRE(mkdir("state/hosts", 0700) == 0);
+	ask_hosts(NAME(2));
+	ATF_CHECK(pinned(2) && members_has(NAME(2)));
+	ATF_REQUIRE(rmdir("state/hosts") == 0);
+	ask_hosts(NAME(2));
+	ATF_CHECK(!pinned(2) && !members_has(NAME(2)));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, pins);
@@ -730,5 +806,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, kept_damaged);
 	ATF_TP_ADD_TC(tp, missing);
 	ATF_TP_ADD_TC(tp, missing_told);
+	ATF_TP_ADD_TC(tp, wrong_clock);
+	ATF_TP_ADD_TC(tp, forget_key);
 	return atf_no_error();
 }
