@@ -1,0 +1,608 @@
+/*
+ * Which EVICT a host obeys, whom it gives the new password, and what it does
+ * when it returns after an eviction.
+ */
+#include <sys/stat.h>
+
+#include "regress/lib/fakes/played_peers.h"
+#include "weaved/parent/keys/eviction.h"
+
+/* Makes this host stop telling others that it misses the peer. */
+static void
+write_off(uint64_t name)
+{
+	members_left(NAME(name));
+	members_meet(NAME(name), false);
+}
+
+static void
+sign(struct session_body *body, uint8_t signer)
+{
+	uint8_t hash[KX3_KEY_LEN];
+
+	eviction_hash(body, hash);
+	crypto_sign_detached(body->password + EVICT_SIGNATURE, NULL, hash,
+	    sizeof(hash), make_key(signer, body->password));
+}
+
+static struct session_body
+evict(uint8_t signer, uint64_t name)
+{
+	struct session_body body = {
+	    .kind = ROTATE_MESH_EVICT, .len = EVICT_NAMES + PEERNAME_LEN};
+
+	ATF_REQUIRE(kx3_mark(parent.kx3, 0, body.password + EVICT_MARKS));
+	peername_put(NAME(name), body.password + EVICT_NAMES);
+	sign(&body, signer);
+	return body;
+}
+
+static void
+take(enum ctl_rotate_action action)
+{
+	struct password *password = password_generate();
+	struct reason why;
+
+	ATF_REQUIRE(passwords_change(0, action, password, true, &why));
+	password_free(password);
+	while (passwords_changing())
+		event_base_loop(parent.base, EVLOOP_ONCE);
+}
+
+ATF_TC_WITHOUT_HEAD(forged);
+ATF_TC_BODY(forged, tc)
+{
+	struct session *leader, *thief;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	thief = join(3, 3);
+	body = evict(2, 3);
+	body.password[EVICT_NAMES + PEERNAME_LEN - 1] = 2; /* another victim */
+	say(thief, body);
+	say(thief, evict(9, 2)); /* nobody has this key */
+	body = evict(3, 2);
+	body.password[EVICT_MARKS] ^= 1; /* for another password */
+	sign(&body, 3);
+	say(thief, body);
+	body = evict(3, 2);
+	body.len--;
+	sign(&body, 3);
+	say(thief, body);
+	body.len = 2;
+	say(thief, body);
+	ATF_REQUIRE(admits(4, 4));
+	say(join(4, 9), evict(2, 3)); /* from an impostor */
+	thief->keys.serial = 99;
+	say(thief, evict(3, 2)); /* with a revoked password */
+	thief->keys.serial = FIRST;
+	conf.set.kubernetes = true;
+	say(leader, evict(2, 3));
+	conf.set.kubernetes = conf.set.mesh_rotation = false;
+	say(leader, evict(2, 3));
+	conf.set.mesh_rotation = true;
+	make_key(2, conf.set.leaders[conf.set.nleaders++]);
+	say(leader, evict(3, 2));
+	ATF_CHECK(!known_hosts_closed() && pinned(2) && pinned(3));
+	ATF_CHECK_EQ_MSG(0, leader->sent, "nothing was passed on");
+	say(leader, evict(2, 3));
+	ATF_CHECK(known_hosts_closed() && pinned(2) && !pinned(3));
+}
+
+ATF_TC_WITHOUT_HEAD(obeys);
+ATF_TC_BODY(obeys, tc)
+{
+	struct session *leader, *thief, *old, *late;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	thief = join(3, 3);
+	old = join(4, NO_KEY);
+	ATF_REQUIRE(admits(5, 5));
+	say(leader, body = evict(2, 3));
+	ATF_CHECK(thief->id == 0 && old->id == 0 && leader->id != 0);
+	/* It passes the message on once, and tells hosts that come later. */
+	say(leader, body);
+	ATF_CHECK_EQ(1, leader->sent);
+	ATF_CHECK_EQ(0, join(6, 6)->id);
+	write_off(4);
+	write_off(6);
+	late = join(5, 5);
+	ATF_CHECK_EQ(1, late->sent);
+	say(late, evict(3, 2));
+	ATF_CHECK(pinned(2));
+	say(late, (struct session_body){.kind = ROTATE_MESH_LEAVE});
+	ATF_CHECK(pinned(5));
+	known_hosts_start();
+	ATF_CHECK(
+	    !admits(3, 3) && !admits(6, 6) && !admits(2, 3) && admits(2, 2));
+
+	take(CTL_ROTATE_STAGE);
+	say(leader, body); /* must not mark the new password */
+	take(CTL_ROTATE_COMMIT);
+	ATF_CHECK(known_hosts_closed());
+	take(CTL_ROTATE_FINISH);
+	ATF_CHECK(!known_hosts_closed());
+	/* This handshake began while the stolen password was accepted. */
+	ATF_CHECK(!admits(6, 6));
+	thief = join(3, 3); /* recovered, and given the new password */
+	say(thief, body);
+	ATF_CHECK(thief->id != 0 && !known_hosts_closed());
+	ATF_CHECK_EQ_MSG(1, thief->sent, "greeted, but nothing is passed on");
+	/* The sessions of the stolen password end long before ten minutes. */
+	while (late->id != 0)
+		event_base_loop(parent.base, EVLOOP_ONCE);
+	ATF_CHECK(thief->id != 0);
+	ATF_CHECK_EQ_MSG(2, thief->sent, "told again at the end");
+}
+
+/* The thief's lease, or his rotation, must not hold the eviction up. */
+ATF_TC_WITHOUT_HEAD(lease);
+ATF_TC_BODY(lease, tc)
+{
+	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
+	const struct session_body stage = {
+	    ROTATE_MESH_STAGE, {1}, 1, .len = 12, .password = "a new secret"};
+	struct session *leader;
+	struct session_body body;
+
+	setup();
+	leader = join(2, 2);
+	say(join(3, 3), ask);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(leader, body);
+	ATF_CHECK_EQ(2, leader->sent);
+	say(leader, ask);
+	say(leader, stage);
+	ATF_CHECK(access("password.next", F_OK) == 0);
+}
+
+/*
+ * The thief could return by version 2 with the other password. So this host
+ * shuts him out, but does not let the eviction succeed.
+ */
+ATF_TC_WITHOUT_HEAD(two_passwords);
+ATF_TC_BODY(two_passwords, tc)
+{
+	static char hardened[] = "hardened";
+	struct session *leader;
+	struct session_body body;
+
+	write_file(hardened, "the password of version 3\n");
+	conf.password_hardened = hardened;
+	conf.set.protocol = CONF_PROTOCOL_MIXED;
+	setup();
+	leader = join(2, 2);
+	body = evict(2, 3);
+	body.step = EVICT_LEADING;
+	say(leader, body);
+	ATF_CHECK(known_hosts_closed());
+	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
+}
+
+ATF_TC_WITHOUT_HEAD(only_chosen);
+ATF_TC_BODY(only_chosen, tc)
+{
+	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+	const struct session_body stage = {.kind = ROTATE_MESH_STAGE};
+	const struct session_body state = {.kind = ROTATE_MESH_STATE};
+	struct rotation_peer peers[ROTATION_PEERS_MAX];
+	struct session *good, *spared, *late, impostor;
+	struct imsg imsg = {.data = &request};
+
+	setup();
+	good = join(2, 2);
+	join(3, 3);
+	spared = join(4, 4);
+	request.serial = known_hosts_at(2)->serial;
+	late = join(5, 5);
+	request.chosen[0] = 0x0b; /* the slots of 2, 3 and 5 */
+	conf.set.kubernetes = true;
+	eviction_handle(NULL, &imsg);
+	conf.set.kubernetes = false;
+	request.serial ^= UINT64_C(1) << 63;
+	eviction_handle(NULL, &imsg);
+	ATF_CHECK(!eviction_leading() && !known_hosts_closed());
+	request.serial ^= UINT64_C(1) << 63;
+	eviction_handle(NULL, &imsg);
+	ATF_REQUIRE(eviction_leading() && known_hosts_closed());
+	ATF_CHECK(eviction_view(peers) == 1 && peers[0].name == NAME(2));
+	good->sent = 0;
+	rotation_driver_handle_peers_end(NULL, NULL);
+	ATF_CHECK_EQ_MSG(2, good->sent, "EVICT and ASK");
+	impostor = *good;
+	impostor.key[0] ^= 1;
+	ATF_CHECK(eviction_may_send(good, &stage));
+	ATF_CHECK(!eviction_may_send(&impostor, &stage));
+	ATF_CHECK(!eviction_may_send(spared, &stage));
+	ATF_CHECK(!eviction_may_send(late, &stage));
+	/* A host's answers count only after it has obeyed. */
+	ATF_CHECK(!eviction_may_take(good, &state));
+}
+
+static void
+settle(void)
+{
+	while (passwords_changing())
+		event_base_loop(parent.base, EVLOOP_ONCE);
+}
+
+static enum ctl_rotation_step
+step(void)
+{
+	return keyring_step(passwords_keyring(PASSWORD_COMMON));
+}
+
+/* The operator copies the new password to this host, and reloads it. */
+static void
+copy_password(void)
+{
+	char error[CONF_ERROR_MAX];
+	struct passwords_read read;
+	struct reason why;
+
+	write_file(path, "the password after the eviction\n");
+	ATF_REQUIRE(passwords_read(&conf, &read, error));
+	ATF_REQUIRE(passwords_reload(&read, &conf, &why));
+	settle();
+}
+
+/* Returns what a member tells of an eviction that has marked our password. */
+static struct session_body
+over(uint8_t signer, uint64_t name)
+{
+	struct session_body body = evict(signer, name);
+
+	body.step = EVICT_OVER;
+	return body;
+}
+
+static bool
+is_evicted(uint64_t name)
+{
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		if (known_hosts_at(i)->name == NAME(name))
+			return known_hosts_at(i)->state == CTL_HOST_EVICTED;
+	return false;
+}
+
+/* Returns a session that has proved our second password. */
+static struct session *
+join_second(uint64_t name)
+{
+	struct session *session = join(name, (uint8_t)name);
+
+	session->keys.serial =
+	    keyring_slot(passwords_keyring(PASSWORD_COMMON), 1).serial;
+	return session;
+}
+
+/* This host was absent. The thief is connected, also under a second name. */
+static void
+returns(void)
+{
+	struct session *thief, *twin, *member, *other, *recovered;
+	struct session_body body;
+
+	setup();
+	ATF_REQUIRE(admits(2, 2));
+	body = over(2, 3);
+	peername_put(NAME(7), body.password + body.len);
+	body.len += PEERNAME_LEN;
+	sign(&body, 2);
+	thief = join(3, 3);
+	twin = join(4, 4);
+	copy_password();
+	member = join(5, 5);
+	other = join(6, 6);
+	recovered = join(7, 7);
+	ATF_CHECK(thief->id != 0 && twin->id != 0);
+	say(member, body);
+	ATF_CHECK(thief->id == 0 && twin->id == 0 && is_evicted(3));
+	ATF_CHECK(member->id != 0 && recovered->id != 0 && pinned(7));
+	ATF_CHECK_MSG(!admits(8, 8), "a handshake with the stolen password");
+	settle();
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && !known_hosts_closed());
+	/* It tells others once, and each peer that connects after a restart. */
+	say(member, body);
+	ATF_CHECK_EQ(1, other->sent);
+	eviction_start();
+	write_off(4);
+	ATF_CHECK_EQ(1, join(9, 9)->sent);
+	eviction_greet(other);
+	ATF_CHECK_EQ(2, other->sent);
+	/* An eviction that it knows does not cut a later rotation short. */
+	take(CTL_ROTATE_STAGE);
+	take(CTL_ROTATE_COMMIT);
+	say(join(5, 5), body);
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
+}
+
+ATF_TC_WITHOUT_HEAD(returns);
+ATF_TC_BODY(returns, tc)
+{
+	returns();
+}
+
+ATF_TC_WITHOUT_HEAD(returns_rotating);
+ATF_TC_BODY(returns_rotating, tc)
+{
+	conf.set.password_reload = CONF_PASSWORD_ROTATE;
+	returns();
+}
+
+/* The operator gives this host the new password by "rotate-key stage". */
+ATF_TC_WITHOUT_HEAD(returns_staged);
+ATF_TC_BODY(returns_staged, tc)
+{
+	struct session *thief, *member;
+	struct session_body body;
+
+	setup();
+	body = over(2, 3);
+	thief = join(3, 3);
+	take(CTL_ROTATE_STAGE);
+	member = join_second(2);
+	/* Only its operator may change the password of such a host. */
+	conf.set.mesh_rotation = false;
+	say(member, body);
+	ATF_CHECK(step() == CTL_ROTATION_STAGED && known_hosts_closed());
+	conf.set.mesh_rotation = true;
+	say(member, body);
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
+	ATF_CHECK(passwords_accepts(member->keys.serial));
+}
+
+/* An older release has left a staged password that the thief knows. */
+ATF_TC_WITHOUT_HEAD(returns_marked);
+ATF_TC_BODY(returns_marked, tc)
+{
+	struct session *thief;
+	struct session_body body;
+
+	write_file("password.next", "staged before the eviction\n");
+	setup();
+	thief = join_second(3);
+	body = over(2, 3);
+	ATF_REQUIRE(kx3_mark(parent.kx3, 1, body.password + EVICT_MARKS));
+	sign(&body, 2);
+	say(join(2, 2), body);
+	ATF_CHECK(step() == CTL_ROTATION_BEFORE && thief->id == 0);
+	ATF_CHECK(access("password.next", F_OK) == -1);
+}
+
+/* Returns a finished eviction of passwords that this host never had. */
+static struct session_body
+foreign(uint8_t signer, uint64_t name)
+{
+	struct session_body body = over(signer, name);
+
+	randombytes_buf(body.password + EVICT_MARKS, KX3_MARK_LEN);
+	sign(&body, signer);
+	return body;
+}
+
+/* What a thief could try with the news of a finished eviction. */
+ATF_TC_WITHOUT_HEAD(over_refused);
+ATF_TC_BODY(over_refused, tc)
+{
+	struct session_body real, body;
+	struct session *thief;
+
+	setup();
+	ATF_REQUIRE(admits(2, 2) && admits(4, 4));
+	real = over(2, 5);
+	/* The operator changes the password by hand, to exclude him. */
+	take(CTL_ROTATE_STAGE);
+	thief = join(3, 3);
+	say(thief, foreign(9, 4));
+	ATF_CHECK_EQ(CTL_ROTATION_STAGED, step());
+	ATF_CHECK_MSG(pinned(4), "nobody has the signer's key");
+	conf.set.mesh_rotation = false;
+	say(thief, foreign(3, 4));
+	ATF_CHECK(pinned(4));
+	conf.set.mesh_rotation = true;
+	take(CTL_ROTATE_COMMIT);
+	say(thief, foreign(3, 4)); /* with the old password */
+	thief = join(3, 3);
+	body = foreign(3, 4);
+	body.password[EVICT_SIGNATURE] ^= 1;
+	say(thief, body);
+	conf.set.kubernetes = true;
+	say(thief, foreign(3, 4));
+	conf.set.kubernetes = false;
+	make_key(2, conf.set.leaders[conf.set.nleaders++]);
+	say(thief, foreign(3, 4));
+	ATF_CHECK(step() == CTL_ROTATION_COMMITTED && pinned(4));
+	/* He replays a real one, by a password that it has marked. */
+	take(CTL_ROTATE_ABORT);
+	say(join(3, 3), real);
+	ATF_CHECK(known_hosts_closed() && step() == CTL_ROTATION_STAGED);
+	/* A peer that has missed this eviction tells of an earlier one. */
+	take(CTL_ROTATE_COMMIT);
+	body = evict(2, 5);
+	say(join(2, 2), body);
+	say(join(2, 2), foreign(2, 6));
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
+}
+
+ATF_TC_WITHOUT_HEAD(kept_damaged);
+ATF_TC_BODY(kept_damaged, tc)
+{
+	struct session *member;
+	int fd;
+
+	setup();
+	member = join(2, 2);
+	for (int i = 0; i < 3; i++)
+		say(member, foreign(2, 3));
+	ATF_REQUIRE((fd = open("state/evictions", O_WRONLY)) != -1);
+	ATF_REQUIRE_EQ(2, pwrite(fd, "\xff\xfe", 2, 0));
+	close(fd);
+	eviction_start();
+	ATF_CHECK_EQ(2, join(4, 4)->sent);
+	for (int i = 0; i < 40; i++)
+		say(member, foreign(2, 3));
+	ATF_CHECK_EQ(4, join(5, 5)->sent);
+}
+
+static bool
+begins(struct ctl_evict *request)
+{
+	eviction_handle(NULL, &(struct imsg){.data = request});
+	return known_hosts_closed();
+}
+
+/* Each of these keeps an eviction from marking anything. */
+ATF_TC_WITHOUT_HEAD(refused);
+ATF_TC_BODY(refused, tc)
+{
+	struct ctl_evict request = {
+	    .count = CTL_EVICT_MAX + 1, .names = {NAME(3)}};
+	struct password *next;
+	struct reason why;
+
+	setup();
+	join(3, 3);
+	request.serial = known_hosts_at(0)->serial;
+	ATF_CHECK(!begins(&request));
+	request.count = 1;
+	conf.set.protocol = CONF_PROTOCOL_MIXED;
+	ATF_CHECK(!begins(&request));
+	conf.set.protocol = CONF_PROTOCOL_HARDENED;
+	make_key(2, conf.set.leaders[conf.set.nleaders++]);
+	ATF_CHECK(!begins(&request));
+	conf.set.nleaders = 0;
+	/* Nobody could learn a password that is only in memory. */
+	ATF_REQUIRE(
+	    rename(path, "secret") == 0 && symlink("secret", path) == 0);
+	ATF_CHECK(!begins(&request));
+	ATF_REQUIRE(rename("secret", path) == 0);
+	next = password_generate();
+	ATF_REQUIRE(passwords_change(0, CTL_ROTATE_STAGE, next, true, &why));
+	password_free(next);
+	ATF_CHECK_MSG(
+	    !begins(&request), "the staged password would be unmarked");
+	settle();
+	ATF_REQUIRE(begins(&request));
+	/* A second command must wait for the first. */
+	request.names[0] = NAME(4);
+	begins(&request);
+	ATF_CHECK(!is_evicted(4));
+}
+
+ATF_TC_WITHOUT_HEAD(keyless);
+ATF_TC_BODY(keyless, tc)
+{
+	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+
+	/* The daemon cannot read its key. */
+	ATF_REQUIRE(
+	    mkdir("state", 0700) == 0 && mkdir("state/host-key", 0700) == 0);
+	setup();
+	join(3, 3);
+	request.serial = known_hosts_at(0)->serial;
+	ATF_CHECK(!begins(&request));
+}
+
+ATF_TC_WITHOUT_HEAD(too_many);
+ATF_TC_BODY(too_many, tc)
+{
+	struct ctl_evict request = {.count = 1, .names = {NAME(100)}};
+
+	setup();
+	for (uint64_t i = 0; i < ROTATION_PEERS_MAX + 2; i++)
+		ATF_REQUIRE(admits(100 + i, 9));
+	request.serial = known_hosts_at(ROTATION_PEERS_MAX + 1)->serial;
+	memset(request.chosen, 0xff, sizeof(request.chosen));
+	ATF_CHECK(!begins(&request));
+	request.serial--;
+	ATF_CHECK(begins(&request));
+}
+
+/* A failed rotation ends the command, but the thief stays out. */
+ATF_TC_WITHOUT_HEAD(gives_up);
+ATF_TC_BODY(gives_up, tc)
+{
+	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
+
+	setup();
+	join(3, 3);
+	request.serial = known_hosts_at(0)->serial;
+	ATF_REQUIRE(mkdir("password.tmp", 0700) == 0);
+	ATF_REQUIRE(begins(&request));
+	while (eviction_leading()) {
+		rotation_driver_handle_peers_end(NULL, NULL);
+		event_base_loop(parent.base, EVLOOP_ONCE);
+	}
+	ATF_CHECK(known_hosts_closed() && !admits(3, 3));
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, step());
+}
+
+/*
+ * A host that returns can change none of its files, and still drops the thief.
+ */
+ATF_TC_WITHOUT_HEAD(full_disk);
+ATF_TC_BODY(full_disk, tc)
+{
+	struct session *thief, *member;
+	struct session_body body;
+
+	setup();
+	body = over(2, 3);
+	thief = join(3, 3);
+	take(CTL_ROTATE_STAGE);
+	member = join_second(2);
+	ATF_REQUIRE(mkdir("password.tmp", 0700) == 0 &&
+	    mkdir("state/evictions", 0700) == 0);
+	say(member, body);
+	ATF_CHECK(step() == CTL_ROTATION_STAGED && thief->id == 0);
+	ATF_CHECK(!admits(3, 3) && !admits(8, 8));
+	/* The next greeting completes it. */
+	ATF_REQUIRE(rmdir("password.tmp") == 0);
+	say(member, body);
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, step());
+}
+
+/* Adding the group's order to a signature must not make old news new. */
+ATF_TC_WITHOUT_HEAD(altered_signature);
+ATF_TC_BODY(altered_signature, tc)
+{
+	static const uint8_t order[32] = {0xed, 0xd3, 0xf5, 0x5c, 0x1a, 0x63,
+	    0x12, 0x58, 0xd6, 0x9c, 0xf7, 0xa2, 0xde, 0xf9, 0xde,
+	    0x14, [31] = 0x10};
+	struct session_body body;
+
+	setup();
+	say(join(2, 2), body = foreign(2, 3));
+	take(CTL_ROTATE_STAGE);
+	take(CTL_ROTATE_COMMIT);
+	sodium_add(body.password + EVICT_SIGNATURE + 32, order, sizeof(order));
+	say(join(2, 2), body);
+	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, forged);
+	ATF_TP_ADD_TC(tp, obeys);
+	ATF_TP_ADD_TC(tp, lease);
+	ATF_TP_ADD_TC(tp, two_passwords);
+	ATF_TP_ADD_TC(tp, only_chosen);
+	ATF_TP_ADD_TC(tp, returns);
+	ATF_TP_ADD_TC(tp, returns_rotating);
+	ATF_TP_ADD_TC(tp, returns_staged);
+	ATF_TP_ADD_TC(tp, returns_marked);
+	ATF_TP_ADD_TC(tp, over_refused);
+	ATF_TP_ADD_TC(tp, kept_damaged);
+	ATF_TP_ADD_TC(tp, refused);
+	ATF_TP_ADD_TC(tp, keyless);
+	ATF_TP_ADD_TC(tp, too_many);
+	ATF_TP_ADD_TC(tp, gives_up);
+	ATF_TP_ADD_TC(tp, full_disk);
+	ATF_TP_ADD_TC(tp, altered_signature);
+	return atf_no_error();
+}

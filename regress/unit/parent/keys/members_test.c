@@ -1,0 +1,84 @@
+/* What hosts tell each other of the neighbours that they miss. */
+#include <sys/endian.h>
+
+#include "regress/lib/fakes/played_peers.h"
+
+static struct session_body
+misses(uint64_t name, uint16_t minutes)
+{
+	struct session_body body = {
+	    .kind = ROTATE_MESH_MISSING, .len = PEERNAME_LEN + 2};
+
+	peername_put(NAME(name), body.password);
+	be16enc(body.password + PEERNAME_LEN, minutes);
+	return body;
+}
+
+/* Which hosts a rotation waits for, because a peer says that it misses them. */
+ATF_TC_WITHOUT_HEAD(missing);
+ATF_TC_BODY(missing, tc)
+{
+	struct session_body cut = misses(8, 1);
+	struct session *peer;
+
+	setup();
+	peer = join(2, 2);
+	say(peer, misses(3, 1439));
+	ATF_CHECK(members_has(NAME(3)));
+	ATF_CHECK_EQ_MSG(NAME(3), known_hosts_at(1)->name, "evict lists it");
+	say(peer, misses(1, 1)); /* this host */
+	say(peer, misses(4, 1440));
+	members_left(NAME(5));
+	members_end_list();
+	say(peer, misses(5, 1));
+	known_hosts_evict(NAME(6), true);
+	members_free(); /* a restart */
+	members_start();
+	say(peer, misses(6, 1));
+	cut.len--;
+	say(peer, cut);
+	peer->keys.serial = 99;
+	say(peer, misses(7, 1)); /* with a revoked password */
+	peer->keys.serial = FIRST;
+	for (uint64_t i = 4; i <= 8; i++)
+		ATF_CHECK_MSG(!members_has(NAME(i)), "%d", (int)i);
+	ATF_CHECK(!members_has(NAME(1)));
+	ATF_CHECK_EQ_MSG(0, known_hosts_at(3)->name, "nothing more is listed");
+	/* Invented names push no real one out. */
+	members_meet(NAME(9), false);
+	for (uint64_t i = 0; i < 2 * ROTATION_PEERS_MAX; i++)
+		say(peer, misses(100 + i, 0));
+	ATF_CHECK(members_has(NAME(9)));
+}
+
+/* A host tells of lost neighbours, but not of shortcuts that have ended. */
+ATF_TC_WITHOUT_HEAD(missing_told);
+ATF_TC_BODY(missing_told, tc)
+{
+	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
+	struct session *leader, *distant;
+
+	setup();
+	leader = join(2, 2);
+	distant = join(3, 3);
+	distant->addr.bytes[0] = 1;
+	members_greet(distant);
+	leave(distant);
+	say(leader, ask);
+	ATF_CHECK_EQ_MSG(1, leader->sent, "STATE");
+	leave(join(4, 4));
+	say(leader, ask);
+	ATF_CHECK_EQ_MSG(3, leader->sent, "MISSING and STATE");
+	ATF_CHECK_EQ(1, join(5, 5)->sent);
+	/* One message has room for 64 of them. */
+	for (uint64_t i = 0; i < 100; i++)
+		members_meet(NAME(100 + i), false);
+	ATF_CHECK_EQ(1, join(6, 6)->sent);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, missing);
+	ATF_TP_ADD_TC(tp, missing_told);
+	return atf_no_error();
+}
