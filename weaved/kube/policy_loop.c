@@ -93,13 +93,14 @@ policies_init(void (*warn)(struct reason *))
 
 void
 policies_start(
-    const char *node, const struct twins *twins, const struct nodes *nodes)
+    const char *node, const struct settings *set, const struct nodes *nodes)
 {
 	policies.nodes = nodes;
 	if ((policies.enforcer = enforcer_new(node, &enforcer_ops, NULL)) ==
 	    NULL)
 		no_memory(NULL);
-	enforcer_cluster(policies.enforcer)->twins = *twins;
+	enforcer_cluster(policies.enforcer)->twins = set->twins;
+	enforcer_cluster(policies.enforcer)->range = set->ipalloc_range;
 	recorder_start(policies.enforcer);
 	policies_nodes_changed();
 }

@@ -6,8 +6,9 @@
 #define KUBE_POLICY_LOOP_H
 
 #include "common/cause.h"
-#include "common/twin.h"
 #include "weaved/kube/nodes.h"
+
+struct settings;
 
 /*
  * Call this before child_run(), which receives the pipe to the netcfg process.
@@ -16,10 +17,10 @@
 void policies_init(void (*warn)(struct reason *warnings));
 /*
  * Starts to enforce network policies as soon as netcfg is connected. "node" is
- * the name of our own node; it and "twins" are copied.
+ * the name of our own node; it and the range in "set" are copied.
  */
 void policies_start(
-    const char *node, const struct twins *twins, const struct nodes *nodes);
+    const char *node, const struct settings *set, const struct nodes *nodes);
 /* Call this when the nodes that policies_start() was given have changed. */
 void policies_nodes_changed(void);
 /* Returns true if this host enforces network policies. */

@@ -168,7 +168,7 @@ struct policy_ranges {
 	struct policy_range ranges[POLICY_RANGES_MAX];
 };
 
-#define POLICY_PORTS_MAX 13
+#define POLICY_PORTS_MAX 12
 
 /* Only the rules of a tiered chain do something else than accept. */
 enum policy_action {
@@ -197,6 +197,11 @@ struct policy_rule {
 		uint16_t first;
 		uint16_t last;
 	} ports[POLICY_PORTS_MAX]; /* the server ports that the rule admits */
+	/*
+	 * Set of addresses that are no peers, or 0. With one, neither are the
+	 * addresses of this host, which kube may learn late.
+	 */
+	uint32_t except;
 };
 
 #define POLICY_RULES_MAX 250

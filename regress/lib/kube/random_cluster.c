@@ -11,6 +11,7 @@
 #include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
@@ -247,13 +248,15 @@ put_node(size_t i)
 	char four[IPV4_STRLEN], six[IPNET_STRLEN];
 
 	json_object_set_new(node, "status",
-	    json_pack("{s:[{s:s}, {s:s}]}", "addresses", "address",
-		ipv4_format(pods[i].addr, four), "address",
+	    json_pack("{s:[{s:s, s:s}, {s:s, s:s}]}", "addresses", "type",
+		"InternalIP", "address", ipv4_format(pods[i].addr, four),
+		"type", "InternalIP", "address",
 		twin.family == 0 ? "name" : ipnet_format_address(&twin, six)));
 	nodes_watch.put(listed, node);
 	json_decref(node);
 	for (int j = 0; j < RANDOM_NODES; j++)
-		ATF_REQUIRE(tiers_set_nodes(nodes[j].cluster, listed));
+		ATF_REQUIRE(node_addresses_set(nodes[j].cluster, listed) &&
+		    tiers_set_nodes(nodes[j].cluster, listed));
 }
 
 void
@@ -266,6 +269,7 @@ random_cluster_make(uint32_t seed, const struct twins *twins)
 	for (int i = 0; i < RANDOM_NODES; i++) {
 		ATF_REQUIRE((nodes[i].cluster = cluster_new(names[i])) != NULL);
 		nodes[i].cluster->twins = *twins;
+		nodes[i].cluster->range = (struct subnet){0x0a200000, 22};
 		nodes[i].compiler = NULL;
 	}
 	random_cluster_change();

@@ -228,11 +228,61 @@ ATF_TC_BODY(examples, tc)
 	ATF_CHECK(!says("status", "ClusterNetworkPolicy"));
 }
 
+static void
+put_for_db(const char *action)
+{
+	objects_put(objects, TIERS,
+	    json_pack(
+		"{s:{s:s}, s:{s:s, s:i, s:{s:{s:{s:{s:s}}}}, s:[{s:s, s:[{s:{s:{s:{s:s}}}}]}]}}",
+		"metadata", "name", "closed", "spec", "tier", "Admin",
+		"priority", 1, "subject", "pods", "podSelector", "matchLabels",
+		"app", "db", "ingress", "action", action, "from", "pods",
+		"podSelector", "matchLabels", "app", "web"));
+}
+
+static bool
+pings_db(int ns, const char *source)
+{
+	return net_try(ns, "ping -qc1 -W1 -I %s %s >/dev/null", source,
+		   db->address) == 0;
+}
+
+/* A Deny holds against a pod's second address, and a pod deleted by force. */
+ATF_TC_WITHOUT_HEAD(strangers);
+ATF_TC_BODY(strangers, tc)
+{
+	const char *second = "10.32.0.200", *own = "10.32.0.201";
+	struct pod *other;
+
+	begin(true);
+	list_pod("other");
+	other = cni_pod_named(host, "other", "other");
+	net_run(web->ns, "ip address add %s/24 dev eth0", second);
+	net_run(host->ns, "ip address add %s/24 dev weave", own);
+	put_for_db("Pass");
+	NET_WAIT(30, says("policy", "IsolatedPods: 1"));
+	NET_WAIT(30, pings_db(web->ns, second));
+	put_for_db("Deny");
+	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	ATF_CHECK(!pings_db(web->ns, second));
+	NET_WAIT(30, pings_db(other->ns, other->address));
+	/* The node's probes pass, also from an address that it has not told. */
+	NET_WAIT(30, pings_db(host->ns, own));
+	objects_delete(objects, "pods", "shop", "web");
+	NET_WAIT(30,
+	    host_ctl(host, output, sizeof(output),
+		"policy explain shop/web shop/db:80") != 0);
+	objects_delete(objects, "pods", "shop", "other");
+	NET_WAIT(30, !pings_db(other->ns, other->address));
+	ATF_CHECK(!pings_db(web->ns, web->address));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, deny_holds);
 	ATF_TP_ADD_TC(tp, own_node);
 	ATF_TP_ADD_TC(tp, doctor);
 	ATF_TP_ADD_TC(tp, examples);
+	ATF_TP_ADD_TC(tp, strangers);
 	return atf_no_error();
 }

@@ -96,7 +96,12 @@ make_cluster(uint32_t seed)
 {
 	random_cluster_make(seed, &it.twins);
 	for (unsigned i = 0; i < PODS; i++)
-		random_cluster_add(it.pods[i]->addr, i % NODES, false);
+		/*
+		 * With tiers, a pod is often one that the cluster does not
+		 * list.
+		 */
+		if (!it.tiers || i != seed % (2 * PODS))
+			random_cluster_add(it.pods[i]->addr, i % NODES, false);
 	for (unsigned i = 0; i < NODES; i++)
 		random_cluster_add(it.nodes[i]->self.addr, i, true);
 }

@@ -160,6 +160,12 @@ struct cluster {
 	struct terms *terms;
 	struct term *node; /* name of our own node */
 	struct twins twins; /* must be set before the first pod comes */
+	struct subnet range; /* ipalloc-range; its len is 0 if there is none */
+	/*
+	 * The range without the nodes' addresses, as TERM_NETWORKS and
+	 * TERM_NETWORKS6. Each is NULL if pods have no address of that family.
+	 */
+	struct term *for_pods[2];
 	struct bridge *bridges; /* sorted by the node's address */
 	size_t nbridges;
 	uint32_t node_addresses_version; /* counts their changes */

@@ -55,7 +55,8 @@ struct set {
  * term, a TERM_CHAIN, whose parts are TERM_ROWs. Each TERM_ROW allows
  * connections with some peers on some ports. It has two parts: a term for the
  * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
- * term for the ports, of a kind that a TERM_PORT_LIST can contain.
+ * term for the ports, of a kind that a TERM_PORT_LIST can contain. A row for
+ * strangers has networks as its peers, and as a third part the pods to except.
  *
  * The chain's data is its direction, and one more byte if it is tiered. In a
  * tiered chain the order of rows counts, and a row's data is its row_action.
@@ -611,6 +612,10 @@ row_send(struct compiler *compiler, const struct term *row)
 		set = peers->made;
 		rule.peers = set->number;
 	}
+	if (row->nparts > 2) {
+		set = row->parts[2]->made;
+		rule.except = set->number;
+	}
 	if (ports->kind != TERM_ANY_PORT)
 		rule.protocol = ports_protocol(ports);
 	if (is_set(ports)) {
@@ -670,7 +675,7 @@ chain_get(
 	 * even if the chain is given up.
 	 */
 	for (uint32_t i = 0; i < term->nparts; i++)
-		for (uint32_t j = 0; j < 2; j++)
+		for (uint32_t j = 0; j < term->parts[i]->nparts; j++)
 			if (is_set(term->parts[i]->parts[j]) &&
 			    (term->parts[i]->parts[j]->made != NULL ||
 				!stopped(compiler)) &&
@@ -700,7 +705,7 @@ chain_free(struct compiler *compiler, struct chain *chain)
 	struct set *set;
 
 	for (uint32_t i = 0; i < term->nparts; i++)
-		for (uint32_t j = 0; j < 2; j++)
+		for (uint32_t j = 0; j < term->parts[i]->nparts; j++)
 			if (is_set(term->parts[i]->parts[j]) &&
 			    (set = term->parts[i]->parts[j]->made) != NULL)
 				set->refs--;

@@ -1,3 +1,5 @@
+#include <sys/socket.h>
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +14,8 @@ static struct ipaddr step(struct ipaddr, int);
 static int compare_ranges(const void *, const void *);
 static int compare_address(const void *, const void *);
 static const struct policy_range *merge(struct draft *, size_t *);
+static void widen(struct policy_range *, int);
+static void subtract(struct draft *, struct policy_range, struct draft *);
 static bool cidr_parse(const json_t *, struct policy_range *);
 
 /* Returns the next address if "by" is 1, or the previous one if it is -1. */
@@ -72,6 +76,37 @@ networks_finish(struct draft *draft, enum term_kind kind)
 	return draft_finish(draft, kind);
 }
 
+/* Makes the range the network of its first address, with this prefix length. */
+static void
+widen(struct policy_range *range, int len)
+{
+	range->last = range->first;
+	for (int i = len; i < BITS; i++) {
+		range->first.bytes[i / 8] &= (uint8_t) ~(0x80 >> i % 8);
+		range->last.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
+	}
+}
+
+static void
+subtract(struct draft *networks, struct policy_range rest, struct draft *except)
+{
+	size_t n;
+	const struct policy_range *holes = merge(except, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (ipaddr_compare(holes[i].last, rest.first) < 0 ||
+		    ipaddr_compare(holes[i].first, rest.last) > 0)
+			continue;
+		if (ipaddr_compare(holes[i].first, rest.first) > 0)
+			networks_add(
+			    networks, rest.first, step(holes[i].first, -1));
+		if (ipaddr_compare(holes[i].last, rest.last) >= 0)
+			return;
+		rest.first = step(holes[i].last, 1);
+	}
+	networks_add(networks, rest.first, rest.last);
+}
+
 /*
  * The bits after the prefix need not be 0, as in "10.1.2.3/16", because the API
  * server accepts such networks, too.
@@ -96,11 +131,7 @@ cidr_parse(const json_t *json, struct policy_range *range)
 	len = skipped + (int)strtonum(slash + 1, 0, BITS - skipped, &error);
 	if (error != NULL || (ipaddr_is_ipv4(range->first) && len < BITS - 32))
 		return false;
-	range->last = range->first;
-	for (int i = len; i < BITS; i++) {
-		range->first.bytes[i / 8] &= (uint8_t) ~(0x80 >> i % 8);
-		range->last.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
-	}
+	widen(range, len);
 	return true;
 }
 
@@ -113,10 +144,8 @@ networks_parse(const json_t *block, struct draft *ipv4, struct draft *ipv6)
 {
 	const json_t *list = json_object_get(block, "except");
 	struct draft except = {ipv4->terms}, *networks;
-	const struct policy_range *holes;
 	struct policy_range rest, range;
 	bool left;
-	size_t n;
 
 	if (!cidr_parse(json_object_get(block, "cidr"), &rest))
 		return;
@@ -128,21 +157,29 @@ networks_parse(const json_t *block, struct draft *ipv4, struct draft *ipv6)
 		if (left)
 			networks_add(&except, range.first, range.last);
 	}
-	holes = merge(&except, &n);
-	for (size_t i = 0; left && i < n; i++) {
-		if (ipaddr_compare(holes[i].last, rest.first) < 0 ||
-		    ipaddr_compare(holes[i].first, rest.last) > 0)
-			continue;
-		if (ipaddr_compare(holes[i].first, rest.first) > 0)
-			networks_add(
-			    networks, rest.first, step(holes[i].first, -1));
-		left = ipaddr_compare(holes[i].last, rest.last) < 0;
-		rest.first = step(holes[i].last, 1);
-	}
 	if (left)
-		networks_add(networks, rest.first, rest.last);
+		subtract(networks, rest, &except);
 	networks->failed |= except.failed;
 	draft_discard(&except);
+}
+
+void
+networks_add_except(
+    struct draft *draft, const struct ipnet *net, struct draft *except)
+{
+	struct policy_range range = {0};
+	int len = net->len;
+
+	if (net->family == AF_INET) {
+		range.first = ipaddr_from_ipv4(ipnet_ipv4(net));
+		len += BITS - 32;
+	} else
+		memcpy(
+		    range.first.bytes, net->bytes, sizeof(range.first.bytes));
+	widen(&range, len);
+	subtract(draft, range, except);
+	draft->failed |= except->failed;
+	draft_discard(except);
 }
 
 const struct policy_range *

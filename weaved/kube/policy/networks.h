@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "common/ipnet.h"
 #include "weaved/kube/policy/term.h"
 #include "weaved/shared/policy.h"
 
@@ -15,6 +16,9 @@
 void networks_parse(
     const json_t *block, struct draft *ipv4, struct draft *ipv6);
 void networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last);
+/* Adds the addresses of "net" that are not in "except", and empties that. */
+void networks_add_except(
+    struct draft *draft, const struct ipnet *net, struct draft *except);
 /* Like draft_finish(), for ranges that were added in any order. */
 struct term *networks_finish(struct draft *draft, enum term_kind kind);
 

@@ -9,12 +9,14 @@ struct filling {
 	struct cluster *cluster;
 	struct bridge *list;
 	size_t n;
+	struct draft taken[2]; /* the nodes' addresses, by IPv4 and IPv6 */
 	bool failed;
 };
 
 static void add_node(const struct node_info *, const char *, void *);
 static int compare_bridges(const void *, const void *);
 static void free_list(struct cluster *, struct bridge *, size_t);
+static bool set_for_pods(struct cluster *, struct draft *, bool, bool);
 static bool is_missing(const struct bridge *, const struct term *);
 
 /* Adds an entry for each family in which the node has an address. */
@@ -29,6 +31,9 @@ add_node(const struct node_info *info, const char *detail, void *arg)
 
 	memcpy(both[1].bridge.bytes, twin.bytes, sizeof(twin.bytes));
 	for (int i = 0; i < 2; i++) {
+		networks_add(&filling->taken[i], both[i].addr, both[i].addr);
+		networks_add(
+		    &filling->taken[i], both[i].bridge, both[i].bridge);
 		if (i == 0 ? !ipaddr_is_ipv4(info->addr)
 			   : !ipaddr_is_set(info->addr6))
 			continue;
@@ -54,10 +59,37 @@ free_list(struct cluster *cluster, struct bridge *list, size_t n)
 	free(list);
 }
 
+/* Sets cluster->for_pods for one family, and empties "taken". */
+static bool
+set_for_pods(
+    struct cluster *cluster, struct draft *taken, bool ipv6, bool wanted)
+{
+	const struct ipnet net = ipv6
+	    ? twins_subnet(&cluster->twins)
+	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
+	struct draft rest = {cluster->terms};
+	struct term *term = NULL;
+
+	wanted &= cluster->range.len != 0 &&
+	    (ipv6 ? net.family != 0 : !cluster->twins.only);
+	if (wanted) {
+		networks_add_except(&rest, &net, taken);
+		term = networks_finish(
+		    &rest, ipv6 ? TERM_NETWORKS6 : TERM_NETWORKS);
+	}
+	draft_discard(taken);
+	if (term != cluster->for_pods[ipv6])
+		cluster_touch_ours(cluster);
+	term_drop(cluster->terms, cluster->for_pods[ipv6]);
+	cluster->for_pods[ipv6] = term;
+	return !wanted || term != NULL;
+}
+
 bool
 node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 {
-	struct filling new = {cluster};
+	struct filling new = {
+	    cluster, .taken = {{cluster->terms}, {cluster->terms}}};
 
 	if (nodes != NULL && nodes_count(nodes) > 0) {
 		new.list = calloc(2 * nodes_count(nodes), sizeof(*new.list));
@@ -76,6 +108,9 @@ node_addresses_set(struct cluster *cluster, const struct nodes *nodes)
 	free_list(cluster, cluster->bridges, cluster->nbridges);
 	cluster->bridges = new.list;
 	cluster->nbridges = new.n;
+	for (int i = 0; i < 2; i++)
+		new.failed |= !set_for_pods(
+		    cluster, &new.taken[i], i == 1, nodes != NULL);
 	return !new.failed;
 }
 

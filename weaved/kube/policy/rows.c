@@ -10,6 +10,10 @@
 
 static void list_peers(const struct cluster *, const struct term *,
     enum direction, struct draft *);
+static void add_row(const struct term *, struct term *, struct term *,
+    struct term *, struct draft *);
+static void add_strangers(const struct cluster *, const struct term *,
+    const struct term *, struct term *, struct draft *);
 
 bool
 term_is_networks(const struct term *term)
@@ -44,6 +48,38 @@ list_peers(const struct cluster *cluster, const struct term *list,
 	}
 }
 
+/* "except" may be NULL. */
+static void
+add_row(const struct term *rule, struct term *peers, struct term *ports,
+    struct term *except, struct draft *rows)
+{
+	struct draft row = {rows->terms};
+
+	draft_add(&row, term_keep(peers));
+	draft_add(&row, term_keep(ports));
+	if (except != NULL)
+		draft_add(&row, term_keep(except));
+	if (rule->len > 0)
+		draft_add_data(
+		    &row, term_data(rule), sizeof(struct row_action));
+	draft_add(rows, draft_finish(&row, TERM_ROW));
+}
+
+/* A stranger may have given the name of a port to any number. */
+static void
+add_strangers(const struct cluster *cluster, const struct term *rule,
+    const struct term *strangers, struct term *ports, struct draft *rows)
+{
+	ports = ports != NULL && ports->kind == TERM_NAMED_PORT
+	    ? ports_new(cluster->terms, ports_protocol(ports), 0)
+	    : term_keep(ports);
+	for (int i = 0; i < 2; i++)
+		if (cluster->for_pods[i] != NULL)
+			add_row(rule, cluster->for_pods[i], ports,
+			    strangers->parts[0], rows);
+	term_drop(cluster->terms, ports);
+}
+
 bool
 rows_add(const struct cluster *cluster, const struct pod *pod,
     const struct term *rule, enum direction direction, struct draft *rows)
@@ -66,16 +102,12 @@ rows_add(const struct cluster *cluster, const struct pod *pod,
 				continue;
 			part = ports_new(terms, protocol, port);
 		}
-		for (uint32_t j = 0; j < peers.nparts; j++) {
-			struct draft row = {terms};
-
-			draft_add(&row, term_keep(peers.parts[j]));
-			draft_add(&row, term_keep(part));
-			if (rule->len > 0)
-				draft_add_data(&row, term_data(rule),
-				    sizeof(struct row_action));
-			draft_add(rows, draft_finish(&row, TERM_ROW));
-		}
+		for (uint32_t j = 0; j < peers.nparts; j++)
+			if (peers.parts[j]->kind == TERM_STRANGERS)
+				add_strangers(
+				    cluster, rule, peers.parts[j], part, rows);
+			else
+				add_row(rule, peers.parts[j], part, NULL, rows);
 		term_drop(terms, part);
 	}
 	rows->failed |= peers.failed;

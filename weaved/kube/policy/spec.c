@@ -245,7 +245,8 @@ ports_new(struct terms *terms, uint8_t protocol, uint16_t port)
 	struct draft draft = {terms};
 
 	draft_add_range(&draft, protocol, protocol);
-	draft_add_range(&draft, port, port);
+	if (port != 0)
+		draft_add_range(&draft, port, port);
 	return draft_finish(&draft, TERM_PORTS);
 }
 

@@ -10,6 +10,8 @@
  *       of a namespace (TERM_TEXT) or a selector of namespaces, then a selector
  *       of pods; if it has data, unknown labels match
  *     TERM_NETWORKS, TERM_NETWORKS6: see networks.h
+ *     TERM_STRANGERS: the addresses of the pods' range that no known pod or
+ *       node has; its only part is a TERM_PEERS of all pods
  *   TERM_PORT_LIST, which has any number of these parts:
  *     TERM_ANY_PORT: all ports of all protocols, and protocols without ports
  *     TERM_PORTS: data is the protocol as a struct range with two equal values,
@@ -84,7 +86,7 @@ uint8_t ports_protocol(const struct term *ports);
 /* Returns the ranges of TERM_PORTS, and their number in *n. */
 const struct range *ports_ranges(const struct term *ports, size_t *n);
 bool ranges_have(const struct range *ranges, size_t n, uint32_t number);
-/* Returns the term of kind TERM_PORTS that has only this port. */
+/* Returns the term of kind TERM_PORTS that has only this port, or all for 0. */
 struct term *ports_new(struct terms *terms, uint8_t protocol, uint16_t port);
 
 #endif

@@ -23,11 +23,12 @@ static bool is_word(const json_t *, const char *, const char *);
 static struct term *strict_selector(struct terms *, json_t *);
 static bool pods_parse(const json_t *, struct peers *);
 static struct term *pods_finish(struct peers *);
+static struct term *strangers_new(struct terms *);
 static void add_node(const struct node_info *, const char *, void *);
 static bool nodes_parse(struct cluster *, json_t *, struct peers *);
 static bool networks_list_parse(json_t *, struct peers *);
 static struct term *peer_list_parse(struct cluster *, const json_t *,
-    enum direction, bool, struct tier_spec *, bool *);
+    enum direction, enum policy_action, struct tier_spec *, bool *);
 static bool protocol_translate(json_t *, json_t *);
 static struct term *protocols_parse(struct terms *, json_t *, bool *);
 static struct term *rule_new(struct terms *, struct term *, struct term *,
@@ -112,6 +113,19 @@ pods_finish(struct peers *peers)
 	return draft_finish(&peers->pods, TERM_PEERS);
 }
 
+static struct term *
+strangers_new(struct terms *terms)
+{
+	struct peers all = {{terms}, .maybe = true};
+	struct draft peer = {terms}, strangers = {terms};
+
+	draft_add(&peer, selector_parse(terms, NULL));
+	draft_add(&peer, selector_parse(terms, NULL));
+	draft_add(&all.pods, draft_finish(&peer, TERM_PEER));
+	draft_add(&strangers, pods_finish(&all));
+	return draft_finish(&strangers, TERM_STRANGERS);
+}
+
 /*
  * Adds a TERM_NODE. The node's address in the overlay counts, too, because pods
  * reach the same programs there.
@@ -190,13 +204,19 @@ networks_list_parse(json_t *list, struct peers *peers)
 	return known;
 }
 
-/* Reads "from" or "to". Clears *known unless all of it is understood. */
+/*
+ * Reads "from" or "to" for an Accept, a Deny, or the Deny that follows a Pass.
+ * Clears *known unless all of it is understood. On ingress no later rule of the
+ * tier can accept a stranger, so a Pass need not deny strangers there.
+ */
 static struct term *
 peer_list_parse(struct cluster *cluster, const json_t *list,
-    enum direction direction, bool maybe, struct tier_spec *spec, bool *known)
+    enum direction direction, enum policy_action action, struct tier_spec *spec,
+    bool *known)
 {
 	struct terms *terms = cluster->terms;
-	struct peers peers = {{terms}, {terms}, {terms}, maybe};
+	struct peers peers = {
+	    {terms}, {terms}, {terms}, action != POLICY_ACCEPT};
 	struct draft all = {terms};
 	json_t *value;
 
@@ -215,6 +235,12 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 			*known &= networks_list_parse(value, &peers);
 		else
 			*known &= pods_parse(item, &peers);
+	}
+	if (peers.pods.nparts > 0 &&
+	    (action == POLICY_DENY ||
+		(action == POLICY_PASS && direction == EGRESS))) {
+		draft_add(&all, strangers_new(terms));
+		spec->has_strangers = true;
 	}
 	if (peers.pods.nparts > 0 || peers.pods.failed)
 		draft_add(&all, pods_finish(&peers));
@@ -312,8 +338,8 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	struct terms *terms = cluster->terms;
 	struct term *ports =
 	    protocols_parse(terms, json_object_get(json, "protocols"), &known);
-	struct term *peers =
-	    peer_list_parse(cluster, list, direction, deny, spec, &known);
+	struct term *peers = peer_list_parse(cluster, list, direction,
+	    deny ? POLICY_DENY : POLICY_ACCEPT, spec, &known);
 	struct tier_rule data = {
 	    {POLICY_DENY, spec->baseline}, 1, !known || pass, number};
 
@@ -325,8 +351,8 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 				spec->baseline},
 			    .number = number}));
 		peers = accept ? NULL
-			       : peer_list_parse(cluster, list, direction, true,
-				     spec, &known);
+			       : peer_list_parse(cluster, list, direction,
+				     POLICY_PASS, spec, &known);
 	}
 	if (known && !accept) {
 		draft_add(rules, rule_new(terms, peers, ports, json, data));

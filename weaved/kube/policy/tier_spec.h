@@ -5,7 +5,8 @@
  * or a part of the policy. So Accept and Pass apply only if they certainly
  * match. Deny applies if it may match. Each Pass is followed by such a Deny,
  * for what the Pass may have meant. So a rule becomes zero, one or two
- * TERM_RULEs.
+ * TERM_RULEs. An address of the pods' range that no known pod or node has may
+ * be that of any pod: its second one, or that of a pod that is not listed.
  */
 #ifndef KUBE_POLICY_TIER_SPEC_H
 #define KUBE_POLICY_TIER_SPEC_H
@@ -24,6 +25,7 @@ struct tier_spec {
 	bool baseline; /* the tier; otherwise Admin */
 	bool doubted; /* a part of the policy is not understood */
 	bool names_nodes;
+	bool has_strangers; /* a rule has a TERM_STRANGERS */
 	json_int_t priority;
 	/* TERM_PEERS: the pods that the subject selects, certainly or maybe */
 	struct term *sure, *maybe;

@@ -164,7 +164,8 @@ tiers_await_nodes(const struct cluster *cluster)
 	if (cluster->nodes != NULL)
 		return false;
 	TAILQ_FOREACH(policy, &cluster->tiers, entry)
-		if (policy->json != NULL)
+		if (policy->json != NULL ||
+		    (policy->spec.has_strangers && cluster->range.len != 0))
 			return true;
 	return false;
 }

@@ -27,7 +27,10 @@ extern const struct watch_kind tiers_watch;
  * NULL. Returns false if there is no memory.
  */
 bool tiers_set_nodes(struct cluster *cluster, const struct nodes *nodes);
-/* Returns true if a policy names nodes, and these have not been read yet. */
+/*
+ * Returns true if the nodes have not been read yet, and a policy names them or
+ * would deny their bridges as strangers.
+ */
 bool tiers_await_nodes(const struct cluster *cluster);
 /* Returns the name of a policy that is not fully understood, or NULL. */
 const char *tiers_doubted(const struct cluster *cluster);

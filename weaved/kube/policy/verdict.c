@@ -8,7 +8,9 @@ static bool peer_selects(const struct term *, const struct namespace *, bool);
 static bool peer_is(const struct term *, const struct pod *, bool);
 static bool peer_list_has(
     const struct term *, const struct party *, enum direction);
-static bool port_admits(const struct term *, const struct connection *);
+static bool has_stranger(
+    const struct term *, const struct connection *, enum direction);
+static bool port_admits(const struct term *, const struct connection *, bool);
 static bool rule_admits(
     const struct term *, const struct connection *, enum direction);
 static enum policy_action judge_tier(
@@ -94,6 +96,8 @@ peer_list_has(const struct term *list, const struct party *party,
 
 		if (part->kind == TERM_EVERYBODY)
 			return true;
+		if (part->kind == TERM_STRANGERS)
+			continue;
 		if (part->kind == TERM_PEERS) {
 			if (party->pod != NULL && party->pod->address != NULL &&
 			    peers_have(part, party->pod))
@@ -108,8 +112,30 @@ peer_list_has(const struct term *list, const struct party *party,
 	return false;
 }
 
+/* Returns true if the list has strangers, and the other end is one. */
 static bool
-port_admits(const struct term *ports, const struct connection *connection)
+has_stranger(const struct term *list, const struct connection *connection,
+    enum direction direction)
+{
+	const struct party *party = verdict_party(connection, !direction);
+	const struct term *range =
+	    verdict_party(connection, direction)
+		->pod->namespace->cluster->for_pods[ipaddr_is_set(party->ipv6)];
+
+	if (range == NULL ||
+	    (party->pod != NULL &&
+		(party->pod->address != NULL || party->pod->host_network)))
+		return false;
+	for (uint32_t i = 0; i < list->nparts; i++)
+		if (list->parts[i]->kind == TERM_STRANGERS)
+			return networks_have(range, party_address(party));
+	return false;
+}
+
+/* With "unknown", the server may have given a port's name to any number. */
+static bool
+port_admits(
+    const struct term *ports, const struct connection *connection, bool unknown)
 {
 	const struct range *ranges;
 	uint16_t port;
@@ -120,6 +146,8 @@ port_admits(const struct term *ports, const struct connection *connection)
 	if (connection->protocol != 0 &&
 	    connection->protocol != ports_protocol(ports))
 		return false;
+	if (ports->kind == TERM_NAMED_PORT && unknown)
+		return true;
 	if (ports->kind == TERM_NAMED_PORT) {
 		port = connection->server.pod == NULL ||
 			connection->server.pod->host_network
@@ -138,12 +166,15 @@ rule_admits(const struct term *rule, const struct connection *connection,
     enum direction direction)
 {
 	const struct term *ports = rule->parts[1];
+	bool stranger = has_stranger(rule->parts[0], connection, direction);
 
-	if (!peer_list_has(rule->parts[0],
+	if (!stranger &&
+	    !peer_list_has(rule->parts[0],
 		verdict_party(connection, !direction), direction))
 		return false;
 	for (uint32_t i = 0; i < ports->nparts; i++)
-		if (port_admits(ports->parts[i], connection))
+		if (port_admits(ports->parts[i], connection,
+			stranger && direction == EGRESS))
 			return true;
 	return false;
 }

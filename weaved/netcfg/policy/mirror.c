@@ -319,9 +319,13 @@ rule_fits(const struct mirror *mirror, const struct policy_rule *rule)
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 	const struct mirror_set *servers = mirror_set(mirror, rule->servers);
+	const struct mirror_set *except = mirror_set(mirror, rule->except);
 
-	return (rule->peers == 0 ||
-		   (peers != NULL && peers->kind != POLICY_ADDRESS_PORTS)) &&
+	return (rule->except == 0 ||
+		   (peers != NULL && except != NULL &&
+		       except->kind == POLICY_ADDRESSES)) &&
+	    (rule->peers == 0 ||
+		(peers != NULL && peers->kind != POLICY_ADDRESS_PORTS)) &&
 	    (rule->servers == 0 ||
 		(servers != NULL && servers->kind == POLICY_ADDRESS_PORTS));
 }
@@ -330,10 +334,10 @@ rule_fits(const struct mirror *mirror, const struct policy_rule *rule)
 static void
 count_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 {
-	const uint32_t sets[] = {rule->peers, rule->servers};
+	const uint32_t sets[] = {rule->peers, rule->servers, rule->except};
 	size_t at;
 
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < 3; i++)
 		if (find(mirror->sets, mirror->nsets, sizeof(*mirror->sets),
 			sets[i], &at))
 			mirror->sets[at].refs += (size_t)n;

@@ -485,6 +485,7 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
     const struct policy_rule *rule, enum form form)
 {
 	char protocol[24] = "", peers[48] = "", servers[64] = "";
+	char except[128] = "";
 	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
 	char name[NAME_SIZE], verdict[NAME_SIZE + 8] = "return";
 	bool list = rule->nports > 1;
@@ -496,6 +497,12 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
 		snprintf(peers, sizeof(peers), "ct %s %s saddr @%s ",
 		    chain->egress ? "reply" : "original", forms[form].ip,
 		    set_name(rule->peers, form, name));
+	if (rule->except != 0)
+		snprintf(except, sizeof(except),
+		    "ct %s %s saddr != @%s fib saddr type != local "
+		    "fib daddr type != local ",
+		    chain->egress ? "reply" : "original", forms[form].ip,
+		    set_name(rule->except, form, name));
 	if (rule->servers != 0)
 		snprintf(servers, sizeof(servers),
 		    "ct reply %s saddr . ct reply proto-src @%s ",
@@ -515,8 +522,8 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
 		    rule->action == POLICY_DENY ? "deny" : "refuse");
 	(chain->tiered ? nft_add_rule : nft_insert_rule)(batch,
 	    (rule->lower ? lower_name : chain_name)(chain->number, name),
-	    "%s%s%s%s%s%s", protocol, peers, servers, ports, list ? "} " : "",
-	    verdict);
+	    "%s%s%s%s%s%s%s", protocol, peers, except, servers, ports,
+	    list ? "} " : "", verdict);
 }
 
 /* A rule without a set applies to both families, and is written only once. */

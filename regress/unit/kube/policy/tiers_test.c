@@ -11,6 +11,7 @@
 
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
+#include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
 
 #define ALL "{'namespaces':{}}"
@@ -368,6 +369,49 @@ ATF_TC_BODY(no_room, tc)
 	compiler_free(compiler);
 }
 
+/*
+ * An address of the range that no pod or node is known to have may be any
+ * pod's.
+ */
+ATF_TC_WITHOUT_HEAD(strangers);
+ATF_TC_BODY(strangers, tc)
+{
+	struct nodes *nodes = nodes_new("here");
+
+	begin();
+	cluster->range = (struct subnet){0x0a200000, 12};
+	cluster->twins = (struct twins){0x0a200000, 12};
+	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &cluster->twins.prefix));
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Deny", "{'namespaces':{'matchLabels':{'k':'v'}}}"));
+	ATF_CHECK_MSG(tiers_await_nodes(cluster), "their bridges are unknown");
+	put_node(nodes, "{}");
+	ATF_REQUIRE(node_addresses_set(cluster, nodes));
+	ATF_CHECK(!tiers_await_nodes(cluster));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.32.0.3", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.47.255.255", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("fd00:32::10.32.0.3", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("y/b", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.48.0.0", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.32.9.1", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("fd00:32::10.32.9.1", 80));
+	put_policy("p", "Admin", 1, ALL,
+	    "{'action':'Deny','to':[" ALL
+	    "],'protocols':[{'destinationNamedPort':'web'}]}");
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.32.0.3", 81));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("y/b", 81));
+	put_policy("p", "Admin", 1, ALL, RULE("Accept", ALL));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.32.0.3", 80));
+	/* The later rule would accept what the Pass may have meant. */
+	put_policy("p", "Admin", 1, ALL,
+	    RULE("Pass", ALL) "," RULE("Accept", "{'networks':['0.0.0.0/0']}"));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("10.32.0.3", 80));
+	put_policy(
+	    "p", "Admin", 1, ALL, RULE("Deny", "{'networks':['10.9.0.0/16']}"));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.32.0.3", 80));
+	nodes_free(nodes);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, order);
@@ -378,5 +422,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, without_port);
 	ATF_TP_ADD_TC(tp, too_many);
 	ATF_TP_ADD_TC(tp, no_room);
+	ATF_TP_ADD_TC(tp, strangers);
 	return atf_no_error();
 }
