@@ -87,7 +87,7 @@ check_told(struct host *host, const char *name, const char *text)
 	ATF_CHECK(says(host, "-j status", text));
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), "doctor"));
 	ATF_CHECK_MSG(strstr(output, text) != NULL, "%s", output);
-	ATF_CHECK_MSG(says(host, "doctor 10.77.0.1", text), "%s", output);
+	ATF_CHECK_MSG(says(host, "doctor 10.77.0.1:6783", text), "%s", output);
 	ATF_CHECK_EQ(!policies, says(host, "policy", "Status: in force"));
 	if (strcmp(name, "http") == 0)
 		return;
