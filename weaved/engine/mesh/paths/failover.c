@@ -161,7 +161,7 @@ failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
 		mesh->ops->overlay_test(mesh->overlay, conn->id, now);
 		failover_begin(mesh, conn, now);
 		failover_alarm(mesh, now);
-		rivals_changed(mesh);
+		duplicates_changed(mesh);
 	} else if (must_end(mesh, conn, now))
 		connection_doom(conn, CAUSE_SILENT);
 	if (conn->probed == 0)
