@@ -129,6 +129,28 @@ ATF_TC_BODY(no_discovery, tc)
 	meshes_free(&net);
 }
 
+/* Each end announces once that UDP fails, and does not answer the other's. */
+ATF_TC_WITHOUT_HEAD(both_suspect);
+ATF_TC_BODY(both_suspect, tc)
+{
+	uint64_t version;
+	struct mesh *mesh;
+
+	meshes_start(&net, 2, "password");
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	version = topology_self(net.nodes[1].mesh->topology)->version;
+	for (size_t i = 0; i < 2; i++) {
+		mesh = net.nodes[i].mesh;
+		mesh_overlay_suspect(mesh,
+		    mesh_connection_to(mesh, net.nodes[!i].conf.name)->id,
+		    CAUSE_UDP_SENT, net.now);
+	}
+	meshes_run(&net, 40000);
+	ATF_CHECK_EQ(version + 1, topology_self(mesh->topology)->version);
+	meshes_free(&net);
+}
+
 /* A member connects under ever new names, and lets each connection stall. */
 ATF_TC_WITHOUT_HEAD(limit);
 ATF_TC_BODY(limit, tc)
@@ -192,6 +214,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, stranger);
 	ATF_TP_ADD_TC(tp, loses);
 	ATF_TP_ADD_TC(tp, no_discovery);
+	ATF_TP_ADD_TC(tp, both_suspect);
 	ATF_TP_ADD_TC(tp, limit);
 	ATF_TP_ADD_TC(tp, plain);
 	return atf_no_error();
