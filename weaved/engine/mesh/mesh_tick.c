@@ -258,6 +258,7 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	held = list_held(mesh, &view.nheld);
 	list_due = discovery_list(mesh, now);
 	view.held = held;
+	view.alone = mesh->nneighbours == 0;
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
 	view.seek = discovery_seek(mesh);

@@ -1,3 +1,5 @@
+#include <sys/param.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -42,6 +44,7 @@ static const struct dialer_held *peer_held(
     const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
+static void keep_trying(struct dialer *dialer, uint64_t now);
 static void settle_unwanted(struct dialer *dialer);
 static bool held_by_ipv4(
     const struct dialer_target *target, const struct dialer_view *view);
@@ -712,6 +715,28 @@ dial_due(struct dialer *dialer, const struct dialer_view *view, bool targeted,
 	return next;
 }
 
+/* Shortens the pauses of targets that were not reached or not resolved. */
+static void
+keep_trying(struct dialer *dialer, uint64_t now)
+{
+	uint32_t most =
+	    (uint32_t)MAX(DIALER_ALONE, dialer->ntargets * DIALER_ALONE_EACH);
+	struct dialer_target *target;
+	struct attempt *attempt;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		if (attempt->targeted && nobody_answered(&attempt->reason) &&
+		    attempt->state == ATTEMPT_WAITING &&
+		    attempt->try_at != DIALER_NEVER &&
+		    attempt->try_at > now + most)
+			attempt->try_at =
+			    now + most - randombytes_uniform(most / 2);
+	TAILQ_FOREACH(target, &dialer->targets, entry)
+		if (target->try_at > now + most)
+			target->try_at =
+			    now + most - randombytes_uniform(most / 2);
+}
+
 uint64_t
 dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 {
@@ -719,6 +744,8 @@ dialer_run(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 
 	find_wanted(dialer, view, now);
 	settle_unwanted(dialer);
+	if (view->alone)
+		keep_trying(dialer, now);
 	next = dialer_look_up_new(dialer, now);
 	at = dial_due(dialer, view, true, now);
 	if (at < next)

@@ -26,6 +26,12 @@
  */
 #define DIALER_RETURN 100
 #define DIALER_LARGEST 360000
+/*
+ * Longest pause of a host without a neighbour, whose line may come up at any
+ * time, ms: DIALER_ALONE, or DIALER_ALONE_EACH for each target if that is more.
+ */
+#define DIALER_ALONE 4000
+#define DIALER_ALONE_EACH 100
 #define DIALER_IDS 0x80000000u /* the ids of its dials are lower */
 /*
  * If a connection ends that lasted longer than this many ms, retries start with
@@ -132,6 +138,7 @@ struct dialer_view {
 	 * we can give up another connection for it
 	 */
 	bool spare;
+	bool alone; /* this host has no neighbour */
 };
 
 /* An address that has no connection, as dialer_show() reports it. */

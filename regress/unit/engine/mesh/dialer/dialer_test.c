@@ -114,6 +114,39 @@ ATF_TC_BODY(port_completed, tc)
 	dialer_free(dialer);
 }
 
+/* The line of a host without a neighbour may come up at any time. */
+ATF_TC_WITHOUT_HEAD(alone);
+ATF_TC_BODY(alone, tc)
+{
+	const struct reason unanswered = {CAUSE_DIAL},
+			    refused = {CAUSE_PASSWORD};
+	uint64_t next, waited = 0;
+
+	setup();
+	view.alone = true;
+	add(1, "peer.example");
+	for (unsigned i = 1; i < 30; i++) {
+		run();
+		ATF_REQUIRE_EQ(i, seen.lookups);
+		dialer_resolved(dialer, 1, NULL, 0, "no answer", now);
+		ATF_REQUIRE((next = run()) <= now + DIALER_ALONE);
+		now = next;
+	}
+	dialer_target_remove(dialer, 1);
+	add(2, "10.0.0.1");
+	for (unsigned i = 0; i < 30; i++) {
+		ATF_REQUIRE((waited = wait_for_dial()) <= DIALER_ALONE);
+		dialer_ended(dialer, seen.dial, &unanswered, false, now);
+	}
+	ATF_CHECK(waited >= DIALER_ALONE / 2);
+
+	/* A peer that refuses us is reached, so haste would not help. */
+	wait_for_dial();
+	dialer_ended(dialer, seen.dial, &refused, false, now);
+	ATF_CHECK(wait_for_dial() > 60000);
+	dialer_free(dialer);
+}
+
 ATF_TC_WITHOUT_HEAD(back_off);
 ATF_TC_BODY(back_off, tc)
 {
@@ -744,6 +777,7 @@ ATF_TC_BODY(ipv4_first, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, port_completed);
+	ATF_TP_ADD_TC(tp, alone);
 	ATF_TP_ADD_TC(tp, back_off);
 	ATF_TP_ADD_TC(tp, second_password);
 	ATF_TP_ADD_TC(tp, reset_after_a_minute);
