@@ -1,7 +1,7 @@
 /*
  * What a member can send about a shortcut. The input is a list of steps: one
  * byte for the kind, one for the length, and that many bytes. The kind is,
- * modulo 7:
+ * modulo 9:
  *
  * 	0	a piece of a stream, as a unicast has it
  * 	1	a message on a shortcut whose handshake is taken as done
@@ -10,6 +10,8 @@
  * 	4	a check comes on that shortcut: its source, and its number
  * 	5	the body of WIRE_SEEN
  * 	6	the body of WIRE_RELAYS
+ * 	7	the peer answers pings, and the path works; or else it fails
+ * 	8	so many times 10 ms pass
  */
 #include <stdlib.h>
 #include <string.h>
@@ -64,6 +66,17 @@ op_forget_path(struct overlay *overlay, uint32_t conn, uint64_t now)
 {
 }
 
+/* The path is slow, so that surveys begin. */
+static bool
+op_measure(struct overlay *overlay, uint32_t conn, struct estimates *path,
+    uint64_t now)
+{
+	*path = (struct estimates){
+	    .local = OURS, .remote = {IPADDR4(0xcb007101), 6783}};
+	estimate_sample(&path->direct, 100000, now);
+	return true;
+}
+
 static void
 op_peers_gone(struct overlay *overlay, const uint64_t *peers, size_t count)
 {
@@ -73,6 +86,7 @@ static const struct mesh_ops ops = {
     .services.tell = op_tell,
     .overlay_control = op_control,
     .overlay_heard = op_heard,
+    .overlay_measure = op_measure,
     .overlay_punch = op_punch,
     .overlay_use_path = op_use_path,
     .overlay_forget_path = op_forget_path,
@@ -119,18 +133,23 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	neighbour_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];
 	     size -= 2u + data[1], data += 2 + data[1]) {
-		if (data[0] % 7 == 0)
+		if (data[0] % 9 == 0)
 			shortcut_receive(mesh, PEER, data + 2, data[1], now);
-		else if (data[0] % 7 == 1)
+		else if (data[0] % 9 == 1)
 			message(mesh, done.conn, data + 2, data[1], now);
-		else if (data[0] % 7 == 2)
+		else if (data[0] % 9 == 2)
 			mesh_overlay_want(mesh, PEER, now);
-		else if (data[0] % 7 == 3)
+		else if (data[0] % 9 == 3)
 			now += data[1] * UINT64_C(1000);
-		else if (data[0] % 7 == 5)
+		else if (data[0] % 9 == 5)
 			offer_seen(mesh, done.conn, data + 2, data[1]);
-		else if (data[0] % 7 == 6)
+		else if (data[0] % 9 == 6)
 			path_relays(mesh, done.conn, data + 2, data[1]);
+		else if (data[0] % 9 == 7)
+			done.conn->features.pings = done.conn->overlay_up =
+			    data[1] == 0;
+		else if (data[0] % 9 == 8)
+			now += data[1] * UINT64_C(10);
 		else if (data[1] > ENDPOINT_LEN)
 			mesh_overlay_checked(mesh, done.conn->id,
 			    ipaddr_from_ipv4(0x0a000002),

@@ -1,6 +1,7 @@
 /* Callbacks from the overlay. */
 #include <sched.h>
 
+#include "common/clock.h"
 #include "weaved/engine/engine_internal.h"
 #include "weaved/engine/overlay/workers.h"
 
@@ -17,10 +18,12 @@ const struct overlay_ops engine_overlay_ops = {
     .broadcast_hops = mesh_broadcast_hops,
     .address_owner = engine_ipam_owner,
     .want = mesh_overlay_want,
+    .relay = mesh_relay,
     .may_answer = mesh_overlay_may_answer,
     .refused = mesh_overlay_refused,
     .checked = mesh_overlay_checked,
     .own_packet = mesh_own_packet,
+    .clock = clock_us,
     .trusts = mesh_trusts,
     .short_id = mesh_short_id,
     .short_id_owner = mesh_short_id_owner,

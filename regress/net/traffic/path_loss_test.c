@@ -233,12 +233,18 @@ ATF_TC_BODY(tcp_stops, tc)
 	net_run(pair.b->ns,
 	    "nft 'add table ip slow; add chain ip slow in { type filter hook "
 	    "input priority 0; }; add rule ip slow in meta l4proto tcp drop'");
-	NET_WAIT(60, host_connections(pair.a, "pending", pair.b) == 1);
-	NET_WAIT(60, host_connections(pair.b, "pending", pair.a) == 1);
+	net_cut(pair.a, pair.b);
+	NET_WAIT(60,
+	    !pod_pings(pair.x, pair.y, 56) &&
+		host_connections(pair.a, "pending", pair.b) == 1);
+	NET_WAIT(60,
+	    !pod_pings(pair.y, pair.x, 56) &&
+		host_connections(pair.b, "pending", pair.a) == 1);
+	net_heal(pair.net);
 	net_run(pair.x->ns, "ip neigh flush dev eth0");
 	net_run(pair.y->ns, "ip neigh flush dev eth0");
 	NET_WAIT(60, pod_pings(pair.x, pair.y, 56));
-	ATF_CHECK_EQ(1, host_connections(pair.a, "pending", pair.b));
+	ATF_CHECK(!host_log_has(pair.a, "connection deleted"));
 }
 
 /*

@@ -26,6 +26,7 @@ enum key {
 	KEY_WEAVED,
 	KEY_PROBE,
 	KEY_EXTENDED,
+	KEY_PINGS,
 	KEY_RANGE,
 	KEY_RANGE6,
 	KEYS
@@ -45,6 +46,7 @@ static const struct {
     [KEY_WEAVED] = {"Weaved", false},
     [KEY_PROBE] = {"Probe", false},
     [KEY_EXTENDED] = {"SleeveExtended", false},
+    [KEY_PINGS] = {"SleevePings", false},
     [KEY_RANGE] = {"Range", false},
     [KEY_RANGE6] = {"Range6", false}};
 
@@ -227,6 +229,7 @@ parse_values(const struct values *values, struct features *features,
 	    sizeof(features->software));
 	features->answers = values->there[KEY_PROBE];
 	features->extended = values->there[KEY_EXTENDED];
+	features->pings = values->there[KEY_PINGS];
 	if (!subnet_parse(values->text[KEY_RANGE], &features->range))
 		features->range = (struct subnet){0};
 	if (!ipnet_parse(values->text[KEY_RANGE6], &features->range6))
@@ -258,8 +261,8 @@ put_map(struct gob_encoder *enc, const struct features *features)
 	gob_encode_count(enc,
 	    6u + features->has_short_id + features->has_overlays +
 		(features->software[0] != '\0') + features->answers +
-		features->extended + (features->range.len != 0) +
-		(features->range6.family != 0));
+		features->extended + features->pings +
+		(features->range.len != 0) + (features->range6.family != 0));
 	put_text(enc, KEY_FLAVOUR, "mac");
 	put_text(enc, KEY_NAME, peername_format(features->name, name));
 	put_text(enc, KEY_NICKNAME, features->nickname);
@@ -276,6 +279,8 @@ put_map(struct gob_encoder *enc, const struct features *features)
 		put_text(enc, KEY_PROBE, "true");
 	if (features->extended)
 		put_text(enc, KEY_EXTENDED, "true");
+	if (features->pings)
+		put_text(enc, KEY_PINGS, "true");
 	if (features->range.len != 0)
 		put_text(enc, KEY_RANGE, subnet_format(features->range, range));
 	if (features->range6.family != 0)

@@ -46,6 +46,8 @@ struct features {
 	bool answers;
 	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
 	bool extended;
+	/* the peer answers pings and takes part in surveys of paths */
+	bool pings;
 	/* the peer's ipalloc-range; len is 0 if it has none or did not say */
 	struct subnet range;
 	struct ipnet range6; /* its IPv6 part; family is 0 if there is none */

@@ -183,6 +183,7 @@ mesh_connection_delete(struct mesh *mesh, struct connection *conn)
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
 	if (!conn->shortcut)
 		mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
+	free(neighbour_of(conn)->punch.survey);
 	gossip_queue_free(conn);
 	connection_close(conn);
 	free(conn);

@@ -281,6 +281,7 @@ show_paths(const struct show *show)
 {
 	const struct topology_peer *peer;
 	struct ctl_path row;
+	struct ctl_trip trip;
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
 	     peer = topology_next(peer)) {
@@ -288,6 +289,8 @@ show_paths(const struct show *show)
 			continue;
 		path_describe(show->mesh, peer->name, &row);
 		show->emit(show->arg, CTL_PATH, &row, sizeof(row));
+		if (path_describe_trip(show->mesh, &row, &trip, show->now))
+			show->emit(show->arg, CTL_TRIP, &trip, sizeof(trip));
 	}
 }
 

@@ -31,6 +31,8 @@
  */
 #define REPORT_PAUSE 400
 #define PATIENCE 60000 /* ms until a path that never worked counts as failed */
+#define REST_HEARTBEATS 12
+#define REST_BYTES 512 /* a frame of this size fits every path */
 
 static uint64_t interval(const struct fastdp *);
 
@@ -88,6 +90,16 @@ fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due)
 	if (fastdp->heard_until > now && fastdp->heard_until < *due)
 		*due = fastdp->heard_until;
 	return send;
+}
+
+bool
+fastdp_rests(struct fastdp *fastdp, uint64_t bytes, uint64_t now)
+{
+	if (bytes - fastdp->bytes > REST_BYTES || fastdp->unreported > 1 ||
+	    !fastdp_works(fastdp, now))
+		fastdp->rested = 0;
+	fastdp->bytes = bytes;
+	return fastdp->rested++ >= REST_HEARTBEATS;
 }
 
 bool

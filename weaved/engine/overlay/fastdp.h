@@ -44,6 +44,8 @@ struct fastdp {
 	 * no heartbeat has come
 	 */
 	uint64_t heard_until;
+	uint64_t bytes; /* see fastdp_rests() */
+	unsigned rested; /* heartbeats since the last large frames */
 	uint64_t answer_due; /* earliest time of our next report, ms */
 };
 
@@ -60,6 +62,12 @@ void fastdp_reported(struct fastdp *fastdp, uint64_t now);
  * call.
  */
 bool fastdp_tick(struct fastdp *fastdp, uint64_t now, uint64_t *due);
+/*
+ * Call this for each heartbeat, with the bytes of all frames sent so far.
+ * Returns true if a small heartbeat is enough, because the path works and no
+ * large frame has been sent for minutes.
+ */
+bool fastdp_rests(struct fastdp *fastdp, uint64_t bytes, uint64_t now);
 /* Returns true while frames of all sizes pass in both directions. */
 bool fastdp_works(const struct fastdp *fastdp, uint64_t now);
 /*

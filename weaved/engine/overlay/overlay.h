@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <time.h>
 
 #include "common/addr.h"
 #include "common/ctl.h"
@@ -82,10 +83,14 @@ struct overlay_ops {
 	void (*want)(struct mesh *mesh, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
+	/* See mesh_relay(). May be NULL. */
+	uint64_t (*relay)(struct mesh *mesh, uint64_t peer);
 	/* See mesh_overlay_checked() and _refused(). Both may be NULL. */
 	void (*checked)(struct mesh *mesh, uint32_t conn, struct ipaddr local,
 	    struct endpoint from, uint8_t number, uint64_t now);
 	void (*refused)(struct mesh *mesh, struct endpoint to, uint64_t now);
+	/* See clock_us(). If it is NULL, round trips are whole ms. */
+	uint64_t (*clock)(clockid_t clock);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*
@@ -166,6 +171,8 @@ bool overlay_settled(struct overlay *overlay, uint32_t conn);
 uint64_t overlay_heard(struct overlay *overlay, uint32_t conn);
 void overlay_describe(
     struct overlay *overlay, uint32_t conn, struct ctl_connection *row);
+bool overlay_measure(struct overlay *overlay, uint32_t conn,
+    struct estimates *estimates, uint64_t now);
 void overlay_test_one(struct overlay *overlay, uint32_t conn, uint64_t now);
 void overlay_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
     struct endpoint to, uint8_t ttl, int number, uint64_t now);

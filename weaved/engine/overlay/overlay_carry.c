@@ -1,7 +1,8 @@
 /*
  * Carries a connection's encrypted datagrams while UDP does not take them to
  * the peer (docs/protocol.md 14): inside a frame, which other peers relay, or
- * inside a message of the TCP connection.
+ * inside a message of the TCP connection. A relay also takes them if it is much
+ * faster than UDP.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -14,6 +15,10 @@
 #define SEAL_COST (FRAME_ETHERNET + SLEEVE_SEALED_HEADER + SLEEVE_FRAME_HEADER)
 #define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
+#define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
+#define DETOUR_MISSING 2 /* so many unanswered pings end a detour */
+#define DETOUR_IDLE 60000 /* and so many ms without frames */
+#define DETOUR_LOSS 100 /* a detour may lose this many more pings of 1000 */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
@@ -25,6 +30,11 @@ static uint32_t hop_mtu(const struct overlay_conn *);
 static uint32_t sealed_mtu(
     const struct overlay_conn *, const struct overlay_conn *);
 static bool may_seal(const struct overlay_conn *);
+static struct overlay_conn *carrier_of(struct overlay_conn *);
+static void find_relay(struct overlay_conn *, uint64_t);
+static bool is_detour_better(
+    const struct overlay_conn *, const struct estimates *);
+static void compare_ways(struct overlay_conn *, uint64_t);
 static void note_use(struct overlay_conn *, uint64_t);
 static void send_sealed(
     struct overlay_conn *, struct overlay_conn *, struct packet *, uint64_t);
@@ -75,6 +85,78 @@ may_seal(const struct overlay_conn *conn)
 	return conn != NULL && conn->carries && conn->has_key;
 }
 
+/*
+ * Returns the neighbour that gets this connection's carried datagrams, or NULL.
+ * If that is the peer itself, they go by TCP.
+ */
+static struct overlay_conn *
+carrier_of(struct overlay_conn *conn)
+{
+	struct overlay *overlay = conn->overlay;
+	struct overlay_conn *relay,
+	    *hop = overlay_conn_of_peer(
+		overlay, overlay_route_next_hop(overlay, conn->peer));
+
+	if (hop != conn || !sleeve_works(conn->sleeve) ||
+	    (relay = overlay_conn_of_peer(overlay, conn->relay)) == NULL)
+		return hop;
+	return sleeve_works(relay->sleeve) ? relay : hop;
+}
+
+static void
+find_relay(struct overlay_conn *conn, uint64_t now)
+{
+	struct overlay *overlay = conn->overlay;
+
+	if (conn->shortcut || conn->detour || now < conn->relay_due ||
+	    overlay->ops->relay == NULL)
+		return;
+	conn->relay_due = now + COMPARE_PAUSE;
+	conn->relay = overlay->ops->relay(overlay->mesh, conn->peer);
+}
+
+static bool
+is_detour_better(const struct overlay_conn *conn, const struct estimates *ways)
+{
+	if (estimate_missing(&ways->carried) >=
+	    (conn->detour ? DETOUR_MISSING : 1))
+		return false;
+	if (conn->detour)
+		return !estimate_rivals(
+		    &ways->direct, &ways->carried, ways->loaded);
+	return estimate_beats(&ways->carried, &ways->direct, ways->loaded) &&
+	    estimate_loss(&ways->carried) <=
+	    estimate_loss(&ways->direct) + DETOUR_LOSS;
+}
+
+/*
+ * Measures the carrier's way while frames take it, or while it could be faster
+ * than UDP. Only pods' frames may cause these pings. They are frames themselves
+ * on their way, so otherwise they would never end.
+ */
+static void
+compare_ways(struct overlay_conn *conn, uint64_t now)
+{
+	bool works = sleeve_works(conn->sleeve), slow;
+	struct estimates ways;
+	struct overlay_conn *hop;
+
+	if (!conn->carries || !sleeve_estimates(conn->sleeve, &ways, now))
+		return;
+	slow = works && conn->has_key && conn->fast_id == FAST_IDS &&
+	    estimate_floor(&ways.direct) > ESTIMATE_NEAR;
+	if (slow)
+		find_relay(conn, now);
+	hop = carrier_of(conn);
+	slow = slow && hop != NULL && hop != conn;
+	conn->detour = slow && is_detour_better(conn, &ways);
+	if (hop == NULL ||
+	    (works && !conn->detour && (!slow || now < conn->ping_due)))
+		return;
+	conn->ping_due = now + COMPARE_PAUSE;
+	sleeve_ping_carried(conn->sleeve, now);
+}
+
 static void
 note_use(struct overlay_conn *conn, uint64_t now)
 {
@@ -82,6 +164,7 @@ note_use(struct overlay_conn *conn, uint64_t now)
 		return;
 	conn->want_due = now + WANT_PAUSE;
 	conn->overlay->ops->want(conn->overlay->mesh, conn->peer, now);
+	compare_ways(conn, now);
 }
 
 struct overlay_conn *
@@ -89,10 +172,18 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = hop->overlay;
 	struct overlay_conn *conn;
+	bool own = frame->first == overlay->conf.name && !frame->broadcast;
 
+	if (own && frame->last == hop->peer) {
+		note_use(hop, now);
+		if (hop->detour && (conn = carrier_of(hop)) != hop &&
+		    conn != NULL) {
+			sleeve_carry(hop->sleeve, sealed_mtu(hop, conn), now);
+			return hop;
+		}
+	}
 	sleeve_carry(hop->sleeve, needs_tcp(hop) ? MTU_ASSUMED : 0, now);
-	if (frame->first != overlay->conf.name || frame->broadcast ||
-	    frame->last == hop->peer)
+	if (!own || frame->last == hop->peer)
 		return hop;
 	conn = overlay_conn_of_peer(overlay, frame->last);
 	if (conn == NULL && overlay->ops->want != NULL)
@@ -104,7 +195,7 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 		    : hop;
 	note_use(conn, now);
 	sleeve_carry(conn->sleeve,
-	    conn->shortcut && sleeve_works(conn->sleeve)
+	    conn->shortcut && !conn->detour && sleeve_works(conn->sleeve)
 		? 0
 		: sealed_mtu(conn, hop),
 	    now);
@@ -139,8 +230,7 @@ carry_send(void *arg, struct packet *packet, uint64_t now)
 {
 	struct overlay_conn *conn = arg;
 	struct overlay *overlay = conn->overlay;
-	struct overlay_conn *hop = overlay_conn_of_peer(
-	    overlay, overlay_route_next_hop(overlay, conn->peer));
+	struct overlay_conn *hop = carrier_of(conn);
 
 	for (; packet->next < packet->count; packet_sent(packet, 1)) {
 		if (hop == conn && !conn->shortcut)
@@ -186,6 +276,8 @@ carry_receive_frame(void *arg, const struct frame *frame, uint64_t now)
 		return;
 	}
 	conn->peer_mtu = mtu < MTU_LEAST ? MTU_LEAST : mtu;
+	/* The answer to a ping should take the way that the peer measures. */
+	find_relay(conn, now);
 	overlay->unsealing = true;
 	receive(conn, frame->data + FRAME_ETHERNET, frame->len - FRAME_ETHERNET,
 	    now);
@@ -232,6 +324,8 @@ carry_tick(struct overlay_conn *conn, uint64_t now)
 			sleeve_keep(conn->sleeve, now);
 		return;
 	}
+	if (now >= conn->want_due + DETOUR_IDLE)
+		conn->detour = false;
 	/* Without further frames, the status would keep the carrier's MTU. */
 	sleeve_carry(conn->sleeve, 0, now);
 	if (!endpoint_equal(remote, conn->told)) {
@@ -283,17 +377,25 @@ void
 overlay_describe_path(
     struct overlay *overlay, uint32_t id, struct ctl_path *row)
 {
-	struct overlay_conn *conn = overlay_conn_find(overlay, id), *hop;
+	struct overlay_conn *conn = overlay_conn_find(overlay, id), *hop,
+			    *relay;
 
 	if (conn == NULL)
 		return;
 	hop = overlay_conn_of_peer(
 	    overlay, overlay_route_next_hop(overlay, conn->peer));
+	relay = conn->detour ? carrier_of(conn) : NULL;
 	row->bytes_sent = sleeve_stats(conn->sleeve)->bytes_sent;
 	row->bytes_received = sleeve_stats(conn->sleeve)->bytes_received;
 	if (hop == conn && needs_tcp(conn)) {
 		row->kind = CTL_PATH_TCP;
 		row->mtu = MTU_ASSUMED;
+	} else if (relay != NULL && relay != conn &&
+	    sleeve_works(conn->sleeve)) {
+		row->kind = CTL_PATH_SEALED;
+		row->mtu = sealed_mtu(conn, relay);
+		row->via = relay->peer;
+		row->cause = CAUSE_PATH_SLOW;
 	} else if (sleeve_works(conn->sleeve) &&
 	    (conn->shortcut || hop == conn)) {
 		row->kind = CTL_PATH_DIRECT;

@@ -13,6 +13,7 @@ static void on_suspect(void *, enum cause, uint64_t);
 static bool on_silent(void *, uint64_t *, uint64_t);
 static void on_failed(void *, enum cause, uint64_t);
 static void on_frame(void *, struct frame *, uint64_t);
+static uint64_t on_clock(void *, uint64_t);
 static bool on_trusts(void *, struct ipaddr);
 static bool on_may_answer(void *, struct endpoint);
 static void on_checked(
@@ -29,6 +30,7 @@ const struct sleeve_ops overlay_sleeve_ops = {
     .silent = on_silent,
     .failed = on_failed,
     .frame = on_frame,
+    .clock = on_clock,
     .trusts = on_trusts,
     .may_answer = on_may_answer,
     .checked = on_checked,
@@ -122,6 +124,7 @@ overlay_prepare(
 	    .trusted = link->trusted,
 	    .shortcut = link->shortcut,
 	    .extended = link->extended,
+	    .pings = link->pings,
 	    .ports = overlay->conf.threads,
 	    .pod_mtu = &overlay->conf.mtu,
 	    .local = link->local.addr};
@@ -159,6 +162,7 @@ overlay_prepare(
 	conn->fast_local = link->local.addr;
 	conn->has_key = link->has_key;
 	conn->shortcut = link->shortcut;
+	conn->pings = link->pings;
 	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
 	LIST_INSERT_HEAD(id_list(overlay, id), conn, by_id);
@@ -271,7 +275,7 @@ overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
 
 	if (conn == NULL)
 		return;
-	sleeve_test(conn->sleeve, now);
+	sleeve_doubt(conn->sleeve, now);
 	overlay_conn_touch(conn);
 }
 
@@ -314,6 +318,15 @@ overlay_heard(struct overlay *overlay, uint32_t id)
 	const struct overlay_conn *conn = overlay_conn_find(overlay, id);
 
 	return conn == NULL ? 0 : sleeve_received(conn->sleeve);
+}
+
+bool
+overlay_measure(struct overlay *overlay, uint32_t id,
+    struct estimates *estimates, uint64_t now)
+{
+	const struct overlay_conn *conn = overlay_conn_find(overlay, id);
+
+	return conn != NULL && sleeve_estimates(conn->sleeve, estimates, now);
 }
 
 void
@@ -414,6 +427,16 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);
+}
+
+static uint64_t
+on_clock(void *arg, uint64_t now)
+{
+	const struct overlay_conn *conn = arg;
+
+	return conn->overlay->ops->clock == NULL
+	    ? now * 1000
+	    : conn->overlay->ops->clock(CLOCK_MONOTONIC);
 }
 
 static bool

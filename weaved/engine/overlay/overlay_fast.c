@@ -310,7 +310,12 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	struct sleeve_result result = {0};
 	struct packet *packet;
 	uint8_t *frame;
-	size_t len = FRAME_ETHERNET + (size_t)overlay->conf.mtu;
+	uint32_t mtu = conn->pings &&
+		fastdp_rests(
+		    &conn->fastdp, overlay_fast_counts(conn)->bytes_sent, now)
+	    ? VXLAN_MTU_MIN
+	    : overlay->conf.mtu;
+	size_t len = FRAME_ETHERNET + (size_t)mtu;
 
 	conn->fastdp.narrow = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
 	if (conn->fastdp.narrow || to >= FAST_IDS || from >= FAST_IDS ||
@@ -319,7 +324,7 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	vxlan_put_header(packet_append(packet, VXLAN_HEADER_LEN),
 	    vxlan_vni((uint16_t)to, (uint16_t)from));
 	frame = packet_append(packet, len);
-	vxlan_build_heartbeat(frame, len, conn->uid, overlay->conf.mtu);
+	vxlan_build_heartbeat(frame, len, conn->uid, mtu);
 	packet_end_datagram(packet);
 	packet->urgent = true;
 	packet->to = conn->fast_remote;

@@ -66,12 +66,16 @@ struct overlay_conn {
 	uint64_t uid;
 	bool has_key;
 	bool confirmed;
-	bool shortcut; /* see struct mesh_link */
+	bool shortcut, pings; /* see struct mesh_link */
 	bool offers; /* tell the peer that we accept carried datagrams */
 	bool carries; /* the peer accepts carried datagrams */
 	/* MTU of the peer's first hop, from its last carrier, or 0 */
 	uint32_t peer_mtu;
 	uint64_t want_due; /* when to tell the mesh again that frames use it */
+	bool detour; /* UDP works, but a relay is much faster */
+	uint64_t relay; /* the relay for that, if the peer is a neighbour */
+	uint64_t relay_due; /* when to choose that relay again */
+	uint64_t ping_due; /* when to measure the way through it again */
 	struct endpoint told; /* the peer's address when we last reported it */
 	bool is_touched;
 	uint64_t due;

@@ -78,7 +78,7 @@ socket_for(
 {
 	struct lane *lane = conn->overlay->lane;
 
-	if (!packet->urgent && sleeve_port_works(conn->sleeve, lane->number))
+	if (!packet->urgent && sleeve_port_use(conn->sleeve, lane->number))
 		return &lane->sockets[df ? LANE_OWN_DF : LANE_OWN_NODF];
 	return &lane->sockets[df ? LANE_DF : LANE_NODF];
 }

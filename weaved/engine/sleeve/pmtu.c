@@ -1,5 +1,7 @@
 #include "weaved/engine/sleeve/pmtu.h"
 
+#include <sys/param.h>
+
 #include <string.h>
 
 #define UDP_PAYLOAD_MAX 65507
@@ -20,6 +22,16 @@
  * have recovered, or earlier test packets may have been lost by chance.
  */
 #define GROW_INTERVAL 30000
+/*
+ * Failed tries until a size counts as too large. Whatever the random loss is,
+ * less than one in 7 of the tries with a result fails by chance.
+ */
+#define STRIKES 7
+#define STRIKE_PAUSE 10 /* ms from a failed try to the next one */
+#define GROW_TRIES 2 /* these need no escorts, because failing does no harm */
+#define TIMEOUT_MIN 50 /* ms */
+#define BACK_OFF_MAX 8 /* longest wait after a try without result, timeouts */
+#define ESCORT_MAX 480 /* fits PATH_SURE */
 
 static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);
 static void pmtu_test(struct pmtu *, enum pmtu_state, uint32_t, uint64_t);
@@ -67,7 +79,8 @@ pmtu_test(
 {
 	pmtu->state = state;
 	pmtu->candidate = candidate;
-	pmtu->tries = 0;
+	pmtu->tries = pmtu->strikes = pmtu->undecided = 0;
+	pmtu->number++;
 	pmtu->due = now;
 }
 
@@ -248,4 +261,43 @@ pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended)
 	pmtu->due = now + ((uint64_t)FIRST_WAIT << pmtu->tries);
 	pmtu->tries++;
 	return pmtu->candidate;
+}
+
+struct pmtu_try
+pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now)
+{
+	struct pmtu_try try = {0};
+
+	if (now < pmtu->due)
+		return try;
+	if (pmtu->state == PMTU_IDLE)
+		pmtu_test(pmtu, PMTU_GROW, pmtu->mtu + 1, now);
+	if (pmtu->strikes == STRIKES ||
+	    (pmtu->state == PMTU_GROW && pmtu->tries == GROW_TRIES))
+		try.ended = pmtu_verdict(pmtu, false, now);
+	/* No size has passed, so the one that we assumed may be too large. */
+	if (try.ended && !pmtu->verified)
+		pmtu_check(pmtu, now);
+	if (pmtu->state == PMTU_IDLE)
+		return try;
+	try.mtu = pmtu->candidate;
+	if (pmtu->tries++ > 0 && pmtu->state != PMTU_GROW)
+		try.escort = MIN(try.mtu / PMTU_ESCORTS + 1, ESCORT_MAX);
+	try.number = ++pmtu->number;
+	pmtu->escorts = 0;
+	pmtu->undecided = MIN(pmtu->undecided + 1, BACK_OFF_MAX);
+	pmtu->due = now + (uint64_t)MAX(timeout, TIMEOUT_MIN) * pmtu->undecided;
+	return try;
+}
+
+/* The last try keeps its whole timeout, in case the escorts overtook it. */
+void
+pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now)
+{
+	if (pmtu->state == PMTU_IDLE || number != pmtu->number ||
+	    ++pmtu->escorts != PMTU_ESCORTS)
+		return;
+	pmtu->undecided = 0;
+	if (++pmtu->strikes < STRIKES)
+		pmtu->due = now + STRIKE_PAUSE;
 }

@@ -2,7 +2,8 @@
  * Path MTU discovery for one sleeve connection (docs/protocol-weave.md 7.5), as
  * a pure state machine. The caller sends the tests that pmtu_tick() asks for,
  * and reports when the peer acknowledges a test, when the kernel refuses a
- * packet, and when an ICMP error arrives.
+ * packet, and when an ICMP error arrives. If the peer answers pings, pmtu_try()
+ * takes the place of pmtu_tick() and pmtu_hole().
  *
  * An overlay MTU limits the IP packets inside the overlay. A path MTU limits
  * the larger packets between the hosts, in which those IP packets travel.
@@ -14,6 +15,8 @@
 #include <stdint.h>
 
 #define PMTU_UNLIMITED 65535 /* MTU in use before the first discovery */
+
+#define PMTU_ESCORTS 3 /* see pmtu_try() */
 
 enum pmtu_state {
 	PMTU_IDLE,
@@ -35,6 +38,19 @@ struct pmtu {
 	bool verified;
 	unsigned tries;
 	uint64_t due; /* time of the next test, ms */
+	/* The rest is for pmtu_try(). */
+	uint16_t number; /* of the last try */
+	unsigned escorts; /* how many of its escorts have arrived */
+	unsigned strikes; /* tries of which only the escorts have arrived */
+	unsigned undecided; /* tries since the last strike */
+};
+
+/* What pmtu_try() asks its caller to send. */
+struct pmtu_try {
+	uint32_t mtu; /* a test of this MTU, unless it is 0 */
+	uint32_t escort; /* then PMTU_ESCORTS of this size, unless it is 0 */
+	uint16_t number;
+	bool ended; /* a search has ended because its last test failed */
 };
 
 /*
@@ -74,5 +90,14 @@ bool pmtu_hole(struct pmtu *pmtu, uint64_t now);
  * because its last test was not answered.
  */
 uint32_t pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended);
+/*
+ * Returns what to send now. An answer is overdue after "timeout" ms. As in RFC
+ * 8899, a lost test alone proves nothing: a try fails only if the small escorts
+ * right behind the test all arrive. Together they are as large as the test, so
+ * a full queue drops one of them, too.
+ */
+struct pmtu_try pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now);
+/* Call this when the peer has received an escort of the try "number". */
+void pmtu_escort_arrived(struct pmtu *pmtu, uint16_t number, uint64_t now);
 
 #endif

@@ -9,15 +9,13 @@
 
 /*
  * Times are in ms. We send a heartbeat at least every HEARTBEAT_FAST ms until
- * the connection is established, and every HEARTBEAT_SLOW ms afterwards.
+ * the connection is established, and every SLEEVE_HEARTBEAT ms afterwards.
  */
 #define HEARTBEAT_FAST 500
-#define HEARTBEAT_SLOW 10000
 #define SILENCE_MAX 60000
 #define PROBE_INTERVAL 300000
 #define HEARTBEAT_LEN (FRAME_ETHERNET + 8)
 #define FRAGMENT_TEST_LEN 60001
-#define FIRST_PROBE_LEN 60000
 /*
  * We answer at most this many tests of the peer per second. This is enough,
  * because the peer's MTU search sends only a few at once.
@@ -26,7 +24,6 @@
 
 static void sleeve_bad_packet(struct sleeve *);
 static void sleeve_fragment_test(struct sleeve *, uint64_t);
-static void sleeve_probe(struct sleeve *, uint64_t);
 static void sleeve_answer(
     struct sleeve *, uint8_t, const uint8_t *, size_t, uint64_t);
 static void sleeve_special(struct sleeve *, const struct sleeve_frame *,
@@ -36,7 +33,6 @@ static void sleeve_heartbeat_heard(struct sleeve *, const struct sleeve_frame *,
 static bool sleeve_accept(struct sleeve *, enum sleeve_opened);
 static void sleeve_receive_one(
     struct sleeve *, struct sleeve_datagram *, uint64_t);
-static void sleeve_mtu_changed(struct sleeve *, uint64_t);
 static void sleeve_test_answered(struct sleeve *, uint32_t, uint64_t);
 static void sleeve_tick_pmtu(struct sleeve *, uint64_t);
 static void sleeve_tick_liveness(struct sleeve *, uint64_t);
@@ -130,9 +126,12 @@ sleeve_heartbeat(struct sleeve *sleeve, uint64_t now)
 
 	sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
 	if (sleeve->established) {
-		sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
-		liveness_heartbeat(
-		    &sleeve->liveness, sleeve_received(sleeve), now);
+		sleeve->heartbeat_due = now + SLEEVE_HEARTBEAT;
+		if (sleeve->conf.pings)
+			sleeve_ping_idle(sleeve, now);
+		else
+			liveness_heartbeat(
+			    &sleeve->liveness, sleeve_received(sleeve), now);
 	} else if (sleeve->heartbeats < sizeof(first) / sizeof(first[0]))
 		sleeve->heartbeat_due = now + first[sleeve->heartbeats];
 	else
@@ -144,7 +143,11 @@ static void
 sleeve_fragment_test(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->stack_fragments = false;
-	sleeve_send_special(sleeve, PATH_NODF, NULL, FRAGMENT_TEST_LEN, now);
+	if (sleeve->conf.pings)
+		sleeve_ping_fragments(sleeve, now);
+	else
+		sleeve_send_special(
+		    sleeve, PATH_NODF, NULL, FRAGMENT_TEST_LEN, now);
 }
 
 /*
@@ -152,14 +155,15 @@ sleeve_fragment_test(struct sleeve *sleeve, uint64_t now)
  * fragments. Also sends a packet with DF that is too big, so that the kernel
  * reports the path MTU.
  */
-static void
+void
 sleeve_probe(struct sleeve *sleeve, uint64_t now)
 {
 	sleeve->probe_due = now + PROBE_INTERVAL;
-	sleeve_test_ports(sleeve, now);
-	sleeve_fragment_test(sleeve, now);
+	if (sleeve->conf.pings || sleeve->busy || now >= sleeve->ports_due)
+		sleeve_test_ports(sleeve, now);
 	pmtu_check(&sleeve->pmtu, now);
-	sleeve_send_special(sleeve, PATH_DF, NULL, FIRST_PROBE_LEN, now);
+	sleeve_send_special(sleeve, PATH_DF, NULL, SLEEVE_TEST_MAX, now);
+	sleeve_fragment_test(sleeve, now);
 }
 
 /*
@@ -210,11 +214,15 @@ static void
 sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
     const struct sleeve_datagram *datagram, uint64_t now)
 {
+	bool ours = frame->first == sleeve->conf.peer &&
+	    frame->last == sleeve->conf.ours;
+	/* A carried datagram has no source, and must not vouch for UDP. */
+	bool carried = datagram->from.port == 0;
 	uint8_t mtu[2];
 
-	/* A carried datagram has no source, and must not vouch for UDP. */
-	if (datagram->from.port == 0 || frame->first != sleeve->conf.peer ||
-	    frame->last != sleeve->conf.ours) {
+	if (ours && sleeve_ping_receive(sleeve, frame, carried, now))
+		return;
+	if (!ours || carried) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else if (frame->len == HEARTBEAT_LEN) {
 		sleeve_heartbeat_heard(sleeve, frame, datagram, now);
@@ -281,9 +289,10 @@ sleeve_receive_one(
 		else if (!ecn_decapsulate(
 			     datagram->data - in.len, in.len, datagram->ecn))
 			sleeve_drop(sleeve, DROP_CONGESTED);
-		else if (frame.class != FRAME_BAD)
+		else if (frame.class != FRAME_BAD) {
+			sleeve->fed = true;
 			sleeve->ops->frame(sleeve->arg, &frame, now);
-		else if (frame.len != 0)
+		} else if (frame.len != 0)
 			sleeve_drop(sleeve, DROP_SHORT_FRAME);
 	}
 	if (more == -1)
@@ -378,9 +387,26 @@ sleeve_keep(struct sleeve *sleeve, uint64_t now)
 	sleeve->silence_due = now + SILENCE_MAX;
 }
 
+void
+sleeve_start_tests(struct sleeve *sleeve, uint64_t now)
+{
+	sleeve->suspicion = CAUSE_NONE;
+	liveness_start(&sleeve->liveness, now);
+	sleeve_ping_start(sleeve, now);
+}
+
+void
+sleeve_suspect(struct sleeve *sleeve, enum cause cause, uint64_t now)
+{
+	if (cause == sleeve->suspicion)
+		return;
+	sleeve->suspicion = cause;
+	sleeve->ops->suspect(sleeve->arg, cause, now);
+}
+
 /*
  * Handles SLEEVE_ESTABLISHED. We react only to the first of these messages,
- * because the reaction sends two test packets of 60 KB.
+ * because the reaction sends large test packets.
  */
 void
 sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
@@ -388,8 +414,8 @@ sleeve_peer_hears(struct sleeve *sleeve, uint64_t now)
 	if (sleeve->established)
 		return;
 	sleeve->established = true;
-	sleeve->heartbeat_due = now + HEARTBEAT_SLOW;
-	liveness_start(&sleeve->liveness, now);
+	sleeve->heartbeat_due = now + SLEEVE_HEARTBEAT;
+	sleeve_start_tests(sleeve, now);
 	sleeve->ops->established(sleeve->arg, now);
 	if (!ipaddr_is_set(sleeve->conf.remote.addr))
 		sleeve->probe_due = now;
@@ -417,7 +443,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 	}
 }
 
-static void
+void
 sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 {
 	char peer[PEERNAME_STRLEN];
@@ -438,7 +464,7 @@ sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now)
 static void
 sleeve_test_answered(struct sleeve *sleeve, uint32_t mtu, uint64_t now)
 {
-	if (sleeve_port_answered(sleeve, mtu))
+	if (sleeve_port_answered(sleeve, mtu) || sleeve->conf.pings)
 		return;
 	liveness_answered(&sleeve->liveness, mtu >= sleeve->pmtu.mtu, now);
 	if (pmtu_acknowledged(&sleeve->pmtu, mtu, now))
@@ -476,7 +502,6 @@ sleeve_received(const struct sleeve *sleeve)
 static void
 sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 {
-	enum cause before = sleeve->liveness.cause;
 	struct liveness_work work =
 	    liveness_tick(&sleeve->liveness, sleeve->busy,
 		pmtu_settled(&sleeve->pmtu), sleeve_received(sleeve), now);
@@ -497,11 +522,13 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		liveness_heard(&sleeve->liveness, mute, reached);
 	}
 	if (work.large || work.small) {
-		sleeve_test_ports(sleeve, now);
+		/* An idle connection spares most rounds, which are large. */
+		if (sleeve->busy || sleeve->liveness.asked ||
+		    now >= sleeve->ports_due)
+			sleeve_test_ports(sleeve, now);
 		sleeve->busy = false;
 	}
-	if (sleeve->liveness.cause != before)
-		sleeve->ops->suspect(sleeve->arg, sleeve->liveness.cause, now);
+	sleeve_suspect(sleeve, sleeve->liveness.cause, now);
 }
 
 static void
@@ -579,14 +606,18 @@ sleeve_tick(struct sleeve *sleeve, uint64_t now)
 	if (sleeve->heartbeat_due <=
 	    now + (sleeve->established ? SLEEVE_SLACK : 0))
 		sleeve_heartbeat(sleeve, now);
-	if (sleeve->probe_due <= now + SLEEVE_SLACK)
+	due = min_time(due, sleeve->heartbeat_due);
+	/* With pings, only large frames cause a probe of a known path. */
+	if (sleeve->probe_due <= now + SLEEVE_SLACK &&
+	    (!sleeve->conf.pings || sleeve->pmtu.path == 0))
 		sleeve_probe(sleeve, now);
+	if (sleeve->conf.pings)
+		return min_time(due, sleeve_ping_tick(sleeve, now));
 	sleeve_tick_pmtu(sleeve, now);
 	if (sleeve->established) {
 		sleeve_tick_liveness(sleeve, now);
 		due = min_time(due, sleeve->liveness.due);
 	}
-	due = min_time(due, sleeve->heartbeat_due);
 	due = min_time(due, sleeve->probe_due);
 	return min_time(due, sleeve->pmtu.due);
 }
@@ -601,18 +632,26 @@ bool
 sleeve_works(const struct sleeve *sleeve)
 {
 	return sleeve->established && sleeve->heard &&
-	    sleeve->liveness.cause == CAUSE_NONE;
+	    sleeve->suspicion == CAUSE_NONE;
 }
 
 enum cause
 sleeve_suspicion(const struct sleeve *sleeve)
 {
-	return sleeve->liveness.cause;
+	return sleeve->suspicion;
 }
 
 void
 sleeve_test(struct sleeve *sleeve, uint64_t now)
 {
+	sleeve->pings.asked_wide = true;
+	sleeve_doubt(sleeve, now);
+}
+
+void
+sleeve_doubt(struct sleeve *sleeve, uint64_t now)
+{
+	sleeve->pings.asked = true;
 	if (sleeve->established)
 		liveness_ask(&sleeve->liveness, sleeve_received(sleeve), now);
 }
@@ -620,9 +659,12 @@ sleeve_test(struct sleeve *sleeve, uint64_t now)
 bool
 sleeve_tested(const struct sleeve *sleeve)
 {
-	return !sleeve->established ||
-	    (pmtu_settled(&sleeve->pmtu) &&
-		liveness_told(&sleeve->liveness, sleeve_received(sleeve)));
+	if (!sleeve->established)
+		return true;
+	if (sleeve->conf.pings)
+		return sleeve_ping_tested(sleeve);
+	return pmtu_settled(&sleeve->pmtu) &&
+	    liveness_told(&sleeve->liveness, sleeve_received(sleeve));
 }
 
 struct endpoint

@@ -18,6 +18,7 @@
 #include "weaved/engine/frame/counters.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/frame/packet.h"
+#include "weaved/engine/sleeve/estimate.h"
 #include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve_cipher.h"
 
@@ -53,6 +54,7 @@ struct sleeve_conf {
 	const uint32_t *pod_mtu; /* MTU of new pods, which may change */
 	/* the peer passes on congestion marks, and knows SLEEVE_POD_MTU */
 	bool extended;
+	bool pings; /* the peer answers pings (sleeve_ping.c) */
 	uint8_t version; /* 3 for protocol version 3, otherwise 2 */
 	bool aegis; /* keys are for AEGIS-256, not for XSalsa20 */
 	/* frames in both directions may have partial checksums (partial.h) */
@@ -123,6 +125,8 @@ struct sleeve_ops {
 	 * frame->last are unchecked.
 	 */
 	void (*frame)(void *arg, struct frame *frame, uint64_t now);
+	/* Returns the time in microseconds. Needed only for conf.pings. */
+	uint64_t (*clock)(void *arg, uint64_t now);
 	bool (*trusts)(void *arg, struct ipaddr addr);
 	bool (*may_answer)(void *arg, struct endpoint from);
 	/* Reports a check (sleeve_punch()) that came to our address "to". */
@@ -204,6 +208,8 @@ bool sleeve_settled(const struct sleeve *sleeve);
  * always go by UDP.
  */
 void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
+/* Measures the way of ops->carry() by one ping, if the peer answers pings. */
+void sleeve_ping_carried(struct sleeve *sleeve, uint64_t now);
 /* Decrypts in place and handles a datagram that says nothing about UDP. */
 void sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);
@@ -225,6 +231,8 @@ void sleeve_forget_path(struct sleeve *sleeve, uint64_t now);
 bool sleeve_works(const struct sleeve *sleeve);
 /* Returns true if packets from this lane's own port reach the peer. */
 bool sleeve_port_works(const struct sleeve *sleeve, unsigned lane);
+/* The same for a lane that has frames to send; keeps its port tested. */
+bool sleeve_port_use(struct sleeve *sleeve, unsigned lane);
 /* Returns what ops->suspect() has reported last. */
 enum cause sleeve_suspicion(const struct sleeve *sleeve);
 /* Returns true once the peer has received a packet of this connection. */
@@ -236,6 +244,11 @@ bool sleeve_established(const struct sleeve *sleeve);
  */
 void sleeve_test(struct sleeve *sleeve, uint64_t now);
 bool sleeve_tested(const struct sleeve *sleeve);
+/* Like sleeve_test(), but spares the large packets if it can. */
+void sleeve_doubt(struct sleeve *sleeve, uint64_t now);
+/* Returns false if the peer answers no pings, so that nothing is measured. */
+bool sleeve_estimates(
+    const struct sleeve *sleeve, struct estimates *estimates, uint64_t now);
 /*
  * Returns the peer's IP address and UDP port. The address is 0 while it is
  * unknown.

@@ -3,6 +3,7 @@
  *
  *   sleeve.c        received packets, heartbeats, the state of the connection
  *   sleeve_path.c   the pair of addresses between which packets go
+ *   sleeve_ping.c   pings, which measure the path
  *   sleeve_send.c   frames and packets to be sent
  *   sleeve_ports.c  tests of the lanes' source ports
  */
@@ -18,11 +19,43 @@
 #define SLEEVE_UDP_IP_HEADER 28
 #define SLEEVE_UDP_IP6_HEADER 48
 #define SLEEVE_CHECK_LEN (FRAME_ETHERNET + 1) /* see sleeve_punch() */
+#define SLEEVE_TEST_MAX 60000 /* longest frame of a test of the MTU */
+#define SLEEVE_HEARTBEAT 10000 /* ms between heartbeats once established */
 
 enum sleeve_path {
 	PATH_NODF,
 	PATH_DF,
 	PATHS
+};
+
+/* The state of sleeve_ping.c. Times are in ms. */
+struct pings {
+	struct estimate direct, carried;
+	uint64_t began; /* since when this pair of addresses is in use */
+	uint64_t pinged; /* when the last ping was sent */
+	uint64_t heard; /* when the last packet came by UDP */
+	uint64_t received; /* sleeve_received() at that time */
+	uint32_t reported; /* the peer's sleeve_received(), as last told */
+	uint64_t active; /* when a frame was last sent or received */
+	bool asked; /* ping soon, even without frames */
+	bool asked_wide; /* also test the MTU and all ports */
+
+	/* pings since the peer last confirmed a packet, and the first's time */
+	unsigned open;
+	uint64_t doubted;
+	unsigned denials; /* messages since then that confirmed nothing */
+	unsigned recovered; /* confirmed pings since the path counts as dead */
+	/* When we last called ops->silent(), and what that has shown. */
+	uint64_t probed;
+	uint64_t reached;
+	bool reaches, mute;
+
+	uint64_t bulky; /* when a large packet with frames was last sent */
+	uint64_t widened; /* when the large tests last ran */
+	uint64_t bytes_widened; /* stats.bytes_sent at that time */
+	uint64_t counted; /* when the next two were copied from "stats" */
+	uint64_t bytes_sent, bytes_received;
+	uint64_t loaded_until; /* see struct estimates */
 };
 
 struct sleeve {
@@ -61,13 +94,18 @@ struct sleeve {
 	uint32_t carrier_mtu; /* see sleeve_carry() */
 	uint32_t told_mtu; /* what we last sent as SLEEVE_POD_MTU */
 	uint32_t peer_mtu; /* what the peer last sent as SLEEVE_POD_MTU */
-	struct liveness liveness;
+	enum cause suspicion; /* see ops->suspect() */
+	struct pings pings; /* if conf.pings is set */
+	struct liveness liveness; /* otherwise */
+	uint32_t ports_used; /* bit n: lane n has sent since the last round */
 	/* For how many more rounds of tests each lane may use its own port. */
 	uint8_t port_rounds[CTL_LANES_MAX];
 	uint64_t ports_due; /* when to test the ports of an idle connection */
 	/* No test from the mesh's port was answered since the last round. */
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
+	bool bulky; /* one of their packets was large */
+	bool fed; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our
 	 * answers to the peer's tests, ms
@@ -86,6 +124,25 @@ void sleeve_send_heartbeat(
     struct sleeve *sleeve, struct endpoint to, uint8_t ttl, uint64_t now);
 void sleeve_heartbeat(struct sleeve *sleeve, uint64_t now);
 void sleeve_peer_hears(struct sleeve *sleeve, uint64_t now);
+void sleeve_probe(struct sleeve *sleeve, uint64_t now);
+void sleeve_mtu_changed(struct sleeve *sleeve, uint64_t now);
+/* Sets sleeve->suspicion, and reports a change. */
+void sleeve_suspect(struct sleeve *sleeve, enum cause cause, uint64_t now);
+/* Forgets all that tests have shown about the path, except its MTU. */
+void sleeve_start_tests(struct sleeve *sleeve, uint64_t now);
+
+/* sleeve_ping.c */
+void sleeve_ping_start(struct sleeve *sleeve, uint64_t now);
+/* Handles a special frame. Returns false if it is no ping and no answer. */
+bool sleeve_ping_receive(struct sleeve *sleeve,
+    const struct sleeve_frame *frame, bool carried, uint64_t now);
+/* Call this with each heartbeat of an established connection. */
+void sleeve_ping_idle(struct sleeve *sleeve, uint64_t now);
+/* Tests whether fragments arrive. */
+void sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now);
+/* See sleeve_tick() and sleeve_tested(). */
+uint64_t sleeve_ping_tick(struct sleeve *sleeve, uint64_t now);
+bool sleeve_ping_tested(const struct sleeve *sleeve);
 
 /* sleeve_path.c */
 /* Takes the addresses of a heartbeat. Returns false if they are not allowed. */
@@ -107,6 +164,13 @@ void sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
     struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
     uint64_t now);
 /*
+ * Sends a special frame of len bytes, which begins with "head" and ends with
+ * zeros, by UDP or by ops->carry().
+ */
+void sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path,
+    bool carried, const uint8_t *head, size_t head_len, size_t len,
+    uint64_t now);
+/*
  * Sends len zeros as a special frame with DF, from this lane's own port. The
  * packet also gets this many empty frames.
  */
@@ -116,6 +180,8 @@ void sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
 /* sleeve_ports.c */
 /* Call this with each round of tests from the mesh's port. */
 void sleeve_test_ports(struct sleeve *sleeve, uint64_t now);
+/* The same for the lanes that have sent frames. "wide": with large packets. */
+void sleeve_test_used_ports(struct sleeve *sleeve, bool wide, uint64_t now);
 /* Takes the answer to any test. Returns true if it was a port's test. */
 bool sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu);
 void sleeve_forget_ports(struct sleeve *sleeve);

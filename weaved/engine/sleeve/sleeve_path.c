@@ -93,7 +93,7 @@ void
 sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
     struct endpoint remote, uint64_t now)
 {
-	bool suspected = sleeve->liveness.cause != CAUSE_NONE;
+	bool suspected = sleeve->suspicion != CAUSE_NONE;
 
 	sleeve_flush(sleeve, now);
 	sleeve_set_path(sleeve, local, remote, now);
@@ -122,5 +122,5 @@ sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 	sleeve->heartbeats = 0;
 	sleeve->probe_due = UINT64_MAX;
 	sleeve_reset_mtu(sleeve, sleeve->conf.local);
-	liveness_start(&sleeve->liveness, now);
+	sleeve_start_tests(sleeve, now);
 }

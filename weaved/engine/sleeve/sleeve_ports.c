@@ -23,32 +23,48 @@
 #define PORT_ROUNDS 4
 #define PORT_IDLE 600000 /* between two rounds while no frames are sent, ms */
 
+static void test_port(struct sleeve *, unsigned, bool, uint64_t);
+
 /*
  * While the mesh's port gets no answers, the others are not tested, and so are
- * given up. Otherwise their packets would hide from liveness.c that the packets
- * of lane 0 get lost. An idle connection spares most rounds, because the tests
- * are large.
+ * given up. Otherwise their packets would hide that those of lane 0 get lost.
  */
-void
-sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
+static void
+test_port(struct sleeve *sleeve, unsigned lane, bool wide, uint64_t now)
 {
 	uint32_t mtu = sleeve->pmtu.mtu == PMTU_UNLIMITED
 	    ? *sleeve->conf.pod_mtu
 	    : sleeve->pmtu.mtu;
-	uint32_t len = PORT_TEST + (mtu - PORT_TEST) % SLEEVE_FRAME_HEADER;
+	uint32_t len = PORT_TEST + (mtu - PORT_TEST) % SLEEVE_FRAME_HEADER +
+	    (lane - 1) * SLEEVE_FRAME_HEADER;
 
-	if (!sleeve->busy && !sleeve->liveness.asked && now < sleeve->ports_due)
-		return;
+	if (sleeve->port_rounds[lane] > 0)
+		sleeve->port_rounds[lane]--;
+	if (!sleeve->unanswered && mtu >= PORT_MTU_MIN)
+		sleeve_send_special_from(sleeve, lane, len + FRAME_ETHERNET,
+		    wide ? (mtu - len) / SLEEVE_FRAME_HEADER : 0, now);
+}
+
+void
+sleeve_test_ports(struct sleeve *sleeve, uint64_t now)
+{
 	sleeve->ports_due = now + PORT_IDLE;
-	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++) {
-		if (sleeve->port_rounds[lane] > 0)
-			sleeve->port_rounds[lane]--;
-		if (!sleeve->unanswered && mtu >= PORT_MTU_MIN)
-			sleeve_send_special_from(sleeve, lane,
-			    len + FRAME_ETHERNET,
-			    (mtu - len) / SLEEVE_FRAME_HEADER, now);
-		len += SLEEVE_FRAME_HEADER;
-	}
+	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++)
+		test_port(sleeve, lane, true, now);
+	sleeve->unanswered = true;
+}
+
+/* A small test keeps a port in use only if its last test was answered. */
+void
+sleeve_test_used_ports(struct sleeve *sleeve, bool wide, uint64_t now)
+{
+	for (unsigned lane = 1; lane <= sleeve->conf.ports; lane++)
+		if ((sleeve->ports_used >> lane & 1) != 0 &&
+		    (wide || sleeve->port_rounds[lane] > 0))
+			test_port(sleeve, lane,
+			    wide || sleeve->port_rounds[lane] < PORT_ROUNDS,
+			    now);
+	sleeve->ports_used = 0;
 	sleeve->unanswered = true;
 }
 
@@ -78,4 +94,11 @@ bool
 sleeve_port_works(const struct sleeve *sleeve, unsigned lane)
 {
 	return sleeve->port_rounds[lane] > 0;
+}
+
+bool
+sleeve_port_use(struct sleeve *sleeve, unsigned lane)
+{
+	sleeve->ports_used |= UINT32_C(1) << lane;
+	return sleeve_port_works(sleeve, lane);
 }

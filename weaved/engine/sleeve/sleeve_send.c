@@ -12,6 +12,7 @@
 
 #define AGGREGATE_MAX 100 /* maximum number of frames in a datagram */
 #define NONDF_PAYLOAD_MAX 65507
+#define BULKY 512 /* a packet with more bytes might not fit every path */
 
 static bool sleeve_has_fragments(const struct sleeve *);
 static bool sleeve_fits_pods(
@@ -246,10 +247,13 @@ sleeve_flush_path(struct sleeve *sleeve, enum sleeve_path path, uint64_t now)
 		sleeve_drop(sleeve, DROP_SEND_ERROR);
 		return;
 	}
-	if (!packet->urgent)
+	if (!packet->urgent) {
 		packet->to = sleeve->conf.remote;
+		sleeve->bulky |= len > BULKY;
+	}
 	packet->local = sleeve->conf.local;
-	carried = sleeve->carrier_mtu != 0 && !packet->urgent;
+	carried =
+	    packet->urgent ? packet->to.port == 0 : sleeve->carrier_mtu != 0;
 	if (!carried && !packet->urgent && sleeve->ops->defer != NULL &&
 	    sleeve->ops->defer(
 		sleeve->arg, df, packet, has_key ? &sealing : NULL, now)) {
@@ -304,7 +308,10 @@ sleeve_send_special(struct sleeve *sleeve, enum sleeve_path path,
 	    sleeve, path, sleeve->conf.remote, 0, data, len, now);
 }
 
-/* Begins the path's next packet. Returns NULL if no buffer is free. */
+/*
+ * Begins the path's next packet. It is carried if it gets no address. Returns
+ * NULL if no buffer is free.
+ */
 static struct packet *
 sleeve_put_special(struct sleeve *sleeve, enum sleeve_path path,
     const uint8_t *data, size_t len, uint64_t now)
@@ -336,10 +343,10 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
     struct endpoint to, uint8_t ttl, const uint8_t *data, size_t len,
     uint64_t now)
 {
-	struct packet *packet =
-	    sleeve_put_special(sleeve, path, data, len, now);
+	struct packet *packet;
 
-	if (packet == NULL)
+	if (to.port == 0 ||
+	    (packet = sleeve_put_special(sleeve, path, data, len, now)) == NULL)
 		return;
 	packet->to = to;
 	packet->ttl = ttl;
@@ -347,13 +354,28 @@ sleeve_send_special_to(struct sleeve *sleeve, enum sleeve_path path,
 }
 
 void
+sleeve_send_padded(struct sleeve *sleeve, enum sleeve_path path, bool carried,
+    const uint8_t *head, size_t head_len, size_t len, uint64_t now)
+{
+	struct packet *packet;
+
+	if ((!carried && sleeve->conf.remote.port == 0) ||
+	    (packet = sleeve_put_special(sleeve, path, NULL, len, now)) == NULL)
+		return;
+	memcpy(packet->data + packet->len - len, head, head_len);
+	packet->to = carried ? (struct endpoint){0} : sleeve->conf.remote;
+	sleeve_flush_path(sleeve, path, now);
+}
+
+void
 sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
     size_t empty, uint64_t now)
 {
-	struct packet *packet =
-	    sleeve_put_special(sleeve, PATH_DF, NULL, len, now);
+	struct packet *packet;
 
-	if (packet == NULL)
+	if (sleeve->conf.remote.port == 0 ||
+	    (packet = sleeve_put_special(sleeve, PATH_DF, NULL, len, now)) ==
+		NULL)
 		return;
 	while (empty-- > 0)
 		sleeve_packet_add(

@@ -359,8 +359,30 @@ ATF_TC_BODY(path, tc)
 	ATF_CHECK(!fastdp_works(&fastdp, now));
 }
 
+/* Heartbeats of full size would cost an idle connection 25 MB a day. */
+ATF_TC_WITHOUT_HEAD(rests);
+ATF_TC_BODY(rests, tc)
+{
+	uint64_t now = 1000, due, bytes = 0;
+	struct fastdp path;
+	unsigned large = 0;
+
+	fastdp_start(&path, now);
+	for (unsigned i = 0; i < 300; i++, now += 10000) {
+		ATF_REQUIRE(fastdp_tick(&path, now, &due));
+		bytes += i == 100 ? 1400 : 100;
+		large += !fastdp_rests(&path, bytes, now);
+		fastdp_heard(&path, now);
+		if (i != 200)
+			fastdp_reported(&path, now);
+	}
+	/* at the start, after the large frame, and after the lost heartbeat */
+	ATF_CHECK_MSG(large >= 3 * 12 && large <= 3 * 13, "%u", large);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, rests);
 	ATF_TP_ADD_TC(tp, table);
 	ATF_TP_ADD_TC(tp, full);
 	ATF_TP_ADD_TC(tp, full_for_a_while);

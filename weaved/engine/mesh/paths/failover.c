@@ -28,6 +28,14 @@
 #define PAUSE_FIRST 800
 #define PAUSE_LATER 2500
 #define PAUSE_RELAYED 8000
+/*
+ * An address that has never answered is dialled after this pause again, and
+ * after three times as long each further time, so that it looks like no scan.
+ */
+#define PAUSE_DOUBTFUL 1000
+#define PAUSE_DOUBTFUL_MAX 600000
+/* While UDP passes the same way, TCP is late, and not dead before this time. */
+#define STALL_LOSSY 30000
 #define HASTE 60000
 #define LIFE 600000 /* then a failover ends, unless we have no neighbour */
 /* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
@@ -48,6 +56,12 @@ struct failover {
 	uint64_t due;
 	struct addresses to;
 	uint64_t paid[ADDRESSES_MAX]; /* rate limits of handshakes */
+	/*
+	 * For doubtful addresses: when to dial them, and the pause after that.
+	 */
+	uint64_t later[ADDRESSES_MAX];
+	uint32_t pause[ADDRESSES_MAX];
+	uint16_t round; /* bit n: this round dials the n-th address */
 	size_t next; /* the pair to dial next, see next_pair() */
 	uint32_t conn; /* the connection that we made last */
 };
@@ -56,6 +70,9 @@ static void failover_free(struct mesh *, struct failover *);
 static bool is_relayed(const struct mesh *, uint64_t);
 static bool is_over(const struct mesh *, const struct failover *, uint64_t);
 static bool is_shaking(const struct mesh *, const struct failover *);
+static bool is_only_late(
+    const struct mesh *, const struct connection *, uint64_t);
+static void begin_round(struct failover *, uint64_t);
 static bool must_end(const struct mesh *, struct connection *, uint64_t);
 static bool is_alternative(
     const struct addresses *, struct ipaddr, struct ipaddr);
@@ -91,8 +108,21 @@ failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 	failover->peer = conn->features.name;
 	failover->began = now;
 	offer_add(&failover->to, 1, neighbour_dial_address(mesh, conn));
-	for (size_t i = 0; i < told->count; i++)
+	/* A peer that has dialled us through its NAT will do so again. */
+	if (!conn->outbound && told->count > 0 &&
+	    !offer_has(told, conn->remote.addr))
+		failover->pause[0] = PAUSE_DOUBTFUL;
+	for (size_t i = 0; i < told->count; i++) {
+		size_t n = failover->to.count;
+
 		offer_add(&failover->to, ADDRESSES_MAX, told->at[i]);
+		if (failover->to.count == n ||
+		    !offer_is_doubtful(mesh, conn, told->at[i]))
+			continue;
+		failover->pause[n] = PAUSE_DOUBTFUL;
+		if (offer_is_hidden(mesh, conn, told->at[i]))
+			failover->later[n] = UINT64_MAX;
+	}
 	TAILQ_INSERT_HEAD(&mesh->failovers.list, failover, entry);
 	mesh->urgent = true;
 }
@@ -143,6 +173,19 @@ must_end(const struct mesh *mesh, struct connection *conn, uint64_t now)
 		is_relayed(mesh, conn->features.name));
 }
 
+/* Returns true if the link loses or delays packets, but is not dead. */
+static bool
+is_only_late(
+    const struct mesh *mesh, const struct connection *conn, uint64_t now)
+{
+	struct estimates path;
+
+	return path_measure(mesh, conn, &path, now) && path.lively &&
+	    ipaddr_equal(path.local, conn->local.addr) &&
+	    ipaddr_equal(path.remote.addr, conn->remote.addr) &&
+	    now + CONNECTION_PROBE < conn->probed + STALL_LOSSY;
+}
+
 uint64_t
 failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
@@ -152,7 +195,8 @@ failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->probed != 0 && peer->stalled == 0 &&
 	    now + CONNECTION_PROBE < conn->probed + STALL)
 		return conn->probed + STALL - CONNECTION_PROBE;
-	stalled = conn->probed != 0 && connection_repeats(conn);
+	stalled = conn->probed != 0 && connection_repeats(conn) &&
+	    !is_only_late(mesh, conn, now);
 	mesh->dial_news |= stalled != (peer->stalled != 0);
 	if (!stalled) {
 		peer->stalled = 0;
@@ -199,6 +243,20 @@ is_alternative(
 	return count > 1 && ipaddr_is_ipv4(from) == ipaddr_is_ipv4(to);
 }
 
+static void
+begin_round(struct failover *failover, uint64_t now)
+{
+	failover->round = 0;
+	for (size_t i = 0; i < failover->to.count; i++) {
+		if (now < failover->later[i])
+			continue;
+		failover->round |= (uint16_t)(1u << i);
+		failover->later[i] = now + failover->pause[i];
+		if (failover->pause[i] < PAUSE_DOUBTFUL_MAX)
+			failover->pause[i] *= 3;
+	}
+}
+
 /*
  * A round dials the peer's addresses first from the source that the kernel
  * chooses, then from each of ours. Returns false at the end of a round. All but
@@ -211,6 +269,8 @@ next_pair(const struct mesh *mesh, struct failover *failover,
 	const struct addresses *own = &mesh->offer.own;
 	size_t from, to;
 
+	if (failover->next == 0)
+		begin_round(failover, now);
 	while ((from = failover->next / failover->to.count) <= own->count) {
 		to = failover->next++ % failover->to.count;
 		*dial = (struct imsg_dial){
@@ -218,7 +278,8 @@ next_pair(const struct mesh *mesh, struct failover *failover,
 		    failover->to.at[to], .brief = 1};
 		if (from > 0)
 			dial->from = own->at[from - 1].addr;
-		if ((to == 0 || offer_allows(mesh, dial->to)) &&
+		if ((failover->round >> to & 1) != 0 &&
+		    (to == 0 || offer_allows(mesh, dial->to)) &&
 		    pace_wait(failover->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
 		    (from == 0 ||
 			is_alternative(own, dial->from, dial->to.addr)))
@@ -326,6 +387,20 @@ failover_met(struct mesh *mesh, const struct connection *conn)
 			if (endpoint_equal(failover->to.at[i], conn->remote))
 				failover->paid[i] = 0;
 	}
+}
+
+bool
+failover_avoids(const struct mesh *mesh, uint64_t peer, struct ipaddr addr)
+{
+	const struct failover *failover;
+
+	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+		for (size_t i = 0;
+		     failover->peer == peer && i < failover->to.count; i++)
+			if (failover->later[i] == UINT64_MAX &&
+			    ipaddr_equal(failover->to.at[i].addr, addr))
+				return true;
+	return false;
 }
 
 /* mesh_free() calls this after it has deleted all connections. */

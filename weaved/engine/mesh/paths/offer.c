@@ -13,6 +13,8 @@
 #define ASK_NEIGHBOURS 2
 
 static size_t count_of(const struct addresses *, struct ipaddr);
+static bool is_private(struct ipaddr);
+static bool is_behind_nat(struct connection *, struct ipaddr);
 static struct endpoint guess(const struct mesh *, const struct connection *);
 static void list_own(struct mesh *, struct addresses *);
 static void add_outer(struct mesh *, struct endpoint, size_t);
@@ -50,6 +52,58 @@ bool
 offer_has(const struct addresses *list, struct ipaddr addr)
 {
 	return count_of(list, addr) > 0;
+}
+
+static bool
+is_private(struct ipaddr addr)
+{
+	static const struct subnet blocks[] = {{0x0a000000, 8},
+	    {0x64400000, 10}, {0xac100000, 12}, {0xc0a80000, 16}};
+
+	if (!ipaddr_is_ipv4(addr))
+		return (addr.bytes[0] & 0xfe) == 0xfc;
+	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++)
+		if (subnet_contains(blocks[i], ipaddr_ipv4(addr)))
+			return true;
+	return false;
+}
+
+/* Returns true if a NAT stands before the peer's addresses of this family. */
+static bool
+is_behind_nat(struct connection *conn, struct ipaddr addr)
+{
+	return ipaddr_is_ipv4(addr) && ipaddr_is_ipv4(conn->remote.addr) &&
+	    !offer_has(&neighbour_of(conn)->addresses, conn->remote.addr);
+}
+
+bool
+offer_is_doubtful(
+    const struct mesh *mesh, struct connection *conn, struct endpoint at)
+{
+	const struct neighbour *peer = neighbour_of(conn);
+
+	if (!is_private(at.addr) || ipaddr_equal(at.addr, conn->remote.addr) ||
+	    dialer_is_target(mesh->dialer, at))
+		return false;
+	for (size_t i = 0; i < peer->addresses.count; i++)
+		if (ipaddr_equal(peer->addresses.at[i].addr, at.addr))
+			return (peer->reached >> i & 1) == 0;
+	return false;
+}
+
+bool
+offer_is_hidden(
+    const struct mesh *mesh, struct connection *conn, struct endpoint at)
+{
+	const struct addresses *own = &mesh->offer.own;
+	bool inside = false;
+
+	for (size_t i = 0; i < own->count; i++)
+		inside |= is_private(own->at[i].addr) &&
+		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
+	return offer_is_doubtful(mesh, conn, at) &&
+	    mesh->offer.outer.count == 0 &&
+	    (!inside || is_behind_nat(conn, at.addr));
 }
 
 void
@@ -137,7 +191,9 @@ add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
 
 /*
  * Behind nested NATs or with several uplinks, neighbours see different
- * addresses. What they have told comes before what we guess.
+ * addresses. What they have told comes before what we guess. If two of our
+ * addresses pass the same NAT, the second must get another port, so that port
+ * says nothing about the NAT.
  */
 static void
 list_outer(struct mesh *mesh)
@@ -147,7 +203,7 @@ list_outer(struct mesh *mesh)
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
 		add_outer(mesh, neighbour_of(conn)->seen, OUTER_PORTS);
 	for (size_t i = 0; i < ADDRESSES_OWN; i++)
-		add_outer(mesh, mesh->offer.answers[i], OUTER_PORTS);
+		add_outer(mesh, mesh->offer.answers[i], 1);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
 		if (neighbour_of(conn)->seen.port == 0)
 			add_outer(mesh, guess(mesh, conn), 1);
@@ -265,5 +321,6 @@ offer_told(
 	if (!offer_read(mesh, &peer->addresses, ADDRESSES_OWN, body, len))
 		return;
 	peer->tells = true;
+	peer->reached = 0;
 	punch_afresh(conn);
 }

@@ -2,6 +2,7 @@
  * Decides when a neighbour's frames go by TCP, and tells which way our frames
  * take to each peer.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include <sodium.h>
@@ -16,10 +17,19 @@
 #define TCP_WAIT_BROKEN 300
 #define RELAYS_MAX 8 /* names in WIRE_RELAYS */
 #define RELAYS_PAUSE 5000 /* ms between two of them */
+/*
+ * Relays with a round trip below this many microseconds are equally near, and
+ * so are those within each doubling of it.
+ */
+#define NEAR_RTT 4000
+#define LOOK_PAUSE 5000 /* ms, see path_used() */
+#define TRIP_AGE 120000 /* ms after which a round trip is no longer recent */
 #define DETOUR_ODDS 16 /* see path_messenger() */
 
 static bool can_relay(const struct connection *, uint64_t);
 static uint64_t propose_relays(struct mesh *, struct connection *, uint64_t);
+static void follow_distance(struct mesh *, struct connection *, uint64_t);
+static struct connection *connection_of(const struct mesh *, uint64_t);
 static void print_nickname(const struct mesh *, uint64_t, char *, size_t);
 static enum cause why_not_direct(
     const struct mesh *, struct connection *, const struct shortcut *);
@@ -32,6 +42,34 @@ path_lacks_udp(struct connection *conn)
 		conn->suspicion == CAUSE_UDP_RECEIVED);
 }
 
+bool
+path_measure(const struct mesh *mesh, const struct connection *conn,
+    struct estimates *path, uint64_t now)
+{
+	return mesh->ops->overlay_measure != NULL &&
+	    mesh->ops->overlay_measure(mesh->overlay, conn->id, path, now);
+}
+
+/*
+ * Now and then looks whether a survey is due. Pings do not use the connection,
+ * so a probe must show if only TCP has died.
+ */
+void
+path_used(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct neighbour *peer = neighbour_of(conn);
+	bool look = conn->features.pings && now >= peer->look_due;
+
+	peer->punch.wanted = now;
+	if (look)
+		peer->look_due = now + LOOK_PAUSE;
+	if (look && conn->added &&
+	    now + CONNECTION_SILENCE >= conn->deadline + LOOK_PAUSE)
+		connection_probe(conn, now);
+	if (look || !conn->overlay_up || conn->suspicion != CAUSE_NONE)
+		mesh_connection_changed(mesh, conn);
+}
+
 /* Returns true if UDP passes to this neighbour, and it reaches the peer. */
 static bool
 can_relay(const struct connection *conn, uint64_t peer)
@@ -41,6 +79,47 @@ can_relay(const struct connection *conn, uint64_t peer)
 
 	return conn->overlay_up && conn->suspicion == CAUSE_NONE &&
 	    !conn->doubted && on != NULL && on->established;
+}
+
+uint64_t
+mesh_relay(struct mesh *mesh, uint64_t peer)
+{
+	struct connection *relay, *best = NULL;
+
+	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours)
+		if ((best == NULL ||
+			neighbour_of(relay)->distance <
+			    neighbour_of(best)->distance) &&
+		    can_relay(relay, peer))
+			best = relay;
+	return best == NULL ? PEERNAME_UNKNOWN : best->features.name;
+}
+
+void
+path_set_distance(struct connection *conn, uint32_t trip)
+{
+	neighbour_of(conn)->distance = 0;
+	for (; trip >= NEAR_RTT; trip /= 2)
+		neighbour_of(conn)->distance++;
+}
+
+/* Takes only a change of two steps, so that the routes do not flap. */
+static void
+follow_distance(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct neighbour *peer = neighbour_of(conn);
+	uint8_t before = peer->distance;
+	struct estimates path;
+
+	if (!path_measure(mesh, conn, &path, now) ||
+	    path.direct.samples < ESTIMATE_RECENT / 2)
+		return;
+	path_set_distance(conn,
+	    path.loaded ? path.direct.lowest : estimate_floor(&path.direct));
+	if (abs(peer->distance - before) < 2)
+		peer->distance = before;
+	else
+		mesh_routes_changed(mesh, now);
 }
 
 /*
@@ -96,6 +175,7 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 			log_info("%s: UDP packets pass, so frames leave TCP",
 			    connection_format(conn, buf));
 		conn->by_tcp = false;
+		follow_distance(mesh, conn, now);
 		return UINT64_MAX;
 	}
 	if (hop != PEERNAME_UNKNOWN && hop != conn->features.name)
@@ -186,24 +266,34 @@ why_not_direct(const struct mesh *mesh, struct connection *conn,
 	return shortcut->frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
 }
 
+/* Returns the connection or the shortcut to this peer, or NULL. */
+static struct connection *
+connection_of(const struct mesh *mesh, uint64_t peer)
+{
+	const struct shortcut *shortcut = shortcut_find(mesh, peer);
+	struct connection *conn = mesh_connection_to(mesh, peer);
+
+	if (conn == NULL && shortcut != NULL && shortcut->conn != NULL &&
+	    shortcut->conn->state == CONNECTION_UP)
+		return shortcut->conn;
+	return conn;
+}
+
 void
 path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 {
 	const struct shortcut *shortcut = shortcut_find(mesh, peer);
-	struct connection *conn = mesh_connection_to(mesh, peer);
+	struct connection *conn = connection_of(mesh, peer);
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
 	memset(row, 0, sizeof(*row));
 	row->peer = peer;
 	row->via = mesh_next_hop(mesh, peer);
-	row->neighbour = conn != NULL;
+	row->neighbour = conn != NULL && !conn->shortcut;
 	row->kind = row->via == peer ? CTL_PATH_DIRECT
 	    : row->via != 0          ? CTL_PATH_READABLE
 				     : CTL_PATH_NONE;
-	if (conn == NULL && shortcut != NULL && shortcut->conn != NULL &&
-	    shortcut->conn->state == CONNECTION_UP)
-		conn = shortcut->conn;
 	if (conn != NULL && neighbour_of(conn)->carries)
 		mesh->ops->overlay_describe_path(mesh->overlay, conn->id, row);
 	/* Even if our frames pass by UDP, those of the peer do not. */
@@ -217,11 +307,27 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 		    : CTL_PATH_BLOCKED;
 	if (row->kind == CTL_PATH_DIRECT || row->via == peer)
 		row->via = PEERNAME_UNKNOWN;
-	if (row->kind != CTL_PATH_DIRECT)
+	if (row->kind != CTL_PATH_DIRECT && row->cause == CAUSE_NONE)
 		row->cause = why_not_direct(mesh, conn, shortcut);
 	reason_set(&reason, (enum cause)row->cause);
 	strlcpy(row->why, reason_text(&reason, text), sizeof(row->why));
 	print_nickname(mesh, peer, row->nickname, sizeof(row->nickname));
 	print_nickname(
 	    mesh, row->via, row->via_nickname, sizeof(row->via_nickname));
+}
+
+bool
+path_describe_trip(const struct mesh *mesh, const struct ctl_path *path,
+    struct ctl_trip *row, uint64_t now)
+{
+	const struct connection *conn = connection_of(mesh, path->peer);
+	const struct estimate *estimate;
+	struct estimates both;
+
+	if (conn == NULL || !path_measure(mesh, conn, &both, now))
+		return false;
+	estimate = path->kind == CTL_PATH_DIRECT ? &both.direct : &both.carried;
+	*row = (struct ctl_trip){
+	    path->peer, estimate->smoothed, estimate_loss(estimate)};
+	return estimate->samples > 0 && now < estimate->sampled + TRIP_AGE;
 }

@@ -4,22 +4,35 @@
  *
  *   offer.c      the addresses of both hosts
  *   punch.c      which pair of them carries UDP
- *   failover.c     which pair of them can replace a dead TCP connection
+ *   survey.c     whether another pair is better
+ *   home.c       which of our addresses is preferred
+ *   failover.c   which pair of them can replace a dead TCP connection
  *   paths.c      which way frames take meanwhile
  */
 #ifndef ENGINE_MESH_PATHS_PATHS_H
 #define ENGINE_MESH_PATHS_PATHS_H
 
 #include "weaved/engine/connection/connection.h"
+#include "weaved/engine/sleeve/estimate.h"
 
 #define ADDRESSES_OWN 8 /* most addresses of its own that a host tells */
 #define ADDRESSES_MAX 16 /* the same with those that NATs give it */
 /* A check with this number plus n asks from where our n-th address comes. */
 #define ADDRESSES_ASK 128
+/*
+ * Round n of a survey has checks with the number SURVEY_ASK + n. The answer is
+ * SURVEY_HOME + n if they came to the preferred address, else SURVEY_AWAY + n.
+ */
+#define SURVEY_NUMBERS 16
+#define SURVEY_ASK 64
+#define SURVEY_HOME (SURVEY_ASK + SURVEY_NUMBERS)
+#define SURVEY_AWAY (SURVEY_HOME + SURVEY_NUMBERS)
+#define HOMES_MAX 256 /* homes of ended connections that we remember */
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
 #define FAILOVERS_MAX 1024 /* with one more, the oldest failover ends */
 
 struct mesh;
+struct survey;
 
 struct addresses {
 	size_t count;
@@ -42,6 +55,7 @@ enum punch_state {
 	PUNCH_QUIET, /* no attempt runs */
 	PUNCH_CLIMBING, /* sends a round whenever the peer has reported one */
 	PUNCH_REPEATING, /* repeats the last round, and waits for the result */
+	PUNCH_MEASURING, /* a survey compares the pairs that were opened */
 	PUNCH_DIRECT /* the last attempt has succeeded */
 };
 
@@ -66,7 +80,12 @@ struct punch {
 	uint8_t number;
 	struct endpoint chosen; /* port 0 while UDP goes the way of TCP */
 	uint64_t due; /* time of the next round, or of the next attempt */
-	uint64_t improve; /* when to check for a path without NAT */
+	uint64_t improve; /* when to check an old peer for a path without NAT */
+	struct survey *survey; /* NULL unless this attempt is a survey */
+	enum punch_state before; /* the state to which the survey returns */
+	bool peer_surveys; /* the peer's round 0 said that its path works */
+	uint64_t surveyed; /* when the last survey ended; 0 if one is due */
+	uint64_t surveys_paid; /* rate limit of surveys */
 	uint64_t wanted; /* when frames last needed a path to the peer, or 0 */
 	uint64_t paid; /* rate limit of attempts (pace.h) */
 	uint64_t uses_paid; /* rate limit of changes of the path */
@@ -74,9 +93,21 @@ struct punch {
 	enum cause missed; /* why the last of them failed */
 };
 
+struct home {
+	uint64_t peer; /* PEERNAME_UNKNOWN until a path has worked */
+	struct ipaddr addr; /* our address on the first path */
+	bool usual; /* it was the address of the default route */
+	struct ipaddr used; /* our address on the latest path */
+};
+
+struct homes {
+	struct home saved[HOMES_MAX];
+	size_t next;
+};
+
 struct failovers {
-	TAILQ_HEAD(, failover)
-	list; /* the failover that dialled last is last */
+	/* the failover that dialled last is last */
+	TAILQ_HEAD(, failover) list;
 	uint32_t last_id;
 	unsigned dialling;
 	uint64_t paid; /* rate limit of dials */
@@ -86,6 +117,15 @@ struct failovers {
 /* In offer.c. Returns true if peers may make us send to this address. */
 bool offer_allows(const struct mesh *mesh, struct endpoint at);
 bool offer_has(const struct addresses *list, struct ipaddr addr);
+/*
+ * Returns true if this own address of the peer is private, and no packet has
+ * come from it. It then probably leads to another network's host, or nowhere.
+ */
+bool offer_is_doubtful(
+    const struct mesh *mesh, struct connection *conn, struct endpoint at);
+/* Returns true if it is doubtful, and no NAT hides this host either. */
+bool offer_is_hidden(
+    const struct mesh *mesh, struct connection *conn, struct endpoint at);
 /* Appends an address, unless the list has it or has "most" entries. */
 void offer_add(struct addresses *list, size_t most, struct endpoint at);
 /*
@@ -114,10 +154,41 @@ void punch_message(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, uint64_t now);
 /* Returns false for a peer that is too old, or without keys for packets. */
 bool punch_has_checks(struct connection *conn);
+bool punch_pair_equal(struct punch_pair a, struct punch_pair b);
+/* Returns true if NATs hide both ends of the path that we last used. */
+bool punch_is_between_nats(const struct mesh *mesh, struct connection *conn);
 /* Call this when an address of either host has changed. */
 void punch_afresh(struct connection *conn);
 /* Needs a connection that is up. Returns when to call it again. */
 uint64_t punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+
+/*
+ * In survey.c. Returns when to begin a survey or, if that lies ahead, to ask
+ * again.
+ */
+uint64_t survey_due(struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Returns NULL for an old peer, or without memory. free() ends the survey. */
+struct survey *survey_new(
+    struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Adds a pair to which the peer has given this number. */
+void survey_add(struct survey *survey, struct punch_pair pair, uint8_t number);
+/* Handles a check with a number from SURVEY_ASK up to ADDRESSES_ASK. */
+void survey_checked(struct mesh *mesh, struct connection *conn,
+    struct punch_pair pair, uint8_t number, uint64_t now);
+/*
+ * For the end that dialled. Returns when to call it again, or 0 at the end.
+ * Then *number is that of the better *pair, or 0 if the path stays.
+ */
+uint64_t survey_tick(struct mesh *mesh, struct connection *conn,
+    struct punch_pair *pair, uint8_t *number, uint64_t now);
+
+/* In home.c. Call this while a path from our address "local" works. */
+void home_note(struct mesh *mesh, struct connection *conn, struct ipaddr local);
+/* Returns true if we have an address that we prefer to "local". */
+bool home_is_away(
+    const struct mesh *mesh, struct connection *conn, struct ipaddr local);
+/* Call this when a connection ends, so that the next one has the same home. */
+void home_save(struct mesh *mesh, struct connection *conn);
 
 /* In failover.c. Dials the peer of this connection until it has a live one. */
 void failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now);
@@ -132,6 +203,9 @@ uint64_t failover_watch(
 uint64_t failovers_tick(struct mesh *mesh, uint64_t now);
 /* Call this for a new connection to a peer that has one already. */
 void failover_met(struct mesh *mesh, const struct connection *conn);
+/* Returns true if a failover avoids this address (offer_is_hidden()). */
+bool failover_avoids(
+    const struct mesh *mesh, uint64_t peer, struct ipaddr addr);
 /* Stops dialling the peers that have no connection. */
 void failovers_cancel(struct mesh *mesh);
 
@@ -142,6 +216,11 @@ void failovers_cancel(struct mesh *mesh);
  */
 bool path_lacks_udp(struct connection *conn);
 uint64_t path_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Returns false if the peer is too old, so that nothing is measured. */
+bool path_measure(const struct mesh *mesh, const struct connection *conn,
+    struct estimates *path, uint64_t now);
+/* Call this about once a second while our pods send frames to the peer. */
+void path_used(struct mesh *mesh, struct connection *conn, uint64_t now);
 /* Handles WIRE_RELAYS. */
 void path_relays(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len);
@@ -153,9 +232,14 @@ struct connection *path_messenger(
     const struct mesh *mesh, uint64_t peer, const struct connection *from);
 /* Tests the connection on which messages to this peer leave. */
 void path_doubt(struct mesh *mesh, uint64_t peer, uint64_t now);
+/* Sets the distance of a neighbour by its round trip, in microseconds. */
+void path_set_distance(struct connection *conn, uint32_t trip);
 /* The function "distance" of routes_prefer_near(). */
 uint8_t path_distance(void *mesh, uint64_t neighbour);
 void path_describe(
     const struct mesh *mesh, uint64_t peer, struct ctl_path *row);
+/* Returns false if that path has not been measured lately. */
+bool path_describe_trip(const struct mesh *mesh, const struct ctl_path *path,
+    struct ctl_trip *row, uint64_t now);
 
 #endif

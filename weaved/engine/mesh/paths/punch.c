@@ -10,7 +10,11 @@
  * round only after the other has reported the round before. This opens both
  * NATs before anything arrives at them from outside. It also finds the shortest
  * path first.
+ *
+ * An attempt is a survey (survey.c) as long as both ends say that their path
+ * works. It then leaves that path alone, whatever it finds.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "common/pace.h"
@@ -19,6 +23,8 @@
 /* WIRE_PUNCH: round(1) count(1) count * (address(16) port(2)) */
 #define MESSAGE_HEADER 2
 #define ROUND_FAILED 255 /* the sender has given up the attempt or the path */
+#define ROUND_SURVEY 254 /* round 0 of a sender whose path works */
+#define ROUND_SURVEYED 253 /* the sender has ended a survey */
 #define OLD_CANDIDATES 4 /* most addresses that a peer without checks accepts */
 
 #define ROUNDS 5
@@ -40,6 +46,7 @@
 /* Whatever the peer says, attempts are this many ms apart on average. */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
+#define SURVEY_MAX 40000 /* ms until the dialled end gives a survey up */
 #define IMPROVE_PAUSE 300000 /* ms between two looks for a path without NAT */
 
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
@@ -52,16 +59,17 @@ static void send_checks(
     struct mesh *, struct connection *, struct endpoint, uint8_t, uint64_t);
 static void send_round(struct mesh *, struct connection *, uint64_t);
 static enum cause diagnose(const struct mesh *, const struct punch *);
-static bool is_between_nats(const struct mesh *, struct connection *);
+static void end_survey(struct punch *, uint64_t);
 static void give_up(struct mesh *, struct connection *, enum cause, uint64_t);
 static void succeed(struct mesh *, struct connection *, uint64_t);
 static void use(
     struct mesh *, struct connection *, struct punch_pair, uint64_t);
-static void begin(struct mesh *, struct connection *, uint64_t);
+static void begin(struct mesh *, struct connection *, bool, uint64_t);
 static void take_round(
     struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
 static uint64_t improve(struct mesh *, struct connection *, uint64_t);
 static bool is_needed(const struct mesh *, struct connection *, uint64_t);
+static uint64_t tick_survey(struct mesh *, struct connection *, uint64_t);
 static uint64_t begin_when_due(struct mesh *, struct connection *, uint64_t);
 
 /*
@@ -78,8 +86,14 @@ punch_has_checks(struct connection *conn)
 static bool
 is_running(const struct punch *punch)
 {
-	return punch->state == PUNCH_CLIMBING ||
-	    punch->state == PUNCH_REPEATING;
+	return punch->state != PUNCH_QUIET && punch->state != PUNCH_DIRECT;
+}
+
+bool
+punch_pair_equal(struct punch_pair a, struct punch_pair b)
+{
+	return ipaddr_equal(a.local, b.local) &&
+	    endpoint_equal(a.remote, b.remote);
 }
 
 static bool
@@ -118,37 +132,47 @@ mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
     struct endpoint from, uint8_t number, uint64_t now)
 {
 	struct connection *conn = mesh_connection_touch(mesh, id);
+	const struct punch_pair pair = {local, from};
 	uint8_t seen[ENDPOINT_LEN + 1];
+	struct neighbour *peer;
 	struct punch *punch;
 	size_t i = 0;
 
 	if (conn == NULL || !punch_has_checks(conn) ||
 	    !offer_allows(mesh, from))
 		return;
-	punch = &neighbour_of(conn)->punch;
+	peer = neighbour_of(conn);
+	punch = &peer->punch;
+	for (size_t j = 0; j < peer->addresses.count; j++)
+		if (ipaddr_equal(peer->addresses.at[j].addr, from.addr))
+			peer->reached |= (uint8_t)(1u << j);
 	if (number >= ADDRESSES_ASK) {
 		endpoint_put(from, seen);
 		seen[ENDPOINT_LEN] = number - ADDRESSES_ASK;
 		connection_send(conn, WIRE_SEEN, seen, sizeof(seen));
 		return;
 	}
+	if (number >= SURVEY_ASK) {
+		survey_checked(mesh, conn, pair, number, now);
+		return;
+	}
 	if (conn->outbound && number != 0) {
+		if (punch->survey != NULL)
+			survey_add(punch->survey, pair, number);
 		if (punch->npairs > 0)
 			return;
-		punch->pairs[punch->npairs++] =
-		    (struct punch_pair){local, from};
+		punch->pairs[punch->npairs++] = pair;
 		punch->number = number;
 		return;
 	}
 	if (!conn->outbound) {
 		while (i < punch->npairs &&
-		    !(ipaddr_equal(punch->pairs[i].local, local) &&
-			endpoint_equal(punch->pairs[i].remote, from)))
+		    !punch_pair_equal(punch->pairs[i], pair))
 			i++;
 		if (i == PUNCH_PAIRS)
 			return;
 		punch->npairs += i == punch->npairs;
-		punch->pairs[i++] = (struct punch_pair){local, from};
+		punch->pairs[i++] = pair;
 	}
 	mesh->ops->overlay_punch(
 	    mesh->overlay, id, local, from, 0, (int)i, now);
@@ -200,9 +224,13 @@ send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
 	struct punch *punch = &neighbour_of(conn)->punch;
 	uint8_t ttl = ttls[punch->round < ROUNDS ? punch->round : ROUNDS - 1];
 
-	for (size_t i = 0; i < punch->targets.count; i++)
-		if (!punch->sparing || !is_outer(conn, punch->targets.at[i]))
-			send_checks(mesh, conn, punch->targets.at[i], ttl, now);
+	for (size_t i = 0; i < punch->targets.count; i++) {
+		struct endpoint to = punch->targets.at[i];
+
+		if (!(punch->sparing && is_outer(conn, to)) &&
+		    !(punch->survey != NULL && offer_is_hidden(mesh, conn, to)))
+			send_checks(mesh, conn, to, ttl, now);
+	}
 	if (++punch->round < ROUNDS) {
 		report(conn, punch->round, NULL);
 		return;
@@ -230,9 +258,8 @@ diagnose(const struct mesh *mesh, const struct punch *punch)
 	return CAUSE_PATH_BLOCKED;
 }
 
-/* Returns true if NATs hide both ends of the path that we last used. */
-static bool
-is_between_nats(const struct mesh *mesh, struct connection *conn)
+bool
+punch_is_between_nats(const struct mesh *mesh, struct connection *conn)
 {
 	const struct punch *punch = &neighbour_of(conn)->punch;
 
@@ -240,6 +267,20 @@ is_between_nats(const struct mesh *mesh, struct connection *conn)
 	    neighbour_of(conn)->addresses.count > 0 &&
 	    is_outer(
 		conn, punch->chosen.port != 0 ? punch->chosen : conn->remote);
+}
+
+/* The dialled end keeps its pairs, because the peer's choice may follow. */
+static void
+end_survey(struct punch *punch, uint64_t now)
+{
+	if (punch->survey == NULL)
+		return;
+	free(punch->survey);
+	punch->survey = NULL;
+	punch->state = punch->before;
+	punch->reports = 0;
+	punch->due = 0;
+	punch->surveyed = now;
 }
 
 /*
@@ -255,6 +296,7 @@ give_up(
 	struct reason reason;
 	uint32_t suppressed;
 
+	end_survey(punch, now);
 	reason_set(&reason, why);
 	if (conn->shortcut && (why != punch->missed || punch->misses == 0) &&
 	    log_limit_pass(&mesh->log_punches, now, &suppressed))
@@ -270,7 +312,7 @@ give_up(
 	if (conn->shortcut) {
 		conn->overlay_up = false;
 		conn->suspicion = CAUSE_NONE;
-	} else if (!lacks_path(conn) || !is_between_nats(mesh, conn))
+	} else if (!lacks_path(conn) || !punch_is_between_nats(mesh, conn))
 		return;
 	mesh->ops->overlay_forget_path(mesh->overlay, conn->id, now);
 }
@@ -282,6 +324,7 @@ succeed(struct mesh *mesh, struct connection *conn, uint64_t now)
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
+	end_survey(punch, now);
 	punch->state = PUNCH_DIRECT;
 	punch->reports = punch->misses = 0;
 	punch->due = 0;
@@ -308,26 +351,34 @@ use(struct mesh *mesh, struct connection *conn, struct punch_pair pair,
 }
 
 static void
-begin(struct mesh *mesh, struct connection *conn, uint64_t now)
+begin(struct mesh *mesh, struct connection *conn, bool surveys, uint64_t now)
 {
 	struct punch *punch = &neighbour_of(conn)->punch;
 	size_t most = punch_has_checks(conn) ? ADDRESSES_MAX : OLD_CANDIDATES;
 	struct addresses list = mesh->offer.own;
 
-	if (punch->state == PUNCH_DIRECT)
+	if (surveys && list.count > 0)
+		punch->survey = survey_new(mesh, conn, now);
+	if (punch->state == PUNCH_DIRECT && punch->survey == NULL)
 		punch->missed = CAUSE_PATH_BROKEN;
+	punch->before = punch->state;
 	punch->state = PUNCH_CLIMBING;
 	punch->round = 0;
 	punch->npairs = 0;
 	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
 	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0 ||
 		(!conn->shortcut && punch->misses == 1 &&
-		    is_between_nats(mesh, conn)));
+		    punch_is_between_nats(mesh, conn)));
+	if (punch->survey != NULL) {
+		punch->sparing = now < punch->spoiled;
+		/* Ask again what NATs make of the addresses that we avoid. */
+		mesh->offer.stale = mesh->urgent = true;
+	}
 	if (list.count >= most)
 		list.count = most - (mesh->offer.outer.count > 0);
 	for (size_t i = 0; i < mesh->offer.outer.count && !punch->sparing; i++)
 		offer_add(&list, most, mesh->offer.outer.at[i]);
-	report(conn, 0, &list);
+	report(conn, punch->survey != NULL ? ROUND_SURVEY : 0, &list);
 	if (list.count == 0)
 		give_up(mesh, conn, CAUSE_PATH_OFF_HERE, now);
 }
@@ -341,6 +392,12 @@ take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
 		return;
+	if (body[0] == ROUND_SURVEYED && !is_running(punch) &&
+	    punch->peer_surveys)
+		punch->reports = 0;
+	if (body[0] == ROUND_SURVEYED || body[0] == ROUND_FAILED ||
+	    (body[0] == 0 && body[1] == 0))
+		end_survey(punch, now);
 	if (body[0] == ROUND_FAILED && punch->state == PUNCH_QUIET) {
 		punch->reports = 0;
 	} else if (body[0] == ROUND_FAILED) {
@@ -353,7 +410,13 @@ take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 			give_up(mesh, conn, CAUSE_PATH_OFF_THERE, now);
 		else if (mesh->conf.discovery)
 			punch->missed = CAUSE_PATH_OFF_THERE;
-	} else if (body[0] == 0 && punch->reports == 0) {
+	} else if ((body[0] == 0 || body[0] == ROUND_SURVEY) &&
+	    punch->reports == 0) {
+		punch->peer_surveys = body[0] == ROUND_SURVEY;
+		if (!punch->peer_surveys) {
+			free(punch->survey);
+			punch->survey = NULL;
+		}
 		punch->reports = offer_read(mesh, &punch->targets,
 		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
 		/* The peer does not know a port that is forwarded to it. */
@@ -382,14 +445,14 @@ punch_afresh(struct connection *conn)
 	struct punch *punch = &neighbour_of(conn)->punch;
 
 	punch->misses = 0;
-	punch->improve = 0;
+	punch->improve = punch->surveyed = 0;
 	if (!is_running(punch))
 		punch->due = 0;
 }
 
 /*
  * Hosts that talk through NATs, as in a cloud, may also reach each other at
- * their own addresses.
+ * their own addresses. Surveys do this for a peer that answers pings.
  */
 static uint64_t
 improve(struct mesh *mesh, struct connection *conn, uint64_t now)
@@ -397,7 +460,7 @@ improve(struct mesh *mesh, struct connection *conn, uint64_t now)
 	struct neighbour *peer = neighbour_of(conn);
 
 	if (!conn->outbound || !punch_has_checks(conn) ||
-	    !is_between_nats(mesh, conn))
+	    !punch_is_between_nats(mesh, conn))
 		return UINT64_MAX;
 	if (now < peer->punch.improve)
 		return peer->punch.improve;
@@ -423,7 +486,7 @@ is_needed(const struct mesh *mesh, struct connection *conn, uint64_t now)
 		return neighbour_of(conn)->carries &&
 		    (wanted || punch->state == PUNCH_DIRECT);
 	return punch_has_checks(conn) && mesh->conf.discovery &&
-	    (wanted || punch->misses == 0 || is_between_nats(mesh, conn));
+	    (wanted || punch->misses == 0 || punch_is_between_nats(mesh, conn));
 }
 
 /* Begins an attempt if the peer has, or if we need one. */
@@ -435,12 +498,22 @@ begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 	if (punch->reports == 0 && !lacks_path(conn)) {
 		punch->due = punch->misses = 0;
-		return improve(mesh, conn, now);
+		if (!conn->features.pings)
+			return improve(mesh, conn, now);
+		if ((due = survey_due(mesh, conn, now)) > now)
+			return due;
+	}
+	/* Surveys have their own limit, so that they delay no repair. */
+	if (!lacks_path(conn) && (punch->reports == 0 || punch->peer_surveys)) {
+		if (!pace_take(&punch->surveys_paid, ATTEMPT_PAUSE, 0, now))
+			return punch->surveys_paid;
+		begin(mesh, conn, true, now);
+		return UINT64_MAX;
 	}
 	if (punch->reports == 0 && !is_needed(mesh, conn, now))
 		return UINT64_MAX;
-	if (punch->reports == 0 && !conn->shortcut && !conn->established &&
-	    due < conn->since + FIRST_WAIT)
+	if ((punch->reports == 0 || punch->peer_surveys) && !conn->shortcut &&
+	    !conn->established && due < conn->since + FIRST_WAIT)
 		due = conn->since + FIRST_WAIT;
 	if ((punch->reports == 0 || !punch_has_checks(conn)) &&
 	    due < punch->due)
@@ -448,8 +521,30 @@ begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (due > now)
 		return due;
 	pace_spend(&punch->paid, ATTEMPT_PAUSE, now);
-	begin(mesh, conn, now);
+	begin(mesh, conn, false, now);
 	return UINT64_MAX;
+}
+
+/* Returns when to call it again; that is now if the survey has ended. */
+static uint64_t
+tick_survey(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct punch *punch = &neighbour_of(conn)->punch;
+	uint64_t due = punch->due;
+	struct punch_pair pair;
+	uint8_t number = 0;
+
+	if (conn->outbound)
+		due = survey_tick(mesh, conn, &pair, &number, now);
+	if (due > now)
+		return due;
+	report(conn, ROUND_SURVEYED, NULL);
+	end_survey(punch, now);
+	if (number != 0) {
+		connection_send(conn, WIRE_CHOICE, &number, 1);
+		use(mesh, conn, pair, now);
+	}
+	return now;
 }
 
 uint64_t
@@ -459,6 +554,13 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	enum cause why = CAUSE_NONE;
 	uint64_t due = UINT64_MAX;
 
+	if (punch->survey != NULL && lacks_path(conn)) {
+		report(conn, ROUND_SURVEYED, NULL);
+		end_survey(punch, now);
+	}
+	if (punch->state == PUNCH_MEASURING &&
+	    (due = tick_survey(mesh, conn, now)) > now)
+		return due;
 	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
 	    !punch_has_checks(conn) && lacks_path(conn))
 		why = CAUSE_PATH_BROKEN;
@@ -470,11 +572,12 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	 * Checks can overtake the peer's round 0. If we chose before that came,
 	 * we would take it for a new attempt.
 	 */
-	if (conn->outbound && punch->npairs > 0 &&
+	if (conn->outbound && punch->npairs > 0 && punch->survey == NULL &&
 	    (!is_running(punch) || punch->round > 0)) {
 		/* Late answers of an attempt must not undo its choice. */
 		if (is_running(punch) ||
-		    (is_between_nats(mesh, conn) &&
+		    (!conn->features.pings &&
+			punch_is_between_nats(mesh, conn) &&
 			!is_outer(conn, punch->pairs[0].remote))) {
 			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
 			use(mesh, conn, punch->pairs[0], now);
@@ -487,8 +590,13 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (punch->state == PUNCH_REPEATING && now >= punch->due) {
 		if (punch->round < ROUNDS + REPEATS)
 			send_round(mesh, conn, now);
-		else
+		else if (punch->survey == NULL)
 			why = diagnose(mesh, punch);
+		else {
+			punch->state = PUNCH_MEASURING;
+			punch->due = now + SURVEY_MAX;
+			return now;
+		}
 	}
 	if (punch->state != PUNCH_QUIET && !mesh->conf.discovery)
 		why = CAUSE_PATH_OFF_HERE;

@@ -110,11 +110,8 @@ mesh_overlay_want(struct mesh *mesh, uint64_t peer, uint64_t now)
 		shortcut->frames = true;
 		conn = shortcut->conn;
 	}
-	if (conn == NULL)
-		return;
-	neighbour_of(conn)->punch.wanted = now;
-	if (!conn->overlay_up || conn->suspicion != CAUSE_NONE)
-		mesh_connection_changed(mesh, conn);
+	if (conn != NULL)
+		path_used(mesh, conn, now);
 }
 
 /* Returns true if the shortcut is not up, but is likely to be in a moment. */
@@ -309,6 +306,7 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 	if (conn->prepared)
 		mesh->ops->overlay_stop(mesh->overlay, conn->id);
 	conn->prepared = false;
+	home_save(mesh, conn);
 	mesh->shortcuts.open--;
 	if (shortcut == NULL)
 		return;

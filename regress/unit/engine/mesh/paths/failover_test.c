@@ -113,7 +113,7 @@ ATF_TC_BODY(no_discovery, tc)
 
 	meshes_start(&net, 2, "password");
 	NODE_HEAR(&net, 0, IMSG_UPLINKS,
-	    (struct imsg_uplinks){{IPADDR4(MESHES_NET + 9)}});
+	    (struct imsg_uplinks){{IPADDR4(0xcb007109)}});
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
@@ -127,6 +127,53 @@ ATF_TC_BODY(no_discovery, tc)
 	/* Of two addresses, that of the failed connection is left. */
 	ATF_CHECK(dials_in(60000) < dials * 2 / 3 && node->dials > 0);
 	meshes_free(&net);
+}
+
+/*
+ * Returns how often a host dials in five minutes after a peer has gone off. The
+ * peer had dialled it from the address "from", and has told the address "own".
+ * If "outer" is not 0, the host is behind a NAT with that address.
+ */
+static unsigned
+dials_for(
+    uint32_t ours, uint32_t outer, uint32_t from, uint32_t own, bool reached)
+{
+	struct neighbour peer = {.conn.features.name = 9,
+	    .conn.remote = {ipaddr_from_ipv4(from), 40000},
+	    .addresses = {1, {{ipaddr_from_ipv4(own), MESHES_PORT}}},
+	    .reached = reached};
+	struct mesh *mesh;
+	unsigned dials;
+
+	meshes_start(&net, 2, "password");
+	mesh = net.nodes[1].mesh;
+	NODE_HEAR(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{ipaddr_from_ipv4(ours)}});
+	meshes_run(&net, 100);
+	mesh->offer.outer.count = outer != 0;
+	failover_begin(mesh, &peer.conn, net.now);
+	dials = dials_in(300000);
+	meshes_free(&net);
+	return dials;
+}
+
+/* Providers take many SYNs to private addresses for a scan. */
+ATF_TC_WITHOUT_HEAD(private_addresses);
+ATF_TC_BODY(private_addresses, tc)
+{
+	const uint32_t public = 0xcb007101, nat = 0xc6336401, lan = 0xc0a80102;
+	const uint32_t ours = 0x0a090002;
+	unsigned few = dials_for(public, 0, nat, lan, false), dials;
+
+	/* These go to the NAT. */
+	ATF_CHECK_MSG(few >= 3 && few <= 7, "%u", few);
+	ATF_CHECK_EQ(few, dials_for(ours, 0, nat, lan, false));
+	/* This host may be in the peer's LAN. */
+	dials = dials_for(ours, public, nat, lan, false);
+	ATF_CHECK_MSG(dials > few && dials <= 14, "%u", dials);
+	ATF_CHECK(dials_for(public, 0, nat, lan, true) > 100);
+	ATF_CHECK(dials_for(public, 0, nat, nat + 1, false) > 100);
+	ATF_CHECK(dials_for(ours, 0, lan, lan, false) > 100);
 }
 
 /* Each end announces once that UDP fails, and does not answer the other's. */
@@ -214,6 +261,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, stranger);
 	ATF_TP_ADD_TC(tp, loses);
 	ATF_TP_ADD_TC(tp, no_discovery);
+	ATF_TP_ADD_TC(tp, private_addresses);
 	ATF_TP_ADD_TC(tp, both_suspect);
 	ATF_TP_ADD_TC(tp, limit);
 	ATF_TP_ADD_TC(tp, plain);

@@ -1,0 +1,341 @@
+/*
+ * The choice among pairs of addresses that all work. Node 1 has two addresses,
+ * and the test plays the overlay and the links of both.
+ */
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/meshes.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define STEP 5 /* ms */
+#define CHECKS_MAX 256
+#define USUAL 0 /* the link of node 1 that has the default route */
+#define SPARE 1
+
+static struct link {
+	struct ipaddr addr;
+	unsigned delay; /* ms, in each direction */
+	unsigned loss; /* every so many-th check gets lost; 0 for none */
+	unsigned checks;
+} links[2] = {{IPADDR4(MESHES_NET + 2)}, {IPADDR4(MESHES_NET + 20)}};
+
+static struct check {
+	uint64_t due; /* 0 if the entry is free */
+	size_t to;
+	struct ipaddr local;
+	struct endpoint from;
+	uint8_t number;
+} checks[CHECKS_MAX];
+
+static struct meshes net;
+static struct mesh_ops ops;
+static size_t used[2]; /* the link that each node uses */
+static struct estimate estimate; /* of node 0's link */
+static unsigned moves;
+static bool loaded, flowing = true;
+
+static size_t
+node_of(const struct overlay *overlay)
+{
+	return (const void *)overlay == &net.nodes[1];
+}
+
+static size_t
+link_of(size_t node, struct ipaddr local, struct endpoint remote)
+{
+	return ipaddr_equal(node == 1 ? local : remote.addr, links[SPARE].addr);
+}
+
+static struct connection *
+conn_of(size_t node)
+{
+	return mesh_connection_to(
+	    net.nodes[node].mesh, net.nodes[!node].conf.name);
+}
+
+static void
+op_punch(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint to, uint8_t ttl, int number, uint64_t now)
+{
+	struct link *link = &links[link_of(node_of(overlay), local, to)];
+	struct check *check = checks;
+
+	if (number >= ADDRESSES_ASK ||
+	    (++link->checks, link->loss != 0 && link->checks % link->loss == 0))
+		return;
+	while (check->due != 0)
+		ATF_REQUIRE(++check < checks + CHECKS_MAX);
+	*check = (struct check){now + link->delay, !node_of(overlay), to.addr,
+	    {local, MESHES_PORT}, (uint8_t)number};
+}
+
+static void
+op_use_path(struct overlay *overlay, uint32_t conn, struct ipaddr local,
+    struct endpoint remote, uint64_t now)
+{
+	size_t node = node_of(overlay);
+
+	used[node] = link_of(node, local, remote);
+	moves += node == 0;
+	estimate = (struct estimate){0};
+	mesh_overlay_established(net.nodes[node].mesh, conn, now);
+}
+
+static bool
+op_measure(struct overlay *overlay, uint32_t conn, struct estimates *path,
+    uint64_t now)
+{
+	size_t node = node_of(overlay);
+	struct ipaddr ends[2] = {
+	    IPADDR4(MESHES_NET + 1), links[used[node]].addr};
+
+	*path =
+	    (struct estimates){estimate, ends[node], {ends[!node], MESHES_PORT},
+		.active = flowing ? now : 0, .loaded = loaded};
+	return true;
+}
+
+static void
+each_second(void)
+{
+	const struct link *link = &links[used[0]];
+	uint16_t number = estimate_ping(&estimate, net.now);
+
+	if (link->loss == 0 || number % link->loss >= 2)
+		estimate_answer(&estimate, number, link->delay * 2000, net.now);
+	for (size_t i = 0; i < 2 && conn_of(0) != NULL; i++)
+		neighbour_of(conn_of(i))->carries = true;
+	if (flowing)
+		mesh_overlay_want(
+		    net.nodes[0].mesh, net.nodes[1].conf.name, net.now);
+}
+
+static void
+run(unsigned seconds)
+{
+	for (unsigned ms = 0; ms < seconds * 1000; ms += STEP) {
+		if (ms % 1000 == 0)
+			each_second();
+		for (size_t i = 0; i < CHECKS_MAX; i++) {
+			struct check check = checks[i];
+
+			if (check.due == 0 || check.due > net.now)
+				continue;
+			checks[i].due = 0;
+			mesh_overlay_checked(net.nodes[check.to].mesh,
+			    conn_of(check.to)->id, check.local, check.from,
+			    check.number, net.now);
+		}
+		meshes_run(&net, STEP);
+	}
+}
+
+static void
+begin(size_t dialler)
+{
+	meshes_init(&net);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].password = "password";
+		node_protocol(&net, i, "hardened");
+		node_start(&net, i);
+		ops = *net.nodes[i].mesh->ops;
+		ops.overlay_punch = op_punch;
+		ops.overlay_use_path = op_use_path;
+		ops.overlay_measure = op_measure;
+		net.nodes[i].mesh->ops = &ops;
+	}
+	NODE_HEAR(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[USUAL].addr, links[SPARE].addr}});
+	node_target(&net, dialler, !dialler);
+	meshes_run(&net, 1000);
+	run(20);
+}
+
+static bool
+both_use(size_t link)
+{
+	return used[0] == link && used[1] == link;
+}
+
+/* The link in use dies, and the overlay notices that. */
+static void
+fail(void)
+{
+	links[used[0]].loss = 1;
+	for (size_t i = 0; i < 2; i++)
+		mesh_overlay_suspect(
+		    net.nodes[i].mesh, conn_of(i)->id, CAUSE_UDP_SENT, net.now);
+	run(1);
+}
+
+ATF_TC_WITHOUT_HEAD(stays);
+ATF_TC_BODY(stays, tc)
+{
+	static const unsigned delays[] = {150, 20, 10};
+
+	links[USUAL].delay = 20;
+	links[SPARE].delay = 150;
+	begin(0);
+	for (size_t i = 0; i < 3; i++) {
+		links[SPARE].delay = delays[i];
+		links[SPARE].checks = 0;
+		run(80);
+		ATF_CHECK(links[SPARE].checks > 0);
+	}
+	/* It is much faster, but loses packets. */
+	links[SPARE] = (struct link){links[SPARE].addr, 0, 3};
+	run(120);
+	ATF_CHECK_EQ(0, moves);
+	meshes_free(&net);
+}
+
+/* A fast path is surveyed once, and one without frames never. */
+ATF_TC_WITHOUT_HEAD(rests);
+ATF_TC_BODY(rests, tc)
+{
+	begin(0);
+	ATF_CHECK(links[SPARE].checks > 0);
+	links[SPARE].checks = 0;
+	run(100);
+	flowing = false;
+	run(10);
+	links[USUAL].delay = 100;
+	run(100);
+	ATF_CHECK_EQ(0, links[SPARE].checks);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(slows_down);
+ATF_TC_BODY(slows_down, tc)
+{
+	begin(1);
+	links[USUAL].delay = 100;
+	run(45);
+	ATF_CHECK(both_use(SPARE));
+	run(120);
+	ATF_CHECK_EQ(1, moves);
+	links[USUAL].delay = 0;
+	run(55);
+	ATF_CHECK(both_use(USUAL));
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(lossy);
+ATF_TC_BODY(lossy, tc)
+{
+	begin(0);
+	links[USUAL].loss = 4;
+	run(60);
+	ATF_CHECK(both_use(SPARE));
+	run(120);
+	ATF_CHECK_EQ(1, moves);
+	meshes_free(&net);
+}
+
+/* Our own frames cause the delay and the loss. */
+ATF_TC_WITHOUT_HEAD(own_queue);
+ATF_TC_BODY(own_queue, tc)
+{
+	begin(0);
+	loaded = true;
+	links[USUAL].delay = 200;
+	run(80);
+	links[USUAL].loss = 4;
+	run(120);
+	ATF_CHECK_EQ(0, moves);
+	meshes_free(&net);
+}
+
+/* The spare link is a little faster. Only node 1 knows that it is the spare. */
+static void
+returns(size_t dialler)
+{
+	links[USUAL].delay = 15;
+	links[SPARE].delay = 10;
+	begin(dialler);
+	for (unsigned i = 0; i < 4; i++) {
+		fail();
+		ATF_REQUIRE(both_use(SPARE));
+		run(30 + 5 * i);
+		links[USUAL].loss = 0;
+		run(50);
+		ATF_REQUIRE(both_use(USUAL));
+		run(10);
+	}
+	ATF_CHECK_EQ(8, moves);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(dialler_returns);
+ATF_TC_BODY(dialler_returns, tc)
+{
+	returns(1);
+}
+
+ATF_TC_WITHOUT_HEAD(dialled_returns);
+ATF_TC_BODY(dialled_returns, tc)
+{
+	returns(0);
+}
+
+ATF_TC_WITHOUT_HEAD(flapping);
+ATF_TC_BODY(flapping, tc)
+{
+	begin(0);
+	fail();
+	for (unsigned i = 0; i < 12; i++) {
+		links[USUAL].loss = 0;
+		run(15);
+		links[USUAL].loss = 1;
+		run(4 + i);
+	}
+	ATF_CHECK_EQ(1, moves);
+	meshes_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(default_route_moves);
+ATF_TC_BODY(default_route_moves, tc)
+{
+	begin(0);
+	NODE_HEAR(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[SPARE].addr, links[USUAL].addr}});
+	run(40);
+	ATF_CHECK(both_use(SPARE));
+	meshes_free(&net);
+}
+
+/* A survey delays no repair, at whichever point the path dies. */
+ATF_TC_WITHOUT_HEAD(dies_meanwhile);
+ATF_TC_BODY(dies_meanwhile, tc)
+{
+	links[USUAL].delay = links[SPARE].delay = 10;
+	begin(0);
+	for (unsigned wait = 0; wait < 6; wait++) {
+		size_t before = used[0];
+
+		while (neighbour_of(conn_of(0))->punch.survey == NULL)
+			run(1);
+		run(wait);
+		fail();
+		ATF_REQUIRE(both_use(!before));
+		links[before].loss = 0;
+	}
+	meshes_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, stays);
+	ATF_TP_ADD_TC(tp, rests);
+	ATF_TP_ADD_TC(tp, slows_down);
+	ATF_TP_ADD_TC(tp, lossy);
+	ATF_TP_ADD_TC(tp, own_queue);
+	ATF_TP_ADD_TC(tp, dialler_returns);
+	ATF_TP_ADD_TC(tp, dialled_returns);
+	ATF_TP_ADD_TC(tp, flapping);
+	ATF_TP_ADD_TC(tp, default_route_moves);
+	ATF_TP_ADD_TC(tp, dies_meanwhile);
+	return atf_no_error();
+}

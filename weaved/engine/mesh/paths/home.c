@@ -1,0 +1,105 @@
+/*
+ * The address that this host prefers towards a peer: the one that it used
+ * before any fault. If that was the address of the default route, the
+ * preference follows the default route.
+ */
+#include "weaved/engine/mesh/mesh_internal.h"
+
+static struct ipaddr usual_address(const struct mesh *, struct ipaddr);
+static struct ipaddr address_of(const struct mesh *, const struct home *);
+static bool recall(struct mesh *, struct connection *, struct ipaddr);
+
+/* Returns the default route's address of this family, or else "like". */
+static struct ipaddr
+usual_address(const struct mesh *mesh, struct ipaddr like)
+{
+	const struct ipaddr *addrs = mesh->offer.uplinks.addrs;
+
+	for (size_t i = 0; i < UPLINKS_MAX; i++)
+		if (ipaddr_is_set(addrs[i]) &&
+		    ipaddr_is_ipv4(addrs[i]) == ipaddr_is_ipv4(like))
+			return addrs[i];
+	return like;
+}
+
+static struct ipaddr
+address_of(const struct mesh *mesh, const struct home *home)
+{
+	return home->usual ? usual_address(mesh, home->addr) : home->addr;
+}
+
+/*
+ * Takes the home of an earlier connection to the peer. A first path that is
+ * found during a fault takes that of a peer which the fault has moved there.
+ */
+static bool
+recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
+{
+	struct home *home = &neighbour_of(conn)->home;
+	const struct home *theirs;
+	struct connection *other;
+
+	for (size_t i = 0; i < HOMES_MAX; i++)
+		if (mesh->homes.saved[i].peer == conn->features.name) {
+			*home = mesh->homes.saved[i];
+			mesh->homes.saved[i].peer = PEERNAME_UNKNOWN;
+			return true;
+		}
+	RB_FOREACH(other, neighbour_tree, &mesh->neighbours) {
+		theirs = &neighbour_of(other)->home;
+		if (theirs->peer != PEERNAME_UNKNOWN &&
+		    ipaddr_equal(theirs->used, local) &&
+		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
+		    home_is_away(mesh, other, local)) {
+			*home = *theirs;
+			return true;
+		}
+	}
+	return false;
+}
+
+void
+home_note(struct mesh *mesh, struct connection *conn, struct ipaddr local)
+{
+	struct home *home = &neighbour_of(conn)->home;
+	struct ipaddr first = conn->shortcut ? local : conn->local.addr;
+
+	if (home->peer == PEERNAME_UNKNOWN && !recall(mesh, conn, first)) {
+		home->addr = first;
+		home->usual = ipaddr_equal(first, usual_address(mesh, first));
+	}
+	home->peer = conn->features.name;
+	home->used = local;
+}
+
+bool
+home_is_away(
+    const struct mesh *mesh, struct connection *conn, struct ipaddr local)
+{
+	const struct home *home = &neighbour_of(conn)->home;
+	struct ipaddr addr = address_of(mesh, home);
+
+	return home->peer != PEERNAME_UNKNOWN && !ipaddr_equal(local, addr) &&
+	    offer_has(&mesh->offer.own, addr);
+}
+
+/*
+ * After an end without a fault, the next connection shows what is preferred.
+ * One that replaces a shortcut does so only if the operator gave its address.
+ */
+void
+home_save(struct mesh *mesh, struct connection *conn)
+{
+	const struct home *home = &neighbour_of(conn)->home;
+	const struct connection *next = mesh_connection_to(mesh, home->peer);
+
+	if (conn->shortcut && next != NULL && next->outbound &&
+	    dialer_is_target(mesh->dialer, next->remote))
+		return;
+	if (home->peer != PEERNAME_UNKNOWN &&
+	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
+		conn->suspicion != CAUSE_NONE || conn->lost ||
+		conn->reason.cause == CAUSE_ADDRESS_LOST ||
+		!ipaddr_equal(home->used, address_of(mesh, home))))
+		mesh->homes.saved[mesh->homes.next++ % HOMES_MAX] = *home;
+}

@@ -1,0 +1,285 @@
+/*
+ * Looks for a better pair of addresses while the one in use works
+ * (docs/protocol.md 16). An attempt of punch.c opens the other pairs. The end
+ * that dialled then times checks on all of them side by side. It moves to a
+ * pair that is much better, or back to the preferred one (home.c) once that has
+ * worked for a while.
+ */
+#include <stdlib.h>
+
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* Pauses between two surveys, ms. */
+#define PAUSE_AWAY 14000 /* while frames take a way that is not preferred */
+#define PAUSE_POOR 30000 /* while they take a slow or lossy one */
+#define PAUSE_LONG 300000 /* without frames, and between NATs */
+#define FLOWING 10000 /* ms after the last frame for which frames flow */
+#define LOSSY 300 /* a path that loses this many pings of 1000 is poor */
+
+#define ROUNDS 12
+#define ROUND_PAUSE 200 /* ms */
+#define ANSWER_WAIT 1000 /* ms after the last round */
+/*
+ * The preferred pair must also pass these rounds, so that frames do not flap.
+ */
+#define TRIAL_ROUNDS 36
+#define TRIAL_PAUSE 500
+#define TRIAL_MISSING 4 /* so many unanswered checks in a row end the trial */
+#define LOSS_SLACK 130 /* a new pair may lose this many more pings of 1000 */
+
+struct candidate {
+	struct punch_pair pair;
+	uint8_t number; /* the peer's number for the pair */
+	bool peer_away; /* the peer does not prefer its address in the pair */
+	struct estimate estimate;
+};
+
+struct survey {
+	struct candidate pairs[1 + PUNCH_PAIRS]; /* the first one is in use */
+	size_t count;
+	unsigned rounds; /* how many have been sent */
+	unsigned last; /* after this many rounds, we decide */
+	uint64_t sent[SURVEY_NUMBERS]; /* times of the latest rounds */
+	uint64_t due;
+	const struct candidate *trial; /* the preferred pair, if on trial */
+};
+
+static struct candidate *find(struct survey *, struct punch_pair);
+static unsigned rank(
+    const struct mesh *, struct connection *, const struct candidate *);
+static unsigned loss_of(const struct candidate *);
+static bool is_better(const struct candidate *, const struct candidate *,
+    const struct estimates *);
+static bool is_preferred(const struct mesh *, struct connection *,
+    const struct candidate *, const struct candidate *, bool);
+static const struct candidate *choose(
+    const struct mesh *, struct connection *, const struct estimates *);
+static void send_round(struct mesh *, struct connection *, uint64_t);
+
+uint64_t
+survey_due(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	const struct neighbour *peer = neighbour_of(conn);
+	const struct punch *punch = &peer->punch;
+	bool wanted = punch->wanted != 0 && now < punch->wanted + FLOWING;
+	struct estimates path;
+	uint64_t pause;
+
+	if (!path_measure(mesh, conn, &path, now) || !conn->overlay_up ||
+	    conn->suspicion != CAUSE_NONE)
+		return UINT64_MAX;
+	home_note(mesh, conn, path.local);
+	if (!punch_has_checks(conn) || mesh->offer.own.count == 0 ||
+	    peer->addresses.count == 0)
+		return UINT64_MAX;
+	if (home_is_away(mesh, conn, path.local)) {
+		/* Nobody tells us of frames that only arrive, so look again. */
+		if (now >= punch->surveyed + PAUSE_AWAY &&
+		    now >= path.active + FLOWING &&
+		    now < punch->surveyed + PAUSE_LONG)
+			return now + PAUSE_AWAY;
+		pause = PAUSE_AWAY;
+	} else if (mesh->offer.own.count + peer->addresses.count == 2)
+		pause = conn->outbound && punch_is_between_nats(mesh, conn)
+		    ? PAUSE_LONG
+		    : UINT64_MAX;
+	else if (wanted &&
+	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
+		estimate_loss(&path.direct) >= LOSSY))
+		pause = PAUSE_POOR;
+	else if (conn->outbound && punch_is_between_nats(mesh, conn))
+		pause = PAUSE_LONG;
+	else
+		pause = wanted && punch->surveyed == 0 ? 0 : UINT64_MAX;
+	if (pause == UINT64_MAX ||
+	    (pause == PAUSE_LONG && !wanted && punch->surveyed != 0))
+		return UINT64_MAX;
+	return punch->surveyed == 0 ? now : punch->surveyed + pause;
+}
+
+struct survey *
+survey_new(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct estimates path;
+	struct survey *survey;
+
+	if (!path_measure(mesh, conn, &path, now) ||
+	    (survey = calloc(1, sizeof(*survey))) == NULL)
+		return NULL;
+	survey->pairs[survey->count++].pair =
+	    (struct punch_pair){path.local, path.remote};
+	survey->last = ROUNDS;
+	return survey;
+}
+
+static struct candidate *
+find(struct survey *survey, struct punch_pair pair)
+{
+	for (size_t i = 0; i < survey->count; i++)
+		if (punch_pair_equal(survey->pairs[i].pair, pair))
+			return &survey->pairs[i];
+	return NULL;
+}
+
+void
+survey_add(struct survey *survey, struct punch_pair pair, uint8_t number)
+{
+	if (survey->rounds == 0 && survey->count <= PUNCH_PAIRS &&
+	    find(survey, pair) == NULL)
+		survey->pairs[survey->count++] =
+		    (struct candidate){pair, number};
+}
+
+void
+survey_checked(struct mesh *mesh, struct connection *conn,
+    struct punch_pair pair, uint8_t number, uint64_t now)
+{
+	struct survey *survey = neighbour_of(conn)->punch.survey;
+	unsigned round = number % SURVEY_NUMBERS, age;
+	struct candidate *candidate;
+
+	if (survey == NULL)
+		return;
+	if (number < SURVEY_HOME) {
+		round += home_is_away(mesh, conn, pair.local) ? SURVEY_AWAY
+							      : SURVEY_HOME;
+		mesh->ops->overlay_punch(mesh->overlay, conn->id, pair.local,
+		    pair.remote, 0, (int)round, now);
+		return;
+	}
+	if ((candidate = find(survey, pair)) == NULL)
+		return;
+	age = (survey->rounds - 1 - round) % SURVEY_NUMBERS;
+	candidate->peer_away = number >= SURVEY_AWAY;
+	estimate_answer(&candidate->estimate,
+	    (uint16_t)(candidate->estimate.pings - 1 - age),
+	    (uint32_t)(now - survey->sent[round]) * 1000, now);
+}
+
+/*
+ * The preferred pair has the lowest rank. Hosts that talk through NATs, as in a
+ * cloud, may also reach each other at the same addresses without them.
+ */
+static unsigned
+rank(const struct mesh *mesh, struct connection *conn,
+    const struct candidate *candidate)
+{
+	unsigned away = (unsigned)candidate->peer_away +
+	    home_is_away(mesh, conn, candidate->pair.local);
+
+	return away > 0 ? 1 + away
+			: !offer_has(&neighbour_of(conn)->addresses,
+			      candidate->pair.remote.addr);
+}
+
+/* Unlike estimate_loss(), also counts the last checks. */
+static unsigned
+loss_of(const struct candidate *candidate)
+{
+	const struct estimate *estimate = &candidate->estimate;
+
+	return (estimate->pings - estimate->samples) * 1000 / estimate->pings;
+}
+
+static bool
+is_better(const struct candidate *other, const struct candidate *used,
+    const struct estimates *path)
+{
+	return estimate_beats(
+		   &other->estimate, &used->estimate, path->loaded) ||
+	    (!path->loaded && estimate_loss(&path->direct) >= LOSSY &&
+		loss_of(used) > LOSS_SLACK && loss_of(other) == 0 &&
+		estimate_rivals(&other->estimate, &used->estimate, false));
+}
+
+static bool
+is_preferred(const struct mesh *mesh, struct connection *conn,
+    const struct candidate *other, const struct candidate *used, bool loaded)
+{
+	return rank(mesh, conn, other) < rank(mesh, conn, used) &&
+	    estimate_rivals(&other->estimate, &used->estimate, loaded);
+}
+
+/* Returns the pair to move to, or NULL. */
+static const struct candidate *
+choose(const struct mesh *mesh, struct connection *conn,
+    const struct estimates *path)
+{
+	struct survey *survey = neighbour_of(conn)->punch.survey;
+	struct candidate *used = survey->pairs;
+	const struct candidate *best = NULL, *other;
+
+	if (used->estimate.samples == 0)
+		return NULL;
+	if (path->direct.samples > 0 &&
+	    path->direct.lowest < used->estimate.lowest)
+		used->estimate.lowest = path->direct.lowest;
+	for (other = used + 1; other < used + survey->count; other++) {
+		if ((survey->trial != NULL && other != survey->trial) ||
+		    loss_of(other) > loss_of(used) + LOSS_SLACK ||
+		    !(is_better(other, used, path) ||
+			is_preferred(mesh, conn, other, used, path->loaded)))
+			continue;
+		if (best == NULL ||
+		    estimate_beats(&other->estimate, &best->estimate, false) ||
+		    is_preferred(mesh, conn, other, best, false))
+			best = other;
+	}
+	return best;
+}
+
+static void
+send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct survey *survey = neighbour_of(conn)->punch.survey;
+	unsigned round = survey->rounds++ % SURVEY_NUMBERS;
+	struct candidate *candidate;
+
+	survey->sent[round] = now;
+	for (size_t i = 0; i < survey->count; i++) {
+		candidate = &survey->pairs[i];
+		if (i > 0 && survey->trial != NULL &&
+		    candidate != survey->trial)
+			continue;
+		estimate_ping(&candidate->estimate, now);
+		mesh->ops->overlay_punch(mesh->overlay, conn->id,
+		    candidate->pair.local, candidate->pair.remote, 0,
+		    (int)(SURVEY_ASK + round), now);
+	}
+	survey->due = now +
+	    (survey->rounds == survey->last ? ANSWER_WAIT
+		    : survey->trial != NULL ? TRIAL_PAUSE
+					    : ROUND_PAUSE);
+}
+
+uint64_t
+survey_tick(struct mesh *mesh, struct connection *conn, struct punch_pair *pair,
+    uint8_t *number, uint64_t now)
+{
+	struct survey *survey = neighbour_of(conn)->punch.survey;
+	const struct candidate *best;
+	struct estimates path;
+
+	*number = 0;
+	if (now < survey->due)
+		return survey->due;
+	if (survey->count == 1 ||
+	    (survey->trial != NULL &&
+		estimate_missing(&survey->trial->estimate) >= TRIAL_MISSING))
+		return 0;
+	if (survey->rounds == survey->last) {
+		path_measure(mesh, conn, &path, now);
+		if ((best = choose(mesh, conn, &path)) == NULL)
+			return 0;
+		if (survey->trial != NULL ||
+		    is_better(best, survey->pairs, &path)) {
+			*pair = best->pair;
+			*number = best->number;
+			return 0;
+		}
+		survey->trial = best;
+		survey->last += TRIAL_ROUNDS;
+	}
+	send_round(mesh, conn, now);
+	return survey->due;
+}

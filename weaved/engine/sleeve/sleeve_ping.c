@@ -1,0 +1,473 @@
+/*
+ * Measures the path to a peer that answers pings in UDP (docs/protocol.md 16).
+ * The estimate tells how long to wait for an answer, and so whether packets
+ * pass and which MTU the path has. liveness.c does that for older peers.
+ */
+#include <sys/endian.h>
+#include <sys/param.h>
+
+#include <string.h>
+
+#include "weaved/engine/sleeve/sleeve_internal.h"
+
+/* Offsets in the special frame; zeros may follow. */
+enum {
+	AT_KIND = FRAME_ETHERNET,
+	AT_PURPOSE,
+	AT_NUMBER,
+	AT_TIME = AT_NUMBER + 2,
+	AT_RECEIVED = AT_TIME + 4,
+	AT_UID = AT_RECEIVED + 4,
+	PING_LEN = AT_UID + 8
+};
+
+enum ping_kind {
+	KIND_PING = 1,
+	KIND_ANSWER
+};
+
+enum ping_purpose {
+	FOR_ESTIMATE,
+	FOR_DOUBT, /* an answer is overdue, so the receiver should look, too */
+	FOR_MTU, /* the number is the MTU that the ping tests */
+	FOR_ESCORT, /* see pmtu_try() */
+	FOR_FRAGMENTS
+};
+
+/* All times are in ms. */
+#define BUSY_PAUSE 1000 /* between two pings while frames pass */
+#define IDLE_PAUSE 25000 /* then a ping accompanies the next heartbeat */
+#define LOST_PAUSE 500 /* between two pings while the path counts as dead */
+#define ANSWER_WAIT 250 /* the least wait for the first missing answer */
+#define RETRY_PAUSE 150 /* the least wait for each further one */
+#define TRIP_MAX 60000
+/* Unconfirmed pings until a path without loss counts as dead. */
+#define LOST 12
+/*
+ * The same while the peer's packets arrive, but none that tells about ours. The
+ * link is then overloaded, or else the peer will soon tell.
+ */
+#define LOST_UNTOLD 100
+#define LOST_LONG 120 /* then pings without frames are as rare as heartbeats */
+#define BACK 3 /* confirmed pings until the path counts as alive again */
+/*
+ * Large tests run while large frames are sent: after WIDE_PAUSE, or with the
+ * next ping after WIDE_BYTES. So they take little of a slow link.
+ */
+#define WIDE_PAUSE 5000
+#define WIDE_BYTES 262144
+#define REST 300000 /* without large frames, until we stop raising the MTU */
+#define LOAD_RATE 32 /* bytes in a ms from which frames may fill a queue */
+#define LOAD_MEMORY 10000
+
+static uint32_t microseconds(struct sleeve *, uint64_t);
+static void send_message(
+    struct sleeve *, enum sleeve_path, bool, uint8_t *, size_t, uint64_t);
+static void send_ping(
+    struct sleeve *, bool, enum ping_purpose, uint32_t, size_t, uint64_t);
+static void confirm(struct sleeve *, uint64_t);
+static void take_answer(struct sleeve *, const uint8_t *, bool, uint64_t);
+static bool is_deaf(const struct pings *, uint64_t);
+static unsigned patience(const struct pings *);
+static void ask_by_tcp(struct sleeve *, uint64_t);
+static void judge(struct sleeve *, uint64_t);
+static void note_load(struct sleeve *, uint64_t);
+static void ping_anew(struct sleeve *, uint64_t);
+static void ping_again(struct sleeve *, uint64_t);
+static uint64_t ping_due(const struct sleeve *);
+static uint64_t tick_mtu(struct sleeve *, uint64_t);
+
+static uint32_t
+microseconds(struct sleeve *sleeve, uint64_t now)
+{
+	return (uint32_t)sleeve->ops->clock(sleeve->arg, now);
+}
+
+/* Completes a ping or an answer, and sends it as a frame of len bytes. */
+static void
+send_message(struct sleeve *sleeve, enum sleeve_path path, bool carried,
+    uint8_t *head, size_t len, uint64_t now)
+{
+	be32enc(head + AT_RECEIVED, (uint32_t)sleeve_received(sleeve));
+	be64enc(head + AT_UID, sleeve->conf.uid);
+	sleeve_send_padded(sleeve, path, carried, head, PING_LEN, len, now);
+}
+
+static void
+send_ping(struct sleeve *sleeve, bool carried, enum ping_purpose purpose,
+    uint32_t number, size_t len, uint64_t now)
+{
+	uint8_t head[PING_LEN] = {
+	    [AT_KIND] = KIND_PING, [AT_PURPOSE] = (uint8_t)purpose};
+
+	be16enc(head + AT_NUMBER, (uint16_t)number);
+	be32enc(head + AT_TIME, microseconds(sleeve, now));
+	send_message(sleeve, purpose == FOR_FRAGMENTS ? PATH_NODF : PATH_DF,
+	    carried, head, MAX(len, PING_LEN), now);
+}
+
+void
+sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	*pings = (struct pings){.carried = pings->carried,
+	    .active = pings->active,
+	    .began = now,
+	    .heard = now,
+	    .bulky = now,
+	    .widened = now,
+	    .reported = pings->reported,
+	    .asked = true};
+}
+
+void
+sleeve_ping_carried(struct sleeve *sleeve, uint64_t now)
+{
+	if (sleeve->conf.pings && sleeve->confirmed)
+		send_ping(sleeve, true, FOR_ESTIMATE,
+		    estimate_ping(&sleeve->pings.carried, now), 0, now);
+}
+
+/* Two fragments are enough to see whether the path drops them. */
+void
+sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now)
+{
+	if (sleeve->pmtu.path != 0)
+		send_ping(sleeve, false, FOR_FRAGMENTS, 0,
+		    MIN(sleeve->pmtu.path, SLEEVE_TEST_MAX), now);
+}
+
+/*
+ * Receiving.
+ */
+
+/* Notes that one of our packets has arrived, and that the peer's do. */
+static void
+confirm(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	if (sleeve->suspicion != CAUSE_NONE && pings->open > 0 &&
+	    ++pings->recovered == BACK) {
+		pings->direct.known = 0; /* the outage is not the path's loss */
+		sleeve_suspect(sleeve, CAUSE_NONE, now);
+	}
+	pings->open = pings->denials = 0;
+	pings->reached = 0;
+	pings->reaches = pings->mute = false;
+}
+
+static void
+take_answer(
+    struct sleeve *sleeve, const uint8_t *answer, bool carried, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	uint32_t trip = microseconds(sleeve, now) - be32dec(answer + AT_TIME);
+	uint16_t number = be16dec(answer + AT_NUMBER);
+
+	if (trip / 1000 > TRIP_MAX)
+		return;
+	if (carried) {
+		estimate_answer(&pings->carried, number, trip, now);
+		return;
+	}
+	/* The ping may have taken the path that we used before. */
+	if (!sleeve->established || trip / 1000 > now - pings->began + 1)
+		return;
+	confirm(sleeve, now);
+	sleeve->unanswered = false;
+	switch (answer[AT_PURPOSE]) {
+	case FOR_ESTIMATE:
+		estimate_answer(&pings->direct, number, trip, now);
+		break;
+	case FOR_DOUBT:
+		estimate_sample(&pings->direct, trip, now);
+		break;
+	case FOR_MTU:
+		if (pmtu_acknowledged(&sleeve->pmtu, number, now))
+			sleeve_mtu_changed(sleeve, now);
+		break;
+	case FOR_ESCORT:
+		pmtu_escort_arrived(&sleeve->pmtu, number, now);
+		break;
+	case FOR_FRAGMENTS:
+		sleeve->stack_fragments = true;
+		break;
+	}
+}
+
+/*
+ * Each message tells how many of our packets have arrived. So the frames
+ * themselves prove a path on which an overloaded link drops most pings.
+ */
+bool
+sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
+    bool carried, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	const uint8_t *in = frame->data;
+	uint8_t answer[PING_LEN] = {[AT_KIND] = KIND_ANSWER};
+
+	if (!sleeve->conf.pings || frame->len < PING_LEN || in[AT_KIND] == 0)
+		return false;
+	if (in[AT_KIND] > KIND_ANSWER ||
+	    be64dec(in + AT_UID) != sleeve->conf.uid) {
+		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
+		return true;
+	}
+	if (!carried && be32dec(in + AT_RECEIVED) != pings->reported) {
+		pings->reported = be32dec(in + AT_RECEIVED);
+		confirm(sleeve, now);
+	} else if (!carried && pings->open > 0)
+		pings->denials++;
+	if (in[AT_KIND] == KIND_ANSWER) {
+		take_answer(sleeve, in, carried, now);
+		return true;
+	}
+	/*
+	 * Without frames, we would notice late that only one direction fails.
+	 */
+	if (in[AT_PURPOSE] == FOR_DOUBT && !carried &&
+	    sleeve->suspicion == CAUSE_NONE &&
+	    now >= pings->pinged + BUSY_PAUSE)
+		pings->asked = true;
+	memcpy(answer + AT_PURPOSE, in + AT_PURPOSE, AT_RECEIVED - AT_PURPOSE);
+	send_message(sleeve, PATH_DF, carried, answer, PING_LEN, now);
+	return true;
+}
+
+/*
+ * Whether packets pass.
+ */
+
+/* Returns true if no packet has come in the later half of our doubt. */
+static bool
+is_deaf(const struct pings *pings, uint64_t now)
+{
+	return 2 * pings->heard <= pings->doubted + now;
+}
+
+/* Returns how many pings in a row are too many to be lost by chance. */
+static unsigned
+patience(const struct pings *pings)
+{
+	return LOST + estimate_loss(&pings->direct) / 40;
+}
+
+/* TCP tells whether the peer is there, and which direction of UDP fails. */
+static void
+ask_by_tcp(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	uint64_t reached = 0;
+	bool mute = sleeve->ops->silent(sleeve->arg, &reached, now);
+
+	/* After an outage of both, UDP gets some pings to recover, too. */
+	if (pings->mute && !mute)
+		pings->open = MIN(pings->open, LOST - BACK);
+	pings->mute = mute;
+	/* The first figure may be from before the doubt. */
+	if (reached != 0 && pings->probed > pings->doubted) {
+		pings->reaches =
+		    pings->reached != 0 && reached != pings->reached;
+		pings->reached = reached;
+	}
+	pings->probed = now;
+}
+
+static void
+judge(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	if (pings->open < patience(pings) ||
+	    (pings->open < LOST_UNTOLD && pings->denials < 2 &&
+		!is_deaf(pings, now)))
+		return;
+	pings->recovered = 0;
+	sleeve_suspect(sleeve,
+	    pings->mute          ? CAUSE_SILENT
+		: pings->reaches ? CAUSE_UDP_RECEIVED
+				 : CAUSE_UDP_SENT,
+	    now);
+}
+
+static void
+note_load(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	const struct sleeve_stats *stats = &sleeve->stats;
+	uint64_t bytes = MAX(stats->bytes_sent - pings->bytes_sent,
+	    stats->bytes_received - pings->bytes_received);
+
+	if (pings->counted != 0 && now < pings->counted + BUSY_PAUSE)
+		return;
+	if (pings->counted != 0 && bytes > (now - pings->counted) * LOAD_RATE)
+		pings->loaded_until = now + LOAD_MEMORY;
+	pings->counted = now;
+	pings->bytes_sent = stats->bytes_sent;
+	pings->bytes_received = stats->bytes_received;
+}
+
+/* Sends a ping while all is well, and the tests that are due with it. */
+static void
+ping_anew(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	uint64_t bytes = sleeve->stats.bytes_sent - pings->bytes_widened;
+	bool wide = pings->bulky > pings->widened &&
+	    (now >= pings->widened + WIDE_PAUSE || bytes >= WIDE_BYTES);
+
+	note_load(sleeve, now);
+	pings->doubted = now;
+	send_ping(sleeve, false, FOR_ESTIMATE,
+	    estimate_ping(&pings->direct, now), 0, now);
+	if (wide || pings->asked_wide) {
+		pings->widened = now;
+		pings->bytes_widened = sleeve->stats.bytes_sent;
+		pmtu_check(&sleeve->pmtu, now);
+	}
+	if (pings->asked_wide)
+		sleeve_test_ports(sleeve, now);
+	else if (wide && now >= sleeve->probe_due)
+		sleeve_probe(sleeve, now);
+	else
+		sleeve_test_used_ports(sleeve, wide, now);
+	pings->asked_wide = false;
+}
+
+static void
+ping_again(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	if (now >= pings->probed + LOST_PAUSE &&
+	    (pings->denials > 0 || is_deaf(pings, now)))
+		ask_by_tcp(sleeve, now);
+	judge(sleeve, now);
+	/* A NAT may have given us another port. */
+	if (pings->open == 2)
+		sleeve_send_heartbeat(sleeve, sleeve->conf.remote, 0, now);
+	send_ping(sleeve, false, FOR_DOUBT, 0, 0, now);
+}
+
+static uint64_t
+ping_due(const struct sleeve *sleeve)
+{
+	const struct pings *pings = &sleeve->pings;
+	uint64_t timeout;
+
+	if (sleeve->suspicion != CAUSE_NONE)
+		return pings->pinged +
+		    (pings->open > LOST_LONG && !pings->asked &&
+				pings->pinged > pings->active + SLEEVE_HEARTBEAT
+			    ? SLEEVE_HEARTBEAT
+			    : LOST_PAUSE);
+	if (pings->open == 0 && (pings->asked || pings->asked_wide))
+		return pings->pinged + LOST_PAUSE;
+	if (pings->open == 0)
+		return pings->active > pings->pinged
+		    ? pings->pinged + BUSY_PAUSE
+		    : UINT64_MAX;
+	timeout = estimate_timeout(&pings->direct);
+	return pings->pinged +
+	    (pings->open == 1 ? MAX(timeout, ANSWER_WAIT)
+			      : MAX(timeout / 4, RETRY_PAUSE));
+}
+
+/* The peer sends heartbeats as often as we do, so their absence is a sign. */
+void
+sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+
+	pings->asked |= now >= pings->pinged + IDLE_PAUSE ||
+	    now > pings->heard + SLEEVE_HEARTBEAT;
+}
+
+static uint64_t
+tick_mtu(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	struct pmtu *pmtu = &sleeve->pmtu;
+	bool checking = pmtu->state == PMTU_CHECK;
+	struct pmtu_try try;
+
+	if (now < pmtu->due)
+		return pmtu->due;
+	if (sleeve->suspicion != CAUSE_NONE ||
+	    (pmtu->state == PMTU_IDLE && now >= pings->bulky + REST))
+		return UINT64_MAX;
+	try = pmtu_try(pmtu, estimate_timeout(&pings->direct), now);
+	if (checking && pmtu->state == PMTU_SEARCH) {
+		sleeve->counters->mtu_searches++;
+		sleeve->stack_fragments = false;
+	}
+	if (try.ended)
+		sleeve_mtu_changed(sleeve, now);
+	if (try.mtu != 0)
+		send_ping(sleeve, false, FOR_MTU, try.mtu,
+		    try.mtu + FRAME_ETHERNET, now);
+	for (unsigned i = 0; i < PMTU_ESCORTS && try.escort != 0; i++)
+		send_ping(sleeve, false, FOR_ESCORT, try.number,
+		    try.escort + FRAME_ETHERNET, now);
+	return pmtu->due;
+}
+
+uint64_t
+sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
+{
+	struct pings *pings = &sleeve->pings;
+	uint64_t received = sleeve_received(sleeve), due, mtu_due;
+
+	if (received != pings->received)
+		pings->heard = now;
+	if (sleeve->busy || sleeve->fed)
+		pings->active = now;
+	if (sleeve->bulky)
+		pings->bulky = now;
+	pings->received = received;
+	sleeve->busy = sleeve->fed = sleeve->bulky = false;
+	if (!sleeve->established)
+		return UINT64_MAX;
+	if (now >= (due = ping_due(sleeve))) {
+		if (pings->open == 0)
+			ping_anew(sleeve, now);
+		else
+			ping_again(sleeve, now);
+		pings->open++;
+		pings->pinged = now;
+		pings->asked = false;
+		due = ping_due(sleeve);
+	}
+	mtu_due = tick_mtu(sleeve, now);
+	return MIN(due, mtu_due);
+}
+
+bool
+sleeve_ping_tested(const struct sleeve *sleeve)
+{
+	return sleeve->suspicion != CAUSE_NONE ||
+	    !ipaddr_is_set(sleeve->conf.remote.addr) ||
+	    (!sleeve->pings.asked_wide && sleeve->pings.open == 0 &&
+		pmtu_settled(&sleeve->pmtu));
+}
+
+bool
+sleeve_estimates(
+    const struct sleeve *sleeve, struct estimates *estimates, uint64_t now)
+{
+	const struct pings *pings = &sleeve->pings;
+
+	*estimates = (struct estimates){.direct = pings->direct,
+	    .local = sleeve->conf.local,
+	    .remote = sleeve->conf.remote,
+	    .carried = pings->carried,
+	    .active = pings->active,
+	    .loaded = now < pings->loaded_until,
+	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
+		now < pings->heard + BUSY_PAUSE +
+			MAX(estimate_timeout(&pings->direct), ANSWER_WAIT)};
+	return sleeve->conf.pings;
+}
