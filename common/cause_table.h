@@ -322,13 +322,13 @@ REFUSAL(244, IPAM_FULL, "no free addresses in %s")
 REFUSAL(245, IPAM_ASKED,
     "no free addresses in %s on this host; asked %s for some")
 REFUSAL(246, IPAM_RECLAIM,
-    "no free address yet; looking for addresses of containers that are gone")
+    "weaved is still reading which addresses the containers have; try again")
 REFUSAL(247, ADDRESS_OWNED, "the address is already owned by %s")
 REFUSAL(248, ADDRESS_USED, "the address is in use")
 REFUSAL(249, ADDRESS_ASKED,
     "waiting for %s, which owns the address, to give it to this host")
 REFUSAL(250, ADDRESS_UNREACHABLE, "%s owns the address, but cannot be reached")
-REFUSAL(251, ADDRESS_USED_THERE, "%s owns the address and uses it")
+REFUSAL(251, ADDRESS_USED_THERE, "%s owns the address and uses it, or cannot save that it gives it away")
 REFUSAL(252, ADDRESS_RELEASED,
     "the address was released before it was assigned")
 REFUSAL(253, ADDRESS_RESET,
@@ -529,6 +529,28 @@ REFUSAL(354, EVICT_OTHER, "%s has begun an eviction; wait until that has ended")
 REFUSAL(355, EVICT_UNFINISHED,
     "the password is marked as stolen, and --mesh could give a new one to the "
     "thief; repeat weavectl evict")
+REFUSAL(390, IPAM_LISTENING,
+    "this host has just started, and waits a moment for a peer, because its "
+    "saved addresses may be outdated; try again")
+REFUSAL(391, ADDRESS_ATTACHED,
+    "a running container has the address %s; detach or stop it first")
+REFUSAL(392, UNCHANGED,
+    "nothing was changed, because weaved cannot write to its state-directory: "
+    "%s")
+REFUSAL(393, IPAM_LOST,
+    "new pods get no address, because this host has lost its record of who "
+    "owns which addresses; connect it to its mesh or, if no other host is "
+    "left, remove ipam.damaged from its state-directory and restart weaved")
+REFUSAL(394, IPAM_RIVAL,
+    "new pods get no address, because this host's part of the mesh has "
+    "divided the addresses apart from that of %s; run weavectl reset on this "
+    "host, then start weaved and its containers again")
+REFUSAL(395, ADDRESS_TWICE,
+    "the address %s is in use twice: here by %s, and by the MAC address %s on "
+    "%s; replace one of the two pods")
+REFUSAL(396, ADDRESS_TWICE_HERE,
+    "the address %s is in use twice on this host; weavectl ps shows where, "
+    "replace one of the two pods")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,

@@ -534,6 +534,13 @@ struct ctl_counter {
 #define CTL_IP_ID_MAX 192
 #define CTL_IP_WAIT_MAX 600000 /* ms */
 
+/* Will the container that asks for an address have a port on the bridge? */
+enum ctl_ip_port {
+	CTL_IP_PORT_UNKNOWN,
+	CTL_IP_PORT_YES, /* so its address is free once that port is gone */
+	CTL_IP_PORT_NO
+};
+
 /*
  * An address of a container on this host. CTL_IP_ALLOCATE asks for any address
  * in the subnet addr/len, or in the default subnet if len is 0. CTL_IP_CLAIM
@@ -556,7 +563,7 @@ struct ctl_ip {
 	 * id even if no port of the bridge has it
 	 */
 	uint8_t by_hand;
-	uint8_t pad;
+	uint8_t port; /* enum ctl_ip_port; daemons before 0.4.0 ignore it */
 	uint32_t wait; /* longest wait, ms, 1 to CTL_IP_WAIT_MAX */
 };
 
@@ -568,7 +575,8 @@ struct ctl_ip_answer {
 	uint32_t pad2;
 	/*
 	 * after CTL_RMPEER the former owner of the addresses, after CTL_RESET
-	 * the new one, otherwise 0
+	 * the new one, otherwise 0. If it is 0 after CTL_RESET, no peer has
+	 * confirmed that it got "count" addresses.
 	 */
 	uint64_t peer;
 };

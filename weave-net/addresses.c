@@ -88,8 +88,8 @@ claim(struct call *call, struct result *result, char *why)
 			return ctlclient_fail(why,
 			    "%s is the subnet's own or its broadcast address; choose another",
 			    ipnet_format(&ip->address, text));
-		if (ctlip_claim(
-			call->daemon, call->id, &ip->address, false, why) == -1)
+		if (ctlip_claim(call->daemon, call->id, call->port,
+			&ip->address, false, why) == -1)
 			return -1;
 		result->nips++;
 	}
@@ -105,7 +105,7 @@ own_add(struct call *call, struct result *result, struct cni_error *error)
 
 	if ((conf->nips > 0 && claim(call, result, why) == -1) ||
 	    (conf->nips == 0 &&
-		ctlip_allocate(call->daemon, call->id, conf->subnet,
+		ctlip_allocate(call->daemon, call->id, call->port, conf->subnet,
 		    &result->ips[result->nips++].address, why) == -1)) {
 		/*
 		 * Let the runtime try again later, unless the request itself is

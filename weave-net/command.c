@@ -177,8 +177,8 @@ expose_in_subnet(const struct call *call, struct ipnet *gateway)
 	struct ctl_expose got;
 	struct ipnet address;
 
-	if (ctlip_allocate(call->daemon, CTL_EXPOSE_ID, call->conf.subnet,
-		&address, why) == 0 &&
+	if (ctlip_allocate(call->daemon, CTL_EXPOSE_ID, CTL_IP_PORT_UNKNOWN,
+		call->conf.subnet, &address, why) == 0 &&
 	    expose_host(call->daemon,
 		&(struct ctl_expose){ipnet_ipv4(&address), address.len},
 		CTLIP_WAIT_MS, &got, why) == 0) {
@@ -654,5 +654,6 @@ command_run(enum program program, struct call *call, json_t **output,
 		return cni_fail(error, CNI_ENVIRONMENT, NULL,
 		    "CNI_CONTAINERID, CNI_IFNAME and the network's name are "
 		    "too long together");
+	call->port = program == PROGRAM_IPAM ? CTL_IP_PORT_NO : CTL_IP_PORT_YES;
 	return commands[env->command].run[program](call, output, error);
 }

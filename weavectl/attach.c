@@ -335,7 +335,7 @@ adopt(struct request *request, char *error)
 	for (size_t i = 0; i < inside.n && request->status.has_ipam; i++)
 		if (inside.list[i].family == AF_INET)
 			ctlip_claim(request->client, request->id,
-			    &inside.list[i], true, ignored);
+			    CTL_IP_PORT_YES, &inside.list[i], true, ignored);
 	return 0;
 }
 
@@ -351,13 +351,14 @@ assign(struct request *request, const struct wanted *wanted,
 		subnet.len = wanted->address.len;
 		if (subnet.len != 0)
 			subnet.addr = ipnet_ipv4(&wanted->address);
-		return ctlip_allocate(
-		    request->client, request->id, subnet, address, error);
+		return ctlip_allocate(request->client, request->id,
+		    CTL_IP_PORT_YES, subnet, address, error);
 	}
 	*address = wanted->address;
 	if (!request->status.has_ipam)
 		return 0;
-	return ctlip_claim(request->client, request->id, address, false, error);
+	return ctlip_claim(request->client, request->id, CTL_IP_PORT_YES,
+	    address, false, error);
 }
 
 /* IPAM does not know addresses outside its range, or of hosts without it. */

@@ -85,7 +85,8 @@ claim_address(void *arg, const struct results_address *row)
 	if (address->family != AF_INET ||
 	    !subnet_contains(claim->range, ipnet_ipv4(address)))
 		return;
-	if (ctlip_claim(claim->link, id, address, true, claim->error) == -1)
+	if (ctlip_claim(claim->link, id, CTL_IP_PORT_UNKNOWN, address, true,
+		claim->error) == -1)
 		claim->failed = true;
 	else if (claim->list != NULL)
 		json_array_append_new(claim->list,

@@ -197,6 +197,7 @@ expose(struct call *call, struct exposure *wanted, struct ctl_expose *got,
 		return -1;
 	if (address->addr != 0 && wanted->net) {
 		if (ctlip_allocate(call->link, CTL_EXPOSE_ID,
+			CTL_IP_PORT_UNKNOWN,
 			(struct subnet){address->addr, address->len}, &chosen,
 			error) == -1)
 			return -1;

@@ -1,5 +1,7 @@
 /* "weavectl rmpeer" and "reset": hosts that leave the mesh. */
+#include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/addr.h"
 #include "common/net/pod.h"
@@ -7,9 +9,11 @@
 #include "weavectl/docker_networks.h"
 
 #define RESET_SECONDS 70
+#define ERASE_TRIES 30 /* one a second */
 
 static void count_pod(void *, const struct pod_row *);
-static int give_addresses(struct call *);
+static int give_addresses(struct call *, const struct report *);
+static int erase(struct call *, bool);
 
 int
 leave_rmpeer(struct call *call)
@@ -44,22 +48,61 @@ count_pod(void *arg, const struct pod_row *row)
 }
 
 static int
-give_addresses(struct call *call)
+give_addresses(struct call *call, const struct report *report)
 {
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	struct ctl_ip_answer answer = {.count = ipam->owned};
 	char name[PEERNAME_STRLEN];
-	struct ctl_ip_answer answer;
 
-	if (!ip_ask(call, CTL_RESET, NULL, 0, &answer))
+	if (ipam->state != CTL_IPAM_LEFT &&
+	    !ip_ask(call, CTL_RESET, NULL, 0, &answer))
 		return EXIT_FAILED;
-	if (!call->json && answer.peer != 0)
+	if (answer.peer == 0 && answer.count > 0)
+		complain(
+		    "no other host has confirmed that it got the %u "
+		    "addresses of this host; on one of them, run: weavectl "
+		    "rmpeer %s",
+		    answer.count, peername_format(report->status.name, name));
+	else if (!call->json && answer.peer != 0)
 		printf("%u IPs given to %s\n", answer.count,
 		    peername_format(answer.peer, name));
 	return EXIT_DONE;
 }
 
 /*
+ * If the addresses are given away, the pods must not keep them only because a
+ * part of weaved has just restarted.
+ */
+static int
+erase(struct call *call, bool given)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+	enum cause cause;
+
+	for (int i = 1; ctlclient_ask(call->link, CTL_ERASE, NULL, 0, NULL,
+			    NULL, error) == -1;
+	     i++) {
+		cause = ctlclient_refusal(call->link);
+		if (i < ERASE_TRIES &&
+		    (cause == CAUSE_NETCFG_BUSY ||
+			cause == CAUSE_NETCFG_ENDED)) {
+			sleep(1);
+			continue;
+		}
+		complain("%s", error);
+		if (given)
+			complain(
+			    "other hosts may now assign the addresses of this "
+			    "host's pods; run weavectl reset again");
+		return EXIT_FAILED;
+	}
+	return EXIT_DONE;
+}
+
+/*
  * First gives the addresses to another peer, and only then tells weaved to
- * erase everything, because weaved ends after that.
+ * erase everything, because weaved ends after that. Signals wait meanwhile,
+ * because between these steps the pods use addresses of that peer.
  */
 int
 leave_reset(struct call *call)
@@ -71,6 +114,7 @@ leave_reset(struct call *call)
 	const struct ctl_ipam *ipam;
 	int result = EXIT_FAILED;
 	unsigned pods = 0;
+	sigset_t signals;
 
 	if (call_link(call, RESET_SECONDS * 1000) != NULL &&
 	    call_ask(call, CTL_SHOW, &show, sizeof(show), &report)) {
@@ -79,11 +123,16 @@ leave_reset(struct call *call)
 				docker_networks_warn();
 		pod_list(report.status.bridge, count_pod, &pods, error);
 		ipam = report.rows[CTL_IPAM].data;
-		result = ipam != NULL && ipam->state != CTL_IPAM_LEFT
-		    ? give_addresses(call)
-		    : EXIT_DONE;
+		sigemptyset(&signals);
+		sigaddset(&signals, SIGHUP);
+		sigaddset(&signals, SIGINT);
+		sigaddset(&signals, SIGPIPE);
+		sigaddset(&signals, SIGTERM);
+		sigprocmask(SIG_BLOCK, &signals, NULL);
+		result =
+		    ipam != NULL ? give_addresses(call, &report) : EXIT_DONE;
 		if (result == EXIT_DONE)
-			result = call_act(call, CTL_ERASE, NULL, 0);
+			result = erase(call, ipam != NULL);
 		if (result == EXIT_DONE && !call->json)
 			printf("removed the bridge %s, the interfaces of %u "
 			       "pods, the TAP device %s, firewall rules and "

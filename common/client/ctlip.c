@@ -97,10 +97,12 @@ ctlip_ask(struct ctlclient *client, uint32_t type, struct ctl_ip ip,
 }
 
 int
-ctlip_allocate(struct ctlclient *client, const char *id, struct subnet subnet,
-    struct ipnet *address, char error[CTLCLIENT_ERROR_MAX])
+ctlip_allocate(struct ctlclient *client, const char *id, enum ctl_ip_port port,
+    struct subnet subnet, struct ipnet *address,
+    char error[CTLCLIENT_ERROR_MAX])
 {
-	const struct ctl_ip ip = {.addr = subnet.addr, .len = subnet.len};
+	const struct ctl_ip ip = {
+	    .addr = subnet.addr, .len = subnet.len, .port = port};
 	struct ctl_ip_answer row = {0};
 
 	if (ctlip_ask(client, CTL_IP_ALLOCATE, ip, id, &row, error) == -1)
@@ -114,12 +116,13 @@ ctlip_allocate(struct ctlclient *client, const char *id, struct subnet subnet,
 }
 
 int
-ctlip_claim(struct ctlclient *client, const char *id,
+ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
     const struct ipnet *address, bool running, char error[CTLCLIENT_ERROR_MAX])
 {
 	const struct ctl_ip ip = {.addr = ipnet_ipv4(address),
 	    .len = address->len,
-	    .running = running};
+	    .running = running,
+	    .port = port};
 	struct ctl_ip_answer row;
 
 	return ctlip_ask(client, CTL_IP_CLAIM, ip, id, &row, error);

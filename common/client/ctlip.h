@@ -42,14 +42,14 @@ int ctlip_status(struct ctlclient *client, struct ctlip_status *status,
  * subnet.len is 0. The same id gets the same address again.
  */
 int ctlip_allocate(struct ctlclient *client, const char *id,
-    struct subnet subnet, struct ipnet *address,
+    enum ctl_ip_port port, struct subnet subnet, struct ipnet *address,
     char error[CTLCLIENT_ERROR_MAX]);
 /*
  * Claims the address for the id. "running" is true if the id belongs to a
  * running pod that already has the address. The claim then succeeds even if
  * IPAM has recorded the pod's port on the bridge as the owner (CTL_PORT_ID).
  */
-int ctlip_claim(struct ctlclient *client, const char *id,
+int ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
     const struct ipnet *address, bool running, char error[CTLCLIENT_ERROR_MAX]);
 /*
  * Blocks the address of a new pod until it is known which network policies

@@ -79,12 +79,17 @@ op_random(void *arg, uint32_t bound)
 }
 
 static void
-op_look(void *arg)
+op_look(void *arg, uint32_t number)
 {
 }
 
 static void
-op_released(void *arg, uint32_t addr)
+op_removed(void *arg, uint64_t peer)
+{
+}
+
+static void
+op_probe(void *arg, uint32_t addr)
 {
 }
 
@@ -95,7 +100,8 @@ op_wall(void *arg)
 }
 
 static const struct ipam_ops ops = {op_unicast, op_broadcast, op_known,
-    op_targets, op_save, op_answer, op_random, op_wall, op_look, op_released};
+    op_targets, op_save, op_answer, op_random, op_wall, op_look,
+    .removed = op_removed, .probe = op_probe};
 
 static void
 written(struct ipam *ipam, uint64_t now)

@@ -17,6 +17,7 @@ const struct overlay_ops engine_overlay_ops = {
     .next_hop = mesh_next_hop,
     .broadcast_hops = mesh_broadcast_hops,
     .address_owner = engine_ipam_owner,
+    .arp = engine_ipam_arp,
     .want = mesh_overlay_want,
     .relay = mesh_relay,
     .may_answer = mesh_overlay_may_answer,

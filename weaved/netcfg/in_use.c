@@ -7,6 +7,7 @@
 #include "common/log.h"
 #include "common/net/pod.h"
 #include "weaved/netcfg/in_use.h"
+#include "weaved/netcfg/link_cache.h"
 
 /*
  * Maximum number of addresses that we report for one port. It is limited,
@@ -48,6 +49,12 @@ struct scan {
 	bool full;
 };
 
+struct digest {
+	const struct in_use *in_use;
+	uint64_t value;
+};
+
+static void digest_port(void *, const struct netlink_link *);
 static void keep_port(void *, const struct netlink_link *);
 static bool may_report(struct port_addresses *, bool);
 static void report(struct scan *, uint32_t, uint8_t);
@@ -104,6 +111,10 @@ add_row(struct scan *scan, uint32_t addr, uint8_t len)
 	if (scan->reported == IN_USE_MAX) {
 		scan->full = true;
 		return;
+	}
+	if (scan->port != NULL) {
+		message.foreign = !pod_is_port(&scan->port->link);
+		message.hidden = scan->port->hidden;
 	}
 	scan->reported++;
 	strlcpy(message.id, scan->id, sizeof(message.id));
@@ -211,7 +222,8 @@ in_use_list(const struct in_use *in_use)
 		report_learnt_addresses(&scan);
 	for (size_t i = 0; i < scan.nports; i++)
 		if (scan.ports[i].reported == 0) {
-			pod_port_id(&scan.ports[i].link, scan.id);
+			scan.port = &scan.ports[i];
+			pod_port_id(&scan.port->link, scan.id);
 			add_row(&scan, 0, 0);
 		}
 	scan.port = NULL;
@@ -226,4 +238,27 @@ in_use_list(const struct in_use *in_use)
 	free(scan.ports);
 	free(scan.learnt);
 	return complete && !scan.full;
+}
+
+static void
+digest_port(void *arg, const struct netlink_link *link)
+{
+	struct digest *digest = arg;
+
+	if (link->master == digest->in_use->bridge && !pod_is_port(link) &&
+	    strcmp(link->name, digest->in_use->tap) != 0)
+		digest->value = digest->value * UINT64_C(0x100000001b3) +
+		    ((uint64_t)link->index << 32 | link->flags);
+}
+
+bool
+in_use_foreign_changed(const struct in_use *in_use)
+{
+	static uint64_t last;
+	struct digest digest = {in_use};
+
+	if (link_cache_list(digest_port, &digest) == -1 || digest.value == last)
+		return false;
+	last = digest.value;
+	return true;
 }

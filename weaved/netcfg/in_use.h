@@ -28,5 +28,10 @@ struct in_use {
  * addresses of some port cannot be read, logs that and returns true.
  */
 bool in_use_list(const struct in_use *in_use);
+/*
+ * Returns true if the bridge's foreign ports, which neither weaved nor Weave
+ * Net has made, differ from those at the last call.
+ */
+bool in_use_foreign_changed(const struct in_use *in_use);
 
 #endif

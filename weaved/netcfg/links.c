@@ -806,6 +806,15 @@ links_in_use(
 	return links.set_up && in_use_list(&in_use);
 }
 
+bool
+links_foreign_changed(void)
+{
+	const struct in_use in_use = {
+	    .bridge = links.bridge, .tap = links.conf.tap};
+
+	return links.set_up && in_use_foreign_changed(&in_use);
+}
+
 /*
  * Adds the link to a list if it belongs to a pod, or is one of Weave Net's own,
  * whose names begin with "vethwe".

@@ -92,6 +92,8 @@ uint32_t links_ports(void);
  */
 bool links_in_use(struct subnet range, bool quiet,
     void (*found)(const struct imsg_in_use *address));
+/* See in_use_foreign_changed(). */
+bool links_foreign_changed(void);
 /*
  * Removes the bridge and the pods' links that weaved or Weave Net attached to
  * it.

@@ -2,14 +2,20 @@
  * This host's own addresses on the bridge: those of the key "expose" and of
  * weavectl expose, and the one that IPAM assigns to a node of Kubernetes.
  */
+#include <errno.h>
 #include <string.h>
 
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
 
-static struct {
+struct list {
 	struct ctl_expose exposed[CTL_EXPOSE_MAX];
 	size_t n;
+};
+
+static struct {
+	struct list now;
+	struct list saved; /* what the file has, unless "adopt" is true */
 	/*
 	 * no exposed addresses were ever saved, so take over those that the
 	 * bridge has
@@ -42,10 +48,11 @@ exposed_load(void)
 	    ? set->ipalloc_subnet
 	    : set->ipalloc_range;
 
-	host.adopt =
-	    state_load_exposed(parent.state, host.exposed, &host.n) == -1;
-	for (struct ctl_expose *at = host.exposed; at < host.exposed + host.n;
-	     at++)
+	host.adopt = state_load_exposed(
+			 parent.state, host.now.exposed, &host.now.n) == -1;
+	host.saved = host.now;
+	for (struct ctl_expose *at = host.now.exposed;
+	     at < host.now.exposed + host.now.n; at++)
 		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_FORMER;
@@ -53,21 +60,33 @@ exposed_load(void)
 		keep(&parent.conf->set.expose);
 }
 
+/* Returns false with errno. */
 static bool
 save(void)
 {
-	if (state_save_exposed(parent.state, host.exposed, host.n) == 0)
+	const struct list *now = &host.now;
+	int error;
+
+	if (!host.adopt && now->n == host.saved.n &&
+	    memcmp(now->exposed, host.saved.exposed,
+		now->n * sizeof(now->exposed[0])) == 0)
 		return true;
+	if (state_save_exposed(parent.state, now->exposed, now->n) == 0) {
+		host.saved = *now;
+		return true;
+	}
+	error = errno;
 	log_warn_errno("cannot save the addresses of this host");
+	errno = error;
 	return false;
 }
 
 static struct ctl_expose *
 find(uint32_t addr)
 {
-	for (size_t i = 0; i < host.n; i++)
-		if (host.exposed[i].addr == addr)
-			return &host.exposed[i];
+	for (size_t i = 0; i < host.now.n; i++)
+		if (host.now.exposed[i].addr == addr)
+			return &host.now.exposed[i];
 	return NULL;
 }
 
@@ -75,17 +94,38 @@ find(uint32_t addr)
 static void
 forget(uint32_t addr)
 {
-	for (size_t i = host.n; i-- > 0;)
-		if (addr == 0 || host.exposed[i].addr == addr)
-			host.exposed[i] = host.exposed[--host.n];
+	for (size_t i = host.now.n; i-- > 0;)
+		if (addr == 0 || host.now.exposed[i].addr == addr)
+			host.now.exposed[i] = host.now.exposed[--host.now.n];
 }
 
 static void
 keep(const struct ctl_expose *address)
 {
-	forget(address->addr);
-	if (host.n < CTL_EXPOSE_MAX)
-		host.exposed[host.n++] = *address;
+	size_t i = 0;
+
+	while (i < host.now.n && host.now.exposed[i].addr != address->addr)
+		i++;
+	if (i == CTL_EXPOSE_MAX)
+		return;
+	host.now.exposed[i] = *address;
+	host.now.n += i == host.now.n;
+}
+
+bool
+exposed_prepare(const struct netcfg_request *request, struct reason *why)
+{
+	const struct list before = host.now;
+	bool saved;
+
+	if (request->type == IMSG_EXPOSE)
+		keep(&request->address);
+	else
+		forget(request->address.addr);
+	if (!(saved = save()))
+		reason_set_detail(why, CAUSE_UNCHANGED, "%s", strerror(errno));
+	host.now = before;
+	return saved;
 }
 
 /*
@@ -115,9 +155,9 @@ hide_former(void)
 	    own->origin == CTL_ORIGIN_FORMER)
 		return;
 	host.former_unused = false;
-	for (size_t i = 0; i < host.n; i++)
-		if (host.exposed[i].origin == CTL_ORIGIN_FORMER)
-			parent_ask_netcfg(IMSG_HIDE, &host.exposed[i]);
+	for (size_t i = 0; i < host.now.n; i++)
+		if (host.now.exposed[i].origin == CTL_ORIGIN_FORMER)
+			parent_ask_netcfg(IMSG_HIDE, &host.now.exposed[i]);
 }
 
 void
@@ -140,11 +180,11 @@ hide_lost(void)
 	if (!host.lost || spawn_pipe(parent.procs[PROC_NETCFG]) == NULL)
 		return;
 	host.lost = false;
-	for (size_t i = 0; i < host.n; i++)
+	for (size_t i = 0; i < host.now.n; i++)
 		if (subnet_contains(
-			conf->set.ipalloc_range, host.exposed[i].addr) &&
-		    host.exposed[i].addr != conf->set.expose.addr)
-			parent_ask_netcfg(IMSG_HIDE, &host.exposed[i]);
+			conf->set.ipalloc_range, host.now.exposed[i].addr) &&
+		    host.now.exposed[i].addr != conf->set.expose.addr)
+			parent_ask_netcfg(IMSG_HIDE, &host.now.exposed[i]);
 }
 
 void
@@ -152,6 +192,18 @@ exposed_lost(void)
 {
 	host.lost = true;
 	hide_lost();
+}
+
+void
+parent_handle_ipam_hide(void *arg, struct imsg *imsg)
+{
+	struct ctl_expose address = {.len = 32};
+
+	memcpy(&address.addr, imsg->data, sizeof(address.addr));
+	if (find(address.addr) != NULL &&
+	    address.addr != parent.conf->set.expose.addr &&
+	    spawn_pipe(parent.procs[PROC_NETCFG]) != NULL)
+		parent_ask_netcfg(IMSG_HIDE, &address);
 }
 
 void
@@ -220,17 +272,17 @@ exposed_adopts(void)
 void
 exposed_send(struct spawn *netcfg)
 {
-	for (size_t i = 0; i < host.n; i++)
-		spawn_send(netcfg, IMSG_NETCFG_ADDRESS, 0, -1, &host.exposed[i],
-		    sizeof(host.exposed[i]));
+	for (size_t i = 0; i < host.now.n; i++)
+		spawn_send(netcfg, IMSG_NETCFG_ADDRESS, 0, -1,
+		    &host.now.exposed[i], sizeof(host.now.exposed[i]));
 }
 
 void
 exposed_configured(void)
 {
-	if (host.adopt && save())
+	if (save())
 		host.adopt = false;
-	parent_watch_host(host.n > 0);
+	parent_watch_host(host.now.n > 0);
 	hide_lost();
 	expose_own();
 	exposed_tell_kube();
@@ -252,8 +304,8 @@ exposed_answered(const struct netcfg_request *request, struct reason *why)
 			host.hidden = request->id != 0;
 		}
 	}
-	parent_watch_host(host.n > 0);
-	if (done && !save())
+	parent_watch_host(host.now.n > 0);
+	if (!save() && done)
 		reason_set(why, CAUSE_NOT_SAVED);
 	if (request->id != 0)
 		parent_answer_id(request->id, why);

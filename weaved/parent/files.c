@@ -55,6 +55,10 @@ files_load(struct spawn *child, enum state_file which)
 	for (size_t at = 0; data != NULL && at < len; at += IMSG_DATA_MAX)
 		spawn_send(child, IMSG_FILE_PART, which, -1, data + at,
 		    MIN(len - at, IMSG_DATA_MAX));
+	/* IPAM must not take an empty or unreadable file for a missing one. */
+	if (which == STATE_FILE_IPAM && error != ENOENT &&
+	    (data == NULL || len == 0))
+		spawn_send(child, IMSG_FILE_PART, which, -1, "", 1);
 	spawn_send(child, IMSG_FILE_END, which, -1, NULL, 0);
 	free(data);
 	errno = error;
@@ -72,9 +76,8 @@ set_ipam_aside(void)
 		    "IPAM: cannot rename the damaged file %s/ipam", directory);
 	else
 		log_error("IPAM: %s/ipam is damaged and was renamed to "
-			  "ipam.damaged; addresses in use on this host may be "
-			  "assigned twice unless you claim them again with "
-			  "weavectl",
+			  "ipam.damaged; if you had reserved addresses with "
+			  "weavectl ip, claim them again",
 		    directory);
 }
 
@@ -86,14 +89,23 @@ files_start_engine(struct spawn *engine)
 	ipam_aside = false;
 	if (set->ipalloc_range.len != 0) {
 		in_use_send(engine);
-		if (!files_load(engine, STATE_FILE_IPAM)) {
+		if (!files_load(engine, STATE_FILE_IPAM))
 			log_error("IPAM: cannot read the saved state: %s",
 			    strerror(errno));
-			set_ipam_aside();
-		}
 	}
 	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
 		log_warn_errno("cannot read the saved names");
+}
+
+void
+files_handle_met(void *engine, struct imsg *imsg)
+{
+	static struct log_problem problem;
+
+	if (state_save_met(parent.state) == -1)
+		log_problem(&problem,
+		    "cannot note that this host has peers: %s",
+		    strerror(errno));
 }
 
 void

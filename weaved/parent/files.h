@@ -14,7 +14,8 @@
 
 /*
  * Sends a file to a new child, which alone may save it from now on. If the file
- * exists but cannot be read, sends an empty one and returns false with errno.
+ * exists but cannot be read, returns false with errno, and sends an empty one
+ * or, to IPAM, a damaged one.
  */
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
@@ -26,5 +27,6 @@ void files_discard(enum state_file which);
 dispatch_handler files_handle;
 /* For IMSG_IPAM_DAMAGED, which each engine may send once. */
 dispatch_handler files_handle_damaged;
+dispatch_handler files_handle_met;
 
 #endif

@@ -1,6 +1,6 @@
 /*
  * Tells the engine which addresses are in use on this host: once for each new
- * engine, and whenever the engine looks for containers that are gone. IPAM
+ * engine, and whenever the engine asks again. IPAM
  * begins only when the netcfg process has sent the addresses in use behind the
  * bridge, because they must not be given out again. Our saved state may lack
  * them if pods were started under Weave Net, or if the state is lost or old. If
@@ -26,6 +26,8 @@ static struct {
 	 * is used
 	 */
 	unsigned asked;
+	/* the engine's numbers of the running request and of the next, or 0 */
+	uint32_t number, next;
 	struct imsg_in_use *list;
 	size_t n;
 } request;
@@ -52,6 +54,8 @@ ask(void)
 	if (spawn_pipe(netcfg) == NULL)
 		return;
 	request.asked++;
+	request.number = request.next;
+	request.next = 0;
 	spawn_send(netcfg, IMSG_NETCFG_SCAN, 0, -1, &scan, sizeof(scan));
 }
 
@@ -59,19 +63,30 @@ void
 in_use_ask(void)
 {
 	request.wanted = true;
+	request.next = 0;
 	ask();
 }
 
 /*
- * Asks netcfg which addresses are in use, unless netcfg still has to answer an
- * earlier request. If netcfg ends before it has answered, we do not ask again,
- * because the engine will.
+ * Asks netcfg which addresses are in use, but only when it has answered earlier
+ * requests. If netcfg ends before it has answered, we do not ask again, because
+ * the engine will.
  */
 void
 parent_handle_ipam_look(void *arg, struct imsg *imsg)
 {
+	if (imsg->hdr.id != 0)
+		request.next = imsg->hdr.id;
 	if (request.asked == 0)
 		ask();
+}
+
+void
+parent_handle_foreign_ports(void *arg, struct imsg *imsg)
+{
+	if (parent.engine_started)
+		spawn_send(parent.procs[PROC_ENGINE], IMSG_FOREIGN_PORTS, 0, -1,
+		    NULL, 0);
 }
 
 void
@@ -86,6 +101,8 @@ in_use_netcfg_ready(void)
 {
 	if (request.wanted && request.asked == 0)
 		in_use_ask();
+	else if (request.next != 0 && request.asked == 0)
+		ask();
 }
 
 static bool
@@ -129,9 +146,12 @@ parent_handle_netcfg_scanned(void *arg, struct imsg *imsg)
 	} else if (request.asked == 0 && message->complete &&
 	    parent.engine_started) {
 		in_use_send(engine);
-		spawn_send(engine, IMSG_IN_USE_END, 0, -1, NULL, 0);
+		spawn_send(
+		    engine, IMSG_IN_USE_END, request.number, -1, NULL, 0);
 	}
 	clear();
+	if (request.asked == 0 && request.next != 0)
+		ask();
 }
 
 void

@@ -30,6 +30,7 @@
 #define STATE_MEMBERS "members"
 #define STATE_IPAM "ipam"
 #define STATE_IPAM_ASIDE "ipam.damaged"
+#define STATE_MET "had-peers"
 #define STATE_NAMES "dns-names"
 #define STATE_FLOWS "flows"
 #define STATE_SECRET "secret"
@@ -52,6 +53,7 @@ static int state_make_directory(const char *);
 static bool state_is_private(int);
 static int state_open_lock(int);
 static FILE *state_read(const struct state *, const char *);
+static bool state_has(const struct state *, const char *);
 static const char *state_rotation_file(bool);
 static bool state_parse_exposed(char *, struct ctl_expose *);
 
@@ -594,24 +596,43 @@ state_load_file(
 	return NULL;
 }
 
-bool
-state_has_ipam(const struct state *state)
+static bool
+state_has(const struct state *state, const char *name)
 {
 	struct stat st;
 
-	return fstatat(state->dir, STATE_IPAM, &st, AT_SYMLINK_NOFOLLOW) == 0;
+	return fstatat(state->dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 bool
-state_ipam_is_older_than_boot(const struct state *state)
+state_has_ipam(const struct state *state)
+{
+	return state_has(state, STATE_IPAM);
+}
+
+/* Programs that restore a backup set the file's mtime, but cannot set ctime. */
+void
+state_describe_ipam(const struct state *state, struct imsg_conf *conf)
 {
 	struct timespec now, up;
 	struct stat st;
+	bool exists =
+	    fstatat(state->dir, STATE_IPAM, &st, AT_SYMLINK_NOFOLLOW) == 0;
 
-	return fstatat(state->dir, STATE_IPAM, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
-	    clock_gettime(CLOCK_REALTIME, &now) == 0 &&
+	conf->rebooted = exists && clock_gettime(CLOCK_REALTIME, &now) == 0 &&
 	    clock_gettime(CLOCK_BOOTTIME, &up) == 0 &&
 	    st.st_mtime < now.tv_sec - up.tv_sec;
+	conf->met = state_has(state, STATE_MET);
+	conf->copied = exists ? st.st_ctime > st.st_mtime + 1 : conf->met;
+	conf->damaged = state_has(state, STATE_IPAM_ASIDE);
+}
+
+int
+state_save_met(const struct state *state)
+{
+	return state_has(state, STATE_MET)
+	    ? 0
+	    : replace_file(state->dir, STATE_MET, "", 0);
 }
 
 int
@@ -659,8 +680,8 @@ state_erase(struct state *state, const char *directory)
 	static const char *const names[] = {STATE_NAME, STATE_MACHINE,
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
-	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES, STATE_FLOWS,
-	    STATE_EVICTIONS, STATE_SECRET, STATE_LOCK};
+	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_MET, STATE_LIST, STATE_NAMES,
+	    STATE_FLOWS, STATE_EVICTIONS, STATE_SECRET, STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

@@ -142,8 +142,10 @@ int state_save_members(
 uint8_t *state_load_file(
     const struct state *state, enum state_file which, size_t max, size_t *len);
 bool state_has_ipam(const struct state *state);
-/* Returns true if IPAM's state was saved before this boot. */
-bool state_ipam_is_older_than_boot(const struct state *state);
+/* Sets the fields rebooted, copied, damaged and met. */
+void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
+/* Notes that this host has had peers. Returns 0, or -1 with errno. */
+int state_save_met(const struct state *state);
 /*
  * Returns 0 when the state is on disk, or -1 with errno; in that case, the old
  * file is still there.

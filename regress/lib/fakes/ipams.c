@@ -17,6 +17,8 @@ struct count {
 	const char *name;
 	uint64_t value;
 	size_t conflicts;
+	enum cause cause;
+	size_t warnings; /* with that cause */
 	struct ctl_ipam status;
 };
 
@@ -26,7 +28,6 @@ static struct ipam_node *node_by_name(struct ipams *, uint64_t);
 static bool reaches(const struct ipam_node *, const struct ipam_node *);
 static void post(
     struct ipam_node *, uint64_t, bool, bool, const void *, size_t);
-static bool wait_answer(struct ipams *, size_t, uint32_t);
 static void count_row(void *, uint32_t, const void *);
 static void emit(void *, uint32_t, const void *, size_t);
 static struct count ask(struct ipams *, size_t, uint64_t, const char *);
@@ -160,14 +161,46 @@ op_wall(void *arg)
 }
 
 static void
-op_look(void *arg)
+op_look(void *arg, uint32_t number)
 {
-	((struct ipam_node *)arg)->looking = true;
+	((struct ipam_node *)arg)->looking = number;
 }
 
 static void
-op_released(void *arg, uint32_t addr)
+op_released(void *arg, const char *id, uint32_t addr, bool shared)
 {
+}
+
+static void
+op_removed(void *arg, uint64_t peer)
+{
+	((struct ipam_node *)arg)->removed = peer;
+}
+
+static bool
+op_hide(void *arg, uint32_t addr)
+{
+	((struct ipam_node *)arg)->hidden = addr;
+	return true;
+}
+
+/* Each port in reach that has the address answers at once. */
+static void
+op_probe(void *arg, uint32_t addr)
+{
+	struct ipam_node *node = arg, *other = node->ipams->nodes;
+
+	for (; other < node->ipams->nodes + node->ipams->n; other++) {
+		if (other != node && !reaches(node, other))
+			continue;
+		if (other != node)
+			ipam_hear_arp(
+			    other->ipam, addr, 0, node->conf.name, false);
+		for (size_t i = 0; i < other->nports; i++)
+			if (other->ports[i].addr == addr)
+				ipam_hear_arp(node->ipam, addr, i,
+				    other->conf.name, true);
+	}
 }
 
 static const struct ipam_ops ops = {
@@ -181,6 +214,9 @@ static const struct ipam_ops ops = {
     .wall = op_wall,
     .look = op_look,
     .released = op_released,
+    .removed = op_removed,
+    .hide = op_hide,
+    .probe = op_probe,
 };
 
 void
@@ -223,6 +259,8 @@ ipams_start(struct ipams *ipams, size_t i)
 	node->ipam = ipam_new(&node->conf, &ops, node, node->disk,
 	    node->disk_len, &node->damaged, ipams->now);
 	ATF_REQUIRE(node->ipam != NULL);
+	node->looking = 0;
+	ipam_set_in_use(node->ipam, node->ports, node->nports, ipams->now);
 	ipam_tick(node->ipam, ipams->now);
 	/* As after every new connection, both ends send gossip. */
 	ipams_gossip(ipams, i);
@@ -317,10 +355,13 @@ ipams_write(struct ipams *ipams, size_t i)
 static bool
 answer_look(struct ipams *ipams, struct ipam_node *node)
 {
-	if (!node->looking || node->ipam == NULL)
+	uint32_t number = node->looking;
+
+	if (number == 0 || node->ipam == NULL)
 		return false;
-	node->looking = false;
-	ipam_set_ports(node->ipam, node->ports, node->nports, ipams->now);
+	node->looking = 0;
+	ipam_set_ports(
+	    node->ipam, number, node->ports, node->nports, ipams->now);
 	return true;
 }
 
@@ -366,9 +407,8 @@ ipams_answer(const struct ipams *ipams, size_t i, uint32_t request)
 	return &ipams->nodes[i].answers[slot].answer;
 }
 
-/* Returns true if the request succeeded. */
-static bool
-wait_answer(struct ipams *ipams, size_t i, uint32_t request)
+bool
+ipams_wait(struct ipams *ipams, size_t i, uint32_t request)
 {
 	size_t slot = request % IPAMS_ANSWERS_MAX;
 
@@ -395,7 +435,7 @@ ipams_allocate(struct ipams *ipams, size_t i, const char *id)
 
 	ipam_allocate(ipams->nodes[i].ipam, REQUEST, IPAM_POD, id, none,
 	    ipams->now + 60000, ipams->now);
-	return wait_answer(ipams, i, REQUEST)
+	return ipams_wait(ipams, i, REQUEST)
 	    ? ipams->nodes[i].answers[REQUEST].answer.addr
 	    : 0;
 }
@@ -405,14 +445,15 @@ ipams_claim(struct ipams *ipams, size_t i, const char *id, uint32_t addr)
 {
 	ipam_claim(ipams->nodes[i].ipam, REQUEST, IPAM_POD, id, addr, 24,
 	    ipams->now + 60000, ipams->now);
-	return wait_answer(ipams, i, REQUEST);
+	return ipams_wait(ipams, i, REQUEST);
 }
 
 bool
 ipams_release(struct ipams *ipams, size_t i, const char *id)
 {
-	ipam_release(ipams->nodes[i].ipam, REQUEST, id, 0, ipams->now);
-	return wait_answer(ipams, i, REQUEST);
+	ipam_release(
+	    ipams->nodes[i].ipam, REQUEST, IPAM_POD, id, 0, ipams->now);
+	return ipams_wait(ipams, i, REQUEST);
 }
 
 static void
@@ -422,6 +463,9 @@ count_row(void *arg, uint32_t type, const void *data)
 
 	if (type == CTL_IPAM)
 		memcpy(&count->status, data, sizeof(count->status));
+	else if (type == CTL_CAUSE)
+		count->warnings +=
+		    ((const struct ctl_cause *)data)->cause == count->cause;
 	else if (type == CTL_IPAM_PEER) {
 		const struct ctl_ipam_peer *row = data;
 
@@ -479,6 +523,42 @@ size_t
 ipams_conflicts(struct ipams *ipams, size_t i, const char *text)
 {
 	return ask(ipams, i, 0, text).conflicts;
+}
+
+size_t
+ipams_warnings(struct ipams *ipams, size_t i, enum cause cause)
+{
+	struct count count = {.cause = cause};
+
+	ipam_show(ipams->nodes[i].ipam, CTL_SHOW_ALL, emit, &count, ipams->now);
+	return count.warnings;
+}
+
+void
+ipams_plug(struct ipams *ipams, size_t i, const char *id, uint32_t addr)
+{
+	struct ipam_node *node = &ipams->nodes[i];
+	struct ipam_in_use *port = &node->ports[node->nports];
+
+	ATF_REQUIRE(node->nports++ < IPAMS_PORTS_MAX);
+	*port = (struct ipam_in_use){.addr = addr,
+	    .len = 24,
+	    .foreign = strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0};
+	strlcpy(port->id, id, sizeof(port->id));
+}
+
+uint32_t
+ipams_pod(struct ipams *ipams, size_t i, const char *id)
+{
+	uint32_t addr;
+
+	ipam_allocate(ipams->nodes[i].ipam, REQUEST, IPAM_BRIDGED, id,
+	    (struct subnet){0}, ipams->now + 60000, ipams->now);
+	if (!ipams_wait(ipams, i, REQUEST))
+		return 0;
+	addr = ipams->nodes[i].answers[REQUEST].answer.addr;
+	ipams_plug(ipams, i, id, addr);
+	return addr;
 }
 
 static bool

@@ -30,11 +30,8 @@ struct ipam_node {
 	uint8_t *write; /* disk write in progress, or NULL */
 	size_t write_len;
 	bool disk_full;
-	/*
-	 * The allocator has asked which container ids have a port on the
-	 * bridge. The harness will answer with the entries of "ports".
-	 */
-	bool looking;
+	/* number of a look that "ports" has yet to answer, or 0 */
+	uint32_t looking;
 	struct ipam_in_use ports[IPAMS_PORTS_MAX];
 	size_t nports;
 	uint32_t targets;
@@ -47,6 +44,8 @@ struct ipam_node {
 	/* number of other nodes' broadcasts that this node forwarded */
 	unsigned relays;
 	const char *damaged;
+	uint64_t removed; /* argument of the last ops->removed */
+	uint32_t hidden; /* argument of the last ops->hide */
 };
 
 struct ipams_message {
@@ -119,6 +118,13 @@ void ipams_run(struct ipams *ipams, uint64_t ms);
 uint32_t ipams_allocate(struct ipams *ipams, size_t i, const char *id);
 bool ipams_claim(struct ipams *ipams, size_t i, const char *id, uint32_t addr);
 bool ipams_release(struct ipams *ipams, size_t i, const char *id);
+/* Allocates an address as the CNI plugin does, and makes a port with it. */
+uint32_t ipams_pod(struct ipams *ipams, size_t i, const char *id);
+/* Waits as they do, for a request that the test has made itself. */
+bool ipams_wait(struct ipams *ipams, size_t i, uint32_t request);
+/* Adds a port to the bridge. It is foreign if its id begins with "port:". */
+void ipams_plug(struct ipams *ipams, size_t i, const char *id, uint32_t addr);
+size_t ipams_warnings(struct ipams *ipams, size_t i, enum cause cause);
 const struct ipam_answer *ipams_answer(
     const struct ipams *ipams, size_t i, uint32_t request);
 const struct reason *ipams_refusal(const struct ipams *ipams);

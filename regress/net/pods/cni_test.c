@@ -202,6 +202,7 @@ ATF_TC_BODY(half_made, tc)
 	 */
 	snprintf(name, sizeof(name), "%s",
 	    cni_text(cni_run(&add)->root, "interfaces.1.name"));
+	net_run(ns, "ip -4 address flush eth0");
 	ATF_CHECK_EQ(
 	    0, host_ctl(host, out, sizeof(out), "ip release weave/eth0/c1"));
 	net_run(host->ns, "ip link set %s nomaster alias ''", name);
@@ -411,9 +412,6 @@ ATF_TC_BODY(check, tc)
 		net_run(cases[i].host ? host->ns : ns, "%s", cases[i].spoil);
 		refused(&call, 102, cases[i].text);
 	}
-	require_ok(&add);
-	ATF_CHECK_EQ(
-	    0, host_ctl(host, out, sizeof(out), "ip release weave/eth0/c1"));
 	/*
 	 * CHECK must report that the pod's address was released. For that,
 	 * CHECK needs the result of the latest ADD: each ADD gives the pod a
@@ -423,8 +421,15 @@ ATF_TC_BODY(check, tc)
 	prev = json_dumps(cni_run(&add)->root, 0);
 	snprintf(conf, sizeof(conf), "\"prevResult\": %s", prev);
 	free(prev);
+	/* The daemon records the address again, unless another id has it. */
+	add.program = "weave-ipam";
+	add.command = "DEL";
+	add.conf = CNI_CONF;
+	NET_WAIT(20,
+	    cni_run(&add)->status == 0 &&
+		host_ctl(host, out, sizeof(out),
+		    "ip claim other 10.32.0.1/24") == 0);
 	call.conf = conf_of("1.0.0", conf);
-	host_ctl(host, out, sizeof(out), "ip release weave/eth0/c1");
 	refused(&call, 102,
 	    "the address 10.32.0.1/24 is not allocated to this container");
 	call.conf = conf_of("1.0.0", "");

@@ -1,10 +1,10 @@
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/encode.h"
-#include "common/podid.h"
-#include "common/sort.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 #include "common/array.h"
 #include "weaved/engine/ipam/store.h"
@@ -13,31 +13,25 @@
 
 static bool restore(struct ipam *, struct store *);
 static void load(struct ipam *, const uint8_t *, size_t, const char **);
+static bool is_shared(const struct ring *);
 static struct ipam_state state_of(const struct ipam *);
-static bool encode_state(const struct ipam *, struct gob_encoder *);
+static bool encode_state(const struct ipam_state *, struct gob_encoder *);
 static void save(struct ipam *);
 static void publish(struct ipam *);
+static void tell_removed(struct ipam *);
 static size_t count_full(const struct ring *);
 static void flush(struct ipam *);
-static void announce_now(struct ipam *, const struct announcement *);
 static void propose(struct ipam *, uint64_t);
 static void conclude(struct ipam *, uint64_t);
 static void create_ring(struct ipam *, const uint64_t *, size_t, uint64_t);
 static void set_nickname(struct ipam *, uint64_t, const char *);
-static bool is_former(const struct owner *, const char *);
-static bool owns_entry(const struct ipam *, uint64_t);
 static int name_compare(const void *, const void *);
 static void prune_nicknames(struct ipam *);
-static void receive(
+static void hear(struct ipam *, uint64_t);
+static bool receive(
     struct ipam *, uint64_t, const struct ipam_state *, uint64_t);
-static void receive_ring(
-    struct ipam *, uint64_t, const struct ring *, uint64_t);
 static void receive_paxos(struct ipam *, const struct paxos_table *, uint64_t);
-static void receive_request(struct ipam *, uint64_t, struct ip_range, uint64_t);
-static bool donate(struct ipam *, uint64_t, struct ip_range);
 static void bad_message(struct ipam *, uint64_t, const char *, uint64_t);
-static bool send_range(
-    struct ipam *, uint64_t, enum ipam_kind, struct ip_range);
 
 bool
 ipam_has_ring(const struct ipam *ipam)
@@ -56,7 +50,7 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
     const uint8_t *stored, size_t len, const char **damaged, uint64_t now)
 {
 	struct ipam *ipam = calloc(1, sizeof(*ipam));
-	struct owner *owner;
+	struct ipam_state state;
 
 	*damaged = NULL;
 	if (ipam == NULL)
@@ -68,7 +62,8 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	ipam->universe.end =
 	    conf->range.addr + (UINT32_C(1) << (32 - conf->range.len));
 	ipam->next_tick = now + IPAM_TICK_MS;
-	ipam->retry_at = UINT64_MAX;
+	ipam->retry_at = ipam->reclaim_at = UINT64_MAX;
+	ipam->started = now;
 	ring_init(&ipam->ring, ipam->universe, conf->name);
 	space_init(&ipam->space);
 	paxos_init(&ipam->paxos, conf->name, conf->uid);
@@ -79,20 +74,20 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	gob_encode_init(&ipam->unpublished, MESSAGE_MAX);
 	if (len > 0)
 		load(ipam, stored, len, damaged);
-	/*
-	 * If the daemon has restarted, but the host has not, containers may
-	 * still be in the middle of being attached. So treat all addresses as
-	 * new; then nobody reclaims them too early.
-	 */
-	for (owner = owners_first(&ipam->owners, NULL);
-	     owner != NULL && !conf->rebooted; owner = owners_next(owner, NULL))
-		owner->since = now;
+	ipam->conf.damaged |= *damaged != NULL;
+	ipam->lost |= ipam->conf.damaged && !ipam_has_ring(ipam) &&
+	    (conf->met || conf->nseeds > 1);
+	if (ipam->lost)
+		ipam->conf.init = IPAM_INIT_OBSERVER;
+	ipam->owning = ring_owners(&ipam->ring, &ipam->nowning);
+	ports_start(ipam, now);
 	set_nickname(ipam, conf->name, conf->nickname);
-	if (!encode_state(ipam, &ipam->published)) {
+	state = state_of(ipam);
+	if (!encode_state(&state, &ipam->published)) {
 		ipam_free(ipam);
 		return NULL;
 	}
-	if (!ipam_has_ring(ipam) && conf->init == IPAM_INIT_SEED)
+	if (!ipam_has_ring(ipam) && ipam->conf.init == IPAM_INIT_SEED)
 		create_ring(ipam, conf->seeds, conf->nseeds, now);
 	return ipam;
 }
@@ -105,6 +100,8 @@ ipam_free(struct ipam *ipam)
 	requests_free(ipam);
 	ring_free(&ipam->ring);
 	space_free(&ipam->space);
+	ring_free(&ipam->rival.ring);
+	free(ipam->owning);
 	paxos_free(&ipam->paxos);
 	owners_free(&ipam->owners);
 	gob_encode_free(&ipam->published);
@@ -114,6 +111,43 @@ ipam_free(struct ipam *ipam)
 	free(ipam);
 }
 
+/* Returns true if other peers than the ring's keeper own parts of it. */
+static bool
+is_shared(const struct ring *ring)
+{
+	for (size_t i = 0; i < ring->nentries; i++)
+		if (ring->entries[i].peer != ring->peer)
+			return true;
+	return false;
+}
+
+bool
+ipam_has_peers(const struct ipam *ipam)
+{
+	return ipam->conf.met || ipam->nnicknames > 1 ||
+	    is_shared(&ipam->ring) || ipam->ops->targets(ipam->arg) > 0;
+}
+
+/*
+ * A host without a ring waits only if it may have had one. Whether a host with
+ * a damaged file had peers is not always known.
+ */
+bool
+ipam_is_listening(const struct ipam *ipam, uint64_t now)
+{
+	return !ipam->heard && now < ipam->started + ipam->conf.listen &&
+	    (ipam->conf.damaged ||
+		(ipam_has_ring(ipam) ? ipam_has_peers(ipam) : ipam->conf.met));
+}
+
+static void
+hear(struct ipam *ipam, uint64_t now)
+{
+	if (ipam_is_listening(ipam, now))
+		ipam->next_tick = ipam->settled_at = now + ipam->conf.settle;
+	ipam->heard = true;
+}
+
 static void
 load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 {
@@ -121,18 +155,40 @@ load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 
 	if ((*damaged = store_decode(&store, data, len)) != NULL)
 		return;
-	if (store.name != ipam->conf.name)
-		log_warn(
-		    "IPAM: ignoring the saved state, because it belongs to "
-		    "another peer name");
-	else if (store.range.start != ipam->universe.start ||
-	    store.range.end != ipam->universe.end)
+	if (store.range.start != ipam->universe.start ||
+	    store.range.end != ipam->universe.end) {
 		log_warn(
 		    "IPAM: ignoring the saved state, because it belongs to "
 		    "another ipalloc-range");
-	else if (!restore(ipam, &store))
-		*damaged = "it belongs to another peer or range of addresses";
+		ipam->conf.damaged = false;
+	} else if (store.name == ipam->conf.name) {
+		if (!restore(ipam, &store))
+			*damaged =
+			    "it belongs to another peer or range of addresses";
+		else if (ipam_has_ring(ipam))
+			ipam->conf.damaged = false;
+	} else if (is_shared(&store.state.ring)) {
+		/* The file with this host's name may be the damaged one. */
+		*damaged = "it belongs to another peer name";
+		ipam->lost = true;
+	} else
+		log_warn(
+		    "IPAM: ignoring the saved state, because it belongs to "
+		    "another peer name");
 	store_free(&store);
+}
+
+void
+ipam_forget(struct ipam *ipam, struct owner *owner)
+{
+	char id[OWNER_ID_MAX];
+	uint32_t addr = owner->addr;
+
+	strlcpy(id, owner->id, sizeof(id));
+	owners_remove(&ipam->owners, owner);
+	if (owners_find_addr(&ipam->owners, addr) == NULL)
+		space_release(&ipam->space, addr, id);
+	ipam_changed(ipam);
 }
 
 /*
@@ -173,59 +229,6 @@ restore(struct ipam *ipam, struct store *store)
 	ipam->paxos.known = state->paxos;
 	memset(&state->paxos, 0, sizeof(state->paxos));
 	return true;
-}
-
-/*
- * Returns true if the stored owner of an address is a container that no longer
- * has it: the container ended while Weave Net ran on this host, and Weave Net
- * gave the address to a new pod. "id" names the port that has the address now.
- * Weave Net puts the first characters of a container's id into the name of its
- * port, so the name shows whether the port belongs to the stored owner.
- */
-static bool
-is_former(const struct owner *owner, const char *id)
-{
-	static const char prefix[] = CTL_PORT_ID "vethwepl";
-	const size_t len = sizeof(prefix) - 1;
-
-	return strncmp(id, prefix, len) == 0 && id[len] != '\0' &&
-	    strchr(owner->id, '/') == NULL && podid_is_of(owner->id, "weave") &&
-	    strncmp(owner->id, id + len, strlen(id + len)) != 0;
-}
-
-/*
- * If another peer owns an address in the list, we ask that peer for the address
- * later (conflict.c).
- */
-void
-ipam_set_in_use(struct ipam *ipam, const struct ipam_in_use *list, size_t n)
-{
-	size_t claimed = 0;
-
-	for (size_t i = 0; i < n; i++) {
-		uint32_t addr = list[i].addr;
-		struct owner *owner = owners_find_addr(&ipam->owners, addr);
-
-		if (addr < ipam->universe.start || addr >= ipam->universe.end ||
-		    (owner != NULL && !is_former(owner, list[i].id)))
-			continue;
-		if (owner != NULL)
-			owners_remove(&ipam->owners, owner);
-		if (!owners_add(&ipam->owners, list[i].id, addr, list[i].len)) {
-			log_warn(
-			    "IPAM: too many addresses are in use on this host, "
-			    "so some of them may be assigned a second time");
-			break;
-		}
-		if (ipam_has_ring(ipam))
-			space_claim(&ipam->space, addr);
-		claimed++;
-	}
-	if (claimed == 0)
-		return;
-	log_info("IPAM: claimed %zu addresses that were in use on this host",
-	    claimed);
-	ipam_changed(ipam);
 }
 
 const char *
@@ -277,6 +280,11 @@ ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now)
 	ipam->conf.await = false;
 	if (ipam->conf.count == 0)
 		ipam->conf.count = count;
+	/* The only node of a cluster has nobody to get the ring from. */
+	if (ipam->lost && count == 1 && ipam->conf.nseeds == 0) {
+		ipam->lost = false;
+		ipam->conf.init = IPAM_INIT_CONSENSUS;
+	}
 	requests_try(ipam, now);
 	ipam_settle(ipam, now);
 }
@@ -290,15 +298,6 @@ ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now)
 	set_nickname(ipam, ipam->conf.name, nickname);
 	ipam_changed(ipam);
 	ipam_settle(ipam, now);
-}
-
-static bool
-owns_entry(const struct ipam *ipam, uint64_t peer)
-{
-	for (size_t i = 0; i < ipam->ring.nentries; i++)
-		if (ipam->ring.entries[i].peer == peer)
-			return true;
-	return false;
 }
 
 static int
@@ -315,15 +314,11 @@ name_compare(const void *a, const void *b)
 static void
 prune_nicknames(struct ipam *ipam)
 {
-	size_t kept = 0, n = ipam->ring.nentries;
-	uint64_t *owners;
+	size_t kept = 0, n;
+	uint64_t *owners = ring_owners(&ipam->ring, &n);
 
-	if (n == 0 || (owners = calloc(n, sizeof(*owners))) == NULL)
+	if (owners == NULL)
 		return;
-	for (size_t i = 0; i < n; i++)
-		owners[i] = ipam->ring.entries[i].peer;
-	sort_array(owners, n, sizeof(*owners), name_compare);
-
 	for (size_t i = 0; i < ipam->nnicknames; i++) {
 		uint64_t peer = ipam->nicknames[i].peer;
 
@@ -344,7 +339,7 @@ ipam_peer_gone(struct ipam *ipam, uint64_t peer)
 	    ARRAY_PLACE_BY(ipam->nicknames, ipam->nnicknames, peer, peer);
 
 	if (i == ipam->nnicknames || ipam->nicknames[i].peer != peer ||
-	    peer == ipam->conf.name || owns_entry(ipam, peer))
+	    peer == ipam->conf.name || ring_count_owned(&ipam->ring, peer) > 0)
 		return;
 	memmove(ipam->nicknames + i, ipam->nicknames + i + 1,
 	    (--ipam->nnicknames - i) * sizeof(*ipam->nicknames));
@@ -370,13 +365,11 @@ state_of(const struct ipam *ipam)
 }
 
 static bool
-encode_state(const struct ipam *ipam, struct gob_encoder *enc)
+encode_state(const struct ipam_state *state, struct gob_encoder *enc)
 {
-	const struct ipam_state state = state_of(ipam);
-
 	gob_encode_free(enc);
 	gob_encode_init(enc, MESSAGE_MAX);
-	ipam_state_encode(enc, &state);
+	ipam_state_encode(enc, state);
 	return !enc->failed;
 }
 
@@ -402,12 +395,26 @@ save(struct ipam *ipam)
 	    .state = state_of(ipam),
 	    .owners = ipam->owners,
 	    .space.fixed = ipam->space.fixed};
-	uint8_t *data;
+	struct transfer *transfer = &ipam->transfer;
+	const bool transfers = transfer->step == TRANSFER_SAVING;
+	uint8_t *data = NULL;
 	size_t len;
 
-	if (!encode_state(ipam, &ipam->unpublished) ||
-	    (data = store_encode(&store, &len)) == NULL)
+	if (transfers) {
+		if (!ring_copy(&store.state.ring, &ipam->ring))
+			return;
+		ring_transfer(&store.state.ring, transfer->from, transfer->to);
+		if (transfer->from == ipam->conf.name)
+			owners_init(&store.owners);
+	}
+	if (encode_state(&store.state, &ipam->unpublished))
+		data = store_encode(&store, &len);
+	if (transfers)
+		ring_free(&store.state.ring);
+	if (data == NULL)
 		return;
+	if (transfers)
+		transfer->step = TRANSFER_WRITING;
 	ipam->saving = ipam->generation;
 	ipam->counters.saves++;
 	ipam->ops->save(ipam->arg, data, len);
@@ -420,10 +427,8 @@ ipam_saved(struct ipam *ipam, const char *error, uint64_t now)
 	if (ipam->saving == 0)
 		return;
 	if (error == NULL) {
-		ipam->saved = ipam->saving;
 		ipam->save_error[0] = '\0';
 		log_solved(&ipam->log_save);
-		publish(ipam);
 	} else {
 		log_problem(&ipam->log_save,
 		    "IPAM: cannot save the state, so pods get no addresses: %s",
@@ -432,6 +437,13 @@ ipam_saved(struct ipam *ipam, const char *error, uint64_t now)
 		ipam->save_next = now + SAVE_RETRY_MS;
 		ipam->counters.save_failures++;
 		requests_unsaved(ipam);
+		donor_unsaved(ipam);
+	}
+	if (transfer_saved(ipam, error == NULL) && error == NULL) {
+		ipam->saved = ipam->saving;
+		publish(ipam);
+		transfer_commit(ipam, now);
+		tell_removed(ipam);
 	}
 	ipam->saving = 0;
 	ipam_settle(ipam, now);
@@ -445,6 +457,32 @@ publish(struct ipam *ipam)
 
 	ipam->published = ipam->unpublished;
 	ipam->unpublished = old;
+}
+
+/*
+ * Only rmpeer and reset take all ranges from a peer that is away. Each host
+ * sees that in the ring, even one that was away itself at that time.
+ */
+static void
+tell_removed(struct ipam *ipam)
+{
+	size_t n;
+	uint64_t *owners = ring_owners(&ipam->ring, &n);
+
+	if (owners == NULL)
+		return;
+	for (size_t i = 0; i < ipam->nowning; i++) {
+		uint64_t peer = ipam->owning[i];
+
+		if (peer != ipam->conf.name &&
+		    bsearch(&peer, owners, n, sizeof(peer), name_compare) ==
+			NULL &&
+		    !ipam->ops->known(ipam->arg, peer))
+			ipam->ops->removed(ipam->arg, peer);
+	}
+	free(ipam->owning);
+	ipam->owning = owners;
+	ipam->nowning = n;
 }
 
 /* Returns how many entries have no free address. */
@@ -463,7 +501,13 @@ ipam_settle(struct ipam *ipam, uint64_t now)
 {
 	size_t full = count_full(&ipam->ring);
 
-	if (ipam_has_ring(ipam) && ring_count_free(&ipam->ring, &ipam->space))
+	transfer_advance(ipam, now);
+	/*
+	 * Counting raises versions. An old copy of the ring could then win
+	 * against the entries of peers to which we have given addresses since.
+	 */
+	if (ipam_has_ring(ipam) && !ipam_is_listening(ipam, now) &&
+	    ring_count_free(&ipam->ring, &ipam->space))
 		ipam_changed(ipam);
 	/* Nobody asks for addresses of an entry that is known to be full. */
 	if (count_full(&ipam->ring) < full)
@@ -489,9 +533,10 @@ ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast)
 	for (i = 0; i < ipam->nannouncements; i++)
 		if (list[i].peer == peer && list[i].broadcast == broadcast)
 			break;
-	if (i < ipam->nannouncements ||
-	    ARRAY_APPEND(ipam->announcements, ipam->nannouncements,
-		(size_t)2 * MESH_PEERS_MAX) != NULL)
+	if (i < ipam->nannouncements)
+		list[i].generation = ipam->generation;
+	else if (ARRAY_APPEND(ipam->announcements, ipam->nannouncements,
+		     (size_t)2 * MESH_PEERS_MAX) != NULL)
 		ipam->announcements[i] =
 		    (struct announcement){peer, ipam->generation, broadcast};
 }
@@ -506,28 +551,25 @@ flush(struct ipam *ipam)
 
 		if (announcement.generation > ipam->saved)
 			ipam->announcements[kept++] = announcement;
+		else if (announcement.broadcast)
+			ipam->ops->broadcast(ipam->arg, announcement.peer);
 		else
-			announce_now(ipam, &announcement);
+			ipam_send_state(ipam, announcement.peer);
 	}
 	ipam->nannouncements = kept;
 }
 
-static void
-announce_now(struct ipam *ipam, const struct announcement *announcement)
+void
+ipam_send_state(struct ipam *ipam, uint64_t peer)
 {
 	static const uint8_t kind = IPAM_RING_UPDATE;
 	struct gob_encoder enc;
 
-	if (announcement->broadcast) {
-		ipam->ops->broadcast(ipam->arg, announcement->peer);
-		return;
-	}
 	gob_encode_init(&enc, MESSAGE_MAX);
 	gob_encode_raw(&enc, &kind, sizeof(kind));
 	gob_encode_raw(&enc, ipam->published.data, ipam->published.len);
 	if (!enc.failed)
-		ipam->ops->unicast(
-		    ipam->arg, announcement->peer, enc.data, enc.len);
+		ipam->ops->unicast(ipam->arg, peer, enc.data, enc.len);
 	gob_encode_free(&enc);
 }
 
@@ -559,13 +601,15 @@ ipam_ring_changed(struct ipam *ipam, uint64_t now)
 		ipam->next_tick = now;
 		ipam->settled_at = now + ipam->conf.settle;
 	}
-	ipam->establishing = false;
+	ipam->establishing = ipam->lost = false;
+	ipam->changed_at = now;
 	paxos_free(&ipam->paxos);
 	paxos_init(&ipam->paxos, ipam->conf.name, ipam->paxos.self.uid);
 	if (!ipam_adopt(ipam))
 		log_error("IPAM: no memory for the addresses of this host");
 	prune_nicknames(ipam);
 	ipam_changed(ipam);
+	conflict_reclaim_new(ipam, now);
 	requests_try(ipam, now);
 }
 
@@ -578,7 +622,8 @@ ipam_establish(struct ipam *ipam, uint64_t now)
 {
 	uint32_t members = ipam->conf.count;
 
-	if (ipam_has_ring(ipam) || ipam->establishing || ipam->left)
+	if (ipam_has_ring(ipam) || ipam->establishing || ipam->left ||
+	    ipam_is_listening(ipam, now))
 		return;
 	ipam->establishing = true;
 	if (members == 0)
@@ -690,23 +735,29 @@ ipam_receive_unicast(struct ipam *ipam, uint64_t source, const uint8_t *data,
 	}
 	switch (unicast.kind) {
 	case IPAM_SPACE_REQUEST:
-		receive_request(ipam, source, unicast.range, now);
+		donor_receive(ipam, source, unicast.range, now);
 		break;
 	case IPAM_RING_UPDATE:
-		receive(ipam, source, &unicast.state, now);
+		if (receive(ipam, source, &unicast.state, now)) {
+			transfer_heard(ipam, source, &unicast.state.ring);
+			conflict_judge(ipam, source, now);
+		}
 		break;
 	case IPAM_SPACE_DENIED:
 		ipam->counters.denials_received++;
 		requests_denied(ipam, source, unicast.range, now);
-		conflict_denied(ipam, source, unicast.range, now);
+		conflict_denied(ipam, source, unicast.range);
 		break;
 	}
 	ipam_unicast_free(&unicast);
 	ipam_settle(ipam, now);
 }
 
-/* Merges a peer's state into ours (docs/protocol-weave.md 10.3). */
-static void
+/*
+ * Merges a peer's state into ours (docs/protocol-weave.md 10.3). Returns true
+ * if the state has a ring that fits ours.
+ */
+static bool
 receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
     uint64_t now)
 {
@@ -714,32 +765,24 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		if (state->nicknames[i].peer != ipam->conf.name)
 			set_nickname(ipam, state->nicknames[i].peer,
 			    state->nicknames[i].text);
-	if (state->has_ring)
-		receive_ring(ipam, source, &state->ring, now);
-	else if (ipam_has_ring(ipam)) {
+	if (state->has_ring) {
+		if (state->ring.nentries == 0)
+			return false;
+		hear(ipam, now);
+		return conflict_merge(ipam, source, &state->ring, now);
+	}
+	if (ipam_has_ring(ipam)) {
 		if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
 			ipam_announce(ipam, source, false);
-	} else if (state->has_paxos)
+	} else if (state->has_paxos) {
+		/* Peers that elect a ring have none that we could wait for. */
+		if (!ipam->conf.damaged)
+			hear(ipam, now);
 		receive_paxos(ipam, &state->paxos, now);
-	else if (source != PEERNAME_UNKNOWN &&
+	} else if (source != PEERNAME_UNKNOWN &&
 	    ipam->conf.init == IPAM_INIT_CONSENSUS)
 		ipam_establish(ipam, now);
-}
-
-static void
-receive_ring(
-    struct ipam *ipam, uint64_t source, const struct ring *theirs, uint64_t now)
-{
-	const char *error;
-	bool changed;
-
-	if (theirs->nentries == 0)
-		return;
-	error = ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
-	if (error != NULL)
-		changed = conflict_repair(ipam, source, theirs, error, now);
-	if (changed)
-		ipam_ring_changed(ipam, now);
+	return false;
 }
 
 static void
@@ -762,85 +805,6 @@ receive_paxos(struct ipam *ipam, const struct paxos_table *theirs, uint64_t now)
 	conclude(ipam, now);
 }
 
-static bool
-send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
-    struct ip_range range)
-{
-	struct ipam_unicast unicast = {.kind = kind, .range = range};
-	struct gob_encoder enc;
-	bool sent = false;
-
-	gob_encode_init(&enc, MESSAGE_MAX);
-	ipam_unicast_encode(&enc, &unicast);
-	if (!enc.failed)
-		sent = ipam->ops->unicast(ipam->arg, peer, enc.data, enc.len);
-	gob_encode_free(&enc);
-	return sent;
-}
-
-bool
-ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
-{
-	if (!send_range(ipam, peer, IPAM_SPACE_REQUEST, range))
-		return false;
-	ipam->counters.space_requests_sent++;
-	return true;
-}
-
-static bool
-ipam_tells_soon(const struct ipam *ipam, uint64_t peer)
-{
-	for (size_t i = 0; i < ipam->nannouncements; i++)
-		if (ipam->announcements[i].peer == peer &&
-		    !ipam->announcements[i].broadcast &&
-		    ipam->announcements[i].generation > ipam->saved)
-			return true;
-	return false;
-}
-
-static void
-receive_request(
-    struct ipam *ipam, uint64_t source, struct ip_range range, uint64_t now)
-{
-	ipam->counters.space_requests_received++;
-	if (!ipam_has_ring(ipam))
-		return;
-	if (donate(ipam, source, range))
-		return;
-	if (range.end - range.start == 1)
-		reclaim_disputed(ipam, range.start, now);
-	/*
-	 * Do not deny the request if we have given space to this peer but have
-	 * not told it yet. Once told, it asks again if it needs more space.
-	 */
-	if (!ipam_tells_soon(ipam, source)) {
-		send_range(ipam, source, IPAM_SPACE_DENIED, range);
-		ipam->counters.denials_sent++;
-		ipam_announce(ipam, source, false);
-	}
-}
-
-static bool
-donate(struct ipam *ipam, uint64_t to, struct ip_range range)
-{
-	struct ip_range given;
-	const char *error;
-
-	if (!space_donate(&ipam->space, range, &given))
-		return false;
-	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
-		log_warn("IPAM: cannot give addresses to a peer: %s", error);
-		ipam_adopt(ipam);
-		return false;
-	}
-	ipam->counters.donations++;
-	ring_count_free(&ipam->ring, &ipam->space);
-	ipam_changed(ipam);
-	ipam_announce(ipam, to, false);
-	ipam_announce(ipam, ipam->conf.name, true);
-	return true;
-}
-
 uint64_t
 ipam_tick(struct ipam *ipam, uint64_t now)
 {
@@ -851,23 +815,20 @@ ipam_tick(struct ipam *ipam, uint64_t now)
 							 : now + IPAM_TICK_MS;
 		if (ipam->establishing && !ipam_has_ring(ipam))
 			propose(ipam, now);
-		/*
-		 * Reclaim addresses even if no client here waits for one. Other
-		 * peers may need some, but they do not ask us while our ranges
-		 * have no free address.
-		 */
-		if (ipam_has_ring(ipam) &&
-		    space_count_free(&ipam->space,
-			ipam_host_addresses(ipam->conf.subnet)) == 0)
-			reclaim_look(ipam, now);
+		rival_judge(ipam, now);
 		ipam->ndenials = 0;
 		requests_try(ipam, now);
 		conflict_reclaim(ipam);
+		duplicates_tick(ipam, now);
+	}
+	if (now >= ipam->reclaim_at) {
+		ipam->reclaim_at = UINT64_MAX;
+		conflict_reclaim_new(ipam, now);
 	}
 	retry = requests_retry(ipam, now);
 	next = requests_tick(ipam, now);
 	ipam_settle(ipam, now);
-	if (retry < next)
-		next = retry;
-	return next < ipam->next_tick ? next : ipam->next_tick;
+	next = MIN(MIN(next, retry), MIN(ipam->next_tick, ipam->reclaim_at));
+	retry = ports_tick(ipam, now);
+	return MIN(next, MIN(retry, transfer_due(ipam)));
 }

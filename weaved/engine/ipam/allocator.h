@@ -67,9 +67,20 @@ struct ipam_conf {
 	bool await; /* assign no addresses before ipam_set_members() */
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
+	/* the state of an earlier run has been set aside as damaged */
+	bool damaged;
+	bool met; /* this host has been connected to peers before */
+	bool no_arp; /* pods have only the IPv6 twins of their addresses */
 	/*
-	 * how long to assign no address after the first division, ms; meanwhile
-	 * the other peers claim the addresses that they already use
+	 * longest wait for a peer's ring after the start, ms, because the
+	 * stored ring may be an old copy; a host that never had a peer does not
+	 * wait
+	 */
+	uint32_t listen;
+	/*
+	 * how long to assign no address after the first division, and after the
+	 * first contact with a peer, ms; meanwhile the other peers claim the
+	 * addresses that they already use
 	 */
 	uint32_t settle;
 	uint64_t seeds[IPAM_SEEDS_MAX];
@@ -82,7 +93,8 @@ struct ipam_answer {
 	uint8_t len;
 	/*
 	 * after ipam_rmpeer(), the peer whose addresses we took; after
-	 * ipam_reset(), the peer that got our addresses
+	 * ipam_reset(), the peer that has confirmed that it got our addresses,
+	 * or PEERNAME_UNKNOWN if "count" addresses may be left without an owner
 	 */
 	uint64_t peer;
 	uint32_t count; /* number of addresses transferred or released */
@@ -122,11 +134,26 @@ struct ipam_ops {
 	int64_t (*wall)(void *arg);
 	/*
 	 * Asks which containers are still attached, with their addresses. The
-	 * answer comes by ipam_set_ports().
+	 * answer comes by ipam_set_ports(), with this number, which is not 0.
 	 */
-	void (*look)(void *arg);
-	/* A client has released this address, and it has no other owner. */
-	void (*released)(void *arg, uint32_t addr);
+	void (*look)(void *arg, uint32_t number);
+	/*
+	 * A client has released this address of "id". "shared" is true for an
+	 * address outside the IP allocation range that has further owners.
+	 */
+	void (*released)(void *arg, const char *id, uint32_t addr, bool shared);
+	/* A peer that is not in the topology has lost all its ranges. */
+	void (*removed)(void *arg, uint64_t peer);
+	/*
+	 * Takes an address off the bridge, because another peer uses it now.
+	 * Returns false if the address must stay.
+	 */
+	bool (*hide)(void *arg, uint32_t addr);
+	/*
+	 * Sends an ARP probe for the address to the bridge and to all peers.
+	 * The answers come by ipam_hear_arp().
+	 */
+	void (*probe)(void *arg, uint32_t addr);
 };
 
 /*
@@ -151,26 +178,33 @@ struct ipam_in_use {
 	char id[OWNER_ID_MAX];
 	uint32_t addr;
 	uint8_t len;
+	bool foreign; /* another program than weaved has made the port */
+	bool hidden; /* the port may have further addresses */
 };
 
 /*
- * Assigns each listed address to the id in its entry, even if the address is in
- * another peer's range. Skips addresses that are already assigned and those
- * outside the IP allocation range. Call this before the first ipam_tick().
+ * Both functions take all addresses in use on this host, those of one port side
+ * by side. For a bridge port without addresses, the list has an entry with
+ * address 0 and the id of the port's container. They record the listed
+ * addresses of the IP allocation range, even those in another peer's range.
+ *
+ * Call ipam_set_in_use() before the first ipam_tick(). Call ipam_set_ports()
+ * with the result of ops->look; it also frees the addresses of containers that
+ * are gone.
  */
 void ipam_set_in_use(
-    struct ipam *ipam, const struct ipam_in_use *list, size_t n);
-
-/*
- * Call this with the result of ops->look. "list" has all addresses in use on
- * this host. For a bridge port without addresses, the list has an entry with
- * address 0 and the id of the port's container. Releases the addresses of
- * containers that are not in the list. Keeps an address that was allocated by
- * hand, or so recently that its container may not have a bridge port yet.
- * Unless addresses are scarce, releases only those that another peer disputes.
- */
-void ipam_set_ports(
     struct ipam *ipam, const struct ipam_in_use *list, size_t n, uint64_t now);
+void ipam_set_ports(struct ipam *ipam, uint32_t number,
+    const struct ipam_in_use *list, size_t n, uint64_t now);
+/* Call this if a foreign port has joined or left the bridge. */
+void ipam_foreign_ports(struct ipam *ipam, uint64_t now);
+/*
+ * Call this if the MAC address "mac" at "peer", which may be this one, has
+ * answered ops->probe. Call it with "answer" false for other ARP messages of
+ * other peers that use or probe the address. Calls none of the ops.
+ */
+void ipam_hear_arp(
+    struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 
 /* Tells IPAM the result of ops->save. error is NULL if the data is on disk. */
 void ipam_saved(struct ipam *ipam, const char *error, uint64_t now);
@@ -204,7 +238,9 @@ void ipam_peer_gone(struct ipam *ipam, uint64_t peer);
 
 /* Who asks for an address. */
 enum ipam_asker {
-	IPAM_POD,
+	IPAM_POD, /* a pod that may or may not get a port on the bridge */
+	IPAM_BRIDGED, /* a pod that is about to get such a port */
+	IPAM_UNBRIDGED, /* a pod that never gets one */
 	/*
 	 * a pod that already uses the address. If IPAM has recorded only a
 	 * bridge port (CTL_PORT_ID) as the owner, it now records the pod's id
@@ -233,17 +269,22 @@ void ipam_claim(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
     uint64_t now);
 /*
  * Releases the address addr of "id", or all addresses of "id" if addr is 0. It
- * is an error if "id" has no such address.
+ * is an error if "id" has no such address. A release by hand is refused if a
+ * port has the address, or if the state cannot be saved. Other releases stand
+ * even then, because their container is gone.
  */
-void ipam_release(struct ipam *ipam, uint32_t request, const char *id,
-    uint32_t addr, uint64_t now);
+void ipam_release(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
+    const char *id, uint32_t addr, uint64_t now);
 /*
  * Takes over the ranges of a peer that is gone. "peer" is the name or nickname
  * of that peer.
  */
 void ipam_rmpeer(
     struct ipam *ipam, uint32_t request, const char *peer, uint64_t now);
-/* Gives all our ranges to another peer. Later requests are refused. */
+/*
+ * Gives all our ranges to another peer, if one answers. Unless that fails,
+ * later requests are refused.
+ */
 void ipam_reset(struct ipam *ipam, uint32_t request, uint64_t now);
 /*
  * Call ipam_cancel() when the client of this request is gone, and

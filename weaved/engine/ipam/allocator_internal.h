@@ -3,8 +3,13 @@
  *
  *   allocator.c       gossip, election and disk
  *   request.c         requests from clients of this host
- *   reclaim.c         addresses of containers that are gone
+ *   release.c         their requests to release addresses
+ *   donor.c           requests for addresses between peers
+ *   transfer.c        rmpeer and reset
+ *   ports.c           the addresses that the bridge's ports really have
  *   conflict.c        rings that contradict ours
+ *   rival.c           rings with other seeds
+ *   duplicates.c      addresses that are in use twice
  *   allocator_show.c  rows for the control protocol
  */
 #ifndef ENGINE_IPAM_ALLOCATOR_INTERNAL_H
@@ -36,14 +41,15 @@
  */
 #define RECLAIMS_AT_ONCE 16
 #define DENIALS_MAX 64 /* maximum number of denials that are remembered */
+#define TRANSFER_PEERS_MAX 64 /* so many peers are asked for their rings */
+#define DEFERRED_MAX 64 /* so many requests of peers can wait for a look */
+#define SUSPECTS_MAX 256 /* so many addresses are probed at the same time */
 
 enum request_kind {
 	REQUEST_ALLOCATE,
 	REQUEST_CLAIM,
-	/*
-	 * any other request: done at once, answered when the result is on disk
-	 */
-	REQUEST_OTHER
+	REQUEST_RELEASE,
+	REQUEST_TRANSFER /* rmpeer or reset; never in the list "decided" */
 };
 
 struct request {
@@ -52,7 +58,7 @@ struct request {
 	uint32_t id;
 	char owner[OWNER_ID_MAX];
 	struct subnet subnet; /* subnet to allocate from */
-	uint32_t addr; /* claimed or allocated address */
+	uint32_t addr; /* claimed, allocated or released address */
 	uint8_t len;
 	enum ipam_asker asker;
 	/*
@@ -62,13 +68,18 @@ struct request {
 	uint64_t lost;
 	uint64_t deadline;
 	struct reason reason; /* why the request waits */
+	/* the look that the request waits for, or 0, and until when at most */
+	uint32_t look;
+	uint64_t look_until;
+	uint64_t peer; /* for a transfer: the peer that loses its ranges */
 
 	/* The fields below are set when the request is decided. */
 	bool fresh; /* the address was free before this request got it */
 	/* the answer waits until the state of this generation is on disk */
 	uint64_t generation;
-	uint64_t peer;
-	uint32_t count;
+	uint32_t count; /* number of released addresses */
+	/* the records that a release has removed */
+	struct owners released;
 };
 TAILQ_HEAD(requests, request);
 
@@ -82,6 +93,39 @@ struct announcement {
 	uint64_t peer;
 	uint64_t generation;
 	bool broadcast;
+	/* what the peer has asked for, if the message announces a donation */
+	struct ip_range wanted;
+};
+
+struct transfer {
+	enum {
+		TRANSFER_IDLE,
+		TRANSFER_ASKING,
+		TRANSFER_SAVING, /* the next save must have the new ring */
+		TRANSFER_WRITING, /* that save is under way */
+		TRANSFER_WRITTEN,
+		TRANSFER_CONFIRMING
+	} step;
+	struct request *request; /* NULL if its client is gone */
+	uint64_t from, to;
+	uint32_t count; /* number of addresses that "from" owned */
+	uint32_t before; /* number of addresses that "to" owned */
+	uint64_t asked; /* when these peers were asked for their rings, ms */
+	struct transfer_peer {
+		uint64_t name;
+		bool answered;
+		uint8_t repeats; /* how often the peer was asked again */
+	} peers[TRANSFER_PEERS_MAX];
+	size_t npeers;
+};
+
+/* An address of this host that may be in use on another host, too. */
+struct suspect {
+	uint32_t addr;
+	bool probed;
+	bool here, there; /* from where the last probe was answered */
+	uint8_t hits, misses;
+	uint64_t mac, peer; /* sender of the last answer from another host */
 };
 
 struct conflict {
@@ -131,15 +175,46 @@ struct ipam {
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
 	uint64_t retry_at;
 	uint32_t reclaim; /* index of the next address for conflict_reclaim() */
-	/* waiting for the list of containers that are still attached */
-	bool looking;
-	/* addresses are scarce, so the search is not only for disputed ones */
-	bool look_all;
+	/* when conflict_reclaim_new() is due, or UINT64_MAX */
+	uint64_t reclaim_at;
+	uint64_t changed_at; /* when the ring last changed, ms */
+	uint64_t started; /* ms */
+	bool heard; /* a peer's ring has come since the start */
 	/*
-	 * when the next search for removed containers may start, ms; if the
-	 * previous search has no result by then, we stop waiting for it
+	 * this host was a member of a mesh, and has lost its copy of the ring
 	 */
-	uint64_t look_next;
+	bool lost;
+	/*
+	 * the peers that own addresses in the ring on disk, in ascending order
+	 */
+	uint64_t *owning;
+	size_t nowning;
+
+	struct {
+		uint32_t asked, answered; /* numbers of the last looks */
+		uint32_t released; /* last look that began before a release */
+		bool again; /* look once more when the answer has come */
+		bool any; /* the bridge has ports of containers */
+		bool foreign; /* it has ports that other programs have made */
+		uint64_t next; /* time of the next look, ms */
+		struct log_problem log_full;
+	} ports;
+	struct deferred {
+		uint64_t peer;
+		struct ip_range range;
+		uint32_t look;
+		uint64_t since; /* ms */
+	} deferred[DEFERRED_MAX];
+	size_t ndeferred;
+	struct transfer transfer;
+	struct {
+		struct ring ring; /* has no entries if there is no rival */
+		uint64_t peer,
+		    heard; /* its last sender, and when it came, ms */
+	} rival;
+	struct suspect suspects[SUSPECTS_MAX];
+	size_t nsuspects;
+	uint64_t next_probe; /* earliest time for the next probes, ms */
 
 	uint64_t generation; /* number of changes of IPAM's state so far */
 	/*
@@ -170,6 +245,7 @@ struct ipam {
 		uint64_t bad_messages;
 		uint64_t conflicts;
 		uint64_t repairs;
+		uint64_t duplicates;
 		uint64_t space_requests_sent;
 		uint64_t space_requests_received;
 		uint64_t donations;
@@ -188,6 +264,12 @@ struct ipam {
 
 /* allocator.c */
 bool ipam_has_ring(const struct ipam *ipam);
+/* Returns true if this host has, or has had, any peer. */
+bool ipam_has_peers(const struct ipam *ipam);
+/* Returns true while this host waits for a peer's ring after its start. */
+bool ipam_is_listening(const struct ipam *ipam, uint64_t now);
+/* Removes the record, and frees its address unless that has another owner. */
+void ipam_forget(struct ipam *ipam, struct owner *owner);
 void ipam_changed(struct ipam *ipam);
 /*
  * Call this after every change. It starts to save the state. It also sends the
@@ -206,7 +288,8 @@ bool ipam_adopt(struct ipam *ipam);
 void ipam_ring_changed(struct ipam *ipam, uint64_t now);
 void ipam_establish(struct ipam *ipam, uint64_t now);
 void ipam_announce(struct ipam *ipam, uint64_t peer, bool broadcast);
-bool ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range);
+/* Sends a peer the state that is on disk. */
+void ipam_send_state(struct ipam *ipam, uint64_t peer);
 const char *ipam_nickname(const struct ipam *ipam, uint64_t peer);
 /* Returns "NAME(NICKNAME)", safe to print. */
 const char *ipam_peer_text(
@@ -214,6 +297,27 @@ const char *ipam_peer_text(
 #define IPAM_PEER_TEXT 320
 
 /* request.c */
+/* Returns NULL if the request was refused; then it has been answered. */
+struct request *request_new(struct ipam *ipam, enum request_kind kind,
+    uint32_t id, const char *owner, uint64_t deadline);
+void request_refuse(struct ipam *ipam, uint32_t id, const struct reason *why);
+/* Both functions answer a request of the list "waiting", and free it. */
+void request_answer(struct ipam *ipam, struct request *request,
+    const struct ipam_answer *answer);
+void request_fail(
+    struct ipam *ipam, struct request *request, const struct reason *why);
+/* Marks a request as decided. Its answer is sent when the state is on disk. */
+void request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
+    uint8_t len, bool fresh, uint64_t now);
+/*
+ * Fails all requests that are about to be answered with this owner's address,
+ * or with any address if owner is NULL. Called when these addresses are
+ * released.
+ */
+void requests_fail_promised(
+    struct ipam *ipam, const struct owner *owner, const struct reason *why);
+/* Fails all requests for addresses, and all transfers but the running one. */
+void requests_fail_others(struct ipam *ipam, const struct reason *why);
 /*
  * Returns the addresses of a subnet without the first and the last, which stand
  * for the subnet itself and for broadcasts.
@@ -230,47 +334,109 @@ void requests_denied(
     struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
 void requests_saved(struct ipam *ipam);
 /*
- * Fails all requests that wait for the disk, and frees the addresses that they
- * would have got.
+ * Fails the requests that wait for the disk, and undoes what they have changed.
  */
 void requests_unsaved(struct ipam *ipam);
 uint64_t requests_tick(struct ipam *ipam, uint64_t now);
 void requests_free(struct ipam *ipam);
 
-/* reclaim.c */
+/* release.c */
+void release_try(struct ipam *ipam, struct request *request, uint64_t now);
+/* One of these two ends each decided release. Other requests are left alone. */
+void release_undo(struct ipam *ipam, struct request *request);
+void release_done(struct ipam *ipam, const struct request *request);
+
+/* donor.c */
+bool ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range);
+void donor_receive(
+    struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now);
 /*
- * Starts to look for addresses of containers that are gone, if there may be any
- * and the last search was some time ago. Returns true if requests should wait
- * for the result.
+ * Returns true if a peer's request for exactly this address waits for a look.
  */
-bool reclaim_look(struct ipam *ipam, uint64_t now);
+bool donor_is_asked(const struct ipam *ipam, uint32_t addr);
+/* Answers the requests that have waited for the last look. */
+void donor_looked(struct ipam *ipam, uint64_t now);
+/* Denies the requests whose donations could not be saved. */
+void donor_unsaved(struct ipam *ipam);
+
+/* transfer.c */
+/* Starts the next transfer, or takes the step that is due. */
+void transfer_advance(struct ipam *ipam, uint64_t now);
+uint64_t transfer_due(const struct ipam *ipam);
+/* Call this with each ring of our mesh that a peer has sent to us alone. */
+void transfer_heard(
+    struct ipam *ipam, uint64_t peer, const struct ring *theirs);
 /*
- * Call this if another peer refuses us an address that is recorded here, or
- * asks for it. Starts to look whether the address is still in use, and releases
- * it if its container or port is gone.
+ * Call this when a save has ended. Returns false if that save had a transfer
+ * that must not take effect, because the save failed or its client is gone.
+ * Otherwise call transfer_commit() when the saved state has been published.
  */
-void reclaim_disputed(struct ipam *ipam, uint32_t addr, uint64_t now);
+bool transfer_saved(struct ipam *ipam, bool saved);
+void transfer_commit(struct ipam *ipam, uint64_t now);
+
+/* ports.c */
+void ports_start(struct ipam *ipam, uint64_t now);
+/* Starts a look now, or when the running one has ended. */
+void ports_look(struct ipam *ipam, uint64_t now);
+/* Call this whenever a client gets the owner's address. */
+void ports_expect(
+    struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);
+/*
+ * Returns true if the address may be freed in case that it has no port.
+ * "wanted" says that somebody needs it.
+ */
+bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
+/* Returns true if the last look found the owner's address on a port. */
+bool ports_has(const struct ipam *ipam, const struct owner *owner);
+/* Returns true while the request must wait for one new look. */
+bool ports_await(struct ipam *ipam, struct request *request, uint64_t now);
+uint64_t ports_tick(struct ipam *ipam, uint64_t now);
+
+/* rival.c */
+void rival_meet(
+    struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now);
+bool rival_is_known(const struct ipam *ipam, uint64_t now);
+/* Returns true, and sets *why, if this host must not assign addresses. */
+bool rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now);
+/* Changes over to the rival ring if that is right and safe. */
+void rival_judge(struct ipam *ipam, uint64_t now);
+
+/* duplicates.c */
+void duplicates_suspect_all(struct ipam *ipam);
+/* Call this after each look. */
+void duplicates_looked(struct ipam *ipam);
+void duplicates_tick(struct ipam *ipam, uint64_t now);
+/* Returns true if the address is proven to be in use on another host, too. */
+bool duplicates_has(const struct ipam *ipam, uint32_t addr);
+/* Writes at most "max" warnings, and returns their number. */
+size_t duplicates_list(
+    const struct ipam *ipam, struct reason *list, size_t max);
 
 /* conflict.c */
 void conflict_note(struct ipam *ipam, uint64_t peer, uint64_t now,
     const char *fmt, ...) __attribute__((format(printf, 4, 5)));
 /*
- * Records that another peer's ring, "theirs", contradicts our ring. The text
- * "why" describes the contradiction. Repairs our ring if that is safe. Returns
- * true if our ring has changed.
+ * Merges a peer's ring into ours. If the two contradict each other, records
+ * that, and repairs our ring if that is safe. Returns false if the peer's ring
+ * could not be used.
  */
-bool conflict_repair(struct ipam *ipam, uint64_t source,
-    const struct ring *theirs, const char *why, uint64_t now);
+bool conflict_merge(struct ipam *ipam, uint64_t source,
+    const struct ring *theirs, uint64_t now);
+/* Returns true if an address in use here is in the range of another peer. */
+bool conflict_contested(const struct ipam *ipam, const struct owner *owner);
 /*
  * Asks other peers for the addresses that are in use on this host but owned by
  * them, at most RECLAIMS_AT_ONCE in each call.
  */
 void conflict_reclaim(struct ipam *ipam);
+/* The same, at once, for addresses whose owners have not been asked yet. */
+void conflict_reclaim_new(struct ipam *ipam, uint64_t now);
 /*
- * Records a conflict if the owner of an address that is in use here refuses to
- * give it to us.
+ * A peer's denial is followed by its ring. Call conflict_denied() for the first
+ * and conflict_judge() for the second. If the peer still owns an address that
+ * is in use here, that is a conflict.
  */
-void conflict_denied(
-    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now);
+void conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range);
+void conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now);
 
 #endif

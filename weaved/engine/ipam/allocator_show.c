@@ -6,6 +6,8 @@
 #include "common/sort.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
+#define DUPLICATES_SHOWN 8 /* the status names at most so many addresses */
+
 /* The number of addresses that a peer owns. */
 struct share {
 	uint64_t peer;
@@ -18,6 +20,7 @@ static size_t count_waiting(const struct ipam *, enum request_kind);
 static bool all_unreachable(const struct ipam *);
 static enum ctl_ipam_state state(const struct ipam *);
 static void show_ipam(const struct ipam *, ipam_emit, void *);
+static void show_warnings(const struct ipam *, ipam_emit, void *, uint64_t);
 static void show_peer(
     const struct ipam *, const struct share *, ipam_emit, void *);
 static void show_peers(const struct ipam *, ipam_emit, void *);
@@ -134,6 +137,25 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 	row.subnet_len = ipam->conf.subnet.len;
 	print(row.save_error, sizeof(row.save_error), ipam->save_error);
 	emit(arg, CTL_IPAM, &row, sizeof(row));
+}
+
+static void
+show_warnings(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
+{
+	struct reason list[DUPLICATES_SHOWN + 1];
+	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
+
+	if (ipam->lost)
+		reason_set(&list[n++], CAUSE_IPAM_LOST);
+	else if (!ipam->left && rival_wins(ipam, &list[n], now))
+		n++;
+	for (size_t i = 0; i < n; i++) {
+		struct ctl_cause row = {list[i].cause, CTL_WARNING};
+
+		reason_text(&list[i], row.text);
+		emit(arg, CTL_WARNING, row.text, sizeof(struct ctl_warning));
+		emit(arg, CTL_CAUSE, &row, sizeof(row));
+	}
 }
 
 static void
@@ -260,6 +282,7 @@ show_counters(const struct ipam *ipam, ipam_emit emit, void *arg)
 	    {"ipam.denials_received", ipam->counters.denials_received},
 	    {"ipam.conflicts", ipam->counters.conflicts},
 	    {"ipam.repairs", ipam->counters.repairs},
+	    {"ipam.duplicates", ipam->counters.duplicates},
 	    {"ipam.bad_messages", ipam->counters.bad_messages},
 	    {"ipam.saves", ipam->counters.saves},
 	    {"ipam.save_failures", ipam->counters.save_failures},
@@ -288,6 +311,8 @@ ipam_show(const struct ipam *ipam, uint32_t parts, ipam_emit emit, void *arg,
 {
 	if (parts & (CTL_SHOW_STATUS | CTL_SHOW_IPAM))
 		show_ipam(ipam, emit, arg);
+	if (parts & CTL_SHOW_STATUS)
+		show_warnings(ipam, emit, arg, now);
 	if (parts & CTL_SHOW_IPAM) {
 		show_peers(ipam, emit, arg);
 		show_conflicts(ipam, emit, arg, now);

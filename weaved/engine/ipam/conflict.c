@@ -9,9 +9,10 @@
  * claim. Pods here keep their addresses, and we ask the new owner of the range
  * to give us these addresses, one by one. If the new owner has already assigned
  * one of them to another pod, two pods use the same address, and the status
- * shows a conflict. If nobody ever used our ring, we replace it with the other
- * peer's ring.
+ * says so.
  */
+#include <sys/param.h>
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,19 +20,25 @@
 #include "weaved/engine/ipam/allocator_internal.h"
 
 #define RANGE_TEXT (2 * IPV4_STRLEN)
+/* After a change of the ring, we ask for at most this many addresses. */
+#define RECLAIMS_NEW 256
+/*
+ * Each address that we get from a peer adds entries to the ring for ever, and a
+ * pod can give itself ever new addresses. So we ask for addresses that no
+ * client has requested only while the ring has fewer entries than this.
+ */
+#define RECLAIM_ENTRIES (RING_ENTRIES_MAX / 4)
 
 static struct conflict *conflict_slot(struct ipam *, const char *, uint64_t);
 static bool merge_giving_way(struct ipam *, const struct ring *, bool *);
-static bool raise_tied_ranges(
-    struct ipam *, struct ring *, const struct ring *);
+static bool break_ties(struct ring *, const struct ring *);
 static bool restore_last_range(struct ring *, const struct ring *);
 static void drop_last_range(const struct ring *, struct ring *);
-static bool is_unused(const struct ipam *);
-static bool is_used(const struct ring *);
-static bool seeds_before(const struct ring *, const struct ring *);
-static bool adopt_other(struct ipam *, const struct ring *);
 static const char *range_text(const struct ring *, char[RANGE_TEXT]);
-static bool contested(const struct ipam *, const struct owner *);
+static void note_ring(
+    struct ipam *, uint64_t, const struct ring *, const char *, uint64_t);
+static bool ask_back(struct ipam *, struct owner *);
+static bool give_up(struct ipam *, struct owner *);
 
 static struct conflict *
 conflict_slot(struct ipam *ipam, const char *text, uint64_t now)
@@ -79,70 +86,17 @@ conflict_note(
 }
 
 /*
- * Returns true if we own the whole ring and use no address, so that nobody
- * depends on this ring.
- */
-static bool
-is_unused(const struct ipam *ipam)
-{
-	for (size_t i = 0; i < ipam->ring.nentries; i++)
-		if (ipam->ring.entries[i].peer != ipam->conf.name)
-			return false;
-	return !space_in_use(&ipam->space, ipam->universe);
-}
-
-static bool
-is_used(const struct ring *ring)
-{
-	for (size_t i = 0; i < ring->nentries; i++)
-		if (ring->entries[i].peer != ring->entries[0].peer ||
-		    ring->entries[i].free != ring_entry_size(ring, i))
-			return true;
-	return false;
-}
-
-static bool
-seeds_before(const struct ring *a, const struct ring *b)
-{
-	if (a->nseeds != b->nseeds)
-		return a->nseeds < b->nseeds;
-	for (size_t i = 0; i < a->nseeds; i++)
-		if (a->seeds[i] != b->seeds[i])
-			return a->seeds[i] < b->seeds[i];
-	return false;
-}
-
-/*
- * Replaces our ring by the other one if ours is unused. If both are unused,
- * seeds_before() decides which one stays, so that both peers keep the same.
- */
-static bool
-adopt_other(struct ipam *ipam, const struct ring *theirs)
-{
-	struct ring ring;
-
-	if (theirs->start != ipam->ring.start ||
-	    theirs->end != ipam->ring.end || !is_unused(ipam) ||
-	    (!is_used(theirs) && !seeds_before(theirs, &ipam->ring)) ||
-	    !ring_copy(&ring, theirs))
-		return false;
-	ring.peer = ipam->conf.name;
-	ring_free(&ipam->ring);
-	ipam->ring = ring;
-	return true;
-}
-
-/*
  * The two rings may name different owners for a range although its version is
- * the same in both. Then the owner with the higher name keeps the range. If we
- * are that owner, raises the version in our ring, so that all peers learn that
- * the range is ours.
+ * the same in both, for example if several hosts ran rmpeer at once. Then the
+ * owner with the higher name keeps the range. If we are that owner, raises the
+ * version in our ring, so that all peers learn that the range is ours. If the
+ * numbers of free addresses differ, the others leave it to ring_merge(),
+ * because Weave Net decides by them. Returns true if our ring has changed.
  */
 static bool
-raise_tied_ranges(
-    struct ipam *ipam, struct ring *ours, const struct ring *theirs)
+break_ties(struct ring *ours, const struct ring *theirs)
 {
-	bool raised = false;
+	bool changed = false;
 	size_t j = 0;
 
 	for (size_t i = 0; i < ours->nentries; i++) {
@@ -155,15 +109,19 @@ raise_tied_ranges(
 		if (j == theirs->nentries)
 			break;
 		other = &theirs->entries[j];
-		if (entry->peer == ipam->conf.name &&
-		    other->token == entry->token &&
-		    other->version == entry->version &&
-		    other->peer < entry->peer) {
+		if (other->token != entry->token ||
+		    other->version != entry->version)
+			continue;
+		if (other->peer < entry->peer && entry->peer == ours->peer)
 			entry->version++;
-			raised = true;
-		}
+		else if (other->peer > entry->peer &&
+		    other->free == entry->free)
+			entry->peer = other->peer;
+		else
+			continue;
+		changed = true;
 	}
-	return raised;
+	return changed;
 }
 
 /*
@@ -217,7 +175,7 @@ merge_giving_way(struct ipam *ipam, const struct ring *theirs, bool *changed)
 {
 	static const struct space unused;
 	struct ring ours, other;
-	bool raised, done;
+	bool restored, done;
 	size_t n;
 
 	if (!ring_copy(&ours, &ipam->ring))
@@ -226,13 +184,12 @@ merge_giving_way(struct ipam *ipam, const struct ring *theirs, bool *changed)
 		ring_free(&ours);
 		return false;
 	}
-	raised = raise_tied_ranges(ipam, &ours, &other);
 	n = ours.nentries;
 	done = restore_last_range(&ours, &other);
-	raised |= ours.nentries != n;
+	restored = ours.nentries != n;
 	drop_last_range(&ours, &other);
 	done = done && ring_merge(&ours, &other, &unused, changed) == NULL;
-	*changed |= raised;
+	*changed |= restored;
 	if (done && *changed) {
 		ring_free(&ipam->ring);
 		ipam->ring = ours;
@@ -252,16 +209,12 @@ range_text(const struct ring *ring, char buf[RANGE_TEXT])
 	return buf;
 }
 
-bool
-conflict_repair(struct ipam *ipam, uint64_t source, const struct ring *theirs,
+static void
+note_ring(struct ipam *ipam, uint64_t who, const struct ring *theirs,
     const char *why, uint64_t now)
 {
 	char peer[IPAM_PEER_TEXT], received[RANGE_TEXT], own[RANGE_TEXT];
-	uint64_t who = source;
-	bool changed = false;
 
-	if (who == PEERNAME_UNKNOWN)
-		who = theirs->peer & PEERNAME_MAX;
 	ipam_peer_text(ipam, who, peer, sizeof(peer));
 	if (theirs->start != ipam->ring.start || theirs->end != ipam->ring.end)
 		conflict_note(ipam, who, now,
@@ -271,22 +224,59 @@ conflict_repair(struct ipam *ipam, uint64_t source, const struct ring *theirs,
 		    peer);
 	else
 		conflict_note(ipam, who, now, "%s, says %s", why, peer);
-	if (ring_check(theirs) != NULL || !ipam_has_ring(ipam))
-		return false;
-	if (!merge_giving_way(ipam, theirs, &changed))
-		changed = adopt_other(ipam, theirs);
-	if (changed)
-		ipam->counters.repairs++;
-	return changed;
 }
 
-/* Returns true if an address in use here is in the range of another peer. */
-static bool
-contested(const struct ipam *ipam, const struct owner *owner)
+bool
+conflict_merge(
+    struct ipam *ipam, uint64_t source, const struct ring *theirs, uint64_t now)
+{
+	/* A relay sends its own ring under the name of the first sender. */
+	const uint64_t keeper = theirs->peer & PEERNAME_MAX;
+	const bool fits = theirs->start == ipam->ring.start &&
+	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
+	const bool rival = fits && ring_seeds_differ(&ipam->ring, theirs);
+	const bool tied = fits && !rival && break_ties(&ipam->ring, theirs);
+	bool changed;
+	const char *error =
+	    ring_merge(&ipam->ring, theirs, &ipam->space, &changed);
+	bool merged = error == NULL;
+
+	if (!merged)
+		note_ring(ipam, source == PEERNAME_UNKNOWN ? keeper : source,
+		    theirs, error, now);
+	if (rival)
+		rival_meet(ipam, keeper, theirs, now);
+	else if (!merged && fits && ipam_has_ring(ipam)) {
+		merged = merge_giving_way(ipam, theirs, &changed);
+		ipam->counters.repairs += changed;
+	}
+	if (merged && keeper == ipam->rival.peer)
+		ring_free(&ipam->rival.ring);
+	if (changed || tied)
+		ipam_ring_changed(ipam, now);
+	if (tied)
+		ipam_announce(ipam, ipam->conf.name, true);
+	return merged;
+}
+
+bool
+conflict_contested(const struct ipam *ipam, const struct owner *owner)
 {
 	uint64_t peer = ring_owner(&ipam->ring, owner->addr);
 
 	return peer != PEERNAME_UNKNOWN && peer != ipam->conf.name;
+}
+
+/* Returns false if there is no route to the peer that owns the address. */
+static bool
+ask_back(struct ipam *ipam, struct owner *owner)
+{
+	owner->asked = ring_owner(&ipam->ring, owner->addr);
+	return ipam->left ||
+	    (owner->port == OWNER_PORT_FOUND &&
+		ipam->ring.nentries >= RECLAIM_ENTRIES) ||
+	    ipam_ask_space(ipam, owner->asked,
+		(struct ip_range){owner->addr, owner->addr + 1});
 }
 
 void
@@ -297,33 +287,103 @@ conflict_reclaim(struct ipam *ipam)
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
 	     owner = owners_next(owner, NULL), index++) {
-		if (index < ipam->reclaim || !contested(ipam, owner))
+		if (index < ipam->reclaim || !conflict_contested(ipam, owner))
 			continue;
 		if (asked++ == RECLAIMS_AT_ONCE) {
 			ipam->reclaim = index;
 			return;
 		}
-		ipam_ask_space(ipam, ring_owner(&ipam->ring, owner->addr),
-		    (struct ip_range){owner->addr, owner->addr + 1});
+		ask_back(ipam, owner);
 	}
 	ipam->reclaim = 0;
 }
 
+/*
+ * Until the new owner of an address has our request, it may assign the address.
+ * Its ring often comes a moment before the route to it.
+ */
 void
-conflict_denied(
-    struct ipam *ipam, uint64_t from, struct ip_range range, uint64_t now)
+conflict_reclaim_new(struct ipam *ipam, uint64_t now)
+{
+	struct owner *owner;
+	size_t asked = 0;
+
+	for (owner = owners_first(&ipam->owners, NULL);
+	     owner != NULL && asked < RECLAIMS_NEW;
+	     owner = owners_next(owner, NULL)) {
+		if (!conflict_contested(ipam, owner)) {
+			owner->asked = PEERNAME_UNKNOWN;
+			continue;
+		}
+		if (owner->asked == ring_owner(&ipam->ring, owner->addr))
+			continue;
+		/* The record of a container that is gone needs no address. */
+		if (owner->attached != ipam->ports.answered &&
+		    !ports_has(ipam, owner) &&
+		    ports_may_free(owner, true, now)) {
+			ipam->ports.next =
+			    MIN(ipam->ports.next, now + RETRY_MS);
+			continue;
+		}
+		asked++;
+		if (ask_back(ipam, owner))
+			continue;
+		owner->asked = PEERNAME_UNKNOWN;
+		if (now < ipam->changed_at + IPAM_TICK_MS)
+			ipam->reclaim_at = now + RETRY_MS;
+	}
+}
+
+void
+conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
+{
+	struct owner *owner = owners_find_addr(&ipam->owners, range.start);
+
+	if (range.end - range.start == 1 && owner != NULL &&
+	    owner->asked == from)
+		owner->denied = true;
+}
+
+/*
+ * A host that returns after rmpeer has put its old address on the bridge. It
+ * can do without, unless the address is the gateway of running pods.
+ */
+static bool
+give_up(struct ipam *ipam, struct owner *owner)
+{
+	if (strcmp(owner->id, CTL_EXPOSE_ID) != 0 || ipam->ports.any ||
+	    !ipam->ops->hide(ipam->arg, owner->addr))
+		return false;
+	ipam->ports.released = ipam->ports.asked;
+	ipam_forget(ipam, owner);
+	return true;
+}
+
+/*
+ * An address that was only found on a port may be that of a virtual router or
+ * machine, which the operator has reserved on the other host. Then only ARP can
+ * tell whether anything is wrong.
+ */
+void
+conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now)
 {
 	char addr[IPV4_STRLEN], peer[IPAM_PEER_TEXT];
-	const struct owner *owner;
+	struct owner *owner, *next;
 
-	if (range.end - range.start != 1)
-		return;
-	owner = owners_find_addr(&ipam->owners, range.start);
-	if (owner == NULL || !contested(ipam, owner))
-		return;
-	conflict_note(ipam, from, now,
-	    "%s is in use here by %s and belongs to %s",
-	    ipv4_format(owner->addr, addr), owner->id,
-	    ipam_peer_text(ipam, from, peer, sizeof(peer)));
-	reclaim_disputed(ipam, range.start, now);
+	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
+	     owner = next) {
+		next = owners_next(owner, NULL);
+		if (!owner->denied || owner->asked != from)
+			continue;
+		owner->denied = false;
+		if (ring_owner(&ipam->ring, owner->addr) != from ||
+		    give_up(ipam, owner) ||
+		    (owner->port == OWNER_PORT_FOUND && !ipam->conf.no_arp &&
+			!duplicates_has(ipam, owner->addr)))
+			continue;
+		conflict_note(ipam, from, now,
+		    "%s is in use here by %s and belongs to %s",
+		    ipv4_format(owner->addr, addr), owner->id,
+		    ipam_peer_text(ipam, from, peer, sizeof(peer)));
+	}
 }

@@ -3,9 +3,22 @@
 
 #include "weaved/engine/ipam/owners.h"
 
-RB_GENERATE(owner_tree, owner, entry, owner_compare)
+static int owner_compare(const struct owner *, const struct owner *);
+static int owner_compare_addr(const struct owner *, const struct owner *);
 
-int
+RB_PROTOTYPE(owner_tree, owner, entry, owner_compare)
+RB_GENERATE(owner_tree, owner, entry, owner_compare)
+RB_PROTOTYPE(owner_addr_tree, owner, by_addr, owner_compare_addr)
+RB_GENERATE(owner_addr_tree, owner, by_addr, owner_compare_addr)
+
+static int
+owner_compare_addr(const struct owner *a, const struct owner *b)
+{
+	return a->addr == b->addr ? strcmp(a->id, b->id)
+				  : (a->addr > b->addr) - (a->addr < b->addr);
+}
+
+static int
 owner_compare(const struct owner *a, const struct owner *b)
 {
 	int order = strcmp(a->id, b->id);
@@ -17,6 +30,7 @@ void
 owners_init(struct owners *owners)
 {
 	RB_INIT(&owners->tree);
+	RB_INIT(&owners->by_addr);
 	owners->n = 0;
 }
 
@@ -56,6 +70,7 @@ owners_add(struct owners *owners, const char *id, uint32_t addr, uint8_t len)
 	owner->addr = addr;
 	owner->len = len;
 	RB_INSERT(owner_tree, &owners->tree, owner);
+	RB_INSERT(owner_addr_tree, &owners->by_addr, owner);
 	owners->n++;
 	return true;
 }
@@ -64,6 +79,7 @@ void
 owners_remove(struct owners *owners, struct owner *owner)
 {
 	RB_REMOVE(owner_tree, &owners->tree, owner);
+	RB_REMOVE(owner_addr_tree, &owners->by_addr, owner);
 	owners->n--;
 	free(owner);
 }
@@ -82,13 +98,11 @@ owners_find(const struct owners *owners, const char *id, uint32_t addr)
 struct owner *
 owners_find_addr(const struct owners *owners, uint32_t addr)
 {
-	struct owner *owner;
+	struct owner_addr_tree tree = owners->by_addr;
+	struct owner key = {.addr = addr};
+	struct owner *owner = RB_NFIND(owner_addr_tree, &tree, &key);
 
-	for (owner = owners_first(owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL))
-		if (owner->addr == addr)
-			return owner;
-	return NULL;
+	return owner != NULL && owner->addr == addr ? owner : NULL;
 }
 
 struct owner *

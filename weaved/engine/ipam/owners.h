@@ -16,23 +16,48 @@
 #define OWNER_ID_MAX 192
 #define OWNERS_MAX 65536
 
+/*
+ * What is known about an owner's bridge port. The state file has the numbers.
+ */
+enum owner_port {
+	OWNER_PORT_UNKNOWN, /* the client has not said whether it makes one */
+	OWNER_PORT_COMING, /* the client is about to make it */
+	OWNER_PORT_NEVER, /* the container uses another interface */
+	OWNER_PORT_SEEN,
+	/* no client has asked for the address; a port has it */
+	OWNER_PORT_FOUND,
+	OWNER_PORTS
+};
+
 /* Only an address outside the IP allocation range may have several owners. */
 struct owner {
 	RB_ENTRY(owner) entry;
+	RB_ENTRY(owner) by_addr;
 	char id[OWNER_ID_MAX];
 	uint32_t addr;
 	uint8_t len; /* prefix length of the owner's subnet */
 	bool kept; /* allocated by hand, so never reclaimed */
-	/* another peer wants or owns the address; see reclaim_disputed() */
-	bool disputed;
-	uint64_t since; /* when the address was last given to the owner, ms */
+	enum owner_port port;
+
+	/*
+	 * The fields below are not saved. For the numbers of looks see ports.c.
+	 */
+	uint64_t until; /* the address is kept without a port until then, ms */
+	uint32_t assigned; /* last look that began before a client got it */
+	uint32_t attached; /* last look that found the owner's port */
+	uint32_t listed; /* last look that found the address on any port */
+	uint32_t holders; /* on how many ports that look found it */
+	uint32_t twice; /* so many looks in a row found it on several ports */
+	/* If another peer's range has the address: */
+	uint64_t asked; /* the peer that we have asked for it, or 0 */
+	bool denied; /* that peer has refused, and its ring is on the way */
 };
 RB_HEAD(owner_tree, owner);
-int owner_compare(const struct owner *a, const struct owner *b);
-RB_PROTOTYPE(owner_tree, owner, entry, owner_compare)
+RB_HEAD(owner_addr_tree, owner);
 
 struct owners {
 	struct owner_tree tree; /* sorted by id, then address */
+	struct owner_addr_tree by_addr; /* sorted by address, then id */
 	size_t n;
 };
 

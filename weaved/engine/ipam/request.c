@@ -1,4 +1,4 @@
-/* Allocates, claims and frees addresses for the clients of this host. */
+/* Allocates and claims addresses for the clients of this host. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -32,14 +32,10 @@ struct round {
 	size_t n;
 };
 
-static struct request *request_new(
-    struct ipam *, enum request_kind, uint32_t, const char *, uint64_t);
 static void request_free(struct ipam *, struct requests *, struct request *);
-static void refuse(struct ipam *, uint32_t, const struct reason *);
-static void fail_waiting(
-    struct ipam *, struct request *, const struct reason *);
-static void decide(
-    struct ipam *, struct request *, uint32_t, uint8_t, bool, uint64_t);
+static bool is_held(
+    struct ipam *, struct request *, const struct owner *, uint64_t);
+static void finish(struct ipam *, struct request *, const struct reason *);
 static struct ip_range subnet_range(struct subnet);
 static const struct owner *owned_in(
     const struct ipam *, const char *, struct ip_range);
@@ -61,10 +57,6 @@ static void claim_elsewhere(
 static void record_claim(struct ipam *, struct request *, bool, uint64_t);
 static bool pass_on_address(struct ipam *, const struct request *);
 static void take_back_address(struct ipam *, const struct request *);
-static void fail_promised(
-    struct ipam *, const struct owner *, const struct reason *);
-static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
-static uint64_t choose_heir(const struct ipam *);
 
 static struct ip_range
 subnet_range(struct subnet subnet)
@@ -82,21 +74,20 @@ ipam_host_addresses(struct subnet subnet)
 	return (struct ip_range){range.start + 1, range.end - 1};
 }
 
-/* Returns NULL if the request was refused; then it has been answered. */
-static struct request *
+struct request *
 request_new(struct ipam *ipam, enum request_kind kind, uint32_t id,
     const char *owner, uint64_t deadline)
 {
 	struct request *request = NULL;
 
 	if (ipam->left)
-		refuse(ipam, id, REASON(IPAM_LEFT));
+		request_refuse(ipam, id, REASON(IPAM_LEFT));
 	else if (!owners_valid_id(owner))
-		refuse(ipam, id, REASON(IPAM_ID));
+		request_refuse(ipam, id, REASON(IPAM_ID));
 	else if (ipam->nrequests >= IPAM_REQUESTS_MAX)
-		refuse(ipam, id, REASON(IPAM_REQUESTS));
+		request_refuse(ipam, id, REASON(IPAM_REQUESTS));
 	else if ((request = calloc(1, sizeof(*request))) == NULL)
-		refuse(ipam, id, REASON(NO_MEMORY));
+		request_refuse(ipam, id, REASON(NO_MEMORY));
 	if (request == NULL)
 		return NULL;
 	request->kind = kind;
@@ -114,6 +105,9 @@ request_free(struct ipam *ipam, struct requests *queue, struct request *request)
 {
 	TAILQ_REMOVE(queue, request, entry);
 	ipam->nrequests--;
+	if (ipam->transfer.request == request)
+		ipam->transfer.request = NULL;
+	owners_free(&request->released);
 	free(request);
 }
 
@@ -128,8 +122,8 @@ requests_free(struct ipam *ipam)
 		request_free(ipam, &ipam->decided, request);
 }
 
-static void
-refuse(struct ipam *ipam, uint32_t id, const struct reason *why)
+void
+request_refuse(struct ipam *ipam, uint32_t id, const struct reason *why)
 {
 	const struct ipam_answer answer = {.refusal = why};
 
@@ -137,23 +131,45 @@ refuse(struct ipam *ipam, uint32_t id, const struct reason *why)
 	ipam->ops->answer(ipam->arg, id, &answer);
 }
 
-static void
-fail_waiting(
+void
+request_fail(
     struct ipam *ipam, struct request *request, const struct reason *why)
 {
-	refuse(ipam, request->id, why);
+	request_refuse(ipam, request->id, why);
 	request_free(ipam, &ipam->waiting, request);
 }
 
-/* Marks a request as decided. Its answer is sent when the state is on disk. */
-static void
-decide(struct ipam *ipam, struct request *request, uint32_t addr, uint8_t len,
-    bool fresh, uint64_t now)
+void
+request_answer(struct ipam *ipam, struct request *request,
+    const struct ipam_answer *answer)
+{
+	ipam->ops->answer(ipam->arg, request->id, answer);
+	request_free(ipam, &ipam->waiting, request);
+}
+
+void
+requests_fail_others(struct ipam *ipam, const struct reason *why)
+{
+	struct request *request, *next;
+
+	requests_fail_promised(ipam, NULL, why);
+	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
+		if (request != ipam->transfer.request)
+			request_fail(ipam, request, why);
+}
+
+void
+request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
+    uint8_t len, bool fresh, uint64_t now)
 {
 	struct owner *owner = owners_find(&ipam->owners, request->owner, addr);
 
 	if (owner != NULL) {
-		owner->since = now;
+		ports_expect(ipam, owner,
+		    request->asker == IPAM_BRIDGED         ? OWNER_PORT_COMING
+			: request->asker == IPAM_UNBRIDGED ? OWNER_PORT_NEVER
+							   : OWNER_PORT_UNKNOWN,
+		    now);
 		if (request->asker == IPAM_BY_HAND && !owner->kept &&
 		    podid_is_container(owner->id)) {
 			owner->kept = true;
@@ -170,22 +186,38 @@ decide(struct ipam *ipam, struct request *request, uint32_t addr, uint8_t len,
 	TAILQ_INSERT_TAIL(&ipam->decided, request, entry);
 }
 
+/*
+ * Answers a decided request. "why" is NULL if its change is on disk. Otherwise
+ * undoes the change, unless it is the release of a container that is gone.
+ */
+static void
+finish(struct ipam *ipam, struct request *request, const struct reason *why)
+{
+	const struct ipam_answer answer = {.addr = request->addr,
+	    .len = request->len,
+	    .count = request->count};
+
+	if (why != NULL &&
+	    (request->kind != REQUEST_RELEASE ||
+		request->asker == IPAM_BY_HAND)) {
+		release_undo(ipam, request);
+		take_back_address(ipam, request);
+		request_refuse(ipam, request->id, why);
+	} else {
+		release_done(ipam, request);
+		ipam->ops->answer(ipam->arg, request->id, &answer);
+	}
+	request_free(ipam, &ipam->decided, request);
+}
+
 void
 requests_saved(struct ipam *ipam)
 {
 	struct request *request, *next;
 
-	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
-		const struct ipam_answer answer = {.addr = request->addr,
-		    .len = request->len,
-		    .peer = request->peer,
-		    .count = request->count};
-
-		if (request->generation > ipam->saved)
-			continue;
-		ipam->ops->answer(ipam->arg, request->id, &answer);
-		request_free(ipam, &ipam->decided, request);
-	}
+	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next)
+		if (request->generation <= ipam->saved)
+			finish(ipam, request, NULL);
 }
 
 /*
@@ -199,7 +231,7 @@ pass_on_address(struct ipam *ipam, const struct request *request)
 	struct request *other;
 
 	TAILQ_FOREACH(other, &ipam->decided, entry) {
-		if (other == request || other->kind == REQUEST_OTHER ||
+		if (other == request || other->kind == REQUEST_RELEASE ||
 		    other->addr != request->addr ||
 		    strcmp(other->owner, request->owner) != 0)
 			continue;
@@ -211,15 +243,16 @@ pass_on_address(struct ipam *ipam, const struct request *request)
 
 /*
  * Frees the address again if it was assigned only for this request, because the
- * client will not be told about it.
+ * client will not be told about it. A release stands.
  */
 static void
 take_back_address(struct ipam *ipam, const struct request *request)
 {
 	struct owner *owner;
 
+	release_done(ipam, request);
 	owner = owners_find(&ipam->owners, request->owner, request->addr);
-	if (!request->fresh || request->kind == REQUEST_OTHER ||
+	if (!request->fresh || request->kind == REQUEST_RELEASE ||
 	    owner == NULL || pass_on_address(ipam, request))
 		return;
 	owners_remove(&ipam->owners, owner);
@@ -228,24 +261,19 @@ take_back_address(struct ipam *ipam, const struct request *request)
 	ipam_changed(ipam);
 }
 
-/*
- * Fails all requests that are about to be answered with this owner's address,
- * or with any address if owner is NULL. Called when these addresses are
- * released.
- */
-static void
-fail_promised(
+void
+requests_fail_promised(
     struct ipam *ipam, const struct owner *owner, const struct reason *why)
 {
 	struct request *request, *next;
 
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
-		if (request->kind == REQUEST_OTHER ||
+		if (request->kind == REQUEST_RELEASE ||
 		    (owner != NULL &&
 			(request->addr != owner->addr ||
 			    strcmp(request->owner, owner->id) != 0)))
 			continue;
-		refuse(ipam, request->id, why);
+		request_refuse(ipam, request->id, why);
 		request_free(ipam, &ipam->decided, request);
 	}
 }
@@ -257,11 +285,9 @@ requests_unsaved(struct ipam *ipam)
 	struct reason why;
 
 	reason_set_detail(&why, CAUSE_IPAM_DISK, "%s", ipam->save_error);
-	while ((request = TAILQ_FIRST(&ipam->decided)) != NULL) {
-		take_back_address(ipam, request);
-		refuse(ipam, request->id, &why);
-		request_free(ipam, &ipam->decided, request);
-	}
+	/* A later request may have got what an earlier one has released. */
+	while ((request = TAILQ_LAST(&ipam->decided, requests)) != NULL)
+		finish(ipam, request, &why);
 }
 
 void
@@ -304,7 +330,7 @@ requests_tick(struct ipam *ipam, uint64_t now)
 
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next) {
 		if (request->deadline <= now)
-			fail_waiting(ipam, request, &request->reason);
+			request_fail(ipam, request, &request->reason);
 		else if (request->deadline < first)
 			first = request->deadline;
 	}
@@ -313,9 +339,7 @@ requests_tick(struct ipam *ipam, uint64_t now)
 			reason_set_detail(&why, CAUSE_IPAM_DISK_SLOW, "%s%s",
 			    ipam->save_error[0] == '\0' ? "" : ": ",
 			    ipam->save_error);
-			take_back_address(ipam, request);
-			refuse(ipam, request->id, &why);
-			request_free(ipam, &ipam->decided, request);
+			finish(ipam, request, &why);
 		} else if (request->deadline < first)
 			first = request->deadline;
 	}
@@ -331,14 +355,22 @@ requests_try(struct ipam *ipam, uint64_t now)
 {
 	struct request *request, *next;
 	struct round round;
+	bool needed = false;
 
 	if (TAILQ_EMPTY(&ipam->waiting))
 		return;
-	if (ipam->conf.await) {
-		TAILQ_FOREACH(request, &ipam->waiting, entry)
+	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
+		if (request->kind == REQUEST_RELEASE)
+			release_try(ipam, request, now);
+	TAILQ_FOREACH(request, &ipam->waiting, entry) {
+		if (request->kind > REQUEST_CLAIM)
+			continue;
+		needed = true;
+		if (ipam->conf.await)
 			reason_set(&request->reason, CAUSE_IPAM_MEMBERS);
-		return;
 	}
+	if (!needed || ipam->conf.await)
+		return;
 	ipam_establish(ipam, now);
 	round.n = 0;
 	round.now = now;
@@ -360,14 +392,22 @@ requests_retry(struct ipam *ipam, uint64_t now)
 	if (due)
 		ipam->retry_at = UINT64_MAX;
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next) {
-		if (request->reason.cause != CAUSE_ADDRESS_UNREACHABLE &&
-		    request->reason.cause != CAUSE_IPAM_UNREACHABLE)
+		enum cause cause = request->reason.cause;
+
+		if (cause != CAUSE_ADDRESS_UNREACHABLE &&
+		    cause != CAUSE_IPAM_UNREACHABLE &&
+		    cause != CAUSE_IPAM_RECLAIM &&
+		    cause != CAUSE_IPAM_LISTENING)
 			continue;
 		if (ipam->retry_at == UINT64_MAX)
 			ipam->retry_at = now + RETRY_MS;
-		if (due && request->kind == REQUEST_CLAIM)
+		if (!due || request->kind == REQUEST_TRANSFER)
+			continue;
+		if (request->kind == REQUEST_RELEASE)
+			release_try(ipam, request, now);
+		else if (request->kind == REQUEST_CLAIM)
 			try_claim(ipam, request, now);
-		else if (due)
+		else
 			try_allocate(ipam, request, &round);
 	}
 	return ipam->retry_at;
@@ -376,11 +416,36 @@ requests_retry(struct ipam *ipam, uint64_t now)
 static void
 waiting_for_ring(struct ipam *ipam, struct request *request)
 {
-	if (ipam->conf.init == IPAM_INIT_OBSERVER)
+	if (ipam->lost)
+		reason_set(&request->reason, CAUSE_IPAM_LOST);
+	else if (ipam->conf.init == IPAM_INIT_OBSERVER)
 		reason_set(&request->reason, CAUSE_IPAM_OBSERVER);
 	else
 		reason_set_detail(&request->reason, CAUSE_IPAM_CONSENSUS,
 		    "%zu\t%zu", ipam->paxos.quorum, ipam->paxos.known.n);
+}
+
+/*
+ * Returns true if our ring cannot be trusted now. Then the request waits, or
+ * has been refused and freed. "owner" is the record of the address, or NULL.
+ */
+static bool
+is_held(struct ipam *ipam, struct request *request, const struct owner *owner,
+    uint64_t now)
+{
+	struct reason why;
+
+	if (owner != NULL && ports_has(ipam, owner))
+		return false;
+	if (owner == NULL && rival_wins(ipam, &why, now))
+		request_fail(ipam, request, &why);
+	else if (!ipam->lost && ipam_is_listening(ipam, now))
+		reason_set(&request->reason, CAUSE_IPAM_LISTENING);
+	else if (ipam->transfer.step > TRANSFER_ASKING)
+		reason_set(&request->reason, CAUSE_IPAM_TURN);
+	else
+		return false;
+	return true;
 }
 
 void
@@ -398,7 +463,7 @@ ipam_allocate(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 		reason_set_detail(&why, CAUSE_IPAM_SUBNET, "%s\t%s\t%d",
 		    subnet_format(subnet, wanted),
 		    subnet_format(ipam->conf.range, all), IPAM_PREFIX_MAX);
-		refuse(ipam, id, &why);
+		request_refuse(ipam, id, &why);
 		return;
 	}
 	request = request_new(ipam, REQUEST_ALLOCATE, id, owner, deadline);
@@ -433,12 +498,13 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 {
 	struct ip_range range = ipam_host_addresses(request->subnet);
 
+	/* Behind a foreign port, an address can appear at any time. */
+	if (ipam->ports.foreign && ports_await(ipam, request, round->now))
+		return false;
 	if (space_allocate(&ipam->space, range, request->owner, addr))
 		return true;
-	if (reclaim_look(ipam, round->now)) {
-		reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
+	if (ipam->owners.n > 0 && ports_await(ipam, request, round->now))
 		return false;
-	}
 	find_space(ipam, request, round);
 	return request->reason.cause == CAUSE_IPAM_FULL &&
 	    space_allocate_fixed(&ipam->space, range, addr);
@@ -451,9 +517,15 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	const struct owner *owner = owned_in(ipam, request->owner, range);
 	uint32_t addr;
 
+	if (is_held(ipam, request, owner, round->now))
+		return;
+	/* An old record must not bring back an address that a peer has now. */
+	if (owner != NULL && conflict_contested(ipam, owner) &&
+	    ports_await(ipam, request, round->now))
+		return;
 	if (owner != NULL)
-		decide(ipam, request, owner->addr, request->subnet.len, false,
-		    round->now);
+		request_decide(ipam, request, owner->addr, request->subnet.len,
+		    false, round->now);
 	else if (!ipam_has_ring(ipam) || round->now < ipam->settled_at)
 		waiting_for_ring(ipam, request);
 	else if (!find_address(ipam, request, round, &addr))
@@ -461,10 +533,10 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 	else if (!owners_add(&ipam->owners, request->owner, addr,
 		     request->subnet.len)) {
 		space_release(&ipam->space, addr, NULL);
-		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
+		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
 	} else {
 		ipam->counters.allocations++;
-		decide(
+		request_decide(
 		    ipam, request, addr, request->subnet.len, true, round->now);
 	}
 }
@@ -613,7 +685,8 @@ ipam_claim(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 static bool
 rename_port(struct ipam *ipam, struct request *request, struct owner *owner)
 {
-	if (request->asker != IPAM_RUNNING ||
+	if ((request->asker != IPAM_RUNNING &&
+		request->asker != IPAM_BY_HAND) ||
 	    strncmp(owner->id, CTL_PORT_ID, strlen(CTL_PORT_ID)) != 0)
 		return false;
 	owners_remove(&ipam->owners, owner);
@@ -630,14 +703,14 @@ record_claim(
 		&ipam->owners, request->owner, request->addr, request->len)) {
 		if (in_space)
 			space_release(&ipam->space, request->addr, NULL);
-		fail_waiting(ipam, request, REASON(IPAM_ADDRESSES));
+		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
 		return;
 	}
-	if (in_space && request->asker == IPAM_POD &&
+	if (in_space && request->asker < IPAM_RUNNING &&
 	    podid_is_container(request->owner))
 		space_fix(&ipam->space, request->addr);
 	ipam->counters.claims++;
-	decide(ipam, request, request->addr, request->len, true, now);
+	request_decide(ipam, request, request->addr, request->len, true, now);
 }
 
 static void
@@ -651,13 +724,21 @@ try_claim(struct ipam *ipam, struct request *request, uint64_t now)
 
 	owner = inside ? owners_find_addr(&ipam->owners, addr)
 		       : owners_find(&ipam->owners, request->owner, addr);
+	if (inside && is_held(ipam, request, owner, now))
+		return;
+	/* Another container may have had the address, or may have it by now. */
+	if (inside &&
+	    (owner == NULL ? ipam->ports.foreign
+			   : ports_may_free(owner, true, now)) &&
+	    ports_await(ipam, request, now))
+		return;
 	if (owner != NULL &&
 	    (strcmp(owner->id, request->owner) == 0 ||
 		rename_port(ipam, request, owner)))
-		decide(ipam, request, addr, request->len, false, now);
+		request_decide(ipam, request, addr, request->len, false, now);
 	else if (owner != NULL) {
 		reason_set_detail(&why, CAUSE_ADDRESS_OWNED, "%s", owner->id);
-		fail_waiting(ipam, request, &why);
+		request_fail(ipam, request, &why);
 	} else if (!inside)
 		record_claim(ipam, request, false, now);
 	else if (!ipam_has_ring(ipam))
@@ -667,7 +748,7 @@ try_claim(struct ipam *ipam, struct request *request, uint64_t now)
 	else if (space_claim(&ipam->space, addr))
 		record_claim(ipam, request, true, now);
 	else
-		fail_waiting(ipam, request, REASON(ADDRESS_USED));
+		request_fail(ipam, request, REASON(ADDRESS_USED));
 }
 
 static void
@@ -689,7 +770,7 @@ claim_elsewhere(
 	if (request->lost == 0)
 		request->lost = now;
 	else if (now - request->lost >= CLAIM_ROUTE_MS)
-		fail_waiting(ipam, request, &request->reason);
+		request_fail(ipam, request, &request->reason);
 }
 
 /*
@@ -713,163 +794,11 @@ requests_denied(
 			continue;
 		reason_set_detail(&why, CAUSE_ADDRESS_USED_THERE, "%s",
 		    ipam_peer_text(ipam, from, text, sizeof(text)));
-		fail_waiting(ipam, request, &why);
+		request_fail(ipam, request, &why);
 	}
 	if (range.end - range.start == 1 || ipam->ndenials == DENIALS_MAX ||
 	    has_denied(ipam, from, range))
 		return;
 	ipam->denials[ipam->ndenials++] = (struct denial){from, range};
 	requests_try(ipam, now);
-}
-
-void
-ipam_release(struct ipam *ipam, uint32_t id, const char *name, uint32_t addr,
-    uint64_t now)
-{
-	struct owner *owner, *next;
-	struct request *request;
-	uint32_t count = 0, freed;
-
-	request = request_new(ipam, REQUEST_OTHER, id, name, now + 60000);
-	if (request == NULL)
-		return;
-	for (owner = owners_first(&ipam->owners, name); owner != NULL;
-	     owner = next) {
-		next = owners_next(owner, name);
-		if (addr != 0 && owner->addr != addr)
-			continue;
-		freed = owner->addr;
-		fail_promised(ipam, owner, REASON(ADDRESS_RELEASED));
-		owners_remove(&ipam->owners, owner);
-		if (owners_find_addr(&ipam->owners, freed) == NULL) {
-			space_release(&ipam->space, freed, name);
-			ipam->ops->released(ipam->arg, freed);
-		}
-		count++;
-	}
-	request->count = count;
-	ipam->counters.releases += count;
-	if (count == 0)
-		fail_waiting(ipam, request, REASON(ADDRESS_NONE));
-	else
-		decide(ipam, request, 0, 0, true, now);
-	requests_try(ipam, now);
-	ipam_settle(ipam, now);
-}
-
-/*
- * Finds a peer by name, or by nickname if only one peer has it. Returns
- * CAUSE_NONE, or why no peer was found.
- */
-static enum cause
-find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
-{
-	bool found = peername_parse(text, peer);
-
-	for (size_t i = 0; !found && i < ipam->nnicknames; i++) {
-		if (strcmp(ipam->nicknames[i].text, text) != 0)
-			continue;
-		for (size_t j = i + 1; j < ipam->nnicknames; j++)
-			if (strcmp(ipam->nicknames[j].text, text) == 0)
-				return CAUSE_IPAM_NICKNAME;
-		*peer = ipam->nicknames[i].peer;
-		found = true;
-	}
-	return found ? CAUSE_NONE : CAUSE_IPAM_NO_PEER;
-}
-
-void
-ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
-{
-	struct request *request;
-	struct reason why;
-	char name[IPAM_PEER_TEXT];
-	uint64_t peer;
-
-	reason_set(&why, find_peer(ipam, text, &peer));
-	if (why.cause != CAUSE_NONE)
-		;
-	else if (peer == ipam->conf.name)
-		why.cause = CAUSE_IPAM_SELF;
-	else if (ipam->ops->known(ipam->arg, peer))
-		why.cause = CAUSE_IPAM_ALIVE;
-	else if (ring_count_owned(&ipam->ring, peer) == 0)
-		why.cause = CAUSE_IPAM_NOTHING;
-	if (why.cause != CAUSE_NONE) {
-		refuse(ipam, id, &why);
-		return;
-	}
-	request = request_new(ipam, REQUEST_OTHER, id, "-", now + 60000);
-	if (request == NULL)
-		return;
-	request->peer = peer;
-	request->count = ring_count_owned(&ipam->ring, peer);
-	log_info("IPAM: taking over %u addresses of %s", request->count,
-	    ipam_peer_text(ipam, peer, name, sizeof(name)));
-	ring_transfer(&ipam->ring, peer, ipam->conf.name);
-	ipam_ring_changed(ipam, now);
-	ring_count_free(&ipam->ring, &ipam->space);
-	decide(ipam, request, 0, 0, true, now);
-	ipam_announce(ipam, ipam->conf.name, true);
-	ipam_settle(ipam, now);
-}
-
-/*
- * Returns the peer that gets all our ranges when this host leaves the mesh for
- * good (docs/protocol-weave.md 10.7).
- */
-static uint64_t
-choose_heir(const struct ipam *ipam)
-{
-	uint64_t best = PEERNAME_UNKNOWN, peer;
-	unsigned rank, best_rank = 0;
-
-	for (size_t i = 0; i < ipam->ring.nentries; i++) {
-		peer = ipam->ring.entries[i].peer;
-		if (peer == ipam->conf.name)
-			continue;
-		rank = ipam->ops->known(ipam->arg, peer) ? 4 : 2;
-		if (rank > best_rank) {
-			best_rank = rank;
-			best = peer;
-		}
-	}
-	for (size_t i = 0; i < ipam->nnicknames; i++) {
-		peer = ipam->nicknames[i].peer;
-		if (peer == ipam->conf.name)
-			continue;
-		rank = ipam->ops->known(ipam->arg, peer) ? 3 : 1;
-		if (rank > best_rank) {
-			best_rank = rank;
-			best = peer;
-		}
-	}
-	return best;
-}
-
-void
-ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
-{
-	struct request *request, *next;
-	uint64_t heir = choose_heir(ipam);
-
-	request = request_new(ipam, REQUEST_OTHER, id, "-", now + 60000);
-	if (request == NULL)
-		return;
-	request->count = ring_count_owned(&ipam->ring, ipam->conf.name);
-	if (heir != PEERNAME_UNKNOWN && request->count > 0) {
-		request->peer = heir;
-		ring_transfer(&ipam->ring, ipam->conf.name, heir);
-	} else
-		request->count = 0;
-	fail_promised(ipam, NULL, REASON(ADDRESS_RESET));
-	owners_free(&ipam->owners);
-	owners_init(&ipam->owners);
-	ipam->left = true;
-	ipam_adopt(ipam);
-	decide(ipam, request, 0, 0, true, now);
-	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
-		fail_waiting(ipam, request, REASON(ADDRESS_RESET));
-	ipam_announce(ipam, ipam->conf.name, true);
-	ipam_settle(ipam, now);
 }

@@ -257,13 +257,18 @@ ring_merge(struct ring *ours, const struct ring *theirs,
 	return error;
 }
 
+bool
+ring_seeds_differ(const struct ring *a, const struct ring *b)
+{
+	return a->nseeds != 0 && b->nseeds != 0 &&
+	    (a->nseeds != b->nseeds ||
+		memcmp(a->seeds, b->seeds, a->nseeds * sizeof(*a->seeds)) != 0);
+}
+
 static const char *
 check_alike(const struct ring *ours, const struct ring *theirs)
 {
-	if (ours->nseeds != 0 && theirs->nseeds != 0 &&
-	    (ours->nseeds != theirs->nseeds ||
-		memcmp(ours->seeds, theirs->seeds,
-		    ours->nseeds * sizeof(*ours->seeds)) != 0))
+	if (ring_seeds_differ(ours, theirs))
 		return "IP allocation was seeded by different peers";
 	if (ours->start != theirs->start || ours->end != theirs->end)
 		return "the peer divides another range of addresses";
@@ -649,6 +654,17 @@ ring_count_owned(const struct ring *ring, uint64_t peer)
 		if (ring->entries[i].peer == peer)
 			count += ring_entry_size(ring, i);
 	return count;
+}
+
+uint64_t *
+ring_owners(const struct ring *ring, size_t *n)
+{
+	uint64_t *owners = calloc(ring->nentries + 1, sizeof(*owners));
+
+	for (size_t i = 0; owners != NULL && i < ring->nentries; i++)
+		owners[i] = ring->entries[i].peer;
+	*n = owners == NULL ? 0 : peers_unique(owners, ring->nentries);
+	return owners;
 }
 
 bool

@@ -96,6 +96,13 @@ uint64_t ring_owner(const struct ring *ring, uint32_t addr);
 /* Returns how many addresses the peer owns. */
 uint32_t ring_count_owned(const struct ring *ring, uint64_t peer);
 /*
+ * Returns the *n peers that own addresses, in ascending order. The caller must
+ * free the list. Returns NULL, and sets *n to 0, if out of memory.
+ */
+uint64_t *ring_owners(const struct ring *ring, size_t *n);
+/* Returns true if the rings come from different divisions of their range. */
+bool ring_seeds_differ(const struct ring *a, const struct ring *b);
+/*
  * Makes an independent copy. If out of memory, returns false and leaves *copy
  * empty.
  */

@@ -12,6 +12,8 @@
 /* flag in the byte of the prefix length: the address must never be reclaimed */
 #define KEPT 0x80
 #define FIXED_ID "weave/fixed/address"
+#define PORTS_END "ports"
+#define PORTS_END_LEN (sizeof(PORTS_END) - 1)
 
 struct cursor {
 	const uint8_t *p;
@@ -26,6 +28,7 @@ static void put_owners(struct gob_encoder *, const struct store *);
 static const uint8_t *take(struct cursor *, size_t);
 static uint64_t take_number(struct cursor *, size_t);
 static const char *read_owners(struct store *, struct cursor *);
+static void read_ports(struct store *, const uint8_t *, size_t);
 static const char *read_body(struct store *, struct cursor *);
 
 static void
@@ -75,6 +78,10 @@ store_encode(const struct store *store, size_t *len)
 	gob_encode_init(&enc, STORE_MAX);
 	gob_encode_init(&state, STORE_MAX);
 	ipam_state_encode(&state, &store->state);
+	for (struct owner *owner = owners_first(&store->owners, NULL);
+	     owner != NULL; owner = owners_next(owner, NULL))
+		put(&state, owner->port, 1);
+	gob_encode_raw(&state, PORTS_END, PORTS_END_LEN);
 	gob_encode_raw(&enc, MAGIC, MAGIC_LEN);
 	gob_encode_raw(&enc, room, sizeof(room));
 	put(&enc, store->name, 8);
@@ -150,6 +157,20 @@ read_owners(struct store *store, struct cursor *cursor)
 	return NULL;
 }
 
+/* A gossiped state ends with a zero, so it cannot look like PORTS_END. */
+static void
+read_ports(struct store *store, const uint8_t *state, size_t len)
+{
+	if (len < store->owners.n + PORTS_END_LEN ||
+	    memcmp(state + len - PORTS_END_LEN, PORTS_END, PORTS_END_LEN) != 0)
+		return;
+	state += len - PORTS_END_LEN - store->owners.n;
+	for (struct owner *owner = owners_first(&store->owners, NULL);
+	     owner != NULL; owner = owners_next(owner, NULL), state++)
+		owner->port =
+		    *state < OWNER_PORTS ? *state : OWNER_PORT_UNKNOWN;
+}
+
 static const char *
 read_body(struct store *store, struct cursor *cursor)
 {
@@ -167,6 +188,7 @@ read_body(struct store *store, struct cursor *cursor)
 	if ((error = ipam_state_decode(&store->state, state, len)) != NULL ||
 	    (error = read_owners(store, cursor)) != NULL)
 		return error;
+	read_ports(store, state, len);
 	if (store->state.has_ring && store->state.ring.nentries > 0 &&
 	    (error = ring_check(&store->state.ring)) != NULL)
 		return error;

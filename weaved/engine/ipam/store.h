@@ -5,14 +5,17 @@
  *
  *	"weaved ipam 1\n"   BLAKE2b-256 of the rest
  *	name 8   start 4   end 4   uid 8
- *	length of the state 4   state as it is gossiped (messages.h)
+ *	length of the next two lines 4
+ *	state as it is gossiped (messages.h)
+ *	for each address that has an owner: enum owner_port 1; then "ports"
  *	number of addresses 4
  *	for each address: address 4, prefix 1, length of the id 1, id
  *
  * 128 is added to the prefix of an address that must never be reclaimed.
  * Each fixed address (space.h) has a further entry, with the id
  * "weave/fixed/address". Earlier releases take that for a container that is
- * gone, so they can read the file, too.
+ * gone, so they can read the file, too. They ignore what follows the state, and
+ * write nothing there.
  */
 #ifndef ENGINE_IPAM_STORE_H
 #define ENGINE_IPAM_STORE_H

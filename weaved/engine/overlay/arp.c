@@ -2,19 +2,21 @@
 
 #include <string.h>
 
+#include "common/addr.h"
 #include "weaved/engine/frame/inet.h"
 
 #define SENDER 28 /* offsets of the IP addresses in the frame */
 #define TARGET 38
 
+/* Ethernet type, kinds and lengths of the addresses, operation "request" */
+static const uint8_t head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
+
 bool
 arp_decode(const struct frame *frame, struct arp_request *request)
 {
-	/* Ethernet type, kinds and lengths of the addresses, operation */
-	static const uint8_t head[] = {8, 6, 0, 1, 8, 0, 6, 4, 0, 1};
 	static const uint8_t all[] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
 
-	if (frame->len < TARGET + 4 ||
+	if (frame->len < ARP_LEN ||
 	    memcmp(frame->data, all, sizeof(all)) != 0 ||
 	    memcmp(frame->data + 12, head, sizeof(head)) != 0)
 		return false;
@@ -36,4 +38,27 @@ arp_is_first(
 	if (first || memcmp(&entry->request, &request, sizeof(request)) == 0)
 		*entry = (struct arp_entry){request, now + ARP_REPEAT};
 	return first;
+}
+
+uint32_t
+arp_claimed(const struct frame *frame)
+{
+	uint32_t sender;
+
+	if (frame->len < ARP_LEN ||
+	    memcmp(frame->data + 12, head, sizeof(head) - 2) != 0)
+		return 0;
+	sender = inet_get32(frame->data + SENDER);
+	return sender != 0 ? sender : inet_get32(frame->data + TARGET);
+}
+
+void
+arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr)
+{
+	memset(data, 0, ARP_LEN);
+	memset(data, 0xff, FRAME_MAC);
+	peername_put(mac, data + FRAME_MAC);
+	memcpy(data + 12, head, sizeof(head));
+	peername_put(mac, data + 12 + sizeof(head));
+	inet_put32(data + TARGET, addr);
 }

@@ -14,6 +14,7 @@
 /* An equal request within this time is a repetition, ms. Linux waits 1 s. */
 #define ARP_REPEAT 5000
 #define ARP_BITS 12 /* 2^ARP_BITS requests are remembered */
+#define ARP_LEN 42 /* length of a frame with an ARP message */
 
 struct arp_request {
 	uint32_t sender;
@@ -39,5 +40,14 @@ bool arp_decode(const struct frame *frame, struct arp_request *request);
  */
 bool arp_is_first(
     struct arp_history *history, struct arp_request request, uint64_t now);
+/*
+ * Returns the address that the sender of an ARP message uses or, for a probe,
+ * would like to use. Returns 0 for other frames.
+ */
+uint32_t arp_claimed(const struct frame *frame);
+/*
+ * Makes a broadcast that asks for the address without changing any ARP cache.
+ */
+void arp_encode_probe(uint8_t data[ARP_LEN], uint64_t mac, uint32_t addr);
 
 #endif

@@ -24,6 +24,8 @@ static bool forward_may_flood(struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
+static uint64_t forward_prober(const struct forward *);
+static bool forward_hear_arp(struct forward *, const struct frame *);
 static bool is_carrier(const struct frame *);
 static bool mac_is_group(const uint8_t *);
 
@@ -213,6 +215,46 @@ forward_may_flood(
 }
 
 /*
+ * Returns the source of our probes. It must differ from the bridge's address,
+ * which is our name, or the bridge would keep the answers for itself.
+ */
+static uint64_t
+forward_prober(const struct forward *forward)
+{
+	return (forward->ours ^ UINT64_C(0xfcffff000000)) |
+	    UINT64_C(0x020000000000);
+}
+
+void
+forward_probe(struct forward *forward, uint32_t addr, uint64_t now)
+{
+	uint8_t data[ARP_LEN];
+	struct frame frame = {
+	    .data = data, .len = sizeof(data), .first = forward->ours};
+
+	arp_encode_probe(data, forward_prober(forward), addr);
+	frame_decode(&frame);
+	forward->ops->inject(forward->arg, &frame, now);
+	forward_flood(forward, PEERNAME_UNKNOWN, &frame, now);
+}
+
+/* Returns true if the frame answers a probe of ours, and so ends here. */
+static bool
+forward_hear_arp(struct forward *forward, const struct frame *frame)
+{
+	uint32_t addr = arp_claimed(frame);
+	bool answer;
+
+	if (addr == 0 || forward->hear_arp == NULL)
+		return false;
+	answer = peername_get(frame->data) == forward_prober(forward);
+	if (answer || frame->first != forward->ours)
+		forward->hear_arp(addr, peername_get(frame->data + FRAME_MAC),
+		    frame->first, answer);
+	return answer;
+}
+
+/*
  * Weave Net drops a frame from the TAP as long as the MAC table assigns its
  * source MAC to another peer (docs/protocol-weave.md 9). This function accepts
  * the frame, because virtual machines and virtual routers move.
@@ -242,6 +284,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 	frame->first = forward->ours;
 	forward_learn(forward, frame, now);
+	if (forward_hear_arp(forward, frame))
+		return;
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0) {
 		forward_drop(forward, DROP_LOCAL_CONTROL);
 		return;
@@ -285,6 +329,8 @@ forward_deliver(
 		forward_drop(forward, DROP_MAC_OURS);
 		return;
 	}
+	if (forward_hear_arp(forward, frame))
+		return;
 	if (!mac_is_group(src))
 		forward_learn(forward, frame, now);
 	forward->ops->inject(forward->arg, frame, now);

@@ -59,6 +59,13 @@ struct forward {
 	const struct forward_ops *ops;
 	void *arg;
 	/*
+	 * Unless NULL, called for each answer to forward_probe(), from the MAC
+	 * address "mac" at "peer". Called with "answer" false for each other
+	 * ARP message of a peer, with the address that it uses or probes.
+	 */
+	void (*hear_arp)(
+	    uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
+	/*
 	 * A flooded frame is sent once to each next hop. This counts these
 	 * copies, except for the first copy of each frame.
 	 */
@@ -84,5 +91,7 @@ void forward_local(struct forward *forward, struct frame *frame, uint64_t now);
  */
 void forward_remote(
     struct forward *forward, uint64_t from, struct frame *frame, uint64_t now);
+/* Asks this host's bridge and all peers who has the address (RFC 5227). */
+void forward_probe(struct forward *forward, uint32_t addr, uint64_t now);
 
 #endif

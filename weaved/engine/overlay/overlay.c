@@ -42,6 +42,7 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	    .macs = overlay->macs,
 	    .counters = &overlay->counters,
 	    .ops = &overlay_forward_ops,
+	    .hear_arp = ops->arp,
 	    .arg = overlay};
 	return overlay;
 }

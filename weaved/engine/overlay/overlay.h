@@ -76,6 +76,8 @@ struct overlay_ops {
 	 * PEERNAME_UNKNOWN. May be NULL.
 	 */
 	uint64_t (*address_owner)(uint32_t addr);
+	/* See forward.hear_arp. May be NULL. */
+	void (*arp)(uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
@@ -208,6 +210,9 @@ void lane_miss_readable(struct lane *lane, uint64_t now);
  * this if no new packet has arrived; otherwise lane_udp_readable() does it.
  */
 void lane_deliver(struct lane *lane);
+
+/* See forward_probe(). Call overlay_tick() afterwards. */
+void overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now);
 
 /* Does what is due. Returns the latest time for the next call. */
 uint64_t overlay_tick(struct overlay *overlay, uint64_t now);

@@ -132,3 +132,9 @@ route_bench(void *arg, const struct frame *frame, uint64_t now)
 	if (overlay->lane->number != 0 && bench_running(overlay->bench))
 		overlay->ops->wake(overlay->mesh);
 }
+
+void
+overlay_probe(struct overlay *overlay, uint32_t addr, uint64_t now)
+{
+	forward_probe(&overlay->forward, addr, now);
+}

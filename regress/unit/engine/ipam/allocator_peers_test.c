@@ -45,7 +45,7 @@ ATF_TC_BODY(rmpeer, tc)
 	ipam_rmpeer(net.nodes[0].ipam, 3, "host1", net.now);
 	ATF_CHECK_EQ(CAUSE_IPAM_SELF, net.nodes[0].answers[3].refusal.cause);
 	ipam_rmpeer(net.nodes[0].ipam, 4, "host3", net.now);
-	ipams_settle(&net);
+	ipams_run(&net, 10000);
 	ATF_REQUIRE((answer = ipams_answer(&net, 0, 4)) != NULL);
 	ATF_CHECK_EQ(64, answer->count);
 	ATF_CHECK_EQ(net.nodes[2].conf.name, answer->peer);
@@ -60,7 +60,7 @@ ATF_TC_BODY(reset, tc)
 	start(2);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
-	ipams_settle(&net);
+	ipams_run(&net, 10000);
 	ATF_REQUIRE(ipams_answer(&net, 0, 1) != NULL);
 	ATF_CHECK_EQ(128, ipams_answer(&net, 0, 1)->count);
 	ATF_CHECK_EQ(net.nodes[1].conf.name, ipams_answer(&net, 0, 1)->peer);
@@ -244,7 +244,7 @@ ATF_TC_BODY(removed_twice, tc)
 
 /*
  * Two rings were created separately. If one is unused, it is discarded; if both
- * are in use, the conflict is reported.
+ * are in use, the conflict is reported, too.
  */
 ATF_TC_WITHOUT_HEAD(two_rings);
 ATF_TC_BODY(two_rings, tc)
@@ -268,7 +268,7 @@ ATF_TC_BODY(two_rings, tc)
 	ipams_run(&net, 60000);
 	ATF_CHECK(ipams_conflicts(&net, 2, "seeded by different peers") > 0);
 	ATF_CHECK(ipams_conflicts(&net, 0, "seeded by different peers") > 0);
-	ATF_CHECK_EQ(256, ipams_owned(&net, 2, 2));
+	ATF_CHECK(ipams_agree(&net));
 	ipams_free(&net);
 }
 
@@ -307,7 +307,7 @@ ATF_TC_BODY(in_use, tc)
 
 	ipams_init(&net, 2, 1);
 	ipams_start(&net, 0);
-	ipam_set_in_use(net.nodes[0].ipam, list, 4);
+	ipam_set_in_use(net.nodes[0].ipam, list, 4, net.now);
 	memcpy(net.nodes[0].ports, list, sizeof(list));
 	net.nodes[0].nports = 4;
 	/*
@@ -359,22 +359,24 @@ ATF_TC_BODY(port_gone, tc)
 		ATF_REQUIRE(ipams_allocate(&net, 0, CONTAINER) != 0);
 		ipams_run(&net, 310000);
 		for (size_t i = 0; i < 2; i++) {
-			ipam_set_in_use(net.nodes[i].ipam, &vm, 1);
+			ipam_set_in_use(net.nodes[i].ipam, &vm, 1, net.now);
 			net.nodes[i].ports[0] = vm;
 			net.nodes[i].nports = 1;
 		}
-		ipams_run(&net, 20000);
+		ipams_run(&net, 40000);
 		ATF_REQUIRE_EQ(1, ipams_conflicts(&net, 1, "by port:vm"));
 		net.nodes[0].nports = at & 1;
 		net.nodes[1].nports = at >> 1;
-		ipams_run(&net, 20000);
+		ipams_run(&net, 50000);
 		conflicts = ipams_counter(&net, 1, "ipam.conflicts");
 		ipams_run(&net, 20000);
 		ATF_CHECK_EQ(at == 3,
 		    ipams_counter(&net, 1, "ipam.conflicts") > conflicts);
 		ATF_CHECK_EQ(1 + (at & 1), ipams_status(&net, 0).active);
 		ATF_CHECK_EQ(at >> 1, ipams_status(&net, 1).active);
-		ATF_CHECK_EQ(at == 2 ? 129 : 128, ipams_owned(&net, 0, 1));
+		if (at != 0)
+			ATF_CHECK_EQ(
+			    at == 2 ? 129 : 128, ipams_owned(&net, 0, 1));
 		ipams_free(&net);
 	}
 }

@@ -112,8 +112,8 @@ ask(size_t node)
 			holder[client->addr - BASE] = 0;
 		client->addr = 0;
 		client->state = LEAVING;
-		ipam_release(
-		    net.nodes[node].ipam, client->request, id, 0, net.now);
+		ipam_release(net.nodes[node].ipam, client->request, IPAM_POD,
+		    id, 0, net.now);
 	} else if (ipams_random(&net, 4) == 0) {
 		client->state = ASKING;
 		ipam_claim(net.nodes[node].ipam, client->request, IPAM_POD, id,
@@ -197,8 +197,7 @@ replace_node(size_t node, size_t by)
 	make_whole(node);
 	ipam_rmpeer(net.nodes[by].ipam, request,
 	    peername_format(dead->conf.name, name), net.now);
-	while (ipams_answer(&net, by, request) == NULL)
-		ATF_REQUIRE(ipams_write(&net, by));
+	ipams_wait(&net, by, request);
 	free(dead->disk);
 	dead->disk = NULL;
 	dead->disk_len = 0;

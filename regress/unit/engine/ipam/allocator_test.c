@@ -684,17 +684,19 @@ ATF_TC_BODY(released_meanwhile, tc)
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
 	ipam_allocate(
 	    node->ipam, 1, IPAM_POD, "y", none, net.now + 60000, net.now);
-	ipam_release(node->ipam, 2, "y", 0, net.now);
+	ipam_release(node->ipam, 2, IPAM_POD, "y", 0, net.now);
 	ipam_allocate(
 	    node->ipam, 3, IPAM_POD, "z", none, net.now + 60000, net.now);
 	ipams_settle(&net);
 	ATF_CHECK_EQ(CAUSE_ADDRESS_RELEASED, node->answers[1].refusal.cause);
 	ATF_CHECK_EQ(1, ipams_answer(&net, 0, 2)->count);
 	ATF_CHECK_EQ(A(3), ipams_answer(&net, 0, 3)->addr);
+	ipam_reset(node->ipam, 5, net.now);
+	while (ipams_deliver(&net))
+		;
 	ipam_allocate(
 	    node->ipam, 4, IPAM_POD, "w", none, net.now + 60000, net.now);
-	ipam_reset(node->ipam, 5, net.now);
-	ipams_settle(&net);
+	ipams_run(&net, 10000);
 	ATF_CHECK_EQ(CAUSE_NONE, node->answers[5].refusal.cause);
 	ATF_CHECK_EQ(CAUSE_ADDRESS_RESET, node->answers[4].refusal.cause);
 	ipams_free(&net);

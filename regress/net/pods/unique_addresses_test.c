@@ -1,0 +1,216 @@
+/*
+ * No address is given twice after what operators and disks do to real daemons,
+ * and an address that is in use twice all the same is named.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/traffic/traffic.h"
+
+static char output[8192];
+
+static int
+ctl(struct host *host, const char *command)
+{
+	return host_ctl(host, output, sizeof(output), command);
+}
+
+static bool
+says(struct host *host, const char *command, const char *text)
+{
+	ctl(host, command);
+	return strstr(output, text) != NULL;
+}
+
+/* The first host divides the range alone, and the others dial it. */
+static struct net *
+start(size_t n)
+{
+	struct net *net = net_new(NET_ENCRYPTED);
+
+	for (size_t i = 0; i < n; i++) {
+		struct host *host = net_host(net);
+
+		host_option(host, "ipalloc-range", "10.32.0.0/16");
+		if (i > 0)
+			host_peer(host, net->hosts[0].address);
+		host_start(host);
+	}
+	NET_WAIT(30, net_full_mesh(net));
+	for (size_t i = 0; i < n; i++)
+		ATF_REQUIRE_EQ_MSG(
+		    0, ctl(&net->hosts[i], "expose"), "%s", output);
+	return net;
+}
+
+/* A file cannot be replaced while a directory has its temporary name. */
+static void
+block(struct host *host, const char *file, bool on)
+{
+	net_run(host->ns, "%s %s/state/%s.new", on ? "mkdir" : "rmdir",
+	    host->directory, file);
+}
+
+ATF_TC_WITHOUT_HEAD(failed_commands);
+ATF_TC_BODY(failed_commands, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+
+	ATF_REQUIRE_EQ(0, ctl(a, "ip claim mine 10.32.0.9/16"));
+	block(a, "exposed", true);
+	ATF_CHECK(says(a, "hide", cause_words(CAUSE_UNCHANGED)));
+	ATF_CHECK(says(a, "expose 10.32.0.7/16", cause_words(CAUSE_UNCHANGED)));
+	net_run(a->ns,
+	    "[ \"$(ip -4 -o address show weave | awk '{ print $4 }')\" = "
+	    "10.32.0.1/16 ]");
+	block(a, "ipam", true);
+	ATF_CHECK(says(a, "reset", cause_words(CAUSE_IPAM_DISK)));
+	ATF_CHECK(says(a, "ip list", "mine"));
+	block(a, "ipam", false);
+	ATF_CHECK_EQ(0, ctl(a, "ip allocate x"));
+	ATF_CHECK_EQ(1, ctl(b, "ip claim y 10.32.0.9/16"));
+}
+
+ATF_TC_WITHOUT_HEAD(reset_alone);
+ATF_TC_BODY(reset_alone, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	char command[64];
+
+	host_stop(a);
+	NET_WAIT(30, !host_connected(b, a));
+	snprintf(command, sizeof(command), "weavectl rmpeer %s", b->name);
+	ATF_CHECK_EQ(0, ctl(b, "reset"));
+	ATF_CHECK_MSG(strstr(output, command) != NULL &&
+		strstr(output, "given to") == NULL,
+	    "%s", output);
+}
+
+/* A system container joins the bridge while the daemon runs. */
+ATF_TC_WITHOUT_HEAD(foreign_port);
+ATF_TC_BODY(foreign_port, tc)
+{
+	struct net *net = start(1);
+	struct host *host = &net->hosts[0];
+	struct pod *pod;
+
+	net->npods = 1; /* 10.32.0.1 is the host's */
+	pod = net_pod(host, 1376);
+	NET_WAIT(20, says(host, "ip list", "port:p2"));
+	net_run(pod->ns, "ip address add 10.32.0.3/16 dev eth0");
+	ATF_CHECK_STREQ("10.32.0.4", cni_pod(host, "a")->address);
+	ATF_CHECK(says(
+	    host, "ip release port:p2", cause_words(CAUSE_ADDRESS_ATTACHED)));
+}
+
+ATF_TC_WITHOUT_HEAD(emptied_file);
+ATF_TC_BODY(emptied_file, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+
+	host_stop(b);
+	host_stop(a);
+	net_run(a->ns, ": >%s/state/ipam", a->directory);
+	for (int i = 0; i < 2; i++) {
+		if (i > 0)
+			host_stop(a);
+		host_start(a);
+		ATF_CHECK_MSG(
+		    says(a, "-w 1 ip allocate x", cause_words(CAUSE_IPAM_LOST)),
+		    "%s", output);
+	}
+	ATF_CHECK(host_doctor_says(a, cause_words(CAUSE_IPAM_LOST)));
+	host_start(b);
+	ATF_CHECK_EQ_MSG(0, ctl(a, "ip allocate x"), "%s", output);
+}
+
+/* A restored host waits longer for a peer than one that only restarts. */
+ATF_TC_WITHOUT_HEAD(restored_file);
+ATF_TC_BODY(restored_file, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+
+	host_stop(b);
+	host_stop(a);
+	net_run(a->ns, "touch -d '-5 seconds' %s/state/ipam", a->directory);
+	host_start(a);
+	ATF_CHECK_MSG(
+	    says(a, "-w 4 ip allocate x", cause_words(CAUSE_IPAM_LISTENING)),
+	    "%s", output);
+	host_start(b);
+	ATF_CHECK_EQ_MSG(0, ctl(a, "ip allocate x"), "%s", output);
+}
+
+/* After rmpeer on one host, a rotation on another does not miss the peer. */
+ATF_TC_WITHOUT_HEAD(removed_member);
+ATF_TC_BODY(removed_member, tc)
+{
+	struct net *net = start(3);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	char command[64];
+
+	host_kill(&net->hosts[2], SIGKILL);
+	NET_WAIT(60, !host_connected(b, &net->hosts[2]));
+	NET_WAIT(60, says(b, "status ipam", "unreachable"));
+	snprintf(command, sizeof(command), "rmpeer %s", net->hosts[2].name);
+	NET_WAIT(60, ctl(a, command) == 0);
+	ATF_CHECK_EQ_MSG(
+	    0, ctl(b, "rotate-key --mesh --generate"), "%s", output);
+}
+
+/* The bridge of a removed host returns with an address that a pod has now. */
+ATF_TC_WITHOUT_HEAD(returned_host);
+ATF_TC_BODY(returned_host, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	char command[96];
+
+	ATF_REQUIRE_EQ(0, ctl(b, "expose 10.32.0.9/16"));
+	host_stop(b);
+	snprintf(command, sizeof(command), "rmpeer %s", b->name);
+	NET_WAIT(60, ctl(a, command) == 0);
+	ATF_REQUIRE_EQ(0, ctl(a, "ip claim x 10.32.0.9/16"));
+	host_start(b);
+	NET_WAIT(60,
+	    net_try(b->ns, "ip address show weave | grep -q 10.32.0.9/") != 0);
+}
+
+ATF_TC_WITHOUT_HEAD(duplicate);
+ATF_TC_BODY(duplicate, tc)
+{
+	struct net *net = start(2);
+	struct host *a = &net->hosts[0], *b = &net->hosts[1];
+	const char *words = cause_words(CAUSE_ADDRESS_TWICE);
+	struct pod *first = cni_pod(a, "first"), *second = net_pod(b, 1376);
+
+	net_run(second->ns,
+	    "ip address flush eth0 && ip address add %s/16 dev eth0",
+	    first->address);
+	NET_WAIT(60, says(a, "status", words) && says(b, "status", words));
+	ATF_CHECK(strstr(output, first->address) != NULL);
+	ATF_CHECK(host_doctor_says(a, "0a:58:0a:20:00:02"));
+	/* Now the address has only moved. */
+	net_run(first->ns, "ip address flush eth0");
+	NET_WAIT(60, !says(a, "status", words) && !says(b, "status", words));
+	net_check(net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, failed_commands);
+	ATF_TP_ADD_TC(tp, reset_alone);
+	ATF_TP_ADD_TC(tp, foreign_port);
+	ATF_TP_ADD_TC(tp, emptied_file);
+	ATF_TP_ADD_TC(tp, restored_file);
+	ATF_TP_ADD_TC(tp, removed_member);
+	ATF_TP_ADD_TC(tp, returned_host);
+	ATF_TP_ADD_TC(tp, duplicate);
+	return atf_no_error();
+}

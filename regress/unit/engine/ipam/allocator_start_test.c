@@ -1,0 +1,137 @@
+/* A host starts with an old or damaged state file, or its disk is full. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
+
+static struct ipams net;
+
+/* Host 1 gives its first address to host 2, and is then rolled back. */
+static void
+roll_back(void)
+{
+	struct ipam_node *node = &net.nodes[0];
+	uint8_t *disk;
+	size_t len;
+
+	ipams_start_seeded(&net, 2);
+	ATF_REQUIRE((disk = malloc(len = node->disk_len)) != NULL);
+	memcpy(disk, node->disk, len);
+	ATF_REQUIRE(ipams_claim(&net, 1, "x", A(1)));
+	ipams_kill(&net, 0);
+	free(node->disk);
+	node->disk = disk;
+	node->disk_len = len;
+	node->conf.listen = 20000;
+	node->group = 1;
+	ipams_start(&net, 0);
+}
+
+ATF_TC_WITHOUT_HEAD(rolled_back);
+ATF_TC_BODY(rolled_back, tc)
+{
+	roll_back();
+	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", (struct subnet){0},
+	    net.now + 30000, net.now);
+	ipam_claim(net.nodes[0].ipam, 2, IPAM_POD, "z", A(1), 24,
+	    net.now + 30000, net.now);
+	ipams_run(&net, 8000);
+	net.nodes[0].group = 0;
+	ipams_gossip(&net, 1);
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	ATF_CHECK_EQ(A(2), net.nodes[0].answers[1].answer.addr);
+	ATF_CHECK(!ipams_wait(&net, 0, 2));
+	ipams_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(alone);
+ATF_TC_BODY(alone, tc)
+{
+	uint64_t begun;
+
+	roll_back();
+	begun = net.now;
+	ATF_CHECK(ipams_allocate(&net, 0, "y") != 0);
+	ATF_CHECK(net.now - begun <= 21000);
+	ipams_free(&net);
+
+	/* A host that never had a peer does not wait. */
+	ipams_start_seeded(&net, 1);
+	ipams_kill(&net, 0);
+	net.nodes[0].conf.listen = 20000;
+	ipams_start(&net, 0);
+	begun = net.now;
+	ATF_CHECK(ipams_allocate(&net, 0, "y") != 0);
+	ATF_CHECK_EQ(begun, net.now);
+	ipams_free(&net);
+}
+
+/* The file of the addresses is damaged, or that of the host's name. */
+ATF_TC_WITHOUT_HEAD(former_member);
+ATF_TC_BODY(former_member, tc)
+{
+	struct ipam_node *node = &net.nodes[0];
+
+	for (int name = 0; name < 2; name++) {
+		ipams_init(&net, 2, 1);
+		node->conf.count = 1;
+		ipams_start_all(&net);
+		ATF_REQUIRE(ipams_claim(&net, 0, "x", A(2)));
+		ATF_REQUIRE(ipams_claim(&net, 1, "y", A(1)));
+		ipams_kill(&net, 0);
+		if (name)
+			node->conf.name += 0x100;
+		else
+			node->disk[60] ^= 1;
+		node->conf.met = true;
+		node->group = 1;
+		for (int start = 0; start < 2; start++) {
+			ipams_kill(&net, 0);
+			ipams_start(&net, 0);
+			ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "z"));
+			ATF_CHECK_EQ(
+			    CAUSE_IPAM_LOST, ipams_refusal(&net)->cause);
+			ATF_CHECK_EQ(
+			    1, ipams_warnings(&net, 0, CAUSE_IPAM_LOST));
+			/* The parent has set the file aside. */
+			node->disk_len = 0;
+			node->conf.damaged = true;
+		}
+		node->group = 0;
+		ipams_run(&net, 40000);
+		ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_IPAM_LOST));
+		ATF_CHECK(!ipams_claim(&net, 0, "z", A(1)));
+		ATF_CHECK(name || ipams_allocate(&net, 0, "z") != 0);
+		ipams_free(&net);
+	}
+}
+
+/* A host that cannot save denies requests at once, so that others are asked. */
+ATF_TC_WITHOUT_HEAD(full_donor);
+ATF_TC_BODY(full_donor, tc)
+{
+	uint64_t begun;
+
+	ipams_start_seeded(&net, 2);
+	net.nodes[0].disk_full = true;
+	begun = net.now;
+	for (uint32_t i = 1; i < 3; i++)
+		ATF_CHECK(!ipams_claim(&net, 1, "x", A(i)));
+	ATF_CHECK_EQ(begun, net.now);
+	ATF_CHECK_EQ(1, ipams_counter(&net, 0, "ipam.donations"));
+	ipams_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, rolled_back);
+	ATF_TP_ADD_TC(tp, alone);
+	ATF_TP_ADD_TC(tp, former_member);
+	ATF_TP_ADD_TC(tp, full_donor);
+	return atf_no_error();
+}

@@ -1,0 +1,79 @@
+/* Addresses in use twice are named on both hosts, and only those. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
+
+static struct ipams net;
+
+static size_t
+warnings(size_t i)
+{
+	return ipams_warnings(&net, i, CAUSE_ADDRESS_TWICE);
+}
+
+/* No pod sends anything, so only the ring makes the address suspect. */
+ATF_TC_WITHOUT_HEAD(silent);
+ATF_TC_BODY(silent, tc)
+{
+	ipams_start_seeded(&net, 3);
+	ipams_plug(&net, 1, "port:lxc", ipams_pod(&net, 0, "weave/eth0/a"));
+	ipams_run(&net, 45000);
+	ATF_CHECK(warnings(0) == 1 && warnings(1) == 1 && warnings(2) == 0);
+	net.nodes[1].nports = 0;
+	ipams_run(&net, 15000);
+	ATF_CHECK(warnings(0) == 0 && warnings(1) == 0);
+	ipams_free(&net);
+}
+
+/*
+ * The reserved address of a virtual router moves to and fro. For a moment both
+ * hosts have it.
+ */
+ATF_TC_WITHOUT_HEAD(moves);
+ATF_TC_BODY(moves, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ATF_REQUIRE(ipams_claim(&net, 0, "router", A(9)));
+	for (size_t move = 0; move < 6; move++) {
+		ipams_plug(&net, move % 2, "port:vrrp", A(9));
+		ipam_hear_arp(net.nodes[!(move % 2)].ipam, A(9), 1,
+		    net.nodes[move % 2].conf.name, false);
+		for (int second = 0; second < 60; second++) {
+			if (second == 5)
+				net.nodes[!(move % 2)].nports = 0;
+			ipams_run(&net, 1000);
+			ATF_REQUIRE_EQ(0, warnings(0) + warnings(1));
+		}
+	}
+	ATF_CHECK_EQ(0, ipams_conflicts(&net, 1, NULL));
+	ipams_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(same_host);
+ATF_TC_BODY(same_host, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_plug(&net, 0, "port:lxc", ipams_pod(&net, 0, "weave/eth0/a"));
+	ipams_run(&net, 2000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_ADDRESS_TWICE_HERE));
+	ipams_run(&net, 20000);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_ADDRESS_TWICE_HERE));
+	net.nodes[0].nports = 1;
+	ipams_run(&net, 11000);
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_ADDRESS_TWICE_HERE));
+	ipams_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, silent);
+	ATF_TP_ADD_TC(tp, moves);
+	ATF_TP_ADD_TC(tp, same_host);
+	return atf_no_error();
+}

@@ -1,0 +1,202 @@
+/* The ports of the bridge count for more than IPAM's records. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
+
+static struct ipams net;
+
+static uint32_t
+active(size_t i)
+{
+	return ipams_status(&net, i).active;
+}
+
+static bool
+release_by_hand(const char *id)
+{
+	ipam_release(net.nodes[0].ipam, 1, IPAM_BY_HAND, id, 0, net.now);
+	return ipams_wait(&net, 0, 1);
+}
+
+/* A restored file gives the address of a running pod to one that is gone. */
+ATF_TC_WITHOUT_HEAD(restored);
+ATF_TC_BODY(restored, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/old"));
+	ipams_kill(&net, 0);
+	net.nodes[0].nports = 0;
+	ipams_plug(&net, 0, "weave/eth0/runs", A(1));
+	ipams_start(&net, 0);
+	ATF_CHECK(!ipams_release(&net, 0, "weave/eth0/old"));
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	ATF_CHECK_STREQ("weave/eth0/runs", ipams_refusal(&net)->detail);
+	ipams_free(&net);
+}
+
+/* A foreign port gets its addresses after it has joined the bridge. */
+ATF_TC_WITHOUT_HEAD(foreign);
+ATF_TC_BODY(foreign, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_plug(&net, 0, "port:lxc", 0);
+	ipam_foreign_ports(net.nodes[0].ipam, net.now);
+	ipams_settle(&net);
+	net.nodes[0].ports[0].addr = A(1);
+	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "x"));
+	ipams_plug(&net, 0, "port:lxc", A(3));
+	ATF_CHECK(!ipams_claim(&net, 0, "y", A(3)));
+	ipams_plug(&net, 0, "port:lxc", A(4));
+	ATF_CHECK(!ipams_claim(&net, 1, "y", A(4)));
+	/* The operator can still reserve the address under a name. */
+	ipam_claim(net.nodes[0].ipam, 1, IPAM_BY_HAND, "printer", A(1), 24,
+	    net.now + 60000, net.now);
+	ATF_CHECK(ipams_wait(&net, 0, 1));
+	ipams_free(&net);
+}
+
+/* A pod gives itself a further address, here one of another host's range. */
+ATF_TC_WITHOUT_HEAD(further);
+ATF_TC_BODY(further, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ipams_plug(&net, 0, "weave/eth0/a", A(128));
+	ipams_run(&net, 12000);
+	ATF_CHECK_EQ(A(129), ipams_allocate(&net, 1, "x"));
+	net.nodes[0].nports = 1;
+	ATF_CHECK(ipams_claim(&net, 1, "y", A(128)));
+	ipams_free(&net);
+}
+
+/* After a power cut, this host and others can claim the pods' addresses. */
+ATF_TC_WITHOUT_HEAD(power_cut);
+ATF_TC_BODY(power_cut, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
+	ATF_REQUIRE_EQ(A(2), ipams_pod(&net, 0, "weave/eth0/b"));
+	ipams_kill(&net, 0);
+	net.nodes[0].nports = 0;
+	net.nodes[0].conf.rebooted = true;
+	ipams_start(&net, 0);
+	ATF_CHECK(ipams_claim(&net, 0, "x", A(1)));
+	ATF_CHECK(ipams_claim(&net, 1, "y", A(2)));
+	ipams_free(&net);
+}
+
+/*
+ * A pod was deleted while the daemon was away. Its address is freed although
+ * nobody needs it, but not before a pod that is being attached has had its
+ * time.
+ */
+ATF_TC_WITHOUT_HEAD(deleted_meanwhile);
+ATF_TC_BODY(deleted_meanwhile, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_pod(&net, 0, "weave/eth0/stays");
+	ipams_pod(&net, 0, "weave/eth0/goes");
+	ipams_allocate(&net, 0, "weave/eth0/unknown");
+	ipams_kill(&net, 0);
+	net.nodes[0].nports = 1;
+	ipams_start(&net, 0);
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(2)));
+	ipams_run(&net, 45000);
+	ATF_CHECK_EQ(2, active(0));
+	ATF_CHECK(ipams_claim(&net, 0, "x", A(2)));
+	ipams_free(&net);
+}
+
+/* weave-ipam serves containers that are not on the bridge. */
+ATF_TC_WITHOUT_HEAD(unbridged);
+ATF_TC_BODY(unbridged, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ipam_allocate(net.nodes[0].ipam, 1, IPAM_UNBRIDGED, "macvlan/eth0/a",
+	    (struct subnet){0}, net.now + 60000, net.now);
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	ipams_kill(&net, 0);
+	ipams_start(&net, 0);
+	ipams_run(&net, 400000);
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	ipams_kill(&net, 0);
+	net.nodes[0].conf.rebooted = true;
+	ipams_start(&net, 0);
+	ATF_CHECK(ipams_claim(&net, 0, "x", A(1)));
+	ipams_free(&net);
+}
+
+/* The answer to a look arrives after its addresses have changed hands. */
+ATF_TC_WITHOUT_HEAD(late_answer);
+ATF_TC_BODY(late_answer, tc)
+{
+	struct ipam_node *node = &net.nodes[0];
+	struct ipam_in_use old[2];
+	uint32_t number;
+
+	ipams_start_seeded(&net, 1);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ipams_pod(&net, 0, "weave/eth0/b");
+	memcpy(old, node->ports, sizeof(old));
+	ipam_tick(node->ipam, net.now += 2000);
+	ATF_REQUIRE((number = node->looking) != 0);
+	node->looking = 0;
+	node->nports = 0;
+	ATF_REQUIRE(ipams_release(&net, 0, "weave/eth0/a"));
+	ATF_REQUIRE(ipams_release(&net, 0, "weave/eth0/b"));
+	ATF_REQUIRE(ipams_claim(&net, 0, "weave/eth0/c", A(2)));
+	ipam_set_ports(node->ipam, number, old, 2, net.now);
+	ATF_CHECK_EQ(1, active(0));
+	ATF_CHECK(ipams_release(&net, 0, "weave/eth0/c"));
+	ipams_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(released_by_hand);
+ATF_TC_BODY(released_by_hand, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ATF_CHECK(!release_by_hand("weave/eth0/a"));
+	ATF_CHECK_EQ(CAUSE_ADDRESS_ATTACHED, ipams_refusal(&net)->cause);
+	net.nodes[0].nports = 0;
+	ATF_CHECK(release_by_hand("weave/eth0/a"));
+	ipams_free(&net);
+}
+
+/*
+ * On a full disk an operator's release fails, and a runtime's release stands.
+ */
+ATF_TC_WITHOUT_HEAD(released_on_full_disk);
+ATF_TC_BODY(released_on_full_disk, tc)
+{
+	ipams_start_seeded(&net, 1);
+	ipams_allocate(&net, 0, "mine");
+	ipams_allocate(&net, 0, "weave/eth0/a");
+	net.nodes[0].disk_full = true;
+	ATF_CHECK(!release_by_hand("mine"));
+	ATF_CHECK(ipams_release(&net, 0, "weave/eth0/a"));
+	net.nodes[0].disk_full = false;
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	ATF_CHECK(ipams_claim(&net, 0, "x", A(2)));
+	ipams_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, restored);
+	ATF_TP_ADD_TC(tp, foreign);
+	ATF_TP_ADD_TC(tp, further);
+	ATF_TP_ADD_TC(tp, power_cut);
+	ATF_TP_ADD_TC(tp, deleted_meanwhile);
+	ATF_TP_ADD_TC(tp, unbridged);
+	ATF_TP_ADD_TC(tp, late_answer);
+	ATF_TP_ADD_TC(tp, released_by_hand);
+	ATF_TP_ADD_TC(tp, released_on_full_disk);
+	return atf_no_error();
+}

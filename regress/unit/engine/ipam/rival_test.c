@@ -1,0 +1,91 @@
+/* Hosts meet that have divided the same range apart from each other. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
+
+static struct ipams net;
+
+/*
+ * Makes two meshes, the second from node "split" on. Node i has a pod. Then
+ * connects them.
+ */
+static void
+meet(size_t n, size_t split)
+{
+	ipams_init(&net, n, 1);
+	for (size_t i = 0; i < n; i++) {
+		net.nodes[i].conf.count = 1;
+		net.nodes[i].group = i >= split;
+		ipams_start(&net, i);
+		ipams_settle(&net);
+		ATF_REQUIRE(ipams_pod(&net, i, "weave/eth0/a") != 0);
+	}
+	ipams_pod(&net, n - 1, "weave/eth0/b");
+	for (size_t i = 0; i < n; i++)
+		net.nodes[i].group = 0;
+	for (size_t i = 0; i < n; i++)
+		ipams_gossip(&net, i);
+	ipams_run(&net, 30000);
+}
+
+/* A single host joins the mesh's ring, whichever name is lower. */
+ATF_TC_WITHOUT_HEAD(single);
+ATF_TC_BODY(single, tc)
+{
+	for (size_t split = 1; split < 3; split++) {
+		size_t single = split == 1 ? 0 : 2;
+
+		meet(3, split);
+		ATF_CHECK(ipams_agree(&net));
+		ATF_CHECK_EQ(split - 1, ipams_owned(&net, 1, single));
+		ATF_CHECK_EQ(
+		    1, ipams_warnings(&net, single, CAUSE_ADDRESS_TWICE));
+		ATF_CHECK_EQ(
+		    1, ipams_warnings(&net, 2 - split, CAUSE_ADDRESS_TWICE));
+		ATF_CHECK(ipams_allocate(&net, single, "x") > A(2));
+		ipams_free(&net);
+	}
+}
+
+ATF_TC_WITHOUT_HEAD(smaller_stops);
+ATF_TC_BODY(smaller_stops, tc)
+{
+	meet(5, 2);
+	for (size_t i = 0; i < 5; i++) {
+		ATF_CHECK_EQ(i < 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
+		ATF_CHECK_EQ(i < 2, ipams_allocate(&net, i, "x") == 0);
+	}
+	/* The way out that the warning names. The last host then joins. */
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	ATF_CHECK_EQ(
+	    net.nodes[1].conf.name, net.nodes[0].answers[1].answer.peer);
+	ipams_kill(&net, 0);
+	ipams_run(&net, 40000);
+	ATF_CHECK(ipams_agree(&net));
+	ATF_CHECK(ipams_allocate(&net, 1, "x") != 0);
+	ipams_free(&net);
+}
+
+ATF_TC_WITHOUT_HEAD(equal);
+ATF_TC_BODY(equal, tc)
+{
+	meet(4, 2);
+	for (size_t i = 0; i < 4; i++)
+		ATF_CHECK_EQ(i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
+	ipams_free(&net);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, single);
+	ATF_TP_ADD_TC(tp, smaller_stops);
+	ATF_TP_ADD_TC(tp, equal);
+	return atf_no_error();
+}

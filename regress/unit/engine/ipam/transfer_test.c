@@ -1,0 +1,223 @@
+/* rmpeer and reset with full disks, absent peers and several operators. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <atf-c.h>
+
+#include "regress/lib/fakes/ipams.h"
+
+#define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
+
+static struct ipams net;
+
+static bool
+reset(size_t i)
+{
+	ipam_reset(net.nodes[i].ipam, 1, net.now);
+	return ipams_wait(&net, i, 1);
+}
+
+static bool
+rmpeer(size_t i, const char *peer)
+{
+	ipam_rmpeer(net.nodes[i].ipam, 1, peer, net.now);
+	return ipams_wait(&net, i, 1);
+}
+
+static const struct ipam_answer *
+answer(size_t i)
+{
+	return &net.nodes[i].answers[1].answer;
+}
+
+ATF_TC_WITHOUT_HEAD(full_disk);
+ATF_TC_BODY(full_disk, tc)
+{
+	ipams_start_seeded(&net, 3);
+	ipams_pod(&net, 0, "weave/eth0/a");
+	ipams_kill(&net, 2);
+	net.nodes[0].disk_full = true;
+	ATF_CHECK(!reset(0));
+	ATF_CHECK_EQ(CAUSE_IPAM_DISK, ipams_refusal(&net)->cause);
+	ATF_CHECK(!rmpeer(0, "host3"));
+	net.nodes[0].disk_full = false;
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(128, ipams_owned(&net, 1, 0));
+	ATF_CHECK_EQ(0, net.nodes[0].removed);
+	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "b"));
+	ipams_free(&net);
+}
+
+/* The client goes away while the new ring is being written. */
+ATF_TC_WITHOUT_HEAD(cancelled);
+ATF_TC_BODY(cancelled, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	while (net.nodes[0].write == NULL)
+		ATF_REQUIRE(ipams_deliver(&net));
+	ipam_cancel(net.nodes[0].ipam, 1, net.now);
+	ipams_run(&net, 60000);
+	ipams_kill(&net, 0);
+	ipams_start(&net, 0);
+	ipams_run(&net, 60000);
+	ATF_CHECK_EQ(128, ipams_owned(&net, 1, 0));
+	ipams_free(&net);
+}
+
+static bool
+drop_to_second(const struct ipams_message *message)
+{
+	return message->to == net.nodes[1].conf.name;
+}
+
+/* The second host seems to be there, but nothing arrives. */
+ATF_TC_WITHOUT_HEAD(silent_heir);
+ATF_TC_BODY(silent_heir, tc)
+{
+	ipams_start_seeded(&net, 3);
+	net.drop = drop_to_second;
+	ATF_REQUIRE(reset(0));
+	ATF_CHECK_EQ(192, ipams_owned(&net, 2, 2));
+	ATF_REQUIRE(reset(2));
+	ATF_CHECK_EQ(PEERNAME_UNKNOWN, answer(2)->peer);
+	ATF_CHECK_EQ(192, answer(2)->count);
+	ipams_free(&net);
+}
+
+/* The heir is cut off after it has answered the first time. */
+ATF_TC_WITHOUT_HEAD(unconfirmed);
+ATF_TC_BODY(unconfirmed, tc)
+{
+	ipams_start_seeded(&net, 2);
+	ipam_reset(net.nodes[0].ipam, 1, net.now);
+	while (net.nodes[0].write == NULL)
+		ATF_REQUIRE(ipams_deliver(&net));
+	net.drop = drop_to_second;
+	ipams_write(&net, 0);
+	net.nodes[1].group = 1;
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	ATF_CHECK_EQ(PEERNAME_UNKNOWN, answer(0)->peer);
+	ATF_CHECK_EQ(128, answer(0)->count);
+	ipams_free(&net);
+}
+
+/* The dead host has given addresses to a host that has not told us yet. */
+ATF_TC_WITHOUT_HEAD(old_ring);
+ATF_TC_BODY(old_ring, tc)
+{
+	ipams_start_seeded(&net, 3);
+	net.nodes[0].group = 1;
+	ATF_REQUIRE(ipams_claim(&net, 1, "x", A(192)));
+	ipams_kill(&net, 2);
+	net.nodes[0].group = 0;
+	ATF_REQUIRE(rmpeer(0, "host3"));
+	ATF_CHECK_EQ(63, answer(0)->count);
+	ATF_CHECK_EQ(0, ipams_conflicts(&net, 1, NULL));
+	ipams_free(&net);
+}
+
+/* Three hosts run rmpeer at once, and each wants an address of the dead one. */
+ATF_TC_WITHOUT_HEAD(playbook);
+ATF_TC_BODY(playbook, tc)
+{
+	const struct subnet last = {A(192), 26};
+
+	for (uint64_t seed = 1; seed <= 30; seed++) {
+		uint32_t got[3];
+
+		ipams_start_seeded(&net, 4);
+		net.seed = seed;
+		ipams_kill(&net, 3);
+		for (size_t i = 0; i < 3; i++) {
+			ipam_rmpeer(net.nodes[i].ipam, 1, "host4", net.now);
+			ipam_allocate(net.nodes[i].ipam, 2, IPAM_POD, "x", last,
+			    net.now + 60000, net.now);
+		}
+		for (size_t i = 0; i < 3; i++) {
+			ATF_REQUIRE(ipams_wait(&net, i, 1));
+			ATF_REQUIRE(ipams_wait(&net, i, 2));
+			got[i] = net.nodes[i].answers[2].answer.addr;
+			ATF_CHECK_EQ(
+			    net.nodes[3].conf.name, net.nodes[i].removed);
+		}
+		ATF_CHECK_MSG(
+		    got[0] != got[1] && got[1] != got[2] && got[0] != got[2],
+		    "seed %llu", (unsigned long long)seed);
+		ATF_CHECK(ipams_agree(&net));
+		ipams_free(&net);
+	}
+}
+
+/* Hosts that did not hear each other agree before they assign anything. */
+ATF_TC_WITHOUT_HEAD(tie);
+ATF_TC_BODY(tie, tc)
+{
+	ipams_start_seeded(&net, 4);
+	ipams_kill(&net, 3);
+	for (unsigned i = 0; i < 3; i++)
+		net.nodes[i].group = i;
+	for (size_t i = 0; i < 3; i++)
+		ATF_REQUIRE(rmpeer(i, "host4"));
+	net.nodes[1].group = net.nodes[2].group = 0;
+	ipams_run(&net, 40000);
+	for (size_t i = 0; i < 3; i++)
+		ATF_CHECK_EQ(128, ipams_owned(&net, i, 2));
+	ipams_free(&net);
+}
+
+/* A host was installed again, with its old nickname and a new name. */
+ATF_TC_WITHOUT_HEAD(nickname);
+ATF_TC_BODY(nickname, tc)
+{
+	ipams_start_seeded(&net, 4);
+	ipam_set_nickname(net.nodes[1].ipam, "host3", net.now);
+	ipam_set_nickname(net.nodes[3].ipam, "host3", net.now);
+	for (size_t i = 1; i < 4; i++) {
+		ipams_settle(&net);
+		ipams_gossip(&net, i);
+	}
+	ipams_settle(&net);
+	ipams_kill(&net, 2);
+	net.nodes[3].group = 1;
+	ATF_CHECK(!rmpeer(0, "host3"));
+	ATF_CHECK_EQ(CAUSE_IPAM_NICKNAME, ipams_refusal(&net)->cause);
+	net.nodes[3].group = 0;
+	ATF_CHECK(rmpeer(0, "host3"));
+	ATF_CHECK_EQ(net.nodes[2].conf.name, answer(0)->peer);
+	ipams_free(&net);
+}
+
+/* A host returns after rmpeer, and a pod has the address of its bridge. */
+ATF_TC_WITHOUT_HEAD(returns);
+ATF_TC_BODY(returns, tc)
+{
+	for (size_t pods = 0; pods < 2; pods++) {
+		ipams_start_seeded(&net, 2);
+		ATF_REQUIRE_EQ(A(128), ipams_pod(&net, 1, CTL_EXPOSE_ID));
+		if (pods > 0)
+			ipams_pod(&net, 1, "weave/eth0/a");
+		ipams_kill(&net, 1);
+		ATF_REQUIRE(rmpeer(0, "host2"));
+		ATF_REQUIRE(ipams_claim(&net, 0, "x", A(128)));
+		ipams_start(&net, 1);
+		ipams_run(&net, 30000);
+		ATF_CHECK_EQ(pods > 0 ? 0 : A(128), net.nodes[1].hidden);
+		ipams_free(&net);
+	}
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, full_disk);
+	ATF_TP_ADD_TC(tp, cancelled);
+	ATF_TP_ADD_TC(tp, silent_heir);
+	ATF_TP_ADD_TC(tp, unconfirmed);
+	ATF_TP_ADD_TC(tp, old_ring);
+	ATF_TP_ADD_TC(tp, playbook);
+	ATF_TP_ADD_TC(tp, tie);
+	ATF_TP_ADD_TC(tp, nickname);
+	ATF_TP_ADD_TC(tp, returns);
+	return atf_no_error();
+}

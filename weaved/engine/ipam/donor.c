@@ -1,0 +1,184 @@
+/* Asks other peers for addresses, and gives addresses to those that ask. */
+#include "weaved/engine/ipam/allocator_internal.h"
+
+static bool send_range(
+    struct ipam *, uint64_t, enum ipam_kind, struct ip_range);
+static struct announcement *unsaved_for(const struct ipam *, uint64_t);
+static void deny(struct ipam *, uint64_t, struct ip_range);
+static bool donate(struct ipam *, uint64_t, struct ip_range);
+static void answer(struct ipam *, uint64_t, struct ip_range, uint64_t);
+
+static bool
+send_range(struct ipam *ipam, uint64_t peer, enum ipam_kind kind,
+    struct ip_range range)
+{
+	struct ipam_unicast unicast = {.kind = kind, .range = range};
+	struct gob_encoder enc;
+	bool sent = false;
+
+	gob_encode_init(&enc, MESSAGE_MAX);
+	ipam_unicast_encode(&enc, &unicast);
+	if (!enc.failed)
+		sent = ipam->ops->unicast(ipam->arg, peer, enc.data, enc.len);
+	gob_encode_free(&enc);
+	return sent;
+}
+
+bool
+ipam_ask_space(struct ipam *ipam, uint64_t peer, struct ip_range range)
+{
+	if (!send_range(ipam, peer, IPAM_SPACE_REQUEST, range))
+		return false;
+	ipam->counters.space_requests_sent++;
+	return true;
+}
+
+/* Returns the message to this peer that waits for the disk, or NULL. */
+static struct announcement *
+unsaved_for(const struct ipam *ipam, uint64_t peer)
+{
+	for (size_t i = 0; i < ipam->nannouncements; i++)
+		if (ipam->announcements[i].peer == peer &&
+		    !ipam->announcements[i].broadcast &&
+		    ipam->announcements[i].generation > ipam->saved)
+			return &ipam->announcements[i];
+	return NULL;
+}
+
+static void
+deny(struct ipam *ipam, uint64_t peer, struct ip_range range)
+{
+	send_range(ipam, peer, IPAM_SPACE_DENIED, range);
+	ipam->counters.denials_sent++;
+}
+
+static bool
+donate(struct ipam *ipam, uint64_t to, struct ip_range range)
+{
+	struct announcement *announcement;
+	struct ip_range given;
+	const char *error;
+
+	if (!space_donate(&ipam->space, range, &given))
+		return false;
+	if ((error = ring_grant(&ipam->ring, given, to)) != NULL) {
+		log_warn("IPAM: cannot give addresses to a peer: %s", error);
+		ipam_adopt(ipam);
+		return false;
+	}
+	ipam->counters.donations++;
+	ring_count_free(&ipam->ring, &ipam->space);
+	ipam_changed(ipam);
+	ipam_announce(ipam, to, false);
+	if ((announcement = unsaved_for(ipam, to)) != NULL)
+		announcement->wanted = range;
+	ipam_announce(ipam, ipam->conf.name, true);
+	return true;
+}
+
+static void
+answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
+{
+	const bool unsure = ipam_is_listening(ipam, now) ||
+	    ipam->transfer.step > TRANSFER_ASKING;
+	const bool saves = ipam->save_error[0] == '\0';
+	const struct announcement *unsaved = unsaved_for(ipam, peer);
+
+	/* A peer that gets no ring from us does not make us its heir. */
+	if (ipam->left || ipam->transfer.from == ipam->conf.name) {
+		deny(ipam, peer, range);
+		return;
+	}
+	if (!unsure && saves && donate(ipam, peer, range))
+		return;
+	/*
+	 * Do not deny the request if we have given space to this peer but have
+	 * not told it yet. Once told, it asks again if it needs more space. A
+	 * peer that needs one particular address fails at a denial, so let it
+	 * ask again if we may be able to give that address in a moment.
+	 */
+	if (saves && unsaved != NULL && unsaved->wanted.end != 0)
+		return;
+	if (!unsure || range.end - range.start > 1)
+		deny(ipam, peer, range);
+	ipam_announce(ipam, peer, false);
+}
+
+/*
+ * We look at the ports first if the container that had the wanted address may
+ * be gone, or if a foreign port may have taken an address that seems free. A
+ * peer that has to ask a second time gets its answer without the look.
+ */
+void
+donor_receive(
+    struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
+{
+	struct owner *owner = owners_find_addr(&ipam->owners, range.start);
+	bool waits = range.end - range.start == 1 && owner != NULL
+	    ? ports_may_free(owner, true, now)
+	    : ipam->ports.foreign && space_count_free(&ipam->space, range) > 0;
+
+	ipam->counters.space_requests_received++;
+	if (!ipam_has_ring(ipam))
+		return;
+	for (size_t i = 0; i < ipam->ndeferred; i++) {
+		struct deferred *one = &ipam->deferred[i];
+
+		if (one->peer != peer || one->range.start != range.start ||
+		    one->range.end != range.end)
+			continue;
+		if (now < one->since + IPAM_TICK_MS / 2)
+			return;
+		*one = ipam->deferred[--ipam->ndeferred];
+		waits = false;
+	}
+	if (!waits || ipam->ndeferred == DEFERRED_MAX) {
+		answer(ipam, peer, range, now);
+		return;
+	}
+	ipam->deferred[ipam->ndeferred++] =
+	    (struct deferred){peer, range, ipam->ports.asked + 1, now};
+	ports_look(ipam, now);
+}
+
+bool
+donor_is_asked(const struct ipam *ipam, uint32_t addr)
+{
+	for (size_t i = 0; i < ipam->ndeferred; i++)
+		if (ipam->deferred[i].range.start == addr &&
+		    ipam->deferred[i].range.end == addr + 1)
+			return true;
+	return false;
+}
+
+void
+donor_looked(struct ipam *ipam, uint64_t now)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < ipam->ndeferred; i++) {
+		const struct deferred one = ipam->deferred[i];
+
+		if (one.look > ipam->ports.answered)
+			ipam->deferred[kept++] = one;
+		else
+			answer(ipam, one.peer, one.range, now);
+	}
+	ipam->ndeferred = kept;
+}
+
+/*
+ * The donations stand, and are announced when the disk works again. That does
+ * no harm, because the addresses are free.
+ */
+void
+donor_unsaved(struct ipam *ipam)
+{
+	for (size_t i = 0; i < ipam->nannouncements; i++) {
+		struct announcement *announcement = &ipam->announcements[i];
+
+		if (announcement->wanted.end != 0)
+			deny(ipam, announcement->peer, announcement->wanted);
+		announcement->wanted = (struct ip_range){0};
+	}
+}

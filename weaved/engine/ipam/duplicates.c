@@ -1,0 +1,167 @@
+/*
+ * Notices that an address of this host is in use a second time.
+ *
+ * An address becomes suspect if another host's ARP mentions it as its own, or
+ * if the ring gives it to another peer. That alone proves nothing: a virtual
+ * router or machine may have moved, or the address may just have been reused.
+ * So at each tick we send an ARP probe (RFC 5227) for it to our bridge and to
+ * the mesh, and warn only if both answer several times. The probe makes the
+ * other host suspect the address, too.
+ */
+#include "weaved/engine/ipam/allocator_internal.h"
+
+#define HITS 3 /* so many probes answered twice prove a duplicate */
+#define MISSES 2 /* so many others in a row end the suspicion */
+
+static struct suspect *find(struct ipam *, uint32_t);
+static void suspect(struct ipam *, uint32_t);
+static bool judge(struct ipam *, struct suspect *);
+static void describe(
+    const struct ipam *, const struct suspect *, struct reason *);
+
+static struct suspect *
+find(struct ipam *ipam, uint32_t addr)
+{
+	for (size_t i = 0; i < ipam->nsuspects; i++)
+		if (ipam->suspects[i].addr == addr)
+			return &ipam->suspects[i];
+	return NULL;
+}
+
+static void
+suspect(struct ipam *ipam, uint32_t addr)
+{
+	if (ipam->nsuspects < SUSPECTS_MAX && find(ipam, addr) == NULL)
+		ipam->suspects[ipam->nsuspects++] = (struct suspect){addr};
+}
+
+void
+duplicates_suspect_all(struct ipam *ipam)
+{
+	struct owner *owner;
+
+	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
+	     owner = owners_next(owner, NULL))
+		suspect(ipam, owner->addr);
+}
+
+void
+duplicates_looked(struct ipam *ipam)
+{
+	struct owner *owner;
+
+	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
+	     owner = owners_next(owner, NULL)) {
+		const bool has = ports_has(ipam, owner);
+
+		if (has && conflict_contested(ipam, owner))
+			suspect(ipam, owner->addr);
+		/*
+		 * An address that moves may be on both ports during one look.
+		 */
+		owner->twice = has && owner->holders > 1 ? owner->twice + 1 : 0;
+	}
+}
+
+void
+ipam_hear_arp(
+    struct ipam *ipam, uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
+{
+	struct suspect *one;
+
+	if (owners_find_addr(&ipam->owners, addr) == NULL)
+		return;
+	if (!answer)
+		suspect(ipam, addr);
+	else if ((one = find(ipam, addr)) == NULL)
+		return;
+	else if (peer == ipam->conf.name)
+		one->here = true;
+	else {
+		one->there = true;
+		one->mac = mac;
+		one->peer = peer;
+	}
+}
+
+static void
+describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
+{
+	const struct owner *owner = owners_find_addr(&ipam->owners, one->addr);
+	char addr[IPV4_STRLEN], mac[PEERNAME_STRLEN], peer[IPAM_PEER_TEXT];
+
+	reason_set_detail(why, CAUSE_ADDRESS_TWICE, "%s\t%.96s\t%s\t%.96s",
+	    ipv4_format(one->addr, addr), owner != NULL ? owner->id : "a pod",
+	    peername_format(one->mac, mac),
+	    ipam_peer_text(ipam, one->peer, peer, sizeof(peer)));
+}
+
+/*
+ * Counts the answers to the last probe. Returns false if the address is fine.
+ */
+static bool
+judge(struct ipam *ipam, struct suspect *one)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct reason why;
+
+	if (!one->probed)
+		return true;
+	if (!one->here || !one->there)
+		return ++one->misses < MISSES;
+	one->misses = 0;
+	if (one->hits < HITS && ++one->hits == HITS) {
+		describe(ipam, one, &why);
+		log_warn("%s", reason_text(&why, text));
+		ipam->counters.duplicates++;
+	}
+	return true;
+}
+
+void
+duplicates_tick(struct ipam *ipam, uint64_t now)
+{
+	size_t kept = 0;
+
+	if (now < ipam->next_probe)
+		return;
+	ipam->next_probe = now + IPAM_TICK_MS / 2;
+	for (size_t i = 0; i < ipam->nsuspects; i++)
+		if (judge(ipam, &ipam->suspects[i]))
+			ipam->suspects[kept++] = ipam->suspects[i];
+	ipam->nsuspects = kept;
+	for (size_t i = 0; i < kept; i++) {
+		struct suspect *one = &ipam->suspects[i];
+
+		one->here = one->there = false;
+		one->probed = true;
+		ipam->ops->probe(ipam->arg, one->addr);
+	}
+}
+
+bool
+duplicates_has(const struct ipam *ipam, uint32_t addr)
+{
+	for (size_t i = 0; i < ipam->nsuspects; i++)
+		if (ipam->suspects[i].addr == addr)
+			return ipam->suspects[i].hits == HITS;
+	return false;
+}
+
+size_t
+duplicates_list(const struct ipam *ipam, struct reason *list, size_t max)
+{
+	char addr[IPV4_STRLEN];
+	struct owner *owner;
+	size_t n = 0;
+
+	for (size_t i = 0; i < ipam->nsuspects && n < max; i++)
+		if (ipam->suspects[i].hits == HITS)
+			describe(ipam, &ipam->suspects[i], &list[n++]);
+	for (owner = owners_first(&ipam->owners, NULL);
+	     owner != NULL && n < max; owner = owners_next(owner, NULL))
+		if (owner->twice > 1)
+			reason_set_detail(&list[n++], CAUSE_ADDRESS_TWICE_HERE,
+			    "%s", ipv4_format(owner->addr, addr));
+	return n;
+}

@@ -1,0 +1,356 @@
+/*
+ * Compares the recorded addresses with the ports of the bridge. The ports are
+ * right: an address that a port has is recorded, whatever the state file said,
+ * and the address of a container that is gone is freed. One reading of the
+ * ports is called a look. Looks are numbered, because the answer to a look says
+ * nothing about addresses that were assigned after it began.
+ */
+#include <string.h>
+
+#include "common/podid.h"
+#include "weaved/engine/ipam/allocator_internal.h"
+
+#define LOOK_MS 10000 /* time between two looks that nobody waits for */
+#define LOOK_SOON_MS 1000 /* a new container has its port after this time */
+#define LOOK_WAIT_MS 2000 /* longest wait of a request for a look */
+/* An address that nobody asks for is freed this long after its port, ms. */
+#define GONE_MS 30000
+/*
+ * A container gets its bridge port after its address. So an address that never
+ * had a port may be freed only this many ms after it was assigned: Kubernetes
+ * gives up attaching a pod after 4 minutes.
+ */
+#define ATTACH_MS 300000
+
+static bool is_port_id(const char *);
+static void look(struct ipam *, uint64_t);
+static bool is_former(const struct owner *, const char *);
+static void mark(struct ipam *, const struct ipam_in_use *, uint32_t);
+static bool record(
+    struct ipam *, const struct ipam_in_use *, uint32_t, uint64_t);
+static void compare(
+    struct ipam *, const struct ipam_in_use *, size_t, uint32_t, uint64_t);
+static bool is_scarce(const struct ipam *);
+static bool is_wanted(const struct ipam *, const struct owner *);
+static void free_gone(struct ipam *, uint64_t);
+
+static bool
+is_port_id(const char *id)
+{
+	return strncmp(id, CTL_PORT_ID, strlen(CTL_PORT_ID)) == 0;
+}
+
+/*
+ * If the daemon has restarted, but the host has not, containers may still be in
+ * the middle of being attached. The CNI plugin needs a moment for that; of
+ * other clients we do not know it.
+ */
+void
+ports_start(struct ipam *ipam, uint64_t now)
+{
+	struct owner *owner;
+
+	ipam->ports.next = now + LOOK_MS;
+	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
+	     owner = owners_next(owner, NULL)) {
+		owner->until = now + GONE_MS;
+		if (owner->port == OWNER_PORT_UNKNOWN)
+			owner->until = now + ATTACH_MS;
+		if (!ipam->conf.rebooted || owner->port >= OWNER_PORT_SEEN)
+			continue;
+		/* No container has survived the boot. */
+		owner->port = owner->port == OWNER_PORT_COMING
+		    ? OWNER_PORT_SEEN
+		    : OWNER_PORT_UNKNOWN;
+		if (owner->port == OWNER_PORT_UNKNOWN)
+			owner->until = 0;
+	}
+}
+
+void
+ports_expect(
+    struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now)
+{
+	if (owner->port != port)
+		ipam_changed(ipam);
+	owner->port = port;
+	ipam->ports.any |= port == OWNER_PORT_COMING;
+	owner->assigned = ipam->ports.asked;
+	owner->until = now + ATTACH_MS;
+	if (ipam->ports.next > now + LOOK_SOON_MS)
+		ipam->ports.next = now + LOOK_SOON_MS;
+}
+
+bool
+ports_may_free(const struct owner *owner, bool wanted, uint64_t now)
+{
+	if (owner->kept ||
+	    (owner->port != OWNER_PORT_FOUND && !podid_is_container(owner->id)))
+		return false;
+	switch (owner->port) {
+	case OWNER_PORT_NEVER:
+		return false;
+	case OWNER_PORT_UNKNOWN:
+		return wanted && now >= owner->until;
+	case OWNER_PORT_COMING:
+		return now >= owner->until;
+	default:
+		return wanted || now >= owner->until;
+	}
+}
+
+bool
+ports_has(const struct ipam *ipam, const struct owner *owner)
+{
+	return owner->listed == ipam->ports.answered && owner->holders > 0;
+}
+
+static void
+look(struct ipam *ipam, uint64_t now)
+{
+	ipam->ports.again = false;
+	ipam->ports.next = now + LOOK_MS;
+	ipam->ops->look(ipam->arg, ++ipam->ports.asked);
+}
+
+void
+ports_look(struct ipam *ipam, uint64_t now)
+{
+	if (ipam->ports.asked == ipam->ports.answered)
+		look(ipam, now);
+	else
+		ipam->ports.again = true;
+}
+
+void
+ipam_foreign_ports(struct ipam *ipam, uint64_t now)
+{
+	ipam->ports.foreign = true;
+	ports_look(ipam, now);
+}
+
+uint64_t
+ports_tick(struct ipam *ipam, uint64_t now)
+{
+	if (now >= ipam->ports.next)
+		look(ipam, now);
+	return ipam->ports.next;
+}
+
+bool
+ports_await(struct ipam *ipam, struct request *request, uint64_t now)
+{
+	if (request->look == 0) {
+		request->look = ipam->ports.asked + 1;
+		request->look_until = now + LOOK_WAIT_MS;
+		ports_look(ipam, now);
+	}
+	if (ipam->ports.answered >= request->look || now >= request->look_until)
+		return false;
+	reason_set(&request->reason, CAUSE_IPAM_RECLAIM);
+	return true;
+}
+
+/*
+ * "id" names the port that has the owner's address, and the owner's own port
+ * does not have it. Returns true if the record is outdated, for example because
+ * the state file was restored from a backup.
+ *
+ * A port that weaved has not made has no container's id. It may still belong to
+ * the owner: Weave Net names its ports after the beginning of that id.
+ */
+static bool
+is_former(const struct owner *owner, const char *id)
+{
+	static const char prefix[] = CTL_PORT_ID "vethwepl";
+	const size_t len = sizeof(prefix) - 1;
+
+	if (owner->port == OWNER_PORT_FOUND)
+		return true;
+	if (owner->kept || !podid_is_container(owner->id))
+		return false;
+	if (!is_port_id(id))
+		return true;
+	if (strncmp(id, prefix, len) != 0 || id[len] == '\0')
+		return owner->port == OWNER_PORT_SEEN;
+	return strchr(owner->id, '/') == NULL &&
+	    podid_is_of(owner->id, "weave") &&
+	    strncmp(owner->id, id + len, strlen(id + len)) != 0;
+}
+
+/*
+ * Notes which records this row of a look confirms. An assigned address lasts as
+ * long as the container's port, even if the container takes it off for a while.
+ * One that was only found, such as that of a virtual router, lasts as long as
+ * the port has it.
+ */
+static void
+mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
+{
+	struct owner *owner;
+
+	for (owner = owners_first(&ipam->owners, row->id); owner != NULL;
+	     owner = owners_next(owner, row->id)) {
+		if (owner->port == OWNER_PORT_FOUND && !row->hidden &&
+		    owner->addr != row->addr)
+			continue;
+		owner->attached = number;
+		if (owner->assigned >= number || !podid_is_container(owner->id))
+			continue;
+		/* For "coming" that can wait until the next save. */
+		if (owner->port == OWNER_PORT_UNKNOWN)
+			ipam_changed(ipam);
+		if (owner->port != OWNER_PORT_FOUND)
+			owner->port = OWNER_PORT_SEEN;
+	}
+}
+
+/* Returns true if the address in this row needed a new record. */
+static bool
+record(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number,
+    uint64_t now)
+{
+	struct owner *owner = owners_find_addr(&ipam->owners, row->addr);
+
+	if (owner != NULL &&
+	    (owner->attached == number || owner->assigned >= number ||
+		!is_former(owner, row->id)))
+		return false;
+	/* The container may have been detached while the look was under way. */
+	if (owner == NULL && ipam->ports.released >= number && !row->foreign)
+		return false;
+	if (owner != NULL)
+		owners_remove(&ipam->owners, owner);
+	if (!owners_add(&ipam->owners, row->id, row->addr, row->len)) {
+		log_problem(&ipam->ports.log_full,
+		    "IPAM: too many addresses are in use on this host, so some "
+		    "of them may be assigned a second time");
+		return false;
+	}
+	owner = owners_find(&ipam->owners, row->id, row->addr);
+	owner->port = OWNER_PORT_FOUND;
+	owner->until = now + GONE_MS;
+	owner->attached = number;
+	space_claim(&ipam->space, row->addr);
+	return true;
+}
+
+static void
+compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
+    uint32_t number, uint64_t now)
+{
+	size_t recorded = 0;
+	struct owner *owner;
+
+	ipam->ports.answered = number;
+	ipam->ports.foreign = ipam->ports.any = false;
+	for (size_t i = 0; i < n; i++)
+		mark(ipam, &list[i], number);
+	for (const struct ipam_in_use *row = list; row < list + n; row++) {
+		ipam->ports.foreign |= row->foreign;
+		ipam->ports.any |= strcmp(row->id, CTL_EXPOSE_ID) != 0;
+		if (row->addr < ipam->universe.start ||
+		    row->addr >= ipam->universe.end)
+			continue;
+		recorded += record(ipam, row, number, now);
+		if ((owner = owners_find_addr(&ipam->owners, row->addr)) ==
+		    NULL)
+			continue;
+		/* The neighbour table may list an address that has moved. */
+		if (owner->listed != number)
+			owner->holders = 1;
+		else if (!row->hidden && strcmp(row->id, row[-1].id) != 0)
+			owner->holders++;
+		owner->listed = number;
+	}
+	if (recorded == 0)
+		return;
+	log_info("IPAM: claimed %zu addresses that were in use on this host",
+	    recorded);
+	ipam_changed(ipam);
+}
+
+void
+ipam_set_in_use(
+    struct ipam *ipam, const struct ipam_in_use *list, size_t n, uint64_t now)
+{
+	compare(ipam, list, n, ++ipam->ports.asked, now);
+}
+
+/*
+ * Addresses are scarce even if no client here waits for one. Other peers may
+ * need some, but they do not ask us while our ranges have no free address.
+ */
+static bool
+is_scarce(const struct ipam *ipam)
+{
+	const struct request *request;
+
+	if (!ipam_has_ring(ipam))
+		return false;
+	TAILQ_FOREACH(request, &ipam->waiting, entry)
+		if (request->kind == REQUEST_ALLOCATE &&
+		    space_count_free(&ipam->space,
+			ipam_host_addresses(request->subnet)) == 0)
+			return true;
+	return space_count_free(
+		   &ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
+}
+
+static bool
+is_wanted(const struct ipam *ipam, const struct owner *owner)
+{
+	const struct request *request;
+
+	TAILQ_FOREACH(request, &ipam->waiting, entry)
+		if (request->kind == REQUEST_CLAIM &&
+		    request->addr == owner->addr)
+			return true;
+	return donor_is_asked(ipam, owner->addr) ||
+	    conflict_contested(ipam, owner);
+}
+
+static void
+free_gone(struct ipam *ipam, uint64_t now)
+{
+	const uint32_t number = ipam->ports.answered;
+	const bool scarce = is_scarce(ipam);
+	struct owner *owner, *next;
+	uint32_t count = 0;
+
+	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
+	     owner = next) {
+		next = owners_next(owner, NULL);
+		if (owner->attached == number || owner->listed == number) {
+			if (owner->port >= OWNER_PORT_SEEN)
+				owner->until = now + GONE_MS;
+		} else if (owner->assigned < number &&
+		    ports_may_free(
+			owner, scarce || is_wanted(ipam, owner), now)) {
+			ipam_forget(ipam, owner);
+			count++;
+		}
+	}
+	if (count > 0)
+		log_info(
+		    "IPAM: released %u addresses of containers that are gone",
+		    count);
+	ipam->counters.reclaimed += count;
+}
+
+void
+ipam_set_ports(struct ipam *ipam, uint32_t number,
+    const struct ipam_in_use *list, size_t n, uint64_t now)
+{
+	if (number <= ipam->ports.answered || number > ipam->ports.asked)
+		return;
+	compare(ipam, list, n, number, now);
+	free_gone(ipam, now);
+	donor_looked(ipam, now);
+	duplicates_looked(ipam);
+	conflict_reclaim_new(ipam, now);
+	if (ipam->ports.again)
+		ports_look(ipam, now);
+	requests_try(ipam, now);
+	ipam_settle(ipam, now);
+}

@@ -1,0 +1,92 @@
+/* Releases addresses for the clients of this host. */
+#include "weaved/engine/ipam/allocator_internal.h"
+
+void
+ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
+    const char *name, uint32_t addr, uint64_t now)
+{
+	struct request *request =
+	    request_new(ipam, REQUEST_RELEASE, id, name, now + 60000);
+
+	if (request == NULL)
+		return;
+	request->asker = asker;
+	request->addr = addr;
+	requests_try(ipam, now);
+	ipam_settle(ipam, now);
+}
+
+void
+release_try(struct ipam *ipam, struct request *request, uint64_t now)
+{
+	const char *id = request->owner;
+	struct owner *owner, *next, *copy;
+	char text[IPV4_STRLEN];
+	struct reason why;
+
+	for (owner = owners_first(&ipam->owners, id);
+	     owner != NULL && request->asker == IPAM_BY_HAND;
+	     owner = owners_next(owner, id)) {
+		if (request->addr != 0 && owner->addr != request->addr)
+			continue;
+		if (ports_await(ipam, request, now))
+			return;
+		if (!ports_has(ipam, owner))
+			continue;
+		reason_set_detail(&why, CAUSE_ADDRESS_ATTACHED, "%s",
+		    ipv4_format(owner->addr, text));
+		request_fail(ipam, request, &why);
+		return;
+	}
+	for (owner = owners_first(&ipam->owners, id); owner != NULL;
+	     owner = next) {
+		next = owners_next(owner, id);
+		if (request->addr != 0 && owner->addr != request->addr)
+			continue;
+		requests_fail_promised(ipam, owner, REASON(ADDRESS_RELEASED));
+		if (owners_add(
+			&request->released, id, owner->addr, owner->len)) {
+			copy = owners_find(&request->released, id, owner->addr);
+			copy->kept = owner->kept;
+		}
+		ipam_forget(ipam, owner);
+		ipam->ports.released = ipam->ports.asked;
+		request->count++;
+	}
+	ipam->counters.releases += request->count;
+	if (request->count == 0)
+		request_fail(ipam, request, REASON(ADDRESS_NONE));
+	else
+		request_decide(ipam, request, 0, 0, true, now);
+}
+
+void
+release_undo(struct ipam *ipam, struct request *request)
+{
+	struct owner *owner, *back;
+
+	for (owner = owners_first(&request->released, NULL); owner != NULL;
+	     owner = owners_next(owner, NULL)) {
+		if (ring_owner(&ipam->ring, owner->addr) == ipam->conf.name &&
+		    !space_claim(&ipam->space, owner->addr))
+			continue;
+		owners_add(&ipam->owners, owner->id, owner->addr, owner->len);
+		back = owners_find(&ipam->owners, owner->id, owner->addr);
+		if (back != NULL)
+			back->kept = owner->kept;
+		ipam_changed(ipam);
+	}
+	owners_free(&request->released);
+}
+
+void
+release_done(struct ipam *ipam, const struct request *request)
+{
+	struct owner *owner;
+
+	for (owner = owners_first(&request->released, NULL); owner != NULL;
+	     owner = owners_next(owner, NULL))
+		ipam->ops->released(ipam->arg, owner->id, owner->addr,
+		    ring_owner(&ipam->ring, owner->addr) == PEERNAME_UNKNOWN &&
+			owners_find_addr(&ipam->owners, owner->addr) != NULL);
+}

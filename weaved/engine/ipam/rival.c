@@ -1,0 +1,124 @@
+/*
+ * Handles a rival: a ring of the same range with other seeds. It arises if a
+ * host assigns an address before its first contact with the mesh. Two such
+ * rings cannot be merged, so all hosts choose the same one of them. A host of
+ * the other ring changes over if no other host depends on it; conflict.c then
+ * claims the addresses of its pods. Otherwise it stops assigning addresses.
+ */
+#include <stdlib.h>
+
+#include "weaved/engine/ipam/allocator_internal.h"
+
+/* A rival is forgotten if nobody has sent it for this long, ms. */
+#define RIVAL_AGE_MS 300000
+
+/* The ring with the higher first number wins, then the second, and so on. */
+enum {
+	SCORE_USED,
+	SCORE_REACHABLE, /* number of owners in the topology */
+	SCORE_OWNERS,
+	SCORES
+};
+
+static bool is_used(const struct ring *);
+static void score(const struct ipam *, const struct ring *, size_t[SCORES]);
+static bool seeds_before(const struct ring *, const struct ring *);
+
+static bool
+is_used(const struct ring *ring)
+{
+	for (size_t i = 0; i < ring->nentries; i++)
+		if (ring->entries[i].peer != ring->entries[0].peer ||
+		    ring->entries[i].free != ring_entry_size(ring, i))
+			return true;
+	return false;
+}
+
+static void
+score(const struct ipam *ipam, const struct ring *ring, size_t scores[SCORES])
+{
+	uint64_t *owners = ring_owners(ring, &scores[SCORE_OWNERS]);
+
+	scores[SCORE_USED] = is_used(ring);
+	scores[SCORE_REACHABLE] = 0;
+	for (size_t i = 0; i < scores[SCORE_OWNERS]; i++)
+		scores[SCORE_REACHABLE] += owners[i] == ipam->conf.name ||
+		    ipam->ops->known(ipam->arg, owners[i]);
+	free(owners);
+}
+
+static bool
+seeds_before(const struct ring *a, const struct ring *b)
+{
+	if (a->nseeds != b->nseeds)
+		return a->nseeds < b->nseeds;
+	for (size_t i = 0; i < a->nseeds; i++)
+		if (a->seeds[i] != b->seeds[i])
+			return a->seeds[i] < b->seeds[i];
+	return false;
+}
+
+bool
+rival_is_known(const struct ipam *ipam, uint64_t now)
+{
+	return ipam->rival.ring.nentries > 0 &&
+	    now - ipam->rival.heard < RIVAL_AGE_MS;
+}
+
+bool
+rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now)
+{
+	size_t ours[SCORES], theirs[SCORES], i = 0;
+	char peer[IPAM_PEER_TEXT];
+
+	if (!rival_is_known(ipam, now))
+		return false;
+	score(ipam, &ipam->ring, ours);
+	score(ipam, &ipam->rival.ring, theirs);
+	while (i < SCORES && ours[i] == theirs[i])
+		i++;
+	if (i < SCORES ? ours[i] > theirs[i]
+		       : !seeds_before(&ipam->rival.ring, &ipam->ring))
+		return false;
+	reason_set_detail(why, CAUSE_IPAM_RIVAL, "%.96s",
+	    ipam_peer_text(ipam, ipam->rival.peer, peer, sizeof(peer)));
+	return true;
+}
+
+void
+rival_judge(struct ipam *ipam, uint64_t now)
+{
+	struct reason why;
+	uint32_t owned;
+
+	if (ipam->transfer.step != TRANSFER_IDLE || ipam->left ||
+	    !rival_wins(ipam, &why, now))
+		return;
+	owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+	if (owned != 0 && owned != ipam->universe.end - ipam->universe.start)
+		return;
+	log_warn("IPAM: this host had divided the addresses apart from the "
+		 "mesh, and now uses the mesh's division");
+	ring_free(&ipam->ring);
+	ipam->ring = ipam->rival.ring;
+	ipam->ring.peer = ipam->conf.name;
+	ipam->rival.ring = (struct ring){0};
+	ipam->counters.repairs++;
+	ipam_ring_changed(ipam, now);
+	ipam_announce(ipam, ipam->conf.name, true);
+}
+
+void
+rival_meet(
+    struct ipam *ipam, uint64_t peer, const struct ring *theirs, uint64_t now)
+{
+	const bool first = !rival_is_known(ipam, now);
+
+	ring_free(&ipam->rival.ring);
+	ring_copy(&ipam->rival.ring, theirs);
+	ipam->rival.peer = peer;
+	ipam->rival.heard = now;
+	if (first)
+		duplicates_suspect_all(ipam);
+	rival_judge(ipam, now);
+}

@@ -1,0 +1,340 @@
+/*
+ * "rmpeer" and "reset": all ranges of one peer go to another
+ * (docs/protocol-weave.md 10.7). The new versions override whatever other peers
+ * know about these ranges, so a transfer takes three steps:
+ *
+ *   asking      get the rings of the peers in reach, because ours may be old
+ *   saving      write the new ring to disk; ipam->ring changes only afterwards,
+ *               so a transfer that fails has changed nothing
+ *   confirming  send the new ring to these peers, and wait for theirs. After
+ *               "reset" that shows that the heir has the addresses. After
+ *               "rmpeer" it shows whether another peer has taken them, too.
+ *
+ * During the last two steps this host neither assigns nor donates addresses.
+ */
+#include <sys/param.h>
+
+#include <string.h>
+
+#include "weaved/engine/ipam/allocator_internal.h"
+
+/* Longest wait for all peers' rings, and for the first of them, ms. */
+#define WAIT_ALL_MS 2000
+#define WAIT_ONE_MS 5000
+#define REPEATS_MAX 3
+
+static enum cause find_peer(const struct ipam *, const char *, uint64_t *);
+static enum cause check_removal(const struct ipam *, uint64_t);
+static bool send_question(struct ipam *, uint64_t);
+static void ask(struct ipam *, uint64_t);
+static void ask_all(struct ipam *, uint64_t);
+static uint64_t choose_heir(const struct ipam *);
+static uint64_t waits_until(const struct transfer *);
+static void finish(struct ipam *, uint64_t, uint32_t);
+static void leave(struct ipam *);
+static void begin_saving(struct ipam *);
+static void conclude(struct ipam *);
+
+/*
+ * Finds a peer by name or nickname. A host that was installed again often has
+ * its old nickname, so of several peers the one that is gone is meant. Returns
+ * CAUSE_NONE, or why no peer was found.
+ */
+static enum cause
+find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
+{
+	size_t found = 0, gone = 0;
+
+	if (peername_parse(text, peer))
+		return CAUSE_NONE;
+	for (size_t i = 0; i < ipam->nnicknames; i++) {
+		const struct ipam_nickname *one = &ipam->nicknames[i];
+
+		if (strcmp(one->text, text) != 0)
+			continue;
+		if (found++ == 0)
+			*peer = one->peer;
+		if (check_removal(ipam, one->peer) == CAUSE_NONE && gone++ == 0)
+			*peer = one->peer;
+	}
+	if (found == 0)
+		return CAUSE_IPAM_NO_PEER;
+	return found == 1 || gone == 1 ? CAUSE_NONE : CAUSE_IPAM_NICKNAME;
+}
+
+static enum cause
+check_removal(const struct ipam *ipam, uint64_t peer)
+{
+	if (peer == ipam->conf.name)
+		return CAUSE_IPAM_SELF;
+	if (ipam->ops->known(ipam->arg, peer))
+		return CAUSE_IPAM_ALIVE;
+	return ring_count_owned(&ipam->ring, peer) == 0 ? CAUSE_IPAM_NOTHING
+							: CAUSE_NONE;
+}
+
+void
+ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
+{
+	struct request *request;
+	struct reason why;
+	uint64_t peer = PEERNAME_UNKNOWN;
+
+	reason_set(&why, find_peer(ipam, text, &peer));
+	if (why.cause == CAUSE_NONE)
+		why.cause = check_removal(ipam, peer);
+	if (why.cause != CAUSE_NONE) {
+		request_refuse(ipam, id, &why);
+		return;
+	}
+	request = request_new(ipam, REQUEST_TRANSFER, id, "-", now + 60000);
+	if (request != NULL)
+		request->peer = peer;
+	ipam_settle(ipam, now);
+}
+
+void
+ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
+{
+	struct request *request =
+	    request_new(ipam, REQUEST_TRANSFER, id, "-", now + 60000);
+
+	if (request != NULL)
+		request->peer = ipam->conf.name;
+	ipam_settle(ipam, now);
+}
+
+/*
+ * A peer answers a request for addresses with its ring, also if it has none of
+ * them. Nobody has the address after the end of the range.
+ */
+static bool
+send_question(struct ipam *ipam, uint64_t peer)
+{
+	const uint32_t end = ipam->universe.end;
+
+	if (ipam->transfer.step == TRANSFER_CONFIRMING)
+		ipam_send_state(ipam, peer);
+	return ipam_ask_space(ipam, peer, (struct ip_range){end, end + 1});
+}
+
+static void
+ask(struct ipam *ipam, uint64_t peer)
+{
+	struct transfer *transfer = &ipam->transfer;
+
+	for (size_t i = 0; i < transfer->npeers; i++)
+		if (transfer->peers[i].name == peer)
+			return;
+	if (transfer->npeers == TRANSFER_PEERS_MAX || peer == ipam->conf.name ||
+	    !ipam->ops->known(ipam->arg, peer))
+		return;
+	if (send_question(ipam, peer))
+		transfer->peers[transfer->npeers++] =
+		    (struct transfer_peer){peer};
+}
+
+/* The owners of addresses come first, because an heir should be one. */
+static void
+ask_all(struct ipam *ipam, uint64_t now)
+{
+	ipam->transfer.npeers = 0;
+	ipam->transfer.asked = now;
+	for (size_t i = 0; i < ipam->ring.nentries; i++)
+		ask(ipam, ipam->ring.entries[i].peer);
+	for (size_t i = 0; ipam_has_ring(ipam) && i < ipam->nnicknames; i++)
+		ask(ipam, ipam->nicknames[i].peer);
+}
+
+/* A ring that lacks the transfer was sent before the peer got ours. */
+void
+transfer_heard(struct ipam *ipam, uint64_t peer, const struct ring *theirs)
+{
+	struct transfer *transfer = &ipam->transfer;
+
+	for (size_t i = 0; i < transfer->npeers; i++) {
+		struct transfer_peer *one = &transfer->peers[i];
+
+		if (one->name != peer || one->answered)
+			continue;
+		one->answered = transfer->step != TRANSFER_CONFIRMING ||
+		    ring_count_owned(theirs, transfer->from) == 0;
+		if (!one->answered && one->repeats < REPEATS_MAX) {
+			one->repeats++;
+			send_question(ipam, peer);
+		}
+	}
+}
+
+/* Returns the first peer that has answered, or PEERNAME_UNKNOWN. */
+static uint64_t
+choose_heir(const struct ipam *ipam)
+{
+	for (size_t i = 0; i < ipam->transfer.npeers; i++)
+		if (ipam->transfer.peers[i].answered)
+			return ipam->transfer.peers[i].name;
+	return PEERNAME_UNKNOWN;
+}
+
+static uint64_t
+waits_until(const struct transfer *transfer)
+{
+	size_t answered = 0;
+
+	for (size_t i = 0; i < transfer->npeers; i++)
+		answered += transfer->peers[i].answered;
+	if (answered == transfer->npeers)
+		return 0;
+	return transfer->asked + (answered > 0 ? WAIT_ALL_MS : WAIT_ONE_MS);
+}
+
+static void
+finish(struct ipam *ipam, uint64_t peer, uint32_t count)
+{
+	const struct ipam_answer answer = {.peer = peer, .count = count};
+
+	if (ipam->transfer.request != NULL)
+		request_answer(ipam, ipam->transfer.request, &answer);
+	memset(&ipam->transfer, 0, sizeof(ipam->transfer));
+}
+
+static void
+leave(struct ipam *ipam)
+{
+	requests_fail_others(ipam, REASON(ADDRESS_RESET));
+	owners_free(&ipam->owners);
+	ipam->left = true;
+}
+
+static void
+begin_saving(struct ipam *ipam)
+{
+	struct transfer *transfer = &ipam->transfer;
+	const bool leaves = transfer->from == ipam->conf.name;
+
+	transfer->to = leaves ? choose_heir(ipam) : ipam->conf.name;
+	transfer->count = ring_count_owned(&ipam->ring, transfer->from);
+	if (leaves &&
+	    (transfer->to == PEERNAME_UNKNOWN || transfer->count == 0)) {
+		leave(ipam);
+		finish(ipam, PEERNAME_UNKNOWN,
+		    ipam_has_peers(ipam) ? transfer->count : 0);
+	} else if (transfer->count == 0)
+		finish(ipam, transfer->from, 0);
+	else if (!leaves && ipam->ops->known(ipam->arg, transfer->from))
+		request_fail(ipam, transfer->request, REASON(IPAM_ALIVE));
+	else {
+		transfer->step = TRANSFER_SAVING;
+		transfer->before = ring_count_owned(&ipam->ring, transfer->to);
+		ipam_changed(ipam);
+	}
+}
+
+bool
+transfer_saved(struct ipam *ipam, bool saved)
+{
+	struct transfer *transfer = &ipam->transfer;
+	struct reason why;
+
+	if (transfer->step != TRANSFER_WRITING)
+		return true;
+	if (saved && transfer->request != NULL) {
+		transfer->step = TRANSFER_WRITTEN;
+		return true;
+	}
+	reason_set_detail(&why, CAUSE_IPAM_DISK, "%s", ipam->save_error);
+	if (transfer->request != NULL)
+		request_fail(ipam, transfer->request, &why);
+	memset(transfer, 0, sizeof(*transfer));
+	ipam_changed(ipam);
+	return false;
+}
+
+void
+transfer_commit(struct ipam *ipam, uint64_t now)
+{
+	struct transfer *transfer = &ipam->transfer;
+	char name[IPAM_PEER_TEXT];
+
+	if (transfer->step != TRANSFER_WRITTEN)
+		return;
+	transfer->step = TRANSFER_CONFIRMING;
+	ipam->ops->broadcast(ipam->arg, ipam->conf.name);
+	if (transfer->from == ipam->conf.name) {
+		leave(ipam);
+		transfer->npeers = 0;
+		transfer->asked = now;
+		ask(ipam, transfer->to);
+	} else {
+		log_info("IPAM: taking over %u addresses of %s",
+		    transfer->count,
+		    ipam_peer_text(ipam, transfer->from, name, sizeof(name)));
+		ask_all(ipam, now);
+	}
+	ring_transfer(&ipam->ring, transfer->from, transfer->to);
+	ipam_ring_changed(ipam, now);
+}
+
+static void
+conclude(struct ipam *ipam)
+{
+	const struct transfer *transfer = &ipam->transfer;
+	const uint32_t owned = ring_count_owned(&ipam->ring, ipam->conf.name);
+
+	if (transfer->from == ipam->conf.name)
+		finish(ipam, owned == 0 ? choose_heir(ipam) : PEERNAME_UNKNOWN,
+		    transfer->count);
+	else
+		finish(ipam, transfer->from,
+		    owned <= transfer->before
+			? 0
+			: MIN(owned - transfer->before, transfer->count));
+}
+
+void
+transfer_advance(struct ipam *ipam, uint64_t now)
+{
+	struct transfer *transfer = &ipam->transfer;
+	const bool held = transfer->step > TRANSFER_ASKING;
+	struct request *request;
+
+	if (transfer->step == TRANSFER_CONFIRMING &&
+	    now >= waits_until(transfer))
+		conclude(ipam);
+	if (transfer->request == NULL && transfer->step <= TRANSFER_SAVING)
+		memset(transfer, 0, sizeof(*transfer));
+	if (held && transfer->step == TRANSFER_IDLE)
+		requests_try(ipam, now);
+	TAILQ_FOREACH(request, &ipam->waiting, entry) {
+		if (transfer->step != TRANSFER_IDLE)
+			break;
+		if (request->kind != REQUEST_TRANSFER)
+			continue;
+		/*
+		 * A host that has just started cannot tell which peer is gone.
+		 */
+		if (request->peer != ipam->conf.name &&
+		    ipam_is_listening(ipam, now)) {
+			reason_set(&request->reason, CAUSE_IPAM_LISTENING);
+			continue;
+		}
+		transfer->request = request;
+		transfer->from = request->peer;
+		transfer->step = TRANSFER_ASKING;
+		ask_all(ipam, now);
+	}
+	if (transfer->step != TRANSFER_ASKING || now < waits_until(transfer))
+		return;
+	begin_saving(ipam);
+	if (transfer->request == NULL)
+		transfer_advance(ipam, now);
+}
+
+uint64_t
+transfer_due(const struct ipam *ipam)
+{
+	return ipam->transfer.step == TRANSFER_ASKING ||
+		ipam->transfer.step == TRANSFER_CONFIRMING
+	    ? waits_until(&ipam->transfer)
+	    : UINT64_MAX;
+}
