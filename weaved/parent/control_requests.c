@@ -1,4 +1,5 @@
 /* Requests to the parent from clients of the control socket. */
+#include <errno.h>
 #include <string.h>
 
 #include "common/log.h"
@@ -6,7 +7,8 @@
 
 static void parent_answer(const struct imsg *, const struct reason *);
 static bool parent_copy_target(const struct imsg *, char *, char *);
-static bool parent_save_targets(void);
+static bool parent_save_targets(
+    const struct imsg *, const struct target *, bool);
 
 void
 parent_answer_id(uint32_t id, const struct reason *why)
@@ -31,19 +33,29 @@ parent_copy_target(const struct imsg *imsg, char *text, char *error)
 	return conf_check_peer(text, error);
 }
 
+/*
+ * Saves the peers that weavectl connect has added, with or without this one. If
+ * that fails, refuses the request and returns false.
+ */
 static bool
-parent_save_targets(void)
+parent_save_targets(
+    const struct imsg *imsg, const struct target *same, bool with)
 {
 	const char *texts[CONF_PEERS_MAX];
 	struct target *target;
+	struct reason why;
 	size_t n = 0;
 
+	if (with == same->added)
+		return true;
 	TAILQ_FOREACH(target, &parent.targets, entry)
-		if (target->added && n < CONF_PEERS_MAX)
+		if ((target == same ? with : target->added) &&
+		    n < CONF_PEERS_MAX)
 			texts[n++] = target->text;
 	if (state_save_targets(parent.state, texts, n) == 0)
 		return true;
-	log_warn_errno("cannot save the peers that weavectl connect added");
+	reason_set_detail(&why, CAUSE_UNCHANGED, "%s", strerror(errno));
+	parent_answer(imsg, &why);
 	return false;
 }
 
@@ -57,22 +69,27 @@ parent_handle_connect(void *arg, struct imsg *imsg)
 	struct reason why = {.cause = CAUSE_CONFIGURATION};
 	char text[CTL_TEXT_MAX];
 	struct target *target;
+	bool known;
 
 	if (!parent_copy_target(imsg, text, why.detail)) {
 		parent_answer(imsg, &why);
 		return;
 	}
-	target = targets_find(&parent.targets, text);
-	if (target != NULL)
-		parent_send_target_end(target->id);
-	else if ((target = targets_add(&parent.targets, text)) == NULL) {
+	known = (target = targets_find(&parent.targets, text)) != NULL;
+	if (!known && (target = targets_add(&parent.targets, text)) == NULL) {
 		parent_answer(imsg, REASON(TARGETS));
 		return;
 	}
+	if (!parent_save_targets(imsg, target, true)) {
+		if (!known)
+			targets_remove(&parent.targets, target);
+		return;
+	}
+	if (known)
+		parent_send_target_end(target->id);
 	target->added = true;
 	parent_send_target(target);
-	parent_answer(
-	    imsg, parent_save_targets() ? REASON(NONE) : REASON(NOT_SAVED));
+	parent_answer(imsg, REASON(NONE));
 }
 
 void
@@ -91,11 +108,12 @@ parent_handle_forget(void *arg, struct imsg *imsg)
 		parent_answer(imsg, &why);
 		return;
 	}
+	if (!parent_save_targets(imsg, target, false))
+		return;
 	parent_send_target_end(target->id);
 	targets_remove(&parent.targets, target);
 	parent.gave_up_peer = true;
-	parent_answer(
-	    imsg, parent_save_targets() ? REASON(NONE) : REASON(NOT_SAVED));
+	parent_answer(imsg, REASON(NONE));
 }
 
 /*

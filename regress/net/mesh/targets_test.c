@@ -61,23 +61,25 @@ ATF_TC_BODY(kept, tc)
 
 /*
  * If the peers cannot be saved, for example because the disk is full, weavectl
- * says so.
+ * says so, and nothing changes.
  */
 ATF_TC_WITHOUT_HEAD(not_saved);
 ATF_TC_BODY(not_saved, tc)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
-	const char *const lines[] = {"connect 10.77.0.9", "forget 10.77.0.9"};
+	const char *const lines[] = {"connect 10.77.0.8", "forget 10.77.0.9"};
 	char out[1024];
 
 	host_start(host);
+	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "connect 10.77.0.9"));
 	net_run(host->ns, "mkdir %s/state/targets.new", host->directory);
 	for (size_t i = 0; i < 2; i++) {
 		ATF_CHECK_EQ(1, host_ctl(host, out, sizeof(out), lines[i]));
-		ATF_CHECK_MSG(strstr(out, cause_words(CAUSE_NOT_SAVED)) != NULL,
+		ATF_CHECK_MSG(strstr(out, cause_words(CAUSE_UNCHANGED)) != NULL,
 		    "%s", out);
-		ATF_CHECK_EQ(i == 0, targets_has(host, "10.77.0.9"));
+		ATF_CHECK(!targets_has(host, "10.77.0.8"));
+		ATF_CHECK(targets_has(host, "10.77.0.9"));
 	}
 }
 
