@@ -292,14 +292,24 @@ struct policy_denied {
 
 #define POLICY_SEEN_MAX 256
 
+enum policy_seen_kind {
+	POLICY_SEEN_PASSED,
+	POLICY_SEEN_REFUSED,
+	/*
+	 * These packets were not noted. An address that is no pod's is replaced
+	 * by the other one, and the port is unknown.
+	 */
+	POLICY_SEEN_LOST
+};
+
 struct policy_seen {
 	uint32_t n;
-	uint32_t refused; /* 0 if these connections have passed */
+	uint32_t kind; /* enum policy_seen_kind */
 	struct policy_denied list[POLICY_SEEN_MAX];
 };
 
 struct policy_seen_end {
-	uint64_t lost; /* packets that the kernel has not noted */
+	uint64_t lost; /* packets that were not noted, of unknown pods */
 	uint64_t recording; /* 0 if the kernel has refused the table */
 };
 

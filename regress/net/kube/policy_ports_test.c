@@ -2,6 +2,8 @@
  * A policy isolates a pod's port: what passes it gets the pod's verdict,
  * whatever its addresses and protocol are, bridged or routed.
  */
+#include <sys/personality.h>
+
 #include <netinet/in.h>
 
 #include "common/net/port.h"
@@ -97,8 +99,8 @@ passing(const struct tap *from, const struct tap *by, const struct tap *at,
 	} while (0)
 
 /* The pod routes for 192.0.2.0/24, and has a floating address. */
-ATF_TC_WITHOUT_HEAD(routed);
-ATF_TC_BODY(routed, tc)
+static void
+check_routed(void)
 {
 	start(false, true);
 	net_run(it.a->ns, "ip address add 10.32.9.1/12 dev eth0");
@@ -123,6 +125,22 @@ ATF_TC_BODY(routed, tc)
 		/* The pod and its node reach each other by any address. */
 		net_run(it.one->self.ns, "ping -qc1 -W20 10.32.9.1 >/dev/null");
 	}
+}
+
+ATF_TC_WITHOUT_HEAD(routed);
+ATF_TC_BODY(routed, tc)
+{
+	check_routed();
+}
+
+/* If the kernel claims to be old, the rules do without incoming interfaces. */
+ATF_TC_WITHOUT_HEAD(routed_on_old_kernel);
+ATF_TC_BODY(routed_on_old_kernel, tc)
+{
+	ATF_REQUIRE(personality(UNAME26) != -1);
+	check_routed();
+	net_run(it.one->self.ns,
+	    "nft list ruleset | grep 'jump routed' | grep -qv iif");
 }
 
 /* Replies need no rule, and stop when their connection is forbidden. */
@@ -359,6 +377,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, own_choice);
 	ATF_TP_ADD_TC(tp, no_address_yet);
 	ATF_TP_ADD_TC(tp, routed);
+	ATF_TP_ADD_TC(tp, routed_on_old_kernel);
 	ATF_TP_ADD_TC(tp, replies);
 	ATF_TP_ADD_TC(tp, false_sources);
 	ATF_TP_ADD_TC(tp, tiered_table);

@@ -2,6 +2,8 @@
  * The record of flows on a real daemon, and "policy try". Host 1 is the API
  * server. Pod i has the label app=pI, and talks by UDP.
  */
+#include <sys/personality.h>
+
 #include <arpa/inet.h>
 #include <poll.h>
 #include <signal.h>
@@ -19,7 +21,7 @@
 #define SEEDS 12
 #define KERNEL_MAX 16384 /* connections that the kernel notes for a family */
 #define ADDRESSES_MAX 16 /* that the record lists for a workload and port */
-#define EXCESS 500
+#define EXCESS 2000 /* far more than the spare room for one pod */
 #define TABLE "inet weaved-weave-network-flows"
 
 static struct kubeapi *api;
@@ -331,19 +333,42 @@ ATF_TC_BODY(ends, tc)
 		strstr(output, "job") == NULL &&
 		strstr(output, "10.96.0.10") == NULL,
 	    "%s", output);
+	/* IPVS takes the packets to its Services out of the hook for input. */
+	net_run(host->ns,
+	    "ip address add 10.96.0.11/32 dev lo && "
+	    "nft 'table inet ipvs { chain input { type filter hook input priority 99; "
+	    "ip daddr 10.96.0.11 drop; }; }'");
+	send_to(0, "::ffff:", "10.96.0.11", 53, 1);
+	ATF_CHECK(!says("flows", "10.96.0.11"));
 	/* Answers go to the client's port, but are no flows. */
 	ATF_CHECK(strstr(output, "\nshop/p3") == NULL);
 }
 
+/* If the kernel claims to be old, the rules do without incoming interfaces. */
+ATF_TC_WITHOUT_HEAD(old_kernel);
+ATF_TC_BODY(old_kernel, tc)
+{
+	ATF_REQUIRE(personality(UNAME26) != -1);
+	begin();
+	net_run(host->ns,
+	    "sysctl -qw net.ipv4.ip_forward=1 && ! nft list chain " TABLE
+	    " passing | grep iif");
+	NET_WAIT(30,
+	    (send_to(0, "::ffff:", "10.77.0.1", 9, 1),
+		says("flows", "shop/p0  10.77.0.1")));
+}
+
 /*
  * A pod sends to more addresses than the kernel notes. They all belong to the
- * host. The record sums them up, so only the kernel loses something.
+ * host. The record sums them up, so only the kernel loses something, and only
+ * of that pod.
  */
 ATF_TC_WITHOUT_HEAD(flooded);
 ATF_TC_BODY(flooded, tc)
 {
 	json_t *open =
 	    policy(json_pack("{s:{}, s:[{}]}", "podSelector", "ingress"));
+	json_int_t lost;
 
 	begin();
 	net_run(host->ns,
@@ -358,12 +383,15 @@ ATF_TC_BODY(flooded, tc)
 	ATF_CHECK_EQ(0, try(open, ""));
 
 	send_to(0, "::ffff:", "198.18.0.1", 9, KERNEL_MAX - 1 + EXCESS);
-	ATF_CHECK_EQ(EXCESS, shown_number("Lost"));
+	lost = shown_number("Lost");
+	ATF_CHECK(lost > EXCESS / 2 && lost < EXCESS);
 	ATF_CHECK_EQ(3 + ADDRESSES_MAX, shown_number("Flows"));
-	ATF_CHECK(says("flows", "incomplete: 500 packets or connections"));
+	ATF_CHECK(says("flows", "; shop/p0 has too many flows"));
 	ATF_CHECK_EQ(2, try(open, ""));
-	ATF_CHECK(strstr(output, "cannot tell   500 packets") != NULL);
+	ATF_CHECK(strstr(output, "connections were not recorded") != NULL);
 	NET_WAIT(30, pod_exchanges_tcp(pods[2], pods[3], 10));
+	ATF_CHECK(says("flows", "shop/p3") && shown_number("Lost") == lost);
+	ATF_CHECK(!says("flows -n other", "incomplete"));
 
 	/*
 	 * A loss outlives a process that has not saved or reported it yet. The
@@ -371,10 +399,10 @@ ATF_TC_BODY(flooded, tc)
 	 */
 	net_run(host->ns, "nft list set " TABLE " lost | grep -q expires");
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(10, shown_number("Lost") >= EXCESS);
+	NET_WAIT(10, shown_number("Lost") >= lost);
 	send_to(0, "2001:db8::", "1", 9, KERNEL_MAX - 1 + 4 * EXCESS);
 	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
-	NET_WAIT(10, shown_number("Lost") >= 5 * EXCESS);
+	NET_WAIT(10, shown_number("Lost") >= lost + 3 * (json_int_t)EXCESS);
 	NET_WAIT(30, talks(2, 3, 0, true, true));
 }
 
@@ -437,6 +465,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, kernel_judges);
 	ATF_TP_ADD_TC(tp, shown);
 	ATF_TP_ADD_TC(tp, ends);
+	ATF_TP_ADD_TC(tp, old_kernel);
 	ATF_TP_ADD_TC(tp, flooded);
 	ATF_TP_ADD_TC(tp, saved);
 	return atf_no_error();

@@ -232,8 +232,12 @@ recorder_hear(uint32_t type, const void *data)
 
 	if (type == POLICY_SEEN) {
 		for (size_t i = 0; recorder.flows != NULL && i < seen->n; i++)
-			flows_note(recorder.flows, &seen->list[i],
-			    !seen->refused, now);
+			if (seen->kind == POLICY_SEEN_LOST)
+				flows_note_lost(
+				    recorder.flows, &seen->list[i], now);
+			else
+				flows_note(recorder.flows, &seen->list[i],
+				    seen->kind == POLICY_SEEN_PASSED, now);
 		return;
 	}
 	recorder.asking = false;

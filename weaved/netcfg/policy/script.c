@@ -1,3 +1,5 @@
+#include <sys/utsname.h>
+
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,8 +9,6 @@
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
 #define PRIORITY 95 /* of our hooks: just before source addresses change */
-/* of the hook for input: after IPVS has taken the packets to its services */
-#define PRIORITY_INPUT 200
 #define DENIED_MAX 2048 /* number of refused connections that are remembered */
 #define NAME_SIZE 24 /* of a set or chain, bytes */
 
@@ -137,6 +137,14 @@ lower_name(uint32_t number, char buf[NAME_SIZE])
 {
 	snprintf(buf, NAME_SIZE, "l%u", number);
 	return buf;
+}
+
+bool
+script_knows_iif(void)
+{
+	struct utsname kernel;
+
+	return uname(&kernel) == 0 && strverscmp(kernel.release, "5.5") >= 0;
 }
 
 void
@@ -333,8 +341,13 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	if (twins)
 		nft_add_rule(batch, "enforce", "meta nfproto ipv6 jump twins");
 	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
-	/* Only routed packets have an incoming interface here. */
-	nft_add_rule(batch, "enforce", "iif != 0 oifname \"%s\" jump routed",
+	/*
+	 * Only routed packets have an incoming interface here. If the kernel
+	 * does not tell it, bridged packets take that chain, too. They do not
+	 * pass the rule of ports.c that reads SCRIPT_ROUTED.
+	 */
+	nft_add_rule(batch, "enforce", "%s oifname \"%s\" jump routed",
+	    script_knows_iif() ? "iif != 0" : "fib saddr type != local",
 	    conf->bridge);
 	/*
 	 * Routing overwrites the priority, so judge the sender before it. A
@@ -360,8 +373,8 @@ script_spare_node(struct nft_batch *batch)
 void
 script_enforce_node(struct nft_batch *batch, const struct script_conf *conf)
 {
-	nft_add_hook(
-	    batch, SCRIPT_NODE, "filter", NF_INET_LOCAL_IN, PRIORITY_INPUT);
+	nft_add_hook(batch, SCRIPT_NODE, "filter", NF_INET_LOCAL_IN,
+	    SCRIPT_PRIORITY_INPUT);
 	nft_add_rule(
 	    batch, SCRIPT_NODE, "iifname != \"%s\" accept", conf->bridge);
 	nft_add_rule(batch, SCRIPT_NODE, "ct state related accept");

@@ -20,6 +20,8 @@
 #define SCRIPT_PORTS SCRIPT_TABLES /* the slot of the table in ports.h */
 #define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
 #define SCRIPT_TABLE_MAX 48
+/* of hooks for input: after IPVS has taken the packets to its services */
+#define SCRIPT_PRIORITY_INPUT 200
 #define SCRIPT_NODE "node" /* the chain of script_enforce_node() */
 
 /*
@@ -49,6 +51,8 @@ struct script_conf {
  */
 const char *script_table_name(
     const char *bridge, unsigned slot, char buf[SCRIPT_TABLE_MAX]);
+/* Before Linux 5.5, no packet has an incoming interface after routing. */
+bool script_knows_iif(void);
 /* Makes the table without any contents. */
 void script_replace(struct nft_batch *batch, const struct script_conf *conf);
 /* Makes the table with empty sets and maps, without the chain "enforce". */

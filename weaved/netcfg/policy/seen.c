@@ -7,7 +7,12 @@
 
 #define PRIORITY 96 /* just after the policies, so only allowed packets count */
 #define SEEN_MAX 16384 /* elements of each family */
-#define SEEN_SECONDS 60 /* life of an element after its last packet */
+#define SPARE_MAX 8192 /* the same, for the time when those are used up */
+/* How fast one address may use them up. A server has many clients. */
+#define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
+#define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
+#define LOSERS_MAX 4096
+#define SEEN_SECONDS 60 /* life of an element after its last packet: "1m" */
 
 static struct {
 	bool made; /* this process has made the table */
@@ -17,19 +22,95 @@ static struct {
 	/* the answer that is being made */
 	struct pipe *kube;
 	uint32_t newer; /* than this many seconds */
+	uint64_t losers; /* pairs of pods that have lost packets */
+	uint64_t share; /* the packets that count for each of them */
 	struct policy_seen part;
 } seen;
 
+/* Each set exists for both families, with a suffix to its name. */
+static const struct family {
+	const char *suffix, *ip, *type;
+} families[] = {{"", "ip", "ipv4_addr"}, {"_6", "ip6", "ipv6_addr"}};
+
 static const char *table_name(const char *, char[SCRIPT_TABLE_MAX]);
+static void add_set(struct nft_batch *, const char *, const struct family *,
+    const char *, uint32_t);
+static void write_family(
+    struct nft_batch *, const struct family *, const char *);
 static bool make_table(const struct script_conf *);
 static void flush(void);
 static void add(const struct policy_denied *);
+static void count_loser(const struct policy_denied *);
+static void add_loser(const struct policy_denied *);
+static bool read_sets(
+    const char *, const char *, void (*)(const struct policy_denied *));
+static uint64_t report_losses(const char *, uint64_t);
 
 static const char *
 table_name(const char *bridge, char name[SCRIPT_TABLE_MAX])
 {
 	snprintf(name, SCRIPT_TABLE_MAX, "weaved-%s-network-flows", bridge);
 	return name;
+}
+
+/* The key has two addresses and "rest", or one address if that is NULL. */
+static void
+add_set(struct nft_batch *batch, const char *set, const struct family *family,
+    const char *rest, uint32_t size)
+{
+	char name[16], type[80];
+
+	snprintf(name, sizeof(name), "%s%s", set, family->suffix);
+	snprintf(type, sizeof(type), "%s . %s . %s", family->type, family->type,
+	    rest != NULL ? rest : "");
+	nft_add_set(batch, name, rest != NULL ? type : family->type,
+	    NFT_SET_EVAL | NFT_SET_TIMEOUT, size);
+}
+
+/*
+ * A packet meets only the first rule, unless the set "seen" is full. Then each
+ * address gets a share of the set "spare", so that one pod cannot hide the
+ * flows of all others. The set "losers" has the pods whose packets found no
+ * room. It does not name other addresses, because these would fill it.
+ */
+static void
+write_family(
+    struct nft_batch *batch, const struct family *family, const char *range)
+{
+	const char *s = family->suffix;
+	char client[32], server[32], key[112];
+
+	snprintf(client, sizeof(client), "ct original %s saddr", family->ip);
+	snprintf(server, sizeof(server), "ct reply %s saddr", family->ip);
+	snprintf(key, sizeof(key),
+	    "%s . %s . meta l4proto . ct reply proto-src", client, server);
+	add_set(batch, "seen", family, "inet_proto . inet_service", SEEN_MAX);
+	add_set(batch, "spare", family, "inet_proto . inet_service", SPARE_MAX);
+	add_set(batch, "losers", family, "inet_proto . inet_proto", LOSERS_MAX);
+	add_set(batch, "clients", family, NULL, LOSERS_MAX);
+	add_set(batch, "servers", family, NULL, LOSERS_MAX);
+	nft_add_rule(
+	    batch, "note", "update @seen%s { %s timeout 1m } accept", s, key);
+	nft_add_rule(batch, "full",
+	    "%s != @spare%s update @clients%s { %s timeout 1m " CLIENT_LIMIT
+	    " } goto lose",
+	    key, s, s, client);
+	nft_add_rule(batch, "full",
+	    "%s != @spare%s update @servers%s { %s timeout 1m " SERVER_LIMIT
+	    " } goto lose",
+	    key, s, s, server);
+	nft_add_rule(
+	    batch, "full", "update @spare%s { %s timeout 1m } accept", s, key);
+	for (int i = 0; i < 3; i++)
+		nft_add_rule(batch, "lose",
+		    "%s %s %s %s %s %s update @losers%s "
+		    "{ %s . %s . meta l4proto . meta l4proto timeout 1m } accept",
+		    client, i == 1 ? "!=" : "==", range, server,
+		    i == 2 ? "!=" : "==", range, s, i == 1 ? server : client,
+		    i == 2 ? client : server);
+	if (!script_knows_iif())
+		nft_add_rule(
+		    batch, "passing", "%s %s goto pods", client, range);
 }
 
 /*
@@ -39,35 +120,18 @@ table_name(const char *bridge, char name[SCRIPT_TABLE_MAX])
 static bool
 make_table(const struct script_conf *conf)
 {
-	static const char *const families[][3] = {
-	    {"seen", "ip", "ipv4_addr"}, {"seen_6", "ip6", "ipv6_addr"}};
-	char text[80];
+	const struct subnet range = child_settings()->ipalloc_range;
+	const struct ipnet twins = twins_subnet(&conf->twins);
+	char text[IPNET_STRLEN];
 	struct nft_batch batch;
 	struct reason why;
+	char table[SCRIPT_TABLE_MAX];
 
-	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, text));
+	nft_begin(&batch, NFPROTO_INET, table_name(conf->bridge, table));
 	script_replace(&batch, conf);
 	nft_add_chain(&batch, "note");
-	for (size_t i = 0; i < 2; i++) {
-		const char *const *family = families[i];
-
-		snprintf(text, sizeof(text),
-		    "%s . %s . inet_proto . inet_service", family[2],
-		    family[2]);
-		nft_add_set(&batch, family[0], text,
-		    NFT_SET_EVAL | NFT_SET_TIMEOUT, SEEN_MAX);
-		nft_add_rule(&batch, "note",
-		    "update @%s { ct original %s saddr . ct reply %s saddr . "
-		    "meta l4proto . ct reply proto-src timeout %dm } accept",
-		    family[0], family[1], family[1], SEEN_SECONDS / 60);
-	}
-	/* An expired counter takes up room until the kernel has removed it. */
-	nft_add_set(
-	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
-	nft_add_rule(&batch, "note",
-	    "update @lost { meta protocol timeout %dm counter }",
-	    SEEN_SECONDS / 60);
-
+	nft_add_chain(&batch, "full");
+	nft_add_chain(&batch, "lose");
 	nft_add_chain(&batch, "pods");
 	nft_add_rule(&batch, "pods", "ct direction != original accept");
 	nft_add_rule(
@@ -78,11 +142,28 @@ make_table(const struct script_conf *conf)
 	    &batch, "passing", "filter", NF_INET_POST_ROUTING, PRIORITY);
 	nft_add_rule(
 	    &batch, "passing", "oifname \"%s\" goto pods", conf->bridge);
-	nft_add_rule(
-	    &batch, "passing", "iifname \"%s\" goto pods", conf->bridge);
-	nft_add_hook(&batch, "arriving", "filter", NF_INET_LOCAL_IN, PRIORITY);
+	if (script_knows_iif())
+		nft_add_rule(&batch, "passing", "iifname \"%s\" goto pods",
+		    conf->bridge);
+	nft_add_hook(&batch, "arriving", "filter", NF_INET_LOCAL_IN,
+	    SCRIPT_PRIORITY_INPUT + 1);
 	nft_add_rule(
 	    &batch, "arriving", "iifname \"%s\" goto pods", conf->bridge);
+
+	/* An expired counter takes up room until the kernel has removed it. */
+	nft_add_set(
+	    &batch, "lost", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_set(
+	    &batch, "unnamed", "ether_type", NFT_SET_EVAL | NFT_SET_TIMEOUT, 8);
+	nft_add_rule(&batch, "lose",
+	    "update @lost { meta protocol timeout 1m counter }");
+	write_family(&batch, &families[0], subnet_format(range, text));
+	write_family(&batch, &families[1],
+	    twins.family != 0 ? ipnet_format(&twins, text) : "::/128");
+	nft_add_rule(&batch, "note", "goto full");
+	nft_add_rule(&batch, "full", "goto lose");
+	nft_add_rule(&batch, "lose",
+	    "update @unnamed { meta protocol timeout 1m counter }");
 	return nft_commit(&batch, &why);
 }
 
@@ -105,6 +186,52 @@ add(const struct policy_denied *connection)
 		flush();
 }
 
+static void
+count_loser(const struct policy_denied *pair)
+{
+	seen.losers += pair->ago <= seen.newer;
+}
+
+static void
+add_loser(const struct policy_denied *pair)
+{
+	struct policy_denied counted = *pair;
+
+	counted.packets = seen.share;
+	add(&counted);
+}
+
+static bool
+read_sets(const char *table, const char *set,
+    void (*found)(const struct policy_denied *))
+{
+	char name[16];
+
+	snprintf(name, sizeof(name), "%s%s", set, families[1].suffix);
+	return denied_read(table, set, SEEN_SECONDS, found) &&
+	    denied_read(table, name, SEEN_SECONDS, found);
+}
+
+/*
+ * Shares the lost packets out among the pods that have lost some. Returns them
+ * instead if it is not known whose they were.
+ */
+static uint64_t
+report_losses(const char *table, uint64_t lost)
+{
+	if (lost == 0 || denied_count(table, "unnamed") > 0)
+		return lost;
+	seen.losers = 0;
+	read_sets(table, "losers", count_loser);
+	if (seen.losers == 0)
+		return lost;
+	seen.share = lost / seen.losers;
+	seen.part.kind = POLICY_SEEN_LOST;
+	read_sets(table, "losers", add_loser);
+	flush();
+	return 0;
+}
+
 /*
  * The sets are never emptied, so nothing is lost between two readings. After a
  * restart, the losses of the last minute are reported again, because they may
@@ -124,16 +251,17 @@ seen_report(
 	seen.newer = seen.told ? (uint32_t)((now - seen.read_at) / 1000 + 1)
 			       : SEEN_SECONDS;
 	seen.told = true;
-	seen.part.refused = 0;
-	there = denied_read(table, "seen", SEEN_SECONDS, add) &&
-	    denied_read(table, "seen_6", SEEN_SECONDS, add);
+	seen.part.kind = POLICY_SEEN_PASSED;
+	there = read_sets(table, "seen", add);
+	read_sets(table, "spare", add);
 	flush();
-	seen.part.refused = 1;
+	seen.part.kind = POLICY_SEEN_REFUSED;
 	if (policies != NULL)
 		denied_list(policies, add);
 	flush();
 	lost = there ? denied_count(table, "lost") : 0;
-	end.lost = lost - (lost >= seen.lost ? seen.lost : 0);
+	end.lost =
+	    report_losses(table, lost - (lost >= seen.lost ? seen.lost : 0));
 	/* The table was removed, or its elements have expired unread. */
 	if (seen.made &&
 	    (!there || now - seen.read_at > SEEN_SECONDS * 1000ULL))
