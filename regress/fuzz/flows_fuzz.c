@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/log.h"
+#include "weaved/kube/flows/copies.h"
 #include "weaved/kube/flows/trial.h"
 
 #define NOW 1800000000
@@ -53,6 +54,31 @@ save_and_load(struct flows *flows)
 	free(text);
 }
 
+static void
+discard(void *arg, const char *node, const uint8_t *data, size_t len)
+{
+}
+
+/* The input is also a file with copies, and two messages of another node. */
+static void
+keep_copies(struct flows *flows, const uint8_t *data, size_t size)
+{
+	struct nodes *nodes = nodes_new("here");
+	struct copies *copies = copies_new(flows, nodes, discard, NULL);
+
+	nodes_put(nodes, &(struct node_info){"here"});
+	nodes_put(nodes, &(struct node_info){"there"});
+	nodes_end(nodes);
+	copies_load(copies, (const char *)data, size);
+	copies_tick(copies, NOW);
+	copies_hear(copies, "there", data, size / 2, NOW);
+	copies_hear(copies, "there", data + size / 2, size - size / 2, NOW);
+	nodes_delete(nodes, "there");
+	copies_adopt(copies, NOW);
+	copies_free(copies);
+	nodes_free(nodes);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -70,6 +96,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		flows_expire(flows, NOW);
 	}
 	flows_adopt(flows, text, len, NOW);
+	keep_copies(flows, data, size);
 	try(flows, NULL, 0);
 	flows_free(flows);
 	cluster_free(cluster);

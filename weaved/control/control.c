@@ -23,7 +23,7 @@
 static dispatch_handler control_handle_pipe, control_handle_service,
     control_handle_socket, control_handle_row, control_handle_end,
     control_handle_warning, control_handle_host, control_handle_kube,
-    control_handle_mesh;
+    control_handle_mesh, control_handle_copy;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
 static void control_server_ended(void *, enum pipe_end);
@@ -55,6 +55,8 @@ static struct {
 	{IMSG_ROW, sizeof(uint32_t), IMSG_DATA_MAX, false, \
 	    control_handle_row},                           \
 	    DISPATCH(IMSG_END, struct reason, control_handle_end)
+#define COPY_DISPATCH \
+	DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy)
 
 static const struct dispatch_entry table[] = {
     CHILD_DISPATCH,
@@ -67,11 +69,11 @@ static const struct dispatch_entry table[] = {
     DISPATCH(IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host),
 };
 
-static const struct dispatch_entry server_tables[CLIENTS_SERVERS][3] = {
-    [CLIENTS_ENGINE] = {ANSWER_DISPATCH,
+static const struct dispatch_entry server_tables[CLIENTS_SERVERS][4] = {
+    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, COPY_DISPATCH,
 	DISPATCH(
 	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
-    [CLIENTS_POLICIES] = {ANSWER_DISPATCH,
+    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, COPY_DISPATCH,
 	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
     [CLIENTS_NETCFG] = {ANSWER_DISPATCH},
 };
@@ -80,8 +82,8 @@ static const struct {
 	enum proc_id proc;
 	size_t entries; /* in its row of server_tables */
 } servers[CLIENTS_SERVERS] = {
-    [CLIENTS_ENGINE] = {PROC_ENGINE, 3},
-    [CLIENTS_POLICIES] = {PROC_KUBE, 3},
+    [CLIENTS_ENGINE] = {PROC_ENGINE, 4},
+    [CLIENTS_POLICIES] = {PROC_KUBE, 4},
     [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
 };
 
@@ -203,6 +205,15 @@ control_handle_mesh(void *arg, struct imsg *imsg)
 	if (!clients_mesh_status(
 		control.clients, imsg->hdr.id, imsg->data, proc_now()))
 		control_malformed(CLIENTS_ENGINE);
+}
+
+/* Passes the message from the engine to kube, or from kube to the engine. */
+static void
+control_handle_copy(void *arg, struct imsg *imsg)
+{
+	control_ask(NULL,
+	    arg == SERVER(CLIENTS_ENGINE) ? CLIENTS_POLICIES : CLIENTS_ENGINE,
+	    IMSG_FLOWS_COPY, 0, imsg->data, imsg->len);
 }
 
 static void

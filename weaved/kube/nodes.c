@@ -59,9 +59,9 @@ const struct watch_kind nodes_watch = {
     .plural = "nodes",
     .fields =
 	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
-	    "metadata.labels", "spec.podCIDRs", "status.addresses",
-	    "status.conditions.type", "status.conditions.status",
-	    "status.conditions.message", NULL},
+	    "metadata.creationTimestamp", "metadata.labels", "spec.podCIDRs",
+	    "status.addresses", "status.conditions.type",
+	    "status.conditions.status", "status.conditions.message", NULL},
     .left_out = "weaved does not take over the addresses of deleted nodes",
     .max = NODES_MAX,
     .page = PAGE_NODES,
@@ -266,6 +266,8 @@ node_parse(const json_t *object, struct node_info *info)
 	const char *name = json_string_value(json_object_get(meta, "name"));
 	const char *bridge = json_string_value(json_object_get(
 	    json_object_get(meta, "annotations"), NODE_BRIDGE_ANNOTATION));
+	const char *created =
+	    json_string_value(json_object_get(meta, "creationTimestamp"));
 
 	memset(info, 0, sizeof(*info));
 	if (name == NULL || !node_name_valid(name))
@@ -281,6 +283,8 @@ node_parse(const json_t *object, struct node_info *info)
 	node_others(status, "InternalIP", info);
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
+	strlcpy(info->created, created != NULL ? created : "",
+	    sizeof(info->created));
 	node_families(object, info);
 	node_conditions(status, info);
 	info->foreign = node_foreign(json_object_get(meta, "labels"));

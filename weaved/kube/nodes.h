@@ -39,6 +39,7 @@ struct node_info {
 	bool foreign; /* its labels say that weaved cannot run there */
 	bool no_plugin; /* the kubelet finds no network plugin */
 	bool available; /* the node's condition NetworkUnavailable is False */
+	char created[24]; /* such as "2026-12-23T19:15:00Z", or empty */
 };
 
 struct nodes;

@@ -74,6 +74,7 @@ static const struct dispatch_entry service_table[] = {
     DISPATCH(IMSG_POD, struct ctl_pod, handle_pod),
     DISPATCH_EMPTY(IMSG_DENIED, handle_denied),
     DISPATCH(IMSG_FLOWS, struct ctl_flows, recorder_handle_request),
+    DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, recorder_handle_copy),
 };
 
 static const struct netcfgpipe_ops netcfgpipe_ops = {
@@ -101,7 +102,7 @@ policies_start(
 		no_memory(NULL);
 	enforcer_cluster(policies.enforcer)->twins = set->twins;
 	enforcer_cluster(policies.enforcer)->range = set->ipalloc_range;
-	recorder_start(policies.enforcer);
+	recorder_start(policies.enforcer, nodes);
 	policies_nodes_changed();
 }
 

@@ -174,7 +174,7 @@ flows_end(struct flows *flows, json_t *shown, json_t *pod)
 	    flows->bytes + end_size(&new) > ENDS_MAX) {
 		old = new;
 	} else if (end != NULL) {
-		flows->changed |= strcmp(end->shown, new.shown) != 0;
+		flows->changes += strcmp(end->shown, new.shown) != 0;
 		flows->bytes += end_size(&new) - end_size(end);
 		old = *end;
 		end->key = new.key;
@@ -227,7 +227,7 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 		strlcpy(key, " ", sizeof(key));
 	}
 	loss = json_object_get(flows->losses, key);
-	flows->changed |= loss == NULL;
+	flows->changes += loss == NULL;
 	namespaces = json_array();
 	if (*client != '\0')
 		json_array_append_new(namespaces, json_string(client));
@@ -344,7 +344,7 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 	wide.end_port = MAX(flow->end_port, like->end_port);
 	wide.span = span_join(flow->span, like->span);
 	renew(&wide, like);
-	flows->changed |= wide.port != flow->port ||
+	flows->changes += wide.port != flow->port ||
 	    wide.end_port != flow->end_port ||
 	    !span_covers(flow->span, wide.span);
 	if (flow_compare(&wide, flow) == 0) {
@@ -467,7 +467,7 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 	flow->ends[INGRESS]->refs++;
 	RB_INSERT(flow_tree, &flows->all, flow);
 	flows->n++;
-	flows->changed = true;
+	flows->changes++;
 	while (fold && (flow = to_fold(flows, &like)) != NULL &&
 	    (next = GROUP_NEXT(flow)) != NULL) {
 		gone = *next;

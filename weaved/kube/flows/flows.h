@@ -105,7 +105,7 @@ struct flows {
 	 * Namespaces. If that list is empty, the loss may concern any of them.
 	 */
 	json_t *losses;
-	bool changed; /* not only in times; the caller resets this */
+	uint64_t changes; /* counts those that are not only in times */
 };
 
 /* "range" is that of the pods. Returns NULL if there is no memory. */

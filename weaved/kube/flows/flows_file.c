@@ -296,5 +296,5 @@ flows_adopt(struct flows *flows, const char *text, size_t len, int64_t now)
 {
 	if (!load(&(struct reader){flows, text, len, now}))
 		flows_lose(flows, 1, "", "", "", now);
-	flows->changed = true;
+	flows->changes++;
 }

@@ -1,11 +1,13 @@
 #include <sys/param.h>
 
 #include <event2/buffer.h>
+#include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #include "common/log.h"
+#include "weaved/kube/flows/copies.h"
 #include "weaved/privsep/child.h"
 #include "weaved/kube/netcfgpipe.h"
 #include "weaved/kube/policy/scope.h"
@@ -29,7 +31,9 @@ static struct {
 	struct pipe *const *control;
 	void (*settle)(void);
 	struct enforcer *enforcer;
+	const struct nodes *nodes;
 	struct flows *flows; /* NULL while the setting is off */
+	struct copies *copies; /* likewise */
 	struct evbuffer *saved; /* the parent's file; NULL until it has come */
 	struct event *timer;
 	bool connected;
@@ -37,6 +41,7 @@ static struct {
 	bool stopped; /* netcfg knows that the setting is off */
 	bool saving;
 	int64_t saved_at;
+	uint64_t saved_changes;
 	struct log_problem unsaved;
 	struct question questions[QUESTIONS_MAX];
 	size_t nquestions;
@@ -48,7 +53,10 @@ static struct {
 
 static void loaded(struct evbuffer *);
 static void saved(const char *);
+static uint64_t changes(void);
 static void save(int64_t);
+static copies_send send_copy;
+static void begin(struct cluster *);
 static void pod_ends(const struct pod *);
 static void follow_setting(void);
 static bool knows_pods(void);
@@ -68,8 +76,9 @@ recorder_init(struct pipe *const *control, void (*settle)(void))
 }
 
 void
-recorder_start(struct enforcer *enforcer)
+recorder_start(struct enforcer *enforcer, const struct nodes *nodes)
 {
+	recorder.nodes = nodes;
 	recorder.enforcer = enforcer;
 	enforcer_cluster(enforcer)->wants_all = child_settings()->flows;
 }
@@ -87,11 +96,19 @@ static void
 saved(const char *error)
 {
 	recorder.saving = false;
-	if (error != NULL)
-		log_problem(&recorder.unsaved,
-		    "cannot save the record of flows: %s", error);
-	else
+	if (error == NULL) {
 		log_solved(&recorder.unsaved);
+		return;
+	}
+	log_problem(
+	    &recorder.unsaved, "cannot save the record of flows: %s", error);
+	recorder.saved_changes = 0;
+}
+
+static uint64_t
+changes(void)
+{
+	return recorder.flows->changes + copies_changes(recorder.copies);
 }
 
 /* Without a record, saves an empty file. */
@@ -106,7 +123,8 @@ save(int64_t now)
 		return;
 	if (recorder.flows != NULL) {
 		flows_save(recorder.flows, file);
-		recorder.flows->changed = false;
+		copies_save(recorder.copies, file);
+		recorder.saved_changes = changes();
 	}
 	if (fclose(file) == 0) {
 		child_save(STATE_FILE_FLOWS, (const uint8_t *)text, len);
@@ -122,34 +140,77 @@ pod_ends(const struct pod *pod)
 	flows_pod_ends(recorder.flows, pod, time(NULL));
 }
 
+_Static_assert(
+    sizeof(((struct imsg_flows_copy *)0)->data) == COPIES_MESSAGE_MAX,
+    "a message fits");
+
+static void
+send_copy(void *arg, const char *node, const uint8_t *data, size_t len)
+{
+	struct imsg_flows_copy message = {.len = (uint32_t)len};
+	struct pipe *control = *recorder.control;
+
+	strlcpy(message.node, node, sizeof(message.node));
+	memcpy(message.data, data, len);
+	if (control != NULL && pipe_pending(control) < IMSG_QUEUE_MAX / 4)
+		pipe_send(
+		    control, IMSG_FLOWS_COPY, 0, -1, &message, sizeof(message));
+}
+
+void
+recorder_handle_copy(void *arg, struct imsg *imsg)
+{
+	struct imsg_flows_copy *message = imsg->data;
+
+	message->node[sizeof(message->node) - 1] = '\0';
+	if (recorder.copies != NULL && message->len <= sizeof(message->data))
+		copies_hear(recorder.copies, message->node, message->data,
+		    message->len, time(NULL));
+}
+
+/* Makes the record, from the saved one if there is any. */
+static void
+begin(struct cluster *cluster)
+{
+	const struct subnet range = child_settings()->ipalloc_range;
+	const size_t len = evbuffer_get_length(recorder.saved);
+	const char *text = (const char *)evbuffer_pullup(recorder.saved, -1);
+	struct flows *flows = flows_new(cluster, range, time(NULL));
+
+	if (flows != NULL && len > 0 && !flows_load(flows, text, len)) {
+		log_warn(
+		    "the saved record of flows is damaged, so a new one begins");
+		flows_free(flows);
+		flows = flows_new(cluster, range, time(NULL));
+	}
+	if ((recorder.flows = flows) == NULL ||
+	    (recorder.copies =
+		    copies_new(flows, recorder.nodes, send_copy, NULL)) == NULL)
+		fatalx("no memory for the record of flows");
+	if (flows->id == 0)
+		flows->id = 1 + randombytes_uniform(UINT32_MAX);
+	flows->changes++;
+	recorder.saved_changes = 0;
+	copies_load(recorder.copies, text, len);
+}
+
 /* Turning the setting off deletes the record. */
 static void
 follow_setting(void)
 {
 	struct cluster *cluster = enforcer_cluster(recorder.enforcer);
 	const size_t len = evbuffer_get_length(recorder.saved);
-	const struct subnet range = child_settings()->ipalloc_range;
 	const bool on = child_settings()->flows;
 
 	if (!on && !recorder.saving && (recorder.flows != NULL || len > 0)) {
+		copies_free(recorder.copies);
 		flows_free(recorder.flows);
+		recorder.copies = NULL;
 		recorder.flows = NULL;
 		save(time(NULL));
 	}
-	if (on && recorder.flows == NULL) {
-		recorder.flows = flows_new(cluster, range, time(NULL));
-		if (recorder.flows != NULL && len > 0 &&
-		    !flows_load(recorder.flows,
-			(const char *)evbuffer_pullup(recorder.saved, -1),
-			len)) {
-			log_warn(
-			    "the saved record of flows is damaged, so a new one begins");
-			flows_free(recorder.flows);
-			recorder.flows = flows_new(cluster, range, time(NULL));
-		}
-		if (recorder.flows == NULL)
-			fatalx("no memory for the record of flows");
-	}
+	if (on && recorder.flows == NULL)
+		begin(cluster);
 	evbuffer_drain(recorder.saved, len);
 	cluster->unclaims = recorder.flows != NULL ? pod_ends : NULL;
 	if (cluster->wants_all != on) {
@@ -204,11 +265,11 @@ tick(evutil_socket_t fd, short what, void *arg)
 	recorder.stale = true;
 	if (recorder.flows == NULL || recorder.saving ||
 	    llabs(now - recorder.saved_at) <
-		(recorder.flows->changed ? SAVE_SOON_SECONDS : SAVE_SECONDS))
+		(changes() != recorder.saved_changes ? SAVE_SOON_SECONDS
+						     : SAVE_SECONDS))
 		return;
 	flows_expire(recorder.flows, now);
-	if (recorder.flows->changed || recorder.flows->n > 0)
-		save(now);
+	save(now);
 }
 
 void
@@ -249,6 +310,8 @@ recorder_hear(uint32_t type, const void *data)
 	}
 	flows_lose(recorder.flows, MIN(end->lost, UINT32_MAX), "", "", "", now);
 	flows_retry(recorder.flows, now);
+	copies_adopt(recorder.copies, now);
+	copies_tick(recorder.copies, now);
 	for (size_t i = 0; i < recorder.nquestions; i++)
 		if (recorder.questions[i].asked)
 			answer(&recorder.questions[i], NULL);

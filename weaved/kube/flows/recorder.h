@@ -1,13 +1,14 @@
 /*
- * Keeps the record of flows (policy/flows.h) while the setting "flows" is on:
- * asks netcfg for new connections, has the parent save the record, and answers
- * CTL_FLOWS.
+ * Keeps the record of flows (flows.h) while the setting "flows" is on:
+ * asks netcfg for new connections, has the parent save the record, exchanges
+ * copies with other nodes, and answers CTL_FLOWS.
  */
 #ifndef KUBE_FLOWS_RECORDER_H
 #define KUBE_FLOWS_RECORDER_H
 
 #include "common/ctl_flows.h"
 #include "weaved/privsep/dispatch.h"
+#include "weaved/kube/nodes.h"
 #include "weaved/kube/policy/enforce.h"
 
 /*
@@ -16,11 +17,11 @@
  */
 void recorder_init(struct pipe *const *control, void (*settle)(void));
 /* Call this if network policies are on. */
-void recorder_start(struct enforcer *enforcer);
+void recorder_start(struct enforcer *enforcer, const struct nodes *nodes);
 /* Call this when netcfg has connected or gone. */
 void recorder_connected(bool connected);
 /* Takes netcfg's POLICY_SEEN and POLICY_SEEN_END. */
 void recorder_hear(uint32_t type, const void *data);
-dispatch_handler recorder_handle_request;
+dispatch_handler recorder_handle_request, recorder_handle_copy;
 
 #endif

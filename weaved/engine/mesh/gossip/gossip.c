@@ -707,6 +707,9 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
 			shortcut_receive(
 			    mesh, env->source, env->data, env->len, now);
+		else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
+			mesh_flows_receive(
+			    mesh, env->source, env->data, env->len);
 		else if (gossip->local.local &&
 		    strcmp(env->channel, gossip->local.name) == 0)
 			gossip->ops->unicast(
