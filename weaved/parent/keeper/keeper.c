@@ -21,6 +21,11 @@
 #define STOP_MS 2000 /* a parent that takes longer to end is killed */
 #define CHECK_MS 250 /* interval for asking a new daemon whether it works */
 #define TRIAL_MS 5000 /* how long a new daemon may go without working */
+/*
+ * Wait before asking, ms. The container runtime first starts the rest of our
+ * pod, and would take the processors from the hand-over.
+ */
+#define QUIET_MS 2000
 #define ROLE_LEN 9 /* bytes in the record, with the newline */
 
 enum role {
@@ -407,6 +412,8 @@ keeper_run(const char *record, const struct conf *conf, struct state *state,
 	fork_spare();
 	if (!state_lock(state)) {
 		prepare_spare();
+		if (keeper.role == ROLE_STARTING)
+			await(-1, -1, QUIET_MS);
 		acquire();
 	}
 	for (;;) {
