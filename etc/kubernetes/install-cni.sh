@@ -179,6 +179,7 @@ name_first_configuration
 
 if [ "${1:-}" = stay ]; then
 	trap 'kill $!; exit 0' TERM
+	[ -z "${WATCH_NODE:-}" ] || "${0%/*}/watch-daemon" "$WATCH_NODE" &
 	seen=
 	while :; do
 		sleep 3 &

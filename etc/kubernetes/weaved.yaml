@@ -147,13 +147,14 @@ spec:
   selector:
     matchLabels:
       name: weave-net
-  # Bridge and pods survive an update, and traffic resumes as soon as the new
-  # process has connected to its peers.
-  minReadySeconds: 5
+  # A node's new pod starts beside the old one, and takes over from it. The old
+  # pod stays for this long after that, and takes over again if the new one fails.
+  minReadySeconds: 15
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
-      maxUnavailable: 1
+      maxSurge: 1
+      maxUnavailable: 0
   template:
     metadata:
       labels:
@@ -215,6 +216,9 @@ spec:
               value: "1"
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
+            # This file belongs to the pod, and outlives a restart of the container.
+            - name: WEAVED_HANDOVER
+              value: /dev/shm/weaved-role
           lifecycle:
             postStart:
               exec:
@@ -230,10 +234,6 @@ spec:
                             sleep 1
                     done
                     exit 0
-          ports:
-            - name: metrics
-              containerPort: 6782
-              protocol: TCP
           startupProbe:
             httpGet:
               host: 127.0.0.1
@@ -250,10 +250,40 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet:
-              host: 127.0.0.1
-              path: /readyz
-              port: 6784
+            exec:
+              command:
+                - /bin/sh
+                - -c
+                - |
+                  #!/bin/sh
+                  # The readiness probe. During an update two pods share the node's ports, so the
+                  # answer there may come from the other pod. The file in WEAVED_HANDOVER says what
+                  # this pod's daemon does; the images of 0.3.0 and before do not write it.
+                  #
+                  #   ready.sh MAX-UNAVAILABLE
+                  get() { wget -q --no-proxy -T 2 -t 1 --content-on-error -O - "127.0.0.1:6784/$1"; }
+                  role=active
+                  [ ! -e "$WEAVED_HANDOVER" ] || read -r role <"$WEAVED_HANDOVER"
+                  case $role in
+                  active) get readyz ;;
+                  # Kubernetes deletes an old pod at once if it is not ready.
+                  aside) ;;
+                  # An older daemon ends only when its pod is deleted, and that needs this pod to
+                  # be ready. Allow it while fewer nodes are cut off than maxUnavailable.
+                  waiting)
+                          get metrics | awk -v most="$1" '
+                              $1 == "weave_ipam_unreachable_count" { lost = $2 }
+                              $1 == "weaved_known_peers" { known = $2 }
+                              END {
+                                  if (most ~ /%/) most = most * (known + lost) / 100
+                                  print lost + 0, "nodes are cut off"
+                                  exit !known || lost >= most + 0
+                              }'
+                          ;;
+                  *) echo "weaved has not taken over: $role"; exit 1 ;;
+                  esac
+                - ready.sh
+                - "1"
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
@@ -297,6 +327,11 @@ spec:
             # The node becomes Ready only when this bridge has an address.
             - name: WAIT_FOR_BRIDGE
               value: "weave"
+            # This node gets the condition NetworkUnavailable if weaved stays away.
+            - name: WATCH_NODE
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
           resources:
             requests:
               cpu: 1m

@@ -241,7 +241,7 @@ pods_body() {
 	find_helm
 	render --set maxUnavailable=10%,podLabels.team=net,podAnnotations.a=b \
 	    --set 'extraEnv[0].name=CONN_LIMIT' --set-string 'extraEnv[0].value=7'
-	says 10% .DaemonSet.spec.updateStrategy.rollingUpdate.maxUnavailable
+	says '{"maxSurge":"10%","maxUnavailable":0}' .DaemonSet.spec.updateStrategy.rollingUpdate
 	says '["net","b","weaved"]' '.DaemonSet.spec.template.metadata |
 	    [.labels.team, .annotations.a, .labels["app.kubernetes.io/name"]]'
 	configuration | grep -qx 'connection-limit: 7' || atf_fail "no variable"
@@ -252,6 +252,57 @@ pods_body() {
 	for name in $(jq -r '.DaemonSet.spec.template.spec.containers[0].env[:-1][].name' out.json); do
 		refuses "cannot have $name" --set "extraEnv[0].name=$name"
 	done
+}
+
+atf_test_case hand_over
+hand_over_body() {
+	find_helm
+	update='"\(.DaemonSet.spec.updateStrategy.rollingUpdate) \(main.ports | length)"'
+	# "helm upgrade --reuse-values" from 0.3.0 has no such value.
+	render --set handOver=null
+	says '{"maxSurge":1,"maxUnavailable":0} 0' "$update"
+	mv out.json first.json
+	render --set maxUnavailable=100%
+	says '{"maxUnavailable":"100%"} 0' "$update"
+	says "$(jq -c .DaemonSet.spec.template first.json)" .DaemonSet.spec.template
+	for option in --set=handOver=false --kube-version=1.21.0; do
+		render $option
+		says '{"maxUnavailable":1} 1' "$update"
+		says null 'variable("WEAVED_HANDOVER")'
+	done
+}
+
+# ready STATUS ROLE MAX-UNAVAILABLE
+ready() {
+	[ "$2" = none ] || echo "$2  " >role
+	atf_check -s "exit:$1" -o ignore env PATH="$PWD:$PATH" WEAVED_HANDOVER=role \
+	    sh -c "$probe" ready.sh "$3"
+}
+
+# The files readyz and metrics are the pages of the daemon that has the port.
+atf_test_case readiness
+readiness_body() {
+	find_helm
+	render
+	probe=$(jq -r '.DaemonSet.spec.template.spec.containers[0].readinessProbe.exec.command[2]' \
+	    out.json)
+	printf '#!/bin/sh\nfor url; do :; done; cat "${url##*/}" 2>&1\n' >wget
+	chmod +x wget
+	ready 1 none 1
+	ready 1 active 1
+	ready 0 aside 1
+	ready 1 waiting 1
+	touch readyz
+	ready 0 active 1
+	ready 1 starting 1
+	ready 1 failed 1
+	echo 'weaved_known_peers 18' >metrics
+	ready 0 waiting 1
+	echo 'weave_ipam_unreachable_count 2' >>metrics
+	ready 1 waiting 2
+	ready 0 waiting 3
+	ready 1 waiting 10%
+	ready 0 waiting 11%
 }
 
 # The names under "settings" are those of weaved.conf(5).
@@ -298,7 +349,7 @@ check_released() {	# commit
 	for values in changed value off; do
 		helm template weaved "$old" -f $values.yaml --set image=it | to_json >old.json
 		for chart in "$WEAVED_SRCDIR/etc/helm/weaved" reused; do
-			render -f "$old/values.yaml" -f $values.yaml --set image=it
+			render -f "$old/values.yaml" -f $values.yaml --set image=it,handOver=false
 			atf_check jq -c --slurpfile new out.json "$kept"' | . as $old |
 			    ($new[0] | '"$kept"') as $new | paths(type | IN("array", "object") | not) |
 			    . as $path | select(($old | getpath($path)) != ($new | getpath($path)))' old.json
@@ -356,6 +407,8 @@ atf_init_test_cases() {
 	atf_add_test_case ranges
 	atf_add_test_case rights
 	atf_add_test_case pods
+	atf_add_test_case hand_over
+	atf_add_test_case readiness
 	atf_add_test_case setting_names
 	atf_add_test_case released_6bd124bc
 	atf_add_test_case released_cbfe96fc

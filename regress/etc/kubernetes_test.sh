@@ -387,6 +387,30 @@ chained_bandwidth_body() {
 	limited_by weave-net
 }
 
+# The daemon is away for seven looks, answers once, and is then away for good.
+atf_test_case watch_daemon
+watch_daemon_body() {
+	mkdir bin
+	printf 'the-token' >token
+	: >looks
+	cat >bin/wget <<-'END'
+	#!/bin/sh
+	case $* in
+	*healthz) [ "$(wc -l <looks)" = 8 ] ;;
+	*) cat >input; echo "after $(wc -l <looks):" $* >>patches ;;
+	esac
+	END
+	# shellcheck disable=SC2016 # for the other shell
+	printf '#!/bin/sh\necho >>looks; [ "$(wc -l <looks)" -lt 30 ]\n' >bin/sleep
+	chmod +x bin/*
+	atf_check -o match:NetworkUnavailable env PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" \
+	    KUBERNETES_SERVICE_HOST=fd00::1 "$WEAVED_SRCDIR/etc/kubernetes/watch-daemon.sh" a
+	atf_check -o inline:'1\n' grep -c . patches
+	atf_check -o not-match:the-token \
+	    -o match:'^after 16:.*"True".*\[fd00::1\]:443/api/v1/nodes/a/status$' cat patches
+	atf_check grep -q 'Bearer the-token' input
+}
+
 atf_init_test_cases() {
 	atf_add_test_case wellformed
 	atf_add_test_case known_variables
@@ -394,6 +418,7 @@ atf_init_test_cases() {
 	atf_add_test_case fastdp
 	atf_add_test_case install_cni
 	atf_add_test_case not_ready
+	atf_add_test_case watch_daemon
 	atf_add_test_case other_network
 	atf_add_test_case older_configuration
 	atf_add_test_case other_owner

@@ -57,8 +57,11 @@ settings: {}
 # More variables for the daemon, as in a container's "env".
 extraEnv: []
 
-# How many nodes may restart or be down during an update: a number, or a
-# percentage such as 10%.
+# In an update, a node's new pod starts beside the old one and takes over from
+# it. With false, the old pod is deleted first.
+handOver: true
+# How many nodes an update changes at a time: a number, or a percentage such as
+# 10%. With 100%, all pods are deleted at once, without a hand-over.
 maxUnavailable: 1
 podLabels: {}
 podAnnotations: {}

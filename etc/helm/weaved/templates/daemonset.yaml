@@ -2,12 +2,17 @@
 {{- $range := include "weaved.range" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $password := include "weaved.password" . | fromJson }}
+{{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
+{{- /* "helm upgrade --reuse-values" from 0.3.0 lacks the default. maxSurge needs 1.22. */}}
+{{- $handOver := and (ne (toString .Values.handOver) "false")
+  (semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version) }}
 {{- if hasKey (.Values.podLabels | default dict) "name" }}
 {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
 {{- end }}
 {{- range .Values.extraEnv }}
 {{- if has .name (list "HOSTNAME" "WEAVE_PASSWORD" "IPALLOC_RANGE" "WEAVE_MTU"
-  "WEAVE_METRICS_ADDR" "WEAVE_STATUS_ADDR" "NO_MASQ_LOCAL" "EXPECT_NPC" "WEAVE_NET_CONFIG") }}
+  "WEAVE_METRICS_ADDR" "WEAVE_STATUS_ADDR" "NO_MASQ_LOCAL" "EXPECT_NPC" "WEAVE_NET_CONFIG"
+  "WEAVED_HANDOVER") }}
 {{- fail (print "extraEnv cannot have " .name ", which the chart sets; use its value, or settings") }}
 {{- end }}
 {{- end }}
@@ -31,16 +36,24 @@ spec:
   selector:
     matchLabels:
       name: weave-net
-  # Bridge and pods survive an update, and traffic resumes as soon as the new
-  # process has connected to its peers.
-  minReadySeconds: 5
+  {{- if $handOver }}
+  # A node's new pod starts beside the old one, and takes over from it. The old
+  # pod stays for this long after that, and takes over again if the new one fails.
+  {{- end }}
+  minReadySeconds: {{ ternary 15 5 $handOver }}
   updateStrategy:
     {{- if .Values.fromWeaveNet }}
     type: OnDelete
     {{- else }}
     type: RollingUpdate
     rollingUpdate:
-      maxUnavailable: {{ .Values.maxUnavailable | default 1 }}
+      {{- /* 100% is for changes after which old and new nodes cannot connect. */}}
+      {{- if and $handOver (ne $most "100%") }}
+      maxSurge: {{ $most }}
+      maxUnavailable: 0
+      {{- else }}
+      maxUnavailable: {{ $most }}
+      {{- end }}
     {{- end }}
   template:
     metadata:
@@ -115,6 +128,11 @@ spec:
               value: "{{ ternary 1 0 .Values.policies }}"
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
+            {{- if $handOver }}
+            # This file belongs to the pod, and outlives a restart of the container.
+            - name: WEAVED_HANDOVER
+              value: /dev/shm/weaved-role
+            {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -133,7 +151,8 @@ spec:
                             sleep 1
                     done
                     exit 0
-          {{- if .Values.metrics.enabled }}
+          {{- /* A declared port would keep the second pod off the node. */}}
+          {{- if and .Values.metrics.enabled (not $handOver) }}
           ports:
             - name: metrics
               containerPort: {{ .Values.metrics.port }}
@@ -155,10 +174,21 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
+            {{- if $handOver }}
+            exec:
+              command:
+                - /bin/sh
+                - -c
+                - |
+                  {{- .Files.Get "files/ready.sh" | replace "\t" "        " | trim | nindent 18 }}
+                - ready.sh
+                - {{ eq $most "100%" | ternary "1" $most | quote }}
+            {{- else }}
             httpGet:
               host: 127.0.0.1
               path: /readyz
               port: 6784
+            {{- end }}
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
@@ -201,6 +231,15 @@ spec:
             # The node becomes Ready only when this bridge has an address.
             - name: WAIT_FOR_BRIDGE
               value: {{ $settings.bridge | default "weave" | quote }}
+            # This node gets the condition NetworkUnavailable if weaved stays away.
+            - name: WATCH_NODE
+              valueFrom:
+                fieldRef:
+                  fieldPath: spec.nodeName
+            {{- with get $settings "kubernetes-api" }}
+            - name: KUBERNETES_API
+              value: {{ quote . }}
+            {{- end }}
           resources:
             requests:
               cpu: 1m

@@ -1,0 +1,40 @@
+#!/bin/sh
+# Sets the node's condition NetworkUnavailable while weaved stays away, so that
+# the node gets no new pods. The daemon clears the condition when it is back. In
+# the image this is /usr/lib/weaved/watch-daemon, which install-cni starts.
+#
+#   watch-daemon NODE
+set -u
+
+node=$1
+account=${ACCOUNT:-/var/run/secrets/kubernetes.io/serviceaccount}
+most=8 # failed looks in a row; together they take longer than a container's restart
+case ${KUBERNETES_SERVICE_HOST:-} in
+*:*) api=[$KUBERNETES_SERVICE_HOST] ;;
+*) api=${KUBERNETES_SERVICE_HOST:-} ;;
+esac
+api=${KUBERNETES_API:-$api:${KUBERNETES_SERVICE_PORT:-443}}
+
+# The token passes through a pipe, because every user can read arguments.
+set_condition() {
+	now=$(date -u +%Y-%m-%dT%H:%M:%SZ)
+	sed 's/^/header = Authorization: Bearer /' "$account/token" |
+	    wget --config=/dev/stdin -nv --no-proxy --no-hsts -T 10 -t 1 -O /dev/null \
+	    --ca-certificate="$account/ca.crt" --method=PATCH \
+	    --header='Content-Type: application/strategic-merge-patch+json' \
+	    --body-data='{"status": {"conditions": [{"type": "NetworkUnavailable",
+		"status": "True", "reason": "WeaveIsDown",
+		"message": "weaved does not run on this node",
+		"lastHeartbeatTime": "'"$now"'", "lastTransitionTime": "'"$now"'"}]}}' \
+	    "https://$api/api/v1/nodes/$node/status"
+}
+
+failed=0 told=false
+while sleep 5; do
+	if wget -q --no-proxy -T 5 -t 1 -O /dev/null http://127.0.0.1:6784/healthz; then
+		failed=0 told=false
+	elif [ $((failed += 1)) -ge $most ] && ! $told && set_condition; then
+		told=true
+		echo "weaved does not answer, so the node has the condition NetworkUnavailable"
+	fi
+done
