@@ -10,6 +10,7 @@ A node has "password", which its pod was started with, "step" of its rotation an
   mute     weavectl fails
   slow     the next pod still gets the former password
   keeps    weaved refuses to finish
+  checksum the annotation of its pod; an update replaces one pod at each look
   former   it has a connection with the old password at so many more looks
 
 The cluster's "failures" is how many requests for a node's pods get no answer.
@@ -28,7 +29,9 @@ print(line, file=open('calls', 'a'))
 
 def pod(name, node):
     state = 'waiting' if node.get('crashed') else 'running'
-    return {'metadata': {'name': f'{name}-{node["starts"]}'}, 'spec': {'nodeName': name},
+    return {'metadata': {'name': f'{name}-{node["starts"]}',
+                         'annotations': {'checksum/password': node.get('checksum')}},
+            'spec': {'nodeName': name},
             'status': {'containerStatuses': [{
                 'name': 'weave', 'state': {state: {}}, 'started': state == 'running',
                 'ready': state == 'running' and not node.get('idle')}]}}
@@ -39,6 +42,17 @@ def restart(node):
     node['crashed'] = node.get('breaks')
     if not node.pop('slow', False):
         node.update(password=cluster['secret']['data']['it'], step='committed')
+
+
+def update():
+    wanted = cluster['daemonset']['spec']['template'].get('metadata', {}).get(
+        'annotations', {}).get('checksum/password')
+    for node in nodes.values():
+        if node.get('checksum') != wanted and not node.get('down'):
+            if not node.get('breaks'):
+                restart(node)
+                node['checksum'] = wanted
+            return
 
 
 def merge(old, new):
@@ -73,7 +87,13 @@ elif 'nodeName' in line and cluster.get('failures'):
 elif 'get pods' in line:
     answer = {'items': [pod(name, node) for name, node in nodes.items()
                         if 'nodeName' not in line or 'nodeName=' + name in line]}
+elif 'patch daemonset' in line and '-p' in words:
+    merge(cluster['daemonset'], json.loads(words[-1]))
+    answer = {'metadata': {'managedFields': [{'manager': 'helm'}, {'manager': 'kubectl-weave'}]}}
+elif 'patch daemonset' in line:
+    cluster['disowned'] = json.loads(given)[-1]['path']
 elif 'get daemonset' in line:
+    update()
     answer = cluster['daemonset']
 elif 'get secret' in line:
     answer = cluster.get('secret')

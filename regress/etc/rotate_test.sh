@@ -100,6 +100,23 @@ failed_request_body() {
 	says 0 .failures
 }
 
+# The DaemonSet replaces the pods. A broken node stops that, and is not deleted.
+atf_test_case hand_over
+hand_over_body() {
+	cluster '.daemonset.spec.updateStrategy.rollingUpdate = {maxSurge: 1, maxUnavailable: 0} |
+	    .secret.data["checksum-salt"] = "salt" | .nodes.b.breaks = true'
+	export KUBECTL_WEAVE_WAIT=0
+	rotate 1 'no new pod has taken over'
+	says '[1,0,0]' '[.nodes[].starts]'
+	jq 'del(.nodes.b.breaks)' cluster.json >mended && mv mended cluster.json
+	KUBECTL_WEAVE_WAIT=60
+	rotate 0 '^c: has a new pod'
+	says '[1,1,1]' '[.nodes[].starts]'
+	says /metadata/managedFields/1 .disowned
+	says "$(jq -j '"salt" + .secret.data.it' cluster.json | sha256sum | cut -c 1-64)" \
+	    .nodes.c.checksum
+}
+
 atf_test_case late
 late_body() {
 	cluster '.nodes.a.slow = true | .nodes.b.former = 2 |
@@ -149,6 +166,7 @@ atf_init_test_cases() {
 	atf_add_test_case discreet
 	atf_add_test_case again
 	atf_add_test_case failed_request
+	atf_add_test_case hand_over
 	atf_add_test_case late
 	atf_add_test_case finish
 	atf_add_test_case first

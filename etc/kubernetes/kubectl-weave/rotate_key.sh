@@ -1,6 +1,6 @@
-# A new password. It goes into the Secret, and then the pods are deleted, so the
-# DaemonSet stays as Helm made it, and a node that is down holds up nothing. A
-# restarted daemon accepts both passwords until it is told to finish.
+# A new password. It goes into the Secret, and then the pods are replaced: by an
+# update of the DaemonSet if new pods take over from the old ones, and otherwise
+# by deleting them. A new daemon accepts both passwords until it is told to finish.
 #
 # What is left to do follows from what the nodes answer. The only state is the
 # Secret's annotation UNFINISHED. Passwords and their hashes pass only through
@@ -13,11 +13,12 @@ sha256() {
 	    cut -c 1-64
 }
 
-# Sets secret and key, and how many nodes may restart at once. "overwritten" is
-# true after the "kubectl set env" of guides, which leaves the reference as text.
+# Sets secret and key, how many nodes may restart at once, and whether new pods
+# take over ("surge"). "overwritten" is true after the "kubectl set env" of
+# guides, which leaves the reference as text.
 find_secret() {
 	kube -n kube-system get daemonset weave-net -o json | jq -r "$jq_rotate_secret" >"$work/secret"
-	read -r secret key overwritten budget <"$work/secret" || exit 1
+	read -r secret key overwritten budget surge <"$work/secret" || exit 1
 	[ -n "$key" ] || case $secret in
 	moving) give_up "a restart would also update pods that wait to be deleted;" \
 	    "first finish that, or the move from Weave Net" ;;
@@ -55,13 +56,17 @@ write_secret() {
 	} | jq -s --arg name "$secret" --arg key "$key" --arg mark $UNFINISHED "$jq_rotate_patch" | kube -n kube-system "$@" >/dev/null
 }
 
-# Afterwards nobody owns the variable's fields, so that Helm may change them.
-repair_variable() {
+# Afterwards nobody owns the patched fields, so that Helm may change them.
+patch_daemonset() {	# patch
 	kube -n kube-system patch daemonset weave-net --field-manager kubectl-weave \
-	    --show-managed-fields -o json -p "$(jq -n --arg name "$secret" --arg key "$key" "$jq_rotate_variable")" |
-	    jq "$jq_rotate_disown" |
+	    --show-managed-fields -o json -p "$1" >"$work/patched"
+	jq "$jq_rotate_disown" "$work/patched" |
 	    kube -n kube-system patch daemonset weave-net --type json \
 	    --patch-file /dev/stdin >/dev/null
+}
+
+repair_variable() {
+	patch_daemonset "$(jq -n --arg name "$secret" --arg key "$key" "$jq_rotate_variable")"
 	echo "WEAVE_PASSWORD comes from the Secret $secret again."
 }
 
@@ -133,6 +138,42 @@ restart_stale() {
 	done
 }
 
+# Starts an update with the checksum that the chart computes (_password.tpl), so
+# that the next "helm upgrade" changes nothing. The checksum is salted and public.
+begin_update() {
+	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
+	    tr -d '\n' | sha256)
+	patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
+	    {"checksum/password": "'"$checksum"'"}}}}}'
+}
+
+list_behind() {
+	find_nodes
+	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json"
+	jq -r -s --slurpfile cluster "$work/cluster.json" "$jq_rotate_behind" \
+	    "$work/daemonset.json" "$work/pods.json" >"$work/behind"
+}
+
+# Waits until the old pods are gone, because one that took over again would bring
+# the old password back.
+await_update() {
+	list_behind
+	count=$(($(wc -l <"$work/behind"))) restarted=0
+	end=$(($(date +%s) + START_SECONDS))
+	while [ -s "$work/behind" ]; do
+		mv "$work/behind" "$work/before"
+		sleep 2
+		list_behind
+		while read -r name; do
+			! grep -qxF "$name" "$work/behind" || continue
+			echo "$name: has a new pod ($((restarted += 1)) of $count)"
+			end=$(($(date +%s) + START_SECONDS + 1))
+		done <"$work/before"
+		[ "$(date +%s)" -lt $end ] || give_up "no new pod has taken over for" \
+		    "$START_SECONDS s; see kubectl weave status, then run this command again"
+	done
+}
+
 # Nodes come back, and a kubelet may not have seen the new Secret yet. So this
 # asks again until no node has another password.
 spread_password() {
@@ -144,6 +185,11 @@ spread_password() {
 		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
 		esac
 		survey
+		if [ "$surge" = true ] && [ "$round" = 1 ]; then
+			[ -z "$(names_of .stale)" ] || begin_update
+			await_update
+			survey
+		fi
 		# Such a pod ends when its kubelet is back, also without a reboot.
 		absent=$(query '.[] | select(.up | not).pod')
 		# shellcheck disable=SC2086 # a list of words
