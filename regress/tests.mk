@@ -23,7 +23,7 @@ DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  iputils-ping jq wireguard-tools
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  curl etcd-server git iproute2 \
-	  iptables jq kmod nftables openssl procps runc
+	  iptables jq kmod nftables openssl procps runc tcpdump
 DEPS_ENGINES = iproute2 mmdebstrap procps util-linux
 # Programs that Debian 12 lacks, as PROGRAM:PACKAGE of conda-forge.
 TOOLS_CHECK = helm:kubernetes-helm

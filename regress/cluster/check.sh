@@ -19,6 +19,7 @@ chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
 # The releases from which an upgrade is tested, by manifest and by chart.
 old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
+last_release=$build/cluster/cbfe96fc
 case $STACK in
 4) range=10.32.0.0/12 dns=10.96.0.10 ;;
 46) range='10.32.0.0/12\,fd00:32::/64' dns=10.96.0.10 ;;
@@ -126,7 +127,7 @@ end_traffic() {
 
 step_start() {
 	local images=("$build/weaved-image.tar") old
-	[ "$STACK" != 4 ] || for old in "$old_manifest" "$old_chart"; do
+	[ "$STACK" != 4 ] || for old in "$old_manifest" "$old_chart" "$last_release"; do
 		regress/cluster/old_image.sh "${old##*/}" "$old" "$build/image/cache"
 		images+=("$old/image.tar")
 	done
@@ -576,6 +577,9 @@ step_cluster_cidr() {
 	prints '10\.244\.' kubectl weave doctor || fail "doctor does not name the cluster's range"
 }
 
+# shellcheck source=regress/cluster/handover.sh
+. regress/cluster/handover.sh
+
 finish() {
 	local status=$?
 	if [ $status != 0 ]; then
@@ -596,9 +600,11 @@ finish() {
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
 	set -- start validation missing_secret install rights pod cluster_policy \
-	    flows guides report leftover read_only rotation rotate_key rollback secret_first \
+	    flows guides report leftover read_only hand_over hand_over_password no_image \
+	    crash_at_start crash_later full_node node_down daemon_away \
+	    rotation rotate_key rollback secret_first \
 	    set_env udp_blocked settings wrong_password reboot cleartext
-	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart k3s cluster_cidr
+	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart last_release k3s cluster_cidr
 fi
 rm -rf "$work/failed"
 etc/kubernetes/kubectl-weave/build.sh | install -D /dev/stdin "$work/bin/kubectl-weave"

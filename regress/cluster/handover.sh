@@ -1,0 +1,200 @@
+#!/bin/bash
+# shellcheck disable=SC2154 # check.sh includes this file
+# The steps that replace weaved's pods under traffic, and measure what pods lose.
+# A step fails if pods are cut off for longer than LOSS_MS at a time.
+
+address_of() { kubectl get pod "$1" -o 'jsonpath={.status.podIP}'; }
+weaved_pods() { system get pods -l name=weave-net -o name | sort; }
+has_pods() { [ "$(weaved_pods | wc -l)" = "$1" ]; }
+
+# Besides the TCP stream: 100 pings a second from node 1 to node 2 and from there
+# to node 3, pings that a policy forbids, and a search for them in clear.
+start_probes() {	# image
+	local ping='exec ping -i 0.01 -p 5a'
+	start_traffic "$1"
+	pod closed 2 "$1" 'sleep 3600'
+	kubectl label pod closed closed=yes >/dev/null
+	kubectl apply -f - >/dev/null <<-END
+	{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+	"metadata": {"name": "closed", "labels": {"app": "traffic"}},
+	"spec": {"podSelector": {"matchLabels": {"closed": "yes"}}}}
+	END
+	eventually 60 prints ' 0 packets received' kubectl exec source -- \
+	    ping -c 1 -W 1 "$(address_of closed)"
+	pod forbidden 1 "$1" "$ping $(address_of closed) >/tmp/pings"
+	pod ping1 1 "$1" "$ping $(address_of relay) >/tmp/pings"
+	pod ping2 2 "$1" "$ping $(address_of sink) >/tmp/pings"
+	nodes on 0 sh -c 'tcpdump -U -i br0 -w /run/underlay udp or icmp or icmp6 \
+	    >/dev/null 2>&1 & echo $! >/run/tcpdump.pid'
+}
+
+# Prints how many pings a pod has lost, the most in a row, and how many it sent.
+lost_by() {
+	kubectl exec "$1" -- cat /tmp/pings | awk -F 'seq=' '
+	    / ttl=/ { gap = $2 - next_one; next_one = $2 + 1
+		if (gap > 0) lost += gap; if (gap > most) most = gap }
+	    END { print lost + 0, most + 0, next_one + 0 }'
+}
+
+still_answered() { [ "$(lost_by "$1" | cut -d ' ' -f 3)" -gt "$2" ]; }
+
+end_probes() {		# [ms that pods may be cut off]
+	local name lost most sent worst=0
+	for name in ping1 ping2; do
+		eventually 60 still_answered $name "$(lost_by $name | cut -d ' ' -f 3)"
+		read -r lost most sent < <(lost_by $name)
+		echo "$step: $name lost $lost of $sent pings; longest gap $((most * 10)) ms"
+		worst=$((most > worst ? most : worst))
+	done
+	[ "$(lost_by forbidden)" = "0 0 0" ] || fail "forbidden pings were answered"
+	# shellcheck disable=SC2016 # for the other shell
+	nodes on 0 sh -c 'kill "$(cat /run/tcpdump.pid)" && [ "$(wc -c </run/underlay)" -gt 100000 ] &&
+	    ! grep -q ZZZZZZZZZZZZZZZZ /run/underlay' || fail "pings passed in clear, or unseen"
+	kubectl delete networkpolicy closed >/dev/null
+	end_traffic
+	[ $((worst * 10)) -le "${1:-${LOSS_MS:-200}}" ] || fail "pods were cut off for too long"
+	eventually 60 kubectl weave status
+}
+
+# Waits for the end of an update, and of the old pods.
+updated() {
+	rolled_out
+	eventually 60 has_pods 3
+}
+
+# The update has stopped at its first node, and the old pods are still there.
+stays_stuck() {		# old pods
+	sleep 30 # twice minReadySeconds
+	has_pods 4 || fail "the update went on"
+	[ -z "$(comm -13 <(weaved_pods) <(echo "$1"))" ] || fail "an old pod was deleted"
+	complains 'the update waits' status
+	install_chart
+	updated
+	[ "$(weaved_pods)" = "$1" ] || fail "going back replaced the old pods"
+}
+
+step_hand_over() {
+	start_probes "$image"
+	install_chart --set podLabels.step=upgrade
+	updated
+	install_chart
+	updated
+	end_probes
+}
+
+step_hand_over_password() {
+	local before
+	start_probes "$image"
+	kubectl weave rotate-key
+	before=$(generation)
+	install_chart
+	[ "$(generation)" = "$before" ] || fail "helm upgrade restarts the pods again"
+	end_probes
+}
+
+step_no_image() {
+	local pods
+	pods=$(weaved_pods)
+	start_probes "$image"
+	install_chart --set image=weaved:missing,imagePullPolicy=Never
+	eventually 60 prints ErrImageNeverPull system get pods
+	stays_stuck "$pods"
+	end_probes
+}
+
+# The daemon refuses a range that overlaps the nodes' network.
+step_crash_at_start() {
+	local pods
+	pods=$(weaved_pods)
+	start_probes "$image"
+	install_chart --set settings.ipalloc-range=10.77.0.0/16
+	eventually 90 prints 'CrashLoopBackOff|Error' system get pods
+	stays_stuck "$pods"
+	end_probes
+}
+
+step_crash_later() {
+	local pods new
+	pods=$(weaved_pods)
+	start_probes "$image"
+	install_chart --set podLabels.step=crash
+	eventually 60 has_pods 4
+	new=$(comm -23 <(weaved_pods) <(echo "$pods"))
+	eventually 90 prints 'fully established' system logs "$new"
+	system exec "$new" -- kill -KILL -1 || true
+	eventually 90 prints 'does not take over again' system logs "$new"
+	stays_stuck "$pods"
+	end_probes
+}
+
+# Two pods leave node 3 no room for a second pod of weaved, and a third one waits.
+step_full_node() {
+	local free
+	start_probes "$image"
+	free=$(kubectl get node node3 -o json | jq '.status.allocatable.cpu | tonumber * 1000 - 55')
+	kubectl create deployment filler --image "$image" --dry-run=client -o json -- sleep 3600 |
+	    jq --arg cpu "$((free / 2))m" '.spec.replicas = 3 | .spec.template.spec |=
+		(.nodeSelector = {"kubernetes.io/hostname": "node3"} |
+		.terminationGracePeriodSeconds = 1 |
+		.containers[0].resources.requests.cpu = $cpu)' | kubectl apply -f - >/dev/null
+	eventually 90 prints '2/3' kubectl get deployment filler
+	kubectl label nodes --all --overwrite weaved=wanted >/dev/null
+	install_chart --set nodeSelector.weaved=wanted
+	updated
+	prints Preempted kubectl get events >/dev/null || fail "the node was not full"
+	end_probes
+	# A pod takes the room of weaved's pod. The next pod of weaved displaces one,
+	# which the runtime must delete while no daemon runs.
+	eventually 90 prints '2/3' kubectl get deployment filler
+	kubectl label node node3 --overwrite weaved=unwanted >/dev/null
+	eventually 60 has_pods 2
+	kubectl run last --image "$image" --overrides '{"spec": {"nodeName": "node3", "containers":
+	    [{"name": "last", "image": "'"$image"'", "resources": {"requests": {"cpu": "50m"}}}]}}'
+	kubectl label node node3 --overwrite weaved=wanted >/dev/null
+	updated
+	kubectl delete deployment/filler pod/last --ignore-not-found >/dev/null
+	install_chart
+	updated
+}
+
+step_node_down() {
+	nodes stop 3
+	eventually 120 prints '^ready: node1 node2\.$' ready_nodes
+	install_chart --set podLabels.step=down
+	eventually 180 prints '^3$' system get daemonset weave-net \
+	    -o 'jsonpath={.status.updatedNumberScheduled}'
+	nodes start 3
+	updated
+	install_chart
+	updated
+}
+
+network_unavailable() {
+	kubectl get node node3 -o 'jsonpath={.status.conditions[?(@.type=="NetworkUnavailable")].status}'
+}
+
+step_daemon_away() {
+	local pod
+	pod=$(daemon_on 3)
+	system exec "$pod" -- kill -STOP -1
+	eventually 120 prints True network_unavailable
+	system delete "$pod" >/dev/null
+	updated
+	eventually 60 prints False network_unavailable
+}
+
+# The last release cannot step aside. The way back has no hand-over at all.
+step_last_release() {
+	local tag=weaved:${last_release##*/}
+	remove_weaved
+	helm install weaved "$last_release/chart" --set "image=$tag" >/dev/null
+	rolled_out
+	start_probes "$tag"
+	helm upgrade weaved "$chart" --reuse-values --set "image=$image" >/dev/null
+	updated
+	end_probes $((${LOSS_MS:-200} * 2))
+	start_probes "$tag"
+	helm rollback weaved
+	updated
+	step="$step, back" end_probes 60000
+}
