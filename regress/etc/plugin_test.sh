@@ -201,6 +201,16 @@ pods_network_body() {
 	weave_says 1 '^problem  b: the CNI configuration' doctor
 }
 
+# The old pod carries the traffic, so the node is not down.
+atf_test_case stuck_update
+stuck_update_body() {
+	cluster
+	change pods.json '.items += [.items[0] | .metadata = {name: "new", creationTimestamp: "2"} |
+	    .status.containerStatuses[0] += {ready: false, state: {waiting: {}}}]'
+	weave_says 1 '^warning: a: the update waits, because the new pod new ' status
+	atf_check -o match:'^a  *warning' cat out
+}
+
 atf_test_case cluster_policies
 cluster_policies_body() {
 	cluster
@@ -320,6 +330,7 @@ atf_init_test_cases() {
 	atf_add_test_case findings
 	atf_add_test_case way
 	atf_add_test_case pods_network
+	atf_add_test_case stuck_update
 	atf_add_test_case cluster_policies
 	atf_add_test_case down
 	atf_add_test_case report

@@ -28,7 +28,8 @@ usage() {
 }
 
 run_weavectl() {	# node argument...
-	pod=$(kube -n kube-system get pods -l name=weave-net \
+	# In an update, only the older pod is sure to run. Both reach the daemon.
+	pod=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
 	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
 	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
 	shift

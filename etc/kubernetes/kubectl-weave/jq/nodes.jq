@@ -1,9 +1,14 @@
 # Makes cluster.json from the lists of nodes and of pods. "state" is only for
-# messages; decide by "pod", "up", "running" and "ready".
+# messages; decide by "pod", "up", "running" and "ready". During an update a node
+# has two pods. The newer one counts once it is ready, and is "stuck" before.
 
-(.[1].items | sort_by(.metadata.creationTimestamp) |
-map({(.spec.nodeName // .spec.affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution
-    .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {}) as $pods |
+def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
+    .requiredDuringSchedulingIgnoredDuringExecution
+    .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
+def serves: .metadata.deletionTimestamp == null and
+    any(.status.containerStatuses[]?; .name == "weave" and .ready);
+(.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
+(.[1].items | sort_by(serves, .metadata.creationTimestamp) | by_node) as $pods |
 .[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
     (.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
     .type != "virtual-kubelet" and
@@ -25,6 +30,7 @@ map({(.spec.nodeName // .spec.affinity.nodeAffinity.requiredDuringSchedulingIgno
 	    pod: $pod.metadata.name,
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
+	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),

@@ -47,6 +47,8 @@ def cleartext: select(.status) |
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
 def pods_network: select(.status) |
+	(.stuck // empty | "the update waits, because the new pod \(.) is not ready; " +
+		"the old one still runs; see kubectl -n kube-system describe pod \(.)"),
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
