@@ -22,8 +22,8 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
 
 	if (found == NULL)
 		return;
-	if (datagram &&
-	    now >= neighbour_of(found)->punch.wanted + DATAGRAMS_PROBE) {
+	if (datagram && now >= neighbour_of(found)->probe_due) {
+		neighbour_of(found)->probe_due = now + DATAGRAMS_PROBE;
 		neighbour_of(found)->punch.wanted = now;
 		connection_probe(found, now);
 	}

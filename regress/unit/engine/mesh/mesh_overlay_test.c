@@ -6,12 +6,12 @@
 
 #define QUEUE_MAX (256u << 10) /* docs/protocol.md 14 */
 
-/* Pods that send faster than TCP lose frames, and the connection stays. */
-ATF_TC_WITHOUT_HEAD(queue_limit);
-ATF_TC_BODY(queue_limit, tc)
+static const uint8_t datagram[1400];
+static struct meshes net;
+
+static struct connection *
+begin(void)
 {
-	static const uint8_t datagram[1400];
-	static struct meshes net;
 	struct connection *conn;
 
 	meshes_init(&net);
@@ -24,6 +24,38 @@ ATF_TC_BODY(queue_limit, tc)
 	meshes_run(&net, 1000);
 	conn = mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name);
 	ATF_REQUIRE(conn != NULL);
+	return conn;
+}
+
+/* Nothing else would show soon that the connection has died. */
+ATF_TC_WITHOUT_HEAD(probes);
+ATF_TC_BODY(probes, tc)
+{
+	struct connection *conn = begin();
+	struct mesh *mesh = net.nodes[0].mesh;
+
+	for (int i = 0; i < 5; i++) {
+		mesh_overlay_want(mesh, conn->features.name, net.now);
+		mesh_overlay_send(mesh, conn->id, WIRE_DATAGRAM, datagram,
+		    sizeof(datagram), net.now);
+		ATF_CHECK(conn->probed != 0);
+		meshes_run(&net, 1000);
+	}
+	/* While frames go by UDP, a rare probe is enough. */
+	mesh_overlay_want(mesh, conn->features.name, net.now);
+	ATF_CHECK_EQ(0, conn->probed);
+	meshes_run(&net, 6000);
+	mesh_overlay_want(mesh, conn->features.name, net.now);
+	ATF_CHECK(conn->probed != 0);
+	meshes_free(&net);
+}
+
+/* Pods that send faster than TCP lose frames, and the connection stays. */
+ATF_TC_WITHOUT_HEAD(queue_limit);
+ATF_TC_BODY(queue_limit, tc)
+{
+	struct connection *conn = begin();
+
 	for (int i = 0; i < 1000; i++)
 		mesh_overlay_send(net.nodes[0].mesh, conn->id, WIRE_DATAGRAM,
 		    datagram, sizeof(datagram), net.now);
@@ -38,6 +70,7 @@ ATF_TC_BODY(queue_limit, tc)
 
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, probes);
 	ATF_TP_ADD_TC(tp, queue_limit);
 	return atf_no_error();
 }
