@@ -16,9 +16,9 @@
 #define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
 #define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
-#define DETOUR_MISSING 2 /* so many unanswered pings end a detour */
+#define DETOUR_MISSING 3 /* so many unanswered pings end a detour */
 #define DETOUR_IDLE 60000 /* and so many ms without frames */
-#define DETOUR_LOSS 100 /* a detour may lose this many more pings of 1000 */
+#define DETOUR_LOSS 250 /* a detour may lose this many more pings of 1000 */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
