@@ -30,7 +30,8 @@ address_of(const struct mesh *mesh, const struct home *home)
 
 /*
  * Takes the home of an earlier connection to the peer. A first path that is
- * found during a fault takes that of a peer which the fault has moved there.
+ * found during a fault takes that of a peer which the fault has moved there
+ * from the default route.
  */
 static bool
 recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
@@ -47,8 +48,7 @@ recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
 		}
 	RB_FOREACH(other, neighbour_tree, &mesh->neighbours) {
 		theirs = &neighbour_of(other)->home;
-		if (theirs->peer != PEERNAME_UNKNOWN &&
-		    ipaddr_equal(theirs->used, local) &&
+		if (theirs->usual && ipaddr_equal(theirs->used, local) &&
 		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
 		    home_is_away(mesh, other, local)) {
 			*home = *theirs;
