@@ -2,6 +2,7 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,7 @@
 
 #define TALK_PORT 7000
 #define TALK_PAUSE 200 /* ms */
-#define TALK_LOOKS 4 /* looks at the sockets in each pause */
+#define TALK_DELAYS 5
 
 #define ENABLE_IPV6                                   \
 	"cd /proc/sys/net/ipv6/conf && echo 0 | tee " \
@@ -23,6 +24,13 @@
 struct talk {
 	atomic_bool on;
 	_Atomic uint64_t heard, since, longest;
+	_Atomic uint64_t delays[TALK_DELAYS];
+	unsigned count;
+};
+
+struct datagram {
+	uint64_t from; /* index of the pod */
+	uint64_t sent; /* net_now() */
 };
 
 static struct sites sites;
@@ -47,16 +55,46 @@ sites_new(enum net_cipher cipher)
 	return &sites;
 }
 
+static struct wire_shape *
+new_wire(int a, const char *name_a, int b, const char *name_b)
+{
+	struct wire_shape *shape = mmap(NULL, sizeof(*shape),
+	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	int taps[2];
+
+	net_enter(a);
+	taps[0] = wire_tap(name_a);
+	net_enter(b);
+	taps[1] = wire_tap(name_b);
+	net_leave(sites.net);
+	ATF_REQUIRE(shape != MAP_FAILED && taps[0] != -1 && taps[1] != -1);
+	if (net_fork() == 0)
+		wire_run(taps, shape);
+	close(taps[0]);
+	close(taps[1]);
+	return shape;
+}
+
 /*
  * Joins two namespaces by the subnets four.N.0/24 and, unless "six" is NULL,
  * six:N::/64. The upper end has address 1 and the link dN, the lower one
- * address 2 and the link uN.
+ * address 2 and the link uN. Returns the shape if the link is a wire.
  */
-static void
+static struct wire_shape *
 join(int upper, int lower, int n, const char *four, const char *six)
 {
-	net_run(upper, "ip link add d%d up type veth peer name u%d netns %s", n,
-	    n, net_path(lower));
+	struct wire_shape *shape = NULL;
+	char names[2][16];
+
+	snprintf(names[0], sizeof(names[0]), "d%d", n);
+	snprintf(names[1], sizeof(names[1]), "u%d", n);
+	if (sites.wired && upper == sites.core) {
+		shape = new_wire(upper, names[0], lower, names[1]);
+		net_run(upper, "ip link set d%d up", n);
+	} else
+		net_run(upper,
+		    "ip link add d%d up type veth peer name u%d netns %s", n, n,
+		    net_path(lower));
 	net_run(lower, "ip link set u%d up", n);
 	for (int i = 0; i < 2; i++) {
 		if (four != NULL)
@@ -74,6 +112,7 @@ join(int upper, int lower, int n, const char *four, const char *six)
 	if (six != NULL)
 		net_run(lower, "ip route add default via %s:%d::1 metric %d",
 		    six, n, n);
+	return shape;
 }
 
 static void
@@ -108,7 +147,7 @@ sites_uplink(struct host *host, enum access four, enum access six)
 	    lan != NULL ? lan : "", n);
 	snprintf(
 	    uplink->address[1], sizeof(uplink->address[1]), "fd79:%d::2", n);
-	join(sites.core, uplink->gateway, n, "10.78", "fd78");
+	uplink->shape = join(sites.core, uplink->gateway, n, "10.78", "fd78");
 	net_run(sites.core,
 	    "ip route add 10.79.%d.0/24 via 10.78.%d.2 && "
 	    "ip route add fd79:%d::/48 via fd78:%d::2",
@@ -142,6 +181,45 @@ struct uplink *
 sites_host(enum access four, enum access six)
 {
 	return sites_uplink(net_host(sites.net), four, six);
+}
+
+struct wire_shape *
+sites_vpn(struct host *a, struct host *b, int mtu)
+{
+	struct wire_shape *shape = new_wire(a->ns, "vpn", b->ns, "vpn");
+
+	net_run(a->ns, "ip link set vpn mtu %d up", mtu);
+	net_run(b->ns, "ip link set vpn mtu %d up", mtu);
+	return shape;
+}
+
+void
+sites_vpn_up(struct host *host, bool up)
+{
+	net_run(host->ns, "ip address %s 100.64.0.%d/24 dev vpn",
+	    up ? "add" : "delete", host->number);
+}
+
+uint64_t
+sites_bytes(const struct uplink *uplink)
+{
+	unsigned long long in = 0, out = 0;
+	char line[256];
+	int number = 0;
+	FILE *f;
+
+	net_enter(sites.core);
+	f = fopen("/proc/thread-self/net/dev", "re");
+	net_leave(sites.net);
+	ATF_REQUIRE(f != NULL);
+	while (fgets(line, sizeof(line), f) != NULL)
+		if (sscanf(line, " d%d: %llu %*u %*u %*u %*u %*u %*u %*u %llu",
+			&number, &in, &out) == 3 &&
+		    number == uplink->number)
+			break;
+	fclose(f);
+	ATF_REQUIRE_EQ(uplink->number, number);
+	return in + out;
 }
 
 void
@@ -223,10 +301,12 @@ take_datagrams(int s, size_t to)
 {
 	struct talk *talk;
 	uint64_t now = net_now(), since;
-	uint8_t from;
+	struct datagram got;
 
-	while (recv(s, &from, 1, MSG_DONTWAIT) == 1) {
-		talk = &talks[from % NET_PODS_MAX][to];
+	while (recv(s, &got, sizeof(got), MSG_DONTWAIT) == sizeof(got)) {
+		talk = &talks[got.from % NET_PODS_MAX][to];
+		talk->delays[talk->count++ % TALK_DELAYS] =
+		    net_now() - got.sent;
 		since = atomic_exchange(&talk->since, now);
 		if (now > since + talk->longest)
 			talk->longest = now - since;
@@ -240,21 +320,29 @@ run_talks(int sockets[NET_PODS_MAX])
 {
 	struct sockaddr_in sin = {AF_INET, htons(TALK_PORT)};
 	const struct net *net = sites.net;
+	struct pollfd fds[NET_PODS_MAX];
+	uint64_t due = 0, now;
 
-	for (unsigned look = 0;; look++) {
-		for (uint8_t i = 0; i < net->npods; i++) {
+	for (;;) {
+		now = net_now();
+		for (size_t i = 0; i < net->npods; i++) {
+			fds[i] = (struct pollfd){sockets[i], POLLIN};
 			take_datagrams(sockets[i], i);
-			for (size_t j = 0;
-			     j < net->npods && look % TALK_LOOKS == 0; j++) {
+			for (size_t j = 0; j < net->npods && now >= due; j++) {
+				const struct datagram datagram = {i, net_now()};
+
 				inet_pton(AF_INET, net->pods[j].address,
 				    &sin.sin_addr);
 				if (talks[i][j].on)
-					sendto(sockets[i], &i, 1, MSG_DONTWAIT,
+					sendto(sockets[i], &datagram,
+					    sizeof(datagram), MSG_DONTWAIT,
 					    (struct sockaddr *)&sin,
 					    sizeof(sin));
 			}
 		}
-		usleep(TALK_PAUSE * 1000 / TALK_LOOKS);
+		if (now >= due)
+			due = now + TALK_PAUSE;
+		poll(fds, net->npods, (int)(due - now));
 	}
 }
 
@@ -297,6 +385,18 @@ sites_silence(const struct host *from, const struct host *to)
 	return now - since > longest ? now - since : longest;
 }
 
+uint64_t
+sites_delay(const struct host *from, const struct host *to)
+{
+	const struct talk *talk = talk_of(from, to);
+	uint64_t least = UINT64_MAX;
+
+	for (size_t i = 0; i < TALK_DELAYS; i++)
+		if (talk->delays[i] < least)
+			least = talk->delays[i];
+	return least;
+}
+
 void
 sites_forgive(const struct host *from, const struct host *to)
 {
@@ -309,19 +409,26 @@ sites_paths(struct host *from, struct site_path paths[])
 {
 	json_t *root = host_show(from, "status mesh"), *host;
 	const char *name, *kind;
+	json_t *address, *mtu;
 	int cause;
 	size_t i;
 
 	memset(paths, 0, sites.net->nhosts * sizeof(*paths));
 	json_array_foreach(json_object_get(root, "Hosts"), i, host) {
-		if (json_unpack(host, "{s:s, s:{s:s, s:i}}", "Name", &name,
-			"Path", "Kind", &kind, "CauseNumber", &cause) != 0)
+		if (json_unpack(host, "{s:s, s:{s:s, s:i, s:o, s:o}}", "Name",
+			&name, "Path", "Kind", &kind, "CauseNumber", &cause,
+			"Address", &address, "MTU", &mtu) != 0)
 			continue;
 		for (size_t j = 0; j < sites.net->nhosts; j++)
 			if (strcmp(name, sites.net->hosts[j].name) == 0) {
 				strlcpy(
 				    paths[j].kind, kind, sizeof(paths[j].kind));
 				paths[j].cause = (enum cause)cause;
+				paths[j].mtu = (int)json_integer_value(mtu);
+				if (json_is_string(address))
+					strlcpy(paths[j].address,
+					    json_string_value(address),
+					    sizeof(paths[j].address));
 			}
 	}
 	json_decref(root);

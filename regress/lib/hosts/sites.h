@@ -12,6 +12,7 @@
 #define LIB_HOSTS_SITES_H
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/traffic/wire.h"
 
 #define SITES_UPLINKS 16
 
@@ -43,6 +44,8 @@ struct uplink {
 	unsigned faults[2];
 	/* bit N: nothing passes between this uplink and uplink N */
 	unsigned cut;
+	/* of the link to the core, and can be changed; NULL without a wire */
+	struct wire_shape *shape;
 };
 
 struct sites {
@@ -50,6 +53,7 @@ struct sites {
 	int core;
 	struct uplink uplinks[SITES_UPLINKS];
 	size_t count;
+	bool wired; /* further uplinks get a wire (wire.h) */
 };
 
 struct sites *sites_new(enum net_cipher cipher);
@@ -58,6 +62,14 @@ struct uplink *sites_host(enum access four, enum access six);
 /* Gives the host another uplink; a new host loses its link to the underlay. */
 struct uplink *sites_uplink(
     struct host *host, enum access four, enum access six);
+/*
+ * Joins two hosts by a wire named "vpn", with this MTU. Host N has the address
+ * 100.64.0.N on it from sites_vpn_up() on.
+ */
+struct wire_shape *sites_vpn(struct host *a, struct host *b, int mtu);
+void sites_vpn_up(struct host *host, bool up);
+/* Returns the bytes that have passed the uplink, in both directions. */
+uint64_t sites_bytes(const struct uplink *uplink);
 void sites_narrow(const struct uplink *uplink, int mtu);
 /* Starts the daemons that do not run yet, and puts pod i on host i. */
 void sites_start(void);
@@ -74,12 +86,16 @@ void sites_talk(const struct host *a, const struct host *b);
 uint64_t sites_heard(const struct host *from, const struct host *to);
 /* Returns the longest time without one since the last call, ms. */
 uint64_t sites_silence(const struct host *from, const struct host *to);
+/* Returns the least delay of the last five datagrams, ms. */
+uint64_t sites_delay(const struct host *from, const struct host *to);
 /* Makes sites_silence() count from now on. */
 void sites_forgive(const struct host *from, const struct host *to);
 
 struct site_path {
 	char kind[16]; /* as in "status mesh"; empty if the peer is unknown */
 	enum cause cause;
+	char address[56]; /* where a direct path leads, or empty */
+	int mtu; /* 0 if unknown */
 };
 /* Fills in the paths to all hosts; index 0 is host 1. */
 void sites_paths(struct host *from, struct site_path paths[]);

@@ -4,13 +4,19 @@
  * which is the best. It requires that
  *
  *  - while a path exists, no pod is silent for more than SILENCE,
- *  - the best path is in use BEST after each change, and
- *  - status and doctor tell the truth about it.
+ *  - the best kind of path is in use BEST after each change,
+ *  - after SETTLED no path is much slower than the fastest, each has the right
+ *    MTU, and hosts are back on the uplinks that they used before any fault,
+ *  - a path that never failed is left only for a much faster one, and
+ *  - status and doctor tell the truth.
  *
- * Hosts 1 and 2 are public, and the others know their addresses. The test runs
- * for SOAK_SECONDS with the seed SOAK_SEED. Without these it makes two changes
- * with a fixed seed, and allows for a busy machine.
+ * Hosts 1 and 2 are public, and the others know their addresses. The links of
+ * the others may be slow or lossy, and two of them may join another VPN. The
+ * test runs for SOAK_SECONDS with the seed SOAK_SEED. Without these it makes
+ * two changes with a fixed seed, and allows for a busy machine.
  */
+#include <sys/param.h>
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,12 +27,19 @@
 
 #define HOSTS 5
 #define SEEDS 2 /* the public hosts */
-#define SILENCE 5000 /* ms */
+#define SILENCE 5000 /* ms; twice as long for hosts with poor links */
 #define BEST 30000 /* ms */
+#define SETTLED 60000 /* ms */
+#define NOISE 40 /* ms that this machine may add to the delay of a path */
+#define RECENT 4000 /* ms; less than DWELL */
+#define NEVER 100000 /* the delay of a path that does not exist, ms */
 /* A change lasts at least this many ms, so that its effects can show. */
 #define DWELL 5500
 #define FAULTS_MAX 3 /* at a time */
 #define NARROW 1340 /* MTU of a narrow link */
+#define VPN_MTU 1280
+/* stands for the VPN in place of an uplink's number */
+#define VPN SITES_UPLINKS
 #define BUSY 3 /* by this factor, the short test allows more time */
 
 struct fault {
@@ -34,6 +47,25 @@ struct fault {
 	unsigned faults[2];
 	unsigned cut;
 };
+
+/* The links that a direct path uses at both ends, and its family. */
+struct way {
+	int links[2]; /* 0 unless the path is direct */
+	size_t six;
+};
+
+/* What has become of the path between two hosts. */
+struct history {
+	struct way first; /* the way before any fault, if there was one */
+	struct way last;
+	unsigned links; /* bit N: the path has ever used uplink N */
+	bool connected; /* it began as a connection, not as a shortcut */
+	bool failed;
+	uint64_t fast; /* when its delay was last right */
+};
+
+static const struct wire_shape shapes[] = {
+    {0}, {0}, {3}, {100}, {3, 5}, {10, 1, 2000, 100}, {50, 0, 256, 4000}};
 
 static const char *const access_names[ACCESSES] = {"none", "public", "firewall",
     "NAT", "open NAT", "nested NATs", "random NAT"};
@@ -45,6 +77,14 @@ static size_t nfaults;
 static unsigned short state[3];
 static uint64_t patience, started;
 static bool reaches[HOSTS][HOSTS], narrow[HOSTS];
+static unsigned narrow_links, nchanges; /* bit N: uplink N is narrow */
+static struct history histories[HOSTS][HOSTS];
+static struct site_path paths[HOSTS][HOSTS];
+static struct {
+	size_t ends[2];
+	struct wire_shape *shape; /* NULL if there is no VPN */
+	bool up;
+} vpn;
 static char out[1 << 14];
 
 static unsigned
@@ -64,6 +104,7 @@ draw_uplink(struct host *host, bool seed)
 {
 	enum access four = ACCESS_PUBLIC, six = ACCESS_PUBLIC;
 	bool small = draw(5) == 0;
+	size_t shape = seed ? 0 : draw(sizeof(shapes) / sizeof(shapes[0]));
 	struct uplink *uplink;
 
 	if (!seed) {
@@ -71,13 +112,19 @@ draw_uplink(struct host *host, bool seed)
 		six =
 		    (enum access)(four == ACCESS_NONE ? 1 + draw(2) : draw(3));
 	}
+	sites->wired = shape != 0;
 	uplink = sites_uplink(host, four, six);
+	if (shape != 0)
+		*uplink->shape = shapes[shape];
 	narrow[host->number - 1] |= small;
+	narrow_links |= (unsigned)small << uplink->number;
 	if (small)
 		sites_narrow(uplink, NARROW);
-	printf("host%d uplink %d: IPv4 %s, IPv6 %s%s\n", host->number,
-	    uplink->number, access_names[four], access_names[six],
-	    small ? ", narrow" : "");
+	printf(
+	    "host%d uplink %d: IPv4 %s, IPv6 %s%s, %u ms, %u %% loss, %u kbit/s\n",
+	    host->number, uplink->number, access_names[four], access_names[six],
+	    small ? ", narrow" : "", shapes[shape].delay, shapes[shape].loss,
+	    shapes[shape].rate);
 }
 
 static void
@@ -96,6 +143,13 @@ draw_network(void)
 				host_peer(&hosts[i],
 				    sites->uplinks[seed].address[six]);
 	}
+	if (draw(3) == 0)
+		return;
+	vpn.ends[0] = SEEDS + draw(HOSTS - SEEDS - 1);
+	vpn.ends[1] = HOSTS - 1;
+	vpn.shape =
+	    sites_vpn(&hosts[vpn.ends[0]], &hosts[vpn.ends[1]], VPN_MTU);
+	vpn.shape->delay = draw(2) * 150;
 }
 
 /*
@@ -119,11 +173,34 @@ can_punch(enum access a, enum access b)
 	    (a != ACCESS_RANDOM && b != ACCESS_RANDOM);
 }
 
-/* Returns true if UDP, or else TCP, can pass between two hosts. */
+static struct wire_shape
+shape_of(int link)
+{
+	const struct wire_shape *shape =
+	    link == VPN ? vpn.shape : sites->uplinks[link - 1].shape;
+
+	return shape == NULL ? shapes[0] : *shape;
+}
+
+static unsigned
+delay_of(struct way way)
+{
+	return shape_of(way.links[0]).delay +
+	    (way.links[0] == VPN ? 0 : shape_of(way.links[1]).delay);
+}
+
 static bool
-is_possible(size_t a, size_t b, bool udp)
+has_vpn(size_t a, size_t b)
+{
+	return vpn.up && MIN(a, b) == vpn.ends[0] && MAX(a, b) == vpn.ends[1];
+}
+
+/* Returns the delay of the fastest direct way for UDP, or else TCP, in ms. */
+static unsigned
+least_delay(size_t a, size_t b, bool udp)
 {
 	const struct uplink *end = sites->uplinks + sites->count;
+	unsigned least = has_vpn(a, b) ? vpn.shape->delay : NEVER;
 
 	for (const struct uplink *x = sites->uplinks; x < end; x++)
 		for (const struct uplink *y = sites->uplinks; y < end; y++)
@@ -132,8 +209,46 @@ is_possible(size_t a, size_t b, bool udp)
 				    y->host == &hosts[b] &&
 				    passes(x, y, six, udp) &&
 				    can_punch(x->access[six], y->access[six]))
-					return true;
-	return false;
+					least = MIN(least,
+					    delay_of((struct way){
+						{x->number, y->number}}));
+	return least;
+}
+
+static bool
+is_possible(size_t a, size_t b, bool udp)
+{
+	return least_delay(a, b, udp) != NEVER;
+}
+
+/* Returns the delay through the fastest or the slowest relay, or NEVER. */
+static unsigned
+relay_delay(size_t a, size_t b, bool fastest)
+{
+	unsigned found = NEVER, delay;
+
+	for (size_t via = 0; via < HOSTS; via++) {
+		delay = least_delay(a, via, true) + least_delay(via, b, true);
+		if (via != a && via != b && delay < NEVER &&
+		    (found == NEVER || (delay < found) == fastest))
+			found = delay;
+	}
+	return found;
+}
+
+/* Returns true if no link of the host has loss, a rate or a long delay. */
+static bool
+is_ordinary(size_t host)
+{
+	struct wire_shape shape;
+
+	for (size_t i = 0; i < sites->count; i++) {
+		shape = shape_of(sites->uplinks[i].number);
+		if (sites->uplinks[i].host == &hosts[host] &&
+		    (shape.loss > 0 || shape.rate > 0 || shape.delay > 50))
+			return false;
+	}
+	return true;
 }
 
 /* Only connections to the public hosts count, because only they are certain. */
@@ -159,15 +274,20 @@ find_paths(void)
 				    reaches[via][b];
 	for (size_t a = 0; a < HOSTS; a++)
 		for (size_t b = 0; b < HOSTS; b++)
-			if (!before[a][b])
+			if (!before[a][b] || !reaches[a][b]) {
 				sites_forgive(&hosts[a], &hosts[b]);
+				histories[a][b].failed |= before[a][b];
+			}
 }
 
 static bool
-is_best(size_t a, size_t b, const char *kind)
+is_best(size_t a, size_t b)
 {
+	const char *kind = paths[a][b].kind;
 	bool relay = false;
 
+	if (paths[a][b].cause == CAUSE_PATH_SLOW)
+		return true; /* is_settled() judges that */
 	if (is_possible(a, b, true))
 		return strcmp(kind, "direct") == 0;
 	for (size_t seed = 0; seed < SEEDS; seed++)
@@ -193,7 +313,7 @@ is_true(size_t a, size_t b, enum cause cause)
 	if (cause == CAUSE_PATH_NAT_HERE || cause == CAUSE_PATH_NAT_THERE)
 		return has_random_nat(cause == CAUSE_PATH_NAT_HERE ? a : b);
 	if (is_possible(a, b, true))
-		return cause == CAUSE_NONE;
+		return cause == CAUSE_NONE || cause == CAUSE_PATH_SLOW;
 	return cause == CAUSE_PATH_BLOCKED || cause == CAUSE_PATH_BROKEN ||
 	    cause == CAUSE_PATH_UDP;
 }
@@ -214,33 +334,197 @@ check_silence(uint64_t *longest)
 				continue;
 			if (silence > *longest)
 				*longest = silence;
-			if (silence > SILENCE * patience)
+			if (silence > SILENCE * patience *
+				(is_ordinary(a) && is_ordinary(b) ? 1 : 2))
 				atf_tc_fail(
 				    "%.1f s: host%zu has not heard host%zu for %u ms",
 				    seconds(), b + 1, a + 1, (unsigned)silence);
 		}
 }
 
-/* Returns false, with the first wrong path in "out", unless all are best. */
-static bool
-all_best(void)
+/* Returns the link that has this address of a host, or 0. */
+static int
+link_at(const char *address)
 {
-	struct site_path paths[HOSTS];
+	if (strncmp(address, "100.64.", 7) == 0)
+		return VPN;
+	if (address[0] == '[')
+		return (int)strtol(strchr(address, ':') + 1, NULL, 10);
+	return address[0] == '\0'
+	    ? 0
+	    : (int)strtol(strchr(strchr(address, '.') + 1, '.') + 1, NULL, 10);
+}
 
-	for (size_t a = 0; a < HOSTS; a++) {
-		sites_paths(&hosts[a], paths);
-		for (size_t b = 0; b < HOSTS; b++) {
-			if (!reaches[a][b] ||
-			    (is_best(a, b, paths[b].kind) &&
-				is_true(a, b, paths[b].cause)))
+static struct way
+way_of(size_t a, size_t b)
+{
+	struct way way = {
+	    {link_at(paths[b][a].address), link_at(paths[a][b].address)},
+	    paths[a][b].address[0] == '['};
+
+	/* The two ends may be in the middle of a move. */
+	if (way.links[0] == 0 || way.links[1] == 0 ||
+	    (way.links[0] == VPN) != (way.links[1] == VPN) ||
+	    way.six != (paths[b][a].address[0] == '['))
+		return (struct way){0};
+	return way;
+}
+
+static bool
+same_links(struct way x, struct way y)
+{
+	return x.links[0] == y.links[0] && x.links[1] == y.links[1];
+}
+
+static bool
+is_faster(unsigned delay, unsigned than)
+{
+	return 2 * delay < than;
+}
+
+static int
+mtu_of(struct way way)
+{
+	int mtu = way.links[0] == VPN ? VPN_MTU : 1500;
+
+	if (way.links[0] != VPN &&
+	    (narrow_links & (1u << way.links[0] | 1u << way.links[1])))
+		mtu = NARROW;
+	return mtu - (way.six ? 106 : 86);
+}
+
+/* Returns true if the first way works, and is not slower than the present. */
+static bool
+should_return(const struct history *history, struct way way)
+{
+	const int *links = history->first.links;
+
+	return links[0] != 0 && links[0] != VPN &&
+	    !same_links(way, history->first) &&
+	    passes(&sites->uplinks[links[0] - 1], &sites->uplinks[links[1] - 1],
+		history->first.six, true) &&
+	    shape_of(links[0]).loss + shape_of(links[1]).loss == 0 &&
+	    delay_of(history->first) <= delay_of(way);
+}
+
+/*
+ * Returns what is wrong with a path after it has had time to settle, or NULL. A
+ * host tries only one relay, and each of its two hops may be twice too slow.
+ */
+static const char *
+unsettled(size_t a, size_t b)
+{
+	unsigned direct = least_delay(a, b, true);
+	unsigned best = MIN(direct, 2 * relay_delay(a, b, false));
+	struct way way = way_of(a, b);
+
+	/* A busy machine delays some pair at most times, but none for long. */
+	if (sites_delay(&hosts[a], &hosts[b]) <= 2 * best + NOISE * patience)
+		histories[a][b].fast = net_now();
+	if (net_now() > histories[a][b].fast + RECENT)
+		return "is much slower than the best";
+	if (paths[a][b].cause == CAUSE_PATH_SLOW &&
+	    direct <= relay_delay(a, b, true))
+		return "has a relay that is no faster";
+	if (way.links[0] != 0 && paths[a][b].mtu != mtu_of(way))
+		return "has the wrong MTU";
+	if (way.links[0] != 0 && should_return(&histories[a][b], way))
+		return "has not returned";
+	return NULL;
+}
+
+/*
+ * Returns true if the host warns of frames by TCP, and never without a cause.
+ */
+static bool
+warns_rightly(size_t a)
+{
+	bool may = nfaults > 0 || narrow_links != 0 || vpn.up, must = false;
+	json_t *root = host_show(&hosts[a], "status");
+	bool warns = json_array_size(json_object_get(root, "Warnings")) > 0;
+
+	for (size_t b = 0; b < HOSTS; b++)
+		must |= strcmp(paths[a][b].kind, "tcp") == 0;
+	snprintf(out, sizeof(out), "host%zu warns: %s", a + 1,
+	    warns ? json_string_value(
+			json_array_get(json_object_get(root, "Warnings"), 0))
+		  : "of nothing");
+	json_decref(root);
+	return warns ? may || must : !must;
+}
+
+/* Fails if a path that never failed has moved without a good reason. */
+static void
+check_history(size_t a, size_t b)
+{
+	struct history *history = &histories[a][b];
+	struct way way = way_of(a, b), last = history->last;
+
+	/* A new connection takes the place of a shortcut. */
+	if (!history->failed && last.links[0] != 0 && !history->connected &&
+	    (!same_links(way, last) || way.six != last.six))
+		history->failed =
+		    host_connections(&hosts[a], "established", &hosts[b]) +
+			host_connections(&hosts[a], "pending", &hosts[b]) >
+		    0;
+	if (!history->failed && last.links[0] != 0 &&
+	    paths[a][b].cause != CAUSE_PATH_SLOW &&
+	    (way.links[0] == 0
+		    ? strcmp(paths[a][b].kind, "direct") != 0
+		    : (!same_links(way, last) || way.six != last.six) &&
+			!is_faster(delay_of(way), delay_of(last))))
+		atf_tc_fail("%.1f s: host%zu has left its path to host%zu for "
+			    "\"%s\" %s",
+		    seconds(), a + 1, b + 1, paths[a][b].kind,
+		    paths[a][b].address);
+	if (way.links[0] == 0)
+		return;
+	history->last = way;
+	history->links |= 1u << way.links[0] | 1u << way.links[1];
+	if (nchanges == 0) {
+		history->first = way;
+		history->connected = host_connected(&hosts[a], &hosts[b]);
+	}
+}
+
+/*
+ * Returns the time within which all paths must be right, with a wrong one in
+ * "out", or 0 if they are.
+ */
+static uint64_t
+judge_paths(bool settling)
+{
+	uint64_t limit = 0;
+	const char *wrong;
+
+	for (size_t a = 0; a < HOSTS; a++)
+		sites_paths(&hosts[a], paths[a]);
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS && limit != BEST; b++) {
+			if (!reaches[a][b])
+				continue;
+			if (!settling)
+				check_history(a, b);
+			if (!is_best(a, b) ||
+			    !is_true(a, b, paths[a][b].cause)) {
+				wrong = "is not of the best kind";
+				limit = BEST;
+			} else if ((wrong = unsettled(a, b)) != NULL)
+				limit = SETTLED;
+			else
 				continue;
 			snprintf(out, sizeof(out),
-			    "from host%zu to host%zu it is \"%s\", cause %d",
-			    a + 1, b + 1, paths[b].kind, paths[b].cause);
-			return false;
+			    "the path from host%zu to host%zu %s: \"%s\" %s, "
+			    "cause %d, MTU %d, %u ms",
+			    a + 1, b + 1, wrong, paths[a][b].kind,
+			    paths[a][b].address, paths[a][b].cause,
+			    paths[a][b].mtu,
+			    (unsigned)sites_delay(&hosts[a], &hosts[b]));
 		}
-	}
-	return true;
+	for (size_t a = 0; a < HOSTS && limit == 0; a++)
+		if (!warns_rightly(a))
+			limit = SETTLED;
+	return limit;
 }
 
 /* Returns true if doctor's report in "out" has this verdict for a check. */
@@ -264,7 +548,9 @@ doctor_is_right(size_t a, size_t b)
 		return !finds("ok", "udp        packets") &&
 		    !finds("ok", "path       direct, overlay");
 	return !finds("problem", "udp") && !finds("problem", "path") &&
-	    (narrow[a] || narrow[b] || !finds("problem", "mtu"));
+	    (narrow[a] || narrow[b] || has_vpn(a, b) ||
+		paths[a][b].cause == CAUSE_PATH_SLOW ||
+		!finds("problem", "mtu"));
 }
 
 /* Sends large packets between one pair, and asks doctor about it. */
@@ -284,18 +570,18 @@ examine(size_t a, size_t b)
 static void
 watch(uint64_t dwell)
 {
-	uint64_t changed = net_now(), longest = 0, best = 0;
+	uint64_t changed = net_now(), longest = 0, best = 0, limit;
 
 	find_paths();
 	do {
 		usleep(500000);
 		check_silence(&longest);
+		limit = judge_paths(nchanges == 0);
 		/* At first the status may still show the earlier paths. */
-		if (net_now() - changed >= dwell && all_best())
+		if (limit == 0 && net_now() - changed >= dwell)
 			best = net_now();
-		if (net_now() - changed > BEST * patience)
-			atf_tc_fail(
-			    "%.1f s: no best path in time: %s", seconds(), out);
+		if (limit != 0 && net_now() - changed > limit * patience)
+			atf_tc_fail("%.1f s: %s", seconds(), out);
 	} while (best == 0);
 	printf("\tlongest silence %u ms, best paths within %u ms\n",
 	    (unsigned)longest, (unsigned)(best - changed));
@@ -324,7 +610,28 @@ draw_fault(void)
 }
 
 static void
-change(void)
+note_fault(unsigned links)
+{
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < HOSTS; b++)
+			histories[a][b].failed |=
+			    (histories[a][b].links & links) != 0;
+}
+
+static void
+change_vpn(void)
+{
+	vpn.up = !vpn.up;
+	printf("%.1f s: VPN of host%zu and host%zu, %u ms: %s\n", seconds(),
+	    vpn.ends[0] + 1, vpn.ends[1] + 1, vpn.shape->delay,
+	    vpn.up ? "up" : "down");
+	note_fault(1u << VPN);
+	for (size_t i = 0; i < 2; i++)
+		sites_vpn_up(&hosts[vpn.ends[i]], vpn.up);
+}
+
+static void
+change_uplink(void)
 {
 	bool repair = draw(FAULTS_MAX) < nfaults;
 	size_t i = repair ? draw((unsigned)nfaults) : nfaults;
@@ -332,6 +639,7 @@ change(void)
 
 	faults[i] = repair ? faults[--nfaults] : fault;
 	nfaults += !repair;
+	note_fault(1u << fault.uplink->number);
 	printf("%.1f s: %s of uplink %d (host%d): IPv4 %u, IPv6 %u, cut %#x\n",
 	    seconds(), repair ? "repair" : "fault", fault.uplink->number,
 	    fault.uplink->host->number, fault.faults[0], fault.faults[1],
@@ -381,9 +689,14 @@ ATF_TC_BODY(random, tc)
 		NET_WAIT(30,
 		    host_connections(&hosts[seed_host], "established", NULL) ==
 			HOSTS - 1);
-	watch(0);
-	for (int i = 0; length > 0 ? seconds() < length : i < 2; i++) {
-		change();
+	watch(length > 0 ? 3 * DWELL : 0);
+	judge_paths(false);
+	while (length > 0 ? seconds() < length : nchanges < 2) {
+		nchanges++;
+		if (vpn.shape != NULL && draw(5) == 0)
+			change_vpn();
+		else
+			change_uplink();
 		watch(DWELL);
 	}
 }
