@@ -178,11 +178,36 @@ ATF_TC_BODY(tiers, tc)
 	mirror_free(mirror);
 }
 
+static int
+chain_except(uint32_t peers, uint32_t except)
+{
+	const struct policy_rules message = {
+	    .chain = 1, .n = 1, .rules = {{peers, .except = except}}};
+
+	return mirror_apply(mirror, POLICY_RULES, &message);
+}
+
+/* A rule can except only a set of addresses, and only from other peers. */
+ATF_TC_WITHOUT_HEAD(except);
+ATF_TC_BODY(except, tc)
+{
+	mirror = mirror_new();
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS, 0));
+	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 2, POLICY_ADDRESSES, 0));
+	ATF_CHECK_EQ(EINVAL, chain_except(1, 3));
+	ATF_CHECK_EQ(EINVAL, chain_except(2, 1));
+	ATF_CHECK_EQ(EINVAL, chain_except(0, 2));
+	ATF_CHECK_EQ(0, chain_except(1, 2));
+	ATF_CHECK_EQ(EINVAL, apply(POLICY_SET_GONE, 2, 0, 0));
+	mirror_free(mirror);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, references);
 	ATF_TP_ADD_TC(tp, members);
 	ATF_TP_ADD_TC(tp, limits);
 	ATF_TP_ADD_TC(tp, tiers);
+	ATF_TP_ADD_TC(tp, except);
 	return atf_no_error();
 }
