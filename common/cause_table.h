@@ -804,6 +804,11 @@ REFUSAL(521, CONF_BROKEN,
 REFUSAL(522, FORMER_RANGE,
     "pods still have addresses of the former ipalloc-range, so the bridge "
     "keeps %s; replace these pods")
+REFUSAL(523, OWN_KEY_LOST,
+    "the file host-key in the state directory was damaged or missing, so this "
+    "host has a new key, and its peers take it for an impostor; restore that "
+    "file, or run \"weavectl hosts forget %s\" on the other hosts, and restart "
+    "weaved")
 
 #undef RENAME
 #undef COMPARE

@@ -49,6 +49,7 @@ static bool confirm(const struct plan *, FILE *);
 static const char *take_row(void *, uint32_t, const void *, size_t);
 static json_t *names_json(const struct plan *, enum fate, enum fate);
 static void print_result(struct plan *, bool);
+static void forget_keyless(struct call *, const struct plan *);
 static bool carry_out(struct call *, struct plan *);
 
 /* Parses a time like "7d". */
@@ -267,6 +268,27 @@ print_result(struct plan *plan, bool json)
 	putchar('\n');
 }
 
+/*
+ * A host without a key has been evicted only in case it is the thief's. It must
+ * not stay listed: a Weave Net host never proves the new password to this one,
+ * which would then drop its frames for good.
+ */
+static void
+forget_keyless(struct call *call, const struct plan *plan)
+{
+	char error[CTLCLIENT_ERROR_MAX];
+
+	for (size_t i = 1; i < plan->n; i++) {
+		const struct ctl_hosts request = {plan->hosts[i].name};
+
+		if (plan->fates[i] == KEYLESS &&
+		    ctlclient_ask(call->link, CTL_HOSTS, &request,
+			sizeof(request), NULL, NULL, error) != 0 &&
+		    ctlclient_refusal(call->link) != CAUSE_HOST_UNKNOWN)
+			complain("%s", error);
+	}
+}
+
 static bool
 carry_out(struct call *call, struct plan *plan)
 {
@@ -281,6 +303,7 @@ carry_out(struct call *call, struct plan *plan)
 	    stderr);
 	if (ctlclient_ask(call->link, CTL_EVICT, &plan->request,
 		sizeof(plan->request), take_row, plan, error) == 0) {
+		forget_keyless(call, plan);
 		print_result(plan, call->json);
 		return true;
 	}

@@ -278,27 +278,42 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 }
 
 /* The file has the name, 6 bytes, and the seed. */
+/* Version 0.3.0 neither writes nor reads the field "check". */
 int
-state_host_seed(
-    const struct state *state, uint64_t name, uint8_t seed[KX3_KEY_LEN])
+state_host_seed(const struct state *state, uint64_t name,
+    uint8_t seed[KX3_KEY_LEN], bool *lost)
 {
+	struct {
+		uint8_t bytes[PEERNAME_LEN + KX3_KEY_LEN];
+		uint8_t check[crypto_generichash_BYTES_MIN];
+	} file = {0};
+	uint8_t check[sizeof(file.check)];
 	int fd = openat(
 	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-	uint8_t bytes[PEERNAME_LEN + KX3_KEY_LEN] = {0};
-	ssize_t len = fd == -1 ? -1 : read(fd, bytes, sizeof(bytes));
+	ssize_t len = fd == -1 ? -1 : read(fd, &file, sizeof(file));
 	int result = len == -1 && errno != ENOENT ? -1 : 0;
+	struct stat st;
+	bool whole;
 
 	if (fd != -1)
 		close(fd);
-	if (result == 0 &&
-	    (len != sizeof(bytes) || peername_get(bytes) != name)) {
-		randombytes_buf(bytes, sizeof(bytes));
-		peername_put(name, bytes);
+	crypto_generichash(
+	    check, sizeof(check), file.bytes, sizeof(file.bytes), NULL, 0);
+	whole = len == sizeof(file.bytes)
+	    ? peername_get(file.bytes) != 0
+	    : memcmp(check, file.check, sizeof(check)) == 0;
+	*lost = result == 0 && !whole &&
+	    (fd != -1 || fstatat(state->dir, STATE_HOSTS, &st, 0) == 0);
+	if (result == 0 && (!whole || peername_get(file.bytes) != name)) {
+		randombytes_buf(file.bytes, sizeof(file.bytes));
+		peername_put(name, file.bytes);
+		crypto_generichash(file.check, sizeof(file.check), file.bytes,
+		    sizeof(file.bytes), NULL, 0);
 		result = replace_file(
-		    state->dir, STATE_HOST_KEY, bytes, sizeof(bytes));
+		    state->dir, STATE_HOST_KEY, &file, sizeof(file));
 	}
-	memcpy(seed, bytes + PEERNAME_LEN, KX3_KEY_LEN);
-	sodium_memzero(bytes, sizeof(bytes));
+	memcpy(seed, file.bytes + PEERNAME_LEN, KX3_KEY_LEN);
+	sodium_memzero(&file, sizeof(file));
 	return result;
 }
 

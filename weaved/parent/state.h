@@ -61,11 +61,12 @@ int state_forget_addresses(const struct state *state);
 int state_secret(const struct state *state, uint8_t *secret, size_t size);
 /*
  * Gets the seed of this host's key. Makes a new one if the file is missing or
- * was written under another name, as on a copied machine. Returns -1 with errno
- * if the seed cannot be kept.
+ * was written under another name, as on a copied machine. Also if it is
+ * damaged; then, and if it has vanished, sets *lost. Returns -1 with errno if
+ * the seed cannot be kept.
  */
-int state_host_seed(
-    const struct state *state, uint64_t name, uint8_t seed[KX3_KEY_LEN]);
+int state_host_seed(const struct state *state, uint64_t name,
+    uint8_t seed[KX3_KEY_LEN], bool *lost);
 /* Opens the file with the keys of the peers. Returns NULL with errno. */
 FILE *state_read_hosts(const struct state *state);
 int state_save_hosts(const struct state *state, const char *text, size_t len);

@@ -4,6 +4,7 @@
  */
 #include <sys/wait.h>
 
+#include <netinet/ether.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -492,6 +493,92 @@ ATF_TC_BODY(newcomer, tc)
 	check_changed(4);
 }
 
+/*
+ * Host 3 runs a release that ignores what members tell of past evictions. It
+ * stays connected to the thief, and relays his frames.
+ */
+ATF_TC_WITHOUT_HEAD(old_relay);
+ATF_TC_BODY(old_relay, tc)
+{
+	struct pod *pods[2], *third;
+
+	release_build("cbfe96fc");
+	evict_without_third(pods, NULL);
+	host_start_release(&h[3], "cbfe96fc");
+	NET_WAIT(60, host_connected(&h[3], &h[2]));
+	net_run(
+	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
+	SUCCEEDS(&h[3], "reload");
+	third = net_pod(&h[3], PAIR_MTU);
+	/* The list outlasts the engine. */
+	kill(host_process(&h[1], "engine"), SIGKILL);
+	NET_WAIT(60, ctl(&h[1], "connect 10.77.0.3") == 0);
+	NET_WAIT(60,
+	    pod_pings(third, pods[0], 100) && pod_pings(third, pods[1], 100) &&
+		ctl(&h[1], "status peers") == 0 &&
+		strstr(out, h[2].name) != NULL);
+	for (int i = 0; i < 2; i++)
+		net_run(pods[i]->ns, "ip neigh replace %s dev eth0 lladdr %s",
+		    pods[!i]->address,
+		    ether_ntoa((const struct ether_addr *)pods[!i]->mac));
+	ATF_CHECK(!pod_sends_udp(pods[1], pods[0], 100));
+	/* This shows that only the list has stopped them. */
+	SUCCEEDS(&h[1], "hosts forget host2");
+	NET_WAIT(60, pod_pings(pods[1], pods[0], 100));
+}
+
+/* A host that speaks only version 2 is cut off, and gets the new password. */
+ATF_TC_WITHOUT_HEAD(weave_host);
+ATF_TC_BODY(weave_host, tc)
+{
+	struct pod *a, *b;
+
+	make(4);
+	host_option(&h[2], "protocol", "mixed");
+	host_option(&h[4], "protocol", "weave");
+	host_peer(&h[4], h[2].address);
+	for (int i = 1; i <= 4; i++)
+		host_start(&h[i]);
+	a = net_pod(&h[1], PAIR_MTU);
+	b = net_pod(&h[4], PAIR_MTU);
+	NET_WAIT(60, pod_pings(a, b, 100) && sees(&h[1], "same", &h[3]));
+	SUCCEEDS(&h[1], "evict --yes host3");
+	host_stop(&h[4]);
+	strlcpy(h[4].password, password(&h[1]), sizeof(h[4].password));
+	host_start(&h[4]);
+	NET_WAIT(60, pod_pings(a, b, 100));
+}
+
+ATF_TC_WITHOUT_HEAD(damaged_key);
+ATF_TC_BODY(damaged_key, tc)
+{
+	static const char *const faults[] = {"truncate -s 20 host-key",
+	    "head -c 38 /dev/zero >host-key", "rm host-key",
+	    "printf 12345678 | dd of=host-key bs=1 seek=9 conv=notrunc"};
+	char before[64], after[64];
+
+	make(2);
+	start_all();
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
+		host_stop(&h[1]);
+		net_run(
+		    net->home, "cd %s/state && %s", h[1].directory, faults[i]);
+		host_start(&h[1]);
+		ATF_CHECK_MSG(
+		    warns(&h[1], CAUSE_OWN_KEY_LOST), "%s", faults[i]);
+	}
+	/* The file of version 0.3.0 has no checksum. */
+	SUCCEEDS(&h[1], "hosts");
+	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", before));
+	host_stop(&h[1]);
+	net_run(net->home, "truncate -s 38 %s/state/host-key", h[1].directory);
+	host_start(&h[1]);
+	ATF_CHECK(!warns(&h[1], CAUSE_OWN_KEY_LOST));
+	SUCCEEDS(&h[1], "hosts");
+	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", after));
+	ATF_CHECK_STREQ(before, after);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, reinstalled);
@@ -515,5 +602,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, absent_reload);
 	ATF_TP_ADD_TC(tp, absent_staged);
 	ATF_TP_ADD_TC(tp, newcomer);
+	ATF_TP_ADD_TC(tp, old_relay);
+	ATF_TP_ADD_TC(tp, weave_host);
+	ATF_TP_ADD_TC(tp, damaged_key);
 	return atf_no_error();
 }

@@ -91,9 +91,18 @@ mesh_peer_known(const struct mesh *mesh, uint64_t peer)
 	return topology_find(mesh->topology, peer) != NULL;
 }
 
+bool
+mesh_carries(const struct mesh *mesh, uint64_t peer)
+{
+	return mesh_peer_known(mesh, peer) &&
+	    !nameset_has(&mesh->evicted_peers, peer);
+}
+
 uint64_t
 mesh_next_hop(const struct mesh *mesh, uint64_t peer)
 {
+	if (nameset_has(&mesh->evicted_peers, peer))
+		return PEERNAME_UNKNOWN;
 	return routes_unicast(mesh->routes, ROUTES_ESTABLISHED, peer);
 }
 

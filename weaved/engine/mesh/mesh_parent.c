@@ -22,6 +22,7 @@ union heard {
 	struct imsg_passwords passwords;
 	struct imsg_password_gone gone;
 	struct imsg_session refused;
+	struct imsg_evicted evicted;
 	struct imsg_parent_message message;
 	uint32_t conn; /* the first field of all the following */
 	struct imsg_kx2_started started2;
@@ -209,6 +210,11 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 				: conn->version == WIRE_VERSION_OLD)
 				connection_doom(conn, CAUSE_HOST_KEY);
 		mesh->urgent = true;
+		break;
+	case IMSG_EVICTED:
+		nameset_remove(&mesh->evicted_peers, heard->evicted.peer);
+		if (heard->evicted.evicted)
+			nameset_add(&mesh->evicted_peers, heard->evicted.peer);
 		break;
 	case IMSG_REAUTH_ALL:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)

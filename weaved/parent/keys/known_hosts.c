@@ -39,6 +39,7 @@ static const uint8_t no_key[KX3_KEY_LEN];
 
 static bool has_pin(const struct ctl_host *);
 static struct ctl_host *find(uint64_t);
+static void announce(const struct ctl_host *, bool);
 static struct ctl_host *add(uint64_t);
 static void follow_clock(void);
 static void on_clock(evutil_socket_t, short, void *);
@@ -70,6 +71,26 @@ find(uint64_t name)
 }
 
 /*
+ * If the host is listed as evicted, tells the engine that this begins or ends.
+ */
+static void
+announce(const struct ctl_host *host, bool begins)
+{
+	const struct imsg_evicted message = {host->name, begins};
+
+	if (host->state == CTL_HOST_EVICTED && parent.engine_started)
+		spawn_send(parent.procs[PROC_ENGINE], IMSG_EVICTED, 0, -1,
+		    &message, sizeof(message));
+}
+
+void
+known_hosts_announce(void)
+{
+	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
+		announce(&hosts.all[i], true);
+}
+
+/*
  * If the table is full, replaces the oldest host that is no member. With
  * strict-keys that must not be a pin, because any member can fill the table.
  * Returns NULL if there is no room.
@@ -85,8 +106,10 @@ add(uint64_t name)
 		    !(parent.conf->set.strict_keys && has_pin(&hosts.all[i])) &&
 		    !members_has(hosts.all[i].name))
 			place = &hosts.all[i];
-	if (place != NULL)
-		*place = (struct ctl_host){.name = name};
+	if (place == NULL)
+		return NULL;
+	announce(place, false);
+	*place = (struct ctl_host){.name = name};
 	return place;
 }
 
@@ -131,6 +154,7 @@ static void
 pin(struct ctl_host *host, const uint8_t *key)
 {
 	follow_clock();
+	announce(host, false);
 	memcpy(host->key, key, KX3_KEY_LEN);
 	host->state =
 	    sodium_is_zero(key, KX3_KEY_LEN) ? CTL_HOST_KEYLESS : CTL_HOST_SAME;
@@ -252,13 +276,15 @@ known_hosts_start(void)
 	FILE *file = state_read_hosts(parent.state);
 	char text[CTL_HOST_KEY_STRLEN];
 	uint8_t seed[KX3_KEY_LEN];
+	struct reason warning = {0};
+	bool lost;
 
 	if (file == NULL && errno != ENOENT)
 		log_warn_errno("cannot read the keys of the peers");
 	known_hosts_read(file);
 	if (file != NULL)
 		fclose(file);
-	if (state_host_seed(parent.state, parent.name, seed) == 0) {
+	if (state_host_seed(parent.state, parent.name, seed, &lost) == 0) {
 		kx3_set_host_key(parent.kx3, seed);
 		log_info("Our key is %s",
 		    sodium_bin2base64(text, sizeof(text),
@@ -268,6 +294,10 @@ known_hosts_start(void)
 		log_warn_errno(
 		    "this host has no key, because it cannot keep one");
 	sodium_memzero(seed, sizeof(seed));
+	if (lost)
+		reason_set_detail(&warning, CAUSE_OWN_KEY_LOST, "%s",
+		    peername_format(parent.name, text));
+	parent_warn_host(HOST_OWN_KEY, &warning);
 }
 
 bool
@@ -483,6 +513,7 @@ known_hosts_evict(uint64_t name, bool note)
 		return false;
 	pin(host, no_key);
 	host->state = CTL_HOST_EVICTED;
+	announce(host, true);
 	warn_of_keys(host);
 	/* Later rotations must not wait for it. */
 	members_left(name);
@@ -587,6 +618,7 @@ forget(uint64_t name, struct reason *why)
 		*host = before;
 		return;
 	}
+	announce(&before, false);
 	log_info("forgot the key of %s", peername_format(name, text));
 	warn_of_keys(host);
 	known_hosts_sweep();

@@ -22,6 +22,8 @@ void known_hosts_start(void);
 void known_hosts_read(FILE *file);
 /* Saves pins and marks if they have changed. Returns false with errno. */
 bool known_hosts_save(void);
+/* Tells a new engine which peers are evicted. */
+void known_hosts_announce(void);
 /* Returns the host in this slot, with the name 0 if the slot is free. */
 const struct ctl_host *known_hosts_at(size_t slot);
 /* Returns false if this serial (struct ctl_host) is not of this run. */

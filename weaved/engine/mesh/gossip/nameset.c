@@ -26,6 +26,16 @@ nameset_add_all(struct nameset *set, const uint64_t *names, size_t count)
 }
 
 void
+nameset_remove(struct nameset *set, uint64_t name)
+{
+	size_t at = ARRAY_PLACE(set->names, set->count, name);
+
+	if (nameset_has(set, name))
+		memmove(set->names + at, set->names + at + 1,
+		    (--set->count - at) * sizeof(*set->names));
+}
+
+void
 nameset_drop(struct nameset *set, size_t count)
 {
 	set->count -= count;

@@ -1,12 +1,15 @@
 /*
- * A set of names of peers whose records will be gossiped. If there is no memory
- * for a name, it is left out. This does no harm, because gossip is repeated.
+ * A set of names of peers, mostly of those whose records will be gossiped. If
+ * there is no memory for a name, it is left out; gossip is repeated.
  */
 #ifndef ENGINE_MESH_GOSSIP_NAMESET_H
 #define ENGINE_MESH_GOSSIP_NAMESET_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "common/array.h"
 
 struct nameset {
 	uint64_t *names; /* names, in ascending order */
@@ -16,8 +19,18 @@ struct nameset {
 
 void nameset_add(struct nameset *set, uint64_t name);
 void nameset_add_all(struct nameset *set, const uint64_t *names, size_t count);
+void nameset_remove(struct nameset *set, uint64_t name);
 /* Removes this many names, the lowest first. */
 void nameset_drop(struct nameset *set, size_t count);
 void nameset_free(struct nameset *set);
+
+/* Inline, because each frame asks whether its peers are evicted. */
+static inline bool
+nameset_has(const struct nameset *set, uint64_t name)
+{
+	size_t at = ARRAY_PLACE(set->names, set->count, name);
+
+	return at < set->count && set->names[at] == name;
+}
 
 #endif
