@@ -506,7 +506,7 @@ REFUSAL(341, NAME_SYNTAX,
 REFUSAL(342, NAME_INCOMPLETE, "the request lacks a name or an address")
 REFUSAL(343, NAMES_FULL, "this host has too many names; remove some")
 REFUSAL(344, NAMES_UNSAVED,
-    "the names have changed, but weaved cannot save them: %s")
+    "the names are unchanged, because weaved cannot save them: %s")
 REFUSAL(345, NAME_ASKER, "the address that asks belongs to another host")
 REFUSAL(346, HOST_UNKNOWN, "this host does not know %s; see weavectl hosts")
 REFUSAL(347, HOSTS_UNSAVED, "cannot save the keys of the peers: %s")

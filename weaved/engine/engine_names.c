@@ -30,6 +30,7 @@ static struct {
 	uint64_t saved;
 	uint64_t saving;
 	bool is_saving;
+	struct evbuffer *on_disk, *on_way; /* the contents of these files */
 	/* requests that end when a file with so many changes is on disk */
 	struct {
 		uint32_t id;
@@ -51,6 +52,7 @@ static void channel_tell(names_send *, void *);
 static bool channel_receive(
     uint64_t, uint64_t, const uint8_t *, size_t, uint64_t);
 static void load_line(const char *);
+static void load(void);
 static names_row save_row, emit_row;
 static void save(void);
 static enum cause carry_out(uint32_t, struct ctl_name *);
@@ -117,18 +119,36 @@ load_line(const char *line)
 		log_warn("ignored a damaged line among the saved names");
 }
 
-void
-engine_names_start(struct evbuffer *file)
+/* Replaces this host's names by those of the file on disk. */
+static void
+load(void)
 {
+	size_t len = evbuffer_get_length(state.on_disk);
+	struct evbuffer *file = evbuffer_new();
 	char *line;
 
-	if ((state.table = names_new(engine.conf.name, is_known)) == NULL)
+	if (file == NULL ||
+	    (len > 0 &&
+		evbuffer_add(file, evbuffer_pullup(state.on_disk, -1), len) ==
+		    -1))
 		fatalx("no memory for names");
+	names_remove(state.table, &(struct ctl_name){0}, time(NULL));
 	while ((line = evbuffer_readln(file, NULL, EVBUFFER_EOL_LF)) != NULL) {
 		load_line(line);
 		free(line);
 	}
+	evbuffer_free(file);
 	state.saved = state.saving = names_changes(state.table);
+}
+
+void
+engine_names_start(struct evbuffer *file)
+{
+	if ((state.table = names_new(engine.conf.name, is_known)) == NULL ||
+	    (state.on_disk = evbuffer_new()) == NULL ||
+	    evbuffer_add_buffer(state.on_disk, file) == -1)
+		fatalx("no memory for names");
+	load();
 	mesh_names_open(engine_mesh(), &channel);
 	engine_tick();
 }
@@ -157,7 +177,7 @@ save(void)
 	    evbuffer_get_length(file) > 0)
 		fatalx("no memory for names");
 	child_save(STATE_FILE_NAMES, data, evbuffer_get_length(file));
-	evbuffer_free(file);
+	state.on_way = file;
 	state.saving = names_changes(state.table);
 	state.is_saving = true;
 }
@@ -172,8 +192,15 @@ engine_names_saved(const char *error)
 	if (error != NULL) {
 		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
 		log_warn("cannot save the names: %s", why.detail);
-	} else
+		evbuffer_free(state.on_way);
+		/* The requests that wait fail, so they must change nothing. */
+		if (state.nwaiting > 0)
+			load();
+	} else {
 		state.saved = state.saving;
+		evbuffer_free(state.on_disk);
+		state.on_disk = state.on_way;
+	}
 	for (size_t i = 0; i < state.nwaiting; i++)
 		if (state.waiting[i].changes <= state.saving)
 			engine_end(state.waiting[i].id, &why);

@@ -74,6 +74,23 @@ ATF_TC_BODY(failed_commands, tc)
 	ATF_CHECK_EQ(1, ctl(b, "ip claim y 10.32.0.9/16"));
 }
 
+ATF_TC_WITHOUT_HEAD(failed_names);
+ATF_TC_BODY(failed_names, tc)
+{
+	struct host *host = net_host(net_new(NET_PLAIN));
+	const char *words = cause_words(CAUSE_NAMES_UNSAVED);
+
+	host_option(host, "dns", "127.0.0.1:53");
+	host_option(host, "dns-upstream", "127.0.0.3:53");
+	host_start(host);
+	ATF_REQUIRE_EQ(0, ctl(host, "dns-add 10.32.0.7 -h stays"));
+	block(host, "dns-names", true);
+	ATF_CHECK(says(host, "dns-add 10.32.0.8 -h fails", words));
+	ATF_CHECK(says(host, "dns-remove 10.32.0.7 -h stays", words));
+	ATF_CHECK(says(host, "status dns", "stays"));
+	ATF_CHECK(strstr(output, "fails") == NULL);
+}
+
 ATF_TC_WITHOUT_HEAD(reset_alone);
 ATF_TC_BODY(reset_alone, tc)
 {
@@ -182,6 +199,20 @@ ATF_TC_BODY(returned_host, tc)
 	    net_try(b->ns, "ip address show weave | grep -q 10.32.0.9/") != 0);
 }
 
+/* The pod of a runtime that could not reach the daemon is gone. */
+ATF_TC_WITHOUT_HEAD(gone_meanwhile);
+ATF_TC_BODY(gone_meanwhile, tc)
+{
+	struct host *host = &start(1)->hosts[0];
+	struct pod *pod = cni_pod(host, "gone");
+
+	host_stop(host);
+	net_run(pod->ns, "ip link delete eth0");
+	host_start(host);
+	NET_WAIT(
+	    60, ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
+}
+
 ATF_TC_WITHOUT_HEAD(duplicate);
 ATF_TC_BODY(duplicate, tc)
 {
@@ -205,12 +236,14 @@ ATF_TC_BODY(duplicate, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, failed_commands);
+	ATF_TP_ADD_TC(tp, failed_names);
 	ATF_TP_ADD_TC(tp, reset_alone);
 	ATF_TP_ADD_TC(tp, foreign_port);
 	ATF_TP_ADD_TC(tp, emptied_file);
 	ATF_TP_ADD_TC(tp, restored_file);
 	ATF_TP_ADD_TC(tp, removed_member);
 	ATF_TP_ADD_TC(tp, returned_host);
+	ATF_TP_ADD_TC(tp, gone_meanwhile);
 	ATF_TP_ADD_TC(tp, duplicate);
 	return atf_no_error();
 }
