@@ -332,6 +332,51 @@ ATF_TC_BODY(sealed_only, tc)
 	mactable_free(forward.macs);
 }
 
+static struct {
+	uint32_t addr;
+	uint64_t peer;
+	bool answer;
+} heard;
+
+static void
+hear_arp(uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
+{
+	heard.addr = addr;
+	heard.peer = peer;
+	heard.answer = answer;
+}
+
+/*
+ * Answers to our probes end here. Other ARP of peers is reported, and goes on.
+ */
+ATF_TC_WITHOUT_HEAD(probe);
+ATF_TC_BODY(probe, tc)
+{
+	uint8_t bytes[60] = {0};
+
+	host.hear_arp = hear_arp;
+	arp_encode_probe(bytes, UINT64_C(0x020000000009), 0x0a000307);
+	give(OURS, bytes, 1000);
+	ATF_CHECK_EQ(0, heard.addr);
+	bytes[11]++;
+	give(OTHER, bytes, 1000);
+	ATF_CHECK(heard.addr == 0x0a000307 && !heard.answer);
+	ATF_CHECK_EQ(1, saw.injected);
+
+	saw = (struct seen){0};
+	forward_probe(&host, 0x0a000105, 1000);
+	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
+	peername_put(UINT64_C(0xfeffff000000) | OURS, bytes);
+	bytes[21] = 2;
+	inet_put32(bytes + 28, 0x0a000105);
+	for (uint64_t peer = OURS; peer <= OTHER; peer++) {
+		give(peer, bytes, 2000);
+		ATF_CHECK(heard.addr == 0x0a000105 && heard.answer);
+		ATF_CHECK_EQ(peer, heard.peer);
+	}
+	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, sealed_only);
@@ -340,6 +385,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, echo);
 	ATF_TP_ADD_TC(tp, bridge_stays);
 	ATF_TP_ADD_TC(tp, arp);
+	ATF_TP_ADD_TC(tp, probe);
 	ATF_TP_ADD_TC(tp, unknown_unicast);
 	return atf_no_error();
 }
