@@ -256,6 +256,21 @@ step_pod() {
 	kubectl delete pod/self service/self >/dev/null
 }
 
+step_way() {
+	pod server 2 "$image" 'httpd -f -p 80 -h /tmp' --labels app=server
+	pod client 1 "$image" 'sleep 3600'
+	kubectl expose pod server --name front --port 8080 --target-port 80 >/dev/null
+	eventually 60 prints '^ok +service +node1: .* accepts' kubectl weave doctor client front:8080
+	cat "$work/last"
+	prints '^problem +answer +node2: .* refuses TCP port 81' \
+	    kubectl weave doctor default/client default/server:81
+	jq -n '{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy", metadata: {name: "shut"},
+	    spec: {podSelector: {matchLabels: {app: "server"}}}}' | kubectl create -f -
+	eventually 60 prints '^problem +policy +node2: .* default/shut' \
+	    kubectl weave -n default doctor client svc/front
+	kubectl delete pod/server pod/client service/front networkpolicy/shut >/dev/null
+}
+
 # The operator's Deny holds against a NetworkPolicy that allows everything. The
 # kind is defined while the daemons run.
 step_cluster_policy() {
@@ -452,8 +467,10 @@ step_udp_blocked() {
 	nodes on 1 nft 'table inet block { chain input { type filter hook input priority -9;
 	    ip saddr 10.77.0.2 meta l4proto udp drop;
 	    ip6 saddr fd00:77::2 meta l4proto udp drop; }; }'
-	complains 'node1: no connection to node2: .*UDP' status
-	complains 'problem  node[12]: to node[12]: .*UDP' doctor
+	# Node 3 relays, so pods do not suffer.
+	eventually 90 prints 'note: node1: no connection to node2: .*UDP' kubectl weave status
+	eventually 90 prints 'note +node[12]: to node[12]: .*UDP' kubectl weave doctor
+	eventually 90 kubectl weave status
 	prints 'node1: no connection to node2' kubectl weave test | tee "$work/test"
 	grep -q 'pod to pod.* ok$' "$work/test" || fail "node 3 does not relay"
 	nodes on 1 nft delete table inet block
@@ -599,7 +616,7 @@ finish() {
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
 if [ $# = 0 ]; then
-	set -- start validation missing_secret install rights pod cluster_policy \
+	set -- start validation missing_secret install rights pod way cluster_policy \
 	    flows guides report leftover read_only hand_over hand_over_password no_image \
 	    crash_at_start crash_later full_node node_down daemon_away \
 	    rotation rotate_key rollback secret_first \
