@@ -278,6 +278,7 @@ check_mesh(struct list *list)
 		    n == 1 ? "" : "s");
 }
 
+/* After a lost or a rival ring, all else would be a consequence. */
 static void
 check_ipam(struct list *list)
 {
@@ -289,7 +290,8 @@ check_ipam(struct list *list)
 	char text[TEXT_CLEAN_MAX];
 	uint64_t gone = 0, free = 0;
 
-	if (ipam == NULL)
+	if (ipam == NULL || report_warning(report, CAUSE_IPAM_LOST) != NULL ||
+	    report_warning(report, CAUSE_IPAM_RIVAL) != NULL)
 		return;
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		free += entry->free;
