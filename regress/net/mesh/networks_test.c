@@ -443,6 +443,11 @@ warns_rightly(size_t a)
 	json_t *root = host_show(&hosts[a], "status");
 	bool warns = json_array_size(json_object_get(root, "Warnings")) > 0;
 
+	/* A host cannot dial the public hosts in a family that it lacks. */
+	for (size_t i = 0; i < sites->count; i++)
+		may |= sites->uplinks[i].host == &hosts[a] &&
+		    (sites->uplinks[i].access[0] == ACCESS_NONE ||
+			sites->uplinks[i].access[1] == ACCESS_NONE);
 	for (size_t b = 0; b < HOSTS; b++)
 		must |= strcmp(paths[a][b].kind, "tcp") == 0;
 	snprintf(out, sizeof(out), "host%zu warns: %s", a + 1,
