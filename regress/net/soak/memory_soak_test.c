@@ -17,8 +17,13 @@
  */
 #define FILLED 2400
 #define POD_PAUSE 10000 /* between two pods, ms of the daemons */
-/* KiB; a burst of frames can use some buffers for the first time. */
-#define SLACK 32
+/*
+ * A burst of frames or a long answer can use a buffer for the first time at any
+ * moment, but a leak never pauses. So the second half has several parts, and a
+ * process may grow by more than SLACK KiB in less than half of them.
+ */
+#define PARTS 5
+#define SLACK 4
 #define PROCESSES (sizeof(names) / sizeof(names[0]))
 
 static const char *const names[] = {
@@ -30,12 +35,12 @@ struct sample {
 };
 
 static void
-sample(struct net *net, struct sample all[2][PROCESSES])
+sample(struct net *net, struct sample all[2 * PROCESSES])
 {
 	char text[64];
 
 	for (size_t i = 0; i < 2 * PROCESSES; i++) {
-		struct sample *one = &all[i / PROCESSES][i % PROCESSES];
+		struct sample *one = &all[i];
 
 		one->pid = host_process(
 		    &net->hosts[i / PROCESSES], names[i % PROCESSES]);
@@ -94,7 +99,7 @@ ATF_TC_BODY(level, tc)
 {
 	const char *seconds = getenv("SOAK_SECONDS");
 	uint64_t half = seconds == NULL ? 0 : strtoull(seconds, NULL, 10) / 2;
-	struct sample before[2][PROCESSES], after[2][PROCESSES];
+	struct sample samples[PARTS + 1][2 * PROCESSES];
 	struct net *net;
 
 	if (half * QUICK < FILLED)
@@ -113,18 +118,24 @@ ATF_TC_BODY(level, tc)
 	NET_WAIT(60, net_full_mesh(net));
 	cni_pod(&net->hosts[0], "first");
 	cni_pod(&net->hosts[1], "second");
-	churn(net, half * 1000);
-	sample(net, before);
-	churn(net, half * 1000);
-	sample(net, after);
+	for (size_t part = 0; part <= PARTS; part++) {
+		churn(net, half * 1000 / (part == 0 ? 1 : PARTS));
+		sample(net, samples[part]);
+	}
 	for (size_t i = 0; i < 2 * PROCESSES; i++) {
-		const struct sample *a = &before[i / PROCESSES][i % PROCESSES];
-		const struct sample *b = &after[i / PROCESSES][i % PROCESSES];
+		unsigned grew = 0;
 
-		printf("host%zu %-8s %6lu KiB, then %6lu\n", i / PROCESSES + 1,
-		    names[i % PROCESSES], a->memory, b->memory);
-		ATF_CHECK_EQ(a->pid, b->pid);
-		ATF_CHECK(process_fits(b->memory, a->memory + SLACK + 1));
+		printf("host%zu %-8s %6lu", i / PROCESSES + 1,
+		    names[i % PROCESSES], samples[0][i].memory);
+		for (size_t part = 1; part <= PARTS; part++) {
+			printf(" %6lu", samples[part][i].memory);
+			grew += !process_fits(samples[part][i].memory,
+			    samples[part - 1][i].memory + SLACK + 1);
+		}
+		printf(" KiB\n");
+		ATF_CHECK_EQ(samples[0][i].pid, samples[PARTS][i].pid);
+		ATF_CHECK_MSG(
+		    grew <= PARTS / 2, "%s grows", names[i % PROCESSES]);
 	}
 }
 
