@@ -397,13 +397,13 @@ watch_daemon_body() {
 	#!/bin/sh
 	case $* in
 	*healthz) [ "$(wc -l <looks)" = 8 ] ;;
-	*) cat >input; echo "after $(wc -l <looks):" $* >>patches ;;
+	*) echo "after $(wc -l <looks):" $* >>patches ;;
 	esac
 	END
 	# shellcheck disable=SC2016 # for the other shell
 	printf '#!/bin/sh\necho >>looks; [ "$(wc -l <looks)" -lt 30 ]\n' >bin/sleep
 	chmod +x bin/*
-	atf_check -o match:NetworkUnavailable env PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" \
+	atf_check -o match:NetworkUnavailable env PATH="$PWD/bin:$PATH" ACCOUNT="$PWD" SETTINGS=input \
 	    KUBERNETES_SERVICE_HOST=fd00::1 "$WEAVED_SRCDIR/etc/kubernetes/watch-daemon.sh" a
 	atf_check -o inline:'1\n' grep -c . patches
 	atf_check -o not-match:the-token \
