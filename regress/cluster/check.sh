@@ -76,8 +76,11 @@ password() { system get secret weave-passwd -o 'jsonpath={.data.weave-passwd}'; 
 new_password() { head -c 24 /dev/urandom | base64 | tr -d '\n'; }
 generation() { system get daemonset weave-net -o 'jsonpath={.metadata.generation}'; }
 
+none_ending() { ! prints Terminating system get pods -l name=weave-net; }
+
 rolled_out() {
 	system rollout status daemonset weave-net --timeout 4m >/dev/null
+	eventually 60 none_ending
 	kubectl wait node --all --for condition=Ready --timeout 2m >/dev/null
 }
 

@@ -56,12 +56,6 @@ end_probes() {		# [ms that pods may be cut off]
 	eventually 60 kubectl weave status
 }
 
-# Waits for the end of an update, and of the old pods.
-updated() {
-	rolled_out
-	eventually 60 has_pods 3
-}
-
 # The update has stopped at its first node, and the old pods are still there.
 stays_stuck() {		# old pods
 	sleep 30 # twice minReadySeconds
@@ -69,16 +63,16 @@ stays_stuck() {		# old pods
 	[ -z "$(comm -13 <(weaved_pods) <(echo "$1"))" ] || fail "an old pod was deleted"
 	complains 'the update waits' status
 	install_chart
-	updated
+	rolled_out
 	[ "$(weaved_pods)" = "$1" ] || fail "going back replaced the old pods"
 }
 
 step_hand_over() {
 	start_probes "$image"
 	install_chart --set podLabels.step=upgrade
-	updated
+	rolled_out
 	install_chart
-	updated
+	rolled_out
 	end_probes
 }
 
@@ -140,7 +134,7 @@ step_full_node() {
 	eventually 90 prints '2/3' kubectl get deployment filler
 	kubectl label nodes --all --overwrite weaved=wanted >/dev/null
 	install_chart --set nodeSelector.weaved=wanted
-	updated
+	rolled_out
 	prints Preempted kubectl get events >/dev/null || fail "the node was not full"
 	end_probes
 	# A pod takes the room of weaved's pod. The next pod of weaved displaces one,
@@ -151,22 +145,24 @@ step_full_node() {
 	kubectl run last --image "$image" --overrides '{"spec": {"nodeName": "node3", "containers":
 	    [{"name": "last", "image": "'"$image"'", "resources": {"requests": {"cpu": "50m"}}}]}}'
 	kubectl label node node3 --overwrite weaved=wanted >/dev/null
-	updated
+	eventually 60 has_pods 3
+	rolled_out
 	kubectl delete deployment/filler pod/last --ignore-not-found >/dev/null
 	install_chart
-	updated
+	rolled_out
 }
 
 step_node_down() {
 	nodes stop 3
 	eventually 120 prints '^ready: node1 node2\.$' ready_nodes
 	install_chart --set podLabels.step=down
-	eventually 180 prints '^3$' system get daemonset weave-net \
+	# The pod of the node that is down does not count as updated.
+	eventually 180 prints '^2$' system get daemonset weave-net \
 	    -o 'jsonpath={.status.updatedNumberScheduled}'
 	nodes start 3
-	updated
+	rolled_out
 	install_chart
-	updated
+	rolled_out
 }
 
 network_unavailable() {
@@ -179,7 +175,7 @@ step_daemon_away() {
 	system exec "$pod" -- kill -STOP -1
 	eventually 120 prints True network_unavailable
 	system delete "$pod" >/dev/null
-	updated
+	rolled_out
 	eventually 60 prints False network_unavailable
 }
 
@@ -191,10 +187,10 @@ step_last_release() {
 	rolled_out
 	start_probes "$tag"
 	helm upgrade weaved "$chart" --reuse-values --set "image=$image" >/dev/null
-	updated
+	rolled_out
 	end_probes $((${LOSS_MS:-200} * 2))
 	start_probes "$tag"
 	helm rollback weaved
-	updated
+	rolled_out
 	step="$step, back" end_probes 60000
 }
