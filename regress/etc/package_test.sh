@@ -43,6 +43,10 @@ make_package() {	# version
 	installed package PREFIX=/usr
 	strip package/usr/sbin/weaved package/usr/bin/weavectl \
 	    package/usr/lib/cni/weave-net
+	# This daemon accepts the configuration, and then does not start.
+	# shellcheck disable=SC2016 # for the other shell
+	[ "${BROKEN:-}" != yes ] ||
+	    printf '#!/bin/sh\n[ "$1" = -nv ]\n' >package/usr/sbin/weaved
 	"$WEAVED_SRCDIR/etc/debian/package.sh" package \
 	    "$(dpkg --print-architecture)" "$1" debs >/dev/null ||
 	    atf_fail "no package"
@@ -152,6 +156,7 @@ package_body() {
 	make_root
 	EARLIER=yes make_package 0.0.1
 	make_package 0.0.2
+	BROKEN=yes make_package 0.0.3
 	start_host
 	files >before
 
@@ -182,6 +187,15 @@ package_body() {
 	    ./host "apt-get install -y /debs/weaved_0.0.2_*.deb"
 	atf_check test "$(./host "pgrep -o -x weaved")" != "$former"
 	await "ping after the upgrade" pods_talk
+
+	# If the new daemon does not start, the former one does.
+	atf_check -o match:"former weaved runs again" -e ignore \
+	    ./host "apt-get install -y /debs/weaved_0.0.3_*.deb"
+	await "ping after the failed upgrade" pods_talk
+	atf_check -o inline:"/usr/sbin/weaved\n" ./host "ls /usr/sbin/weaved*"
+	atf_check -o match:'^#!/bin/sh' ./host "head -n 1 /usr/sbin/weaved"
+	atf_check -o ignore -e ignore \
+	    ./host "apt-get install -y --allow-downgrades /debs/weaved_0.0.2_*.deb"
 
 	# "systemctl start" returns when the daemon answers, or has failed.
 	for _ in 1 2 3; do
