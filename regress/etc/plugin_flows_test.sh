@@ -159,6 +159,8 @@ suggest_body() {
 	weave policy suggest -n other >out
 	atf_check -o ignore grep -xF '      "a: b": "\"\n---"' out
 	atf_check -o inline:'1\n' grep -c '^---' out
+	rm objects.json
+	weave_says 0 '^warning: without those objects of shop' policy suggest -n shop
 	weave_says 1 'no flow of the namespace empty' policy suggest -n empty
 	weave_says 2 'needs -n' policy suggest
 }
@@ -224,14 +226,16 @@ placement_body() {
 		flow({Name: "unknown pod", Address: "10.32.0.9", Unlisted: true}; app("db"); 5432),
 		flow(app("x") | .Namespace = "other"; app("db"); 53),
 		(flow(app("web"); {Name: "cache", Address: "169.254.20.10"}; 53) | .Protocol = "udp"),
-		(flow(app("web"); app("db"); 30000, 40000) | .EndPort = .Port + 9000)]'
+		(flow(app("web"); app("db"); 30000, 40000) | .EndPort = .Port + 9000),
+		flow(app("web"); app("db"); 49500)]'
 	suggest_rules
 	has_rules 'deployment-hook from 10.0.0.0/22 9443/TCP' 'deployment-agent from 10.0.0.0/22 9100/TCP' \
 	    'deployment-lb from 0.0.0.0/0-10.32.0.0/12 80/TCP' 'deployment-local from 203.0.113.9/32 80/TCP' \
 	    'deployment-web from 10.0.0.0/22 80/TCP' 'deployment-web to 10.0.0.0/22 6443/TCP' \
 	    'deployment-web to 192.168.0.0/17 443/TCP' 'deployment-db from pods() 53/UDP' \
 	    'deployment-web to 0.0.0.0/0-10.0.0.0/8-100.64.0.0/10-169.254.0.0/16-172.16.0.0/12-192.168.0.0/16 443/TCP' \
-	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49000/TCP'
+	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49500/TCP' \
+	    'deployment-db from pods(app=web) 5432/TCP'
 	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
 }
 

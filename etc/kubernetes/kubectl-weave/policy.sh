@@ -73,15 +73,18 @@ try_file() {
 	exit $((verdict < 2 ? verdict : 2))
 }
 
+get_objects() {		# namespace kinds
+	kube -n "$1" get -o json "$2" </dev/null ||
+	    echo "warning: without those objects of $1, the suggestions may not last" >&2
+}
+
 # Writes context.json. The nodes may not read these objects, but the user may.
 read_context() {
 	query "$jq_policy_namespaces" --arg only "$only" >"$work/namespaces"
 	while read -r name; do
-		kube -n "$name" get -o json \
-		    pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch </dev/null
+		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
 	done <"$work/namespaces" >"$work/objects"
-	kube -n "$only" get -o json "services,networkpolicies.networking.k8s.io,$CALLERS" \
-	    >>"$work/objects"
+	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
 	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
 }
 

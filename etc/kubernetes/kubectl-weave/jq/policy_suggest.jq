@@ -95,11 +95,13 @@ def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + p
 	($flows[] | select(.Client == $self and (.Port == 53 and (.Server | is_cluster_dns) | not)) |
 		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
 
-# Programs that choose their ports by chance will also hit the gaps between ranges.
+# Programs that choose their ports by chance will also hit the gaps between the
+# ranges, and between the single ports beside them.
 def joined: unique | [group_by(.protocol)[] | map(select(.endPort)) as $ranges |
-	if $ranges == [] then .[] else {port: $ranges | map(.port) | min,
-		endPort: $ranges | map(.endPort) | max, protocol: .[0].protocol} as $range |
-	$range, (.[] | select(.port < $range.port or .port > $range.endPort)) end];
+	def near: .port >= 0.9 * ($ranges | map(.port) | min) and
+		.port <= 1.1 * ($ranges | map(.endPort) | max);
+	if $ranges == [] then .[] else (.[] | select(near | not)), (map(select(near)) |
+	{port: map(.port) | min, endPort: map(.endPort // .port) | max, protocol: .[0].protocol}) end];
 def rules($side): map(select(.peer)) | group_by(.peer) |
 	map({peer: .[0].peer, ports: map(.port) | joined}) | group_by(.ports) |
 	map({($side): map(.peer), ports: .[0].ports});
