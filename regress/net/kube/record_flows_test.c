@@ -28,6 +28,7 @@ static struct kubeapi *api;
 static struct host *host;
 static struct pod *pods[PODS];
 static int servers[PODS][PORTS];
+static const char *release; /* with which the host begins, or NULL */
 static char output[65536], conf[256];
 
 static int
@@ -96,7 +97,10 @@ begin(void)
 	objects_define_tiers(kubeapi_objects(api), true);
 	objects_put(kubeapi_objects(api), "namespaces",
 	    json_pack("{s:{s:s}}", "metadata", "name", "shop"));
-	host_start(host);
+	if (release != NULL)
+		host_start_release(host, release);
+	else
+		host_start(host);
 	random_seed(1);
 	for (int i = 0; i < PODS; i++)
 		add_pod(i);
@@ -460,6 +464,37 @@ ATF_TC_BODY(saved, tc)
 		host->directory) == 0);
 }
 
+/* Prints the flows without what time and version change. */
+#define LASTING                                                        \
+	"%s -s %s/ctl -j flows | jq -S '[.Flows[] | del(.SecondsAgo, " \
+	".FirstSecondsAgo)] | sort'"
+
+ATF_TC_WITHOUT_HEAD(upgraded);
+ATF_TC_BODY(upgraded, tc)
+{
+	release = "cbfe96fc";
+	begin();
+	net_run(host->ns, "ip route add local 198.18.0.0/16 dev lo");
+	NET_WAIT(30, talks(0, 1, 0, false, true) && talks(2, 1, 1, true, true));
+	send_to(0, "::ffff:", "198.18.0.1", 9, 2 * ADDRESSES_MAX);
+	send_to(0, "::ffff:", host->address, 9, 1);
+	for (int port = 1000; port < 1100; port++)
+		send_to(3, "::ffff:", "198.18.0.1", port, 1);
+	NET_WAIT(30, says("flows", "1099/udp"));
+	NET_WAIT(90,
+	    net_try(host->ns,
+		"grep -qs ,1099, $(find %s -name flows) /dev/null",
+		host->directory) == 0);
+	net_run(host->ns, LASTING " >%s/before", net_program("weavectl"),
+	    host->directory, host->directory);
+	host_stop(host);
+	net_run(host->ns, "nft delete table " TABLE);
+	host_start(host);
+	NET_WAIT(30, says("flows", "other addresses"));
+	net_run(host->ns, LASTING " | diff %s/before -",
+	    net_program("weavectl"), host->directory, host->directory);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, kernel_judges);
@@ -468,5 +503,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, old_kernel);
 	ATF_TP_ADD_TC(tp, flooded);
 	ATF_TP_ADD_TC(tp, saved);
+	ATF_TP_ADD_TC(tp, upgraded);
 	return atf_no_error();
 }

@@ -659,7 +659,7 @@ ATF_TC_BODY(file, tc)
 	end();
 }
 
-/* weaved 0.3.0 has written this. */
+/* The file has the format of weaved 0.3.0. */
 ATF_TC_WITHOUT_HEAD(older_file);
 ATF_TC_BODY(older_file, tc)
 {
