@@ -4,7 +4,7 @@
  * record, these adopt the copy's flows, and so pass them on to their own
  * keepers.
  *
- * This code does no I/O.
+ * docs/protocol.md 17 has the messages. This code does no I/O.
  */
 #ifndef KUBE_FLOWS_COPIES_H
 #define KUBE_FLOWS_COPIES_H
