@@ -441,9 +441,10 @@ ATF_TC_BODY(kept_damaged, tc)
 		say(member, foreign(2, 3));
 	ATF_REQUIRE((fd = open("state/evictions", O_WRONLY)) != -1);
 	ATF_REQUIRE_EQ(2, pwrite(fd, "\xff\xfe", 2, 0));
+	ATF_REQUIRE_EQ(8, pwrite(fd, "a second", 8, 600));
 	close(fd);
 	eviction_start();
-	ATF_CHECK_EQ(2, join(4, 4)->sent);
+	ATF_CHECK_EQ(1, join(4, 4)->sent);
 	for (int i = 0; i < 40; i++)
 		say(member, foreign(2, 3));
 	ATF_CHECK_EQ(4, join(5, 5)->sent);
