@@ -268,7 +268,8 @@ ATF_TC_BODY(limits, tc)
 	ATF_CHECK(!answers("9", 10, 20));
 	ATF_CHECK(!answers("1", COPIES_BYTES_MAX + 1, 20));
 	ATF_CHECK(answers("1", 10, 64));
-	ATF_CHECK_EQ(0, copies_changes(members[0].copies));
+	/* The part was too long, so the answer has the offset 0. */
+	ATF_CHECK_EQ(0, queue[(sent - 1) % QUEUE_MAX].data[19]);
 	ATF_CHECK(answers("1", COPIES_BYTES_MAX, 20));
 	ATF_CHECK(!answers("2", 10, 30));
 	now += 3600;

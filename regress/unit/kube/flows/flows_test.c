@@ -518,6 +518,9 @@ ATF_TC_BODY(internet, tc)
 	ATF_CHECK(
 	    strcmp("harmless",
 		verdict(BLOCK("'0.0.0.0/0', 'except': ['8.0.0.0/8']"))) != 0);
+	note(IP(172, 16, 0, 1), ADDR(1), 443, true, NOW);
+	ATF_CHECK_STREQ("refused",
+	    verdict(BLOCK("'0.0.0.0/0', 'except': ['172.16.0.0/12']")));
 	end();
 }
 
