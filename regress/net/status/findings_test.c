@@ -129,6 +129,13 @@ ATF_TC_WITHOUT_HEAD(timer);
 ATF_TC_BODY(timer, tc)
 {
 	begin();
+	reload_with(it.a, "this is another one");
+	SHOWN(it.a, PASSWORD_FORMER);
+	SHOWN(it.b, REAUTH_REFUSED);
+	reload_with(it.b, "this is another one");
+	SHOWN(it.a, NONE);
+	SHOWN(it.b, NONE);
+	/* Now the host that has dialled is the first. */
 	reload_with(it.b, "this is the second one");
 	SHOWN(it.b, PASSWORD_FORMER);
 	SHOWN(it.a, REAUTH_REFUSED);

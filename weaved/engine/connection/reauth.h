@@ -77,6 +77,8 @@ struct reauth {
 	uint32_t serial; /* serial number of our password that matched */
 	/* result of the last re-authentication, an enum kx3_result */
 	uint8_t result;
+	bool
+	    revoked; /* the peer has sent WIRE_REVOKED since the last success */
 	bool by_peer; /* the peer reported this result */
 	/* key for the next rekeying, valid once REAUTH_DONE was returned */
 	uint8_t key[KX3_KEY_LEN];

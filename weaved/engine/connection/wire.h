@@ -73,7 +73,11 @@ enum wire_message {
 	WIRE_DATAGRAM,
 	WIRE_ADDRESSES, /* the sender's own addresses */
 	WIRE_CHOICE, /* which pair of addresses carries UDP from now on */
-	WIRE_RELAYS /* peers that could relay the frames that go by TCP */
+	WIRE_RELAYS, /* peers that could relay the frames that go by TCP */
+	/*
+	 * empty: the side that accepted has revoked the connection's password
+	 */
+	WIRE_REVOKED
 };
 
 /* Writes a header that offers this range of versions. */

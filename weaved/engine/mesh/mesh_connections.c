@@ -310,6 +310,9 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_RELAYS:
 		path_relays(mesh, conn, body + 1, len - 1);
 		return true;
+	case WIRE_REVOKED:
+		conn->reauth.revoked = true;
+		return true;
 	case WIRE_PUNCH:
 	case WIRE_CHOICE:
 		punch_message(mesh, conn, body, len, now);
@@ -375,6 +378,7 @@ on_reauthenticated(
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
+	conn->reauth.revoked &= failure != NULL;
 	if (failure == NULL)
 		mesh->reauths++;
 	else

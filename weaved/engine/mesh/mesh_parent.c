@@ -34,10 +34,28 @@ union heard {
 };
 
 static void request(struct mesh *, struct connection *, uint64_t);
+static void tell_revoked(struct mesh *, struct connection *);
 static void hear_dialling(
     struct mesh *, uint32_t, const union heard *, uint64_t);
 static void hear_exchange(
     struct mesh *, uint32_t, const union heard *, uint64_t);
+
+/*
+ * Only the side that dialled re-authenticates, so without this message it would
+ * learn of our new password when the connection ends.
+ */
+static void
+tell_revoked(struct mesh *mesh, struct connection *conn)
+{
+	const uint32_t *serials = mesh->passwords.version3;
+
+	if (conn->state != CONNECTION_UP || !conn->added || conn->outbound ||
+	    conn->version != WIRE_VERSION_NEW || conn->serial == 0 ||
+	    conn->serial == serials[0] || conn->serial == serials[1])
+		return;
+	connection_send(conn, WIRE_REVOKED, (const uint8_t *)"", 0);
+	mesh->urgent = true;
+}
 
 static void
 request(struct mesh *mesh, struct connection *conn, uint64_t now)
@@ -195,6 +213,8 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 		break;
 	case IMSG_PASSWORDS:
 		mesh->passwords = heard->passwords;
+		RB_FOREACH(conn, connection_tree, &mesh->connections)
+			tell_revoked(mesh, conn);
 		break;
 	case IMSG_PASSWORD_GONE:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)

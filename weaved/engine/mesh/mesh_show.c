@@ -569,7 +569,8 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 {
 	char nickname[64];
 
-	if (!conn->added || conn->reauth.result != KX3_PASSWORD ||
+	if (!conn->added ||
+	    (conn->reauth.result != KX3_PASSWORD && !conn->reauth.revoked) ||
 	    slot_of(mesh, conn) == CTL_SLOT_FORMER)
 		return false;
 	connection_print(nickname, sizeof(nickname), conn->features.nickname);
