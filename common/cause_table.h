@@ -30,6 +30,10 @@
 #define CLUSTER(number, name, sentence) \
 	ROW(number, name, other, CLUSTER, sentence, "")
 
+/* A warning about the addresses of pods. */
+#define ADDRESSES(number, name, sentence) \
+	ROW(number, name, other, IPAM, sentence, "")
+
 /* The newline separates what is wrong from what to do. */
 #define FINDING(number, name, topic, wrong, advice) \
 	ROW(number, name, other, topic, wrong "\n" advice, "")
@@ -537,18 +541,18 @@ REFUSAL(391, ADDRESS_ATTACHED,
 REFUSAL(392, UNCHANGED,
     "nothing was changed, because weaved cannot write to its state-directory: "
     "%s")
-REFUSAL(393, IPAM_LOST,
+ADDRESSES(393, IPAM_LOST,
     "new pods get no address, because this host has lost its record of who "
     "owns which addresses; connect it to its mesh or, if no other host is "
     "left, remove ipam.damaged from its state-directory and restart weaved")
-REFUSAL(394, IPAM_RIVAL,
+ADDRESSES(394, IPAM_RIVAL,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s; run weavectl reset on this "
     "host, then start weaved and its containers again")
-REFUSAL(395, ADDRESS_TWICE,
+ADDRESSES(395, ADDRESS_TWICE,
     "the address %s is in use twice: here by %s, and by the MAC address %s on "
     "%s; replace one of the two pods")
-REFUSAL(396, ADDRESS_TWICE_HERE,
+ADDRESSES(396, ADDRESS_TWICE_HERE,
     "the address %s is in use twice on this host; weavectl ps shows where, "
     "replace one of the two pods")
 
@@ -812,6 +816,7 @@ REFUSAL(523, OWN_KEY_LOST,
 
 #undef RENAME
 #undef COMPARE
+#undef ADDRESSES
 #undef FINDING
 #undef FAST
 #undef CLUSTER
