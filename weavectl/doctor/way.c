@@ -86,9 +86,13 @@ static const struct {
 static bool
 is_on(const char *sysctl)
 {
-	FILE *file = fopen(sysctl, "re");
-	bool on = file != NULL && fgetc(file) != '0';
+	char path[64];
+	FILE *file;
+	bool on;
 
+	snprintf(path, sizeof(path), "/proc/sys/%s", sysctl);
+	file = fopen(path, "re");
+	on = file != NULL && fgetc(file) != '0';
 	if (file != NULL)
 		fclose(file);
 	return on;
@@ -429,8 +433,7 @@ step_firewall(struct way *way, struct doctor_check *check)
 	    CAUSE_IPTABLES_DROPS, CAUSE_WEAVE_FILTER};
 
 	doctor_say(check, DOCTOR_OK, "weaved knows of no rule here that drops");
-	if (way->inside &&
-	    !is_on("/proc/sys/net/bridge/bridge-nf-call-iptables"))
+	if (way->inside && !is_on("net/bridge/bridge-nf-call-iptables"))
 		return;
 	for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++)
 		doctor_blame(way->report, causes[i], check);
@@ -527,11 +530,15 @@ step_route(struct way *way, struct doctor_check *check)
 static void
 step_forwarding(struct way *way, struct doctor_check *check)
 {
+	const char *name = way->net.family == AF_INET
+	    ? "net/ipv4/ip_forward"
+	    : "net/ipv6/conf/all/forwarding";
+
 	doctor_say(check, DOCTOR_OK, "this host forwards packets");
-	doctor_blame(way->report,
-	    way->net.family == AF_INET ? CAUSE_NO_FORWARDING
-				       : CAUSE_NO_FORWARDING6,
-	    check);
+	if (is_on(name))
+		return;
+	doctor_say(check, DOCTOR_PROBLEM, "this host does not forward packets");
+	doctor_advise(check, "run: sysctl -w %s=1", name);
 }
 
 static void
