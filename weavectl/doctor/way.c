@@ -57,9 +57,9 @@ static void probe(struct way *, struct ipaddr, struct doctor_probe *);
 static int ask_pod(struct way *, uint8_t[6]);
 static void say_port(const struct way *, struct doctor_check *);
 static bool is_meant_as_peer(struct way *);
-static step step_address, step_link, step_path, step_mtu, step_guard,
-    step_firewall, step_answer, step_route, step_forwarding, step_outside,
-    step_masquerade;
+static step step_address, step_twice, step_link, step_path, step_mtu,
+    step_guard, step_firewall, step_answer, step_route, step_forwarding,
+    step_outside, step_masquerade;
 
 #define HERE 1u /* for pods of this host */
 #define THERE 2u
@@ -71,6 +71,7 @@ static const struct {
 	unsigned targets;
 } steps[] = {
     {"address", step_address, HERE | THERE | OUTSIDE},
+    {"address", step_twice, HERE | THERE},
     {"link", step_link, HERE},
     {"path", step_path, THERE},
     {"mtu", step_mtu, HERE | THERE},
@@ -309,6 +310,22 @@ step_address(struct way *way, struct doctor_check *check)
 		doctor_say(check, DOCTOR_OK, "%s belongs to %s", way->address,
 		    owner->self ? "this host" : way->label);
 	}
+}
+
+/* Adds a line only if the daemon warns that two pods have this address. */
+static void
+step_twice(struct way *way, struct doctor_check *check)
+{
+	char word[IPADDR_STRLEN + 2], clean[TEXT_CLEAN_MAX];
+	const struct ctl_cause *row;
+
+	snprintf(word, sizeof(word), " %s ", way->address);
+	REPORT_FOREACH(row, way->report, CTL_CAUSE)
+		if ((row->cause == CAUSE_ADDRESS_TWICE ||
+			row->cause == CAUSE_ADDRESS_TWICE_HERE) &&
+		    strstr(row->text, word) != NULL)
+			doctor_say(check, DOCTOR_PROBLEM, "%s",
+			    text_clean(row->text, clean));
 }
 
 static void

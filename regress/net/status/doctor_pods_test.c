@@ -170,6 +170,22 @@ ATF_TC_BODY(no_answer, tc)
 	BROKEN(it.b, it.y->address, "address", "no pod has it");
 }
 
+ATF_TC_WITHOUT_HEAD(twice);
+ATF_TC_BODY(twice, tc)
+{
+	begin(NULL);
+	/* The guard would keep the second pod from using the address. */
+	host_stop(it.b);
+	host_option(it.b, "guard", "no");
+	host_start(it.b);
+	WELL(it.a, "db");
+	net_run(net_pod(it.b, PAIR_MTU)->ns,
+	    "ip address flush eth0 && ip address add %s/24 dev eth0",
+	    it.x->address);
+	BROKEN(it.a, "web", "address", "in use twice");
+	WELL(it.a, "db");
+}
+
 ATF_TC_WITHOUT_HEAD(firewall);
 ATF_TC_BODY(firewall, tc)
 {
@@ -227,6 +243,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, ipv6);
 	ATF_TP_ADD_TC(tp, at_the_pod);
 	ATF_TP_ADD_TC(tp, no_answer);
+	ATF_TP_ADD_TC(tp, twice);
 	ATF_TP_ADD_TC(tp, firewall);
 	ATF_TP_ADD_TC(tp, between_hosts);
 	ATF_TP_ADD_TC(tp, outside);
