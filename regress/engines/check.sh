@@ -1,18 +1,22 @@
 #!/bin/bash
-# Runs the guides for Docker and podman on two hosts with real engines, which
-# hosts.sh starts on this machine. "make check-engines" runs it.
+# Runs the commands of the README and of the guides, in the order in which a reader
+# meets them, on two hosts with real engines, which hosts.sh starts on this
+# machine. "make check-engines" runs it.
 #
-#   check.sh BUILD PACKAGE [fresh] [move]
+#   check.sh BUILD PACKAGE [STEP...]
 #
-# The step "move" needs Weave Net's router in WEAVER. With KEEP=yes the hosts
-# stay at the end.
+# Each step needs the hosts as the steps before it leave them; "readme" and "move"
+# start new ones. "nomad" needs Nomad in PATH, or micromamba; "move" needs Weave
+# Net's router in WEAVER. With KEEP=yes the hosts stay at the end.
 set -euo pipefail
 
 WEAVED=$(realpath "$2") work=$(realpath -m "$1")/engines
+tools=${work%/*}/tools
+PATH=$tools/bin:$PATH
 shift 2
 cd "$(dirname "$0")/../.."
 export WEAVED HOSTS=${HOSTS:-$work/hosts} ROOTS=${ROOTS:-$work/roots} RELEASE
-password="a password for the test $RANDOM$RANDOM"
+password="Qm7 the test 4vLk9Rw1 of the guides"
 
 hosts() { regress/engines/hosts.sh "$@"; }
 on() { hosts on "$@"; }
@@ -38,6 +42,42 @@ commands() {
 	# shellcheck disable=SC2016
 	section "$@" | sed -n '/^```/,/^```/d; s/PASSWORD/'"$password"'/; s/^    *\( \)//p'
 }
+
+# follow TITLE: runs the lines of this section of hosts.md on the hosts that they
+# name. One whose output the page shows is repeated until it prints that.
+follow() {
+	local lines i n where command
+	mapfile -t lines < <(section hosts "$1" | sed -n 's/^    //p')
+	[ ${#lines[@]} -gt 0 ] || fail "hosts.md has no commands under $1"
+	for i in "${!lines[@]}"; do
+		where=${lines[i]%%# *} command=${lines[i]#*# }
+		case $where in
+		both) where='1 2' ;;
+		host?) where=${where#host} ;;
+		*) continue ;;
+		esac
+		for n in $where; do
+			if [[ $command == scp\ * ]]; then # The hosts have no sshd.
+				on 1 tar -c -C /etc/weaved password | on 2 tar -x -C /etc/weaved
+			elif [[ ${lines[i + 1]:-'# '} != *'# '* ]]; then
+				eventually on "$n" sh -c "$command | grep -xF '${lines[i + 1]}'"
+			else
+				on "$n" sh -ec "cd; $command" || fail "host$n# $command"
+			fi
+		done
+	done
+}
+
+is_ok() { on "$1" weavectl status | head -1 | tee /dev/stderr | grep '^ok: '; }
+
+all_ok() {
+	eventually is_ok 1
+	eventually is_ok 2
+	echo "ok: $1"
+}
+
+# Pings an address from the namespace "pod" of host 2, with the largest packet.
+pod_pings() { on 2 ip netns exec pod ping -c 1 -W 1 -M 'do' -s 1348 "$1"; }
 
 # reaches HOST CONTAINER NAME: succeeds if a web server answers by that name.
 reaches() {
@@ -66,9 +106,9 @@ refused() {
 	grep -q -- "$2" <<<"$output" || fail "${*:3}: $output"
 }
 
-# yaml SECTION: prints the compose file of this section of the guide.
+# block SECTION: prints the file that this section of containers.md shows.
 # shellcheck disable=SC2016
-yaml() { section containers "$1" | sed -n '/^```yaml/,/^```$/{/^```/d; p}'; }
+block() { section containers "$1" | sed -n '/^```[a-z]/,/^```$/{/^```/d; p}'; }
 
 # is_told HOST CONTAINER NAME ADDRESS: the name has one address, which begins so.
 is_told() {
@@ -104,7 +144,7 @@ check_addresses() {
 check_networks() {
 	local n
 
-	for n in 1 2; do yaml 'More networks' | on $n sh -c 'mkdir /shop && cat >/shop/compose.yaml'; done
+	for n in 1 2; do block 'More networks' | on $n sh -c 'mkdir /shop && cat >/shop/compose.yaml'; done
 	on 1 env -C /shop docker compose up -d api
 	on 2 env -C /shop docker compose up -d proxy store
 	eventually reaches 1 shop-api-1 proxy
@@ -114,7 +154,7 @@ check_networks() {
 		is_told 2 shop-store-1 api 10.33.2. || fail "store is told an address outside back"
 		reaches 2 shop-proxy-1 api >/dev/null || fail "proxy does not reach api"
 	done
-	yaml 'More networks' | sed 's/, config: .*/}/' | on 1 sh -c 'mkdir /bare && cat >/bare/compose.yaml'
+	block 'More networks' | sed 's/, config: .*/}/' | on 1 sh -c 'mkdir /bare && cat >/bare/compose.yaml'
 	refused 1 'config: \[{subnet' env -C /bare docker compose up -d api
 	on 1 env -C /bare docker compose down
 	echo "ok: compose with two networks"
@@ -145,7 +185,6 @@ check_podman() {
 	engine=podman eventually is_told 3 one api 10.33.1.
 	on 3 podman rm -f -t 0 cache site both one
 	eventually unknown 1 'cache\|site\|both'
-	hosts stop 3
 	echo "ok: podman without Docker"
 }
 
@@ -161,17 +200,186 @@ check_live_restore() {
 	echo "ok: live-restore"
 }
 
-step_fresh() {
+follow_readme() {
+	local n
+
+	for n in 1 2; do
+		on $n sh -ec "cd /share; export DEBIAN_FRONTEND=noninteractive; $(sed -n \
+		    "/^    apt install/,/^\$/{s/PASSWORD/$password/; s/apt install/apt-get -qq -y install/; s/_\*//; p}" \
+		    README.md)" >/dev/null
+	done
+	all_ok README
+}
+
+follow_docker() {
 	local n service=(- db web)
 
-	begin trixie
 	for n in 1 2; do
 		on $n sh -ec "$(commands containers Docker)"
-		yaml Docker | sed "s/db:/${service[n]}:/" |
-		    on $n sh -c 'mkdir /app && cat >/app/compose.yaml'
+		block Docker | sed "s/db:/${service[n]}:/" |
+		    on $n sh -c 'mkdir -p /app && cat >/app/compose.yaml'
 	done
 	for n in 1 2; do on $n env -C /app docker compose up -d; done
-	both_ways "five commands"
+	both_ways "the commands for Docker"
+	[ "$(on 1 cat /etc/weaved/password)" = "$password" ] || fail "a guide has replaced the password"
+}
+
+step_readme() {
+	begin trixie
+	follow_readme
+}
+
+step_hosts() {
+	follow 'Connect two hosts'
+	follow 'Attach a network namespace'
+	follow 'Reach the Internet'
+	eventually on 1 ip netns exec pod ping -c 1 -W 1 10.0.1.1
+	follow 'Reach a LAN'
+	follow 'Attach a virtual machine'
+	all_ok "hosts, namespaces and routes"
+}
+
+# The guest is a boot loader, which answers pings and starts in seconds.
+step_libvirt() {
+	on 1 sh -c 'cat >>/etc/libvirt/qemu.conf' <<-END
+	cgroup_controllers = []
+	namespaces = []
+	remember_owner = 0
+	security_driver = "none"
+	max_core = 0
+	END
+	on 1 virsh define /dev/stdin <<-END
+	<domain type='qemu'><name>vm2</name><memory unit='M'>64</memory>
+	<os><type arch='x86_64'>hvm</type><kernel>/usr/lib/ipxe/ipxe.lkrn</kernel>
+	<cmdline>set net0/ip 10.32.0.51 ; set net0/netmask 255.240.0.0 ; ifopen ; sleep 3600</cmdline>
+	</os></domain>
+	END
+	follow libvirt
+	eventually pod_pings 10.32.0.51
+	all_ok libvirt
+	on 1 virsh destroy vm2
+}
+
+step_lxc() {
+	on 1 sh -c 'mkdir -p /var/lib/lxc/box /busybox/dev /busybox/proc && cat >/var/lib/lxc/box/config' <<-END
+	lxc.rootfs.path = dir:/busybox
+	lxc.init.cmd = /bin/sleep 1d
+	lxc.console.path = none
+	lxc.net.0.type = empty
+	END
+	follow LXC
+	eventually pod_pings 10.32.0.52
+	on 1 lxc-attach box -- /bin/ip link | grep 'mtu 1376'
+	all_ok LXC
+	on 1 lxc-stop -k box
+}
+
+# By default Nomad asks its maker for updates, and looks for Consul, Vault and
+# the metadata services of clouds.
+step_nomad() {
+	local address
+
+	regress/cluster/tools.sh "$tools" nomad:nomad
+	cp "$(command -v nomad)" "$HOSTS/share/nomad"
+	on 1 sh -c 'mkdir -p /etc/nomad.d && cat >/etc/nomad.d/test.hcl' <<-END
+	data_dir = "/var/lib/nomad"
+	disable_update_check = true
+	server {
+	  enabled = true
+	  bootstrap_expect = 1
+	}
+	client {
+	  enabled = true
+	  cpu_total_compute = 1000
+	  options = {
+	    "fingerprint.denylist" = "env_aws,env_gce,env_azure,env_digitalocean,consul,vault"
+	    "driver.allowlist" = "raw_exec"
+	  }
+	}
+	consul {
+	  auto_advertise = false
+	  server_auto_join = false
+	  client_auto_join = false
+	}
+	plugin "raw_exec" {
+	  config { enabled = true }
+	}
+	END
+	on 1 sh -ec "$(commands containers Nomad)"
+	on 1 systemd-run -q -u nomad /share/nomad agent -config /etc/nomad.d
+	on 1 sh -c 'cat >/srv/job.hcl' <<-END
+	job "web" {
+	  group "web" {
+	    $(block Nomad)
+	    service {
+	      name = "web"
+	      provider = "nomad"
+	      address_mode = "alloc"
+	      port = "80"
+	    }
+	    task "web" {
+	      driver = "raw_exec"
+	      config {
+	        command = "/bin/busybox"
+	        args = ["httpd", "-f"]
+	      }
+	    }
+	  }
+	}
+	END
+	eventually on 1 /share/nomad job run -detach /srv/job.hcl
+	eventually on 1 sh -c '/share/nomad service info web | grep 10.32'
+	address=$(on 1 /share/nomad service info -t '{{(index . 0).Address}}' web)
+	eventually reaches 2 app-web-1 "$address"
+	on 1 /share/nomad job stop -detach -purge web
+	eventually on 1 sh -c "! weavectl ip list | grep -wF $address"
+	on 1 systemctl stop nomad
+	all_ok Nomad
+}
+
+# The host must drop forwarded packets, or the published port shows nothing.
+step_attach() {
+	local title address
+
+	on 1 iptables -S FORWARD | grep -x -- '-P FORWARD DROP'
+	for title in 'Attach a container' 'Keep the address' 'Publish a port'; do
+		on 1 sh -ec "$(commands containers "$title")"
+	done
+	for address in 7/missing 9 10 11; do eventually reaches 2 app-web-1 10.32.8.$address; done
+	eventually on 2 curl -sm 5 http://10.0.1.11:8081/
+	all_ok "attached containers, and a published port"
+}
+
+# After the purge, a reader goes from the README straight to the guide for Docker.
+step_remove() {
+	local n said begun
+
+	on 3 weavectl reset
+	hosts stop 3
+	for n in 1 2; do
+		on $n sh -c 'systemctl start docker && docker ps -aq | xargs -r docker rm -f' >/dev/null
+	done
+	# Without the driver, Docker takes some 40 s to remove a network.
+	on 1 docker network rm shop_front shop_back
+	on 2 docker network rm shop_front shop_back weave
+	said=$(on 1 weavectl reset 2>&1)
+	said=$(grep -o 'docker network rm .*' <<<"$said") || fail "reset names no network"
+	on 1 sh -ec "$said"
+	said=$(on 2 weavectl reset 2>&1)
+	! grep -i docker <<<"$said" || fail "reset warns without need"
+	for n in 1 2; do
+		on $n apt-get -qq -y purge weaved >/dev/null
+		begun=$SECONDS
+		on $n systemctl restart docker
+		[ $((SECONDS - begun)) -lt 30 ] || fail "Docker waits for the driver"
+	done
+	echo "ok: reset and purge"
+	follow_readme
+	follow_docker
+}
+
+step_containers() {
+	follow_docker
 	on 1 docker restart app-db-1
 	both_ways "restart of the container"
 	on 1 systemctl restart docker
@@ -193,6 +401,13 @@ step_fresh() {
 	eventually unknown 2 'shop\|site'
 	echo "ok: --ip, -p, rename, removal"
 
+	on 1 docker run -d --init --name store --net=weave --ip 10.32.9.8 \
+	    --network-alias api.shop.example busybox httpd -f
+	eventually reaches 2 app-web-1 api.shop.example
+	on 2 busybox nslookup 10.32.9.8 172.17.0.1 | grep 'name = store.weave.local'
+	on 1 docker rm -f store
+	echo "ok: a name with dots, and a reverse lookup"
+
 	check_addresses
 	check_networks
 	check_podman
@@ -201,6 +416,8 @@ step_fresh() {
 	on 1 systemctl stop docker
 	on 1 systemctl restart weaved
 	! on 1 systemctl is-active docker || fail "weaved has started Docker"
+	on 1 systemctl start docker
+	both_ways "Docker starts after weaved"
 }
 
 names_answered() {
@@ -229,7 +446,8 @@ step_move() {
 	done
 	names_answered "Weave Net on both hosts"
 	for n in 1 2; do
-		on $n sh -ec "$(commands migrate-docker Prepare | grep umask)"
+		on $n sh -ec "$(commands migrate-docker Prepare | grep -E 'systemctl|umask')"
+		! on $n systemctl is-enabled weaved || fail "a reboot would start weaved beside Weave Net"
 		commands migrate-docker Prepare | grep -E '^[a-z-]+: ' |
 		    sed 's/10.0.1.13/10.0.1.11/' | on $n tee -a /etc/weaved/weaved.conf
 		on $n sh -ec "weaved -n
@@ -244,8 +462,11 @@ step_move() {
 	done
 }
 
-[ $# -gt 0 ] || set -- fresh ${WEAVER:+move}
+[ $# -gt 0 ] || set -- readme hosts libvirt lxc containers nomad attach remove ${WEAVER:+move}
 [ -n "${WEAVER:-}" ] || echo "WEAVER is not set, so the move from Weave Net is not tested"
 [ "${KEEP:-}" = yes ] || trap 'hosts down' EXIT
-for step; do "step_$step"; done
+for step; do
+	echo "== $step, after $SECONDS s"
+	"step_$step"
+done
 echo "passed: $*"

@@ -15,11 +15,11 @@
 #
 # For root. In the environment, alike for all calls:
 #   RELEASE   of Debian: bookworm (Docker 20.10), or trixie (Docker 26.1, docker
-#             compose and podman 5.4), which is the default
+#             compose, podman 5.4, LXC and libvirt), which is the default
 #   WEAVED    a package of weaved: `up` installs it, but does not start it
 #   HOSTS     folder for the hosts' files, which `down` removes;
 #             every host sees HOSTS/share as /share
-#   ROOTS     folder for the roots, under 1 GB each
+#   ROOTS     folder for the roots, under 2 GB each
 # Of Debian it wants mmdebstrap, iproute2, procps and util-linux, and a mirror
 # while it makes the root. A cgroup2 file system has to be mounted; it needs no
 # controllers. The image busybox is on all hosts. Logs: on N journalctl.
@@ -83,9 +83,13 @@ root() {
 	packages+=,libmnl0,libnftnl11,libsodium23,nftables,passwd,procps
 	case $release in
 	bookworm) packages+=,libevent-2.1-7,ipset,libpcap0.8 ;; # the last two for Weave Net
-	*) packages+=,libevent-2.1-7t64,docker-cli,docker-compose,podman,netavark,aardvark-dns ;;
+	*)
+		packages+=,libevent-2.1-7t64,docker-cli,docker-compose,podman,netavark,aardvark-dns
+		packages+=,containernetworking-plugins,lxc,libvirt-daemon-system,libvirt-clients
+		packages+=,qemu-system-x86,ipxe
+		;;
 	esac
-	[ ! -e "$root/done" ] || return 0
+	[ "$(cat "$root/done" 2>/dev/null)" != "$packages" ] || return 0
 	rm -rf "$root"
 	mkdir -p "${root%/*}"
 	mmdebstrap --quiet --variant=apt --include="$packages" --dpkgopt=force-unsafe-io \
@@ -95,6 +99,9 @@ root() {
 	    {console-getty,getty-static}.service getty.target {apt-daily,apt-daily-upgrade,fstrim}.timer; do
 		ln -sf /dev/null "$root/etc/systemd/system/$unit"
 	done
+	# libvirt starts on demand. LXC's own bridge would switch forwarding on.
+	rm -f "$root"/etc/systemd/system/multi-user.target.wants/{libvirt*,virtlogd.service,lxc-*}
+	ln -sf /dev/null "$root/etc/systemd/system/lxc-net.service"
 	echo 'nameserver 10.0.1.1' >"$root/etc/resolv.conf"
 	mkdir -p "$root/etc/containers" "$root/busybox/"{bin,etc,tmp}
 	printf '[containers]\npids_limit = 0\ndefault_ulimits = ["nofile=1024:1024", "nproc=1024:1024"]\n' \
@@ -102,7 +109,7 @@ root() {
 	cp "$root/bin/busybox" "$root/busybox/bin/"
 	chroot "$root/busybox" /bin/busybox --install -s /bin
 	: >"$root/etc/machine-id"
-	touch "$root/done"
+	echo "$packages" >"$root/done"
 }
 
 # Becomes process 1 of a host, whose disk is a layer over the root.
@@ -169,6 +176,10 @@ install_weaved() {
 	    apt-get install -qq -y /share/weaved.deb >/dev/null
 }
 
+podman_image() {
+	tar -C "$root/busybox" --owner=0 --group=0 -c . | on "$1" podman import -q - busybox >/dev/null
+}
+
 podman() {
 	local units=$dir/$1/disk/etc/systemd/system unit
 	mkdir -p "$units"
@@ -177,7 +188,7 @@ podman() {
 	done
 	start "$1"
 	install_weaved "$1"
-	tar -C "$root/busybox" --owner=0 --group=0 -c . | on "$1" podman import -q - busybox >/dev/null
+	podman_image "$1"
 }
 
 stop() {
@@ -210,6 +221,7 @@ up() {
 	for n in $(seq "${1:-2}"); do
 		start "$n"
 		install_weaved "$n"
+		[ "$release" = bookworm ] || podman_image "$n"
 	done
 	image busybox:latest "$root/busybox"
 	echo "the hosts are up, with $(on 1 docker -v)"

@@ -102,7 +102,7 @@ containers_body() {
 
 	# From the other host: by address in the mesh, and by published port.
 	for address in 7 9 10 11; do
-		await "10.32.0.$address" fetch $there-pod "http://10.32.0.$address"
+		await "10.32.8.$address" fetch $there-pod "http://10.32.8.$address"
 	done
 	for port in 8080 8081; do
 		await "port $port" fetch $there "http://10.77.0.1:$port"
