@@ -66,6 +66,12 @@ $(OUT)/regress/bench/packets $(OUT)/regress/bench/cost: \
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
+$(OUT)/regress/bench/wire: $(OUT)/obj/regress/bench/wire.o \
+	    $(OUT)/obj/regress/lib/traffic/wire.o $(LIB)
+	@mkdir -p $(@D)
+	@echo "  LINK  $@"
+	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
+
 $(OUT)/regress/fuzz/%_fuzz_test: $(OUT)/obj/regress/fuzz/%_fuzz.o \
 	    $(OUT)/obj/regress/fuzz/corpus_main.o $(LIB)
 	@mkdir -p $(@D)
@@ -324,7 +330,7 @@ bench:
 	@etc/deps.sh $(DEPS_BENCH)
 	@$(MAKE) --no-print-directory $(JOBS) all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
-	    bench/attach_bench net/kube/policy_size_test \
+	    bench/attach_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test)
 	@regress/bench/bench.sh $(OUT)
 

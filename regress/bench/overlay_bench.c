@@ -281,6 +281,7 @@ start_node(unsigned i, bool sealed, bool aegis)
 	    .version = 3,
 	    .aegis = aegis,
 	    .partial = sealed,
+	    .pings = true,
 	    .local = {IPADDR4(ADDRESS(i)), PORT},
 	    .remote = {IPADDR4(ADDRESS(1 - i)), PORT},
 	    .has_overlays = true,
