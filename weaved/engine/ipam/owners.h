@@ -47,6 +47,7 @@ struct owner {
 	uint32_t attached; /* last look that found the owner's port */
 	uint32_t listed; /* last look that found the address on any port */
 	uint32_t holders; /* on how many ports that look found it */
+	uint32_t holder; /* position of the last of these ports in that look */
 	uint32_t twice; /* so many looks in a row found it on several ports */
 	/* If another peer's range has the address: */
 	uint64_t asked; /* the peer that we have asked for it, or 0 */

@@ -240,6 +240,7 @@ compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
     uint32_t number, uint64_t now)
 {
 	size_t recorded = 0;
+	uint32_t port = 0;
 	struct owner *owner;
 
 	ipam->ports.answered = number;
@@ -247,6 +248,7 @@ compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 	for (size_t i = 0; i < n; i++)
 		mark(ipam, &list[i], number);
 	for (const struct ipam_in_use *row = list; row < list + n; row++) {
+		port += row > list && strcmp(row->id, row[-1].id) != 0;
 		ipam->ports.foreign |= row->foreign;
 		ipam->ports.any |= strcmp(row->id, CTL_EXPOSE_ID) != 0;
 		if (row->addr < ipam->universe.start ||
@@ -259,9 +261,10 @@ compare(struct ipam *ipam, const struct ipam_in_use *list, size_t n,
 		/* The neighbour table may list an address that has moved. */
 		if (owner->listed != number)
 			owner->holders = 1;
-		else if (!row->hidden && strcmp(row->id, row[-1].id) != 0)
+		else if (!row->hidden && owner->holder != port)
 			owner->holders++;
 		owner->listed = number;
+		owner->holder = port;
 	}
 	if (recorded == 0)
 		return;

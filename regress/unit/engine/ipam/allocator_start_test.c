@@ -6,6 +6,7 @@
 #include <atf-c.h>
 
 #include "regress/lib/fakes/ipams.h"
+#include "weaved/engine/ipam/messages.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
 
@@ -46,6 +47,25 @@ ATF_TC_BODY(rolled_back, tc)
 	ATF_REQUIRE(ipams_wait(&net, 0, 1));
 	ATF_CHECK_EQ(A(2), net.nodes[0].answers[1].answer.addr);
 	ATF_CHECK(!ipams_wait(&net, 0, 2));
+	ipams_free(&net);
+}
+
+/* An old ring with higher versions would take gifts back from their owners. */
+ATF_TC_WITHOUT_HEAD(versions_stay);
+ATF_TC_BODY(versions_stay, tc)
+{
+	struct ipam_state state;
+	const uint8_t *data;
+	size_t len;
+
+	roll_back();
+	ipams_plug(&net, 0, "weave/eth0/a", A(9));
+	ipams_run(&net, 15000);
+	ATF_CHECK_EQ(1, ipams_status(&net, 0).active);
+	data = ipam_gossip(net.nodes[0].ipam, &len);
+	ATF_REQUIRE(ipam_state_decode(&state, data, len) == NULL);
+	ATF_CHECK_EQ(0, state.ring.entries[0].version);
+	ipam_state_free(&state);
 	ipams_free(&net);
 }
 
@@ -130,6 +150,7 @@ ATF_TC_BODY(full_donor, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, rolled_back);
+	ATF_TP_ADD_TC(tp, versions_stay);
 	ATF_TP_ADD_TC(tp, alone);
 	ATF_TP_ADD_TC(tp, former_member);
 	ATF_TP_ADD_TC(tp, full_donor);

@@ -59,7 +59,9 @@ ATF_TC_WITHOUT_HEAD(same_host);
 ATF_TC_BODY(same_host, tc)
 {
 	ipams_start_seeded(&net, 1);
-	ipams_plug(&net, 0, "port:lxc", ipams_pod(&net, 0, "weave/eth0/a"));
+	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
+	ipams_plug(&net, 0, "port:lxc", A(7));
+	ipams_plug(&net, 0, "port:lxc", A(1));
 	ipams_run(&net, 2000);
 	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_ADDRESS_TWICE_HERE));
 	ipams_run(&net, 20000);
