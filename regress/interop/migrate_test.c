@@ -170,6 +170,7 @@ ATF_TC_BODY(node_by_node, tc)
 	unsigned had[HOSTS];
 	long ring[HOSTS];
 	struct host *host;
+	struct pod *pod;
 	struct net *net;
 
 	weaver_required();
@@ -197,7 +198,12 @@ ATF_TC_BODY(node_by_node, tc)
 		NET_WAIT(
 		    60, (had[i] = router_allocate(host, container(i))) != 0);
 		result_keep(host, container(i), had[i]);
-		net_pod(host, MTU);
+		pod = net_pod(host, MTU);
+		snprintf(
+		    pod->address, sizeof(pod->address), "10.32.0.%u", had[i]);
+		net_run(pod->ns,
+		    "ip -4 address flush eth0 && ip address add %s/16 dev eth0",
+		    pod->address);
 		net_run(host->ns,
 		    "ip link set p%zu down && ip link set p%zu name vethwepl0000000 up",
 		    i + 1, i + 1);
