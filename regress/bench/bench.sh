@@ -19,8 +19,8 @@ seconds=${BENCH_SECONDS:-1}
 parts=${BENCH_PARTS:-${BENCH_PEERS:+overlays}}
 parts=${parts:-${BENCH_OLD:+compare}}
 # The last two have many pods, which the kernel needs a while to remove.
-parts=${parts:-lanes quota overlays way ipv6 punched shared names ciphers \
-policies flows meshes attach guard}
+parts=${parts:-lanes quota overlays way ipv6 punched shared links names \
+ciphers policies flows meshes attach guard}
 peers=${BENCH_PEERS:-weaved vxlan weaved-plain weaved-daemon fastd nebula \
 openvpn tinc wireguard-go ${WIREGUARD_GO:+wireguard-go-new} ${WEAVER:+weave} \
 $($here/kernel_peers.sh)}
@@ -95,6 +95,25 @@ part_punched() {
 
 part_shared() {
 	measure $((3 * rounds)) tcp8 shared-1 shared-4
+}
+
+# These links need little processor time, so all are measured side by side.
+part_links() {
+	running=
+	for link in 20-0 20-1 20-5 20-10 300-0 300-1 300-5 300-10; do
+		for peer in bare weaved wireguard-go; do
+			measure $((5 * rounds)) link "link-$link-$peer" \
+			    >"$out/link-$link-$peer.txt" &
+			running="$running $!"
+		done
+	done
+	result=0
+	for pid in $running; do
+		wait "$pid" || result=$?
+	done
+	grep -h '^link-' "$out"/link-*.txt
+	rm "$out"/link-*.txt
+	return $result
 }
 
 part_guard() {

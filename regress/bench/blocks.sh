@@ -72,6 +72,15 @@ $(rows '{@ tcp1} | {#punched tcp1}' \
     'weaved-ipv6:weaved-ipv4=TCP by [IPv6](ipv6.md) between the hosts, to IPv4' \
     'punched:ordinary=TCP on a [punched path](paths.md), to an ordinary connection')
 | time to look up a [name](containers.md#dns-names) among 10,000, to that among ten ({names-10 lookup} µs) | {names-10000:names-10 lookup} | {#names-10 lookup} |
+== links
+| round trip, loss in each direction | bare link, kbit/s | wireguard-go of 2022 | weaved | weaved, to wireguard-go |
+|---|---|---|---|---|
+$(for rtt in 20 300; do for loss in 0 1 5 10; do
+	rows '{@-bare link} | {@-wireguard-go link} | {@-weaved link} | '\
+'{@-weaved/@-wireguard-go link}' "link-$rtt-$loss=$rtt ms, $loss %"
+done; done)
+
+Medians of {#link-20-0-weaved link} rounds. The link has 20 Mbit/s and a queue of 100 ms.
 == lanes
 | workers | TCP | 8 streams | both ways | round trip | engine's memory, MiB | 8 streams, slow threads, Mbit/s |
 |---|---|---|---|---|---|---|

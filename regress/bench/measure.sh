@@ -141,9 +141,25 @@ wire() {		# namespace gro
 		done
 }
 
+# The peer "link-RTT-LOSS-NAME" is NAME on a link of 20 Mbit/s with a queue of
+# 100 ms, this round trip in ms, and this loss in per cent in each direction.
+slow_link() {		# rtt loss
+	start "$a" link "$build/regress/bench/wire" "$a" "$b" $(($1 / 2)) "$2" \
+	    20000 100
+	device "$a" under '' "$under_a" && device "$b" under '' "$under_b"
+}
+
 hosts() {
 	space "$a"
 	space "$b"
+	case $peer in
+	link-*)
+		# shellcheck disable=SC2046 # two numbers
+		slow_link $(echo "$peer" | cut -d - -f 2,3 | tr - ' ') ||
+		    die "no underlay"
+		return
+		;;
+	esac
 	ip -n "$a" link add under mtu 1500 type veth \
 	    peer name under mtu 1500 netns "$b" || die "no underlay"
 	device "$a" under '' "$under_a" || die "no underlay"
@@ -192,8 +208,8 @@ busy() {
 
 # Prints Mbit/s that arrive, in all streams and both directions together.
 tcp() {			# seconds option...
-	within "$from" timeout $(($1 + 10)) iperf3 -c "$over_b" -J \
-	    --connect-timeout 3000 -t "$@" >"$work/iperf3-client.log" &&
+	within "$from" timeout $(($1 + 40)) iperf3 -c "$over_b" -J \
+	    --connect-timeout 10000 -t "$@" >"$work/iperf3-client.log" &&
 	    jq -e '.end | .sum_received.bits_per_second +
 		.sum_received_bidir_reverse.bits_per_second | . / 1e6 |
 		select(. > 0)' "$work/iperf3-client.log"
@@ -231,6 +247,17 @@ test_both() {
 # the pauses of the threads for the speed of the path.
 test_slow() {
 	rate=$(tcp $((2 * seconds)) -P 8 -O 1 -C cubic) && echo "slow $rate"
+}
+
+# One stream on a slow link, kbit/s. BBR would ignore the loss. With much loss,
+# iperf3's server can be busy with the end of the last test for seconds.
+test_link() {
+	for pause in 0 2 4 8; do
+		sleep $pause
+		rate=$(tcp $((15 * seconds)) -C cubic 2>/dev/null) &&
+		    echo "link $(calculate "$rate * 1000")" && return
+	done
+	return 1
 }
 
 test_udp64() {

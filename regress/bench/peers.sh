@@ -14,6 +14,7 @@ peer_start() {
 	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
 	    weaved_hosts required -o "workers=${peer#*-}" ;;
 	weaved-ipv4) start_weaved ;;
+	link-*) "start_$(echo "${peer#link-*-*-}" | tr - _)" ;;
 	*) "start_$(echo "$peer" | tr - _)" ;;
 	esac
 }
@@ -25,6 +26,10 @@ peer_is_ready() {
 	punched) ctl a status connections | grep '^-- .* direct .*(b)' ;;
 	ordinary) ctl a status connections | grep ' established .*(b)' ;;
 	esac
+}
+
+start_bare() {
+	device "$a" under '' "$over_a" && device "$b" under '' "$over_b"
 }
 
 vxlan_host() {		# namespace own other
