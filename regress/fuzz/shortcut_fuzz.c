@@ -157,6 +157,9 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			    now);
 		punch_tick(mesh, done.conn, now);
 		mesh_tick(mesh, now);
+		/* Its keys expire, and it was never counted as open. */
+		if (done.conn == NULL)
+			break;
 		if (mesh->shortcuts.open > 1)
 			abort();
 		/* What we offer to others must be allowed, too. */
