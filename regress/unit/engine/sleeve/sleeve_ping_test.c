@@ -32,6 +32,7 @@ static struct end {
 	uint64_t due;
 	unsigned delay, loss, rate; /* ms, per cent, kbit/s */
 	size_t queue, hole; /* bytes; 0 for no limit */
+	size_t least; /* smaller packets get lost */
 	uint64_t busy; /* when the queue will be empty, us */
 	TAILQ_HEAD(, flight) flights;
 	unsigned pause, frame; /* the pod sends a frame after each pause, ms */
@@ -77,7 +78,7 @@ transmit(struct end *end, const uint8_t *data, size_t len)
 		memcpy(last, data, len < sizeof(last) ? len : sizeof(last));
 	if (end->busy < now * 1000)
 		end->busy = now * 1000;
-	if ((unsigned)nrand48(seed) % 100 < end->loss ||
+	if ((unsigned)nrand48(seed) % 100 < end->loss || size < end->least ||
 	    (end->hole != 0 && size - FRAME_ETHERNET > end->hole) ||
 	    (end->queue != 0 &&
 		(end->busy - now * 1000) * end->rate / 8000 + size >
@@ -415,18 +416,24 @@ ATF_TC_BODY(full_queue, tc)
 	ATF_CHECK(estimates(a).lively && estimates(b).lively);
 }
 
-/* Four in five packets get lost, also of the answers to the peer. */
+/* Nine in ten packets get lost, also of the answers to the peer. */
 ATF_TC_WITHOUT_HEAD(overloaded);
 ATF_TC_BODY(overloaded, tc)
 {
 	shape(10, 0, 0, 0);
 	begin();
-	a->loss = 80;
+	a->loss = 90;
 	a->pause = 2;
 	a->frame = 1250;
-	run(300000);
+	run(100000);
 	require_unharmed();
-	ATF_CHECK_EQ(0, b->probes);
+
+	/* By chance, only frames may pass for seconds. */
+	a->loss = 0;
+	run(70000);
+	a->least = 1000;
+	run(10000);
+	ATF_CHECK_EQ(0, b->suspicions);
 }
 
 /* Only here may the MTU fall, and it rises when the hole is gone. */
@@ -509,10 +516,10 @@ ATF_TC_BODY(idle, tc)
 ATF_TC_WITHOUT_HEAD(moves);
 ATF_TC_BODY(moves, tc)
 {
-	shape(400, 0, 0, 0);
 	begin();
+	b->delay = 900;
 	sleeve_doubt(a->sleeve, now);
-	run(100);
+	run(600);
 	a->loss = 100;
 	sleeve_use_path(a->sleeve, address(a).addr, address(b), now);
 	run(1000);
