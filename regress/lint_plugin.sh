@@ -1,6 +1,6 @@
 #!/bin/sh
-# Checks the sources of "kubectl weave": compiles each program of jq, and lints
-# the built file and the scripts for pods.
+# Checks the sources of "kubectl weave": compiles each program of jq, lints the
+# scripts for pods, and sees that the file made from the sources is up to date.
 set -u
 
 cd "$(dirname "$0")/../etc/kubernetes/kubectl-weave" || exit 2
@@ -19,6 +19,9 @@ if grep -nE '(jq|query) .*-e( |$)' ./*.sh; then
 	echo "jq -e succeeds on empty input; use holds() of common.sh"
 	failed=1
 fi
-./build.sh | shellcheck - || failed=1
+./build.sh | cmp -s - ../kubectl-weave.sh || {
+	echo "etc/kubernetes/kubectl-weave.sh is outdated; see kubectl-weave/build.sh"
+	failed=1
+}
 shellcheck --shell=sh pod/*.sh || failed=1
 exit $failed

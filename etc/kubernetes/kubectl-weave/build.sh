@@ -1,5 +1,7 @@
 #!/bin/sh
-# Prints kubectl-weave, the one file that is installed. Its sources are:
+# Prints kubectl-weave, the one file that is installed. After a change, renew the
+# copy that users take from a checkout: ./build.sh >../kubectl-weave.sh
+# The sources are:
 #
 #   COMMAND.sh      one for each command, between common.sh and options.sh
 #   jq/NAME.jq      a program of jq; the scripts have it as $jq_NAME
@@ -29,7 +31,8 @@ cat <<'END'
 #!/bin/sh
 # "kubectl weave": looks at weaved on all nodes of a cluster. Install this file
 # as kubectl-weave in a directory of PATH. It needs kubectl and jq.
-# kubectl-weave(8) is its manual. It is made from etc/kubernetes/kubectl-weave/.
+# kubectl-weave(8) is its manual. Do not edit it: it is made from the sources in
+# etc/kubernetes/kubectl-weave/ by build.sh there.
 #
 # shellcheck disable=SC2016 # jq and the pods' shells expand their own variables
 set -eu

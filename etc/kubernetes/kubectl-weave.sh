@@ -1,0 +1,1904 @@
+#!/bin/sh
+# "kubectl weave": looks at weaved on all nodes of a cluster. Install this file
+# as kubectl-weave in a directory of PATH. It needs kubectl and jq.
+# kubectl-weave(8) is its manual. Do not edit it: it is made from the sources in
+# etc/kubernetes/kubectl-weave/ by build.sh there.
+#
+# shellcheck disable=SC2016 # jq and the pods' shells expand their own variables
+set -eu
+
+jq_blocks='# Functions that make ipBlocks. A network is a text such as "10.1.0.0/16".
+
+def is_six: contains(":");
+def prefix_length: split("/")[1] | tonumber;
+def ipv4_number: split("/")[0] | split(".") | reduce .[] as $byte (0; . * 256 + ($byte | tonumber));
+def leading($length): ipv4_number / pow(2; 32 - $length) | floor;
+def private_networks: "10.0.0.0/8", "100.64.0.0/10", "169.254.0.0/16", "172.16.0.0/12",
+	"192.168.0.0/16", "fc00::/7", "fe80::/10";
+def everywhere($six): if $six then "::/0" else "0.0.0.0/0" end;
+def single: . + if is_six then "/128" else "/32" end;
+# Of IPv6 networks, this knows only that ::/0 has all others.
+def lies_in($outer): ($outer | prefix_length) as $length |
+	is_six == ($outer | is_six) and prefix_length > $length and
+	if is_six then $length == 0 else leading($length) == ($outer | leading($length)) end;
+def block(holes): . as $cidr | [holes | select(lies_in($cidr))] as $holes |
+	{ipBlock: ({cidr: $cidr} + ($holes | map(select(. as $hole |
+		any($holes[]; . as $other | $hole | lies_in($other)) | not)) | unique |
+		if . == [] then {} else {except: .} end))};
+
+# Takes addresses, and returns the networks that they are probably in. The
+# neighbours of a public IPv4 address may belong to anybody.
+def networks_around:
+	(map(select(is_six) | split("::") | map(split(":")) |
+		.[0] + [range(8 - (add | length)) | "0"] + .[1] |
+		.[:4] | join(":") | sub("(:0)+$"; "") + "::/64") | unique[]),
+	(map(select(is_six | not) | single) | group_by(leading(16))[] |
+		if .[0] as $first | any(private_networks; . as $net | $first | lies_in($net)) | not
+		then unique[]
+		else first(range(24; 15; -1) as $length |
+			select(map(leading($length)) | unique | length == 1) |
+			(.[0] | leading($length) * pow(2; 32 - $length)) as $number |
+			[range(24; -1; -8) | ($number / pow(2; .) | floor) % 256 | tostring] |
+			join(".") + "/\($length)") end);
+'
+
+jq_findings='# Functions for what the nodes have answered. A finding is {node, text}; equal
+# texts share one line.
+
+def clean: gsub("[[:cntrl:]]"; " ");
+def names: unique | if length > 8
+	then (.[:8] | join(", ")) + " and \(length - 8) more" else join(", ") end;
+def grouped: group_by(.text) | map("\(map(.node) | names): \(.[0].text | clean)")
+	| sort[];
+def table: map(map(tostring | clean)) | (transpose | map(map(length) | max)) as $widths |
+	.[] | [., $widths] | transpose | map(.[0] + " " * (.[1] + 2 - (.[0] | length))) |
+	add | sub(" +$"; "");
+def host: sub(":[0-9]+$"; "") | ltrimstr("[") | rtrimstr("]");
+def node_at: $cluster[0].at[host];
+def peer_node: if .NickName != "" then .NickName else .Address | node_at end;
+def established: [.connections[]? | select(.State == "established")];
+def guard_findings: select(.status) | .status.Guard |
+	if .On != true then "the guard is off, so a pod can pose as any other; " +
+		"set guard=true in the chart"
+	elif .InForce == false then "the guard is not in force" else empty end;
+def node_is_down: $cluster[0].down[. // ""];
+def absence: select(.status | not) | if .up | not then "the node is down: \(.unready)"
+	else "weaved \(.state)" + ([if .running then .error else .logged, .waiting end |
+		select(. != null and . != "") | ": " + .][0] // "") end;
+def unconnected: .node as $self | [established[] | peer_node] as $good |
+	[.connections[]? | peer_node as $peer |
+		select($peer != null and $peer != $self and
+			($good | index([$peer]) | not)) | . + {peer: $peer}] |
+	group_by(.peer)[] | "no connection to \(.[0].peer): " +
+		((map(select(.Cause != "")) | sort_by(.Outbound) | last.Cause) //
+		if any(.State == "pending") then "no UDP packet has passed yet"
+		else "still connecting" end);
+# The list of weavectl, without what follows from a node that is down. The numbers
+# are those of common/cause_table.h. Versions up to 0.3 have no "Findings".
+def follows: (.Peer // "" | sub(".* at "; "") | node_at | node_is_down) or
+	(.Number == 483 and $cluster[0].down != {});
+def sentence: (.Peer // "" | if . == "" then ""
+	else "to \((sub(".* at "; "") | node_at) // .): " end) +
+	.Text + (.Advice | if . == "" then "" else "; " + . end);
+def listed($severity): if .status.Findings then
+	[.status.Findings[] | select(.Severity == $severity and (follows | not))] as $all |
+	[$all[] | select(.Number == 475).Peer | select(node_at)] as $failed |
+	($all[] | select(.Number == 475 and (.Peer | node_at) | not) | sentence),
+	(.connections |= map(select(.Address | IN($failed[]))) | unconnected)
+	elif $severity == "warning" then .status.Warnings[]?, unconnected else empty end;
+def cleartext: select(.status) |
+	if .status.Router.Encryption | not then "encryption is off"
+	else established[] | select(.Attrs.encrypted != true) |
+		"the connection to \(peer_node) is not encrypted" end;
+def pods_network: select(.status) |
+	(.stuck // empty | "the update waits, because the new pod \(.) is not ready; " +
+		"the old one still runs; see kubectl -n kube-system describe pod \(.)"),
+	(.unready // empty | "the node is NotReady: " + .),
+	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
+		(.installer_log // "" | if . == "" then "" else ": " + . end)),
+	(.misfits[]? | "no pod can start, because the CNI plugin \(.) is missing or too old; " +
+		"update it, or remove it from 10-weave.conflist"),
+	(.foreign // "" | select(. != "") | "the CNI configuration \(.) comes before " +
+		"that of weaved, so new pods get another network; remove it");
+# What only the cluster shows, after "own", the list of the node itself.
+def beside(own): [absence, own, cleartext, pods_network,
+	(select(.status.Findings and .status.Guard.On | not) | guard_findings)] as $all |
+	$all[], (select($all == [] and (.ready | not)) | "the pod \(.pod) is not ready");
+def warnings: beside(listed("warning"));
+def exit($status): "" | halt_error($status);
+def findings(f): [.[] | .node as $node | f | {node: $node, text: .}];
+'
+
+jq_objects='# Functions for objects of Kubernetes.
+
+# Takes an array of objects and lists, and returns their objects.
+def objects_of: .[] | if .items | type == "array" then .items | objects_of else . end;
+# A misspelt version counts, too, so that the API server complains of it.
+def is_policy: .kind == "NetworkPolicy" and
+		(.apiVersion | test("^(networking\\.k8s\\.io/.*|[^.]*)$")) or
+	.kind == "ClusterNetworkPolicy" and (.apiVersion | startswith("policy.networking.k8s.io/"));
+def contained_in($labels): all(to_entries[]; $labels[.key] == .value);
+def selects($labels): (.matchLabels // {} | contained_in($labels)) and
+	all(.matchExpressions[]?; $labels[.key] as $value |
+		if .operator == "Exists" then $value != null
+		elif .operator == "DoesNotExist" then $value == null
+		else any(.values[]; . == $value) == (.operator == "In") end);
+def template: (.spec.jobTemplate // .).spec.template;
+'
+
+jq_records='# Functions for the flows that the nodes have recorded. Both nodes of a
+# connection record it, so equal flows are merged.
+
+def age: if . < 120 then "\(.) s" elif . < 7200 then "\(. / 60 | floor) min"
+	elif . < 172800 then "\(. / 3600 | floor) h" else "\(. / 86400 | floor) days" end;
+def port: "\(.Port)\(.EndPort // "" | if . == "" then . else "-\(.)" end)/" +
+	"\(.Protocol)\(if .IPv6 then "6" else "" end)";
+def flow: "\(.Client.Name) to \(.Server.Name):\(port)";
+def owned: .Kind != null and .Kind != "None" and .Kind != "Job";
+def identity: if owned then {Name, Kind} else del(.Kind) end;
+def shared: reduce .[1:][] as $other (.[0]; with_entries(select($other[.key] == .value)));
+def merged_end: max_by(.Kind) + if .[0] | owned then {Labels: map(.Labels) | shared} else {} end;
+def merged: group_by([.Client.Name, .Server.Name, .Port, .EndPort, .Protocol, .IPv6,
+		(.Client, .Server | identity)]) |
+	map(.[0] + {Client: map(.Client) | merged_end, Server: map(.Server) | merged_end,
+		FirstSecondsAgo: map(.FirstSecondsAgo) | max, SecondsAgo: map(.SecondsAgo) | min,
+		Passed: any(.Passed), Allowed: all(.Allowed)});
+def flows: [.[].record.Flows[]?] | merged;
+# A record that is about as old as its node has missed nothing.
+def recorded: map(select(.record) | {seconds: .record.RecordedSeconds,
+		life: (now - (.created | fromdate? // 0))}) |
+	[(map(.seconds) | max // 0), (.[] | select(.life > .seconds + 900).seconds)] | min;
+def gaps: [findings(if .record then .record |
+	(select(.Lost > 0) | "some connections were not recorded" +
+		([.Losses[]?.By | select(. != "")] |
+		if . == [] then "" else "; too many flows come from or go to " + names end)),
+	(select(.Omitted > 0) | "some flows were left out of the answer"),
+	(select(.Waiting > 0) |
+		"a pod has talked that the API server does not list yet; try again in a minute"),
+	(select(.Uncertain > 0) |
+		"some flows stand for several pods or addresses, which the file may tell apart" +
+		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
+	else .refusal // absence end) | grouped];
+'
+
+jq_workloads='# Finds the selector for a workload of the record. $context[0] has the cluster'\''s
+# objects, as policy_context.jq leaves them.
+
+def short_name: .Name | sub("^[^/]*/"; "");
+def objects_near: .Namespace as $in | $context[0][] | select(.namespace == $in);
+def volatile: test("version|revision|hash|chart|commit|build|checksum|sha$"; "i");
+def lasting: with_entries(select(.key | volatile | not));
+def is_job: .Kind == "CronJob" or .Kind == "Job";
+def is_sibling($workload): .kind == "Pod" and
+	.owner == {kind: $workload.Kind, name: $workload | short_name};
+
+# weaved 0.3 has recorded labels, but no controllers.
+def with_controller: . as $self | if .Kind then . else
+	[objects_near | select(.controller) | select(if .selector
+		then .selector | selects($self.Labels)
+		elif $self.Labels == {} then .name == ($self | short_name)
+		else (.labels | lasting) == ($self.Labels | lasting) end)] |
+	max_by([(.labels | lasting) == ($self.Labels | lasting), (.selector.matchLabels | length)]) |
+	if . then $self + {Kind: .kind, Name: "\(.namespace)/\(.name)"} else $self end end;
+
+# Returns {Name, Kind, labels} for the other workloads of the namespace.
+def neighbours($recorded): . as $self |
+	[($recorded[] | select(.Namespace == $self.Namespace and identity != ($self | identity)) |
+		{Name, Kind, labels: .Labels}),
+	(objects_near | select(.controller and
+		(.kind != $self.Kind or .name != ($self | short_name))) |
+		{Name: "\(.namespace)/\(.name)", Kind: .kind, labels}),
+	(objects_near | select(.kind == "Pod" and (is_sibling($self) | not) and
+		(.owner.kind | IN("ReplicaSet", "StatefulSet", "DaemonSet", "Job") | not)) |
+		{Name: "\(.namespace)/\(.name)", labels})];
+
+# Takes the labels that name a workload, and further ones only to tell it from
+# its neighbours, because any of those may change with the next release.
+def fewest_labels($neighbours): (lasting | if . == {} then null else . end) // . |
+	(to_entries | sort_by([(.value | test("[0-9]")), .key])) as $all |
+	def matched: . as $labels | [$neighbours[] | select(.labels as $theirs |
+		$labels | contained_in($theirs))] | length;
+	reduce $all[] as $next (with_entries(select(.key | test(
+		"^(app\\.kubernetes\\.io/(name|instance|component)|app|k8s-app|name|run|release)$")));
+		(. + {($next.key): $next.value}) as $more |
+		if . == {} or ($more | matched) < matched then $more else . end);
+
+def requiring($key; $operator): .matchExpressions += [{key: $key, operator: $operator}];
+# Excludes the neighbours that have a label which the workload'\''s pods lack.
+def without($neighbours; $own): reduce $neighbours[] as $other (.;
+	[$other.labels | lasting | keys[] | select($own[.] == null)][0] as $key |
+	if $key and selects($other.labels + if $other | is_job then {"job-name": ""} else {} end)
+	then requiring($key; "DoesNotExist") else . end);
+
+# Adds "selector", "pods" (templates and running ones) and "notes".
+def described($recorded): . as $self | neighbours($recorded) as $neighbours |
+	[objects_near | select(.controller and .kind == $self.Kind and
+		.name == ($self | short_name))][0] as $controller |
+	def overlapping: . as $selector | [$neighbours[] | . as $other | select($selector |
+		selects($other.labels +
+			if $other | is_job then {"job-name": ""} else {} end))];
+	(if $controller.selector then $controller.selector |
+		if any(overlapping[]; is_job) then requiring("job-name"; "DoesNotExist") else . end
+	else ([.Labels, ($controller.labels // empty),
+		(objects_near | select(is_sibling($self)).labels)] | shared) as $labels |
+		($labels | fewest_labels($neighbours) | if . == {} then . else {matchLabels: .} end) |
+		if $self | is_job then requiring("job-name"; "Exists") else . end |
+		if $controller or ($self | owned | not)
+		then without($neighbours; $controller.labels + $labels) else . end
+	end) as $selector |
+	. + {selector: $selector,
+	pods: [$controller // empty, (objects_near | select(.kind == "Pod") | . as $pod |
+		select($selector | selects($pod.labels)))],
+	notes: [if $controller.selector then empty
+		elif $selector.matchLabels then "\(.Name) has no controller with a selector. " +
+			"Check that the labels used for it stay the same in its next release."
+		else "\(.Name) has no lasting label, so it stands for all " +
+			"\(if is_job then "Jobs" else "pods" end) that nothing tells from it. Give it one." end,
+		($selector | overlapping | map(select(.Kind and .Name != $self.Name).Name) |
+			select(. != []) | "The selector of \($self.Name) also selects \(names).")]};
+'
+
+jq_answers='# Prints each node with its answer. A good answer has the field $field.
+# Variables: cluster field
+
+add as $answers |
+$cluster[0].nodes[] | . + ($answers[.node] // {error: ""}) |
+if .[$field] == null and .running
+then .state = "does not answer" else . end
+'
+
+jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
+# Variables: cluster json tiers
+
+def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
+def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
+    sentence;
+(findings(beside(told("problem")),
+    (select(any(.connections[]?; wrong_password and peer_node)) |
+	"nodes have different passwords; run: kubectl weave rotate-key finish"),
+    (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
+	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
+	"this version with policies=true, and their API version v1alpha2"),
+    (select(.status and .doctor == null) | "weavectl doctor did not answer"))) as $problems |
+if $json then {Result: (if $problems == [] then "ok" else "problem" end),
+    Checks: [($problems[] | {Node: .node, Result: "problem", Text: .text}),
+	(findings(told("note"))[] | {Node: .node, Result: "note", Text: .text})]} else
+($problems | if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
+else "problem  " + grouped end),
+(findings(told("note")) | "note     " + grouped) end,
+exit(if $problems == [] then 0 else 1 end)
+'
+
+jq_doctor_lines='# Prints the steps from one pod to another. The exit status is 1 after a problem.
+# Variables: json
+
+map({Node: ""} + del(.Backends, .Address, .Isolated)) |
+(if any(.Result == "problem") then "problem" else "ok" end) as $result |
+if $json then {Result: $result, Checks: .}
+else .[] | (.Result + " " * 9)[:9] + (.Check + " " * 11)[:11] +
+    (if .Node == "" then "" else "\(.Node): " end) + .Text +
+    (if .Advice == "" then "" else "; " + .Advice end) | gsub("[[:cntrl:]]"; " ") end,
+("" | halt_error(if $result == "ok" then 0 else 1 end))
+'
+
+jq_doctor_way='# Functions that judge one step of "doctor POD POD". Each gets an array with the
+# answer, which is empty if there is none, and prints lines like weavectl'\''s.
+# Variables: cluster port
+
+def line($result; $check; $text; $advice):
+	{Check: $check, Result: $result, Text: $text, Advice: $advice};
+def pod($name): .[0] | .spec.nodeName as $at |
+	[$cluster[0].nodes[] | select(.node == $at)][0] as $node |
+	if . == null then line("problem"; "pod"; "there is no pod or Service \($name)"; "")
+	elif .status.phase != "Running" or .status.podIP == null then
+		line("problem"; "pod"; "\($name) is \(.status.phase)"; "see kubectl describe pod")
+	elif $node.up and $node.running | not then
+		line("problem"; "pod"; "\($name) is on \($at), " + if $node.up == false
+			then "which is down" else "where weaved \($node.state // "cannot run")" end;
+			"see kubectl weave status")
+	else line("ok"; "pod"; "\($name) runs on \($at) with \(.status.podIP)" +
+		if .spec.hostNetwork then ", in the node'\''s own network" else "" end; "") end;
+# Older versions take a pod for a peer that they do not know.
+def steps($error): .[0] |
+	if . == null then line("problem"; "weaved"; "weavectl did not answer: \($error)"; "")
+	elif .Checks[0].Check == "peer" and .Name == null then
+		line("unknown"; "weaved"; "this version cannot follow the way to a pod"; "upgrade it")
+	else .Checks[] end;
+def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
+	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")
+	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
+		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
+		line(if $refused then "problem" else "ok" end; "policy";
+			"\($way) of \(.Name) is \(if $refused then "refused" else "allowed" end)" +
+			if $rule.Rule > 0 then " by rule \($rule.Rule) of \($rule.Policy)"
+			elif .Verdict == "no-room" then ", because the policies need too much room"
+			elif $refused then ": no rule of \(.IsolatedBy | join(", ")) allows it" else "" end;
+			if $refused then "change the policy" else "" end) +
+		{Isolated: ($side == "Server" and (.IsolatedBy != [] or .ClusterRules != null))} end;
+# Gets a Service and its EndpointSlices. "Backends" has lines "POD PORT/PROTOCOL".
+def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") as $name |
+	[$service.spec.ports[]? | select($port == "" or
+		($port | ascii_upcase | sub("(?<n>^[0-9]+$)"; "\(.n)/TCP")) == "\(.port)/\(.protocol)")][0] as $used |
+	([.[1].items[] | [.ports[]? | select((.name // "") == ($used.name // ""))][0] as $to |
+		select($to) | .endpoints[]? | select(.conditions.ready != false) |
+		(.targetRef // empty | select(.kind == "Pod") | "\(.namespace)/\(.name)") //
+		(.addresses[0] | if contains(":") then "[\(.)]" else . end) |
+		"\(.) \($to.port)/\($to.protocol)"] | unique) as $backends |
+	if $used == null then line("problem"; "service"; "\($name) has no port \($port)";
+		"see kubectl describe service")
+	elif $backends == [] then line("problem"; "service"; "\($name) has no ready pod at port \($used.port)";
+		"compare its selector and targetPort with the pods, and check their readiness")
+	else line("ok"; "service"; "ready pods of \($name) at port \($used.port): \($backends | length)"; "") +
+		{Backends: $backends, Address: ($service.spec.clusterIP |
+			if . == "None" or $used.protocol != "TCP" then ""
+			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
+def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
+	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
+'
+
+jq_flows='# Prints the flows, as a table or as JSON.
+# Variables: cluster json
+'"$jq_records"'
+
+if $json then {Flows: flows, RecordedSeconds: recorded, Incomplete: gaps}
+else ([["CLIENT", "SERVER", "PORT", "LAST", "NOW"]] + (flows | map([.Client.Name,
+    .Server.Name, port, (.SecondsAgo | age) + " ago",
+    (if .Allowed then "allowed" else "refused" end) + (.DecidedBy // {} | to_entries |
+	map("\(.key | ascii_downcase) \(.value)") | sort |
+	if . == [] then "" else " by " + join(" and ") end)])) | table),
+"Recorded for \(recorded | age)." end
+'
+
+jq_flows_gaps='# Prints what the records lack. The exit status is 1 if they lack something.
+# Variables: cluster
+'"$jq_records"'
+
+(gaps[] | "incomplete: " + .), exit(if gaps == [] then 0 else 1 end)
+'
+
+jq_nodes='# Makes cluster.json from the lists of nodes and of pods. "state" is only for
+# messages; decide by "pod", "up", "running" and "ready". During an update a node
+# has two pods. The newer one counts once it is ready, and is "stuck" before.
+
+def by_node: map({(.spec.nodeName // .spec.affinity.nodeAffinity
+    .requiredDuringSchedulingIgnoredDuringExecution
+    .nodeSelectorTerms[0].matchFields[0].values[0] // empty): .}) | add // {};
+def serves: .metadata.deletionTimestamp == null and
+    any(.status.containerStatuses[]?; .name == "weave" and .ready);
+(.[1].items | sort_by(.metadata.creationTimestamp) | by_node) as $newest |
+(.[1].items | sort_by(serves, .metadata.creationTimestamp) | by_node) as $pods |
+.[0].items | map(select(.status.nodeInfo.operatingSystem != "windows" and
+    (.metadata.labels | (.["kubernetes.io/os"] // "linux") == "linux" and
+    .type != "virtual-kubelet" and
+    .["eks.amazonaws.com/compute-type"] != "fargate"))) | {
+    pods: $pods | length,
+    at: [.[] | {(.status.addresses[]?.address): .metadata.name}] | add,
+    nodes: map(.metadata.name as $node | $pods[$node] as $pod |
+	[.status.conditions[]? | select(.type == "Ready")][0] as $ready |
+	[$pod.status.containerStatuses[]? | select(.name == "weave")][0] as $c | {
+	    node: $node,
+	    created: .metadata.creationTimestamp,
+	    internal: [.status.addresses[]? | select(.type == "InternalIP").address],
+	    up: ($ready.status != "Unknown"),
+	    unready: ($ready | if .status == "False" or .status == "Unknown"
+		then .message // .reason // "" else null end),
+	    installer: [$pod.status.containerStatuses[]? |
+		select(.name == "weave-cni") | .state | del(.running)[] |
+		.reason // "starting"][0],
+	    pod: $pod.metadata.name,
+	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
+		$c.state.waiting | .message // empty][0] // ""),
+	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
+	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
+	    ready: ($c.ready == true),
+	    running: ($c.ready or $c.state.running != null),
+	    state: (if $pod == null then "has no pod on this node"
+		elif $c.ready then "is ready"
+		elif $c.state.running then "is not ready"
+		else "is not running (\($c.state[]?.reason // $pod.status.phase // "starting"))" end)
+    })} |
+.down = ([.nodes[] | select(.up and .running | not) | {(.node): true}] | add // {})
+'
+
+jq_policy_context='# Keeps only those fields of the cluster'\''s objects that suggestions need.
+'"$jq_objects"'
+
+def pod: {labels: (.metadata.labels // {}),
+	ports: [.spec | .containers[]?, .initContainers[]? | .ports[]?],
+	probes: [.spec | .containers[]?, .initContainers[]? |
+		.livenessProbe, .readinessProbe, .startupProbe, .lifecycle[]? |
+		(.httpGet // .tcpSocket // .grpc).port // empty]};
+
+[objects_of | {kind, name: .metadata.name, namespace: .metadata.namespace} +
+if .kind == "Pod" then pod + {owner: ((.metadata.ownerReferences[]? | select(.controller) |
+	{kind, name}) // (.metadata.generateName // empty | {kind: "Pod", name: rtrimstr("-")}) // null)}
+elif .kind == "Service" then {spec}
+elif .kind == "NetworkPolicy" then {suggested: (.metadata.labels["weaved/suggested"] != null)}
+elif template then (template | pod) + {controller: true, selector: .spec.selector}
+else {calls: [.webhooks[]?.clientConfig.service, .spec.service | objects]} end]
+'
+
+jq_policy_namespaces='# Prints the namespaces whose workloads the suggested policies may name.
+# Variables: cluster only
+
+[$only, (.[].record.Flows[]? | select(.Passed and .Allowed) |
+	select(.Port != 53 or .Server.Labels["k8s-app"] != "kube-dns") |
+	.Client.Namespace, .Server.Namespace | strings)] |
+unique[] | select(test("\\A[a-z0-9][-a-z0-9]*\\z"))
+'
+
+jq_policy_objects='# Keeps only those fields of the checked objects that the nodes need. Of two
+# policies with one name the last one counts, as with kubectl apply.
+# Variables: delete
+'"$jq_objects"'
+
+{items: [objects_of | select(is_policy) |
+	{apiVersion, kind, metadata: .metadata | {name, namespace}} +
+	if $delete then {"$patch": "delete"} else {spec} end] |
+group_by(.metadata) | map(last)}
+'
+
+jq_policy_sort='# Sorts the objects of the user'\''s files. The policies of a namespace that the
+# files have yet to make are "early", because the API server would refuse them.
+# $present has those of the files'\'' namespaces that exist.
+# Variables: only present
+'"$jq_objects"'
+
+[objects_of] | (map(select(.kind == "Namespace").metadata.name) -
+	[$present | objects_of.metadata.name]) as $new |
+map(select(is_policy)) as $policies |
+def early: .kind == "NetworkPolicy" and ((.metadata.namespace // $only) | IN($new[]));
+{others: map(select(is_policy | not).kind),
+early: $policies | map(select(early) | .metadata.namespace //= $only),
+policies: {apiVersion: "v1", kind: "List", items: $policies | map(select(early | not))}}
+'
+
+jq_policy_suggest='# Prints, as YAML, policies that allow the recorded flows of the namespace
+# $only, and those that will follow from them when pods and nodes are replaced.
+# A grant is {peer, port, note}.
+# Variables: cluster context only
+'"$jq_records"'
+'"$jq_objects"'
+'"$jq_blocks"'
+'"$jq_workloads"'
+
+def word: if type == "string" and test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and
+	(test("\\A(true|false|null|yes|no|on|off)\\z"; "i") | not) then . else tojson end;
+def yaml: if type == "object" and . != {} then to_entries[] | (.key | word) as $key |
+		.value | if (type == "object" or type == "array") and length > 0
+		then "\($key):", "  " + yaml else "\($key): \(word)" end
+	elif type == "array" and . != [] then .[] | [yaml] | "- " + .[0], "  " + .[1:][]
+	else word end;
+def comment: "# " + gsub("[^ -~]"; " ");
+
+([.[].record.PodRanges[]?] | unique) as $pod_ranges |
+flows as $all |
+([.[].record.FromOwnNode[]?] | merged) as $from_own_node |
+([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique |
+	map({key: tojson, value: with_controller}) | from_entries) as $named |
+([$named[]] | group_by(identity) | map(merged_end)) as $recorded |
+($recorded | map({key: identity | tojson, value: described($recorded)}) | from_entries) as $workloads |
+def resolved: (.Client, .Server) |= if .Namespace
+	then $workloads[$named[tojson] | identity | tojson] else . end;
+($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
+($from_own_node | map(resolved)) as $from_own_node |
+([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
+	[networks_around]) as $node_networks |
+
+def pods: (if .Namespace == $only then {} else {namespaceSelector:
+	{matchLabels: {"kubernetes.io/metadata.name": .Namespace}}} end) + {podSelector: .selector};
+def nodes($six): $node_networks[] | select($six == null or is_six == $six) |
+	{peer: block($pod_ranges[]), note: "Pods move and nodes are replaced, so \(.) stands for all nodes. Check that this is their network."};
+def outside($six; $why): everywhere($six) | {peer: block($pod_ranges[]),
+	note: "\($why), so \(.) is allowed\(if $pod_ranges == [] then ", which has all pods, too" else "" end)."};
+def peers($six):
+	if .Namespace then {peer: pods, note: (.notes[]?, null)}
+	elif .Unlisted then {note: "\(.Name) is left out. If it is a host or container outside Kubernetes, add an ipBlock for it."}
+	elif .Node then nodes($six), (.Address | single | . as $address |
+		select(all($node_networks[]; . as $net | $address | . != $net and (lies_in($net) | not))) |
+		select(is_six | not) | {peer: block(empty), note: "\(.) is a further or former address of a node."})
+	elif .Address then {peer: .Address | single | block(empty)}
+	elif .Network == null then outside($six; "The record lacks some addresses")
+	elif .Network | prefix_length < (if $six then 24 else 12 end) and (. as $net |
+		all(private_networks; . as $private | $net | . != $private and (lies_in($private) | not)) and
+		(test("^f[c-f]..:") | not))
+	then {peer: everywhere($six) | block(private_networks, $pod_ranges[]),
+		note: "The addresses are all over the internet, so all public ones are allowed."}
+	else {peer: (.Except as $except | {ipBlock: ({cidr: .Network} + if $except then {except: $except} else {} end)}),
+		note: "\(.Network) stands for many addresses."} end;
+def port_of: {port: .Port, protocol: .Protocol | ascii_upcase} +
+	if .EndPort then {endPort: .EndPort} else {} end;
+def dns_ports: {port: 53, protocol: ("TCP", "UDP")};
+
+# These take a workload. A port of a Service or probe may be a name.
+def numbers($port): if $port | type == "number" then $port
+	else .pods[].ports[] | select(.name == $port).containerPort end;
+def service_ports: . as $self | objects_near | select(.kind == "Service" and .spec.selector) |
+	select(.spec.selector as $selector |
+		any($self.Labels, $self.pods[].labels; . as $labels | $selector | contained_in($labels))) |
+	. as $service | .spec.ports[]? | . as $port | $self | numbers($port.targetPort // $port.port) |
+	{service: $service, number: $port.port, port: {port: ., protocol: ($port.protocol // "TCP")}};
+def webhooks: service_ports | . as $it | select(any($context[0][].calls[]?;
+	.namespace == $only and .name == $it.service.name and (.port // 443) == $it.number)) |
+	{port} + (nodes(null), {note: "The API server calls the Service \(.service.name)."});
+def published($flow): [service_ports | select(.port == ($flow | port_of)).service |
+	select(.spec.type == "NodePort" or .spec.type == "LoadBalancer")];
+# kube-proxy shows a client'\''s address only on the node where the client arrives.
+def from_outside($flow): published($flow) as $services |
+	($services[] | select(.spec.externalTrafficPolicy != "Local") | nodes($flow.IPv6),
+		if .spec.loadBalancerSourceRanges then .spec.loadBalancerSourceRanges[] |
+			{peer: gsub(" "; "") | block($pod_ranges[])}
+		else outside($flow.IPv6; "The Service \(.name) is open to the outside") end),
+	(select($services == [] and ($flow.Client | .Node or .Unlisted | not)) | nodes($flow.IPv6),
+		{note: "Clients from outside can also come through another node."});
+def from_own_node: . as $self | $from_own_node[] | select(.Server == $self) | . as $flow |
+	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
+	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
+def ingress: . as $self | webhooks, from_own_node,
+	($flows[] | select(.Server == $self) | . as $flow |
+		if .Port == 53 and .Client.Namespace and
+			($self.Labels["k8s-app"] == "kube-dns" or .Client.Namespace != $only)
+		then {port: dns_ports, peer: {namespaceSelector: {}},
+			note: "All pods may ask this name server, also those that have not done so yet."}
+		else {port: port_of} + ((.Client | peers($flow.IPv6)),
+			(select(.Client.Namespace | not) | $self | from_outside($flow))) end);
+def name_servers: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app": "kube-dns"}}},
+	($flows[] | select(.Port == 53 and .Client.Namespace == $only).Server |
+		select(.Namespace or (.Address // "" | startswith("169.254."))));
+def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
+def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + peers(false)),
+	($flows[] | select(.Client == $self and (.Port == 53 and (.Server | is_cluster_dns) | not)) |
+		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
+
+# Programs that choose their ports by chance will also hit the gaps between the
+# ranges, and between the single ports beside them.
+def joined: unique | [group_by(.protocol)[] | map(select(.endPort)) as $ranges |
+	def near: .port >= 0.9 * ($ranges | map(.port) | min) and
+		.port <= 1.1 * ($ranges | map(.endPort) | max);
+	if $ranges == [] then .[] else (.[] | select(near | not)), (map(select(near)) |
+	{port: map(.port) | min, endPort: map(.endPort // .port) | max, protocol: .[0].protocol}) end];
+def rules($side): map(select(.peer)) | group_by(.peer) |
+	map({peer: .[0].peer, ports: map(.port) | joined}) | group_by(.ports) |
+	map({($side): map(.peer), ports: .[0].ports});
+def title: "suggested-\(if owned or is_job then .Kind else "pods" end)-\(short_name)" |
+	ascii_downcase | gsub("[^a-z0-9]+"; "-") | .[:200] | rtrimstr("-");
+def free_name: if . as $name | any($context[0][]; .kind == "NetworkPolicy" and
+	.namespace == $only and .name == $name and (.suggested | not))
+	then . + ".new" | free_name else . end;
+
+([name_servers | select(is_cluster_dns | not)] | unique) as $name_servers |
+[$workloads[] | select(.Namespace == $only) | . as $self |
+	. + {ingress: [ingress], egress: [egress($name_servers)]} |
+	select(.ingress != [] or any($flows[]; .Client == $self))] as $subjects |
+($subjects[] | select(.selector.matchLabels == null and .pods[0].controller == null and (is_job | not)) |
+	"\(.Name) has no lasting label, so no policy can select it." | comment),
+([$context[0][] | select(.controller and .namespace == $only) | "\(.namespace)/\(.name)"] -
+	[$subjects[].Name] | select(. != [] and $subjects != []) |
+	"Without recorded flows, and so without a policy: \(names)" | comment),
+($subjects | map(select(.selector.matchLabels or .pods[0].controller or is_job)) |
+	group_by(.selector) | map(.[0] + {ingress: map(.ingress[]), egress: map(.egress[])}) |
+	group_by(title)[] | to_entries[] | .key as $number | .value |
+	"---",
+	("\(.Name) may use DNS, and its pods may talk to each other.",
+		([.notes[], (.ingress[], .egress[] | .note // empty,
+			(select(.port.endPort) | "A range of ports stands for many that were seen."))] |
+		unique[]) | comment),
+	({apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
+	metadata: {name: (title + if $number > 0 then ".\($number + 1)" else "" end | free_name),
+		namespace: $only, labels: {"weaved/suggested": "true"}},
+	spec: {podSelector: .selector, policyTypes: ["Ingress", "Egress"],
+		ingress: ([{from: [pods]}] + (.ingress | rules("from"))),
+		egress: ([{to: [pods]}] + (.egress | rules("to")))}} | yaml))
+'
+
+jq_policy_try='# Prints the flows that would be refused. The exit status is 1 if there are any,
+# and otherwise 2 if the records do not suffice to tell. $others has the kinds
+# of the objects that were left out.
+# Variables: cluster others
+'"$jq_records"'
+
+def by_key(f): [.[].record | f // {} | to_entries[]] | group_by(.key)[] |
+	{key: .[0].key, values: map(.value)};
+def selects: by_key(.Selects) | .values |= (add | unique);
+def unknown: gaps[],
+	(by_key(.Namespaces) | select(all(.values[]; . == 0)) |
+		"no flow of the namespace \(.key) has been recorded"),
+	(map(.record // empty) | select(. != [] and all(.Passing == 0 and .Namespaces == {})) |
+		"no flow has been recorded"),
+	(selects | select(.values == []) |
+		"\(.key) selects no workload; check its labels and namespace");
+def reason: (.key | ascii_downcase) as $side | .value |
+	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
+	else "no \($side) rule allows it" +
+		if . == [] then "" else "; isolated by " + join(", ") end end;
+
+flows as $flows |
+($flows[] | "would refuse  \(flow), last seen \(.SecondsAgo | age) ago" +
+	if .Partly then ", for some of its pods, ports or addresses" else "" end,
+	(.IsolatedBy | to_entries[] | "              " + reason) | clean),
+(selects | select(.values != []) | "policy        \(.key) selects " +
+	(.values | (.[:8] | join(", ")) + if length > 8 then " and more" else "" end) | clean),
+($others[0] | select(. != []) |
+	"left out      \(length) objects that are no policies: \(names)" | clean),
+(unknown | "cannot tell   " + clean),
+(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
+	" Nothing was changed."),
+exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)
+'
+
+jq_report_scrub='# Removes what may be a password: in the environment or the arguments of a
+# container, in annotations that repeat them, and in the ConfigMap'\''s data.
+
+del(.. | objects | .managedFields) |
+(.. | objects | select(has("annotations")).annotations) |=
+    with_entries(select(.key | startswith("kube-peers.weave.works/"))) |
+(.. | objects | select(has("name") and has("value") and
+    (.name | test("pass|secret|token|key"; "i"))).value) = "(removed)" |
+(.. | objects | (.command, .args | arrays)) |= (. as $all | [keys[] |
+    if . > 0 and ($all[. - 1] | test("-password$")) then "(removed)" else $all[.] end]) |
+(.. | strings) |= sub("(?<start>-password|PASSWORD)[= ](.|\n)*"; "\(.start) (removed)") |
+del(.. | objects | .data, .binaryData)
+'
+
+jq_rotate_answer='# Makes a node'\''s answer from its rotation, its keys, the hash of its password,
+# and the hash of the Secret'\''s.
+# Variables: node
+
+select(length == 4) | {($node): {
+answers: true, stale: (.[2] != .[3]), finished: all(.[0][]; .Step == "before"),
+former: any(.[1][]; .Password == "former")}}
+'
+
+jq_rotate_answers='# Prints each node that has a pod, with its answer.
+# Variables: cluster
+
+add as $answers |
+$cluster[0].nodes[] | select(.pod) | . + ($answers[.node] // {stale: true})
+'
+
+jq_rotate_behind='# Reads the DaemonSet and its pods. Lists the nodes that are up and still have a
+# pod from before the last change of the password, also one that is ending.
+# Variables: cluster
+
+def checksum: .metadata.annotations["checksum/password"];
+(.[0].spec.template | checksum) as $wanted |
+[.[1].items[] | select(checksum != $wanted).spec.nodeName] as $behind |
+$cluster[0].nodes[] | select(.up).node | select(IN($behind[]))
+'
+
+jq_rotate_disown='# Prints a patch that removes this plugin from the managers of fields.
+
+[.metadata.managedFields | to_entries | reverse[] |
+select(.value.manager == "kubectl-weave") | "/metadata/managedFields/\(.key)" |
+{op: "test", path: "\(.)/manager", value: "kubectl-weave"}, {op: "remove", path: .}]
+'
+
+jq_rotate_patch='# Makes the new Secret from the new password, the stored Secret and the hash of
+# the old password.
+# Variables: key mark name
+
+. as [$new, $old, $hash] | select($new | length == 32) |
+{apiVersion: "v1", kind: "Secret", metadata: {name: $name,
+    resourceVersion: $old.metadata.resourceVersion,
+    annotations: {($mark): "unfinished"}},
+data: {($key): $new, "retired-passwords":
+    (($old.data["retired-passwords"] // "" | @base64d) + $hash)} |
+    map_values(@base64)}
+'
+
+jq_rotate_secret='# Reads the DaemonSet. Prints the name and the key of the Secret, whether
+# WEAVE_PASSWORD was overwritten, how many nodes may restart at once, and whether
+# an update starts new pods beside the old ones. Prints "moving" or "none" if the
+# password cannot be changed.
+
+[.spec.template.spec.containers[] | select(.name == "weave").env[]? |
+    select(.name == "WEAVE_PASSWORD")][0] as $variable |
+($variable.value // "" | test("secretKeyRef|^valueFrom:")) as $overwritten |
+($variable.valueFrom.secretKeyRef // {} | [.name, .key]) as $reference |
+.status.desiredNumberScheduled as $nodes |
+.spec.updateStrategy.rollingUpdate as $rolling |
+($rolling.maxSurge // 0 | IN(0, "0%") | not) as $surge |
+if .spec.updateStrategy.type == "OnDelete" and
+    (.status.updatedNumberScheduled // 0) < $nodes then "moving"
+elif $reference[0] or $overwritten then [if $overwritten then
+    .metadata.annotations["weaved/password-secret"] // "weave-passwd/weave-passwd" |
+	split("/")[] else $reference[] end, $overwritten,
+    (if $surge then $rolling.maxSurge else $rolling.maxUnavailable // 1 end |
+	if type == "string" then rtrimstr("%") | tonumber * $nodes / 100 | ceil
+	else . end | [., 1] | max), $surge | tostring] | join(" ")
+else "none" end
+'
+
+jq_rotate_stale='# Lists the pods to restart: node, pod, and "ready" or "idle".
+# Variables: cluster round
+
+.[] | select(.up and .stale and (.answers or $round == 1)) |
+"\(.node) \(.pod) \(if .ready then "ready" else "idle" end)"
+'
+
+jq_rotate_started='# Says whether the pod that follows the pod $old is ready. If the node was
+# "idle" before, the pod only has to run.
+# Variables: old was
+
+any(.items[] | select(.metadata.name != $old).status.containerStatuses[]?;
+.name == "weave" and (.ready or ($was == "idle" and .started)))
+'
+
+jq_rotate_variable='# Prints a patch that takes WEAVE_PASSWORD from the Secret.
+# Variables: key name
+
+{spec: {template: {spec: {containers: [{name: "weave", env: [{
+name: "WEAVE_PASSWORD", value: null,
+valueFrom: {secretKeyRef: {name: $name, key: $key, optional: true}}}]}]}}}}
+'
+
+jq_status='# Prints the warnings, and a line for each node.
+# Variables: cluster json
+
+if $json then {Nodes: map({Name: .node, Warnings: [warnings], Notes: [listed("note")],
+    Status: .status})} else
+([(findings(warnings) | grouped | "warning: " + .),
+    (findings(listed("note")) | grouped | "note: " + .)] | select(. != []) | .[], ""),
+([["NODE", "STATE", "VERSION", "CONNECTED", "ENCRYPTED", "GUARD", "POLICIES"]] +
+(map(. + {count: [warnings] | length}) | sort_by(.count == 0, .node) |
+    map([.node] + if .status then [
+	(if .count == 0 then "ok" else "warning" end), .status.Version,
+	(established | length),
+	(established | map(select(.Attrs.encrypted)) | length),
+	(if .status.Guard.On then "on" else "off" end),
+	.status.Policy.State // "off"]
+    else ["down", "-", "-", "-", "-", "-"] end)) | table) end
+'
+
+jq_test_encryption='# Says how many pairs of nodes are encrypted. Where two nodes have no connection
+# of their own, others relay for them.
+# Variables: cluster
+
+(length * (length - 1) / 2) as $pairs | map(.node) as $nodes |
+(map({(.node): true}) | add) as $known |
+([.[] | .node as $self | established[] | select(.Attrs.encrypted) |
+    peer_node | select($known[.]) | [$self, .] | sort] | unique | length) as $direct |
+if findings(absence, cleartext) != [] then
+    "Only \($direct) of \($pairs) pairs of nodes are known to be encrypted."
+elif $direct == $pairs then "Every pair of nodes is encrypted: \($pairs) of \($pairs)."
+else "\($direct) of \($pairs) pairs of nodes have an encrypted connection. " +
+    "The others have none of their own." end
+'
+
+jq_test_namespace='# Prints the namespace of the test. Its clients need NET_ADMIN.
+# Variables: name
+
+{apiVersion: "v1", kind: "Namespace",
+metadata: {name: $name, labels:
+    {"pod-security.kubernetes.io/enforce": "privileged"}}}
+'
+
+jq_test_objects='# Prints the objects of the test: a client and a server for each node, and a
+# Service.
+# Variables: cluster secrets server
+
+{apiVersion: "v1", kind: "List", items: [
+{apiVersion: "v1", kind: "ServiceAccount", metadata: {name: "test"}},
+{apiVersion: "v1", kind: "Service", metadata: {name: "server"}, spec: {
+    selector: {role: "server"}, ipFamilyPolicy: "PreferDualStack",
+    ports: [{port: 80, targetPort: 8080}]}},
+(map(select(.status)) | to_entries[] | .key as $number | .value |
+    ("client", "server") as $role | {apiVersion: "v1", kind: "Pod",
+    metadata: {name: "\($role)-\($number)", labels: {role: $role}},
+    spec: {nodeName: .node, tolerations: [{operator: "Exists"}],
+	serviceAccountName: "test", automountServiceAccountToken: false,
+	imagePullSecrets: [{name: ($secrets | split("\n")[])}],
+	terminationGracePeriodSeconds: 1, activeDeadlineSeconds: 3600,
+	containers: [{name: "test", image, imagePullPolicy: "IfNotPresent"} +
+	    if $role == "client" then {command: ["sleep", "3600"],
+		securityContext: {capabilities: {add: ["NET_ADMIN", "NET_RAW"]}}}
+	    else {command: ["sh", "-c", $server]} end]}})]}
+'
+
+jq_test_open='# Prints policies that let the pods of the test talk, where a ClusterNetworkPolicy
+# of the tier Baseline closes new namespaces.
+
+{apiVersion: "v1", kind: "List", items: [
+{metadata: {name: "open-server"}, spec: {podSelector: {matchLabels: {role: "server"}},
+    policyTypes: ["Ingress"], ingress: [{}]}},
+{metadata: {name: "open-client"}, spec: {podSelector: {matchLabels: {role: "client"}},
+    policyTypes: ["Egress"], egress: [{}]}} |
+{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy"} + .]}
+'
+
+jq_test_pending='# Prints the nodes on which pods of the test do not start, with the reason.
+# Variables: cluster events test
+
+$events[0].items as $events | [$test[0].items[] |
+select(.status.phase != "Running") | .metadata.name as $pod |
+{node: .spec.nodeName, text: ("pods do not start: " + (([$events[] |
+    select(.involvedObject.name == $pod and .type == "Warning")] |
+    last.message) // .status.message // "the node does not run them"))}] |
+unique_by(.node) | grouped
+'
+
+jq_test_policy='# Prints a policy that admits only the clients to the servers, and only to port
+# 8080.
+
+{apiVersion: "networking.k8s.io/v1", kind: "NetworkPolicy",
+metadata: {name: "server"}, spec: {podSelector: {matchLabels: {role: "server"}},
+ingress: [{from: [{podSelector: {matchLabels: {role: "client"}}}],
+    ports: [{port: 8080}]}]}}
+'
+
+jq_test_running='# Lists the pods of the test that run. Leaves out nodes that lack one of their
+# pods.
+
+[.items[] | select(.status.phase == "Running")] |
+group_by(.spec.nodeName) | map(select(length == 2)[])
+'
+
+pod_client='# What the clients of the test run. Each function prints its faults, one a line.
+# NODE, SERVERS and SERVICES come from the environment.
+
+url() { case $1 in *:*) echo "http://[$1]:$2" ;; *) echo "http://$1:$2" ;; esac; }
+get() { timeout 4 wget -q -Y off -O - "$(url "$1" "$2")/${3:-heard}" 2>/dev/null; }
+within() {
+	end=$(($(date +%s) + $1))
+	shift
+	until "$@" >/dev/null 2>&1; do
+		[ "$(date +%s)" -lt $end ] || return 1
+		sleep 0.3
+	done
+}
+# Calls a function with node and address of each server, 100 at a time.
+all() {
+	n=0
+	for server in $SERVERS; do
+		"$1" "${server%=*}" "${server#*=}" &
+		[ $((n += 1)) -lt 100 ] || { wait; n=0; }
+	done
+	wait
+}
+own() { for s in $SERVERS; do [ "${s%=*}" != "$NODE" ] || echo "${s#*=}"; done; }
+reach() { within 10 get "$2" 8080 || echo "cannot reach the pod on $1 ($2)"; }
+whole() { [ "$(get "$1" 8080 large | wc -c)" = 262144 ]; }
+large() {
+	mtu=$(cat /sys/class/net/eth0/mtu)
+	case $2 in *:*) header=48 ;; *) header=28 ;; esac
+	for size in "$mtu" $((mtu < 20000 ? 3 * mtu : mtu)); do
+		within 3 ping -c 1 -W 1 -s $((size - header)) "$2" ||
+		    echo "packets of $size bytes do not reach the pod on $1 ($2)"
+	done
+	within 3 whole "$2" || echo "a download from the pod on $1 ($2) stalls"
+}
+services() {
+	for address in $SERVICES; do
+		within 20 get "$address" 80 || { echo "cannot reach the Service at $address"; continue; }
+		for _ in 1 2 3 4 5 6 7 8; do
+			get "$address" 80 >/dev/null ||
+			    { echo "some connections to the Service at $address fail"; break; }
+		done
+	done
+}
+dns() { within 20 get server 80 || echo "cannot reach the Service by its name"; }
+unprotected() { within 5 get "$2" 8081 || echo "cannot reach port 8081 on $1 ($2) without a policy"; }
+refused() { ! nc -z -w 1 "$1" 8081; }
+policy() {
+	within 15 refused "$2" || echo "reaches the pod on $1 ($2) although a policy forbids it"
+	within 3 get "$2" 8080 || echo "cannot reach the pod on $1 ($2) although a policy allows it"
+}
+admitted() {
+	for address in $SERVICES; do
+		for _ in 1 2 3 4 5 6 7 8; do
+			get "$address" 80 >/dev/null && continue
+			echo "a client that a policy allows cannot use the Service at $address;" \
+			    "kube-proxy hides clients unless its --cluster-cidr is the range of weaved"
+			break
+		done
+	done
+}
+say() { echo "$1" | nc -u -q 0 ${3:+-s "$3"} "$2" 9; }
+heard() { say "own $1" "$1" && get "$1" 8080 | grep -q "own $1"; }
+# Sends from an address for documentation, and then from its own. The server has
+# the first message, if at all, before the second.
+guard() {
+	for to in $(own); do
+		case $to in
+		*:*) from=2001:db8::1 flag=nodad ;;
+		*) from=192.0.2.1 flag= ;;
+		esac
+		get "$to" 8080 >/dev/null
+		# shellcheck disable=SC2015 # each of the three may fail
+		ip address add $from dev eth0 $flag && say "forged $to" "$to" $from &&
+		    ip address del $from dev eth0 2>/dev/null ||
+		    { echo "cannot try to send from $from"; continue; }
+		within 10 heard "$to" || echo "the pod at $to hears nothing by UDP"
+		! get "$to" 8080 | grep -q "forged $to" ||
+		    echo "a pod can send from an address that is not its own"
+	done
+}
+'
+
+pod_foreign='# Prints the first CNI configuration in this directory, or an empty line if it
+# leads to weaved.
+
+# shellcheck disable=SC2010 # the runtime sorts the names in the same way
+first=$(ls | grep -E "\.(conf|conflist|json)$" | head -n 1)
+[ -z "$first" ] || ! grep -qE "weave|multus" "$first" || first=
+echo "$first"
+'
+
+pod_plugins='# Prints the plugins of weaved'\''s CNI configuration that the node lacks, or that
+# lack its version of CNI. A plugin that does not run in this container is trusted.
+
+values() {		# key
+	grep -so "\"$1\" *: *\"[[:alnum:]._-]*\"" 10-weave.conflist | cut -d '\''"'\'' -f 4
+}
+
+version=$(values cniVersion | head -n 1)
+for name in $(values type); do
+	plugin=/host/opt/cni/bin/$name
+	if [ ! -e "$plugin" ] || CNI_COMMAND=VERSION timeout 10 "$plugin" </dev/null 2>/dev/null |
+	    tr -d '\''\n'\'' | grep -o '\''"supportedVersions"[^]]*'\'' | grep -qvF "\"$version\""; then
+		echo "$name"
+	fi
+done
+'
+
+pod_report='# Prints the state of a node for the report.
+
+for command in "weavectl status" "weavectl doctor" \
+    "weavectl compliance" "weavectl guard" "weavectl policy denied" \
+    "weavectl ps" "uname -a" "ip -d address" "ip route" "ip -6 route"; do
+	echo "# $command"; $command; echo
+done
+'
+
+pod_server='# The server of the test.
+
+# shellcheck disable=SC2086 # an option and an address
+cd /tmp && head -c 262144 /dev/urandom >large && : >heard &&
+if grep -qs eth0 /proc/net/if_inet6; then any="-6 ::"; else any=0.0.0.0; fi &&
+httpd -p 8080 && httpd -p 8081 && exec nc -d -u -l -k $any 9 >>heard
+'
+
+# What several commands need: finding the nodes, and asking them.
+
+PARALLEL=16 # nodes that are asked at the same time
+ANSWER_SECONDS=60 # for one command in a pod
+START_SECONDS=${KUBECTL_WEAVE_WAIT:-120} # for pods to start
+CLUSTER_POLICIES=clusternetworkpolicies.policy.networking.k8s.io
+
+die() {
+	echo "kubectl weave: $*" >&2
+	exit 2
+}
+
+give_up() {
+	echo "kubectl weave: $*" >&2
+	exit 1
+}
+
+kube() {
+	kubectl ${context:+"--context=$context"} \
+	    ${kubeconfig:+"--kubeconfig=$kubeconfig"} "$@"
+}
+
+# Succeeds if the program prints "true" for the input. The option -e cannot be
+# used for this, because with it jq 1.6 succeeds if a failed request left no input.
+holds() {		# option... program
+	[ "$(jq "$@")" = true ]
+}
+
+# Runs a program of jq on the array of the nodes' answers. The program can use
+# the functions of jq/lib/findings.jq.
+query() {		# program [option...]
+	program=$1
+	shift
+	jq -r -s "$@" --slurpfile cluster "$work/cluster.json" \
+	    "$jq_findings $program" "$work/answers.json"
+}
+
+# Writes cluster.json: the nodes with their pods of weaved, and which node has
+# which address. Like the daemon, it leaves out nodes that cannot run weaved.
+find_nodes() {
+	kube get nodes -o json >"$work/nodes.json"
+	kube -n kube-system get pods -l name=weave-net -o json >"$work/pods.json"
+	jq -s "$jq_nodes" "$work/nodes.json" "$work/pods.json" >"$work/cluster.json"
+	[ "$(jq .pods "$work/cluster.json")" != 0 ] ||
+	    die "there is no pod of weaved in kube-system; is it installed?"
+	jq -r '.nodes[] | select(.pod and .up) | "\(.node) \(.pod)"' "$work/cluster.json" \
+	    >"$work/daemons"
+}
+
+# Calls "FUNCTION NODE POD ARGUMENT..." for each line of a list, several at a
+# time.
+for_each() {		# list function [argument...]
+	list=$1 function=$2 running=0
+	shift 2
+	while read -r each_node each_pod; do
+		"$function" "$each_node" "$each_pod" "$@" </dev/null &
+		running=$((running + 1))
+		[ $((running % PARALLEL)) != 0 ] || wait
+	done <"$list"
+	wait
+}
+
+last_error() {		# file
+	grep -v '^command terminated with' "$1" | tail -n 1
+}
+
+# Creates the objects that it reads. The server's warnings are no faults.
+create() {
+	said=$(kube -n "$namespace" create -f - 2>&1 >/dev/null) ||
+	    { echo "$said"; return 1; }
+}
+
+in_daemon() {		# pod script
+	kube -n kube-system exec "$1" -c weave -- \
+	    timeout $ANSWER_SECONDS sh -c "$2"
+}
+
+in_installer() {	# pod script
+	kube -n kube-system exec "$1" -c weave-cni -- sh -c "cd /host/etc/cni/net.d || exit; $2"
+}
+
+# Prints an object that tells whether a node's next pods get our network; the
+# daemon knows it of those that run. The runtime takes the first configuration,
+# which may pass pods on to us, as Multus does.
+ask_cni() {		# pod
+	if said=$(in_installer "$1" "$pod_foreign$pod_plugins" 2>/dev/null)
+	then
+		jq -n --arg said "$said" '$said | split("\n") | {foreign: .[0], misfits: .[1:]}'
+	else
+		kube -n kube-system logs "$1" -c weave-cni --tail=1 2>/dev/null |
+		    jq -R '{installer_log: .}'
+	fi
+}
+
+# Writes the node's answer as one JSON object. If weaved does not answer, the
+# first error near the end of its log usually says why.
+ask_node() {		# node pod more
+	file=$work/answer/$1
+	in_daemon "$2" "weavectl -j status && weavectl -j status connections && { $3 :; }" \
+	    >"$file.out" 2>"$file.error" &&
+	    jq -s 'select(length >= 2) | {status: .[0], connections: .[1], doctor: .[2]}' \
+	    "$file.out" >"$file.daemon" 2>>"$file.error" && [ -s "$file.daemon" ] &&
+	    ask_cni "$2" | jq -s --arg node "$1" '{($node): add}' "$file.daemon" - \
+	    >"$file.json" && return
+	logged=$(kube -n kube-system logs "$2" -c weave --tail=30 2>/dev/null |
+	    sed -n 's/^weaved: //p; s/^[0-9T:.-]*Z error [a-z]*: //p' | head -n 1)
+	jq -n --arg node "$1" --arg error "$(last_error "$file.error")" --arg logged "$logged" \
+	    '{($node): {error: $error, logged: $logged}}' >"$file.json"
+}
+
+# Writes answers.json, with an object for each node.
+ask_nodes() {		# [command;]
+	rm -rf "$work/answer"
+	mkdir "$work/answer"
+	for_each "$work/daemons" ask_node "${1:-}"
+	merge_answers status
+}
+
+merge_answers() {	# the field that each good answer has
+	find "$work/answer" -name '*.json' -exec cat {} + |
+	    jq -s --slurpfile cluster "$work/cluster.json" --arg field "$1" "$jq_answers" >"$work/answers.json"
+}
+
+# "status": warnings, and a line for each node.
+
+print_status() {
+	query "$jq_status" --argjson json "$json"
+}
+
+command_status() {
+	find_nodes
+	ask_nodes
+	print_status
+	[ "$(query 'findings(warnings) == []')" = true ]
+}
+
+# "doctor": the problems that the nodes and the cluster show, or the way from one
+# pod to another. Each step of that way adds objects to the file "lines", and
+# fails if it has found a problem.
+
+BACKENDS=3 # so many pods of a Service are examined
+
+doctor_cluster() {
+	ask_nodes 'weavectl -j doctor;'
+	# Most clusters do not have this kind.
+	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
+	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson json "$json"
+}
+
+# Adds the lines that a function of jq/doctor_way.jq makes of the standard input.
+judge() {		# function [option...]
+	function=$1
+	shift
+	jq -s "$@" --slurpfile cluster "$work/cluster.json" --arg port "$port" \
+	    "$jq_doctor_way $function" >>"$work/lines" &&
+	    holds -s 'all(.Result != "problem")' "$work/lines"
+}
+
+# Writes the file that is named like the kind. It is empty if there is no object.
+get_named() {		# kind [namespace/]name
+	case $2 in
+	*/*) set -- "$1" "${2#*/}" "${2%%/*}" ;;
+	*) set -- "$1" "$2" "$only" ;;
+	esac
+	kube ${3:+-n "$3"} get --ignore-not-found -o json -- "$1" "$2" >"$work/$1" || exit 1
+}
+
+# Sets "pod_end" to the pod's name, address and node, and whether it is on weaved.
+find_pod() {		# [namespace/]name
+	get_named pod "$1"
+	judge "pod(\$name)" --arg name "$1" <"$work/pod" || return
+	pod_end=$(jq -r '"\(.metadata.namespace)/\(.metadata.name) \(.status.podIP) " +
+	    "\(.spec.nodeName) \(.spec.hostNetwork | not)"' "$work/pod")
+}
+
+# Judges the answer of weavectl on a node.
+on_node() {		# node function argument...
+	at=$1 how=$2
+	shift 2
+	daemon=$(awk -v node="$at" '$1 == node { print $2 }' "$work/daemons")
+	in_daemon "$daemon" "weavectl -j $*" </dev/null >"$work/said" 2>"$work/error" || :
+	judge "$how | {Node: \$node} + ." --arg node "$at" \
+	    --arg error "$(last_error "$work/error")" <"$work/said"
+}
+
+# Each node knows best about its own pod, so both are asked before the path.
+follow() {		# client address node attached  server address node attached
+	tcp=${port%/[Tt][Cc][Pp]} to=$6
+	case $to in *:*) to="[$to]" ;; esac
+	case $tcp in */* | '') ;; *) to="$to:$tcp" ;; esac
+	{ ! $4 || on_node "$3" 'steps($error)' doctor "$2"; } &&
+	    { ! $8 || on_node "$7" 'steps($error)' doctor "'$to'"; } &&
+	    on_node "$3" 'policy("Client"; $error)' policy explain "$1" "'$5${port:+:$port}'" &&
+	    if [ "$7" = - ]; then
+		on_node "$3" 'steps($error)' doctor "'$to'"
+	    else
+		on_node "$7" 'policy("Server"; $error)' policy explain "$1" "$5${port:+:$port}" &&
+		    { [ "$3" = "$7" ] || { on_node "$3" 'steps($error)' doctor "$6" &&
+			on_node "$7" 'steps($error)' doctor "$2"; }; }
+	    fi
+}
+
+is_address() {
+	echo "$1" | grep -qxE '[0-9.]+|\[.*\]'
+}
+
+# shellcheck disable=SC2086 # lists of words
+follow_target() {	# pod or address
+	if is_address "$1"; then
+		follow $client "$1" "$(echo "$1" | tr -d '[]')" - false
+	else
+		find_pod "$1" && follow $client $pod_end
+	fi
+}
+
+# The node itself can try kube-proxy's rules only if no policy isolates the pods.
+follow_service() {
+	kube -n "$(jq -r .metadata.namespace "$work/service")" get endpointslices -o json \
+	    -l "kubernetes.io/service-name=$(jq -r .metadata.name "$work/service")" \
+	    >"$work/slices" || exit 1
+	cat "$work/service" "$work/slices" | judge service || return
+	jq -r -s 'last | .Address, .Backends[:$n][]' --argjson n $BACKENDS "$work/lines" \
+	    >"$work/backends"
+	{
+		read -r front
+		while read -r backend port; do
+			follow_target "$backend" </dev/null || return
+		done
+	} <"$work/backends"
+	# shellcheck disable=SC2086 # a list of words
+	set -- $client
+	[ -z "$front" ] || holds -s 'any(.Isolated)' "$work/lines" ||
+	    on_node "$3" 'proxy($error)' doctor "'$front'"
+}
+
+doctor_way() {		# client target[:port[/protocol]]
+	target=$2 port=
+	case $target in *\]) ;; *:*) port=${target##*:} target=${target%:*} ;; esac
+	printf '%s\n' "$1 $target $port" |
+	    grep -qxE '[a-z0-9][a-z0-9./-]* ([a-z0-9][a-z0-9./-]*|\[[0-9a-f:]+\]) ([0-9]+(/[A-Za-z]+)?)?' ||
+	    die "write doctor [NAMESPACE/]POD [NAMESPACE/]NAME[:PORT[/PROTOCOL]]"
+	find_pod "${1#pod/}" || return
+	client=$pod_end
+	case $target in
+	svc/* | service/*) get_named service "${target#*/}" ;;
+	pod/*) ;;
+	*) is_address "$target" ||
+		{ get_named pod "$target"; [ -s "$work/pod" ] || get_named service "$target"; } ;;
+	esac
+	if [ -s "$work/service" ]; then follow_service; else follow_target "${target#pod/}"; fi
+}
+
+command_doctor() {	# [client target]
+	set -f # an IPv6 address in brackets is no pattern
+	find_nodes
+	[ $# != 0 ] || { doctor_cluster; return; }
+	doctor_way "$@" || :
+	jq -r -s --argjson json "$json" "$jq_doctor_lines" "$work/lines"
+}
+
+# The test. Each node gets a client and a server, of weaved's own image, which
+# the node has already. A server has the ports 8080 and 8081, and notes what it
+# hears on UDP port 9.
+
+test_objects() {
+	query "$jq_test_objects" --arg server "$pod_server" --arg secrets "$secrets"
+}
+
+# A node may demand credentials even for an image that it has, and a pod can use
+# only Secrets of its own namespace. Most nodes do not, so failures are ignored.
+copy_pull_secrets() {
+	secrets=$(jq -r '[.items[].spec.imagePullSecrets[]?.name] | unique[]' "$work/pods.json")
+	for secret in $secrets; do
+		kube -n kube-system get secret "$secret" -o json |
+		    jq '{apiVersion, kind, type, data, metadata: {name: .metadata.name}}' |
+		    create || :
+	done >/dev/null 2>&1
+}
+
+# Without need the pods get no policy, so that the guard alone is what stops a
+# forged address.
+open_namespace() {
+	opened=$(query 'select(any(.status.Policy.ClusterPolicies.Baseline > 0)) | "yes"')
+	[ -z "$opened" ] || jq -n "$jq_test_open" | create
+}
+
+begin_line() {
+	printf '%-44s' "$1"
+}
+
+# Runs a command that prints faults, one a line, and shows the verdict.
+step() {		# title command...
+	begin_line "$1"
+	shift
+	"$@" >"$work/faults" 2>&1 || echo "the step did not finish" >>"$work/faults"
+	if [ -s "$work/faults" ]; then
+		echo FAILED
+		sed 's/^/    /' "$work/faults"
+		: >"$work/failed"
+	else
+		echo ok
+	fi
+}
+
+# Lists the clients that run in the file "clients".
+start_pods() {
+	: >"$work/clients"
+	jq -n --arg name "$namespace" "$jq_test_namespace" | create || return
+	open_namespace || return
+	copy_pull_secrets
+	test_objects | create || return
+	end=$(($(date +%s) + START_SECONDS))
+	until kube -n "$namespace" get pods -o json >"$work/test.json" &&
+	    holds 'all(.items[]; .status.phase == "Running" and .status.podIP)' \
+	    <"$work/test.json" || [ "$(date +%s)" -ge $end ]; do
+		sleep 1
+	done
+	kube -n "$namespace" get events -o json >"$work/events.json"
+	query "$jq_test_pending" --slurpfile test "$work/test.json" \
+	    --slurpfile events "$work/events.json"
+	jq "$jq_test_running" \
+	    "$work/test.json" >"$work/running.json"
+	jq -r '.[] | select(.metadata.labels.role == "client") |
+	    "\(.spec.nodeName) \(.metadata.name)"' "$work/running.json" >"$work/clients"
+	servers=$(jq -r '.[] | select(.metadata.labels.role == "server") |
+	    "\(.spec.nodeName)=\(.status.podIPs[]?.ip)"' "$work/running.json")
+	services=$(kube -n "$namespace" get service server \
+	    -o 'jsonpath={.spec.clusterIPs[*]}')
+}
+
+try_on() {		# node pod command
+	file=$work/tried/$1
+	kube -n "$namespace" exec "$2" -- env NODE="$1" SERVERS="$servers" \
+	    SERVICES="$services" sh -c "$pod_client $3; :" >"$file.out" 2>"$file.error" ||
+	    echo "the test cannot run: $(last_error "$file.error")" >>"$file.out"
+	jq -R --arg node "$1" '{node: $node, text: .}' "$file.out" >"$file.json"
+}
+
+# Runs a command in all clients, and prints the faults that they find.
+try() {			# command
+	rm -rf "$work/tried"
+	mkdir "$work/tried"
+	for_each "$work/clients" try_on "$1"
+	find "$work/tried" -name '*.json' -exec cat {} + >"$work/tried.json"
+	query '$tried | grouped' --slurpfile tried "$work/tried.json"
+}
+
+try_guard() {
+	query 'findings(guard_findings) | grouped' && try guard
+}
+
+try_policy() {
+	try 'all unprotected'
+	jq -n "$jq_test_policy" | create || return
+	[ -z "$opened" ] ||
+	    kube -n "$namespace" delete networkpolicy open-server >/dev/null || return
+	query 'findings(select(.status and .status.Policy == null) |
+	    "network policies are off; set policies=true in the chart") | grouped' |
+	    grep . || try "all policy; $after_policy"
+}
+
+lacks_dns() {
+	kube -n kube-system get services -o json | holds \
+	    'all(.items[]; .spec.clusterIP == "None" or all(.spec.ports[]?; .port != 53))'
+}
+
+try_pods() {
+	step "pod to pod, on and between all nodes" try 'all reach'
+	step "large packets" try 'all large'
+	step Services try services
+	after_policy=admitted
+	[ ! -s "$work/faults" ] || after_policy=:
+	if lacks_dns; then
+		begin_line DNS
+		echo "skipped: the cluster has none"
+	else
+		step DNS try dns
+	fi
+	step "the guard stops a forged address" try_guard
+	step "a network policy" try_policy
+}
+
+remove_pods() {
+	[ -n "$namespace" ] || return 0
+	begin_line "remove the pods"
+	kube delete namespace "$namespace" --ignore-not-found --timeout=60s \
+	    >/dev/null 2>&1 && echo ok ||
+	    echo "not finished: see kubectl get namespace $namespace"
+	namespace=
+}
+
+command_test() {
+	find_nodes
+	ask_nodes
+	step "weaved runs on all $(query length) nodes" query 'findings(absence) | grouped'
+	step "the nodes are connected" query 'findings(unconnected) | grouped'
+	step "the connections are encrypted" query 'findings(cleartext) | grouped'
+	step "new pods get the network of weaved" query 'findings(pods_network) | grouped'
+	namespace=weave-test-$(od -An -N3 -tx1 /dev/urandom | tr -d ' ')
+	step "start pods in $namespace" start_pods
+	[ ! -s "$work/clients" ] || try_pods
+	remove_pods
+	query "$jq_test_encryption"
+	[ -e "$work/failed" ] || { echo "The test passed."; return; }
+	echo "The test failed. \"kubectl weave doctor\" may tell why."
+	return 1
+}
+
+# The report. It never reads a Secret.
+
+report_node() {		# node pod
+	folder=$work/weave-report/$1
+	mkdir "$folder"
+	in_daemon "$2" 'weavectl report' >"$folder/report.json" 2>&1 || :
+	in_daemon "$2" "$pod_report" >"$folder/host.txt" 2>&1 || :
+	# Other networks keep tokens and keys there, so only ours is copied.
+	in_installer "$2" 'ls -l . /host/opt/cni/bin; tail -v -n 200 10-weave.conflist*' \
+	    >"$folder/cni.txt" 2>&1 || :
+	for log in "weave" "weave --previous" weave-cni; do
+		# shellcheck disable=SC2086 # container and option
+		kube -n kube-system logs "$2" --tail=20000 -c $log \
+		    >"$folder/$(echo "$log" | sed 's/ -//').log" 2>&1 || :
+	done
+}
+
+report_objects() {	# file argument...
+	file=$work/weave-report/$1
+	shift
+	kube get "$@" -o json 2>"$file.error" | jq "$jq_report_scrub" >"$file.json"
+	[ -s "$file.error" ] || rm "$file.error"
+}
+
+command_report() {	# [file]
+	archive=${1:-weave-report-$(date -u +%Y%m%d-%H%M%S).tar.gz}
+	find_nodes
+	ask_nodes
+	mkdir "$work/weave-report"
+	print_status >"$work/weave-report/status.txt"
+	kube version >"$work/weave-report/version.txt" 2>&1 || :
+	report_objects nodes nodes
+	report_objects daemonset -n kube-system daemonsets,pods -l name=weave-net
+	report_objects peers -n kube-system configmap weave-net
+	report_objects events -n kube-system events
+	report_objects policies -A networkpolicies
+	report_objects cluster-policies $CLUSTER_POLICIES
+	for_each "$work/daemons" report_node
+	(umask 077 && tar -C "$work" -czf - weave-report >"$archive")
+	echo "wrote $archive; it has names and addresses of nodes and pods, but no password"
+}
+
+# A new password. It goes into the Secret, and then the pods are replaced: by an
+# update of the DaemonSet if new pods take over from the old ones, and otherwise
+# by deleting them. A new daemon accepts both passwords until it is told to finish.
+#
+# What is left to do follows from what the nodes answer. The only state is the
+# Secret's annotation UNFINISHED. Passwords and their hashes pass only through
+# pipes and variables, never through a file, an argument or the environment.
+UNFINISHED=weaved/rotation
+unset stored wanted # the caller may have exported these names
+
+sha256() {
+	if command -v sha256sum >/dev/null; then sha256sum; else shasum -a 256; fi |
+	    cut -c 1-64
+}
+
+# Sets secret and key, how many nodes may restart at once, and whether new pods
+# take over ("surge"). "overwritten" is true after the "kubectl set env" of
+# guides, which leaves the reference as text.
+find_secret() {
+	kube -n kube-system get daemonset weave-net -o json | jq -r "$jq_rotate_secret" >"$work/secret"
+	read -r secret key overwritten budget surge <"$work/secret" || exit 1
+	[ -n "$key" ] || case $secret in
+	moving) give_up "a restart would also update pods that wait to be deleted;" \
+	    "first finish that, or the move from Weave Net" ;;
+	*) give_up "the DaemonSet takes no WEAVE_PASSWORD from a Secret" ;;
+	esac
+}
+
+# Sets "stored" to the Secret, and "wanted" to the hash of its password's base64.
+# Both are empty if there is none.
+read_secret() {
+	stored=$(kube -n kube-system get secret "$secret" --ignore-not-found -o json)
+	wanted=$(of_secret '.data[$key] // ""')
+	[ -z "$wanted" ] || wanted=$(printf %s "$wanted" | sha256)
+}
+
+of_secret() {		# program
+	printf %s "$stored" | jq -r --arg key "$key" --arg mark $UNFINISHED "$1"
+}
+
+# The chart never uses a password again whose hash is in "retired-passwords".
+# The resourceVersion lets only one of two commands at the same time succeed.
+write_secret() {
+	owner=$(of_secret '.metadata.ownerReferences[0] // empty | "\(.kind) \(.name)"')
+	[ -z "$owner" ] || give_up "the Secret $secret comes from $owner; change the" \
+	    "password there, then run: kubectl weave rotate-key finish"
+	if [ -n "$stored" ]; then
+		set -- patch secret "$secret" --type merge --patch-file /dev/stdin
+	else
+		set -- create -f -
+	fi
+	{
+		head -c 24 /dev/urandom | base64 | jq -R .
+		printf '%s\n' "$stored"
+		[ -z "$wanted" ] || printf '"%s\\n"' "$wanted"
+	} | jq -s --arg name "$secret" --arg key "$key" --arg mark $UNFINISHED "$jq_rotate_patch" | kube -n kube-system "$@" >/dev/null
+}
+
+# Afterwards nobody owns the patched fields, so that Helm may change them.
+patch_daemonset() {	# patch
+	kube -n kube-system patch daemonset weave-net --field-manager kubectl-weave \
+	    --show-managed-fields -o json -p "$1" >"$work/patched"
+	jq "$jq_rotate_disown" "$work/patched" |
+	    kube -n kube-system patch daemonset weave-net --type json \
+	    --patch-file /dev/stdin >/dev/null
+}
+
+repair_variable() {
+	patch_daemonset "$(jq -n --arg name "$secret" --arg key "$key" "$jq_rotate_variable")"
+	echo "WEAVE_PASSWORD comes from the Secret $secret again."
+}
+
+# Writes whether a node was started with the Secret's password, and what else it
+# accepts.
+ask_password() {	# node pod [command;]
+	{
+		in_daemon "$2" "${3:-}"' weavectl -j rotate-key status && weavectl -j status keys &&
+		    printf %s "$WEAVE_PASSWORD" | base64 | tr -d "\n" | sha256sum |
+		    sed "s/ .*/\"/; s/^/\"/"' 2>"$work/answer/$1.error"
+		printf '"%s"' "$wanted"
+	} | jq -s --arg node "$1" "$jq_rotate_answer" >"$work/answer/$1.json" || :
+}
+
+# Writes answers.json. "stale" are the pods that may have another password.
+survey() {		# [command;]
+	find_nodes
+	rm -rf "$work/answer"
+	mkdir "$work/answer"
+	for_each "$work/daemons" ask_password "$@"
+	find "$work/answer" -name '*.json' -exec cat {} + |
+	    jq -s --slurpfile cluster "$work/cluster.json" "$jq_rotate_answers" \
+	    >"$work/answers.json"
+}
+
+names_of() {		# condition
+	query "map(select($1).node) | names"
+}
+
+await_pod() {		# node former-pod ready|idle
+	until kube -n kube-system get pods -l name=weave-net -o json \
+	    --field-selector "spec.nodeName=$1" | holds --arg old "$2" --arg was "$3" "$jq_rotate_started"
+	do
+		[ "$(date +%s)" -lt "$end" ] || return 1
+		sleep 1
+	done
+}
+
+# Deletes the pods of the nodes in the file "batch", and waits for the next ones.
+# A node that worked before has to work again, or else the others stay as they
+# are. One that did not may have been waiting for the others' new password.
+restart_batch() {
+	# shellcheck disable=SC2046 # a list of words
+	kube -n kube-system delete pod --wait=false --ignore-not-found \
+	    $(cut -d ' ' -f 2 "$work/batch") >/dev/null
+	end=$(($(date +%s) + START_SECONDS))
+	while read -r name old was; do
+		restarted=$((restarted + 1))
+		if await_pod "$name" "$old" "$was" </dev/null; then
+			echo "$name: restarted ($restarted of $count)"
+		elif [ "$was" = ready ]; then
+			give_up "$name is not ready after $START_SECONDS s; see kubectl weave" \
+			    "status, then run this command again"
+		else
+			echo "$name: weaved still does not run ($restarted of $count)"
+		fi
+	done <"$work/batch"
+}
+
+# Restarts the stale pods of the nodes that are up; first those that do not work.
+# A pod that does not answer gets only one restart.
+restart_stale() {
+	query "$jq_rotate_stale" \
+	    --argjson round "$round" | sort -s -k 3,3 >"$work/stale"
+	count=$(($(wc -l <"$work/stale"))) restarted=0
+	while [ $restarted -lt $count ]; do
+		sed -n "$((restarted + 1)),$((restarted + budget))p" "$work/stale" >"$work/batch"
+		restart_batch
+	done
+}
+
+# Starts an update with the checksum that the chart computes (_password.tpl), so
+# that the next "helm upgrade" changes nothing. The checksum is salted and public.
+begin_update() {
+	checksum=$(of_secret '(.data["checksum-salt"] // .metadata.uid) + .data[$key]' |
+	    tr -d '\n' | sha256)
+	patch_daemonset '{"spec": {"template": {"metadata": {"annotations":
+	    {"checksum/password": "'"$checksum"'"}}}}}'
+}
+
+list_behind() {
+	find_nodes
+	kube -n kube-system get daemonset weave-net -o json >"$work/daemonset.json"
+	jq -r -s --slurpfile cluster "$work/cluster.json" "$jq_rotate_behind" \
+	    "$work/daemonset.json" "$work/pods.json" >"$work/behind"
+}
+
+# Waits until the old pods are gone, because one that took over again would bring
+# the old password back.
+await_update() {
+	list_behind
+	count=$(($(wc -l <"$work/behind"))) restarted=0
+	end=$(($(date +%s) + START_SECONDS))
+	while [ -s "$work/behind" ]; do
+		mv "$work/behind" "$work/before"
+		sleep 2
+		list_behind
+		while read -r name; do
+			! grep -qxF "$name" "$work/behind" || continue
+			echo "$name: has a new pod ($((restarted += 1)) of $count)"
+			end=$(($(date +%s) + START_SECONDS + 1))
+		done <"$work/before"
+		[ "$(date +%s)" -lt $end ] || give_up "no new pod has taken over for" \
+		    "$START_SECONDS s; see kubectl weave status, then run this command again"
+	done
+}
+
+# Nodes come back, and a kubelet may not have seen the new Secret yet. So this
+# asks again until no node has another password.
+spread_password() {
+	for round in 1 2 3 4 5; do
+		read_secret
+		[ -n "$wanted" ] || give_up "the Secret $secret has no password"
+		case $(of_secret '.data["retired-passwords"] // "" | @base64d') in
+		*"$wanted"*) give_up "something has put a retired password into the Secret" \
+		    "$secret; change it at its source, then run: kubectl weave rotate-key finish"
+		esac
+		survey
+		if [ "$surge" = true ] && [ "$round" = 1 ]; then
+			[ -z "$(names_of .stale)" ] || begin_update
+			await_update
+			survey
+		fi
+		# Such a pod ends when its kubelet is back, also without a reboot.
+		absent=$(query '.[] | select(.up | not).pod')
+		# shellcheck disable=SC2086 # a list of words
+		[ -z "$absent" ] || kube -n kube-system delete pod --wait=false \
+		    --ignore-not-found $absent >/dev/null
+		restart_stale
+		[ $count != 0 ] || return 0
+	done
+	give_up "$(names_of '.answers and .stale'): the pods do not get the Secret's password"
+}
+
+# A connection that last proved the old password may stay for ten minutes.
+refuse_old_password() {
+	survey 'weavectl rotate-key finish >/dev/null 2>&1;'
+	[ -z "$(names_of .former)" ] || echo "$(names_of .former): waiting for connections" \
+	    "with the old password to end; that takes up to ten minutes"
+	while [ -n "$(names_of .former)" ]; do
+		sleep 5
+		survey
+	done
+	left=$(names_of '.up and (if .answers then .stale or (.finished | not)
+	    else .running end)')
+	[ -z "$left" ] ||
+	    give_up "$left may still accept the old password; run this command again"
+	[ -n "$(names_of .answers)" ] || give_up "weaved runs on no node; see kubectl weave status"
+}
+
+command_rotate_key() {	# [finish]
+	find_secret
+	read_secret
+	survey
+	mute=$(names_of '.up and .ready and .answers == null')
+	[ -z "$mute" ] || give_up "$mute: weavectl does not answer:" \
+	    "$(cat "$work"/answer/*.error | last_error -)"
+	if [ $# = 0 ] && [ -z "$(of_secret '.metadata.annotations[$mark] // ""')" ]; then
+		write_secret
+		echo "The Secret $secret has a new password."
+	else
+		echo "Going on with the password that the Secret $secret has."
+	fi
+	[ "$overwritten" = false ] || repair_variable
+	spread_password
+	refuse_old_password
+	kube -n kube-system annotate secret "$secret" $UNFINISHED- >/dev/null
+	query 'findings(select(.answers | not) | if .up then "weaved \(.state)" else "down" end +
+	    "; it gets the new password when it is back") | grouped'
+	echo "The old password is refused on all $(query 'map(select(.answers)) | length') nodes that run."
+}
+
+# The recorded flows.
+
+# Writes the node's answer. "policy try" prints one also if its status is not 0.
+ask_record() {		# node pod argument...
+	name=$1 pod=$2 file=$work/answer/$1
+	shift 2
+	kube -n kube-system exec "$pod" -i -c weave -- timeout $ANSWER_SECONDS \
+	    weavectl -j "$@" <"$work/input" >"$file.out" 2>"$file.error" || :
+	jq -s --arg node "$name" '.[0] | select(.Flows) | {($node): {record: .}}' \
+	    "$file.out" >"$file.json" 2>/dev/null || :
+	[ -s "$file.json" ] ||
+	    jq -n --arg node "$name" --arg error "$(last_error "$file.error")" \
+	    '{($node): {error: $error,
+		refusal: (($error | select(startswith("weavectl: "))[10:]) // null)}}' >"$file.json"
+}
+
+ask_records() {		# argument...
+	find_nodes
+	mkdir "$work/answer"
+	touch "$work/input"
+	for_each "$work/daemons" ask_record "$@"
+	merge_answers record
+}
+
+warn_of_gaps() {
+	query "$jq_flows_gaps" >&2
+}
+
+command_flows() {
+	ask_records flows ${only:+-n "$only"}
+	query "$jq_flows" --argjson json "$json"
+	warn_of_gaps
+}
+
+# "policy try" and "policy suggest", which work on the recorded flows.
+
+# the objects that make the API server call a Service
+CALLERS=validatingwebhookconfigurations,mutatingwebhookconfigurations,apiservices
+
+# Writes the objects of the files that these options of kubectl name. This asks
+# no API server, so unknown kinds and missing rights do not matter.
+read_files() {		# option...
+	kube annotate --local -o json "$@" weaved- >"$work/files"
+	jq -s "$jq_objects"'{apiVersion: "v1", kind: "List",
+	    items: [objects_of | select(.kind == "Namespace")]}' "$work/files" >"$work/namespaces"
+	: >"$work/present"
+	holds '.items == []' "$work/namespaces" ||
+	    kube get --ignore-not-found -o json -f "$work/namespaces" >"$work/present"
+	jq -s --arg only "$only" --slurpfile present "$work/present" "$jq_policy_sort" \
+	    "$work/files" >"$work/sorted"
+	jq .others "$work/sorted" >"$work/others"
+	jq .policies "$work/sorted" >"$work/policies"
+	jq '.early[]' "$work/sorted" >"$work/checked"
+}
+
+# The API server checks the policies and fills in defaults, but stores nothing.
+check_policies() {
+	holds '.items != []' "$work/policies" || return 0
+	if $delete; then
+		set -- get
+	else
+		# shellcheck disable=SC2086 # a list of words
+		set -- apply --dry-run=server $apply_options
+	fi
+	kube ${only:+-n "$only"} "$@" ${selector:+-l "$selector"} -o json \
+	    -f "$work/policies" >>"$work/checked"
+}
+
+# Takes the options of kubectl apply or, with --delete, those of kubectl delete.
+try_file() {
+	selector='' apply_options='' named='' delete=false
+	for word; do
+		shift
+		case $word in
+		-f* | -k* | -Rf* | --filename=* | --kustomize=* | -R | --recursive | --recursive=*)
+			set -- "$@" "$word" ;;
+		-l=* | --selector=*) selector=${word#*=} ;;
+		-l*) selector=${word#-l} ;;
+		--server-side* | --force-conflicts* | --field-manager=* | --validate* | --overwrite*)
+			apply_options="$apply_options $word" ;;
+		--delete) delete=true ;;
+		--prune*) die "policy try cannot prune; name those policies after --delete" ;;
+		-*) die "wrong option $word; see kubectl weave help" ;;
+		*) named="$named $word" ;;
+		esac
+	done
+	[ -z "$named" ] || { $delete && [ $# = 0 ]; } ||
+	    die "too many arguments; give each file its own -f"
+	[ -n "$named$*" ] || die "policy try needs -f FILE, -k DIRECTORY or --delete TYPE/NAME"
+	# Status 1 is only for flows that would be refused.
+	trap 'rm -rf "$work"; exit 2' EXIT
+	if [ -n "$named" ]; then
+		echo '[]' >"$work/others"
+		# shellcheck disable=SC2086 # a list of words
+		kube ${only:+-n "$only"} get -o json $named >"$work/checked"
+	else
+		read_files "$@"
+		check_policies
+	fi
+	jq -c -s --argjson delete $delete "$jq_policy_objects" "$work/checked" >"$work/input"
+	holds '.items != []' "$work/input" ||
+	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
+	ask_records policy try -f -
+	verdict=0
+	query "$jq_policy_try" --slurpfile others "$work/others" || verdict=$?
+	trap 'rm -rf "$work"' EXIT
+	exit $((verdict < 2 ? verdict : 2))
+}
+
+get_objects() {		# namespace kinds
+	kube -n "$1" get -o json "$2" </dev/null ||
+	    echo "warning: without those objects of $1, the suggestions may not last" >&2
+}
+
+# Writes context.json. The nodes may not read these objects, but the user may.
+read_context() {
+	query "$jq_policy_namespaces" --arg only "$only" >"$work/namespaces"
+	while read -r name; do
+		get_objects "$name" pods,deployments.apps,statefulsets.apps,daemonsets.apps,cronjobs.batch
+	done <"$work/namespaces" >"$work/objects"
+	get_objects "$only" "services,networkpolicies.networking.k8s.io,$CALLERS" >>"$work/objects"
+	jq -c -s "$jq_policy_context" "$work/objects" >"$work/context.json"
+}
+
+suggest() {
+	[ $# = 0 ] || die "too many arguments; see kubectl weave help"
+	[ -n "$only" ] || die "policy suggest needs -n NAMESPACE"
+	ask_records flows -n "$only"
+	read_context
+	query "$jq_policy_suggest" --arg only "$only" --slurpfile context "$work/context.json" \
+	    >"$work/suggested"
+	cat "$work/suggested"
+	warn_of_gaps
+	[ -s "$work/suggested" ] || give_up "no flow of the namespace $only has been recorded"
+}
+
+command_policy() {	# try|suggest argument...
+	case $1 in
+	try) shift; try_file "$@" ;;
+	suggest) shift; suggest "$@" ;;
+	esac
+}
+
+# Reads the command line, and runs the command.
+
+usage() {
+	cat <<-END
+	usage: kubectl weave [OPTION...] COMMAND
+
+	  status                  show a line for each node, warnings first
+	  doctor                  find out what is wrong, on all nodes
+	  doctor POD POD[:PORT]   follow the way from a pod to a pod or Service
+	  test                    start pods on all nodes and try the network
+	  report [FILE]           write an archive for a bug report, without secrets
+	  flows [-n NS | -A]      show which workloads have talked to each other
+	  policy try -f FILE      show which flows these policies would refuse
+	  policy try --delete TYPE/NAME
+	                          show which flows would be refused without it
+	  policy suggest -n NS    print policies that allow the recorded flows
+	  rotate-key              change the password on all nodes
+	  rotate-key finish       bring the password of the Secret to all nodes
+	  --node NODE COMMAND...  run weavectl on that node, such as "status ipam"
+
+	Options may stand before or after the command:
+	  --context NAME, --kubeconfig FILE
+	  -n, --namespace NS      the namespace of flows, policies and pods
+	  -A, --all-namespaces    all of them, which is the default for flows
+	  -f, --filename FILE     the policies to try
+	  -o json, -j             print JSON: status, doctor, flows, --node
+	END
+}
+
+run_weavectl() {	# node argument...
+	# In an update, only the older pod is sure to run. Both reach the daemon.
+	pod=$(kube -n kube-system get pods -l name=weave-net --sort-by .metadata.creationTimestamp \
+	    --field-selector "spec.nodeName=$1" -o name | head -n 1)
+	[ -n "$pod" ] || die "$1 is no node with a pod of weaved"
+	shift
+	terminal='' file=''
+	for word; do
+		shift
+		case $word in -f=* | --filename=*) file=${word#*=} ;; *) set -- "$@" "$word" ;; esac
+	done
+	set -- "$@" ${only:+-n "$only"} ${file:+-f "$file"}
+	! $json || set -- -j "$@"
+	case " $* " in *" -f - "*) terminal=-i ;; esac
+	[ ! -t 0 ] || [ ! -t 1 ] || terminal=-it
+	kube -n kube-system exec $terminal "$pod" -c weave -- weavectl "$@"
+}
+
+# Options may stand anywhere. Those with a value become one word, and the other
+# words stay in "$@". "only" is the user's namespace; "namespace" is that of the
+# test, which remove_pods deletes.
+context='' kubeconfig='' node='' namespace='' only='' json=false help=false option=''
+for word; do
+	shift
+	word=$option$word option=
+	case $word in
+	-[fklno] | -Rf | --context | --kubeconfig | --node | --namespace | --output | --filename | \
+	    --kustomize | --selector | --field-manager) option=$word= ;;
+	--context=*) context=${word#*=} ;;
+	--kubeconfig=*) kubeconfig=${word#*=} ;;
+	--node=*) node=${word#*=} ;;
+	-n=* | --namespace=*) only=${word#*=} ;;
+	-n*) only=${word#-n} ;;
+	-A | --all-namespaces) only= ;;
+	-j | --json | -ojson | -o=json | --output=json) json=true ;;
+	-o* | --output=*) die "the only format for -o is json" ;;
+	*) set -- "$@" "$word" ;;
+	esac
+done
+[ -z "$option" ] || die "${option%=} needs a value"
+if [ -n "$node" ]; then
+	run_weavectl "$node" "$@"
+	exit
+fi
+# The command and its arguments come first, then the options that are left.
+words=$#
+for word; do
+	case $word in -*) ;; *) set -- "$@" "$word" ;; esac
+done
+for word; do
+	[ $((words -= 1)) -ge 0 ] || break
+	shift
+	case $word in -h | --help) help=true ;; -*) set -- "$@" "$word" ;; esac
+done
+if $help || [ "${1:-}" = help ]; then
+	usage
+	exit
+fi
+case $json,${1:-} in
+true,test | true,report | true,rotate-key | true,policy) die "$1 has no output in JSON" ;;
+esac
+case $#,${1:-} in
+*,policy)
+	case ${2:-} in
+	try | suggest) ;;
+	*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+	esac
+	;;
+1,status | [13],doctor | 1,flows | 1,test | [12],report | 1,rotate-key) ;;
+2,rotate-key) [ "$2" = finish ] || die "after rotate-key, only finish can follow" ;;
+0,) usage >&2; exit 2 ;;
+*) die "name the node that shall run this: kubectl weave --node NODE $*" ;;
+esac
+command -v jq >/dev/null || die "jq is missing; install the package jq"
+work=$(mktemp -d)
+trap 'remove_pods; rm -rf "$work"' EXIT
+trap 'echo; exit 130' INT TERM HUP
+command=$(echo "$1" | tr - _)
+shift
+"command_$command" "$@"
