@@ -63,7 +63,7 @@ ATF_TC_BODY(everywhere, tc)
 	    "Unicast packets for 1 more hosts are encrypted from end to end",
 	    "\"Kind\": \"sealed\"", "weaved_paths{path=\"readable\"} 1\n",
 	    "nickname=\"host\\\"3\",path=\"sealed\"} 1\n", "<td>by TCP",
-	    "<td>sealed through &#60;b&#62;", ": a &#60;firewall&#62;"};
+	    "<td>sealed through &#60;b&#62;", ">a &#60;firewall&#62;"};
 
 	print_all();
 	for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
