@@ -29,7 +29,7 @@ static const struct connection_ops connection_ops = {
     .message = on_message,
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
-    .answered = duplicates_changed,
+    .answered = competition_changed,
     .drained = on_drained,
     .ended = neighbour_leave,
 };
@@ -43,7 +43,7 @@ static const struct connection_ops shortcut_ops = {
     .message = on_shortcut_message,
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
-    .answered = duplicates_changed,
+    .answered = competition_changed,
     .drained = on_drained,
     .ended = shortcut_ended,
 };
@@ -337,10 +337,10 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		}
 		return true;
 	case WIRE_COLLISION:
-		return duplicates_collided(
+		return competition_collided(
 		    mesh, conn, body + 1, len - 1, reason, now);
 	case WIRE_FULL:
-		return duplicates_refused(conn, body + 1, len - 1, reason);
+		return competition_refused(conn, body + 1, len - 1, reason);
 	default:
 		return true;
 	}

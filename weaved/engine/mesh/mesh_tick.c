@@ -262,8 +262,8 @@ tick_dialer(struct mesh *mesh, uint64_t now)
 	view.found = mesh->found;
 	view.nfound = mesh->nfound;
 	view.seek = discovery_seek(mesh);
-	view.full = duplicates_full(mesh, now);
-	view.spare = view.full && duplicates_spare(mesh, 0) != NULL;
+	view.full = competition_full(mesh, now);
+	view.spare = view.full && competition_spare(mesh, 0) != NULL;
 	mesh->dial_next =
 	    earlier(dialer_run(mesh->dialer, &view, now), list_due);
 	free(held);

@@ -1,7 +1,7 @@
 /*
  * Replaces connections whose way has died. As soon as the peer's kernel stops
  * acknowledging, dials all its addresses from all of ours, one pair after the
- * other. The old connection stays until a new one replaces it (duplicates.c),
+ * other. The old connection stays until a new one replaces it (competition.c),
  * because the old way may come back.
  */
 #include <stdlib.h>
@@ -205,7 +205,7 @@ failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
 		mesh->ops->overlay_test(mesh->overlay, conn->id, now);
 		failover_begin(mesh, conn, now);
 		failover_alarm(mesh, now);
-		duplicates_changed(mesh);
+		competition_changed(mesh);
 	} else if (must_end(mesh, conn, now))
 		connection_doom(conn, CAUSE_SILENT);
 	if (conn->probed == 0)

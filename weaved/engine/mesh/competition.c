@@ -55,7 +55,7 @@ must_wait(const struct connection *conn, uint64_t now)
 }
 
 void
-duplicates_changed(void *arg)
+competition_changed(void *arg)
 {
 	struct mesh *mesh = arg;
 	struct connection *conn;
@@ -66,7 +66,7 @@ duplicates_changed(void *arg)
 }
 
 bool
-duplicates_replace(struct mesh *mesh, struct connection *conn,
+competition_replace(struct mesh *mesh, struct connection *conn,
     struct connection *old, struct reason *reason, uint64_t now)
 {
 	if (conn->state != CONNECTION_HELD)
@@ -206,7 +206,7 @@ yield_name(struct mesh *mesh, struct connection *conn,
 }
 
 bool
-duplicates_collided(struct mesh *mesh, struct connection *conn,
+competition_collided(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, struct reason *reason, uint64_t now)
 {
 	struct ipaddr other = IPADDR4(0);
@@ -245,7 +245,7 @@ find_silent(const struct mesh *mesh, uint64_t now)
 }
 
 bool
-duplicates_full(const struct mesh *mesh, uint64_t now)
+competition_full(const struct mesh *mesh, uint64_t now)
 {
 	size_t held = mesh_held(mesh), limit = discovery_limit(mesh);
 
@@ -254,7 +254,7 @@ duplicates_full(const struct mesh *mesh, uint64_t now)
 }
 
 struct connection *
-duplicates_spare(const struct mesh *mesh, size_t count)
+competition_spare(const struct mesh *mesh, size_t count)
 {
 	struct neighbour_tree tree = mesh->neighbours;
 	struct connection *conn, *best;
@@ -305,7 +305,7 @@ give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 	if (!topology_reaches(mesh->topology, conn->features.name))
 		count = 0;
 	if (count >= discovery_goal(mesh) ||
-	    (spare = duplicates_spare(mesh, count)) == NULL)
+	    (spare = competition_spare(mesh, count)) == NULL)
 		return false;
 	if (spare->features.answers)
 		connection_send(
@@ -316,7 +316,7 @@ give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 }
 
 void
-duplicates_probe(struct mesh *mesh, uint64_t now)
+competition_probe(struct mesh *mesh, uint64_t now)
 {
 	struct connection *conn;
 
@@ -337,7 +337,7 @@ any_probed(const struct mesh *mesh)
 }
 
 bool
-duplicates_make_room(struct mesh *mesh, struct connection *conn,
+competition_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
 	size_t held = mesh_held(mesh), most = discovery_limit(mesh);
@@ -359,7 +359,7 @@ duplicates_make_room(struct mesh *mesh, struct connection *conn,
 	if (!waited) {
 		if (give_up_for(mesh, conn, now))
 			return true;
-		duplicates_probe(mesh, now);
+		competition_probe(mesh, now);
 	}
 	if (any_probed(mesh) && must_wait(conn, now)) {
 		reason_set(reason, CAUSE_NONE);
@@ -375,7 +375,7 @@ duplicates_make_room(struct mesh *mesh, struct connection *conn,
 }
 
 bool
-duplicates_refused(const struct connection *conn, const uint8_t *body,
+competition_refused(const struct connection *conn, const uint8_t *body,
     size_t len, struct reason *reason)
 {
 	uint32_t limit;
