@@ -133,7 +133,7 @@ $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net: $(OUT)/%: $(OUT)/obj/%/main.o $(
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(OUT)/kubectl-weave: $(shell find etc/kubernetes/kubectl-weave)
+$(OUT)/kubectl-weave: $(shell find etc/kubernetes/kubectl-weave -type f)
 	@mkdir -p $(@D)
 	@echo "  JOIN  $@"
 	$Qetc/kubernetes/kubectl-weave/build.sh >$@.new
