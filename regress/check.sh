@@ -35,11 +35,11 @@ kyua() {
 	HOME=$state command kyua --config=none --logfile="$state/log" "$@"
 }
 
-part() {		# quick or slow; prints the names of its cases
+part() {		# kyua filter...; prints the names of the cases of PART
 	grep -v '^#\|^$' regress/slow >"$state/slow"
 	kyua list --kyuafile="$suite/Kyuafile" \
-	    --build-root="$WEAVED_BUILDDIR/$suite" |
-	    if [ "$1" = slow ]; then
+	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" |
+	    if [ "$PART" = slow ]; then
 		grep -xEf "$state/slow"
 	    else
 		grep -vxEf "$state/slow"
@@ -85,7 +85,7 @@ count() {		# status, as the last line of a report has it
 rm -rf "$state"
 mkdir -p "$state" || exit 2
 if [ -n "${PART:-}" ]; then
-	names=$(part "$PART") || exit 2
+	names=$(part "$@") || exit 2
 	# shellcheck disable=SC2086 # a list of names
 	set -- $names
 fi

@@ -231,7 +231,7 @@ $(OUT)/firewalls:
 
 # Corpora always run with sanitizers, even if the other tests do not.
 tests: all $(TESTS) $(OUT)/$(lastword $(RELEASES))
-ifeq ($(SANITIZE),)
+ifeq ($(SANITIZE)$(COVERAGE),)
 tests: $(OUT)/corpora.needed
 	@$(MAKE) --no-print-directory SANITIZE=address,undefined OPT=-O0 \
 	    CFLAGS=-g1 NEEDED="$$(cat $(OUT)/corpora.needed)" corpora
@@ -261,12 +261,11 @@ check check-slow:
 	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests $(MORE)
 	@PART=$(PART) regress/check.sh $(OUT)
 
-# Shows which lines no test with hosts and no unit test runs. ONLY selects tests.
+# Shows which lines no test runs. ONLY selects tests.
 coverage:
 	@etc/deps.sh $(DEPS_COVERAGE)
 	@$(MAKE) --no-print-directory $(JOBS) CC=clang BUILD=$(BUILD)/coverage \
-	    COVERAGE=yes OPT=-O1 CFLAGS= programs \
-	    $(addprefix $(BUILD)/coverage/,$(RELEASES))
+	    COVERAGE=yes OPT=-O1 CFLAGS= tests
 	@regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
 # Runs the README's two commands in a clone of HEAD, on a Debian 12 that has only

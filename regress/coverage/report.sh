@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the tests of a build with counters. Prints for each folder how many of
-# its lines ran, and writes the others to BUILD/unrun/FOLDER.txt.
+# Runs the quick tests of a build with counters. Prints for each folder how many
+# of its lines ran, and writes the others to BUILD/unrun/FOLDER.txt.
 #
 #   report.sh BUILD [kyua filter...]
 set -eu
@@ -9,10 +9,11 @@ cd "$(dirname "$0")/../.."
 build=$1
 shift
 
+[ $# != 0 ] || set -- privsep net interop fuzz unit
 rm -rf "$build/counters" "$build/unrun"
 mkdir "$build/counters" "$build/unrun"
 # Tests of the sandboxes may fail, because the counters need a little more room.
-AGAIN_MAX=0 regress/check.sh "$build" "$@" || :
+PART=quick AGAIN_MAX=0 regress/check.sh "$build" "$@" || :
 
 llvm-profdata-14 merge -sparse -failure-mode=all -o "$build/all.profdata" \
     "$build"/counters/*
