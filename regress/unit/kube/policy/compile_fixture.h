@@ -77,7 +77,7 @@ parse(const char *text)
 	return json;
 }
 
-static void
+static void __attribute__((format(printf, 2, 3)))
 put(const struct watch_kind *kind, const char *format, ...)
 {
 	char text[4096];
