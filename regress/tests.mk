@@ -177,13 +177,13 @@ $(OUT)/weaved: $(OUT)/obj/regress/asan/report.o
 $(TESTS_C): $(OUT)/obj/regress/asan/leaks.o
 endif
 
-# With COVERAGE=yes, the product counts how often each line runs. "%c" keeps
-# the counters in a mapped file, which all runs of one program ("%m") share.
+# With COVERAGE=yes, the product counts how often each line runs.
 ifneq ($(COVERAGE),)
-PROFILE	= -fprofile-instr-generate=$(abspath $(OUT))/counters/%m%c
-ALL_LDFLAGS += $(PROFILE)
-$(LIB_OBJ) $(OUT)/obj/%/main.o: CPPFLAGS += $(PROFILE) -fcoverage-mapping \
-	  -mllvm -runtime-counter-relocation
+PROFILE	= -fprofile-instr-generate -mllvm -runtime-counter-relocation
+ALL_LDFLAGS += $(PROFILE) regress/coverage/file.c \
+	  -DCOUNTERS='"$(abspath $(OUT))/counters/$(subst /,-,$@)"'
+$(LIB_OBJ) $(addprefix $(OUT)/obj/,$(addsuffix /main.o,weaved weavectl \
+	  weave-net)): CPPFLAGS += $(PROFILE) -fcoverage-mapping
 $(OUT)/weaved: $(OUT)/obj/regress/coverage/confined.o
 $(OUT)/weaved: private ALL_LDFLAGS += -Wl,--wrap=landlock_enforce
 endif

@@ -19,7 +19,7 @@ llvm-profdata-14 merge -sparse -failure-mode=all -o "$build/all.profdata" \
     "$build"/counters/*
 llvm-cov-14 show -instr-profile="$build/all.profdata" "$build/weaved" \
     -object "$build/weavectl" -object "$build/weave-net" \
-    -show-instantiations=false -ignore-filename-regex='regress/|/usr/' |
+    -show-instantiations=false -ignore-filename-regex='regress/|/usr/|version.h' |
     awk -F'|' -v top="$PWD/" -v out="$build/unrun" '
 	/^\/.*:$/ {
 		file = substr($0, length(top) + 1)
