@@ -564,11 +564,31 @@ ATF_TC_BODY(table_refused, tc)
 	NET_WAIT(20, cni_run(&call)->status == 0);
 }
 
+/* Another link has a name that the port's note needs, so the kernel refuses. */
+ATF_TC_WITHOUT_HEAD(note_refused);
+ATF_TC_BODY(note_refused, tc)
+{
+	struct pod *old;
+
+	begin("guard", "no");
+	old = other_pod("vethwepl0123456", "10.32.0.50");
+	net_run(host->ns,
+	    "ip link add other type bridge && ip link property add dev other altname "
+	    "weaved.$(ip -o link show vethwepl0123456 | cut -d: -f1).address=10.32.0.50");
+	restart("yes");
+	NET_WAIT(20, says("status", "vethwepl0123456: File exists"));
+	ATF_CHECK(!guarded_poses(web, OTHER, db));
+	net_run(host->ns, "ip link delete other");
+	NET_WAIT(20, !says("status", "vethwepl0123456: File exists"));
+	ATF_CHECK(!guarded_poses(old, OTHER, db));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, link_local);
 	ATF_TP_ADD_TC(tp, bridge_mac);
 	ATF_TP_ADD_TC(tp, table_refused);
+	ATF_TP_ADD_TC(tp, note_refused);
 	ATF_TP_ADD_TC(tp, reports);
 	ATF_TP_ADD_TC(tp, mac);
 	ATF_TP_ADD_TC(tp, reserved_group);

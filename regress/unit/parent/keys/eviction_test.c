@@ -586,6 +586,43 @@ ATF_TC_BODY(altered_signature, tc)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
 
+/* Returns true if "rotate-key --mesh --generate" makes us ask this peer. */
+static bool
+rotates(const struct session *peer)
+{
+	struct ctl_rotate request = {CTL_ROTATE_RUN, .mesh = 1, .generate = 1};
+	const uint64_t sent = peer->sent;
+
+	rotation_driver_handle(NULL, &(struct imsg){.data = &request});
+	rotation_driver_handle_peers_end(NULL, NULL);
+	return peer->sent != sent;
+}
+
+ATF_TC_WITHOUT_HEAD(rotation_needs_version_3);
+ATF_TC_BODY(rotation_needs_version_3, tc)
+{
+	struct session *peer;
+
+	setup();
+	peer = join(2, 2);
+	conf.set.protocol = CONF_PROTOCOL_WEAVE;
+	ATF_CHECK(!rotates(peer));
+	conf.set.protocol = CONF_PROTOCOL_HARDENED;
+	ATF_CHECK(rotates(peer));
+}
+
+/* A plain rotation would give the new password to hosts that nobody chose. */
+ATF_TC_WITHOUT_HEAD(no_rotation_while_unfinished);
+ATF_TC_BODY(no_rotation_while_unfinished, tc)
+{
+	struct session *leader;
+
+	setup();
+	leader = join(2, 2);
+	say(leader, evict(2, 3));
+	ATF_CHECK(!rotates(leader));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, forged);
@@ -605,5 +642,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, gives_up);
 	ATF_TP_ADD_TC(tp, full_disk);
 	ATF_TP_ADD_TC(tp, altered_signature);
+	ATF_TP_ADD_TC(tp, rotation_needs_version_3);
+	ATF_TP_ADD_TC(tp, no_rotation_while_unfinished);
 	return atf_no_error();
 }

@@ -181,6 +181,45 @@ ATF_TC_BODY(seen_number, tc)
 	meshes_free(&net);
 }
 
+/* Gives node 1 an empty piece of its stream to node 2. */
+static void
+give_empty(uint8_t kind, uint32_t offset)
+{
+	uint8_t piece[HEADER] = {kind};
+
+	be64enc(piece + 1, shortcut(1, 2)->stream);
+	be32enc(piece + 9, offset);
+	shortcut_receive(net.nodes[1].mesh, net.nodes[2].conf.name, piece,
+	    sizeof(piece), net.now);
+}
+
+/* A request for more bytes than a node has kept must not read before them. */
+ATF_TC_WITHOUT_HEAD(asks_too_much);
+ATF_TC_BODY(asks_too_much, tc)
+{
+	begin();
+	answer_by(2);
+	give_empty(AGAIN,
+	    shortcut(1, 2)->sent - (uint32_t)buffer_len(&shortcut(1, 2)->kept) -
+		1);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	meshes_free(&net);
+}
+
+/* A gap in the stream ends the shortcut only if the peer cannot fill it. */
+ATF_TC_WITHOUT_HEAD(gap);
+ATF_TC_BODY(gap, tc)
+{
+	begin();
+	answer_by(2);
+	give_empty(OTHER, shortcut(1, 2)->received + 1);
+	ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
+	neighbour_of(shortcut(1, 2)->conn)->tells = false;
+	give_empty(OTHER, shortcut(1, 2)->received + 1);
+	ATF_CHECK(shortcut(1, 2)->conn == NULL);
+	meshes_free(&net);
+}
+
 /* A request of 13 bytes draws up to 4096, so few requests are answered. */
 ATF_TC_WITHOUT_HEAD(repeats);
 ATF_TC_BODY(repeats, tc)
@@ -218,6 +257,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, long_piece);
 	ATF_TP_ADD_TC(tp, no_gossip);
 	ATF_TP_ADD_TC(tp, seen_number);
+	ATF_TP_ADD_TC(tp, asks_too_much);
+	ATF_TP_ADD_TC(tp, gap);
 	ATF_TP_ADD_TC(tp, repeats);
 	return atf_no_error();
 }
