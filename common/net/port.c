@@ -208,12 +208,17 @@ port_write(struct netlink *netlink, int index, const struct port_note *note,
 	struct entries old = {.index = index, .parts = parts}, new = old;
 	char text[IPNET_STRLEN];
 
-	if (note->has_mac)
-		add_entry(&new, KEY_MAC,
-		    peername_format(peername_get(note->mac), text));
 	for (size_t i = 0; i < note->naddresses; i++)
 		add_entry(&new, KEY_ADDRESS,
 		    ipnet_format_address(&note->addresses[i], text));
+	/*
+	 * The kernel stops at the first entry that it refuses. The guard takes
+	 * a note with a MAC address for complete, so that follows the
+	 * addresses.
+	 */
+	if (note->has_mac)
+		add_entry(&new, KEY_MAC,
+		    peername_format(peername_get(note->mac), text));
 	add_entry(&new, KEY_NAMESPACE, note->namespace);
 	add_entry(&new, KEY_NAME, note->name);
 	add_entry(&new, KEY_EXEMPT, note->exempt ? "yes" : "");
