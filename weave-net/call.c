@@ -8,7 +8,7 @@
 /*
  * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
  * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
- * commands only wait out a restart.
+ * commands wait only as long as a restart takes.
  */
 #define START_MS 15000
 #define RESTART_MS 1000

@@ -266,7 +266,7 @@ complete_routes(
 			return -1;
 		result->routes[result->nroutes - 1].priority =
 		    call->conf.route_priority;
-		/* podman's container may have these from another network. */
+		/* The container may have these routes from another network. */
 		for (size_t i = 0; i < result->nroutes; i++)
 			result->routes[i].append =
 			    call->conf.route_priority != 0;

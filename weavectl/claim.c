@@ -1,4 +1,4 @@
-/* "weavectl claim": notes the addresses of pods that run already. */
+/* "weavectl claim": tells IPAM the addresses of running pods. */
 #include <sys/socket.h>
 
 #include <jansson.h>

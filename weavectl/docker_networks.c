@@ -25,7 +25,9 @@ static bool is_ours(const json_t *);
 static const char *word_for(const json_t *);
 
 /*
- * Returns -1 unless Docker runs, because a connection makes systemd start it.
+ * Connects to Docker and sends the request. Returns -1 on failure, and without
+ * trying if Docker is not running, because a connection would make systemd
+ * start Docker.
  */
 static int
 open_docker(void)
@@ -80,7 +82,10 @@ is_ours(const json_t *object)
 	    (strcmp(driver, "weave") == 0 || strcmp(driver, "weavemesh") == 0);
 }
 
-/* Returns the name, or the id if a shell would interpret the name, or NULL. */
+/*
+ * Returns the network's name, or its id if a shell would interpret the name.
+ * Returns NULL if neither is safe.
+ */
 static const char *
 word_for(const json_t *network)
 {

@@ -14,10 +14,11 @@ enum fate {
 	UNAFFECTED, /* this host, and hosts that were evicted earlier */
 	EVICTED,
 	CHOSEN, /* gets the new password; after the eviction: has it */
-	TOO_NEW, /* this and the next: cut off, and all hosts forget its key */
+	/* this fate and the next: cut off, and all hosts forget the key */
+	TOO_NEW,
 	KEYLESS,
 	ABSENT,
-	UNPROVED, /* was chosen, but its pinned key has not turned up */
+	UNPROVED, /* was chosen, but has not shown its pinned key */
 	FATES
 };
 
@@ -33,7 +34,7 @@ struct plan {
 	const struct ctl_host *hosts;
 	size_t n;
 	enum fate *fates; /* one for each host */
-	bool *finished; /* likewise: it has said that it has the new password */
+	bool *finished; /* for each host: it has confirmed the new password */
 	bool yes;
 	uint64_t known_for; /* seconds */
 	struct ctl_evict request;
@@ -92,7 +93,10 @@ parse_options(char *const *arg, struct plan *plan)
 	return peers > 0 && peers <= CTL_EVICT_MAX;
 }
 
-/* Evicts the hosts in the arguments, and other names with the same key. */
+/*
+ * Marks the hosts in the arguments as evicted, and other peer IDs with the same
+ * host key.
+ */
 static bool
 name_hosts(char *const *arg, struct plan *plan)
 {
@@ -117,8 +121,9 @@ name_hosts(char *const *arg, struct plan *plan)
 }
 
 /*
- * Decides on all other hosts, and completes the request. Hosts for which EVICT
- * has no room get no password either, and so are out a little later.
+ * Decides the fate of all other hosts, and completes the request. Hosts that do
+ * not fit into the message EVICT get no new password either, so they lose
+ * access a little later.
  */
 static void
 sort_hosts(struct plan *plan)
@@ -269,9 +274,10 @@ print_result(struct plan *plan, bool json)
 }
 
 /*
- * A host without a key has been evicted only in case it is the thief's. It must
- * not stay listed: a Weave Net host never proves the new password to this one,
- * which would then drop its frames for good.
+ * A host without a key was evicted only as a precaution, because it might be
+ * the thief's. Remove it from the list of evicted hosts: a Weave Net host never
+ * proves the new password to this host, which would then drop its frames for
+ * ever.
  */
 static void
 forget_keyless(struct call *call, const struct plan *plan)

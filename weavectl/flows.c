@@ -41,7 +41,10 @@ take_text(void *file, uint32_t type, const void *row, size_t len)
 	return NULL;
 }
 
-/* Returns the last line, with the others in it as "Flows". */
+/*
+ * Returns the JSON object of the last line, with the other lines as its member
+ * "Flows".
+ */
 static json_t *
 parse_answer(char *text)
 {
@@ -110,7 +113,7 @@ name_of(const json_t *flow, const char *key, char buf[TEXT_CLEAN_MAX])
 	return text_clean(text != NULL ? text : "", buf);
 }
 
-/* Also takes a loss. */
+/* Returns true if a flow, or an entry of "Losses", concerns the namespace. */
 static bool
 touches(const json_t *flow, const char *namespace)
 {
@@ -173,7 +176,7 @@ print_flow(const json_t *flow, FILE *out)
 	    name_of(flow, "Server", server), port_of(flow, port));
 }
 
-/* Ends the line of a flow. */
+/* Prints the deciding rules at the end of a flow's line. */
 static void
 print_deciders(const json_t *deciders)
 {
@@ -287,7 +290,10 @@ flows_show(struct call *call)
 	return EXIT_DONE;
 }
 
-/* Only weaved reads the file. Complains and returns NULL on failure. */
+/*
+ * Sends the file to weaved, which alone parses it. Complains and returns NULL
+ * on failure.
+ */
 static json_t *
 send_file(struct call *call, const char *path)
 {
@@ -383,7 +389,7 @@ print_selects(json_t *answer, bool only_doubts, FILE *out)
 	return idle;
 }
 
-/* Prints why the answer may be too good, and returns the exit status. */
+/* Prints why the answer may miss refused flows, and returns the exit status. */
 static int
 conclude(json_t *answer, FILE *out)
 {

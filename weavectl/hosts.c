@@ -87,7 +87,10 @@ hosts_find(const struct report *report, const char *text)
 {
 	const struct ctl_host *host, *found = NULL;
 	uint64_t name;
-	/* A peer could take the name of another one as its nickname. */
+	/*
+	 * Prefer the peer ID, because a peer could take another one's ID as its
+	 * nickname.
+	 */
 	bool by_name = peername_parse(text, &name);
 	size_t n = 0;
 

@@ -70,8 +70,8 @@ give_addresses(struct call *call, const struct report *report)
 }
 
 /*
- * If the addresses are given away, the pods must not keep them only because a
- * part of weaved has just restarted.
+ * Repeats the request while netcfg is busy or restarting, because the pods must
+ * not keep addresses that were given away.
  */
 static int
 erase(struct call *call, bool given)
@@ -101,8 +101,9 @@ erase(struct call *call, bool given)
 
 /*
  * First gives the addresses to another peer, and only then tells weaved to
- * erase everything, because weaved ends after that. Signals wait meanwhile,
- * because between these steps the pods use addresses of that peer.
+ * erase everything, because weaved ends after that. Signals are blocked
+ * meanwhile, because between these steps the pods use addresses that belong to
+ * that peer.
  */
 int
 leave_reset(struct call *call)

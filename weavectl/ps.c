@@ -324,7 +324,7 @@ print_text(const struct pods_row *row, FILE *out)
 	fprintf(out, "%s\n", text_clean(row->names, clean));
 }
 
-/* Leaves out a line of IPAM if an interface has its address. */
+/* Leaves out an address of IPAM if the line of an interface has it, too. */
 static void
 print_table(const struct listing *rows, struct ctlclient *client, FILE *out)
 {

@@ -51,8 +51,8 @@ send_advertisement(
 }
 
 /*
- * The kernel sends the ARP packets, because to close a packet socket of our own
- * would take longer than all else in attaching a pod.
+ * Lets the kernel send the ARP packets, because closing a packet socket of our
+ * own would take longer than all other steps of attaching a pod.
  */
 void
 announce_addresses(struct netlink *netlink, int ns,

@@ -10,7 +10,7 @@
 
 #define TYPE(message) (NFNL_SUBSYS_CTNETLINK << 8 | (message))
 #define FILTER_SOURCE 1 /* the kernel's CTA_FILTER_F_CTA_IP_SRC */
-/* To read so many entries costs less than a second walk of the table. */
+/* Reading this many entries costs less than a second walk of the table. */
 #define FEW 1000
 
 struct search {
@@ -84,8 +84,9 @@ note_count(struct nlmsghdr *hdr, void *arg)
 }
 
 /*
- * Checks the entries of a family. With "source", an IPv4 address, asks only for
- * those that have it as the source of the original tuple, or of the reply.
+ * Checks the entries of an address family. If "source" is an IPv4 address, asks
+ * only for the entries that have it as the source of their original tuple, or
+ * of their reply tuple.
  */
 static void
 walk(struct search *search, uint8_t family, const struct ipnet *source,
@@ -114,7 +115,8 @@ walk(struct search *search, uint8_t family, const struct ipnet *source,
 
 /*
  * Before Linux 5.8 the kernel ignores the filter, so the first walk checks all
- * entries. IPv6 gets no filter, because many kernels invert it.
+ * entries. IPv6 gets no filter, because many kernels invert the filter's
+ * result.
  */
 static void
 forget(struct search *search)
@@ -150,10 +152,9 @@ conntrack_open(void)
 }
 
 /*
- * If two changes of nftables have just followed each other, closing a socket of
- * netfilter waits some 15 ms until the kernel has finished both. Such changes
- * end the attaching of a pod, so the plugin must not keep its sockets that
- * long.
+ * After two changes of nftables in quick succession, closing a netfilter socket
+ * blocks for some 15 ms, until the kernel has finished both. Attaching a pod
+ * ends with such changes, so the plugin must close its sockets before them.
  */
 void
 conntrack_forget(const struct ipnet *addresses, size_t n)

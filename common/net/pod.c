@@ -181,9 +181,10 @@ find_victim(void *arg, const struct netlink_link *link)
 }
 
 /*
- * Asks by name, because listing takes long on a host with many pods. Only a
- * port that was adopted from Weave Net has a name that does not follow from the
- * id. If "adopted" is true and no port was found, lists all links for it.
+ * Asks for the ports by name, because listing all links takes long on a host
+ * with many pods. Only a port that was adopted from Weave Net has a name that
+ * does not follow from the id. So lists all links only if "adopted" is true and
+ * no port was found by name.
  */
 static int
 find_victims(struct netlink *host, struct victims *victims, bool adopted)
@@ -314,7 +315,7 @@ pod_choose_mtu(const char *bridge, uint32_t mtu)
 	return mtu;
 }
 
-/* A pod without its link has no adopted port either. */
+/* If the pod lacks its link, there is no adopted port to search for. */
 static bool
 has_link(struct netlink *inside, const char *ifname)
 {
@@ -418,7 +419,7 @@ fill_note(const struct pod *pod, struct port_note *note)
 	memcpy(note->name, pod->name, sizeof(note->name));
 }
 
-/* While the guard is off, a kernel that cannot keep the note is no error. */
+/* If the guard is off, it is no error that the kernel cannot store the note. */
 static int
 write_note(struct netlink *host, const struct pod *pod, int port,
     const struct port_note *note, unsigned parts, char *error)
@@ -481,7 +482,10 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 	/* A pod that is not guarded could advertise itself as a router. */
 	if (guarded || pod->has_twins)
 		set_ipv6(pod, "accept_ra");
-	/* The guard knows only the link-local address that the MAC implies. */
+	/*
+	 * The guard allows only the link-local address that follows from the
+	 * MAC address.
+	 */
 	if (guarded)
 		set_ipv6(pod, "addr_gen_mode");
 	if (netlink_set_up(host, port->index) == -1)
@@ -581,8 +585,9 @@ attach(struct netlink *host, struct netlink *inside, const struct pod *pod,
 		    error, "the pod already has an interface %s", pod->ifname);
 	}
 	/*
-	 * A former pod with these addresses may have vanished without DEL. This
-	 * comes before make_port(), whose changes of nftables would delay it.
+	 * A former pod with these addresses may have vanished without DEL, and
+	 * left its connections. Forget them before make_port(), because its
+	 * changes of nftables would delay this call.
 	 */
 	conntrack_forget(pod->addresses, pod->naddresses);
 	if (make_port(host, pod, links, error) == -1 ||
@@ -766,8 +771,8 @@ pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX])
 }
 
 /*
- * The note of a pod that an older program attached stays without addresses,
- * until the guard takes all that the pod has.
+ * If an older release has attached the pod, its note has no addresses. Such a
+ * note stays empty until the guard records all addresses that the pod has.
  */
 static int
 change_note(struct netlink *host, const struct pod *pod,

@@ -212,9 +212,9 @@ port_write(struct netlink *netlink, int index, const struct port_note *note,
 		add_entry(&new, KEY_ADDRESS,
 		    ipnet_format_address(&note->addresses[i], text));
 	/*
-	 * The kernel stops at the first entry that it refuses. The guard takes
-	 * a note with a MAC address for complete, so that follows the
-	 * addresses.
+	 * The kernel stops at the first entry that it refuses. The guard
+	 * regards a note with a MAC address as complete, so write the MAC
+	 * address after the IP addresses.
 	 */
 	if (note->has_mac)
 		add_entry(&new, KEY_MAC,

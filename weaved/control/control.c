@@ -80,7 +80,7 @@ static const struct dispatch_entry server_tables[CLIENTS_SERVERS][4] = {
 
 static const struct {
 	enum proc_id proc;
-	size_t entries; /* in its row of server_tables */
+	size_t entries; /* number of entries in its row of server_tables */
 } servers[CLIENTS_SERVERS] = {
     [CLIENTS_ENGINE] = {PROC_ENGINE, 4},
     [CLIENTS_POLICIES] = {PROC_KUBE, 4},

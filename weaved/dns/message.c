@@ -31,14 +31,16 @@
 #define NAME_LEN_MAX 255 /* longest name on the wire, bytes */
 #define POINTER 0xc0 /* marks the first byte of a compressed name */
 #define RECORD_LEN 12 /* length of our records without their data, bytes */
-#define FIELDS_LEN 10 /* of a record, between its name and its data */
+/* length of a record's fields between its name and its data, bytes */
+#define FIELDS_LEN 10
 #define OPT_LEN 11
 #define PLAIN_ROOM 512 /* longest answer by UDP without EDNS, bytes */
-#define EDNS_ROOM 1232 /* the same with EDNS; so much needs no fragments */
+#define EDNS_ROOM 1232 /* the same with EDNS; this size needs no fragments */
 #define TTL_S 1
 #define REVERSE ".in-addr.arpa."
 #define LOCALHOST "localhost."
-#define SHORT_ID_DIGITS 12 /* engines give a container this much of its id */
+/* Docker and podman name a container by this much of its id */
+#define SHORT_ID_DIGITS 12
 
 static uint16_t get16(const uint8_t *);
 static uint8_t *put16(uint8_t *, size_t);
@@ -146,7 +148,7 @@ classify(char *name, bool internet, struct dns_question *question)
 		question->name[0] = '\0';
 }
 
-/* Returns the offset after the name, which exceeds len if the name does. */
+/* Returns the offset after the name. It exceeds len if the name is cut off. */
 static size_t
 skip_name(const uint8_t *query, size_t len, size_t at)
 {
@@ -222,7 +224,10 @@ dns_parse(const uint8_t *query, size_t len, struct dns_question *question)
 void
 dns_found_add(struct dns_found *found, const struct ctl_name *row)
 {
-	/* Older hosts mark no name as primary, but an id is the worst one. */
+	/*
+	 * Prefer the primary name. Older hosts mark none, so any other name
+	 * ranks above the container's id.
+	 */
 	const int rank = (row->primary != 0) +
 	    2 * (strncmp(row->name, row->id, SHORT_ID_DIGITS) != 0);
 	size_t at;
@@ -281,8 +286,8 @@ put_record(uint8_t *at, uint16_t type, const void *data, size_t len)
 
 /*
  * The record SOA tells how long a negative answer is valid (RFC 2308 3). Its
- * name must be the question's or one above it. Outside our domain, only names
- * without dots can be "missing", and above these is the root.
+ * name must be the question's name or a parent of it. Outside our domain, only
+ * names without dots can be "missing", and their parent is the root.
  */
 static uint8_t *
 put_soa(uint8_t *at, const struct dns_question *question, bool missing)
@@ -322,7 +327,7 @@ put_answers(uint8_t *at, size_t room, const struct dns_question *question,
 			if ((*n = question->type == TYPE_SOA) == 1)
 				at = put_soa(at, question, false);
 		} else if (!found->below)
-			/* This denies the names below, too (RFC 8020). */
+			/* This also denies the names below (RFC 8020). */
 			*flags |= DNS_NXDOMAIN;
 	} else if (question->kind == DNS_ADDRESS) {
 		/* The question is short, so the longest name has room. */

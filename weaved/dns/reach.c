@@ -7,7 +7,7 @@
 #include "weaved/dns/reach.h"
 
 #define PATIENCE_MS 1000 /* resolvers ask again after 2 s at the earliest */
-#define UNANSWERED_MAX 512 /* questions; beyond that, netcfg is stuck */
+#define UNANSWERED_MAX 512 /* with this many open questions, netcfg is stuck */
 
 struct reach {
 	LIST_ENTRY(reach) entry;
@@ -77,7 +77,7 @@ handle_networks(void *arg, struct imsg *imsg)
 		}
 }
 
-/* The timers end the open questions. */
+/* Nothing to do, because their timers end the open questions. */
 static void
 ended(void *arg, enum pipe_end end)
 {

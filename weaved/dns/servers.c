@@ -50,7 +50,7 @@ servers_next(struct servers *servers, unsigned *tried, uint64_t now)
 			if ((*tried & 1u << i) != 0 ||
 			    (now < server->retry && !silent))
 				continue;
-			/* One query finds out whether the server is back. */
+			/* One query tests whether a silent server is back. */
 			if (server->retry != 0)
 				server->retry = now + SERVERS_RETRY;
 			*tried |= 1u << i;

@@ -191,7 +191,8 @@ failed(evutil_socket_t fd, short what, void *arg)
 /*
  * Returns false if the message is no answer to the query. Otherwise "upstream"
  * and the message may have been freed. Only the last server's refusal is passed
- * on. A server that refuses keeps its place, because it may serve other names.
+ * on. A server that refuses keeps its place in the order, because it may serve
+ * other names.
  */
 static bool
 take_answer(struct upstream *upstream, const uint8_t *answer, size_t len)

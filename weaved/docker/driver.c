@@ -34,7 +34,7 @@ struct call {
 	struct ctl_endpoint endpoint; /* for CreateEndpoint */
 };
 
-/* What Join needs to know of an endpoint, and Docker does not tell it. */
+/* What Join needs to know about an endpoint, but does not get from Docker. */
 struct recent {
 	char tag[DOCKER_TAG_DIGITS + 1]; /* empty if this entry is free */
 	struct subnet subnet;
@@ -95,7 +95,7 @@ static const struct {
 
 static struct {
 	size_t ncalls;
-	/* This process names each owner to IPAM by this text and a counter. */
+	/* An address's owner in IPAM is this text, followed by a counter. */
 	char owner[sizeof(DOCKER_OWNER_PREFIX) + 8];
 	uint32_t nowners;
 	struct recent recent[RECENT_MAX]; /* the latest endpoints */
@@ -185,7 +185,7 @@ is_default(const struct request *request, struct subnet subnet)
 	    subnet.len == request->ipam.subnet_len;
 }
 
-/* A Docker that starts again makes this call if it has containers of ours. */
+/* Docker makes this call at its start if it has containers in our networks. */
 static void
 activate(struct call *call)
 {
@@ -208,8 +208,8 @@ request_pool(struct call *call)
 
 /*
  * If the user has given no subnet, we answer with the pool 0.0.0.0/0, and only
- * the pool's id has the real subnet. Docker would refuse the real one if it
- * overlaps a route of the host, which it does on an exposed host.
+ * the pool's id has the real subnet. Docker refuses a pool that overlaps a
+ * route of the host, as the real subnet does after "weavectl expose".
  */
 static void
 pool_checked(struct request *request, const char *error)
@@ -349,8 +349,8 @@ release_address(struct call *call)
 }
 
 /*
- * Docker names only the address, and may release one from before a reboot. If a
- * running container has the address now, queue_release() fails.
+ * Docker names only the address, which may be one that it got before a reboot.
+ * If a running container has the address now, queue_release() fails.
  */
 static void
 owner_found(struct request *request, const char *error)
@@ -376,7 +376,7 @@ create_network(struct call *call)
 
 /*
  * Refuses the options of -o that we would not obey. Weave Net's option for
- * multicast is accepted if it says what the network gets anyway.
+ * multicast is accepted if it asks for what the network gets anyway.
  */
 static void
 options_checked(struct request *request, const char *error)
@@ -451,8 +451,8 @@ create_endpoint(struct call *call)
  * tables stay right if another container gets that IP address.
  *
  * Tools that copy a container ask for the original's MAC address. The copy then
- * also holds the IP address from which that one was derived, so that no third
- * container, on any host, gets the same MAC address.
+ * also holds the IP address from which this MAC address was derived, so that no
+ * third container, on any host, gets the same MAC address.
  */
 static void
 address_checked(struct request *request, const char *error)
@@ -512,7 +512,10 @@ make_endpoint(struct call *call)
 	    endpoint_made);
 }
 
-/* If Docker has given the MAC address, it refuses an answer that has one. */
+/*
+ * If Docker has chosen the MAC address, it refuses an answer that has a MAC
+ * address.
+ */
 static void
 endpoint_made(struct request *request, const char *error)
 {

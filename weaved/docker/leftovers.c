@@ -43,7 +43,7 @@ leftovers_remove(void)
 	    sizeof(struct ctl_endpoint), listed);
 }
 
-/* Asks again if weaved has needed longer than the deadline to start. */
+/* Asks again if weaved took longer to start than the request's deadline. */
 static void
 listed(struct request *request, const char *error)
 {

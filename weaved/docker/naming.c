@@ -77,7 +77,7 @@ keep_network(const json_t *description, const json_t *network)
 	}
 }
 
-/* Begins with the address of the next name, or ends the registration. */
+/* Looks up the address of the next name, or ends the registration. */
 static void
 next_address(struct request *request, const char *error)
 {
@@ -118,7 +118,8 @@ ask_names(struct request *request, const char *error)
 /*
  * A name is stale if the container has been renamed, or if the name is that of
  * an earlier container with this address. A former name that is still an alias
- * is stale, too, and is added again as such. An operator's names stay.
+ * is stale, too, and is added again as an alias. Names that an operator has
+ * added stay.
  */
 static void
 find_stale(uint32_t type, const void *row)

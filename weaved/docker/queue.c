@@ -11,8 +11,11 @@ TAILQ_HEAD(requests, request);
 
 static struct {
 	struct requests waiting;
-	struct requests paused; /* are sent again after the next tick */
-	/* sent to IPAM, which may wait for other hosts before it answers */
+	struct requests paused; /* requests to send again after the next tick */
+	/*
+	 * requests sent to IPAM, which may wait for other hosts before it
+	 * answers
+	 */
 	struct requests aside;
 	struct request *sent; /* any other request that has been sent */
 	struct event *timer;
@@ -113,7 +116,7 @@ take(struct request *request, uint32_t type, const void *row)
 		request->row(type, row);
 }
 
-/* An engine that has not yet started IPAM shows no addresses. */
+/* An engine that has not started IPAM yet lists no addresses; ask again. */
 static bool
 must_repeat(const struct request *request, const char *error)
 {

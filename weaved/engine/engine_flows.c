@@ -2,7 +2,8 @@
 #include "weaved/engine/engine_internal.h"
 #include "weaved/privsep/child.h"
 
-#define PENDING_MAX 64 /* messages; beyond it, a peer must repeat its own */
+/* most unsent messages; further ones are dropped, and the peer repeats them */
+#define PENDING_MAX 64
 
 void
 engine_handle_flows_copy(void *arg, struct imsg *imsg)

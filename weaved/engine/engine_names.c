@@ -30,7 +30,8 @@ static struct {
 	uint64_t saved;
 	uint64_t saving;
 	bool is_saving;
-	struct evbuffer *on_disk, *on_way; /* the contents of these files */
+	/* contents of the saved file, and of the one being saved */
+	struct evbuffer *on_disk, *on_way;
 	/* requests that end when a file with so many changes is on disk */
 	struct {
 		uint32_t id;
@@ -193,7 +194,7 @@ engine_names_saved(const char *error)
 		reason_set_detail(&why, CAUSE_NAMES_UNSAVED, "%s", error);
 		log_warn("cannot save the names: %s", why.detail);
 		evbuffer_free(state.on_way);
-		/* The requests that wait fail, so they must change nothing. */
+		/* The waiting requests fail, so undo their changes. */
 		if (state.nwaiting > 0)
 			load();
 	} else {

@@ -53,7 +53,7 @@ engine_hear(void *arg, struct imsg *imsg)
 	engine_tick();
 }
 
-/* The resolver, which wrote this message, has talked to name servers. */
+/* The message is untrusted, because the resolver talks to name servers. */
 void
 engine_hear_resolved(void *arg, struct imsg *imsg)
 {
@@ -74,8 +74,9 @@ engine_hear_esp(void *arg, struct imsg *imsg)
 }
 
 /*
- * Strangers and peers can cause any number of some messages. If the parent is
- * behind, we drop these; a handshake then ends at its deadline.
+ * Strangers and peers can cause any number of messages of some types. If the
+ * parent lags behind, we drop messages of these types; a handshake then ends at
+ * its deadline.
  */
 void
 engine_tell(void *arg, uint32_t type, const void *data, size_t len)

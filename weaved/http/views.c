@@ -127,7 +127,10 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		    READY_WHY_MAX);
 		return false;
 	}
-	/* Only the first reading counts: later the API server may be away. */
+	/*
+	 * Only the first reading of the policies counts, so that a later outage
+	 * of the API server leaves the node ready.
+	 */
 	if (policies != NULL && policies->state == CTL_NETPOL_READING &&
 	    policies->changed == 0) {
 		strlcpy(why, "weaved has not read the network policies yet",

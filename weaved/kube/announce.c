@@ -4,8 +4,9 @@
 #include "weaved/kube/announce.h"
 
 /*
- * After this many seconds an address counts as stuck. A host that refuses the
- * connection is probably the right one, whose daemon has yet to start.
+ * An address counts as stuck after this many seconds of silence, or of
+ * refusals. A host that refuses the connection is probably the right one, and
+ * its daemon has not started yet.
  */
 #define SILENT_S 3
 #define REFUSED_S 120

@@ -53,8 +53,9 @@ find_family(const struct node_info *own, struct reason *why)
 
 /*
  * A podCIDR is a part of the cluster's range, which kube-proxy usually gets as
- * --cluster-cidr. If it is apart from our addresses, so is probably that range.
- * An IPv6 range is often larger than our prefix, so /48 counts as near.
+ * --cluster-cidr. If the podCIDR is outside our range, the cluster's range
+ * probably is, too. An IPv6 range is often larger than our prefix, so /48
+ * counts as near.
  */
 static void
 find_pod_cidr(const struct node_info *own, struct reason *why)

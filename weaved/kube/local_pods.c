@@ -9,7 +9,7 @@
 #include "weaved/kube/local_pods.h"
 
 #define NAME_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
-#define PORT_NAME_LEN 99 /* a port's record keeps this much of a pod's name */
+#define PORT_NAME_LEN 99 /* a port's note keeps this much of a pod's name */
 #define MISSES_SURE 2
 
 struct local_pod {
@@ -204,8 +204,9 @@ local_pods_begin(struct local_pods *local_pods, uint64_t now)
 }
 
 /*
- * The address counts only if the port does not name its pod, as with those that
- * Weave Net made. Another network may well assign the same addresses as we do.
+ * Returns true if the pod is at this port. The address counts only if the port
+ * does not name its pod, as with ports that Weave Net made, because another
+ * network may assign the same addresses as we do.
  */
 static bool
 is_behind(const struct local_pod *pod, const struct ctl_port *port)

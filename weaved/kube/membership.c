@@ -158,7 +158,7 @@ membership_tick(struct membership *membership, bool complete, uint64_t now)
 	}
 	/*
 	 * If read_map() has failed already, the state is MEMBERSHIP_IDLE again,
-	 * and reclaim->due is the time of the next try.
+	 * and membership->due is the time of the next try.
 	 */
 	return membership->state == MEMBERSHIP_IDLE ? membership->due
 						    : UINT64_MAX;

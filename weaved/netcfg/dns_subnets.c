@@ -12,8 +12,9 @@
 #include "weaved/netcfg/links.h"
 
 /*
- * A query from outside the mesh makes us search all namespaces, to no use. So
- * searches take at most 1/SEARCH_SHARE of our time, with bursts (pace.h).
+ * A query from outside the mesh makes us search all namespaces without result.
+ * So searches may take at most 1/SEARCH_SHARE of our time, apart from bursts
+ * (pace.h).
  */
 #define SEARCH_SHARE 4
 #define SEARCH_CREDIT_US 2000000

@@ -17,7 +17,7 @@ struct search {
 
 struct asker {
 	struct pipe *pipe;
-	uint32_t id; /* of the request */
+	uint32_t id; /* id of the request */
 };
 
 static void match_owner(void *, const struct netlink_link *);
@@ -110,7 +110,10 @@ remove_unused(const char *owner, struct reason *why)
 		reason_set_detail(why, CAUSE_ADDRESS_OWNED, "%s", owner);
 }
 
-/* A starting container's end is also on the host, but has not been up yet. */
+/*
+ * The inner end of a starting container is on the host, too, but has never been
+ * up.
+ */
 static void
 tell_ended(void *arg, const struct netlink_link *link)
 {

@@ -50,7 +50,10 @@ link_cache_forget(void)
 	kept.complete = false;
 }
 
-/* If "add" is true, makes a missing entry. Without memory, forgets the list. */
+/*
+ * Finds the link's entry, or makes one if "add" is true. If memory is short,
+ * forgets the whole list.
+ */
 static struct entry *
 find(int index, bool add)
 {
@@ -82,7 +85,8 @@ keep(void *arg, const struct netlink_link *link)
 
 /*
  * A report only tells which link to read again, because a bridge's reports
- * about its ports lack most fields. The kernel drops reports that find no room.
+ * about its ports lack most fields. The kernel drops reports if the socket's
+ * buffer is full.
  */
 static void
 read_reports(void)
@@ -105,8 +109,9 @@ read_reports(void)
 }
 
 /*
- * The kernel reports no new alias or note of a link that is down, as a pod's
- * port is while the plugin writes them. So such a port is always read again.
+ * The kernel does not report a new alias or note of a link that is down, and a
+ * pod's port is down while the plugin writes them. So such a port is always
+ * read again.
  */
 static int
 read_stale(void)

@@ -8,7 +8,7 @@
 #include "weaved/netcfg/rules.h"
 
 #define PRIORITY_RAW (-300) /* before conntrack */
-#define PRIORITY_SOURCES (-90) /* after destinations have changed */
+#define PRIORITY_SOURCES (-90) /* after DNAT */
 #define PRIORITY_SRCNAT 100
 /* a UDP packet to the given port that has the header of VXLAN */
 #define VXLAN "udp dport %u @th,64,32 0x08000000"
@@ -72,11 +72,11 @@ write_forward(struct nft_batch *batch, const struct rules *rules)
 
 /*
  * Drops packets from outside the mesh that have a pod's address as their
- * source, because policies and pods believe that address. The routes decide, so
- * a host that routes a part of the range through another interface still gets
- * packets from there. The hook is not "forward", because IPVS bypasses that.
- * Pods that are not masqueraded reach the other hosts themselves through the
- * underlay.
+ * source, because policies and pods believe that address. The host's routes
+ * decide what is outside, so a host that routes a part of the range through
+ * another interface still gets packets from there. The hook is not "forward",
+ * because IPVS bypasses that. Packets to the host itself are exempt if pods are
+ * not masqueraded, because those pods reach it through the underlay.
  */
 static void
 write_sources(struct nft_batch *batch, const struct rules *rules)

@@ -36,8 +36,8 @@ add_address(void *arg, struct ipaddr addr)
 }
 
 /*
- * Without a default route, bridges, their ports and dummies mostly serve
- * containers and services.
+ * Skips bridges, their ports and dummy links unless they have a default route,
+ * because they mostly serve containers and Services.
  */
 static void
 add_link(void *arg, const struct netlink_link *link)

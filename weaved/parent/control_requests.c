@@ -34,8 +34,8 @@ parent_copy_target(const struct imsg *imsg, char *text, char *error)
 }
 
 /*
- * Saves the peers that weavectl connect has added, with or without this one. If
- * that fails, refuses the request and returns false.
+ * Saves the peers that weavectl connect has added, including "same" only if
+ * "with" is true. If that fails, refuses the request and returns false.
  */
 static bool
 parent_save_targets(

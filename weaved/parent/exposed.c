@@ -145,7 +145,10 @@ expose_own(void)
 		parent_ask_netcfg(IMSG_EXPOSE, &host.own);
 }
 
-/* Waits for the new address, because that may be the same one. */
+/*
+ * Removes the addresses of a former range. Waits until the host has its new
+ * address, because that may be the same one.
+ */
 static void
 hide_former(void)
 {

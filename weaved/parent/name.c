@@ -1,6 +1,6 @@
 /*
- * Chooses this host's name. If a machine is copied with its state directory,
- * the copy gets a new name.
+ * Chooses this host's peer ID. If a machine is copied with its state directory,
+ * the copy gets a new peer ID.
  */
 #include <ctype.h>
 #include <fcntl.h>

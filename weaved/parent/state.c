@@ -277,8 +277,10 @@ state_secret(const struct state *state, uint8_t *secret, size_t size)
 	return replace_file(state->dir, STATE_SECRET, secret, size);
 }
 
-/* The file has the name, 6 bytes, and the seed. */
-/* Version 0.3.0 neither writes nor reads the field "check". */
+/*
+ * The file has the peer ID (6 bytes), the seed, and a checksum. Version 0.3.0
+ * neither writes nor reads the checksum.
+ */
 int
 state_host_seed(const struct state *state, uint64_t name,
     uint8_t seed[KX3_KEY_LEN], bool *lost)

@@ -42,7 +42,7 @@ connection_silent(const struct connection *conn, uint64_t now)
 	    (conn->features.answers || is_unacknowledged(conn));
 }
 
-/* Without a route, the kernel counts its attempts as window probes. */
+/* Without a route, the kernel counts retransmissions as window probes. */
 bool
 connection_repeats(const struct connection *conn)
 {

@@ -26,7 +26,8 @@
 struct chain {
 	size_t len; /* of the whole packet */
 	size_t repeated; /* length of the headers that each fragment has */
-	size_t link; /* the field "next header" in the last of these */
+	/* offset of the field "next header" in the last of these headers */
+	size_t link;
 	bool fragment; /* a fragment header follows them */
 	bool error; /* the packet is an ICMPv6 error or a redirect */
 };
@@ -151,8 +152,9 @@ ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
 }
 
 /*
- * Long headers would turn one packet into thousands of fragments, and no
- * fragment may begin beyond the largest offset.
+ * Refuses a packet whose long headers would turn it into thousands of
+ * fragments, and one with a fragment that would begin beyond the largest
+ * offset.
  */
 static bool
 may_cut(const struct frame *frame, uint32_t mtu, struct chain *chain)

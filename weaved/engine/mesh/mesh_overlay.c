@@ -67,7 +67,8 @@ mesh_overlay_silent(
 	if (found == NULL)
 		return false;
 	*reached = found->reached;
-	found->reached = 0; /* or it would seem to grow with the next answer */
+	/* otherwise the next answer would look like progress */
+	found->reached = 0;
 	connection_probe(found, now);
 	if (found->shortcut)
 		path_doubt(mesh, found->features.name, now);

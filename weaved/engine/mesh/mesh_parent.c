@@ -1,6 +1,6 @@
 /*
- * Takes what the parent process sends: peers to dial, answers in key exchanges,
- * changes of passwords, and messages for the peer's parent process.
+ * Handles what the parent process sends: peers to dial, answers in key
+ * exchanges, changes of passwords, and messages for the peer's parent process.
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -24,7 +24,7 @@ union heard {
 	struct imsg_session refused;
 	struct imsg_evicted evicted;
 	struct imsg_parent_message message;
-	uint32_t conn; /* the first field of all the following */
+	uint32_t conn; /* first field of each of the following messages */
 	struct imsg_kx2_started started2;
 	struct imsg_kx2_finished finished2;
 	struct imsg_kx3_started started3;
@@ -41,8 +41,9 @@ static void hear_exchange(
     struct mesh *, uint32_t, const union heard *, uint64_t);
 
 /*
- * Only the side that dialled re-authenticates, so without this message it would
- * learn of our new password when the connection ends.
+ * Tells a peer that has dialled us that we have revoked the connection's
+ * password. Only that side re-authenticates, so otherwise it would learn this
+ * only when the connection ends.
  */
 static void
 tell_revoked(struct mesh *mesh, struct connection *conn)

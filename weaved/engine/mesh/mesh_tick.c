@@ -88,7 +88,7 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	due = earlier(due, path_tick(mesh, conn, now));
 	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);
-	/* The overlay has no opinion about UDP that has never passed. */
+	/* The overlay never suspects a UDP path that has not worked yet. */
 	if (conn->established && !conn->overlay_up && !conn->by_tcp)
 		conn->suspicion = CAUSE_UDP_SENT;
 	if (conn->established &&
@@ -228,7 +228,7 @@ list_held(const struct mesh *mesh, size_t *count)
 	if (held == NULL)
 		return NULL;
 	RB_FOREACH(conn, connection_tree, &tree) {
-		/* Other addresses may reach a stalled peer. */
+		/* A stalled peer may be reachable at other addresses. */
 		if (!connection_live(conn) || conn->shortcut ||
 		    neighbour_of(conn)->stalled != 0)
 			continue;

@@ -109,7 +109,10 @@ compare_addrs(const struct node *a, const struct node *b)
 	    : compare_names(a, b);
 }
 
-/* Reads names backwards, so that those below one name follow each other. */
+/*
+ * Compares names from their ends, so that the names below one name follow each
+ * other.
+ */
 static int
 compare_endings(const struct node *a, const struct node *b)
 {

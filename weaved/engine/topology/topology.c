@@ -354,7 +354,7 @@ topology_short_id_claim(struct topology *topo, const struct topology_peer *peer)
 		topo->owners[peer->short_id] = peer->name;
 }
 
-/* Of the peers that claim a short id, the one with the lowest name owns it. */
+/* Of the peers that claim a short id, the lowest peer ID owns it. */
 void
 topology_short_ids_update(struct topology *topo)
 {

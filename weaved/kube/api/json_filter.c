@@ -294,7 +294,7 @@ json_filter_read(struct json_filter *filter, const char **data, const char *end,
 		const char *from = *data;
 		char c;
 
-		/* The last byte takes the usual way, which checks the size. */
+		/* The code below takes the last byte, and checks the size. */
 		if (filter->drop) {
 			*data = json_filter_skip(filter, from, end - 1);
 			filter->seen += (size_t)(*data - from);

@@ -49,7 +49,8 @@ struct watcher {
 	bool freed; /* an object was deleted while the list was incomplete */
 	bool expired; /* the last failure was only an outdated version */
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
-	unsigned lack; /* HTTP status by which the list counts as empty, or 0 */
+	/* HTTP status because of which the list counts as empty, or 0 */
+	unsigned lack;
 	bool expected; /* see watcher_expect() */
 	uint64_t lack_since; /* when a series of such answers began, or 0 */
 	uint64_t retry_at; /* while watching: when the watch is too quiet */
@@ -580,8 +581,9 @@ watcher_hold(struct watcher *watcher, uint64_t until)
 }
 
 /*
- * Returns true if this answer has made an optional list empty. That is the only
- * sign of objects that went with their kind while we did not watch.
+ * Returns true if this answer has made an optional list empty. Nothing else
+ * shows that objects were deleted together with their kind while we did not
+ * watch.
  */
 static bool
 watcher_lacks(struct watcher *watcher, unsigned status, uint64_t now)

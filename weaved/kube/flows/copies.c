@@ -7,31 +7,35 @@
 #include "weaved/kube/flows/copies.h"
 
 #define KEEPERS 2
-#define SILENCE_SECONDS 30 /* after this, another keeper is chosen */
+/* after this much silence, another keeper is chosen */
+#define SILENCE_SECONDS 30
 #define RETRY_SECONDS 3
 #define CHECK_SECONDS \
 	300 /* interval for asking whether a copy is still there */
-#define REFRESH_SECONDS 3600 /* for a new copy if only times have changed */
+/* interval for a new copy if only times have changed */
+#define REFRESH_SECONDS 3600
 #define BYTES_PER_SECOND 20000 /* limits how often a large record is copied */
-#define STALE_SECONDS 3600 /* a copy that nobody checks may then make room */
+/* a copy that nobody has checked for this long may be dropped to make room */
+#define STALE_SECONDS 3600
 #define HOUR_LEN sizeof("2026-12-23T19")
 
 enum kind {
-	KIND_PART, /* from the record's node; bytes from "offset" on follow */
+	/* from the record's owner; the bytes from "offset" on follow */
+	KIND_PART,
 	KIND_HAVE /* from the keeper, which has the bytes before "offset" */
 };
 
 /* Begins each message. On the wire the fields are big-endian. */
 struct header {
 	uint32_t kind;
-	uint32_t id; /* of the record */
-	uint32_t digest; /* of this state of the record */
+	uint32_t id; /* id of the record */
+	uint32_t digest; /* hash of this version of the record */
 	uint32_t size, offset;
 };
 
 struct text {
 	uint32_t id, digest;
-	size_t size, len; /* "len" of "size" bytes are there */
+	size_t size, len; /* "len" of "size" bytes have arrived */
 	char *bytes;
 };
 
@@ -44,7 +48,7 @@ struct copy {
 struct keeper {
 	char node[NODE_NAME_MAX]; /* empty if none is chosen */
 	uint32_t failures; /* keepers before this one that were silent */
-	size_t has; /* bytes of our text */
+	size_t has; /* how many bytes of our text it has */
 	int64_t asked; /* when we last sent something */
 	int64_t awaited; /* since when we wait for an answer, or 0 */
 };
@@ -55,12 +59,12 @@ struct copies {
 	copies_send *send;
 	void *arg;
 	struct text ours;
-	uint64_t ours_changes; /* of the record when "ours" was made */
+	uint64_t ours_changes; /* flows->changes when "ours" was made */
 	int64_t ours_at;
 	struct keeper keepers[KEEPERS];
 	struct copy list[COPIES_MAX];
 	size_t n;
-	size_t bytes; /* in the texts of the list */
+	size_t bytes; /* total size of the texts in the list */
 	uint64_t changes;
 };
 
@@ -172,9 +176,9 @@ copy_get(struct copies *copies, const char *node)
 }
 
 /*
- * Forgets stale copies until that node's next one fits beside the others. Until
- * it is complete, its former one does not count. Returns false if it cannot
- * fit.
+ * Forgets stale copies until a new copy of this node fits beside those of other
+ * nodes. The node's former copy is not counted, although it stays until the new
+ * one is complete. Returns false if the new copy cannot fit.
  */
 static bool
 make_room(struct copies *copies, const char *node, size_t size, int64_t now)
@@ -268,8 +272,8 @@ take_part(struct copies *copies, const char *node, struct header header,
 }
 
 /*
- * An autoscaler deletes together the nodes that it has made together. So the
- * first keeper is one from an earlier hour, if there is any.
+ * An autoscaler often deletes nodes together that it has made together. So the
+ * first keeper is a node from an earlier hour, if there is one.
  */
 static void
 consider(const struct node_info *node, const char *detail, void *arg)
@@ -308,7 +312,10 @@ choose(struct copies *copies, struct keeper *keeper)
 	strlcpy(keeper->node, choice.node, sizeof(keeper->node));
 }
 
-/* If the keeper has all, this only asks whether that is still so. */
+/*
+ * If the keeper has all bytes, the empty part only asks whether that is still
+ * so.
+ */
 static void
 send_part(struct copies *copies, struct keeper *keeper, int64_t now)
 {
@@ -409,7 +416,7 @@ copies_changes(const struct copies *copies)
 	return copies->changes;
 }
 
-/* Each copy is a line [NODE, ID, HEARD, SIZE], followed by so many bytes. */
+/* Each copy is a line [NODE, ID, HEARD, SIZE], followed by SIZE bytes. */
 void
 copies_save(const struct copies *copies, FILE *file)
 {

@@ -7,9 +7,10 @@
 #include "weaved/kube/flows/flows.h"
 #include "weaved/kube/flows/workload.h"
 
-#define END_MAX 8192 /* length of each text of an end, bytes */
-#define ENDS_MAX (8u << 20) /* length of all these texts, bytes */
-#define LOSSES_MAX 1024 /* pairs of namespaces whose losses are told apart */
+#define END_MAX 8192 /* longest text of an end, bytes */
+#define ENDS_MAX (8u << 20) /* total length of these texts, bytes */
+/* most pairs of namespaces whose losses are counted separately */
+#define LOSSES_MAX 1024
 
 static int end_compare(const struct end *, const struct end *);
 static int group_compare(const struct flow *, const struct flow *);
@@ -243,7 +244,7 @@ flows_lose(struct flows *flows, uint64_t n, const char *client,
 		"By", culprit, "Namespaces", namespaces));
 }
 
-/* Returns the namespace whose room the flow takes. */
+/* Returns the namespace against whose quota the flow counts. */
 static const char *
 causer(const struct flow *flow)
 {
@@ -253,8 +254,8 @@ causer(const struct flow *flow)
 }
 
 /*
- * Adds n to the flows of the namespace that causes this one. Does nothing and
- * returns false if that would make more than "most".
+ * Adds n to the flow count of the namespace that causes this flow. Does nothing
+ * and returns false if the count would exceed "most".
  */
 static bool
 count(struct flows *flows, const struct flow *flow, int n, json_int_t most)
@@ -269,7 +270,10 @@ count(struct flows *flows, const struct flow *flow, int n, json_int_t most)
 			     flows->used, namespace, json_integer(used))) == 0;
 }
 
-/* The culprit is the workload with the most flows where the room is used up. */
+/*
+ * Counts a lost flow. The culprit is the workload with the most flows: in the
+ * whole record if that is full, otherwise in the full namespace.
+ */
 static void
 lose_flow(struct flows *flows, const struct flow *flow)
 {
@@ -292,7 +296,7 @@ lose_flow(struct flows *flows, const struct flow *flow)
 	json_decref(shown);
 }
 
-/* Returns the flow if it is in the group of the second one, otherwise NULL. */
+/* Returns "flow" if it is in the same group as "like", otherwise NULL. */
 static struct flow *
 in_group(struct flow *flow, const struct flow *like)
 {
@@ -332,8 +336,8 @@ renew(struct flow *flow, const struct flow *like)
 }
 
 /*
- * Makes the flow cover the second one, too. If it then begins where a third one
- * does, that one takes its place.
+ * Widens "flow" so that it also covers "like". If it then begins where a third
+ * flow does, merges it into that flow.
  */
 static void
 widen(struct flows *flows, struct flow *flow, const struct flow *like)
@@ -362,9 +366,9 @@ widen(struct flows *flows, struct flow *flow, const struct flow *like)
 }
 
 /*
- * Rates what is blurred by folding a flow and the next one. The gap between
- * ports counts in proportion to their numbers, so that 80 and 443 are further
- * apart than ports that a program has chosen by chance.
+ * Rates how much precision is lost by folding two neighbouring flows. The gap
+ * between ports counts in proportion to their numbers, so that 80 and 443 are
+ * further apart than two ports that a program has chosen at random.
  */
 static int
 distance(const struct flow *a, const struct flow *b)
@@ -376,7 +380,7 @@ distance(const struct flow *a, const struct flow *b)
 	return bits + 1 + 256 * (b->port - a->end_port - 1) / b->port;
 }
 
-/* Of n flows in a row, returns the one that is closest to the next. */
+/* Of n consecutive flows, returns the one that is closest to its successor. */
 static struct flow *
 closest(struct flow *flow, size_t n)
 {
@@ -412,8 +416,9 @@ to_fold(struct flows *flows, const struct flow *like)
 }
 
 /*
- * The same connection is never listed both as passed and as refused. Returns
- * true if nothing is left to do.
+ * The same connection is never listed both as passed and as refused; the passed
+ * flow wins. Returns true if the record already has that flow, so that nothing
+ * is left to do.
  */
 static bool
 settle_twin(struct flows *flows, struct flow *like)

@@ -10,9 +10,9 @@
  *	{}
  *
  * CLIENT and SERVER count the ends from 0. LOW and HIGH are empty unless the
- * flow has a span of one zone. weaved 0.3 neither writes nor reads the last row
- * of the header and of a flow. It has an end for each address, and only it
- * needs Lost and LostAt, which sum up Losses.
+ * flow has a span of one zone. weaved 0.3 neither writes nor reads the fields
+ * from "Id" on, and from END-PORT on. It has an end for each address, and only
+ * that version needs Lost and LostAt, which sum up Losses.
  */
 #include <sys/param.h>
 
@@ -26,7 +26,7 @@
 
 struct loaded_end {
 	struct end *end;
-	bool address; /* a single address of weaved 0.3 */
+	bool address; /* the end is a single address, as weaved 0.3 wrote it */
 	bool our_node;
 };
 

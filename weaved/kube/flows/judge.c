@@ -12,19 +12,19 @@
 #include "weaved/kube/policy/tiers.h"
 
 #define MARKS_MAX (1u << 21) /* elements in each array of struct judge */
-#define SAMPLES_MAX 16384 /* connections that are judged for one flow */
+#define SAMPLES_MAX 16384 /* most connections that are judged for one flow */
 
 /* One of the connections that a flow stands for. */
 struct sample {
 	const struct flow *flow;
 	const struct pod *pods[DIRECTIONS];
-	struct ipaddr addr; /* of END_ADDRESSES */
+	struct ipaddr addr; /* address of the END_ADDRESSES */
 	uint16_t port;
 };
 
 struct tally {
 	size_t judged, passing, broken;
-	json_t *reasons; /* for the first sample that breaks */
+	json_t *reasons; /* why the first broken sample is refused */
 };
 
 static int compare_texts(const void *, const void *);
@@ -85,7 +85,7 @@ compare_addrs(const void *left, const void *right)
 	return memcmp(left, right, sizeof(struct ipaddr));
 }
 
-/* Also removes duplicates. */
+/* Sorts the marks, and removes duplicates. */
 static void
 sort_marks(void *marks, size_t *n, size_t size,
     int (*compare)(const void *, const void *))
@@ -306,7 +306,7 @@ judge_stand_in(struct judge *judge, struct end *end)
 	return end->made = stand_in;
 }
 
-/* Returns NULL unless a rule of a cluster policy has had the last word. */
+/* Returns NULL unless a rule of a cluster policy has decided. */
 static json_t *
 name_decider(const struct opinion *opinion)
 {
@@ -443,7 +443,10 @@ next_port(const struct judge *judge, const struct sample *sample)
 	return next;
 }
 
-/* The same for addresses. Returns false at the end of the flow's span. */
+/*
+ * The same for addresses: advances sample->addr. Returns false at the end of
+ * the flow's span.
+ */
 static bool
 next_addr(const struct judge *judge, struct sample *sample)
 {
@@ -470,7 +473,10 @@ next_addr(const struct judge *judge, struct sample *sample)
 	return false;
 }
 
-/* Tries those connections of a flow's ranges that have certainly been seen. */
+/*
+ * Returns true if the file breaks a connection of the flow's ranges that has
+ * certainly been seen.
+ */
 static bool
 seen_breaks(const struct judge *judge, struct sample sample)
 {

@@ -12,7 +12,8 @@
 #include "weaved/kube/policy/claims.h"
 #include "weaved/kube/policy/explain.h"
 
-#define ENDED_SECONDS 120 /* how long an ended pod keeps its free address */
+/* how long an ended pod counts as the holder of its free address */
+#define ENDED_SECONDS 120
 #define WAITING_MAX 4096
 #define UNLISTED_MAX 1024
 
@@ -48,8 +49,8 @@ flows_pod_ends(struct flows *flows, const struct pod *pod, int64_t now)
 }
 
 /*
- * Finds the first pod that has lost this address after that time. Returns
- * FLOWS_ENDED_MAX if there is none.
+ * Finds the first pod that has lost this address after the time "after".
+ * Returns FLOWS_ENDED_MAX if there is none.
  */
 static size_t
 find_ended(const struct flows *flows, uint32_t addr, int64_t after)
@@ -67,7 +68,7 @@ find_ended(const struct flows *flows, uint32_t addr, int64_t after)
 	return found;
 }
 
-/* Returns the node that has this address, also at its bridge, or NULL. */
+/* Returns the node that has this address, perhaps on its bridge, or NULL. */
 static const struct bridge *
 find_node(const struct cluster *cluster, struct ipaddr addr)
 {
@@ -148,7 +149,10 @@ end_of(struct flows *flows, const struct holder *holder, struct ipaddr addr,
 	    NULL);
 }
 
-/* Returns false, and does nothing, if the connection shall wait. */
+/*
+ * Returns false, and does nothing, if the connection must wait for the API
+ * server to list a pod.
+ */
 static bool
 note(struct flows *flows, const struct waiting *seen, bool may_wait)
 {
@@ -250,8 +254,8 @@ flows_retry(struct flows *flows, int64_t now)
 }
 
 /*
- * Packets to a pod that has just ended are nothing to wait for, and neither is
- * an address that has never become a pod's.
+ * Does not wait for a pod that has just ended, nor for an address that has
+ * waited before and never became a pod's.
  */
 const char *
 flows_awaits(const struct flows *flows, const struct waiting *waiting)

@@ -15,9 +15,12 @@
 #include "weaved/kube/flows/recorder.h"
 
 #define READ_MS 10000 /* interval for reading the kernel's table */
-/* The kernel remembers a connection for a minute, also over a restart. */
+/*
+ * The kernel remembers a connection for a minute, also across a restart of
+ * weaved.
+ */
 #define SAVE_SOON_SECONDS 30
-#define SAVE_SECONDS 3600 /* if only times have changed */
+#define SAVE_SECONDS 3600 /* interval for saving if only times have changed */
 #define QUESTIONS_MAX 4
 
 struct question {

@@ -12,7 +12,7 @@
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/policy/verdict.h"
 
-#define NAMES_MAX 32 /* in the lists of Selects and Doubts */
+#define NAMES_MAX 32 /* most entries in the lists of Selects and Doubts */
 
 struct trial {
 	struct flows *flows;
@@ -22,9 +22,10 @@ struct trial {
 	uint64_t until; /* ms */
 	FILE *out;
 	json_int_t passing, uncertain, omitted;
-	json_t *namespaces; /* the file's, with their flows that pass now */
+	/* the file's namespaces, each with its number of flows that pass now */
+	json_t *namespaces;
 	json_t *doubts, *from_own_node;
-	size_t bytes; /* about the length of from_own_node */
+	size_t bytes; /* approximate length of from_own_node */
 };
 
 /* One of the file's policies; the other pointer is NULL. */
@@ -51,7 +52,7 @@ static json_t *summary(struct trial *);
 static void visit(struct trial *, const struct flow *);
 static void answer(struct flows *, struct tried *, int64_t, FILE *);
 
-/* Frees the object. */
+/* Prints the object as one line, and frees it. */
 static void
 print_line(json_t *object, FILE *out)
 {
@@ -73,7 +74,10 @@ concerns(const struct trial *trial, const char *namespace)
 	    json_object_get(trial->namespaces, namespace) != NULL;
 }
 
-/* Except has the zones inside the prefix, whose addresses are not meant. */
+/*
+ * The member Except lists the other zones inside the prefix, because their
+ * addresses are not part of the flow.
+ */
 static json_t *
 show_addresses(const struct trial *trial, const struct flow *flow)
 {
@@ -211,7 +215,7 @@ select_running(struct selecting *it, struct namespace *namespace)
 	}
 }
 
-/* Names the workloads that a policy selects, among the running and recorded. */
+/* Names the running and the recorded workloads that a policy selects. */
 static json_t *
 list_selected(struct trial *trial, const char *key, const json_t *object)
 {
@@ -347,7 +351,7 @@ trial_fail(const char *error, FILE *out)
 	print_line(json_pack("{s:s}", "Error", error), out);
 }
 
-/* No policy can refuse a pod's own node, so its flows are listed apart. */
+/* No policy can refuse a pod's own node, so its flows are listed separately. */
 static void
 visit(struct trial *trial, const struct flow *flow)
 {

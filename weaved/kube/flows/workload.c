@@ -5,7 +5,10 @@
 #include "weaved/kube/policy/labels.h"
 #include "weaved/kube/policy/object.h"
 
-/* Labels that never tell workloads apart. Records of weaved 0.3 lack them. */
+/*
+ * Labels that change between pods or releases of one workload. Records of
+ * weaved 0.3 lack them.
+ */
 static const char *const changing[] = {"pod-template-hash",
     "pod-template-generation", "controller-revision-hash",
     "rollouts-pod-template-hash", "controller-uid", "job-name",

@@ -41,7 +41,7 @@ lists(const struct attached_port *port, uint32_t addr)
 	return false;
 }
 
-/* Returns the port's own key, then its noted addresses, and then 0. */
+/* Returns the port's key for i = 0, then its noted addresses, and then 0. */
 static uint32_t
 key_at(const struct attached_port *port, size_t i)
 {
@@ -81,7 +81,7 @@ hold(struct cluster *cluster, struct attached_port *port, struct pod *pod)
 	port->pod = pod;
 }
 
-/* Takes the port's keys from it. attached_bind() gives them out again. */
+/* Takes all keys from the port. attached_bind() assigns them again. */
 static void
 release(struct cluster *cluster, const struct attached_port *port)
 {

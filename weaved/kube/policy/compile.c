@@ -536,8 +536,9 @@ chain_finish(struct compiler *compiler, struct draft *rows,
 }
 
 /*
- * Returns NULL if the pod is not isolated in this direction. A namespace must
- * not escape a Deny of its pods' own node by needing too much room.
+ * Returns NULL if the pod is not isolated in this direction. Cluster policies
+ * apply even in a namespace that is refused for lack of room, or its pods could
+ * escape a Deny of their own node.
  */
 static struct term *
 chain_term(
@@ -852,8 +853,9 @@ fits(const struct compiler *compiler)
 }
 
 /*
- * A cluster policy may select any pod, and a namespace may need less room now.
- * The first and the last such policy change the frame of netcfg's table.
+ * Handles changed cluster policies. They may select any pod, and a refused
+ * namespace may fit now. Adding the first or removing the last one changes the
+ * frame of netcfg's table.
  */
 static void
 follow_tiers(struct compiler *compiler)

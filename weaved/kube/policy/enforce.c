@@ -56,7 +56,7 @@ struct enforcer {
 	TAILQ_HEAD(, message) out;
 	TAILQ_HEAD(, wait) waits;
 	struct scope scope;
-	size_t nodes; /* in the cluster */
+	size_t nodes; /* number of nodes in the cluster */
 	bool synced; /* see enforcer_synced() */
 	bool connected;
 	bool forbidden; /* we have sent POLICY_FORBIDDEN to netcfg */

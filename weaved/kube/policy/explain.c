@@ -164,7 +164,10 @@ send_deciders(
 		    sizeof(decider.policy));
 		strlcpy(decider.name, term_string(rule->parts[2]),
 		    sizeof(decider.name));
-		/* The pod itself and its node get past what is in doubt. */
+		/*
+		 * A Deny that only stands for a doubt spares the pod itself and
+		 * its node.
+		 */
 		if (decider.action != CTL_DENY ||
 		    opinion->verdict == VERDICT_DENIED)
 			row(arg, CTL_DECIDER, &decider, sizeof(decider));

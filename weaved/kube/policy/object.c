@@ -149,9 +149,10 @@ stem_without(const char *name, const json_t *meta, const char *label)
 }
 
 /*
- * The name of a ReplicaSet or Job tells who has made it, so we need not read
- * those. A single Job does not count, because each run may have another name.
- * Pods without a controller belong together if they have the same generateName.
+ * The name of a ReplicaSet or Job shows which Deployment or CronJob has made
+ * it, so we need not read these objects. A single Job does not count as an
+ * owner, because each run may have another name. Pods without a controller
+ * belong together if they have the same generateName.
  */
 static struct term *
 owner_parse(struct terms *terms, const json_t *meta)

@@ -65,7 +65,10 @@ add_row(const struct term *rule, struct term *peers, struct term *ports,
 	draft_add(rows, draft_finish(&row, TERM_ROW));
 }
 
-/* A stranger may have given the name of a port to any number. */
+/*
+ * An unknown pod may use a port's name for any number, so a named port matches
+ * all ports.
+ */
 static void
 add_strangers(const struct cluster *cluster, const struct term *rule,
     const struct term *strangers, struct term *ports, struct draft *rows)

@@ -128,7 +128,7 @@ strangers_new(struct terms *terms)
 
 /*
  * Adds a TERM_NODE. The node's address in the overlay counts, too, because pods
- * reach the same programs there.
+ * can reach the node's programs there.
  */
 static void
 add_node(const struct node_info *info, const char *detail, void *arg)

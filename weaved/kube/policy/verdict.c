@@ -112,7 +112,10 @@ peer_list_has(const struct term *list, const struct party *party,
 	return false;
 }
 
-/* Returns true if the list has strangers, and the other end is one. */
+/*
+ * Returns true if the list has a TERM_STRANGERS, and the other end is a
+ * stranger.
+ */
 static bool
 has_stranger(const struct term *list, const struct connection *connection,
     enum direction direction)
@@ -132,7 +135,10 @@ has_stranger(const struct term *list, const struct connection *connection,
 	return false;
 }
 
-/* With "unknown", the server may have given a port's name to any number. */
+/*
+ * If "unknown" is true, the server is unknown, so a named port matches any
+ * number.
+ */
 static bool
 port_admits(
     const struct term *ports, const struct connection *connection, bool unknown)

@@ -148,7 +148,10 @@ read_verdict(struct bytes immediate, struct foreign_rule *rule)
 		rule->more = true;
 }
 
-/* Takes any test whose data we cannot read for one that lets replies pass. */
+/*
+ * If the data of the test cannot be read, assumes that the test lets replies
+ * pass.
+ */
 static void
 read_states(const char *module, struct bytes match, struct foreign_rule *rule)
 {

@@ -154,9 +154,9 @@ survey(struct survey *result, const char *bridge, uint8_t family,
 /*
  * The rules are at the end of the chain, so that they accept only packets that
  * its other rules have not dropped. iptables-nft must be able to read them;
- * otherwise it would refuse to work on the whole table. Whoever redirects a
- * port to a pod wants it to be reached, so such connections are accepted, as
- * Docker does for its own containers.
+ * otherwise it would refuse to work on the whole table. An operator who
+ * redirects a port to a pod wants the pod to be reached, so such connections
+ * are accepted, as Docker does for its own containers.
  */
 static void
 accept_in(const struct foreign_needs *needs, uint8_t family)

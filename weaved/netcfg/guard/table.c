@@ -194,7 +194,8 @@ add_ipv6(struct nft_batch *batch)
 	refuse(batch, chain, "icmpv6 type { 134, 137 }", CTL_REFUSED_ROUTER);
 	/*
 	 * A pod's kernel may choose such an address (RFC 7217). Nothing shows
-	 * whose it is, so it cannot be allowed. But the pod does not pose.
+	 * which pod owns it, so it cannot be allowed. But it does not count as
+	 * spoofing.
 	 */
 	refuse(batch, chain,
 	    RANDOM_SOURCE " iif . ether saddr . ip6 saddr != @ipv6",

@@ -54,8 +54,9 @@ attribute(const struct nlmsghdr *hdr, uint16_t type)
 }
 
 /*
- * The kernel lists each rule that fills a set with a timeout, even if that is
- * 0, and takes such a rule back only if the set can have timeouts.
+ * In the kernel's description, each rule that fills a set has a timeout, even
+ * if that is 0. The kernel accepts such a rule again only if the set can have
+ * timeouts.
  */
 static void
 keep_set(struct copy *copy, const struct nlmsghdr *from, struct nlmsghdr *to)

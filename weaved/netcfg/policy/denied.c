@@ -5,7 +5,7 @@
 
 struct listener {
 	void (*found)(const struct policy_denied *);
-	uint32_t seconds; /* life of an element */
+	uint32_t seconds; /* lifetime of an element */
 };
 
 static void report(const struct nft_element *, void *);

@@ -27,15 +27,15 @@
  */
 #define DISPUTE_MS 1000
 /*
- * Interval for reading the addresses behind ports that have no record, because
- * no event reports these addresses, ms.
+ * Interval for reading the addresses behind ports that have no note, because no
+ * event reports these addresses, ms.
  */
 #define PORTS_MS 5000
 #define COPY_TRIES 3
 #define RETRY_MS 5000 /* delay after the kernel refused a new table, ms */
 /* how many addresses of new pods can wait for the kube process */
 #define WAITING_MAX 2048
-#define WAITS UINT32_MAX /* a chain's number for a pod that waits */
+#define WAITS UINT32_MAX /* chain number of a pod that waits */
 
 /* How far a new table is built: the next transaction continues from here. */
 struct place {
@@ -222,7 +222,10 @@ set_waiting(uint32_t key, bool closed, struct reason *why)
 	return true;
 }
 
-/* The address may come from a port whose end has not been noticed yet. */
+/*
+ * The address may still belong to a port whose removal has not been noticed
+ * yet.
+ */
 bool
 filter_close(uint32_t addr, bool closed, struct reason *why)
 {
@@ -244,7 +247,7 @@ filter_known(uint32_t addr, struct nft_batch *batch)
 		    batch, &filter.live_conf, addr, false, filter.nwaiting > 0);
 }
 
-/* Makes the tables in force owned or ordinary ones. */
+/* Replaces the tables in force by owned or by ordinary copies. */
 static bool
 copy_tables(bool owned, struct reason *why)
 {
@@ -258,7 +261,7 @@ copy_tables(bool owned, struct reason *why)
 		    why, CAUSE_NFTABLES, "weaved 0.1 made the table");
 		return false;
 	}
-	/* A change to any table interrupts the reading. */
+	/* A change to any table interrupts the reading, so try again. */
 	for (int i = 0; i < COPY_TRIES && !done; i++)
 		done = nft_copy(
 		    NFPROTO_INET, name(filter.live, table), owned, why);
@@ -269,8 +272,8 @@ copy_tables(bool owned, struct reason *why)
 }
 
 /*
- * Goes on with the tables of an earlier process. They must become ours, because
- * we could not make them again as long as the API server is away.
+ * Continues with the tables of an earlier process. We must own them, because we
+ * could not make them again while the API server is unreachable.
  */
 static void
 take_over(void)
@@ -356,8 +359,8 @@ write_ports(bool whole)
 }
 
 /*
- * A port that came while no netcfg ran is not "fresh", but the plugin has had
- * its addresses blocked.
+ * A port that was made while no netcfg ran is not "fresh", but the plugin has
+ * asked to block its addresses.
  */
 static void
 port_changed(const struct policy_port *port, bool fresh)

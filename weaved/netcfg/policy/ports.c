@@ -19,7 +19,8 @@
 /* What the kernel's table has for a port. */
 struct entry {
 	int index;
-	uint16_t ingress, egress; /* 1 if the port is isolated that way */
+	/* 1 if the port is isolated in that direction */
+	uint16_t ingress, egress;
 	uint32_t nown;
 	/* the addresses that have the same chains as the port */
 	uint32_t own[POLICY_ADDRESSES_MAX];
@@ -118,7 +119,7 @@ keep_address(void *arg, const struct ipnet *address)
  * end, so they are read only if the note has none, and only once.
  *
  * Returns false for a new port whose pod has no address yet: it must be able to
- * ask for one by DHCP, and no container runs there so far.
+ * ask for one by DHCP, and no container runs in it yet.
  */
 static bool
 read_port(
@@ -156,7 +157,10 @@ read_port(
 static void
 link_siblings(struct scan *scan)
 {
-	/* by sandbox, modulo its size: 1 + the index of the last such port */
+	/*
+	 * indexed by sandbox, modulo the array's size: 1 + the index of the
+	 * sandbox's last port
+	 */
 	uint16_t last[POD_PORTS_MAX + 1] = {0};
 
 	for (size_t i = 0; i < scan->n; i++) {
@@ -229,7 +233,10 @@ ports_have(uint32_t key)
 	return false;
 }
 
-/* Accepts the packets whose address tells script.c the port's chains. */
+/*
+ * Accepts the packets for which script.c finds the port's chains by their
+ * address.
+ */
 static void
 write_own(struct nft_batch *batch, const char *chain, const char *port,
     const char *address)
@@ -260,9 +267,10 @@ write_rules(struct nft_batch *batch, const struct script_conf *conf)
 	    "meta priority set 0 " NOT_IP " iif @egress drop");
 
 	/*
-	 * br_netfilter does not pass on frames with a VLAN tag, but a pod takes
-	 * a tag with the id 0 for none. So no pod may send or get such a frame,
-	 * because the pod at the other end may be isolated on another host.
+	 * br_netfilter does not pass on frames with a VLAN tag, but a pod
+	 * treats a tag with the id 0 as no tag. So no pod may send or get such
+	 * a frame, because the pod at the other end may be isolated on another
+	 * host.
 	 */
 	nft_add_chain(batch, "tagged");
 	nft_add_rule(batch, "tagged", "iif @ports drop");
@@ -275,7 +283,10 @@ write_rules(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_hook(batch, "frames", "filter", NF_BR_FORWARD, PRIORITY);
 	write_own(batch, "frames", "oif", "daddr");
 	nft_add_rule(batch, "frames", NOT_IP " goto not_ip");
-	/* The sender is not judged yet, because the packet names the host. */
+	/*
+	 * The sender has not been judged yet, because the packet is addressed
+	 * to the host.
+	 */
 	nft_add_rule(batch, "frames", SCRIPT_IS_FROM " drop");
 	nft_add_rule(batch, "frames", "meta priority set oif map @receiver");
 

@@ -193,9 +193,9 @@ write_refuse(struct nft_batch *batch, enum form form)
 }
 
 /*
- * Lets pass what neighbours need: neighbour discovery, MLD and IGMP. They stay
- * on the link, because no routed packet has the hop limit 255, and the other
- * two are sent to groups.
+ * Accepts what neighbours need: neighbour discovery, MLD and IGMP. These
+ * packets stay on the link, because no routed packet has the hop limit 255, and
+ * MLD and IGMP are sent to groups.
  */
 static void
 write_neighbours(
@@ -225,9 +225,10 @@ write_stateless(struct nft_batch *batch, enum form form)
 }
 
 /*
- * Judges a packet by the port in its priority. The pod at that port is the
- * client if it sends in the original direction or receives in the other one.
- * If a program sets such a priority itself, it only causes one more check.
+ * Judges a packet by the port whose key is in the packet's priority. The pod at
+ * that port is the client if it sends in the original direction or receives in
+ * the other one. If a program sets such a priority itself, it only causes one
+ * more check.
  */
 static void
 write_ports(struct nft_batch *batch)
@@ -296,7 +297,10 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	write_neighbours(batch, "stateless", "accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	/* A host has routed this neighbour discovery, from any sender. */
+	/*
+	 * Drop neighbour discovery that a host has routed, because anybody may
+	 * have sent it.
+	 */
 	nft_add_rule(batch, "stateless", "icmpv6 type 133-137 drop");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	     form++) {
@@ -343,15 +347,16 @@ script_enforce(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "enforce", "meta priority != 0 jump ports");
 	/*
 	 * Only routed packets have an incoming interface here. If the kernel
-	 * does not tell it, bridged packets take that chain, too. They do not
-	 * pass the rule of ports.c that reads SCRIPT_ROUTED.
+	 * does not report the interface, bridged packets take the chain
+	 * "routed", too. They do not pass the rule of ports.c that reads
+	 * SCRIPT_ROUTED.
 	 */
 	nft_add_rule(batch, "enforce", "%s oifname \"%s\" jump routed",
 	    script_knows_iif() ? "iif != 0" : "fib saddr type != local",
 	    conf->bridge);
 	/*
-	 * Routing overwrites the priority, so judge the sender before it. A
-	 * packet to the host keeps its priority, because IPVS may pass it on.
+	 * Routing overwrites the priority, so judge the sender before routing.
+	 * A packet to the host keeps its priority, because IPVS may pass it on.
 	 */
 	nft_add_hook(batch, "senders", "filter", NF_INET_PRE_ROUTING, PRIORITY);
 	nft_add_rule(batch, "senders",
@@ -584,7 +589,10 @@ script_rules(struct nft_batch *batch, const struct script_conf *conf,
 			write_rule(batch, chain, &rules[i], FORM_IPV4);
 }
 
-/* No set has link-local addresses, so they would get around every Deny. */
+/*
+ * No set has link-local addresses, so without further rules these would get
+ * around every Deny.
+ */
 void
 script_chain(struct nft_batch *batch, uint32_t chain, bool tiered)
 {
@@ -674,7 +682,10 @@ script_waiting(struct nft_batch *batch, const struct script_conf *conf,
 	for (enum form form = 0; form < FORMS; form++) {
 		if (!pod_key(conf, form, addr, &key))
 			continue;
-		/* The kernel deletes only what is there, so add it first. */
+		/*
+		 * The kernel refuses to delete a missing element, so add it
+		 * first.
+		 */
 		write_element(batch, "waiting", form, key, true);
 		if (!closed)
 			write_element(batch, "waiting", form, key, false);

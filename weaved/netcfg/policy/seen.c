@@ -6,22 +6,27 @@
 #include "weaved/netcfg/policy/seen.h"
 
 #define PRIORITY 96 /* just after the policies, so only allowed packets count */
-#define SEEN_MAX 16384 /* elements of each family */
-#define SPARE_MAX 8192 /* the same, for the time when those are used up */
-/* How fast one address may use them up. A server has many clients. */
+#define SEEN_MAX 16384 /* most elements in "seen", for each family */
+/* the same for "spare", which is used when "seen" is full */
+#define SPARE_MAX 8192
+/*
+ * How fast one address may fill "spare". A server gets more, because it has
+ * many clients.
+ */
 #define CLIENT_LIMIT "limit rate over 4/second burst 256 packets"
 #define SERVER_LIMIT "limit rate over 16/second burst 1024 packets"
 #define LOSERS_MAX 4096
-#define SEEN_SECONDS 60 /* life of an element after its last packet: "1m" */
+/* lifetime of an element after its last packet; "1m" in the rules */
+#define SEEN_SECONDS 60
 
 static struct {
 	bool made; /* this process has made the table */
 	bool told; /* this kube process has had an answer */
 	uint64_t read_at; /* ms */
-	uint64_t lost; /* the kernel's count at that time */
+	uint64_t lost; /* the kernel's count of lost packets at that time */
 	/* the answer that is being made */
 	struct pipe *kube;
-	uint32_t newer; /* than this many seconds */
+	uint32_t newer; /* report only elements newer than this, s */
 	uint64_t losers; /* pairs of pods that have lost packets */
 	uint64_t share; /* the packets that count for each of them */
 	struct policy_seen part;
@@ -213,8 +218,8 @@ read_sets(const char *table, const char *set,
 }
 
 /*
- * Shares the lost packets out among the pods that have lost some. Returns them
- * instead if it is not known whose they were.
+ * Divides the lost packets among the pods that have lost some, and reports
+ * them. If those pods are not known, returns the number of packets instead.
  */
 static uint64_t
 report_losses(const char *table, uint64_t lost)

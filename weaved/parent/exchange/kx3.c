@@ -189,8 +189,8 @@ result_of(enum penalty_verdict verdict)
 }
 
 /*
- * Fills in *run from the engine's message. Our HELLO must have our name, and
- * the peer's HELLO another one. If ours has a key, that must be our key.
+ * Fills in *run from the engine's message. Our HELLO must have our peer ID, and
+ * the peer's HELLO another one. If our HELLO has a host key, that must be ours.
  */
 static enum kx3_result
 run_read(struct kx3 *kx3, const struct imsg_kx3_start *start, struct run *run)

@@ -13,8 +13,8 @@
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
 /*
- * A host keeps more evictions than it tells, so that it does not take one that
- * a peer still tells for news.
+ * A host keeps more evictions than it tells its peers about. Otherwise it could
+ * forget one that a peer still sends, and take that one for news.
  */
 #define KEPT_MAX 16
 #define TOLD_MAX 4
@@ -35,15 +35,16 @@ static struct {
 	/* The other fields are used while this host leads. */
 	enum {
 		IDLE,
-		ABORTING, /* a rotation that may be under way */
-		FINISHING, /* that rotation, because it cannot be aborted */
+		ABORTING, /* aborts a rotation that may be under way */
+		/* finishes that rotation, because it cannot be aborted */
+		FINISHING,
 		ROTATING
 	} phase;
 	struct session_body own;
 	struct chosen {
 		uint64_t name;
 		uint8_t key[KX3_KEY_LEN];
-		/* false while only another key has come under this name */
+		/* false while this peer ID has shown only another host key */
 		bool awaited;
 		bool done; /* it has obeyed our EVICT */
 	} chosen[ROTATION_PEERS_MAX];
@@ -172,8 +173,8 @@ keep(const struct session_body *body)
 }
 
 /*
- * Returns true if a name has lost its pin. With "late", spares peers that are
- * connected, because these have been given the new password since.
+ * Returns true if a peer has lost its pinned key. With "late", spares connected
+ * peers, because they have been given the new password since the eviction.
  */
 static bool
 evict_names(const struct session_body *body, bool own, bool late)
@@ -205,8 +206,8 @@ pass_on(const struct session_body *body, enum evict_step step)
 }
 
 /*
- * Passes the message on only if it has changed something, so that it comes to
- * rest. The leader alone could not reach all hosts, because an evicted relay
+ * Passes the message on only if it has changed something, so that the flood
+ * ends. The leader alone could not reach all hosts, because an evicted relay
  * can block its shortcuts.
  */
 static void
@@ -261,12 +262,12 @@ give_up_others(size_t slot, const struct marks *marks)
 }
 
 /*
- * A peer that has proved the password in this slot tells of a finished
- * eviction. If we have missed that, the thief may know every other password
- * that we have had, also one that the leader never saw. A host that has obeyed
- * the eviction leaves its honest peers their time of grace, because it has shut
- * the thief out already. Returns false if the other password stays; it is then
- * marked.
+ * Handles the news of a finished eviction, from a peer that has proved the
+ * password in this slot. If we have missed the eviction, the thief may know
+ * every other password that we have had, also one that the leader never saw. A
+ * host that has obeyed the eviction gives its honest peers their grace period,
+ * because it has shut the thief out already. Returns false if the other
+ * password stays; it is then marked.
  */
 static bool
 catch_up(const struct session_body *body, size_t slot)

@@ -22,14 +22,14 @@
  * Honest peers have proved the new one by then.
  */
 #define STOLEN_GRACE 15000
-#define CLOCK_MS 10000 /* time between two looks at the clock, ms */
+#define CLOCK_MS 10000 /* time between two checks of the clock, ms */
 #define CLOCK_STEP 3 /* a smaller change of the clock may be rounding, s */
 #define EARLIEST 1735689600 /* 2025-01-01; weaved pinned no key before that */
 
 static struct {
 	struct ctl_host all[CTL_HOSTS_MAX];
-	uint64_t serial; /* of the latest pin */
-	time_t booted; /* by the clock at our last look at it */
+	uint64_t serial; /* serial number of the latest pin */
+	time_t booted; /* time of the boot, by the clock at our last check */
 	struct marks stolen;
 	bool changed; /* since the last save */
 	bool closing; /* STOLEN_GRACE is running */
@@ -60,7 +60,7 @@ has_pin(const struct ctl_host *host)
 	return host != NULL && host->state >= CTL_HOST_UNSEEN;
 }
 
-/* With the name 0, finds a free slot. */
+/* Finds the host with this peer ID, or a free slot if "name" is 0. */
 static struct ctl_host *
 find(uint64_t name)
 {
@@ -71,7 +71,8 @@ find(uint64_t name)
 }
 
 /*
- * If the host is listed as evicted, tells the engine that this begins or ends.
+ * If the host is listed as evicted, tells the engine that the eviction begins
+ * or ends.
  */
 static void
 announce(const struct ctl_host *host, bool begins)
@@ -92,8 +93,8 @@ known_hosts_announce(void)
 
 /*
  * If the table is full, replaces the oldest host that is no member. With
- * strict-keys that must not be a pin, because any member can fill the table.
- * Returns NULL if there is no room.
+ * strict-keys it replaces no host that has a pinned key, because any member can
+ * fill the table. Returns NULL if there is no room.
  */
 static struct ctl_host *
 add(uint64_t name)
@@ -187,7 +188,10 @@ on_timer(evutil_socket_t fd, short what, void *grace)
 		return;
 	hosts.closing = false;
 	refuse_revoked();
-	/* A host that was left out may have connected before the end. */
+	/*
+	 * A host that was left out may have connected before the eviction
+	 * ended, so tell all peers.
+	 */
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		eviction_greet(session);
 }
@@ -211,7 +215,7 @@ refuse_revoked(void)
 			refuse(session);
 }
 
-/* The grace is only for handshakes that are under way. */
+/* Begins a grace period only for the handshakes that are under way. */
 void
 known_hosts_end_revoked(void)
 {
@@ -356,7 +360,10 @@ known_hosts_listed(uint64_t serial)
 	return serial >> 32 == hosts.serial >> 32;
 }
 
-/* Warns of this host if it lacks its pinned key, or else of any that does. */
+/*
+ * Warns about this host if it lacks its pinned key, or else about any other
+ * host that lacks its key.
+ */
 static void
 warn_of_keys(const struct ctl_host *host)
 {
@@ -393,7 +400,10 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	    : keyless                                           ? CTL_HOST_NONE
 		      : CTL_HOST_OTHER;
 
-	/* A handshake with a stolen password can end after its mark has. */
+	/*
+	 * A handshake with a stolen password can complete after the password's
+	 * mark was removed.
+	 */
 	if (state != CTL_HOST_SAME &&
 	    (known_hosts_closed() ||
 		(hosts.closing && !passwords_accepts(session->keys.serial))))
@@ -493,7 +503,10 @@ known_hosts_left(const struct session *session)
 {
 	struct ctl_host *host = find(session->peer);
 
-	/* Without its pin, it could stay connected and not be evicted. */
+	/*
+	 * If its pin were removed, the peer could stay connected and escape the
+	 * eviction.
+	 */
 	if (host == NULL || known_hosts_closed() ||
 	    (has_pin(host) && !known_hosts_proved(session)))
 		return;
@@ -515,7 +528,7 @@ known_hosts_evict(uint64_t name, bool note)
 	host->state = CTL_HOST_EVICTED;
 	announce(host, true);
 	warn_of_keys(host);
-	/* Later rotations must not wait for it. */
+	/* Later rotations must not wait for this peer. */
 	members_left(name);
 	members_meet(name, false);
 	return had;

@@ -42,7 +42,8 @@ struct known {
 	bool left;
 	bool parted; /* like "left", but only the peer's return resets it */
 	/*
-	 * its last session was a shortcut, so its end says nothing of the peer
+	 * its last session was a shortcut, whose end does not show that the
+	 * peer is gone
 	 */
 	bool distant;
 	/* the peer is in the engine's list, and is no router of Weave Net */
@@ -271,7 +272,8 @@ members_tell(struct session *to)
 }
 
 /*
- * What a peer says pushes no entry out, and brings back no host that has left.
+ * A peer's list replaces none of our entries, and brings back no host that has
+ * left.
  */
 void
 members_hear(const struct session_body *missing)

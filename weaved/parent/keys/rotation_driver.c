@@ -441,7 +441,10 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	    !known_hosts_may_lead(from->key))
 		rotation_driver_send(from, &no);
 	else if (eviction_may_take(from, body)) {
-		/* The leader must know this before it has our state. */
+		/*
+		 * Send the absent hosts first; the leader must know them before
+		 * it has our state.
+		 */
 		if (body->kind == ROTATE_MESH_ASK)
 			members_tell(from);
 		rotation_receive(

@@ -163,7 +163,7 @@ follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
 /*
  * Returns true if this host leads a rotation and continues to lead although the
  * peer wants to lead, too. If two hosts begin at the same time, the one with
- * the lower name continues.
+ * the lower peer ID continues.
  */
 static bool
 insists(const struct rotation *rotation, uint64_t peer)
