@@ -30,13 +30,15 @@ programs() {
 		#!/bin/sh
 		case $* in
 		'start weaved') [ ! -s /run/main.pid ] || exit 0 ;;
-		'restart weaved') ;;
+		'restart weaved' | 'stop weaved') ;;
 		*) echo "the test has no: systemctl $*"; exit 1 ;;
 		esac
 		if [ -s /run/main.pid ]; then
 			kill "$(cat /run/main.pid)"
 			tail -s 0.1 --pid="$(cat /run/main.pid)" -f /dev/null
 		fi
+		: >/run/main.pid
+		[ "$1" != stop ] || exit 0
 		weaved -d >>log 2>&1 &
 		echo $! >/run/main.pid
 		until weavectl status >/dev/null 2>&1; do
@@ -111,10 +113,12 @@ prints() {		# host command
 	! grep -qvxFf output expected
 }
 
-# Prints a section of a page, or with the title ".*" all its sections.
+# Prints a section of a page, or with the title ".*" all its sections. host2 also
+# plays the clone, and host5.
 section() {		# page title
 	awk -v title="^## $2\$" '/^## / { inside = $0 ~ title }
-	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/$1.md"
+	    inside || title == "^## .*$"' "$WEAVED_SRCDIR/docs/$1.md" |
+	    sed -E 's/^    (clone|host5)#/    host2#/; s/10\.0\.1\.15/10.0.1.12/'
 }
 
 # Runs the commands of a section. One whose output the page shows is repeated
@@ -176,6 +180,9 @@ hosts_body() {
 	follow hosts 'Change a setting'
 	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
 	reaches host1 10.32.0.2
+	follow hosts 'Back up and restore a host'
+	holds host1 'weavectl ip list vm1 | grep 10.32.0.50'
+	reaches host1 10.32.0.2
 
 	kill -KILL "$(cat host2.pid)"
 	await "host2 is gone" on host1 'weavectl status ipam | grep unreachable'
@@ -212,8 +219,49 @@ operate_body() {
 		holds host1 "echo y | $command"
 	done <samples
 	atf_check -s exit:1 cmp -s host?/etc/weaved/password
+	follow eviction 'Bring back a host that was absent'
+	connected
 }
 operate_cleanup() { end; }
+
+atf_test_case clone cleanup
+clone_head() {
+	atf_set descr "a host that is prepared as a clone gets a new peer ID"
+	requirements
+}
+clone_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	on host2 'weavectl -j status' | jq -e .Router.Name >before || atf_fail "no ID"
+	follow hosts 'Clone a host'
+	# A clone boots, and so has no bridge.
+	holds host2 'ip link delete weave && systemctl start weaved'
+	on host2 'weavectl -j status' | jq -e .Router.Name >after || atf_fail "no ID"
+	atf_check -s exit:1 cmp -s before after
+}
+clone_cleanup() { end; }
+
+atf_test_case headings cleanup
+headings_head() {
+	atf_set descr "the manual's samples of tables have the real columns"
+	requirements
+}
+headings_body() {
+	begin
+	echo 'dns: 10.0.1.11:53' >>host1/etc/weaved/weaved.conf
+	follow hosts 'Connect two hosts'
+	(cd "$WEAVED_SRCDIR" && cat README.md docs/*.md man/weavectl.8) |
+	    awk '/^ *# weavectl / { sub(/^ *# /, ""); command = $0; next }
+	    /^(\.|#|```|[A-Z][a-z].*[.:]$)/ && !/^(Relayed|Failed)/ { command = "" }
+	    command != "" && /^ *[A-Z][A-Z ]+$/ { $1 = $1; print command ":" $0 }' |
+	    sort -u >samples
+	atf_check grep -q '^weavectl status:PEER' samples
+	while IFS=: read -r command heading; do
+		holds host1 "NO_COLOR=1 script -qec '$command' /dev/null |
+		    tr -d '\r' | tr -s ' ' | grep -xF '$heading'"
+	done <samples
+}
+headings_cleanup() { end; }
 
 atf_test_case cleartext cleanup
 cleartext_head() {
@@ -259,10 +307,26 @@ commands_body() {
 	done <names
 }
 
+atf_test_case settings
+settings_head() {
+	atf_set descr "weaved accepts the lines that the guides give for weaved.conf"
+}
+settings_body() {
+	for page in ipv6 eviction migrate-docker; do
+		grep -E '^ {4,}[a-z-]+: ' "$WEAVED_SRCDIR/docs/$page.md" |
+		    sed 's/^ *//' >$page.conf
+		atf_check test -s $page.conf
+		atf_check -o ignore "$WEAVED_BUILDDIR/weaved" -nv -f $page.conf
+	done
+}
+
 atf_init_test_cases() {
 	atf_add_test_case hosts
 	atf_add_test_case operate
+	atf_add_test_case clone
+	atf_add_test_case headings
 	atf_add_test_case cleartext
 	atf_add_test_case readme
 	atf_add_test_case commands
+	atf_add_test_case settings
 }
