@@ -1,7 +1,14 @@
 #include <string.h>
 
+#include "common/log.h"
 #include "weaved/netcfg/former_range.h"
 #include "weaved/netcfg/links.h"
+
+struct former_twin {
+	const struct ctl_expose *of;
+	struct ipnet present; /* the twin that "of" has now, if any */
+	struct ipnet found; /* its family is 0 if there is no former twin */
+};
 
 static struct {
 	uint8_t len; /* prefix length of the former range */
@@ -9,6 +16,11 @@ static struct {
 } search;
 
 static void note_pod(const struct imsg_in_use *);
+static bool has_pods(struct in_use, struct subnet);
+static struct twins twins_around(const struct ipnet *, uint8_t);
+static void note_twin(void *, const struct ipnet *);
+static void check_twin(
+    struct in_use, const struct ctl_expose *, struct reason *);
 
 /* The ranges may overlap, but then their prefix lengths differ. */
 static void
@@ -18,10 +30,79 @@ note_pod(const struct imsg_in_use *address)
 	    strcmp(address->id, CTL_EXPOSE_ID) != 0;
 }
 
+/* Also returns true if the pods cannot be listed. */
+static bool
+has_pods(struct in_use bridge, struct subnet range)
+{
+	bridge.range = range;
+	bridge.quiet = true;
+	bridge.found = note_pod;
+	search.len = range.len;
+	search.found = false;
+	return !in_use_list(&bridge) || search.found;
+}
+
+/*
+ * Maps the subnet of an IPv6 address to 0.0.0.0/len. No pod has such an IPv4
+ * address, so a search in that range finds only the IPv6 addresses.
+ */
+static struct twins
+twins_around(const struct ipnet *address, uint8_t len)
+{
+	struct twins twins = {.range_len = len, .only = 1, .prefix = *address};
+
+	ipnet_clear_host_bits(&twins.prefix);
+	return twins;
+}
+
+/* All twins of an address have the same prefix length and host bits. */
+static void
+note_twin(void *arg, const struct ipnet *address)
+{
+	struct former_twin *twin = arg;
+	const struct twins twins = twins_around(address, twin->of->len);
+	struct ipnet four = *address;
+
+	if (address->len == TWIN_HIGH_BITS + twin->of->len &&
+	    !ipnet_equal_address(address, &twin->present) &&
+	    twin_undo(&twins, &four) &&
+	    (uint32_t)((uint64_t)(ipnet_ipv4(&four) ^ twin->of->addr)
+		<< twin->of->len) == 0)
+		twin->found = *address;
+}
+
+/* The state has only IPv4 addresses, so search the bridge for twins. */
+static void
+check_twin(
+    struct in_use bridge, const struct ctl_expose *of, struct reason *warning)
+{
+	struct former_twin twin = {
+	    of, twin_of(bridge.twins, of->addr, of->len)};
+	char text[IPNET_STRLEN];
+	struct twins former;
+
+	netlink_list_addresses(
+	    bridge.netlink, NETLINK_NSID_NONE, bridge.bridge, note_twin, &twin);
+	if (twin.found.family == 0)
+		return;
+	ipnet_format(&twin.found, text);
+	former = twins_around(&twin.found, of->len);
+	bridge.twins = &former;
+	if (has_pods(bridge, (struct subnet){0, of->len}))
+		reason_set_detail(warning, CAUSE_FORMER_RANGE, "%s", text);
+	else if (netlink_delete_address(
+		     bridge.netlink, bridge.bridge, &twin.found) == 0)
+		log_info("removed address %s of this host, because it is no "
+			 "longer in ipalloc-range",
+		    text);
+}
+
 void
-former_range_warn(struct reason *warning)
+former_range_check(struct reason *warning)
 {
 	char text[IPNET_STRLEN];
+	struct in_use bridge;
+	const bool set_up = links_describe(&bridge);
 	size_t n;
 	const struct ctl_expose *list = links_exposed(&n);
 
@@ -29,15 +110,15 @@ former_range_warn(struct reason *warning)
 	for (size_t i = 0; i < n; i++) {
 		struct ipnet net = ipnet_from_ipv4(list[i].addr, list[i].len);
 
+		if (set_up && list[i].origin != CTL_ORIGIN_OPERATOR)
+			check_twin(bridge, &list[i], warning);
 		if (list[i].origin != CTL_ORIGIN_FORMER)
 			continue;
 		ipnet_format(&net, text);
 		ipnet_clear_host_bits(&net);
-		search.len = net.len;
-		search.found = false;
-		if (!links_in_use((struct subnet){ipnet_ipv4(&net), net.len},
-			true, note_pod) ||
-		    search.found)
+		if (!set_up ||
+		    has_pods(
+			bridge, (struct subnet){ipnet_ipv4(&net), net.len}))
 			reason_set_detail(
 			    warning, CAUSE_FORMER_RANGE, "%s", text);
 	}

@@ -7,7 +7,8 @@
 /*
  * Sets a warning if the bridge has an address of a former range, and pods of
  * that range may need it as their gateway. Otherwise clears the warning.
+ * Removes an IPv6 address that no pod needs; the parent removes the IPv4 one.
  */
-void former_range_warn(struct reason *warning);
+void former_range_check(struct reason *warning);
 
 #endif

@@ -19,7 +19,6 @@
 #include "common/net/pod.h"
 #include "common/net/shaper.h"
 #include "weaved/netcfg/bridge.h"
-#include "weaved/netcfg/in_use.h"
 #include "weaved/netcfg/link_cache.h"
 #include "weaved/netcfg/links.h"
 #include "weaved/netcfg/underlay.h"
@@ -797,6 +796,16 @@ links_setup(char error[CTL_CAUSE_MAX])
 }
 
 bool
+links_describe(struct in_use *in_use)
+{
+	*in_use = (struct in_use){.netlink = links.netlink,
+	    .bridge = links.bridge,
+	    .tap = links.conf.tap,
+	    .twins = &links.conf.twins};
+	return links.set_up;
+}
+
+bool
 links_in_use(
     struct subnet range, bool quiet, void (*found)(const struct imsg_in_use *))
 {
@@ -809,10 +818,9 @@ links_in_use(
 bool
 links_foreign_changed(void)
 {
-	const struct in_use in_use = {
-	    .bridge = links.bridge, .tap = links.conf.tap};
+	struct in_use in_use;
 
-	return links.set_up && in_use_foreign_changed(&in_use);
+	return links_describe(&in_use) && in_use_foreign_changed(&in_use);
 }
 
 /*

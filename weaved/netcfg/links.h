@@ -12,6 +12,7 @@
 #include "common/addr.h"
 #include "common/ctl.h"
 #include "common/net/netlink.h"
+#include "weaved/netcfg/in_use.h"
 #include "weaved/weaved.h"
 
 struct links_conf {
@@ -86,6 +87,11 @@ bool links_find_exposed(
 const struct ctl_expose *links_exposed(size_t *n);
 /* Returns the number of the bridge's ports. */
 uint32_t links_ports(void);
+/*
+ * Fills in the members that describe the bridge, and zeroes the others. Returns
+ * false if the bridge is not set up.
+ */
+bool links_describe(struct in_use *in_use);
 /*
  * Reports the addresses of the range that are in use behind the bridge; see
  * in_use.h.

@@ -7,6 +7,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/net.h"
 
 static struct net *net;
@@ -269,8 +270,8 @@ static bool
 bridge_has(const char *addresses)
 {
 	return net_try(host->ns,
-		   "ip -4 -br address show weave | awk '{ $1 = $2 = \"\"; print }' | "
-		   "xargs -n 1 | sort | xargs | grep -x '%s'",
+		   "ip -o address show weave scope global | awk '{ print $4 }' | "
+		   "LC_ALL=C sort | xargs | grep -x '%s'",
 		   addresses) == 0;
 }
 
@@ -310,6 +311,42 @@ ATF_TC_BODY(changed_range, tc)
 	NET_WAIT(30, bridge_has("10.32.0.1/12 192.168.9.1/24"));
 }
 
+/* Each of the operator's addresses differs from a twin in one respect. */
+#define OPERATORS "fd00:7::1/64 fd00:8::2/108"
+
+ATF_TC_WITHOUT_HEAD(changed_prefix);
+ATF_TC_BODY(changed_prefix, tc)
+{
+	int pod;
+
+	begin();
+	host_ipv6(host, false);
+	host_option(host, "ipalloc-range", "10.32.0.0/12,fd00:1::/64");
+	host_start(host);
+	NET_WAIT(30, bridge_has("10.32.0.1/12 fd00:1::a20:1/108"));
+	net_run(host->ns,
+	    "for a in " OPERATORS "; do ip address add $a dev weave; done");
+	pod = net_namespace(net);
+	net_run(pod, "sysctl -qw net.ipv6.conf.default.disable_ipv6=0");
+	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
+	    host->directory, net_path(pod));
+	restart_with("10.32.0.0/12,fd00:2::/64");
+	NET_WAIT(30, says("status", "keeps fd00:1::a20:1/108"));
+	net_run(pod,
+	    "ping -c 1 -w 30 fd00:1::a20:1 && "
+	    "ip -6 address flush dev ethwe scope global");
+	restart_with("10.32.0.0/12,fd00:2::/64");
+	NET_WAIT(30, bridge_has("10.32.0.1/12 fd00:2::a20:1/108 " OPERATORS));
+	NET_WAIT(30, !says("status", "former ipalloc-range"));
+	net_run(pod, "ip link delete ethwe");
+	restart_with("10.64.0.0/16,fd00:2::/64");
+	NET_WAIT(30, bridge_has("10.64.0.1/16 fd00:2::a40:1/112 " OPERATORS));
+	restart_with("fd00:3::/64");
+	NET_WAIT(30, bridge_has("fd00:3::a20:1/108 " OPERATORS));
+	restart_with("fd00:4::/64");
+	NET_WAIT(30, bridge_has("fd00:4::a20:1/108 " OPERATORS));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, services_inside);
@@ -322,5 +359,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, finish_again);
 	ATF_TP_ADD_TC(tp, external_addresses);
 	ATF_TP_ADD_TC(tp, changed_range);
+	ATF_TP_ADD_TC(tp, changed_prefix);
 	return atf_no_error();
 }
