@@ -16,6 +16,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/kube/kubeapi.h"
 #include "weaved/parent/keeper/keeper.h"
 
 static struct pair pair;
@@ -196,6 +197,22 @@ ATF_TC_BODY(engine_hangs, tc)
 	require_given_back();
 }
 
+/* The new daemon has no valid token, so it would never learn of new nodes. */
+ATF_TC_WITHOUT_HEAD(api_unreadable);
+ATF_TC_BODY(api_unreadable, tc)
+{
+	struct kubeapi *api;
+
+	begin(NET_PLAIN);
+	api = kubeapi_new(net_host(pair.net));
+	kubeapi_option(api, new);
+	host_option(new, "ipalloc-range", "10.32.0.0/12");
+	kubeapi_set_token(api, "another", false);
+	take_over();
+	NET_WAIT(80, host_log_has(new, "gives the host back"));
+	require_given_back();
+}
+
 /* Returns a connection to the old keeper that has sent this byte. */
 static int
 send_byte(char byte, uid_t uid)
@@ -327,6 +344,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, cannot_connect);
 	ATF_TP_ADD_TC(tp, hangs);
 	ATF_TP_ADD_TC(tp, engine_hangs);
+	ATF_TP_ADD_TC(tp, api_unreadable);
 	ATF_TP_ADD_TC(tp, requests);
 	ATF_TP_ADD_TC(tp, kill_old_keeper);
 	ATF_TP_ADD_TC(tp, kill_old_parent);
