@@ -814,6 +814,60 @@ REFUSAL(523, OWN_KEY_LOST,
     "file, or run \"weavectl hosts forget %s\" on the other hosts, and restart "
     "weaved")
 
+/* The setting host-ranges. */
+ADDRESSES(530, RANGES_UNREAD,
+    "the file of host-ranges cannot be read, so the former ranges stay: %s; "
+    "correct that, and run: weavectl reload")
+ADDRESSES(531, RANGES_TOO_MANY,
+    "%s has more than %s ranges, so the former ones stay; use fewer and larger "
+    "subnets")
+ADDRESSES(532, RANGES_MALFORMED,
+    "line %s of %s is malformed, so its host lacks that range; write what "
+    "\"weavectl hosts range SUBNET\" prints on that host, and reload")
+ADDRESSES(533, RANGES_OVERLAP,
+    "the subnet in line %s of %s overlaps that of another line, so no host has "
+    "either; give each address to one host only")
+ADDRESSES(534, RANGES_NONE,
+    "host-ranges gives this host no range, so its pods get no addresses and no "
+    "packets; add what \"weavectl hosts range SUBNET\" prints to %s on all "
+    "hosts, and reload")
+ADDRESSES(535, RANGES_NO_POD_CIDR,
+    "this node has no podCIDR of its own within ipalloc-range, so its pods get "
+    "no addresses and no packets; kube-controller-manager needs "
+    "--allocate-node-cidrs, with a --cluster-cidr within that range")
+ADDRESSES(536, RANGES_OTHER_KEY,
+    "%s does not have the key that host-ranges lists for it, so no packets "
+    "pass for its pods; if it was reinstalled, replace its lines on all hosts, "
+    "otherwise it is an impostor")
+ADDRESSES(537, RANGES_SOURCE,
+    "packets from %s are dropped, because host-ranges does not give that "
+    "address to their sender %s; give both hosts the same ranges, and if they "
+    "have them, distrust that host")
+ADDRESSES(538, RANGES_OUTSIDE,
+    "the address %s is in use here, but outside the ranges of this host, so it "
+    "is cut off from other hosts; replace the pods that have such addresses")
+ADDRESSES(539, RANGES_FULL,
+    "all addresses in the ranges of this host are in use; remove pods, or give "
+    "this host a further range")
+ADDRESSES(540, RANGES_UNSAVED,
+    "the ranges of the nodes cannot be saved, so former ones would hold after "
+    "a restart: %s; make room in the state directory")
+/* Notes. */
+ADDRESSES(541, RANGES_UNLISTED,
+    "host-ranges gives %s no range, so that host can only relay")
+ADDRESSES(542, RANGES_NO_OWNER,
+    "packets for %s are dropped, because host-ranges gives that address to no "
+    "host")
+ADDRESSES(543, RANGES_LOCAL_SOURCE,
+    "packets from %s do not leave this host, because host-ranges does not give "
+    "it that address")
+/* Refusals. */
+REFUSAL(544, ADDRESS_NOT_ASSIGNED,
+    "host-ranges does not give that address to this host")
+REFUSAL(545, IPAM_ASSIGNED,
+    "host-ranges assigns the addresses; remove that host's lines, or delete "
+    "its Node")
+
 #undef RENAME
 #undef COMPARE
 #undef ADDRESSES

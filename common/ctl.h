@@ -128,6 +128,7 @@ enum ctl_type {
 	CTL_DECIDER, /* struct ctl_decider */
 	/* Rows of the types below need control protocol 5 or later. */
 	CTL_TRIP, /* struct ctl_trip: part of CTL_SHOW_CONNECTIONS */
+	CTL_RANGES, /* struct ctl_ranges: part of CTL_SHOW_STATUS */
 	CTL_TYPE_MAX
 };
 
@@ -416,6 +417,16 @@ struct ctl_trip {
 	uint64_t peer;
 	uint32_t rtt; /* smoothed round trip, microseconds */
 	uint32_t loss; /* of 1000 pings or their answers */
+};
+
+/* first two bytes of a MAC address whose other four are an IPv4 address */
+#define CTL_MAC_PREFIX 0x0277
+
+/* This row exists only with the setting host-ranges. */
+struct ctl_ranges {
+	uint32_t count; /* ranges that are in force */
+	uint32_t own; /* those of this host */
+	char source[CTL_TEXT_MAX]; /* "kubernetes", or the path of the file */
 };
 
 /*

@@ -91,6 +91,8 @@ init_pod(struct pod *pod, const struct call *call, int ns)
 	    : pod_choose_mtu(pod->bridge, call->status.status.mtu);
 	pod->hairpin = call->conf.hairpin;
 	pod->has_twins = call->status.twins.prefix.family != 0;
+	/* With host-ranges, distant hosts miss a pod's announcement. */
+	pod->derive_mac = call->status.ranges;
 	pod->has_mac = call->conf.has_mac;
 	memcpy(pod->mac, call->conf.mac, sizeof(pod->mac));
 	/* The plugin "tuning" would set this later, unknown to the guard. */

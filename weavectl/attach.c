@@ -72,6 +72,7 @@ static int parse_wanted(
 static void keep_owned(void *, const struct ctl_address *);
 static void keep_namespace(void *, const struct ctl_address *);
 static void drop_attached(void *, const struct pod_row *);
+static void avoid_mac(void *, const struct pod_row *);
 static void release_gone(struct request *);
 static int lock(int, int, int, char *);
 static int begin_attachment(struct request *);
@@ -467,6 +468,17 @@ change(struct request *request, const struct ipnet *address, bool adds,
 	return 0;
 }
 
+/* A pod keeps its MAC address if it gives up the address behind it. */
+static void
+avoid_mac(void *arg, const struct pod_row *row)
+{
+	struct pod *pod = arg;
+
+	if (peername_get(row->inside.mac) == pod_derived_mac(pod->addresses) &&
+	    strcmp(row->id, pod->id) != 0)
+		pod->derive_mac = false;
+}
+
 /*
  * Adds the addresses to the pod's interface. If the pod has no interface yet,
  * or if an address cannot be added, creates a new interface, which also gets
@@ -505,6 +517,9 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	memcpy(pod->addresses, all, sizeof(pod->addresses));
 	pod->routes[0] = (struct netlink_route){.dst = multicast, .scope = -1};
 	pod->nroutes = !request->status.twins.only;
+	pod->derive_mac = request->status.ranges;
+	if (pod->derive_mac)
+		pod_list(NULL, avoid_mac, pod, error);
 	return pod_attach(pod, &links, error);
 }
 

@@ -95,6 +95,8 @@ static const struct command commands[] = {
 	OUTPUT_COMPLIANCE, .heading = "Check security"},
     {"hosts", NULL, "show the keys of this host and its peers", "", hosts_show,
 	CTL_HOSTS},
+    {"hosts range", "SUBNET...", "print this host's lines for host-ranges",
+	"10.32.1.0/24", hosts_range, CTL_HOSTS},
     {"hosts forget", "PEER...", "accept a new key from these peers", "host4",
 	hosts_forget, CTL_HOSTS, .removes = true},
     {"evict", "[--yes] [--known-for TIME] PEER...",

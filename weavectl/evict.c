@@ -262,7 +262,10 @@ print_result(struct plan *plan, bool json)
 	print_group(plan, TOO_NEW, UNPROVED, stdout,
 	    "These hosts still have the stolen one; copy",
 	    text_clean(plan->report.status.password_source, text));
-	if (plan->report.rows[CTL_IPAM].count == 0)
+	if (plan->report.rows[CTL_RANGES].count > 0)
+		puts("Remove the ranges of the evicted from host-ranges.");
+	if (plan->report.rows[CTL_IPAM].count == 0 ||
+	    plan->report.rows[CTL_RANGES].count > 0)
 		return;
 	fputs("To take over the addresses of the evicted: weavectl rmpeer",
 	    stdout);

@@ -228,6 +228,35 @@ hosts_show(struct call *call)
 }
 
 int
+hosts_range(struct call *call)
+{
+	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+	char nickname[TEXT_CLEAN_MAX];
+	struct report report = {0};
+	const struct ctl_host *own;
+	struct subnet subnet;
+	bool done;
+
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+		if (!subnet_parse(*arg, &subnet)) {
+			complain("%.64s is not an IPv4 subnet (example: "
+				 "10.32.1.0/24)",
+			    *arg);
+			return EXIT_USAGE;
+		}
+	done = hosts_ask(call, &report);
+	own = report.rows[CTL_HOST].data;
+	if (done && !(done = key_text(own, key) != NULL))
+		complain("this host has no key; it needs a password");
+	for (char *const *arg = call->arguments; done && *arg != NULL; arg++)
+		printf("%s %s %s # %s\n", *arg,
+		    peername_format(own->name, name), key,
+		    text_clean(report.status.nickname, nickname));
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+int
 hosts_forget(struct call *call)
 {
 	struct report report = {0};

@@ -1,11 +1,11 @@
-/* The commands "hosts", "hosts forget" and "evict". */
+/* The commands "hosts", "hosts range", "hosts forget" and "evict". */
 #ifndef WEAVECTL_HOSTS_H
 #define WEAVECTL_HOSTS_H
 
 #include "common/ctl_hosts.h"
 #include "weavectl/command.h"
 
-command_run hosts_show, hosts_forget, evict_run;
+command_run hosts_show, hosts_range, hosts_forget, evict_run;
 
 /*
  * Fills the report with the status, the peers of the mesh, and a CTL_HOST for

@@ -39,6 +39,8 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 		memcpy(&status->twins, row, len);
 	else if (type == CTL_NETPOL)
 		status->policies = true;
+	else if (type == CTL_RANGES)
+		status->ranges = true;
 	else if (type == CTL_IPAM) {
 		status->has_ipam = true;
 		memcpy(&status->ipam, row, len);

@@ -25,6 +25,7 @@ struct ctlip_status {
 	struct twins twins;
 	bool policies; /* weaved enforces network policies */
 	bool guard; /* the setting "guard" is on */
+	bool ranges; /* the setting "host-ranges" is on */
 };
 
 /*

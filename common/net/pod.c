@@ -409,7 +409,10 @@ fill_note(const struct pod *pod, struct port_note *note)
 	    .naddresses = pod->naddresses,
 	    .exempt = pod->exempt};
 	memcpy(note->mac, pod->mac, sizeof(note->mac));
-	if (!pod->has_mac) {
+	if (!pod->has_mac && pod->derive_mac && pod->naddresses > 0 &&
+	    pod->addresses[0].family == AF_INET)
+		peername_put(pod_derived_mac(&pod->addresses[0]), note->mac);
+	else if (!pod->has_mac) {
 		arc4random_buf(note->mac, sizeof(note->mac));
 		note->mac[0] =
 		    (note->mac[0] & 0xfc) | 0x02; /* unicast, local */

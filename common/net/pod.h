@@ -34,7 +34,8 @@ struct pod {
 	uint32_t mtu;
 	bool hairpin;
 	bool has_twins; /* weaved gives pods IPv6 addresses and routes */
-	bool has_mac; /* if false, the MAC address is random */
+	bool has_mac; /* if false, the MAC address is random or derived */
+	bool derive_mac; /* from the first address; see pod_derived_mac() */
 	uint8_t mac[6];
 	struct ipnet addresses[POD_ADDRESSES_MAX];
 	size_t naddresses;
@@ -78,6 +79,15 @@ int pod_open_ns(const char *text, char error[POD_ERROR_MAX]);
  * silently drops packets that are larger than the MTU of the receiver's port.
  */
 uint32_t pod_choose_mtu(const char *bridge, uint32_t mtu);
+/*
+ * Returns the MAC address that follows from an IPv4 address. If a new pod gets
+ * the addresses of a former one, its neighbours then need not learn anything.
+ */
+static inline uint64_t
+pod_derived_mac(const struct ipnet *address)
+{
+	return (uint64_t)CTL_MAC_PREFIX << 32 | ipnet_ipv4(address);
+}
 /* Returns true if ns is the caller's own namespace. */
 bool pod_is_own_ns(int ns);
 

@@ -16,6 +16,7 @@ static uint32_t key_bits(const struct report *, const struct ctl_connection *);
 static const char *why_clear(const struct ctl_connection *);
 static uint32_t count_relayed(const struct report *);
 static uint32_t count_readable(const struct report *);
+static void text_ranges(const struct report *, FILE *);
 static void text_passwords(const struct report *, FILE *);
 static void text_algorithms(const struct report *, uint32_t, FILE *);
 static void text_peer_line(
@@ -81,6 +82,23 @@ count_readable(const struct report *report)
 	return report->rows[CTL_PATH].count == 0
 	    ? count_relayed(report)
 	    : (uint32_t)output_path_count(report, CTL_PATH_READABLE);
+}
+
+static void
+text_ranges(const struct report *report, FILE *out)
+{
+	const struct ctl_ranges *row = report->rows[CTL_RANGES].data;
+	char clean[TEXT_CLEAN_MAX];
+
+	if (row == NULL)
+		return;
+	fprintf(out,
+	    "%16s: %u in force, %u of this host, from %s\n"
+	    "%18sRoot on another host can neither send from the addresses of\n"
+	    "%18sthis host nor draw packets for them. It can still cut traffic,\n"
+	    "%18sread broadcasts, and change the password and containers' names.\n",
+	    "HostRanges", row->count, row->own, text_clean(row->source, clean),
+	    "", "", "");
 }
 
 static void
@@ -169,7 +187,12 @@ text_relays(const struct report *report, FILE *out)
 		fprintf(out,
 		    "Unicast packets for %zu more hosts are blocked by sealed-only.\n",
 		    output_path_count(report, CTL_PATH_BLOCKED));
-	if (keyed > 0)
+	if (keyed > 0 && report->rows[CTL_RANGES].count > 0)
+		fprintf(out,
+		    "Packets for %u more hosts are encrypted from end to end. "
+		    "Relays can drop them.\n",
+		    keyed);
+	else if (keyed > 0)
 		fprintf(out,
 		    "Unicast packets for %u more hosts are encrypted from end to "
 		    "end.\n"
@@ -223,6 +246,7 @@ output_compliance_text(const struct report *report, FILE *out)
 	    output_policies_sentence(report->rows[CTL_NETPOL].data, policies));
 	line(out, "Guard", output_guard_sentence(report, guard));
 	fprintf(out, "%18s%s\n", "", "(only for the pods of this host)");
+	text_ranges(report, out);
 	for (uint32_t version = status->protocol_max;
 	     version >= status->protocol_min && version > 0; version--)
 		text_algorithms(report, version, out);
@@ -316,7 +340,9 @@ output_compliance_json(const struct report *report)
 	const struct ctl_status *status = &report->status;
 	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
 	char name[PEERNAME_STRLEN], nickname[TEXT_CLEAN_MAX];
-	char version[TEXT_CLEAN_MAX], when[TEXT_TIME_MAX];
+	char version[TEXT_CLEAN_MAX], when[TEXT_TIME_MAX],
+	    source[TEXT_CLEAN_MAX];
+	const struct ctl_ranges *ranges = report->rows[CTL_RANGES].data;
 	const struct ctl_connection *row;
 	json_t *peers = json_array();
 
@@ -324,7 +350,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I, s:I, s:I, s:I, s:o}",
+			 "s:I, s:I, s:I, s:I, s:o, s:o*}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -337,5 +363,10 @@ output_compliance_json(const struct report *report)
 	    (json_int_t)output_path_count(report, CTL_PATH_SEALED),
 	    "ReadableHosts", (json_int_t)count_readable(report), "BlockedHosts",
 	    (json_int_t)output_path_count(report, CTL_PATH_BLOCKED), "Guard",
-	    output_guard_state(report));
+	    output_guard_state(report), "HostRanges",
+	    ranges == NULL ? NULL
+			   : json_pack("{s:s, s:I, s:I}", "Source",
+				 text_clean(ranges->source, source), "Ranges",
+				 (json_int_t)ranges->count, "Own",
+				 (json_int_t)ranges->own));
 }

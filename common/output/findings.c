@@ -298,6 +298,8 @@ check_ipam(struct list *list)
 	if (ipam->save_error[0] != '\0')
 		tell(list, true, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
+	else if (report->rows[CTL_RANGES].count > 0)
+		return; /* the daemon itself warns of its ranges */
 	else if (report->rows[CTL_RING_ENTRY].count > 0 && free <= NEVER_USED)
 		tell(list, true, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(

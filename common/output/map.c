@@ -403,8 +403,12 @@ add_figures(struct map *map, const struct report *report)
 		}
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		if ((host = find_any(map, entry->peer)) != NULL &&
-		    entry->free <= entry->size)
+		    entry->free <= entry->size &&
+		    (report->rows[CTL_RANGES].count == 0 ||
+			entry->peer == report->status.name)) {
 			host->used += entry->size - entry->free;
+			host->counted = true;
+		}
 }
 
 /*

@@ -50,6 +50,7 @@ struct map_host {
 	uint32_t rtt; /* round trip, microseconds, or 0 if unknown */
 	const char *address; /* of a connection to the host, or NULL */
 	uint32_t used; /* how many of its addresses in IPAM are assigned */
+	bool counted; /* with host-ranges, only a host itself knows "used" */
 	uint32_t place; /* position among all hosts sorted by label, from 0 */
 };
 

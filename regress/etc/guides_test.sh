@@ -191,6 +191,20 @@ hosts_body() {
 }
 hosts_cleanup() { end; }
 
+atf_test_case host_ranges cleanup
+host_ranges_head() {
+	atf_set descr "the commands of docs/host-ranges.md do what it says"
+	requirements
+}
+host_ranges_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	follow host-ranges 'On plain hosts'
+	connected
+	holds host2 'weavectl ip allocate x | grep 10.32.2.'
+}
+host_ranges_cleanup() { end; }
+
 atf_test_case operate cleanup
 operate_head() {
 	atf_set descr "the commands of the guides for running hosts work"
@@ -322,6 +336,7 @@ settings_body() {
 
 atf_init_test_cases() {
 	atf_add_test_case hosts
+	atf_add_test_case host_ranges
 	atf_add_test_case operate
 	atf_add_test_case clone
 	atf_add_test_case headings

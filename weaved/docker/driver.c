@@ -17,7 +17,6 @@
 #define CALL_MS 25000 /* time for an answer; Docker would wait longer */
 #define CALLS_MAX 1024 /* unanswered calls; a bridge has no more ports */
 #define RECENT_MAX 256 /* see driver.recent */
-#define MAC_PREFIX 0x0277 /* of the MAC addresses that the driver chooses */
 #define GATEWAY "com.docker.network.gateway"
 #define MULTICAST "works.weave.multicast"
 #define ENABLE_IP "com.docker.network.enable_ipv" /* Docker obeys these */
@@ -464,7 +463,7 @@ address_checked(struct request *request, const char *error)
 	    request->ipam.range_addr, request->ipam.range_len};
 	struct ctl_endpoint *endpoint = &call->endpoint;
 	struct ctl_ip *ip = &request->data.ip;
-	uint64_t mac = (uint64_t)MAC_PREFIX << 32 | request->address.addr;
+	uint64_t mac = (uint64_t)CTL_MAC_PREFIX << 32 | request->address.addr;
 
 	if (error != NULL)
 		refuse(call, "%s", error);
@@ -480,7 +479,7 @@ address_checked(struct request *request, const char *error)
 		    sizeof(endpoint->owner));
 		*ip = (struct ctl_ip){.addr = (uint32_t)mac, .len = 32};
 		strlcpy(ip->id, endpoint->owner, sizeof(ip->id));
-		if (mac >> 32 == MAC_PREFIX && ip->addr != endpoint->addr &&
+		if (mac >> 32 == CTL_MAC_PREFIX && ip->addr != endpoint->addr &&
 		    subnet_contains(all, ip->addr))
 			queue_send(
 			    request, CTL_IP_CLAIM, sizeof(*ip), mac_reserved);

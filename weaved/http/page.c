@@ -446,7 +446,7 @@ list_host(FILE *out, const struct map *map, const struct map_host *host)
 	put(out, host->label);
 	fputs("<td>", out);
 	put_way(out, map, host);
-	if (host->addresses > 0)
+	if (host->counted)
 		snprintf(pods, sizeof(pods), "%u", host->used);
 	for (size_t i = 0; i < sizeof(cells) / sizeof(cells[0]); i++)
 		fprintf(out, "<td class=\"number\">%s", cells[i]);

@@ -59,6 +59,7 @@ const struct watch_kind nodes_watch = {
     .plural = "nodes",
     .fields =
 	(const char *const[]){("metadata.annotations." NODE_BRIDGE_ANNOTATION),
+	    ("metadata.annotations." NODE_HOST_ANNOTATION),
 	    "metadata.creationTimestamp", "metadata.labels", "spec.podCIDRs",
 	    "status.addresses", "status.conditions.type",
 	    "status.conditions.status", "status.conditions.message", NULL},
@@ -266,6 +267,8 @@ node_parse(const json_t *object, struct node_info *info)
 	const char *name = json_string_value(json_object_get(meta, "name"));
 	const char *bridge = json_string_value(json_object_get(
 	    json_object_get(meta, "annotations"), NODE_BRIDGE_ANNOTATION));
+	const char *host = json_string_value(json_object_get(
+	    json_object_get(meta, "annotations"), NODE_HOST_ANNOTATION));
 	const char *created =
 	    json_string_value(json_object_get(meta, "creationTimestamp"));
 
@@ -283,6 +286,8 @@ node_parse(const json_t *object, struct node_info *info)
 	node_others(status, "InternalIP", info);
 	if (bridge == NULL || !ipv4_parse(bridge, &info->bridge))
 		info->bridge = 0;
+	if (host != NULL && strlen(host) == NODE_HOST_MAX - 1)
+		strlcpy(info->host, host, sizeof(info->host));
 	strlcpy(info->created, created != NULL ? created : "",
 	    sizeof(info->created));
 	node_families(object, info);
@@ -384,6 +389,7 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 	    memcmp(node->info.others, info->others, sizeof(info->others)) == 0;
 	bool same = same_addrs && ipaddr_equal(node->info.addr6, info->addr6) &&
 	    node->info.bridge == info->bridge &&
+	    strcmp(node->info.host, info->host) == 0 &&
 	    node->info.ipv4 == info->ipv4 && node->info.ipv6 == info->ipv6 &&
 	    memcmp(node->info.cidrs, info->cidrs, sizeof(info->cidrs)) == 0 &&
 	    node->info.foreign == info->foreign &&

@@ -21,6 +21,9 @@
 
 /* tells the address from which programs on the node reach pods */
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"
+/* has "NAME KEY" of the node's daemon, for the setting host-ranges */
+#define NODE_HOST_ANNOTATION "weaved/host"
+#define NODE_HOST_MAX 62 /* size of that text with NUL, bytes */
 
 struct node_info {
 	char name[NODE_NAME_MAX];
@@ -33,6 +36,7 @@ struct node_info {
 	/* its other addresses, external ones first; unused entries are unset */
 	struct ipaddr others[NODE_ADDRS_MAX - 1];
 	uint32_t bridge; /* from NODE_BRIDGE_ANNOTATION, or 0 */
+	char host[NODE_HOST_MAX]; /* from NODE_HOST_ANNOTATION, or empty */
 	/* families of its podCIDRs or, without any, of its InternalIPs */
 	bool ipv4, ipv6;
 	struct ipnet cidrs[2]; /* its podCIDRs for IPv4 and IPv6, if any */

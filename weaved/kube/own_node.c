@@ -1,8 +1,10 @@
 #include <stdio.h>
+#include <string.h>
 #include <time.h>
 
 #include "common/log.h"
 #include "common/output/text.h"
+#include "weaved/kube/host_ranges.h"
 #include "weaved/kube/own_node.h"
 #include "weaved/kube/policy_loop.h"
 #include "weaved/privsep/child.h"
@@ -25,6 +27,7 @@ static struct {
 } own_node;
 
 static bool annotation_is_due(void);
+static bool identity_is_due(void);
 static bool condition_is_due(void);
 static void condition_answer_data(void *, const void *, size_t);
 static void condition_answer_done(void *, unsigned, unsigned, const char *);
@@ -85,10 +88,21 @@ annotation_is_due(void)
 	    (own_node.bridge == 0 || own_node.annotated != own_node.bridge);
 }
 
+/* Other nodes need our name and key for the setting host-ranges. */
+static bool
+identity_is_due(void)
+{
+	const struct node_info *own = nodes_own(own_node.nodes);
+
+	return host_ranges_identity()[0] != '\0' && own != NULL &&
+	    strcmp(own->host, host_ranges_identity()) != 0;
+}
+
 static bool
 condition_is_due(void)
 {
-	return !nodes_own_available(own_node.nodes) || annotation_is_due();
+	return !nodes_own_available(own_node.nodes) || annotation_is_due() ||
+	    identity_is_due();
 }
 
 /*
@@ -99,24 +113,31 @@ condition_is_due(void)
 void
 own_node_write(uint64_t now)
 {
-	char body[512], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
-	char at[TEXT_TIME_MAX], annotation[128] = "", addr[IPV4_STRLEN];
+	char body[640], path[NODE_NAME_MAX + 64], error[API_ERROR_MAX];
+	char at[TEXT_TIME_MAX], addr[IPV4_STRLEN];
+	char bridge[64] = "", host[96] = "", metadata[200] = "";
 
 	text_time_utc(time(NULL), at);
 	snprintf(path, sizeof(path), "/api/v1/nodes/%s/status", own_node.name);
 	own_node.annotating = policies_are_on() ? own_node.bridge : 0;
 	if (annotation_is_due())
-		snprintf(annotation, sizeof(annotation),
-		    "\"metadata\":{\"annotations\":{\"" NODE_BRIDGE_ANNOTATION
-		    "\":\"%s\"}},",
+		snprintf(bridge, sizeof(bridge),
+		    "\"" NODE_BRIDGE_ANNOTATION "\":\"%s\"",
 		    own_node.bridge == 0 ? ""
 					 : ipv4_format(own_node.bridge, addr));
+	if (identity_is_due())
+		snprintf(host, sizeof(host),
+		    "%s\"" NODE_HOST_ANNOTATION "\":\"%s\"",
+		    bridge[0] == '\0' ? "" : ",", host_ranges_identity());
+	if (bridge[0] != '\0' || host[0] != '\0')
+		snprintf(metadata, sizeof(metadata),
+		    "\"metadata\":{\"annotations\":{%s%s}},", bridge, host);
 	snprintf(body, sizeof(body),
 	    "{%s\"status\":{\"conditions\":[{\"type\":\"NetworkUnavailable\","
 	    "\"status\":\"False\",\"reason\":\"WeaveIsUp\","
 	    "\"message\":\"Weave pod has set this\","
 	    "\"lastHeartbeatTime\":\"%s\",\"lastTransitionTime\":\"%s\"}]}}",
-	    annotation, at, at);
+	    metadata, at, at);
 	own_node.condition = api_start(own_node.api, "PATCH", path,
 	    "application/strategic-merge-patch+json", body, REQUEST_SECONDS,
 	    &condition_answer, NULL, error);

@@ -1,6 +1,6 @@
 /*
- * Writes our own Node: the condition NetworkUnavailable, and the annotation
- * with the bridge's address. Times are in milliseconds.
+ * Writes our own Node: the condition NetworkUnavailable, and the annotations
+ * with the bridge's address and this host's key. Times are in milliseconds.
  */
 #ifndef KUBE_OWN_NODE_H
 #define KUBE_OWN_NODE_H

@@ -16,6 +16,7 @@
  * milliseconds together. Then the next save is delayed.
  */
 #define SAVE_BURST_MS 10000
+#define RANGES_FILE_MAX (2u << 20) /* bytes */
 
 static struct file {
 	struct spawn *owner;
@@ -39,8 +40,62 @@ static struct {
 
 static bool ipam_aside; /* IPAM's file was renamed, because it is damaged */
 
+/* The text of host-ranges that is in force, for each new engine. */
+static struct {
+	uint8_t *data;
+	size_t len;
+} ranges;
+
+static void send_parts(
+    struct spawn *, enum state_file, const uint8_t *, size_t);
+static void set_ranges(uint8_t *, size_t);
 static void set_ipam_aside(void);
 static void save(evutil_socket_t, short, void *);
+
+static void
+send_parts(
+    struct spawn *child, enum state_file which, const uint8_t *data, size_t len)
+{
+	for (size_t at = 0; data != NULL && at < len; at += IMSG_DATA_MAX)
+		spawn_send(child, IMSG_FILE_PART, which, -1, data + at,
+		    MIN(len - at, IMSG_DATA_MAX));
+}
+
+/* Takes over the data, and sends it to the engine. */
+static void
+set_ranges(uint8_t *data, size_t len)
+{
+	struct spawn *engine = parent.procs[PROC_ENGINE];
+
+	if (data != ranges.data)
+		free(ranges.data);
+	ranges.data = data;
+	ranges.len = len;
+	if (!parent.engine_started)
+		return;
+	send_parts(engine, STATE_FILE_RANGES, data, len);
+	spawn_send(engine, IMSG_FILE_END, STATE_FILE_RANGES, -1, NULL, 0);
+}
+
+void
+files_read_ranges(bool again)
+{
+	const struct settings *set = &parent.conf->set;
+	struct reason why = {0};
+	char *data = NULL;
+	size_t len = 0;
+
+	if (settings_have_pod_cidrs(set) && !again)
+		data = (char *)state_load_file(
+		    parent.state, STATE_FILE_RANGES, STATE_FILE_MAX, &len);
+	else if (set->host_ranges[0] == '/' &&
+	    conf_file_read(set->host_ranges, RANGES_FILE_MAX, &data, &len,
+		why.detail) != 0)
+		why.cause = CAUSE_RANGES_UNREAD;
+	if (why.cause == CAUSE_NONE && data != NULL)
+		set_ranges((uint8_t *)data, len);
+	parent_warn_host(HOST_RANGES, &why);
+}
 
 bool
 files_load(struct spawn *child, enum state_file which)
@@ -52,9 +107,7 @@ files_load(struct spawn *child, enum state_file which)
 
 	free(files[which].data);
 	files[which] = (struct file){.owner = child};
-	for (size_t at = 0; data != NULL && at < len; at += IMSG_DATA_MAX)
-		spawn_send(child, IMSG_FILE_PART, which, -1, data + at,
-		    MIN(len - at, IMSG_DATA_MAX));
+	send_parts(child, which, data, len);
 	/* IPAM must not take an empty or unreadable file for a missing one. */
 	if (which == STATE_FILE_IPAM && error != ENOENT &&
 	    (data == NULL || len == 0))
@@ -95,6 +148,8 @@ files_start_engine(struct spawn *engine)
 	}
 	if (set->dns.port != 0 && !files_load(engine, STATE_FILE_NAMES))
 		log_warn_errno("cannot read the saved names");
+	if (settings_have_ranges(set))
+		set_ranges(ranges.data, ranges.len);
 }
 
 void
@@ -171,7 +226,10 @@ save(evutil_socket_t fd, short what, void *arg)
 		    state_save_file(parent.state, i, file->data, file->len) ==
 			-1)
 			message.error = (uint32_t)errno;
-		free(file->data);
+		if (i == STATE_FILE_RANGES)
+			set_ranges(file->data, file->len);
+		else
+			free(file->data);
 		*file = (struct file){file->owner, .discard = file->discard};
 		pace_spend(&turn.paid, 2 * (proc_now() - begun + 1), begun);
 		spawn_send(file->owner, IMSG_FILE_SAVED, i, -1, &message,

@@ -33,6 +33,7 @@
 #define STATE_MET "had-peers"
 #define STATE_NAMES "dns-names"
 #define STATE_FLOWS "flows"
+#define STATE_RANGES "ranges"
 #define STATE_SECRET "secret"
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
@@ -47,7 +48,7 @@ struct state {
 };
 
 static const char *const child_files[STATE_FILES] = {
-    STATE_IPAM, STATE_NAMES, STATE_FLOWS};
+    STATE_IPAM, STATE_NAMES, STATE_FLOWS, STATE_RANGES};
 
 static int state_make_directory(const char *);
 static bool state_is_private(int);
@@ -698,7 +699,8 @@ state_erase(struct state *state, const char *directory)
 	    STATE_TARGETS, STATE_NEIGHBOURS, STATE_EXPOSED, STATE_ROTATION,
 	    STATE_ROTATION_HARDENED, STATE_MEMBERS, STATE_HOST_KEY, STATE_HOSTS,
 	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_MET, STATE_LIST, STATE_NAMES,
-	    STATE_FLOWS, STATE_EVICTIONS, STATE_SECRET, STATE_LOCK};
+	    STATE_FLOWS, STATE_RANGES, STATE_EVICTIONS, STATE_SECRET,
+	    STATE_LOCK};
 	char temporary[64];
 
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {

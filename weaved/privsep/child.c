@@ -186,7 +186,8 @@ child_handle_file(void *arg, struct imsg *imsg)
 	else if (imsg->hdr.type == IMSG_FILE_END) {
 		file->loaded(file->parts);
 		evbuffer_free(file->parts);
-		file->parts = NULL;
+		/* A file that this child never saves may come again. */
+		file->parts = file->saved == NULL ? evbuffer_new() : NULL;
 	} else if (evbuffer_add(file->parts, imsg->data, imsg->len) == -1)
 		fatalx("out of memory");
 }

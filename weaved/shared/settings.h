@@ -82,6 +82,7 @@ struct settings {
 	size_t nleaders;
 	bool strict_keys;
 	bool sealed_only;
+	char host_ranges[CTL_TEXT_MAX]; /* "no", "kubernetes", or a path */
 	uint64_t name; /* this host's name, or PEERNAME_UNKNOWN if not given */
 	char nickname[NICKNAME_MAX];
 	struct conf_listen {
@@ -135,6 +136,19 @@ struct settings {
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */
 	bool docker;
 };
+
+/* Returns true for "host-ranges: kubernetes". */
+static inline bool
+settings_have_pod_cidrs(const struct settings *set)
+{
+	return set->host_ranges[0] == 'k';
+}
+
+static inline bool
+settings_have_ranges(const struct settings *set)
+{
+	return set->host_ranges[0] == '/' || settings_have_pod_cidrs(set);
+}
 
 static inline bool
 settings_want_policies(const struct settings *set)

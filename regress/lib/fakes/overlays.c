@@ -223,7 +223,13 @@ node_start(int number)
 
 	node->number = number;
 	node->watched = -1;
-	conf.sealed_only = world.sealed_only && number == 1;
+	conf.ranged = world.ranged[number];
+	conf.sealed_only = (world.sealed_only && number == 1) || conf.ranged;
+	conf.host_key[0] = (uint8_t)number;
+	if (conf.ranged) {
+		conf.twins = (struct twins){0x0a200000, 12};
+		ipnet_parse("fd00:32::/64", &conf.twins.prefix);
+	}
 	node->overlay = overlay_new(&conf, &ops, (void *)node, world.now);
 	ATF_REQUIRE(node->overlay != NULL);
 	node->lane = overlay_lane(node->overlay, 0);
@@ -268,6 +274,7 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 
 	memset(link.keys, 0x42, sizeof(link.keys));
 	link.peer = NAME(b);
+	link.host_key[0] = (uint8_t)b;
 	link.outbound = true;
 	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)a), 40000};
 	link.remote = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)b), PORT};
@@ -276,6 +283,7 @@ world_connect(int a, int b, bool encrypted, const struct endpoint *through)
 	ATF_REQUIRE(overlay_prepare(world.nodes[a].overlay, (uint32_t)b,
 			&link) == CAUSE_NONE);
 	link.peer = NAME(a);
+	link.host_key[0] = (uint8_t)a;
 	link.outbound = false;
 	link.local = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)b), PORT};
 	link.remote = (struct endpoint){IPADDR4(LOOPBACK + (uint32_t)a), 40000};

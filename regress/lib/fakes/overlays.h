@@ -82,6 +82,8 @@ struct world {
 	bool partial;
 	uint32_t offloads;
 	bool sealed_only; /* that setting, of node 1 */
+	/* nodes with host-ranges; a key begins with its node's number */
+	bool ranged[NODES + 1];
 	struct message queue[256];
 	size_t head, tail;
 	/*

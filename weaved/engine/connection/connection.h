@@ -193,6 +193,7 @@ struct connection {
 	/* version 3: we can encrypt packets with AEGIS-256 */
 	bool offers_aegis;
 	uint8_t host_key[KX3_KEY_LEN]; /* version 3: our public key, or zeros */
+	uint8_t proved_key[KX3_KEY_LEN]; /* the peer's public key, or zeros */
 	bool offers_partial; /* version 3: we accept partial checksums */
 	bool partial; /* version 3: both sides accept partial checksums */
 	/*

@@ -36,6 +36,9 @@ overlay_drop_name(enum overlay_drop drop)
 	    [DROP_TAP_ERROR] = "tap_error",
 	    [DROP_BAD_CONTROL] = "bad_control",
 	    [DROP_CONTROL_RATE] = "control_rate",
+	    [DROP_NOT_ITS_OWN] = "not_its_own",
+	    [DROP_LOCAL_SOURCE] = "local_source",
+	    [DROP_NO_OWNER] = "no_owner",
 	};
 
 	return names[drop];

@@ -63,6 +63,11 @@ enum overlay_drop {
 	DROP_BAD_CONTROL,
 	/* we have already answered too many tests of the peer in this second */
 	DROP_CONTROL_RATE,
+	/* Reasons to drop frames under the setting host-ranges: */
+	/* a received frame is not from that peer's addresses to ours */
+	DROP_NOT_ITS_OWN,
+	DROP_LOCAL_SOURCE, /* a frame from the TAP is not from our addresses */
+	DROP_NO_OWNER, /* no host has the destination, or has proved its key */
 	OVERLAY_DROP_MAX
 };
 

@@ -83,7 +83,9 @@ ipam_new(const struct ipam_conf *conf, const struct ipam_ops *ops, void *arg,
 	ports_start(ipam, now);
 	set_nickname(ipam, conf->name, conf->nickname);
 	state = state_of(ipam);
-	if (!encode_state(&state, &ipam->published)) {
+	ipam->heard = conf->assigned;
+	if (!encode_state(&state, &ipam->published) ||
+	    (conf->assigned && !ipam_assign(ipam, NULL, 0, now))) {
 		ipam_free(ipam);
 		return NULL;
 	}
@@ -354,7 +356,8 @@ state_of(const struct ipam *ipam)
 	state.now = ipam->ops->wall(ipam->arg);
 	state.nicknames = ipam->nicknames;
 	state.nnicknames = ipam->nnicknames;
-	state.has_ring = ipam_has_ring(ipam);
+	/* If saved, an assigned ring would later contradict a shared one. */
+	state.has_ring = ipam_has_ring(ipam) && !ipam->conf.assigned;
 	state.has_paxos =
 	    !state.has_ring && ipam->conf.init != IPAM_INIT_OBSERVER;
 	if (state.has_ring)
@@ -474,7 +477,7 @@ tell_removed(struct ipam *ipam)
 	for (size_t i = 0; i < ipam->nowning; i++) {
 		uint64_t peer = ipam->owning[i];
 
-		if (peer != ipam->conf.name &&
+		if (peer != ipam->conf.name && peer != PEERNAME_UNKNOWN &&
 		    bsearch(&peer, owners, n, sizeof(peer), name_compare) ==
 			NULL &&
 		    !ipam->ops->known(ipam->arg, peer))

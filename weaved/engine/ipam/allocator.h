@@ -65,6 +65,8 @@ struct ipam_conf {
 	 */
 	uint32_t count;
 	bool await; /* assign no addresses before ipam_set_members() */
+	/* share no ring; ipam_assign() says who has which range */
+	bool assigned;
 	/* the host has rebooted since the stored state was written */
 	bool rebooted;
 	/* the state of an earlier run has been set aside as damaged */
@@ -172,6 +174,18 @@ void ipam_set_nickname(struct ipam *ipam, const char *nickname, uint64_t now);
  * is the initial number of peers, used if conf.count is 0.
  */
 void ipam_set_members(struct ipam *ipam, uint32_t count, uint64_t now);
+
+struct ipam_share {
+	struct ip_range range;
+	uint64_t peer;
+};
+
+/*
+ * For conf.assigned: replaces the ranges of all hosts. They are ascending and
+ * disjoint. Returns false if out of memory. Call ipam_tick() afterwards.
+ */
+bool ipam_assign(
+    struct ipam *ipam, const struct ipam_share *list, size_t n, uint64_t now);
 
 /* An address in use on this host, whether or not IPAM has given it out. */
 struct ipam_in_use {

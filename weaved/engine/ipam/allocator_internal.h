@@ -10,6 +10,7 @@
  *   conflict.c        rings that contradict ours
  *   rival.c           rings with other seeds
  *   duplicates.c      addresses that are in use twice
+ *   assigned.c        ranges that the setting host-ranges assigns
  *   allocator_show.c  rows for the control protocol
  */
 #ifndef ENGINE_IPAM_ALLOCATOR_INTERNAL_H
@@ -400,6 +401,12 @@ bool rival_is_known(const struct ipam *ipam, uint64_t now);
 bool rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now);
 /* Changes over to the rival ring if that is right and safe. */
 void rival_judge(struct ipam *ipam, uint64_t now);
+
+/* assigned.c */
+/* Returns true if this host has ranges, but none with this address of pods. */
+bool assigned_is_outside(const struct ipam *ipam, uint32_t addr);
+/* Returns how many warnings it has written. */
+size_t assigned_warnings(const struct ipam *ipam, struct reason list[2]);
 
 /* duplicates.c */
 void duplicates_suspect_all(struct ipam *ipam);

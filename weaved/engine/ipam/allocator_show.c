@@ -142,9 +142,10 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 static void
 show_warnings(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
 {
-	struct reason list[DUPLICATES_SHOWN + 1];
+	struct reason list[DUPLICATES_SHOWN + 3];
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
 
+	n += assigned_warnings(ipam, list + n);
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
 	else if (!ipam->left && rival_wins(ipam, &list[n], now))
@@ -185,7 +186,8 @@ show_peers(const struct ipam *ipam, ipam_emit emit, void *arg)
 		if (list[i].peer == ipam->conf.name)
 			show_peer(ipam, &list[i], emit, arg);
 	for (size_t i = 0; i < n; i++)
-		if (list[i].peer != ipam->conf.name)
+		if (list[i].peer != ipam->conf.name &&
+		    list[i].peer != PEERNAME_UNKNOWN)
 			show_peer(ipam, &list[i], emit, arg);
 	free(list);
 }

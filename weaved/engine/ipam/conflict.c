@@ -305,9 +305,11 @@ conflict_reclaim(struct ipam *ipam)
 void
 conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 {
-	struct owner *owner;
+	struct owner *owner = owners_first(&ipam->owners, CTL_EXPOSE_ID);
 	size_t asked = 0;
 
+	if (owner != NULL && assigned_is_outside(ipam, owner->addr))
+		give_up(ipam, owner);
 	for (owner = owners_first(&ipam->owners, NULL);
 	     owner != NULL && asked < RECLAIMS_NEW;
 	     owner = owners_next(owner, NULL)) {
@@ -346,12 +348,14 @@ conflict_denied(struct ipam *ipam, uint64_t from, struct ip_range range)
 
 /*
  * A host that returns after rmpeer has put its old address on the bridge. It
- * can do without, unless the address is the gateway of running pods.
+ * can do without, unless the address is the gateway of running pods. With
+ * host-ranges it must, because no other host accepts that address from it.
  */
 static bool
 give_up(struct ipam *ipam, struct owner *owner)
 {
-	if (strcmp(owner->id, CTL_EXPOSE_ID) != 0 || ipam->ports.any ||
+	if (strcmp(owner->id, CTL_EXPOSE_ID) != 0 ||
+	    (ipam->ports.any && !ipam->conf.assigned) ||
 	    !ipam->ops->hide(ipam->arg, owner->addr))
 		return false;
 	ipam->ports.released = ipam->ports.asked;

@@ -637,6 +637,11 @@ ask_owners(struct ipam *ipam, struct subnet subnet, struct reason *reason)
 	size_t n;
 
 	subnet_format(subnet, text);
+	if (ipam->conf.assigned) {
+		reason_set_detail(reason, CAUSE_IPAM_FULL,
+		    "the part of %s that host-ranges gives this host", text);
+		return;
+	}
 	if ((list = calloc(ipam->ring.nentries, sizeof(*list))) == NULL) {
 		reason_set(reason, CAUSE_NO_MEMORY);
 		return;
@@ -758,6 +763,10 @@ claim_elsewhere(
 	struct ip_range range = {request->addr, request->addr + 1};
 	char text[IPAM_PEER_TEXT];
 
+	if (ipam->conf.assigned) {
+		request_fail(ipam, request, REASON(ADDRESS_NOT_ASSIGNED));
+		return;
+	}
 	ipam_peer_text(ipam, peer, text, sizeof(text));
 	if (ipam_ask_space(ipam, peer, range)) {
 		request->lost = 0;

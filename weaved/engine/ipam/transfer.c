@@ -80,7 +80,9 @@ ipam_rmpeer(struct ipam *ipam, uint32_t id, const char *text, uint64_t now)
 	struct reason why;
 	uint64_t peer = PEERNAME_UNKNOWN;
 
-	reason_set(&why, find_peer(ipam, text, &peer));
+	reason_set(&why,
+	    ipam->conf.assigned ? CAUSE_IPAM_ASSIGNED
+				: find_peer(ipam, text, &peer));
 	if (why.cause == CAUSE_NONE)
 		why.cause = check_removal(ipam, peer);
 	if (why.cause != CAUSE_NONE) {
@@ -218,7 +220,9 @@ begin_saving(struct ipam *ipam)
 	    (transfer->to == PEERNAME_UNKNOWN || transfer->count == 0)) {
 		leave(ipam);
 		finish(ipam, PEERNAME_UNKNOWN,
-		    ipam_has_peers(ipam) ? transfer->count : 0);
+		    ipam_has_peers(ipam) && !ipam->conf.assigned
+			? transfer->count
+			: 0);
 	} else if (transfer->count == 0)
 		finish(ipam, transfer->from, 0);
 	else if (!leaves && ipam->ops->known(ipam->arg, transfer->from))

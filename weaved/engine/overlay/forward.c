@@ -26,21 +26,12 @@ static void forward_deliver(
 static bool forward_knows(struct forward *, uint64_t);
 static uint64_t forward_prober(const struct forward *);
 static bool forward_hear_arp(struct forward *, const struct frame *);
-static bool is_carrier(const struct frame *);
 static bool mac_is_group(const uint8_t *);
 
 static void
 forward_drop(struct forward *forward, enum overlay_drop drop)
 {
 	forward->counters->drop[drop]++;
-}
-
-static bool
-is_carrier(const struct frame *frame)
-{
-	static const uint8_t mac[] = {FORWARD_CARRIER_MAC};
-
-	return memcmp(frame->data, mac, sizeof(mac)) == 0;
 }
 
 static bool
@@ -272,7 +263,7 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	 * daemon had sent them.
 	 */
 	if (frame->class == FRAME_BAD || frame->class == FRAME_SPECIAL ||
-	    mac_is_group(src) || is_carrier(frame) ||
+	    mac_is_group(src) || forward_is_carrier(frame) ||
 	    bench_is_frame(frame->data, frame->len)) {
 		forward_drop(forward, DROP_LOCAL_BAD);
 		return;
@@ -291,6 +282,10 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		return;
 	}
 	frame->broadcast = false;
+	if (forward->choose != NULL) {
+		forward->choose(forward->arg, frame, now);
+		return;
+	}
 	peer = mactable_lookup(forward->macs, dst, now);
 	if (peer == forward->ours) {
 		forward_drop(forward, DROP_LOCAL_LOCAL);
@@ -315,7 +310,7 @@ forward_deliver(
 		forward_drop(forward, DROP_OWN_FRAME);
 		return;
 	}
-	if (is_carrier(frame)) {
+	if (forward_is_carrier(frame)) {
 		forward->ops->carried(forward->arg, frame, now);
 		return;
 	}
@@ -334,7 +329,8 @@ forward_deliver(
 	if (!mac_is_group(src))
 		forward_learn(forward, frame, now);
 	forward->ops->inject(forward->arg, frame, now);
-	if (mactable_lookup(forward->macs, frame->data, now) == forward->ours)
+	if (forward->choose != NULL ||
+	    mactable_lookup(forward->macs, frame->data, now) == forward->ours)
 		return;
 	digest = frame_digest(frame);
 	forward->echoes[digest % FORWARD_ECHOES] =

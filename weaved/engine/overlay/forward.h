@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/twin.h"
 #include "weaved/engine/frame/counters.h"
@@ -26,6 +27,14 @@
 
 /* destination of a carrier: a frame that contains a datagram for a peer */
 #define FORWARD_CARRIER_MAC 0x02, 'W', 'e', 'a', 'v', 'c'
+
+static inline bool
+forward_is_carrier(const struct frame *frame)
+{
+	static const uint8_t mac[] = {FORWARD_CARRIER_MAC};
+
+	return memcmp(frame->data, mac, sizeof(mac)) == 0;
+}
 
 struct forward_ops {
 	bool (*peer_known)(void *arg, uint64_t peer);
@@ -65,6 +74,11 @@ struct forward {
 	 */
 	void (*hear_arp)(
 	    uint32_t addr, uint64_t mac, uint64_t peer, bool answer);
+	/*
+	 * Unless NULL, gets each frame from the TAP, and chooses its peers.
+	 * Received frames are then never flooded on.
+	 */
+	void (*choose)(void *arg, struct frame *frame, uint64_t now);
 	/*
 	 * A flooded frame is sent once to each next hop. This counts these
 	 * copies, except for the first copy of each frame.

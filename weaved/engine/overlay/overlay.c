@@ -43,6 +43,7 @@ overlay_new(const struct overlay_conf *conf, const struct overlay_ops *ops,
 	    .counters = &overlay->counters,
 	    .ops = &overlay_forward_ops,
 	    .hear_arp = ops->arp,
+	    .choose = conf->ranged ? ranged_send : NULL,
 	    .arg = overlay};
 	return overlay;
 }
@@ -61,6 +62,7 @@ overlay_free(struct overlay *overlay)
 	overlay_fast_free(overlay);
 	bench_free(overlay->bench);
 	mactable_free(overlay->macs);
+	free(overlay->ranged.table.list);
 	for (unsigned i = 0; i <= overlay->conf.threads; i++)
 		lane_free(overlay->lanes[i]);
 	free(overlay);

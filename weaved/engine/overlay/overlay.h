@@ -24,6 +24,7 @@
 #include "common/twin.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
+#include "weaved/engine/overlay/ranges.h"
 #include "weaved/shared/lanes.h"
 
 struct lane;
@@ -42,6 +43,8 @@ struct overlay_conf {
 	unsigned threads; /* number of lanes besides lane 0 */
 	bool sealed_only; /* give relays no unicast frame that they can read */
 	struct twins twins;
+	bool ranged; /* see overlay_set_ranges(); needs sealed_only */
+	uint8_t host_key[CTL_HOST_KEY]; /* this host's public key */
 };
 
 /*
@@ -185,6 +188,20 @@ void overlay_describe_path(
     struct overlay *overlay, uint32_t conn, struct ctl_path *row);
 void overlay_peers_gone(
     struct overlay *overlay, const uint64_t *peers, size_t count);
+
+/*
+ * For the setting host-ranges (conf.ranged): replaces the table of ranges, and
+ * takes over table->list.
+ */
+void overlay_set_ranges(struct overlay *overlay, const struct ranges *table);
+/*
+ * Calls tell() for each host that does not fit that table, and for addresses
+ * whose frames were dropped lately. "addr" is 0 if no address is concerned.
+ */
+typedef void overlay_ranges_tell(
+    enum cause cause, uint64_t host, uint32_t addr);
+void overlay_ranges_problems(
+    struct overlay *overlay, overlay_ranges_tell *tell, uint64_t now);
 
 /* Changes conf.mtu, also for present connections. */
 void overlay_set_mtu(struct overlay *overlay, uint32_t mtu);

@@ -172,7 +172,9 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = hop->overlay;
 	struct overlay_conn *conn;
-	bool own = frame->first == overlay->conf.name && !frame->broadcast;
+	/* With host-ranges, each copy of a broadcast is for one host only. */
+	bool own = frame->first == overlay->conf.name &&
+	    (!frame->broadcast || overlay->conf.ranged);
 
 	if (own && frame->last == hop->peer) {
 		note_use(hop, now);
@@ -190,7 +192,8 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 		overlay->ops->want(overlay->mesh, frame->last, now);
 	/* An ARP request to the owner of an address is still a broadcast. */
 	if (!may_seal(conn))
-		return overlay->conf.sealed_only && (frame->data[0] & 1) == 0
+		return overlay->conf.sealed_only &&
+			((frame->data[0] & 1) == 0 || overlay->conf.ranged)
 		    ? NULL
 		    : hop;
 	note_use(conn, now);

@@ -165,6 +165,11 @@ overlay_prepare(
 	conn->pings = link->pings;
 	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
+	conn->holder.name = link->peer;
+	/* Without encryption anybody could send in the name of that key. */
+	if (link->has_key)
+		memcpy(conn->holder.key, link->host_key, CTL_HOST_KEY);
+	ranged_bind(overlay, &conn->holder);
 	LIST_INSERT_HEAD(id_list(overlay, id), conn, by_id);
 	overlay_fast_prepare(conn, link);
 	return CAUSE_NONE;
@@ -423,7 +428,9 @@ on_frame(void *arg, struct frame *frame, uint64_t now)
 	struct overlay_conn *conn = arg;
 
 	conn->overlay->lane->frames_in++;
-	if (carry_accepts(conn, frame, now))
+	if (conn->overlay->conf.ranged && !ranged_accepts(conn, frame, now))
+		overlay_drop(conn->overlay, DROP_NOT_ITS_OWN);
+	else if (carry_accepts(conn, frame, now))
 		forward_remote(&conn->overlay->forward, conn->peer, frame, now);
 	else
 		overlay_drop(conn->overlay, DROP_UNKNOWN_PEER);

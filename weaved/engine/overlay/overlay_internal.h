@@ -7,6 +7,7 @@
  *   overlay_conn.c    creates, finds and ends connections
  *   overlay_route.c   passes frames from the TAP to connections and back
  *   overlay_edge.c    keeps out frames that do not fit where they are going
+ *   overlay_ranges.c  keeps each host to its own addresses (host-ranges)
  *   overlay_socket.c  sends packets
  *   overlay_carry.c   sends them through relays or by TCP if UDP cannot
  *   overlay_fast.c    lets the kernel pass frames
@@ -54,6 +55,22 @@
 #define LANE_PACKETS_LOW 8
 #define LANE_PERIOD 2000000 /* time for which a lane's load is shown, us */
 
+/* The address for which a frame was dropped last, to be reported until then. */
+struct range_drop {
+	uint32_t addr;
+	uint64_t until; /* ms */
+};
+
+/* This host or a peer, as the table of host-ranges has it. */
+struct range_holder {
+	uint64_t name;
+	uint8_t key[CTL_HOST_KEY]; /* the key that it has proved, or zeros */
+	/* the range that it has used last, or NULL if it has none */
+	const struct range *range;
+	bool listed; /* the table has its name, perhaps with another key */
+	struct range_drop dropped; /* a source that is not its own */
+};
+
 struct overlay_conn {
 	LIST_ENTRY(overlay_conn) by_id;
 	/* linked only while "confirmed" is true */
@@ -67,6 +84,7 @@ struct overlay_conn {
 	bool has_key;
 	bool confirmed;
 	bool shortcut, pings; /* see struct mesh_link */
+	struct range_holder holder;
 	bool offers; /* tell the peer that we accept carried datagrams */
 	bool carries; /* the peer accepts carried datagrams */
 	/* MTU of the peer's first hop, from its last carrier, or 0 */
@@ -222,6 +240,12 @@ struct overlay {
 	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
 	bool unsealing; /* we are handling the contents of a carrier frame */
 	struct mactable *macs;
+	struct {
+		struct ranges table;
+		struct ipnet twins; /* see twins_subnet() */
+		struct range_holder own;
+		struct range_drop ownerless; /* a destination that nobody has */
+	} ranged;
 	struct overlay_fast *fast; /* NULL without a fast path */
 	struct forward forward;
 	struct bench *bench;
@@ -327,6 +351,15 @@ bool overlay_is_own(
  */
 bool overlay_too_large(
     struct overlay *overlay, const struct frame *frame, uint64_t now);
+
+/* overlay_ranges.c */
+/* Looks the host up in the table, by its name and its key. */
+void ranged_bind(const struct overlay *overlay, struct range_holder *host);
+/* Returns true if this peer may give us the frame. */
+bool ranged_accepts(
+    struct overlay_conn *conn, const struct frame *frame, uint64_t now);
+/* See forward.choose. */
+void ranged_send(void *overlay, struct frame *frame, uint64_t now);
 
 /* overlay_carry.c */
 /*

@@ -119,6 +119,7 @@ conf_finish(struct conf *conf, const struct conf_source *source,
 	char cause[CONF_CAUSE_MAX], host[NICKNAME_MAX];
 
 	if (conf_ipalloc_check(conf, error) == -1 ||
+	    conf_ranges_check(conf, error) == -1 ||
 	    conf_kubernetes_check(conf, source, error) == -1)
 		return -1;
 	if (conf->set.dns.port != 0 &&
@@ -169,7 +170,7 @@ load_file(struct conf *conf, const char *file, char error[CONF_ERROR_MAX])
 	const char *path = file == NULL ? CONF_PATH : file;
 	char *data;
 	size_t len;
-	int status = conf_file_read(path, &data, &len, error);
+	int status = conf_file_read(path, CONF_FILE_MAX, &data, &len, error);
 
 	if (status == 1 && file == NULL)
 		return 0;

@@ -106,4 +106,12 @@ const char *conf_difference(
 bool conf_can_reload(const struct conf *running, const struct conf *wanted,
     char error[CONF_ERROR_MAX]);
 
+/*
+ * Reads a whole file into *data, which the caller must free, and returns 0.
+ * Otherwise writes the reason to "error". It then returns 1 if there is no such
+ * file, and -1 if, for example, it is a directory or has more than "max" bytes.
+ */
+int conf_file_read(const char *file, size_t max, char **data, size_t *len,
+    char error[CONF_ERROR_MAX]);
+
 #endif

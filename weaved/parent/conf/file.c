@@ -1,4 +1,4 @@
-/* Reads the configuration file, if its owner, mode and size are right. */
+/* Reads a file of the configuration, if its kind and size are right. */
 #include <sys/stat.h>
 
 #include <errno.h>
@@ -11,11 +11,11 @@
 
 static int file_check(int, const char *, char[CONF_ERROR_MAX]);
 static int file_read_all(
-    int, const char *, char *, size_t *, char[CONF_ERROR_MAX]);
+    int, const char *, size_t, char *, size_t *, char[CONF_ERROR_MAX]);
 
 int
-conf_file_read(
-    const char *file, char **data, size_t *len, char error[CONF_ERROR_MAX])
+conf_file_read(const char *file, size_t max, char **data, size_t *len,
+    char error[CONF_ERROR_MAX])
 {
 	/* Opening a FIFO without a writer must not block. */
 	int fd = open(file, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
@@ -29,11 +29,12 @@ conf_file_read(
 	}
 	*data = NULL;
 	if ((status = file_check(fd, file, error)) == 0) {
-		if ((*data = malloc(CONF_FILE_MAX + 1)) == NULL) {
+		if ((*data = malloc(max + 1)) == NULL) {
 			conf_error(error, "%s: out of memory", file);
 			status = -1;
 		} else
-			status = file_read_all(fd, file, *data, len, error);
+			status =
+			    file_read_all(fd, file, max, *data, len, error);
 	}
 	close(fd);
 	if (status == -1)
@@ -55,14 +56,14 @@ file_check(int fd, const char *file, char error[CONF_ERROR_MAX])
 }
 
 static int
-file_read_all(int fd, const char *file, char *data, size_t *len,
+file_read_all(int fd, const char *file, size_t max, char *data, size_t *len,
     char error[CONF_ERROR_MAX])
 {
 	ssize_t n;
 
 	*len = 0;
-	while (*len <= CONF_FILE_MAX &&
-	    (n = read(fd, data + *len, CONF_FILE_MAX + 1 - *len)) != 0) {
+	while (
+	    *len <= max && (n = read(fd, data + *len, max + 1 - *len)) != 0) {
 		if (n == -1 && errno == EINTR)
 			continue;
 		if (n == -1)
@@ -70,8 +71,7 @@ file_read_all(int fd, const char *file, char *data, size_t *len,
 			    error, "%s: %s", file, strerror(errno));
 		*len += (size_t)n;
 	}
-	if (*len <= CONF_FILE_MAX)
+	if (*len <= max)
 		return 0;
-	return conf_error(
-	    error, "%s: larger than %u bytes", file, CONF_FILE_MAX);
+	return conf_error(error, "%s: larger than %zu bytes", file, max);
 }

@@ -166,6 +166,12 @@ int conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 int conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX]);
 bool conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX]);
+/*
+ * Changes the settings that follow from host-ranges, and refuses those that
+ * contradict it.
+ */
+int conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX]);
+bool conf_text_check_ranges(const char *text, char cause[CONF_CAUSE_MAX]);
 
 /* Returns true if text is valid UTF-8 without control characters. */
 bool conf_text_check(const char *text, char cause[CONF_CAUSE_MAX]);
@@ -190,13 +196,5 @@ int conf_error(char error[CONF_ERROR_MAX], const char *fmt, ...)
  */
 int conf_yaml_parse(struct conf *conf, const char *file, const char *data,
     size_t len, char error[CONF_ERROR_MAX]);
-/*
- * Reads a whole file into *data, which the caller must free, and returns 0.
- * Returns 1 if there is no such file. On any other failure, for example if the
- * file is a directory or has more than CONF_FILE_MAX bytes, writes the reason
- * to "error" and returns -1.
- */
-int conf_file_read(
-    const char *file, char **data, size_t *len, char error[CONF_ERROR_MAX]);
 
 #endif

@@ -314,6 +314,44 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 	    subnet_format(conf->set.ipalloc_range, range));
 }
 
+bool
+conf_text_check_ranges(const char *text, char cause[CONF_CAUSE_MAX])
+{
+	return text[0] == '/' || strcmp(text, "no") == 0 ||
+	    strcmp(text, "kubernetes") == 0 ||
+	    conf_cause(cause,
+		"\"%.64s\" is unknown; use no, kubernetes, or the absolute "
+		"path of a file",
+		text);
+}
+
+int
+conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
+{
+	struct settings *set = &conf->set;
+	const char *need = NULL;
+
+	if (!settings_have_ranges(set))
+		return 0;
+	if (set->encryption == CONF_ENCRYPTION_NONE ||
+	    set->protocol != CONF_PROTOCOL_HARDENED)
+		need = "encryption and protocol: hardened, because only that "
+		       "protocol proves the keys of hosts";
+	else if (set->ntrusted != 0)
+		need = "encryption of all packets; remove trusted-subnets";
+	else if (set->fast_path == CONF_FAST_YES)
+		need = "to check each packet; remove fast-path: yes";
+	else if (set->ipalloc_range.len == 0 || set->twins.only)
+		need = "an IPv4 subnet in ipalloc-range";
+	else if (settings_have_pod_cidrs(set) && !set->kubernetes)
+		need = "kubernetes: yes, or the path of a file";
+	if (need != NULL)
+		return conf_error(error, "host-ranges needs %s", need);
+	set->fast_path = CONF_FAST_NO;
+	set->sealed_only = set->guard = true;
+	return 0;
+}
+
 /*
  * Checks the API server's host and port by the same rules as the host and port
  * of a peer.

@@ -180,6 +180,28 @@ ATF_TC_BODY(good, tc)
 	ATF_CHECK(each_file("regress/conf/good", good_check) > 0);
 }
 
+ATF_TC_WITHOUT_HEAD(host_ranges);
+ATF_TC_BODY(host_ranges, tc)
+{
+	static const char *const refused[][2] = {
+	    {"encryption: none", "encryption"}, {"protocol: mixed", "hardened"},
+	    {"trusted-subnets: [10.0.0.0/8]", "trusted-subnets"},
+	    {"fast-path: yes", "fast-path"}, {"", "ipalloc-range"},
+	    {"ipalloc-range: fd00::/64", "ipalloc-range"},
+	    {"ipalloc-range: 10.32.0.0/12", "kubernetes: yes"}};
+	char text[128], error[CONF_ERROR_MAX];
+
+	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
+		snprintf(text, sizeof(text), "host-ranges: kubernetes\n%s\n",
+		    refused[i][0]);
+		ATF_REQUIRE(
+		    conf_parse_buffer("f", text, strlen(text), error) == NULL);
+		ATF_CHECK_MSG(strstr(error, "host-ranges needs") != NULL &&
+			strstr(error, refused[i][1]) != NULL,
+		    "%s", error);
+	}
+}
+
 ATF_TC_WITHOUT_HEAD(fix_point);
 ATF_TC_BODY(fix_point, tc)
 {
@@ -403,6 +425,7 @@ ATF_TC_BODY(manual_examples, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, good);
+	ATF_TP_ADD_TC(tp, host_ranges);
 	ATF_TP_ADD_TC(tp, fix_point);
 	ATF_TP_ADD_TC(tp, bad);
 	ATF_TP_ADD_TC(tp, bad_file);

@@ -30,7 +30,6 @@ static bool can_relay(const struct connection *, uint64_t);
 static uint64_t propose_relays(struct mesh *, struct connection *, uint64_t);
 static void follow_distance(struct mesh *, struct connection *, uint64_t);
 static struct connection *connection_of(const struct mesh *, uint64_t);
-static void print_nickname(const struct mesh *, uint64_t, char *, size_t);
 static enum cause why_not_direct(
     const struct mesh *, struct connection *, const struct shortcut *);
 
@@ -241,8 +240,9 @@ path_distance(void *mesh, uint64_t neighbour)
 					    : neighbour_of(conn)->distance;
 }
 
-static void
-print_nickname(const struct mesh *mesh, uint64_t peer, char *out, size_t size)
+void
+mesh_print_nickname(
+    const struct mesh *mesh, uint64_t peer, char *out, size_t size)
 {
 	const struct topology_peer *known = topology_find(mesh->topology, peer);
 
@@ -311,8 +311,8 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 		row->cause = why_not_direct(mesh, conn, shortcut);
 	reason_set(&reason, (enum cause)row->cause);
 	strlcpy(row->why, reason_text(&reason, text), sizeof(row->why));
-	print_nickname(mesh, peer, row->nickname, sizeof(row->nickname));
-	print_nickname(
+	mesh_print_nickname(mesh, peer, row->nickname, sizeof(row->nickname));
+	mesh_print_nickname(
 	    mesh, row->via, row->via_nickname, sizeof(row->via_nickname));
 }
 

@@ -1,0 +1,292 @@
+/* Three hosts with a file of host-ranges: host N has 10.32.N.0/24. */
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "regress/lib/hosts/guarded.h"
+#include "regress/lib/traffic/traffic.h"
+
+#define SAYS(host, cause) says(host, "status", cause_words(CAUSE_##cause))
+#define REFUSES(host, command, cause) \
+	ATF_CHECK(says(host, command, cause_words(CAUSE_##cause)))
+
+static struct net *net;
+static struct host *one, *two, *three;
+static char file[160], out[1 << 16];
+
+static bool
+says(struct host *host, const char *command, const char *text)
+{
+	host_ctl(host, out, sizeof(out), command);
+	return strstr(out, text) != NULL;
+}
+
+static bool
+is_well(struct host *host)
+{
+	return host_ctl(host, out, sizeof(out), "doctor") == 0;
+}
+
+static void
+grant(struct host *host, const char *subnet)
+{
+	net_run(host->ns, "%s -s %s/ctl hosts range %s >>%s",
+	    net_program("weavectl"), host->directory, subnet, file);
+}
+
+/* Runs sed(1) on the file, and lets all hosts read it again. */
+static void
+edit(const char *script)
+{
+	net_run(one->ns, "sed -i '%s' %s", script, file);
+	for (struct host *host = one; host <= three; host++)
+		ATF_REQUIRE_EQ(0, host_ctl(host, out, sizeof(out), "reload"));
+}
+
+/* The hosts 1 and 3 dial host 2. Only the first "ranged" have the setting. */
+static void
+begin(int ranged, bool apart)
+{
+	char subnet[32];
+
+	net = net_new(NET_ENCRYPTED);
+	one = net_host(net), two = net_host(net), three = net_host(net);
+	snprintf(file, sizeof(file), "%s/ranges", net->directory);
+	net_write_file(file, "");
+	if (apart)
+		net_cut(one, three);
+	for (struct host *host = one; host <= three; host++) {
+		net_run(host->ns,
+		    "sysctl -qw net.ipv4.ip_forward=1 "
+		    "net.ipv6.conf.all.forwarding=1 "
+		    "net.ipv6.conf.default.disable_ipv6=0");
+		host_option(host, "ipalloc-range", "10.32.0.0/12,fd00:32::/64");
+		if (host->number <= ranged)
+			host_option(host, "host-ranges", "%s", file);
+		if (host != two)
+			host_peer(host, two->address);
+		host_start(host);
+		snprintf(subnet, sizeof(subnet), "10.32.%d.0/24", host->number);
+		grant(host, subnet);
+	}
+	edit("");
+	NET_WAIT(30, host_connections(two, "established", NULL) == 2);
+}
+
+static bool
+pings(int ns, const char *address)
+{
+	return net_try(ns, "ping -qc 1 -W 1 %s >/dev/null", address) == 0;
+}
+
+static void
+detach(struct pod *pod, const char *name)
+{
+	const struct cni_call call = {.host = pod->host,
+	    .command = "DEL",
+	    .container = name,
+	    .ifname = "eth0",
+	    .netns = cni_netns(pod->ns),
+	    .conf = CNI_CONF};
+
+	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
+}
+
+ATF_TC_WITHOUT_HEAD(through_relay);
+ATF_TC_BODY(through_relay, tc)
+{
+	struct pod *a, *c;
+
+	begin(3, true);
+	a = cni_pod(one, "a");
+	c = cni_pod(three, "c");
+	ATF_CHECK_STREQ("10.32.1.0", a->address);
+	ATF_CHECK_STREQ("10.32.3.0", c->address);
+	NET_WAIT(30, pod_pings(a, c, 56));
+	NET_WAIT(30, pings(a->ns, "fd00:32::10.32.3.0"));
+	ATF_CHECK(pod_exchanges_tcp(a, c, 1 << 20));
+	NET_WAIT(30, pod_pings(a, c, 4000));
+	NET_WAIT(30, pod_sends_group(a, c, "255.255.255.255", 100));
+	ATF_CHECK(says(one, "doctor 10.32.3.0", "belongs to"));
+	ATF_CHECK(says(one, "compliance", "3 in force, 1 of this host"));
+	ATF_CHECK(says(one, "-j compliance", "\"HostRanges\""));
+	REFUSES(one, "ip claim x 10.32.2.9/12", ADDRESS_NOT_ASSIGNED);
+	REFUSES(one, "rmpeer 5a:00:00:00:00:09", IPAM_ASSIGNED);
+	/* A new engine gets the table in force, not an unfinished one. */
+	net_write_file(file, "");
+	kill(host_process(one, "engine"), SIGKILL);
+	NET_WAIT(30, says(one, "ip allocate y", "10.32.1.2/12"));
+	NET_WAIT(30, pod_pings(a, c, 56));
+	NET_WAIT(30, is_well(two) && is_well(three));
+	net_run(three->ns,
+	    "%s -s %s/ctl reset 2>&1 | head -n 1 | grep ^removed",
+	    net_program("weavectl"), three->directory);
+	net_check(net);
+}
+
+/* Host 3 has no host-ranges, and its pod takes both addresses of pod b. */
+ATF_TC_WITHOUT_HEAD(thief);
+ATF_TC_BODY(thief, tc)
+{
+	struct pod *a, *b, *c;
+
+	begin(2, false);
+	a = cni_pod(one, "a");
+	b = cni_pod(two, "b");
+	c = net_pod(three, 1376);
+	strlcpy(c->address, "10.32.3.7", sizeof(c->address));
+	net_run(c->ns,
+	    "ip address flush eth0 && ip address add 10.32.3.7/12 dev eth0");
+	ATF_CHECK(!guarded_poses(c, b->address, a));
+	NET_WAIT(30, SAYS(one, RANGES_SOURCE));
+	net_run(c->ns,
+	    "ip link set eth0 address 02:77:0a:20:02:00 && "
+	    "ip address add 10.32.2.0/12 dev eth0 && ip neigh flush all");
+	NET_WAIT(30, pings(c->ns, "-I 10.32.3.7 10.32.1.0"));
+	ATF_CHECK(!pings(c->ns, "-I 10.32.2.0 10.32.1.0"));
+	NET_WAIT(30, pod_sends_udp(a, b, 100));
+	ATF_CHECK(host_counter(one, "overlay.drop.not_its_own") > 0);
+}
+
+/* A machine that has the name and the password of host 2, but not its key. */
+ATF_TC_WITHOUT_HEAD(other_key);
+ATF_TC_BODY(other_key, tc)
+{
+	struct pod *a, *b;
+
+	begin(3, false);
+	a = cni_pod(one, "a");
+	b = cni_pod(two, "b");
+	NET_WAIT(30, pod_pings(a, b, 56));
+	host_stop(two);
+	net_run(two->ns, "rm %s/state/host-key", two->directory);
+	host_start(two);
+	NET_WAIT(
+	    30, SAYS(one, RANGES_OTHER_KEY) && SAYS(two, RANGES_OTHER_KEY));
+	ATF_CHECK(!pod_pings(a, b, 56));
+	ATF_CHECK(host_counter(one, "overlay.drop.no_owner") > 0);
+	edit("/^10.32.2/d");
+	grant(two, "10.32.2.0/24");
+	edit("");
+	NET_WAIT(30, pod_pings(a, b, 56) && !SAYS(one, RANGES_OTHER_KEY));
+}
+
+/* The announcement of the new pod does not reach host 1. */
+ATF_TC_WITHOUT_HEAD(reused_address);
+ATF_TC_BODY(reused_address, tc)
+{
+	struct pod *a, *old, *new;
+
+	begin(3, true);
+	edit("s,^10.32.3.0/24,10.32.3.0/31,");
+	a = cni_pod(one, "a");
+	old = cni_pod(three, "old");
+	net_run(a->ns,
+	    "ip neigh replace %s dev eth0 nud permanent "
+	    "lladdr %02x:%02x:%02x:%02x:%02x:%02x",
+	    old->address, old->mac[0], old->mac[1], old->mac[2], old->mac[3],
+	    old->mac[4], old->mac[5]);
+	detach(old, "old");
+	new = cni_pod(three, "new");
+	ATF_CHECK_STREQ(old->address, new->address);
+	NET_WAIT(30, pod_pings(a, new, 56));
+}
+
+/* A namespace has kept the MAC address of an address that it has given up. */
+ATF_TC_WITHOUT_HEAD(attached);
+ATF_TC_BODY(attached, tc)
+{
+	static const char *const steps[] = {"attach 10.32.1.5/12",
+	    "attach 10.32.1.6/12", "detach 10.32.1.5/12",
+	    "attach 10.32.1.5/12"};
+	int ns[2];
+
+	begin(3, false);
+	for (size_t i = 0; i < 2; i++)
+		ns[i] = net_namespace(net);
+	for (size_t i = 0; i < 4; i++)
+		net_run(one->ns, "%s -s %s/ctl %s %s", net_program("weavectl"),
+		    one->directory, steps[i], net_path(ns[i == 3]));
+	net_run(ns[0], "ip link | grep -q 02:77:0a:20:01:05");
+	net_run(ns[1], "! ip link | grep -q 02:77:0a:20:01:05");
+	NET_WAIT(30, pings(ns[1], "10.32.1.6"));
+}
+
+/* A line that is removed or unreadable, and a LAN that a host routes. */
+ATF_TC_WITHOUT_HEAD(changes);
+ATF_TC_BODY(changes, tc)
+{
+	struct pod *a, *b;
+
+	begin(3, false);
+	a = cni_pod(one, "a");
+	b = cni_pod(two, "b");
+	net_run(two->ns, "ip address add 192.168.5.1/24 dev lo");
+	/* The CNI plugin has given the bridge this address. */
+	net_run(a->ns, "ip route add 192.168.5.0/24 via 10.32.2.1");
+	NET_WAIT(
+	    30, !pings(a->ns, "192.168.5.1") && SAYS(one, RANGES_NO_OWNER));
+	grant(two, "192.168.5.0/24");
+	edit("");
+	NET_WAIT(30, pings(a->ns, "192.168.5.1"));
+	ATF_CHECK(!SAYS(one, RANGES_NO_OWNER));
+	net_run(one->ns, "mv %s %s.away", file, file);
+	host_ctl(one, out, sizeof(out), "reload");
+	ATF_CHECK(SAYS(one, RANGES_UNREAD));
+	NET_WAIT(30, pod_pings(a, b, 56));
+	net_run(one->ns, "mv %s.away %s", file, file);
+	edit("/host2/d");
+	NET_WAIT(30, SAYS(two, RANGES_NONE) && SAYS(one, RANGES_UNLISTED));
+	ATF_CHECK(!pod_pings(a, b, 56));
+}
+
+static void
+restart_all(const char *ranges)
+{
+	for (struct host *host = one; host <= three; host++) {
+		host_stop(host);
+		host_option(host, "host-ranges", "%s", ranges);
+	}
+	for (struct host *host = one; host <= three; host++)
+		host_start(host);
+}
+
+/* The hosts share a ring first, and again in the end. */
+ATF_TC_WITHOUT_HEAD(on_and_off);
+ATF_TC_BODY(on_and_off, tc)
+{
+	struct pod *a, *c;
+
+	begin(0, false);
+	NET_WAIT(30, net_full_mesh(net));
+	cni_pod(one, "first");
+	cni_pod(three, "outside");
+	restart_all(file);
+	a = cni_pod(one, "a");
+	c = cni_pod(three, "c");
+	NET_WAIT(30, pod_pings(a, c, 56));
+	ATF_CHECK(SAYS(three, RANGES_OUTSIDE));
+	ATF_CHECK(!pod_pings(a, &net->pods[1], 56));
+	restart_all("no");
+	NET_WAIT(30, net_full_mesh(net));
+	cni_pod(one, "x");
+	cni_pod(three, "y");
+	NET_WAIT(30, net_pings_all(net));
+	for (size_t i = 0; i < net->npods; i++)
+		for (size_t j = 0; j < i; j++)
+			ATF_CHECK(strcmp(net->pods[i].address,
+				      net->pods[j].address) != 0);
+	NET_WAIT(30, is_well(one) && is_well(two) && is_well(three));
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, through_relay);
+	ATF_TP_ADD_TC(tp, thief);
+	ATF_TP_ADD_TC(tp, other_key);
+	ATF_TP_ADD_TC(tp, reused_address);
+	ATF_TP_ADD_TC(tp, attached);
+	ATF_TP_ADD_TC(tp, changes);
+	ATF_TP_ADD_TC(tp, on_and_off);
+	return atf_no_error();
+}

@@ -1,0 +1,134 @@
+/*
+ * The setting host-ranges: gives each new table to overlay and IPAM, and says
+ * what is wrong with it.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/engine/engine_internal.h"
+
+#define TOLD_MAX 8 /* the status names at most so many hosts for one fault */
+#define NICKNAME_SHOWN 64
+
+static struct {
+	struct ranges table; /* the overlay frees its list */
+	uint32_t own; /* how many ranges this host has */
+	bool too_many; /* the last text was refused */
+	uint8_t told[CAUSE_MAX];
+} ranges;
+
+static bool is_ours(const struct range *);
+static void emit(const struct reason *, uint32_t);
+static overlay_ranges_tell tell;
+
+static bool
+is_ours(const struct range *range)
+{
+	return range_is_of(range, engine.conf.name, engine.conf.host_key);
+}
+
+void
+engine_ranges_load(struct evbuffer *file)
+{
+	const char *text = (const char *)evbuffer_pullup(file, -1);
+	struct ipam_share *shares;
+	struct ranges table;
+	size_t n = 0;
+
+	ranges.too_many =
+	    !ranges_parse(&table, text, evbuffer_get_length(file));
+	if (ranges.too_many)
+		return;
+	if ((shares = calloc(table.n + 1, sizeof(*shares))) == NULL)
+		fatalx("no memory for host-ranges");
+	ranges.table = table;
+	ranges.own = 0;
+	for (size_t i = 0; i < table.n; i++) {
+		const struct range *range = &table.list[i];
+
+		ranges.own += is_ours(range);
+		if (range->peer != engine.conf.name || is_ours(range))
+			shares[n++] = (struct ipam_share){
+			    {range->first, range->last + 1}, range->peer};
+	}
+	log_info(
+	    "host-ranges: %zu in force, %u of this host", table.n, ranges.own);
+	overlay_set_ranges(engine.overlay, &table);
+	engine_ipam_assign(shares, n);
+	free(shares);
+	engine_tick();
+}
+
+static void
+emit(const struct reason *reason, uint32_t of)
+{
+	struct ctl_cause row = {reason->cause, of};
+
+	reason_text(reason, row.text);
+	if (of == CTL_WARNING)
+		engine_emit(
+		    NULL, CTL_WARNING, row.text, sizeof(struct ctl_warning));
+	engine_emit(NULL, CTL_CAUSE, &row, sizeof(row));
+}
+
+static void
+tell(enum cause cause, uint64_t peer, uint32_t addr)
+{
+	const char *source = engine.message.set.host_ranges;
+	char nickname[NICKNAME_SHOWN], name[PEERNAME_STRLEN];
+	char host[NICKNAME_SHOWN + PEERNAME_STRLEN + 2], text[IPV4_STRLEN];
+	struct reason why;
+
+	if (ranges.told[cause] == TOLD_MAX)
+		return;
+	ranges.told[cause]++;
+	mesh_print_nickname(engine.mesh, peer, nickname, sizeof(nickname));
+	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
+	    nickname);
+	ipv4_format(addr, text);
+	if (cause == CAUSE_RANGES_NONE && source[0] != '/')
+		reason_set(&why, CAUSE_RANGES_NO_POD_CIDR);
+	else if (cause == CAUSE_RANGES_NONE)
+		reason_set_detail(&why, cause, "%s", source);
+	else if (addr == 0)
+		reason_set_detail(&why, cause, "%s",
+		    peer == engine.conf.name ? "this host" : host);
+	else
+		reason_set_detail(&why, cause, "%s\t%s", text, host);
+	emit(&why,
+	    cause == CAUSE_RANGES_UNLISTED || cause == CAUSE_RANGES_NO_OWNER ||
+		    cause == CAUSE_RANGES_LOCAL_SOURCE
+		? CTL_NOTE
+		: CTL_WARNING);
+}
+
+void
+engine_ranges_show(uint32_t parts, uint64_t now)
+{
+	const struct settings *set = &engine.message.set;
+	struct ctl_ranges row = {(uint32_t)ranges.table.n, ranges.own};
+	struct reason why;
+
+	if (!settings_have_ranges(set) || (parts & CTL_SHOW_STATUS) == 0)
+		return;
+	strlcpy(row.source, set->host_ranges, sizeof(row.source));
+	engine_emit(NULL, CTL_RANGES, &row, sizeof(row));
+	reason_set_detail(
+	    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", row.source, RANGES_MAX);
+	if (ranges.too_many)
+		emit(&why, CTL_WARNING);
+	reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
+	    ranges.table.malformed, row.source);
+	if (ranges.table.malformed != 0)
+		emit(&why, CTL_WARNING);
+	reason_set_detail(&why, CAUSE_RANGES_OVERLAP, "%u\t%s",
+	    ranges.table.overlapping,
+	    row.source[0] == '/' ? row.source
+				 : "the file ranges in the state directory");
+	if (ranges.table.overlapping != 0)
+		emit(&why, CTL_WARNING);
+	memset(ranges.told, 0, sizeof(ranges.told));
+	overlay_ranges_problems(engine.overlay, tell, now);
+}

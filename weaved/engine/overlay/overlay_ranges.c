@@ -1,0 +1,311 @@
+/*
+ * With the setting host-ranges, IP addresses decide where a frame goes and
+ * whether it is accepted (docs/security.md). A frame counts only if it comes
+ * under the keys of the host where it began, so relays pass on nothing but
+ * carriers.
+ */
+#include "weaved/engine/overlay/overlay_internal.h"
+
+#include <sys/endian.h>
+#include <sys/socket.h>
+
+#include <net/ethernet.h>
+#include <netinet/icmp6.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/engine/frame/inet.h"
+
+#define DISCOVERY_LEN 24 /* of a neighbour solicitation or advertisement */
+#define DISCOVERY_HOPS 255 /* kernels ignore neighbour discovery with fewer */
+#define RECENT 60000 /* a dropped frame is reported for so many ms */
+
+/* Whom a frame is for. */
+enum aim {
+	AIM_NOBODY,
+	AIM_OWNER, /* the owner of the address "to" */
+	AIM_ALL,
+	/* the host of the MAC address, for a link-local destination */
+	AIM_MAC
+};
+
+/* An IPv6 address stands as the IPv4 address whose twin it is, or as 0. */
+struct ends {
+	uint32_t from, to;
+	/* this is a neighbour solicitation from a link-local address */
+	bool sourceless;
+};
+
+static bool is_link_local(const uint8_t *);
+static uint32_t untwin(const struct overlay *, const uint8_t *);
+static enum aim read_ipv6(
+    const struct overlay *, const uint8_t *, size_t, struct ends *);
+static enum aim read_ends(
+    const struct overlay *, const struct frame *, struct ends *);
+static bool owns(const struct overlay *, struct range_holder *, uint32_t);
+static void send_to(struct overlay_conn *, struct frame *, uint64_t);
+static void send_to_all(struct overlay *, struct frame *, uint64_t);
+static void drop_ownerless(struct overlay *, uint32_t, uint64_t);
+
+static bool
+is_link_local(const uint8_t *addr)
+{
+	return be16dec(addr) == 0xfe80;
+}
+
+/* Does the same as twin_undo(), which is too slow for each frame. */
+static uint32_t
+untwin(const struct overlay *overlay, const uint8_t *addr)
+{
+	const struct ipnet *all = &overlay->ranged.twins;
+	uint32_t low = be32dec(addr + 12) ^ be32dec(all->bytes + 12);
+
+	return all->family != 0 && memcmp(addr, all->bytes, 12) == 0 &&
+		low >> (32 - overlay->conf.twins.range_len) == 0
+	    ? overlay->conf.twins.range_addr | low
+	    : 0;
+}
+
+static enum aim
+read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
+    struct ends *ends)
+{
+	const uint8_t *source = ip + 8, *destination = ip + 24, *icmp = ip + 40;
+	enum aim aim = destination[0] == 0xff ? AIM_ALL : AIM_OWNER;
+	uint32_t target;
+
+	ends->from = untwin(overlay, source);
+	ends->to = untwin(overlay, destination);
+	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
+	    ip[6] == IPPROTO_UDP)
+		return aim;
+	/* Other headers could hide neighbour discovery. */
+	if (ip[6] != IPPROTO_ICMPV6 || len == INET_IPV6)
+		return AIM_NOBODY;
+	if (icmp[0] < ND_ROUTER_SOLICIT || icmp[0] > ND_REDIRECT)
+		return aim;
+	if (len < INET_IPV6 + DISCOVERY_LEN)
+		return AIM_NOBODY;
+	target = untwin(overlay, icmp + 8);
+	if (icmp[0] == ND_NEIGHBOR_SOLICIT) {
+		ends->sourceless = is_link_local(source);
+		ends->to = target;
+		return AIM_OWNER;
+	}
+	if (icmp[0] != ND_NEIGHBOR_ADVERT ||
+	    (ends->from != target && !is_link_local(source)))
+		return AIM_NOBODY;
+	ends->from = target;
+	return is_link_local(destination) ? AIM_MAC : aim;
+}
+
+/*
+ * The destination's MAC address never makes a frame go to all hosts. Otherwise
+ * one false entry in a pod's table of neighbours would show its packets to all.
+ */
+static inline enum aim
+read_ends(
+    const struct overlay *overlay, const struct frame *frame, struct ends *ends)
+{
+	/* Ethernet type, and kinds and lengths of the addresses */
+	static const uint8_t arp[] = {8, 6, 0, 1, 8, 0, 6, 4};
+	const uint8_t *packet = frame->data + FRAME_ETHERNET;
+	size_t len = frame->len - FRAME_ETHERNET;
+
+	if (frame->class == FRAME_IPV4) {
+		ends->from = be32dec(packet + 12);
+		ends->to = be32dec(packet + 16);
+		return ends->to >> 29 == 7 ? AIM_ALL : AIM_OWNER;
+	}
+	if (len >= INET_IPV6 && be16dec(packet - 2) == ETHERTYPE_IPV6)
+		return read_ipv6(overlay, packet, len, ends);
+	if (frame->len < ARP_LEN || memcmp(packet - 2, arp, sizeof(arp)) != 0)
+		return AIM_NOBODY;
+	ends->from = be32dec(packet + 14);
+	ends->to = be32dec(packet + 24);
+	return ends->from == ends->to ? AIM_ALL : AIM_OWNER;
+}
+
+static inline bool
+owns(const struct overlay *overlay, struct range_holder *host, uint32_t addr)
+{
+	const struct range *range = host->range;
+
+	if (range != NULL && addr >= range->first && addr <= range->last)
+		return true;
+	range = ranges_find(&overlay->ranged.table, addr);
+	if (!range_is_of(range, host->name, host->key))
+		return false;
+	host->range = range;
+	return true;
+}
+
+void
+ranged_bind(const struct overlay *overlay, struct range_holder *host)
+{
+	const struct ranges *table = &overlay->ranged.table;
+
+	host->range = NULL;
+	host->listed = false;
+	for (size_t i = 0; i < table->n && host->range == NULL; i++) {
+		host->listed |= table->list[i].peer == host->name;
+		if (range_is_of(&table->list[i], host->name, host->key))
+			host->range = &table->list[i];
+	}
+}
+
+void
+overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
+{
+	struct overlay_conn *conn;
+
+	free(overlay->ranged.table.list);
+	overlay->ranged.table = *table;
+	overlay->ranged.twins = twins_subnet(&overlay->conf.twins);
+	overlay->ranged.own.name = overlay->conf.name;
+	memcpy(overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY);
+	ranged_bind(overlay, &overlay->ranged.own);
+	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
+		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
+			ranged_bind(overlay, &conn->holder);
+}
+
+bool
+ranged_accepts(
+    struct overlay_conn *conn, const struct frame *frame, uint64_t now)
+{
+	struct overlay *overlay = conn->overlay;
+	struct ends ends = {0};
+	enum aim aim;
+
+	/* If we relayed a frame in our own name, it would pass for ours. */
+	if (frame->first == overlay->conf.name)
+		return false;
+	if (forward_is_carrier(frame))
+		return true;
+	if (frame->first != conn->peer || frame->last != overlay->conf.name)
+		return false;
+	if ((aim = read_ends(overlay, frame, &ends)) == AIM_NOBODY)
+		return bench_is_frame(frame->data, frame->len);
+	if (ends.sourceless ? conn->holder.range != NULL
+			    : owns(overlay, &conn->holder, ends.from))
+		return aim != AIM_OWNER ||
+		    owns(overlay, &overlay->ranged.own, ends.to);
+	if (ends.from != 0)
+		conn->holder.dropped =
+		    (struct range_drop){ends.from, now + RECENT};
+	return false;
+}
+
+static void
+send_to(struct overlay_conn *conn, struct frame *frame, uint64_t now)
+{
+	uint64_t hop = overlay_route_next_hop(conn->overlay, conn->peer);
+
+	frame->last = conn->peer;
+	if (hop == PEERNAME_UNKNOWN)
+		overlay_drop(conn->overlay, DROP_NO_ROUTE);
+	else
+		overlay_route_send(conn->overlay, hop, frame, now);
+}
+
+/* Relays cannot vouch for a broadcast, so each host gets its copy from us. */
+static void
+send_to_all(struct overlay *overlay, struct frame *frame, uint64_t now)
+{
+	struct overlay_conn *conn;
+	size_t sent = 0;
+
+	frame->broadcast = true;
+	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
+		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer) {
+			if (conn->holder.range == NULL ||
+			    conn != overlay_conn_of_peer(overlay, conn->peer))
+				continue;
+			overlay->forward.copies += sent++ > 0;
+			send_to(conn, frame, now);
+		}
+}
+
+static void
+drop_ownerless(struct overlay *overlay, uint32_t addr, uint64_t now)
+{
+	overlay_drop(overlay, DROP_NO_OWNER);
+	if (addr != 0)
+		overlay->ranged.ownerless =
+		    (struct range_drop){addr, now + RECENT};
+}
+
+void
+ranged_send(void *arg, struct frame *frame, uint64_t now)
+{
+	struct overlay *overlay = arg;
+	struct range_holder *own = &overlay->ranged.own;
+	const struct range *range = NULL;
+	uint64_t peer = PEERNAME_UNKNOWN;
+	struct overlay_conn *conn;
+	struct ends ends = {0};
+	enum aim aim = read_ends(overlay, frame, &ends);
+
+	/* Other hosts would refuse these, and warn of this host. */
+	if (aim == AIM_NOBODY ||
+	    !(ends.sourceless || owns(overlay, own, ends.from))) {
+		overlay_drop(overlay, DROP_LOCAL_SOURCE);
+		if (ends.from != 0 && aim != AIM_NOBODY)
+			own->dropped =
+			    (struct range_drop){ends.from, now + RECENT};
+		return;
+	}
+	if (aim == AIM_ALL) {
+		send_to_all(overlay, frame, now);
+		return;
+	}
+	if (aim == AIM_MAC)
+		peer = mactable_lookup(overlay->macs, frame->data, now);
+	else if ((range = ranges_find(&overlay->ranged.table, ends.to)) != NULL)
+		peer = range->peer;
+	if (peer == PEERNAME_UNKNOWN)
+		drop_ownerless(overlay, ends.to, now);
+	else if (peer == overlay->conf.name)
+		overlay_drop(overlay, DROP_LOCAL_LOCAL);
+	else if ((conn = overlay_conn_of_peer(overlay, peer)) == NULL) {
+		if (overlay->ops->want != NULL)
+			overlay->ops->want(overlay->mesh, peer, now);
+		overlay_drop(overlay, DROP_NO_CONNECTION);
+	} else if (range == NULL || range_is_of(range, peer, conn->holder.key))
+		send_to(conn, frame, now);
+	else
+		overlay_drop(overlay, DROP_NO_OWNER);
+}
+
+void
+overlay_ranges_problems(
+    struct overlay *overlay, overlay_ranges_tell *tell, uint64_t now)
+{
+	struct range_holder *host = &overlay->ranged.own;
+	const struct range_drop *drop = &overlay->ranged.ownerless;
+	struct overlay_conn *conn;
+
+	if (now < drop->until &&
+	    ranges_find(&overlay->ranged.table, drop->addr) == NULL)
+		tell(CAUSE_RANGES_NO_OWNER, host->name, drop->addr);
+	if (host->range == NULL)
+		tell(host->listed ? CAUSE_RANGES_OTHER_KEY : CAUSE_RANGES_NONE,
+		    host->name, 0);
+	else if (now < host->dropped.until &&
+	    !owns(overlay, host, host->dropped.addr))
+		tell(CAUSE_RANGES_LOCAL_SOURCE, host->name, host->dropped.addr);
+	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
+		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer) {
+			host = &conn->holder;
+			if (host->range == NULL && host->listed)
+				tell(CAUSE_RANGES_OTHER_KEY, host->name, 0);
+			else if (now < host->dropped.until &&
+			    !owns(overlay, host, host->dropped.addr))
+				tell(CAUSE_RANGES_SOURCE, host->name,
+				    host->dropped.addr);
+			else if (host->range == NULL)
+				tell(CAUSE_RANGES_UNLISTED, host->name, 0);
+		}
+}

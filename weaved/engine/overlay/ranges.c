@@ -1,0 +1,175 @@
+#include "weaved/engine/overlay/ranges.h"
+
+#include <sys/param.h>
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/addr.h"
+#include "common/array.h"
+#include "common/sort.h"
+
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+#define MULTICAST 0xe0000000 /* no host has an address from here on */
+
+static void note(uint32_t *, uint32_t);
+static uint32_t last_of(struct subnet);
+static bool parse_owner(const char *, const char *, struct range *);
+static bool add_line(struct ranges *, const char *, size_t, uint32_t);
+static int compare(const void *, const void *);
+static void drop_repeated(struct ranges *);
+static void keep_disjoint(struct ranges *);
+
+static void
+note(uint32_t *first, uint32_t line)
+{
+	if (*first == 0 || line < *first)
+		*first = line;
+}
+
+static uint32_t
+last_of(struct subnet subnet)
+{
+	return subnet.addr | (uint32_t)(UINT64_C(0xffffffff) >> subnet.len);
+}
+
+static bool
+parse_owner(const char *name, const char *key, struct range *range)
+{
+	size_t len;
+
+	return sodium_base642bin(range->key, CTL_HOST_KEY, key, strlen(key),
+		   "=", &len, NULL,
+		   sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
+	    len == CTL_HOST_KEY && !sodium_is_zero(range->key, len) &&
+	    peername_parse(name, &range->peer) &&
+	    range->peer != PEERNAME_UNKNOWN;
+}
+
+/*
+ * Returns false if the table is full. A line with a bad name or key still keeps
+ * its subnet from other hosts.
+ */
+static bool
+add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)
+{
+	const char *comment = memchr(text, '#', len);
+	char line[256], net[32], name[32], key[64], more;
+	struct subnet subnet;
+	struct range *range;
+	int fields;
+
+	if (comment != NULL)
+		len = (size_t)(comment - text);
+	snprintf(line, sizeof(line), "%.*s", (int)MIN(len, sizeof(line)), text);
+	fields = sscanf(line, "%31s %31s %63s %c", net, name, key, &more);
+	if (strlen(line) != len) { /* it is too long, or has a NUL */
+		note(&ranges->malformed, number);
+		fields = MIN(fields, 1);
+	}
+	if (fields < 1)
+		return true;
+	/* The address 0 stands for IPv6 addresses that are no twins. */
+	if (!subnet_parse(net, &subnet) || subnet.addr == 0 ||
+	    last_of(subnet) >= MULTICAST) {
+		note(&ranges->malformed, number);
+		return true;
+	}
+	if ((range = ARRAY_APPEND(ranges->list, ranges->n, RANGES_MAX)) == NULL)
+		return false;
+	range->first = subnet.addr;
+	range->last = last_of(subnet);
+	range->line = number;
+	if (fields > 1 && (fields != 3 || !parse_owner(name, key, range)))
+		note(&ranges->malformed, number);
+	return true;
+}
+
+static int
+compare(const void *left, const void *right)
+{
+	const struct range *a = left, *b = right;
+
+	return (a->first > b->first) - (a->first < b->first);
+}
+
+/* A line that was pasted twice does not contradict itself. */
+static void
+drop_repeated(struct ranges *ranges)
+{
+	struct range *list = ranges->list;
+	size_t kept = 1;
+
+	for (size_t i = 1; i < ranges->n; i++)
+		if (list[i].first != list[kept - 1].first ||
+		    list[i].last != list[kept - 1].last ||
+		    !range_is_of(&list[kept - 1], list[i].peer, list[i].key))
+			list[kept++] = list[i];
+	ranges->n = kept;
+}
+
+static void
+keep_disjoint(struct ranges *ranges)
+{
+	uint32_t taken = 0; /* the highest address of the ranges so far */
+	size_t kept = 0;
+
+	for (size_t i = 0; i < ranges->n; i++) {
+		const struct range range = ranges->list[i];
+
+		if (range.first <= taken ||
+		    (i + 1 < ranges->n &&
+			ranges->list[i + 1].first <= range.last))
+			note(&ranges->overlapping, range.line);
+		else if (range.peer != PEERNAME_UNKNOWN)
+			ranges->list[kept++] = range;
+		taken = MAX(taken, range.last);
+	}
+	ranges->n = kept;
+}
+
+bool
+ranges_parse(struct ranges *ranges, const char *text, size_t len)
+{
+	const size_t mark = strlen(BYTE_ORDER_MARK);
+	size_t at =
+	    len >= mark && memcmp(text, BYTE_ORDER_MARK, mark) == 0 ? mark : 0;
+
+	*ranges = (struct ranges){0};
+	for (uint32_t number = 1; at < len; number++) {
+		const char *end = memchr(text + at, '\n', len - at);
+		size_t n = end == NULL ? len - at : (size_t)(end - text) - at;
+
+		if (!add_line(ranges, text + at, n, number)) {
+			free(ranges->list);
+			*ranges = (struct ranges){0};
+			return false;
+		}
+		at += n + 1;
+	}
+	if (ranges->n > 1) {
+		sort_array(
+		    ranges->list, ranges->n, sizeof(*ranges->list), compare);
+		drop_repeated(ranges);
+	}
+	keep_disjoint(ranges);
+	return true;
+}
+
+const struct range *
+ranges_find(const struct ranges *ranges, uint32_t addr)
+{
+	size_t i = ARRAY_PLACE_BY(ranges->list, ranges->n, last, addr);
+
+	return i < ranges->n && ranges->list[i].first <= addr ? &ranges->list[i]
+							      : NULL;
+}
+
+bool
+range_is_of(const struct range *range, uint64_t peer, const uint8_t *key)
+{
+	return range != NULL && range->peer == peer &&
+	    memcmp(range->key, key, CTL_HOST_KEY) == 0;
+}

@@ -1,0 +1,144 @@
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/log.h"
+#include "weaved/kube/host_ranges.h"
+#include "weaved/privsep/child.h"
+
+#define RETRY_MS 5000
+
+static struct {
+	const struct nodes *nodes; /* NULL without the setting */
+	void (*settle)(void);
+	struct event *timer;
+	char identity[NODE_HOST_MAX];
+	uint64_t name;
+	char
+	    *text; /* what the parent got last, unless it failed to save that */
+	bool saving, delivered;
+	struct reason unsaved;
+} table;
+
+static void loaded(struct evbuffer *);
+static void saved(const char *);
+static void write_node(const struct node_info *, const char *, void *);
+static void write_table(evutil_socket_t, short, void *);
+
+/* Only the engine needs the former table. */
+static void
+loaded(struct evbuffer *file)
+{
+}
+
+static void
+saved(const char *error)
+{
+	table.saving = false;
+	table.delivered = true;
+	reason_set_detail(&table.unsaved,
+	    error == NULL ? CAUSE_NONE : CAUSE_RANGES_UNSAVED, "%s",
+	    error == NULL ? "" : error);
+	if (error != NULL) {
+		free(table.text);
+		table.text = NULL;
+	}
+	event_after(table.timer, error == NULL ? 0 : RETRY_MS);
+	table.settle();
+}
+
+void
+host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
+    void (*settle)(void))
+{
+	char name[PEERNAME_STRLEN], key[CTL_HOST_KEY_STRLEN];
+
+	table.nodes = nodes;
+	table.settle = settle;
+	table.timer = timer_new(child_base(), write_table, NULL);
+	table.name = conf->name;
+	snprintf(table.identity, sizeof(table.identity), "%s %s",
+	    peername_format(conf->name, name),
+	    sodium_bin2base64(key, sizeof(key), conf->host_key, CTL_HOST_KEY,
+		sodium_base64_VARIANT_ORIGINAL_NO_PADDING));
+	child_on_file(STATE_FILE_RANGES, loaded, saved);
+}
+
+const char *
+host_ranges_identity(void)
+{
+	return table.identity;
+}
+
+/*
+ * Another node must not lend us its range by publishing our name, because it
+ * could take the range back when our pods have addresses in it. And a bad
+ * annotation must not make a bad line, of which all nodes would warn.
+ */
+static void
+write_node(const struct node_info *node, const char *detail, void *out)
+{
+	const struct subnet all = child_settings()->ipalloc_range;
+	const struct ipnet *cidr = &node->cidrs[0];
+	const char *key = node->host + PEERNAME_STRLEN;
+	char net[IPNET_STRLEN], name[PEERNAME_STRLEN];
+	uint8_t bytes[CTL_HOST_KEY] = {0};
+	uint64_t peer;
+	size_t len;
+
+	if (cidr->family == 0 || cidr->len < all.len ||
+	    !subnet_contains(all, ipnet_ipv4(cidr)))
+		return;
+	fputs(ipnet_format(cidr, net), out);
+	strlcpy(name, node->host, sizeof(name));
+	if (node == nodes_own(table.nodes))
+		fprintf(out, " %s", table.identity);
+	else if (peername_parse(name, &peer) && peer != table.name &&
+	    peer != PEERNAME_UNKNOWN &&
+	    sodium_base642bin(bytes, sizeof(bytes), key, strlen(key), NULL,
+		&len, NULL, sodium_base64_VARIANT_ORIGINAL_NO_PADDING) == 0 &&
+	    len == sizeof(bytes) && !sodium_is_zero(bytes, len))
+		fprintf(out, " %s %s", peername_format(peer, name), key);
+	fprintf(out, " # %s\n", node->name);
+}
+
+static void
+write_table(evutil_socket_t fd, short what, void *arg)
+{
+	char *text = NULL;
+	size_t len;
+	FILE *out;
+
+	if (table.saving || !nodes_listed(table.nodes))
+		return;
+	if ((out = open_memstream(&text, &len)) != NULL)
+		nodes_each(table.nodes, write_node, out);
+	if (out == NULL || fclose(out) == EOF)
+		fatalx("no memory for host-ranges");
+	table.saving = table.text == NULL || strcmp(table.text, text) != 0;
+	free(table.text);
+	table.text = text;
+	if (table.saving)
+		child_save(STATE_FILE_RANGES, (const uint8_t *)text, len);
+}
+
+/* The timer gathers the changes of one turn of the event loop. */
+void
+host_ranges_update(void)
+{
+	if (table.nodes != NULL)
+		event_after(table.timer, 0);
+}
+
+bool
+host_ranges_pending(void)
+{
+	return table.nodes != NULL && !table.delivered;
+}
+
+void
+host_ranges_warn(struct reason *why)
+{
+	*why = table.unsaved;
+}

@@ -1,0 +1,24 @@
+/*
+ * For "host-ranges: kubernetes": makes the table (engine/overlay/ranges.h) from
+ * the nodes. A node's range is its podCIDR, and an annotation has its daemon's
+ * name and key. The parent saves the table, and passes it to the engine.
+ */
+#ifndef KUBE_HOST_RANGES_H
+#define KUBE_HOST_RANGES_H
+
+#include "weaved/kube/nodes.h"
+#include "weaved/weaved.h"
+
+/* settle() is called after each answer of the parent. */
+void host_ranges_start(const struct imsg_conf *conf, const struct nodes *nodes,
+    void (*settle)(void));
+/* Returns the value for our annotation, which is empty without that setting. */
+const char *host_ranges_identity(void);
+/* Call this when the nodes have changed. */
+void host_ranges_update(void);
+/* Returns true until the engine has got the first table from this process. */
+bool host_ranges_pending(void);
+/* Sets *why if the table could not be saved. */
+void host_ranges_warn(struct reason *why);
+
+#endif
