@@ -248,24 +248,30 @@ then .state = "does not answer" else . end
 '
 
 jq_doctor='# Prints the problems and the notes. The exit status is 1 if there is a problem.
-# Variables: cluster json tiers
+# Variables: cluster json kubelets tiers
 
 def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
+def notes: told("note"), (select($kubelets | .other == null or .range == null) |
+    "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 (findings(beside(told("problem")),
     (select(any(.connections[]?; wrong_password and peer_node)) |
 	"nodes have different passwords; run: kubectl weave rotate-key finish"),
     (select($tiers and .status and ([.status.Policy.ClusterPolicies[]?] | add // 0) == 0) |
 	"the ClusterNetworkPolicies are not in force; weaved needs the chart of " +
 	"this version with policies=true, and their API version v1alpha2"),
+    (select($kubelets.other) | "hostRanges protects nothing, because a kubelet can change other " +
+	"nodes; enable the admission plugin NodeRestriction in kube-apiserver"),
+    (select($kubelets.range) | "a new kubelet can take the range of another node; install the " +
+	"chart'\''s ValidatingAdmissionPolicy weaved-kubelets and its binding"),
     (select(.status and .doctor == null) | "weavectl doctor did not answer"))) as $problems |
 if $json then {Result: (if $problems == [] then "ok" else "problem" end),
     Checks: [($problems[] | {Node: .node, Result: "problem", Text: .text}),
-	(findings(told("note"))[] | {Node: .node, Result: "note", Text: .text})]} else
+	(findings(notes)[] | {Node: .node, Result: "note", Text: .text})]} else
 ($problems | if . == [] then "ok       no problem found on \($cluster[0].nodes | length) nodes"
 else "problem  " + grouped end),
-(findings(told("note")) | "note     " + grouped) end,
+(findings(notes) | "note     " + grouped) end,
 exit(if $problems == [] then 0 else 1 end)
 '
 
@@ -1101,11 +1107,28 @@ command_status() {
 
 BACKENDS=3 # so many pods of a Service are examined
 
+# Prints whether a new kubelet may register this Node: true, false, or null if we
+# may not act as a kubelet. Nothing is stored.
+kubelet_registers() {	# name spec
+	if said=$(printf '{"apiVersion":"v1","kind":"Node","metadata":{"name":"%s"},"spec":%s}' "$1" "$2" |
+	    kube --as system:node:weaved-doctor --as-group system:nodes \
+	    create --dry-run=server --validate=false -f - 2>&1); then
+		echo true
+	else
+		case $said in *impersonate*) echo null ;; *[Ff]orbidden* | *denied*) echo false ;; *) echo null ;; esac
+	fi
+}
+
 doctor_cluster() {
+	kubelets='{"other": false, "range": false}'
+	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
+	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
+		\"range\": $(kubelet_registers weaved-doctor '{"podCIDR":"192.0.2.0/24"}')}"
 	ask_nodes 'weavectl -j doctor;'
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
-	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson json "$json"
+	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
+	    --argjson json "$json"
 }
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.

@@ -217,6 +217,25 @@ ranges_body() {
 	done
 }
 
+atf_test_case host_ranges
+host_ranges_body() {
+	find_helm
+	render --set 'hostRanges=true,staticPodLabels={k8s-app}'
+	configuration >conf
+	atf_check -o match:'^host-ranges: kubernetes' -o match:'^fast-path: no' cat conf
+	says weaved-kubelets .ValidatingAdmissionPolicyBinding.spec.policyName
+	says true '.ValidatingAdmissionPolicy.spec.validations[1].expression | endswith("[\"k8s-app\"])")'
+	says null 'main.securityContext.capabilities.add | index("BPF")'
+	refuses 'needs Kubernetes 1.30' --set hostRanges=true --kube-version 1.29.9
+	for bad in encryption=false guard=false fastPath=true; do
+		refuses hostRanges --set "hostRanges=true,$bad" --kube-version 1.34.0
+	done
+	in_cluster '.nodes = 3'
+	refuses 'needs nodes with a podCIDR' --set hostRanges=true --kube-version 1.34.0
+	in_cluster '.nodes = 3 | .podCIDR = "10.32.1.0/24"'
+	render --set hostRanges=true
+}
+
 may_read() {		# resources values
 	render --set "$2"
 	says "$1" '[.ClusterRole.rules[] | select(.verbs[0] == "list").resources[]] | join(" ")'
@@ -405,6 +424,7 @@ atf_init_test_cases() {
 	atf_add_test_case password
 	atf_add_test_case values
 	atf_add_test_case ranges
+	atf_add_test_case host_ranges
 	atf_add_test_case rights
 	atf_add_test_case pods
 	atf_add_test_case hand_over

@@ -31,6 +31,8 @@ cluster() {
 	echo "$*" >>calls
 	pod=$(echo "$*" | sed -n 's/.*\(exec\|logs\) pod-\([a-z]\).*/\2/p')
 	case $* in
+	*'--as system:node:'*) case $(cat) in *podCIDR*) said=range ;; *) said=other ;; esac
+		! cat "$said.refusal" 2>/dev/null ;;
 	*'-o name') case $* in *nodeName=[abc]\ *) echo pod/it ;; esac ;;
 	*exec*weave-cni*) for script; do :; done
 		sh -c "cd $pod.cni$(printf %s "${script#*net.d}" | sed "s,/host/opt/cni/bin,../$pod.bin,")" ;;
@@ -222,6 +224,22 @@ cluster_policies_body() {
 	weave_says 1 '^problem  b, c: the ClusterNetworkPolicies are not in force' doctor
 }
 
+atf_test_case host_ranges
+host_ranges_body() {
+	cluster
+	weave_says 0 'no problem found' doctor
+	atf_check -s exit:1 grep -e --as calls
+	change pods.json '.items[].spec.containers[0].command = ["-o", "host-ranges=kubernetes"]'
+	weave_says 1 'problem .*enable the admission plugin NodeRestriction' doctor
+	echo 'nodes "weaved-other" is forbidden' >other.refusal
+	weave_says 1 'problem .*can take the range of another node' doctor
+	echo 'ValidatingAdmissionPolicy weaved-kubelets denied request' >range.refusal
+	weave_says 0 'no problem found' doctor
+	atf_check -s exit:1 grep note out
+	echo 'users is forbidden: User "x" cannot impersonate resource' >range.refusal
+	weave_says 0 'note .*right to impersonate' doctor
+}
+
 # A node that does not answer is named, and the others are shown.
 atf_test_case down
 down_body() {
@@ -332,6 +350,7 @@ atf_init_test_cases() {
 	atf_add_test_case pods_network
 	atf_add_test_case stuck_update
 	atf_add_test_case cluster_policies
+	atf_add_test_case host_ranges
 	atf_add_test_case down
 	atf_add_test_case report
 	atf_add_test_case arguments

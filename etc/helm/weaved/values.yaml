@@ -22,6 +22,11 @@ policies: true
 flows: true
 # Let a pod send only from its own addresses.
 guard: true
+# Let each node send and receive only for the addresses of its podCIDR, so that
+# root on one node cannot pose as the pods of others. See docs/host-ranges.md.
+hostRanges: false
+# With hostRanges: the only labels that static pods may have.
+staticPodLabels: [component, tier]
 # Let a pod reach itself through a Service.
 hairpin: true
 

@@ -4,11 +4,28 @@
 
 BACKENDS=3 # so many pods of a Service are examined
 
+# Prints whether a new kubelet may register this Node: true, false, or null if we
+# may not act as a kubelet. Nothing is stored.
+kubelet_registers() {	# name spec
+	if said=$(printf '{"apiVersion":"v1","kind":"Node","metadata":{"name":"%s"},"spec":%s}' "$1" "$2" |
+	    kube --as system:node:weaved-doctor --as-group system:nodes \
+	    create --dry-run=server --validate=false -f - 2>&1); then
+		echo true
+	else
+		case $said in *impersonate*) echo null ;; *[Ff]orbidden* | *denied*) echo false ;; *) echo null ;; esac
+	fi
+}
+
 doctor_cluster() {
+	kubelets='{"other": false, "range": false}'
+	! holds 'any(.items[].spec.containers[].command[]?; . == "host-ranges=kubernetes")' "$work/pods.json" ||
+	    kubelets="{\"other\": $(kubelet_registers weaved-other '{}'),
+		\"range\": $(kubelet_registers weaved-doctor '{"podCIDR":"192.0.2.0/24"}')}"
 	ask_nodes 'weavectl -j doctor;'
 	# Most clusters do not have this kind.
 	tiers=$(kube get $CLUSTER_POLICIES -o json 2>/dev/null | jq '.items != []')
-	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson json "$json"
+	query "$jq_doctor" --argjson tiers "${tiers:-false}" --argjson kubelets "$kubelets" \
+	    --argjson json "$json"
 }
 
 # Adds the lines that a function of jq/doctor_way.jq makes of the standard input.

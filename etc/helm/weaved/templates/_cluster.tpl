@@ -4,18 +4,21 @@ no cluster, and then "service" is empty.
 
   service    the address of the Service "kubernetes"
   installed  whether the DaemonSet exists
-  podCIDR    at a first installation, some node's part of the range for pods
+  nodes      at a first installation or with hostRanges, the number of nodes
+  podCIDR    then also some node's part of the range for pods
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
 {{- $installed := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" | empty | not }}
 {{- $podCIDR := "" }}
-{{- if not (or $installed .Values.range) }}
+{{- $nodes := 0 }}
+{{- if or .Values.hostRanges (not (or $installed .Values.range)) }}
 {{- range (lookup "v1" "Node" "" "").items }}
+{{- $nodes = add1 $nodes }}
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
 {{- end }}
-{{- dict "installed" $installed "podCIDR" $podCIDR
+{{- dict "installed" $installed "nodes" $nodes "podCIDR" $podCIDR
   "service" (lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "")
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}

@@ -204,7 +204,7 @@ spec:
               # The parent's capabilities; see weaved(8), PROCESSES. BPF is for
               # the fast path, and is given up after the start.
               add: [NET_ADMIN, SETUID, SETGID, SETPCAP, SYS_CHROOT, KILL
-                {{- if ne (get $settings "fast-path" | include "weaved.value") "no" }}, BPF{{ end }}]
+                {{- if not (or .Values.hostRanges (eq (get $settings "fast-path" | include "weaved.value") "no")) }}, BPF{{ end }}]
           volumeMounts:
             - name: tun
               mountPath: /dev/net/tun
