@@ -65,7 +65,8 @@ static int make_port(
 static int make_inside(
     struct netlink *, const struct pod *, struct pod_links *, char *);
 static void write_sysctl(const char *, const char *);
-static void set_ipv6(const struct pod *, const char *);
+static void set_inside(
+    const struct pod *, const char *, const char *, const char *);
 static void wait_forwarding(struct netlink *, struct netlink_link *);
 static int attach(struct netlink *, struct netlink *, const struct pod *,
     struct pod_links *, char *);
@@ -383,18 +384,19 @@ write_sysctl(const char *path, const char *value)
 	close(fd);
 }
 
-/* Sets one of the IPv6 settings of the pod's interface to 0. */
+/* Changes a setting of the pod's interface. "family" is "ipv4" or "ipv6". */
 static void
-set_ipv6(const struct pod *pod, const char *setting)
+set_inside(const struct pod *pod, const char *family, const char *setting,
+    const char *value)
 {
 	char path[128];
 	int home;
 
-	snprintf(path, sizeof(path), "/proc/sys/net/ipv6/conf/%s/%s",
+	snprintf(path, sizeof(path), "/proc/sys/net/%s/conf/%s/%s", family,
 	    pod->ifname, setting);
 	if ((home = netlink_enter(pod->ns)) == -1)
 		return;
-	write_sysctl(path, "0");
+	write_sysctl(path, value);
 	netlink_leave(home);
 }
 
@@ -484,13 +486,13 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		return -1;
 	/* A pod that is not guarded could advertise itself as a router. */
 	if (guarded || pod->has_twins)
-		set_ipv6(pod, "accept_ra");
+		set_inside(pod, "ipv6", "accept_ra", "0");
 	/*
 	 * The guard allows only the link-local address that follows from the
 	 * MAC address.
 	 */
 	if (guarded)
-		set_ipv6(pod, "addr_gen_mode");
+		set_inside(pod, "ipv6", "addr_gen_mode", "0");
 	if (netlink_set_up(host, port->index) == -1)
 		return pod_fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));
@@ -510,7 +512,7 @@ make_inside(struct netlink *inside, const struct pod *pod,
 	for (size_t i = 0; i < pod->naddresses; i++) {
 		/* Docker disables IPv6 in containers without a network. */
 		if (pod->addresses[i].family == AF_INET6)
-			set_ipv6(pod, "disable_ipv6");
+			set_inside(pod, "ipv6", "disable_ipv6", "0");
 		if (netlink_add_address(
 			inside, links->inside.index, &pod->addresses[i]) == -1)
 			return pod_fail(error,
@@ -820,6 +822,9 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	char text[IPNET_STRLEN];
 	int result = 0;
 
+	/* Otherwise all later addresses of a subnet go with its first one. */
+	if (!add)
+		set_inside(pod, "ipv4", "promote_secondaries", "1");
 	if (host == NULL || inside == NULL)
 		result = pod_fail(
 		    error, "cannot open a netlink socket: %s", strerror(errno));
