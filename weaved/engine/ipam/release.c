@@ -16,6 +16,15 @@ ipam_release(struct ipam *ipam, uint32_t id, enum ipam_asker asker,
 	ipam_settle(ipam, now);
 }
 
+/* Copies what decides when an address is freed without a request. */
+static void
+copy_life(struct owner *to, const struct owner *from)
+{
+	to->kept = from->kept;
+	to->port = from->port;
+	to->until = from->until;
+}
+
 void
 release_try(struct ipam *ipam, struct request *request, uint64_t now)
 {
@@ -47,7 +56,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 		if (owners_add(
 			&request->released, id, owner->addr, owner->len)) {
 			copy = owners_find(&request->released, id, owner->addr);
-			copy->kept = owner->kept;
+			copy_life(copy, owner);
 		}
 		ipam_forget(ipam, owner);
 		ipam->ports.released = ipam->ports.asked;
@@ -73,7 +82,7 @@ release_undo(struct ipam *ipam, struct request *request)
 		owners_add(&ipam->owners, owner->id, owner->addr, owner->len);
 		back = owners_find(&ipam->owners, owner->id, owner->addr);
 		if (back != NULL)
-			back->kept = owner->kept;
+			copy_life(back, owner);
 		ipam_changed(ipam);
 	}
 	owners_free(&request->released);

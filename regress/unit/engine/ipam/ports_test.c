@@ -125,6 +125,12 @@ ATF_TC_BODY(unbridged, tc)
 	ipams_start(&net, 0);
 	ipams_run(&net, 400000);
 	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
+	/* A release that fails must not make the address one of a lost port. */
+	net.nodes[0].disk_full = true;
+	ATF_CHECK(!release_by_hand("macvlan/eth0/a"));
+	net.nodes[0].disk_full = false;
+	ipams_run(&net, 10000);
+	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
 	ipams_kill(&net, 0);
 	net.nodes[0].conf.rebooted = true;
 	ipams_start(&net, 0);
