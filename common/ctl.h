@@ -387,7 +387,7 @@ enum ctl_path_kind {
 	CTL_PATH_SEALED, /* through relays, which cannot read the frames */
 	CTL_PATH_READABLE, /* through relays, which can */
 	CTL_PATH_TCP, /* inside the TCP connection to the peer */
-	CTL_PATH_BLOCKED, /* it would be readable, which sealed-only forbids */
+	CTL_PATH_BLOCKED, /* a readable path, which sealed-only forbids */
 	CTL_PATH_KINDS
 };
 
@@ -409,14 +409,14 @@ struct ctl_path {
 };
 
 /*
- * What pings have lately shown of the way that a CTL_PATH describes. The rows
- * ascend by peer. Weave Net hosts, weaved before 0.4, and peers to which
- * relays have carried no sealed frames lately have none.
+ * What pings have lately measured on the path that a CTL_PATH describes. The
+ * rows are sorted by peer. There is no row for a Weave Net host, for weaved
+ * before 0.4, or for a relayed peer that got no sealed frames lately.
  */
 struct ctl_trip {
 	uint64_t peer;
 	uint32_t rtt; /* smoothed round trip, microseconds */
-	uint32_t loss; /* of 1000 pings or their answers */
+	uint32_t loss; /* pings without an answer, per thousand */
 };
 
 /* first two bytes of a MAC address whose other four are an IPv4 address */
@@ -548,7 +548,7 @@ struct ctl_counter {
 /* Will the container that asks for an address have a port on the bridge? */
 enum ctl_ip_port {
 	CTL_IP_PORT_UNKNOWN,
-	CTL_IP_PORT_YES, /* so its address is free once that port is gone */
+	CTL_IP_PORT_YES, /* yes; the address is freed when that port is gone */
 	CTL_IP_PORT_NO
 };
 
@@ -717,7 +717,8 @@ struct ctl_expose {
 enum ctl_origin {
 	CTL_ORIGIN_OPERATOR,
 	CTL_ORIGIN_IPAM, /* IPAM has assigned it to this node of Kubernetes */
-	CTL_ORIGIN_FORMER /* the same, but ipalloc-range has changed since */
+	/* assigned like that, but from a former ipalloc-range */
+	CTL_ORIGIN_FORMER
 };
 
 struct ctl_pod_close {

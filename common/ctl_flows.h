@@ -4,7 +4,8 @@
 
 #include <stdint.h>
 
-#define CTL_FLOWS_FILE_MAX (1u << 20) /* of policies to try, bytes */
+/* largest file of policies to try, bytes */
+#define CTL_FLOWS_FILE_MAX (1u << 20)
 
 enum ctl_flows_action {
 	CTL_FLOWS_LIST,

@@ -19,10 +19,13 @@ struct ctl_hosts {
 
 enum ctl_host_state {
 	CTL_HOST_OWN, /* this host; the first row of the first page */
-	/* These have no pinned key. */
+	/* Hosts in these states have no pinned key. */
 	CTL_HOST_KEYLESS,
 	CTL_HOST_EVICTED,
-	/* These have one, and say what the peer has proved last. */
+	/*
+	 * Hosts in these states have a pinned key. The state says what the peer
+	 * has proved last.
+	 */
 	CTL_HOST_UNSEEN, /* nothing since the daemon started */
 	CTL_HOST_SAME,
 	CTL_HOST_OTHER,
@@ -33,15 +36,17 @@ enum ctl_host_state {
 struct ctl_host {
 	uint64_t name;
 	/*
-	 * The daemon numbers the keys as it pins them. The upper 32 bits are
-	 * random in each run. CTL_HOST_OWN has the latest number.
+	 * The daemon gives each key a serial number when it pins the key. The
+	 * upper 32 bits are random in each run. The row CTL_HOST_OWN has the
+	 * latest number.
 	 */
 	uint64_t serial;
 	int64_t since; /* when the key was pinned, seconds since 1970 */
 	uint32_t slot;
 	uint32_t state; /* enum ctl_host_state */
 	uint8_t key[CTL_HOST_KEY]; /* zeros if there is none */
-	char nickname[CTL_HOST_NICKNAME]; /* the first that came with the key */
+	/* the host's nickname when its key was pinned */
+	char nickname[CTL_HOST_NICKNAME];
 };
 
 struct ctl_evict {

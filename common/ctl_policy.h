@@ -132,7 +132,7 @@ struct ctl_policy_address {
 	uint8_t addr[16];
 };
 
-/* The numbers of ClusterNetworkPolicies. Sent only if they are known. */
+/* How many ClusterNetworkPolicies there are. Sent only if that is known. */
 struct ctl_tiers {
 	uint32_t admin;
 	uint32_t baseline;
@@ -148,9 +148,9 @@ enum ctl_action {
 struct ctl_decider {
 	uint32_t place; /* as in struct ctl_policy_address */
 	uint32_t rule; /* counted from 1 */
-	uint8_t baseline; /* 0: the tier Admin */
+	uint8_t baseline; /* 1 for the tier Baseline, 0 for Admin */
 	uint8_t action; /* enum ctl_action */
-	uint8_t doubt; /* 1: it denies only because something is unknown */
+	uint8_t doubt; /* 1 if the rule denies only because a fact is unknown */
 	uint8_t pad;
 	char policy[256];
 	char name[104]; /* of the rule, or empty */

@@ -14,9 +14,9 @@
 
 /*
  * Makes the veth pair of an endpoint, or removes it if addr is 0. Without a
- * tag, removes the pair of "owner", and fails if a container still has that.
- * Without an owner too, only lists the pairs of ended containers, each as a
- * CTL_PORT whose id is the owner.
+ * tag, removes the pair of "owner", and fails if a container still has that
+ * pair. With neither tag nor owner, only lists the pairs of ended containers,
+ * each as a CTL_PORT whose id is the owner.
  */
 struct ctl_endpoint {
 	char owner[CTL_IP_ID_MAX]; /* the id under which IPAM has addr */

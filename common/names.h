@@ -36,7 +36,10 @@ struct ctl_name {
 	/* for CTL_NAME_ADD: 1 if the name goes when no port has its address */
 	uint8_t pod;
 	uint8_t local;
-	/* for CTL_NAME_LOOKUP: 1 adds a row of any name below "name" */
+	/*
+	 * for CTL_NAME_LOOKUP: 1 asks for one more row if a longer name ends in
+	 * "name"
+	 */
 	uint8_t below;
 	/* 1 for the container's own name, which a reverse look-up gives */
 	uint8_t primary;
@@ -51,7 +54,7 @@ struct ctl_name {
 bool names_complete(const char *name, char whole[NAMES_SIZE]);
 /* The same for the name of a container, which may have dots of its own. */
 bool names_complete_label(const char *label, char whole[NAMES_SIZE]);
-/* Returns true if this whole name is the zone's or below it. */
+/* Returns true if the fully qualified name is the zone or is in it. */
 bool names_in_zone(const char *whole, const char *zone);
 
 #endif

@@ -16,12 +16,12 @@ bool hosts_ask(struct call *call, struct report *report);
 /* Returns the peer's row if it is in the mesh now, otherwise NULL. */
 const struct ctl_peer *hosts_peer(const struct report *report, uint64_t name);
 /*
- * Finds another host by its name, or by its first or present nickname.
+ * Finds another host by its peer ID, or by its first or present nickname.
  * Complains and returns NULL unless exactly one fits.
  */
 const struct ctl_host *hosts_find(
     const struct report *report, const char *text);
-/* Prints name, nickname, key and the age of the pin, without a newline. */
+/* Prints peer ID, nickname, host key and the key's age, without a newline. */
 void hosts_print(
     const struct report *report, const struct ctl_host *host, FILE *out);
 /* Returns for how many seconds the key has been pinned. */

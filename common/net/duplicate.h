@@ -9,8 +9,8 @@
 #include "common/ctl.h"
 
 /*
- * Sends up to this many probes, 150 ms apart. Returns 1, and who has answered,
- * or 0 if nobody has, or -1 if probing is impossible.
+ * Sends up to "probes" ARP probes, 150 ms apart. Returns 1 and sets "mac" if
+ * somebody has answered, 0 if nobody has, and -1 if probing is impossible.
  */
 int duplicate_ask(
     const struct ctl_status *status, uint32_t addr, int probes, uint8_t mac[6]);

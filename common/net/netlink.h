@@ -34,7 +34,8 @@ struct netlink_link {
 	uint32_t mtu;
 	bool hairpin; /* the link is a port of a bridge, in hairpin mode */
 	bool forwards; /* the link is a port of a bridge, in state forwarding */
-	bool had_carrier; /* now or earlier; for a veth, both ends were up */
+	/* has or had a carrier; for a veth, both ends were up */
+	bool had_carrier;
 	uint8_t mac[6];
 	char name[IF_NAMESIZE];
 	char kind[16]; /* "veth" */

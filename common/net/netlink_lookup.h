@@ -1,4 +1,4 @@
-/* Asks the kernel which ways and sources packets can take. */
+/* Asks the kernel which routes and source addresses packets can use. */
 #ifndef COMMON_NET_NETLINK_LOOKUP_H
 #define COMMON_NET_NETLINK_LOOKUP_H
 

@@ -7,7 +7,7 @@
 
 #include "common/net/netlink.h"
 
-/* type of a request that lacks an attribute */
+/* message type that marks a request to which an attribute could not be added */
 #define NETLINK_INCOMPLETE NLMSG_OVERRUN
 
 typedef void (*netlink_parse)(struct nlmsghdr *answer, void *arg);
@@ -43,8 +43,8 @@ int netlink_ask(struct netlink *netlink, struct nl_msg *msg,
 int netlink_dump(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);
 /*
- * Like netlink_dump(), for a list that is too long to keep. If the list changes
- * meanwhile, parse() gets its entries again.
+ * Like netlink_dump(), for a list that is too long to buffer. If the list
+ * changes during the dump, parse() gets the entries a second time.
  */
 int netlink_dump_again(struct netlink *netlink, struct nl_msg *msg,
     netlink_parse parse, void *arg);

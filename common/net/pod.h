@@ -139,8 +139,9 @@ int pod_adopt(const struct pod *pod, char error[POD_ERROR_MAX]);
 int pod_change_address(const struct pod *pod, const struct ipnet *address,
     bool add, char error[POD_ERROR_MAX]);
 /*
- * Returns true if a pod with this id is attached. The answer comes sooner with
- * the pod's namespace and the name of its link; otherwise "ns" is -1.
+ * Returns true if a pod with this id is attached. The pod's namespace "ns" and
+ * the name of its link make the answer faster; pass -1 as "ns" if it is
+ * unknown.
  */
 bool pod_attached(const char *id, int ns, const char *ifname);
 

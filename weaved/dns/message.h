@@ -33,7 +33,8 @@ enum dns_kind {
 	DNS_NAME, /* a name in NAMES_DOMAIN */
 	/* a name without dots, which is ours if a container has it */
 	DNS_SHORT,
-	DNS_DOTTED, /* the same for the address of a name with dots */
+	/* likewise a name with dots, if the question is for its address */
+	DNS_DOTTED,
 	DNS_LOCALHOST, /* "localhost" or a name below it (RFC 6761 6.3) */
 	DNS_ADDRESS /* the name of an IPv4 address, which may be a pod's */
 };
@@ -56,8 +57,8 @@ struct dns_question {
 struct dns_found {
 	uint32_t addrs[DNS_ADDRS_MAX];
 	size_t naddrs;
-	char name[NAMES_SIZE]; /* of the row that best names its container */
-	int rank; /* how well "name" does that */
+	char name[NAMES_SIZE]; /* the name that fits the container best */
+	int rank; /* how well "name" fits; higher is better */
 	bool below; /* longer names end in the question's name */
 };
 

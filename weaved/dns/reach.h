@@ -9,7 +9,7 @@
 
 struct reach;
 
-/* Gets what to answer. The caller must then call reach_free(). */
+/* Gets the addresses to answer with. The caller must then call reach_free(). */
 typedef void reach_done(void *arg, const struct dns_found *found);
 
 /* Takes over fd, a pipe to netcfg, and closes the previous pipe. */
@@ -17,8 +17,8 @@ void reach_connect(int fd);
 /*
  * Calls done() with those of the addresses that are in a network of the
  * container with the address "asker". If its networks are unknown, done() gets
- * all addresses; unless "strict" is true, also if no address is in them.
- * Returns NULL if netcfg cannot be asked now.
+ * all addresses. If no address is in them, done() gets all addresses, too, or
+ * none if "strict" is true. Returns NULL if netcfg cannot be asked now.
  */
 struct reach *reach_ask(uint32_t asker, bool strict,
     const struct dns_found *found, reach_done *done, void *arg);

@@ -25,8 +25,9 @@ struct servers {
 };
 
 /*
- * Takes the servers from the text of a resolv.conf, which it changes. Leaves
- * out the address "self". A server that keeps its place keeps its state.
+ * Takes the servers from the text of a resolv.conf, and modifies that text.
+ * Leaves out the address "self". A server that stays at the same position keeps
+ * its state.
  */
 void servers_parse(struct servers *servers, char *text, struct endpoint self);
 /*

@@ -24,7 +24,7 @@ struct announce {
 	size_t nwanted;
 	struct ipaddr told[2 * ANNOUNCE_MAX]; /* daemon's targets, sorted */
 	size_t ntold;
-	/* for each of "told": no further node will be found at this address */
+	/* for each address in "told": dialling it will find no further node */
 	bool stuck[2 * ANNOUNCE_MAX];
 };
 
@@ -38,7 +38,7 @@ void announce_want(struct announce *announce, const struct nodes *nodes);
 void announce_row(struct announce *announce, struct nodes *nodes,
     const struct ctl_connection *row);
 void announce_choose(struct announce *announce, struct nodes *nodes);
-/* Notes a target that the daemon already has, whoever added it. */
+/* Notes a target that the daemon already has, from any source. */
 void announce_found(struct announce *announce, struct ipaddr addr);
 /* Forgets which targets the daemon has. */
 void announce_forget(struct announce *announce);

@@ -1,7 +1,7 @@
 /*
  * The key weave-net-config of the ConfigMap weave-net. Guides for Weave Net
- * tell people to put JSON with settings there. Only "fastdp" has an effect,
- * which is read from a file when the daemon starts.
+ * tell people to put JSON with settings there. Only the setting "fastdp" has an
+ * effect. It is read from a file when the daemon starts.
  */
 #ifndef KUBE_GUIDE_CONFIG_H
 #define KUBE_GUIDE_CONFIG_H

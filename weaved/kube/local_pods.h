@@ -21,7 +21,7 @@
 
 struct local_pods;
 
-/* Pass this to watcher_new(), with a struct residents as "store". */
+/* Pass this to watcher_new(), with a struct local_pods as "store". */
 extern const struct watch_kind local_pods_watch;
 
 /* "node" is the name of our own node. Returns NULL if there is no memory. */
@@ -31,7 +31,8 @@ void local_pods_free(struct local_pods *local_pods);
 uint64_t local_pods_due(const struct local_pods *local_pods);
 /*
  * A survey: call local_pods_begin() before asking for the ports,
- * local_pods_port() with each of them, and local_pods_end() if these were all.
+ * local_pods_port() with each port, and local_pods_end() if the list was
+ * complete.
  */
 void local_pods_begin(struct local_pods *local_pods, uint64_t now);
 void local_pods_port(

@@ -12,8 +12,8 @@
  * daemon starts even later. So the daemon finds the note, and starts with no
  * ranges instead of using those that were taken.
  *
- * This code does no I/O: requests go through reclaim_ops, one at a time. Times
- * are in milliseconds.
+ * This code does no I/O: requests go through membership_ops, one at a time.
+ * Times are in milliseconds.
  */
 #ifndef KUBE_MEMBERSHIP_H
 #define KUBE_MEMBERSHIP_H

@@ -17,7 +17,7 @@ struct settings;
 void policies_init(void (*warn)(struct reason *warnings));
 /*
  * Starts to enforce network policies as soon as netcfg is connected. "node" is
- * the name of our own node; it and the range in "set" are copied.
+ * the name of our own node; that name and the range in "set" are copied.
  */
 void policies_start(
     const char *node, const struct settings *set, const struct nodes *nodes);

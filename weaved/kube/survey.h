@@ -1,6 +1,6 @@
 /*
- * Which peers the daemon reaches, and which own addresses, from the rows that
- * the control process sends.
+ * Collects, from the rows that the control process sends, which peers the
+ * daemon reaches and which peers own addresses.
  */
 #ifndef KUBE_SURVEY_H
 #define KUBE_SURVEY_H

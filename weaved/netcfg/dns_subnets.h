@@ -1,5 +1,5 @@
 /*
- * Tells the dns process in which networks the container is that sent a query.
+ * Tells the dns process the networks of the container that has sent a query.
  * The query's source need not be in the mesh: Docker asks from the container's
  * address on docker_gwbridge. So we search the namespaces behind the bridge.
  */

@@ -22,7 +22,10 @@ static void note_twin(void *, const struct ipnet *);
 static void check_twin(
     struct in_use, const struct ctl_expose *, struct reason *);
 
-/* The ranges may overlap, but then their prefix lengths differ. */
+/*
+ * The former and the present range may overlap, but then their prefix lengths
+ * differ.
+ */
 static void
 note_pod(const struct imsg_in_use *address)
 {

@@ -1,7 +1,7 @@
 /*
  * The host's links and the notes at their ports, kept in memory, so that
- * attaching one pod costs the same beside a thousand others. Only links whose
- * change the kernel has reported are read again.
+ * attaching a pod takes no longer on a host with a thousand pods. Only links
+ * whose change the kernel has reported are read again.
  */
 #ifndef NETCFG_LINK_CACHE_H
 #define NETCFG_LINK_CACHE_H

@@ -126,9 +126,9 @@ links_fd(void)
 }
 
 /*
- * Hardly looks at the kernel's reports, because the kernel drops some when
- * there are many. The caller reads the present state instead. Each new port
- * gets a link-local address, which says nothing about the host's network.
+ * Reads little of the kernel's reports, because the kernel drops some when
+ * there are many. The caller reads the present state instead. Ignores
+ * link-local addresses, because each new port gets one.
  */
 bool
 links_drain(void)

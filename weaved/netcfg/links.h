@@ -16,7 +16,8 @@
 #include "weaved/weaved.h"
 
 struct links_conf {
-	uint64_t name; /* name of this host, used as the bridge's MAC address */
+	/* this host's peer ID, used as the bridge's MAC address */
+	uint64_t name;
 	uint32_t mtu; /* MTU of new pods */
 	/* "mtu" follows the host's link; see underlay_mtu() */
 	bool mtu_auto;

@@ -19,7 +19,10 @@ struct rules {
 	const struct imsg_owned_ranges *local;
 	struct twins twins;
 	bool masquerade6; /* masquerade twins like their addresses */
-	/* pods' addresses that only the bridge may bring; len is 0 for none */
+	/*
+	 * range whose source addresses may come only from the bridge; len is 0
+	 * for none
+	 */
 	struct subnet protected;
 };
 

@@ -60,10 +60,10 @@ int state_forget_addresses(const struct state *state);
  */
 int state_secret(const struct state *state, uint8_t *secret, size_t size);
 /*
- * Gets the seed of this host's key. Makes a new one if the file is missing or
- * was written under another name, as on a copied machine. Also if it is
- * damaged; then, and if it has vanished, sets *lost. Returns -1 with errno if
- * the seed cannot be kept.
+ * Gets the seed of this host's key. Makes a new seed if the file is missing, is
+ * damaged, or was written under another peer ID, as on a copied machine. Sets
+ * *lost if the file is damaged or has vanished. Returns -1 with errno if the
+ * seed cannot be kept.
  */
 int state_host_seed(const struct state *state, uint64_t name,
     uint8_t seed[KX3_KEY_LEN], bool *lost);

@@ -9,8 +9,8 @@
 /* Returns 1 to CTL_LANES_MAX. */
 unsigned workers_count(const struct conf *conf);
 /*
- * Returns true if so many lanes may poll: if all did so without a pause, they
- * would use at most half of the cores and of the quota.
+ * Returns true if this many lanes may poll: even if all of them polled without
+ * a pause, they would use at most half of the cores and of the quota.
  */
 bool workers_may_poll(unsigned lanes);
 

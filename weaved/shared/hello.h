@@ -52,7 +52,7 @@ uint32_t hello_agreed(const uint8_t *initiator, const uint8_t *responder);
 bool hello_looks_like(const uint8_t *body, size_t len);
 /* Returns the nonce in a HELLO that hello_get() has accepted. */
 const uint8_t *hello_nonce(const uint8_t *body);
-/* Returns the key in such a HELLO, or NULL if it has none. */
+/* Returns the host key in such a HELLO, or NULL if it has none. */
 const uint8_t *hello_key(const uint8_t *body, size_t len);
 /* Returns false if the frame is not a HELLO or has an unknown role. */
 bool hello_get(const uint8_t *body, size_t len, struct hello *hello);

@@ -170,7 +170,7 @@ struct policy_ranges {
 
 #define POLICY_PORTS_MAX 12
 
-/* Only the rules of a tiered chain do something else than accept. */
+/* Only the rules of a tiered chain have another action than POLICY_ACCEPT. */
 enum policy_action {
 	POLICY_ACCEPT,
 	POLICY_DENY,
@@ -198,8 +198,9 @@ struct policy_rule {
 		uint16_t last;
 	} ports[POLICY_PORTS_MAX]; /* the server ports that the rule admits */
 	/*
-	 * Set of addresses that are no peers, or 0. With one, neither are the
-	 * addresses of this host, which kube may learn late.
+	 * Set of addresses that do not count as peers, or 0. If there is such a
+	 * set, this host's addresses do not count as peers either, because kube
+	 * may learn them late.
 	 */
 	uint32_t except;
 };
@@ -222,14 +223,14 @@ struct policy_rules {
 #define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
 #define POLICY_ADDRESSES_MAX 16
 
-/* A port of the bridge, with what its record (common/net/port.h) says. */
+/* A port of the bridge, with what its note (common/net/port.h) says. */
 struct policy_port {
 	uint32_t key;
 	/* the same for all ports into one network namespace, or 0 if unknown */
 	uint32_t sandbox;
 	uint8_t gone; /* 1: the port no longer exists */
 	/*
-	 * 0: the port has no record, so the addresses are those that the pod
+	 * 0: the port has no note, so the addresses are those that the pod
 	 * itself has set. They only help to find the pod.
 	 */
 	uint8_t noted;
@@ -296,8 +297,8 @@ enum policy_seen_kind {
 	POLICY_SEEN_PASSED,
 	POLICY_SEEN_REFUSED,
 	/*
-	 * These packets were not noted. An address that is no pod's is replaced
-	 * by the other one, and the port is unknown.
+	 * These packets were not noted. An address that is not a pod's is
+	 * replaced by the address of the other end, and the port is unknown.
 	 */
 	POLICY_SEEN_LOST
 };
@@ -309,7 +310,8 @@ struct policy_seen {
 };
 
 struct policy_seen_end {
-	uint64_t lost; /* packets that were not noted, of unknown pods */
+	/* packets that were not noted, and whose pods are unknown */
+	uint64_t lost;
 	uint64_t recording; /* 0 if the kernel has refused the table */
 };
 

@@ -66,7 +66,7 @@ load(const uint8_t *const at[SLOTS], size_t offset)
 	return join(part);
 }
 
-/* Loads the same block for all slots. */
+/* Loads the same block into all slots. */
 INLINE vector
 load_all(const uint8_t *at)
 {

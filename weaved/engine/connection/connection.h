@@ -84,8 +84,8 @@ enum connection_state {
 	CONNECTION_WAIT3, /* version 3: waits for the parent process */
 	CONNECTION_FEATURES, /* waits for the peer's features */
 	/*
-	 * waits until we know whether it can replace an older connection, see
-	 * duplicates.c
+	 * the connection waits until we know whether it can replace an older
+	 * one; see duplicates.c
 	 */
 	CONNECTION_HELD,
 	CONNECTION_UP,
@@ -419,7 +419,7 @@ void connection_send(
 void connection_probe(struct connection *conn, uint64_t now);
 /* Returns true if the peer has not answered a probe in time. */
 bool connection_silent(const struct connection *conn, uint64_t now);
-/* Returns true while our kernel gets no acknowledgement for its repetitions. */
+/* Returns true while our kernel retransmits and gets no acknowledgement. */
 bool connection_repeats(const struct connection *conn);
 /* Returns the number of bytes that wait to be written. */
 size_t connection_pending(const struct connection *conn);

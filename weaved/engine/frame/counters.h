@@ -43,7 +43,8 @@ enum overlay_drop {
 	DROP_LOCAL_FLOOD,
 	/* Reasons to drop frames on their way to another peer: */
 	DROP_NO_ROUTE,
-	DROP_READABLE, /* relays could read it, which sealed-only forbids */
+	/* relays could read the frame, which sealed-only forbids */
+	DROP_READABLE,
 	DROP_LOOP, /* the next hop is where the frame came from */
 	DROP_NO_CONNECTION, /* there is no connection to the next hop */
 	DROP_NO_ADDRESS, /* the neighbour's UDP address is not known yet */

@@ -9,7 +9,7 @@
 
 #define IPV6_MTU_MIN 1280 /* every link carries this many bytes (RFC 8200, 5) */
 #define IPV6_TOO_BIG_MAX (FRAME_ETHERNET + IPV6_MTU_MIN)
-#define IPV6_ERROR_PAUSE 10 /* between two errors, ms */
+#define IPV6_ERROR_PAUSE 10 /* pause between two errors, ms */
 #define IPV6_ERROR_BURST 50 /* errors that need no pause */
 
 bool ipv6_is_multicast(const struct frame *frame);
@@ -28,7 +28,8 @@ size_t ipv6_too_big(const struct frame *frame, uint32_t mtu, uint64_t name,
  * IPV6_MTU_MIN, and the receiver cannot tell who has made the fragments.
  *
  * ipv6_fragment() works like frame_fragment(). "id" identifies the packet,
- * unless it is a fragment already. Without ipv6_can_fragment() it returns 0.
+ * unless it is a fragment already. It returns 0 if ipv6_can_fragment() is
+ * false.
  */
 bool ipv6_can_fragment(const struct frame *frame, uint32_t mtu);
 size_t ipv6_fragment(const struct frame *frame, uint32_t mtu, uint32_t id,

@@ -58,7 +58,7 @@ uint64_t names_changes(const struct names *names);
 /* Finds the entries with this whole name or, if it is empty, this address. */
 void names_lookup(struct names *names, const char *name, uint32_t addr,
     names_row *row, void *arg);
-/* Finds one entry whose name has further labels before this whole name. */
+/* Finds one entry whose name is below this fully qualified name. */
 void names_lookup_below(
     struct names *names, const char *name, names_row *row, void *arg);
 void names_list(struct names *names, bool local, names_row *row, void *arg);

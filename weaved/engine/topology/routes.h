@@ -33,8 +33,8 @@ void routes_free(struct routes *routes);
 bool routes_compute(struct routes *routes, const struct topology *topo);
 /*
  * Call this after routes_compute(). Of several neighbours that can relay frames
- * to a peer, chooses the one with the least distance, not the lowest name. Only
- * changes routes of two hops, which cannot form a loop.
+ * to a peer, chooses the one with the least distance, not the lowest peer ID.
+ * Only changes routes of two hops, which cannot form a loop.
  */
 void routes_prefer_near(struct routes *routes,
     uint8_t (*distance)(void *arg, uint64_t neighbour), void *arg);

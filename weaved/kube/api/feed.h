@@ -20,7 +20,7 @@ struct watcher *feed_new(const struct watch_kind *kind, void *store,
 void feeds_wake(void);
 /* Calls watcher_warn() for each feed, the oldest first. */
 void feeds_warn(struct reason *stuck, struct reason *ignored);
-/* Returns a random number below "bound", or 0. Ignores "arg". */
+/* Returns a random number below "bound", or 0 for 0. Ignores "arg". */
 uint32_t feed_random(void *arg, uint32_t bound);
 
 #endif

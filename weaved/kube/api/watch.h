@@ -24,7 +24,10 @@
  */
 #define WATCH_QUIET_MS 120000
 #define WATCH_SECONDS 300 /* shortest watch that we request, s */
-/* A server that is starting may lack a kind, or our right, this long, ms. */
+/*
+ * For this many ms, a server that is starting may lack a kind, or deny our
+ * right to read it.
+ */
 #define WATCH_LACK_MS 5000
 #define WATCH_ERROR_MAX 256
 
@@ -155,7 +158,7 @@ bool watcher_complete(const struct watcher *watcher);
 uint64_t watcher_heard(const struct watcher *watcher);
 /* Returns the error of the last attempt, or an empty string if it had none. */
 const char *watcher_error(const struct watcher *watcher);
-/* Returns true if an optional list counts as empty for lack of the right. */
+/* Returns true if an optional list is empty because we may not read it. */
 bool watcher_forbidden(const struct watcher *watcher);
 /* Returns true if the last attempt failed, other than by routine. */
 bool watcher_stuck(const struct watcher *watcher);

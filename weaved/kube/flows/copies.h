@@ -1,7 +1,7 @@
 /*
  * Lets the record of flows outlive its node. Each node gives a copy of its
  * saved record to two keepers. When the node is deleted, or begins another
- * record, these adopt the copy's flows, and so pass them on to their own
+ * record, the keepers adopt the copy's flows, and so pass them on to their own
  * keepers.
  *
  * docs/protocol.md 17 has the messages. This code does no I/O.
@@ -34,7 +34,10 @@ void copies_hear(struct copies *copies, const char *node, const uint8_t *data,
     size_t len, int64_t now);
 /* Returns a number that grows with each change of what copies_save() writes. */
 uint64_t copies_changes(const struct copies *copies);
-/* The copies follow the record in its file. Loading skips a damaged rest. */
+/*
+ * The copies follow the record in its file. Loading stops at the first damaged
+ * copy.
+ */
 void copies_save(const struct copies *copies, FILE *file);
 void copies_load(struct copies *copies, const char *file, size_t len);
 

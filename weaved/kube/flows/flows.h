@@ -30,18 +30,19 @@
 enum end_kind {
 	END_WORKLOAD,
 	END_NODE,
-	END_ADDRESSES /* one end for all of them; the flow has the addresses */
+	/* one end for all other addresses; the flow has the span */
+	END_ADDRESSES
 };
 
 struct end {
 	RB_ENTRY(end) entry;
 	enum end_kind kind;
 	uint32_t refs;
-	char *key; /* tells ends apart */
+	char *key; /* unique key of the end */
 	char *shown; /* the JSON object that users see */
 	char *pod; /* JSON: workload_sample() of the last pod */
-	char namespace[64]; /* of a workload */
-	void *made; /* for the code that walks the flows */
+	char namespace[64]; /* empty unless the end is a workload */
+	void *made; /* scratch pointer for code that walks the flows */
 };
 
 /* The arrays have the client at EGRESS, and the server at INGRESS. */
@@ -51,15 +52,16 @@ struct flow {
 	struct flow_traits {
 		uint8_t protocol;
 		bool ipv6;
-		/* the pod has used another address than selectors admit */
+		/* the pod has used an address that selectors do not admit */
 		bool further[DIRECTIONS];
 		bool own_node; /* the END_NODE is the node of the pod */
-		uint8_t zone; /* of END_ADDRESSES */
+		uint8_t zone; /* zone of the END_ADDRESSES */
 		bool passed; /* false if its packets have only been refused */
 	} is;
 	/* Flows that agree in the fields above are a group. */
 	uint16_t port, end_port; /* inclusive; both have been seen */
-	struct span span; /* of END_ADDRESSES; both bounds have been seen */
+	/* addresses of the END_ADDRESSES; both bounds have been seen */
+	struct span span;
 	/* the last connection */
 	struct ipaddr last_addrs[DIRECTIONS];
 	uint16_t last_port;
@@ -84,7 +86,7 @@ struct flows {
 	struct end_tree ends;
 	struct flow_tree all;
 	size_t n;
-	size_t bytes; /* in the texts of the ends */
+	size_t bytes; /* total length of the ends' texts */
 	json_t *used; /* number of flows, by namespace */
 	/* pods that had an address lately, because a job may end quickly */
 	struct {
@@ -96,16 +98,20 @@ struct flows {
 	size_t next_ended;
 	struct waiting *waiting;
 	size_t nwaiting;
-	json_t *unlisted; /* its keys are addresses that have waited in vain */
-	uint32_t id; /* tells this record from a former one of our node, or 0 */
+	/* its keys are addresses for which no pod was listed in time */
+	json_t *unlisted;
+	/* distinguishes this record from former ones of our node, or 0 */
+	uint32_t id;
 	int64_t since; /* when the record began */
 	/*
 	 * Packets and connections that found no room. Each member has Lost (a
 	 * number), At (the last time), By (the workload that took the room) and
-	 * Namespaces. If that list is empty, the loss may concern any of them.
+	 * Namespaces. If that list is empty, the loss may concern any
+	 * namespace.
 	 */
 	json_t *losses;
-	uint64_t changes; /* counts those that are not only in times */
+	/* counts the changes, except those that only renew times */
+	uint64_t changes;
 };
 
 /* "range" is that of the pods. Returns NULL if there is no memory. */
@@ -113,8 +119,8 @@ struct flows *flows_new(
     struct cluster *cluster, struct subnet range, int64_t now);
 void flows_free(struct flows *flows);
 /*
- * Finds or adds an end, and takes a reference to it. Frees the two objects; the
- * second may be NULL. Returns NULL if there is no room.
+ * Finds or adds an end, and takes a reference to it. Frees "shown" and "pod";
+ * "pod" may be NULL. Returns NULL if there is no room.
  */
 struct end *flows_end(struct flows *flows, json_t *shown, json_t *pod);
 void flows_drop(struct flows *flows, struct end *end);
@@ -135,7 +141,10 @@ void flows_note_lost(
     struct flows *flows, const struct policy_denied *connection, int64_t now);
 /* Notes the waiting connections whose pods are known, or whose time is up. */
 void flows_retry(struct flows *flows, int64_t now);
-/* Returns the namespace that may still get this connection, or NULL. */
+/*
+ * Returns the namespace whose record may still gain this waiting connection, or
+ * NULL.
+ */
 const char *flows_awaits(
     const struct flows *flows, const struct waiting *waiting);
 /* Call this before a pod loses its address. */

@@ -1,8 +1,8 @@
 /*
  * Judges flows by the present policies and by tried ones. A flow stands for
  * many connections: between all running pods of its workloads, and with all
- * ports and addresses of its ranges. One connection is judged for each
- * difference that a policy makes.
+ * ports and addresses of its ranges. Of the connections that all policies treat
+ * alike, only one is judged.
  */
 #ifndef KUBE_FLOWS_JUDGE_H
 #define KUBE_FLOWS_JUDGE_H
@@ -10,13 +10,17 @@
 #include "weaved/kube/flows/flows.h"
 #include "weaved/kube/flows/tried.h"
 
-#define JUDGE_PODS_MAX 16 /* pods of a workload that policies tell apart */
+/* most pods of a workload that policies may treat differently */
+#define JUDGE_PODS_MAX 16
 
-/* What represents an end of a flow. It is the end's "made". */
+/* The pods that represent an end of a flow. The end's "made" points to this. */
 struct stand_in {
 	json_t *shown;
-	struct ipaddr addr; /* of a node */
-	/* the running pods that differ, or else only "last" */
+	struct ipaddr addr; /* address of a node */
+	/*
+	 * the running pods that policies treat differently, or only "last" if
+	 * none runs
+	 */
 	const struct pod *pods[JUDGE_PODS_MAX];
 	size_t npods;
 	bool more; /* there are more pods that differ */
@@ -29,9 +33,10 @@ struct judge {
 	struct flows *flows;
 	struct tried *tried; /* NULL if no file is tried */
 	struct stand_in *stand_ins;
-	/* What policies tell apart; each array is sorted. */
-	uint64_t *texts; /* addresses of the keys and values in selectors */
-	uint32_t *ports; /* the first ports of ranges, and those after them */
+	/* The values that policies distinguish. Each array is sorted. */
+	uint64_t *texts; /* pointers to the keys and values in selectors */
+	/* the first port of each range, and the port after its end */
+	uint32_t *ports;
 	struct ipaddr *addrs; /* the same for addresses */
 	size_t ntexts, nports, naddrs;
 	bool failed;
@@ -51,10 +56,10 @@ void judge_end(struct judge *judge);
 /* Returns NULL if there is no memory. */
 struct stand_in *judge_stand_in(struct judge *judge, struct end *end);
 /*
- * These two need the stand-ins of the flow's ends. The first returns true if
- * the present policies allow the flow's last connection between any pods of its
- * ends. It fills in DecidedBy unless "deciders" is NULL. The second fills in
- * IsolatedBy if the flow breaks.
+ * These two need the stand-ins of the flow's ends. judge_present() returns true
+ * if the present policies allow the flow's last connection between any pods of
+ * its ends. It fills in DecidedBy unless "deciders" is NULL. judge_tried()
+ * fills in IsolatedBy if the flow breaks.
  */
 bool judge_present(
     const struct judge *judge, const struct flow *flow, json_t *deciders);

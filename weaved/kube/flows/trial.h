@@ -1,20 +1,24 @@
 /*
  * Judges the record of flows by the policies in force, and by policies that are
- * only tried. It never changes the cluster, so it cannot change what holds.
+ * only tried. It never changes the cluster, so it cannot affect the rules in
+ * force.
  */
 #ifndef KUBE_FLOWS_TRIAL_H
 #define KUBE_FLOWS_TRIAL_H
 
 #include "weaved/kube/flows/flows.h"
 
-/* The size and time of an answer. The flows beyond them are "Omitted". */
+/*
+ * Limits on the size and time of an answer. The flows beyond them are
+ * "Omitted".
+ */
 #define TRIAL_BYTES_MAX (12u << 20)
 #define TRIAL_MS 1500
 
 /*
  * Writes the answer that struct ctl_flows_text describes. Without a file, it
- * lists all flows. Otherwise the file is as tried_read() takes it, and it lists
- * the flows that pass now but would be refused with it.
+ * lists all flows. With a file, in the form that tried_read() takes, it lists
+ * the flows that pass now but that the file would refuse.
  */
 void trial_run(
     struct flows *flows, const char *file, size_t len, int64_t now, FILE *out);

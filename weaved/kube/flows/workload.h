@@ -1,7 +1,8 @@
 /*
  * Which workload a pod belongs to. That is the pod's owner, such as a
- * Deployment. Pods without one, and those of single Jobs, are one workload if
- * they have the same labels, apart from some that are known to change.
+ * Deployment. Pods without an owner, and the pods of single Jobs, are one
+ * workload if they have the same labels, apart from some that are known to
+ * change.
  *
  * A workload is described in JSON: Name ("NAMESPACE/NAME"), Namespace, Labels,
  * and Kind, which is the owner's kind, "Job" or "None". A record of weaved 0.3
@@ -15,7 +16,10 @@
 json_t *workload_describe(const struct pod *pod);
 /* Returns what policies need of the pod, in the form of a Pod. */
 json_t *workload_sample(const struct pod *pod);
-/* Returns the kind of the workload's owner, or NULL if it goes by labels. */
+/*
+ * Returns the kind of the workload's owner, or NULL if the workload is defined
+ * by labels.
+ */
 const char *workload_owner_kind(const json_t *workload);
 /* The pod must be in the workload's namespace. */
 bool workload_has(const json_t *workload, const struct pod *pod);

@@ -16,14 +16,16 @@ struct attached_port {
 	struct pod *pod; /* NULL while no pod is known */
 	bool doubted; /* see attached_doubt() */
 	bool old; /* it was there at the last attached_sweep() */
-	bool found; /* one of its addresses is that of "pod" */
+	/* the API server lists "pod" with one of the port's addresses */
+	bool found;
 };
 
 /* Takes a message POLICY_PORT. Returns false if there is no memory. */
 bool attached_put(struct cluster *cluster, const struct policy_port *told);
 /*
- * Call the first when netcfg begins to report all ports, and the second when it
- * has done so. That removes the ports that were not reported in between.
+ * Call attached_doubt() when netcfg begins to report all ports, and
+ * attached_sweep() when it has finished. That removes the ports that were not
+ * reported in between.
  */
 void attached_doubt(struct cluster *cluster);
 void attached_sweep(struct cluster *cluster);

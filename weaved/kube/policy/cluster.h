@@ -58,7 +58,7 @@ struct namespace
 	struct pod_tree pods;
 	struct policy_tree policies;
 	uint32_t npolicies;
-	uint32_t held; /* number of ports (attached.h) of its pods */
+	uint32_t held; /* number of ports (attached.h) that its pods have */
 	uint32_t round;
 	/*
 	 * There was no room for some policies of this namespace. They may
@@ -94,7 +94,8 @@ struct pod {
 	uint32_t created; /* time of creation; larger for newer pods */
 	uint32_t round;
 	uint32_t held; /* number of its ports (attached.h) */
-	bool deleted; /* only these ports still know the pod */
+	/* the API server has deleted the pod, but ports still hold it */
+	bool deleted;
 	bool host_network;
 	bool done; /* the pod's phase is Succeeded or Failed */
 	bool leaving; /* the pod is being deleted */
@@ -179,9 +180,11 @@ struct cluster {
 	struct address *changed; /* head of the list linked by next_changed */
 	TAILQ_HEAD(, place) places; /* in the order in which they were added */
 	TAILQ_HEAD(, tiered) tiers; /* see tiers.h */
-	size_t ntiered[2]; /* in the tiers Admin and Baseline */
+	/* number of policies in the tiers Admin and Baseline */
+	size_t ntiered[2];
 	uint32_t tiers_round;
-	bool tiers_changed; /* since compile.c has last looked */
+	/* the tiers have changed since compile.c last read them */
+	bool tiers_changed;
 	const struct nodes *nodes; /* NULL until they have been read */
 	struct term *node_peers; /* made of "nodes" when needed, or NULL */
 	size_t nplaces;

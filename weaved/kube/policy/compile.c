@@ -536,9 +536,9 @@ chain_finish(struct compiler *compiler, struct draft *rows,
 }
 
 /*
- * Returns NULL if the pod is not isolated in this direction. Cluster policies
- * apply even in a namespace that is refused for lack of room, or its pods could
- * escape a Deny of their own node.
+ * Returns NULL if the pod is not isolated in this direction. If the namespace
+ * is refused for lack of room, a pod under a cluster policy cannot even reach
+ * its own node, because it could otherwise escape a Deny of that node.
  */
 static struct term *
 chain_term(

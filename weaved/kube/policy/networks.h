@@ -16,7 +16,9 @@
 void networks_parse(
     const json_t *block, struct draft *ipv4, struct draft *ipv6);
 void networks_add(struct draft *draft, struct ipaddr first, struct ipaddr last);
-/* Adds the addresses of "net" that are not in "except", and empties that. */
+/*
+ * Adds the addresses of "net" that are not in "except", and empties "except".
+ */
 void networks_add_except(
     struct draft *draft, const struct ipnet *net, struct draft *except);
 /* Like draft_finish(), for ranges that were added in any order. */

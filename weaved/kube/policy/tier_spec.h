@@ -4,9 +4,10 @@
  * What is unknown must never open anything: the labels of a pod or namespace,
  * or a part of the policy. So Accept and Pass apply only if they certainly
  * match. Deny applies if it may match. Each Pass is followed by such a Deny,
- * for what the Pass may have meant. So a rule becomes zero, one or two
- * TERM_RULEs. An address of the pods' range that no known pod or node has may
- * be that of any pod: its second one, or that of a pod that is not listed.
+ * for the connections that the Pass might match. So a rule becomes zero, one or
+ * two TERM_RULEs. An address of the pods' range that no known pod or node has
+ * is called a stranger. It may belong to any pod: as a second address, or
+ * because the API server does not list the pod.
  */
 #ifndef KUBE_POLICY_TIER_SPEC_H
 #define KUBE_POLICY_TIER_SPEC_H
@@ -16,13 +17,14 @@
 /* The data of a TERM_RULE. Its third part is the rule's name, a TERM_TEXT. */
 struct tier_rule {
 	struct row_action row;
-	uint8_t guards; /* 1: it applies also if the subject is in doubt */
-	uint8_t doubt; /* 1: it denies only because something is unknown */
-	uint32_t number; /* of the policy's rule, counted from 1 */
+	/* 1 if the rule applies even if the subject is in doubt */
+	uint8_t guards;
+	uint8_t doubt; /* 1 if the rule denies only because a fact is unknown */
+	uint32_t number; /* number of the policy's rule, counted from 1 */
 };
 
 struct tier_spec {
-	bool baseline; /* the tier; otherwise Admin */
+	bool baseline; /* true for the tier Baseline, false for Admin */
 	bool doubted; /* a part of the policy is not understood */
 	bool names_nodes;
 	bool has_strangers; /* a rule has a TERM_STRANGERS */

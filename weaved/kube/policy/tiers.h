@@ -42,7 +42,8 @@ struct tier_walk {
 	enum direction direction;
 	bool baseline;
 	/* The caller zeroes the rest, and may read "policy". */
-	const struct tiered *policy; /* has the last rule that was returned */
+	/* the policy of the last rule that was returned */
+	const struct tiered *policy;
 	uint32_t next;
 	bool sure; /* that policy certainly selects the pod */
 };

@@ -66,7 +66,7 @@ struct opinion {
 	uint32_t rule;
 	/* the rules that match in the tiers Admin and Baseline */
 	struct decider tiers[2];
-	/* the connection has no port, but these rules apply only to some */
+	/* the connection has no port, but these rules need one */
 	bool needs_port;
 };
 
@@ -97,7 +97,7 @@ bool policy_isolates(const struct policy *policy, const struct pod *pod,
     enum direction direction);
 /* Returns true if the pod is among "peers", a term of the kind TERM_PEERS. */
 bool peers_have(const struct term *peers, const struct pod *pod);
-/* Returns true if pods of this namespace can be among them. */
+/* Returns true if these peers can include pods of this namespace. */
 bool peers_select(const struct term *peers, const struct namespace *namespace);
 
 #endif

@@ -41,7 +41,10 @@ struct foreign_rule {
 	uint64_t handle;
 	enum foreign_link in, out;
 	bool state; /* the rule tests conntrack's data with iptables' module */
-	/* that test lets replies pass, and connections that DNAT redirects */
+	/*
+	 * that test lets replies pass; it lets connections pass that DNAT has
+	 * redirected
+	 */
 	bool replies, redirected;
 	bool more; /* the rule has further conditions or actions */
 	bool nflog; /* the rule sends packets to a logging program */

@@ -14,7 +14,10 @@
  * that later.
  */
 void legacy_open(void);
-/* Call this if the table "filter" has appeared since. Takes over the socket. */
+/*
+ * Call this if the table "filter" has appeared since the start. Takes over the
+ * socket.
+ */
 void legacy_appeared(int fd);
 /*
  * Like foreign_rules_remove_weave(), removes the rules that Weave Net left.

@@ -1,4 +1,4 @@
-/* What the files nft*.c need from each other. */
+/* Declarations shared by the files nft*.c. */
 #ifndef NETCFG_NFT_NFT_INTERNAL_H
 #define NETCFG_NFT_NFT_INTERNAL_H
 

@@ -45,7 +45,7 @@ void filter_start(const struct script_conf *conf, struct netlink *netlink);
  */
 void filter_end(void);
 /*
- * Call this when a port of the bridge, or its record, may have changed. Blocks
+ * Call this when a port of the bridge, or its note, may have changed. Blocks
  * each new port of Kubernetes until the kube process has decided about its pod.
  */
 void filter_ports_changed(void);

@@ -20,7 +20,7 @@
 #define SCRIPT_PORTS SCRIPT_TABLES /* the slot of the table in ports.h */
 #define SCRIPT_SLOTS (SCRIPT_PORTS + 1)
 #define SCRIPT_TABLE_MAX 48
-/* of hooks for input: after IPVS has taken the packets to its services */
+/* priority of input hooks: after IPVS has taken the packets for its Services */
 #define SCRIPT_PRIORITY_INPUT 200
 #define SCRIPT_NODE "node" /* the chain of script_enforce_node() */
 
@@ -79,8 +79,8 @@ void script_members(struct nft_batch *batch, const struct script_conf *conf,
     const struct mirror_set *set, size_t from, size_t end);
 /*
  * Makes a chain that lets a pod talk only with its own host and with itself,
- * until script_rules() adds rules to the chain. A tiered chain is of use only
- * with all its rules.
+ * until script_rules() adds rules to the chain. A tiered chain must get all its
+ * rules before it is used.
  */
 void script_chain(struct nft_batch *batch, uint32_t chain, bool tiered);
 /* Adds the rules with the indexes "from" to "end" - 1 to the chain. */

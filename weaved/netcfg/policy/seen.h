@@ -15,7 +15,7 @@
  */
 void seen_report(
     struct pipe *kube, const struct script_conf *conf, const char *policies);
-/* Makes the next answer have all that the table has, for a new kube process. */
+/* Makes the next answer include the whole table, for a new kube process. */
 void seen_repeat(void);
 void seen_remove(const char *bridge);
 

@@ -21,7 +21,10 @@
 
 struct kx3;
 
-/* name is this host's name; mesh is the name of the network, 1 to 63 bytes. */
+/*
+ * "name" is this host's peer ID; "mesh" is the name of the network, 1 to 63
+ * bytes.
+ */
 struct kx3 *kx3_new(uint64_t name, const char *mesh);
 /* Wipes everything. kx3 may be NULL. */
 void kx3_free(struct kx3 *kx3);
@@ -39,7 +42,7 @@ void kx3_set_slots(
  */
 void kx3_set_serials(struct kx3 *kx3, uint32_t primary, uint32_t secondary);
 /*
- * Gives this host its lasting key, an Ed25519 key from this seed. A handshake
+ * Sets the host key, an Ed25519 key that is made from this seed. A handshake
  * proves the keys of both hosts if both have one. kx3_host_key() returns the
  * public key, which is all zeros if there is none.
  */
@@ -49,8 +52,8 @@ void kx3_sign(const struct kx3 *kx3, const uint8_t hash[KX3_KEY_LEN],
     uint8_t signature[KX3_SIGNATURE_LEN]);
 /*
  * Writes a hash that identifies the password in this slot on all hosts. Returns
- * false if the slot is empty. The hash lets others check guesses, so it is only
- * for a password that is stolen already.
+ * false if the slot is empty. The hash lets others check guesses, so use it
+ * only for a password that is already stolen.
  */
 bool kx3_mark(const struct kx3 *kx3, size_t slot, uint8_t mark[KX3_MARK_LEN]);
 

@@ -32,7 +32,7 @@ struct exchange {
 	uint32_t count; /* number of this re-authentication in its session */
 	bool aegis; /* both sides offered AEGIS-256 for packets */
 	uint8_t key[KX3_KEY_LEN]; /* public key of the peer, or zeros */
-	uint8_t ss[KX3_KEY_LEN]; /* X25519 of both hosts' keys */
+	uint8_t ss[KX3_KEY_LEN]; /* X25519 shared secret of the two host keys */
 	uint8_t slots; /* if the peer dialled: number of slots in our answer */
 	uint8_t sid[KX3_SID_LEN];
 	/* if we dialled: hash state of the transcript after our share */

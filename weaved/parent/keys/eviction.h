@@ -1,9 +1,9 @@
 /*
  * Evicts hosts (docs/protocol.md 7). The signed message EVICT makes each host
- * forget their keys and mark its passwords as stolen. The leader then ends any
- * rotation that is under way, and runs a new one, only with the keys that the
- * operator has chosen. Hosts keep the message, and give it to those that return
- * with the new password.
+ * forget the evicted hosts' keys, and mark its own passwords as stolen. The
+ * leader then ends any rotation that is under way, and runs a new one, only
+ * with the keys that the operator has chosen. Hosts keep the message, and give
+ * it to those that return with the new password.
  */
 #ifndef PARENT_KEYS_EVICTION_H
 #define PARENT_KEYS_EVICTION_H
@@ -30,12 +30,12 @@ dispatch_handler eviction_handle; /* for IMSG_EVICT from control */
 void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
 /* Takes an EVICT, which may be forged or repeated. */
 void eviction_receive(struct session *from, const struct session_body *body);
-/* Tells a peer that has just proved a password of the latest evictions. */
+/* Sends the latest evictions to a peer that has just proved a password. */
 void eviction_greet(struct session *session);
 
 /* Returns true while this host leads an eviction. */
 bool eviction_leading(void);
-/* Returns true while it is still ending an earlier rotation. */
+/* Returns true while the eviction is still ending an earlier rotation. */
 bool eviction_prepares(void);
 /* Lists the hosts that the eviction's rotations have to reach. */
 size_t eviction_view(struct rotation_peer peers[ROTATION_PEERS_MAX]);

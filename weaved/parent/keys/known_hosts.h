@@ -1,7 +1,7 @@
 /*
- * Which key each peer has proved first, and who may therefore connect
- * (docs/protocol.md 4). While a password is marked as stolen, only these pinned
- * keys may, and no key is pinned.
+ * Remembers the first host key that each peer has proved, and decides by it who
+ * may connect (docs/protocol.md 4). While a password is marked as stolen, only
+ * peers with a pinned key may connect, and no new key is pinned.
  */
 #ifndef PARENT_KEYS_KNOWN_HOSTS_H
 #define PARENT_KEYS_KNOWN_HOSTS_H
@@ -24,7 +24,7 @@ void known_hosts_read(FILE *file);
 bool known_hosts_save(void);
 /* Tells a new engine which peers are evicted. */
 void known_hosts_announce(void);
-/* Returns the host in this slot, with the name 0 if the slot is free. */
+/* Returns the host in this slot. Its "name" is 0 if the slot is free. */
 const struct ctl_host *known_hosts_at(size_t slot);
 /* Returns false if this serial (struct ctl_host) is not of this run. */
 bool known_hosts_listed(uint64_t serial);
@@ -36,7 +36,7 @@ bool known_hosts_listed(uint64_t serial);
 bool known_hosts_admit(const struct session *session, const char *nickname);
 /* Ends the sessions and connections that are no longer admitted. */
 void known_hosts_sweep(void);
-/* Ends the connections whose password was revoked, without a time of grace. */
+/* Ends the connections whose password was revoked, without a grace period. */
 void known_hosts_end_revoked(void);
 /* Returns true if the peer has proved its pinned key. */
 bool known_hosts_proved(const struct session *session);
@@ -59,9 +59,15 @@ bool known_hosts_evict(uint64_t name, bool note);
 
 /* Returns true if we accept one of these passwords. */
 bool known_hosts_accept_any(const struct marks *marks);
-/* Returns true if our password in this slot is marked, or one of these. */
+/*
+ * Returns true if our password in this slot is marked as stolen, here or in
+ * "marks".
+ */
 bool known_hosts_is_stolen(size_t slot, const struct marks *marks);
-/* Marks these passwords as stolen. Returns true if one of ours was not yet. */
+/*
+ * Marks these passwords as stolen. Returns true if that has newly marked one of
+ * ours.
+ */
 bool known_hosts_mark(const struct marks *marks);
 bool known_hosts_closed(void);
 /* Call this when the accepted passwords have changed. */

@@ -1,8 +1,8 @@
 /*
  * The peers that a rotation must reach: those in the mesh, and those that were
  * connected in the last 24 hours, also before a restart of the daemon. Hosts
- * tell each other which neighbours they miss, because a new host has never met
- * these.
+ * tell each other which neighbours are absent, because a new host has never met
+ * those.
  */
 #ifndef PARENT_KEYS_MEMBERS_H
 #define PARENT_KEYS_MEMBERS_H
@@ -22,7 +22,7 @@ void members_meet(uint64_t name, bool up);
 void members_left(uint64_t name);
 /* Call this when a session has come up; it calls members_tell(). */
 void members_greet(struct session *session);
-/* Sends the message MISSING, unless we miss nobody. */
+/* Sends the message MISSING, unless no neighbour is absent. */
 void members_tell(struct session *to);
 void members_hear(const struct session_body *missing);
 bool members_has(uint64_t name);

@@ -23,7 +23,7 @@ void stretch_passwords(
     const struct password_slot slots[PASSWORD_SLOTS], void (*done)(void));
 /*
  * Stretches a password while another daemon still runs, so that the first call
- * of stretch_passwords() need not.
+ * of stretch_passwords() need not do it.
  */
 void stretch_ahead(const struct password *password, const struct settings *set);
 void stretch_free(void);

@@ -93,7 +93,10 @@ enum rotation_refusal {
 	ROTATE_MESH_REFUSAL_MAX
 };
 
-/* What a host keeps on disk. An id of zeros means that there is no rotation. */
+/*
+ * What a host keeps on disk about a rotation. An id of zeros means that there
+ * is none.
+ */
 struct rotation_saved {
 	uint8_t id[SESSION_ROTATION_LEN];
 	uint64_t generation;

@@ -32,7 +32,8 @@
  */
 #define DIALER_ALONE 4000
 #define DIALER_ALONE_EACH 100
-#define DIALER_IDS 0x80000000u /* the ids of its dials are lower */
+/* the ids of the dialer's own dials are lower than this */
+#define DIALER_IDS 0x80000000u
 /*
  * If a connection ends that lasted longer than this many ms, retries start with
  * the first interval again.

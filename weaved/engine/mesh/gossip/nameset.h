@@ -1,6 +1,6 @@
 /*
- * A set of names of peers, mostly of those whose records will be gossiped. If
- * there is no memory for a name, it is left out; gossip is repeated.
+ * A set of peer IDs, such as those of the peers whose records will be gossiped.
+ * If memory is short, a peer ID is left out; gossip is repeated.
  */
 #ifndef ENGINE_MESH_GOSSIP_NAMESET_H
 #define ENGINE_MESH_GOSSIP_NAMESET_H
@@ -24,7 +24,7 @@ void nameset_remove(struct nameset *set, uint64_t name);
 void nameset_drop(struct nameset *set, size_t count);
 void nameset_free(struct nameset *set);
 
-/* Inline, because each frame asks whether its peers are evicted. */
+/* Inline, because it is called for each frame, to find evicted peers. */
 static inline bool
 nameset_has(const struct nameset *set, uint64_t name)
 {
