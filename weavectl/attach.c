@@ -468,7 +468,10 @@ change(struct request *request, const struct ipnet *address, bool adds,
 	return 0;
 }
 
-/* A pod keeps its MAC address if it gives up the address behind it. */
+/*
+ * A pod keeps its MAC address even if it gives up the IPv4 address from which
+ * that was derived.
+ */
 static void
 avoid_mac(void *arg, const struct pod_row *row)
 {

@@ -30,7 +30,10 @@ look(struct call *call, char error[CTLCLIENT_ERROR_MAX])
 	size_t len = 0;
 	FILE *out;
 
-	/* Otherwise each packet would add the whole output to a log. */
+	/*
+	 * Leave the counters out of a log, or each packet would add the whole
+	 * output to it.
+	 */
 	report.steady = !isatty(STDOUT_FILENO);
 	if (call->link == NULL)
 		call->link = ctlclient_open(call->path, "weavectl " VERSION,

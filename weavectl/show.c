@@ -79,7 +79,7 @@ show_run(struct call *call)
 
 	if (done && call->arguments[0] != NULL)
 		report_keep_addresses(&report, call->arguments[0]);
-	/* A part of the answer is no evidence that the mesh is well. */
+	/* A partial answer is no evidence that the mesh works. */
 	if (!done)
 		report.has_status = false;
 	/* These two views have much to say even without the engine. */

@@ -822,7 +822,10 @@ pod_change_address(const struct pod *pod, const struct ipnet *address, bool add,
 	char text[IPNET_STRLEN];
 	int result = 0;
 
-	/* Otherwise all later addresses of a subnet go with its first one. */
+	/*
+	 * Otherwise, removing the first address of a subnet would remove all
+	 * later ones, too.
+	 */
 	if (!add)
 		set_inside(pod, "ipv4", "promote_secondaries", "1");
 	if (host == NULL || inside == NULL)

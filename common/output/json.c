@@ -228,7 +228,7 @@ output_trusted(const struct report *report)
 	return list;
 }
 
-/* "arg" is an array with the lists of lines and of their numbers. */
+/* "arg" is an array of two JSON lists: the lines, and their numbers. */
 static void
 add_line(void *arg, const struct finding *finding)
 {

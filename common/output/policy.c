@@ -228,7 +228,7 @@ describe_end(const struct report *report, const struct ctl_opinion *row,
 
 	address_of(report, row->ingress, row->addr, addr);
 	text_clean(row->object, clean);
-	/* Without policies, a pod of another node has an unknown address. */
+	/* Without policies, the address of another node's pod is unknown. */
 	if (strcmp(addr, NO_ADDRESS) == 0 &&
 	    row->verdict != CTL_VERDICT_NO_POLICY)
 		snprintf(text, size, "%s (no address yet)", clean);

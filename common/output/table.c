@@ -23,7 +23,10 @@ table_paint(enum table_colour colour, const char *text, FILE *out)
 		fprintf(out, "\033[%dm%s\033[m", colour, text);
 }
 
-/* Without memory, the terminal gets the tabs. */
+/*
+ * If memory is short, returns "out" itself, so the table is printed with its
+ * tabs.
+ */
 FILE *
 table_begin(struct table *table, const char *heading, FILE *out)
 {
@@ -36,7 +39,10 @@ table_begin(struct table *table, const char *heading, FILE *out)
 	return out;
 }
 
-/* Measures the columns if "out" is NULL. Colours take no room. */
+/*
+ * Prints the table, or only measures its columns if "out" is NULL. Escape
+ * sequences for colours have no width.
+ */
 static void
 pass(struct table *table, int widths[COLUMNS_MAX], FILE *out)
 {

@@ -1,6 +1,6 @@
 /*
- * The setting host-ranges: gives each new table to overlay and IPAM, and says
- * what is wrong with it.
+ * The setting host-ranges: gives each new table to overlay and IPAM, and
+ * reports what is wrong with the table.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 #include "common/log.h"
 #include "weaved/engine/engine_internal.h"
 
-#define TOLD_MAX 8 /* the status names at most so many hosts for one fault */
+#define TOLD_MAX 8 /* most hosts that the status names for one fault */
 #define NICKNAME_SHOWN 64
 
 static struct {

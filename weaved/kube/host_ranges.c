@@ -72,9 +72,10 @@ host_ranges_identity(void)
 }
 
 /*
- * Another node must not lend us its range by publishing our name, because it
+ * Another node must not give us its range by publishing our peer ID, because it
  * could take the range back when our pods have addresses in it. And a bad
- * annotation must not make a bad line, of which all nodes would warn.
+ * annotation must not cause a malformed line, because all nodes would warn of
+ * that.
  */
 static void
 write_node(const struct node_info *node, const char *detail, void *out)

@@ -12,7 +12,7 @@
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */
 #define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
 #define CONDITIONS_MAX 64
-#define LABELS_BYTES_MAX 16384 /* of a node, as JSON */
+#define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
 
 struct node {
@@ -21,7 +21,7 @@ struct node {
 	char *detail; /* see nodes_each(), or NULL */
 	uint32_t round;
 	unsigned dialled; /* a bit for each index of node_addr() */
-	bool met; /* since the last nodes_choose() */
+	bool met; /* connected since the last nodes_choose() */
 };
 
 RB_HEAD(node_tree, node);
@@ -522,7 +522,7 @@ nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max)
 	struct node *node;
 	size_t n = 0, kept = 0;
 
-	/* Each node gets one address in before any node gets more. */
+	/* List one address of each node before any further addresses. */
 	for (int more = 0; more < 2; more++)
 		RB_FOREACH(node, node_tree, &tree) {
 			unsigned rest = node->dialled & (node->dialled - 1);

@@ -88,7 +88,7 @@ annotation_is_due(void)
 	    (own_node.bridge == 0 || own_node.annotated != own_node.bridge);
 }
 
-/* Other nodes need our name and key for the setting host-ranges. */
+/* Other nodes need our peer ID and host key for the setting host-ranges. */
 static bool
 identity_is_due(void)
 {

@@ -113,7 +113,7 @@ ipam_free(struct ipam *ipam)
 	free(ipam);
 }
 
-/* Returns true if other peers than the ring's keeper own parts of it. */
+/* Returns true if a peer other than ring->peer owns a part of the ring. */
 static bool
 is_shared(const struct ring *ring)
 {
@@ -131,8 +131,9 @@ ipam_has_peers(const struct ipam *ipam)
 }
 
 /*
- * A host without a ring waits only if it may have had one. Whether a host with
- * a damaged file had peers is not always known.
+ * A host without a ring waits only if it may have had a ring before. A host
+ * with a damaged file always waits, because it may not know whether it had
+ * peers.
  */
 bool
 ipam_is_listening(const struct ipam *ipam, uint64_t now)
@@ -170,7 +171,7 @@ load(struct ipam *ipam, const uint8_t *data, size_t len, const char **damaged)
 		else if (ipam_has_ring(ipam))
 			ipam->conf.damaged = false;
 	} else if (is_shared(&store.state.ring)) {
-		/* The file with this host's name may be the damaged one. */
+		/* Perhaps the file with our peer ID is the damaged one. */
 		*damaged = "it belongs to another peer name";
 		ipam->lost = true;
 	} else
@@ -463,8 +464,9 @@ publish(struct ipam *ipam)
 }
 
 /*
- * Only rmpeer and reset take all ranges from a peer that is away. Each host
- * sees that in the ring, even one that was away itself at that time.
+ * Reports the absent peers that have lost all their ranges, which only rmpeer
+ * and reset cause. Each host sees that in the ring, even a host that was absent
+ * itself at that time.
  */
 static void
 tell_removed(struct ipam *ipam)
@@ -506,8 +508,9 @@ ipam_settle(struct ipam *ipam, uint64_t now)
 
 	transfer_advance(ipam, now);
 	/*
-	 * Counting raises versions. An old copy of the ring could then win
-	 * against the entries of peers to which we have given addresses since.
+	 * Counting the free addresses raises the versions of our entries. An
+	 * old copy of the ring could then override the entries of peers to
+	 * which we have given addresses since.
 	 */
 	if (ipam_has_ring(ipam) && !ipam_is_listening(ipam, now) &&
 	    ring_count_free(&ipam->ring, &ipam->space))
@@ -778,7 +781,7 @@ receive(struct ipam *ipam, uint64_t source, const struct ipam_state *state,
 		if (source != PEERNAME_UNKNOWN && source != ipam->conf.name)
 			ipam_announce(ipam, source, false);
 	} else if (state->has_paxos) {
-		/* Peers that elect a ring have none that we could wait for. */
+		/* Peers that elect a ring have no ring to wait for. */
 		if (!ipam->conf.damaged)
 			hear(ipam, now);
 		receive_paxos(ipam, &state->paxos, now);

@@ -1,6 +1,6 @@
 /*
  * With the setting host-ranges, the peers do not share a ring. Each host makes
- * its own from the table, and neither saves it nor tells it to others.
+ * its own ring from the table, and neither saves it nor sends it to others.
  * Addresses that no host has belong to PEERNAME_UNKNOWN.
  */
 #include <sys/param.h>

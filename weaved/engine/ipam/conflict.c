@@ -24,8 +24,8 @@
 #define RECLAIMS_NEW 256
 /*
  * Each address that we get from a peer adds entries to the ring for ever, and a
- * pod can give itself ever new addresses. So we ask for addresses that no
- * client has requested only while the ring has fewer entries than this.
+ * pod can give itself any number of new addresses. So we ask for addresses that
+ * no client has requested only while the ring has fewer entries than this.
  */
 #define RECLAIM_ENTRIES (RING_ENTRIES_MAX / 4)
 
@@ -88,10 +88,11 @@ conflict_note(
 /*
  * The two rings may name different owners for a range although its version is
  * the same in both, for example if several hosts ran rmpeer at once. Then the
- * owner with the higher name keeps the range. If we are that owner, raises the
- * version in our ring, so that all peers learn that the range is ours. If the
- * numbers of free addresses differ, the others leave it to ring_merge(),
- * because Weave Net decides by them. Returns true if our ring has changed.
+ * owner with the higher peer ID keeps the range. If we are that owner, raises
+ * the version in our ring, so that all peers learn that the range is ours.
+ * Other hosts leave a tie to ring_merge() if the numbers of free addresses
+ * differ, because Weave Net decides by those numbers. Returns true if our ring
+ * has changed.
  */
 static bool
 break_ties(struct ring *ours, const struct ring *theirs)
@@ -230,7 +231,7 @@ bool
 conflict_merge(
     struct ipam *ipam, uint64_t source, const struct ring *theirs, uint64_t now)
 {
-	/* A relay sends its own ring under the name of the first sender. */
+	/* A relay sends its own ring, with the first sender as source. */
 	const uint64_t keeper = theirs->peer & PEERNAME_MAX;
 	const bool fits = theirs->start == ipam->ring.start &&
 	    theirs->end == ipam->ring.end && ring_check(theirs) == NULL;
@@ -299,8 +300,9 @@ conflict_reclaim(struct ipam *ipam)
 }
 
 /*
- * Until the new owner of an address has our request, it may assign the address.
- * Its ring often comes a moment before the route to it.
+ * Asks at once, because the new owner of an address may assign it until our
+ * request arrives. Retries soon, because the owner's ring often arrives a
+ * moment before the route to the owner.
  */
 void
 conflict_reclaim_new(struct ipam *ipam, uint64_t now)

@@ -84,7 +84,10 @@ answer(struct ipam *ipam, uint64_t peer, struct ip_range range, uint64_t now)
 	const bool saves = ipam->save_error[0] == '\0';
 	const struct announcement *unsaved = unsaved_for(ipam, peer);
 
-	/* A peer that gets no ring from us does not make us its heir. */
+	/*
+	 * We are leaving. Send no ring, so that the peer does not choose us as
+	 * its heir.
+	 */
 	if (ipam->left || ipam->transfer.from == ipam->conf.name) {
 		deny(ipam, peer, range);
 		return;
@@ -168,8 +171,8 @@ donor_looked(struct ipam *ipam, uint64_t now)
 }
 
 /*
- * The donations stand, and are announced when the disk works again. That does
- * no harm, because the addresses are free.
+ * The donations stay valid, and are announced when the disk works again. That
+ * does no harm, because the addresses are free.
  */
 void
 donor_unsaved(struct ipam *ipam)

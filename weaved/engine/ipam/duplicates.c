@@ -1,8 +1,8 @@
 /*
  * Notices that an address of this host is in use a second time.
  *
- * An address becomes suspect if another host's ARP mentions it as its own, or
- * if the ring gives it to another peer. That alone proves nothing: a virtual
+ * An address becomes suspect if another host uses it in an ARP message, or if
+ * the ring gives it to another peer. That alone proves nothing: a virtual
  * router or machine may have moved, or the address may just have been reused.
  * So at each tick we send an ARP probe (RFC 5227) for it to our bridge and to
  * the mesh, and warn only if both answer several times. The probe makes the
@@ -10,8 +10,9 @@
  */
 #include "weaved/engine/ipam/allocator_internal.h"
 
-#define HITS 3 /* so many probes answered twice prove a duplicate */
-#define MISSES 2 /* so many others in a row end the suspicion */
+#define HITS 3 /* probes with two answers that prove a duplicate */
+/* probes in a row without two answers that end the suspicion */
+#define MISSES 2
 
 static struct suspect *find(struct ipam *, uint32_t);
 static void suspect(struct ipam *, uint32_t);

@@ -1,9 +1,9 @@
 /*
- * Compares the recorded addresses with the ports of the bridge. The ports are
- * right: an address that a port has is recorded, whatever the state file said,
- * and the address of a container that is gone is freed. One reading of the
- * ports is called a look. Looks are numbered, because the answer to a look says
- * nothing about addresses that were assigned after it began.
+ * Compares the recorded addresses with the ports of the bridge. The ports have
+ * the last word: an address that a port has is recorded, whatever the state
+ * file said, and the address of a container that is gone is freed. One reading
+ * of the ports is called a look. Looks are numbered, because the answer to a
+ * look says nothing about addresses that were assigned after it began.
  */
 #include <string.h>
 
@@ -13,7 +13,10 @@
 #define LOOK_MS 10000 /* time between two looks that nobody waits for */
 #define LOOK_SOON_MS 1000 /* a new container has its port after this time */
 #define LOOK_WAIT_MS 2000 /* longest wait of a request for a look */
-/* An address that nobody asks for is freed this long after its port, ms. */
+/*
+ * An address that nobody asks for is freed this long after its port has gone,
+ * ms.
+ */
 #define GONE_MS 30000
 /*
  * A container gets its bridge port after its address. So an address that never
@@ -42,8 +45,8 @@ is_port_id(const char *id)
 
 /*
  * If the daemon has restarted, but the host has not, containers may still be in
- * the middle of being attached. The CNI plugin needs a moment for that; of
- * other clients we do not know it.
+ * the middle of being attached. The CNI plugin needs only a moment for that.
+ * Other clients get more time, because we do not know how long they need.
  */
 void
 ports_start(struct ipam *ipam, uint64_t now)
@@ -181,8 +184,8 @@ is_former(const struct owner *owner, const char *id)
 /*
  * Notes which records this row of a look confirms. An assigned address lasts as
  * long as the container's port, even if the container takes it off for a while.
- * One that was only found, such as that of a virtual router, lasts as long as
- * the port has it.
+ * An address that was only found, such as that of a virtual router, lasts as
+ * long as the port has it.
  */
 static void
 mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
@@ -197,7 +200,7 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 		owner->attached = number;
 		if (owner->assigned >= number || !podid_is_container(owner->id))
 			continue;
-		/* For "coming" that can wait until the next save. */
+		/* A change from OWNER_PORT_COMING can be saved later. */
 		if (owner->port == OWNER_PORT_UNKNOWN)
 			ipam_changed(ipam);
 		if (owner->port != OWNER_PORT_FOUND)
@@ -281,8 +284,9 @@ ipam_set_in_use(
 }
 
 /*
- * Addresses are scarce even if no client here waits for one. Other peers may
- * need some, but they do not ask us while our ranges have no free address.
+ * Returns true if a waiting request, or the default subnet, has no free address
+ * here. Then addresses are scarce even if no local client waits: other peers
+ * may need some, but do not ask us while our ranges are full.
  */
 static bool
 is_scarce(const struct ipam *ipam)

@@ -1,9 +1,10 @@
 /*
  * Handles a rival: a ring of the same range with other seeds. It arises if a
  * host assigns an address before its first contact with the mesh. Two such
- * rings cannot be merged, so all hosts choose the same one of them. A host of
- * the other ring changes over if no other host depends on it; conflict.c then
- * claims the addresses of its pods. Otherwise it stops assigning addresses.
+ * rings cannot be merged, so all hosts choose the same winner. A host of the
+ * losing ring adopts the winner if no other host depends on it; conflict.c then
+ * claims the addresses of its pods. Otherwise that host stops assigning
+ * addresses.
  */
 #include <stdlib.h>
 
@@ -12,7 +13,7 @@
 /* A rival is forgotten if nobody has sent it for this long, ms. */
 #define RIVAL_AGE_MS 300000
 
-/* The ring with the higher first number wins, then the second, and so on. */
+/* Rings are compared by these scores, in this order. The higher score wins. */
 enum {
 	SCORE_USED,
 	SCORE_REACHABLE, /* number of owners in the topology */

@@ -36,9 +36,9 @@ static void begin_saving(struct ipam *);
 static void conclude(struct ipam *);
 
 /*
- * Finds a peer by name or nickname. A host that was installed again often has
- * its old nickname, so of several peers the one that is gone is meant. Returns
- * CAUSE_NONE, or why no peer was found.
+ * Finds a peer by peer ID or nickname. A reinstalled host often has its old
+ * nickname, so if several peers have the nickname, takes the one that is gone.
+ * Returns CAUSE_NONE, or why no peer was found.
  */
 static enum cause
 find_peer(const struct ipam *ipam, const char *text, uint64_t *peer)
@@ -107,8 +107,9 @@ ipam_reset(struct ipam *ipam, uint32_t id, uint64_t now)
 }
 
 /*
- * A peer answers a request for addresses with its ring, also if it has none of
- * them. Nobody has the address after the end of the range.
+ * Asks for the peer's ring, by requesting the address after the end of the
+ * range. Nobody has that address, but a peer answers every request with its
+ * ring.
  */
 static bool
 send_question(struct ipam *ipam, uint64_t peer)
@@ -136,7 +137,7 @@ ask(struct ipam *ipam, uint64_t peer)
 		    (struct transfer_peer){peer};
 }
 
-/* The owners of addresses come first, because an heir should be one. */
+/* Asks the owners of addresses first, because the heir should be an owner. */
 static void
 ask_all(struct ipam *ipam, uint64_t now)
 {

@@ -32,7 +32,7 @@
 #define REPORT_PAUSE 400
 #define PATIENCE 60000 /* ms until a path that never worked counts as failed */
 #define REST_HEARTBEATS 12
-#define REST_BYTES 512 /* a frame of this size fits every path */
+#define REST_BYTES 512 /* a frame of this size fits every path, bytes */
 
 static uint64_t interval(const struct fastdp *);
 

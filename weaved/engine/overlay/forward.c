@@ -206,8 +206,9 @@ forward_may_flood(
 }
 
 /*
- * Returns the source of our probes. It must differ from the bridge's address,
- * which is our name, or the bridge would keep the answers for itself.
+ * Returns the source MAC address of our probes. It must differ from the
+ * bridge's address, which is our peer ID, or the bridge would keep the answers
+ * for itself.
  */
 static uint64_t
 forward_prober(const struct forward *forward)

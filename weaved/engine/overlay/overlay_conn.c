@@ -166,7 +166,9 @@ overlay_prepare(
 	conn->offers = link->extended && link->version == WIRE_VERSION_NEW;
 	conn->due = UINT64_MAX;
 	conn->holder.name = link->peer;
-	/* Without encryption anybody could send in the name of that key. */
+	/*
+	 * Without encryption, anybody could send as the owner of that host key.
+	 */
 	if (link->has_key)
 		memcpy(conn->holder.key, link->host_key, CTL_HOST_KEY);
 	ranged_bind(overlay, &conn->holder);
@@ -272,7 +274,10 @@ overlay_test(struct overlay *overlay, uint64_t now)
 	overlay_end_turn(overlay, now);
 }
 
-/* The overlay may be in the middle of a turn, so this does not end it. */
+/*
+ * The overlay may be in the middle of a turn, so this function does not end the
+ * turn.
+ */
 void
 overlay_test_one(struct overlay *overlay, uint32_t id, uint64_t now)
 {

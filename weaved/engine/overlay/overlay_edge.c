@@ -67,9 +67,10 @@ overlay_is_own(struct overlay *overlay, const struct frame *frame, uint64_t now)
 
 /*
  * Sends an ICMP error to the frame's sender. Returns true if the frame is to be
- * dropped; a multicast is delivered in any case. The error about a unicast has
- * the MAC address of the frame's receiver. So that receiver must be ours, or
- * the other host would learn its address at a wrong place.
+ * dropped; a multicast is delivered in any case. The error about a unicast
+ * comes from the MAC address of the frame's receiver. So that receiver must be
+ * on this host, or the sender's host would learn a wrong location for that
+ * address.
  */
 static bool
 refuse(struct overlay *overlay, const struct frame *frame, uint64_t now)

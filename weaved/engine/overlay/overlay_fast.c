@@ -230,7 +230,8 @@ void
 overlay_hear(
     struct overlay *overlay, uint32_t type, const void *data, uint64_t now)
 {
-	const struct imsg_esp_conn *about = data; /* begins both messages */
+	/* both messages begin with this structure */
+	const struct imsg_esp_conn *about = data;
 	const struct imsg_esp_message *esp = data;
 	struct overlay_conn *conn = overlay_conn_find(overlay, about->conn);
 

@@ -1,7 +1,7 @@
 /*
  * With the setting host-ranges, IP addresses decide where a frame goes and
- * whether it is accepted (docs/security.md). A frame counts only if it comes
- * under the keys of the host where it began, so relays pass on nothing but
+ * whether it is accepted (docs/security.md). A frame is accepted only if it is
+ * encrypted with the session keys of its first sender, so relays pass on only
  * carriers.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
@@ -17,11 +17,12 @@
 
 #include "weaved/engine/frame/inet.h"
 
-#define DISCOVERY_LEN 24 /* of a neighbour solicitation or advertisement */
+/* length of a neighbour solicitation or advertisement */
+#define DISCOVERY_LEN 24
 #define DISCOVERY_HOPS 255 /* kernels ignore neighbour discovery with fewer */
-#define RECENT 60000 /* a dropped frame is reported for so many ms */
+#define RECENT 60000 /* how long a dropped frame is reported, ms */
 
-/* Whom a frame is for. */
+/* The kind of receiver that a frame has. */
 enum aim {
 	AIM_NOBODY,
 	AIM_OWNER, /* the owner of the address "to" */
@@ -30,7 +31,7 @@ enum aim {
 	AIM_MAC
 };
 
-/* An IPv6 address stands as the IPv4 address whose twin it is, or as 0. */
+/* An IPv6 twin is given as its IPv4 address; other IPv6 addresses as 0. */
 struct ends {
 	uint32_t from, to;
 	/* this is a neighbour solicitation from a link-local address */
@@ -102,7 +103,8 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 
 /*
  * The destination's MAC address never makes a frame go to all hosts. Otherwise
- * one false entry in a pod's table of neighbours would show its packets to all.
+ * one false entry in a pod's neighbour table would show that pod's packets to
+ * all hosts.
  */
 static inline enum aim
 read_ends(
@@ -179,7 +181,10 @@ ranged_accepts(
 	struct ends ends = {0};
 	enum aim aim;
 
-	/* If we relayed a frame in our own name, it would pass for ours. */
+	/*
+	 * A frame with our peer ID as its source is forged; if we relayed it,
+	 * peers would take it for ours.
+	 */
 	if (frame->first == overlay->conf.name)
 		return false;
 	if (forward_is_carrier(frame))
@@ -248,7 +253,7 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 	struct ends ends = {0};
 	enum aim aim = read_ends(overlay, frame, &ends);
 
-	/* Other hosts would refuse these, and warn of this host. */
+	/* Other hosts would refuse such frames, and warn of us. */
 	if (aim == AIM_NOBODY ||
 	    !(ends.sourceless || owns(overlay, own, ends.from))) {
 		overlay_drop(overlay, DROP_LOCAL_SOURCE);

@@ -11,7 +11,7 @@ struct show_arg {
 };
 
 struct flows {
-	uint64_t ours; /* name of this host */
+	uint64_t ours; /* this host's peer ID */
 	uint64_t count;
 };
 

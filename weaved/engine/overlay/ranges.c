@@ -49,8 +49,8 @@ parse_owner(const char *name, const char *key, struct range *range)
 }
 
 /*
- * Returns false if the table is full. A line with a bad name or key still keeps
- * its subnet from other hosts.
+ * Returns false if the table is full. A line with a bad peer ID or host key
+ * still reserves its subnet, so that no other line can have it.
  */
 static bool
 add_line(struct ranges *ranges, const char *text, size_t len, uint32_t number)

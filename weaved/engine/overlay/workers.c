@@ -30,7 +30,7 @@
 struct worker {
 	struct lane *lane; /* NULL until workers_run() */
 	int inner;
-	int outer; /* unused by worker 0, for which the event loop waits */
+	int outer; /* unused by worker 0, because the event loop waits for it */
 	struct polling polling;
 };
 
@@ -125,8 +125,8 @@ worker_main(void *arg)
 	prctl(PR_SET_NAME, name);
 	pthread_barrier_wait(&born);
 	/*
-	 * No event comes before workers_run(). Taking the lock makes what that
-	 * function has written visible to this thread.
+	 * No event comes before workers_run(). Taking the lock makes the writes
+	 * of that function visible to this thread.
 	 */
 	while (epoll_wait(self->outer, &event, 1, -1) != 1)
 		continue;

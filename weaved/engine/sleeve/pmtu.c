@@ -23,14 +23,16 @@
  */
 #define GROW_INTERVAL 30000
 /*
- * Failed tries until a size counts as too large. Whatever the random loss is,
- * less than one in 7 of the tries with a result fails by chance.
+ * Failed tries after which a size counts as too large. Whatever the random loss
+ * is, fewer than one in 7 of the tries that have a result fail by chance.
  */
 #define STRIKES 7
 #define STRIKE_PAUSE 10 /* ms from a failed try to the next one */
-#define GROW_TRIES 2 /* these need no escorts, because failing does no harm */
+/* tries of a larger size; they need no escorts, because failing does no harm */
+#define GROW_TRIES 2
 #define TIMEOUT_MIN 50 /* ms */
-#define BACK_OFF_MAX 8 /* longest wait after a try without result, timeouts */
+/* longest wait after a try without a result, in timeouts */
+#define BACK_OFF_MAX 8
 #define ESCORT_MAX 480 /* fits PATH_SURE */
 
 static uint32_t pmtu_payload_at(const struct pmtu *, uint32_t);

@@ -229,7 +229,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	} else if (frame->len == SLEEVE_CHECK_LEN &&
 	    datagram->size ==
 		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
-		/* It says nothing about the path in use. */
+		/* The datagram says nothing about the path in use. */
 		sleeve->stats.carried++;
 		sleeve->ops->checked(sleeve->arg, datagram->to, datagram->from,
 		    frame->data[FRAME_ETHERNET], now);
@@ -522,7 +522,10 @@ sleeve_tick_liveness(struct sleeve *sleeve, uint64_t now)
 		liveness_heard(&sleeve->liveness, mute, reached);
 	}
 	if (work.large || work.small) {
-		/* An idle connection spares most rounds, which are large. */
+		/*
+		 * An idle connection skips most rounds of port tests, because
+		 * they are large.
+		 */
 		if (sleeve->busy || sleeve->liveness.asked ||
 		    now >= sleeve->ports_due)
 			sleeve_test_ports(sleeve, now);

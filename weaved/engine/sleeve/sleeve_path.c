@@ -107,7 +107,7 @@ sleeve_use_path(struct sleeve *sleeve, struct ipaddr local,
 		sleeve->ops->suspect(sleeve->arg, CAUSE_NONE, now);
 }
 
-/* A neighbour keeps its verdict on UDP, because the mesh has announced it. */
+/* A neighbour's verdict on UDP is kept, because the mesh has announced it. */
 void
 sleeve_forget_path(struct sleeve *sleeve, uint64_t now)
 {

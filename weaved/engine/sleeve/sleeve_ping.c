@@ -28,7 +28,7 @@ enum ping_kind {
 
 enum ping_purpose {
 	FOR_ESTIMATE,
-	FOR_DOUBT, /* an answer is overdue, so the receiver should look, too */
+	FOR_DOUBT, /* an answer is overdue, so the receiver should ping, too */
 	FOR_MTU, /* the number is the MTU that the ping tests */
 	FOR_ESCORT, /* see pmtu_try() */
 	FOR_FRAGMENTS
@@ -36,7 +36,8 @@ enum ping_purpose {
 
 /* All times are in ms. */
 #define BUSY_PAUSE 1000 /* between two pings while frames pass */
-#define IDLE_PAUSE 25000 /* then a ping accompanies the next heartbeat */
+/* after this pause, a ping accompanies the next heartbeat */
+#define IDLE_PAUSE 25000
 #define LOST_PAUSE 500 /* between two pings while the path counts as dead */
 #define ANSWER_WAIT 250 /* the least wait for the first missing answer */
 #define RETRY_PAUSE 150 /* the least wait for each further one */
@@ -44,11 +45,12 @@ enum ping_purpose {
 /* Unconfirmed pings until a path without loss counts as dead. */
 #define LOST 12
 /*
- * The same while the peer's packets arrive, but none that tells about ours. The
- * link is then overloaded, or else the peer will soon tell.
+ * The same while the peer's packets arrive, but none of them reports on our
+ * packets. Either the link is overloaded, or such a report will come soon.
  */
 #define LOST_UNTOLD 100
-#define LOST_LONG 120 /* then pings without frames are as rare as heartbeats */
+/* after this many, an idle path is pinged as rarely as heartbeats are sent */
+#define LOST_LONG 120
 #define BACK 3 /* confirmed pings until the path counts as alive again */
 /*
  * Large tests run while large frames are sent: after WIDE_PAUSE, or with the
@@ -56,8 +58,9 @@ enum ping_purpose {
  */
 #define WIDE_PAUSE 5000
 #define WIDE_BYTES 262144
-#define REST 300000 /* without large frames, until we stop raising the MTU */
-#define LOAD_RATE 32 /* bytes in a ms from which frames may fill a queue */
+/* time without large frames after which we stop raising the MTU */
+#define REST 300000
+#define LOAD_RATE 32 /* rate from which frames may fill a queue, bytes per ms */
 #define LOAD_MEMORY 10000
 
 static uint32_t microseconds(struct sleeve *, uint64_t);
@@ -142,7 +145,7 @@ sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now)
  * Receiving.
  */
 
-/* Notes that one of our packets has arrived, and that the peer's do. */
+/* Notes that packets pass in both directions. */
 static void
 confirm(struct sleeve *sleeve, uint64_t now)
 {
@@ -198,8 +201,8 @@ take_answer(
 }
 
 /*
- * Each message tells how many of our packets have arrived. So the frames
- * themselves prove a path on which an overloaded link drops most pings.
+ * Each message tells how many of our packets have arrived. So frames prove that
+ * the path works, even if an overloaded link drops most pings.
  */
 bool
 sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
@@ -237,11 +240,12 @@ sleeve_ping_receive(struct sleeve *sleeve, const struct sleeve_frame *frame,
 	return true;
 }
 
-/*
- * Whether packets pass.
- */
+/* The following functions decide whether packets pass. */
 
-/* Returns true if no packet has come in the later half of our doubt. */
+/*
+ * Returns true if no packet has come in the second half of the time since the
+ * first unconfirmed ping.
+ */
 static bool
 is_deaf(const struct pings *pings, uint64_t now)
 {
@@ -263,11 +267,14 @@ ask_by_tcp(struct sleeve *sleeve, uint64_t now)
 	uint64_t reached = 0;
 	bool mute = sleeve->ops->silent(sleeve->arg, &reached, now);
 
-	/* After an outage of both, UDP gets some pings to recover, too. */
+	/*
+	 * After an outage of both TCP and UDP, allow UDP some more pings to
+	 * recover.
+	 */
 	if (pings->mute && !mute)
 		pings->open = MIN(pings->open, LOST - BACK);
 	pings->mute = mute;
-	/* The first figure may be from before the doubt. */
+	/* The first count may date from before the unconfirmed pings. */
 	if (reached != 0 && pings->probed > pings->doubted) {
 		pings->reaches =
 		    pings->reached != 0 && reached != pings->reached;
@@ -310,7 +317,10 @@ note_load(struct sleeve *sleeve, uint64_t now)
 	pings->bytes_received = stats->bytes_received;
 }
 
-/* Sends a ping while all is well, and the tests that are due with it. */
+/*
+ * Sends a ping while all earlier ones are confirmed, and the tests that are due
+ * with it.
+ */
 static void
 ping_anew(struct sleeve *sleeve, uint64_t now)
 {
@@ -376,7 +386,7 @@ ping_due(const struct sleeve *sleeve)
 			      : MAX(timeout / 4, RETRY_PAUSE));
 }
 
-/* The peer sends heartbeats as often as we do, so their absence is a sign. */
+/* The peer sends heartbeats as often as we do, so ping if they stop. */
 void
 sleeve_ping_idle(struct sleeve *sleeve, uint64_t now)
 {

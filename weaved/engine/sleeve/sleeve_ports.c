@@ -26,8 +26,9 @@
 static void test_port(struct sleeve *, unsigned, bool, uint64_t);
 
 /*
- * While the mesh's port gets no answers, the others are not tested, and so are
- * given up. Otherwise their packets would hide that those of lane 0 get lost.
+ * While the mesh's port gets no answers, the lanes' own ports are not tested,
+ * and so fall out of use. Otherwise their packets would hide that the packets
+ * of lane 0 get lost.
  */
 static void
 test_port(struct sleeve *sleeve, unsigned lane, bool wide, uint64_t now)

@@ -17,30 +17,31 @@
 #include "weaved/parent/keeper/keeper.h"
 
 #define LOCK_MS 5 /* interval between attempts to get the lock */
-#define ANSWER_MS 2000 /* time for another keeper's next byte */
+#define ANSWER_MS 2000 /* longest wait for another keeper's next byte */
 #define STOP_MS 2000 /* a parent that takes longer to end is killed */
 #define CHECK_MS 250 /* interval for asking a new daemon whether it works */
 #define TRIAL_MS 5000 /* how long a new daemon may go without working */
 /*
- * Wait before asking, ms. The container runtime first starts the rest of our
- * pod, and would take the processors from the hand-over.
+ * Pause before we ask to take over, ms. The container runtime is still starting
+ * the rest of our pod, and would compete with the hand-over for the processors.
  */
 #define QUIET_MS 2000
 #define ROLE_LEN 9 /* bytes in the record, with the newline */
 
 enum role {
 	ROLE_STARTING,
-	ROLE_WAITING, /* for the end of a daemon that cannot step aside */
+	ROLE_WAITING, /* waits for the end of a daemon that cannot step aside */
 	ROLE_ACTIVE,
 	ROLE_ASIDE,
-	ROLE_FAILED, /* an earlier keeper of this record ended while active */
+	/* an earlier keeper with this record has ended while it was active */
+	ROLE_FAILED,
 	ROLES
 };
 
 struct kept {
 	pid_t pid; /* 0 if there is no such parent */
 	int fd;
-	int status; /* with which the parent has ended */
+	int status; /* exit status of the parent */
 };
 
 static const char roles[ROLES][ROLE_LEN + 1] = {
@@ -158,7 +159,7 @@ reap(void)
 	}
 }
 
-/* A parent ends when its socket to the keeper does. */
+/* Closes the socket to a parent, so that it ends, and waits for its end. */
 static void
 stop(struct kept *kept)
 {
@@ -172,7 +173,7 @@ stop(struct kept *kept)
 	}
 }
 
-/* The lock is free when this process has ended. */
+/* Stops the parents and exits. That frees the lock. */
 static void
 leave(int status)
 {
@@ -370,7 +371,7 @@ serve(void)
 
 /*
  * If the other keeper does not take the lock, closes the connection to it, so
- * that it asks again whoever has the lock then.
+ * that it asks again, and then reaches the keeper that has the lock.
  */
 static void
 step_aside(void)

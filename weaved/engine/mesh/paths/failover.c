@@ -1,8 +1,8 @@
 /*
- * Replaces connections whose way has died. As soon as the peer's kernel stops
- * acknowledging, dials all its addresses from all of ours, one pair after the
- * other. The old connection stays until a new one replaces it (competition.c),
- * because the old way may come back.
+ * Replaces connections whose path has died. As soon as the peer's kernel stops
+ * acknowledging, dials each of the peer's addresses from each of ours, one pair
+ * after the other. The old connection stays until a new one replaces it
+ * (competition.c), because the old path may come back.
  */
 #include <stdlib.h>
 #include <unistd.h>
@@ -11,37 +11,42 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 /* All times are in ms. */
-#define STALL 600 /* a probe that is older shows a dead way */
-#define WATCH_PAUSE 200 /* between two looks at the kernel's state after that */
+#define STALL 600 /* an unanswered probe of this age shows a dead path */
+#define WATCH_PAUSE 200 /* between later checks of the kernel's state */
 #define ALARM_PAUSE 5000
 /*
- * A connection that has stalled for this long ends if others reach its peer, so
- * that a shortcut can look for a direct path. Old peers would not notice that.
+ * A connection that has stalled for this long ends if other hosts reach its
+ * peer, so that a shortcut can look for a direct path. That does not apply to
+ * older peers, which would not notice the end.
  */
 #define STALL_MAX 10000
 
 #define STAGGER 100 /* between two dials of one peer */
 /*
- * Pause between two rounds over all pairs: at first, once the failover is older
- * than HASTE, and while others reach the peer.
+ * Pauses between two rounds over all pairs: at first; once the failover is
+ * older than HASTE; and while other hosts reach the peer.
  */
 #define PAUSE_FIRST 800
 #define PAUSE_LATER 2500
 #define PAUSE_RELAYED 8000
 /*
- * An address that has never answered is dialled after this pause again, and
- * after three times as long each further time, so that it looks like no scan.
+ * An address that has never answered is dialled again after this pause. The
+ * pause triples each time, so that the dials do not look like a port scan.
  */
 #define PAUSE_DOUBTFUL 1000
 #define PAUSE_DOUBTFUL_MAX 600000
-/* While UDP passes the same way, TCP is late, and not dead before this time. */
+/*
+ * While UDP passes between the same addresses, TCP counts as late rather than
+ * dead for this long.
+ */
 #define STALL_LOSSY 30000
 #define HASTE 60000
-#define LIFE 600000 /* then a failover ends, unless we have no neighbour */
+/* a failover ends at this age, unless we have no neighbour */
+#define LIFE 600000
 /* These two leave most of the parent's limits (parent/dial.h) to the dialer. */
 #define DIALS_MAX 32
 #define DIAL_PAUSE 10
-/* Handshakes at one address are rare, because it may be another host's. */
+/* Limit the handshakes at one address, because it may be another host's. */
 #define HANDSHAKE_PAUSE 30000
 #define HANDSHAKE_CREDIT 60000
 
@@ -108,7 +113,10 @@ failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 	failover->peer = conn->features.name;
 	failover->began = now;
 	offer_add(&failover->to, 1, neighbour_dial_address(mesh, conn));
-	/* A peer that has dialled us through its NAT will do so again. */
+	/*
+	 * A peer that has dialled us through its NAT will dial again, so we
+	 * dial it rarely.
+	 */
 	if (!conn->outbound && told->count > 0 &&
 	    !offer_has(told, conn->remote.addr))
 		failover->pause[0] = PAUSE_DOUBTFUL;
@@ -156,9 +164,9 @@ is_relayed(const struct mesh *mesh, uint64_t peer)
 }
 
 /*
- * Returns true if a stalled connection is in the way. If the peer has ended it,
- * the peer lacks the keys for our sealed frames. If frames go by TCP, no tests
- * of UDP take it out of the routes.
+ * Returns true if a stalled connection must end. If the peer has ended its
+ * side, it lacks the keys for our sealed frames. If frames go by TCP, no test
+ * of UDP would take the connection out of the routes.
  */
 static bool
 must_end(const struct mesh *mesh, struct connection *conn, uint64_t now)
@@ -259,8 +267,9 @@ begin_round(struct failover *failover, uint64_t now)
 
 /*
  * A round dials the peer's addresses first from the source that the kernel
- * chooses, then from each of ours. Returns false at the end of a round. All but
- * the first address come from the peer, and a reload may have forbidden them.
+ * chooses, then from each of ours. Returns false at the end of a round. The
+ * addresses after the first come from the peer, so they are checked again: a
+ * reload may have forbidden them.
  */
 static bool
 next_pair(const struct mesh *mesh, struct failover *failover,
@@ -371,8 +380,10 @@ failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
 }
 
 /*
- * Of two connections, a peer without probes keeps the one with the lower random
- * UID, even if that is dead. So it may take many handshakes to replace one.
+ * Lifts the limit on handshakes at the address where the peer has answered. Of
+ * two connections, a peer that knows no probes keeps the one with the lower
+ * random UID, even if that one is dead. So it may take many handshakes to
+ * replace the dead one.
  */
 void
 failover_met(struct mesh *mesh, const struct connection *conn)

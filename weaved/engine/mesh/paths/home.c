@@ -1,7 +1,7 @@
 /*
- * The address that this host prefers towards a peer: the one that it used
- * before any fault. If that was the address of the default route, the
- * preference follows the default route.
+ * Keeps the "home" towards each peer: the local address that this host prefers,
+ * because it used that address before any fault. If that was the address of the
+ * default route, the home follows the default route.
  */
 #include "weaved/engine/mesh/mesh_internal.h"
 
@@ -9,7 +9,10 @@ static struct ipaddr usual_address(const struct mesh *, struct ipaddr);
 static struct ipaddr address_of(const struct mesh *, const struct home *);
 static bool recall(struct mesh *, struct connection *, struct ipaddr);
 
-/* Returns the default route's address of this family, or else "like". */
+/*
+ * Returns the default route's source address in the family of "like", or "like"
+ * itself if there is none.
+ */
 static struct ipaddr
 usual_address(const struct mesh *mesh, struct ipaddr like)
 {
@@ -29,9 +32,9 @@ address_of(const struct mesh *mesh, const struct home *home)
 }
 
 /*
- * Takes the home of an earlier connection to the peer. A first path that is
- * found during a fault takes that of a peer which the fault has moved there
- * from the default route.
+ * Restores the home that an earlier connection to the peer had. If the first
+ * path is found during a fault, copies the home of another peer that the fault
+ * has moved from the default route to "local". Returns false if neither exists.
  */
 static bool
 recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
@@ -84,8 +87,9 @@ home_is_away(
 }
 
 /*
- * After an end without a fault, the next connection shows what is preferred.
- * One that replaces a shortcut does so only if the operator gave its address.
+ * If a connection ends without a fault, its home is not saved, so the next
+ * connection chooses a new one. If a connection replaces a shortcut, it keeps
+ * the shortcut's home, unless the operator gave the connection's address.
  */
 void
 home_save(struct mesh *mesh, struct connection *conn)

@@ -1,12 +1,21 @@
-/* Finds out where peers may reach this host, and exchanges that with them. */
+/*
+ * Finds out at which addresses peers may reach this host, and exchanges such
+ * addresses with the peers.
+ */
 #include <string.h>
 
 #include "common/pace.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
-/* Two ports of one address show that a NAT changes ports; more add nothing. */
+/*
+ * Two ports of one address show that a NAT changes ports; further ports add
+ * nothing.
+ */
 #define OUTER_PORTS 2
-/* Each change goes to all peers, and one peer can cause any number. */
+/*
+ * Rate limit of changes, ms. Each change is sent to all peers, and one peer
+ * could cause any number of changes.
+ */
 #define CHANGE_PAUSE 1000
 #define CHANGE_CREDIT 5000
 #define ASK_PAUSE 5000 /* ms */
@@ -26,8 +35,8 @@ static bool is_same(const struct addresses *, const struct addresses *);
 /*
  * A peer must not make us send where discovery would not dial. Packets to the
  * pods' range would go through the overlay itself. Without encryption, hosts
- * offer and take no address, because the operator may rely on a private network
- * that the other addresses are not in.
+ * offer and take no address, because the operator may rely on frames staying in
+ * a private network.
  */
 bool
 offer_allows(const struct mesh *mesh, struct endpoint at)
@@ -68,7 +77,7 @@ is_private(struct ipaddr addr)
 	return false;
 }
 
-/* Returns true if a NAT stands before the peer's addresses of this family. */
+/* Returns true if addr is IPv4, and the peer is behind a NAT for IPv4. */
 static bool
 is_behind_nat(struct connection *conn, struct ipaddr addr)
 {
@@ -116,7 +125,10 @@ offer_add(struct addresses *list, size_t most, struct endpoint at)
 		list->at[list->count++] = at;
 }
 
-/* Hosts in different LANs often have the same private address. */
+/*
+ * Leaves out an address and port that this host has itself, because hosts in
+ * different LANs often have the same private address.
+ */
 bool
 offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
     const uint8_t *body, size_t len)
@@ -145,8 +157,8 @@ offer_write(const struct addresses *list, uint8_t *body)
 }
 
 /*
- * An old neighbour does not say from where it gets our packets. But its record
- * has our address, and many NATs keep the port.
+ * An older neighbour does not tell us the source address of our packets. But
+ * its topology record has our address, and many NATs keep the port.
  */
 static struct endpoint
 guess(const struct mesh *mesh, const struct connection *conn)
@@ -178,7 +190,10 @@ list_own(struct mesh *mesh, struct addresses *list)
 	}
 }
 
-/* Adds an address of a NAT, unless the list has "ports" ports of it. */
+/*
+ * Adds an address of a NAT, unless the list already has "ports" entries with
+ * that address.
+ */
 static void
 add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
 {
@@ -191,9 +206,9 @@ add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
 
 /*
  * Behind nested NATs or with several uplinks, neighbours see different
- * addresses. What they have told comes before what we guess. If two of our
- * addresses pass the same NAT, the second must get another port, so that port
- * says nothing about the NAT.
+ * addresses. Addresses that they have reported come before those that we guess.
+ * If two of our addresses pass the same NAT, the second must get another port,
+ * so that port says nothing about the NAT.
  */
 static void
 list_outer(struct mesh *mesh)

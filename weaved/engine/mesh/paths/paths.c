@@ -15,11 +15,11 @@
  */
 #define TCP_WAIT_NEW 3000
 #define TCP_WAIT_BROKEN 300
-#define RELAYS_MAX 8 /* names in WIRE_RELAYS */
-#define RELAYS_PAUSE 5000 /* ms between two of them */
+#define RELAYS_MAX 8 /* most peer IDs in WIRE_RELAYS */
+#define RELAYS_PAUSE 5000 /* ms between two such messages */
 /*
- * Relays with a round trip below this many microseconds are equally near, and
- * so are those within each doubling of it.
+ * Relays with a round trip below this many microseconds count as equally near.
+ * Each doubling of the round trip adds one step of distance.
  */
 #define NEAR_RTT 4000
 #define LOOK_PAUSE 5000 /* ms, see path_used() */
@@ -50,8 +50,8 @@ path_measure(const struct mesh *mesh, const struct connection *conn,
 }
 
 /*
- * Now and then looks whether a survey is due. Pings do not use the connection,
- * so a probe must show if only TCP has died.
+ * Checks at intervals whether a survey is due. Also probes the connection,
+ * because pings go by UDP and would not show that only TCP has died.
  */
 void
 path_used(struct mesh *mesh, struct connection *conn, uint64_t now)
@@ -69,7 +69,10 @@ path_used(struct mesh *mesh, struct connection *conn, uint64_t now)
 		mesh_connection_changed(mesh, conn);
 }
 
-/* Returns true if UDP passes to this neighbour, and it reaches the peer. */
+/*
+ * Returns true if UDP passes to this neighbour, and the neighbour reaches the
+ * peer.
+ */
 static bool
 can_relay(const struct connection *conn, uint64_t peer)
 {
@@ -102,7 +105,10 @@ path_set_distance(struct connection *conn, uint32_t trip)
 		neighbour_of(conn)->distance++;
 }
 
-/* Takes only a change of two steps, so that the routes do not flap. */
+/*
+ * Changes the distance only by two steps or more, so that the routes do not
+ * flap.
+ */
 static void
 follow_distance(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
@@ -194,10 +200,11 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 /*
  * Messages avoid the connections that frames avoid, because these may be dead.
- * Older members always take the shortest route, so they can undo our detour. A
- * message from one must not go back to it. A longer circle is invisible to us,
- * and messages have no hop limit. So one in DETOUR_ODDS of those that we pass
- * on leaves a long detour for the shortest route, which ends every circle.
+ * Older members always take the shortest route, so they can undo our detour. So
+ * a message must not go back to the member from which it came. A longer loop is
+ * invisible to us, and messages have no hop limit. Therefore one in DETOUR_ODDS
+ * of the messages that we pass on takes the shortest route instead of a long
+ * detour, which breaks every loop.
  */
 struct connection *
 path_messenger(
@@ -299,7 +306,10 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 	/* Even if our frames pass by UDP, those of the peer do not. */
 	if (conn != NULL && conn->by_tcp && row->via == peer)
 		row->kind = CTL_PATH_TCP;
-	/* A shortcut that has ended unused comes back with the next frame. */
+	/*
+	 * A shortcut that has ended because it was idle is opened again by the
+	 * next frame.
+	 */
 	if (row->kind == CTL_PATH_READABLE && mesh->conf.sealed_only)
 		row->kind = conn == NULL && shortcut != NULL &&
 			shortcut->meet != 0 && shortcut->ended == CAUSE_NONE

@@ -20,7 +20,7 @@
 #define OPEN_BURST 4
 #define OPEN_WAIT 2000 /* ms for which mesh_reach_all() waits for a peer */
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
-#define MEET_LOOK 10000 /* ms between two looks for peers to meet */
+#define MEET_LOOK 10000 /* ms between two searches for peers to meet */
 #define MEET_IDLE 20000 /* idle time of a shortcut that only meets a peer, ms */
 #define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
@@ -177,9 +177,9 @@ shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
 }
 
 /*
- * Opens a shortcut to each peer that was distant at two looks, even without
- * frames. The parent then knows the peer's key, and a rotation of the password
- * waits for the peer while it reboots.
+ * Opens a shortcut to each peer that was distant in two searches in a row, even
+ * without frames. The parent then knows the peer's key, and a rotation of the
+ * password waits for the peer while it reboots.
  */
 static void
 meet_distant(struct mesh *mesh, uint64_t now)

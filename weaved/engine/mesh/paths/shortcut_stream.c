@@ -12,8 +12,12 @@
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
 #define PIECE_HEADER 13
 #define PIECE_MAX 4096 /* most bytes after the header */
-#define NUDGE_PAUSE 500 /* ms without an awaited answer until bytes seem lost */
-/* Rate limit (pace.h) for repeating bytes, ms; a request is much shorter. */
+/* ms without an awaited answer until bytes count as lost */
+#define NUDGE_PAUSE 500
+/*
+ * Rate limit (pace.h) for repeating bytes, ms. It is needed because a request
+ * is much shorter than the bytes that it asks for.
+ */
 #define REPEAT_PAUSE 100
 #define REPEAT_CREDIT 400
 
@@ -94,7 +98,7 @@ shortcut_write(void *arg, struct connection *conn)
 
 /*
  * Skips the bytes that we have already, and asks for those that are missing. A
- * peer that does not tell its addresses is too old to repeat any.
+ * peer that does not tell its addresses is too old to repeat bytes.
  */
 static void
 take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
