@@ -109,6 +109,8 @@ upgrade_with(enum net_cipher cipher)
 	host_stop(old);
 	ATF_CHECK(!host_log_has(new, "stopping"));
 	pair_require(&pair);
+	kill(new->pid, SIGHUP);
+	NET_WAIT(20, host_log_has(new, "configuration reloaded"));
 	old = new;
 	new = another("third");
 	take_over();
@@ -140,6 +142,11 @@ ATF_TC_BODY(wrong_configuration, tc)
 	host_option(new, "listen", "10.77.0.99");
 	host_launch(new);
 	NET_WAIT(20, host_ended(new) == 1);
+	new = another("long");
+	host_option(new, "control-socket", "%s/%0*d", new->directory,
+	    100 - (int)strlen(new->directory), 0);
+	host_launch(new);
+	NET_WAIT(20, host_log_has(new, "too long for a hand-over"));
 	ATF_CHECK(!host_log_has(old, "stepping aside"));
 	require_runs(old);
 }
@@ -152,6 +159,7 @@ ATF_TC_BODY(crashes, tc)
 	take_over();
 	kill(parent_of(new), SIGKILL);
 	NET_WAIT(20, host_ended(new) == 1);
+	ATF_CHECK(!host_log_has(new, "gives the host back"));
 	require_runs(old);
 	host_launch(new);
 	NET_WAIT(20, host_log_has(new, "does not take over again"));
@@ -243,6 +251,10 @@ ATF_TC_BODY(requests, tc)
 	int fd;
 
 	begin(NET_PLAIN);
+	/* This one asks, and has ended before it is heard. */
+	kill(old->pid, SIGSTOP);
+	close(send_byte(KEEPER_ASK, 0));
+	kill(old->pid, SIGCONT);
 	fd = send_byte(KEEPER_ASK, 65534);
 	NET_WAIT(20, is_closed(fd));
 	fd = send_byte('?', 0);
@@ -251,6 +263,25 @@ ATF_TC_BODY(requests, tc)
 	/* This one asks, but never takes the lock. */
 	fd = send_byte(KEEPER_ASK, 0);
 	NET_WAIT(20, host_log_has(old, "runs again"));
+	require_runs(old);
+}
+
+/* The old container restarts, and must not undo the update. */
+ATF_TC_WITHOUT_HEAD(restarts_aside);
+ATF_TC_BODY(restarts_aside, tc)
+{
+	pid_t children[PROCESS_CHILDREN_MAX];
+	int fd;
+
+	begin(NET_PLAIN);
+	take_over();
+	host_stop(old);
+	host_launch(old);
+	NET_WAIT(20, process_children(old->pid, children) == 1);
+	ATF_CHECK(is(old, "aside"));
+	/* The old keeper gets the lock, so this one must ask again. */
+	fd = send_byte(KEEPER_ASK, 0);
+	NET_WAIT(20, is_closed(fd));
 	require_runs(old);
 }
 
@@ -341,6 +372,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, fast_path);
 	ATF_TP_ADD_TC(tp, wrong_configuration);
 	ATF_TP_ADD_TC(tp, crashes);
+	ATF_TP_ADD_TC(tp, restarts_aside);
 	ATF_TP_ADD_TC(tp, cannot_connect);
 	ATF_TP_ADD_TC(tp, hangs);
 	ATF_TP_ADD_TC(tp, engine_hangs);
