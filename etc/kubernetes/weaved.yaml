@@ -148,8 +148,10 @@ spec:
     matchLabels:
       name: weave-net
   # A node's new pod starts beside the old one, and takes over from it. The old
-  # pod stays for this long after that, and takes over again if the new one fails.
-  minReadySeconds: 15
+  # pod stays until the new one is ready, and takes over again if that one fails.
+  # The delay is in the readiness probe, because with maxSurge the controller can
+  # miss the end of minReadySeconds, and then the update never goes on.
+  minReadySeconds: 0
   updateStrategy:
     type: RollingUpdate
     rollingUpdate:
@@ -284,6 +286,7 @@ spec:
                   esac
                 - ready.sh
                 - "1"
+            successThreshold: 4 # 15 s
             periodSeconds: 5
             timeoutSeconds: 3
           resources:

@@ -38,9 +38,11 @@ spec:
       name: weave-net
   {{- if $handOver }}
   # A node's new pod starts beside the old one, and takes over from it. The old
-  # pod stays for this long after that, and takes over again if the new one fails.
+  # pod stays until the new one is ready, and takes over again if that one fails.
+  # The delay is in the readiness probe, because with maxSurge the controller can
+  # miss the end of minReadySeconds, and then the update never goes on.
   {{- end }}
-  minReadySeconds: {{ ternary 15 5 $handOver }}
+  minReadySeconds: {{ ternary 0 5 $handOver }}
   updateStrategy:
     {{- if .Values.fromWeaveNet }}
     type: OnDelete
@@ -183,6 +185,7 @@ spec:
                   {{- .Files.Get "files/ready.sh" | replace "\t" "        " | trim | nindent 18 }}
                 - ready.sh
                 - {{ eq $most "100%" | ternary "1" $most | quote }}
+            successThreshold: 4 # 15 s
             {{- else }}
             httpGet:
               host: 127.0.0.1
