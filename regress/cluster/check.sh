@@ -76,7 +76,9 @@ password() { system get secret weave-passwd -o 'jsonpath={.data.weave-passwd}'; 
 new_password() { head -c 24 /dev/urandom | base64 | tr -d '\n'; }
 generation() { system get daemonset weave-net -o 'jsonpath={.metadata.generation}'; }
 
-none_ending() { ! prints Terminating system get pods -l name=weave-net; }
+none_ending() {
+	! prints . system get pods -l name=weave-net -o 'jsonpath={..deletionTimestamp}'
+}
 
 rolled_out() {
 	system rollout status daemonset weave-net --timeout 4m >/dev/null
@@ -414,7 +416,8 @@ step_rollback() {
 	start_traffic "$image"
 	prints 'password.value has no effect' helm upgrade weaved $chart --reuse-values >/dev/null ||
 	    fail "Helm does not tell of the retired password"
-	helm rollback weaved 1
+	# the revision before password.value
+	helm rollback weaved "$(helm history weaved -o json | jq '.[-3].revision')"
 	rolled_out
 	[ "$(password)" = "$before" ] || fail "a retired password is back"
 	end_traffic
@@ -621,7 +624,7 @@ finish() {
 if [ $# = 0 ]; then
 	set -- start validation missing_secret install rights pod way cluster_policy \
 	    flows guides report leftover read_only hand_over hand_over_password no_image \
-	    crash_at_start crash_later full_node node_down daemon_away \
+	    crash_at_start crash_later staggered full_node node_down daemon_away \
 	    rotation rotate_key rollback secret_first \
 	    set_env udp_blocked settings wrong_password reboot cleartext
 	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart last_release k3s cluster_cidr
