@@ -1494,9 +1494,15 @@ write_secret() {
 patch_daemonset() {	# patch
 	kube -n kube-system patch daemonset weave-net --field-manager kubectl-weave \
 	    --show-managed-fields -o json -p "$1" >"$work/patched"
-	jq "$jq_rotate_disown" "$work/patched" |
-	    kube -n kube-system patch daemonset weave-net --type json \
-	    --patch-file /dev/stdin >/dev/null
+	# The list of managers gets another order when the controller writes the status.
+	for _ in 1 2 3 4 5; do
+		said=$(jq "$jq_rotate_disown" "$work/patched" |
+		    kube -n kube-system patch daemonset weave-net --type json \
+		    --patch-file /dev/stdin 2>&1) && return
+		kube -n kube-system get daemonset weave-net --show-managed-fields \
+		    -o json >"$work/patched"
+	done
+	give_up "cannot give the DaemonSet's fields back to Helm: $said"
 }
 
 repair_variable() {

@@ -14,6 +14,7 @@ A node has "password", which its pod was started with, "step" of its rotation an
   former   it has a connection with the old password at so many more looks
 
 The cluster's "failures" is how many requests for a node's pods get no answer.
+With "reordered", the DaemonSet's managers change between its two patches.
 """
 import base64, fcntl, json, os, subprocess, sys
 
@@ -90,6 +91,12 @@ elif 'get pods' in line:
 elif 'patch daemonset' in line and '-p' in words:
     merge(cluster['daemonset'], json.loads(words[-1]))
     answer = {'metadata': {'managedFields': [{'manager': 'helm'}, {'manager': 'kubectl-weave'}]}}
+elif 'patch daemonset' in line and cluster.pop('reordered', False):
+    cluster['daemonset'].setdefault('metadata', {})['managedFields'] = [{'manager': 'kubectl-weave'}]
+    file.seek(0)
+    json.dump(cluster, file)
+    file.truncate()
+    sys.exit('The request is invalid')
 elif 'patch daemonset' in line:
     cluster['disowned'] = json.loads(given)[-1]['path']
 elif 'get daemonset' in line:

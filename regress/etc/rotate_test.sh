@@ -104,10 +104,11 @@ failed_request_body() {
 atf_test_case hand_over
 hand_over_body() {
 	cluster '.daemonset.spec.updateStrategy.rollingUpdate = {maxSurge: 1, maxUnavailable: 0} |
-	    .secret.data["checksum-salt"] = "salt" | .nodes.b.breaks = true'
+	    .secret.data["checksum-salt"] = "salt" | .nodes.b.breaks = true | .reordered = true'
 	export KUBECTL_WEAVE_WAIT=0
 	rotate 1 'no new pod has taken over'
 	says '[1,0,0]' '[.nodes[].starts]'
+	says /metadata/managedFields/0 .disowned
 	jq 'del(.nodes.b.breaks)' cluster.json >mended && mv mended cluster.json
 	KUBECTL_WEAVE_WAIT=60
 	rotate 0 '^c: has a new pod'
