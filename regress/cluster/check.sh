@@ -4,15 +4,17 @@
 #
 #   check.sh BUILD [STEP...]
 #
-# PROXY and STACK choose the kind of cluster, as for nodes.sh. With KEEP=yes the
-# cluster stays at the end, and a later call with steps uses it.
+# PROXY and STACK choose the kind of cluster, as for nodes.sh. HOST_RANGES=yes
+# sets the chart's value hostRanges. With KEEP=yes the cluster stays at the end,
+# and a later call with steps uses it.
 set -euo pipefail
 
 cd "$(dirname "$0")/../.."
 export PROXY=${PROXY:-iptables} STACK=${STACK:-4}
+HOST_RANGES=${HOST_RANGES:-}
 build=$(realpath "$1")
 shift
-work=$build/cluster/$PROXY-$STACK
+work=$build/cluster/$PROXY-$STACK${HOST_RANGES:+-ranges}
 export CLUSTER=$work/nodes
 PATH=$work/bin:$build/tools/bin:$PATH
 chart=etc/helm/weaved
@@ -88,7 +90,8 @@ rolled_out() {
 
 # Installs or upgrades the chart, with these values besides the defaults.
 install_chart() {
-	helm upgrade --install weaved $chart --reset-values --set "range=$range" "$@" >/dev/null
+	helm upgrade --install weaved $chart --reset-values --set "range=$range" \
+	    ${HOST_RANGES:+--set hostRanges=true} "$@" >/dev/null
 }
 
 # Restarts the daemons all at once, which is quicker than a rollout.
@@ -132,12 +135,14 @@ end_traffic() {
 
 step_start() {
 	local images=("$build/weaved-image.tar") old
-	[ "$STACK" != 4 ] || for old in "$old_manifest" "$old_chart" "$last_release"; do
+	[ "$STACK$HOST_RANGES" != 4 ] || for old in "$old_manifest" "$old_chart" "$last_release"; do
 		regress/cluster/old_image.sh "${old##*/}" "$old" "$build/image/cache"
 		images+=("$old/image.tar")
 	done
 	nodes down
-	nodes up 3 "${images[@]}"
+	PODS=${HOST_RANGES:+10.32.0.0/12} nodes up 3 "${images[@]}"
+	[ -z "$HOST_RANGES" ] ||
+	    eventually 60 prints / kubectl get node node3 -o 'jsonpath={.spec.podCIDR}'
 	kubectl version | grep Server
 }
 
@@ -602,6 +607,10 @@ step_cluster_cidr() {
 
 # shellcheck source=regress/cluster/handover.sh
 . regress/cluster/handover.sh
+# shellcheck source=regress/cluster/installer.sh
+. regress/cluster/installer.sh
+# shellcheck source=regress/cluster/members.sh
+. regress/cluster/members.sh
 
 finish() {
 	local status=$?
@@ -617,17 +626,21 @@ finish() {
 	else
 		nodes down
 	fi
-	[ $status != 0 ] || echo "passed in $SECONDS s, with PROXY=$PROXY STACK=$STACK"
+	[ $status != 0 ] || echo "passed in $SECONDS s, with PROXY=$PROXY STACK=$STACK${HOST_RANGES:+ HOST_RANGES=yes}"
 }
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
-if [ $# = 0 ]; then
-	set -- start validation missing_secret install rights pod way cluster_policy \
-	    flows guides report leftover read_only hand_over hand_over_password no_image \
+if [ $# = 0 ] && [ -n "$HOST_RANGES" ]; then
+	set -- start install kubelets rights pod node_port way cluster_policy flows \
+	    new_node hand_over hand_over_password
+elif [ $# = 0 ]; then
+	set -- start validation missing_secret install rights pod node_port way cluster_policy \
+	    flows new_node guides report leftover read_only hand_over hand_over_password no_image \
 	    crash_at_start crash_later staggered full_node node_down daemon_away \
 	    rotation rotate_key rollback secret_first \
 	    set_env udp_blocked settings wrong_password reboot cleartext
-	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart last_release k3s cluster_cidr
+	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart last_release k3s cluster_cidr \
+	    kubeadm external_address chained_bandwidth start_closed
 fi
 rm -rf "$work/failed"
 etc/kubernetes/kubectl-weave/build.sh | install -D /dev/stdin "$work/bin/kubectl-weave"

@@ -20,6 +20,8 @@
 #   PODS      --cluster-cidr, of which each node then gets a part as its podCIDR
 #   SERVICES  a /16 for Services
 #
+# With INSTALLER=kubeadm, "up" lets kubeadm make the cluster; see kubeadm.sh.
+#
 # Node N has the addresses 10.77.0.N and fd00:77::N, the control plane those with
 # 100. Nothing leads out of these namespaces. Logs are in CLUSTER/N/*.log.
 set -eu
@@ -204,15 +206,16 @@ control_plane() {
 	    --client-ca-file="$dir/ca.crt" --cert-dir="$dir/0" --authorization-mode=Node,RBAC \
 	    --service-account-issuer=https://kubernetes.default.svc \
 	    --service-account-{,signing-}key-file="$dir/sa.key" --allow-privileged \
-	    --kubelet-preferred-address-types=InternalIP
+	    --kubelet-preferred-address-types=InternalIP --enable-admission-plugins=NodeRestriction
+	[ "$stack" = 4 ] || local parts=--node-cidr-mask-size-ipv6=80
 	keep 0/kube-controller-manager kube-controller-manager --leader-elect=false \
 	    --kubeconfig="$dir/manager.conf" --use-service-account-credentials \
 	    --service-account-private-key-file="$dir/sa.key" --root-ca-file="$dir/ca.crt" \
-	    ${PODS:+--allocate-node-cidrs "--cluster-cidr=$pods"}
+	    ${PODS:+--allocate-node-cidrs "--cluster-cidr=$pods" ${parts:+"$parts"}}
 	keep 0/kube-scheduler kube-scheduler --leader-elect=false --kubeconfig="$dir/scheduler.conf"
 }
 
-node() {
+start_containerd() {
 	local i
 	# CAP_SYS_RESOURCE may be missing.
 	cat >/run/containerd.toml <<-EOF
@@ -223,6 +226,10 @@ node() {
 	EOF
 	keep "$1/containerd" containerd -c /run/containerd.toml
 	for i in "$dir"/images/*.tar; do until_ok 60 ctr -n k8s.io images import "$i"; done
+}
+
+node() {
+	start_containerd "$1"
 	keep "$1/kubelet" kubelet --kubeconfig="$dir/node$1.conf" \
 	    --hostname-override="node$1" --node-ip="$(both "$net.$1" "$net6$1")" \
 	    --cgroup-driver=cgroupfs \
@@ -287,13 +294,19 @@ stop() {
 	done
 }
 
-up() {
+# Takes the arguments of "up".
+prepare() {
 	local n
 	[ ! -e "$dir" ] || die "$dir exists: nodes.sh down"
 	[ -d /proc/sys/net/bridge ] || modprobe br_netfilter
 	mkdir -p "$dir/images"
 	echo "$PODS,$SERVICES" >"$dir/ranges"
 	for n in $(seq 2 $#); do ln -s "$(realpath "${!n}")" "$dir/images/$n.tar"; done
+}
+
+up() {
+	local n
+	prepare "$@"
 	openssl req -x509 -newkey rsa:2048 -nodes -days 3650 -subj /CN=cluster-ca \
 	    -keyout "$dir/ca.key" -out "$dir/ca.crt" 2>/dev/null
 	certify api /CN=kube-apiserver "DNS:localhost,DNS:kubernetes,DNS:kubernetes.default,DNS:kubernetes.default.svc,IP:127.0.0.1,IP:$api,IP:${SERVICES%.*}.1,IP:fd00:96::1"
@@ -313,6 +326,9 @@ down() {
 	for n in "$dir"/[0-9]*/; do [ ! -d "$n" ] || stop "$(basename "$n")"; done
 	rm -rf "$dir"
 }
+
+# shellcheck source=/dev/null # it replaces functions of this file
+[ "${INSTALLER:-}" != kubeadm ] || . "${me%/*}/kubeadm.sh"
 
 case ${1:-} in
 up | down | start | stop | on | run | _init) "$@" ;;
