@@ -78,14 +78,14 @@ set_ranges(uint8_t *data, size_t len)
 }
 
 void
-files_read_ranges(bool again)
+files_read_ranges(void)
 {
 	const struct settings *set = &parent.conf->set;
 	struct reason why = {0};
 	char *data = NULL;
 	size_t len = 0;
 
-	if (settings_have_pod_cidrs(set) && !again)
+	if (settings_have_pod_cidrs(set) && ranges.data == NULL)
 		data = (char *)state_load_file(
 		    parent.state, STATE_FILE_RANGES, STATE_FILE_MAX, &len);
 	else if (set->host_ranges[0] == '/' &&

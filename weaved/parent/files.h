@@ -20,11 +20,8 @@
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
 void files_start_engine(struct spawn *engine);
-/*
- * Reads the table of host-ranges, at the start or "again" at a reload. If that
- * fails, the former table stays.
- */
-void files_read_ranges(bool again);
+/* Reads the table of host-ranges. If that fails, the former table stays. */
+void files_read_ranges(void);
 /* Drops the child's waiting saves, so that its successor gets no answer. */
 void files_child_gone(const struct spawn *child);
 /* Until the next files_load(), only pretends to save this file. */

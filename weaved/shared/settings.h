@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "common/addr.h"
 #include "common/ctl.h"
@@ -141,7 +142,7 @@ struct settings {
 static inline bool
 settings_have_pod_cidrs(const struct settings *set)
 {
-	return set->host_ranges[0] == 'k';
+	return strcmp(set->host_ranges, "kubernetes") == 0;
 }
 
 static inline bool

@@ -166,12 +166,8 @@ int conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 int conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX]);
 bool conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX]);
-/*
- * Changes the settings that follow from host-ranges, and refuses those that
- * contradict it.
- */
+/* Sets what follows from host-ranges, and refuses what contradicts it. */
 int conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX]);
-bool conf_text_check_ranges(const char *text, char cause[CONF_CAUSE_MAX]);
 
 /* Returns true if text is valid UTF-8 without control characters. */
 bool conf_text_check(const char *text, char cause[CONF_CAUSE_MAX]);

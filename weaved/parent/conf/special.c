@@ -314,26 +314,17 @@ conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX])
 	    subnet_format(conf->set.ipalloc_range, range));
 }
 
-bool
-conf_text_check_ranges(const char *text, char cause[CONF_CAUSE_MAX])
-{
-	return text[0] == '/' || strcmp(text, "no") == 0 ||
-	    strcmp(text, "kubernetes") == 0 ||
-	    conf_cause(cause,
-		"\"%.64s\" is unknown; use no, kubernetes, or the absolute "
-		"path of a file",
-		text);
-}
-
 int
 conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX])
 {
 	struct settings *set = &conf->set;
 	const char *need = NULL;
 
-	if (!settings_have_ranges(set))
+	if (strcmp(set->host_ranges, "no") == 0)
 		return 0;
-	if (set->encryption == CONF_ENCRYPTION_NONE ||
+	if (!settings_have_ranges(set))
+		need = "the value no or kubernetes, or an absolute path";
+	else if (set->encryption == CONF_ENCRYPTION_NONE ||
 	    set->protocol != CONF_PROTOCOL_HARDENED)
 		need = "encryption and protocol: hardened, because only that "
 		       "protocol proves the keys of hosts";

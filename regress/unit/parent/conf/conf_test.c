@@ -189,8 +189,10 @@ ATF_TC_BODY(host_ranges, tc)
 	    {"fast-path: yes", "fast-path"}, {"", "ipalloc-range"},
 	    {"ipalloc-range: fd00::/64", "ipalloc-range"},
 	    {"ipalloc-range: 10.32.0.0/12", "kubernetes: yes"}};
-	char text[128], error[CONF_ERROR_MAX];
+	char text[128] = "host-ranges: k8s", error[CONF_ERROR_MAX];
 
+	ATF_CHECK(conf_parse_buffer("f", text, strlen(text), error) == NULL &&
+	    strstr(error, "absolute path") != NULL);
 	for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++) {
 		snprintf(text, sizeof(text), "host-ranges: kubernetes\n%s\n",
 		    refused[i][0]);
