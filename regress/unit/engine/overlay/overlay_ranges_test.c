@@ -399,8 +399,42 @@ OVERLAY_TEST(other_key, "the bad host has a listed name, but not its key")
 	play(2, true, true);
 }
 
+/* Returns true if host 1 accepts the frame from host 2 under these names. */
+static bool
+accepts(int first, int last)
+{
+	struct frame got = {frame, LEN, NAME(first), NAME(last)};
+
+	frame_decode(&got);
+	return ranged_accepts(
+	    overlay_conn_find(world.nodes[1].overlay, 2), &got, world.now);
+}
+
+/* The model misses these checks, because the next host makes up for them. */
+OVERLAY_TEST(first_host, "a wrong frame ends at the first honest host")
+{
+	static const uint8_t carrier[] = {FORWARD_CARRIER_MAC};
+
+	bad = 2;
+	begin();
+	make(IPV4, 2, 1);
+	ATF_CHECK(accepts(2, 1) && !accepts(3, 1) && !accepts(2, 3));
+	memcpy(frame, carrier, sizeof(carrier));
+	ATF_CHECK(accepts(2, 3) && accepts(3, 1) && !accepts(1, 3));
+	/* A router answers from its link-local address. */
+	make(ADVERT, 2, 1);
+	inet_pton(AF_INET6, "fe80::2", frame + FRAME_ETHERNET + 8);
+	ATF_CHECK(accepts(2, 1));
+	make(IPV4, 2, 3);
+	tap_send(1, frame, LEN);
+	ATF_CHECK_EQ(0, judge(1));
+	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_source"));
+	ATF_CHECK_EQ(0, counter(3, "overlay.drop.not_its_own"));
+}
+
 ATF_TP_ADD_TCS(tp)
 {
+	ATF_TP_ADD_TC(tp, first_host);
 	ATF_TP_ADD_TC(tp, neighbour);
 	ATF_TP_ADD_TC(tp, relay);
 	ATF_TP_ADD_TC(tp, distant);
