@@ -271,6 +271,10 @@ ATF_TC_BODY(on_and_off, tc)
 	NET_WAIT(30, net_full_mesh(net));
 	cni_pod(one, "x");
 	cni_pod(three, "y");
+	/* Addresses that were in no range have an owner again. */
+	NET_WAIT(30,
+	    host_ctl(one, out, sizeof(out), "-w 5 ip claim z 10.44.0.9/12") ==
+		0);
 	NET_WAIT(30, net_pings_all(net));
 	for (size_t i = 0; i < net->npods; i++)
 		for (size_t j = 0; j < i; j++)
