@@ -35,6 +35,7 @@ static void drive_acting(struct rotation *, uint64_t);
 static void decide(struct rotation *, uint64_t);
 static void decide_forward(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool all_may_finish(struct rotation *);
+static const struct member *find_other(const struct rotation *);
 static void decide_abort(struct rotation *, enum ctl_rotation_step, uint64_t);
 static bool join_rotation(struct rotation *);
 static bool choose_rotation(struct rotation *);
@@ -601,16 +602,31 @@ all_may_finish(struct rotation *rotation)
 	return true;
 }
 
+/* Returns a host that an abort has left in another rotation, or NULL. */
+static const struct member *
+find_other(const struct rotation *rotation)
+{
+	for (size_t i = 0; i < rotation->nmembers; i++)
+		if (!rotation->members[i].skipped &&
+		    !counts(rotation, &rotation->members[i]))
+			return &rotation->members[i];
+	return NULL;
+}
+
 static void
 decide_abort(
     struct rotation *rotation, enum ctl_rotation_step high, uint64_t now)
 {
+	const struct member *other;
+
 	if (high == CTL_ROTATION_FINISHED)
 		stop(rotation, REASON(MESH_NO_ABORT), "");
 	else if (high == CTL_ROTATION_COMMITTED)
 		act(rotation, ROTATE_MESH_UNCOMMIT, now);
 	else if (high == CTL_ROTATION_STAGED)
 		act(rotation, ROTATE_MESH_UNSTAGE, now);
+	else if ((other = find_other(rotation)) != NULL)
+		stop_for(rotation, other, CAUSE_MESH_OTHER);
 	else
 		stop(rotation, REASON(NONE), rotation_step_text(high));
 }

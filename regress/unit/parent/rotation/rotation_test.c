@@ -670,7 +670,9 @@ ATF_TC_BODY(two_rotations, tc)
 	 * leads.
 	 */
 	ATF_REQUIRE(lead(0, CTL_ROTATE_ABORT, 0, false));
-	ATF_CHECK(finish_leading(0, 1));
+	ATF_CHECK(!finish_leading(0, 1));
+	check_why(0, CAUSE_MESH_OTHER, "00:00:00:00:00:04");
+	ATF_CHECK_EQ(CTL_ROTATION_BEFORE, nodes[0].live.step);
 	ATF_CHECK_EQ(CTL_ROTATION_STAGED, nodes[3].live.step);
 	nodes[2].files = nodes[2].live =
 	    (struct state){CTL_ROTATION_STAGED, 1, 9};
@@ -1300,6 +1302,30 @@ ATF_TC_BODY(refused_by_hand, tc)
 	teardown();
 }
 
+/* An abort does not claim success while a node is in another rotation. */
+ATF_TC_WITHOUT_HEAD(abort_beside_other);
+ATF_TC_BODY(abort_beside_other, tc)
+{
+	setup(1);
+	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
+	ATF_CHECK(finish_leading(0, 1));
+	ATF_CHECK(step_by_hand(1, 3, 0));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_STATUS, 0, false));
+	ATF_CHECK(finish_leading(0, 1));
+	for (int n = 0; n < 20; n++)
+		run_step(1);
+	node_start(1);
+	ATF_CHECK(step_by_hand(1, 0, 9));
+	ATF_REQUIRE(lead(0, CTL_ROTATE_ABORT, 0, false));
+	ATF_CHECK(!finish_leading(0, 1));
+	check_why(0, CAUSE_MESH_OTHER, "00:00:00:00:00:02");
+	ATF_CHECK(step_by_hand(1, 3, 0));
+	for (int n = 0; n < 20; n++)
+		run_step(1);
+	ATF_CHECK(all_are(CTL_ROTATION_BEFORE, 1));
+	teardown();
+}
+
 /*
  * A node finishes the rotation only when all nodes are able to finish it. A
  * forced rotation goes on without the nodes that are not able to.
@@ -1379,6 +1405,7 @@ ATF_TC_BODY(abort_late_answer, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, abort_late_answer);
+	ATF_TP_ADD_TC(tp, abort_beside_other);
 	ATF_TP_ADD_TC(tp, all_the_way);
 	ATF_TP_ADD_TC(tp, step_by_step);
 	ATF_TP_ADD_TC(tp, missing);
