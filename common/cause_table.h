@@ -555,6 +555,9 @@ ADDRESSES(395, ADDRESS_TWICE,
 ADDRESSES(396, ADDRESS_TWICE_HERE,
     "the address %s is in use twice on this host; weavectl ps shows where, "
     "replace one of the two pods")
+ADDRESSES(397, SUBNET_FULL,
+    "all addresses of the default subnet %s are in use; remove containers, or "
+    "set a larger ipalloc-default-subnet")
 
 /* Warnings about this host. */
 REFUSAL(400, NO_FORWARDING,

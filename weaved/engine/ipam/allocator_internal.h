@@ -171,6 +171,7 @@ struct ipam {
 		struct ip_range range;
 	} denials[DENIALS_MAX];
 	size_t ndenials;
+	uint64_t free_when_full; /* see ipam_subnet_is_full() */
 	uint64_t next_tick;
 	uint64_t settled_at; /* when conf.settle has passed */
 	/* when requests_retry() is due; UINT64_MAX if it has nothing to do */
@@ -324,6 +325,8 @@ void requests_fail_others(struct ipam *ipam, const struct reason *why);
  * for the subnet itself and for broadcasts.
  */
 struct ip_range ipam_host_addresses(struct subnet subnet);
+/* Returns true if no host has a free address in the default subnet. */
+bool ipam_subnet_is_full(const struct ipam *ipam);
 void requests_try(struct ipam *ipam, uint64_t now);
 /*
  * Tries only those requests again for which there was no route to the owner of

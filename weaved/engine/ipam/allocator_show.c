@@ -144,12 +144,18 @@ show_warnings(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
 {
 	struct reason list[DUPLICATES_SHOWN + 3];
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
+	char subnet[SUBNET_STRLEN];
 
 	n += assigned_warnings(ipam, list + n);
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
 	else if (!ipam->left && rival_wins(ipam, &list[n], now))
 		n++;
+	else if (!ipam->left && !ipam->conf.assigned &&
+	    ipam->conf.subnet.len > ipam->conf.range.len &&
+	    ipam_subnet_is_full(ipam))
+		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",
+		    subnet_format(ipam->conf.subnet, subnet));
 	for (size_t i = 0; i < n; i++) {
 		struct ctl_cause row = {list[i].cause, CTL_WARNING};
 

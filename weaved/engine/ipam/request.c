@@ -46,6 +46,7 @@ static void try_allocate(struct ipam *, struct request *, struct round *);
 static void find_space(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
 static bool covers(const struct ring *, size_t, struct ip_range);
+static uint64_t count_offered(const struct ipam *);
 static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
 static size_t list_candidates(
     struct ipam *, struct ip_range, struct candidate *);
@@ -506,6 +507,10 @@ find_address(struct ipam *ipam, struct request *request, struct round *round,
 	if (ipam->owners.n > 0 && ports_await(ipam, request, round->now))
 		return false;
 	find_space(ipam, request, round);
+	if (request->reason.cause == CAUSE_IPAM_FULL &&
+	    request->subnet.addr == ipam->conf.subnet.addr &&
+	    request->subnet.len == ipam->conf.subnet.len)
+		ipam->free_when_full = count_offered(ipam);
 	return request->reason.cause == CAUSE_IPAM_FULL &&
 	    space_allocate_fixed(&ipam->space, range, addr);
 }
@@ -584,6 +589,34 @@ covers(const struct ring *ring, size_t i, struct ip_range range)
 
 	return (from < range.end && to > range.start) ||
 	    (to > ring->end && range.start < ring->start + (to - ring->end));
+}
+
+/* Adds up the free addresses of the peers' entries in the default subnet. */
+static uint64_t
+count_offered(const struct ipam *ipam)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < ipam->ring.nentries; i++)
+		if (ipam->ring.entries[i].peer != ipam->conf.name &&
+		    covers(&ipam->ring, i, subnet_range(ipam->conf.subnet)))
+			sum += ipam->ring.entries[i].free;
+	return sum;
+}
+
+/*
+ * The ring does not tell whether a peer's free addresses are in the subnet. So
+ * the peers' last refusal holds until they report another number.
+ */
+bool
+ipam_subnet_is_full(const struct ipam *ipam)
+{
+	uint64_t offered = count_offered(ipam);
+
+	return ipam_has_ring(ipam) &&
+	    (offered == 0 || offered == ipam->free_when_full) &&
+	    space_count_free(
+		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
 }
 
 static bool
