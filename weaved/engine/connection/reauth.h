@@ -39,6 +39,11 @@
 #define REAUTH_SILENCE 30000
 /* the connection ends if a success is overdue by this many ms: three tries */
 #define REAUTH_OVERDUE 150000
+/*
+ * A peer's new password may be ours, so WIRE_REVOKED makes us authenticate
+ * again. It does that only so often, because each try lets the peer guess.
+ */
+#define REAUTH_REVOKED_MAX 3
 
 enum reauth_state {
 	REAUTH_IDLE,
@@ -77,8 +82,7 @@ struct reauth {
 	uint32_t serial; /* serial number of our password that matched */
 	/* result of the last re-authentication, an enum kx3_result */
 	uint8_t result;
-	bool
-	    revoked; /* the peer has sent WIRE_REVOKED since the last success */
+	uint8_t revoked; /* number of WIRE_REVOKED since the last success */
 	bool by_peer; /* the peer reported this result */
 	/* key for the next rekeying, valid once REAUTH_DONE was returned */
 	uint8_t key[KX3_KEY_LEN];

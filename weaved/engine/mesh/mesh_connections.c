@@ -311,7 +311,10 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		path_relays(mesh, conn, body + 1, len - 1);
 		return true;
 	case WIRE_REVOKED:
-		conn->reauth.revoked = true;
+		if (conn->reauth.revoked < REAUTH_REVOKED_MAX) {
+			conn->reauth.revoked++;
+			mesh_reauth(mesh, conn->id, now);
+		}
 		return true;
 	case WIRE_PUNCH:
 	case WIRE_CHOICE:
@@ -378,10 +381,10 @@ on_reauthenticated(
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
-	conn->reauth.revoked &= failure != NULL;
-	if (failure == NULL)
+	if (failure == NULL) {
+		conn->reauth.revoked = 0;
 		mesh->reauths++;
-	else
+	} else
 		mesh->reauths_failed++;
 	if (!conn->outbound &&
 	    !log_limit_pass(&mesh->log_inbound, now, &suppressed))

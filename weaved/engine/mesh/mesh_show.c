@@ -5,6 +5,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define WARNINGS_MAX 5 /* maximum number of warnings of one kind */
+#define REDIAL_SLACK 15000 /* ms, see refusal_shown() */
 
 struct show {
 	const struct mesh *mesh;
@@ -248,11 +249,20 @@ show_dialer_row(void *arg, const struct dialer_row *from)
 	show_failure(show, &row, from->reason);
 }
 
+/*
+ * A host with a wrong password dials again and again, after pauses that grow
+ * with the time for which it has failed. If its next dial is overdue, it has
+ * stopped.
+ */
 static bool
 refusal_shown(const struct refusal *refusal, uint64_t now)
 {
 	return ipaddr_is_set(refusal->addr) &&
-	    now <= refusal->at + MESH_REFUSAL_AGE;
+	    now <= refusal->at + MESH_REFUSAL_AGE &&
+	    (cause_topic(refusal->reason.cause) != TOPIC_PASSWORD ||
+		refusal->peer != PEERNAME_UNKNOWN ||
+		now <= refusal->at + REDIAL_SLACK +
+			2 * (refusal->at - refusal->first));
 }
 
 static void
@@ -570,7 +580,8 @@ has_other_password(const struct mesh *mesh, const struct connection *conn,
 	char nickname[64];
 
 	if (!conn->added ||
-	    (conn->reauth.result != KX3_PASSWORD && !conn->reauth.revoked) ||
+	    (conn->reauth.result != KX3_PASSWORD &&
+		conn->reauth.revoked == 0) ||
 	    slot_of(mesh, conn) == CTL_SLOT_FORMER)
 		return false;
 	connection_print(nickname, sizeof(nickname), conn->features.nickname);
