@@ -105,7 +105,9 @@ call_name_pods(struct call *call, struct report *report)
 uint32_t
 call_parts(const struct call *call)
 {
-	return call->terminal && call->command->view == OUTPUT_STATUS &&
+	return call->terminal &&
+		(call->command->view == OUTPUT_STATUS ||
+		    call->command->view == OUTPUT_IPAM) &&
 		ctlclient_version(call->link) != CTL_VERSION_OLD
 	    ? MAP_PARTS
 	    : call->command->parts;

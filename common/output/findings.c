@@ -35,7 +35,6 @@ static void tell(struct list *, bool, enum cause, const char *, ...)
     __attribute__((format(printf, 4, 5)));
 static void pass_on(struct list *, bool, const struct ctl_cause *);
 static void check_host(struct list *);
-static bool is_idle(const struct ctl_path *);
 static bool is_mistake(enum cause);
 static bool has_healed(const struct report *, const struct ctl_connection *);
 static bool is_deleted_node(
@@ -45,6 +44,8 @@ static void check_connection(struct list *);
 static void check_mesh(struct list *);
 static void check_ipam(struct list *);
 static void check_lanes(struct list *);
+static const char *name_peer(
+    const struct report *, uint64_t, char[TEXT_PEER_MAX]);
 static void check_mtu(struct list *);
 static findings_take count, merge;
 
@@ -122,8 +123,8 @@ check_host(struct list *list)
 		    output_policies_sentence(policies, sentence));
 }
 
-static bool
-is_idle(const struct ctl_path *path)
+bool
+findings_idle(const struct ctl_path *path)
 {
 	return path->cause == CAUSE_PATH_UNUSED ||
 	    path->cause == CAUSE_PATH_TRYING;
@@ -146,7 +147,7 @@ findings_relayed(
 		return false;
 	if (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_TCP)
 		return !path->neighbour;
-	return path->kind == CTL_PATH_SEALED || is_idle(path) ||
+	return path->kind == CTL_PATH_SEALED || findings_idle(path) ||
 	    !report->status.encryption;
 }
 
@@ -191,6 +192,17 @@ is_deleted_node(const struct report *report, const struct ctl_connection *row)
 	return false;
 }
 
+const char *
+findings_advice(
+    const struct report *report, enum cause cause, char buf[CAUSE_TEXT_MAX])
+{
+	char source[TEXT_CLEAN_MAX];
+
+	text_clean(report->status.password_source, source);
+	return cause_print(
+	    cause_advice(cause), source[0] == '\0' ? "none" : source, buf);
+}
+
 /* Judges a connection that is not established. */
 static void
 check_missing(struct list *list)
@@ -210,13 +222,11 @@ check_missing(struct list *list)
 	/* Nobody has asked for a connection to a stranger, or through NAT. */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
-	    (row->peer == PEERNAME_UNKNOWN || (relayed && is_idle(path))))
+	    (row->peer == PEERNAME_UNKNOWN || (relayed && findings_idle(path))))
 		return;
 	if (relayed && path->kind == CTL_PATH_DIRECT)
 		return;
-	text_clean(report->status.password_source, clean);
-	if (cause_print(cause_advice(cause), clean[0] == '\0' ? "none" : clean,
-		advice)[0] == '\0')
+	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
 	tell(list, !relayed, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
 	    text_state(row->state), text_age(row->age, age),
@@ -305,8 +315,9 @@ check_ipam(struct list *list)
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
 			text));
-	else if (ipam->state > CTL_IPAM_READY ||
-	    (ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0))
+	else if (report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
+	    (ipam->state > CTL_IPAM_READY ||
+		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
 		tell(list, true, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
 	REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
 		gone += !peer->self && !peer->reachable && peer->addresses > 0;
@@ -350,6 +361,14 @@ check_lanes(struct list *list)
 		    worst->port);
 }
 
+static const char *
+name_peer(const struct report *report, uint64_t peer, char buf[TEXT_PEER_MAX])
+{
+	const struct ctl_path *path = output_path_find(report, peer);
+
+	return text_peer(peer, path == NULL ? "" : path->nickname, buf);
+}
+
 /* Notes if neighbours have another MTU, or all paths allow a quarter more. */
 static void
 check_mtu(struct list *list)
@@ -357,7 +376,7 @@ check_mtu(struct list *list)
 	uint32_t pods = list->report->status.mtu, least = pods;
 	const struct ctl_peer_mtu *told, *other = NULL;
 	const struct ctl_connection *row;
-	char name[PEERNAME_STRLEN];
+	char name[TEXT_PEER_MAX];
 	uint32_t fits = UINT16_MAX;
 	size_t differ = 0;
 
@@ -367,8 +386,9 @@ check_mtu(struct list *list)
 		least = (uint32_t)MIN(least, told->mtu);
 	}
 	if (other != NULL && pods != MTU_WEAVE)
-		tell(list, false, CAUSE_MTU_DIFFERS, "%u\t%u\t%s%s\t%u", pods,
-		    (unsigned)other->mtu, peername_format(other->peer, name),
+		tell(list, false, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
+		    pods, (unsigned)other->mtu,
+		    name_peer(list->report, other->peer, name),
 		    differ > 1 ? ", and more hosts differ" : "", least);
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)

@@ -49,6 +49,11 @@ const char *findings_line(
  */
 bool findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause);
+/* Returns true if weaved has not looked for a direct path yet. */
+bool findings_idle(const struct ctl_path *path);
+/* Returns what to do about a failed connection, or an empty string. */
+const char *findings_advice(
+    const struct report *report, enum cause cause, char buf[CAUSE_TEXT_MAX]);
 /* Returns the smallest MTU that pods can have. */
 unsigned findings_least_mtu(const struct report *report);
 

@@ -316,11 +316,15 @@ report_free(struct report *report)
 const char *
 report_nickname(const struct report *report, uint64_t name)
 {
+	const struct ctl_ipam_peer *owner;
 	const struct ctl_peer *peer;
 
 	REPORT_FOREACH(peer, report, CTL_PEER)
 		if (peer->name == name)
 			return peer->nickname;
+	REPORT_FOREACH(owner, report, CTL_IPAM_PEER)
+		if (owner->peer == name)
+			return owner->nickname;
 	return "";
 }
 

@@ -41,7 +41,8 @@ show_finding(void *out, const struct finding *finding)
 {
 	table_paint(finding->warning ? TABLE_RED : TABLE_YELLOW,
 	    finding->warning ? "Warning:" : "Note:", out);
-	fprintf(out, " %s\n", finding->text);
+	fprintf(out, " %s\n",
+	    text_nicknames(finding->text, (char[TEXT_CLEAN_MAX]){0}));
 	if (finding->advice[0] != '\0')
 		fprintf(out, "    %s\n", finding->advice);
 }
@@ -96,12 +97,14 @@ show_status(const struct report *report, FILE *out)
 	}
 	findings_summary(report, false, show_finding, out);
 	if (report->has_status) {
-		fprintf(out, "%s runs weaved %s: %s, guard %s, policies %s\n",
+		fprintf(out, "%s runs weaved %s: %s, guard %s, policies %s%s\n",
 		    LABEL(status->name, status->nickname),
 		    CLEAN(status->version),
 		    status->encryption ? "encrypted" : "NOT ENCRYPTED",
 		    guard != NULL && guard->on ? "on" : "off",
-		    policies == NULL ? "off" : output_policies_state(policies));
+		    policies == NULL ? "off" : output_policies_state(policies),
+		    report->rows[CTL_RANGES].count > 0 ? ", host ranges on"
+						       : "");
 		show_hosts(report, out);
 	}
 	if (report->verbose)
@@ -209,8 +212,8 @@ show_ipam(const struct report *report, FILE *out)
 		return;
 	REPORT_FOREACH(row, report, CTL_IPAM_PEER) {
 		fprintf(out, "%s\t%u\t%.1f%%\t",
-		    LABEL(row->peer, row->nickname), row->addresses,
-		    row->addresses * 100.0 / ipam->total);
+		    LABEL(row->peer, report_nickname(report, row->peer)),
+		    row->addresses, row->addresses * 100.0 / ipam->total);
 		if (row->self)
 			fprintf(out, "this host, %u in use", ipam->active);
 		else if (row->reachable)

@@ -44,6 +44,26 @@ text_label(uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX])
 }
 
 const char *
+text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX])
+{
+	char name[PEERNAME_STRLEN], *end;
+	uint64_t ignored;
+
+	strlcpy(buf, text, TEXT_CLEAN_MAX);
+	for (char *at = buf; strlcpy(name, at, sizeof(name)) > sizeof(name);
+	     at++) {
+		char *nickname = at + sizeof(name);
+
+		if (nickname[-1] != '(' || !peername_parse(name, &ignored) ||
+		    (end = strchr(nickname, ')')) == NULL || end == nickname)
+			continue;
+		memmove(end, end + 1, strlen(end));
+		memmove(at, nickname, strlen(nickname) + 1);
+	}
+	return buf;
+}
+
+const char *
 text_pod(const struct report *report, const char *id, char buf[TEXT_CLEAN_MAX])
 {
 	const struct ctl_port *port;

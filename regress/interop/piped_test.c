@@ -118,6 +118,12 @@ ATF_TC_BODY(kept, tc)
 		    net_program("weavectl"), a->directory, commands[i][0],
 		    commands[i][1]);
 	}
+	net_run(a->ns,
+	    "script -qc '%s -s %s/ctl doctor host2' /dev/null </dev/null | grep -q 'peer  *host2 at '",
+	    net_program("weavectl"), a->directory);
+	net_run(a->ns,
+	    "script -qc '%s -s %s/ctl doctor 5a:00:00:00:00:09' /dev/null </dev/null | wc -l | grep -qx 2",
+	    net_program("weavectl"), a->directory);
 	for (int verbose = 0; verbose < 2; verbose++)
 		ATF_CHECK_EQ(!verbose,
 		    net_try(a->ns,

@@ -24,8 +24,6 @@ typedef void examine(const struct doctor *, const struct ctl_connection *,
 
 static findings_take adopt;
 static enum cause cause_of(const struct doctor *);
-static void advise_cause(
-    const struct doctor *, enum cause_topic, struct doctor_check *);
 static bool path_is(const struct doctor *, enum ctl_path_kind);
 static const char *error_text(int);
 static examine examine_peer, examine_connection, examine_address, examine_tcp,
@@ -106,25 +104,6 @@ cause_of(const struct doctor *doctor)
 	return doctor->connection == NULL
 	    ? CAUSE_NONE
 	    : report_cause(doctor->report, doctor->connection);
-}
-
-/*
- * If the reason why the last connection ended or failed belongs to this topic,
- * adds advice about it to the check.
- */
-static void
-advise_cause(const struct doctor *doctor, enum cause_topic topic,
-    struct doctor_check *check)
-{
-	const char *source = doctor->report->status.password_source;
-	char clean[TEXT_CLEAN_MAX], advice[CAUSE_TEXT_MAX];
-	enum cause cause = cause_of(doctor);
-
-	if (cause_topic(cause) == topic)
-		doctor_advise(check, "%s",
-		    cause_print(cause_advice(cause),
-			source[0] == '\0' ? "none" : text_clean(source, clean),
-			advice));
 }
 
 static bool
@@ -259,7 +238,8 @@ examine_connection(const struct doctor *doctor,
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, cause));
 	if (cause_topic(cause_of(doctor)) == TOPIC_CONNECTION)
-		advise_cause(doctor, TOPIC_CONNECTION, check);
+		findings_advice(
+		    doctor->report, cause_of(doctor), check->advice);
 	else if (row->state == CTL_PENDING)
 		doctor_advise(check, "TCP is connected, but UDP does not work");
 	else if (row->retry_in != 0 && row->retry_in != CTL_RETRY_NEVER)
@@ -447,7 +427,7 @@ examine_versions(const struct doctor *doctor, const struct ctl_connection *row,
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "both hosts support protocol version 3, but their "
 		    "handshake used version 2");
-		advise_cause(doctor, TOPIC_VERSIONS, check);
+		findings_advice(doctor->report, CAUSE_DOWNGRADE, check->advice);
 	} else if (doctor->probe.has_header)
 		examine_offered(doctor, ours, check);
 	else if (cause_topic(cause_of(doctor)) == TOPIC_VERSIONS)
@@ -500,7 +480,8 @@ examine_password(const struct doctor *doctor, const struct ctl_connection *row,
 	else if (cause_topic(cause_of(doctor)) == TOPIC_PASSWORD) {
 		doctor_say(
 		    check, DOCTOR_PROBLEM, "%s", text_clean(row->cause, cause));
-		advise_cause(doctor, TOPIC_PASSWORD, check);
+		findings_advice(
+		    doctor->report, cause_of(doctor), check->advice);
 	} else if (doctor_punched(doctor) || path_is(doctor, CTL_PATH_SEALED))
 		doctor_say(check, DOCTOR_OK, "accepted through a relay");
 	else
@@ -589,7 +570,6 @@ static void
 examine_relay(const struct doctor *doctor, struct doctor_check *check)
 {
 	const struct ctl_route *route;
-	const struct ctl_peer *peer;
 	char relay[TEXT_PEER_MAX];
 	enum doctor_verdict verdict = DOCTOR_PROBLEM;
 	uint64_t via = 0;
@@ -605,15 +585,10 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 		    "dropped");
 		return;
 	}
-	text_peer(via, "", relay);
-	REPORT_FOREACH(peer, doctor->report, CTL_PEER)
-		if (peer->name == via)
-			text_peer(via, peer->nickname, relay);
+	text_peer(via, report_nickname(doctor->report, via), relay);
 	if (relays_suffice(doctor) || lacks_family(doctor))
 		verdict = DOCTOR_OK;
-	else if (doctor_distant(doctor) &&
-	    (doctor->path->cause == CAUSE_PATH_UNUSED ||
-		doctor->path->cause == CAUSE_PATH_TRYING))
+	else if (doctor_distant(doctor) && findings_idle(doctor->path))
 		verdict = DOCTOR_UNKNOWN;
 	if (path_is(doctor, CTL_PATH_BLOCKED))
 		verdict = DOCTOR_PROBLEM;

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/sockaddr.h"
 #include "weavectl/doctor/doctor.h"
@@ -297,9 +298,7 @@ doctor_distant(const struct doctor *doctor)
 	return path != NULL && !path->neighbour && !doctor->target &&
 	    topic == TOPIC_NONE &&
 	    (path->kind == CTL_PATH_DIRECT || path->kind == CTL_PATH_SEALED ||
-		(path->kind == CTL_PATH_READABLE &&
-		    (path->cause == CAUSE_PATH_UNUSED ||
-			path->cause == CAUSE_PATH_TRYING)));
+		(path->kind == CTL_PATH_READABLE && findings_idle(path)));
 }
 
 void
@@ -343,6 +342,11 @@ doctor_run(struct report *report, char *const *targets, bool json)
 		doctor_try(&doctor);
 		doctor_examine(&doctor, &checks);
 		doctor_examine_host(report, &checks);
+		/* A person needs no lines about a peer that does not exist. */
+		if (!json && isatty(STDOUT_FILENO) && doctor.peer == NULL &&
+		    doctor.gone == NULL && !doctor.target &&
+		    !ipaddr_is_set(doctor.at.addr))
+			checks.count = 1;
 	}
 	if (json)
 		doctor_json(&doctor, &checks, stdout);

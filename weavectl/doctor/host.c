@@ -159,8 +159,8 @@ doctor_host(const struct report *report, bool json)
 
 	findings_list(report, tell_finding, &host);
 	tell_routes(&host);
-	doctor_say(&well, DOCTOR_OK, "no problem found; %u peers are connected",
-	    report->status.connections[CTL_ESTABLISHED]);
+	doctor_say(&well, DOCTOR_OK, "no problem found; %s",
+	    findings_ok(report, (char[TEXT_TIME_MAX]){0}));
 	if (json)
 		output_json_print(json_pack("{s:n, s:s, s:o}", "Peer", "Result",
 				      host.problems > 0 ? "problem" : "ok",

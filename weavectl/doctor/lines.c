@@ -85,13 +85,16 @@ doctor_ill(const struct doctor_checks *checks)
 	return false;
 }
 
-/* A terminal gets the verdict in colour, and the advice on its own line. */
+/* A terminal gets colour, nicknames, and the advice on its own line. */
 void
 doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 {
 	const char *word = verdicts[check->verdict];
 	bool terminal = isatty(fileno(out));
+	char text[2 * DOCTOR_TEXT_MAX], shorter[TEXT_CLEAN_MAX];
 
+	snprintf(text, sizeof(text), "%s%s%s", peer,
+	    peer[0] == '\0' ? "" : ": ", check->text);
 	if (terminal)
 		table_paint(check->verdict == DOCTOR_OK    ? TABLE_GREEN
 			: check->verdict == DOCTOR_PROBLEM ? TABLE_RED
@@ -99,8 +102,8 @@ doctor_line(const char *peer, const struct doctor_check *check, FILE *out)
 		    word, out);
 	else
 		fputs(word, out);
-	fprintf(out, "%*s %-10s %s%s%s", 8 - (int)strlen(word), "", check->name,
-	    peer, peer[0] == '\0' ? "" : ": ", check->text);
+	fprintf(out, "%*s %-10s %s", 8 - (int)strlen(word), "", check->name,
+	    terminal ? text_nicknames(text, shorter) : text);
 	if (check->advice[0] != '\0')
 		fprintf(
 		    out, terminal ? "\n%20s%s" : "; %s%s", "", check->advice);

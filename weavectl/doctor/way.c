@@ -306,7 +306,8 @@ step_address(struct way *way, struct doctor_check *check)
 		    "%s belongs to this host, but no pod has it", way->address);
 		doctor_advise(check, "weavectl ps lists the pods");
 	} else {
-		text_label(owner->peer, owner->nickname, way->label);
+		text_label(owner->peer,
+		    report_nickname(way->report, owner->peer), way->label);
 		doctor_say(check, DOCTOR_OK, "%s belongs to %s", way->address,
 		    owner->self ? "this host" : way->label);
 	}

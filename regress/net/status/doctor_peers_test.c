@@ -83,7 +83,7 @@ ATF_TC_BODY(well, tc)
 	ATF_CHECK(
 	    doctor_says(pair.b, "host2", 2, cause_words(CAUSE_THIS_HOST)));
 	ATF_CHECK(doctor_says(
-	    pair.b, "", 0, "ok       host       no problem found; 1 peers"));
+	    pair.b, "", 0, "ok       host       no problem found; 1 peer is"));
 	root = host_show(pair.b, "doctor");
 	ATF_CHECK_STREQ(
 	    "ok", json_string_value(json_object_get(root, "Result")));

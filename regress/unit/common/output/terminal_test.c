@@ -6,6 +6,7 @@
 #include "common/ctl_policy.h"
 #include "common/output/output.h"
 #include "common/output/table.h"
+#include "common/output/text.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/golden.h"
 
@@ -57,10 +58,27 @@ ATF_TC_BODY(views, tc)
 	fclose(out);
 	golden_check("terminal.txt", text);
 	report.verbose = true;
+	ADD(CTL_RANGES, ctl_ranges, 1);
 	output_terminal(&report, OUTPUT_STATUS, out = begin());
 	fclose(out);
 	ATF_CHECK(strstr(text, "Offloads:") != NULL);
+	ATF_CHECK(strstr(text, ", host ranges on\n") != NULL);
 	report_free(&report);
+}
+
+ATF_TC_WITHOUT_HEAD(nicknames);
+ATF_TC_BODY(nicknames, tc)
+{
+	static const char *const texts[][2] = {
+	    {"5a:00:00:00:00:01(a) and 5a:00:00:00:00:02(b)", "a and b"},
+	    {"the MAC 5a:00:00:00:00:01 (a)"}, {"5a:00:00:00:00:01(a"},
+	    {"5a:00:00:00:00:01()"}, {"5a:00:00:00:00:01("},
+	    {"5a:00:00:00:00:0x(a)"}, {""}};
+	char buf[TEXT_CLEAN_MAX];
+
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+		ATF_CHECK_STREQ(texts[i][texts[i][1] != NULL],
+		    text_nicknames(texts[i][0], buf));
 }
 
 static void
@@ -94,6 +112,7 @@ ATF_TC_BODY(colours, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, views);
+	ATF_TP_ADD_TC(tp, nicknames);
 	ATF_TP_ADD_TC(tp, colours);
 	return atf_no_error();
 }
