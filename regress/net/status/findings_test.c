@@ -1,119 +1,44 @@
 /*
- * Real faults come and heal. Status, doctor and metrics show the same findings
- * meanwhile, and none afterwards.
+ * Makes each finding happen and heal on real daemons. Status, doctor and
+ * metrics must show the same findings before, meanwhile and afterwards. Each
+ * row of "faults" is one case, and the case "complete" fails if a finding has
+ * no row.
  */
+#include <sys/mman.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+
+#include <arpa/inet.h>
+#include <linux/capability.h>
+#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-#include "regress/lib/clients/web.h"
-#include "regress/lib/hosts/pair.h"
+#include "common/net/xfrm.h"
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/process.h"
+#include "regress/lib/hosts/quota.h"
+#include "regress/lib/hosts/releases.h"
+#include "regress/net/status/findings_fixture.h"
 
-#define HTTP "127.0.0.1:6782"
-#define SHOWN(host, name) NET_WAIT(30, all_show(host, CAUSE_##name))
-
-static struct pair it;
-static char out[1 << 16];
-
-/* Sets found[N] to 2 for a warning with the number N, and to 1 for a note. */
-static void
-ask(struct host *host, const char *command, const char *list, const char *key,
-    char found[CAUSE_MAX])
-{
-	json_t *root, *row;
-	size_t i;
-
-	host_ctl(host, out, sizeof(out), command);
-	root = json_loads(out, 0, NULL);
-	json_array_foreach(json_object_get(root, list), i, row)
-		found[json_integer_value(json_object_get(row, "Number"))] =
-		    strcmp(json_string_value(json_object_get(row, key)),
-			"note") == 0
-		    ? 1
-		    : 2;
-	found[0] = 0;
-	json_decref(root);
-}
-
-/* Returns true if all agree, and have this finding, or with 0 no warning. */
-static bool
-all_show(struct host *host, enum cause wanted)
-{
-	char status[CAUSE_MAX] = {0}, doctor[CAUSE_MAX] = {0},
-	     metrics[CAUSE_MAX] = {0};
-	const struct web *web;
-	char severity;
-	unsigned number;
-	bool warned;
-
-	ask(host, "-j status", "Findings", "Severity", status);
-	warned = memchr(status, 2, CAUSE_MAX) != NULL;
-	if (wanted == CAUSE_NONE ? warned : status[wanted] == 0)
-		return false;
-	ask(host, "-j doctor", "Checks", "Result", doctor);
-	web = web_get(host, HTTP, "/metrics");
-	for (const char *at = web->body; (at = strchr(at, '\n')) != NULL;)
-		if (sscanf(++at, "weaved_findings{number=\"%u\",severity=\"%c",
-			&number, &severity) == 2)
-			metrics[number] = severity == 'n' ? 1 : 2;
-	return memcmp(status, doctor, CAUSE_MAX) == 0 &&
-	    memcmp(status, metrics, CAUSE_MAX) == 0 &&
-	    web_metric(web, "weaved_warning") == warned &&
-	    (strstr(out, "\"problem\"") != NULL) == warned;
-}
-
-static void
-ctl(struct host *host, const char *command)
-{
-	NET_WAIT(30, host_ctl(host, out, sizeof(out), command) == 0);
-}
-
-static void
-begin(void)
-{
-	it = pair_new(NET_ENCRYPTED);
-	for (struct host *host = it.a; host <= it.b; host++) {
-		host_option(host, "metrics", HTTP);
-		host_option(host, "ipalloc-range", "10.40.0.0/30");
-		host_option(host, "ipalloc-init", "consensus=2");
-		host_start(host);
-	}
-	NET_WAIT(30, host_connected(it.a, it.b));
-	SHOWN(it.a, NONE);
-}
-
-ATF_TC_WITHOUT_HEAD(addresses);
-ATF_TC_BODY(addresses, tc)
-{
-	begin();
-	ctl(it.a, "ip allocate x");
-	ctl(it.a, "ip allocate y");
-	SHOWN(it.a, RANGE_FULL);
-	ctl(it.a, "ip release y");
-	SHOWN(it.a, NONE);
-	host_stop(it.a);
-	SHOWN(it.b, OWNERS_GONE);
-	SHOWN(it.b, NOT_ESTABLISHED);
-	host_start(it.a);
-	SHOWN(it.b, NONE);
-}
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
+#define FIRST CAUSE_IPAM_LOST /* lower numbers are no findings */
 
 /*
- * The daemon lists the refusals for two minutes, which is longer than we wait.
+ * Faults that need more than a row.
  */
-ATF_TC_WITHOUT_HEAD(password);
-ATF_TC_BODY(password, tc)
+
+static void
+restart(struct host *host, const char *options)
 {
-	begin();
-	host_stop(it.b);
-	strlcpy(it.b->password, "that is another one", sizeof(it.b->password));
-	host_start(it.b);
-	NET_WAIT(30, host_has_cause(it.a, CAUSE_PASSWORD));
-	SHOWN(it.a, NOT_ESTABLISHED);
-	host_stop(it.b);
-	strlcpy(it.b->password, it.a->password, sizeof(it.b->password));
-	host_start(it.b);
-	SHOWN(it.a, NONE);
+	host_stop(host);
+	set_options(host, options);
+	host_start(host);
 }
 
 static void
@@ -124,71 +49,833 @@ reload_with(struct host *host, const char *password)
 	ctl(host, "reload");
 }
 
-/* Both hosts warn while a timer runs that will end their connection. */
-ATF_TC_WITHOUT_HEAD(timer);
-ATF_TC_BODY(timer, tc)
+static void
+end(pid_t pid)
 {
-	begin();
-	reload_with(it.a, "this is another one");
-	SHOWN(it.a, PASSWORD_FORMER);
-	SHOWN(it.b, REAUTH_REFUSED);
-	reload_with(it.b, "this is another one");
-	SHOWN(it.a, NONE);
-	SHOWN(it.b, NONE);
-	/* Now the host that has dialled is the first. */
-	reload_with(it.b, "this is the second one");
-	SHOWN(it.b, PASSWORD_FORMER);
-	SHOWN(it.a, REAUTH_REFUSED);
-	reload_with(it.a, "this is the second one");
-	NET_WAIT(90, all_show(it.a, CAUSE_NONE) && all_show(it.b, CAUSE_NONE));
+	ATF_REQUIRE(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
 }
 
-ATF_TC_WITHOUT_HEAD(host);
-ATF_TC_BODY(host, tc)
+static void
+peer_stops(bool on)
 {
+	if (on) {
+		ctl(b, "ip allocate x");
+		host_stop(b);
+	} else
+		host_start(b);
+}
+
+static void
+peer_has_other_password(bool on)
+{
+	host_stop(b);
+	strlcpy(b->password, on ? "that is another one" : a->password,
+	    sizeof(b->password));
+	host_start(b);
+	NET_WAIT(30, host_has_cause(a, CAUSE_PASSWORD));
+}
+
+/* The daemon lists other failures for two minutes, longer than we wait. */
+static void
+stranger_has_other_password(bool on)
+{
+	if (!on) {
+		host_stop(b);
+		return;
+	}
+	strlcpy(b->password, "that is another one", sizeof(b->password));
+	host_start(b);
+}
+
+/* The second host gets the password only after the first try has failed. */
+static void
+change_passwords(struct host *first, struct host *second, bool on)
+{
+	reload_with(on ? first : second, "this is another one");
+	if (on)
+		NET_WAIT(30, host_counter(b, "mesh.reauths.failed") > 0);
+	else
+		await(b, CAUSE_REAUTH_REFUSED, 0, 40);
+}
+
+static void
+we_change_password(bool on)
+{
+	change_passwords(a, b, on);
+}
+
+static void
+peer_changes_password(bool on)
+{
+	change_passwords(b, a, on);
+}
+
+static void
+we_undo_password(bool on)
+{
+	reload_with(a, on ? "this is another one" : NET_PASSWORD);
+	await(b, CAUSE_REAUTH_REFUSED, on ? WARNING : 0, 40);
+}
+
+static void
+weak_password(bool on)
+{
+	strlcpy(a->password, on ? "abc" : "Zr4-kq8T/w1x+Lm9_vB2sYe7Hd",
+	    sizeof(a->password));
+}
+
+static void
+stray_blank(bool on)
+{
+	strlcpy(a->password, on ? NET_PASSWORD " " : NET_PASSWORD,
+	    sizeof(a->password));
+}
+
+static void
+public_password(bool on)
+{
+	strlcpy(a->password, on ? "your-strong-password-here" : NET_PASSWORD,
+	    sizeof(a->password));
+}
+
+/* The eviction stays unfinished, because b cannot write its password. */
+static void
+eviction_fails(bool on)
+{
+	net_run(net->home, "%s %s/password.next", on ? "mkdir" : "rmdir",
+	    b->directory);
+	NET_WAIT(30,
+	    !on ||
+		(host_ctl(a, out, sizeof(out), "status peers") == 0 &&
+		    strstr(out, "host3") != NULL));
+	ATF_REQUIRE_EQ_MSG(on,
+	    host_ctl(a, out, sizeof(out), "evict --yes 5a:00:00:00:00:03"),
+	    "%s", out);
+}
+
+static void
+peer_is_reinstalled(bool on)
+{
+	if (!on) {
+		ctl(a, "hosts forget host2");
+		return;
+	}
+	host_stop(b);
+	net_run(net->home, "rm -r %s/state", b->directory);
+	host_start(b);
+}
+
+static void
+ring_is_lost(bool on)
+{
+	if (on) {
+		peer_stops(true);
+		host_stop(a);
+		net_run(a->ns, ": >%s/state/ipam", a->directory);
+	}
+	host_start(on ? a : b);
+}
+
+/* Before they meet, the loser shares the addresses with an absent host. */
+static void
+two_rings(struct host *winner, struct host *loser, bool on)
+{
+	if (!on) {
+		ctl(loser, "reset");
+		NET_WAIT(30, host_ended(loser) != -1);
+		host_option(loser, "ipalloc-init", "observer");
+		host_start(loser);
+		return;
+	}
+	host_option(winner, "ipalloc-init", "seed=%s,%s", a->name, b->name);
+	host_option(
+	    loser, "ipalloc-init", "seed=%s,5a:00:00:00:00:09", loser->name);
+	restart(a, NULL);
+	host_start(b);
+}
+
+static void
+our_ring_loses(bool on)
+{
+	two_rings(b, a, on);
+}
+
+static void
+our_ring_wins(bool on)
+{
+	two_rings(a, b, on);
+}
+
+static void
+peer_fills_subnet(bool on)
+{
+	if (!on) {
+		ctl(b, "ip release y");
+		return;
+	}
+	ctl(b, "ip allocate x");
+	ctl(b, "ip allocate y");
+	ATF_REQUIRE(host_ctl(a, out, sizeof(out), "-w 2 ip allocate z") != 0);
+}
+
+static void
+address_twice(struct host *other, bool on)
+{
+	static struct pod *first, *second;
+
+	if (second == NULL) {
+		first = cni_pod(a, "first");
+		second = net_pod(other, PAIR_MTU);
+	}
+	net_run(second->ns, "ip address flush eth0");
+	if (on)
+		net_run(second->ns, "ip address add %s/16 dev eth0",
+		    first->address);
+}
+
+static void
+twice_here(bool on)
+{
+	address_twice(a, on);
+}
+
+static void
+twice_there(bool on)
+{
+	address_twice(b, on);
+}
+
+static void
+quorum_is_missing(bool on)
+{
+	if (!on)
+		host_start(b);
+	else if (net_fork() == 0)
+		_exit(host_ctl(a, out, sizeof(out), "-w 200 ip allocate x"));
+}
+
+static void
+mount_state(unsigned long flags)
+{
+	snprintf(out, sizeof(out), "%s/state", a->directory);
+	ATF_REQUIRE(mount(flags == 0 ? "tmpfs" : out, out, "tmpfs", flags,
+			"mode=700,size=1m") == 0);
+}
+
+static void
+state_is_read_only(bool on)
+{
+	if (on)
+		mount_state(MS_BIND);
+	mount_state(MS_REMOUNT | MS_BIND | (on ? MS_RDONLY : 0));
+}
+
+static void
+disk_is_full(bool on)
+{
+	if (!on) {
+		net_run(a->ns, "rm %s/state/filler", a->directory);
+		return;
+	}
+	host_stop(a);
+	mount_state(0);
+	host_start(a);
+	net_try(a->ns, "cat /dev/zero >%s/state/filler", a->directory);
+	ATF_REQUIRE(host_ctl(a, out, sizeof(out), "ip allocate x") != 0);
+}
+
+static void
+former_range(bool on)
+{
+	static int pod;
+
+	if (!on) {
+		net_run(pod, "ip link delete ethwe");
+		return;
+	}
+	pod = net_namespace(net);
+	NET_WAIT(30,
+	    net_try(a->ns, "ip address show weave | grep -q 10.32.0.") == 0);
+	net_run(a->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
+	    a->directory, net_path(pod));
+	restart(a, "ipalloc-range=10.64.0.0/16");
+}
+
+static void
+process_stops(bool on)
+{
+	static pid_t pid;
+
+	if (on)
+		pid = host_process(a, "netcfg");
+	ATF_REQUIRE(pid > 0 && kill(pid, on ? SIGSTOP : SIGCONT) == 0);
+}
+
+static void
+process_dies(bool on)
+{
+	static pid_t killer;
 	pid_t pid;
 
-	begin();
-	net_run(it.a->ns, "sysctl -qw net.ipv4.ip_forward=0");
-	ctl(it.a, "expose");
-	SHOWN(it.a, NO_FORWARDING);
-	net_run(it.a->ns,
-	    "sysctl -qw net.ipv4.ip_forward=1; nft 'table ip t { chain c { "
-	    "type filter hook forward priority 0; policy drop; }; }'");
-	SHOWN(it.a, CHAIN_DROPS);
-	net_run(it.a->ns, "nft delete table ip t");
-	ATF_REQUIRE((pid = host_process(it.a, "netcfg")) > 0 &&
-	    kill(pid, SIGSTOP) == 0);
-	SHOWN(it.a, PROCESS_SILENT);
-	kill(pid, SIGCONT);
-	SHOWN(it.a, NONE);
+	if (!on)
+		end(killer);
+	else if ((killer = net_fork()) == 0)
+		for (;; net_pause())
+			if ((pid = process_child(a->pid, "resolver")) > 0)
+				kill(pid, SIGKILL);
 }
 
-ATF_TC_WITHOUT_HEAD(paths);
-ATF_TC_BODY(paths, tc)
+static void
+udp_is_blocked(bool on)
 {
-	begin();
-	net_cut_udp(it.a, it.b);
-	host_doctor_says(it.a, ""); /* has the daemon test its connections */
-	SHOWN(it.a, BY_TCP);
-	net_heal(it.net);
-	SHOWN(it.a, NONE);
-	host_stop(it.b);
-	net_set_mtu(it.net, 1280);
-	host_start(it.b);
-	SHOWN(it.a, PATH_NARROW);
-	host_stop(it.b);
-	net_set_mtu(it.net, 1500);
-	host_start(it.b);
-	SHOWN(it.a, NONE);
+	if (on)
+		net_cut_udp(a, b);
+	else
+		net_heal(net);
+	host_doctor_says(a, ""); /* has the daemon test its connections */
+}
+
+static void
+network_is_narrow(bool on)
+{
+	host_stop(b);
+	net_set_mtu(net, on ? 1280 : 1500);
+	host_start(b);
+}
+
+static void
+peer_has_other_mtu(bool on)
+{
+	restart(b, on ? "mtu=1300" : "mtu=1376");
+}
+
+static void
+peer_has_other_range(bool on)
+{
+	restart(b,
+	    on ? "ipalloc-range=10.64.0.0/16" : "ipalloc-range=10.32.0.0/16");
+}
+
+static void
+range_is_missing(bool on)
+{
+	restart(on ? b : a, "ipalloc-range=10.32.0.0/16");
+}
+
+/* The first release can neither seal frames nor send them by TCP. */
+static void
+far_host_is_old(bool on)
+{
+	static struct pod *x, *z;
+
+	host_stop(c);
+	if (on) {
+		host_start_release(c, "be8d0bc");
+		x = net_pod(a, PAIR_MTU);
+		z = net_pod(c, PAIR_MTU);
+		if (net_fork() == 0)
+			for (;; net_pause())
+				pod_pings(x, z, 56);
+	} else
+		host_start(c);
+}
+
+static void
+far_host_lacks_udp(bool on)
+{
+	host_stop(c);
+	if (on) {
+		net_cut_udp(b, c);
+		host_start_release(c, "be8d0bc");
+	} else {
+		net_heal(net);
+		host_start(c);
+	}
+}
+
+static void
+lane_is_flooded(bool on)
+{
+	struct sockaddr_in sin = {AF_INET, htons(TRAFFIC_PORT)};
+	static pid_t sender;
+	int s;
+
+	if (!on) {
+		end(sender);
+		quota_set(0);
+		return;
+	}
+	s = traffic_udp(net_pod(a, PAIR_MTU), 0);
+	inet_pton(AF_INET, net_pod(b, PAIR_MTU)->address, &sin.sin_addr);
+	quota_enter(host_process(a, "engine"));
+	quota_set(5);
+	if ((sender = net_fork()) == 0)
+		for (;;)
+			sendto(s, out, 1000, 0, (struct sockaddr *)&sin,
+			    sizeof(sin));
+}
+
+/* A process cannot get a capability back, so a child starts the daemon. */
+static void
+bpf_is_forbidden(bool on)
+{
+	static pid_t starter, *daemon;
+
+	if (daemon == NULL)
+		daemon = mmap(NULL, sizeof(*daemon), PROT_READ | PROT_WRITE,
+		    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (!on) {
+		ATF_REQUIRE(*daemon > 0 && kill(*daemon, SIGTERM) == 0 &&
+		    waitpid(starter, NULL, 0) == starter);
+		host_start(a);
+		return;
+	}
+	host_stop(a);
+	if ((starter = net_fork()) == 0) {
+		prctl(PR_CAPBSET_DROP, CAP_BPF);
+		prctl(PR_CAPBSET_DROP, CAP_SYS_ADMIN);
+		host_launch(a);
+		*daemon = a->pid;
+		_exit(wait(NULL) == -1);
+	}
+}
+
+static void
+needs_kernel_without_esp(bool on)
+{
+	struct reason why;
+	bool found;
+
+	net_enter(a->ns);
+	found = on && xfrm_open() && xfrm_test(&why);
+	net_leave(net);
+	if (found)
+		atf_tc_skip("this kernel has ESP");
+}
+
+static void
+sysctls_are_hidden(bool on)
+{
+	static const char path[] = "/proc/sys/net/bridge";
+
+	net_enter(a->ns);
+	ATF_REQUIRE(on ? unshare(CLONE_NEWNS) == 0 &&
+		    mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0 &&
+		    mount("tmpfs", path, "tmpfs", 0, NULL) == 0
+		       : umount(path) == 0);
+	net_leave(net);
+}
+
+static void
+services_are_inside(bool on)
+{
+	ctl(a, "ip allocate x");
+	a->environment = on ? "KUBERNETES_SERVICE_HOST=10.32.0.99" : NULL;
+	restart(a, NULL);
+}
+
+static void
+peer_list_is_full(bool on)
+{
+	static char filler[210000];
+
+	memset(filler, 'x', sizeof(filler) - 1);
+	kubeapi_set_map(api,
+	    json_pack("{s:s, s:{s:s, s:s, s:{s:s}}}", "kind", "ConfigMap",
+		"metadata", "name", "weave-net", "namespace", "kube-system",
+		"annotations", "filler", on ? filler : ""));
+}
+
+static void
+put(bool on, const char *list, const char *namespace, const char *json)
+{
+	json_t *object = json_loads(json, 0, NULL);
+
+	ATF_REQUIRE(object != NULL);
+	json_object_set_new(object, "metadata",
+	    json_pack("{s:s*, s:s}", "namespace", namespace, "name", "x"));
+	if (on)
+		objects_put(kubeapi_objects(api), list, object);
+	else {
+		objects_delete(kubeapi_objects(api), list, namespace, "x");
+		json_decref(object);
+	}
+}
+
+static void
+pod_is_elsewhere(bool on)
+{
+	put(on, "pods", "shop",
+	    "{\"spec\":{\"nodeName\":\"host1\"},\"status\":{\"phase\":\"Running\","
+	    "\"podIPs\":[{\"ip\":\"10.244.0.7\"}]}}");
+}
+
+static void
+pod_is_unlisted(bool on)
+{
+	static struct cni_call call = {.container = "x",
+	    .ifname = "eth0",
+	    .conf = CNI_CONF,
+	    .more = {"CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=x"}};
+
+	call.host = a;
+	call.command = on ? "ADD" : "DEL";
+	if (on)
+		call.netns = cni_netns(net_namespace(net));
+	cni_run(&call);
+	if (on)
+		restart(a, NULL);
+}
+
+static void
+policy_is_too_large(bool on)
+{
+	static char json[5 << 20];
+
+	snprintf(json, sizeof(json),
+	    "{\"spec\":{\"podSelector\":{\"matchLabels\":{\"a\":\"%0*d\"}}}}",
+	    (int)sizeof(json) - 100, 0);
+	put(on, "networkpolicies", "shop", json);
+}
+
+static void
+policy_has_domain(bool on)
+{
+	put(on, "clusternetworkpolicies", NULL,
+	    "{\"spec\":{\"tier\":\"Admin\",\"priority\":1,\"subject\":{\"namespaces\":{}},"
+	    "\"egress\":[{\"action\":\"Accept\",\"to\":[{\"domainNames\":[\"a.test\"]}]}]}}");
+}
+
+static void
+peer_sends(bool on)
+{
+	if (!on)
+		return;
+	ctl(b, "expose 10.32.2.1/16");
+	if (net_fork() == 0)
+		for (;; net_pause())
+			net_try(b->ns, "ping -qc 1 -W 1 10.32.1.1 >/dev/null");
+}
+
+/*
+ * The table.
+ */
+
+#define SYSCTL(name)                                             \
+	{                                                        \
+		"sysctl -qw " name "=0", "sysctl -qw " name "=1" \
+	}
+#define EXPOSE "ctl expose 10.32.0.1/16 && "
+#define NFT(table, chains)                                     \
+	{                                                      \
+		EXPOSE "nft 'table " table " { " chains " }'", \
+		    "nft delete table " table                  \
+	}
+#define CONF(text)                                 \
+	{                                          \
+		"echo '" text "' >conf", ": >conf" \
+	}
+/* Only a reads the changed file of host-ranges. */
+#define EDIT(command)                                                     \
+	{                                                                 \
+		"cp ../ranges good && " command " && { ctl reload; :; }", \
+		    "cp good ../ranges && ctl reload"                     \
+	}
+#define STRAY(ping)                                                            \
+	{                                                                      \
+		"ctl expose 10.32.1.1/16 && " ping,                            \
+		    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload" \
+	}
+#define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
+#define READY(status, message)                                                  \
+	"{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"" status \
+	"\",\"message\":\"" message "\"}]}}"
+
+/* clang-format off */
+static const struct fault faults[] = {
+    {"ring_lost", CAUSE_IPAM_LOST, PAIR, RANGE " ipalloc-init=consensus=2",
+	.change = ring_is_lost, .subject = "ipam"},
+    {"rival_ring", CAUSE_IPAM_RIVAL, ALONE, RANGE " ipalloc-init=observer",
+	.change = our_ring_loses, .subject = "ipam"},
+    {"twice", CAUSE_ADDRESS_TWICE, PAIR, RANGE " ipalloc-init=consensus=2",
+	.change = twice_there, .subject = "ipam"},
+    {"twice_here", CAUSE_ADDRESS_TWICE_HERE, ALONE, RANGE,
+	.change = twice_here, .subject = "ipam"},
+    {"subnet_full", CAUSE_SUBNET_FULL, ALONE,
+	RANGE " ipalloc-default-subnet=10.32.7.0/30",
+	.shell = {"ctl ip allocate x && ctl ip allocate y", "ctl ip release y"},
+	.subject = "ipam"},
+    {"subnet_full_at_peer", CAUSE_SUBNET_FULL, PAIR,
+	RANGE " ipalloc-default-subnet=10.32.200.0/30 ipalloc-init=consensus=2",
+	.change = peer_fills_subnet},
+    {"no_forwarding", CAUSE_NO_FORWARDING, ALONE,
+	.shell = {EXPOSE "sysctl -qw net.ipv4.ip_forward=0",
+	    "sysctl -qw net.ipv4.ip_forward=1"}},
+    {"not_bridged", CAUSE_NOT_BRIDGED, NODE,
+	.shell = SYSCTL("net.bridge.bridge-nf-call-iptables")},
+    {"firewalld", CAUSE_FIREWALLD, ALONE,
+	.shell = NFT("inet firewalld", "chain filter_FWD_public { reject; }; "
+	    "chain filter_FORWARD_ZONES { goto filter_FWD_public; };")},
+    {"chain_drops", CAUSE_CHAIN_DROPS, ALONE,
+	.shell = NFT("ip t",
+	    "chain c { type filter hook forward priority 0; policy drop; };")},
+    {"weave_filter", CAUSE_WEAVE_FILTER, ALONE,
+	.shell = {"iptables-nft -N WEAVE-NPC && "
+	    "iptables-nft -A FORWARD -o weave -j WEAVE-NPC", "iptables-nft -F"}},
+    {"weave_nat", CAUSE_WEAVE_NAT, ALONE,
+	.shell = {"iptables-nft -t nat -N WEAVE && "
+	    "iptables-nft -t nat -A POSTROUTING -j WEAVE",
+	    "iptables-nft -t nat -F"}},
+    {"no_policies", CAUSE_NO_POLICIES, ALONE,
+	.options = {"expect-npc=yes", "expect-npc=no"}},
+    {"weak_weave", CAUSE_WEAK_WEAVE, ALONE, .change = weak_password,
+	.options = {"protocol=weave", ""}},
+    {"weak_mixed", CAUSE_WEAK_MIXED, ALONE, .change = weak_password,
+	.options = {"protocol=mixed", ""}},
+    {"input_drops", CAUSE_INPUT_DROPS, ALONE,
+	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
+	    "policy drop; iifname lo accept; };")},
+    {"other_range", CAUSE_OTHER_RANGE, PAIR, RANGE " ipalloc-init=observer",
+	.change = peer_has_other_range},
+    {"stray_blank", CAUSE_PASSWORD_STRAY, ALONE, .change = stray_blank,
+	.stopped = true},
+    {"peer_list_full", CAUSE_PEERS_FULL, NODE, .change = peer_list_is_full,
+	.stopped = true},
+    {"bypassed", CAUSE_POLICIES_BYPASSED, POLICIES,
+	.change = sysctls_are_hidden, .stopped = true},
+    {"policies_refused", CAUSE_POLICIES_REFUSED, POLICIES,
+	.table = "inet weaved-weave-network-policy-2"},
+    {"fast_right", CAUSE_FAST_RIGHT, FAST, .change = bpf_is_forbidden,
+	.note = true},
+    {"fast_device", CAUSE_FAST_DEVICE, FAST,
+	.shell = {"ip link delete weave-rx; ip link add weave-rx type bridge",
+	    "ip link delete weave-rx"}, .stopped = true, .note = true},
+    {"fast_port", CAUSE_FAST_PORT, FAST,
+	.shell = {"ip link delete weave-vx; "
+	    "ip link add other up type vxlan id 1 dstport 6784",
+	    "ip link delete other"}, .stopped = true, .note = true},
+    {"fast_silent", CAUSE_FAST_SILENT, FAST,
+	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
+	    "udp dport 6784 drop; };"), .note = true},
+    {"fast_narrow", CAUSE_FAST_NARROW, FAST, .change = network_is_narrow,
+	.stopped = true, .note = true},
+    {"fast_esp", CAUSE_FAST_ESP, ALONE, .change = needs_kernel_without_esp,
+	.options = {"fast-path=yes", "fast-path=no"}, .note = true},
+    {"guard_failed", CAUSE_GUARD_FAILED, ALONE, "guard=yes",
+	.table = "bridge weaved-guard-weave"},
+    {"iptables_drops", CAUSE_IPTABLES_DROPS, ALONE,
+	.shell = {EXPOSE "iptables-nft -t mangle -P FORWARD DROP",
+	    "iptables-nft -t mangle -P FORWARD ACCEPT"}},
+    {"policies_partly", CAUSE_POLICIES_PARTLY, POLICIES,
+	.table = "bridge weaved-weave-network-ports"},
+    {"mtu_mixed", CAUSE_MTU_MIXED, ALONE,
+	.shell = {"ip link add p1 mtu 1376 master weave up type veth && "
+	    "ip link add p2 mtu 1000 master weave up type veth",
+	    "ip link delete p2"}},
+    {"no_forwarding6", CAUSE_NO_FORWARDING6, ALONE, RANGE ",fd00:32::/64",
+	.shell = {"ctl expose && sysctl -qw net.ipv6.conf.all.forwarding=0",
+	    "sysctl -qw net.ipv6.conf.all.forwarding=1"}},
+    {"cluster_family", CAUSE_CLUSTER_FAMILY, NODE,
+	.node = {CIDRS("\"10.32.0.0/24\",\"fd00:1::/64\""),
+	    CIDRS("\"10.32.0.0/24\"")}},
+    {"by_tcp", CAUSE_BY_TCP, PAIR, .change = udp_is_blocked},
+    {"ports_short", CAUSE_PORTS_SHORT, ALONE,
+	.shell = {"seq 420 | sed 's/.*/link add a& group 7 master weave type "
+	    "veth peer name b&\\nlink set b& master weave/' | ip -batch -",
+	    "ip link delete group 7"}},
+    {"process_silent", CAUSE_PROCESS_SILENT, ALONE, .change = process_stops},
+    {"process_dying", CAUSE_PROCESS_DYING, ALONE, .change = process_dies},
+    {"watch_stuck", CAUSE_WATCH_STUCK, NODE, .api = KUBEAPI_ERROR},
+    {"object_ignored", CAUSE_OBJECT_IGNORED, POLICIES,
+	.change = policy_is_too_large},
+    {"pod_unknown", CAUSE_POD_UNKNOWN, POLICIES, .change = pod_is_unlisted},
+    {"moved", CAUSE_MOVED, ALONE,
+	.shell = {"iptables-nft -N WEAVE-NPC && "
+	    "iptables-nft -A FORWARD -o weave -j WEAVE-NPC", ":"},
+	.stopped = true, .note = true},
+    {"relayed", CAUSE_RELAYED, LINE,
+	.options = {"discovery=yes connection-limit=1", "connection-limit=9"},
+	.note = true},
+    {"no_range", CAUSE_NO_RANGE, PAIR, .change = range_is_missing,
+	.note = true},
+    {"peer_changes_password", CAUSE_REAUTH_REFUSED, PAIR,
+	.change = peer_changes_password},
+    {"policies_outdated", CAUSE_POLICIES_STATE, POLICIES, .api = KUBEAPI_ERROR},
+    {"peer_stops", CAUSE_NOT_ESTABLISHED, PAIR,
+	RANGE " ipalloc-init=consensus=2", .change = peer_stops},
+    {"peer_password", CAUSE_NOT_ESTABLISHED, PAIR,
+	.change = peer_has_other_password},
+    {"stranger_password", CAUSE_NOT_ESTABLISHED, ALONE,
+	.change = stranger_has_other_password},
+    {"no_path_be8d0bc", CAUSE_NO_PATH, LINE, .change = far_host_lacks_udp},
+    {"path_narrow", CAUSE_PATH_NARROW, PAIR, .change = network_is_narrow},
+    {"password_changes", CAUSE_PASSWORD_FORMER, PAIR,
+	.change = we_change_password},
+    {"password_undone", CAUSE_PASSWORD_FORMER, PAIR,
+	.change = we_undo_password},
+    {"disk_full", CAUSE_IPAM_UNSAVED, ALONE, RANGE, .change = disk_is_full},
+    {"range_full", CAUSE_RANGE_FULL, ALONE, "ipalloc-range=10.32.0.0/30",
+	.shell = {"ctl ip allocate x && ctl ip allocate y", "ctl ip release y"}},
+    {"pods_wait", CAUSE_PODS_WAIT, ALONE, RANGE " ipalloc-init=consensus=2",
+	.change = quorum_is_missing},
+    {"owner_gone", CAUSE_OWNERS_GONE, PAIR, RANGE " ipalloc-init=consensus=2",
+	.change = peer_stops},
+    {"conflict", CAUSE_IPAM_CONFLICT, ALONE, RANGE " ipalloc-init=observer",
+	.change = our_ring_wins},
+    {"lane_busy", CAUSE_LANE_BUSY, PAIR, .change = lane_is_flooded},
+    {"lanes_share", CAUSE_LANES_SHARE, PAIR, "workers=2",
+	.shell = {"nft 'table ip t { chain c { type filter hook output "
+	    "priority 0; udp dport 6783 udp sport != 6783 drop; }; }'",
+	    "nft delete table ip t"}, .stopped = true, .note = true},
+    {"mtu_differs", CAUSE_MTU_DIFFERS, PAIR, .change = peer_has_other_mtu,
+	.note = true},
+    {"mtu_small", CAUSE_MTU_SMALL, PAIR, .options = {"mtu=1000", "mtu=1376"},
+	.note = true},
+    {"password_public", CAUSE_PASSWORD_PUBLIC, ALONE, .change = public_password,
+	.shell = {"rm -r state", ":"}, .stopped = true},
+    {"password_kept", CAUSE_PASSWORD_KEPT, ALONE,
+	.shell = {"cp password good && echo your-strong-password-here >password "
+	    "&& { ctl reload; :; }", "cp good password && ctl reload"}},
+    {"read_only", CAUSE_STATE_READ_ONLY, ALONE, .change = state_is_read_only,
+	.stopped = true},
+    {"listen_lost", CAUSE_LISTEN_LOST, ALONE, "listen=10.77.0.1",
+	.shell = {"ip address flush u0", "ip address add 10.77.0.1/24 dev u0"}},
+    {"services_inside", CAUSE_SERVICES_INSIDE, NODE,
+	.change = services_are_inside},
+    {"no_plugin", CAUSE_NO_PLUGIN, NODE,
+	.node = {READY("False", "NetworkReady=false"), READY("True", "")}},
+    {"pods_elsewhere", CAUSE_PODS_ELSEWHERE, NODE, .change = pod_is_elsewhere},
+    {"pod_cidr", CAUSE_POD_CIDR, NODE,
+	.node = {CIDRS("\"10.244.1.0/24\""), CIDRS("\"10.32.0.0/24\"")},
+	.note = true},
+    {"pods_unchecked", CAUSE_PODS_UNCHECKED, NODE, .api = KUBEAPI_FORBIDDEN,
+	.stopped = true, .note = true},
+    {"dns_port", CAUSE_DNS_PORT, ALONE,
+	.options = {"dns=127.0.0.1:6783", "dns=127.0.0.1:53"}},
+    {"dns_address", CAUSE_DNS_ADDRESS, ALONE, "dns=10.77.0.1:53",
+	.shell = {"ip address flush u0", "ip address add 10.77.0.1/24 dev u0"}},
+    {"key_changed", CAUSE_KEY_CHANGED, PAIR, .change = peer_is_reinstalled},
+    {"password_stolen", CAUSE_PASSWORD_STOLEN, LINE, .change = eviction_fails},
+    {"sealed_only_be8d0bc", CAUSE_SEALED_ONLY, LINE, .change = far_host_is_old,
+	.options = {"sealed-only=yes", ""}},
+    {"tiers_doubted", CAUSE_TIERS_DOUBTED, POLICIES,
+	.change = policy_has_domain},
+    {"tiers_forbidden", CAUSE_TIERS_FORBIDDEN, POLICIES,
+	.api = KUBEAPI_NO_TIERS, .stopped = true, .note = true},
+    {"restart_due", CAUSE_RESTART_DUE, ALONE, .shell = CONF("port: 7000")},
+    {"reload_due", CAUSE_RELOAD_DUE, ALONE, .shell = CONF("discovery: no")},
+    {"conf_broken", CAUSE_CONF_BROKEN, ALONE, .shell = CONF("mtu: large")},
+    {"former_range", CAUSE_FORMER_RANGE, NODE, .change = former_range},
+    {"own_key_lost", CAUSE_OWN_KEY_LOST, ALONE,
+	.shell = {"cp -p state/host-key key && truncate -s 20 state/host-key",
+	    "cp -p key state/host-key"}, .stopped = true},
+    {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
+    {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
+	.shell = EDIT("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
+	    "print \"10.99.\" int(i / 256) \".\" i % 256 \"/32\", $2, $3 }' "
+	    "good >>../ranges")},
+    {"ranges_malformed", CAUSE_RANGES_MALFORMED, RANGES,
+	.shell = EDIT("echo nonsense >>../ranges")},
+    {"ranges_overlap", CAUSE_RANGES_OVERLAP, RANGES,
+	.shell = EDIT("ctl hosts range 10.32.2.0/25 >>../ranges")},
+    {"ranges_none", CAUSE_RANGES_NONE, RANGES,
+	.shell = EDIT("sed -i 1d ../ranges")},
+    {"no_pod_cidr", CAUSE_RANGES_NO_POD_CIDR, NODE, "host-ranges=kubernetes",
+	.node = {CIDRS("\"10.244.1.0/24\""), CIDRS("\"10.32.1.0/24\"")}},
+    {"ranges_other_key", CAUSE_RANGES_OTHER_KEY, RANGES,
+	.shell = EDIT("sed -i 2d ../ranges && ctl hosts range 10.32.2.0/24 | "
+	    "sed 's/:01 /:02 /' >>../ranges")},
+    {"ranges_source", CAUSE_RANGES_SOURCE, RANGES, .change = peer_sends,
+	.shell = EDIT("ctl expose 10.32.1.1/16 && "
+	    "sed -i s/^10.32.2/10.32.9/ ../ranges")},
+    {"ranges_outside", CAUSE_RANGES_OUTSIDE, RANGES,
+	.shell = EDIT("ctl ip allocate x && sed -i s/^10.32.1/10.32.9/ ../ranges")},
+    {"ranges_full", CAUSE_RANGES_FULL, RANGES,
+	.shell = EDIT("ctl ip allocate x && sed -i 1s,/24,/32, ../ranges")},
+    {"ranges_unsaved", CAUSE_RANGES_UNSAVED, NODE, "host-ranges=kubernetes",
+	.shell = {"mkdir state/ranges.new", "rmdir state/ranges.new"},
+	.node = {CIDRS("\"10.32.0.0/23\""), CIDRS("\"10.32.1.0/24\"")}},
+    {"ranges_unlisted", CAUSE_RANGES_UNLISTED, RANGES,
+	.shell = EDIT("sed -i 2d ../ranges"), .note = true},
+    {"ranges_no_owner", CAUSE_RANGES_NO_OWNER, RANGES,
+	.shell = STRAY("ip route add 192.168.5.0/24 dev weave && "
+	    "ip neigh add 192.168.5.1 lladdr 02:00:00:00:00:09 dev weave && "
+	    "! ping -qc 1 -W 1 192.168.5.1"), .note = true},
+    {"ranges_local_source", CAUSE_RANGES_LOCAL_SOURCE, RANGES,
+	.shell = STRAY("ip address add 192.168.5.1/24 dev weave && "
+	    "! ping -qc 1 -W 1 192.168.5.2"), .note = true},
+};
+
+/* The numbers that have no row, and why. */
+static const enum cause exempt[] = {
+    /* These are refusals of requests, not findings. */
+    CAUSE_ENDPOINT_FAILED, CAUSE_NOT_DOCKERS, CAUSE_NEEDS_PORT,
+    CAUSE_ADDRESS_NOT_ASSIGNED, CAUSE_IPAM_ASSIGNED,
+    /* These need another kernel. */
+    CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
+    CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
+    CAUSE_FAST_MEMORY,
+    /* This needs more than 4096 hosts. */
+    CAUSE_FAST_ID,
+    /* All network namespaces of the machine share these limits. */
+    CAUSE_NEIGHBOURS_SHORT, CAUSE_CONNTRACK_SHORT,
+    /* These last only for a moment of the start, or give way to their cause. */
+    CAUSE_NO_STATUS, CAUSE_NO_TAP, CAUSE_PROCESS_STARTING, CAUSE_GUARD_PENDING,
+    /* This needs a peer that answers, but does not renew the keys. */
+    CAUSE_KEYS_OLD,
+};
+/* clang-format on */
+
+static void
+comes_and_goes(const atf_tc_t *tc)
+{
+	const struct fault *fault = faults;
+
+	while (strcmp(fault->name, atf_tc_get_ident(tc)) != 0)
+		fault++;
+	ATF_CHECK(fault->subject == NULL ||
+	    strcmp(cause_subject(fault->cause), fault->subject) == 0);
+	begin(fault);
+	await(a, fault->cause, 0, 60);
+	change(fault, true);
+	await(a, fault->cause, fault->note ? NOTE : WARNING, 90);
+	change(fault, false);
+	await(a, fault->cause, 0, 90);
+}
+
+static void
+clean_up(const atf_tc_t *tc)
+{
+	quota_remove();
+}
+
+ATF_TC_WITHOUT_HEAD(complete);
+ATF_TC_BODY(complete, tc)
+{
+	bool listed[CAUSE_MAX] = {0};
+
+	for (size_t i = 0; i < COUNT(faults); i++)
+		listed[faults[i].cause] = true;
+	for (size_t i = 0; i < COUNT(exempt); i++)
+		listed[exempt[i]] = true;
+	for (uint32_t i = FIRST; i < CAUSE_MAX; i++)
+		ATF_CHECK_MSG(listed[i] || !reason_valid(&(struct reason){i}),
+		    "no row makes finding %u happen and heal", i);
 }
 
 ATF_TP_ADD_TCS(tp)
 {
-	ATF_TP_ADD_TC(tp, addresses);
-	ATF_TP_ADD_TC(tp, password);
-	ATF_TP_ADD_TC(tp, timer);
-	ATF_TP_ADD_TC(tp, host);
-	ATF_TP_ADD_TC(tp, paths);
+	static atf_tc_t cases[COUNT(faults)];
+	char **config = atf_tp_get_config(tp);
+
+	ATF_TP_ADD_TC(tp, complete);
+	for (size_t i = 0; i < COUNT(faults); i++)
+		if (atf_is_error(atf_tc_init(&cases[i], faults[i].name, NULL,
+			comes_and_goes,
+			faults[i].cause == CAUSE_LANE_BUSY ? clean_up : NULL,
+			(const char *const *)config)) ||
+		    atf_is_error(atf_tp_add_tc(tp, &cases[i])))
+			abort();
+	atf_utils_free_charpp(config);
 	return atf_no_error();
 }
