@@ -18,7 +18,7 @@
 #define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
 #define DETOUR_MISSING 3 /* so many unanswered pings end a detour */
 #define DETOUR_IDLE 60000 /* and so many ms without frames */
-#define DETOUR_LOSS 250 /* a detour may lose this many more pings of 1000 */
+#define DETOUR_LOSS 300 /* a detour may lose this many more pings of 1000 */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
@@ -153,7 +153,10 @@ compare_ways(struct overlay_conn *conn, uint64_t now)
 	if (hop == NULL ||
 	    (works && !conn->detour && (!slow || now < conn->ping_due)))
 		return;
-	conn->ping_due = now + COMPARE_PAUSE;
+	/* If only its loss speaks against the relay, measure that sooner. */
+	if (!estimate_beats(&ways.carried, &ways.direct, ways.loaded) ||
+	    estimate_missing(&ways.carried) >= DETOUR_MISSING)
+		conn->ping_due = now + COMPARE_PAUSE;
 	sleeve_ping_carried(conn->sleeve, now);
 }
 

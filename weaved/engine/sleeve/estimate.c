@@ -12,6 +12,8 @@
  */
 #define PINGS_MANY 64
 #define PINGS_FEW 16
+/* An outage counts as this many lost pings, so that it is soon forgotten. */
+#define OUTAGE 5
 #define SAMPLES_MIN 3 /* with fewer, no path beats another */
 
 static uint64_t trip_in_use(const struct estimate *, bool);
@@ -33,6 +35,10 @@ estimate_answer(
 
 	if (age >= estimate->known || (estimate->answered >> age & 1) != 0)
 		return;
+	if (now >= estimate->sampled + STALE &&
+	    (estimate->answered >> age) % (2u << OUTAGE) == 0)
+		estimate->known =
+		    (uint8_t)MIN(estimate->known, age + 1 + OUTAGE);
 	estimate->answered |= UINT64_C(1) << age;
 	estimate_sample(estimate, trip, now);
 }

@@ -428,12 +428,18 @@ ATF_TC_BODY(overloaded, tc)
 	run(100000);
 	require_unharmed();
 
-	/* By chance, only frames may pass for seconds. */
+	/*
+	 * By chance, only frames may pass for seconds, but not for ever. These
+	 * are too small to cause tests of the MTU, which would pass, too.
+	 */
 	a->loss = 0;
+	a->frame = 300;
 	run(70000);
-	a->least = 1000;
+	a->least = 300;
 	run(10000);
 	ATF_CHECK_EQ(0, b->suspicions);
+	run(10000);
+	ATF_CHECK_EQ_MSG(1, b->suspicions, "%u", b->suspicions);
 }
 
 /* Only here may the MTU fall, and it rises when the hole is gone. */

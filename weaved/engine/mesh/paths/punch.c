@@ -345,6 +345,9 @@ use(struct mesh *mesh, struct connection *conn, struct punch_pair pair,
 		&punch->uses_paid, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
 		return;
 	succeed(mesh, conn, now);
+	/* An even better pair may have come back during the survey. */
+	if (now < punch->surveyed + ATTEMPT_PAUSE)
+		punch->surveyed = 0;
 	punch->chosen = pair.remote;
 	mesh->ops->overlay_use_path(
 	    mesh->overlay, conn->id, pair.local, pair.remote, now);

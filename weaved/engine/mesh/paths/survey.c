@@ -268,8 +268,8 @@ survey_tick(struct mesh *mesh, struct connection *conn, struct punch_pair *pair,
 		estimate_missing(&survey->trial->estimate) >= TRIAL_MISSING))
 		return 0;
 	if (survey->rounds == survey->last) {
-		path_measure(mesh, conn, &path, now);
-		if ((best = choose(mesh, conn, &path)) == NULL)
+		if (!path_measure(mesh, conn, &path, now) ||
+		    (best = choose(mesh, conn, &path)) == NULL)
 			return 0;
 		if (survey->trial != NULL ||
 		    is_better(best, survey->pairs, &path)) {

@@ -1,0 +1,44 @@
+/* What the estimate makes of lost pings. */
+#include <atf-c.h>
+
+#include "weaved/engine/sleeve/estimate.h"
+
+static struct estimate estimate;
+static uint64_t now = 1000000;
+
+/* Pings once a second. Every "each"-th ping is answered, with 0 none. */
+static unsigned
+loss_after(unsigned pings, unsigned each)
+{
+	for (unsigned i = 1; i <= pings; i++, now += 1000) {
+		uint16_t number = estimate_ping(&estimate, now);
+
+		if (each != 0 && i % each == 0)
+			estimate_answer(&estimate, number, 1000, now);
+	}
+	return estimate_loss(&estimate);
+}
+
+/* Otherwise a repaired relay would look lossy for minutes. */
+ATF_TC_WITHOUT_HEAD(outage);
+ATF_TC_BODY(outage, tc)
+{
+	ATF_CHECK_EQ(0, loss_after(100, 1));
+	loss_after(100, 0);
+	ATF_CHECK(loss_after(1, 1) > 300);
+	ATF_CHECK(loss_after(15, 1) < 250);
+	ATF_CHECK_EQ(0, loss_after(64, 1));
+}
+
+ATF_TC_WITHOUT_HEAD(heavy_loss);
+ATF_TC_BODY(heavy_loss, tc)
+{
+	ATF_CHECK(loss_after(140, 7) > 800);
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	ATF_TP_ADD_TC(tp, outage);
+	ATF_TP_ADD_TC(tp, heavy_loss);
+	return atf_no_error();
+}
