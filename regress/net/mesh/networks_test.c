@@ -22,8 +22,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/sites.h"
-#include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 5
 #define SEEDS 2 /* the public hosts */
@@ -434,28 +434,76 @@ unsettled(size_t a, size_t b)
 }
 
 /*
- * Returns true if the host warns of frames by TCP, and never without a cause.
+ * Returns true if one of the host's targets may not answer. The host cannot
+ * tell that it is connected to the same peer at another address.
  */
+static bool
+may_lack_target(size_t a)
+{
+	for (size_t i = 0; i < sites->count; i++)
+		for (size_t seed = 0; seed < SEEDS && seed < a; seed++)
+			for (size_t six = 0; six < 2; six++)
+				if (sites->uplinks[i].host == &hosts[a] &&
+				    !passes(&sites->uplinks[i],
+					&sites->uplinks[seed], six, false))
+					return true;
+	return false;
+}
+
+/*
+ * Marks the warnings that the host must show, and those that it may. A lost
+ * peer that has dialled this host is shown only for a while.
+ */
+static void
+expect_warnings(size_t a, bool must[CAUSE_MAX], bool may[CAUSE_MAX])
+{
+	may[CAUSE_NOT_ESTABLISHED] = may_lack_target(a);
+	for (size_t b = 0; b < HOSTS; b++) {
+		const struct site_path *path = &paths[a][b];
+
+		if (b != a && !reaches[a][b]) {
+			must[CAUSE_NOT_ESTABLISHED] |=
+			    b < SEEDS && b < a && path->kind[0] == '\0';
+			may[CAUSE_NOT_ESTABLISHED] = may[CAUSE_NO_PATH] = true;
+		}
+		must[CAUSE_BY_TCP] |= strcmp(path->kind, "tcp") == 0;
+		may[CAUSE_PATH_NARROW] |= strcmp(path->kind, "direct") != 0 &&
+		    (narrow[a] || narrow[b] || has_vpn(a, b));
+		must[CAUSE_PATH_NARROW] |= strcmp(path->kind, "direct") == 0 &&
+		    path->mtu < PAIR_MTU &&
+		    host_connected(&hosts[a], &hosts[b]);
+	}
+}
+
+/* Returns true if the host warns of all that is wrong, and of nothing else. */
 static bool
 warns_rightly(size_t a)
 {
-	bool may = nfaults > 0 || narrow_links != 0 || vpn.up, must = false;
-	json_t *root = host_show(&hosts[a], "status");
-	bool warns = json_array_size(json_object_get(root, "Warnings")) > 0;
+	bool must[CAUSE_MAX] = {0}, may[CAUSE_MAX] = {0}, seen[CAUSE_MAX] = {0};
+	json_t *root = host_show(&hosts[a], "status"), *row;
+	const char *severity, *text, *peer;
+	int number;
+	size_t i;
 
-	/* A host cannot dial the public hosts in a family that it lacks. */
-	for (size_t i = 0; i < sites->count; i++)
-		may |= sites->uplinks[i].host == &hosts[a] &&
-		    (sites->uplinks[i].access[0] == ACCESS_NONE ||
-			sites->uplinks[i].access[1] == ACCESS_NONE);
-	for (size_t b = 0; b < HOSTS; b++)
-		must |= strcmp(paths[a][b].kind, "tcp") == 0;
-	snprintf(out, sizeof(out), "host%zu warns: %s", a + 1,
-	    warns ? json_string_value(
-			json_array_get(json_object_get(root, "Warnings"), 0))
-		  : "of nothing");
+	out[0] = '\0';
+	expect_warnings(a, must, may);
+	json_array_foreach(json_object_get(root, "Findings"), i, row) {
+		ATF_REQUIRE(json_unpack(row, "{s:i, s:s, s:s, s:s}", "Number",
+				&number, "Severity", &severity, "Text", &text,
+				"Peer", &peer) == 0);
+		if (strcmp(severity, "warning") != 0)
+			continue;
+		seen[number] = true;
+		if (!must[number] && !may[number])
+			snprintf(out, sizeof(out), "host%zu warns: %s %s",
+			    a + 1, peer, text);
+	}
 	json_decref(root);
-	return warns ? may || must : !must;
+	for (i = 0; i < CAUSE_MAX; i++)
+		if (must[i] && !seen[i])
+			snprintf(out, sizeof(out), "host%zu lacks warning %zu",
+			    a + 1, i);
+	return out[0] == '\0';
 }
 
 /* Fails if a path that never failed has moved without a good reason. */
