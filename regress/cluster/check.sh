@@ -544,6 +544,10 @@ step_upgrade() {
 	start_traffic weaved:latest
 	install_chart --take-ownership --force-conflicts
 	rolled_out
+	system delete daemonset weave-net --cascade=orphan >/dev/null
+	install_chart
+	prints '"maxSurge":1' system get daemonset weave-net -o 'jsonpath={.spec.updateStrategy}'
+	rolled_out
 	end_traffic
 	[ "$(password)" = "$before" ] || fail "the upgrade replaced the password"
 	eventually 60 kubectl weave status

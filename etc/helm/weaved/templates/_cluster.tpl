@@ -4,12 +4,21 @@ no cluster, and then "service" is empty.
 
   service    the address of the Service "kubernetes"
   installed  whether the DaemonSet exists
+  httpProbe  whether another program than Helm owns its readiness probe by HTTP
   nodes      at a first installation or with hostRanges, the number of nodes
   podCIDR    then also some node's part of the range for pods
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
-{{- $installed := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" | empty | not }}
+{{- $daemonSet := lookup "apps/v1" "DaemonSet" "kube-system" "weave-net" }}
+{{- $installed := $daemonSet | empty | not }}
+{{- $httpProbe := false }}
+{{- range dig "metadata" "managedFields" list $daemonSet }}
+{{- if and (not (contains "helm" (toString .manager))) (dig "fieldsV1" "f:spec" "f:template" "f:spec"
+  "f:containers" `k:{"name":"weave"}` "f:readinessProbe" "f:httpGet" "" . | kindIs "map") }}
+{{- $httpProbe = true }}
+{{- end }}
+{{- end }}
 {{- $podCIDR := "" }}
 {{- $nodes := 0 }}
 {{- if or .Values.hostRanges (not (or $installed .Values.range)) }}
@@ -18,7 +27,7 @@ no cluster, and then "service" is empty.
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
 {{- end }}
-{{- dict "installed" $installed "nodes" $nodes "podCIDR" $podCIDR
+{{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR
   "service" (lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "")
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}

@@ -4,7 +4,9 @@
 {{- $password := include "weaved.password" . | fromJson }}
 {{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
 {{- /* "helm upgrade --reuse-values" from 0.3.0 lacks the default. maxSurge needs 1.22. */}}
+{{- /* Helm cannot remove the probe and the port that "kubectl apply" has made. */}}
 {{- $handOver := and (ne (toString .Values.handOver) "false")
+  (not (include "weaved.cluster" . | fromJson).httpProbe)
   (semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version) }}
 {{- if hasKey (.Values.podLabels | default dict) "name" }}
 {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
