@@ -59,9 +59,7 @@ int call_act(struct call *call, uint32_t request, const void *data, size_t len);
  * only for addresses. Returns the exit status.
  */
 int call_local(struct call *call);
-/*
- * For a terminal, adds the rows with the names of pods, if weaved tells them.
- */
+/* For a terminal, adds rows with the names of pods, if weaved sends them. */
 void call_name_pods(struct call *call, struct report *report);
 /* Returns the parts of CTL_SHOW that the command needs. */
 uint32_t call_parts(const struct call *call);

@@ -7,10 +7,11 @@
 #include "common/output/paths.h"
 #include "common/output/policy.h"
 
-#define CONFLICT_NEW 60 /* an older conflict of IPAM has been resolved, s */
+#define CONFLICT_NEW 60 /* older IPAM conflicts count as resolved, s */
 #define NEVER_USED 2 /* no pod gets the first and the last address */
-#define LOAD_LIMIT 85 /* a lane that is this busy is at its limit, per cent */
-#define KEY_OLD 180 /* such a key encrypts no frames (docs/protocol.md 6), s */
+#define LOAD_LIMIT 85 /* load at which a lane is at its limit, per cent */
+/* a key of this age no longer encrypts frames (docs/protocol.md 6), s */
+#define KEY_OLD 180
 #define MTU_MIN 576 /* lowest value of the setting mtu */
 /* MTU of pods that Weave Net has attached without its fast path */
 #define MTU_WEAVE 65535
@@ -19,14 +20,15 @@ struct list {
 	const struct report *report;
 	findings_take *take;
 	void *arg;
-	const struct ctl_connection *row; /* the one being looked at, or NULL */
+	/* connection being checked, or NULL */
+	const struct ctl_connection *row;
 	size_t warnings;
 };
 
 struct summary {
 	struct list list;
 	bool warnings;
-	size_t counts[CAUSE_MAX]; /* of the findings about connections */
+	size_t counts[CAUSE_MAX]; /* findings about connections, by number */
 	const struct ctl_connection *shown[CAUSE_MAX];
 };
 
@@ -87,7 +89,7 @@ pass_on(struct list *list, bool warning, const struct ctl_cause *row)
 	give(list, row->cause, warning, text, end == NULL ? "" : end + 2);
 }
 
-/* Leaves out what only follows from one of the daemon's own warnings. */
+/* Leaves out findings that only follow from one of the daemon's warnings. */
 static void
 check_host(struct list *list)
 {
@@ -130,7 +132,10 @@ findings_idle(const struct ctl_path *path)
 	    path->cause == CAUSE_PATH_TRYING;
 }
 
-/* Returns true if the cause is a wrong setting, which no path makes up for. */
+/*
+ * Returns true if the cause is a wrong setting, which is a fault even if
+ * another path works.
+ */
 static bool
 is_mistake(enum cause cause)
 {
@@ -152,9 +157,10 @@ findings_relayed(
 }
 
 /*
- * The daemon lists a failure for some time. It is over once its peer or its
- * address is connected. Hosts can share an address or, by mistake, a name, so a
- * wrong setting counts if the failure is newer than that connection.
+ * The daemon lists a failed connection for some time. Returns true if its peer
+ * or its address has connected meanwhile. Hosts can share an address or, by
+ * mistake, a peer ID. So a failure that a wrong setting has caused still counts
+ * if it is newer than the working connection.
  */
 static bool
 has_healed(const struct report *report, const struct ctl_connection *row)
@@ -178,7 +184,7 @@ has_healed(const struct report *report, const struct ctl_connection *row)
 	return false;
 }
 
-/* In Kubernetes, a former peer that this host does not dial was deleted. */
+/* In Kubernetes, a former peer that we no longer dial is a deleted node. */
 static bool
 is_deleted_node(const struct report *report, const struct ctl_connection *row)
 {
@@ -219,7 +225,7 @@ check_missing(struct list *list)
 		cause == CAUSE_NEIGHBOUR || has_healed(report, row) ||
 		is_deleted_node(report, row)))
 		return;
-	/* Nobody has asked for a connection to a stranger, or through NAT. */
+	/* A stranger, or an idle peer behind NAT, needs no connection. */
 	if (!row->has_peer && !row->direct &&
 	    cause_topic(cause) == TOPIC_NONE &&
 	    (row->peer == PEERNAME_UNKNOWN || (relayed && findings_idle(path))))
@@ -273,7 +279,10 @@ findings_of(const struct report *report, const struct ctl_connection *row,
 	check_connection(&(struct list){report, take, arg, row});
 }
 
-/* Paths are missing because connections are, if any of these has a warning. */
+/*
+ * Reports missing paths only if no connection has a warning, because that
+ * warning would be their cause.
+ */
 static void
 check_mesh(struct list *list)
 {
@@ -288,7 +297,10 @@ check_mesh(struct list *list)
 		    n == 1 ? "" : "s");
 }
 
-/* After a lost or a rival ring, all else would be a consequence. */
+/*
+ * Reports nothing if the ring is lost or has a rival, because all other
+ * findings would follow from that.
+ */
 static void
 check_ipam(struct list *list)
 {
@@ -369,7 +381,10 @@ name_peer(const struct report *report, uint64_t peer, char buf[TEXT_PEER_MAX])
 	return text_peer(peer, path == NULL ? "" : path->nickname, buf);
 }
 
-/* Notes if neighbours have another MTU, or all paths allow a quarter more. */
+/*
+ * Adds a note if neighbours have another MTU, or if all paths allow an MTU that
+ * is a quarter larger.
+ */
 static void
 check_mtu(struct list *list)
 {
@@ -414,7 +429,10 @@ findings_list(const struct report *report, findings_take *take, void *arg)
 	return list.warnings;
 }
 
-/* Of several connections, shows the first one whose cause is known. */
+/*
+ * Counts the connections with the same finding, and chooses the one to show:
+ * the first whose cause is known.
+ */
 static void
 count(void *arg, const struct finding *finding)
 {

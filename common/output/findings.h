@@ -16,10 +16,14 @@
 /* All texts are safe for a terminal, and valid only during the callback. */
 struct finding {
 	enum cause number;
-	/* pods suffer or are less protected, now or soon; false for a note */
+	/*
+	 * true if pods suffer or are less protected, now or soon; false for a
+	 * note
+	 */
 	bool warning;
 	const char *subject; /* such as "host", "connection" or "ipam" */
-	const struct ctl_connection *row; /* the one concerned, or NULL */
+	/* the connection concerned, or NULL */
+	const struct ctl_connection *row;
 	const char *text; /* what is wrong */
 	const char *advice; /* what to do; a note may have none */
 };
@@ -34,7 +38,8 @@ void findings_of(const struct report *report, const struct ctl_connection *row,
     findings_take *take, void *arg);
 /*
  * Lists only the warnings or only the notes, and returns their number. Merges
- * those about connections, so that a large mesh needs no more lines.
+ * equal findings about several connections, so that the list does not grow with
+ * the mesh.
  */
 size_t findings_summary(
     const struct report *report, bool warnings, findings_take *take, void *arg);
@@ -44,8 +49,8 @@ const char *findings_ok(const struct report *report, char buf[TEXT_TIME_MAX]);
 const char *findings_line(
     const struct finding *finding, char buf[TEXT_CLEAN_MAX]);
 /*
- * Returns true if pods lose nothing, although the connection to a peer has
- * failed for this cause, because their frames take "path", which may be NULL.
+ * Returns true if the pods do not suffer from a connection that has failed for
+ * this cause, because their frames take "path". "path" may be NULL.
  */
 bool findings_relayed(
     const struct report *report, const struct ctl_path *path, enum cause cause);

@@ -36,7 +36,10 @@ typedef void (*output_form)(
  */
 void output_text(const struct report *report, enum output_view view, FILE *out);
 void output_json(const struct report *report, enum output_view view, FILE *out);
-/* Like output_text(), with tables and colours. The status needs MAP_PARTS. */
+/*
+ * Like output_text(), with tables and colours. For the status, the report must
+ * have MAP_PARTS.
+ */
 void output_terminal(
     const struct report *report, enum output_view view, FILE *out);
 /*

@@ -23,7 +23,7 @@ struct rows {
 struct report {
 	time_t now; /* when the report was made, to convert ages to times */
 	bool has_status;
-	/* The text of the mesh leaves out figures that change all the time. */
+	/* the text of the mesh leaves out figures that change all the time */
 	bool steady;
 	bool verbose; /* the status on a terminal has all details */
 	struct ctl_status status;

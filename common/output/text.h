@@ -33,7 +33,7 @@ const char *text_clean(const char *text, char buf[TEXT_CLEAN_MAX]);
  */
 const char *text_peer(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
-/* Returns the nickname, or the name if the nickname is empty. */
+/* Returns the nickname, or the peer ID if the nickname is empty. */
 const char *text_label(
     uint64_t name, const char *nickname, char buf[TEXT_PEER_MAX]);
 /* Copies clean text, with only the nickname of each text_peer() in it. */

@@ -68,7 +68,7 @@ adopt(void *arg, const struct finding *finding)
 		doctor_adopt(check, finding);
 }
 
-/* If other hosts relay well, what is wrong with the direct way is a note. */
+/* If other hosts relay well, a fault of the direct path is only a note. */
 void
 doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 {
@@ -392,7 +392,8 @@ examine_udp(const struct doctor *doctor, const struct ctl_connection *row,
 		    "UDP packets no longer reach the peer, although TCP "
 		    "connects");
 	/*
-	 * The row also counts the datagrams that come sealed through a relay.
+	 * The row's counter includes datagrams that came sealed through a
+	 * relay.
 	 */
 	else if (path_is(doctor, CTL_PATH_SEALED) &&
 	    cause_of(doctor) != CAUSE_UDP_RECEIVED)

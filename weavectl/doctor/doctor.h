@@ -86,7 +86,8 @@ struct doctor_check {
 	enum doctor_verdict verdict;
 	char text[DOCTOR_TEXT_MAX]; /* what the check found */
 	char advice[DOCTOR_TEXT_MAX]; /* what to do about it, or empty */
-	enum cause number; /* of the finding that this line shows, or 0 */
+	/* number of the finding that this line shows, or 0 */
+	enum cause number;
 };
 
 struct doctor_checks {
@@ -123,11 +124,12 @@ bool doctor_lacks_default_route(const struct report *report);
 bool doctor_range_is_free(
     const struct report *report, char *error, size_t size);
 void doctor_examine(const struct doctor *doctor, struct doctor_checks *checks);
-/* Probes the peer as far as the daemon's connection leaves something open. */
+/* Probes the peer for what the daemon's connection does not already prove. */
 void doctor_try(struct doctor *doctor);
 /*
- * Adds the steps to a pod or an outside address, up to the first problem, and
- * sets *at. Returns false if "text" has no address or, with "peers", is a peer.
+ * Adds a line for each step on the way to a pod or an outside address, up to
+ * the first problem, and sets *at. Returns false if "text" has no address, or
+ * if "peers" is true and "text" names a peer.
  */
 bool doctor_follow(const struct report *report, const char *text, bool peers,
     struct doctor_checks *checks, struct endpoint *at);
@@ -176,8 +178,8 @@ bool doctor_pending(const struct doctor *doctor);
 bool doctor_punched(const struct doctor *doctor);
 /*
  * Returns true if the peer needs no connection to this host: nobody has asked
- * for one, and weaved looks for a direct path when pods need one. Behind NAT,
- * dialling such a peer always fails.
+ * for a connection, and weaved looks for a direct path when pods need that
+ * path. Behind NAT, dialling such a peer always fails.
  */
 bool doctor_distant(const struct doctor *doctor);
 

@@ -119,7 +119,10 @@ tell_connection(struct host *host, const struct ctl_connection *row,
 	}
 }
 
-/* The examination of one peer leaves out notes, and what is about others. */
+/*
+ * When doctor examines one peer, it leaves out notes and findings about other
+ * peers.
+ */
 static void
 tell_finding(void *arg, const struct finding *finding)
 {

@@ -117,7 +117,10 @@ doctor_text(const struct doctor_checks *checks, FILE *out)
 		doctor_line("", &checks->list[i], out);
 }
 
-/* For this host's warnings and notes, programs expect the advice in "Text". */
+/*
+ * Appends the advice to "Text" for this host's warnings and notes, because
+ * programs expect it there.
+ */
 json_t *
 doctor_check_json(const char *peer, const struct doctor_check *check)
 {

@@ -20,9 +20,10 @@
 #include "common/output/paths.h"
 #include "weavectl/doctor/doctor.h"
 
-#define ID_SHORT 4 /* so many letters of a container's id are enough */
+#define ID_SHORT 4 /* shortest prefix of a container's id that is accepted */
 #define ARP_TRIES 10
-#define PORT_DISCARD 9 /* a refusal at this port shows that somebody is there */
+/* even a refusal at this port proves that the pod is there */
+#define PORT_DISCARD 9
 
 struct way {
 	const struct report *report;
@@ -33,12 +34,14 @@ struct way {
 	struct ipnet net; /* the same address */
 	char address[IPADDR_STRLEN];
 	bool inside; /* the address is in the pods' network */
-	struct ipaddr gateway; /* this host's address there, or unset */
+	/* this host's address in that network, or unset */
+	struct ipaddr gateway;
 	struct pod_row pod; /* port.index is 0 unless the pod is on this host */
 	struct port_note note;
-	const struct ctl_ipam_peer *owner; /* by IPAM, or NULL */
+	/* owner of the address in IPAM, or NULL */
+	const struct ctl_ipam_peer *owner;
 	struct doctor host; /* the pod's host, if that is another one */
-	char label[TEXT_PEER_MAX]; /* of the pod's host */
+	char label[TEXT_PEER_MAX]; /* name of the pod's host, for messages */
 	char peer[PEERNAME_STRLEN];
 	struct doctor_probe probe;
 };
@@ -120,7 +123,10 @@ is_named(const struct way *way, const char *id, const char *name)
 		strncmp(id, way->name, len + (len < ID_SHORT)) == 0);
 }
 
-/* The note has the pod's addresses even if we may not look into the pod. */
+/*
+ * The port's note has the pod's addresses, even if we may not enter the pod's
+ * namespace.
+ */
 static void
 match_pod(void *arg, const struct pod_row *pod)
 {
@@ -165,7 +171,10 @@ match_name(struct way *way)
 	}
 }
 
-/* Finds out whose address it is, and this host's address beside it. */
+/*
+ * Finds the pod and the host that have the address, and this host's own address
+ * in the pods' network.
+ */
 static void
 find_owner(struct way *way)
 {
@@ -197,7 +206,7 @@ find_owner(struct way *way)
 					way->owner = peer;
 }
 
-/* Returns false if the argument is a peer, or nothing that has an address. */
+/* Returns false if the argument names a peer, or has no address. */
 static bool
 locate(struct way *way, const char *text, bool peers)
 {
@@ -257,7 +266,8 @@ probe(struct way *way, struct ipaddr from, struct doctor_probe *found)
 
 /*
  * Returns 1 if the pod answers at least ARP, 0 if not, and -1 if this host
- * cannot ask. Only the bridge may carry packets to the address of a pod.
+ * cannot ask. Sends IP packets only if the route to the pod leads through the
+ * bridge.
  */
 static int
 ask_pod(struct way *way, uint8_t mac[6])
@@ -278,7 +288,10 @@ ask_pod(struct way *way, uint8_t mac[6])
 	return found == -1 && way->probe.tried_ports ? 0 : found;
 }
 
-/* A device other than a pod may have the address, so ask before blaming. */
+/*
+ * A device that is no pod may have the address, so probe it before reporting a
+ * problem.
+ */
 static void
 step_address(struct way *way, struct doctor_check *check)
 {

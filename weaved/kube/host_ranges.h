@@ -1,7 +1,8 @@
 /*
  * For "host-ranges: kubernetes": makes the table (engine/overlay/ranges.h) from
  * the nodes. A node's range is its podCIDR, and an annotation has its daemon's
- * name and key. The parent saves the table, and passes it to the engine.
+ * peer ID and host key. The parent saves the table, and passes it to the
+ * engine.
  */
 #ifndef KUBE_HOST_RANGES_H
 #define KUBE_HOST_RANGES_H

@@ -89,7 +89,7 @@ void membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
 void membership_cleared(struct membership *membership, uint64_t now);
 /*
- * Call this when the engine has answered reclaim_ops.survey(). "ready" is true
+ * Call this when the engine has answered the op survey(). "ready" is true
  * if the answer is complete and says who owns which addresses.
  */
 void membership_surveyed(

@@ -17,7 +17,7 @@
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */
-#define NODE_ADDRS_MAX 8 /* of a node, that can be dialled */
+#define NODE_ADDRS_MAX 8 /* most addresses at which a node is dialled */
 
 /* tells the address from which programs on the node reach pods */
 #define NODE_BRIDGE_ANNOTATION "weaved/bridge-address"

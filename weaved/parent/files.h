@@ -14,8 +14,8 @@
 
 /*
  * Sends a file to a new child, which alone may save it from now on. If the file
- * exists but cannot be read, returns false with errno, and sends an empty one
- * or, to IPAM, a damaged one.
+ * exists but cannot be read, returns false with errno, and sends an empty file;
+ * IPAM gets a damaged one instead.
  */
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */

@@ -84,7 +84,8 @@ struct settings {
 	bool strict_keys;
 	bool sealed_only;
 	char host_ranges[CTL_TEXT_MAX]; /* "no", "kubernetes", or a path */
-	uint64_t name; /* this host's name, or PEERNAME_UNKNOWN if not given */
+	/* this host's peer ID, or PEERNAME_UNKNOWN if not given */
+	uint64_t name;
 	char nickname[NICKNAME_MAX];
 	struct conf_listen {
 		struct ipaddr addr; /* not set: all addresses */

@@ -37,7 +37,10 @@
 #define REAUTH_RETRY 60000
 /* the connection ends if the peer does not answer within this many ms */
 #define REAUTH_SILENCE 30000
-/* the connection ends if a success is overdue by this many ms: three tries */
+/*
+ * the connection ends if re-authentication is this overdue, ms; that allows
+ * three tries
+ */
 #define REAUTH_OVERDUE 150000
 /*
  * A peer's new password may be ours, so WIRE_REVOKED makes us authenticate

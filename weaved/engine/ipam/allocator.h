@@ -44,7 +44,7 @@ enum ipam_init {
 };
 
 struct ipam_conf {
-	uint64_t name; /* this host's name */
+	uint64_t name; /* this host's peer ID */
 	char nickname[NICKNAME_MAX];
 	/*
 	 * random id of this host's process, used when the peers agree on the
@@ -74,9 +74,8 @@ struct ipam_conf {
 	bool met; /* this host has been connected to peers before */
 	bool no_arp; /* pods have only the IPv6 twins of their addresses */
 	/*
-	 * longest wait for a peer's ring after the start, ms, because the
-	 * stored ring may be an old copy; a host that never had a peer does not
-	 * wait
+	 * longest wait for a peer's ring after the start, ms. The stored ring
+	 * may be an old copy. A host that never had a peer does not wait.
 	 */
 	uint32_t listen;
 	/*
@@ -135,8 +134,9 @@ struct ipam_ops {
 	/* Returns the time of day, seconds since 1970. */
 	int64_t (*wall)(void *arg);
 	/*
-	 * Asks which containers are still attached, with their addresses. The
-	 * answer comes by ipam_set_ports(), with this number, which is not 0.
+	 * Asks for a "look": the list of the containers that are still
+	 * attached, with their addresses. The answer comes by ipam_set_ports(),
+	 * with this number, which is not 0.
 	 */
 	void (*look)(void *arg, uint32_t number);
 	/*
@@ -197,10 +197,11 @@ struct ipam_in_use {
 };
 
 /*
- * Both functions take all addresses in use on this host, those of one port side
- * by side. For a bridge port without addresses, the list has an entry with
- * address 0 and the id of the port's container. They record the listed
- * addresses of the IP allocation range, even those in another peer's range.
+ * Both functions take all addresses in use on this host, with the entries of
+ * each port next to each other. For a bridge port without addresses, the list
+ * has an entry with address 0 and the id of the port's container. They record
+ * the listed addresses of the IP allocation range, even those in another peer's
+ * range.
  *
  * Call ipam_set_in_use() before the first ipam_tick(). Call ipam_set_ports()
  * with the result of ops->look; it also frees the addresses of containers that
@@ -284,8 +285,8 @@ void ipam_claim(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
 /*
  * Releases the address addr of "id", or all addresses of "id" if addr is 0. It
  * is an error if "id" has no such address. A release by hand is refused if a
- * port has the address, or if the state cannot be saved. Other releases stand
- * even then, because their container is gone.
+ * port has the address, or if the state cannot be saved. Other releases take
+ * effect even then, because their container is gone.
  */
 void ipam_release(struct ipam *ipam, uint32_t request, enum ipam_asker asker,
     const char *id, uint32_t addr, uint64_t now);

@@ -42,9 +42,9 @@
  */
 #define RECLAIMS_AT_ONCE 16
 #define DENIALS_MAX 64 /* maximum number of denials that are remembered */
-#define TRANSFER_PEERS_MAX 64 /* so many peers are asked for their rings */
-#define DEFERRED_MAX 64 /* so many requests of peers can wait for a look */
-#define SUSPECTS_MAX 256 /* so many addresses are probed at the same time */
+#define TRANSFER_PEERS_MAX 64 /* most peers that are asked for their rings */
+#define DEFERRED_MAX 64 /* most requests of peers that can wait for a look */
+#define SUSPECTS_MAX 256 /* most addresses that are probed at the same time */
 
 enum request_kind {
 	REQUEST_ALLOCATE,
@@ -69,7 +69,10 @@ struct request {
 	uint64_t lost;
 	uint64_t deadline;
 	struct reason reason; /* why the request waits */
-	/* the look that the request waits for, or 0, and until when at most */
+	/*
+	 * number of the look that the request waits for, or 0, and the deadline
+	 * of that wait
+	 */
 	uint32_t look;
 	uint64_t look_until;
 	uint64_t peer; /* for a transfer: the peer that loses its ranges */
@@ -124,7 +127,8 @@ struct transfer {
 struct suspect {
 	uint32_t addr;
 	bool probed;
-	bool here, there; /* from where the last probe was answered */
+	/* the last probe was answered on this host; on another host */
+	bool here, there;
 	uint8_t hits, misses;
 	uint64_t mac, peer; /* sender of the last answer from another host */
 };
@@ -194,7 +198,8 @@ struct ipam {
 
 	struct {
 		uint32_t asked, answered; /* numbers of the last looks */
-		uint32_t released; /* last look that began before a release */
+		/* number of the last look that began before a release */
+		uint32_t released;
 		bool again; /* look once more when the answer has come */
 		bool any; /* the bridge has ports of containers */
 		bool foreign; /* it has ports that other programs have made */
@@ -212,7 +217,7 @@ struct ipam {
 	struct {
 		struct ring ring; /* has no entries if there is no rival */
 		uint64_t peer,
-		    heard; /* its last sender, and when it came, ms */
+		    heard; /* the last peer that sent that ring, and when, ms */
 	} rival;
 	struct suspect suspects[SUSPECTS_MAX];
 	size_t nsuspects;
@@ -318,7 +323,7 @@ void request_decide(struct ipam *ipam, struct request *request, uint32_t addr,
  */
 void requests_fail_promised(
     struct ipam *ipam, const struct owner *owner, const struct reason *why);
-/* Fails all requests for addresses, and all transfers but the running one. */
+/* Fails all requests for addresses, and all transfers except the current. */
 void requests_fail_others(struct ipam *ipam, const struct reason *why);
 /*
  * Returns the addresses of a subnet without the first and the last, which stand
@@ -346,7 +351,10 @@ void requests_free(struct ipam *ipam);
 
 /* release.c */
 void release_try(struct ipam *ipam, struct request *request, uint64_t now);
-/* One of these two ends each decided release. Other requests are left alone. */
+/*
+ * Each decided release ends with one of these two functions. They ignore other
+ * kinds of requests.
+ */
 void release_undo(struct ipam *ipam, struct request *request);
 void release_done(struct ipam *ipam, const struct request *request);
 
@@ -367,7 +375,9 @@ void donor_unsaved(struct ipam *ipam);
 /* Starts the next transfer, or takes the step that is due. */
 void transfer_advance(struct ipam *ipam, uint64_t now);
 uint64_t transfer_due(const struct ipam *ipam);
-/* Call this with each ring of our mesh that a peer has sent to us alone. */
+/*
+ * Call this with each ring of our mesh that a peer has sent to us by unicast.
+ */
 void transfer_heard(
     struct ipam *ipam, uint64_t peer, const struct ring *theirs);
 /*
@@ -386,8 +396,8 @@ void ports_look(struct ipam *ipam, uint64_t now);
 void ports_expect(
     struct ipam *ipam, struct owner *owner, enum owner_port port, uint64_t now);
 /*
- * Returns true if the address may be freed in case that it has no port.
- * "wanted" says that somebody needs it.
+ * Returns true if the owner's address may be freed, provided that no port has
+ * it. "wanted" says that somebody needs the address.
  */
 bool ports_may_free(const struct owner *owner, bool wanted, uint64_t now);
 /* Returns true if the last look found the owner's address on a port. */
@@ -402,7 +412,7 @@ void rival_meet(
 bool rival_is_known(const struct ipam *ipam, uint64_t now);
 /* Returns true, and sets *why, if this host must not assign addresses. */
 bool rival_wins(const struct ipam *ipam, struct reason *why, uint64_t now);
-/* Changes over to the rival ring if that is right and safe. */
+/* Adopts the rival ring if it wins and adopting it is safe. */
 void rival_judge(struct ipam *ipam, uint64_t now);
 
 /* assigned.c */

@@ -6,7 +6,7 @@
 #include "common/sort.h"
 #include "weaved/engine/ipam/allocator_internal.h"
 
-#define DUPLICATES_SHOWN 8 /* the status names at most so many addresses */
+#define DUPLICATES_SHOWN 8 /* the status names at most this many addresses */
 
 /* The number of addresses that a peer owns. */
 struct share {

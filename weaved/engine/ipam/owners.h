@@ -17,7 +17,8 @@
 #define OWNERS_MAX 65536
 
 /*
- * What is known about an owner's bridge port. The state file has the numbers.
+ * What is known about an owner's bridge port. The state file stores these
+ * numbers, so they must not change.
  */
 enum owner_port {
 	OWNER_PORT_UNKNOWN, /* the client has not said whether it makes one */
@@ -48,7 +49,7 @@ struct owner {
 	uint32_t listed; /* last look that found the address on any port */
 	uint32_t holders; /* on how many ports that look found it */
 	uint32_t holder; /* position of the last of these ports in that look */
-	uint32_t twice; /* so many looks in a row found it on several ports */
+	uint32_t twice; /* looks in a row that found it on several ports */
 	/* If another peer's range has the address: */
 	uint64_t asked; /* the peer that we have asked for it, or 0 */
 	bool denied; /* that peer has refused, and its ring is on the way */

@@ -244,7 +244,7 @@ pass_on_address(struct ipam *ipam, const struct request *request)
 
 /*
  * Frees the address again if it was assigned only for this request, because the
- * client will not be told about it. A release stands.
+ * client will not be told about it. A release is not undone.
  */
 static void
 take_back_address(struct ipam *ipam, const struct request *request)
@@ -286,7 +286,10 @@ requests_unsaved(struct ipam *ipam)
 	struct reason why;
 
 	reason_set_detail(&why, CAUSE_IPAM_DISK, "%s", ipam->save_error);
-	/* A later request may have got what an earlier one has released. */
+	/*
+	 * Undo the last request first, because it may have got an address that
+	 * an earlier one has released.
+	 */
 	while ((request = TAILQ_LAST(&ipam->decided, requests)) != NULL)
 		finish(ipam, request, &why);
 }
@@ -491,7 +494,7 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 
 /*
  * Marks an address as used, or returns false if the request must wait. Takes
- * the fixed address of a stopped container only if no peer has another one.
+ * the fixed address of a stopped container only if no peer has a free address.
  */
 static bool
 find_address(struct ipam *ipam, struct request *request, struct round *round,
@@ -764,7 +767,10 @@ try_claim(struct ipam *ipam, struct request *request, uint64_t now)
 		       : owners_find(&ipam->owners, request->owner, addr);
 	if (inside && is_held(ipam, request, owner, now))
 		return;
-	/* Another container may have had the address, or may have it by now. */
+	/*
+	 * Another container may have had the address, or may have taken it
+	 * since the last look.
+	 */
 	if (inside &&
 	    (owner == NULL ? ipam->ports.foreign
 			   : ports_may_free(owner, true, now)) &&

@@ -42,7 +42,7 @@ struct space {
 	struct range_list owned;
 	struct range_list free;
 	/*
-	 * Addresses that containers have asked for by number, in use or not. A
+	 * Addresses that containers have asked for explicitly, in use or not. A
 	 * stopped container will want its address back.
 	 */
 	struct range_list fixed;

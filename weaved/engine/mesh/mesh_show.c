@@ -547,7 +547,7 @@ show_by_tcp(const struct show *show)
 	}
 }
 
-/* Warns of peers with which no keys could be agreed, under sealed-only. */
+/* With sealed-only, warns of peers with which no keys could be agreed. */
 static void
 show_blocked(const struct show *show)
 {
@@ -572,7 +572,10 @@ show_blocked(const struct show *show)
 	}
 }
 
-/* The host that has revoked the password learns that from its own row. */
+/*
+ * Returns true, and sets the warning, if the peer refuses our password. If this
+ * host has revoked the password itself, the connection's row says so instead.
+ */
 static bool
 has_other_password(const struct mesh *mesh, const struct connection *conn,
     struct reason *warning)

@@ -31,7 +31,7 @@ struct lane;
 struct overlay;
 
 struct overlay_conf {
-	uint64_t name; /* this host's name */
+	uint64_t name; /* this host's peer ID */
 	uint16_t port; /* port of the UDP sockets */
 	uint32_t mtu; /* MTU of the bridge and the pods */
 	uint32_t offloads; /* OFFLOAD_* flags that the descriptors support */

@@ -16,9 +16,9 @@
 #define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
 #define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
-#define DETOUR_MISSING 3 /* so many unanswered pings end a detour */
-#define DETOUR_IDLE 60000 /* and so many ms without frames */
-#define DETOUR_LOSS 300 /* a detour may lose this many more pings of 1000 */
+#define DETOUR_MISSING 3 /* unanswered pings in a row that end a detour */
+#define DETOUR_IDLE 60000 /* ms without frames that end a detour */
+#define DETOUR_LOSS 300 /* extra loss that a detour may have, per thousand */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
@@ -130,9 +130,9 @@ is_detour_better(const struct overlay_conn *conn, const struct estimates *ways)
 }
 
 /*
- * Measures the carrier's way while frames take it, or while it could be faster
- * than UDP. Only pods' frames may cause these pings. They are frames themselves
- * on their way, so otherwise they would never end.
+ * Measures the relayed path while frames take it, or while it could be faster
+ * than UDP. Only pods' frames may cause these pings. A relayed ping is a frame
+ * itself, so otherwise pings would cause each other for ever.
  */
 static void
 compare_ways(struct overlay_conn *conn, uint64_t now)

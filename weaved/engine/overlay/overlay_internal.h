@@ -103,7 +103,8 @@ struct overlay_conn {
 	struct sleeve *sleeve;
 	struct fastdp fastdp;
 	/*
-	 * the parent has to protect the fast path; it is asked at confirmation
+	 * the parent must protect the fast path; we ask it when the connection
+	 * is confirmed
 	 */
 	bool esp;
 	struct imsg_esp_start esp_start; /* that request, until it is sent */

@@ -1,6 +1,6 @@
 /*
- * Decides when a lane polls its descriptors instead of sleeping. To wake a
- * thread takes longer than to carry a small packet, so a request and its answer
+ * Decides when a lane polls its descriptors instead of sleeping. Waking a
+ * thread takes longer than carrying a small packet, so a request and its answer
  * pass much sooner if the lane stays awake between them. All times are in us.
  */
 #ifndef ENGINE_OVERLAY_POLLING_H
@@ -10,14 +10,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Polling begins after so many small turns, each soon after the last. */
+/* Polling begins after this many small turns in quick succession. */
 #define POLLING_TURNS 8
 #define POLLING_SMALL 2048 /* bytes that a small turn reads at most */
 #define POLLING_SOON 400
 #define POLLING_WAIT 100 /* how long the lane polls for the next packet */
 /* If one poll takes longer, another task has had the processor. */
 #define POLLING_LOST 1000
-/* Pause after polling has not paid. It doubles while that keeps happening. */
+/* Pause after polling was futile. It doubles each time that happens again. */
 #define POLLING_PAUSE 25000
 #define POLLING_PAUSE_MAX 1600000
 
@@ -32,7 +32,7 @@ struct polling {
 	uint64_t resume; /* its end */
 };
 
-/* Notes a turn of the lane, in which it has read so many bytes. */
+/* Notes a turn of the lane, and how many bytes it has read. */
 void polling_turn(
     struct polling *polling, uint64_t start, uint64_t end, size_t bytes);
 /* Returns true if the lane shall poll once more. */

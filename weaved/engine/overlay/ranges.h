@@ -1,7 +1,8 @@
 /*
  * The table of the setting host-ranges: which host has which addresses. Its
- * text has a line "SUBNET NAME KEY" for each range, or "SUBNET" if nobody has
- * that range yet. Lines whose subnets overlap give no addresses to anybody.
+ * text has a line "SUBNET PEER-ID HOST-KEY" for each range, or "SUBNET" if
+ * nobody has that range yet. Lines whose subnets overlap give no addresses to
+ * anybody.
  */
 #ifndef ENGINE_OVERLAY_RANGES_H
 #define ENGINE_OVERLAY_RANGES_H
@@ -35,7 +36,7 @@ struct ranges {
 bool ranges_parse(struct ranges *ranges, const char *text, size_t len);
 /* Returns NULL if nobody has the address. */
 const struct range *ranges_find(const struct ranges *ranges, uint32_t addr);
-/* Returns true if the range, which may be NULL, has this name and this key. */
+/* Returns true if the range, which may be NULL, has this owner and host key. */
 bool range_is_of(const struct range *range, uint64_t peer, const uint8_t *key);
 
 #endif

@@ -4,17 +4,21 @@
 
 #define TIMEOUT_FIRST 1000 /* ms, while no round trip is known */
 #define TIMEOUT_MAX 8000
-/* After this many ms without an answer, the earlier ones say little. */
+/*
+ * After this many ms without an answer, earlier answers say little about the
+ * path.
+ */
 #define STALE 10000
 /*
- * The loss is that of the last 64 pings, or of PINGS_FEW if they are rare. It
- * is never divided by less, so that the first lost ping is no 50 %.
+ * The loss is computed over the last PINGS_MANY pings, or over PINGS_FEW if
+ * pings are rare. The divisor is never below PINGS_FEW, so that one early loss
+ * does not count as 50 %.
  */
 #define PINGS_MANY 64
 #define PINGS_FEW 16
 /* An outage counts as this many lost pings, so that it is soon forgotten. */
 #define OUTAGE 5
-#define SAMPLES_MIN 3 /* with fewer, no path beats another */
+#define SAMPLES_MIN 3 /* a path with fewer samples beats no other */
 
 static uint64_t trip_in_use(const struct estimate *, bool);
 
@@ -115,8 +119,9 @@ trip_in_use(const struct estimate *used, bool loaded)
 }
 
 /*
- * The other path must win with its usual and its latest round trip against the
- * best recent one. So a queue that both paths share does not decide.
+ * Both the smoothed and the latest round trip of the other path must beat the
+ * best recent round trip of the path in use. So a queue that both paths share
+ * does not decide.
  */
 bool
 estimate_beats(
@@ -129,7 +134,10 @@ estimate_beats(
 	    trip_in_use(used, loaded);
 }
 
-/* The limit is a tenth lower than above, so that no choice is undone. */
+/*
+ * The limit is a tenth lower than in estimate_beats(), so that no choice is
+ * undone at once.
+ */
 bool
 estimate_rivals(
     const struct estimate *other, const struct estimate *used, bool loaded)

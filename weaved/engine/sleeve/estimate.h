@@ -12,7 +12,7 @@
 #include "common/addr.h"
 
 #define ESTIMATE_RECENT 8 /* round trips that count as recent */
-/* No path is much faster than one with a shorter round trip, us. */
+/* Differences of round trips below this do not count, us. */
 #define ESTIMATE_NEAR 10000
 
 struct estimate {
@@ -27,7 +27,7 @@ struct estimate {
 	uint64_t sampled; /* time of the last answer */
 };
 
-/* What is known about the ways of one connection's packets. */
+/* What is known about the paths of one connection's packets. */
 struct estimates {
 	struct estimate direct; /* by UDP, between these two addresses */
 	struct ipaddr local;
@@ -35,7 +35,8 @@ struct estimates {
 	struct estimate carried; /* through a relay, or by TCP */
 	uint64_t active; /* when a frame was last sent or received, or 0 */
 	bool loaded; /* our own frames may fill the path's queues */
-	bool lively; /* packets have just passed, and nothing casts doubt */
+	/* packets have just passed, and the path is not suspected */
+	bool lively;
 };
 
 /* Counts a ping, and returns its number. */
@@ -52,7 +53,7 @@ uint32_t estimate_timeout(const struct estimate *estimate);
 uint32_t estimate_floor(const struct estimate *estimate);
 /* Returns how many of the latest pings in a row have no answer yet. */
 unsigned estimate_missing(const struct estimate *estimate);
-/* Returns how many of 1000 pings or their answers got lost lately. */
+/* Returns the recent loss of pings or their answers, per thousand. */
 unsigned estimate_loss(const struct estimate *estimate);
 
 /*

@@ -56,7 +56,10 @@ struct liveness {
 	unsigned heartbeats; /* number of heartbeats that we have sent */
 	/* number of packets received up to our last heartbeat */
 	uint64_t received;
-	/* since when only carried frames have come, and "received" then */
+	/*
+	 * since when only carried frames have come, and the value of "received"
+	 * at that time
+	 */
 	uint64_t carried, before_carried;
 	uint64_t seen; /* number of packets received up to the last test */
 	/*

@@ -93,8 +93,8 @@ uint32_t pmtu_tick(struct pmtu *pmtu, uint64_t now, bool *ended);
 /*
  * Returns what to send now. An answer is overdue after "timeout" ms. As in RFC
  * 8899, a lost test alone proves nothing: a try fails only if the small escorts
- * right behind the test all arrive. Together they are as large as the test, so
- * a full queue drops one of them, too.
+ * right behind the test all arrive. Together the escorts are as large as the
+ * test, so a full queue drops one of them, too.
  */
 struct pmtu_try pmtu_try(struct pmtu *pmtu, uint32_t timeout, uint64_t now);
 /* Call this when the peer has received an escort of the try "number". */

@@ -216,8 +216,8 @@ void sleeve_receive_carried(
 /* Defers ops->failed(), because frames have another way than UDP. */
 void sleeve_keep(struct sleeve *sleeve, uint64_t now);
 /*
- * Sends a check with this number. With -1, sends a heartbeat instead, unless
- * one of the peer has arrived.
+ * Sends a check with this number. With -1, sends a heartbeat instead, unless a
+ * heartbeat from the peer has arrived.
  */
 void sleeve_punch(struct sleeve *sleeve, struct ipaddr local,
     struct endpoint to, uint8_t ttl, int number, uint64_t now);
@@ -231,7 +231,10 @@ void sleeve_forget_path(struct sleeve *sleeve, uint64_t now);
 bool sleeve_works(const struct sleeve *sleeve);
 /* Returns true if packets from this lane's own port reach the peer. */
 bool sleeve_port_works(const struct sleeve *sleeve, unsigned lane);
-/* The same for a lane that has frames to send; keeps its port tested. */
+/*
+ * The same for a lane that has frames to send. Also keeps the tests of its port
+ * running.
+ */
 bool sleeve_port_use(struct sleeve *sleeve, unsigned lane);
 /* Returns what ops->suspect() has reported last. */
 enum cause sleeve_suspicion(const struct sleeve *sleeve);
@@ -244,7 +247,7 @@ bool sleeve_established(const struct sleeve *sleeve);
  */
 void sleeve_test(struct sleeve *sleeve, uint64_t now);
 bool sleeve_tested(const struct sleeve *sleeve);
-/* Like sleeve_test(), but spares the large packets if it can. */
+/* Like sleeve_test(), but leaves out the large packets if it can. */
 void sleeve_doubt(struct sleeve *sleeve, uint64_t now);
 /* Returns false if the peer answers no pings, so that nothing is measured. */
 bool sleeve_estimates(

@@ -40,7 +40,10 @@ struct pings {
 	bool asked; /* ping soon, even without frames */
 	bool asked_wide; /* also test the MTU and all ports */
 
-	/* pings since the peer last confirmed a packet, and the first's time */
+	/*
+	 * pings since the peer last confirmed a packet, and when the first of
+	 * them was sent
+	 */
 	unsigned open;
 	uint64_t doubted;
 	unsigned denials; /* messages since then that confirmed nothing */
@@ -104,7 +107,7 @@ struct sleeve {
 	/* No test from the mesh's port was answered since the last round. */
 	bool unanswered;
 	bool busy; /* frames were sent since the last test of the path */
-	bool bulky; /* one of their packets was large */
+	bool bulky; /* one of the packets with these frames was large */
 	bool fed; /* frames were received since then */
 	/*
 	 * start of the one-second interval in which "answers" counts our
@@ -180,7 +183,10 @@ void sleeve_send_special_from(struct sleeve *sleeve, unsigned lane, size_t len,
 /* sleeve_ports.c */
 /* Call this with each round of tests from the mesh's port. */
 void sleeve_test_ports(struct sleeve *sleeve, uint64_t now);
-/* The same for the lanes that have sent frames. "wide": with large packets. */
+/*
+ * The same for the lanes that have sent frames. With "wide", the packets are
+ * large.
+ */
 void sleeve_test_used_ports(struct sleeve *sleeve, bool wide, uint64_t now);
 /* Takes the answer to any test. Returns true if it was a port's test. */
 bool sleeve_port_answered(struct sleeve *sleeve, uint32_t mtu);

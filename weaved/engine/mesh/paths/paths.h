@@ -15,9 +15,12 @@
 #include "weaved/engine/connection/connection.h"
 #include "weaved/engine/sleeve/estimate.h"
 
-#define ADDRESSES_OWN 8 /* most addresses of its own that a host tells */
-#define ADDRESSES_MAX 16 /* the same with those that NATs give it */
-/* A check with this number plus n asks from where our n-th address comes. */
+#define ADDRESSES_OWN 8 /* most addresses of its own that a host announces */
+#define ADDRESSES_MAX 16 /* most addresses including those of NATs */
+/*
+ * A check with the number ADDRESSES_ASK + n asks the peer which source address
+ * it sees for our n-th address.
+ */
 #define ADDRESSES_ASK 128
 /*
  * Round n of a survey has checks with the number SURVEY_ASK + n. The answer is
@@ -29,7 +32,7 @@
 #define SURVEY_AWAY (SURVEY_HOME + SURVEY_NUMBERS)
 #define HOMES_MAX 256 /* homes of ended connections that we remember */
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
-#define FAILOVERS_MAX 1024 /* with one more, the oldest failover ends */
+#define FAILOVERS_MAX 1024 /* beyond this many, the oldest failover ends */
 
 struct mesh;
 struct survey;
@@ -43,7 +46,7 @@ struct addresses {
 struct offer {
 	struct imsg_uplinks uplinks;
 	struct addresses own;
-	struct addresses outer; /* what NATs make of them */
+	struct addresses outer; /* our addresses as seen outside NATs */
 	/* what neighbours have answered to our checks, for each of "own" */
 	struct endpoint answers[ADDRESSES_OWN];
 	uint64_t ask_due; /* do not ask before this time */
@@ -69,18 +72,21 @@ struct punch {
 	unsigned round; /* the round that we send next */
 	unsigned reports; /* PUNCH messages of the peer in this attempt */
 	bool sparing; /* this attempt leaves out the addresses of NATs */
-	uint64_t spoiled; /* attempts spare the NATs until this time */
+	/* attempts leave out the addresses of NATs until this time */
+	uint64_t spoiled;
 	struct addresses targets; /* what the peer offers in this attempt */
 	/*
-	 * If the peer dialled: the pairs on which its checks came. Else the
-	 * first pair that works, to which the peer has given "number".
+	 * If the peer dialled: the pairs on which its checks arrived.
+	 * Otherwise: the first pair that works, to which the peer has given
+	 * "number".
 	 */
 	struct punch_pair pairs[PUNCH_PAIRS];
 	size_t npairs;
 	uint8_t number;
-	struct endpoint chosen; /* port 0 while UDP goes the way of TCP */
+	struct endpoint chosen; /* port 0 while UDP uses the addresses of TCP */
 	uint64_t due; /* time of the next round, or of the next attempt */
-	uint64_t improve; /* when to check an old peer for a path without NAT */
+	/* when to check an older peer for a path without NAT */
+	uint64_t improve;
 	struct survey *survey; /* NULL unless this attempt is a survey */
 	enum punch_state before; /* the state to which the survey returns */
 	bool peer_surveys; /* the peer's round 0 said that its path works */
@@ -106,7 +112,7 @@ struct homes {
 };
 
 struct failovers {
-	/* the failover that dialled last is last */
+	/* sorted by the time of the last dial */
 	TAILQ_HEAD(, failover) list;
 	uint32_t last_id;
 	unsigned dialling;
@@ -118,12 +124,17 @@ struct failovers {
 bool offer_allows(const struct mesh *mesh, struct endpoint at);
 bool offer_has(const struct addresses *list, struct ipaddr addr);
 /*
- * Returns true if this own address of the peer is private, and no packet has
- * come from it. It then probably leads to another network's host, or nowhere.
+ * Returns true if "at", one of the peer's own addresses, is private and no
+ * packet has come from it. It then probably leads to another network's host, or
+ * nowhere.
  */
 bool offer_is_doubtful(
     const struct mesh *mesh, struct connection *conn, struct endpoint at);
-/* Returns true if it is doubtful, and no NAT hides this host either. */
+/*
+ * Returns true if "at" is doubtful and almost certainly unreachable: this host
+ * is behind no NAT, and either has no private address of that family or sees
+ * the peer through a NAT.
+ */
 bool offer_is_hidden(
     const struct mesh *mesh, struct connection *conn, struct endpoint at);
 /* Appends an address, unless the list has it or has "most" entries. */
@@ -152,7 +163,10 @@ void offer_told(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 /* In punch.c. Handles WIRE_PUNCH and WIRE_CHOICE, with their tags. */
 void punch_message(struct mesh *mesh, struct connection *conn,
     const uint8_t *body, size_t len, uint64_t now);
-/* Returns false for a peer that is too old, or without keys for packets. */
+/*
+ * Returns false for a peer that is too old for checks, or a connection without
+ * keys for packets.
+ */
 bool punch_has_checks(struct connection *conn);
 bool punch_pair_equal(struct punch_pair a, struct punch_pair b);
 /* Returns true if NATs hide both ends of the path that we last used. */
@@ -163,11 +177,14 @@ void punch_afresh(struct connection *conn);
 uint64_t punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
 
 /*
- * In survey.c. Returns when to begin a survey or, if that lies ahead, to ask
- * again.
+ * In survey.c. Returns when the next survey is due. If that time is in the
+ * future, call this function again then.
  */
 uint64_t survey_due(struct mesh *mesh, struct connection *conn, uint64_t now);
-/* Returns NULL for an old peer, or without memory. free() ends the survey. */
+/*
+ * Returns NULL for an older peer, or if memory is short. free() ends the
+ * survey.
+ */
 struct survey *survey_new(
     struct mesh *mesh, struct connection *conn, uint64_t now);
 /* Adds a pair to which the peer has given this number. */
@@ -176,8 +193,9 @@ void survey_add(struct survey *survey, struct punch_pair pair, uint8_t number);
 void survey_checked(struct mesh *mesh, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now);
 /*
- * For the end that dialled. Returns when to call it again, or 0 at the end.
- * Then *number is that of the better *pair, or 0 if the path stays.
+ * For the end that dialled. Returns when to call this function again, or 0 when
+ * the survey has ended. Then *pair is the better pair and *number its number,
+ * or *number is 0 if the path stays.
  */
 uint64_t survey_tick(struct mesh *mesh, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now);
@@ -190,7 +208,10 @@ bool home_is_away(
 /* Call this when a connection ends, so that the next one has the same home. */
 void home_save(struct mesh *mesh, struct connection *conn);
 
-/* In failover.c. Dials the peer of this connection until it has a live one. */
+/*
+ * In failover.c. Dials the peer of this connection until a connection to it
+ * works.
+ */
 void failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now);
 /* Call this if the host's network may have changed. */
 void failover_alarm(struct mesh *mesh, uint64_t now);

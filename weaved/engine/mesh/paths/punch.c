@@ -8,11 +8,11 @@
  * entry there. The NAT then gives the peer another port, which our NAT does not
  * know. So both ends send rounds of checks with a growing TTL, and each sends a
  * round only after the other has reported the round before. This opens both
- * NATs before anything arrives at them from outside. It also finds the shortest
- * path first.
+ * NATs before any packet arrives at them from outside. It also finds the
+ * shortest path first.
  *
  * An attempt is a survey (survey.c) as long as both ends say that their path
- * works. It then leaves that path alone, whatever it finds.
+ * works. A survey that finds nothing does not give up that path.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -31,23 +31,30 @@
 #define REPEATS 2 /* how often the last round is sent again */
 #define REPEAT_PAUSE 300 /* ms */
 #define RESULT_WAIT 2000 /* ms from the last packet until we give up */
-#define FIRST_WAIT 1000 /* ms for UDP to pass the way of a new connection */
+/* ms that UDP gets to work at the addresses of a new connection */
+#define FIRST_WAIT 1000
 #define QUIET 14000 /* ms from a failure to the next attempt */
 /*
- * Linux keeps a spoiled entry until no packet has used it for 30 s, and refuses
- * these packets by ICMP. So the next attempt, but not the one after it, spares
- * the NATs. A firewall may drop the ICMP error. So every SPARE_EVERY-th attempt
- * spares them too, and so does a neighbour's second one, because its first
- * heartbeats spoil the entry.
+ * A packet that arrives too early leaves a "spoiled" entry in the NAT. Linux
+ * keeps it until no packet has used it for 30 s, and refuses these packets by
+ * ICMP. So the next attempt, but not the one after it, "spares" the NATs: it
+ * leaves out their addresses. A firewall may drop the ICMP error. So every
+ * SPARE_EVERY-th attempt spares them too, and so does a neighbour's second one,
+ * because its first heartbeats spoil the entry.
  */
 #define SPOILED (3 * QUIET / 2)
 #define SPARE_EVERY 16
-#define QUIET_OLD 35000 /* replaces all that for a peer without checks, ms */
-/* Whatever the peer says, attempts are this many ms apart on average. */
+/* pause instead of these rules for a peer without checks, ms */
+#define QUIET_OLD 35000
+/*
+ * Whatever the peer asks for, attempts are on average at least this many ms
+ * apart.
+ */
 #define ATTEMPT_PAUSE 5000
 #define ATTEMPT_CREDIT (2 * ATTEMPT_PAUSE)
 #define SURVEY_MAX 40000 /* ms until the dialled end gives a survey up */
-#define IMPROVE_PAUSE 300000 /* ms between two looks for a path without NAT */
+/* ms between two searches for a path without NAT */
+#define IMPROVE_PAUSE 300000
 
 static const uint8_t ttls[ROUNDS] = {2, 3, 4, 5, 64};
 
@@ -73,8 +80,9 @@ static uint64_t tick_survey(struct mesh *, struct connection *, uint64_t);
 static uint64_t begin_when_due(struct mesh *, struct connection *, uint64_t);
 
 /*
- * A peer that does not tell its addresses knows no checks. It punches only for
- * shortcuts, with heartbeats, and uses the address from which the last came.
+ * A peer that does not announce its addresses is too old for checks. It punches
+ * only for shortcuts, with heartbeats, and uses the source address of the last
+ * heartbeat.
  */
 bool
 punch_has_checks(struct connection *conn)
@@ -125,7 +133,8 @@ mesh_overlay_may_answer(
 /*
  * The end that dialled sends checks with the number 0. The other end answers
  * with its number for the pair, which shows that both directions work. Its own
- * checks with the number 0 tell the first end what a NAT has made of its port.
+ * checks with the number 0 show the end that dialled which port a NAT has given
+ * the sender.
  */
 void
 mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
@@ -191,7 +200,10 @@ mesh_overlay_refused(struct mesh *mesh, struct endpoint to, uint64_t now)
 	}
 }
 
-/* Only round 0 has addresses. Without any, it says that we do not punch. */
+/*
+ * Reports a round to the peer. Only round 0 has addresses; if it has none, it
+ * says that we do not punch.
+ */
 static void
 report(struct connection *conn, unsigned round, const struct addresses *list)
 {
@@ -204,7 +216,7 @@ report(struct connection *conn, unsigned round, const struct addresses *list)
 	connection_send(conn, WIRE_PUNCH, body, MESSAGE_HEADER + len);
 }
 
-/* Sends to this address from each of ours. */
+/* Sends a check to this address from each of our addresses. */
 static void
 send_checks(struct mesh *mesh, struct connection *conn, struct endpoint to,
     uint8_t ttl, uint64_t now)
@@ -374,7 +386,7 @@ begin(struct mesh *mesh, struct connection *conn, bool surveys, uint64_t now)
 		    punch_is_between_nats(mesh, conn)));
 	if (punch->survey != NULL) {
 		punch->sparing = now < punch->spoiled;
-		/* Ask again what NATs make of the addresses that we avoid. */
+		/* Ask again how NATs map the addresses that we avoid. */
 		mesh->offer.stale = mesh->urgent = true;
 	}
 	if (list.count >= most)
@@ -492,7 +504,7 @@ is_needed(const struct mesh *mesh, struct connection *conn, uint64_t now)
 	    (wanted || punch->misses == 0 || punch_is_between_nats(mesh, conn));
 }
 
-/* Begins an attempt if the peer has, or if we need one. */
+/* Begins an attempt if the peer has begun one, or if we need a path. */
 static uint64_t
 begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
@@ -528,7 +540,10 @@ begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 	return UINT64_MAX;
 }
 
-/* Returns when to call it again; that is now if the survey has ended. */
+/*
+ * Returns when to call this function again, which is "now" if the survey has
+ * ended.
+ */
 static uint64_t
 tick_survey(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
@@ -572,8 +587,8 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	while (punch->state == PUNCH_CLIMBING && punch->reports > punch->round)
 		send_round(mesh, conn, now);
 	/*
-	 * Checks can overtake the peer's round 0. If we chose before that came,
-	 * we would take it for a new attempt.
+	 * Checks can overtake the peer's round 0. If we chose a pair before
+	 * that round arrived, we would mistake the round for a new attempt.
 	 */
 	if (conn->outbound && punch->npairs > 0 && punch->survey == NULL &&
 	    (!is_running(punch) || punch->round > 0)) {

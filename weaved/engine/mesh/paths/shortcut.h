@@ -29,7 +29,7 @@ struct shortcut {
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
 	uint64_t meet; /* when the parent must see this peer again */
-	bool brief; /* we need it only to meet the peer */
+	bool brief; /* the shortcut is needed only to meet the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
 	bool second; /* open it with our second password */
@@ -37,7 +37,8 @@ struct shortcut {
 	uint64_t retry; /* do not open it before this time */
 	unsigned failures; /* handshakes that have failed in a row */
 	enum cause ended; /* why the last handshake failed or did not begin */
-	uint64_t punch_paid; /* keeps that rate limit between connections */
+	/* keeps the rate limit of punches between connections */
+	uint64_t punch_paid;
 };
 
 RB_HEAD(shortcut_tree, shortcut);

@@ -13,8 +13,9 @@
 #define PAUSE_AWAY 14000 /* while frames take a way that is not preferred */
 #define PAUSE_POOR 30000 /* while they take a slow or lossy one */
 #define PAUSE_LONG 300000 /* without frames, and between NATs */
-#define FLOWING 10000 /* ms after the last frame for which frames flow */
-#define LOSSY 300 /* a path that loses this many pings of 1000 is poor */
+/* frames count as flowing until this many ms after the last one */
+#define FLOWING 10000
+#define LOSSY 300 /* a path with this loss is poor, per thousand */
 
 #define ROUNDS 12
 #define ROUND_PAUSE 200 /* ms */
@@ -24,8 +25,8 @@
  */
 #define TRIAL_ROUNDS 36
 #define TRIAL_PAUSE 500
-#define TRIAL_MISSING 4 /* so many unanswered checks in a row end the trial */
-#define LOSS_SLACK 130 /* a new pair may lose this many more pings of 1000 */
+#define TRIAL_MISSING 4 /* unanswered checks in a row that end the trial */
+#define LOSS_SLACK 130 /* extra loss that a new pair may have, per thousand */
 
 struct candidate {
 	struct punch_pair pair;
@@ -73,7 +74,7 @@ survey_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 	    peer->addresses.count == 0)
 		return UINT64_MAX;
 	if (home_is_away(mesh, conn, path.local)) {
-		/* Nobody tells us of frames that only arrive, so look again. */
+		/* We are not told of arriving frames, so check again. */
 		if (now >= punch->surveyed + PAUSE_AWAY &&
 		    now >= path.active + FLOWING &&
 		    now < punch->surveyed + PAUSE_LONG)
@@ -158,7 +159,7 @@ survey_checked(struct mesh *mesh, struct connection *conn,
 
 /*
  * The preferred pair has the lowest rank. Hosts that talk through NATs, as in a
- * cloud, may also reach each other at the same addresses without them.
+ * cloud, may also reach each other at their own addresses, without NAT.
  */
 static unsigned
 rank(const struct mesh *mesh, struct connection *conn,
@@ -172,7 +173,10 @@ rank(const struct mesh *mesh, struct connection *conn,
 			      candidate->pair.remote.addr);
 }
 
-/* Unlike estimate_loss(), also counts the last checks. */
+/*
+ * Unlike estimate_loss(), also counts the latest checks as lost if they have no
+ * answer.
+ */
 static unsigned
 loss_of(const struct candidate *candidate)
 {
