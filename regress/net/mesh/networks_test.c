@@ -221,14 +221,18 @@ is_possible(size_t a, size_t b, bool udp)
 	return least_delay(a, b, udp) != NEVER;
 }
 
-/* Returns the delay through the fastest or the slowest relay, or NEVER. */
+/*
+ * Returns the delay through the fastest or the slowest relay, or NEVER. The
+ * fastest relay may have a hop by TCP.
+ */
 static unsigned
 relay_delay(size_t a, size_t b, bool fastest)
 {
 	unsigned found = NEVER, delay;
 
 	for (size_t via = 0; via < HOSTS; via++) {
-		delay = least_delay(a, via, true) + least_delay(via, b, true);
+		delay = least_delay(a, via, !fastest) +
+		    least_delay(via, b, !fastest);
 		if (via != a && via != b && delay < NEVER &&
 		    (found == NEVER || (delay < found) == fastest))
 			found = delay;
