@@ -29,6 +29,11 @@
 
 #define ROUNDS 5
 #define REPEATS 2 /* how often the last round is sent again */
+/*
+ * ms from the start of an attempt until we stop waiting for the peer's rounds.
+ * They never come if the peer has chosen a pair that we could not use.
+ */
+#define CLIMB_MAX 20000
 #define REPEAT_PAUSE 300 /* ms */
 #define RESULT_WAIT 2000 /* ms from the last packet until we give up */
 /* ms that UDP gets to work at the addresses of a new connection */
@@ -378,6 +383,7 @@ begin(struct mesh *mesh, struct connection *conn, bool surveys, uint64_t now)
 		punch->missed = CAUSE_PATH_BROKEN;
 	punch->before = punch->state;
 	punch->state = PUNCH_CLIMBING;
+	punch->due = punch_has_checks(conn) ? now + CLIMB_MAX : UINT64_MAX;
 	punch->round = 0;
 	punch->npairs = 0;
 	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
@@ -572,7 +578,9 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	enum cause why = CAUSE_NONE;
 	uint64_t due = UINT64_MAX;
 
-	if (punch->survey != NULL && lacks_path(conn)) {
+	if (punch->survey != NULL &&
+	    (lacks_path(conn) ||
+		(punch->state == PUNCH_CLIMBING && now >= punch->due))) {
 		report(conn, ROUND_SURVEYED, NULL);
 		end_survey(punch, now);
 	}
@@ -605,6 +613,8 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (punch->state == PUNCH_REPEATING && !punch_has_checks(conn) &&
 	    conn->overlay_up)
 		succeed(mesh, conn, now);
+	if (punch->state == PUNCH_CLIMBING && now >= punch->due)
+		why = diagnose(mesh, punch);
 	if (punch->state == PUNCH_REPEATING && now >= punch->due) {
 		if (punch->round < ROUNDS + REPEATS)
 			send_round(mesh, conn, now);
@@ -623,5 +633,5 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 		give_up(mesh, conn, why, now);
 		return punch->due;
 	}
-	return punch->state == PUNCH_REPEATING ? punch->due : due;
+	return is_running(punch) ? punch->due : due;
 }

@@ -204,7 +204,10 @@ is_preferred(const struct mesh *mesh, struct connection *conn,
 	    estimate_rivals(&other->estimate, &used->estimate, loaded);
 }
 
-/* Returns the pair to move to, or NULL. */
+/*
+ * Returns the pair to move to, or NULL. A pair whose last check has no answer
+ * may have just failed.
+ */
 static const struct candidate *
 choose(const struct mesh *mesh, struct connection *conn,
     const struct estimates *path)
@@ -220,6 +223,7 @@ choose(const struct mesh *mesh, struct connection *conn,
 		used->estimate.lowest = path->direct.lowest;
 	for (other = used + 1; other < used + survey->count; other++) {
 		if ((survey->trial != NULL && other != survey->trial) ||
+		    estimate_missing(&other->estimate) > 0 ||
 		    loss_of(other) > loss_of(used) + LOSS_SLACK ||
 		    !(is_better(other, used, path) ||
 			is_preferred(mesh, conn, other, used, path->loaded)))

@@ -299,6 +299,21 @@ ATF_TC_BODY(choice, tc)
 	meshes_free(&net);
 }
 
+/* The peer is done with an attempt, so that its further rounds never come. */
+ATF_TC_WITHOUT_HEAD(abandoned_attempt);
+ATF_TC_BODY(abandoned_attempt, tc)
+{
+	begin();
+	talk(10);
+	end_of(2)->punch.state = PUNCH_CLIMBING;
+	end_of(2)->punch.round = end_of(2)->punch.reports = 2;
+	end_of(2)->punch.due = net.now + 20000;
+	net.nodes[1].punches = 0;
+	talk(60);
+	ATF_CHECK(net.nodes[1].punches > 0);
+	meshes_free(&net);
+}
+
 /* A peer that says again and again that it has moved gets few attempts. */
 ATF_TC_WITHOUT_HEAD(restless_peer);
 ATF_TC_BODY(restless_peer, tc)
@@ -499,6 +514,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, ladder);
 	ATF_TP_ADD_TC(tp, spares_nats);
 	ATF_TP_ADD_TC(tp, choice);
+	ATF_TP_ADD_TC(tp, abandoned_attempt);
 	ATF_TP_ADD_TC(tp, restless_peer);
 	ATF_TP_ADD_TC(tp, nearest_relay);
 	ATF_TP_ADD_TC(tp, no_circle);

@@ -113,23 +113,30 @@ each_second(void)
 }
 
 static void
+step(void)
+{
+	static unsigned steps;
+
+	if (steps++ % (1000 / STEP) == 0)
+		each_second();
+	for (size_t i = 0; i < CHECKS_MAX; i++) {
+		struct check check = checks[i];
+
+		if (check.due == 0 || check.due > net.now)
+			continue;
+		checks[i].due = 0;
+		mesh_overlay_checked(net.nodes[check.to].mesh,
+		    conn_of(check.to)->id, check.local, check.from,
+		    check.number, net.now);
+	}
+	meshes_run(&net, STEP);
+}
+
+static void
 run(unsigned seconds)
 {
-	for (unsigned ms = 0; ms < seconds * 1000; ms += STEP) {
-		if (ms % 1000 == 0)
-			each_second();
-		for (size_t i = 0; i < CHECKS_MAX; i++) {
-			struct check check = checks[i];
-
-			if (check.due == 0 || check.due > net.now)
-				continue;
-			checks[i].due = 0;
-			mesh_overlay_checked(net.nodes[check.to].mesh,
-			    conn_of(check.to)->id, check.local, check.from,
-			    check.number, net.now);
-		}
-		meshes_run(&net, STEP);
-	}
+	for (unsigned ms = 0; ms < seconds * 1000; ms += STEP)
+		step();
 }
 
 static void
@@ -325,6 +332,48 @@ ATF_TC_BODY(dies_meanwhile, tc)
 	meshes_free(&net);
 }
 
+/* The better link dies so late in a survey that its loss is still low. */
+ATF_TC_WITHOUT_HEAD(better_link_dies);
+ATF_TC_BODY(better_link_dies, tc)
+{
+	const struct punch *punch;
+
+	begin(0);
+	punch = &neighbour_of(conn_of(0))->punch;
+	links[USUAL].delay = 100;
+	for (int i = 0; punch->state != PUNCH_MEASURING; i++) {
+		ATF_REQUIRE(i < 20000);
+		step();
+	}
+	/* Eleven of the twelve checks get an answer. */
+	for (links[SPARE].checks = 0; links[SPARE].checks < 21;)
+		step();
+	links[SPARE].loss = 1;
+	run(5);
+	ATF_CHECK_EQ(0, moves);
+	meshes_free(&net);
+}
+
+/* A survey in which the peer takes no part ends, and does not harm the path. */
+ATF_TC_WITHOUT_HEAD(peer_stays_out);
+ATF_TC_BODY(peer_stays_out, tc)
+{
+	const struct punch *punch;
+
+	begin(0);
+	punch = &neighbour_of(conn_of(0))->punch;
+	neighbour_of(conn_of(1))->punch.surveys_paid = net.now + 600000;
+	links[USUAL].delay = 100;
+	for (int i = 0; punch->survey == NULL; i++) {
+		ATF_REQUIRE(i < 100);
+		run(1);
+	}
+	run(21);
+	ATF_CHECK(punch->survey == NULL);
+	ATF_CHECK_EQ(CAUSE_NONE, punch->missed);
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, stays);
@@ -337,5 +386,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, flapping);
 	ATF_TP_ADD_TC(tp, default_route_moves);
 	ATF_TP_ADD_TC(tp, dies_meanwhile);
+	ATF_TP_ADD_TC(tp, better_link_dies);
+	ATF_TP_ADD_TC(tp, peer_stays_out);
 	return atf_no_error();
 }
