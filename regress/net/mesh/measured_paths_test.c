@@ -189,6 +189,34 @@ ATF_TC_BODY(relay_beats_connection, tc)
 	relay_is_faster(true);
 }
 
+/*
+ * Both relays are near the first host. Only the second relay has a fast link to
+ * the other host, whose uplink is slow.
+ */
+ATF_TC_WITHOUT_HEAD(second_relay);
+ATF_TC_BODY(second_relay, tc)
+{
+	struct uplink *first = first_host(), *second, *a, *b;
+
+	second = dialling(first, ACCESS_PUBLIC);
+	a = dialling(first, ACCESS_PUBLIC);
+	sites->wired = true;
+	b = dialling(first, ACCESS_PUBLIC);
+	b->shape->delay = 150;
+	b->cut = 1u << second->number;
+	sites_apply();
+	sites_vpn(second->host, b->host, 1500);
+	sites_vpn_up(second->host, true);
+	sites_vpn_up(b->host, true);
+	host_peer(b->host, "100.64.0.2");
+	talk(a->host, b->host, "sealed");
+	NET_WAIT(60,
+	    path(a->host, b->host).cause == CAUSE_PATH_SLOW &&
+		path(b->host, a->host).cause == CAUSE_PATH_SLOW &&
+		sites_delay(a->host, b->host) < 75 &&
+		sites_delay(b->host, a->host) < 75);
+}
+
 /* The round trip in the status follows a direct and a sealed path. */
 ATF_TC_WITHOUT_HEAD(round_trip);
 ATF_TC_BODY(round_trip, tc)
@@ -276,6 +304,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, shortcut_returns);
 	ATF_TP_ADD_TC(tp, relay_beats_shortcut);
 	ATF_TP_ADD_TC(tp, relay_beats_connection);
+	ATF_TP_ADD_TC(tp, second_relay);
 	ATF_TP_ADD_TC(tp, round_trip);
 	ATF_TP_ADD_TC(tp, no_scan);
 	ATF_TP_ADD_TC(tp, idle);

@@ -312,7 +312,7 @@ forward_deliver(
 		return;
 	}
 	if (forward_is_carrier(frame)) {
-		forward->ops->carried(forward->arg, frame, now);
+		forward->ops->carried(forward->arg, from, frame, now);
 		return;
 	}
 	if (bench_is_frame(frame->data, frame->len)) {

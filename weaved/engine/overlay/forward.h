@@ -55,8 +55,9 @@ struct forward_ops {
 	void (*inject)(void *arg, const struct frame *frame, uint64_t now);
 	/* Handles a test frame that was sent to this host (bench.h). */
 	void (*bench)(void *arg, const struct frame *frame, uint64_t now);
-	/* Handles a carrier that was sent to this host. */
-	void (*carried)(void *arg, const struct frame *frame, uint64_t now);
+	/* Handles a carrier for this host that the neighbour has passed on. */
+	void (*carried)(void *arg, uint64_t neighbour,
+	    const struct frame *frame, uint64_t now);
 };
 
 struct forward {

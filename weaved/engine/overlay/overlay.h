@@ -89,7 +89,7 @@ struct overlay_ops {
 	bool (*may_answer)(
 	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
 	/* See mesh_relay(). May be NULL. */
-	uint64_t (*relay)(struct mesh *mesh, uint64_t peer);
+	uint64_t (*relay)(struct mesh *mesh, uint64_t peer, uint64_t after);
 	/* See mesh_overlay_checked() and _refused(). Both may be NULL. */
 	void (*checked)(struct mesh *mesh, uint32_t conn, struct ipaddr local,
 	    struct endpoint from, uint8_t number, uint64_t now);

@@ -16,6 +16,7 @@
 #define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
 #define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
+#define COMPARE_PINGS 8 /* most pings until we try the next relay */
 #define DETOUR_MISSING 3 /* unanswered pings in a row that end a detour */
 #define DETOUR_IDLE 60000 /* ms without frames that end a detour */
 #define DETOUR_LOSS 300 /* extra loss that a detour may have, per thousand */
@@ -31,7 +32,7 @@ static uint32_t sealed_mtu(
     const struct overlay_conn *, const struct overlay_conn *);
 static bool may_seal(const struct overlay_conn *);
 static struct overlay_conn *carrier_of(struct overlay_conn *);
-static void find_relay(struct overlay_conn *, uint64_t);
+static void find_relay(struct overlay_conn *, struct estimates *, uint64_t);
 static bool is_detour_better(
     const struct overlay_conn *, const struct estimates *);
 static void compare_ways(struct overlay_conn *, uint64_t);
@@ -87,7 +88,8 @@ may_seal(const struct overlay_conn *conn)
 
 /*
  * Returns the neighbour that gets this connection's carried datagrams, or NULL.
- * If that is the peer itself, they go by TCP.
+ * If that is the peer itself, they go by TCP. The answer to a ping returns
+ * through the relay that the peer measures.
  */
 static struct overlay_conn *
 carrier_of(struct overlay_conn *conn)
@@ -98,21 +100,38 @@ carrier_of(struct overlay_conn *conn)
 		overlay, overlay_route_next_hop(overlay, conn->peer));
 
 	if (hop != conn || !sleeve_works(conn->sleeve) ||
-	    (relay = overlay_conn_of_peer(overlay, conn->relay)) == NULL)
+	    (relay = overlay_conn_of_peer(overlay,
+		 overlay->came_by != PEERNAME_UNKNOWN ? overlay->came_by
+						      : conn->relay)) == NULL)
 		return hop;
 	return sleeve_works(relay->sleeve) ? relay : hop;
 }
 
+/*
+ * Tries the relays in turn, because a near relay may be far from the peer. A
+ * relay that has answered quickly gets more pings.
+ */
 static void
-find_relay(struct overlay_conn *conn, uint64_t now)
+find_relay(struct overlay_conn *conn, struct estimates *ways, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
+	uint64_t next;
 
 	if (conn->shortcut || conn->detour || now < conn->relay_due ||
 	    overlay->ops->relay == NULL)
 		return;
 	conn->relay_due = now + COMPARE_PAUSE;
-	conn->relay = overlay->ops->relay(overlay->mesh, conn->peer);
+	if (ways->carried.samples > 0 && ways->carried.known < COMPARE_PINGS &&
+	    !estimate_rivals(&ways->direct, &ways->carried, false) &&
+	    carrier_of(conn) != conn)
+		return;
+	next = overlay->ops->relay(overlay->mesh, conn->peer, conn->relay);
+	if (next == conn->relay)
+		return;
+	conn->relay = next;
+	conn->ping_due = now;
+	sleeve_forget_carried(conn->sleeve);
+	sleeve_estimates(conn->sleeve, ways, now);
 }
 
 static bool
@@ -146,7 +165,7 @@ compare_ways(struct overlay_conn *conn, uint64_t now)
 	slow = works && conn->has_key && conn->fast_id == FAST_IDS &&
 	    estimate_floor(&ways.direct) > ESTIMATE_NEAR;
 	if (slow)
-		find_relay(conn, now);
+		find_relay(conn, &ways, now);
 	hop = carrier_of(conn);
 	slow = slow && hop != NULL && hop != conn;
 	conn->detour = slow && is_detour_better(conn, &ways);
@@ -267,7 +286,8 @@ receive(
 }
 
 void
-carry_receive_frame(void *arg, const struct frame *frame, uint64_t now)
+carry_receive_frame(
+    void *arg, uint64_t neighbour, const struct frame *frame, uint64_t now)
 {
 	struct overlay *overlay = arg;
 	struct overlay_conn *conn = overlay_conn_of_peer(overlay, frame->first);
@@ -282,12 +302,12 @@ carry_receive_frame(void *arg, const struct frame *frame, uint64_t now)
 		return;
 	}
 	conn->peer_mtu = mtu < MTU_LEAST ? MTU_LEAST : mtu;
-	/* The answer to a ping should take the way that the peer measures. */
-	find_relay(conn, now);
+	overlay->came_by = neighbour;
 	overlay->unsealing = true;
 	receive(conn, frame->data + FRAME_ETHERNET, frame->len - FRAME_ETHERNET,
 	    now);
 	overlay->unsealing = false;
+	overlay->came_by = PEERNAME_UNKNOWN;
 }
 
 void
@@ -308,6 +328,7 @@ carry_accepts(
 {
 	if (!conn->shortcut && !conn->overlay->unsealing)
 		return true;
+	conn->overlay->came_by = PEERNAME_UNKNOWN;
 	note_use(conn, now);
 	return frame->first == conn->peer &&
 	    frame->last == conn->overlay->conf.name;

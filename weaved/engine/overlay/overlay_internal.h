@@ -240,6 +240,7 @@ struct overlay {
 	uint32_t next_ip_id;
 	uint64_t too_big_paid; /* limits our ICMPv6 errors; see common/pace.h */
 	bool unsealing; /* we are handling the contents of a carrier frame */
+	uint64_t came_by; /* the relay of that frame, if it may hold a ping */
 	struct mactable *macs;
 	struct {
 		struct ranges table;
@@ -373,7 +374,7 @@ struct overlay_conn *carry_choose(
 /* See sleeve_ops.carry and forward_ops.carried. */
 void carry_send(void *conn, struct packet *packet, uint64_t now);
 void carry_receive_frame(
-    void *overlay, const struct frame *frame, uint64_t now);
+    void *overlay, uint64_t neighbour, const struct frame *frame, uint64_t now);
 /* Handles the body of WIRE_DATAGRAM. */
 void carry_receive_message(
     struct overlay_conn *conn, const uint8_t *body, size_t len, uint64_t now);

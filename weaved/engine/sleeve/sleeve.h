@@ -210,6 +210,8 @@ bool sleeve_settled(const struct sleeve *sleeve);
 void sleeve_carry(struct sleeve *sleeve, uint32_t mtu, uint64_t now);
 /* Measures the way of ops->carry() by one ping, if the peer answers pings. */
 void sleeve_ping_carried(struct sleeve *sleeve, uint64_t now);
+/* Forgets what those pings have measured, because the way has changed. */
+void sleeve_forget_carried(struct sleeve *sleeve);
 /* Decrypts in place and handles a datagram that says nothing about UDP. */
 void sleeve_receive_carried(
     struct sleeve *sleeve, struct sleeve_datagram *datagram, uint64_t now);

@@ -132,6 +132,14 @@ sleeve_ping_carried(struct sleeve *sleeve, uint64_t now)
 		    estimate_ping(&sleeve->pings.carried, now), 0, now);
 }
 
+/* The pings keep their numbering, so that late answers are ignored. */
+void
+sleeve_forget_carried(struct sleeve *sleeve)
+{
+	sleeve->pings.carried =
+	    (struct estimate){.pings = sleeve->pings.carried.pings};
+}
+
 /* Two fragments are enough to see whether the path drops them. */
 void
 sleeve_ping_fragments(struct sleeve *sleeve, uint64_t now)

@@ -84,17 +84,20 @@ can_relay(const struct connection *conn, uint64_t peer)
 }
 
 uint64_t
-mesh_relay(struct mesh *mesh, uint64_t peer)
+mesh_relay(struct mesh *mesh, uint64_t peer, uint64_t after)
 {
-	struct connection *relay, *best = NULL;
+	uint64_t first = PEERNAME_UNKNOWN;
+	struct connection *relay;
 
-	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours)
-		if ((best == NULL ||
-			neighbour_of(relay)->distance <
-			    neighbour_of(best)->distance) &&
-		    can_relay(relay, peer))
-			best = relay;
-	return best == NULL ? PEERNAME_UNKNOWN : best->features.name;
+	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours) {
+		if (!can_relay(relay, peer))
+			continue;
+		if (relay->features.name > after)
+			return relay->features.name;
+		if (first == PEERNAME_UNKNOWN)
+			first = relay->features.name;
+	}
+	return first;
 }
 
 void
