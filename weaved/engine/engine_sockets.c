@@ -20,6 +20,10 @@
 #define ACCEPT_BATCH 16
 #define TAP_CHECK_MS 100 /* ms between checks that the TAP still exists */
 
+static void engine_serve(int);
+static void engine_udp_readable(void);
+static void engine_tap_readable(void);
+static workers_watch engine_watch_lane;
 static void engine_accept(void);
 static bool engine_accept_one(uint64_t);
 static void engine_pause_accepting(void);
@@ -46,7 +50,8 @@ engine_start_workers(const struct imsg_start *start)
 	if (start->lanes == 0 || start->lanes > CTL_LANES_MAX)
 		fatal_bug("the parent process sent an invalid number of lanes");
 	engine.lanes = start->lanes;
-	if ((fd = workers_start(engine.lanes, start->poll != 0)) == -1)
+	if ((fd = workers_start(
+		 engine.lanes, start->poll != 0, engine_watch_lane)) == -1)
 		fatalx("cannot start %u workers: %s; raise the limit on "
 		       "processes, or set workers to 1",
 		    engine.lanes, strerror(errno));
@@ -146,12 +151,48 @@ engine_accept(void)
 	engine_tick();
 }
 
+static void
+engine_udp_readable(void)
+{
+	engine_serve(event_get_fd(engine.lane_events[0]));
+}
+
+static void
+engine_tap_readable(void)
+{
+	engine_serve(engine.tap_fd);
+}
+
+static void
+engine_watch_lane(int udp, int tap, bool on)
+{
+	struct event **events = engine.lane_events;
+
+	if (events[0] == NULL) {
+		events[0] = engine_event(
+		    udp, EV_READ | EV_PERSIST, engine_udp_readable);
+		events[1] = engine_event(
+		    tap, EV_READ | EV_PERSIST, engine_tap_readable);
+	}
+	for (int i = 0; i < 2; i++)
+		if ((on ? event_add(events[i], NULL) : event_del(events[i])) ==
+		    -1)
+			fatal("cannot use epoll");
+}
+
 void
 engine_turn(void)
 {
+	engine_serve(-1);
+}
+
+/* The packets go first, because the check of the TAP would delay them. */
+static void
+engine_serve(int fd)
+{
+	workers_turn(fd);
 	if (engine.tap_fd != -1)
 		engine_check_tap(proc_now());
-	workers_turn();
 	engine_tick();
 }
 

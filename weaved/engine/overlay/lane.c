@@ -218,7 +218,7 @@ handle_local(struct overlay *overlay, struct fair_frame *local, uint64_t now)
 
 /*
  * Reads all frames that the TAP has, because flows can take turns only after
- * their frames are in lane->local. Returns their bytes.
+ * their frames are in lane->local. At rest, reads only one. Returns the bytes.
  */
 static size_t
 read_tap(struct lane *lane)
@@ -241,6 +241,8 @@ read_tap(struct lane *lane)
 		bytes += lane->reading->len;
 		lane->reading =
 		    fair_put(lane->local, lane->reading, &header, &dropped);
+		if (lane->at_rest)
+			break;
 	}
 	if (dropped != 0)
 		lane->drop[DROP_LOCAL_FULL] += dropped;

@@ -228,6 +228,8 @@ receive_all(struct lane *lane, size_t *count, size_t *bytes)
 		}
 		*bytes += lane->in[*count]->len;
 		++*count;
+		if (lane->at_rest)
+			break;
 	}
 	return errors != 0;
 }

@@ -198,6 +198,8 @@ struct lane {
 	struct endpoint from[OVERLAY_PACKETS_IN];
 	/* how many packets the next lane_udp_readable() may receive */
 	size_t most_in;
+	/* see polling_at_rest(); send each packet on before reading another */
+	bool at_rest;
 	/* frames that this lane_udp_readable() has received or copied */
 	size_t frames_in;
 	/* Datagrams from one sender, collected to be decrypted together. */

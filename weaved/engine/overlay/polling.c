@@ -31,6 +31,10 @@ polling_turn(
 		polling->turns = 0;
 	else if (polling->turns < POLLING_TURNS)
 		polling->turns++;
+	if (bytes > POLLING_SMALL || polling->turns == POLLING_TURNS)
+		polling->calm = 0;
+	else if (polling->calm < POLLING_REST_TURNS)
+		polling->calm++;
 	polling->waiting = false;
 	polling->last = end;
 }
@@ -43,6 +47,12 @@ polling_wanted(struct polling *polling, uint64_t now)
 
 	polling->waiting |= wanted;
 	return wanted;
+}
+
+bool
+polling_at_rest(const struct polling *polling)
+{
+	return polling->calm == POLLING_REST_TURNS;
 }
 
 void

@@ -21,10 +21,14 @@
 #define POLLING_PAUSE 25000
 #define POLLING_PAUSE_MAX 1600000
 
+/* A lane is at rest after this many small turns without polling. */
+#define POLLING_REST_TURNS 16
+
 /* Begins as all zeros. */
 struct polling {
 	uint64_t last; /* end of the last turn that read something */
 	unsigned turns; /* small turns in a row, at most POLLING_TURNS */
+	unsigned calm; /* turns towards rest, at most POLLING_REST_TURNS */
 	bool waiting; /* the lane has polled since "last" */
 	/* rises with each futile wait, and falls with each successful one */
 	unsigned misses;
@@ -37,6 +41,8 @@ void polling_turn(
     struct polling *polling, uint64_t start, uint64_t end, size_t bytes);
 /* Returns true if the lane shall poll once more. */
 bool polling_wanted(struct polling *polling, uint64_t now);
+/* Returns true if the lane carries only a small packet now and then. */
+bool polling_at_rest(const struct polling *polling);
 /* Notes how long that poll took. */
 void polling_polled(struct polling *polling, uint64_t start, uint64_t end);
 

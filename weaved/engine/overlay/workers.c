@@ -26,25 +26,33 @@
  * wakes us with a hint that this task is about to sleep. In the middle of a
  * burst the hint is wrong, but the scheduler believes it and makes us wait for
  * that task's processor. An epoll inside another one does not pass the hint on.
+ *
+ * At rest the hint is right, and spares us the time to wake an idle processor.
+ * So a worker then waits for its socket and its TAP directly.
  */
 struct worker {
 	struct lane *lane; /* NULL until workers_run() */
 	int inner;
 	int outer; /* unused by worker 0, because the event loop waits for it */
 	struct polling polling;
+	bool resting; /* of worker 0: "inner" does not watch socket and TAP */
+	bool writing; /* "inner" watches the socket for room */
 };
 
 static struct worker workers[CTL_LANES_MAX];
 static _Thread_local struct worker *self;
 static pthread_barrier_t born;
 static bool may_poll;
+static workers_watch *watch_directly;
 static int miss_fd = -1;
 static int wake_fd = -1; /* eventfd(2) by which the others wake worker 0 */
 static bool woken; /* worker 0 has not had a turn since the last wake-up */
 
 static bool watch(int, int, int, uint32_t);
 static uint64_t worker_serve(const struct epoll_event *, int);
-static void worker_turn(void);
+static void worker_turn(struct epoll_event *, int);
+static void watch_socket(void);
+static void set_resting(bool);
 static void *worker_main(void *);
 static bool worker_spawn(struct worker *);
 
@@ -90,19 +98,18 @@ worker_serve(const struct epoll_event *ready, int n)
 	end = clock_us(CLOCK_MONOTONIC);
 	lane_worked(lane, start, end);
 	polling_turn(&self->polling, start, end, bytes);
+	lane->at_rest = polling_at_rest(&self->polling);
 	return end;
 }
 
 /* Each poll first yields, because the pod may need this processor to answer. */
 static void
-worker_turn(void)
+worker_turn(struct epoll_event *ready, int n)
 {
-	struct epoll_event ready[READY_MAX];
-	int n = epoll_wait(self->inner, ready, READY_MAX, 0);
 	uint64_t now = worker_serve(ready, n), until = now + POLL_MAX, before;
 
-	while (may_poll && now < until && !lane_has_work(self->lane) &&
-	    polling_wanted(&self->polling, now)) {
+	while (may_poll && !self->resting && now < until &&
+	    !lane_has_work(self->lane) && polling_wanted(&self->polling, now)) {
 		sched_yield();
 		n = epoll_wait(self->inner, ready, READY_MAX, 0);
 		before = now;
@@ -116,7 +123,7 @@ worker_turn(void)
 static void *
 worker_main(void *arg)
 {
-	struct epoll_event event;
+	struct epoll_event ready[READY_MAX], event;
 	char name[16];
 
 	self = arg;
@@ -133,11 +140,14 @@ worker_main(void *arg)
 	lock_take();
 	lock_release();
 	for (;;) {
-		if (epoll_wait(self->outer, &event, 1, -1) != 1)
-			continue;
-		do
-			worker_turn();
-		while (lane_has_work(self->lane));
+		int timeout = lane_has_work(self->lane) ? 0 : -1;
+
+		if (timeout == -1 && !self->lane->at_rest) {
+			epoll_wait(self->outer, &event, 1, -1);
+			timeout = 0;
+		}
+		worker_turn(
+		    ready, epoll_wait(self->inner, ready, READY_MAX, timeout));
 	}
 	return NULL;
 }
@@ -153,8 +163,9 @@ worker_spawn(struct worker *worker)
 }
 
 int
-workers_start(unsigned count, bool poll)
+workers_start(unsigned count, bool poll, workers_watch *directly)
 {
+	watch_directly = directly;
 	may_poll = poll;
 	self = workers;
 	self->inner = epoll_create1(EPOLL_CLOEXEC);
@@ -204,24 +215,48 @@ workers_watch_miss(int fd)
 	return watch(workers[0].inner, EPOLL_CTL_ADD, fd, EPOLLIN);
 }
 
-void
-workers_turn(void)
+static void
+watch_socket(void)
 {
+	watch(self->inner, EPOLL_CTL_MOD, self->lane->sockets[LANE_DF].fd,
+	    (self->resting ? 0 : EPOLLIN) | (self->writing ? EPOLLOUT : 0));
+}
+
+/* Moves the socket and the TAP of worker 0 to the event loop, or back. */
+static void
+set_resting(bool resting)
+{
+	self->resting = resting;
+	watch_socket();
+	watch(self->inner, EPOLL_CTL_MOD, self->lane->tap.fd,
+	    resting ? 0 : EPOLLIN);
+	watch_directly(
+	    self->lane->sockets[LANE_DF].fd, self->lane->tap.fd, resting);
+}
+
+void
+workers_turn(int fd)
+{
+	struct epoll_event ready[READY_MAX] = {{EPOLLIN, {.fd = fd}}};
+
 	if (self->lane == NULL)
 		return;
 	lock_release();
-	worker_turn();
+	worker_turn(
+	    ready, fd != -1 ? 1 : epoll_wait(self->inner, ready, READY_MAX, 0));
 	lock_take();
 	woken = false;
+	if (self->resting != self->lane->at_rest)
+		set_resting(!self->resting);
 }
 
 void
 workers_watch_write(struct mesh *mesh, int fd, bool on)
 {
-	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd)
-		watch(self->inner, EPOLL_CTL_MOD, fd,
-		    on ? EPOLLIN | EPOLLOUT : EPOLLIN);
-	else if (self == workers && self->lane != NULL &&
+	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd) {
+		self->writing = on;
+		watch_socket();
+	} else if (self == workers && self->lane != NULL &&
 	    fd == self->lane->sockets[LANE_NODF].fd)
 		watch(self->inner, EPOLL_CTL_MOD, fd, on ? EPOLLOUT : EPOLLET);
 	else

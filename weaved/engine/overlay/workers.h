@@ -11,12 +11,18 @@
 #include "weaved/engine/overlay/overlay.h"
 
 /*
+ * Makes the event loop begin or end watching the socket and the TAP of lane 0.
+ * While it watches them, it calls workers_turn() with the one that is readable.
+ */
+typedef void workers_watch(int udp, int tap, bool on);
+
+/*
  * Prepares "count" workers, which wait for workers_run(). Call this in a
  * callback of the event loop, before the system call filter is installed.
  * Returns a descriptor that is readable when workers_turn() is due, or -1 with
  * errno. "poll" allows the workers to poll; see polling.h.
  */
-int workers_start(unsigned count, bool poll);
+int workers_start(unsigned count, bool poll, workers_watch *directly);
 /*
  * Starts a worker, after its lane has got all descriptors. Returns false with
  * errno on failure.
@@ -24,8 +30,11 @@ int workers_start(unsigned count, bool poll);
 bool workers_run(struct overlay *overlay, unsigned number);
 /* Makes lane 0 read the TAP that overlay_set_fast() was given, too. */
 bool workers_watch_miss(int fd);
-/* Lets lane 0 do one turn. The lock is released meanwhile. */
-void workers_turn(void);
+/*
+ * Lets lane 0 do one turn. "fd" is the readable descriptor of workers_watch,
+ * otherwise -1. The lock is released meanwhile.
+ */
+void workers_turn(int fd);
 
 /* See overlay_ops.watch_write and .wake. */
 void workers_watch_write(struct mesh *mesh, int fd, bool on);

@@ -345,7 +345,7 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 	overlay_set_fd(overlay, 0, LANE_DF, fds.lanes[0][LANE_DF]);
 	overlay_set_fd(overlay, 0, LANE_NODF, fds.lanes[0][LANE_NODF]);
 	overlay_set_fd(overlay, 0, LANE_TAP, tap[0]);
-	ready.fd = workers_start(1, false);
+	ready.fd = workers_start(1, false, NULL);
 	ATF_REQUIRE(workers_run(overlay, 0));
 	for (uint16_t port = 1; port <= 40; port++) {
 		struct sockaddr_in closed = address(LOOPBACK + 1, port);
@@ -354,7 +354,7 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 		    sendto(fds.lanes[0][LANE_DF], "", 1, 0,
 			(struct sockaddr *)&closed, sizeof(closed)));
 		ATF_REQUIRE_EQ(1, poll(&ready, 1, 10000));
-		workers_turn();
+		workers_turn(-1);
 		ATF_REQUIRE_EQ(port, refusals);
 		/* The socket is watched even after it has been full. */
 		if (port == 20) {

@@ -67,6 +67,23 @@ ATF_TC_BODY(never, tc)
 	ATF_CHECK_EQ(0, lane.polled);
 }
 
+/* A large packet or a backlog of small ones ends the rest soon. */
+ATF_TC_WITHOUT_HEAD(at_rest);
+ATF_TC_BODY(at_rest, tc)
+{
+	struct lane lane = {.now = SECOND, .poll = 2};
+
+	run(&lane, 1, 5000, 150);
+	ATF_CHECK(polling_at_rest(&lane.polling));
+	polling_turn(&lane.polling, lane.now, lane.now, POLLING_SMALL + 1);
+	ATF_CHECK(!polling_at_rest(&lane.polling));
+	run(&lane, 1, 5000, 150);
+	ATF_CHECK(polling_at_rest(&lane.polling));
+	for (int i = 0; i < POLLING_TURNS; i++)
+		polling_turn(&lane.polling, lane.now, lane.now, 150);
+	ATF_CHECK(!polling_at_rest(&lane.polling));
+}
+
 /* Each packet comes too late for the wait, but soon enough to start another. */
 ATF_TC_WITHOUT_HEAD(in_vain);
 ATF_TC_BODY(in_vain, tc)
@@ -100,6 +117,7 @@ ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, requests);
 	ATF_TP_ADD_TC(tp, never);
+	ATF_TP_ADD_TC(tp, at_rest);
 	ATF_TP_ADD_TC(tp, in_vain);
 	ATF_TP_ADD_TC(tp, busy_core);
 	return atf_no_error();
