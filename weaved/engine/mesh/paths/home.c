@@ -89,7 +89,9 @@ home_is_away(
 /*
  * If a connection ends without a fault, its home is not saved, so the next
  * connection chooses a new one. If a connection replaces a shortcut, it keeps
- * the shortcut's home, unless the operator gave the connection's address.
+ * the shortcut's home, unless the operator gave the connection's address. Of
+ * two connections between the same hosts, chance decides which one stays, so
+ * that one keeps the other's home.
  */
 void
 home_save(struct mesh *mesh, struct connection *conn)
@@ -104,6 +106,7 @@ home_save(struct mesh *mesh, struct connection *conn)
 	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
 		conn->suspicion != CAUSE_NONE || conn->lost ||
 		conn->reason.cause == CAUSE_ADDRESS_LOST ||
+		conn->reason.cause == CAUSE_DUPLICATE ||
 		!ipaddr_equal(home->used, address_of(mesh, home))))
 		mesh->homes.saved[mesh->homes.next++ % HOMES_MAX] = *home;
 }

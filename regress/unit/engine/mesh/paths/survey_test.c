@@ -374,6 +374,26 @@ ATF_TC_BODY(peer_stays_out, tc)
 	meshes_free(&net);
 }
 
+/* After a fault both hosts dial, and either connection may stay. */
+ATF_TC_WITHOUT_HEAD(duplicate_keeps_home);
+ATF_TC_BODY(duplicate_keeps_home, tc)
+{
+	struct reason reason;
+
+	begin(1);
+	NODE_HEAR(&net, 1, IMSG_UPLINKS,
+	    (struct imsg_uplinks){{links[SPARE].addr, links[USUAL].addr}});
+	run(40);
+	ATF_REQUIRE(both_use(SPARE));
+	reason_set(&reason, CAUSE_DUPLICATE);
+	connection_end_reason(conn_of(1), &reason, net.now);
+	used[0] = used[1] = USUAL;
+	meshes_run(&net, 10000);
+	run(60);
+	ATF_CHECK(both_use(SPARE));
+	meshes_free(&net);
+}
+
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, stays);
@@ -388,5 +408,6 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, dies_meanwhile);
 	ATF_TP_ADD_TC(tp, better_link_dies);
 	ATF_TP_ADD_TC(tp, peer_stays_out);
+	ATF_TP_ADD_TC(tp, duplicate_keeps_home);
 	return atf_no_error();
 }
