@@ -240,19 +240,23 @@ relay_delay(size_t a, size_t b, bool fastest)
 	return found;
 }
 
-/* Returns true if no link of the host has loss, a rate or a long delay. */
-static bool
-is_ordinary(size_t host)
+/*
+ * Returns how long the host may be silent after a fault, ms. Waits follow the
+ * round trip, and the packets of examine() may just have filled a queue.
+ */
+static unsigned
+most_silence(size_t host)
 {
+	unsigned most = SILENCE;
 	struct wire_shape shape;
 
 	for (size_t i = 0; i < sites->count; i++) {
 		shape = shape_of(sites->uplinks[i].number);
 		if (sites->uplinks[i].host == &hosts[host] &&
 		    (shape.loss > 0 || shape.rate > 0 || shape.delay > 50))
-			return false;
+			most = MAX(most, 2 * SILENCE + shape.queue);
 	}
-	return true;
+	return most;
 }
 
 /* Only connections to the public hosts count, because only they are certain. */
@@ -338,8 +342,8 @@ check_silence(uint64_t *longest)
 				continue;
 			if (silence > *longest)
 				*longest = silence;
-			if (silence > SILENCE * patience *
-				(is_ordinary(a) && is_ordinary(b) ? 1 : 2))
+			if (silence >
+			    patience * MAX(most_silence(a), most_silence(b)))
 				atf_tc_fail(
 				    "%.1f s: host%zu has not heard host%zu for %u ms",
 				    seconds(), b + 1, a + 1, (unsigned)silence);
@@ -413,7 +417,7 @@ should_return(const struct history *history, struct way way)
 
 /*
  * Returns what is wrong with a path after it has had time to settle, or NULL. A
- * host tries only one relay, and each of its two hops may be twice too slow.
+ * shortcut tries only one relay, and each of the two hops may be twice too slow.
  */
 static const char *
 unsettled(size_t a, size_t b)
