@@ -1660,8 +1660,13 @@ refuse_old_password() {
 command_rotate_key() {	# [finish]
 	find_secret
 	read_secret
-	survey
-	mute=$(names_of '.up and .ready and .answers == null')
+	# A daemon does not answer in the moment in which another one takes over.
+	for pause in 0 1 3; do
+		sleep $pause
+		survey
+		mute=$(names_of '.up and .ready and .answers == null')
+		[ -n "$mute" ] || break
+	done
 	[ -z "$mute" ] || give_up "$mute: weavectl does not answer:" \
 	    "$(cat "$work"/answer/*.error | last_error -)"
 	if [ $# = 0 ] && [ -z "$(of_secret '.metadata.annotations[$mark] // ""')" ]; then

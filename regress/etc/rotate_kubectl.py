@@ -8,6 +8,7 @@ A node has "password", which its pod was started with, "step" of its rotation an
   crashed  weaved does not run
   breaks   after a restart, weaved does not run
   mute     weavectl fails
+  hiccup   weavectl fails once
   slow     the next pod still gets the former password
   keeps    weaved refuses to finish
   checksum the annotation of its pod; an update replaces one pod at each look
@@ -63,6 +64,8 @@ def merge(old, new):
 
 
 def run(node, script):
+    if node.pop('hiccup', False):
+        return
     if node.get('down') or node.get('crashed') or node.get('mute'):
         sys.exit('error: no answer')
     if 'finish' in script and not node.get('keeps'):

@@ -145,6 +145,13 @@ first_body() {
 	rotate 1 'runs on no node'
 }
 
+# A new pod takes over just when the command asks the old one.
+atf_test_case hiccup
+hiccup_body() {
+	cluster '.nodes.b.hiccup = true'
+	rotate 0 'refused on all 3 nodes'
+}
+
 refuses() {		# pattern program
 	cluster "$2"
 	rotate 1 "$1"
@@ -168,6 +175,7 @@ atf_init_test_cases() {
 	atf_add_test_case again
 	atf_add_test_case failed_request
 	atf_add_test_case hand_over
+	atf_add_test_case hiccup
 	atf_add_test_case late
 	atf_add_test_case finish
 	atf_add_test_case first
