@@ -92,7 +92,7 @@ step_hand_over_password() {
 # New pods become ready some seconds after one another, and the update must end.
 step_staggered() {
 	install_chart --set podLabels.step=staggered,maxUnavailable=3
-	sleep 8
+	eventually 120 prints ' 2/2 ' system get pods -l step=staggered
 	system delete "$(system get pods -l step=staggered -o name | head -n 1)" >/dev/null
 	rolled_out
 	has_pods 3 || fail "an old pod has stayed"
