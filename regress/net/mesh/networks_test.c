@@ -27,7 +27,7 @@
 
 #define HOSTS 5
 #define SEEDS 2 /* the public hosts */
-#define SILENCE 5000 /* ms; twice as long for hosts with poor links */
+#define SILENCE 5000 /* ms, but see most_silence() */
 #define BEST 30000 /* ms */
 #define SETTLED 60000 /* ms */
 #define NOISE 40 /* ms that this machine may add to the delay of a path */
@@ -330,6 +330,18 @@ is_true(size_t a, size_t b, enum cause cause)
  * What the daemons make of it.
  */
 
+/* A relay notices at its own pace that it has lost the same host. */
+static unsigned
+allowed_silence(size_t a, size_t b)
+{
+	unsigned most = MAX(most_silence(a), most_silence(b));
+
+	for (size_t via = 0; via < HOSTS && !is_possible(a, b, true); via++)
+		if (!is_possible(a, via, true) || !is_possible(via, b, true))
+			most = MAX(most, most_silence(via));
+	return most;
+}
+
 static void
 check_silence(uint64_t *longest)
 {
@@ -342,8 +354,7 @@ check_silence(uint64_t *longest)
 				continue;
 			if (silence > *longest)
 				*longest = silence;
-			if (silence >
-			    patience * MAX(most_silence(a), most_silence(b)))
+			if (silence > patience * allowed_silence(a, b))
 				atf_tc_fail(
 				    "%.1f s: host%zu has not heard host%zu for %u ms",
 				    seconds(), b + 1, a + 1, (unsigned)silence);
