@@ -571,7 +571,8 @@ draw_file(json_t **before, bool *delete)
 static unsigned
 party_named(const char *name)
 {
-	if (strncmp(name, "node ", 5) == 0)
+	/* A flow has the bare address if its host did not know the node yet. */
+	if (strncmp(name, "node ", 5) == 0 || strncmp(name, "10.77.", 6) == 0)
 		return NODE;
 	if (strncmp(name, FAR, strlen(FAR)) == 0)
 		return OUTSIDE;
