@@ -428,7 +428,7 @@ should_return(const struct history *history, struct way way)
 
 /*
  * Returns what is wrong with a path after it has had time to settle, or NULL. A
- * shortcut tries only one relay, and each of the two hops may be twice too slow.
+ * shortcut tries only one relay, and each hop may be twice too slow.
  */
 static const char *
 unsettled(size_t a, size_t b)
