@@ -7,6 +7,8 @@
 static bool is_named(const struct attached_port *);
 static bool names(const struct attached_port *, const struct pod *);
 static bool lists(const struct attached_port *, uint32_t);
+static bool sandbox_lists(
+    const struct cluster *, const struct attached_port *, uint32_t);
 static uint32_t key_at(const struct attached_port *, size_t);
 static void touch(struct cluster *, const struct attached_port *, bool);
 static void hold(struct cluster *, struct attached_port *, struct pod *);
@@ -37,6 +39,22 @@ lists(const struct attached_port *port, uint32_t addr)
 {
 	for (size_t i = 0; i < port->told.n; i++)
 		if (port->told.addrs[i] == addr)
+			return true;
+	return false;
+}
+
+/* Returns true if the address is noted at any port into the same sandbox. */
+static bool
+sandbox_lists(const struct cluster *cluster, const struct attached_port *port,
+    uint32_t addr)
+{
+	const struct attached_port *other;
+
+	if (port->told.sandbox == 0)
+		return lists(port, addr);
+	TAILQ_FOREACH(other, &cluster->ports, entry)
+		if (other->told.sandbox == port->told.sandbox &&
+		    other->told.noted && lists(other, addr))
 			return true;
 	return false;
 }
@@ -192,7 +210,8 @@ pod_otherwise(const struct cluster *cluster, const struct attached_port *port)
 		return pod;
 	pod = cluster_pod(cluster, port->told.namespace, port->told.name);
 	return pod != NULL && pod_is_ours(cluster, pod) &&
-		(lists(port, pod->addr) || (!pod->leaving && !pod->done))
+		((!pod->leaving && !pod->done) ||
+		    sandbox_lists(cluster, port, pod->addr))
 	    ? pod
 	    : NULL;
 }

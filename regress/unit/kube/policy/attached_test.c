@@ -128,6 +128,34 @@ ATF_TC_BODY(leaving, tc)
 	end();
 }
 
+/* When kube starts, a finished pod still has its two interfaces. */
+ATF_TC_WITHOUT_HEAD(finished_at_start);
+ATF_TC_BODY(finished_at_start, tc)
+{
+	/*
+	 * Ports 3 and 4 belong to a new pod with the same name, which has given
+	 * itself the old pod's address.
+	 */
+	const struct policy_port ports[] = {
+	    {KEY(1), 7, false, true, 1, {ADDR(1)}, "x", "a"},
+	    {KEY(2), 7, false, true, 1, {ADDR(2)}, "x", "a"},
+	    {KEY(3), 8, false, true, 1, {ADDR(3)}, "x", "a"},
+	    {KEY(4), 8, false, false, 1, {ADDR(1)}}};
+
+	begin();
+	put(&pods_watch,
+	    json_pack("{s:{s:s, s:s, s:{s:s}}, s:{s:s}, s:{s:s, s:s}}",
+		"metadata", "namespace", "x", "name", "a", "labels", "app",
+		"shut", "spec", "nodeName", "here", "status", "phase",
+		"Succeeded", "podIP", "10.32.0.1"));
+	for (size_t i = 0; i < sizeof(ports) / sizeof(ports[0]); i++)
+		ATF_REQUIRE(attached_put(cluster, &ports[i]));
+	ATF_CHECK_EQ(SHUT, rules_of(KEY(1)));
+	ATF_CHECK_EQ(SHUT, rules_of(KEY(2)));
+	ATF_CHECK_EQ(CLOSED, rules_of(KEY(3)));
+	end();
+}
+
 /* The plugin had announced the old pod, and a new one gets its name. */
 ATF_TC_WITHOUT_HEAD(same_name);
 ATF_TC_BODY(same_name, tc)
@@ -242,6 +270,7 @@ ATF_TC_BODY(invalid, tc)
 ATF_TP_ADD_TCS(tp)
 {
 	ATF_TP_ADD_TC(tp, leaving);
+	ATF_TP_ADD_TC(tp, finished_at_start);
 	ATF_TP_ADD_TC(tp, same_name);
 	ATF_TP_ADD_TC(tp, stale_address);
 	ATF_TP_ADD_TC(tp, no_record);
