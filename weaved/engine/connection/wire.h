@@ -41,7 +41,6 @@ enum wire_message {
 	WIRE_GOSSIP_UNICAST,
 	WIRE_GOSSIP_BROADCAST,
 	WIRE_OVERLAY,
-	WIRE_MESSAGE_MAX,
 	/*
 	 * The messages from here to WIRE_PARENT exist only in protocol version
 	 * 3 (docs/protocol.md 4).

@@ -76,7 +76,6 @@ enum rotation_kind {
 	ROTATE_MESH_LEAVE, /* the host leaves the mesh for good */
 	ROTATE_MESH_EVICT, /* see keys/eviction.h */
 	ROTATE_MESH_MISSING, /* see keys/members.h */
-	ROTATE_MESH_KIND_MAX
 };
 
 enum rotation_refusal {
