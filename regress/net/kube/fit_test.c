@@ -175,10 +175,11 @@ ATF_TC_BODY(pods_elsewhere, tc)
 	struct pod *web, *old;
 
 	begin();
-	host_start(host);
+	/* The pod comes first, so that the daemon finds its address in use. */
+	net_run(host->ns, "ip link add weave up type bridge");
 	old = net_pod(host, 1376);
-	NET_WAIT(30, says("ip allocate old", "10.32."));
-	ATF_REQUIRE(says("ip allocate spare", "10.32."));
+	host_start(host);
+	NET_WAIT(30, host_log_has(host, "to reach pods"));
 	web = cni_pod_named(host, "c1", "web");
 	ATF_REQUIRE(strcmp(old->address, web->address) != 0);
 	list_pod("old", old->address);
