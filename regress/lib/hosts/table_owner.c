@@ -9,8 +9,9 @@ table_own(struct net *net, int ns, const char *table)
 	owner = popen("exec nft -i >/dev/null", "we");
 	net_leave(net);
 	ATF_REQUIRE(owner != NULL);
+	/* One line is one transaction, so netcfg cannot get in between. */
 	fprintf(owner,
-	    "add table %s; delete table %s\nadd table %s { flags owner; }\n",
+	    "add table %s; delete table %s; add table %s { flags owner; }\n",
 	    table, table, table);
 	fflush(owner);
 	NET_WAIT(10,
