@@ -192,6 +192,68 @@ ATF_TC_BODY(old_failure, tc)
 	meshes_free(&net);
 }
 
+/* Connects to node 0, and closes the connection without telling a name. */
+static void
+close_in_handshake(uint32_t from)
+{
+	int fd = node_raw(&net, 0, from);
+
+	raw_write(fd, "weave\2\2", 8);
+	ATF_REQUIRE(!raw_closed(&net, fd));
+	close(fd);
+	meshes_run(&net, 100);
+}
+
+/*
+ * If two nodes dial each other at once, one may close its duplicate connection
+ * before the other has read its name. The status does not show that as a
+ * failure, whether it happens before or after the other connection is ready.
+ */
+ATF_TC_WITHOUT_HEAD(closed_duplicate);
+ATF_TC_BODY(closed_duplicate, tc)
+{
+	meshes_init(&net);
+	meshes_start(&net, 2, NULL);
+	close_in_handshake(MESHES_NET + 100);
+	close_in_handshake(net.nodes[1].addr);
+	ATF_REQUIRE(node_has_cause(&net, 0, CAUSE_CLOSED_REFUSED));
+	ATF_REQUIRE_EQ(2, node_rows(&net, 0, CTL_FAILED));
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE(node_neighbours(&net, 0, 1));
+	ATF_CHECK_EQ(1, node_rows(&net, 0, CTL_FAILED));
+	close_in_handshake(net.nodes[1].addr);
+	ATF_CHECK_EQ(1, node_rows(&net, 0, CTL_FAILED));
+	close_in_handshake(MESHES_NET + 101);
+	ATF_CHECK_EQ(2, node_rows(&net, 0, CTL_FAILED));
+	meshes_free(&net);
+}
+
+/* Another host behind the same NAT as a neighbour may still fail. */
+ATF_TC_WITHOUT_HEAD(failure_beside_neighbour);
+ATF_TC_BODY(failure_beside_neighbour, tc)
+{
+	for (int connected = 0; connected < 2; connected++) {
+		int fd;
+
+		meshes_init(&net);
+		meshes_start(&net, 2, NULL);
+		if (connected)
+			node_target(&net, 0, 1);
+		meshes_run(&net, 1000);
+		fd = node_raw(&net, 0, net.nodes[1].addr);
+		raw_write(fd, "wrong\2\2", 8);
+		ATF_REQUIRE(raw_closed(&net, fd));
+		close(fd);
+		if (!connected)
+			node_target(&net, 0, 1);
+		meshes_run(&net, 1000);
+		ATF_REQUIRE(node_neighbours(&net, 0, 1));
+		ATF_CHECK(node_has_cause(&net, 0, CAUSE_BAD_HEADER));
+		meshes_free(&net);
+	}
+}
+
 /*
  * All hosts may have the same list of peers, so that each also dials itself.
  * The status shows one line for that, and not also the accepted end of the
@@ -274,6 +336,8 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, invented_topology);
 	ATF_TP_ADD_TC(tp, invented_addresses);
 	ATF_TP_ADD_TC(tp, old_failure);
+	ATF_TP_ADD_TC(tp, closed_duplicate);
+	ATF_TP_ADD_TC(tp, failure_beside_neighbour);
 	ATF_TP_ADD_TC(tp, dials_itself);
 	ATF_TP_ADD_TC(tp, half_open_flood);
 	ATF_TP_ADD_TC(tp, half_open_friend);
