@@ -84,7 +84,8 @@ ATF_TC_WITHOUT_HEAD(deny_holds);
 ATF_TC_BODY(deny_holds, tc)
 {
 	begin(false);
-	ATF_CHECK(!has_rule("chain node") && !host_log_has(host, "404"));
+	ATF_CHECK(
+	    !has_rule("chain node") && !host_log_has(host, "answered 404"));
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:[{}], s:[{}]}}", "metadata",
 		"namespace", "shop", "name", "open", "spec", "ingress",
@@ -105,10 +106,11 @@ ATF_TC_BODY(deny_holds, tc)
 	/* A new process meets a server that lacks the kind for a moment. */
 	objects_define_tiers(objects, false);
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(30, says("status", "404"));
+	NET_WAIT(30, says("status", "answered 404"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 	NET_WAIT(30, pod_sends_udp(web, db, 100));
-	NET_WAIT(30, !has_rule("chain node") && !says("status", "404"));
+	NET_WAIT(
+	    30, !has_rule("chain node") && !says("status", "answered 404"));
 }
 
 static bool
