@@ -162,6 +162,8 @@ step_install() {
 	run kubectl wait node --all --for condition=Ready --timeout 2m
 	run kubectl weave test
 	run helm -n kube-system uninstall weaved --wait --cascade foreground
+	# Helm may return while the DaemonSet still waits for its pods to end.
+	run kubectl -n kube-system wait daemonset weave-net --for delete --timeout 2m
 	run kubectl -n kube-system delete secret weave-passwd
 	run kubectl apply -f "$out/weaved.yaml"
 	run kubectl -n kube-system wait pod -l name=weave-net --for create --timeout 2m
