@@ -1,6 +1,7 @@
 #include <sys/socket.h>
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,10 +13,17 @@
 #include "regress/lib/clients/web.h"
 
 #define REPLY_MS 30000
+/*
+ * The server's kernel must acknowledge a connection or a request within this
+ * many seconds. While its listen queue is full it drops them, and our kernel
+ * would try again with growing pauses, for longer than a test waits.
+ */
+#define ACK_S 10
 
 int
 web_connect(struct host *host, const char *address)
 {
+	const struct timeval limit = {.tv_sec = ACK_S};
 	union sockaddr_ip name;
 	struct endpoint endpoint;
 	socklen_t len;
@@ -27,6 +35,8 @@ web_connect(struct host *host, const char *address)
 	fd = socket(name.sa.sa_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	net_leave(host->net);
 	ATF_REQUIRE(fd != -1);
+	ATF_REQUIRE_EQ(
+	    0, setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)));
 	if (connect(fd, &name.sa, len) == 0)
 		return fd;
 	close(fd);
@@ -37,6 +47,7 @@ const struct web *
 web_ask(struct host *host, const char *address, const char *request)
 {
 	static struct web web;
+	const unsigned limit = ACK_S * 1000;
 	struct pollfd pfd = {.events = POLLIN};
 	size_t len = 0;
 	ssize_t n = 0;
@@ -46,6 +57,9 @@ web_ask(struct host *host, const char *address, const char *request)
 	web.header = web.body = strcpy(web.buf, "");
 	if ((pfd.fd = web_connect(host, address)) == -1)
 		return &web;
+	ATF_REQUIRE_EQ(0,
+	    setsockopt(
+		pfd.fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &limit, sizeof(limit)));
 	if (send(pfd.fd, request, strlen(request), MSG_NOSIGNAL) != -1)
 		while (len < WEB_MAX - 1 && poll(&pfd, 1, REPLY_MS) == 1 &&
 		    (n = read(pfd.fd, web.buf + len, WEB_MAX - 1 - len)) > 0)

@@ -18,7 +18,7 @@ struct web {
 
 /*
  * Connects from the host's namespace to an address such as "127.0.0.1:6782".
- * Returns -1 if the connection is refused.
+ * Returns -1 if the connection is refused, or is not made in ten seconds.
  */
 int web_connect(struct host *host, const char *address);
 /*
