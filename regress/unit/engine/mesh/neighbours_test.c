@@ -229,6 +229,42 @@ ATF_TC_BODY(closed_duplicate, tc)
 	meshes_free(&net);
 }
 
+/* Connects to node 0, sends a public key, and closes the connection. */
+static void
+close_after_key(uint32_t from)
+{
+	const uint8_t key[WIRE_KEY_LEN] = {9}; /* the base point of X25519 */
+	int fd = node_raw(&net, 0, from);
+
+	raw_write(fd, "weave\2\2\1", 8);
+	raw_write(fd, key, sizeof(key));
+	ATF_REQUIRE(!raw_closed(&net, fd));
+	close(fd);
+	meshes_run(&net, 100);
+}
+
+/* With a password, the duplicate may be closed after the key exchange. */
+ATF_TC_WITHOUT_HEAD(closed_duplicate_encrypted);
+ATF_TC_BODY(closed_duplicate_encrypted, tc)
+{
+	meshes_init(&net);
+	for (size_t i = 0; i < 2; i++) {
+		net.nodes[i].password = "secret";
+		node_protocol(&net, i, "mixed");
+		node_start(&net, i);
+	}
+	close_after_key(net.nodes[1].addr);
+	ATF_REQUIRE(node_has_cause(&net, 0, CAUSE_CLOSED_FEATURES));
+	ATF_REQUIRE_EQ(1, node_rows(&net, 0, CTL_FAILED));
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	ATF_REQUIRE(node_neighbours(&net, 0, 1));
+	ATF_CHECK_EQ(0, node_rows(&net, 0, CTL_FAILED));
+	close_after_key(net.nodes[1].addr);
+	ATF_CHECK_EQ(0, node_rows(&net, 0, CTL_FAILED));
+	meshes_free(&net);
+}
+
 /* Another host behind the same NAT as a neighbour may still fail. */
 ATF_TC_WITHOUT_HEAD(failure_beside_neighbour);
 ATF_TC_BODY(failure_beside_neighbour, tc)
@@ -337,6 +373,7 @@ ATF_TP_ADD_TCS(tp)
 	ATF_TP_ADD_TC(tp, invented_addresses);
 	ATF_TP_ADD_TC(tp, old_failure);
 	ATF_TP_ADD_TC(tp, closed_duplicate);
+	ATF_TP_ADD_TC(tp, closed_duplicate_encrypted);
 	ATF_TP_ADD_TC(tp, failure_beside_neighbour);
 	ATF_TP_ADD_TC(tp, dials_itself);
 	ATF_TP_ADD_TC(tp, half_open_flood);
