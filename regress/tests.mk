@@ -55,10 +55,10 @@ $(OUT)/regress/%_test: $(OUT)/obj/regress/%_test.o $(TESTLIB) $(LIB)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS) -lssl -lcrypto -latf-c
 
-$(OUT)/regress/%_test: regress/%_test.sh
+$(OUT)/regress/%_test: regress/%_test.sh regress/lib/cases.awk
 	@mkdir -p $(@D)
-	$Qprintf '#!%s\n' "$$($(PKG_CONFIG) --variable=interpreter atf-sh)" | \
-	    cat - $< >$@ && chmod +x $@
+	$Qawk -v shell="$$($(PKG_CONFIG) --variable=interpreter atf-sh)" \
+	    -f regress/lib/cases.awk $< >$@ && chmod +x $@
 
 $(OUT)/regress/bench/packets $(OUT)/regress/bench/cost: \
 	  $(OUT)/regress/bench/%: $(OUT)/obj/regress/bench/%.o

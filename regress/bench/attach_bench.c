@@ -14,6 +14,7 @@
 #include "common/clock.h"
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 
 #define ROUNDS 9
 #define PAUSE_US 200000 /* lets the daemon and the kernel finish their work */
@@ -73,8 +74,7 @@ measure(struct net *net, const struct side *side, unsigned pods)
 	close(ns);
 }
 
-ATF_TC_WITHOUT_HEAD(times);
-ATF_TC_BODY(times, tc)
+TEST(times)
 {
 	static const unsigned sizes[] = {1, 110, 1000};
 	struct side sides[] = {
@@ -113,10 +113,4 @@ ATF_TC_BODY(times, tc)
 		for (size_t j = 0; j < 2 * ROUNDS; j++)
 			measure(net, &sides[j % 2], pods);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, times);
-	return atf_no_error();
 }

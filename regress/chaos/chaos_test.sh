@@ -1,7 +1,6 @@
 # Runs chaos.sh with the seed SOAK_SEED for SOAK_SECONDS. "make check-slow" runs
 # one seed for a minute, "make soak" a random one for longer.
 
-atf_test_case random
 random_body() {
 	seed=1
 	[ -z "${SOAK_SECONDS:-}" ] || seed=$(shuf -i 2-1000000 -n 1)
@@ -9,8 +8,4 @@ random_body() {
 	echo "SOAK_SEED=$seed"
 	BUILD=$WEAVED_BUILDDIR "$WEAVED_SRCDIR/regress/chaos/chaos.sh" \
 	    "$seed" "${SOAK_SECONDS:-60}" || atf_fail "see the lines with VIOLATION"
-}
-
-atf_init_test_cases() {
-	atf_add_test_case random
 }

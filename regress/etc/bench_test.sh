@@ -23,7 +23,6 @@ prose() {		# file
 	sed '/^<!-- bench: /,/^<!-- end -->$/d' "$1"
 }
 
-atf_test_case complete
 complete_head() {
 	atf_set descr "no old figure survives, and the prose stays"
 }
@@ -47,7 +46,6 @@ complete_body() {
 	atf_check -s exit:1 grep -E '.\| [0-9]+ (\||\(|/|ms|µs)|[0-9]\.[0-9]' same
 }
 
-atf_test_case prose
 prose_head() {
 	atf_set descr "the text around the blocks has no measured figure"
 }
@@ -59,7 +57,6 @@ prose_body() {
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
 
-atf_test_case missing
 missing_head() {
 	atf_set descr "without a value that the pages show, they stay as they are"
 }
@@ -83,7 +80,6 @@ missing_body() {
 	refused empty 'no value'
 }
 
-atf_test_case optional
 optional_head() {
 	atf_set descr "optional peers have their lines only if measured"
 }
@@ -100,7 +96,6 @@ optional_body() {
 	atf_check grep -q '^Newer versions .* not measured' README.md
 }
 
-atf_test_case markers
 markers_head() {
 	atf_set descr "a block that is lost, unknown or without end is an error"
 }
@@ -115,7 +110,6 @@ markers_body() {
 	refused raw 'block machine has no end'
 }
 
-atf_test_case unusual
 unusual_head() {
 	atf_set descr "a run with other settings does not reach the pages"
 	atf_set require.user root
@@ -143,7 +137,6 @@ unusual_body() {
 	atf_check -s exit:1 cmp -s README.md tree/README.md
 }
 
-atf_test_case arithmetic
 arithmetic_head() {
 	atf_set descr "medians and ratios"
 }
@@ -160,14 +153,4 @@ arithmetic_body() {
 	echo '{~a x 6.2} {~a/b x} {~a x 0.165} {~a x 2.005} {~b/a x} {a x 6.2}' >in
 	atf_check -o inline:'3.2 5.0 120 10 0.20 3.23\n' \
 	    awk -f "$WEAVED_SRCDIR/regress/bench/figures.awk" raw in
-}
-
-atf_init_test_cases() {
-	atf_add_test_case complete
-	atf_add_test_case prose
-	atf_add_test_case missing
-	atf_add_test_case optional
-	atf_add_test_case markers
-	atf_add_test_case unusual
-	atf_add_test_case arithmetic
 }

@@ -53,7 +53,6 @@ configuration() {
 	    "-o", "kubernetes-api=127.0.0.1:1"] | @sh' out.json)"
 }
 
-atf_test_case lint
 lint_body() {
 	find_helm
 	atf_check -o not-match:'INFO|WARN|ERROR' helm lint --strict "$chart"
@@ -64,7 +63,6 @@ lint_body() {
 }
 
 # The plain manifest is the chart's default.
-atf_test_case manifest
 manifest_body() {
 	find_helm
 	manifest=$WEAVED_SRCDIR/etc/kubernetes/weaved.yaml
@@ -76,7 +74,6 @@ manifest_body() {
 }
 
 # Tools such as Argo CD render at each sync, and see no cluster.
-atf_test_case repeatable
 repeatable_body() {
 	find_helm
 	for values in guard=true password.secret=mine password.value=one; do
@@ -96,7 +93,6 @@ differ() {		# program complaint
 }
 
 # The Secret is never part of a revision, and a retired password never returns.
-atf_test_case retired
 retired_body() {
 	find_helm
 	: >out.json
@@ -125,7 +121,6 @@ retired_body() {
 	says null .Secret
 }
 
-atf_test_case password
 password_body() {
 	find_helm
 	: >out.json
@@ -154,7 +149,6 @@ password_body() {
 }
 
 # The daemon understands the values as they were meant.
-atf_test_case values
 values_body() {
 	find_helm
 	cat >values.yaml <<-END
@@ -191,7 +185,6 @@ values_body() {
 	done
 }
 
-atf_test_case ranges
 ranges_body() {
 	find_helm
 	: >out.json
@@ -217,7 +210,6 @@ ranges_body() {
 	done
 }
 
-atf_test_case host_ranges
 host_ranges_body() {
 	find_helm
 	render --set 'hostRanges=true,staticPodLabels={k8s-app}'
@@ -241,7 +233,6 @@ may_read() {		# resources values
 	says "$1" '[.ClusterRole.rules[] | select(.verbs[0] == "list").resources[]] | join(" ")'
 }
 
-atf_test_case rights
 rights_body() {
 	find_helm
 	may_read 'nodes pods namespaces' policies=false
@@ -255,7 +246,6 @@ rights_body() {
 	refuses kubeVersion --kube-version 1.18.0
 }
 
-atf_test_case pods
 pods_body() {
 	find_helm
 	render --set maxUnavailable=10%,podLabels.team=net,podAnnotations.a=b \
@@ -273,7 +263,6 @@ pods_body() {
 	done
 }
 
-atf_test_case hand_over
 hand_over_body() {
 	find_helm
 	update='"\(.DaemonSet.spec.updateStrategy.rollingUpdate) \(main.ports | length)"'
@@ -299,7 +288,6 @@ ready() {
 }
 
 # The files readyz and metrics are the pages of the daemon that has the port.
-atf_test_case readiness
 readiness_body() {
 	find_helm
 	render
@@ -325,7 +313,6 @@ readiness_body() {
 }
 
 # The names under "settings" are those of weaved.conf(5).
-atf_test_case setting_names
 setting_names_body() {
 	"$WEAVED_BUILDDIR/weaved" -nv -o encryption=none |
 	    sed -n 's/^\([a-z][a-z0-9-]*\):.*/\1/p' | LC_ALL=C sort >names
@@ -377,17 +364,14 @@ check_released() {	# commit
 	done
 }
 
-atf_test_case released_6bd124bc
 released_6bd124bc_body() {
 	check_released 6bd124bc
 }
 
-atf_test_case released_cbfe96fc
 released_cbfe96fc_body() {
 	check_released cbfe96fc
 }
 
-atf_test_case monitoring
 monitoring_body() {
 	find_helm
 	render --set metrics.serviceMonitor=true,metrics.alerts=true \
@@ -404,7 +388,6 @@ monitoring_body() {
 	says '[null,null]' '[.Service, variable("WEAVE_METRICS_ADDR")]'
 }
 
-atf_test_case bad_values
 bad_values_body() {
 	find_helm
 	for bad in rnage=10.0.0.0/8 range=10.0.0.0 mtu=100 mtu=large fastPath=maybe \
@@ -414,24 +397,4 @@ bad_values_body() {
 	    password.secret=a,password.value=b metrics.enabled=false,metrics.alerts=true; do
 		atf_check -s exit:1 -e match:Error helm template "$chart" --set "$bad"
 	done
-}
-
-atf_init_test_cases() {
-	atf_add_test_case lint
-	atf_add_test_case manifest
-	atf_add_test_case repeatable
-	atf_add_test_case retired
-	atf_add_test_case password
-	atf_add_test_case values
-	atf_add_test_case ranges
-	atf_add_test_case host_ranges
-	atf_add_test_case rights
-	atf_add_test_case pods
-	atf_add_test_case hand_over
-	atf_add_test_case readiness
-	atf_add_test_case setting_names
-	atf_add_test_case released_6bd124bc
-	atf_add_test_case released_cbfe96fc
-	atf_add_test_case monitoring
-	atf_add_test_case bad_values
 }

@@ -14,7 +14,6 @@ offer() {
 		echo "${COMPREPLY[@]}"' bash "$@"
 }
 
-atf_test_case commands
 commands_head() {
 	atf_set descr "bash completes words and options of commands"
 }
@@ -29,8 +28,4 @@ commands_body() {
 	offer "netcheck" help ne
 	offer "--no-guard --name" attach 10.32.0.7/12 ""
 	offer "" dance ""
-}
-
-atf_init_test_cases() {
-	atf_add_test_case commands
 }

@@ -66,7 +66,6 @@ fetch() {
 	ip netns exec "$1" curl -s -o /dev/null --max-time 3 "$2"
 }
 
-atf_test_case containers cleanup
 containers_head() {
 	atf_set descr "the commands of docs/containers.md work"
 	atf_set require.user root
@@ -118,7 +117,3 @@ containers_cleanup() {
 	xargs kill <pids
 	xargs -n 1 ip netns delete <namespaces
 } >/dev/null 2>&1
-
-atf_init_test_cases() {
-	atf_add_test_case containers
-}

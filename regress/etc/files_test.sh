@@ -1,7 +1,6 @@
 # Tests files that are not compiled: manuals, scripts, the systemd unit, the
 # README.
 
-atf_test_case manuals
 manuals_head() {
 	atf_set descr "the manuals are clean mdoc"
 	atf_set require.progs mandoc
@@ -17,7 +16,6 @@ manuals_body() {
 	done
 }
 
-atf_test_case scripts
 scripts_head() {
 	atf_set descr "every shell script parses"
 }
@@ -32,7 +30,6 @@ scripts_body() {
 	done
 }
 
-atf_test_case unit
 unit_head() {
 	atf_set descr "the systemd unit is exposed at most to 2.5"
 	atf_set require.progs systemd-analyze
@@ -45,7 +42,6 @@ unit_body() {
 	    cat report
 }
 
-atf_test_case unit_rotates
 unit_rotates_head() {
 	atf_set descr "under the unit the password file can be replaced"
 }
@@ -55,7 +51,6 @@ unit_rotates_body() {
 	atf_check -o ignore grep -x 'ReadWritePaths=-/etc/weaved' "$unit"
 }
 
-atf_test_case init
 init_head() {
 	atf_set descr "the rc script refuses what it does not know"
 }
@@ -65,7 +60,6 @@ init_body() {
 	atf_check -s exit:2 -e ignore "$WEAVED_SRCDIR/etc/weaved.init" dance
 }
 
-atf_test_case readme
 readme_head() {
 	atf_set descr "the README has at most 140 lines and its two commands"
 }
@@ -78,7 +72,6 @@ readme_body() {
 	done
 }
 
-atf_test_case registered
 registered_head() {
 	atf_set descr "kyua knows every test program"
 }
@@ -97,7 +90,6 @@ registered_body() {
 	atf_check comm -23 sources known
 }
 
-atf_test_case includes
 includes_head() {
 	atf_set descr "lint refuses what regress/includes forbids"
 }
@@ -115,15 +107,4 @@ includes_body() {
 	mkdir weaved/new
 	mv weaved/engine/ipam/a.c weaved/new
 	atf_check -s exit:1 -o match:'weaved/new: this folder' "$lint" .
-}
-
-atf_init_test_cases() {
-	atf_add_test_case manuals
-	atf_add_test_case scripts
-	atf_add_test_case unit
-	atf_add_test_case unit_rotates
-	atf_add_test_case init
-	atf_add_test_case readme
-	atf_add_test_case registered
-	atf_add_test_case includes
 }

@@ -162,7 +162,6 @@ requirements() {
 	atf_set require.progs 'curl jq ping tcpdump'
 }
 
-atf_test_case hosts cleanup
 hosts_head() {
 	atf_set descr "the commands of docs/hosts.md do what it says"
 	requirements
@@ -191,7 +190,6 @@ hosts_body() {
 }
 hosts_cleanup() { end; }
 
-atf_test_case host_ranges cleanup
 host_ranges_head() {
 	atf_set descr "the commands of docs/host-ranges.md do what it says"
 	requirements
@@ -205,7 +203,6 @@ host_ranges_body() {
 }
 host_ranges_cleanup() { end; }
 
-atf_test_case operate cleanup
 operate_head() {
 	atf_set descr "the commands of the guides for running hosts work"
 	requirements
@@ -238,7 +235,6 @@ operate_body() {
 }
 operate_cleanup() { end; }
 
-atf_test_case clone cleanup
 clone_head() {
 	atf_set descr "a host that is prepared as a clone gets a new peer ID"
 	requirements
@@ -255,7 +251,6 @@ clone_body() {
 }
 clone_cleanup() { end; }
 
-atf_test_case headings cleanup
 headings_head() {
 	atf_set descr "the manual's samples of tables have the real columns"
 	requirements
@@ -277,7 +272,6 @@ headings_body() {
 }
 headings_cleanup() { end; }
 
-atf_test_case cleartext cleanup
 cleartext_head() {
 	atf_set descr "the check of the encryption notices a mesh without it"
 	requirements
@@ -293,7 +287,6 @@ cleartext_body() {
 }
 cleartext_cleanup() { end; }
 
-atf_test_case readme cleanup
 readme_head() {
 	atf_set descr "the README's commands for plain hosts connect them"
 	requirements
@@ -308,7 +301,6 @@ readme_body() {
 }
 readme_cleanup() { end; }
 
-atf_test_case commands
 commands_head() {
 	atf_set descr "weavectl has each command that the manual names"
 }
@@ -321,7 +313,6 @@ commands_body() {
 	done <names
 }
 
-atf_test_case settings
 settings_head() {
 	atf_set descr "weaved accepts the lines that the guides give for weaved.conf"
 }
@@ -332,16 +323,4 @@ settings_body() {
 		atf_check test -s $page.conf
 		atf_check -o ignore "$WEAVED_BUILDDIR/weaved" -nv -f $page.conf
 	done
-}
-
-atf_init_test_cases() {
-	atf_add_test_case hosts
-	atf_add_test_case host_ranges
-	atf_add_test_case operate
-	atf_add_test_case clone
-	atf_add_test_case headings
-	atf_add_test_case cleartext
-	atf_add_test_case readme
-	atf_add_test_case commands
-	atf_add_test_case settings
 }

@@ -11,7 +11,6 @@ install_programs() {
 	run_make -o all install "$@" >/dev/null || atf_fail "make install"
 }
 
-atf_test_case install
 install_head() {
 	atf_set descr "make install puts everything into DESTDIR"
 }
@@ -34,7 +33,6 @@ install_body() {
 	done
 }
 
-atf_test_case prefix
 prefix_head() {
 	atf_set descr "the unit and the rc script start what PREFIX says"
 }
@@ -55,7 +53,6 @@ prefix_body() {
 	atf_check test -x root/cni/weave-net
 }
 
-atf_test_case rc
 rc_head() {
 	atf_set descr "the rc script does not take itself for the daemon"
 	atf_set require.user root
@@ -73,7 +70,6 @@ rc_body() {
 	atf_check -s exit:1 -e inline:"weaved does not run\n" $rc reload
 }
 
-atf_test_case restart
 restart_head() {
 	atf_set descr "the rc script leaves a daemon alone that could not start"
 	atf_set require.user root
@@ -107,7 +103,6 @@ restart_body() {
 }
 
 # The daemon may refuse a configuration that "weaved -n" accepts.
-atf_test_case reload
 reload_head() {
 	atf_set descr "the rc script fails if the daemon refuses to reload"
 	atf_set require.user root
@@ -139,7 +134,6 @@ reload_body() {
 	    unshare --net sh script
 }
 
-atf_test_case uninstall
 uninstall_head() {
 	atf_set descr "make uninstall leaves no file"
 }
@@ -150,7 +144,6 @@ uninstall_body() {
 	atf_check test ! -e root/etc/weaved
 }
 
-atf_test_case running
 running_head() {
 	atf_set descr "make uninstall names a daemon that still runs"
 }
@@ -166,7 +159,6 @@ running_body() {
 }
 
 # The package managers are replaced: they find nothing and install nothing.
-atf_test_case packages
 packages_head() {
 	atf_set descr "make deps installs what building needs and no more"
 	atf_set require.user root
@@ -184,7 +176,6 @@ packages_body() {
 }
 
 # The replaced apt-get has no lists, and finds each lock taken once.
-atf_test_case locked
 locked_head() {
 	atf_set descr "installing waits for a lock, but not after other errors"
 	atf_set require.user root
@@ -211,7 +202,6 @@ locked_body() {
 
 # A machine keeps the packages of earlier versions, so a build that succeeds
 # here says nothing about a fresh one.
-atf_test_case releases
 releases_head() {
 	atf_set descr "the tests install all packages that the releases need"
 	atf_set require.progs git
@@ -238,7 +228,6 @@ releases_body() {
 	done
 }
 
-atf_test_case configuration
 configuration_head() {
 	atf_set descr "neither install nor uninstall touch the operator's files"
 }
@@ -253,7 +242,6 @@ configuration_body() {
 	atf_check -o inline:"secret\n" cat root/etc/weaved/password
 }
 
-atf_test_case library
 library_head() {
 	atf_set descr "a missing library is one line that names the package"
 }
@@ -263,19 +251,4 @@ library_body() {
 	    env PKG_CONFIG_LIBDIR=/nonexistent PKG_CONFIG_PATH= \
 	    make -s -C "$WEAVED_SRCDIR" BUILD="$PWD/build"
 	atf_check test ! -e build
-}
-
-atf_init_test_cases() {
-	atf_add_test_case install
-	atf_add_test_case prefix
-	atf_add_test_case rc
-	atf_add_test_case restart
-	atf_add_test_case reload
-	atf_add_test_case uninstall
-	atf_add_test_case running
-	atf_add_test_case packages
-	atf_add_test_case locked
-	atf_add_test_case releases
-	atf_add_test_case configuration
-	atf_add_test_case library
 }

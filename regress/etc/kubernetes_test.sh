@@ -27,7 +27,6 @@ environment() {
 	    e['name'], '?')) for e in main['env'])"
 }
 
-atf_test_case wellformed
 wellformed_head() {
 	atf_set require.progs python3
 }
@@ -65,7 +64,6 @@ list(yaml.safe_load_all(open(sys.argv[1])))" \
 	    "$WEAVED_SRCDIR/etc/kubernetes/servicemonitor.yaml"
 }
 
-atf_test_case known_variables
 known_variables_head() {
 	atf_set require.progs python3
 }
@@ -104,7 +102,6 @@ END
 }
 
 # Without one of the manifest's capabilities the daemon ends at the start.
-atf_test_case runs cleanup
 runs_head() {
 	atf_set require.progs "python3 setpriv unshare"
 	atf_set require.user root
@@ -142,7 +139,6 @@ fastdp_is() {
 	wait
 }
 
-atf_test_case fastdp cleanup
 fastdp_head() {
 	runs_head
 }
@@ -161,7 +157,6 @@ fastdp_cleanup() {
 	runs_cleanup
 }
 
-atf_test_case install_cni
 install_cni_body() {
 	mkdir -p host/opt/cni/bin host/etc/cni/net.d from others
 	echo plugin >from/weave-net
@@ -230,7 +225,6 @@ while_waiting() {
 }
 
 # The node is Ready when it has a configuration, which must wait for the network.
-atf_test_case not_ready
 not_ready_body() {
 	fake_host
 	says "True" "{'name': 'WAIT_FOR_BRIDGE', 'value': 'weave'} in cni['env']"
@@ -247,7 +241,6 @@ not_ready_body() {
 }
 
 # The runtime takes the configuration whose name sorts first.
-atf_test_case other_network
 other_network_body() {
 	fake_host
 	echo '{"type": "bridge"}' >"${conf%/*}/87-podman.conflist"
@@ -261,7 +254,6 @@ other_network_body() {
 
 # A configuration of Weave Net or weaved 0.1 gets the capability "bandwidth", and
 # stays the same otherwise.
-atf_test_case older_configuration
 older_configuration_body() {
 	fake_host
 	for ours in '"hairpinMode": false' \
@@ -281,7 +273,6 @@ older_configuration_body() {
 
 # The host's directories may belong to another user. The manifest grants the
 # capability that this needs, and no other.
-atf_test_case other_owner
 other_owner_head() {
 	atf_set require.progs "python3 setpriv"
 	atf_set require.user root
@@ -304,7 +295,6 @@ other_owner_body() {
 }
 
 # The plugin is linked statically, so it runs on a host without libraries.
-atf_test_case alone
 alone_head() {
 	atf_set require.user root
 }
@@ -319,7 +309,6 @@ alone_body() {
 }
 
 # The script "weave", known from Weave Net, passes its arguments to weavectl.
-atf_test_case old_name
 old_name_body() {
 	mkdir bin
 	printf '#!/bin/sh\necho "$@"\n' >bin/weavectl
@@ -338,7 +327,6 @@ plugin() {		# file versions
 }
 
 # Another network has left plugins that lack the configuration's version.
-atf_test_case old_plugins
 old_plugins_body() {
 	fake_host
 	mkdir others
@@ -369,7 +357,6 @@ limited_by() {
 }
 
 # The operator chains the plugin bandwidth while install-cni runs.
-atf_test_case chained_bandwidth
 chained_bandwidth_body() {
 	fake_host
 	sh "$install" stay &
@@ -388,7 +375,6 @@ chained_bandwidth_body() {
 }
 
 # The daemon is away for seven looks, answers once, and is then away for good.
-atf_test_case watch_daemon
 watch_daemon_body() {
 	mkdir bin
 	printf 'the-token' >token
@@ -409,21 +395,4 @@ watch_daemon_body() {
 	atf_check -o not-match:the-token \
 	    -o match:'^after 16:.*"True".*\[fd00::1\]:443/api/v1/nodes/a/status$' cat patches
 	atf_check grep -q 'Bearer the-token' input
-}
-
-atf_init_test_cases() {
-	atf_add_test_case wellformed
-	atf_add_test_case known_variables
-	atf_add_test_case runs
-	atf_add_test_case fastdp
-	atf_add_test_case install_cni
-	atf_add_test_case not_ready
-	atf_add_test_case watch_daemon
-	atf_add_test_case other_network
-	atf_add_test_case older_configuration
-	atf_add_test_case other_owner
-	atf_add_test_case alone
-	atf_add_test_case old_name
-	atf_add_test_case old_plugins
-	atf_add_test_case chained_bandwidth
 }

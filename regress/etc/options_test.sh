@@ -1,6 +1,5 @@
 # Tests the options that all programs share.
 
-atf_test_case help
 help_head() {
 	atf_set descr "-h and --help print the usage and leave with 0"
 }
@@ -13,7 +12,6 @@ help_body() {
 	done
 }
 
-atf_test_case version
 version_head() {
 	atf_set descr "-V and --version print the version and leave with 0"
 }
@@ -26,7 +24,6 @@ version_body() {
 	done
 }
 
-atf_test_case unknown
 unknown_head() {
 	atf_set descr "an unknown option leaves with 2 and says so"
 }
@@ -39,7 +36,6 @@ unknown_body() {
 	done
 }
 
-atf_test_case subnet
 subnet_head() {
 	atf_set descr "netcheck says what is wrong with a subnet"
 }
@@ -48,7 +44,6 @@ subnet_body() {
 	    "$WEAVED_BUILDDIR/weavectl" netcheck 10.32.0.1/12
 }
 
-atf_test_case long
 long_head() {
 	atf_set descr "a name that is too long is refused, not cut"
 }
@@ -59,7 +54,6 @@ long_body() {
 	done
 }
 
-atf_test_case example
 example_head() {
 	atf_set descr "the example configuration is valid, commented or not"
 }
@@ -76,7 +70,6 @@ example_body() {
 	done
 }
 
-atf_test_case unwritten
 unwritten_head() {
 	atf_set descr "output that could not be written is a failure"
 }
@@ -91,14 +84,4 @@ unwritten_body() {
 			    sh -c "CNI_COMMAND=VERSION '$WEAVED_BUILDDIR'/$command >$out"
 		done
 	done
-}
-
-atf_init_test_cases() {
-	atf_add_test_case help
-	atf_add_test_case version
-	atf_add_test_case unknown
-	atf_add_test_case subnet
-	atf_add_test_case long
-	atf_add_test_case example
-	atf_add_test_case unwritten
 }

@@ -141,7 +141,6 @@ files() {
 	    ip -o link | cut -d: -f2; nft list tables' | sort
 }
 
-atf_test_case package cleanup
 package_head() {
 	atf_set descr "the package connects a fresh host, upgrades beside" \
 	    "running pods, and leaves nothing behind"
@@ -264,7 +263,6 @@ package_cleanup() {
 	end_namespaces
 }
 
-atf_test_case lintian
 lintian_head() {
 	atf_set descr "lintian finds no error in the package"
 	atf_set require.progs lintian
@@ -276,9 +274,4 @@ lintian_body() {
 	make_package 0.0.2
 	atf_check -o not-match:"^E:" -e ignore \
 	    lintian --allow-root --fail-on error debs/*.deb
-}
-
-atf_init_test_cases() {
-	atf_add_test_case package
-	atf_add_test_case lintian
 }

@@ -56,7 +56,6 @@ cluster() {
 	    "metadata": {"name": "p"}, "spec": {}}' >p.json
 }
 
-atf_test_case flows
 flows_body() {
 	cluster
 	change b.flows '.Flows[0] |= (.SecondsAgo = 5 | .Client.Labels.release = "2") | .Flows += [
@@ -77,7 +76,6 @@ flows_body() {
 	atf_check -o not-match:delete cat calls
 }
 
-atf_test_case try
 try_body() {
 	cluster
 	change b.flows '.Selects = {"shop/p": ["shop/db"]} | .Flows += [flow(app("db"); app("web"); 1) +
@@ -109,7 +107,6 @@ tried() {		# JSON
 	    .["$patch"] // empty]' a.input
 }
 
-atf_test_case forms
 forms_body() {
 	cluster
 	cat >chart.yaml <<-END
@@ -143,7 +140,6 @@ forms_body() {
 	weave_says 2 'cannot prune' policy try -f p.json --prune
 }
 
-atf_test_case suggest
 suggest_body() {
 	cluster
 	change a.flows '.Flows += [flow(app("scan"); app("db"); 1) + {Allowed: false},
@@ -184,7 +180,6 @@ has_rules() {		# line...
 }
 
 # A selector has nothing that the next release may change, and no neighbour.
-atf_test_case selectors
 selectors_body() {
 	cluster
 	change objects.json 'def cron($name; $labels): object("CronJob"; $name) +
@@ -207,7 +202,6 @@ selectors_body() {
 }
 
 # The rules hold when pods move, nodes are replaced, and new clients come.
-atf_test_case placement
 placement_body() {
 	cluster
 	change objects.json '. += [deployment("hook", "lb", "local", "agent", "probed"),
@@ -237,13 +231,4 @@ placement_body() {
 	    'deployment-db to 169.254.20.10/32 53/TCP' 'deployment-db from pods(app=web) 30000-49500/TCP' \
 	    'deployment-db from pods(app=web) 5432/TCP'
 	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
-}
-
-atf_init_test_cases() {
-	atf_add_test_case flows
-	atf_add_test_case try
-	atf_add_test_case forms
-	atf_add_test_case suggest
-	atf_add_test_case selectors
-	atf_add_test_case placement
 }

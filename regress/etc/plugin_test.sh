@@ -77,7 +77,6 @@ cluster() {
 	done
 }
 
-atf_test_case healthy
 healthy_body() {
 	cluster
 	change nodes.json '.items += [{"kubernetes.io/os": "windows"}, {type: "virtual-kubelet"},
@@ -88,7 +87,6 @@ healthy_body() {
 }
 
 # Node c runs 0.3, whose status has no list of findings.
-atf_test_case faults
 faults_body() {
 	cluster
 	change c.status 'del(.Findings) | .Guard.On = false | .Warnings = ["odd\u001b[2J"]'
@@ -108,7 +106,6 @@ faults_body() {
 }
 
 # Each finding of a node is said once, and not what follows from a node that is down.
-atf_test_case findings
 findings_body() {
 	cluster
 	change a.connections '.[0] += {State: "pending", Address: "10.0.0.2:6783", Cause: "no UDP"} |
@@ -143,7 +140,6 @@ findings_body() {
 }
 
 # Pod web is on node a, and pod db, behind the Service store, on node b.
-atf_test_case way
 way_body() {
 	cluster
 	for pod in web,a,1 db,b,2; do
@@ -185,7 +181,6 @@ way_body() {
 }
 
 # "ok" means that pods get our network.
-atf_test_case pods_network
 pods_network_body() {
 	cluster
 	echo '{"type": "multus"}' >a.cni/00-multus.conf
@@ -204,7 +199,6 @@ pods_network_body() {
 }
 
 # The old pod carries the traffic, so the node is not down.
-atf_test_case stuck_update
 stuck_update_body() {
 	cluster
 	change pods.json '.items += [.items[0] | .metadata = {name: "new", creationTimestamp: "2"} |
@@ -213,7 +207,6 @@ stuck_update_body() {
 	atf_check -o match:'^a  *warning' cat out
 }
 
-atf_test_case cluster_policies
 cluster_policies_body() {
 	cluster
 	echo '{"items": []}' >tiers.json
@@ -224,7 +217,6 @@ cluster_policies_body() {
 	weave_says 1 '^problem  b, c: the ClusterNetworkPolicies are not in force' doctor
 }
 
-atf_test_case host_ranges
 host_ranges_body() {
 	cluster
 	weave_says 0 'no problem found' doctor
@@ -241,7 +233,6 @@ host_ranges_body() {
 }
 
 # A node that does not answer is named, and the others are shown.
-atf_test_case down
 down_body() {
 	cluster
 	echo '{"half' >a.status
@@ -261,7 +252,6 @@ down_body() {
 	weave_says 2 'is it installed' status
 }
 
-atf_test_case report
 report_body() {
 	cluster
 	change pods.json '.items[0].metadata.annotations = {applied: "hunter1"} |
@@ -281,7 +271,6 @@ report_body() {
 	atf_check -o not-match:secret cat calls
 }
 
-atf_test_case arguments
 arguments_body() {
 	cluster
 	weave --context=x doctor --node b 'two words' -j --kubeconfig y
@@ -310,7 +299,6 @@ arguments_body() {
 }
 
 # No pod starts while a plugin of the chain is missing or too old.
-atf_test_case plugins
 plugins_body() {
 	cluster
 	rm a.bin/portmap
@@ -323,7 +311,6 @@ plugins_body() {
 }
 
 # The pods of the test get what the cluster demands of pods, and nothing more.
-atf_test_case test_objects
 test_objects_body() {
 	cluster
 	weave test >out
@@ -340,20 +327,4 @@ test_objects_body() {
 	atf_check -o inline:'["open-server"]\n["open-client"]\n["login","aHVudGVy"]\n["client-0","login","missing"]\n["server-0","login","missing"]\n' \
 	    cat found
 	atf_check -o not-match:aHVudGVy cat calls out
-}
-
-atf_init_test_cases() {
-	atf_add_test_case healthy
-	atf_add_test_case faults
-	atf_add_test_case findings
-	atf_add_test_case way
-	atf_add_test_case pods_network
-	atf_add_test_case stuck_update
-	atf_add_test_case cluster_policies
-	atf_add_test_case host_ranges
-	atf_add_test_case down
-	atf_add_test_case report
-	atf_add_test_case arguments
-	atf_add_test_case plugins
-	atf_add_test_case test_objects
 }

@@ -41,7 +41,6 @@ deleted() {
 	atf_check -o inline:"$1\n" sh -c "sed -n 's/.*delete.*not-found //p' calls | paste -sd ,"
 }
 
-atf_test_case absent
 absent_body() {
 	cluster '.nodes.a.down = true | .nodes.c.idle = true'
 	rotate 0 '^The old password is refused on all 2 nodes'
@@ -58,7 +57,6 @@ absent_body() {
 
 # Any user can read the arguments of a process. The command finds only programs
 # that first write down their arguments and environment.
-atf_test_case discreet
 discreet_body() {
 	cluster
 	mkdir spies
@@ -79,7 +77,6 @@ discreet_body() {
 }
 
 # A node that breaks stops the command, which then goes on with the same password.
-atf_test_case again
 again_body() {
 	cluster '.nodes.a.breaks = true'
 	export KUBECTL_WEAVE_WAIT=0
@@ -91,7 +88,6 @@ again_body() {
 }
 
 # A request that fails does not count as the answer that the new pod is ready.
-atf_test_case failed_request
 failed_request_body() {
 	cluster '.nodes.a.breaks = true | .failures = 1'
 	export KUBECTL_WEAVE_WAIT=0
@@ -101,7 +97,6 @@ failed_request_body() {
 }
 
 # The DaemonSet replaces the pods. A broken node stops that, and is not deleted.
-atf_test_case hand_over
 hand_over_body() {
 	cluster '.daemonset.spec.updateStrategy.rollingUpdate = {maxSurge: 1, maxUnavailable: 0} |
 	    .secret.data["checksum-salt"] = "salt" | .nodes.b.breaks = true | .reordered = true'
@@ -118,7 +113,6 @@ hand_over_body() {
 	    .nodes.c.checksum
 }
 
-atf_test_case late
 late_body() {
 	cluster '.nodes.a.slow = true | .nodes.b.former = 2 |
 	    .daemonset.spec.updateStrategy.rollingUpdate.maxUnavailable = "50%"'
@@ -127,7 +121,6 @@ late_body() {
 	says 0 .nodes.b.former
 }
 
-atf_test_case finish
 finish_body() {
 	cluster '.nodes.b.password = "eA==" | .nodes.b.keeps = true'
 	rotate 1 'b may still accept the old password' finish
@@ -135,7 +128,6 @@ finish_body() {
 	says $OLD .secret.data.it
 }
 
-atf_test_case first
 first_body() {
 	cluster 'del(.secret) | .nodes |= {a: (.a | .crashed = true)}'
 	rotate 1 'has no password' finish
@@ -146,7 +138,6 @@ first_body() {
 }
 
 # A new pod takes over just when the command asks the old one.
-atf_test_case hiccup
 hiccup_body() {
 	cluster '.nodes.b.hiccup = true'
 	rotate 0 'refused on all 3 nodes'
@@ -159,7 +150,6 @@ refuses() {		# pattern program
 	atf_check -s exit:1 grep delete calls
 }
 
-atf_test_case refusals
 refusals_body() {
 	refuses 'from a Secret' '.daemonset.spec.template.spec.containers[0].env = []'
 	refuses 'move from Weave Net' '.daemonset.spec.updateStrategy.type = "OnDelete"'
@@ -167,17 +157,4 @@ refusals_body() {
 	refuses 'comes from ExternalSecret x' \
 	    '.secret.metadata.ownerReferences = [{kind: "ExternalSecret", name: "x"}]'
 	refuses 'has put a retired password' '.reverted.it = $old'
-}
-
-atf_init_test_cases() {
-	atf_add_test_case absent
-	atf_add_test_case discreet
-	atf_add_test_case again
-	atf_add_test_case failed_request
-	atf_add_test_case hand_over
-	atf_add_test_case hiccup
-	atf_add_test_case late
-	atf_add_test_case finish
-	atf_add_test_case first
-	atf_add_test_case refusals
 }

@@ -11,6 +11,7 @@
 
 #include "common/net/xfrm.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/cleartext.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -164,16 +165,14 @@ with_router(enum net_cipher cipher)
 	return pair;
 }
 
-ATF_TC_WITHOUT_HEAD(router);
-ATF_TC_BODY(router, tc)
+TEST(router)
 {
 	struct pair pair = with_router(NET_ENCRYPTED);
 
 	check_packets(&pair);
 }
 
-ATF_TC_WITHOUT_HEAD(router_plain);
-ATF_TC_BODY(router_plain, tc)
+TEST(router_plain)
 {
 	struct pair pair = with_router(NET_PLAIN);
 
@@ -200,8 +199,7 @@ keys_of(struct host *host)
 }
 
 /* Each re-authentication gives two hosts with weaved new keys. */
-ATF_TC_WITHOUT_HEAD(weaved);
-ATF_TC_BODY(weaved, tc)
+TEST(weaved)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2] = {pair.a, pair.b};
@@ -237,8 +235,7 @@ ATF_TC_BODY(weaved, tc)
  * keys and policies. The fast path comes back, although the next regular
  * re-authentication is an hour away.
  */
-ATF_TC_WITHOUT_HEAD(flushed);
-ATF_TC_BODY(flushed, tc)
+TEST(flushed)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2] = {pair.a, pair.b};
@@ -258,13 +255,4 @@ ATF_TC_BODY(flushed, tc)
 		ATF_CHECK(keys_of(hosts[i]) != before);
 	}
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, router);
-	ATF_TP_ADD_TC(tp, router_plain);
-	ATF_TP_ADD_TC(tp, weaved);
-	ATF_TP_ADD_TC(tp, flushed);
-	return atf_no_error();
 }

@@ -1,12 +1,8 @@
 /* The benchmark can measure the peers that need modules of the kernel. */
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
-ATF_TC(measured);
-ATF_TC_HEAD(measured, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "ethtool iperf3 jq wg");
-}
-ATF_TC_BODY(measured, tc)
+TEST_WITH(measured, "require.progs", "ethtool iperf3 jq wg")
 {
 	struct net *net = net_new(NET_PLAIN);
 
@@ -19,10 +15,4 @@ ATF_TC_BODY(measured, tc)
 	    "1 1 tcp1 wireguard-kernel weaved-esp >figures && cat figures && "
 	    "grep -q '^wireguard-kernel tcp1 ' figures && "
 	    "grep -q '^weaved-esp tcp1 ' figures");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, measured);
-	return atf_no_error();
 }

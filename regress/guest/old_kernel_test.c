@@ -13,11 +13,11 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define LAST_CALL_OF_5_4 435 /* clone3(2) */
 
-ATF_TC_WITHOUT_HEAD(calls_of_5_4);
-ATF_TC_BODY(calls_of_5_4, tc)
+TEST(calls_of_5_4)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
@@ -65,8 +65,7 @@ start_as_service(rlim_t locked)
 	return pair;
 }
 
-ATF_TC_WITHOUT_HEAD(fast_path_as_service);
-ATF_TC_BODY(fast_path_as_service, tc)
+TEST(fast_path_as_service)
 {
 	struct pair pair = start_as_service(8 << 20);
 
@@ -81,8 +80,7 @@ ATF_TC_BODY(fast_path_as_service, tc)
 }
 
 /* Before Linux 5.11, the fast path's tables count as locked memory. */
-ATF_TC_WITHOUT_HEAD(little_locked_memory);
-ATF_TC_BODY(little_locked_memory, tc)
+TEST(little_locked_memory)
 {
 	struct pair pair = start_as_service(64 << 10);
 	struct utsname kernel;
@@ -92,12 +90,4 @@ ATF_TC_BODY(little_locked_memory, tc)
 		ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_FAST_MEMORY)));
 	else
 		host_await_fast(pair.a);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, calls_of_5_4);
-	ATF_TP_ADD_TC(tp, fast_path_as_service);
-	ATF_TP_ADD_TC(tp, little_locked_memory);
-	return atf_no_error();
 }

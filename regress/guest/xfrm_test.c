@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 #include "common/net/xfrm.h"
@@ -135,8 +136,7 @@ require_esp(struct host *host)
  * xfrm_start() blocks the VXLAN port in both directions. xfrm_allow_clear()
  * lets the packets of one peer pass in one direction.
  */
-ATF_TC_WITHOUT_HEAD(guard);
-ATF_TC_BODY(guard, tc)
+TEST(guard)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_peer in = peer_of(&link, 0, true);
@@ -170,8 +170,7 @@ ATF_TC_BODY(guard, tc)
  * A new daemon removes what a former one has left, but not the policies of
  * other programs.
  */
-ATF_TC_WITHOUT_HEAD(leftovers);
-ATF_TC_BODY(leftovers, tc)
+TEST(leftovers)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_peer peer = peer_of(&link, 0, false);
@@ -194,8 +193,7 @@ ATF_TC_BODY(leftovers, tc)
  * If another program removes all IPsec policies, xfrm_flushed() reports that
  * once, and xfrm_start() blocks unencrypted packets again.
  */
-ATF_TC_WITHOUT_HEAD(flushed);
-ATF_TC_BODY(flushed, tc)
+TEST(flushed)
 {
 	struct link link = make_link(NET_PLAIN);
 	int fd, ns = link.hosts[0]->ns;
@@ -221,8 +219,7 @@ ATF_TC_BODY(flushed, tc)
  * Both hosts renew the keys for one direction, and packets keep passing. If a
  * key or a policy is missing, no packet passes unencrypted.
  */
-ATF_TC_WITHOUT_HEAD(renewal);
-ATF_TC_BODY(renewal, tc)
+TEST(renewal)
 {
 	struct link link = make_link(NET_ENCRYPTED);
 	struct xfrm_peer out = peer_of(&link, 0, false);
@@ -264,8 +261,7 @@ ATF_TC_BODY(renewal, tc)
 }
 
 /* The kernel refuses a second key with the same SPI and address. */
-ATF_TC_WITHOUT_HEAD(taken_spi);
-ATF_TC_BODY(taken_spi, tc)
+TEST(taken_spi)
 {
 	struct link link = make_link(NET_PLAIN);
 	struct xfrm_sa sa = {.peer = peer_of(&link, 0, true), .spi = 0x1234};
@@ -275,14 +271,4 @@ ATF_TC_BODY(taken_spi, tc)
 	ATF_REQUIRE_EQ(0, xfrm_add(&sa));
 	ATF_REQUIRE_EQ(-1, xfrm_add(&sa));
 	ATF_CHECK_EQ(EEXIST, errno);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, guard);
-	ATF_TP_ADD_TC(tp, leftovers);
-	ATF_TP_ADD_TC(tp, flushed);
-	ATF_TP_ADD_TC(tp, renewal);
-	ATF_TP_ADD_TC(tp, taken_spi);
-	return atf_no_error();
 }

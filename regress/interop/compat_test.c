@@ -14,6 +14,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/cipher/aegis.h"
 
 #define OUTPUT_MAX (1 << 20)
@@ -422,8 +423,7 @@ RELEASES(RELEASE_CASE, udp_stops)
  * which does not answer probes, so only missing TCP acknowledgements show that
  * it is dead.
  */
-ATF_TC_WITHOUT_HEAD(makes_room);
-ATF_TC_BODY(makes_room, tc)
+TEST(makes_room)
 {
 	struct host *a, *b, *c;
 	struct net *net;
@@ -545,8 +545,7 @@ uses_cipher(struct host *host, const struct host *peer, const char *cipher)
  * instructions, a host with the first release and, if WEAVER is set, an
  * original Weave router.
  */
-ATF_TC_WITHOUT_HEAD(ciphers);
-ATF_TC_BODY(ciphers, tc)
+TEST(ciphers)
 {
 	const char *fastest =
 	    aegis_name(0) != NULL ? "aegis-256" : "xsalsa20-poly1305";
@@ -579,16 +578,4 @@ ATF_TC_BODY(ciphers, tc)
 		    pod_exchanges_tcp(&net->pods[0], &net->pods[i], 1000000));
 	}
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, makes_room);
-	RELEASES(RELEASE_ADD, more_than_limit)
-	RELEASES(RELEASE_ADD, upgrade)
-	RELEASES(RELEASE_ADD, all_commands)
-	RELEASES(RELEASE_ADD, udp_stops)
-	RELEASES(RELEASE_ADD, new_password)
-	ATF_TP_ADD_TC(tp, ciphers);
-	return atf_no_error();
 }

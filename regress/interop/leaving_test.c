@@ -9,6 +9,7 @@
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 
 static char output[8192];
 
@@ -76,15 +77,13 @@ go_back(const char *release)
 }
 RELEASES(RELEASE_CASE, go_back)
 
-ATF_TC_WITHOUT_HEAD(leave_real);
-ATF_TC_BODY(leave_real, tc)
+TEST(leave_real)
 {
 	weaver_required();
 	leave(NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(duplicate_real);
-ATF_TC_BODY(duplicate_real, tc)
+TEST(duplicate_real)
 {
 	struct net *net;
 	struct pod *pod;
@@ -98,13 +97,4 @@ ATF_TC_BODY(duplicate_real, tc)
 	net_run(pod->ns, "ip address add 10.32.0.1/16 dev eth0");
 	NET_WAIT(60,
 	    says(&net->hosts[1], "status", cause_words(CAUSE_ADDRESS_TWICE)));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	RELEASES(RELEASE_ADD, leave)
-	RELEASES(RELEASE_ADD, go_back)
-	ATF_TP_ADD_TC(tp, leave_real);
-	ATF_TP_ADD_TC(tp, duplicate_real);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -132,21 +133,12 @@ load_both_ways(enum net_cipher cipher)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(both_ways);
-ATF_TC_BODY(both_ways, tc)
+TEST(both_ways)
 {
 	load_both_ways(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(both_ways_plain);
-ATF_TC_BODY(both_ways_plain, tc)
+TEST(both_ways_plain)
 {
 	load_both_ways(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, both_ways);
-	ATF_TP_ADD_TC(tp, both_ways_plain);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -164,8 +165,7 @@ moved(struct host *host, size_t h, const unsigned had[HOSTS],
 	NET_WAIT(30, net_pings_all(host->net));
 }
 
-ATF_TC_WITHOUT_HEAD(node_by_node);
-ATF_TC_BODY(node_by_node, tc)
+TEST(node_by_node)
 {
 	unsigned had[HOSTS];
 	long ring[HOSTS];
@@ -248,8 +248,7 @@ ATF_TC_BODY(node_by_node, tc)
  * container must still have the address that weaved assigned to it, even if
  * Weave Net had assigned this address to a container that no longer exists.
  */
-ATF_TC_WITHOUT_HEAD(and_back);
-ATF_TC_BODY(and_back, tc)
+TEST(and_back)
 {
 	unsigned first, second, ended;
 	struct host *host, router;
@@ -288,11 +287,4 @@ ATF_TC_BODY(and_back, tc)
 	ATF_CHECK_EQ(second, router_allocate(host, container(2)));
 	ended = router_allocate(host, "new");
 	ATF_CHECK(ended != 0 && ended != first && ended != second);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, node_by_node);
-	ATF_TP_ADD_TC(tp, and_back);
-	return atf_no_error();
 }

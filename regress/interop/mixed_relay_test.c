@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -57,8 +58,7 @@ line_relays(enum net_cipher cipher, const char *kinds)
 }
 
 #define LINE_CASE(name, cipher, kinds)      \
-	ATF_TC_WITHOUT_HEAD(name);          \
-	ATF_TC_BODY(name, tc)               \
+	TEST(name)                          \
 	{                                   \
 		line_relays(cipher, kinds); \
 	}
@@ -74,8 +74,7 @@ LINE_CASE(real_at_the_end, NET_ENCRYPTED, "rrw")
  * must keep its route to us, so that its pod's datagrams still arrive. Once a
  * third host has come, it relays.
  */
-ATF_TC_WITHOUT_HEAD(suspected);
-ATF_TC_BODY(suspected, tc)
+TEST(suspected)
 {
 	struct host *router, *ours;
 	struct net *net;
@@ -102,16 +101,4 @@ ATF_TC_BODY(suspected, tc)
 	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[0], &net->pods[1], 20));
 	host_start(&net->hosts[2]);
 	NET_WAIT(30, net_pings_all(net));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, real_between);
-	ATF_TP_ADD_TC(tp, real_between_plain);
-	ATF_TP_ADD_TC(tp, weaved_between);
-	ATF_TP_ADD_TC(tp, weaved_between_plain);
-	ATF_TP_ADD_TC(tp, weaved_at_the_end);
-	ATF_TP_ADD_TC(tp, real_at_the_end);
-	ATF_TP_ADD_TC(tp, suspected);
-	return atf_no_error();
 }

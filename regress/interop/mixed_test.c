@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -78,14 +79,12 @@ mixed_meets(bool ours_dial)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(we_dial);
-ATF_TC_BODY(we_dial, tc)
+TEST(we_dial)
 {
 	mixed_meets(true);
 }
 
-ATF_TC_WITHOUT_HEAD(router_dials);
-ATF_TC_BODY(router_dials, tc)
+TEST(router_dials)
 {
 	mixed_meets(false);
 }
@@ -94,8 +93,7 @@ ATF_TC_BODY(router_dials, tc)
  * A weaved that accepts only version 3 refuses an original Weave router and
  * reports the incompatible versions.
  */
-ATF_TC_WITHOUT_HEAD(hardened_refuses);
-ATF_TC_BODY(hardened_refuses, tc)
+TEST(hardened_refuses)
 {
 	struct net *net;
 	struct host *router, *a;
@@ -110,12 +108,4 @@ ATF_TC_BODY(hardened_refuses, tc)
 	host_start(router);
 	NET_WAIT(20, host_has_cause(a, CAUSE_VERSIONS));
 	NET_WAIT(20, host_log_has(router, "ncompatible"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, we_dial);
-	ATF_TP_ADD_TC(tp, router_dials);
-	ATF_TP_ADD_TC(tp, hardened_refuses);
-	return atf_no_error();
 }

@@ -9,6 +9,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/test.h"
 
 #define OUTPUT_MAX (1 << 17)
 
@@ -91,8 +92,7 @@ keeps_lines(struct host *host, const char *options, const char *command)
 }
 
 /* The host has a peer, a pod with a name, and a target that refuses. */
-ATF_TC_WITHOUT_HEAD(kept);
-ATF_TC_BODY(kept, tc)
+TEST(kept)
 {
 	struct net *net;
 	struct host *a, *b;
@@ -130,10 +130,4 @@ ATF_TC_BODY(kept, tc)
 			"script -qc '%s -s %s/ctl status %s' /dev/null </dev/null | grep -q seccomp",
 			net_program("weavectl"), a->directory,
 			verbose ? "-v" : "") != 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kept);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 #include "regress/lib/hosts/weaver.h"
@@ -125,26 +126,22 @@ mesh_discovers(size_t told)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(told_of_real);
-ATF_TC_BODY(told_of_real, tc)
+TEST(told_of_real)
 {
 	mesh_discovers(0);
 }
 
-ATF_TC_WITHOUT_HEAD(told_of_weaved);
-ATF_TC_BODY(told_of_weaved, tc)
+TEST(told_of_weaved)
 {
 	mesh_discovers(2);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	mesh_directions(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	mesh_directions(NET_PLAIN);
 }
@@ -241,25 +238,12 @@ mesh_same_complaints(enum net_cipher cipher)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(restarts_encrypted);
-ATF_TC_BODY(restarts_encrypted, tc)
+TEST(restarts_encrypted)
 {
 	mesh_same_complaints(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(restarts_plain);
-ATF_TC_BODY(restarts_plain, tc)
+TEST(restarts_plain)
 {
 	mesh_same_complaints(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, told_of_real);
-	ATF_TP_ADD_TC(tp, told_of_weaved);
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, plain);
-	ATF_TP_ADD_TC(tp, restarts_encrypted);
-	ATF_TP_ADD_TC(tp, restarts_plain);
-	return atf_no_error();
 }

@@ -1,6 +1,7 @@
 /* An original Weave router and weaved answer each other's names. */
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 
 static char out[4096];
 
@@ -17,8 +18,7 @@ serving_host(struct net *net, const struct host *router)
 	return host;
 }
 
-ATF_TC_WITHOUT_HEAD(both_ways);
-ATF_TC_BODY(both_ways, tc)
+TEST(both_ways)
 {
 	struct host *router, *a, *b;
 	struct net *net;
@@ -51,10 +51,4 @@ ATF_TC_BODY(both_ways, tc)
 	ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "dns-remove -h new"));
 	NET_WAIT(20, dig_finds(router, "new.weave.local", ""));
 	ATF_CHECK(!host_log_has(router, "connection shutting down"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, both_ways);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -37,8 +38,7 @@ terminations(struct host *host)
 	return value;
 }
 
-ATF_TC_WITHOUT_HEAD(router_restarts);
-ATF_TC_BODY(router_restarts, tc)
+TEST(router_restarts)
 {
 	struct host *router, *host;
 	uint64_t before[OURS];
@@ -89,10 +89,4 @@ ATF_TC_BODY(router_restarts, tc)
 	host_start(router);
 	NET_WAIT(60, host_has_cause(host, CAUSE_PASSWORD));
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, router_restarts);
-	return atf_no_error();
 }

@@ -11,6 +11,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 
@@ -202,28 +203,17 @@ whole_life(size_t reals, size_t ours, size_t begins)
 	net_check(net);
 }
 
-ATF_TC(begun_by_real);
-ATF_TC_HEAD(begun_by_real, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(begun_by_real, tc)
+TEST_WITH(begun_by_real, "timeout", "300")
 {
 	whole_life(2, 1, 0);
 }
 
-ATF_TC(begun_by_weaved);
-ATF_TC_HEAD(begun_by_weaved, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(begun_by_weaved, tc)
+TEST_WITH(begun_by_weaved, "timeout", "300")
 {
 	whole_life(1, 2, 2);
 }
 
-ATF_TC_WITHOUT_HEAD(claims);
-ATF_TC_BODY(claims, tc)
+TEST(claims)
 {
 	struct net *net = mesh(1, 1, "consensus=2");
 	struct host *real = &net->hosts[0], *ours = &net->hosts[1];
@@ -247,8 +237,7 @@ ATF_TC_BODY(claims, tc)
  * Both weaved and the original router still know the owners of all addresses
  * after they were killed and started again.
  */
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	struct net *net = mesh(1, 1, "consensus=2");
 	uint32_t before[2], after;
@@ -295,20 +284,17 @@ taken_over(size_t gone)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(real_taken_over);
-ATF_TC_BODY(real_taken_over, tc)
+TEST(real_taken_over)
 {
 	taken_over(0);
 }
 
-ATF_TC_WITHOUT_HEAD(weaved_taken_over);
-ATF_TC_BODY(weaved_taken_over, tc)
+TEST(weaved_taken_over)
 {
 	taken_over(3);
 }
 
-ATF_TC_WITHOUT_HEAD(seeded);
-ATF_TC_BODY(seeded, tc)
+TEST(seeded)
 {
 	struct net *net =
 	    mesh(1, 1, "seed=5a:00:00:00:00:01,5a:00:00:00:00:02");
@@ -349,28 +335,12 @@ observed(bool real)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(weaved_observes);
-ATF_TC_BODY(weaved_observes, tc)
+TEST(weaved_observes)
 {
 	observed(false);
 }
 
-ATF_TC_WITHOUT_HEAD(real_observes);
-ATF_TC_BODY(real_observes, tc)
+TEST(real_observes)
 {
 	observed(true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, begun_by_real);
-	ATF_TP_ADD_TC(tp, begun_by_weaved);
-	ATF_TP_ADD_TC(tp, claims);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, real_taken_over);
-	ATF_TP_ADD_TC(tp, weaved_taken_over);
-	ATF_TP_ADD_TC(tp, seeded);
-	ATF_TP_ADD_TC(tp, weaved_observes);
-	ATF_TP_ADD_TC(tp, real_observes);
-	return atf_no_error();
 }

@@ -5,6 +5,7 @@
 #include "regress/lib/hosts/lanes.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 
 /* The other host runs Weave Net's router if "release" is NULL. */
 static void
@@ -55,23 +56,12 @@ dialled_by(const char *release)
 }
 RELEASES(RELEASE_CASE, dialled_by)
 
-ATF_TC_WITHOUT_HEAD(dials_router);
-ATF_TC_BODY(dials_router, tc)
+TEST(dials_router)
 {
 	dials(NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(dialled_by_router);
-ATF_TC_BODY(dialled_by_router, tc)
+TEST(dialled_by_router)
 {
 	dialled_by(NULL);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	RELEASES(RELEASE_ADD, dials)
-	RELEASES(RELEASE_ADD, dialled_by)
-	ATF_TP_ADD_TC(tp, dials_router);
-	ATF_TP_ADD_TC(tp, dialled_by_router);
-	return atf_no_error();
 }

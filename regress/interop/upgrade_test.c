@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static char out[1 << 14];
@@ -219,13 +220,3 @@ keys(const char *release)
 	    strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL, "%s", out);
 }
 RELEASE_CASE(keys, cbfe96fc)
-
-ATF_TP_ADD_TCS(tp)
-{
-	RELEASES_SINCE_0_2(RELEASE_ADD, names)
-	RELEASES_SINCE_0_2(RELEASE_ADD, guard)
-	RELEASES_SINCE_0_2(RELEASE_ADD, policies)
-	RELEASE_ADD(flows, cbfe96fc)
-	RELEASE_ADD(keys, cbfe96fc)
-	return atf_no_error();
-}

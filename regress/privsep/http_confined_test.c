@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 #include "weaved/weaved.h"
 
 #define METRICS "127.0.0.1:6782"
@@ -51,8 +52,7 @@ http_replaced(struct host *host, pid_t old)
  * The http process has no privileges and only three sockets: the pipes to the
  * parent process and to the control process, and the listening socket.
  */
-ATF_TC_WITHOUT_HEAD(confined);
-ATF_TC_BODY(confined, tc)
+TEST(confined)
 {
 	static const char *const sets[] = {
 	    "CapInh", "CapPrm", "CapEff", "CapBnd", "CapAmb"};
@@ -85,8 +85,7 @@ ATF_TC_BODY(confined, tc)
  * On its pipe to the control process, the http process may only ask for the
  * status. If it sends any other request, it is killed and replaced.
  */
-ATF_TC_WITHOUT_HEAD(taken_over);
-ATF_TC_BODY(taken_over, tc)
+TEST(taken_over)
 {
 	struct pair pair = http_start();
 	struct ctl_target target = {.address = "192.0.2.7"};
@@ -130,8 +129,7 @@ ATF_TC_BODY(taken_over, tc)
  * another process has sent it an invalid message, the parent restarts only the
  * http process.
  */
-ATF_TC_WITHOUT_HEAD(distrusts_nobody);
-ATF_TC_BODY(distrusts_nobody, tc)
+TEST(distrusts_nobody)
 {
 	struct pair pair = http_start();
 	struct imsg_pipe message = {PROC_CONTROL};
@@ -142,12 +140,4 @@ ATF_TC_BODY(distrusts_nobody, tc)
 	NET_WAIT(60, http_replaced(pair.b, it.pid));
 	takeover_end(&it);
 	ATF_CHECK_EQ(control, host_process(pair.b, "control"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, confined);
-	ATF_TP_ADD_TC(tp, taken_over);
-	ATF_TP_ADD_TC(tp, distrusts_nobody);
-	return atf_no_error();
 }

@@ -11,7 +11,6 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -20,6 +19,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/privsep/landlock.h"
 #include "weaved/privsep/sandbox.h"
 
@@ -82,8 +82,7 @@ run(enum proc_id proc, void (*unfiltered)(void), const struct call *call)
 }
 
 /* Somebody else could fill such a directory. */
-ATF_TC_WITHOUT_HEAD(foreign_root);
-ATF_TC_BODY(foreign_root, tc)
+TEST(foreign_root)
 {
 	setup();
 	ATF_CHECK_EQ(CONFINED, run(PROC_ENGINE, NULL, NULL));
@@ -103,8 +102,7 @@ try_relative_path(void)
 }
 
 /* A working directory outside the root would lead to all files. */
-ATF_TC_WITHOUT_HEAD(working_directory);
-ATF_TC_BODY(working_directory, tc)
+TEST(working_directory)
 {
 	setup();
 	ATF_REQUIRE(chdir("/etc") == 0);
@@ -130,8 +128,7 @@ try_tcp(void)
 	try_connect(&sin, sizeof(sin));
 }
 
-ATF_TC_WITHOUT_HEAD(landlock_tcp);
-ATF_TC_BODY(landlock_tcp, tc)
+TEST(landlock_tcp)
 {
 	setup();
 	if (landlock_version() < 4)
@@ -156,8 +153,7 @@ try_signal(void)
  * Landlock must stop a child from reaching an abstract socket outside its
  * sandbox, and from signalling another child, although both have the same uid.
  */
-ATF_TC_WITHOUT_HEAD(landlock_outside);
-ATF_TC_BODY(landlock_outside, tc)
+TEST(landlock_outside)
 {
 	int s, ready[2];
 	char byte;
@@ -183,8 +179,7 @@ ATF_TC_BODY(landlock_outside, tc)
 }
 
 /* The filter allows some calls only with certain arguments. */
-ATF_TC_WITHOUT_HEAD(arguments);
-ATF_TC_BODY(arguments, tc)
+TEST(arguments)
 {
 	static const struct call calls[] = {
 	    {PROC_ENGINE, CONFINED, SYS_getsockopt, {-1, SOL_TCP, TCP_INFO}},
@@ -208,14 +203,4 @@ ATF_TC_BODY(arguments, tc)
 	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
 		ATF_CHECK_EQ_MSG(calls[i].expected,
 		    run(calls[i].proc, NULL, &calls[i]), "call %zu", i);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, foreign_root);
-	ATF_TP_ADD_TC(tp, working_directory);
-	ATF_TP_ADD_TC(tp, landlock_tcp);
-	ATF_TP_ADD_TC(tp, landlock_outside);
-	ATF_TP_ADD_TC(tp, arguments);
-	return atf_no_error();
 }

@@ -19,6 +19,7 @@
 
 #include "regress/lib/clients/member.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/cipher/aegis.h"
 
 #define PASSWORD "a password that is looked for, 8c1d"
@@ -76,8 +77,7 @@ engine_has(struct host *host, const uint8_t key[MEMBER_KEY])
  * the first 16 bytes of each secret, so that it also finds a secret whose end
  * was overwritten.
  */
-ATF_TC_WITHOUT_HEAD(parents_secrets);
-ATF_TC_BODY(parents_secrets, tc)
+TEST(parents_secrets)
 {
 	static const char *const labels[] = {
 	    "confirm i", "confirm r", "esp", "parent i", "parent r", "reauth"};
@@ -109,8 +109,7 @@ ATF_TC_BODY(parents_secrets, tc)
  * After two rekeys no key of the first epoch is left. After the connection has
  * ended, no key at all is left.
  */
-ATF_TC_WITHOUT_HEAD(past_keys);
-ATF_TC_BODY(past_keys, tc)
+TEST(past_keys)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -173,8 +172,7 @@ try_parent(pid_t parent, uint32_t uid)
 	return result;
 }
 
-ATF_TC_WITHOUT_HEAD(parent_is_out_of_reach);
-ATF_TC_BODY(parent_is_out_of_reach, tc)
+TEST(parent_is_out_of_reach)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -210,8 +208,7 @@ check_no_core(pid_t pid)
  * not dumps that are piped to a program such as systemd-coredump(8). Therefore
  * the processes must also be undumpable.
  */
-ATF_TC_WITHOUT_HEAD(no_core);
-ATF_TC_BODY(no_core, tc)
+TEST(no_core)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
@@ -260,8 +257,7 @@ check_core(struct host *host, const char *what, const void *bytes, size_t len,
 }
 
 /* Even if a core dump were written, it would contain no secrets. */
-ATF_TC_WITHOUT_HEAD(core_without_secrets);
-ATF_TC_BODY(core_without_secrets, tc)
+TEST(core_without_secrets)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -299,8 +295,7 @@ is_idle(pid_t pid)
  * For a signal, the kernel saves the registers on the stack. After an exchange
  * they often still hold the keys that went to the engine.
  */
-ATF_TC_WITHOUT_HEAD(after_signal);
-ATF_TC_BODY(after_signal, tc)
+TEST(after_signal)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = daemon_start(net);
@@ -321,8 +316,7 @@ ATF_TC_BODY(after_signal, tc)
  * A daemon takes over the stretched key from the daemon before it. A core dump
  * must not contain that key.
  */
-ATF_TC_WITHOUT_HEAD(kept_key);
-ATF_TC_BODY(kept_key, tc)
+TEST(kept_key)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -338,16 +332,4 @@ ATF_TC_BODY(kept_key, tc)
 	check_absent(host, "PRS", member.prs, 16);
 	check_core(host, "PRS", member.prs, 16, true);
 	member_leave(&member);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kept_key);
-	ATF_TP_ADD_TC(tp, parents_secrets);
-	ATF_TP_ADD_TC(tp, past_keys);
-	ATF_TP_ADD_TC(tp, parent_is_out_of_reach);
-	ATF_TP_ADD_TC(tp, no_core);
-	ATF_TP_ADD_TC(tp, core_without_secrets);
-	ATF_TP_ADD_TC(tp, after_signal);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "weaved/privsep/landlock.h"
 #include "weaved/parent/confine.h"
 
@@ -98,8 +99,7 @@ try_files(void)
 	EXPECT(unlink("lib/state/name") == 0 && rmdir("lib/state") == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(files);
-ATF_TC_BODY(files, tc)
+TEST(files)
 {
 	if (landlock_version() == 0)
 		atf_tc_skip("this kernel has no Landlock");
@@ -122,8 +122,7 @@ try_calls(void)
 #endif
 }
 
-ATF_TC_WITHOUT_HEAD(calls);
-ATF_TC_BODY(calls, tc)
+TEST(calls)
 {
 	run_confined(try_calls);
 }
@@ -132,8 +131,7 @@ ATF_TC_BODY(calls, tc)
  * The daemon is confined. If a reload finds the password file in another
  * directory, it rotates that password in memory.
  */
-ATF_TC_WITHOUT_HEAD(daemon_is_confined);
-ATF_TC_BODY(daemon_is_confined, tc)
+TEST(daemon_is_confined)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -163,12 +161,4 @@ ATF_TC_BODY(daemon_is_confined, tc)
 	net_run(host->ns, "%s -s %s/ctl rotate-key stage --file new",
 	    net_program("weavectl"), host->directory);
 	ATF_CHECK(access("b/password.next", F_OK) == 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, files);
-	ATF_TP_ADD_TC(tp, calls);
-	ATF_TP_ADD_TC(tp, daemon_is_confined);
-	return atf_no_error();
 }

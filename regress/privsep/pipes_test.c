@@ -12,6 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "common/log.h"
 #include "regress/lib/hosts/pair.h"
@@ -175,8 +176,7 @@ taken(struct host *host, const char *name)
 	return takeover_begin(host_process(host, name));
 }
 
-ATF_TC_WITHOUT_HEAD(parent_distrusts);
-ATF_TC_BODY(parent_distrusts, tc)
+TEST(parent_distrusts)
 {
 	struct pair pair = all_start();
 	pid_t parent = pair.a->pid;
@@ -199,8 +199,7 @@ ATF_TC_BODY(parent_distrusts, tc)
  * Control characters in a log message are escaped, so that it cannot pretend to
  * be several lines.
  */
-ATF_TC_WITHOUT_HEAD(one_line);
-ATF_TC_BODY(one_line, tc)
+TEST(one_line)
 {
 	static const char text[] = "xyz\nerror parent: \rforged\033[0m";
 	uint8_t data[sizeof(uint32_t) + sizeof(text)];
@@ -224,8 +223,7 @@ ATF_TC_BODY(one_line, tc)
  * The netcfg process is replaced if it sends the parent IMSG_NETCFG_ADOPTED or
  * IMSG_END without having been asked for an answer.
  */
-ATF_TC_WITHOUT_HEAD(netcfg_speaks_unasked);
-ATF_TC_BODY(netcfg_speaks_unasked, tc)
+TEST(netcfg_speaks_unasked)
 {
 	const struct ctl_expose address = {.addr = 0x0a200001, .len = 12};
 	const struct imsg_netcfg_link nowhere = {.index = UINT32_MAX};
@@ -254,8 +252,7 @@ ATF_TC_BODY(netcfg_speaks_unasked, tc)
  * The engine may give the host an address only if the host is a node of
  * Kubernetes.
  */
-ATF_TC_WITHOUT_HEAD(engine_exposes);
-ATF_TC_BODY(engine_exposes, tc)
+TEST(engine_exposes)
 {
 	const struct ctl_expose address = {.addr = 0x0a200001, .len = 12};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -273,8 +270,7 @@ ATF_TC_BODY(engine_exposes, tc)
  * A message of the maximum size is refused, whatever its type, because the
  * control process is not allowed to send any message that long.
  */
-ATF_TC_WITHOUT_HEAD(no_type_of_any_size);
-ATF_TC_BODY(no_type_of_any_size, tc)
+TEST(no_type_of_any_size)
 {
 	static const uint8_t zeros[IMSG_DATA_MAX - 3];
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -308,8 +304,7 @@ taken_linked(struct host *host, const char *name, struct takeover *it)
  * If a child sends an invalid message to another child, the receiver tells the
  * parent, which restarts the sender.
  */
-ATF_TC_WITHOUT_HEAD(siblings_distrust);
-ATF_TC_BODY(siblings_distrust, tc)
+TEST(siblings_distrust)
 {
 	static const char *const siblings[] = {
 	    "engine", "control", "http", "kube", "netcfg", "dns", "docker"};
@@ -332,8 +327,7 @@ ATF_TC_BODY(siblings_distrust, tc)
  * If the two have no pipe between them, this cannot be true, so the parent
  * restarts the child that said it.
  */
-ATF_TC_WITHOUT_HEAD(strangers_are_not_accused);
-ATF_TC_BODY(strangers_are_not_accused, tc)
+TEST(strangers_are_not_accused)
 {
 	static const struct {
 		const char *accuser, *accused;
@@ -387,8 +381,7 @@ child_begin(struct imsgbuf *pipe)
 }
 
 /* A child that gets an invalid message from the parent exits with status 1. */
-ATF_TC_WITHOUT_HEAD(children_end);
-ATF_TC_BODY(children_end, tc)
+TEST(children_end)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int status;
@@ -458,8 +451,7 @@ child_accuses(struct imsgbuf *parent, enum proc_id proc)
  * direction of each pipe, the test plays both the parent and the child that
  * sends the message.
  */
-ATF_TC_WITHOUT_HEAD(links_distrust);
-ATF_TC_BODY(links_distrust, tc)
+TEST(links_distrust)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -567,8 +559,7 @@ flood_answers(struct takeover *engine, struct flood *flood)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(key_interface);
-ATF_TC_BODY(key_interface, tc)
+TEST(key_interface)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct flood flood = {0};
@@ -661,8 +652,7 @@ flood_answers_old(struct takeover *engine, struct flood *flood)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(key_interface_old);
-ATF_TC_BODY(key_interface_old, tc)
+TEST(key_interface_old)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -739,8 +729,7 @@ gets_old_key(struct takeover *engine)
  * The parent gives the engine no key for a peer that has not yet proved that it
  * knows the password. The protocol "weave" is the only exception.
  */
-ATF_TC_WITHOUT_HEAD(no_verifier);
-ATF_TC_BODY(no_verifier, tc)
+TEST(no_verifier)
 {
 	static const char *const protocols[] = {"hardened", "mixed", "weave"};
 	struct net *net = net_new(NET_ENCRYPTED);
@@ -759,21 +748,4 @@ ATF_TC_BODY(no_verifier, tc)
 		takeover_end(&engine);
 		host_stop(host);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, parent_distrusts);
-	ATF_TP_ADD_TC(tp, one_line);
-	ATF_TP_ADD_TC(tp, no_type_of_any_size);
-	ATF_TP_ADD_TC(tp, netcfg_speaks_unasked);
-	ATF_TP_ADD_TC(tp, engine_exposes);
-	ATF_TP_ADD_TC(tp, siblings_distrust);
-	ATF_TP_ADD_TC(tp, strangers_are_not_accused);
-	ATF_TP_ADD_TC(tp, children_end);
-	ATF_TP_ADD_TC(tp, links_distrust);
-	ATF_TP_ADD_TC(tp, key_interface);
-	ATF_TP_ADD_TC(tp, key_interface_old);
-	ATF_TP_ADD_TC(tp, no_verifier);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define NO_CAPS "0000000000000000"
 #define ONLY_NET_ADMIN "0000000000001000"
@@ -88,8 +89,7 @@ process_is_confined(pid_t pid, const char *caps)
 	    strncmp(value, "exe", 3) != 0, "%d is called exe", (int)pid);
 }
 
-ATF_TC_WITHOUT_HEAD(children_are_confined);
-ATF_TC_BODY(children_are_confined, tc)
+TEST(children_are_confined)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char ours[256], others[256];
@@ -142,8 +142,7 @@ engine_has_threads(struct host *host, size_t count)
 	globfree(&tasks);
 }
 
-ATF_TC_WITHOUT_HEAD(lanes_are_confined);
-ATF_TC_BODY(lanes_are_confined, tc)
+TEST(lanes_are_confined)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -180,8 +179,7 @@ process_empty_root(pid_t pid)
 	ATF_CHECK_EQ(0, system(command));
 }
 
-ATF_TC_WITHOUT_HEAD(roots_are_empty);
-ATF_TC_BODY(roots_are_empty, tc)
+TEST(roots_are_empty)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -210,8 +208,7 @@ process_sockets(pid_t pid)
  * These pipes are socket pairs, so /proc shows them as "socket:". What it shows
  * as "pipe:" is the event loop's own pipe for signals.
  */
-ATF_TC_WITHOUT_HEAD(descriptors_are_few);
-ATF_TC_BODY(descriptors_are_few, tc)
+TEST(descriptors_are_few)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t control, engine, netcfg, resolver;
@@ -243,8 +240,7 @@ ATF_TC_BODY(descriptors_are_few, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(parent_keeps_little);
-ATF_TC_BODY(parent_keeps_little, tc)
+TEST(parent_keeps_little)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static char value[65536];
@@ -266,8 +262,7 @@ ATF_TC_BODY(parent_keeps_little, tc)
 }
 
 /* Only the parent has the password in memory. */
-ATF_TC_WITHOUT_HEAD(password_stays);
-ATF_TC_BODY(password_stays, tc)
+TEST(password_stays)
 {
 	static const char *const all[] = {"engine", "control", "resolver",
 	    "netcfg", "http", "kube", "dns", "docker"};
@@ -292,8 +287,7 @@ ATF_TC_BODY(password_stays, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(engine_comes_back);
-ATF_TC_BODY(engine_comes_back, tc)
+TEST(engine_comes_back)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t old, pid;
@@ -316,8 +310,7 @@ ATF_TC_BODY(engine_comes_back, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(children_follow_the_parent);
-ATF_TC_BODY(children_follow_the_parent, tc)
+TEST(children_follow_the_parent)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t pids[PROCESS_CHILDREN_MAX];
@@ -335,17 +328,4 @@ ATF_TC_BODY(children_follow_the_parent, tc)
 	host_kill(pair.a, SIGKILL);
 	for (i = 0; i < n; i++)
 		NET_WAIT(5, !process_alive(pids[i]));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, children_are_confined);
-	ATF_TP_ADD_TC(tp, lanes_are_confined);
-	ATF_TP_ADD_TC(tp, roots_are_empty);
-	ATF_TP_ADD_TC(tp, descriptors_are_few);
-	ATF_TP_ADD_TC(tp, parent_keeps_little);
-	ATF_TP_ADD_TC(tp, password_stays);
-	ATF_TP_ADD_TC(tp, engine_comes_back);
-	ATF_TP_ADD_TC(tp, children_follow_the_parent);
-	return atf_no_error();
 }

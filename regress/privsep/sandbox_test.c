@@ -9,7 +9,6 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <seccomp.h>
@@ -21,6 +20,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/topology/routes.h"
 #include "weaved/engine/topology/topology.h"
 #include "weaved/privsep/child.h"
@@ -142,72 +142,37 @@ check_all_calls(enum proc_id proc)
 	}
 }
 
-ATF_TC(engine_calls);
-ATF_TC_HEAD(engine_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(engine_calls, tc)
+TEST_WITH(engine_calls, "require.user", "root")
 {
 	check_all_calls(PROC_ENGINE);
 }
 
-ATF_TC(control_calls);
-ATF_TC_HEAD(control_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(control_calls, tc)
+TEST_WITH(control_calls, "require.user", "root")
 {
 	check_all_calls(PROC_CONTROL);
 }
 
-ATF_TC(resolver_calls);
-ATF_TC_HEAD(resolver_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(resolver_calls, tc)
+TEST_WITH(resolver_calls, "require.user", "root")
 {
 	check_all_calls(PROC_RESOLVER);
 }
 
-ATF_TC(netcfg_calls);
-ATF_TC_HEAD(netcfg_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(netcfg_calls, tc)
+TEST_WITH(netcfg_calls, "require.user", "root")
 {
 	check_all_calls(PROC_NETCFG);
 }
 
-ATF_TC(http_calls);
-ATF_TC_HEAD(http_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(http_calls, tc)
+TEST_WITH(http_calls, "require.user", "root")
 {
 	check_all_calls(PROC_HTTP);
 }
 
-ATF_TC(dns_calls);
-ATF_TC_HEAD(dns_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(dns_calls, tc)
+TEST_WITH(dns_calls, "require.user", "root")
 {
 	check_all_calls(PROC_DNS);
 }
 
-ATF_TC(kube_calls);
-ATF_TC_HEAD(kube_calls, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(kube_calls, tc)
+TEST_WITH(kube_calls, "require.user", "root")
 {
 	check_all_calls(PROC_KUBE);
 }
@@ -255,12 +220,7 @@ check_undumpable(bool (*hide)(void))
 	close(end[1]);
 }
 
-ATF_TC(undumpable);
-ATF_TC_HEAD(undumpable, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(undumpable, tc)
+TEST_WITH(undumpable, "require.user", "root")
 {
 	prepare();
 	check_undumpable(hide_parent);
@@ -295,8 +255,7 @@ check_golden(enum proc_id proc)
 	fclose(f);
 }
 
-ATF_TC_WITHOUT_HEAD(golden_calls);
-ATF_TC_BODY(golden_calls, tc)
+TEST(golden_calls)
 {
 #ifdef WEAVED_SANITIZE
 	atf_tc_skip("the sanitizers' runtime needs more calls");
@@ -355,12 +314,7 @@ act_escape(long which)
 	}
 }
 
-ATF_TC(escapes);
-ATF_TC_HEAD(escapes, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(escapes, tc)
+TEST_WITH(escapes, "require.user", "root")
 {
 	static const enum proc_id procs[] = {
 	    PROC_ENGINE, PROC_CONTROL, PROC_NETCFG};
@@ -442,12 +396,7 @@ resolvers_survive(void (*act)(long))
 	}
 }
 
-ATF_TC(many_addresses);
-ATF_TC_HEAD(many_addresses, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(many_addresses, tc)
+TEST_WITH(many_addresses, "require.user", "root")
 {
 	resolvers_survive(act_sort);
 }
@@ -468,12 +417,7 @@ act_module(long unused)
 		_exit(1);
 }
 
-ATF_TC(modules);
-ATF_TC_HEAD(modules, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(modules, tc)
+TEST_WITH(modules, "require.user", "root")
 {
 #ifdef WEAVED_SANITIZE
 	atf_tc_skip("the sanitizers' runtime may load modules");
@@ -481,12 +425,7 @@ ATF_TC_BODY(modules, tc)
 	resolvers_survive(act_module);
 }
 
-ATF_TC(resolver_files);
-ATF_TC_HEAD(resolver_files, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(resolver_files, tc)
+TEST_WITH(resolver_files, "require.user", "root")
 {
 	prepare();
 	for (long which = 0; which < 3; which++) {
@@ -573,12 +512,7 @@ act_kube_escape(long which)
 	}
 }
 
-ATF_TC(kube_limits);
-ATF_TC_HEAD(kube_limits, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(kube_limits, tc)
+TEST_WITH(kube_limits, "require.user", "root")
 {
 	int status;
 
@@ -649,12 +583,7 @@ act_crowd(long unused)
 		_exit(1);
 }
 
-ATF_TC(engine_in_a_crowd);
-ATF_TC_HEAD(engine_in_a_crowd, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(engine_in_a_crowd, tc)
+TEST_WITH(engine_in_a_crowd, "require.user", "root")
 {
 	int status;
 
@@ -663,24 +592,4 @@ ATF_TC_BODY(engine_in_a_crowd, tc)
 	status = run(PROC_ENGINE, act_crowd, 0);
 	ATF_CHECK_MSG(WIFEXITED(status) && WEXITSTATUS(status) == SURVIVED,
 	    "status %#x", (unsigned int)status);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, engine_calls);
-	ATF_TP_ADD_TC(tp, control_calls);
-	ATF_TP_ADD_TC(tp, resolver_calls);
-	ATF_TP_ADD_TC(tp, netcfg_calls);
-	ATF_TP_ADD_TC(tp, http_calls);
-	ATF_TP_ADD_TC(tp, dns_calls);
-	ATF_TP_ADD_TC(tp, kube_calls);
-	ATF_TP_ADD_TC(tp, undumpable);
-	ATF_TP_ADD_TC(tp, golden_calls);
-	ATF_TP_ADD_TC(tp, escapes);
-	ATF_TP_ADD_TC(tp, many_addresses);
-	ATF_TP_ADD_TC(tp, modules);
-	ATF_TP_ADD_TC(tp, resolver_files);
-	ATF_TP_ADD_TC(tp, kube_limits);
-	ATF_TP_ADD_TC(tp, engine_in_a_crowd);
-	return atf_no_error();
 }

@@ -18,6 +18,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "weaved/privsep/landlock.h"
 #include "weaved/parent/descriptors.h"
 #include "weaved/weaved.h"
@@ -66,8 +67,7 @@ parent_unconfined(const char *measure)
 	host_start(host);
 }
 
-ATF_TC_WITHOUT_HEAD(parent_landlock_fails);
-ATF_TC_BODY(parent_landlock_fails, tc)
+TEST(parent_landlock_fails)
 {
 	if (landlock_version() == 0)
 		atf_tc_skip("this kernel has no Landlock");
@@ -75,16 +75,14 @@ ATF_TC_BODY(parent_landlock_fails, tc)
 	parent_unconfined("missing: landlock");
 }
 
-ATF_TC_WITHOUT_HEAD(parent_seccomp_fails);
-ATF_TC_BODY(parent_seccomp_fails, tc)
+TEST(parent_seccomp_fails)
 {
 	/* libseccomp takes this error for a sign that the call exists. */
 	fail_call(SCMP_SYS(seccomp), EINVAL);
 	parent_unconfined("missing: seccomp");
 }
 
-ATF_TC_WITHOUT_HEAD(strict_without_landlock);
-ATF_TC_BODY(strict_without_landlock, tc)
+TEST(strict_without_landlock)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -100,8 +98,7 @@ ATF_TC_BODY(strict_without_landlock, tc)
 	ATF_CHECK(host_log_has(host, "cannot start"));
 }
 
-ATF_TC_WITHOUT_HEAD(required_without_landlock);
-ATF_TC_BODY(required_without_landlock, tc)
+TEST(required_without_landlock)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -123,8 +120,7 @@ refused(const char *path)
 	    "%s", error);
 }
 
-ATF_TC_WITHOUT_HEAD(root_of_children);
-ATF_TC_BODY(root_of_children, tc)
+TEST(root_of_children)
 {
 	char error[CONF_ERROR_MAX];
 	struct stat st;
@@ -150,8 +146,7 @@ ATF_TC_BODY(root_of_children, tc)
 	refused(DIRECTORY);
 }
 
-ATF_TC_WITHOUT_HEAD(closed);
-ATF_TC_BODY(closed, tc)
+TEST(closed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -213,8 +208,7 @@ syslog_has(struct host *host, const char *text)
 }
 
 /* Without -d, syslog says why the daemon did not start. */
-ATF_TC_WITHOUT_HEAD(syslog_at_start);
-ATF_TC_BODY(syslog_at_start, tc)
+TEST(syslog_at_start)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -237,16 +231,4 @@ ATF_TC_BODY(syslog_at_start, tc)
 	    20, syslog_has(host, "the device of this name is not a bridge"));
 	net_run(host->ns,
 	    "grep -q 'the device of this name is not a bridge' error");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, syslog_at_start);
-	ATF_TP_ADD_TC(tp, strict_without_landlock);
-	ATF_TP_ADD_TC(tp, required_without_landlock);
-	ATF_TP_ADD_TC(tp, parent_landlock_fails);
-	ATF_TP_ADD_TC(tp, parent_seccomp_fails);
-	ATF_TP_ADD_TC(tp, root_of_children);
-	ATF_TP_ADD_TC(tp, closed);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "weaved/privsep/child.h"
 #include "weaved/privsep/sandbox.h"
 
@@ -310,12 +311,7 @@ live(struct pair *pair)
 	NET_WAIT(30, host_has_cause(pair->a, CAUSE_PASSWORD));
 }
 
-ATF_TC(all);
-ATF_TC_HEAD(all, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "strace");
-}
-ATF_TC_BODY(all, tc)
+TEST_WITH(all, "require.progs", "strace")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char path[160];
@@ -356,10 +352,4 @@ ATF_TC_BODY(all, tc)
 				is_rare(name, *call),
 			    "%s may %s and never does", name, *call);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, all);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 #include <linux/virtio_net.h>
 #include <netinet/in.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/frame/frame.h"
 #include "weaved/engine/overlay/overlay.h"
 #include "weaved/shared/offload.h"
@@ -35,13 +36,12 @@
 	    OFFLOAD_UDP_RECEIVE | OFFLOAD_COALESCE)
 
 #define OVERLAY_TEST(name, text)                               \
-	ATF_TC(name);                                          \
-	ATF_TC_HEAD(name, tc)                                  \
+	static void test_##name##_head(atf_tc_t *tc)           \
 	{                                                      \
 		atf_tc_set_md_var(tc, "descr", text);          \
 		atf_tc_set_md_var(tc, "require.user", "root"); \
 	}                                                      \
-	ATF_TC_BODY(name, tc)
+	TEST_CASE(test_##name, #name, test_##name##_head, NULL)
 
 struct node {
 	/* 1 to NODES; also the id of all connections to this node */

@@ -2,6 +2,7 @@
 #ifndef LIB_HOSTS_LANES_H
 #define LIB_HOSTS_LANES_H
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/load.h"
 #include "regress/lib/hosts/pair.h"
 
@@ -19,25 +20,18 @@
  * Defines the cases NAME and NAME_tsan. The second one runs the weaved that was
  * built with ThreadSanitizer.
  */
-#define LANES_CASES(name)                 \
-	static void name##_body(void);    \
-	ATF_TC_WITHOUT_HEAD(name);        \
-	ATF_TC_BODY(name, tc)             \
-	{                                 \
-		name##_body();            \
-	}                                 \
-	ATF_TC_WITHOUT_HEAD(name##_tsan); \
-	ATF_TC_BODY(name##_tsan, tc)      \
-	{                                 \
-		lanes_use_tsan();         \
-		name##_body();            \
-	}                                 \
+#define LANES_CASES(name)              \
+	static void name##_body(void); \
+	TEST(name)                     \
+	{                              \
+		name##_body();         \
+	}                              \
+	TEST(name##_tsan)              \
+	{                              \
+		lanes_use_tsan();      \
+		name##_body();         \
+	}                              \
 	static void name##_body(void)
-#define LANES_ADD(tp, name)                     \
-	do {                                    \
-		ATF_TP_ADD_TC(tp, name);        \
-		ATF_TP_ADD_TC(tp, name##_tsan); \
-	} while (0)
 
 void lanes_use_tsan(void);
 /* Sets the option "workers", and begins to note the host's source ports. */

@@ -11,6 +11,7 @@
 
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define GATEWAY "10.32.9.1"
 #define CURES_MAX 4
@@ -151,8 +152,7 @@ beside(const char *name, int cures)
 }
 
 #define BESIDE(name, cures)             \
-	ATF_TC_WITHOUT_HEAD(name);      \
-	ATF_TC_BODY(name, tc)           \
+	TEST(name)                      \
 	{                               \
 		beside(#name, (cures)); \
 	}
@@ -172,8 +172,7 @@ BESIDE(newer_nft, 0)
  * outside, but the outside still cannot reach them. The firewall comes later
  * than the daemon, as when Docker is installed.
  */
-ATF_TC_WITHOUT_HEAD(docker_alone);
-ATF_TC_BODY(docker_alone, tc)
+TEST(docker_alone)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	struct host *outside = net_host(pair.net);
@@ -235,8 +234,7 @@ publish(const char *name, const char *rules, int cures)
 }
 
 /* An older weaved has left these rules. */
-ATF_TC_WITHOUT_HEAD(published);
-ATF_TC_BODY(published, tc)
+TEST(published)
 {
 	publish("docker",
 	    "iptables-nft -A FORWARD -i weave -j ACCEPT && iptables-nft -A FORWARD "
@@ -244,14 +242,12 @@ ATF_TC_BODY(published, tc)
 	    0);
 }
 
-ATF_TC_WITHOUT_HEAD(published_legacy);
-ATF_TC_BODY(published_legacy, tc)
+TEST(published_legacy)
 {
 	publish("docker_legacy", ":", 1);
 }
 
-ATF_TC_WITHOUT_HEAD(published_nft);
-ATF_TC_BODY(published_nft, tc)
+TEST(published_nft)
 {
 	publish("proxy_nftables",
 	    "nft 'table inet wall { chain c { type filter hook forward priority 0; policy drop; }; }'",
@@ -259,8 +255,7 @@ ATF_TC_BODY(published_nft, tc)
 }
 
 /* The daemon adds no rules to a table other than "filter". */
-ATF_TC_WITHOUT_HEAD(mangle);
-ATF_TC_BODY(mangle, tc)
+TEST(mangle)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -274,8 +269,7 @@ ATF_TC_BODY(mangle, tc)
 }
 
 /* The kernel's settings that a node needs. */
-ATF_TC_WITHOUT_HEAD(settings);
-ATF_TC_BODY(settings, tc)
+TEST(settings)
 {
 	static const char off[] =
 	    "sysctl -qw net.bridge.bridge-nf-call-iptables=0 "
@@ -300,8 +294,7 @@ ATF_TC_BODY(settings, tc)
 }
 
 /* Rules of Weave Net that appear while the daemon runs. */
-ATF_TC_WITHOUT_HEAD(weave);
-ATF_TC_BODY(weave, tc)
+TEST(weave)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -316,25 +309,4 @@ ATF_TC_BODY(weave, tc)
 	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK_EQ(2, cure(pair.a));
 	pair_require(&pair);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, debian);
-	ATF_TP_ADD_TC(tp, firewalld);
-	ATF_TP_ADD_TC(tp, ufw);
-	ATF_TP_ADD_TC(tp, docker);
-	ATF_TP_ADD_TC(tp, docker_legacy);
-	ATF_TP_ADD_TC(tp, proxy_iptables);
-	ATF_TP_ADD_TC(tp, proxy_nftables);
-	ATF_TP_ADD_TC(tp, expressions);
-	ATF_TP_ADD_TC(tp, newer_nft);
-	ATF_TP_ADD_TC(tp, docker_alone);
-	ATF_TP_ADD_TC(tp, published);
-	ATF_TP_ADD_TC(tp, published_legacy);
-	ATF_TP_ADD_TC(tp, published_nft);
-	ATF_TP_ADD_TC(tp, mangle);
-	ATF_TP_ADD_TC(tp, settings);
-	ATF_TP_ADD_TC(tp, weave);
-	return atf_no_error();
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
@@ -33,8 +34,7 @@ warning(const struct foreign_needs *needs, const char *rules)
 	return found[HOST_DROP].cause;
 }
 
-ATF_TC_WITHOUT_HEAD(chains);
-ATF_TC_BODY(chains, tc)
+TEST(chains)
 {
 	struct foreign_needs needs = {"weave"};
 
@@ -56,8 +56,7 @@ ATF_TC_BODY(chains, tc)
 }
 
 /* A chain that drops is no problem if it accepts what the pods need. */
-ATF_TC_WITHOUT_HEAD(accepts);
-ATF_TC_BODY(accepts, tc)
+TEST(accepts)
 {
 	static const struct {
 		const char *rules;
@@ -95,8 +94,7 @@ ATF_TC_BODY(accepts, tc)
  * Operators paste the command in a warning into a shell. So there is no warning
  * about a chain whose names a shell would interpret.
  */
-ATF_TC_WITHOUT_HEAD(names);
-ATF_TC_BODY(names, tc)
+TEST(names)
 {
 	static const char *const names[] = {
 	    "a';id;'", "$(id)", "`id`", "-f", "a\033[2J", "a;b"};
@@ -120,8 +118,7 @@ ATF_TC_BODY(names, tc)
 	"chain " chain " { " rules "; }; }"
 
 /* Rules as firewalld 1.3 and 0.9 write them. */
-ATF_TC_WITHOUT_HEAD(firewalld);
-ATF_TC_BODY(firewalld, tc)
+TEST(firewalld)
 {
 	const struct foreign_needs needs = {"weave"};
 
@@ -159,8 +156,7 @@ require_left(const char *rules)
  * Weave Net's rules are removed. Other programs' rules about the bridge are
  * removed only if "all" is true. All other rules remain.
  */
-ATF_TC_WITHOUT_HEAD(weave);
-ATF_TC_BODY(weave, tc)
+TEST(weave)
 {
 	start();
 	net_run(ns,
@@ -179,14 +175,4 @@ ATF_TC_BODY(weave, tc)
 	    "oifname weave ip saddr 192.0.2.1 drop oifname weave drop");
 	ATF_CHECK(foreign_rules_remove_weave("weave", true));
 	require_left("oifname weaver drop jump WEAVELIKE");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, chains);
-	ATF_TP_ADD_TC(tp, accepts);
-	ATF_TP_ADD_TC(tp, names);
-	ATF_TP_ADD_TC(tp, firewalld);
-	ATF_TP_ADD_TC(tp, weave);
-	return atf_no_error();
 }

@@ -8,6 +8,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define GATEWAY "10.32.9.1"
 #define VXLAN_PORT (NET_PORT + 1)
@@ -56,8 +57,7 @@ send_to(int s, const char *address, uint16_t port, const void *data, size_t len)
 }
 
 /* A packet that conntrack calls invalid does not leave unmasqueraded. */
-ATF_TC_WITHOUT_HEAD(invalid);
-ATF_TC_BODY(invalid, tc)
+TEST(invalid)
 {
 	const struct tcphdr late = {.source = htons(5),
 	    .dest = htons(7),
@@ -75,8 +75,7 @@ ATF_TC_BODY(invalid, tc)
 }
 
 /* Pods cannot send to the fast path's port of a host, but to that of a pod. */
-ATF_TC_WITHOUT_HEAD(pod_vxlan);
-ATF_TC_BODY(pod_vxlan, tc)
+TEST(pod_vxlan)
 {
 	static const char packet[33] = {0x08};
 	struct pair pair = start();
@@ -98,8 +97,7 @@ ATF_TC_BODY(pod_vxlan, tc)
  * A mark passes neither from a pod's packet to the VXLAN packet, nor back. The
  * VXLAN packets have no entries in conntrack.
  */
-ATF_TC_WITHOUT_HEAD(fast_path);
-ATF_TC_BODY(fast_path, tc)
+TEST(fast_path)
 {
 	struct pair pair = start();
 
@@ -125,8 +123,7 @@ ATF_TC_BODY(fast_path, tc)
  * A server outside keeps sending to a pod that is deleted, by DEL or with its
  * interface. The next pod with that address gets nothing of it.
  */
-ATF_TC_WITHOUT_HEAD(stale_flow);
-ATF_TC_BODY(stale_flow, tc)
+TEST(stale_flow)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net), *outside = net_host(net);
@@ -176,8 +173,7 @@ ATF_TC_BODY(stale_flow, tc)
 }
 
 /* A rule set that is saved as docs/install.md says loads without the pods. */
-ATF_TC_WITHOUT_HEAD(saved);
-ATF_TC_BODY(saved, tc)
+TEST(saved)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = guarded_host(net, 1);
@@ -191,14 +187,4 @@ ATF_TC_BODY(saved, tc)
 	net_run(net_namespace(net),
 	    "nft -f %s/saved && test \"$(nft list tables)\" = 'table ip other'",
 	    net->directory);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, saved);
-	ATF_TP_ADD_TC(tp, stale_flow);
-	ATF_TP_ADD_TC(tp, invalid);
-	ATF_TP_ADD_TC(tp, pod_vxlan);
-	ATF_TP_ADD_TC(tp, fast_path);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/nft/nft.h"
 #include "weaved/netcfg/rules.h"
 
@@ -127,14 +128,12 @@ compare(uint8_t family, const char *const *rules, size_t n)
 	require_like(text);
 }
 
-ATF_TC_WITHOUT_HEAD(inet);
-ATF_TC_BODY(inet, tc)
+TEST(inet)
 {
 	compare(NFPROTO_INET, inet_rules, COUNT(inet_rules));
 }
 
-ATF_TC_WITHOUT_HEAD(bridge);
-ATF_TC_BODY(bridge, tc)
+TEST(bridge)
 {
 	compare(NFPROTO_BRIDGE, bridge_rules, COUNT(bridge_rules));
 }
@@ -147,8 +146,7 @@ add_range(struct nft_batch *batch, uint32_t first, uint32_t last)
 	nft_add_range(batch, "ranges", &from, &to);
 }
 
-ATF_TC_WITHOUT_HEAD(elements);
-ATF_TC_BODY(elements, tc)
+TEST(elements)
 {
 	static const char name[IFNAMSIZ] = "weave";
 	const uint32_t index = 77, class = 0x10002;
@@ -199,8 +197,7 @@ count(const struct nft_element *element, void *arg)
 }
 
 /* A transaction and a list may be larger than the buffers of a socket. */
-ATF_TC_WITHOUT_HEAD(large);
-ATF_TC_BODY(large, tc)
+TEST(large)
 {
 	struct nft_batch batch;
 	size_t n = 0;
@@ -229,8 +226,7 @@ require_refused(struct nft_batch *batch, const char *said)
 	ATF_CHECK(!nft_has_chain(NFPROTO_INET, "t", "c"));
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	static const char *const wrong[] = {"", "ip saddr", "ip saddr 1.2.3",
 	    "ip saddr 1.2.3.4/33", "th dport 65536", "th dport != 1-2",
@@ -271,8 +267,7 @@ ATF_TC_BODY(refused, tc)
 	"ip saddr " net " ip daddr != " net " masquerade fully-random\n"
 
 /* Only some exposed addresses are masqueraded, and not for this host's pods. */
-ATF_TC_WITHOUT_HEAD(masquerade);
-ATF_TC_BODY(masquerade, tc)
+TEST(masquerade)
 {
 	static const struct ctl_expose exposed[] = {
 	    {.addr = 0x0a200901, .len = 12},
@@ -304,15 +299,4 @@ ATF_TC_BODY(masquerade, tc)
 	ATF_CHECK(rules_exist("weave"));
 	ATF_CHECK(rules_remove("weave", &why) && rules_remove("weave", &why));
 	ATF_CHECK(!rules_exist("weave"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, inet);
-	ATF_TP_ADD_TC(tp, bridge);
-	ATF_TP_ADD_TC(tp, elements);
-	ATF_TP_ADD_TC(tp, large);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, masquerade);
-	return atf_no_error();
 }

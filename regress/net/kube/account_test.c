@@ -11,6 +11,7 @@
 
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
 static char output[65536];
 
@@ -26,8 +27,7 @@ says(struct host *host, const char *command, const char *text)
  * still open. The token is read again at once. In a minute each would try
  * six times.
  */
-ATF_TC_WITHOUT_HEAD(namespaces_renew_token);
-ATF_TC_BODY(namespaces_renew_token, tc)
+TEST(namespaces_renew_token)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -47,8 +47,7 @@ ATF_TC_BODY(namespaces_renew_token, tc)
 	ATF_CHECK_EQ(1, kubeapi_get(api, KUBEAPI_WATCHES));
 }
 
-ATF_TC_WITHOUT_HEAD(new_authority);
-ATF_TC_BODY(new_authority, tc)
+TEST(new_authority)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -76,8 +75,7 @@ replace(const char *path, const char *by, const char *text)
  * The name server is silent, as the cluster's is before pods have a network.
  * Later the name is known, then unknown again, and then it moves.
  */
-ATF_TC_WITHOUT_HEAD(server_by_name);
-ATF_TC_BODY(server_by_name, tc)
+TEST(server_by_name)
 {
 	const struct sockaddr_in sin = {
 	    AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
@@ -124,12 +122,4 @@ ATF_TC_BODY(server_by_name, tc)
 	kubeapi_set_fault(api, KUBEAPI_FINE);
 	kubeapi_node(api, "other", "10.77.0.81");
 	NET_WAIT(30, says(host, "status targets", "10.77.0.81"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, namespaces_renew_token);
-	ATF_TP_ADD_TC(tp, new_authority);
-	ATF_TP_ADD_TC(tp, server_by_name);
-	return atf_no_error();
 }

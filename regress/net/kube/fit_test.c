@@ -9,6 +9,7 @@
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
 static struct net *net;
 static struct kubeapi *api;
@@ -64,8 +65,7 @@ starts(const char *service, const char *range)
 	return host->pid != 0;
 }
 
-ATF_TC_WITHOUT_HEAD(services_inside);
-ATF_TC_BODY(services_inside, tc)
+TEST(services_inside)
 {
 	begin();
 	ATF_REQUIRE(!starts("10.43.0.1", "10.32.0.0/12"));
@@ -97,8 +97,7 @@ set_cidrs(const char *json, const char *named)
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
 
 /* This is only a note, because kube-proxy may not know the cluster's range. */
-ATF_TC_WITHOUT_HEAD(pod_cidr);
-ATF_TC_BODY(pod_cidr, tc)
+TEST(pod_cidr)
 {
 	begin();
 	host_start(host);
@@ -113,8 +112,7 @@ ATF_TC_BODY(pod_cidr, tc)
 	NET_WAIT(30, host_doctor_says(host, "this node has IPv6"));
 }
 
-ATF_TC_WITHOUT_HEAD(no_plugin);
-ATF_TC_BODY(no_plugin, tc)
+TEST(no_plugin)
 {
 	begin();
 	kubeapi_node_has(api, "host2",
@@ -130,8 +128,7 @@ ATF_TC_BODY(no_plugin, tc)
 }
 
 /* Nodes that cannot run weaved are not dialled, and IPAM waits for none. */
-ATF_TC_WITHOUT_HEAD(foreign_nodes);
-ATF_TC_BODY(foreign_nodes, tc)
+TEST(foreign_nodes)
 {
 	static const char *const nodes[][3] = {
 	    {"windows", "10.77.0.80",
@@ -169,8 +166,7 @@ list_pod(const char *name, const char *address)
  * The pod "old" is like those that Weave Net attached: its port has no record.
  * The other network has given "stray" an address that one of our pods has, too.
  */
-ATF_TC_WITHOUT_HEAD(pods_elsewhere);
-ATF_TC_BODY(pods_elsewhere, tc)
+TEST(pods_elsewhere)
 {
 	struct pod *web, *old;
 
@@ -194,8 +190,7 @@ ATF_TC_BODY(pods_elsewhere, tc)
 }
 
 /* Without the right to list pods, a note says what weaved cannot know. */
-ATF_TC_WITHOUT_HEAD(pods_forbidden);
-ATF_TC_BODY(pods_forbidden, tc)
+TEST(pods_forbidden)
 {
 	begin();
 	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
@@ -208,8 +203,7 @@ ATF_TC_BODY(pods_forbidden, tc)
 }
 
 /* Only the other node dials, so that its connection is listed as inbound. */
-ATF_TC_WITHOUT_HEAD(deleted_node);
-ATF_TC_BODY(deleted_node, tc)
+TEST(deleted_node)
 {
 	struct host *other;
 
@@ -229,8 +223,7 @@ ATF_TC_BODY(deleted_node, tc)
 }
 
 /* With Kubernetes a node finishes by itself, so asking for that is no error. */
-ATF_TC_WITHOUT_HEAD(finish_again);
-ATF_TC_BODY(finish_again, tc)
+TEST(finish_again)
 {
 	net = net_new(NET_ENCRYPTED);
 	api = kubeapi_new(net_host(net));
@@ -241,8 +234,7 @@ ATF_TC_BODY(finish_again, tc)
 }
 
 /* The nodes' internal addresses lead nowhere. The status must not mind that. */
-ATF_TC_WITHOUT_HEAD(external_addresses);
-ATF_TC_BODY(external_addresses, tc)
+TEST(external_addresses)
 {
 	static char json[2][256];
 	struct host *nodes[2];
@@ -288,8 +280,7 @@ restart_with(const char *range)
  * The node's former address stays only as long as pods need it as their
  * gateway. The operator's address stays.
  */
-ATF_TC_WITHOUT_HEAD(changed_range);
-ATF_TC_BODY(changed_range, tc)
+TEST(changed_range)
 {
 	int pod;
 
@@ -315,8 +306,7 @@ ATF_TC_BODY(changed_range, tc)
 /* Each of the operator's addresses differs from a twin in one respect. */
 #define OPERATORS "fd00:7::1/64 fd00:8::2/108"
 
-ATF_TC_WITHOUT_HEAD(changed_prefix);
-ATF_TC_BODY(changed_prefix, tc)
+TEST(changed_prefix)
 {
 	int pod;
 
@@ -346,20 +336,4 @@ ATF_TC_BODY(changed_prefix, tc)
 	NET_WAIT(30, bridge_has("fd00:3::a20:1/108 " OPERATORS));
 	restart_with("fd00:4::/64");
 	NET_WAIT(30, bridge_has("fd00:4::a20:1/108 " OPERATORS));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, services_inside);
-	ATF_TP_ADD_TC(tp, pod_cidr);
-	ATF_TP_ADD_TC(tp, no_plugin);
-	ATF_TP_ADD_TC(tp, foreign_nodes);
-	ATF_TP_ADD_TC(tp, pods_elsewhere);
-	ATF_TP_ADD_TC(tp, pods_forbidden);
-	ATF_TP_ADD_TC(tp, deleted_node);
-	ATF_TP_ADD_TC(tp, finish_again);
-	ATF_TP_ADD_TC(tp, external_addresses);
-	ATF_TP_ADD_TC(tp, changed_range);
-	ATF_TP_ADD_TC(tp, changed_prefix);
-	return atf_no_error();
 }

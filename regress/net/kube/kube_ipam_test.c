@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/kube/kube_net.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/peers.h"
 
 static char output[65536];
@@ -72,8 +73,7 @@ bridge_address(struct host *host)
  * A node without pods reaches the pods of other nodes as soon as Kubernetes
  * knows that the network of this node is available.
  */
-ATF_TC_WITHOUT_HEAD(node_without_pods);
-ATF_TC_BODY(node_without_pods, tc)
+TEST(node_without_pods)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;
@@ -112,8 +112,7 @@ ATF_TC_BODY(node_without_pods, tc)
  * No host allocates addresses before it knows the list of nodes, because only
  * the list tells how many hosts must agree on who owns which addresses.
  */
-ATF_TC_WITHOUT_HEAD(election_waits);
-ATF_TC_BODY(election_waits, tc)
+TEST(election_waits)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;
@@ -139,8 +138,7 @@ ATF_TC_BODY(election_waits, tc)
 /*
  * When a node is gone, exactly one of the other nodes takes over its addresses.
  */
-ATF_TC_WITHOUT_HEAD(reclaimed_once);
-ATF_TC_BODY(reclaimed_once, tc)
+TEST(reclaimed_once)
 {
 	struct kube_net it = kube_net_new(3);
 	struct host *a, *b, *c;
@@ -187,8 +185,7 @@ ATF_TC_BODY(reclaimed_once, tc)
  * when it comes back. It does not use its former addresses, neither for pods
  * nor for its bridge.
  */
-ATF_TC_WITHOUT_HEAD(taken_out_begins_anew);
-ATF_TC_BODY(taken_out_begins_anew, tc)
+TEST(taken_out_begins_anew)
 {
 	struct kube_net it = kube_net_new(2);
 	struct host *a, *b;
@@ -240,8 +237,7 @@ ATF_TC_BODY(taken_out_begins_anew, tc)
  * addresses of a removed peer, weaved leaves them to that router, unless the
  * router itself is missing from the list.
  */
-ATF_TC_WITHOUT_HEAD(others_take);
-ATF_TC_BODY(others_take, tc)
+TEST(others_take)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char map[] =
@@ -298,8 +294,7 @@ ATF_TC_BODY(others_take, tc)
  * Kubernetes limits the size of the peer list. The daemon warns before the list
  * has no room for new nodes.
  */
-ATF_TC_WITHOUT_HEAD(list_is_nearly_full);
-ATF_TC_BODY(list_is_nearly_full, tc)
+TEST(list_is_nearly_full)
 {
 	struct kube_net it = kube_net_new(1);
 	const char *text = cause_words(CAUSE_PEERS_FULL);
@@ -320,8 +315,7 @@ ATF_TC_BODY(list_is_nearly_full, tc)
 }
 
 /* The log names what has no effect in the ConfigMap of Weave Net's guides. */
-ATF_TC_WITHOUT_HEAD(unused_settings_are_named);
-ATF_TC_BODY(unused_settings_are_named, tc)
+TEST(unused_settings_are_named)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char *const texts[][2] = {
@@ -362,8 +356,7 @@ conflict_first(void *arg)
 	kubeapi_set_map(contested, kubeapi_map(contested));
 }
 
-ATF_TC_WITHOUT_HEAD(conflicts_are_retried);
-ATF_TC_BODY(conflicts_are_retried, tc)
+TEST(conflicts_are_retried)
 {
 	struct kube_net it = kube_net_new(1);
 	static unsigned left = 3;
@@ -389,8 +382,7 @@ write_result(const char *directory, const char *name, const char *text)
 }
 
 /* Pods that Weave Net started keep their addresses. */
-ATF_TC_WITHOUT_HEAD(running_pods_are_claimed);
-ATF_TC_BODY(running_pods_are_claimed, tc)
+TEST(running_pods_are_claimed)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char result[] =
@@ -444,18 +436,4 @@ ATF_TC_BODY(running_pods_are_claimed, tc)
 	net_run(host->ns, "cd %s && seq 10000 | xargs touch", host->directory);
 	ATF_CHECK(host_ctl(host, output, sizeof(output), line) != 0);
 	ATF_CHECK(strstr(output, "too many files for weavectl") != NULL);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, node_without_pods);
-	ATF_TP_ADD_TC(tp, election_waits);
-	ATF_TP_ADD_TC(tp, reclaimed_once);
-	ATF_TP_ADD_TC(tp, taken_out_begins_anew);
-	ATF_TP_ADD_TC(tp, others_take);
-	ATF_TP_ADD_TC(tp, list_is_nearly_full);
-	ATF_TP_ADD_TC(tp, unused_settings_are_named);
-	ATF_TP_ADD_TC(tp, conflicts_are_retried);
-	ATF_TP_ADD_TC(tp, running_pods_are_claimed);
-	return atf_no_error();
 }

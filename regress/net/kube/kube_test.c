@@ -13,6 +13,7 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/takeover.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 #include "weaved/weaved.h"
 
 static char output[65536];
@@ -29,8 +30,7 @@ count_targets(struct host *host)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(nodes_become_targets);
-ATF_TC_BODY(nodes_become_targets, tc)
+TEST(nodes_become_targets)
 {
 	struct kube_net it = kube_net_new(3);
 
@@ -64,8 +64,7 @@ ATF_TC_BODY(nodes_become_targets, tc)
 }
 
 /* Peers that the operator configured stay when their node is deleted. */
-ATF_TC_WITHOUT_HEAD(operators_targets_stay);
-ATF_TC_BODY(operators_targets_stay, tc)
+TEST(operators_targets_stay)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -85,8 +84,7 @@ ATF_TC_BODY(operators_targets_stay, tc)
  * If a node changes while one of the daemon's processes is down, the change is
  * noticed after the restart.
  */
-ATF_TC_WITHOUT_HEAD(children_come_back);
-ATF_TC_BODY(children_come_back, tc)
+TEST(children_come_back)
 {
 	struct kube_net it = kube_net_new(1);
 	static const char *const names[] = {"kube", "control", "engine"};
@@ -110,8 +108,7 @@ ATF_TC_BODY(children_come_back, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(many_pages);
-ATF_TC_BODY(many_pages, tc)
+TEST(many_pages)
 {
 	struct kube_net it = kube_net_new(1);
 	char name[16], address[16];
@@ -130,8 +127,7 @@ ATF_TC_BODY(many_pages, tc)
  * The kube process survives whatever the server sends. When the server works
  * again, the list of nodes becomes correct again.
  */
-ATF_TC_WITHOUT_HEAD(server_misbehaves);
-ATF_TC_BODY(server_misbehaves, tc)
+TEST(server_misbehaves)
 {
 	struct kube_net it = kube_net_new(1);
 	static const struct {
@@ -171,8 +167,7 @@ ATF_TC_BODY(server_misbehaves, tc)
 }
 
 /* The kube process ends a request if the answer takes too long. */
-ATF_TC_WITHOUT_HEAD(slow_server);
-ATF_TC_BODY(slow_server, tc)
+TEST(slow_server)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -189,8 +184,7 @@ ATF_TC_BODY(slow_server, tc)
  * If the server vanishes without closing its connections, the kube process
  * notices that soon. Otherwise it would wait for changes that never come.
  */
-ATF_TC_WITHOUT_HEAD(server_vanishes);
-ATF_TC_BODY(server_vanishes, tc)
+TEST(server_vanishes)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -204,8 +198,7 @@ ATF_TC_BODY(server_vanishes, tc)
 	NET_WAIT(60, kube_has_target(host, "10.77.0.80"));
 }
 
-ATF_TC_WITHOUT_HEAD(token_rotates);
-ATF_TC_BODY(token_rotates, tc)
+TEST(token_rotates)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -234,8 +227,7 @@ ATF_TC_BODY(token_rotates, tc)
  * A busy server says when it allows the next try, and the daemon waits that
  * long. Otherwise its first retry would come within a second.
  */
-ATF_TC_WITHOUT_HEAD(busy_server);
-ATF_TC_BODY(busy_server, tc)
+TEST(busy_server)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -257,8 +249,7 @@ ATF_TC_BODY(busy_server, tc)
  * The token is sent only to a server whose certificate was signed by the
  * account's CA.
  */
-ATF_TC_WITHOUT_HEAD(wrong_ca_is_refused);
-ATF_TC_BODY(wrong_ca_is_refused, tc)
+TEST(wrong_ca_is_refused)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -269,8 +260,7 @@ ATF_TC_BODY(wrong_ca_is_refused, tc)
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_name_is_refused);
-ATF_TC_BODY(wrong_name_is_refused, tc)
+TEST(wrong_name_is_refused)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -283,8 +273,7 @@ ATF_TC_BODY(wrong_name_is_refused, tc)
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
 }
 
-ATF_TC_WITHOUT_HEAD(condition_is_set);
-ATF_TC_BODY(condition_is_set, tc)
+TEST(condition_is_set)
 {
 	struct kube_net it = kube_net_new(2);
 
@@ -312,8 +301,7 @@ ATF_TC_BODY(condition_is_set, tc)
  * that iptables-nft can read, because otherwise it refuses the whole table. The
  * bridge may have a name that is a keyword of nft(8).
  */
-ATF_TC_WITHOUT_HEAD(docker_drops);
-ATF_TC_BODY(docker_drops, tc)
+TEST(docker_drops)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -341,8 +329,7 @@ ATF_TC_BODY(docker_drops, tc)
  * The kube process reads the daemon's status, and must accept one that contains
  * a warning about the host.
  */
-ATF_TC_WITHOUT_HEAD(host_has_warnings);
-ATF_TC_BODY(host_has_warnings, tc)
+TEST(host_has_warnings)
 {
 	struct kube_net it = kube_net_new(1);
 	struct host *host = &it.net->hosts[1];
@@ -382,8 +369,7 @@ log_ends_with(struct host *host, const char *text)
  * lines of each pod's log. So these lines must contain the state of the mesh,
  * however much is logged.
  */
-ATF_TC_WITHOUT_HEAD(state_is_repeated);
-ATF_TC_BODY(state_is_repeated, tc)
+TEST(state_is_repeated)
 {
 	struct kube_net it = kube_net_new(2);
 	static const char state[] =
@@ -426,8 +412,7 @@ next_question(struct takeover *control, struct imsg *imsg)
  * While the engine is away, the kube process repeats its request, but at most
  * about once a second.
  */
-ATF_TC_WITHOUT_HEAD(engine_is_away);
-ATF_TC_BODY(engine_is_away, tc)
+TEST(engine_is_away)
 {
 	struct kube_net it = kube_net_new(1);
 	const struct ctl_end busy = {.status = 1, .text = "it is starting"};
@@ -459,8 +444,7 @@ ATF_TC_BODY(engine_is_away, tc)
  * If the daemon's list of addresses to dial is full, so that the daemon refuses
  * a node's address, the kube process sends that address again later.
  */
-ATF_TC_WITHOUT_HEAD(refused_target_is_sent_again);
-ATF_TC_BODY(refused_target_is_sent_again, tc)
+TEST(refused_target_is_sent_again)
 {
 	struct kube_net it = kube_net_new(1);
 	const struct ctl_end refusal = {.status = 1, .text = "it is full"};
@@ -494,8 +478,7 @@ ATF_TC_BODY(refused_target_is_sent_again, tc)
  * restarts that process. But if the kube process has no pipe to that process,
  * the report must be false, so the parent restarts the kube process itself.
  */
-ATF_TC_WITHOUT_HEAD(distrusts_control_alone);
-ATF_TC_BODY(distrusts_control_alone, tc)
+TEST(distrusts_control_alone)
 {
 	struct kube_net it = kube_net_new(1);
 	static const enum proc_id procs[] = {PROC_ENGINE, PROC_HTTP, PROC_KUBE};
@@ -522,8 +505,7 @@ ATF_TC_BODY(distrusts_control_alone, tc)
  * If expect-npc is set on a host outside the Kubernetes cluster, the daemon
  * warns that it enforces no network policies, but works otherwise.
  */
-ATF_TC_WITHOUT_HEAD(policies_are_missed);
-ATF_TC_BODY(policies_are_missed, tc)
+TEST(policies_are_missed)
 {
 	struct kube_net it = kube_net_new(1);
 	const char *text = cause_words(CAUSE_NO_POLICIES);
@@ -550,28 +532,4 @@ ATF_TC_BODY(policies_are_missed, tc)
 	ATF_CHECK_EQ(
 	    0, host_ctl(&it.net->hosts[1], output, sizeof(output), "status"));
 	ATF_CHECK_MSG(strstr(output, text) == NULL, "%s", output);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, nodes_become_targets);
-	ATF_TP_ADD_TC(tp, operators_targets_stay);
-	ATF_TP_ADD_TC(tp, children_come_back);
-	ATF_TP_ADD_TC(tp, many_pages);
-	ATF_TP_ADD_TC(tp, server_misbehaves);
-	ATF_TP_ADD_TC(tp, slow_server);
-	ATF_TP_ADD_TC(tp, server_vanishes);
-	ATF_TP_ADD_TC(tp, busy_server);
-	ATF_TP_ADD_TC(tp, token_rotates);
-	ATF_TP_ADD_TC(tp, wrong_ca_is_refused);
-	ATF_TP_ADD_TC(tp, wrong_name_is_refused);
-	ATF_TP_ADD_TC(tp, condition_is_set);
-	ATF_TP_ADD_TC(tp, docker_drops);
-	ATF_TP_ADD_TC(tp, host_has_warnings);
-	ATF_TP_ADD_TC(tp, state_is_repeated);
-	ATF_TP_ADD_TC(tp, engine_is_away);
-	ATF_TP_ADD_TC(tp, refused_target_is_sent_again);
-	ATF_TP_ADD_TC(tp, distrusts_control_alone);
-	ATF_TP_ADD_TC(tp, policies_are_missed);
-	return atf_no_error();
 }

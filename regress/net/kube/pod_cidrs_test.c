@@ -4,6 +4,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kube_net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define CIDR(n) "\"spec\":{\"podCIDRs\":[\"10.32." #n ".0/24\"]}"
@@ -55,8 +56,7 @@ begin(void)
 }
 
 /* Running pods need no API server, but the saved range may be another's now. */
-ATF_TC_WITHOUT_HEAD(server_down);
-ATF_TC_BODY(server_down, tc)
+TEST(server_down)
 {
 	begin();
 	kubeapi_pause(it.api);
@@ -72,8 +72,7 @@ ATF_TC_BODY(server_down, tc)
 }
 
 /* The node registers again, and gets another podCIDR. */
-ATF_TC_WITHOUT_HEAD(deleted);
-ATF_TC_BODY(deleted, tc)
+TEST(deleted)
 {
 	struct pod *d;
 
@@ -91,8 +90,7 @@ ATF_TC_BODY(deleted, tc)
 }
 
 /* Only the node's annotation changes. */
-ATF_TC_WITHOUT_HEAD(new_key);
-ATF_TC_BODY(new_key, tc)
+TEST(new_key)
 {
 	begin();
 	host_stop(three);
@@ -119,8 +117,7 @@ add_node(const char *name, const char *cidr, const char *annotation)
 }
 
 /* Other nodes can neither lend us a range, nor write lines of their own. */
-ATF_TC_WITHOUT_HEAD(bad_annotations);
-ATF_TC_BODY(bad_annotations, tc)
+TEST(bad_annotations)
 {
 	char ours[62];
 
@@ -140,8 +137,7 @@ ATF_TC_BODY(bad_annotations, tc)
 }
 
 /* The table takes effect although it cannot be saved, and is saved later. */
-ATF_TC_WITHOUT_HEAD(unsaved);
-ATF_TC_BODY(unsaved, tc)
+TEST(unsaved)
 {
 	begin();
 	net_run(two->ns, "mkdir %s/state/ranges.new", two->directory);
@@ -151,14 +147,4 @@ ATF_TC_BODY(unsaved, tc)
 	net_run(two->ns, "rmdir %s/state/ranges.new", two->directory);
 	NET_WAIT(30, !SAYS(two, RANGES_UNSAVED));
 	net_run(two->ns, "! grep host3 %s/state/ranges", two->directory);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, server_down);
-	ATF_TP_ADD_TC(tp, deleted);
-	ATF_TP_ADD_TC(tp, new_key);
-	ATF_TP_ADD_TC(tp, bad_annotations);
-	ATF_TP_ADD_TC(tp, unsaved);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static struct kubeapi *api;
@@ -105,8 +106,7 @@ says(const char *command, const char *text)
  * An ipBlock admits programs on the nodes that it has, although their packets
  * come from the addresses of their bridges.
  */
-ATF_TC_WITHOUT_HEAD(nodes);
-ATF_TC_BODY(nodes, tc)
+TEST(nodes)
 {
 	struct host *hosts[3];
 	char db[64];
@@ -134,8 +134,7 @@ ATF_TC_BODY(nodes, tc)
 }
 
 /* A node that has lost the address of its bridge publishes it again. */
-ATF_TC_WITHOUT_HEAD(registered_anew);
-ATF_TC_BODY(registered_anew, tc)
+TEST(registered_anew)
 {
 	host_start(add_node("10.32.0.0/24"));
 	NET_WAIT(30, host_log_has(&net->hosts[1], "NetworkUnavailable is now"));
@@ -179,27 +178,16 @@ twins(const char *range)
 	    "allowed\n  from 2001:db8::1:"));
 }
 
-ATF_TC_WITHOUT_HEAD(both_families);
-ATF_TC_BODY(both_families, tc)
+TEST(both_families)
 {
 	twins("10.32.0.0/24,fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",
 	    "refused\n  from shop/other (10.32."));
 }
 
-ATF_TC_WITHOUT_HEAD(ipv6_alone);
-ATF_TC_BODY(ipv6_alone, tc)
+TEST(ipv6_alone)
 {
 	twins("fd00:32::/64");
 	ATF_CHECK(says("policy explain shop/other shop/db",
 	    "allowed\n  from shop/other (fd00:32::"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, nodes);
-	ATF_TP_ADD_TC(tp, registered_anew);
-	ATF_TP_ADD_TC(tp, both_families);
-	ATF_TP_ADD_TC(tp, ipv6_alone);
-	return atf_no_error();
 }

@@ -19,6 +19,7 @@
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/clients/web.h"
 
@@ -82,8 +83,7 @@ put_policy(const char *name, const char *app, json_t *rules)
 }
 
 /* One policy on one node. */
-ATF_TC_WITHOUT_HEAD(policy_holds);
-ATF_TC_BODY(policy_holds, tc)
+TEST(policy_holds)
 {
 	struct pod *web, *db, *other;
 	struct host *host;
@@ -116,8 +116,7 @@ ATF_TC_BODY(policy_holds, tc)
  * Policies still apply, and a service can still be reached at its address, if
  * the kernel carries the frames between the nodes, without the daemon.
  */
-ATF_TC_WITHOUT_HEAD(fast_path);
-ATF_TC_BODY(fast_path, tc)
+TEST(fast_path)
 {
 	struct host *a, *b;
 	struct pod *web, *db;
@@ -166,8 +165,7 @@ says(struct host *host, const char *command, const char *text)
  * The daemon says whether policies are in force, which policy forbids a
  * connection, and which connections were refused.
  */
-ATF_TC_WITHOUT_HEAD(daemon_explains);
-ATF_TC_BODY(daemon_explains, tc)
+TEST(daemon_explains)
 {
 	struct pod *web, *db;
 	struct host *host;
@@ -207,8 +205,7 @@ ATF_TC_BODY(daemon_explains, tc)
  * the API server does not know its address yet. After DEL, these policies do
  * not apply to the next pod that gets the same address.
  */
-ATF_TC_WITHOUT_HEAD(new_pods);
-ATF_TC_BODY(new_pods, tc)
+TEST(new_pods)
 {
 	struct cni_call call = {.command = "DEL",
 	    .container = "c3",
@@ -248,8 +245,7 @@ ATF_TC_BODY(new_pods, tc)
  * The policies of one namespace need more room than there is. Its isolated pods
  * can have no connections, and policies of other namespaces still change.
  */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	json_t *rules = json_array();
 	struct pod *web, *db, *greedy;
@@ -428,8 +424,7 @@ compare_times(const void *a, const void *b)
  * test are far higher than the figures in docs/performance.md, because the
  * machine may be busy.
  */
-ATF_TC_WITHOUT_HEAD(large_cluster);
-ATF_TC_BODY(large_cluster, tc)
+TEST(large_cluster)
 {
 	unsigned times[CHANGES];
 	struct pod *web, *db;
@@ -502,8 +497,7 @@ stream_main(void *arg)
  * daemon restarts, another program removes the rules, or the API server does
  * not answer.
  */
-ATF_TC_WITHOUT_HEAD(nothing_is_lost);
-ATF_TC_BODY(nothing_is_lost, tc)
+TEST(nothing_is_lost)
 {
 	/* The API server does not answer for at least this many seconds. */
 	const char *away = getenv("SOAK_SECONDS");
@@ -566,8 +560,7 @@ ATF_TC_BODY(nothing_is_lost, tc)
  * An older manifest does not give weaved the right to read policies. Until
  * weaved gets this right, the pods communicate as if there were no policies.
  */
-ATF_TC_WITHOUT_HEAD(without_rights);
-ATF_TC_BODY(without_rights, tc)
+TEST(without_rights)
 {
 	struct pod *web, *db;
 	struct host *host;
@@ -593,8 +586,7 @@ ATF_TC_BODY(without_rights, tc)
  * What the API server accepts stops no watch: a NUL character, megabytes of
  * annotations, or a network with leading zeros.
  */
-ATF_TC_WITHOUT_HEAD(odd_objects);
-ATF_TC_BODY(odd_objects, tc)
+TEST(odd_objects)
 {
 	static char large[5 << 20];
 	struct pod *web, *db;
@@ -628,8 +620,7 @@ ATF_TC_BODY(odd_objects, tc)
 }
 
 /* A watch that fails is named at once, but the node stays ready. */
-ATF_TC_WITHOUT_HEAD(stuck_watch);
-ATF_TC_BODY(stuck_watch, tc)
+TEST(stuck_watch)
 {
 	struct host *host;
 
@@ -646,19 +637,4 @@ ATF_TC_BODY(stuck_watch, tc)
 	kubeapi_resume(it.api);
 	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
 	NET_WAIT(30, !says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, odd_objects);
-	ATF_TP_ADD_TC(tp, stuck_watch);
-	ATF_TP_ADD_TC(tp, without_rights);
-	ATF_TP_ADD_TC(tp, nothing_is_lost);
-	ATF_TP_ADD_TC(tp, new_pods);
-	ATF_TP_ADD_TC(tp, no_room);
-	ATF_TP_ADD_TC(tp, large_cluster);
-	ATF_TP_ADD_TC(tp, daemon_explains);
-	ATF_TP_ADD_TC(tp, policy_holds);
-	ATF_TP_ADD_TC(tp, fast_path);
-	return atf_no_error();
 }

@@ -12,6 +12,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/kube/played_kube.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static bool
@@ -27,8 +28,7 @@ has_table(const struct host *host)
  * force when netcfg or the daemon ends. They are removed when a daemon starts
  * that expects no policies.
  */
-ATF_TC_WITHOUT_HEAD(daemon);
-ATF_TC_BODY(daemon, tc)
+TEST(daemon)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct takeover kube;
@@ -69,8 +69,7 @@ ATF_TC_BODY(daemon, tc)
 	ATF_CHECK(!has_table(pair.a));
 }
 
-ATF_TC_WITHOUT_HEAD(reset);
-ATF_TC_BODY(reset, tc)
+TEST(reset)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct takeover kube;
@@ -88,8 +87,7 @@ ATF_TC_BODY(reset, tc)
 }
 
 /* A reload starts or stops the enforcement if "expect-npc" has changed. */
-ATF_TC_WITHOUT_HEAD(reloaded);
-ATF_TC_BODY(reloaded, tc)
+TEST(reloaded)
 {
 	static const char *const values[] = {"no", "yes", "no"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -116,8 +114,7 @@ ATF_TC_BODY(reloaded, tc)
  * The daemon turns on the kernel setting that lets firewall rules see packets
  * between pods of one host. If it cannot, it warns.
  */
-ATF_TC_WITHOUT_HEAD(bypassed);
-ATF_TC_BODY(bypassed, tc)
+TEST(bypassed)
 {
 	static const char setting[] = "net.bridge.bridge-nf-call-iptables";
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -150,8 +147,7 @@ status_has(struct host *host, const char *text)
  * Status and doctor warn while the kernel refuses the table for broadcasts and
  * VLAN tags. Here it does so because another program owns that table.
  */
-ATF_TC_WITHOUT_HEAD(ports_refused);
-ATF_TC_BODY(ports_refused, tc)
+TEST(ports_refused)
 {
 	static const char warning[] = "broadcasts, multicasts";
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -164,14 +160,4 @@ ATF_TC_BODY(ports_refused, tc)
 	ATF_CHECK(host_doctor_says(pair.a, warning));
 	pclose(owner);
 	NET_WAIT(20, !status_has(pair.a, warning));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, daemon);
-	ATF_TP_ADD_TC(tp, reset);
-	ATF_TP_ADD_TC(tp, reloaded);
-	ATF_TP_ADD_TC(tp, bypassed);
-	ATF_TP_ADD_TC(tp, ports_refused);
-	return atf_no_error();
 }

@@ -9,6 +9,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define TIERS "clusternetworkpolicies"
@@ -80,8 +81,7 @@ has_rule(const char *text)
 }
 
 /* The kind comes later. A Deny holds against a NetworkPolicy that allows. */
-ATF_TC_WITHOUT_HEAD(deny_holds);
-ATF_TC_BODY(deny_holds, tc)
+TEST(deny_holds)
 {
 	begin(false);
 	ATF_CHECK(
@@ -136,8 +136,7 @@ pings_link_local(int number)
 }
 
 /* The node's other addresses are no way around a Deny, and probes go on. */
-ATF_TC_WITHOUT_HEAD(own_node);
-ATF_TC_BODY(own_node, tc)
+TEST(own_node)
 {
 	const char *gateway = "$(ip route | awk '/default/ { print $3 }')";
 	struct cni_call late;
@@ -181,8 +180,7 @@ ATF_TC_BODY(own_node, tc)
 	NET_WAIT(30, reaches_node(&pod, host->address));
 }
 
-ATF_TC_WITHOUT_HEAD(doctor);
-ATF_TC_BODY(doctor, tc)
+TEST(doctor)
 {
 	begin(true);
 	put_fence("Accept", "{\"domainNames\":[\"example.org\"]}");
@@ -200,8 +198,7 @@ ATF_TC_BODY(doctor, tc)
 }
 
 /* The policies that the guide offers do what it says. */
-ATF_TC_WITHOUT_HEAD(examples);
-ATF_TC_BODY(examples, tc)
+TEST(examples)
 {
 	json_t *list, *policy;
 	size_t i;
@@ -250,8 +247,7 @@ pings_db(int ns, const char *source)
 }
 
 /* A Deny holds against a pod's second address, and a pod deleted by force. */
-ATF_TC_WITHOUT_HEAD(strangers);
-ATF_TC_BODY(strangers, tc)
+TEST(strangers)
 {
 	const char *second = "10.32.0.200", *own = "10.32.0.201";
 	struct pod *other;
@@ -277,14 +273,4 @@ ATF_TC_BODY(strangers, tc)
 	objects_delete(objects, "pods", "shop", "other");
 	NET_WAIT(30, !pings_db(other->ns, other->address));
 	ATF_CHECK(!pings_db(web->ns, web->address));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, deny_holds);
-	ATF_TP_ADD_TC(tp, own_node);
-	ATF_TP_ADD_TC(tp, doctor);
-	ATF_TP_ADD_TC(tp, examples);
-	ATF_TP_ADD_TC(tp, strangers);
-	return atf_no_error();
 }

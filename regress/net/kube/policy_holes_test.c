@@ -13,6 +13,7 @@
 
 #include "common/net/port.h"
 #include "regress/lib/kube/enforced.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "weaved/netcfg/nft/nft.h"
 
@@ -118,8 +119,7 @@ send_from(const struct station *pod, const char *source, const char *text,
  * Broadcasts and multicasts reach an isolated pod if and only if its rules
  * admit their sender and port. They reach other pods all the same.
  */
-ATF_TC_WITHOUT_HEAD(groups);
-ATF_TC_BODY(groups, tc)
+TEST(groups)
 {
 	static const char *const groups[] = {
 	    "10.47.255.255", "255.255.255.255", "224.0.0.1", "ff02::1"};
@@ -146,8 +146,7 @@ ATF_TC_BODY(groups, tc)
 }
 
 /* A pod cannot choose the rules for its broadcasts by changing its address. */
-ATF_TC_WITHOUT_HEAD(renumbered);
-ATF_TC_BODY(renumbered, tc)
+TEST(renumbered)
 {
 	struct port_note record = {.naddresses = 1};
 	struct netlink *netlink;
@@ -201,8 +200,7 @@ send_frame(const struct station *pod, uint32_t to, const char *tags, size_t len)
  * A pod takes a frame with tags of the id 0 for an untagged one, and accepts a
  * broadcast that is sent to its own MAC address.
  */
-ATF_TC_WITHOUT_HEAD(frames);
-ATF_TC_BODY(frames, tc)
+TEST(frames)
 {
 	static const struct {
 		const char *tags;
@@ -233,8 +231,7 @@ ATF_TC_BODY(frames, tc)
 }
 
 /* Link-local addresses lead neither into an isolated pod nor out of it. */
-ATF_TC_WITHOUT_HEAD(link_local);
-ATF_TC_BODY(link_local, tc)
+TEST(link_local)
 {
 	static const char *const targets[] = {"fe80::c", "fd00:32::a20:201"};
 	int in, out;
@@ -262,8 +259,7 @@ ATF_TC_BODY(link_local, tc)
 }
 
 /* The same holds for a new pod that waits for its rules. */
-ATF_TC_WITHOUT_HEAD(waiting);
-ATF_TC_BODY(waiting, tc)
+TEST(waiting)
 {
 	uint32_t key;
 	int in, out;
@@ -336,8 +332,7 @@ count_discovery(int s)
  * Neighbour discovery and MLD always pass within the overlay, but carry nothing
  * out of it: neither before the policies are known, nor from an isolated pod.
  */
-ATF_TC_WITHOUT_HEAD(discovery);
-ATF_TC_BODY(discovery, tc)
+TEST(discovery)
 {
 	unsigned sent;
 	int outside, s;
@@ -385,8 +380,7 @@ require_isolated(int s)
  * "flush ruleset" removes other tables, but not ours. These outlive a crash.
  * After an orderly end, an older weaved can remove them as it always did.
  */
-ATF_TC_WITHOUT_HEAD(owned);
-ATF_TC_BODY(owned, tc)
+TEST(owned)
 {
 	int s;
 
@@ -423,8 +417,7 @@ ATF_TC_BODY(owned, tc)
  * A new process owns the tables at once, without the kube process, and they
  * stay the same. It makes no difference how the former process ended.
  */
-ATF_TC_WITHOUT_HEAD(inherited);
-ATF_TC_BODY(inherited, tc)
+TEST(inherited)
 {
 	const struct policy_rule rules[] = {
 	    {.peers = 2,
@@ -470,17 +463,4 @@ ATF_TC_BODY(inherited, tc)
 	unlink("before");
 	net_run(one->self.ns,
 	    "nft list tables | sed 's/.*/add &; delete &/' | nft -f -");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, inherited);
-	ATF_TP_ADD_TC(tp, groups);
-	ATF_TP_ADD_TC(tp, renumbered);
-	ATF_TP_ADD_TC(tp, frames);
-	ATF_TP_ADD_TC(tp, link_local);
-	ATF_TP_ADD_TC(tp, waiting);
-	ATF_TP_ADD_TC(tp, discovery);
-	ATF_TP_ADD_TC(tp, owned);
-	return atf_no_error();
 }

@@ -8,6 +8,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define CONF(name, rest)                                \
@@ -151,8 +152,7 @@ call(const char *command, const struct pod *db, const char *ifname,
 	*strchr(address, '/') = '\0';
 }
 
-ATF_TC_WITHOUT_HEAD(two_addresses);
-ATF_TC_BODY(two_addresses, tc)
+TEST(two_addresses)
 {
 	struct pod *db;
 
@@ -164,8 +164,7 @@ ATF_TC_BODY(two_addresses, tc)
 }
 
 /* The pod's routes send the second address's packets through the first port. */
-ATF_TC_WITHOUT_HEAD(two_interfaces);
-ATF_TC_BODY(two_interfaces, tc)
+TEST(two_interfaces)
 {
 	char second[64];
 	struct pod *db;
@@ -186,8 +185,7 @@ ATF_TC_BODY(two_interfaces, tc)
  * A pod keeps its rules after it has finished or was deleted, also if a new pod
  * has its name. If kube has forgotten its labels, it has no connections.
  */
-ATF_TC_WITHOUT_HEAD(deleted);
-ATF_TC_BODY(deleted, tc)
+TEST(deleted)
 {
 	struct pod *db, *next;
 
@@ -214,8 +212,7 @@ ATF_TC_BODY(deleted, tc)
 }
 
 /* The API server learns a pod's address only after ADD. */
-ATF_TC_WITHOUT_HEAD(unreported);
-ATF_TC_BODY(unreported, tc)
+TEST(unreported)
 {
 	struct pod *db;
 
@@ -227,8 +224,7 @@ ATF_TC_BODY(unreported, tc)
 }
 
 /* A pod that waits for its rules cannot use its link-local address either. */
-ATF_TC_WITHOUT_HEAD(waiting);
-ATF_TC_BODY(waiting, tc)
+TEST(waiting)
 {
 	struct pod *db;
 	pid_t kube;
@@ -250,8 +246,7 @@ ATF_TC_BODY(waiting, tc)
 }
 
 /* Another IPAM plugin gives the pod only an address outside our ranges. */
-ATF_TC_WITHOUT_HEAD(foreign_ipv6);
-ATF_TC_BODY(foreign_ipv6, tc)
+TEST(foreign_ipv6)
 {
 	struct pod db;
 
@@ -272,15 +267,4 @@ ATF_TC_BODY(foreign_ipv6, tc)
 	catch_up();
 	ATF_CHECK(!pings(other, "eth0", "fd00:77::1", false));
 	ATF_CHECK(!pings(&db, "eth0", "fd00:77::2", false));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, foreign_ipv6);
-	ATF_TP_ADD_TC(tp, two_addresses);
-	ATF_TP_ADD_TC(tp, two_interfaces);
-	ATF_TP_ADD_TC(tp, deleted);
-	ATF_TP_ADD_TC(tp, unreported);
-	ATF_TP_ADD_TC(tp, waiting);
-	return atf_no_error();
 }

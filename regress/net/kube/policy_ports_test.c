@@ -9,6 +9,7 @@
 #include "common/net/port.h"
 #include "regress/lib/kube/probe.h"
 #include "regress/lib/kube/policy_scene.h"
+#include "regress/lib/test.h"
 
 #define OTHER_PROTOCOL 253
 #define FAR "198.51.100.2" /* outside the cluster, behind the first node */
@@ -127,15 +128,13 @@ check_routed(void)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(routed);
-ATF_TC_BODY(routed, tc)
+TEST(routed)
 {
 	check_routed();
 }
 
 /* If the kernel claims to be old, the rules do without incoming interfaces. */
-ATF_TC_WITHOUT_HEAD(routed_on_old_kernel);
-ATF_TC_BODY(routed_on_old_kernel, tc)
+TEST(routed_on_old_kernel)
 {
 	ATF_REQUIRE(personality(UNAME26) != -1);
 	check_routed();
@@ -144,8 +143,7 @@ ATF_TC_BODY(routed_on_old_kernel, tc)
 }
 
 /* Replies need no rule, and stop when their connection is forbidden. */
-ATF_TC_WITHOUT_HEAD(replies);
-ATF_TC_BODY(replies, tc)
+TEST(replies)
 {
 	start(false, false);
 	net_run(it.one->self.ns, "ip route add 192.0.2.0/24 via 10.32.1.1");
@@ -172,8 +170,7 @@ ATF_TC_BODY(replies, tc)
 }
 
 /* No source address frees a pod from its rules, not even that of its node. */
-ATF_TC_WITHOUT_HEAD(false_sources);
-ATF_TC_BODY(false_sources, tc)
+TEST(false_sources)
 {
 	start(false, true);
 	isolate(false, true);
@@ -185,8 +182,7 @@ ATF_TC_BODY(false_sources, tc)
 }
 
 /* With cluster policies, the rules let a pod reach its node, but only that. */
-ATF_TC_WITHOUT_HEAD(tiered_table);
-ATF_TC_BODY(tiered_table, tc)
+TEST(tiered_table)
 {
 	struct policy_begin begin = {.whole = 1, .tiered = 1};
 
@@ -203,8 +199,7 @@ ATF_TC_BODY(tiered_table, tc)
 }
 
 /* The guard lets requests of DHCP pass, which have no source address. */
-ATF_TC_WITHOUT_HEAD(dhcp);
-ATF_TC_BODY(dhcp, tc)
+TEST(dhcp)
 {
 	const struct tap all = {.mac = {255, 255, 255, 255, 255, 255}};
 
@@ -224,8 +219,7 @@ ATF_TC_BODY(dhcp, tc)
 }
 
 /* Also if pods get no IPv6 addresses. Other pods keep the use of theirs. */
-ATF_TC_WITHOUT_HEAD(link_local);
-ATF_TC_BODY(link_local, tc)
+TEST(link_local)
 {
 	start(false, false);
 	isolate(true, true);
@@ -235,8 +229,7 @@ ATF_TC_BODY(link_local, tc)
 }
 
 /* Frames that are neither IP nor ARP have no verdict. */
-ATF_TC_WITHOUT_HEAD(not_ip);
-ATF_TC_BODY(not_ip, tc)
+TEST(not_ip)
 {
 	start(false, false);
 	for (int i = 0; i < 4; i++) {
@@ -260,8 +253,7 @@ ATF_TC_BODY(not_ip, tc)
  * A pod takes VLAN 0 for no VLAN. Such frames are dropped at the ports of all
  * pods, because the pod at the other end may be isolated on another node.
  */
-ATF_TC_WITHOUT_HEAD(vlan_zero);
-ATF_TC_BODY(vlan_zero, tc)
+TEST(vlan_zero)
 {
 	static const char *const tags[] = {
 	    "\x81\0\0\0", "\x81\0\xa0\0", "\x88\xa8\0\0", "\x81\0\0\1"};
@@ -288,8 +280,7 @@ ATF_TC_BODY(vlan_zero, tc)
 }
 
 /* A waiting address is blocked with its twin, even before it has a port. */
-ATF_TC_WITHOUT_HEAD(waiting_twin);
-ATF_TC_BODY(waiting_twin, tc)
+TEST(waiting_twin)
 {
 	start(false, true);
 	node_cease(it.one);
@@ -310,8 +301,7 @@ ATF_TC_BODY(waiting_twin, tc)
 }
 
 /* An isolated pod finds its neighbours by link-local addresses, too. */
-ATF_TC_WITHOUT_HEAD(neighbours);
-ATF_TC_BODY(neighbours, tc)
+TEST(neighbours)
 {
 	start(false, true);
 	isolate(true, true);
@@ -327,8 +317,7 @@ ATF_TC_BODY(neighbours, tc)
 }
 
 /* A pod without a record cannot take the rules of an open address. */
-ATF_TC_WITHOUT_HEAD(own_choice);
-ATF_TC_BODY(own_choice, tc)
+TEST(own_choice)
 {
 	start(false, false);
 	node_cease(it.one);
@@ -349,8 +338,7 @@ note_port(struct node *from, const struct policy_port *port)
 }
 
 /* While the IPAM plugin "dhcp" asks for a pod's address, no policy holds. */
-ATF_TC_WITHOUT_HEAD(no_address_yet);
-ATF_TC_BODY(no_address_yet, tc)
+TEST(no_address_yet)
 {
 	struct port_note record = {
 	    .has_mac = true, .namespace = "x", .name = "new"};
@@ -369,22 +357,4 @@ ATF_TC_BODY(no_address_yet, tc)
 		node_cease(it.one);
 	}
 	netlink_close(netlink);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, neighbours);
-	ATF_TP_ADD_TC(tp, own_choice);
-	ATF_TP_ADD_TC(tp, no_address_yet);
-	ATF_TP_ADD_TC(tp, routed);
-	ATF_TP_ADD_TC(tp, routed_on_old_kernel);
-	ATF_TP_ADD_TC(tp, replies);
-	ATF_TP_ADD_TC(tp, false_sources);
-	ATF_TP_ADD_TC(tp, tiered_table);
-	ATF_TP_ADD_TC(tp, dhcp);
-	ATF_TP_ADD_TC(tp, link_local);
-	ATF_TP_ADD_TC(tp, not_ip);
-	ATF_TP_ADD_TC(tp, vlan_zero);
-	ATF_TP_ADD_TC(tp, waiting_twin);
-	return atf_no_error();
 }

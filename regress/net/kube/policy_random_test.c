@@ -12,6 +12,7 @@
 #include "regress/lib/kube/enforced.h"
 #include "regress/lib/kube/random_cluster.h"
 #include "regress/lib/kube/random_life.h"
+#include "regress/lib/test.h"
 
 #define SEEDS 40
 #define CHANGES 2 /* number of changes to each random cluster */
@@ -208,49 +209,34 @@ run(uint32_t from, bool guarded)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(kernel_agrees);
-ATF_TC_BODY(kernel_agrees, tc)
+TEST(kernel_agrees)
 {
 	run(1, false);
 }
 
-ATF_TC_WITHOUT_HEAD(both_families);
-ATF_TC_BODY(both_families, tc)
+TEST(both_families)
 {
 	it.twins = *nodes_use_ipv6();
 	run(1 + SEEDS, false);
 }
 
-ATF_TC_WITHOUT_HEAD(guarded);
-ATF_TC_BODY(guarded, tc)
+TEST(guarded)
 {
 	it.twins = *nodes_use_ipv6();
 	run(1 + 2 * SEEDS, true);
 }
 
-ATF_TC_WITHOUT_HEAD(life);
-ATF_TC_BODY(life, tc)
+TEST(life)
 {
 	const char *first = getenv("POLICY_SEED");
 
 	random_life_run(first != NULL ? (uint32_t)atoi(first) : 1, SEEDS / 5);
 }
 
-ATF_TC_WITHOUT_HEAD(tiers);
-ATF_TC_BODY(tiers, tc)
+TEST(tiers)
 {
 	it.twins = *nodes_use_ipv6();
 	it.tiers = true;
 	random_cluster_use_tiers();
 	run(1 + 3 * SEEDS, true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, life);
-	ATF_TP_ADD_TC(tp, both_families);
-	ATF_TP_ADD_TC(tp, guarded);
-	ATF_TP_ADD_TC(tp, kernel_agrees);
-	ATF_TP_ADD_TC(tp, tiers);
-	return atf_no_error();
 }

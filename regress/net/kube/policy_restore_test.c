@@ -11,14 +11,14 @@
 
 #include "regress/lib/kube/policy_scene.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/test.h"
 
 /*
  * Until the kube process has sent the policies, pods can reach only their own
  * node. If the netcfg process restarts, the old rules stay in force until the
  * kube process has sent the policies again.
  */
-ATF_TC_WITHOUT_HEAD(restart);
-ATF_TC_BODY(restart, tc)
+TEST(restart)
 {
 	struct scene it = scene_new();
 
@@ -52,8 +52,7 @@ ATF_TC_BODY(restart, tc)
 }
 
 /* The daemon restores rules that another program removes or changes. */
-ATF_TC_WITHOUT_HEAD(flushed);
-ATF_TC_BODY(flushed, tc)
+TEST(flushed)
 {
 	static const char *const commands[] = {"nft flush ruleset",
 	    "t=$(nft list tables inet | grep -o weaved.*) && "
@@ -86,8 +85,7 @@ ATF_TC_BODY(flushed, tc)
  * again, because another program may have changed them. It does not report a
  * change, because it cannot know whether there was one.
  */
-ATF_TC_WITHOUT_HEAD(lost_messages);
-ATF_TC_BODY(lost_messages, tc)
+TEST(lost_messages)
 {
 	struct scene it = scene_new();
 
@@ -110,8 +108,7 @@ ATF_TC_BODY(lost_messages, tc)
  * Even while another program keeps changing the rules, the policies that the
  * kube process sends take effect.
  */
-ATF_TC_WITHOUT_HEAD(disputed);
-ATF_TC_BODY(disputed, tc)
+TEST(disputed)
 {
 	struct scene it = scene_new();
 	pid_t pid;
@@ -164,8 +161,7 @@ flush_closed(struct scene *it)
  * Before netcfg restores these rules, the first policies come. From then on,
  * netcfg must enforce the policies, and no longer block all pods.
  */
-ATF_TC_WITHOUT_HEAD(flushed_first);
-ATF_TC_BODY(flushed_first, tc)
+TEST(flushed_first)
 {
 	struct scene it = scene_new();
 
@@ -184,8 +180,7 @@ ATF_TC_BODY(flushed_first, tc)
  * them, it learns that the kube process has no right to read policies. As no
  * policies will come then, netcfg must not block the pods again.
  */
-ATF_TC_WITHOUT_HEAD(flushed_forbidden);
-ATF_TC_BODY(flushed_forbidden, tc)
+TEST(flushed_forbidden)
 {
 	struct scene it = scene_new();
 
@@ -206,8 +201,7 @@ ATF_TC_BODY(flushed_forbidden, tc)
  * netcfg ends this block. Policies that netcfg has already received stay in
  * force.
  */
-ATF_TC_WITHOUT_HEAD(forbidden);
-ATF_TC_BODY(forbidden, tc)
+TEST(forbidden)
 {
 	struct scene it = scene_new();
 
@@ -230,8 +224,7 @@ ATF_TC_BODY(forbidden, tc)
  * already gone, the netcfg process replaces all rules. It reports the refusal
  * to the kube process, which need not do anything.
  */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct scene it = scene_new();
 
@@ -314,8 +307,7 @@ disturb(struct scene *it, uint32_t i)
  * Constant traffic that the policies allow loses no packet when the policies
  * change, when netcfg restarts, or when somebody removes the rules.
  */
-ATF_TC_WITHOUT_HEAD(undisturbed);
-ATF_TC_BODY(undisturbed, tc)
+TEST(undisturbed)
 {
 	const struct policy_rule rule = {.peers = 1};
 	struct scene it = scene_new();
@@ -342,8 +334,7 @@ ATF_TC_BODY(undisturbed, tc)
 }
 
 /* A former table that cannot be removed would go on refusing connections. */
-ATF_TC_WITHOUT_HEAD(not_removed);
-ATF_TC_BODY(not_removed, tc)
+TEST(not_removed)
 {
 	struct scene it = scene_new();
 	FILE *owner;
@@ -366,8 +357,7 @@ ATF_TC_BODY(not_removed, tc)
  * look like another program's change. If the kernel dropped its reports, netcfg
  * would build the table again, and so on for ever.
  */
-ATF_TC_WITHOUT_HEAD(largest);
-ATF_TC_BODY(largest, tc)
+TEST(largest)
 {
 	struct policy_rule rules[POLICY_RULES_MAX];
 	struct scene it;
@@ -401,20 +391,4 @@ ATF_TC_BODY(largest, tc)
 	    "awk 'NR > 1 && $9 > 0 { exit 1 }' /proc/net/netlink");
 	scene_require(&it, it.b, it.a, PORT, true);
 	scene_require(&it, it.c, it.a, PORT, false);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, not_removed);
-	ATF_TP_ADD_TC(tp, largest);
-	ATF_TP_ADD_TC(tp, restart);
-	ATF_TP_ADD_TC(tp, flushed);
-	ATF_TP_ADD_TC(tp, lost_messages);
-	ATF_TP_ADD_TC(tp, disputed);
-	ATF_TP_ADD_TC(tp, flushed_first);
-	ATF_TP_ADD_TC(tp, flushed_forbidden);
-	ATF_TP_ADD_TC(tp, forbidden);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, undisturbed);
-	return atf_no_error();
 }

@@ -9,11 +9,11 @@
 
 #include "common/addr.h"
 #include "regress/lib/kube/policy_scene.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 /* Without policies, everybody reaches everybody. */
-ATF_TC_WITHOUT_HEAD(open);
-ATF_TC_BODY(open, tc)
+TEST(open)
 {
 	struct scene it = scene_new();
 
@@ -29,8 +29,7 @@ ATF_TC_BODY(open, tc)
  * If the chain for connections to a pod has no rules, only the pod's own node
  * can connect to the pod.
  */
-ATF_TC_WITHOUT_HEAD(ingress);
-ATF_TC_BODY(ingress, tc)
+TEST(ingress)
 {
 	struct scene it = scene_new();
 	const struct policy_rule tcp = {.protocol = IPPROTO_TCP,
@@ -80,8 +79,7 @@ ATF_TC_BODY(ingress, tc)
 }
 
 /* A pod may reach its own node, itself, and what its rules name. */
-ATF_TC_WITHOUT_HEAD(egress);
-ATF_TC_BODY(egress, tc)
+TEST(egress)
 {
 	struct scene it = scene_new();
 	struct policy_rule rules[] = {
@@ -110,8 +108,7 @@ ATF_TC_BODY(egress, tc)
 }
 
 /* Refused connections are listed and counted. */
-ATF_TC_WITHOUT_HEAD(denied);
-ATF_TC_BODY(denied, tc)
+TEST(denied)
 {
 	struct scene it = scene_new();
 
@@ -149,8 +146,7 @@ flow_passes(const struct flow *flow)
  * is now forbidden stops at its next packet, and continues if it is soon
  * allowed again.
  */
-ATF_TC_WITHOUT_HEAD(established);
-ATF_TC_BODY(established, tc)
+TEST(established)
 {
 	const struct policy_rule rule = {.peers = 1};
 	struct scene it = scene_new();
@@ -189,8 +185,7 @@ ATF_TC_BODY(established, tc)
  * IPv6 connections between pods are blocked, so that none can get around the
  * policies.
  */
-ATF_TC_WITHOUT_HEAD(ipv6);
-ATF_TC_BODY(ipv6, tc)
+TEST(ipv6)
 {
 	/* The guard would refuse addresses that the pods give themselves. */
 	struct scene it = scene_make(false);
@@ -228,8 +223,7 @@ ATF_TC_BODY(ipv6, tc)
 }
 
 /* kube can cancel a change by beginning to send everything again. */
-ATF_TC_WITHOUT_HEAD(cancelled);
-ATF_TC_BODY(cancelled, tc)
+TEST(cancelled)
 {
 	struct scene it = scene_new();
 
@@ -245,16 +239,4 @@ ATF_TC_BODY(cancelled, tc)
 		scene_require(&it, it.c, it.a, PORT, true);
 		scene_require(&it, it.c, it.b, PORT, false);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, open);
-	ATF_TP_ADD_TC(tp, ingress);
-	ATF_TP_ADD_TC(tp, egress);
-	ATF_TP_ADD_TC(tp, denied);
-	ATF_TP_ADD_TC(tp, established);
-	ATF_TP_ADD_TC(tp, ipv6);
-	ATF_TP_ADD_TC(tp, cancelled);
-	return atf_no_error();
 }

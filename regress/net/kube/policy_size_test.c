@@ -18,6 +18,7 @@
 #include "regress/lib/kube/full_record.h"
 #include "regress/lib/kube/large_cluster.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define NETCFG_MAX 30720 /* KiB */
@@ -205,8 +206,7 @@ make_node(void)
 	stations_await(node->net, 80);
 }
 
-ATF_TC_WITHOUT_HEAD(sizes);
-ATF_TC_BODY(sizes, tc)
+TEST(sizes)
 {
 	make_node();
 	printf("policies 0\tpacket_ns %.0f\n", packet_ns(ROUNDS));
@@ -215,8 +215,7 @@ ATF_TC_BODY(sizes, tc)
 }
 
 /* What recording costs under 20 policies, measured in turns. */
-ATF_TC_WITHOUT_HEAD(flows);
-ATF_TC_BODY(flows, tc)
+TEST(flows)
 {
 	make_node();
 	node_enforce(node);
@@ -242,11 +241,4 @@ ATF_TC_BODY(flows, tc)
 		    "grep -q '%s . %d'",
 		    tcp ? "tcp" : "udp", tcp ? STREAM_PORT : PORT);
 	printf("flows-on try_ms %.0f\n", full_record_try_ms());
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, flows);
-	ATF_TP_ADD_TC(tp, sizes);
-	return atf_no_error();
 }

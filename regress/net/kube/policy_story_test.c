@@ -17,6 +17,7 @@
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/kube/random_policies.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define WORKLOADS 6
@@ -692,21 +693,12 @@ story(uint32_t seed)
 	ATF_CHECK(20 * statuses[2] < ROUNDS * TRIALS);
 }
 
-ATF_TC_WITHOUT_HEAD(first);
-ATF_TC_BODY(first, tc)
+TEST(first)
 {
 	story(1);
 }
 
-ATF_TC_WITHOUT_HEAD(second);
-ATF_TC_BODY(second, tc)
+TEST(second)
 {
 	story(2);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, first);
-	ATF_TP_ADD_TC(tp, second);
-	return atf_no_error();
 }

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "regress/lib/kube/enforced.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/vectors/vectors.h"
 
@@ -271,8 +272,7 @@ probe(const json_t *step, const char *test, size_t number)
 	    attempt.allowed, attempt.done, it.allowed);
 }
 
-ATF_TC_WITHOUT_HEAD(replay);
-ATF_TC_BODY(replay, tc)
+TEST(replay)
 {
 	const char *path = vectors_path(STEPS), *verb;
 	json_t *suite, *test, *step, *object;
@@ -303,10 +303,4 @@ ATF_TC_BODY(replay, tc)
 	printf("%zu probes in %zu tests\n", probes, i);
 	ATF_CHECK(probes > 0);
 	json_decref(suite);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, replay);
-	return atf_no_error();
 }

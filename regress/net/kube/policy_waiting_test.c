@@ -8,6 +8,7 @@
 #include "regress/lib/kube/played_kube.h"
 #include "regress/lib/kube/policy_scene.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "weaved/weaved.h"
 
@@ -37,8 +38,7 @@ host_with_policies(struct takeover *kube, struct node *node)
  * kube process has decided about it. A container that is not a pod of
  * Kubernetes is not blocked.
  */
-ATF_TC_WITHOUT_HEAD(new_pod);
-ATF_TC_BODY(new_pod, tc)
+TEST(new_pod)
 {
 	struct pod *x, *y, *z;
 	struct takeover kube;
@@ -78,8 +78,7 @@ ATF_TC_BODY(new_pod, tc)
  * pod. If the pod ends before that, a container outside Kubernetes that gets
  * the address next is not blocked.
  */
-ATF_TC_WITHOUT_HEAD(address_returns);
-ATF_TC_BODY(address_returns, tc)
+TEST(address_returns)
 {
 	struct cni_call call = {.command = "DEL",
 	    .container = "c2",
@@ -107,8 +106,7 @@ ATF_TC_BODY(address_returns, tc)
  * If netcfg blocks a new pod, the pod stays blocked after a restart of netcfg.
  * The block also stops packets that the kernel's connection tracking ignores.
  */
-ATF_TC_WITHOUT_HEAD(waiting);
-ATF_TC_BODY(waiting, tc)
+TEST(waiting)
 {
 	struct scene it = scene_new();
 	struct policy_number known = {it.a->addr};
@@ -140,8 +138,7 @@ ATF_TC_BODY(waiting, tc)
  * kube has decided about pod x, but the table with its rules is not in force
  * yet. So x stays blocked, also when the last other address stops waiting.
  */
-ATF_TC_WITHOUT_HEAD(during_rebuild);
-ATF_TC_BODY(during_rebuild, tc)
+TEST(during_rebuild)
 {
 	const uint32_t other = 0x0a2000f0;
 	char why[CTLCLIENT_ERROR_MAX], path[256];
@@ -177,13 +174,4 @@ ATF_TC_BODY(during_rebuild, tc)
 	ATF_CHECK(!pod_pings(y, x, 56));
 	pclose(owner);
 	ctlclient_close(daemon);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, during_rebuild);
-	ATF_TP_ADD_TC(tp, new_pod);
-	ATF_TP_ADD_TC(tp, address_returns);
-	ATF_TP_ADD_TC(tp, waiting);
-	return atf_no_error();
 }

@@ -14,6 +14,7 @@
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/kube/random_policies.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define PODS 4
@@ -189,8 +190,7 @@ all_pass_but(const json_t *refused)
 }
 
 /* When a random policy is applied, exactly the predicted flows stop. */
-ATF_TC_WITHOUT_HEAD(kernel_judges);
-ATF_TC_BODY(kernel_judges, tc)
+TEST(kernel_judges)
 {
 	size_t stopped = 0;
 
@@ -227,8 +227,7 @@ ATF_TC_BODY(kernel_judges, tc)
 	ATF_CHECK(stopped > 0);
 }
 
-ATF_TC_WITHOUT_HEAD(shown);
-ATF_TC_BODY(shown, tc)
+TEST(shown)
 {
 	json_t *by_job = policy(json_pack(
 	    "{s:{s:{s:s}}}", "podSelector", "matchLabels", "job-name", "k"));
@@ -295,8 +294,7 @@ shown_number(const char *key)
 }
 
 /* Each flow has the right ends, and their names stay text. */
-ATF_TC_WITHOUT_HEAD(ends);
-ATF_TC_BODY(ends, tc)
+TEST(ends)
 {
 	const char *other;
 
@@ -349,8 +347,7 @@ ATF_TC_BODY(ends, tc)
 }
 
 /* If the kernel claims to be old, the rules do without incoming interfaces. */
-ATF_TC_WITHOUT_HEAD(old_kernel);
-ATF_TC_BODY(old_kernel, tc)
+TEST(old_kernel)
 {
 	ATF_REQUIRE(personality(UNAME26) != -1);
 	begin();
@@ -367,8 +364,7 @@ ATF_TC_BODY(old_kernel, tc)
  * host. The record sums them up, so only the kernel loses something, and only
  * of that pod.
  */
-ATF_TC_WITHOUT_HEAD(flooded);
-ATF_TC_BODY(flooded, tc)
+TEST(flooded)
 {
 	json_t *open =
 	    policy(json_pack("{s:{}, s:[{}]}", "podSelector", "ingress"));
@@ -424,8 +420,7 @@ second_age(void)
 }
 
 /* The record outlives the daemon and the kernel's table. */
-ATF_TC_WITHOUT_HEAD(saved);
-ATF_TC_BODY(saved, tc)
+TEST(saved)
 {
 	begin();
 	NET_WAIT(30, talks(0, 1, 0, false, true));
@@ -469,8 +464,7 @@ ATF_TC_BODY(saved, tc)
 	"%s -s %s/ctl -j flows | jq -S '[.Flows[] | del(.SecondsAgo, " \
 	".FirstSecondsAgo)] | sort'"
 
-ATF_TC_WITHOUT_HEAD(upgraded);
-ATF_TC_BODY(upgraded, tc)
+TEST(upgraded)
 {
 	release = "cbfe96fc";
 	begin();
@@ -493,16 +487,4 @@ ATF_TC_BODY(upgraded, tc)
 	NET_WAIT(30, says("flows", "other addresses"));
 	net_run(host->ns, LASTING " | diff %s/before -",
 	    net_program("weavectl"), host->directory, host->directory);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kernel_judges);
-	ATF_TP_ADD_TC(tp, shown);
-	ATF_TP_ADD_TC(tp, ends);
-	ATF_TP_ADD_TC(tp, old_kernel);
-	ATF_TP_ADD_TC(tp, flooded);
-	ATF_TP_ADD_TC(tp, saved);
-	ATF_TP_ADD_TC(tp, upgraded);
-	return atf_no_error();
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/clients/web.h"
 
@@ -86,8 +87,7 @@ begin(void)
 }
 
 /* The first policy isolates its pod while the long list is still on its way. */
-ATF_TC_WITHOUT_HEAD(first_policy);
-ATF_TC_BODY(first_policy, tc)
+TEST(first_policy)
 {
 	begin();
 	ATF_CHECK(says("policy", "Policies: 0,"));
@@ -108,8 +108,7 @@ ATF_TC_BODY(first_policy, tc)
 }
 
 /* Meanwhile the former rules stay, which admit a pod of another node. */
-ATF_TC_WITHOUT_HEAD(ready_after_reading);
-ATF_TC_BODY(ready_after_reading, tc)
+TEST(ready_after_reading)
 {
 	unsigned asked;
 
@@ -134,11 +133,4 @@ ATF_TC_BODY(ready_after_reading, tc)
 	NET_WAIT(30, says("status", cause_words(CAUSE_WATCH_STUCK)));
 	ATF_CHECK(says("policy", "LastChange"));
 	NET_WAIT(30, readyz(200, "ready"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, first_policy);
-	ATF_TP_ADD_TC(tp, ready_after_reading);
-	return atf_no_error();
 }

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define OLD NET_PASSWORD
 #define NEW "what the Secret has now"
@@ -96,8 +97,7 @@ warns(struct host *host, enum cause cause)
 	return strstr(out, cause_words(cause)) != NULL;
 }
 
-ATF_TC_WITHOUT_HEAD(rollout);
-ATF_TC_BODY(rollout, tc)
+TEST(rollout)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *stranger;
@@ -138,8 +138,7 @@ ATF_TC_BODY(rollout, tc)
  * not cut off, because it still accepts its old password for a time. Further
  * restarts do not prolong that time.
  */
-ATF_TC_WITHOUT_HEAD(mistake);
-ATF_TC_BODY(mistake, tc)
+TEST(mistake)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net);
@@ -177,8 +176,7 @@ ATF_TC_BODY(mistake, tc)
 }
 
 /* An operator can make a host refuse the old password at once. */
-ATF_TC_WITHOUT_HEAD(finished);
-ATF_TC_BODY(finished, tc)
+TEST(finished)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net);
@@ -213,8 +211,7 @@ ATF_TC_BODY(finished, tc)
 }
 
 /* A guide's "kubectl set env" sets the reference to the Secret as a text. */
-ATF_TC_WITHOUT_HEAD(literal);
-ATF_TC_BODY(literal, tc)
+TEST(literal)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = node(net), *b = node(net), *stranger;
@@ -246,8 +243,7 @@ ATF_TC_BODY(literal, tc)
 }
 
 /* A mesh that has a placeholder goes on, and cannot go back to it. */
-ATF_TC_WITHOUT_HEAD(placeholder);
-ATF_TC_BODY(placeholder, tc)
+TEST(placeholder)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *a = pair.a;
@@ -273,14 +269,4 @@ ATF_TC_BODY(placeholder, tc)
 	net_write_file(path, NEW);
 	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
 	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, literal);
-	ATF_TP_ADD_TC(tp, placeholder);
-	ATF_TP_ADD_TC(tp, rollout);
-	ATF_TP_ADD_TC(tp, mistake);
-	ATF_TP_ADD_TC(tp, finished);
-	return atf_no_error();
 }

@@ -2,6 +2,7 @@
 #include <signal.h>
 
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/test.h"
 
 #define REKEYS 4
 
@@ -70,8 +71,7 @@ LANES_CASES(reconnecting)
 	lanes_finish(pair.net, load);
 }
 
-ATF_TC_WITHOUT_HEAD(killed_engine);
-ATF_TC_BODY(killed_engine, tc)
+TEST(killed_engine)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -86,8 +86,7 @@ ATF_TC_BODY(killed_engine, tc)
 	lanes_finish(pair.net, load);
 }
 
-ATF_TC_WITHOUT_HEAD(removed_tap);
-ATF_TC_BODY(removed_tap, tc)
+TEST(removed_tap)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load = lanes_start(&pair);
@@ -99,8 +98,7 @@ ATF_TC_BODY(removed_tap, tc)
 }
 
 /* Host a keeps its four workers. */
-ATF_TC_WITHOUT_HEAD(other_numbers);
-ATF_TC_BODY(other_numbers, tc)
+TEST(other_numbers)
 {
 	static const struct {
 		int workers;
@@ -118,15 +116,4 @@ ATF_TC_BODY(other_numbers, tc)
 		lanes_require(pair.b, load, steps[i].ports);
 	}
 	lanes_finish(pair.net, load);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	LANES_ADD(tp, rekeying);
-	LANES_ADD(tp, rotation);
-	LANES_ADD(tp, reconnecting);
-	ATF_TP_ADD_TC(tp, killed_engine);
-	ATF_TP_ADD_TC(tp, removed_tap);
-	ATF_TP_ADD_TC(tp, other_numbers);
-	return atf_no_error();
 }

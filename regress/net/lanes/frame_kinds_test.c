@@ -7,6 +7,7 @@
 
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/test.h"
 
 #define OVERHEAD 86 /* bytes, see docs/protocol-weave.md 7.1 */
 
@@ -199,16 +200,4 @@ LANES_CASES(bench)
 	json_decref(result);
 	load_require_in_order(load);
 	lanes_finish(pair.net, load);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	LANES_ADD(tp, falling_mtu);
-	LANES_ADD(tp, full_socket);
-	LANES_ADD(tp, sealed);
-	LANES_ADD(tp, relayed);
-	LANES_ADD(tp, by_tcp);
-	LANES_ADD(tp, fast_path);
-	LANES_ADD(tp, bench);
-	return atf_no_error();
 }

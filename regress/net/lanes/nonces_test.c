@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/capture.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
@@ -95,15 +96,13 @@ require_unique(const char *protocol, unsigned epochs)
 	lanes_finish(pair.net, load);
 }
 
-ATF_TC_WITHOUT_HEAD(unique);
-ATF_TC_BODY(unique, tc)
+TEST(unique)
 {
 	require_unique("hardened", EPOCHS);
 }
 
 /* Version 2 has one key for the whole connection. */
-ATF_TC_WITHOUT_HEAD(unique_version2);
-ATF_TC_BODY(unique_version2, tc)
+TEST(unique_version2)
 {
 	require_unique("weave", 1);
 }
@@ -174,12 +173,4 @@ LANES_CASES(replay)
 		replay_round(&pair, load);
 	lanes_require_pair(&pair, load);
 	lanes_finish(pair.net, load);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, unique);
-	ATF_TP_ADD_TC(tp, unique_version2);
-	LANES_ADD(tp, replay);
-	return atf_no_error();
 }

@@ -4,6 +4,7 @@
  */
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/test.h"
 
 /* Drops and counts the arriving packets that match. */
 static void
@@ -28,8 +29,7 @@ unblock(struct host *host)
 	net_run(host->ns, "nft delete table inet block");
 }
 
-ATF_TC_WITHOUT_HEAD(one_port_open);
-ATF_TC_BODY(one_port_open, tc)
+TEST(one_port_open)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 
@@ -39,8 +39,7 @@ ATF_TC_BODY(one_port_open, tc)
 }
 
 /* Each lane tests its port before it sends a frame from there. */
-ATF_TC_WITHOUT_HEAD(blocked_from_start);
-ATF_TC_BODY(blocked_from_start, tc)
+TEST(blocked_from_start)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;
@@ -78,8 +77,7 @@ LANES_CASES(blocked_later)
  * only one byte too large. Other lanes, whose packets just fit, keep their
  * port.
  */
-ATF_TC_WITHOUT_HEAD(narrow_link);
-ATF_TC_BODY(narrow_link, tc)
+TEST(narrow_link)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;
@@ -96,8 +94,7 @@ ATF_TC_BODY(narrow_link, tc)
 	lanes_finish(pair.net, load);
 }
 
-ATF_TC_WITHOUT_HEAD(port_in_use);
-ATF_TC_BODY(port_in_use, tc)
+TEST(port_in_use)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct pod program = {.net = pair.net, .ns = pair.a->ns};
@@ -110,8 +107,7 @@ ATF_TC_BODY(port_in_use, tc)
 	lanes_finish(pair.net, load);
 }
 
-ATF_TC_WITHOUT_HEAD(ipv6);
-ATF_TC_BODY(ipv6, tc)
+TEST(ipv6)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 
@@ -123,8 +119,7 @@ ATF_TC_BODY(ipv6, tc)
 }
 
 /* Of so many lanes, the flows can miss a few by chance. */
-ATF_TC_WITHOUT_HEAD(sixteen);
-ATF_TC_BODY(sixteen, tc)
+TEST(sixteen)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;
@@ -144,8 +139,7 @@ ATF_TC_BODY(sixteen, tc)
  * Host b routes only the packets from its lanes' ports into the overlay. None
  * of them may come out at host a, because the next one could circle.
  */
-ATF_TC_WITHOUT_HEAD(routed_into_overlay);
-ATF_TC_BODY(routed_into_overlay, tc)
+TEST(routed_into_overlay)
 {
 	struct pair pair = lanes_pair(NET_ENCRYPTED);
 	struct load *load;
@@ -165,17 +159,4 @@ ATF_TC_BODY(routed_into_overlay, tc)
 	lanes_require_pair(&pair, load);
 	ATF_CHECK(!has_blocked(pair.a));
 	lanes_finish(pair.net, load);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one_port_open);
-	ATF_TP_ADD_TC(tp, blocked_from_start);
-	LANES_ADD(tp, blocked_later);
-	ATF_TP_ADD_TC(tp, narrow_link);
-	ATF_TP_ADD_TC(tp, port_in_use);
-	ATF_TP_ADD_TC(tp, ipv6);
-	ATF_TP_ADD_TC(tp, sixteen);
-	ATF_TP_ADD_TC(tp, routed_into_overlay);
-	return atf_no_error();
 }

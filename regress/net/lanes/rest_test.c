@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/lanes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/polling.h"
 
 #define PORT 7100
@@ -67,21 +68,12 @@ leaves_rest(int workers)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(one_worker);
-ATF_TC_BODY(one_worker, tc)
+TEST(one_worker)
 {
 	leaves_rest(1);
 }
 
-ATF_TC_WITHOUT_HEAD(four_workers);
-ATF_TC_BODY(four_workers, tc)
+TEST(four_workers)
 {
 	leaves_rest(4);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one_worker);
-	ATF_TP_ADD_TC(tp, four_workers);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define BACK_MS 2000
 #define END_MS 1000
@@ -83,8 +84,7 @@ crash_silence(struct pod *x, struct pod *y, uint64_t then)
 	return net_now() - then;
 }
 
-ATF_TC_WITHOUT_HEAD(engine);
-ATF_TC_BODY(engine, tc)
+TEST(engine)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[2];
@@ -113,8 +113,7 @@ ATF_TC_BODY(engine, tc)
 }
 
 /* Traffic continues if the control, resolver or netcfg process crashes. */
-ATF_TC_WITHOUT_HEAD(others);
-ATF_TC_BODY(others, tc)
+TEST(others)
 {
 	static const char *names[] = {"control", "resolver", "netcfg"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -145,8 +144,7 @@ crash_gone(const pid_t *pids, size_t n)
 		NET_WAIT(5, !process_alive(pids[i]));
 }
 
-ATF_TC_WITHOUT_HEAD(parent);
-ATF_TC_BODY(parent, tc)
+TEST(parent)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
@@ -162,8 +160,7 @@ ATF_TC_BODY(parent, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(terminated);
-ATF_TC_BODY(terminated, tc)
+TEST(terminated)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
@@ -207,14 +204,12 @@ delete_tap(bool reload)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(tap_deleted);
-ATF_TC_BODY(tap_deleted, tc)
+TEST(tap_deleted)
 {
 	delete_tap(false);
 }
 
-ATF_TC_WITHOUT_HEAD(tap_deleted_and_reload);
-ATF_TC_BODY(tap_deleted_and_reload, tc)
+TEST(tap_deleted_and_reload)
 {
 	delete_tap(true);
 }
@@ -246,23 +241,10 @@ crash_verdict(bool of_engine, int signal)
 }
 
 /* Every test of a network fails if a process of a daemon has crashed. */
-ATF_TC_WITHOUT_HEAD(fails_the_test);
-ATF_TC_BODY(fails_the_test, tc)
+TEST(fails_the_test)
 {
 	ATF_CHECK_EQ(0, crash_verdict(true, SIGKILL));
 	ATF_CHECK_EQ(0, crash_verdict(false, SIGKILL));
 	ATF_CHECK_EQ(NET_CRASHED, crash_verdict(true, SIGSEGV));
 	ATF_CHECK_EQ(NET_CRASHED, crash_verdict(false, SIGSYS));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, engine);
-	ATF_TP_ADD_TC(tp, others);
-	ATF_TP_ADD_TC(tp, parent);
-	ATF_TP_ADD_TC(tp, terminated);
-	ATF_TP_ADD_TC(tp, tap_deleted);
-	ATF_TP_ADD_TC(tp, tap_deleted_and_reload);
-	ATF_TP_ADD_TC(tp, fails_the_test);
-	return atf_no_error();
 }

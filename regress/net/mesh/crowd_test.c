@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/kx3.h"
 #include "regress/lib/clients/member.h"
 
@@ -128,21 +129,12 @@ crowd(bool one_address)
 		member_leave(&peers[i].member);
 }
 
-ATF_TC_WITHOUT_HEAD(addresses);
-ATF_TC_BODY(addresses, tc)
+TEST(addresses)
 {
 	crowd(false);
 }
 
-ATF_TC_WITHOUT_HEAD(one_address);
-ATF_TC_BODY(one_address, tc)
+TEST(one_address)
 {
 	crowd(true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, addresses);
-	ATF_TP_ADD_TC(tp, one_address);
-	return atf_no_error();
 }

@@ -2,6 +2,7 @@
  * Five hosts, each of which knows only one other at the start, find all others.
  */
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 5
@@ -29,21 +30,12 @@ mesh5_forms(enum net_cipher cipher)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	mesh5_forms(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	mesh5_forms(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, plain);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/keeper/keeper.h"
 
 static struct pair pair;
@@ -117,21 +118,18 @@ upgrade_with(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	upgrade_with(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(fast_path);
-ATF_TC_BODY(fast_path, tc)
+TEST(fast_path)
 {
 	upgrade_with(NET_PLAIN);
 	host_await_fast(new);
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_configuration);
-ATF_TC_BODY(wrong_configuration, tc)
+TEST(wrong_configuration)
 {
 	begin(NET_PLAIN);
 	host_option(new, "ipalloc-range", "10.77.0.0/16");
@@ -152,8 +150,7 @@ ATF_TC_BODY(wrong_configuration, tc)
 }
 
 /* After its restart, the new daemon leaves the old one alone. */
-ATF_TC_WITHOUT_HEAD(crashes);
-ATF_TC_BODY(crashes, tc)
+TEST(crashes)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -177,8 +174,7 @@ require_given_back(void)
 	require_runs(old);
 }
 
-ATF_TC_WITHOUT_HEAD(cannot_connect);
-ATF_TC_BODY(cannot_connect, tc)
+TEST(cannot_connect)
 {
 	begin(NET_ENCRYPTED);
 	host_option(new, "mesh", "other");
@@ -187,8 +183,7 @@ ATF_TC_BODY(cannot_connect, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(hangs);
-ATF_TC_BODY(hangs, tc)
+TEST(hangs)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -196,8 +191,7 @@ ATF_TC_BODY(hangs, tc)
 	require_given_back();
 }
 
-ATF_TC_WITHOUT_HEAD(engine_hangs);
-ATF_TC_BODY(engine_hangs, tc)
+TEST(engine_hangs)
 {
 	begin(NET_PLAIN);
 	take_over();
@@ -206,8 +200,7 @@ ATF_TC_BODY(engine_hangs, tc)
 }
 
 /* The new daemon has no valid token, so it would never learn of new nodes. */
-ATF_TC_WITHOUT_HEAD(api_unreadable);
-ATF_TC_BODY(api_unreadable, tc)
+TEST(api_unreadable)
 {
 	struct kubeapi *api;
 
@@ -245,8 +238,7 @@ is_closed(int fd)
 }
 
 /* The user has the group of root, and so gets past the socket's mode. */
-ATF_TC_WITHOUT_HEAD(requests);
-ATF_TC_BODY(requests, tc)
+TEST(requests)
 {
 	int fd;
 
@@ -267,8 +259,7 @@ ATF_TC_BODY(requests, tc)
 }
 
 /* The old container restarts, and must not undo the update. */
-ATF_TC_WITHOUT_HEAD(restarts_aside);
-ATF_TC_BODY(restarts_aside, tc)
+TEST(restarts_aside)
 {
 	pid_t children[PROCESS_CHILDREN_MAX];
 	int fd;
@@ -340,8 +331,7 @@ kill_at_each_step(bool kill_old, bool kill_keeper)
 }
 
 #define KILL_CASE(name, kill_old, kill_keeper)            \
-	ATF_TC_WITHOUT_HEAD(name);                        \
-	ATF_TC_BODY(name, tc)                             \
+	TEST(name)                                        \
 	{                                                 \
 		kill_at_each_step(kill_old, kill_keeper); \
 	}
@@ -351,8 +341,7 @@ KILL_CASE(kill_old_parent, true, false)
 KILL_CASE(kill_new_keeper, false, true)
 KILL_CASE(kill_new_parent, false, false)
 
-ATF_TC_WITHOUT_HEAD(after_release);
-ATF_TC_BODY(after_release, tc)
+TEST(after_release)
 {
 	begin(NET_ENCRYPTED);
 	host_stop(old);
@@ -364,24 +353,4 @@ ATF_TC_BODY(after_release, tc)
 	host_stop(old);
 	require_runs(new);
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, fast_path);
-	ATF_TP_ADD_TC(tp, wrong_configuration);
-	ATF_TP_ADD_TC(tp, crashes);
-	ATF_TP_ADD_TC(tp, restarts_aside);
-	ATF_TP_ADD_TC(tp, cannot_connect);
-	ATF_TP_ADD_TC(tp, hangs);
-	ATF_TP_ADD_TC(tp, engine_hangs);
-	ATF_TP_ADD_TC(tp, api_unreadable);
-	ATF_TP_ADD_TC(tp, requests);
-	ATF_TP_ADD_TC(tp, kill_old_keeper);
-	ATF_TP_ADD_TC(tp, kill_old_parent);
-	ATF_TP_ADD_TC(tp, kill_new_keeper);
-	ATF_TP_ADD_TC(tp, kill_new_parent);
-	ATF_TP_ADD_TC(tp, after_release);
-	return atf_no_error();
 }

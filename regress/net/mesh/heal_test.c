@@ -3,10 +3,10 @@
  * alone, and the sides join again when the network heals.
  */
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
-ATF_TC_WITHOUT_HEAD(heals);
-ATF_TC_BODY(heals, tc)
+TEST(heals)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;
@@ -44,10 +44,4 @@ ATF_TC_BODY(heals, tc)
 	NET_WAIT(120, net_full_mesh(net));
 	NET_WAIT(20, net_pings_all(net));
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, heals);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/weaver.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 static char out[8192];
 
@@ -21,8 +22,7 @@ shows(struct host *host, const char *command, const char *text)
 }
 
 /* The headers of IPv6 take 20 bytes more from the MTU. */
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 
@@ -46,8 +46,7 @@ ATF_TC_BODY(alone, tc)
 }
 
 /* Without a password, IPv6 is closed until the operator asks for it. */
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	struct pair pair = pair_ipv6(NET_PLAIN);
 
@@ -66,8 +65,7 @@ ATF_TC_BODY(plain, tc)
 }
 
 /* A subnet trusts only addresses of its own family. */
-ATF_TC_WITHOUT_HEAD(trusted);
-ATF_TC_BODY(trusted, tc)
+TEST(trusted)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 	struct host *four = net_host(pair.net);
@@ -91,8 +89,7 @@ ATF_TC_BODY(trusted, tc)
  * Hosts without a common family are relayed, which is no problem. Hosts with
  * both families keep the connection by IPv4.
  */
-ATF_TC_WITHOUT_HEAD(mixed);
-ATF_TC_BODY(mixed, tc)
+TEST(mixed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *both = net_host(net), *four = net_host(net);
@@ -125,8 +122,7 @@ ATF_TC_BODY(mixed, tc)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(same_name);
-ATF_TC_BODY(same_name, tc)
+TEST(same_name)
 {
 	struct pair pair = pair_ipv6(NET_ENCRYPTED);
 	struct host *copy = net_host(pair.net);
@@ -140,8 +136,7 @@ ATF_TC_BODY(same_name, tc)
 }
 
 /* A router of Weave Net accepts TCP by IPv6, but could not use it. */
-ATF_TC_WITHOUT_HEAD(router);
-ATF_TC_BODY(router, tc)
+TEST(router)
 {
 	struct host *router, *host;
 	struct net *net;
@@ -161,8 +156,7 @@ ATF_TC_BODY(router, tc)
 }
 
 /* The daemons inherit a filter that answers like a kernel without IPv6. */
-ATF_TC_WITHOUT_HEAD(no_kernel_support);
-ATF_TC_BODY(no_kernel_support, tc)
+TEST(no_kernel_support)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ALLOW);
@@ -178,16 +172,4 @@ ATF_TC_BODY(no_kernel_support, tc)
 	pair_require(&pair);
 	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
 	net_run(pair.a->ns, "ss -Hltn | grep -q 0.0.0.0:6783");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, plain);
-	ATF_TP_ADD_TC(tp, trusted);
-	ATF_TP_ADD_TC(tp, mixed);
-	ATF_TP_ADD_TC(tp, same_name);
-	ATF_TP_ADD_TC(tp, router);
-	ATF_TP_ADD_TC(tp, no_kernel_support);
-	return atf_no_error();
 }

@@ -15,6 +15,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 20
@@ -207,21 +208,12 @@ large_check(bool full)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(star);
-ATF_TC_BODY(star, tc)
+TEST(star)
 {
 	large_check(false);
 }
 
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	large_check(true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, star);
-	ATF_TP_ADD_TC(tp, full);
-	return atf_no_error();
 }

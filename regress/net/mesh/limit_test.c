@@ -2,14 +2,14 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 /*
  * With connection-limit 1, a host refuses the second connection until the first
  * one ends.
  */
-ATF_TC_WITHOUT_HEAD(one);
-ATF_TC_BODY(one, tc)
+TEST(one)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;
@@ -44,8 +44,7 @@ ATF_TC_BODY(one, tc)
  * host that has reached the limit. It still gets into the mesh, all pods reach
  * each other, and the status says that other hosts relay some of the traffic.
  */
-ATF_TC_WITHOUT_HEAD(relayed);
-ATF_TC_BODY(relayed, tc)
+TEST(relayed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char output[8192];
@@ -72,11 +71,4 @@ ATF_TC_BODY(relayed, tc)
 		printf("%s\n", output);
 	}
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one);
-	ATF_TP_ADD_TC(tp, relayed);
-	return atf_no_error();
 }

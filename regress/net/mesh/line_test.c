@@ -1,5 +1,6 @@
 /* Hosts 1 and 3 know only host 2, which relays between them. */
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static struct net *line_new(enum net_cipher);
@@ -41,21 +42,12 @@ line_relays(enum net_cipher cipher)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	line_relays(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	line_relays(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, plain);
-	return atf_no_error();
 }

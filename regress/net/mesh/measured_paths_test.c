@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/sites.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define MINUTE 60000
@@ -77,8 +78,7 @@ require_minute(uint64_t begun)
 }
 
 /* The hosts leave their path for another VPN only when that is much faster. */
-ATF_TC_WITHOUT_HEAD(other_vpn);
-ATF_TC_BODY(other_vpn, tc)
+TEST(other_vpn)
 {
 	struct uplink *relay = first_host(), *a, *b;
 	struct wire_shape *vpn;
@@ -133,14 +133,12 @@ uplink_returns(enum access peer_access)
 	ATF_CHECK(sites_bytes(spare) - bytes < 50000);
 }
 
-ATF_TC_WITHOUT_HEAD(connection_returns);
-ATF_TC_BODY(connection_returns, tc)
+TEST(connection_returns)
 {
 	uplink_returns(ACCESS_PUBLIC);
 }
 
-ATF_TC_WITHOUT_HEAD(shortcut_returns);
-ATF_TC_BODY(shortcut_returns, tc)
+TEST(shortcut_returns)
 {
 	uplink_returns(ACCESS_NAT_OPEN);
 }
@@ -177,14 +175,12 @@ relay_is_faster(bool connected)
 	NET_WAIT(60, sites_path_is(a, b, "direct"));
 }
 
-ATF_TC_WITHOUT_HEAD(relay_beats_shortcut);
-ATF_TC_BODY(relay_beats_shortcut, tc)
+TEST(relay_beats_shortcut)
 {
 	relay_is_faster(false);
 }
 
-ATF_TC_WITHOUT_HEAD(relay_beats_connection);
-ATF_TC_BODY(relay_beats_connection, tc)
+TEST(relay_beats_connection)
 {
 	relay_is_faster(true);
 }
@@ -193,8 +189,7 @@ ATF_TC_BODY(relay_beats_connection, tc)
  * Both relays are near the first host. Only the second relay has a fast link to
  * the other host, whose uplink is slow.
  */
-ATF_TC_WITHOUT_HEAD(second_relay);
-ATF_TC_BODY(second_relay, tc)
+TEST(second_relay)
 {
 	struct uplink *first = first_host(), *second, *a, *b;
 
@@ -218,8 +213,7 @@ ATF_TC_BODY(second_relay, tc)
 }
 
 /* The round trip in the status follows a direct and a sealed path. */
-ATF_TC_WITHOUT_HEAD(round_trip);
-ATF_TC_BODY(round_trip, tc)
+TEST(round_trip)
 {
 	struct uplink *relay = first_host(), *a, *b;
 
@@ -238,8 +232,7 @@ ATF_TC_BODY(round_trip, tc)
 }
 
 /* Three hosts behind NAT go off, and the public host does not look for them. */
-ATF_TC_WITHOUT_HEAD(no_scan);
-ATF_TC_BODY(no_scan, tc)
+TEST(no_scan)
 {
 	struct uplink *public = first_host();
 
@@ -285,29 +278,12 @@ idle(enum net_cipher cipher)
 	ATF_CHECK(bytes <= 10000000 && net_full_mesh(sites->net));
 }
 
-ATF_TC_WITHOUT_HEAD(idle);
-ATF_TC_BODY(idle, tc)
+TEST(idle)
 {
 	idle(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(idle_plain);
-ATF_TC_BODY(idle_plain, tc)
+TEST(idle_plain)
 {
 	idle(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, other_vpn);
-	ATF_TP_ADD_TC(tp, connection_returns);
-	ATF_TP_ADD_TC(tp, shortcut_returns);
-	ATF_TP_ADD_TC(tp, relay_beats_shortcut);
-	ATF_TP_ADD_TC(tp, relay_beats_connection);
-	ATF_TP_ADD_TC(tp, second_relay);
-	ATF_TP_ADD_TC(tp, round_trip);
-	ATF_TP_ADD_TC(tp, no_scan);
-	ATF_TP_ADD_TC(tp, idle);
-	ATF_TP_ADD_TC(tp, idle_plain);
-	return atf_no_error();
 }

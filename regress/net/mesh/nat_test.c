@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define NAT_SYSCTL "/proc/sys/net/netfilter"
 
@@ -64,8 +65,7 @@ nat_knows(struct net *net, int router, const char *protocol, const char *to)
 	return found;
 }
 
-ATF_TC_WITHOUT_HEAD(behind);
-ATF_TC_BODY(behind, tc)
+TEST(behind)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -79,8 +79,7 @@ ATF_TC_BODY(behind, tc)
  * The router starts to translate UDP to another source address, while the TCP
  * connection keeps the old one.
  */
-ATF_TC_WITHOUT_HEAD(moves);
-ATF_TC_BODY(moves, tc)
+TEST(moves)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int router = nat_between(&pair);
@@ -107,11 +106,4 @@ ATF_TC_BODY(moves, tc)
 	 */
 	NET_WAIT(30, host_connected(pair.a, pair.b));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, behind);
-	ATF_TP_ADD_TC(tp, moves);
-	return atf_no_error();
 }

@@ -24,6 +24,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/sites.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 5
 #define SEEDS 2 /* the public hosts */
@@ -736,8 +737,7 @@ all_heard(void)
 	return true;
 }
 
-ATF_TC_WITHOUT_HEAD(random);
-ATF_TC_BODY(random, tc)
+TEST(random)
 {
 	const char *text = getenv("SOAK_SECONDS"), *given = getenv("SOAK_SEED");
 	unsigned length = text != NULL ? (unsigned)atoi(text) : 0;
@@ -771,10 +771,4 @@ ATF_TC_BODY(random, tc)
 			change_uplink();
 		watch(DWELL);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, random);
-	return atf_no_error();
 }

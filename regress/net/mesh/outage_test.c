@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define TRIES 4
 #define OUTAGE_MAX 1000 /* ms */
@@ -91,8 +92,7 @@ pair_encrypted(void)
 	return pair;
 }
 
-ATF_TC_WITHOUT_HEAD(stopped_and_started);
-ATF_TC_BODY(stopped_and_started, tc)
+TEST(stopped_and_started)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);
@@ -119,8 +119,7 @@ ATF_TC_BODY(stopped_and_started, tc)
  * the end of the old process and the start of the new one. By then the peers
  * may have stopped dialling, so the new process dials them.
  */
-ATF_TC_WITHOUT_HEAD(replaced);
-ATF_TC_BODY(replaced, tc)
+TEST(replaced)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);
@@ -144,8 +143,7 @@ ATF_TC_BODY(replaced, tc)
  * After a restart with other configured peers, a host does not dial its former
  * neighbours, because the operator may have moved it to another mesh.
  */
-ATF_TC_WITHOUT_HEAD(other_peers);
-ATF_TC_BODY(other_peers, tc)
+TEST(other_peers)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *other = net_host(pair.net);
@@ -217,8 +215,7 @@ script_run(struct host *host, FILE *actions, const char *action)
 	NET_WAIT(60, access(done, F_OK) == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(init_script);
-ATF_TC_BODY(init_script, tc)
+TEST(init_script)
 {
 	struct pair pair = pair_encrypted();
 	struct flow *flow = flow_new(pair.x, pair.y);
@@ -243,13 +240,4 @@ ATF_TC_BODY(init_script, tc)
 	ATF_CHECK(least > 2 * INTERVAL);
 	script_run(pair.a, actions, "stop");
 	pclose(actions);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, stopped_and_started);
-	ATF_TP_ADD_TC(tp, replaced);
-	ATF_TP_ADD_TC(tp, other_peers);
-	ATF_TP_ADD_TC(tp, init_script);
-	return atf_no_error();
 }

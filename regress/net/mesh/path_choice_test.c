@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/hosts/sites.h"
 #include "regress/lib/hosts/weaver.h"
+#include "regress/lib/test.h"
 
 #define BACK_MS 15000
 
@@ -73,8 +74,7 @@ kill_uplink(struct uplink *uplink)
 }
 
 /* The relay that carried their messages dies. */
-ATF_TC_WITHOUT_HEAD(relay_dies);
-ATF_TC_BODY(relay_dies, tc)
+TEST(relay_dies)
 {
 	struct uplink *first, *second;
 	struct host *hosts[3];
@@ -103,8 +103,7 @@ ATF_TC_BODY(relay_dies, tc)
 }
 
 /* The old address stays, deprecated, but is no longer routed (RFC 8978). */
-ATF_TC_WITHOUT_HEAD(prefix_changes);
-ATF_TC_BODY(prefix_changes, tc)
+TEST(prefix_changes)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *a = sites_host(ACCESS_NONE, ACCESS_PUBLIC);
@@ -122,8 +121,7 @@ ATF_TC_BODY(prefix_changes, tc)
 }
 
 /* The provider gives a NAT another address, unseen by the host behind it. */
-ATF_TC_WITHOUT_HEAD(nat_moves);
-ATF_TC_BODY(nat_moves, tc)
+TEST(nat_moves)
 {
 	struct uplink *relay, *a, *b;
 
@@ -142,8 +140,7 @@ ATF_TC_BODY(nat_moves, tc)
 }
 
 /* The default route still leads to the dead uplink. */
-ATF_TC_WITHOUT_HEAD(second_uplink);
-ATF_TC_BODY(second_uplink, tc)
+TEST(second_uplink)
 {
 	struct uplink *a, *b;
 
@@ -182,14 +179,12 @@ ipv4_dies(const char *release, bool given)
 	await_path(a->host, b->host, "direct");
 }
 
-ATF_TC_WITHOUT_HEAD(ipv4_dies);
-ATF_TC_BODY(ipv4_dies, tc)
+TEST(ipv4_dies)
 {
 	ipv4_dies(NULL, false);
 }
 
-ATF_TC_WITHOUT_HEAD(ipv4_dies_old_peer);
-ATF_TC_BODY(ipv4_dies_old_peer, tc)
+TEST(ipv4_dies_old_peer)
 {
 	ipv4_dies("6bd124bc", true);
 }
@@ -215,22 +210,19 @@ other_family(bool six, enum access four)
 	    "%s", out);
 }
 
-ATF_TC_WITHOUT_HEAD(punch_by_ipv6);
-ATF_TC_BODY(punch_by_ipv6, tc)
+TEST(punch_by_ipv6)
 {
 	other_family(false, ACCESS_RANDOM);
 }
 
 /* No connection shows the address of the NAT. */
-ATF_TC_WITHOUT_HEAD(punch_by_ipv4);
-ATF_TC_BODY(punch_by_ipv4, tc)
+TEST(punch_by_ipv4)
 {
 	other_family(true, ACCESS_NAT_OPEN);
 }
 
 /* A member between the two NATs sees another address than the public one. */
-ATF_TC_WITHOUT_HEAD(nested);
-ATF_TC_BODY(nested, tc)
+TEST(nested)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *relay = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -279,21 +271,18 @@ temporary(const char *release)
 	    out);
 }
 
-ATF_TC_WITHOUT_HEAD(temporary);
-ATF_TC_BODY(temporary, tc)
+TEST(temporary)
 {
 	temporary(NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(temporary_old_peer);
-ATF_TC_BODY(temporary_old_peer, tc)
+TEST(temporary_old_peer)
 {
 	temporary("6bd124bc");
 }
 
 /* IPv6 passes in one direction only, and must not keep IPv4 from being used. */
-ATF_TC_WITHOUT_HEAD(one_way);
-ATF_TC_BODY(one_way, tc)
+TEST(one_way)
 {
 	struct uplink *relay, *a, *b;
 
@@ -313,8 +302,7 @@ ATF_TC_BODY(one_way, tc)
 }
 
 /* By IPv4 only TCP passes. */
-ATF_TC_WITHOUT_HEAD(udp_by_ipv6);
-ATF_TC_BODY(udp_by_ipv6, tc)
+TEST(udp_by_ipv6)
 {
 	struct uplink *a, *b;
 
@@ -339,8 +327,7 @@ forward(const struct uplink *uplink, const char *protocols)
 }
 
 /* Hosts behind 1:1 NATs dial public addresses, and have a private network. */
-ATF_TC_WITHOUT_HEAD(cloud);
-ATF_TC_BODY(cloud, tc)
+TEST(cloud)
 {
 	struct uplink *a, *b;
 
@@ -380,22 +367,19 @@ forwarded_tcp(enum access access)
 	NET_WAIT(60, sites_path_is(a->host, b->host, "direct"));
 }
 
-ATF_TC_WITHOUT_HEAD(forwarded_tcp);
-ATF_TC_BODY(forwarded_tcp, tc)
+TEST(forwarded_tcp)
 {
 	forwarded_tcp(ACCESS_NAT);
 }
 
 /* The first heartbeats spoil the port, and the NAT needs 30 s to forget it. */
-ATF_TC_WITHOUT_HEAD(spoiled);
-ATF_TC_BODY(spoiled, tc)
+TEST(spoiled)
 {
 	forwarded_tcp(ACCESS_NAT_OPEN);
 }
 
 /* Frames go by TCP, and so no test of UDP shows that the uplink has died. */
-ATF_TC_WITHOUT_HEAD(tcp_dies);
-ATF_TC_BODY(tcp_dies, tc)
+TEST(tcp_dies)
 {
 	struct uplink *a, *b;
 
@@ -411,8 +395,7 @@ ATF_TC_BODY(tcp_dies, tc)
 }
 
 /* No new connection can be made, but a shortcut finds a way by IPv6. */
-ATF_TC_WITHOUT_HEAD(only_udp_is_left);
-ATF_TC_BODY(only_udp_is_left, tc)
+TEST(only_udp_is_left)
 {
 	struct uplink *relay, *a, *b;
 
@@ -429,8 +412,7 @@ ATF_TC_BODY(only_udp_is_left, tc)
 }
 
 /* Frames leave TCP when a relay joins that both hosts reach by UDP. */
-ATF_TC_WITHOUT_HEAD(leaves_tcp);
-ATF_TC_BODY(leaves_tcp, tc)
+TEST(leaves_tcp)
 {
 	struct sites *sites = sites_new(NET_ENCRYPTED);
 	struct uplink *a = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -449,8 +431,7 @@ ATF_TC_BODY(leaves_tcp, tc)
 }
 
 /* The host's link comes up just before the daemon starts. */
-ATF_TC_WITHOUT_HEAD(listen_tentative);
-ATF_TC_BODY(listen_tentative, tc)
+TEST(listen_tentative)
 {
 	struct host *host;
 
@@ -497,36 +478,8 @@ release(const char *commit)
 }
 RELEASES(RELEASE_CASE, release)
 
-ATF_TC_WITHOUT_HEAD(router);
-ATF_TC_BODY(router, tc)
+TEST(router)
 {
 	weaver_required();
 	old_relay(weaver_host(sites_new(NET_ENCRYPTED)->net), "mixed", false);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, relay_dies);
-	ATF_TP_ADD_TC(tp, prefix_changes);
-	ATF_TP_ADD_TC(tp, nat_moves);
-	ATF_TP_ADD_TC(tp, second_uplink);
-	ATF_TP_ADD_TC(tp, ipv4_dies);
-	ATF_TP_ADD_TC(tp, ipv4_dies_old_peer);
-	ATF_TP_ADD_TC(tp, punch_by_ipv6);
-	ATF_TP_ADD_TC(tp, punch_by_ipv4);
-	ATF_TP_ADD_TC(tp, nested);
-	ATF_TP_ADD_TC(tp, temporary);
-	ATF_TP_ADD_TC(tp, temporary_old_peer);
-	ATF_TP_ADD_TC(tp, one_way);
-	ATF_TP_ADD_TC(tp, udp_by_ipv6);
-	ATF_TP_ADD_TC(tp, cloud);
-	ATF_TP_ADD_TC(tp, forwarded_tcp);
-	ATF_TP_ADD_TC(tp, spoiled);
-	ATF_TP_ADD_TC(tp, tcp_dies);
-	ATF_TP_ADD_TC(tp, only_udp_is_left);
-	ATF_TP_ADD_TC(tp, leaves_tcp);
-	ATF_TP_ADD_TC(tp, listen_tentative);
-	RELEASES(RELEASE_ADD, release)
-	ATF_TP_ADD_TC(tp, router);
-	return atf_no_error();
 }

@@ -8,11 +8,11 @@
 
 #include "common/addr.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 static uint64_t start_on(struct host *, const char *, size_t *);
 
-ATF_TC_WITHOUT_HEAD(twice);
-ATF_TC_BODY(twice, tc)
+TEST(twice)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -29,8 +29,7 @@ ATF_TC_BODY(twice, tc)
  * If two hosts have the same name, the one that connected first stays
  * connected, and all hosts say what is wrong.
  */
-ATF_TC_WITHOUT_HEAD(copied);
-ATF_TC_BODY(copied, tc)
+TEST(copied)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *copy = net_host(pair.net);
@@ -84,8 +83,7 @@ start_on(struct host *host, const char *machine, size_t *addresses)
  * UUID, or if no UUID was saved in the directory, the daemon cannot recognize a
  * copy, so it uses the saved name and addresses.
  */
-ATF_TC_WITHOUT_HEAD(other_machine);
-ATF_TC_BODY(other_machine, tc)
+TEST(other_machine)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -121,8 +119,7 @@ ATF_TC_BODY(other_machine, tc)
 	ATF_CHECK_EQ(copy, start_on(host, MACHINE2, &n));
 }
 
-ATF_TC_WITHOUT_HEAD(ourself);
-ATF_TC_BODY(ourself, tc)
+TEST(ourself)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -137,8 +134,7 @@ ATF_TC_BODY(ourself, tc)
  * The status shows why two configured names give no connection: one resolves to
  * the host itself, the other does not exist.
  */
-ATF_TC_WITHOUT_HEAD(by_name);
-ATF_TC_BODY(by_name, tc)
+TEST(by_name)
 {
 	struct addrinfo *list;
 	struct pair pair;
@@ -154,14 +150,4 @@ ATF_TC_BODY(by_name, tc)
 	NET_WAIT(60, host_has_cause(pair.a, CAUSE_LOOKUP));
 	ATF_CHECK_EQ(1, host_connections(pair.a, "established", NULL));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, twice);
-	ATF_TP_ADD_TC(tp, copied);
-	ATF_TP_ADD_TC(tp, other_machine);
-	ATF_TP_ADD_TC(tp, ourself);
-	ATF_TP_ADD_TC(tp, by_name);
-	return atf_no_error();
 }

@@ -13,6 +13,7 @@
 
 #include "regress/lib/causes.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/conf/conf.h"
 #include "regress/lib/clients/web.h"
 #include "weaved/weaved.h"
@@ -32,8 +33,7 @@ reload_start(struct pair *pair)
 	pair_start(pair, PAIR_MTU);
 }
 
-ATF_TC_WITHOUT_HEAD(bad);
-ATF_TC_BODY(bad, tc)
+TEST(bad)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];
@@ -55,8 +55,7 @@ ATF_TC_BODY(bad, tc)
 }
 
 /* After a reload with another MTU, existing connections use the new MTU. */
-ATF_TC_WITHOUT_HEAD(mtu);
-ATF_TC_BODY(mtu, tc)
+TEST(mtu)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];
@@ -76,8 +75,7 @@ ATF_TC_BODY(mtu, tc)
  * A failed reload closes the sockets that it opened, so that the next reload
  * can open them.
  */
-ATF_TC_WITHOUT_HEAD(again);
-ATF_TC_BODY(again, tc)
+TEST(again)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char next[256], out[1024];
@@ -117,8 +115,7 @@ few_descriptors(pid_t pid, int more)
  * If the parent has enough free descriptors for the socket of the http process,
  * but not for starting that process, it starts the process later.
  */
-ATF_TC_WITHOUT_HEAD(http_later);
-ATF_TC_BODY(http_later, tc)
+TEST(http_later)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -145,8 +142,7 @@ ATF_TC_BODY(http_later, tc)
  * A running daemon continues if a reload finds an error that would prevent the
  * daemon from starting.
  */
-ATF_TC_WITHOUT_HEAD(http_refused);
-ATF_TC_BODY(http_refused, tc)
+TEST(http_refused)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -175,8 +171,7 @@ ATF_TC_BODY(http_refused, tc)
  * target. The status then shows the warnings that the settings in this target
  * cause.
  */
-ATF_TC_WITHOUT_HEAD(linked);
-ATF_TC_BODY(linked, tc)
+TEST(linked)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -230,8 +225,7 @@ write_peers(const char *first)
  * If the configuration has as many peers as weaved allows, a reload can still
  * replace one of them, and keeps all others.
  */
-ATF_TC_WITHOUT_HEAD(many_peers);
-ATF_TC_BODY(many_peers, tc)
+TEST(many_peers)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -251,8 +245,7 @@ ATF_TC_BODY(many_peers, tc)
 	json_decref(list);
 }
 
-ATF_TC_WITHOUT_HEAD(good);
-ATF_TC_BODY(good, tc)
+TEST(good)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *c = net_host(pair.net);
@@ -288,8 +281,7 @@ warns(struct host *host, enum cause cause)
 }
 
 /* The status says what it takes to bring the file into force. */
-ATF_TC_WITHOUT_HEAD(due);
-ATF_TC_BODY(due, tc)
+TEST(due)
 {
 	static const struct {
 		const char *text;
@@ -310,18 +302,4 @@ ATF_TC_BODY(due, tc)
 	}
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
 	NET_WAIT(10, !warns(pair.b, CAUSE_RELOAD_DUE));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, bad);
-	ATF_TP_ADD_TC(tp, mtu);
-	ATF_TP_ADD_TC(tp, again);
-	ATF_TP_ADD_TC(tp, http_later);
-	ATF_TP_ADD_TC(tp, http_refused);
-	ATF_TP_ADD_TC(tp, linked);
-	ATF_TP_ADD_TC(tp, many_peers);
-	ATF_TP_ADD_TC(tp, good);
-	ATF_TP_ADD_TC(tp, due);
-	return atf_no_error();
 }

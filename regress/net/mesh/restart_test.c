@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 /*
  * Time limit for data to arrive, in seconds. It is long, because TCP doubles
@@ -49,14 +50,12 @@ restart_with(int how)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(terminated);
-ATF_TC_BODY(terminated, tc)
+TEST(terminated)
 {
 	restart_with(SIGTERM);
 }
 
-ATF_TC_WITHOUT_HEAD(killed);
-ATF_TC_BODY(killed, tc)
+TEST(killed)
 {
 	restart_with(SIGKILL);
 }
@@ -109,8 +108,7 @@ stream_require(const struct stream *stream)
  * the old daemon ends before the new one starts. Connections between pods of
  * the same node are not disturbed, and connections between nodes survive.
  */
-ATF_TC_WITHOUT_HEAD(rolled_out);
-ATF_TC_BODY(rolled_out, tc)
+TEST(rolled_out)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};
@@ -144,8 +142,7 @@ ATF_TC_BODY(rolled_out, tc)
  * A supervisor can start the next daemon while child processes of the killed
  * one are still ending. The next daemon must work nevertheless.
  */
-ATF_TC_WITHOUT_HEAD(killed_often);
-ATF_TC_BODY(killed_often, tc)
+TEST(killed_often)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int i;
@@ -163,8 +160,7 @@ ATF_TC_BODY(killed_often, tc)
  * Stretching the password takes longer than everything else at a start, so the
  * next daemon gets the stretched key from the one before.
  */
-ATF_TC_WITHOUT_HEAD(stretched_key);
-ATF_TC_BODY(stretched_key, tc)
+TEST(stretched_key)
 {
 	static const char taken[] = "using the key that weaved made";
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -193,14 +189,4 @@ ATF_TC_BODY(stretched_key, tc)
 	NET_WAIT(20, host_ended(pair.b) == 0);
 	ATF_CHECK_EQ(-1, access(path, F_OK));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, stretched_key);
-	ATF_TP_ADD_TC(tp, terminated);
-	ATF_TP_ADD_TC(tp, killed);
-	ATF_TP_ADD_TC(tp, rolled_out);
-	ATF_TP_ADD_TC(tp, killed_often);
-	return atf_no_error();
 }

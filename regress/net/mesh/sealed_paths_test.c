@@ -21,6 +21,7 @@
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define DELAY 50 /* of the bad line, ms in each direction */
 #define LOSS 2 /* of the bad line, per cent in each direction */
@@ -263,15 +264,13 @@ punch_and_cut(void)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(direct);
-ATF_TC_BODY(direct, tc)
+TEST(direct)
 {
 	begin();
 	punch_and_cut();
 }
 
-ATF_TC_WITHOUT_HEAD(old_relay);
-ATF_TC_BODY(old_relay, tc)
+TEST(old_relay)
 {
 	begin();
 	host_start_release(relay, "173ffb0b");
@@ -279,8 +278,7 @@ ATF_TC_BODY(old_relay, tc)
 }
 
 /* No hole can be punched. Also, one end restarts and has lost its keys. */
-ATF_TC_WITHOUT_HEAD(sealed);
-ATF_TC_BODY(sealed, tc)
+TEST(sealed)
 {
 	struct host *a, *b;
 	int lost = 0;
@@ -320,8 +318,7 @@ ATF_TC_BODY(sealed, tc)
 	ATF_CHECK(!relay_reads(a, b));
 }
 
-ATF_TC_WITHOUT_HEAD(bad_line);
-ATF_TC_BODY(bad_line, tc)
+TEST(bad_line)
 {
 	struct host *a, *b, *c;
 
@@ -339,8 +336,7 @@ ATF_TC_BODY(bad_line, tc)
 }
 
 /* UDP is blocked from the start, is opened, and is blocked again. */
-ATF_TC_WITHOUT_HEAD(by_tcp);
-ATF_TC_BODY(by_tcp, tc)
+TEST(by_tcp)
 {
 	static const char block[] =
 	    "nft 'table ip b { chain f { type filter hook forward priority -1; "
@@ -377,8 +373,7 @@ ATF_TC_BODY(by_tcp, tc)
  * Hosts 2 and 3 accept only answers. Host 2 reaches host 1 by IPv6, and so does
  * host 3, which has IPv4, too.
  */
-ATF_TC_WITHOUT_HEAD(ipv6_firewalls);
-ATF_TC_BODY(ipv6_firewalls, tc)
+TEST(ipv6_firewalls)
 {
 	net = net_new(NET_ENCRYPTED);
 	relay = net_host(net);
@@ -401,8 +396,7 @@ ATF_TC_BODY(ipv6_firewalls, tc)
 }
 
 /* A host behind NAT leads, and --force must not skip its distant peer. */
-ATF_TC_WITHOUT_HEAD(rotation);
-ATF_TC_BODY(rotation, tc)
+TEST(rotation)
 {
 	struct host *a, *b;
 
@@ -421,8 +415,7 @@ ATF_TC_BODY(rotation, tc)
 }
 
 /* Host 4 agrees on no keys, as if the relay dropped those messages. */
-ATF_TC_WITHOUT_HEAD(sealed_only);
-ATF_TC_BODY(sealed_only, tc)
+TEST(sealed_only)
 {
 	struct host *a, *b, *old;
 
@@ -453,17 +446,4 @@ ATF_TC_BODY(sealed_only, tc)
 	    "sealed-only drops the packets for 5a:00:00:00:00:04"));
 	ATF_CHECK(says(a, "doctor host4", "blocked by sealed-only"));
 	ATF_CHECK(says(a, "compliance", "1 more hosts are blocked"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, sealed_only);
-	ATF_TP_ADD_TC(tp, direct);
-	ATF_TP_ADD_TC(tp, old_relay);
-	ATF_TP_ADD_TC(tp, sealed);
-	ATF_TP_ADD_TC(tp, bad_line);
-	ATF_TP_ADD_TC(tp, by_tcp);
-	ATF_TP_ADD_TC(tp, ipv6_firewalls);
-	ATF_TP_ADD_TC(tp, rotation);
-	return atf_no_error();
 }

@@ -3,9 +3,9 @@
  * the resource in use.
  */
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
-ATF_TC_WITHOUT_HEAD(port);
-ATF_TC_BODY(port, tc)
+TEST(port)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *first = net_host(net), *second = net_host(net);
@@ -19,8 +19,7 @@ ATF_TC_BODY(port, tc)
 	ATF_CHECK_EQ(0, host_connections(first, "failed", NULL));
 }
 
-ATF_TC_WITHOUT_HEAD(state);
-ATF_TC_BODY(state, tc)
+TEST(state)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *first = net_host(net), *second = net_host(net);
@@ -31,11 +30,4 @@ ATF_TC_BODY(state, tc)
 	NET_WAIT(10, host_ended(second) != -1);
 	ATF_CHECK(host_log_has(second, "in use"));
 	ATF_CHECK(host_ended(first) == -1);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, port);
-	ATF_TP_ADD_TC(tp, state);
-	return atf_no_error();
 }

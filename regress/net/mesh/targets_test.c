@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 static void targets_do(struct host *, const char *, const char *);
 static bool targets_has(struct host *, const char *);
@@ -29,8 +30,7 @@ targets_has(struct host *host, const char *address)
 	return strstr(out, address) != NULL;
 }
 
-ATF_TC_WITHOUT_HEAD(kept);
-ATF_TC_BODY(kept, tc)
+TEST(kept)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[1024];
@@ -63,8 +63,7 @@ ATF_TC_BODY(kept, tc)
  * If the peers cannot be saved, for example because the disk is full, weavectl
  * says so, and nothing changes.
  */
-ATF_TC_WITHOUT_HEAD(not_saved);
-ATF_TC_BODY(not_saved, tc)
+TEST(not_saved)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -81,11 +80,4 @@ ATF_TC_BODY(not_saved, tc)
 		ATF_CHECK(!targets_has(host, "10.77.0.8"));
 		ATF_CHECK(targets_has(host, "10.77.0.9"));
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kept);
-	ATF_TP_ADD_TC(tp, not_saved);
-	return atf_no_error();
 }

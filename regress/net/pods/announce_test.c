@@ -10,10 +10,9 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <atf-c.h>
-
 #include "common/net/pod.h"
 #include "regress/lib/received.h"
+#include "regress/lib/test.h"
 
 #define IPV4 "10.40.0.9"
 #define IPV6 "fd00::9"
@@ -87,8 +86,7 @@ attach(int host, int ns, const char *id, const char *ipv4, const char *ipv6,
  * entry is right, so only the announcement of each new pod can correct the
  * entry.
  */
-ATF_TC_WITHOUT_HEAD(reused_address);
-ATF_TC_BODY(reused_address, tc)
+TEST(reused_address)
 {
 	int host = new_namespace(), neighbour = new_namespace(), owner;
 	struct pod_links links;
@@ -136,8 +134,7 @@ attach_cost(int host)
 }
 
 /* To list the 400 other links once would take some 500 KB. */
-ATF_TC_WITHOUT_HEAD(among_many);
-ATF_TC_BODY(among_many, tc)
+TEST(among_many)
 {
 	int host = new_namespace();
 	size_t cost;
@@ -149,11 +146,4 @@ ATF_TC_BODY(among_many, tc)
 	for (int i = 0; i < 5 && (cost = attach_cost(host)) > 200000; i++)
 		continue;
 	ATF_CHECK_MSG(cost <= 200000, "%zu bytes", cost);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, reused_address);
-	ATF_TP_ADD_TC(tp, among_many);
-	return atf_no_error();
 }

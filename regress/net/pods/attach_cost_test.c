@@ -14,6 +14,7 @@
 #include "common/net/conntrack.h"
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/received.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/link_cache.h"
 
 /* Makes more reports about the link "noise" than netcfg's sockets can hold. */
@@ -51,8 +52,7 @@ look(const char *name)
 	return wanted;
 }
 
-ATF_TC_WITHOUT_HEAD(kept_links);
-ATF_TC_BODY(kept_links, tc)
+TEST(kept_links)
 {
 	struct net *net = net_new(NET_PLAIN);
 	int ns = net_namespace(net);
@@ -93,8 +93,7 @@ ATF_TC_BODY(kept_links, tc)
 }
 
 /* The kernel drops the report that a pod's port has left the bridge. */
-ATF_TC_WITHOUT_HEAD(missed_report);
-ATF_TC_BODY(missed_report, tc)
+TEST(missed_report)
 {
 	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
 	const char *on_bridge = "ip link show master weave | grep -q vethwepl";
@@ -133,8 +132,7 @@ await_monitor(struct host *host, const char *marker)
 }
 
 /* A new pod adds its own element to the guard, and touches no other. */
-ATF_TC_WITHOUT_HEAD(guard_differences);
-ATF_TC_BODY(guard_differences, tc)
+TEST(guard_differences)
 {
 	struct host *host = guarded_host(net_new(NET_PLAIN), 1);
 
@@ -176,8 +174,7 @@ track(const char *from, const char *to, int ports)
 }
 
 /* The pod is client and server, in both families, among few and among many. */
-ATF_TC_WITHOUT_HEAD(connections);
-ATF_TC_BODY(connections, tc)
+TEST(connections)
 {
 	static const char pod6[] = "fd00:0000:0000:0000:0000:0000:0000:0009";
 	struct net *net = net_new(NET_PLAIN);
@@ -215,8 +212,7 @@ ATF_TC_BODY(connections, tc)
 }
 
 /* The warning follows a chain, although netcfg seldom lists all chains. */
-ATF_TC_WITHOUT_HEAD(foreign_chains);
-ATF_TC_BODY(foreign_chains, tc)
+TEST(foreign_chains)
 {
 	static const char *const mendings[] = {
 	    "nft chain inet t c '{ policy accept; }'",
@@ -237,14 +233,4 @@ ATF_TC_BODY(foreign_chains, tc)
 		    host_ctl(host, status, sizeof(status), "status") == 0 &&
 			strstr(status, cause_words(CAUSE_CHAIN_DROPS)) == NULL);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kept_links);
-	ATF_TP_ADD_TC(tp, missed_report);
-	ATF_TP_ADD_TC(tp, guard_differences);
-	ATF_TP_ADD_TC(tp, connections);
-	ATF_TP_ADD_TC(tp, foreign_chains);
-	return atf_no_error();
 }

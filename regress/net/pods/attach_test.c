@@ -14,6 +14,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 
@@ -80,8 +81,7 @@ start_alone(struct net *net)
 	return host;
 }
 
-ATF_TC_WITHOUT_HEAD(attach);
-ATF_TC_BODY(attach, tc)
+TEST(attach)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct pod *x = &pair.net->pods[0], *y = &pair.net->pods[1];
@@ -128,8 +128,7 @@ ATF_TC_BODY(attach, tc)
  * A new namespace can get the inode number of an old one. If the addresses of
  * the old namespace were never released, the new one must not inherit them.
  */
-ATF_TC_WITHOUT_HEAD(inherited);
-ATF_TC_BODY(inherited, tc)
+TEST(inherited)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -152,8 +151,7 @@ ATF_TC_BODY(inherited, tc)
  * If "weavectl attach" runs twice at the same time for one namespace, the
  * namespace gets both addresses, and both are recorded.
  */
-ATF_TC_WITHOUT_HEAD(twice_at_once);
-ATF_TC_BODY(twice_at_once, tc)
+TEST(twice_at_once)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -182,8 +180,7 @@ ATF_TC_BODY(twice_at_once, tc)
  * namespace, the address that attach adds must stay recorded. Otherwise another
  * pod could get it, too.
  */
-ATF_TC_WITHOUT_HEAD(detach_and_attach);
-ATF_TC_BODY(detach_and_attach, tc)
+TEST(detach_and_attach)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -213,8 +210,7 @@ ATF_TC_BODY(detach_and_attach, tc)
  * An address that was assigned, but could not be unblocked for its new owner,
  * must be released again.
  */
-ATF_TC_WITHOUT_HEAD(not_unblocked);
-ATF_TC_BODY(not_unblocked, tc)
+TEST(not_unblocked)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	int ns = net_namespace(pair.net), result;
@@ -244,8 +240,7 @@ ATF_TC_BODY(not_unblocked, tc)
  * If a second address is refused, the first one stays assigned, because the pod
  * still has it.
  */
-ATF_TC_WITHOUT_HEAD(second_refused);
-ATF_TC_BODY(second_refused, tc)
+TEST(second_refused)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -264,8 +259,7 @@ ATF_TC_BODY(second_refused, tc)
 	expect(host, 0, "10.32.0.65", "ip list");
 }
 
-ATF_TC_WITHOUT_HEAD(addresses);
-ATF_TC_BODY(addresses, tc)
+TEST(addresses)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = start_alone(net);
@@ -344,8 +338,7 @@ ATF_TC_BODY(addresses, tc)
  * but nobody detaches the containers that are gone. Their addresses must be
  * released, or else the range runs out.
  */
-ATF_TC_WITHOUT_HEAD(crashed);
-ATF_TC_BODY(crashed, tc)
+TEST(crashed)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -368,8 +361,7 @@ ATF_TC_BODY(crashed, tc)
 	ATF_CHECK_MSG(strstr(gone + 1, "netns:") == NULL, "%s", output);
 }
 
-ATF_TC_WITHOUT_HEAD(without_ipam);
-ATF_TC_BODY(without_ipam, tc)
+TEST(without_ipam)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -436,30 +428,12 @@ of_weave_net(bool ipam)
 	ATF_CHECK_STREQ("", output);
 }
 
-ATF_TC_WITHOUT_HEAD(weave_net);
-ATF_TC_BODY(weave_net, tc)
+TEST(weave_net)
 {
 	of_weave_net(true);
 }
 
-ATF_TC_WITHOUT_HEAD(weave_net_without_ipam);
-ATF_TC_BODY(weave_net_without_ipam, tc)
+TEST(weave_net_without_ipam)
 {
 	of_weave_net(false);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, attach);
-	ATF_TP_ADD_TC(tp, inherited);
-	ATF_TP_ADD_TC(tp, twice_at_once);
-	ATF_TP_ADD_TC(tp, detach_and_attach);
-	ATF_TP_ADD_TC(tp, not_unblocked);
-	ATF_TP_ADD_TC(tp, second_refused);
-	ATF_TP_ADD_TC(tp, addresses);
-	ATF_TP_ADD_TC(tp, crashed);
-	ATF_TP_ADD_TC(tp, without_ipam);
-	ATF_TP_ADD_TC(tp, weave_net);
-	ATF_TP_ADD_TC(tp, weave_net_without_ipam);
-	return atf_no_error();
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
 #define PORT 6784
 #define RANGE "10.32.0.0/24"
@@ -201,8 +202,7 @@ claim(struct host *host)
  * the router had assigned such an address to a container that has ended, it now
  * assigns the address to the pod. The router's other assignments stay.
  */
-ATF_TC_WITHOUT_HEAD(learns);
-ATF_TC_BODY(learns, tc)
+TEST(learns)
 {
 	struct host *host = router();
 
@@ -230,8 +230,7 @@ ATF_TC_BODY(learns, tc)
  * saved the CNI result of the second pod yet, weavectl finds that pod by the
  * name of its bridge port.
  */
-ATF_TC_WITHOUT_HEAD(twice);
-ATF_TC_BODY(twice, tc)
+TEST(twice)
 {
 	struct host *host = router();
 
@@ -258,8 +257,7 @@ ATF_TC_BODY(twice, tc)
  * uses. "weavectl claim" leaves the address to the host, and says that the pod
  * must be deleted.
  */
-ATF_TC_WITHOUT_HEAD(exposed);
-ATF_TC_BODY(exposed, tc)
+TEST(exposed)
 {
 	struct host *host = router();
 
@@ -278,8 +276,7 @@ ATF_TC_BODY(exposed, tc)
  * "weavectl claim --weave-net" claims nothing if Weave Net's router does not
  * run, or if weaved listens at the address where that router would listen.
  */
-ATF_TC_WITHOUT_HEAD(no_router);
-ATF_TC_BODY(no_router, tc)
+TEST(no_router)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -294,13 +291,4 @@ ATF_TC_BODY(no_router, tc)
 	host_start(host);
 	ATF_CHECK_EQ(1, claim(host));
 	ATF_CHECK_MSG(strstr(output, "127.0.0.1:6784") != NULL, "%s", output);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, learns);
-	ATF_TP_ADD_TC(tp, twice);
-	ATF_TP_ADD_TC(tp, exposed);
-	ATF_TP_ADD_TC(tp, no_router);
-	return atf_no_error();
 }

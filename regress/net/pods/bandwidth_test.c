@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define BYTES 400000
@@ -50,8 +51,7 @@ transfer(struct pod *from, struct pod *to)
 }
 
 /* Towards a pod of the same host and of another, with the guard on. */
-ATF_TC_WITHOUT_HEAD(holds);
-ATF_TC_BODY(holds, tc)
+TEST(holds)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = guarded_host(net, 2), *b = guarded_host(net, 2);
@@ -78,8 +78,7 @@ ATF_TC_BODY(holds, tc)
 	ATF_CHECK(!guarded_poses(writer, "10.32.0.99", others[0]));
 }
 
-ATF_TC_WITHOUT_HEAD(removed);
-ATF_TC_BODY(removed, tc)
+TEST(removed)
 {
 	static const char fast[] = LIMITS("\"egressRate\": 1000000000000000");
 	struct host *host = guarded_host(net_new(NET_ENCRYPTED), 1);
@@ -103,8 +102,7 @@ ATF_TC_BODY(removed, tc)
 	net_run(host->ns, "! ip link | grep ifbwe");
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct host *host = net_host(net_new(NET_ENCRYPTED));
 	const struct cni_call add = {.host = host,
@@ -116,12 +114,4 @@ ATF_TC_BODY(refused, tc)
 		"\"egressRate\": \"1M\"") "}"};
 
 	ATF_CHECK(strstr(cni_run(&add)->msg, "\"egressRate\" must be") != NULL);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, holds);
-	ATF_TP_ADD_TC(tp, removed);
-	ATF_TP_ADD_TC(tp, refused);
-	return atf_no_error();
 }

@@ -13,6 +13,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 #define OLD "0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
@@ -170,8 +171,7 @@ asker(struct host *host, unsigned number)
  * Pods that request addresses while the daemon starts must not get addresses
  * that are in use.
  */
-ATF_TC_WITHOUT_HEAD(first_moment);
-ATF_TC_BODY(first_moment, tc)
+TEST(first_moment)
 {
 	struct host *host = new_host();
 	pid_t pids[4];
@@ -200,8 +200,7 @@ ATF_TC_BODY(first_moment, tc)
  * A request for an address in use is refused. The address becomes free when its
  * pod ends.
  */
-ATF_TC_WITHOUT_HEAD(until_it_ends);
-ATF_TC_BODY(until_it_ends, tc)
+TEST(until_it_ends)
 {
 	struct host *host = new_host();
 	const struct cni_answer *answer;
@@ -234,8 +233,7 @@ ATF_TC_BODY(until_it_ends, tc)
  * "weavectl claim" reads the runtime's cached results and learns which
  * container has which address.
  */
-ATF_TC_WITHOUT_HEAD(named);
-ATF_TC_BODY(named, tc)
+TEST(named)
 {
 	static const char result[] =
 	    "{\"kind\":\"cniCacheV1\",\"containerId\":\"" OLD "\","
@@ -309,8 +307,7 @@ damage(struct host *host)
  * started them while the daemon was down, or if the IPAM state was lost. It
  * does not give these addresses to other pods.
  */
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	struct host *host = new_host();
 
@@ -340,8 +337,7 @@ ATF_TC_BODY(restarts, tc)
  * address. When weaved is back, the address belongs to the new container, even
  * after the runtime has called DEL for the old one.
  */
-ATF_TC_WITHOUT_HEAD(away);
-ATF_TC_BODY(away, tc)
+TEST(away)
 {
 	struct host *host = new_host();
 	struct cni_call call;
@@ -368,8 +364,7 @@ ATF_TC_BODY(away, tc)
  * If netcfg dies while the engine waits for netcfg's list of addresses, the
  * engine asks the next netcfg.
  */
-ATF_TC_WITHOUT_HEAD(netcfg_dies);
-ATF_TC_BODY(netcfg_dies, tc)
+TEST(netcfg_dies)
 {
 	struct host *host = new_host();
 	pid_t engine, netcfg;
@@ -393,8 +388,7 @@ ATF_TC_BODY(netcfg_dies, tc)
  * A pod can add addresses to its own interface. The daemon reserves only 16 of
  * them, so that the pod cannot take the whole range.
  */
-ATF_TC_WITHOUT_HEAD(greedy);
-ATF_TC_BODY(greedy, tc)
+TEST(greedy)
 {
 	struct host *host = new_host();
 	int ns = weave_pod(host, "vethwepl0000001", "10.32.0.2");
@@ -415,16 +409,4 @@ ATF_TC_BODY(greedy, tc)
 	ATF_CHECK(host_log_has(host,
 	    "more than 16 addresses are in use behind interface "
 	    "vethwepl0000001"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, first_moment);
-	ATF_TP_ADD_TC(tp, until_it_ends);
-	ATF_TP_ADD_TC(tp, named);
-	ATF_TP_ADD_TC(tp, greedy);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, away);
-	ATF_TP_ADD_TC(tp, netcfg_dies);
-	return atf_no_error();
 }

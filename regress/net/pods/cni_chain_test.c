@@ -1,14 +1,14 @@
 /*
  * The CNI plugin beside other plugins, which give addresses or come before it.
  */
+#include "regress/lib/test.h"
 #include "regress/net/pods/cni_fixture.h"
 
 /*
  * Debian's plugin "bridge" can use weave-ipam, and weave-net can use
  * host-local.
  */
-ATF_TC_WITHOUT_HEAD(others);
-ATF_TC_BODY(others, tc)
+TEST(others)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -55,8 +55,7 @@ ATF_TC_BODY(others, tc)
  * A pod can have IPv4 and IPv6 addresses, each with a gateway, even if the
  * container runtime, such as Docker, has disabled IPv6 in the pod's namespace.
  */
-ATF_TC_WITHOUT_HEAD(dual_stack);
-ATF_TC_BODY(dual_stack, tc)
+TEST(dual_stack)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -83,8 +82,7 @@ ATF_TC_BODY(dual_stack, tc)
  * If another IPAM plugin returns a result that weave-net cannot use, weave-net
  * calls DEL of that plugin.
  */
-ATF_TC_WITHOUT_HEAD(others_nonsense);
-ATF_TC_BODY(others_nonsense, tc)
+TEST(others_nonsense)
 {
 	static const char *const results[] = {
 	    "{}", "{\"ips\": [{\"address\": \"10.40.0.1\"}]}"};
@@ -117,8 +115,7 @@ ATF_TC_BODY(others_nonsense, tc)
  * whenever that plugin runs, because the "dhcp" plugin needs it. If ADD fails,
  * the IPAM plugin is also called with DEL.
  */
-ATF_TC_WITHOUT_HEAD(others_find_interface);
-ATF_TC_BODY(others_find_interface, tc)
+TEST(others_find_interface)
 {
 	static const char *const answers[] = {
 	    "echo \"{\\\"ips\\\": [{\\\"address\\\": \\\"10.32.0.99/24\\\"}]}\"",
@@ -170,8 +167,7 @@ background(int ns, const char *directory, const char *command)
 }
 
 /* The plugin "dhcp" gets a lease from a server in another pod. */
-ATF_TC_WITHOUT_HEAD(dhcp);
-ATF_TC_BODY(dhcp, tc)
+TEST(dhcp)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -215,8 +211,7 @@ ATF_TC_BODY(dhcp, tc)
  * If weave-net is not the first plugin in the list, its result also lists the
  * interfaces and addresses of the plugins before it.
  */
-ATF_TC_WITHOUT_HEAD(after_others);
-ATF_TC_BODY(after_others, tc)
+TEST(after_others)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -249,8 +244,7 @@ ATF_TC_BODY(after_others, tc)
  * The installed network configuration lists two plugins. It works if a runtime
  * calls one after the other.
  */
-ATF_TC_WITHOUT_HEAD(list);
-ATF_TC_BODY(list, tc)
+TEST(list)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -303,16 +297,4 @@ ATF_TC_BODY(list, tc)
 	free(second);
 	json_decref(ports_wanted);
 	json_decref(list);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, others);
-	ATF_TP_ADD_TC(tp, dual_stack);
-	ATF_TP_ADD_TC(tp, others_nonsense);
-	ATF_TP_ADD_TC(tp, others_find_interface);
-	ATF_TP_ADD_TC(tp, dhcp);
-	ATF_TP_ADD_TC(tp, after_others);
-	ATF_TP_ADD_TC(tp, list);
-	return atf_no_error();
 }

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/test.h"
 
 static struct host *host_only(void);
 static char *fill(char, size_t);
@@ -44,8 +45,7 @@ refused(const struct cni_call *call, int code, const char *text)
 	ATF_CHECK(cni_text(got->root, "cniVersion") != NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(environment);
-ATF_TC_BODY(environment, tc)
+TEST(environment)
 {
 	struct host *host = host_only();
 	char *long_id = fill('a', 129), *long_value = fill('/', 4097);
@@ -131,8 +131,7 @@ ATF_TC_BODY(environment, tc)
 
 #define KEY(members) "{\"cniVersion\": \"1.1.0\", \"name\": \"n\", " members "}"
 
-ATF_TC_WITHOUT_HEAD(configuration);
-ATF_TC_BODY(configuration, tc)
+TEST(configuration)
 {
 	static const struct {
 		const char *conf;
@@ -235,8 +234,7 @@ ATF_TC_BODY(configuration, tc)
 	refused(&call, 7, "\"type\" of \"ipam\" is host-local");
 }
 
-ATF_TC_WITHOUT_HEAD(version);
-ATF_TC_BODY(version, tc)
+TEST(version)
 {
 	struct cni_call call = {.host = host_only(),
 	    .command = "VERSION",
@@ -253,12 +251,4 @@ ATF_TC_BODY(version, tc)
 	ATF_CHECK_STREQ("1.1.0", cni_text(cni_run(&call)->root, "cniVersion"));
 	call.conf = "{";
 	refused(&call, 6, "is not valid JSON");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, environment);
-	ATF_TP_ADD_TC(tp, configuration);
-	ATF_TP_ADD_TC(tp, version);
-	return atf_no_error();
 }

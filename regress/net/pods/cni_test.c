@@ -2,6 +2,7 @@
  * The CNI plugins with running daemons: every command in every CNI version,
  * what pods get, what is refused and with which code, and what is left behind.
  */
+#include "regress/lib/test.h"
 #include "regress/net/pods/cni_fixture.h"
 
 #define CROWD 40 /* pods started at once, as after a reboot */
@@ -14,8 +15,7 @@ static const char *const versions[] = {
  * In each CNI version, ADD returns a result in that version's format, and the
  * pod is as the result says.
  */
-ATF_TC_WITHOUT_HEAD(versions);
-ATF_TC_BODY(versions, tc)
+TEST(versions)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -77,8 +77,7 @@ ATF_TC_BODY(versions, tc)
 }
 
 /* Pods that the plugin made on three hosts reach each other. */
-ATF_TC_WITHOUT_HEAD(hosts);
-ATF_TC_BODY(hosts, tc)
+TEST(hosts)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char container[16];
@@ -105,8 +104,7 @@ ATF_TC_BODY(hosts, tc)
  * If somebody deletes the bridge while the daemon is down, the daemon makes it
  * again and reattaches the pods.
  */
-ATF_TC_WITHOUT_HEAD(bridge_deleted);
-ATF_TC_BODY(bridge_deleted, tc)
+TEST(bridge_deleted)
 {
 	struct host *host = one_host();
 	struct pod *x = cni_pod(host, "c1"), *y = cni_pod(host, "c2");
@@ -124,8 +122,7 @@ ATF_TC_BODY(bridge_deleted, tc)
  * A repeated ADD gives the pod neither a second link nor another address. A
  * failed ADD removes the pod's link and its address.
  */
-ATF_TC_WITHOUT_HEAD(repeated);
-ATF_TC_BODY(repeated, tc)
+TEST(repeated)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net), other = net_namespace(host->net);
@@ -180,8 +177,7 @@ ATF_TC_BODY(repeated, tc)
 }
 
 /* DEL removes whatever parts of an attachment are left. */
-ATF_TC_WITHOUT_HEAD(half_made);
-ATF_TC_BODY(half_made, tc)
+TEST(half_made)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -250,8 +246,7 @@ ATF_TC_BODY(half_made, tc)
 	ATF_CHECK_EQ(0, ports(host));
 }
 
-ATF_TC_WITHOUT_HEAD(keys);
-ATF_TC_BODY(keys, tc)
+TEST(keys)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -340,8 +335,7 @@ ATF_TC_BODY(keys, tc)
 }
 
 /* If the bridge has no address, ADD gives it one, which becomes the gateway. */
-ATF_TC_WITHOUT_HEAD(exposed);
-ATF_TC_BODY(exposed, tc)
+TEST(exposed)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -366,8 +360,7 @@ ATF_TC_BODY(exposed, tc)
 	ATF_CHECK_MSG(strstr(out, "10.32.0.2/24") != NULL, "%s", out);
 }
 
-ATF_TC_WITHOUT_HEAD(check);
-ATF_TC_BODY(check, tc)
+TEST(check)
 {
 	static const struct {
 		bool host;
@@ -440,8 +433,7 @@ ATF_TC_BODY(check, tc)
  * CHECK ignores interfaces and addresses that other plugins in the list have
  * added.
  */
-ATF_TC_WITHOUT_HEAD(check_list);
-ATF_TC_BODY(check_list, tc)
+TEST(check_list)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -468,8 +460,7 @@ ATF_TC_BODY(check_list, tc)
  * address. All must succeed, even if the netcfg process is slow, as it is on a
  * host with many firewall rules.
  */
-ATF_TC_WITHOUT_HEAD(crowd);
-ATF_TC_BODY(crowd, tc)
+TEST(crowd)
 {
 	struct host *host = one_host();
 	pid_t netcfg = host_process(host, "netcfg");
@@ -502,8 +493,7 @@ ATF_TC_BODY(crowd, tc)
  * After a change of the range, the bridge's old address is not used as the
  * gateway of new pods.
  */
-ATF_TC_WITHOUT_HEAD(other_range);
-ATF_TC_BODY(other_range, tc)
+TEST(other_range)
 {
 	struct host *host = one_host();
 	int ns = net_namespace(host->net);
@@ -531,8 +521,7 @@ ATF_TC_BODY(other_range, tc)
  * GC removes only the attachments of this network that are not in the list of
  * valid attachments.
  */
-ATF_TC_WITHOUT_HEAD(garbage);
-ATF_TC_BODY(garbage, tc)
+TEST(garbage)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", -1);
@@ -600,8 +589,7 @@ ATF_TC_BODY(garbage, tc)
 }
 
 /* On a full node, the daemon's next pod waits until a pod has been deleted. */
-ATF_TC_WITHOUT_HEAD(del_without_daemon);
-ATF_TC_BODY(del_without_daemon, tc)
+TEST(del_without_daemon)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));
@@ -613,8 +601,7 @@ ATF_TC_BODY(del_without_daemon, tc)
 	ATF_CHECK_EQ(0, ports(host));
 }
 
-ATF_TC_WITHOUT_HEAD(add_before_daemon);
-ATF_TC_BODY(add_before_daemon, tc)
+TEST(add_before_daemon)
 {
 	struct host *host = one_host();
 	struct cni_call call = call_of(host, "ADD", net_namespace(host->net));
@@ -631,8 +618,7 @@ ATF_TC_BODY(add_before_daemon, tc)
 	ATF_CHECK_EQ(1, ports(host));
 }
 
-ATF_TC_WITHOUT_HEAD(status);
-ATF_TC_BODY(status, tc)
+TEST(status)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -674,8 +660,7 @@ ATF_TC_BODY(status, tc)
  * A reboot ends all pods, and some runtimes never call DEL for them. When no
  * other address is free, ADD uses the addresses of such pods.
  */
-ATF_TC_WITHOUT_HEAD(rebooted);
-ATF_TC_BODY(rebooted, tc)
+TEST(rebooted)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -702,25 +687,4 @@ ATF_TC_BODY(rebooted, tc)
 	ATF_CHECK_EQ(1, host_ctl(host, output, sizeof(output), "doctor"));
 	ATF_CHECK_MSG(strstr(output, "all addresses of 10.32.0.0/29") != NULL,
 	    "%s", output);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rebooted);
-	ATF_TP_ADD_TC(tp, versions);
-	ATF_TP_ADD_TC(tp, hosts);
-	ATF_TP_ADD_TC(tp, bridge_deleted);
-	ATF_TP_ADD_TC(tp, repeated);
-	ATF_TP_ADD_TC(tp, half_made);
-	ATF_TP_ADD_TC(tp, keys);
-	ATF_TP_ADD_TC(tp, exposed);
-	ATF_TP_ADD_TC(tp, check);
-	ATF_TP_ADD_TC(tp, check_list);
-	ATF_TP_ADD_TC(tp, crowd);
-	ATF_TP_ADD_TC(tp, other_range);
-	ATF_TP_ADD_TC(tp, garbage);
-	ATF_TP_ADD_TC(tp, del_without_daemon);
-	ATF_TP_ADD_TC(tp, add_before_daemon);
-	ATF_TP_ADD_TC(tp, status);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/clients/dig.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define UPSTREAM "127.0.0.3"
@@ -96,8 +97,7 @@ upstream_once(struct host *host, int type)
 	_exit(0);
 }
 
-ATF_TC_WITHOUT_HEAD(off);
-ATF_TC_BODY(off, tc)
+TEST(off)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 
@@ -109,8 +109,7 @@ ATF_TC_BODY(off, tc)
 	refused(host, "attach --name db 10.32.0.7/24 1", "names are off");
 }
 
-ATF_TC_WITHOUT_HEAD(answers);
-ATF_TC_BODY(answers, tc)
+TEST(answers)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = serving_host(net, "127.0.0.1");
@@ -162,8 +161,7 @@ ATF_TC_BODY(answers, tc)
 }
 
 /* The first server is the responder itself, and the second does not run. */
-ATF_TC_WITHOUT_HEAD(resolv_conf);
-ATF_TC_BODY(resolv_conf, tc)
+TEST(resolv_conf)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -183,8 +181,7 @@ ATF_TC_BODY(resolv_conf, tc)
 }
 
 /* Whichever process dies, names are answered again. */
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	static const char *const processes[] = {"dns", "control", "engine"};
 	struct host *host = serving_host(net_new(NET_PLAIN), "127.0.0.1");
@@ -202,8 +199,7 @@ ATF_TC_BODY(restarts, tc)
 }
 
 /* The host in the middle serves no names, and only passes them on. */
-ATF_TC_WITHOUT_HEAD(spread);
-ATF_TC_BODY(spread, tc)
+TEST(spread)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = serving_host(net, "127.0.0.1"),
@@ -235,8 +231,7 @@ ATF_TC_BODY(spread, tc)
 	NET_WAIT(10, dig_finds(b, "db", ""));
 }
 
-ATF_TC_WITHOUT_HEAD(pods);
-ATF_TC_BODY(pods, tc)
+TEST(pods)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = serving_host(net, "127.0.0.1");
@@ -267,8 +262,7 @@ ATF_TC_BODY(pods, tc)
 	ATF_CHECK_STREQ("10.32.0.129/25\n", out);
 }
 
-ATF_TC_WITHOUT_HEAD(only_ours);
-ATF_TC_BODY(only_ours, tc)
+TEST(only_ours)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = serving_host(net, "10.32.0.1");
@@ -301,16 +295,4 @@ ATF_TC_BODY(only_ours, tc)
 	net_run(b->ns, "ping -c 1 10.32.0.1");
 	ATF_CHECK(!says(net, b->ns, "@10.32.0.1 +time=1 gate", "status:"));
 	ATF_CHECK(!says(net, b->ns, "@10.32.0.1 +tcp gate", "status:"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, off);
-	ATF_TP_ADD_TC(tp, answers);
-	ATF_TP_ADD_TC(tp, resolv_conf);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, spread);
-	ATF_TP_ADD_TC(tp, pods);
-	ATF_TP_ADD_TC(tp, only_ours);
-	return atf_no_error();
 }

@@ -12,6 +12,7 @@
 
 #include "common/sockaddr.h"
 #include "regress/lib/clients/dig.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define UPSTREAM "127.0.0.3"
@@ -122,8 +123,7 @@ serve(const char *address, int type, uint8_t code)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(next_server);
-ATF_TC_BODY(next_server, tc)
+TEST(next_server)
 {
 	prepare(NULL);
 	use_resolv_conf(
@@ -141,8 +141,7 @@ ATF_TC_BODY(next_server, tc)
 }
 
 /* The first server is silent, and the second has a link-local address. */
-ATF_TC_WITHOUT_HEAD(silent_server);
-ATF_TC_BODY(silent_server, tc)
+TEST(silent_server)
 {
 	int silent;
 
@@ -158,8 +157,7 @@ ATF_TC_BODY(silent_server, tc)
 	ATF_CHECK_EQ(1, traffic_drain(silent));
 }
 
-ATF_TC_WITHOUT_HEAD(standards);
-ATF_TC_BODY(standards, tc)
+TEST(standards)
 {
 	prepare(UPSTREAM);
 	serve(UPSTREAM, SOCK_DGRAM, NOTAUTH);
@@ -195,8 +193,7 @@ ATF_TC_BODY(standards, tc)
 }
 
 /* Only a container's addresses hide those of an outside name. */
-ATF_TC_WITHOUT_HEAD(dotted);
-ATF_TC_BODY(dotted, tc)
+TEST(dotted)
 {
 	pid_t control;
 
@@ -228,8 +225,7 @@ readable(int fd, int ms)
  * Queries that wait for a silent server are limited, and leave room for the
  * names of containers. After a while the oldest gives way to a new one.
  */
-ATF_TC_WITHOUT_HEAD(not_starved);
-ATF_TC_BODY(not_starved, tc)
+TEST(not_starved)
 {
 	static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\1a\4test\0\0\1\0\1";
 	int silent, client;
@@ -251,8 +247,7 @@ ATF_TC_BODY(not_starved, tc)
 	ATF_CHECK(traffic_drain(client) >= 1);
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	static const uint8_t large[2 + 1025] = {4, 1, [7] = 1};
 	int fd;
@@ -273,8 +268,7 @@ ATF_TC_BODY(limits, tc)
 }
 
 /* More connections would use up the descriptors of the process. */
-ATF_TC_WITHOUT_HEAD(many_addresses);
-ATF_TC_BODY(many_addresses, tc)
+TEST(many_addresses)
 {
 	struct sockaddr_in to = {AF_INET, htons(53), {htonl(INADDR_LOOPBACK)}};
 	struct sockaddr_in from = {AF_INET};
@@ -297,8 +291,7 @@ ATF_TC_BODY(many_addresses, tc)
 }
 
 /* A query must not circle if dns-upstream names the server itself. */
-ATF_TC_WITHOUT_HEAD(own_upstream);
-ATF_TC_BODY(own_upstream, tc)
+TEST(own_upstream)
 {
 	prepare("127.0.0.1");
 	start();
@@ -308,8 +301,7 @@ ATF_TC_BODY(own_upstream, tc)
 	net_run(host->ns, "nft list table ip q | grep -q 'packets 1 '");
 }
 
-ATF_TC_WITHOUT_HEAD(address_absent);
-ATF_TC_BODY(address_absent, tc)
+TEST(address_absent)
 {
 	prepare(UPSTREAM);
 	host_option(host, "dns", "172.17.0.1:53");
@@ -320,8 +312,7 @@ ATF_TC_BODY(address_absent, tc)
 }
 
 /* The host still tells its names to the others. */
-ATF_TC_WITHOUT_HEAD(port_taken);
-ATF_TC_BODY(port_taken, tc)
+TEST(port_taken)
 {
 	struct host *other;
 
@@ -337,19 +328,4 @@ ATF_TC_BODY(port_taken, tc)
 	ATF_CHECK(host_doctor_says(host, "127.0.0.1:53"));
 	ATF_CHECK_EQ(0, host_process(host, "dns"));
 	port_53("127.0.0.1", SOCK_DGRAM, true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, next_server);
-	ATF_TP_ADD_TC(tp, silent_server);
-	ATF_TP_ADD_TC(tp, standards);
-	ATF_TP_ADD_TC(tp, dotted);
-	ATF_TP_ADD_TC(tp, not_starved);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, many_addresses);
-	ATF_TP_ADD_TC(tp, own_upstream);
-	ATF_TP_ADD_TC(tp, address_absent);
-	ATF_TP_ADD_TC(tp, port_taken);
-	return atf_no_error();
 }

@@ -5,6 +5,7 @@
 
 #include "regress/lib/clients/dig.h"
 #include "regress/lib/clients/docker.h"
+#include "regress/lib/test.h"
 
 #define ALL "10.32.0.0/24"
 
@@ -52,8 +53,7 @@ pretend(struct host *host, int number, const char *json)
 	docker_send_event(host, event);
 }
 
-ATF_TC_WITHOUT_HEAD(kinds);
-ATF_TC_BODY(kinds, tc)
+TEST(kinds)
 {
 	struct host *host = named_host();
 	struct container db;
@@ -79,8 +79,7 @@ ATF_TC_BODY(kinds, tc)
 }
 
 /* A name lives as long as its container has the address. */
-ATF_TC_WITHOUT_HEAD(lifetime);
-ATF_TC_BODY(lifetime, tc)
+TEST(lifetime)
 {
 	static const char gone[] =
 	    "{\"Name\":\"/gone\",\"State\":{\"Running\":%s},\"NetworkSettings\":"
@@ -115,8 +114,7 @@ ATF_TC_BODY(lifetime, tc)
 	ATF_CHECK(tells(host, "dns-lookup manual", "10.32.0.7"));
 }
 
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	struct host *host = named_host();
 	struct container web;
@@ -155,8 +153,7 @@ is_told(
 }
 
 /* A container is told the addresses in its own networks, if there are any. */
-ATF_TC_WITHOUT_HEAD(networks);
-ATF_TC_BODY(networks, tc)
+TEST(networks)
 {
 	static const char both[] = "10.32.0.17 10.32.0.33";
 	struct host *host = named_host();
@@ -198,8 +195,7 @@ ATF_TC_BODY(networks, tc)
 	ATF_CHECK(is_told(&db, "", both));
 }
 
-ATF_TC_WITHOUT_HEAD(long_answer);
-ATF_TC_BODY(long_answer, tc)
+TEST(long_answer)
 {
 	struct host *host = named_host();
 	struct container web;
@@ -213,8 +209,7 @@ ATF_TC_BODY(long_answer, tc)
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */
-ATF_TC_WITHOUT_HEAD(reverse);
-ATF_TC_BODY(reverse, tc)
+TEST(reverse)
 {
 	static const char format[] =
 	    "{\"Name\":\"/%s\",\"Config\":{\"Hostname\":\"node\"},\"NetworkSettings\":{\"Networks\":{"
@@ -241,15 +236,4 @@ ATF_TC_BODY(reverse, tc)
 	host_option(host, "docker", "no");
 	host_start(host);
 	NET_WAIT(30, dig_finds(other, "-x 10.32.0.1", "store.weave.local.\n"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kinds);
-	ATF_TP_ADD_TC(tp, lifetime);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, networks);
-	ATF_TP_ADD_TC(tp, long_answer);
-	ATF_TP_ADD_TC(tp, reverse);
-	return atf_no_error();
 }

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/docker.h"
+#include "regress/lib/test.h"
 
 #define CONTAINERS 8
 #define NETWORKS 3
@@ -279,8 +280,7 @@ number(const char *variable, unsigned long fallback)
 	return text == NULL ? fallback : strtoul(text, NULL, 10);
 }
 
-ATF_TC_WITHOUT_HEAD(two_hosts);
-ATF_TC_BODY(two_hosts, tc)
+TEST(two_hosts)
 {
 	unsigned long steps = number("STEPS", 60);
 
@@ -305,10 +305,4 @@ ATF_TC_BODY(two_hosts, tc)
 		NET_WAIT(30, agrees(&world.net->hosts[1]));
 	}
 	ATF_CHECK(world.started >= steps / 8);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, two_hosts);
-	return atf_no_error();
 }

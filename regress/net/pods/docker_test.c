@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/docker.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define ALL "10.32.0.0/24"
@@ -72,8 +73,7 @@ tells(struct host *host, const char *command, const char *text)
 	    strstr(output, text) != NULL;
 }
 
-ATF_TC_WITHOUT_HEAD(containers);
-ATF_TC_BODY(containers, tc)
+TEST(containers)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -121,8 +121,7 @@ ATF_TC_BODY(containers, tc)
 }
 
 /* A container does not inherit the connections of its address. */
-ATF_TC_WITHOUT_HEAD(connections);
-ATF_TC_BODY(connections, tc)
+TEST(connections)
 {
 	static const char tracked[] =
 	    "grep -q 'src=%s .* dport=7777 ' /proc/net/nf_conntrack";
@@ -146,8 +145,7 @@ ATF_TC_BODY(connections, tc)
 	ATF_CHECK(net_try(host->ns, tracked, y->address) == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(weave_net);
-ATF_TC_BODY(weave_net, tc)
+TEST(weave_net)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = docker_host(net, 1);
@@ -169,8 +167,7 @@ ATF_TC_BODY(weave_net, tc)
 	run(host, 8, "10.32.0.7");
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	static const char *const cases[][3] = {
 	    {"IpamDriver.RequestPool", "{'Pool':'10.9.0.0/24'}", "within"},
@@ -262,8 +259,7 @@ start(struct container *container, struct host *host, const char *subnet,
 }
 
 /* Docker releases addresses that are not those of the calling container. */
-ATF_TC_WITHOUT_HEAD(foreign_releases);
-ATF_TC_BODY(foreign_releases, tc)
+TEST(foreign_releases)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container db, other;
@@ -291,8 +287,7 @@ ATF_TC_BODY(foreign_releases, tc)
  * Others get the address of --ip only if no host has another one, also after a
  * restart. Host 1 has the lower half of the range.
  */
-ATF_TC_WITHOUT_HEAD(fixed_addresses);
-ATF_TC_BODY(fixed_addresses, tc)
+TEST(fixed_addresses)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -317,8 +312,7 @@ ATF_TC_BODY(fixed_addresses, tc)
 }
 
 /* A copy of a container asks for the MAC address of the original. */
-ATF_TC_WITHOUT_HEAD(copied_mac);
-ATF_TC_BODY(copied_mac, tc)
+TEST(copied_mac)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container original, copy;
@@ -351,8 +345,7 @@ ATF_TC_BODY(copied_mac, tc)
 }
 
 /* A request that waits for another host holds up only itself. */
-ATF_TC_WITHOUT_HEAD(waiting);
-ATF_TC_BODY(waiting, tc)
+TEST(waiting)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = docker_host(net, 2), *b = docker_host(net, 2);
@@ -392,8 +385,7 @@ ATF_TC_BODY(waiting, tc)
  * A new driver removes what ended containers have left, and nothing else. It
  * does not ask netcfg about each of the others, so it seldom has to wait.
  */
-ATF_TC_WITHOUT_HEAD(leftovers);
-ATF_TC_BODY(leftovers, tc)
+TEST(leftovers)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container ended, running;
@@ -423,8 +415,7 @@ ATF_TC_BODY(leftovers, tc)
 }
 
 /* As with two networks of compose that have no subnets. */
-ATF_TC_WITHOUT_HEAD(overlap);
-ATF_TC_BODY(overlap, tc)
+TEST(overlap)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 1);
 	struct container both;
@@ -442,8 +433,7 @@ ATF_TC_BODY(overlap, tc)
 }
 
 /* Alone, the first of two hosts has no addresses, so all requests wait. */
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	struct host *host = docker_host(net_new(NET_PLAIN), 2);
 	struct pollfd calls[1040];
@@ -463,8 +453,7 @@ ATF_TC_BODY(too_many, tc)
 }
 
 /* Before reset does anything, it names the networks that need the driver. */
-ATF_TC_WITHOUT_HEAD(reset);
-ATF_TC_BODY(reset, tc)
+TEST(reset)
 {
 	static const char *const said[] = {
 	    "docker network ls", "docker network rm shop_front c0ffee mixed\n"};
@@ -489,21 +478,4 @@ ATF_TC_BODY(reset, tc)
 			strstr(at, "removed the bridge") != NULL,
 		    "%s", text);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, containers);
-	ATF_TP_ADD_TC(tp, connections);
-	ATF_TP_ADD_TC(tp, weave_net);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, foreign_releases);
-	ATF_TP_ADD_TC(tp, fixed_addresses);
-	ATF_TP_ADD_TC(tp, copied_mac);
-	ATF_TP_ADD_TC(tp, waiting);
-	ATF_TP_ADD_TC(tp, leftovers);
-	ATF_TP_ADD_TC(tp, overlap);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, reset);
-	return atf_no_error();
 }

@@ -16,6 +16,7 @@
 #include "common/ctl.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define ADDRESS "10.32.9.1"
 #define TABLE "inet weaved-weave"
@@ -138,8 +139,7 @@ sees(struct pod *pod, struct host *from, const char *to, const char *source)
  * Without an argument, "weavectl expose" takes an address from IPAM. A repeated
  * call returns the same address, and "weavectl hide" releases it.
  */
-ATF_TC_WITHOUT_HEAD(allocated);
-ATF_TC_BODY(allocated, tc)
+TEST(allocated)
 {
 	struct pair pair = start();
 	char first[64];
@@ -164,8 +164,7 @@ ATF_TC_BODY(allocated, tc)
  * If the configuration is reloaded while "weavectl hide" removes an address
  * from the bridge, the reload must not restore that address.
  */
-ATF_TC_WITHOUT_HEAD(hidden_and_reload);
-ATF_TC_BODY(hidden_and_reload, tc)
+TEST(hidden_and_reload)
 {
 	struct pair pair = start();
 	pid_t netcfg = host_process(pair.a, "netcfg"), client;
@@ -225,15 +224,13 @@ hide_beside(const char *command)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(hidden_and_exposed);
-ATF_TC_BODY(hidden_and_exposed, tc)
+TEST(hidden_and_exposed)
 {
 	hide_beside("expose");
 }
 
 /* Only one of the two calls can release the address. */
-ATF_TC_WITHOUT_HEAD(hidden_twice);
-ATF_TC_BODY(hidden_twice, tc)
+TEST(hidden_twice)
 {
 	hide_beside("hide");
 }
@@ -242,8 +239,7 @@ ATF_TC_BODY(hidden_twice, tc)
  * If the kernel refuses the firewall rules for a change of an address, the
  * bridge keeps the address as it was. Here another program owns the table.
  */
-ATF_TC_WITHOUT_HEAD(refused_rules);
-ATF_TC_BODY(refused_rules, tc)
+TEST(refused_rules)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -274,8 +270,7 @@ ATF_TC_BODY(refused_rules, tc)
 }
 
 /* An address that the host could not get is not kept for it. */
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -300,8 +295,7 @@ ATF_TC_BODY(too_many, tc)
  * An address is refused if it is taken or unusable, and the bridge does not get
  * it.
  */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct pair pair = start();
 
@@ -325,8 +319,7 @@ ATF_TC_BODY(refused, tc)
  * because outside hosts have no route to the overlay and pods have none to the
  * outside.
  */
-ATF_TC_WITHOUT_HEAD(masquerade);
-ATF_TC_BODY(masquerade, tc)
+TEST(masquerade)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -359,8 +352,7 @@ ATF_TC_BODY(masquerade, tc)
  * address of host a instead of the client's. Otherwise the pod's answers would
  * not return through host a.
  */
-ATF_TC_WITHOUT_HEAD(no_masq_local);
-ATF_TC_BODY(no_masq_local, tc)
+TEST(no_masq_local)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -430,8 +422,7 @@ mend_rule(struct host *host)
  * If the host blocks forwarding for pods, the log says what blocks it, both
  * when an address is exposed and when the daemon starts.
  */
-ATF_TC_WITHOUT_HEAD(not_forwarded);
-ATF_TC_BODY(not_forwarded, tc)
+TEST(not_forwarded)
 {
 	struct pair pair = start();
 
@@ -479,8 +470,7 @@ ATF_TC_BODY(not_forwarded, tc)
 }
 
 /* Pods cannot reach their host if its firewall drops packets to the host. */
-ATF_TC_WITHOUT_HEAD(not_accepted);
-ATF_TC_BODY(not_accepted, tc)
+TEST(not_accepted)
 {
 	struct pair pair = start();
 
@@ -514,8 +504,7 @@ ATF_TC_BODY(not_accepted, tc)
  * there must not masquerade them, although 255.255.255.255 is not an address of
  * the pods' subnet.
  */
-ATF_TC_WITHOUT_HEAD(broadcast);
-ATF_TC_BODY(broadcast, tc)
+TEST(broadcast)
 {
 	struct pair pair = start();
 	struct sockaddr_in sin = {.sin_family = AF_INET,
@@ -545,8 +534,7 @@ ATF_TC_BODY(broadcast, tc)
  * With br_netfilter, the firewall can also block frames that the bridge
  * forwards. If it does, the status must show a warning.
  */
-ATF_TC_WITHOUT_HEAD(not_bridged);
-ATF_TC_BODY(not_bridged, tc)
+TEST(not_bridged)
 {
 	static const char file[] =
 	    "/proc/sys/net/bridge/bridge-nf-call-iptables";
@@ -571,8 +559,7 @@ ATF_TC_BODY(not_bridged, tc)
  * An address set by the option "expose" is claimed from IPAM, so that no pod
  * gets it.
  */
-ATF_TC_WITHOUT_HEAD(configured);
-ATF_TC_BODY(configured, tc)
+TEST(configured)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -588,8 +575,7 @@ ATF_TC_BODY(configured, tc)
 	ATF_CHECK_MSG(strstr(output, "weave:expose") != NULL, "%s", output);
 }
 
-ATF_TC_WITHOUT_HEAD(kept);
-ATF_TC_BODY(kept, tc)
+TEST(kept)
 {
 	struct pair pair = start();
 	pid_t old;
@@ -631,8 +617,7 @@ ATF_TC_BODY(kept, tc)
 	ATF_CHECK(!has(pair.a, ADDRESS));
 }
 
-ATF_TC_WITHOUT_HEAD(flushed);
-ATF_TC_BODY(flushed, tc)
+TEST(flushed)
 {
 	struct pair pair = start();
 	struct host *outside = net_host(pair.net);
@@ -668,8 +653,7 @@ ATF_TC_BODY(flushed, tc)
  * When weaved first runs on a host, it takes over the address that Weave Net
  * gave to the bridge.
  */
-ATF_TC_WITHOUT_HEAD(adopted);
-ATF_TC_BODY(adopted, tc)
+TEST(adopted)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -696,8 +680,7 @@ ATF_TC_BODY(adopted, tc)
 }
 
 /* The first request for an address makes the hosts divide the range. */
-ATF_TC_WITHOUT_HEAD(first_division);
-ATF_TC_BODY(first_division, tc)
+TEST(first_division)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char out[256];
@@ -712,27 +695,4 @@ ATF_TC_BODY(first_division, tc)
 	NET_WAIT(60, net_full_mesh(pair.net));
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, out, sizeof(out), "ip allocate x"));
 	ATF_CHECK_MSG(strstr(out, "10.32.0.3/24") != NULL, "%s", out);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, allocated);
-	ATF_TP_ADD_TC(tp, hidden_and_reload);
-	ATF_TP_ADD_TC(tp, hidden_and_exposed);
-	ATF_TP_ADD_TC(tp, hidden_twice);
-	ATF_TP_ADD_TC(tp, refused_rules);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, masquerade);
-	ATF_TP_ADD_TC(tp, no_masq_local);
-	ATF_TP_ADD_TC(tp, not_forwarded);
-	ATF_TP_ADD_TC(tp, not_accepted);
-	ATF_TP_ADD_TC(tp, broadcast);
-	ATF_TP_ADD_TC(tp, not_bridged);
-	ATF_TP_ADD_TC(tp, configured);
-	ATF_TP_ADD_TC(tp, kept);
-	ATF_TP_ADD_TC(tp, flushed);
-	ATF_TP_ADD_TC(tp, adopted);
-	ATF_TP_ADD_TC(tp, first_division);
-	return atf_no_error();
 }

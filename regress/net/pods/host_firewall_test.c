@@ -1,12 +1,12 @@
 /* How a daemon notices, and adds to, the firewall rules that its host has. */
+#include "regress/lib/test.h"
 #include "regress/net/pods/host_fixture.h"
 
 /*
  * Without weaved, a host accepts a false router advertisement. The next tests
  * require that weaved prevents this.
  */
-ATF_TC_WITHOUT_HEAD(believed);
-ATF_TC_BODY(believed, tc)
+TEST(believed)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -26,8 +26,7 @@ ATF_TC_BODY(believed, tc)
  * address. So pods and neighbours can reach nothing else, however packets are
  * routed. They cannot reach the control socket, because it is a file.
  */
-ATF_TC_WITHOUT_HEAD(listens);
-ATF_TC_BODY(listens, tc)
+TEST(listens)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -120,14 +119,12 @@ takes_over(const char *program, bool drops)
 	    pair.a->ns, "%s -S | grep -q -- '-A FORWARD -j OTHER'", program);
 }
 
-ATF_TC_WITHOUT_HEAD(rules_nft);
-ATF_TC_BODY(rules_nft, tc)
+TEST(rules_nft)
 {
 	takes_over("iptables-nft", false);
 }
 
-ATF_TC_WITHOUT_HEAD(rules_legacy);
-ATF_TC_BODY(rules_legacy, tc)
+TEST(rules_legacy)
 {
 	takes_over("iptables-legacy", false);
 }
@@ -137,8 +134,7 @@ ATF_TC_BODY(rules_legacy, tc)
  * need a rule that accepts them. Weave Net has left a rule that drops them. The
  * daemon does not remove that rule, but changes it into one that accepts them.
  */
-ATF_TC_WITHOUT_HEAD(rules_legacy_docker);
-ATF_TC_BODY(rules_legacy_docker, tc)
+TEST(rules_legacy_docker)
 {
 	takes_over("iptables-legacy", true);
 }
@@ -148,8 +144,7 @@ ATF_TC_BODY(rules_legacy_docker, tc)
  * together with a command that removes them. "weavectl reset" removes them as
  * well.
  */
-ATF_TC_WITHOUT_HEAD(rules_of_weave_net);
-ATF_TC_BODY(rules_of_weave_net, tc)
+TEST(rules_of_weave_net)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -199,8 +194,7 @@ ATF_TC_BODY(rules_of_weave_net, tc)
  * chain that drops packets: netcfg warns about that chain, but only after it
  * has checked its table.
  */
-ATF_TC_WITHOUT_HEAD(lost_messages);
-ATF_TC_BODY(lost_messages, tc)
+TEST(lost_messages)
 {
 	static const char restored[] =
 	    "another program changed table weaved-weave; restored it";
@@ -220,8 +214,7 @@ ATF_TC_BODY(lost_messages, tc)
 }
 
 /* Docker starts after the daemon, and is the first to use iptables-legacy. */
-ATF_TC_WITHOUT_HEAD(legacy_later);
-ATF_TC_BODY(legacy_later, tc)
+TEST(legacy_later)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	char output[8192];
@@ -234,17 +227,4 @@ ATF_TC_BODY(legacy_later, tc)
 	NET_WAIT(30,
 	    host_ctl(host, output, sizeof(output), "status") == 0 &&
 		strstr(output, "iptables-legacy") != NULL);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, legacy_later);
-	ATF_TP_ADD_TC(tp, believed);
-	ATF_TP_ADD_TC(tp, rules_nft);
-	ATF_TP_ADD_TC(tp, rules_legacy);
-	ATF_TP_ADD_TC(tp, rules_legacy_docker);
-	ATF_TP_ADD_TC(tp, rules_of_weave_net);
-	ATF_TP_ADD_TC(tp, listens);
-	ATF_TP_ADD_TC(tp, lost_messages);
-	return atf_no_error();
 }

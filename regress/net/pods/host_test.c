@@ -2,6 +2,7 @@
  * How a daemon deals with the state of its host: leftovers of a crash or of
  * Weave Net, conflicting routes, and pods that pretend to be IPv6 routers.
  */
+#include "regress/lib/test.h"
 #include "regress/net/pods/host_fixture.h"
 
 static struct pair start(void);
@@ -71,8 +72,7 @@ name_bridge(struct host *host)
 	net_run(host->ns, "ip address add fe80::1/64 dev weave nodad");
 }
 
-ATF_TC_WITHOUT_HEAD(advertisement);
-ATF_TC_BODY(advertisement, tc)
+TEST(advertisement)
 {
 	struct pair pair = start();
 	pid_t netcfg;
@@ -129,8 +129,7 @@ ATF_TC_BODY(advertisement, tc)
  * In a container /proc/sys can be read-only, so accept_ra cannot be set to 0.
  * The firewall rule alone must then keep out router advertisements.
  */
-ATF_TC_WITHOUT_HEAD(read_only);
-ATF_TC_BODY(read_only, tc)
+TEST(read_only)
 {
 	struct pair pair = start();
 	int home = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
@@ -161,8 +160,7 @@ is_port(struct host *host, const char *link)
 }
 
 /* When weaved replaces a Weave router on a node, the pods keep working. */
-ATF_TC_WITHOUT_HEAD(weave_net);
-ATF_TC_BODY(weave_net, tc)
+TEST(weave_net)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char name[64];
@@ -195,8 +193,7 @@ ATF_TC_BODY(weave_net, tc)
  * The daemon takes over existing devices: here a bridge that is down and has a
  * wrong MAC address and MTU, and a port that somebody added.
  */
-ATF_TC_WITHOUT_HEAD(leftovers);
-ATF_TC_BODY(leftovers, tc)
+TEST(leftovers)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	pid_t netcfg;
@@ -281,8 +278,7 @@ ended(struct host *host)
 	return status;
 }
 
-ATF_TC_WITHOUT_HEAD(not_ours);
-ATF_TC_BODY(not_ours, tc)
+TEST(not_ours)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -310,8 +306,7 @@ check_range(struct host *host, const char *range)
 	    net_program("weaved"), range, host->directory);
 }
 
-ATF_TC_WITHOUT_HEAD(overlap);
-ATF_TC_BODY(overlap, tc)
+TEST(overlap)
 {
 	static const char message[] = "Network 10.32.0.0/12 overlaps with "
 				      "existing route 10.40.0.0/16 on host";
@@ -385,8 +380,7 @@ describe(struct host *host, const char *file)
 	    host->directory, host->directory, file);
 }
 
-ATF_TC_WITHOUT_HEAD(reset);
-ATF_TC_BODY(reset, tc)
+TEST(reset)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *host = pair.a;
@@ -444,8 +438,7 @@ ATF_TC_BODY(reset, tc)
  * On a kernel without nftables, "weavectl reset" has no rules to remove, and
  * succeeds.
  */
-ATF_TC_WITHOUT_HEAD(reset_without_nftables);
-ATF_TC_BODY(reset_without_nftables, tc)
+TEST(reset_without_nftables)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -463,17 +456,4 @@ ATF_TC_BODY(reset_without_nftables, tc)
 	NET_WAIT(20, (status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(0, status);
 	net_run(host->ns, "! ip link show weave 2>/dev/null");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, advertisement);
-	ATF_TP_ADD_TC(tp, read_only);
-	ATF_TP_ADD_TC(tp, weave_net);
-	ATF_TP_ADD_TC(tp, leftovers);
-	ATF_TP_ADD_TC(tp, not_ours);
-	ATF_TP_ADD_TC(tp, overlap);
-	ATF_TP_ADD_TC(tp, reset);
-	ATF_TP_ADD_TC(tp, reset_without_nftables);
-	return atf_no_error();
 }

@@ -18,6 +18,7 @@
 #include "regress/lib/hosts/weaver.h"
 #include "common/ctl.h"
 #include "common/client/ctlclient.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 5
 #define IDS 40 /* number of clients that ask each host for addresses */
@@ -420,30 +421,13 @@ live_run(size_t reals)
 	net_check(net);
 }
 
-ATF_TC(of_weaved);
-ATF_TC_HEAD(of_weaved, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(of_weaved, tc)
+TEST_WITH(of_weaved, "timeout", "300")
 {
 	live_run(0);
 }
 
-ATF_TC(with_real);
-ATF_TC_HEAD(with_real, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(with_real, tc)
+TEST_WITH(with_real, "timeout", "300")
 {
 	weaver_required();
 	live_run(3);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, of_weaved);
-	ATF_TP_ADD_TC(tp, with_real);
-	return atf_no_error();
 }

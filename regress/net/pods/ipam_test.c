@@ -11,6 +11,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define RANGE "10.32.0.0/24"
 
@@ -89,8 +90,7 @@ owned(struct host *host, const struct host *other)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(shared);
-ATF_TC_BODY(shared, tc)
+TEST(shared)
 {
 	struct net *net = start(3, "consensus=3");
 	struct host *a = &net->hosts[0], *c = &net->hosts[2];
@@ -136,12 +136,7 @@ ATF_TC_BODY(shared, tc)
 /*
  * Even if processes are killed at random, no two clients get the same address.
  */
-ATF_TC(kills);
-ATF_TC_HEAD(kills, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(kills, tc)
+TEST_WITH(kills, "timeout", "300")
 {
 	struct net *net = start(3, "consensus=3");
 	int holder[256] = {0};
@@ -183,8 +178,7 @@ ATF_TC_BODY(kills, tc)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(removed);
-ATF_TC_BODY(removed, tc)
+TEST(removed)
 {
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -202,8 +196,7 @@ ATF_TC_BODY(removed, tc)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(reset);
-ATF_TC_BODY(reset, tc)
+TEST(reset)
 {
 	struct net *net = start(2, "consensus=2");
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -219,8 +212,7 @@ ATF_TC_BODY(reset, tc)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(reasons);
-ATF_TC_BODY(reasons, tc)
+TEST(reasons)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -238,8 +230,7 @@ ATF_TC_BODY(reasons, tc)
 }
 
 /* A damaged state file is renamed for inspection, and the log says so. */
-ATF_TC_WITHOUT_HEAD(damaged);
-ATF_TC_BODY(damaged, tc)
+TEST(damaged)
 {
 	struct net *net = start(1, "consensus=1");
 	struct host *a = &net->hosts[0];
@@ -269,8 +260,7 @@ notes_range(struct host *host)
  * Two hosts that use IPAM share the range, even if the host that connects them
  * does not use IPAM.
  */
-ATF_TC_WITHOUT_HEAD(relayed);
-ATF_TC_BODY(relayed, tc)
+TEST(relayed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *m = net_host(net), *b = net_host(net);
@@ -317,8 +307,7 @@ says_range(struct host *host, const struct host *other)
  * Two hosts with different ranges report the difference before any request
  * waits for an address. They stop reporting it once they have the same range.
  */
-ATF_TC_WITHOUT_HEAD(other_range);
-ATF_TC_BODY(other_range, tc)
+TEST(other_range)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -346,8 +335,7 @@ ATF_TC_BODY(other_range, tc)
  * let all these requests wait until the peers have divided the address range,
  * and must still answer "weavectl status" meanwhile.
  */
-ATF_TC_WITHOUT_HEAD(many_wait);
-ATF_TC_BODY(many_wait, tc)
+TEST(many_wait)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *host = net_host(net);
@@ -365,18 +353,4 @@ ATF_TC_BODY(many_wait, tc)
 		"weave_ipam_pending_allocates") == PODS);
 	ctl(host, "status");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, shared);
-	ATF_TP_ADD_TC(tp, kills);
-	ATF_TP_ADD_TC(tp, removed);
-	ATF_TP_ADD_TC(tp, reset);
-	ATF_TP_ADD_TC(tp, reasons);
-	ATF_TP_ADD_TC(tp, damaged);
-	ATF_TP_ADD_TC(tp, relayed);
-	ATF_TP_ADD_TC(tp, other_range);
-	ATF_TP_ADD_TC(tp, many_wait);
-	return atf_no_error();
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/limits.h"
 
 static char output[8192];
@@ -34,8 +35,7 @@ add_ports(struct host *host, int first, int last)
 	    first, last);
 }
 
-ATF_TC_WITHOUT_HEAD(ports);
-ATF_TC_BODY(ports, tc)
+TEST(ports)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -62,8 +62,7 @@ ATF_TC_BODY(ports, tc)
  * All namespaces share the limits of neighbours and conntrack, so a test must
  * neither lower nor reach them. It reads real numbers, and then raises those.
  */
-ATF_TC_WITHOUT_HEAD(tables);
-ATF_TC_BODY(tables, tc)
+TEST(tables)
 {
 	static struct reason found[HOST_WARNINGS];
 	static const unsigned percents[] = {79, 81, 71, 69};
@@ -109,8 +108,7 @@ ATF_TC_BODY(tables, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(in_use);
-ATF_TC_BODY(in_use, tc)
+TEST(in_use)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char here[64], there[64];
@@ -131,12 +129,4 @@ ATF_TC_BODY(in_use, tc)
 	ATF_CHECK_MSG(strstr(output, "is in use") != NULL, "%s", output);
 	ATF_REQUIRE_EQ(0, ctl(pair.b, "detach", there));
 	ATF_CHECK_EQ(0, ctl(pair.a, "attach 10.32.9.2/16", here));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, ports);
-	ATF_TP_ADD_TC(tp, tables);
-	ATF_TP_ADD_TC(tp, in_use);
-	return atf_no_error();
 }

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/test.h"
 
 /* Returns true if the output, without white space, has the text. */
 static bool
@@ -26,8 +27,7 @@ has_name(struct host *host, const char *command)
 	    strstr(output, "10.32.0.9") != NULL;
 }
 
-ATF_TC_WITHOUT_HEAD(container);
-ATF_TC_BODY(container, tc)
+TEST(container)
 {
 	static const char input[] =
 	    "{\"container_id\":\"c1\",\"container_name\":\"db\",\"network\":"
@@ -61,8 +61,7 @@ ATF_TC_BODY(container, tc)
 }
 
 /* No option is ignored silently. */
-ATF_TC_WITHOUT_HEAD(options);
-ATF_TC_BODY(options, tc)
+TEST(options)
 {
 	static const char *const cases[][2] = {
 	    {"{\"subnets\":[{\"lease_range\":{}}]}", "ip-range.*status=1"},
@@ -127,24 +126,13 @@ two_networks(const char *default_subnet)
 	net_run(api, "ping -c 1 -w 30 10.77.0.1");
 }
 
-ATF_TC_WITHOUT_HEAD(two_networks);
-ATF_TC_BODY(two_networks, tc)
+TEST(two_networks)
 {
 	two_networks("10.32.0.0/24");
 }
 
 /* The host's usual address gives it no route to these networks. */
-ATF_TC_WITHOUT_HEAD(outside_default_subnet);
-ATF_TC_BODY(outside_default_subnet, tc)
+TEST(outside_default_subnet)
 {
 	two_networks("10.32.0.0/28");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, container);
-	ATF_TP_ADD_TC(tp, options);
-	ATF_TP_ADD_TC(tp, two_networks);
-	ATF_TP_ADD_TC(tp, outside_default_subnet);
-	return atf_no_error();
 }

@@ -16,9 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include <atf-c.h>
-
 #include "common/net/netlink.h"
+#include "regress/lib/test.h"
 #include "weaved/netcfg/links.h"
 
 #define LINKS 3 /* number of links: lo and both ends of a veth pair */
@@ -97,8 +96,7 @@ no_address(void *arg, const struct ipnet *address)
 	atf_tc_fail("an address of nobody");
 }
 
-ATF_TC_WITHOUT_HEAD(interrupted);
-ATF_TC_BODY(interrupted, tc)
+TEST(interrupted)
 {
 	struct netlink *netlink = start();
 	struct counted counted = {0};
@@ -123,8 +121,7 @@ ATF_TC_BODY(interrupted, tc)
  * If a namespace does not exist, the kernel reports that only at the end of the
  * dump. The error must not be missed.
  */
-ATF_TC_WITHOUT_HEAD(late_error);
-ATF_TC_BODY(late_error, tc)
+TEST(late_error)
 {
 	struct netlink *netlink = start();
 
@@ -180,8 +177,7 @@ forge(uint32_t port, uint32_t seq)
 	close(s);
 }
 
-ATF_TC_WITHOUT_HEAD(forged);
-ATF_TC_BODY(forged, tc)
+TEST(forged)
 {
 	struct netlink *netlink = start();
 	uint32_t port = find_port(), now = (uint32_t)time(NULL);
@@ -214,8 +210,7 @@ ignore_address(const struct ctl_expose *address)
  * address stays in the list of exposed ones. Otherwise IPAM could give it to
  * another host while this host still has it.
  */
-ATF_TC_WITHOUT_HEAD(hide_refused);
-ATF_TC_BODY(hide_refused, tc)
+TEST(hide_refused)
 {
 	const struct links_conf conf = {.name = 0x020000000001,
 	    .mtu = 1400,
@@ -248,13 +243,4 @@ ATF_TC_BODY(hide_refused, tc)
 	ATF_CHECK(links_hide(&all, &why));
 	links_exposed(&n);
 	ATF_CHECK_EQ(0, n);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, interrupted);
-	ATF_TP_ADD_TC(tp, late_error);
-	ATF_TP_ADD_TC(tp, forged);
-	ATF_TP_ADD_TC(tp, hide_refused);
-	return atf_no_error();
 }

@@ -11,6 +11,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 static char out[8192];
 
@@ -30,8 +31,7 @@ start_with_pods(struct pair *pair)
 }
 
 /* VPN clients replace the default route by parts of it. */
-ATF_TC_WITHOUT_HEAD(vpn_routes);
-ATF_TC_BODY(vpn_routes, tc)
+TEST(vpn_routes)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -57,8 +57,7 @@ set_mode(const char *directory, unsigned long mode)
 }
 
 /* The kernel makes a file system read-only after an error of its disk. */
-ATF_TC_WITHOUT_HEAD(read_only_state);
-ATF_TC_BODY(read_only_state, tc)
+TEST(read_only_state)
 {
 	const char *warning = cause_words(CAUSE_STATE_READ_ONLY);
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -124,8 +123,7 @@ notified(struct host *host, const char *mode)
 	return out;
 }
 
-ATF_TC_WITHOUT_HEAD(ready_for_systemd);
-ATF_TC_BODY(ready_for_systemd, tc)
+TEST(ready_for_systemd)
 {
 	struct host *host = net_host(net_new(NET_ENCRYPTED));
 
@@ -135,12 +133,4 @@ ATF_TC_BODY(ready_for_systemd, tc)
 	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "status connections"));
 	net_run(host->ns, "kill $(cat pid)");
 	NET_WAIT(30, access("ended", F_OK) == 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, vpn_routes);
-	ATF_TP_ADD_TC(tp, read_only_state);
-	ATF_TP_ADD_TC(tp, ready_for_systemd);
-	return atf_no_error();
 }

@@ -4,6 +4,7 @@
  *	far 100.64.0.2 -- router -- host a == host b -- pod
  */
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 /* Lets a namespace answer only pings from this source. */
 static void
@@ -15,8 +16,7 @@ expect_from(int ns, const char *source)
 	    source);
 }
 
-ATF_TC_WITHOUT_HEAD(keeps_addresses);
-ATF_TC_BODY(keeps_addresses, tc)
+TEST(keeps_addresses)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	int far = net_namespace(pair.net);
@@ -56,10 +56,4 @@ ATF_TC_BODY(keeps_addresses, tc)
 	NET_WAIT(30,
 	    net_try(pair.a->ns, "ping -qc1 -W1 -I %s %s >/dev/null",
 		pair.a->address, pair.y->address) == 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, keeps_addresses);
-	return atf_no_error();
 }

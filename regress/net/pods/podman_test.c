@@ -8,6 +8,7 @@
 
 #include "common/ctl.h"
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 3
 
@@ -96,13 +97,8 @@ rows(struct host *host)
 	return n;
 }
 
-ATF_TC(three_hosts);
-ATF_TC_HEAD(three_hosts, tc)
-{
-	atf_tc_set_md_var(
-	    tc, "require.progs", "podman crun conmon busybox unshare nsenter");
-}
-ATF_TC_BODY(three_hosts, tc)
+TEST_WITH(
+    three_hosts, "require.progs", "podman crun conmon busybox unshare nsenter")
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	char command[4096] = "";
@@ -137,10 +133,4 @@ ATF_TC_BODY(three_hosts, tc)
 		    0, net_try(host->ns, "! ip -o link | grep vethwepl"));
 	}
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, three_hosts);
-	return atf_no_error();
 }

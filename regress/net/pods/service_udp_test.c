@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define SERVICE "10.96.0.9"
@@ -47,8 +48,7 @@ is_answered(struct host *host, int pod, const char *listen)
 	return at.sin_addr.s_addr == inet_addr(SERVICE);
 }
 
-ATF_TC_WITHOUT_HEAD(like_bridge);
-ATF_TC_BODY(like_bridge, tc)
+TEST(like_bridge)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct host *host = net_host(net);
@@ -74,10 +74,4 @@ ATF_TC_BODY(like_bridge, tc)
 		ATF_CHECK(!is_answered(host, pods[i], "0.0.0.0"));
 		ATF_CHECK(is_answered(host, pods[i], host->address));
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, like_bridge);
-	return atf_no_error();
 }

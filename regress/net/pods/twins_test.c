@@ -7,6 +7,7 @@
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define BOTH "10.32.0.0/12,fd00:32::/64"
 #define ALONE "fd00:32::/64"
@@ -145,21 +146,18 @@ two_hosts(const char *range, size_t count)
 	ATF_CHECK(!shows(pair.a, "ip list", first));
 }
 
-ATF_TC_WITHOUT_HEAD(both);
-ATF_TC_BODY(both, tc)
+TEST(both)
 {
 	two_hosts(BOTH, 2);
 }
 
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	two_hosts(ALONE, 1);
 }
 
 /* Commands and the runtime may name a twin in place of its address. */
-ATF_TC_WITHOUT_HEAD(by_twin);
-ATF_TC_BODY(by_twin, tc)
+TEST(by_twin)
 {
 	struct host *host = one_host(BOTH);
 	int ns = net_namespace(host->net), pod = net_namespace(host->net);
@@ -196,8 +194,7 @@ ATF_TC_BODY(by_twin, tc)
 }
 
 /* With IPv6 alone, only the twins show which addresses are in use. */
-ATF_TC_WITHOUT_HEAD(state_lost);
-ATF_TC_BODY(state_lost, tc)
+TEST(state_lost)
 {
 	struct host *host = one_host(ALONE);
 	char first[64], second[64];
@@ -212,8 +209,7 @@ ATF_TC_BODY(state_lost, tc)
 	NET_WAIT(20, net_try(x, PING, second) == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(warnings);
-ATF_TC_BODY(warnings, tc)
+TEST(warnings)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -228,8 +224,7 @@ ATF_TC_BODY(warnings, tc)
 }
 
 /* On a narrow path, pods learn its MTU by IPv6 as they do by IPv4. */
-ATF_TC_WITHOUT_HEAD(narrow_path);
-ATF_TC_BODY(narrow_path, tc)
+TEST(narrow_path)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char first[64], second[64];
@@ -253,8 +248,7 @@ ATF_TC_BODY(narrow_path, tc)
 }
 
 /* Status and doctor name the range that the cluster needs. */
-ATF_TC_WITHOUT_HEAD(cluster_family);
-ATF_TC_BODY(cluster_family, tc)
+TEST(cluster_family)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -275,8 +269,7 @@ ATF_TC_BODY(cluster_family, tc)
 }
 
 /* However narrow the host's link is, pods get an MTU that IPv6 accepts. */
-ATF_TC_WITHOUT_HEAD(mtu_auto);
-ATF_TC_BODY(mtu_auto, tc)
+TEST(mtu_auto)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	char address[64];
@@ -290,17 +283,4 @@ ATF_TC_BODY(mtu_auto, tc)
 	net_run(add(host, "x", 2, address),
 	    "ip link show eth0 | grep -q 'mtu 1280'");
 	NET_WAIT(20, net_try(host->ns, PING, address) == 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, both);
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, by_twin);
-	ATF_TP_ADD_TC(tp, state_lost);
-	ATF_TP_ADD_TC(tp, warnings);
-	ATF_TP_ADD_TC(tp, narrow_path);
-	ATF_TP_ADD_TC(tp, cluster_family);
-	ATF_TP_ADD_TC(tp, mtu_auto);
-	return atf_no_error();
 }

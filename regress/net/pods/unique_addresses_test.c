@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static char output[8192];
@@ -53,8 +54,7 @@ block(struct host *host, const char *file, bool on)
 	    host->directory, file);
 }
 
-ATF_TC_WITHOUT_HEAD(failed_commands);
-ATF_TC_BODY(failed_commands, tc)
+TEST(failed_commands)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -74,8 +74,7 @@ ATF_TC_BODY(failed_commands, tc)
 	ATF_CHECK_EQ(1, ctl(b, "ip claim y 10.32.0.9/16"));
 }
 
-ATF_TC_WITHOUT_HEAD(failed_names);
-ATF_TC_BODY(failed_names, tc)
+TEST(failed_names)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	const char *words = cause_words(CAUSE_NAMES_UNSAVED);
@@ -91,8 +90,7 @@ ATF_TC_BODY(failed_names, tc)
 	ATF_CHECK(strstr(output, "fails") == NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(reset_alone);
-ATF_TC_BODY(reset_alone, tc)
+TEST(reset_alone)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -108,8 +106,7 @@ ATF_TC_BODY(reset_alone, tc)
 }
 
 /* A system container joins the bridge while the daemon runs. */
-ATF_TC_WITHOUT_HEAD(foreign_port);
-ATF_TC_BODY(foreign_port, tc)
+TEST(foreign_port)
 {
 	struct net *net = start(1);
 	struct host *host = &net->hosts[0];
@@ -124,8 +121,7 @@ ATF_TC_BODY(foreign_port, tc)
 	    host, "ip release port:p2", cause_words(CAUSE_ADDRESS_ATTACHED)));
 }
 
-ATF_TC_WITHOUT_HEAD(emptied_file);
-ATF_TC_BODY(emptied_file, tc)
+TEST(emptied_file)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -147,8 +143,7 @@ ATF_TC_BODY(emptied_file, tc)
 }
 
 /* A restored host waits longer for a peer than one that only restarts. */
-ATF_TC_WITHOUT_HEAD(restored_file);
-ATF_TC_BODY(restored_file, tc)
+TEST(restored_file)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -165,8 +160,7 @@ ATF_TC_BODY(restored_file, tc)
 }
 
 /* After rmpeer on one host, a rotation on another does not miss the peer. */
-ATF_TC_WITHOUT_HEAD(removed_member);
-ATF_TC_BODY(removed_member, tc)
+TEST(removed_member)
 {
 	struct net *net = start(3);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -182,8 +176,7 @@ ATF_TC_BODY(removed_member, tc)
 }
 
 /* The bridge of a removed host returns with an address that a pod has now. */
-ATF_TC_WITHOUT_HEAD(returned_host);
-ATF_TC_BODY(returned_host, tc)
+TEST(returned_host)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -200,8 +193,7 @@ ATF_TC_BODY(returned_host, tc)
 }
 
 /* The pod of a runtime that could not reach the daemon is gone. */
-ATF_TC_WITHOUT_HEAD(gone_meanwhile);
-ATF_TC_BODY(gone_meanwhile, tc)
+TEST(gone_meanwhile)
 {
 	struct host *host = &start(1)->hosts[0];
 	struct pod *pod = cni_pod(host, "gone");
@@ -213,8 +205,7 @@ ATF_TC_BODY(gone_meanwhile, tc)
 	    60, ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(duplicate);
-ATF_TC_BODY(duplicate, tc)
+TEST(duplicate)
 {
 	struct net *net = start(2);
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
@@ -231,19 +222,4 @@ ATF_TC_BODY(duplicate, tc)
 	net_run(first->ns, "ip address flush eth0");
 	NET_WAIT(60, !says(a, "status", words) && !says(b, "status", words));
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, failed_commands);
-	ATF_TP_ADD_TC(tp, failed_names);
-	ATF_TP_ADD_TC(tp, reset_alone);
-	ATF_TP_ADD_TC(tp, foreign_port);
-	ATF_TP_ADD_TC(tp, emptied_file);
-	ATF_TP_ADD_TC(tp, restored_file);
-	ATF_TP_ADD_TC(tp, removed_member);
-	ATF_TP_ADD_TC(tp, returned_host);
-	ATF_TP_ADD_TC(tp, gone_meanwhile);
-	ATF_TP_ADD_TC(tp, duplicate);
-	return atf_no_error();
 }

@@ -23,6 +23,7 @@
 
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "common/imsg.h"
 #include "regress/lib/hosts/net.h"
@@ -314,15 +315,10 @@ stall_at(enum step step, const char *protocol)
 		    (unsigned long long)most);
 }
 
-#define STALL_CASE(name, step, protocol)                 \
-	ATF_TC(name);                                    \
-	ATF_TC_HEAD(name, tc)                            \
-	{                                                \
-		atf_tc_set_md_var(tc, "timeout", "600"); \
-	}                                                \
-	ATF_TC_BODY(name, tc)                            \
-	{                                                \
-		stall_at(step, protocol);                \
+#define STALL_CASE(name, step, protocol)  \
+	TEST_WITH(name, "timeout", "600") \
+	{                                 \
+		stall_at(step, protocol); \
 	}
 STALL_CASE(stalled_connected, STEP_CONNECTED, "hardened")
 STALL_CASE(stalled_header, STEP_HEADER, "hardened")
@@ -357,8 +353,7 @@ knock(uint32_t number)
  * A slow disk can stop the parent for a while. The engine must not exit because
  * too many messages to the parent wait meanwhile.
  */
-ATF_TC_WITHOUT_HEAD(parent_is_slow);
-ATF_TC_BODY(parent_is_slow, tc)
+TEST(parent_is_slow)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net);
@@ -376,15 +371,4 @@ ATF_TC_BODY(parent_is_slow, tc)
 	ATF_REQUIRE(kill(a->pid, SIGCONT) == 0);
 	in_after(b, a);
 	ATF_CHECK_EQ(engine, host_process(a, "engine"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, stalled_connected);
-	ATF_TP_ADD_TC(tp, stalled_header);
-	ATF_TP_ADD_TC(tp, stalled_hello);
-	ATF_TP_ADD_TC(tp, stalled_share);
-	ATF_TP_ADD_TC(tp, stalled_old);
-	ATF_TP_ADD_TC(tp, parent_is_slow);
-	return atf_no_error();
 }

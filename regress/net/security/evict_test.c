@@ -12,6 +12,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/test.h"
 
 #define SUCCEEDS(host, command) \
 	ATF_REQUIRE_EQ_MSG(0, ctl(host, command), "%s", out)
@@ -123,8 +124,7 @@ begin(struct host *host, const char *command)
 }
 
 /* A host is reinstalled under its old name. */
-ATF_TC_WITHOUT_HEAD(reinstalled);
-ATF_TC_BODY(reinstalled, tc)
+TEST(reinstalled)
 {
 	make(3);
 	host_option(&h[2], "strict-keys", "yes");
@@ -189,8 +189,7 @@ RELEASE_CASE(release, 6bd124bc)
  * The thief, host 4, is the relay between hosts 1 and 2, and stops passing
  * anything on. Host 5 is switched off, and host 6 runs under its name.
  */
-ATF_TC_WITHOUT_HEAD(relay_and_impostor);
-ATF_TC_BODY(relay_and_impostor, tc)
+TEST(relay_and_impostor)
 {
 	struct pod *a, *b;
 
@@ -235,8 +234,7 @@ ATF_TC_BODY(relay_and_impostor, tc)
 }
 
 /* The thief was the only relay to host 2. */
-ATF_TC_WITHOUT_HEAD(unreachable);
-ATF_TC_BODY(unreachable, tc)
+TEST(unreachable)
 {
 	make(3);
 	host_peer(&h[2], h[3].address);
@@ -307,8 +305,7 @@ crash(int victim, int step)
 }
 
 #define CRASH(name, victim, step)    \
-	ATF_TC_WITHOUT_HEAD(name);   \
-	ATF_TC_BODY(name, tc)        \
+	TEST(name)                   \
 	{                            \
 		crash(victim, step); \
 	}
@@ -322,8 +319,7 @@ CRASH(follower_committed, 2, 2)
 CRASH(follower_finished, 2, 3)
 
 /* The thief knows the new password of a rotation that cannot be aborted. */
-ATF_TC_WITHOUT_HEAD(rotation_under_way);
-ATF_TC_BODY(rotation_under_way, tc)
+TEST(rotation_under_way)
 {
 	make(3);
 	start_all();
@@ -335,8 +331,7 @@ ATF_TC_BODY(rotation_under_way, tc)
 }
 
 /* A follower must also shut out version 2, in which the thief needs no key. */
-ATF_TC_WITHOUT_HEAD(mixed_follower);
-ATF_TC_BODY(mixed_follower, tc)
+TEST(mixed_follower)
 {
 	pid_t pid;
 	int status;
@@ -368,8 +363,7 @@ ATF_TC_BODY(mixed_follower, tc)
 }
 
 /* With rotation-leaders, a thief who acts first changes nothing. */
-ATF_TC_WITHOUT_HEAD(leaders);
-ATF_TC_BODY(leaders, tc)
+TEST(leaders)
 {
 	char key[64];
 
@@ -389,8 +383,7 @@ ATF_TC_BODY(leaders, tc)
 	check_changed(2);
 }
 
-ATF_TC_WITHOUT_HEAD(asks);
-ATF_TC_BODY(asks, tc)
+TEST(asks)
 {
 	make(4);
 	host_option(&h[4], "nickname", "host3");
@@ -430,8 +423,7 @@ evict_without_third(struct pod *pods[2], const char *before)
 }
 
 /* Host 3 meets the thief first, and then gets the password by a reload. */
-ATF_TC_WITHOUT_HEAD(absent_reload);
-ATF_TC_BODY(absent_reload, tc)
+TEST(absent_reload)
 {
 	struct pod *pods[2];
 
@@ -452,8 +444,7 @@ ATF_TC_BODY(absent_reload, tc)
 }
 
 /* Host 3 has gone down with a staged password, which the thief knows. */
-ATF_TC_WITHOUT_HEAD(absent_staged);
-ATF_TC_BODY(absent_staged, tc)
+TEST(absent_staged)
 {
 	struct pod *pods[2];
 
@@ -468,8 +459,7 @@ ATF_TC_BODY(absent_staged, tc)
 }
 
 /* Host 3 joins while host 2 is off, and has never met it. */
-ATF_TC_WITHOUT_HEAD(newcomer);
-ATF_TC_BODY(newcomer, tc)
+TEST(newcomer)
 {
 	pid_t pid;
 	int status;
@@ -497,8 +487,7 @@ ATF_TC_BODY(newcomer, tc)
  * Host 3 runs a release that ignores what members tell of past evictions. It
  * stays connected to the thief, and relays his frames.
  */
-ATF_TC_WITHOUT_HEAD(old_relay);
-ATF_TC_BODY(old_relay, tc)
+TEST(old_relay)
 {
 	struct pod *pods[2], *third;
 
@@ -528,8 +517,7 @@ ATF_TC_BODY(old_relay, tc)
 }
 
 /* A host that speaks only version 2 is cut off, and gets the new password. */
-ATF_TC_WITHOUT_HEAD(weave_host);
-ATF_TC_BODY(weave_host, tc)
+TEST(weave_host)
 {
 	struct pod *a, *b;
 
@@ -549,8 +537,7 @@ ATF_TC_BODY(weave_host, tc)
 	NET_WAIT(60, pod_pings(a, b, 100));
 }
 
-ATF_TC_WITHOUT_HEAD(damaged_key);
-ATF_TC_BODY(damaged_key, tc)
+TEST(damaged_key)
 {
 	static const char *const faults[] = {"truncate -s 20 host-key",
 	    "head -c 38 /dev/zero >host-key", "rm host-key",
@@ -577,33 +564,4 @@ ATF_TC_BODY(damaged_key, tc)
 	SUCCEEDS(&h[1], "hosts");
 	ATF_REQUIRE_EQ(1, sscanf(out, "this host %*s %63s", after));
 	ATF_CHECK_STREQ(before, after);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, reinstalled);
-	RELEASE_ADD(release, be8d0bc)
-	RELEASE_ADD(release, 173ffb0b)
-	RELEASE_ADD(release, 6bd124bc)
-	ATF_TP_ADD_TC(tp, relay_and_impostor);
-	ATF_TP_ADD_TC(tp, unreachable);
-	ATF_TP_ADD_TC(tp, leader_marked);
-	ATF_TP_ADD_TC(tp, leader_staged);
-	ATF_TP_ADD_TC(tp, leader_committed);
-	ATF_TP_ADD_TC(tp, leader_finished);
-	ATF_TP_ADD_TC(tp, follower_marked);
-	ATF_TP_ADD_TC(tp, follower_staged);
-	ATF_TP_ADD_TC(tp, follower_committed);
-	ATF_TP_ADD_TC(tp, follower_finished);
-	ATF_TP_ADD_TC(tp, rotation_under_way);
-	ATF_TP_ADD_TC(tp, mixed_follower);
-	ATF_TP_ADD_TC(tp, leaders);
-	ATF_TP_ADD_TC(tp, asks);
-	ATF_TP_ADD_TC(tp, absent_reload);
-	ATF_TP_ADD_TC(tp, absent_staged);
-	ATF_TP_ADD_TC(tp, newcomer);
-	ATF_TP_ADD_TC(tp, old_relay);
-	ATF_TP_ADD_TC(tp, weave_host);
-	ATF_TP_ADD_TC(tp, damaged_key);
-	return atf_no_error();
 }

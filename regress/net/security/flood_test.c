@@ -25,6 +25,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define RATE 200000 /* packets a second */
 #define BATCH 64
@@ -263,12 +264,7 @@ log_lines(struct host *host)
 	return lines;
 }
 
-ATF_TC(garbage);
-ATF_TC_HEAD(garbage, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(garbage, tc)
+TEST_WITH(garbage, "timeout", "600")
 {
 	bool strict = getenv("SOAK_SECONDS") != NULL;
 	uint64_t ms = strict ? 4000 : 1500, plain = 0, ours = 0, rss, lines;
@@ -299,10 +295,4 @@ ATF_TC_BODY(garbage, tc)
 		ATF_CHECK((double)ours >= KEEPS * (double)plain);
 	}
 	net_check(flood.pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, garbage);
-	return atf_no_error();
 }

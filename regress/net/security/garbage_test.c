@@ -21,6 +21,7 @@
 #include "common/imsg.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/capture.h"
 
 #define PACKETS 100000
@@ -88,12 +89,7 @@ garbage_change(uint8_t *bytes, size_t len)
 		bytes[(size_t)random() % len] = (uint8_t)random();
 }
 
-ATF_TC(udp);
-ATF_TC_HEAD(udp, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(udp, tc)
+TEST_WITH(udp, "timeout", "600")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static uint8_t buf[65536];
@@ -183,12 +179,7 @@ garbage_connection(struct pair *pair, unsigned kind)
 	close(s);
 }
 
-ATF_TC(tcp);
-ATF_TC_HEAD(tcp, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(tcp, tc)
+TEST_WITH(tcp, "timeout", "600")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct before before;
@@ -238,8 +229,7 @@ garbage_client(struct pair *pair, unsigned kind)
 	close(s);
 }
 
-ATF_TC_WITHOUT_HEAD(control);
-ATF_TC_BODY(control, tc)
+TEST(control)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct before before;
@@ -250,12 +240,4 @@ ATF_TC_BODY(control, tc)
 	for (i = 0; i < CLIENTS; i++)
 		garbage_client(&pair, i);
 	garbage_end(&pair, &before);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, udp);
-	ATF_TP_ADD_TC(tp, tcp);
-	ATF_TP_ADD_TC(tp, control);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define FRAMES 20000
@@ -456,30 +457,19 @@ guarded(enum net_cipher cipher)
 	check_tables(net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	guarded(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(fast_path);
-ATF_TC_BODY(fast_path, tc)
+TEST(fast_path)
 {
 	guarded(NET_PLAIN);
 }
 
 /* Shows that the observers see forged frames if nothing stops them. */
-ATF_TC_WITHOUT_HEAD(unguarded);
-ATF_TC_BODY(unguarded, tc)
+TEST(unguarded)
 {
 	run(NET_ENCRYPTED, "no", 500);
 	ATF_CHECK(forged > 100);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, fast_path);
-	ATF_TP_ADD_TC(tp, unguarded);
-	return atf_no_error();
 }

@@ -17,6 +17,7 @@
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/clients/web.h"
 
@@ -97,8 +98,7 @@ restart(const char *guard)
 	host_start(host);
 }
 
-ATF_TC_WITHOUT_HEAD(reports);
-ATF_TC_BODY(reports, tc)
+TEST(reports)
 {
 	static const char *const commands[] = {
 	    "status", "policy", "compliance"};
@@ -134,8 +134,7 @@ ATF_TC_BODY(reports, tc)
 }
 
 /* A pod that takes its neighbour's MAC address gets none of its frames. */
-ATF_TC_WITHOUT_HEAD(mac);
-ATF_TC_BODY(mac, tc)
+TEST(mac)
 {
 	struct sockaddr_ll link = {AF_PACKET, htons(ETH_P_IP)};
 	struct pod *thief;
@@ -168,8 +167,7 @@ ATF_TC_BODY(mac, tc)
 }
 
 /* Usually, frames to this group skip the bridge's hooks and reach the host. */
-ATF_TC_WITHOUT_HEAD(reserved_group);
-ATF_TC_BODY(reserved_group, tc)
+TEST(reserved_group)
 {
 	begin(NULL, NULL);
 	net_run(web->ns,
@@ -179,8 +177,7 @@ ATF_TC_BODY(reserved_group, tc)
 }
 
 /* What a pod gives itself never counts, whatever is restarted or removed. */
-ATF_TC_WITHOUT_HEAD(survives);
-ATF_TC_BODY(survives, tc)
+TEST(survives)
 {
 	begin(NULL, NULL);
 	net_run(web->ns, "ip addr add " OTHER "/24 dev eth0");
@@ -206,8 +203,7 @@ ATF_TC_BODY(survives, tc)
 }
 
 /* Only netcfg can know whether the kernel still has the rules. */
-ATF_TC_WITHOUT_HEAD(unconfirmed);
-ATF_TC_BODY(unconfirmed, tc)
+TEST(unconfirmed)
 {
 	pid_t netcfg;
 
@@ -220,8 +216,7 @@ ATF_TC_BODY(unconfirmed, tc)
 }
 
 /* Pods that ran before the guard, also those of Weave Net, and the way back. */
-ATF_TC_WITHOUT_HEAD(switched);
-ATF_TC_BODY(switched, tc)
+TEST(switched)
 {
 	struct pod *old, *machine;
 
@@ -249,8 +244,7 @@ ATF_TC_BODY(switched, tc)
 	    "grep 'weaved-guard\\|sticky\\|learning off'");
 }
 
-ATF_TC_WITHOUT_HEAD(reloaded);
-ATF_TC_BODY(reloaded, tc)
+TEST(reloaded)
 {
 	char path[192];
 
@@ -270,8 +264,7 @@ ATF_TC_BODY(reloaded, tc)
 }
 
 /* An exception that was granted while the guard was off holds when it is on. */
-ATF_TC_WITHOUT_HEAD(exempt);
-ATF_TC_BODY(exempt, tc)
+TEST(exempt)
 {
 	struct pod *router, *attached;
 
@@ -302,8 +295,7 @@ annotate(struct kubeapi *api, const char *namespace, const char *value)
 		"annotations", "weaved/guard", value));
 }
 
-ATF_TC_WITHOUT_HEAD(annotation);
-ATF_TC_BODY(annotation, tc)
+TEST(annotation)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -350,8 +342,7 @@ ATF_TC_BODY(annotation, tc)
 }
 
 /* Only the exempt namespaces count towards the limit of 250. */
-ATF_TC_WITHOUT_HEAD(many_namespaces);
-ATF_TC_BODY(many_namespaces, tc)
+TEST(many_namespaces)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct kubeapi *api = kubeapi_new(net_host(net));
@@ -373,8 +364,7 @@ ATF_TC_BODY(many_namespaces, tc)
 }
 
 /* The budget of one pod is neither another pod's nor that of its own ARP. */
-ATF_TC_WITHOUT_HEAD(budget);
-ATF_TC_BODY(budget, tc)
+TEST(budget)
 {
 	struct sockaddr_in all = {
 	    AF_INET, htons(TRAFFIC_PORT), {INADDR_BROADCAST}};
@@ -402,8 +392,7 @@ ATF_TC_BODY(budget, tc)
 }
 
 /* Pods reach a service at its address, also if they serve it themselves. */
-ATF_TC_WITHOUT_HEAD(hairpin);
-ATF_TC_BODY(hairpin, tc)
+TEST(hairpin)
 {
 	struct pod service;
 
@@ -426,8 +415,7 @@ ATF_TC_BODY(hairpin, tc)
 }
 
 /* A later plugin changes the MAC address; the runtime's CHECK confirms it. */
-ATF_TC_WITHOUT_HEAD(tuning);
-ATF_TC_BODY(tuning, tc)
+TEST(tuning)
 {
 	struct cni_call call = {
 	    .command = "CHECK", .container = "web", .ifname = "eth0"};
@@ -457,8 +445,7 @@ ATF_TC_BODY(tuning, tc)
 }
 
 /* While netcfg has not answered, the port is down, whatever the pod does. */
-ATF_TC_WITHOUT_HEAD(first_frame);
-ATF_TC_BODY(first_frame, tc)
+TEST(first_frame)
 {
 	struct cni_call call = {.command = "ADD",
 	    .container = "new",
@@ -487,8 +474,7 @@ ATF_TC_BODY(first_frame, tc)
  * A pod whose kernel would choose a random link-local address gets the usual
  * one. If it takes a random one later, that is refused, but is no posing.
  */
-ATF_TC_WITHOUT_HEAD(link_local);
-ATF_TC_BODY(link_local, tc)
+TEST(link_local)
 {
 	static const char ping[] =
 	    "ping -qLc1 -W0.2 ff02::1%%eth0 >/dev/null 2>&1";
@@ -522,8 +508,7 @@ ATF_TC_BODY(link_local, tc)
 }
 
 /* A pod with the bridge's MAC address could pose as the host. */
-ATF_TC_WITHOUT_HEAD(bridge_mac);
-ATF_TC_BODY(bridge_mac, tc)
+TEST(bridge_mac)
 {
 	struct netlink_link bridge;
 	struct netlink *netlink;
@@ -545,8 +530,7 @@ ATF_TC_BODY(bridge_mac, tc)
 }
 
 /* No pod starts while the kernel refuses the table, which has an owner. */
-ATF_TC_WITHOUT_HEAD(table_refused);
-ATF_TC_BODY(table_refused, tc)
+TEST(table_refused)
 {
 	struct cni_call call = {.command = "ADD",
 	    .container = "c",
@@ -565,8 +549,7 @@ ATF_TC_BODY(table_refused, tc)
 }
 
 /* Another link has a name that the port's note needs, so the kernel refuses. */
-ATF_TC_WITHOUT_HEAD(note_refused);
-ATF_TC_BODY(note_refused, tc)
+TEST(note_refused)
 {
 	struct pod *old;
 
@@ -581,27 +564,4 @@ ATF_TC_BODY(note_refused, tc)
 	net_run(host->ns, "ip link delete other");
 	NET_WAIT(20, !says("status", "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, link_local);
-	ATF_TP_ADD_TC(tp, bridge_mac);
-	ATF_TP_ADD_TC(tp, table_refused);
-	ATF_TP_ADD_TC(tp, note_refused);
-	ATF_TP_ADD_TC(tp, reports);
-	ATF_TP_ADD_TC(tp, mac);
-	ATF_TP_ADD_TC(tp, reserved_group);
-	ATF_TP_ADD_TC(tp, survives);
-	ATF_TP_ADD_TC(tp, unconfirmed);
-	ATF_TP_ADD_TC(tp, switched);
-	ATF_TP_ADD_TC(tp, reloaded);
-	ATF_TP_ADD_TC(tp, exempt);
-	ATF_TP_ADD_TC(tp, annotation);
-	ATF_TP_ADD_TC(tp, many_namespaces);
-	ATF_TP_ADD_TC(tp, budget);
-	ATF_TP_ADD_TC(tp, hairpin);
-	ATF_TP_ADD_TC(tp, tuning);
-	ATF_TP_ADD_TC(tp, first_frame);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 static struct pair pair_of(const char *, const char *);
@@ -39,26 +40,22 @@ pair_meets(const char *a, const char *b, uint64_t version)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(hardened);
-ATF_TC_BODY(hardened, tc)
+TEST(hardened)
 {
 	pair_meets("hardened", "hardened", 3);
 }
 
-ATF_TC_WITHOUT_HEAD(mixed);
-ATF_TC_BODY(mixed, tc)
+TEST(mixed)
 {
 	pair_meets("mixed", "hardened", 3);
 }
 
-ATF_TC_WITHOUT_HEAD(mixed_weave);
-ATF_TC_BODY(mixed_weave, tc)
+TEST(mixed_weave)
 {
 	pair_meets("mixed", "weave", 2);
 }
 
-ATF_TC_WITHOUT_HEAD(versions_apart);
-ATF_TC_BODY(versions_apart, tc)
+TEST(versions_apart)
 {
 	struct pair pair = pair_of("hardened", "weave");
 
@@ -70,8 +67,7 @@ ATF_TC_BODY(versions_apart, tc)
 	ATF_CHECK_EQ(0, host_connections(pair.b, "established", NULL));
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_password);
-ATF_TC_BODY(wrong_password, tc)
+TEST(wrong_password)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 
@@ -88,8 +84,7 @@ ATF_TC_BODY(wrong_password, tc)
  * The mesh's name is part of the key exchange, so hosts with different names
  * cannot connect.
  */
-ATF_TC_WITHOUT_HEAD(wrong_mesh);
-ATF_TC_BODY(wrong_mesh, tc)
+TEST(wrong_mesh)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 
@@ -117,8 +112,7 @@ password_change(struct host *host, const char *password)
  * A new password applies to new connections. The daemon derives the password's
  * key in the background, and existing connections stay up.
  */
-ATF_TC_WITHOUT_HEAD(new_password);
-ATF_TC_BODY(new_password, tc)
+TEST(new_password)
 {
 	struct pair pair = pair_of("hardened", "hardened");
 
@@ -132,16 +126,4 @@ ATF_TC_BODY(new_password, tc)
 	NET_WAIT(90, host_connected(pair.a, pair.b));
 	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, hardened);
-	ATF_TP_ADD_TC(tp, mixed);
-	ATF_TP_ADD_TC(tp, mixed_weave);
-	ATF_TP_ADD_TC(tp, versions_apart);
-	ATF_TP_ADD_TC(tp, wrong_password);
-	ATF_TP_ADD_TC(tp, wrong_mesh);
-	ATF_TP_ADD_TC(tp, new_password);
-	return atf_no_error();
 }

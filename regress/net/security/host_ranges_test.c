@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/guarded.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define SAYS(host, cause) says(host, "status", cause_words(CAUSE_##cause))
@@ -92,8 +93,7 @@ detach(struct pod *pod, const char *name)
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
 }
 
-ATF_TC_WITHOUT_HEAD(through_relay);
-ATF_TC_BODY(through_relay, tc)
+TEST(through_relay)
 {
 	struct pod *a, *c;
 
@@ -125,8 +125,7 @@ ATF_TC_BODY(through_relay, tc)
 }
 
 /* Host 3 has no host-ranges, and its pod takes both addresses of pod b. */
-ATF_TC_WITHOUT_HEAD(thief);
-ATF_TC_BODY(thief, tc)
+TEST(thief)
 {
 	struct pod *a, *b, *c;
 
@@ -149,8 +148,7 @@ ATF_TC_BODY(thief, tc)
 }
 
 /* A machine that has the name and the password of host 2, but not its key. */
-ATF_TC_WITHOUT_HEAD(other_key);
-ATF_TC_BODY(other_key, tc)
+TEST(other_key)
 {
 	struct pod *a, *b;
 
@@ -172,8 +170,7 @@ ATF_TC_BODY(other_key, tc)
 }
 
 /* The announcement of the new pod does not reach host 1. */
-ATF_TC_WITHOUT_HEAD(reused_address);
-ATF_TC_BODY(reused_address, tc)
+TEST(reused_address)
 {
 	struct pod *a, *old, *new;
 
@@ -193,8 +190,7 @@ ATF_TC_BODY(reused_address, tc)
 }
 
 /* A namespace has kept the MAC address of an address that it has given up. */
-ATF_TC_WITHOUT_HEAD(attached);
-ATF_TC_BODY(attached, tc)
+TEST(attached)
 {
 	static const char *const steps[] = {"attach 10.32.1.5/12",
 	    "attach 10.32.1.6/12", "detach 10.32.1.5/12",
@@ -213,8 +209,7 @@ ATF_TC_BODY(attached, tc)
 }
 
 /* A line that is removed or unreadable, and a LAN that a host routes. */
-ATF_TC_WITHOUT_HEAD(changes);
-ATF_TC_BODY(changes, tc)
+TEST(changes)
 {
 	struct pod *a, *b;
 
@@ -252,8 +247,7 @@ restart_all(const char *ranges)
 }
 
 /* The hosts share a ring first, and again in the end. */
-ATF_TC_WITHOUT_HEAD(on_and_off);
-ATF_TC_BODY(on_and_off, tc)
+TEST(on_and_off)
 {
 	struct pod *a, *c;
 
@@ -281,16 +275,4 @@ ATF_TC_BODY(on_and_off, tc)
 			ATF_CHECK(strcmp(net->pods[i].address,
 				      net->pods[j].address) != 0);
 	NET_WAIT(30, is_well(one) && is_well(two) && is_well(three));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, through_relay);
-	ATF_TP_ADD_TC(tp, thief);
-	ATF_TP_ADD_TC(tp, other_key);
-	ATF_TP_ADD_TC(tp, reused_address);
-	ATF_TP_ADD_TC(tp, attached);
-	ATF_TP_ADD_TC(tp, changes);
-	ATF_TP_ADD_TC(tp, on_and_off);
-	return atf_no_error();
 }

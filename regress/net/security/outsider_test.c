@@ -12,6 +12,7 @@
 #include "common/addr.h"
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define RANGE "10.32.0.0/24,fd00:32::/64"
@@ -96,8 +97,7 @@ arrives(const char *source, const char *destination, int ns)
 	return arrived;
 }
 
-ATF_TC_WITHOUT_HEAD(guard);
-ATF_TC_BODY(guard, tc)
+TEST(guard)
 {
 	make();
 	start();
@@ -114,8 +114,7 @@ ATF_TC_BODY(guard, tc)
 	ATF_CHECK(!arrives("10.32.0.95", db->address, db->ns));
 }
 
-ATF_TC_WITHOUT_HEAD(policies);
-ATF_TC_BODY(policies, tc)
+TEST(policies)
 {
 	struct kubeapi *api;
 
@@ -135,8 +134,7 @@ ATF_TC_BODY(policies, tc)
 /*
  * Such pods send to other hosts through the underlay, with their own address.
  */
-ATF_TC_WITHOUT_HEAD(not_masqueraded);
-ATF_TC_BODY(not_masqueraded, tc)
+TEST(not_masqueraded)
 {
 	make();
 	host_option(host, "masquerade-ipv6", "no");
@@ -152,21 +150,11 @@ ATF_TC_BODY(not_masqueraded, tc)
 	ATF_CHECK(!arrives(TWIN, "fd77::1", db->ns));
 }
 
-ATF_TC_WITHOUT_HEAD(unprotected);
-ATF_TC_BODY(unprotected, tc)
+TEST(unprotected)
 {
 	make();
 	host_option(host, "guard", "no");
 	start();
 	ATF_CHECK(arrives(POD, db->address, db->ns));
 	ATF_CHECK(arrives(TWIN, db_twin, db->ns));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, guard);
-	ATF_TP_ADD_TC(tp, policies);
-	ATF_TP_ADD_TC(tp, not_masqueraded);
-	ATF_TP_ADD_TC(tp, unprotected);
-	return atf_no_error();
 }

@@ -3,6 +3,7 @@
  * public uplink, too. The private network fails for a while.
  */
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 static int lan;
 
@@ -48,8 +49,7 @@ has_dialled_again(struct pair *pair)
 		"grep -q 'packets [0-5] '") != 0;
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	struct pair pair = cut_private(NET_PLAIN);
 
@@ -64,19 +64,11 @@ ATF_TC_BODY(plain, tc)
 }
 
 /* These hosts may take the public network, because they encrypt there. */
-ATF_TC_WITHOUT_HEAD(trusted);
-ATF_TC_BODY(trusted, tc)
+TEST(trusted)
 {
 	struct pair pair = cut_private(NET_ENCRYPTED);
 
 	ATF_CHECK(host_log_has(pair.a, "frames are not encrypted"));
 	NET_WAIT(60, pod_pings(pair.x, pair.y, 100));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, plain);
-	ATF_TP_ADD_TC(tp, trusted);
-	return atf_no_error();
 }

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 
@@ -126,21 +127,12 @@ rekey_under_traffic(const char *protocol)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(hardened);
-ATF_TC_BODY(hardened, tc)
+TEST(hardened)
 {
 	rekey_under_traffic("hardened");
 }
 
-ATF_TC_WITHOUT_HEAD(mixed);
-ATF_TC_BODY(mixed, tc)
+TEST(mixed)
 {
 	rekey_under_traffic("mixed");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, hardened);
-	ATF_TP_ADD_TC(tp, mixed);
-	return atf_no_error();
 }

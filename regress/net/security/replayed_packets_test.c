@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/capture.h"
 #include "regress/lib/clients/web.h"
 
@@ -38,8 +39,7 @@ replay_batch(struct record *record, size_t from)
 		    record->packets[i % record->count].len);
 }
 
-ATF_TC_WITHOUT_HEAD(same_connection);
-ATF_TC_BODY(same_connection, tc)
+TEST(same_connection)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;
@@ -79,8 +79,7 @@ ATF_TC_BODY(same_connection, tc)
 }
 
 /* Packets of an earlier connection are not accepted on the next one. */
-ATF_TC_WITHOUT_HEAD(next_connection);
-ATF_TC_BODY(next_connection, tc)
+TEST(next_connection)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;
@@ -119,8 +118,7 @@ replay_epoch(struct host *host)
  * Packets of earlier epochs are not accepted, whether the daemon still has the
  * old keys or not.
  */
-ATF_TC_WITHOUT_HEAD(other_epochs);
-ATF_TC_BODY(other_epochs, tc)
+TEST(other_epochs)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct record *record;
@@ -145,12 +143,4 @@ ATF_TC_BODY(other_epochs, tc)
 	close(in);
 	net_check(pair.net);
 	record_free(record);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, same_connection);
-	ATF_TP_ADD_TC(tp, next_connection);
-	ATF_TP_ADD_TC(tp, other_epochs);
-	return atf_no_error();
 }

@@ -16,6 +16,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 5
 #define NEW "canary-5f0c: the password of tomorrow"
@@ -231,8 +232,7 @@ is_at(struct host *host, const char *step)
 	return is;
 }
 
-ATF_TC_WITHOUT_HEAD(under_traffic);
-ATF_TC_BODY(under_traffic, tc)
+TEST(under_traffic)
 {
 	struct net *net = start_mesh();
 	uint64_t before[HOSTS], reauths = 0;
@@ -356,14 +356,12 @@ killed(unsigned seed)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(killed_then_on);
-ATF_TC_BODY(killed_then_on, tc)
+TEST(killed_then_on)
 {
 	killed(2);
 }
 
-ATF_TC_WITHOUT_HEAD(killed_then_back);
-ATF_TC_BODY(killed_then_back, tc)
+TEST(killed_then_back)
 {
 	killed(3);
 }
@@ -373,8 +371,7 @@ ATF_TC_BODY(killed_then_back, tc)
  * it. unit/parent/rotation/rotation_test checks that without --force the
  * rotation waits for a minute and then stops.
  */
-ATF_TC_WITHOUT_HEAD(missing);
-ATF_TC_BODY(missing, tc)
+TEST(missing)
 {
 	struct net *net = start_mesh();
 
@@ -408,8 +405,7 @@ ATF_TC_BODY(missing, tc)
 }
 
 /* A rotation does not wait for a host that has left the mesh by a reset. */
-ATF_TC_WITHOUT_HEAD(left);
-ATF_TC_BODY(left, tc)
+TEST(left)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -437,8 +433,7 @@ ATF_TC_BODY(left, tc)
  * If a host has mesh-rotation off, the rotation fails, names that host, and
  * leaves the old password in place.
  */
-ATF_TC_WITHOUT_HEAD(deaf);
-ATF_TC_BODY(deaf, tc)
+TEST(deaf)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -457,8 +452,7 @@ ATF_TC_BODY(deaf, tc)
  * still authenticated with the old password. They authenticate again before the
  * rotation starts.
  */
-ATF_TC_WITHOUT_HEAD(replaced);
-ATF_TC_BODY(replaced, tc)
+TEST(replaced)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};
@@ -483,16 +477,4 @@ ATF_TC_BODY(replaced, tc)
 	ATF_CHECK(!has_password(pair.b, NEW));
 	pair_require(&pair);
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, under_traffic);
-	ATF_TP_ADD_TC(tp, killed_then_on);
-	ATF_TP_ADD_TC(tp, killed_then_back);
-	ATF_TP_ADD_TC(tp, missing);
-	ATF_TP_ADD_TC(tp, left);
-	ATF_TP_ADD_TC(tp, deaf);
-	ATF_TP_ADD_TC(tp, replaced);
-	return atf_no_error();
 }

@@ -11,6 +11,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define OLD NET_PASSWORD
 #define NEW "canary-91be: the password to come"
@@ -153,8 +154,7 @@ check_untouched(struct net *net)
 	ATF_CHECK(net_pings_all(net));
 }
 
-ATF_TC_WITHOUT_HEAD(by_hand);
-ATF_TC_BODY(by_hand, tc)
+TEST(by_hand)
 {
 	static const char *const steps[] = {"stage", "commit", "finish"};
 	struct net *net = net_new(NET_ENCRYPTED);
@@ -195,8 +195,7 @@ ATF_TC_BODY(by_hand, tc)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_order);
-ATF_TC_BODY(wrong_order, tc)
+TEST(wrong_order)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -245,8 +244,7 @@ reconnect(struct pair *pair)
  * Hosts at different steps of a password rotation can connect, as long as they
  * have a password in common.
  */
-ATF_TC_WITHOUT_HEAD(between);
-ATF_TC_BODY(between, tc)
+TEST(between)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -284,8 +282,7 @@ authenticated_by(struct host *host, const char *which)
  * A connection that was made with the old password continues after that
  * password is revoked.
  */
-ATF_TC_WITHOUT_HEAD(renewed);
-ATF_TC_BODY(renewed, tc)
+TEST(renewed)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -318,8 +315,7 @@ kill_and_start(struct pair *pair, const char *step, const char *password)
 		host_connected(pair->a, pair->b));
 }
 
-ATF_TC_WITHOUT_HEAD(killed);
-ATF_TC_BODY(killed, tc)
+TEST(killed)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -351,8 +347,7 @@ ATF_TC_BODY(killed, tc)
 }
 
 /* A generated password is only in its file and in the parent's memory. */
-ATF_TC_WITHOUT_HEAD(secrets);
-ATF_TC_BODY(secrets, tc)
+TEST(secrets)
 {
 	static const char *const children[] = {"engine", "control", "resolver"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -400,8 +395,7 @@ ATF_TC_BODY(secrets, tc)
  * The password can be rotated even if its file is a symbolic link that only
  * another program changes, as in a mounted Kubernetes Secret.
  */
-ATF_TC_WITHOUT_HEAD(secret_mount);
-ATF_TC_BODY(secret_mount, tc)
+TEST(secret_mount)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -442,8 +436,7 @@ ATF_TC_BODY(secret_mount, tc)
  * Protocol version 3 can have a password of its own, which is rotated
  * separately.
  */
-ATF_TC_WITHOUT_HEAD(hardened);
-ATF_TC_BODY(hardened, tc)
+TEST(hardened)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct host *hosts[] = {pair.a, pair.b};
@@ -480,8 +473,7 @@ ATF_TC_BODY(hardened, tc)
  * With protocol version 2, the daemon finds out from the peer's first sealed
  * message which password the peer uses.
  */
-ATF_TC_WITHOUT_HEAD(weave);
-ATF_TC_BODY(weave, tc)
+TEST(weave)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -501,8 +493,7 @@ ATF_TC_BODY(weave, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(environment);
-ATF_TC_BODY(environment, tc)
+TEST(environment)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -516,12 +507,7 @@ ATF_TC_BODY(environment, tc)
  * One host has revoked the old password, but the other never got the new one.
  * Ten minutes after the revocation, their connection ends.
  */
-ATF_TC(grace);
-ATF_TC_HEAD(grace, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "900");
-}
-ATF_TC_BODY(grace, tc)
+TEST_WITH(grace, "timeout", "900")
 {
 	uint64_t finished, ended;
 	struct pair pair;
@@ -542,20 +528,4 @@ ATF_TC_BODY(grace, tc)
 	ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_RETIRED)));
 	ATF_CHECK_EQ(0, host_connections(pair.a, "established", NULL));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, by_hand);
-	ATF_TP_ADD_TC(tp, wrong_order);
-	ATF_TP_ADD_TC(tp, between);
-	ATF_TP_ADD_TC(tp, renewed);
-	ATF_TP_ADD_TC(tp, killed);
-	ATF_TP_ADD_TC(tp, secrets);
-	ATF_TP_ADD_TC(tp, secret_mount);
-	ATF_TP_ADD_TC(tp, hardened);
-	ATF_TP_ADD_TC(tp, weave);
-	ATF_TP_ADD_TC(tp, environment);
-	ATF_TP_ADD_TC(tp, grace);
-	return atf_no_error();
 }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/cipher/aegis.h"
 
 static uint64_t keys_number(struct host *, const char *);
@@ -34,8 +35,7 @@ output_keys_text(struct host *host, const char *key, const char *expected)
 	return same;
 }
 
-ATF_TC_WITHOUT_HEAD(renewed);
-ATF_TC_BODY(renewed, tc)
+TEST(renewed)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	uint64_t epoch, proved;
@@ -87,20 +87,17 @@ without_aegis(bool dials, const char *value)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(other_dials);
-ATF_TC_BODY(other_dials, tc)
+TEST(other_dials)
 {
 	without_aegis(false, "xsalsa20");
 }
 
-ATF_TC_WITHOUT_HEAD(other_accepts);
-ATF_TC_BODY(other_accepts, tc)
+TEST(other_accepts)
 {
 	without_aegis(true, "library");
 }
 
-ATF_TC_WITHOUT_HEAD(none);
-ATF_TC_BODY(none, tc)
+TEST(none)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	char buf[4096];
@@ -109,13 +106,4 @@ ATF_TC_BODY(none, tc)
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, buf, sizeof(buf), "status keys"));
 	ATF_CHECK_MSG(
 	    strstr(buf, "protocol=2 unencrypted\n") != NULL, "%s", buf);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, renewed);
-	ATF_TP_ADD_TC(tp, other_dials);
-	ATF_TP_ADD_TC(tp, other_accepts);
-	ATF_TP_ADD_TC(tp, none);
-	return atf_no_error();
 }

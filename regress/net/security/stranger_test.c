@@ -17,6 +17,7 @@
 
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "weaved/shared/kx3.h"
 #include "regress/lib/hosts/net.h"
@@ -200,8 +201,7 @@ dial_all(struct stage *stage, reply_fn reply, size_t most)
 	ATF_CHECK_MSG(longest <= most, "%zu bytes", longest);
 }
 
-ATF_TC_WITHOUT_HEAD(dials_old);
-ATF_TC_BODY(dials_old, tc)
+TEST(dials_old)
 {
 	struct stage stage = stage_new("mixed");
 
@@ -211,8 +211,7 @@ ATF_TC_BODY(dials_old, tc)
 	ATF_CHECK(host_counter(stage.daemon, "mesh.handshake.failed") >= TRIES);
 }
 
-ATF_TC_WITHOUT_HEAD(dials_new);
-ATF_TC_BODY(dials_new, tc)
+TEST(dials_new)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -332,16 +331,14 @@ serve_all(struct stage *stage, int tries, reply_fn reply, size_t most)
 	close(wait.fd);
 }
 
-ATF_TC_WITHOUT_HEAD(dialled_old);
-ATF_TC_BODY(dialled_old, tc)
+TEST(dialled_old)
 {
 	struct stage stage = stage_new("mixed");
 
 	serve_all(&stage, TRIES, reply_old, OLD_INTRO);
 }
 
-ATF_TC_WITHOUT_HEAD(dialled_new);
-ATF_TC_BODY(dialled_new, tc)
+TEST(dialled_new)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -356,8 +353,7 @@ ATF_TC_BODY(dialled_new, tc)
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_PASSWORD));
 }
 
-ATF_TC_WITHOUT_HEAD(mirror);
-ATF_TC_BODY(mirror, tc)
+TEST(mirror)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -367,8 +363,7 @@ ATF_TC_BODY(mirror, tc)
 	    host_counter(stage.daemon, "mesh.handshake.failed.other") >= 20);
 }
 
-ATF_TC_WITHOUT_HEAD(swapped);
-ATF_TC_BODY(swapped, tc)
+TEST(swapped)
 {
 	struct stage stage = stage_new("hardened");
 
@@ -376,15 +371,4 @@ ATF_TC_BODY(swapped, tc)
 	ATF_CHECK(host_has_cause(stage.daemon, CAUSE_OURSELF));
 	ATF_CHECK(
 	    host_counter(stage.daemon, "mesh.handshake.failed.name") >= 20);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, dials_old);
-	ATF_TP_ADD_TC(tp, dials_new);
-	ATF_TP_ADD_TC(tp, dialled_old);
-	ATF_TP_ADD_TC(tp, dialled_new);
-	ATF_TP_ADD_TC(tp, mirror);
-	ATF_TP_ADD_TC(tp, swapped);
-	return atf_no_error();
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 static void password_start(struct pair *);
 static void password_apart(struct pair *);
@@ -29,8 +30,7 @@ password_apart(struct pair *pair)
 	net_check(pair->net);
 }
 
-ATF_TC_WITHOUT_HEAD(wrong);
-ATF_TC_BODY(wrong, tc)
+TEST(wrong)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -46,8 +46,7 @@ ATF_TC_BODY(wrong, tc)
  * must report the carriage return, because nobody sees it when comparing the
  * passwords.
  */
-ATF_TC_WITHOUT_HEAD(carriage_return);
-ATF_TC_BODY(carriage_return, tc)
+TEST(carriage_return)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char output[4096];
@@ -64,8 +63,7 @@ ATF_TC_BODY(carriage_return, tc)
 	password_apart(&pair);
 }
 
-ATF_TC_WITHOUT_HEAD(dialler_has_none);
-ATF_TC_BODY(dialler_has_none, tc)
+TEST(dialler_has_none)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -77,8 +75,7 @@ ATF_TC_BODY(dialler_has_none, tc)
 	password_apart(&pair);
 }
 
-ATF_TC_WITHOUT_HEAD(listener_has_none);
-ATF_TC_BODY(listener_has_none, tc)
+TEST(listener_has_none)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -88,13 +85,4 @@ ATF_TC_BODY(listener_has_none, tc)
 	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD_THERE));
 	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD_HERE));
 	password_apart(&pair);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, wrong);
-	ATF_TP_ADD_TC(tp, carriage_return);
-	ATF_TP_ADD_TC(tp, dialler_has_none);
-	ATF_TP_ADD_TC(tp, listener_has_none);
-	return atf_no_error();
 }

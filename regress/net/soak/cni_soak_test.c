@@ -12,6 +12,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 3
 #define SLOTS 12 /* maximum number of pods at a time, four on each host */
@@ -227,12 +228,7 @@ has_members(const struct host *host)
 	return access(path, F_OK) == 0;
 }
 
-ATF_TC(leaks);
-ATF_TC_HEAD(leaks, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "3600");
-}
-ATF_TC_BODY(leaks, tc)
+TEST_WITH(leaks, "timeout", "3600")
 {
 	const char *text = getenv("SOAK_OPERATIONS");
 	size_t n = text != NULL ? (size_t)atol(text) / 100 : OPERATIONS;
@@ -269,10 +265,4 @@ ATF_TC_BODY(leaks, tc)
 		free(before[i]);
 		free(after);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, leaks);
-	return atf_no_error();
 }

@@ -20,6 +20,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 
@@ -823,12 +824,7 @@ require_clean(size_t i)
 	    "host%d has these links", host->number);
 }
 
-ATF_TC(unnoticed);
-ATF_TC_HEAD(unnoticed, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "3600");
-}
-ATF_TC_BODY(unnoticed, tc)
+TEST_WITH(unnoticed, "timeout", "3600")
 {
 	const char *text = getenv("SOAK_SECONDS"), *seed = getenv("SOAK_SEED");
 	unsigned seconds = text != NULL ? (unsigned)atoi(text) : 0;
@@ -870,10 +866,4 @@ ATF_TC_BODY(unnoticed, tc)
 	net_check(net);
 	for (size_t i = 0; i < HOSTS; i++)
 		require_clean(i);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, unnoticed);
-	return atf_no_error();
 }

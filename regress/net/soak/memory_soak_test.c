@@ -9,6 +9,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/quick/clock.h"
 
 /*
@@ -94,8 +95,7 @@ churn(struct net *net, uint64_t ms)
 	ATF_REQUIRE(lived > tried / 2);
 }
 
-ATF_TC_WITHOUT_HEAD(level);
-ATF_TC_BODY(level, tc)
+TEST(level)
 {
 	const char *seconds = getenv("SOAK_SECONDS");
 	uint64_t half = seconds == NULL ? 0 : strtoull(seconds, NULL, 10) / 2;
@@ -137,10 +137,4 @@ ATF_TC_BODY(level, tc)
 		ATF_CHECK_MSG(
 		    grew <= PARTS / 2, "%s grows", names[i % PROCESSES]);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, level);
-	return atf_no_error();
 }

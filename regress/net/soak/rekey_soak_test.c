@@ -22,6 +22,7 @@
 
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 
@@ -465,36 +466,17 @@ soak(const char *interval, enum losses losses)
 		net_check(pair.net);
 }
 
-ATF_TC(none_lost);
-ATF_TC_HEAD(none_lost, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "nft");
-}
-ATF_TC_BODY(none_lost, tc)
+TEST_WITH(none_lost, "require.progs", "nft")
 {
 	soak("1", LOSES_NOTHING);
 }
 
-ATF_TC(lossy_control);
-ATF_TC_HEAD(lossy_control, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "nft");
-}
-ATF_TC_BODY(lossy_control, tc)
+TEST_WITH(lossy_control, "require.progs", "nft")
 {
 	soak("1", LOSES_CONTROL);
 }
 
-ATF_TC_WITHOUT_HEAD(one_key);
-ATF_TC_BODY(one_key, tc)
+TEST(one_key)
 {
 	soak("120", LOSES_NOTHING);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one_key);
-	ATF_TP_ADD_TC(tp, none_lost);
-	ATF_TP_ADD_TC(tp, lossy_control);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 
 #include "regress/lib/hosts/net.h"
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define HOSTS 5
@@ -159,8 +160,7 @@ soak_compare(struct host *host, const struct size *before)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(churn);
-ATF_TC_BODY(churn, tc)
+TEST(churn)
 {
 	const char *text = getenv("SOAK_SECONDS");
 	uint64_t begin = net_now();
@@ -178,10 +178,4 @@ ATF_TC_BODY(churn, tc)
 	soak_until(net, begin + 1000 * seconds);
 	soak_compare(&net->hosts[0], sizes);
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, churn);
-	return atf_no_error();
 }

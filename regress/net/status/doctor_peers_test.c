@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
 
 #define REPORT_MAX 8192
@@ -47,8 +48,7 @@ doctor_pair(struct pair *pair, const char *peer, const char *lines)
 	NET_WAIT(60, doctor_says(pair->b, peer, 1, lines));
 }
 
-ATF_TC_WITHOUT_HEAD(well);
-ATF_TC_BODY(well, tc)
+TEST(well)
 {
 	static const char all_ok[] =
 	    "ok       peer       5a:00:00:00:00:01|ok       connection "
@@ -93,8 +93,7 @@ ATF_TC_BODY(well, tc)
 	    "problem  peer       nobody is neither a known peer"));
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_password);
-ATF_TC_BODY(wrong_password, tc)
+TEST(wrong_password)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	char lines[256];
@@ -115,8 +114,7 @@ ATF_TC_BODY(wrong_password, tc)
 	NET_WAIT(60, doctor_says(pair.a, "10.77.0.2", 1, "problem  password"));
 }
 
-ATF_TC_WITHOUT_HEAD(udp_closed);
-ATF_TC_BODY(udp_closed, tc)
+TEST(udp_closed)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -131,8 +129,7 @@ ATF_TC_BODY(udp_closed, tc)
 	    "port 6783|ok       password");
 }
 
-ATF_TC_WITHOUT_HEAD(small_mtu);
-ATF_TC_BODY(small_mtu, tc)
+TEST(small_mtu)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -146,8 +143,7 @@ ATF_TC_BODY(small_mtu, tc)
 	    "the path allows only 1194");
 }
 
-ATF_TC_WITHOUT_HEAD(other_versions);
-ATF_TC_BODY(other_versions, tc)
+TEST(other_versions)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -163,8 +159,7 @@ ATF_TC_BODY(other_versions, tc)
  * If the peer's host runs no daemon, or there is no such host, the report says
  * so.
  */
-ATF_TC_WITHOUT_HEAD(nobody_there);
-ATF_TC_BODY(nobody_there, tc)
+TEST(nobody_there)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -181,8 +176,7 @@ ATF_TC_BODY(nobody_there, tc)
  * Hosts a and c cannot reach each other, as behind NAT. That is no problem, but
  * while their pods talk, doctor notes why the path is not direct.
  */
-ATF_TC_WITHOUT_HEAD(relayed);
-ATF_TC_BODY(relayed, tc)
+TEST(relayed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -219,8 +213,7 @@ ATF_TC_BODY(relayed, tc)
 }
 
 /* Sealed datagrams arrive, but they say nothing about the peer's UDP. */
-ATF_TC_WITHOUT_HEAD(sealed);
-ATF_TC_BODY(sealed, tc)
+TEST(sealed)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -242,8 +235,7 @@ ATF_TC_BODY(sealed, tc)
 }
 
 /* The peer is silent, but the fault is on this host. */
-ATF_TC_WITHOUT_HEAD(route_lost);
-ATF_TC_BODY(route_lost, tc)
+TEST(route_lost)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -254,8 +246,7 @@ ATF_TC_BODY(route_lost, tc)
 }
 
 /* The daemon forgets the connections that others dialled. */
-ATF_TC_WITHOUT_HEAD(alone_without_route);
-ATF_TC_BODY(alone_without_route, tc)
+TEST(alone_without_route)
 {
 	struct net *net = net_new(NET_PLAIN);
 	struct report report = {
@@ -274,19 +265,4 @@ ATF_TC_BODY(alone_without_route, tc)
 	ATF_CHECK_EQ(DOCTOR_OK, checks.list[0].verdict);
 	ATF_CHECK(strstr(checks.list[1].text, "no default route") != NULL);
 	ATF_CHECK_EQ(DOCTOR_OK, checks.list[2].verdict);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, well);
-	ATF_TP_ADD_TC(tp, wrong_password);
-	ATF_TP_ADD_TC(tp, udp_closed);
-	ATF_TP_ADD_TC(tp, small_mtu);
-	ATF_TP_ADD_TC(tp, other_versions);
-	ATF_TP_ADD_TC(tp, nobody_there);
-	ATF_TP_ADD_TC(tp, relayed);
-	ATF_TP_ADD_TC(tp, sealed);
-	ATF_TP_ADD_TC(tp, route_lost);
-	ATF_TP_ADD_TC(tp, alone_without_route);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 
 #include "regress/lib/hosts/guarded.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define DROP(hook, rule)                                                    \
 	"nft 'table inet t { chain c { type filter hook " hook " priority " \
@@ -87,8 +88,7 @@ listen_in(int ns, uint16_t port)
 	    listen(fd, 64) == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(well);
-ATF_TC_BODY(well, tc)
+TEST(well)
 {
 	json_t *root;
 
@@ -121,8 +121,7 @@ ATF_TC_BODY(well, tc)
 	ATF_CHECK(ends(it.a, "db", "ok       answer", "answers ARP"));
 }
 
-ATF_TC_WITHOUT_HEAD(ipv6);
-ATF_TC_BODY(ipv6, tc)
+TEST(ipv6)
 {
 	char twin[64];
 	unsigned b[4];
@@ -135,8 +134,7 @@ ATF_TC_BODY(ipv6, tc)
 	ATF_CHECK(strstr(out, "belongs to host2\n") != NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(at_the_pod);
-ATF_TC_BODY(at_the_pod, tc)
+TEST(at_the_pod)
 {
 	begin(NULL);
 	net_run(it.x->ns, "ip link set eth0 mtu 1300");
@@ -154,8 +152,7 @@ ATF_TC_BODY(at_the_pod, tc)
 	BROKEN(it.a, "web db", "link", "has set down the port");
 }
 
-ATF_TC_WITHOUT_HEAD(no_answer);
-ATF_TC_BODY(no_answer, tc)
+TEST(no_answer)
 {
 	begin(NULL);
 	BROKEN(it.a, "db:80", "answer", "refuses TCP port 80");
@@ -170,8 +167,7 @@ ATF_TC_BODY(no_answer, tc)
 	BROKEN(it.b, it.y->address, "address", "no pod has it");
 }
 
-ATF_TC_WITHOUT_HEAD(twice);
-ATF_TC_BODY(twice, tc)
+TEST(twice)
 {
 	begin(NULL);
 	/* The guard would keep the second pod from using the address. */
@@ -186,8 +182,7 @@ ATF_TC_BODY(twice, tc)
 	WELL(it.a, "db");
 }
 
-ATF_TC_WITHOUT_HEAD(firewall);
-ATF_TC_BODY(firewall, tc)
+TEST(firewall)
 {
 	begin(NULL);
 	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
@@ -198,8 +193,7 @@ ATF_TC_BODY(firewall, tc)
 	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
 }
 
-ATF_TC_WITHOUT_HEAD(between_hosts);
-ATF_TC_BODY(between_hosts, tc)
+TEST(between_hosts)
 {
 	begin(NULL);
 	net_set_mtu(it.net, 1280);
@@ -216,8 +210,7 @@ ATF_TC_BODY(between_hosts, tc)
 }
 
 /* The outside is a third machine on the underlay, without a route to pods. */
-ATF_TC_WITHOUT_HEAD(outside);
-ATF_TC_BODY(outside, tc)
+TEST(outside)
 {
 	const char *far;
 
@@ -235,17 +228,4 @@ ATF_TC_BODY(outside, tc)
 	BROKEN(it.a, far, "route", "weavectl expose");
 	ctl(it.a, "expose --without-masquerade");
 	BROKEN(it.a, far, "masquerade", "no address of the pods' network");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, well);
-	ATF_TP_ADD_TC(tp, ipv6);
-	ATF_TP_ADD_TC(tp, at_the_pod);
-	ATF_TP_ADD_TC(tp, no_answer);
-	ATF_TP_ADD_TC(tp, twice);
-	ATF_TP_ADD_TC(tp, firewall);
-	ATF_TP_ADD_TC(tp, between_hosts);
-	ATF_TP_ADD_TC(tp, outside);
-	return atf_no_error();
 }

@@ -24,6 +24,7 @@
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/hosts/quota.h"
 #include "regress/lib/hosts/releases.h"
+#include "regress/lib/test.h"
 #include "regress/net/status/findings_fixture.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
@@ -849,8 +850,7 @@ clean_up(const atf_tc_t *tc)
 	quota_remove();
 }
 
-ATF_TC_WITHOUT_HEAD(complete);
-ATF_TC_BODY(complete, tc)
+TEST(complete)
 {
 	bool listed[CAUSE_MAX] = {0};
 
@@ -863,19 +863,9 @@ ATF_TC_BODY(complete, tc)
 		    "no row makes finding %u happen and heal", i);
 }
 
-ATF_TP_ADD_TCS(tp)
+TEST_SETUP()
 {
-	static atf_tc_t cases[COUNT(faults)];
-	char **config = atf_tp_get_config(tp);
-
-	ATF_TP_ADD_TC(tp, complete);
 	for (size_t i = 0; i < COUNT(faults); i++)
-		if (atf_is_error(atf_tc_init(&cases[i], faults[i].name, NULL,
-			comes_and_goes,
-			faults[i].cause == CAUSE_LANE_BUSY ? clean_up : NULL,
-			(const char *const *)config)) ||
-		    atf_is_error(atf_tp_add_tc(tp, &cases[i])))
-			abort();
-	atf_utils_free_charpp(config);
-	return atf_no_error();
+		test_add(faults[i].name, NULL, comes_and_goes,
+		    faults[i].cause == CAUSE_LANE_BUSY ? clean_up : NULL);
 }

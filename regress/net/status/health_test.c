@@ -11,6 +11,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define HTTP "127.0.0.1:6782"
 #define NOTICED_MS 10000 /* a fault must show within this time */
@@ -137,16 +138,12 @@ fail(const char *name, bool dying)
 		NET_WAIT(60, is_well(host));
 }
 
-#define CASE(name, how, dying)             \
-	ATF_TC_WITHOUT_HEAD(name##_##how); \
-	ATF_TC_BODY(name##_##how, tc)      \
-	{                                  \
-		fail(#name, dying);        \
+#define CASE(name, how, dying)      \
+	TEST(name##_##how)          \
+	{                           \
+		fail(#name, dying); \
 	}
 #define CASES(name) CASE(name, stopped, false) CASE(name, dying, true)
-#define ADD(name)                          \
-	ATF_TP_ADD_TC(tp, name##_stopped); \
-	ATF_TP_ADD_TC(tp, name##_dying)
 
 /* clang-format off */
 CASES(engine)
@@ -159,17 +156,3 @@ CASES(dns)
 CASES(docker)
 CASE(parent, stopped, false)
 
-ATF_TP_ADD_TCS(tp)
-/* clang-format on */
-{
-	ADD(engine);
-	ADD(control);
-	ADD(resolver);
-	ADD(netcfg);
-	ADD(http);
-	ADD(kube);
-	ADD(dns);
-	ADD(docker);
-	ATF_TP_ADD_TC(tp, parent_stopped);
-	return atf_no_error();
-}

@@ -16,6 +16,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/process.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define METRICS "127.0.0.1:6782"
 #define GREEDY_RSS (64 * 1024) /* KiB */
@@ -77,8 +78,7 @@ http_refused(
 	    web->header);
 }
 
-ATF_TC_WITHOUT_HEAD(pages);
-ATF_TC_BODY(pages, tc)
+TEST(pages)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	char out[4096], line[64];
@@ -110,8 +110,7 @@ ATF_TC_BODY(pages, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	static const char *const none[] = {"//", "/status/", "/status/dns",
@@ -158,8 +157,7 @@ ATF_TC_BODY(refusals, tc)
 	free(large);
 }
 
-ATF_TC_WITHOUT_HEAD(ready);
-ATF_TC_BODY(ready, tc)
+TEST(ready)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 
@@ -181,8 +179,7 @@ ATF_TC_BODY(ready, tc)
  * A host is ready if it has no peers to wait for, or if the only peer in its
  * configuration is the host itself.
  */
-ATF_TC_WITHOUT_HEAD(ready_alone);
-ATF_TC_BODY(ready_alone, tc)
+TEST(ready_alone)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 
@@ -195,8 +192,7 @@ ATF_TC_BODY(ready_alone, tc)
 	NET_WAIT(30, http_is(pair.b, "/readyz", 200));
 }
 
-ATF_TC_WITHOUT_HEAD(traffic);
-ATF_TC_BODY(traffic, tc)
+TEST(traffic)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	char sent[128], up[128], rtt[128];
@@ -232,8 +228,7 @@ ATF_TC_BODY(traffic, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(off);
-ATF_TC_BODY(off, tc)
+TEST(off)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -247,8 +242,7 @@ ATF_TC_BODY(off, tc)
  * A reload can add, move or remove an HTTP endpoint. This disturbs nothing
  * else, even if an endpoint cannot be opened.
  */
-ATF_TC_WITHOUT_HEAD(reload);
-ATF_TC_BODY(reload, tc)
+TEST(reload)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	static char file[256];
@@ -305,8 +299,7 @@ ATF_TC_BODY(reload, tc)
 /*
  * Clients that send little or nothing can block an endpoint only for a while.
  */
-ATF_TC_WITHOUT_HEAD(slow);
-ATF_TC_BODY(slow, tc)
+TEST(slow)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	int fds[SLOW];
@@ -344,8 +337,7 @@ ATF_TC_BODY(slow, tc)
  * Clients that send requests without end and never read a reply must not block
  * others or fill the memory.
  */
-ATF_TC_WITHOUT_HEAD(greedy);
-ATF_TC_BODY(greedy, tc)
+TEST(greedy)
 {
 	static const char line[] = "CONNECT a:1 HTTP/1.1\r\n\r\n";
 	struct pair pair = http_pair(NET_ENCRYPTED);
@@ -487,12 +479,7 @@ flood_start(struct host *from, const struct host *to)
  * ends. Honest clients are still answered, on this host and from another one,
  * and nothing else is disturbed.
  */
-ATF_TC(flooded);
-ATF_TC_HEAD(flooded, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(flooded, tc)
+TEST_WITH(flooded, "timeout", "600")
 {
 	static const char *const names[] = {"http", "control", "engine"};
 	struct pair pair = pair_new(NET_ENCRYPTED);
@@ -542,8 +529,7 @@ ATF_TC_BODY(flooded, tc)
  * If one of the processes http, control and engine dies, requests are soon
  * answered again.
  */
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	static const char *const names[] = {"http", "control", "engine"};
 	struct pair pair = http_pair(NET_ENCRYPTED);
@@ -567,8 +553,7 @@ ATF_TC_BODY(restarts, tc)
 }
 
 /* If the engine hangs, /healthz returns 503 with the reason. */
-ATF_TC_WITHOUT_HEAD(stuck);
-ATF_TC_BODY(stuck, tc)
+TEST(stuck)
 {
 	struct pair pair = http_pair(NET_ENCRYPTED);
 	pid_t engine;
@@ -582,21 +567,4 @@ ATF_TC_BODY(stuck, tc)
 	    pair.b, "/healthz", 503, "weaved's engine process does not answer");
 	ATF_REQUIRE(kill(engine, SIGCONT) == 0);
 	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, pages);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, ready);
-	ATF_TP_ADD_TC(tp, ready_alone);
-	ATF_TP_ADD_TC(tp, traffic);
-	ATF_TP_ADD_TC(tp, off);
-	ATF_TP_ADD_TC(tp, reload);
-	ATF_TP_ADD_TC(tp, slow);
-	ATF_TP_ADD_TC(tp, greedy);
-	ATF_TP_ADD_TC(tp, flooded);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, stuck);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/quota.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define METRICS "127.0.0.1:6782"
 #define LANES 4
@@ -86,8 +87,7 @@ flood(struct pod *from, struct pod *to)
 		    sizeof(sin));
 }
 
-ATF_TC_WITHOUT_HEAD(shown);
-ATF_TC_BODY(shown, tc)
+TEST(shown)
 {
 	static const int ports[LANES] = {NET_PORT, 61008, 61009, 61010};
 	struct pair pair = pair_with_lanes();
@@ -116,8 +116,7 @@ ATF_TC_BODY(shown, tc)
 }
 
 /* The peer's firewall demands the mesh's port as source port, too. */
-ATF_TC_WITHOUT_HEAD(shared_port);
-ATF_TC_BODY(shared_port, tc)
+TEST(shared_port)
 {
 	struct pair pair = pair_with_lanes();
 
@@ -139,11 +138,7 @@ ATF_TC_BODY(shared_port, tc)
  * Under a quota, a lane uses little processor time but is at its limit. One
  * flow loads only one lane.
  */
-ATF_TC_WITH_CLEANUP(limit);
-ATF_TC_HEAD(limit, tc)
-{
-}
-ATF_TC_BODY(limit, tc)
+TEST_WITH_CLEANUP(limit, quota_remove)
 {
 	struct pair pair = pair_with_lanes();
 	pid_t pid;
@@ -158,16 +153,4 @@ ATF_TC_BODY(limit, tc)
 	/* A lane that sleeps must not keep showing its last load. */
 	NET_WAIT(30, says(pair.a, "doctor", 0, "no problem"));
 	net_check(pair.net);
-}
-ATF_TC_CLEANUP(limit, tc)
-{
-	quota_remove();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, shown);
-	ATF_TP_ADD_TC(tp, shared_port);
-	ATF_TP_ADD_TC(tp, limit);
-	return atf_no_error();
 }

@@ -13,6 +13,7 @@
 #include "regress/lib/fakes/httpd.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define ADDRESS "127.0.0.1:6784"
 #define EVIL "\"><img src=x onerror=alert(1)><script>alert(2)</script>&amp;"
@@ -59,8 +60,7 @@ count(const char *text, const char *word)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(served);
-ATF_TC_BODY(served, tc)
+TEST(served)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -102,8 +102,7 @@ ATF_TC_BODY(served, tc)
 }
 
 /* HTML tags in text from peers are escaped everywhere on the page. */
-ATF_TC_WITHOUT_HEAD(hostile);
-ATF_TC_BODY(hostile, tc)
+TEST(hostile)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -125,8 +124,7 @@ ATF_TC_BODY(hostile, tc)
  * While there is no status to show, the answer is a plain text, and tells the
  * browser to load the page again after 10 s.
  */
-ATF_TC_WITHOUT_HEAD(failed);
-ATF_TC_BODY(failed, tc)
+TEST(failed)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	const struct report report = {.now = 0};
@@ -289,12 +287,7 @@ star(struct report *report, size_t hosts, size_t hub)
 	}
 }
 
-ATF_TC(browser);
-ATF_TC_HEAD(browser, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", BROWSER);
-}
-ATF_TC_BODY(browser, tc)
+TEST_WITH(browser, "require.progs", BROWSER)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 	struct report report = {.now = 0};
@@ -369,8 +362,7 @@ file_has(const char *path, const char *text)
  * third, and later that the third is gone. "weavectl status mesh --watch" shows
  * both changes.
  */
-ATF_TC_WITHOUT_HEAD(live);
-ATF_TC_BODY(live, tc)
+TEST(live)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -425,14 +417,4 @@ ATF_TC_BODY(live, tc)
 	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "compliance"));
 	ATF_CHECK_MSG(strstr(out, "PBKDF2-HMAC-SHA256, 600000 rounds") != NULL,
 	    "%s", out);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, served);
-	ATF_TP_ADD_TC(tp, hostile);
-	ATF_TP_ADD_TC(tp, failed);
-	ATF_TP_ADD_TC(tp, browser);
-	ATF_TP_ADD_TC(tp, live);
-	return atf_no_error();
 }

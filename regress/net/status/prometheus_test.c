@@ -15,6 +15,7 @@
 
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/clients/web.h"
+#include "regress/lib/test.h"
 
 #define METRICS "127.0.0.1:6782"
 #define PROMETHEUS "127.0.0.1:9090"
@@ -88,8 +89,7 @@ metrics_save(struct host *host)
 	return path;
 }
 
-ATF_TC_WITHOUT_HEAD(names);
-ATF_TC_BODY(names, tc)
+TEST(names)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const struct web *web;
@@ -115,12 +115,7 @@ ATF_TC_BODY(names, tc)
 	free(text);
 }
 
-ATF_TC(promtool);
-ATF_TC_HEAD(promtool, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "promtool");
-}
-ATF_TC_BODY(promtool, tc)
+TEST_WITH(promtool, "require.progs", "promtool")
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const char *top = getenv("WEAVED_SRCDIR");
@@ -274,12 +269,7 @@ panels_check(struct host *host, json_t *panels)
 	return count;
 }
 
-ATF_TC(scrape);
-ATF_TC_HEAD(scrape, tc)
-{
-	atf_tc_set_md_var(tc, "require.progs", "prometheus");
-}
-ATF_TC_BODY(scrape, tc)
+TEST_WITH(scrape, "require.progs", "prometheus")
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *hosts[HOSTS];
@@ -322,12 +312,4 @@ ATF_TC_BODY(scrape, tc)
 	json_decref(dashboard);
 	free(text);
 	net_check(net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, names);
-	ATF_TP_ADD_TC(tp, promtool);
-	ATF_TP_ADD_TC(tp, scrape);
-	return atf_no_error();
 }

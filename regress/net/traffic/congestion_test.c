@@ -7,6 +7,7 @@
 
 #include "regress/lib/hosts/ipv6.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define CE 3
 #define MARK_IPV4 "ip ecn != not-ect ip ecn set ce"
@@ -67,28 +68,17 @@ marks(struct pair pair, enum net_cipher cipher, const char *marking)
 	    "nstat -asz IpExtInCEPkts | grep -q 'Pkts *[1-9][0-9]'");
 }
 
-ATF_TC_WITHOUT_HEAD(sleeve);
-ATF_TC_BODY(sleeve, tc)
+TEST(sleeve)
 {
 	marks(pair_new(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV4);
 }
 
-ATF_TC_WITHOUT_HEAD(sleeve_ipv6);
-ATF_TC_BODY(sleeve_ipv6, tc)
+TEST(sleeve_ipv6)
 {
 	marks(pair_ipv6(NET_ENCRYPTED), NET_ENCRYPTED, MARK_IPV6);
 }
 
-ATF_TC_WITHOUT_HEAD(fast);
-ATF_TC_BODY(fast, tc)
+TEST(fast)
 {
 	marks(pair_new(NET_PLAIN), NET_PLAIN, MARK_IPV4);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, sleeve);
-	ATF_TP_ADD_TC(tp, sleeve_ipv6);
-	ATF_TP_ADD_TC(tp, fast);
-	return atf_no_error();
 }

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/fast.h"
 #include "common/net/xfrm.h"
 #include "regress/lib/causes.h"
@@ -62,8 +63,7 @@ pings_fast(struct pair *pair)
 	    sent(pair->b) > b;
 }
 
-ATF_TC_WITHOUT_HEAD(carries);
-ATF_TC_BODY(carries, tc)
+TEST(carries)
 {
 	struct pair pair = fast_pair();
 	unsigned long before;
@@ -83,8 +83,7 @@ ATF_TC_BODY(carries, tc)
  * overlay "sleeve" instead, and then return to the fast path. The connection
  * between the hosts does not end.
  */
-ATF_TC_WITHOUT_HEAD(changes_over);
-ATF_TC_BODY(changes_over, tc)
+TEST(changes_over)
 {
 	struct pair pair = fast_pair();
 
@@ -107,8 +106,7 @@ ATF_TC_BODY(changes_over, tc)
  * If a pod moves to another host, the others find it there, even if their
  * kernels still have its old host in the fast path's table.
  */
-ATF_TC_WITHOUT_HEAD(pod_moves);
-ATF_TC_BODY(pod_moves, tc)
+TEST(pod_moves)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 	struct host *c = net_host(pair.net);
@@ -135,8 +133,7 @@ ATF_TC_BODY(pod_moves, tc)
  * device, and the next daemon replaces it. A daemon that ends normally removes
  * the device.
  */
-ATF_TC_WITHOUT_HEAD(restarts);
-ATF_TC_BODY(restarts, tc)
+TEST(restarts)
 {
 	struct pair pair = fast_pair();
 	pid_t engine = host_process(pair.a, "engine"), netcfg;
@@ -181,8 +178,7 @@ ATF_TC_BODY(restarts, tc)
  * If somebody deletes one of the daemon's devices or sets it down, the daemon
  * restores it.
  */
-ATF_TC_WITHOUT_HEAD(devices);
-ATF_TC_BODY(devices, tc)
+TEST(devices)
 {
 	static const char *const names[] = {
 	    "weave-vx", "weave-rx", "weave-tap"};
@@ -205,8 +201,7 @@ ATF_TC_BODY(devices, tc)
  * Frames that take the fast path still pass through the bridge, where the
  * host's packet filter can drop them.
  */
-ATF_TC_WITHOUT_HEAD(filtered);
-ATF_TC_BODY(filtered, tc)
+TEST(filtered)
 {
 	struct pair pair = fast_pair();
 	struct host *const hosts[] = {pair.a, pair.b};
@@ -261,8 +256,7 @@ table_of(const struct host *host)
  * hosts, but still only inside packets to the mesh's ports. The next engine
  * gets an empty table, so the fast path works again.
  */
-ATF_TC_WITHOUT_HEAD(hostile);
-ATF_TC_BODY(hostile, tc)
+TEST(hostile)
 {
 	struct pair pair = fast_pair();
 	pid_t engine = host_process(pair.a, "engine");
@@ -312,8 +306,7 @@ without(struct pair *pair, enum cause cause)
 	ATF_CHECK_MSG(strstr(output, cause_words(cause)) != NULL, "%s", output);
 }
 
-ATF_TC_WITHOUT_HEAD(port_in_use);
-ATF_TC_BODY(port_in_use, tc)
+TEST(port_in_use)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -328,8 +321,7 @@ ATF_TC_BODY(port_in_use, tc)
  * A killed router of Weave Net leaves its VXLAN device. The kernel accepts a
  * second device with the same port, but does not set it up.
  */
-ATF_TC_WITHOUT_HEAD(weave_device);
-ATF_TC_BODY(weave_device, tc)
+TEST(weave_device)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -342,8 +334,7 @@ ATF_TC_BODY(weave_device, tc)
 	ATF_CHECK(net_try(pair.a->ns, "ip link show vxlan-6784") != 0);
 }
 
-ATF_TC_WITHOUT_HEAD(no_right);
-ATF_TC_BODY(no_right, tc)
+TEST(no_right)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -353,8 +344,7 @@ ATF_TC_BODY(no_right, tc)
 	without(&pair, CAUSE_FAST_RIGHT);
 }
 
-ATF_TC_WITHOUT_HEAD(off);
-ATF_TC_BODY(off, tc)
+TEST(off)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
@@ -370,8 +360,7 @@ ATF_TC_BODY(off, tc)
  * also leaves no IPsec policy that would block the VXLAN port for other
  * programs.
  */
-ATF_TC_WITHOUT_HEAD(without_esp);
-ATF_TC_BODY(without_esp, tc)
+TEST(without_esp)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct reason why;
@@ -390,21 +379,4 @@ ATF_TC_BODY(without_esp, tc)
 	    net_try(pair.b->ns, "ip link show weave-vx 2>/dev/null") != 0);
 	net_run(pair.a->ns, "test -z \"$(ip xfrm policy)\"");
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, carries);
-	ATF_TP_ADD_TC(tp, changes_over);
-	ATF_TP_ADD_TC(tp, pod_moves);
-	ATF_TP_ADD_TC(tp, restarts);
-	ATF_TP_ADD_TC(tp, devices);
-	ATF_TP_ADD_TC(tp, filtered);
-	ATF_TP_ADD_TC(tp, hostile);
-	ATF_TP_ADD_TC(tp, port_in_use);
-	ATF_TP_ADD_TC(tp, weave_device);
-	ATF_TP_ADD_TC(tp, no_right);
-	ATF_TP_ADD_TC(tp, off);
-	ATF_TP_ADD_TC(tp, without_esp);
-	return atf_no_error();
 }

@@ -8,6 +8,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 /* Returns how many ARP requests for the address have come to the socket. */
 static unsigned
@@ -26,8 +27,7 @@ requests(int s, const char *address)
  * A third host does not see the request for a pod's address, but the request
  * for an address that is in use away from its owner.
  */
-ATF_TC_WITHOUT_HEAD(arp_to_owner);
-ATF_TC_BODY(arp_to_owner, tc)
+TEST(arp_to_owner)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct pod *pods[3];
@@ -66,8 +66,7 @@ ATF_TC_BODY(arp_to_owner, tc)
  * The sending pod is a querier that asks rarely, and the receiver stays a
  * member of its group while the sender's daemon restarts.
  */
-ATF_TC_WITHOUT_HEAD(querier);
-ATF_TC_BODY(querier, tc)
+TEST(querier)
 {
 	/* IGMP: a general query, to be answered within 0.1 s */
 	static const uint8_t query[8] = {0x11, 1, 0xee, 0xfe};
@@ -93,11 +92,4 @@ ATF_TC_BODY(querier, tc)
 	pair_require(&pair);
 	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
 	close(s);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, arp_to_owner);
-	ATF_TP_ADD_TC(tp, querier);
-	return atf_no_error();
 }

@@ -6,12 +6,12 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
 #define ADDRESS "10.40.0.9"
 
-ATF_TC_WITHOUT_HEAD(pod);
-ATF_TC_BODY(pod, tc)
+TEST(pod)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a, *b, *c;
@@ -53,8 +53,7 @@ knows_mac(const struct pod *pod, const char *mac)
  * An address moves from one host to another: "weavectl hide" removes it from
  * the first host, and "weavectl expose" adds it to the second.
  */
-ATF_TC_WITHOUT_HEAD(exposed_elsewhere);
-ATF_TC_BODY(exposed_elsewhere, tc)
+TEST(exposed_elsewhere)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *from = net_host(net), *to = net_host(net), *swap;
@@ -136,23 +135,12 @@ shared_mac(enum net_cipher cipher)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(shared_mac_sleeve);
-ATF_TC_BODY(shared_mac_sleeve, tc)
+TEST(shared_mac_sleeve)
 {
 	shared_mac(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(shared_mac_fast);
-ATF_TC_BODY(shared_mac_fast, tc)
+TEST(shared_mac_fast)
 {
 	shared_mac(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, pod);
-	ATF_TP_ADD_TC(tp, exposed_elsewhere);
-	ATF_TP_ADD_TC(tp, shared_mac_sleeve);
-	ATF_TP_ADD_TC(tp, shared_mac_fast);
-	return atf_no_error();
 }

@@ -10,6 +10,7 @@
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define OVERHEAD_ENCRYPTED 86 /* bytes, see docs/protocol-weave.md 7.1 */
 #define OVERHEAD_PLAIN 62
@@ -74,8 +75,7 @@ mtu_underlay(enum net_cipher cipher, int mtu, int pods)
 }
 
 #define MTU_CASE(name, cipher, mtu, pods)        \
-	ATF_TC_WITHOUT_HEAD(name);               \
-	ATF_TC_BODY(name, tc)                    \
+	TEST(name)                               \
 	{                                        \
 		mtu_underlay(cipher, mtu, pods); \
 	}
@@ -88,8 +88,7 @@ MTU_CASE(mtu_1500_tight, NET_ENCRYPTED, 1500, 1500)
 MTU_CASE(mtu_9000, NET_ENCRYPTED, 9000, 8914)
 MTU_CASE(mtu_9000_plain, NET_PLAIN, 9000, 9000)
 
-ATF_TC_WITHOUT_HEAD(silent_hole);
-ATF_TC_BODY(silent_hole, tc)
+TEST(silent_hole)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	int limit = 1300 - OVERHEAD_ENCRYPTED;
@@ -106,8 +105,7 @@ ATF_TC_BODY(silent_hole, tc)
  * keep the old one, but these pods are told to send no packets larger than the
  * new MTU.
  */
-ATF_TC_WITHOUT_HEAD(lowered);
-ATF_TC_BODY(lowered, tc)
+TEST(lowered)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -165,8 +163,7 @@ sends_all_sizes(struct pod *from, struct pod *to)
  * kernel then drops fragments that are larger than the bridge's MTU, so weaved
  * must set that MTU high enough.
  */
-ATF_TC_WITHOUT_HEAD(weave_pods);
-ATF_TC_BODY(weave_pods, tc)
+TEST(weave_pods)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct pod *old, *new, *weave, *fresh;
@@ -258,14 +255,12 @@ differ(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(hosts_differ);
-ATF_TC_BODY(hosts_differ, tc)
+TEST(hosts_differ)
 {
 	differ(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(hosts_differ_fast);
-ATF_TC_BODY(hosts_differ_fast, tc)
+TEST(hosts_differ_fast)
 {
 	differ(NET_PLAIN);
 }
@@ -298,8 +293,7 @@ start_with_pods(struct pair *pair)
  * smaller MTU, running pods still get fragments, and so does a new one from its
  * host.
  */
-ATF_TC_WITHOUT_HEAD(lowered_fragments);
-ATF_TC_BODY(lowered_fragments, tc)
+TEST(lowered_fragments)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	struct pod *near, *new;
@@ -328,8 +322,7 @@ ATF_TC_BODY(lowered_fragments, tc)
 	NET_WAIT(30, doctor_notes(pair.a, "no problem"));
 }
 
-ATF_TC_WITHOUT_HEAD(automatic);
-ATF_TC_BODY(automatic, tc)
+TEST(automatic)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -352,8 +345,7 @@ ATF_TC_BODY(automatic, tc)
 	NET_WAIT(30, pod_pings(pair.x, pair.y, 8000));
 }
 
-ATF_TC_WITHOUT_HEAD(more_would_fit);
-ATF_TC_BODY(more_would_fit, tc)
+TEST(more_would_fit)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -361,25 +353,4 @@ ATF_TC_BODY(more_would_fit, tc)
 	pair_start(&pair, PAIR_MTU);
 	NET_WAIT(
 	    30, doctor_notes(pair.a, "allow 8914, but pods use only 1376"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, mtu_576);
-	ATF_TP_ADD_TC(tp, mtu_576_plain);
-	ATF_TP_ADD_TC(tp, mtu_1280);
-	ATF_TP_ADD_TC(tp, mtu_1400_plain);
-	ATF_TP_ADD_TC(tp, mtu_1500);
-	ATF_TP_ADD_TC(tp, mtu_1500_tight);
-	ATF_TP_ADD_TC(tp, mtu_9000);
-	ATF_TP_ADD_TC(tp, mtu_9000_plain);
-	ATF_TP_ADD_TC(tp, silent_hole);
-	ATF_TP_ADD_TC(tp, lowered);
-	ATF_TP_ADD_TC(tp, weave_pods);
-	ATF_TP_ADD_TC(tp, hosts_differ);
-	ATF_TP_ADD_TC(tp, hosts_differ_fast);
-	ATF_TP_ADD_TC(tp, lowered_fragments);
-	ATF_TP_ADD_TC(tp, automatic);
-	ATF_TP_ADD_TC(tp, more_would_fit);
-	return atf_no_error();
 }

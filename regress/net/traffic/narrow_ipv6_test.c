@@ -1,5 +1,6 @@
 /* IPv6 of pods over a narrow path that drops the hosts' fragments. */
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define HEADERS 48 /* of IPv6 and of an echo request, bytes */
 
@@ -53,8 +54,7 @@ knows_mtu(struct pod *pod, const char *to, int mtu)
 		   to, mtu) == 0;
 }
 
-ATF_TC_WITHOUT_HEAD(below_1280);
-ATF_TC_BODY(below_1280, tc)
+TEST(below_1280)
 {
 	struct pair pair = start(1280, PAIR_MTU);
 
@@ -80,22 +80,12 @@ multicast(struct pair pair, int mtu)
 	ATF_CHECK(knows_mtu(pair.x, "fd00::2", mtu));
 }
 
-ATF_TC_WITHOUT_HEAD(multicast_path);
-ATF_TC_BODY(multicast_path, tc)
+TEST(multicast_path)
 {
 	multicast(start(1400, PAIR_MTU), 1400 - 86);
 }
 
-ATF_TC_WITHOUT_HEAD(multicast_pods);
-ATF_TC_BODY(multicast_pods, tc)
+TEST(multicast_pods)
 {
 	multicast(start(1500, 1300), 1300);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, below_1280);
-	ATF_TP_ADD_TC(tp, multicast_path);
-	ATF_TP_ADD_TC(tp, multicast_pods);
-	return atf_no_error();
 }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define TCP_BYTES 8000000
 #define ETHERTYPE 0x88b5
@@ -63,8 +64,7 @@ without(enum net_cipher cipher, unsigned off, const char *shown)
 }
 
 #define OFFLOAD_TEST(name, off, shown)              \
-	ATF_TC_WITHOUT_HEAD(name);                  \
-	ATF_TC_BODY(name, tc)                       \
+	TEST(name)                                  \
 	{                                           \
 		without(NET_ENCRYPTED, off, shown); \
 	}
@@ -76,20 +76,7 @@ OFFLOAD_TEST(no_udp_receive, 4, "tap, tap-udp, udp-send, coalesce")
 OFFLOAD_TEST(no_coalesce, 8, "tap, tap-udp, udp-send, udp-receive")
 OFFLOAD_TEST(none, 15, "none")
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	without(NET_PLAIN, 0, "tap, tap-udp, udp-send, udp-receive, coalesce");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, all);
-	ATF_TP_ADD_TC(tp, no_tap);
-	ATF_TP_ADD_TC(tp, no_udp_send);
-	ATF_TP_ADD_TC(tp, no_udp_receive);
-	ATF_TP_ADD_TC(tp, no_coalesce);
-	ATF_TP_ADD_TC(tp, none);
-	ATF_TP_ADD_TC(tp, plain);
-	return atf_no_error();
 }

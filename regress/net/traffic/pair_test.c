@@ -1,5 +1,6 @@
 /* Two hosts with a pod each: every kind of Ethernet frame arrives unchanged. */
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define TCP_BYTES 4000000
 #define ETHERTYPE 0x88b5 /* reserved for local experiments */
@@ -63,21 +64,12 @@ pair_carries(enum net_cipher cipher)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	pair_carries(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	pair_carries(NET_PLAIN);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, plain);
-	return atf_no_error();
 }

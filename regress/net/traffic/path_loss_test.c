@@ -13,6 +13,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define LIMIT (1300 - 86)
 #define WHOLE (1500 - 86)
@@ -71,8 +72,7 @@ sends_ipv6(struct pod *from, struct pod *to, size_t size)
  * must learn a smaller MTU. A limit of 1300 bytes, as in the next test, would
  * leave an MTU below 1280, which IPv6 does not accept.
  */
-ATF_TC_WITHOUT_HEAD(hole_ipv6);
-ATF_TC_BODY(hole_ipv6, tc)
+TEST(hole_ipv6)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -88,8 +88,7 @@ ATF_TC_BODY(hole_ipv6, tc)
 	NET_WAIT(60, sends_ipv6(pair.y, pair.x, PAIR_MTU - 48));
 }
 
-ATF_TC_WITHOUT_HEAD(hole);
-ATF_TC_BODY(hole, tc)
+TEST(hole)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -127,8 +126,7 @@ three_hosts(void)
  * Long nicknames make the gossip messages larger than what this path lets
  * through.
  */
-ATF_TC_WITHOUT_HEAD(control_hole);
-ATF_TC_BODY(control_hole, tc)
+TEST(control_hole)
 {
 	struct net *net = three_hosts();
 
@@ -174,21 +172,18 @@ udp_stops(bool both)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(udp_stops_both_ways);
-ATF_TC_BODY(udp_stops_both_ways, tc)
+TEST(udp_stops_both_ways)
 {
 	udp_stops(true);
 }
 
-ATF_TC_WITHOUT_HEAD(udp_stops_one_way);
-ATF_TC_BODY(udp_stops_one_way, tc)
+TEST(udp_stops_one_way)
 {
 	udp_stops(false);
 }
 
 /* If nothing reaches the peer, "weavectl doctor" must not blame UDP. */
-ATF_TC_WITHOUT_HEAD(all_stops);
-ATF_TC_BODY(all_stops, tc)
+TEST(all_stops)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -200,8 +195,7 @@ ATF_TC_BODY(all_stops, tc)
 }
 
 /* If the peer's daemon hangs for a while, the log must not blame UDP either. */
-ATF_TC_WITHOUT_HEAD(hangs);
-ATF_TC_BODY(hangs, tc)
+TEST(hangs)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t engine;
@@ -224,8 +218,7 @@ ATF_TC_BODY(hangs, tc)
  * After an outage, TCP recovers later than UDP. As soon as UDP works, pods must
  * find each other by ARP, even if there is no third host that could relay.
  */
-ATF_TC_WITHOUT_HEAD(tcp_stops);
-ATF_TC_BODY(tcp_stops, tc)
+TEST(tcp_stops)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -251,8 +244,7 @@ ATF_TC_BODY(tcp_stops, tc)
  * Only host b learns that the connection has ended. When it dials again, host a
  * must not keep it out because of the old connection.
  */
-ATF_TC_WITHOUT_HEAD(returns);
-ATF_TC_BODY(returns, tc)
+TEST(returns)
 {
 	static const char rules[] =
 	    "nft 'add table ip lost; flush table ip lost; add chain ip lost "
@@ -273,18 +265,4 @@ ATF_TC_BODY(returns, tc)
 	net_run(pair.b->ns, rules, at.port, "drop");
 	NET_WAIT(60, host_connected(pair.b, pair.a));
 	NET_WAIT(60, pod_pings(pair.x, pair.y, 56));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, hole);
-	ATF_TP_ADD_TC(tp, hole_ipv6);
-	ATF_TP_ADD_TC(tp, control_hole);
-	ATF_TP_ADD_TC(tp, udp_stops_both_ways);
-	ATF_TP_ADD_TC(tp, udp_stops_one_way);
-	ATF_TP_ADD_TC(tp, all_stops);
-	ATF_TP_ADD_TC(tp, hangs);
-	ATF_TP_ADD_TC(tp, tcp_stops);
-	ATF_TP_ADD_TC(tp, returns);
-	return atf_no_error();
 }

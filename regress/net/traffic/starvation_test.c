@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
 
@@ -144,8 +145,7 @@ fair_peers(struct host *host)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(control);
-ATF_TC_BODY(control, tc)
+TEST(control)
 {
 	const char *text = getenv("SOAK_SECONDS");
 	unsigned seconds = text != NULL ? (unsigned)atoi(text) : SECONDS;
@@ -213,8 +213,7 @@ fair_third(struct fair *fair)
  * If the engine of host b is stopped, traffic between hosts a and c loses
  * nothing.
  */
-ATF_TC_WITHOUT_HEAD(stopped);
-ATF_TC_BODY(stopped, tc)
+TEST(stopped)
 {
 	struct fair fair = fair_new();
 	pid_t flood, engine;
@@ -240,8 +239,7 @@ ATF_TC_BODY(stopped, tc)
  * queue is full, only packets for b are dropped. They are counted as
  * "socket_full".
  */
-ATF_TC_WITHOUT_HEAD(slow);
-ATF_TC_BODY(slow, tc)
+TEST(slow)
 {
 	struct fair fair = fair_new();
 	uint64_t before;
@@ -273,12 +271,4 @@ ATF_TC_BODY(slow, tc)
 	flood_stop(flood);
 	NET_WAIT(60, net_pings_all(fair.net));
 	net_check(fair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, control);
-	ATF_TP_ADD_TC(tp, stopped);
-	ATF_TP_ADD_TC(tp, slow);
-	return atf_no_error();
 }

@@ -3,6 +3,7 @@
  * subnet of the other.
  */
 #include "regress/lib/hosts/pair.h"
+#include "regress/lib/test.h"
 
 #define SUBNET "10.77.0.0/24"
 
@@ -28,8 +29,7 @@ trusted_shown(struct host *host, bool trusted)
 	return same;
 }
 
-ATF_TC_WITHOUT_HEAD(both);
-ATF_TC_BODY(both, tc)
+TEST(both)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -43,8 +43,7 @@ ATF_TC_BODY(both, tc)
 	ATF_CHECK(host_log_has(pair.b, "frames are not encrypted"));
 }
 
-ATF_TC_WITHOUT_HEAD(one);
-ATF_TC_BODY(one, tc)
+TEST(one)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -55,8 +54,7 @@ ATF_TC_BODY(one, tc)
 	net_check(pair.net);
 }
 
-ATF_TC_WITHOUT_HEAD(elsewhere);
-ATF_TC_BODY(elsewhere, tc)
+TEST(elsewhere)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
@@ -65,12 +63,4 @@ ATF_TC_BODY(elsewhere, tc)
 	pair_start(&pair, PAIR_MTU);
 	NET_WAIT(10, trusted_shown(pair.a, false));
 	net_check(pair.net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, both);
-	ATF_TP_ADD_TC(tp, one);
-	ATF_TP_ADD_TC(tp, elsewhere);
-	return atf_no_error();
 }

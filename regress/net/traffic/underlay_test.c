@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/ipv6.h"
+#include "regress/lib/test.h"
 
 #define BACK_MS 3000 /* longest time for which a new address cuts pods off */
 
@@ -67,26 +68,22 @@ renumbered(enum net_cipher cipher, bool six)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(new_address);
-ATF_TC_BODY(new_address, tc)
+TEST(new_address)
 {
 	renumbered(NET_ENCRYPTED, false);
 }
 
-ATF_TC_WITHOUT_HEAD(new_address_fast);
-ATF_TC_BODY(new_address_fast, tc)
+TEST(new_address_fast)
 {
 	renumbered(NET_PLAIN, false);
 }
 
-ATF_TC_WITHOUT_HEAD(new_address_ipv6);
-ATF_TC_BODY(new_address_ipv6, tc)
+TEST(new_address_ipv6)
 {
 	renumbered(NET_ENCRYPTED, true);
 }
 
-ATF_TC_WITHOUT_HEAD(listen_late);
-ATF_TC_BODY(listen_late, tc)
+TEST(listen_late)
 {
 	struct host *host = net_host(net_new(NET_PLAIN));
 
@@ -99,8 +96,7 @@ ATF_TC_BODY(listen_late, tc)
 }
 
 /* A host that listens on one address cannot follow a change, and says so. */
-ATF_TC_WITHOUT_HEAD(listen_lost);
-ATF_TC_BODY(listen_lost, tc)
+TEST(listen_lost)
 {
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	const char *said = "no longer has the address 10.77.0.2";
@@ -171,27 +167,23 @@ dialled_in_overlay(enum net_cipher cipher, bool six)
 		ATF_CHECK(!host_log_has(&net->hosts[i], "connection deleted"));
 }
 
-ATF_TC_WITHOUT_HEAD(overlay_peer);
-ATF_TC_BODY(overlay_peer, tc)
+TEST(overlay_peer)
 {
 	dialled_in_overlay(NET_ENCRYPTED, false);
 }
 
-ATF_TC_WITHOUT_HEAD(overlay_peer_fast);
-ATF_TC_BODY(overlay_peer_fast, tc)
+TEST(overlay_peer_fast)
 {
 	dialled_in_overlay(NET_PLAIN, false);
 }
 
-ATF_TC_WITHOUT_HEAD(overlay_peer_ipv6);
-ATF_TC_BODY(overlay_peer_ipv6, tc)
+TEST(overlay_peer_ipv6)
 {
 	dialled_in_overlay(NET_ENCRYPTED, true);
 }
 
 /* Only the host that is dialled has the wrong route. */
-ATF_TC_WITHOUT_HEAD(route_back);
-ATF_TC_BODY(route_back, tc)
+TEST(route_back)
 {
 	struct net *net = line(NET_ENCRYPTED, false);
 	struct host *b = &net->hosts[1], *c = &net->hosts[2];
@@ -237,37 +229,17 @@ route_comes(enum net_cipher cipher, bool six)
 	NET_WAIT(30, net_pings_all(net));
 }
 
-ATF_TC_WITHOUT_HEAD(later_route);
-ATF_TC_BODY(later_route, tc)
+TEST(later_route)
 {
 	route_comes(NET_ENCRYPTED, false);
 }
 
-ATF_TC_WITHOUT_HEAD(later_route_fast);
-ATF_TC_BODY(later_route_fast, tc)
+TEST(later_route_fast)
 {
 	route_comes(NET_PLAIN, false);
 }
 
-ATF_TC_WITHOUT_HEAD(later_route_ipv6);
-ATF_TC_BODY(later_route_ipv6, tc)
+TEST(later_route_ipv6)
 {
 	route_comes(NET_ENCRYPTED, true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, new_address);
-	ATF_TP_ADD_TC(tp, new_address_fast);
-	ATF_TP_ADD_TC(tp, new_address_ipv6);
-	ATF_TP_ADD_TC(tp, listen_late);
-	ATF_TP_ADD_TC(tp, listen_lost);
-	ATF_TP_ADD_TC(tp, overlay_peer);
-	ATF_TP_ADD_TC(tp, overlay_peer_fast);
-	ATF_TP_ADD_TC(tp, overlay_peer_ipv6);
-	ATF_TP_ADD_TC(tp, route_back);
-	ATF_TP_ADD_TC(tp, later_route);
-	ATF_TP_ADD_TC(tp, later_route_fast);
-	ATF_TP_ADD_TC(tp, later_route_ipv6);
-	return atf_no_error();
 }

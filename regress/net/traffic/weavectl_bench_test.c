@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "regress/lib/hosts/net.h"
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/hosts/weaver.h"
 
@@ -65,20 +66,17 @@ bench_measures(enum net_cipher cipher)
 	net_check(net);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	bench_measures(NET_ENCRYPTED);
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	bench_measures(NET_PLAIN);
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	struct net *net = bench_pair(NET_ENCRYPTED);
 	struct host *a = &net->hosts[0];
@@ -93,8 +91,7 @@ ATF_TC_BODY(refusals, tc)
 }
 
 /* Only one benchmark runs at a time. It ends if its client disconnects. */
-ATF_TC_WITHOUT_HEAD(one);
-ATF_TC_BODY(one, tc)
+TEST(one)
 {
 	struct net *net = bench_pair(NET_ENCRYPTED);
 	struct host *a = &net->hosts[0];
@@ -121,8 +118,7 @@ ATF_TC_BODY(one, tc)
  * A relayed peer is refused, because the benchmark would load the connections
  * of other hosts.
  */
-ATF_TC_WITHOUT_HEAD(behind);
-ATF_TC_BODY(behind, tc)
+TEST(behind)
 {
 	struct net *net = net_new(NET_ENCRYPTED);
 	struct host *a = net_host(net), *b = net_host(net), *c = net_host(net);
@@ -146,8 +142,7 @@ ATF_TC_BODY(behind, tc)
  * "weavectl bench" refuses to test the connection to an original Weave router,
  * because that router would deliver the test frames to a pod.
  */
-ATF_TC_WITHOUT_HEAD(real_router);
-ATF_TC_BODY(real_router, tc)
+TEST(real_router)
 {
 	struct net *net;
 	struct host *a, *b;
@@ -162,15 +157,4 @@ ATF_TC_BODY(real_router, tc)
 	host_start(a);
 	NET_WAIT(30, host_connected(a, b));
 	bench_refused(a, 1, "bench host2", cause_words(CAUSE_NOT_WEAVED));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, plain);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, one);
-	ATF_TP_ADD_TC(tp, behind);
-	ATF_TP_ADD_TC(tp, real_router);
-	return atf_no_error();
 }

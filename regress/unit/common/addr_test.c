@@ -1,13 +1,12 @@
-#include <atf-c.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 
-ATF_TC_WITHOUT_HEAD(peer_names);
-ATF_TC_BODY(peer_names, tc)
+TEST(peer_names)
 {
 	json_t *file = vectors_load("peer_names.json"), *cases, *c;
 	char buf[PEERNAME_STRLEN];
@@ -36,8 +35,7 @@ ATF_TC_BODY(peer_names, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_names);
-ATF_TC_BODY(bad_names, tc)
+TEST(bad_names)
 {
 	static const char *const bad[] = {":", ":::", "1::2::3",
 	    "1:2:3:4:5::", "::1:2:3:4:5", "1:", ":1",
@@ -49,8 +47,7 @@ ATF_TC_BODY(bad_names, tc)
 		ATF_CHECK_MSG(!peername_parse(bad[i], &name), "%s", bad[i]);
 }
 
-ATF_TC_WITHOUT_HEAD(endpoints);
-ATF_TC_BODY(endpoints, tc)
+TEST(endpoints)
 {
 	static const char *const bad[] = {"", "1.2.3", "1.2.3.4.5", "1.2.3.256",
 	    "01.2.3.4", "1.2.3.4:", "1.2.3.4:65536", "1.2.3.4:01", "1.2.3.4 ",
@@ -73,8 +70,7 @@ ATF_TC_BODY(endpoints, tc)
 	ATF_CHECK(!ipaddr_parse("1.2.3.4:5", &ep.addr));
 }
 
-ATF_TC_WITHOUT_HEAD(subnets);
-ATF_TC_BODY(subnets, tc)
+TEST(subnets)
 {
 	static const char *const bad[] = {"10.0.0.0", "10.0.0.0/33",
 	    "10.0.0.1/24", "10.0.0.0/", "10.0.0.0/08", "10.0.0.0/8/8"};
@@ -93,8 +89,7 @@ ATF_TC_BODY(subnets, tc)
 		ATF_CHECK_MSG(!subnet_parse(bad[i], &subnet), "%s", bad[i]);
 }
 
-ATF_TC_WITHOUT_HEAD(endpoints6);
-ATF_TC_BODY(endpoints6, tc)
+TEST(endpoints6)
 {
 	static const char *const bad[] = {"[", "[]", "[::1", "::1]",
 	    "[::1]:", "[::1]1", "[::1]:65536", "[1.2.3.4]", "[1.2.3.4]:5",
@@ -117,8 +112,7 @@ ATF_TC_BODY(endpoints6, tc)
 }
 
 /* Only asks the predicate: nothing is sent to any of these addresses. */
-ATF_TC_WITHOUT_HEAD(dialable);
-ATF_TC_BODY(dialable, tc)
+TEST(dialable)
 {
 	static const char *const never[] = {"0.0.0.0", "127.0.0.1",
 	    "169.254.169.254", "224.0.0.1", "255.255.255.255", "::", "::1",
@@ -138,15 +132,4 @@ ATF_TC_BODY(dialable, tc)
 		ATF_CHECK_MSG(
 		    ipaddr_parse(may[i], &addr) && ipaddr_is_dialable(addr),
 		    "%s", may[i]);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, peer_names);
-	ATF_TP_ADD_TC(tp, bad_names);
-	ATF_TP_ADD_TC(tp, endpoints);
-	ATF_TP_ADD_TC(tp, subnets);
-	ATF_TP_ADD_TC(tp, endpoints6);
-	ATF_TP_ADD_TC(tp, dialable);
-	return atf_no_error();
 }

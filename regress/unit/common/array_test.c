@@ -1,13 +1,12 @@
 /* Tests common/array.c, arrays that grow by doubling. */
-#include <atf-c.h>
 #include <malloc.h>
 #include <stdlib.h>
 
 #include "common/array.h"
+#include "regress/lib/test.h"
 
 /* The array grows, shrinks by its count, and grows again up to its limit. */
-ATF_TC_WITHOUT_HEAD(append);
-ATF_TC_BODY(append, tc)
+TEST(append)
 {
 	static const size_t ends[] = {100, 1000};
 	size_t *items = NULL, *item, n = 0;
@@ -27,8 +26,7 @@ ATF_TC_BODY(append, tc)
 	free(items);
 }
 
-ATF_TC_WITHOUT_HEAD(reserve);
-ATF_TC_BODY(reserve, tc)
+TEST(reserve)
 {
 	uint64_t *items = NULL;
 	size_t size = 0;
@@ -41,8 +39,7 @@ ATF_TC_BODY(reserve, tc)
 	free(items);
 }
 
-ATF_TC_WITHOUT_HEAD(place);
-ATF_TC_BODY(place, tc)
+TEST(place)
 {
 	static const uint32_t narrow[] = {2, 4, 4, 6, UINT32_MAX};
 	static const size_t places[] = {0, 0, 0, 1, 1, 3, 3, 4};
@@ -59,12 +56,4 @@ ATF_TC_BODY(place, tc)
 	ATF_CHECK_EQ(ARRAY_PLACE_BY(wide, 3, key, 2), 1);
 	ATF_CHECK_EQ(ARRAY_PLACE_BY(wide, 3, key, (1ULL << 32) + 1), 2);
 	ATF_CHECK_EQ(ARRAY_PLACE(none, 0, 1), 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, append);
-	ATF_TP_ADD_TC(tp, reserve);
-	ATF_TP_ADD_TC(tp, place);
-	return atf_no_error();
 }

@@ -3,17 +3,16 @@
  * phrases by which clients and daemons of control protocol 1 recognise these
  * causes.
  */
-#include <atf-c.h>
 #include <string.h>
 
 #include "common/cause.h"
+#include "regress/lib/test.h"
 
 /*
  * weavectl 0.1.0 chooses its advice by words that it finds in the daemon's
  * messages, so the sentences must keep these words.
  */
-ATF_TC_WITHOUT_HEAD(old_client);
-ATF_TC_BODY(old_client, tc)
+TEST(old_client)
 {
 	static const struct {
 		enum cause cause;
@@ -48,8 +47,7 @@ ATF_TC_BODY(old_client, tc)
 }
 
 /* A daemon of control protocol 1 sends these sentences, and no numbers. */
-ATF_TC_WITHOUT_HEAD(old_daemon);
-ATF_TC_BODY(old_daemon, tc)
+TEST(old_daemon)
 {
 	static const struct {
 		enum cause cause;
@@ -74,8 +72,7 @@ ATF_TC_BODY(old_daemon, tc)
 }
 
 /* Tabs separate details. The last detail may contain tabs itself. */
-ATF_TC_WITHOUT_HEAD(details);
-ATF_TC_BODY(details, tc)
+TEST(details)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
@@ -91,8 +88,7 @@ ATF_TC_BODY(details, tc)
 	ATF_CHECK_EQ(CAUSE_TEXT_MAX - 1, strlen(reason_text(&reason, text)));
 }
 
-ATF_TC_WITHOUT_HEAD(rows);
-ATF_TC_BODY(rows, tc)
+TEST(rows)
 {
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
@@ -110,13 +106,4 @@ ATF_TC_BODY(rows, tc)
 	reason_set(&reason, CAUSE_MAX);
 	ATF_CHECK_EQ(CAUSE_OTHER, reason.cause);
 	ATF_CHECK_EQ(TOPIC_NONE, cause_topic(CAUSE_MAX));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, old_client);
-	ATF_TP_ADD_TC(tp, old_daemon);
-	ATF_TP_ADD_TC(tp, details);
-	ATF_TP_ADD_TC(tp, rows);
-	return atf_no_error();
 }

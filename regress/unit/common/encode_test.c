@@ -1,13 +1,12 @@
 /* Encoded text never exceeds its buffer, whatever the input and its length. */
-#include <atf-c.h>
 #include <string.h>
 
 #include "common/encode.h"
+#include "regress/lib/test.h"
 
 #define ROOM 16
 
-ATF_TC_WITHOUT_HEAD(ends_within);
-ATF_TC_BODY(ends_within, tc)
+TEST(ends_within)
 {
 	static const char *const texts[] = {
 	    "a", "\1", "\xe4", "\xc3\xa4", "\n", "\\"};
@@ -30,10 +29,4 @@ ATF_TC_BODY(ends_within, tc)
 	encode_text(
 	    out, sizeof(out), "a\nb\033", VIS_CSTYLE | VIS_NL | VIS_OCTAL);
 	ATF_CHECK_STREQ("a\\nb\\033", out);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, ends_within);
-	return atf_no_error();
 }

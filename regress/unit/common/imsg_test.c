@@ -1,6 +1,5 @@
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stddef.h>
@@ -8,6 +7,7 @@
 #include <unistd.h>
 
 #include "common/imsg.h"
+#include "regress/lib/test.h"
 
 struct ends {
 	struct imsgbuf *a;
@@ -47,8 +47,7 @@ next(struct imsgbuf *buf, struct imsg *imsg)
 	return got;
 }
 
-ATF_TC_WITHOUT_HEAD(order_and_content);
-ATF_TC_BODY(order_and_content, tc)
+TEST(order_and_content)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;
@@ -70,8 +69,7 @@ ATF_TC_BODY(order_and_content, tc)
 }
 
 /* Each descriptor arrives with its own message. */
-ATF_TC_WITHOUT_HEAD(descriptors);
-ATF_TC_BODY(descriptors, tc)
+TEST(descriptors)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;
@@ -102,8 +100,7 @@ ATF_TC_BODY(descriptors, tc)
 	ends_free(&ends);
 }
 
-ATF_TC_WITHOUT_HEAD(consumed_bytes_are_wiped);
-ATF_TC_BODY(consumed_bytes_are_wiped, tc)
+TEST(consumed_bytes_are_wiped)
 {
 	static const char secret[] = "a secret that must not linger";
 	struct ends ends = ends_new();
@@ -126,8 +123,7 @@ ATF_TC_BODY(consumed_bytes_are_wiped, tc)
  * When a waiting message is moved to the front of the buffer, its old copy is
  * wiped.
  */
-ATF_TC_WITHOUT_HEAD(moved_bytes_are_wiped);
-ATF_TC_BODY(moved_bytes_are_wiped, tc)
+TEST(moved_bytes_are_wiped)
 {
 	static const char secret[] = "a secret that must not linger";
 	static const char before[2 * sizeof(secret)];
@@ -153,8 +149,7 @@ ATF_TC_BODY(moved_bytes_are_wiped, tc)
 	ends_free(&ends);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_headers);
-ATF_TC_BODY(bad_headers, tc)
+TEST(bad_headers)
 {
 	static const struct imsg_hdr bad[] = {
 	    {1, 0, 0, 0}, /* shorter than the header */
@@ -175,8 +170,7 @@ ATF_TC_BODY(bad_headers, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(largest_and_too_large);
-ATF_TC_BODY(largest_and_too_large, tc)
+TEST(largest_and_too_large)
 {
 	static uint8_t data[IMSG_MAX];
 	struct ends ends = ends_new();
@@ -196,8 +190,7 @@ ATF_TC_BODY(largest_and_too_large, tc)
 /*
  * If the receiver does not read, only a limited number of messages is queued.
  */
-ATF_TC_WITHOUT_HEAD(bounded_queue);
-ATF_TC_BODY(bounded_queue, tc)
+TEST(bounded_queue)
 {
 	struct ends ends = ends_new();
 	size_t n = 0;
@@ -212,8 +205,7 @@ ATF_TC_BODY(bounded_queue, tc)
 	ends_free(&ends);
 }
 
-ATF_TC_WITHOUT_HEAD(end_of_file);
-ATF_TC_BODY(end_of_file, tc)
+TEST(end_of_file)
 {
 	struct ends ends = ends_new();
 	struct imsg imsg;
@@ -227,8 +219,7 @@ ATF_TC_BODY(end_of_file, tc)
  * Sends more data than the socket and the read buffer hold, in messages of all
  * lengths.
  */
-ATF_TC_WITHOUT_HEAD(volume);
-ATF_TC_BODY(volume, tc)
+TEST(volume)
 {
 	static uint8_t data[10000];
 	struct ends ends = ends_new();
@@ -256,18 +247,4 @@ ATF_TC_BODY(volume, tc)
 		}
 	}
 	ends_free(&ends);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, order_and_content);
-	ATF_TP_ADD_TC(tp, descriptors);
-	ATF_TP_ADD_TC(tp, consumed_bytes_are_wiped);
-	ATF_TP_ADD_TC(tp, moved_bytes_are_wiped);
-	ATF_TP_ADD_TC(tp, bad_headers);
-	ATF_TP_ADD_TC(tp, largest_and_too_large);
-	ATF_TP_ADD_TC(tp, bounded_queue);
-	ATF_TP_ADD_TC(tp, end_of_file);
-	ATF_TP_ADD_TC(tp, volume);
-	return atf_no_error();
 }

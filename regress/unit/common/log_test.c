@@ -1,9 +1,8 @@
 /* A newline in quoted text does not split a log line. */
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "common/log.h"
+#include "regress/lib/test.h"
 
 static char last[LOG_LINE_MAX];
 static unsigned lines;
@@ -15,8 +14,7 @@ keep(void *arg, enum log_level level, const char *line)
 	lines++;
 }
 
-ATF_TC_WITHOUT_HEAD(one_line);
-ATF_TC_BODY(one_line, tc)
+TEST(one_line)
 {
 	log_init(keep, NULL);
 	log_info("says %s", "a\nparent: b\r\033[2J\x7f \xc3\xa4\\n");
@@ -24,8 +22,7 @@ ATF_TC_BODY(one_line, tc)
 }
 
 /* A problem is logged when it begins, changes and ends. */
-ATF_TC_WITHOUT_HEAD(problem);
-ATF_TC_BODY(problem, tc)
+TEST(problem)
 {
 	struct log_problem problem = {0};
 
@@ -44,11 +41,4 @@ ATF_TC_BODY(problem, tc)
 	ATF_CHECK_EQ(3, lines);
 	log_problem(&problem, "no %s", "room");
 	ATF_CHECK_EQ(4, lines);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one_line);
-	ATF_TP_ADD_TC(tp, problem);
-	return atf_no_error();
 }

@@ -1,6 +1,6 @@
-#include <atf-c.h>
 
 #include "common/pace.h"
+#include "regress/lib/test.h"
 
 /* Returns how many actions of cost 10 a credit of 30 allows at this time. */
 static int
@@ -13,8 +13,7 @@ burst(uint64_t *paid, uint64_t now)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(burst_then_rate);
-ATF_TC_BODY(burst_then_rate, tc)
+TEST(burst_then_rate)
 {
 	uint64_t paid = 0;
 
@@ -25,10 +24,4 @@ ATF_TC_BODY(burst_then_rate, tc)
 	ATF_CHECK_EQ(burst(&paid, 1030), 2);
 	/* A long pause earns only one burst. */
 	ATF_CHECK_EQ(burst(&paid, 9000), 4);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, burst_then_rate);
-	return atf_no_error();
 }

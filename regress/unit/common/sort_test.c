@@ -1,9 +1,9 @@
-#include <atf-c.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/sort.h"
+#include "regress/lib/test.h"
 
 #define MOST 300
 
@@ -37,8 +37,7 @@ check(struct element *elements, size_t n)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(as_qsort);
-ATF_TC_BODY(as_qsort, tc)
+TEST(as_qsort)
 {
 	struct element elements[MOST];
 
@@ -54,10 +53,4 @@ ATF_TC_BODY(as_qsort, tc)
 			elements[i].key = (uint32_t)(n - i);
 		check(elements, n);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, as_qsort);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* Tests the function from the IPv4 addresses of pods to their IPv6 twins. */
-#include <atf-c.h>
 
 #include "common/twin.h"
+#include "regress/lib/test.h"
 
 static struct twins
 twins_of(const char *prefix, bool only)
@@ -20,8 +20,7 @@ check(const char *wanted, struct ipnet net)
 	ATF_CHECK_STREQ(wanted, ipnet_format(&net, text));
 }
 
-ATF_TC_WITHOUT_HEAD(examples);
-ATF_TC_BODY(examples, tc)
+TEST(examples)
 {
 	struct twins wide = twins_of("fd00:32::/64", false);
 	struct twins tight = twins_of("fd00::7ff0:0/108", true), none = {0};
@@ -43,8 +42,7 @@ ATF_TC_BODY(examples, tc)
 }
 
 /* With any prefix that has room, a twin leads back to its address. */
-ATF_TC_WITHOUT_HEAD(reversible);
-ATF_TC_BODY(reversible, tc)
+TEST(reversible)
 {
 	struct twins twins = twins_of("fd00::/8", false);
 	struct ipnet net;
@@ -64,11 +62,4 @@ ATF_TC_BODY(reversible, tc)
 	ATF_CHECK(!twin_undo(&twins, &net));
 	ATF_REQUIRE(ipnet_parse("10.32.0.1/12", &net));
 	ATF_CHECK(!twin_undo(&twins, &net));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, examples);
-	ATF_TP_ADD_TC(tp, reversible);
-	return atf_no_error();
 }

@@ -2,6 +2,7 @@
  * The control process and its clients: request ids, cancelled requests, limits,
  * and what happens to clients that break the protocol.
  */
+#include "regress/lib/test.h"
 #include "regress/unit/control/clients_fixture.h"
 
 static unsigned world_watched(const struct world *);
@@ -43,8 +44,7 @@ row_send(struct world *world, uint32_t id)
 	    world->clients, CLIENTS_ENGINE, id, &row, sizeof(row), world->now));
 }
 
-ATF_TC_WITHOUT_HEAD(ids);
-ATF_TC_BODY(ids, tc)
+TEST(ids)
 {
 	const struct reason end = {0};
 	struct world world;
@@ -100,8 +100,7 @@ ATF_TC_BODY(ids, tc)
  * After a crash of the control process, another process may still answer its
  * requests. The next control process must not take such an answer for its own.
  */
-ATF_TC_WITHOUT_HEAD(new_ids);
-ATF_TC_BODY(new_ids, tc)
+TEST(new_ids)
 {
 	struct world worlds[2];
 
@@ -119,8 +118,7 @@ ATF_TC_BODY(new_ids, tc)
 	ATF_CHECK(worlds[0].asked[0].id != worlds[1].asked[0].id);
 }
 
-ATF_TC_WITHOUT_HEAD(cancel);
-ATF_TC_BODY(cancel, tc)
+TEST(cancel)
 {
 	struct world world;
 	struct peer peer;
@@ -140,8 +138,7 @@ ATF_TC_BODY(cancel, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(engine_restart);
-ATF_TC_BODY(engine_restart, tc)
+TEST(engine_restart)
 {
 	struct world world;
 	struct peer peer;
@@ -160,8 +157,7 @@ ATF_TC_BODY(engine_restart, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(version);
-ATF_TC_BODY(version, tc)
+TEST(version)
 {
 	const uint32_t other[2] = {CTL_VERSION + 1, 0};
 	struct world world;
@@ -184,8 +180,7 @@ ATF_TC_BODY(version, tc)
  * Clients of control protocol 1 get causes as sentences, not as numbers. They
  * get only the kinds of rows that they know.
  */
-ATF_TC_WITHOUT_HEAD(causes);
-ATF_TC_BODY(causes, tc)
+TEST(causes)
 {
 	const struct reason end = {0};
 	struct {
@@ -225,8 +220,7 @@ ATF_TC_BODY(causes, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(hello_timeout);
-ATF_TC_BODY(hello_timeout, tc)
+TEST(hello_timeout)
 {
 	struct world world;
 	struct peer silent, ready;
@@ -245,8 +239,7 @@ ATF_TC_BODY(hello_timeout, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(malformed);
-ATF_TC_BODY(malformed, tc)
+TEST(malformed)
 {
 	const struct ctl_hello hello = {.version = CTL_VERSION};
 	struct ctl_target endless;
@@ -290,8 +283,7 @@ ATF_TC_BODY(malformed, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(descriptor);
-ATF_TC_BODY(descriptor, tc)
+TEST(descriptor)
 {
 	struct world world;
 	struct peer peer;
@@ -307,8 +299,7 @@ ATF_TC_BODY(descriptor, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(queue);
-ATF_TC_BODY(queue, tc)
+TEST(queue)
 {
 	struct world world;
 	struct peer peer;
@@ -332,8 +323,7 @@ ATF_TC_BODY(queue, tc)
  * The report of a large mesh is kept for a client, as long as the client
  * continues to read.
  */
-ATF_TC_WITHOUT_HEAD(large);
-ATF_TC_BODY(large, tc)
+TEST(large)
 {
 	const size_t rows = (21u << 20) / sizeof(struct ctl_target);
 	struct world world;
@@ -370,8 +360,7 @@ ATF_TC_BODY(large, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(slow);
-ATF_TC_BODY(slow, tc)
+TEST(slow)
 {
 	struct world world;
 	struct peer peer;
@@ -416,8 +405,7 @@ ATF_TC_BODY(slow, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(stalled);
-ATF_TC_BODY(stalled, tc)
+TEST(stalled)
 {
 	struct world world;
 	struct peer peer;
@@ -437,8 +425,7 @@ ATF_TC_BODY(stalled, tc)
 	clients_free(world.clients);
 }
 
-ATF_TC_WITHOUT_HEAD(many);
-ATF_TC_BODY(many, tc)
+TEST(many)
 {
 	struct peer others[CLIENTS_MAX], roots[CLIENTS_MAX];
 	struct world world;
@@ -466,8 +453,7 @@ ATF_TC_BODY(many, tc)
  * The http process can always connect, even if the limit of clients is reached.
  * A new http process replaces the old one.
  */
-ATF_TC_WITHOUT_HEAD(http_place);
-ATF_TC_BODY(http_place, tc)
+TEST(http_place)
 {
 	struct peer others[CLIENTS_MAX], first, second;
 	struct world world;
@@ -507,8 +493,7 @@ peer_row(struct world *world, struct peer *peer, uint32_t type)
  * The parent and kube are asked once for all clients, and the engine after
  * them. What the engine says about their parts does not count.
  */
-ATF_TC_WITHOUT_HEAD(status_parts);
-ATF_TC_BODY(status_parts, tc)
+TEST(status_parts)
 {
 	static const struct imsg_host_status host = {
 	    .conf.set = {.kubernetes = true, .expect_npc = true},
@@ -563,8 +548,7 @@ ATF_TC_BODY(status_parts, tc)
  * Docker's requests for addresses wait side by side, and end in any order. Only
  * the engine can end them.
  */
-ATF_TC_WITHOUT_HEAD(docker_aside);
-ATF_TC_BODY(docker_aside, tc)
+TEST(docker_aside)
 {
 	const struct ctl_ip ip = {DOCKER_OWNER_PREFIX "1", .wait = 1000};
 	const struct reason end = {0};
@@ -588,8 +572,7 @@ ATF_TC_BODY(docker_aside, tc)
 	imsgbuf_free(peer.buf);
 }
 
-ATF_TC_WITHOUT_HEAD(status_unterminated);
-ATF_TC_BODY(status_unterminated, tc)
+TEST(status_unterminated)
 {
 	struct imsg_mesh_status mesh = {0};
 	struct world world;
@@ -602,8 +585,7 @@ ATF_TC_BODY(status_unterminated, tc)
 }
 
 /* Processes that do not answer delay only the first request. */
-ATF_TC_WITHOUT_HEAD(status_late);
-ATF_TC_BODY(status_late, tc)
+TEST(status_late)
 {
 	const struct ctl_show ask = {CTL_SHOW_STATUS};
 	struct peer first, second;
@@ -627,28 +609,4 @@ ATF_TC_BODY(status_late, tc)
 	imsgbuf_free(first.buf);
 	imsgbuf_free(second.buf);
 	clients_free(world.clients);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, status_parts);
-	ATF_TP_ADD_TC(tp, status_late);
-	ATF_TP_ADD_TC(tp, ids);
-	ATF_TP_ADD_TC(tp, new_ids);
-	ATF_TP_ADD_TC(tp, cancel);
-	ATF_TP_ADD_TC(tp, engine_restart);
-	ATF_TP_ADD_TC(tp, version);
-	ATF_TP_ADD_TC(tp, causes);
-	ATF_TP_ADD_TC(tp, hello_timeout);
-	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, descriptor);
-	ATF_TP_ADD_TC(tp, queue);
-	ATF_TP_ADD_TC(tp, large);
-	ATF_TP_ADD_TC(tp, slow);
-	ATF_TP_ADD_TC(tp, stalled);
-	ATF_TP_ADD_TC(tp, many);
-	ATF_TP_ADD_TC(tp, http_place);
-	ATF_TP_ADD_TC(tp, docker_aside);
-	ATF_TP_ADD_TC(tp, status_unterminated);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
 /* Which client may make which request, and which process may answer it. */
+#include "regress/lib/test.h"
 #include "regress/unit/control/clients_fixture.h"
 
-ATF_TC_WITHOUT_HEAD(rights);
-ATF_TC_BODY(rights, tc)
+TEST(rights)
 {
 	const struct ctl_target target = {"host1"};
 	const struct ctl_log_level level = {LOGLEVEL_DEBUG};
@@ -58,8 +58,7 @@ ATF_TC_BODY(rights, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	const struct ctl_show no_part = {0}, bad_part = {CTL_SHOW_ALL + 1};
 	const struct ctl_log_level level = {LOGLEVEL_ERROR + 1};
@@ -154,16 +153,14 @@ process_rights(enum clients_who who, const uint32_t *allowed, size_t n)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(http);
-ATF_TC_BODY(http, tc)
+TEST(http)
 {
 	static const uint32_t allowed[] = {CTL_SHOW};
 
 	process_rights(CLIENTS_HTTP, allowed, 1);
 }
 
-ATF_TC_WITHOUT_HEAD(kube);
-ATF_TC_BODY(kube, tc)
+TEST(kube)
 {
 	static const uint32_t allowed[] = {
 	    CTL_SHOW, CTL_CONNECT, CTL_FORGET, CTL_RMPEER, CTL_GUARD};
@@ -175,8 +172,7 @@ ATF_TC_BODY(kube, tc)
  * If the kube process adds a target, the control process tells the parent that
  * the target is a Kubernetes node, and was not added by the operator.
  */
-ATF_TC_WITHOUT_HEAD(kube_names_nodes);
-ATF_TC_BODY(kube_names_nodes, tc)
+TEST(kube_names_nodes)
 {
 	const struct ctl_target target = {"10.0.0.1"};
 	struct world world;
@@ -193,8 +189,7 @@ ATF_TC_BODY(kube_names_nodes, tc)
 	imsgbuf_free(peer.buf);
 }
 
-ATF_TC_WITHOUT_HEAD(servers);
-ATF_TC_BODY(servers, tc)
+TEST(servers)
 {
 	struct {
 		uint32_t type;
@@ -235,15 +230,4 @@ ATF_TC_BODY(servers, tc)
 	ATF_CHECK(!clients_end(
 	    world.clients, CLIENTS_ENGINE, 1, &end, sizeof(end), 0));
 	clients_free(world.clients);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rights);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, servers);
-	ATF_TP_ADD_TC(tp, http);
-	ATF_TP_ADD_TC(tp, kube);
-	ATF_TP_ADD_TC(tp, kube_names_nodes);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
 /* The name server's choice of upstream servers, and its messages. */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/dns/message.h"
 #include "weaved/dns/servers.h"
 
@@ -40,8 +40,7 @@ order(uint64_t now)
 	return text;
 }
 
-ATF_TC_WITHOUT_HEAD(resolv_conf);
-ATF_TC_BODY(resolv_conf, tc)
+TEST(resolv_conf)
 {
 	parse("#nameserver 10.0.0.9\n\nnameserver\nnameserver 127.0.0.1\n"
 	      "options unknown\nnameserver 10.0.0.9%eth0\n"
@@ -52,8 +51,7 @@ ATF_TC_BODY(resolv_conf, tc)
 	ATF_CHECK_STREQ("eth0", servers.list[0].zone);
 }
 
-ATF_TC_WITHOUT_HEAD(silent_last);
-ATF_TC_BODY(silent_last, tc)
+TEST(silent_last)
 {
 	const char *both = "nameserver 10.0.0.1\nnameserver 10.0.0.2\n";
 	struct server *first = &servers.list[0];
@@ -75,8 +73,7 @@ ATF_TC_BODY(silent_last, tc)
 	ATF_CHECK_STREQ("32", order(52000));
 }
 
-ATF_TC_WITHOUT_HEAD(answers);
-ATF_TC_BODY(answers, tc)
+TEST(answers)
 {
 	static const struct {
 		const uint8_t *answer;
@@ -114,8 +111,7 @@ error_of(const uint8_t *query, size_t len)
 	return dns_parse(query, len, &question) ? (int)question.error : -1;
 }
 
-ATF_TC_WITHOUT_HEAD(bad_queries);
-ATF_TC_BODY(bad_queries, tc)
+TEST(bad_queries)
 {
 	uint8_t query[400] = {[5] = 1};
 
@@ -133,8 +129,7 @@ ATF_TC_BODY(bad_queries, tc)
 }
 
 /* A dot or NUL within a label must not make a name pass for another one. */
-ATF_TC_WITHOUT_HEAD(odd_labels);
-ATF_TC_BODY(odd_labels, tc)
+TEST(odd_labels)
 {
 	struct dns_question question;
 
@@ -147,8 +142,7 @@ ATF_TC_BODY(odd_labels, tc)
 }
 
 /* Peers choose the names, and how many addresses a name has. */
-ATF_TC_WITHOUT_HEAD(bad_rows);
-ATF_TC_BODY(bad_rows, tc)
+TEST(bad_rows)
 {
 	static const char query[] =
 	    "id\1\0" ONE "\0017\0010\00232\00210\7in-addr\4arpa\0\0\x0c\0\1";
@@ -175,8 +169,7 @@ ATF_TC_BODY(bad_rows, tc)
 #define OPT "\0\0\x29\4\0\0\0\0\0\0\0"
 
 /* An error has the record OPT if the query has one, wherever that stands. */
-ATF_TC_WITHOUT_HEAD(options);
-ATF_TC_BODY(options, tc)
+TEST(options)
 {
 	static const struct {
 		const uint8_t *query;
@@ -214,8 +207,7 @@ ATF_TC_BODY(options, tc)
 /*
  * An older host may seem to mark any name as primary, also the container's id.
  */
-ATF_TC_WITHOUT_HEAD(best_name);
-ATF_TC_BODY(best_name, tc)
+TEST(best_name)
 {
 	static const struct ctl_name rows[] = {
 	    {"0123456789abcdef", "0123456789ab.weave.local.", .primary = 1},
@@ -229,17 +221,4 @@ ATF_TC_BODY(best_name, tc)
 		dns_found_add(&found, &rows[i]);
 		ATF_CHECK_STREQ(rows[i < 2 ? i : 2].name, found.name);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, resolv_conf);
-	ATF_TP_ADD_TC(tp, silent_last);
-	ATF_TP_ADD_TC(tp, answers);
-	ATF_TP_ADD_TC(tp, bad_queries);
-	ATF_TP_ADD_TC(tp, odd_labels);
-	ATF_TP_ADD_TC(tp, bad_rows);
-	ATF_TP_ADD_TC(tp, options);
-	ATF_TP_ADD_TC(tp, best_name);
-	return atf_no_error();
 }

@@ -6,9 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "common/ctl_policy.h"
+#include "regress/lib/test.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/views.h"
 
@@ -95,8 +94,7 @@ count_lines(const char *text, const char *start)
  * weaved reports all metrics that Weave Net has. The metrics of a feature that
  * is off are 0.
  */
-ATF_TC_WITHOUT_HEAD(nothing);
-ATF_TC_BODY(nothing, tc)
+TEST(nothing)
 {
 	static const char *const lines[] = {
 	    "# HELP weave_connections Number of peer-to-peer connections.",
@@ -131,8 +129,7 @@ ATF_TC_BODY(nothing, tc)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(ipam);
-ATF_TC_BODY(ipam, tc)
+TEST(ipam)
 {
 	struct report report = report_new();
 	struct ctl_ipam ipam = {.state = CTL_IPAM_READY,
@@ -167,8 +164,7 @@ ATF_TC_BODY(ipam, tc)
 /*
  * Drops are counted by peer and reason, only for peers that have a connection.
  */
-ATF_TC_WITHOUT_HEAD(drops);
-ATF_TC_BODY(drops, tc)
+TEST(drops)
 {
 	struct report report = report_new();
 	const struct ctl_drop rows[] = {{0xb, 1, "replay"}, {0xa, 2, "too_big"},
@@ -194,8 +190,7 @@ ATF_TC_BODY(drops, tc)
  * Two connections to the same peer are combined; a connection without a known
  * peer is counted separately.
  */
-ATF_TC_WITHOUT_HEAD(peers);
-ATF_TC_BODY(peers, tc)
+TEST(peers)
 {
 	struct report report = report_new();
 	struct ctl_connection rows[] = {connection(0xa, CTL_PENDING),
@@ -236,8 +231,7 @@ ATF_TC_BODY(peers, tc)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(many_peers);
-ATF_TC_BODY(many_peers, tc)
+TEST(many_peers)
 {
 	struct report report = report_new();
 	struct ctl_connection row;
@@ -253,8 +247,7 @@ ATF_TC_BODY(many_peers, tc)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(counters);
-ATF_TC_BODY(counters, tc)
+TEST(counters)
 {
 	struct report report = report_new();
 	const struct ctl_counter rows[] = {{"overlay.drop.no_route", 3},
@@ -310,8 +303,7 @@ line_is_sound(const char *line, size_t len)
  * Text that a peer chose cannot end a label or a line, and its length is
  * limited.
  */
-ATF_TC_WITHOUT_HEAD(hostile);
-ATF_TC_BODY(hostile, tc)
+TEST(hostile)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0xa, CTL_ESTABLISHED);
@@ -341,8 +333,7 @@ ATF_TC_BODY(hostile, tc)
  * The targets can be a list of all hosts, which includes this one. This host
  * cannot connect to itself, but the metrics do not count that as a failure.
  */
-ATF_TC_WITHOUT_HEAD(ourself);
-ATF_TC_BODY(ourself, tc)
+TEST(ourself)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0, CTL_FAILED);
@@ -360,8 +351,7 @@ ATF_TC_BODY(ourself, tc)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(ready);
-ATF_TC_BODY(ready, tc)
+TEST(ready)
 {
 	struct report report = report_new();
 	struct ctl_connection row = connection(0, CTL_FAILED);
@@ -403,8 +393,7 @@ ATF_TC_BODY(ready, tc)
  * policies isolate a pod of this host, the probe also fails if the kernel has
  * refused their rules, or if packets between pods bypass the rules.
  */
-ATF_TC_WITHOUT_HEAD(network_policies);
-ATF_TC_BODY(network_policies, tc)
+TEST(network_policies)
 {
 	struct ctl_netpol row = {.changed = 1,
 	    .errors = 3,
@@ -441,19 +430,4 @@ ATF_TC_BODY(network_policies, tc)
 				: "weaved_policies_enforced 0");
 			free(text);
 		}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, network_policies);
-	ATF_TP_ADD_TC(tp, nothing);
-	ATF_TP_ADD_TC(tp, ipam);
-	ATF_TP_ADD_TC(tp, drops);
-	ATF_TP_ADD_TC(tp, peers);
-	ATF_TP_ADD_TC(tp, many_peers);
-	ATF_TP_ADD_TC(tp, counters);
-	ATF_TP_ADD_TC(tp, hostile);
-	ATF_TP_ADD_TC(tp, ourself);
-	ATF_TP_ADD_TC(tp, ready);
-	return atf_no_error();
 }

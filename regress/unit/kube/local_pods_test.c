@@ -1,8 +1,8 @@
 /* Which pods must have a port in the bridge, and when its absence counts. */
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/kube/local_pods.h"
 
 static struct local_pods *local_pods;
@@ -55,8 +55,7 @@ survey(const char *name, const char *address)
 	return warning();
 }
 
-ATF_TC_WITHOUT_HEAD(need_no_port);
-ATF_TC_BODY(need_no_port, tc)
+TEST(need_no_port)
 {
 	static const char *const pods[] = {
 	    "{\"spec\":{\"hostNetwork\":true}}",
@@ -78,8 +77,7 @@ ATF_TC_BODY(need_no_port, tc)
 	local_pods_free(local_pods);
 }
 
-ATF_TC_WITHOUT_HEAD(missing_twice);
-ATF_TC_BODY(missing_twice, tc)
+TEST(missing_twice)
 {
 	put("a", "{}");
 	ATF_CHECK_STREQ("", survey("", ""));
@@ -106,8 +104,7 @@ ATF_TC_BODY(missing_twice, tc)
 	local_pods_free(local_pods);
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	char name[254] = "", cut[2 + 99 + 1];
 
@@ -123,12 +120,4 @@ ATF_TC_BODY(limits, tc)
 		    i == LOCAL_PODS_MAX, put(name, "{}") == WATCH_LEFT_OUT);
 	}
 	local_pods_free(local_pods);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, need_no_port);
-	ATF_TP_ADD_TC(tp, missing_twice);
-	ATF_TP_ADD_TC(tp, limits);
-	return atf_no_error();
 }

@@ -4,13 +4,13 @@
  * ranges of a peer are taken over at most once, and never while the peer lives.
  * In the end the ranges of all dead peers have been taken over.
  */
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/membership.h"
 
 #define NODES 5
@@ -557,8 +557,7 @@ world_calm(void)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(taken_once);
-ATF_TC_BODY(taken_once, tc)
+TEST(taken_once)
 {
 	unsigned takes = 0, conflicts = 0, void_notes = 0;
 
@@ -589,8 +588,7 @@ ATF_TC_BODY(taken_once, tc)
  * The kube process waits as long as the server's Retry-After says, even if a
  * node is removed meanwhile.
  */
-ATF_TC_WITHOUT_HEAD(server_asks_to_wait);
-ATF_TC_BODY(server_asks_to_wait, tc)
+TEST(server_asks_to_wait)
 {
 	struct member *m = &w.members[0];
 	uint64_t due;
@@ -606,11 +604,4 @@ ATF_TC_BODY(server_asks_to_wait, tc)
 	due = membership_tick(m->membership, true, w.now);
 	ATF_CHECK(due >= w.now + 20000 && due < w.now + 21000);
 	world_end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, server_asks_to_wait);
-	ATF_TP_ADD_TC(tp, taken_once);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * Tests the parser of Node objects, the set of nodes, and the messages that
  * tell the daemon about changes to this set.
  */
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/kube/announce.h"
 #include "weaved/kube/nodes.h"
 
@@ -25,8 +25,7 @@ parse(const char *text, struct node_info *info)
 	return done;
 }
 
-ATF_TC_WITHOUT_HEAD(node);
-ATF_TC_BODY(node, tc)
+TEST(node)
 {
 	struct node_info info;
 
@@ -56,8 +55,7 @@ ATF_TC_BODY(node, tc)
 }
 
 /* Values of the wrong type give no address, and no crash. */
-ATF_TC_WITHOUT_HEAD(wrong_types);
-ATF_TC_BODY(wrong_types, tc)
+TEST(wrong_types)
 {
 	static const char *const statuses[] = {"null", "7", "[]", "\"x\"",
 	    "{\"addresses\":7,\"conditions\":\"x\"}",
@@ -99,8 +97,7 @@ ATF_TC_BODY(wrong_types, tc)
 /*
  * A name of the maximum length in Kubernetes is accepted, a longer one refused.
  */
-ATF_TC_WITHOUT_HEAD(long_names);
-ATF_TC_BODY(long_names, tc)
+TEST(long_names)
 {
 	char name[301], text[512];
 	struct node_info info;
@@ -122,8 +119,7 @@ ATF_TC_BODY(long_names, tc)
  * The node has ten thousand addresses, of which only the first 64 are
  * considered.
  */
-ATF_TC_WITHOUT_HEAD(many_addresses);
-ATF_TC_BODY(many_addresses, tc)
+TEST(many_addresses)
 {
 	json_t *list = json_array(), *object;
 	struct node_info info;
@@ -152,8 +148,7 @@ info_of(unsigned i, uint32_t addr)
 	return info;
 }
 
-ATF_TC_WITHOUT_HEAD(set);
-ATF_TC_BODY(set, tc)
+TEST(set)
 {
 	struct nodes *nodes = nodes_new("n0");
 	struct node_info info = info_of(0, ADDR(10, 0, 0, 1));
@@ -206,8 +201,7 @@ ATF_TC_BODY(set, tc)
 	nodes_free(nodes);
 }
 
-ATF_TC_WITHOUT_HEAD(set_is_bounded);
-ATF_TC_BODY(set_is_bounded, tc)
+TEST(set_is_bounded)
 {
 	struct nodes *nodes = nodes_new("own");
 	struct node_info info;
@@ -242,8 +236,7 @@ tell(struct announce *announce, size_t max)
 	return n;
 }
 
-ATF_TC_WITHOUT_HEAD(announced);
-ATF_TC_BODY(announced, tc)
+TEST(announced)
 {
 	static struct announce announce;
 	struct nodes *nodes = nodes_new("own");
@@ -281,8 +274,7 @@ ATF_TC_BODY(announced, tc)
  * However many targets the daemon reports, the kube process handles only a
  * limited number of them.
  */
-ATF_TC_WITHOUT_HEAD(announce_is_bounded);
-ATF_TC_BODY(announce_is_bounded, tc)
+TEST(announce_is_bounded)
 {
 	static struct announce announce;
 	struct nodes *nodes = nodes_new("own");
@@ -304,8 +296,7 @@ ATF_TC_BODY(announce_is_bounded, tc)
 }
 
 /* A node without an IPv4 address is dialled by IPv6. */
-ATF_TC_WITHOUT_HEAD(ipv6);
-ATF_TC_BODY(ipv6, tc)
+TEST(ipv6)
 {
 	struct node_info info;
 	char text[IPADDR_STRLEN];
@@ -347,8 +338,7 @@ choose(struct nodes *nodes, const char *address, const char *nickname,
 	return targets;
 }
 
-ATF_TC_WITHOUT_HEAD(choice);
-ATF_TC_BODY(choice, tc)
+TEST(choice)
 {
 	static const char first[] = " 10.0.0.1",
 			  all[] = " 10.0.0.1 192.0.2.1 fd00::1";
@@ -388,19 +378,4 @@ ATF_TC_BODY(choice, tc)
 	ATF_REQUIRE_EQ(2, nodes_addrs(nodes, addrs, 2));
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
 	nodes_free(nodes);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, node);
-	ATF_TP_ADD_TC(tp, wrong_types);
-	ATF_TP_ADD_TC(tp, long_names);
-	ATF_TP_ADD_TC(tp, many_addresses);
-	ATF_TP_ADD_TC(tp, set);
-	ATF_TP_ADD_TC(tp, set_is_bounded);
-	ATF_TP_ADD_TC(tp, announced);
-	ATF_TP_ADD_TC(tp, announce_is_bounded);
-	ATF_TP_ADD_TC(tp, ipv6);
-	ATF_TP_ADD_TC(tp, choice);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * The list of peers in the cluster's ConfigMap, and our changes to it. Content
  * that is not ours is kept, and a list that we cannot read is not changed.
  */
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/kube/api/answer.h"
 #include "weaved/kube/peers.h"
 
@@ -57,8 +57,7 @@ again(struct peers *peers)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(no_maps);
-ATF_TC_BODY(no_maps, tc)
+TEST(no_maps)
 {
 	static const char *const texts[] = {"", "x", "7", "null", "[]", "{}",
 	    "{\"metadata\":7}", "{\"metadata\":[]}", "{\"metadata\":{}",
@@ -78,8 +77,7 @@ ATF_TC_BODY(no_maps, tc)
 }
 
 /* An unreadable list is an error, so that it is never overwritten. */
-ATF_TC_WITHOUT_HEAD(no_lists);
-ATF_TC_BODY(no_lists, tc)
+TEST(no_lists)
 {
 	static const char *const lists[] = {"", "x", "7", "null", "[]",
 	    "{\"Peers\":7}", "{\"Peers\":{}}", "{\"Peers\":\"\"}",
@@ -112,8 +110,7 @@ ATF_TC_BODY(no_lists, tc)
  * When a peer is removed from the cluster's list, entries that do not describe
  * a peer stay in it.
  */
-ATF_TC_WITHOUT_HEAD(odd_entries);
-ATF_TC_BODY(odd_entries, tc)
+TEST(odd_entries)
 {
 	static char list[2048], name[301];
 	struct peers peers = {0};
@@ -145,8 +142,7 @@ ATF_TC_BODY(odd_entries, tc)
 	peers_clear(&peers);
 }
 
-ATF_TC_WITHOUT_HEAD(doubles);
-ATF_TC_BODY(doubles, tc)
+TEST(doubles)
 {
 	struct peers peers = {0};
 
@@ -173,8 +169,7 @@ ATF_TC_BODY(doubles, tc)
 	peers_clear(&peers);
 }
 
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	struct peers peers = {0};
 	char *text, *list = NULL;
@@ -200,8 +195,7 @@ ATF_TC_BODY(too_many, tc)
 	peers_clear(&peers);
 }
 
-ATF_TC_WITHOUT_HEAD(notes);
-ATF_TC_BODY(notes, tc)
+TEST(notes)
 {
 	struct peers peers = {0};
 	uint64_t taker = 0;
@@ -252,8 +246,7 @@ ATF_TC_BODY(notes, tc)
  * that there is enough room. From then on, it returns about how many peers the
  * list can hold in total.
  */
-ATF_TC_WITHOUT_HEAD(room);
-ATF_TC_BODY(room, tc)
+TEST(room)
 {
 	struct peers peers = {0};
 	char name[201];
@@ -276,8 +269,7 @@ ATF_TC_BODY(room, tc)
 	peers_clear(&peers);
 }
 
-ATF_TC_WITHOUT_HEAD(uid);
-ATF_TC_BODY(uid, tc)
+TEST(uid)
 {
 	static const char *const bad[] = {"", "7", "\"g\"", "\"a b\"",
 	    "\"../x\"", "[]", "\"0123456789012345678901234567890123456789\""};
@@ -301,8 +293,7 @@ ATF_TC_BODY(uid, tc)
  * If an answer is longer than the limit, all of it is dropped, even the parts
  * that arrive later. Otherwise its last part would be taken for a whole answer.
  */
-ATF_TC_WITHOUT_HEAD(answers);
-ATF_TC_BODY(answers, tc)
+TEST(answers)
 {
 	struct answer answer = {0};
 	char text[128];
@@ -331,18 +322,4 @@ ATF_TC_BODY(answers, tc)
 	answer_refusal(&answer, 403, text, 10);
 	ATF_CHECK_STREQ("the API s", text);
 	answer_clear(&answer);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, no_maps);
-	ATF_TP_ADD_TC(tp, no_lists);
-	ATF_TP_ADD_TC(tp, odd_entries);
-	ATF_TP_ADD_TC(tp, doubles);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, notes);
-	ATF_TP_ADD_TC(tp, room);
-	ATF_TP_ADD_TC(tp, uid);
-	ATF_TP_ADD_TC(tp, answers);
-	return atf_no_error();
 }

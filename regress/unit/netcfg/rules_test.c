@@ -1,6 +1,6 @@
 /* The checks of the names and addresses from which netcfg makes its rules. */
-#include <atf-c.h>
 
+#include "regress/lib/test.h"
 #include "weaved/netcfg/rules.h"
 #include "weaved/shared/owned_ranges.h"
 
@@ -8,8 +8,7 @@
  * The engine sends its address ranges to the parent, which sends them on to
  * netcfg. Both receivers check them.
  */
-ATF_TC_WITHOUT_HEAD(ranges);
-ATF_TC_BODY(ranges, tc)
+TEST(ranges)
 {
 	struct imsg_owned_ranges local = {.on = 1};
 
@@ -31,8 +30,7 @@ ATF_TC_BODY(ranges, tc)
 	ATF_CHECK(!owned_ranges_ok(&local));
 }
 
-ATF_TC_WITHOUT_HEAD(names);
-ATF_TC_BODY(names, tc)
+TEST(names)
 {
 	static const char *const bad[] = {"", "a b", "a\"b", "weave*", "a;b",
 	    "a\\b", "a\nb", "a{", "a#b", "\xc3\xa4", "a/b", "a@b"};
@@ -49,8 +47,7 @@ ATF_TC_BODY(names, tc)
  * Clients send addresses for the bridge to the daemon, which sends them on to
  * the netcfg process. The daemon and the netcfg process both check them.
  */
-ATF_TC_WITHOUT_HEAD(addresses);
-ATF_TC_BODY(addresses, tc)
+TEST(addresses)
 {
 	static const struct {
 		struct ctl_expose address;
@@ -73,12 +70,4 @@ ATF_TC_BODY(addresses, tc)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		ATF_CHECK_EQ_MSG(cases[i].ok, ctl_expose_ok(&cases[i].address),
 		    "case %zu", i);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, ranges);
-	ATF_TP_ADD_TC(tp, names);
-	ATF_TP_ADD_TC(tp, addresses);
-	return atf_no_error();
 }

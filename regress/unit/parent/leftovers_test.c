@@ -2,12 +2,12 @@
  * Functions that handle passwords and keys leave no secret on the stack.
  * kx3_leftovers_test.c covers the key exchange of version 3.
  */
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hkdf.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/privsep/child.h"
@@ -43,8 +43,7 @@ leave_something(void)
 	memcpy(out, hash, sizeof(out));
 }
 
-ATF_TC_WITHOUT_HEAD(what_is_left_is_found);
-ATF_TC_BODY(what_is_left_is_found, tc)
+TEST(what_is_left_is_found)
 {
 	leftovers_init();
 	leftovers_run(leave_something);
@@ -58,8 +57,7 @@ derive(void)
 	    sizeof(leftovers_random), NULL, 0, NULL, 0);
 }
 
-ATF_TC_WITHOUT_HEAD(hkdf);
-ATF_TC_BODY(hkdf, tc)
+TEST(hkdf)
 {
 	uint8_t key[HKDF_KEY_LEN];
 
@@ -86,8 +84,7 @@ stretch(void)
 	kdf_free(kdf);
 }
 
-ATF_TC_WITHOUT_HEAD(stretched);
-ATF_TC_BODY(stretched, tc)
+TEST(stretched)
 {
 	uint32_t words[8];
 
@@ -121,8 +118,7 @@ make_isk(void)
 	cpace_session(out, leftovers_random, share, &transcript);
 }
 
-ATF_TC_WITHOUT_HEAD(cpace);
-ATF_TC_BODY(cpace, tc)
+TEST(cpace)
 {
 	static const uint8_t padding[76];
 	uint8_t hash[crypto_hash_sha512_BYTES], k[CPACE_LEN];
@@ -209,8 +205,7 @@ run_handle_finish(void)
 	parent_handle_kx2_finish(parent.procs[PROC_ENGINE], &imsg);
 }
 
-ATF_TC_WITHOUT_HEAD(keys_of_version_2);
-ATF_TC_BODY(keys_of_version_2, tc)
+TEST(keys_of_version_2)
 {
 	struct password_slot slots[PASSWORD_SLOTS] = {{NULL, 1}};
 
@@ -268,8 +263,7 @@ ask_rotation(void)
 	rotation_driver_handle(NULL, &imsg);
 }
 
-ATF_TC_WITHOUT_HEAD(passwords);
-ATF_TC_BODY(passwords, tc)
+TEST(passwords)
 {
 	bool seen['z' + 1] = {false};
 	int fd;
@@ -312,8 +306,7 @@ open_message(void)
 	session_open(&to, message, sizeof(message), &body);
 }
 
-ATF_TC_WITHOUT_HEAD(messages);
-ATF_TC_BODY(messages, tc)
+TEST(messages)
 {
 	leftovers_init();
 	leftovers_run(seal);
@@ -322,16 +315,4 @@ ATF_TC_BODY(messages, tc)
 	leftovers_run(open_message);
 	ATF_REQUIRE_STREQ(TEXT, (const char *)body.password);
 	leftovers_check("a password that came", TEXT);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, what_is_left_is_found);
-	ATF_TP_ADD_TC(tp, hkdf);
-	ATF_TP_ADD_TC(tp, stretched);
-	ATF_TP_ADD_TC(tp, cpace);
-	ATF_TP_ADD_TC(tp, keys_of_version_2);
-	ATF_TP_ADD_TC(tp, passwords);
-	ATF_TP_ADD_TC(tp, messages);
-	return atf_no_error();
 }

@@ -7,12 +7,12 @@
 #include <sys/syscall.h>
 #include <sys/wait.h>
 
-#include <atf-c.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/files.h"
 #include "weaved/parent/runtimes/kubernetes.h"
@@ -89,8 +89,7 @@ reap(struct spawn *spawn)
  * If a child cannot be started, for example because no descriptor is free, the
  * start is tried again after a pause.
  */
-ATF_TC_WITHOUT_HEAD(start_fails);
-ATF_TC_BODY(start_fails, tc)
+TEST(start_fails)
 {
 	struct rlimit limit, none;
 	struct spawn *spawn = child();
@@ -114,8 +113,7 @@ ATF_TC_BODY(start_fails, tc)
  * If one child reports another child's misbehaviour again and again, only the
  * first report is logged.
  */
-ATF_TC_WITHOUT_HEAD(distrusted_once);
-ATF_TC_BODY(distrusted_once, tc)
+TEST(distrusted_once)
 {
 	struct spawn *spawn = child();
 
@@ -134,8 +132,7 @@ ATF_TC_BODY(distrusted_once, tc)
  * The log lines of a child are limited, because an attacker who controls it
  * could fill the disk.
  */
-ATF_TC_WITHOUT_HEAD(logs_for_ever);
-ATF_TC_BODY(logs_for_ever, tc)
+TEST(logs_for_ever)
 {
 	uint8_t data[sizeof(uint32_t) + 1] = {LOGLEVEL_ERROR, 0, 0, 0, 'x'};
 	struct imsg imsg = {.data = data, .len = sizeof(data)};
@@ -187,8 +184,7 @@ engine(void)
  * If the engine reports again and again that the saved IPAM state is damaged,
  * only two lines are logged.
  */
-ATF_TC_WITHOUT_HEAD(damaged_once);
-ATF_TC_BODY(damaged_once, tc)
+TEST(damaged_once)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -208,8 +204,7 @@ ATF_TC_BODY(damaged_once, tc)
  * If an engine asks the parent to save IPAM's state while the parent has not
  * finished the previous save, the parent restarts the engine.
  */
-ATF_TC_WITHOUT_HEAD(saves_at_once);
-ATF_TC_BODY(saves_at_once, tc)
+TEST(saves_at_once)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -226,8 +221,7 @@ ATF_TC_BODY(saves_at_once, tc)
  * A save that waits for its turn ends with its child. The next child would take
  * the answer for a bug, because it has not asked.
  */
-ATF_TC_WITHOUT_HEAD(saves_after_end);
-ATF_TC_BODY(saves_after_end, tc)
+TEST(saves_after_end)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -241,8 +235,7 @@ ATF_TC_BODY(saves_after_end, tc)
 }
 
 /* A child can save only the files that the parent has sent to it. */
-ATF_TC_WITHOUT_HEAD(saves_foreign);
-ATF_TC_BODY(saves_foreign, tc)
+TEST(saves_foreign)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {.hdr.id = STATE_FILE_NAMES};
@@ -260,8 +253,7 @@ ATF_TC_BODY(saves_foreign, tc)
  * An engine that saves its state again and again is slowed down, even if it
  * waits for the end of each save.
  */
-ATF_TC_WITHOUT_HEAD(saves_for_ever);
-ATF_TC_BODY(saves_for_ever, tc)
+TEST(saves_for_ever)
 {
 	struct spawn *spawn = engine();
 	struct imsg imsg = {0};
@@ -294,8 +286,7 @@ ATF_TC_BODY(saves_for_ever, tc)
  * repeats the report, the parent keeps the state that the engine has saved
  * since then.
  */
-ATF_TC_WITHOUT_HEAD(saves_when_cleared);
-ATF_TC_BODY(saves_when_cleared, tc)
+TEST(saves_when_cleared)
 {
 	struct imsg_kube_member message = {.missing = 1, .list = "abc"};
 	struct spawn *spawn = engine();
@@ -320,8 +311,7 @@ ATF_TC_BODY(saves_when_cleared, tc)
  * If the cluster's list of peers was deleted and created again, and this peer
  * is in the new list, the daemon saves the UID of the new list.
  */
-ATF_TC_WITHOUT_HEAD(another_list);
-ATF_TC_BODY(another_list, tc)
+TEST(another_list)
 {
 	struct imsg_kube_member message = {.nodes = 3, .list = "abc"};
 	struct spawn *spawn = engine();
@@ -341,8 +331,7 @@ ATF_TC_BODY(another_list, tc)
  * cluster's list of peers. Each time, the parent tries to discard IPAM's saved
  * state. That must not fill the log, whether the parent succeeds or not.
  */
-ATF_TC_WITHOUT_HEAD(cleared_once);
-ATF_TC_BODY(cleared_once, tc)
+TEST(cleared_once)
 {
 	struct imsg_kube_member message = {.missing = 1, .list = "abc"};
 	struct spawn *spawn = engine();
@@ -375,8 +364,7 @@ live(struct spawn *spawn, time_t seconds, void (*end)(struct spawn *))
 }
 
 /* Only early deaths in a row count, and only until a child lives longer. */
-ATF_TC_WITHOUT_HEAD(keeps_dying);
-ATF_TC_BODY(keeps_dying, tc)
+TEST(keeps_dying)
 {
 	struct spawn *spawn = child();
 
@@ -393,21 +381,4 @@ ATF_TC_BODY(keeps_dying, tc)
 	ATF_CHECK_EQ(CAUSE_NONE, spawn_fault(spawn));
 	spawn_kill(spawn);
 	reap(spawn);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, keeps_dying);
-	ATF_TP_ADD_TC(tp, start_fails);
-	ATF_TP_ADD_TC(tp, distrusted_once);
-	ATF_TP_ADD_TC(tp, logs_for_ever);
-	ATF_TP_ADD_TC(tp, damaged_once);
-	ATF_TP_ADD_TC(tp, saves_at_once);
-	ATF_TP_ADD_TC(tp, saves_after_end);
-	ATF_TP_ADD_TC(tp, saves_foreign);
-	ATF_TP_ADD_TC(tp, saves_for_ever);
-	ATF_TP_ADD_TC(tp, saves_when_cleared);
-	ATF_TP_ADD_TC(tp, another_list);
-	ATF_TP_ADD_TC(tp, cleared_once);
-	return atf_no_error();
 }

@@ -1,7 +1,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -9,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
 #include "weaved/parent/state.h"
 
@@ -34,8 +34,7 @@ write_file(const char *path, const char *text)
 	close(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(name_is_kept);
-ATF_TC_BODY(name_is_kept, tc)
+TEST(name_is_kept)
 {
 	struct state *state = open_state();
 	struct stat st;
@@ -51,8 +50,7 @@ ATF_TC_BODY(name_is_kept, tc)
 	ATF_CHECK_EQ(st.st_mode & 07777, 0600);
 }
 
-ATF_TC_WITHOUT_HEAD(damaged_name_is_none);
-ATF_TC_BODY(damaged_name_is_none, tc)
+TEST(damaged_name_is_none)
 {
 	struct state *state = open_state();
 
@@ -64,8 +62,7 @@ ATF_TC_BODY(damaged_name_is_none, tc)
 	ATF_CHECK_EQ(state_load_name(state), PEERNAME_UNKNOWN);
 }
 
-ATF_TC_WITHOUT_HEAD(targets_are_kept);
-ATF_TC_BODY(targets_are_kept, tc)
+TEST(targets_are_kept)
 {
 	static const char *const texts[] = {"10.0.0.1", "host:7000"};
 	struct state *state = open_state();
@@ -88,8 +85,7 @@ ATF_TC_BODY(targets_are_kept, tc)
  * The saved neighbours can be read only once, because they are for the next
  * start only.
  */
-ATF_TC_WITHOUT_HEAD(neighbours_are_taken);
-ATF_TC_BODY(neighbours_are_taken, tc)
+TEST(neighbours_are_taken)
 {
 	const struct timespec old[2] = {{time(NULL) - 700}, {time(NULL) - 700}};
 	struct endpoint list[3] = {
@@ -118,8 +114,7 @@ ATF_TC_BODY(neighbours_are_taken, tc)
 	ATF_CHECK_EQ(1, state_take_neighbours(state, "key", list, 1));
 }
 
-ATF_TC_WITHOUT_HEAD(damaged_targets_are_skipped);
-ATF_TC_BODY(damaged_targets_are_skipped, tc)
+TEST(damaged_targets_are_skipped)
 {
 	struct state *state = open_state();
 	char **targets;
@@ -133,8 +128,7 @@ ATF_TC_BODY(damaged_targets_are_skipped, tc)
 	free(targets);
 }
 
-ATF_TC_WITHOUT_HEAD(members_are_kept);
-ATF_TC_BODY(members_are_kept, tc)
+TEST(members_are_kept)
 {
 	static struct state_member members[ROTATION_PEERS_MAX];
 	static struct state_member got[ROTATION_PEERS_MAX];
@@ -156,8 +150,7 @@ ATF_TC_BODY(members_are_kept, tc)
 	ATF_CHECK_EQ(9, got[1].met);
 }
 
-ATF_TC_WITHOUT_HEAD(one_daemon_each);
-ATF_TC_BODY(one_daemon_each, tc)
+TEST(one_daemon_each)
 {
 	char error[CONF_ERROR_MAX];
 
@@ -171,8 +164,7 @@ ATF_TC_BODY(one_daemon_each, tc)
 	ATF_CHECK_STREQ(error, "state-directory file: Not a directory");
 }
 
-ATF_TC_WITHOUT_HEAD(others_may_not_write);
-ATF_TC_BODY(others_may_not_write, tc)
+TEST(others_may_not_write)
 {
 	char error[CONF_ERROR_MAX];
 
@@ -189,8 +181,7 @@ ATF_TC_BODY(others_may_not_write, tc)
  * state_erase() deletes every file that can be in the directory, and the
  * directory itself.
  */
-ATF_TC_WITHOUT_HEAD(erased);
-ATF_TC_BODY(erased, tc)
+TEST(erased)
 {
 	static const char *const targets[] = {"10.1.2.3"};
 	static const struct rotation_saved record;
@@ -218,8 +209,7 @@ ATF_TC_BODY(erased, tc)
  * the directory stays. Nothing can be saved in it any more, because the next
  * daemon would use that.
  */
-ATF_TC_WITHOUT_HEAD(erased_for_good);
-ATF_TC_BODY(erased_for_good, tc)
+TEST(erased_for_good)
 {
 	const struct endpoint neighbour = {IPADDR4(0x0a000001), 6783};
 	struct state *state = open_state();
@@ -240,8 +230,7 @@ ATF_TC_BODY(erased_for_good, tc)
  * The limit of the file's size has the same effect as a full disk: the kernel
  * first writes what fits, and reports the error only for the rest.
  */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	const struct rlimit small = {5000, RLIM_INFINITY};
 	static const uint8_t large[16384];
@@ -262,20 +251,4 @@ ATF_TC_BODY(no_room, tc)
 	ATF_REQUIRE(data != NULL);
 	ATF_CHECK(len == 3 && memcmp(data, "old", 3) == 0);
 	free(data);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, name_is_kept);
-	ATF_TP_ADD_TC(tp, damaged_name_is_none);
-	ATF_TP_ADD_TC(tp, targets_are_kept);
-	ATF_TP_ADD_TC(tp, neighbours_are_taken);
-	ATF_TP_ADD_TC(tp, damaged_targets_are_skipped);
-	ATF_TP_ADD_TC(tp, members_are_kept);
-	ATF_TP_ADD_TC(tp, one_daemon_each);
-	ATF_TP_ADD_TC(tp, others_may_not_write);
-	ATF_TP_ADD_TC(tp, erased);
-	ATF_TP_ADD_TC(tp, erased_for_good);
-	ATF_TP_ADD_TC(tp, no_room);
-	return atf_no_error();
 }

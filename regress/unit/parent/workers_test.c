@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "regress/lib/hosts/quota.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/workers.h"
 
 #define TOP "/sys/fs/cgroup"
@@ -78,8 +78,7 @@ stop_pretending(void)
 	ATF_REQUIRE(umount("/proc") == 0);
 }
 
-ATF_TC_WITHOUT_HEAD(half_the_cores);
-ATF_TC_BODY(half_the_cores, tc)
+TEST(half_the_cores)
 {
 	static const struct {
 		int cores;
@@ -97,8 +96,7 @@ ATF_TC_BODY(half_the_cores, tc)
 	stop_pretending();
 }
 
-ATF_TC_WITHOUT_HEAD(real_affinity);
-ATF_TC_BODY(real_affinity, tc)
+TEST(real_affinity)
 {
 	cpu_set_t one;
 
@@ -111,8 +109,7 @@ ATF_TC_BODY(real_affinity, tc)
 	stop_pretending();
 }
 
-ATF_TC_WITHOUT_HEAD(version2);
-ATF_TC_BODY(version2, tc)
+TEST(version2)
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/a.slice/b:c/d\n");
@@ -134,8 +131,7 @@ ATF_TC_BODY(version2, tc)
 	stop_pretending();
 }
 
-ATF_TC_WITHOUT_HEAD(version1);
-ATF_TC_BODY(version1, tc)
+TEST(version1)
 {
 	pretend();
 	put("/proc/self/cgroup",
@@ -154,8 +150,7 @@ ATF_TC_BODY(version1, tc)
 	stop_pretending();
 }
 
-ATF_TC_WITHOUT_HEAD(polling);
-ATF_TC_BODY(polling, tc)
+TEST(polling)
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/\n");
@@ -170,8 +165,7 @@ ATF_TC_BODY(polling, tc)
 }
 
 /* What cannot be understood is no quota. */
-ATF_TC_WITHOUT_HEAD(nonsense);
-ATF_TC_BODY(nonsense, tc)
+TEST(nonsense)
 {
 	static const char *const quotas[] = {"", "\n", "1000", "1000 0", "0 0",
 	    "x y", "9999999999999999999999 1"};
@@ -185,11 +179,7 @@ ATF_TC_BODY(nonsense, tc)
 	stop_pretending();
 }
 
-ATF_TC_WITH_CLEANUP(real_group);
-ATF_TC_HEAD(real_group, tc)
-{
-}
-ATF_TC_BODY(real_group, tc)
+TEST_WITH_CLEANUP(real_group, quota_remove)
 {
 	cores = 64;
 	quota_enter(getpid());
@@ -201,20 +191,4 @@ ATF_TC_BODY(real_group, tc)
 	ATF_CHECK_EQ(1, count(CONF_WORKERS_AUTO));
 	quota_set(0);
 	ATF_CHECK_EQ(4, count(CONF_WORKERS_AUTO));
-}
-ATF_TC_CLEANUP(real_group, tc)
-{
-	quota_remove();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, half_the_cores);
-	ATF_TP_ADD_TC(tp, real_affinity);
-	ATF_TP_ADD_TC(tp, version2);
-	ATF_TP_ADD_TC(tp, version1);
-	ATF_TP_ADD_TC(tp, polling);
-	ATF_TP_ADD_TC(tp, nonsense);
-	ATF_TP_ADD_TC(tp, real_group);
-	return atf_no_error();
 }

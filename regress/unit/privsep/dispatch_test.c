@@ -1,10 +1,10 @@
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/privsep/dispatch.h"
 #include "weaved/weaved.h"
 
@@ -83,8 +83,7 @@ check(uint32_t type, size_t len, bool with_fd, bool accepted)
 	    "type %u len %zu fd %d", type, len, with_fd);
 }
 
-ATF_TC_WITHOUT_HEAD(exact_lengths);
-ATF_TC_BODY(exact_lengths, tc)
+TEST(exact_lengths)
 {
 	check(TYPE_FIXED, 4, false, true);
 	check(TYPE_FIXED, 3, false, false);
@@ -96,24 +95,21 @@ ATF_TC_BODY(exact_lengths, tc)
 	check(TYPE_RANGE, 9, false, false);
 }
 
-ATF_TC_WITHOUT_HEAD(unknown_types);
-ATF_TC_BODY(unknown_types, tc)
+TEST(unknown_types)
 {
 	check(0, 0, false, false);
 	check(TYPE_FD + 1, 4, false, false);
 	check(UINT32_MAX, 4, false, false);
 }
 
-ATF_TC_WITHOUT_HEAD(descriptors);
-ATF_TC_BODY(descriptors, tc)
+TEST(descriptors)
 {
 	check(TYPE_FD, 0, true, true);
 	check(TYPE_FD, 0, false, false);
 	check(TYPE_FIXED, 4, true, false);
 }
 
-ATF_TC_WITHOUT_HEAD(handler_frees_pipe);
-ATF_TC_BODY(handler_frees_pipe, tc)
+TEST(handler_frees_pipe)
 {
 	static const uint8_t data[4];
 	struct seen seen = {.ended = -1};
@@ -140,8 +136,7 @@ ATF_TC_BODY(handler_frees_pipe, tc)
  * A receiver that does not read is reported differently from one that has
  * closed the pipe.
  */
-ATF_TC_WITHOUT_HEAD(full_queue);
-ATF_TC_BODY(full_queue, tc)
+TEST(full_queue)
 {
 	struct seen seen = {.ended = -1};
 	static const uint8_t data[1024];
@@ -161,8 +156,7 @@ ATF_TC_BODY(full_queue, tc)
 	event_base_free(seen.base);
 }
 
-ATF_TC_WITHOUT_HEAD(rows);
-ATF_TC_BODY(rows, tc)
+TEST(rows)
 {
 	const uint32_t want[2] = {7, 1234};
 	struct event_base *base = event_base_new();
@@ -195,8 +189,7 @@ count(evutil_socket_t fd, short what, void *calls)
 }
 
 /* A watch fires from the start, each time. A timer fires once, if set. */
-ATF_TC_WITHOUT_HEAD(timers_and_watches);
-ATF_TC_BODY(timers_and_watches, tc)
+TEST(timers_and_watches)
 {
 	struct event_base *base = event_base_new();
 	int pair[2], ticks = 0, ready = 0;
@@ -214,16 +207,4 @@ ATF_TC_BODY(timers_and_watches, tc)
 	event_free(timer);
 	event_free(watch);
 	event_base_free(base);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, exact_lengths);
-	ATF_TP_ADD_TC(tp, unknown_types);
-	ATF_TP_ADD_TC(tp, descriptors);
-	ATF_TP_ADD_TC(tp, handler_frees_pipe);
-	ATF_TP_ADD_TC(tp, full_queue);
-	ATF_TP_ADD_TC(tp, rows);
-	ATF_TP_ADD_TC(tp, timers_and_watches);
-	return atf_no_error();
 }

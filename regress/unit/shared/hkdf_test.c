@@ -1,9 +1,9 @@
 /* HKDF-SHA-256 with the test cases of RFC 5869, appendix A.1 to A.3. */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/shared/hkdf.h"
 
@@ -33,8 +33,7 @@ expect_okm(const char *ikm_hex, const char *salt_hex, const char *info_hex,
 	free(okm);
 }
 
-ATF_TC_WITHOUT_HEAD(basic);
-ATF_TC_BODY(basic, tc)
+TEST(basic)
 {
 	expect_okm("0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b",
 	    "000102030405060708090a0b0c", "f0f1f2f3f4f5f6f7f8f9",
@@ -42,8 +41,7 @@ ATF_TC_BODY(basic, tc)
 	    "34007208d5b887185865");
 }
 
-ATF_TC_WITHOUT_HEAD(longer);
-ATF_TC_BODY(longer, tc)
+TEST(longer)
 {
 	expect_okm(
 	    "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
@@ -60,8 +58,7 @@ ATF_TC_BODY(longer, tc)
 	    "cc30c58179ec3e87c14c01d5c1f3434f1d87");
 }
 
-ATF_TC_WITHOUT_HEAD(no_salt_no_info);
-ATF_TC_BODY(no_salt_no_info, tc)
+TEST(no_salt_no_info)
 {
 	static const char ikm[] =
 	    "0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b0b";
@@ -79,8 +76,7 @@ ATF_TC_BODY(no_salt_no_info, tc)
 	free(expected);
 }
 
-ATF_TC_WITHOUT_HEAD(lengths);
-ATF_TC_BODY(lengths, tc)
+TEST(lengths)
 {
 	uint8_t *out = calloc(1, HKDF_LEN_MAX + 1), shorter[33];
 	const uint8_t secret[] = {1};
@@ -97,13 +93,4 @@ ATF_TC_BODY(lengths, tc)
 		ATF_CHECK(memcmp(out, shorter, len) == 0);
 	}
 	free(out);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, basic);
-	ATF_TP_ADD_TC(tp, longer);
-	ATF_TP_ADD_TC(tp, no_salt_no_info);
-	ATF_TP_ADD_TC(tp, lengths);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * The messages by which the kube process tells the netcfg process what network
  * policies allow: every wrong length and every number out of range is refused.
  */
-#include <atf-c.h>
 #include <netinet/in.h>
 #include <string.h>
 
 #include "common/imsg.h"
+#include "regress/lib/test.h"
 #include "weaved/shared/policy.h"
 
 static bool
@@ -20,8 +20,7 @@ valid_only_with(uint32_t type, const void *data, size_t len)
 	    !policy_valid(type, copy, len + 1);
 }
 
-ATF_TC_WITHOUT_HEAD(lengths);
-ATF_TC_BODY(lengths, tc)
+TEST(lengths)
 {
 	const struct policy_begin begin = {.serial = 7, .whole = 1};
 	const struct policy_set set = {1, POLICY_ADDRESS_PORTS};
@@ -55,8 +54,7 @@ ATF_TC_BODY(lengths, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(members);
-ATF_TC_BODY(members, tc)
+TEST(members)
 {
 	static struct policy_members all = {.set = 1, .n = POLICY_MEMBERS_MAX};
 	struct policy_members message = {.set = 1, .n = 2};
@@ -84,8 +82,7 @@ ATF_TC_BODY(members, tc)
 	ATF_CHECK(!policy_valid(POLICY_MEMBERS, &message, sizeof(message)));
 }
 
-ATF_TC_WITHOUT_HEAD(rules);
-ATF_TC_BODY(rules, tc)
+TEST(rules)
 {
 	static struct policy_rules all = {.chain = 1, .n = POLICY_RULES_MAX};
 	struct policy_rules message = {.chain = 1, .n = 1};
@@ -124,12 +121,4 @@ ATF_TC_BODY(rules, tc)
 	ATF_CHECK(policy_valid(POLICY_RULES, &message, policy_rules_len(0)));
 	message.chain = 0;
 	ATF_CHECK(!policy_valid(POLICY_RULES, &message, policy_rules_len(0)));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, lengths);
-	ATF_TP_ADD_TC(tp, members);
-	ATF_TP_ADD_TC(tp, rules);
-	return atf_no_error();
 }

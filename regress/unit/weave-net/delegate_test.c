@@ -1,10 +1,10 @@
 /* The time limit for IPAM plugins of other projects, here of one second. */
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weave-net/delegate.h"
 
 #undef DELEGATE_SECONDS
@@ -37,20 +37,9 @@ run(const char *commands, const char *details)
 	json_decref(conf.root);
 }
 
-ATF_TC(too_slow);
-ATF_TC_HEAD(too_slow, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "60");
-}
-ATF_TC_BODY(too_slow, tc)
+TEST_WITH(too_slow, "timeout", "60")
 {
 	run("exec sleep 1000", "took too long");
 	/* This plugin closes its output and runs on. */
 	run("exec >&-; exec sleep 1000", "took too long");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, too_slow);
-	return atf_no_error();
 }

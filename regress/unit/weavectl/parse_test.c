@@ -1,8 +1,8 @@
 /* Parses commands, including all examples in the manual. */
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weavectl/parse.h"
 #include "weavectl/rotate.h"
@@ -116,8 +116,7 @@ static const struct {
 	"rotate-key is never run by an abbreviation: type it in full"},
 };
 
-ATF_TC_WITHOUT_HEAD(words);
-ATF_TC_BODY(words, tc)
+TEST(words)
 {
 	char error[PARSE_ERROR_MAX];
 
@@ -139,8 +138,7 @@ ATF_TC_BODY(words, tc)
  * The new password can come from a file or from standard input. Standard input
  * is empty in this test, so commands that read the password from it fail.
  */
-ATF_TC_WITHOUT_HEAD(passwords);
-ATF_TC_BODY(passwords, tc)
+TEST(passwords)
 {
 	static const char empty[] = "standard input: the password is empty";
 	static const struct {
@@ -172,8 +170,7 @@ ATF_TC_BODY(passwords, tc)
 /*
  * The help text needs a description of each command, and an example that works.
  */
-ATF_TC_WITHOUT_HEAD(help);
-ATF_TC_BODY(help, tc)
+TEST(help)
 {
 	char error[PARSE_ERROR_MAX], text[256];
 	const struct command *command;
@@ -189,8 +186,7 @@ ATF_TC_BODY(help, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(manual);
-ATF_TC_BODY(manual, tc)
+TEST(manual)
 {
 	static const char prefix[] = ".Dl # weavectl ";
 	char line[256], error[PARSE_ERROR_MAX];
@@ -219,13 +215,4 @@ ATF_TC_BODY(manual, tc)
 		commands++;
 	ATF_CHECK(examples >= 5);
 	ATF_CHECK_EQ(commands, documented);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, words);
-	ATF_TP_ADD_TC(tp, passwords);
-	ATF_TP_ADD_TC(tp, help);
-	ATF_TP_ADD_TC(tp, manual);
-	return atf_no_error();
 }

@@ -5,13 +5,13 @@
 #include <sys/socket.h>
 #include <sys/wait.h>
 
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/causes.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weavectl/pods.h"
 
@@ -68,14 +68,12 @@ check(bool json, const char *golden)
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(text);
-ATF_TC_BODY(text, tc)
+TEST(text)
 {
 	check(false, "ps.txt");
 }
 
-ATF_TC_WITHOUT_HEAD(json);
-ATF_TC_BODY(json, tc)
+TEST(json)
 {
 	check(true, "ps.json");
 }
@@ -84,8 +82,7 @@ ATF_TC_BODY(json, tc)
  * Users other than root are refused, because the kernel would hide details of
  * the pods from them.
  */
-ATF_TC_WITHOUT_HEAD(others);
-ATF_TC_BODY(others, tc)
+TEST(others)
 {
 	char number[] = "1", *const none[] = {NULL},
 	     *const one[] = {number, NULL};
@@ -108,12 +105,4 @@ ATF_TC_BODY(others, tc)
 	}
 	ATF_REQUIRE_EQ(pid, waitpid(pid, &status, 0));
 	ATF_CHECK_EQ(0, status);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, text);
-	ATF_TP_ADD_TC(tp, json);
-	ATF_TP_ADD_TC(tp, others);
-	return atf_no_error();
 }

@@ -5,11 +5,11 @@
  */
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weavectl/results.h"
 
 static void result_write(const char *, const char *);
@@ -35,8 +35,7 @@ count(void *arg, const struct results_address *address)
 	++*(unsigned *)arg;
 }
 
-ATF_TC_WITHOUT_HEAD(unreadable);
-ATF_TC_BODY(unreadable, tc)
+TEST(unreadable)
 {
 	char error[CTLCLIENT_ERROR_MAX] = "";
 	unsigned n = 0;
@@ -58,10 +57,4 @@ ATF_TC_BODY(unreadable, tc)
 	ATF_CHECK_STREQ("cannot read results/b: Permission denied", error);
 	ATF_CHECK_EQ(2, n);
 	ATF_REQUIRE(seteuid(0) == 0);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, unreadable);
-	return atf_no_error();
 }

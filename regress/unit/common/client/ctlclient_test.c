@@ -7,7 +7,6 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
-#include <atf-c.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -18,6 +17,7 @@
 #include "common/client/ctlclient.h"
 #include "common/imsg.h"
 #include "common/output/report.h"
+#include "regress/lib/test.h"
 #include "version.h"
 
 #define CLIENT_SOFTWARE "weavectl " VERSION
@@ -352,8 +352,7 @@ check_ask(serve function, int timeout, const char *text)
 	daemon_stop(pid);
 }
 
-ATF_TC_WITHOUT_HEAD(nobody);
-ATF_TC_BODY(nobody, tc)
+TEST(nobody)
 {
 	char error[CTLCLIENT_ERROR_MAX], path[200];
 
@@ -372,12 +371,7 @@ ATF_TC_BODY(nobody, tc)
 	unlink(SOCKET);
 }
 
-ATF_TC(no_rights);
-ATF_TC_HEAD(no_rights, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(no_rights, tc)
+TEST_WITH(no_rights, "require.user", "root")
 {
 	char error[CTLCLIENT_ERROR_MAX];
 	int fd = listen_socket();
@@ -391,8 +385,7 @@ ATF_TC_BODY(no_rights, tc)
 	unlink(SOCKET);
 }
 
-ATF_TC_WITHOUT_HEAD(version);
-ATF_TC_BODY(version, tc)
+TEST(version)
 {
 	check_open(serve_other_version, PATIENCE_MS,
 	    "the client speaks "
@@ -402,8 +395,7 @@ ATF_TC_BODY(version, tc)
 	    "protocol 6, weavectl " VERSION " speaks 5; upgrade the older one");
 }
 
-ATF_TC_WITHOUT_HEAD(old_daemon);
-ATF_TC_BODY(old_daemon, tc)
+TEST(old_daemon)
 {
 	const struct ctl_show show = {CTL_SHOW_ALL};
 	char error[CTLCLIENT_ERROR_MAX] = "";
@@ -425,8 +417,7 @@ ATF_TC_BODY(old_daemon, tc)
 }
 
 /* weavectl says what to do if the daemon does not know a new command. */
-ATF_TC_WITHOUT_HEAD(old_daemon_refuses);
-ATF_TC_BODY(old_daemon_refuses, tc)
+TEST(old_daemon_refuses)
 {
 	static const char *const commands[] = {
 	    "status mesh", "status mesh --watch", "compliance"};
@@ -453,8 +444,7 @@ ATF_TC_BODY(old_daemon_refuses, tc)
  * If the daemon refuses a request, the client finds the number of the cause,
  * even if an old daemon sends only the cause's text.
  */
-ATF_TC_WITHOUT_HEAD(refusal);
-ATF_TC_BODY(refusal, tc)
+TEST(refusal)
 {
 	const serve daemons[] = {serve_refusal1, serve_refusal2};
 	char error[CTLCLIENT_ERROR_MAX] = "";
@@ -476,16 +466,14 @@ ATF_TC_BODY(refusal, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(closed);
-ATF_TC_BODY(closed, tc)
+TEST(closed)
 {
 	check_open(serve_close, PATIENCE_MS, "weaved closed the connection");
 	check_ask(serve_middle, PATIENCE_MS, "weaved closed the connection");
 	check_ask(serve_half, PATIENCE_MS, "weaved closed the connection");
 }
 
-ATF_TC_WITHOUT_HEAD(malformed);
-ATF_TC_BODY(malformed, tc)
+TEST(malformed)
 {
 	static const char text[] =
 	    "weaved sent a malformed answer; if it was upgraded, restart it";
@@ -498,15 +486,13 @@ ATF_TC_BODY(malformed, tc)
 	    "weaved sent an unexpected answer; if it was upgraded, restart it");
 }
 
-ATF_TC_WITHOUT_HEAD(endless);
-ATF_TC_BODY(endless, tc)
+TEST(endless)
 {
 	check_ask(
 	    serve_endless, 60000, "weaved sent an answer that is too long");
 }
 
-ATF_TC_WITHOUT_HEAD(slow);
-ATF_TC_BODY(slow, tc)
+TEST(slow)
 {
 	check_open(serve_silence, SHORT_MS,
 	    "weaved does not answer: its control process hangs, keeps dying or has too many clients");
@@ -517,8 +503,7 @@ ATF_TC_BODY(slow, tc)
  * If the daemon accepts no connection and its queue of waiting clients is full,
  * weavectl says so.
  */
-ATF_TC_WITHOUT_HEAD(crowd);
-ATF_TC_BODY(crowd, tc)
+TEST(crowd)
 {
 	const struct sockaddr_un sun = {AF_UNIX, SOCKET};
 	char error[CTLCLIENT_ERROR_MAX];
@@ -537,14 +522,12 @@ ATF_TC_BODY(crowd, tc)
 	unlink(SOCKET);
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	check_ask(serve_refusal, PATIENCE_MS, "permission ^[[2Jdenied");
 }
 
-ATF_TC_WITHOUT_HEAD(answer);
-ATF_TC_BODY(answer, tc)
+TEST(answer)
 {
 	const struct ctl_show show = {CTL_SHOW_TARGETS};
 	struct report report = {.now = 0};
@@ -562,22 +545,4 @@ ATF_TC_BODY(answer, tc)
 	report_free(&report);
 	ctlclient_close(link);
 	daemon_stop(pid);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, nobody);
-	ATF_TP_ADD_TC(tp, no_rights);
-	ATF_TP_ADD_TC(tp, version);
-	ATF_TP_ADD_TC(tp, old_daemon);
-	ATF_TP_ADD_TC(tp, old_daemon_refuses);
-	ATF_TP_ADD_TC(tp, refusal);
-	ATF_TP_ADD_TC(tp, closed);
-	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, endless);
-	ATF_TP_ADD_TC(tp, slow);
-	ATF_TP_ADD_TC(tp, crowd);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, answer);
-	return atf_no_error();
 }

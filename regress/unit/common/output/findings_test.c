@@ -2,13 +2,13 @@
  * Each finding comes with its rows and goes without them, in status, JSON,
  * doctor, page and metrics alike. The tests make up the rows.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/ctl_policy.h"
 #include "common/output/output.h"
 #include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/page.h"
@@ -108,8 +108,7 @@ check(int line, enum cause number, const char *severity)
 	begin();
 }
 
-ATF_TC_WITHOUT_HEAD(host);
-ATF_TC_BODY(host, tc)
+TEST(host)
 {
 	WARNS(NO_STATUS);
 	WELL();
@@ -144,8 +143,7 @@ ATF_TC_BODY(host, tc)
 		free(print(view));
 }
 
-ATF_TC_WITHOUT_HEAD(first_cause);
-ATF_TC_BODY(first_cause, tc)
+TEST(first_cause)
 {
 	ADD(CTL_CAUSE, ctl_cause, CAUSE_PROCESS_DYING, CTL_WARNING, "a; b");
 	ADD(CTL_GUARD_STATE, ctl_guard, .on = 1);
@@ -166,8 +164,7 @@ ATF_TC_BODY(first_cause, tc)
 	WARNS(NO_PATH);
 }
 
-ATF_TC_WITHOUT_HEAD(connected);
-ATF_TC_BODY(connected, tc)
+TEST(connected)
 {
 	begin();
 	UP(.mtu = 1376, .has_key = 1, .key_age = 179);
@@ -186,8 +183,7 @@ ATF_TC_BODY(connected, tc)
 	WARNS(PASSWORD_FORMER);
 }
 
-ATF_TC_WITHOUT_HEAD(relayed);
-ATF_TC_BODY(relayed, tc)
+TEST(relayed)
 {
 	begin();
 	UP(.state = CTL_PENDING);
@@ -219,8 +215,7 @@ ATF_TC_BODY(relayed, tc)
 	WARNS(NOT_ESTABLISHED);
 }
 
-ATF_TC_WITHOUT_HEAD(failures);
-ATF_TC_BODY(failures, tc)
+TEST(failures)
 {
 	begin();
 	FAILED(CAUSE_DIAL, .direct = 1);
@@ -245,8 +240,7 @@ ATF_TC_BODY(failures, tc)
 	WARNS(NOT_ESTABLISHED);
 }
 
-ATF_TC_WITHOUT_HEAD(addresses);
-ATF_TC_BODY(addresses, tc)
+TEST(addresses)
 {
 	begin();
 	ADD(CTL_IPAM, ctl_ipam, CTL_IPAM_ELECTING);
@@ -272,8 +266,7 @@ ATF_TC_BODY(addresses, tc)
 	WARNS(OWNERS_GONE);
 }
 
-ATF_TC_WITHOUT_HEAD(merged);
-ATF_TC_BODY(merged, tc)
+TEST(merged)
 {
 	char *text;
 
@@ -286,16 +279,4 @@ ATF_TC_BODY(merged, tc)
 	    strstr(text, "Warning: a\\nok and 99 more: the path") == text, "%s",
 	    text);
 	free(text);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, host);
-	ATF_TP_ADD_TC(tp, first_cause);
-	ATF_TP_ADD_TC(tp, connected);
-	ATF_TP_ADD_TC(tp, relayed);
-	ATF_TP_ADD_TC(tp, failures);
-	ATF_TP_ADD_TC(tp, addresses);
-	ATF_TP_ADD_TC(tp, merged);
-	return atf_no_error();
 }

@@ -1,11 +1,11 @@
 /* How status, metrics and doctor show the lanes. The tests make up the rows. */
-#include <atf-c.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/output/output.h"
 #include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
 #include "weaved/http/metrics.h"
 
@@ -63,8 +63,7 @@ check_doctor(int status, const char *output)
 	atf_utils_wait(pid, status, output, "");
 }
 
-ATF_TC_WITHOUT_HEAD(shown);
-ATF_TC_BODY(shown, tc)
+TEST(shown)
 {
 	struct ctl_lane *lanes = lanes_new(2);
 	json_t *root, *wanted;
@@ -110,8 +109,7 @@ ATF_TC_BODY(shown, tc)
 #define FLOW "; one flow uses only one lane\n"
 
 /* A released daemon sends no rows about lanes. */
-ATF_TC_WITHOUT_HEAD(older_daemon);
-ATF_TC_BODY(older_daemon, tc)
+TEST(older_daemon)
 {
 	lanes_new(0);
 	print(output_text);
@@ -122,8 +120,7 @@ ATF_TC_BODY(older_daemon, tc)
 	check_doctor(0, WELL);
 }
 
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	struct ctl_lane *lanes = lanes_new(1);
 	struct doctor_checks checks = {.count = 0};
@@ -149,8 +146,7 @@ ATF_TC_BODY(limit, tc)
 	    "(lanes at their limit: 3 of 16)" QUOTA FLOW);
 }
 
-ATF_TC_WITHOUT_HEAD(shared_port);
-ATF_TC_BODY(shared_port, tc)
+TEST(shared_port)
 {
 	struct ctl_lane *lanes = lanes_new(4);
 
@@ -163,13 +159,4 @@ ATF_TC_BODY(shared_port, tc)
 	    "probably NAT or a firewall blocks them, or they take a link with a "
 	    "smaller MTU; for more throughput, let the peers accept any source "
 	    "port\n" WELL);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, shown);
-	ATF_TP_ADD_TC(tp, older_daemon);
-	ATF_TP_ADD_TC(tp, limit);
-	ATF_TP_ADD_TC(tp, shared_port);
-	return atf_no_error();
 }

@@ -1,10 +1,10 @@
 /* Tests the map of the mesh, also against routes that Weave Net computed. */
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "common/output/map.h"
 #include "common/output/text.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/vectors/vectors.h"
@@ -82,8 +82,7 @@ check_routes(const struct map *map, json_t *routes, uint64_t from)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(routes);
-ATF_TC_BODY(routes, tc)
+TEST(routes)
 {
 	json_t *file = vectors_load("routes.json"), *mesh, *at, *from;
 	size_t i, j, k, relayed = 0;
@@ -112,8 +111,7 @@ ATF_TC_BODY(routes, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(sample);
-ATF_TC_BODY(sample, tc)
+TEST(sample)
 {
 	struct report report = {.now = 0};
 	struct map *map;
@@ -139,8 +137,7 @@ ATF_TC_BODY(sample, tc)
 }
 
 /* A connection does not count if only one of its two ends reports it. */
-ATF_TC_WITHOUT_HEAD(one_sided);
-ATF_TC_BODY(one_sided, tc)
+TEST(one_sided)
 {
 	const struct ctl_neighbours liar = {.peer = SAMPLE_NAME(3),
 	    .count = UINT32_MAX,
@@ -158,8 +155,7 @@ ATF_TC_BODY(one_sided, tc)
 }
 
 /* Peers with the same nickname, or none, are told apart by their names. */
-ATF_TC_WITHOUT_HEAD(labels);
-ATF_TC_BODY(labels, tc)
+TEST(labels)
 {
 	const struct ctl_peer twin = {
 	    .name = SAMPLE_NAME(8), .nickname = "host2"};
@@ -180,8 +176,7 @@ ATF_TC_BODY(labels, tc)
 }
 
 /* A report without rows, as from a daemon that knows nobody. */
-ATF_TC_WITHOUT_HEAD(empty);
-ATF_TC_BODY(empty, tc)
+TEST(empty)
 {
 	struct report report = {.now = 0};
 	struct map *map = map_new(&report);
@@ -191,8 +186,7 @@ ATF_TC_BODY(empty, tc)
 	map_free(map);
 }
 
-ATF_TC_WITHOUT_HEAD(delays);
-ATF_TC_BODY(delays, tc)
+TEST(delays)
 {
 	static const struct {
 		uint32_t delay;
@@ -206,15 +200,4 @@ ATF_TC_BODY(delays, tc)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
 		ATF_CHECK_STREQ(
 		    cases[i].text, text_delay(cases[i].delay, text));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, routes);
-	ATF_TP_ADD_TC(tp, sample);
-	ATF_TP_ADD_TC(tp, one_sided);
-	ATF_TP_ADD_TC(tp, labels);
-	ATF_TP_ADD_TC(tp, empty);
-	ATF_TP_ADD_TC(tp, delays);
-	return atf_no_error();
 }

@@ -3,7 +3,6 @@
  * rows that the daemon would send. If the output differs, it is saved in the
  * test's directory.
  */
-#include <atf-c.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +13,7 @@
 #include "common/output/text.h"
 #include "regress/lib/golden.h"
 #include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/test.h"
 
 #define NAME1 UINT64_C(0x8a3e00000001)
 #define NAME2 UINT64_C(0x8a3e00000002)
@@ -267,8 +267,7 @@ check(output_form output, enum output_view view, const struct report *report,
 	free(text);
 }
 
-ATF_TC_WITHOUT_HEAD(text);
-ATF_TC_BODY(text, tc)
+TEST(text)
 {
 	struct report report;
 
@@ -281,8 +280,7 @@ ATF_TC_BODY(text, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(json);
-ATF_TC_BODY(json, tc)
+TEST(json)
 {
 	struct report report;
 
@@ -333,8 +331,7 @@ add_ipam(struct report *report)
 	ADD(report, CTL_IP_PENDING, allocate);
 }
 
-ATF_TC_WITHOUT_HEAD(ipam);
-ATF_TC_BODY(ipam, tc)
+TEST(ipam)
 {
 	struct report report;
 
@@ -353,8 +350,7 @@ ATF_TC_BODY(ipam, tc)
 }
 
 /* The output of a daemon without a password, first alone, then with a peer. */
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	const struct ctl_status status = {.version = "0.1.0",
 	    .protocol = "weave",
@@ -384,8 +380,7 @@ ATF_TC_BODY(alone, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(policies);
-ATF_TC_BODY(policies, tc)
+TEST(policies)
 {
 	struct ctl_netpol state = {.state = CTL_NETPOL_REFUSED,
 	    .isolated = 2,
@@ -417,8 +412,7 @@ ATF_TC_BODY(policies, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(policy_answers);
-ATF_TC_BODY(policy_answers, tc)
+TEST(policy_answers)
 {
 	const struct ctl_opinion client = {.verdict = CTL_VERDICT_ADMITTED,
 	    .rule = 2,
@@ -463,8 +457,7 @@ ATF_TC_BODY(policy_answers, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(bench);
-ATF_TC_BODY(bench, tc)
+TEST(bench)
 {
 	const struct ctl_bench_result row = {.peer = NAME2,
 	    .nickname = "host2",
@@ -490,8 +483,7 @@ ATF_TC_BODY(bench, tc)
  * 3 (outgoing and incoming), to an original Weave router, on a trusted subnet,
  * without a key, and failed.
  */
-ATF_TC_WITHOUT_HEAD(keys);
-ATF_TC_BODY(keys, tc)
+TEST(keys)
 {
 	const struct ctl_connection established = {.state = CTL_ESTABLISHED,
 	    .outbound = 1,
@@ -535,8 +527,7 @@ ATF_TC_BODY(keys, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(mesh);
-ATF_TC_BODY(mesh, tc)
+TEST(mesh)
 {
 	struct report report = {.now = 0};
 
@@ -553,8 +544,7 @@ ATF_TC_BODY(mesh, tc)
  * The output of "weavectl compliance" for two versions of the protocol, and for
  * peers with and without encryption.
  */
-ATF_TC_WITHOUT_HEAD(compliance);
-ATF_TC_BODY(compliance, tc)
+TEST(compliance)
 {
 	const struct ctl_security security = {
 	    .rekey_interval = 120, .reauth_interval = 3600};
@@ -600,8 +590,7 @@ ATF_TC_BODY(compliance, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(rotation_of_mesh);
-ATF_TC_BODY(rotation_of_mesh, tc)
+TEST(rotation_of_mesh)
 {
 	const struct ctl_rotation row = {.step = CTL_ROTATION_STAGED,
 	    .source = "/etc/weaved/password",
@@ -623,8 +612,7 @@ ATF_TC_BODY(rotation_of_mesh, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(rotation);
-ATF_TC_BODY(rotation, tc)
+TEST(rotation)
 {
 	const struct ctl_rotation rows[] = {{.source = "/etc/weaved/password"},
 	    {.step = CTL_ROTATION_STAGED,
@@ -651,8 +639,7 @@ ATF_TC_BODY(rotation, tc)
  * All strings have the maximum length and contain terminal control characters,
  * which must be escaped.
  */
-ATF_TC_WITHOUT_HEAD(hostile);
-ATF_TC_BODY(hostile, tc)
+TEST(hostile)
 {
 	struct ctl_connection row;
 	struct report report = {.now = 0};
@@ -686,8 +673,7 @@ ATF_TC_BODY(hostile, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(ages);
-ATF_TC_BODY(ages, tc)
+TEST(ages)
 {
 	static const struct {
 		uint64_t seconds;
@@ -700,8 +686,7 @@ ATF_TC_BODY(ages, tc)
 		ATF_CHECK_STREQ(cases[i].text, text_age(cases[i].seconds, age));
 }
 
-ATF_TC_WITHOUT_HEAD(bytes);
-ATF_TC_BODY(bytes, tc)
+TEST(bytes)
 {
 	char buf[TEXT_BYTES_MAX];
 
@@ -710,24 +695,4 @@ ATF_TC_BODY(bytes, tc)
 	ATF_CHECK_STREQ("10 kB", text_bytes(9999, buf));
 	ATF_CHECK_STREQ("1.0 MB", text_bytes(999999, buf));
 	ATF_CHECK_STREQ("18 EB", text_bytes(UINT64_MAX, buf));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, text);
-	ATF_TP_ADD_TC(tp, json);
-	ATF_TP_ADD_TC(tp, ipam);
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, policies);
-	ATF_TP_ADD_TC(tp, policy_answers);
-	ATF_TP_ADD_TC(tp, bench);
-	ATF_TP_ADD_TC(tp, keys);
-	ATF_TP_ADD_TC(tp, mesh);
-	ATF_TP_ADD_TC(tp, compliance);
-	ATF_TP_ADD_TC(tp, rotation);
-	ATF_TP_ADD_TC(tp, rotation_of_mesh);
-	ATF_TP_ADD_TC(tp, hostile);
-	ATF_TP_ADD_TC(tp, ages);
-	ATF_TP_ADD_TC(tp, bytes);
-	return atf_no_error();
 }

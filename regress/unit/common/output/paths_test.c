@@ -1,10 +1,10 @@
 /* How terminal, page and metrics show the paths to peers. */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/output/output.h"
 #include "regress/lib/fakes/status_rows.h"
+#include "regress/lib/test.h"
 #include "weaved/http/metrics.h"
 #include "weaved/http/page.h"
 
@@ -52,8 +52,7 @@ print_all(void)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(everywhere);
-ATF_TC_BODY(everywhere, tc)
+TEST(everywhere)
 {
 	static const char *const wanted[] = {", by TCP\n",
 	    " sealed      8a:3e:00:00:00:03(host\"3) mtu=1356, a <firewall>\n",
@@ -72,10 +71,4 @@ ATF_TC_BODY(everywhere, tc)
 	ATF_CHECK(strstr(strstr(text, "PAGE"), "<b>") == NULL);
 	ATF_CHECK(strstr(text, "nickname=\"idle\"") == NULL);
 	free(text);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, everywhere);
-	return atf_no_error();
 }

@@ -1,5 +1,4 @@
 /* What a terminal gets. The tests make up the rows. */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -9,6 +8,7 @@
 #include "common/output/text.h"
 #include "regress/lib/fakes/status_rows.h"
 #include "regress/lib/golden.h"
+#include "regress/lib/test.h"
 
 #define ADD(type, name, ...) \
 	sample_add(          \
@@ -28,8 +28,7 @@ begin(void)
 	return out;
 }
 
-ATF_TC_WITHOUT_HEAD(views);
-ATF_TC_BODY(views, tc)
+TEST(views)
 {
 	static const enum output_view views[] = {OUTPUT_STATUS,
 	    OUTPUT_CONNECTIONS, OUTPUT_PEERS, OUTPUT_TARGETS, OUTPUT_KEYS,
@@ -66,8 +65,7 @@ ATF_TC_BODY(views, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(nicknames);
-ATF_TC_BODY(nicknames, tc)
+TEST(nicknames)
 {
 	static const char *const texts[][2] = {
 	    {"5a:00:00:00:00:01(a) and 5a:00:00:00:00:02(b)", "a and b"},
@@ -96,8 +94,7 @@ check_table(const char *wanted)
 }
 
 /* Neither a colour nor a very long cell widens a column. */
-ATF_TC_WITHOUT_HEAD(colours);
-ATF_TC_BODY(colours, tc)
+TEST(colours)
 {
 	setenv("NO_COLOR", "", 1);
 	setenv("TERM", "xterm", 1);
@@ -107,12 +104,4 @@ ATF_TC_BODY(colours, tc)
 	setenv("TERM", "xterm", 1);
 	setenv("NO_COLOR", "1", 1);
 	check_table("A     B\ngone  x\n");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, views);
-	ATF_TP_ADD_TC(tp, nicknames);
-	ATF_TP_ADD_TC(tp, colours);
-	return atf_no_error();
 }

@@ -2,12 +2,12 @@
  * Compares the implementations of AEGIS-256 with a simple one, which is tested
  * with published test cases.
  */
-#include <atf-c.h>
 #include <pthread.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/emulated_aegis.h"
 #include "regress/lib/vectors/plain_aegis.h"
 #include "regress/lib/vectors/vectors.h"
@@ -243,8 +243,7 @@ check_case(const json_t *test)
 }
 
 /* RFC 10032, appendix A.3: test vectors 1 to 5 are valid. */
-ATF_TC_WITHOUT_HEAD(rfc);
-ATF_TC_BODY(rfc, tc)
+TEST(rfc)
 {
 #define CASE(result, key, iv, aad, msg, ct, tag)                        \
 	"{\"result\":\"" result "\",\"key\":\"" key                     \
@@ -292,8 +291,7 @@ ATF_TC_BODY(rfc, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(wycheproof);
-ATF_TC_BODY(wycheproof, tc)
+TEST(wycheproof)
 {
 	json_t *root = vectors_load_standard("wycheproof_aegis256_test.json");
 	const json_t *group, *test;
@@ -326,8 +324,7 @@ next_length(size_t len)
  * Batches of up to five packets. In every third batch, all packets have the
  * same length.
  */
-ATF_TC_WITHOUT_HEAD(lengths);
-ATF_TC_BODY(lengths, tc)
+TEST(lengths)
 {
 	struct bench *bench = bench_new();
 
@@ -348,8 +345,7 @@ ATF_TC_BODY(lengths, tc)
  * packets have the same length. In the others, each has a random length, which
  * is below 100 bytes in the last kind.
  */
-ATF_TC_WITHOUT_HEAD(batches);
-ATF_TC_BODY(batches, tc)
+TEST(batches)
 {
 	struct bench *bench = bench_new();
 
@@ -418,8 +414,7 @@ forge(struct bench *bench, size_t i, size_t how)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(forged);
-ATF_TC_BODY(forged, tc)
+TEST(forged)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -462,8 +457,7 @@ scrub_look(const struct plain_aegis *state)
  * key, nor a cipher state, from which the key can be computed, nor the correct
  * tag of a forged packet.
  */
-ATF_TC_WITHOUT_HEAD(scrubbed);
-ATF_TC_BODY(scrubbed, tc)
+TEST(scrubbed)
 {
 	struct bench *bench = bench_new();
 	pthread_attr_t attr;
@@ -504,8 +498,7 @@ ATF_TC_BODY(scrubbed, tc)
 	free(bench);
 }
 
-ATF_TC_WITHOUT_HEAD(selection);
-ATF_TC_BODY(selection, tc)
+TEST(selection)
 {
 	const char *name;
 
@@ -513,16 +506,4 @@ ATF_TC_BODY(selection, tc)
 	EACH_CODE(name)
 		ATF_CHECK_MSG(aegis_self_test(), "%s", name);
 	ATF_CHECK(!aegis_use("rot13"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rfc);
-	ATF_TP_ADD_TC(tp, wycheproof);
-	ATF_TP_ADD_TC(tp, lengths);
-	ATF_TP_ADD_TC(tp, batches);
-	ATF_TP_ADD_TC(tp, forged);
-	ATF_TP_ADD_TC(tp, scrubbed);
-	ATF_TP_ADD_TC(tp, selection);
-	return atf_no_error();
 }

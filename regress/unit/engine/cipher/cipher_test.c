@@ -2,12 +2,12 @@
  * Compares every implementation of the cipher with libsodium's
  * crypto_secretbox().
  */
-#include <atf-c.h>
 #include <pthread.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/cipher/cipher.h"
 
@@ -162,8 +162,7 @@ bench_open(struct bench *bench, size_t n, bool outbound)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(lengths);
-ATF_TC_BODY(lengths, tc)
+TEST(lengths)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -190,8 +189,7 @@ ATF_TC_BODY(lengths, tc)
 	bench_free(bench);
 }
 
-ATF_TC_WITHOUT_HEAD(batches);
-ATF_TC_BODY(batches, tc)
+TEST(batches)
 {
 	struct bench *bench = bench_new();
 	const char *name;
@@ -221,8 +219,7 @@ ATF_TC_BODY(batches, tc)
  * A batch can be larger than the group of packets that an implementation
  * processes at once.
  */
-ATF_TC_WITHOUT_HEAD(long_batch);
-ATF_TC_BODY(long_batch, tc)
+TEST(long_batch)
 {
 	enum {
 		PACKETS = 200,
@@ -305,8 +302,7 @@ forge(struct bench *bench, const struct cipher_key *key, size_t i, size_t how)
 	memcpy(bench->texts + i * STRIDE, bench->plain + i * STRIDE, STRIDE);
 }
 
-ATF_TC_WITHOUT_HEAD(forged);
-ATF_TC_BODY(forged, tc)
+TEST(forged)
 {
 	struct bench *bench = bench_new();
 	struct cipher_key key;
@@ -322,8 +318,7 @@ ATF_TC_BODY(forged, tc)
 	bench_free(bench);
 }
 
-ATF_TC_WITHOUT_HEAD(roles);
-ATF_TC_BODY(roles, tc)
+TEST(roles)
 {
 	struct bench *bench = bench_new();
 	struct cipher_key key;
@@ -347,8 +342,7 @@ ATF_TC_BODY(roles, tc)
 }
 
 /* Decrypts captured packets and encrypts them again. */
-ATF_TC_WITHOUT_HEAD(vectors);
-ATF_TC_BODY(vectors, tc)
+TEST(vectors)
 {
 	json_t *file = vectors_load("sleeve.json"), *c;
 	uint8_t *session = vectors_bytes(file, "session_key", NULL), *box;
@@ -423,8 +417,7 @@ scrub_count(const struct bench *bench, const uint8_t *stack)
  * No key stream may stay on the stack, because it would decrypt a captured
  * packet.
  */
-ATF_TC_WITHOUT_HEAD(scrubbed);
-ATF_TC_BODY(scrubbed, tc)
+TEST(scrubbed)
 {
 	pthread_attr_t attr;
 	pthread_t thread;
@@ -454,8 +447,7 @@ ATF_TC_BODY(scrubbed, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(selection);
-ATF_TC_BODY(selection, tc)
+TEST(selection)
 {
 	const char *name;
 
@@ -468,17 +460,4 @@ ATF_TC_BODY(selection, tc)
 	ATF_CHECK_STREQ(cipher_name(0), cipher_select(false));
 	ATF_CHECK_STREQ("library", cipher_select(true));
 	ATF_CHECK(cipher_self_test());
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, lengths);
-	ATF_TP_ADD_TC(tp, batches);
-	ATF_TP_ADD_TC(tp, long_batch);
-	ATF_TP_ADD_TC(tp, forged);
-	ATF_TP_ADD_TC(tp, roles);
-	ATF_TP_ADD_TC(tp, vectors);
-	ATF_TP_ADD_TC(tp, scrubbed);
-	ATF_TP_ADD_TC(tp, selection);
-	return atf_no_error();
 }

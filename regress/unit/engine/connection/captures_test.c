@@ -4,13 +4,13 @@
  * frames. The expected numbers of messages and datagrams are those of
  * regress/vectors/captures.
  */
-#include <atf-c.h>
 #include <err.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/features.h"
@@ -447,35 +447,22 @@ capture_test(
 	free(c);
 }
 
-ATF_TC_WITHOUT_HEAD(plain_2peers);
-ATF_TC_BODY(plain_2peers, tc)
+TEST(plain_2peers)
 {
 	capture_test("plain-2peers.pcap", false, 38, 37);
 }
 
-ATF_TC_WITHOUT_HEAD(plain_line_3peers);
-ATF_TC_BODY(plain_line_3peers, tc)
+TEST(plain_line_3peers)
 {
 	capture_test("plain-line-3peers.pcap", false, 71, 57);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted_3peers);
-ATF_TC_BODY(encrypted_3peers, tc)
+TEST(encrypted_3peers)
 {
 	capture_test("encrypted-3peers.pcap", true, 77, 62);
 }
 
-ATF_TC_WITHOUT_HEAD(pmtu_search);
-ATF_TC_BODY(pmtu_search, tc)
+TEST(pmtu_search)
 {
 	capture_test("pmtu-search.pcap", false, 34, 64);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, plain_2peers);
-	ATF_TP_ADD_TC(tp, plain_line_3peers);
-	ATF_TP_ADD_TC(tp, encrypted_3peers);
-	ATF_TP_ADD_TC(tp, pmtu_search);
-	return atf_no_error();
 }

@@ -7,10 +7,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 #include "weaved/engine/topology/news.h"
@@ -88,8 +88,7 @@ expect_cause(size_t index, enum cause cause, const char *count)
 	ATF_CHECK_EQ(0, node_rows(&net, index, CTL_ESTABLISHED));
 }
 
-ATF_TC_WITHOUT_HEAD(modes);
-ATF_TC_BODY(modes, tc)
+TEST(modes)
 {
 	static const struct {
 		const char *a, *b;
@@ -111,8 +110,7 @@ ATF_TC_BODY(modes, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(versions_apart);
-ATF_TC_BODY(versions_apart, tc)
+TEST(versions_apart)
 {
 	for (int dials = 0; dials < 2; dials++) {
 		start(
@@ -130,8 +128,7 @@ ATF_TC_BODY(versions_apart, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_password);
-ATF_TC_BODY(wrong_password, tc)
+TEST(wrong_password)
 {
 	start("hardened", "mixed");
 	net.nodes[1].password = "another";
@@ -152,8 +149,7 @@ ATF_TC_BODY(wrong_password, tc)
 	expect_version(3);
 }
 
-ATF_TC_WITHOUT_HEAD(two_slots);
-ATF_TC_BODY(two_slots, tc)
+TEST(two_slots)
 {
 	start("hardened", "hardened");
 	net.nodes[1].password = "older";
@@ -176,8 +172,7 @@ ATF_TC_BODY(two_slots, tc)
  * If its first password is refused, the dialling node immediately tries the
  * second one. If that is refused, too, the node waits before it dials again.
  */
-ATF_TC_WITHOUT_HEAD(second_dials);
-ATF_TC_BODY(second_dials, tc)
+TEST(second_dials)
 {
 	start("hardened", "hardened");
 	net.nodes[0].password = "newer";
@@ -205,8 +200,7 @@ ATF_TC_BODY(second_dials, tc)
  * password, until its handshakes are delayed. It must still be able to try the
  * second password.
  */
-ATF_TC_WITHOUT_HEAD(second_put_off);
-ATF_TC_BODY(second_put_off, tc)
+TEST(second_put_off)
 {
 	start("hardened", "hardened");
 	net.nodes[0].second = "newer";
@@ -253,8 +247,7 @@ password_gone(const char *protocol, bool dialled)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(gone);
-ATF_TC_BODY(gone, tc)
+TEST(gone)
 {
 	password_gone("hardened", false);
 	password_gone("hardened", true);
@@ -262,8 +255,7 @@ ATF_TC_BODY(gone, tc)
 	password_gone("weave", true);
 }
 
-ATF_TC_WITHOUT_HEAD(no_password);
-ATF_TC_BODY(no_password, tc)
+TEST(no_password)
 {
 	start("mixed", "weave");
 	net.nodes[1].password = NULL;
@@ -346,8 +338,7 @@ pass_frame(int from, int to)
 	raw_write(to, frame, len);
 }
 
-ATF_TC_WITHOUT_HEAD(downgrade);
-ATF_TC_BODY(downgrade, tc)
+TEST(downgrade)
 {
 	struct man man = man_between("mixed", "mixed");
 	uint8_t bytes[33];
@@ -371,8 +362,7 @@ ATF_TC_BODY(downgrade, tc)
  * The attacker changes the versions that one node offers. Both nodes would
  * still use version 3, but they must notice the change.
  */
-ATF_TC_WITHOUT_HEAD(edited_header);
-ATF_TC_BODY(edited_header, tc)
+TEST(edited_header)
 {
 	struct man man = man_between("mixed", "mixed");
 
@@ -390,8 +380,7 @@ ATF_TC_BODY(edited_header, tc)
 }
 
 /* If an attacker forwards everything unchanged, the connection works. */
-ATF_TC_WITHOUT_HEAD(passed_on);
-ATF_TC_BODY(passed_on, tc)
+TEST(passed_on)
 {
 	struct man man = man_between("hardened", "mixed");
 
@@ -476,8 +465,7 @@ meddle(int which, int how)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(meddled_with);
-ATF_TC_BODY(meddled_with, tc)
+TEST(meddled_with)
 {
 	struct man man = man_between("hardened", "hardened");
 
@@ -500,8 +488,7 @@ ATF_TC_BODY(meddled_with, tc)
  * The cipher for packets is AEGIS-256, and checksums are partial, only if both
  * nodes offer it.
  */
-ATF_TC_WITHOUT_HEAD(ciphers);
-ATF_TC_BODY(ciphers, tc)
+TEST(ciphers)
 {
 	static const char *const protocols[] = {"hardened", "mixed", "weave"};
 
@@ -529,8 +516,7 @@ ATF_TC_BODY(ciphers, tc)
  * checksums: if the attacker clears the flag by which a node offers one of
  * them, the handshake ends.
  */
-ATF_TC_WITHOUT_HEAD(offer_cleared);
-ATF_TC_BODY(offer_cleared, tc)
+TEST(offer_cleared)
 {
 	uint8_t frame[8192], *flag = frame + WIRE_LENGTH_LEN + HELLO_LEN - 1;
 
@@ -599,8 +585,7 @@ old_member(uint8_t key[32])
  * version 3, the one with version 2 ends. The UIDs of the connections decide
  * only if both have the same version.
  */
-ATF_TC_WITHOUT_HEAD(old_gives_way);
-ATF_TC_BODY(old_gives_way, tc)
+TEST(old_gives_way)
 {
 	uint8_t key[32];
 
@@ -623,8 +608,7 @@ ATF_TC_BODY(old_gives_way, tc)
  * An attacker sends each message of a node back to that node. The node must end
  * the handshake.
  */
-ATF_TC_WITHOUT_HEAD(reflected);
-ATF_TC_BODY(reflected, tc)
+TEST(reflected)
 {
 	struct man man = man_between("hardened", "hardened");
 
@@ -654,8 +638,7 @@ stranger_hello(uint64_t name, uint8_t *answer, size_t *len)
 	return fd;
 }
 
-ATF_TC_WITHOUT_HEAD(own_name);
-ATF_TC_BODY(own_name, tc)
+TEST(own_name)
 {
 	uint8_t answer[1024];
 	size_t len;
@@ -673,8 +656,7 @@ ATF_TC_BODY(own_name, tc)
 }
 
 /* The identity element and bytes that are not a point are refused. */
-ATF_TC_WITHOUT_HEAD(refused_shares);
-ATF_TC_BODY(refused_shares, tc)
+TEST(refused_shares)
 {
 	uint8_t share[4 + 32], answer[1024];
 	size_t len;
@@ -696,8 +678,7 @@ ATF_TC_BODY(refused_shares, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(long_frames);
-ATF_TC_BODY(long_frames, tc)
+TEST(long_frames)
 {
 	uint8_t header[WIRE_HEADER_LEN], length[WIRE_LENGTH_LEN];
 	int fd;
@@ -719,8 +700,7 @@ ATF_TC_BODY(long_frames, tc)
  * A stranger can test only one password in each handshake, and is refused after
  * three wrong ones.
  */
-ATF_TC_WITHOUT_HEAD(penalty);
-ATF_TC_BODY(penalty, tc)
+TEST(penalty)
 {
 	uint8_t frame[1024], confirm[4 + 33] = {0}, g[64], share[4 + 32];
 	unsigned answers = 0, refused = 0;
@@ -789,8 +769,7 @@ stall(int *fds, size_t count, int steps)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(stalled);
-ATF_TC_BODY(stalled, tc)
+TEST(stalled)
 {
 	int fds[300];
 
@@ -817,8 +796,7 @@ ATF_TC_BODY(stalled, tc)
  * If the parent answers after the handshake has timed out, the node tells the
  * parent to release the handle of the key exchange.
  */
-ATF_TC_WITHOUT_HEAD(parent_slow);
-ATF_TC_BODY(parent_slow, tc)
+TEST(parent_slow)
 {
 	start("hardened", "hardened");
 	net.nodes[0].kx_slow = true;
@@ -861,8 +839,7 @@ asks_on(struct mesh *mesh, struct connection *conn, uint64_t after, size_t len)
  * If an answer was too long for one message, a node sends its whole list again
  * to get the rest. A neighbour must not cause this with a few bytes.
  */
-ATF_TC_WITHOUT_HEAD(short_answer_is_complete);
-ATF_TC_BODY(short_answer_is_complete, tc)
+TEST(short_answer_is_complete)
 {
 	struct connection *conn;
 	struct mesh *mesh;
@@ -875,32 +852,4 @@ ATF_TC_BODY(short_answer_is_complete, tc)
 	ATF_CHECK(!asks_on(mesh, conn, 77, 0));
 	ATF_CHECK(asks_on(mesh, conn, 77, TOPOLOGY_UPDATE_MAX - 20000));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, modes);
-	ATF_TP_ADD_TC(tp, versions_apart);
-	ATF_TP_ADD_TC(tp, wrong_password);
-	ATF_TP_ADD_TC(tp, two_slots);
-	ATF_TP_ADD_TC(tp, second_dials);
-	ATF_TP_ADD_TC(tp, second_put_off);
-	ATF_TP_ADD_TC(tp, gone);
-	ATF_TP_ADD_TC(tp, no_password);
-	ATF_TP_ADD_TC(tp, downgrade);
-	ATF_TP_ADD_TC(tp, edited_header);
-	ATF_TP_ADD_TC(tp, passed_on);
-	ATF_TP_ADD_TC(tp, meddled_with);
-	ATF_TP_ADD_TC(tp, ciphers);
-	ATF_TP_ADD_TC(tp, offer_cleared);
-	ATF_TP_ADD_TC(tp, old_gives_way);
-	ATF_TP_ADD_TC(tp, reflected);
-	ATF_TP_ADD_TC(tp, own_name);
-	ATF_TP_ADD_TC(tp, refused_shares);
-	ATF_TP_ADD_TC(tp, long_frames);
-	ATF_TP_ADD_TC(tp, penalty);
-	ATF_TP_ADD_TC(tp, short_answer_is_complete);
-	ATF_TP_ADD_TC(tp, stalled);
-	ATF_TP_ADD_TC(tp, parent_slow);
-	return atf_no_error();
 }

@@ -2,9 +2,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/connection/wire.h"
 
@@ -21,8 +20,7 @@ raw_message(int fd, const uint8_t *body, size_t len)
 	meshes_run(&net, 50);
 }
 
-ATF_TC_WITHOUT_HEAD(receive);
-ATF_TC_BODY(receive, tc)
+TEST(receive)
 {
 	json_t *file = vectors_load("gossip_messages.json"), *one;
 	uint8_t *body;
@@ -51,8 +49,7 @@ ATF_TC_BODY(receive, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(blank_and_control);
-ATF_TC_BODY(blank_and_control, tc)
+TEST(blank_and_control)
 {
 	static const uint8_t control[] = {7, 0, 3, 5, 0x9e};
 	unsigned before;
@@ -76,8 +73,7 @@ ATF_TC_BODY(blank_and_control, tc)
  * A connection whose overlay never gets established stays pending as long as
  * its heartbeats arrive.
  */
-ATF_TC_WITHOUT_HEAD(heartbeats);
-ATF_TC_BODY(heartbeats, tc)
+TEST(heartbeats)
 {
 	static const uint8_t beat[] = {0};
 	uint8_t got[1];
@@ -98,8 +94,7 @@ ATF_TC_BODY(heartbeats, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(too_long);
-ATF_TC_BODY(too_long, tc)
+TEST(too_long)
 {
 	static const uint8_t length[] = {0, 0xa0, 0, 1};
 	int fd;
@@ -112,13 +107,4 @@ ATF_TC_BODY(too_long, tc)
 	ATF_CHECK_EQ(0, node_rows(&net, 1, CTL_ESTABLISHED));
 	close(fd);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, receive);
-	ATF_TP_ADD_TC(tp, blank_and_control);
-	ATF_TP_ADD_TC(tp, heartbeats);
-	ATF_TP_ADD_TC(tp, too_long);
-	return atf_no_error();
 }

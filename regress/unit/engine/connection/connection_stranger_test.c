@@ -15,9 +15,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "weaved/shared/hkdf.h"
 #include "weaved/shared/keylabel.h"
@@ -401,12 +401,7 @@ dials(const char *protocol, int tries)
 	meshes_free(&net);
 }
 
-ATF_TC(dials_hardened);
-ATF_TC_HEAD(dials_hardened, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(dials_hardened, tc)
+TEST_WITH(dials_hardened, "timeout", "600")
 {
 	dials("hardened", tries_or(HARDENED_TRIES));
 }
@@ -452,12 +447,7 @@ run_listen(struct run *run, int try, size_t first, size_t second, uint8_t *buf,
  * nothing about the password. If the stranger answers with wrong guesses at the
  * password, it always gets the same refusal of six bytes.
  */
-ATF_TC(listens_hardened);
-ATF_TC_HEAD(listens_hardened, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(listens_hardened, tc)
+TEST_WITH(listens_hardened, "timeout", "600")
 {
 	int tries = tries_or(HARDENED_TRIES);
 	uint8_t buf[8192];
@@ -531,8 +521,7 @@ old_crack(
 
 #define BATCH 100 /* simultaneous tries, because each lasts until a timeout */
 
-ATF_TC_WITHOUT_HEAD(dials_mixed);
-ATF_TC_BODY(dials_mixed, tc)
+TEST(dials_mixed)
 {
 	uint8_t buf[8192], secret[32];
 	int tries = tries_or(TRIES), fds[BATCH];
@@ -555,8 +544,7 @@ ATF_TC_BODY(dials_mixed, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(listens_mixed);
-ATF_TC_BODY(listens_mixed, tc)
+TEST(listens_mixed)
 {
 	uint8_t buf[8192], secret[32];
 	int tries = tries_or(TRIES), fd;
@@ -576,8 +564,7 @@ ATF_TC_BODY(listens_mixed, tc)
  * A node with protocol "weave" is as weak as Weave Net's router: any stranger
  * can find its password.
  */
-ATF_TC_WITHOUT_HEAD(weave_is_weak);
-ATF_TC_BODY(weave_is_weak, tc)
+TEST(weave_is_weak)
 {
 	uint8_t buf[8192], secret[32];
 	size_t len;
@@ -603,19 +590,7 @@ ATF_TC_BODY(weave_is_weak, tc)
  * With version 3, a node in mixed mode reveals as little as one in hardened
  * mode.
  */
-ATF_TC_WITHOUT_HEAD(dials_mixed_new);
-ATF_TC_BODY(dials_mixed_new, tc)
+TEST(dials_mixed_new)
 {
 	dials("mixed", HARDENED_TRIES);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, dials_hardened);
-	ATF_TP_ADD_TC(tp, listens_hardened);
-	ATF_TP_ADD_TC(tp, dials_mixed);
-	ATF_TP_ADD_TC(tp, listens_mixed);
-	ATF_TP_ADD_TC(tp, weave_is_weak);
-	ATF_TP_ADD_TC(tp, dials_mixed_new);
-	return atf_no_error();
 }

@@ -8,10 +8,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 
 static struct meshes net;
@@ -86,8 +86,7 @@ play_outbound(const char *transcript, const char *password)
 	return net.raw_accepted;
 }
 
-ATF_TC_WITHOUT_HEAD(transcripts_accepted);
-ATF_TC_BODY(transcripts_accepted, tc)
+TEST(transcripts_accepted)
 {
 	static const struct {
 		const char *name, *password;
@@ -106,8 +105,7 @@ ATF_TC_BODY(transcripts_accepted, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(transcripts_refused);
-ATF_TC_BODY(transcripts_refused, tc)
+TEST(transcripts_refused)
 {
 	static const struct {
 		const char *name, *password;
@@ -140,8 +138,7 @@ ATF_TC_BODY(transcripts_refused, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(reaction_to_raw_bytes);
-ATF_TC_BODY(reaction_to_raw_bytes, tc)
+TEST(reaction_to_raw_bytes)
 {
 	json_t *vectors = vectors_load("handshake.json"), *all, *one;
 	uint8_t *bytes;
@@ -168,8 +165,7 @@ ATF_TC_BODY(reaction_to_raw_bytes, tc)
 }
 
 /* The handshake works if each byte arrives separately. */
-ATF_TC_WITHOUT_HEAD(byte_by_byte);
-ATF_TC_BODY(byte_by_byte, tc)
+TEST(byte_by_byte)
 {
 	uint8_t *bytes;
 	size_t i, len;
@@ -189,8 +185,7 @@ ATF_TC_BODY(byte_by_byte, tc)
 	teardown(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(what_we_write);
-ATF_TC_BODY(what_we_write, tc)
+TEST(what_we_write)
 {
 	uint8_t got[8];
 	int fd;
@@ -205,8 +200,7 @@ ATF_TC_BODY(what_we_write, tc)
 	teardown(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(deadline);
-ATF_TC_BODY(deadline, tc)
+TEST(deadline)
 {
 	int fd;
 
@@ -221,8 +215,7 @@ ATF_TC_BODY(deadline, tc)
 	teardown(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(low_order_key);
-ATF_TC_BODY(low_order_key, tc)
+TEST(low_order_key)
 {
 	uint8_t intro[7 + 1 + 32] = "weave\2\2\1";
 	int fd;
@@ -241,8 +234,7 @@ ATF_TC_BODY(low_order_key, tc)
  * it has sent its features. The node must still process these features, so that
  * it reports the right cause.
  */
-ATF_TC_WITHOUT_HEAD(reset_after_its_features);
-ATF_TC_BODY(reset_after_its_features, tc)
+TEST(reset_after_its_features)
 {
 	int fd;
 
@@ -270,8 +262,7 @@ ATF_TC_BODY(reset_after_its_features, tc)
 	teardown(-1);
 }
 
-ATF_TC_WITHOUT_HEAD(closed_without_features);
-ATF_TC_BODY(closed_without_features, tc)
+TEST(closed_without_features)
 {
 	uint8_t *bytes;
 	size_t len;
@@ -294,8 +285,7 @@ ATF_TC_BODY(closed_without_features, tc)
  * If the handshake times out before the parent answers, the key exchange is
  * cancelled.
  */
-ATF_TC_WITHOUT_HEAD(late_key);
-ATF_TC_BODY(late_key, tc)
+TEST(late_key)
 {
 	int fd;
 
@@ -311,8 +301,7 @@ ATF_TC_BODY(late_key, tc)
 	teardown(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(silence);
-ATF_TC_BODY(silence, tc)
+TEST(silence)
 {
 	int fd;
 
@@ -325,20 +314,4 @@ ATF_TC_BODY(silence, tc)
 	ATF_CHECK_EQ(0, net.nodes[1].now_up);
 	ATF_CHECK_EQ(net.nodes[1].prepared, net.nodes[1].stopped);
 	teardown(fd);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, transcripts_accepted);
-	ATF_TP_ADD_TC(tp, transcripts_refused);
-	ATF_TP_ADD_TC(tp, reaction_to_raw_bytes);
-	ATF_TP_ADD_TC(tp, byte_by_byte);
-	ATF_TP_ADD_TC(tp, what_we_write);
-	ATF_TP_ADD_TC(tp, deadline);
-	ATF_TP_ADD_TC(tp, low_order_key);
-	ATF_TP_ADD_TC(tp, reset_after_its_features);
-	ATF_TP_ADD_TC(tp, closed_without_features);
-	ATF_TP_ADD_TC(tp, late_key);
-	ATF_TP_ADD_TC(tp, silence);
-	return atf_no_error();
 }

@@ -6,13 +6,13 @@
  */
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/rekey.h"
 #include "weaved/engine/connection/wire.h"
@@ -102,8 +102,7 @@ connect_raw(void)
 	return node_join_raw(&net, 0, RAW);
 }
 
-ATF_TC_WITHOUT_HEAD(closed);
-ATF_TC_BODY(closed, tc)
+TEST(closed)
 {
 	connect_two("s3cr3t");
 	meshes_cut(&net, 0, 1);
@@ -123,8 +122,7 @@ ATF_TC_BODY(closed, tc)
  * A peer that closes its socket without reading all data resets the connection.
  * The node counts such a connection as lost, not as closed.
  */
-ATF_TC_WITHOUT_HEAD(lost);
-ATF_TC_BODY(lost, tc)
+TEST(lost)
 {
 	int fd = connect_raw();
 
@@ -135,8 +133,7 @@ ATF_TC_BODY(lost, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(timeout);
-ATF_TC_BODY(timeout, tc)
+TEST(timeout)
 {
 	int fd = connect_raw();
 
@@ -147,8 +144,7 @@ ATF_TC_BODY(timeout, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(overlay);
-ATF_TC_BODY(overlay, tc)
+TEST(overlay)
 {
 	connect_two("s3cr3t");
 	mesh_overlay_failed(net.nodes[1].mesh, 1, CAUSE_OVERLAY, net.now);
@@ -163,8 +159,7 @@ ATF_TC_BODY(overlay, tc)
  * Before the overlay reports that packets get lost, it asks the peer over TCP
  * how many have arrived.
  */
-ATF_TC_WITHOUT_HEAD(asked);
-ATF_TC_BODY(asked, tc)
+TEST(asked)
 {
 	struct mesh *mesh;
 	uint64_t reached;
@@ -186,8 +181,7 @@ ATF_TC_BODY(asked, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(reauthentication);
-ATF_TC_BODY(reauthentication, tc)
+TEST(reauthentication)
 {
 	connect_two("s3cr3t");
 	net.nodes[1].kx_slow = true;
@@ -198,8 +192,7 @@ ATF_TC_BODY(reauthentication, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(keys_too_old);
-ATF_TC_BODY(keys_too_old, tc)
+TEST(keys_too_old)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -245,8 +238,7 @@ refuses(uint8_t tag, const uint8_t *body, size_t len, enum cause cause)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(refused_key);
-ATF_TC_BODY(refused_key, tc)
+TEST(refused_key)
 {
 	static const uint8_t zero[REKEY_BODY_LEN] = {0, 0, 0, 1};
 	static const uint8_t verdict[] = {5, 0, 0, 0, 9, 0};
@@ -256,8 +248,7 @@ ATF_TC_BODY(refused_key, tc)
 	refuses(WIRE_REAUTH, verdict, sizeof(verdict), CAUSE_BAD_REAUTH);
 }
 
-ATF_TC_WITHOUT_HEAD(password_retired);
-ATF_TC_BODY(password_retired, tc)
+TEST(password_retired)
 {
 	connect_two("s3cr3t");
 	node_password_gone(&net, 1, node_serial("another"));
@@ -274,8 +265,7 @@ ATF_TC_BODY(password_retired, tc)
  * Of several connections from one peer, only one stays. Each of the others is
  * counted once, and the status does not show it as failed.
  */
-ATF_TC_WITHOUT_HEAD(duplicate);
-ATF_TC_BODY(duplicate, tc)
+TEST(duplicate)
 {
 	uint64_t ended, failed;
 	int fds[16];
@@ -299,8 +289,7 @@ ATF_TC_BODY(duplicate, tc)
  * The peer lost its power and restarted, so nobody has closed its old
  * connection. The new connection replaces it.
  */
-ATF_TC_WITHOUT_HEAD(restarted);
-ATF_TC_BODY(restarted, tc)
+TEST(restarted)
 {
 	int fd = connect_raw(), again;
 
@@ -322,8 +311,7 @@ ATF_TC_BODY(restarted, tc)
  * Two running hosts have the same name, as after cloning a machine. They must
  * not replace each other's connection forever.
  */
-ATF_TC_WITHOUT_HEAD(two_of_one_name);
-ATF_TC_BODY(two_of_one_name, tc)
+TEST(two_of_one_name)
 {
 	static const uint8_t heartbeat[] = {0, 0, 0, 1, WIRE_HEARTBEAT};
 	int fds[64];
@@ -344,8 +332,7 @@ ATF_TC_BODY(two_of_one_name, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(trust);
-ATF_TC_BODY(trust, tc)
+TEST(trust)
 {
 	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 
@@ -366,8 +353,7 @@ ATF_TC_BODY(trust, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_message);
-ATF_TC_BODY(bad_message, tc)
+TEST(bad_message)
 {
 	static const uint8_t too_long[] = {0xff, 0xff, 0xff, 0xff};
 	static const uint8_t gossip[] = {0, 0, 0, 2, WIRE_GOSSIP, 0xff};
@@ -386,8 +372,7 @@ ATF_TC_BODY(bad_message, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(slow);
-ATF_TC_BODY(slow, tc)
+TEST(slow)
 {
 	static uint8_t body[1 << 20];
 	int fd = connect_raw();
@@ -402,8 +387,7 @@ ATF_TC_BODY(slow, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	int fd, another;
 
@@ -424,8 +408,7 @@ ATF_TC_BODY(limit, tc)
  * A short connection from a port scan, or from "weavectl doctor", must not hide
  * the cause of a real failure.
  */
-ATF_TC_WITHOUT_HEAD(look);
-ATF_TC_BODY(look, tc)
+TEST(look)
 {
 	int fd;
 
@@ -476,8 +459,7 @@ set_passwords(size_t node, const char *first, const char *second)
 	node_set_passwords(&net.nodes[node]);
 }
 
-ATF_TC_WITHOUT_HEAD(password_slots);
-ATF_TC_BODY(password_slots, tc)
+TEST(password_slots)
 {
 	meshes_init(&net);
 	/*
@@ -512,27 +494,4 @@ ATF_TC_BODY(password_slots, tc)
 	expect_slot(0, CTL_SLOT_FORMER);
 	expect_slot(1, CTL_SLOT_PRIMARY);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, closed);
-	ATF_TP_ADD_TC(tp, lost);
-	ATF_TP_ADD_TC(tp, timeout);
-	ATF_TP_ADD_TC(tp, overlay);
-	ATF_TP_ADD_TC(tp, asked);
-	ATF_TP_ADD_TC(tp, reauthentication);
-	ATF_TP_ADD_TC(tp, keys_too_old);
-	ATF_TP_ADD_TC(tp, refused_key);
-	ATF_TP_ADD_TC(tp, password_retired);
-	ATF_TP_ADD_TC(tp, duplicate);
-	ATF_TP_ADD_TC(tp, restarted);
-	ATF_TP_ADD_TC(tp, two_of_one_name);
-	ATF_TP_ADD_TC(tp, trust);
-	ATF_TP_ADD_TC(tp, bad_message);
-	ATF_TP_ADD_TC(tp, slow);
-	ATF_TP_ADD_TC(tp, limit);
-	ATF_TP_ADD_TC(tp, look);
-	ATF_TP_ADD_TC(tp, password_slots);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/gob/gob.h"
@@ -51,8 +51,7 @@ check_features(const json_t *c, const struct features *features)
 	    json_object_get(vectors_get(c, "features"), "Overlays") != NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(parse_features);
-ATF_TC_BODY(parse_features, tc)
+TEST(parse_features)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	struct features features;
@@ -74,8 +73,7 @@ ATF_TC_BODY(parse_features, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(round_trip);
-ATF_TC_BODY(round_trip, tc)
+TEST(round_trip)
 {
 	struct features in, out;
 	uint8_t buf[FEATURES_MAX];
@@ -105,8 +103,7 @@ ATF_TC_BODY(round_trip, tc)
  * The text that says why features were refused contains only printable
  * characters, whatever the peer sent.
  */
-ATF_TC_WITHOUT_HEAD(printable_cause);
-ATF_TC_BODY(printable_cause, tc)
+TEST(printable_cause)
 {
 	json_t *file = vectors_load("handshake.json"), *map;
 	struct features features;
@@ -119,12 +116,4 @@ ATF_TC_BODY(printable_cause, tc)
 		ATF_CHECK_MSG(*p >= 0x20 && *p <= 0x7e, "%02x", *p);
 	ATF_CHECK(strstr(cause, "Trusted") != NULL);
 	json_decref(file);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, parse_features);
-	ATF_TP_ADD_TC(tp, round_trip);
-	ATF_TP_ADD_TC(tp, printable_cause);
-	return atf_no_error();
 }

@@ -3,9 +3,9 @@
  * state, on both sides of the connection. An event that docs/protocol.md 4 does
  * not allow there must close the connection.
  */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/handshake3.h"
 
 #define OURS UINT64_C(0x0a0000000001)
@@ -163,8 +163,7 @@ walk(enum handshake3_state from, enum handshake3_event event, bool outbound)
 	    (todo & HANDSHAKE3_CLOSE) != 0, hs.state == HANDSHAKE3_CLOSED);
 }
 
-ATF_TC_WITHOUT_HEAD(every_pair);
-ATF_TC_BODY(every_pair, tc)
+TEST(every_pair)
 {
 	for (int from = 0; from < HANDSHAKE3_UP; from++)
 		for (int event = 0; event < HANDSHAKE3_EVENT_MAX; event++)
@@ -174,8 +173,7 @@ ATF_TC_BODY(every_pair, tc)
 }
 
 /* After the handshake has ended, no event has any effect. */
-ATF_TC_WITHOUT_HEAD(ends_are_final);
-ATF_TC_BODY(ends_are_final, tc)
+TEST(ends_are_final)
 {
 	for (int from = HANDSHAKE3_UP; from < HANDSHAKE3_STATE_MAX; from++)
 		for (int event = 0; event < HANDSHAKE3_EVENT_MAX; event++) {
@@ -198,8 +196,7 @@ ATF_TC_BODY(ends_are_final, tc)
  * parent gives as the reason. We send the peer this number only if it is in the
  * range from KX3_PASSWORD to KX3_REJECT_MAX.
  */
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	for (unsigned result = 0; result < 256; result++) {
 		uint8_t byte = (uint8_t)result;
@@ -224,8 +221,7 @@ ATF_TC_BODY(refusals, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(rejections);
-ATF_TC_BODY(rejections, tc)
+TEST(rejections)
 {
 	for (unsigned reason = 0; reason < 256; reason++) {
 		uint8_t body[2] = {0xff, (uint8_t)reason};
@@ -246,8 +242,7 @@ ATF_TC_BODY(rejections, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(hellos);
-ATF_TC_BODY(hellos, tc)
+TEST(hellos)
 {
 	uint8_t hello[HELLO_MAX] = {0};
 	struct imsg_kx3_start start;
@@ -286,8 +281,7 @@ ATF_TC_BODY(hellos, tc)
  * message's length and the state of the handshake. A message that is too long
  * causes HANDSHAKE3_GOT_OTHER.
  */
-ATF_TC_WITHOUT_HEAD(classes);
-ATF_TC_BODY(classes, tc)
+TEST(classes)
 {
 	static uint8_t body[HANDSHAKE3_FEATURES_MAX + 1];
 	struct handshake3 hs;
@@ -318,22 +312,9 @@ ATF_TC_BODY(classes, tc)
 	    handshake3_classify(&hs, body, HELLO_MAX + 1));
 }
 
-ATF_TC_WITHOUT_HEAD(causes);
-ATF_TC_BODY(causes, tc)
+TEST(causes)
 {
 	for (int i = 1; i < HANDSHAKE3_REASON_MAX; i++)
 		ATF_CHECK(
 		    handshake3_cause((enum handshake3_reason)i) != CAUSE_NONE);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, every_pair);
-	ATF_TP_ADD_TC(tp, ends_are_final);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, rejections);
-	ATF_TP_ADD_TC(tp, hellos);
-	ATF_TP_ADD_TC(tp, classes);
-	ATF_TP_ADD_TC(tp, causes);
-	return atf_no_error();
 }

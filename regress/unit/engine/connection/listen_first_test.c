@@ -5,10 +5,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/features.h"
 #include "weaved/engine/connection/wire.h"
 
@@ -94,8 +94,7 @@ check_mute(int fd, enum cause cause)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(silent_before_the_peer);
-ATF_TC_BODY(silent_before_the_peer, tc)
+TEST(silent_before_the_peer)
 {
 	uint8_t key[32];
 	int fd;
@@ -105,8 +104,7 @@ ATF_TC_BODY(silent_before_the_peer, tc)
 	check_mute(fd, CAUSE_NONE);
 }
 
-ATF_TC_WITHOUT_HEAD(speaks_after_the_peer);
-ATF_TC_BODY(speaks_after_the_peer, tc)
+TEST(speaks_after_the_peer)
 {
 	uint8_t key[32], length[4], box[2048], nonce[24] = {0x40};
 	int fd;
@@ -129,8 +127,7 @@ ATF_TC_BODY(speaks_after_the_peer, tc)
  * If the parent is too busy for a key exchange, the node asks it again, and the
  * dialling peer waits.
  */
-ATF_TC_WITHOUT_HEAD(waits_for_its_turn);
-ATF_TC_BODY(waits_for_its_turn, tc)
+TEST(waits_for_its_turn)
 {
 	uint8_t intro[INTRO] = "weave\2\2\1", got[INTRO];
 	int fd;
@@ -147,8 +144,7 @@ ATF_TC_BODY(waits_for_its_turn, tc)
 }
 
 /* If the parent stays busy, the peer gets only our header. */
-ATF_TC_WITHOUT_HEAD(turn_never_comes);
-ATF_TC_BODY(turn_never_comes, tc)
+TEST(turn_never_comes)
 {
 	uint8_t intro[INTRO] = "weave\2\2\1", got[INTRO];
 	int fd;
@@ -166,8 +162,7 @@ ATF_TC_BODY(turn_never_comes, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(mute_on_wrong_password);
-ATF_TC_BODY(mute_on_wrong_password, tc)
+TEST(mute_on_wrong_password)
 {
 	uint8_t key[32];
 	int fd;
@@ -178,8 +173,7 @@ ATF_TC_BODY(mute_on_wrong_password, tc)
 	check_mute(fd, CAUSE_PASSWORD);
 }
 
-ATF_TC_WITHOUT_HEAD(mute_on_rubbish);
-ATF_TC_BODY(mute_on_rubbish, tc)
+TEST(mute_on_rubbish)
 {
 	uint8_t key[32];
 	int fd;
@@ -190,8 +184,7 @@ ATF_TC_BODY(mute_on_rubbish, tc)
 	check_mute(fd, CAUSE_BAD_FEATURES);
 }
 
-ATF_TC_WITHOUT_HEAD(mute_on_long_frame);
-ATF_TC_BODY(mute_on_long_frame, tc)
+TEST(mute_on_long_frame)
 {
 	static const uint8_t text[WIRE_FIRST_FRAME_MAX];
 	uint8_t key[32];
@@ -207,8 +200,7 @@ ATF_TC_BODY(mute_on_long_frame, tc)
  * After an error a connection stays open and silent, to tell a stranger
  * nothing. It can be closed at any time to make room for others.
  */
-ATF_TC_WITHOUT_HEAD(mute_gives_way);
-ATF_TC_BODY(mute_gives_way, tc)
+TEST(mute_gives_way)
 {
 	uint8_t intro[INTRO + WIRE_LENGTH_LEN] = "weave\2\2\1";
 	size_t closed = 0;
@@ -230,8 +222,7 @@ ATF_TC_BODY(mute_gives_way, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(with_one_that_speaks_first);
-ATF_TC_BODY(with_one_that_speaks_first, tc)
+TEST(with_one_that_speaks_first)
 {
 	size_t dialler;
 
@@ -246,8 +237,7 @@ ATF_TC_BODY(with_one_that_speaks_first, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(two_that_listen_time_out);
-ATF_TC_BODY(two_that_listen_time_out, tc)
+TEST(two_that_listen_time_out)
 {
 	setup();
 	net.nodes[1].password = "s3cr3t";
@@ -258,19 +248,4 @@ ATF_TC_BODY(two_that_listen_time_out, tc)
 	ATF_CHECK(node_has_cause(&net, 0, CAUSE_TIMEOUT));
 	ATF_CHECK(node_has_cause(&net, 1, CAUSE_TIMEOUT));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, silent_before_the_peer);
-	ATF_TP_ADD_TC(tp, speaks_after_the_peer);
-	ATF_TP_ADD_TC(tp, waits_for_its_turn);
-	ATF_TP_ADD_TC(tp, turn_never_comes);
-	ATF_TP_ADD_TC(tp, mute_on_wrong_password);
-	ATF_TP_ADD_TC(tp, mute_on_rubbish);
-	ATF_TP_ADD_TC(tp, mute_on_long_frame);
-	ATF_TP_ADD_TC(tp, mute_gives_way);
-	ATF_TP_ADD_TC(tp, with_one_that_speaks_first);
-	ATF_TP_ADD_TC(tp, two_that_listen_time_out);
-	return atf_no_error();
 }

@@ -2,12 +2,12 @@
  * Reauthentication of an established connection: the state machine and its
  * messages, and two mesh nodes with the real key exchange.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/reauth.h"
 #include "weaved/engine/connection/rekey.h"
 #include "weaved/engine/connection/wire.h"
@@ -134,8 +134,7 @@ expected(bool dialled, enum reauth_state state, enum input input)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(every_pair);
-ATF_TC_BODY(every_pair, tc)
+TEST(every_pair)
 {
 	struct reauth reauth;
 	unsigned todo;
@@ -171,8 +170,7 @@ ATF_TC_BODY(every_pair, tc)
  * If the peer refuses a reauthentication, its reason is reported. If the peer
  * sends an invalid share, the connection ends.
  */
-ATF_TC_WITHOUT_HEAD(reasons);
-ATF_TC_BODY(reasons, tc)
+TEST(reasons)
 {
 	struct imsg_reauth_started started = {.result = KX3_SHARE};
 	struct imsg_reauth_finished finished = {.result = KX3_EXPIRED};
@@ -258,8 +256,7 @@ keys_match(void)
  * A connection is reauthenticated every hour. It then gets new keys, which
  * depend on the reauthentication.
  */
-ATF_TC_WITHOUT_HEAD(hourly);
-ATF_TC_BODY(hourly, tc)
+TEST(hourly)
 {
 	unsigned dials, rekeys;
 
@@ -296,8 +293,7 @@ ATF_TC_BODY(hourly, tc)
  * A reauthentication can be requested before it is due, but only by the node
  * that dialled.
  */
-ATF_TC_WITHOUT_HEAD(on_demand);
-ATF_TC_BODY(on_demand, tc)
+TEST(on_demand)
 {
 	struct session_keys before;
 
@@ -328,8 +324,7 @@ ATF_TC_BODY(on_demand, tc)
  * The password is changed on one node after the other, and the connection
  * stays.
  */
-ATF_TC_WITHOUT_HEAD(rotation);
-ATF_TC_BODY(rotation, tc)
+TEST(rotation)
 {
 	unsigned stopped;
 
@@ -363,8 +358,7 @@ ATF_TC_BODY(rotation, tc)
  * The peer refuses the new password, but has it by the time we dial again with
  * the old one. Neither host gives up the old password while a session uses it.
  */
-ATF_TC_WITHOUT_HEAD(second_password);
-ATF_TC_BODY(second_password, tc)
+TEST(second_password)
 {
 	uint32_t old;
 
@@ -393,8 +387,7 @@ ATF_TC_BODY(second_password, tc)
  * its keys, both ends count the failure, and the next attempt follows after a
  * minute.
  */
-ATF_TC_WITHOUT_HEAD(wrong_password);
-ATF_TC_BODY(wrong_password, tc)
+TEST(wrong_password)
 {
 	struct session_keys before;
 
@@ -426,8 +419,7 @@ ATF_TC_BODY(wrong_password, tc)
  * If the parent process answers too late, the re-authentication fails and is
  * repeated. If the parent never answers, the connection ends.
  */
-ATF_TC_WITHOUT_HEAD(slow_parent);
-ATF_TC_BODY(slow_parent, tc)
+TEST(slow_parent)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].kx_slow = true;
@@ -449,8 +441,7 @@ ATF_TC_BODY(slow_parent, tc)
 }
 
 /* There is no rekeying during a reauthentication. */
-ATF_TC_WITHOUT_HEAD(holds_rekey_back);
-ATF_TC_BODY(holds_rekey_back, tc)
+TEST(holds_rekey_back)
 {
 	connect_pair(1000);
 	net.nodes[1].kx_slow = true;
@@ -468,8 +459,7 @@ ATF_TC_BODY(holds_rekey_back, tc)
 }
 
 /* Reauthentication every second works together with rekeying every second. */
-ATF_TC_WITHOUT_HEAD(many);
-ATF_TC_BODY(many, tc)
+TEST(many)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -503,8 +493,7 @@ parent_send(size_t index, uint32_t session, const uint8_t *bytes, uint32_t len)
  * The engine relays messages between the parent processes of two hosts. It
  * accepts any content, but limits the rate.
  */
-ATF_TC_WITHOUT_HEAD(parent_messages);
-ATF_TC_BODY(parent_messages, tc)
+TEST(parent_messages)
 {
 	uint8_t bytes[KX3_MESSAGE_MAX];
 
@@ -532,8 +521,7 @@ ATF_TC_BODY(parent_messages, tc)
 }
 
 /* When a connection ends for any reason, the parent's session ends, too. */
-ATF_TC_WITHOUT_HEAD(sessions_end);
-ATF_TC_BODY(sessions_end, tc)
+TEST(sessions_end)
 {
 	struct sessions *sessions;
 	uint32_t first;
@@ -565,8 +553,7 @@ ATF_TC_BODY(sessions_end, tc)
 }
 
 /* The keys that a rekey makes depend on the reauthentication before it. */
-ATF_TC_WITHOUT_HEAD(strengthens);
-ATF_TC_BODY(strengthens, tc)
+TEST(strengthens)
 {
 	static const uint8_t chain[32] = {1}, th[64] = {2}, ra[32] = {3};
 	uint8_t ask[REKEY_BODY_LEN], answer[REKEY_BODY_LEN];
@@ -593,8 +580,7 @@ ATF_TC_BODY(strengthens, tc)
 }
 
 /* If every re-authentication fails, the side that dialled gives up. */
-ATF_TC_WITHOUT_HEAD(overdue);
-ATF_TC_BODY(overdue, tc)
+TEST(overdue)
 {
 	connect_pair(REKEY_INTERVAL);
 	net.nodes[1].password = "another one";
@@ -607,8 +593,7 @@ ATF_TC_BODY(overdue, tc)
 }
 
 /* The side that accepted insists, too, if the other one never begins. */
-ATF_TC_WITHOUT_HEAD(left_out);
-ATF_TC_BODY(left_out, tc)
+TEST(left_out)
 {
 	connect_pair(REKEY_INTERVAL);
 	reauth_init(&mesh_connection(net.nodes[0].mesh, CONN)->reauth, true,
@@ -621,8 +606,7 @@ ATF_TC_BODY(left_out, tc)
 }
 
 /* The connection lasts while the peer takes hours to get the new password. */
-ATF_TC_WITHOUT_HEAD(slow_rollout);
-ATF_TC_BODY(slow_rollout, tc)
+TEST(slow_rollout)
 {
 	connect_pair(REKEY_INTERVAL);
 	for (size_t i = 0; i < 2; i++) {
@@ -636,25 +620,4 @@ ATF_TC_BODY(slow_rollout, tc)
 	ATF_CHECK_EQ(0, net.nodes[0].stopped + net.nodes[1].stopped);
 	ATF_CHECK_EQ(node_serial("another one"), session_of(1)->keys.serial);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, overdue);
-	ATF_TP_ADD_TC(tp, left_out);
-	ATF_TP_ADD_TC(tp, slow_rollout);
-	ATF_TP_ADD_TC(tp, every_pair);
-	ATF_TP_ADD_TC(tp, reasons);
-	ATF_TP_ADD_TC(tp, hourly);
-	ATF_TP_ADD_TC(tp, on_demand);
-	ATF_TP_ADD_TC(tp, rotation);
-	ATF_TP_ADD_TC(tp, second_password);
-	ATF_TP_ADD_TC(tp, wrong_password);
-	ATF_TP_ADD_TC(tp, slow_parent);
-	ATF_TP_ADD_TC(tp, holds_rekey_back);
-	ATF_TP_ADD_TC(tp, many);
-	ATF_TP_ADD_TC(tp, parent_messages);
-	ATF_TP_ADD_TC(tp, sessions_end);
-	ATF_TP_ADD_TC(tp, strengthens);
-	return atf_no_error();
 }

@@ -1,11 +1,11 @@
 /*
  * Rekeying of an established connection: messages, key chain, times and errors.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/rekey.h"
 #include "weaved/engine/connection/record.h"
 
@@ -82,15 +82,13 @@ rounds(bool aegis)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(keys);
-ATF_TC_BODY(keys, tc)
+TEST(keys)
 {
 	rounds(false);
 	rounds(true);
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	uint8_t ask[REKEY_BODY_LEN], answer[REKEY_BODY_LEN];
 	uint8_t other[REKEY_BODY_LEN], done[REKEY_DONE_LEN];
@@ -137,8 +135,7 @@ ATF_TC_BODY(refusals, tc)
 	ATF_CHECK(!rekey_done(&b, done, sizeof(done)));
 }
 
-ATF_TC_WITHOUT_HEAD(jitter);
-ATF_TC_BODY(jitter, tc)
+TEST(jitter)
 {
 	uint64_t least = UINT64_MAX, most = 0;
 
@@ -155,8 +152,7 @@ ATF_TC_BODY(jitter, tc)
  * Encrypts messages in two epochs. The counter restarts with each epoch, and
  * old messages are not accepted.
  */
-ATF_TC_WITHOUT_HEAD(records);
-ATF_TC_BODY(records, tc)
+TEST(records)
 {
 	static const uint8_t keys[2][32] = {{1}, {2}}, next[32] = {3};
 	uint8_t box[4][WIRE_TAG + 5], text[5];
@@ -225,8 +221,7 @@ same_keys(void)
 /*
  * An idle connection is rekeyed every two minutes, for an hour, and stays up.
  */
-ATF_TC_WITHOUT_HEAD(by_time);
-ATF_TC_BODY(by_time, tc)
+TEST(by_time)
 {
 	uint8_t first[2][WIRE_KEY_LEN];
 	unsigned dials;
@@ -252,8 +247,7 @@ ATF_TC_BODY(by_time, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(every_second);
-ATF_TC_BODY(every_second, tc)
+TEST(every_second)
 {
 	connect_pair(1000);
 	meshes_run(&net, 600000);
@@ -264,8 +258,7 @@ ATF_TC_BODY(every_second, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(by_volume);
-ATF_TC_BODY(by_volume, tc)
+TEST(by_volume)
 {
 	connect_pair(REKEY_INTERVAL);
 	/* Node 1 does not start the rekeying, because it has not dialled. */
@@ -313,14 +306,12 @@ waits(size_t who)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(dialler_waits);
-ATF_TC_BODY(dialler_waits, tc)
+TEST(dialler_waits)
 {
 	waits(0);
 }
 
-ATF_TC_WITHOUT_HEAD(other_waits);
-ATF_TC_BODY(other_waits, tc)
+TEST(other_waits)
 {
 	waits(1);
 }
@@ -329,8 +320,7 @@ ATF_TC_BODY(other_waits, tc)
  * If the peer never rekeys, we send nothing after 180 s and end the connection
  * after 240 s.
  */
-ATF_TC_WITHOUT_HEAD(peer_never_asks);
-ATF_TC_BODY(peer_never_asks, tc)
+TEST(peer_never_asks)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -361,8 +351,7 @@ keep_row(void *arg, uint32_t type, const void *row, size_t len)
 }
 
 /* Keys age while the host sleeps. When the host wakes, it renews them. */
-ATF_TC_WITHOUT_HEAD(slept);
-ATF_TC_BODY(slept, tc)
+TEST(slept)
 {
 	struct ctl_connection row = {0};
 
@@ -397,20 +386,4 @@ ATF_TC_BODY(slept, tc)
 	meshes_run(&net, 1000);
 	ATF_CHECK(net.nodes[1].stopped > 0);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, keys);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, jitter);
-	ATF_TP_ADD_TC(tp, records);
-	ATF_TP_ADD_TC(tp, by_time);
-	ATF_TP_ADD_TC(tp, every_second);
-	ATF_TP_ADD_TC(tp, by_volume);
-	ATF_TP_ADD_TC(tp, dialler_waits);
-	ATF_TP_ADD_TC(tp, other_waits);
-	ATF_TP_ADD_TC(tp, peer_never_asks);
-	ATF_TP_ADD_TC(tp, slept);
-	return atf_no_error();
 }

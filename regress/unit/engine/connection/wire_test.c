@@ -1,8 +1,8 @@
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/connection/wire.h"
 
@@ -51,8 +51,7 @@ check_sealed(const json_t *c, const uint8_t key[WIRE_KEY_LEN], bool outbound)
 	free(out);
 }
 
-ATF_TC_WITHOUT_HEAD(sealed);
-ATF_TC_BODY(sealed, tc)
+TEST(sealed)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	uint8_t key[WIRE_KEY_LEN];
@@ -94,8 +93,7 @@ check_sequence(const json_t *c, const uint8_t key[WIRE_KEY_LEN])
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(open_sequences);
-ATF_TC_BODY(open_sequences, tc)
+TEST(open_sequences)
 {
 	json_t *file = vectors_load("handshake.json"), *c;
 	uint8_t key[WIRE_KEY_LEN];
@@ -108,8 +106,7 @@ ATF_TC_BODY(open_sequences, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(header);
-ATF_TC_BODY(header, tc)
+TEST(header)
 {
 	uint8_t header[WIRE_HEADER_LEN], low, high;
 
@@ -120,12 +117,4 @@ ATF_TC_BODY(header, tc)
 	ATF_CHECK_EQ(high, 2);
 	ATF_CHECK(!wire_header_get((const uint8_t *)"weird\1\2", &low, &high));
 	ATF_CHECK(!wire_header_get((const uint8_t *)"weave\3\2", &low, &high));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, sealed);
-	ATF_TP_ADD_TC(tp, open_sequences);
-	ATF_TP_ADD_TC(tp, header);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * Coalesces frames for the TAP device. Then cuts each result into segments, as
  * the kernel would, and compares them with the original frames.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/coalesce.h"
 #include "weaved/engine/frame/partial.h"
@@ -199,8 +199,7 @@ after(const struct inet_frame *frame)
 	return next;
 }
 
-ATF_TC_WITHOUT_HEAD(joined);
-ATF_TC_BODY(joined, tc)
+TEST(joined)
 {
 	for (int kind = 0; kind < 8; kind++) {
 		struct inet_frame frame = (kind & 1) != 0 ? udp : tcp;
@@ -220,8 +219,7 @@ ATF_TC_BODY(joined, tc)
  * Frames with partial checksums are joined with each other and with frames that
  * have complete ones. The kernel completes those that remain single.
  */
-ATF_TC_WITHOUT_HEAD(partial);
-ATF_TC_BODY(partial, tc)
+TEST(partial)
 {
 	struct inet_frame frame = tcp;
 
@@ -253,8 +251,7 @@ ATF_TC_BODY(partial, tc)
  * A frame of a peer that never sends partial checksums remains as it is, even
  * if its wrong checksum looks like a partial one.
  */
-ATF_TC_WITHOUT_HEAD(not_partial);
-ATF_TC_BODY(not_partial, tc)
+TEST(not_partial)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	size_t len = inet_frame_make(data, &tcp);
@@ -268,8 +265,7 @@ ATF_TC_BODY(not_partial, tc)
 	expect("wrong", 1);
 }
 
-ATF_TC_WITHOUT_HEAD(bounds);
-ATF_TC_BODY(bounds, tc)
+TEST(bounds)
 {
 	struct inet_frame frame = tcp;
 
@@ -320,8 +316,7 @@ ATF_TC_BODY(bounds, tc)
  * Two frames are not coalesced if the second one differs in any of these
  * fields.
  */
-ATF_TC_WITHOUT_HEAD(apart);
-ATF_TC_BODY(apart, tc)
+TEST(apart)
 {
 	static const struct {
 		const char *what;
@@ -391,8 +386,7 @@ ATF_TC_BODY(apart, tc)
 }
 
 /* Frames that cannot be coalesced are written at once and unchanged. */
-ATF_TC_WITHOUT_HEAD(untouched);
-ATF_TC_BODY(untouched, tc)
+TEST(untouched)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	struct inet_frame frame;
@@ -429,8 +423,7 @@ ATF_TC_BODY(untouched, tc)
 	expect("garbage", 60);
 }
 
-ATF_TC_WITHOUT_HEAD(switched_off);
-ATF_TC_BODY(switched_off, tc)
+TEST(switched_off)
 {
 	for (int kind = 0; kind < 4; kind++) {
 		struct inet_frame frame = (kind & 1) != 0 ? udp : tcp;
@@ -447,8 +440,7 @@ ATF_TC_BODY(switched_off, tc)
  * A frame that cannot be coalesced does not overtake the waiting frames of its
  * flow, which are written first.
  */
-ATF_TC_WITHOUT_HEAD(order);
-ATF_TC_BODY(order, tc)
+TEST(order)
 {
 	struct inet_frame frame = tcp;
 
@@ -471,8 +463,7 @@ ATF_TC_BODY(order, tc)
  * A fragment and a padded datagram keep their place among the others of the
  * same flow.
  */
-ATF_TC_WITHOUT_HEAD(order_of_fragments);
-ATF_TC_BODY(order_of_fragments, tc)
+TEST(order_of_fragments)
 {
 	static uint8_t data[INET_FRAME_MAX];
 	struct inet_frame frame = udp;
@@ -499,8 +490,7 @@ ATF_TC_BODY(order_of_fragments, tc)
  * With UDP coalescing off, datagrams between the same hosts do not prevent the
  * coalescing of TCP.
  */
-ATF_TC_WITHOUT_HEAD(between_others);
-ATF_TC_BODY(between_others, tc)
+TEST(between_others)
 {
 	struct inet_frame a = tcp, b = udp;
 
@@ -521,8 +511,7 @@ ATF_TC_BODY(between_others, tc)
  * With more interleaved flows than the table holds, each flow still keeps its
  * order.
  */
-ATF_TC_WITHOUT_HEAD(flows);
-ATF_TC_BODY(flows, tc)
+TEST(flows)
 {
 	struct inet_frame frames[50];
 	size_t seen[50] = {0};
@@ -560,8 +549,7 @@ ATF_TC_BODY(flows, tc)
  * Random flows are mixed and coalesced. Each flow must come out unchanged and
  * in order.
  */
-ATF_TC_WITHOUT_HEAD(random_mix);
-ATF_TC_BODY(random_mix, tc)
+TEST(random_mix)
 {
 	struct inet_frame frames[8];
 
@@ -615,21 +603,4 @@ ATF_TC_BODY(random_mix, tc)
 		}
 		stop();
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, joined);
-	ATF_TP_ADD_TC(tp, partial);
-	ATF_TP_ADD_TC(tp, not_partial);
-	ATF_TP_ADD_TC(tp, bounds);
-	ATF_TP_ADD_TC(tp, apart);
-	ATF_TP_ADD_TC(tp, untouched);
-	ATF_TP_ADD_TC(tp, switched_off);
-	ATF_TP_ADD_TC(tp, order);
-	ATF_TP_ADD_TC(tp, order_of_fragments);
-	ATF_TP_ADD_TC(tp, between_others);
-	ATF_TP_ADD_TC(tp, flows);
-	ATF_TP_ADD_TC(tp, random_mix);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* Congestion marks in frames, and in the packets that carry them. */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/ecn.h"
@@ -24,8 +24,7 @@ make(uint8_t *out, const struct inet_frame *frame, unsigned ecn)
 }
 
 /* RFC 6040, figure 4, with every value of the checksum. */
-ATF_TC_WITHOUT_HEAD(table);
-ATF_TC_BODY(table, tc)
+TEST(table)
 {
 	/* The result for [inner][outer]. */
 	static const unsigned results[4][4] = {
@@ -48,8 +47,7 @@ ATF_TC_BODY(table, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(cut_off);
-ATF_TC_BODY(cut_off, tc)
+TEST(cut_off)
 {
 	make(data, &(struct inet_frame){0}, ECN_ECT0);
 	for (size_t len = 0; len < FRAME_ETHERNET + 20; len++) {
@@ -71,8 +69,7 @@ note(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
 }
 
 /* A peer that would lose the marks gets no packet that may be marked. */
-ATF_TC_WITHOUT_HEAD(sent);
-ATF_TC_BODY(sent, tc)
+TEST(sent)
 {
 	static const struct sleeve_ops ops = {.send = note};
 	static const uint32_t mtu = 1376;
@@ -101,12 +98,4 @@ ATF_TC_BODY(sent, tc)
 		sleeve_free(sleeve);
 	}
 	packet_pool_free(pool);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, table);
-	ATF_TP_ADD_TC(tp, cut_off);
-	ATF_TP_ADD_TC(tp, sent);
-	return atf_no_error();
 }

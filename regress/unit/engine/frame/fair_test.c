@@ -2,9 +2,9 @@
  * The queue of frames, which is shared fairly between flows: which flow is
  * next, and which one loses frames if the queue is full.
  */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/fair.h"
 
@@ -109,8 +109,7 @@ burst(struct inet_frame frame, size_t count)
 	return count;
 }
 
-ATF_TC_WITHOUT_HEAD(order);
-ATF_TC_BODY(order, tc)
+TEST(order)
 {
 	struct inet_frame frame, got;
 	uint32_t expected = 0;
@@ -134,8 +133,7 @@ ATF_TC_BODY(order, tc)
 	stop();
 }
 
-ATF_TC_WITHOUT_HEAD(sparse_first);
-ATF_TC_BODY(sparse_first, tc)
+TEST(sparse_first)
 {
 	struct inet_frame got, sparse = udp;
 
@@ -157,8 +155,7 @@ ATF_TC_BODY(sparse_first, tc)
 	stop();
 }
 
-ATF_TC_WITHOUT_HEAD(shares);
-ATF_TC_BODY(shares, tc)
+TEST(shares)
 {
 	struct inet_frame other = tcp, small = udp, got;
 	size_t bytes[3] = {0};
@@ -186,8 +183,7 @@ ATF_TC_BODY(shares, tc)
  * fair_charge() adds the cost of work that a frame causes elsewhere. A flow
  * whose frames cost ten times as much gets a tenth of the turns.
  */
-ATF_TC_WITHOUT_HEAD(charged);
-ATF_TC_BODY(charged, tc)
+TEST(charged)
 {
 	struct inet_frame other = tcp, got;
 	unsigned mine = 0, others = 0;
@@ -210,8 +206,7 @@ ATF_TC_BODY(charged, tc)
 	stop();
 }
 
-ATF_TC_WITHOUT_HEAD(longest_loses);
-ATF_TC_BODY(longest_loses, tc)
+TEST(longest_loses)
 {
 	struct inet_frame sparse = tcp, got;
 	uint32_t last = 0;
@@ -246,8 +241,7 @@ ATF_TC_BODY(longest_loses, tc)
  * Short frames have their own space in the queue, so that too many long frames
  * do not push them out.
  */
-ATF_TC_WITHOUT_HEAD(room_of_its_kind);
-ATF_TC_BODY(room_of_its_kind, tc)
+TEST(room_of_its_kind)
 {
 	struct inet_frame bulk = tcp, got;
 	size_t left[2] = {0};
@@ -268,8 +262,7 @@ ATF_TC_BODY(room_of_its_kind, tc)
  * A packet is returned to the pool only after fair_done() was called for the
  * last frame inside it.
  */
-ATF_TC_WITHOUT_HEAD(parts);
-ATF_TC_BODY(parts, tc)
+TEST(parts)
 {
 	struct fair_frame got;
 	struct packet *packet;
@@ -303,8 +296,7 @@ ATF_TC_BODY(parts, tc)
 	stop();
 }
 
-ATF_TC_WITHOUT_HEAD(returned);
-ATF_TC_BODY(returned, tc)
+TEST(returned)
 {
 	start();
 	burst(tcp, 20);
@@ -312,8 +304,7 @@ ATF_TC_BODY(returned, tc)
 	stop();
 }
 
-ATF_TC_WITHOUT_HEAD(not_ip);
-ATF_TC_BODY(not_ip, tc)
+TEST(not_ip)
 {
 	struct virtio_net_hdr header = {0};
 	struct fair_frame got;
@@ -333,18 +324,4 @@ ATF_TC_BODY(not_ip, tc)
 	ATF_CHECK(!fair_next(world.fair, &got));
 	fair_done(world.fair);
 	stop();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, order);
-	ATF_TP_ADD_TC(tp, sparse_first);
-	ATF_TP_ADD_TC(tp, shares);
-	ATF_TP_ADD_TC(tp, charged);
-	ATF_TP_ADD_TC(tp, longest_loses);
-	ATF_TP_ADD_TC(tp, room_of_its_kind);
-	ATF_TP_ADD_TC(tp, parts);
-	ATF_TP_ADD_TC(tp, returned);
-	ATF_TP_ADD_TC(tp, not_ip);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * Tests frame classes, IPv4 fragments and ICMP answers with the test vectors of
  * sleeve.json.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/frame.h"
@@ -55,8 +55,7 @@ checksum_right(const uint8_t *p, size_t len)
 	return (sum & 0xffff) + (sum >> 16) == 0xffff;
 }
 
-ATF_TC_WITHOUT_HEAD(classes);
-ATF_TC_BODY(classes, tc)
+TEST(classes)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct frame frame;
@@ -73,8 +72,7 @@ ATF_TC_BODY(classes, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(fragments);
-ATF_TC_BODY(fragments, tc)
+TEST(fragments)
 {
 	json_t *root = vectors_load("sleeve.json"), *c, *part;
 	uint8_t out[2000], *want;
@@ -101,8 +99,7 @@ ATF_TC_BODY(fragments, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(too_big);
-ATF_TC_BODY(too_big, tc)
+TEST(too_big)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	uint8_t out[FRAME_TOO_BIG_MAX], *want;
@@ -143,8 +140,7 @@ answerable(size_t at, uint8_t value)
 }
 
 /* RFC 1122, 3.2.2 */
-ATF_TC_WITHOUT_HEAD(unanswered);
-ATF_TC_BODY(unanswered, tc)
+TEST(unanswered)
 {
 	ATF_CHECK(answerable(0, 0x45));
 	ATF_CHECK(answerable(20, 0)); /* echo reply */
@@ -163,8 +159,7 @@ ATF_TC_BODY(unanswered, tc)
  * longer than the frame. A header that is too short, or whose options do not
  * fit, is not decoded.
  */
-ATF_TC_WITHOUT_HEAD(edges);
-ATF_TC_BODY(edges, tc)
+TEST(edges)
 {
 	uint8_t data[FRAME_ETHERNET + 60] = {[12] = 0x08,
 	    [FRAME_ETHERNET] = 0x4f,
@@ -195,14 +190,4 @@ ATF_TC_BODY(edges, tc)
 	data[FRAME_ETHERNET] = 0x44;
 	frame_decode(&frame);
 	ATF_CHECK_EQ(FRAME_OTHER, frame.class);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, classes);
-	ATF_TP_ADD_TC(tp, fragments);
-	ATF_TP_ADD_TC(tp, too_big);
-	ATF_TP_ADD_TC(tp, unanswered);
-	ATF_TP_ADD_TC(tp, edges);
-	return atf_no_error();
 }

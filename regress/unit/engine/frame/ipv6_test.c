@@ -1,8 +1,8 @@
 /* ICMPv6 "packet too big", and fragments of IPv6 packets. */
-#include <atf-c.h>
 #include <netinet/in.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/frame/ipv6.h"
@@ -50,8 +50,7 @@ check_error(void)
 		    made + 40, 1280 - 40)));
 }
 
-ATF_TC_WITHOUT_HEAD(too_big);
-ATF_TC_BODY(too_big, tc)
+TEST(too_big)
 {
 	MAKE(IPPROTO_UDP, "");
 	ATF_CHECK_EQ(
@@ -77,8 +76,7 @@ ATF_TC_BODY(too_big, tc)
 	ATF_CHECK(!answered());
 }
 
-ATF_TC_WITHOUT_HEAD(multicast);
-ATF_TC_BODY(multicast, tc)
+TEST(multicast)
 {
 	MAKE(IPPROTO_UDP, "");
 	data[0] = data[1] = 0x33;
@@ -92,8 +90,7 @@ ATF_TC_BODY(multicast, tc)
 }
 
 /* No error answers an error or a redirect, whichever headers come before. */
-ATF_TC_WITHOUT_HEAD(errors);
-ATF_TC_BODY(errors, tc)
+TEST(errors)
 {
 	static const struct {
 		uint8_t next;
@@ -121,8 +118,7 @@ ATF_TC_BODY(errors, tc)
 	ATF_CHECK(answered());
 }
 
-ATF_TC_WITHOUT_HEAD(rate);
-ATF_TC_BODY(rate, tc)
+TEST(rate)
 {
 	uint64_t paid = 0;
 	size_t count = 0;
@@ -171,8 +167,7 @@ check_fragments(size_t at, size_t from, const char *header, size_t flags)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(fragments);
-ATF_TC_BODY(fragments, tc)
+TEST(fragments)
 {
 	MAKE(IPPROTO_UDP, "");
 	check_fragments(40, 40, "\x11\1\2\3\4", 0);
@@ -196,8 +191,7 @@ ATF_TC_BODY(fragments, tc)
 	    0x530);
 }
 
-ATF_TC_WITHOUT_HEAD(not_fragmented);
-ATF_TC_BODY(not_fragmented, tc)
+TEST(not_fragmented)
 {
 	MAKE(IPPROTO_UDP, "");
 	ATF_CHECK(ipv6_can_fragment(&frame, LEN - 1));
@@ -208,15 +202,4 @@ ATF_TC_BODY(not_fragmented, tc)
 	ATF_CHECK(!ipv6_can_fragment(&frame, 1200));
 	MAKE(IPPROTO_FRAGMENT, "\x11\0\xff\0"); /* ends beyond 64 KiB */
 	ATF_CHECK(!ipv6_can_fragment(&frame, 1200));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, too_big);
-	ATF_TP_ADD_TC(tp, multicast);
-	ATF_TP_ADD_TC(tp, errors);
-	ATF_TP_ADD_TC(tp, rate);
-	ATF_TP_ADD_TC(tp, fragments);
-	ATF_TP_ADD_TC(tp, not_fragmented);
-	return atf_no_error();
 }

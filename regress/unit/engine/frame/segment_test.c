@@ -2,10 +2,10 @@
  * Large frames are cut into segments, and checksums that were left to the
  * device are computed.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/frame/partial.h"
@@ -107,8 +107,7 @@ check_cut(const struct inet_frame *whole, uint16_t size)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(tcp);
-ATF_TC_BODY(tcp, tc)
+TEST(tcp)
 {
 	struct inet_frame whole = {.id = 0xfffe,
 	    .fragment = DF,
@@ -142,8 +141,7 @@ ATF_TC_BODY(tcp, tc)
  * partial_complete() changes nothing but a partial TCP checksum: not the fields
  * of other frames that look like one, nor bytes after a truncated header.
  */
-ATF_TC_WITHOUT_HEAD(partial_others);
-ATF_TC_BODY(partial_others, tc)
+TEST(partial_others)
 {
 	struct inet_frame frame = {.flags = 0x10, .payload = 40};
 
@@ -175,8 +173,7 @@ ATF_TC_BODY(partial_others, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(source_route);
-ATF_TC_BODY(source_route, tc)
+TEST(source_route)
 {
 	const struct inet_frame whole = {.flags = ACK, .payload = 10000};
 	const size_t ip = 14, tcp = ip + 24, field = tcp + 16;
@@ -209,8 +206,7 @@ ATF_TC_BODY(source_route, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(udp);
-ATF_TC_BODY(udp, tc)
+TEST(udp)
 {
 	struct inet_frame whole = {.udp = true, .id = 5, .payload = 6000};
 
@@ -225,8 +221,7 @@ ATF_TC_BODY(udp, tc)
 }
 
 /* In UDP, checksum 0 means "no checksum", so 0xffff is sent instead. */
-ATF_TC_WITHOUT_HEAD(udp_checksum_zero);
-ATF_TC_BODY(udp_checksum_zero, tc)
+TEST(udp_checksum_zero)
 {
 	struct inet_frame whole = {.udp = true, .payload = 4};
 	struct virtio_net_hdr header = inet_frame_header(&whole, 2);
@@ -246,8 +241,7 @@ ATF_TC_BODY(udp_checksum_zero, tc)
 }
 
 /* Headers that the kernel never writes are refused. */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct inet_frame whole = {.flags = ACK, .payload = 3000};
 	struct virtio_net_hdr good = inet_frame_header(&whole, 1000), bad;
@@ -289,8 +283,7 @@ ATF_TC_BODY(refused, tc)
  * The longest frame can be divided even if TCP uses timestamps and its smallest
  * segment size.
  */
-ATF_TC_WITHOUT_HEAD(many);
-ATF_TC_BODY(many, tc)
+TEST(many)
 {
 	struct inet_frame whole = {
 	    .flags = ACK, .options = 3, .payload = 65535 - 20 - 32};
@@ -302,8 +295,7 @@ ATF_TC_BODY(many, tc)
 	ATF_CHECK_EQ(1819, segment_count(&segments));
 }
 
-ATF_TC_WITHOUT_HEAD(complete);
-ATF_TC_BODY(complete, tc)
+TEST(complete)
 {
 	struct virtio_net_hdr header = {0};
 	uint64_t sum;
@@ -345,8 +337,7 @@ ATF_TC_BODY(complete, tc)
  * vectors, with a plain sum, for all alignments and for lengths up to several
  * vectors.
  */
-ATF_TC_WITHOUT_HEAD(checksum);
-ATF_TC_BODY(checksum, tc)
+TEST(checksum)
 {
 	static uint8_t data[300 + 64], copy[300 + 64];
 	uint16_t word;
@@ -383,8 +374,7 @@ ATF_TC_BODY(checksum, tc)
  * checksum_add() does not overflow with the longest frame, nor with the most
  * that it accepts.
  */
-ATF_TC_WITHOUT_HEAD(checksum_long);
-ATF_TC_BODY(checksum_long, tc)
+TEST(checksum_long)
 {
 	static uint8_t data[1 << 19];
 
@@ -394,19 +384,4 @@ ATF_TC_BODY(checksum_long, tc)
 		    UINT64_C(0xffff) * (len / 2), checksum_add(0, data, len));
 	ATF_REQUIRE_EQ(UINT64_C(0xffff) * (sizeof(data) / 2),
 	    checksum_add(0, data, sizeof(data)));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, tcp);
-	ATF_TP_ADD_TC(tp, partial_others);
-	ATF_TP_ADD_TC(tp, source_route);
-	ATF_TP_ADD_TC(tp, udp);
-	ATF_TP_ADD_TC(tp, udp_checksum_zero);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, many);
-	ATF_TP_ADD_TC(tp, complete);
-	ATF_TP_ADD_TC(tp, checksum);
-	ATF_TP_ADD_TC(tp, checksum_long);
-	return atf_no_error();
 }

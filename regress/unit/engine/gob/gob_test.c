@@ -1,9 +1,9 @@
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/gob/gob.h"
 #include "weaved/engine/topology/topology.h"
@@ -74,8 +74,7 @@ check_primitive(struct gob_decoder *dec, const struct gob_schema *schema,
  * A decoded value is encoded to the same bytes again. The decoder refuses to
  * decode floats, which no message contains.
  */
-ATF_TC_WITHOUT_HEAD(primitives);
-ATF_TC_BODY(primitives, tc)
+TEST(primitives)
 {
 	json_t *file = vectors_load("gob.json"), *cases, *c;
 	struct gob_decoder dec;
@@ -141,8 +140,7 @@ decode_map(const uint8_t *stream, size_t len)
 	return map;
 }
 
-ATF_TC_WITHOUT_HEAD(string_maps);
-ATF_TC_BODY(string_maps, tc)
+TEST(string_maps)
 {
 	json_t *file = vectors_load("gob.json"), *c, *map;
 	json_t *want, *value;
@@ -221,8 +219,7 @@ check_record(const json_t *want, const struct topology_record *got)
  * Streams that a decoder must accept, and others that it must refuse
  * (docs/protocol-weave.md 5.5).
  */
-ATF_TC_WITHOUT_HEAD(tolerance);
-ATF_TC_BODY(tolerance, tc)
+TEST(tolerance)
 {
 	json_t *file = vectors_load("gob.json"), *c;
 	struct topology_record *records;
@@ -270,8 +267,7 @@ static const struct gob_schema outer_schema = {
  * A present but empty map differs from a missing one, see
  * docs/protocol-weave.md 5.3.
  */
-ATF_TC_WITHOUT_HEAD(empty_map);
-ATF_TC_BODY(empty_map, tc)
+TEST(empty_map)
 {
 	struct gob_encoder enc;
 	struct gob_decoder dec;
@@ -333,8 +329,7 @@ check_refused(const char *hex, const char *error)
 	free(stream);
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	check_refused("04ff820000", "undefined type");
 	check_refused("0eff81040102ff8200010c010c00000eff81040102ff8200"
@@ -354,8 +349,7 @@ ATF_TC_BODY(refusals, tc)
  * of the same name. If the decoder compared all of them, it would need minutes
  * for these few kilobytes.
  */
-ATF_TC_WITHOUT_HEAD(repeated_fields);
-ATF_TC_BODY(repeated_fields, tc)
+TEST(repeated_fields)
 {
 	static struct gob_field fields[5][100];
 	static struct gob_schema sent[5], known[5];
@@ -428,8 +422,7 @@ decoding_time(unsigned n)
  * A long definition must cost time only once, and not again with each short
  * value of that type.
  */
-ATF_TC_WITHOUT_HEAD(many_values);
-ATF_TC_BODY(many_values, tc)
+TEST(many_values)
 {
 	double few = decoding_time(1), many = decoding_time(GOB_FIELDS_MAX);
 
@@ -438,8 +431,7 @@ ATF_TC_BODY(many_values, tc)
 }
 
 /* A type that contains itself is followed only to a limited depth. */
-ATF_TC_WITHOUT_HEAD(depth);
-ATF_TC_BODY(depth, tc)
+TEST(depth)
 {
 	/*
 	 * Type 65 is a struct of A (type 66) and B. Type 66 is a slice whose
@@ -477,17 +469,4 @@ ATF_TC_BODY(depth, tc)
 	ATF_CHECK_EQ(gob_decode_field(&dec, &st, &field), -1);
 	ATF_REQUIRE(dec.error != NULL);
 	ATF_CHECK_STREQ(dec.error, "nested too deeply");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, primitives);
-	ATF_TP_ADD_TC(tp, string_maps);
-	ATF_TP_ADD_TC(tp, tolerance);
-	ATF_TP_ADD_TC(tp, empty_map);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, repeated_fields);
-	ATF_TP_ADD_TC(tp, many_values);
-	ATF_TP_ADD_TC(tp, depth);
-	return atf_no_error();
 }

@@ -1,9 +1,8 @@
 /* If addresses are scarce, one that any host frees can be had at once. */
 #include <stdio.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define HOSTS 6
 
@@ -58,22 +57,13 @@ pass_around(const char *text, unsigned size)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(range);
-ATF_TC_BODY(range, tc)
+TEST(range)
 {
 	pass_around("10.32.0.0/24", 254);
 }
 
 /* Hosts with many free addresses outside the subnet deny the request first. */
-ATF_TC_WITHOUT_HEAD(subnet);
-ATF_TC_BODY(subnet, tc)
+TEST(subnet)
 {
 	pass_around("10.32.0.64/26", 62);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, range);
-	ATF_TP_ADD_TC(tp, subnet);
-	return atf_no_error();
 }

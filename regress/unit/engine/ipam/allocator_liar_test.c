@@ -6,9 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/ipam/messages.h"
 
 #define NODES 4
@@ -175,23 +174,14 @@ run(uint64_t seed, bool ring)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(election);
-ATF_TC_BODY(election, tc)
+TEST(election)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		run(seed, false);
 }
 
-ATF_TC_WITHOUT_HEAD(ring);
-ATF_TC_BODY(ring, tc)
+TEST(ring)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		run(seed, true);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, election);
-	ATF_TP_ADD_TC(tp, ring);
-	return atf_no_error();
 }

@@ -3,10 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "common/log.h"
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/ipam/messages.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
@@ -30,8 +29,7 @@ start(size_t n)
 	ipams_start_all(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(rmpeer);
-ATF_TC_BODY(rmpeer, tc)
+TEST(rmpeer)
 {
 	const struct ipam_answer *answer;
 
@@ -54,8 +52,7 @@ ATF_TC_BODY(rmpeer, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(reset);
-ATF_TC_BODY(reset, tc)
+TEST(reset)
 {
 	start(2);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -84,8 +81,7 @@ ATF_TC_BODY(reset, tc)
  * A node passes on a broadcast, together with its own state, only after it has
  * saved what it learnt.
  */
-ATF_TC_WITHOUT_HEAD(relay);
-ATF_TC_BODY(relay, tc)
+TEST(relay)
 {
 	const uint8_t *data;
 	size_t len;
@@ -114,8 +110,7 @@ ATF_TC_BODY(relay, tc)
  * has a route to the owner. It asks the owner soon after, not only at the next
  * tick. A claim is not given up sooner for that.
  */
-ATF_TC_WITHOUT_HEAD(route_comes_late);
-ATF_TC_BODY(route_comes_late, tc)
+TEST(route_comes_late)
 {
 	struct ipam *ipam;
 	const uint8_t *data;
@@ -150,8 +145,7 @@ ATF_TC_BODY(route_comes_late, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(nonsense);
-ATF_TC_BODY(nonsense, tc)
+TEST(nonsense)
 {
 	start(1);
 	ipam_receive(net.nodes[0].ipam, PEERNAME_UNKNOWN,
@@ -169,8 +163,7 @@ ATF_TC_BODY(nonsense, tc)
  * Later it gets back, one by one, those that its pods use, unless another peer
  * uses them now.
  */
-ATF_TC_WITHOUT_HEAD(removed_alive);
-ATF_TC_BODY(removed_alive, tc)
+TEST(removed_alive)
 {
 	uint32_t x, y, twice;
 	struct ctl_ipam status;
@@ -215,8 +208,7 @@ ATF_TC_BODY(removed_alive, tc)
  * If two peers take over the same range at the same time, both keep the
  * addresses that they have allocated from it.
  */
-ATF_TC_WITHOUT_HEAD(removed_twice);
-ATF_TC_BODY(removed_twice, tc)
+TEST(removed_twice)
 {
 	uint32_t a, b;
 
@@ -246,8 +238,7 @@ ATF_TC_BODY(removed_twice, tc)
  * Two rings were created separately. If one is unused, it is discarded; if both
  * are in use, the conflict is reported, too.
  */
-ATF_TC_WITHOUT_HEAD(two_rings);
-ATF_TC_BODY(two_rings, tc)
+TEST(two_rings)
 {
 	ipams_init(&net, 3, 1);
 	for (size_t i = 0; i < 3; i++) {
@@ -272,8 +263,7 @@ ATF_TC_BODY(two_rings, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(another_range);
-ATF_TC_BODY(another_range, tc)
+TEST(another_range)
 {
 	ipams_init(&net, 2, 1);
 	net.nodes[0].conf.count = net.nodes[1].conf.count = 1;
@@ -298,8 +288,7 @@ ATF_TC_BODY(another_range, tc)
  * Addresses found in use on the host are neither allocated nor donated, whether
  * the ring exists yet or not.
  */
-ATF_TC_WITHOUT_HEAD(in_use);
-ATF_TC_BODY(in_use, tc)
+TEST(in_use)
 {
 	static const struct ipam_in_use list[] = {{"port:a", A(1), 24},
 	    {"port:b", A(3), 24}, {"port:c", A(200), 24},
@@ -347,8 +336,7 @@ ATF_TC_BODY(in_use, tc)
  * its address in use. The nodes whose port is gone release the address, so that
  * no conflict stays. Other addresses without a port are kept.
  */
-ATF_TC_WITHOUT_HEAD(port_gone);
-ATF_TC_BODY(port_gone, tc)
+TEST(port_gone)
 {
 	static const struct ipam_in_use vm = {"port:vm", A(9), 24};
 	uint64_t conflicts;
@@ -379,20 +367,4 @@ ATF_TC_BODY(port_gone, tc)
 			    at == 2 ? 129 : 128, ipams_owned(&net, 0, 1));
 		ipams_free(&net);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rmpeer);
-	ATF_TP_ADD_TC(tp, reset);
-	ATF_TP_ADD_TC(tp, relay);
-	ATF_TP_ADD_TC(tp, route_comes_late);
-	ATF_TP_ADD_TC(tp, nonsense);
-	ATF_TP_ADD_TC(tp, removed_alive);
-	ATF_TP_ADD_TC(tp, removed_twice);
-	ATF_TP_ADD_TC(tp, two_rings);
-	ATF_TP_ADD_TC(tp, another_range);
-	ATF_TP_ADD_TC(tp, in_use);
-	ATF_TP_ADD_TC(tp, port_gone);
-	return atf_no_error();
 }

@@ -6,9 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define NODES 5
 #define IDS 24 /* number of clients that ask each node for addresses */
@@ -274,12 +273,7 @@ play(uint64_t seed, unsigned operations)
 	ipams_free(&net);
 }
 
-ATF_TC(long_lives);
-ATF_TC_HEAD(long_lives, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(long_lives, tc)
+TEST_WITH(long_lives, "timeout", "300")
 {
 	for (uint64_t seed = 1; seed < 3; seed++) {
 		play(seed, OPERATIONS);
@@ -293,20 +287,8 @@ ATF_TC_BODY(long_lives, tc)
  * Errors are most likely while the ring is created, so run many short
  * simulations.
  */
-ATF_TC(beginnings);
-ATF_TC_HEAD(beginnings, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "300");
-}
-ATF_TC_BODY(beginnings, tc)
+TEST_WITH(beginnings, "timeout", "300")
 {
 	for (uint64_t seed = 2; seed < 52; seed++)
 		play(seed, 1000);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, long_lives);
-	ATF_TP_ADD_TC(tp, beginnings);
-	return atf_no_error();
 }

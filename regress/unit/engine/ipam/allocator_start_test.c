@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/ipam/messages.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
@@ -33,8 +32,7 @@ roll_back(void)
 	ipams_start(&net, 0);
 }
 
-ATF_TC_WITHOUT_HEAD(rolled_back);
-ATF_TC_BODY(rolled_back, tc)
+TEST(rolled_back)
 {
 	roll_back();
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_POD, "y", (struct subnet){0},
@@ -51,8 +49,7 @@ ATF_TC_BODY(rolled_back, tc)
 }
 
 /* An old ring with higher versions would take gifts back from their owners. */
-ATF_TC_WITHOUT_HEAD(versions_stay);
-ATF_TC_BODY(versions_stay, tc)
+TEST(versions_stay)
 {
 	struct ipam_state state;
 	const uint8_t *data;
@@ -69,8 +66,7 @@ ATF_TC_BODY(versions_stay, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	uint64_t begun;
 
@@ -92,8 +88,7 @@ ATF_TC_BODY(alone, tc)
 }
 
 /* The file of the addresses is damaged, or that of the host's name. */
-ATF_TC_WITHOUT_HEAD(former_member);
-ATF_TC_BODY(former_member, tc)
+TEST(former_member)
 {
 	struct ipam_node *node = &net.nodes[0];
 
@@ -132,8 +127,7 @@ ATF_TC_BODY(former_member, tc)
 }
 
 /* A host that cannot save denies requests at once, so that others are asked. */
-ATF_TC_WITHOUT_HEAD(full_donor);
-ATF_TC_BODY(full_donor, tc)
+TEST(full_donor)
 {
 	uint64_t begun;
 
@@ -145,14 +139,4 @@ ATF_TC_BODY(full_donor, tc)
 	ATF_CHECK_EQ(begun, net.now);
 	ATF_CHECK_EQ(1, ipams_counter(&net, 0, "ipam.donations"));
 	ipams_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rolled_back);
-	ATF_TP_ADD_TC(tp, versions_stay);
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, former_member);
-	ATF_TP_ADD_TC(tp, full_donor);
-	return atf_no_error();
 }

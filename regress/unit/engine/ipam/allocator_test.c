@@ -3,10 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "common/log.h"
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/ipam/messages.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
@@ -28,8 +27,7 @@ start(size_t n)
 	ipams_start_all(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	start(1);
 	ATF_CHECK_EQ(CTL_IPAM_IDLE, ipams_status(&net, 0).state);
@@ -67,8 +65,7 @@ allocate_by_hand(const char *id)
  * have no port on the bridge. It keeps addresses that were allocated recently
  * or by hand, and those that belong to a port on the bridge.
  */
-ATF_TC_WITHOUT_HEAD(reclaim);
-ATF_TC_BODY(reclaim, tc)
+TEST(reclaim)
 {
 	struct ipam_node *node = &net.nodes[0];
 
@@ -117,8 +114,7 @@ ATF_TC_BODY(reclaim, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(consensus);
-ATF_TC_BODY(consensus, tc)
+TEST(consensus)
 {
 	start(3);
 	ATF_CHECK_EQ(A(1), ipams_allocate(&net, 0, "x"));
@@ -138,8 +134,7 @@ ATF_TC_BODY(consensus, tc)
 }
 
 /* Of three nodes, one alone is no quorum, but two are. */
-ATF_TC_WITHOUT_HEAD(quorum);
-ATF_TC_BODY(quorum, tc)
+TEST(quorum)
 {
 	ipams_init(&net, 3, 1);
 	ipams_start(&net, 0);
@@ -176,8 +171,7 @@ write_pending(void *arg, uint32_t type, const void *data, size_t len)
 	strlcat(arg, text, 128);
 }
 
-ATF_TC_WITHOUT_HEAD(pending);
-ATF_TC_BODY(pending, tc)
+TEST(pending)
 {
 	char text[128] = "";
 	struct ipam *ipam;
@@ -198,8 +192,7 @@ ATF_TC_BODY(pending, tc)
  * If the number of nodes is not configured, the quorum is a majority of this
  * node and the peers that it dials.
  */
-ATF_TC_WITHOUT_HEAD(guessed_quorum);
-ATF_TC_BODY(guessed_quorum, tc)
+TEST(guessed_quorum)
 {
 	ipams_init(&net, 3, 1);
 	for (size_t i = 0; i < 3; i++) {
@@ -214,8 +207,7 @@ ATF_TC_BODY(guessed_quorum, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(seeds);
-ATF_TC_BODY(seeds, tc)
+TEST(seeds)
 {
 	ipams_init(&net, 2, 1);
 	for (size_t i = 0; i < 2; i++) {
@@ -239,8 +231,7 @@ ATF_TC_BODY(seeds, tc)
  * An observer is a node that never creates the ring. If it needs an address,
  * the other nodes create the ring, and divide all addresses among themselves.
  */
-ATF_TC_WITHOUT_HEAD(observer);
-ATF_TC_BODY(observer, tc)
+TEST(observer)
 {
 	ipams_init(&net, 3, 1);
 	net.nodes[2].conf.init = IPAM_INIT_OBSERVER;
@@ -264,8 +255,7 @@ ATF_TC_BODY(observer, tc)
  * One node can allocate all 254 addresses, including those that other nodes
  * owned, but no more.
  */
-ATF_TC_WITHOUT_HEAD(donation);
-ATF_TC_BODY(donation, tc)
+TEST(donation)
 {
 	bool seen[256] = {false};
 	char id[16];
@@ -293,8 +283,7 @@ ATF_TC_BODY(donation, tc)
  * A request that waits for a free address is answered when another client
  * releases one.
  */
-ATF_TC_WITHOUT_HEAD(waits_for_release);
-ATF_TC_BODY(waits_for_release, tc)
+TEST(waits_for_release)
 {
 	struct subnet small;
 	uint32_t request;
@@ -319,8 +308,7 @@ ATF_TC_BODY(waits_for_release, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_requests);
-ATF_TC_BODY(bad_requests, tc)
+TEST(bad_requests)
 {
 	struct subnet subnet;
 
@@ -342,8 +330,7 @@ ATF_TC_BODY(bad_requests, tc)
  * A change is saved to disk before the client gets its answer and before other
  * nodes learn of it.
  */
-ATF_TC_WITHOUT_HEAD(disk_first);
-ATF_TC_BODY(disk_first, tc)
+TEST(disk_first)
 {
 	struct subnet none = {0};
 
@@ -376,8 +363,7 @@ ATF_TC_BODY(disk_first, tc)
  * Even if a donor is killed before its donation is saved, no address belongs to
  * both the donor and the receiver.
  */
-ATF_TC_WITHOUT_HEAD(donor_dies);
-ATF_TC_BODY(donor_dies, tc)
+TEST(donor_dies)
 {
 	struct subnet none = {0};
 	uint32_t given;
@@ -444,8 +430,7 @@ old_disk(int pods)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(older_state);
-ATF_TC_BODY(older_state, tc)
+TEST(older_state)
 {
 	for (int pods = 0; pods < 6; pods++)
 		old_disk(pods);
@@ -455,8 +440,7 @@ ATF_TC_BODY(older_state, tc)
  * If the owner of a range gets a second claim before it has saved the result of
  * the first, both succeed.
  */
-ATF_TC_WITHOUT_HEAD(two_claims);
-ATF_TC_BODY(two_claims, tc)
+TEST(two_claims)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE(ipams_allocate(&net, 1, "x") != 0);
@@ -479,8 +463,7 @@ ATF_TC_BODY(two_claims, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(restart);
-ATF_TC_BODY(restart, tc)
+TEST(restart)
 {
 	uint32_t x, y;
 
@@ -498,8 +481,7 @@ ATF_TC_BODY(restart, tc)
 }
 
 /* A node that restarts during the election remembers what it has promised. */
-ATF_TC_WITHOUT_HEAD(restart_in_election);
-ATF_TC_BODY(restart_in_election, tc)
+TEST(restart_in_election)
 {
 	struct subnet none = {0};
 
@@ -532,8 +514,7 @@ ATF_TC_BODY(restart_in_election, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(damaged);
-ATF_TC_BODY(damaged, tc)
+TEST(damaged)
 {
 	start(1);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -558,8 +539,7 @@ ATF_TC_BODY(damaged, tc)
 }
 
 /* If the node's name or the range has changed, the saved state is discarded. */
-ATF_TC_WITHOUT_HEAD(of_another);
-ATF_TC_BODY(of_another, tc)
+TEST(of_another)
 {
 	start(1);
 	ATF_REQUIRE(ipams_allocate(&net, 0, "x") != 0);
@@ -577,8 +557,7 @@ ATF_TC_BODY(of_another, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(claims);
-ATF_TC_BODY(claims, tc)
+TEST(claims)
 {
 	start(2);
 	/*
@@ -606,8 +585,7 @@ ATF_TC_BODY(claims, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(cancelled);
-ATF_TC_BODY(cancelled, tc)
+TEST(cancelled)
 {
 	struct subnet none = {0};
 
@@ -627,8 +605,7 @@ ATF_TC_BODY(cancelled, tc)
  * A container runtime may repeat a request before the first one is answered. If
  * one of the two is cancelled, the other still gets the address.
  */
-ATF_TC_WITHOUT_HEAD(cancelled_of_two);
-ATF_TC_BODY(cancelled_of_two, tc)
+TEST(cancelled_of_two)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct subnet none = {0};
@@ -674,8 +651,7 @@ ATF_TC_BODY(cancelled_of_two, tc)
  * A request is answered only when its address has been saved to disk. If the
  * address is released before that, the request fails.
  */
-ATF_TC_WITHOUT_HEAD(released_meanwhile);
-ATF_TC_BODY(released_meanwhile, tc)
+TEST(released_meanwhile)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct subnet none = {0};
@@ -703,8 +679,7 @@ ATF_TC_BODY(released_meanwhile, tc)
 }
 
 /* Only the owner of an address can deny a claim. */
-ATF_TC_WITHOUT_HEAD(denied_by_another);
-ATF_TC_BODY(denied_by_another, tc)
+TEST(denied_by_another)
 {
 	struct ipam_unicast denial = {
 	    .kind = IPAM_SPACE_DENIED, .range = {A(0), A(256)}};
@@ -728,33 +703,4 @@ ATF_TC_BODY(denied_by_another, tc)
 	ATF_CHECK_EQ(CAUSE_NONE, net.nodes[0].answers[1].refusal.cause);
 	ATF_CHECK_EQ(A(200), ipams_answer(&net, 0, 1)->addr);
 	ipams_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, reclaim);
-	ATF_TP_ADD_TC(tp, consensus);
-	ATF_TP_ADD_TC(tp, quorum);
-	ATF_TP_ADD_TC(tp, pending);
-	ATF_TP_ADD_TC(tp, guessed_quorum);
-	ATF_TP_ADD_TC(tp, seeds);
-	ATF_TP_ADD_TC(tp, observer);
-	ATF_TP_ADD_TC(tp, donation);
-	ATF_TP_ADD_TC(tp, waits_for_release);
-	ATF_TP_ADD_TC(tp, bad_requests);
-	ATF_TP_ADD_TC(tp, disk_first);
-	ATF_TP_ADD_TC(tp, donor_dies);
-	ATF_TP_ADD_TC(tp, older_state);
-	ATF_TP_ADD_TC(tp, two_claims);
-	ATF_TP_ADD_TC(tp, restart);
-	ATF_TP_ADD_TC(tp, restart_in_election);
-	ATF_TP_ADD_TC(tp, damaged);
-	ATF_TP_ADD_TC(tp, of_another);
-	ATF_TP_ADD_TC(tp, claims);
-	ATF_TP_ADD_TC(tp, cancelled);
-	ATF_TP_ADD_TC(tp, cancelled_of_two);
-	ATF_TP_ADD_TC(tp, released_meanwhile);
-	ATF_TP_ADD_TC(tp, denied_by_another);
-	return atf_no_error();
 }

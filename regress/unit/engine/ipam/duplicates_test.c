@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
 
@@ -18,8 +17,7 @@ warnings(size_t i)
 }
 
 /* No pod sends anything, so only the ring makes the address suspect. */
-ATF_TC_WITHOUT_HEAD(silent);
-ATF_TC_BODY(silent, tc)
+TEST(silent)
 {
 	ipams_start_seeded(&net, 3);
 	ipams_plug(&net, 1, "port:lxc", ipams_pod(&net, 0, "weave/eth0/a"));
@@ -35,8 +33,7 @@ ATF_TC_BODY(silent, tc)
  * The reserved address of a virtual router moves to and fro. For a moment both
  * hosts have it.
  */
-ATF_TC_WITHOUT_HEAD(moves);
-ATF_TC_BODY(moves, tc)
+TEST(moves)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE(ipams_claim(&net, 0, "router", A(9)));
@@ -55,8 +52,7 @@ ATF_TC_BODY(moves, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(same_host);
-ATF_TC_BODY(same_host, tc)
+TEST(same_host)
 {
 	ipams_start_seeded(&net, 1);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
@@ -70,12 +66,4 @@ ATF_TC_BODY(same_host, tc)
 	ipams_run(&net, 11000);
 	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_ADDRESS_TWICE_HERE));
 	ipams_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, moves);
-	ATF_TP_ADD_TC(tp, same_host);
-	return atf_no_error();
 }

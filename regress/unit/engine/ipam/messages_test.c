@@ -2,11 +2,11 @@
  * Encodes and decodes the messages of the channel "IPallocation" and compares
  * them with ipam_wire.json.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/ipam_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/ipam/messages.h"
@@ -76,8 +76,7 @@ round_trip(const struct ipam_state *state, struct ipam_state *again)
 	return error;
 }
 
-ATF_TC_WITHOUT_HEAD(states);
-ATF_TC_BODY(states, tc)
+TEST(states)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_state state, again;
@@ -177,8 +176,7 @@ expect_tcp_message(const json_t *item, const uint8_t *body, size_t body_len)
 	free(message);
 }
 
-ATF_TC_WITHOUT_HEAD(unicasts);
-ATF_TC_BODY(unicasts, tc)
+TEST(unicasts)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_unicast unicast, again;
@@ -209,8 +207,7 @@ ATF_TC_BODY(unicasts, tc)
 }
 
 /* A truncated message is an error and leaves nothing to free. */
-ATF_TC_WITHOUT_HEAD(truncated);
-ATF_TC_BODY(truncated, tc)
+TEST(truncated)
 {
 	json_t *root = vectors_load("ipam_wire.json"), *item;
 	struct ipam_unicast unicast;
@@ -265,8 +262,7 @@ decode_range(uint64_t start, uint64_t end)
 	return error;
 }
 
-ATF_TC_WITHOUT_HEAD(range_widths);
-ATF_TC_BODY(range_widths, tc)
+TEST(range_widths)
 {
 	ATF_CHECK(decode_range(1, 2) == NULL);
 	ATF_CHECK(decode_range(0, UINT32_MAX) == NULL);
@@ -279,8 +275,7 @@ ATF_TC_BODY(range_widths, tc)
 }
 
 /* The longest allowed list is accepted, and one element more is refused. */
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	struct ipam_nickname *nicknames;
 	struct ring_entry *entries;
@@ -325,8 +320,7 @@ ATF_TC_BODY(limits, tc)
 	free(nicknames);
 }
 
-ATF_TC_WITHOUT_HEAD(paxos_limits);
-ATF_TC_BODY(paxos_limits, tc)
+TEST(paxos_limits)
 {
 	uint64_t value[PAXOS_NODES_MAX + 1] = {0};
 	struct ipam_state state = {.has_paxos = true}, again;
@@ -360,8 +354,7 @@ ATF_TC_BODY(paxos_limits, tc)
 }
 
 /* A nickname that is too long is truncated. */
-ATF_TC_WITHOUT_HEAD(nickname_cut);
-ATF_TC_BODY(nickname_cut, tc)
+TEST(nickname_cut)
 {
 	static const struct gob_schema map = {
 	    .kind = GOB_MAP, .key = &gob_uint, .elem = &gob_string};
@@ -388,16 +381,4 @@ ATF_TC_BODY(nickname_cut, tc)
 	ATF_CHECK(!state.has_paxos && !state.has_ring);
 	ipam_state_free(&state);
 	gob_encode_free(&enc);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, states);
-	ATF_TP_ADD_TC(tp, unicasts);
-	ATF_TP_ADD_TC(tp, truncated);
-	ATF_TP_ADD_TC(tp, range_widths);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, paxos_limits);
-	ATF_TP_ADD_TC(tp, nickname_cut);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * Replays the consensus in ipam_paxos.json step by step, and tests special
  * cases.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/ipam_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 
@@ -75,8 +75,7 @@ step(struct paxos *paxos, const char *text)
 	ATF_CHECK_EQ(1, paxos_propose(&paxos[from - 1]));
 }
 
-ATF_TC_WITHOUT_HEAD(run);
-ATF_TC_BODY(run, tc)
+TEST(run)
 {
 	json_t *root = vectors_load("ipam_paxos.json"), *item;
 	json_t *uids = vectors_get(root, "node_uids");
@@ -101,8 +100,7 @@ ATF_TC_BODY(run, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(quorum);
-ATF_TC_BODY(quorum, tc)
+TEST(quorum)
 {
 	static const size_t expected[] = {1, 1, 2, 2, 3, 3};
 
@@ -114,8 +112,7 @@ ATF_TC_BODY(quorum, tc)
  * With a quorum of one, a node's own proposal is accepted at once. A quorum of
  * 0 means that the quorum is unknown, so there is no agreement.
  */
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	const struct paxos_claims *agreed;
 	struct paxos paxos;
@@ -142,8 +139,7 @@ send_state(const struct paxos *from, struct paxos *to)
 }
 
 /* A value that a quorum may have accepted is kept in all later proposals. */
-ATF_TC_WITHOUT_HEAD(value_is_kept);
-ATF_TC_BODY(value_is_kept, tc)
+TEST(value_is_kept)
 {
 	const struct paxos_claims *agreed;
 	struct paxos paxos[NODES];
@@ -167,8 +163,7 @@ ATF_TC_BODY(value_is_kept, tc)
 	nodes_free(paxos);
 }
 
-ATF_TC_WITHOUT_HEAD(same_name_twice);
-ATF_TC_BODY(same_name_twice, tc)
+TEST(same_name_twice)
 {
 	struct paxos old, new;
 
@@ -190,8 +185,7 @@ ATF_TC_BODY(same_name_twice, tc)
  * A node corrects claims that others forged in its name. After a few messages,
  * the nodes must agree and send no more corrections.
  */
-ATF_TC_WITHOUT_HEAD(forged);
-ATF_TC_BODY(forged, tc)
+TEST(forged)
 {
 	struct paxos_table table = {0};
 	struct paxos_claims *claims;
@@ -220,8 +214,7 @@ ATF_TC_BODY(forged, tc)
 	nodes_free(paxos);
 }
 
-ATF_TC_WITHOUT_HEAD(hostile);
-ATF_TC_BODY(hostile, tc)
+TEST(hostile)
 {
 	struct paxos_table table = {0};
 	struct paxos_claims *claims;
@@ -248,16 +241,4 @@ ATF_TC_BODY(hostile, tc)
 	ATF_CHECK(!paxos_table_sort(&table));
 	paxos_table_free(&table);
 	paxos_free(&paxos);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, run);
-	ATF_TP_ADD_TC(tp, quorum);
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, value_is_kept);
-	ATF_TP_ADD_TC(tp, same_name_twice);
-	ATF_TP_ADD_TC(tp, forged);
-	ATF_TP_ADD_TC(tp, hostile);
-	return atf_no_error();
 }

@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
 
@@ -25,8 +24,7 @@ release_by_hand(const char *id)
 }
 
 /* A restored file gives the address of a running pod to one that is gone. */
-ATF_TC_WITHOUT_HEAD(restored);
-ATF_TC_BODY(restored, tc)
+TEST(restored)
 {
 	ipams_start_seeded(&net, 1);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/old"));
@@ -41,8 +39,7 @@ ATF_TC_BODY(restored, tc)
 }
 
 /* A foreign port gets its addresses after it has joined the bridge. */
-ATF_TC_WITHOUT_HEAD(foreign);
-ATF_TC_BODY(foreign, tc)
+TEST(foreign)
 {
 	ipams_start_seeded(&net, 2);
 	ipams_plug(&net, 0, "port:lxc", 0);
@@ -62,8 +59,7 @@ ATF_TC_BODY(foreign, tc)
 }
 
 /* A pod gives itself a further address, here one of another host's range. */
-ATF_TC_WITHOUT_HEAD(further);
-ATF_TC_BODY(further, tc)
+TEST(further)
 {
 	ipams_start_seeded(&net, 2);
 	ipams_pod(&net, 0, "weave/eth0/a");
@@ -76,8 +72,7 @@ ATF_TC_BODY(further, tc)
 }
 
 /* After a power cut, this host and others can claim the pods' addresses. */
-ATF_TC_WITHOUT_HEAD(power_cut);
-ATF_TC_BODY(power_cut, tc)
+TEST(power_cut)
 {
 	ipams_start_seeded(&net, 2);
 	ATF_REQUIRE_EQ(A(1), ipams_pod(&net, 0, "weave/eth0/a"));
@@ -96,8 +91,7 @@ ATF_TC_BODY(power_cut, tc)
  * nobody needs it, but not before a pod that is being attached has had its
  * time.
  */
-ATF_TC_WITHOUT_HEAD(deleted_meanwhile);
-ATF_TC_BODY(deleted_meanwhile, tc)
+TEST(deleted_meanwhile)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_pod(&net, 0, "weave/eth0/stays");
@@ -114,8 +108,7 @@ ATF_TC_BODY(deleted_meanwhile, tc)
 }
 
 /* weave-ipam serves containers that are not on the bridge. */
-ATF_TC_WITHOUT_HEAD(unbridged);
-ATF_TC_BODY(unbridged, tc)
+TEST(unbridged)
 {
 	ipams_start_seeded(&net, 1);
 	ipam_allocate(net.nodes[0].ipam, 1, IPAM_UNBRIDGED, "macvlan/eth0/a",
@@ -139,8 +132,7 @@ ATF_TC_BODY(unbridged, tc)
 }
 
 /* The answer to a look arrives after its addresses have changed hands. */
-ATF_TC_WITHOUT_HEAD(late_answer);
-ATF_TC_BODY(late_answer, tc)
+TEST(late_answer)
 {
 	struct ipam_node *node = &net.nodes[0];
 	struct ipam_in_use old[2];
@@ -163,8 +155,7 @@ ATF_TC_BODY(late_answer, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(released_by_hand);
-ATF_TC_BODY(released_by_hand, tc)
+TEST(released_by_hand)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_pod(&net, 0, "weave/eth0/a");
@@ -178,8 +169,7 @@ ATF_TC_BODY(released_by_hand, tc)
 /*
  * On a full disk an operator's release fails, and a runtime's release stands.
  */
-ATF_TC_WITHOUT_HEAD(released_on_full_disk);
-ATF_TC_BODY(released_on_full_disk, tc)
+TEST(released_on_full_disk)
 {
 	ipams_start_seeded(&net, 1);
 	ipams_allocate(&net, 0, "mine");
@@ -191,18 +181,4 @@ ATF_TC_BODY(released_on_full_disk, tc)
 	ATF_CHECK(!ipams_claim(&net, 0, "x", A(1)));
 	ATF_CHECK(ipams_claim(&net, 0, "x", A(2)));
 	ipams_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, restored);
-	ATF_TP_ADD_TC(tp, foreign);
-	ATF_TP_ADD_TC(tp, further);
-	ATF_TP_ADD_TC(tp, power_cut);
-	ATF_TP_ADD_TC(tp, deleted_meanwhile);
-	ATF_TP_ADD_TC(tp, unbridged);
-	ATF_TP_ADD_TC(tp, late_answer);
-	ATF_TP_ADD_TC(tp, released_by_hand);
-	ATF_TP_ADD_TC(tp, released_on_full_disk);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * Tests the IPAM ring with the vectors of ipam_ring.json and with cases that
  * they do not cover.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/ipam_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 
@@ -104,8 +104,7 @@ two(struct ring *ring, uint64_t peer, uint32_t version)
 	add(ring, 0x8000, PEER2, version, 100);
 }
 
-ATF_TC_WITHOUT_HEAD(divide);
-ATF_TC_BODY(divide, tc)
+TEST(divide)
 {
 	json_t *list = section("claim_for_peers"), *item, *peers;
 	struct ip_range ranges[16];
@@ -137,8 +136,7 @@ ATF_TC_BODY(divide, tc)
 	json_decref(list);
 }
 
-ATF_TC_WITHOUT_HEAD(divide_refuses);
-ATF_TC_BODY(divide_refuses, tc)
+TEST(divide_refuses)
 {
 	uint64_t *names = calloc(RING_SEEDS_MAX + 1, sizeof(*names));
 	struct ring ring;
@@ -182,8 +180,7 @@ expect_merge(const json_t *item)
 	space_free(&space);
 }
 
-ATF_TC_WITHOUT_HEAD(merge);
-ATF_TC_BODY(merge, tc)
+TEST(merge)
 {
 	json_t *list = section("merge"), *item;
 	size_t i;
@@ -201,8 +198,7 @@ ATF_TC_BODY(merge, tc)
  * Another peer claims a range of ours that wraps around the end of the ring.
  * The claim is refused as long as we use an address in that range.
  */
-ATF_TC_WITHOUT_HEAD(merge_edges);
-ATF_TC_BODY(merge_edges, tc)
+TEST(merge_edges)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -232,8 +228,7 @@ ATF_TC_BODY(merge_edges, tc)
  * Other peers may have raised the version of a ring entry to the maximum.
  * Changes that the entry's owner makes later must still win.
  */
-ATF_TC_WITHOUT_HEAD(merge_last_version);
-ATF_TC_BODY(merge_last_version, tc)
+TEST(merge_last_version)
 {
 	static const struct {
 		uint32_t theirs, ours;
@@ -272,8 +267,7 @@ ATF_TC_BODY(merge_last_version, tc)
  * Another peer splits our range, which is in use. That is accepted if both
  * parts remain ours.
  */
-ATF_TC_WITHOUT_HEAD(merge_split_for_us);
-ATF_TC_BODY(merge_split_for_us, tc)
+TEST(merge_split_for_us)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -300,8 +294,7 @@ ATF_TC_BODY(merge_split_for_us, tc)
  * Two rings can each be valid and still contradict each other. Merging them
  * must then fail and change nothing.
  */
-ATF_TC_WITHOUT_HEAD(merge_result_checked);
-ATF_TC_BODY(merge_result_checked, tc)
+TEST(merge_result_checked)
 {
 	struct ring ours, theirs;
 	struct space space;
@@ -325,8 +318,7 @@ ATF_TC_BODY(merge_result_checked, tc)
  * A merge fails if the result would have too many tokens. Here, no token is in
  * both rings, so the result would have all tokens of both.
  */
-ATF_TC_WITHOUT_HEAD(merge_limit);
-ATF_TC_BODY(merge_limit, tc)
+TEST(merge_limit)
 {
 	struct ip_range all = {START, START + (1 << 20)};
 	struct ring ours, theirs;
@@ -351,8 +343,7 @@ ATF_TC_BODY(merge_limit, tc)
 	ring_free(&theirs);
 }
 
-ATF_TC_WITHOUT_HEAD(grant);
-ATF_TC_BODY(grant, tc)
+TEST(grant)
 {
 	json_t *list = section("grant"), *item;
 	struct ring ring;
@@ -372,8 +363,7 @@ ATF_TC_BODY(grant, tc)
 	json_decref(list);
 }
 
-ATF_TC_WITHOUT_HEAD(grant_refuses);
-ATF_TC_BODY(grant_refuses, tc)
+TEST(grant_refuses)
 {
 	static const struct ip_range bad[] = {
 	    {START, END}, /* half belongs to another peer */
@@ -400,8 +390,7 @@ ATF_TC_BODY(grant_refuses, tc)
  * If a granted range ends in the middle of an entry, the entry is cut in two,
  * and its free addresses are divided between the two new entries.
  */
-ATF_TC_WITHOUT_HEAD(grant_cuts_free);
-ATF_TC_BODY(grant_cuts_free, tc)
+TEST(grant_cuts_free)
 {
 	struct ring ring;
 
@@ -419,8 +408,7 @@ ATF_TC_BODY(grant_cuts_free, tc)
 	ring_free(&ring);
 }
 
-ATF_TC_WITHOUT_HEAD(transfer);
-ATF_TC_BODY(transfer, tc)
+TEST(transfer)
 {
 	json_t *list = section("transfer"), *item;
 	struct ip_range ranges[16];
@@ -444,8 +432,7 @@ ATF_TC_BODY(transfer, tc)
 	json_decref(list);
 }
 
-ATF_TC_WITHOUT_HEAD(owned_wraps);
-ATF_TC_BODY(owned_wraps, tc)
+TEST(owned_wraps)
 {
 	struct ip_range ranges[4];
 	struct ring ring;
@@ -465,8 +452,7 @@ ATF_TC_BODY(owned_wraps, tc)
 	ring_free(&ring);
 }
 
-ATF_TC_WITHOUT_HEAD(count_free);
-ATF_TC_BODY(count_free, tc)
+TEST(count_free)
 {
 	struct space space;
 	struct ring ring;
@@ -486,23 +472,4 @@ ATF_TC_BODY(count_free, tc)
 	ATF_CHECK(!ring_count_free(&ring, &space));
 	ring_free(&ring);
 	space_free(&space);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, divide);
-	ATF_TP_ADD_TC(tp, divide_refuses);
-	ATF_TP_ADD_TC(tp, merge);
-	ATF_TP_ADD_TC(tp, merge_edges);
-	ATF_TP_ADD_TC(tp, merge_last_version);
-	ATF_TP_ADD_TC(tp, merge_split_for_us);
-	ATF_TP_ADD_TC(tp, merge_result_checked);
-	ATF_TP_ADD_TC(tp, merge_limit);
-	ATF_TP_ADD_TC(tp, grant);
-	ATF_TP_ADD_TC(tp, grant_refuses);
-	ATF_TP_ADD_TC(tp, grant_cuts_free);
-	ATF_TP_ADD_TC(tp, transfer);
-	ATF_TP_ADD_TC(tp, owned_wraps);
-	ATF_TP_ADD_TC(tp, count_free);
-	return atf_no_error();
 }

@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
 
@@ -35,8 +34,7 @@ meet(size_t n, size_t split)
 }
 
 /* A single host joins the mesh's ring, whichever name is lower. */
-ATF_TC_WITHOUT_HEAD(single);
-ATF_TC_BODY(single, tc)
+TEST(single)
 {
 	for (size_t split = 1; split < 3; split++) {
 		size_t single = split == 1 ? 0 : 2;
@@ -53,8 +51,7 @@ ATF_TC_BODY(single, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(smaller_stops);
-ATF_TC_BODY(smaller_stops, tc)
+TEST(smaller_stops)
 {
 	meet(5, 2);
 	for (size_t i = 0; i < 5; i++) {
@@ -73,19 +70,10 @@ ATF_TC_BODY(smaller_stops, tc)
 	ipams_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(equal);
-ATF_TC_BODY(equal, tc)
+TEST(equal)
 {
 	meet(4, 2);
 	for (size_t i = 0; i < 4; i++)
 		ATF_CHECK_EQ(i >= 2, ipams_warnings(&net, i, CAUSE_IPAM_RIVAL));
 	ipams_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, single);
-	ATF_TP_ADD_TC(tp, smaller_stops);
-	ATF_TP_ADD_TC(tp, equal);
-	return atf_no_error();
 }

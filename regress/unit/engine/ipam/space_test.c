@@ -3,10 +3,10 @@
  * ipam_ring.json say which ranges the node must donate to others. Further tests
  * check the store's lists of ranges.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/ipam_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/ipam/space.h"
@@ -63,8 +63,7 @@ own_one(struct space *space, uint32_t start, uint32_t end)
 	ATF_REQUIRE(space_set_owned(space, &(struct ip_range){start, end}, 1));
 }
 
-ATF_TC_WITHOUT_HEAD(block);
-ATF_TC_BODY(block, tc)
+TEST(block)
 {
 	json_t *list = section("biggest_cidr_range"), *item;
 	struct ip_range got;
@@ -87,8 +86,7 @@ ATF_TC_BODY(block, tc)
  * space_block() returns a block that lies inside the chunk and is aligned to
  * its own size. No larger such block exists.
  */
-ATF_TC_WITHOUT_HEAD(block_is_largest);
-ATF_TC_BODY(block_is_largest, tc)
+TEST(block_is_largest)
 {
 	struct ip_range got;
 	uint32_t size, best;
@@ -108,8 +106,7 @@ ATF_TC_BODY(block_is_largest, tc)
 		}
 }
 
-ATF_TC_WITHOUT_HEAD(donate);
-ATF_TC_BODY(donate, tc)
+TEST(donate)
 {
 	json_t *list = section("donate"), *item;
 	struct ip_range wanted, given, expected;
@@ -147,8 +144,7 @@ ATF_TC_BODY(donate, tc)
  * Half of the free addresses are donated. Each chunk has half of them, so one
  * whole chunk is donated: the later one.
  */
-ATF_TC_WITHOUT_HEAD(donate_half);
-ATF_TC_BODY(donate_half, tc)
+TEST(donate_half)
 {
 	static const struct ip_range chunks[] = {{100, 102}, {110, 112}};
 	struct ip_range all = {0, 1000}, given;
@@ -165,8 +161,7 @@ ATF_TC_BODY(donate_half, tc)
 	space_free(&space);
 }
 
-ATF_TC_WITHOUT_HEAD(allocate);
-ATF_TC_BODY(allocate, tc)
+TEST(allocate)
 {
 	struct ip_range subnet = {101, 103};
 	struct space space;
@@ -198,8 +193,7 @@ ATF_TC_BODY(allocate, tc)
  * Released addresses are handed out last, the oldest first. Only the latest of
  * them are remembered.
  */
-ATF_TC_WITHOUT_HEAD(released);
-ATF_TC_BODY(released, tc)
+TEST(released)
 {
 	static const uint32_t order[] = {103, 101, 100, 102};
 	const struct ip_range few = {100, 104}, all = {100, 1000};
@@ -231,8 +225,7 @@ ATF_TC_BODY(released, tc)
 	space_free(&space);
 }
 
-ATF_TC_WITHOUT_HEAD(set_owned);
-ATF_TC_BODY(set_owned, tc)
+TEST(set_owned)
 {
 	static const struct ip_range grown[] = {{90, 105}, {110, 120}};
 	static const struct ip_range unsorted[] = {{10, 20}, {15, 30}};
@@ -277,8 +270,7 @@ expect_model(const struct space *space, const bool *owned, const bool *free)
  * Makes the same random changes to a space and to plain arrays of addresses,
  * and requires that both give the same results.
  */
-ATF_TC_WITHOUT_HEAD(model);
-ATF_TC_BODY(model, tc)
+TEST(model)
 {
 	bool owned[MODEL] = {false}, free[MODEL] = {false};
 	struct ip_range range, given;
@@ -331,8 +323,7 @@ ATF_TC_BODY(model, tc)
  * If every second address is claimed, each claim makes one more free range. At
  * SPACE_RANGES_MAX free ranges, the next claim fails.
  */
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	struct space space;
 	uint32_t used = 0;
@@ -344,18 +335,4 @@ ATF_TC_BODY(limit, tc)
 	ATF_CHECK_EQ((1 << 20) - used,
 	    space_count_free(&space, (struct ip_range){0, 1 << 20}));
 	space_free(&space);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, block);
-	ATF_TP_ADD_TC(tp, block_is_largest);
-	ATF_TP_ADD_TC(tp, donate);
-	ATF_TP_ADD_TC(tp, donate_half);
-	ATF_TP_ADD_TC(tp, allocate);
-	ATF_TP_ADD_TC(tp, released);
-	ATF_TP_ADD_TC(tp, set_owned);
-	ATF_TP_ADD_TC(tp, model);
-	ATF_TP_ADD_TC(tp, limit);
-	return atf_no_error();
 }

@@ -3,9 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/ipams.h"
+#include "regress/lib/test.h"
 
 #define A(n) (UINT32_C(0x0a200000) + (n)) /* 10.32.0.n */
 
@@ -31,8 +30,7 @@ answer(size_t i)
 	return &net.nodes[i].answers[1].answer;
 }
 
-ATF_TC_WITHOUT_HEAD(full_disk);
-ATF_TC_BODY(full_disk, tc)
+TEST(full_disk)
 {
 	ipams_start_seeded(&net, 3);
 	ipams_pod(&net, 0, "weave/eth0/a");
@@ -50,8 +48,7 @@ ATF_TC_BODY(full_disk, tc)
 }
 
 /* The client goes away while the new ring is being written. */
-ATF_TC_WITHOUT_HEAD(cancelled);
-ATF_TC_BODY(cancelled, tc)
+TEST(cancelled)
 {
 	ipams_start_seeded(&net, 2);
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
@@ -73,8 +70,7 @@ drop_to_second(const struct ipams_message *message)
 }
 
 /* The second host seems to be there, but nothing arrives. */
-ATF_TC_WITHOUT_HEAD(silent_heir);
-ATF_TC_BODY(silent_heir, tc)
+TEST(silent_heir)
 {
 	ipams_start_seeded(&net, 3);
 	net.drop = drop_to_second;
@@ -87,8 +83,7 @@ ATF_TC_BODY(silent_heir, tc)
 }
 
 /* The heir is cut off after it has answered the first time. */
-ATF_TC_WITHOUT_HEAD(unconfirmed);
-ATF_TC_BODY(unconfirmed, tc)
+TEST(unconfirmed)
 {
 	ipams_start_seeded(&net, 2);
 	ipam_reset(net.nodes[0].ipam, 1, net.now);
@@ -104,8 +99,7 @@ ATF_TC_BODY(unconfirmed, tc)
 }
 
 /* The dead host has given addresses to a host that has not told us yet. */
-ATF_TC_WITHOUT_HEAD(old_ring);
-ATF_TC_BODY(old_ring, tc)
+TEST(old_ring)
 {
 	ipams_start_seeded(&net, 3);
 	net.nodes[0].group = 1;
@@ -119,8 +113,7 @@ ATF_TC_BODY(old_ring, tc)
 }
 
 /* Three hosts run rmpeer at once, and each wants an address of the dead one. */
-ATF_TC_WITHOUT_HEAD(playbook);
-ATF_TC_BODY(playbook, tc)
+TEST(playbook)
 {
 	const struct subnet last = {A(192), 26};
 
@@ -151,8 +144,7 @@ ATF_TC_BODY(playbook, tc)
 }
 
 /* Hosts that did not hear each other agree before they assign anything. */
-ATF_TC_WITHOUT_HEAD(tie);
-ATF_TC_BODY(tie, tc)
+TEST(tie)
 {
 	ipams_start_seeded(&net, 4);
 	ipams_kill(&net, 3);
@@ -168,8 +160,7 @@ ATF_TC_BODY(tie, tc)
 }
 
 /* A host was installed again, with its old nickname and a new name. */
-ATF_TC_WITHOUT_HEAD(nickname);
-ATF_TC_BODY(nickname, tc)
+TEST(nickname)
 {
 	ipams_start_seeded(&net, 4);
 	ipam_set_nickname(net.nodes[1].ipam, "host3", net.now);
@@ -190,8 +181,7 @@ ATF_TC_BODY(nickname, tc)
 }
 
 /* A host returns after rmpeer, and a pod has the address of its bridge. */
-ATF_TC_WITHOUT_HEAD(returns);
-ATF_TC_BODY(returns, tc)
+TEST(returns)
 {
 	for (size_t pods = 0; pods < 2; pods++) {
 		ipams_start_seeded(&net, 2);
@@ -206,18 +196,4 @@ ATF_TC_BODY(returns, tc)
 		ATF_CHECK_EQ(pods > 0 ? 0 : A(128), net.nodes[1].hidden);
 		ipams_free(&net);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, full_disk);
-	ATF_TP_ADD_TC(tp, cancelled);
-	ATF_TP_ADD_TC(tp, silent_heir);
-	ATF_TP_ADD_TC(tp, unconfirmed);
-	ATF_TP_ADD_TC(tp, old_ring);
-	ATF_TP_ADD_TC(tp, playbook);
-	ATF_TP_ADD_TC(tp, tie);
-	ATF_TP_ADD_TC(tp, nickname);
-	ATF_TP_ADD_TC(tp, returns);
-	return atf_no_error();
 }

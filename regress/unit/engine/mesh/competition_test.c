@@ -10,9 +10,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static struct meshes net;
@@ -78,8 +77,7 @@ until_replaced(void)
  * must report that the name is used twice, and the connection between nodes 0
  * and 1 must never end.
  */
-ATF_TC_WITHOUT_HEAD(copy_is_refused);
-ATF_TC_BODY(copy_is_refused, tc)
+TEST(copy_is_refused)
 {
 	begin(true);
 	node_target(&net, 2, 0);
@@ -98,8 +96,7 @@ ATF_TC_BODY(copy_is_refused, tc)
  * connects to the original. The clone must still give way, because more other
  * peers are connected to the original than to the clone.
  */
-ATF_TC_WITHOUT_HEAD(copy_gives_way);
-ATF_TC_BODY(copy_gives_way, tc)
+TEST(copy_gives_way)
 {
 	begin(false);
 	node_target(&net, 1, 3);
@@ -127,8 +124,7 @@ ATF_TC_BODY(copy_gives_way, tc)
  * Node 2 must dial at most once a second, however many peers refuse it, and
  * must be in the mesh 2 s after node 1 has stopped.
  */
-ATF_TC_WITHOUT_HEAD(name_becomes_free);
-ATF_TC_BODY(name_becomes_free, tc)
+TEST(name_becomes_free)
 {
 	begin(true);
 	node_target(&net, 1, 3);
@@ -153,8 +149,7 @@ ATF_TC_BODY(name_becomes_free, tc)
  * Node 2 is refused as a copy of node 1, and gets the name while node 1
  * reboots. It must give the name back, and the two must not take turns.
  */
-ATF_TC_WITHOUT_HEAD(original_returns);
-ATF_TC_BODY(original_returns, tc)
+TEST(original_returns)
 {
 	uint64_t ended;
 
@@ -184,8 +179,7 @@ ATF_TC_BODY(original_returns, tc)
  * Node 1 is connected to node 0, and its copy to node 3. Each is refused by the
  * other's peer. That makes neither the copy, so no connection may end.
  */
-ATF_TC_WITHOUT_HEAD(member_keeps_name);
-ATF_TC_BODY(member_keeps_name, tc)
+TEST(member_keeps_name)
 {
 	begin(false);
 	node_target(&net, 2, 3);
@@ -200,8 +194,7 @@ ATF_TC_BODY(member_keeps_name, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(dead_peer_is_replaced);
-ATF_TC_BODY(dead_peer_is_replaced, tc)
+TEST(dead_peer_is_replaced)
 {
 	begin(false);
 	vanish(0, 1);
@@ -215,8 +208,7 @@ ATF_TC_BODY(dead_peer_is_replaced, tc)
  * After a peer has restarted, it can connect again without delay, because its
  * system closed the old connection.
  */
-ATF_TC_WITHOUT_HEAD(restarted_peer_is_not_delayed);
-ATF_TC_BODY(restarted_peer_is_not_delayed, tc)
+TEST(restarted_peer_is_not_delayed)
 {
 	begin(false);
 	node_stop(&net, 1);
@@ -227,8 +219,7 @@ ATF_TC_BODY(restarted_peer_is_not_delayed, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(limit_keeps_live_peers);
-ATF_TC_BODY(limit_keeps_live_peers, tc)
+TEST(limit_keeps_live_peers)
 {
 	begin(true);
 	node_target(&net, 3, 0);
@@ -240,8 +231,7 @@ ATF_TC_BODY(limit_keeps_live_peers, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(dead_peer_makes_room);
-ATF_TC_BODY(dead_peer_makes_room, tc)
+TEST(dead_peer_makes_room)
 {
 	begin(false);
 	vanish(0, 1);
@@ -268,8 +258,7 @@ getsockopt(int s, int level, int name, void *value, socklen_t *len)
  * send. An acknowledgement can arrive at any time, even while the mesh looks
  * for a peer that is silent.
  */
-ATF_TC_WITHOUT_HEAD(kernel_changes_its_answer);
-ATF_TC_BODY(kernel_changes_its_answer, tc)
+TEST(kernel_changes_its_answer)
 {
 	begin(false);
 	mesh_connection_to(net.nodes[0].mesh, net.nodes[1].conf.name)
@@ -287,8 +276,7 @@ ATF_TC_BODY(kernel_changes_its_answer, tc)
  * A node at its connection-limit can still dial a new peer, whose connection
  * replaces that of a dead peer.
  */
-ATF_TC_WITHOUT_HEAD(dead_peer_makes_room_to_dial);
-ATF_TC_BODY(dead_peer_makes_room_to_dial, tc)
+TEST(dead_peer_makes_room_to_dial)
 {
 	begin(false);
 	vanish(0, 1);
@@ -322,8 +310,7 @@ begin_full(void)
  * host ends one of its connections to make room for the newcomer. Afterwards,
  * no host dials or ends a connection any more.
  */
-ATF_TC_WITHOUT_HEAD(newcomer_gets_in);
-ATF_TC_BODY(newcomer_gets_in, tc)
+TEST(newcomer_gets_in)
 {
 	uint64_t ended;
 	unsigned dials = 0;
@@ -353,8 +340,7 @@ ATF_TC_BODY(newcomer_gets_in, tc)
  * A host that has reached its connection limit still dials a peer that the
  * operator has just added, if this peer is not in the mesh yet.
  */
-ATF_TC_WITHOUT_HEAD(full_host_dials);
-ATF_TC_BODY(full_host_dials, tc)
+TEST(full_host_dials)
 {
 	begin_full();
 	node_target(&net, 0, MESHES_MAX - 1);
@@ -362,22 +348,4 @@ ATF_TC_BODY(full_host_dials, tc)
 	for (size_t i = 0; i < MESHES_MAX - 1; i++)
 		ATF_CHECK(node_reaches(&net, MESHES_MAX - 1, i));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, copy_is_refused);
-	ATF_TP_ADD_TC(tp, copy_gives_way);
-	ATF_TP_ADD_TC(tp, name_becomes_free);
-	ATF_TP_ADD_TC(tp, original_returns);
-	ATF_TP_ADD_TC(tp, member_keeps_name);
-	ATF_TP_ADD_TC(tp, dead_peer_is_replaced);
-	ATF_TP_ADD_TC(tp, restarted_peer_is_not_delayed);
-	ATF_TP_ADD_TC(tp, limit_keeps_live_peers);
-	ATF_TP_ADD_TC(tp, dead_peer_makes_room);
-	ATF_TP_ADD_TC(tp, dead_peer_makes_room_to_dial);
-	ATF_TP_ADD_TC(tp, kernel_changes_its_answer);
-	ATF_TP_ADD_TC(tp, newcomer_gets_in);
-	ATF_TP_ADD_TC(tp, full_host_dials);
-	return atf_no_error();
 }

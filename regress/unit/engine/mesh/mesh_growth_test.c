@@ -3,12 +3,12 @@
  * the mesh becomes twice as large. They compare two simulated meshes. Each run
  * of a test simulates the same events.
  */
-#include <atf-c.h>
 #include <malloc.h>
 #include <stdlib.h>
 
 #include "common/log.h"
 #include "regress/lib/fakes/simulator.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/topology/routes.h"
 
 #define SMALL 16
@@ -94,8 +94,7 @@ compare(const char *what, struct sim_cost small, struct sim_cost large)
  * many messages. There are twice as many topology records, which are twice as
  * long, so a host may send four times as many bytes.
  */
-ATF_TC_WITHOUT_HEAD(costs);
-ATF_TC_BODY(costs, tc)
+TEST(costs)
 {
 	struct costs small = measure(SMALL), large = measure(LARGE);
 
@@ -141,8 +140,7 @@ make_record(struct topology_record *record, uint64_t name)
 }
 
 /* What a host knows about 1,000 peers fits into its memory. */
-ATF_TC_WITHOUT_HEAD(memory);
-ATF_TC_BODY(memory, tc)
+TEST(memory)
 {
 	size_t before = memory_used(), used;
 	struct topology *topo = topology_new(PEERS + 1, "", 1, lowest, NULL);
@@ -168,8 +166,7 @@ ATF_TC_BODY(memory, tc)
 }
 
 /* A member invents more connections than a host keeps, in several messages. */
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	const uint64_t most = TOPOLOGY_EDGES_MAX / TOPOLOGY_CONNS_MAX;
 	struct topology *topo = topology_new(2 * most, "", 1, lowest, NULL);
@@ -192,8 +189,7 @@ ATF_TC_BODY(limit, tc)
 	topology_free(topo);
 }
 
-ATF_TC_WITHOUT_HEAD(half_is_cut_off);
-ATF_TC_BODY(half_is_cut_off, tc)
+TEST(half_is_cut_off)
 {
 	struct sim sim;
 
@@ -205,13 +201,4 @@ ATF_TC_BODY(half_is_cut_off, tc)
 	sim_divide(&sim, 0);
 	wait_formed(&sim);
 	sim_free(&sim);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, costs);
-	ATF_TP_ADD_TC(tp, half_is_cut_off);
-	ATF_TP_ADD_TC(tp, limit);
-	ATF_TP_ADD_TC(tp, memory);
-	return atf_no_error();
 }

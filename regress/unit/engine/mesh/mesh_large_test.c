@@ -2,10 +2,10 @@
  * Meshes of up to a hundred simulated hosts: how they form, and what happens if
  * there are more hosts than connection-limit allows.
  */
-#include <atf-c.h>
 
 #include "common/log.h"
 #include "regress/lib/fakes/simulator.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define TARGETS 3 /* every host is told to dial the first three hosts */
@@ -85,8 +85,7 @@ check_degrees(uint32_t limit)
  * Hosts do not dial each other at the same time, and not all dial a newcomer at
  * once, so that nearly all key exchanges lead to a connection.
  */
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	const size_t hosts = 30;
 	uint64_t before;
@@ -108,8 +107,7 @@ ATF_TC_BODY(full, tc)
  * On busy machines, key exchanges take long. Hosts must not dial each other
  * meanwhile, because that would make the machines even busier.
  */
-ATF_TC_WITHOUT_HEAD(busy);
-ATF_TC_BODY(busy, tc)
+TEST(busy)
 {
 	const size_t hosts = 30;
 
@@ -123,8 +121,7 @@ ATF_TC_BODY(busy, tc)
  * Three hosts need almost no time to form a mesh, because in such a small mesh
  * no host waits for a random time before it dials.
  */
-ATF_TC_WITHOUT_HEAD(small);
-ATF_TC_BODY(small, tc)
+TEST(small)
 {
 	log_set_level(LOGLEVEL_ERROR);
 	sim_init(&sim, 3, 1);
@@ -162,8 +159,7 @@ looked_at(const struct sim_host *host)
  * If there are more hosts than connection-limit allows, they still reach each
  * other over few hops. Once the mesh has formed, they make no more connections.
  */
-ATF_TC_WITHOUT_HEAD(crowded);
-ATF_TC_BODY(crowded, tc)
+TEST(crowded)
 {
 	uint64_t before;
 
@@ -187,8 +183,7 @@ ATF_TC_BODY(crowded, tc)
  * again. More must follow, so that the first one does not carry all traffic
  * between the halves.
  */
-ATF_TC_WITHOUT_HEAD(divided);
-ATF_TC_BODY(divided, tc)
+TEST(divided)
 {
 	size_t links = 0;
 
@@ -204,14 +199,4 @@ ATF_TC_BODY(divided, tc)
 			links += sim_hops(&sim, i, j) == 1;
 	ATF_CHECK_MSG(links >= 5, "%zu connections between halves", links);
 	sim_free(&sim);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, full);
-	ATF_TP_ADD_TC(tp, busy);
-	ATF_TP_ADD_TC(tp, small);
-	ATF_TP_ADD_TC(tp, crowded);
-	ATF_TP_ADD_TC(tp, divided);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* Frames that go by TCP, because UDP does not pass. */
-#include <atf-c.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define QUEUE_MAX (256u << 10) /* docs/protocol.md 14 */
@@ -28,8 +28,7 @@ begin(void)
 }
 
 /* Nothing else would show soon that the connection has died. */
-ATF_TC_WITHOUT_HEAD(probes);
-ATF_TC_BODY(probes, tc)
+TEST(probes)
 {
 	struct connection *conn = begin();
 	struct mesh *mesh = net.nodes[0].mesh;
@@ -51,8 +50,7 @@ ATF_TC_BODY(probes, tc)
 }
 
 /* Pods that send faster than TCP lose frames, and the connection stays. */
-ATF_TC_WITHOUT_HEAD(queue_limit);
-ATF_TC_BODY(queue_limit, tc)
+TEST(queue_limit)
 {
 	struct connection *conn = begin();
 
@@ -66,11 +64,4 @@ ATF_TC_BODY(queue_limit, tc)
 	ATF_CHECK(node_neighbours(&net, 0, 1));
 	ATF_CHECK_EQ(0, node_counter(&net, 0, "mesh.terminations"));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, probes);
-	ATF_TP_ADD_TC(tp, queue_limit);
-	return atf_no_error();
 }

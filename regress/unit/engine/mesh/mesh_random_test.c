@@ -5,10 +5,10 @@
  */
 #include <string.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define STORIES 100
@@ -224,16 +224,9 @@ tell(unsigned seed)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(whole_again);
-ATF_TC_BODY(whole_again, tc)
+TEST(whole_again)
 {
 	randombytes_set_implementation(&seeded_random);
 	for (unsigned seed = 1; seed <= STORIES; seed++)
 		tell(seed);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, whole_again);
-	return atf_no_error();
 }

@@ -5,15 +5,13 @@
  */
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/connection/connection.h"
 
 static struct meshes net;
 
-ATF_TC_WITHOUT_HEAD(full_mesh);
-ATF_TC_BODY(full_mesh, tc)
+TEST(full_mesh)
 {
 	size_t i;
 
@@ -30,8 +28,7 @@ ATF_TC_BODY(full_mesh, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(stays_up_for_an_hour);
-ATF_TC_BODY(stays_up_for_an_hour, tc)
+TEST(stays_up_for_an_hour)
 {
 	unsigned dials;
 
@@ -49,8 +46,7 @@ ATF_TC_BODY(stays_up_for_an_hour, tc)
  * An idle node wakes only for its heartbeats. Other periodic work is done at
  * the same moments.
  */
-ATF_TC_WITHOUT_HEAD(sleeps);
-ATF_TC_BODY(sleeps, tc)
+TEST(sleeps)
 {
 	uint64_t end, next;
 	unsigned wakes = 0;
@@ -72,8 +68,7 @@ ATF_TC_BODY(sleeps, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(line_relays);
-ATF_TC_BODY(line_relays, tc)
+TEST(line_relays)
 {
 	const uint64_t *hops;
 	size_t i;
@@ -94,8 +89,7 @@ ATF_TC_BODY(line_relays, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(partition_and_heal);
-ATF_TC_BODY(partition_and_heal, tc)
+TEST(partition_and_heal)
 {
 	meshes_start(&net, 3, "s3cr3t");
 	node_target(&net, 1, 0);
@@ -116,8 +110,7 @@ ATF_TC_BODY(partition_and_heal, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(tie_break);
-ATF_TC_BODY(tie_break, tc)
+TEST(tie_break)
 {
 	meshes_start(&net, 2, "s3cr3t");
 	node_target(&net, 0, 1);
@@ -135,8 +128,7 @@ ATF_TC_BODY(tie_break, tc)
  * Both nodes are configured with the other's address and port. They keep one
  * connection and do not dial again.
  */
-ATF_TC_WITHOUT_HEAD(both_dial_by_port);
-ATF_TC_BODY(both_dial_by_port, tc)
+TEST(both_dial_by_port)
 {
 	unsigned stopped, dials;
 
@@ -192,8 +184,7 @@ start_protocols(const char *const protocol[2])
  * has connected from the second. Node 0 still dials the first address from time
  * to time, which does not disturb the connection.
  */
-ATF_TC_WITHOUT_HEAD(second_address);
-ATF_TC_BODY(second_address, tc)
+TEST(second_address)
 {
 	unsigned dials, prepared;
 
@@ -226,8 +217,7 @@ ATF_TC_BODY(second_address, tc)
  * address and dials node 0 from there. A new host gets the old address and does
  * not dial. Node 0 must connect to the new host and stay connected to the peer.
  */
-ATF_TC_WITHOUT_HEAD(address_taken_over);
-ATF_TC_BODY(address_taken_over, tc)
+TEST(address_taken_over)
 {
 	for (size_t i = 0; i < 5; i++) {
 		start_protocols(protocols[i]);
@@ -250,8 +240,7 @@ ATF_TC_BODY(address_taken_over, tc)
  * After a connection is lost, both nodes try to reconnect without delay, no
  * matter which of them dialled before.
  */
-ATF_TC_WITHOUT_HEAD(redial_at_once);
-ATF_TC_BODY(redial_at_once, tc)
+TEST(redial_at_once)
 {
 	meshes_start(&net, 2, "s3cr3t");
 	node_target(&net, 0, 1);
@@ -269,8 +258,7 @@ ATF_TC_BODY(redial_at_once, tc)
  * If a neighbour is lost and returns before the routes are recomputed, the
  * routes through it still work.
  */
-ATF_TC_WITHOUT_HEAD(back_at_once);
-ATF_TC_BODY(back_at_once, tc)
+TEST(back_at_once)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 4; i++) {
@@ -300,8 +288,7 @@ ATF_TC_BODY(back_at_once, tc)
  * A node restarts while the peers behind its neighbour still have its old
  * record. The new record must replace it.
  */
-ATF_TC_WITHOUT_HEAD(restart_behind_relay);
-ATF_TC_BODY(restart_behind_relay, tc)
+TEST(restart_behind_relay)
 {
 	struct mesh_conf conf;
 
@@ -334,8 +321,7 @@ ATF_TC_BODY(restart_behind_relay, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(restart_with_other_uid);
-ATF_TC_BODY(restart_with_other_uid, tc)
+TEST(restart_with_other_uid)
 {
 	struct endpoint at = {.port = MESHES_PORT};
 
@@ -354,8 +340,7 @@ ATF_TC_BODY(restart_with_other_uid, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(name_collision);
-ATF_TC_BODY(name_collision, tc)
+TEST(name_collision)
 {
 	unsigned dials;
 
@@ -376,8 +361,7 @@ ATF_TC_BODY(name_collision, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(self_connection);
-ATF_TC_BODY(self_connection, tc)
+TEST(self_connection)
 {
 	static const char *const versions[] = {"weave", "hardened"};
 
@@ -396,8 +380,7 @@ ATF_TC_BODY(self_connection, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_password_on_both_sides);
-ATF_TC_BODY(wrong_password_on_both_sides, tc)
+TEST(wrong_password_on_both_sides)
 {
 	meshes_init(&net);
 	net.nodes[0].password = "one";
@@ -413,8 +396,7 @@ ATF_TC_BODY(wrong_password_on_both_sides, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(password_on_one_side);
-ATF_TC_BODY(password_on_one_side, tc)
+TEST(password_on_one_side)
 {
 	meshes_init(&net);
 	net.nodes[0].password = "one";
@@ -427,8 +409,7 @@ ATF_TC_BODY(password_on_one_side, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(no_common_overlay);
-ATF_TC_BODY(no_common_overlay, tc)
+TEST(no_common_overlay)
 {
 	meshes_init(&net);
 	strlcpy(net.nodes[1].overlays, "awsvpc", sizeof(net.nodes[1].overlays));
@@ -440,8 +421,7 @@ ATF_TC_BODY(no_common_overlay, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(connection_limit);
-ATF_TC_BODY(connection_limit, tc)
+TEST(connection_limit)
 {
 	meshes_init(&net);
 	net.nodes[0].conf.limit = 1;
@@ -491,8 +471,7 @@ node_clear(size_t index)
  * If a subnet is no longer trusted, its unencrypted connections are replaced by
  * encrypted ones.
  */
-ATF_TC_WITHOUT_HEAD(trust_withdrawn);
-ATF_TC_BODY(trust_withdrawn, tc)
+TEST(trust_withdrawn)
 {
 	struct ipnet subnet = ipnet_from_ipv4(MESHES_NET, 24);
 	size_t i;
@@ -582,8 +561,7 @@ static const struct mesh_channel local_channel = {
  * channel, so it does not pass on a's broadcast, but broadcasts its own state
  * to d.
  */
-ATF_TC_WITHOUT_HEAD(local_channel);
-ATF_TC_BODY(local_channel, tc)
+TEST(local_channel)
 {
 	unsigned before;
 
@@ -627,30 +605,4 @@ ATF_TC_BODY(local_channel, tc)
 	meshes_run(&net, 60000);
 	ATF_CHECK_EQ(1, locals[2].gone);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, local_channel);
-	ATF_TP_ADD_TC(tp, full_mesh);
-	ATF_TP_ADD_TC(tp, stays_up_for_an_hour);
-	ATF_TP_ADD_TC(tp, sleeps);
-	ATF_TP_ADD_TC(tp, line_relays);
-	ATF_TP_ADD_TC(tp, partition_and_heal);
-	ATF_TP_ADD_TC(tp, tie_break);
-	ATF_TP_ADD_TC(tp, both_dial_by_port);
-	ATF_TP_ADD_TC(tp, second_address);
-	ATF_TP_ADD_TC(tp, address_taken_over);
-	ATF_TP_ADD_TC(tp, redial_at_once);
-	ATF_TP_ADD_TC(tp, back_at_once);
-	ATF_TP_ADD_TC(tp, restart_behind_relay);
-	ATF_TP_ADD_TC(tp, restart_with_other_uid);
-	ATF_TP_ADD_TC(tp, name_collision);
-	ATF_TP_ADD_TC(tp, self_connection);
-	ATF_TP_ADD_TC(tp, wrong_password_on_both_sides);
-	ATF_TP_ADD_TC(tp, password_on_one_side);
-	ATF_TP_ADD_TC(tp, no_common_overlay);
-	ATF_TP_ADD_TC(tp, connection_limit);
-	ATF_TP_ADD_TC(tp, trust_withdrawn);
-	return atf_no_error();
 }

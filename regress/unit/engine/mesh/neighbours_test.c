@@ -1,4 +1,5 @@
 /* A neighbour that invents peers or makes false claims harms no other peer. */
+#include "regress/lib/test.h"
 #include "regress/unit/engine/mesh/neighbours_fixture.h"
 
 /* Sends false gossip about node 0, with this UID and version. */
@@ -31,8 +32,7 @@ raw_claim(int fd, uint64_t uid, unsigned version)
  * raises its own version above that. Otherwise other nodes would keep the false
  * record.
  */
-ATF_TC_WITHOUT_HEAD(false_record);
-ATF_TC_BODY(false_record, tc)
+TEST(false_record)
 {
 	int fd;
 
@@ -56,8 +56,7 @@ ATF_TC_BODY(false_record, tc)
  * The records of a peer and of its connections can arrive in separate messages
  * and in any order.
  */
-ATF_TC_WITHOUT_HEAD(peer_before_its_link);
-ATF_TC_BODY(peer_before_its_link, tc)
+TEST(peer_before_its_link)
 {
 	const uint64_t early = UINT64_C(0x0c0000000000);
 	struct mesh *mesh;
@@ -101,8 +100,7 @@ route_outlives(void)
 }
 
 /* Computing routes for invented peers must not use up the node's time. */
-ATF_TC_WITHOUT_HEAD(invented_topology);
-ATF_TC_BODY(invented_topology, tc)
+TEST(invented_topology)
 {
 	const uint64_t invented = UINT64_C(0x0c0000000000);
 	int fd;
@@ -129,8 +127,7 @@ ATF_TC_BODY(invented_topology, tc)
  * A neighbour reports more addresses of invented peers than the node can store.
  * The node must still dial the address of a real peer.
  */
-ATF_TC_WITHOUT_HEAD(invented_addresses);
-ATF_TC_BODY(invented_addresses, tc)
+TEST(invented_addresses)
 {
 	const uint64_t far = UINT64_C(0x0d0000000000);
 	struct topology *topo;
@@ -169,8 +166,7 @@ ATF_TC_BODY(invented_addresses, tc)
  * peer. When that connection is lost, too, the status does not show the first
  * one again.
  */
-ATF_TC_WITHOUT_HEAD(old_failure);
-ATF_TC_BODY(old_failure, tc)
+TEST(old_failure)
 {
 	meshes_init(&net);
 	meshes_start(&net, 2, NULL);
@@ -209,8 +205,7 @@ close_in_handshake(uint32_t from)
  * before the other has read its name. The status does not show that as a
  * failure, whether it happens before or after the other connection is ready.
  */
-ATF_TC_WITHOUT_HEAD(closed_duplicate);
-ATF_TC_BODY(closed_duplicate, tc)
+TEST(closed_duplicate)
 {
 	meshes_init(&net);
 	meshes_start(&net, 2, NULL);
@@ -244,8 +239,7 @@ close_after_key(uint32_t from)
 }
 
 /* With a password, the duplicate may be closed after the key exchange. */
-ATF_TC_WITHOUT_HEAD(closed_duplicate_encrypted);
-ATF_TC_BODY(closed_duplicate_encrypted, tc)
+TEST(closed_duplicate_encrypted)
 {
 	meshes_init(&net);
 	for (size_t i = 0; i < 2; i++) {
@@ -266,8 +260,7 @@ ATF_TC_BODY(closed_duplicate_encrypted, tc)
 }
 
 /* Another host behind the same NAT as a neighbour may still fail. */
-ATF_TC_WITHOUT_HEAD(failure_beside_neighbour);
-ATF_TC_BODY(failure_beside_neighbour, tc)
+TEST(failure_beside_neighbour)
 {
 	for (int connected = 0; connected < 2; connected++) {
 		int fd;
@@ -295,8 +288,7 @@ ATF_TC_BODY(failure_beside_neighbour, tc)
  * The status shows one line for that, and not also the accepted end of the
  * dial.
  */
-ATF_TC_WITHOUT_HEAD(dials_itself);
-ATF_TC_BODY(dials_itself, tc)
+TEST(dials_itself)
 {
 	meshes_init(&net);
 	meshes_start(&net, 1, NULL);
@@ -311,8 +303,7 @@ ATF_TC_BODY(dials_itself, tc)
  * Strangers who connect and then send nothing neither fill the node's table of
  * connections nor keep out an honest peer.
  */
-ATF_TC_WITHOUT_HEAD(half_open_flood);
-ATF_TC_BODY(half_open_flood, tc)
+TEST(half_open_flood)
 {
 	int fds[150];
 	size_t i;
@@ -334,8 +325,7 @@ ATF_TC_BODY(half_open_flood, tc)
  * A node keeps a half-open connection from an address where a peer has
  * authenticated before, even if many other half-open connections arrive.
  */
-ATF_TC_WITHOUT_HEAD(half_open_friend);
-ATF_TC_BODY(half_open_friend, tc)
+TEST(half_open_friend)
 {
 	int fds[400], friend, stranger;
 	uint8_t header[7];
@@ -363,20 +353,4 @@ ATF_TC_BODY(half_open_friend, tc)
 	close(friend);
 	close(stranger);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, false_record);
-	ATF_TP_ADD_TC(tp, peer_before_its_link);
-	ATF_TP_ADD_TC(tp, invented_topology);
-	ATF_TP_ADD_TC(tp, invented_addresses);
-	ATF_TP_ADD_TC(tp, old_failure);
-	ATF_TP_ADD_TC(tp, closed_duplicate);
-	ATF_TP_ADD_TC(tp, closed_duplicate_encrypted);
-	ATF_TP_ADD_TC(tp, failure_beside_neighbour);
-	ATF_TP_ADD_TC(tp, dials_itself);
-	ATF_TP_ADD_TC(tp, half_open_flood);
-	ATF_TP_ADD_TC(tp, half_open_friend);
-	return atf_no_error();
 }

@@ -2,12 +2,12 @@
  * We read and write the messages that Weave Net sends on channel "nameserver"
  * (docs/protocol-weave.md 5.5). The payloads are in dns_gossip.json.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/names/entries.h"
 
@@ -92,8 +92,7 @@ expect_gossip(const json_t *item, const struct gossip *got)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(messages);
-ATF_TC_BODY(messages, tc)
+TEST(messages)
 {
 	json_t *root = vectors_load("dns_gossip.json"), *item;
 	struct gossip gossip, again;
@@ -114,10 +113,4 @@ ATF_TC_BODY(messages, tc)
 	}
 	ATF_CHECK_EQ(4, i);
 	json_decref(root);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, messages);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
 /* The table of names merges as docs/protocol-weave.md 11 says. */
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/names/table.h"
 
 #define SELF 1
@@ -67,8 +67,7 @@ hear(struct names *names, const struct name_entry *entry, int64_t timestamp)
 	return verdict;
 }
 
-ATF_TC_WITHOUT_HEAD(merge);
-ATF_TC_BODY(merge, tc)
+TEST(merge)
 {
 	static const struct {
 		int64_t version, tombstone;
@@ -92,8 +91,7 @@ ATF_TC_BODY(merge, tc)
 	names_free(names);
 }
 
-ATF_TC_WITHOUT_HEAD(corrections);
-ATF_TC_BODY(corrections, tc)
+TEST(corrections)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, SELF, 7, 5};
@@ -111,8 +109,7 @@ ATF_TC_BODY(corrections, tc)
 }
 
 /* A name's host can outrank each version that another host has taken. */
-ATF_TC_WITHOUT_HEAD(highest_version);
-ATF_TC_BODY(highest_version, tc)
+TEST(highest_version)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, OTHER, 7};
@@ -135,8 +132,7 @@ ATF_TC_BODY(highest_version, tc)
 	names_free(names);
 }
 
-ATF_TC_WITHOUT_HEAD(unknown_host);
-ATF_TC_BODY(unknown_host, tc)
+TEST(unknown_host)
 {
 	struct names *names = names_new(SELF, is_known);
 
@@ -152,8 +148,7 @@ ATF_TC_BODY(unknown_host, tc)
 	names_free(names);
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, OTHER};
@@ -177,8 +172,7 @@ ATF_TC_BODY(limits, tc)
 }
 
 /* The mark of a container's own name survives a correction of the version. */
-ATF_TC_WITHOUT_HEAD(primary);
-ATF_TC_BODY(primary, tc)
+TEST(primary)
 {
 	struct names *names = names_new(SELF, is_known);
 	struct name_entry entry = {"id", NAME, SELF, 7};
@@ -196,15 +190,4 @@ ATF_TC_BODY(primary, tc)
 		}
 	}
 	names_free(names);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, merge);
-	ATF_TP_ADD_TC(tp, corrections);
-	ATF_TP_ADD_TC(tp, highest_version);
-	ATF_TP_ADD_TC(tp, unknown_host);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, primary);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * Encodes test frames, and simulates two daemons that measure the path between
  * them.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/bench.h"
 
 #define PEER_A 0xa
@@ -150,8 +150,7 @@ path_measure(struct path *path, uint32_t seconds, uint32_t mbits)
 	return row;
 }
 
-ATF_TC_WITHOUT_HEAD(codec);
-ATF_TC_BODY(codec, tc)
+TEST(codec)
 {
 	const struct bench_frame frame = {
 	    BENCH_ECHO, true, 1, 2, 3, 4, UINT64_C(0x0102030405060708)};
@@ -185,8 +184,7 @@ ATF_TC_BODY(codec, tc)
 	ATF_CHECK(!bench_is_frame(bytes, sizeof(bytes)));
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	struct path *path = path_new(1000);
 
@@ -204,8 +202,7 @@ ATF_TC_BODY(limits, tc)
  * If the path can carry more than the given limit, the rate stays at that
  * limit, nothing is lost, and the round-trip times are right.
  */
-ATF_TC_WITHOUT_HEAD(wide);
-ATF_TC_BODY(wide, tc)
+TEST(wide)
 {
 	struct path *path = path_new(1000);
 	struct ctl_bench_result row = path_measure(path, 2, 50);
@@ -225,8 +222,7 @@ ATF_TC_BODY(wide, tc)
  * On a slow path, lost frames show the sender how much the path can carry, and
  * the path is not overloaded for long.
  */
-ATF_TC_WITHOUT_HEAD(narrow);
-ATF_TC_BODY(narrow, tc)
+TEST(narrow)
 {
 	struct path *path = path_new(10); /* 111 Mbit/s */
 	struct ctl_bench_result row = path_measure(path, 5, 1000);
@@ -242,8 +238,7 @@ ATF_TC_BODY(narrow, tc)
  * If the peer does not answer, the measured throughput is 0, and the sender
  * slows down.
  */
-ATF_TC_WITHOUT_HEAD(silent);
-ATF_TC_BODY(silent, tc)
+TEST(silent)
 {
 	struct path *path = path_new(0);
 	struct ctl_bench_result row = path_measure(path, 1, 1000);
@@ -256,8 +251,7 @@ ATF_TC_BODY(silent, tc)
 }
 
 /* A measurement puts no load on the path while other packets wait. */
-ATF_TC_WITHOUT_HEAD(yields);
-ATF_TC_BODY(yields, tc)
+TEST(yields)
 {
 	struct path *path = path_new(1000);
 
@@ -267,8 +261,7 @@ ATF_TC_BODY(yields, tc)
 	path_free(path);
 }
 
-ATF_TC_WITHOUT_HEAD(cancelled);
-ATF_TC_BODY(cancelled, tc)
+TEST(cancelled)
 {
 	struct path *path = path_new(1000);
 	struct ctl_bench_result row;
@@ -285,8 +278,7 @@ ATF_TC_BODY(cancelled, tc)
  * The number of answers in a second is limited, and so is the number of
  * sessions.
  */
-ATF_TC_WITHOUT_HEAD(bounded_answers);
-ATF_TC_BODY(bounded_answers, tc)
+TEST(bounded_answers)
 {
 	struct path *path = path_new(PATH_MAX_FRAMES);
 	struct bench_frame frame = {.kind = BENCH_DATA, .asks = true};
@@ -316,8 +308,7 @@ ATF_TC_BODY(bounded_answers, tc)
  * Forged echoes change nothing. Some of them are answers to frames that were
  * never sent, others contain impossible values.
  */
-ATF_TC_WITHOUT_HEAD(forged_echoes);
-ATF_TC_BODY(forged_echoes, tc)
+TEST(forged_echoes)
 {
 	const struct bench_frame forged[] = {
 	    {BENCH_ECHO, false, SESSION + 1, 0, 5000000, 1, 70},
@@ -344,18 +335,4 @@ ATF_TC_BODY(forged_echoes, tc)
 	ATF_CHECK_EQ(0, row.sent);
 	ATF_CHECK_EQ(0, row.rest_samples);
 	path_free(path);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, codec);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, wide);
-	ATF_TP_ADD_TC(tp, narrow);
-	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, yields);
-	ATF_TP_ADD_TC(tp, cancelled);
-	ATF_TP_ADD_TC(tp, bounded_answers);
-	ATF_TP_ADD_TC(tp, forged_echoes);
-	return atf_no_error();
 }

@@ -5,12 +5,12 @@
 #include <sys/mman.h>
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/fastdp.h"
 #include "weaved/engine/overlay/fasttable.h"
 #include "weaved/engine/overlay/mactable.h"
@@ -49,8 +49,7 @@ look_up(const struct fast *fast, const uint8_t mac[6])
 	return -1;
 }
 
-ATF_TC_WITHOUT_HEAD(table);
-ATF_TC_BODY(table, tc)
+TEST(table)
 {
 	struct fast *fast = table_new();
 	uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
@@ -70,8 +69,7 @@ ATF_TC_BODY(table, tc)
  * If the table has no free slot for a MAC address, the address is not entered,
  * and the engine handles its frames.
  */
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	struct fast *fast = table_new();
 	unsigned left_out = 0;
@@ -166,8 +164,7 @@ pod_sends(const uint8_t mac[6])
  * An address that found no free slot in the kernel's table is entered when a
  * slot has become free.
  */
-ATF_TC_WITHOUT_HEAD(full_for_a_while);
-ATF_TC_BODY(full_for_a_while, tc)
+TEST(full_for_a_while)
 {
 	const uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 	uint32_t slot = fast_slot(UINT64_C(0x020000000001));
@@ -189,8 +186,7 @@ ATF_TC_BODY(full_for_a_while, tc)
  * the address of a new pod. The address must not be forgotten if the host then
  * gets that short id back.
  */
-ATF_TC_WITHOUT_HEAD(short_id_returns);
-ATF_TC_BODY(short_id_returns, tc)
+TEST(short_id_returns)
 {
 	const uint8_t mac[6] = {2, 0, 0, 0, 0, 1};
 
@@ -203,8 +199,7 @@ ATF_TC_BODY(short_id_returns, tc)
 	ATF_CHECK_EQ(7, look_up(host.fast, mac));
 }
 
-ATF_TC_WITHOUT_HEAD(hops);
-ATF_TC_BODY(hops, tc)
+TEST(hops)
 {
 	struct fasttable_counts counts = {.packets_sent = 1};
 	struct fast *fast = table_new();
@@ -259,8 +254,7 @@ copy_used(void *arg, const uint8_t *mac)
  * A MAC address stays in use even if only the kernel sees its frames: it does
  * not expire.
  */
-ATF_TC_WITHOUT_HEAD(use);
-ATF_TC_BODY(use, tc)
+TEST(use)
 {
 	static const struct mactable_mirror mirror = {
 	    copy_put, copy_remove, copy_used};
@@ -306,8 +300,7 @@ ATF_TC_BODY(use, tc)
  * The fast path works only while the peer's heartbeats arrive, and only after
  * the peer has reported that ours arrive.
  */
-ATF_TC_WITHOUT_HEAD(path);
-ATF_TC_BODY(path, tc)
+TEST(path)
 {
 	uint64_t now = 1000, due;
 	struct fastdp fastdp;
@@ -360,8 +353,7 @@ ATF_TC_BODY(path, tc)
 }
 
 /* Heartbeats of full size would cost an idle connection 25 MB a day. */
-ATF_TC_WITHOUT_HEAD(rests);
-ATF_TC_BODY(rests, tc)
+TEST(rests)
 {
 	uint64_t now = 1000, due, bytes = 0;
 	struct fastdp path;
@@ -378,17 +370,4 @@ ATF_TC_BODY(rests, tc)
 	}
 	/* at the start, after the large frame, and after the lost heartbeat */
 	ATF_CHECK_MSG(large >= 3 * 12 && large <= 3 * 13, "%u", large);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rests);
-	ATF_TP_ADD_TC(tp, table);
-	ATF_TP_ADD_TC(tp, full);
-	ATF_TP_ADD_TC(tp, full_for_a_while);
-	ATF_TP_ADD_TC(tp, short_id_returns);
-	ATF_TP_ADD_TC(tp, hops);
-	ATF_TP_ADD_TC(tp, use);
-	ATF_TP_ADD_TC(tp, path);
-	return atf_no_error();
 }

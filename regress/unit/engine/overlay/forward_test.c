@@ -3,9 +3,9 @@
  * MAC addresses move at once, but not by a loop behind the bridge. Floods are
  * avoided or limited where that is possible.
  */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/forward.h"
 #include "weaved/engine/overlay/bench.h"
@@ -108,8 +108,7 @@ bench_frame(uint8_t bytes[BENCH_FRAME_MIN])
 	return frame;
 }
 
-ATF_TC_WITHOUT_HEAD(test_frames);
-ATF_TC_BODY(test_frames, tc)
+TEST(test_frames)
 {
 	struct overlay_counters counters = {0};
 	struct seen seen = {0};
@@ -170,8 +169,7 @@ give(uint64_t first, const uint8_t bytes[60], uint64_t now)
 }
 
 /* Routers with one virtual MAC address hear each other, however often. */
-ATF_TC_WITHOUT_HEAD(moves);
-ATF_TC_BODY(moves, tc)
+TEST(moves)
 {
 	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 0, 0, 0x5e, 0, 1, 7, 8, 0};
 
@@ -189,8 +187,7 @@ ATF_TC_BODY(moves, tc)
 	ATF_CHECK_EQ(10, counted.local_mac_moves);
 }
 
-ATF_TC_WITHOUT_HEAD(echo);
-ATF_TC_BODY(echo, tc)
+TEST(echo)
 {
 	uint8_t bytes[60] = {1, 0, 0x5e, 0, 0, 18, 2, 0, 0, 0, 0, 2, 8, 0};
 
@@ -206,8 +203,7 @@ ATF_TC_BODY(echo, tc)
 	ATF_CHECK_EQ(1, counted.mac_moves);
 }
 
-ATF_TC_WITHOUT_HEAD(bridge_stays);
-ATF_TC_BODY(bridge_stays, tc)
+TEST(bridge_stays)
 {
 	const uint8_t bytes[60] = {2, 0, 0, 0, 0, 2, 0, 0, 0, 0, 0, OURS, 8, 0};
 
@@ -230,8 +226,7 @@ ask(uint64_t first, uint32_t sender, uint32_t target, uint64_t now)
 	return saw.sent;
 }
 
-ATF_TC_WITHOUT_HEAD(arp);
-ATF_TC_BODY(arp, tc)
+TEST(arp)
 {
 	ATF_CHECK_EQ(1, ask(OURS, 0x0a000101, 0x0a000201, 1000));
 	ATF_CHECK_EQ(OTHER, saw.last);
@@ -260,8 +255,7 @@ ATF_TC_BODY(arp, tc)
 		ATF_REQUIRE_EQ(2, ask(OURS, i, 0x0a000203, 51000));
 }
 
-ATF_TC_WITHOUT_HEAD(unknown_unicast);
-ATF_TC_BODY(unknown_unicast, tc)
+TEST(unknown_unicast)
 {
 	uint8_t bytes[60] = {2, 0, 0, 0, 0, 9, 2, 0, 0, 0, 0, 2, 8, 0};
 
@@ -278,8 +272,7 @@ ATF_TC_BODY(unknown_unicast, tc)
 }
 
 /* A frame for an unknown MAC goes to the owner of its address, or nowhere. */
-ATF_TC_WITHOUT_HEAD(sealed_only);
-ATF_TC_BODY(sealed_only, tc)
+TEST(sealed_only)
 {
 	static const struct {
 		uint8_t bytes[60];
@@ -349,8 +342,7 @@ hear_arp(uint32_t addr, uint64_t mac, uint64_t peer, bool answer)
 /*
  * Answers to our probes end here. Other ARP of peers is reported, and goes on.
  */
-ATF_TC_WITHOUT_HEAD(probe);
-ATF_TC_BODY(probe, tc)
+TEST(probe)
 {
 	uint8_t bytes[60] = {0};
 
@@ -375,17 +367,4 @@ ATF_TC_BODY(probe, tc)
 		ATF_CHECK_EQ(peer, heard.peer);
 	}
 	ATF_CHECK(saw.injected == 1 && saw.sent == 2);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, sealed_only);
-	ATF_TP_ADD_TC(tp, test_frames);
-	ATF_TP_ADD_TC(tp, moves);
-	ATF_TP_ADD_TC(tp, echo);
-	ATF_TP_ADD_TC(tp, bridge_stays);
-	ATF_TP_ADD_TC(tp, arp);
-	ATF_TP_ADD_TC(tp, probe);
-	ATF_TP_ADD_TC(tp, unknown_unicast);
-	return atf_no_error();
 }

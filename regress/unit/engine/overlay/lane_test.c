@@ -1,9 +1,9 @@
 /* The overlay works in short turns, and flows share them fairly. */
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
 
@@ -287,18 +287,4 @@ OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
 	tap_drain();
 	run_for(1);
 	ATF_CHECK_EQ(1200 + 1, counter(2, "overlay.tap.frames_out"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, costly_broadcasts);
-	ATF_TP_ADD_TC(tp, costly_segments);
-	ATF_TP_ADD_TC(tp, tiny_frames_in);
-	ATF_TP_ADD_TC(tp, no_buffers_left);
-	ATF_TP_ADD_TC(tp, bounded_turn);
-	ATF_TP_ADD_TC(tp, brisk_turn);
-	ATF_TP_ADD_TC(tp, gives_way);
-	ATF_TP_ADD_TC(tp, sparse_local);
-	ATF_TP_ADD_TC(tp, sparse_remote);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* The table of MAC addresses, under a fake clock. */
-#include <atf-c.h>
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/mactable.h"
 
 static const uint8_t mac_a[6] = {2, 0, 0, 0, 0, 1};
@@ -15,8 +15,7 @@ count_visit(void *arg, const uint8_t mac[6], uint64_t peer, uint64_t seen)
 	(*(unsigned *)arg)++;
 }
 
-ATF_TC_WITHOUT_HEAD(learn);
-ATF_TC_BODY(learn, tc)
+TEST(learn)
 {
 	struct mactable *table = mactable_new(8);
 
@@ -29,8 +28,7 @@ ATF_TC_BODY(learn, tc)
 	mactable_free(table);
 }
 
-ATF_TC_WITHOUT_HEAD(age);
-ATF_TC_BODY(age, tc)
+TEST(age)
 {
 	struct mactable *table = mactable_new(8);
 	unsigned count = 0;
@@ -54,8 +52,7 @@ ATF_TC_BODY(age, tc)
 	mactable_free(table);
 }
 
-ATF_TC_WITHOUT_HEAD(bounded);
-ATF_TC_BODY(bounded, tc)
+TEST(bounded)
 {
 	struct mactable *table = mactable_new(100);
 	uint8_t mac[6] = {2};
@@ -80,8 +77,7 @@ ATF_TC_BODY(bounded, tc)
  * The table distinguishes MAC addresses that have the same last byte, and
  * forgets a MAC when its entry is reused for another MAC.
  */
-ATF_TC_WITHOUT_HEAD(alike);
-ATF_TC_BODY(alike, tc)
+TEST(alike)
 {
 	struct mactable *table = mactable_new(2);
 	uint8_t macs[6][6] = {{0}};
@@ -102,8 +98,7 @@ ATF_TC_BODY(alike, tc)
 	mactable_free(table);
 }
 
-ATF_TC_WITHOUT_HEAD(peer_gone);
-ATF_TC_BODY(peer_gone, tc)
+TEST(peer_gone)
 {
 	static const uint64_t gone[] = {1, 3, 7};
 	struct mactable *table = mactable_new(8);
@@ -122,13 +117,7 @@ ATF_TC_BODY(peer_gone, tc)
 	mactable_free(table);
 }
 
-ATF_TP_ADD_TCS(tp)
+TEST_SETUP()
 {
 	ATF_REQUIRE(sodium_init() != -1);
-	ATF_TP_ADD_TC(tp, learn);
-	ATF_TP_ADD_TC(tp, age);
-	ATF_TP_ADD_TC(tp, bounded);
-	ATF_TP_ADD_TC(tp, alike);
-	ATF_TP_ADD_TC(tp, peer_gone);
-	return atf_no_error();
 }

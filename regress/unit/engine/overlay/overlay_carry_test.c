@@ -1,9 +1,9 @@
 /*
  * With sealed-only, node 1 gives its relay, node 2, no unicast frame to read.
  */
-#include <atf-c.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 
 static uint8_t frame[300], got[2000];
 
@@ -56,12 +56,4 @@ OVERLAY_TEST(cannot_seal, "a connection that cannot seal is as good as none")
 	run_for(5000);
 	ATF_CHECK(!arrives(1, 3, 3));
 	ATF_CHECK_EQ(0, counter(2, "overlay.relayed"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, floods_by_default);
-	ATF_TP_ADD_TC(tp, unknown_mac);
-	ATF_TP_ADD_TC(tp, cannot_seal);
-	return atf_no_error();
 }

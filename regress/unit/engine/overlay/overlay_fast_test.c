@@ -7,12 +7,12 @@
 #include <sys/socket.h>
 
 #include <arpa/inet.h>
-#include <atf-c.h>
 #include <errno.h>
 #include <sodium.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/fast.h"
 #include "regress/lib/fakes/fake_mesh.h"
 #include "weaved/engine/frame/frame.h"
@@ -155,8 +155,7 @@ asks(struct overlay *overlay, const struct mesh_link *link)
 	return told.started != started;
 }
 
-ATF_TC_WITHOUT_HEAD(whom);
-ATF_TC_BODY(whom, tc)
+TEST(whom)
 {
 	struct overlay *overlay = overlay_with_fast(false);
 	struct mesh_link link = link_to("fastdp sleeve");
@@ -179,8 +178,7 @@ ATF_TC_BODY(whom, tc)
 	overlay_free(overlay);
 }
 
-ATF_TC_WITHOUT_HEAD(messages);
-ATF_TC_BODY(messages, tc)
+TEST(messages)
 {
 	struct overlay *overlay = overlay_with_fast(false);
 	struct mesh_link link = link_to("fastdp sleeve");
@@ -230,8 +228,7 @@ silence_of(const struct mesh_link *link)
 }
 
 /* A firewall may block ESP, but not the UDP port, or the other way round. */
-ATF_TC_WITHOUT_HEAD(silence);
-ATF_TC_BODY(silence, tc)
+TEST(silence)
 {
 	struct mesh_link link = link_to("fastdp sleeve");
 
@@ -289,8 +286,7 @@ overlay_on_fast_path(void)
  * on the fast path. They must leave this path at once, although the peer's
  * heartbeats still arrive.
  */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct overlay *overlay = overlay_on_fast_path();
 
@@ -308,8 +304,7 @@ ATF_TC_BODY(refused, tc)
  * asks for new ones, once for each failure. If no packet arrives at all, new
  * keys would not help.
  */
-ATF_TC_WITHOUT_HEAD(lost_keys);
-ATF_TC_BODY(lost_keys, tc)
+TEST(lost_keys)
 {
 	struct overlay *overlay = overlay_on_fast_path();
 	uint8_t packet[100] = {0};
@@ -344,8 +339,7 @@ ATF_TC_BODY(lost_keys, tc)
  * Both hosts dial at once. The connection that loses is never confirmed, and
  * must leave the IPsec policy of the other one alone.
  */
-ATF_TC_WITHOUT_HEAD(loser);
-ATF_TC_BODY(loser, tc)
+TEST(loser)
 {
 	const struct mesh_link link = link_to("fastdp sleeve");
 	struct overlay *overlay = overlay_on_fast_path();
@@ -354,15 +348,4 @@ ATF_TC_BODY(loser, tc)
 	overlay_stop(overlay, CONN + 1);
 	ATF_CHECK(told.started == 1 && told.ended == 0 && is_fast(overlay));
 	overlay_free(overlay);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, whom);
-	ATF_TP_ADD_TC(tp, messages);
-	ATF_TP_ADD_TC(tp, silence);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, lost_keys);
-	ATF_TP_ADD_TC(tp, loser);
-	return atf_no_error();
 }

@@ -8,13 +8,13 @@
 #include <sys/endian.h>
 
 #include <arpa/inet.h>
-#include <atf-c.h>
 #include <netinet/icmp6.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 
 #define ROUNDS 30000
@@ -430,14 +430,4 @@ OVERLAY_TEST(first_host, "a wrong frame ends at the first honest host")
 	ATF_CHECK_EQ(0, judge(1));
 	ATF_CHECK_EQ(1, counter(1, "overlay.drop.local_source"));
 	ATF_CHECK_EQ(0, counter(3, "overlay.drop.not_its_own"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, first_host);
-	ATF_TP_ADD_TC(tp, neighbour);
-	ATF_TP_ADD_TC(tp, relay);
-	ATF_TP_ADD_TC(tp, distant);
-	ATF_TP_ADD_TC(tp, other_key);
-	return atf_no_error();
 }

@@ -3,7 +3,6 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/if_tun.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/workers.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
 #include "weaved/parent/descriptors.h"
@@ -365,16 +365,4 @@ OVERLAY_TEST(every_error, "errors are read, whichever socket gets them")
 		}
 	}
 	overlay_free(overlay);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, full_socket);
-	ATF_TP_ADD_TC(tp, full_device);
-	ATF_TP_ADD_TC(tp, stale_error);
-	ATF_TP_ADD_TC(tp, many_errors);
-	ATF_TP_ADD_TC(tp, stale_receive);
-	ATF_TP_ADD_TC(tp, heartbeat_overtakes);
-	ATF_TP_ADD_TC(tp, every_error);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* Super-frames and partial checksums, between complete overlays. */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/inet_frames.h"
 #include "regress/lib/fakes/overlays.h"
 #include "weaved/engine/frame/segment.h"
@@ -282,15 +282,4 @@ OVERLAY_TEST(super_refused, "headers that no kernel writes")
 	settle();
 	ATF_CHECK_EQ(0, tap_get(2, got, sizeof(got)));
 	ATF_CHECK_EQ(before + 2, counter(1, "overlay.drop.local_bad"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, super_frames);
-	ATF_TP_ADD_TC(tp, partial_relayed);
-	ATF_TP_ADD_TC(tp, partial_fragmented);
-	ATF_TP_ADD_TC(tp, super_too_big);
-	ATF_TP_ADD_TC(tp, super_flood);
-	ATF_TP_ADD_TC(tp, super_refused);
-	return atf_no_error();
 }

@@ -1,12 +1,12 @@
 /* Checks that protect the overlay from its peers and from its own threads. */
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <poll.h>
 #include <string.h>
 
 #include "common/clock.h"
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/overlay/overlay_internal.h"
 #include "weaved/engine/sleeve/sleeve_packet.h"
@@ -132,11 +132,4 @@ OVERLAY_TEST(ends_while_decrypting, "the packets are dropped, not handled")
 	ATF_CHECK_EQ(1, overlay->counters.drop[DROP_UNKNOWN_NAME]);
 	ATF_CHECK_EQ(0, overlay->counters.drop[DROP_BAD_PACKET]);
 	overlay_free(overlay);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, end_to_end);
-	ATF_TP_ADD_TC(tp, ends_while_decrypting);
-	return atf_no_error();
 }

@@ -1,6 +1,6 @@
 /* When a lane polls, and how much time it can waste, under a fake clock. */
-#include <atf-c.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/polling.h"
 
 #define SECOND 1000000
@@ -42,8 +42,7 @@ run(struct lane *lane, unsigned seconds, uint64_t gap, size_t bytes)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(requests);
-ATF_TC_BODY(requests, tc)
+TEST(requests)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -54,8 +53,7 @@ ATF_TC_BODY(requests, tc)
 	ATF_CHECK(lane.polled <= POLLING_WAIT);
 }
 
-ATF_TC_WITHOUT_HEAD(never);
-ATF_TC_BODY(never, tc)
+TEST(never)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -68,8 +66,7 @@ ATF_TC_BODY(never, tc)
 }
 
 /* A large packet or a backlog of small ones ends the rest soon. */
-ATF_TC_WITHOUT_HEAD(at_rest);
-ATF_TC_BODY(at_rest, tc)
+TEST(at_rest)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -85,8 +82,7 @@ ATF_TC_BODY(at_rest, tc)
 }
 
 /* Each packet comes too late for the wait, but soon enough to start another. */
-ATF_TC_WITHOUT_HEAD(in_vain);
-ATF_TC_BODY(in_vain, tc)
+TEST(in_vain)
 {
 	struct lane lane = {.now = SECOND, .poll = 2};
 
@@ -98,8 +94,7 @@ ATF_TC_BODY(in_vain, tc)
 }
 
 /* Each poll gives a time slice away to a task that wants the processor. */
-ATF_TC_WITHOUT_HEAD(busy_core);
-ATF_TC_BODY(busy_core, tc)
+TEST(busy_core)
 {
 	struct lane lane = {.now = SECOND, .poll = 4000};
 
@@ -111,14 +106,4 @@ ATF_TC_BODY(busy_core, tc)
 	polling_polled(&lane.polling, lane.now - 4000, lane.now);
 	run(&lane, 1, 40, 150);
 	ATF_CHECK(lane.awake > lane.packets * 9 / 10);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, requests);
-	ATF_TP_ADD_TC(tp, never);
-	ATF_TP_ADD_TC(tp, at_rest);
-	ATF_TP_ADD_TC(tp, in_vain);
-	ATF_TP_ADD_TC(tp, busy_core);
-	return atf_no_error();
 }

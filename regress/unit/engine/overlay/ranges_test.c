@@ -1,10 +1,10 @@
 /* The table of host-ranges, as people write it. */
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/ranges.h"
 
 #define KEY "EAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" /* first byte 16 */
@@ -32,8 +32,7 @@ owner(const char *text)
 	return range == NULL ? 0 : range->peer;
 }
 
-ATF_TC_WITHOUT_HEAD(styles);
-ATF_TC_BODY(styles, tc)
+TEST(styles)
 {
 	static const char *const texts[] = {
 	    "10.32.1.0/24" HOST(1),
@@ -61,8 +60,7 @@ ATF_TC_BODY(styles, tc)
 }
 
 /* A bad line harms no other one. */
-ATF_TC_WITHOUT_HEAD(malformed);
-ATF_TC_BODY(malformed, tc)
+TEST(malformed)
 {
 	static const char *const lines[] = {"nonsense", "10.32.1.7/24" HOST(1),
 	    "0.0.0.0/0" HOST(1), "0.0.0.0/8" HOST(1), "192.0.0.0/2" HOST(1),
@@ -86,8 +84,7 @@ ATF_TC_BODY(malformed, tc)
 	ATF_CHECK(table.malformed == 1 && table.n == 1);
 }
 
-ATF_TC_WITHOUT_HEAD(overlapping);
-ATF_TC_BODY(overlapping, tc)
+TEST(overlapping)
 {
 	static const char *const texts[] = {
 	    "10.32.1.0/24" HOST(1) "\n10.32.1.0/24" HOST(2) LAST,
@@ -106,8 +103,7 @@ ATF_TC_BODY(overlapping, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	char *text;
 	size_t len;
@@ -124,13 +120,4 @@ ATF_TC_BODY(limit, tc)
 	ATF_CHECK(!ranges_parse(&table, text, len));
 	ATF_CHECK(table.n == 0 && table.list == NULL);
 	free(text);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, styles);
-	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, overlapping);
-	ATF_TP_ADD_TC(tp, limit);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
 /* Tests how peers agree on an overlay, and the control messages of overlays. */
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/overlay/switch.h"
 
 static struct overlay_switch make(const char *, const char *);
@@ -15,8 +15,7 @@ make(const char *ours, const char *theirs)
 	return sw;
 }
 
-ATF_TC_WITHOUT_HEAD(lists);
-ATF_TC_BODY(lists, tc)
+TEST(lists)
 {
 	static const char *const good[] = {
 	    "sleeve", "fastdp sleeve", "sleeve fastdp", "  sleeve "};
@@ -39,8 +38,7 @@ ATF_TC_BODY(lists, tc)
  * An overlay's number in messages is its place in our own list of overlays,
  * whatever the order of the peer's list is.
  */
-ATF_TC_WITHOUT_HEAD(both);
-ATF_TC_BODY(both, tc)
+TEST(both)
 {
 	struct overlay_switch sw = make("fastdp sleeve", "sleeve fastdp");
 	struct overlay_message heard = {OVERLAY_FASTDP, 0, NULL, 0};
@@ -62,8 +60,7 @@ ATF_TC_BODY(both, tc)
 }
 
 /* The examples in docs/protocol-weave.md 3.2. */
-ATF_TC_WITHOUT_HEAD(encode);
-ATF_TC_BODY(encode, tc)
+TEST(encode)
 {
 	struct overlay_switch sw = make("sleeve", "fastdp sleeve");
 	struct overlay_message heard = {OVERLAY_SLEEVE, 1, NULL, 0};
@@ -88,8 +85,7 @@ ATF_TC_BODY(encode, tc)
 	ATF_CHECK(!switch_encode(&sw, &heard, &outer, payload, &len));
 }
 
-ATF_TC_WITHOUT_HEAD(decode);
-ATF_TC_BODY(decode, tc)
+TEST(decode)
 {
 	struct overlay_switch sw = make("sleeve", "sleeve");
 	struct overlay_message m;
@@ -107,8 +103,7 @@ ATF_TC_BODY(decode, tc)
 	ATF_CHECK(!switch_decode(&sw, 7, NULL, 0, &m));
 }
 
-ATF_TC_WITHOUT_HEAD(compatibility);
-ATF_TC_BODY(compatibility, tc)
+TEST(compatibility)
 {
 	struct overlay_switch sw = make("fastdp sleeve", NULL);
 	struct overlay_message m = {
@@ -124,14 +119,4 @@ ATF_TC_BODY(compatibility, tc)
 	ATF_CHECK(m.tag == 1 && m.len == 0);
 	ATF_CHECK(!switch_decode(&sw, 7, (const uint8_t *)"\0\1", 2, &m));
 	ATF_CHECK(!switch_decode(&sw, 0, NULL, 0, &m));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, lists);
-	ATF_TP_ADD_TC(tp, both);
-	ATF_TP_ADD_TC(tp, encode);
-	ATF_TP_ADD_TC(tp, decode);
-	ATF_TP_ADD_TC(tp, compatibility);
-	return atf_no_error();
 }

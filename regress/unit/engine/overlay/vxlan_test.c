@@ -2,10 +2,10 @@
  * Compares the VNI, the VXLAN header and heartbeats with the examples in
  * short_ids_vni.json.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/overlay/vxlan.h"
 
@@ -13,8 +13,7 @@
 
 static void expect_heartbeat(const json_t *);
 
-ATF_TC_WITHOUT_HEAD(vni);
-ATF_TC_BODY(vni, tc)
+TEST(vni)
 {
 	json_t *root = vectors_load("short_ids_vni.json"), *item;
 	uint8_t header[VXLAN_HEADER_LEN], *expected;
@@ -66,8 +65,7 @@ expect_heartbeat(const json_t *item)
 	free(zeros);
 }
 
-ATF_TC_WITHOUT_HEAD(heartbeat_frames);
-ATF_TC_BODY(heartbeat_frames, tc)
+TEST(heartbeat_frames)
 {
 	json_t *root = vectors_load("short_ids_vni.json"), *item;
 	size_t i;
@@ -78,8 +76,7 @@ ATF_TC_BODY(heartbeat_frames, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(heartbeat_refused);
-ATF_TC_BODY(heartbeat_refused, tc)
+TEST(heartbeat_refused)
 {
 	uint8_t frame[100];
 	size_t len;
@@ -103,12 +100,4 @@ ATF_TC_BODY(heartbeat_refused, tc)
 		frame[i] ^= 1;
 	}
 	ATF_CHECK(!vxlan_is_special(frame, 11));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, vni);
-	ATF_TP_ADD_TC(tp, heartbeat_frames);
-	ATF_TP_ADD_TC(tp, heartbeat_refused);
-	return atf_no_error();
 }

@@ -1,6 +1,6 @@
 /* What the estimate makes of lost pings. */
-#include <atf-c.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/sleeve/estimate.h"
 
 static struct estimate estimate;
@@ -20,8 +20,7 @@ loss_after(unsigned pings, unsigned each)
 }
 
 /* Otherwise a repaired relay would look lossy for minutes. */
-ATF_TC_WITHOUT_HEAD(outage);
-ATF_TC_BODY(outage, tc)
+TEST(outage)
 {
 	ATF_CHECK_EQ(0, loss_after(100, 1));
 	loss_after(100, 0);
@@ -30,15 +29,7 @@ ATF_TC_BODY(outage, tc)
 	ATF_CHECK_EQ(0, loss_after(64, 1));
 }
 
-ATF_TC_WITHOUT_HEAD(heavy_loss);
-ATF_TC_BODY(heavy_loss, tc)
+TEST(heavy_loss)
 {
 	ATF_CHECK(loss_after(140, 7) > 800);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, outage);
-	ATF_TP_ADD_TC(tp, heavy_loss);
-	return atf_no_error();
 }

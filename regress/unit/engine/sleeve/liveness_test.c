@@ -3,8 +3,8 @@
  * its test packets get no answer. An answer itself cannot get lost, because it
  * comes over TCP. But it can be late.
  */
-#include <atf-c.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/sleeve/liveness.h"
 
 static struct {
@@ -88,8 +88,7 @@ path_until(enum cause cause, uint64_t limit)
 	return false;
 }
 
-ATF_TC_WITHOUT_HEAD(good);
-ATF_TC_BODY(good, tc)
+TEST(good)
 {
 	path_start();
 	path_run(100000);
@@ -101,8 +100,7 @@ ATF_TC_BODY(good, tc)
 	ATF_CHECK_EQ(0, path.holes);
 }
 
-ATF_TC_WITHOUT_HEAD(sent);
-ATF_TC_BODY(sent, tc)
+TEST(sent)
 {
 	path_start();
 	path_run(15000);
@@ -125,8 +123,7 @@ ATF_TC_BODY(sent, tc)
 	ATF_CHECK_EQ(0, path.holes);
 }
 
-ATF_TC_WITHOUT_HEAD(received);
-ATF_TC_BODY(received, tc)
+TEST(received)
 {
 	path_start();
 	path_run(15000);
@@ -142,8 +139,7 @@ ATF_TC_BODY(received, tc)
  * A peer that stops sending frames owes us no packet before its next heartbeat.
  * Weave Net's routers send none, however much we send to them.
  */
-ATF_TC_WITHOUT_HEAD(quiet);
-ATF_TC_BODY(quiet, tc)
+TEST(quiet)
 {
 	path_start();
 	path.busy = true;
@@ -156,8 +152,7 @@ ATF_TC_BODY(quiet, tc)
 	ATF_CHECK(!path.blamed);
 }
 
-ATF_TC_WITHOUT_HEAD(hole);
-ATF_TC_BODY(hole, tc)
+TEST(hole)
 {
 	path_start();
 	path_run(15000);
@@ -172,8 +167,7 @@ ATF_TC_BODY(hole, tc)
  * If packets arrive from the peer, but nothing over TCP, then TCP is late. Only
  * if that lasts, something is wrong.
  */
-ATF_TC_WITHOUT_HEAD(tcp_late);
-ATF_TC_BODY(tcp_late, tc)
+TEST(tcp_late)
 {
 	path_start();
 	path.busy = path.talks = true;
@@ -190,8 +184,7 @@ ATF_TC_BODY(tcp_late, tc)
 }
 
 /* A hanging peer is reported as quickly as an outage, but UDP is not blamed. */
-ATF_TC_WITHOUT_HEAD(hangs);
-ATF_TC_BODY(hangs, tc)
+TEST(hangs)
 {
 	path_start();
 	path.busy = path.talks = true;
@@ -221,8 +214,7 @@ ATF_TC_BODY(hangs, tc)
  * The peer is so busy that our tests wait in its socket for a long time, behind
  * other packets.
  */
-ATF_TC_WITHOUT_HEAD(queue);
-ATF_TC_BODY(queue, tc)
+TEST(queue)
 {
 	path_start();
 	path.busy = true;
@@ -249,8 +241,7 @@ path_told(uint64_t limit)
 	return false;
 }
 
-ATF_TC_WITHOUT_HEAD(asked);
-ATF_TC_BODY(asked, tc)
+TEST(asked)
 {
 	path_start();
 	path_run(15000);
@@ -269,8 +260,7 @@ ATF_TC_BODY(asked, tc)
 }
 
 /* UDP stays dead, but the peer is soon reached by another TCP connection. */
-ATF_TC_WITHOUT_HEAD(speaks_again);
-ATF_TC_BODY(speaks_again, tc)
+TEST(speaks_again)
 {
 	path_start();
 	path.busy = true;
@@ -285,8 +275,7 @@ ATF_TC_BODY(speaks_again, tc)
 }
 
 /* The peer's count stands still, but not every test brings news of it. */
-ATF_TC_WITHOUT_HEAD(no_news);
-ATF_TC_BODY(no_news, tc)
+TEST(no_news)
 {
 	path_start();
 	path.busy = true;
@@ -299,8 +288,7 @@ ATF_TC_BODY(no_news, tc)
 }
 
 /* The peer's frames take another way, and its tests no longer arrive. */
-ATF_TC_WITHOUT_HEAD(carried);
-ATF_TC_BODY(carried, tc)
+TEST(carried)
 {
 	path_start();
 	for (int i = 0; i < 16; i++) {
@@ -310,21 +298,4 @@ ATF_TC_BODY(carried, tc)
 		path_run(500);
 	}
 	ATF_CHECK_EQ(CAUSE_UDP_RECEIVED, path.liveness.cause);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, good);
-	ATF_TP_ADD_TC(tp, sent);
-	ATF_TP_ADD_TC(tp, received);
-	ATF_TP_ADD_TC(tp, hole);
-	ATF_TP_ADD_TC(tp, tcp_late);
-	ATF_TP_ADD_TC(tp, hangs);
-	ATF_TP_ADD_TC(tp, queue);
-	ATF_TP_ADD_TC(tp, speaks_again);
-	ATF_TP_ADD_TC(tp, no_news);
-	ATF_TP_ADD_TC(tp, carried);
-	ATF_TP_ADD_TC(tp, asked);
-	ATF_TP_ADD_TC(tp, quiet);
-	return atf_no_error();
 }

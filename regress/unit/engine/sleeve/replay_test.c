@@ -2,20 +2,19 @@
  * Compares the replay window with the cases of sleeve.json and with a simple
  * model.
  */
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/hosts/process.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/sleeve/replay.h"
 
 #define HALF (UINT64_C(1) << REPLAY_HALF_BITS)
 #define PEERS 200
 
-ATF_TC_WITHOUT_HEAD(vectors);
-ATF_TC_BODY(vectors, tc)
+TEST(vectors)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct replay replay = {0};
@@ -35,8 +34,7 @@ ATF_TC_BODY(vectors, tc)
  * A sequence number that was accepted is never accepted again, whatever the
  * order.
  */
-ATF_TC_WITHOUT_HEAD(never_twice);
-ATF_TC_BODY(never_twice, tc)
+TEST(never_twice)
 {
 	struct replay replay = {0};
 	uint8_t *seen = calloc(1, 6 * HALF);
@@ -63,8 +61,7 @@ ATF_TC_BODY(never_twice, tc)
 }
 
 /* Each sequence number within the window is accepted once, in any order. */
-ATF_TC_WITHOUT_HEAD(late_ones);
-ATF_TC_BODY(late_ones, tc)
+TEST(late_ones)
 {
 	struct replay replay = {0};
 
@@ -82,8 +79,7 @@ ATF_TC_BODY(late_ones, tc)
  * Hundreds of peers with little traffic need little memory, also after their
  * keys have changed.
  */
-ATF_TC_WITHOUT_HEAD(small);
-ATF_TC_BODY(small, tc)
+TEST(small)
 {
 	static struct replay replay[PEERS];
 	uint64_t before = process_rss(getpid());
@@ -97,13 +93,4 @@ ATF_TC_BODY(small, tc)
 	}
 	for (int i = 0; i < PEERS; i++)
 		replay_clear(&replay[i]);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, vectors);
-	ATF_TP_ADD_TC(tp, never_twice);
-	ATF_TP_ADD_TC(tp, late_ones);
-	ATF_TP_ADD_TC(tp, small);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * Encryption of packets in version 3: nonces, epochs, replays, and when keys
  * expire.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/plain_aegis.h"
 #include "weaved/engine/cipher/aegis.h"
 #include "weaved/engine/sleeve/sleeve_cipher.h"
@@ -19,13 +19,11 @@
  */
 #define CIPHERS_TC(name)                                                 \
 	static void name(void);                                          \
-	ATF_TC_WITHOUT_HEAD(name);                                       \
-	ATF_TC_BODY(name, tc)                                            \
+	TEST(name)                                                       \
 	{                                                                \
 		name();                                                  \
 	}                                                                \
-	ATF_TC_WITHOUT_HEAD(name##_aegis);                               \
-	ATF_TC_BODY(name##_aegis, tc)                                    \
+	TEST(name##_aegis)                                               \
 	{                                                                \
 		if (aegis_name(0) == NULL)                               \
 			atf_tc_skip("this CPU has no AES instructions"); \
@@ -33,9 +31,6 @@
 		name();                                                  \
 	}                                                                \
 	static void name(void)
-#define ADD_CIPHERS_TC(tp, name) \
-	ATF_TP_ADD_TC(tp, name); \
-	ATF_TP_ADD_TC(tp, name##_aegis)
 
 static bool aegis; /* this test case uses AEGIS-256, not XSalsa20 */
 static struct sleeve_cipher a, b;
@@ -458,21 +453,4 @@ CIPHERS_TC(window)
 	ATF_CHECK_EQ(SLEEVE_OPENED, open_at(&b, &newest, 0));
 	ATF_CHECK_EQ(SLEEVE_REPLAYED, open_at(&b, &first, 0));
 	teardown();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ADD_CIPHERS_TC(tp, layout);
-	ADD_CIPHERS_TC(tp, opens_once);
-	ADD_CIPHERS_TC(tp, tampered);
-	ADD_CIPHERS_TC(tp, make_before_break);
-	ADD_CIPHERS_TC(tp, batches);
-	ADD_CIPHERS_TC(tp, meanwhile);
-	ADD_CIPHERS_TC(tp, old_keys_go);
-	ADD_CIPHERS_TC(tp, settled);
-	ADD_CIPHERS_TC(tp, late_first);
-	ADD_CIPHERS_TC(tp, two_at_most);
-	ADD_CIPHERS_TC(tp, used_up);
-	ADD_CIPHERS_TC(tp, window);
-	return atf_no_error();
 }

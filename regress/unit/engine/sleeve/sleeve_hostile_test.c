@@ -1,13 +1,13 @@
 /* A connection refuses repeated, unencrypted and malformed packets. */
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/sleeve/sleeve.h"
 
 OVERLAY_TEST(replay, "nothing sent twice is delivered or moves the address")
@@ -147,13 +147,4 @@ OVERLAY_TEST(hostile, "garbage on the socket and in control messages")
 	settle();
 	ATF_CHECK_EQ(len, tap_get(2, got, sizeof(got)));
 	close(attacker);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, replay);
-	ATF_TP_ADD_TC(tp, cleartext_refused);
-	ATF_TP_ADD_TC(tp, cleartext_trusted);
-	ATF_TP_ADD_TC(tp, hostile);
-	return atf_no_error();
 }

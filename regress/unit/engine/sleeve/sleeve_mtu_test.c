@@ -2,13 +2,13 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <net/if.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/log.h"
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/frame/checksum.h"
 #include "weaved/engine/sleeve/pmtu.h"
 #include "weaved/engine/sleeve/sleeve.h"
@@ -212,8 +212,7 @@ OVERLAY_TEST(path_widens, "also to a size below that of the link")
 }
 
 /* Pods remember a smaller MTU for minutes, so they must never hear of one. */
-ATF_TC_WITHOUT_HEAD(search_jumbo);
-ATF_TC_BODY(search_jumbo, tc)
+TEST(search_jumbo)
 {
 	struct pmtu pmtu;
 	bool ended;
@@ -275,8 +274,7 @@ discard(void *arg, bool df, struct packet *packet, struct sleeve_result *result,
  * Anybody can forge ICMP errors with path MTUs that fall one by one. Each of
  * them makes us find another MTU.
  */
-ATF_TC_WITHOUT_HEAD(falling_mtu);
-ATF_TC_BODY(falling_mtu, tc)
+TEST(falling_mtu)
 {
 	static const uint32_t pod_mtu = 1376;
 	const struct sleeve_ops none = {.send = discard};
@@ -310,8 +308,7 @@ ATF_TC_BODY(falling_mtu, tc)
  * The search for the MTU tries the same sizes as the original router was
  * observed to try (docs/protocol-weave.md 7.5).
  */
-ATF_TC_WITHOUT_HEAD(search_candidates);
-ATF_TC_BODY(search_candidates, tc)
+TEST(search_candidates)
 {
 	static const uint32_t want[] = {
 	    1438, 995, 1216, 1327, 1271, 1243, 1229, 1236, 1239, 1237, 1238};
@@ -354,8 +351,7 @@ ATF_TC_BODY(search_candidates, tc)
  * The search works even if the path MTU is smaller than the packet size that
  * the search assumes to be safe.
  */
-ATF_TC_WITHOUT_HEAD(search_small_path);
-ATF_TC_BODY(search_small_path, tc)
+TEST(search_small_path)
 {
 	struct pmtu pmtu;
 	bool ended;
@@ -374,8 +370,7 @@ ATF_TC_BODY(search_small_path, tc)
  * If packets get lost although they are smaller than the size that the search
  * assumes to be safe, a second search is needed.
  */
-ATF_TC_WITHOUT_HEAD(search_small_hole);
-ATF_TC_BODY(search_small_hole, tc)
+TEST(search_small_hole)
 {
 	struct pmtu pmtu;
 	uint64_t now = 0;
@@ -394,22 +389,4 @@ ATF_TC_BODY(search_small_hole, tc)
 		ATF_CHECK_EQ(searches == 0 ? 552 : 600 - 86, pmtu.mtu);
 		ATF_CHECK(pmtu_hole(&pmtu, now));
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, silent_hole);
-	ATF_TP_ADD_TC(tp, hole_comes_and_goes);
-	ATF_TP_ADD_TC(tp, huge_broadcast);
-	ATF_TP_ADD_TC(tp, outage);
-	ATF_TP_ADD_TC(tp, narrow_path);
-	ATF_TP_ADD_TC(tp, narrower_path);
-	ATF_TP_ADD_TC(tp, path_widens);
-	ATF_TP_ADD_TC(tp, search_jumbo);
-	ATF_TP_ADD_TC(tp, false_too_big);
-	ATF_TP_ADD_TC(tp, falling_mtu);
-	ATF_TP_ADD_TC(tp, search_candidates);
-	ATF_TP_ADD_TC(tp, search_small_path);
-	ATF_TP_ADD_TC(tp, search_small_hole);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
 /* How a connection notices that its path has changed or failed. */
-#include <atf-c.h>
 #include <unistd.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 
 static bool
 suspect(void)
@@ -163,15 +163,4 @@ OVERLAY_TEST(silence, "60 s without a heartbeat end the connection")
 	ATF_CHECK_EQ(CAUSE_OVERLAY, world.nodes[2].failed);
 	overlay_stop(world.nodes[1].overlay, 2);
 	ATF_CHECK_STREQ("none", describe(1, 2).overlay);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, udp_stops);
-	ATF_TP_ADD_TC(tp, tcp_late);
-	ATF_TP_ADD_TC(tp, peer_hangs);
-	ATF_TP_ADD_TC(tp, nat_change);
-	ATF_TP_ADD_TC(tp, lost_heartbeats);
-	ATF_TP_ADD_TC(tp, silence);
-	return atf_no_error();
 }

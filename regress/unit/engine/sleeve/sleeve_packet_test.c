@@ -1,9 +1,9 @@
 /* Tests sleeve datagrams with the test vectors of sleeve.json. */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/cipher/aegis.h"
 #include "weaved/engine/sleeve/replay.h"
@@ -105,8 +105,7 @@ session_key(const json_t *root)
 	return key;
 }
 
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	bool whole;
@@ -138,8 +137,7 @@ ATF_TC_BODY(plain, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(plain_decode);
-ATF_TC_BODY(plain_decode, tc)
+TEST(plain_decode)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	struct sleeve_datagram datagram;
@@ -157,8 +155,7 @@ ATF_TC_BODY(plain_decode, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(encrypted);
-ATF_TC_BODY(encrypted, tc)
+TEST(encrypted)
 {
 	json_t *root = vectors_load("sleeve.json"), *c;
 	uint8_t *key = session_key(root), *want;
@@ -227,8 +224,7 @@ receive(const uint8_t *key, bool sender_outbound, struct replay replay[2],
 	return frames;
 }
 
-ATF_TC_WITHOUT_HEAD(receive_sequence);
-ATF_TC_BODY(receive_sequence, tc)
+TEST(receive_sequence)
 {
 	json_t *root = vectors_load("sleeve.json"), *sequence, *c;
 	struct replay replay[2] = {0};
@@ -256,8 +252,7 @@ ATF_TC_BODY(receive_sequence, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(overheads);
-ATF_TC_BODY(overheads, tc)
+TEST(overheads)
 {
 	json_t *root = vectors_load("sleeve.json");
 	json_t *o = vectors_get(root, "overheads");
@@ -274,8 +269,7 @@ ATF_TC_BODY(overheads, tc)
 }
 
 /* Buffers refuse data that would overflow them. */
-ATF_TC_WITHOUT_HEAD(buffers);
-ATF_TC_BODY(buffers, tc)
+TEST(buffers)
 {
 	struct packet_pool *pool = packet_pool_new(1);
 	struct packet *packet = packet_get(pool);
@@ -300,8 +294,7 @@ ATF_TC_BODY(buffers, tc)
  * One send with UDP_SEGMENT takes datagrams of equal length, of which only the
  * last may be shorter.
  */
-ATF_TC_WITHOUT_HEAD(runs);
-ATF_TC_BODY(runs, tc)
+TEST(runs)
 {
 	static const struct {
 		size_t lens[6];
@@ -347,8 +340,7 @@ ATF_TC_BODY(runs, tc)
  * Encrypting and decrypting many datagrams at once gives the same result as one
  * at a time.
  */
-ATF_TC_WITHOUT_HEAD(batch);
-ATF_TC_BODY(batch, tc)
+TEST(batch)
 {
 	struct sleeve_datagram datagrams[PACKET_DATAGRAMS] = {0};
 	struct packet *packet = packet_new();
@@ -394,8 +386,7 @@ ATF_TC_BODY(batch, tc)
  * is the same as if the frame had been copied, even if another frame follows in
  * the same datagram.
  */
-ATF_TC_WITHOUT_HEAD(deferred);
-ATF_TC_BODY(deferred, tc)
+TEST(deferred)
 {
 	static const size_t written[] = {0, 66, 700};
 	uint8_t key[CIPHER_KEY_LEN] = {7},
@@ -439,19 +430,9 @@ ATF_TC_BODY(deferred, tc)
 	}
 }
 
-ATF_TP_ADD_TCS(tp)
+TEST_SETUP()
 {
 	ATF_REQUIRE(sodium_init() != -1);
 	if (aegis_name(0) != NULL)
 		aegis_use(aegis_name(0));
-	ATF_TP_ADD_TC(tp, plain);
-	ATF_TP_ADD_TC(tp, plain_decode);
-	ATF_TP_ADD_TC(tp, encrypted);
-	ATF_TP_ADD_TC(tp, receive_sequence);
-	ATF_TP_ADD_TC(tp, overheads);
-	ATF_TP_ADD_TC(tp, buffers);
-	ATF_TP_ADD_TC(tp, runs);
-	ATF_TP_ADD_TC(tp, batch);
-	ATF_TP_ADD_TC(tp, deferred);
-	return atf_no_error();
 }

@@ -4,13 +4,13 @@
  */
 #include <sys/queue.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/sleeve/sleeve.h"
 
 #define HEADERS 42 /* of Ethernet, IP and UDP */
@@ -319,8 +319,7 @@ require_unharmed(void)
 	    a->least_mtu, b->least_mtu);
 }
 
-ATF_TC_WITHOUT_HEAD(dies);
-ATF_TC_BODY(dies, tc)
+TEST(dies)
 {
 	struct estimate path;
 
@@ -347,8 +346,7 @@ ATF_TC_BODY(dies, tc)
 }
 
 /* Each end names the right direction, whichever of them sends frames. */
-ATF_TC_WITHOUT_HEAD(one_way);
-ATF_TC_BODY(one_way, tc)
+TEST(one_way)
 {
 	begin();
 	for (unsigned senders = 1; senders <= 3; senders++) {
@@ -366,8 +364,7 @@ ATF_TC_BODY(one_way, tc)
 }
 
 /* The link has 128 kbit/s, and a queue of 4 s. */
-ATF_TC_WITHOUT_HEAD(slow_link);
-ATF_TC_BODY(slow_link, tc)
+TEST(slow_link)
 {
 	shape(100, 0, 128, 64000);
 	begin();
@@ -389,8 +386,7 @@ ATF_TC_BODY(slow_link, tc)
 	require_unharmed();
 }
 
-ATF_TC_WITHOUT_HEAD(random_loss);
-ATF_TC_BODY(random_loss, tc)
+TEST(random_loss)
 {
 	shape(10, 20, 0, 0);
 	begin();
@@ -403,8 +399,7 @@ ATF_TC_BODY(random_loss, tc)
  * The pod sends five times as much as the link carries. The queue often has
  * room for a small packet, and never for a test.
  */
-ATF_TC_WITHOUT_HEAD(full_queue);
-ATF_TC_BODY(full_queue, tc)
+TEST(full_queue)
 {
 	shape(10, 0, 1000, 12500);
 	begin();
@@ -417,8 +412,7 @@ ATF_TC_BODY(full_queue, tc)
 }
 
 /* Nine in ten packets get lost, also of the answers to the peer. */
-ATF_TC_WITHOUT_HEAD(overloaded);
-ATF_TC_BODY(overloaded, tc)
+TEST(overloaded)
 {
 	shape(10, 0, 0, 0);
 	begin();
@@ -443,8 +437,7 @@ ATF_TC_BODY(overloaded, tc)
 }
 
 /* Only here may the MTU fall, and it rises when the hole is gone. */
-ATF_TC_WITHOUT_HEAD(hole);
-ATF_TC_BODY(hole, tc)
+TEST(hole)
 {
 	static const size_t holes[] = {1492, 1124, 600};
 
@@ -464,8 +457,7 @@ ATF_TC_BODY(hole, tc)
 	ATF_CHECK_EQ(0, a->suspicions + b->suspicions);
 }
 
-ATF_TC_WITHOUT_HEAD(recent_figures);
-ATF_TC_BODY(recent_figures, tc)
+TEST(recent_figures)
 {
 	struct estimate path;
 
@@ -492,8 +484,7 @@ ATF_TC_BODY(recent_figures, tc)
  * A connection may take 10 MB a day, of which TCP needs 2. That also holds with
  * a rare small frame, on a narrow path, and while UDP fails.
  */
-ATF_TC_WITHOUT_HEAD(idle);
-ATF_TC_BODY(idle, tc)
+TEST(idle)
 {
 	a->hole = 1400;
 	begin();
@@ -519,8 +510,7 @@ ATF_TC_BODY(idle, tc)
 }
 
 /* Answers that are still on the old path say nothing about the new one. */
-ATF_TC_WITHOUT_HEAD(moves);
-ATF_TC_BODY(moves, tc)
+TEST(moves)
 {
 	begin();
 	b->delay = 900;
@@ -533,8 +523,7 @@ ATF_TC_BODY(moves, tc)
 }
 
 /* Without a key, only the connection's UID tells the peer from a stranger. */
-ATF_TC_WITHOUT_HEAD(stranger);
-ATF_TC_BODY(stranger, tc)
+TEST(stranger)
 {
 	const size_t len = KIND_AT + 20;
 	uint64_t before;
@@ -552,20 +541,4 @@ ATF_TC_BODY(stranger, tc)
 		ATF_CHECK_EQ(before + len + HEADERS, a->bytes);
 	}
 	ATF_CHECK_EQ(2, counters.drop[DROP_BAD_SPECIAL]);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, dies);
-	ATF_TP_ADD_TC(tp, one_way);
-	ATF_TP_ADD_TC(tp, slow_link);
-	ATF_TP_ADD_TC(tp, random_loss);
-	ATF_TP_ADD_TC(tp, full_queue);
-	ATF_TP_ADD_TC(tp, overloaded);
-	ATF_TP_ADD_TC(tp, hole);
-	ATF_TP_ADD_TC(tp, recent_figures);
-	ATF_TP_ADD_TC(tp, idle);
-	ATF_TP_ADD_TC(tp, moves);
-	ATF_TP_ADD_TC(tp, stranger);
-	return atf_no_error();
 }

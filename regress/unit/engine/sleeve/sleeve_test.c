@@ -1,8 +1,8 @@
 /* What a connection carries, between complete overlays. */
-#include <atf-c.h>
 #include <string.h>
 
 #include "regress/lib/fakes/overlays.h"
+#include "regress/lib/test.h"
 
 OVERLAY_TEST(establish_encrypted, "heartbeats, establishment, MTU 1414")
 {
@@ -233,17 +233,4 @@ OVERLAY_TEST(no_overlay_in_common, "refused with a cause")
 	link.has_overlays = false;
 	ATF_CHECK(
 	    overlay_prepare(world.nodes[1].overlay, 2, &link) == CAUSE_NONE);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, establish_encrypted);
-	ATF_TP_ADD_TC(tp, establish_plain);
-	ATF_TP_ADD_TC(tp, frames);
-	ATF_TP_ADD_TC(tp, stack_fragments);
-	ATF_TP_ADD_TC(tp, order);
-	ATF_TP_ADD_TC(tp, aggregation);
-	ATF_TP_ADD_TC(tp, line);
-	ATF_TP_ADD_TC(tp, no_overlay_in_common);
-	return atf_no_error();
 }

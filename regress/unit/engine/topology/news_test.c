@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
+#include "regress/lib/test.h"
 #include "weaved/engine/topology/news.h"
 #include "weaved/engine/connection/wire.h"
 
@@ -233,8 +232,7 @@ tell(struct topology *hub, struct topology *plain, struct topology *brief,
 	free(all);
 }
 
-ATF_TC_WITHOUT_HEAD(same_as_gossip);
-ATF_TC_BODY(same_as_gossip, tc)
+TEST(same_as_gossip)
 {
 	struct topology *nodes[NODES], *hub, *plain, *brief;
 	uint64_t uid = 100, name;
@@ -279,8 +277,7 @@ ATF_TC_BODY(same_as_gossip, tc)
  * A short message is enough to announce a large new record, or to send a few
  * changes of that record.
  */
-ATF_TC_WITHOUT_HEAD(short_messages);
-ATF_TC_BODY(short_messages, tc)
+TEST(short_messages)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);
@@ -306,8 +303,7 @@ ATF_TC_BODY(short_messages, tc)
 }
 
 /* An answer that does not fit into one message continues in the next one. */
-ATF_TC_WITHOUT_HEAD(long_answer);
-ATF_TC_BODY(long_answer, tc)
+TEST(long_answer)
 {
 	struct topology *hub = node_new(1, "hub", 1), *node;
 	struct topology *other = node_new(2, "", 2);
@@ -349,8 +345,7 @@ ATF_TC_BODY(long_answer, tc)
  * connection of a peer has ended, a second one has become established, and a
  * third one is new.
  */
-ATF_TC_WITHOUT_HEAD(documented);
-ATF_TC_BODY(documented, tc)
+TEST(documented)
 {
 	struct topology *node = node_new(NAME + 1, "peer", 5);
 	struct topology *other = node_new(0x98, "", 2);
@@ -385,8 +380,7 @@ ATF_TC_BODY(documented, tc)
 }
 
 /* Messages that end early or repeat a record are refused. */
-ATF_TC_WITHOUT_HEAD(malformed);
-ATF_TC_BODY(malformed, tc)
+TEST(malformed)
 {
 	struct topology *node = node_new(NAME, "n", 1);
 	struct topology *other = node_new(0x98, "", 2);
@@ -418,8 +412,7 @@ ATF_TC_BODY(malformed, tc)
 }
 
 /* A message can have more records than we can keep in memory. */
-ATF_TC_WITHOUT_HEAD(too_many_records);
-ATF_TC_BODY(too_many_records, tc)
+TEST(too_many_records)
 {
 	struct topology *other = node_new(0x98, "", 2);
 	struct topology_update update;
@@ -444,15 +437,4 @@ ATF_TC_BODY(too_many_records, tc)
 	topology_update_free(&update);
 	gob_encode_free(&enc);
 	topology_free(other);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, same_as_gossip);
-	ATF_TP_ADD_TC(tp, short_messages);
-	ATF_TP_ADD_TC(tp, long_answer);
-	ATF_TP_ADD_TC(tp, documented);
-	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, too_many_records);
-	return atf_no_error();
 }

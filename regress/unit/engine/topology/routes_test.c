@@ -1,6 +1,6 @@
-#include <atf-c.h>
 #include <stdlib.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/topology/routes.h"
@@ -48,8 +48,7 @@ check_broadcast(struct routes *routes, enum routes_graph graph, json_t *want)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(vectors);
-ATF_TC_BODY(vectors, tc)
+TEST(vectors)
 {
 	json_t *file = vectors_load("routes.json"), *mesh, *at;
 	struct topology *topo;
@@ -90,8 +89,7 @@ star(uint64_t n)
 	return topo;
 }
 
-ATF_TC_WITHOUT_HEAD(random_neighbours);
-ATF_TC_BODY(random_neighbours, tc)
+TEST(random_neighbours)
 {
 	struct topology *topo = star(99);
 	struct routes *routes = routes_new();
@@ -175,8 +173,7 @@ count_answers(struct routes *routes)
  * Each source of broadcasts needs its own search for routes. The rate of
  * searches is limited, so some sources get their routes later.
  */
-ATF_TC_WITHOUT_HEAD(many_sources);
-ATF_TC_BODY(many_sources, tc)
+TEST(many_sources)
 {
 	struct topology *topo = star(1);
 	struct routes *routes = routes_new();
@@ -283,8 +280,7 @@ compare_reached(struct topology *topo, const struct routes *routes)
  * When peers have come, changed or gone, routes_compute() updates the existing
  * routes. The result is the same as if it had computed all routes from nothing.
  */
-ATF_TC_WITHOUT_HEAD(same_as_new);
-ATF_TC_BODY(same_as_new, tc)
+TEST(same_as_new)
 {
 	struct topology *nodes[NODES];
 	struct routes *routes, *fresh;
@@ -310,8 +306,7 @@ ATF_TC_BODY(same_as_new, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(unknown);
-ATF_TC_BODY(unknown, tc)
+TEST(unknown)
 {
 	struct routes *routes = routes_new();
 	struct topology *topo = star(1);
@@ -336,8 +331,7 @@ all_but(void *arg, uint64_t neighbour)
 }
 
 /* A detour exists if a route remains without the two unusable connections. */
-ATF_TC_WITHOUT_HEAD(detours);
-ATF_TC_BODY(detours, tc)
+TEST(detours)
 {
 	struct topology *nodes[NODES];
 	unsigned found = 0;
@@ -365,15 +359,4 @@ ATF_TC_BODY(detours, tc)
 			topology_free(nodes[i]);
 	}
 	ATF_CHECK_MSG(found > 10 && found < 190, "%u detours", found);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, vectors);
-	ATF_TP_ADD_TC(tp, random_neighbours);
-	ATF_TP_ADD_TC(tp, many_sources);
-	ATF_TP_ADD_TC(tp, same_as_new);
-	ATF_TP_ADD_TC(tp, unknown);
-	ATF_TP_ADD_TC(tp, detours);
-	return atf_no_error();
 }

@@ -6,8 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include <atf-c.h>
-
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "weaved/engine/mesh/gossip/nameset.h"
 #include "weaved/engine/topology/news.h"
@@ -316,22 +315,13 @@ run(void)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(silent);
-ATF_TC_BODY(silent, tc)
+TEST(silent)
 {
 	run();
 }
 
-ATF_TC_WITHOUT_HEAD(silent_with_news);
-ATF_TC_BODY(silent_with_news, tc)
+TEST(silent_with_news)
 {
 	with_news = true;
 	run();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, silent_with_news);
-	return atf_no_error();
 }

@@ -1,7 +1,7 @@
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 
@@ -9,8 +9,7 @@
  * Several peers choose the same short id. After each change the peer with the
  * lowest name must own that id, and our own id must not change.
  */
-ATF_TC_WITHOUT_HEAD(collisions);
-ATF_TC_BODY(collisions, tc)
+TEST(collisions)
 {
 	json_t *file = vectors_load("short_ids_vni.json"), *c, *steps;
 	struct topology *topo;
@@ -45,8 +44,7 @@ ATF_TC_BODY(collisions, tc)
 	json_decref(file);
 }
 
-ATF_TC_WITHOUT_HEAD(displaced);
-ATF_TC_BODY(displaced, tc)
+TEST(displaced)
 {
 	struct topology *topo;
 	uint32_t next = 7;
@@ -71,8 +69,7 @@ ATF_TC_BODY(displaced, tc)
  * If peers with lower names use all short ids, this node has none until one
  * becomes free.
  */
-ATF_TC_WITHOUT_HEAD(exhausted);
-ATF_TC_BODY(exhausted, tc)
+TEST(exhausted)
 {
 	struct topology *topo;
 	uint64_t *removed;
@@ -95,12 +92,4 @@ ATF_TC_BODY(exhausted, tc)
 	ATF_CHECK(topology_settle_short_id(topo));
 	ATF_CHECK_EQ(topology_self(topo)->short_id, 4);
 	topology_free(topo);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, collisions);
-	ATF_TP_ADD_TC(tp, displaced);
-	ATF_TP_ADD_TC(tp, exhausted);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
-#include <atf-c.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/topology_vectors.h"
 #include "regress/lib/vectors/vectors.h"
 
@@ -45,8 +45,7 @@ copy_all(const struct topology *topo, struct topology *to)
 	free(names);
 }
 
-ATF_TC_WITHOUT_HEAD(gossip);
-ATF_TC_BODY(gossip, tc)
+TEST(gossip)
 {
 	json_t *file = vectors_load("topology_gossip.json");
 	json_t *c;
@@ -125,8 +124,7 @@ check_merge(const json_t *c)
 	free(data);
 }
 
-ATF_TC_WITHOUT_HEAD(merge);
-ATF_TC_BODY(merge, tc)
+TEST(merge)
 {
 	json_t *file = vectors_load("topology_merge.json"), *c;
 	size_t i;
@@ -177,8 +175,7 @@ merge_json(struct topology *topo, json_t *peers, struct topology_update *update,
  * that record's. But we ignore a false record with a version so high that other
  * nodes would accept no higher one.
  */
-ATF_TC_WITHOUT_HEAD(hostile_version);
-ATF_TC_BODY(hostile_version, tc)
+TEST(hostile_version)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -214,8 +211,7 @@ ATF_TC_BODY(hostile_version, tc)
  * Somebody may invent a record of a peer with a huge version, so that the
  * peer's real records look old. Such a record must be ignored.
  */
-ATF_TC_WITHOUT_HEAD(hostile_version_of_other);
-ATF_TC_BODY(hostile_version_of_other, tc)
+TEST(hostile_version_of_other)
 {
 	static const uint64_t versions[] = {
 	    UINT64_MAX, 7, UINT64_MAX, UINT64_C(1) << 63, UINT64_C(1) << 62, 8};
@@ -242,8 +238,7 @@ ATF_TC_BODY(hostile_version_of_other, tc)
  * No real record has the UID 0. Even after an invented one, the peer's version
  * must not grow by any amount.
  */
-ATF_TC_WITHOUT_HEAD(hostile_version_after_no_uid);
-ATF_TC_BODY(hostile_version_after_no_uid, tc)
+TEST(hostile_version_after_no_uid)
 {
 	static const struct {
 		uint64_t uid, version;
@@ -295,8 +290,7 @@ told_by(struct topology *topo, uint64_t from, uint64_t version)
  * If the first record that we receive about a peer is false, only that peer
  * itself can correct the record.
  */
-ATF_TC_WITHOUT_HEAD(first_heard_lie);
-ATF_TC_BODY(first_heard_lie, tc)
+TEST(first_heard_lie)
 {
 	const uint64_t owner = UINT64_C(0x0a0000000002), other = owner + 1;
 	const uint64_t lie = UINT64_C(1) << 62;
@@ -335,8 +329,7 @@ merge_peers(struct topology *topo, uint64_t count)
 }
 
 /* Even if the topology is full, a neighbour gets a place in it. */
-ATF_TC_WITHOUT_HEAD(evicted);
-ATF_TC_BODY(evicted, tc)
+TEST(evicted)
 {
 	const uint64_t neighbour = UINT64_C(0x0a0000000002);
 	struct topology *topo = lonely();
@@ -359,8 +352,7 @@ ATF_TC_BODY(evicted, tc)
  * Peers that no longer fit into the topology are left out. A message that is
  * too long is refused completely, with a reason.
  */
-ATF_TC_WITHOUT_HEAD(caps);
-ATF_TC_BODY(caps, tc)
+TEST(caps)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -422,8 +414,7 @@ conn_json(uint64_t peer, const char *addr)
  * does not check it. A malformed record must neither end our connection to that
  * router nor hide the other records.
  */
-ATF_TC_WITHOUT_HEAD(odd_record);
-ATF_TC_BODY(odd_record, tc)
+TEST(odd_record)
 {
 	struct topology *topo = lonely();
 	struct topology_update update;
@@ -483,8 +474,7 @@ put_empty(struct gob_encoder *enc, uint64_t name, size_t conns)
  * message can contain very many such connections. The decoder must not allocate
  * memory for them.
  */
-ATF_TC_WITHOUT_HEAD(empty_connections);
-ATF_TC_BODY(empty_connections, tc)
+TEST(empty_connections)
 {
 	size_t count, most = TOPOLOGY_EDGES_MAX / TOPOLOGY_CONNS_MAX;
 	struct topology_record *records;
@@ -525,8 +515,7 @@ ATF_TC_BODY(empty_connections, tc)
 	gob_encode_free(&enc);
 }
 
-ATF_TC_WITHOUT_HEAD(own_record);
-ATF_TC_BODY(own_record, tc)
+TEST(own_record)
 {
 	struct topology *topo = lonely();
 	uint64_t *removed;
@@ -582,8 +571,7 @@ tell(struct topology *topo, uint64_t version)
  * A message that brought nothing new need not be merged again, unless a peer
  * has been removed since: the message may bring that peer back.
  */
-ATF_TC_WITHOUT_HEAD(stale);
-ATF_TC_BODY(stale, tc)
+TEST(stale)
 {
 	struct topology *topo = lonely();
 	uint64_t *removed;
@@ -627,8 +615,7 @@ outdone(struct topology *topo, uint64_t uid, uint64_t version)
  * before, so that it continues above that. A peer that has not restarted need
  * not be told.
  */
-ATF_TC_WITHOUT_HEAD(restarted);
-ATF_TC_BODY(restarted, tc)
+TEST(restarted)
 {
 	struct topology *topo = lonely();
 
@@ -653,8 +640,7 @@ ATF_TC_BODY(restarted, tc)
 }
 
 /* A topology that is too large for one message is sent in several. */
-ATF_TC_WITHOUT_HEAD(large);
-ATF_TC_BODY(large, tc)
+TEST(large)
 {
 	struct topology *topo = lonely(), *copy;
 	uint64_t name;
@@ -695,8 +681,7 @@ link_peer(struct topology *topo, uint64_t name, uint64_t a, uint64_t b)
  * to peer 1 or 4, frames go round the ring the other way. The only way to peer
  * 5 is the direct connection.
  */
-ATF_TC_WITHOUT_HEAD(detours);
-ATF_TC_BODY(detours, tc)
+TEST(detours)
 {
 	struct topology *topo = lonely();
 
@@ -719,24 +704,4 @@ ATF_TC_BODY(detours, tc)
 	ATF_CHECK(!topology_can_spare(topo, 2));
 	ATF_CHECK(topology_reaches(topo, 5));
 	topology_free(topo);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, gossip);
-	ATF_TP_ADD_TC(tp, merge);
-	ATF_TP_ADD_TC(tp, hostile_version);
-	ATF_TP_ADD_TC(tp, hostile_version_of_other);
-	ATF_TP_ADD_TC(tp, hostile_version_after_no_uid);
-	ATF_TP_ADD_TC(tp, first_heard_lie);
-	ATF_TP_ADD_TC(tp, evicted);
-	ATF_TP_ADD_TC(tp, caps);
-	ATF_TP_ADD_TC(tp, odd_record);
-	ATF_TP_ADD_TC(tp, empty_connections);
-	ATF_TP_ADD_TC(tp, own_record);
-	ATF_TP_ADD_TC(tp, stale);
-	ATF_TP_ADD_TC(tp, restarted);
-	ATF_TP_ADD_TC(tp, large);
-	ATF_TP_ADD_TC(tp, detours);
-	return atf_no_error();
 }

@@ -4,12 +4,12 @@
  * sends, the kube process stores no wrong data, uses limited memory, and does
  * not get stuck.
  */
-#include <atf-c.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/nodes.h"
 #include "weaved/kube/api/json_filter.h"
 
@@ -145,8 +145,7 @@ sync_one(void)
 	ATF_REQUIRE(strstr(it.path, "watch=1") != NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(list_then_watch);
-ATF_TC_BODY(list_then_watch, tc)
+TEST(list_then_watch)
 {
 	static const char events[] = EVENT("ADDED", "101", "b")
 	    EVENT("MODIFIED", "102", "b") EVENT("BOOKMARK", "150", "")
@@ -188,8 +187,7 @@ ATF_TC_BODY(list_then_watch, tc)
 }
 
 /* The events can arrive in two pieces, divided anywhere. */
-ATF_TC_WITHOUT_HEAD(cut_anywhere);
-ATF_TC_BODY(cut_anywhere, tc)
+TEST(cut_anywhere)
 {
 	static const char events[] =
 	    EVENT("ADDED", "101", "b") EVENT("DELETED", "102", "a");
@@ -213,8 +211,7 @@ ATF_TC_BODY(cut_anywhere, tc)
  * Anything that is not an event ends the watch. The list is then read again, so
  * that nothing is missed.
  */
-ATF_TC_WITHOUT_HEAD(no_events);
-ATF_TC_BODY(no_events, tc)
+TEST(no_events)
 {
 	static const struct {
 		const char *line;
@@ -267,8 +264,7 @@ ATF_TC_BODY(no_events, tc)
 }
 
 /* Brackets without end are neither an event nor a list. */
-ATF_TC_WITHOUT_HEAD(deep);
-ATF_TC_BODY(deep, tc)
+TEST(deep)
 {
 	static char text[1 << 20];
 
@@ -288,8 +284,7 @@ ATF_TC_BODY(deep, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(no_lists);
-ATF_TC_BODY(no_lists, tc)
+TEST(no_lists)
 {
 	static const char *const lists[] = {"", "x", "[]", "null", "{}",
 	    "{\"items\":{}}", "{\"items\":[]}",
@@ -325,8 +320,7 @@ ATF_TC_BODY(no_lists, tc)
 }
 
 /* Some API servers send null in place of an empty list of objects. */
-ATF_TC_WITHOUT_HEAD(empty_list);
-ATF_TC_BODY(empty_list, tc)
+TEST(empty_list)
 {
 	begin();
 	answer("{\"metadata\":{\"resourceVersion\":\"7\"},\"items\":null}");
@@ -338,8 +332,7 @@ ATF_TC_BODY(empty_list, tc)
 }
 
 /* A node that occurs twice in a list, on one page or on two, is stored once. */
-ATF_TC_WITHOUT_HEAD(doubles);
-ATF_TC_BODY(doubles, tc)
+TEST(doubles)
 {
 	begin();
 	answer(LIST("1", "next", ITEM("a") "," ITEM("a")));
@@ -353,8 +346,7 @@ ATF_TC_BODY(doubles, tc)
  * If the server answers 410 to a watch, or in the middle of a list, the list is
  * read again from the start.
  */
-ATF_TC_WITHOUT_HEAD(gone);
-ATF_TC_BODY(gone, tc)
+TEST(gone)
 {
 	begin();
 	sync_one();
@@ -386,8 +378,7 @@ keep_line(void *arg, enum log_level level, const char *line)
  * of nodes is incomplete. Then no peer may be considered gone until a complete
  * list has been read.
  */
-ATF_TC_WITHOUT_HEAD(incomplete);
-ATF_TC_BODY(incomplete, tc)
+TEST(incomplete)
 {
 	char line[LOG_LINE_MAX] = "";
 
@@ -420,8 +411,7 @@ ATF_TC_BODY(incomplete, tc)
  * The pause after a failure grows up to a limit, and is short again after a
  * success.
  */
-ATF_TC_WITHOUT_HEAD(backs_off);
-ATF_TC_BODY(backs_off, tc)
+TEST(backs_off)
 {
 	uint64_t waited, last = 0, longest = 0;
 
@@ -449,8 +439,7 @@ ATF_TC_BODY(backs_off, tc)
  * A proxy may drop the query string, so that the server always returns the
  * first page. The daemon must give up.
  */
-ATF_TC_WITHOUT_HEAD(endless_list);
-ATF_TC_BODY(endless_list, tc)
+TEST(endless_list)
 {
 	begin();
 	while (wait_get() == 0 || it.gets == 1) {
@@ -469,8 +458,7 @@ ATF_TC_BODY(endless_list, tc)
 }
 
 /* A request that fails at once is repeated after the usual pause. */
-ATF_TC_WITHOUT_HEAD(refused_at_once);
-ATF_TC_BODY(refused_at_once, tc)
+TEST(refused_at_once)
 {
 	uint64_t next;
 
@@ -484,8 +472,7 @@ ATF_TC_BODY(refused_at_once, tc)
 }
 
 /* Successful but empty watches must not cause a busy loop. */
-ATF_TC_WITHOUT_HEAD(empty_watches);
-ATF_TC_BODY(empty_watches, tc)
+TEST(empty_watches)
 {
 	begin();
 	sync_one();
@@ -509,8 +496,7 @@ ATF_TC_BODY(empty_watches, tc)
 }
 
 /* If there are more nodes than the limit, those that are stored are correct. */
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	char *text = NULL;
 	size_t len;
@@ -535,8 +521,7 @@ ATF_TC_BODY(too_many, tc)
  * After an error, the kube process waits as long as the header Retry-After of
  * the server's answer says, unless the process would wait longer anyway.
  */
-ATF_TC_WITHOUT_HEAD(server_asks_to_wait);
-ATF_TC_BODY(server_asks_to_wait, tc)
+TEST(server_asks_to_wait)
 {
 	begin();
 	wait_get();
@@ -558,8 +543,7 @@ repeat(const char *text, size_t times)
 }
 
 /* An event that never ends is given up, also if nothing of it is stored. */
-ATF_TC_WITHOUT_HEAD(endless_event);
-ATF_TC_BODY(endless_event, tc)
+TEST(endless_event)
 {
 	static char block[65536 + 1];
 
@@ -596,8 +580,7 @@ odd_node(const char *name)
 	    1);
 }
 
-ATF_TC_WITHOUT_HEAD(odd_objects);
-ATF_TC_BODY(odd_objects, tc)
+TEST(odd_objects)
 {
 	begin();
 	wait_get();
@@ -620,8 +603,7 @@ ATF_TC_BODY(odd_objects, tc)
  * An object whose needed fields are too large is named and removed, until it is
  * readable again. Sizes around the limit end the field at every kind of byte.
  */
-ATF_TC_WITHOUT_HEAD(unreadable);
-ATF_TC_BODY(unreadable, tc)
+TEST(unreadable)
 {
 	static const char head[] =
 	    "{\"type\":\"MODIFIED\",\"object\":{\"metadata\":{\"name\":\"a\","
@@ -658,8 +640,7 @@ ATF_TC_BODY(unreadable, tc)
  * While the server is away, the watcher says so and tries every few seconds.
  * When the server is back without its history, the list is read at once.
  */
-ATF_TC_WITHOUT_HEAD(away);
-ATF_TC_BODY(away, tc)
+TEST(away)
 {
 	begin();
 	sync_one();
@@ -678,8 +659,7 @@ ATF_TC_BODY(away, tc)
 }
 
 /* The families of the pods count, not those of the node's own addresses. */
-ATF_TC_WITHOUT_HEAD(pod_families);
-ATF_TC_BODY(pod_families, tc)
+TEST(pod_families)
 {
 	begin();
 	answer(LIST("1", "",
@@ -690,29 +670,4 @@ ATF_TC_BODY(pod_families, tc)
 	ATF_REQUIRE(nodes_own(it.nodes) != NULL);
 	ATF_CHECK(nodes_own(it.nodes)->ipv6 && !nodes_own(it.nodes)->ipv4);
 	end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, pod_families);
-	ATF_TP_ADD_TC(tp, endless_event);
-	ATF_TP_ADD_TC(tp, odd_objects);
-	ATF_TP_ADD_TC(tp, unreadable);
-	ATF_TP_ADD_TC(tp, away);
-	ATF_TP_ADD_TC(tp, server_asks_to_wait);
-	ATF_TP_ADD_TC(tp, list_then_watch);
-	ATF_TP_ADD_TC(tp, cut_anywhere);
-	ATF_TP_ADD_TC(tp, no_events);
-	ATF_TP_ADD_TC(tp, deep);
-	ATF_TP_ADD_TC(tp, no_lists);
-	ATF_TP_ADD_TC(tp, empty_list);
-	ATF_TP_ADD_TC(tp, doubles);
-	ATF_TP_ADD_TC(tp, gone);
-	ATF_TP_ADD_TC(tp, incomplete);
-	ATF_TP_ADD_TC(tp, backs_off);
-	ATF_TP_ADD_TC(tp, endless_list);
-	ATF_TP_ADD_TC(tp, refused_at_once);
-	ATF_TP_ADD_TC(tp, empty_watches);
-	ATF_TP_ADD_TC(tp, too_many);
-	return atf_no_error();
 }

@@ -3,10 +3,10 @@
  */
 #include <netinet/in.h>
 
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/kube/flows/copies.h"
 
 #define NODES 8
@@ -147,8 +147,7 @@ listed(void)
 }
 
 /* The flows move on until the last node has them all. */
-ATF_TC_WITHOUT_HEAD(one_by_one);
-ATF_TC_BODY(one_by_one, tc)
+TEST(one_by_one)
 {
 	const int64_t since = now;
 
@@ -170,8 +169,7 @@ ATF_TC_BODY(one_by_one, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(all_young_ones);
-ATF_TC_BODY(all_young_ones, tc)
+TEST(all_young_ones)
 {
 	size_t before;
 
@@ -190,8 +188,7 @@ ATF_TC_BODY(all_young_ones, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(silent_keepers);
-ATF_TC_BODY(silent_keepers, tc)
+TEST(silent_keepers)
 {
 	begin();
 	for (int i = 0; i < NODES - 2; i++)
@@ -205,8 +202,7 @@ ATF_TC_BODY(silent_keepers, tc)
 }
 
 /* A node comes back with its name, but with an empty disk. */
-ATF_TC_WITHOUT_HEAD(reinstalled);
-ATF_TC_BODY(reinstalled, tc)
+TEST(reinstalled)
 {
 	begin();
 	record(&members[1], 3);
@@ -218,8 +214,7 @@ ATF_TC_BODY(reinstalled, tc)
 }
 
 /* A keeper has its copies after a restart, or is given them again. */
-ATF_TC_WITHOUT_HEAD(restart);
-ATF_TC_BODY(restart, tc)
+TEST(restart)
 {
 	struct member *keeper = &members[0];
 	size_t len;
@@ -259,8 +254,7 @@ answers(const char *node, uint32_t size, size_t len)
 	return delivered < sent && ++delivered;
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	begin();
 	ATF_CHECK(!answers("1", 10, 19));
@@ -279,15 +273,4 @@ ATF_TC_BODY(limits, tc)
 	copies_adopt(members[0].copies, now);
 	ATF_CHECK_EQ(1, json_object_size(members[0].flows->losses));
 	end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, one_by_one);
-	ATF_TP_ADD_TC(tp, all_young_ones);
-	ATF_TP_ADD_TC(tp, silent_keepers);
-	ATF_TP_ADD_TC(tp, reinstalled);
-	ATF_TP_ADD_TC(tp, restart);
-	ATF_TP_ADD_TC(tp, limits);
-	return atf_no_error();
 }

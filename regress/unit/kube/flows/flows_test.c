@@ -1,11 +1,11 @@
 /* The record of flows: its workloads, its limits, its file, and trials. */
 #include <netinet/in.h>
 
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/policy/node_addresses.h"
 #include "weaved/kube/policy/tiers.h"
 #include "weaved/kube/flows/judge.h"
@@ -154,8 +154,7 @@ put_owned(const char *owner, const char *labels, unsigned n)
 }
 
 /* A workload is its controller, whatever labels its pods have. */
-ATF_TC_WITHOUT_HEAD(controllers);
-ATF_TC_BODY(controllers, tc)
+TEST(controllers)
 {
 	begin();
 	put_owned("ReplicaSet/shop-h1",
@@ -194,8 +193,7 @@ ATF_TC_BODY(controllers, tc)
 /*
  * A flow is judged for the pods that run now, not for those that have talked.
  */
-ATF_TC_WITHOUT_HEAD(releases);
-ATF_TC_BODY(releases, tc)
+TEST(releases)
 {
 	static const char second[] =
 	    FROM("{'podSelector': {'matchLabels': {'v': '2'}}}");
@@ -226,8 +224,7 @@ ATF_TC_BODY(releases, tc)
 }
 
 /* No address of the pods' range is a stranger. */
-ATF_TC_WITHOUT_HEAD(late_pods);
-ATF_TC_BODY(late_pods, tc)
+TEST(late_pods)
 {
 	static const char inside[] = FROM("{'podSelector': {}}");
 
@@ -259,8 +256,7 @@ ATF_TC_BODY(late_pods, tc)
 }
 
 /* The flows of a pod's own node are no flows that a policy could refuse. */
-ATF_TC_WITHOUT_HEAD(own_node);
-ATF_TC_BODY(own_node, tc)
+TEST(own_node)
 {
 	static const char closed[] = POLICY(
 	    "x", "{'podSelector': {}, 'policyTypes': ['Ingress', 'Egress']}");
@@ -282,8 +278,7 @@ ATF_TC_BODY(own_node, tc)
 }
 
 /* The answer names what each policy selects, and counts the other objects. */
-ATF_TC_WITHOUT_HEAD(selects);
-ATF_TC_BODY(selects, tc)
+TEST(selects)
 {
 	static const char job[] =
 	    POLICY("x", "{'podSelector': {'matchLabels': {'app': 'job'}}}");
@@ -310,8 +305,7 @@ ATF_TC_BODY(selects, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(workloads);
-ATF_TC_BODY(workloads, tc)
+TEST(workloads)
 {
 	begin();
 	put_pod("x", "web-2", "web", 3);
@@ -335,8 +329,7 @@ ATF_TC_BODY(workloads, tc)
 }
 
 /* The runs of a CronJob are one workload, also without a lasting label. */
-ATF_TC_WITHOUT_HEAD(cron_job);
-ATF_TC_BODY(cron_job, tc)
+TEST(cron_job)
 {
 	static const char *const jobs[] = {"backup-29808480", "backup-29808481",
 	    "backup-2", "backup-29808480x"};
@@ -359,8 +352,7 @@ ATF_TC_BODY(cron_job, tc)
 }
 
 /* The file replaces a policy of its name, and adds to the others. */
-ATF_TC_WITHOUT_HEAD(present_policies);
-ATF_TC_BODY(present_policies, tc)
+TEST(present_policies)
 {
 	json_t *open = json_loads(
 	    quoted(POLICY("x", "{'podSelector': {}, 'ingress': [{}]}")), 0,
@@ -393,8 +385,7 @@ put_tiered(const char *tier, const char *action)
 }
 
 /* The file's policies are tried between the tiers of the cluster's. */
-ATF_TC_WITHOUT_HEAD(tiers);
-ATF_TC_BODY(tiers, tc)
+TEST(tiers)
 {
 	begin();
 	note(ADDR(1), ADDR(2), 80, true, NOW);
@@ -426,8 +417,7 @@ ATF_TC_BODY(tiers, tc)
 	    ", 'subject': {'namespaces': {}}, "               \
 	    "'ingress': [{'action': 'Deny', 'from': [{'namespaces': {}}]}]}")
 
-ATF_TC_WITHOUT_HEAD(tried_tiers);
-ATF_TC_BODY(tried_tiers, tc)
+TEST(tried_tiers)
 {
 	begin();
 	note(ADDR(1), ADDR(2), 80, true, NOW);
@@ -443,8 +433,7 @@ ATF_TC_BODY(tried_tiers, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(deletion);
-ATF_TC_BODY(deletion, tc)
+TEST(deletion)
 {
 	static const char without_p[] = POLICY("x", "null, '$patch': 'delete'");
 	static const char without_all[] = TIERED("all", "'$patch': 'delete'");
@@ -466,8 +455,7 @@ ATF_TC_BODY(deletion, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(many_addresses);
-ATF_TC_BODY(many_addresses, tc)
+TEST(many_addresses)
 {
 	begin();
 	for (unsigned i = 0; i < 1000; i++) {
@@ -496,8 +484,7 @@ ATF_TC_BODY(many_addresses, tc)
 }
 
 /* Clients from all over the internet, with any port, are never private ones. */
-ATF_TC_WITHOUT_HEAD(internet);
-ATF_TC_BODY(internet, tc)
+TEST(internet)
 {
 	uint32_t addr = 1;
 
@@ -524,8 +511,7 @@ ATF_TC_BODY(internet, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(many_ports);
-ATF_TC_BODY(many_ports, tc)
+TEST(many_ports)
 {
 #define PORTS(list)                                                                         \
 	POLICY("x",                                                                         \
@@ -548,8 +534,7 @@ ATF_TC_BODY(many_ports, tc)
 }
 
 /* Strangers knock at a port that admits only one block of addresses. */
-ATF_TC_WITHOUT_HEAD(refused_addresses);
-ATF_TC_BODY(refused_addresses, tc)
+TEST(refused_addresses)
 {
 	begin();
 	for (unsigned i = 0; i < 100; i++)
@@ -564,8 +549,7 @@ ATF_TC_BODY(refused_addresses, tc)
 }
 
 /* A scan fills only the share of its own namespace, and has a name. */
-ATF_TC_WITHOUT_HEAD(scan);
-ATF_TC_BODY(scan, tc)
+TEST(scan)
 {
 	char name[8];
 
@@ -615,8 +599,7 @@ put_labelled(const char *name, unsigned n, size_t bytes)
 }
 
 /* The answer says what was too large for the record, or for the answer. */
-ATF_TC_WITHOUT_HEAD(too_large);
-ATF_TC_BODY(too_large, tc)
+TEST(too_large)
 {
 	begin();
 	put_labelled("large", 3, 7000);
@@ -631,8 +614,7 @@ ATF_TC_BODY(too_large, tc)
 	end();
 }
 
-ATF_TC_WITHOUT_HEAD(file);
-ATF_TC_BODY(file, tc)
+TEST(file)
 {
 	char *first, *second;
 	size_t len, other;
@@ -663,8 +645,7 @@ ATF_TC_BODY(file, tc)
 }
 
 /* The file has the format of weaved 0.3.0. */
-ATF_TC_WITHOUT_HEAD(older_file);
-ATF_TC_BODY(older_file, tc)
+TEST(older_file)
 {
 	static const char older[] =
 	    "{'Version':1,'Since':1799990000,'Lost':2,'LostAt':1799999000,'Ends':4}\n"
@@ -695,28 +676,4 @@ ATF_TC_BODY(older_file, tc)
 	note(OUTSIDE(9), ADDR(1), 80, true, NOW);
 	ATF_CHECK_EQ(3, flows->n);
 	end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, workloads);
-	ATF_TP_ADD_TC(tp, cron_job);
-	ATF_TP_ADD_TC(tp, present_policies);
-	ATF_TP_ADD_TC(tp, tiers);
-	ATF_TP_ADD_TC(tp, many_addresses);
-	ATF_TP_ADD_TC(tp, refused_addresses);
-	ATF_TP_ADD_TC(tp, controllers);
-	ATF_TP_ADD_TC(tp, releases);
-	ATF_TP_ADD_TC(tp, late_pods);
-	ATF_TP_ADD_TC(tp, own_node);
-	ATF_TP_ADD_TC(tp, selects);
-	ATF_TP_ADD_TC(tp, tried_tiers);
-	ATF_TP_ADD_TC(tp, deletion);
-	ATF_TP_ADD_TC(tp, internet);
-	ATF_TP_ADD_TC(tp, many_ports);
-	ATF_TP_ADD_TC(tp, older_file);
-	ATF_TP_ADD_TC(tp, scan);
-	ATF_TP_ADD_TC(tp, too_large);
-	ATF_TP_ADD_TC(tp, file);
-	return atf_no_error();
 }

@@ -5,11 +5,11 @@
  */
 #include <netinet/in.h>
 
-#include <atf-c.h>
 #include <string.h>
 
 #include "common/log.h"
 #include "regress/lib/kube/fake_netcfg.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/policy/attached.h"
 #include "weaved/kube/policy/compile.h"
 
@@ -110,8 +110,7 @@ end(void)
 }
 
 /* A pod that is ending keeps its rules, but does not lend them to a new one. */
-ATF_TC_WITHOUT_HEAD(leaving);
-ATF_TC_BODY(leaving, tc)
+TEST(leaving)
 {
 	begin();
 	put_pod("a", "free", 1, true);
@@ -129,8 +128,7 @@ ATF_TC_BODY(leaving, tc)
 }
 
 /* When kube starts, a finished pod still has its two interfaces. */
-ATF_TC_WITHOUT_HEAD(finished_at_start);
-ATF_TC_BODY(finished_at_start, tc)
+TEST(finished_at_start)
 {
 	/*
 	 * Ports 3 and 4 belong to a new pod with the same name, which has given
@@ -157,8 +155,7 @@ ATF_TC_BODY(finished_at_start, tc)
 }
 
 /* The plugin had announced the old pod, and a new one gets its name. */
-ATF_TC_WITHOUT_HEAD(same_name);
-ATF_TC_BODY(same_name, tc)
+TEST(same_name)
 {
 	begin();
 	ATF_REQUIRE(cluster_place(cluster, "x", "a", ADDR(1), false));
@@ -175,8 +172,7 @@ ATF_TC_BODY(same_name, tc)
 }
 
 /* The API server still gives the address to a former pod. */
-ATF_TC_WITHOUT_HEAD(stale_address);
-ATF_TC_BODY(stale_address, tc)
+TEST(stale_address)
 {
 	begin();
 	put_pod("old", "free", 1, false);
@@ -193,8 +189,7 @@ ATF_TC_BODY(stale_address, tc)
 }
 
 /* Addresses that a pod has chosen itself never get its rules. */
-ATF_TC_WITHOUT_HEAD(no_record);
-ATF_TC_BODY(no_record, tc)
+TEST(no_record)
 {
 	const struct policy_port port = {
 	    KEY(2), .n = 2, .addrs = {ADDR(2), ADDR(1)}};
@@ -211,8 +206,7 @@ ATF_TC_BODY(no_record, tc)
 }
 
 /* A record has only the beginning of a long name. */
-ATF_TC_WITHOUT_HEAD(long_name);
-ATF_TC_BODY(long_name, tc)
+TEST(long_name)
 {
 	char name[254] = "";
 
@@ -226,8 +220,7 @@ ATF_TC_BODY(long_name, tc)
 }
 
 /* A namespace goes before its last pod is detached. Nothing is left over. */
-ATF_TC_WITHOUT_HEAD(namespace_deleted);
-ATF_TC_BODY(namespace_deleted, tc)
+TEST(namespace_deleted)
 {
 	begin();
 	put_pod("a", "shut", 1, false);
@@ -250,8 +243,7 @@ ATF_TC_BODY(namespace_deleted, tc)
 }
 
 /* kube must not trust what netcfg says of a port. */
-ATF_TC_WITHOUT_HEAD(invalid);
-ATF_TC_BODY(invalid, tc)
+TEST(invalid)
 {
 	struct policy_port ports[] = {{ADDR(1)},
 	    {KEY(1), .n = POLICY_ADDRESSES_MAX + 1}, {KEY(1), .n = 1},
@@ -265,17 +257,4 @@ ATF_TC_BODY(invalid, tc)
 		ATF_CHECK_MSG(
 		    !policy_valid(POLICY_PORT, &ports[i], sizeof(ports[i])),
 		    "%zu", i);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, leaving);
-	ATF_TP_ADD_TC(tp, finished_at_start);
-	ATF_TP_ADD_TC(tp, same_name);
-	ATF_TP_ADD_TC(tp, stale_address);
-	ATF_TP_ADD_TC(tp, no_record);
-	ATF_TP_ADD_TC(tp, long_name);
-	ATF_TP_ADD_TC(tp, namespace_deleted);
-	ATF_TP_ADD_TC(tp, invalid);
-	return atf_no_error();
 }

@@ -1,6 +1,7 @@
 /*
  * Tests what netcfg is told when the cluster changes, and the limits of that.
  */
+#include "regress/lib/test.h"
 #include "regress/unit/kube/policy/compile_fixture.h"
 
 /* Returns true if netcfg lets the client connect to the server. */
@@ -12,8 +13,7 @@ told(const char *client, const char *server)
 }
 
 /* netcfg is told only what changes for the pods on this node. */
-ATF_TC_WITHOUT_HEAD(small_changes);
-ATF_TC_BODY(small_changes, tc)
+TEST(small_changes)
 {
 	uint32_t before;
 
@@ -51,8 +51,7 @@ ATF_TC_BODY(small_changes, tc)
  * A policy can have more port ranges than fit into one rule, and more rules
  * than fit into one message.
  */
-ATF_TC_WITHOUT_HEAD(long_lists);
-ATF_TC_BODY(long_lists, tc)
+TEST(long_lists)
 {
 	json_t *ports = json_array(), *rules = json_array(), *policy;
 	char text[64];
@@ -137,8 +136,7 @@ put_many_rows(const char *namespace)
  * If the policies of one namespace need more room than netcfg has, its isolated
  * pods can have no connections, and the policies of other namespaces work.
  */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	char names[64];
 
@@ -203,8 +201,7 @@ ATF_TC_BODY(no_room, tc)
  * ignores some of its policies, which may be meant to isolate any of its pods,
  * so all its pods are isolated.
  */
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	json_t *policy = parse("{'metadata': {'namespace': 'x'}, 'spec': {"
 			       "'podSelector': {'matchLabels': {'app': 'a'}},"
@@ -363,8 +360,7 @@ compare(unsigned seed)
  * cluster's objects demand. It gets no message that contradicts earlier ones,
  * such as the removal of a member that is not in the set.
  */
-ATF_TC_WITHOUT_HEAD(random_changes);
-ATF_TC_BODY(random_changes, tc)
+TEST(random_changes)
 {
 	size_t sets, chains, pods, members;
 
@@ -392,14 +388,4 @@ ATF_TC_BODY(random_changes, tc)
 		ATF_CHECK_EQ(members, told_members(it.told));
 		end();
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, small_changes);
-	ATF_TP_ADD_TC(tp, long_lists);
-	ATF_TP_ADD_TC(tp, no_room);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, random_changes);
-	return atf_no_error();
 }

@@ -3,7 +3,6 @@
  * list has been read from the API server, then small changes, one at a time,
  * and all policies again after each failure.
  */
-#include <atf-c.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,10 +10,10 @@
 #include <time.h>
 
 #include "regress/lib/kube/enforcer_rig.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/api/json_filter.h"
 
-ATF_TC_WITHOUT_HEAD(changes);
-ATF_TC_BODY(changes, tc)
+TEST(changes)
 {
 	size_t before;
 
@@ -56,8 +55,7 @@ ATF_TC_BODY(changes, tc)
  * While the rules leave out a policy, pod or namespace, the state is
  * CTL_NETPOL_INCOMPLETE.
  */
-ATF_TC_WITHOUT_HEAD(incomplete);
-ATF_TC_BODY(incomplete, tc)
+TEST(incomplete)
 {
 	rig_begin();
 	rig_read_lists();
@@ -98,8 +96,7 @@ ATF_TC_BODY(incomplete, tc)
  * Each time the kernel refuses the policies, the kube process waits longer
  * before it sends all of them again.
  */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -134,8 +131,7 @@ ATF_TC_BODY(refused, tc)
  * While the netcfg process does not run, no policies are sent to it. After its
  * restart, it gets all of them.
  */
-ATF_TC_WITHOUT_HEAD(netcfg_restarts);
-ATF_TC_BODY(netcfg_restarts, tc)
+TEST(netcfg_restarts)
 {
 	size_t before;
 
@@ -163,8 +159,7 @@ ATF_TC_BODY(netcfg_restarts, tc)
  * If the kube process has no right to read the policies, it tells the netcfg
  * process so only once, however often the API server refuses.
  */
-ATF_TC_WITHOUT_HEAD(forbidden);
-ATF_TC_BODY(forbidden, tc)
+TEST(forbidden)
 {
 	const struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -210,8 +205,7 @@ ATF_TC_BODY(forbidden, tc)
  * When a new pod is reported to the enforcer, the enforcer answers only once
  * the pod's policies are in force.
  */
-ATF_TC_WITHOUT_HEAD(pod_is_awaited);
-ATF_TC_BODY(pod_is_awaited, tc)
+TEST(pod_is_awaited)
 {
 	struct ctl_pod pod = {
 	    .addr = 0x0a200009, .namespace = "x", .name = "new"};
@@ -253,8 +247,7 @@ ATF_TC_BODY(pod_is_awaited, tc)
  * If the API server tells nothing about one of the lists for some minutes, the
  * policies in force may be outdated. The state then says since when.
  */
-ATF_TC_WITHOUT_HEAD(silent);
-ATF_TC_BODY(silent, tc)
+TEST(silent)
 {
 	uint64_t begun = (uint64_t)time(NULL);
 
@@ -295,8 +288,7 @@ ATF_TC_BODY(silent, tc)
  * namespace. All rules are sent again from time to time, because there may be
  * enough room later.
  */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	struct ctl_netpol policies = {0};
 	size_t len, before;
@@ -338,8 +330,7 @@ ATF_TC_BODY(no_room, tc)
 }
 
 /* Policies are in force only while the kernel has confirmed the last change. */
-ATF_TC_WITHOUT_HEAD(unconfirmed);
-ATF_TC_BODY(unconfirmed, tc)
+TEST(unconfirmed)
 {
 	rig_begin();
 	rig_read_lists();
@@ -374,8 +365,7 @@ unknown_pod(void)
 /*
  * A pod that the API server does not list is named, until it goes or is listed.
  */
-ATF_TC_WITHOUT_HEAD(unlisted);
-ATF_TC_BODY(unlisted, tc)
+TEST(unlisted)
 {
 	struct ctl_pod pod = {0x0a200009, 0, "x", "static"};
 
@@ -401,8 +391,7 @@ ATF_TC_BODY(unlisted, tc)
  * A policy that is too large to read isolates its namespace, and is named. When
  * it has been deleted, the policies are read again.
  */
-ATF_TC_WITHOUT_HEAD(huge_policy);
-ATF_TC_BODY(huge_policy, tc)
+TEST(huge_policy)
 {
 	static char filler[JSON_FILTER_KEPT_MAX];
 	struct reason stuck = {0}, ignored = {0}, unknown = {0};
@@ -433,8 +422,7 @@ ATF_TC_BODY(huge_policy, tc)
 }
 
 /* A pod cannot leave its isolation by becoming too large to read. */
-ATF_TC_WITHOUT_HEAD(huge_pod);
-ATF_TC_BODY(huge_pod, tc)
+TEST(huge_pod)
 {
 	static char filler[JSON_FILTER_KEPT_MAX];
 
@@ -457,21 +445,4 @@ ATF_TC_BODY(huge_pod, tc)
 	}
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
 	rig_end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, huge_pod);
-	ATF_TP_ADD_TC(tp, unconfirmed);
-	ATF_TP_ADD_TC(tp, unlisted);
-	ATF_TP_ADD_TC(tp, huge_policy);
-	ATF_TP_ADD_TC(tp, no_room);
-	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, changes);
-	ATF_TP_ADD_TC(tp, incomplete);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, netcfg_restarts);
-	ATF_TP_ADD_TC(tp, forbidden);
-	ATF_TP_ADD_TC(tp, pod_is_awaited);
-	return atf_no_error();
 }

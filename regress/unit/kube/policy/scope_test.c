@@ -2,11 +2,11 @@
  * Which lists the enforcer reads before it sends rules: the pods of our node or
  * all pods, the cluster policies, and the nodes.
  */
-#include <atf-c.h>
 #include <string.h>
 
 #include "common/log.h"
 #include "regress/lib/kube/enforcer_rig.h"
+#include "regress/lib/test.h"
 #include "weaved/kube/policy/scope.h"
 
 /* Returns true if the present request is for the pods of our node only. */
@@ -18,8 +18,7 @@ asks_for_ours(void)
 }
 
 /* All pods are read from the first policy until after the last. */
-ATF_TC_WITHOUT_HEAD(scope);
-ATF_TC_BODY(scope, tc)
+TEST(scope)
 {
 	static const char ours[] = LIST(POD("a", "10.32.0.1"));
 
@@ -71,8 +70,7 @@ ATF_TC_BODY(scope, tc)
 }
 
 /* Rules made from our own pods would end the connections with other nodes. */
-ATF_TC_WITHOUT_HEAD(first_rules_wait);
-ATF_TC_BODY(first_rules_wait, tc)
+TEST(first_rules_wait)
 {
 	rig_begin();
 	rig_answer(ENFORCER_PODS, 200, LIST(POD("a", "10.32.0.1")));
@@ -104,8 +102,7 @@ delay_after(const char *policy)
 	return at == UINT64_MAX ? 0 : at - 1;
 }
 
-ATF_TC_WITHOUT_HEAD(not_all_at_once);
-ATF_TC_BODY(not_all_at_once, tc)
+TEST(not_all_at_once)
 {
 	size_t late = 0, late_concerned = 0;
 	uint64_t ms;
@@ -166,8 +163,7 @@ answer_tiers(unsigned status, const char *text)
 }
 
 /* The kind comes later, a server denies it by mistake, and then it goes. */
-ATF_TC_WITHOUT_HEAD(tiers_come_and_go);
-ATF_TC_BODY(tiers_come_and_go, tc)
+TEST(tiers_come_and_go)
 {
 	uint64_t since;
 
@@ -193,8 +189,7 @@ ATF_TC_BODY(tiers_come_and_go, tc)
 }
 
 /* If the kernel has such rules, a new process does not believe one answer. */
-ATF_TC_WITHOUT_HEAD(tiers_expected);
-ATF_TC_BODY(tiers_expected, tc)
+TEST(tiers_expected)
 {
 	for (unsigned status = 403; status <= 404; status++) {
 		uint64_t since;
@@ -209,8 +204,7 @@ ATF_TC_BODY(tiers_expected, tc)
 }
 
 /* Another object in place of the list removes no policy that is in force. */
-ATF_TC_WITHOUT_HEAD(tiers_no_list);
-ATF_TC_BODY(tiers_no_list, tc)
+TEST(tiers_no_list)
 {
 	static const char other[] = "{\"kind\":\"ConfigMap\"}";
 
@@ -236,8 +230,7 @@ ATF_TC_BODY(tiers_no_list, tc)
 }
 
 /* The first rules would lack the Deny for the pods of other nodes. */
-ATF_TC_WITHOUT_HEAD(tiers_await_pods);
-ATF_TC_BODY(tiers_await_pods, tc)
+TEST(tiers_await_pods)
 {
 	begin_tiers(false);
 	rig_answer(TIERS, 200, LIST(FENCE("namespaces")));
@@ -250,8 +243,7 @@ ATF_TC_BODY(tiers_await_pods, tc)
 }
 
 /* A Deny of nodes would miss those that have not been read yet. */
-ATF_TC_WITHOUT_HEAD(tiers_await_nodes);
-ATF_TC_BODY(tiers_await_nodes, tc)
+TEST(tiers_await_nodes)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -268,8 +260,7 @@ ATF_TC_BODY(tiers_await_nodes, tc)
 }
 
 /* Once rules are in force, missing nodes must not hold up other changes. */
-ATF_TC_WITHOUT_HEAD(tiers_before_nodes);
-ATF_TC_BODY(tiers_before_nodes, tc)
+TEST(tiers_before_nodes)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -283,18 +274,4 @@ ATF_TC_BODY(tiers_before_nodes, tc)
 	ATF_CHECK_EQ(CTL_NETPOL_ENFORCED, rig_state());
 	rig_end();
 	nodes_free(nodes);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, scope);
-	ATF_TP_ADD_TC(tp, first_rules_wait);
-	ATF_TP_ADD_TC(tp, not_all_at_once);
-	ATF_TP_ADD_TC(tp, tiers_come_and_go);
-	ATF_TP_ADD_TC(tp, tiers_expected);
-	ATF_TP_ADD_TC(tp, tiers_no_list);
-	ATF_TP_ADD_TC(tp, tiers_await_pods);
-	ATF_TP_ADD_TC(tp, tiers_await_nodes);
-	ATF_TP_ADD_TC(tp, tiers_before_nodes);
-	return atf_no_error();
 }

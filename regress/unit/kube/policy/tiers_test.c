@@ -5,10 +5,10 @@
  */
 #include <netinet/in.h>
 
-#include <atf-c.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/kube/policy/compile.h"
 #include "weaved/kube/policy/explain.h"
 #include "weaved/kube/policy/node_addresses.h"
@@ -109,8 +109,7 @@ decides(enum ctl_verdict verdict)
 	return said.opinions[0].policy;
 }
 
-ATF_TC_WITHOUT_HEAD(order);
-ATF_TC_BODY(order, tc)
+TEST(order)
 {
 	begin();
 	put_policy("base", "Baseline", 0, ALL, RULE("Deny", ALL));
@@ -161,8 +160,7 @@ static const char *const unknown[] = {
     "'}]",
 };
 
-ATF_TC_WITHOUT_HEAD(unknown_rules);
-ATF_TC_BODY(unknown_rules, tc)
+TEST(unknown_rules)
 {
 	static const char *const actions[] = {"Accept", "Deny", "Pass"};
 	char rule[256];
@@ -220,8 +218,7 @@ check_doubt(const char *tier, const char *subject, const char *peer)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(unknown_subjects_and_labels);
-ATF_TC_BODY(unknown_subjects_and_labels, tc)
+TEST(unknown_subjects_and_labels)
 {
 	begin();
 	check_doubt("Admin", "{'serviceAccounts':{}}", ALL);
@@ -254,8 +251,7 @@ put_node(struct nodes *nodes, const char *labels)
 	ATF_REQUIRE(tiers_set_nodes(cluster, nodes));
 }
 
-ATF_TC_WITHOUT_HEAD(nodes);
-ATF_TC_BODY(nodes, tc)
+TEST(nodes)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -277,8 +273,7 @@ ATF_TC_BODY(nodes, tc)
 }
 
 /* A node's programs also reach pods from the IPv6 address of its bridge. */
-ATF_TC_WITHOUT_HEAD(nodes_ipv6);
-ATF_TC_BODY(nodes_ipv6, tc)
+TEST(nodes_ipv6)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -293,8 +288,7 @@ ATF_TC_BODY(nodes_ipv6, tc)
 	nodes_free(nodes);
 }
 
-ATF_TC_WITHOUT_HEAD(without_port);
-ATF_TC_BODY(without_port, tc)
+TEST(without_port)
 {
 	begin();
 	put_policy("p", "Admin", 1, ALL, RULE("Deny", ALL));
@@ -306,8 +300,7 @@ ATF_TC_BODY(without_port, tc)
 	ATF_CHECK_EQ(CAUSE_NEEDS_PORT, said.why.cause);
 }
 
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	char name[16];
 
@@ -333,8 +326,7 @@ note_rules(void *arg, uint32_t type, const void *data, size_t len)
 }
 
 /* A namespace that needs too much room does not get to its pods' node. */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	json_t *rules = json_array(), *policy;
 	struct compiler *compiler;
@@ -373,8 +365,7 @@ ATF_TC_BODY(no_room, tc)
  * An address of the range that no pod or node is known to have may be any
  * pod's.
  */
-ATF_TC_WITHOUT_HEAD(strangers);
-ATF_TC_BODY(strangers, tc)
+TEST(strangers)
 {
 	struct nodes *nodes = nodes_new("here");
 
@@ -410,18 +401,4 @@ ATF_TC_BODY(strangers, tc)
 	    "p", "Admin", 1, ALL, RULE("Deny", "{'networks':['10.9.0.0/16']}"));
 	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.32.0.3", 80));
 	nodes_free(nodes);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, order);
-	ATF_TP_ADD_TC(tp, unknown_rules);
-	ATF_TP_ADD_TC(tp, unknown_subjects_and_labels);
-	ATF_TP_ADD_TC(tp, nodes);
-	ATF_TP_ADD_TC(tp, nodes_ipv6);
-	ATF_TP_ADD_TC(tp, without_port);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, no_room);
-	ATF_TP_ADD_TC(tp, strangers);
-	return atf_no_error();
 }

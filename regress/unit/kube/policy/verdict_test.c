@@ -2,6 +2,7 @@
  * Tests which connections network policies allow. The function behind "weavectl
  * policy explain" must give the same answer as the rules that netcfg gets.
  */
+#include "regress/lib/test.h"
 #include "regress/unit/kube/policy/compile_fixture.h"
 
 static void
@@ -161,8 +162,7 @@ static const struct {
 	"", "9.9.9.9>x/a:80"},
 };
 
-ATF_TC_WITHOUT_HEAD(each_field);
-ATF_TC_BODY(each_field, tc)
+TEST(each_field)
 {
 	begin();
 	make_world();
@@ -187,8 +187,7 @@ ATF_TC_BODY(each_field, tc)
  * Both ends must allow a connection. If an end has several policies, it is
  * enough that one of them allows the connection.
  */
-ATF_TC_WITHOUT_HEAD(many_policies);
-ATF_TC_BODY(many_policies, tc)
+TEST(many_policies)
 {
 	begin();
 	make_world();
@@ -225,8 +224,7 @@ put_pod_like(
 	    name, meta, spec, status);
 }
 
-ATF_TC_WITHOUT_HEAD(what_is_a_pod);
-ATF_TC_BODY(what_is_a_pod, tc)
+TEST(what_is_a_pod)
 {
 	begin();
 	make_world();
@@ -263,8 +261,7 @@ ATF_TC_BODY(what_is_a_pod, tc)
  * If several pods claim an address, it belongs to the newest one that is not
  * being deleted.
  */
-ATF_TC_WITHOUT_HEAD(claimed_twice);
-ATF_TC_BODY(claimed_twice, tc)
+TEST(claimed_twice)
 {
 	static const char old[] = ", 'creationTimestamp': "
 				  "'2026-01-01T00:00:00Z'";
@@ -307,8 +304,7 @@ ATF_TC_BODY(claimed_twice, tc)
  * Pods, policies and namespaces can come in any order, and can be created again
  * after they were deleted.
  */
-ATF_TC_WITHOUT_HEAD(any_order);
-ATF_TC_BODY(any_order, tc)
+TEST(any_order)
 {
 	begin();
 	put_policy("x", "p",
@@ -343,8 +339,7 @@ ATF_TC_BODY(any_order, tc)
  * The host reports which pod has got or lost an address. It does so before the
  * API server knows.
  */
-ATF_TC_WITHOUT_HEAD(placed);
-ATF_TC_BODY(placed, tc)
+TEST(placed)
 {
 	static const char pending[] = "'phase': 'Pending'";
 	const uint32_t addr = 0x0a200009;
@@ -401,8 +396,7 @@ ATF_TC_BODY(placed, tc)
 }
 
 /* The answers to "weavectl policy explain". */
-ATF_TC_WITHOUT_HEAD(explained);
-ATF_TC_BODY(explained, tc)
+TEST(explained)
 {
 	begin();
 	make_world();
@@ -431,16 +425,4 @@ ATF_TC_BODY(explained, tc)
 	ATF_CHECK_EQ(CAUSE_NO_POD, ask("none/a", "x/a"));
 	ATF_CHECK_EQ(CAUSE_POD_SYNTAX, ask("a", "x/a"));
 	end();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, each_field);
-	ATF_TP_ADD_TC(tp, many_policies);
-	ATF_TP_ADD_TC(tp, what_is_a_pod);
-	ATF_TP_ADD_TC(tp, claimed_twice);
-	ATF_TP_ADD_TC(tp, any_order);
-	ATF_TP_ADD_TC(tp, placed);
-	ATF_TP_ADD_TC(tp, explained);
-	return atf_no_error();
 }

@@ -2,12 +2,12 @@
  * Tests the mirror, which is netcfg's copy of the kernel's policy rules. The
  * mirror must refuse messages that do not fit these rules.
  */
-#include <atf-c.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/netcfg/policy/mirror.h"
 
 #define POD 0x0a200001
@@ -46,8 +46,7 @@ chain(uint32_t number, bool egress, uint32_t peers, uint32_t servers)
  * A message is refused if it refers to an unknown set or chain, or would remove
  * one that is unknown or still in use.
  */
-ATF_TC_WITHOUT_HEAD(references);
-ATF_TC_BODY(references, tc)
+TEST(references)
 {
 	mirror = mirror_new();
 	ATF_CHECK_EQ(EINVAL, apply(POLICY_SET_GONE, 1, 0, 0));
@@ -77,8 +76,7 @@ ATF_TC_BODY(references, tc)
 	mirror_free(mirror);
 }
 
-ATF_TC_WITHOUT_HEAD(members);
-ATF_TC_BODY(members, tc)
+TEST(members)
 {
 	const struct policy_members two = {
 	    .set = 1, .n = 2, .members = {{7, 7}, {5, 5}}};
@@ -116,8 +114,7 @@ ATF_TC_BODY(members, tc)
  * The mirror refuses what exceeds its limits. After a member was removed, there
  * is room for another one.
  */
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	struct policy_members full = {.set = 1, .n = POLICY_MEMBERS_MAX};
 
@@ -150,8 +147,7 @@ rules_valid(const struct policy_rules *message)
 }
 
 /* Only tiered chains have actions, and only tiered tables have such chains. */
-ATF_TC_WITHOUT_HEAD(tiers);
-ATF_TC_BODY(tiers, tc)
+TEST(tiers)
 {
 	struct policy_rules message = {.chain = 1, .n = 1, .tiered = 2};
 	const struct policy_begin begin = {.tiered = 1};
@@ -188,8 +184,7 @@ chain_except(uint32_t peers, uint32_t except)
 }
 
 /* A rule can except only a set of addresses, and only from other peers. */
-ATF_TC_WITHOUT_HEAD(except);
-ATF_TC_BODY(except, tc)
+TEST(except)
 {
 	mirror = mirror_new();
 	ATF_REQUIRE_EQ(0, apply(POLICY_SET, 1, POLICY_NETWORKS, 0));
@@ -200,14 +195,4 @@ ATF_TC_BODY(except, tc)
 	ATF_CHECK_EQ(0, chain_except(1, 2));
 	ATF_CHECK_EQ(EINVAL, apply(POLICY_SET_GONE, 2, 0, 0));
 	mirror_free(mirror);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, references);
-	ATF_TP_ADD_TC(tp, members);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, tiers);
-	ATF_TP_ADD_TC(tp, except);
-	return atf_no_error();
 }

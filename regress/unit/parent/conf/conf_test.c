@@ -3,6 +3,7 @@
  * Each file in regress/conf/good and bad has its expected result beside it; for
  * good/, only what differs from the defaults.
  */
+#include "regress/lib/test.h"
 #include "regress/unit/parent/conf/conf_fixture.h"
 
 #define TEXT_MAX (4 * CONF_FILE_MAX)
@@ -174,14 +175,12 @@ bad_check(const char *path)
 	free(cause);
 }
 
-ATF_TC_WITHOUT_HEAD(good);
-ATF_TC_BODY(good, tc)
+TEST(good)
 {
 	ATF_CHECK(each_file("regress/conf/good", good_check) > 0);
 }
 
-ATF_TC_WITHOUT_HEAD(host_ranges);
-ATF_TC_BODY(host_ranges, tc)
+TEST(host_ranges)
 {
 	static const char *const refused[][2] = {
 	    {"encryption: none", "encryption"}, {"protocol: mixed", "hardened"},
@@ -204,20 +203,17 @@ ATF_TC_BODY(host_ranges, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(fix_point);
-ATF_TC_BODY(fix_point, tc)
+TEST(fix_point)
 {
 	ATF_CHECK(each_file("regress/conf/good", fix_point_check) > 0);
 }
 
-ATF_TC_WITHOUT_HEAD(bad);
-ATF_TC_BODY(bad, tc)
+TEST(bad)
 {
 	ATF_CHECK(each_file("regress/conf/bad", bad_check) > 0);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_file);
-ATF_TC_BODY(bad_file, tc)
+TEST(bad_file)
 {
 	char error[CONF_ERROR_MAX], *large = calloc(1, CONF_FILE_MAX + 2);
 	FILE *f = fopen("large.conf", "w");
@@ -241,8 +237,7 @@ ATF_TC_BODY(bad_file, tc)
 }
 
 /* A newline in a file name is escaped in the error message. */
-ATF_TC_WITHOUT_HEAD(one_line);
-ATF_TC_BODY(one_line, tc)
+TEST(one_line)
 {
 	char error[CONF_ERROR_MAX];
 
@@ -251,8 +246,7 @@ ATF_TC_BODY(one_line, tc)
 }
 
 /* The file "defaults" has those of the releases, which must never change. */
-ATF_TC_WITHOUT_HEAD(released_defaults);
-ATF_TC_BODY(released_defaults, tc)
+TEST(released_defaults)
 {
 	char *path = source_path("regress/conf/defaults");
 	char *wanted = file_read(path), *rest = wanted, *line;
@@ -266,8 +260,7 @@ ATF_TC_BODY(released_defaults, tc)
 	free(path);
 }
 
-ATF_TC_WITHOUT_HEAD(defaults);
-ATF_TC_BODY(defaults, tc)
+TEST(defaults)
 {
 	struct conf_source source = {.file = "/dev/null"};
 	struct conf *conf = source_load(&source);
@@ -297,8 +290,7 @@ ATF_TC_BODY(defaults, tc)
 	conf_free(conf);
 }
 
-ATF_TC_WITHOUT_HEAD(check_peer);
-ATF_TC_BODY(check_peer, tc)
+TEST(check_peer)
 {
 	char error[CONF_ERROR_MAX] = "";
 
@@ -331,8 +323,7 @@ reload_expect(const char *running, const char *wanted, const char *key)
 	conf_free(b);
 }
 
-ATF_TC_WITHOUT_HEAD(reload);
-ATF_TC_BODY(reload, tc)
+TEST(reload)
 {
 	reload_expect("mesh: a", "mesh: a", NULL);
 	reload_expect("mesh: a", "mesh: b", "mesh");
@@ -358,8 +349,7 @@ ATF_TC_BODY(reload, tc)
  * The example file contains every key, commented out. It is valid as it is, and
  * also with all keys enabled.
  */
-ATF_TC_WITHOUT_HEAD(example);
-ATF_TC_BODY(example, tc)
+TEST(example)
 {
 	char *path = source_path("etc/weaved.conf.example");
 	char *text = file_read(path), *bare = calloc(1, strlen(text) + 1);
@@ -405,8 +395,7 @@ example_next(char **page, char *text)
 	return false;
 }
 
-ATF_TC_WITHOUT_HEAD(manual_examples);
-ATF_TC_BODY(manual_examples, tc)
+TEST(manual_examples)
 {
 	char *path = source_path("weaved.conf.5"), *page = file_read(path);
 	char *rest = strstr(page, ".Sh EXAMPLES");
@@ -422,21 +411,4 @@ ATF_TC_BODY(manual_examples, tc)
 	free(text);
 	free(page);
 	free(path);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, good);
-	ATF_TP_ADD_TC(tp, host_ranges);
-	ATF_TP_ADD_TC(tp, fix_point);
-	ATF_TP_ADD_TC(tp, bad);
-	ATF_TP_ADD_TC(tp, bad_file);
-	ATF_TP_ADD_TC(tp, one_line);
-	ATF_TP_ADD_TC(tp, released_defaults);
-	ATF_TP_ADD_TC(tp, defaults);
-	ATF_TP_ADD_TC(tp, check_peer);
-	ATF_TP_ADD_TC(tp, reload);
-	ATF_TP_ADD_TC(tp, example);
-	ATF_TP_ADD_TC(tp, manual_examples);
-	return atf_no_error();
 }

@@ -1,4 +1,5 @@
 /* Settings from the environment and from options, and which source wins. */
+#include "regress/lib/test.h"
 #include "regress/unit/parent/conf/conf_fixture.h"
 
 #define ENVIRONMENT(...)                                          \
@@ -20,8 +21,7 @@ precedence_file(void)
 	return "a.conf";
 }
 
-ATF_TC_WITHOUT_HEAD(environment_over_file);
-ATF_TC_BODY(environment_over_file, tc)
+TEST(environment_over_file)
 {
 	struct conf_source source = {.file = precedence_file(),
 	    ENVIRONMENT("WEAVE_MTU=2000", "CONN_LIMIT=20",
@@ -34,8 +34,7 @@ ATF_TC_BODY(environment_over_file, tc)
 	    "  - \"10.0.1.3\"\ndiscovery");
 }
 
-ATF_TC_WITHOUT_HEAD(empty_environment_is_unset);
-ATF_TC_BODY(empty_environment_is_unset, tc)
+TEST(empty_environment_is_unset)
 {
 	struct conf_source source = {.file = precedence_file(),
 	    ENVIRONMENT("WEAVE_MTU=", "CONN_LIMIT=", "KUBE_PEERS=", "HOSTNAME=",
@@ -46,8 +45,7 @@ ATF_TC_BODY(empty_environment_is_unset, tc)
 	conf_expect(source_load(&source), "peers:\n  - file\ndiscovery");
 }
 
-ATF_TC_WITHOUT_HEAD(options_over_environment);
-ATF_TC_BODY(options_over_environment, tc)
+TEST(options_over_environment)
 {
 	const char *options[] = {"mtu=3000", "mtu=4000", "peers=a", "peers=b,c",
 	    "trusted-subnets=10.0.0.0/8,10.1.0.0/16", "connection-limit=40"};
@@ -65,8 +63,7 @@ ATF_TC_BODY(options_over_environment, tc)
 	    "trusted-subnets:\n  - 10.0.0.0/8\n  - 10.1.0.0/16\nbridge");
 }
 
-ATF_TC_WITHOUT_HEAD(operands_are_added);
-ATF_TC_BODY(operands_are_added, tc)
+TEST(operands_are_added)
 {
 	const char *peers[] = {"x", "file", "y:7000"};
 	const char *options[] = {"peers="};
@@ -89,8 +86,7 @@ ATF_TC_BODY(operands_are_added, tc)
  * Each environment variable of Weave Net that sets a key, with the
  * configuration that results.
  */
-ATF_TC_WITHOUT_HEAD(environment_of_weave);
-ATF_TC_BODY(environment_of_weave, tc)
+TEST(environment_of_weave)
 {
 	static const struct {
 		const char *variable;
@@ -129,8 +125,7 @@ ATF_TC_BODY(environment_of_weave, tc)
  * Some shells export HOSTNAME although nobody told them to. So it must not
  * override the nickname in the operator's configuration file.
  */
-ATF_TC_WITHOUT_HEAD(hostname_under_file);
-ATF_TC_BODY(hostname_under_file, tc)
+TEST(hostname_under_file)
 {
 	FILE *f = fopen("n.conf", "w");
 
@@ -146,8 +141,7 @@ ATF_TC_BODY(hostname_under_file, tc)
 	    "remove it");
 }
 
-ATF_TC_WITHOUT_HEAD(extra_args);
-ATF_TC_BODY(extra_args, tc)
+TEST(extra_args)
 {
 	static const struct {
 		const char *variable;
@@ -204,8 +198,7 @@ idle_note(const char *name)
 	strlcat(idle_names, ";", sizeof(idle_names));
 }
 
-ATF_TC_WITHOUT_HEAD(variables_without_effect);
-ATF_TC_BODY(variables_without_effect, tc)
+TEST(variables_without_effect)
 {
 	const struct conf_source source = {ENVIRONMENT("IPTABLES_BACKEND=nft",
 	    "WEAVE_MTU=1400", "HOST_ROOT=", "HOME=/", "CHECKPOINT_DISABLE=1",
@@ -219,8 +212,7 @@ ATF_TC_BODY(variables_without_effect, tc)
 }
 
 /* All flags of Weave Net's router that have no effect in weaved. */
-ATF_TC_WITHOUT_HEAD(flags_without_effect);
-ATF_TC_BODY(flags_without_effect, tc)
+TEST(flags_without_effect)
 {
 	static const char values[] =
 	    "advertise-address bufsz datapath db-prefix dns-domain "
@@ -255,8 +247,7 @@ ATF_TC_BODY(flags_without_effect, tc)
 	ATF_CHECK_STREQ(wanted, idle_names);
 }
 
-ATF_TC_WITHOUT_HEAD(password_file_option);
-ATF_TC_BODY(password_file_option, tc)
+TEST(password_file_option)
 {
 	const char *options[] = {"password-file=/option", "password-file="};
 	struct conf_source source = {
@@ -278,8 +269,7 @@ ATF_TC_BODY(password_file_option, tc)
 	conf_free(conf);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_sources);
-ATF_TC_BODY(bad_sources, tc)
+TEST(bad_sources)
 {
 	static const struct {
 		const char *option;
@@ -338,20 +328,4 @@ ATF_TC_BODY(bad_sources, tc)
 		.file = "/dev/null", .peers = &peer, .npeers = 1},
 	    "peer \"fe80::1\": a peer needs a unicast address "
 	    "that is not link-local");
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, environment_over_file);
-	ATF_TP_ADD_TC(tp, empty_environment_is_unset);
-	ATF_TP_ADD_TC(tp, options_over_environment);
-	ATF_TP_ADD_TC(tp, operands_are_added);
-	ATF_TP_ADD_TC(tp, environment_of_weave);
-	ATF_TP_ADD_TC(tp, hostname_under_file);
-	ATF_TP_ADD_TC(tp, extra_args);
-	ATF_TP_ADD_TC(tp, variables_without_effect);
-	ATF_TP_ADD_TC(tp, flags_without_effect);
-	ATF_TP_ADD_TC(tp, password_file_option);
-	ATF_TP_ADD_TC(tp, bad_sources);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * CPace-ristretto255-SHA512: the test vectors of the draft. Two sides agree on
  * a key only if all their inputs are equal.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/parent/exchange/cpace.h"
 
@@ -78,8 +78,7 @@ expect_hex(const char *hex, const uint8_t *data, size_t len)
 	ATF_CHECK_STREQ(hex, text);
 }
 
-ATF_TC_WITHOUT_HEAD(draft_vectors);
-ATF_TC_BODY(draft_vectors, tc)
+TEST(draft_vectors)
 {
 	uint8_t g[CPACE_LEN], share[CPACE_LEN], isk[CPACE_ISK_LEN];
 	struct side side;
@@ -107,8 +106,7 @@ ATF_TC_BODY(draft_vectors, tc)
  * such shares, and a valid one for comparison. The other invalid ones are from
  * RFC 9496.
  */
-ATF_TC_WITHOUT_HEAD(invalid_shares);
-ATF_TC_BODY(invalid_shares, tc)
+TEST(invalid_shares)
 {
 	static const char *bad[] = {
 	    /* from the CPace draft: an invalid encoding, then the identity */
@@ -181,8 +179,7 @@ ATF_TC_BODY(invalid_shares, tc)
 }
 
 /* Any change of an input gives a different key. */
-ATF_TC_WITHOUT_HEAD(binds_everything);
-ATF_TC_BODY(binds_everything, tc)
+TEST(binds_everything)
 {
 	uint8_t isk[CPACE_ISK_LEN], other[CPACE_ISK_LEN], *shares[2];
 	struct cpace_transcript changed;
@@ -219,8 +216,7 @@ ATF_TC_BODY(binds_everything, tc)
 }
 
 /* The length prefix is LEB128: one byte up to 127, two up to 16383. */
-ATF_TC_WITHOUT_HEAD(lengths);
-ATF_TC_BODY(lengths, tc)
+TEST(lengths)
 {
 	static uint8_t data[300], out[310];
 
@@ -240,8 +236,7 @@ ATF_TC_BODY(lengths, tc)
 }
 
 /* Checks that the constants in this file equal the published test vectors. */
-ATF_TC_WITHOUT_HEAD(published);
-ATF_TC_BODY(published, tc)
+TEST(published)
 {
 	json_t *root = vectors_load_standard("cpace_ristretto255_sha512.json");
 	const json_t *set = vectors_get(root, "G_Coffee25519");
@@ -254,14 +249,4 @@ ATF_TC_BODY(published, tc)
 	ATF_CHECK(strcasecmp(SHARE_B, vectors_text(set, "Yb")) == 0);
 	ATF_CHECK(strcasecmp(ISK, vectors_text(set, "ISK_IR")) == 0);
 	json_decref(root);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, draft_vectors);
-	ATF_TP_ADD_TC(tp, invalid_shares);
-	ATF_TP_ADD_TC(tp, binds_everything);
-	ATF_TP_ADD_TC(tp, lengths);
-	ATF_TP_ADD_TC(tp, published);
-	return atf_no_error();
 }

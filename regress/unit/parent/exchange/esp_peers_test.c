@@ -2,9 +2,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/parent/exchange/esp_peers.h"
 
 #define CONN 5
@@ -169,16 +169,14 @@ agree(bool version3)
 	expect_agreed();
 }
 
-ATF_TC_WITHOUT_HEAD(version2);
-ATF_TC_BODY(version2, tc)
+TEST(version2)
 {
 	agree(false);
 	carry(0);
 	ATF_CHECK_EQ_MSG(1, sides[1].nkeys[0], "took a message twice");
 }
 
-ATF_TC_WITHOUT_HEAD(version3);
-ATF_TC_BODY(version3, tc)
+TEST(version3)
 {
 	struct imsg_esp_message old;
 
@@ -196,8 +194,7 @@ ATF_TC_BODY(version3, tc)
 }
 
 /* Both sides renew their keys, as after each re-authentication. */
-ATF_TC_WITHOUT_HEAD(renewal);
-ATF_TC_BODY(renewal, tc)
+TEST(renewal)
 {
 	uint32_t in[4], out[4];
 
@@ -241,8 +238,7 @@ ATF_TC_BODY(renewal, tc)
  * If the parent chooses an SPI that another program already uses, the parent
  * must choose a different SPI.
  */
-ATF_TC_WITHOUT_HEAD(taken_spi);
-ATF_TC_BODY(taken_spi, tc)
+TEST(taken_spi)
 {
 	uint32_t taken;
 
@@ -262,8 +258,7 @@ ATF_TC_BODY(taken_spi, tc)
 }
 
 /* ESP does not start if the engine says something untrue about a session. */
-ATF_TC_WITHOUT_HEAD(lies);
-ATF_TC_BODY(lies, tc)
+TEST(lies)
 {
 	set_up(true);
 	sides[0].session->addr.bytes[15]++;
@@ -288,8 +283,7 @@ ATF_TC_BODY(lies, tc)
  * If the engine asks to leave a connection unencrypted, this is done only if
  * the configuration trusts the peer's address.
  */
-ATF_TC_WITHOUT_HEAD(trusted);
-ATF_TC_BODY(trusted, tc)
+TEST(trusted)
 {
 	struct imsg_esp_start message;
 
@@ -309,8 +303,7 @@ ATF_TC_BODY(trusted, tc)
 /*
  * Until netcfg is ready, ESP does not begin, and messages from peers are kept.
  */
-ATF_TC_WITHOUT_HEAD(netcfg_is_late);
-ATF_TC_BODY(netcfg_is_late, tc)
+TEST(netcfg_is_late)
 {
 	set_up(true);
 	esp_peers_enable(sides[0].peers, false);
@@ -340,8 +333,7 @@ ATF_TC_BODY(netcfg_is_late, tc)
  * A peer may connect again before its old connection has ended. When the old
  * one ends, the IPsec policies must stay, because the new one needs them.
  */
-ATF_TC_WITHOUT_HEAD(same_addresses);
-ATF_TC_BODY(same_addresses, tc)
+TEST(same_addresses)
 {
 	struct imsg_esp_start message;
 
@@ -355,17 +347,4 @@ ATF_TC_BODY(same_addresses, tc)
 	esp_peers_end(current->peers, CONN + 1);
 	ATF_CHECK_EQ(0, current->removed.shared);
 	ATF_CHECK_EQ(2, current->removals);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, version2);
-	ATF_TP_ADD_TC(tp, version3);
-	ATF_TP_ADD_TC(tp, renewal);
-	ATF_TP_ADD_TC(tp, taken_spi);
-	ATF_TP_ADD_TC(tp, lies);
-	ATF_TP_ADD_TC(tp, trusted);
-	ATF_TP_ADD_TC(tp, same_addresses);
-	ATF_TP_ADD_TC(tp, netcfg_is_late);
-	return atf_no_error();
 }

@@ -1,10 +1,10 @@
 /* Compares the ESP keys and the ESP message with fastdp_esp.json. */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/parent/exchange/esp.h"
 
@@ -66,8 +66,7 @@ expect_derivation(const json_t *item)
 	free(nonce);
 }
 
-ATF_TC_WITHOUT_HEAD(derivations);
-ATF_TC_BODY(derivations, tc)
+TEST(derivations)
 {
 	json_t *root = vectors_load("fastdp_esp.json"), *item;
 	size_t i;
@@ -79,8 +78,7 @@ ATF_TC_BODY(derivations, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(parse);
-ATF_TC_BODY(parse, tc)
+TEST(parse)
 {
 	json_t *root = vectors_load("fastdp_esp.json"), *item;
 	struct esp_message message;
@@ -102,8 +100,7 @@ ATF_TC_BODY(parse, tc)
 	json_decref(root);
 }
 
-ATF_TC_WITHOUT_HEAD(reserved_spi);
-ATF_TC_BODY(reserved_spi, tc)
+TEST(reserved_spi)
 {
 	struct esp_message message = {.spi = 0xff};
 	uint8_t body[ESP_MESSAGE_LEN];
@@ -113,12 +110,4 @@ ATF_TC_BODY(reserved_spi, tc)
 	message.spi = ESP_SPI_MIN;
 	esp_encode_message(body, &message);
 	ATF_CHECK(esp_parse_message(body, sizeof(body), &message));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, derivations);
-	ATF_TP_ADD_TC(tp, parse);
-	ATF_TP_ADD_TC(tp, reserved_spi);
-	return atf_no_error();
 }

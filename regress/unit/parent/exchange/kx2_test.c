@@ -1,8 +1,8 @@
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/parent/exchange/kx2.h"
 #include "weaved/parent/exchange/penalty.h"
@@ -91,8 +91,7 @@ other_new(const uint8_t *our_key, const char *text)
 	return other;
 }
 
-ATF_TC_WITHOUT_HEAD(session_keys);
-ATF_TC_BODY(session_keys, tc)
+TEST(session_keys)
 {
 	json_t *root = vectors_load("handshake.json");
 	json_t *keys = vectors_get(root, "keys");
@@ -123,8 +122,7 @@ ATF_TC_BODY(session_keys, tc)
 }
 
 /* All points of small order, including non-canonical encodings, are refused. */
-ATF_TC_WITHOUT_HEAD(low_order_keys);
-ATF_TC_BODY(low_order_keys, tc)
+TEST(low_order_keys)
 {
 	static const char *const points[] = {
 	    "0000000000000000000000000000000000000000000000000000000000000000",
@@ -154,8 +152,7 @@ ATF_TC_BODY(low_order_keys, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(both_sides_agree);
-ATF_TC_BODY(both_sides_agree, tc)
+TEST(both_sides_agree)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -178,8 +175,7 @@ ATF_TC_BODY(both_sides_agree, tc)
  * without a newline, so it does not matter whether the router's password ends
  * with one.
  */
-ATF_TC_WITHOUT_HEAD(newline_of_weave);
-ATF_TC_BODY(newline_of_weave, tc)
+TEST(newline_of_weave)
 {
 	const char *const theirs[] = {"s3cr3t", "s3cr3t\n", "s3cr3t\n\n"};
 
@@ -220,8 +216,7 @@ ATF_TC_BODY(newline_of_weave, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(handle_is_single_use);
-ATF_TC_BODY(handle_is_single_use, tc)
+TEST(handle_is_single_use)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -246,8 +241,7 @@ ATF_TC_BODY(handle_is_single_use, tc)
 	kx2_free(keys);
 }
 
-ATF_TC_WITHOUT_HEAD(handle_expires);
-ATF_TC_BODY(handle_expires, tc)
+TEST(handle_expires)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -264,8 +258,7 @@ ATF_TC_BODY(handle_expires, tc)
 	kx2_free(keys);
 }
 
-ATF_TC_WITHOUT_HEAD(starts_are_limited);
-ATF_TC_BODY(starts_are_limited, tc)
+TEST(starts_are_limited)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN];
@@ -286,8 +279,7 @@ ATF_TC_BODY(starts_are_limited, tc)
 }
 
 /* A flood of incoming connections does not prevent us from dialling. */
-ATF_TC_WITHOUT_HEAD(strangers_leave_room);
-ATF_TC_BODY(strangers_leave_room, tc)
+TEST(strangers_leave_room)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -315,8 +307,7 @@ ATF_TC_BODY(strangers_leave_room, tc)
  * However many strangers come, an address that had a success in the last day
  * does not become a stranger.
  */
-ATF_TC_WITHOUT_HEAD(strangers_displace_no_friend);
-ATF_TC_BODY(strangers_displace_no_friend, tc)
+TEST(strangers_displace_no_friend)
 {
 	static struct penalty penalty;
 	uint64_t now = 1000000;
@@ -346,8 +337,7 @@ ATF_TC_BODY(strangers_displace_no_friend, tc)
  * "Listen first"), kx2_finish() returns the session key only if one of our
  * passwords decrypts that frame.
  */
-ATF_TC_WITHOUT_HEAD(listen_first);
-ATF_TC_BODY(listen_first, tc)
+TEST(listen_first)
 {
 	static const uint8_t text[] = "the features map";
 	uint8_t nonce[crypto_secretbox_NONCEBYTES] = {0};
@@ -399,8 +389,7 @@ ATF_TC_BODY(listen_first, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(listen_first_bad_lengths);
-ATF_TC_BODY(listen_first_bad_lengths, tc)
+TEST(listen_first_bad_lengths)
 {
 	static uint8_t frame[KX2_FRAME_MAX + 1];
 	static const size_t lengths[] = {0, 1, 15, KX2_FRAME_MAX + 1};
@@ -428,8 +417,7 @@ ATF_TC_BODY(listen_first_bad_lengths, tc)
  * If the peer's first frame is required but missing, no key is returned,
  * because the key could be used to test guesses of the password.
  */
-ATF_TC_WITHOUT_HEAD(frame_required);
-ATF_TC_BODY(frame_required, tc)
+TEST(frame_required)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -472,8 +460,7 @@ prove(struct kx2 *keys, uint64_t now, uint32_t handle, bool outbound,
  * Three wrong guesses from an address have no consequence. Then the address
  * must wait 5 s, 10 s and so on before each further guess.
  */
-ATF_TC_WITHOUT_HEAD(guesses_are_limited);
-ATF_TC_BODY(guesses_are_limited, tc)
+TEST(guesses_are_limited)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000, wait = PENALTY_FIRST;
@@ -501,8 +488,7 @@ ATF_TC_BODY(guesses_are_limited, tc)
 }
 
 /* The limit on wrong guesses also applies to peers that we dial. */
-ATF_TC_WITHOUT_HEAD(guesses_of_the_dialled);
-ATF_TC_BODY(guesses_of_the_dialled, tc)
+TEST(guesses_of_the_dialled)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	const uint64_t now = 1000000;
@@ -528,8 +514,7 @@ ATF_TC_BODY(guesses_of_the_dialled, tc)
  * An address may have two unfinished key exchanges at a time. A cancelled one
  * counts as failed.
  */
-ATF_TC_WITHOUT_HEAD(unfinished);
-ATF_TC_BODY(unfinished, tc)
+TEST(unfinished)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;
@@ -558,8 +543,7 @@ ATF_TC_BODY(unfinished, tc)
 }
 
 /* A peer that has the right password may connect any number of times. */
-ATF_TC_WITHOUT_HEAD(success_is_free);
-ATF_TC_BODY(success_is_free, tc)
+TEST(success_is_free)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;
@@ -584,8 +568,7 @@ ATF_TC_BODY(success_is_free, tc)
  * the password. A success clears earlier failures, and from then on the peer
  * never waits longer than a minute.
  */
-ATF_TC_WITHOUT_HEAD(lost_runs);
-ATF_TC_BODY(lost_runs, tc)
+TEST(lost_runs)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint64_t now = 1000000;
@@ -623,8 +606,7 @@ ATF_TC_BODY(lost_runs, tc)
  * cannot tell a wrong password from a right one, so no exchange counts as
  * failed.
  */
-ATF_TC_WITHOUT_HEAD(nothing_proved);
-ATF_TC_BODY(nothing_proved, tc)
+TEST(nothing_proved)
 {
 	struct kx2 *keys = keys_of("s3cr3t");
 	uint8_t ours[KX2_LEN], session[KX2_LEN];
@@ -662,8 +644,7 @@ tries(struct handles *handles, const char *from, bool right, uint64_t now)
  * Strangers of one /64 share their guesses. A known host there is not locked
  * out, and its successes give the others no new guesses.
  */
-ATF_TC_WITHOUT_HEAD(guesses_by_64);
-ATF_TC_BODY(guesses_by_64, tc)
+TEST(guesses_by_64)
 {
 	static struct handles handles;
 
@@ -684,8 +665,7 @@ ATF_TC_BODY(guesses_by_64, tc)
 }
 
 /* A newcomer's success neither prolongs nor shortens the wait of its /64. */
-ATF_TC_WITHOUT_HEAD(newcomers_of_64);
-ATF_TC_BODY(newcomers_of_64, tc)
+TEST(newcomers_of_64)
 {
 	static struct handles handles;
 	uint64_t now = 1000;
@@ -704,29 +684,4 @@ ATF_TC_BODY(newcomers_of_64, tc)
 	ATF_CHECK(!tries(&handles, "2001:db8::1", false, now - 1));
 	ATF_CHECK(tries(&handles, "2001:db8::1", false, now));
 	handles_free(&handles);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, session_keys);
-	ATF_TP_ADD_TC(tp, low_order_keys);
-	ATF_TP_ADD_TC(tp, both_sides_agree);
-	ATF_TP_ADD_TC(tp, newline_of_weave);
-	ATF_TP_ADD_TC(tp, handle_is_single_use);
-	ATF_TP_ADD_TC(tp, handle_expires);
-	ATF_TP_ADD_TC(tp, starts_are_limited);
-	ATF_TP_ADD_TC(tp, strangers_leave_room);
-	ATF_TP_ADD_TC(tp, strangers_displace_no_friend);
-	ATF_TP_ADD_TC(tp, listen_first);
-	ATF_TP_ADD_TC(tp, listen_first_bad_lengths);
-	ATF_TP_ADD_TC(tp, frame_required);
-	ATF_TP_ADD_TC(tp, guesses_are_limited);
-	ATF_TP_ADD_TC(tp, guesses_of_the_dialled);
-	ATF_TP_ADD_TC(tp, unfinished);
-	ATF_TP_ADD_TC(tp, success_is_free);
-	ATF_TP_ADD_TC(tp, lost_runs);
-	ATF_TP_ADD_TC(tp, nothing_proved);
-	ATF_TP_ADD_TC(tp, guesses_by_64);
-	ATF_TP_ADD_TC(tp, newcomers_of_64);
-	return atf_no_error();
 }

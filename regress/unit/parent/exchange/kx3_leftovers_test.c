@@ -3,10 +3,10 @@
  * test plays both ends. They use the same scalar, because the random generator
  * always returns the same bytes (leftovers.h).
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/keylabel.h"
 #include "regress/lib/leftovers.h"
 #include "weaved/privsep/child.h"
@@ -199,8 +199,7 @@ exchange_tags(void)
 	memcpy(it.finish.frame, it.confirmation, KX3_CONFIRM_LEN);
 }
 
-ATF_TC_WITHOUT_HEAD(handshake);
-ATF_TC_BODY(handshake, tc)
+TEST(handshake)
 {
 	setup();
 	exchange_tags();
@@ -214,8 +213,7 @@ ATF_TC_BODY(handshake, tc)
 }
 
 /* If the peer's tag was wrong, the right tag must not be left on the stack. */
-ATF_TC_WITHOUT_HEAD(wrong_tags);
-ATF_TC_BODY(wrong_tags, tc)
+TEST(wrong_tags)
 {
 	uint8_t tag[KX3_TAG_LEN];
 
@@ -234,8 +232,7 @@ ATF_TC_BODY(wrong_tags, tc)
 	leftovers_check("the tag of who dialled", tag);
 }
 
-ATF_TC_WITHOUT_HEAD(reauthentication);
-ATF_TC_BODY(reauthentication, tc)
+TEST(reauthentication)
 {
 	struct session *session;
 
@@ -267,8 +264,7 @@ use_host_key(void)
 	kx3_mark(parent.kx3, 0, mark);
 }
 
-ATF_TC_WITHOUT_HEAD(host_key);
-ATF_TC_BODY(host_key, tc)
+TEST(host_key)
 {
 	setup();
 	leftovers_run(use_host_key);
@@ -282,13 +278,4 @@ ATF_TC_BODY(host_key, tc)
 	leftovers_check("the private key", parent.kx3->secrets->x25519 + 1);
 	leftovers_check("ss",
 	    kx3_exchange(parent.kx3, it.opening.handle, false, proc_now())->ss);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, host_key);
-	ATF_TP_ADD_TC(tp, handshake);
-	ATF_TP_ADD_TC(tp, wrong_tags);
-	ATF_TP_ADD_TC(tp, reauthentication);
-	return atf_no_error();
 }

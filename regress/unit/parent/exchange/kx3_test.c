@@ -3,11 +3,11 @@
  * version 3: against itself, against a peer whose messages this test computes
  * from the specification alone, and at every limit of docs/protocol.md 8.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"
@@ -142,8 +142,7 @@ no_keys(const struct imsg_kx3_finished *finished)
 	    (const uint8_t *)&finished->keys, sizeof(finished->keys));
 }
 
-ATF_TC_WITHOUT_HEAD(agree);
-ATF_TC_BODY(agree, tc)
+TEST(agree)
 {
 	struct run run, again;
 
@@ -173,8 +172,7 @@ ATF_TC_BODY(agree, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(slots);
-ATF_TC_BODY(slots, tc)
+TEST(slots)
 {
 	struct run run;
 
@@ -212,8 +210,7 @@ ATF_TC_BODY(slots, tc)
  * The exchange fails if the two ends disagree on any byte of the messages
  * between them.
  */
-ATF_TC_WITHOUT_HEAD(bound);
-ATF_TC_BODY(bound, tc)
+TEST(bound)
 {
 	for (int what = 0; what < 8; what++) {
 		struct run run;
@@ -247,8 +244,7 @@ ATF_TC_BODY(bound, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(other_mesh);
-ATF_TC_BODY(other_mesh, tc)
+TEST(other_mesh)
 {
 	struct run run;
 
@@ -263,8 +259,7 @@ ATF_TC_BODY(other_mesh, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(malformed);
-ATF_TC_BODY(malformed, tc)
+TEST(malformed)
 {
 	struct run run;
 
@@ -299,8 +294,7 @@ ATF_TC_BODY(malformed, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(bad_answers);
-ATF_TC_BODY(bad_answers, tc)
+TEST(bad_answers)
 {
 	struct run run;
 
@@ -337,8 +331,7 @@ ATF_TC_BODY(bad_answers, tc)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(bad_confirmations);
-ATF_TC_BODY(bad_confirmations, tc)
+TEST(bad_confirmations)
 {
 	struct run run;
 
@@ -370,8 +363,7 @@ ATF_TC_BODY(bad_confirmations, tc)
  * An address may guess wrong three times in a row. Then it must wait 5 s before
  * the next guess, and after each further one twice as long, up to 10 min.
  */
-ATF_TC_WITHOUT_HEAD(penalties);
-ATF_TC_BODY(penalties, tc)
+TEST(penalties)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -405,8 +397,7 @@ ATF_TC_BODY(penalties, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(success_is_free);
-ATF_TC_BODY(success_is_free, tc)
+TEST(success_is_free)
 {
 	struct run run;
 
@@ -424,8 +415,7 @@ ATF_TC_BODY(success_is_free, tc)
  * other. So its successes must not clear its earlier failures, or it could
  * guess without a limit.
  */
-ATF_TC_WITHOUT_HEAD(guesses_at_the_other);
-ATF_TC_BODY(guesses_at_the_other, tc)
+TEST(guesses_at_the_other)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -450,8 +440,7 @@ ATF_TC_BODY(guesses_at_the_other, tc)
  * Each address may have two unfinished key exchanges. The number for all
  * addresses together is limited, too.
  */
-ATF_TC_WITHOUT_HEAD(unfinished);
-ATF_TC_BODY(unfinished, tc)
+TEST(unfinished)
 {
 	struct imsg_kx3_start start = frames(false);
 	struct imsg_kx3_started started;
@@ -481,8 +470,7 @@ ATF_TC_BODY(unfinished, tc)
  * However many peers we dial, their key exchanges fill at most a quarter of the
  * table of key exchanges. The rest is reserved for peers that dial us.
  */
-ATF_TC_WITHOUT_HEAD(table);
-ATF_TC_BODY(table, tc)
+TEST(table)
 {
 	struct imsg_kx3_start start = frames(true);
 	struct imsg_kx3_started started;
@@ -656,16 +644,14 @@ by_hand(bool aegis, bool keys)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(formulas);
-ATF_TC_BODY(formulas, tc)
+TEST(formulas)
 {
 	by_hand(false, false);
 	by_hand(true, false);
 	by_hand(true, true);
 }
 
-ATF_TC_WITHOUT_HEAD(salt);
-ATF_TC_BODY(salt, tc)
+TEST(salt)
 {
 	uint8_t out[32];
 
@@ -712,8 +698,7 @@ reauthenticate(struct run *run)
 }
 
 /* Handshake and re-authentication prove the keys, if both hosts have one. */
-ATF_TC_WITHOUT_HEAD(host_keys);
-ATF_TC_BODY(host_keys, tc)
+TEST(host_keys)
 {
 	struct run run;
 
@@ -741,8 +726,7 @@ ATF_TC_BODY(host_keys, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(bad_host_keys);
-ATF_TC_BODY(bad_host_keys, tc)
+TEST(bad_host_keys)
 {
 	/* zeros, the neutral point, and no point at all */
 	static const uint8_t invalid[][KX3_KEY_LEN] = {{0}, {1}, {2}};
@@ -775,25 +759,4 @@ ATF_TC_BODY(bad_host_keys, tc)
 	ATF_CHECK_EQ(KX3_PASSWORD, run.finished[0].result);
 	ATF_CHECK(no_keys(&run.finished[0]));
 	teardown();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, host_keys);
-	ATF_TP_ADD_TC(tp, bad_host_keys);
-	ATF_TP_ADD_TC(tp, agree);
-	ATF_TP_ADD_TC(tp, slots);
-	ATF_TP_ADD_TC(tp, bound);
-	ATF_TP_ADD_TC(tp, other_mesh);
-	ATF_TP_ADD_TC(tp, malformed);
-	ATF_TP_ADD_TC(tp, bad_answers);
-	ATF_TP_ADD_TC(tp, bad_confirmations);
-	ATF_TP_ADD_TC(tp, penalties);
-	ATF_TP_ADD_TC(tp, success_is_free);
-	ATF_TP_ADD_TC(tp, guesses_at_the_other);
-	ATF_TP_ADD_TC(tp, unfinished);
-	ATF_TP_ADD_TC(tp, table);
-	ATF_TP_ADD_TC(tp, formulas);
-	ATF_TP_ADD_TC(tp, salt);
-	return atf_no_error();
 }

@@ -2,10 +2,10 @@
  * The parent's sessions: messages between parents, and reauthentication, which
  * replaces the session's keys. The tests play both ends.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/shared/hello.h"
 #include "weaved/parent/exchange/handles.h"
 #include "weaved/parent/exchange/kx3.h"
@@ -163,8 +163,7 @@ delivers(struct session *from, struct session *to, uint8_t kind)
 	return true;
 }
 
-ATF_TC_WITHOUT_HEAD(begins);
-ATF_TC_BODY(begins, tc)
+TEST(begins)
 {
 	setup();
 	ATF_CHECK_EQ(NAME_B, at_a->peer);
@@ -189,8 +188,7 @@ ATF_TC_BODY(begins, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(table);
-ATF_TC_BODY(table, tc)
+TEST(table)
 {
 	struct sessions *sessions;
 	struct session *session;
@@ -219,8 +217,7 @@ ATF_TC_BODY(table, tc)
  * If there are too many sessions, the key exchange fails and leaves no data
  * behind.
  */
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	struct imsg_kx3_finished finished;
 	struct imsg_kx3_finish finish = {0};
@@ -253,8 +250,7 @@ ATF_TC_BODY(full, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(messages);
-ATF_TC_BODY(messages, tc)
+TEST(messages)
 {
 	uint8_t first[SESSION_MESSAGE_LEN], second[SESSION_MESSAGE_LEN];
 	struct session_body body = a_body(1), got;
@@ -298,8 +294,7 @@ ATF_TC_BODY(messages, tc)
  * Builds a message by hand from the specification, then two with a wrong length
  * field.
  */
-ATF_TC_WITHOUT_HEAD(wire);
-ATF_TC_BODY(wire, tc)
+TEST(wire)
 {
 	uint8_t text[SESSION_BODY_LEN] = {9}, nonce[24] = {0x50, 0};
 	uint8_t message[SESSION_MESSAGE_LEN] = {0};
@@ -338,8 +333,7 @@ ATF_TC_BODY(wire, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(renewed);
-ATF_TC_BODY(renewed, tc)
+TEST(renewed)
 {
 	struct session_keys before;
 	struct reauth run, again;
@@ -387,8 +381,7 @@ ATF_TC_BODY(renewed, tc)
 }
 
 /* A single peer cannot use up the limit that all peers share. */
-ATF_TC_WITHOUT_HEAD(greedy);
-ATF_TC_BODY(greedy, tc)
+TEST(greedy)
 {
 	struct imsg_reauth_start start = {0};
 	struct imsg_reauth_started started;
@@ -413,8 +406,7 @@ ATF_TC_BODY(greedy, tc)
  * While a reauthentication replaces the keys, messages that were encrypted with
  * the old keys are still accepted.
  */
-ATF_TC_WITHOUT_HEAD(renewed_under_messages);
-ATF_TC_BODY(renewed_under_messages, tc)
+TEST(renewed_under_messages)
 {
 	uint8_t late[SESSION_MESSAGE_LEN], old[SESSION_MESSAGE_LEN];
 	struct session_body body = a_body(8), got;
@@ -452,8 +444,7 @@ ATF_TC_BODY(renewed_under_messages, tc)
  * reauthentication succeeds. Then node a uses a password that node b does not
  * know: the reauthentication fails, and the old keys stay.
  */
-ATF_TC_WITHOUT_HEAD(passwords);
-ATF_TC_BODY(passwords, tc)
+TEST(passwords)
 {
 	struct session_keys before;
 	struct reauth run;
@@ -480,8 +471,7 @@ ATF_TC_BODY(passwords, tc)
 }
 
 /* A negative verdict, or one for another reauthentication, changes nothing. */
-ATF_TC_WITHOUT_HEAD(bad_verdicts);
-ATF_TC_BODY(bad_verdicts, tc)
+TEST(bad_verdicts)
 {
 	struct imsg_reauth_verdict message;
 	struct session_keys before;
@@ -509,8 +499,7 @@ ATF_TC_BODY(bad_verdicts, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(refusals);
-ATF_TC_BODY(refusals, tc)
+TEST(refusals)
 {
 	struct imsg_reauth_start start = {.session = 1};
 	struct imsg_reauth_finished finished;
@@ -573,8 +562,7 @@ ATF_TC_BODY(refusals, tc)
  * A reauthentication fails if the sessions of the two sides come from different
  * handshakes, or if one side's session names a wrong peer.
  */
-ATF_TC_WITHOUT_HEAD(bound);
-ATF_TC_BODY(bound, tc)
+TEST(bound)
 {
 	struct reauth run;
 
@@ -601,8 +589,7 @@ ATF_TC_BODY(bound, tc)
  * Wrong guesses of the password are limited during a session, too, not only in
  * a handshake.
  */
-ATF_TC_WITHOUT_HEAD(charged);
-ATF_TC_BODY(charged, tc)
+TEST(charged)
 {
 	struct imsg_reauth_start start = {.count = 1};
 	struct imsg_reauth_started started;
@@ -618,22 +605,4 @@ ATF_TC_BODY(charged, tc)
 	}
 	ATF_CHECK_EQ(KX3_FAILURES, last);
 	teardown();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, begins);
-	ATF_TP_ADD_TC(tp, table);
-	ATF_TP_ADD_TC(tp, full);
-	ATF_TP_ADD_TC(tp, messages);
-	ATF_TP_ADD_TC(tp, wire);
-	ATF_TP_ADD_TC(tp, renewed);
-	ATF_TP_ADD_TC(tp, greedy);
-	ATF_TP_ADD_TC(tp, renewed_under_messages);
-	ATF_TP_ADD_TC(tp, passwords);
-	ATF_TP_ADD_TC(tp, bad_verdicts);
-	ATF_TP_ADD_TC(tp, refusals);
-	ATF_TP_ADD_TC(tp, bound);
-	ATF_TP_ADD_TC(tp, charged);
-	return atf_no_error();
 }

@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "regress/lib/fakes/played_peers.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/keys/eviction.h"
 
 /* Makes this host stop telling others that it misses the peer. */
@@ -49,8 +50,7 @@ take(enum ctl_rotate_action action)
 		event_base_loop(parent.base, EVLOOP_ONCE);
 }
 
-ATF_TC_WITHOUT_HEAD(forged);
-ATF_TC_BODY(forged, tc)
+TEST(forged)
 {
 	struct session *leader, *thief;
 	struct session_body body;
@@ -90,8 +90,7 @@ ATF_TC_BODY(forged, tc)
 	ATF_CHECK(known_hosts_closed() && pinned(2) && !pinned(3));
 }
 
-ATF_TC_WITHOUT_HEAD(obeys);
-ATF_TC_BODY(obeys, tc)
+TEST(obeys)
 {
 	struct session *leader, *thief, *old, *late;
 	struct session_body body;
@@ -139,8 +138,7 @@ ATF_TC_BODY(obeys, tc)
 }
 
 /* The thief's lease, or his rotation, must not hold the eviction up. */
-ATF_TC_WITHOUT_HEAD(lease);
-ATF_TC_BODY(lease, tc)
+TEST(lease)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
 	const struct session_body stage = {
@@ -164,8 +162,7 @@ ATF_TC_BODY(lease, tc)
  * The thief could return by version 2 with the other password. So this host
  * shuts him out, but does not let the eviction succeed.
  */
-ATF_TC_WITHOUT_HEAD(two_passwords);
-ATF_TC_BODY(two_passwords, tc)
+TEST(two_passwords)
 {
 	static char hardened[] = "hardened";
 	struct session *leader;
@@ -183,8 +180,7 @@ ATF_TC_BODY(two_passwords, tc)
 	ATF_CHECK_EQ_MSG(1, leader->sent, "passed on, but not answered");
 }
 
-ATF_TC_WITHOUT_HEAD(only_chosen);
-ATF_TC_BODY(only_chosen, tc)
+TEST(only_chosen)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 	const struct session_body stage = {.kind = ROTATE_MESH_STAGE};
@@ -321,22 +317,19 @@ returns(void)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
 
-ATF_TC_WITHOUT_HEAD(returns);
-ATF_TC_BODY(returns, tc)
+TEST(returns)
 {
 	returns();
 }
 
-ATF_TC_WITHOUT_HEAD(returns_rotating);
-ATF_TC_BODY(returns_rotating, tc)
+TEST(returns_rotating)
 {
 	conf.set.password_reload = CONF_PASSWORD_ROTATE;
 	returns();
 }
 
 /* The operator gives this host the new password by "rotate-key stage". */
-ATF_TC_WITHOUT_HEAD(returns_staged);
-ATF_TC_BODY(returns_staged, tc)
+TEST(returns_staged)
 {
 	struct session *thief, *member;
 	struct session_body body;
@@ -357,8 +350,7 @@ ATF_TC_BODY(returns_staged, tc)
 }
 
 /* An older release has left a staged password that the thief knows. */
-ATF_TC_WITHOUT_HEAD(returns_marked);
-ATF_TC_BODY(returns_marked, tc)
+TEST(returns_marked)
 {
 	struct session *thief;
 	struct session_body body;
@@ -386,8 +378,7 @@ foreign(uint8_t signer, uint64_t name)
 }
 
 /* What a thief could try with the news of a finished eviction. */
-ATF_TC_WITHOUT_HEAD(over_refused);
-ATF_TC_BODY(over_refused, tc)
+TEST(over_refused)
 {
 	struct session_body real, body;
 	struct session *thief;
@@ -429,8 +420,7 @@ ATF_TC_BODY(over_refused, tc)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, step());
 }
 
-ATF_TC_WITHOUT_HEAD(kept_damaged);
-ATF_TC_BODY(kept_damaged, tc)
+TEST(kept_damaged)
 {
 	struct session *member;
 	int fd;
@@ -458,8 +448,7 @@ begins(struct ctl_evict *request)
 }
 
 /* Each of these keeps an eviction from marking anything. */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	struct ctl_evict request = {
 	    .count = CTL_EVICT_MAX + 1, .names = {NAME(3)}};
@@ -495,8 +484,7 @@ ATF_TC_BODY(refused, tc)
 	ATF_CHECK(!is_evicted(4));
 }
 
-ATF_TC_WITHOUT_HEAD(keyless);
-ATF_TC_BODY(keyless, tc)
+TEST(keyless)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 
@@ -509,8 +497,7 @@ ATF_TC_BODY(keyless, tc)
 	ATF_CHECK(!begins(&request));
 }
 
-ATF_TC_WITHOUT_HEAD(too_many);
-ATF_TC_BODY(too_many, tc)
+TEST(too_many)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(100)}};
 
@@ -525,8 +512,7 @@ ATF_TC_BODY(too_many, tc)
 }
 
 /* A failed rotation ends the command, but the thief stays out. */
-ATF_TC_WITHOUT_HEAD(gives_up);
-ATF_TC_BODY(gives_up, tc)
+TEST(gives_up)
 {
 	struct ctl_evict request = {.count = 1, .names = {NAME(3)}};
 
@@ -546,8 +532,7 @@ ATF_TC_BODY(gives_up, tc)
 /*
  * A host that returns can change none of its files, and still drops the thief.
  */
-ATF_TC_WITHOUT_HEAD(full_disk);
-ATF_TC_BODY(full_disk, tc)
+TEST(full_disk)
 {
 	struct session *thief, *member;
 	struct session_body body;
@@ -569,8 +554,7 @@ ATF_TC_BODY(full_disk, tc)
 }
 
 /* Adding the group's order to a signature must not make old news new. */
-ATF_TC_WITHOUT_HEAD(altered_signature);
-ATF_TC_BODY(altered_signature, tc)
+TEST(altered_signature)
 {
 	static const uint8_t order[32] = {0xed, 0xd3, 0xf5, 0x5c, 0x1a, 0x63,
 	    0x12, 0x58, 0xd6, 0x9c, 0xf7, 0xa2, 0xde, 0xf9, 0xde,
@@ -598,8 +582,7 @@ rotates(const struct session *peer)
 	return peer->sent != sent;
 }
 
-ATF_TC_WITHOUT_HEAD(rotation_needs_version_3);
-ATF_TC_BODY(rotation_needs_version_3, tc)
+TEST(rotation_needs_version_3)
 {
 	struct session *peer;
 
@@ -612,8 +595,7 @@ ATF_TC_BODY(rotation_needs_version_3, tc)
 }
 
 /* A plain rotation would give the new password to hosts that nobody chose. */
-ATF_TC_WITHOUT_HEAD(no_rotation_while_unfinished);
-ATF_TC_BODY(no_rotation_while_unfinished, tc)
+TEST(no_rotation_while_unfinished)
 {
 	struct session *leader;
 
@@ -621,28 +603,4 @@ ATF_TC_BODY(no_rotation_while_unfinished, tc)
 	leader = join(2, 2);
 	say(leader, evict(2, 3));
 	ATF_CHECK(!rotates(leader));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, forged);
-	ATF_TP_ADD_TC(tp, obeys);
-	ATF_TP_ADD_TC(tp, lease);
-	ATF_TP_ADD_TC(tp, two_passwords);
-	ATF_TP_ADD_TC(tp, only_chosen);
-	ATF_TP_ADD_TC(tp, returns);
-	ATF_TP_ADD_TC(tp, returns_rotating);
-	ATF_TP_ADD_TC(tp, returns_staged);
-	ATF_TP_ADD_TC(tp, returns_marked);
-	ATF_TP_ADD_TC(tp, over_refused);
-	ATF_TP_ADD_TC(tp, kept_damaged);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, keyless);
-	ATF_TP_ADD_TC(tp, too_many);
-	ATF_TP_ADD_TC(tp, gives_up);
-	ATF_TP_ADD_TC(tp, full_disk);
-	ATF_TP_ADD_TC(tp, altered_signature);
-	ATF_TP_ADD_TC(tp, rotation_needs_version_3);
-	ATF_TP_ADD_TC(tp, no_rotation_while_unfinished);
-	return atf_no_error();
 }

@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "regress/lib/fakes/played_peers.h"
+#include "regress/lib/test.h"
 
 static time_t clock_error; /* seconds by which this host's clock is wrong */
 
@@ -18,8 +19,7 @@ time(time_t *out)
 	return now.tv_sec + clock_error;
 }
 
-ATF_TC_WITHOUT_HEAD(pins);
-ATF_TC_BODY(pins, tc)
+TEST(pins)
 {
 	const struct session_body leave = {.kind = ROTATE_MESH_LEAVE};
 	struct session *other;
@@ -45,8 +45,7 @@ ATF_TC_BODY(pins, tc)
 }
 
 /* The key lasts, but a copy of the machine, with its new name, has another. */
-ATF_TC_WITHOUT_HEAD(own_key);
-ATF_TC_BODY(own_key, tc)
+TEST(own_key)
 {
 	uint8_t key[KX3_KEY_LEN];
 
@@ -59,8 +58,7 @@ ATF_TC_BODY(own_key, tc)
 	ATF_CHECK(memcmp(key, kx3_host_key(parent.kx3), sizeof(key)) != 0);
 }
 
-ATF_TC_WITHOUT_HEAD(damaged);
-ATF_TC_BODY(damaged, tc)
+TEST(damaged)
 {
 	char text[1024], hex[2 * KX3_KEY_LEN + 1];
 	uint8_t key[KX3_KEY_LEN];
@@ -80,8 +78,7 @@ ATF_TC_BODY(damaged, tc)
 }
 
 /* Many new names push out no member, and with strict-keys no pin at all. */
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	setup();
 	join(2, 2);
@@ -111,8 +108,7 @@ age(size_t slot)
 }
 
 /* A key that was pinned a moment ago must never look old. */
-ATF_TC_WITHOUT_HEAD(wrong_clock);
-ATF_TC_BODY(wrong_clock, tc)
+TEST(wrong_clock)
 {
 	const time_t day = 86400, right = 1900000000 - time(NULL);
 
@@ -140,8 +136,7 @@ ATF_TC_BODY(wrong_clock, tc)
 	ATF_CHECK(age(0) >= 40 * day && age(3) < 60);
 }
 
-ATF_TC_WITHOUT_HEAD(forget_key);
-ATF_TC_BODY(forget_key, tc)
+TEST(forget_key)
 {
 	setup();
 	leave(join(2, 2));
@@ -153,15 +148,4 @@ ATF_TC_BODY(forget_key, tc)
 	ATF_REQUIRE(rmdir("state/hosts") == 0);
 	ask_hosts(NAME(2));
 	ATF_CHECK(!pinned(2) && !members_has(NAME(2)));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, pins);
-	ATF_TP_ADD_TC(tp, own_key);
-	ATF_TP_ADD_TC(tp, damaged);
-	ATF_TP_ADD_TC(tp, full);
-	ATF_TP_ADD_TC(tp, wrong_clock);
-	ATF_TP_ADD_TC(tp, forget_key);
-	return atf_no_error();
 }

@@ -2,6 +2,7 @@
 #include <sys/endian.h>
 
 #include "regress/lib/fakes/played_peers.h"
+#include "regress/lib/test.h"
 
 static struct session_body
 misses(uint64_t name, uint16_t minutes)
@@ -15,8 +16,7 @@ misses(uint64_t name, uint16_t minutes)
 }
 
 /* Which hosts a rotation waits for, because a peer says that it misses them. */
-ATF_TC_WITHOUT_HEAD(missing);
-ATF_TC_BODY(missing, tc)
+TEST(missing)
 {
 	struct session_body cut = misses(8, 1);
 	struct session *peer;
@@ -52,8 +52,7 @@ ATF_TC_BODY(missing, tc)
 }
 
 /* A host tells of lost neighbours, but not of shortcuts that have ended. */
-ATF_TC_WITHOUT_HEAD(missing_told);
-ATF_TC_BODY(missing_told, tc)
+TEST(missing_told)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 9};
 	struct session *leader, *distant;
@@ -74,11 +73,4 @@ ATF_TC_BODY(missing_told, tc)
 	for (uint64_t i = 0; i < 100; i++)
 		members_meet(NAME(100 + i), false);
 	ATF_CHECK_EQ(1, join(6, 6)->sent);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, missing);
-	ATF_TP_ADD_TC(tp, missing_told);
-	return atf_no_error();
 }

@@ -1,13 +1,13 @@
 /* Reloads both passwords, which password-file and password-hardened name. */
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "common/log.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/keys/passwords.h"
 
@@ -84,8 +84,7 @@ both_are(const char *text)
  * If the second password cannot be reloaded, the first one is not changed
  * either. That holds for both values of password-reload.
  */
-ATF_TC_WITHOUT_HEAD(all_or_none);
-ATF_TC_BODY(all_or_none, tc)
+TEST(all_or_none)
 {
 	const char *texts[] = {"old", "new", "newer"};
 	struct reason why;
@@ -111,8 +110,7 @@ ATF_TC_BODY(all_or_none, tc)
 }
 
 /* In a cluster the operator creates a Secret, so the error has to name it. */
-ATF_TC_WITHOUT_HEAD(none_in_a_cluster);
-ATF_TC_BODY(none_in_a_cluster, tc)
+TEST(none_in_a_cluster)
 {
 	struct conf cluster = {.set.mesh = "weave",
 	    .set.encryption = CONF_ENCRYPTION_REQUIRED,
@@ -124,11 +122,4 @@ ATF_TC_BODY(none_in_a_cluster, tc)
 		atf_tc_skip("this host has a password");
 	ATF_REQUIRE(!passwords_read(&cluster, &read, error));
 	ATF_CHECK_MSG(strstr(error, "the Secret") != NULL, "%s", error);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, none_in_a_cluster);
-	ATF_TP_ADD_TC(tp, all_or_none);
-	return atf_no_error();
 }

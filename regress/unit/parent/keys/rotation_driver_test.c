@@ -6,7 +6,6 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <string.h>
@@ -16,6 +15,7 @@
 #include "common/log.h"
 #include "regress/lib/causes.h"
 #include "regress/lib/leftovers.h"
+#include "regress/lib/test.h"
 #include "weaved/privsep/child.h"
 #include "weaved/parent/password/former.h"
 #include "weaved/parent/keys/members.h"
@@ -157,8 +157,7 @@ say_body(enum rotation_kind kind, const char *text, size_t len)
 	leftovers_run(say);
 }
 
-ATF_TC_WITHOUT_HEAD(led);
-ATF_TC_BODY(led, tc)
+TEST(led)
 {
 	setup();
 	memset(body.rotation, 'r', sizeof(body.rotation));
@@ -210,8 +209,7 @@ tell(void (*handler)(void *, struct imsg *), const struct session *of)
 	handler(NULL, &imsg);
 }
 
-ATF_TC_WITHOUT_HEAD(leads);
-ATF_TC_BODY(leads, tc)
+TEST(leads)
 {
 	setup();
 	tell(parent_handle_session_up, session);
@@ -231,8 +229,7 @@ ATF_TC_BODY(leads, tc)
  * A peer that has only a revoked password stays connected for ten minutes. In
  * that time it can neither set nor learn the next password.
  */
-ATF_TC_WITHOUT_HEAD(revoked);
-ATF_TC_BODY(revoked, tc)
+TEST(revoked)
 {
 	setup();
 	session->keys.serial = GIVEN_UP;
@@ -267,8 +264,7 @@ ATF_TC_BODY(revoked, tc)
  * still authenticated with that password. Even then, the node must tell the
  * leader that it has finished, because the leader would otherwise wait forever.
  */
-ATF_TC_WITHOUT_HEAD(finished);
-ATF_TC_BODY(finished, tc)
+TEST(finished)
 {
 	static const enum rotation_kind commands[] = {
 	    ROTATE_MESH_COMMIT, ROTATE_MESH_FINISH};
@@ -300,8 +296,7 @@ ATF_TC_BODY(finished, tc)
  * must not make this node forget a real neighbour. Otherwise, a rotation would
  * not reach that neighbour, and it would keep the old password.
  */
-ATF_TC_WITHOUT_HEAD(crowd);
-ATF_TC_BODY(crowd, tc)
+TEST(crowd)
 {
 	setup();
 	tell(parent_handle_session_up, session);
@@ -322,8 +317,7 @@ ATF_TC_BODY(crowd, tc)
  * The parent remembers the peers that it met before it restarted. A rotation of
  * the whole mesh waits for their answers, too.
  */
-ATF_TC_WITHOUT_HEAD(remembered);
-ATF_TC_BODY(remembered, tc)
+TEST(remembered)
 {
 	struct state_member member = {.name = PEER + 1, .met = time(NULL)};
 
@@ -345,8 +339,7 @@ ATF_TC_BODY(remembered, tc)
  * password that it generates itself, because nobody could find out that
  * password.
  */
-ATF_TC_WITHOUT_HEAD(generated);
-ATF_TC_BODY(generated, tc)
+TEST(generated)
 {
 	static struct ctl_rotate message = {
 	    .action = CTL_ROTATE_RUN, .mesh = 1, .generate = 1};
@@ -379,8 +372,7 @@ count(void *arg, enum log_level level, const char *line)
  * If another node already leads a rotation, the message names that node with
  * its nickname.
  */
-ATF_TC_WITHOUT_HEAD(led_by);
-ATF_TC_BODY(led_by, tc)
+TEST(led_by)
 {
 	static struct imsg_peers peers = {
 	    .n = 1, .peers = {{.name = PEER, .nickname = "host\n2"}}};
@@ -405,8 +397,7 @@ ATF_TC_BODY(led_by, tc)
  * A member can send many invalid passwords. Each is saved to disk before it is
  * refused, so their rate is limited.
  */
-ATF_TC_WITHOUT_HEAD(flood);
-ATF_TC_BODY(flood, tc)
+TEST(flood)
 {
 	uint64_t begun;
 
@@ -426,8 +417,7 @@ ATF_TC_BODY(flood, tc)
  * An old password from before the daemon's restart is accepted only until its
  * time limit, even if a peer still uses it.
  */
-ATF_TC_WITHOUT_HEAD(old_ends);
-ATF_TC_BODY(old_ends, tc)
+TEST(old_ends)
 {
 	setup_after("the one of the last daemon", 500);
 	tell(parent_handle_session_up, session);
@@ -439,8 +429,7 @@ ATF_TC_BODY(old_ends, tc)
 }
 
 /* The old password is accepted until all peers have the new one. */
-ATF_TC_WITHOUT_HEAD(old_is_needed);
-ATF_TC_BODY(old_is_needed, tc)
+TEST(old_is_needed)
 {
 	struct session *second;
 
@@ -497,8 +486,7 @@ is_left(size_t i, const char *text)
  * may have (see former.h): the new password as soon as a peer has accepted it,
  * and the old one until the rotation is finished.
  */
-ATF_TC_WITHOUT_HEAD(rotation_is_left);
-ATF_TC_BODY(rotation_is_left, tc)
+TEST(rotation_is_left)
 {
 	const char *old = "the password that all have now";
 	struct session_keys keys = {0};
@@ -532,21 +520,4 @@ ATF_TC_BODY(rotation_is_left, tc)
 	step(CTL_ROTATE_FINISH);
 	ATF_CHECK(is_left(0, NEW));
 	ATF_CHECK(is_left(1, NULL));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, led);
-	ATF_TP_ADD_TC(tp, leads);
-	ATF_TP_ADD_TC(tp, revoked);
-	ATF_TP_ADD_TC(tp, finished);
-	ATF_TP_ADD_TC(tp, crowd);
-	ATF_TP_ADD_TC(tp, remembered);
-	ATF_TP_ADD_TC(tp, generated);
-	ATF_TP_ADD_TC(tp, led_by);
-	ATF_TP_ADD_TC(tp, flood);
-	ATF_TP_ADD_TC(tp, old_ends);
-	ATF_TP_ADD_TC(tp, old_is_needed);
-	ATF_TP_ADD_TC(tp, rotation_is_left);
-	return atf_no_error();
 }

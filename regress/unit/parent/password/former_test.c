@@ -6,7 +6,6 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <sodium.h>
@@ -14,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/parent/password/former.h"
 
 #define SOCKET "run/weaved.sock"
@@ -86,8 +86,7 @@ finds(struct former *former)
 	return true;
 }
 
-ATF_TC_WITHOUT_HEAD(kept);
-ATF_TC_BODY(kept, tc)
+TEST(kept)
 {
 	const struct former_entry none[FORMER_MAX] = {{NULL, 0}};
 	struct former *former = setup(), *other;
@@ -161,8 +160,7 @@ choose(const char *present, uint64_t ends, const char *old, uint64_t old_ends,
 	return text;
 }
 
-ATF_TC_WITHOUT_HEAD(chosen);
-ATF_TC_BODY(chosen, tc)
+TEST(chosen)
 {
 	ATF_REQUIRE(sodium_init() != -1);
 	/*
@@ -197,11 +195,4 @@ ATF_TC_BODY(chosen, tc)
 	ATF_CHECK_STREQ("a 5", choose("b", 0, "a", NOW + 5 * HOUR, "c"));
 	ATF_CHECK_STREQ("b 23", choose("b", 0, "a", NOW + HOUR / 2, "c"));
 	ATF_CHECK_STREQ("b 23", choose("b", 0, "a", NOW, "c"));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, kept);
-	ATF_TP_ADD_TC(tp, chosen);
-	return atf_no_error();
 }

@@ -2,11 +2,11 @@
  * PBKDF2-HMAC-SHA-256 with the test cases of RFC 7914, section 11, and of
  * Wycheproof.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/parent/password/kdf.h"
 
@@ -55,8 +55,7 @@ expect_text(const char *password, const char *salt, uint32_t rounds,
 	free(wanted);
 }
 
-ATF_TC_WITHOUT_HEAD(rfc7914);
-ATF_TC_BODY(rfc7914, tc)
+TEST(rfc7914)
 {
 	expect_text("passwd", "salt", 1,
 	    "55ac046e56e3089fec1691c22544b605f94185216dde0465e68b9d57c20dacbc"
@@ -69,8 +68,7 @@ ATF_TC_BODY(rfc7914, tc)
 }
 
 /* The result does not depend on how the rounds are divided into slices. */
-ATF_TC_WITHOUT_HEAD(slices);
-ATF_TC_BODY(slices, tc)
+TEST(slices)
 {
 	static const char hex[] =
 	    "c5e478d59288c841aa530db6845c4c8d962893a001ce4e11a4963873aa98134a";
@@ -81,8 +79,7 @@ ATF_TC_BODY(slices, tc)
 	expect_text("password", "salt", 4096, hex, UINT32_MAX);
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	const uint8_t byte = 1;
 	struct kdf_input input = {&byte, 1, &byte, 1, 1, KDF_LEN_MAX};
@@ -106,8 +103,7 @@ ATF_TC_BODY(limits, tc)
 	kdf_free(NULL);
 }
 
-ATF_TC_WITHOUT_HEAD(wycheproof);
-ATF_TC_BODY(wycheproof, tc)
+TEST(wycheproof)
 {
 	json_t *root =
 	    vectors_load_standard("wycheproof_pbkdf2_hmacsha256_test.json");
@@ -139,13 +135,4 @@ ATF_TC_BODY(wycheproof, tc)
 	}
 	ATF_CHECK_EQ(vectors_u64(root, "numberOfTests"), count);
 	json_decref(root);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, rfc7914);
-	ATF_TP_ADD_TC(tp, slices);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, wycheproof);
-	return atf_no_error();
 }

@@ -6,7 +6,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
@@ -15,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/parent/password/keyfile.h"
 
 #define SOCKET "run/weaved.sock"
@@ -125,8 +125,7 @@ write_file(const uint8_t *bytes, size_t len)
 	close(fd);
 }
 
-ATF_TC_WITHOUT_HEAD(same_password);
-ATF_TC_BODY(same_password, tc)
+TEST(same_password)
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];
@@ -147,8 +146,7 @@ ATF_TC_BODY(same_password, tc)
  * A stored key is found only with the same password, mesh name, number of
  * rounds and state directory.
  */
-ATF_TC_WITHOUT_HEAD(anything_else);
-ATF_TC_BODY(anything_else, tc)
+TEST(anything_else)
 {
 	struct keyfile *file = setup(), *other;
 	struct kdf_input input = input_of(PASSWORD, "mesh");
@@ -168,8 +166,7 @@ ATF_TC_BODY(anything_else, tc)
 }
 
 /* While the password is rotated, the file holds the keys of both passwords. */
-ATF_TC_WITHOUT_HEAD(rotated);
-ATF_TC_BODY(rotated, tc)
+TEST(rotated)
 {
 	const struct keyfile_entry none[KEYFILE_BOXES] = {{NULL, NULL}};
 	struct keyfile *file = setup();
@@ -184,8 +181,7 @@ ATF_TC_BODY(rotated, tc)
 	ATF_CHECK(access(FILE_PATH, F_OK) == -1);
 }
 
-ATF_TC_WITHOUT_HEAD(damaged);
-ATF_TC_BODY(damaged, tc)
+TEST(damaged)
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];
@@ -209,8 +205,7 @@ ATF_TC_BODY(damaged, tc)
  * The key file is ignored if another user owns it or can read it, or if it is a
  * link.
  */
-ATF_TC_WITHOUT_HEAD(foreign);
-ATF_TC_BODY(foreign, tc)
+TEST(foreign)
 {
 	struct keyfile *file = setup();
 
@@ -236,8 +231,7 @@ ATF_TC_BODY(foreign, tc)
  * The key file must be on a file system in memory. If its directory is on a
  * disk, no key is stored.
  */
-ATF_TC_WITHOUT_HEAD(disk);
-ATF_TC_BODY(disk, tc)
+TEST(disk)
 {
 	struct keyfile *file = setup();
 	struct keyfile_entry entry;
@@ -253,8 +247,7 @@ ATF_TC_BODY(disk, tc)
 }
 
 /* If the keys have no room, no part of them stays behind. */
-ATF_TC_WITHOUT_HEAD(no_room);
-ATF_TC_BODY(no_room, tc)
+TEST(no_room)
 {
 	const struct rlimit small = {10, RLIM_INFINITY};
 	struct keyfile *file = setup();
@@ -265,16 +258,4 @@ ATF_TC_BODY(no_room, tc)
 	save(file, "another password", NULL);
 	ATF_CHECK_EQ(-1, access(FILE_PATH ".new", F_OK));
 	ATF_CHECK_EQ(-1, access(FILE_PATH, F_OK));
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, same_password);
-	ATF_TP_ADD_TC(tp, anything_else);
-	ATF_TP_ADD_TC(tp, rotated);
-	ATF_TP_ADD_TC(tp, damaged);
-	ATF_TP_ADD_TC(tp, foreign);
-	ATF_TP_ADD_TC(tp, disk);
-	ATF_TP_ADD_TC(tp, no_room);
-	return atf_no_error();
 }

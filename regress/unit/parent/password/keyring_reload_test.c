@@ -1,8 +1,8 @@
 /* What a reload makes of a password file that has changed. */
+#include "regress/lib/test.h"
 #include "regress/unit/parent/password/keyring_fixture.h"
 
-ATF_TC_WITHOUT_HEAD(shared_reload);
-ATF_TC_BODY(shared_reload, tc)
+TEST(shared_reload)
 {
 	struct reason why;
 	uint32_t serial;
@@ -28,8 +28,7 @@ ATF_TC_BODY(shared_reload, tc)
 	keyring_free(b);
 }
 
-ATF_TC_WITHOUT_HEAD(reload_at_once);
-ATF_TC_BODY(reload_at_once, tc)
+TEST(reload_at_once)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -61,8 +60,7 @@ ATF_TC_BODY(reload_at_once, tc)
  * If the operator writes the staged password to the file by hand, a reload
  * commits it. The old password is still accepted.
  */
-ATF_TC_WITHOUT_HEAD(put_in_place);
-ATF_TC_BODY(put_in_place, tc)
+TEST(put_in_place)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -87,8 +85,7 @@ ATF_TC_BODY(put_in_place, tc)
  * If the password file is overwritten during a rotation, a reload fails. The
  * advice in its error message works.
  */
-ATF_TC_WITHOUT_HEAD(written_over);
-ATF_TC_BODY(written_over, tc)
+TEST(written_over)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -115,8 +112,7 @@ ATF_TC_BODY(written_over, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(reload_automatic);
-ATF_TC_BODY(reload_automatic, tc)
+TEST(reload_automatic)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -145,8 +141,7 @@ ATF_TC_BODY(reload_automatic, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(grace);
-ATF_TC_BODY(grace, tc)
+TEST(grace)
 {
 	struct reason why;
 	struct ctl_rotation row;
@@ -186,8 +181,7 @@ ATF_TC_BODY(grace, tc)
  * If a revoked password is set again within the grace period, for example to
  * correct a mistake, it keeps its serial. Sessions made with it continue.
  */
-ATF_TC_WITHOUT_HEAD(comes_back);
-ATF_TC_BODY(comes_back, tc)
+TEST(comes_back)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -216,8 +210,7 @@ ATF_TC_BODY(comes_back, tc)
  * However many passwords are revoked within the grace period, each expires
  * exactly once.
  */
-ATF_TC_WITHOUT_HEAD(many_drops);
-ATF_TC_BODY(many_drops, tc)
+TEST(many_drops)
 {
 	char text[16];
 	uint32_t serial, given_up = 0, heard[32] = {0};
@@ -249,8 +242,7 @@ ATF_TC_BODY(many_drops, tc)
  * A failed reload changes neither the password nor the place from which it is
  * read.
  */
-ATF_TC_WITHOUT_HEAD(moved_in_vain);
-ATF_TC_BODY(moved_in_vain, tc)
+TEST(moved_in_vain)
 {
 	struct password_place place = {
 	    .origin = PASSWORD_FILE, .path = "elsewhere"};
@@ -275,8 +267,7 @@ ATF_TC_BODY(moved_in_vain, tc)
  * The daemon stops during a rotation, and the operator copies a third password
  * over the file. An evicted host may know both passwords of that rotation.
  */
-ATF_TC_WITHOUT_HEAD(replaced);
-ATF_TC_BODY(replaced, tc)
+TEST(replaced)
 {
 	struct keyring *keyring;
 
@@ -302,19 +293,4 @@ ATF_TC_BODY(replaced, tc)
 	require_finish(keyring);
 	ATF_CHECK(!exists("password.pair"));
 	keyring_free(keyring);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, shared_reload);
-	ATF_TP_ADD_TC(tp, reload_at_once);
-	ATF_TP_ADD_TC(tp, put_in_place);
-	ATF_TP_ADD_TC(tp, written_over);
-	ATF_TP_ADD_TC(tp, reload_automatic);
-	ATF_TP_ADD_TC(tp, grace);
-	ATF_TP_ADD_TC(tp, comes_back);
-	ATF_TP_ADD_TC(tp, many_drops);
-	ATF_TP_ADD_TC(tp, moved_in_vain);
-	ATF_TP_ADD_TC(tp, replaced);
-	return atf_no_error();
 }

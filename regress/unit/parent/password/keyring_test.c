@@ -1,11 +1,11 @@
 /* The steps of a password rotation, with a crash at every file operation. */
+#include "regress/lib/test.h"
 #include "regress/unit/parent/password/keyring_fixture.h"
 
 static void set_read_only(const char *, bool);
 static void mount_read_only(const char *);
 
-ATF_TC_WITHOUT_HEAD(steps);
-ATF_TC_BODY(steps, tc)
+TEST(steps)
 {
 	struct keyring *keyring;
 
@@ -39,8 +39,7 @@ ATF_TC_BODY(steps, tc)
 }
 
 /* A newline at the end of a password is not lost. */
-ATF_TC_WITHOUT_HEAD(newline);
-ATF_TC_BODY(newline, tc)
+TEST(newline)
 {
 	struct keyring *keyring;
 
@@ -53,8 +52,7 @@ ATF_TC_BODY(newline, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(wrong_order);
-ATF_TC_BODY(wrong_order, tc)
+TEST(wrong_order)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -207,8 +205,7 @@ crash_check(enum crash_step step, bool forward)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(crashes);
-ATF_TC_BODY(crashes, tc)
+TEST(crashes)
 {
 	unsigned at, total = 0;
 
@@ -233,8 +230,7 @@ ATF_TC_BODY(crashes, tc)
 }
 
 /* An incomplete write affects only the temporary file, which nobody reads. */
-ATF_TC_WITHOUT_HEAD(torn);
-ATF_TC_BODY(torn, tc)
+TEST(torn)
 {
 	struct keyring *keyring;
 
@@ -247,8 +243,7 @@ ATF_TC_BODY(torn, tc)
 }
 
 /* If the files match no step of a rotation, only the password file is used. */
-ATF_TC_WITHOUT_HEAD(nonsense);
-ATF_TC_BODY(nonsense, tc)
+TEST(nonsense)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -278,8 +273,7 @@ ATF_TC_BODY(nonsense, tc)
  * Two daemons share a password file. The operator does the same steps on both,
  * one after the other.
  */
-ATF_TC_WITHOUT_HEAD(shared);
-ATF_TC_BODY(shared, tc)
+TEST(shared)
 {
 	struct reason why;
 	struct keyring *a, *b;
@@ -316,8 +310,7 @@ ATF_TC_BODY(shared, tc)
  * Other users can lock the directory but not the password file. So the daemon
  * respects only a lock on the file.
  */
-ATF_TC_WITHOUT_HEAD(locked);
-ATF_TC_BODY(locked, tc)
+TEST(locked)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -362,8 +355,7 @@ start_often(void)
  * Daemons that start or reload at the same time use the password files one
  * after the other.
  */
-ATF_TC_WITHOUT_HEAD(at_once);
-ATF_TC_BODY(at_once, tc)
+TEST(at_once)
 {
 	int status;
 	pid_t pid;
@@ -377,8 +369,7 @@ ATF_TC_BODY(at_once, tc)
 	ATF_CHECK_EQ(0, status);
 }
 
-ATF_TC_WITHOUT_HEAD(held);
-ATF_TC_BODY(held, tc)
+TEST(held)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -418,8 +409,7 @@ ATF_TC_BODY(held, tc)
  * password is written back to the password file. After a reload, the daemon
  * dials with the old password again.
  */
-ATF_TC_WITHOUT_HEAD(taken_back);
-ATF_TC_BODY(taken_back, tc)
+TEST(taken_back)
 {
 	struct password *old = password_from(OLD);
 	struct reason why;
@@ -472,12 +462,7 @@ mount_read_only(const char *name)
 	set_read_only(name, true);
 }
 
-ATF_TC(read_only);
-ATF_TC_HEAD(read_only, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(read_only, tc)
+TEST_WITH(read_only, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -563,12 +548,7 @@ restart_at_times(struct keyring *keyring, struct expected *now)
  * was held only in memory. Once the directory is writable again, the password
  * can be changed as usual.
  */
-ATF_TC(read_only_at_times);
-ATF_TC_HEAD(read_only_at_times, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(read_only_at_times, tc)
+TEST_WITH(read_only_at_times, "require.user", "root")
 {
 	static const char *const texts[] = {OLD, NEW, THIRD};
 	struct expected now = {CTL_ROTATION_BEFORE, {OLD, NULL}}, after;
@@ -606,12 +586,7 @@ ATF_TC_BODY(read_only_at_times, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC(mounted);
-ATF_TC_HEAD(mounted, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(mounted, tc)
+TEST_WITH(mounted, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -647,12 +622,7 @@ set_immutable(const char *name, bool immutable)
  * The password file has the attribute immutable (chattr +i). A rotation still
  * works, and the new password is held only in memory.
  */
-ATF_TC(immutable);
-ATF_TC_HEAD(immutable, tc)
-{
-	atf_tc_set_md_var(tc, "require.user", "root");
-}
-ATF_TC_BODY(immutable, tc)
+TEST_WITH(immutable, "require.user", "root")
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -670,8 +640,7 @@ ATF_TC_BODY(immutable, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(credential);
-ATF_TC_BODY(credential, tc)
+TEST(credential)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -686,8 +655,7 @@ ATF_TC_BODY(credential, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(environment);
-ATF_TC_BODY(environment, tc)
+TEST(environment)
 {
 	struct reason why;
 	struct keyring *keyring;
@@ -705,8 +673,7 @@ ATF_TC_BODY(environment, tc)
  * not written to that file, because the other program may have it open and
  * could read the password.
  */
-ATF_TC_WITHOUT_HEAD(foreign_temporary);
-ATF_TC_BODY(foreign_temporary, tc)
+TEST(foreign_temporary)
 {
 	struct keyring *keyring;
 	char byte;
@@ -724,8 +691,7 @@ ATF_TC_BODY(foreign_temporary, tc)
 	keyring_free(keyring);
 }
 
-ATF_TC_WITHOUT_HEAD(describe);
-ATF_TC_BODY(describe, tc)
+TEST(describe)
 {
 	struct ctl_rotation row;
 	struct keyring *keyring;
@@ -745,28 +711,4 @@ ATF_TC_BODY(describe, tc)
 	ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, row.step);
 	ATF_CHECK(strstr(row.other, "/password.prev") != NULL);
 	keyring_free(keyring);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, steps);
-	ATF_TP_ADD_TC(tp, newline);
-	ATF_TP_ADD_TC(tp, wrong_order);
-	ATF_TP_ADD_TC(tp, crashes);
-	ATF_TP_ADD_TC(tp, torn);
-	ATF_TP_ADD_TC(tp, nonsense);
-	ATF_TP_ADD_TC(tp, shared);
-	ATF_TP_ADD_TC(tp, locked);
-	ATF_TP_ADD_TC(tp, at_once);
-	ATF_TP_ADD_TC(tp, held);
-	ATF_TP_ADD_TC(tp, taken_back);
-	ATF_TP_ADD_TC(tp, read_only);
-	ATF_TP_ADD_TC(tp, read_only_at_times);
-	ATF_TP_ADD_TC(tp, mounted);
-	ATF_TP_ADD_TC(tp, immutable);
-	ATF_TP_ADD_TC(tp, credential);
-	ATF_TP_ADD_TC(tp, environment);
-	ATF_TP_ADD_TC(tp, foreign_temporary);
-	ATF_TP_ADD_TC(tp, describe);
-	return atf_no_error();
 }

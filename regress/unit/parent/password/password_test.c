@@ -1,12 +1,12 @@
 #include <sys/stat.h>
 
-#include <atf-c.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "weaved/parent/password/public.h"
 
 /* Makes a file in the test's own directory, which has no files at first. */
@@ -56,8 +56,7 @@ check_file(const void *bytes, size_t len, mode_t mode, const char *expected)
 	free(path);
 }
 
-ATF_TC_WITHOUT_HEAD(files);
-ATF_TC_BODY(files, tc)
+TEST(files)
 {
 	static char longest[PASSWORD_MAX + 2];
 
@@ -76,8 +75,7 @@ ATF_TC_BODY(files, tc)
 	check_file(longest, PASSWORD_MAX + 2, 0600, "longer than 1024");
 }
 
-ATF_TC_WITHOUT_HEAD(not_a_file);
-ATF_TC_BODY(not_a_file, tc)
+TEST(not_a_file)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char directory[] = "d", fifo[] = "f", missing[] = "m";
@@ -93,8 +91,7 @@ ATF_TC_BODY(not_a_file, tc)
 }
 
 /* Only one newline at the end of the file is removed. */
-ATF_TC_WITHOUT_HEAD(newlines);
-ATF_TC_BODY(newlines, tc)
+TEST(newlines)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char *path = make_file("password", "a b\n\n", 5, 0600);
@@ -111,8 +108,7 @@ ATF_TC_BODY(newlines, tc)
  * The sources in order of precedence: -o, environment, systemd credential,
  * configuration.
  */
-ATF_TC_WITHOUT_HEAD(order);
-ATF_TC_BODY(order, tc)
+TEST(order)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX], *value;
 	struct password *password;
@@ -148,8 +144,7 @@ ATF_TC_BODY(order, tc)
  * The warning says which stray characters an editor left in the password file,
  * and gives a command that removes them.
  */
-ATF_TC_WITHOUT_HEAD(stray_ends);
-ATF_TC_BODY(stray_ends, tc)
+TEST(stray_ends)
 {
 	static const struct {
 		const char *content;
@@ -194,8 +189,7 @@ ATF_TC_BODY(stray_ends, tc)
  * A newline at the end of WEAVE_PASSWORD is not part of the password, except in
  * version 2 of the protocol.
  */
-ATF_TC_WITHOUT_HEAD(environment_equals_file);
-ATF_TC_BODY(environment_equals_file, tc)
+TEST(environment_equals_file)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char *path = make_file("file", "s3cr3t\n", 7, 0600);
@@ -212,8 +206,7 @@ ATF_TC_BODY(environment_equals_file, tc)
 	free(path);
 }
 
-ATF_TC_WITHOUT_HEAD(empty_environment_is_unset);
-ATF_TC_BODY(empty_environment_is_unset, tc)
+TEST(empty_environment_is_unset)
 {
 	char source[PATH_MAX], error[CONF_ERROR_MAX];
 	char *path = make_file("file", "from file", 9, 0600);
@@ -229,8 +222,7 @@ ATF_TC_BODY(empty_environment_is_unset, tc)
 	free(path);
 }
 
-ATF_TC_WITHOUT_HEAD(strength);
-ATF_TC_BODY(strength, tc)
+TEST(strength)
 {
 	static const struct {
 		const char *text;
@@ -268,8 +260,7 @@ is_public(const char *text)
 	return is;
 }
 
-ATF_TC_WITHOUT_HEAD(public_texts);
-ATF_TC_BODY(public_texts, tc)
+TEST(public_texts)
 {
 	static const char *const known[] = {
 	    "valueFrom:secretKeyRef:name=a:key=b", "$WEAVE_PASSWORD",
@@ -296,18 +287,4 @@ ATF_TC_BODY(public_texts, tc)
 		ATF_CHECK(!is_public(text));
 		text[len] = '\0';
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, public_texts);
-	ATF_TP_ADD_TC(tp, files);
-	ATF_TP_ADD_TC(tp, not_a_file);
-	ATF_TP_ADD_TC(tp, newlines);
-	ATF_TP_ADD_TC(tp, order);
-	ATF_TP_ADD_TC(tp, stray_ends);
-	ATF_TP_ADD_TC(tp, environment_equals_file);
-	ATF_TP_ADD_TC(tp, empty_environment_is_unset);
-	ATF_TP_ADD_TC(tp, strength);
-	return atf_no_error();
 }

@@ -5,13 +5,13 @@
  * with which the others dial. In the end, it must still be possible to give all
  * nodes the same password.
  */
-#include <atf-c.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "weaved/parent/rotation/rotation.h"
 
 #define NODES 5
@@ -493,8 +493,7 @@ recover(uint64_t seed, bool abort)
 	    !in_rotation(), "seed %llu: no way out", (unsigned long long)seed);
 }
 
-ATF_TC_WITHOUT_HEAD(all_the_way);
-ATF_TC_BODY(all_the_way, tc)
+TEST(all_the_way)
 {
 	setup(1);
 	ATF_REQUIRE(lead(2, CTL_ROTATE_FINISH, 7, false));
@@ -510,8 +509,7 @@ ATF_TC_BODY(all_the_way, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(step_by_step);
-ATF_TC_BODY(step_by_step, tc)
+TEST(step_by_step)
 {
 	setup(1);
 	ATF_CHECK(!lead(0, CTL_ROTATE_COMMIT, 0, false));
@@ -542,8 +540,7 @@ ATF_TC_BODY(step_by_step, tc)
  * If a node is missing, the leader waits for a minute and then names the
  * missing node. With force it goes on without that node.
  */
-ATF_TC_WITHOUT_HEAD(missing);
-ATF_TC_BODY(missing, tc)
+TEST(missing)
 {
 	uint64_t begun;
 
@@ -595,8 +592,7 @@ run_forced(void)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(forced);
-ATF_TC_BODY(forced, tc)
+TEST(forced)
 {
 	setup(1);
 	node_kill(3);
@@ -620,8 +616,7 @@ ATF_TC_BODY(forced, tc)
 }
 
 /* If a node fails, the rotation stops, and its error names that node. */
-ATF_TC_WITHOUT_HEAD(failures);
-ATF_TC_BODY(failures, tc)
+TEST(failures)
 {
 	setup(1);
 	nodes[2].broken = true;
@@ -653,8 +648,7 @@ ATF_TC_BODY(failures, tc)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(two_rotations);
-ATF_TC_BODY(two_rotations, tc)
+TEST(two_rotations)
 {
 	setup(1);
 	/* The operator of node 3 has staged another password by hand. */
@@ -689,8 +683,7 @@ ATF_TC_BODY(two_rotations, tc)
  * must not undo the change, and the answers must not tell the member whether it
  * has guessed the new password.
  */
-ATF_TC_WITHOUT_HEAD(by_hand);
-ATF_TC_BODY(by_hand, tc)
+TEST(by_hand)
 {
 	struct session_body say = {.kind = ROTATE_MESH_ASK, .len = 8};
 	struct sim_node *node = &nodes[1];
@@ -740,8 +733,7 @@ ATF_TC_BODY(by_hand, tc)
 /*
  * If there are two leaders, one waits for the other, and no node is locked out.
  */
-ATF_TC_WITHOUT_HEAD(two_leaders);
-ATF_TC_BODY(two_leaders, tc)
+TEST(two_leaders)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
@@ -759,8 +751,7 @@ ATF_TC_BODY(two_leaders, tc)
  * Two nodes start rotations, at the same time or a little apart. One rotation
  * succeeds. The node whose rotation fails is soon told which node leads.
  */
-ATF_TC_WITHOUT_HEAD(one_wins);
-ATF_TC_BODY(one_wins, tc)
+TEST(one_wins)
 {
 	for (uint64_t seed = 0; seed < 120; seed++) {
 		int first = (int)(seed % 2), second = 1 - first, loser;
@@ -796,8 +787,7 @@ ATF_TC_BODY(one_wins, tc)
  * While a member takes part in a rotation that never ends, the rotation of
  * another leader fails. The error names the leader of the endless rotation.
  */
-ATF_TC_WITHOUT_HEAD(held);
-ATF_TC_BODY(held, tc)
+TEST(held)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -819,8 +809,7 @@ ATF_TC_BODY(held, tc)
  * A member whose password is no longer accepted cannot delay a rotation by
  * trying to lead the nodes itself.
  */
-ATF_TC_WITHOUT_HEAD(revoked);
-ATF_TC_BODY(revoked, tc)
+TEST(revoked)
 {
 	const struct session_body ask = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -854,8 +843,7 @@ all_staged(void)
  * A node that joins during a rotation is brought to the same step as the others
  * before the next step begins.
  */
-ATF_TC_WITHOUT_HEAD(newcomer);
-ATF_TC_BODY(newcomer, tc)
+TEST(newcomer)
 {
 	int joined = 0;
 
@@ -889,8 +877,7 @@ ATF_TC_BODY(newcomer, tc)
 }
 
 /* Repeated, late, forged and unknown messages of a member have no effect. */
-ATF_TC_WITHOUT_HEAD(stale);
-ATF_TC_BODY(stale, tc)
+TEST(stale)
 {
 	struct session_body body = {.kind = ROTATE_MESH_COMMIT};
 
@@ -950,8 +937,7 @@ ATF_TC_BODY(stale, tc)
  * The other nodes must not continue from that number, because they would soon
  * run out of numbers.
  */
-ATF_TC_WITHOUT_HEAD(far_generations);
-ATF_TC_BODY(far_generations, tc)
+TEST(far_generations)
 {
 	static const uint64_t claims[] = {
 	    UINT64_MAX, UINT64_MAX - 1, UINT64_C(1) << 33};
@@ -975,8 +961,7 @@ ATF_TC_BODY(far_generations, tc)
  * password, each with the highest possible generation. Later rotations of the
  * whole mesh must still work.
  */
-ATF_TC_WITHOUT_HEAD(raised_generations);
-ATF_TC_BODY(raised_generations, tc)
+TEST(raised_generations)
 {
 	struct session_body body = {.kind = ROTATE_MESH_ASK, .len = 8};
 
@@ -1009,8 +994,7 @@ ATF_TC_BODY(raised_generations, tc)
  * If the engine never reports which nodes are in the mesh, the rotation fails
  * with that reason.
  */
-ATF_TC_WITHOUT_HEAD(blind);
-ATF_TC_BODY(blind, tc)
+TEST(blind)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_FINISH, 7, false));
@@ -1026,8 +1010,7 @@ ATF_TC_BODY(blind, tc)
  * then refuses because it follows another leader. Node 0 must give up after a
  * while and name that member.
  */
-ATF_TC_WITHOUT_HEAD(never_done);
-ATF_TC_BODY(never_done, tc)
+TEST(never_done)
 {
 	const enum ctl_rotate_action goals[] = {
 	    CTL_ROTATE_FINISH, CTL_ROTATE_ABORT};
@@ -1069,8 +1052,7 @@ ATF_TC_BODY(never_done, tc)
  * A member is connected but never answers. A forced rotation goes on without
  * it.
  */
-ATF_TC_WITHOUT_HEAD(silent);
-ATF_TC_BODY(silent, tc)
+TEST(silent)
 {
 	for (int phase = 0; phase < 5; phase++) {
 		setup(1);
@@ -1091,8 +1073,7 @@ ATF_TC_BODY(silent, tc)
 }
 
 /* Kills the leader or a member, after each of its actions in turn. */
-ATF_TC_WITHOUT_HEAD(killed_at_every_step);
-ATF_TC_BODY(killed_at_every_step, tc)
+TEST(killed_at_every_step)
 {
 	int most;
 
@@ -1209,8 +1190,7 @@ meddle(uint64_t seed)
 	teardown();
 }
 
-ATF_TC_WITHOUT_HEAD(meddled);
-ATF_TC_BODY(meddled, tc)
+TEST(meddled)
 {
 	for (uint64_t seed = 1; seed <= SEEDS; seed++)
 		meddle(seed);
@@ -1243,12 +1223,7 @@ chaos(uint64_t seed)
 	teardown();
 }
 
-ATF_TC(random);
-ATF_TC_HEAD(random, tc)
-{
-	atf_tc_set_md_var(tc, "timeout", "600");
-}
-ATF_TC_BODY(random, tc)
+TEST_WITH(random, "timeout", "600")
 {
 	const char *seeds = getenv("SEEDS");
 	uint64_t count = seeds == NULL ? SEEDS : strtoull(seeds, NULL, 10);
@@ -1258,8 +1233,7 @@ ATF_TC_BODY(random, tc)
 }
 
 /* After an operator finishes the rotation on one node, no node can abort it. */
-ATF_TC_WITHOUT_HEAD(finished_by_hand);
-ATF_TC_BODY(finished_by_hand, tc)
+TEST(finished_by_hand)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_COMMIT, 7, false));
@@ -1286,8 +1260,7 @@ ATF_TC_BODY(finished_by_hand, tc)
  * If a step that the operator takes by hand fails, it never counts as finished,
  * whatever the node does next.
  */
-ATF_TC_WITHOUT_HEAD(refused_by_hand);
-ATF_TC_BODY(refused_by_hand, tc)
+TEST(refused_by_hand)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
@@ -1303,8 +1276,7 @@ ATF_TC_BODY(refused_by_hand, tc)
 }
 
 /* An abort does not claim success while a node is in another rotation. */
-ATF_TC_WITHOUT_HEAD(abort_beside_other);
-ATF_TC_BODY(abort_beside_other, tc)
+TEST(abort_beside_other)
 {
 	setup(1);
 	ATF_REQUIRE(lead(0, CTL_ROTATE_STAGE, 7, false));
@@ -1330,8 +1302,7 @@ ATF_TC_BODY(abort_beside_other, tc)
  * A node finishes the rotation only when all nodes are able to finish it. A
  * forced rotation goes on without the nodes that are not able to.
  */
-ATF_TC_WITHOUT_HEAD(one_waits);
-ATF_TC_BODY(one_waits, tc)
+TEST(one_waits)
 {
 	setup(1);
 	nodes[3].held = true;
@@ -1369,8 +1340,7 @@ intercept(int from, int to)
  * has finished answers that question with "before". If a copy of this answer
  * counted for the second question, the others would give up the new password.
  */
-ATF_TC_WITHOUT_HEAD(abort_late_answer);
-ATF_TC_BODY(abort_late_answer, tc)
+TEST(abort_late_answer)
 {
 	struct session_body ask, late;
 
@@ -1400,35 +1370,4 @@ ATF_TC_BODY(abort_late_answer, tc)
 	for (int i = 1; i < NODES - 1; i++)
 		ATF_CHECK_EQ(CTL_ROTATION_COMMITTED, nodes[i].live.step);
 	teardown();
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, abort_late_answer);
-	ATF_TP_ADD_TC(tp, abort_beside_other);
-	ATF_TP_ADD_TC(tp, all_the_way);
-	ATF_TP_ADD_TC(tp, step_by_step);
-	ATF_TP_ADD_TC(tp, missing);
-	ATF_TP_ADD_TC(tp, forced);
-	ATF_TP_ADD_TC(tp, failures);
-	ATF_TP_ADD_TC(tp, two_rotations);
-	ATF_TP_ADD_TC(tp, by_hand);
-	ATF_TP_ADD_TC(tp, finished_by_hand);
-	ATF_TP_ADD_TC(tp, refused_by_hand);
-	ATF_TP_ADD_TC(tp, one_waits);
-	ATF_TP_ADD_TC(tp, two_leaders);
-	ATF_TP_ADD_TC(tp, one_wins);
-	ATF_TP_ADD_TC(tp, held);
-	ATF_TP_ADD_TC(tp, revoked);
-	ATF_TP_ADD_TC(tp, newcomer);
-	ATF_TP_ADD_TC(tp, stale);
-	ATF_TP_ADD_TC(tp, far_generations);
-	ATF_TP_ADD_TC(tp, raised_generations);
-	ATF_TP_ADD_TC(tp, blind);
-	ATF_TP_ADD_TC(tp, never_done);
-	ATF_TP_ADD_TC(tp, silent);
-	ATF_TP_ADD_TC(tp, killed_at_every_step);
-	ATF_TP_ADD_TC(tp, meddled);
-	ATF_TP_ADD_TC(tp, random);
-	return atf_no_error();
 }

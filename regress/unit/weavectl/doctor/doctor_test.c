@@ -4,13 +4,13 @@
  */
 #include <sys/socket.h>
 
-#include <atf-c.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "regress/lib/golden.h"
+#include "regress/lib/test.h"
 #include "weavectl/doctor/doctor.h"
 
 #define NAME1 UINT64_C(0x8a3e00000001)
@@ -137,8 +137,7 @@ failed(const char *cause)
 	return row;
 }
 
-ATF_TC_WITHOUT_HEAD(well);
-ATF_TC_BODY(well, tc)
+TEST(well)
 {
 	const struct ctl_connection row = established();
 	struct report report = report_of(&row);
@@ -157,8 +156,7 @@ ATF_TC_BODY(well, tc)
  * The peer is connected, but has every problem that a connected peer can have.
  * Each must be reported.
  */
-ATF_TC_WITHOUT_HEAD(poorly);
-ATF_TC_BODY(poorly, tc)
+TEST(poorly)
 {
 	struct ctl_connection row = established();
 	struct report report;
@@ -181,8 +179,7 @@ ATF_TC_BODY(poorly, tc)
  * The peer is an original Weave router. The connection to it was made two days
  * ago and still waits for UDP.
  */
-ATF_TC_WITHOUT_HEAD(pending);
-ATF_TC_BODY(pending, tc)
+TEST(pending)
 {
 	struct ctl_connection row = established();
 	struct report report;
@@ -200,8 +197,7 @@ ATF_TC_BODY(pending, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	const struct ctl_connection row =
 	    failed("password mismatch (or another mesh name)");
@@ -217,8 +213,7 @@ ATF_TC_BODY(refused, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(unreachable);
-ATF_TC_BODY(unreachable, tc)
+TEST(unreachable)
 {
 	const struct ctl_connection row = failed("timeout");
 	struct report report = report_of(&row);
@@ -235,8 +230,7 @@ ATF_TC_BODY(unreachable, tc)
  * The peer is not connected, nobody dials it, and its address is known from
  * gossip only.
  */
-ATF_TC_WITHOUT_HEAD(relayed);
-ATF_TC_BODY(relayed, tc)
+TEST(relayed)
 {
 	struct report report = report_of(NULL);
 	struct doctor doctor = find(&report, "8a:3e:00:00:00:03");
@@ -251,8 +245,7 @@ ATF_TC_BODY(relayed, tc)
  * If the mesh has more hosts than connection-limit allows, it is no problem
  * that this host reaches a peer only through a relay.
  */
-ATF_TC_WITHOUT_HEAD(crowded);
-ATF_TC_BODY(crowded, tc)
+TEST(crowded)
 {
 	const struct ctl_cause note = {.cause = CAUSE_RELAYED, .of = CTL_NOTE};
 	struct report report = report_of(NULL);
@@ -266,8 +259,7 @@ ATF_TC_BODY(crowded, tc)
 /*
  * If an address has several failed connections, the latest cause is reported.
  */
-ATF_TC_WITHOUT_HEAD(last_cause);
-ATF_TC_BODY(last_cause, tc)
+TEST(last_cause)
 {
 	struct ctl_connection rows[] = {failed("closed by the peer"),
 	    failed("password mismatch"), failed("connection limit reached")};
@@ -289,8 +281,7 @@ ATF_TC_BODY(last_cause, tc)
  * The connection failed because no UDP heartbeat came, but now the peer's host
  * does not answer at all. So the report must not blame UDP.
  */
-ATF_TC_WITHOUT_HEAD(off);
-ATF_TC_BODY(off, tc)
+TEST(off)
 {
 	const struct ctl_connection row =
 	    failed("timed out waiting for UDP heartbeat");
@@ -308,8 +299,7 @@ ATF_TC_BODY(off, tc)
  * If two hosts have the same name, as after copying a machine, the advice says
  * how one of them gets a new name.
  */
-ATF_TC_WITHOUT_HEAD(same_name);
-ATF_TC_BODY(same_name, tc)
+TEST(same_name)
 {
 	const struct ctl_connection row =
 	    failed("peer names collision: the peer has our name");
@@ -327,8 +317,7 @@ ATF_TC_BODY(same_name, tc)
  * A host that went down is no longer in the topology. IPAM still knows its
  * nickname, and the failed connection still has its address.
  */
-ATF_TC_WITHOUT_HEAD(gone);
-ATF_TC_BODY(gone, tc)
+TEST(gone)
 {
 	const struct ctl_ipam_peer left = {
 	    .peer = NAME4, .nickname = "host4", .addresses = 4096};
@@ -352,8 +341,7 @@ ATF_TC_BODY(gone, tc)
  * Pods that Weave Net attached without its fast path have an MTU that no path
  * allows. That works, so it is no problem.
  */
-ATF_TC_WITHOUT_HEAD(mtu_of_weave_net);
-ATF_TC_BODY(mtu_of_weave_net, tc)
+TEST(mtu_of_weave_net)
 {
 	const struct ctl_connection row = established();
 	struct report report = report_of(&row);
@@ -370,8 +358,7 @@ ATF_TC_BODY(mtu_of_weave_net, tc)
 }
 
 /* With IPv6 in pods, the daemon refuses an MTU below 1280. */
-ATF_TC_WITHOUT_HEAD(mtu_with_ipv6);
-ATF_TC_BODY(mtu_with_ipv6, tc)
+TEST(mtu_with_ipv6)
 {
 	const struct twins twins = {.prefix.family = AF_INET6};
 	struct ctl_connection row = established();
@@ -391,8 +378,7 @@ ATF_TC_BODY(mtu_with_ipv6, tc)
 	report_free(&report);
 }
 
-ATF_TC_WITHOUT_HEAD(discovery_is_on);
-ATF_TC_BODY(discovery_is_on, tc)
+TEST(discovery_is_on)
 {
 	const struct ctl_path path = {.peer = NAME3,
 	    .via = NAME2,
@@ -418,8 +404,7 @@ ATF_TC_BODY(discovery_is_on, tc)
  * A failed connection to an idle peer is no problem, even if the operator has
  * asked for it, unless it has failed for another reason than the network.
  */
-ATF_TC_WITHOUT_HEAD(idle_peer);
-ATF_TC_BODY(idle_peer, tc)
+TEST(idle_peer)
 {
 	const struct ctl_path path = {.peer = NAME3,
 	    .via = NAME2,
@@ -448,8 +433,7 @@ ATF_TC_BODY(idle_peer, tc)
 }
 
 /* An invalid port makes the whole address invalid. */
-ATF_TC_WITHOUT_HEAD(bad_port);
-ATF_TC_BODY(bad_port, tc)
+TEST(bad_port)
 {
 	struct report report = report_of(NULL);
 
@@ -463,8 +447,7 @@ ATF_TC_BODY(bad_port, tc)
  * An argument is refused if it is neither a peer nor an address, if it is this
  * host itself, or if it is a nickname that two peers have.
  */
-ATF_TC_WITHOUT_HEAD(who);
-ATF_TC_BODY(who, tc)
+TEST(who)
 {
 	const struct ctl_peer other = {.name = NAME3 + 1, .nickname = "host2"};
 	struct report report = report_of(NULL);
@@ -476,26 +459,4 @@ ATF_TC_BODY(who, tc)
 	ATF_CHECK_EQ(
 	    CAUSE_SHARED_NICKNAME, doctor_find(&report, "host2", &doctor));
 	report_free(&report);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, well);
-	ATF_TP_ADD_TC(tp, poorly);
-	ATF_TP_ADD_TC(tp, pending);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, unreachable);
-	ATF_TP_ADD_TC(tp, relayed);
-	ATF_TP_ADD_TC(tp, crowded);
-	ATF_TP_ADD_TC(tp, last_cause);
-	ATF_TP_ADD_TC(tp, off);
-	ATF_TP_ADD_TC(tp, same_name);
-	ATF_TP_ADD_TC(tp, gone);
-	ATF_TP_ADD_TC(tp, mtu_of_weave_net);
-	ATF_TP_ADD_TC(tp, mtu_with_ipv6);
-	ATF_TP_ADD_TC(tp, discovery_is_on);
-	ATF_TP_ADD_TC(tp, idle_peer);
-	ATF_TP_ADD_TC(tp, bad_port);
-	ATF_TP_ADD_TC(tp, who);
-	return atf_no_error();
 }

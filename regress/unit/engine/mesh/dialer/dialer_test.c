@@ -4,9 +4,9 @@
  */
 #include <string.h>
 
-#include <atf-c.h>
 #include <sodium.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/dialer/dialer.h"
 
 #define PORT 6783
@@ -97,8 +97,7 @@ keep_row(void *arg, const struct dialer_row *row)
 	*(struct dialer_row *)arg = *row;
 }
 
-ATF_TC_WITHOUT_HEAD(port_completed);
-ATF_TC_BODY(port_completed, tc)
+TEST(port_completed)
 {
 	setup();
 	add(1, "10.0.0.1");
@@ -115,8 +114,7 @@ ATF_TC_BODY(port_completed, tc)
 }
 
 /* The line of a host without a neighbour may come up at any time. */
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	const struct reason unanswered = {CAUSE_DIAL},
 			    refused = {CAUSE_PASSWORD};
@@ -147,8 +145,7 @@ ATF_TC_BODY(alone, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(back_off);
-ATF_TC_BODY(back_off, tc)
+TEST(back_off)
 {
 	uint64_t interval = DIALER_FIRST, waited;
 	unsigned i;
@@ -169,8 +166,7 @@ ATF_TC_BODY(back_off, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(second_password);
-ATF_TC_BODY(second_password, tc)
+TEST(second_password)
 {
 	uint64_t interval = DIALER_FIRST, waited;
 
@@ -210,8 +206,7 @@ ATF_TC_BODY(second_password, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(reset_after_a_minute);
-ATF_TC_BODY(reset_after_a_minute, tc)
+TEST(reset_after_a_minute)
 {
 	unsigned i;
 
@@ -229,8 +224,7 @@ ATF_TC_BODY(reset_after_a_minute, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(never_until_asked);
-ATF_TC_BODY(never_until_asked, tc)
+TEST(never_until_asked)
 {
 	setup();
 	add(1, "10.0.0.1");
@@ -249,8 +243,7 @@ ATF_TC_BODY(never_until_asked, tc)
  * A target that was given without a port is not dialled while we have a
  * connection that a peer opened from the target's IP address.
  */
-ATF_TC_WITHOUT_HEAD(inbound_suffices);
-ATF_TC_BODY(inbound_suffices, tc)
+TEST(inbound_suffices)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 7};
 
@@ -275,8 +268,7 @@ ATF_TC_BODY(inbound_suffices, tc)
  * The peer is connected from another address. The configured address is still
  * tried from time to time, because another host may have it now.
  */
-ATF_TC_WITHOUT_HEAD(peer_held_elsewhere);
-ATF_TC_BODY(peer_held_elsewhere, tc)
+TEST(peer_held_elsewhere)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000002), 40000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
@@ -309,8 +301,7 @@ ATF_TC_BODY(peer_held_elsewhere, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(held_is_not_dialled);
-ATF_TC_BODY(held_is_not_dialled, tc)
+TEST(held_is_not_dialled)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), PORT}, true, 7};
 
@@ -323,8 +314,7 @@ ATF_TC_BODY(held_is_not_dialled, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(discovered);
-ATF_TC_BODY(discovered, tc)
+TEST(discovered)
 {
 	struct dialer_found found[] = {{{IPADDR4(0x0a000001), PORT}},
 	    {{IPADDR4(0x7f000001), PORT}}, {{IPADDR4(0xe0000001), PORT}},
@@ -349,8 +339,7 @@ ATF_TC_BODY(discovered, tc)
  * The dialer waits for the time in the field "wait" before it first dials a
  * discovered address. Meanwhile the status does not show the address.
  */
-ATF_TC_WITHOUT_HEAD(found_waits);
-ATF_TC_BODY(found_waits, tc)
+TEST(found_waits)
 {
 	struct dialer_found found = {{IPADDR4(0x0a000001), PORT}, 7, 1000};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
@@ -372,8 +361,7 @@ ATF_TC_BODY(found_waits, tc)
  * view.seek discovered addresses at a time. A direct peer counts towards this
  * number only if its address has also been discovered.
  */
-ATF_TC_WITHOUT_HEAD(seeks_few);
-ATF_TC_BODY(seeks_few, tc)
+TEST(seeks_few)
 {
 	static struct dialer_found found[20];
 
@@ -401,8 +389,7 @@ ATF_TC_BODY(seeks_few, tc)
  * If we have enough connections, we do not dial a peer that is known to be in
  * the mesh, not even one that the operator told us to dial.
  */
-ATF_TC_WITHOUT_HEAD(rests);
-ATF_TC_BODY(rests, tc)
+TEST(rests)
 {
 	struct dialer_found found = {
 	    {IPADDR4(0x0a000001), PORT}, 7, DIALER_REST};
@@ -424,8 +411,7 @@ ATF_TC_BODY(rests, tc)
  * While a host connects to us, we do not dial its address. If its connection
  * never comes up, we dial after all.
  */
-ATF_TC_WITHOUT_HEAD(yields);
-ATF_TC_BODY(yields, tc)
+TEST(yields)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 40000}, false, 0};
 
@@ -437,8 +423,7 @@ ATF_TC_BODY(yields, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	static struct dialer_found found[200];
 	size_t i;
@@ -481,8 +466,7 @@ ATF_TC_BODY(limits, tc)
  * However many addresses come from gossip, they must not crowd out the
  * operator's peers.
  */
-ATF_TC_WITHOUT_HEAD(found_leave_room);
-ATF_TC_BODY(found_leave_room, tc)
+TEST(found_leave_room)
 {
 	static struct dialer_found found[DIALER_ADDRS_MAX];
 	size_t i;
@@ -507,8 +491,7 @@ ATF_TC_BODY(found_leave_room, tc)
  * A target's name can have several addresses. The target counts as this node
  * only if all of them are this node's.
  */
-ATF_TC_WITHOUT_HEAD(partly_ourself);
-ATF_TC_BODY(partly_ourself, tc)
+TEST(partly_ourself)
 {
 	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
@@ -541,8 +524,7 @@ ATF_TC_BODY(partly_ourself, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(by_name);
-ATF_TC_BODY(by_name, tc)
+TEST(by_name)
 {
 	struct ipaddr addrs[] = {IPADDR4(0x0a000001), IPADDR4(0x0a000002)};
 
@@ -580,8 +562,7 @@ ATF_TC_BODY(by_name, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(unresolved_backs_off);
-ATF_TC_BODY(unresolved_backs_off, tc)
+TEST(unresolved_backs_off)
 {
 	uint64_t next;
 
@@ -598,8 +579,7 @@ ATF_TC_BODY(unresolved_backs_off, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(redial);
-ATF_TC_BODY(redial, tc)
+TEST(redial)
 {
 	struct endpoint at = {IPADDR4(0x0a000005), PORT};
 	struct dialer_held held = {{IPADDR4(0x0a000005), 40000}, false, 7};
@@ -627,8 +607,7 @@ ATF_TC_BODY(redial, tc)
 }
 
 /* After a change of the network, a direct peer is dialled without a pause. */
-ATF_TC_WITHOUT_HEAD(hurry);
-ATF_TC_BODY(hurry, tc)
+TEST(hurry)
 {
 	const struct reason failures[] = {{CAUSE_PASSWORD}, {CAUSE_DIAL}};
 
@@ -649,8 +628,7 @@ ATF_TC_BODY(hurry, tc)
  * A peer that was connected is dialled again and again while it restarts. These
  * attempts end after a failure that a restart does not explain.
  */
-ATF_TC_WITHOUT_HEAD(peer_restarts);
-ATF_TC_BODY(peer_restarts, tc)
+TEST(peer_restarts)
 {
 	const struct reason refused = {CAUSE_DIAL, "connection refused"};
 	struct endpoint at = {IPADDR4(0x0a000005), PORT};
@@ -680,8 +658,7 @@ ATF_TC_BODY(peer_restarts, tc)
  * For a target without a connection, the status shows the time since the last
  * connection was lost or, if there was none, since the target was added.
  */
-ATF_TC_WITHOUT_HEAD(age);
-ATF_TC_BODY(age, tc)
+TEST(age)
 {
 	struct dialer_row row = {.state = CTL_STATE_MAX};
 
@@ -708,8 +685,7 @@ ATF_TC_BODY(age, tc)
  * connection is lost later, the status shows neither the time nor the cause of
  * the failed dial.
  */
-ATF_TC_WITHOUT_HEAD(age_after_inbound);
-ATF_TC_BODY(age_after_inbound, tc)
+TEST(age_after_inbound)
 {
 	struct dialer_held held = {{IPADDR4(0x0a000001), 50000}, false, 7};
 	struct dialer_row row = {.state = CTL_STATE_MAX};
@@ -734,8 +710,7 @@ ATF_TC_BODY(age_after_inbound, tc)
 	dialer_free(dialer);
 }
 
-ATF_TC_WITHOUT_HEAD(bad_targets);
-ATF_TC_BODY(bad_targets, tc)
+TEST(bad_targets)
 {
 	setup();
 	ATF_CHECK_EQ(-1, dialer_target_add(dialer, 1, "", now));
@@ -750,8 +725,7 @@ ATF_TC_BODY(bad_targets, tc)
  * The IPv6 address of a name waits for its IPv4 address, and rests while that
  * one is connected.
  */
-ATF_TC_WITHOUT_HEAD(ipv4_first);
-ATF_TC_BODY(ipv4_first, tc)
+TEST(ipv4_first)
 {
 	struct ipaddr addrs[] = {{{0xfd, [15] = 1}}, IPADDR4(0x0a000001)};
 	struct dialer_held held = {
@@ -772,35 +746,4 @@ ATF_TC_BODY(ipv4_first, tc)
 	run();
 	ATF_CHECK(seen.count == 2 && ipaddr_is_ipv6(seen.to.addr));
 	dialer_free(dialer);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, port_completed);
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, back_off);
-	ATF_TP_ADD_TC(tp, second_password);
-	ATF_TP_ADD_TC(tp, reset_after_a_minute);
-	ATF_TP_ADD_TC(tp, never_until_asked);
-	ATF_TP_ADD_TC(tp, inbound_suffices);
-	ATF_TP_ADD_TC(tp, peer_held_elsewhere);
-	ATF_TP_ADD_TC(tp, held_is_not_dialled);
-	ATF_TP_ADD_TC(tp, discovered);
-	ATF_TP_ADD_TC(tp, found_waits);
-	ATF_TP_ADD_TC(tp, seeks_few);
-	ATF_TP_ADD_TC(tp, rests);
-	ATF_TP_ADD_TC(tp, yields);
-	ATF_TP_ADD_TC(tp, limits);
-	ATF_TP_ADD_TC(tp, found_leave_room);
-	ATF_TP_ADD_TC(tp, partly_ourself);
-	ATF_TP_ADD_TC(tp, by_name);
-	ATF_TP_ADD_TC(tp, unresolved_backs_off);
-	ATF_TP_ADD_TC(tp, redial);
-	ATF_TP_ADD_TC(tp, hurry);
-	ATF_TP_ADD_TC(tp, peer_restarts);
-	ATF_TP_ADD_TC(tp, age);
-	ATF_TP_ADD_TC(tp, age_after_inbound);
-	ATF_TP_ADD_TC(tp, bad_targets);
-	ATF_TP_ADD_TC(tp, ipv4_first);
-	return atf_no_error();
 }

@@ -1,8 +1,8 @@
-#include <atf-c.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/addr.h"
+#include "regress/lib/test.h"
 #include "regress/lib/vectors/vectors.h"
 #include "weaved/engine/mesh/gossip/envelope.h"
 #include "weaved/engine/connection/wire.h"
@@ -16,8 +16,7 @@ tag_of(const char *kind)
 					      : WIRE_GOSSIP_UNICAST;
 }
 
-ATF_TC_WITHOUT_HEAD(encodings);
-ATF_TC_BODY(encodings, tc)
+TEST(encodings)
 {
 	json_t *file = vectors_load("gossip_messages.json");
 	json_t *c;
@@ -60,8 +59,7 @@ ATF_TC_BODY(encodings, tc)
  * are an exception: envelope_parse() must accept them, because only later code
  * checks them.
  */
-ATF_TC_WITHOUT_HEAD(receive);
-ATF_TC_BODY(receive, tc)
+TEST(receive)
 {
 	json_t *file = vectors_load("gossip_messages.json"), *c;
 	struct envelope env;
@@ -89,8 +87,7 @@ ATF_TC_BODY(receive, tc)
 }
 
 /* A truncated message is never accepted. */
-ATF_TC_WITHOUT_HEAD(truncated);
-ATF_TC_BODY(truncated, tc)
+TEST(truncated)
 {
 	static const uint8_t data[] = {1, 2, 3};
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
@@ -114,8 +111,7 @@ ATF_TC_BODY(truncated, tc)
  * The parser sets the flag "odd" if a message has a peer name of more than 48
  * bits, or a channel name that is too long or contains NUL.
  */
-ATF_TC_WITHOUT_HEAD(limits);
-ATF_TC_BODY(limits, tc)
+TEST(limits)
 {
 	struct gob_encoder enc;
 	struct envelope env;
@@ -136,13 +132,4 @@ ATF_TC_BODY(limits, tc)
 		ATF_CHECK(envelope_parse(enc.data, enc.len, &env) && env.odd);
 		gob_encode_free(&enc);
 	}
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, encodings);
-	ATF_TP_ADD_TC(tp, receive);
-	ATF_TP_ADD_TC(tp, truncated);
-	ATF_TP_ADD_TC(tp, limits);
-	return atf_no_error();
 }

@@ -1,4 +1,5 @@
 /* A host passes gossip on, also if a neighbour is slow or floods it. */
+#include "regress/lib/test.h"
 #include "regress/unit/engine/mesh/neighbours_fixture.h"
 
 /*
@@ -137,8 +138,7 @@ raw_is_told(int fd, uint8_t number)
  * A new neighbour is always told that its connection is established, although
  * gossip normally goes to a random choice of neighbours.
  */
-ATF_TC_WITHOUT_HEAD(new_peer_is_told);
-ATF_TC_BODY(new_peer_is_told, tc)
+TEST(new_peer_is_told)
 {
 	int fds[40];
 	size_t n;
@@ -154,8 +154,7 @@ ATF_TC_BODY(new_peer_is_told, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(unknown_channel_relayed);
-ATF_TC_BODY(unknown_channel_relayed, tc)
+TEST(unknown_channel_relayed)
 {
 	int a, b;
 
@@ -196,8 +195,7 @@ raw_told(int fd, int intervals)
 }
 
 /* A neighbour is not told again and again what it already knows. */
-ATF_TC_WITHOUT_HEAD(quiet_at_rest);
-ATF_TC_BODY(quiet_at_rest, tc)
+TEST(quiet_at_rest)
 {
 	int a, b;
 
@@ -218,8 +216,7 @@ ATF_TC_BODY(quiet_at_rest, tc)
  * Unicasts that crash the original Weave router are not passed on
  * (docs/protocol-weave.md 13).
  */
-ATF_TC_WITHOUT_HEAD(harmful_unicast_dropped);
-ATF_TC_BODY(harmful_unicast_dropped, tc)
+TEST(harmful_unicast_dropped)
 {
 	int a, b;
 
@@ -244,8 +241,7 @@ ATF_TC_BODY(harmful_unicast_dropped, tc)
  * drops the broadcasts of further unknown channels without an error. It always
  * passes on the broadcasts of the channels that Weave Net's router uses.
  */
-ATF_TC_WITHOUT_HEAD(too_many_channels);
-ATF_TC_BODY(too_many_channels, tc)
+TEST(too_many_channels)
 {
 	uint64_t refused;
 	char channel[16];
@@ -273,8 +269,7 @@ ATF_TC_BODY(too_many_channels, tc)
 }
 
 /* A peer that reads nothing is disconnected before it fills our memory. */
-ATF_TC_WITHOUT_HEAD(slow_peer);
-ATF_TC_BODY(slow_peer, tc)
+TEST(slow_peer)
 {
 	static uint8_t text[200000];
 	unsigned i;
@@ -297,8 +292,7 @@ ATF_TC_BODY(slow_peer, tc)
  * neighbour's queue. Further messages are dropped, but our connection to the
  * neighbour must not end.
  */
-ATF_TC_WITHOUT_HEAD(flood_for_another);
-ATF_TC_BODY(flood_for_another, tc)
+TEST(flood_for_another)
 {
 	static uint8_t data[9000000] = {2};
 	struct envelope gossip = {.tag = WIRE_GOSSIP,
@@ -331,8 +325,7 @@ ATF_TC_BODY(flood_for_another, tc)
  * them. Each neighbour needs its own encrypted copy, and copies for all of them
  * would take too much memory.
  */
-ATF_TC_WITHOUT_HEAD(flood_for_all);
-ATF_TC_BODY(flood_for_all, tc)
+TEST(flood_for_all)
 {
 	static uint8_t data[9000000] = {3};
 	uint64_t dropped;
@@ -361,8 +354,7 @@ ATF_TC_BODY(flood_for_all, tc)
  * Every broadcast is passed on only once. A node's own broadcast that comes
  * back is dropped.
  */
-ATF_TC_WITHOUT_HEAD(broadcast_comes_back);
-ATF_TC_BODY(broadcast_comes_back, tc)
+TEST(broadcast_comes_back)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_BROADCAST,
 	    .data = (const uint8_t *)"round",
@@ -389,8 +381,7 @@ ATF_TC_BODY(broadcast_comes_back, tc)
  * A malformed unicast does not end the connection, because the neighbour may
  * only have relayed it.
  */
-ATF_TC_WITHOUT_HEAD(odd_unicast);
-ATF_TC_BODY(odd_unicast, tc)
+TEST(odd_unicast)
 {
 	struct envelope env = {.tag = WIRE_GOSSIP_UNICAST,
 	    .source = RAW_NAME + 1,
@@ -411,19 +402,4 @@ ATF_TC_BODY(odd_unicast, tc)
 	ATF_CHECK_EQ(1, node_rows(&net, 1, CTL_ESTABLISHED));
 	close(fd);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, new_peer_is_told);
-	ATF_TP_ADD_TC(tp, unknown_channel_relayed);
-	ATF_TP_ADD_TC(tp, quiet_at_rest);
-	ATF_TP_ADD_TC(tp, harmful_unicast_dropped);
-	ATF_TP_ADD_TC(tp, too_many_channels);
-	ATF_TP_ADD_TC(tp, slow_peer);
-	ATF_TP_ADD_TC(tp, flood_for_another);
-	ATF_TP_ADD_TC(tp, flood_for_all);
-	ATF_TP_ADD_TC(tp, broadcast_comes_back);
-	ATF_TP_ADD_TC(tp, odd_unicast);
-	return atf_no_error();
 }

@@ -1,10 +1,9 @@
-#include <atf-c.h>
 #include <string.h>
 
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/gossip/surrogate.h"
 
-ATF_TC_WITHOUT_HEAD(duplicates);
-ATF_TC_BODY(duplicates, tc)
+TEST(duplicates)
 {
 	struct surrogate *sur = surrogate_new();
 	const uint8_t data[] = {1, 2, 3};
@@ -25,8 +24,7 @@ ATF_TC_BODY(duplicates, tc)
  * When the cache is full, each new message removes only the oldest entry, even
  * if the message is very long.
  */
-ATF_TC_WITHOUT_HEAD(full);
-ATF_TC_BODY(full, tc)
+TEST(full)
 {
 	static const uint8_t big[9000000];
 	struct surrogate *sur = surrogate_new();
@@ -48,11 +46,4 @@ ATF_TC_BODY(full, tc)
 	ATF_CHECK(
 	    !surrogate_seen(sur, "a", 0, (const uint8_t *)&i, sizeof(i), 1));
 	surrogate_free(sur);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, duplicates);
-	ATF_TP_ADD_TC(tp, full);
-	return atf_no_error();
 }

@@ -2,9 +2,9 @@
  * Node 1 loses the address of its connection to node 0, and dials that peer.
  * Only the failover does: node 0 has dialled, and node 1 has no target.
  */
-#include <atf-c.h>
 
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 static struct meshes net;
@@ -31,8 +31,7 @@ dials_in(uint64_t ms)
 }
 
 /* A host without any connection keeps trying, and accepts the peer again. */
-ATF_TC_WITHOUT_HEAD(alone);
-ATF_TC_BODY(alone, tc)
+TEST(alone)
 {
 	unsigned dials;
 
@@ -47,8 +46,7 @@ ATF_TC_BODY(alone, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(gives_up);
-ATF_TC_BODY(gives_up, tc)
+TEST(gives_up)
 {
 	begin();
 	node_target(&net, 2, 1);
@@ -58,8 +56,7 @@ ATF_TC_BODY(gives_up, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(forget);
-ATF_TC_BODY(forget, tc)
+TEST(forget)
 {
 	begin();
 	NODE_HEAR(&net, 1, IMSG_TARGET_REMOVE, (struct imsg_target_id){7});
@@ -68,8 +65,7 @@ ATF_TC_BODY(forget, tc)
 }
 
 /* The address now belongs to another mesh, which counts our wrong passwords. */
-ATF_TC_WITHOUT_HEAD(stranger);
-ATF_TC_BODY(stranger, tc)
+TEST(stranger)
 {
 	begin();
 	net.nodes[0].password = "another";
@@ -79,8 +75,7 @@ ATF_TC_BODY(stranger, tc)
 }
 
 /* The peer answers, but both ends keep the old connection. */
-ATF_TC_WITHOUT_HEAD(loses);
-ATF_TC_BODY(loses, tc)
+TEST(loses)
 {
 	struct connection *old[2];
 
@@ -104,8 +99,7 @@ ATF_TC_BODY(loses, tc)
 }
 
 /* A reload turns discovery off after the peer has told its addresses. */
-ATF_TC_WITHOUT_HEAD(no_discovery);
-ATF_TC_BODY(no_discovery, tc)
+TEST(no_discovery)
 {
 	struct node *node = &net.nodes[1];
 	struct connection *conn;
@@ -158,8 +152,7 @@ dials_for(
 }
 
 /* Providers take many SYNs to private addresses for a scan. */
-ATF_TC_WITHOUT_HEAD(private_addresses);
-ATF_TC_BODY(private_addresses, tc)
+TEST(private_addresses)
 {
 	const uint32_t public = 0xcb007101, nat = 0xc6336401, lan = 0xc0a80102;
 	const uint32_t ours = 0x0a090002;
@@ -177,8 +170,7 @@ ATF_TC_BODY(private_addresses, tc)
 }
 
 /* Each end announces once that UDP fails, and does not answer the other's. */
-ATF_TC_WITHOUT_HEAD(both_suspect);
-ATF_TC_BODY(both_suspect, tc)
+TEST(both_suspect)
 {
 	uint64_t version;
 	struct mesh *mesh;
@@ -199,8 +191,7 @@ ATF_TC_BODY(both_suspect, tc)
 }
 
 /* A member connects under ever new names, and lets each connection stall. */
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	struct neighbour peer = {0};
 	struct mesh *mesh;
@@ -227,8 +218,7 @@ ATF_TC_BODY(limit, tc)
  * Without encryption, hosts tell no further addresses, take none from an older
  * peer, and dial from no other uplink.
  */
-ATF_TC_WITHOUT_HEAD(plain);
-ATF_TC_BODY(plain, tc)
+TEST(plain)
 {
 	const struct addresses told = {
 	    .count = 1, .at = {{IPADDR4(MESHES_NET + 9), MESHES_PORT}}};
@@ -251,19 +241,4 @@ ATF_TC_BODY(plain, tc)
 	/* One pair of addresses gets a dial every 2.6 s. */
 	ATF_CHECK_MSG(dials_in(60000) < 30, "%u", node->dials);
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, alone);
-	ATF_TP_ADD_TC(tp, gives_up);
-	ATF_TP_ADD_TC(tp, forget);
-	ATF_TP_ADD_TC(tp, stranger);
-	ATF_TP_ADD_TC(tp, loses);
-	ATF_TP_ADD_TC(tp, no_discovery);
-	ATF_TP_ADD_TC(tp, private_addresses);
-	ATF_TP_ADD_TC(tp, both_suspect);
-	ATF_TP_ADD_TC(tp, limit);
-	ATF_TP_ADD_TC(tp, plain);
-	return atf_no_error();
 }

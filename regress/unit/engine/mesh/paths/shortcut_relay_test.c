@@ -6,9 +6,8 @@
 
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define HEADER 13 /* of a piece: kind(1) stream(8) offset(4) */
@@ -75,8 +74,7 @@ answer_by(size_t node)
 	}
 }
 
-ATF_TC_WITHOUT_HEAD(honest);
-ATF_TC_BODY(honest, tc)
+TEST(honest)
 {
 	begin();
 	answer_by(2);
@@ -86,8 +84,7 @@ ATF_TC_BODY(honest, tc)
 }
 
 /* Node 3 has the password, but must not get the keys for node 2's frames. */
-ATF_TC_WITHOUT_HEAD(other_member);
-ATF_TC_BODY(other_member, tc)
+TEST(other_member)
 {
 	begin();
 	answer_by(3);
@@ -97,8 +94,7 @@ ATF_TC_BODY(other_member, tc)
 }
 
 /* A node does not take its own bytes for an answer. */
-ATF_TC_WITHOUT_HEAD(reflected);
-ATF_TC_BODY(reflected, tc)
+TEST(reflected)
 {
 	begin();
 	carry(shortcut(1, 2), OPENER, 2, 1);
@@ -108,8 +104,7 @@ ATF_TC_BODY(reflected, tc)
 }
 
 /* Node 3 proves its own name, and then gives node 2's in its features. */
-ATF_TC_WITHOUT_HEAD(two_names);
-ATF_TC_BODY(two_names, tc)
+TEST(two_names)
 {
 	begin();
 	carry(shortcut(1, 2), OPENER, 1, 3);
@@ -121,8 +116,7 @@ ATF_TC_BODY(two_names, tc)
 }
 
 /* Version 2 would give the relay data for guessing the password offline. */
-ATF_TC_WITHOUT_HEAD(downgrade);
-ATF_TC_BODY(downgrade, tc)
+TEST(downgrade)
 {
 	uint8_t piece[HEADER + WIRE_HEADER_LEN] = {OTHER};
 
@@ -136,8 +130,7 @@ ATF_TC_BODY(downgrade, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(long_piece);
-ATF_TC_BODY(long_piece, tc)
+TEST(long_piece)
 {
 	static const uint8_t piece[HEADER + BYTES_MAX + 1] = {OPENER};
 
@@ -149,8 +142,7 @@ ATF_TC_BODY(long_piece, tc)
 }
 
 /* A shortcut ignores gossip. On a connection, this message would end it. */
-ATF_TC_WITHOUT_HEAD(no_gossip);
-ATF_TC_BODY(no_gossip, tc)
+TEST(no_gossip)
 {
 	begin();
 	answer_by(2);
@@ -163,8 +155,7 @@ ATF_TC_BODY(no_gossip, tc)
 }
 
 /* WIRE_SEEN names one of our addresses by a number, which is too high here. */
-ATF_TC_WITHOUT_HEAD(seen_number);
-ATF_TC_BODY(seen_number, tc)
+TEST(seen_number)
 {
 	uint8_t body[ENDPOINT_LEN + 1];
 	struct offer before;
@@ -194,8 +185,7 @@ give_empty(uint8_t kind, uint32_t offset)
 }
 
 /* A request for more bytes than a node has kept must not read before them. */
-ATF_TC_WITHOUT_HEAD(asks_too_much);
-ATF_TC_BODY(asks_too_much, tc)
+TEST(asks_too_much)
 {
 	begin();
 	answer_by(2);
@@ -207,8 +197,7 @@ ATF_TC_BODY(asks_too_much, tc)
 }
 
 /* A gap in the stream ends the shortcut only if the peer cannot fill it. */
-ATF_TC_WITHOUT_HEAD(gap);
-ATF_TC_BODY(gap, tc)
+TEST(gap)
 {
 	begin();
 	answer_by(2);
@@ -221,8 +210,7 @@ ATF_TC_BODY(gap, tc)
 }
 
 /* A request of 13 bytes draws up to 4096, so few requests are answered. */
-ATF_TC_WITHOUT_HEAD(repeats);
-ATF_TC_BODY(repeats, tc)
+TEST(repeats)
 {
 	uint8_t piece[HEADER] = {AGAIN};
 	struct connection *relay;
@@ -245,20 +233,4 @@ ATF_TC_BODY(repeats, tc)
 		meshes_run(&net, 500);
 	}
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, honest);
-	ATF_TP_ADD_TC(tp, other_member);
-	ATF_TP_ADD_TC(tp, reflected);
-	ATF_TP_ADD_TC(tp, two_names);
-	ATF_TP_ADD_TC(tp, downgrade);
-	ATF_TP_ADD_TC(tp, long_piece);
-	ATF_TP_ADD_TC(tp, no_gossip);
-	ATF_TP_ADD_TC(tp, seen_number);
-	ATF_TP_ADD_TC(tp, asks_too_much);
-	ATF_TP_ADD_TC(tp, gap);
-	ATF_TP_ADD_TC(tp, repeats);
-	return atf_no_error();
 }

@@ -6,9 +6,8 @@
 
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define BAD 4 /* number of forbidden addresses */
@@ -72,8 +71,7 @@ inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
 }
 
 /* Distant hosts meet soon, and then every six hours, even without frames. */
-ATF_TC_WITHOUT_HEAD(meet);
-ATF_TC_BODY(meet, tc)
+TEST(meet)
 {
 	begin();
 	meshes_run(&net, 20000);
@@ -86,8 +84,7 @@ ATF_TC_BODY(meet, tc)
 }
 
 /* A shortcut without frames ends, so a mesh at rest pays little. */
-ATF_TC_WITHOUT_HEAD(on_demand);
-ATF_TC_BODY(on_demand, tc)
+TEST(on_demand)
 {
 	begin();
 	meshes_run(&net, 600000);
@@ -106,8 +103,7 @@ ATF_TC_BODY(on_demand, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(ends);
-ATF_TC_BODY(ends, tc)
+TEST(ends)
 {
 	begin();
 	want(1);
@@ -138,8 +134,7 @@ ATF_TC_BODY(ends, tc)
 }
 
 /* After failed handshakes we ask seldom, however many frames go. */
-ATF_TC_WITHOUT_HEAD(refused);
-ATF_TC_BODY(refused, tc)
+TEST(refused)
 {
 	begin();
 	net.nodes[2].password = "another";
@@ -163,8 +158,7 @@ talk(unsigned seconds)
 }
 
 /* Bytes that a relay has lost come again, even if no later ones follow. */
-ATF_TC_WITHOUT_HEAD(lost_bytes);
-ATF_TC_BODY(lost_bytes, tc)
+TEST(lost_bytes)
 {
 	struct connection *conn, *relay;
 	uint64_t stream;
@@ -196,8 +190,7 @@ ATF_TC_BODY(lost_bytes, tc)
 }
 
 /* Where no hole can be punched, attempts go on only while frames do. */
-ATF_TC_WITHOUT_HEAD(ladder);
-ATF_TC_BODY(ladder, tc)
+TEST(ladder)
 {
 	static const uint8_t ttls[] = {2, 3, 4, 5, 64, 64, 64};
 	const struct node *node = &net.nodes[1];
@@ -234,8 +227,7 @@ next_attempt(struct endpoint to)
 }
 
 /* Linux keeps an entry that a failed attempt has spoiled for 30 s. */
-ATF_TC_WITHOUT_HEAD(spares_nats);
-ATF_TC_BODY(spares_nats, tc)
+TEST(spares_nats)
 {
 	const struct endpoint outer = {IPADDR4(0xcb007107), MESHES_PORT};
 	const struct endpoint own = {IPADDR4(MESHES_NET + 3), MESHES_PORT};
@@ -259,8 +251,7 @@ ATF_TC_BODY(spares_nats, tc)
 }
 
 /* The end that dialled chooses a pair that the other end has numbered. */
-ATF_TC_WITHOUT_HEAD(choice);
-ATF_TC_BODY(choice, tc)
+TEST(choice)
 {
 	const struct ipaddr local = IPADDR4(0x0a000002);
 	struct endpoint from = {IPADDR4(0xcb007107)};
@@ -300,8 +291,7 @@ ATF_TC_BODY(choice, tc)
 }
 
 /* The peer is done with an attempt, so that its further rounds never come. */
-ATF_TC_WITHOUT_HEAD(abandoned_attempt);
-ATF_TC_BODY(abandoned_attempt, tc)
+TEST(abandoned_attempt)
 {
 	begin();
 	talk(10);
@@ -315,8 +305,7 @@ ATF_TC_BODY(abandoned_attempt, tc)
 }
 
 /* A peer that says again and again that it has moved gets few attempts. */
-ATF_TC_WITHOUT_HEAD(restless_peer);
-ATF_TC_BODY(restless_peer, tc)
+TEST(restless_peer)
 {
 	static const uint8_t failed[] = {255, 0};
 
@@ -333,8 +322,7 @@ ATF_TC_BODY(restless_peer, tc)
 }
 
 /* Nodes 0 and 3 can relay between 1 and 2. */
-ATF_TC_WITHOUT_HEAD(nearest_relay);
-ATF_TC_BODY(nearest_relay, tc)
+TEST(nearest_relay)
 {
 	static const struct {
 		uint32_t rtt[2];
@@ -385,8 +373,7 @@ passed_to(size_t node, const struct connection *from)
  * Node 0 sends unicasts for node 3 on the detour 0 - 1 - 2 - 3. If node 2 were
  * old, its shortest route could lead back to node 0, and close a circle.
  */
-ATF_TC_WITHOUT_HEAD(no_circle);
-ATF_TC_BODY(no_circle, tc)
+TEST(no_circle)
 {
 	struct connection *ended;
 	unsigned straight;
@@ -413,8 +400,7 @@ ATF_TC_BODY(no_circle, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(no_discovery);
-ATF_TC_BODY(no_discovery, tc)
+TEST(no_discovery)
 {
 	begin();
 	net.nodes[2].conf.discovery = false;
@@ -429,8 +415,7 @@ ATF_TC_BODY(no_discovery, tc)
 }
 
 /* Node 2 names forbidden addresses. The fake overlay sends no packets. */
-ATF_TC_WITHOUT_HEAD(forbidden);
-ATF_TC_BODY(forbidden, tc)
+TEST(forbidden)
 {
 	static const struct endpoint bad[BAD] = {{IPADDR4(0x7f000001), 53},
 	    {IPADDR4(0xa9fe0001), 53}, {IPADDR4(0xe0000001), 53},
@@ -475,8 +460,7 @@ ATF_TC_BODY(forbidden, tc)
 }
 
 /* A member invents peers, and opens streams in their names. */
-ATF_TC_WITHOUT_HEAD(limit);
-ATF_TC_BODY(limit, tc)
+TEST(limit)
 {
 	struct mesh *mesh;
 
@@ -502,24 +486,4 @@ ATF_TC_BODY(limit, tc)
 	meshes_run(&net, 100);
 	ATF_CHECK(is_up(1));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, meet);
-	ATF_TP_ADD_TC(tp, on_demand);
-	ATF_TP_ADD_TC(tp, ends);
-	ATF_TP_ADD_TC(tp, refused);
-	ATF_TP_ADD_TC(tp, lost_bytes);
-	ATF_TP_ADD_TC(tp, ladder);
-	ATF_TP_ADD_TC(tp, spares_nats);
-	ATF_TP_ADD_TC(tp, choice);
-	ATF_TP_ADD_TC(tp, abandoned_attempt);
-	ATF_TP_ADD_TC(tp, restless_peer);
-	ATF_TP_ADD_TC(tp, nearest_relay);
-	ATF_TP_ADD_TC(tp, no_circle);
-	ATF_TP_ADD_TC(tp, no_discovery);
-	ATF_TP_ADD_TC(tp, forbidden);
-	ATF_TP_ADD_TC(tp, limit);
-	return atf_no_error();
 }

@@ -4,9 +4,8 @@
  */
 #include <string.h>
 
-#include <atf-c.h>
-
 #include "regress/lib/fakes/meshes.h"
+#include "regress/lib/test.h"
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define STEP 5 /* ms */
@@ -177,8 +176,7 @@ fail(void)
 	run(1);
 }
 
-ATF_TC_WITHOUT_HEAD(stays);
-ATF_TC_BODY(stays, tc)
+TEST(stays)
 {
 	static const unsigned delays[] = {150, 20, 10};
 
@@ -199,8 +197,7 @@ ATF_TC_BODY(stays, tc)
 }
 
 /* A fast path is surveyed once, and one without frames never. */
-ATF_TC_WITHOUT_HEAD(rests);
-ATF_TC_BODY(rests, tc)
+TEST(rests)
 {
 	begin(0);
 	ATF_CHECK(links[SPARE].checks > 0);
@@ -214,8 +211,7 @@ ATF_TC_BODY(rests, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(slows_down);
-ATF_TC_BODY(slows_down, tc)
+TEST(slows_down)
 {
 	begin(1);
 	links[USUAL].delay = 100;
@@ -229,8 +225,7 @@ ATF_TC_BODY(slows_down, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(lossy);
-ATF_TC_BODY(lossy, tc)
+TEST(lossy)
 {
 	begin(0);
 	links[USUAL].loss = 4;
@@ -242,8 +237,7 @@ ATF_TC_BODY(lossy, tc)
 }
 
 /* Our own frames cause the delay and the loss. */
-ATF_TC_WITHOUT_HEAD(own_queue);
-ATF_TC_BODY(own_queue, tc)
+TEST(own_queue)
 {
 	begin(0);
 	loaded = true;
@@ -275,20 +269,17 @@ returns(size_t dialler)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(dialler_returns);
-ATF_TC_BODY(dialler_returns, tc)
+TEST(dialler_returns)
 {
 	returns(1);
 }
 
-ATF_TC_WITHOUT_HEAD(dialled_returns);
-ATF_TC_BODY(dialled_returns, tc)
+TEST(dialled_returns)
 {
 	returns(0);
 }
 
-ATF_TC_WITHOUT_HEAD(flapping);
-ATF_TC_BODY(flapping, tc)
+TEST(flapping)
 {
 	begin(0);
 	fail();
@@ -302,8 +293,7 @@ ATF_TC_BODY(flapping, tc)
 	meshes_free(&net);
 }
 
-ATF_TC_WITHOUT_HEAD(default_route_moves);
-ATF_TC_BODY(default_route_moves, tc)
+TEST(default_route_moves)
 {
 	begin(0);
 	NODE_HEAR(&net, 1, IMSG_UPLINKS,
@@ -314,8 +304,7 @@ ATF_TC_BODY(default_route_moves, tc)
 }
 
 /* A survey delays no repair, at whichever point the path dies. */
-ATF_TC_WITHOUT_HEAD(dies_meanwhile);
-ATF_TC_BODY(dies_meanwhile, tc)
+TEST(dies_meanwhile)
 {
 	links[USUAL].delay = links[SPARE].delay = 10;
 	begin(0);
@@ -333,8 +322,7 @@ ATF_TC_BODY(dies_meanwhile, tc)
 }
 
 /* The better link dies so late in a survey that its loss is still low. */
-ATF_TC_WITHOUT_HEAD(better_link_dies);
-ATF_TC_BODY(better_link_dies, tc)
+TEST(better_link_dies)
 {
 	const struct punch *punch;
 
@@ -355,8 +343,7 @@ ATF_TC_BODY(better_link_dies, tc)
 }
 
 /* A survey in which the peer takes no part ends, and does not harm the path. */
-ATF_TC_WITHOUT_HEAD(peer_stays_out);
-ATF_TC_BODY(peer_stays_out, tc)
+TEST(peer_stays_out)
 {
 	const struct punch *punch;
 
@@ -375,8 +362,7 @@ ATF_TC_BODY(peer_stays_out, tc)
 }
 
 /* After a fault both hosts dial, and either connection may stay. */
-ATF_TC_WITHOUT_HEAD(duplicate_keeps_home);
-ATF_TC_BODY(duplicate_keeps_home, tc)
+TEST(duplicate_keeps_home)
 {
 	struct reason reason;
 
@@ -392,22 +378,4 @@ ATF_TC_BODY(duplicate_keeps_home, tc)
 	run(60);
 	ATF_CHECK(both_use(SPARE));
 	meshes_free(&net);
-}
-
-ATF_TP_ADD_TCS(tp)
-{
-	ATF_TP_ADD_TC(tp, stays);
-	ATF_TP_ADD_TC(tp, rests);
-	ATF_TP_ADD_TC(tp, slows_down);
-	ATF_TP_ADD_TC(tp, lossy);
-	ATF_TP_ADD_TC(tp, own_queue);
-	ATF_TP_ADD_TC(tp, dialler_returns);
-	ATF_TP_ADD_TC(tp, dialled_returns);
-	ATF_TP_ADD_TC(tp, flapping);
-	ATF_TP_ADD_TC(tp, default_route_moves);
-	ATF_TP_ADD_TC(tp, dies_meanwhile);
-	ATF_TP_ADD_TC(tp, better_link_dies);
-	ATF_TP_ADD_TC(tp, peer_stays_out);
-	ATF_TP_ADD_TC(tp, duplicate_keeps_home);
-	return atf_no_error();
 }

@@ -1,0 +1,36 @@
+#include <err.h>
+
+#include "regress/lib/test.h"
+
+#define CASES_MAX 512
+
+static struct atf_tc_pack packs[CASES_MAX];
+static size_t count;
+
+void
+test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
+    atf_tc_cleanup_t cleanup)
+{
+	if (count == CASES_MAX)
+		errx(1, "more than %d cases", CASES_MAX);
+	packs[count++] = (struct atf_tc_pack){.m_ident = name,
+	    .m_head = head,
+	    .m_body = body,
+	    .m_cleanup = cleanup};
+}
+
+ATF_TP_ADD_TCS(tp)
+{
+	static atf_tc_t cases[CASES_MAX];
+	char **config = atf_tp_get_config(tp);
+	atf_error_t error = atf_no_error();
+
+	for (size_t i = 0; i < count && !atf_is_error(error); i++) {
+		error = atf_tc_init_pack(
+		    &cases[i], &packs[i], (const char *const *)config);
+		if (!atf_is_error(error))
+			error = atf_tp_add_tc(tp, &cases[i]);
+	}
+	atf_utils_free_charpp(config);
+	return error;
+}

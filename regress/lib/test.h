@@ -1,0 +1,48 @@
+/*
+ * Test cases that register themselves. The library has main(), so a test
+ * program is only its cases:
+ *
+ *	TEST(name)
+ *	{
+ *		ATF_CHECK(...);
+ *	}
+ */
+#ifndef LIB_TEST_H
+#define LIB_TEST_H
+
+#include <atf-c.h>
+
+#define TEST(name) TEST_CASE(test_##name, #name, NULL, NULL)
+
+/* A case with a property of atf-test-case(4), such as "timeout". */
+#define TEST_WITH(name, property, value)                      \
+	static void test_##name##_head(atf_tc_t *tc)          \
+	{                                                     \
+		atf_tc_set_md_var(tc, property, "%s", value); \
+	}                                                     \
+	TEST_CASE(test_##name, #name, test_##name##_head, NULL)
+
+/* kyua calls "function" in a new process, however the case has ended. */
+#define TEST_WITH_CLEANUP(name, function)                     \
+	static void test_##name##_cleanup(const atf_tc_t *tc) \
+	{                                                     \
+		function();                                   \
+	}                                                     \
+	TEST_CASE(test_##name, #name, NULL, test_##name##_cleanup)
+
+#define TEST_CASE(id, name, head, cleanup)                      \
+	static void id##_body(const atf_tc_t *);                \
+	__attribute__((constructor)) static void id##_add(void) \
+	{                                                       \
+		test_add(name, head, id##_body, cleanup);       \
+	}                                                       \
+	static void id##_body(const atf_tc_t *tc)
+
+/* Code that runs before main(): shared set-up, or test_add() for a table. */
+#define TEST_SETUP() __attribute__((constructor)) static void test_setup(void)
+
+/* "head" and "cleanup" may be NULL. */
+void test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
+    atf_tc_cleanup_t cleanup);
+
+#endif
