@@ -104,7 +104,7 @@ TEST(times)
 	host_option(host, "guard", "yes");
 	host_option(host, "ipalloc-range", "10.32.0.0/12");
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "policies are in force"));
+	NET_WAIT(host_log_has(host, "policies are in force"));
 	for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
 		for (; pods < sizes[i]; pods++)
 			for (size_t j = 0; j < 2; j++)

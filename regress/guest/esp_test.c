@@ -71,10 +71,10 @@ uses(struct host *host, const char *overlay)
 static void
 require_fast(struct pair *pair)
 {
-	NET_WAIT(60, uses(pair->a, "fastdp") && uses(pair->b, "fastdp"));
-	NET_WAIT(60, pod_pings(pair->x, pair->y, 56));
-	NET_WAIT(60, pod_pings(pair->y, pair->x, 56));
-	NET_WAIT(60, pod_exchanges_tcp(pair->x, pair->y, TCP_BYTES));
+	NET_WAIT(uses(pair->a, "fastdp") && uses(pair->b, "fastdp"));
+	NET_WAIT(pod_pings(pair->x, pair->y, 56));
+	NET_WAIT(pod_pings(pair->y, pair->x, 56));
+	NET_WAIT(pod_exchanges_tcp(pair->x, pair->y, TCP_BYTES));
 	ATF_CHECK(uses(pair->a, "fastdp") && uses(pair->b, "fastdp"));
 }
 
@@ -215,7 +215,7 @@ TEST(weaved)
 	for (int i = 0; i < 4; i++) {
 		unsigned long before = keys_of(pair.a);
 
-		NET_WAIT(60, keys_of(pair.a) != before);
+		NET_WAIT(keys_of(pair.a) != before);
 		ATF_CHECK(uses(pair.a, "fastdp") && uses(pair.b, "fastdp"));
 		ATF_CHECK(pod_pings(pair.x, pair.y, 56));
 		ATF_CHECK(pod_pings(pair.y, pair.x, 56));
@@ -250,7 +250,7 @@ TEST(flushed)
 
 		net_run(hosts[i]->ns,
 		    "ip xfrm policy flush && ip xfrm state flush");
-		NET_WAIT(60, !uses(hosts[i], "fastdp"));
+		NET_WAIT(!uses(hosts[i], "fastdp"));
 		require_fast(&pair);
 		ATF_CHECK(keys_of(hosts[i]) != before);
 	}

@@ -228,7 +228,7 @@ run_all(struct net *net, const char *daemon, const char *client)
 	host_start(a);
 	host_start(b);
 	net_set_build(client);
-	NET_WAIT(30, host_connected(a, b) && host_connected(b, a));
+	NET_WAIT(host_connected(a, b) && host_connected(b, a));
 	setenv("NETNS", cni_netns(ns), 1);
 	setenv("RESULTS", a->directory, 1);
 	for (size_t i = 0; commands[i] != NULL; i++)
@@ -243,13 +243,13 @@ run_all(struct net *net, const char *daemon, const char *client)
 		for (size_t j = 0; j < sizeof(calls) / sizeof(calls[0]); j++)
 			run_plugin(&results, a, plugins[i], calls[j], ns);
 	host_kill(b, SIGKILL);
-	NET_WAIT(60, host_ctl(a, output, sizeof(output), "rmpeer other") == 0);
+	NET_WAIT(host_ctl(a, output, sizeof(output), "rmpeer other") == 0);
 	host_start(b);
-	NET_WAIT(30, host_connected(a, b));
+	NET_WAIT(host_connected(a, b));
 	for (size_t i = 0; rotations[i] != NULL; i++)
 		run_command(&results, a, rotations[i]);
 	run_command(&results, a, "reset");
-	NET_WAIT(20, host_ended(a) != -1);
+	NET_WAIT(host_ended(a) != -1);
 	host_stop(b);
 	net_set_build(NULL);
 	return results;
@@ -353,13 +353,11 @@ upgrade(const char *release)
 		names[i] = name_of(&hosts[i]);
 	}
 	for (size_t i = 0; i < 3; i++)
-		NET_WAIT(60,
-		    host_ctl(&hosts[i], address[i], sizeof(address[i]),
-			"ip allocate x") == 0);
+		NET_WAIT(host_ctl(&hosts[i], address[i], sizeof(address[i]),
+			     "ip allocate x") == 0);
 	for (size_t i = 0; i < 3; i++) {
 		net_set_build(old_build);
-		NET_WAIT(
-		    60, host_connections(&hosts[i], "established", NULL) == 2);
+		NET_WAIT(host_connections(&hosts[i], "established", NULL) == 2);
 		net_set_build(NULL);
 		host_stop(&hosts[i]);
 		hosts[i].machine = "4c4c4544-0043-3010-8052-b4c04f564231";
@@ -370,10 +368,9 @@ upgrade(const char *release)
 			&hosts[i], output, sizeof(output), "ip allocate x"));
 		ATF_CHECK_STREQ(address[i], output);
 		for (size_t j = 0; j < 3; j++)
-			NET_WAIT(60,
-			    host_connections(&hosts[j], "established", NULL) ==
-				2);
-		NET_WAIT(60, net_pings_all(net));
+			NET_WAIT(host_connections(
+				     &hosts[j], "established", NULL) == 2);
+		NET_WAIT(net_pings_all(net));
 	}
 	net_check(net);
 }
@@ -402,16 +399,16 @@ udp_stops(const char *release)
 		net_pod(hosts[i], PAIR_MTU);
 	}
 	net_set_build(NULL);
-	NET_WAIT(60, net_full_mesh(net) && net_pings_all(net));
+	NET_WAIT(net_full_mesh(net) && net_pings_all(net));
 	ATF_CHECK_EQ(
 	    0, host_ctl(hosts[1], output, sizeof(output), "doctor host1"));
 	for (int i = 0; i < 2; i++) {
 		net_cut_udp(hosts[i], hosts[1 - i]);
-		NET_WAIT(60, pod_pings(&net->pods[0], &net->pods[1], 56));
+		NET_WAIT(pod_pings(&net->pods[0], &net->pods[1], 56));
 		ATF_CHECK_EQ(
 		    1, host_connections(hosts[0], "pending", hosts[1]));
 		net_heal(net);
-		NET_WAIT(60, net_full_mesh(net) && net_pings_all(net));
+		NET_WAIT(net_full_mesh(net) && net_pings_all(net));
 	}
 	net_check(net);
 }
@@ -441,12 +438,12 @@ TEST(makes_room)
 	net_set_build(old_build);
 	host_start(b);
 	net_set_build(NULL);
-	NET_WAIT(60, host_connected(a, b));
+	NET_WAIT(host_connected(a, b));
 	host_start(c);
-	NET_WAIT(60, host_has_cause(a, CAUSE_LIMIT));
+	NET_WAIT(host_has_cause(a, CAUSE_LIMIT));
 	ATF_CHECK(host_connected(a, b));
 	net_cut(a, b);
-	NET_WAIT(60, host_connected(a, c));
+	NET_WAIT(host_connected(a, c));
 	ATF_CHECK(host_has_cause(a, CAUSE_NO_ANSWER));
 }
 
@@ -474,15 +471,14 @@ more_than_limit(const char *release)
 		host_start(&net->hosts[i]);
 		net_set_build(NULL);
 		if (i == 2)
-			NET_WAIT(60,
+			NET_WAIT(
 			    host_connected(&net->hosts[0], &net->hosts[1]) &&
-				host_connected(
-				    &net->hosts[0], &net->hosts[2]) &&
-				host_connected(&net->hosts[1], &net->hosts[2]));
+			    host_connected(&net->hosts[0], &net->hosts[2]) &&
+			    host_connected(&net->hosts[1], &net->hosts[2]));
 	}
 	for (size_t i = 0; i < 4; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 }
 RELEASES(RELEASE_CASE, more_than_limit)
 
@@ -506,7 +502,7 @@ new_password(const char *release)
 	net_set_build(old_build);
 	host_start(b);
 	net_set_build(NULL);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (int i = 0; i < 2; i++) {
 		struct host *host = i == 0 ? a : b;
 
@@ -515,11 +511,10 @@ new_password(const char *release)
 		net_set_build(i == 0 ? NULL : old_build);
 		host_start(host);
 		net_set_build(NULL);
-		NET_WAIT(60, net_full_mesh(net));
+		NET_WAIT(net_full_mesh(net));
 	}
-	NET_WAIT(60,
-	    host_log_has(
-		a, "password changed: the old one is not accepted any more"));
+	NET_WAIT(host_log_has(
+	    a, "password changed: the old one is not accepted any more"));
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
@@ -569,12 +564,12 @@ TEST(ciphers)
 		net_pod(&hosts[i], PAIR_MTU);
 	}
 	net_set_build(NULL);
-	NET_WAIT(60, net_full_mesh(net) && net_pings_all(net));
+	NET_WAIT(net_full_mesh(net) && net_pings_all(net));
 	for (size_t i = 1; i < net->nhosts; i++) {
 		ATF_CHECK_MSG(uses_cipher(&hosts[0], &hosts[i],
 				  i == 1 ? fastest : "xsalsa20-poly1305"),
 		    "%s", hosts[i].name);
-		NET_WAIT(60,
+		NET_WAIT(
 		    pod_exchanges_tcp(&net->pods[0], &net->pods[i], 1000000));
 	}
 	net_check(net);

@@ -42,7 +42,7 @@ start(const char *release)
 		else
 			host_start(host);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	return net;
 }
 
@@ -54,7 +54,7 @@ leave(const char *release)
 	struct host *host = &net->hosts[1];
 
 	host_kill(&net->hosts[2], SIGKILL);
-	NET_WAIT(60, says(host, "rmpeer 5a:00:00:00:00:03", "16384 IPs taken"));
+	NET_WAIT(says(host, "rmpeer 5a:00:00:00:00:03", "16384 IPs taken"));
 	ATF_CHECK_MSG(
 	    says(host, "reset", "32768 IPs given to 5a:00:00:00:00:01"), "%s",
 	    output);
@@ -95,6 +95,6 @@ TEST(duplicate_real)
 	net_pod(&net->hosts[0], 1376);
 	pod = net_pod(&net->hosts[1], 1376);
 	net_run(pod->ns, "ip address add 10.32.0.1/16 dev eth0");
-	NET_WAIT(60,
+	NET_WAIT(
 	    says(&net->hosts[1], "status", cause_words(CAUSE_ADDRESS_TWICE)));
 }

@@ -92,7 +92,7 @@ load_run(struct pod *server, struct pod *client, unsigned seconds)
 	net_run(server->ns, "iperf3 -s -D -I %s/iperf3.pid",
 	    server->host->directory);
 	for (size_t i = 0; i < LOADS; i++)
-		NET_WAIT(60, load_once(server, client, each, loads[i]));
+		NET_WAIT(load_once(server, client, each, loads[i]));
 	net_run(server->ns, "kill $(tr -d '\\0' <%s/iperf3.pid)",
 	    server->host->directory);
 }
@@ -119,11 +119,11 @@ load_both_ways(enum net_cipher cipher)
 	host_start(ours);
 	x = net_pod(router, 1376);
 	y = net_pod(ours, 1376);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	load_run(x, y, seconds / 2);
 	load_run(y, x, seconds / 2);
-	NET_WAIT(60, pod_exchanges_tcp(x, y, TCP_BYTES));
+	NET_WAIT(pod_exchanges_tcp(x, y, TCP_BYTES));
 	bad = load_errors(ours);
 	printf("load: %" PRIu64 " decoding errors\n", bad);
 	ATF_CHECK_EQ(0, bad);

@@ -154,15 +154,15 @@ moved(struct host *host, size_t h, const unsigned had[HOSTS],
 
 	snprintf(line, sizeof(line), "Our name is %s(", host->name);
 	ATF_CHECK_MSG(host_log_has(host, line), "another name than %s", line);
-	NET_WAIT(60, net_full_mesh(host->net));
-	NET_WAIT(60, ring_is(host, ring));
+	NET_WAIT(net_full_mesh(host->net));
+	NET_WAIT(ring_is(host, ring));
 	snprintf(line, sizeof(line), "claim %s/results", host->directory);
-	NET_WAIT(60, host_ctl(host, output, sizeof(output), line) == 0);
-	NET_WAIT(60, weaved_allocate(host, container(h)) == had[h]);
-	NET_WAIT(60, (fresh = weaved_allocate(host, "new")) != 0);
+	NET_WAIT(host_ctl(host, output, sizeof(output), line) == 0);
+	NET_WAIT(weaved_allocate(host, container(h)) == had[h]);
+	NET_WAIT((fresh = weaved_allocate(host, "new")) != 0);
 	for (size_t i = 0; i < HOSTS; i++)
 		ATF_CHECK(fresh != had[i]);
-	NET_WAIT(30, net_pings_all(host->net));
+	NET_WAIT(net_pings_all(host->net));
 }
 
 TEST(node_by_node)
@@ -185,7 +185,7 @@ TEST(node_by_node)
 	}
 	for (size_t i = 0; i < HOSTS; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < HOSTS; i++) {
 		host = &net->hosts[i];
 		/*
@@ -195,8 +195,7 @@ TEST(node_by_node)
 		net_run(host->ns,
 		    "iptables -A WEAVE-NPC -j ACCEPT && "
 		    "iptables -A WEAVE-NPC-EGRESS -j RETURN");
-		NET_WAIT(
-		    60, (had[i] = router_allocate(host, container(i))) != 0);
+		NET_WAIT((had[i] = router_allocate(host, container(i))) != 0);
 		result_keep(host, container(i), had[i]);
 		pod = net_pod(host, MTU);
 		snprintf(
@@ -208,22 +207,20 @@ TEST(node_by_node)
 		    "ip link set p%zu down && ip link set p%zu name vethwepl0000000 up",
 		    i + 1, i + 1);
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 
 	/* Do what the guide says in "Move each node". */
 	for (size_t i = 0; i < HOSTS; i++) {
 		host = &net->hosts[i];
 		host_kill(host, SIGTERM);
 		become_weaved(host, "mixed");
-		NET_WAIT(60, net_full_mesh(net));
+		NET_WAIT(net_full_mesh(net));
 		if (i == 0)
-			NET_WAIT(60,
-			    (ring_of(host, ring),
-				ring[0] > 0 &&
-				    ring[0] + ring[1] + ring[2] == 256));
+			NET_WAIT((ring_of(host, ring),
+			    ring[0] > 0 && ring[0] + ring[1] + ring[2] == 256));
 		moved(host, i, had, ring);
 		ATF_CHECK(rules_removed(host));
-		NET_WAIT(30, net_pings_all(net));
+		NET_WAIT(net_pings_all(net));
 		ATF_CHECK(!guarded_poses(
 		    &net->pods[i], "10.32.0.99", &net->pods[(i + 1) % HOSTS]));
 		/* weaved has removed the router's port from the bridge. */
@@ -260,10 +257,10 @@ TEST(and_back)
 	host_option(host, "ipalloc-init", "consensus=1");
 	router = *host;
 	host_start(host);
-	NET_WAIT(60, (ended = router_allocate(host, container(0))) != 0);
+	NET_WAIT((ended = router_allocate(host, container(0))) != 0);
 	host_kill(host, SIGTERM);
 	become_weaved(host, "mixed");
-	NET_WAIT(60, (first = weaved_allocate(host, container(1))) != 0);
+	NET_WAIT((first = weaved_allocate(host, container(1))) != 0);
 	second = weaved_allocate(host, container(2));
 	ATF_CHECK_EQ(ended, first);
 	result_keep(host, container(1), first);

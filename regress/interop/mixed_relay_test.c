@@ -44,16 +44,15 @@ line_relays(enum net_cipher cipher, const char *kinds)
 		host_start(&net->hosts[i]);
 	for (i = 0; i < 3; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(
-	    30, host_connections(&net->hosts[1], "established", NULL) == 2);
-	NET_WAIT(30, net_pings_all(net));
-	NET_WAIT(30, pod_pings_df(&net->pods[0], &net->pods[2], 1300));
-	NET_WAIT(30, pod_exchanges_tcp(&net->pods[0], &net->pods[2], 300000));
+	NET_WAIT(host_connections(&net->hosts[1], "established", NULL) == 2);
+	NET_WAIT(net_pings_all(net));
+	NET_WAIT(pod_pings_df(&net->pods[0], &net->pods[2], 1300));
+	NET_WAIT(pod_exchanges_tcp(&net->pods[0], &net->pods[2], 300000));
 	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[0], &net->pods[2], 20));
 	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[2], &net->pods[1], 20));
 	host_stop(&net->hosts[1]);
 	host_start(&net->hosts[1]);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -93,12 +92,11 @@ TEST(suspected)
 		host_start(host);
 		net_pod(host, 1376);
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	net_cut_udp(ours, router);
-	NET_WAIT(30,
-	    !pod_pings(&net->pods[1], &net->pods[0], 56) &&
-		host_connections(ours, "pending", router) == 1);
+	NET_WAIT(!pod_pings(&net->pods[1], &net->pods[0], 56) &&
+	    host_connections(ours, "pending", router) == 1);
 	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[0], &net->pods[1], 20));
 	host_start(&net->hosts[2]);
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 }

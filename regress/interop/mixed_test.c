@@ -67,14 +67,14 @@ mixed_meets(bool ours_dial)
 		host_start(&net->hosts[i]);
 	for (i = 0; i < net->nhosts; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	/*
 	 * Each weaved has two connections: version 2 with the router and
 	 * version 3 with the other weaved.
 	 */
-	NET_WAIT(10, host_sum(a, "Version") == 5);
-	NET_WAIT(10, host_sum(b, "Version") == 5);
+	NET_WAIT(host_sum(a, "Version") == 5);
+	NET_WAIT(host_sum(b, "Version") == 5);
 	mixed_keys(a, router);
 	net_check(net);
 }
@@ -106,6 +106,6 @@ TEST(hardened_refuses)
 	host_peer(router, a->address);
 	host_start(a);
 	host_start(router);
-	NET_WAIT(20, host_has_cause(a, CAUSE_VERSIONS));
-	NET_WAIT(20, host_log_has(router, "ncompatible"));
+	NET_WAIT(host_has_cause(a, CAUSE_VERSIONS));
+	NET_WAIT(host_log_has(router, "ncompatible"));
 }

@@ -111,8 +111,8 @@ TEST(kept)
 	    guarded_pod(a, "shop", "web", "")->address);
 	ATF_REQUIRE_EQ_MSG(0, host_ctl(a, now, sizeof(now), old), "%s", now);
 	for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-		NET_WAIT(30, keeps_lines(a, "", commands[i][0]));
-		NET_WAIT(30, keeps_lines(a, "-j ", commands[i][0]));
+		NET_WAIT(keeps_lines(a, "", commands[i][0]));
+		NET_WAIT(keeps_lines(a, "-j ", commands[i][0]));
 		net_run(a->ns,
 		    "script -qc '%s -s %s/ctl %s' /dev/null </dev/null | grep -q '%s'",
 		    net_program("weavectl"), a->directory, commands[i][0],

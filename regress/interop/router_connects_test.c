@@ -97,8 +97,8 @@ mesh_directions(enum net_cipher cipher)
 		mesh_start(net, directions);
 		for (i = net->npods; i < 3; i++)
 			net_pod(&net->hosts[i], 1376);
-		NET_WAIT(30, net_full_mesh(net));
-		NET_WAIT(20, net_pings_all(net));
+		NET_WAIT(net_full_mesh(net));
+		NET_WAIT(net_pings_all(net));
 		mesh_stop(net);
 	}
 	net_check(net);
@@ -121,8 +121,8 @@ mesh_discovers(size_t told)
 		host_start(&net->hosts[i]);
 	for (i = 0; i < 3; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -157,7 +157,7 @@ mesh_restarts(struct net *net)
 		host_start(&net->hosts[i]);
 	}
 	for (i = 0; i < net->nhosts; i++)
-		NET_WAIT(90,
+		NET_WAIT_LONG(90,
 		    host_connections(&net->hosts[i], "established", NULL) == 2);
 }
 
@@ -223,15 +223,14 @@ mesh_same_complaints(enum net_cipher cipher)
 	for (i = 0; i < net->nhosts; i++)
 		net_pod(&net->hosts[i], 1376);
 	for (i = 0; i < net->nhosts; i++)
-		NET_WAIT(30,
+		NET_WAIT(
 		    host_connections(&net->hosts[i], "established", NULL) == 2);
 	mesh_restarts(net);
 	for (i = 0; i < 3; i++) {
-		NET_WAIT(20,
+		NET_WAIT(
 		    pod_pings(&net->pods[i], &net->pods[(i + 1) % 3], 1000));
-		NET_WAIT(20,
-		    pod_exchanges_tcp(
-			&net->pods[i], &net->pods[(i + 1) % 3], 200000));
+		NET_WAIT(pod_exchanges_tcp(
+		    &net->pods[i], &net->pods[(i + 1) % 3], 200000));
 	}
 	for (i = 0; i < 2; i++)
 		mesh_compare(net, &net->hosts[i]);

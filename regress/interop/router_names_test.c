@@ -36,19 +36,19 @@ TEST(both_ways)
 	    "/name/old/10.32.0.1?fqdn=old.weave.local", out, sizeof(out)));
 	host_start(a);
 	host_start(b);
-	NET_WAIT(20, dig_finds(a, "old", "10.32.0.1\n"));
-	NET_WAIT(20, dig_finds(b, "old", "10.32.0.1\n"));
+	NET_WAIT(dig_finds(a, "old", "10.32.0.1\n"));
+	NET_WAIT(dig_finds(b, "old", "10.32.0.1\n"));
 
 	ATF_REQUIRE_EQ(
 	    0, host_ctl(a, out, sizeof(out), "dns-add 10.32.0.2 -h new"));
-	NET_WAIT(20, dig_finds(router, "new.weave.local", "10.32.0.2\n"));
+	NET_WAIT(dig_finds(router, "new.weave.local", "10.32.0.2\n"));
 	ATF_CHECK(dig_finds(router, "-x 10.32.0.2", "new.weave.local.\n"));
-	NET_WAIT(20, dig_finds(b, "new", "10.32.0.2\n"));
+	NET_WAIT(dig_finds(b, "new", "10.32.0.2\n"));
 
 	ATF_REQUIRE(
 	    weaver_http(router, "DELETE", "/name/old", out, sizeof(out)));
-	NET_WAIT(20, dig_finds(a, "old", ""));
+	NET_WAIT(dig_finds(a, "old", ""));
 	ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "dns-remove -h new"));
-	NET_WAIT(20, dig_finds(router, "new.weave.local", ""));
+	NET_WAIT(dig_finds(router, "new.weave.local", ""));
 	ATF_CHECK(!host_log_has(router, "connection shutting down"));
 }

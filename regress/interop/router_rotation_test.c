@@ -59,8 +59,8 @@ TEST(router_restarts)
 		host_start(&net->hosts[i]);
 	for (size_t i = 0; i < net->nhosts; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(120, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	for (size_t i = 0; i < OURS; i++)
 		before[i] = terminations(&net->hosts[1 + i]);
 	host = &net->hosts[2];
@@ -72,11 +72,11 @@ TEST(router_restarts)
 	host_stop(router);
 	strlcpy(router->password, NEW, sizeof(router->password));
 	host_start(router);
-	NET_WAIT(120, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	require(host, "finish --mesh");
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	/*
 	 * Each weaved lost only one connection: the one to the router, when the
 	 * test stopped the router.
@@ -87,6 +87,6 @@ TEST(router_restarts)
 	host_stop(router);
 	strlcpy(router->password, NET_PASSWORD, sizeof(router->password));
 	host_start(router);
-	NET_WAIT(60, host_has_cause(host, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(host, CAUSE_PASSWORD));
 	net_check(net);
 }

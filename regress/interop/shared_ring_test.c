@@ -61,7 +61,7 @@ mesh(size_t reals, size_t ours, const char *init)
 	}
 	for (size_t i = 0; i < net->nhosts; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	return net;
 }
 
@@ -175,16 +175,16 @@ exhaust(struct net *net)
 		struct host *host = &net->hosts[i % net->nhosts];
 
 		snprintf(id, sizeof(id), "c%zu", i);
-		NET_WAIT(60, (n = allocate(host, id)) != 0);
+		NET_WAIT((n = allocate(host, id)) != 0);
 		ATF_REQUIRE_MSG(!seen[n], "10.32.0.%u given twice", n);
 		seen[n] = true;
 	}
-	NET_WAIT(60, agree(net));
+	NET_WAIT(agree(net));
 	for (size_t i = 0; i < net->nhosts; i++)
 		ATF_CHECK_EQ(0, allocate(&net->hosts[i], "more"));
 	/* An address that one host releases can be allocated by another. */
 	ATF_CHECK(release(&net->hosts[0], "c0"));
-	NET_WAIT(60, allocate(&net->hosts[net->nhosts - 1], "more") != 0);
+	NET_WAIT(allocate(&net->hosts[net->nhosts - 1], "more") != 0);
 }
 
 static void
@@ -195,8 +195,8 @@ whole_life(size_t reals, size_t ours, size_t begins)
 
 	snprintf(init, sizeof(init), "consensus=%zu", reals + ours);
 	net = mesh(reals, ours, init);
-	NET_WAIT(60, allocate(&net->hosts[begins], "c250x") != 0);
-	NET_WAIT(60, agree(net));
+	NET_WAIT(allocate(&net->hosts[begins], "c250x") != 0);
+	NET_WAIT(agree(net));
 	ATF_CHECK(release(&net->hosts[begins], "c250x"));
 	exhaust(net);
 	ATF_CHECK(net_full_mesh(net));
@@ -218,8 +218,8 @@ TEST(claims)
 	struct net *net = mesh(1, 1, "consensus=2");
 	struct host *real = &net->hosts[0], *ours = &net->hosts[1];
 
-	NET_WAIT(60, allocate(ours, "x") != 0);
-	NET_WAIT(60, agree(net) && owned(real, ours) == 128);
+	NET_WAIT(allocate(ours, "x") != 0);
+	NET_WAIT(agree(net) && owned(real, ours) == 128);
 	/*
 	 * Each host claims an address from the other host's half. Neither can
 	 * then claim the address that the other has taken.
@@ -228,7 +228,7 @@ TEST(claims)
 	ATF_CHECK_MSG(claim(real, "b", 177), "%s", output);
 	ATF_CHECK(!claim(ours, "c", 177));
 	ATF_CHECK(!claim(real, "d", 77));
-	NET_WAIT(60, agree(net));
+	NET_WAIT(agree(net));
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
@@ -243,16 +243,16 @@ TEST(restarts)
 	uint32_t before[2], after;
 
 	for (size_t i = 0; i < 2; i++)
-		NET_WAIT(60, (before[i] = allocate(&net->hosts[i], "x")) != 0);
-	NET_WAIT(60, agree(net));
+		NET_WAIT((before[i] = allocate(&net->hosts[i], "x")) != 0);
+	NET_WAIT(agree(net));
 	for (size_t i = 0; i < 2; i++) {
 		host_kill(&net->hosts[i], SIGKILL);
 		host_start(&net->hosts[i]);
-		NET_WAIT(60, net_full_mesh(net));
-		NET_WAIT(60, (after = allocate(&net->hosts[i], "x")) != 0);
+		NET_WAIT(net_full_mesh(net));
+		NET_WAIT((after = allocate(&net->hosts[i], "x")) != 0);
 		ATF_CHECK_EQ(before[i], after);
 	}
-	NET_WAIT(60, agree(net));
+	NET_WAIT(agree(net));
 	net_check(net);
 }
 
@@ -266,20 +266,19 @@ taken_over(size_t gone)
 	struct net *net = mesh(2, 2, "consensus=4");
 	struct host *dead = &net->hosts[gone], *heir = &net->hosts[3 - gone];
 
-	NET_WAIT(60, allocate(&net->hosts[1], "x") != 0);
+	NET_WAIT(allocate(&net->hosts[1], "x") != 0);
 	/*
 	 * The host that is killed below must own addresses. If it has none yet,
 	 * it gets a range from another host when it allocates an address.
 	 */
-	NET_WAIT(60, allocate(dead, "y") != 0);
-	NET_WAIT(60, owned(heir, dead) > 0 && agree(net));
+	NET_WAIT(allocate(dead, "y") != 0);
+	NET_WAIT(owned(heir, dead) > 0 && agree(net));
 	host_kill(dead, SIGKILL);
-	NET_WAIT(60, remove_peer(heir, dead));
-	NET_WAIT(90,
+	NET_WAIT(remove_peer(heir, dead));
+	NET_WAIT_LONG(90,
 	    owned(&net->hosts[1], dead) == 0 &&
 		owned(&net->hosts[2], dead) == 0);
-	NET_WAIT(
-	    60, owned(&net->hosts[1], heir) == owned(&net->hosts[2], heir));
+	NET_WAIT(owned(&net->hosts[1], heir) == owned(&net->hosts[2], heir));
 	ATF_CHECK(host_connected(&net->hosts[1], &net->hosts[2]));
 	net_check(net);
 }
@@ -299,10 +298,9 @@ TEST(seeded)
 	struct net *net =
 	    mesh(1, 1, "seed=5a:00:00:00:00:01,5a:00:00:00:00:02");
 
-	NET_WAIT(60, allocate(&net->hosts[1], "x") != 0);
-	NET_WAIT(60, allocate(&net->hosts[0], "x") != 0);
-	NET_WAIT(
-	    60, agree(net) && owned(&net->hosts[0], &net->hosts[1]) == 128);
+	NET_WAIT(allocate(&net->hosts[1], "x") != 0);
+	NET_WAIT(allocate(&net->hosts[0], "x") != 0);
+	NET_WAIT(agree(net) && owned(&net->hosts[0], &net->hosts[1]) == 128);
 	ATF_CHECK(net_full_mesh(net));
 	net_check(net);
 }
@@ -328,10 +326,10 @@ observed(bool real)
 	host_peer(observer, elector->address);
 	host_start(elector);
 	host_start(observer);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, allocate(observer, "x") != 0);
-	NET_WAIT(60, allocate(elector, "y") != 0);
-	NET_WAIT(60, agree(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(allocate(observer, "x") != 0);
+	NET_WAIT(allocate(elector, "y") != 0);
+	NET_WAIT(agree(net));
 	net_check(net);
 }
 

@@ -43,18 +43,18 @@ names(const char *release)
 	    net_path(ns));
 	ATF_REQUIRE_MSG(says(a, command, "10.32.0.9"), "%s", out);
 	says(a, "dns-add 10.32.0.7 -h db", "");
-	NET_WAIT(60, dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
+	NET_WAIT(dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
 	/* Without host b, only the file can bring the names back. */
 	host_stop(b);
 	host_stop(a);
 	net_set_build(NULL);
 	host_start(a);
-	NET_WAIT(60, dig_finds(a, "db web", "10.32.0.7\n10.32.0.9\n"));
+	NET_WAIT(dig_finds(a, "db web", "10.32.0.7\n10.32.0.9\n"));
 	host_start_release(b, release);
-	NET_WAIT(60, dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
+	NET_WAIT(dig_finds(b, "db web", "10.32.0.7\n10.32.0.9\n"));
 	snprintf(command, sizeof(command), "detach %s", net_path(ns));
 	says(a, command, "");
-	NET_WAIT(60, dig_finds(b, "db web", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(b, "db web", "10.32.0.7\n"));
 }
 RELEASES_SINCE_0_2(RELEASE_CASE, names)
 
@@ -72,7 +72,7 @@ guard(const char *release)
 	host_stop(host);
 	net_set_build(NULL);
 	host_start(host);
-	NET_WAIT(60,
+	NET_WAIT(
 	    strcmp(guarded_text(host, "shop/pod", "State"), "guarded") == 0);
 	ATF_CHECK(!guarded_poses(pod, "10.32.0.99", other));
 	ATF_CHECK(guarded_poses(router, "10.32.0.99", other));
@@ -114,11 +114,11 @@ start_node(const char *release, struct objects **all, struct pod **web,
 	    json_pack("{s:{s:s, s:{}}}", "metadata", "name", "shop", "labels"));
 	net_set_build(release_build(release));
 	host_start(host);
-	NET_WAIT(60, host_log_has(host, "divided the addresses"));
+	NET_WAIT(host_log_has(host, "divided the addresses"));
 	put_pod(objects, *web = cni_pod(host, "c1"), "web");
 	put_pod(objects, &(struct pod){.address = ""}, "db");
 	put_pod(objects, *db = cni_pod_named(host, "c2", "db"), "db");
-	NET_WAIT(60, pod_sends_udp(*web, *db, 100));
+	NET_WAIT(pod_sends_udp(*web, *db, 100));
 	*all = objects;
 	return host;
 }
@@ -138,16 +138,16 @@ policies(const char *release)
 	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}}}", "metadata",
 		"namespace", "shop", "name", "closed", "spec", "podSelector",
 		"matchLabels", "app", "db"));
-	NET_WAIT(60, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	host_stop(host);
 	net_set_build(NULL);
 	host_start(host);
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
-	NET_WAIT(60, says(host, "policy", "Status: in force"));
+	NET_WAIT(says(host, "policy", "Status: in force"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
-	NET_WAIT(60, pod_sends_udp(db, web, 100));
+	NET_WAIT(pod_sends_udp(db, web, 100));
 	objects_delete(objects, "networkpolicies", "shop", "closed");
-	NET_WAIT(60, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 }
 RELEASES_SINCE_0_2(RELEASE_CASE, policies)
 
@@ -160,15 +160,15 @@ flows(const char *release)
 	struct host *host = start_node(release, &objects, &web, &db);
 
 	NET_WAIT(
-	    60, pod_sends_udp(web, db, 100) && says(host, "flows", "shop/web"));
-	NET_WAIT(90,
+	    pod_sends_udp(web, db, 100) && says(host, "flows", "shop/web"));
+	NET_WAIT_LONG(90,
 	    net_try(host->ns, "grep -qs shop/web $(find %s -name flows)",
 		host->directory) == 0);
 	host_stop(host);
 	net_run(host->ns, "nft flush ruleset");
 	net_set_build(NULL);
 	host_start(host);
-	NET_WAIT(60, says(host, "flows", "shop/web  shop/db"));
+	NET_WAIT(says(host, "flows", "shop/web  shop/db"));
 }
 RELEASE_CASE(flows, cbfe96fc)
 
@@ -204,18 +204,17 @@ keys(const char *release)
 	host_peer(c, b->address);
 	for (struct host *host = a; host <= c; host++)
 		host_start_release(host, release);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60,
-	    net_try(a->ns,
-		"cd %s/state && grep -qs %s hosts && grep -qs %s members",
-		a->directory, c->name, c->name) == 0);
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_try(a->ns,
+		     "cd %s/state && grep -qs %s hosts && grep -qs %s members",
+		     a->directory, c->name, c->name) == 0);
 	before = known_keys(a);
 	host_stop(a);
 	host_stop(c);
 	host_start(a);
-	NET_WAIT(60, host_connected(a, b));
+	NET_WAIT(host_connected(a, b));
 	ATF_CHECK_STREQ(before, known_keys(a));
-	NET_WAIT(60, says(a, "rotate-key status --mesh", c->name));
+	NET_WAIT(says(a, "rotate-key status --mesh", c->name));
 	ATF_CHECK_MSG(
 	    strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL, "%s", out);
 }

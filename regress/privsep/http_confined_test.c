@@ -26,7 +26,7 @@ http_start(void)
 
 	host_option(pair.b, "metrics", METRICS);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(30, web_get(pair.b, METRICS, "/healthz")->status == 200);
+	NET_WAIT(web_get(pair.b, METRICS, "/healthz")->status == 200);
 	return pair;
 }
 
@@ -74,7 +74,7 @@ TEST(confined)
 	snprintf(command, sizeof(command),
 	    "test -z \"$(ls -A /proc/%d/root/)\"", (int)pid);
 	net_run(pair.net->home, "%s", command);
-	NET_WAIT(20, process_descriptors(pid, "socket:") == 3);
+	NET_WAIT(process_descriptors(pid, "socket:") == 3);
 	ATF_CHECK_EQ(0, process_descriptors(pid, "/dev/net/tun"));
 	ATF_CHECK_EQ(
 	    0, process_memory_has(pid, NET_PASSWORD, strlen(NET_PASSWORD)));
@@ -113,7 +113,7 @@ TEST(taken_over)
 		ATF_REQUIRE_EQ(1, it.nothers);
 		takeover_send(it.others[0], requests[i].type, requests[i].data,
 		    requests[i].len);
-		NET_WAIT(60, http_replaced(pair.b, it.pid));
+		NET_WAIT(http_replaced(pair.b, it.pid));
 		takeover_end(&it);
 	}
 	ATF_CHECK(host_ctl(pair.b, out, sizeof(out), "status targets") == 0);
@@ -137,7 +137,7 @@ TEST(distrusts_nobody)
 	struct takeover it = takeover_begin(host_process(pair.b, "http"));
 
 	takeover_send(it.parent, IMSG_DISTRUST, &message, sizeof(message));
-	NET_WAIT(60, http_replaced(pair.b, it.pid));
+	NET_WAIT(http_replaced(pair.b, it.pid));
 	takeover_end(&it);
 	ATF_CHECK_EQ(control, host_process(pair.b, "control"));
 }

@@ -127,24 +127,22 @@ TEST(past_keys)
 	 */
 	ATF_CHECK_EQ(aegis_name(0) != NULL, engine_has(host, first.udp[0]));
 	member_rekey(&member);
-	NET_WAIT(20, engine_has(host, member.keys.tcp[1]));
+	NET_WAIT(engine_has(host, member.keys.tcp[1]));
 	check_absent(host, "the first link of the chain", chain, 16);
 	member_rekey(&member);
-	NET_WAIT(20,
-	    in_children(host, first.tcp[0], MEMBER_KEY) == 0 &&
-		in_children(host, first.tcp[1], MEMBER_KEY) == 0 &&
-		in_children(host, first.udp[0], MEMBER_KEY) == 0 &&
-		in_children(host, first.udp[1], MEMBER_KEY) == 0);
+	NET_WAIT(in_children(host, first.tcp[0], MEMBER_KEY) == 0 &&
+	    in_children(host, first.tcp[1], MEMBER_KEY) == 0 &&
+	    in_children(host, first.udp[0], MEMBER_KEY) == 0 &&
+	    in_children(host, first.udp[1], MEMBER_KEY) == 0);
 	first = member.keys;
 	ATF_CHECK(engine_has(host, first.tcp[0]));
 	memcpy(chain, member.chain, sizeof(chain));
 	member_leave(&member);
-	NET_WAIT(20,
-	    in_children(host, chain, MEMBER_KEY) == 0 &&
-		in_children(host, first.tcp[0], MEMBER_KEY) == 0 &&
-		in_children(host, first.tcp[1], MEMBER_KEY) == 0 &&
-		in_children(host, first.udp[0], MEMBER_KEY) == 0 &&
-		in_children(host, first.udp[1], MEMBER_KEY) == 0);
+	NET_WAIT(in_children(host, chain, MEMBER_KEY) == 0 &&
+	    in_children(host, first.tcp[0], MEMBER_KEY) == 0 &&
+	    in_children(host, first.tcp[1], MEMBER_KEY) == 0 &&
+	    in_children(host, first.udp[0], MEMBER_KEY) == 0 &&
+	    in_children(host, first.udp[1], MEMBER_KEY) == 0);
 }
 
 /*
@@ -232,7 +230,7 @@ TEST(no_core)
 		execlp("sleep", "sleep", "infinity", (char *)NULL);
 		_exit(127);
 	}
-	NET_WAIT(10, process_dumpable(bare));
+	NET_WAIT(process_dumpable(bare));
 	host = daemon_start(net);
 	check_no_core(host->pid);
 	n = process_children(host->pid, children);
@@ -304,11 +302,11 @@ TEST(after_signal)
 	for (int i = 0; i < 4; i++) {
 		member_join(&member, &net->hosts[1], host, PASSWORD);
 		ATF_REQUIRE(kill(host->pid, SIGCHLD) == 0);
-		NET_WAIT(20, is_idle(host->pid));
+		NET_WAIT(is_idle(host->pid));
 		ATF_CHECK_EQ(
 		    0, process_memory_has(host->pid, member.chain, 16));
 		member_leave(&member);
-		NET_WAIT(20, !host_connected(host, &net->hosts[1]));
+		NET_WAIT(!host_connected(host, &net->hosts[1]));
 	}
 }
 

@@ -172,7 +172,7 @@ answers(struct host *host)
 static struct takeover
 taken(struct host *host, const char *name)
 {
-	NET_WAIT(60, answers(host) && host_process(host, name) > 0);
+	NET_WAIT(answers(host) && host_process(host, name) > 0);
 	return takeover_begin(host_process(host, name));
 }
 
@@ -186,7 +186,7 @@ TEST(parent_distrusts)
 			struct takeover it = taken(pair.a, children[i]);
 
 			bad_send(it.parent, (enum bad)bad, to_parent);
-			NET_WAIT(60, replaced(pair.a, children[i], it.pid));
+			NET_WAIT(replaced(pair.a, children[i], it.pid));
 			takeover_end(&it);
 		}
 	ATF_CHECK(host_log_has(pair.a, "sent an invalid message"));
@@ -212,7 +212,7 @@ TEST(one_line)
 	memcpy(data, &level, sizeof(level));
 	memcpy(data + sizeof(level), text, sizeof(text));
 	takeover_send(it.parent, IMSG_LOG, data, sizeof(data) - 1);
-	NET_WAIT(60, host_log_has(pair.a, "forged"));
+	NET_WAIT(host_log_has(pair.a, "forged"));
 	ATF_CHECK(host_log_has(
 	    pair.a, "engine: xyz\\nerror parent: \\rforged\\033[0m"));
 	takeover_send(it.parent, IMSG_TYPE_MAX, NULL, 0);
@@ -236,11 +236,11 @@ TEST(netcfg_speaks_unasked)
 	takeover_send(it.parent, IMSG_NETCFG_NO_RA, &nowhere, sizeof(nowhere));
 	takeover_send(
 	    it.parent, IMSG_NETCFG_ADOPTED, &address, sizeof(address));
-	NET_WAIT(60, replaced(pair.a, "netcfg", it.pid));
+	NET_WAIT(replaced(pair.a, "netcfg", it.pid));
 	takeover_end(&it);
 	it = taken(pair.a, "netcfg");
 	takeover_send(it.parent, IMSG_END, &end, sizeof(end));
-	NET_WAIT(60, replaced(pair.a, "netcfg", it.pid));
+	NET_WAIT(replaced(pair.a, "netcfg", it.pid));
 	takeover_end(&it);
 	ATF_CHECK(net_try(pair.a->ns,
 		      "ip address show dev weave | "
@@ -261,7 +261,7 @@ TEST(engine_exposes)
 	pair_start(&pair, PAIR_MTU);
 	it = taken(pair.a, "engine");
 	takeover_send(it.parent, IMSG_IPAM_HOST, &address, sizeof(address));
-	NET_WAIT(60, replaced(pair.a, "engine", it.pid));
+	NET_WAIT(replaced(pair.a, "engine", it.pid));
 	takeover_end(&it);
 	net_run(pair.a->ns, "! ip address show dev weave | grep 10.32.0.1/12");
 }
@@ -280,7 +280,7 @@ TEST(no_type_of_any_size)
 		struct takeover it = taken(pair.a, "control");
 
 		takeover_send(it.parent, type, zeros, sizeof(zeros));
-		NET_WAIT(60, replaced(pair.a, "control", it.pid));
+		NET_WAIT(replaced(pair.a, "control", it.pid));
 		takeover_end(&it);
 	}
 	pair_require(&pair);
@@ -312,10 +312,10 @@ TEST(siblings_distrust)
 	struct takeover it;
 
 	for (size_t i = 0; i < sizeof(siblings) / sizeof(siblings[0]); i++) {
-		NET_WAIT(60, taken_linked(pair.a, siblings[i], &it));
+		NET_WAIT(taken_linked(pair.a, siblings[i], &it));
 		for (size_t j = 0; j < it.nothers; j++)
 			bad_send(it.others[j], BAD_UNKNOWN_TYPE, to_child);
-		NET_WAIT(60, replaced(pair.a, siblings[i], it.pid));
+		NET_WAIT(replaced(pair.a, siblings[i], it.pid));
 		takeover_end(&it);
 	}
 	pair_require(&pair);
@@ -347,7 +347,7 @@ TEST(strangers_are_not_accused)
 
 		takeover_send(
 		    it.parent, IMSG_DISTRUST, &message, sizeof(message));
-		NET_WAIT(60, replaced(pair.a, cases[i].accuser, it.pid));
+		NET_WAIT(replaced(pair.a, cases[i].accuser, it.pid));
 		takeover_end(&it);
 		ATF_CHECK_EQ(accused, host_process(pair.a, cases[i].accused));
 	}
@@ -359,7 +359,7 @@ child_status(pid_t pid)
 {
 	int status = 0;
 
-	NET_WAIT(20, waitpid(pid, &status, WNOHANG) == pid);
+	NET_WAIT(waitpid(pid, &status, WNOHANG) == pid);
 	return status;
 }
 
@@ -597,7 +597,7 @@ TEST(key_interface)
 	 * attacker controls, and the new engine can connect again.
 	 */
 	takeover_send(engine.parent, IMSG_TYPE_MAX, NULL, 0);
-	NET_WAIT(60, replaced(pair.a, "engine", engine.pid));
+	NET_WAIT(replaced(pair.a, "engine", engine.pid));
 	takeover_end(&engine);
 	pair_require(&pair);
 	net_check(pair.net);

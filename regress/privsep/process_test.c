@@ -220,11 +220,11 @@ TEST(descriptors_are_few)
 	control = host_process(pair.a, "control");
 	resolver = host_process(pair.a, "resolver");
 	netcfg = host_process(pair.a, "netcfg");
-	NET_WAIT(10, process_sockets(engine) == 6);
+	NET_WAIT(process_sockets(engine) == 6);
 	ATF_CHECK_EQ(1, process_descriptors(engine, "/dev/net/tun"));
-	NET_WAIT(10, process_sockets(control) == 4);
-	NET_WAIT(10, process_sockets(resolver) == 1);
-	NET_WAIT(10, process_sockets(netcfg) == 14);
+	NET_WAIT(process_sockets(control) == 4);
+	NET_WAIT(process_sockets(resolver) == 1);
+	NET_WAIT(process_sockets(netcfg) == 14);
 	for (i = 0; i < 4; i++) {
 		pid_t pid = i == 3 ? netcfg : host_process(pair.a, children[i]);
 		size_t known = process_sockets(pid) +
@@ -297,7 +297,7 @@ TEST(engine_comes_back)
 	for (i = 0; i < 3; i++) {
 		old = host_process(pair.a, "engine");
 		ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
-		NET_WAIT(20,
+		NET_WAIT(
 		    (pid = host_process(pair.a, "engine")) > 0 && pid != old);
 		pair_require(&pair);
 		process_has(pid, NO_CAPS);
@@ -327,5 +327,5 @@ TEST(children_follow_the_parent)
 		ATF_REQUIRE(kill(pids[i], SIGSTOP) == 0);
 	host_kill(pair.a, SIGKILL);
 	for (i = 0; i < n; i++)
-		NET_WAIT(5, !process_alive(pids[i]));
+		NET_WAIT(!process_alive(pids[i]));
 }

@@ -58,7 +58,7 @@ parent_unconfined(const char *measure)
 	int status;
 
 	host_launch(host);
-	NET_WAIT(10, (status = host_ended(host)) != -1);
+	NET_WAIT((status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(1, status);
 	ATF_CHECK(host_log_has(host, "cannot confine this process"));
 	ATF_CHECK(host_log_has(host, measure));
@@ -91,7 +91,7 @@ TEST(strict_without_landlock)
 	host_option(host, "sandbox", "strict");
 	no_landlock();
 	host_launch(host);
-	NET_WAIT(10, (status = host_ended(host)) != -1);
+	NET_WAIT((status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(1, status);
 	ATF_CHECK(
 	    host_log_has(host, "sandbox: these measures failed: landlock"));
@@ -216,7 +216,7 @@ TEST(syslog_at_start)
 	own_syslog();
 	net_run(host->ns, "! %s -o encryption=often 2>error",
 	    net_program("weaved"));
-	NET_WAIT(20, syslog_has(host, "encryption"));
+	NET_WAIT(syslog_has(host, "encryption"));
 	/*
 	 * The device "weave" is not a bridge. Only a child process notices this
 	 * error, after the parent has logged that the daemon is starting.
@@ -226,9 +226,8 @@ TEST(syslog_at_start)
 	    "! %s -o state-directory=%s/state -o control-socket=%s/ctl "
 	    "-o encryption=none 2>error",
 	    net_program("weaved"), host->directory, host->directory);
-	NET_WAIT(20, syslog_has(host, "starting"));
-	NET_WAIT(
-	    20, syslog_has(host, "the device of this name is not a bridge"));
+	NET_WAIT(syslog_has(host, "starting"));
+	NET_WAIT(syslog_has(host, "the device of this name is not a bridge"));
 	net_run(host->ns,
 	    "grep -q 'the device of this name is not a bridge' error");
 }

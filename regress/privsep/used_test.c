@@ -137,10 +137,9 @@ trace_begin(struct host *host, const char *path)
 	for (size_t i = 0; i <= n; i++) {
 		char value[32];
 
-		NET_WAIT(30,
-		    process_status((pid_t)atoi(pids[i]), "TracerPid", value,
-			sizeof(value)) &&
-			atoi(value) == pid);
+		NET_WAIT(process_status((pid_t)atoi(pids[i]), "TracerPid",
+			     value, sizeof(value)) &&
+		    atoi(value) == pid);
 	}
 	return pid;
 }
@@ -151,7 +150,7 @@ trace_end(pid_t pid)
 	int status;
 
 	kill(pid, SIGTERM);
-	NET_WAIT(30, waitpid(pid, &status, WNOHANG) == pid);
+	NET_WAIT(waitpid(pid, &status, WNOHANG) == pid);
 }
 
 /*
@@ -180,7 +179,7 @@ restart(struct host *host, const char *name)
 	if (old <= 0)
 		return;
 	kill(old, SIGKILL);
-	NET_WAIT(30, (pid = host_process(host, name)) > 0 && pid != old);
+	NET_WAIT((pid = host_process(host, name)) > 0 && pid != old);
 }
 
 static void
@@ -258,17 +257,15 @@ clients(struct pair *pair)
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "report"));
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "ip allocate x"));
 	ATF_CHECK_EQ(0, host_ctl(pair->a, out, sizeof(out), "expose"));
-	NET_WAIT(30,
-	    net_try(pair->a->ns,
-		"curl -sf http://127.0.0.1:6782/metrics >/dev/null") == 0);
+	NET_WAIT(net_try(pair->a->ns,
+		     "curl -sf http://127.0.0.1:6782/metrics >/dev/null") == 0);
 	/* Nothing listens at the upstream server's port. */
 	for (int tcp = 0; tcp < 2; tcp++)
-		NET_WAIT(30,
-		    strstr(dig(pair->net, pair->a->ns,
-			       tcp ? "@127.0.0.1 +tcp a.invalid"
-				   : "@127.0.0.1 a.invalid"),
-			"SERVFAIL") != NULL);
-	NET_WAIT(30,
+		NET_WAIT(strstr(dig(pair->net, pair->a->ns,
+				    tcp ? "@127.0.0.1 +tcp a.invalid"
+					: "@127.0.0.1 a.invalid"),
+			     "SERVFAIL") != NULL);
+	NET_WAIT(
 	    net_try(pair->a->ns,
 		"curl -sf -d {} --unix-socket %s/docker/plugins/weave.sock "
 		"http://plugin/IpamDriver.RequestPool | grep -q PoolID",
@@ -308,7 +305,7 @@ live(struct pair *pair)
 	host_start(stranger);
 	snprintf(out, sizeof(out), "connect %s", stranger->address);
 	host_ctl(pair->a, out, sizeof(out), out);
-	NET_WAIT(30, host_has_cause(pair->a, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair->a, CAUSE_PASSWORD));
 }
 
 TEST_WITH(all, "require.progs", "strace")

@@ -83,7 +83,7 @@ guarded_poses(struct pod *from, const char *source, struct pod *to)
 	bool arrived = false;
 	char got = 0;
 
-	NET_WAIT(20, pod_pings(from, to, 56));
+	NET_WAIT(pod_pings(from, to, 56));
 	address.sin_addr.s_addr = inet_addr(source);
 	ATF_REQUIRE(setsockopt(forged, IPPROTO_IP, IP_TRANSPARENT, &on,
 			sizeof(on)) == 0);

@@ -232,7 +232,7 @@ void
 host_start(struct host *host)
 {
 	host_launch(host);
-	NET_WAIT(20, host_answers(host));
+	NET_WAIT(host_answers(host));
 }
 
 void
@@ -268,7 +268,7 @@ host_kill(struct host *host, int signal)
 {
 	ATF_REQUIRE(host->pid > 0);
 	kill(host->pid, signal);
-	NET_WAIT(20, host_ended(host) != -1);
+	NET_WAIT(host_ended(host) != -1);
 }
 
 int
@@ -557,7 +557,7 @@ host_await_fast(struct host *host)
 		if (cause_topic((enum cause)i) == TOPIC_FAST &&
 		    host_log_has(host, cause_words((enum cause)i)))
 			atf_tc_skip("%s", cause_words((enum cause)i));
-	NET_WAIT(60, host_uses(host, "fastdp"));
+	NET_WAIT(host_uses(host, "fastdp"));
 }
 
 pid_t

@@ -59,7 +59,7 @@ lanes_send_from(struct host *host, struct load *load, const char *ports)
 void
 lanes_require(struct host *host, struct load *load, const char *ports)
 {
-	NET_WAIT(30, lanes_send_from(host, load, ports));
+	NET_WAIT(lanes_send_from(host, load, ports));
 	load_forgive(load);
 	load_require_in_order(load);
 }
@@ -67,7 +67,7 @@ lanes_require(struct host *host, struct load *load, const char *ports)
 void
 lanes_require_pair(struct pair *pair, struct load *load)
 {
-	NET_WAIT(30, lanes_send_from(pair->a, load, LANES_FOUR));
+	NET_WAIT(lanes_send_from(pair->a, load, LANES_FOUR));
 	lanes_require(pair->b, load, LANES_FOUR);
 }
 

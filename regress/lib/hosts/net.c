@@ -525,8 +525,7 @@ pod_move(struct pod *pod, struct host *host)
 	if (pod->host != NULL)
 		net_run(pod->ns, "ip link delete eth0");
 	pod->host = host;
-	NET_WAIT(
-	    20, net_try(host->ns, "ip link show weave >/dev/null 2>&1") == 0);
+	NET_WAIT(net_try(host->ns, "ip link show weave >/dev/null 2>&1") == 0);
 	net_run(host->ns,
 	    "ip link add p%d mtu %d type veth peer name eth0 mtu %d "
 	    "address %02x:%02x:%02x:%02x:%02x:%02x netns %s && "

@@ -106,14 +106,15 @@ struct net {
 int net_slowness(void);
 
 /*
- * Polls until the condition holds. Fails the test after this many seconds, but
- * never before 60 seconds have passed, because a busy machine is slow.
- * net_slowness() makes these times longer.
+ * Polls until the condition holds. Fails the test after 60 seconds, because a
+ * busy machine is slow. net_slowness() makes that time longer.
  */
-#define NET_WAIT(seconds, condition)                                      \
+#define NET_WAIT(condition) NET_WAIT_LONG(60, condition)
+
+/* The same for a condition that depends on a timer of a minute or more. */
+#define NET_WAIT_LONG(seconds, condition)                                 \
 	do {                                                              \
-		int net_limit =                                           \
-		    net_slowness() * ((seconds) > 60 ? (seconds) : 60);   \
+		int net_limit = net_slowness() * (seconds);               \
 		uint64_t net_wait_begun = net_now();                      \
 		while (!(condition)) {                                    \
 			if (net_now() - net_wait_begun >                  \

@@ -43,9 +43,8 @@ pair_start(struct pair *pair, int mtu)
 void
 pair_require(struct pair *pair)
 {
-	NET_WAIT(30,
-	    host_connected(pair->a, pair->b) &&
-		host_connected(pair->b, pair->a));
-	NET_WAIT(20, pod_pings(pair->x, pair->y, 56));
-	NET_WAIT(20, pod_pings(pair->y, pair->x, 56));
+	NET_WAIT(host_connected(pair->a, pair->b) &&
+	    host_connected(pair->b, pair->a));
+	NET_WAIT(pod_pings(pair->x, pair->y, 56));
+	NET_WAIT(pod_pings(pair->y, pair->x, 56));
 }

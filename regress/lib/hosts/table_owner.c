@@ -14,8 +14,7 @@ table_own(struct net *net, int ns, const char *table)
 	    "add table %s; delete table %s; add table %s { flags owner; }\n",
 	    table, table, table);
 	fflush(owner);
-	NET_WAIT(10,
-	    net_try(ns, "nft list table %s 2>&1 | grep -q 'flags owner'",
-		table) == 0);
+	NET_WAIT(net_try(ns, "nft list table %s 2>&1 | grep -q 'flags owner'",
+		     table) == 0);
 	return owner;
 }

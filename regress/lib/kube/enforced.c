@@ -352,7 +352,7 @@ node_commit(struct node *node)
 	    node, POLICY_COMMIT, &node->serial, sizeof(struct policy_serial));
 	while (result.serial != node->serial) {
 		/* With many policies, the first change takes a while. */
-		NET_WAIT(60, takeover_get(node->pipe, &imsg));
+		NET_WAIT(takeover_get(node->pipe, &imsg));
 		node_handle(node, &imsg);
 		if (imsg.hdr.type == POLICY_RESULT)
 			memcpy(&result, imsg.data, sizeof(result));

@@ -15,7 +15,7 @@ kube_take_over(struct host *host, struct takeover *kube)
 {
 	struct stat pipe;
 
-	NET_WAIT(60,
+	NET_WAIT(
 	    net_try(host->ns,
 		"for i in $(" PEERS_OF "); do "
 		"ls -l /proc/%d/fd | grep -qF \"socket:[$i]\" && exit; done; false",

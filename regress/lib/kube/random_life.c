@@ -108,8 +108,7 @@ await_port(size_t i, int index, bool gone)
 	const struct policy_port *port = &it.reported[i % 2][index];
 
 	kill(node->pid, SIGUSR1);
-	NET_WAIT(
-	    30, (node_ask_denied(node), port->key != 0 && port->gone == gone));
+	NET_WAIT((node_ask_denied(node), port->key != 0 && port->gone == gone));
 }
 
 /* Does what the plugin does. A link always has the same MAC address. */
@@ -149,10 +148,9 @@ add_link(size_t i, size_t link)
 	for (size_t j = 0; j < record.naddresses; j++)
 		ATF_REQUIRE(netlink_add_address(
 				inside, end.index, &record.addresses[j]) == 0);
-	NET_WAIT(30,
-	    netlink_get_link(host, name, &port) == 0 && port.forwards &&
-		netlink_get_link(inside, peer, &end) == 0 &&
-		(end.flags & IFF_RUNNING));
+	NET_WAIT(netlink_get_link(host, name, &port) == 0 && port.forwards &&
+	    netlink_get_link(inside, peer, &end) == 0 &&
+	    (end.flags & IFF_RUNNING));
 	netlink_close(inside);
 	pod->ports[link] = port.index;
 	pod->links[link] = tap_open(it.net, pod->ns, peer);

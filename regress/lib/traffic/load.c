@@ -160,8 +160,7 @@ load_start(struct pod *x, struct pod *y)
 		load->flows[i + 1].s = udp_between(y, x, port);
 	}
 	for (size_t i = 0; i < 2 * STREAMS; i += 2)
-		NET_WAIT(
-		    30, traffic_connect(x, y, SIZE_MAX, &load->streams[i]));
+		NET_WAIT(traffic_connect(x, y, SIZE_MAX, &load->streams[i]));
 	if ((pid = net_fork()) == 0)
 		load_run(load);
 	load->pid = pid;
@@ -193,8 +192,8 @@ load_passes(struct load *load)
 void
 load_forgive(struct load *load)
 {
-	NET_WAIT(30, load_passes(load));
-	NET_WAIT(30, load_passes(load));
+	NET_WAIT(load_passes(load));
+	NET_WAIT(load_passes(load));
 	/* A lane that gets no processor can still hold overtaken datagrams. */
 	for (size_t i = 0; i < 2 * LOAD_FLOWS; i++)
 		load->flows[i].forgiven = load->flows[i].sent;
@@ -204,8 +203,8 @@ load_forgive(struct load *load)
 void
 load_require_complete(struct load *load)
 {
-	NET_WAIT(30, load_passes(load));
-	NET_WAIT(30, load_passes(load));
+	NET_WAIT(load_passes(load));
+	NET_WAIT(load_passes(load));
 	ATF_REQUIRE_MSG(load->lost <= 0, "%d datagrams were lost", load->lost);
 }
 

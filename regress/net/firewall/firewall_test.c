@@ -38,7 +38,7 @@ load(struct host *host, const char *name)
 		    name, host->directory, NULL);
 		_exit(1);
 	}
-	NET_WAIT(60, net_try(host->ns, "firewall-cmd -q --state") == 0);
+	NET_WAIT(net_try(host->ns, "firewall-cmd -q --state") == 0);
 }
 
 /*
@@ -103,8 +103,7 @@ cure(struct host *host)
 	for (; find_cure(host, command); n++) {
 		ATF_REQUIRE_MSG(n < CURES_MAX, "%s", command);
 		net_run(host->ns, "%s", command);
-		NET_WAIT(
-		    20, (find_cure(host, next), strcmp(next, command) != 0));
+		NET_WAIT((find_cure(host, next), strcmp(next, command) != 0));
 	}
 	return n;
 }
@@ -130,14 +129,14 @@ beside(const char *name, int cures)
 	host_option(host, "expect-npc", "yes");
 	host_option(host, "expose", GATEWAY "/16");
 	host_start(host);
-	NET_WAIT(20, kubeapi_available(api, "host2"));
+	NET_WAIT(kubeapi_available(api, "host2"));
 	x = net_pod(host, PAIR_MTU);
 	y = net_pod(host, PAIR_MTU);
 	describe(host, "after");
 	net_run(host->ns, "cd %s && test -s before && diff before after >&2",
 	    host->directory);
 	ATF_CHECK_EQ(cures, cure(host));
-	NET_WAIT(20, pod_sends_udp(x, y, 100));
+	NET_WAIT(pod_sends_udp(x, y, 100));
 	net_run(x->ns, "ping -qc1 -W20 " GATEWAY " >/dev/null");
 	objects_put(kubeapi_objects(api), "pods",
 	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s}}", "metadata",
@@ -146,7 +145,7 @@ beside(const char *name, int cures)
 	objects_put(kubeapi_objects(api), "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:{}}}", "metadata", "namespace",
 		"shop", "name", "closed", "spec", "podSelector"));
-	NET_WAIT(20, !pod_sends_udp(x, y, 100));
+	NET_WAIT(!pod_sends_udp(x, y, 100));
 	ATF_CHECK(pod_sends_udp(y, x, 100));
 	net_run(host->ns, "iptables-nft -S >/dev/null");
 }
@@ -186,9 +185,8 @@ TEST(docker_alone)
 	net_run(pair.x->ns, "ip route add default via " GATEWAY);
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
-	NET_WAIT(20,
-	    net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
-		outside->address) == 0);
+	NET_WAIT(net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
+		     outside->address) == 0);
 	ATF_CHECK(net_try(outside->ns, "ping -qc1 -W1 %s >/dev/null",
 		      pair.x->address) != 0);
 	ATF_CHECK_EQ(0, cure(pair.a));
@@ -227,7 +225,7 @@ publish(const char *name, const char *rules, int cures)
 	    pod->address);
 	net_run(outside->ns, "ip route add default via %s", host->address);
 	ATF_CHECK_EQ(cures, cure(host));
-	NET_WAIT(20,
+	NET_WAIT(
 	    net_try(outside->ns, "ping -qc1 -W1 192.0.2.1 >/dev/null") == 0);
 	ATF_CHECK(net_try(outside->ns, "ping -qc1 -W1 %s >/dev/null",
 		      pod->address) != 0);
@@ -262,7 +260,7 @@ TEST(mangle)
 	pair_start(&pair, PAIR_MTU);
 	load(pair.a, "proxy_iptables");
 	net_run(pair.a->ns, "iptables-nft -t mangle -P FORWARD DROP");
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_IPTABLES_DROPS));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_IPTABLES_DROPS));
 	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK_EQ(1, cure(pair.a));
 	pair_require(&pair);
@@ -284,7 +282,7 @@ TEST(settings)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "ipalloc-range", "10.32.0.0/24,fd00:32::/64");
 	host_start(host);
-	NET_WAIT(20, host_has_cause(host, CAUSE_NO_FORWARDING6));
+	NET_WAIT(host_has_cause(host, CAUSE_NO_FORWARDING6));
 	ATF_CHECK_EQ(3, cure(host));
 	/* This warning needs a daemon that cannot write the settings itself. */
 	net_run(host->ns, "%s; %s", off,
@@ -305,7 +303,7 @@ TEST(weave)
 	    "comment --comment \"NOTE: this must go before '-j KUBE-FORWARD'\" "
 	    "-j WEAVE-NPC; $i -A FORWARD -o weave -j DROP; $i -t nat -N WEAVE; "
 	    "$i -t nat -A POSTROUTING -j WEAVE");
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_WEAVE_NAT));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_WEAVE_NAT));
 	ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK_EQ(2, cure(pair.a));
 	pair_require(&pair);

@@ -23,9 +23,8 @@ start(void)
 	pair_start(&pair, PAIR_MTU);
 	net_run(pair.a->ns, "sysctl -qw net.ipv4.ip_forward=1");
 	net_run(pair.x->ns, "ip route add default via " GATEWAY);
-	NET_WAIT(20,
-	    net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
-		pair.b->address) == 0);
+	NET_WAIT(net_try(pair.x->ns, "ping -qc1 -W1 %s >/dev/null",
+		     pair.b->address) == 0);
 	return pair;
 }
 
@@ -86,7 +85,7 @@ TEST(pod_vxlan)
 	send_to(s, pair.b->address, VXLAN_PORT, packet, sizeof(packet));
 	send_to(s, pair.a->address, VXLAN_PORT, packet, sizeof(packet));
 	send_to(s, GATEWAY, VXLAN_PORT, packet, sizeof(packet));
-	NET_WAIT(20,
+	NET_WAIT(
 	    (send_to(s, pair.y->address, VXLAN_PORT, packet, sizeof(packet)),
 		traffic_drain(pod) > 0));
 	ATF_CHECK(!seen(pair.a, "forged"));
@@ -115,7 +114,7 @@ TEST(fast_path)
 	net_run(pair.a->ns,
 	    "nft 'table ip tracked { chain d { type filter hook output "
 	    "priority 0; udp dport 6784 ct state != untracked counter; }; }'");
-	NET_WAIT(20, pod_pings(pair.x, pair.y, 1000) && seen(pair.a, "fast"));
+	NET_WAIT(pod_pings(pair.x, pair.y, 1000) && seen(pair.a, "fast"));
 	ATF_CHECK(!seen(pair.a, "tracked"));
 }
 
@@ -145,12 +144,11 @@ TEST(stale_flow)
 	pod = cni_pod(host, "c");
 	for (int vanishes = 0; vanishes < 2; vanishes++, pod = next) {
 		in = traffic_udp(pod, TRAFFIC_PORT + 1);
-		NET_WAIT(20,
-		    (send_to(in, server.address, TRAFFIC_PORT, "x", 1),
-			recvfrom(s, &byte, 1, MSG_DONTWAIT,
-			    (struct sockaddr *)&client, &len) == 1));
+		NET_WAIT((send_to(in, server.address, TRAFFIC_PORT, "x", 1),
+		    recvfrom(s, &byte, 1, MSG_DONTWAIT,
+			(struct sockaddr *)&client, &len) == 1));
 		ATF_REQUIRE(connect(s, (struct sockaddr *)&client, len) == 0);
-		NET_WAIT(20, (send(s, "x", 1, 0), traffic_drain(in) > 0));
+		NET_WAIT((send(s, "x", 1, 0), traffic_drain(in) > 0));
 		close(in);
 		if (vanishes)
 			net_run(pod->ns, "ip link del eth0");

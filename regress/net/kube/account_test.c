@@ -37,12 +37,11 @@ TEST(namespaces_renew_token)
 	kubeapi_node(api, "host2", host->address);
 	host_option(host, "guard", "yes");
 	host_start(host);
-	NET_WAIT(30,
-	    kubeapi_get(api, KUBEAPI_WATCHES) == 1 &&
-		kubeapi_available(api, "host2"));
+	NET_WAIT(kubeapi_get(api, KUBEAPI_WATCHES) == 1 &&
+	    kubeapi_available(api, "host2"));
 	kubeapi_expire_token(api, "second-token");
-	NET_WAIT(30, kubeapi_get(api, KUBEAPI_DENIED) > 0);
-	NET_WAIT(30, !says(host, "status", "namespaces"));
+	NET_WAIT(kubeapi_get(api, KUBEAPI_DENIED) > 0);
+	NET_WAIT(!says(host, "status", "namespaces"));
 	ATF_CHECK(kubeapi_get(api, KUBEAPI_DENIED) <= 8);
 	ATF_CHECK_EQ(1, kubeapi_get(api, KUBEAPI_WATCHES));
 }
@@ -56,10 +55,10 @@ TEST(new_authority)
 	kubeapi_option(api, host);
 	kubeapi_node(api, "host2", host->address);
 	host_start(host);
-	NET_WAIT(30, kubeapi_available(api, "host2"));
+	NET_WAIT(kubeapi_available(api, "host2"));
 	kubeapi_renew_ca(api);
 	kubeapi_node(api, "other", "10.77.0.80");
-	NET_WAIT(30, says(host, "status targets", "10.77.0.80"));
+	NET_WAIT(says(host, "status targets", "10.77.0.80"));
 }
 
 /* Replaces a file for this test and its daemons. */
@@ -101,19 +100,19 @@ TEST(server_by_name)
 	host_option(host, "kubernetes-api", KUBEAPI_NAME ":%d", KUBEAPI_PORT);
 	kubeapi_node(api, "host2", host->address);
 	host_start(host);
-	NET_WAIT(30, says(host, "status", "cannot look up " KUBEAPI_NAME));
+	NET_WAIT(says(host, "status", "cannot look up " KUBEAPI_NAME));
 	ATF_CHECK(strstr(output, "dnsPolicy") != NULL);
 
 	close(silent);
 	net_write_file("hosts", "10.77.0.1 " KUBEAPI_NAME "\n");
 	ATF_REQUIRE(kill(host_process(host, "resolver"), SIGKILL) == 0);
-	NET_WAIT(30, kubeapi_available(api, "host2"));
+	NET_WAIT(kubeapi_available(api, "host2"));
 
 	net_write_file("hosts", "");
 	kubeapi_set_token(api, "second-token", true);
-	NET_WAIT(30, host_log_has(host, "cannot look up the API server"));
+	NET_WAIT(host_log_has(host, "cannot look up the API server"));
 	kubeapi_node(api, "other", "10.77.0.80");
-	NET_WAIT(30, says(host, "status targets", "10.77.0.80"));
+	NET_WAIT(says(host, "status targets", "10.77.0.80"));
 
 	net_run(net->hosts[0].ns,
 	    "ip addr add 10.77.0.50/24 dev u0 && nft 'add table t; add chain t c { type filter hook input priority 0; }; add rule t c ip daddr 10.77.0.1 tcp flags syn reject with tcp reset'");
@@ -121,5 +120,5 @@ TEST(server_by_name)
 	net_write_file("hosts", "10.77.0.50 " KUBEAPI_NAME "\n");
 	kubeapi_set_fault(api, KUBEAPI_FINE);
 	kubeapi_node(api, "other", "10.77.0.81");
-	NET_WAIT(30, says(host, "status targets", "10.77.0.81"));
+	NET_WAIT(says(host, "status targets", "10.77.0.81"));
 }

@@ -61,7 +61,7 @@ starts(const char *service, const char *range)
 	host->environment = variable;
 	host_option(host, "ipalloc-range", "%s", range);
 	host_launch(host);
-	NET_WAIT(30, host_ended(host) != -1 || says("status", "Version"));
+	NET_WAIT(host_ended(host) != -1 || says("status", "Version"));
 	return host->pid != 0;
 }
 
@@ -76,22 +76,21 @@ TEST(services_inside)
 	/* Pods reach what is outside their subnet through the node. */
 	host_option(host, "ipalloc-default-subnet", "10.42.0.0/16");
 	ATF_REQUIRE(starts("10.43.0.1", "10.32.0.0/12"));
-	NET_WAIT(30, says("ip allocate x", "10.42."));
-	NET_WAIT(30, is_well());
+	NET_WAIT(says("ip allocate x", "10.42."));
+	NET_WAIT(is_well());
 	host_stop(host);
 	/* A node that has pods is not taken down. */
 	ATF_REQUIRE(starts("10.42.7.1", "10.32.0.0/12"));
-	NET_WAIT(30, host_doctor_says(host, "Service address 10.42.7.1"));
+	NET_WAIT(host_doctor_says(host, "Service address 10.42.7.1"));
 }
 
 static void
 set_cidrs(const char *json, const char *named)
 {
 	kubeapi_node_has(api, "host2", json);
-	NET_WAIT(30,
-	    says("doctor", named == NULL ? "podCIDR" : named) ==
-		(named != NULL));
-	NET_WAIT(30, is_well());
+	NET_WAIT(says("doctor", named == NULL ? "podCIDR" : named) ==
+	    (named != NULL));
+	NET_WAIT(is_well());
 }
 
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
@@ -109,7 +108,7 @@ TEST(pod_cidr)
 	set_cidrs(CIDRS("\"garbage\",7"), NULL);
 	kubeapi_node_has(
 	    api, "host2", CIDRS("\"10.32.0.0/24\",\"fd00:1::/64\""));
-	NET_WAIT(30, host_doctor_says(host, "this node has IPv6"));
+	NET_WAIT(host_doctor_says(host, "this node has IPv6"));
 }
 
 TEST(no_plugin)
@@ -120,11 +119,11 @@ TEST(no_plugin)
 	    "\"message\":\"container runtime network not ready: "
 	    "NetworkReady=false reason:NetworkPluginNotReady\"}]}}");
 	host_start(host);
-	NET_WAIT(30, host_doctor_says(host, "weave-cni"));
+	NET_WAIT(host_doctor_says(host, "weave-cni"));
 	kubeapi_node_has(api, "host2",
 	    "{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"False\","
 	    "\"message\":\"PLEG is not healthy\"}]}}");
-	NET_WAIT(30, is_well());
+	NET_WAIT(is_well());
 }
 
 /* Nodes that cannot run weaved are not dialled, and IPAM waits for none. */
@@ -145,11 +144,11 @@ TEST(foreign_nodes)
 		kubeapi_node_has(api, nodes[i][0], nodes[i][2]);
 	}
 	host_start(host);
-	NET_WAIT(30, says("status", "Status: ready"));
+	NET_WAIT(says("status", "Status: ready"));
 	ATF_CHECK(says("ip allocate x", "10.32."));
 	kubeapi_node_has(api, "windows",
 	    "{\"metadata\":{\"labels\":{\"kubernetes.io/os\":\"linux\"}}}");
-	NET_WAIT(30, says("status targets", "10.77.0.80"));
+	NET_WAIT(says("status targets", "10.77.0.80"));
 	ATF_CHECK_STREQ("10.77.0.80\n", output);
 }
 
@@ -175,18 +174,18 @@ TEST(pods_elsewhere)
 	net_run(host->ns, "ip link add weave up type bridge");
 	old = net_pod(host, 1376);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "to reach pods"));
+	NET_WAIT(host_log_has(host, "to reach pods"));
 	web = cni_pod_named(host, "c1", "web");
 	ATF_REQUIRE(strcmp(old->address, web->address) != 0);
 	list_pod("old", old->address);
 	list_pod("web", web->address);
 	list_pod("stray", web->address);
-	NET_WAIT(30, host_doctor_says(host, "neither encrypted nor isolated"));
+	NET_WAIT(host_doctor_says(host, "neither encrypted nor isolated"));
 	ATF_CHECK(says("status", "shop/stray (10.32."));
 	ATF_CHECK_MSG(strstr(output, " more;") == NULL, "%s", output);
 	ATF_CHECK(host_log_has(host, "shop/stray"));
 	objects_delete(kubeapi_objects(api), "pods", "shop", "stray");
-	NET_WAIT(30, is_well());
+	NET_WAIT(is_well());
 }
 
 /* Without the right to list pods, a note says what weaved cannot know. */
@@ -195,11 +194,11 @@ TEST(pods_forbidden)
 	begin();
 	kubeapi_set_fault(api, KUBEAPI_FORBIDDEN);
 	host_start(host);
-	NET_WAIT(30, says("doctor", "does not let it list pods"));
-	NET_WAIT(30, is_well());
+	NET_WAIT(says("doctor", "does not let it list pods"));
+	NET_WAIT(is_well());
 	ATF_CHECK(!host_log_has(host, "cannot read"));
 	kubeapi_set_fault(api, KUBEAPI_FINE);
-	NET_WAIT(30, !says("doctor", "list pods"));
+	NET_WAIT(!says("doctor", "list pods"));
 }
 
 /* Only the other node dials, so that its connection is listed as inbound. */
@@ -209,17 +208,17 @@ TEST(deleted_node)
 
 	begin();
 	host_start(host);
-	NET_WAIT(30, says("ip allocate x", "10.32."));
+	NET_WAIT(says("ip allocate x", "10.32."));
 	other = add_node();
 	net_run(other->ns,
 	    "nft 'add table t; add chain t c { type filter hook input priority "
 	    "0; }; add rule t c tcp dport 6783 reject with tcp reset'");
 	host_start(other);
-	NET_WAIT(30, host_connected(host, other));
+	NET_WAIT(host_connected(host, other));
 	host_stop(other);
-	NET_WAIT(30, !is_well());
+	NET_WAIT(!is_well());
 	kubeapi_node(api, "host3", NULL);
-	NET_WAIT(30, is_well());
+	NET_WAIT(is_well());
 }
 
 /* With Kubernetes a node finishes by itself, so asking for that is no error. */
@@ -251,10 +250,10 @@ TEST(external_addresses)
 	}
 	host_start(nodes[0]);
 	host_start(nodes[1]);
-	NET_WAIT(40, host_connected(nodes[0], nodes[1]));
+	NET_WAIT(host_connected(nodes[0], nodes[1]));
 	for (int i = 0; i < 2; i++) {
 		host = nodes[i];
-		NET_WAIT(30, says("status", "ok: 1 peer is connected"));
+		NET_WAIT(says("status", "ok: 1 peer is connected"));
 		ATF_CHECK(says("status targets", nodes[1 - i]->address));
 	}
 }
@@ -286,21 +285,21 @@ TEST(changed_range)
 
 	begin();
 	host_start(host);
-	NET_WAIT(30, bridge_has("10.32.0.1/12"));
+	NET_WAIT(bridge_has("10.32.0.1/12"));
 	ATF_REQUIRE(says("expose 192.168.9.1/24", "192.168.9.1"));
 	pod = net_namespace(net);
 	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
 	    host->directory, net_path(pod));
 	restart_with("10.64.0.0/16");
-	NET_WAIT(30, bridge_has("10.32.0.1/12 10.64.0.1/16 192.168.9.1/24"));
-	NET_WAIT(30, says("status", "former ipalloc-range"));
+	NET_WAIT(bridge_has("10.32.0.1/12 10.64.0.1/16 192.168.9.1/24"));
+	NET_WAIT(says("status", "former ipalloc-range"));
 	net_run(pod, "ping -c 1 -w 30 10.32.0.1 && ip link delete ethwe");
-	NET_WAIT(30, bridge_has("10.64.0.1/16 192.168.9.1/24"));
+	NET_WAIT(bridge_has("10.64.0.1/16 192.168.9.1/24"));
 	ATF_CHECK(!says("status", "former ipalloc-range"));
 	restart_with("10.64.0.0/14");
-	NET_WAIT(30, bridge_has("10.64.0.1/14 192.168.9.1/24"));
+	NET_WAIT(bridge_has("10.64.0.1/14 192.168.9.1/24"));
 	restart_with("10.32.0.0/12");
-	NET_WAIT(30, bridge_has("10.32.0.1/12 192.168.9.1/24"));
+	NET_WAIT(bridge_has("10.32.0.1/12 192.168.9.1/24"));
 }
 
 /* Each of the operator's addresses differs from a twin in one respect. */
@@ -314,7 +313,7 @@ TEST(changed_prefix)
 	host_ipv6(host, false);
 	host_option(host, "ipalloc-range", "10.32.0.0/12,fd00:1::/64");
 	host_start(host);
-	NET_WAIT(30, bridge_has("10.32.0.1/12 fd00:1::a20:1/108"));
+	NET_WAIT(bridge_has("10.32.0.1/12 fd00:1::a20:1/108"));
 	net_run(host->ns,
 	    "for a in " OPERATORS "; do ip address add $a dev weave; done");
 	pod = net_namespace(net);
@@ -322,18 +321,18 @@ TEST(changed_prefix)
 	net_run(host->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
 	    host->directory, net_path(pod));
 	restart_with("10.32.0.0/12,fd00:2::/64");
-	NET_WAIT(30, says("status", "keeps fd00:1::a20:1/108"));
+	NET_WAIT(says("status", "keeps fd00:1::a20:1/108"));
 	net_run(pod,
 	    "ping -c 1 -w 30 fd00:1::a20:1 && "
 	    "ip -6 address flush dev ethwe scope global");
 	restart_with("10.32.0.0/12,fd00:2::/64");
-	NET_WAIT(30, bridge_has("10.32.0.1/12 fd00:2::a20:1/108 " OPERATORS));
-	NET_WAIT(30, !says("status", "former ipalloc-range"));
+	NET_WAIT(bridge_has("10.32.0.1/12 fd00:2::a20:1/108 " OPERATORS));
+	NET_WAIT(!says("status", "former ipalloc-range"));
 	net_run(pod, "ip link delete ethwe");
 	restart_with("10.64.0.0/16,fd00:2::/64");
-	NET_WAIT(30, bridge_has("10.64.0.1/16 fd00:2::a40:1/112 " OPERATORS));
+	NET_WAIT(bridge_has("10.64.0.1/16 fd00:2::a40:1/112 " OPERATORS));
 	restart_with("fd00:3::/64");
-	NET_WAIT(30, bridge_has("fd00:3::a20:1/108 " OPERATORS));
+	NET_WAIT(bridge_has("fd00:3::a20:1/108 " OPERATORS));
 	restart_with("fd00:4::/64");
-	NET_WAIT(30, bridge_has("fd00:4::a20:1/108 " OPERATORS));
+	NET_WAIT(bridge_has("fd00:4::a20:1/108 " OPERATORS));
 }

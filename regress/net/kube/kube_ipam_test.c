@@ -83,15 +83,15 @@ TEST(node_without_pods)
 	a = &it.net->hosts[1];
 	b = &it.net->hosts[2];
 	kube_net_start(&it);
-	NET_WAIT(90, kubeapi_available(it.api, "host2"));
+	NET_WAIT_LONG(90, kubeapi_available(it.api, "host2"));
 	ATF_CHECK((had = bridge_address(a)) != 0);
-	NET_WAIT(90, (last = allocate(b, "pod")) != 0);
+	NET_WAIT_LONG(90, (last = allocate(b, "pod")) != 0);
 	pod = net_pod(b, 1376);
 	net_run(pod->ns,
 	    "ip address flush dev eth0 && "
 	    "ip address add 10.32.0.%u/24 dev eth0",
 	    last);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(a->ns, "ping -c1 -W1 10.32.0.%u >/dev/null", last) == 0);
 	/* After a restart the node has the same address. */
 	host_stop(a);
@@ -104,7 +104,7 @@ TEST(node_without_pods)
 	ATF_CHECK_EQ(0, bridge_address(a));
 	host_stop(a);
 	host_start(a);
-	NET_WAIT(60, bridge_address(a) != 0);
+	NET_WAIT(bridge_address(a) != 0);
 	net_check(it.net);
 }
 
@@ -126,8 +126,8 @@ TEST(election_waits)
 	ATF_CHECK_MSG(strstr(output, cause_words(CAUSE_IPAM_MEMBERS)) != NULL,
 	    "%s", output);
 	kubeapi_resume(it.api);
-	NET_WAIT(90, allocate(a, "x") != 0);
-	NET_WAIT(90, allocate(b, "y") != 0);
+	NET_WAIT_LONG(90, allocate(a, "x") != 0);
+	NET_WAIT_LONG(90, allocate(b, "y") != 0);
 	ATF_CHECK(allocate(a, "x") != allocate(b, "y"));
 	ATF_CHECK(host_log_has(a, "2 peers must agree") ||
 	    host_log_has(b, "2 peers must agree"));
@@ -148,25 +148,25 @@ TEST(reclaimed_once)
 	b = &it.net->hosts[2];
 	c = &it.net->hosts[3];
 	kube_net_start(&it);
-	NET_WAIT(90, allocate(a, "x") != 0);
-	NET_WAIT(90, allocate(b, "y") != 0);
-	NET_WAIT(90, allocate(c, "z") != 0);
-	NET_WAIT(60, kubeapi_has_peer(it.api, a->name, "host2"));
-	NET_WAIT(60, kubeapi_has_peer(it.api, b->name, "host3"));
-	NET_WAIT(60, kubeapi_has_peer(it.api, c->name, "host4"));
-	NET_WAIT(60, owned(a, c) > 0);
+	NET_WAIT_LONG(90, allocate(a, "x") != 0);
+	NET_WAIT_LONG(90, allocate(b, "y") != 0);
+	NET_WAIT_LONG(90, allocate(c, "z") != 0);
+	NET_WAIT(kubeapi_has_peer(it.api, a->name, "host2"));
+	NET_WAIT(kubeapi_has_peer(it.api, b->name, "host3"));
+	NET_WAIT(kubeapi_has_peer(it.api, c->name, "host4"));
+	NET_WAIT(owned(a, c) > 0);
 
 	/*
 	 * While the peer still runs, it keeps its addresses, even if its Node
 	 * object was deleted.
 	 */
 	kubeapi_node(it.api, "host4", NULL);
-	NET_WAIT(60,
+	NET_WAIT(
 	    !kube_has_target(a, c->address) && !kube_has_target(b, c->address));
 	ATF_CHECK(owned(a, c) > 0);
 	host_kill(c, SIGKILL);
-	NET_WAIT(200, !kubeapi_has_peer(it.api, c->name, NULL));
-	NET_WAIT(60, owned(a, c) <= 0 && owned(b, c) <= 0);
+	NET_WAIT_LONG(200, !kubeapi_has_peer(it.api, c->name, NULL));
+	NET_WAIT(owned(a, c) <= 0 && owned(b, c) <= 0);
 	takers = kube_count_log(a, "taking over its addresses") +
 	    kube_count_log(b, "taking over its addresses");
 	ATF_CHECK_EQ(1, takers);
@@ -195,14 +195,14 @@ TEST(taken_out_begins_anew)
 	a = &it.net->hosts[1];
 	b = &it.net->hosts[2];
 	kube_net_start(&it);
-	NET_WAIT(90, allocate(a, "x") != 0);
-	NET_WAIT(90, (had = allocate(b, "y")) != 0);
-	NET_WAIT(60, (bridge = bridge_address(b)) != 0);
-	NET_WAIT(60, kubeapi_has_peer(it.api, b->name, "host3"));
-	NET_WAIT(60, owned(a, b) > 0);
+	NET_WAIT_LONG(90, allocate(a, "x") != 0);
+	NET_WAIT_LONG(90, (had = allocate(b, "y")) != 0);
+	NET_WAIT((bridge = bridge_address(b)) != 0);
+	NET_WAIT(kubeapi_has_peer(it.api, b->name, "host3"));
+	NET_WAIT(owned(a, b) > 0);
 	host_kill(b, SIGKILL);
 	kubeapi_node(it.api, "host3", NULL);
-	NET_WAIT(200, !kubeapi_has_peer(it.api, b->name, NULL));
+	NET_WAIT_LONG(200, !kubeapi_has_peer(it.api, b->name, NULL));
 	ATF_CHECK_EQ(256, owned(a, a));
 	snprintf(line, sizeof(line), "ip claim pod 10.32.0.%u/24", bridge);
 	ATF_CHECK_EQ_MSG(
@@ -219,16 +219,16 @@ TEST(taken_out_begins_anew)
 	}
 	kubeapi_node(it.api, "host3", b->address);
 	host_start(b);
-	NET_WAIT(60, host_log_has(b, "IPAM starts without those"));
-	NET_WAIT(60, kubeapi_has_peer(it.api, b->name, "host3"));
-	NET_WAIT(90, allocate(b, "new") != 0);
+	NET_WAIT(host_log_has(b, "IPAM starts without those"));
+	NET_WAIT(kubeapi_has_peer(it.api, b->name, "host3"));
+	NET_WAIT_LONG(90, allocate(b, "new") != 0);
 	for (unsigned i = 0; i < 200; i++) {
 		char id[16];
 
 		snprintf(id, sizeof(id), "i%u", i);
 		ATF_CHECK(allocate(a, id) != allocate(b, "new"));
 	}
-	NET_WAIT(60, (now = bridge_address(b)) != 0);
+	NET_WAIT((now = bridge_address(b)) != 0);
 	ATF_CHECK(now != bridge);
 }
 
@@ -269,15 +269,17 @@ TEST(others_take)
 	kubeapi_node(it.api, "router", "10.77.0.80");
 	kubeapi_set_map(it.api, json_loads(map, 0, NULL));
 	host_start(host);
-	NET_WAIT(60, kubeapi_has_peer(it.api, host->name, "host2"));
-	NET_WAIT(60, allocate(host, "x") != 0);
+	NET_WAIT(kubeapi_has_peer(it.api, host->name, "host2"));
+	NET_WAIT(allocate(host, "x") != 0);
 	/*
 	 * gone2 and gone3 owned nothing and are removed from the list. gone1
 	 * stays, because the annotations say that the node "router" takes over
 	 * its addresses.
 	 */
-	NET_WAIT(120, !kubeapi_has_peer(it.api, "8a:00:00:00:00:02", NULL));
-	NET_WAIT(120, !kubeapi_has_peer(it.api, "8a:00:00:00:00:03", NULL));
+	NET_WAIT_LONG(
+	    120, !kubeapi_has_peer(it.api, "8a:00:00:00:00:02", NULL));
+	NET_WAIT_LONG(
+	    120, !kubeapi_has_peer(it.api, "8a:00:00:00:00:03", NULL));
 	ATF_CHECK(kubeapi_has_peer(it.api, "8a:00:00:00:00:01", "gone1"));
 	now = kubeapi_map(it.api);
 	ATF_CHECK_STREQ("y",
@@ -307,11 +309,10 @@ TEST(list_is_nearly_full)
 		"metadata", "name", "weave-net", "namespace", "kube-system",
 		"annotations", "filler", filler));
 	host_start(host);
-	NET_WAIT(60, host_log_has(host, text));
-	NET_WAIT(60,
-	    host_ctl(host, output, sizeof(output), "status") == 0 &&
-		strstr(output, text) != NULL);
-	NET_WAIT(60, allocate(host, "x") != 0);
+	NET_WAIT(host_log_has(host, text));
+	NET_WAIT(host_ctl(host, output, sizeof(output), "status") == 0 &&
+	    strstr(output, text) != NULL);
+	NET_WAIT(allocate(host, "x") != 0);
 }
 
 /* The log names what has no effect in the ConfigMap of Weave Net's guides. */
@@ -332,7 +333,7 @@ TEST(unused_settings_are_named)
 			"metadata", "name", "weave-net", "data",
 			"weave-net-config", texts[i][0]));
 		host_start(host);
-		NET_WAIT(60, allocate(host, "x") != 0);
+		NET_WAIT(allocate(host, "x") != 0);
 		ATF_CHECK_EQ(1, kube_count_log(host, texts[i][1]));
 		ATF_CHECK(!host_log_has(host, "Encryption disabled"));
 		host_stop(host);
@@ -365,7 +366,7 @@ TEST(conflicts_are_retried)
 	contested = it.api;
 	kubeapi_on_put(contested, conflict_first, &left);
 	host_start(host);
-	NET_WAIT(120, kubeapi_has_peer(contested, host->name, "host2"));
+	NET_WAIT_LONG(120, kubeapi_has_peer(contested, host->name, "host2"));
 	ATF_CHECK(kubeapi_get(contested, KUBEAPI_CONFLICTS) >= 3);
 }
 
@@ -402,7 +403,7 @@ TEST(running_pods_are_claimed)
 	write_result(host->directory, "garbage", "{\"kind\": [[[");
 	write_result(host->directory, "empty", "");
 	snprintf(line, sizeof(line), "claim %s", host->directory);
-	NET_WAIT(60, host_ctl(host, output, sizeof(output), line) == 0);
+	NET_WAIT(host_ctl(host, output, sizeof(output), line) == 0);
 	ATF_CHECK_STREQ(CONTAINER " 10.32.0.100\n", output);
 	/*
 	 * A repeated claim changes nothing, and the address is given to no

@@ -37,28 +37,27 @@ TEST(nodes_become_targets)
 	kube_net_start(&it);
 	for (size_t i = 1; i < 4; i++)
 		for (size_t j = 1; j < 4; j++)
-			NET_WAIT(60,
-			    i == j ||
-				host_connected(
-				    &it.net->hosts[i], &it.net->hosts[j]));
+			NET_WAIT(i == j ||
+			    host_connected(
+				&it.net->hosts[i], &it.net->hosts[j]));
 	ATF_CHECK(
 	    !kube_has_target(&it.net->hosts[1], it.net->hosts[1].address));
 	ATF_CHECK_EQ(2, count_targets(&it.net->hosts[1]));
 
 	kubeapi_node(it.api, "other", "10.77.0.99");
-	NET_WAIT(30, kube_has_target(&it.net->hosts[1], "10.77.0.99"));
+	NET_WAIT(kube_has_target(&it.net->hosts[1], "10.77.0.99"));
 	kubeapi_node(it.api, "other", "10.77.0.98");
-	NET_WAIT(30, kube_has_target(&it.net->hosts[1], "10.77.0.98"));
+	NET_WAIT(kube_has_target(&it.net->hosts[1], "10.77.0.98"));
 	ATF_CHECK(!kube_has_target(&it.net->hosts[1], "10.77.0.99"));
 	kubeapi_node(it.api, "other", NULL);
-	NET_WAIT(30, !kube_has_target(&it.net->hosts[1], "10.77.0.98"));
+	NET_WAIT(!kube_has_target(&it.net->hosts[1], "10.77.0.98"));
 
 	/* An internal address that no node can have is not dialled. */
 	kubeapi_node(it.api, "evil1", "127.0.0.1");
 	kubeapi_node(it.api, "evil2", "224.0.0.1");
 	kubeapi_node(it.api, "evil3", "0.0.0.0");
 	kubeapi_node(it.api, "last", "10.77.0.97");
-	NET_WAIT(30, kube_has_target(&it.net->hosts[1], "10.77.0.97"));
+	NET_WAIT(kube_has_target(&it.net->hosts[1], "10.77.0.97"));
 	ATF_CHECK_EQ(3, count_targets(&it.net->hosts[1]));
 	net_check(it.net);
 }
@@ -73,10 +72,10 @@ TEST(operators_targets_stay)
 	kubeapi_node(it.api, "b", "10.77.0.91");
 	host_peer(host, "10.77.0.90");
 	host_start(host);
-	NET_WAIT(30, kube_has_target(host, "10.77.0.91"));
+	NET_WAIT(kube_has_target(host, "10.77.0.91"));
 	kubeapi_node(it.api, "a", NULL);
 	kubeapi_node(it.api, "b", NULL);
-	NET_WAIT(30, !kube_has_target(host, "10.77.0.91"));
+	NET_WAIT(!kube_has_target(host, "10.77.0.91"));
 	ATF_CHECK(kube_has_target(host, "10.77.0.90"));
 }
 
@@ -94,17 +93,17 @@ TEST(children_come_back)
 
 	kubeapi_node(it.api, "a", "10.77.0.80");
 	host_start(host);
-	NET_WAIT(30, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	for (unsigned i = 0; i < 3; i++) {
 		ATF_REQUIRE((pid = host_process(host, names[i])) > 0);
 		kubeapi_pause(it.api);
 		ATF_REQUIRE(kill(pid, SIGKILL) == 0);
 		snprintf(address, sizeof(address), "10.77.0.%u", 81 + i);
 		kubeapi_node(it.api, "a", address);
-		NET_WAIT(20, host_process(host, names[i]) != pid);
+		NET_WAIT(host_process(host, names[i]) != pid);
 		kubeapi_resume(it.api);
-		NET_WAIT(90, kube_has_target(host, address));
-		NET_WAIT(30, count_targets(host) == 1);
+		NET_WAIT_LONG(90, kube_has_target(host, address));
+		NET_WAIT(count_targets(host) == 1);
 	}
 }
 
@@ -119,7 +118,7 @@ TEST(many_pages)
 		kubeapi_node(it.api, name, address);
 	}
 	kube_net_start(&it);
-	NET_WAIT(60, count_targets(&it.net->hosts[1]) == 180);
+	NET_WAIT(count_targets(&it.net->hosts[1]) == 180);
 	ATF_CHECK(kubeapi_get(it.api, KUBEAPI_LISTS) >= 4);
 }
 
@@ -148,18 +147,18 @@ TEST(server_misbehaves)
 
 	kubeapi_node(it.api, "a", "10.77.0.80");
 	host_start(host);
-	NET_WAIT(30, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	ATF_REQUIRE((pid = host_process(host, "kube")) > 0);
 	for (unsigned i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
 		kubeapi_set_fault(it.api, faults[i].fault);
 		/* The first two are routine, and so are only logged. */
-		NET_WAIT(90,
+		NET_WAIT_LONG(90,
 		    i < 2 ? host_log_has(host, faults[i].said)
 			  : host_doctor_says(host, faults[i].said));
 		snprintf(address, sizeof(address), "10.77.0.%u", 100 + i);
 		kubeapi_node(it.api, "a", address);
 		kubeapi_set_fault(it.api, KUBEAPI_FINE);
-		NET_WAIT(150, kube_has_target(host, address));
+		NET_WAIT_LONG(150, kube_has_target(host, address));
 		ATF_CHECK_EQ(1, count_targets(host));
 	}
 	ATF_CHECK_EQ(pid, host_process(host, "kube"));
@@ -175,9 +174,9 @@ TEST(slow_server)
 	kubeapi_node(it.api, "a", "10.77.0.80");
 	kubeapi_set_fault(it.api, KUBEAPI_SLOW);
 	host_start(host);
-	NET_WAIT(90, host_log_has(host, "timed out"));
+	NET_WAIT_LONG(90, host_log_has(host, "timed out"));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
-	NET_WAIT(90, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT_LONG(90, kube_has_target(host, "10.77.0.80"));
 }
 
 /*
@@ -190,12 +189,12 @@ TEST(server_vanishes)
 	struct host *host = &it.net->hosts[1];
 
 	host_start(host);
-	NET_WAIT(30, kubeapi_get(it.api, KUBEAPI_WATCHES) > 0);
+	NET_WAIT(kubeapi_get(it.api, KUBEAPI_WATCHES) > 0);
 	net_cut(&it.net->hosts[0], host);
-	NET_WAIT(60, host_log_has(host, "cannot read the nodes"));
+	NET_WAIT(host_log_has(host, "cannot read the nodes"));
 	kubeapi_node(it.api, "a", "10.77.0.80");
 	net_heal(it.net);
-	NET_WAIT(60, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 }
 
 TEST(token_rotates)
@@ -206,14 +205,14 @@ TEST(token_rotates)
 
 	kubeapi_node(it.api, "a", "10.77.0.80");
 	host_start(host);
-	NET_WAIT(30, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	/* The old token becomes invalid before the new one is written. */
 	denied = kubeapi_get(it.api, KUBEAPI_DENIED);
 	kubeapi_set_token(it.api, "second-token", false);
-	NET_WAIT(60, kubeapi_get(it.api, KUBEAPI_DENIED) > denied);
+	NET_WAIT(kubeapi_get(it.api, KUBEAPI_DENIED) > denied);
 	kubeapi_node(it.api, "a", "10.77.0.81");
 	kubeapi_set_token(it.api, "third-token", true);
-	NET_WAIT(90, kube_has_target(host, "10.77.0.81"));
+	NET_WAIT_LONG(90, kube_has_target(host, "10.77.0.81"));
 	ATF_CHECK(!host_log_has(host, "first-token"));
 	ATF_CHECK(!host_log_has(host, "third-token"));
 	ATF_CHECK(process_memory_has(
@@ -238,9 +237,9 @@ TEST(busy_server)
 	host_start(host);
 	snprintf(text, sizeof(text), "answered 429; trying again in %d s",
 	    KUBEAPI_BUSY_SECONDS + 1);
-	NET_WAIT(30, host_log_has(host, text));
+	NET_WAIT(host_log_has(host, text));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
-	NET_WAIT(60, kube_has_target(host, "10.77.0.80"));
+	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	ATF_CHECK_EQ(
 	    1, kube_count_log(host, "nodes: the API server answered 429"));
 }
@@ -256,7 +255,7 @@ TEST(wrong_ca_is_refused)
 
 	kubeapi_spoil_ca(it.api);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "SSL certificate problem"));
+	NET_WAIT(host_log_has(host, "SSL certificate problem"));
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
 }
 
@@ -269,7 +268,7 @@ TEST(wrong_name_is_refused)
 	kubeapi_listen(it.api, "10.77.0.200");
 	host_option(host, "kubernetes-api", "10.77.0.200:%d", KUBEAPI_PORT);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "no alternative certificate subject"));
+	NET_WAIT(host_log_has(host, "no alternative certificate subject"));
 	ATF_CHECK_EQ(0, kubeapi_get(it.api, KUBEAPI_CONNECTIONS));
 }
 
@@ -280,8 +279,8 @@ TEST(condition_is_set)
 	/* IPAM starts only if a majority of the nodes runs: two of three. */
 	kubeapi_node(it.api, "other", "10.77.0.80");
 	kube_net_start(&it);
-	NET_WAIT(60, kubeapi_available(it.api, "host2"));
-	NET_WAIT(60, kubeapi_available(it.api, "host3"));
+	NET_WAIT(kubeapi_available(it.api, "host2"));
+	NET_WAIT(kubeapi_available(it.api, "host3"));
 	ATF_CHECK(!kubeapi_available(it.api, "other"));
 	ATF_CHECK_EQ(2, kubeapi_get(it.api, KUBEAPI_PATCHES));
 	/*
@@ -290,7 +289,7 @@ TEST(condition_is_set)
 	 */
 	kubeapi_node(it.api, "host2", NULL);
 	kubeapi_set_unavailable(it.api, "host2");
-	NET_WAIT(60, kubeapi_available(it.api, "host2"));
+	NET_WAIT(kubeapi_available(it.api, "host2"));
 }
 
 #define FORWARD "nft list chain ip filter FORWARD"
@@ -311,14 +310,14 @@ TEST(docker_drops)
 	    "iptables-nft -P FORWARD DROP && "
 	    "iptables-nft -A FORWARD -s 192.0.2.1 -j DROP");
 	host_start(host);
-	NET_WAIT(20, net_try(host->ns, FORWARD " | grep -q oifname") == 0);
+	NET_WAIT(net_try(host->ns, FORWARD " | grep -q oifname") == 0);
 	net_run(host->ns,
 	    "iptables-nft -S FORWARD | tr '\\n' ' ' | grep -F -- "
 	    "'-P FORWARD DROP -A FORWARD -s 192.0.2.1/32 -j DROP "
 	    "-A FORWARD -i bridge -j ACCEPT -A FORWARD -o bridge -j ACCEPT'");
 	/* Simulate a restart of Docker, which removes weaved's rules. */
 	net_run(host->ns, "iptables-nft -F FORWARD");
-	NET_WAIT(20, net_try(host->ns, FORWARD " | grep -q oifname") == 0);
+	NET_WAIT(net_try(host->ns, FORWARD " | grep -q oifname") == 0);
 	ATF_CHECK(!host_log_has(host, cause_words(CAUSE_CHAIN_DROPS)));
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(host, output, sizeof(output), "reset"), "%s", output);
@@ -339,10 +338,10 @@ TEST(host_has_warnings)
 	kubeapi_pause(it.api);
 	net_run(host->ns, "echo 0 >/proc/sys/net/ipv4/ip_forward");
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, cause_words(CAUSE_NO_FORWARDING)));
+	NET_WAIT(host_log_has(host, cause_words(CAUSE_NO_FORWARDING)));
 	control = host_process(host, "control");
 	kubeapi_resume(it.api);
-	NET_WAIT(60, kubeapi_available(it.api, "host2"));
+	NET_WAIT(kubeapi_available(it.api, "host2"));
 	ATF_CHECK_EQ(control, host_process(host, "control"));
 }
 
@@ -378,12 +377,12 @@ TEST(state_is_repeated)
 	size_t n;
 
 	kube_net_start(&it);
-	NET_WAIT(60, log_ends_with(host, state));
+	NET_WAIT(log_ends_with(host, state));
 	n = kube_count_log(host, state);
 	for (unsigned i = 0; i < 12; i++)
 		ATF_REQUIRE_EQ(
 		    0, host_ctl(host, output, sizeof(output), "reload"));
-	NET_WAIT(30, log_ends_with(host, state));
+	NET_WAIT(log_ends_with(host, state));
 	ATF_CHECK(kube_count_log(host, state) > n);
 }
 
@@ -424,7 +423,7 @@ TEST(engine_is_away)
 
 	kubeapi_pause(it.api);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "nodes: "));
+	NET_WAIT(host_log_has(host, "nodes: "));
 	control = takeover_begin(host_process(host, "control"));
 	kubeapi_resume(it.api);
 	for (unsigned i = 0; i < 3; i++) {
@@ -457,7 +456,7 @@ TEST(refused_target_is_sent_again)
 	kubeapi_node(it.api, "other", "10.77.0.80");
 	kubeapi_pause(it.api);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "nodes: "));
+	NET_WAIT(host_log_has(host, "nodes: "));
 	control = takeover_begin(host_process(host, "control"));
 	kubeapi_resume(it.api);
 	for (unsigned refused = 0; refused < 2;) {
@@ -490,12 +489,12 @@ TEST(distrusts_control_alone)
 	host_start(host);
 	engine = host_process(host, "engine");
 	for (size_t i = 0; i < 3; i++) {
-		NET_WAIT(60, host_process(host, "kube") > 0);
+		NET_WAIT(host_process(host, "kube") > 0);
 		kube = takeover_begin(host_process(host, "kube"));
 		message.proc = procs[i];
 		takeover_send(
 		    kube.parent, IMSG_DISTRUST, &message, sizeof(message));
-		NET_WAIT(60, host_process(host, "kube") != kube.pid);
+		NET_WAIT(host_process(host, "kube") != kube.pid);
 		takeover_end(&kube);
 	}
 	ATF_CHECK_EQ(engine, host_process(host, "engine"));
@@ -517,7 +516,7 @@ TEST(policies_are_missed)
 	host_option(host, "metrics", "127.0.0.1:6782");
 	host_peer(host, it.net->hosts[1].address);
 	kube_net_start(&it);
-	NET_WAIT(60, host_connected(host, &it.net->hosts[1]));
+	NET_WAIT(host_connected(host, &it.net->hosts[1]));
 	ATF_CHECK(host_log_has(host, text));
 	ATF_CHECK_EQ(0, host_ctl(host, output, sizeof(output), "status"));
 	ATF_CHECK_MSG(strstr(output, text) != NULL, "%s", output);

@@ -43,14 +43,13 @@ begin(void)
 		host_option(host, "host-ranges", "kubernetes");
 	}
 	kube_net_start(&it);
-	NET_WAIT(30,
-	    kubeapi_available(it.api, "host2") &&
-		kubeapi_available(it.api, "host3"));
+	NET_WAIT(kubeapi_available(it.api, "host2") &&
+	    kubeapi_available(it.api, "host3"));
 	b = cni_pod(two, "b");
 	c = cni_pod(three, "c");
 	ATF_CHECK_STREQ("10.32.2.1", b->address);
 	ATF_CHECK_STREQ("10.32.3.1", c->address);
-	NET_WAIT(30, pod_pings(b, c, 56) && pings(two, c));
+	NET_WAIT(pod_pings(b, c, 56) && pings(two, c));
 	/* The node's other address is in no range, so it is masqueraded. */
 	net_run(two->ns, "ping -qc 1 -W 30 -I %s %s", two->address, c->address);
 }
@@ -63,11 +62,11 @@ TEST(server_down)
 	host_stop(two);
 	host_start(two);
 	host_ctl(two, out, sizeof(out), "connect 10.77.0.3");
-	NET_WAIT(30, pod_pings(b, c, 56));
+	NET_WAIT(pod_pings(b, c, 56));
 	ATF_CHECK(
 	    says(two, "-w 1 ip allocate x", cause_words(CAUSE_IPAM_MEMBERS)));
 	kubeapi_resume(it.api);
-	NET_WAIT(30, says(two, "ip allocate x", "10.32.2.2/12"));
+	NET_WAIT(says(two, "ip allocate x", "10.32.2.2/12"));
 	ATF_CHECK(kubeapi_map(it.api) == NULL);
 }
 
@@ -78,15 +77,15 @@ TEST(deleted)
 
 	begin();
 	kubeapi_node(it.api, "host3", NULL);
-	NET_WAIT(30, !pod_pings(b, c, 56) && SAYS(three, RANGES_NO_POD_CIDR));
+	NET_WAIT(!pod_pings(b, c, 56) && SAYS(three, RANGES_NO_POD_CIDR));
 	kubeapi_node_has(it.api, "host3", "{" CIDR(4) "}");
 	kubeapi_set_unavailable(it.api, "host3");
-	NET_WAIT(30, pings(three, b));
+	NET_WAIT(pings(three, b));
 	net_run(three->ns, "! ip address show weave | grep 10.32.3.");
 	ATF_CHECK(SAYS(three, RANGES_OUTSIDE));
 	d = cni_pod(three, "d");
 	ATF_CHECK_STREQ("10.32.4.1", d->address);
-	NET_WAIT(30, pod_pings(b, d, 56));
+	NET_WAIT(pod_pings(b, d, 56));
 }
 
 /* Only the node's annotation changes. */
@@ -96,7 +95,7 @@ TEST(new_key)
 	host_stop(three);
 	net_run(three->ns, "rm %s/state/host-key", three->directory);
 	host_start(three);
-	NET_WAIT(30, pod_pings(b, c, 56));
+	NET_WAIT(pod_pings(b, c, 56));
 }
 
 /* Adds a node with this annotation. Returns when host 2 has seen it. */
@@ -111,9 +110,8 @@ add_node(const char *name, const char *cidr, const char *annotation)
 			cidr, annotation) != -1);
 	kubeapi_node(it.api, name, "10.77.0.99");
 	kubeapi_node_has(it.api, name, json);
-	NET_WAIT(30,
-	    net_try(two->ns, "grep -q %s %s/state/ranges", name,
-		two->directory) == 0);
+	NET_WAIT(net_try(two->ns, "grep -q %s %s/state/ranges", name,
+		     two->directory) == 0);
 }
 
 /* Other nodes can neither lend us a range, nor write lines of their own. */
@@ -133,7 +131,7 @@ TEST(bad_annotations)
 	add_node("last", "10.32.6.0/24", "");
 	ATF_CHECK(says(two, "compliance", "2 in force, 1 of this host"));
 	ATF_CHECK(!SAYS(two, RANGES_MALFORMED));
-	NET_WAIT(30, pod_pings(b, c, 56));
+	NET_WAIT(pod_pings(b, c, 56));
 }
 
 /* The table takes effect although it cannot be saved, and is saved later. */
@@ -142,9 +140,9 @@ TEST(unsaved)
 	begin();
 	net_run(two->ns, "mkdir %s/state/ranges.new", two->directory);
 	kubeapi_node(it.api, "host3", NULL);
-	NET_WAIT(30, SAYS(two, RANGES_UNSAVED));
+	NET_WAIT(SAYS(two, RANGES_UNSAVED));
 	ATF_CHECK(says(two, "compliance", "1 in force"));
 	net_run(two->ns, "rmdir %s/state/ranges.new", two->directory);
-	NET_WAIT(30, !SAYS(two, RANGES_UNSAVED));
+	NET_WAIT(!SAYS(two, RANGES_UNSAVED));
 	net_run(two->ns, "! grep host3 %s/state/ranges", two->directory);
 }

@@ -116,19 +116,19 @@ TEST(nodes)
 	for (int i = 0; i < 3; i++)
 		host_start(hosts[i]);
 	add_pod("db", db);
-	NET_WAIT(30, pings(hosts[1]->ns, db) && pings(hosts[2]->ns, db));
+	NET_WAIT(pings(hosts[1]->ns, db) && pings(hosts[2]->ns, db));
 	admit(
 	    "{'ipBlock': {'cidr': '10.77.0.0/24', 'except': ['10.77.0.4/32']}}");
-	NET_WAIT(30, !pings(hosts[2]->ns, db) && pings(hosts[1]->ns, db));
+	NET_WAIT(!pings(hosts[2]->ns, db) && pings(hosts[1]->ns, db));
 	ATF_CHECK(
 	    says("policy explain 10.77.0.3 shop/db", "by ingress rule 1"));
 	ATF_CHECK(says("policy explain 10.77.0.4 shop/db", "refused"));
 	/* The rules follow if a node gets another address. */
 	kubeapi_node(api, "host3", "10.78.0.3");
-	NET_WAIT(30, !pings(hosts[1]->ns, db));
+	NET_WAIT(!pings(hosts[1]->ns, db));
 	/* A block with the bridges' addresses admits the nodes as well. */
 	admit("{'ipBlock': {'cidr': '10.32.0.0/24'}}");
-	NET_WAIT(30, pings(hosts[2]->ns, db));
+	NET_WAIT(pings(hosts[2]->ns, db));
 	ATF_CHECK(
 	    says("policy explain 10.77.0.4 shop/db", "by ingress rule 1"));
 }
@@ -137,10 +137,10 @@ TEST(nodes)
 TEST(registered_anew)
 {
 	host_start(add_node("10.32.0.0/24"));
-	NET_WAIT(30, host_log_has(&net->hosts[1], "NetworkUnavailable is now"));
+	NET_WAIT(host_log_has(&net->hosts[1], "NetworkUnavailable is now"));
 	ATF_REQUIRE(kubeapi_has_bridge(api, "host2"));
 	kubeapi_set_unavailable(api, "host2");
-	NET_WAIT(30, kubeapi_available(api, "host2"));
+	NET_WAIT(kubeapi_available(api, "host2"));
 	ATF_CHECK(kubeapi_has_bridge(api, "host2"));
 }
 
@@ -155,13 +155,13 @@ twins(const char *range)
 	other_ns = add_pod("other", other);
 	add_pod("db", db);
 	ATF_REQUIRE(strchr(db, ':') != NULL);
-	NET_WAIT(30, pings(other_ns, db));
+	NET_WAIT(pings(other_ns, db));
 	admit(
 	    "{'podSelector': {'matchLabels': {'app': 'web'}}}, {'ipBlock': {'cidr': '0.0.0.0/0'}}");
-	NET_WAIT(30, !pings(other_ns, db));
+	NET_WAIT(!pings(other_ns, db));
 	ATF_CHECK(pings(web_ns, db));
 	net_run(other_ns, "bash -c 'echo >/dev/udp/%s/53'", db);
-	NET_WAIT(30, says("policy denied", "shop/other to shop/db:53/udp"));
+	NET_WAIT(says("policy denied", "shop/other to shop/db:53/udp"));
 	ATF_CHECK(says("policy denied", "by ingress policies"));
 	ATF_CHECK(says("-j policy denied", db));
 	snprintf(
@@ -172,7 +172,7 @@ twins(const char *range)
 	snprintf(text, sizeof(text),
 	    "{'ipBlock': {'cidr': '::/0', 'except': ['%s/128']}}", web);
 	admit(text);
-	NET_WAIT(30, pings(other_ns, db));
+	NET_WAIT(pings(other_ns, db));
 	ATF_CHECK(!pings(web_ns, db));
 	ATF_CHECK(says("policy explain 2001:db8::1 shop/db",
 	    "allowed\n  from 2001:db8::1:"));

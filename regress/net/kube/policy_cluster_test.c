@@ -97,19 +97,19 @@ TEST(policy_holds)
 	put_pod(web, "web");
 	put_pod(db, "db");
 	put_pod(other, "other");
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	put_policy("closed", "db", NULL);
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	ATF_CHECK(pod_sends_udp(db, web, 100));
 	put_policy("web", "db",
 	    json_pack("[{s:[{s:{s:{s:s}}}]}]", "from", "podSelector",
 		"matchLabels", "app", "web"));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	ATF_CHECK(!pod_sends_udp(other, db, 100));
 	objects_delete(it.objects, "networkpolicies", "shop", "web");
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	objects_delete(it.objects, "networkpolicies", "shop", "closed");
-	NET_WAIT(30, pod_sends_udp(other, db, 100));
+	NET_WAIT(pod_sends_udp(other, db, 100));
 }
 
 /*
@@ -133,23 +133,22 @@ TEST(fast_path)
 	put_pod(db, "db");
 	host_await_fast(a);
 	host_await_fast(b);
-	NET_WAIT(30, pod_pings(web, db, 56));
+	NET_WAIT(pod_pings(web, db, 56));
 	net_run(web->ns, "ip route add 10.96.0.0/16 via 10.32.1.1");
 	net_run(a->ns,
 	    "sysctl -qw net.ipv4.ip_forward=1 && "
 	    "nft 'table ip service { chain c { type nat hook prerouting "
 	    "priority dstnat; ip daddr 10.96.0.1 dnat to %s; }; }'",
 	    db->address);
-	NET_WAIT(
-	    30, net_try(web->ns, "ping -qc1 -W1 10.96.0.1 >/dev/null") == 0);
+	NET_WAIT(net_try(web->ns, "ping -qc1 -W1 10.96.0.1 >/dev/null") == 0);
 	put_policy("closed", "db", NULL);
-	NET_WAIT(30, !pod_pings(web, db, 56));
+	NET_WAIT(!pod_pings(web, db, 56));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 	ATF_CHECK(net_try(web->ns, "ping -qc1 -W1 10.96.0.1 >/dev/null") != 0);
 	ATF_CHECK(pod_pings(db, web, 56));
 	ATF_CHECK(host_uses(a, "fastdp"));
 	objects_delete(it.objects, "networkpolicies", "shop", "closed");
-	NET_WAIT(30, pod_pings(web, db, 56));
+	NET_WAIT(pod_pings(web, db, 56));
 }
 
 static bool
@@ -179,10 +178,10 @@ TEST(daemon_explains)
 	db = net_pod(host, 1376);
 	put_pod(web, "web");
 	put_pod(db, "db");
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	put_policy("closed", "db", NULL);
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
-	NET_WAIT(30, says(host, "policy", "IsolatedPods: 1 on this host"));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
+	NET_WAIT(says(host, "policy", "IsolatedPods: 1 on this host"));
 	ATF_CHECK(says(host, "policy", "Status: in force"));
 	ATF_CHECK(says(host, "status", "Service: policy"));
 	ATF_CHECK(says(host, "policy explain shop/web shop/db:7777/udp",
@@ -193,8 +192,7 @@ TEST(daemon_explains)
 	    line, sizeof(line), "policy explain 192.0.2.1 %s:1", db->address);
 	ATF_CHECK(says(host, line, "to shop/db"));
 	ATF_CHECK(!says(host, "policy explain shop/web shop/none", ""));
-	NET_WAIT(
-	    30, says(host, "policy denied", "shop/web to shop/db:7777/udp"));
+	NET_WAIT(says(host, "policy denied", "shop/web to shop/db:7777/udp"));
 	ATF_CHECK_EQ(1,
 	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
 		"weaved_policies_isolated_pods"));
@@ -220,7 +218,7 @@ TEST(new_pods)
 	nowhere.host = host;
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
 	host_start(host);
-	NET_WAIT(60, host_log_has(host, "divided the addresses"));
+	NET_WAIT(host_log_has(host, "divided the addresses"));
 	put_pod(&nowhere, "db");
 	put_policy("web", "db",
 	    json_pack("[{s:[{s:{s:{s:s}}}]}]", "from", "podSelector",
@@ -228,10 +226,10 @@ TEST(new_pods)
 	web = cni_pod(host, "c1");
 	other = cni_pod(host, "c2");
 	put_pod(web, "web");
-	NET_WAIT(30, says(host, "policy", "Status: in force"));
+	NET_WAIT(says(host, "policy", "Status: in force"));
 	db = cni_pod_named(host, "c3", "db");
 	ATF_CHECK(!pod_sends_udp(other, db, 100));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	ATF_CHECK(!pod_sends_udp(other, db, 100));
 
 	call.netns = cni_netns(db->ns);
@@ -274,14 +272,14 @@ TEST(no_room)
 	    json_pack("{s:{s:s, s:s}, s:{s:s}, s:{s:s}}", "metadata",
 		"namespace", "greedy", "name", "greedy", "spec", "nodeName",
 		"host2", "status", "podIP", greedy->address));
-	NET_WAIT(60, says(host, "policy", "Refused: greedy"));
-	NET_WAIT(30, !pod_sends_udp(web, greedy, 100));
+	NET_WAIT(says(host, "policy", "Refused: greedy"));
+	NET_WAIT(!pod_sends_udp(web, greedy, 100));
 	ATF_CHECK(pod_sends_udp(web, db, 100));
 	put_policy("closed", "db", NULL);
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	objects_delete(it.objects, "networkpolicies", "greedy", "large");
-	NET_WAIT(30, pod_sends_udp(web, greedy, 100));
-	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	NET_WAIT(pod_sends_udp(web, greedy, 100));
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
 }
 
@@ -437,7 +435,7 @@ TEST(large_cluster)
 	fill_cluster();
 	start = net_now();
 	host_start(host);
-	NET_WAIT(60, says(host, "policy", "Status: in force"));
+	NET_WAIT(says(host, "policy", "Status: in force"));
 	printf("first sync, with the start of the daemon: %llu ms\n",
 	    (unsigned long long)(net_now() - start));
 	web = net_pod(host, 1376);
@@ -519,8 +517,8 @@ TEST(nothing_is_lost)
 	put_policy("web", "db",
 	    json_pack("[{s:[{s:{s:{s:s}}}]}]", "from", "podSelector",
 		"matchLabels", "app", "web"));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
-	NET_WAIT(30, !pod_sends_udp(other, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(other, db, 100));
 	stream.from = traffic_udp(web, 0);
 	stream.to = traffic_udp(db, PROBE_PORT);
 	ATF_REQUIRE_EQ(0, pthread_create(&thread, NULL, stream_main, NULL));
@@ -537,11 +535,11 @@ TEST(nothing_is_lost)
 		host_stop(host);
 		ATF_CHECK(!pod_sends_udp(other, db, 100));
 		host_start(host);
-		NET_WAIT(60, says(host, "policy", "Status: in force"));
+		NET_WAIT(says(host, "policy", "Status: in force"));
 	}
 	kubeapi_pause(it.api);
 	net_run(host->ns, "nft flush ruleset");
-	NET_WAIT(30, !pod_sends_udp(other, db, 100));
+	NET_WAIT(!pod_sends_udp(other, db, 100));
 	over = net_now() + (away == NULL ? 0 : strtoull(away, NULL, 10) * 1000);
 	while (net_now() < over)
 		net_pause();
@@ -549,9 +547,8 @@ TEST(nothing_is_lost)
 	kubeapi_resume(it.api);
 	stream.over = true;
 	pthread_join(thread, NULL);
-	NET_WAIT(5,
-	    (stream.received += (unsigned)traffic_drain(stream.to)) >=
-		stream.sent);
+	NET_WAIT((stream.received += (unsigned)traffic_drain(stream.to)) >=
+	    stream.sent);
 	ATF_CHECK_EQ(stream.sent, stream.received);
 	ATF_CHECK(stream.sent > 100);
 }
@@ -574,12 +571,12 @@ TEST(without_rights)
 	put_pod(web, "web");
 	put_pod(db, "db");
 	put_policy("closed", "db", NULL);
-	NET_WAIT(60, pod_sends_udp(web, db, 100));
-	NET_WAIT(30, says(host, "policy", "does not let weaved read pods"));
+	NET_WAIT(pod_sends_udp(web, db, 100));
+	NET_WAIT(says(host, "policy", "does not let weaved read pods"));
 	ATF_CHECK(host_log_has(host, "network policies are off"));
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
-	NET_WAIT(120, !pod_sends_udp(web, db, 100));
-	NET_WAIT(30, says(host, "policy", "Status: in force"));
+	NET_WAIT_LONG(120, !pod_sends_udp(web, db, 100));
+	NET_WAIT(says(host, "policy", "Status: in force"));
 }
 
 /*
@@ -600,7 +597,7 @@ TEST(odd_objects)
 	host_start(host);
 	web = net_pod(host, 1376);
 	db = net_pod(host, 1376);
-	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
 	memset(large, '<', sizeof(large) - 1);
 	objects_put(it.objects, "pods",
 	    json_pack("{s:{s:s, s:s, s:{s:s}}}", "metadata", "namespace",
@@ -608,12 +605,12 @@ TEST(odd_objects)
 	put_pod(web, "web");
 	put_pod(db, "db");
 	put_policy("closed", "db", NULL);
-	NET_WAIT(30, says(host, "policy", "IsolatedPods: 1 on this host"));
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(says(host, "policy", "IsolatedPods: 1 on this host"));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	put_policy("zeros", "db",
 	    json_pack("[{s:[{s:{s:s, s:[s]}}]}]", "from", "ipBlock", "cidr",
 		"10.032.000.000/12", "except", "::ffff:10.047.0.0/112"));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	ATF_CHECK(says(host, "policy explain 10.47.0.1 shop/db", "refused"));
 	ATF_CHECK(says(host, "policy", "in a cluster of 4 pods"));
 	ATF_CHECK(!host_log_has(host, "cannot read the pods"));
@@ -628,13 +625,13 @@ TEST(stuck_watch)
 	host = &it.net->hosts[1];
 	host_option(host, "metrics", "127.0.0.1:6782");
 	host_start(host);
-	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
 	kubeapi_pause(it.api);
-	NET_WAIT(30, says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
-	NET_WAIT(30, says(host, "policy", "may be outdated"));
+	NET_WAIT(says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(says(host, "policy", "may be outdated"));
 	ATF_CHECK(host_doctor_says(host, cause_words(CAUSE_WATCH_STUCK)));
 	ATF_CHECK_EQ(200, web_get(host, "127.0.0.1:6782", "/readyz")->status);
 	kubeapi_resume(it.api);
-	NET_WAIT(30, says(host, "policy", "Status: in force\n"));
-	NET_WAIT(30, !says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(says(host, "policy", "Status: in force\n"));
+	NET_WAIT(!says(host, "status", cause_words(CAUSE_WATCH_STUCK)));
 }

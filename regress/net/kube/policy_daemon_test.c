@@ -39,7 +39,7 @@ TEST(daemon)
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);
 	other = net_pod(pair.a, PAIR_MTU);
-	NET_WAIT(20, pod_pings(other, pair.x, 56));
+	NET_WAIT(pod_pings(other, pair.x, 56));
 	node = kube_take_over(pair.a, &kube);
 	isolate_alone(&node, pair.x);
 	ATF_CHECK(!pod_pings(other, pair.x, 56));
@@ -48,9 +48,8 @@ TEST(daemon)
 
 	netcfg = host_process(pair.a, "netcfg");
 	kill(netcfg, SIGKILL);
-	NET_WAIT(20,
-	    host_process(pair.a, "netcfg") > 0 &&
-		host_process(pair.a, "netcfg") != netcfg);
+	NET_WAIT(host_process(pair.a, "netcfg") > 0 &&
+	    host_process(pair.a, "netcfg") != netcfg);
 	ATF_CHECK(!pod_pings(pair.y, pair.x, 56));
 	takeover_end(&kube);
 	host_stop(pair.a);
@@ -65,7 +64,7 @@ TEST(daemon)
 	    "nft add table inet $t && nft add chain inet $t refuse; done");
 	host_option(pair.a, "expect-npc", "no");
 	host_start(pair.a);
-	NET_WAIT(20, pod_pings(other, pair.x, 56));
+	NET_WAIT(pod_pings(other, pair.x, 56));
 	ATF_CHECK(!has_table(pair.a));
 }
 
@@ -105,9 +104,9 @@ TEST(reloaded)
 			ATF_REQUIRE_EQ_MSG(0,
 			    host_ctl(pair.a, out, sizeof(out), "reload"), "%s",
 			    out);
-		NET_WAIT(20, has_table(pair.a) == (i == 1));
+		NET_WAIT(has_table(pair.a) == (i == 1));
 	}
-	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 }
 
 /*
@@ -122,8 +121,7 @@ TEST(bypassed)
 	pair_option_all(&pair);
 	net_run(pair.a->ns, "sysctl -qw %s=0", setting);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(
-	    20, net_try(pair.a->ns, "test $(sysctl -n %s) = 1", setting) == 0);
+	NET_WAIT(net_try(pair.a->ns, "test $(sysctl -n %s) = 1", setting) == 0);
 	ATF_CHECK(!host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
 	host_stop(pair.a);
 	net_enter(pair.a->ns);
@@ -131,7 +129,7 @@ TEST(bypassed)
 	    mount("tmpfs", "/proc/sys/net/bridge", "tmpfs", 0, NULL) == 0);
 	net_leave(pair.net);
 	host_start(pair.a);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_POLICIES_BYPASSED));
 }
 
 static bool
@@ -156,8 +154,8 @@ TEST(ports_refused)
 
 	pair_option_all(&pair);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(20, status_has(pair.a, warning));
+	NET_WAIT(status_has(pair.a, warning));
 	ATF_CHECK(host_doctor_says(pair.a, warning));
 	pclose(owner);
-	NET_WAIT(20, !status_has(pair.a, warning));
+	NET_WAIT(!status_has(pair.a, warning));
 }

@@ -53,12 +53,12 @@ begin(bool defined)
 	host_option(host, "ipalloc-range", "10.32.0.0/24");
 	host_option(host, "metrics", "0.0.0.0:6782");
 	host_start(host);
-	NET_WAIT(30, kubeapi_has_bridge(api, "host2"));
+	NET_WAIT(kubeapi_has_bridge(api, "host2"));
 	list_pod("web");
 	web = cni_pod_named(host, "web", "web");
 	list_pod("db");
 	db = cni_pod_named(host, "db", "db");
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 }
 
 /* Gives web one rule for egress. */
@@ -92,25 +92,24 @@ TEST(deny_holds)
 		"egress"));
 	put_fence("Deny", "{\"namespaces\":{}}");
 	objects_define_tiers(objects, true);
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	ATF_CHECK(pod_sends_udp(db, web, 100));
-	NET_WAIT(30, says("policy", "ClusterPolicies: 1 in the tier Admin, 0"));
+	NET_WAIT(says("policy", "ClusterPolicies: 1 in the tier Admin, 0"));
 	ATF_CHECK(says("-j policy", "\"Admin\": 1"));
 	ATF_CHECK(says("policy explain shop/web shop/db:80",
 	    "refused by egress rule 1 (stop) of the cluster policy fence, tier Admin"));
 	ATF_CHECK(says(
 	    "-j policy explain shop/web shop/db:80", "\"Name\": \"stop\""));
-	NET_WAIT(30, says("policy denied", "denied by egress rule 1 (stop)"));
+	NET_WAIT(says("policy denied", "denied by egress rule 1 (stop)"));
 	ATF_CHECK(says("-j policy denied", "EgressClusterRules"));
 
 	/* A new process meets a server that lacks the kind for a moment. */
 	objects_define_tiers(objects, false);
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(30, says("status", "answered 404"));
+	NET_WAIT(says("status", "answered 404"));
 	ATF_CHECK(!pod_sends_udp(web, db, 100));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
-	NET_WAIT(
-	    30, !has_rule("chain node") && !says("status", "answered 404"));
+	NET_WAIT(pod_sends_udp(web, db, 100));
+	NET_WAIT(!has_rule("chain node") && !says("status", "answered 404"));
 }
 
 static bool
@@ -148,24 +147,22 @@ TEST(own_node)
 	add_link_local(db->ns, "eth0", 2);
 	add_link_local(web->ns, "eth0", 3);
 	NET_WAIT(
-	    30, reaches_node(web, host->address) && reaches_node(web, gateway));
-	NET_WAIT(30, pings_link_local(1) && pings_link_local(2));
+	    reaches_node(web, host->address) && reaches_node(web, gateway));
+	NET_WAIT(pings_link_local(1) && pings_link_local(2));
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:{s:{s:s}}, s:[s]}}", "metadata",
 		"namespace", "shop", "name", "closed", "spec", "podSelector",
 		"matchLabels", "app", "db", "policyTypes", "Egress"));
 	put_fence("Deny", "{\"nodes\":{}}");
-	NET_WAIT(30,
-	    says("policy", "IsolatedPods: 2") &&
-		!reaches_node(web, host->address));
+	NET_WAIT(says("policy", "IsolatedPods: 2") &&
+	    !reaches_node(web, host->address));
 	ATF_CHECK(!reaches_node(web, gateway));
 	ATF_CHECK(!pings_link_local(1));
 	ATF_CHECK(!pings_link_local(2));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
-	NET_WAIT(30, reaches_node(db, host->address));
-	NET_WAIT(30,
-	    net_try(host->ns, "ping -qc1 -W1 %s >/dev/null", web->address) ==
-		0);
+	NET_WAIT(pod_sends_udp(web, db, 100));
+	NET_WAIT(reaches_node(db, host->address));
+	NET_WAIT(net_try(host->ns, "ping -qc1 -W1 %s >/dev/null",
+		     web->address) == 0);
 	/* A pod that the API server does not list yet may be one like web. */
 	late = (struct cni_call){host, .command = "ADD", .container = "late",
 	    .ifname = "eth0",
@@ -173,27 +170,27 @@ TEST(own_node)
 	    .conf = CNI_CONF,
 	    .more = {"CNI_ARGS=K8S_POD_NAMESPACE=shop;K8S_POD_NAME=late"}};
 	plugin = cni_start(&late);
-	NET_WAIT(30, net_try(pod.ns, "ip route | grep -q default") == 0);
+	NET_WAIT(net_try(pod.ns, "ip route | grep -q default") == 0);
 	ATF_CHECK(!reaches_node(&pod, host->address));
 	list_pod("late");
 	ATF_CHECK_EQ(0, cni_wait(plugin)->status);
-	NET_WAIT(30, reaches_node(&pod, host->address));
+	NET_WAIT(reaches_node(&pod, host->address));
 }
 
 TEST(doctor)
 {
 	begin(true);
 	put_fence("Accept", "{\"domainNames\":[\"example.org\"]}");
-	NET_WAIT(30, host_doctor_says(host, "ClusterNetworkPolicy fence"));
+	NET_WAIT(host_doctor_says(host, "ClusterNetworkPolicy fence"));
 	objects_delete(objects, TIERS, NULL, "fence");
-	NET_WAIT(30,
+	NET_WAIT(
 	    !says("status", "ClusterNetworkPolicy") && !has_rule("chain node"));
 	kubeapi_set_fault(api, KUBEAPI_NO_TIERS);
 	host_stop(host);
 	host_start(host);
-	NET_WAIT(30,
+	NET_WAIT(
 	    says("doctor", "ClusterNetworkPolicies, they are not in force"));
-	NET_WAIT(30, says("policy", "Status: in force\n"));
+	NET_WAIT(says("policy", "Status: in force\n"));
 	ATF_CHECK(!says("-j policy", "ClusterPolicies"));
 }
 
@@ -215,13 +212,13 @@ TEST(examples)
 	json_array_foreach(list, i, policy)
 		objects_put(objects, TIERS, json_incref(policy));
 	json_decref(list);
-	NET_WAIT(30, says("policy", "1 in the tier Admin, 1 in Baseline"));
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(says("policy", "1 in the tier Admin, 1 in Baseline"));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	objects_put(objects, "networkpolicies",
 	    json_pack("{s:{s:s, s:s}, s:{s:[{}], s:[{}]}}", "metadata",
 		"namespace", "shop", "name", "open", "spec", "ingress",
 		"egress"));
-	NET_WAIT(30, pod_sends_udp(web, db, 100));
+	NET_WAIT(pod_sends_udp(web, db, 100));
 	ATF_CHECK(says("policy explain shop/web 192.168.100.1",
 	    "refused by egress rule 1 (management)"));
 	ATF_CHECK(!says("status", "ClusterNetworkPolicy"));
@@ -258,19 +255,18 @@ TEST(strangers)
 	net_run(web->ns, "ip address add %s/24 dev eth0", second);
 	net_run(host->ns, "ip address add %s/24 dev weave", own);
 	put_for_db("Pass");
-	NET_WAIT(30, says("policy", "IsolatedPods: 1"));
-	NET_WAIT(30, pings_db(web->ns, second));
+	NET_WAIT(says("policy", "IsolatedPods: 1"));
+	NET_WAIT(pings_db(web->ns, second));
 	put_for_db("Deny");
-	NET_WAIT(30, !pod_sends_udp(web, db, 100));
+	NET_WAIT(!pod_sends_udp(web, db, 100));
 	ATF_CHECK(!pings_db(web->ns, second));
-	NET_WAIT(30, pings_db(other->ns, other->address));
+	NET_WAIT(pings_db(other->ns, other->address));
 	/* The node's probes pass, also from an address that it has not told. */
-	NET_WAIT(30, pings_db(host->ns, own));
+	NET_WAIT(pings_db(host->ns, own));
 	objects_delete(objects, "pods", "shop", "web");
-	NET_WAIT(30,
-	    host_ctl(host, output, sizeof(output),
-		"policy explain shop/web shop/db:80") != 0);
+	NET_WAIT(host_ctl(host, output, sizeof(output),
+		     "policy explain shop/web shop/db:80") != 0);
 	objects_delete(objects, "pods", "shop", "other");
-	NET_WAIT(30, !pings_db(other->ns, other->address));
+	NET_WAIT(!pings_db(other->ns, other->address));
 	ATF_CHECK(!pings_db(web->ns, web->address));
 }

@@ -350,8 +350,8 @@ TEST(discovery)
 	    "ip address add fd00:99::1/64 dev out nodad");
 	s = traffic_socket(net, outside, AF_INET6, SOCK_RAW, IPPROTO_ICMPV6);
 	NET_WAIT(
-	    20, send_discovery(&one->self, "fd00:99::2") == count_discovery(s));
-	NET_WAIT(20,
+	    send_discovery(&one->self, "fd00:99::2") == count_discovery(s));
+	NET_WAIT(
 	    net_try(one->self.ns, "nft list ruleset | grep -q closed") == 0);
 	send_discovery(a, "fd00:99::2");
 	ATF_CHECK_EQ(0, count_discovery(s));

@@ -77,7 +77,7 @@ catch_up(void)
 
 	snprintf(name, sizeof(name), "marker%d", round++);
 	marker = add_pod(name, CNI_CONF);
-	NET_WAIT(30, pod_pings(web, marker, 56));
+	NET_WAIT(pod_pings(web, marker, 56));
 }
 
 /* The policy lets pod "db" talk only with pod "web". */
@@ -102,7 +102,7 @@ begin(const char *guard)
 	host_start(host);
 	web = add_pod("web", CNI_CONF);
 	other = add_pod("other", CNI_CONF);
-	NET_WAIT(30, pod_pings(web, other, 56));
+	NET_WAIT(pod_pings(web, other, 56));
 }
 
 static bool
@@ -130,10 +130,9 @@ restart(const char *process)
 	const pid_t pid = host_process(host, process);
 
 	ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
-	NET_WAIT(30,
-	    host_process(host, process) > 0 &&
-		host_process(host, process) != pid);
-	NET_WAIT(30, says("policy", "Status: in force"));
+	NET_WAIT(host_process(host, process) > 0 &&
+	    host_process(host, process) != pid);
+	NET_WAIT(says("policy", "Status: in force"));
 	catch_up();
 }
 
@@ -208,7 +207,7 @@ TEST(deleted)
 	call("DEL", db, "eth0", CNI_CONF, NULL);
 	next = cni_pod(host, "db");
 	ATF_CHECK_STREQ(db->address, next->address);
-	NET_WAIT(30, pod_pings(other, next, 56));
+	NET_WAIT(pod_pings(other, next, 56));
 }
 
 /* The API server learns a pod's address only after ADD. */
@@ -242,7 +241,7 @@ TEST(waiting)
 	ATF_CHECK(!pings(db, "eth0", "fe80::2", false));
 	ATF_CHECK(!pings(web, "eth0", "fe80::1", false));
 	kill(kube, SIGCONT);
-	NET_WAIT(30, pings(db, "eth0", "fe80::2", false));
+	NET_WAIT(pings(db, "eth0", "fe80::2", false));
 }
 
 /* Another IPAM plugin gives the pod only an address outside our ranges. */
@@ -262,7 +261,7 @@ TEST(foreign_ipv6)
 	    NULL);
 	ATF_CHECK(!pings(other, "eth0", "fd00:77::1", false));
 	put_pod("db", "free", 2026, "Running", "fd00:77::1");
-	NET_WAIT(30, pings(other, "eth0", "fd00:77::1", false));
+	NET_WAIT(pings(other, "eth0", "fd00:77::1", false));
 	put_pod("db", "db", 2026, "Running", "fd00:77::1");
 	catch_up();
 	ATF_CHECK(!pings(other, "eth0", "fd00:77::1", false));

@@ -42,10 +42,9 @@ start(bool guarded, bool twins)
 	node = tap_open(it.net, it.one->self.ns, "weave");
 	uplink = tap_open(it.net, it.one->self.ns, "out");
 	far = tap_open(it.net, outside, "eth0");
-	NET_WAIT(20,
-	    net_try(it.one->self.ns, "ip link show out | grep -q 'state UP'") ==
-		0);
-	NET_WAIT(20,
+	NET_WAIT(net_try(it.one->self.ns,
+		     "ip link show out | grep -q 'state UP'") == 0);
+	NET_WAIT(
 	    net_try(outside, "ip link show eth0 | grep -q 'state UP'") == 0);
 	scene_start(&it);
 }
@@ -271,8 +270,7 @@ TEST(vlan_zero)
 		struct probe out =
 		    udp(&b, &guest, "10.32.1.2", "10.32.9.9", PORT);
 
-		NET_WAIT(
-		    20, probe_passes(&in, &b) && probe_passes(&out, &guest));
+		NET_WAIT(probe_passes(&in, &b) && probe_passes(&out, &guest));
 		in.tag = out.tag = tags[i];
 		ATF_CHECK_EQ_MSG(i == 3, probe_passes(&in, &b), "%zu", i);
 		ATF_CHECK_EQ_MSG(i == 3, probe_passes(&out, &guest), "%zu", i);
@@ -312,7 +310,7 @@ TEST(neighbours)
 	    "ping -qc1 -W20 -I fe80::a%%eth0 fe80::1%%eth0 >/dev/null");
 	net_run(it.a->ns,
 	    "! ping -qc1 -W0.1 -I fe80::a%%eth0 fe80::c%%eth0 >/dev/null");
-	NET_WAIT(10,
+	NET_WAIT(
 	    net_try(it.a->ns, "ip neigh show fe80::c | grep -q lladdr") == 0);
 }
 

@@ -23,7 +23,7 @@ TEST(restart)
 	struct scene it = scene_new();
 
 	node_enforce(it.one);
-	NET_WAIT(10, (node_read(it.one), it.one->state.closed));
+	NET_WAIT((node_read(it.one), it.one->state.closed));
 	scene_require(&it, it.a, it.b, PORT, false);
 	scene_require(&it, it.c, it.b, PORT, false);
 	scene_require(&it, it.a, &it.two->self, PORT, false);
@@ -63,7 +63,7 @@ TEST(flushed)
 	scene_isolate(&it);
 	for (uint32_t i = 0; i < 2; i++) {
 		net_run(it.one->self.ns, "%s", commands[i]);
-		NET_WAIT(10, (node_read(it.one), it.one->state.restored > i));
+		NET_WAIT((node_read(it.one), it.one->state.restored > i));
 		scene_require(&it, it.b, it.a, PORT, false);
 		scene_require(&it, it.a, it.b, PORT, true);
 	}
@@ -94,10 +94,10 @@ TEST(lost_messages)
 	net_lose_messages(it.one->self.ns, it.one->pid, "many",
 	    "t=$(nft list tables inet | grep -o weaved.*) && "
 	    "nft flush map inet $t ingress");
-	NET_WAIT(60,
+	NET_WAIT(
 	    net_try(it.one->self.ns,
 		"nft list ruleset | grep -A5 'map ingress' | grep -q 10.32") ==
-		0);
+	    0);
 	scene_require(&it, it.b, it.a, PORT, false);
 	scene_require(&it, it.a, it.b, PORT, true);
 	node_read(it.one);
@@ -123,7 +123,7 @@ TEST(disputed)
 		    NULL);
 		_exit(1);
 	}
-	NET_WAIT(20, (node_read(it.one), it.one->state.restored > 0));
+	NET_WAIT((node_read(it.one), it.one->state.restored > 0));
 	/*
 	 * These 50 changes take longer than the 0.2 s for which the other
 	 * program sleeps. So the other program changes the rules in the
@@ -148,11 +148,10 @@ static void
 flush_closed(struct scene *it)
 {
 	node_enforce(it->one);
-	NET_WAIT(10, (node_read(it->one), it->one->state.closed));
+	NET_WAIT((node_read(it->one), it->one->state.closed));
 	net_run(it->one->self.ns, "nft flush ruleset");
-	NET_WAIT(10,
-	    net_try(it->one->self.ns,
-		"nft list tables inet | grep -q network-policy") == 0);
+	NET_WAIT(net_try(it->one->self.ns,
+		     "nft list tables inet | grep -q network-policy") == 0);
 	net_run(it->one->self.ns, "nft flush ruleset");
 }
 
@@ -186,7 +185,7 @@ TEST(flushed_forbidden)
 
 	flush_closed(&it);
 	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	NET_WAIT(10, (node_read(it.one), !it.one->state.closed));
+	NET_WAIT((node_read(it.one), !it.one->state.closed));
 	/*
 	 * If netcfg wrongly blocked the pods again, it would do so within a
 	 * second. Wait a little longer than that.
@@ -206,9 +205,9 @@ TEST(forbidden)
 	struct scene it = scene_new();
 
 	node_enforce(it.one);
-	NET_WAIT(10, (node_read(it.one), it.one->state.closed));
+	NET_WAIT((node_read(it.one), it.one->state.closed));
 	node_send(it.one, POLICY_FORBIDDEN, NULL, 0);
-	NET_WAIT(10, (node_read(it.one), !it.one->state.closed));
+	NET_WAIT((node_read(it.one), !it.one->state.closed));
 	scene_require(&it, it.a, it.b, PORT, true);
 	node_begin(it.one, true);
 	node_chain(it.one, 1, false, NULL, 0);
@@ -327,7 +326,7 @@ TEST(undisturbed)
 	for (uint32_t i = 0; i < 100; i++) {
 		disturb(&it, i);
 		before = next;
-		NET_WAIT(10, (stream_check(&flow, &next), next > before));
+		NET_WAIT((stream_check(&flow, &next), next > before));
 	}
 	kill(sender, SIGKILL);
 	printf("%u datagrams\n", next);

@@ -128,7 +128,7 @@ TEST(denied)
 	}
 	ATF_CHECK_EQ(IPPROTO_TCP + IPPROTO_UDP,
 	    it.one->denied[0].protocol + it.one->denied[1].protocol);
-	NET_WAIT(20, (node_read(it.one), it.one->state.blocked >= 2));
+	NET_WAIT((node_read(it.one), it.one->state.blocked >= 2));
 }
 
 static bool
@@ -206,10 +206,8 @@ TEST(ipv6)
 	ATF_REQUIRE(bind(server, (struct sockaddr *)&to, sizeof(to)) == 0);
 	ATF_REQUIRE(connect(client, (struct sockaddr *)&to, sizeof(to)) == 0);
 	scene_start(&it);
-	NET_WAIT(10,
-	    send(client, &byte, 1, 0) == 1 &&
-		(let_packets_pass(),
-		    recv(server, &byte, 1, MSG_DONTWAIT) == 1));
+	NET_WAIT(send(client, &byte, 1, 0) == 1 &&
+	    (let_packets_pass(), recv(server, &byte, 1, MSG_DONTWAIT) == 1));
 	scene_isolate(&it);
 	while (recv(server, &byte, 1, MSG_DONTWAIT) == 1)
 		;

@@ -260,10 +260,9 @@ await_nodes(void)
 {
 	EACH_ACTOR(node)
 		if (node->party == NODE)
-			NET_WAIT(60,
-			    kubeapi_has_bridge(api, node->name) &&
-				host_ctl(node->host, output, sizeof(output),
-				    "flows") == 0);
+			NET_WAIT(kubeapi_has_bridge(api, node->name) &&
+			    host_ctl(node->host, output, sizeof(output),
+				"flows") == 0);
 }
 
 static void
@@ -291,7 +290,7 @@ replace_node(struct actor *node, bool await_copy)
 			marked = true;
 		}
 	if (marked)
-		NET_WAIT(120,
+		NET_WAIT_LONG(120,
 		    net_try(net->home,
 			"find %s -path %s -prune -o -name flows -print | "
 			"xargs grep -q ,17,%d, /dev/null",
@@ -474,7 +473,7 @@ draw_traffic(void)
 		    (random_pick(4) > 0 && (to != OUTSIDE || port > 0)))
 			continue;
 		drawn[from][to][port] = true;
-		NET_WAIT(60, arrives(client, server, port));
+		NET_WAIT(arrives(client, server, port));
 	}
 }
 
@@ -608,9 +607,9 @@ try_file(void)
 			      [port - 80] = true;
 	}
 	apply(file, delete);
-	NET_WAIT(60, kernel_agrees(broken));
+	NET_WAIT(kernel_agrees(broken));
 	apply(before != NULL ? before : file, before == NULL);
-	NET_WAIT(60, kernel_agrees(none));
+	NET_WAIT(kernel_agrees(none));
 	return status;
 }
 
@@ -662,8 +661,7 @@ story(uint32_t seed)
 	begin();
 	draw_traffic();
 	replace_node(pick_actor(NODE), true);
-	NET_WAIT(
-	    60, run("weave flows") == 0 && strstr(output, "unknown") == NULL);
+	NET_WAIT(run("weave flows") == 0 && strstr(output, "unknown") == NULL);
 	ATF_REQUIRE_EQ(0,
 	    run("weave policy suggest -n a >all.yaml && weave policy suggest -n b >>all.yaml && "
 		"for in in a b; do printf '%s\\n' --- \"{apiVersion: " NETWORKING
@@ -672,18 +670,17 @@ story(uint32_t seed)
 	apply_file("all.yaml");
 	EACH_ACTOR(node)
 		if (node->party == NODE)
-			NET_WAIT(60,
-			    host_ctl(node->host, output, sizeof(output),
-				"policy") == 0 &&
-				strstr(output, "Policies: 6,") != NULL);
+			NET_WAIT(host_ctl(node->host, output, sizeof(output),
+				     "policy") == 0 &&
+			    strstr(output, "Policies: 6,") != NULL);
 	apply_file("deny.yaml");
-	NET_WAIT(60, kernel_agrees(none));
+	NET_WAIT(kernel_agrees(none));
 	for (int round = 0; round < ROUNDS; round++) {
 		for (int i = 0; i < 4; i++)
 			change_cluster();
 		if (round % 2 == 1)
 			replace_node(pick_actor(NODE), false);
-		NET_WAIT(60, kernel_agrees(none));
+		NET_WAIT(kernel_agrees(none));
 		for (int i = 0; i < TRIALS; i++)
 			statuses[try_file()]++;
 	}

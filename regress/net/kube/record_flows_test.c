@@ -105,7 +105,7 @@ begin(void)
 	random_seed(1);
 	for (int i = 0; i < PODS; i++)
 		add_pod(i);
-	NET_WAIT(30, says("flows", "Recorded for"));
+	NET_WAIT(says("flows", "Recorded for"));
 }
 
 /* Sends a datagram to each of n addresses, from this one upwards. */
@@ -201,8 +201,7 @@ TEST(kernel_judges)
 
 		random_seed(seed);
 		object = policy(random_spec());
-		NET_WAIT(
-		    30, says("policy", "Policies: 0,") && all_pass_but(NULL));
+		NET_WAIT(says("policy", "Policies: 0,") && all_pass_but(NULL));
 		status = try(object, "-j");
 		answer = json_loads(
 		    strchr(output, '{'), JSON_DISABLE_EOF_CHECK, NULL);
@@ -218,7 +217,7 @@ TEST(kernel_judges)
 		    json_array_size(refused));
 		stopped += json_array_size(refused);
 		objects_put(kubeapi_objects(api), "networkpolicies", object);
-		NET_WAIT(30,
+		NET_WAIT(
 		    says("policy", "Policies: 1,") && all_pass_but(refused));
 		objects_delete(
 		    kubeapi_objects(api), "networkpolicies", "shop", "tried");
@@ -236,7 +235,7 @@ TEST(shown)
 	begin();
 	ATF_CHECK_EQ(2, try(deny, ""));
 	ATF_CHECK(strstr(output, "no flow of the namespace shop") != NULL);
-	NET_WAIT(30, pod_exchanges_tcp(pods[0], pods[1], 10));
+	NET_WAIT(pod_exchanges_tcp(pods[0], pods[1], 10));
 	/* A scan of closed ports leaves nothing. */
 	net_try(pods[2]->ns, "bash -c 'echo >/dev/tcp/%s/81' 2>/dev/null",
 	    pods[1]->address);
@@ -263,19 +262,17 @@ TEST(shown)
 	ATF_CHECK(strstr(output, "larger than 1 MiB") != NULL);
 
 	objects_put(kubeapi_objects(api), "networkpolicies", json_incref(deny));
-	NET_WAIT(30, !talks(3, 1, 0, false, true));
-	NET_WAIT(30,
-	    says("flows", "shop/p3  shop/p1  80/udp") &&
-		strstr(output, "allowed") == NULL);
+	NET_WAIT(!talks(3, 1, 0, false, true));
+	NET_WAIT(says("flows", "shop/p3  shop/p1  80/udp") &&
+	    strstr(output, "allowed") == NULL);
 	objects_put(kubeapi_objects(api), "clusternetworkpolicies",
 	    json_pack(
 		"{s:{s:s}, s:{s:s, s:i, s:{s:{}}, s:[{s:s, s:[{s:{}}]}]}}",
 		"metadata", "name", "all", "spec", "tier", "Admin", "priority",
 		1, "subject", "namespaces", "ingress", "action", "Accept",
 		"from", "namespaces"));
-	NET_WAIT(30,
-	    says("flows",
-		"allowed by ingress rule 1 of ClusterNetworkPolicy all\n"));
+	NET_WAIT(says("flows",
+	    "allowed by ingress rule 1 of ClusterNetworkPolicy all\n"));
 }
 
 /* Returns a number in the answer of "flows", or the length of a list there. */
@@ -312,9 +309,8 @@ TEST(ends)
 		"host1", "hostNetwork", true, "status", "podIP", other));
 	put_pod(
 	    "p2", json_pack("{s:s}", "app", "\"\n\033[2J"), pods[2]->address);
-	NET_WAIT(30,
-	    says("-j policy", "\"Pods\": 6") && talks(2, 3, 0, false, true) &&
-		says("flows", "shop/\""));
+	NET_WAIT(says("-j policy", "\"Pods\": 6") &&
+	    talks(2, 3, 0, false, true) && says("flows", "shop/\""));
 	ATF_CHECK(strchr(output, '\033') == NULL);
 	ATF_CHECK(strstr(output, "\"\n") == NULL);
 	ATF_CHECK(says("-j flows", "\"app\": \"\\\"\\n\\u001B[2J\""));
@@ -326,10 +322,9 @@ TEST(ends)
 	    "type nat hook prerouting priority dstnat; "
 	    "ip daddr 10.96.0.10 udp dport 53 dnat to %s:81; }; }'",
 	    pods[1]->address);
-	NET_WAIT(30, pod_exchanges_tcp(pods[0], pods[3], 10));
-	NET_WAIT(30,
-	    (send_to(0, "::ffff:", other, 9100, 1),
-		says("flows", "node host1  9100/udp")));
+	NET_WAIT(pod_exchanges_tcp(pods[0], pods[3], 10));
+	NET_WAIT((send_to(0, "::ffff:", other, 9100, 1),
+	    says("flows", "node host1  9100/udp")));
 	send_to(0, "::ffff:", "10.96.0.10", 53, 1);
 	ATF_CHECK_MSG(says("flows", "shop/p1     81/udp") &&
 		strstr(output, "job") == NULL &&
@@ -354,9 +349,8 @@ TEST(old_kernel)
 	net_run(host->ns,
 	    "sysctl -qw net.ipv4.ip_forward=1 && ! nft list chain " TABLE
 	    " passing | grep iif");
-	NET_WAIT(30,
-	    (send_to(0, "::ffff:", "10.77.0.1", 9, 1),
-		says("flows", "shop/p0  10.77.0.1")));
+	NET_WAIT((send_to(0, "::ffff:", "10.77.0.1", 9, 1),
+	    says("flows", "shop/p0  10.77.0.1")));
 }
 
 /*
@@ -375,11 +369,9 @@ TEST(flooded)
 	    "sysctl -qw net.ipv6.conf.lo.disable_ipv6=0 && "
 	    "ip route add local 198.18.0.0/16 dev lo && "
 	    "ip route add local 2001:db8::/64 dev lo");
-	NET_WAIT(30, talks(0, 1, 0, false, true) && talks(0, 1, 0, true, true));
-	NET_WAIT(30,
-	    (send_to(0, "::ffff:", "198.18.0.1", 9, 1),
-		send_to(0, "2001:db8::", "1", 9, 1),
-		shown_number("Flows") == 4));
+	NET_WAIT(talks(0, 1, 0, false, true) && talks(0, 1, 0, true, true));
+	NET_WAIT((send_to(0, "::ffff:", "198.18.0.1", 9, 1),
+	    send_to(0, "2001:db8::", "1", 9, 1), shown_number("Flows") == 4));
 	ATF_CHECK_EQ(0, try(open, ""));
 
 	send_to(0, "::ffff:", "198.18.0.1", 9, KERNEL_MAX - 1 + EXCESS);
@@ -389,7 +381,7 @@ TEST(flooded)
 	ATF_CHECK(says("flows", "; shop/p0 has too many flows"));
 	ATF_CHECK_EQ(2, try(open, ""));
 	ATF_CHECK(strstr(output, "connections were not recorded") != NULL);
-	NET_WAIT(30, pod_exchanges_tcp(pods[2], pods[3], 10));
+	NET_WAIT(pod_exchanges_tcp(pods[2], pods[3], 10));
 	ATF_CHECK(says("flows", "shop/p3") && shown_number("Lost") == lost);
 	ATF_CHECK(!says("flows -n other", "incomplete"));
 
@@ -399,11 +391,11 @@ TEST(flooded)
 	 */
 	net_run(host->ns, "nft list set " TABLE " lost | grep -q expires");
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(10, shown_number("Lost") >= lost);
+	NET_WAIT(shown_number("Lost") >= lost);
 	send_to(0, "2001:db8::", "1", 9, KERNEL_MAX - 1 + 4 * EXCESS);
 	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
-	NET_WAIT(10, shown_number("Lost") >= lost + 3 * (json_int_t)EXCESS);
-	NET_WAIT(30, talks(2, 3, 0, true, true));
+	NET_WAIT(shown_number("Lost") >= lost + 3 * (json_int_t)EXCESS);
+	NET_WAIT(talks(2, 3, 0, true, true));
 }
 
 /* Returns how long ago the second flow was seen. */
@@ -423,21 +415,21 @@ second_age(void)
 TEST(saved)
 {
 	begin();
-	NET_WAIT(30, talks(0, 1, 0, false, true));
+	NET_WAIT(talks(0, 1, 0, false, true));
 	ATF_REQUIRE(says("flows", "shop/p0"));
-	NET_WAIT(90,
+	NET_WAIT_LONG(90,
 	    net_try(host->ns, "grep -qs shop/p0 $(find %s -name flows)",
 		host->directory) == 0);
 	/* What kube has not saved yet is still in the kernel. */
-	NET_WAIT(30, talks(2, 3, 0, false, true));
-	NET_WAIT(30, second_age() >= 4);
+	NET_WAIT(talks(2, 3, 0, false, true));
+	NET_WAIT(second_age() >= 4);
 	ATF_REQUIRE(kill(host_process(host, "kube"), SIGKILL) == 0);
-	NET_WAIT(10, says("flows", "shop/p2  shop/p3"));
+	NET_WAIT(says("flows", "shop/p2  shop/p3"));
 
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
-	NET_WAIT(30, says("flows", "shop/p0  shop/p1  80/udp"));
+	NET_WAIT(says("flows", "shop/p0  shop/p1  80/udp"));
 
 	host_stop(host);
 	net_run(host->ns,
@@ -445,18 +437,17 @@ TEST(saved)
 	    " && truncate -s -9 $(find %s -name flows)",
 	    host->directory);
 	host_start(host);
-	NET_WAIT(30, says("flows", "Recorded for"));
+	NET_WAIT(says("flows", "Recorded for"));
 	ATF_CHECK(strstr(output, "shop/p0") == NULL);
 	ATF_CHECK(host_log_has(host, "record of flows is damaged"));
 
 	net_write_file(conf, "flows: no\n");
 	ATF_REQUIRE_EQ(0, ctl("reload"));
-	NET_WAIT(30, ctl("flows") != 0);
-	NET_WAIT(30,
-	    net_try(host->ns,
-		"! nft list table " TABLE " >/dev/null 2>&1 && "
-		"test ! -s $(find %s -name flows)",
-		host->directory) == 0);
+	NET_WAIT(ctl("flows") != 0);
+	NET_WAIT(net_try(host->ns,
+		     "! nft list table " TABLE " >/dev/null 2>&1 && "
+		     "test ! -s $(find %s -name flows)",
+		     host->directory) == 0);
 }
 
 /* Prints the flows without what time and version change. */
@@ -469,13 +460,13 @@ TEST(upgraded)
 	release = "cbfe96fc";
 	begin();
 	net_run(host->ns, "ip route add local 198.18.0.0/16 dev lo");
-	NET_WAIT(30, talks(0, 1, 0, false, true) && talks(2, 1, 1, true, true));
+	NET_WAIT(talks(0, 1, 0, false, true) && talks(2, 1, 1, true, true));
 	send_to(0, "::ffff:", "198.18.0.1", 9, 2 * ADDRESSES_MAX);
 	send_to(0, "::ffff:", host->address, 9, 1);
 	for (int port = 1000; port < 1100; port++)
 		send_to(3, "::ffff:", "198.18.0.1", port, 1);
-	NET_WAIT(30, says("flows", "1099/udp"));
-	NET_WAIT(90,
+	NET_WAIT(says("flows", "1099/udp"));
+	NET_WAIT_LONG(90,
 	    net_try(host->ns,
 		"grep -qs ,1099, $(find %s -name flows) /dev/null",
 		host->directory) == 0);
@@ -484,7 +475,7 @@ TEST(upgraded)
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
-	NET_WAIT(30, says("flows", "other addresses"));
+	NET_WAIT(says("flows", "other addresses"));
 	net_run(host->ns, LASTING " | diff %s/before -",
 	    net_program("weavectl"), host->directory, host->directory);
 }

@@ -81,9 +81,9 @@ begin(void)
 	put_pod(it.db, "db", "host2");
 	put_pod(it.other, "other", "host2");
 	put_pod(it.web, "web", "host3");
-	NET_WAIT(30, readyz(200, "ready"));
-	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
-	NET_WAIT(30, pod_sends_udp(it.other, it.db, 100));
+	NET_WAIT(readyz(200, "ready"));
+	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(pod_sends_udp(it.other, it.db, 100));
 }
 
 /* The first policy isolates its pod while the long list is still on its way. */
@@ -96,15 +96,15 @@ TEST(first_policy)
 	ATF_CHECK_EQ(0, objects_asked(it.objects));
 	objects_hold(it.objects, true);
 	put_policy();
-	NET_WAIT(30, !pod_sends_udp(it.other, it.db, 100));
-	NET_WAIT(30, says("policy", "not all in force"));
+	NET_WAIT(!pod_sends_udp(it.other, it.db, 100));
+	NET_WAIT(says("policy", "not all in force"));
 	ATF_CHECK(says("policy explain shop/web shop/db:80",
 	    cause_words(CAUSE_POLICIES_READING)));
-	NET_WAIT(30, readyz(200, "ready"));
+	NET_WAIT(readyz(200, "ready"));
 	objects_hold(it.objects, false);
-	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
 	ATF_CHECK(!pod_sends_udp(it.other, it.db, 100));
-	NET_WAIT(30, says("policy", "Status: in force\n"));
+	NET_WAIT(says("policy", "Status: in force\n"));
 }
 
 /* Meanwhile the former rules stay, which admit a pod of another node. */
@@ -114,23 +114,23 @@ TEST(ready_after_reading)
 
 	begin();
 	put_policy();
-	NET_WAIT(30, says("policy", "cluster of 3 pods"));
-	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(says("policy", "cluster of 3 pods"));
+	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
 	asked = objects_asked(it.objects);
 	objects_hold(it.objects, true);
 	host_stop(it.host);
 	host_start(it.host);
-	NET_WAIT(30, objects_asked(it.objects) > asked);
-	NET_WAIT(30, pod_sends_udp(it.web, it.db, 100));
-	NET_WAIT(30, readyz(503, "has not read the network policies"));
+	NET_WAIT(objects_asked(it.objects) > asked);
+	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
+	NET_WAIT(readyz(503, "has not read the network policies"));
 	objects_hold(it.objects, false);
-	NET_WAIT(30, readyz(200, "ready"));
+	NET_WAIT(readyz(200, "ready"));
 
 	/* A running node stays ready if kube restarts without a server. */
 	kubeapi_pause(it.api);
 	ATF_REQUIRE(kill(host_process(it.host, "kube"), SIGKILL) == 0);
-	NET_WAIT(30, says("policy", "weaved is reading"));
-	NET_WAIT(30, says("status", cause_words(CAUSE_WATCH_STUCK)));
+	NET_WAIT(says("policy", "weaved is reading"));
+	NET_WAIT(says("status", cause_words(CAUSE_WATCH_STUCK)));
 	ATF_CHECK(says("policy", "LastChange"));
-	NET_WAIT(30, readyz(200, "ready"));
+	NET_WAIT(readyz(200, "ready"));
 }

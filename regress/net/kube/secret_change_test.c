@@ -104,15 +104,15 @@ TEST(rollout)
 
 	for (size_t i = 0; i < 3; i++)
 		host_start(node(net));
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < 3; i++)
 		net_pod(&net->hosts[i], PAIR_MTU);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	for (size_t i = 0; i < 3; i++) {
 		restart(&net->hosts[i], NEW);
 		ATF_CHECK(host_log_has(&net->hosts[i], "password changed"));
-		NET_WAIT(60, net_full_mesh(net));
-		NET_WAIT(60, net_pings_all(net));
+		NET_WAIT(net_full_mesh(net));
+		NET_WAIT(net_pings_all(net));
 		/*
 		 * As long as one node has only the old password, the others
 		 * accept that password, too.
@@ -121,14 +121,14 @@ TEST(rollout)
 			ATF_CHECK(is_at(&net->hosts[0], "committed"));
 	}
 	for (size_t i = 0; i < 3; i++) {
-		NET_WAIT(60, is_at(&net->hosts[i], "before"));
+		NET_WAIT(is_at(&net->hosts[i], "before"));
 		ATF_CHECK(!host_log_has(&net->hosts[i], NEW));
 	}
 	ATF_CHECK(net_full_mesh(net));
 	ATF_CHECK(net_pings_all(net));
 	stranger = node(net);
 	host_start(stranger);
-	NET_WAIT(30, host_has_cause(stranger, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
 	ATF_CHECK_EQ(0, host_connections(stranger, "established", NULL));
 	net_check(net);
 }
@@ -146,10 +146,10 @@ TEST(mistake)
 
 	host_start(a);
 	host_start(b);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, has_file(b));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(has_file(b));
 	restart(b, "a mistake");
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	left = ends_in(b);
 	ATF_CHECK_MSG(
 	    left > 86000 && left <= 86400, "ends in %lld s", (long long)left);
@@ -162,15 +162,15 @@ TEST(mistake)
 	 * only the old password could otherwise keep that password in use.
 	 */
 	ATF_CHECK_EQ(1, host_ctl(b, out, sizeof(out), "rotate-key abort"));
-	NET_WAIT(60, ends_in(b) < left);
+	NET_WAIT(ends_in(b) < left);
 	restart(b, "a mistake");
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK(ends_in(b) < left);
 	restart(b, NEW);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK(ends_in(b) < left);
 	restart(b, OLD);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK(is_at(b, "before"));
 	net_check(net);
 }
@@ -183,16 +183,16 @@ TEST(finished)
 
 	host_start(a);
 	host_start(b);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, has_file(b));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(has_file(b));
 	restart(b, NEW);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(b, out, sizeof(out), "rotate-key finish"), "%s", out);
 	ATF_CHECK(is_at(b, "before"));
 	ATF_CHECK(!has_file(b));
 	kill(host_process(b, "engine"), SIGKILL);
-	NET_WAIT(30, host_has_cause(b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(b, CAUSE_PASSWORD));
 	ATF_CHECK(!host_connected(a, b));
 	/*
 	 * Host b has given up the old password for good: it does not accept
@@ -202,10 +202,10 @@ TEST(finished)
 	restart(b, NEW);
 	ATF_CHECK(is_at(b, "before"));
 	restart(a, NEW);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, has_file(b));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(has_file(b));
 	ATF_CHECK_EQ_MSG(0, host_ctl(b, out, sizeof(out), "reset"), "%s", out);
-	NET_WAIT(30, host_ended(b) != -1);
+	NET_WAIT(host_ended(b) != -1);
 	ATF_CHECK(!has_file(b));
 	net_check(net);
 }
@@ -218,11 +218,11 @@ TEST(literal)
 
 	host_start(a);
 	host_start(b);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (int i = 0; i < 2; i++) {
 		restart(a, LITERAL);
 		restart(b, LITERAL);
-		NET_WAIT(60, net_full_mesh(net));
+		NET_WAIT(net_full_mesh(net));
 		ATF_CHECK(!host_log_has(a, "password changed"));
 		ATF_CHECK(host_log_has(a, "kubectl weave rotate-key"));
 		ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
@@ -233,11 +233,11 @@ TEST(literal)
 	strlcpy(stranger->password, LITERAL, sizeof(stranger->password));
 	host_start(stranger);
 	ATF_CHECK(warns(stranger, CAUSE_PASSWORD_PUBLIC));
-	NET_WAIT(60, host_has_cause(stranger, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
 	host_stop(stranger);
 	/* The right command continues the rotation. */
 	restart(a, NEW);
-	NET_WAIT(60, host_connected(a, b));
+	NET_WAIT(host_connected(a, b));
 	ATF_CHECK(is_at(a, "committed"));
 	ATF_CHECK(!warns(a, CAUSE_PASSWORD_KEPT));
 }
@@ -258,7 +258,7 @@ TEST(placeholder)
 	snprintf(path, sizeof(path), "%s/password", a->directory);
 	net_write_file(path, NEW);
 	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
-	NET_WAIT(60, !warns(a, CAUSE_PASSWORD_PUBLIC));
+	NET_WAIT(!warns(a, CAUSE_PASSWORD_PUBLIC));
 	net_write_file(path, PLACEHOLDER);
 	ATF_CHECK_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
 	ATF_CHECK(warns(a, CAUSE_PASSWORD_KEPT));

@@ -21,7 +21,7 @@ require_unnoticed(struct pair *pair, struct load *load)
 {
 	load_require_in_order(load);
 	for (struct host *host = pair->a; host <= pair->b; host++) {
-		NET_WAIT(30, lanes_send_from(host, load, LANES_FOUR));
+		NET_WAIT(lanes_send_from(host, load, LANES_FOUR));
 		ATF_CHECK_EQ(0, host_counter(host, "mesh.terminations"));
 		ATF_CHECK_EQ(0, host_counter(host, "overlay.drop.bad_packet"));
 		ATF_CHECK_EQ(0, host_counter(host, "overlay.drop.replay"));
@@ -35,7 +35,7 @@ LANES_CASES(rekeying)
 	struct load *load = lanes_start(&pair);
 	uint64_t before = host_counter(pair.a, "mesh.rekeys");
 
-	NET_WAIT(30, host_counter(pair.a, "mesh.rekeys") >= before + REKEYS);
+	NET_WAIT(host_counter(pair.a, "mesh.rekeys") >= before + REKEYS);
 	require_unnoticed(&pair, load);
 }
 
@@ -64,7 +64,7 @@ LANES_CASES(reconnecting)
 		    "nft 'table inet end { chain c { type filter hook input "
 		    "priority 0; tcp flags & psh == psh "
 		    "reject with tcp reset; }; }'");
-		NET_WAIT(30, host_counter(pair.b, "mesh.terminations") >= ends);
+		NET_WAIT(host_counter(pair.b, "mesh.terminations") >= ends);
 		net_run(pair.a->ns, "nft delete table inet end");
 		lanes_require_pair(&pair, load);
 	}
@@ -80,7 +80,7 @@ TEST(killed_engine)
 		pid_t engine = host_process(host, "engine");
 
 		ATF_REQUIRE(engine > 0 && kill(engine, SIGKILL) == 0);
-		NET_WAIT(30, host_process(host, "engine") != engine);
+		NET_WAIT(host_process(host, "engine") != engine);
 		lanes_require_pair(&pair, load);
 	}
 	lanes_finish(pair.net, load);
@@ -112,7 +112,7 @@ TEST(other_numbers)
 		host_kill(pair.b, i == 1 ? SIGKILL : SIGTERM);
 		host_option(pair.b, "workers", "%d", steps[i].workers);
 		host_start(pair.b);
-		NET_WAIT(30, lanes_send_from(pair.a, load, LANES_FOUR));
+		NET_WAIT(lanes_send_from(pair.a, load, LANES_FOUR));
 		lanes_require(pair.b, load, steps[i].ports);
 	}
 	lanes_finish(pair.net, load);

@@ -36,9 +36,9 @@ LANES_CASES(falling_mtu)
 	load = lanes_start(&pair);
 	net_run(router->ns, "ip route add %s dev u0 mtu lock 1280",
 	    pair.b->address);
-	NET_WAIT(30, host_sum(pair.a, "mtu") == 1280 - OVERHEAD);
+	NET_WAIT(host_sum(pair.a, "mtu") == 1280 - OVERHEAD);
 	lanes_require_pair(&pair, load);
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 4000));
+	NET_WAIT(pod_pings(pair.x, pair.y, 4000));
 	lanes_finish(pair.net, load);
 }
 
@@ -75,13 +75,12 @@ LANES_CASES(full_socket)
 	set_buffers(pair.a, 16384);
 	net_run(pair.a->ns,
 	    "tc qdisc add dev u0 root tbf rate 10mbit burst 16k limit 200m");
-	NET_WAIT(30,
-	    (load_burst(pair.x, pair.y->address, 1300, 50),
-		host_counter(pair.a, "overlay.drop.socket_full") > 0));
+	NET_WAIT((load_burst(pair.x, pair.y->address, 1300, 50),
+	    host_counter(pair.a, "overlay.drop.socket_full") > 0));
 	set_buffers(pair.a, 1 << 22);
 	net_run(pair.a->ns,
 	    "tc qdisc change dev u0 root tbf rate 10gbit burst 1m limit 200m");
-	NET_WAIT(30, load_passes(load));
+	NET_WAIT(load_passes(load));
 	/*
 	 * Any processor may take a packet from a qdisc, and a veth queues it on
 	 * that processor. So the link itself can reorder a flow.
@@ -109,7 +108,7 @@ line(enum net_cipher cipher, const char *fast)
 		host_start(host);
 		net_pod(host, PAIR_MTU);
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	return net;
 }
 
@@ -122,7 +121,7 @@ require_broadcasts(struct net *net, struct load *load)
 
 	load_burst(&net->pods[1], "10.32.255.255", 500, 1);
 	for (size_t i = 0; i < 2; i++)
-		NET_WAIT(30, (got[i] += traffic_drain(in[i])) >= LOAD_FLOWS);
+		NET_WAIT((got[i] += traffic_drain(in[i])) >= LOAD_FLOWS);
 	load_require_in_order(load);
 	for (size_t i = 0; i < 2; i++)
 		ATF_CHECK_EQ(LOAD_FLOWS, got[i] + traffic_drain(in[i]));
@@ -135,11 +134,10 @@ relay(enum net_cipher cipher)
 	struct load *load = load_start(&net->pods[1], &net->pods[2]);
 
 	if (cipher == NET_ENCRYPTED)
-		NET_WAIT(30,
-		    says(&net->hosts[1], "status mesh",
-			"host3  sealed through host1"));
-	NET_WAIT(30, lanes_send_from(&net->hosts[1], load, LANES_FOUR));
-	NET_WAIT(30, lanes_send_from(&net->hosts[2], load, LANES_FOUR));
+		NET_WAIT(says(&net->hosts[1], "status mesh",
+		    "host3  sealed through host1"));
+	NET_WAIT(lanes_send_from(&net->hosts[1], load, LANES_FOUR));
+	NET_WAIT(lanes_send_from(&net->hosts[2], load, LANES_FOUR));
 	lanes_require(&net->hosts[0], load, LANES_FOUR);
 	require_broadcasts(net, load);
 	lanes_finish(net, load);
@@ -166,7 +164,7 @@ LANES_CASES(by_tcp)
 	host_start(pair.a);
 	host_start(pair.b);
 	load = load_start(net_pod(pair.a, PAIR_MTU), net_pod(pair.b, PAIR_MTU));
-	NET_WAIT(30, load_passes(load));
+	NET_WAIT(load_passes(load));
 	ATF_CHECK(says(pair.a, "status connections", ", by TCP"));
 	net_heal(pair.net);
 	lanes_require_pair(&pair, load);

@@ -79,8 +79,7 @@ require_unique(const char *protocol, unsigned epochs)
 		sent[i].record = record_new(&pair.a[!i]);
 	}
 	load = lanes_start(&pair);
-	NET_WAIT(
-	    30, collect(&sent[0], epochs) + collect(&sent[1], epochs) == 2);
+	NET_WAIT(collect(&sent[0], epochs) + collect(&sent[1], epochs) == 2);
 	for (size_t i = 0; i < 2; i++) {
 		size_t twice = 0;
 
@@ -148,17 +147,17 @@ replay_round(struct pair *pair, struct load *load)
 	    "nft 'table inet hold { chain c { type filter hook input "
 	    "priority 0; " LANES_FRAMES " drop; }; }'");
 	load_burst(pair->x, pair->y->address, 1300, BURST);
-	NET_WAIT(30, record_collect(record) >= BURST * LOAD_FLOWS);
+	NET_WAIT(record_collect(record) >= BURST * LOAD_FLOWS);
 	ATF_REQUIRE(engine > 0 && kill(engine, SIGSTOP) == 0);
 	net_run(pair->b->ns, "nft delete table inet hold");
 	record_collect(record);
 	replays += (COPIES - 1) * send_copies(record);
 	kill(engine, SIGCONT);
-	NET_WAIT(30, (got += traffic_drain(in)) >= BURST * LOAD_FLOWS);
+	NET_WAIT((got += traffic_drain(in)) >= BURST * LOAD_FLOWS);
 	load_require_complete(load);
 	ATF_REQUIRE_EQ(BURST * LOAD_FLOWS, got + traffic_drain(in));
 	replays += COPIES * send_copies(record);
-	NET_WAIT(30, host_counter(pair->b, "overlay.drop.replay") >= replays);
+	NET_WAIT(host_counter(pair->b, "overlay.drop.replay") >= replays);
 	ATF_REQUIRE_EQ(0, traffic_drain(in));
 	close(in);
 	record_free(record);

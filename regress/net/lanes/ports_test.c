@@ -48,10 +48,10 @@ TEST(blocked_from_start)
 	block(pair.b, "udp dport 6783 ct state new");
 	pair_start(&pair, PAIR_MTU);
 	load = load_start(pair.x, pair.y);
-	NET_WAIT(30, has_blocked(pair.a) && has_blocked(pair.b));
+	NET_WAIT(has_blocked(pair.a) && has_blocked(pair.b));
 	load_require_in_order(load);
-	NET_WAIT(30, lanes_send_from(pair.a, load, LANES_SHARED));
-	NET_WAIT(30, lanes_send_from(pair.b, load, LANES_SHARED));
+	NET_WAIT(lanes_send_from(pair.a, load, LANES_SHARED));
+	NET_WAIT(lanes_send_from(pair.b, load, LANES_SHARED));
 	load_require_in_order(load);
 	lanes_finish(pair.net, load);
 }
@@ -63,7 +63,7 @@ LANES_CASES(blocked_later)
 
 	block(pair.a, "udp dport 6783 udp sport != 6783");
 	block(pair.b, "udp sport 61009");
-	NET_WAIT(30, lanes_send_from(pair.a, load, "6783 61008 61010"));
+	NET_WAIT(lanes_send_from(pair.a, load, "6783 61008 61010"));
 	lanes_require(pair.b, load, LANES_SHARED);
 	unblock(pair.a);
 	unblock(pair.b);
@@ -86,7 +86,7 @@ TEST(narrow_link)
 	host_option(pair.a, "offload-udp-send", "no");
 	load = lanes_start(&pair);
 	block(pair.b, "udp sport 61009 meta length >= 1500");
-	NET_WAIT(30, lanes_send_from(pair.a, load, "6783 61008 61010"));
+	NET_WAIT(lanes_send_from(pair.a, load, "6783 61008 61010"));
 	unblock(pair.b);
 	lanes_require(pair.a, load, LANES_FOUR);
 	ATF_CHECK_EQ(0, host_counter(pair.b, "overlay.drop.short_frame"));
@@ -127,7 +127,7 @@ TEST(sixteen)
 	host_option(pair.b, "workers", "16");
 	pair_start(&pair, PAIR_MTU);
 	load = load_start(pair.x, pair.y);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(pair.b->ns,
 		"[ $(nft list set inet lanes ports | grep -oE '610[01][0-9]' | "
 		"wc -l) -ge 12 ]") == 0);
@@ -148,13 +148,13 @@ TEST(routed_into_overlay)
 	host_option(pair.b, "expose", "10.40.0.2/24");
 	load = lanes_start(&pair);
 	NET_WAIT(
-	    30, net_try(pair.b->ns, "ping -qc1 -W1 10.40.0.1 >/dev/null") == 0);
+	    net_try(pair.b->ns, "ping -qc1 -W1 10.40.0.1 >/dev/null") == 0);
 	block(pair.a, "iifname weave udp dport 6783");
 	net_run(pair.b->ns,
 	    "ip route add %s via 10.40.0.1 table 7 && "
 	    "ip rule add ipproto udp sport 61000-61100 lookup 7",
 	    pair.a->address);
-	NET_WAIT(30, host_counter(pair.b, "overlay.drop.local_mesh") > 0);
+	NET_WAIT(host_counter(pair.b, "overlay.drop.local_mesh") > 0);
 	net_run(pair.b->ns, "ip rule delete lookup 7");
 	lanes_require_pair(&pair, load);
 	ATF_CHECK(!has_blocked(pair.a));

@@ -20,7 +20,7 @@ static void
 come_to_rest(struct pair *pair)
 {
 	for (int i = 0; i < 2 * POLLING_REST_TURNS; i++) {
-		NET_WAIT(10, pod_pings(pair->x, pair->y, 56));
+		NET_WAIT(pod_pings(pair->x, pair->y, 56));
 		net_pause();
 	}
 }
@@ -40,7 +40,7 @@ require_burst(struct pair *pair, struct host *host)
 	for (int i = 0; i < BURST; i++)
 		sendto(out, "x", 1, 0, (struct sockaddr *)&to, sizeof(to));
 	kill(engine, SIGCONT);
-	NET_WAIT(10, (got += traffic_drain(in)) == BURST);
+	NET_WAIT((got += traffic_drain(in)) == BURST);
 	close(in);
 	close(out);
 }
@@ -57,13 +57,13 @@ leaves_rest(int workers)
 	require_burst(&pair, pair.b);
 
 	come_to_rest(&pair);
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, 4000000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 4000000));
 	/* The frames would also arrive if UDP got stuck. */
 	ATF_CHECK(!host_log_has(pair.a, "frames go by TCP"));
 
 	come_to_rest(&pair);
 	net_run(pair.a->ns, "ip link delete weave-tap");
-	NET_WAIT(10, host_log_has(pair.a, "weave-tap was removed"));
+	NET_WAIT(host_log_has(pair.a, "weave-tap was removed"));
 	pair_require(&pair);
 	net_check(pair.net);
 }

@@ -125,11 +125,10 @@ TEST(others)
 	for (i = 0; i < 3; i++) {
 		ATF_REQUIRE((old = host_process(pair.a, names[i])) > 0);
 		kill(old, SIGKILL);
-		NET_WAIT(10,
-		    host_process(pair.a, names[i]) != old &&
-			host_process(pair.a, names[i]) > 0);
+		NET_WAIT(host_process(pair.a, names[i]) != old &&
+		    host_process(pair.a, names[i]) > 0);
 	}
-	NET_WAIT(10, host_connected(pair.a, pair.b));
+	NET_WAIT(host_connected(pair.a, pair.b));
 	ATF_CHECK_EQ(engine, host_process(pair.a, "engine"));
 	pair_require(&pair);
 	net_check(pair.net);
@@ -141,7 +140,7 @@ crash_gone(const pid_t *pids, size_t n)
 	size_t i;
 
 	for (i = 0; i < n; i++)
-		NET_WAIT(5, !process_alive(pids[i]));
+		NET_WAIT(!process_alive(pids[i]));
 }
 
 TEST(parent)
@@ -196,8 +195,8 @@ delete_tap(bool reload)
 	net_run(pair.a->ns, "ip link delete weave-tap");
 	if (reload)
 		kill(pair.a->pid, SIGHUP);
-	NET_WAIT(10, net_try(pair.a->ns, "ip link show weave-tap") == 0);
-	NET_WAIT(10, host_connected(pair.a, pair.b));
+	NET_WAIT(net_try(pair.a->ns, "ip link show weave-tap") == 0);
+	NET_WAIT(host_connected(pair.a, pair.b));
 	pair_require(&pair);
 	ATF_CHECK(
 	    host_log_has(pair.a, "weave-tap was removed; creating it again"));
@@ -231,7 +230,7 @@ crash_verdict(bool of_engine, int signal)
 		if (of_engine) {
 			ATF_REQUIRE((pid = host_process(host, "engine")) > 0);
 			kill(pid, signal);
-			NET_WAIT(20, host_log_has(host, "killed by signal"));
+			NET_WAIT(host_log_has(host, "killed by signal"));
 		} else
 			host_kill(host, signal);
 		exit(0);

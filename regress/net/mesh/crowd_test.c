@@ -124,7 +124,7 @@ crowd(bool one_address)
 	ATF_CHECK_EQ(0, refused[KX3_FAILURES]);
 	ATF_CHECK_EQ(0, refused[KX3_PASSWORD]);
 	ATF_CHECK(one_address || turned_away == 0);
-	NET_WAIT(30, host_connections(hub, "pending", NULL) == PEERS);
+	NET_WAIT(host_connections(hub, "pending", NULL) == PEERS);
 	for (unsigned i = 0; i < PEERS; i++)
 		member_leave(&peers[i].member);
 }

@@ -25,8 +25,8 @@ mesh5_forms(enum net_cipher cipher)
 		host_start(&net->hosts[i]);
 	for (i = 0; i < HOSTS; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 

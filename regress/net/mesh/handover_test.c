@@ -87,8 +87,8 @@ parent_of(const struct host *host)
 static void
 require_runs(struct host *host)
 {
-	NET_WAIT(20, is(host, "active"));
-	NET_WAIT(20, host_log_has(host, "fully established"));
+	NET_WAIT(is(host, "active"));
+	NET_WAIT(host_log_has(host, "fully established"));
 	pair_require(&pair);
 	ATF_REQUIRE_EQ(-1, host_ended(host));
 }
@@ -111,7 +111,7 @@ upgrade_with(enum net_cipher cipher)
 	ATF_CHECK(!host_log_has(new, "stopping"));
 	pair_require(&pair);
 	kill(new->pid, SIGHUP);
-	NET_WAIT(20, host_log_has(new, "configuration reloaded"));
+	NET_WAIT(host_log_has(new, "configuration reloaded"));
 	old = new;
 	new = another("third");
 	take_over();
@@ -134,17 +134,17 @@ TEST(wrong_configuration)
 	begin(NET_PLAIN);
 	host_option(new, "ipalloc-range", "10.77.0.0/16");
 	host_launch(new);
-	NET_WAIT(20, host_ended(new) == 1);
+	NET_WAIT(host_ended(new) == 1);
 	ATF_CHECK(host_log_has(new, "weaved: "));
 	new = another("unreachable");
 	host_option(new, "listen", "10.77.0.99");
 	host_launch(new);
-	NET_WAIT(20, host_ended(new) == 1);
+	NET_WAIT(host_ended(new) == 1);
 	new = another("long");
 	host_option(new, "control-socket", "%s/%0*d", new->directory,
 	    100 - (int)strlen(new->directory), 0);
 	host_launch(new);
-	NET_WAIT(20, host_log_has(new, "too long for a hand-over"));
+	NET_WAIT(host_log_has(new, "too long for a hand-over"));
 	ATF_CHECK(!host_log_has(old, "stepping aside"));
 	require_runs(old);
 }
@@ -155,11 +155,11 @@ TEST(crashes)
 	begin(NET_PLAIN);
 	take_over();
 	kill(parent_of(new), SIGKILL);
-	NET_WAIT(20, host_ended(new) == 1);
+	NET_WAIT(host_ended(new) == 1);
 	ATF_CHECK(!host_log_has(new, "gives the host back"));
 	require_runs(old);
 	host_launch(new);
-	NET_WAIT(20, host_log_has(new, "does not take over again"));
+	NET_WAIT(host_log_has(new, "does not take over again"));
 	ATF_CHECK(is(new, "failed"));
 	require_runs(old);
 	host_stop(old);
@@ -169,7 +169,7 @@ TEST(crashes)
 static void
 require_given_back(void)
 {
-	NET_WAIT(20, host_ended(new) == 1);
+	NET_WAIT(host_ended(new) == 1);
 	ATF_CHECK(host_log_has(new, "gives the host back"));
 	require_runs(old);
 }
@@ -210,7 +210,7 @@ TEST(api_unreadable)
 	host_option(new, "ipalloc-range", "10.32.0.0/12");
 	kubeapi_set_token(api, "another", false);
 	take_over();
-	NET_WAIT(80, host_log_has(new, "gives the host back"));
+	NET_WAIT_LONG(80, host_log_has(new, "gives the host back"));
 	require_given_back();
 }
 
@@ -248,13 +248,13 @@ TEST(requests)
 	close(send_byte(KEEPER_ASK, 0));
 	kill(old->pid, SIGCONT);
 	fd = send_byte(KEEPER_ASK, 65534);
-	NET_WAIT(20, is_closed(fd));
+	NET_WAIT(is_closed(fd));
 	fd = send_byte('?', 0);
-	NET_WAIT(20, is_closed(fd));
+	NET_WAIT(is_closed(fd));
 	ATF_CHECK(!host_log_has(old, "stepping aside"));
 	/* This one asks, but never takes the lock. */
 	fd = send_byte(KEEPER_ASK, 0);
-	NET_WAIT(20, host_log_has(old, "runs again"));
+	NET_WAIT(host_log_has(old, "runs again"));
 	require_runs(old);
 }
 
@@ -268,11 +268,11 @@ TEST(restarts_aside)
 	take_over();
 	host_stop(old);
 	host_launch(old);
-	NET_WAIT(20, process_children(old->pid, children) == 1);
+	NET_WAIT(process_children(old->pid, children) == 1);
 	ATF_CHECK(is(old, "aside"));
 	/* The old keeper gets the lock, so this one must ask again. */
 	fd = send_byte(KEEPER_ASK, 0);
-	NET_WAIT(20, is_closed(fd));
+	NET_WAIT(is_closed(fd));
 	require_runs(old);
 }
 
@@ -321,10 +321,9 @@ kill_at_each_step(bool kill_old, bool kill_keeper)
 			old = new;
 			continue;
 		}
-		NET_WAIT(20, host_ended(new) != -1);
-		NET_WAIT(20,
-		    is(old, "active") && pod_pings(pair.x, pair.y, 100) &&
-			is(old, "active"));
+		NET_WAIT(host_ended(new) != -1);
+		NET_WAIT(is(old, "active") && pod_pings(pair.x, pair.y, 100) &&
+		    is(old, "active"));
 		ATF_REQUIRE_EQ(-1, host_ended(old));
 	}
 	net_check(pair.net);
@@ -348,7 +347,7 @@ TEST(after_release)
 	host_start_release(old, "cbfe96fc");
 	pair_require(&pair);
 	host_launch(new);
-	NET_WAIT(20, is(new, "waiting"));
+	NET_WAIT(is(new, "waiting"));
 	pair_require(&pair);
 	host_stop(old);
 	require_runs(new);

@@ -22,12 +22,12 @@ TEST(heals)
 	net_pod(a, 1376);
 	net_pod(b, 1376);
 	net_pod(c, 1376);
-	NET_WAIT(40, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 
 	net_cut(a, b);
 	net_cut(a, c);
-	NET_WAIT(10, !pod_pings(&net->pods[0], &net->pods[1], 56));
+	NET_WAIT(!pod_pings(&net->pods[0], &net->pods[1], 56));
 	/*
 	 * The connections would end after a minute of silence;
 	 * unit/engine/connection/ended_test tests that. To save time, ss ends
@@ -36,12 +36,12 @@ TEST(heals)
 	net_try(a->ns, "ss -K state established sport = :%d", NET_PORT);
 	net_try(b->ns, "ss -K state established dst %s", a->address);
 	net_try(c->ns, "ss -K state established dst %s", a->address);
-	NET_WAIT(100, host_connections(a, "established", NULL) == 0);
-	NET_WAIT(30, host_connections(b, "established", NULL) == 1);
-	NET_WAIT(10, pod_pings(&net->pods[1], &net->pods[2], 56));
+	NET_WAIT_LONG(100, host_connections(a, "established", NULL) == 0);
+	NET_WAIT(host_connections(b, "established", NULL) == 1);
+	NET_WAIT(pod_pings(&net->pods[1], &net->pods[2], 56));
 
 	net_heal(net);
-	NET_WAIT(120, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }

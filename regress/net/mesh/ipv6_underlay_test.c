@@ -29,7 +29,7 @@ TEST(alone)
 	host_option(pair.a, "metrics", "[::]:6782");
 	pair_start(&pair, PAIR_MTU);
 	pair_require(&pair);
-	NET_WAIT(20, shows(pair.b, "status connections", "mtu=1394"));
+	NET_WAIT(shows(pair.b, "status connections", "mtu=1394"));
 	ATF_CHECK(strstr(out, "[fd77::1]:6783") != NULL);
 	ATF_CHECK_EQ(0, host_ctl(pair.b, out, sizeof(out), "doctor fd77::1"));
 	ATF_CHECK_MSG(strstr(out, "fd77::1 answers a ping") != NULL, "%s", out);
@@ -39,9 +39,8 @@ TEST(alone)
 	    200, web_get(pair.a, "127.0.0.1:6782", "/metrics")->status);
 
 	net_set_mtu(pair.net, 1280);
-	NET_WAIT(20,
-	    pod_exchanges_tcp(pair.x, pair.y, 100000) &&
-		shows(pair.a, "status connections", "mtu=1174"));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 100000) &&
+	    shows(pair.a, "status connections", "mtu=1174"));
 	net_check(pair.net);
 }
 
@@ -52,7 +51,7 @@ TEST(plain)
 
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
 	ATF_CHECK_EQ(-1, web_connect(pair.b, "[fd77::1]:6783"));
 	host_stop(pair.a);
 	host_stop(pair.b);
@@ -81,7 +80,7 @@ TEST(trusted)
 	ATF_CHECK(shows(pair.b, "status", "10.0.0.0/8, fd77::/64"));
 	ATF_CHECK(shows(pair.b, "compliance", "10.0.0.0/8, fd77::/64"));
 	ATF_CHECK(shows(pair.b, "status connections", "unencrypted"));
-	NET_WAIT(20, host_connected(four, pair.a));
+	NET_WAIT(host_connected(four, pair.a));
 	ATF_CHECK(!shows(four, "status connections", "unencrypted"));
 }
 
@@ -105,10 +104,10 @@ TEST(mixed)
 		host_start(&net->hosts[i]);
 		net_pod(&net->hosts[i], PAIR_MTU);
 	}
-	NET_WAIT(30, host_connected(late, six) && host_connected(late, four));
-	NET_WAIT(30, net_pings_all(net));
-	NET_WAIT(30, host_log_has(six, "no common address family"));
-	NET_WAIT(30, !shows(six, "status connections", "10.77."));
+	NET_WAIT(host_connected(late, six) && host_connected(late, four));
+	NET_WAIT(net_pings_all(net));
+	NET_WAIT(host_log_has(six, "no common address family"));
+	NET_WAIT(!shows(six, "status connections", "10.77."));
 	ATF_CHECK_EQ_MSG(0,
 	    host_ctl(six, out, sizeof(out), "doctor 5a:00:00:00:00:02"), "%s",
 	    out);
@@ -116,9 +115,8 @@ TEST(mixed)
 
 	ATF_REQUIRE_EQ(
 	    0, host_ctl(late, out, sizeof(out), "connect 10.77.0.1"));
-	NET_WAIT(30,
-	    shows(late, "status connections", "10.77.0.1:6783") &&
-		strstr(out, "[fd77::1]") == NULL && host_connected(late, both));
+	NET_WAIT(shows(late, "status connections", "10.77.0.1:6783") &&
+	    strstr(out, "[fd77::1]") == NULL && host_connected(late, both));
 	net_check(net);
 }
 
@@ -132,7 +130,7 @@ TEST(same_name)
 	host_option(copy, "name", "%s", pair.b->name);
 	host_peer(copy, pair.a->address);
 	host_start(copy);
-	NET_WAIT(20, host_doctor_says(copy, "fd77::2 and fd77::3"));
+	NET_WAIT(host_doctor_says(copy, "fd77::2 and fd77::3"));
 }
 
 /* A router of Weave Net accepts TCP by IPv6, but could not use it. */
@@ -151,7 +149,7 @@ TEST(router)
 	host_peer(host, "fd77::1");
 	host_start(router);
 	host_start(host);
-	NET_WAIT(30, host_has_cause(host, CAUSE_ROUTER_IPV6));
+	NET_WAIT(host_has_cause(host, CAUSE_ROUTER_IPV6));
 	ATF_CHECK(!host_log_has(host, "connection added"));
 }
 
@@ -170,6 +168,6 @@ TEST(no_kernel_support)
 	host_peer(pair.b, "fd77::1");
 	pair_start(&pair, PAIR_MTU);
 	pair_require(&pair);
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_LISTEN_FAMILY));
 	net_run(pair.a->ns, "ss -Hltn | grep -q 0.0.0.0:6783");
 }

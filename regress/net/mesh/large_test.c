@@ -174,12 +174,12 @@ large_start(struct net *net, size_t hosts, bool full)
 
 	large_detach(first);
 	host_start(first);
-	NET_WAIT(30, (engine = host_process(first, "engine")) > 0);
+	NET_WAIT((engine = host_process(first, "engine")) > 0);
 	alone = large_resident(first);
 	while (net->nhosts < hosts)
 		host_start(large_host(net, full));
 	for (size_t i = 0; i < (full ? hosts : 1); i++)
-		NET_WAIT(900,
+		NET_WAIT_LONG(900,
 		    host_connections(&net->hosts[i], "established", NULL) ==
 			hosts - 1);
 	printf("formed after %" PRIu64 " ms\n", net_now() - start);
@@ -198,7 +198,7 @@ large_check(bool full)
 	max = alone + (RESIDENT_MAX - alone) * (hosts - 1) / (HOSTS_FULL - 1);
 	net_pod(first, 1376);
 	net_pod(&net->hosts[hosts - 1], 1376);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	ATF_CHECK(process_fits(large_resident(first), max));
 	if (getenv("SOAK_HOSTS") != NULL) {
 		large_idle(first, hosts - 1);

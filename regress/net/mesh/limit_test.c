@@ -24,18 +24,18 @@ TEST(one)
 	host_peer(c, a->address);
 	host_start(a);
 	host_start(b);
-	NET_WAIT(20, host_connected(a, b) && host_connected(b, a));
+	NET_WAIT(host_connected(a, b) && host_connected(b, a));
 	host_start(c);
-	NET_WAIT(20, host_has_cause(a, CAUSE_LIMIT));
-	NET_WAIT(20, host_doctor_says(a, "(1)"));
-	NET_WAIT(20, host_doctor_says(c, "1 at the peer"));
+	NET_WAIT(host_has_cause(a, CAUSE_LIMIT));
+	NET_WAIT(host_doctor_says(a, "(1)"));
+	NET_WAIT(host_doctor_says(c, "1 at the peer"));
 	ATF_CHECK(host_connected(a, b));
 	ATF_CHECK(!host_connected(c, a));
 	host_stop(b);
-	NET_WAIT(90, host_connected(a, c) && host_connected(c, a));
+	NET_WAIT_LONG(90, host_connected(a, c) && host_connected(c, a));
 	net_pod(a, 1376);
 	net_pod(c, 1376);
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -57,11 +57,11 @@ TEST(relayed)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 		if (i == 2)
-			NET_WAIT(20, net_full_mesh(net));
+			NET_WAIT(net_full_mesh(net));
 	}
 	for (size_t i = 0; i < 4; i++)
 		net_pod(&net->hosts[i], 1376);
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	for (size_t i = 0; i < 4; i++) {
 		ATF_CHECK_EQ(0,
 		    host_ctl(&net->hosts[i], output, sizeof(output), "status"));

@@ -30,11 +30,10 @@ line_relays(enum net_cipher cipher)
 	struct net *net = line_new(cipher);
 	struct pod *first = &net->pods[0], *last = &net->pods[2];
 
-	NET_WAIT(
-	    30, host_connections(&net->hosts[1], "established", NULL) == 2);
-	NET_WAIT(30, net_pings_all(net));
-	NET_WAIT(30, pod_exchanges_tcp(first, last, 500000));
-	NET_WAIT(30, pod_pings_df(first, last, 1300));
+	NET_WAIT(host_connections(&net->hosts[1], "established", NULL) == 2);
+	NET_WAIT(net_pings_all(net));
+	NET_WAIT(pod_exchanges_tcp(first, last, 500000));
+	NET_WAIT(pod_pings_df(first, last, 1300));
 	ATF_CHECK_EQ(20, pod_broadcasts(first, last, 20));
 	ATF_CHECK_EQ(20, pod_broadcasts(first, &net->pods[1], 20));
 	ATF_CHECK_EQ(20, pod_broadcasts(&net->pods[1], last, 20));

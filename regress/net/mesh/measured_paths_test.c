@@ -34,7 +34,7 @@ talk(struct host *a, struct host *b, const char *kind)
 {
 	sites_start();
 	sites_talk(a, b);
-	NET_WAIT(60, sites_path_is(a, b, kind));
+	NET_WAIT(sites_path_is(a, b, kind));
 }
 
 static struct site_path
@@ -98,9 +98,9 @@ TEST(other_vpn)
 	vpn->delay = 5;
 	b->shape->delay = 150;
 	begun = net_now();
-	NET_WAIT(90, sends_to(a->host, b->host, "100.64.0.3:"));
+	NET_WAIT_LONG(90, sends_to(a->host, b->host, "100.64.0.3:"));
 	require_minute(begun);
-	NET_WAIT(30, path(a->host, b->host).mtu == 1280 - 86);
+	NET_WAIT(path(a->host, b->host).mtu == 1280 - 86);
 }
 
 /* The failed uplink is that of the end that dialled, or of the other one. */
@@ -117,19 +117,19 @@ uplink_returns(enum access peer_access)
 	if (peer_access != ACCESS_PUBLIC)
 		a = dialling(relay, peer_access)->host;
 	talk(a, b, "direct");
-	NET_WAIT(60, sends_to(a, b, "10.78.2.2:"));
+	NET_WAIT(sends_to(a, b, "10.78.2.2:"));
 	usual->faults[0] = FAULT_DEAD;
 	sites_apply();
-	NET_WAIT(60, sends_to(a, b, "10.78.3.2:"));
+	NET_WAIT(sends_to(a, b, "10.78.3.2:"));
 	usual->faults[0] = 0;
 	sites_apply();
 	begun = net_now();
 	sites_forgive(b, a);
-	NET_WAIT(90, sends_to(a, b, "10.78.2.2:"));
+	NET_WAIT_LONG(90, sends_to(a, b, "10.78.2.2:"));
 	require_minute(begun);
 	ATF_CHECK(sites_silence(b, a) < 2000 * (uint64_t)net_slowness());
 	bytes = sites_bytes(spare);
-	NET_WAIT(30, pod_exchanges_tcp(sites_pod(a), sites_pod(b), 500000));
+	NET_WAIT(pod_exchanges_tcp(sites_pod(a), sites_pod(b), 500000));
 	ATF_CHECK(sites_bytes(spare) - bytes < 50000);
 }
 
@@ -158,21 +158,20 @@ relay_is_faster(bool connected)
 	if (connected)
 		host_peer(a, "100.64.0.3");
 	talk(a, b, "sealed");
-	NET_WAIT(60,
-	    path(a, b).cause == CAUSE_PATH_SLOW &&
-		path(b, a).cause == CAUSE_PATH_SLOW && sites_delay(a, b) < 75 &&
-		sites_delay(b, a) < 75);
+	NET_WAIT(path(a, b).cause == CAUSE_PATH_SLOW &&
+	    path(b, a).cause == CAUSE_PATH_SLOW && sites_delay(a, b) < 75 &&
+	    sites_delay(b, a) < 75);
 	ATF_CHECK_EQ(connected, host_connected(a, b));
-	NET_WAIT(30, pod_exchanges_tcp(sites_pod(a), sites_pod(b), 100000));
+	NET_WAIT(pod_exchanges_tcp(sites_pod(a), sites_pod(b), 100000));
 	if (connected) {
 		relay->faults[0] = FAULT_DEAD;
 		sites_apply();
 		sites_forgive(a, b);
-		NET_WAIT(30, sites_delay(a, b) >= 150);
+		NET_WAIT(sites_delay(a, b) >= 150);
 		ATF_CHECK(sites_silence(a, b) < 10000);
 	} else
 		vpn->delay = 0;
-	NET_WAIT(60, sites_path_is(a, b, "direct"));
+	NET_WAIT(sites_path_is(a, b, "direct"));
 }
 
 TEST(relay_beats_shortcut)
@@ -205,11 +204,10 @@ TEST(second_relay)
 	sites_vpn_up(b->host, true);
 	host_peer(b->host, "100.64.0.2");
 	talk(a->host, b->host, "sealed");
-	NET_WAIT(60,
-	    path(a->host, b->host).cause == CAUSE_PATH_SLOW &&
-		path(b->host, a->host).cause == CAUSE_PATH_SLOW &&
-		sites_delay(a->host, b->host) < 75 &&
-		sites_delay(b->host, a->host) < 75);
+	NET_WAIT(path(a->host, b->host).cause == CAUSE_PATH_SLOW &&
+	    path(b->host, a->host).cause == CAUSE_PATH_SLOW &&
+	    sites_delay(a->host, b->host) < 75 &&
+	    sites_delay(b->host, a->host) < 75);
 }
 
 /* The round trip in the status follows a direct and a sealed path. */
@@ -222,13 +220,11 @@ TEST(round_trip)
 	b = dialling(relay, ACCESS_RANDOM);
 	talk(a->host, b->host, "sealed");
 	b->shape->delay = 100;
-	NET_WAIT(60,
-	    figure(a->host, b->host, "RoundTripMicroseconds") > 100000 &&
-		figure(relay->host, b->host, "RoundTripMicroseconds") > 100000);
+	NET_WAIT(figure(a->host, b->host, "RoundTripMicroseconds") > 100000 &&
+	    figure(relay->host, b->host, "RoundTripMicroseconds") > 100000);
 	b->shape->loss = 20;
-	NET_WAIT(60,
-	    figure(a->host, b->host, "LossPerThousand") > 0 &&
-		figure(relay->host, b->host, "LossPerThousand") > 0);
+	NET_WAIT(figure(a->host, b->host, "LossPerThousand") > 0 &&
+	    figure(relay->host, b->host, "LossPerThousand") > 0);
 }
 
 /* Three hosts behind NAT go off, and the public host does not look for them. */
@@ -249,7 +245,7 @@ TEST(no_scan)
 	for (size_t i = 1; i <= 3; i++)
 		sites->uplinks[i].faults[0] = FAULT_DEAD;
 	sites_apply();
-	NET_WAIT(60,
+	NET_WAIT(
 	    net_try(public->host->ns,
 		"nft list counter ip s nat | grep -q 'packets [5-9]'") == 0);
 	net_run(
@@ -267,7 +263,7 @@ idle(enum net_cipher cipher)
 	public = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
 	dialling(public, ACCESS_PUBLIC);
 	sites_start();
-	NET_WAIT(60, net_full_mesh(sites->net));
+	NET_WAIT(net_full_mesh(sites->net));
 	for (begun = net_now(); net_now() < begun + 150000;)
 		net_pause_since(begun);
 	bytes = sites_bytes(public);

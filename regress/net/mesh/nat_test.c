@@ -71,7 +71,7 @@ TEST(behind)
 
 	nat_between(&pair);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(30, pod_exchanges_tcp(pair.x, pair.y, 500000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 500000));
 	net_check(pair.net);
 }
 
@@ -93,17 +93,17 @@ TEST(moves)
 	net_run(router,
 	    "cd " NAT_SYSCTL " && echo 1 >nf_conntrack_udp_timeout"
 	    " && echo 1 >nf_conntrack_udp_timeout_stream");
-	NET_WAIT(60, !nat_knows(pair.net, router, " udp ", "dst=10.77.0.200 "));
+	NET_WAIT(!nat_knows(pair.net, router, " udp ", "dst=10.77.0.200 "));
 	net_run(router,
 	    "cd " NAT_SYSCTL " && echo 60 >nf_conntrack_udp_timeout"
 	    " && echo 60 >nf_conntrack_udp_timeout_stream");
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 56));
-	NET_WAIT(30, pod_pings(pair.y, pair.x, 56));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
 	/*
 	 * The pods can communicate again, but after an outage weaved shows the
 	 * connection as established only when the peer has answered a few test
 	 * packets. So wait for that.
 	 */
-	NET_WAIT(30, host_connected(pair.a, pair.b));
+	NET_WAIT(host_connected(pair.a, pair.b));
 	net_check(pair.net);
 }

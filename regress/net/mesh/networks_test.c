@@ -632,9 +632,8 @@ examine(size_t a, size_t b)
 {
 	if (!reaches[a][b])
 		return;
-	NET_WAIT(30,
-	    pod_exchanges_tcp(
-		sites_pod(&hosts[a]), sites_pod(&hosts[b]), 20000));
+	NET_WAIT(pod_exchanges_tcp(
+	    sites_pod(&hosts[a]), sites_pod(&hosts[b]), 20000));
 	ATF_REQUIRE_MSG(
 	    doctor_is_right(a, b), "doctor on host%zu: %s", a + 1, out);
 }
@@ -756,11 +755,10 @@ TEST(random)
 		for (size_t b = 0; b < HOSTS; b++)
 			if (a < b)
 				sites_talk(&hosts[a], &hosts[b]);
-	NET_WAIT(30, all_heard());
+	NET_WAIT(all_heard());
 	for (size_t seed_host = 0; seed_host < SEEDS; seed_host++)
-		NET_WAIT(30,
-		    host_connections(&hosts[seed_host], "established", NULL) ==
-			HOSTS - 1);
+		NET_WAIT(host_connections(&hosts[seed_host], "established",
+			     NULL) == HOSTS - 1);
 	watch(length > 0 ? 3 * DWELL : 0);
 	judge_paths(false);
 	while (length > 0 ? seconds() < length : nchanges < 2) {

@@ -80,7 +80,7 @@ flow_wait(struct flow *flow)
 {
 	uint64_t now = net_now();
 
-	NET_WAIT(60, flow->last > now + INTERVAL);
+	NET_WAIT(flow->last > now + INTERVAL);
 }
 
 static struct pair
@@ -129,7 +129,7 @@ TEST(replaced)
 	for (int try = 0; try < TRIES && least >= OUTAGE_MAX; try++) {
 		host_kill(pair.a, SIGTERM);
 		host_ctl(pair.b, output, sizeof(output), "forget 10.77.0.1");
-		NET_WAIT(20, host_connections(pair.b, "retrying", NULL) == 0);
+		NET_WAIT(host_connections(pair.b, "retrying", NULL) == 0);
 		started = net_now();
 		host_launch(pair.a);
 		flow_wait(flow);
@@ -153,10 +153,10 @@ TEST(other_peers)
 	host_start(other);
 	host_kill(pair.a, SIGTERM);
 	host_ctl(pair.b, output, sizeof(output), "forget 10.77.0.1");
-	NET_WAIT(20, host_connections(pair.b, "retrying", NULL) == 0);
+	NET_WAIT(host_connections(pair.b, "retrying", NULL) == 0);
 	host_peer(pair.a, other->address);
 	host_start(pair.a);
-	NET_WAIT(20, host_connected(pair.a, other));
+	NET_WAIT(host_connected(pair.a, other));
 	ATF_CHECK_EQ(1, host_connections(pair.a, "established", NULL));
 	/*
 	 * If the operator removes a direct peer, perhaps to leave that peer's
@@ -212,7 +212,7 @@ script_run(struct host *host, FILE *actions, const char *action)
 	unlink(done);
 	fprintf(actions, "%s\n", action);
 	fflush(actions);
-	NET_WAIT(60, access(done, F_OK) == 0);
+	NET_WAIT(access(done, F_OK) == 0);
 }
 
 TEST(init_script)

@@ -38,7 +38,7 @@ await_path(struct host *a, struct host *b, const char *kind)
 {
 	uint64_t begun = net_now();
 
-	NET_WAIT(60, sites_path_is(a, b, kind));
+	NET_WAIT(sites_path_is(a, b, kind));
 	printf("%s after %u ms\n", kind, (unsigned)(net_now() - begun));
 	ATF_CHECK(net_now() - begun < 2 * BACK_MS * (uint64_t)net_slowness());
 }
@@ -60,7 +60,7 @@ await_datagrams(struct host *a, struct host *b)
 {
 	uint64_t fault = net_now() + 300, silence;
 
-	NET_WAIT(60, sites_heard(a, b) > fault && sites_heard(b, a) > fault);
+	NET_WAIT(sites_heard(a, b) > fault && sites_heard(b, a) > fault);
 	silence = sites_silence(a, b);
 	printf("silent for %u ms\n", (unsigned)silence);
 	ATF_CHECK(silence < BACK_MS * (uint64_t)net_slowness());
@@ -91,11 +91,10 @@ TEST(relay_dies)
 	}
 	talk(hosts[0], hosts[1], "direct");
 	for (size_t i = 0; i < 3; i++)
-		NET_WAIT(
-		    30, host_connections(hosts[i], "established", NULL) == 2);
+		NET_WAIT(host_connections(hosts[i], "established", NULL) == 2);
 	kill_uplink(first);
 	died = net_now();
-	NET_WAIT(30, host_connections(hosts[0], "established", NULL) == 1);
+	NET_WAIT(host_connections(hosts[0], "established", NULL) == 1);
 	await_path(hosts[0], hosts[2], "direct");
 	await_path(hosts[0], hosts[1], "direct");
 	ATF_CHECK(net_now() - died < 2 * BACK_MS * (uint64_t)net_slowness());
@@ -170,9 +169,8 @@ ipv4_dies(const char *release, bool given)
 	if (release != NULL)
 		host_start_release(a->host, release);
 	talk(a->host, b->host, "direct");
-	NET_WAIT(30,
-	    says(a->host, "status connections", "10.78.2.2") &&
-		strstr(out, "fd79") == NULL);
+	NET_WAIT(says(a->host, "status connections", "10.78.2.2") &&
+	    strstr(out, "fd79") == NULL);
 	b->faults[0] = FAULT_DEAD;
 	sites_apply();
 	await_datagrams(a->host, b->host);
@@ -242,7 +240,7 @@ TEST(nested)
 	host_option(between, "discovery", "no");
 	host_peer(a->host, "172.17.0.2");
 	sites_start();
-	NET_WAIT(30, host_connections(a->host, "established", NULL) == 2);
+	NET_WAIT(host_connections(a->host, "established", NULL) == 2);
 	talk(a->host, b->host, "direct");
 }
 
@@ -298,7 +296,7 @@ TEST(one_way)
 	a->faults[1] = 0;
 	sites_apply();
 	await_datagrams(a->host, b->host);
-	NET_WAIT(30, says(a->host, "status connections", "-- [fd79:3::2]"));
+	NET_WAIT(says(a->host, "status connections", "-- [fd79:3::2]"));
 }
 
 /* By IPv4 only TCP passes. */
@@ -312,8 +310,8 @@ TEST(udp_by_ipv6)
 	a->faults[0] = FAULT_UDP;
 	sites_apply();
 	talk(a->host, b->host, "direct");
-	NET_WAIT(30, says(a->host, "status connections", "mtu=1394"));
-	NET_WAIT(30,
+	NET_WAIT(says(a->host, "status connections", "mtu=1394"));
+	NET_WAIT(
 	    pod_exchanges_tcp(sites_pod(a->host), sites_pod(b->host), 200000));
 }
 
@@ -343,9 +341,8 @@ TEST(cloud)
 	    "ip link set p up && "
 	    "ip route add 192.168.1.0/24 via 192.168.1.1 dev p onlink");
 	talk(a->host, b->host, "direct");
-	NET_WAIT(30,
-	    host_log_has(a->host, "to 192.168.2.2:6783") &&
-		host_log_has(b->host, "to 192.168.1.2:6783"));
+	NET_WAIT(host_log_has(a->host, "to 192.168.2.2:6783") &&
+	    host_log_has(b->host, "to 192.168.1.2:6783"));
 
 	net_run(a->gateway, "ip link delete p");
 	await_datagrams(a->host, b->host);
@@ -364,7 +361,7 @@ forwarded_tcp(enum access access)
 	forward(a, "tcp");
 	sites_start();
 	sites_talk(a->host, b->host);
-	NET_WAIT(60, sites_path_is(a->host, b->host, "direct"));
+	NET_WAIT(sites_path_is(a->host, b->host, "direct"));
 }
 
 TEST(forwarded_tcp)
@@ -404,7 +401,7 @@ TEST(only_udp_is_left)
 	a = dialling(relay->address[0], ACCESS_PUBLIC, ACCESS_FIREWALL);
 	b = dialling(relay->address[0], ACCESS_NAT, ACCESS_FIREWALL);
 	talk(a->host, b->host, "direct");
-	NET_WAIT(30, host_connected(a->host, b->host));
+	NET_WAIT(host_connected(a->host, b->host));
 	a->faults[0] = FAULT_DEAD;
 	sites_apply();
 	await_datagrams(a->host, b->host);
@@ -460,12 +457,12 @@ old_relay(struct host *old, const char *protocol, bool probes)
 	host_option(a->host, "protocol", "%s", protocol);
 	host_option(b->host, "protocol", "%s", protocol);
 	talk(a->host, b->host, "direct");
-	NET_WAIT(30, net_pings_all(old->net));
+	NET_WAIT(net_pings_all(old->net));
 	a->faults[0] = probes ? FAULT_DEAD : 0;
 	a->cut = 1u << b->number;
 	sites_apply();
 	await_path(a->host, b->host, "sealed");
-	NET_WAIT(30, net_pings_all(old->net));
+	NET_WAIT(net_pings_all(old->net));
 }
 
 static void

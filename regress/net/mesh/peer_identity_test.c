@@ -19,8 +19,8 @@ TEST(twice)
 	host_option(pair.b, "name", "%s", pair.a->name);
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_NAME));
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_NAME));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_NAME));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_NAME));
 	ATF_CHECK_EQ(0, host_connections(pair.a, "established", NULL));
 	ATF_CHECK_EQ(0, host_connections(pair.b, "established", NULL));
 }
@@ -41,9 +41,9 @@ TEST(copied)
 	host_start(copy);
 	snprintf(
 	    both, sizeof(both), "%s and %s", pair.b->address, copy->address);
-	NET_WAIT(20, host_doctor_says(copy, both));
-	NET_WAIT(20, host_doctor_says(pair.a, both));
-	NET_WAIT(20, host_doctor_says(pair.b, both));
+	NET_WAIT(host_doctor_says(copy, both));
+	NET_WAIT(host_doctor_says(pair.a, both));
+	NET_WAIT(host_doctor_says(pair.b, both));
 	pair_require(&pair);
 	ATF_CHECK_EQ(0, host_connections(copy, "established", NULL));
 	net_check(pair.net);
@@ -125,7 +125,7 @@ TEST(ourself)
 
 	host_peer(pair.a, pair.a->address);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_OURSELF));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_OURSELF));
 	ATF_CHECK_EQ(1, host_connections(pair.a, "established", NULL));
 	net_check(pair.net);
 }
@@ -146,8 +146,8 @@ TEST(by_name)
 	host_peer(pair.a, "localhost");
 	host_peer(pair.a, "nobody.invalid");
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_OURSELF));
-	NET_WAIT(60, host_has_cause(pair.a, CAUSE_LOOKUP));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_OURSELF));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_LOOKUP));
 	ATF_CHECK_EQ(1, host_connections(pair.a, "established", NULL));
 	net_check(pair.net);
 }

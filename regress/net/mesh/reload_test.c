@@ -46,8 +46,8 @@ TEST(bad)
 	ATF_CHECK_MSG(strstr(out, "weaved.conf:2: ") != NULL, "%s", out);
 	net_write_file(reload_file, "discovery: no\nmtu: many\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(10, host_log_has(pair.b, "weaved.conf:2: "));
-	NET_WAIT(10, host_log_has(pair.b, "mtu"));
+	NET_WAIT(host_log_has(pair.b, "weaved.conf:2: "));
+	NET_WAIT(host_log_has(pair.b, "mtu"));
 	ATF_CHECK_EQ(engine, host_process(pair.b, "engine"));
 	ATF_CHECK(host_connected(pair.b, pair.a));
 	ATF_CHECK(pod_pings(pair.x, pair.y, 56));
@@ -63,12 +63,12 @@ TEST(mtu)
 	reload_start(&pair);
 	net_write_file(reload_file, "mtu: 1200\n");
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
-	NET_WAIT(30, !pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
+	NET_WAIT(!pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
 	ATF_CHECK_EQ(1200, pod_path_mtu(pair.y, pair.x));
 	net_write_file(reload_file, "mtu: 1376\n");
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
 	net_run(pair.y->ns, "ip route flush cache");
-	NET_WAIT(30, pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
+	NET_WAIT(pod_pings_df(pair.y, pair.x, PAIR_MTU - 28));
 }
 
 /*
@@ -89,7 +89,7 @@ TEST(again)
 	ATF_REQUIRE_EQ(0, unlink(next));
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
-	NET_WAIT(30, host_log_has(pair.b, "metrics on http"));
+	NET_WAIT(host_log_has(pair.b, "metrics on http"));
 }
 
 /*
@@ -132,10 +132,9 @@ TEST(http_later)
 	few.rlim_cur = few_descriptors(host->pid, 2);
 	ATF_REQUIRE_EQ(0, prlimit(host->pid, RLIMIT_NOFILE, &few, NULL));
 	kill(host->pid, SIGHUP);
-	NET_WAIT(30, host_log_has(host, "cannot start the http process"));
+	NET_WAIT(host_log_has(host, "cannot start the http process"));
 	ATF_REQUIRE_EQ(0, prlimit(host->pid, RLIMIT_NOFILE, &limit, NULL));
-	NET_WAIT(
-	    30, web_get(host, "127.0.0.1:6782", "/metrics")->status == 200);
+	NET_WAIT(web_get(host, "127.0.0.1:6782", "/metrics")->status == 200);
 }
 
 /*
@@ -160,10 +159,9 @@ TEST(http_refused)
 	ATF_REQUIRE_EQ(0, rmdir(EMPTY_ROOT));
 	net_write_file(reload_file, "metrics: 127.0.0.1:6782\n");
 	kill(host->pid, SIGHUP);
-	NET_WAIT(30, host_log_has(host, " error parent: "));
+	NET_WAIT(host_log_has(host, " error parent: "));
 	ATF_REQUIRE_EQ(0, mkdir(EMPTY_ROOT, 0555));
-	NET_WAIT(
-	    30, web_get(host, "127.0.0.1:6782", "/metrics")->status == 200);
+	NET_WAIT(web_get(host, "127.0.0.1:6782", "/metrics")->status == 200);
 }
 
 /*
@@ -262,7 +260,7 @@ TEST(good)
 	net_write_file(reload_file, text);
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
-	NET_WAIT(30, host_connected(pair.b, c));
+	NET_WAIT(host_connected(pair.b, c));
 	ATF_CHECK_EQ(engine, host_process(pair.b, "engine"));
 	ATF_CHECK(host_connected(pair.b, pair.a));
 	ATF_CHECK(host_ctl(pair.b, out, sizeof(out), "status") == 0 &&
@@ -298,8 +296,8 @@ TEST(due)
 		net_write_file(reload_file, files[i].text);
 		for (enum cause c = CAUSE_RESTART_DUE; c <= CAUSE_CONF_BROKEN;
 		     c++)
-			NET_WAIT(10, warns(pair.b, c) == (c == files[i].cause));
+			NET_WAIT(warns(pair.b, c) == (c == files[i].cause));
 	}
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));
-	NET_WAIT(10, !warns(pair.b, CAUSE_RELOAD_DUE));
+	NET_WAIT(!warns(pair.b, CAUSE_RELOAD_DUE));
 }

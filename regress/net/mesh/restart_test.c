@@ -46,7 +46,7 @@ restart_with(int how)
 	host_kill(pair.a, how);
 	host_start(pair.a);
 	pair_require(&pair);
-	NET_WAIT(20, pod_exchanges_tcp(pair.x, pair.y, 500000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 500000));
 	net_check(pair.net);
 }
 
@@ -117,7 +117,7 @@ TEST(rolled_out)
 
 	pair_start(&pair, PAIR_MTU);
 	z = net_pod(pair.b, PAIR_MTU);
-	NET_WAIT(20, pod_pings(pair.x, z, 56));
+	NET_WAIT(pod_pings(pair.x, z, 56));
 	far = stream_new(pair.x, pair.y);
 	near = stream_new(pair.y, z);
 	stream_require(&far);
@@ -129,7 +129,7 @@ TEST(rolled_out)
 		host_start(hosts[i]);
 		stream_require(&near);
 		stream_require(&far);
-		NET_WAIT(20, net_pings_all(pair.net));
+		NET_WAIT(net_pings_all(pair.net));
 	}
 	net_check(pair.net);
 	close(far.from);
@@ -186,7 +186,7 @@ TEST(stretched_key)
 	ATF_CHECK_EQ(0, access(path, F_OK));
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(pair.b, output, sizeof(output), "reset"), "%s", output);
-	NET_WAIT(20, host_ended(pair.b) == 0);
+	NET_WAIT(host_ended(pair.b) == 0);
 	ATF_CHECK_EQ(-1, access(path, F_OK));
 	net_check(pair.net);
 }

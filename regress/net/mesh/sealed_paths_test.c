@@ -160,7 +160,7 @@ start(void)
 		net_pod(&net->hosts[i], PAIR_MTU);
 	}
 	for (size_t i = 1; i < net->nhosts; i++)
-		NET_WAIT(30, pod_pings(&net->pods[i], &net->pods[0], 56));
+		NET_WAIT(pod_pings(&net->pods[i], &net->pods[0], 56));
 }
 
 static struct pod *
@@ -214,10 +214,9 @@ relay_reads(struct host *from, struct host *to)
 	for (int i = 0; i < 3; i++) {
 		arc4random_buf(data, sizeof(data));
 		traffic_drain(receiver.fd);
-		NET_WAIT(30,
-		    sendto(sender, data, sizeof(data), 0,
-			(struct sockaddr *)&sin, sizeof(sin)) > 0 &&
-			poll(&receiver, 1, 500) == 1);
+		NET_WAIT(sendto(sender, data, sizeof(data), 0,
+			     (struct sockaddr *)&sin, sizeof(sin)) > 0 &&
+		    poll(&receiver, 1, 500) == 1);
 		kill(engine, SIGSTOP);
 		found += process_memory_has(engine, data + 900, 32);
 		kill(engine, SIGCONT);
@@ -233,10 +232,10 @@ require_direct(struct host *a, struct host *b)
 {
 	pid_t engine = host_process(relay, "engine");
 
-	NET_WAIT(60, path_is(a, b, "direct", CAUSE_NONE));
-	NET_WAIT(60, path_is(b, a, "direct", CAUSE_NONE));
+	NET_WAIT(path_is(a, b, "direct", CAUSE_NONE));
+	NET_WAIT(path_is(b, a, "direct", CAUSE_NONE));
 	kill(engine, SIGSTOP);
-	NET_WAIT(10, pod_pings(pod_of(a), pod_of(b), PAIR_MTU - 28));
+	NET_WAIT(pod_pings(pod_of(a), pod_of(b), PAIR_MTU - 28));
 	kill(engine, SIGCONT);
 }
 
@@ -254,12 +253,12 @@ punch_and_cut(void)
 	ATF_CHECK(says(a, "status connections", "-- 192.168.2.3:6783 "));
 	ATF_CHECK_MSG(
 	    host_ctl(a, out, sizeof(out), "doctor host4") == 0, "%s", out);
-	NET_WAIT(30, pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
 
 	net_run(middle,
 	    "nft 'table ip c { chain f { type filter hook forward priority 0; "
 	    "iifname l2 oifname l3 drop; }; }'");
-	NET_WAIT(30, path_is(a, b, "sealed", CAUSE_PATH_BROKEN));
+	NET_WAIT(path_is(a, b, "sealed", CAUSE_PATH_BROKEN));
 	ATF_CHECK(!relay_reads(a, b));
 	net_check(net);
 }
@@ -292,12 +291,11 @@ TEST(sealed)
 	    "nft 'table ip c { chain f { type filter hook forward priority 0; "
 	    "iifname != out oifname != out meta l4proto udp counter; }; }'");
 	start();
-	NET_WAIT(30, pod_pings(pod_of(a), pod_of(b), 56));
-	NET_WAIT(30,
-	    (lost += !pod_pings(pod_of(a), pod_of(b), 1000)) > 0 ||
-		path_is(a, b, "sealed", CAUSE_PATH_NAT_HERE));
+	NET_WAIT(pod_pings(pod_of(a), pod_of(b), 56));
+	NET_WAIT((lost += !pod_pings(pod_of(a), pod_of(b), 1000)) > 0 ||
+	    path_is(a, b, "sealed", CAUSE_PATH_NAT_HERE));
 	ATF_REQUIRE_EQ(0, lost);
-	NET_WAIT(30, path_is(b, a, "sealed", CAUSE_PATH_NAT_THERE));
+	NET_WAIT(path_is(b, a, "sealed", CAUSE_PATH_NAT_THERE));
 	net_run(middle,
 	    "test $(nft list chain ip c f | grep -o 'packets [0-9]*' | "
 	    "cut -d' ' -f2) -le 14");
@@ -305,16 +303,15 @@ TEST(sealed)
 	ATF_CHECK(!relay_reads(a, b));
 	ATF_CHECK(pod_pings_df(pod_of(a), pod_of(b), SEALED_MTU - 28));
 	ATF_CHECK(pod_pings(pod_of(a), pod_of(b), 8000));
-	NET_WAIT(30, pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
 	ATF_CHECK(says(a, "doctor host3", cause_words(CAUSE_PATH_NAT_HERE)));
 	ATF_CHECK(says(a, "status mesh", "host3  sealed through host1"));
 	ATF_CHECK(says(a, "compliance", "1 more hosts are encrypted from end"));
 
 	kill(host_process(b, "engine"), SIGKILL);
-	NET_WAIT(30, host_log_has(relay, "connection deleted"));
-	NET_WAIT(30,
-	    path_is(b, a, "sealed", CAUSE_PATH_TRYING) ||
-		path_is(b, a, "sealed", CAUSE_PATH_NAT_THERE));
+	NET_WAIT(host_log_has(relay, "connection deleted"));
+	NET_WAIT(path_is(b, a, "sealed", CAUSE_PATH_TRYING) ||
+	    path_is(b, a, "sealed", CAUSE_PATH_NAT_THERE));
 	ATF_CHECK(!relay_reads(a, b));
 }
 
@@ -328,10 +325,10 @@ TEST(bad_line)
 	c = behind(make_nat(4, "random", false), 4);
 	start();
 	/* If the ladder loses a packet, the next attempt may take 35 s. */
-	NET_WAIT(120, path_is(a, b, "direct", CAUSE_NONE));
-	NET_WAIT(60, path_is(a, c, "sealed", CAUSE_PATH_NAT_THERE));
-	NET_WAIT(60, pod_exchanges_tcp(pod_of(a), pod_of(b), 20000));
-	NET_WAIT(60, pod_exchanges_tcp(pod_of(a), pod_of(c), 20000));
+	NET_WAIT_LONG(120, path_is(a, b, "direct", CAUSE_NONE));
+	NET_WAIT(path_is(a, c, "sealed", CAUSE_PATH_NAT_THERE));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 20000));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(c), 20000));
 	ATF_CHECK(!relay_reads(a, c));
 }
 
@@ -349,22 +346,22 @@ TEST(by_tcp)
 	b = behind(make_nat(3, "", false), 3);
 	net_run(nat, "%s", block);
 	start();
-	NET_WAIT(30, path_is(a, relay, "tcp", CAUSE_PATH_UDP));
-	NET_WAIT(30, pod_exchanges_tcp(pod_of(a), pod_of(relay), 500000));
+	NET_WAIT(path_is(a, relay, "tcp", CAUSE_PATH_UDP));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(relay), 500000));
 	ATF_CHECK(says(a, "status", "go by TCP"));
 	ATF_CHECK(says(a, "status connections", ", by TCP"));
 	ATF_CHECK(host_doctor_says(a, "UDP packets do not pass"));
-	NET_WAIT(30, path_is(a, b, "sealed", CAUSE_PATH_BLOCKED));
-	NET_WAIT(30, pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
+	NET_WAIT(path_is(a, b, "sealed", CAUSE_PATH_BLOCKED));
+	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
 	ATF_CHECK(!relay_reads(a, b));
 
 	net_run(nat, "nft delete table ip b");
-	NET_WAIT(30, path_is(a, relay, "direct", CAUSE_NONE));
+	NET_WAIT(path_is(a, relay, "direct", CAUSE_NONE));
 	ATF_CHECK(!says(a, "status", "go by TCP"));
 
 	net_run(nat, "%s", block);
-	NET_WAIT(30, path_is(a, relay, "tcp", CAUSE_PATH_UDP));
-	NET_WAIT(30, pod_pings(pod_of(b), pod_of(a), 56));
+	NET_WAIT(path_is(a, relay, "tcp", CAUSE_PATH_UDP));
+	NET_WAIT(pod_pings(pod_of(b), pod_of(a), 56));
 	ATF_CHECK(!host_log_has(a, "connection deleted"));
 	net_check(net);
 }
@@ -390,7 +387,7 @@ TEST(ipv6_firewalls)
 	}
 	start();
 	require_direct(&net->hosts[1], &net->hosts[2]);
-	NET_WAIT(30,
+	NET_WAIT(
 	    says(&net->hosts[1], "status connections", "(host3) mtu=1394\n"));
 	ATF_CHECK(strstr(out, "-- [fd77::3]:6783 ") != NULL);
 }
@@ -404,14 +401,14 @@ TEST(rotation)
 	a = behind(make_nat(2, "random", false), 2);
 	b = behind(make_nat(3, "random", false), 3);
 	start();
-	NET_WAIT(30, says(a, "status peers", b->name));
+	NET_WAIT(says(a, "status peers", b->name));
 	ATF_REQUIRE_MSG(host_ctl(a, out, sizeof(out),
 			    "rotate-key --mesh --force --generate") == 0,
 	    "%s", out);
 	net_run(b->ns,
 	    "cmp %s/password %s/password && ! grep -q '%s' %s/password",
 	    a->directory, b->directory, NET_PASSWORD, b->directory);
-	NET_WAIT(30, pod_pings(pod_of(a), pod_of(b), 56));
+	NET_WAIT(pod_pings(pod_of(a), pod_of(b), 56));
 }
 
 /* Host 4 agrees on no keys, as if the relay dropped those messages. */
@@ -428,20 +425,20 @@ TEST(sealed_only)
 	host_option(relay, "protocol", "mixed");
 	host_option(old, "protocol", "weave");
 	start();
-	NET_WAIT(30, pod_pings(pod_of(a), pod_of(b), 56));
+	NET_WAIT(pod_pings(pod_of(a), pod_of(b), 56));
 	ATF_CHECK(!relay_reads(a, b));
 	for (struct host *host = a; host <= old; host++)
 		net_run(pod_of(host)->ns,
 		    "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6 && "
 		    "ip address add fd00::%d/64 dev eth0 nodad",
 		    host->number);
-	NET_WAIT(30, net_try(pod_of(a)->ns, "ping -q -c1 -W1 fd00::3") == 0);
+	NET_WAIT(net_try(pod_of(a)->ns, "ping -q -c1 -W1 fd00::3") == 0);
 	ATF_CHECK(net_try(pod_of(a)->ns, "ping -q -c1 -W2 fd00::4") != 0);
-	NET_WAIT(30, pod_pings(pod_of(relay), pod_of(old), 56));
+	NET_WAIT(pod_pings(pod_of(relay), pod_of(old), 56));
 	ATF_CHECK(!pod_pings(pod_of(a), pod_of(old), 56));
-	NET_WAIT(30,
+	NET_WAIT(
 	    says(a, "status connections", "blocked     5a:00:00:00:00:04") &&
-		says(a, "status", "sealed-only"));
+	    says(a, "status", "sealed-only"));
 	ATF_CHECK(says(a, "status",
 	    "sealed-only drops the packets for 5a:00:00:00:00:04"));
 	ATF_CHECK(says(a, "doctor host4", "blocked by sealed-only"));

@@ -13,7 +13,7 @@ TEST(port)
 	second->ns = first->ns;
 	host_start(first);
 	host_launch(second);
-	NET_WAIT(10, host_ended(second) != -1);
+	NET_WAIT(host_ended(second) != -1);
 	ATF_CHECK(host_log_has(second, "port 6783 in use"));
 	ATF_CHECK(host_process(first, "engine") > 0);
 	ATF_CHECK_EQ(0, host_connections(first, "failed", NULL));
@@ -27,7 +27,7 @@ TEST(state)
 	host_option(second, "state-directory", "%s/state", first->directory);
 	host_start(first);
 	host_launch(second);
-	NET_WAIT(10, host_ended(second) != -1);
+	NET_WAIT(host_ended(second) != -1);
 	ATF_CHECK(host_log_has(second, "in use"));
 	ATF_CHECK(host_ended(first) == -1);
 }

@@ -40,16 +40,16 @@ TEST(kept)
 	host_start(pair.b);
 	ATF_CHECK(!targets_has(pair.b, pair.a->address));
 	targets_do(pair.b, "connect", pair.a->address);
-	NET_WAIT(10, targets_has(pair.b, pair.a->address));
-	NET_WAIT(20, host_connected(pair.b, pair.a));
+	NET_WAIT(targets_has(pair.b, pair.a->address));
+	NET_WAIT(host_connected(pair.b, pair.a));
 
 	host_stop(pair.b);
 	host_start(pair.b);
 	ATF_CHECK(targets_has(pair.b, pair.a->address));
-	NET_WAIT(30, host_connected(pair.b, pair.a));
+	NET_WAIT(host_connected(pair.b, pair.a));
 
 	targets_do(pair.b, "forget", pair.a->address);
-	NET_WAIT(10, !targets_has(pair.b, pair.a->address));
+	NET_WAIT(!targets_has(pair.b, pair.a->address));
 	host_stop(pair.b);
 	host_start(pair.b);
 	ATF_CHECK(!targets_has(pair.b, pair.a->address));

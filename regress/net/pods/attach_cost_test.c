@@ -116,7 +116,7 @@ TEST(missed_report)
 	    "nomaster && ! %s",
 	    on_bridge);
 	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
-	NET_WAIT(10, net_try(host->ns, "%s", on_bridge) == 0);
+	NET_WAIT(net_try(host->ns, "%s", on_bridge) == 0);
 	ATF_CHECK_STREQ("guarded", guarded_text(host, "shop/one", "State"));
 }
 
@@ -124,11 +124,10 @@ TEST(missed_report)
 static void
 await_monitor(struct host *host, const char *marker)
 {
-	NET_WAIT(10,
-	    net_try(host->ns,
-		"nft 'add table ip %s; delete table ip %s' && "
-		"grep -q 'ip %s' %s/changes",
-		marker, marker, marker, host->directory) == 0);
+	NET_WAIT(net_try(host->ns,
+		     "nft 'add table ip %s; delete table ip %s' && "
+		     "grep -q 'ip %s' %s/changes",
+		     marker, marker, marker, host->directory) == 0);
 }
 
 /* A new pod adds its own element to the guard, and touches no other. */
@@ -225,12 +224,12 @@ TEST(foreign_chains)
 		net_run(host->ns,
 		    "nft 'table inet t { chain c { type filter hook forward "
 		    "priority 0; policy drop; }; }; flush chain inet t c'");
-		NET_WAIT(10,
+		NET_WAIT(
 		    host_ctl(host, status, sizeof(status), "status") == 0 &&
-			strstr(status, cause_words(CAUSE_CHAIN_DROPS)) != NULL);
+		    strstr(status, cause_words(CAUSE_CHAIN_DROPS)) != NULL);
 		net_run(host->ns, "%s", mendings[i]);
-		NET_WAIT(10,
+		NET_WAIT(
 		    host_ctl(host, status, sizeof(status), "status") == 0 &&
-			strstr(status, cause_words(CAUSE_CHAIN_DROPS)) == NULL);
+		    strstr(status, cause_words(CAUSE_CHAIN_DROPS)) == NULL);
 	}
 }

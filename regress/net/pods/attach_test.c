@@ -95,14 +95,14 @@ TEST(attach)
 		pair.net->pods[i].ns = net_namespace(pair.net);
 		pair.net->npods++;
 	}
-	NET_WAIT(30, host_connected(pair.a, pair.b));
+	NET_WAIT(host_connected(pair.a, pair.b));
 	expect(pair.a, 0, "10.32.0.", "attach %s", cni_netns(x->ns));
 	ATF_REQUIRE(sscanf(output, "%15[^/]", x->address) == 1);
 	expect(
 	    pair.b, 0, "10.32.0.", "attach net:default %s", cni_netns(y->ns));
 	ATF_REQUIRE(sscanf(output, "%15[^/]", y->address) == 1);
 	ATF_CHECK(strcmp(x->address, y->address) != 0);
-	NET_WAIT(20, pod_pings(x, y, 56));
+	NET_WAIT(pod_pings(x, y, 56));
 	net_run(x->ns,
 	    "ip route | grep -q '^224.0.0.0/4 dev ethwe' && "
 	    "ip -o link show ethwe | grep -q 'mtu 1376'");
@@ -113,7 +113,7 @@ TEST(attach)
 	ATF_CHECK_STREQ("", output);
 	/* A repeated attach returns the same address. */
 	expect(pair.a, 0, x->address, "attach %s", cni_netns(x->ns));
-	NET_WAIT(20, pod_pings(x, y, 56));
+	NET_WAIT(pod_pings(x, y, 56));
 	expect(pair.a, 0, x->address, "detach %s", cni_netns(x->ns));
 	expect(pair.a, 0, "", "ps");
 	ATF_CHECK_STREQ("", output);
@@ -226,9 +226,8 @@ TEST(not_unblocked)
 		expect(pair.a, 1, "", "attach 10.32.0.77/24 %s", cni_netns(ns));
 		_exit(0);
 	}
-	NET_WAIT(10,
-	    ctl(pair.a, "ip list") == 0 &&
-		strstr(output, "10.32.0.77") != NULL);
+	NET_WAIT(ctl(pair.a, "ip list") == 0 &&
+	    strstr(output, "10.32.0.77") != NULL);
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
 	ATF_REQUIRE(waitpid(other, &result, 0) == other);
 	ATF_CHECK_EQ(0, result);
@@ -305,7 +304,7 @@ TEST(addresses)
 		net_enter(other);
 		pause();
 	}
-	NET_WAIT(10,
+	NET_WAIT(
 	    net_try(net->home, "test $(stat -Lc %%i /proc/%d/ns/net) = %llu",
 		(int)pid, number_of(other)) == 0);
 	expect(host, 0, "10.32.0.", "attach %d", (int)pid);
@@ -315,11 +314,10 @@ TEST(addresses)
 	 * it is released.
 	 */
 	kill(pid, SIGKILL);
-	NET_WAIT(10,
-	    net_try(net->home,
-		"kill -0 %d 2>/dev/null; "
-		"test ! -e /proc/%d/ns/net",
-		(int)pid, (int)pid) == 0);
+	NET_WAIT(net_try(net->home,
+		     "kill -0 %d 2>/dev/null; "
+		     "test ! -e /proc/%d/ns/net",
+		     (int)pid, (int)pid) == 0);
 	net_run(other, "ip link del ethwe");
 	expect(host, 0, " - 10.32.0.", "ps");
 	expect(host, 0, "\"MAC\": \"\"", "-j ps");

@@ -32,7 +32,7 @@ transfer(struct pod *from, struct pod *to)
 	uint64_t begun;
 	ssize_t n;
 
-	NET_WAIT(20, pod_pings(from, to, 56));
+	NET_WAIT(pod_pings(from, to, 56));
 	ATF_REQUIRE(bind(listener, (void *)&address, len) == 0 &&
 	    listen(listener, 1) == 0 &&
 	    getsockname(listener, (void *)&address, &len) == 0 &&
@@ -59,7 +59,7 @@ TEST(holds)
 
 	host_start(a);
 	host_start(b);
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	/* as containerd writes it, and as the kubelet did for Docker */
 	reader = guarded_pod(a, "shop", "reader",
 	    LIMITS("\"IngressRate\": 8000000, \"IngressBurst\": 4294967295, "
@@ -72,8 +72,8 @@ TEST(holds)
 		ATF_CHECK(transfer(others[i], reader) >= LEAST_MS);
 		ATF_CHECK(transfer(writer, others[i]) >= LEAST_MS);
 	}
-	NET_WAIT(20, transfer(reader, others[0]) < LEAST_MS);
-	NET_WAIT(20, transfer(others[0], writer) < LEAST_MS);
+	NET_WAIT(transfer(reader, others[0]) < LEAST_MS);
+	NET_WAIT(transfer(others[0], writer) < LEAST_MS);
 	net_run(a->ns, "test $(tc qdisc | grep -c 'tbf.* rate 8Mbit') = 2");
 	ATF_CHECK(!guarded_poses(writer, "10.32.0.99", others[0]));
 }
@@ -93,7 +93,7 @@ TEST(removed)
 	host_start(host);
 	one = guarded_pod(host, "shop", "one", fast);
 	two = guarded_pod(host, "shop", "two", LIMITS("\"egressRate\": 1000"));
-	NET_WAIT(20, pod_pings(one, two, 1300));
+	NET_WAIT(pod_pings(one, two, 1300));
 	ATF_REQUIRE_EQ(0, cni_run(&del)->status);
 	net_run(host->ns, "test $(ip -o link | grep -c ifbwe) = 1");
 	net_enter(host->ns);

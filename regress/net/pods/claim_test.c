@@ -295,10 +295,9 @@ damage(struct host *host)
 	kill(engine, SIGSTOP);
 	net_write_file(read_state(host), "no state");
 	kill(engine, SIGKILL);
-	NET_WAIT(60,
-	    host_process(host, "engine") > 0 &&
-		host_process(host, "engine") != engine &&
-		has_row(host, "weave/eth0/c3", "10.32.0.5/24"));
+	NET_WAIT(host_process(host, "engine") > 0 &&
+	    host_process(host, "engine") != engine &&
+	    has_row(host, "weave/eth0/c3", "10.32.0.5/24"));
 	return host_log_has(host, "damaged");
 }
 
@@ -328,7 +327,7 @@ TEST(restarts)
 	ATF_CHECK(has_row(host, "port:vethwepl0123456", "10.32.0.3/24"));
 	ATF_CHECK(has_row(host, "weave/eth0/c2", "10.32.0.4/24"));
 	ATF_CHECK_EQ(5, add(host, "c3"));
-	NET_WAIT(60, damage(host));
+	NET_WAIT(damage(host));
 	ATF_CHECK_EQ(6, add(host, "c4"));
 }
 
@@ -376,11 +375,10 @@ TEST(netcfg_dies)
 	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
 	ATF_REQUIRE(unlink(read_state(host)) == 0);
 	ATF_REQUIRE(kill(engine, SIGKILL) == 0);
-	NET_WAIT(30,
-	    host_process(host, "engine") != engine &&
-		host_process(host, "engine") > 0);
+	NET_WAIT(host_process(host, "engine") != engine &&
+	    host_process(host, "engine") > 0);
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
-	NET_WAIT(30, has_row(host, "weave/eth0/c1", "10.32.0.2/24"));
+	NET_WAIT(has_row(host, "weave/eth0/c1", "10.32.0.2/24"));
 	ATF_CHECK_EQ(3, add(host, "c2"));
 }
 

@@ -192,7 +192,7 @@ TEST(dhcp)
 	background(host->ns, directory,
 	    "exec " CNI_OTHERS "/dhcp daemon -socketpath dhcp.sock "
 	    ">dhcp.log 2>&1");
-	NET_WAIT(30, net_try(host->ns, "test -S %s/dhcp.sock", directory) == 0);
+	NET_WAIT(net_try(host->ns, "test -S %s/dhcp.sock", directory) == 0);
 	snprintf(conf, sizeof(conf),
 	    "\"ipam\": {\"type\": \"dhcp\", "
 	    "\"daemonSocketPath\": \"%s/dhcp.sock\"}",

@@ -91,12 +91,12 @@ TEST(hosts)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < 6; i++) {
 		snprintf(container, sizeof(container), "c%zu", i);
 		cni_pod(&net->hosts[i % 3], container);
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -109,11 +109,11 @@ TEST(bridge_deleted)
 	struct host *host = one_host();
 	struct pod *x = cni_pod(host, "c1"), *y = cni_pod(host, "c2");
 
-	NET_WAIT(20, pod_pings(x, y, 56));
+	NET_WAIT(pod_pings(x, y, 56));
 	host_stop(host);
 	net_run(host->ns, "ip link del weave");
 	host_start(host);
-	NET_WAIT(20, pod_pings(x, y, 56));
+	NET_WAIT(pod_pings(x, y, 56));
 	net_run(host->ns,
 	    "test $(ip -d -o link | grep vethwepl | grep -c 'hairpin on') = 2");
 }
@@ -418,10 +418,9 @@ TEST(check)
 	add.program = "weave-ipam";
 	add.command = "DEL";
 	add.conf = CNI_CONF;
-	NET_WAIT(20,
-	    cni_run(&add)->status == 0 &&
-		host_ctl(host, out, sizeof(out),
-		    "ip claim other 10.32.0.1/24") == 0);
+	NET_WAIT(cni_run(&add)->status == 0 &&
+	    host_ctl(host, out, sizeof(out), "ip claim other 10.32.0.1/24") ==
+		0);
 	call.conf = conf_of("1.0.0", conf);
 	refused(&call, 102,
 	    "the address 10.32.0.1/24 is not allocated to this container");
@@ -478,7 +477,7 @@ TEST(crowd)
 		call.container = containers[i];
 		pids[i] = cni_start(&call);
 	}
-	NET_WAIT(30, addresses(host) == CROWD);
+	NET_WAIT(addresses(host) == CROWD);
 	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
 	for (size_t i = 0; i < CROWD; i++) {
 		ATF_REQUIRE(waitpid(pids[i], &status, 0) == pids[i]);

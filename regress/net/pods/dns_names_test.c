@@ -118,7 +118,7 @@ TEST(answers)
 
 	host_start(host);
 	ctl(host, "dns-add 10.32.0.7 -h Db");
-	NET_WAIT(10, dig_finds(host, "db.WEAVE.local", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(host, "db.WEAVE.local", "10.32.0.7\n"));
 	ATF_CHECK(
 	    dig_finds(host, "+tcp +keepopen db db", "10.32.0.7\n10.32.0.7\n"));
 	ATF_CHECK(dig_finds(host, "-x 10.32.0.7", "Db.weave.local.\n"));
@@ -192,9 +192,9 @@ TEST(restarts)
 		pid_t old = host_process(host, processes[i]), pid;
 
 		ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
-		NET_WAIT(10,
+		NET_WAIT(
 		    (pid = host_process(host, processes[i])) > 0 && pid != old);
-		NET_WAIT(10, dig_finds(host, "db", "10.32.0.7\n"));
+		NET_WAIT(dig_finds(host, "db", "10.32.0.7\n"));
 	}
 }
 
@@ -212,23 +212,23 @@ TEST(spread)
 	host_peer(b, middle->address);
 	host_start(middle);
 	host_start(b);
-	NET_WAIT(10, host_connected(b, middle));
+	NET_WAIT(host_connected(b, middle));
 	host_start(a);
-	NET_WAIT(10, host_connected(a, middle));
+	NET_WAIT(host_connected(a, middle));
 	ctl(a, "dns-add 10.32.0.7 10.32.0.8 -h db");
 	ctl(a, "dns-remove 10.32.0.8");
-	NET_WAIT(10, dig_finds(b, "db", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(b, "db", "10.32.0.7\n"));
 	ATF_CHECK_EQ(1, host_counter(a, "names.own"));
 	ATF_CHECK_EQ(0, host_counter(b, "names.own"));
 	ctl(b, "dns-lookup db");
 	ATF_CHECK_STREQ("10.32.0.7\n", out);
 	host_kill(a, SIGKILL);
-	NET_WAIT(10, dig_finds(b, "db", ""));
+	NET_WAIT(dig_finds(b, "db", ""));
 	host_start(a);
-	NET_WAIT(10, dig_finds(a, "db", "10.32.0.7\n"));
-	NET_WAIT(10, dig_finds(b, "db", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(a, "db", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(b, "db", "10.32.0.7\n"));
 	ctl(a, "dns-remove -h db");
-	NET_WAIT(10, dig_finds(b, "db", ""));
+	NET_WAIT(dig_finds(b, "db", ""));
 }
 
 TEST(pods)
@@ -240,7 +240,7 @@ TEST(pods)
 
 	host_start(host);
 	ctl(host, "expose net:default -h gate");
-	NET_WAIT(10, dig_finds(host, "gate", "10.32.0.1\n"));
+	NET_WAIT(dig_finds(host, "gate", "10.32.0.1\n"));
 	web = attach(host, "--name web 10.32.0.7/24");
 	job = attach(host, "--name job 10.32.0.8/24");
 	attach(host, "--name kept 10.99.0.9/24");
@@ -254,7 +254,7 @@ TEST(pods)
 	ATF_CHECK(dig_finds(host, "web", ""));
 	ATF_CHECK(dig_finds(host, "job", "10.32.0.8\n"));
 	net_run(job, "ip link del ethwe");
-	NET_WAIT(10, dig_finds(host, "job", ""));
+	NET_WAIT(dig_finds(host, "job", ""));
 	ATF_CHECK(dig_finds(host, "kept", "10.99.0.9\n"));
 	ctl(host, "hide");
 	ATF_CHECK(dig_finds(host, "gate", ""));
@@ -274,12 +274,12 @@ TEST(only_ours)
 	ctl(a, "expose 10.32.0.1/24 -h gate");
 	near = attach(a, "");
 	host_start(b);
-	NET_WAIT(10, dig_finds(b, "gate", "10.32.0.1\n"));
+	NET_WAIT(dig_finds(b, "gate", "10.32.0.1\n"));
 	far = attach(b, "");
-	NET_WAIT(10, says(net, a->ns, "@10.32.0.1 gate", "ANSWER: 1,"));
+	NET_WAIT(says(net, a->ns, "@10.32.0.1 gate", "ANSWER: 1,"));
 	ATF_CHECK(says(net, near, "@10.32.0.1 gate", "ANSWER: 1,"));
 	ATF_CHECK(says(net, near, "@10.32.0.1 +tcp gate", "ANSWER: 1,"));
-	NET_WAIT(10, says(net, far, "@10.32.0.1 gate", "REFUSED"));
+	NET_WAIT(says(net, far, "@10.32.0.1 gate", "REFUSED"));
 	ATF_CHECK(says(net, far, "@10.32.0.1 +tcp example.test", "REFUSED"));
 
 	net_run(a->ns,
@@ -289,7 +289,7 @@ TEST(only_ours)
 	net_run(docker,
 	    "ip addr add 172.17.0.2/16 dev eth0 && ip link set eth0 up && "
 	    "ip route add default via 172.17.0.1");
-	NET_WAIT(10, says(net, docker, "@10.32.0.1 gate", "ANSWER: 1,"));
+	NET_WAIT(says(net, docker, "@10.32.0.1 gate", "ANSWER: 1,"));
 
 	net_run(b->ns, "ip route add 10.32.0.1 via %s", a->address);
 	net_run(b->ns, "ping -c 1 10.32.0.1");

@@ -47,7 +47,7 @@ start(void)
 {
 	host_start(host);
 	ctl("dns-add 10.32.0.7 -h db");
-	NET_WAIT(10, dig_finds(host, "db", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(host, "db", "10.32.0.7\n"));
 }
 
 static bool
@@ -241,9 +241,8 @@ TEST(not_starved)
 	relayed = traffic_drain(silent);
 	ATF_CHECK(relayed >= PER_ADDRESS);
 	ATF_CHECK(relayed <= PER_ADDRESS + traffic_drain(client));
-	NET_WAIT(10,
-	    send(client, query, sizeof(query) - 1, 0) > 0 &&
-		readable(silent, 100));
+	NET_WAIT(send(client, query, sizeof(query) - 1, 0) > 0 &&
+	    readable(silent, 100));
 	ATF_CHECK(traffic_drain(client) >= 1);
 }
 
@@ -324,7 +323,7 @@ TEST(port_taken)
 	host_start(host);
 	host_start(other);
 	ctl("dns-add 10.32.0.7 -h db");
-	NET_WAIT(10, dig_finds(other, "db", "10.32.0.7\n"));
+	NET_WAIT(dig_finds(other, "db", "10.32.0.7\n"));
 	ATF_CHECK(host_doctor_says(host, "127.0.0.1:53"));
 	ATF_CHECK_EQ(0, host_process(host, "dns"));
 	port_53("127.0.0.1", SOCK_DGRAM, true);

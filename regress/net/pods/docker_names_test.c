@@ -60,7 +60,7 @@ TEST(kinds)
 
 	docker_send_event(host, "nonsense");
 	start(&db, host, "first", ALL, "10.32.0.1");
-	NET_WAIT(30, tells(host, "dns-lookup first", "10.32.0.1"));
+	NET_WAIT(tells(host, "dns-lookup first", "10.32.0.1"));
 	ATF_REQUIRE(tells(host, "expose 10.32.0.200/24", ""));
 	pretend(host, DOCKER_LOCKED, "{}");
 	pretend(host, db.number,
@@ -70,7 +70,7 @@ TEST(kinds)
 	    "[\"foreign\"]},\"other\":{\"IPAddress\":\"10.32.0.200\",\"Aliases\":"
 	    "[\"foreign\"]},\"weave\":{\"IPAddress\":\"10.32.0.1\",\"Aliases\":"
 	    "[7,\"no good\",\"service\"]}}}}");
-	NET_WAIT(30, tells(host, "dns-lookup service", "10.32.0.1"));
+	NET_WAIT(tells(host, "dns-lookup service", "10.32.0.1"));
 	ATF_CHECK(tells(host, "dns-lookup re.named.weave.local", "10.32.0.1"));
 	ATF_CHECK(tells(host, "dns-lookup node", "10.32.0.1"));
 	ATF_CHECK(tells(host, "dns-lookup node.shop.weave.local", "10.32.0.1"));
@@ -89,27 +89,27 @@ TEST(lifetime)
 	char text[256];
 
 	start(&db, host, "db", ALL, "10.32.0.7");
-	NET_WAIT(30, tells(host, "dns-lookup db", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup db", "10.32.0.7"));
 	ATF_REQUIRE(tells(host, "dns-add 10.32.0.7 -h manual", ""));
 	container_stop(&db);
 	ATF_CHECK(!tells(host, "dns-lookup db", "10.32.0.7"));
 	start(&shop, host, "shop", ALL, "10.32.0.7");
-	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0.7"));
 
 	/* A stopped container's description still has the address. */
 	snprintf(text, sizeof(text), gone, "false");
 	pretend(host, 500, text);
 	start(&last, host, "last", ALL, "");
-	NET_WAIT(30, tells(host, "dns-lookup last", "10.32.0."));
+	NET_WAIT(tells(host, "dns-lookup last", "10.32.0."));
 	ATF_CHECK(!tells(host, "status dns", "gone"));
 
 	/* An outdated description is read just before a container starts. */
 	snprintf(text, sizeof(text), gone, "true");
 	pretend(host, 500, text);
-	NET_WAIT(30, tells(host, "dns-lookup gone", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup gone", "10.32.0.7"));
 	docker_describe(host, 500, NULL);
 	container_rename(&shop, "shop");
-	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0.7"));
 	ATF_CHECK(!tells(host, "status dns", "gone"));
 	ATF_CHECK(tells(host, "dns-lookup manual", "10.32.0.7"));
 }
@@ -120,15 +120,15 @@ TEST(restarts)
 	struct container web;
 
 	start(&web, host, "blue", ALL, "10.32.0.7");
-	NET_WAIT(30, tells(host, "dns-lookup blue", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup blue", "10.32.0.7"));
 	docker_start(host);
 	container_rename(&web, "green");
-	NET_WAIT(30, tells(host, "dns-lookup green", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup green", "10.32.0.7"));
 	ATF_CHECK(!tells(host, "status dns", "blue"));
 	host_stop(host);
 	container_rename(&web, "red");
 	host_start(host);
-	NET_WAIT(30, tells(host, "dns-lookup red", "10.32.0.7"));
+	NET_WAIT(tells(host, "dns-lookup red", "10.32.0.7"));
 	ATF_CHECK(!tells(host, "status dns", "green"));
 }
 
@@ -166,24 +166,23 @@ TEST(networks)
 	start(&back, host, "api", "10.32.0.32/28", "10.32.0.33");
 	start(&proxy, host, "proxy", "10.32.0.16/28", "");
 	start(&db, host, "db", "10.32.0.32/28", "");
-	NET_WAIT(30, tells(host, "dns-lookup db", "10.32.0."));
+	NET_WAIT(tells(host, "dns-lookup db", "10.32.0."));
 	add_gateway(&proxy, 1);
-	NET_WAIT(30, is_told(&proxy, "", "10.32.0.17"));
-	NET_WAIT(30, is_told(&proxy, "+tcp", "10.32.0.17"));
+	NET_WAIT(is_told(&proxy, "", "10.32.0.17"));
+	NET_WAIT(is_told(&proxy, "+tcp", "10.32.0.17"));
 
 	/* A name with dots hides the outside one only in its own network. */
 	ATF_REQUIRE(
 	    tells(host, "dns-add 10.32.0.18 -h in.test.weave.local", ""));
 	ATF_REQUIRE(
 	    tells(host, "dns-add 10.32.0.34 -h out.test.weave.local", ""));
-	NET_WAIT(
-	    30, is_told(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
+	NET_WAIT(is_told(&proxy, "out.test in.test", "10.32.0.17 10.32.0.18"));
 
 	/* Another container gets the same address on Docker's bridge. */
 	net_run(host->ns,
 	    "ip link delete gw1 && ip neighbour flush dev docker_gwbridge");
 	add_gateway(&db, 2);
-	NET_WAIT(30, is_told(&db, "", "10.32.0.33"));
+	NET_WAIT(is_told(&db, "", "10.32.0.33"));
 	ATF_REQUIRE((netcfg = host_process(host, "netcfg")) > 0);
 	kill(netcfg, SIGSTOP);
 	ATF_CHECK(is_told(&db, "", both));
@@ -203,9 +202,9 @@ TEST(long_answer)
 	docker_babble(host);
 	docker_start(host);
 	start(&web, host, "web", ALL, "");
-	NET_WAIT(30, host_log_has(host, "Docker's answer is too long"));
+	NET_WAIT(host_log_has(host, "Docker's answer is too long"));
 	container_rename(&web, "shop");
-	NET_WAIT(30, tells(host, "dns-lookup shop", "10.32.0."));
+	NET_WAIT(tells(host, "dns-lookup shop", "10.32.0."));
 }
 
 /* All hosts give the container's own name, also after a restart of its host. */
@@ -224,16 +223,15 @@ TEST(reverse)
 	start(&shop, host, "shop", ALL, "10.32.0.1");
 	snprintf(text, sizeof(text), format, "shop");
 	pretend(host, shop.number, text);
-	NET_WAIT(30, dig_finds(other, "www", "10.32.0.1\n"));
+	NET_WAIT(dig_finds(other, "www", "10.32.0.1\n"));
 	ATF_CHECK(dig_finds(other, "-x 10.32.0.1", "shop.weave.local.\n"));
 	snprintf(text, sizeof(text), format, "store");
 	pretend(host, shop.number, text);
-	NET_WAIT(30,
-	    dig_finds(
-		other, "-x 10.32.0.1 shop", "store.weave.local.\n10.32.0.1\n"));
+	NET_WAIT(dig_finds(
+	    other, "-x 10.32.0.1 shop", "store.weave.local.\n10.32.0.1\n"));
 	host_stop(host);
-	NET_WAIT(30, dig_finds(other, "www", ""));
+	NET_WAIT(dig_finds(other, "www", ""));
 	host_option(host, "docker", "no");
 	host_start(host);
-	NET_WAIT(30, dig_finds(other, "-x 10.32.0.1", "store.weave.local.\n"));
+	NET_WAIT(dig_finds(other, "-x 10.32.0.1", "store.weave.local.\n"));
 }

@@ -233,7 +233,7 @@ restart(struct container *container)
 		rename_container(container);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(world.net));
+	NET_WAIT(net_full_mesh(world.net));
 }
 
 static void
@@ -293,7 +293,7 @@ TEST(two_hosts)
 		docker_start(host);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(world.net));
+	NET_WAIT(net_full_mesh(world.net));
 	for (unsigned long n = 0; n < steps; n++) {
 		step();
 		for (size_t i = 0; i < CONTAINERS * (size_t)CONTAINER_NETWORKS;
@@ -301,8 +301,8 @@ TEST(two_hosts)
 			ATF_REQUIRE(holders(world.containers[i % CONTAINERS]
 						.in[i / CONTAINERS]
 						.address) <= 1);
-		NET_WAIT(30, agrees(&world.net->hosts[0]));
-		NET_WAIT(30, agrees(&world.net->hosts[1]));
+		NET_WAIT(agrees(&world.net->hosts[0]));
+		NET_WAIT(agrees(&world.net->hosts[1]));
 	}
 	ATF_CHECK(world.started >= steps / 8);
 }

@@ -93,7 +93,7 @@ TEST(containers)
 	    " {}");
 	x = run(a, 1, "");
 	y = run(b, 2, "10.32.0.77");
-	NET_WAIT(30, pod_pings(x, y, 1300));
+	NET_WAIT(pod_pings(x, y, 1300));
 	ATF_CHECK(!guarded_poses(x, "10.32.0.99", y));
 	DOCKER_HAS(docker_call(a, "IpamDriver.RequestAddress",
 		       "{'PoolID':'" DOCKER_POOL "','Address':'10.32.0.77'}"),
@@ -117,7 +117,7 @@ TEST(containers)
 			       "{'PoolID':'" DOCKER_POOL "','Address':'%s'}",
 			       (i == 0 ? x : y)->address),
 		    "\"Error\"");
-	NET_WAIT(30, pod_pings(x, y, 1300));
+	NET_WAIT(pod_pings(x, y, 1300));
 }
 
 /* A container does not inherit the connections of its address. */
@@ -137,7 +137,7 @@ TEST(connections)
 		const struct pod *pod = i == 0 ? x : y;
 
 		net_run(pod->ns, "bash -c 'echo >/dev/udp/10.32.0.200/7777'");
-		NET_WAIT(30, net_try(host->ns, tracked, pod->address) == 0);
+		NET_WAIT(net_try(host->ns, tracked, pod->address) == 0);
 	}
 	stop(x);
 	run(host, 3, x->address);
@@ -361,7 +361,7 @@ TEST(waiting)
 		    docker_begin(a, "IpamDriver.RequestAddress",
 			"{'PoolID':'weave-10.32.0.128/25-10.32.0.128/25'}"),
 		    POLLIN};
-	NET_WAIT(30, tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+	NET_WAIT(tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
 	container_stop(&other);
 	ATF_REQUIRE(container_start(&other));
 	/* The requests also outlast the processes on their way. */
@@ -371,7 +371,7 @@ TEST(waiting)
 		ATF_REQUIRE(pid > 0 && kill(pid, SIGKILL) == 0);
 		ATF_REQUIRE(start(&other, a, ALL, ""));
 		NET_WAIT(
-		    30, tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
+		    tells(a, "-j status ipam", "\"PendingAllocates\": 12"));
 	}
 	ATF_CHECK_EQ(0, poll(calls, 12, 0));
 	host_start(b);
@@ -405,7 +405,7 @@ TEST(leftovers)
 	host_stop(host);
 	container_stop(&ended);
 	host_start(host);
-	NET_WAIT(30, host_log_has(host, "addresses of 1 containers"));
+	NET_WAIT(host_log_has(host, "addresses of 1 containers"));
 	net_run(host->ns,
 	    "awk '/^voluntary_ctxt/ {print; exit $2 > 100}' /proc/%d/status",
 	    (int)host_process(host, "docker"));

@@ -184,7 +184,7 @@ TEST(hidden_and_reload)
 		net_pause();
 	}
 	kill(netcfg, SIGCONT);
-	NET_WAIT(30, waitpid(client, &result, WNOHANG) == client);
+	NET_WAIT(waitpid(client, &result, WNOHANG) == client);
 	ATF_CHECK_EQ(0, result);
 	/* This command is answered only after all earlier commands are done. */
 	ctl(pair.a, "expose " ADDRESS "/16");
@@ -258,7 +258,7 @@ TEST(refused_rules)
 	fputs("delete table " TABLE "; add table " TABLE " { flags owner; }\n",
 	    owner);
 	fflush(owner);
-	NET_WAIT(10, has_table(host, "flags owner"));
+	NET_WAIT(has_table(host, "flags owner"));
 	kill(netcfg, SIGCONT);
 	ctl(host, "expose " ADDRESS "/12");
 	ATF_CHECK_EQ_MSG(1, status, "%s", output);
@@ -327,22 +327,22 @@ TEST(masquerade)
 	net_run(
 	    outside->ns, "ip route add 10.32.0.0/16 via %s", pair.a->address);
 	ATF_REQUIRE_STREQ(ADDRESS "/16", ctl(pair.a, "expose " ADDRESS "/16"));
-	NET_WAIT(20, pings(pair.x->ns, ADDRESS));
-	NET_WAIT(20, pings(pair.y->ns, ADDRESS));
-	NET_WAIT(20, pings(pair.a->ns, pair.y->address));
+	NET_WAIT(pings(pair.x->ns, ADDRESS));
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
+	NET_WAIT(pings(pair.a->ns, pair.y->address));
 	/*
 	 * Pod y has no route to the outside host, so it can answer only if host
 	 * a replaces the source address of the pings with its own.
 	 */
-	NET_WAIT(20, pings(outside->ns, pair.y->address));
+	NET_WAIT(pings(outside->ns, pair.y->address));
 	net_run(outside->ns, "ip route del 10.32.0.0/16");
-	NET_WAIT(20, pings(pair.x->ns, outside->address));
+	NET_WAIT(pings(pair.x->ns, outside->address));
 
 	ctl(pair.a, "expose --without-masquerade " ADDRESS "/16");
 	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
 	ATF_CHECK(!has_table(pair.a, "masquerade"));
 	ATF_CHECK(!pings(pair.x->ns, outside->address));
-	NET_WAIT(20, pings(pair.y->ns, ADDRESS));
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
 }
 
 /*
@@ -363,29 +363,29 @@ TEST(no_masq_local)
 	ATF_REQUIRE_STREQ(ADDRESS "/16", ctl(pair.a, "expose " ADDRESS "/16"));
 	give(pair.x, "10.32.20.0/24", x);
 	give(pair.y, "10.32.30.0/24", y);
-	NET_WAIT(20, sees(pair.x, outside, x, ADDRESS));
-	NET_WAIT(20, sees(pair.y, outside, y, ADDRESS));
+	NET_WAIT(sees(pair.x, outside, x, ADDRESS));
+	NET_WAIT(sees(pair.y, outside, y, ADDRESS));
 
 	net_write_file(conf_file, "no-masq-local: yes\n");
 	ctl(pair.a, "reload");
 	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
-	NET_WAIT(20, sees(pair.x, outside, x, outside->address));
+	NET_WAIT(sees(pair.x, outside, x, outside->address));
 	/*
 	 * Each host owns half of the range. This subnet is in b's half, so host
 	 * a first has to get the pod's address from host b.
 	 */
 	give(pair.x, "10.32.220.0/24", other);
-	NET_WAIT(20, sees(pair.x, outside, other, outside->address));
+	NET_WAIT(sees(pair.x, outside, other, outside->address));
 	ATF_CHECK(sees(pair.y, outside, y, ADDRESS));
 	host_stop(pair.a);
 	net_run(pair.a->ns, "nft flush ruleset");
 	host_start(pair.a);
-	NET_WAIT(20, sees(pair.x, outside, other, outside->address));
+	NET_WAIT(sees(pair.x, outside, other, outside->address));
 
 	net_write_file(conf_file, "no-masq-local: no\n");
 	ctl(pair.a, "reload");
 	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
-	NET_WAIT(20, sees(pair.x, outside, other, ADDRESS));
+	NET_WAIT(sees(pair.x, outside, other, ADDRESS));
 }
 
 /*
@@ -441,32 +441,32 @@ TEST(not_forwarded)
 	    "}; }'");
 	host_stop(pair.a);
 	host_start(pair.a);
-	NET_WAIT(10, host_log_has(pair.a, cause_words(CAUSE_CHAIN_DROPS)));
+	NET_WAIT(host_log_has(pair.a, cause_words(CAUSE_CHAIN_DROPS)));
 	/* The status shows a command that solves the problem. Run it. */
-	NET_WAIT(10, warns(pair.a, CAUSE_NO_FORWARDING, ""));
-	NET_WAIT(10,
+	NET_WAIT(warns(pair.a, CAUSE_NO_FORWARDING, ""));
+	NET_WAIT(
 	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip first forward"));
 	mend_rule(pair.a);
 	/*
 	 * The table "inet other" drops packets too, so the daemon now warns
 	 * about that table.
 	 */
-	NET_WAIT(20,
+	NET_WAIT(
 	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule inet other forward"));
 	net_run(pair.a->ns, "nft delete table inet other");
-	NET_WAIT(20, !warns(pair.a, CAUSE_CHAIN_DROPS, ""));
-	NET_WAIT(20, warns(pair.a, CAUSE_NO_FORWARDING, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_CHAIN_DROPS, ""));
+	NET_WAIT(warns(pair.a, CAUSE_NO_FORWARDING, ""));
 	net_run(pair.a->ns,
 	    "nft 'table inet firewalld { chain filter_FWD_public { reject; }; "
 	    "chain filter_FORWARD_ZONES { goto filter_FWD_public; }; }'");
-	NET_WAIT(20, warns(pair.a, CAUSE_FIREWALLD, "weave"));
+	NET_WAIT(warns(pair.a, CAUSE_FIREWALLD, "weave"));
 	net_run(pair.a->ns, "nft delete table inet firewalld");
-	NET_WAIT(20, !warns(pair.a, CAUSE_FIREWALLD, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_FIREWALLD, ""));
 	/* A restarted engine reports the problem as well. */
 	kill(host_process(pair.a, "engine"), SIGKILL);
-	NET_WAIT(20, warns(pair.a, CAUSE_NO_FORWARDING, ""));
+	NET_WAIT(warns(pair.a, CAUSE_NO_FORWARDING, ""));
 	net_run(pair.a->ns, "echo 1 >/proc/sys/net/ipv4/ip_forward");
-	NET_WAIT(20, !warns(pair.a, CAUSE_NONE, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_NONE, ""));
 }
 
 /* Pods cannot reach their host if its firewall drops packets to the host. */
@@ -480,13 +480,13 @@ TEST(not_accepted)
 	    "iifname u0 accept; iifname lo accept; }; }'");
 	ctl(pair.a, "expose " ADDRESS "/16");
 	ATF_REQUIRE_EQ_MSG(0, status, "%s", output);
-	NET_WAIT(20, warns(pair.a, CAUSE_INPUT_DROPS, "weave"));
+	NET_WAIT(warns(pair.a, CAUSE_INPUT_DROPS, "weave"));
 	ATF_CHECK(net_try(pair.x->ns, "ping -c1 -W1 " ADDRESS) != 0);
 	ATF_CHECK_EQ(1, host_ctl(pair.a, output, sizeof(output), "doctor"));
 	ATF_CHECK(strstr(output, cause_words(CAUSE_INPUT_DROPS)) != NULL);
 	/* The command in the warning solves the problem. */
 	mend_rule(pair.a);
-	NET_WAIT(20, !warns(pair.a, CAUSE_INPUT_DROPS, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_INPUT_DROPS, ""));
 	net_run(pair.x->ns, "ping -c1 -W5 " ADDRESS);
 	/*
 	 * If the host has no exposed address, pods cannot send it packets, so
@@ -494,9 +494,9 @@ TEST(not_accepted)
 	 */
 	net_run(pair.a->ns, "nft flush chain ip filter INPUT");
 	net_run(pair.a->ns, "nft add rule ip filter INPUT iifname u0 accept");
-	NET_WAIT(20, warns(pair.a, CAUSE_INPUT_DROPS, ""));
+	NET_WAIT(warns(pair.a, CAUSE_INPUT_DROPS, ""));
 	ctl(pair.a, "hide " ADDRESS "/16");
-	NET_WAIT(20, !warns(pair.a, CAUSE_INPUT_DROPS, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_INPUT_DROPS, ""));
 }
 
 /*
@@ -521,9 +521,9 @@ TEST(broadcast)
 	s = traffic_udp(pair.x, 0);
 	ATF_REQUIRE(
 	    setsockopt(s, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) == 0);
-	NET_WAIT(20,
+	NET_WAIT(
 	    sendto(s, "", 1, 0, (struct sockaddr *)&sin, sizeof(sin)) == 1 &&
-		poll(&pfd, 1, 1000) == 1);
+	    poll(&pfd, 1, 1000) == 1);
 	ATF_REQUIRE(recvfrom(pfd.fd, text, sizeof(text), 0,
 			(struct sockaddr *)&sin, &len) == 1);
 	ATF_CHECK_STREQ(pair.x->address,
@@ -548,10 +548,10 @@ TEST(not_bridged)
 	    "nft 'table ip first { chain forward { type filter hook forward "
 	    "priority filter; policy drop; }; }'");
 	ATF_CHECK(!pings(pair.x->ns, pair.y->address));
-	NET_WAIT(10,
+	NET_WAIT(
 	    warns(pair.a, CAUSE_CHAIN_DROPS, "insert rule ip first forward"));
 	mend_rule(pair.a);
-	NET_WAIT(20, !warns(pair.a, CAUSE_NONE, ""));
+	NET_WAIT(!warns(pair.a, CAUSE_NONE, ""));
 	pair_require(&pair);
 }
 
@@ -587,19 +587,18 @@ TEST(kept)
 	kill(old, SIGSTOP);
 	ATF_CHECK(is_exposed(pair.a));
 	kill(old, SIGKILL);
-	NET_WAIT(10,
-	    host_process(pair.a, "netcfg") != old &&
-		host_process(pair.a, "netcfg") > 0);
-	NET_WAIT(10, pings(pair.y->ns, ADDRESS));
+	NET_WAIT(host_process(pair.a, "netcfg") != old &&
+	    host_process(pair.a, "netcfg") > 0);
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	ATF_CHECK(is_exposed(pair.a));
 	/*
 	 * The daemon restores the address if somebody deletes it, or deletes
 	 * the bridge that has it.
 	 */
 	net_run(pair.a->ns, "ip address del " ADDRESS "/16 dev weave");
-	NET_WAIT(10, is_exposed(pair.a));
+	NET_WAIT(is_exposed(pair.a));
 	net_run(pair.a->ns, "ip link del weave");
-	NET_WAIT(10, is_exposed(pair.a));
+	NET_WAIT(is_exposed(pair.a));
 	/*
 	 * The address stays when the daemon stops, and returns after a reboot.
 	 * Deleting the bridge and all rules simulates the reboot.
@@ -609,7 +608,7 @@ TEST(kept)
 	net_run(pair.a->ns, "ip link del weave; nft flush ruleset");
 	host_start(pair.a);
 	ATF_CHECK(is_exposed(pair.a));
-	NET_WAIT(20, pings(pair.y->ns, ADDRESS));
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	ctl(pair.a, "hide " ADDRESS);
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 	host_stop(pair.a);
@@ -632,20 +631,20 @@ TEST(flushed)
 	 * The daemon must not take its own changes for those of another
 	 * program.
 	 */
-	NET_WAIT(20, pings(pair.x->ns, outside->address));
+	NET_WAIT(pings(pair.x->ns, outside->address));
 	ATF_CHECK(!host_log_has(pair.a, "another program changed"));
 	for (i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
 		net_run(pair.a->ns, "nft %s", ways[i]);
-		NET_WAIT(10, has_table(pair.a, "masquerade"));
-		NET_WAIT(10, has_table(pair.a, "nd-router-advert drop"));
-		NET_WAIT(20, pings(pair.x->ns, outside->address));
+		NET_WAIT(has_table(pair.a, "masquerade"));
+		NET_WAIT(has_table(pair.a, "nd-router-advert drop"));
+		NET_WAIT(pings(pair.x->ns, outside->address));
 	}
 	ATF_CHECK(
 	    host_log_has(pair.a, "another program changed table weaved-weave"));
 	/* Tables of other programs are left alone. */
 	net_run(pair.a->ns, "nft add table inet other");
 	net_run(pair.a->ns, "nft delete table " TABLE);
-	NET_WAIT(10, has_table(pair.a, "masquerade"));
+	NET_WAIT(has_table(pair.a, "masquerade"));
 	net_run(pair.a->ns, "nft list table inet other");
 }
 
@@ -666,7 +665,7 @@ TEST(adopted)
 	ATF_CHECK(host_log_has(
 	    pair.a, "address " ADDRESS ", which bridge weave already had"));
 	ATF_CHECK(!host_log_has(pair.a, "169.254.1.1"));
-	NET_WAIT(20, pings(pair.y->ns, ADDRESS));
+	NET_WAIT(pings(pair.y->ns, ADDRESS));
 	/*
 	 * weaved takes over the bridge's addresses only when it first runs. An
 	 * address that is added later belongs to the operator, even after a
@@ -690,9 +689,9 @@ TEST(first_division)
 		host_option(host, "ipalloc-init", "consensus=2");
 		host_option(host, "expose", "10.32.0.%d/24", host->number);
 		host_start(host);
-		NET_WAIT(60, host_log_has(host, "that were in use"));
+		NET_WAIT(host_log_has(host, "that were in use"));
 	}
-	NET_WAIT(60, net_full_mesh(pair.net));
+	NET_WAIT(net_full_mesh(pair.net));
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, out, sizeof(out), "ip allocate x"));
 	ATF_CHECK_MSG(strstr(out, "10.32.0.3/24") != NULL, "%s", out);
 }

@@ -18,7 +18,7 @@ TEST(believed)
 	    "ip link set weave up");
 	pod = net_pod(host, PAIR_MTU);
 	enable_ipv6(pod->ns);
-	NET_WAIT(30, advertise(pod) && is_moved(host->ns, "weave"));
+	NET_WAIT(advertise(pod) && is_moved(host->ns, "weave"));
 }
 
 /*
@@ -94,9 +94,8 @@ takes_over(const char *program, bool drops)
 	net_run(pair.a->ns, "i=%s; set -e; %s; $i -P FORWARD %s", program,
 	    rules, drop);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(60,
-	    host_ctl(pair.a, output, sizeof(output), "status") == 0 &&
-		strstr(output, "Warning") == NULL);
+	NET_WAIT(host_ctl(pair.a, output, sizeof(output), "status") == 0 &&
+	    strstr(output, "Warning") == NULL);
 	ATF_CHECK_MSG(
 	    strstr(output, cause_words(CAUSE_MOVED)) != NULL, "%s", output);
 	snprintf(wanted, sizeof(wanted),
@@ -113,7 +112,7 @@ takes_over(const char *program, bool drops)
 	ATF_CHECK(!host_doctor_says(pair.a, cause_words(CAUSE_MOVED)));
 	/* "weavectl reset" also removes the rules about the bridge. */
 	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "reset"));
-	NET_WAIT(20, host_ended(pair.a) != -1);
+	NET_WAIT(host_ended(pair.a) != -1);
 	net_run(pair.a->ns, "! %s -S | grep -w weave >&2", program);
 	net_run(
 	    pair.a->ns, "%s -S | grep -q -- '-A FORWARD -j OTHER'", program);
@@ -164,21 +163,19 @@ TEST(rules_of_weave_net)
 	net_run(host->ns,
 	    "iptables-nft -A WEAVE-NPC -m mark --mark 0x40000/0x40000 "
 	    "-m comment --comment weave -j RETURN");
-	NET_WAIT(20,
-	    host_ctl(host, output, sizeof(output), "status") == 0 &&
-		strstr(output, cause_words(CAUSE_WEAVE_FILTER)) != NULL);
+	NET_WAIT(host_ctl(host, output, sizeof(output), "status") == 0 &&
+	    strstr(output, cause_words(CAUSE_WEAVE_FILTER)) != NULL);
 	ATF_CHECK_MSG(strstr(output, "iptables -t filter -S | sed") != NULL,
 	    "%s", output);
 	ATF_CHECK_MSG(strstr(output, "| xargs -rL1 iptables -t nat") != NULL,
 	    "%s", output);
 	/* If somebody removes the rules, the daemon notices by itself. */
 	net_run(host->ns, "nft flush chain ip nat POSTROUTING");
-	NET_WAIT(20,
-	    host_ctl(host, output, sizeof(output), "status") == 0 &&
-		strstr(output, "-t nat") == NULL);
+	NET_WAIT(host_ctl(host, output, sizeof(output), "status") == 0 &&
+	    strstr(output, "-t nat") == NULL);
 	ATF_CHECK(host_log_has(host, "resolved: "));
 	ATF_CHECK_EQ(0, host_ctl(host, output, sizeof(output), "reset"));
-	NET_WAIT(20, host_ended(host) != -1);
+	NET_WAIT(host_ended(host) != -1);
 	ATF_CHECK(net_try(host->ns, "nft list ruleset | grep -qi weave") != 0);
 	ATF_CHECK_EQ(0,
 	    net_try(host->ns,
@@ -205,11 +202,11 @@ TEST(lost_messages)
 	net_lose_messages(host->ns, host_process(host, "netcfg"), "first",
 	    "nft add chain inet first forward "
 	    "'{ type filter hook forward priority 0; policy drop; }'");
-	NET_WAIT(30, host_log_has(host, cause_words(CAUSE_CHAIN_DROPS)));
+	NET_WAIT(host_log_has(host, cause_words(CAUSE_CHAIN_DROPS)));
 	ATF_CHECK(!host_log_has(host, restored));
 	net_lose_messages(host->ns, host_process(host, "netcfg"), "second",
 	    "nft delete table inet weaved-weave");
-	NET_WAIT(30, host_log_has(host, restored));
+	NET_WAIT(host_log_has(host, restored));
 	net_run(host->ns, "nft list table inet weaved-weave >/dev/null");
 }
 
@@ -224,7 +221,6 @@ TEST(legacy_later)
 	ATF_REQUIRE_EQ(0, host_ctl(host, output, sizeof(output), "status"));
 	net_run(host->ns,
 	    "! grep filter /proc/net/ip_tables_names && iptables-legacy -P FORWARD DROP");
-	NET_WAIT(30,
-	    host_ctl(host, output, sizeof(output), "status") == 0 &&
-		strstr(output, "iptables-legacy") != NULL);
+	NET_WAIT(host_ctl(host, output, sizeof(output), "status") == 0 &&
+	    strstr(output, "iptables-legacy") != NULL);
 }

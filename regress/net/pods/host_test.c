@@ -31,12 +31,12 @@ advertise_for_sure(struct pod *pod)
 {
 	int i;
 
-	NET_WAIT(20, advertise(pod));
+	NET_WAIT(advertise(pod));
 	for (i = 0; i < 3; i++) {
-		NET_WAIT(20, reaches_host(pod));
-		NET_WAIT(20, advertise(pod));
+		NET_WAIT(reaches_host(pod));
+		NET_WAIT(advertise(pod));
 	}
-	NET_WAIT(20, reaches_host(pod));
+	NET_WAIT(reaches_host(pod));
 }
 
 /*
@@ -95,7 +95,7 @@ TEST(advertisement)
 	 */
 	pod_move(pair.x, pair.b);
 	pod_move(pair.x, pair.a);
-	NET_WAIT(10,
+	NET_WAIT(
 	    net_try(pair.a->ns,
 		"for link in weave weave-tap p%d; do "
 		"grep -qx 0 /proc/sys/net/ipv6/conf/$link/accept_ra || exit 1; "
@@ -115,10 +115,9 @@ TEST(advertisement)
 	 * Test the firewall rule alone: wait until netcfg has restored it, then
 	 * set accept_ra to 1, so that only the rule keeps advertisements out.
 	 */
-	NET_WAIT(10,
-	    net_try(pair.a->ns,
-		"nft list table inet weaved-weave "
-		">/dev/null 2>&1") == 0);
+	NET_WAIT(net_try(pair.a->ns,
+		     "nft list table inet weaved-weave "
+		     ">/dev/null 2>&1") == 0);
 	net_run(pair.a->ns, "echo 1 >/proc/sys/net/ipv6/conf/weave/accept_ra");
 	advertise_for_sure(pair.x);
 	advertise_for_sure(pair.y);
@@ -223,7 +222,7 @@ TEST(leftovers)
 		"nft list chain inet weaved-weave junk >/dev/null 2>&1") != 0);
 	/* Somebody deletes the bridge while pods are attached. */
 	net_run(pair.a->ns, "ip link del weave");
-	NET_WAIT(10, is_port(pair.a, "weave-tap"));
+	NET_WAIT(is_port(pair.a, "weave-tap"));
 	pair_require(&pair);
 	net_run(pair.a->ns,
 	    "ip -d -o link show p%d | grep -q 'hairpin on' && "
@@ -231,7 +230,7 @@ TEST(leftovers)
 	    "grep -q 'hairpin off'",
 	    pair.x->number);
 	net_run(pair.a->ns, "ip link set weave-tap nomaster");
-	NET_WAIT(10, is_port(pair.a, "weave-tap"));
+	NET_WAIT(is_port(pair.a, "weave-tap"));
 	pair_require(&pair);
 	net_run(pair.a->ns, "ip link set weave-tap down");
 	pair_require(&pair);
@@ -243,16 +242,14 @@ TEST(leftovers)
 	 */
 	net_run(pair.a->ns, "ip link set p%d alias 'weave-net x' nomaster",
 	    pair.x->number);
-	NET_WAIT(10,
-	    net_try(pair.a->ns,
-		"ip -d -o link show p%d | grep 'master weave' | "
-		"grep -q 'hairpin on'",
-		pair.x->number) == 0);
+	NET_WAIT(net_try(pair.a->ns,
+		     "ip -d -o link show p%d | grep 'master weave' | "
+		     "grep -q 'hairpin on'",
+		     pair.x->number) == 0);
 	pair_require(&pair);
 	net_run(pair.a->ns, "ip link set weave address 02:00:00:00:00:77");
-	NET_WAIT(10,
-	    net_try(pair.a->ns, "ip -o link show weave | grep -q %s",
-		pair.a->name) == 0);
+	NET_WAIT(net_try(pair.a->ns, "ip -o link show weave | grep -q %s",
+		     pair.a->name) == 0);
 	/* The port is taken out of the bridge while the daemon does not run. */
 	host_stop(pair.a);
 	net_run(pair.a->ns, "ip link set p%d nomaster", pair.x->number);
@@ -274,7 +271,7 @@ ended(struct host *host)
 	int status;
 
 	host_launch(host);
-	NET_WAIT(20, (status = host_ended(host)) != -1);
+	NET_WAIT((status = host_ended(host)) != -1);
 	return status;
 }
 
@@ -358,10 +355,8 @@ TEST(overlap)
 	old = host_process(host, "netcfg");
 	ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
 	/* The new netcfg may still be starting. */
-	NET_WAIT(10,
-	    host_process(host, "netcfg") != old &&
-		host_ctl(host, output, sizeof(output), "expose 10.40.7.1/24") ==
-		    0);
+	NET_WAIT(host_process(host, "netcfg") != old &&
+	    host_ctl(host, output, sizeof(output), "expose 10.40.7.1/24") == 0);
 	ATF_CHECK_STREQ("10.40.7.1/24\n", output);
 }
 
@@ -419,7 +414,7 @@ TEST(reset)
 			  "removed the bridge weave, the interfaces of 1 "
 			  "pods, ") != NULL,
 	    "%s", output);
-	NET_WAIT(20, (status = host_ended(host)) != -1);
+	NET_WAIT((status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(0, status);
 	ATF_CHECK(!host_log_has(host, "cannot save"));
 	net_run(host->ns, "cd %s && rm state/other && rmdir state",
@@ -453,7 +448,7 @@ TEST(reset_without_nftables)
 	host_start(host);
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(host, output, sizeof(output), "reset"), "%s", output);
-	NET_WAIT(20, (status = host_ended(host)) != -1);
+	NET_WAIT((status = host_ended(host)) != -1);
 	ATF_CHECK_EQ(0, status);
 	net_run(host->ns, "! ip link show weave 2>/dev/null");
 }

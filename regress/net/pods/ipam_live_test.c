@@ -105,7 +105,7 @@ live_start(size_t reals)
 				    &net->hosts[i], net->hosts[j].address);
 	for (size_t i = 0; i < HOSTS; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	return net;
 }
 
@@ -327,7 +327,7 @@ live_replace(struct net *net, size_t gone, size_t heir)
 	host_kill(host, SIGKILL);
 	for (size_t i = 0; i < IDS; i++)
 		live_drop(asker, i);
-	NET_WAIT(120, live_remove(&net->hosts[heir], host));
+	NET_WAIT_LONG(120, live_remove(&net->hosts[heir], host));
 	net_run(host->ns, "rm -rf %s/*.db %s/state", host->directory,
 	    host->directory);
 	snprintf(host->name, sizeof(host->name), "5e:00:00:00:00:%02x",
@@ -417,7 +417,7 @@ live_run(size_t reals)
 	ATF_CHECK_MSG(twice[0] == '\0', "%s", twice);
 	ATF_CHECK(given > total / 20);
 	live_heal(net);
-	NET_WAIT(120, net_full_mesh(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
 	net_check(net);
 }
 

@@ -68,7 +68,7 @@ start(size_t n, const char *init)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	return net;
 }
 
@@ -102,9 +102,8 @@ TEST(shared)
 	y = allocate(c, "y");
 	ATF_REQUIRE_MSG(y != 0, "%s", output);
 	ATF_CHECK(x != y);
-	NET_WAIT(40,
-	    owned(a, a) + owned(a, &net->hosts[1]) + owned(a, c) == 256 &&
-		owned(c, c) == owned(a, c) && owned(c, a) == owned(a, a));
+	NET_WAIT(owned(a, a) + owned(a, &net->hosts[1]) + owned(a, c) == 256 &&
+	    owned(c, c) == owned(a, c) && owned(c, a) == owned(a, a));
 	/*
 	 * The status shows the range, and "ip list" shows who has an address.
 	 */
@@ -160,9 +159,8 @@ TEST_WITH(kills, "timeout", "300")
 			pid_t engine = host_process(host, "engine");
 
 			kill(engine, SIGKILL);
-			NET_WAIT(20,
-			    host_process(host, "engine") != 0 &&
-				host_process(host, "engine") != engine);
+			NET_WAIT(host_process(host, "engine") != 0 &&
+			    host_process(host, "engine") != engine);
 		}
 	}
 	/* Every client still has its address. */
@@ -170,7 +168,7 @@ TEST_WITH(kills, "timeout", "300")
 		uint32_t n;
 
 		snprintf(id, sizeof(id), "c%d", i);
-		NET_WAIT(60, (n = allocate(&net->hosts[i % 3], id)) != 0);
+		NET_WAIT((n = allocate(&net->hosts[i % 3], id)) != 0);
 		holder[n]++;
 	}
 	for (int i = 0; i < 256; i++)
@@ -184,12 +182,12 @@ TEST(removed)
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
 
 	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", output);
-	NET_WAIT(40, owned(a, a) == 128 && owned(b, b) == 128);
+	NET_WAIT(owned(a, a) == 128 && owned(b, b) == 128);
 	ctl(a, "rmpeer %s", b->name);
 	ATF_CHECK_EQ(1, status);
 	ATF_CHECK(strstr(output, cause_words(CAUSE_IPAM_ALIVE)) != NULL);
 	host_kill(b, SIGKILL);
-	NET_WAIT(60, (ctl(a, "rmpeer %s", b->name), status == 0));
+	NET_WAIT((ctl(a, "rmpeer %s", b->name), status == 0));
 	ATF_CHECK_MSG(
 	    strstr(output, "128 IPs taken over from") != NULL, "%s", output);
 	ATF_CHECK_EQ(256, owned(a, a));
@@ -202,12 +200,12 @@ TEST(reset)
 	struct host *a = &net->hosts[0], *b = &net->hosts[1];
 
 	ATF_REQUIRE_MSG(allocate(a, "x") != 0, "%s", output);
-	NET_WAIT(40, owned(b, b) == 128);
+	NET_WAIT(owned(b, b) == 128);
 	ctl(a, "reset");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 	ATF_CHECK_MSG(strstr(output, "128 IPs given to") != NULL, "%s", output);
-	NET_WAIT(40, owned(b, b) == 256);
-	NET_WAIT(20, (status = host_ended(a)) != -1);
+	NET_WAIT(owned(b, b) == 256);
+	NET_WAIT((status = host_ended(a)) != -1);
 	ATF_CHECK_EQ(0, status);
 	net_check(net);
 }
@@ -242,8 +240,7 @@ TEST(damaged)
 	    "dd of=$f bs=1 seek=60 conv=notrunc 2>/dev/null",
 	    a->directory);
 	host_start(a);
-	NET_WAIT(
-	    20, host_log_has(a, "damaged and was renamed to ipam.damaged"));
+	NET_WAIT(host_log_has(a, "damaged and was renamed to ipam.damaged"));
 	net_run(a->ns, "find %s -name ipam.damaged | grep -q .", a->directory);
 	ctl(a, "ip list");
 	ATF_CHECK_STREQ("", output);
@@ -276,10 +273,10 @@ TEST(relayed)
 	host_start(m);
 	host_start(a);
 	host_start(b);
-	NET_WAIT(30, host_connections(m, "established", NULL) == 2);
-	NET_WAIT(60, allocate(a, "x") != 0);
-	NET_WAIT(60, allocate(b, "y") != 0);
-	NET_WAIT(60, owned(a, b) == 128 && owned(b, a) == 128);
+	NET_WAIT(host_connections(m, "established", NULL) == 2);
+	NET_WAIT(allocate(a, "x") != 0);
+	NET_WAIT(allocate(b, "y") != 0);
+	NET_WAIT(owned(a, b) == 128 && owned(b, a) == 128);
 	/* The host in the middle may have forgotten to set the range. */
 	ATF_CHECK(notes_range(m));
 	ATF_CHECK(!notes_range(a));
@@ -317,12 +314,12 @@ TEST(other_range)
 	host_peer(b, a->address);
 	host_start(a);
 	host_start(b);
-	NET_WAIT(60, says_range(a, b));
-	NET_WAIT(60, says_range(b, a));
+	NET_WAIT(says_range(a, b));
+	NET_WAIT(says_range(b, a));
 	host_stop(b);
 	host_option(b, "ipalloc-range", RANGE);
 	host_start(b);
-	NET_WAIT(60, host_connected(a, b) && host_connected(b, a));
+	NET_WAIT(host_connected(a, b) && host_connected(b, a));
 	ctl(a, "doctor");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 }
@@ -348,9 +345,8 @@ TEST(many_wait)
 	    "for i in $(seq %d); do %s -s %s/ctl -w 100 ip allocate pod$i "
 	    ">/dev/null 2>&1 & done",
 	    PODS, net_program("weavectl"), host->directory);
-	NET_WAIT(30,
-	    web_metric(web_get(host, METRICS, "/metrics"),
-		"weave_ipam_pending_allocates") == PODS);
+	NET_WAIT(web_metric(web_get(host, METRICS, "/metrics"),
+		     "weave_ipam_pending_allocates") == PODS);
 	ctl(host, "status");
 	ATF_CHECK_EQ_MSG(0, status, "%s", output);
 }

@@ -44,7 +44,7 @@ TEST(ports)
 	strlcpy(words, cause_words(CAUSE_PORTS_SHORT), sizeof(words));
 	host_start(host);
 	add_ports(host, 1, 420);
-	NET_WAIT(30, host_doctor_says(host, words));
+	NET_WAIT(host_doctor_says(host, words));
 	ATF_CHECK(
 	    ctl(host, "status", "") == 0 && strstr(output, words) != NULL);
 	ATF_CHECK_MSG(
@@ -55,7 +55,7 @@ TEST(ports)
 	    1, ctl(host, "attach 10.32.0.2/24", net_path(net_namespace(net))));
 	ATF_CHECK_MSG(strstr(output, "1023 ports") != NULL, "%s", output);
 	net_run(host->ns, "ip link delete group 7");
-	NET_WAIT(30, !host_doctor_says(host, words));
+	NET_WAIT(!host_doctor_says(host, words));
 }
 
 /*

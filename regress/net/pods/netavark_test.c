@@ -57,7 +57,7 @@ TEST(container)
 	    "dig -r @10.77.0.1 +short -x 10.32.0.9 | grep -x db.weave.local.");
 	ATF_CHECK(plugin(host, "teardown", ns, input, "^status=0"));
 	ATF_CHECK(net_try(ns, "ip link show eth0") != 0);
-	NET_WAIT(30, !has_name(host, "dns-lookup db"));
+	NET_WAIT(!has_name(host, "dns-lookup db"));
 }
 
 /* No option is ignored silently. */

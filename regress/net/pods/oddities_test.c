@@ -87,8 +87,8 @@ TEST(read_only_state)
 	ATF_CHECK(cni_run(&add)->status != 0);
 	pair_require(&pair);
 	set_mode(state, 0);
-	NET_WAIT(30, !host_doctor_says(pair.a, warning));
-	NET_WAIT(30, cni_run(&add)->status == 0);
+	NET_WAIT(!host_doctor_says(pair.a, warning));
+	NET_WAIT(cni_run(&add)->status == 0);
 	ATF_REQUIRE(umount2(state, MNT_DETACH) == 0);
 }
 
@@ -116,9 +116,8 @@ notified(struct host *host, const char *mode)
 		    "NOTIFY_SOCKET=@notify %s -d -o password-file=$PWD/password -o ipalloc-range=10.32.0.0/12 "
 		    "-o state-directory=%s/state -o control-socket=%s/ctl 2>log & echo $! >pid; wait; touch ended",
 		    net_program("weaved"), host->directory, host->directory));
-	NET_WAIT(30,
-	    (n = recv(fd, out, sizeof(out) - 1, 0)) > 0 ||
-		access("ended", F_OK) == 0);
+	NET_WAIT((n = recv(fd, out, sizeof(out) - 1, 0)) > 0 ||
+	    access("ended", F_OK) == 0);
 	out[n > 0 ? n : 0] = '\0';
 	return out;
 }
@@ -132,5 +131,5 @@ TEST(ready_for_systemd)
 	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "connect 10.77.0.2"));
 	ATF_CHECK_EQ(0, host_ctl(host, out, sizeof(out), "status connections"));
 	net_run(host->ns, "kill $(cat pid)");
-	NET_WAIT(30, access("ended", F_OK) == 0);
+	NET_WAIT(access("ended", F_OK) == 0);
 }

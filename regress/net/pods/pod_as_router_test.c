@@ -31,7 +31,7 @@ TEST(keeps_addresses)
 		if (net_try(ns,
 			"sysctl -qw net.bridge.bridge-nf-call-iptables=1") != 0)
 			atf_tc_skip("no br_netfilter");
-		NET_WAIT(30,
+		NET_WAIT(
 		    net_try(ns, "nft list ruleset | grep -q masquerade") == 0);
 	}
 	net_run(pair.x->ns,
@@ -46,14 +46,13 @@ TEST(keeps_addresses)
 	    pair.y->ns, "ip route add 100.64.0.0/24 via %s", pair.x->address);
 	expect_from(pair.y->ns, "100.64.0.2");
 	expect_from(far, pair.y->address);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(far, "ping -qc1 -W1 %s >/dev/null", pair.y->address) == 0);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(pair.y->ns, "ping -qc1 -W1 100.64.0.2 >/dev/null") == 0);
 	/* What the host itself sends from another address is masqueraded. */
 	net_run(pair.y->ns, "nft flush ruleset");
 	expect_from(pair.y->ns, "10.32.9.1");
-	NET_WAIT(30,
-	    net_try(pair.a->ns, "ping -qc1 -W1 -I %s %s >/dev/null",
-		pair.a->address, pair.y->address) == 0);
+	NET_WAIT(net_try(pair.a->ns, "ping -qc1 -W1 -I %s %s >/dev/null",
+		     pair.a->address, pair.y->address) == 0);
 }

@@ -118,7 +118,7 @@ TEST_WITH(
 		    "sh %s/life.sh >%s/life.log 2>&1 & p%zu=$!; ",
 		    net_path(host->ns), host->directory, host->directory, i);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	snprintf(command + len, sizeof(command) - len,
 	    "r=0; for p in $p0 $p1 $p2; do wait $p || r=1; done; "
 	    "[ $r = 0 ] || cat %s/?/life.log; exit $r",

@@ -113,9 +113,9 @@ two_hosts(const char *range, size_t count)
 	host_start(pair.b);
 	x = add(pair.a, "x", count, first);
 	add(pair.b, "y", count, second);
-	NET_WAIT(20, net_try(x, PING, second) == 0);
-	NET_WAIT(20, net_try(pair.b->ns, PING, first) == 0);
-	NET_WAIT(20, net_try(x, PING, "fd77::3") == 0);
+	NET_WAIT(net_try(x, PING, second) == 0);
+	NET_WAIT(net_try(pair.b->ns, PING, first) == 0);
+	NET_WAIT(net_try(x, PING, "fd77::3") == 0);
 	ATF_CHECK_EQ(count == 2,
 	    net_try(x, "ip -4 address show eth0 | grep -q inet") == 0);
 	/* The guard admits only the pod's own twin. */
@@ -131,14 +131,14 @@ two_hosts(const char *range, size_t count)
 	    0, host_ctl(pair.a, out, sizeof(out), "doctor"), "%s", out);
 
 	net_run(pair.a->ns, "ip -6 address flush dev weave scope global");
-	NET_WAIT(20, net_try(pair.a->ns, PING, second) == 0);
+	NET_WAIT(net_try(pair.a->ns, PING, second) == 0);
 	host_stop(pair.a);
 	host_option(pair.a, "masquerade-ipv6", "no");
 	host_start(pair.a);
-	NET_WAIT(20, net_try(x, PING, second) == 0);
+	NET_WAIT(net_try(x, PING, second) == 0);
 	ATF_CHECK(net_try(x, PING, "fd77::3") != 0);
 	net_run(outside->ns, "ip route add " ALONE " via fd77::1");
-	NET_WAIT(20, net_try(x, PING, "fd77::3") == 0);
+	NET_WAIT(net_try(x, PING, "fd77::3") == 0);
 
 	ATF_CHECK_EQ(0,
 	    run(pair.a, "GC", NULL, x, ", \"cni.dev/valid-attachments\": []")
@@ -171,7 +171,7 @@ TEST(by_twin)
 	ATF_CHECK_MSG(
 	    shows(host, line, "10.32.0.7/12 fd00:32::a20:7/108 10.32.0.8/12"),
 	    "%s", out);
-	NET_WAIT(20, net_try(ns, PING, "fd00:32::a20:9") == 0);
+	NET_WAIT(net_try(ns, PING, "fd00:32::a20:9") == 0);
 	snprintf(line, sizeof(line), "detach 10.32.0.7/12 %s", cni_netns(ns));
 	ATF_CHECK_MSG(shows(host, line, "fd00:32::a20:7/108"), "%s", out);
 	net_run(
@@ -206,7 +206,7 @@ TEST(state_lost)
 	host_start(host);
 	add(host, "y", 1, second);
 	ATF_CHECK(strcmp(first, second) != 0);
-	NET_WAIT(20, net_try(x, PING, second) == 0);
+	NET_WAIT(net_try(x, PING, second) == 0);
 }
 
 TEST(warnings)
@@ -219,8 +219,8 @@ TEST(warnings)
 	host_option(pair.a, "expose", "10.32.0.1/12");
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_doctor_says(pair.a, "accept_ra=2"));
-	NET_WAIT(20, host_doctor_says(pair.b, "but " BOTH " on"));
+	NET_WAIT(host_doctor_says(pair.a, "accept_ra=2"));
+	NET_WAIT(host_doctor_says(pair.b, "but " BOTH " on"));
 }
 
 /* On a narrow path, pods learn its MTU by IPv6 as they do by IPv4. */
@@ -238,12 +238,11 @@ TEST(narrow_path)
 	host_start(pair.b);
 	x = add(pair.a, "x", 2, first);
 	add(pair.b, "y", 2, second);
-	NET_WAIT(20,
-	    net_try(x,
-		"ping -c 1 -W 1 -s 1328 %s >/dev/null; "
-		"ip route get %s | grep -q 'mtu 1314'",
-		second, second) == 0);
-	NET_WAIT(20,
+	NET_WAIT(net_try(x,
+		     "ping -c 1 -W 1 -s 1328 %s >/dev/null; "
+		     "ip route get %s | grep -q 'mtu 1314'",
+		     second, second) == 0);
+	NET_WAIT(
 	    net_try(x, "ping -c 1 -W 1 -s 1328 %s >/dev/null", second) == 0);
 }
 
@@ -258,14 +257,14 @@ TEST(cluster_family)
 	prepare(host, ALONE);
 	kubeapi_node(api, "host2", host->address);
 	host_start(host);
-	NET_WAIT(20, host_doctor_says(host, "(IPALLOC_RANGE) to " BOTH));
+	NET_WAIT(host_doctor_says(host, "(IPALLOC_RANGE) to " BOTH));
 	ATF_CHECK(shows(host, "status", "IPALLOC_RANGE"));
 	kubeapi_node(api, "host2", "fd77::2");
-	NET_WAIT(20, !shows(host, "status", "IPALLOC_RANGE"));
+	NET_WAIT(!shows(host, "status", "IPALLOC_RANGE"));
 	host_stop(host);
 	host_option(host, "ipalloc-range", "10.32.0.0/12");
 	host_start(host);
-	NET_WAIT(20, host_doctor_says(host, "(IPALLOC_RANGE) to " ALONE));
+	NET_WAIT(host_doctor_says(host, "(IPALLOC_RANGE) to " ALONE));
 }
 
 /* However narrow the host's link is, pods get an MTU that IPv6 accepts. */
@@ -279,8 +278,8 @@ TEST(mtu_auto)
 	host_option(host, "ipalloc-init", "consensus=1");
 	host_option(host, "mtu", "auto");
 	host_start(host);
-	NET_WAIT(20, host_log_has(host, "new pods get the MTU 1280"));
+	NET_WAIT(host_log_has(host, "new pods get the MTU 1280"));
 	net_run(add(host, "x", 2, address),
 	    "ip link show eth0 | grep -q 'mtu 1280'");
-	NET_WAIT(20, net_try(host->ns, PING, address) == 0);
+	NET_WAIT(net_try(host->ns, PING, address) == 0);
 }

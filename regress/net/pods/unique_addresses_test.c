@@ -39,7 +39,7 @@ start(size_t n)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < n; i++)
 		ATF_REQUIRE_EQ_MSG(
 		    0, ctl(&net->hosts[i], "expose"), "%s", output);
@@ -97,7 +97,7 @@ TEST(reset_alone)
 	char command[64];
 
 	host_stop(a);
-	NET_WAIT(30, !host_connected(b, a));
+	NET_WAIT(!host_connected(b, a));
 	snprintf(command, sizeof(command), "weavectl rmpeer %s", b->name);
 	ATF_CHECK_EQ(0, ctl(b, "reset"));
 	ATF_CHECK_MSG(strstr(output, command) != NULL &&
@@ -114,7 +114,7 @@ TEST(foreign_port)
 
 	net->npods = 1; /* 10.32.0.1 is the host's */
 	pod = net_pod(host, 1376);
-	NET_WAIT(20, says(host, "ip list", "port:p2"));
+	NET_WAIT(says(host, "ip list", "port:p2"));
 	net_run(pod->ns, "ip address add 10.32.0.3/16 dev eth0");
 	ATF_CHECK_STREQ("10.32.0.4", cni_pod(host, "a")->address);
 	ATF_CHECK(says(
@@ -167,10 +167,10 @@ TEST(removed_member)
 	char command[64];
 
 	host_kill(&net->hosts[2], SIGKILL);
-	NET_WAIT(60, !host_connected(b, &net->hosts[2]));
-	NET_WAIT(60, says(b, "status ipam", "unreachable"));
+	NET_WAIT(!host_connected(b, &net->hosts[2]));
+	NET_WAIT(says(b, "status ipam", "unreachable"));
 	snprintf(command, sizeof(command), "rmpeer %s", net->hosts[2].name);
-	NET_WAIT(60, ctl(a, command) == 0);
+	NET_WAIT(ctl(a, command) == 0);
 	ATF_CHECK_EQ_MSG(
 	    0, ctl(b, "rotate-key --mesh --generate"), "%s", output);
 }
@@ -185,10 +185,10 @@ TEST(returned_host)
 	ATF_REQUIRE_EQ(0, ctl(b, "expose 10.32.0.9/16"));
 	host_stop(b);
 	snprintf(command, sizeof(command), "rmpeer %s", b->name);
-	NET_WAIT(60, ctl(a, command) == 0);
+	NET_WAIT(ctl(a, command) == 0);
 	ATF_REQUIRE_EQ(0, ctl(a, "ip claim x 10.32.0.9/16"));
 	host_start(b);
-	NET_WAIT(60,
+	NET_WAIT(
 	    net_try(b->ns, "ip address show weave | grep -q 10.32.0.9/") != 0);
 }
 
@@ -201,8 +201,7 @@ TEST(gone_meanwhile)
 	host_stop(host);
 	net_run(pod->ns, "ip link delete eth0");
 	host_start(host);
-	NET_WAIT(
-	    60, ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
+	NET_WAIT(ctl(host, "ip list") == 0 && strstr(output, "gone") == NULL);
 }
 
 TEST(duplicate)
@@ -215,11 +214,11 @@ TEST(duplicate)
 	net_run(second->ns,
 	    "ip address flush eth0 && ip address add %s/16 dev eth0",
 	    first->address);
-	NET_WAIT(60, says(a, "status", words) && says(b, "status", words));
+	NET_WAIT(says(a, "status", words) && says(b, "status", words));
 	ATF_CHECK(strstr(output, first->address) != NULL);
 	ATF_CHECK(host_doctor_says(a, "0a:58:0a:20:00:02"));
 	/* Now the address has only moved. */
 	net_run(first->ns, "ip address flush eth0");
-	NET_WAIT(60, !says(a, "status", words) && !says(b, "status", words));
+	NET_WAIT(!says(a, "status", words) && !says(b, "status", words));
 	net_check(net);
 }

@@ -223,7 +223,7 @@ attack_begin(struct host *from, enum step step)
 	ATF_REQUIRE(attack.told != MAP_FAILED);
 	if ((attack.pid = net_fork()) == 0)
 		attack_loop(&attack);
-	NET_WAIT(120, attack.told->opened >= CONNECTIONS);
+	NET_WAIT_LONG(120, attack.told->opened >= CONNECTIONS);
 	return attack;
 }
 
@@ -256,7 +256,7 @@ in_after(struct host *host, struct host *with)
 	snprintf(command, sizeof(command), "connect %s", with->address);
 	begun = net_now();
 	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), command));
-	NET_WAIT(120, host_connected(host, with));
+	NET_WAIT_LONG(120, host_connected(host, with));
 	return net_now() - begun;
 }
 

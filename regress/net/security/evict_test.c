@@ -46,7 +46,7 @@ start_all(void)
 {
 	for (size_t i = 1; i <= net->nhosts; i++)
 		host_start(&h[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 }
 
 static bool
@@ -133,18 +133,18 @@ TEST(reinstalled)
 	net_run(net->home, "rm -r %s/state", h[3].directory);
 	host_peer(&h[3], h[2].address);
 	host_start(&h[3]);
-	NET_WAIT(60, host_connected(&h[1], &h[3]));
+	NET_WAIT(host_connected(&h[1], &h[3]));
 	ATF_CHECK(sees(&h[1], "other key", &h[3]));
 	ATF_CHECK(warns(&h[1], CAUSE_KEY_CHANGED));
-	NET_WAIT(60, host_has_cause(&h[3], CAUSE_HOST_KEY_PEER));
+	NET_WAIT(host_has_cause(&h[3], CAUSE_HOST_KEY_PEER));
 	ATF_CHECK(!host_connected(&h[2], &h[3]));
 	for (int i = 1; i <= 2; i++) {
 		SUCCEEDS(&h[i], "hosts forget host3");
-		NET_WAIT(60, sees(&h[i], "same", &h[3]));
+		NET_WAIT(sees(&h[i], "same", &h[3]));
 		ATF_CHECK(!warns(&h[i], CAUSE_KEY_CHANGED));
 	}
 	SUCCEEDS(&h[3], "reset");
-	NET_WAIT(60, !sees(&h[1], "same", &h[3]));
+	NET_WAIT(!sees(&h[1], "same", &h[3]));
 }
 
 /*
@@ -161,17 +161,16 @@ release(const char *commit)
 	start_all();
 	host_stop(&h[2]);
 	host_start_release(&h[2], commit);
-	NET_WAIT(60,
-	    host_connected(&h[1], &h[2]) &&
-		host_log_has(&h[2], "]: authenticated a"));
+	NET_WAIT(host_connected(&h[1], &h[2]) &&
+	    host_log_has(&h[2], "]: authenticated a"));
 	ATF_CHECK(sees(&h[1], "no key", &h[2]));
 	host_stop(&h[2]);
 	host_start(&h[2]);
-	NET_WAIT(60, sees(&h[1], "same", &h[2]));
+	NET_WAIT(sees(&h[1], "same", &h[2]));
 	ATF_CHECK(!warns(&h[1], CAUSE_KEY_CHANGED));
 	host_stop(&h[2]);
 	host_start_release(&h[2], commit);
-	NET_WAIT(60, host_connected(&h[1], &h[2]));
+	NET_WAIT(host_connected(&h[1], &h[2]));
 	SUCCEEDS(&h[1], "evict --yes host3");
 	ATF_CHECK_MSG(
 	    strstr(out, "did not show its pinned key") != NULL, "%s", out);
@@ -179,7 +178,7 @@ release(const char *commit)
 	host_stop(&h[2]);
 	strlcpy(h[2].password, h[1].password, sizeof(h[2].password));
 	host_start_release(&h[2], commit);
-	NET_WAIT(60, host_connected(&h[1], &h[2]));
+	NET_WAIT(host_connected(&h[1], &h[2]));
 }
 RELEASE_CASE(release, be8d0bc)
 RELEASE_CASE(release, 173ffb0b)
@@ -204,30 +203,27 @@ TEST(relay_and_impostor)
 	host_start(&h[5]);
 	a = net_pod(&h[1], PAIR_MTU);
 	b = net_pod(&h[2], PAIR_MTU);
-	NET_WAIT(60,
-	    pod_pings(a, b, 100) && sees(&h[1], "same", &h[2]) &&
-		sees(&h[1], "same", &h[5]));
+	NET_WAIT(pod_pings(a, b, 100) && sees(&h[1], "same", &h[2]) &&
+	    sees(&h[1], "same", &h[5]));
 	host_stop(&h[5]);
 	host_start(&h[3]);
 	host_start(&h[6]);
-	NET_WAIT(60,
-	    host_connected(&h[3], &h[2]) && host_connected(&h[3], &h[1]) &&
-		sees(&h[1], "other key", &h[5]) &&
-		host_connected(&h[3], &h[5]));
+	NET_WAIT(host_connected(&h[3], &h[2]) && host_connected(&h[3], &h[1]) &&
+	    sees(&h[1], "other key", &h[5]) && host_connected(&h[3], &h[5]));
 	kill(host_process(&h[4], "engine"), SIGSTOP);
 	SUCCEEDS(&h[1], "evict --yes host4");
 	for (int i = 1; i <= 3; i++)
 		ATF_CHECK(!host_connected(&h[i], &h[4]));
 	/* Host 3 never met host 5, and has pinned the impostor's key. */
 	NET_WAIT(
-	    60, !host_connected(&h[2], &h[5]) && !host_connected(&h[3], &h[5]));
+	    !host_connected(&h[2], &h[5]) && !host_connected(&h[3], &h[5]));
 	check_changed(3);
 	ATF_CHECK(!has_file(&h[6], "password.next"));
-	NET_WAIT(60, pod_pings(a, b, 100));
+	NET_WAIT(pod_pings(a, b, 100));
 	host_stop(&h[6]);
 	strlcpy(h[5].password, h[1].password, sizeof(h[5].password));
 	host_start(&h[5]);
-	NET_WAIT(60, host_connected(&h[1], &h[5]));
+	NET_WAIT(host_connected(&h[1], &h[5]));
 	/* A later rotation does not wait for the evicted host. */
 	SUCCEEDS(&h[1], "rotate-key status --mesh");
 	net_check(net);
@@ -242,7 +238,7 @@ TEST(unreachable)
 	for (int i = 1; i <= 3; i++)
 		host_start(&h[i]);
 	/* Distant hosts meet without any traffic. */
-	NET_WAIT(60, sees(&h[1], "same", &h[2]));
+	NET_WAIT(sees(&h[1], "same", &h[2]));
 	FAILS(&h[1], "evict --yes host3", h[2].name);
 	ATF_CHECK(strstr(out, "--force") == NULL);
 	ATF_CHECK(!host_connected(&h[1], &h[3]));
@@ -294,9 +290,8 @@ crash(int victim, int step)
 	ATF_CHECK(!host_connected(&h[victim], &h[4]));
 	ATF_REQUIRE(waitpid(pid, &status, 0) == pid);
 	if (victim == 1) {
-		NET_WAIT(60,
-		    host_connected(&h[2], &h[1]) &&
-			host_connected(&h[2], &h[3]));
+		NET_WAIT(host_connected(&h[2], &h[1]) &&
+		    host_connected(&h[2], &h[3]));
 		SUCCEEDS(&h[2], "evict --yes host4");
 	} else
 		ATF_CHECK_EQ(0, status);
@@ -342,20 +337,18 @@ TEST(mixed_follower)
 	host_peer(&h[5], h[2].address);
 	for (int i = 1; i <= 5; i++)
 		host_start(&h[i]);
-	NET_WAIT(60,
-	    host_connected(&h[2], &h[5]) &&
-		host_connections(&h[1], "established", NULL) == 3 &&
-		sees(&h[2], "same", &h[1]));
+	NET_WAIT(host_connected(&h[2], &h[5]) &&
+	    host_connections(&h[1], "established", NULL) == 3 &&
+	    sees(&h[2], "same", &h[1]));
 	FAILS(&h[2], "evict --yes host4", cause_words(CAUSE_EVICT_PROTOCOL));
 	/* Host 3 holds the eviction up. */
 	kill(h[3].pid, SIGSTOP);
 	pid = begin(&h[1], "evict --yes host4");
-	NET_WAIT(60, !host_connected(&h[2], &h[5]));
+	NET_WAIT(!host_connected(&h[2], &h[5]));
 	host_stop(&h[5]);
 	host_start(&h[5]);
-	NET_WAIT(60,
-	    host_connected(&h[2], &h[5]) ||
-		host_counter(&h[2], "mesh.handshake.failed.refused_key") > 0);
+	NET_WAIT(host_connected(&h[2], &h[5]) ||
+	    host_counter(&h[2], "mesh.handshake.failed.refused_key") > 0);
 	ATF_CHECK(!host_connected(&h[2], &h[5]));
 	kill(h[3].pid, SIGCONT);
 	ATF_REQUIRE(waitpid(pid, &status, 0) == pid && status == 0);
@@ -378,7 +371,7 @@ TEST(leaders)
 	FAILS(&h[3], "rotate-key status --mesh", "rotation-leaders");
 	FAILS(&h[2], "evict --yes host3", cause_words(CAUSE_EVICT_LEADERS));
 	begin(&h[3], "evict --yes host1");
-	NET_WAIT(60, !host_connected(&h[1], &h[3]));
+	NET_WAIT(!host_connected(&h[1], &h[3]));
 	SUCCEEDS(&h[1], "evict --yes host3");
 	check_changed(2);
 }
@@ -412,11 +405,11 @@ evict_without_third(struct pod *pods[2], const char *before)
 	start_all();
 	for (int i = 0; i < 2; i++)
 		pods[i] = net_pod(&h[1 + i], PAIR_MTU);
-	NET_WAIT(60, pod_pings(pods[1], pods[0], 100));
+	NET_WAIT(pod_pings(pods[1], pods[0], 100));
 	if (before != NULL)
 		SUCCEEDS(&h[1], before);
 	host_stop(&h[3]);
-	NET_WAIT(60,
+	NET_WAIT(
 	    ctl(&h[1], "status peers") == 0 && strstr(out, h[3].name) == NULL);
 	SUCCEEDS(&h[1], "evict --yes host2");
 	password(&h[1]);
@@ -432,13 +425,13 @@ TEST(absent_reload)
 	host_stop(&h[1]);
 	host_start(&h[1]);
 	host_start(&h[3]);
-	NET_WAIT(60, host_connected(&h[3], &h[2]));
+	NET_WAIT(host_connected(&h[3], &h[2]));
 	net_run(
 	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
 	SUCCEEDS(&h[3], "reload");
 	SUCCEEDS(&h[1], "connect 10.77.0.3");
-	NET_WAIT(60, host_connected(&h[3], &h[1]));
-	NET_WAIT(60, !host_connected(&h[3], &h[2]));
+	NET_WAIT(host_connected(&h[3], &h[1]));
+	NET_WAIT(!host_connected(&h[3], &h[2]));
 	ATF_CHECK(sees(&h[3], "evicted", &h[2]));
 	ATF_CHECK(!pod_pings(pods[1], pods[0], 100));
 }
@@ -452,9 +445,8 @@ TEST(absent_staged)
 	strlcpy(h[3].password, h[1].password, sizeof(h[3].password));
 	host_start(&h[3]);
 	ATF_CHECK(!has_file(&h[3], "password.next"));
-	NET_WAIT(60,
-	    host_connected(&h[3], &h[1]) &&
-		host_has_cause(&h[3], CAUSE_PASSWORD));
+	NET_WAIT(host_connected(&h[3], &h[1]) &&
+	    host_has_cause(&h[3], CAUSE_PASSWORD));
 	ATF_CHECK(!host_connected(&h[3], &h[2]));
 }
 
@@ -467,13 +459,12 @@ TEST(newcomer)
 	make(4);
 	host_start(&h[1]);
 	host_start(&h[2]);
-	NET_WAIT(60, host_connected(&h[1], &h[2]));
+	NET_WAIT(host_connected(&h[1], &h[2]));
 	host_stop(&h[2]);
-	NET_WAIT(60, !host_connected(&h[1], &h[2]));
+	NET_WAIT(!host_connected(&h[1], &h[2]));
 	host_start(&h[3]);
 	host_start(&h[4]);
-	NET_WAIT(
-	    60, sees(&h[3], "same", &h[4]) && sees(&h[3], "no key", &h[2]));
+	NET_WAIT(sees(&h[3], "same", &h[4]) && sees(&h[3], "no key", &h[2]));
 	FAILS(&h[3], "evict host4 </dev/null", h[2].name);
 	ATF_CHECK_MSG(strstr(out, "not in the mesh now") != NULL, "%s", out);
 	FAILS(&h[3], "rotate-key status --mesh", h[2].name);
@@ -494,18 +485,17 @@ TEST(old_relay)
 	release_build("cbfe96fc");
 	evict_without_third(pods, NULL);
 	host_start_release(&h[3], "cbfe96fc");
-	NET_WAIT(60, host_connected(&h[3], &h[2]));
+	NET_WAIT(host_connected(&h[3], &h[2]));
 	net_run(
 	    net->home, "cp %s/password %s/", h[1].directory, h[3].directory);
 	SUCCEEDS(&h[3], "reload");
 	third = net_pod(&h[3], PAIR_MTU);
 	/* The list outlasts the engine. */
 	kill(host_process(&h[1], "engine"), SIGKILL);
-	NET_WAIT(60, ctl(&h[1], "connect 10.77.0.3") == 0);
-	NET_WAIT(60,
-	    pod_pings(third, pods[0], 100) && pod_pings(third, pods[1], 100) &&
-		ctl(&h[1], "status peers") == 0 &&
-		strstr(out, h[2].name) != NULL);
+	NET_WAIT(ctl(&h[1], "connect 10.77.0.3") == 0);
+	NET_WAIT(pod_pings(third, pods[0], 100) &&
+	    pod_pings(third, pods[1], 100) && ctl(&h[1], "status peers") == 0 &&
+	    strstr(out, h[2].name) != NULL);
 	for (int i = 0; i < 2; i++)
 		net_run(pods[i]->ns, "ip neigh replace %s dev eth0 lladdr %s",
 		    pods[!i]->address,
@@ -513,7 +503,7 @@ TEST(old_relay)
 	ATF_CHECK(!pod_sends_udp(pods[1], pods[0], 100));
 	/* This shows that only the list has stopped them. */
 	SUCCEEDS(&h[1], "hosts forget host2");
-	NET_WAIT(60, pod_pings(pods[1], pods[0], 100));
+	NET_WAIT(pod_pings(pods[1], pods[0], 100));
 }
 
 /* A host that speaks only version 2 is cut off, and gets the new password. */
@@ -529,12 +519,12 @@ TEST(weave_host)
 		host_start(&h[i]);
 	a = net_pod(&h[1], PAIR_MTU);
 	b = net_pod(&h[4], PAIR_MTU);
-	NET_WAIT(60, pod_pings(a, b, 100) && sees(&h[1], "same", &h[3]));
+	NET_WAIT(pod_pings(a, b, 100) && sees(&h[1], "same", &h[3]));
 	SUCCEEDS(&h[1], "evict --yes host3");
 	host_stop(&h[4]);
 	strlcpy(h[4].password, password(&h[1]), sizeof(h[4].password));
 	host_start(&h[4]);
-	NET_WAIT(60, pod_pings(a, b, 100));
+	NET_WAIT(pod_pings(a, b, 100));
 }
 
 TEST(damaged_key)

@@ -67,7 +67,7 @@ garbage_end(struct pair *pair, const struct before *before)
 	ATF_CHECK_EQ(before->parent, pair->a->pid);
 	ATF_CHECK_EQ(before->engine, host_process(pair->a, "engine"));
 	ATF_CHECK_EQ(before->control, host_process(pair->a, "control"));
-	NET_WAIT(90,
+	NET_WAIT_LONG(90,
 	    process_descriptors(before->engine, NULL) <=
 		before->descriptors + 2);
 	ATF_CHECK_MSG(
@@ -75,7 +75,7 @@ garbage_end(struct pair *pair, const struct before *before)
 	    "memory grew from %llu to %llu KiB",
 	    (unsigned long long)before->rss,
 	    (unsigned long long)process_rss(before->engine));
-	NET_WAIT(30, pod_exchanges_tcp(pair->x, pair->y, 500000));
+	NET_WAIT(pod_exchanges_tcp(pair->x, pair->y, 500000));
 	net_check(pair->net);
 }
 
@@ -102,8 +102,8 @@ TEST_WITH(udp, "timeout", "600")
 	pair_start(&pair, PAIR_MTU);
 	record = record_new(pair.a);
 	for (i = 0; i < 200; i++)
-		NET_WAIT(10, pod_sends_udp(pair.y, pair.x, 16 + i * 5));
-	NET_WAIT(10, record_collect(record) >= 200);
+		NET_WAIT(pod_sends_udp(pair.y, pair.x, 16 + i * 5));
+	NET_WAIT(record_collect(record) >= 200);
 	before = garbage_begin(&pair);
 	for (i = 0; i < packets; i++) {
 		packet = &record->packets[(size_t)random() % record->count];
@@ -116,7 +116,7 @@ TEST_WITH(udp, "timeout", "600")
 				buf[j] = (uint8_t)random();
 		record_send(record, buf, packet->len);
 		if (i % CHECK_EVERY == 0)
-			NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+			NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	}
 	garbage_end(&pair, &before);
 	record_free(record);
@@ -191,7 +191,7 @@ TEST_WITH(tcp, "timeout", "600")
 	for (i = 0; i < CONNECTIONS; i++) {
 		garbage_connection(&pair, i);
 		if (i % 100 == 0)
-			NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+			NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	}
 	garbage_end(&pair, &before);
 }

@@ -400,7 +400,7 @@ check_tables(struct net *net)
 		    "bridge fdb | grep 02:00:00:00:00:09; } | grep .",
 		    m[0], m[1], m[2], m[3], m[4], m[5]);
 	net_run(net->hosts[1].ns, "test $(bridge fdb | wc -l) -lt 50");
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 }
 
 static struct net *
@@ -420,14 +420,14 @@ run(enum net_cipher cipher, const char *guard, size_t frames)
 		host_option(host, "expose", "10.32.0.%zu/24", 201 + i);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	if (cipher == NET_PLAIN)
 		host_await_fast(&net->hosts[0]);
 	for (size_t i = 0; i < 3; i++)
 		add_party(i, &net->hosts[i / 2]);
 	parties[3] = (struct party){
 	    {2, 0, 0, 0, 0, 9}, {10, 32, 0, 9}, {0xfe, 0x80, [15] = 9}};
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	out = open_link(net, net->pods[0].ns, "eth0");
 	for (size_t i = 0; i < 2; i++) {
 		in[i] = open_link(net, net->pods[1 + i].ns, "eth0");
@@ -440,7 +440,7 @@ run(enum net_cipher cipher, const char *guard, size_t frames)
 			continue;
 		send_last(out);
 		for (size_t i = 0; i < OBSERVERS; i++)
-			NET_WAIT(20, observe(in[i]) || (send_last(out), false));
+			NET_WAIT(observe(in[i]) || (send_last(out), false));
 	}
 	return net;
 }

@@ -107,20 +107,20 @@ TEST(reports)
 	for (size_t i = 0; i < 2; i++)
 		net_run(host->net->pods[i].ns,
 		    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0");
-	NET_WAIT(20, pod_exchanges_tcp(web, db, 100000));
-	NET_WAIT(20, pod_pings(web, db, 5000));
-	NET_WAIT(20,
+	NET_WAIT(pod_exchanges_tcp(web, db, 100000));
+	NET_WAIT(pod_pings(web, db, 5000));
+	NET_WAIT(
 	    net_try(web->ns,
 		"ping -qLc1 -W1 -Mdont -s3000 ff02::1%%eth0 >/dev/null 2>&1") ==
-		0);
+	    0);
 	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	ATF_CHECK_EQ(1, guarded_number(host, "shop/web", "Refused.address"));
 	ATF_CHECK_EQ(0, guarded_number(host, "shop/db", "Refused.address"));
 	ATF_CHECK(
 	    says("guard", "shop/web") && says("guard", "posed as " OTHER));
-	NET_WAIT(10, host_log_has(host, "frames of pod shop/web"));
-	NET_WAIT(10,
+	NET_WAIT(host_log_has(host, "frames of pod shop/web"));
+	NET_WAIT(
 	    web_metric(web_get(host, "127.0.0.1:6782", "/metrics"),
 		"weaved_guard_refused_frames_total{reason=\"address\"}") == 1);
 	for (size_t i = 0; i < 3; i++)
@@ -156,7 +156,7 @@ TEST(mac)
 	net_run(web->ns,
 	    "ip neigh add " OTHER " lladdr " NEW_MAC " dev eth0 && "
 	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");
-	NET_WAIT(20, pod_pings(web, db, 56));
+	NET_WAIT(pod_pings(web, db, 56));
 	ATF_CHECK_EQ(0, traffic_drain(fd));
 	/* Asking the runtime for that address does not help either. */
 	snprintf(keys, sizeof(keys),
@@ -173,7 +173,7 @@ TEST(reserved_group)
 	net_run(web->ns,
 	    "ip neigh add " OTHER " lladdr 01:80:c2:00:00:0e dev eth0 && "
 	    "! ping -qc1 -W0.05 " OTHER " >/dev/null");
-	NET_WAIT(10, guarded_number(host, "shop/web", "Refused.protocol") == 1);
+	NET_WAIT(guarded_number(host, "shop/web", "Refused.protocol") == 1);
 }
 
 /* What a pod gives itself never counts, whatever is restarted or removed. */
@@ -188,12 +188,12 @@ TEST(survives)
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
-	NET_WAIT(20, is("shop/web", "guarded"));
+	NET_WAIT(is("shop/web", "guarded"));
 	net_run(host->ns, "nft flush ruleset");
-	NET_WAIT(20, !guarded_poses(web, OTHER, db));
+	NET_WAIT(!guarded_poses(web, OTHER, db));
 	net_run(host->ns, "ip link delete weave");
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
-	NET_WAIT(20,
+	NET_WAIT(
 	    net_try(host->ns,
 		"test $(bridge fdb | grep -c 'sticky master') = 2 && "
 		"test $(bridge -d link | grep -c 'learning off flood off') = "
@@ -210,9 +210,9 @@ TEST(unconfirmed)
 	begin(NULL, NULL);
 	netcfg = host_process(host, "netcfg");
 	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
-	NET_WAIT(20, says("status", "Guard: on, but not"));
+	NET_WAIT(says("status", "Guard: on, but not"));
 	ATF_REQUIRE(kill(netcfg, SIGCONT) == 0);
-	NET_WAIT(20, says("status", "Guard: on for 2"));
+	NET_WAIT(says("status", "Guard: on for 2"));
 }
 
 /* Pods that ran before the guard, also those of Weave Net, and the way back. */
@@ -236,7 +236,7 @@ TEST(switched)
 	net_run(host->ns,
 	    "ip link add vethwepl1234567 master weave type veth peer name eth0 netns %s",
 	    net_path(new_pod("")->ns));
-	NET_WAIT(20, is("vethwepl1234567", "guarded"));
+	NET_WAIT(is("vethwepl1234567", "guarded"));
 	restart("no");
 	ATF_CHECK(guarded_poses(web, OTHER, db));
 	net_run(host->ns,
@@ -257,10 +257,10 @@ TEST(reloaded)
 	db = other_pod("vethwepl1234567", "10.32.0.51");
 	net_write_file(path, "guard: yes\n");
 	ATF_REQUIRE_EQ(0, ctl("reload", ""));
-	NET_WAIT(20, !guarded_poses(web, OTHER, db));
+	NET_WAIT(!guarded_poses(web, OTHER, db));
 	net_write_file(path, "guard: no\n");
 	ATF_REQUIRE_EQ(0, ctl("reload", ""));
-	NET_WAIT(20, guarded_poses(web, OTHER, db));
+	NET_WAIT(guarded_poses(web, OTHER, db));
 }
 
 /* An exception that was granted while the guard was off holds when it is on. */
@@ -313,13 +313,13 @@ TEST(annotation)
 	web = guarded_pod(host, "shop", "web", "");
 	db = guarded_pod(host, "shop", "db", "");
 	guarded_pod(host, "routers", "first", "");
-	NET_WAIT(20, is("routers/first", "annotated"));
+	NET_WAIT(is("routers/first", "annotated"));
 	router = guarded_pod(host, "routers", "second", "");
 	ATF_CHECK(guarded_poses(router, OTHER, db));
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	/* The runtime knows the namespace of a pod that Weave Net attached. */
 	old = other_pod("vethwepl0123456", "10.32.0.50");
-	NET_WAIT(20, !guarded_poses(old, OTHER, db));
+	NET_WAIT(!guarded_poses(old, OTHER, db));
 	snprintf(path, sizeof(path), "%s/result", host->directory);
 	net_write_file(path,
 	    "{\"kind\": \"cniCacheV1\", \"networkName\": \"weave\", "
@@ -328,17 +328,17 @@ TEST(annotation)
 	    "[\"K8S_POD_NAME\", \"old\"]], "
 	    "\"result\": {\"ips\": [{\"address\": \"10.32.0.50/24\"}]}}");
 	ATF_REQUIRE_EQ_MSG(0, ctl("claim", host->directory), "%s", output);
-	NET_WAIT(20, guarded_poses(old, OTHER, db));
+	NET_WAIT(guarded_poses(old, OTHER, db));
 	/* The exception holds while the API server is away. */
 	kubeapi_pause(api);
 	restart("yes");
 	ATF_CHECK(guarded_poses(router, OTHER, db));
 	kubeapi_resume(api);
 	annotate(api, "routers", NULL);
-	NET_WAIT(60, !guarded_poses(router, OTHER, db));
+	NET_WAIT(!guarded_poses(router, OTHER, db));
 	ATF_REQUIRE(kill(host_process(host, "netcfg"), SIGKILL) == 0);
 	annotate(api, "shop", "no");
-	NET_WAIT(20, guarded_poses(web, OTHER, db));
+	NET_WAIT(guarded_poses(web, OTHER, db));
 }
 
 /* Only the exempt namespaces count towards the limit of 250. */
@@ -360,7 +360,7 @@ TEST(many_namespaces)
 	annotate(api, "routers", "no");
 	host_start(host);
 	guarded_pod(host, "routers", "first", "");
-	NET_WAIT(20, is("routers/first", "annotated"));
+	NET_WAIT(is("routers/first", "annotated"));
 }
 
 /* The budget of one pod is neither another pod's nor that of its own ARP. */
@@ -409,8 +409,8 @@ TEST(hairpin)
 	    db->address, db->address);
 	service = *db;
 	strlcpy(service.address, "10.96.0.1", sizeof(service.address));
-	NET_WAIT(20, pod_pings(web, &service, 56));
-	NET_WAIT(20, pod_pings(db, &service, 56));
+	NET_WAIT(pod_pings(web, &service, 56));
+	NET_WAIT(pod_pings(db, &service, 56));
 	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
 }
 
@@ -434,7 +434,7 @@ TEST(tuning)
 	call.netns = cni_netns(web->ns);
 	call.conf = conf;
 	ATF_REQUIRE_EQ(0, cni_run(&call)->status);
-	NET_WAIT(20, pod_pings(web, db, 56));
+	NET_WAIT(pod_pings(web, db, 56));
 	net_run(host->ns, "test $(bridge fdb | grep -c sticky) = 2");
 	/* "tuning" also takes the address from CNI_ARGS. */
 	call.command = "ADD";
@@ -461,9 +461,8 @@ TEST(first_frame)
 	netcfg = host_process(host, "netcfg");
 	ATF_REQUIRE(kill(netcfg, SIGSTOP) == 0);
 	plugin = cni_start(&call);
-	NET_WAIT(20,
-	    net_try(host->ns, "test $(bridge link | grep -c vethwepl) = 3") ==
-		0);
+	NET_WAIT(net_try(host->ns,
+		     "test $(bridge link | grep -c vethwepl) = 3") == 0);
 	net_run(pod->ns, "ip link set eth0 up && ip link | grep -q NO-CARRIER");
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
 	ATF_CHECK_EQ(11, cni_wait(plugin)->code); /* try again later */
@@ -492,12 +491,12 @@ TEST(link_local)
 			cni_netns(pod->ns), CNI_CONF,
 			{"CNI_ARGS=K8S_POD_NAME=random"}})
 		->status);
-	NET_WAIT(20, net_try(pod->ns, ping) == 0);
+	NET_WAIT(net_try(pod->ns, ping) == 0);
 	ATF_CHECK_MSG(!says("guard", "Refused"), "%s", output);
 	net_run(pod->ns,
 	    "ip link set eth0 down && sysctl -qw net.ipv6.conf.eth0.addr_gen_mode=3 && "
 	    "ip link set eth0 up");
-	NET_WAIT(20,
+	NET_WAIT(
 	    net_try(pod->ns,
 		"ip -6 address show dev eth0 -tentative | grep -q fe80") == 0);
 	ATF_CHECK(net_try(pod->ns, ping) != 0);
@@ -545,7 +544,7 @@ TEST(table_refused)
 	ATF_CHECK_EQ(11, cni_run(&call)->code); /* try again later */
 	net_run(host->ns, "! ip link | grep vethwepl");
 	pclose(owner);
-	NET_WAIT(20, cni_run(&call)->status == 0);
+	NET_WAIT(cni_run(&call)->status == 0);
 }
 
 /* Another link has a name that the port's note needs, so the kernel refuses. */
@@ -559,9 +558,9 @@ TEST(note_refused)
 	    "ip link add other type bridge && ip link property add dev other altname "
 	    "weaved.$(ip -o link show vethwepl0123456 | cut -d: -f1).address=10.32.0.50");
 	restart("yes");
-	NET_WAIT(20, says("status", "vethwepl0123456: File exists"));
+	NET_WAIT(says("status", "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(web, OTHER, db));
 	net_run(host->ns, "ip link delete other");
-	NET_WAIT(20, !says("status", "vethwepl0123456: File exists"));
+	NET_WAIT(!says("status", "vethwepl0123456: File exists"));
 	ATF_CHECK(!guarded_poses(old, OTHER, db));
 }

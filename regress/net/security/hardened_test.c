@@ -33,8 +33,8 @@ pair_meets(const char *a, const char *b, uint64_t version)
 	pair_start(&pair, PAIR_MTU);
 	ATF_CHECK_EQ(version, host_sum(pair.a, "Version"));
 	ATF_CHECK_EQ(version, host_sum(pair.b, "Version"));
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, 4000000));
-	NET_WAIT(60, pod_exchanges_tcp(pair.y, pair.x, 4000000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 4000000));
+	NET_WAIT(pod_exchanges_tcp(pair.y, pair.x, 4000000));
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, buf, sizeof(buf), "status"));
 	ATF_CHECK_MSG(strstr(buf, a) != NULL, "%s", buf);
 	net_check(pair.net);
@@ -61,8 +61,8 @@ TEST(versions_apart)
 
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_VERSIONS));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_VERSIONS));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_VERSIONS));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_VERSIONS));
 	ATF_CHECK_EQ(0, host_connections(pair.a, "established", NULL));
 	ATF_CHECK_EQ(0, host_connections(pair.b, "established", NULL));
 }
@@ -74,8 +74,8 @@ TEST(wrong_password)
 	snprintf(pair.b->password, sizeof(pair.b->password), "another one");
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	ATF_CHECK_EQ(0, host_connections(pair.a, "established", NULL));
 	ATF_CHECK_EQ(0, host_connections(pair.b, "established", NULL));
 }
@@ -91,8 +91,8 @@ TEST(wrong_mesh)
 	host_option(pair.b, "mesh", "another");
 	host_start(pair.a);
 	host_start(pair.b);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 }
 
 static void
@@ -104,8 +104,7 @@ password_change(struct host *host, const char *password)
 	snprintf(text, sizeof(text), "%s\n", password);
 	net_write_file(path, text);
 	ATF_REQUIRE_EQ(0, host_ctl(host, buf, sizeof(buf), "reload"));
-	NET_WAIT(
-	    20, host_log_has(host, "the key made from the password is ready"));
+	NET_WAIT(host_log_has(host, "the key made from the password is ready"));
 }
 
 /*
@@ -121,9 +120,9 @@ TEST(new_password)
 	ATF_CHECK(pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK(host_connected(pair.a, pair.b));
 	kill(host_process(pair.b, "engine"), SIGKILL);
-	NET_WAIT(30, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	password_change(pair.a, "another one");
-	NET_WAIT(90, host_connected(pair.a, pair.b));
-	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+	NET_WAIT_LONG(90, host_connected(pair.a, pair.b));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	net_check(pair.net);
 }

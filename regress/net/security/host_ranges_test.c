@@ -71,7 +71,7 @@ begin(int ranged, bool apart)
 		grant(host, subnet);
 	}
 	edit("");
-	NET_WAIT(30, host_connections(two, "established", NULL) == 2);
+	NET_WAIT(host_connections(two, "established", NULL) == 2);
 }
 
 static bool
@@ -102,11 +102,11 @@ TEST(through_relay)
 	c = cni_pod(three, "c");
 	ATF_CHECK_STREQ("10.32.1.0", a->address);
 	ATF_CHECK_STREQ("10.32.3.0", c->address);
-	NET_WAIT(30, pod_pings(a, c, 56));
-	NET_WAIT(30, pings(a->ns, "fd00:32::10.32.3.0"));
+	NET_WAIT(pod_pings(a, c, 56));
+	NET_WAIT(pings(a->ns, "fd00:32::10.32.3.0"));
 	ATF_CHECK(pod_exchanges_tcp(a, c, 1 << 20));
-	NET_WAIT(30, pod_pings(a, c, 4000));
-	NET_WAIT(30, pod_sends_group(a, c, "255.255.255.255", 100));
+	NET_WAIT(pod_pings(a, c, 4000));
+	NET_WAIT(pod_sends_group(a, c, "255.255.255.255", 100));
 	ATF_CHECK(says(one, "doctor 10.32.3.0", "belongs to"));
 	ATF_CHECK(says(one, "compliance", "3 in force, 1 of this host"));
 	ATF_CHECK(says(one, "-j compliance", "\"HostRanges\""));
@@ -115,9 +115,9 @@ TEST(through_relay)
 	/* A new engine gets the table in force, not an unfinished one. */
 	net_write_file(file, "");
 	kill(host_process(one, "engine"), SIGKILL);
-	NET_WAIT(30, says(one, "ip allocate y", "10.32.1.2/12"));
-	NET_WAIT(30, pod_pings(a, c, 56));
-	NET_WAIT(30, is_well(two) && is_well(three));
+	NET_WAIT(says(one, "ip allocate y", "10.32.1.2/12"));
+	NET_WAIT(pod_pings(a, c, 56));
+	NET_WAIT(is_well(two) && is_well(three));
 	net_run(three->ns,
 	    "%s -s %s/ctl reset 2>&1 | head -n 1 | grep ^removed",
 	    net_program("weavectl"), three->directory);
@@ -137,13 +137,13 @@ TEST(thief)
 	net_run(c->ns,
 	    "ip address flush eth0 && ip address add 10.32.3.7/12 dev eth0");
 	ATF_CHECK(!guarded_poses(c, b->address, a));
-	NET_WAIT(30, SAYS(one, RANGES_SOURCE));
+	NET_WAIT(SAYS(one, RANGES_SOURCE));
 	net_run(c->ns,
 	    "ip link set eth0 address 02:77:0a:20:02:00 && "
 	    "ip address add 10.32.2.0/12 dev eth0 && ip neigh flush all");
-	NET_WAIT(30, pings(c->ns, "-I 10.32.3.7 10.32.1.0"));
+	NET_WAIT(pings(c->ns, "-I 10.32.3.7 10.32.1.0"));
 	ATF_CHECK(!pings(c->ns, "-I 10.32.2.0 10.32.1.0"));
-	NET_WAIT(30, pod_sends_udp(a, b, 100));
+	NET_WAIT(pod_sends_udp(a, b, 100));
 	ATF_CHECK(host_counter(one, "overlay.drop.not_its_own") > 0);
 }
 
@@ -155,18 +155,17 @@ TEST(other_key)
 	begin(3, false);
 	a = cni_pod(one, "a");
 	b = cni_pod(two, "b");
-	NET_WAIT(30, pod_pings(a, b, 56));
+	NET_WAIT(pod_pings(a, b, 56));
 	host_stop(two);
 	net_run(two->ns, "rm %s/state/host-key", two->directory);
 	host_start(two);
-	NET_WAIT(
-	    30, SAYS(one, RANGES_OTHER_KEY) && SAYS(two, RANGES_OTHER_KEY));
+	NET_WAIT(SAYS(one, RANGES_OTHER_KEY) && SAYS(two, RANGES_OTHER_KEY));
 	ATF_CHECK(!pod_pings(a, b, 56));
 	ATF_CHECK(host_counter(one, "overlay.drop.no_owner") > 0);
 	edit("/^10.32.2/d");
 	grant(two, "10.32.2.0/24");
 	edit("");
-	NET_WAIT(30, pod_pings(a, b, 56) && !SAYS(one, RANGES_OTHER_KEY));
+	NET_WAIT(pod_pings(a, b, 56) && !SAYS(one, RANGES_OTHER_KEY));
 }
 
 /* The announcement of the new pod does not reach host 1. */
@@ -186,7 +185,7 @@ TEST(reused_address)
 	detach(old, "old");
 	new = cni_pod(three, "new");
 	ATF_CHECK_STREQ(old->address, new->address);
-	NET_WAIT(30, pod_pings(a, new, 56));
+	NET_WAIT(pod_pings(a, new, 56));
 }
 
 /* A namespace has kept the MAC address of an address that it has given up. */
@@ -205,7 +204,7 @@ TEST(attached)
 		    one->directory, steps[i], net_path(ns[i == 3]));
 	net_run(ns[0], "ip link | grep -q 02:77:0a:20:01:05");
 	net_run(ns[1], "! ip link | grep -q 02:77:0a:20:01:05");
-	NET_WAIT(30, pings(ns[1], "10.32.1.6"));
+	NET_WAIT(pings(ns[1], "10.32.1.6"));
 }
 
 /* A line that is removed or unreadable, and a LAN that a host routes. */
@@ -219,19 +218,18 @@ TEST(changes)
 	net_run(two->ns, "ip address add 192.168.5.1/24 dev lo");
 	/* The CNI plugin has given the bridge this address. */
 	net_run(a->ns, "ip route add 192.168.5.0/24 via 10.32.2.1");
-	NET_WAIT(
-	    30, !pings(a->ns, "192.168.5.1") && SAYS(one, RANGES_NO_OWNER));
+	NET_WAIT(!pings(a->ns, "192.168.5.1") && SAYS(one, RANGES_NO_OWNER));
 	grant(two, "192.168.5.0/24");
 	edit("");
-	NET_WAIT(30, pings(a->ns, "192.168.5.1"));
+	NET_WAIT(pings(a->ns, "192.168.5.1"));
 	ATF_CHECK(!SAYS(one, RANGES_NO_OWNER));
 	net_run(one->ns, "mv %s %s.away", file, file);
 	host_ctl(one, out, sizeof(out), "reload");
 	ATF_CHECK(SAYS(one, RANGES_UNREAD));
-	NET_WAIT(30, pod_pings(a, b, 56));
+	NET_WAIT(pod_pings(a, b, 56));
 	net_run(one->ns, "mv %s.away %s", file, file);
 	edit("/host2/d");
-	NET_WAIT(30, SAYS(two, RANGES_NONE) && SAYS(one, RANGES_UNLISTED));
+	NET_WAIT(SAYS(two, RANGES_NONE) && SAYS(one, RANGES_UNLISTED));
 	ATF_CHECK(!pod_pings(a, b, 56));
 }
 
@@ -252,27 +250,26 @@ TEST(on_and_off)
 	struct pod *a, *c;
 
 	begin(0, false);
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	cni_pod(one, "first");
 	cni_pod(three, "outside");
 	restart_all(file);
 	a = cni_pod(one, "a");
 	c = cni_pod(three, "c");
-	NET_WAIT(30, pod_pings(a, c, 56));
+	NET_WAIT(pod_pings(a, c, 56));
 	ATF_CHECK(SAYS(three, RANGES_OUTSIDE));
 	ATF_CHECK(!pod_pings(a, &net->pods[1], 56));
 	restart_all("no");
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	cni_pod(one, "x");
 	cni_pod(three, "y");
 	/* Addresses that were in no range have an owner again. */
-	NET_WAIT(30,
-	    host_ctl(one, out, sizeof(out), "-w 5 ip claim z 10.44.0.9/12") ==
-		0);
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(host_ctl(one, out, sizeof(out),
+		     "-w 5 ip claim z 10.44.0.9/12") == 0);
+	NET_WAIT(net_pings_all(net));
 	for (size_t i = 0; i < net->npods; i++)
 		for (size_t j = 0; j < i; j++)
 			ATF_CHECK(strcmp(net->pods[i].address,
 				      net->pods[j].address) != 0);
-	NET_WAIT(30, is_well(one) && is_well(two) && is_well(three));
+	NET_WAIT(is_well(one) && is_well(two) && is_well(three));
 }

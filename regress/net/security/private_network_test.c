@@ -57,9 +57,9 @@ TEST(plain)
 	    "nft 'table ip count { counter dials { }; chain c { "
 	    "type filter hook output priority 0; "
 	    "tcp dport 6783 tcp flags == syn counter name dials; }; }'");
-	NET_WAIT(60, has_dialled_again(&pair));
+	NET_WAIT(has_dialled_again(&pair));
 	net_run(lan, "nft delete table bridge cut");
-	NET_WAIT(60, pod_pings(pair.x, pair.y, 100));
+	NET_WAIT(pod_pings(pair.x, pair.y, 100));
 	ATF_CHECK_EQ(0, watch_result(pair.net->watch).clear);
 }
 
@@ -69,6 +69,6 @@ TEST(trusted)
 	struct pair pair = cut_private(NET_ENCRYPTED);
 
 	ATF_CHECK(host_log_has(pair.a, "frames are not encrypted"));
-	NET_WAIT(60, pod_pings(pair.x, pair.y, 100));
+	NET_WAIT(pod_pings(pair.x, pair.y, 100));
 	net_check(pair.net);
 }

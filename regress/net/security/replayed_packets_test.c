@@ -25,8 +25,8 @@ replay_record(struct pair *pair, struct record *record)
 	size_t i;
 
 	for (i = 0; i < DATAGRAMS; i++)
-		NET_WAIT(10, pod_sends_udp(pair->x, pair->y, 100 + i));
-	NET_WAIT(10, record_collect(record) >= DATAGRAMS);
+		NET_WAIT(pod_sends_udp(pair->x, pair->y, 100 + i));
+	NET_WAIT(record_collect(record) >= DATAGRAMS);
 }
 
 static void
@@ -56,7 +56,7 @@ TEST(same_connection)
 	before = host_sum(pair.b, "Replays");
 	for (i = 0; i < REPLAYS; i += BATCH) {
 		replay_batch(record, i);
-		NET_WAIT(20, host_sum(pair.b, "Replays") >= before + i + BATCH);
+		NET_WAIT(host_sum(pair.b, "Replays") >= before + i + BATCH);
 	}
 	ATF_CHECK_EQ(0, traffic_drain(in));
 	close(in);
@@ -64,14 +64,13 @@ TEST(same_connection)
 	snprintf(series, sizeof(series),
 	    "weaved_peer_drops_by_reason_total{peer=\"%s\",reason=\"replay\"}",
 	    pair.a->name);
-	NET_WAIT(20,
-	    web_metric(web_get(pair.b, METRICS, "/metrics"), series) >=
-		REPLAYS);
+	NET_WAIT(web_metric(web_get(pair.b, METRICS, "/metrics"), series) >=
+	    REPLAYS);
 	pair_require(&pair);
 	net_check(pair.net);
 	/* When the peer is gone, its metrics disappear. */
 	host_stop(pair.a);
-	NET_WAIT(90,
+	NET_WAIT_LONG(90,
 	    web_get(pair.b, METRICS, "/metrics")->status == 200 &&
 		strstr(web_get(pair.b, METRICS, "/metrics")->body,
 		    "weaved_peer_drops_by_reason_total{") == NULL);

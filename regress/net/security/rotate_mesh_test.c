@@ -68,10 +68,10 @@ start_mesh(void)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(120, net_full_mesh(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
 	for (size_t i = 0; i < HOSTS; i++)
 		net_pod(&net->hosts[i], PAIR_MTU);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	return net;
 }
 
@@ -290,11 +290,11 @@ TEST(under_traffic)
 	late = net_host(net);
 	host_peer(late, net->hosts[0].address);
 	host_start(late);
-	NET_WAIT(60, host_has_cause(late, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(late, CAUSE_PASSWORD));
 	host_stop(late);
 	strlcpy(late->password, NEW, sizeof(late->password));
 	host_start(late);
-	NET_WAIT(120, host_connected(late, &net->hosts[1]));
+	NET_WAIT_LONG(120, host_connected(late, &net->hosts[1]));
 	net_check(net);
 }
 
@@ -327,8 +327,8 @@ killed(unsigned seed)
 		else if (victim > 0)
 			kill(victim, SIGKILL);
 	}
-	NET_WAIT(200, ended(pid, &status));
-	NET_WAIT(120, net_full_mesh(net));
+	NET_WAIT_LONG(200, ended(pid, &status));
+	NET_WAIT_LONG(120, net_full_mesh(net));
 	/*
 	 * Let one host after another try to complete or abort the rotation: for
 	 * a while, nodes may still obey only the host that led it before.
@@ -351,8 +351,8 @@ killed(unsigned seed)
 	}
 	for (size_t i = 0; i < HOSTS; i++)
 		ATF_CHECK(is_at(&net->hosts[i], "before"));
-	NET_WAIT(120, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -393,7 +393,7 @@ TEST(missing)
 	 * then complete the rotation.
 	 */
 	host_start(&net->hosts[4]);
-	NET_WAIT(120, net_full_mesh(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
 	ATF_CHECK_EQ_MSG(0,
 	    host_ctl(&net->hosts[3], out, sizeof(out), "rotate-key --mesh"),
 	    "%s", out);
@@ -414,10 +414,10 @@ TEST(left)
 	host_peer(c, a->address);
 	for (size_t i = 0; i < 3; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK_EQ(0, host_ctl(c, out, sizeof(out), "reset"));
-	NET_WAIT(20, host_ended(c) != -1);
-	NET_WAIT(20, host_connections(b, "established", NULL) == 1);
+	NET_WAIT(host_ended(c) != -1);
+	NET_WAIT(host_connections(b, "established", NULL) == 1);
 	ATF_CHECK_EQ_MSG(0,
 	    host_ctl(a, out, sizeof(out), "rotate-key status --mesh"), "%s",
 	    out);
@@ -464,10 +464,9 @@ TEST(replaced)
 		    host_ctl(hosts[i], out, sizeof(out), "reload"), "%s", out);
 	}
 	for (size_t i = 0; i < 2; i++)
-		NET_WAIT(30,
-		    host_log_has(hosts[i],
-			"the key made from the "
-			"password is ready"));
+		NET_WAIT(host_log_has(hosts[i],
+		    "the key made from the "
+		    "password is ready"));
 	for (size_t i = 0; i < 2; i++)
 		ATF_CHECK_EQ_MSG(0,
 		    host_ctl(hosts[i], out, sizeof(out),

@@ -131,10 +131,10 @@ start_mesh(struct net *net, struct pod **pods)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < 3; i++)
 		pods[i] = net_pod(&net->hosts[i], PAIR_MTU);
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 }
 
 /* Requires that no connection has ended since the first call. */
@@ -185,13 +185,13 @@ TEST(by_hand)
 	stranger = net_host(net);
 	host_peer(stranger, net->hosts[0].address);
 	host_start(stranger);
-	NET_WAIT(30, host_has_cause(stranger, CAUSE_PASSWORD));
-	NET_WAIT(30, host_has_cause(&net->hosts[0], CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(stranger, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(&net->hosts[0], CAUSE_PASSWORD));
 	ATF_CHECK_EQ(0, host_connections(stranger, "established", NULL));
 	host_stop(stranger);
 	snprintf(stranger->password, sizeof(stranger->password), NEW);
 	host_start(stranger);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	net_check(net);
 }
 
@@ -234,10 +234,9 @@ static void
 reconnect(struct pair *pair)
 {
 	kill(host_process(pair->b, "engine"), SIGKILL);
-	NET_WAIT(30, !host_connected(pair->b, pair->a));
-	NET_WAIT(60,
-	    host_connected(pair->b, pair->a) &&
-		host_connected(pair->a, pair->b));
+	NET_WAIT(!host_connected(pair->b, pair->a));
+	NET_WAIT(host_connected(pair->b, pair->a) &&
+	    host_connected(pair->a, pair->b));
 }
 
 /*
@@ -264,7 +263,7 @@ TEST(between)
 	reconnect(&pair);
 	require(pair.b, "abort"); /* host b now has only the old password */
 	kill(host_process(pair.b, "engine"), SIGKILL);
-	NET_WAIT(30, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	net_check(pair.net);
 }
 
@@ -295,7 +294,7 @@ TEST(renewed)
 	require(pair.a, "commit");
 	require(pair.b, "finish");
 	require(pair.a, "finish");
-	NET_WAIT(20, authenticated_by(pair.b, "primary"));
+	NET_WAIT(authenticated_by(pair.b, "primary"));
 	net_check(pair.net);
 }
 
@@ -310,9 +309,8 @@ kill_and_start(struct pair *pair, const char *step, const char *password)
 	strlcpy(pair->b->password, password, sizeof(pair->b->password));
 	host_start(pair->b);
 	ATF_CHECK_MSG(is_at(pair->b, step), "not %s", step);
-	NET_WAIT(60,
-	    host_connected(pair->b, pair->a) &&
-		host_connected(pair->a, pair->b));
+	NET_WAIT(host_connected(pair->b, pair->a) &&
+	    host_connected(pair->a, pair->b));
 }
 
 TEST(killed)
@@ -341,7 +339,7 @@ TEST(killed)
 	 */
 	require(pair.b, "stage --generate");
 	kill(host_process(pair.b, "control"), SIGKILL);
-	NET_WAIT(20, is_at(pair.b, "staged"));
+	NET_WAIT(is_at(pair.b, "staged"));
 	require(pair.b, "abort");
 	net_check(pair.net);
 }
@@ -418,10 +416,10 @@ TEST(secret_mount)
 	 */
 	net_write_file(path_of(pair.b, "secret"), NEW "\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(30, is_at(pair.b, "committed"));
-	NET_WAIT(30,
+	NET_WAIT(is_at(pair.b, "committed"));
+	NET_WAIT(
 	    host_log_has(pair.b, "password changed: the new one is in use"));
-	NET_WAIT(30,
+	NET_WAIT(
 	    host_log_has(pair.b, "the key made from the password is ready"));
 	reconnect(&pair);
 	require_stage(pair.a);
@@ -521,7 +519,7 @@ TEST_WITH(grace, "timeout", "900")
 	require(pair.a, "finish");
 	finished = net_now();
 	ATF_CHECK_MSG(authenticated_by(pair.a, "former"), "%s", out);
-	NET_WAIT(700, terminations(pair.a) > 0);
+	NET_WAIT_LONG(700, terminations(pair.a) > 0);
 	ended = net_now();
 	printf("ended after %lu ms\n", ended - finished);
 	ATF_CHECK(ended - finished >= 600000);

@@ -53,18 +53,18 @@ TEST(renewed)
 	ATF_CHECK(output_keys_text(pair.b, "RekeyBy", "us"));
 	ATF_CHECK_EQ(3, keys_number(pair.a, "Protocol"));
 	epoch = keys_number(pair.a, "Epoch");
-	NET_WAIT(60, keys_number(pair.a, "Epoch") > epoch + 2);
+	NET_WAIT(keys_number(pair.a, "Epoch") > epoch + 2);
 	/*
 	 * KeyPackets and KeyAge count from the latest key, not from the start
 	 * of the connection.
 	 */
-	NET_WAIT(60, keys_number(pair.b, "KeyPackets") < 10);
+	NET_WAIT(keys_number(pair.b, "KeyPackets") < 10);
 	ATF_CHECK(keys_number(pair.b, "KeyAge") <= 60);
-	NET_WAIT(60, keys_number(pair.b, "KeyAge") <= 2);
+	NET_WAIT(keys_number(pair.b, "KeyAge") <= 2);
 	proved = keys_number(pair.b, "Authenticated");
 	ATF_CHECK(proved >= 6);
-	NET_WAIT(20, pod_sends_udp(pair.y, pair.x, 100));
-	NET_WAIT(60, keys_number(pair.b, "KeyPackets") > 0);
+	NET_WAIT(pod_sends_udp(pair.y, pair.x, 100));
+	NET_WAIT(keys_number(pair.b, "KeyPackets") > 0);
 	ATF_CHECK(keys_number(pair.b, "NextRekey") <= 3);
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, buf, sizeof(buf), "status keys"));
 	ATF_CHECK_MSG(strstr(buf, " exchange=cpace epoch=") != NULL, "%s", buf);
@@ -83,7 +83,7 @@ without_aegis(bool dials, const char *value)
 	pair_start(&pair, PAIR_MTU);
 	ATF_CHECK(output_keys_text(pair.a, "Cipher", "xsalsa20-poly1305"));
 	ATF_CHECK(output_keys_text(pair.b, "Cipher", "xsalsa20-poly1305"));
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, 1000000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 1000000));
 	net_check(pair.net);
 }
 

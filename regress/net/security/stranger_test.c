@@ -310,7 +310,7 @@ serve_all(struct stage *stage, int tries, reply_fn reply, size_t most)
 		    command, sizeof(command), "connect 10.77.0.%d", FIRST + i);
 		ATF_REQUIRE_EQ(
 		    0, host_ctl(stage->daemon, buf, sizeof(buf), command));
-		NET_WAIT(60, poll(&wait, 1, 100) == 1);
+		NET_WAIT(poll(&wait, 1, 100) == 1);
 		talks[i].s = accept4(wait.fd, NULL, NULL, SOCK_CLOEXEC);
 		ATF_REQUIRE(talks[i].s != -1);
 		say(&talks[i], reply);

@@ -36,8 +36,8 @@ TEST(wrong)
 
 	snprintf(pair.b->password, sizeof(pair.b->password), "another one");
 	password_start(&pair);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	password_apart(&pair);
 }
 
@@ -54,7 +54,7 @@ TEST(carriage_return)
 	snprintf(pair.b->password, sizeof(pair.b->password), "%s\r",
 	    pair.a->password);
 	password_start(&pair);
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD));
 	ATF_CHECK_EQ(1, host_ctl(pair.b, output, sizeof(output), "doctor"));
 	ATF_CHECK_MSG(strstr(output,
 			  "the password ends with a carriage return") != NULL &&
@@ -70,8 +70,8 @@ TEST(dialler_has_none)
 	pair.b->password[0] = '\0';
 	host_option(pair.a, "protocol", "mixed");
 	password_start(&pair);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD_HERE));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD_THERE));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_PASSWORD_HERE));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD_THERE));
 	password_apart(&pair);
 }
 
@@ -82,7 +82,7 @@ TEST(listener_has_none)
 	pair.a->password[0] = '\0';
 	host_option(pair.b, "protocol", "mixed");
 	password_start(&pair);
-	NET_WAIT(20, host_has_cause(pair.a, CAUSE_PASSWORD_THERE));
-	NET_WAIT(20, host_has_cause(pair.b, CAUSE_PASSWORD_HERE));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_PASSWORD_THERE));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_PASSWORD_HERE));
 	password_apart(&pair);
 }

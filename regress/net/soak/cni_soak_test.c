@@ -61,7 +61,7 @@ start(struct net *net)
 			host_peer(host, net->hosts[j].address);
 		host_start(host);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	for (size_t i = 0; i < SLOTS; i++) {
 		slots[i].host = &net->hosts[i % HOSTS];
 		slots[i].ns = net_namespace(net);
@@ -244,9 +244,9 @@ TEST_WITH(leaks, "timeout", "3600")
 	 */
 	for (size_t i = 0; i < HOSTS; i++) {
 		call = call_of(&slots[i], "ADD");
-		NET_WAIT(60, cni_run(&call)->status == 0);
+		NET_WAIT(cni_run(&call)->status == 0);
 		clear(&slots[i]);
-		NET_WAIT(60, has_members(&net->hosts[i]));
+		NET_WAIT(has_members(&net->hosts[i]));
 		before[i] = state_of(&net->hosts[i]);
 	}
 	for (size_t i = 0; i < n; i++)

@@ -351,7 +351,7 @@ stop_copy(void)
 		net_enter(copy->ns);
 		host_ctl(copy, out, sizeof(out), "reset");
 		net_leave(net);
-		NET_WAIT(20, host_ended(copy) != -1);
+		NET_WAIT(host_ended(copy) != -1);
 	} else
 		host_kill(copy, SIGKILL);
 	net_run(copy->ns, "ip link delete weave 2>/dev/null; rm -rf %s/state",
@@ -774,9 +774,8 @@ begin(void)
 	}
 	copy = &net->hosts[HOSTS];
 	for (size_t i = 0; i < HOSTS; i++)
-		NET_WAIT(60,
-		    host_connections(&net->hosts[i], "established", NULL) ==
-			HOSTS - 1);
+		NET_WAIT(host_connections(
+			     &net->hosts[i], "established", NULL) == HOSTS - 1);
 	for (size_t i = 0; i < HOSTS; i++) {
 		struct pod *pod = &net->pods[net->npods++];
 
@@ -794,7 +793,7 @@ begin(void)
 	pod_move(&machine, &net->hosts[0]);
 	shared->addresses[MACHINE] = inet_addr(machine.address);
 	traffic_begin();
-	NET_WAIT(60, all_heard(net_now() - SILENCE / 2));
+	NET_WAIT(all_heard(net_now() - SILENCE / 2));
 }
 
 /*
@@ -857,7 +856,7 @@ TEST_WITH(unnoticed, "timeout", "3600")
 	for (size_t i = 1; i < HOSTS; i++) {
 		set_address(i, 0);
 		now = net_now();
-		NET_WAIT(60, all_heard(now));
+		NET_WAIT(all_heard(now));
 	}
 	ATF_CHECK_EQ(0, judge());
 	net_run(machine.ns, "ip link delete eth0");

@@ -115,7 +115,7 @@ TEST(level)
 		host_option(host, "metrics", "127.0.0.1:6782");
 		host_start(host);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	cni_pod(&net->hosts[0], "first");
 	cni_pod(&net->hosts[1], "second");
 	for (size_t part = 0; part <= PARTS; part++) {

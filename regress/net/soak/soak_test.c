@@ -64,8 +64,8 @@ soak_start(void)
 static void
 soak_mesh(struct net *net)
 {
-	NET_WAIT(120, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT_LONG(120, net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 }
 
 static void

@@ -45,7 +45,7 @@ doctor_says(struct host *host, const char *peer, int status, const char *lines)
 static void
 doctor_pair(struct pair *pair, const char *peer, const char *lines)
 {
-	NET_WAIT(60, doctor_says(pair->b, peer, 1, lines));
+	NET_WAIT(doctor_says(pair->b, peer, 1, lines));
 }
 
 TEST(well)
@@ -61,7 +61,7 @@ TEST(well)
 	json_t *root;
 
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(30, doctor_says(pair.b, "host1", 0, all_ok));
+	NET_WAIT(doctor_says(pair.b, "host1", 0, all_ok));
 	ATF_CHECK(doctor_says(pair.b, pair.a->name, 0, all_ok));
 	ATF_CHECK(doctor_says(pair.b, "10.77.0.1", 0, all_ok));
 	ATF_CHECK(doctor_says(pair.b, "10.77.0.1:6783", 0, all_ok));
@@ -111,7 +111,7 @@ TEST(wrong_password)
 	 * No connection has succeeded, so host a does not know the name of b,
 	 * and shows the problem under b's address.
 	 */
-	NET_WAIT(60, doctor_says(pair.a, "10.77.0.2", 1, "problem  password"));
+	NET_WAIT(doctor_says(pair.a, "10.77.0.2", 1, "problem  password"));
 }
 
 TEST(udp_closed)
@@ -188,28 +188,25 @@ TEST(relayed)
 	host_start(a);
 	host_start(b);
 	host_start(c);
-	NET_WAIT(30, host_connected(a, b) && host_connected(b, c));
-	NET_WAIT(60,
-	    doctor_says(a, "host3", 0,
-		"ok       connection none is needed|may be behind NAT|unknown  path       relayed by"));
+	NET_WAIT(host_connected(a, b) && host_connected(b, c));
+	NET_WAIT(doctor_says(a, "host3", 0,
+	    "ok       connection none is needed|may be behind NAT|unknown  path       relayed by"));
 	ATF_CHECK(doctor_says(a, "", 0, "no problem found"));
 	x = net_pod(a, PAIR_MTU);
 	y = net_pod(c, PAIR_MTU);
-	NET_WAIT(60,
-	    pod_pings(x, y, 56) &&
-		doctor_says(a, "host3", 0,
-		    "ok       peer       5a:00:00:00:00:03(host3) at "
-		    "10.77.0.3:6783|note     path       relayed by "
-		    "5a:00:00:00:00:02(host2)"));
+	NET_WAIT(pod_pings(x, y, 56) &&
+	    doctor_says(a, "host3", 0,
+		"ok       peer       5a:00:00:00:00:03(host3) at "
+		"10.77.0.3:6783|note     path       relayed by "
+		"5a:00:00:00:00:02(host2)"));
 	/*
 	 * Host a's list of connections shows this peer's address, but not its
 	 * name. So doctor must also accept the address as its argument.
 	 */
-	NET_WAIT(60,
-	    doctor_says(a, "10.77.0.3", 0,
-		"ok       peer       5a:00:00:00:00:03(host3) at "
-		"10.77.0.3:6783|note     path       relayed by "
-		"5a:00:00:00:00:02(host2)"));
+	NET_WAIT(doctor_says(a, "10.77.0.3", 0,
+	    "ok       peer       5a:00:00:00:00:03(host3) at "
+	    "10.77.0.3:6783|note     path       relayed by "
+	    "5a:00:00:00:00:02(host2)"));
 }
 
 /* Sealed datagrams arrive, but they say nothing about the peer's UDP. */
@@ -228,10 +225,9 @@ TEST(sealed)
 	host_start(c);
 	x = net_pod(a, PAIR_MTU);
 	y = net_pod(c, PAIR_MTU);
-	NET_WAIT(60, host_connected(b, c) && pod_pings(x, y, 56));
-	NET_WAIT(60,
-	    doctor_says(a, "host3", 0,
-		"note     udp        UDP packets do not pass in one direction or in both"));
+	NET_WAIT(host_connected(b, c) && pod_pings(x, y, 56));
+	NET_WAIT(doctor_says(a, "host3", 0,
+	    "note     udp        UDP packets do not pass in one direction or in both"));
 }
 
 /* The peer is silent, but the fault is on this host. */
@@ -241,8 +237,7 @@ TEST(route_lost)
 
 	pair_start(&pair, PAIR_MTU);
 	net_run(pair.a->ns, "ip route flush dev u0");
-	NET_WAIT(
-	    60, doctor_says(pair.a, "", 1, "there is no route to 10.77.0.2"));
+	NET_WAIT(doctor_says(pair.a, "", 1, "there is no route to 10.77.0.2"));
 }
 
 /* The daemon forgets the connections that others dialled. */

@@ -36,10 +36,9 @@ ends(struct host *host, const char *target, const char *step, const char *words)
 	    strstr(last, words) != NULL;
 }
 
-#define WELL(host, target) \
-	NET_WAIT(30, ends(host, target, "ok       answer", ""))
+#define WELL(host, target) NET_WAIT(ends(host, target, "ok       answer", ""))
 #define BROKEN(host, target, step, words) \
-	NET_WAIT(30, ends(host, target, "problem  " step, words))
+	NET_WAIT(ends(host, target, "problem  " step, words))
 
 static void
 ctl(struct host *host, const char *command)
@@ -187,7 +186,7 @@ TEST(firewall)
 	begin(NULL);
 	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=0");
 	net_run(it.a->ns, DROP("forward", "policy drop"));
-	NET_WAIT(30, host_doctor_says(it.a, "drops forwarded packets"));
+	NET_WAIT(host_doctor_says(it.a, "drops forwarded packets"));
 	WELL(it.a, "db");
 	net_run(it.a->ns, "sysctl -qw net.bridge.bridge-nf-call-iptables=1");
 	BROKEN(it.a, "db", "firewall", "drops forwarded packets");
@@ -197,9 +196,8 @@ TEST(between_hosts)
 {
 	begin(NULL);
 	net_set_mtu(it.net, 1280);
-	NET_WAIT(60,
-	    pod_pings(it.x, it.y, 1300) &&
-		ends(it.a, "db", "problem  mtu", "allows only 1194"));
+	NET_WAIT(pod_pings(it.x, it.y, 1300) &&
+	    ends(it.a, "db", "problem  mtu", "allows only 1194"));
 	host_stop(it.a);
 	BROKEN(it.b, it.x->address, "path", "check that weaved runs there");
 	strlcpy(it.a->password, "another one", sizeof(it.a->password));
@@ -219,7 +217,7 @@ TEST(outside)
 	net_run(it.a->ns, "sysctl -qw net.ipv4.ip_forward=0");
 	BROKEN(it.a, far, "forwarding", "ip_forward");
 	net_run(it.a->ns, "sysctl -qw net.ipv4.ip_forward=1");
-	NET_WAIT(30, ends(it.a, far, "ok       masquerade", ""));
+	NET_WAIT(ends(it.a, far, "ok       masquerade", ""));
 	BROKEN(it.a, "192.0.2.1", "route", "no route");
 	BROKEN(it.a, "10.77.0.99", "answer", "does not even answer");
 	host_ctl(it.a, out, sizeof(out), "doctor 10.77.0.3:6783");

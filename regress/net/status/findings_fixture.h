@@ -125,7 +125,7 @@ await(struct host *host, enum cause cause, char severity, unsigned seconds)
 static void
 ctl(struct host *host, const char *command)
 {
-	NET_WAIT(30, host_ctl(host, out, sizeof(out), command) == 0);
+	NET_WAIT(host_ctl(host, out, sizeof(out), command) == 0);
 }
 
 static void
@@ -185,7 +185,7 @@ begin(const struct fault *fault)
 	for (struct host *host = a; scene == RANGES && host <= b; host++)
 		ctl(host, "reload");
 	if (running > 1)
-		NET_WAIT(30,
+		NET_WAIT(
 		    host_connections(b, "established", NULL) == running - 1);
 	if (scene == FAST)
 		host_await_fast(a);

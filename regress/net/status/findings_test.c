@@ -73,7 +73,7 @@ peer_has_other_password(bool on)
 	strlcpy(b->password, on ? "that is another one" : a->password,
 	    sizeof(b->password));
 	host_start(b);
-	NET_WAIT(30, host_has_cause(a, CAUSE_PASSWORD));
+	NET_WAIT(host_has_cause(a, CAUSE_PASSWORD));
 }
 
 /* The daemon lists other failures for two minutes, longer than we wait. */
@@ -94,7 +94,7 @@ change_passwords(struct host *first, struct host *second, bool on)
 {
 	reload_with(on ? first : second, "this is another one");
 	if (on)
-		NET_WAIT(30, host_counter(b, "mesh.reauths.failed") > 0);
+		NET_WAIT(host_counter(b, "mesh.reauths.failed") > 0);
 	else
 		await(b, CAUSE_REAUTH_REFUSED, 0, 40);
 }
@@ -145,10 +145,9 @@ eviction_fails(bool on)
 {
 	net_run(net->home, "%s %s/password.next", on ? "mkdir" : "rmdir",
 	    b->directory);
-	NET_WAIT(30,
-	    !on ||
-		(host_ctl(a, out, sizeof(out), "status peers") == 0 &&
-		    strstr(out, "host3") != NULL));
+	NET_WAIT(!on ||
+	    (host_ctl(a, out, sizeof(out), "status peers") == 0 &&
+		strstr(out, "host3") != NULL));
 	ATF_REQUIRE_EQ_MSG(on,
 	    host_ctl(a, out, sizeof(out), "evict --yes 5a:00:00:00:00:03"),
 	    "%s", out);
@@ -183,7 +182,7 @@ two_rings(struct host *winner, struct host *loser, bool on)
 {
 	if (!on) {
 		ctl(loser, "reset");
-		NET_WAIT(30, host_ended(loser) != -1);
+		NET_WAIT(host_ended(loser) != -1);
 		host_option(loser, "ipalloc-init", "observer");
 		host_start(loser);
 		return;
@@ -295,7 +294,7 @@ former_range(bool on)
 		return;
 	}
 	pod = net_namespace(net);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(a->ns, "ip address show weave | grep -q 10.32.0.") == 0);
 	net_run(a->ns, "%s -s %s/ctl attach %s", net_program("weavectl"),
 	    a->directory, net_path(pod));

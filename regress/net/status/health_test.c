@@ -55,7 +55,7 @@ begin(void)
 	host_option(host, "metrics", HTTP);
 	host_option_containers(host);
 	host_start(host);
-	NET_WAIT(30, is_well(host));
+	NET_WAIT(is_well(host));
 	return host;
 }
 
@@ -92,14 +92,14 @@ check_told(struct host *host, const char *name, const char *text)
 	ATF_CHECK_EQ(!policies, says(host, "policy", "Status: in force"));
 	if (strcmp(name, "http") == 0)
 		return;
-	NET_WAIT(10, page_says(host, "/readyz", 503, text));
+	NET_WAIT(page_says(host, "/readyz", 503, text));
 	if (engine) {
-		NET_WAIT(10, page_says(host, "/metrics", 503, text));
+		NET_WAIT(page_says(host, "/metrics", 503, text));
 		return;
 	}
 	snprintf(series, sizeof(series), "weaved_process_up{process=\"%s\"} 0",
 	    name);
-	NET_WAIT(10, page_says(host, "/metrics", 200, series));
+	NET_WAIT(page_says(host, "/metrics", 200, series));
 	ATF_CHECK_EQ(!policies,
 	    web_metric(
 		web_get(host, HTTP, "/metrics"), "weaved_policies_enforced"));
@@ -120,22 +120,22 @@ fail(const char *name, bool dying)
 	/* A control process that keeps dying may answer between its deaths. */
 	if (control)
 		strlcpy(text, "control process", sizeof(text));
-	NET_WAIT(30, says(host, "status", text));
+	NET_WAIT(says(host, "status", text));
 	ATF_CHECK(net_now() - begun < NOTICED_MS * (uint64_t)net_slowness());
 	if (control) {
-		NET_WAIT(30, says(host, "doctor", text));
-		NET_WAIT(30, page_says(host, "/readyz", 503, text));
+		NET_WAIT(says(host, "doctor", text));
+		NET_WAIT(page_says(host, "/readyz", 503, text));
 	} else if (!dying || strcmp(name, "engine") != 0)
 		check_told(host, name, text);
 	else {
-		NET_WAIT(30, says(host, "doctor", text));
-		NET_WAIT(30, page_says(host, "/readyz", 503, text));
-		NET_WAIT(30, page_says(host, "/metrics", 503, text));
+		NET_WAIT(says(host, "doctor", text));
+		NET_WAIT(page_says(host, "/readyz", 503, text));
+		NET_WAIT(page_says(host, "/metrics", 503, text));
 	}
 	ATF_REQUIRE(kill(pid, dying ? SIGKILL : SIGCONT) == 0);
 	/* Recovery from dying takes ten seconds, so only one case waits. */
 	if (!dying || strcmp(name, "netcfg") == 0)
-		NET_WAIT(60, is_well(host));
+		NET_WAIT(is_well(host));
 }
 
 #define CASE(name, how, dying)      \

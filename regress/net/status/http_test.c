@@ -120,7 +120,7 @@ TEST(refusals)
 
 	ATF_REQUIRE(large != NULL);
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 	for (size_t i = 0; i < sizeof(none) / sizeof(none[0]); i++)
 		http_require(pair.b, none[i], 404, "no such page");
 	http_refused(pair.b,
@@ -162,17 +162,16 @@ TEST(ready)
 	struct pair pair = http_pair(NET_ENCRYPTED);
 
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 	http_require(pair.b, "/readyz", 503, "no peer is connected");
-	NET_WAIT(30,
-	    strstr(web_get(pair.b, STATUS, "/readyz")->body,
-		"connection refused") != NULL);
+	NET_WAIT(strstr(web_get(pair.b, STATUS, "/readyz")->body,
+		     "connection refused") != NULL);
 	ATF_CHECK_EQ(0,
 	    web_metric(web_get(pair.b, METRICS, "/metrics"), "weaved_ready"));
 	host_start(pair.a);
-	NET_WAIT(60, http_is(pair.b, "/readyz", 200));
+	NET_WAIT(http_is(pair.b, "/readyz", 200));
 	host_kill(pair.a, SIGKILL);
-	NET_WAIT(60, http_is(pair.b, "/readyz", 503));
+	NET_WAIT(http_is(pair.b, "/readyz", 503));
 }
 
 /*
@@ -185,11 +184,11 @@ TEST(ready_alone)
 
 	pair.b->npeers = 0;
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/readyz", 200));
+	NET_WAIT(http_is(pair.b, "/readyz", 200));
 	host_stop(pair.b);
 	host_peer(pair.b, pair.b->address);
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/readyz", 200));
+	NET_WAIT(http_is(pair.b, "/readyz", 200));
 }
 
 TEST(traffic)
@@ -210,9 +209,8 @@ TEST(traffic)
 	ATF_CHECK_MSG(before >= 0, "%f", before);
 	for (int i = 0; i < 20; i++)
 		ATF_CHECK(pod_pings(pair.x, pair.y, 56));
-	NET_WAIT(20,
-	    web_metric(web_get(pair.b, METRICS, "/metrics"), sent) >=
-		before + 20);
+	NET_WAIT(web_metric(web_get(pair.b, METRICS, "/metrics"), sent) >=
+	    before + 20);
 	ATF_CHECK_EQ(1, web_metric(web_get(pair.b, METRICS, "/metrics"), up));
 	ATF_CHECK(web_metric(web_get(pair.b, METRICS, "/metrics"),
 		      "weave_flows") >= 1);
@@ -221,10 +219,9 @@ TEST(traffic)
 		"weave_connections{state=\"established\",type=\"sleeve\","
 		"encryption=\"yes\"}"));
 	host_kill(pair.a, SIGKILL);
-	NET_WAIT(60,
-	    web_metric(web_get(pair.b, METRICS, "/metrics"),
-		"weave_connections{state=\"established\",type=\"sleeve\","
-		"encryption=\"yes\"}") == 0);
+	NET_WAIT(web_metric(web_get(pair.b, METRICS, "/metrics"),
+		     "weave_connections{state=\"established\",type=\"sleeve\","
+		     "encryption=\"yes\"}") == 0);
 	net_check(pair.net);
 }
 
@@ -256,26 +253,24 @@ TEST(reload)
 	engine = host_process(pair.b, "engine");
 	net_write_file(file, "status: " STATUS "\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(30, http_is(pair.b, "/readyz", 200));
+	NET_WAIT(http_is(pair.b, "/readyz", 200));
 	http = host_process(pair.b, "http");
 	net_write_file(file, "status: " METRICS "\nmetrics: " STATUS "\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(30, web_get(pair.b, METRICS, "/status")->status == 200);
-	NET_WAIT(30, web_get(pair.b, STATUS, "/status")->status == 404);
+	NET_WAIT(web_get(pair.b, METRICS, "/status")->status == 200);
+	NET_WAIT(web_get(pair.b, STATUS, "/status")->status == 404);
 	/*
 	 * Change from one address to all addresses on the same port, and back.
 	 */
 	net_write_file(file, "status: " METRICS "\nmetrics: :6784\n");
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
-	NET_WAIT(
-	    30, web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 200);
+	NET_WAIT(web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 200);
 	net_write_file(file, "status: " METRICS "\nmetrics: " STATUS "\n");
 	ATF_CHECK_EQ_MSG(
 	    0, host_ctl(pair.b, out, sizeof(out), "reload"), "%s", out);
-	NET_WAIT(
-	    30, web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 0);
-	NET_WAIT(30, web_get(pair.b, STATUS, "/metrics")->status == 200);
+	NET_WAIT(web_get(pair.b, "127.0.0.2:6784", "/metrics")->status == 0);
+	NET_WAIT(web_get(pair.b, STATUS, "/metrics")->status == 200);
 	net_write_file(file, "status: " METRICS "\nmetrics: 192.0.2.1:80\n");
 	ATF_CHECK_EQ(1, host_ctl(pair.b, out, sizeof(out), "reload"));
 	ATF_CHECK_MSG(strstr(out, "metrics 192.0.2.1:80") != NULL, "%s", out);
@@ -283,16 +278,16 @@ TEST(reload)
 	ATF_CHECK_EQ(http, host_process(pair.b, "http"));
 	net_write_file(file, "discovery: yes\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(30, host_process(pair.b, "http") == 0);
+	NET_WAIT(host_process(pair.b, "http") == 0);
 	/*
 	 * Wait for the socket, too: host_process() no longer finds a process
 	 * that is ending, but the process keeps its socket for a moment.
 	 */
-	NET_WAIT(30, web_get(pair.b, METRICS, "/healthz")->status == 0);
+	NET_WAIT(web_get(pair.b, METRICS, "/healthz")->status == 0);
 	ATF_CHECK_EQ(engine, host_process(pair.b, "engine"));
 	net_write_file(file, "status: " STATUS "\n");
 	kill(pair.b->pid, SIGHUP);
-	NET_WAIT(30, http_is(pair.b, "/readyz", 200));
+	NET_WAIT(http_is(pair.b, "/readyz", 200));
 	pair_require(&pair);
 }
 
@@ -306,7 +301,7 @@ TEST(slow)
 	pid_t http;
 
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 	http = host_process(pair.b, "http");
 	for (int i = 0; i < SLOW; i++)
 		ATF_REQUIRE((fds[i] = web_connect(pair.b, METRICS)) != -1);
@@ -325,7 +320,7 @@ TEST(slow)
 			break;
 		ATF_REQUIRE(net_now() < end);
 	}
-	NET_WAIT(SLOW_S, web_get(pair.b, METRICS, "/metrics")->status == 200);
+	NET_WAIT(web_get(pair.b, METRICS, "/metrics")->status == 200);
 	for (int i = 1; i < SLOW; i++)
 		ATF_CHECK(web_closed(fds[i], SLOW_S));
 	ATF_CHECK_EQ(http, host_process(pair.b, "http"));
@@ -349,7 +344,7 @@ TEST(greedy)
 	for (; len + sizeof(line) < sizeof(text); len += sizeof(line) - 1)
 		memcpy(text + len, line, sizeof(line) - 1);
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 	http = host_process(pair.b, "http");
 	for (int i = 0; i < SLOW; i++)
 		ATF_REQUIRE((fds[i] = web_connect(pair.b, METRICS)) != -1);
@@ -363,7 +358,7 @@ TEST(greedy)
 				    MSG_NOSIGNAL | MSG_DONTWAIT) != -1 ||
 			    errno == EAGAIN;
 	}
-	NET_WAIT(SLOW_S, web_get(pair.b, METRICS, "/metrics")->status == 200);
+	NET_WAIT(web_get(pair.b, METRICS, "/metrics")->status == 200);
 	ATF_CHECK_EQ(http, host_process(pair.b, "http"));
 	for (int i = 0; i < SLOW; i++)
 		close(fds[i]);
@@ -371,7 +366,6 @@ TEST(greedy)
 
 #define FLOOD 3000 /* simultaneous connections */
 #define FLOOD_ROUNDS 10
-#define FLOOD_S 30 /* time limit for the answer to an honest client, s */
 #define FLOOD_RSS (64 * 1024) /* KiB */
 
 /*
@@ -493,18 +487,16 @@ TEST_WITH(flooded, "timeout", "600")
 	host_option(pair.b, "status", STATUS);
 	pair_start(&pair, PAIR_MTU);
 	snprintf(address, sizeof(address), "%s:6782", pair.b->address);
-	NET_WAIT(30, web_get(far, address, "/metrics")->status == 200);
+	NET_WAIT(web_get(far, address, "/metrics")->status == 200);
 	for (size_t i = 0; i < 3; i++)
 		pids[i] = host_process(pair.b, names[i]);
 	attacker = flood_start(pair.a, pair.b);
 	for (int round = 0; round < FLOOD_ROUNDS; round++) {
 		begin = net_now();
-		NET_WAIT(
-		    FLOOD_S, web_get(far, address, "/metrics")->status == 200);
+		NET_WAIT(web_get(far, address, "/metrics")->status == 200);
 		if (net_now() - begin > longest)
 			longest = net_now() - begin;
-		NET_WAIT(FLOOD_S,
-		    web_get(pair.b, METRICS, "/metrics")->status == 200);
+		NET_WAIT(web_get(pair.b, METRICS, "/metrics")->status == 200);
 		/* The status endpoint has its own limit of connections. */
 		ATF_CHECK_EQ(200, web_get(pair.b, STATUS, "/healthz")->status);
 		ATF_CHECK(pod_pings(pair.x, pair.y, 56));
@@ -519,7 +511,7 @@ TEST_WITH(flooded, "timeout", "600")
 	ATF_CHECK(pod_exchanges_tcp(pair.x, pair.y, 1 << 20));
 	kill(attacker, SIGKILL);
 	waitpid(attacker, NULL, 0);
-	NET_WAIT(FLOOD_S, web_get(far, address, "/metrics")->status == 200);
+	NET_WAIT(web_get(far, address, "/metrics")->status == 200);
 	for (size_t i = 0; i < 3; i++)
 		ATF_CHECK_EQ(pids[i], host_process(pair.b, names[i]));
 	pair_require(&pair);
@@ -540,15 +532,13 @@ TEST(restarts)
 		char series[64];
 
 		ATF_REQUIRE(old > 0 && kill(old, SIGKILL) == 0);
-		NET_WAIT(30,
-		    host_process(pair.b, names[i]) > 0 &&
-			host_process(pair.b, names[i]) != old);
-		NET_WAIT(60, http_is(pair.b, "/readyz", 200));
+		NET_WAIT(host_process(pair.b, names[i]) > 0 &&
+		    host_process(pair.b, names[i]) != old);
+		NET_WAIT(http_is(pair.b, "/readyz", 200));
 		snprintf(series, sizeof(series),
 		    "weaved_process_restarts_total{process=\"%s\"}", names[i]);
-		NET_WAIT(30,
-		    web_metric(web_get(pair.b, METRICS, "/metrics"), series) ==
-			1);
+		NET_WAIT(web_metric(web_get(pair.b, METRICS, "/metrics"),
+			     series) == 1);
 	}
 }
 
@@ -559,12 +549,12 @@ TEST(stuck)
 	pid_t engine;
 
 	host_start(pair.b);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 	engine = host_process(pair.b, "engine");
 	ATF_REQUIRE(kill(engine, SIGSTOP) == 0);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 503));
+	NET_WAIT(http_is(pair.b, "/healthz", 503));
 	http_require(
 	    pair.b, "/healthz", 503, "weaved's engine process does not answer");
 	ATF_REQUIRE(kill(engine, SIGCONT) == 0);
-	NET_WAIT(30, http_is(pair.b, "/healthz", 200));
+	NET_WAIT(http_is(pair.b, "/healthz", 200));
 }

@@ -95,15 +95,14 @@ TEST(shown)
 	pair_start(&pair, PAIR_MTU);
 	for (size_t i = 0; i < LANES; i++) {
 		/* Each datagram is a new flow, and may take another lane. */
-		NET_WAIT(30,
-		    pod_sends_udp(pair.x, pair.y, 100) &&
-			lane_number(pair.a, i, "FramesIn") > 0);
-		NET_WAIT(30, lane_number(pair.a, i, "SharedPeers") == 0);
+		NET_WAIT(pod_sends_udp(pair.x, pair.y, 100) &&
+		    lane_number(pair.a, i, "FramesIn") > 0);
+		NET_WAIT(lane_number(pair.a, i, "SharedPeers") == 0);
 		ATF_CHECK_EQ(ports[i], lane_number(pair.a, i, "Port"));
 		ATF_CHECK_EQ(1, lane_number(pair.a, i, "Peers"));
 	}
-	NET_WAIT(30, lane_metric(pair.a, LANES - 1, "frames_in_total") > 0);
-	NET_WAIT(30, lane_metric(pair.a, LANES - 1, "busy_seconds_total") > 0);
+	NET_WAIT(lane_metric(pair.a, LANES - 1, "frames_in_total") > 0);
+	NET_WAIT(lane_metric(pair.a, LANES - 1, "busy_seconds_total") > 0);
 	ATF_CHECK_EQ(-1, lane_number(pair.a, LANES, "Port"));
 	ATF_CHECK(says(pair.a, "status", 0, "busy, sends from port 61010\n"));
 	ATF_CHECK(says(pair.a, "doctor", 0, "no problem"));
@@ -124,10 +123,9 @@ TEST(shared_port)
 	    "nft 'table inet strict { chain c { type filter hook input "
 	    "priority 0; udp dport 6783 udp sport != 6783 drop; }; }'");
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(30,
-	    says(pair.a, "doctor", 0,
-		"note     lanes      lanes share port 6783 towards 1 of 1"));
-	NET_WAIT(30, lane_metric(pair.a, 1, "shared_peers") == 1);
+	NET_WAIT(says(pair.a, "doctor", 0,
+	    "note     lanes      lanes share port 6783 towards 1 of 1"));
+	NET_WAIT(lane_metric(pair.a, 1, "shared_peers") == 1);
 	ATF_CHECK_EQ(0, lane_metric(pair.a, 0, "shared_peers"));
 	ATF_CHECK(says(pair.a, "status", 0,
 	    "port 61008 (to 1 of 1 peers from port 6783)"));
@@ -147,10 +145,10 @@ TEST_WITH_CLEANUP(limit, quota_remove)
 	quota_enter(host_process(pair.a, "engine"));
 	quota_set(5);
 	pid = flood(pair.x, pair.y);
-	NET_WAIT(30, says(pair.a, "doctor", 1, "at their limit: 1 of 4)"));
+	NET_WAIT(says(pair.a, "doctor", 1, "at their limit: 1 of 4)"));
 	ATF_REQUIRE(kill(pid, SIGKILL) == 0 && waitpid(pid, NULL, 0) == pid);
 	quota_set(0);
 	/* A lane that sleeps must not keep showing its last load. */
-	NET_WAIT(30, says(pair.a, "doctor", 0, "no problem"));
+	NET_WAIT(says(pair.a, "doctor", 0, "no problem"));
 	net_check(pair.net);
 }

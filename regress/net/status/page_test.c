@@ -34,7 +34,7 @@ static void
 serve(struct host *host, const char *address, const struct report *report)
 {
 	httpd_start(host, address, report);
-	NET_WAIT(20, web_get(host, address, "/healthz")->status == 200);
+	NET_WAIT(web_get(host, address, "/healthz")->status == 200);
 }
 
 /* Adds a peer whose nickname and errors contain HTML tags. */
@@ -131,7 +131,7 @@ TEST(failed)
 	const struct web *web;
 
 	httpd_start(host, ADDRESS, &report);
-	NET_WAIT(20, web_get(host, ADDRESS, "/")->status == 503);
+	NET_WAIT(web_get(host, ADDRESS, "/")->status == 503);
 	web = web_get(host, ADDRESS, "/");
 	ATF_CHECK(strstr(web->header, "Refresh: 10\r\n") != NULL);
 	ATF_CHECK(strstr(web->header, "Content-Type: text/plain") != NULL);
@@ -377,7 +377,7 @@ TEST(live)
 	net_cut(a, c);
 	for (size_t i = 0; i < 3; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, strcmp(way(a, c), "relayed") == 0);
+	NET_WAIT(strcmp(way(a, c), "relayed") == 0);
 	ATF_CHECK_STREQ("direct", way(a, b));
 	ATF_CHECK_STREQ("direct", way(b, c));
 	snprintf(socket, sizeof(socket), "%s/ctl", a->directory);
@@ -387,24 +387,20 @@ TEST(live)
 			    "status", "mesh", "--watch", (char *)NULL);
 		_exit(127);
 	}
-	NET_WAIT(20, file_has("watched", "host1 - host3: by host2\n"));
-	NET_WAIT(20, file_has("watched", "host2  direct\n")); /* no figures */
-	NET_WAIT(20,
-	    host_ctl(b, out, sizeof(out), "status") == 0 &&
-		strstr(out, "ok: 2 peers are connected\n") == out);
+	NET_WAIT(file_has("watched", "host1 - host3: by host2\n"));
+	NET_WAIT(file_has("watched", "host2  direct\n")); /* no figures */
+	NET_WAIT(host_ctl(b, out, sizeof(out), "status") == 0 &&
+	    strstr(out, "ok: 2 peers are connected\n") == out);
 	ATF_REQUIRE_EQ_MSG(
 	    0, host_ctl(c, out, sizeof(out), "ip allocate x"), "%s", out);
 	host_kill(c, SIGKILL);
-	NET_WAIT(60, file_has("watched", "Gone:\n  host3, still owns"));
-	NET_WAIT(20,
-	    strstr(web_get(a, ADDRESS, "/")->body, "<td>host3<td>gone") !=
-		NULL);
-	NET_WAIT(20,
-	    host_ctl(b, out, sizeof(out), "status") == 0 &&
-		strstr(out, "Warning: 1 connection is not") == out);
-	NET_WAIT(20,
-	    strstr(web_get(a, ADDRESS, "/status")->body,
-		"Warning: 1 unreachable host owns") != NULL);
+	NET_WAIT(file_has("watched", "Gone:\n  host3, still owns"));
+	NET_WAIT(strstr(web_get(a, ADDRESS, "/")->body, "<td>host3<td>gone") !=
+	    NULL);
+	NET_WAIT(host_ctl(b, out, sizeof(out), "status") == 0 &&
+	    strstr(out, "Warning: 1 connection is not") == out);
+	NET_WAIT(strstr(web_get(a, ADDRESS, "/status")->body,
+		     "Warning: 1 unreachable host owns") != NULL);
 	/* Check the audit of the only connection that is left. */
 	ATF_REQUIRE((audit = host_show(a, "compliance")) != NULL);
 	peer = json_array_get(json_object_get(audit, "Peers"), 0);

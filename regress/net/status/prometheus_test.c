@@ -100,9 +100,8 @@ TEST(names)
 	pair_option_all(&pair);
 	host_option(pair.a, "guard", "yes");
 	host_start(pair.a);
-	NET_WAIT(30,
-	    strstr(web_get(pair.a, METRICS, "/metrics")->body,
-		"weaved_policies_enforced") != NULL);
+	NET_WAIT(strstr(web_get(pair.a, METRICS, "/metrics")->body,
+		     "weaved_policies_enforced") != NULL);
 	web = web_get(pair.a, METRICS, "/metrics");
 	text = source_read(DASHBOARD);
 	dashboard = json_loads(text, JSON_REJECT_DUPLICATES, &error);
@@ -284,11 +283,11 @@ TEST_WITH(scrape, "require.progs", "prometheus")
 			host_peer(hosts[i], hosts[0]->address);
 		host_start(hosts[i]);
 	}
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	pid = prometheus_start(hosts[0], hosts);
-	NET_WAIT(60,
+	NET_WAIT(
 	    prometheus_number(hosts[0], "sum(up{job=\"weaved\"})") == HOSTS);
-	NET_WAIT(60, prometheus_number(hosts[0], "sum(weaved_ready)") == HOSTS);
+	NET_WAIT(prometheus_number(hosts[0], "sum(weaved_ready)") == HOSTS);
 	ATF_CHECK_EQ(HOSTS * (HOSTS - 1),
 	    prometheus_number(hosts[0], "count(weaved_peer_up == 1)"));
 	ATF_CHECK_EQ(0,
@@ -296,17 +295,15 @@ TEST_WITH(scrape, "require.progs", "prometheus")
 		"sum(scrape_samples_scraped) - "
 		"sum(scrape_samples_post_metric_relabeling)"));
 	/* Wait for more than the two samples that rate() needs. */
-	NET_WAIT(60,
-	    prometheus_number(
-		hosts[0], "min(count_over_time(weaved_ready[1m]))") >= 3);
+	NET_WAIT(prometheus_number(
+		     hosts[0], "min(count_over_time(weaved_ready[1m]))") >= 3);
 	text = source_read(DASHBOARD);
 	ATF_REQUIRE((dashboard = json_loads(text, 0, NULL)) != NULL);
 	ATF_CHECK(
 	    panels_check(hosts[0], json_object_get(dashboard, "panels")) > 50);
 	host_kill(hosts[2], SIGKILL);
-	NET_WAIT(60,
-	    prometheus_number(
-		hosts[0], "count(ALERTS{alertname=\"WeavedDown\"})") == 1);
+	NET_WAIT(prometheus_number(
+		     hosts[0], "count(ALERTS{alertname=\"WeavedDown\"})") == 1);
 	kill(pid, SIGKILL);
 	waitpid(pid, NULL, 0);
 	json_decref(dashboard);

@@ -52,7 +52,7 @@ marks(struct pair pair, enum net_cipher cipher, const char *marking)
 	watch_stop(pair.net->watch);
 	pair.net->watch = NULL;
 	for (int ecn = 0; ecn <= CE; ecn++)
-		NET_WAIT(10, arrives_with(&pair, ecn) == ecn);
+		NET_WAIT(arrives_with(&pair, ecn) == ecn);
 	/* Like a congested router, mark the packets that allow it. */
 	net_run(pair.net->underlay,
 	    "nft 'add table bridge full; add chain bridge full c { "
@@ -60,10 +60,10 @@ marks(struct pair pair, enum net_cipher cipher, const char *marking)
 	    "udp dport %d %s'",
 	    NET_PORT + (cipher == NET_PLAIN), marking);
 	for (int ecn = 0; ecn <= CE; ecn++)
-		NET_WAIT(10, arrives_with(&pair, ecn) == (ecn == 0 ? 0 : CE));
+		NET_WAIT(arrives_with(&pair, ecn) == (ecn == 0 ? 0 : CE));
 	for (struct pod *pod = pair.x; pod <= pair.y; pod++)
 		net_run(pod->ns, "sysctl -qw net.ipv4.tcp_ecn=1");
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, 100000));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 100000));
 	net_run(pair.y->ns,
 	    "nstat -asz IpExtInCEPkts | grep -q 'Pkts *[1-9][0-9]'");
 }

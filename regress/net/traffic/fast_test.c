@@ -68,12 +68,12 @@ TEST(carries)
 	struct pair pair = fast_pair();
 	unsigned long before;
 
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	before = sent(pair.a);
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, TCP_BYTES));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, TCP_BYTES));
 	ATF_CHECK(sent(pair.a) > before + 100);
 	ATF_CHECK_EQ(20, pod_broadcasts(pair.x, pair.y, 20));
-	NET_WAIT(10, pod_pings(pair.x, pair.y, 8000));
+	NET_WAIT(pod_pings(pair.x, pair.y, 8000));
 	ATF_CHECK(host_sum(pair.a, "PacketsSent") > before);
 	net_check(pair.net);
 }
@@ -91,14 +91,12 @@ TEST(changes_over)
 	    "nft 'add table bridge vxlan; add chain bridge vxlan c { "
 	    "type filter hook forward priority 0; }; "
 	    "add rule bridge vxlan c udp dport 6784 drop'");
-	NET_WAIT(
-	    60, host_uses(pair.a, "sleeve") && host_uses(pair.b, "sleeve"));
-	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
-	NET_WAIT(60, host_has_cause(pair.a, CAUSE_FAST_SILENT));
+	NET_WAIT(host_uses(pair.a, "sleeve") && host_uses(pair.b, "sleeve"));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(host_has_cause(pair.a, CAUSE_FAST_SILENT));
 	net_run(pair.net->underlay, "nft delete table bridge vxlan");
-	NET_WAIT(
-	    60, host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
+	NET_WAIT(pings_fast(&pair));
 	ATF_CHECK(!host_log_has(pair.a, "connection deleted"));
 }
 
@@ -114,17 +112,17 @@ TEST(pod_moves)
 	host_peer(c, pair.a->address);
 	host_start(c);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(30, net_full_mesh(pair.net));
+	NET_WAIT(net_full_mesh(pair.net));
 	host_await_fast(pair.a);
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	pod_move(pair.y, c);
-	NET_WAIT(20, pod_pings(pair.y, pair.x, 56));
-	NET_WAIT(20, pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	pod_move(pair.y, pair.a);
-	NET_WAIT(20, pod_pings(pair.y, pair.x, 56));
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
 	pod_move(pair.y, pair.b);
-	NET_WAIT(20, pod_pings(pair.y, pair.x, 56));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
+	NET_WAIT(pings_fast(&pair));
 }
 
 /*
@@ -139,29 +137,27 @@ TEST(restarts)
 	pid_t engine = host_process(pair.a, "engine"), netcfg;
 	char output[512];
 
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	ATF_REQUIRE(kill(engine, SIGKILL) == 0);
-	NET_WAIT(30, !process_alive(engine));
-	NET_WAIT(
-	    60, host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(!process_alive(engine));
+	NET_WAIT(host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
+	NET_WAIT(pings_fast(&pair));
 
 	/* A new netcfg process attaches the BPF programs again. */
 	netcfg = host_process(pair.a, "netcfg");
 	ATF_REQUIRE(kill(netcfg, SIGKILL) == 0);
-	NET_WAIT(30, !process_alive(netcfg));
-	NET_WAIT(30, host_process(pair.a, "netcfg") != 0);
+	NET_WAIT(!process_alive(netcfg));
+	NET_WAIT(host_process(pair.a, "netcfg") != 0);
 	ATF_CHECK_EQ(0, host_ctl(pair.a, output, sizeof(output), "reload"));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 
 	host_kill(pair.a, SIGKILL);
-	NET_WAIT(20, !pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(!pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK_EQ(
 	    0, net_try(pair.a->ns, "ip link show weave-vx >/dev/null"));
 	host_start(pair.a);
-	NET_WAIT(
-	    60, host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
+	NET_WAIT(pings_fast(&pair));
 
 	host_kill(pair.a, SIGKILL);
 	host_option(pair.a, "fast-path", "no");
@@ -185,15 +181,14 @@ TEST(devices)
 	struct pair pair = fast_pair();
 
 	net_run(pair.a->ns, "ip link set weave-vx down");
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		net_run(pair.a->ns, "ip link delete %s", names[i]);
-		NET_WAIT(30,
-		    net_try(pair.a->ns, "ip link show %s >/dev/null 2>&1",
-			names[i]) == 0);
-		NET_WAIT(60,
+		NET_WAIT(net_try(pair.a->ns, "ip link show %s >/dev/null 2>&1",
+			     names[i]) == 0);
+		NET_WAIT(
 		    host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
-		NET_WAIT(20, pings_fast(&pair));
+		NET_WAIT(pings_fast(&pair));
 	}
 }
 
@@ -206,7 +201,7 @@ TEST(filtered)
 	struct pair pair = fast_pair();
 	struct host *const hosts[] = {pair.a, pair.b};
 
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	for (int i = 0; i < 2; i++) {
 		if (net_try(hosts[i]->ns,
 			"sysctl -qw net.bridge.bridge-nf-call-iptables=1 "
@@ -219,7 +214,7 @@ TEST(filtered)
 		    pair.x->address, pair.y->address);
 		ATF_CHECK(!pod_pings(pair.x, pair.y, 56));
 		net_run(hosts[i]->ns, "nft delete table inet t");
-		NET_WAIT(20, pings_fast(&pair));
+		NET_WAIT(pings_fast(&pair));
 	}
 }
 
@@ -269,7 +264,7 @@ TEST(hostile)
 	 * BPF programs.
 	 */
 	ATF_CHECK_EQ(0, process_descriptors(engine, "anon_inode:bpf"));
-	NET_WAIT(20, pings_fast(&pair));
+	NET_WAIT(pings_fast(&pair));
 	net_run(pair.net->underlay,
 	    "nft 'table bridge other { counter other { }; chain c { "
 	    "type filter hook prerouting priority 0; iifname != %s accept; "
@@ -285,7 +280,7 @@ TEST(hostile)
 	    net_try(pair.net->underlay,
 		"nft list counter bridge other other | grep -q 'packets 0 '"));
 	ATF_REQUIRE(kill(engine, SIGKILL) == 0);
-	NET_WAIT(60, host_uses(pair.a, "fastdp") && pings_fast(&pair));
+	NET_WAIT(host_uses(pair.a, "fastdp") && pings_fast(&pair));
 }
 
 /*
@@ -330,7 +325,7 @@ TEST(weave_device)
 		"udp6zerocsumrx && ip link set vxlan-6784 up") != 0)
 		atf_tc_skip("no VXLAN in this kernel");
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(60, host_uses(pair.a, "fastdp") && pings_fast(&pair));
+	NET_WAIT(host_uses(pair.a, "fastdp") && pings_fast(&pair));
 	ATF_CHECK(net_try(pair.a->ns, "ip link show vxlan-6784") != 0);
 }
 

@@ -44,7 +44,7 @@ TEST(arp_to_owner)
 			host_peer(host, net->hosts[0].address);
 		host_start(host);
 	}
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	pods[0] = cni_pod(&net->hosts[0], "asks");
 	pods[1] = cni_pod(&net->hosts[1], "answers");
 	pods[2] = net_pod(&net->hosts[2], 1376);
@@ -53,11 +53,11 @@ TEST(arp_to_owner)
 	net_run(pods[2]->ns, "ip address add 10.32.100.1/16 dev eth0");
 	third = traffic_socket(
 	    net, pods[2]->ns, AF_PACKET, SOCK_RAW, htons(ETH_P_ARP));
-	NET_WAIT(30, pod_pings(pods[1], pods[2], 56));
-	NET_WAIT(30, pod_pings(pods[0], pods[2], 56));
+	NET_WAIT(pod_pings(pods[1], pods[2], 56));
+	NET_WAIT(pod_pings(pods[0], pods[2], 56));
 	ATF_CHECK(requests(third, pods[2]->address) >= 2);
-	NET_WAIT(30, pod_pings(pods[0], pods[1], 56));
-	NET_WAIT(30, pod_pings(pods[0], pods[2], 56));
+	NET_WAIT(pod_pings(pods[0], pods[1], 56));
+	NET_WAIT(pod_pings(pods[0], pods[2], 56));
 	ATF_CHECK_EQ(0, requests(third, pods[1]->address));
 	close(third);
 }
@@ -82,7 +82,7 @@ TEST(querier)
 	    pair.net, pair.x->ns, AF_INET, SOCK_RAW, IPPROTO_IGMP);
 	ATF_REQUIRE(sendto(s, query, sizeof(query), 0,
 			(const struct sockaddr *)&all, sizeof(all)) != -1);
-	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
+	NET_WAIT(pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
 	/* The receiver would otherwise repeat its first report by chance. */
 	net_run(pair.y->ns,
 	    "nft 'add table ip t; add chain ip t c { type filter hook output "
@@ -90,6 +90,6 @@ TEST(querier)
 	host_stop(pair.a);
 	host_start(pair.a);
 	pair_require(&pair);
-	NET_WAIT(30, pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
+	NET_WAIT(pod_sends_group(pair.x, pair.y, "239.1.1.1", 100));
 	close(s);
 }

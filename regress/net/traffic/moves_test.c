@@ -27,17 +27,17 @@ TEST(pod)
 	host_start(c);
 	still = net_pod(a, 1376);
 	mover = net_pod(b, 1376);
-	NET_WAIT(30, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	pod_move(mover, c);
-	NET_WAIT(20, pod_pings(mover, still, 56));
-	NET_WAIT(20, pod_pings(still, mover, 56));
+	NET_WAIT(pod_pings(mover, still, 56));
+	NET_WAIT(pod_pings(still, mover, 56));
 	pod_move(mover, a);
-	NET_WAIT(20, pod_pings(mover, still, 56));
-	NET_WAIT(20, pod_pings(still, mover, 56));
+	NET_WAIT(pod_pings(mover, still, 56));
+	NET_WAIT(pod_pings(still, mover, 56));
 	pod_move(mover, b);
-	NET_WAIT(20, pod_pings(mover, still, 56));
-	NET_WAIT(20, pod_pings(still, mover, 56));
+	NET_WAIT(pod_pings(mover, still, 56));
+	NET_WAIT(pod_pings(still, mover, 56));
 	net_check(net);
 }
 
@@ -64,7 +64,7 @@ TEST(exposed_elsewhere)
 	host_start(from);
 	host_start(to);
 	neighbour = net_pod(from, 1376);
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	net_run(neighbour->ns, "ip address add 10.40.0.1/24 dev eth0");
 	for (int i = 0; i < 3; i++) {
 		net_enter(from->ns);
@@ -76,10 +76,9 @@ TEST(exposed_elsewhere)
 		 * ADDRESS, and only an announcement corrects that.
 		 */
 		if (i > 0)
-			NET_WAIT(20, knows_mac(neighbour, from->name));
-		NET_WAIT(60,
-		    net_try(neighbour->ns,
-			"ping -qc1 -W1 " ADDRESS " >/dev/null") == 0);
+			NET_WAIT(knows_mac(neighbour, from->name));
+		NET_WAIT(net_try(neighbour->ns,
+			     "ping -qc1 -W1 " ADDRESS " >/dev/null") == 0);
 		net_enter(from->ns);
 		ATF_REQUIRE(host_ctl(from, output, sizeof(output),
 				"hide " ADDRESS "/24") == 0);
@@ -115,8 +114,8 @@ shared_mac(enum net_cipher cipher)
 		net_run(pods[i]->ns,
 		    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=1");
 	}
-	NET_WAIT(30, net_full_mesh(net));
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	for (int i = 0; i < 3 && cipher == NET_PLAIN; i++)
 		host_await_fast(&net->hosts[i]);
 	for (int i = 0; i < 3; i++)

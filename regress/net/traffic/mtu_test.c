@@ -42,21 +42,19 @@ mtu_too_big(struct pod *from, struct pod *to, int limit)
 static void
 mtu_limit(struct pair *pair, int limit)
 {
-	NET_WAIT(30, pod_pings_df(pair->x, pair->y, (size_t)(limit - PING)));
-	NET_WAIT(30, pod_pings_df(pair->y, pair->x, (size_t)(limit - PING)));
+	NET_WAIT(pod_pings_df(pair->x, pair->y, (size_t)(limit - PING)));
+	NET_WAIT(pod_pings_df(pair->y, pair->x, (size_t)(limit - PING)));
 	if (limit < pair->x->mtu) {
-		NET_WAIT(30, mtu_too_big(pair->x, pair->y, limit));
-		NET_WAIT(30, mtu_too_big(pair->y, pair->x, limit));
+		NET_WAIT(mtu_too_big(pair->x, pair->y, limit));
+		NET_WAIT(mtu_too_big(pair->y, pair->x, limit));
 	}
-	NET_WAIT(30, pod_pings(pair->x, pair->y, (size_t)pair->x->mtu - PING));
-	NET_WAIT(30, pod_pings(pair->x, pair->y, 4000));
-	NET_WAIT(30,
-	    pod_sends_group(pair->x, pair->y, "10.32.255.255",
-		(size_t)pair->x->mtu - PING));
-	NET_WAIT(30,
-	    pod_sends_group(
-		pair->x, pair->y, "224.0.0.99", (size_t)pair->x->mtu - PING));
-	NET_WAIT(60, pod_exchanges_tcp(pair->x, pair->y, 500000));
+	NET_WAIT(pod_pings(pair->x, pair->y, (size_t)pair->x->mtu - PING));
+	NET_WAIT(pod_pings(pair->x, pair->y, 4000));
+	NET_WAIT(pod_sends_group(
+	    pair->x, pair->y, "10.32.255.255", (size_t)pair->x->mtu - PING));
+	NET_WAIT(pod_sends_group(
+	    pair->x, pair->y, "224.0.0.99", (size_t)pair->x->mtu - PING));
+	NET_WAIT(pod_exchanges_tcp(pair->x, pair->y, 500000));
 	net_check(pair->net);
 }
 
@@ -95,8 +93,8 @@ TEST(silent_hole)
 
 	net_set_hole(pair.b, 1300);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(60, host_sum(pair.a, "mtu") == (uint64_t)limit);
-	NET_WAIT(60, host_sum(pair.b, "mtu") == (uint64_t)limit);
+	NET_WAIT(host_sum(pair.a, "mtu") == (uint64_t)limit);
+	NET_WAIT(host_sum(pair.b, "mtu") == (uint64_t)limit);
 	mtu_limit(&pair, limit);
 }
 
@@ -186,7 +184,7 @@ TEST(weave_pods)
 	weave = weave_pod(hosts[1]);
 	for (int i = 0; i < 3; i++)
 		host_start(hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	/*
 	 * IPAM does not know yet that a pod of the second host has this
 	 * address. Claim it, so that no new pod gets it.
@@ -196,15 +194,15 @@ TEST(weave_pods)
 		"ip claim other 10.32.0.2/16"));
 	new = cni_pod(hosts[0], "new");
 	fresh = cni_pod(hosts[2], "fresh");
-	NET_WAIT(60, sends_all_sizes(old, new));
-	NET_WAIT(60, sends_all_sizes(old, weave));
-	NET_WAIT(60, sends_all_sizes(old, fresh));
-	NET_WAIT(60, sends_all_sizes(weave, old));
-	NET_WAIT(60, sends_all_sizes(weave, new));
-	NET_WAIT(60, sends_all_sizes(new, old));
-	NET_WAIT(60, sends_all_sizes(new, fresh));
-	NET_WAIT(60, sends_all_sizes(fresh, old));
-	NET_WAIT(60, pod_exchanges_tcp(old, fresh, 500000));
+	NET_WAIT(sends_all_sizes(old, new));
+	NET_WAIT(sends_all_sizes(old, weave));
+	NET_WAIT(sends_all_sizes(old, fresh));
+	NET_WAIT(sends_all_sizes(weave, old));
+	NET_WAIT(sends_all_sizes(weave, new));
+	NET_WAIT(sends_all_sizes(new, old));
+	NET_WAIT(sends_all_sizes(new, fresh));
+	NET_WAIT(sends_all_sizes(fresh, old));
+	NET_WAIT(pod_exchanges_tcp(old, fresh, 500000));
 	net_run(hosts[2]->ns, "ip -o link show weave | grep -q 'mtu 1376'");
 }
 
@@ -236,22 +234,20 @@ differ(enum net_cipher cipher)
 		host_await_fast(pair.a);
 		host_await_fast(pair.b);
 	}
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 1376 - PING));
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 4000));
-	NET_WAIT(
-	    30, pod_sends_group(pair.x, pair.y, "224.0.0.99", 1376 - PING));
-	NET_WAIT(30, doctor_notes(pair.a, "pods use 1376 here, but 1300 on"));
+	NET_WAIT(pod_pings(pair.x, pair.y, 1376 - PING));
+	NET_WAIT(pod_pings(pair.x, pair.y, 4000));
+	NET_WAIT(pod_sends_group(pair.x, pair.y, "224.0.0.99", 1376 - PING));
+	NET_WAIT(doctor_notes(pair.a, "pods use 1376 here, but 1300 on"));
 	ATF_CHECK_EQ(1376, pod_path_mtu(pair.x, pair.y));
-	NET_WAIT(30, mtu_too_big(pair.x, pair.y, 1300));
+	NET_WAIT(mtu_too_big(pair.x, pair.y, 1300));
 	net_run(pair.x->ns,
 	    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0 && "
 	    "ip address add fd00::1/64 dev eth0 nodad");
 	net_run(pair.y->ns,
 	    "sysctl -qw net.ipv6.conf.eth0.disable_ipv6=0 && "
 	    "ip address add fd00::2/64 dev eth0 nodad");
-	NET_WAIT(30,
-	    net_try(pair.x->ns, "ping -qc1 -W1 -s 1320 fd00::2 >/dev/null") ==
-		0);
+	NET_WAIT(net_try(pair.x->ns,
+		     "ping -qc1 -W1 -s 1320 fd00::2 >/dev/null") == 0);
 	net_check(pair.net);
 }
 
@@ -306,20 +302,20 @@ TEST(lowered_fragments)
 	near = start_with_pods(&pair);
 	net_write_file(file, "mtu: 1300\n");
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, (char[256]){0}, 256, "reload"));
-	NET_WAIT(30, doctor_notes(pair.b, "but 1300 on"));
+	NET_WAIT(doctor_notes(pair.b, "but 1300 on"));
 	new = cni_pod(pair.a, "new");
 	ATF_CHECK(has_mtu(new->ns, "eth0", 1300));
-	NET_WAIT(30, host_doctor_says(pair.a, "has the MTU 1300"));
-	NET_WAIT(30, pod_pings(pair.x, near, 3000));
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 3000));
-	NET_WAIT(30, pod_pings(pair.y, new, 3000));
+	NET_WAIT(host_doctor_says(pair.a, "has the MTU 1300"));
+	NET_WAIT(pod_pings(pair.x, near, 3000));
+	NET_WAIT(pod_pings(pair.x, pair.y, 3000));
+	NET_WAIT(pod_pings(pair.y, new, 3000));
 	net_run(
 	    pair.a->ns, "ping -qc1 -W10 -s 3000 %s >/dev/null", new->address);
 	net_run(near->ns, "ip link delete eth0");
 	net_run(pair.x->ns, "ip link delete eth0");
-	NET_WAIT(30, has_mtu(pair.a->ns, "weave", 1300));
-	NET_WAIT(30, net_try(pair.a->ns, "ip route | grep -q mtu") != 0);
-	NET_WAIT(30, doctor_notes(pair.a, "no problem"));
+	NET_WAIT(has_mtu(pair.a->ns, "weave", 1300));
+	NET_WAIT(net_try(pair.a->ns, "ip route | grep -q mtu") != 0);
+	NET_WAIT(doctor_notes(pair.a, "no problem"));
 }
 
 TEST(automatic)
@@ -338,11 +334,11 @@ TEST(automatic)
 	start_with_pods(&pair);
 	ATF_CHECK(has_mtu(pair.x->ns, "eth0", 8914));
 	ATF_CHECK(has_mtu(pair.y->ns, "eth0", 8914));
-	NET_WAIT(30, pod_pings_df(pair.x, pair.y, 8914 - PING));
+	NET_WAIT(pod_pings_df(pair.x, pair.y, 8914 - PING));
 	net_set_mtu(pair.net, 1500);
-	NET_WAIT(30, host_log_has(pair.a, "new pods get the MTU 1414"));
+	NET_WAIT(host_log_has(pair.a, "new pods get the MTU 1414"));
 	ATF_CHECK(has_mtu(cni_pod(pair.a, "later")->ns, "eth0", 1414));
-	NET_WAIT(30, pod_pings(pair.x, pair.y, 8000));
+	NET_WAIT(pod_pings(pair.x, pair.y, 8000));
 }
 
 TEST(more_would_fit)
@@ -351,6 +347,5 @@ TEST(more_would_fit)
 
 	net_set_mtu(pair.net, 9000);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(
-	    30, doctor_notes(pair.a, "allow 8914, but pods use only 1376"));
+	NET_WAIT(doctor_notes(pair.a, "allow 8914, but pods use only 1376"));
 }

@@ -43,7 +43,7 @@ start(int underlay, int mtu_of_b)
 	pair.y = net_pod(pair.b, mtu_of_b);
 	give_address(pair.x, 1);
 	give_address(pair.y, 2);
-	NET_WAIT(30, pings(pair.x, "fd00::2", 100));
+	NET_WAIT(pings(pair.x, "fd00::2", 100));
 	return pair;
 }
 
@@ -58,9 +58,9 @@ TEST(below_1280)
 {
 	struct pair pair = start(1280, PAIR_MTU);
 
-	NET_WAIT(30, pings(pair.x, "fd00::2", 1280));
-	NET_WAIT(30, pings(pair.y, "fd00::1", PAIR_MTU));
-	NET_WAIT(30, pings(pair.x, "fd00::2", 5000)); /* the pod's fragments */
+	NET_WAIT(pings(pair.x, "fd00::2", 1280));
+	NET_WAIT(pings(pair.y, "fd00::1", PAIR_MTU));
+	NET_WAIT(pings(pair.x, "fd00::2", 5000)); /* the pod's fragments */
 }
 
 /* Pod y's group has no other member. */
@@ -68,15 +68,15 @@ static void
 multicast(struct pair pair, int mtu)
 {
 	net_run(pair.y->ns, "ip address add ff05::7/128 dev eth0 autojoin");
-	NET_WAIT(30, pings(pair.x, "ff05::7", 100));
+	NET_WAIT(pings(pair.x, "ff05::7", 100));
 	/* The first packet arrives, too, although its sender is told. */
 	net_try(pair.x->ns, "ping -qc1 -W1 -I eth0 -s %d ff05::7 >/dev/null",
 	    PAIR_MTU - HEADERS);
-	NET_WAIT(30,
+	NET_WAIT(
 	    net_try(pair.y->ns,
 		"grep -q 'Ip6ReasmOKs.*[1-9][0-9]*$' /proc/net/snmp6") == 0);
-	NET_WAIT(30, knows_mtu(pair.x, "ff05::7", mtu));
-	NET_WAIT(30, pings(pair.x, "fd00::2", PAIR_MTU));
+	NET_WAIT(knows_mtu(pair.x, "ff05::7", mtu));
+	NET_WAIT(pings(pair.x, "fd00::2", PAIR_MTU));
 	ATF_CHECK(knows_mtu(pair.x, "fd00::2", mtu));
 }
 

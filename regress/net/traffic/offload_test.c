@@ -27,9 +27,9 @@ carries(struct pod *from, struct pod *to)
 	size_t size;
 
 	for (size = 1; size <= PAIR_MTU - 28; size += 91)
-		NET_WAIT(10, pod_sends_udp(from, to, size));
-	NET_WAIT(10, pod_sends_frame(from, to, &frame));
-	NET_WAIT(60, pod_exchanges_tcp(from, to, TCP_BYTES));
+		NET_WAIT(pod_sends_udp(from, to, size));
+	NET_WAIT(pod_sends_frame(from, to, &frame));
+	NET_WAIT(pod_exchanges_tcp(from, to, TCP_BYTES));
 }
 
 /*

@@ -19,7 +19,7 @@ pair_sizes(struct pod *from, struct pod *to)
 	size_t size;
 
 	for (size = 1; size <= PAIR_MTU - 28; size++)
-		NET_WAIT(10, pod_sends_udp(from, to, size));
+		NET_WAIT(pod_sends_udp(from, to, size));
 }
 
 static void
@@ -38,13 +38,13 @@ pair_frames(struct pod *from, struct pod *to)
 			frame.size = sizes[j];
 			frame.type = ETHERTYPE;
 			frame.vlan = 0;
-			NET_WAIT(10, pod_sends_frame(from, to, &frame));
+			NET_WAIT(pod_sends_frame(from, to, &frame));
 			frame.vlan = 42;
-			NET_WAIT(10, pod_sends_frame(from, to, &frame));
+			NET_WAIT(pod_sends_frame(from, to, &frame));
 			/* IEEE 802.3: the type field contains the length */
 			frame.type = (uint16_t)sizes[j];
 			frame.vlan = 0;
-			NET_WAIT(10, pod_sends_frame(from, to, &frame));
+			NET_WAIT(pod_sends_frame(from, to, &frame));
 		}
 }
 
@@ -57,10 +57,10 @@ pair_carries(enum net_cipher cipher)
 	pair_sizes(pair.x, pair.y);
 	pair_frames(pair.x, pair.y);
 	pair_frames(pair.y, pair.x);
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, TCP_BYTES));
-	NET_WAIT(60, pod_exchanges_tcp(pair.y, pair.x, TCP_BYTES));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, TCP_BYTES));
+	NET_WAIT(pod_exchanges_tcp(pair.y, pair.x, TCP_BYTES));
 	ATF_CHECK_EQ(20, pod_broadcasts(pair.x, pair.y, 20));
-	NET_WAIT(10, pod_pings(pair.x, pair.y, 8000));
+	NET_WAIT(pod_pings(pair.x, pair.y, 8000));
 	net_check(pair.net);
 }
 

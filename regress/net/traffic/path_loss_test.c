@@ -82,10 +82,10 @@ TEST(hole_ipv6)
 		    "echo 0 >/proc/sys/net/ipv6/conf/eth0/disable_ipv6 && "
 		    "ip addr add fd00::%d/64 dev eth0 nodad",
 		    pod->number);
-	NET_WAIT(60, sends_ipv6(pair.x, pair.y, PAIR_MTU - 48));
+	NET_WAIT(sends_ipv6(pair.x, pair.y, PAIR_MTU - 48));
 	net_set_hole(pair.b, 1400);
-	NET_WAIT(60, sends_ipv6(pair.x, pair.y, PAIR_MTU - 48));
-	NET_WAIT(60, sends_ipv6(pair.y, pair.x, PAIR_MTU - 48));
+	NET_WAIT(sends_ipv6(pair.x, pair.y, PAIR_MTU - 48));
+	NET_WAIT(sends_ipv6(pair.y, pair.x, PAIR_MTU - 48));
 }
 
 TEST(hole)
@@ -93,17 +93,17 @@ TEST(hole)
 	struct pair pair = pair_new(NET_ENCRYPTED);
 
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(60, host_sum(pair.a, "mtu") == WHOLE);
+	NET_WAIT(host_sum(pair.a, "mtu") == WHOLE);
 	net_set_hole(pair.b, 1300);
-	NET_WAIT(60, pod_exchanges_tcp(pair.x, pair.y, 500000));
-	NET_WAIT(60, host_sum(pair.a, "mtu") == LIMIT);
-	NET_WAIT(60, host_sum(pair.b, "mtu") == LIMIT);
-	NET_WAIT(60, doctor_finds(pair.a, "mtu", "without an ICMP message"));
-	NET_WAIT(60, doctor_finds(pair.b, "mtu", "without an ICMP message"));
-	NET_WAIT(60, pod_pings(pair.x, pair.y, PAIR_MTU - 28));
+	NET_WAIT(pod_exchanges_tcp(pair.x, pair.y, 500000));
+	NET_WAIT(host_sum(pair.a, "mtu") == LIMIT);
+	NET_WAIT(host_sum(pair.b, "mtu") == LIMIT);
+	NET_WAIT(doctor_finds(pair.a, "mtu", "without an ICMP message"));
+	NET_WAIT(doctor_finds(pair.b, "mtu", "without an ICMP message"));
+	NET_WAIT(pod_pings(pair.x, pair.y, PAIR_MTU - 28));
 	net_set_hole(pair.b, 0);
-	NET_WAIT(60, host_sum(pair.a, "mtu") == WHOLE);
-	NET_WAIT(60, host_sum(pair.b, "mtu") == WHOLE);
+	NET_WAIT(host_sum(pair.a, "mtu") == WHOLE);
+	NET_WAIT(host_sum(pair.b, "mtu") == WHOLE);
 	net_check(pair.net);
 }
 
@@ -135,7 +135,7 @@ TEST(control_hole)
 	net_set_hole(&net->hosts[2], 600);
 	for (int i = 0; i < 3; i++)
 		host_start(&net->hosts[i]);
-	NET_WAIT(60, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 }
 
 /*
@@ -152,23 +152,22 @@ udp_stops(bool both)
 		host_start(&net->hosts[i]);
 	for (int i = 0; i < 3; i++)
 		net_pod(&net->hosts[i], PAIR_MTU);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_cut_udp(a, b);
 	if (both)
 		net_cut_udp(b, a);
-	NET_WAIT(60, doctor_finds(a, "udp", "no longer reach the peer"));
-	NET_WAIT(60,
-	    doctor_finds(
-		b, "udp", both ? "reach" : "no UDP packet from the peer"));
-	NET_WAIT(60, pod_pings(&net->pods[0], &net->pods[1], 56));
+	NET_WAIT(doctor_finds(a, "udp", "no longer reach the peer"));
+	NET_WAIT(doctor_finds(
+	    b, "udp", both ? "reach" : "no UDP packet from the peer"));
+	NET_WAIT(pod_pings(&net->pods[0], &net->pods[1], 56));
 	ATF_CHECK_EQ(1, host_connections(a, "pending", b));
 	ATF_CHECK(host_has_cause(a, CAUSE_UDP_SENT));
-	NET_WAIT(60, host_connections(b, "pending", a) == 1);
-	NET_WAIT(60, pod_exchanges_tcp(&net->pods[0], &net->pods[1], 100000));
+	NET_WAIT(host_connections(b, "pending", a) == 1);
+	NET_WAIT(pod_exchanges_tcp(&net->pods[0], &net->pods[1], 100000));
 	net_heal(net);
-	NET_WAIT(60, net_full_mesh(net));
-	NET_WAIT(60, net_pings_all(net));
+	NET_WAIT(net_full_mesh(net));
+	NET_WAIT(net_pings_all(net));
 	net_check(net);
 }
 
@@ -189,9 +188,9 @@ TEST(all_stops)
 
 	pair_start(&pair, PAIR_MTU);
 	net_cut(pair.a, pair.b);
-	NET_WAIT(60, doctor_finds(pair.a, "connection", "host is up"));
+	NET_WAIT(doctor_finds(pair.a, "connection", "host is up"));
 	ATF_CHECK(!doctor_finds(pair.a, "udp", ""));
-	NET_WAIT(60, host_has_cause(pair.b, CAUSE_SILENT));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_SILENT));
 }
 
 /* If the peer's daemon hangs for a while, the log must not blame UDP either. */
@@ -203,9 +202,8 @@ TEST(hangs)
 	pair_start(&pair, PAIR_MTU);
 	ATF_REQUIRE((engine = host_process(pair.b, "engine")) > 0);
 	ATF_REQUIRE(kill(engine, SIGSTOP) == 0);
-	NET_WAIT(60,
-	    !pod_pings(pair.x, pair.y, 56) &&
-		host_has_cause(pair.a, CAUSE_SILENT));
+	NET_WAIT(!pod_pings(pair.x, pair.y, 56) &&
+	    host_has_cause(pair.a, CAUSE_SILENT));
 	ATF_REQUIRE(kill(engine, SIGCONT) == 0);
 	pair_require(&pair);
 	ATF_CHECK(host_log_has(pair.a, cause_words(CAUSE_SILENT)));
@@ -227,16 +225,14 @@ TEST(tcp_stops)
 	    "nft 'add table ip slow; add chain ip slow in { type filter hook "
 	    "input priority 0; }; add rule ip slow in meta l4proto tcp drop'");
 	net_cut(pair.a, pair.b);
-	NET_WAIT(60,
-	    !pod_pings(pair.x, pair.y, 56) &&
-		host_connections(pair.a, "pending", pair.b) == 1);
-	NET_WAIT(60,
-	    !pod_pings(pair.y, pair.x, 56) &&
-		host_connections(pair.b, "pending", pair.a) == 1);
+	NET_WAIT(!pod_pings(pair.x, pair.y, 56) &&
+	    host_connections(pair.a, "pending", pair.b) == 1);
+	NET_WAIT(!pod_pings(pair.y, pair.x, 56) &&
+	    host_connections(pair.b, "pending", pair.a) == 1);
 	net_heal(pair.net);
 	net_run(pair.x->ns, "ip neigh flush dev eth0");
 	net_run(pair.y->ns, "ip neigh flush dev eth0");
-	NET_WAIT(60, pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	ATF_CHECK(!host_log_has(pair.a, "connection deleted"));
 }
 
@@ -261,8 +257,8 @@ TEST(returns)
 	    &at));
 	json_decref(rows);
 	net_run(pair.b->ns, rules, at.port, "reject with tcp reset");
-	NET_WAIT(60, host_has_cause(pair.b, CAUSE_LOST));
+	NET_WAIT(host_has_cause(pair.b, CAUSE_LOST));
 	net_run(pair.b->ns, rules, at.port, "drop");
-	NET_WAIT(60, host_connected(pair.b, pair.a));
-	NET_WAIT(60, pod_pings(pair.x, pair.y, 56));
+	NET_WAIT(host_connected(pair.b, pair.a));
+	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 }

@@ -70,8 +70,8 @@ fair_start(struct fair *fair)
 	host_start(fair->b);
 	fair->x = net_pod(fair->a, 1376);
 	fair->y = net_pod(fair->b, 1376);
-	NET_WAIT(20, host_connected(fair->a, fair->b));
-	NET_WAIT(20, net_pings_all(fair->net));
+	NET_WAIT(host_connected(fair->a, fair->b));
+	NET_WAIT(net_pings_all(fair->net));
 }
 
 /*
@@ -166,14 +166,12 @@ TEST(control)
 		 * by TCP and by the overlay.
 		 */
 		host_start(fair.c);
-		NET_WAIT(60,
-		    host_connected(fair.a, fair.c) &&
-			host_connected(fair.c, fair.b) &&
-			host_connected(fair.b, fair.c));
+		NET_WAIT(host_connected(fair.a, fair.c) &&
+		    host_connected(fair.c, fair.b) &&
+		    host_connected(fair.b, fair.c));
 		ATF_CHECK_EQ(3, fair_peers(fair.b));
 		host_stop(fair.c);
-		NET_WAIT(
-		    60, fair_peers(fair.a) == 2 && fair_peers(fair.b) == 2);
+		NET_WAIT(fair_peers(fair.a) == 2 && fair_peers(fair.b) == 2);
 		ATF_REQUIRE(traffic_drain(to) > 0);
 	} while (net_now() < end);
 	ATF_CHECK(host_connected(fair.a, fair.b));
@@ -187,7 +185,7 @@ TEST(control)
 	ATF_CHECK(!host_has_cause(fair.b, CAUSE_TIMEOUT));
 	ATF_CHECK(host_counter(fair.a, "mesh.terminations") > before);
 	close(to);
-	NET_WAIT(20, net_pings_all(fair.net));
+	NET_WAIT(net_pings_all(fair.net));
 	net_check(fair.net);
 }
 
@@ -221,15 +219,15 @@ TEST(stopped)
 	fair_start(&fair);
 	host_start(fair.c);
 	fair.z = net_pod(fair.c, 1376);
-	NET_WAIT(20, net_full_mesh(fair.net));
-	NET_WAIT(20, net_pings_all(fair.net));
+	NET_WAIT(net_full_mesh(fair.net));
+	NET_WAIT(net_pings_all(fair.net));
 	ATF_REQUIRE((engine = host_process(fair.b, "engine")) > 0);
 	flood = flood_start(fair.x, fair.y, LARGE, true);
 	ATF_REQUIRE(kill(engine, SIGSTOP) == 0);
 	fair_third(&fair);
 	ATF_REQUIRE(kill(engine, SIGCONT) == 0);
 	flood_stop(flood);
-	NET_WAIT(60, net_pings_all(fair.net));
+	NET_WAIT(net_pings_all(fair.net));
 	ATF_CHECK_EQ(engine, host_process(fair.b, "engine"));
 	net_check(fair.net);
 }
@@ -259,16 +257,16 @@ TEST(slow)
 	fair_start(&fair);
 	host_start(fair.c);
 	fair.z = net_pod(fair.c, 1376);
-	NET_WAIT(20, net_full_mesh(fair.net));
-	NET_WAIT(20, net_pings_all(fair.net));
+	NET_WAIT(net_full_mesh(fair.net));
+	NET_WAIT(net_pings_all(fair.net));
 	before = host_counter(fair.a, "overlay.drop.socket_full");
 	flood = flood_start(fair.x, fair.y, LARGE, true);
-	NET_WAIT(20,
+	NET_WAIT(
 	    host_counter(fair.a, "overlay.drop.socket_full") > before + 100);
 	fair_third(&fair);
 	ATF_CHECK(fair_drops(fair.a, fair.b) > 100);
 	ATF_CHECK(host_connected(fair.a, fair.b));
 	flood_stop(flood);
-	NET_WAIT(60, net_pings_all(fair.net));
+	NET_WAIT(net_pings_all(fair.net));
 	net_check(fair.net);
 }

@@ -36,8 +36,8 @@ TEST(both)
 	host_option(pair.a, "trusted-subnets", SUBNET);
 	host_option(pair.b, "trusted-subnets", SUBNET);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(10, trusted_shown(pair.a, true));
-	NET_WAIT(10, trusted_shown(pair.b, true));
+	NET_WAIT(trusted_shown(pair.a, true));
+	NET_WAIT(trusted_shown(pair.b, true));
 	ATF_CHECK(watch_result(pair.net->watch).clear > 0);
 	ATF_CHECK(host_log_has(pair.a, "frames are not encrypted"));
 	ATF_CHECK(host_log_has(pair.b, "frames are not encrypted"));
@@ -49,8 +49,8 @@ TEST(one)
 
 	host_option(pair.a, "trusted-subnets", SUBNET);
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(10, trusted_shown(pair.a, false));
-	NET_WAIT(10, trusted_shown(pair.b, false));
+	NET_WAIT(trusted_shown(pair.a, false));
+	NET_WAIT(trusted_shown(pair.b, false));
 	net_check(pair.net);
 }
 
@@ -61,6 +61,6 @@ TEST(elsewhere)
 	host_option(pair.a, "trusted-subnets", "10.78.0.0/24");
 	host_option(pair.b, "trusted-subnets", "10.78.0.0/24");
 	pair_start(&pair, PAIR_MTU);
-	NET_WAIT(10, trusted_shown(pair.a, false));
+	NET_WAIT(trusted_shown(pair.a, false));
 	net_check(pair.net);
 }

@@ -24,15 +24,14 @@ renumber(struct host *moved, bool six)
 	net_run(moved->ns,
 	    "ip address flush dev u0 scope global && ip address add %s/%d dev u0",
 	    moved->address, six ? 64 : 24);
-	NET_WAIT(30,
-	    net_try(moved->ns,
-		"ip address show dev u0 tentative | grep -q .") != 0);
+	NET_WAIT(net_try(moved->ns,
+		     "ip address show dev u0 tentative | grep -q .") != 0);
 	begun = net_now();
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	took = net_now() - begun;
 	printf("back after %u ms\n", (unsigned)took);
 	ATF_CHECK(took < BACK_MS * (uint64_t)net_slowness());
-	NET_WAIT(30, net_full_mesh(net));
+	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK(host_log_has(moved, cause_words(CAUSE_ADDRESS_LOST)));
 	for (size_t i = 0; i < net->nhosts; i++)
 		ATF_CHECK(
@@ -56,13 +55,12 @@ renumbered(enum net_cipher cipher, bool six)
 		host_start(host);
 		net_pod(host, PAIR_MTU);
 	}
-	NET_WAIT(30, net_full_mesh(net) && net_pings_all(net));
+	NET_WAIT(net_full_mesh(net) && net_pings_all(net));
 	renumber(a, six);
 	/* This host is without an address until its dials have failed. */
 	net_run(c->ns, "ip address flush dev u0 scope global");
-	NET_WAIT(30, host_has_cause(c, CAUSE_DIAL));
-	NET_WAIT(
-	    30, host_doctor_says(c, "check that this host has an address"));
+	NET_WAIT(host_has_cause(c, CAUSE_DIAL));
+	NET_WAIT(host_doctor_says(c, "check that this host has an address"));
 	ATF_CHECK(!host_doctor_says(c, "firewall"));
 	renumber(c, six);
 	net_check(net);
@@ -89,9 +87,9 @@ TEST(listen_late)
 
 	host_option(host, "listen", "10.77.0.99");
 	host_launch(host);
-	NET_WAIT(30, host_log_has(host, "starting"));
+	NET_WAIT(host_log_has(host, "starting"));
 	net_run(host->ns, "ip address add 10.77.0.99/24 dev u0");
-	NET_WAIT(30, host_ended(host) != -1 || host_log_has(host, "Our name"));
+	NET_WAIT(host_ended(host) != -1 || host_log_has(host, "Our name"));
 	ATF_CHECK_EQ(-1, host_ended(host));
 }
 
@@ -105,9 +103,9 @@ TEST(listen_lost)
 	pair_start(&pair, PAIR_MTU);
 	net_run(pair.b->ns,
 	    "ip address flush dev u0 && ip address add 10.77.0.102/24 dev u0");
-	NET_WAIT(30, host_doctor_says(pair.b, said));
+	NET_WAIT(host_doctor_says(pair.b, said));
 	net_run(pair.b->ns, "ip address add 10.77.0.2/24 dev u0");
-	NET_WAIT(30, !host_doctor_says(pair.b, said));
+	NET_WAIT(!host_doctor_says(pair.b, said));
 	pair_require(&pair);
 }
 
@@ -135,7 +133,7 @@ line(enum net_cipher cipher, bool six)
 			net_run(host->ns,
 			    "ip address add fd40::%d/64 dev weave nodad", i);
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	for (int i = 0; i < 3 && cipher == NET_PLAIN; i++)
 		host_await_fast(&net->hosts[i]);
 	return net;
@@ -158,10 +156,10 @@ dialled_in_overlay(enum net_cipher cipher, bool six)
 		snprintf(said, sizeof(said),
 		    "the route %s leads to %s%d through",
 		    six ? "fd40::/64" : "10.40.0.0/24", prefix, i);
-		NET_WAIT(30, host_doctor_says(c, said));
-		NET_WAIT(30, host_has_cause(c, CAUSE_THROUGH_OVERLAY));
+		NET_WAIT(host_doctor_says(c, said));
+		NET_WAIT(host_has_cause(c, CAUSE_THROUGH_OVERLAY));
 	}
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	ATF_CHECK_EQ(1, host_connections(c, "established", NULL));
 	for (int i = 0; i < 3; i++)
 		ATF_CHECK(!host_log_has(&net->hosts[i], "connection deleted"));
@@ -201,8 +199,8 @@ TEST(route_back)
 	    b->address, net_path(b->ns));
 	ATF_REQUIRE_EQ(
 	    0, host_ctl(c, output, sizeof(output), "connect 10.77.0.2"));
-	NET_WAIT(30, host_has_cause(b, CAUSE_THROUGH_OVERLAY));
-	NET_WAIT(30, host_doctor_says(b, "the route 10.77.0.3/32 leads"));
+	NET_WAIT(host_has_cause(b, CAUSE_THROUGH_OVERLAY));
+	NET_WAIT(host_doctor_says(b, "the route 10.77.0.3/32 leads"));
 	ATF_CHECK(!host_connected(b, c));
 }
 
@@ -217,16 +215,16 @@ route_comes(enum net_cipher cipher, bool six)
 	struct pod *x = &net->pods[0], *y = &net->pods[1];
 	char said[64];
 
-	NET_WAIT(30, net_try(b->ns, "ping -qc1 -W1 %s >/dev/null", via) == 0);
+	NET_WAIT(net_try(b->ns, "ping -qc1 -W1 %s >/dev/null", via) == 0);
 	net_run(b->ns, "ip route add %s via %s", route, via);
 	snprintf(said, sizeof(said), "the route %s leads", route);
-	NET_WAIT(30, !pod_pings(y, x, 56) && host_doctor_says(b, said));
+	NET_WAIT(!pod_pings(y, x, 56) && host_doctor_says(b, said));
 	ATF_CHECK(host_has_cause(b, CAUSE_THROUGH_OVERLAY));
 	/* No packet has circled. */
 	net_run(b->ns,
 	    "[ $(awk '$1 == \"weave:\" {print $11}' /proc/net/dev) -lt 500 ]");
 	net_run(b->ns, "ip route delete %s", route);
-	NET_WAIT(30, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 }
 
 TEST(later_route)

@@ -23,10 +23,10 @@ bench_pair(enum net_cipher cipher)
 	host_peer(b, a->address);
 	host_start(a);
 	host_start(b);
-	NET_WAIT(20, host_connected(a, b) && host_connected(b, a));
+	NET_WAIT(host_connected(a, b) && host_connected(b, a));
 	net_pod(a, 1376);
 	net_pod(b, 1376);
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	return net;
 }
 
@@ -107,11 +107,10 @@ TEST(one)
 	    "done' 2>&1",
 	    net_program("weavectl"), a->directory);
 	ATF_REQUIRE((first = popen(out, "re")) != NULL);
-	NET_WAIT(10,
-	    host_ctl(a, out, sizeof(out), "bench host2 1 1") == 1 &&
-		strstr(out, cause_words(CAUSE_BENCH_RUNNING)) != NULL);
+	NET_WAIT(host_ctl(a, out, sizeof(out), "bench host2 1 1") == 1 &&
+	    strstr(out, cause_words(CAUSE_BENCH_RUNNING)) != NULL);
 	ATF_CHECK(pclose(first) != 0);
-	NET_WAIT(10, host_ctl(a, out, sizeof(out), "bench host2 1 1") == 0);
+	NET_WAIT(host_ctl(a, out, sizeof(out), "bench host2 1 1") == 0);
 }
 
 /*
@@ -131,10 +130,10 @@ TEST(behind)
 	host_start(b);
 	host_start(a);
 	host_start(c);
-	NET_WAIT(20, host_connected(a, b) && host_connected(c, b));
+	NET_WAIT(host_connected(a, b) && host_connected(c, b));
 	net_pod(a, 1376);
 	net_pod(c, 1376);
-	NET_WAIT(20, net_pings_all(net));
+	NET_WAIT(net_pings_all(net));
 	bench_refused(a, 1, "bench host3", cause_words(CAUSE_NOT_CONNECTED));
 }
 
@@ -155,6 +154,6 @@ TEST(real_router)
 	host_peer(a, b->address);
 	host_start(b);
 	host_start(a);
-	NET_WAIT(30, host_connected(a, b));
+	NET_WAIT(host_connected(a, b));
 	bench_refused(a, 1, "bench host2", cause_words(CAUSE_NOT_WEAVED));
 }
