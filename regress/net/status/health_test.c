@@ -155,4 +155,4 @@ CASES(kube)
 CASES(dns)
 CASES(docker)
 CASE(parent, stopped, false)
-
+/* clang-format on */
