@@ -7,6 +7,8 @@
 # Objects and programs are built in build/, sanitized ones
 # (SANITIZE=address,undefined) in build/sanitize/. V=1 shows the commands.
 
+MAKEFLAGS += --no-builtin-rules
+
 VERSION	= 0.4.0
 BUILD	?= build
 OUT	:= $(BUILD)$(if $(SANITIZE),/sanitize)
@@ -56,7 +58,7 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
 INDIRECT = deps deps-dev print-deps clean uninstall deb image push release \
-	  publish check check-% demo soak fuzz lint bench coverage
+	  publish check check-% demo soak fuzz lint bench coverage prove
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
 ifeq ($(shell command -v $(PKG_CONFIG)),)
 $(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)

@@ -2,8 +2,7 @@
 # Runs the test programs below BUILD/regress, reports those that failed or were
 # skipped, and ends with the line "N passed, N failed[, N skipped]".
 #
-# Five tests run at a time on each processor, because most of them wait a lot;
-# of the slow ones, which compute more, three.
+# Five tests run at a time on each core, because most of them wait a lot.
 # If only a few fail, they run again one at a time, because a busy machine can
 # break deadlines. The second result counts, and the last lines name the tests
 # that passed only then.
@@ -13,6 +12,8 @@
 # AGAIN_MAX (5) is how many failed tests run again; if more failed, none does.
 # PART=slow runs the cases that regress/slow lists, PART=quick all others.
 # SUITE=unit runs the tests of regress/unit only; the others need not exist.
+# SKIPS names a file of the expected skips; any other skip counts as a failure.
+# V=1 prints each case.
 set -u
 
 cd "$(dirname "$0")/.." || exit 2
@@ -23,7 +24,9 @@ export WEAVED_SRCDIR WEAVED_BUILDDIR
 # "make install", it would name a directory below WEAVED_BUILDDIR.
 unset SANITIZE
 # Such a test cannot use the job server of "make -j check" either.
-unset MAKEFLAGS
+unset MAKEFLAGS SLOW
+verbose=${V:-} skips=${SKIPS:-} part=${PART:-}
+unset V SKIPS PART
 shift
 
 again_max=${AGAIN_MAX-5}
@@ -35,24 +38,26 @@ kyua() {
 	HOME=$state command kyua --config=none --logfile="$state/log" "$@"
 }
 
-part() {		# kyua filter...; prints the names of the cases of PART
+list() {		# kyua filter...; prints the names of the cases of PART
 	grep -v '^#\|^$' regress/slow >"$state/slow"
 	kyua list --kyuafile="$suite/Kyuafile" \
-	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" |
-	    if [ "$PART" = slow ]; then
-		grep -xEf "$state/slow"
-	    else
-		grep -vxEf "$state/slow"
-	    fi
+	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/all" || return
+	case $part in
+	slow) grep -xEf "$state/slow" "$state/all" ;;
+	quick) grep -vxEf "$state/slow" "$state/all" ;;
+	*) cat "$state/all" ;;
+	esac
 }
 
-run() {			# tests at a time, kyua filter...
+run() {			# tests at a time, case...
 	parallel=$1
 	shift
-	kyua --variable=parallelism="$parallel" test \
+	HOME=$state V=$verbose regress/progress.sh testing "of $# cases" \
+	    env -u V kyua --config=none --logfile="$state/log" \
+	    --variable=parallelism="$parallel" test \
 	    --kyuafile="$suite/Kyuafile" \
 	    --build-root="$WEAVED_BUILDDIR/$suite" \
-	    --results-file="$results" "$@" | grep --line-buffered -v '^Results '
+	    --results-file="$results" "$@"
 }
 
 report() {
@@ -72,6 +77,11 @@ failed_names() {
 	    sed -n 's/^\([^ ]*:[^ ]*\)  ->  .*/\1/p'
 }
 
+list_skipped() {	# prints "PROGRAM:CASE REASON"
+	report --results-filter=skipped |
+	    sed -n 's/^\([^ ]*\)  ->  skipped: \(.*\)  \[[0-9.]*s\]$/\1 \2/p'
+}
+
 count() {		# status, as the last line of a report has it
 	report --results-filter= | tr -d , | awk -v word="$1" '
 	    /^Test cases:/ {
@@ -84,20 +94,14 @@ count() {		# status, as the last line of a report has it
 
 rm -rf "$state"
 mkdir -p "$state" || exit 2
-if [ -n "${PART:-}" ]; then
-	names=$(part "$@") || exit 2
-	# shellcheck disable=SC2086 # a list of names
-	set -- $names
-fi
-[ "${PART:-}" = slow ] && each=3 || each=5
-run $((each * $(nproc))) "$@"
+names=$(list "$@") || exit 2
+# shellcheck disable=SC2086 # a list of names
+run $((5 * $(nproc))) $names
 [ -e "$results" ] || exit 1
 
 tell_failed
-report --results-filter=skipped | sed -n '/^===> Skipped/,/^===> Summary/{
-	/^===> Summary/d;p}'
+list_skipped >"$state/skipped"
 total=$(count total)
-skipped=$(count skipped)
 failed=$(($(count broken) + $(count failed)))
 
 if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ]; then
@@ -106,6 +110,7 @@ if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ]; then
 	echo "===> Once more, by themselves"
 	# shellcheck disable=SC2086 # a list of names
 	run 1 $names
+	list_skipped >>"$state/skipped"
 	tell_failed
 	failed=$(($(count broken) + $(count failed)))
 	still=$(failed_names)
@@ -113,6 +118,17 @@ if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ]; then
 		echo "$still" | grep -qxF "$name" ||
 		    echo "passed only when run again: $name"
 	done
+fi
+
+cut -d ' ' -f 2- "$state/skipped" | sort | uniq -c | sort -rn |
+    sed 's/^ *\([0-9]*\)/skipped \1:/'
+skipped=$(wc -l <"$state/skipped")
+if [ -n "$skips" ]; then
+	sed '/^#/d; /^$/d' "$skips" >"$state/expected" || exit 2
+	grep -vxEf "$state/expected" "$state/skipped" |
+	    sed "s|^|skipped, but not listed in $skips: |" | tee "$state/unexpected"
+	unexpected=$(wc -l <"$state/unexpected")
+	failed=$((failed + unexpected)) skipped=$((skipped - unexpected))
 fi
 
 echo "$((total - failed - skipped)) passed, $failed failed$(

@@ -1,12 +1,12 @@
 #!/bin/sh
 # Checks the code style, manuals, scripts, and which part of the code may use
-# which other.
+# which other. With BUILD it checks only what needs the objects there.
 #
-#   lint.sh BUILD
+#   lint.sh [BUILD]
 set -u
 
 cd "$(dirname "$0")/.." || exit 2
-build=$1
+build=${1:-}
 processes=$(find weaved -mindepth 1 -maxdepth 1 -type d -not -name bpf \
     -not -name privsep -not -name shared -printf '%f ')
 failed=0
@@ -68,12 +68,16 @@ check_links() {
 	    "$build/obj/weavectl" "$build/obj/weave-net"
 }
 
+if [ -n "$build" ]; then
+	check_links
+	regress/manual/metrics_page.sh "$build" | diff docs/metrics.md - ||
+	    wrong 'docs/metrics.md is not current; run "make manual"'
+	exit $failed
+fi
+
 regress/lint_includes.sh || failed=1
 check_comments
-check_links
 regress/lint_docs.sh || failed=1
-regress/manual/metrics_page.sh "$build" | diff docs/metrics.md - ||
-    wrong 'docs/metrics.md is not current; run "make manual"'
 regress/lint_plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words

@@ -30,7 +30,8 @@ TOOLS_CHECK = helm:kubernetes-helm
 TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 	  kube-apiserver:kubernetes-server=1.34 kubelet:kubernetes-node=1.34 \
 	  kubectl:kubernetes-client=1.34
-DEPS_LINT = $(DEPS) binutils clang-format clang-tidy mandoc shellcheck
+DEPS_LINT = $(DEPS) binutils clang-format clang-tidy jq libatf-dev libssl-dev \
+	  mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
 DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
 DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-14-dev llvm-14
@@ -38,6 +39,9 @@ DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
 	  containernetworking-plugins
+
+# Compiles on all cores, and shows a count instead of each file's name.
+BUILDING = regress/progress.sh building files $(MAKE) --no-print-directory $(JOBS)
 
 # Each test program has one source file, NAME_test.c or NAME_test.sh; shared
 # code is in regress/lib. A fuzz target NAME_fuzz.c becomes two programs: one
@@ -135,7 +139,7 @@ $(OUT)/regress/bench/%_bench: $(OUT)/obj/regress/bench/%_bench.o $(LIB)
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-$(OUT)/obj/regress/fuzz/%_fuzz.o $(OUT)/obj/regress/fuzz/%_fuzz.tidy: \
+$(addprefix $(OUT)/obj/regress/fuzz/%_fuzz.,o tidy deep-tidy): \
 	  WARN += -Wno-missing-prototypes
 
 $(OUT)/regress/manual/all_metrics: $(OUT)/obj/regress/manual/all_metrics.o $(LIB)
@@ -238,17 +242,19 @@ tests: $(OUT)/corpora.needed
 	    CFLAGS=-g1 NEEDED="$$(cat $(OUT)/corpora.needed)" corpora
 	@mkdir -p $(OUT)/regress
 	@rm -rf $(OUT)/regress/fuzz # a directory if built by hand
-	ln -sr $(OUT)/sanitize/regress/fuzz $(OUT)/regress/fuzz
+	$Qln -sr $(OUT)/sanitize/regress/fuzz $(OUT)/regress/fuzz
 else
 tests: corpora
 endif
 
 # Debug information takes time to compile.
 ifeq ($(SANITIZE)$(origin CFLAGS),file)
-check check-slow: NO_DEBUG = CFLAGS=
+check check-slow demo lint: NO_DEBUG = CFLAGS=
 endif
 # Together these two run each test once. regress/slow says which runs which.
-check: PART = quick
+# "make check SLOW=yes" runs both parts in one pool, which is quicker.
+check: PART = $(if $(SLOW),,quick)
+check: MORE = $(if $(SLOW),tests-slow)
 check-slow: PART = slow
 check-slow: MORE = tests-slow
 check check-slow:
@@ -259,15 +265,15 @@ check check-slow:
 	    echo "the tests of the Helm chart are skipped"
 	@$(MAKE) --no-print-directory $(OUT)/firewalls || \
 	    echo "the tests beside ufw and firewalld will be skipped"
-	@$(MAKE) --no-print-directory $(JOBS) $(NO_DEBUG) tests $(MORE)
-	@PART=$(PART) regress/check.sh $(OUT)
+	@+$(BUILDING) $(NO_DEBUG) tests $(MORE)
+	@PART=$(PART) regress/alone.sh regress/check.sh $(OUT)
 
 # Shows which lines no test runs. ONLY selects tests.
 coverage:
 	@etc/deps.sh $(DEPS_COVERAGE)
-	@$(MAKE) --no-print-directory $(JOBS) CC=clang BUILD=$(BUILD)/coverage \
+	@+$(BUILDING) CC=clang BUILD=$(BUILD)/coverage \
 	    COVERAGE=yes OPT=-O1 CFLAGS= tests
-	@regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
+	@regress/alone.sh regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
 # Runs the README's two commands in a clone of HEAD, on a Debian 12 that has only
 # git and make.
@@ -285,7 +291,7 @@ check-arm64:
 # Runs the tests of regress/guest in an emulator, under a kernel that has ESP.
 check-guest:
 	@etc/deps.sh $(DEPS_GUEST)
-	@$(MAKE) --no-print-directory $(JOBS) guest
+	@+$(BUILDING) guest
 	@regress/guest.sh $(OUT)
 
 # Compiles with GCC 11 and the libraries and headers of Debian 11, which are
@@ -318,55 +324,59 @@ check-engines:
 
 demo:
 	@etc/deps.sh $(DEPS_DEMO)
-	@$(MAKE) --no-print-directory all
+	@+$(BUILDING) $(NO_DEBUG) all
 	@regress/demo.sh $(OUT)
 
 soak:
 	@etc/deps.sh $(DEPS_CHECK)
-	@$(MAKE) --no-print-directory tests tests-slow $(OUT)/quick/weaved
-	@regress/soak.sh $(OUT) $(SOAKS)
+	@+$(BUILDING) tests tests-slow $(OUT)/quick/weaved
+	@regress/alone.sh regress/soak.sh $(OUT) $(SOAKS)
 
 bench:
 	@etc/deps.sh $(DEPS_BENCH)
-	@$(MAKE) --no-print-directory $(JOBS) all $(addprefix $(OUT)/regress/, \
+	@+$(BUILDING) all $(addprefix $(OUT)/regress/, \
 	    bench/packets bench/cost bench/cipher_bench bench/mesh_bench \
 	    bench/attach_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test)
-	@regress/bench/bench.sh $(OUT)
+	@regress/alone.sh regress/bench/bench.sh $(OUT)
 
 fuzz:
 	@etc/deps.sh $(DEPS_FUZZ)
-	@$(MAKE) --no-print-directory CC=clang BUILD=$(BUILD)/fuzz \
+	@+$(BUILDING) CC=clang BUILD=$(BUILD)/fuzz \
 	    SANITIZE=fuzzer-no-link,address,undefined fuzzers
-	@regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
+	@regress/alone.sh regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
 
 prove:
 	@etc/deps.sh $(DEPS_PROVE)
 	@regress/models/prove.sh
 
-# Runs every check, whatever fails first. The last line names those that failed.
+# Runs every linter, the cheap ones first. The last line names those that failed.
 lint:
-	@etc/deps.sh $(sort $(DEPS_LINT) $(DEPS_CHECK))
-	@$(MAKE) --no-print-directory $(JOBS) programs
-	@failed=; \
-	$(MAKE) --no-print-directory -k $(JOBS) CC=clang BUILD=$(BUILD)/clang \
-	    all || failed="$$failed clang"; \
-	$(MAKE) --no-print-directory -k $(JOBS) tidy || \
+	@etc/deps.sh $(DEPS_LINT)
+	@+failed=; \
+	regress/lint.sh || failed="$$failed regress/lint.sh"; \
+	$(BUILDING) $(NO_DEBUG) all $(OUT)/regress/manual/all_metrics && \
+	    regress/lint.sh $(OUT) || failed="$$failed objects"; \
+	$(BUILDING) -k CC=clang BUILD=$(BUILD)/clang OPT=-O0 CFLAGS= all || \
+	    failed="$$failed clang"; \
+	$(BUILDING:building=clang-tidy) -k $(NO_DEBUG) tidy || \
 	    failed="$$failed clang-tidy"; \
-	regress/lint.sh $(OUT) || failed="$$failed regress/lint.sh"; \
 	[ -z "$$failed" ] || { echo "lint failed:$$failed"; exit 1; }; \
 	echo "lint passed"
 
-tidy: $(patsubst %.c,$(OUT)/obj/%.tidy,$(LIB_SRC) $(wildcard weav*/main.c) \
+# At its full depth, with DEEP=yes, the analyzer takes seven times as long.
+TIDY	= $(if $(DEEP),deep-tidy,tidy)
+TIDY_DEPTH = $(if $(DEEP),,-Xclang -analyzer-config -Xclang max-nodes=10000)
+tidy: $(patsubst %.c,$(OUT)/obj/%.$(TIDY),$(LIB_SRC) $(wildcard weav*/main.c) \
 	  $(TEST_SRC))
 
 # Depends on the object, which depends on the headers, so that only files that
 # changed are checked. The log has a count of warnings in system headers, too;
 # show it only after a failure.
-$(OUT)/obj/%.tidy: $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
+$(OUT)/obj/%.$(TIDY): $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 	@echo "  TIDY  $*.c"
-	$Qclang-tidy --quiet $*.c -- $(LANGUAGE) $(WARN) 2>$@.log || \
-	    { cat $@.log; exit 1; }
+	$Qclang-tidy --quiet $*.c -- $(LANGUAGE) $(WARN) $(TIDY_DEPTH) \
+	    2>$@.log || { cat $@.log; exit 1; }
 	@mv $@.log $@
 
 # Installs the packages that all targets together need.
