@@ -2,8 +2,10 @@
 # Tests the image and the chart on a real cluster of three nodes, which nodes.sh
 # starts on this machine. "make check-cluster" runs it.
 #
-#   check.sh BUILD [STEP...]
+#   check.sh BUILD GROUP
+#   check.sh BUILD STEP...
 #
+# Each group starts a cluster of its own; the end of this file lists their steps.
 # PROXY and STACK choose the kind of cluster, as for nodes.sh. HOST_RANGES=yes
 # sets the chart's value hostRanges. With KEEP=yes the cluster stays at the end,
 # and a later call with steps uses it.
@@ -21,7 +23,7 @@ chart=etc/helm/weaved
 image=weaved:$(sed -n 's/^appVersion: //p' $chart/Chart.yaml)
 # The releases from which an upgrade is tested, by manifest and by chart.
 old_manifest=$build/cluster/173ffb0b old_chart=$build/cluster/6bd124bc
-last_release=$build/cluster/cbfe96fc
+before_hand_over=$build/cluster/cbfe96fc last_release=$build/cluster/73c48ae5
 case $STACK in
 4) range=10.32.0.0/12 dns=10.96.0.10 ;;
 46) range='10.32.0.0/12\,fd00:32::/64' dns=10.96.0.10 ;;
@@ -135,7 +137,10 @@ end_traffic() {
 
 step_start() {
 	local images=("$build/weaved-image.tar") old
-	[ "$STACK$HOST_RANGES" != 4 ] || for old in "$old_manifest" "$old_chart" "$last_release"; do
+	for old in upgrade="$old_manifest" upgrade_chart="$old_chart" \
+	    before_hand_over="$before_hand_over" last_release="$last_release"; do
+		[[ " $steps " = *" ${old%%=*} "* ]] || continue
+		old=${old#*=}
 		regress/cluster/old_image.sh "${old##*/}" "$old" "$build/image/cache"
 		images+=("$old/image.tar")
 	done
@@ -178,11 +183,15 @@ start_dns() {
 	system wait pod/coredns --for condition=Ready --timeout 2m >/dev/null
 }
 
-step_install() {
+step_network() {
 	install_chart
 	rolled_out
 	start_dns
 	eventually 60 kubectl weave status
+}
+
+step_install() {
+	step_network
 	cat "$work/last"
 	kubectl weave doctor
 	kubectl weave test | tee "$work/test"
@@ -634,18 +643,29 @@ finish() {
 }
 
 [ "$(id -u)" = 0 ] || fail "the cluster needs root"
-if [ $# = 0 ] && [ -n "$HOST_RANGES" ]; then
-	set -- start install kubelets rights pod node_port way cluster_policy flows \
-	    new_node hand_over hand_over_password
-elif [ $# = 0 ]; then
+case $*${HOST_RANGES:+,ranges} in
+use)
 	set -- start validation missing_secret install rights pod node_port way cluster_policy \
-	    flows new_node guides report leftover read_only hand_over hand_over_password no_image \
-	    crash_at_start crash_later staggered full_node node_down daemon_away \
-	    rotation rotate_key rollback secret_first \
-	    set_env udp_blocked settings wrong_password reboot cleartext
-	[ "$STACK" != 4 ] || set -- "$@" upgrade upgrade_chart last_release k3s cluster_cidr \
-	    kubeadm external_address chained_bandwidth start_closed
-fi
+	    flows new_node guides report leftover read_only ;;
+use,ranges) set -- start install kubelets rights pod node_port way cluster_policy flows new_node ;;
+updates)
+	set -- start network hand_over no_image crash_at_start crash_later staggered
+	[ "$STACK" != 4 ] || set -- "$@" last_release ;;
+updates,ranges) set -- start network hand_over hand_over_password ;;
+nodes)
+	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
+	    reboot cleartext ;;
+passwords) set -- start network hand_over_password rotation rotate_key rollback secret_first set_env ;;
+releases)
+	set -- start network upgrade upgrade_chart before_hand_over
+	[ "$STACK" = 4 ] || set -- ;;
+distributions)
+	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
+	[ "$STACK" = 4 ] || set -- ;;
+nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
+esac
+[ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }
+steps=$*
 rm -rf "$work/failed"
 etc/kubernetes/kubectl-weave/build.sh | install -D /dev/stdin "$work/bin/kubectl-weave"
 trap finish EXIT

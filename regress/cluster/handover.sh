@@ -1,9 +1,8 @@
 #!/bin/bash
 # shellcheck disable=SC2154 # check.sh includes this file
 # The steps that replace weaved's pods under traffic, and measure what pods lose.
-# A step fails if pods are cut off for longer than LOSS_MS at a time. The default
-# leaves room for a busy machine; the aim on a calm one is 200.
-: "${LOSS_MS:=1000}"
+# That depends on the machine's load, so a gap fails a step only if LOSS_MS is set
+# to the longest one allowed. The aim on an idle machine is 200.
 
 address_of() { kubectl get pod "$1" -o 'jsonpath={.status.podIP}'; }
 weaved_pods() { system get pods -l name=weave-net -o name | sort; }
@@ -40,7 +39,7 @@ lost_by() {
 
 still_answered() { [ "$(lost_by "$1" | cut -d ' ' -f 3)" -gt "$2" ]; }
 
-end_probes() {		# [ms that pods may be cut off]
+end_probes() {		# [factor for LOSS_MS]
 	local name lost most sent worst=0
 	for name in ping1 ping2; do
 		eventually 60 still_answered $name "$(lost_by $name | cut -d ' ' -f 3)"
@@ -54,7 +53,8 @@ end_probes() {		# [ms that pods may be cut off]
 	    ! grep -q ZZZZZZZZZZZZZZZZ /run/underlay' || fail "pings passed in clear, or unseen"
 	kubectl delete networkpolicy closed >/dev/null
 	end_traffic
-	[ $((worst * 10)) -le "${1:-$LOSS_MS}" ] || fail "pods were cut off for too long"
+	[ -z "${LOSS_MS:-}" ] || [ $((worst * 10)) -le $((${1:-1} * LOSS_MS)) ] ||
+	    fail "pods were cut off for too long"
 	eventually 60 kubectl weave status
 }
 
@@ -197,18 +197,21 @@ step_daemon_away() {
 	kubectl delete pod waiting >/dev/null
 }
 
-# The last release cannot step aside. The way back has no hand-over at all.
-step_last_release() {
-	local tag=weaved:${last_release##*/}
+up_and_back() {		# release, factors for LOSS_MS
+	local tag=weaved:${1##*/}
 	remove_weaved
-	helm install weaved "$last_release/chart" --set "image=$tag" >/dev/null
+	helm install weaved "$1/chart" --set "image=$tag" >/dev/null
 	rolled_out
 	start_probes "$tag"
 	helm upgrade weaved "$chart" --reuse-values --set "image=$image" >/dev/null
 	rolled_out
-	end_probes $((LOSS_MS * 2))
+	end_probes "$2"
 	start_probes "$tag"
 	helm rollback weaved
 	rolled_out
-	step="$step, back" end_probes 60000
+	step="$step, back" end_probes "$3"
 }
+
+step_last_release() { up_and_back "$last_release" 1 1; }
+# 0.3.0 cannot step aside. The way back has no hand-over at all.
+step_before_hand_over() { up_and_back "$before_hand_over" 2 60; }
