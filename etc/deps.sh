@@ -1,23 +1,33 @@
 #!/bin/sh
-# Installs the given Debian packages unless they are installed already. If the
-# user is not root, prints the command instead.
+# Installs the given Debian packages, unless they are installed or another one
+# provides them. Removes no package, and enables no service. If the user is not
+# root, prints the command instead.
 set -eu
 
-command -v dpkg-query >/dev/null || exit 0
+if ! command -v apt-get >/dev/null || ! command -v dpkg-query >/dev/null; then
+	echo "no apt here; this needs the equivalents of Debian's $*" >&2
+	exit 0
+fi
 
+present=" $(dpkg-query -W -f '${db:Status-Status} ${Package} ${Provides}\n' |
+    sed -n 's/ ([^)]*)//g; s/^installed //p' | tr ',\n' '  ') "
 missing=
 for package; do
-	status=$(dpkg-query -W -f '${db:Status-Status} ' "$package" \
-	    2>/dev/null) || status=
-	case " $status" in
-	*" installed"*) ;;
+	# Each flavour of these will do, and they conflict with each other.
+	case $package in
+	libcurl4-openssl-dev) other=libcurl-dev ;;
+	busybox) other=busybox package=busybox-static ;;
+	*) other=$package ;;
+	esac
+	case "$present$missing " in
+	*" $package "* | *" $other "*) ;;
 	*) missing="$missing $package" ;;
 	esac
 done
 [ -n "$missing" ] || exit 0
 
 if [ "$(id -u)" -ne 0 ]; then
-	echo "missing packages; as root: apt-get install$missing" >&2
+	echo "missing packages; as root: apt-get install --no-remove --no-install-recommends$missing" >&2
 	exit 1
 fi
 echo "installing$missing"
@@ -40,20 +50,19 @@ apt() {
 }
 
 # shellcheck disable=SC2086 # a list of words
-install() { apt install -y --no-install-recommends $missing; }
-# Keep services from starting, because the targets start these programs
-# themselves.
-services=
-for package in $missing; do
-	case $package in
-	docker-registry | openvpn | prometheus | tinc) services="$services $package" ;;
-	etcd-server) services="$services etcd" ;;
-	esac
-done
-[ -d /run/systemd/system ] || services=
+install() {
+	apt install -y --no-remove --no-install-recommends -o "DPkg::Path=$(
+	    realpath "$(dirname "$0")")/no-services:/usr/sbin:/usr/bin:/sbin:/bin" $missing
+}
+
+install || { apt update && install; } && exit
 # shellcheck disable=SC2086 # a list of words
-[ -z "$services" ] || systemctl -q mask --runtime $services || services=
-install || { apt update && install; } || { echo "$said" >&2; exit 1; }
-# shellcheck disable=SC2086 # a list of words
-[ -z "$services" ] || { systemctl -q unmask --runtime $services &&
-    systemctl -q disable $services; }
+case $said in
+*"remove is disabled"*)
+	echo "nothing was installed, because apt would remove $(LC_ALL=C apt-get -s install \
+	    --no-install-recommends $missing | sed -n 's/^Remv \([^ ]*\).*/\1/p' | xargs);" \
+	    "if you want that, run: apt-get install --no-install-recommends$missing"
+	;;
+*) echo "$said" ;;
+esac >&2
+exit 1

@@ -87,7 +87,7 @@ regress/lint_plugin.sh || failed=1
 	find man ./*.5 -name '*.[58]' -exec mandoc -Tlint {} + ||
 	    failed=1
 	shellcheck .ci/run etc/*.init etc/debian/pre* etc/debian/post* \
-	    etc/completion/*.bash $(find etc regress -name '*.sh' \
+	    etc/completion/*.bash etc/no-services/* $(find etc regress -name '*.sh' \
 	    -not -name '*_test.sh' -not -path '*/kubectl-weave/*') \
 	    etc/kubernetes/kubectl-weave/build.sh || failed=1
 	# Test programs have no #! line; ATF's shell runs them.
