@@ -15,8 +15,11 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false}
       - uses: ./.github/actions/debian
-      - run: docker exec debian .ci/run
-      - run: docker exec debian make release REGISTRY="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
+      # "make release" runs all tests, also those with the router of Weave Net.
+      - run: |
+          docker cp "$(docker create weaveworks/weave:2.8.1):/home/weave/weaver" - |
+              docker cp - debian:/opt
+      - run: docker exec debian make release WEAVER=/opt/weaver REGISTRY="ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
       - env:
           GH_TOKEN: ${{ github.token }}
           COSIGN_KEY: ${{ secrets.COSIGN_KEY }}
