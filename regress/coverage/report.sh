@@ -15,9 +15,9 @@ mkdir "$build/counters" "$build/unrun"
 # Tests of the sandboxes may fail, because the counters need a little more room.
 PART=quick AGAIN_MAX=0 regress/check.sh "$build" "$@" || :
 
-llvm-profdata-14 merge -sparse -failure-mode=all -o "$build/all.profdata" \
+llvm-profdata merge -sparse -failure-mode=all -o "$build/all.profdata" \
     "$build"/counters/*
-llvm-cov-14 show -instr-profile="$build/all.profdata" "$build/weaved" \
+llvm-cov show -instr-profile="$build/all.profdata" "$build/weaved" \
     -object "$build/weavectl" -object "$build/weave-net" \
     -show-instantiations=false -ignore-filename-regex='regress/|/usr/|version.h' |
     awk -F'|' -v top="$PWD/" -v out="$build/unrun" '

@@ -70,7 +70,8 @@ static const struct {
     {NULL, "exit_group"},
     /* only without the setting dns-upstream */
     {"dns", "openat"},
-    /* docker shares its list with http, which sorts large arrays */
+    /* qsort(3) of older versions of glibc; docker shares its list with http */
+    {"http", "sysinfo"},
     {"docker", "sysinfo"},
     /* only with iptables-legacy, as in host_test:rules_legacy */
     {"netcfg", "getsockopt"},

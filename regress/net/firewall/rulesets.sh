@@ -28,6 +28,7 @@ ufw() {
 	sed 's/^ENABLED=no/ENABLED=yes/' "$dir/usr/share/ufw/ufw.conf" \
 	    >"$dir/etc/ufw/ufw.conf"
 	sed -i 's/^IPT_SYSCTL=.*/IPT_SYSCTL=/' "$dir/etc/default/ufw"
+	[ -e "$dir/lib" ] || ln -s usr/lib "$dir/lib"
 	sh "$dir/lib/ufw/ufw-init" --rootdir "$dir" --datadir "$dir" start
 }
 

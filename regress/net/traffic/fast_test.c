@@ -88,13 +88,13 @@ TEST(changes_over)
 	struct pair pair = fast_pair();
 
 	net_run(pair.net->underlay,
-	    "nft 'add table bridge vxlan; add chain bridge vxlan c { "
+	    "nft 'add table bridge block; add chain bridge block c { "
 	    "type filter hook forward priority 0; }; "
-	    "add rule bridge vxlan c udp dport 6784 drop'");
+	    "add rule bridge block c udp dport 6784 drop'");
 	NET_WAIT(host_uses(pair.a, "sleeve") && host_uses(pair.b, "sleeve"));
 	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	NET_WAIT(host_has_cause(pair.a, CAUSE_FAST_SILENT));
-	net_run(pair.net->underlay, "nft delete table bridge vxlan");
+	net_run(pair.net->underlay, "nft delete table bridge block");
 	NET_WAIT(host_uses(pair.a, "fastdp") && host_uses(pair.b, "fastdp"));
 	NET_WAIT(pings_fast(&pair));
 	ATF_CHECK(!host_log_has(pair.a, "connection deleted"));
