@@ -23,6 +23,8 @@ CNIBINDIR ?= $(if $(filter /usr,$(PREFIX)),/usr/lib/cni,/opt/cni/bin)
 NETAVARKDIR ?= $(PREFIX)/lib/netavark
 DOCDIR	?= $(PREFIX)/share/doc/weaved
 UNITDIR	?= $(PREFIX)/lib/systemd/system
+SYSUSERSDIR ?= $(PREFIX)/lib/sysusers.d
+SAMPLEDIR ?= $(PREFIX)/lib/weaved
 CONFDIR	= /etc/weaved
 INITDIR	= /etc/init.d
 BASHDIR	?= $(PREFIX)/share/bash-completion/completions
@@ -48,7 +50,7 @@ ARCHITECTURES ?= amd64 arm64
 NATIVE	:= $(if $(filter aarch64,$(shell uname -m)),arm64,amd64)
 CROSS_amd64 = gcc-x86-64-linux-gnu
 CROSS_arm64 = gcc-aarch64-linux-gnu
-DEPS_DEB = clang gcc make mmdebstrap pkg-config \
+DEPS_DEB = clang debian-archive-keyring gcc make mmdebstrap pkg-config \
 	  $(foreach a,$(filter-out $(NATIVE),$(ARCHITECTURES)),$(CROSS_$a))
 DEPS_IMAGE = dpkg-dev golang-go golang-github-containernetworking-plugins-dev \
 	  golang-github-mattn-go-shellwords-dev
@@ -57,22 +59,32 @@ WITH_TOOLS = PATH="$(abspath $(BUILD))/tools/bin:$$PATH"
 # Only targets that compile check for libraries. The others first install
 # packages, then call make again.
 GOALS	:= $(or $(MAKECMDGOALS),all)
-INDIRECT = deps deps-dev print-deps clean uninstall deb image push release \
-	  publish check check-% demo soak fuzz lint bench coverage prove
+INDIRECT = deps deps-% print-deps clean uninstall deb image push release \
+	  publish check check-% demo soak fuzz lint bench coverage \
+	  prove prove-now
 ifneq ($(filter-out $(INDIRECT),$(GOALS)),)
-ifeq ($(shell command -v $(PKG_CONFIG)),)
-$(error weaved needs $(PKG_CONFIG): apt-get install pkg-config, or make deps)
+# What is missing, as NAME:DEBIAN-PACKAGE.
+MISSING	:= $(shell for p in $(firstword $(PKG_CONFIG)):pkg-config \
+	  $(firstword $(CC)):gcc clang:clang; do \
+	  command -v $${p%:*} >/dev/null || echo $$p; done; \
+	  for l in $(LIBRARIES); do \
+	  $(PKG_CONFIG) --exists $${l%:*} 2>/dev/null || echo $$l; done)
+missing	= $(foreach m,$(MISSING),$(word $1,$(subst :, ,$m)))
+# What the compiler defines with the caller's flags.
+MACROS	:= $(shell for h in "" "-include limits.h"; do $(CC) -O2 $(CPPFLAGS) \
+	  $(CFLAGS) $$h -dM -E -x c /dev/null 2>/dev/null; done | grep -Ewo \
+	  '__STDC__|__LP64__|__GLIBC__|PATH_MAX|_FORTIFY_SOURCE' | sort -u)
+ifeq ($(filter __STDC__ __LP64__,$(MACROS)),__STDC__)
+$(error weaved does not support 32-bit systems; build it for amd64 or arm64)
 endif
-ifeq ($(shell command -v $(firstword $(CC))),)
-$(error weaved needs $(CC): apt-get install gcc, or make deps)
+ifeq ($(filter PATH_MAX __GLIBC__,$(MACROS)),PATH_MAX)
+$(error weaved needs glibc, and does not support musl; use its container image)
 endif
-ifeq ($(shell command -v clang),)
-$(error weaved needs clang: apt-get install clang, or make deps)
+ifneq ($(MISSING),)
+$(error weaved needs $(call missing,1): $(if $(shell command -v apt-get),apt-get \
+	  install $(call missing,2) (or make deps),install the packages that have \
+	  these programs and pkg-config modules))
 endif
-$(foreach l,$(LIBRARIES),$(if $(shell \
-	  $(PKG_CONFIG) --exists $(firstword $(subst :, ,$(l))) || echo no),\
-	  $(error weaved needs $(firstword $(subst :, ,$(l))): apt-get install \
-	  $(lastword $(subst :, ,$(l))), or make deps)))
 
 LIB_CFLAGS := $(shell $(PKG_CONFIG) --cflags $(PKGS))
 LIBS	:= $(shell $(PKG_CONFIG) --libs $(PKGS)) -ldl -lpthread -lm
@@ -87,12 +99,13 @@ OFFERED	:= $(foreach f,-ftrivial-auto-var-init=zero -fstack-clash-protection \
 HARDEN	:= -fPIE -fstack-protector-strong $(OFFERED)
 endif
 
+# The checks set WERROR=-Werror. A newer compiler's warning stops no other build.
 WARN	= -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes \
 	  -Wold-style-definition -Wpointer-arith -Wcast-qual -Wwrite-strings \
 	  -Wundef -Wvla -Wformat=2 -Wimplicit-fallthrough \
-	  -Wno-missing-field-initializers -Wno-unused-parameter -Werror
+	  -Wno-missing-field-initializers -Wno-unused-parameter $(WERROR)
 ifeq ($(SANITIZE),)
-OPT	?= -O2 -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2
+OPT	?= -O2 $(if $(filter _FORTIFY_SOURCE,$(MACROS)),,-D_FORTIFY_SOURCE=2)
 else
 OPT	?= -O1
 SANFLAGS = -fsanitize=$(SANITIZE) -fno-omit-frame-pointer \
@@ -123,10 +136,10 @@ MANUALS	:= $(wildcard *.5 man/*.8)
 
 all: $(OUT)/weaved $(OUT)/weavectl $(OUT)/weave-net $(OUT)/kubectl-weave
 
-# The plugin is linked statically because it is copied from its image to hosts
-# with any set of libraries.
-ifeq ($(SANITIZE),)
-$(OUT)/weave-net: PIE = -static-pie -Wl,--no-warnings
+# STATIC=yes is for the image, whose plugin is copied to hosts with any set of
+# libraries. ld then warns of lookups in libnl that the plugin never calls.
+ifneq ($(STATIC),)
+$(OUT)/weave-net: PIE = -static-pie
 $(OUT)/weave-net: LIBS = $(shell $(PKG_CONFIG) --static --libs \
 	  libsodium jansson libbsd-overlay libnl-3.0)
 endif
@@ -162,9 +175,11 @@ $(OUT)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 	@mkdir -p $(@D)
 	@echo "  BPF   $@"
 	$Qheaders=$$($(CC) -print-sysroot 2>/dev/null || :)/usr/include && \
-	clang -target bpf -std=gnu17 -O2 -g -Wall -Werror -I. \
+	machine=$$($(CC) -print-multiarch 2>/dev/null || \
+	    echo "$$(uname -m)-linux-gnu") && \
+	clang -target bpf -std=gnu17 -O2 -g -Wall $(WERROR) -I. \
 	    -fdebug-compilation-dir=. -ffile-prefix-map="$(CURDIR)"=. \
-	    -isystem $$headers -isystem $$headers/$$($(CC) -print-multiarch) \
+	    -isystem $$headers -isystem $$headers/$$machine \
 	    -c -o $(@:.h=.o) $<
 	$Qod -An -v -tx1 $(@:.h=.o) | sed 's/ \(..\)/0x\1,/g' >$@
 
@@ -203,8 +218,10 @@ push: $(if $(REGISTRY),image)
 	@etc/image/push.sh $(BUILD) "$(REGISTRY)" $(PUSHFLAGS)
 
 # All files of a release, in build/release; see docs/release.md.
+TAGGED	= $(shell git tag --points-at HEAD 'v[0-9]*' 2>/dev/null)
 release:
 	@etc/release/check.sh $(VERSION) "$(REGISTRY)"
+	@[ -z "$(TAGGED)" ] || $(MAKE) --no-print-directory check-strict
 	@etc/deps.sh jq skopeo
 	@regress/cluster/tools.sh $(BUILD)/tools helm:kubernetes-helm syft:syft
 	@$(MAKE) --no-print-directory image
@@ -232,6 +249,12 @@ install: all
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/} || exit; done
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR) README.md CHANGES.md SECURITY.md
 	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/docs docs/*.*
+	install -D -m 644 -t $(DESTDIR)$(DOCDIR)/examples etc/weaved.conf.example
+	install -m 644 LICENSE $(DESTDIR)$(DOCDIR)/copyright
+	install -D -m 644 -t $(DESTDIR)$(SAMPLEDIR) etc/weaved.conf \
+	    etc/cni/10-weave.conflist
+	install -D -m 644 etc/systemd/weaved.sysusers \
+	    $(DESTDIR)$(SYSUSERSDIR)/weaved.conf
 	install -D -m 644 etc/completion/weavectl.bash \
 	    $(DESTDIR)$(BASHDIR)/weavectl
 	install -d $(DESTDIR)$(ZSHDIR)
@@ -255,14 +278,16 @@ uninstall:
 	rm -f $(DESTDIR)$(SBINDIR)/weaved $(DESTDIR)$(BINDIR)/weavectl \
 	    $(DESTDIR)$(BINDIR)/kubectl-weave \
 	    $(DESTDIR)$(CNIBINDIR)/weave-net $(DESTDIR)$(CNIBINDIR)/weave-ipam \
-	    $(DESTDIR)$(NETAVARKDIR)/weave \
+	    $(DESTDIR)$(NETAVARKDIR)/weave $(DESTDIR)$(SYSUSERSDIR)/weaved.conf \
+	    $(addprefix $(DESTDIR)$(SAMPLEDIR)/,weaved.conf 10-weave.conflist) \
 	    $(DESTDIR)$(UNITDIR)/weaved.service $(DESTDIR)$(INITDIR)/weaved \
 	    $(DESTDIR)$(BASHDIR)/weavectl $(DESTDIR)$(ZSHDIR)/_weavectl
 	for page in $(MANUALS); do rm -f \
 	    $(DESTDIR)$(MANDIR)/man$${page##*.}/$${page##*/}; done
 	rm -f $(addprefix $(DESTDIR)$(DOCDIR)/,README.md CHANGES.md \
-	    SECURITY.md $(wildcard docs/*.*))
-	rmdir $(DESTDIR)$(DOCDIR)/docs $(DESTDIR)$(DOCDIR) 2>/dev/null || :
+	    SECURITY.md copyright examples/weaved.conf.example $(wildcard docs/*.*))
+	rmdir $(addprefix $(DESTDIR),$(DOCDIR)/docs $(DOCDIR)/examples $(DOCDIR) \
+	    $(SAMPLEDIR)) 2>/dev/null || :
 	cmp -s etc/weaved.conf $(DESTDIR)$(CONFDIR)/weaved.conf && \
 	    rm $(DESTDIR)$(CONFDIR)/weaved.conf || :
 	rmdir $(DESTDIR)$(CONFDIR) 2>/dev/null || :

@@ -32,7 +32,7 @@ for architecture in $architectures; do
 	rm -rf "$root"
 	etc/cross.sh "$build/$architecture" bookworm "$architecture" "$*" \
 	    -s CFLAGS= LDFLAGS=-s PREFIX=/usr DESTDIR="$(realpath -m "$root")" \
-	    ZSHDIR=/usr/share/zsh/vendor-completions PACKAGE=yes install
+	    ZSHDIR=/usr/share/zsh/vendor-completions PACKAGE=yes STATIC=yes install
 done
 for architecture in $architectures; do
 	etc/debian/package.sh "$build/$architecture/package" "$architecture" \

@@ -8,14 +8,7 @@ set -eu
 root=$(realpath "$1") architecture=$2 version=$3 where=$(realpath -m "$4")
 cd "$(dirname "$0")/../.."
 
-install -d "$root/DEBIAN" "$root/usr/share/doc/weaved"
-install -D -m 644 etc/systemd/weaved.sysusers \
-    "$root/usr/lib/sysusers.d/weaved.conf"
-install -D -m 644 -t "$root/usr/lib/weaved" "$root/etc/weaved/weaved.conf" \
-    etc/cni/10-weave.conflist
-install -D -m 644 -t "$root/usr/share/doc/weaved/examples" \
-    etc/weaved.conf.example
-install -m 644 LICENSE "$root/usr/share/doc/weaved/copyright"
+install -d "$root/DEBIAN"
 gzip -9n >"$root/usr/share/doc/weaved/changelog.gz" <<END
 weaved ($version) unstable; urgency=medium
 

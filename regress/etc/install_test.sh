@@ -25,6 +25,9 @@ install_body() {
 	    usr/local/share/man/man8/weaved.8 \
 	    usr/local/share/man/man8/weavectl.8 \
 	    usr/local/share/man/man8/weave-net.8 \
+	    usr/local/lib/sysusers.d/weaved.conf \
+	    usr/local/lib/weaved/10-weave.conflist \
+	    usr/local/share/doc/weaved/examples/weaved.conf.example \
 	    usr/local/share/doc/weaved/CHANGES.md \
 	    usr/local/share/doc/weaved/docs/password.md \
 	    usr/local/share/bash-completion/completions/weavectl \
@@ -166,8 +169,7 @@ packages_head() {
 packages_body() {
 	printf '#!/bin/sh\n' >dpkg-query
 	cp dpkg-query apt-get
-	cp dpkg-query systemctl
-	chmod +x dpkg-query apt-get systemctl
+	chmod +x dpkg-query apt-get
 	needed=$(run_make -s print-deps | xargs)
 	atf_check -o inline:"installing $needed\n" \
 	    env PATH="$PWD:$PATH" make -s -C "$WEAVED_SRCDIR" deps
@@ -240,15 +242,4 @@ configuration_body() {
 	run_make uninstall >/dev/null || atf_fail "make uninstall"
 	atf_check -o inline:"mtu: 1400\n" cat root/etc/weaved/weaved.conf
 	atf_check -o inline:"secret\n" cat root/etc/weaved/password
-}
-
-library_head() {
-	atf_set descr "a missing library is one line that names the package"
-}
-library_body() {
-	atf_check -s exit:2 -o empty \
-	    -e match:"needs libevent: apt-get install libevent-dev, or make deps" \
-	    env PKG_CONFIG_LIBDIR=/nonexistent PKG_CONFIG_PATH= \
-	    make -s -C "$WEAVED_SRCDIR" BUILD="$PWD/build"
-	atf_check test ! -e build
 }

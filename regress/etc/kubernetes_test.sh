@@ -294,7 +294,7 @@ other_owner_body() {
 	atf_check test -s host/etc/cni/net.d/10-weave.conflist
 }
 
-# The plugin is linked statically, so it runs on a host without libraries.
+# The image's plugin is linked statically, so it runs on a host without libraries.
 alone_head() {
 	atf_set require.user root
 }
@@ -303,7 +303,9 @@ alone_body() {
 	*/sanitize) atf_skip "a sanitized program is linked dynamically" ;;
 	esac
 	mkdir host
-	cp "$WEAVED_BUILDDIR/weave-net" host/
+	ln -s "$WEAVED_BUILDDIR/obj" "$WEAVED_BUILDDIR/libweaved.a" host/
+	atf_check -o ignore -e ignore make -C "$WEAVED_SRCDIR" BUILD="$PWD/host" STATIC=yes \
+	    -o "$PWD/host/libweaved.a" -o "$PWD/host/obj/weave-net/main.o" "$PWD/host/weave-net"
 	atf_check -o match:'"cniVersion"' \
 	    env CNI_COMMAND=VERSION chroot host /weave-net
 }

@@ -39,7 +39,8 @@ clone() {		# directory [origin]
 }
 
 release() {		# directory [variable...]
-	make -s -C "$1" release REGISTRY=$registry ARCHITECTURES="$architectures" "${@:2}"
+	# An empty TAGGED leaves out check-strict, which is not the subject here.
+	make -s -C "$1" release TAGGED= REGISTRY=$registry ARCHITECTURES="$architectures" "${@:2}"
 }
 
 # shellcheck disable=SC2120 # "refuses" passes them

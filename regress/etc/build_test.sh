@@ -1,0 +1,128 @@
+# Building on machines that differ from ours, and installing what that needs.
+
+# Writes ./mk, which runs make with ./b as its build directory.
+begin() {
+	printf '#!/bin/sh\nexec %s -s -C %s BUILD=%s "$@"\n' "$(command -v make)" \
+	    "$WEAVED_SRCDIR" "$PWD/b" >mk
+	chmod +x mk
+	object=$PWD/b/obj/common/clock.o
+}
+
+program() {		# name script
+	printf '#!/bin/sh\n%s\n' "$2" >"$1"
+	chmod +x "$1"
+}
+
+missing_libraries_body() {
+	begin
+	export PKG_CONFIG_LIBDIR=/nonexistent PKG_CONFIG_PATH=
+	mkdir bin
+	for name in cc clang find grep pkg-config sort uname; do
+		ln -s "$(command -v $name)" bin/
+	done
+	atf_check -s exit:2 -e not-match:apt-get \
+	    -e match:'needs libevent libsodium .* libbpf: install the packages' env PATH="$PWD/bin" ./mk
+	atf_check -e match:'no apt here.* libevent-dev' env PATH="$PWD/bin" ./mk deps
+	program bin/apt-get :
+	atf_check -s exit:2 -e match:'apt-get install libevent-dev .* libbpf-dev' env PATH="$PWD/bin" ./mk
+	atf_check test ! -e b
+}
+
+unsupported_body() {
+	begin
+	atf_check -s exit:2 -e match:'not support 32-bit' ./mk CC='clang -target i686-linux-gnu' "$object"
+	mkdir musl
+	echo '#define PATH_MAX 4096' >musl/limits.h
+	atf_check -s exit:2 -e match:'not support musl' ./mk CC="cc -nostdinc -I$PWD/musl" "$object"
+}
+
+flags_body() {
+	begin
+	atf_check -o match:FORTIFY_SOURCE=2 ./mk -n CC='cc -U_FORTIFY_SOURCE' "$object"
+	for flags in CPPFLAGS=-D_FORTIFY_SOURCE=1 CFLAGS=-Wp,-D_FORTIFY_SOURCE=1; do
+		atf_check -o ignore env "$flags" ./mk -B WERROR=-Werror "$object"
+	done
+	echo '#warning of a newer compiler' >new.h
+	atf_check -o ignore -e match:newer ./mk -B CPPFLAGS="-include $PWD/new.h" "$object"
+	# shellcheck disable=SC2016 # for the other shell
+	program new-clang '[ "$1" != -print-multiarch ] && exec clang "$@"'
+	atf_check -o ignore ./mk CC="$PWD/new-clang" "$PWD/b/fast_program.h"
+}
+
+# The plugin needs no static library, and an undefined symbol is an error.
+link_body() {
+	begin
+	mkdir -p b/obj/weave-net
+	ar rcs b/libweaved.a
+	set -- -o "$PWD/b/libweaved.a" -o "$PWD/b/obj/weave-net/main.o" "$PWD/b/weave-net"
+	echo 'void *F(void); int main(void) { return !F(); }' >main.c
+	cc -fPIE -DF=undefined -c -o b/obj/weave-net/main.o main.c
+	atf_check -s exit:2 -o ignore -e match:undefined ./mk "$@"
+	atf_check -s exit:2 -o ignore -e match:undefined ./mk STATIC=yes "$@"
+	cc -fPIE -DF=json_object -c -o b/obj/weave-net/main.o main.c
+	atf_check -o ignore ./mk "$@"
+	atf_check -o match:libjansson ldd b/weave-net
+}
+
+package() {		# name field...
+	name=$1 deb=archive/$1.deb
+	shift
+	mkdir -p "$name/DEBIAN" archive
+	printf '%s\n' "Package: $name" "Version: 1" "Architecture: all" "Maintainer: none" \
+	    "$@" "Description: empty" >"$name/DEBIAN/control"
+	atf_check -o ignore dpkg-deb -Znone -b "$name" "$deb"
+	printf 'Filename: ./%s.deb\nSize: %s\nSHA256: %.64s\n\n' "$name" "$(wc -c <"$deb")" \
+	    "$(sha256sum <"$deb")" | cat "$name/DEBIAN/control" - >>archive/Packages
+}
+
+# Points apt and dpkg at an empty root, and at the packages in ./archive.
+own_root() {
+	for directory in etc/apt/apt.conf.d etc/apt/preferences.d var/lib/dpkg \
+	    var/lib/apt/lists/partial var/cache/apt/archives/partial var/log/apt; do
+		mkdir -p root/$directory
+	done
+	: >root/var/lib/dpkg/status
+	echo "deb [trusted=yes] file:$PWD/archive ./" >root/etc/apt/sources.list
+	cat >apt.conf <<-END
+	Dir "$PWD/root"; Dir::State::status "$PWD/root/var/lib/dpkg/status";
+	DPkg::Options { "--root=$PWD/root"; "--log=$PWD/log"; "--force-script-chrootless"; };
+	END
+	export APT_CONFIG="$PWD/apt.conf" DPKG_ADMINDIR="$PWD/root/var/lib/dpkg"
+	deps=$WEAVED_SRCDIR/etc/deps.sh
+}
+
+no_removal_head() {
+	atf_set require.user root
+	atf_set require.progs apt-get
+}
+no_removal_body() {
+	package runc
+	package rival 'Conflicts: containerd.io'
+	package docker-ce 'Depends: containerd.io'
+	package containerd.io 'Provides: containerd (= 1), runc' 'Conflicts: runc'
+	package libcurl4-gnutls-dev 'Provides: libcurl-dev'
+	package busybox
+	own_root
+	atf_check -o ignore -e ignore sh -c \
+	    'apt-get update && apt-get -y install docker-ce libcurl4-gnutls-dev busybox'
+	atf_check "$deps" runc containerd libcurl4-openssl-dev busybox
+	atf_check -s exit:1 -o ignore -e match:'would remove.* docker-ce' "$deps" rival
+	atf_check "$deps" docker-ce
+}
+
+no_service_head() {
+	atf_set require.user root
+	atf_set require.progs 'apt-get deb-systemd-helper'
+}
+no_service_body() {
+	mkdir -p server/DEBIAN server/lib/systemd/system server/etc/init.d
+	printf '[Install]\nWantedBy=multi-user.target\n' >server/lib/systemd/system/sample.service
+	program server/etc/init.d/sample "$(printf '%s\n' '### BEGIN INIT INFO' '# Provides: sample' \
+	    '# Default-Start: 2' '# Default-Stop: 0' '### END INIT INFO')"
+	program server/DEBIAN/postinst 'deb-systemd-helper enable sample.service && update-rc.d sample defaults'
+	package server
+	own_root
+	atf_check -o ignore "$deps" server
+	atf_check test -L root/etc/rc2.d/K01sample
+	atf_check find root/etc -name 'S*sample' -o -name sample.service
+}
