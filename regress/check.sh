@@ -17,6 +17,13 @@
 set -u
 
 cd "$(dirname "$0")/.." || exit 2
+PATH=$PATH:/usr/sbin:/sbin
+unprivileged=
+if ! regress/as_root.sh >/dev/null; then
+	unprivileged=yes
+elif [ "$(id -u)" != 0 ]; then
+	exec regress/as_root.sh regress/check.sh "$@"
+fi
 WEAVED_SRCDIR=$PWD
 WEAVED_BUILDDIR=$(realpath "$1") || exit 2
 export WEAVED_SRCDIR WEAVED_BUILDDIR
@@ -24,7 +31,7 @@ export WEAVED_SRCDIR WEAVED_BUILDDIR
 # "make install", it would name a directory below WEAVED_BUILDDIR.
 unset SANITIZE
 # Such a test cannot use the job server of "make -j check" either.
-unset MAKEFLAGS SLOW
+unset MAKEFLAGS SLOW WERROR
 verbose=${V:-} skips=${SKIPS:-} part=${PART:-}
 unset V SKIPS PART
 shift
@@ -40,8 +47,9 @@ kyua() {
 
 list() {		# kyua filter...; prints the names of the cases of PART
 	grep -v '^#\|^$' regress/slow >"$state/slow"
-	kyua list --kyuafile="$suite/Kyuafile" \
-	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/all" || return
+	kyua list --verbose --kyuafile="$suite/Kyuafile" \
+	    --build-root="$WEAVED_BUILDDIR/$suite" "$@" >"$state/list" || return
+	awk '/^[^ ]/ { print $1 }' "$state/list" >"$state/all"
 	case $part in
 	slow) grep -xEf "$state/slow" "$state/all" ;;
 	quick) grep -vxEf "$state/slow" "$state/all" ;;
@@ -94,15 +102,26 @@ count() {		# status, as the last line of a report has it
 
 rm -rf "$state"
 mkdir -p "$state" || exit 2
-names=$(list "$@") || exit 2
+list "$@" >"$state/names" || exit 2
+# kyua would run the cases that need root for a root without capabilities.
+awk -v skip="$unprivileged" '/^[^ ]/ { name = $1 }
+    skip && /^ *required_user = root/ { print name }' "$state/list" |
+    grep -xFf "$state/names" >"$state/privileged"
+sed 's/$/ needs root or a user namespace/' "$state/privileged" >"$state/skipped"
+names=$(grep -vxFf "$state/privileged" "$state/names") ||
+    { echo "0 passed, 0 failed, $(wc -l <"$state/skipped") skipped"; exit; }
 # shellcheck disable=SC2086 # a list of names
 run $((5 * $(nproc))) $names
 [ -e "$results" ] || exit 1
 
 tell_failed
-list_skipped >"$state/skipped"
-total=$(count total)
+list_skipped >>"$state/skipped"
+total=$(wc -l <"$state/names")
 failed=$(($(count broken) + $(count failed)))
+if [ $(($(count total) + $(wc -l <"$state/privileged"))) != "$total" ]; then
+	echo "kyua ended before it had run all cases"
+	exit 1
+fi
 
 if [ "$failed" -gt 0 ] && [ "$failed" -le "$again_max" ]; then
 	names=$(failed_names)

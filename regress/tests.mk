@@ -1,21 +1,21 @@
 # The part of the Makefile that builds and runs tests, fuzzers and benchmarks.
 #
 # Targets: check check-slow check-bare check-arm64 check-guest check-oldest
-#          check-cluster check-engines check-release demo soak fuzz prove lint bench
-#          coverage deps-dev
+#          check-cluster check-engines check-release check-strict demo soak fuzz
+#          prove lint bench coverage deps-check deps-dev
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
-DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl
+DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl uidmap
 # What the releases need beyond DEPS.
 DEPS_RELEASES = git libnftables-dev
-DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) \
-	  atf-sh ethtool kyua libatf-dev mandoc nftables \
-	  bind9-dnsutils \
-	  strace systemd containernetworking-plugins iptables libssl-dev prometheus \
-	  jq python3-yaml busybox-static mmdebstrap podman runc systemd-container \
-	  dbus-daemon python3-dbus python3-firewall python3-gi python3-nftables \
-	  lintian crun
+DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) atf-sh bind9-dnsutils busybox \
+	  containernetworking-plugins ethtool iptables jq kyua libatf-dev \
+	  libssl-dev mandoc nftables python3-yaml strace
+# What only the cases of regress/slow need.
+DEPS_SLOW = busybox-static crun dbus-daemon lintian mmdebstrap podman \
+	  prometheus python3-dbus python3-firewall python3-gi python3-nftables \
+	  runc systemd systemd-container
 DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
@@ -33,8 +33,8 @@ TOOLS_CLUSTER = $(TOOLS_CHECK) coredns:coredns \
 DEPS_LINT = $(DEPS) binutils clang-format clang-tidy jq libatf-dev libssl-dev \
 	  mandoc python3-yaml shellcheck
 DEPS_PROVE = gcc libc6-dev spin
-DEPS_FUZZ = $(DEPS) libclang-rt-14-dev
-DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-14-dev llvm-14
+DEPS_FUZZ = $(DEPS) libclang-rt-dev
+DEPS_COVERAGE = $(DEPS_CHECK) libclang-rt-dev llvm
 DEPS_BENCH = $(DEPS) iproute2 iputils-ping procps iperf3 ethtool jq \
 	  gnuplot-nox wireguard-go wireguard-tools nebula tinc fastd openvpn \
 	  openssl libatf-dev libssl-dev nftables bind9-dnsutils \
@@ -254,18 +254,19 @@ endif
 # Together these two run each test once. regress/slow says which runs which.
 # "make check SLOW=yes" runs both parts in one pool, which is quicker.
 check: PART = $(if $(SLOW),,quick)
-check: MORE = $(if $(SLOW),tests-slow)
 check-slow: PART = slow
-check-slow: MORE = tests-slow
+check-slow: SLOW = yes
+check check-slow lint: export WERROR = -Werror
 check check-slow:
 	$(if $(word 2,$(CURDIR)),$(error the tests need a directory without \
 	    spaces in its path; move this one))
-	@etc/deps.sh $(DEPS_CHECK)
+	@etc/deps.sh $(DEPS_CHECK) $(if $(SLOW),$(DEPS_SLOW))
+	@why=$$(regress/as_root.sh) || echo "$$why; the tests with hosts are skipped"
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CHECK) || \
 	    echo "the tests of the Helm chart are skipped"
-	@$(MAKE) --no-print-directory $(OUT)/firewalls || \
-	    echo "the tests beside ufw and firewalld will be skipped"
-	@+$(BUILDING) $(NO_DEBUG) tests $(MORE)
+	@[ -z "$(SLOW)" ] || $(MAKE) -s $(OUT)/firewalls || \
+	    echo "the tests beside ufw and firewalld are skipped"
+	@+$(BUILDING) $(NO_DEBUG) tests $(if $(SLOW),tests-slow)
 	@PART=$(PART) regress/alone.sh regress/check.sh $(OUT)
 
 # Shows which lines no test runs. ONLY selects tests.
@@ -275,57 +276,93 @@ coverage:
 	    COVERAGE=yes OPT=-O1 CFLAGS= tests
 	@regress/alone.sh regress/coverage/report.sh $(BUILD)/coverage $(ONLY)
 
-# Runs the README's two commands in a clone of HEAD, on a Debian 12 that has only
-# git and make.
-check-bare:
+# A long check NAME runs as NAME-now, unless it has passed with the same inputs.
+# Two of them test a clone, so what is committed counts, too.
+CLUSTER_GROUPS = use updates nodes passwords releases distributions
+ONCE	= check-arm64 check-bare-bookworm check-bare-trixie check-engines \
+	  check-guest check-oldest check-release check-strict prove \
+	  $(CLUSTER_GROUPS:%=check-cluster-%)
+PRODUCT	= Makefile regress/tests.mk common etc weaved weavectl weave-net
+MANUAL	= $(wildcard *.md) docs $(MANUALS)
+HARNESS	= $(addprefix regress/,as_root.sh check.sh lib progress.sh)
+COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
+check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
+	  $(addprefix regress/,arm64.sh conf golden unit vectors)
+check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
+check-cluster-%: INPUTS = $(PRODUCT) regress/cluster \
+	  $(shell grep -l 'name: start-closed' docs/*.md)
+check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
+check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
+	  $(addprefix regress/,bench guest guest.sh)
+check-oldest: INPUTS = $(PRODUCT)
+check-release: INPUTS = $(PRODUCT) $(MANUAL) .github regress/cluster \
+	  regress/release
+check-strict: INPUTS = $(PRODUCT) $(MANUAL) regress $(wildcard .clang-*)
+prove: INPUTS = regress/models
+# With $(MAKE) in the recipe, "make -n" would run it, and record a success.
+REALLY	= $(MAKE) --no-print-directory
+$(ONCE):
+	@regress/once.sh $(BUILD)/passed/$@ "$(INPUTS)" $(REALLY) $@-now \
+	    $(if $(filter check-bare-% check-release,$@),COMMITTED=$(COMMITTED))
+
+# Runs the README's two commands in a clone of HEAD, on a Debian that has only
+# git and make. With BARE_USER=yes an ordinary user runs them.
+check-bare: check-bare-bookworm check-bare-trixie
+check-bare-%-now:
 	@etc/deps.sh git mmdebstrap util-linux
-	@regress/bare.sh $(BUILD)/bare 'make demo && make check'
+	@regress/bare.sh $(BUILD)/bare $* 'make demo && AGAIN_MAX=0 make check'
 
 # Compiles all for arm64 and runs the unit tests in an emulator. Debian's
 # libraries for arm64 are unpacked below build/, so the host stays as it is.
-check-arm64:
+check-arm64-now:
 	@etc/deps.sh $(DEPS_ARM64)
 	@regress/arm64.sh $(BUILD)/arm64 libatf-dev libssl-dev \
 	    $(LIBRARY_PACKAGES)
 
 # Runs the tests of regress/guest in an emulator, under a kernel that has ESP.
-check-guest:
+check-guest-now:
 	@etc/deps.sh $(DEPS_GUEST)
 	@+$(BUILDING) guest
 	@regress/guest.sh $(OUT)
 
 # Compiles with GCC 11 and the libraries and headers of Debian 11, which are
-# older than those of Ubuntu 22.04 and RHEL 9.
-check-oldest:
-	@etc/deps.sh clang gcc-11 make mmdebstrap pkg-config
-	@GCC=gcc-11 etc/cross.sh $(BUILD)/oldest bullseye $(NATIVE) \
-	    "$(LIBRARY_PACKAGES)" all
+# older than those of Ubuntu 22.04 and RHEL 9. Debian 13 begins with GCC 12.
+OLDEST_GCC = gcc-$(if $(shell grep -s ^13 /etc/debian_version),12,11)
+check-oldest-now:
+	@etc/deps.sh clang $(OLDEST_GCC) make mmdebstrap pkg-config
+	@GCC=$(OLDEST_GCC) etc/cross.sh $(BUILD)/oldest bullseye $(NATIVE) \
+	    "$(LIBRARY_PACKAGES)" WERROR=-Werror all
 
 # Tests image and chart on a real Kubernetes cluster in network namespaces.
 # PROXY=nftables and STACK=46, 64 or 6 choose other kinds of cluster.
-check-cluster:
+# STEPS="NAME..." runs these steps instead of the groups.
+check-cluster: $(if $(STEPS),check-cluster-steps,$(CLUSTER_GROUPS:%=check-cluster-%))
+check-cluster-steps:
+	@regress/alone.sh $(REALLY) $@-now
+check-cluster-%-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER)
 	@etc/deps.sh $(DEPS_CLUSTER)
 	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) image
-	@regress/cluster/check.sh $(BUILD) $(STEPS)
+	@regress/cluster/check.sh $(BUILD) $(or $(STEPS),$*)
 
 # Makes a release twice, publishes it in a namespace, and installs it from there.
-check-release:
+check-release-now:
 	@regress/cluster/tools.sh $(BUILD)/tools $(TOOLS_CLUSTER) \
 	    actionlint:actionlint cosign:cosign syft:syft
 	@etc/deps.sh $(DEPS_CLUSTER) ca-certificates docker-registry
 	@regress/release/check.sh $(BUILD) "$(ARCHITECTURES)" $(STEPS)
 
 # Runs the guides for Docker and podman on hosts with real engines.
-check-engines:
+check-engines-now:
 	@etc/deps.sh $(DEPS_ENGINES)
 	@$(MAKE) --no-print-directory ARCHITECTURES=$(NATIVE) deb
 	@regress/engines/check.sh $(BUILD) $(BUILD)/packages/*_$(NATIVE).deb $(STEPS)
 
 demo:
 	@etc/deps.sh $(DEPS_DEMO)
+	@regress/as_root.sh >&2
 	@+$(BUILDING) $(NO_DEBUG) all
-	@regress/demo.sh $(OUT)
+	@regress/as_root.sh regress/demo.sh $(OUT)
 
 soak:
 	@etc/deps.sh $(DEPS_CHECK)
@@ -346,7 +383,7 @@ fuzz:
 	    SANITIZE=fuzzer-no-link,address,undefined fuzzers
 	@regress/alone.sh regress/fuzz.sh $(BUILD)/fuzz/sanitize/regress/fuzz
 
-prove:
+prove-now:
 	@etc/deps.sh $(DEPS_PROVE)
 	@regress/models/prove.sh
 
@@ -379,12 +416,21 @@ $(OUT)/obj/%.$(TIDY): $(OUT)/obj/%.o .clang-tidy regress/.clang-tidy
 	    2>$@.log || { cat $@.log; exit 1; }
 	@mv $@.log $@
 
+# Installs what an ordinary user needs for "make demo" and "make check".
+deps-check:
+	@etc/deps.sh $(DEPS_CHECK)
+
 # Installs the packages that all targets together need.
 deps-dev:
-	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_LINT) $(DEPS_FUZZ) \
+	@etc/deps.sh $(sort $(DEPS_CHECK) $(DEPS_SLOW) $(DEPS_LINT) $(DEPS_FUZZ) \
 	    $(DEPS_BENCH) $(DEPS_COVERAGE) $(DEPS_PROVE))
 
-.PHONY: bench check check-arm64 check-bare check-cluster check-guest \
-	  check-oldest check-engines check-release check-slow \
-	  corpora coverage demo deps-dev fuzz fuzzers guest lint manual programs prove soak \
-	  tests tests-slow tidy
+# "make release" runs this for a commit with a tag.
+check-strict-now:
+	$(if $(WEAVER),,$(error name the router of Weave Net 2.8.1: WEAVER=PATH))
+	@$(MAKE) --no-print-directory lint DEEP=yes
+	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
+
+.PHONY: $(ONCE) bench check check-bare check-cluster check-cluster-steps \
+	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
+	  manual programs soak tests tests-slow tidy

@@ -1,0 +1,69 @@
+# The scripts that run the checks.
+
+once_body() {
+	export CHECK_LOCK="$PWD/lock"
+	unset FORCE KEEP
+	mkdir inputs
+	set -- "$WEAVED_SRCDIR/regress/once.sh" record inputs sh -c 'echo ran; . ./script'
+	echo false >script
+	atf_check -s exit:1 -o match:^ran "$@"
+	echo 'touch inputs/meanwhile' >script
+	atf_check -o match:^ran "$@"
+	rm inputs/meanwhile
+	echo true >script
+	for change in : 'touch inputs/a' 'echo 1 >inputs/a' 'chmod +x inputs/a' 'export STACK=6'; do
+		eval "$change"
+		atf_check -o match:^ran "$@"
+		atf_check -o not-match:^ran -o match:'same inputs' "$@"
+	done
+	echo false >script
+	atf_check -s exit:1 -o match:^ran env FORCE=yes "$@"
+	atf_check -s exit:1 -o match:^ran "$@"
+}
+
+alone_body() {
+	export CHECK_LOCK="$PWD/lock"
+	alone=$WEAVED_SRCDIR/regress/alone.sh
+	atf_check -s exit:1 "$alone" "$alone" flock -n lock true
+	atf_check flock -n lock true
+}
+
+progress_body() {
+	set -- "$WEAVED_SRCDIR/regress/progress.sh" building files \
+	    sh -c 'echo "  CC    a.o"; echo "a.c: error" >&2; exit 3'
+	atf_check -s exit:3 -o not-match:CC -o match:'a.c: error' -o match:'building: 1 files' "$@"
+	atf_check -s exit:3 -o match:CC -e ignore env V=1 "$@"
+}
+
+# Makes a source tree whose suite has one case of each kind.
+sample_suite() {
+	mkdir regress
+	for file in as_root.sh check.sh progress.sh slow; do
+		cp "$WEAVED_SRCDIR/regress/$file" regress/
+	done
+	echo 'syntax(2) test_suite("s") atf_test_program{name="a_test"}' >regress/Kyuafile
+	printf '%s\n' 'plain_body() { :; }' 'one_body() { atf_skip why; }' 'two_body() { atf_skip why; }' \
+	    'hosts_head() { atf_set require.user root; }' 'hosts_body() { unshare --net true || exit; }' |
+	    awk -v shell="$(command -v atf-sh)" -f "$WEAVED_SRCDIR/regress/lib/cases.awk" >regress/a_test
+	chmod +x regress/a_test
+}
+
+skips_head() { atf_set require.user root; }
+skips_body() {
+	sample_suite
+	atf_check -o match:'^skipped 2: why$' -o match:'^2 passed, 0 failed, 2 skipped$' regress/check.sh .
+	echo 'a_test:one why' >skips
+	atf_check -s exit:1 -o match:'not listed.*a_test:two' -o match:'^2 passed, 1 failed, 1 skipped$' \
+	    env SKIPS=skips regress/check.sh .
+}
+
+# Root in a container lacks these capabilities.
+no_capabilities_head() { atf_set require.user root; }
+no_capabilities_body() {
+	sample_suite
+	for capability in sys_admin net_admin; do
+		set -- setpriv --bounding-set -$capability --inh-caps -$capability
+		atf_check -s exit:1 -o match:CAP_NET_ADMIN "$@" regress/as_root.sh
+		atf_check -o match:'^1 passed, 0 failed, 3 skipped$' "$@" regress/check.sh .
+	done
+}
