@@ -22,15 +22,35 @@ static void
 read_value(struct gob_decoder *dec, const struct gob_ref *ref)
 {
 	struct gob_struct st;
-	struct gob_ref field;
+	struct gob_ref part;
+	const uint8_t *bytes;
+	uint64_t n;
+	size_t len;
 
-	if (ref->schema->kind != GOB_STRUCT) {
-		gob_decode_skip(dec, ref);
-		return;
+	switch (ref->schema->kind) {
+	case GOB_STRUCT:
+		gob_decode_struct(dec, ref, &st);
+		while (gob_decode_field(dec, &st, &part) != -1)
+			read_value(dec, &part);
+		break;
+	case GOB_MAP:
+	case GOB_SLICE:
+		if (!gob_decode_count(dec, &n))
+			break;
+		part = gob_decode_elem(dec, ref);
+		while (n-- > 0 && dec->error == NULL) {
+			if (ref->schema->kind == GOB_MAP)
+				gob_decode_bytes(dec, &bytes, &len);
+			read_value(dec, &part);
+		}
+		break;
+	case GOB_BYTES:
+	case GOB_STRING:
+		gob_decode_bytes(dec, &bytes, &len);
+		break;
+	default:
+		gob_decode_uint(dec, &n);
 	}
-	gob_decode_struct(dec, ref, &st);
-	while (gob_decode_field(dec, &st, &field) != -1)
-		gob_decode_skip(dec, &field);
 }
 
 static void

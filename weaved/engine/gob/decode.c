@@ -541,12 +541,6 @@ gob_decode_field(
 	}
 }
 
-bool
-gob_decode_skip(struct gob_decoder *dec, const struct gob_ref *ref)
-{
-	return skip(dec, ref->id, 0);
-}
-
 static bool
 skip(struct gob_decoder *dec, int64_t id, unsigned depth)
 {

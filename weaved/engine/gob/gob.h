@@ -200,8 +200,6 @@ bool gob_decode_object(
     struct gob_decoder *dec, const struct gob_ref *ref, void *object);
 /* Sets the decoder's error, unless it is set already. Returns false. */
 bool gob_decode_refuse(struct gob_decoder *dec, const char *error);
-/* Skips a value of any type. */
-bool gob_decode_skip(struct gob_decoder *dec, const struct gob_ref *ref);
 
 #define GOB_SCHEMAS_MAX 32 /* maximum number of composite types in one stream */
 

@@ -266,8 +266,15 @@ gob_all(const uint8_t *data, size_t len)
 	int more;
 
 	gob_decode_init(&dec, data, len);
-	while ((more = gob_decode_next(&dec, &anything, &ref)) == 1)
-		ATF_REQUIRE_MSG(gob_decode_skip(&dec, &ref), "%s", dec.error);
+	while ((more = gob_decode_next(&dec, &anything, &ref)) == 1) {
+		struct gob_struct st;
+		uint64_t number;
+
+		gob_decode_struct(&dec, &ref, &st);
+		while (gob_decode_field(&dec, &st, &ref) != -1)
+			gob_decode_uint(&dec, &number);
+		ATF_REQUIRE_MSG(dec.error == NULL, "%s", dec.error);
+	}
 	ATF_REQUIRE_EQ_MSG(0, more, "%s", dec.error);
 }
 

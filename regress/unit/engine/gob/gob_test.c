@@ -272,7 +272,7 @@ TEST(empty_map)
 	struct gob_encoder enc;
 	struct gob_decoder dec;
 	struct gob_fields fields;
-	struct gob_struct st;
+	struct gob_struct st, inner;
 	struct gob_ref ref, field;
 	uint64_t count = 1;
 	int64_t now;
@@ -306,7 +306,8 @@ TEST(empty_map)
 			ATF_CHECK_EQ(count, 0);
 			ATF_REQUIRE_EQ(gob_decode_field(&dec, &st, &field), 2);
 		}
-		ATF_CHECK(gob_decode_skip(&dec, &field));
+		gob_decode_struct(&dec, &field, &inner);
+		ATF_CHECK_EQ(gob_decode_field(&dec, &inner, &field), -1);
 		ATF_CHECK_EQ(gob_decode_field(&dec, &st, &field), -1);
 		ATF_CHECK_EQ(dec.error, NULL);
 		gob_encode_free(&enc);
