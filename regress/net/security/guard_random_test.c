@@ -271,6 +271,9 @@ honest_ipv6(const uint8_t *ip, enum kind *kind)
 	uint8_t next = ip[6], type;
 
 	for (; next == 0 || next == 43 || next == 44 || next == 60; at += 8) {
+		/* A second extension header may hide what follows. */
+		if (at != ip + 40)
+			return false;
 		if (next == 44 && be16dec(at + 2) >= 8)
 			return mine;
 		next = at[0];

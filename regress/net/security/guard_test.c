@@ -22,6 +22,7 @@
 #include "regress/lib/clients/web.h"
 
 #define OTHER "10.32.0.99" /* an address that no pod was given */
+#define TABLE "bridge weaved-guard-weave"
 #define NEW_MAC "02:00:00:00:00:42"
 
 static char output[16384];
@@ -200,6 +201,21 @@ TEST(survives)
 		"2") == 0);
 	ATF_REQUIRE_EQ(0, ctl("reset", ""));
 	net_run(host->ns, "! nft list tables | grep guard");
+}
+
+/* Another program changes the guard's table, and no other. */
+TEST(table_changed)
+{
+	static const char *const changes[] = {"delete table " TABLE,
+	    "flush chain " TABLE " sources", "flush set " TABLE " ports",
+	    "insert rule " TABLE " sources accept"};
+
+	begin(NULL, NULL);
+	for (size_t i = 0; i < sizeof(changes) / sizeof(changes[0]); i++) {
+		net_run(host->ns, "nft %s", changes[i]);
+		NET_WAIT(!guarded_poses(web, OTHER, db));
+		NET_WAIT(pod_pings(web, db, 56));
+	}
 }
 
 /* Only netcfg can know whether the kernel still has the rules. */
@@ -538,7 +554,7 @@ TEST(table_refused)
 	FILE *owner;
 
 	call.host = host = guarded_host(net_new(NET_ENCRYPTED), 1);
-	owner = table_own(host->net, host->ns, "bridge weaved-guard-weave");
+	owner = table_own(host->net, host->ns, TABLE);
 	host_start(host);
 	call.netns = cni_netns(new_pod("")->ns);
 	ATF_CHECK_EQ(11, cni_run(&call)->code); /* try again later */
