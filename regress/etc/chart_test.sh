@@ -353,7 +353,8 @@ check_released() {	# commit
 	cp -r "$chart" reused
 	cp "$old/values.yaml" reused/
 	for values in changed value off; do
-		helm template weaved "$old" -f $values.yaml --set image=it | to_json >old.json
+		helm template weaved "$old" -f $values.yaml --set "image=it$(
+		    ! grep -q ^handOver "$old/values.yaml" || echo ,handOver=false)" | to_json >old.json
 		for chart in "$WEAVED_SRCDIR/etc/helm/weaved" reused; do
 			render -f "$old/values.yaml" -f $values.yaml --set image=it,handOver=false
 			atf_check jq -c --slurpfile new out.json "$kept"' | . as $old |
@@ -370,6 +371,10 @@ released_6bd124bc_body() {
 
 released_cbfe96fc_body() {
 	check_released cbfe96fc
+}
+
+released_73c48ae5_body() {
+	check_released 73c48ae5
 }
 
 monitoring_body() {

@@ -1,5 +1,5 @@
 /*
- * A pipe gets each line that the weavectl of 0.3.0 prints about the same
+ * A pipe gets each line that the weavectl of a release prints about the same
  * daemon, and -j each field. Only a terminal gets headings and colours.
  */
 #include <ctype.h>
@@ -92,12 +92,13 @@ keeps_lines(struct host *host, const char *options, const char *command)
 }
 
 /* The host has a peer, a pod with a name, and a target that refuses. */
-TEST(kept)
+static void
+kept(const char *release)
 {
 	struct net *net;
 	struct host *a, *b;
 
-	old_build = release_build("cbfe96fc");
+	old_build = release_build(release);
 	net = net_new(NET_ENCRYPTED);
 	a = guarded_host(net, 2);
 	b = guarded_host(net, 2);
@@ -131,3 +132,4 @@ TEST(kept)
 			net_program("weavectl"), a->directory,
 			verbose ? "-v" : "") != 0);
 }
+RELEASES_SINCE_0_3(RELEASE_CASE, kept)

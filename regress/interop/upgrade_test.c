@@ -170,7 +170,7 @@ flows(const char *release)
 	host_start(host);
 	NET_WAIT(says(host, "flows", "shop/web  shop/db"));
 }
-RELEASE_CASE(flows, cbfe96fc)
+RELEASES_SINCE_0_3(RELEASE_CASE, flows)
 
 /* Returns "Key" and "Pinned" of each entry of "weavectl -j hosts", as text. */
 static char *
@@ -218,4 +218,4 @@ keys(const char *release)
 	ATF_CHECK_MSG(
 	    strstr(out, cause_words(CAUSE_MESH_FORCE)) != NULL, "%s", out);
 }
-RELEASE_CASE(keys, cbfe96fc)
+RELEASES_SINCE_0_3(RELEASE_CASE, keys)

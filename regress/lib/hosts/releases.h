@@ -10,7 +10,11 @@
  */
 #define RELEASES(each, name) \
 	each(name, be8d0bc) each(name, 173ffb0b) RELEASES_SINCE_0_2(each, name)
-#define RELEASES_SINCE_0_2(each, name) each(name, 6bd124bc) each(name, cbfe96fc)
+#define RELEASES_SINCE_0_2(each, name) \
+	each(name, 6bd124bc) RELEASES_SINCE_0_3(each, name)
+#define RELEASES_SINCE_0_3(each, name) \
+	each(name, cbfe96fc) RELEASES_SINCE_0_4(each, name)
+#define RELEASES_SINCE_0_4(each, name) each(name, 73c48ae5)
 #define RELEASE_CASE(name, commit) \
 	TEST(name##_##commit)      \
 	{                          \

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/releases.h"
 #include "regress/lib/kube/kube_net.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
@@ -55,9 +56,9 @@ begin(void)
 }
 
 /* Running pods need no API server, but the saved range may be another's now. */
-TEST(server_down)
+static void
+restart_without_server(void)
 {
-	begin();
 	kubeapi_pause(it.api);
 	host_stop(two);
 	host_start(two);
@@ -69,6 +70,23 @@ TEST(server_down)
 	NET_WAIT(says(two, "ip allocate x", "10.32.2.2/12"));
 	ATF_CHECK(kubeapi_map(it.api) == NULL);
 }
+
+TEST(server_down)
+{
+	begin();
+	restart_without_server();
+}
+
+/* A release has written the file "ranges", and still runs on the other node. */
+static void
+upgraded(const char *release)
+{
+	net_set_build(release_build(release));
+	begin();
+	net_set_build(NULL);
+	restart_without_server();
+}
+RELEASES_SINCE_0_4(RELEASE_CASE, upgraded)
 
 /* The node registers again, and gets another podCIDR. */
 TEST(deleted)

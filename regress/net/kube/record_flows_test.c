@@ -14,6 +14,7 @@
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/kube/kubeapi.h"
 #include "regress/lib/kube/random_policies.h"
+#include "regress/lib/hosts/releases.h"
 #include "regress/lib/test.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -455,9 +456,10 @@ TEST(saved)
 	"%s -s %s/ctl -j flows | jq -S '[.Flows[] | del(.SecondsAgo, " \
 	".FirstSecondsAgo)] | sort'"
 
-TEST(upgraded)
+static void
+upgraded(const char *commit)
 {
-	release = "cbfe96fc";
+	release = commit;
 	begin();
 	net_run(host->ns, "ip route add local 198.18.0.0/16 dev lo");
 	NET_WAIT(talks(0, 1, 0, false, true) && talks(2, 1, 1, true, true));
@@ -479,3 +481,4 @@ TEST(upgraded)
 	net_run(host->ns, LASTING " | diff %s/before -",
 	    net_program("weavectl"), host->directory, host->directory);
 }
+RELEASES_SINCE_0_3(RELEASE_CASE, upgraded)

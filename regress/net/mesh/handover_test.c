@@ -149,7 +149,7 @@ TEST(wrong_configuration)
 	require_runs(old);
 }
 
-/* After its restart, the new daemon leaves the old one alone. */
+/* After each restart, the new daemon leaves the old one alone. */
 TEST(crashes)
 {
 	begin(NET_PLAIN);
@@ -158,10 +158,15 @@ TEST(crashes)
 	NET_WAIT(host_ended(new) == 1);
 	ATF_CHECK(!host_log_has(new, "gives the host back"));
 	require_runs(old);
-	host_launch(new);
-	NET_WAIT(host_log_has(new, "does not take over again"));
-	ATF_CHECK(is(new, "failed"));
-	require_runs(old);
+	for (int restart = 0; restart < 3; restart++) {
+		if (restart > 0)
+			host_kill(new, restart == 1 ? SIGKILL : SIGTERM);
+		host_launch(new);
+		NET_WAIT(host_log_has(new, "does not take over again") ||
+		    is(old, "aside"));
+		ATF_REQUIRE(is(new, "failed"));
+		require_runs(old);
+	}
 	host_stop(old);
 	require_runs(new);
 }
@@ -353,3 +358,28 @@ TEST(after_release)
 	require_runs(new);
 	net_check(pair.net);
 }
+
+/* An update from a release, a failed one, and a rollback. */
+static void
+both_ways(const char *release)
+{
+	begin(NET_ENCRYPTED);
+	host_stop(old);
+	host_start_release(old, release);
+	require_runs(old);
+	take_over();
+	host_kill(new, SIGKILL);
+	require_runs(old);
+	new = another("second");
+	take_over();
+	host_stop(old);
+	old = new;
+	new = another("rollback");
+	net_set_build(release_build(release));
+	take_over();
+	net_set_build(NULL);
+	host_stop(old);
+	require_runs(new);
+	net_check(pair.net);
+}
+RELEASES_SINCE_0_4(RELEASE_CASE, both_ways)

@@ -416,11 +416,13 @@ evict_without_third(struct pod *pods[2], const char *before)
 }
 
 /* Host 3 meets the thief first, and then gets the password by a reload. */
-TEST(absent_reload)
+static void
+return_and_reload(void)
 {
 	struct pod *pods[2];
 
 	evict_without_third(pods, NULL);
+	net_set_build(NULL);
 	/* The eviction outlasts a restart of the only member. */
 	host_stop(&h[1]);
 	host_start(&h[1]);
@@ -435,6 +437,20 @@ TEST(absent_reload)
 	ATF_CHECK(sees(&h[3], "evicted", &h[2]));
 	ATF_CHECK(!pod_pings(pods[1], pods[0], 100));
 }
+
+TEST(absent_reload)
+{
+	return_and_reload();
+}
+
+/* A release has evicted the thief, and stored that. */
+static void
+upgraded(const char *commit)
+{
+	net_set_build(release_build(commit));
+	return_and_reload();
+}
+RELEASES_SINCE_0_4(RELEASE_CASE, upgraded)
 
 /* Host 3 has gone down with a staged password, which the thief knows. */
 TEST(absent_staged)
