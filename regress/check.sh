@@ -77,6 +77,7 @@ tell_failed() {
 	    sed '/^===> Execution context/,/^===> /{/^===> Execution/d;/^===> /!d}
 		/^Metadata:/,/^    timeout = /d
 		/^===> Broken tests/,$d
+		/^===> Summary/,$d
 		/^===> Failed tests/,$d'
 }
 
@@ -110,9 +111,12 @@ awk -v skip="$unprivileged" '/^[^ ]/ { name = $1 }
 sed 's/$/ needs root or a user namespace/' "$state/privileged" >"$state/skipped"
 names=$(grep -vxFf "$state/privileged" "$state/names") ||
     { echo "0 passed, 0 failed, $(wc -l <"$state/skipped") skipped"; exit; }
+[ -n "${NET_TIMED:-}" ] && parallel=1 || parallel=$((5 * $(nproc)))
 # shellcheck disable=SC2086 # a list of names
-run $((5 * $(nproc))) $names
+run $parallel $names
 [ -e "$results" ] || exit 1
+[ -z "${NET_TIMED:-}" ] || report --verbose --results-filter=passed |
+    awk '/^===> / { name = $2 } / took [0-9]* ms of / { print name ": " $0 }'
 
 tell_failed
 list_skipped >>"$state/skipped"

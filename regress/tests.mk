@@ -377,6 +377,13 @@ bench:
 	    net/kube/policy_cluster_test)
 	@regress/alone.sh regress/bench/bench.sh $(OUT)
 
+# Runs the tests that call net_took() one at a time, and judges these times.
+TIMED	= $(patsubst regress/%.c,%,$(shell grep -l net_took regress/net/*/*_test.c))
+bench-recovery:
+	@etc/deps.sh $(DEPS_CHECK)
+	@+$(BUILDING) tests tests-slow
+	@NET_TIMED=yes regress/alone.sh regress/check.sh $(OUT) $(TIMED)
+
 fuzz:
 	@etc/deps.sh $(DEPS_FUZZ)
 	@+$(BUILDING) CC=clang BUILD=$(BUILD)/fuzz \
@@ -431,6 +438,7 @@ check-strict-now:
 	@$(MAKE) --no-print-directory lint DEEP=yes
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
 
-.PHONY: $(ONCE) bench check check-bare check-cluster check-cluster-steps \
+.PHONY: $(ONCE) bench bench-recovery check \
+	  check-bare check-cluster check-cluster-steps \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  manual programs soak tests tests-slow tidy

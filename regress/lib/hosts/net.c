@@ -44,6 +44,14 @@ static int net_shell(int, const char *);
 static void set_up(const char *);
 static int netfilter_socket(pid_t);
 
+void
+net_took(const char *what, uint64_t took, uint64_t limit)
+{
+	printf("%s took %u ms of %u\n", what, (unsigned)took, (unsigned)limit);
+	ATF_CHECK_MSG(getenv("NET_TIMED") == NULL || took <= limit,
+	    "%s took too long", what);
+}
+
 uint64_t
 net_now(void)
 {

@@ -126,6 +126,12 @@ int net_slowness(void);
 		}                                                         \
 	} while (0)
 
+/*
+ * Prints how long something took, ms. A busy machine breaks any limit, so only
+ * "make bench-recovery" judges it, by setting NET_TIMED.
+ */
+void net_took(const char *what, uint64_t took, uint64_t limit);
+
 /* Returns CLOCK_MONOTONIC, ms. */
 uint64_t net_now(void);
 void net_pause(void);

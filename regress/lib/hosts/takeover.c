@@ -19,11 +19,12 @@
 
 #define GET_SECONDS 10
 
-static bool takeover_is_unix(int);
+static bool takeover_is_pipe(int);
 static bool takeover_wait(struct imsgbuf *, short);
 
+/* The process may still have the socket of a client that has ended. */
 static bool
-takeover_is_unix(int fd)
+takeover_is_pipe(int fd)
 {
 	int domain = 0, listening = 1;
 	socklen_t len = sizeof(domain);
@@ -31,7 +32,7 @@ takeover_is_unix(int fd)
 	return getsockopt(fd, SOL_SOCKET, SO_DOMAIN, &domain, &len) == 0 &&
 	    domain == AF_UNIX &&
 	    getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listening, &len) == 0 &&
-	    listening == 0;
+	    listening == 0 && poll(&(struct pollfd){fd, POLLRDHUP}, 1, 0) == 0;
 }
 
 struct takeover
@@ -39,13 +40,16 @@ takeover_begin(pid_t pid)
 {
 	struct takeover takeover = {.pid = pid};
 	int next = PROC_PIPE_FD + 1, fd;
+	char state[32];
 
 	ATF_REQUIRE(pid > 0);
 	ATF_REQUIRE(kill(pid, SIGSTOP) == 0);
+	NET_WAIT(process_status(pid, "State", state, sizeof(state)) &&
+	    state[0] == 'T');
 	ATF_REQUIRE((fd = process_copy_fd(pid, PROC_PIPE_FD)) != -1);
 	ATF_REQUIRE((takeover.parent = imsgbuf_new(fd)) != NULL);
 	while ((fd = process_next_fd(pid, &next)) != -1) {
-		if (!takeover_is_unix(fd) ||
+		if (!takeover_is_pipe(fd) ||
 		    takeover.nothers == TAKEOVER_PIPES_MAX) {
 			close(fd);
 			continue;

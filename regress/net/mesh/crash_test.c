@@ -1,6 +1,6 @@
 /*
- * Processes are killed while traffic flows. Traffic must resume within two
- * seconds after an engine dies, and a daemon must stop within one second after
+ * Processes are killed while traffic flows. Traffic should resume within two
+ * seconds after an engine dies, and a daemon stop within one second after
  * SIGTERM.
  */
 #include <sys/socket.h>
@@ -79,6 +79,7 @@ crash_silence(struct pod *x, struct pod *y, uint64_t then)
 		x_hears = x_hears || crash_heard(xs, then);
 		y_hears = y_hears || crash_heard(ys, then);
 	}
+	ATF_REQUIRE(x_hears && y_hears);
 	close(xs);
 	close(ys);
 	return net_now() - then;
@@ -102,9 +103,7 @@ TEST(engine)
 			usleep(100);
 		then = net_now();
 		silence = crash_silence(pair.x, pair.y, then);
-		printf("back after %llu ms\n", (unsigned long long)silence);
-		ATF_CHECK_MSG(silence < BACK_MS, "back after %llu ms only",
-		    (unsigned long long)silence);
+		net_took("recovery", silence, BACK_MS);
 		ATF_CHECK(host_process(hosts[i], "engine") != old);
 		ATF_CHECK(host_process(hosts[i], "engine") > 0);
 		pair_require(&pair);
@@ -164,21 +163,16 @@ TEST(terminated)
 	struct pair pair = pair_new(NET_ENCRYPTED);
 	pid_t children[PROCESS_CHILDREN_MAX];
 	uint64_t then;
-	size_t i, n;
+	size_t n;
 
 	pair_start(&pair, PAIR_MTU);
 	n = process_children(pair.a->pid, children);
 	ATF_REQUIRE(n >= 3);
 	then = net_now();
 	kill(pair.a->pid, SIGTERM);
-	while (host_ended(pair.a) == -1 && net_now() < then + 10 * END_MS)
-		usleep(1000);
-	for (i = 0; i < n; i++)
-		while (process_alive(children[i]) &&
-		    net_now() < then + 10 * END_MS)
-			usleep(1000);
-	ATF_CHECK_MSG(net_now() - then <= END_MS, "ended after %llu ms only",
-	    (unsigned long long)(net_now() - then));
+	NET_WAIT(host_ended(pair.a) != -1);
+	crash_gone(children, n);
+	net_took("stopping", net_now() - then, END_MS);
 	net_check(pair.net);
 }
 

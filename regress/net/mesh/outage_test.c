@@ -108,8 +108,7 @@ TEST(stopped_and_started)
 			flow_wait(flow);
 			least = flow->silence < least ? flow->silence : least;
 		}
-		ATF_CHECK_MSG(
-		    least < OUTAGE_MAX, "%llu ms", (unsigned long long)least);
+		net_took("the outage", least, OUTAGE_MAX);
 	}
 	net_check(pair.net);
 }
@@ -136,7 +135,7 @@ TEST(replaced)
 		if (flow->last - started < least)
 			least = flow->last - started;
 	}
-	ATF_CHECK_MSG(least < OUTAGE_MAX, "%llu ms", (unsigned long long)least);
+	net_took("the outage", least, OUTAGE_MAX);
 }
 
 /*
@@ -232,7 +231,7 @@ TEST(init_script)
 		flow_wait(flow);
 		least = flow->silence < least ? flow->silence : least;
 	}
-	ATF_CHECK_MSG(least < OUTAGE_MAX, "%llu ms", (unsigned long long)least);
+	net_took("the outage", least, OUTAGE_MAX);
 	/*
 	 * The datagrams must have paused for a while. Otherwise, the daemon did
 	 * not restart at all.

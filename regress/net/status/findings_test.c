@@ -26,6 +26,7 @@
 #include "regress/lib/hosts/releases.h"
 #include "regress/lib/test.h"
 #include "regress/net/status/findings_fixture.h"
+#include "weaved/engine/connection/reauth.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define FIRST CAUSE_IPAM_LOST /* lower numbers are no findings */
@@ -115,7 +116,8 @@ static void
 we_undo_password(bool on)
 {
 	reload_with(a, on ? "this is another one" : NET_PASSWORD);
-	await(b, CAUSE_REAUTH_REFUSED, on ? WARNING : 0, 40);
+	await(b, CAUSE_REAUTH_REFUSED, on ? WARNING : 0,
+	    REAUTH_RETRY / 1000 + 40);
 }
 
 static void

@@ -17,7 +17,7 @@ static void
 renumber(struct host *moved, bool six)
 {
 	struct net *net = moved->net;
-	uint64_t begun, took;
+	uint64_t begun;
 
 	snprintf(moved->address, sizeof(moved->address),
 	    six ? "fd77::%d" : "10.77.0.%d", 100 + moved->number);
@@ -28,9 +28,7 @@ renumber(struct host *moved, bool six)
 		     "ip address show dev u0 tentative | grep -q .") != 0);
 	begun = net_now();
 	NET_WAIT(net_pings_all(net));
-	took = net_now() - begun;
-	printf("back after %u ms\n", (unsigned)took);
-	ATF_CHECK(took < BACK_MS * (uint64_t)net_slowness());
+	net_took("recovery", net_now() - begun, BACK_MS);
 	NET_WAIT(net_full_mesh(net));
 	ATF_CHECK(host_log_has(moved, cause_words(CAUSE_ADDRESS_LOST)));
 	for (size_t i = 0; i < net->nhosts; i++)
