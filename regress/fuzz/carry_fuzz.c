@@ -30,7 +30,7 @@ on_broadcast_hops(
 }
 
 static void
-on_want(struct mesh *mesh, uint64_t peer, uint64_t now)
+on_want(struct paths *paths, uint64_t peer, uint64_t now)
 {
 }
 

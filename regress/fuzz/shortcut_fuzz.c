@@ -130,42 +130,43 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	mesh_hear(mesh, IMSG_UPLINKS, &(struct imsg_uplinks){{OURS}}, now);
 	done.conn->deadline = UINT64_MAX;
 	done.conn->outbound = size % 2 == 0;
-	neighbour_of(done.conn)->shortcut = &done;
+	path_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];
 	     size -= 2u + data[1], data += 2 + data[1]) {
 		if (data[0] % 9 == 0)
-			shortcut_receive(mesh, PEER, data + 2, data[1], now);
+			shortcut_receive(
+			    &mesh->paths, PEER, data + 2, data[1], now);
 		else if (data[0] % 9 == 1)
 			message(mesh, done.conn, data + 2, data[1], now);
 		else if (data[0] % 9 == 2)
-			mesh_overlay_want(mesh, PEER, now);
+			paths_want(&mesh->paths, PEER, now);
 		else if (data[0] % 9 == 3)
 			now += data[1] * UINT64_C(1000);
 		else if (data[0] % 9 == 5)
-			offer_seen(mesh, done.conn, data + 2, data[1]);
+			offer_seen(&mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 6)
-			path_relays(mesh, done.conn, data + 2, data[1]);
+			path_relays(&mesh->paths, done.conn, data + 2, data[1]);
 		else if (data[0] % 9 == 7)
 			done.conn->features.pings = done.conn->overlay_up =
 			    data[1] == 0;
 		else if (data[0] % 9 == 8)
 			now += data[1] * UINT64_C(10);
 		else if (data[1] > ENDPOINT_LEN)
-			mesh_overlay_checked(mesh, done.conn->id,
+			punch_checked(&mesh->paths, done.conn->id,
 			    ipaddr_from_ipv4(0x0a000002),
 			    endpoint_get(data + 2), data[2 + ENDPOINT_LEN],
 			    now);
-		punch_tick(mesh, done.conn, now);
+		punch_tick(&mesh->paths, done.conn, now);
 		mesh_tick(mesh, now);
 		/* Its keys expire, and it was never counted as open. */
 		if (done.conn == NULL)
 			break;
-		if (mesh->shortcuts.open > 1)
+		if (mesh->paths.shortcuts.open > 1)
 			abort();
 		/* What we offer to others must be allowed, too. */
-		for (size_t i = 0; i < mesh->offer.outer.count; i++)
+		for (size_t i = 0; i < mesh->paths.offer.outer.count; i++)
 			op_punch(NULL, 0, (struct ipaddr){0},
-			    mesh->offer.outer.at[i], 0, 0, now);
+			    mesh->paths.offer.outer.at[i], 0, 0, now);
 	}
 	mesh_free(mesh);
 	buffer_free(&done.kept);

@@ -36,7 +36,7 @@ engine_handle_peers(void *arg, struct imsg *imsg)
 	if (engine.mesh == NULL) /* not configured yet; the parent asks again */
 		return;
 	/* The parent needs a session with each peer, also with distant ones. */
-	reached = mesh_reach_all(engine.mesh, proc_now());
+	reached = shortcuts_reach_all(mesh_paths(engine.mesh), proc_now());
 	engine_tick();
 	if (!reached)
 		return;

@@ -84,7 +84,8 @@ tell(enum cause cause, uint64_t peer, uint32_t addr)
 	if (ranges.told[cause] == TOLD_MAX)
 		return;
 	ranges.told[cause]++;
-	mesh_print_nickname(engine.mesh, peer, nickname, sizeof(nickname));
+	path_print_nickname(
+	    mesh_paths(engine.mesh), peer, nickname, sizeof(nickname));
 	snprintf(host, sizeof(host), "%s(%s)", peername_format(peer, name),
 	    nickname);
 	ipv4_format(addr, text);

@@ -131,7 +131,7 @@ op_confirm(struct overlay *overlay, uint32_t conn, uint64_t now)
 	static const uint8_t body[] = {0, 1};
 	struct node *node = (void *)overlay;
 
-	if (mesh_connection(node->mesh, conn)->shortcut) {
+	if (connection_find(&node->mesh->connections, conn)->shortcut) {
 		mesh_overlay_send(
 		    node->mesh, conn, WIRE_DATAGRAM, NULL, 0, now);
 		return;
@@ -168,7 +168,8 @@ static void
 op_describe(struct overlay *overlay, uint32_t conn, struct ctl_connection *row)
 {
 	const struct node *node = (void *)overlay;
-	size_t to = mesh_connection(node->mesh, conn)->features.name -
+	size_t to =
+	    connection_find(&node->mesh->connections, conn)->features.name -
 	    node->meshes->nodes[0].conf.name;
 
 	strlcpy(row->overlay, "sleeve", sizeof(row->overlay));

@@ -78,7 +78,7 @@ competition_replace(struct mesh *mesh, struct connection *conn,
 		old->probed = now + CONNECTION_PROBE_MOVED;
 	if (connection_silent(old, now) ||
 	    (conn->features.uid == old->features.uid &&
-		neighbour_of(old)->stalled != 0)) {
+		path_of(old)->stalled != 0)) {
 		connection_end(old, CAUSE_NO_ANSWER, now);
 		return true;
 	}

@@ -48,51 +48,10 @@ static const struct connection_ops shortcut_ops = {
     .ended = shortcut_ended,
 };
 
-RB_GENERATE(connection_tree, connection, entry, connection_compare)
-RB_GENERATE(due_tree, connection, by_due, due_compare)
-RB_GENERATE(neighbour_tree, connection, by_peer, neighbour_compare)
-
-int
-connection_compare(const struct connection *a, const struct connection *b)
-{
-	return (a->id > b->id) - (a->id < b->id);
-}
-
-int
-due_compare(const struct connection *a, const struct connection *b)
-{
-	if (a->due != b->due)
-		return a->due < b->due ? -1 : 1;
-	return connection_compare(a, b);
-}
-
-int
-neighbour_compare(const struct connection *a, const struct connection *b)
-{
-	return (a->features.name > b->features.name) -
-	    (a->features.name < b->features.name);
-}
-
-struct connection *
-mesh_connection(const struct mesh *mesh, uint32_t id)
-{
-	struct connection *conn = RB_ROOT(&mesh->connections);
-
-	while (conn != NULL && conn->id != id)
-		conn = id < conn->id ? RB_LEFT(conn, entry)
-				     : RB_RIGHT(conn, entry);
-	return conn;
-}
-
 struct connection *
 mesh_connection_to(const struct mesh *mesh, uint64_t peer)
 {
-	struct connection *conn = RB_ROOT(&mesh->neighbours);
-
-	while (conn != NULL && conn->features.name != peer)
-		conn = peer < conn->features.name ? RB_LEFT(conn, by_peer)
-						  : RB_RIGHT(conn, by_peer);
-	return conn;
+	return connection_to(&mesh->neighbours, peer);
 }
 
 void
@@ -110,7 +69,7 @@ mesh_connection_changed(void *arg, struct connection *conn)
 struct connection *
 mesh_connection_touch(struct mesh *mesh, uint32_t id)
 {
-	struct connection *conn = mesh_connection(mesh, id);
+	struct connection *conn = connection_find(&mesh->connections, id);
 
 	if (conn != NULL)
 		mesh_connection_changed(mesh, conn);
@@ -129,7 +88,9 @@ mesh_connection_new(struct mesh *mesh, int fd, struct endpoint local,
 	}
 	do {
 		conn->id = ++mesh->last_id;
-	} while (conn->id == 0 || mesh_connection(mesh, conn->id) != NULL);
+	} while (conn->id == 0 ||
+	    connection_find(&mesh->connections, conn->id) != NULL);
+	path_of(conn)->paths = &mesh->paths;
 	conn->fd = fd;
 	conn->shortcut = fd == -1;
 	conn->ops = conn->shortcut ? &shortcut_ops : &connection_ops;
@@ -183,7 +144,7 @@ mesh_connection_delete(struct mesh *mesh, struct connection *conn)
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);
 	if (!conn->shortcut)
 		mesh->ops->watch(mesh->arg, conn->id, conn->fd, false, false);
-	free(neighbour_of(conn)->punch.survey);
+	free(path_of(conn)->punch.survey);
 	gossip_queue_free(conn);
 	connection_close(conn);
 	free(conn);
@@ -297,18 +258,18 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	case WIRE_DATAGRAM:
 		if (conn->version != WIRE_VERSION_NEW)
 			return true;
-		neighbour_of(conn)->carries = true;
+		path_of(conn)->carries = true;
 		mesh->ops->overlay_control(
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;
 	case WIRE_SEEN:
-		offer_seen(mesh, conn, body + 1, len - 1);
+		offer_seen(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_ADDRESSES:
-		offer_told(mesh, conn, body + 1, len - 1);
+		offer_told(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_RELAYS:
-		path_relays(mesh, conn, body + 1, len - 1);
+		path_relays(&mesh->paths, conn, body + 1, len - 1);
 		return true;
 	case WIRE_REVOKED:
 		if (conn->reauth.revoked < REAUTH_REVOKED_MAX) {
@@ -318,7 +279,7 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 		return true;
 	case WIRE_PUNCH:
 	case WIRE_CHOICE:
-		punch_message(mesh, conn, body, len, now);
+		punch_message(&mesh->paths, conn, body, len, now);
 		return true;
 	case WIRE_GOSSIP:
 	case WIRE_GOSSIP_UNICAST:

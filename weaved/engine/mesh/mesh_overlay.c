@@ -22,9 +22,9 @@ mesh_overlay_send(struct mesh *mesh, uint32_t conn, uint8_t tag,
 
 	if (found == NULL)
 		return;
-	if (datagram && now >= neighbour_of(found)->probe_due) {
-		neighbour_of(found)->probe_due = now + DATAGRAMS_PROBE;
-		neighbour_of(found)->punch.wanted = now;
+	if (datagram && now >= path_of(found)->probe_due) {
+		path_of(found)->probe_due = now + DATAGRAMS_PROBE;
+		path_of(found)->punch.wanted = now;
 		connection_probe(found, now);
 	}
 	if (datagram && connection_pending(found) > DATAGRAMS_WAITING)
@@ -71,7 +71,7 @@ mesh_overlay_silent(
 	found->reached = 0;
 	connection_probe(found, now);
 	if (found->shortcut)
-		path_doubt(mesh, found->features.name, now);
+		path_doubt(&mesh->paths, found->features.name, now);
 	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
 }
 

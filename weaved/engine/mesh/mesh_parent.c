@@ -70,7 +70,7 @@ request(struct mesh *mesh, struct connection *conn, uint64_t now)
 void
 mesh_reauth(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
-	struct connection *found = mesh_connection(mesh, conn);
+	struct connection *found = connection_find(&mesh->connections, conn);
 
 	if (found != NULL)
 		request(mesh, found, now);
@@ -101,7 +101,7 @@ hear_dialling(
 {
 	const struct imsg_resolved *found = &heard->resolved;
 
-	mesh->dial_news = mesh->urgent = true;
+	mesh_wake(mesh);
 	switch (type) {
 	case IMSG_TARGET_ADD:
 		if (dialer_target_add(mesh->dialer, heard->target.target,
@@ -112,7 +112,7 @@ hear_dialling(
 		break;
 	case IMSG_TARGET_REMOVE:
 		dialer_target_remove(mesh->dialer, heard->target_id.target);
-		failovers_cancel(mesh);
+		failovers_cancel(&mesh->paths);
 		break;
 	case IMSG_RESOLVED:
 		dialer_resolved(mesh->dialer, found->target, found->addrs,
@@ -208,9 +208,9 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 			mesh_address_lost(mesh, heard->address.addr, now);
 		break;
 	case IMSG_UPLINKS:
-		mesh->offer.uplinks = heard->uplinks;
-		mesh->offer.stale = mesh->urgent = true;
-		failover_alarm(mesh, now);
+		mesh->paths.offer.uplinks = heard->uplinks;
+		mesh->paths.offer.stale = mesh->urgent = true;
+		failover_alarm(&mesh->paths, now);
 		break;
 	case IMSG_PASSWORDS:
 		mesh->passwords = heard->passwords;

@@ -71,10 +71,11 @@ state_of(const struct connection *conn, uint64_t now)
 static bool
 is_needless(const struct mesh *mesh, const struct dialer_row *row)
 {
-	const struct shortcut *shortcut = shortcut_find(mesh, row->expected);
+	const struct shortcut *shortcut =
+	    shortcut_find(&mesh->paths, row->expected);
 
 	return !row->targeted && shortcut != NULL && shortcut->conn != NULL &&
-	    neighbour_of(shortcut->conn)->punch.state == PUNCH_DIRECT;
+	    path_of(shortcut->conn)->punch.state == PUNCH_DIRECT;
 }
 
 static void
@@ -297,9 +298,10 @@ show_paths(const struct show *show)
 	     peer = topology_next(peer)) {
 		if (peer->name == show->mesh->conf.name)
 			continue;
-		path_describe(show->mesh, peer->name, &row);
+		path_describe(&show->mesh->paths, peer->name, &row);
 		show->emit(show->arg, CTL_PATH, &row, sizeof(row));
-		if (path_describe_trip(show->mesh, &row, &trip, show->now))
+		if (path_describe_trip(
+			&show->mesh->paths, &row, &trip, show->now))
 			show->emit(show->arg, CTL_TRIP, &trip, sizeof(trip));
 	}
 }
@@ -536,7 +538,7 @@ show_by_tcp(const struct show *show)
 	RB_FOREACH(conn, neighbour_tree, &tree) {
 		if (!conn->by_tcp || n == WARNINGS_MAX)
 			continue;
-		path_describe(show->mesh, conn->features.name, &path);
+		path_describe(&show->mesh->paths, conn->features.name, &path);
 		if (path.kind != CTL_PATH_TCP)
 			continue;
 		reason_set_detail(&warning, CAUSE_BY_TCP, "%s(%s)\t%u",
@@ -561,7 +563,7 @@ show_blocked(const struct show *show)
 	     peer = topology_next(peer)) {
 		if (peer->name == show->mesh->conf.name)
 			continue;
-		path_describe(show->mesh, peer->name, &path);
+		path_describe(&show->mesh->paths, peer->name, &path);
 		if (path.kind != CTL_PATH_BLOCKED ||
 		    path.cause == CAUSE_PATH_UNUSED)
 			continue;

@@ -46,15 +46,15 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	mark_due(mesh, now);
 	mesh->urgent = false;
 	mesh->ticking = true;
-	next = offer_tick(mesh, now);
+	next = offer_tick(&mesh->paths, now);
 	next = earlier(next, tick_connections(mesh, now));
-	next = earlier(next, failovers_tick(mesh, now));
+	next = earlier(next, failovers_tick(&mesh->paths, now));
 	next = earlier(next, tick_collect(mesh, now));
 	next = earlier(next, tick_routes(mesh, now));
 	next = earlier(next, tick_update(mesh, now));
 	next = earlier(next, gossip_tick(mesh, now));
 	next = earlier(next, tick_dialer(mesh, now));
-	next = earlier(next, shortcuts_tick(mesh, now));
+	next = earlier(next, shortcuts_tick(&mesh->paths, now));
 	mesh_write_output(mesh, now);
 	mesh->ticking = false;
 	mesh->next = next;
@@ -83,9 +83,9 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	uint64_t due = UINT64_MAX;
 
 	if (conn->state == CONNECTION_UP)
-		due = earlier(failover_watch(mesh, conn, now),
-		    punch_tick(mesh, conn, now));
-	due = earlier(due, path_tick(mesh, conn, now));
+		due = earlier(failover_watch(&mesh->paths, conn, now),
+		    punch_tick(&mesh->paths, conn, now));
+	due = earlier(due, path_tick(&mesh->paths, conn, now));
 	if ((conn->overlay_up || conn->by_tcp) && !conn->established)
 		neighbour_established(mesh, conn, now);
 	/* The overlay never suspects a UDP path that has not worked yet. */
@@ -101,7 +101,7 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 static void
 tick_connection(struct mesh *mesh, struct connection *conn, uint64_t now)
 {
-	uint64_t due = conn->shortcut ? shortcut_tick(mesh, conn, now)
+	uint64_t due = conn->shortcut ? shortcut_tick(&mesh->paths, conn, now)
 				      : tick_neighbour(mesh, conn, now);
 
 	due = earlier(due, connection_tick(conn, now));
@@ -152,7 +152,7 @@ mesh_forget_peers(struct mesh *mesh, const uint64_t *peers, size_t n)
 	if (n > 0)
 		mesh->ops->overlay_peers_gone(mesh->overlay, peers, n);
 	for (size_t i = 0; i < n; i++)
-		shortcut_forget(mesh, peers[i]);
+		shortcut_forget(&mesh->paths, peers[i]);
 	for (size_t i = 0; i < n && mesh->gossip.local.local; i++)
 		mesh->gossip.ops->peer_gone(mesh->gossip.arg, peers[i]);
 }
@@ -189,11 +189,11 @@ tick_routes(struct mesh *mesh, uint64_t now)
 	mesh->routes_due = 0;
 	mesh->routes_last = now;
 	routes_compute(mesh->routes, mesh->topology);
-	routes_prefer_near(mesh->routes, path_distance, mesh);
+	routes_prefer_near(mesh->routes, path_distance, &mesh->paths);
 	mesh->routes_version++;
-	mesh->offer.stale = mesh->urgent = true;
+	mesh->paths.offer.stale = mesh->urgent = true;
 	gossip_routed(mesh);
-	shortcuts_routed(mesh);
+	shortcuts_routed(&mesh->paths);
 	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
 		neighbour_heed(mesh, conn, now);
 		if (path_lacks_udp(conn))
@@ -230,7 +230,7 @@ list_held(const struct mesh *mesh, size_t *count)
 	RB_FOREACH(conn, connection_tree, &tree) {
 		/* A stalled peer may be reachable at other addresses. */
 		if (!connection_live(conn) || conn->shortcut ||
-		    neighbour_of(conn)->stalled != 0)
+		    path_of(conn)->stalled != 0)
 			continue;
 		held[*count].remote = conn->remote;
 		held[*count].outbound = conn->outbound;

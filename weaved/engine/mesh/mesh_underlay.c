@@ -15,9 +15,9 @@ mesh_address_lost(struct mesh *mesh, struct ipaddr addr, uint64_t now)
 		    !ipaddr_equal(conn->local.addr, addr))
 			continue;
 		if (conn->added)
-			failover_begin(mesh, conn, now);
+			failover_begin(&mesh->paths, conn, now);
 		connection_end_reason(conn, &reason, now);
-		mesh->dial_news = mesh->urgent = true;
+		mesh_wake(mesh);
 	}
 }
 
@@ -30,7 +30,7 @@ mesh_own_packet(struct mesh *mesh, bool tcp, struct endpoint from,
     struct endpoint to, uint64_t now)
 {
 	struct connection *conn;
-	bool own = !tcp && offer_has(&mesh->offer.own, from.addr);
+	bool own = !tcp && offer_has(&mesh->paths.offer.own, from.addr);
 
 	RB_FOREACH(conn, connection_tree, &mesh->connections) {
 		own |= !tcp && ipaddr_equal(conn->local.addr, from.addr);

@@ -45,10 +45,11 @@ struct overlay_conf {
 	struct twins twins;
 	bool ranged; /* see overlay_set_ranges(); needs sealed_only */
 	uint8_t host_key[CTL_HOST_KEY]; /* this host's public key */
+	struct paths *paths; /* for the functions of overlay_ops that take it */
 };
 
 /*
- * The first argument of each function is the mesh given to overlay_new(). Any
+ * The argument "mesh" of the functions is the one given to overlay_new(). Any
  * lane may call them, and holds the lock for all except give_way().
  */
 struct overlay_ops {
@@ -84,16 +85,16 @@ struct overlay_ops {
 	/* See mesh_own_packet(). May be NULL. */
 	bool (*own_packet)(struct mesh *mesh, bool tcp, struct endpoint from,
 	    struct endpoint to, uint64_t now);
-	/* See mesh_overlay_want(), which may be NULL, and _may_answer(). */
-	void (*want)(struct mesh *mesh, uint64_t peer, uint64_t now);
+	/* See paths_want(), which may be NULL, and punch_may_answer(). */
+	void (*want)(struct paths *paths, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
-	    const struct mesh *mesh, uint64_t peer, struct endpoint from);
-	/* See mesh_relay(). May be NULL. */
-	uint64_t (*relay)(struct mesh *mesh, uint64_t peer, uint64_t after);
-	/* See mesh_overlay_checked() and _refused(). Both may be NULL. */
-	void (*checked)(struct mesh *mesh, uint32_t conn, struct ipaddr local,
+	    const struct paths *paths, uint64_t peer, struct endpoint from);
+	/* See paths_relay(). May be NULL. */
+	uint64_t (*relay)(struct paths *paths, uint64_t peer, uint64_t after);
+	/* See punch_checked() and punch_refused(). Both may be NULL. */
+	void (*checked)(struct paths *paths, uint32_t conn, struct ipaddr local,
 	    struct endpoint from, uint8_t number, uint64_t now);
-	void (*refused)(struct mesh *mesh, struct endpoint to, uint64_t now);
+	void (*refused)(struct paths *paths, struct endpoint to, uint64_t now);
 	/* See clock_us(). If it is NULL, round trips are whole ms. */
 	uint64_t (*clock)(clockid_t clock);
 	/* See mesh_trusts(). */

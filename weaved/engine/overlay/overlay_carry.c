@@ -125,7 +125,8 @@ find_relay(struct overlay_conn *conn, struct estimates *ways, uint64_t now)
 	    !estimate_rivals(&ways->direct, &ways->carried, false) &&
 	    carrier_of(conn) != conn)
 		return;
-	next = overlay->ops->relay(overlay->mesh, conn->peer, conn->relay);
+	next =
+	    overlay->ops->relay(overlay->conf.paths, conn->peer, conn->relay);
 	if (next == conn->relay)
 		return;
 	conn->relay = next;
@@ -185,7 +186,7 @@ note_use(struct overlay_conn *conn, uint64_t now)
 	if (now < conn->want_due || conn->overlay->ops->want == NULL)
 		return;
 	conn->want_due = now + WANT_PAUSE;
-	conn->overlay->ops->want(conn->overlay->mesh, conn->peer, now);
+	conn->overlay->ops->want(conn->overlay->conf.paths, conn->peer, now);
 	compare_ways(conn, now);
 }
 
@@ -211,7 +212,7 @@ carry_choose(struct overlay_conn *hop, const struct frame *frame, uint64_t now)
 		return hop;
 	conn = overlay_conn_of_peer(overlay, frame->last);
 	if (conn == NULL && overlay->ops->want != NULL)
-		overlay->ops->want(overlay->mesh, frame->last, now);
+		overlay->ops->want(overlay->conf.paths, frame->last, now);
 	/* An ARP request to the owner of an address is still a broadcast. */
 	if (!may_seal(conn))
 		return overlay->conf.sealed_only &&
@@ -296,7 +297,7 @@ carry_receive_frame(
 
 	/* The peer has a shortcut that we have lost; a new one replaces it. */
 	if (conn == NULL && overlay->ops->want != NULL)
-		overlay->ops->want(overlay->mesh, frame->first, now);
+		overlay->ops->want(overlay->conf.paths, frame->first, now);
 	if (conn == NULL || !conn->has_key || overlay->unsealing) {
 		overlay_drop(overlay, DROP_UNKNOWN_NAME);
 		return;

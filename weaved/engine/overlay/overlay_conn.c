@@ -465,7 +465,7 @@ on_may_answer(void *arg, struct endpoint from)
 	struct overlay_conn *conn = arg;
 
 	return conn->overlay->ops->may_answer(
-	    conn->overlay->mesh, conn->peer, from);
+	    conn->overlay->conf.paths, conn->peer, from);
 }
 
 static void
@@ -476,7 +476,7 @@ on_checked(void *arg, struct ipaddr to, struct endpoint from, uint8_t number,
 
 	if (conn->overlay->ops->checked != NULL)
 		conn->overlay->ops->checked(
-		    conn->overlay->mesh, conn->id, to, from, number, now);
+		    conn->overlay->conf.paths, conn->id, to, from, number, now);
 }
 
 static void

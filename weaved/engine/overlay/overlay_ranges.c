@@ -276,7 +276,7 @@ ranged_send(void *arg, struct frame *frame, uint64_t now)
 		overlay_drop(overlay, DROP_LOCAL_LOCAL);
 	else if ((conn = overlay_conn_of_peer(overlay, peer)) == NULL) {
 		if (overlay->ops->want != NULL)
-			overlay->ops->want(overlay->mesh, peer, now);
+			overlay->ops->want(overlay->conf.paths, peer, now);
 		overlay_drop(overlay, DROP_NO_CONNECTION);
 	} else if (range == NULL || range_is_of(range, peer, conn->holder.key))
 		send_to(conn, frame, now);

@@ -184,7 +184,8 @@ overlay_read_errors(
 	for (int i = 0; i < ERRORS_BATCH && udp_receive_error(fd, &error);
 	     i++) {
 		if (error.refused && overlay->ops->refused != NULL)
-			overlay->ops->refused(overlay->mesh, error.to, now);
+			overlay->ops->refused(
+			    overlay->conf.paths, error.to, now);
 		if (error.path_mtu == 0 || !ipaddr_is_set(error.to.addr))
 			continue;
 		socket_path_mtu(overlay, error, now);

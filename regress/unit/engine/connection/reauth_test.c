@@ -596,8 +596,9 @@ TEST(overdue)
 TEST(left_out)
 {
 	connect_pair(REKEY_INTERVAL);
-	reauth_init(&mesh_connection(net.nodes[0].mesh, CONN)->reauth, true,
-	    UINT32_MAX, net.now);
+	reauth_init(
+	    &connection_find(&net.nodes[0].mesh->connections, CONN)->reauth,
+	    true, UINT32_MAX, net.now);
 	meshes_run(&net, REAUTH_INTERVAL + REAUTH_OVERDUE - 2000);
 	ATF_CHECK_EQ(0, net.nodes[1].stopped);
 	meshes_run(&net, 2000);

@@ -34,17 +34,17 @@ TEST(probes)
 	struct mesh *mesh = net.nodes[0].mesh;
 
 	for (int i = 0; i < 5; i++) {
-		mesh_overlay_want(mesh, conn->features.name, net.now);
+		paths_want(&mesh->paths, conn->features.name, net.now);
 		mesh_overlay_send(mesh, conn->id, WIRE_DATAGRAM, datagram,
 		    sizeof(datagram), net.now);
 		ATF_CHECK(conn->probed != 0);
 		meshes_run(&net, 1000);
 	}
 	/* While frames go by UDP, a rare probe is enough. */
-	mesh_overlay_want(mesh, conn->features.name, net.now);
+	paths_want(&mesh->paths, conn->features.name, net.now);
 	ATF_CHECK_EQ(0, conn->probed);
 	meshes_run(&net, 6000);
-	mesh_overlay_want(mesh, conn->features.name, net.now);
+	paths_want(&mesh->paths, conn->features.name, net.now);
 	ATF_CHECK(conn->probed != 0);
 	meshes_free(&net);
 }

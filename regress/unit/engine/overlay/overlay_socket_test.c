@@ -314,7 +314,7 @@ OVERLAY_TEST(heartbeat_overtakes, "data that waits delays no heartbeat")
 static unsigned refusals;
 
 static void
-on_refused(struct mesh *mesh, struct endpoint to, uint64_t now)
+on_refused(struct paths *paths, struct endpoint to, uint64_t now)
 {
 	refusals++;
 }

@@ -14,7 +14,7 @@
 static struct overlay *overlay;
 
 static void
-want(struct mesh *mesh, uint64_t peer, uint64_t now)
+want(struct paths *paths, uint64_t peer, uint64_t now)
 {
 }
 

@@ -134,8 +134,9 @@ add(struct mesh *mesh, const struct topology_conn *conn, uint32_t wait)
 	struct endpoint at;
 
 	if (mesh->nfound == DIALER_ADDRS_MAX ||
-	    !endpoint_parse(conn->addr, &at) || mesh_is_twin(mesh, at.addr) ||
-	    failover_avoids(mesh, conn->peer, at.addr))
+	    !endpoint_parse(conn->addr, &at) ||
+	    ipnet_any_contains(&mesh->paths.pods[1], 1, at.addr) ||
+	    failover_avoids(&mesh->paths, conn->peer, at.addr))
 		return;
 	if (!conn->outbound || at.port == 0)
 		at.port = mesh->conf.port;

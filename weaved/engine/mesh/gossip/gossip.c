@@ -531,7 +531,7 @@ gossip_unicast(struct mesh *mesh, const char *channel, uint64_t peer,
 	struct gob_encoder enc;
 	bool ok;
 
-	if ((conn = path_messenger(mesh, peer, NULL)) == NULL)
+	if ((conn = path_messenger(&mesh->paths, peer, NULL)) == NULL)
 		return false;
 	strlcpy(env.channel, channel, sizeof(env.channel));
 	ok = envelope_encode(&enc, &env);
@@ -692,7 +692,8 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
     struct envelope *env, const uint8_t *body, size_t len, uint64_t now)
 {
 	const struct gossip *gossip = &mesh->gossip;
-	struct connection *next = path_messenger(mesh, env->destination, conn);
+	struct connection *next =
+	    path_messenger(&mesh->paths, env->destination, conn);
 	const char *why = "this host has no route to that peer";
 	char name[PEERNAME_STRLEN];
 	uint32_t suppressed;
@@ -705,8 +706,8 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 		why = "malformed";
 	} else if (env->destination == mesh->conf.name) {
 		if (strcmp(env->channel, SHORTCUT_CHANNEL) == 0)
-			shortcut_receive(
-			    mesh, env->source, env->data, env->len, now);
+			shortcut_receive(&mesh->paths, env->source, env->data,
+			    env->len, now);
 		else if (strcmp(env->channel, FLOWS_CHANNEL) == 0)
 			mesh_flows_receive(
 			    mesh, env->source, env->data, env->len);

@@ -153,7 +153,7 @@ gossip_news_tick(struct mesh *mesh, uint64_t now)
 	if (TAILQ_EMPTY(&mesh->ahead))
 		return UINT64_MAX;
 	if (now < gossip->ask_again &&
-	    mesh_connection(mesh, gossip->asked) != NULL)
+	    connection_find(&mesh->connections, gossip->asked) != NULL)
 		return gossip->ask_again;
 	while ((conn = TAILQ_FIRST(&mesh->ahead)) != NULL) {
 		TAILQ_REMOVE(&mesh->ahead, conn, ahead);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "common/pace.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /* All times are in ms. */
 #define STALL 600 /* an unanswered probe of this age shows a dead path */
@@ -71,48 +71,48 @@ struct failover {
 	uint32_t conn; /* the connection that we made last */
 };
 
-static void failover_free(struct mesh *, struct failover *);
-static bool is_relayed(const struct mesh *, uint64_t);
-static bool is_over(const struct mesh *, const struct failover *, uint64_t);
-static bool is_shaking(const struct mesh *, const struct failover *);
+static void failover_free(struct paths *, struct failover *);
+static bool is_relayed(const struct paths *, uint64_t);
+static bool is_over(const struct paths *, const struct failover *, uint64_t);
+static bool is_shaking(const struct paths *, const struct failover *);
 static bool is_only_late(
-    const struct mesh *, const struct connection *, uint64_t);
+    const struct paths *, const struct connection *, uint64_t);
 static void begin_round(struct failover *, uint64_t);
-static bool must_end(const struct mesh *, struct connection *, uint64_t);
+static bool must_end(const struct paths *, struct connection *, uint64_t);
 static bool is_alternative(
     const struct addresses *, struct ipaddr, struct ipaddr);
 static bool next_pair(
-    const struct mesh *, struct failover *, struct imsg_dial *, uint64_t);
-static void dial_next(struct mesh *, struct failover *, uint64_t);
+    const struct paths *, struct failover *, struct imsg_dial *, uint64_t);
+static void dial_next(struct paths *, struct failover *, uint64_t);
 
 static void
-failover_free(struct mesh *mesh, struct failover *failover)
+failover_free(struct paths *paths, struct failover *failover)
 {
-	TAILQ_REMOVE(&mesh->failovers.list, failover, entry);
+	TAILQ_REMOVE(&paths->failovers.list, failover, entry);
 	free(failover);
 }
 
 void
-failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
+failover_begin(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct addresses *told = &neighbour_of(conn)->addresses;
+	const struct addresses *told = &path_of(conn)->addresses;
 	struct failover *failover, *oldest = NULL;
 	size_t count = 0;
 
-	TAILQ_FOREACH(failover, &mesh->failovers.list, entry) {
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry) {
 		if (failover->peer == conn->features.name)
 			return;
 		if (count++ == 0 || failover->began < oldest->began)
 			oldest = failover;
 	}
 	if (count == FAILOVERS_MAX)
-		failover_free(mesh, oldest);
+		failover_free(paths, oldest);
 	if ((failover = calloc(1, sizeof(*failover))) == NULL)
 		return;
-	failover->id = ++mesh->failovers.last_id % FAILOVER_IDS;
+	failover->id = ++paths->failovers.last_id % FAILOVER_IDS;
 	failover->peer = conn->features.name;
 	failover->began = now;
-	offer_add(&failover->to, 1, neighbour_dial_address(mesh, conn));
+	offer_add(&failover->to, 1, path_dial_address(paths, conn));
 	/*
 	 * A peer that has dialled us through its NAT will dial again, so we
 	 * dial it rarely.
@@ -125,40 +125,40 @@ failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 		offer_add(&failover->to, ADDRESSES_MAX, told->at[i]);
 		if (failover->to.count == n ||
-		    !offer_is_doubtful(mesh, conn, told->at[i]))
+		    !offer_is_doubtful(paths, conn, told->at[i]))
 			continue;
 		failover->pause[n] = PAUSE_DOUBTFUL;
-		if (offer_is_hidden(mesh, conn, told->at[i]))
+		if (offer_is_hidden(paths, conn, told->at[i]))
 			failover->later[n] = UINT64_MAX;
 	}
-	TAILQ_INSERT_HEAD(&mesh->failovers.list, failover, entry);
-	mesh->urgent = true;
+	TAILQ_INSERT_HEAD(&paths->failovers.list, failover, entry);
+	paths->calls->wake(paths->mesh);
 }
 
 /* Probes all neighbours, because idle connections would notice a fault late. */
 void
-failover_alarm(struct mesh *mesh, uint64_t now)
+failover_alarm(struct paths *paths, uint64_t now)
 {
 	struct connection *conn;
 	struct failover *failover;
 
 	if (!pace_take(
-		&mesh->failovers.alarm_paid, ALARM_PAUSE, ALARM_PAUSE, now))
+		&paths->failovers.alarm_paid, ALARM_PAUSE, ALARM_PAUSE, now))
 		return;
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours) {
 		connection_probe(conn, now);
-		mesh_connection_changed(mesh, conn);
+		paths->calls->changed(paths->mesh, conn);
 	}
-	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		failover->due = now;
-	dialer_hurry(mesh->dialer, now);
-	mesh->dial_news = mesh->urgent = true;
+	dialer_hurry(paths->dialer, now);
+	paths->calls->wake(paths->mesh);
 }
 
 static bool
-is_relayed(const struct mesh *mesh, uint64_t peer)
+is_relayed(const struct paths *paths, uint64_t peer)
 {
-	uint64_t hop = mesh_next_hop(mesh, peer);
+	uint64_t hop = paths->calls->next_hop(paths->mesh, peer);
 
 	return hop != PEERNAME_UNKNOWN && hop != peer;
 }
@@ -169,52 +169,53 @@ is_relayed(const struct mesh *mesh, uint64_t peer)
  * of UDP would take the connection out of the routes.
  */
 static bool
-must_end(const struct mesh *mesh, struct connection *conn, uint64_t now)
+must_end(const struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct neighbour *peer = neighbour_of(conn);
+	const struct path *peer = path_of(conn);
 
 	if (!peer->carries)
 		return false;
-	return topology_conn_find(conn->record_of, mesh->conf.name) == NULL ||
+	return topology_conn_find(conn->record_of, paths->conf->name) == NULL ||
 	    (conn->by_tcp && connection_silent(conn, now)) ||
 	    (peer->tells && now >= peer->stalled + STALL_MAX &&
-		is_relayed(mesh, conn->features.name));
+		is_relayed(paths, conn->features.name));
 }
 
 /* Returns true if the link loses or delays packets, but is not dead. */
 static bool
 is_only_late(
-    const struct mesh *mesh, const struct connection *conn, uint64_t now)
+    const struct paths *paths, const struct connection *conn, uint64_t now)
 {
 	struct estimates path;
 
-	return path_measure(mesh, conn, &path, now) && path.lively &&
+	return path_measure(paths, conn, &path, now) && path.lively &&
 	    ipaddr_equal(path.local, conn->local.addr) &&
 	    ipaddr_equal(path.remote.addr, conn->remote.addr) &&
 	    now + CONNECTION_PROBE < conn->probed + STALL_LOSSY;
 }
 
 uint64_t
-failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
+failover_watch(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct neighbour *peer = neighbour_of(conn);
+	struct path *peer = path_of(conn);
 	bool stalled;
 
 	if (conn->probed != 0 && peer->stalled == 0 &&
 	    now + CONNECTION_PROBE < conn->probed + STALL)
 		return conn->probed + STALL - CONNECTION_PROBE;
 	stalled = conn->probed != 0 && connection_repeats(conn) &&
-	    !is_only_late(mesh, conn, now);
-	mesh->dial_news |= stalled != (peer->stalled != 0);
+	    !is_only_late(paths, conn, now);
+	if (stalled != (peer->stalled != 0))
+		paths->calls->wake(paths->mesh);
 	if (!stalled) {
 		peer->stalled = 0;
 	} else if (peer->stalled == 0) {
 		peer->stalled = now;
-		mesh->ops->overlay_test(mesh->overlay, conn->id, now);
-		failover_begin(mesh, conn, now);
-		failover_alarm(mesh, now);
-		competition_changed(mesh);
-	} else if (must_end(mesh, conn, now))
+		paths->ops->overlay_test(paths->overlay, conn->id, now);
+		failover_begin(paths, conn, now);
+		failover_alarm(paths, now);
+		paths->calls->stalled(paths->mesh);
+	} else if (must_end(paths, conn, now))
 		connection_doom(conn, CAUSE_SILENT);
 	if (conn->probed == 0)
 		return UINT64_MAX;
@@ -222,19 +223,22 @@ failover_watch(struct mesh *mesh, struct connection *conn, uint64_t now)
 }
 
 static bool
-is_over(const struct mesh *mesh, const struct failover *failover, uint64_t now)
+is_over(
+    const struct paths *paths, const struct failover *failover, uint64_t now)
 {
-	struct connection *conn = mesh_connection_to(mesh, failover->peer);
+	struct connection *conn =
+	    connection_to(paths->neighbours, failover->peer);
 
 	if (conn != NULL)
-		return neighbour_of(conn)->stalled == 0;
-	return now >= failover->began + LIFE && mesh->nneighbours > 0;
+		return path_of(conn)->stalled == 0;
+	return now >= failover->began + LIFE && !RB_EMPTY(paths->neighbours);
 }
 
 static bool
-is_shaking(const struct mesh *mesh, const struct failover *failover)
+is_shaking(const struct paths *paths, const struct failover *failover)
 {
-	const struct connection *conn = mesh_connection(mesh, failover->conn);
+	const struct connection *conn =
+	    connection_find(paths->connections, failover->conn);
 
 	return conn != NULL && connection_shaking(conn);
 }
@@ -272,10 +276,10 @@ begin_round(struct failover *failover, uint64_t now)
  * reload may have forbidden them.
  */
 static bool
-next_pair(const struct mesh *mesh, struct failover *failover,
+next_pair(const struct paths *paths, struct failover *failover,
     struct imsg_dial *dial, uint64_t now)
 {
-	const struct addresses *own = &mesh->offer.own;
+	const struct addresses *own = &paths->offer.own;
 	size_t from, to;
 
 	if (failover->next == 0)
@@ -288,7 +292,7 @@ next_pair(const struct mesh *mesh, struct failover *failover,
 		if (from > 0)
 			dial->from = own->at[from - 1].addr;
 		if ((failover->round >> to & 1) != 0 &&
-		    (to == 0 || offer_allows(mesh, dial->to)) &&
+		    (to == 0 || offer_allows(paths, dial->to)) &&
 		    pace_wait(failover->paid[to], HANDSHAKE_CREDIT, now) == 0 &&
 		    (from == 0 ||
 			is_alternative(own, dial->from, dial->to.addr)))
@@ -299,18 +303,19 @@ next_pair(const struct mesh *mesh, struct failover *failover,
 }
 
 static void
-dial_next(struct mesh *mesh, struct failover *failover, uint64_t now)
+dial_next(struct paths *paths, struct failover *failover, uint64_t now)
 {
 	struct imsg_dial dial;
 
 	failover->due = now + STAGGER;
-	if (is_shaking(mesh, failover))
+	if (is_shaking(paths, failover))
 		return;
-	if (next_pair(mesh, failover, &dial, now)) {
-		mesh->failovers.dialling++;
-		pace_spend(&mesh->failovers.paid, DIAL_PAUSE, now);
-		MESH_TELL(mesh, IMSG_DIAL, dial);
-	} else if (is_relayed(mesh, failover->peer) &&
+	if (next_pair(paths, failover, &dial, now)) {
+		paths->failovers.dialling++;
+		pace_spend(&paths->failovers.paid, DIAL_PAUSE, now);
+		paths->ops->services.tell(
+		    paths->arg, TO_PARENT(IMSG_DIAL, dial));
+	} else if (is_relayed(paths, failover->peer) &&
 	    now >= failover->began + STALL_MAX)
 		failover->due = now + PAUSE_RELAYED;
 	else
@@ -319,22 +324,22 @@ dial_next(struct mesh *mesh, struct failover *failover, uint64_t now)
 }
 
 uint64_t
-failovers_tick(struct mesh *mesh, uint64_t now)
+failovers_tick(struct paths *paths, uint64_t now)
 {
-	struct failovers *all = &mesh->failovers;
+	struct failovers *all = &paths->failovers;
 	struct failover *failover, *next;
 	uint64_t due = UINT64_MAX;
 
 	for (failover = TAILQ_FIRST(&all->list); failover != NULL;
 	     failover = next) {
 		next = TAILQ_NEXT(failover, entry);
-		if (is_over(mesh, failover, now)) {
-			failover_free(mesh, failover);
+		if (is_over(paths, failover, now)) {
+			failover_free(paths, failover);
 			continue;
 		}
 		if (failover->due <= now && all->dialling < DIALS_MAX &&
 		    pace_wait(all->paid, DIALS_MAX * DIAL_PAUSE, now) == 0) {
-			dial_next(mesh, failover, now);
+			dial_next(paths, failover, now);
 			TAILQ_REMOVE(&all->list, failover, entry);
 			TAILQ_INSERT_TAIL(&all->list, failover, entry);
 		}
@@ -345,7 +350,7 @@ failovers_tick(struct mesh *mesh, uint64_t now)
 }
 
 bool
-failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
+failover_dialled(struct paths *paths, uint32_t dial, int fd,
     struct endpoint local, uint64_t now)
 {
 	size_t to = dial % ADDRESSES_MAX;
@@ -354,27 +359,27 @@ failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
 
 	if (dial < DIALER_IDS)
 		return false;
-	mesh->failovers.dialling--;
+	paths->failovers.dialling--;
 	if (fd == -1)
 		return true;
-	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		if (failover->id == (dial - DIALER_IDS) / ADDRESSES_MAX)
 			break;
 	/* While a new address is tentative, the source is link-local. */
-	if (failover == NULL || is_shaking(mesh, failover) ||
+	if (failover == NULL || is_shaking(paths, failover) ||
 	    (!ipaddr_is_dialable(local.addr) &&
 		ipaddr_is_dialable(failover->to.at[to].addr)) ||
-	    is_over(mesh, failover, now)) {
+	    is_over(paths, failover, now)) {
 		close(fd);
 		return true;
 	}
-	conn = mesh_connection_new(
-	    mesh, fd, local, failover->to.at[to], true, now);
+	conn = paths->calls->open(
+	    paths->mesh, fd, local, failover->to.at[to], true, now);
 	if (conn == NULL)
 		return true;
 	failover->conn = conn->id;
 	pace_spend(&failover->paid[to], HANDSHAKE_PAUSE, now);
-	neighbour_of(conn)->successor = failover->peer;
+	path_of(conn)->successor = failover->peer;
 	connection_start(conn, now);
 	return true;
 }
@@ -386,11 +391,11 @@ failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
  * replace the dead one.
  */
 void
-failover_met(struct mesh *mesh, const struct connection *conn)
+failover_met(struct paths *paths, const struct connection *conn)
 {
 	struct failover *failover;
 
-	TAILQ_FOREACH(failover, &mesh->failovers.list, entry) {
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry) {
 		if (failover->conn != conn->id ||
 		    failover->peer != conn->features.name)
 			continue;
@@ -401,11 +406,11 @@ failover_met(struct mesh *mesh, const struct connection *conn)
 }
 
 bool
-failover_avoids(const struct mesh *mesh, uint64_t peer, struct ipaddr addr)
+failover_avoids(const struct paths *paths, uint64_t peer, struct ipaddr addr)
 {
 	const struct failover *failover;
 
-	TAILQ_FOREACH(failover, &mesh->failovers.list, entry)
+	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		for (size_t i = 0;
 		     failover->peer == peer && i < failover->to.count; i++)
 			if (failover->later[i] == UINT64_MAX &&
@@ -416,15 +421,15 @@ failover_avoids(const struct mesh *mesh, uint64_t peer, struct ipaddr addr)
 
 /* mesh_free() calls this after it has deleted all connections. */
 void
-failovers_cancel(struct mesh *mesh)
+failovers_cancel(struct paths *paths)
 {
 	struct failover *failover, *next;
 
-	for (failover = TAILQ_FIRST(&mesh->failovers.list); failover != NULL;
+	for (failover = TAILQ_FIRST(&paths->failovers.list); failover != NULL;
 	     failover = next) {
 		next = TAILQ_NEXT(failover, entry);
-		if (RB_EMPTY(&mesh->connections) ||
-		    mesh_connection_to(mesh, failover->peer) == NULL)
-			failover_free(mesh, failover);
+		if (RB_EMPTY(paths->connections) ||
+		    connection_to(paths->neighbours, failover->peer) == NULL)
+			failover_free(paths, failover);
 	}
 }

@@ -3,20 +3,20 @@
  * because it used that address before any fault. If that was the address of the
  * default route, the home follows the default route.
  */
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
-static struct ipaddr usual_address(const struct mesh *, struct ipaddr);
-static struct ipaddr address_of(const struct mesh *, const struct home *);
-static bool recall(struct mesh *, struct connection *, struct ipaddr);
+static struct ipaddr usual_address(const struct paths *, struct ipaddr);
+static struct ipaddr address_of(const struct paths *, const struct home *);
+static bool recall(struct paths *, struct connection *, struct ipaddr);
 
 /*
  * Returns the default route's source address in the family of "like", or "like"
  * itself if there is none.
  */
 static struct ipaddr
-usual_address(const struct mesh *mesh, struct ipaddr like)
+usual_address(const struct paths *paths, struct ipaddr like)
 {
-	const struct ipaddr *addrs = mesh->offer.uplinks.addrs;
+	const struct ipaddr *addrs = paths->offer.uplinks.addrs;
 
 	for (size_t i = 0; i < UPLINKS_MAX; i++)
 		if (ipaddr_is_set(addrs[i]) &&
@@ -26,9 +26,9 @@ usual_address(const struct mesh *mesh, struct ipaddr like)
 }
 
 static struct ipaddr
-address_of(const struct mesh *mesh, const struct home *home)
+address_of(const struct paths *paths, const struct home *home)
 {
-	return home->usual ? usual_address(mesh, home->addr) : home->addr;
+	return home->usual ? usual_address(paths, home->addr) : home->addr;
 }
 
 /*
@@ -37,23 +37,23 @@ address_of(const struct mesh *mesh, const struct home *home)
  * has moved from the default route to "local". Returns false if neither exists.
  */
 static bool
-recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
+recall(struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	struct home *home = &neighbour_of(conn)->home;
+	struct home *home = &path_of(conn)->home;
 	const struct home *theirs;
 	struct connection *other;
 
 	for (size_t i = 0; i < HOMES_MAX; i++)
-		if (mesh->homes.saved[i].peer == conn->features.name) {
-			*home = mesh->homes.saved[i];
-			mesh->homes.saved[i].peer = PEERNAME_UNKNOWN;
+		if (paths->homes.saved[i].peer == conn->features.name) {
+			*home = paths->homes.saved[i];
+			paths->homes.saved[i].peer = PEERNAME_UNKNOWN;
 			return true;
 		}
-	RB_FOREACH(other, neighbour_tree, &mesh->neighbours) {
-		theirs = &neighbour_of(other)->home;
+	RB_FOREACH(other, neighbour_tree, paths->neighbours) {
+		theirs = &path_of(other)->home;
 		if (theirs->usual && ipaddr_equal(theirs->used, local) &&
 		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
-		    home_is_away(mesh, other, local)) {
+		    home_is_away(paths, other, local)) {
 			*home = *theirs;
 			return true;
 		}
@@ -62,14 +62,14 @@ recall(struct mesh *mesh, struct connection *conn, struct ipaddr local)
 }
 
 void
-home_note(struct mesh *mesh, struct connection *conn, struct ipaddr local)
+home_note(struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	struct home *home = &neighbour_of(conn)->home;
+	struct home *home = &path_of(conn)->home;
 	struct ipaddr first = conn->shortcut ? local : conn->local.addr;
 
-	if (home->peer == PEERNAME_UNKNOWN && !recall(mesh, conn, first)) {
+	if (home->peer == PEERNAME_UNKNOWN && !recall(paths, conn, first)) {
 		home->addr = first;
-		home->usual = ipaddr_equal(first, usual_address(mesh, first));
+		home->usual = ipaddr_equal(first, usual_address(paths, first));
 	}
 	home->peer = conn->features.name;
 	home->used = local;
@@ -77,13 +77,13 @@ home_note(struct mesh *mesh, struct connection *conn, struct ipaddr local)
 
 bool
 home_is_away(
-    const struct mesh *mesh, struct connection *conn, struct ipaddr local)
+    const struct paths *paths, struct connection *conn, struct ipaddr local)
 {
-	const struct home *home = &neighbour_of(conn)->home;
-	struct ipaddr addr = address_of(mesh, home);
+	const struct home *home = &path_of(conn)->home;
+	struct ipaddr addr = address_of(paths, home);
 
 	return home->peer != PEERNAME_UNKNOWN && !ipaddr_equal(local, addr) &&
-	    offer_has(&mesh->offer.own, addr);
+	    offer_has(&paths->offer.own, addr);
 }
 
 /*
@@ -94,19 +94,20 @@ home_is_away(
  * that one keeps the other's home.
  */
 void
-home_save(struct mesh *mesh, struct connection *conn)
+home_save(struct paths *paths, struct connection *conn)
 {
-	const struct home *home = &neighbour_of(conn)->home;
-	const struct connection *next = mesh_connection_to(mesh, home->peer);
+	const struct home *home = &path_of(conn)->home;
+	const struct connection *next =
+	    connection_to(paths->neighbours, home->peer);
 
 	if (conn->shortcut && next != NULL && next->outbound &&
-	    dialer_is_target(mesh->dialer, next->remote))
+	    dialer_is_target(paths->dialer, next->remote))
 		return;
 	if (home->peer != PEERNAME_UNKNOWN &&
 	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
 		conn->suspicion != CAUSE_NONE || conn->lost ||
 		conn->reason.cause == CAUSE_ADDRESS_LOST ||
 		conn->reason.cause == CAUSE_DUPLICATE ||
-		!ipaddr_equal(home->used, address_of(mesh, home))))
-		mesh->homes.saved[mesh->homes.next++ % HOMES_MAX] = *home;
+		!ipaddr_equal(home->used, address_of(paths, home))))
+		paths->homes.saved[paths->homes.next++ % HOMES_MAX] = *home;
 }

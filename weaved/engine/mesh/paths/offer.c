@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/pace.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /*
  * Two ports of one address show that a NAT changes ports; further ports add
@@ -24,12 +24,12 @@
 static size_t count_of(const struct addresses *, struct ipaddr);
 static bool is_private(struct ipaddr);
 static bool is_behind_nat(struct connection *, struct ipaddr);
-static struct endpoint guess(const struct mesh *, const struct connection *);
-static void list_own(struct mesh *, struct addresses *);
-static void add_outer(struct mesh *, struct endpoint, size_t);
-static void list_outer(struct mesh *);
-static bool knows_outer(struct mesh *);
-static void ask(struct mesh *, uint64_t);
+static struct endpoint guess(const struct paths *, const struct connection *);
+static void list_own(struct paths *, struct addresses *);
+static void add_outer(struct paths *, struct endpoint, size_t);
+static void list_outer(struct paths *);
+static bool knows_outer(struct paths *);
+static void ask(struct paths *, uint64_t);
 static bool is_same(const struct addresses *, const struct addresses *);
 
 /*
@@ -39,12 +39,11 @@ static bool is_same(const struct addresses *, const struct addresses *);
  * a private network.
  */
 bool
-offer_allows(const struct mesh *mesh, struct endpoint at)
+offer_allows(const struct paths *paths, struct endpoint at)
 {
-	return mesh->conf.encrypted && mesh->conf.discovery && at.port != 0 &&
-	    ipaddr_is_dialable(at.addr) && !mesh_is_twin(mesh, at.addr) &&
-	    !(mesh->range.len != 0 && ipaddr_is_ipv4(at.addr) &&
-		subnet_contains(mesh->range, ipaddr_ipv4(at.addr)));
+	return paths->conf->encrypted && paths->conf->discovery &&
+	    at.port != 0 && ipaddr_is_dialable(at.addr) &&
+	    !ipnet_any_contains(paths->pods, 2, at.addr);
 }
 
 static size_t
@@ -82,17 +81,17 @@ static bool
 is_behind_nat(struct connection *conn, struct ipaddr addr)
 {
 	return ipaddr_is_ipv4(addr) && ipaddr_is_ipv4(conn->remote.addr) &&
-	    !offer_has(&neighbour_of(conn)->addresses, conn->remote.addr);
+	    !offer_has(&path_of(conn)->addresses, conn->remote.addr);
 }
 
 bool
 offer_is_doubtful(
-    const struct mesh *mesh, struct connection *conn, struct endpoint at)
+    const struct paths *paths, struct connection *conn, struct endpoint at)
 {
-	const struct neighbour *peer = neighbour_of(conn);
+	const struct path *peer = path_of(conn);
 
 	if (!is_private(at.addr) || ipaddr_equal(at.addr, conn->remote.addr) ||
-	    dialer_is_target(mesh->dialer, at))
+	    dialer_is_target(paths->dialer, at))
 		return false;
 	for (size_t i = 0; i < peer->addresses.count; i++)
 		if (ipaddr_equal(peer->addresses.at[i].addr, at.addr))
@@ -102,16 +101,16 @@ offer_is_doubtful(
 
 bool
 offer_is_hidden(
-    const struct mesh *mesh, struct connection *conn, struct endpoint at)
+    const struct paths *paths, struct connection *conn, struct endpoint at)
 {
-	const struct addresses *own = &mesh->offer.own;
+	const struct addresses *own = &paths->offer.own;
 	bool inside = false;
 
 	for (size_t i = 0; i < own->count; i++)
 		inside |= is_private(own->at[i].addr) &&
 		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
-	return offer_is_doubtful(mesh, conn, at) &&
-	    mesh->offer.outer.count == 0 &&
+	return offer_is_doubtful(paths, conn, at) &&
+	    paths->offer.outer.count == 0 &&
 	    (!inside || is_behind_nat(conn, at.addr));
 }
 
@@ -130,7 +129,7 @@ offer_add(struct addresses *list, size_t most, struct endpoint at)
  * different LANs often have the same private address.
  */
 bool
-offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
+offer_read(const struct paths *paths, struct addresses *list, size_t most,
     const uint8_t *body, size_t len)
 {
 	struct endpoint at;
@@ -140,9 +139,9 @@ offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
 	list->count = 0;
 	for (size_t i = 0; i < len; i += ENDPOINT_LEN) {
 		at = endpoint_get(body + i);
-		if (offer_allows(mesh, at) &&
-		    (at.port != mesh->conf.port ||
-			!offer_has(&mesh->offer.own, at.addr)))
+		if (offer_allows(paths, at) &&
+		    (at.port != paths->conf->port ||
+			!offer_has(&paths->offer.own, at.addr)))
 			offer_add(list, most, at);
 	}
 	return true;
@@ -161,31 +160,31 @@ offer_write(const struct addresses *list, uint8_t *body)
  * its topology record has our address, and many NATs keep the port.
  */
 static struct endpoint
-guess(const struct mesh *mesh, const struct connection *conn)
+guess(const struct paths *paths, const struct connection *conn)
 {
 	const struct topology_conn *back =
-	    topology_conn_find(conn->record_of, mesh->conf.name);
+	    topology_conn_find(conn->record_of, paths->conf->name);
 	struct endpoint at = {0};
 
 	if (back != NULL && endpoint_parse(back->addr, &at))
-		at.port = mesh->conf.port;
+		at.port = paths->conf->port;
 	return at;
 }
 
 static void
-list_own(struct mesh *mesh, struct addresses *list)
+list_own(struct paths *paths, struct addresses *list)
 {
-	struct endpoint at = {.port = mesh->conf.port};
+	struct endpoint at = {.port = paths->conf->port};
 	struct connection *conn;
 
 	for (size_t i = 0; i < UPLINKS_MAX; i++) {
-		at.addr = mesh->offer.uplinks.addrs[i];
-		if (offer_allows(mesh, at))
+		at.addr = paths->offer.uplinks.addrs[i];
+		if (offer_allows(paths, at))
 			offer_add(list, ADDRESSES_OWN, at);
 	}
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours) {
 		at.addr = conn->local.addr;
-		if (offer_allows(mesh, at))
+		if (offer_allows(paths, at))
 			offer_add(list, ADDRESSES_OWN, at);
 	}
 }
@@ -195,11 +194,11 @@ list_own(struct mesh *mesh, struct addresses *list)
  * that address.
  */
 static void
-add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
+add_outer(struct paths *paths, struct endpoint at, size_t ports)
 {
-	struct offer *offer = &mesh->offer;
+	struct offer *offer = &paths->offer;
 
-	if (offer_allows(mesh, at) && !offer_has(&offer->own, at.addr) &&
+	if (offer_allows(paths, at) && !offer_has(&offer->own, at.addr) &&
 	    count_of(&offer->outer, at.addr) < ports)
 		offer_add(&offer->outer, ADDRESSES_MAX - ADDRESSES_OWN, at);
 }
@@ -211,55 +210,55 @@ add_outer(struct mesh *mesh, struct endpoint at, size_t ports)
  * so that port says nothing about the NAT.
  */
 static void
-list_outer(struct mesh *mesh)
+list_outer(struct paths *paths)
 {
 	struct connection *conn;
 
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
-		add_outer(mesh, neighbour_of(conn)->seen, OUTER_PORTS);
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
+		add_outer(paths, path_of(conn)->seen, OUTER_PORTS);
 	for (size_t i = 0; i < ADDRESSES_OWN; i++)
-		add_outer(mesh, mesh->offer.answers[i], 1);
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
-		if (neighbour_of(conn)->seen.port == 0)
-			add_outer(mesh, guess(mesh, conn), 1);
+		add_outer(paths, paths->offer.answers[i], 1);
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
+		if (path_of(conn)->seen.port == 0)
+			add_outer(paths, guess(paths, conn), 1);
 }
 
 /* Returns false if we may have an IPv4 address that no connection shows. */
 static bool
-knows_outer(struct mesh *mesh)
+knows_outer(struct paths *paths)
 {
 	struct connection *conn;
 	size_t count = 0;
 
-	for (size_t i = 0; i < mesh->offer.own.count; i++)
-		count += ipaddr_is_ipv4(mesh->offer.own.at[i].addr);
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
-		if (count == 1 && ipaddr_is_ipv4(neighbour_of(conn)->seen.addr))
+	for (size_t i = 0; i < paths->offer.own.count; i++)
+		count += ipaddr_is_ipv4(paths->offer.own.at[i].addr);
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours)
+		if (count == 1 && ipaddr_is_ipv4(path_of(conn)->seen.addr))
 			return true;
 	return count == 0;
 }
 
 /* Sends checks from all our IPv4 addresses to some dialled neighbours. */
 static void
-ask(struct mesh *mesh, uint64_t now)
+ask(struct paths *paths, uint64_t now)
 {
-	const struct addresses *own = &mesh->offer.own, *theirs;
+	const struct addresses *own = &paths->offer.own, *theirs;
 	struct connection *conn;
 	size_t asked = 0;
 
-	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours) {
-		theirs = &neighbour_of(conn)->addresses;
+	RB_FOREACH(conn, neighbour_tree, paths->neighbours) {
+		theirs = &path_of(conn)->addresses;
 		if (!punch_has_checks(conn) || !conn->outbound ||
 		    conn->suspicion != CAUSE_NONE)
 			continue;
-		mesh->offer.ask_due = now + ASK_PAUSE;
+		paths->offer.ask_due = now + ASK_PAUSE;
 		for (size_t i = 0; i < own->count; i++)
 			for (size_t j = 0; j < theirs->count; j++)
 				if (ipaddr_is_ipv4(own->at[i].addr) &&
 				    ipaddr_is_ipv4(theirs->at[j].addr))
-					mesh->ops->overlay_punch(mesh->overlay,
-					    conn->id, own->at[i].addr,
-					    theirs->at[j], 0,
+					paths->ops->overlay_punch(
+					    paths->overlay, conn->id,
+					    own->at[i].addr, theirs->at[j], 0,
 					    ADDRESSES_ASK + (int)i, now);
 		if (++asked == ASK_NEIGHBOURS)
 			break;
@@ -274,9 +273,9 @@ is_same(const struct addresses *a, const struct addresses *b)
 }
 
 uint64_t
-offer_tick(struct mesh *mesh, uint64_t now)
+offer_tick(struct paths *paths, uint64_t now)
 {
-	struct offer *offer = &mesh->offer, before;
+	struct offer *offer = &paths->offer, before;
 	struct connection *conn;
 
 	if (!offer->stale)
@@ -286,54 +285,54 @@ offer_tick(struct mesh *mesh, uint64_t now)
 	before = *offer;
 	offer->stale = false;
 	offer->own.count = offer->outer.count = 0;
-	list_own(mesh, &offer->own);
+	list_own(paths, &offer->own);
 	if (!is_same(&offer->own, &before.own))
 		memset(offer->answers, 0, sizeof(offer->answers));
-	list_outer(mesh);
-	if (now >= offer->ask_due && !knows_outer(mesh))
-		ask(mesh, now);
+	list_outer(paths);
+	if (now >= offer->ask_due && !knows_outer(paths))
+		ask(paths, now);
 	if (is_same(&offer->own, &before.own) &&
 	    is_same(&offer->outer, &before.outer))
 		return UINT64_MAX;
 	pace_spend(&offer->paid, CHANGE_PAUSE, now);
-	RB_FOREACH(conn, connection_tree, &mesh->connections) {
+	RB_FOREACH(conn, connection_tree, paths->connections) {
 		if (conn->state != CONNECTION_UP)
 			continue;
-		offer_tell(mesh, conn);
+		offer_tell(paths, conn);
 		punch_afresh(conn);
-		mesh_connection_changed(mesh, conn);
+		paths->calls->changed(paths->mesh, conn);
 	}
 	return UINT64_MAX;
 }
 
 void
-offer_seen(
-    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+offer_seen(struct paths *paths, struct connection *conn, const uint8_t *body,
+    size_t len)
 {
 	if (len == ENDPOINT_LEN)
-		neighbour_of(conn)->seen = endpoint_get(body);
+		path_of(conn)->seen = endpoint_get(body);
 	else if (len == ENDPOINT_LEN + 1 && body[ENDPOINT_LEN] < ADDRESSES_OWN)
-		mesh->offer.answers[body[ENDPOINT_LEN]] = endpoint_get(body);
-	mesh->offer.stale = true;
+		paths->offer.answers[body[ENDPOINT_LEN]] = endpoint_get(body);
+	paths->offer.stale = true;
 }
 
 void
-offer_tell(struct mesh *mesh, struct connection *conn)
+offer_tell(struct paths *paths, struct connection *conn)
 {
 	uint8_t body[ADDRESSES_OWN * ENDPOINT_LEN];
 
 	if (conn->features.extended)
 		connection_send(conn, WIRE_ADDRESSES, body,
-		    offer_write(&mesh->offer.own, body));
+		    offer_write(&paths->offer.own, body));
 }
 
 void
-offer_told(
-    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+offer_told(struct paths *paths, struct connection *conn, const uint8_t *body,
+    size_t len)
 {
-	struct neighbour *peer = neighbour_of(conn);
+	struct path *peer = path_of(conn);
 
-	if (!offer_read(mesh, &peer->addresses, ADDRESSES_OWN, body, len))
+	if (!offer_read(paths, &peer->addresses, ADDRESSES_OWN, body, len))
 		return;
 	peer->tells = true;
 	peer->reached = 0;

@@ -7,7 +7,7 @@
 
 #include <sodium.h>
 
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /*
  * How long we wait for UDP or a route through others before TCP takes over, ms:
@@ -27,26 +27,26 @@
 #define DETOUR_ODDS 16 /* see path_messenger() */
 
 static bool can_relay(const struct connection *, uint64_t);
-static uint64_t propose_relays(struct mesh *, struct connection *, uint64_t);
-static void follow_distance(struct mesh *, struct connection *, uint64_t);
-static struct connection *connection_of(const struct mesh *, uint64_t);
+static uint64_t propose_relays(struct paths *, struct connection *, uint64_t);
+static void follow_distance(struct paths *, struct connection *, uint64_t);
+static struct connection *connection_of(const struct paths *, uint64_t);
 static enum cause why_not_direct(
-    const struct mesh *, struct connection *, const struct shortcut *);
+    const struct paths *, struct connection *, const struct shortcut *);
 
 bool
 path_lacks_udp(struct connection *conn)
 {
-	return conn->added && neighbour_of(conn)->carries &&
+	return conn->added && path_of(conn)->carries &&
 	    (!conn->overlay_up || conn->suspicion == CAUSE_UDP_SENT ||
 		conn->suspicion == CAUSE_UDP_RECEIVED);
 }
 
 bool
-path_measure(const struct mesh *mesh, const struct connection *conn,
+path_measure(const struct paths *paths, const struct connection *conn,
     struct estimates *path, uint64_t now)
 {
-	return mesh->ops->overlay_measure != NULL &&
-	    mesh->ops->overlay_measure(mesh->overlay, conn->id, path, now);
+	return paths->ops->overlay_measure != NULL &&
+	    paths->ops->overlay_measure(paths->overlay, conn->id, path, now);
 }
 
 /*
@@ -54,9 +54,9 @@ path_measure(const struct mesh *mesh, const struct connection *conn,
  * because pings go by UDP and would not show that only TCP has died.
  */
 void
-path_used(struct mesh *mesh, struct connection *conn, uint64_t now)
+path_used(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct neighbour *peer = neighbour_of(conn);
+	struct path *peer = path_of(conn);
 	bool look = conn->features.pings && now >= peer->look_due;
 
 	peer->punch.wanted = now;
@@ -66,7 +66,7 @@ path_used(struct mesh *mesh, struct connection *conn, uint64_t now)
 	    now + CONNECTION_SILENCE >= conn->deadline + LOOK_PAUSE)
 		connection_probe(conn, now);
 	if (look || !conn->overlay_up || conn->suspicion != CAUSE_NONE)
-		mesh_connection_changed(mesh, conn);
+		paths->calls->changed(paths->mesh, conn);
 }
 
 /*
@@ -84,12 +84,12 @@ can_relay(const struct connection *conn, uint64_t peer)
 }
 
 uint64_t
-mesh_relay(struct mesh *mesh, uint64_t peer, uint64_t after)
+paths_relay(struct paths *paths, uint64_t peer, uint64_t after)
 {
 	uint64_t first = PEERNAME_UNKNOWN;
 	struct connection *relay;
 
-	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours) {
+	RB_FOREACH(relay, neighbour_tree, paths->neighbours) {
 		if (!can_relay(relay, peer))
 			continue;
 		if (relay->features.name > after)
@@ -103,9 +103,9 @@ mesh_relay(struct mesh *mesh, uint64_t peer, uint64_t after)
 void
 path_set_distance(struct connection *conn, uint32_t trip)
 {
-	neighbour_of(conn)->distance = 0;
+	path_of(conn)->distance = 0;
 	for (; trip >= NEAR_RTT; trip /= 2)
-		neighbour_of(conn)->distance++;
+		path_of(conn)->distance++;
 }
 
 /*
@@ -113,13 +113,13 @@ path_set_distance(struct connection *conn, uint32_t trip)
  * flap.
  */
 static void
-follow_distance(struct mesh *mesh, struct connection *conn, uint64_t now)
+follow_distance(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct neighbour *peer = neighbour_of(conn);
+	struct path *peer = path_of(conn);
 	uint8_t before = peer->distance;
 	struct estimates path;
 
-	if (!path_measure(mesh, conn, &path, now) ||
+	if (!path_measure(paths, conn, &path, now) ||
 	    path.direct.samples < ESTIMATE_RECENT / 2)
 		return;
 	path_set_distance(conn,
@@ -127,7 +127,7 @@ follow_distance(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (abs(peer->distance - before) < 2)
 		peer->distance = before;
 	else
-		mesh_routes_changed(mesh, now);
+		paths->calls->reroute(paths->mesh, now);
 }
 
 /*
@@ -135,47 +135,47 @@ follow_distance(struct mesh *mesh, struct connection *conn, uint64_t now)
  * both ends together know whether a relay is the better way.
  */
 static uint64_t
-propose_relays(struct mesh *mesh, struct connection *conn, uint64_t now)
+propose_relays(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	uint8_t body[RELAYS_MAX * PEERNAME_LEN];
 	struct connection *relay;
 	size_t len = 0;
 
-	if (now < neighbour_of(conn)->relays_due)
-		return neighbour_of(conn)->relays_due;
-	RB_FOREACH(relay, neighbour_tree, &mesh->neighbours)
+	if (now < path_of(conn)->relays_due)
+		return path_of(conn)->relays_due;
+	RB_FOREACH(relay, neighbour_tree, paths->neighbours)
 		if (len < sizeof(body) &&
 		    can_relay(relay, conn->features.name)) {
 			peername_put(relay->features.name, body + len);
 			len += PEERNAME_LEN;
 		}
-	if (len > 0 && neighbour_of(conn)->tells)
+	if (len > 0 && path_of(conn)->tells)
 		connection_send(conn, WIRE_RELAYS, body, len);
-	return neighbour_of(conn)->relays_due = now + RELAYS_PAUSE;
+	return path_of(conn)->relays_due = now + RELAYS_PAUSE;
 }
 
 void
-path_relays(
-    struct mesh *mesh, struct connection *conn, const uint8_t *body, size_t len)
+path_relays(struct paths *paths, struct connection *conn, const uint8_t *body,
+    size_t len)
 {
 	const struct connection *relay;
 
 	for (size_t i = 0; i < RELAYS_MAX && i < len / PEERNAME_LEN; i++) {
-		relay = mesh_connection_to(
-		    mesh, peername_get(body + i * PEERNAME_LEN));
+		relay = connection_to(
+		    paths->neighbours, peername_get(body + i * PEERNAME_LEN));
 		if (relay != NULL && can_relay(relay, conn->features.name))
 			conn->by_tcp = false;
 	}
 }
 
 uint64_t
-path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
+path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	uint64_t due = conn->since +
-	    (conn->established || neighbour_of(conn)->successor != 0
+	    (conn->established || path_of(conn)->successor != 0
 		    ? TCP_WAIT_BROKEN
 		    : TCP_WAIT_NEW);
-	uint64_t hop = mesh_next_hop(mesh, conn->features.name);
+	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);
 	char buf[CONNECTION_STRLEN];
 
 	if (!path_lacks_udp(conn)) {
@@ -183,13 +183,13 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 			log_info("%s: UDP packets pass, so frames leave TCP",
 			    connection_format(conn, buf));
 		conn->by_tcp = false;
-		follow_distance(mesh, conn, now);
+		follow_distance(paths, conn, now);
 		return UINT64_MAX;
 	}
 	if (hop != PEERNAME_UNKNOWN && hop != conn->features.name)
 		conn->by_tcp = false;
 	if (conn->by_tcp)
-		return propose_relays(mesh, conn, now);
+		return propose_relays(paths, conn, now);
 	if (hop != PEERNAME_UNKNOWN)
 		return UINT64_MAX;
 	if (now < due)
@@ -211,16 +211,18 @@ path_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
  */
 struct connection *
 path_messenger(
-    const struct mesh *mesh, uint64_t peer, const struct connection *from)
+    const struct paths *paths, uint64_t peer, const struct connection *from)
 {
-	struct connection *conn = mesh_connection_to(mesh, peer), *shortest;
+	struct connection *conn = connection_to(paths->neighbours, peer),
+			  *shortest;
 
 	if (conn != NULL && conn->suspicion != CAUSE_SILENT &&
-	    neighbour_of(conn)->stalled == 0)
+	    path_of(conn)->stalled == 0)
 		return conn;
-	conn = mesh_connection_to(mesh, mesh_next_hop(mesh, peer));
-	shortest = mesh_connection_to(
-	    mesh, routes_unicast(mesh->routes, ROUTES_ALL, peer));
+	conn = connection_to(
+	    paths->neighbours, paths->calls->next_hop(paths->mesh, peer));
+	shortest = connection_to(
+	    paths->neighbours, routes_unicast(paths->routes, ROUTES_ALL, peer));
 	if (conn == NULL || conn == from)
 		return shortest;
 	if (from == NULL || shortest == NULL || shortest == from ||
@@ -230,58 +232,50 @@ path_messenger(
 }
 
 void
-path_doubt(struct mesh *mesh, uint64_t peer, uint64_t now)
+path_doubt(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	struct connection *conn = path_messenger(mesh, peer, NULL);
+	struct connection *conn = path_messenger(paths, peer, NULL);
 
 	if (conn == NULL)
 		return;
 	connection_probe(conn, now);
-	mesh_connection_changed(mesh, conn);
-	mesh->ops->overlay_test(mesh->overlay, conn->id, now);
+	paths->calls->changed(paths->mesh, conn);
+	paths->ops->overlay_test(paths->overlay, conn->id, now);
 }
 
 uint8_t
-path_distance(void *mesh, uint64_t neighbour)
+path_distance(void *arg, uint64_t neighbour)
 {
-	struct connection *conn = mesh_connection_to(mesh, neighbour);
+	const struct paths *paths = arg;
+	struct connection *conn = connection_to(paths->neighbours, neighbour);
 
 	return conn == NULL || conn->by_tcp ? UINT8_MAX
-					    : neighbour_of(conn)->distance;
-}
-
-void
-mesh_print_nickname(
-    const struct mesh *mesh, uint64_t peer, char *out, size_t size)
-{
-	const struct topology_peer *known = topology_find(mesh->topology, peer);
-
-	connection_print(out, size, known == NULL ? "" : known->nickname);
+					    : path_of(conn)->distance;
 }
 
 static enum cause
-why_not_direct(const struct mesh *mesh, struct connection *conn,
+why_not_direct(const struct paths *paths, struct connection *conn,
     const struct shortcut *shortcut)
 {
 	if (conn != NULL && !conn->shortcut)
 		return CAUSE_PATH_UDP;
-	if (!shortcuts_possible(mesh))
+	if (!shortcuts_possible(paths))
 		return CAUSE_PATH_PROTOCOL;
 	if (shortcut == NULL)
 		return CAUSE_PATH_UNUSED;
 	if (conn == NULL && shortcut->ended != CAUSE_NONE)
 		return shortcut->ended;
-	if (conn != NULL && neighbour_of(conn)->punch.missed != CAUSE_NONE)
-		return neighbour_of(conn)->punch.missed;
+	if (conn != NULL && path_of(conn)->punch.missed != CAUSE_NONE)
+		return path_of(conn)->punch.missed;
 	return shortcut->frames ? CAUSE_PATH_TRYING : CAUSE_PATH_UNUSED;
 }
 
 /* Returns the connection or the shortcut to this peer, or NULL. */
 static struct connection *
-connection_of(const struct mesh *mesh, uint64_t peer)
+connection_of(const struct paths *paths, uint64_t peer)
 {
-	const struct shortcut *shortcut = shortcut_find(mesh, peer);
-	struct connection *conn = mesh_connection_to(mesh, peer);
+	const struct shortcut *shortcut = shortcut_find(paths, peer);
+	struct connection *conn = connection_to(paths->neighbours, peer);
 
 	if (conn == NULL && shortcut != NULL && shortcut->conn != NULL &&
 	    shortcut->conn->state == CONNECTION_UP)
@@ -290,22 +284,23 @@ connection_of(const struct mesh *mesh, uint64_t peer)
 }
 
 void
-path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
+path_describe(const struct paths *paths, uint64_t peer, struct ctl_path *row)
 {
-	const struct shortcut *shortcut = shortcut_find(mesh, peer);
-	struct connection *conn = connection_of(mesh, peer);
+	const struct shortcut *shortcut = shortcut_find(paths, peer);
+	struct connection *conn = connection_of(paths, peer);
 	char text[CAUSE_TEXT_MAX];
 	struct reason reason;
 
 	memset(row, 0, sizeof(*row));
 	row->peer = peer;
-	row->via = mesh_next_hop(mesh, peer);
+	row->via = paths->calls->next_hop(paths->mesh, peer);
 	row->neighbour = conn != NULL && !conn->shortcut;
 	row->kind = row->via == peer ? CTL_PATH_DIRECT
 	    : row->via != 0          ? CTL_PATH_READABLE
 				     : CTL_PATH_NONE;
-	if (conn != NULL && neighbour_of(conn)->carries)
-		mesh->ops->overlay_describe_path(mesh->overlay, conn->id, row);
+	if (conn != NULL && path_of(conn)->carries)
+		paths->ops->overlay_describe_path(
+		    paths->overlay, conn->id, row);
 	/* Even if our frames pass by UDP, those of the peer do not. */
 	if (conn != NULL && conn->by_tcp && row->via == peer)
 		row->kind = CTL_PATH_TCP;
@@ -313,7 +308,7 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 	 * A shortcut that has ended because it was idle is opened again by the
 	 * next frame.
 	 */
-	if (row->kind == CTL_PATH_READABLE && mesh->conf.sealed_only)
+	if (row->kind == CTL_PATH_READABLE && paths->conf->sealed_only)
 		row->kind = conn == NULL && shortcut != NULL &&
 			shortcut->meet != 0 && shortcut->ended == CAUSE_NONE
 		    ? CTL_PATH_SEALED
@@ -321,26 +316,46 @@ path_describe(const struct mesh *mesh, uint64_t peer, struct ctl_path *row)
 	if (row->kind == CTL_PATH_DIRECT || row->via == peer)
 		row->via = PEERNAME_UNKNOWN;
 	if (row->kind != CTL_PATH_DIRECT && row->cause == CAUSE_NONE)
-		row->cause = why_not_direct(mesh, conn, shortcut);
+		row->cause = why_not_direct(paths, conn, shortcut);
 	reason_set(&reason, (enum cause)row->cause);
 	strlcpy(row->why, reason_text(&reason, text), sizeof(row->why));
-	mesh_print_nickname(mesh, peer, row->nickname, sizeof(row->nickname));
-	mesh_print_nickname(
-	    mesh, row->via, row->via_nickname, sizeof(row->via_nickname));
+	path_print_nickname(paths, peer, row->nickname, sizeof(row->nickname));
+	path_print_nickname(
+	    paths, row->via, row->via_nickname, sizeof(row->via_nickname));
 }
 
 bool
-path_describe_trip(const struct mesh *mesh, const struct ctl_path *path,
+path_describe_trip(const struct paths *paths, const struct ctl_path *path,
     struct ctl_trip *row, uint64_t now)
 {
-	const struct connection *conn = connection_of(mesh, path->peer);
+	const struct connection *conn = connection_of(paths, path->peer);
 	const struct estimate *estimate;
 	struct estimates both;
 
-	if (conn == NULL || !path_measure(mesh, conn, &both, now))
+	if (conn == NULL || !path_measure(paths, conn, &both, now))
 		return false;
 	estimate = path->kind == CTL_PATH_DIRECT ? &both.direct : &both.carried;
 	*row = (struct ctl_trip){
 	    path->peer, estimate->smoothed, estimate_loss(estimate)};
 	return estimate->samples > 0 && now < estimate->sampled + TRIP_AGE;
+}
+
+struct endpoint
+path_dial_address(const struct paths *paths, const struct connection *conn)
+{
+	struct endpoint at = conn->remote;
+
+	if (!conn->outbound)
+		at.port = paths->conf->port;
+	return at;
+}
+
+void
+path_print_nickname(
+    const struct paths *paths, uint64_t peer, char *out, size_t size)
+{
+	const struct topology_peer *known =
+	    topology_find(paths->topology, peer);
+
+	connection_print(out, size, known == NULL ? "" : known->nickname);
 }

@@ -12,8 +12,13 @@
 #ifndef ENGINE_MESH_PATHS_PATHS_H
 #define ENGINE_MESH_PATHS_PATHS_H
 
-#include "weaved/engine/connection/connection.h"
+#include "common/log.h"
+#include "weaved/engine/connection/trees.h"
+#include "weaved/engine/mesh/dialer/dialer.h"
+#include "weaved/engine/mesh/mesh.h"
+#include "weaved/engine/mesh/paths/shortcut.h"
 #include "weaved/engine/sleeve/estimate.h"
+#include "weaved/engine/topology/routes.h"
 
 #define ADDRESSES_OWN 8 /* most addresses of its own that a host announces */
 #define ADDRESSES_MAX 16 /* most addresses including those of NATs */
@@ -34,7 +39,6 @@
 #define PUNCH_PAIRS 8 /* most pairs that wait for the peer's choice */
 #define FAILOVERS_MAX 1024 /* beyond this many, the oldest failover ends */
 
-struct mesh;
 struct survey;
 
 struct addresses {
@@ -120,8 +124,72 @@ struct failovers {
 	uint64_t alarm_paid; /* rate limit of failover_alarm() */
 };
 
+/* A connection, and what is known about the paths to its peer. */
+struct path {
+	struct connection conn; /* must be first, see path_of() */
+	struct paths *paths;
+	bool carries; /* the peer has sent WIRE_DATAGRAM */
+	struct endpoint seen; /* its last WIRE_SEEN; port 0 if there was none */
+	bool tells; /* the peer has sent WIRE_ADDRESSES */
+	struct addresses addresses; /* the peer's addresses that we may use */
+	uint8_t reached; /* bit n: a check has come from addresses.at[n] */
+	struct punch punch;
+	struct home home;
+	uint64_t probe_due; /* when frames that go by TCP next cause a probe */
+	uint64_t look_due; /* see path_used() */
+	uint64_t relays_due; /* when to send WIRE_RELAYS again */
+	uint8_t distance; /* see routes_prefer_near() */
+	/* since when the peer's kernel has not acknowledged, or 0 */
+	uint64_t stalled;
+	/* the peer's ID if this connection is to replace another, or 0 */
+	uint64_t successor;
+	struct shortcut *shortcut; /* NULL unless this is a live shortcut */
+};
+
+static inline struct path *
+path_of(struct connection *conn)
+{
+	return (struct path *)conn;
+}
+
+/* What the paths ask of the mesh; mesh.c names the functions. */
+struct paths_calls {
+	void (*wake)(struct mesh *); /* the paths or the dialer have work */
+	void (*changed)(void *, struct connection *);
+	void (*stalled)(void *);
+	struct connection *(*open)(struct mesh *, int, struct endpoint,
+	    struct endpoint, bool, uint64_t);
+	bool (*prepare)(struct mesh *, struct connection *, struct reason *);
+	uint64_t (*next_hop)(const struct mesh *, uint64_t);
+	void (*reroute)(struct mesh *, uint64_t);
+	bool (*unicast)(
+	    struct mesh *, const char *, uint64_t, const uint8_t *, size_t);
+};
+
+/* The mesh sets the pointers, and owns what they point to. */
+struct paths {
+	const struct paths_calls *calls;
+	struct mesh *mesh;
+	const struct mesh_ops *ops;
+	void *arg;
+	struct overlay *overlay;
+	const struct mesh_conf *conf;
+	const struct imsg_passwords *passwords;
+	struct connection_tree *connections;
+	struct neighbour_tree *neighbours;
+	struct topology *topology;
+	struct routes *routes;
+	struct dialer *dialer;
+	struct ipnet pods[2]; /* the pods' ranges for IPv4 and IPv6, if any */
+	struct shortcuts shortcuts;
+	struct offer offer;
+	struct failovers failovers;
+	struct homes homes;
+	struct log_limit log_shortcuts, log_punches;
+};
+
 /* In offer.c. Returns true if peers may make us send to this address. */
-bool offer_allows(const struct mesh *mesh, struct endpoint at);
+bool offer_allows(const struct paths *paths, struct endpoint at);
 bool offer_has(const struct addresses *list, struct ipaddr addr);
 /*
  * Returns true if "at", one of the peer's own addresses, is private and no
@@ -129,39 +197,39 @@ bool offer_has(const struct addresses *list, struct ipaddr addr);
  * nowhere.
  */
 bool offer_is_doubtful(
-    const struct mesh *mesh, struct connection *conn, struct endpoint at);
+    const struct paths *paths, struct connection *conn, struct endpoint at);
 /*
  * Returns true if "at" is doubtful and almost certainly unreachable: this host
  * is behind no NAT, and either has no private address of that family or sees
  * the peer through a NAT.
  */
 bool offer_is_hidden(
-    const struct mesh *mesh, struct connection *conn, struct endpoint at);
+    const struct paths *paths, struct connection *conn, struct endpoint at);
 /* Appends an address, unless the list has it or has "most" entries. */
 void offer_add(struct addresses *list, size_t most, struct endpoint at);
 /*
  * Reads a list of "len" bytes from a peer, without the addresses that we must
  * not use. Returns false if it is malformed or has more than "most" entries.
  */
-bool offer_read(const struct mesh *mesh, struct addresses *list, size_t most,
+bool offer_read(const struct paths *paths, struct addresses *list, size_t most,
     const uint8_t *body, size_t len);
 /* Returns the number of bytes written. */
 size_t offer_write(const struct addresses *list, uint8_t *body);
 /*
- * Updates mesh->offer if it is stale, and tells the peers of a change. Returns
+ * Updates paths->offer if it is stale, and tells the peers of a change. Returns
  * when to call it again.
  */
-uint64_t offer_tick(struct mesh *mesh, uint64_t now);
+uint64_t offer_tick(struct paths *paths, uint64_t now);
 /* Handles WIRE_SEEN. */
-void offer_seen(struct mesh *mesh, struct connection *conn, const uint8_t *body,
-    size_t len);
+void offer_seen(struct paths *paths, struct connection *conn,
+    const uint8_t *body, size_t len);
 /* Send and receive WIRE_ADDRESSES. */
-void offer_tell(struct mesh *mesh, struct connection *conn);
-void offer_told(struct mesh *mesh, struct connection *conn, const uint8_t *body,
-    size_t len);
+void offer_tell(struct paths *paths, struct connection *conn);
+void offer_told(struct paths *paths, struct connection *conn,
+    const uint8_t *body, size_t len);
 
 /* In punch.c. Handles WIRE_PUNCH and WIRE_CHOICE, with their tags. */
-void punch_message(struct mesh *mesh, struct connection *conn,
+void punch_message(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len, uint64_t now);
 /*
  * Returns false for a peer that is too old for checks, or a connection without
@@ -170,65 +238,74 @@ void punch_message(struct mesh *mesh, struct connection *conn,
 bool punch_has_checks(struct connection *conn);
 bool punch_pair_equal(struct punch_pair a, struct punch_pair b);
 /* Returns true if NATs hide both ends of the path that we last used. */
-bool punch_is_between_nats(const struct mesh *mesh, struct connection *conn);
+bool punch_is_between_nats(const struct paths *paths, struct connection *conn);
 /* Call this when an address of either host has changed. */
 void punch_afresh(struct connection *conn);
+/* Returns true if the shortcut to this peer may send UDP to this address. */
+bool punch_may_answer(
+    const struct paths *paths, uint64_t peer, struct endpoint from);
+/* Call this when a check from the peer has arrived at our address "local". */
+void punch_checked(struct paths *paths, uint32_t conn, struct ipaddr local,
+    struct endpoint from, uint8_t number, uint64_t now);
+/* Reports the ICMP error "port unreachable", which anybody can forge. */
+void punch_refused(struct paths *paths, struct endpoint to, uint64_t now);
 /* Needs a connection that is up. Returns when to call it again. */
-uint64_t punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+uint64_t punch_tick(struct paths *paths, struct connection *conn, uint64_t now);
 
 /*
  * In survey.c. Returns when the next survey is due. If that time is in the
  * future, call this function again then.
  */
-uint64_t survey_due(struct mesh *mesh, struct connection *conn, uint64_t now);
+uint64_t survey_due(struct paths *paths, struct connection *conn, uint64_t now);
 /*
  * Returns NULL for an older peer, or if memory is short. free() ends the
  * survey.
  */
 struct survey *survey_new(
-    struct mesh *mesh, struct connection *conn, uint64_t now);
+    struct paths *paths, struct connection *conn, uint64_t now);
 /* Adds a pair to which the peer has given this number. */
 void survey_add(struct survey *survey, struct punch_pair pair, uint8_t number);
 /* Handles a check with a number from SURVEY_ASK up to ADDRESSES_ASK. */
-void survey_checked(struct mesh *mesh, struct connection *conn,
+void survey_checked(struct paths *paths, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now);
 /*
  * For the end that dialled. Returns when to call this function again, or 0 when
  * the survey has ended. Then *pair is the better pair and *number its number,
  * or *number is 0 if the path stays.
  */
-uint64_t survey_tick(struct mesh *mesh, struct connection *conn,
+uint64_t survey_tick(struct paths *paths, struct connection *conn,
     struct punch_pair *pair, uint8_t *number, uint64_t now);
 
 /* In home.c. Call this while a path from our address "local" works. */
-void home_note(struct mesh *mesh, struct connection *conn, struct ipaddr local);
+void home_note(
+    struct paths *paths, struct connection *conn, struct ipaddr local);
 /* Returns true if we have an address that we prefer to "local". */
 bool home_is_away(
-    const struct mesh *mesh, struct connection *conn, struct ipaddr local);
+    const struct paths *paths, struct connection *conn, struct ipaddr local);
 /* Call this when a connection ends, so that the next one has the same home. */
-void home_save(struct mesh *mesh, struct connection *conn);
+void home_save(struct paths *paths, struct connection *conn);
 
 /*
  * In failover.c. Dials the peer of this connection until a connection to it
  * works.
  */
-void failover_begin(struct mesh *mesh, struct connection *conn, uint64_t now);
+void failover_begin(struct paths *paths, struct connection *conn, uint64_t now);
 /* Call this if the host's network may have changed. */
-void failover_alarm(struct mesh *mesh, uint64_t now);
+void failover_alarm(struct paths *paths, uint64_t now);
 /* Like mesh_dialled(). Returns false if the dial was not that of a failover. */
-bool failover_dialled(struct mesh *mesh, uint32_t dial, int fd,
+bool failover_dialled(struct paths *paths, uint32_t dial, int fd,
     struct endpoint local, uint64_t now);
 /* These two do what is due, and return when to call them again. */
 uint64_t failover_watch(
-    struct mesh *mesh, struct connection *conn, uint64_t now);
-uint64_t failovers_tick(struct mesh *mesh, uint64_t now);
+    struct paths *paths, struct connection *conn, uint64_t now);
+uint64_t failovers_tick(struct paths *paths, uint64_t now);
 /* Call this for a new connection to a peer that has one already. */
-void failover_met(struct mesh *mesh, const struct connection *conn);
+void failover_met(struct paths *paths, const struct connection *conn);
 /* Returns true if a failover avoids this address (offer_is_hidden()). */
 bool failover_avoids(
-    const struct mesh *mesh, uint64_t peer, struct ipaddr addr);
+    const struct paths *paths, uint64_t peer, struct ipaddr addr);
 /* Stops dialling the peers that have no connection. */
-void failovers_cancel(struct mesh *mesh);
+void failovers_cancel(struct paths *paths);
 
 /*
  * In paths.c. path_lacks_udp() returns true for a neighbour whose frames could
@@ -236,31 +313,43 @@ void failovers_cancel(struct mesh *mesh);
  * when to call it again; also call it after the routes have changed.
  */
 bool path_lacks_udp(struct connection *conn);
-uint64_t path_tick(struct mesh *mesh, struct connection *conn, uint64_t now);
+uint64_t path_tick(struct paths *paths, struct connection *conn, uint64_t now);
 /* Returns false if the peer is too old, so that nothing is measured. */
-bool path_measure(const struct mesh *mesh, const struct connection *conn,
+bool path_measure(const struct paths *paths, const struct connection *conn,
     struct estimates *path, uint64_t now);
 /* Call this about once a second while our pods send frames to the peer. */
-void path_used(struct mesh *mesh, struct connection *conn, uint64_t now);
+void path_used(struct paths *paths, struct connection *conn, uint64_t now);
+/* Returns the address at which to dial this neighbour. */
+struct endpoint path_dial_address(
+    const struct paths *paths, const struct connection *conn);
+/*
+ * Returns a neighbour that could relay to this peer by UDP, or
+ * PEERNAME_UNKNOWN. To get all of them in turn, pass the last result as
+ * "after".
+ */
+uint64_t paths_relay(struct paths *paths, uint64_t peer, uint64_t after);
 /* Handles WIRE_RELAYS. */
-void path_relays(struct mesh *mesh, struct connection *conn,
+void path_relays(struct paths *paths, struct connection *conn,
     const uint8_t *body, size_t len);
 /*
  * Returns the connection on which a unicast to this peer leaves, or NULL. The
  * unicast came on "from", which is NULL if it is ours.
  */
 struct connection *path_messenger(
-    const struct mesh *mesh, uint64_t peer, const struct connection *from);
+    const struct paths *paths, uint64_t peer, const struct connection *from);
 /* Tests the connection on which messages to this peer leave. */
-void path_doubt(struct mesh *mesh, uint64_t peer, uint64_t now);
+void path_doubt(struct paths *paths, uint64_t peer, uint64_t now);
 /* Sets the distance of a neighbour by its round trip, in microseconds. */
 void path_set_distance(struct connection *conn, uint32_t trip);
 /* The function "distance" of routes_prefer_near(). */
-uint8_t path_distance(void *mesh, uint64_t neighbour);
+uint8_t path_distance(void *paths, uint64_t neighbour);
+/* Writes the peer's nickname, safe to print, or an empty text if unknown. */
+void path_print_nickname(
+    const struct paths *paths, uint64_t peer, char *out, size_t size);
 void path_describe(
-    const struct mesh *mesh, uint64_t peer, struct ctl_path *row);
+    const struct paths *paths, uint64_t peer, struct ctl_path *row);
 /* Returns false if that path has not been measured lately. */
-bool path_describe_trip(const struct mesh *mesh, const struct ctl_path *path,
+bool path_describe_trip(const struct paths *paths, const struct ctl_path *path,
     struct ctl_trip *row, uint64_t now);
 
 #endif

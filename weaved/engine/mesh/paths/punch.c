@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "common/pace.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /* WIRE_PUNCH: round(1) count(1) count * (address(16) port(2)) */
 #define MESSAGE_HEADER 2
@@ -68,21 +68,21 @@ static bool lacks_path(struct connection *);
 static bool is_outer(struct connection *, struct endpoint);
 static void report(struct connection *, unsigned, const struct addresses *);
 static void send_checks(
-    struct mesh *, struct connection *, struct endpoint, uint8_t, uint64_t);
-static void send_round(struct mesh *, struct connection *, uint64_t);
-static enum cause diagnose(const struct mesh *, const struct punch *);
+    struct paths *, struct connection *, struct endpoint, uint8_t, uint64_t);
+static void send_round(struct paths *, struct connection *, uint64_t);
+static enum cause diagnose(const struct paths *, const struct punch *);
 static void end_survey(struct punch *, uint64_t);
-static void give_up(struct mesh *, struct connection *, enum cause, uint64_t);
-static void succeed(struct mesh *, struct connection *, uint64_t);
+static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
+static void succeed(struct paths *, struct connection *, uint64_t);
 static void use(
-    struct mesh *, struct connection *, struct punch_pair, uint64_t);
-static void begin(struct mesh *, struct connection *, bool, uint64_t);
+    struct paths *, struct connection *, struct punch_pair, uint64_t);
+static void begin(struct paths *, struct connection *, bool, uint64_t);
 static void take_round(
-    struct mesh *, struct connection *, const uint8_t *, size_t, uint64_t);
-static uint64_t improve(struct mesh *, struct connection *, uint64_t);
-static bool is_needed(const struct mesh *, struct connection *, uint64_t);
-static uint64_t tick_survey(struct mesh *, struct connection *, uint64_t);
-static uint64_t begin_when_due(struct mesh *, struct connection *, uint64_t);
+    struct paths *, struct connection *, const uint8_t *, size_t, uint64_t);
+static uint64_t improve(struct paths *, struct connection *, uint64_t);
+static bool is_needed(const struct paths *, struct connection *, uint64_t);
+static uint64_t tick_survey(struct paths *, struct connection *, uint64_t);
+static uint64_t begin_when_due(struct paths *, struct connection *, uint64_t);
 
 /*
  * A peer that does not announce its addresses is too old for checks. It punches
@@ -92,8 +92,7 @@ static uint64_t begin_when_due(struct mesh *, struct connection *, uint64_t);
 bool
 punch_has_checks(struct connection *conn)
 {
-	return neighbour_of(conn)->tells && neighbour_of(conn)->carries &&
-	    !conn->trusted;
+	return path_of(conn)->tells && path_of(conn)->carries && !conn->trusted;
 }
 
 static bool
@@ -121,18 +120,17 @@ lacks_path(struct connection *conn)
 static bool
 is_outer(struct connection *conn, struct endpoint at)
 {
-	return !offer_has(&neighbour_of(conn)->addresses, at.addr);
+	return !offer_has(&path_of(conn)->addresses, at.addr);
 }
 
 bool
-mesh_overlay_may_answer(
-    const struct mesh *mesh, uint64_t peer, struct endpoint from)
+punch_may_answer(const struct paths *paths, uint64_t peer, struct endpoint from)
 {
-	const struct shortcut *shortcut = shortcut_find(mesh, peer);
+	const struct shortcut *shortcut = shortcut_find(paths, peer);
 
 	return shortcut != NULL && shortcut->conn != NULL &&
-	    neighbour_of(shortcut->conn)->punch.state != PUNCH_QUIET &&
-	    offer_allows(mesh, from);
+	    path_of(shortcut->conn)->punch.state != PUNCH_QUIET &&
+	    offer_allows(paths, from);
 }
 
 /*
@@ -142,20 +140,21 @@ mesh_overlay_may_answer(
  * the sender.
  */
 void
-mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
+punch_checked(struct paths *paths, uint32_t id, struct ipaddr local,
     struct endpoint from, uint8_t number, uint64_t now)
 {
-	struct connection *conn = mesh_connection_touch(mesh, id);
+	struct connection *conn = connection_find(paths->connections, id);
 	const struct punch_pair pair = {local, from};
 	uint8_t seen[ENDPOINT_LEN + 1];
-	struct neighbour *peer;
+	struct path *peer;
 	struct punch *punch;
 	size_t i = 0;
 
 	if (conn == NULL || !punch_has_checks(conn) ||
-	    !offer_allows(mesh, from))
+	    !offer_allows(paths, from))
 		return;
-	peer = neighbour_of(conn);
+	paths->calls->changed(paths->mesh, conn);
+	peer = path_of(conn);
 	punch = &peer->punch;
 	for (size_t j = 0; j < peer->addresses.count; j++)
 		if (ipaddr_equal(peer->addresses.at[j].addr, from.addr))
@@ -167,7 +166,7 @@ mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
 		return;
 	}
 	if (number >= SURVEY_ASK) {
-		survey_checked(mesh, conn, pair, number, now);
+		survey_checked(paths, conn, pair, number, now);
 		return;
 	}
 	if (conn->outbound && number != 0) {
@@ -188,18 +187,18 @@ mesh_overlay_checked(struct mesh *mesh, uint32_t id, struct ipaddr local,
 		punch->npairs += i == punch->npairs;
 		punch->pairs[i++] = pair;
 	}
-	mesh->ops->overlay_punch(
-	    mesh->overlay, id, local, from, 0, (int)i, now);
+	paths->ops->overlay_punch(
+	    paths->overlay, id, local, from, 0, (int)i, now);
 }
 
 void
-mesh_overlay_refused(struct mesh *mesh, struct endpoint to, uint64_t now)
+punch_refused(struct paths *paths, struct endpoint to, uint64_t now)
 {
 	struct connection *conn;
 	struct punch *punch;
 
-	RB_FOREACH(conn, connection_tree, &mesh->connections) {
-		punch = &neighbour_of(conn)->punch;
+	RB_FOREACH(conn, connection_tree, paths->connections) {
+		punch = &path_of(conn)->punch;
 		if (offer_has(&punch->targets, to.addr) && is_outer(conn, to))
 			punch->spoiled = now + SPOILED;
 	}
@@ -223,30 +222,31 @@ report(struct connection *conn, unsigned round, const struct addresses *list)
 
 /* Sends a check to this address from each of our addresses. */
 static void
-send_checks(struct mesh *mesh, struct connection *conn, struct endpoint to,
+send_checks(struct paths *paths, struct connection *conn, struct endpoint to,
     uint8_t ttl, uint64_t now)
 {
-	const struct addresses *own = &mesh->offer.own;
+	const struct addresses *own = &paths->offer.own;
 
 	for (size_t i = 0; i < own->count; i++)
 		if (ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(to.addr))
-			mesh->ops->overlay_punch(mesh->overlay, conn->id,
+			paths->ops->overlay_punch(paths->overlay, conn->id,
 			    own->at[i].addr, to, ttl,
 			    punch_has_checks(conn) ? 0 : -1, now);
 }
 
 static void
-send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
+send_round(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	uint8_t ttl = ttls[punch->round < ROUNDS ? punch->round : ROUNDS - 1];
 
 	for (size_t i = 0; i < punch->targets.count; i++) {
 		struct endpoint to = punch->targets.at[i];
 
 		if (!(punch->sparing && is_outer(conn, to)) &&
-		    !(punch->survey != NULL && offer_is_hidden(mesh, conn, to)))
-			send_checks(mesh, conn, to, ttl, now);
+		    !(punch->survey != NULL &&
+			offer_is_hidden(paths, conn, to)))
+			send_checks(paths, conn, to, ttl, now);
 	}
 	if (++punch->round < ROUNDS) {
 		report(conn, punch->round, NULL);
@@ -259,15 +259,15 @@ send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
 
 /* Returns the likely reason why no packet has passed. */
 static enum cause
-diagnose(const struct mesh *mesh, const struct punch *punch)
+diagnose(const struct paths *paths, const struct punch *punch)
 {
-	const struct addresses *outer = &mesh->offer.outer;
+	const struct addresses *outer = &paths->offer.outer;
 
 	if (punch->sparing ||
 	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
 		return punch->missed;
 	for (size_t i = 0; i < outer->count; i++)
-		if (outer->at[i].port != mesh->conf.port)
+		if (outer->at[i].port != paths->conf->port)
 			return CAUSE_PATH_NAT_HERE;
 	for (size_t i = 1; i < punch->targets.count; i++)
 		if (punch->targets.at[i].port != punch->targets.at[0].port)
@@ -276,12 +276,12 @@ diagnose(const struct mesh *mesh, const struct punch *punch)
 }
 
 bool
-punch_is_between_nats(const struct mesh *mesh, struct connection *conn)
+punch_is_between_nats(const struct paths *paths, struct connection *conn)
 {
-	const struct punch *punch = &neighbour_of(conn)->punch;
+	const struct punch *punch = &path_of(conn)->punch;
 
-	return mesh->offer.outer.count > 0 &&
-	    neighbour_of(conn)->addresses.count > 0 &&
+	return paths->offer.outer.count > 0 &&
+	    path_of(conn)->addresses.count > 0 &&
 	    is_outer(
 		conn, punch->chosen.port != 0 ? punch->chosen : conn->remote);
 }
@@ -306,38 +306,39 @@ end_survey(struct punch *punch, uint64_t now)
  */
 static void
 give_up(
-    struct mesh *mesh, struct connection *conn, enum cause why, uint64_t now)
+    struct paths *paths, struct connection *conn, enum cause why, uint64_t now)
 {
 	char buf[CONNECTION_STRLEN], text[CAUSE_TEXT_MAX];
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	struct reason reason;
 	uint32_t suppressed;
 
 	end_survey(punch, now);
 	reason_set(&reason, why);
 	if (conn->shortcut && (why != punch->missed || punch->misses == 0) &&
-	    log_limit_pass(&mesh->log_punches, now, &suppressed))
+	    log_limit_pass(&paths->log_punches, now, &suppressed))
 		log_info("%s: no direct path: %s", connection_format(conn, buf),
 		    reason_text(&reason, text));
 	punch->state = PUNCH_QUIET;
 	punch->reports = 0;
 	punch->npairs = 0;
 	punch->misses++;
-	mesh->offer.stale = mesh->urgent = true;
+	paths->offer.stale = true;
+	paths->calls->wake(paths->mesh);
 	punch->missed = why;
 	punch->due = now + (punch_has_checks(conn) ? QUIET : QUIET_OLD);
 	if (conn->shortcut) {
 		conn->overlay_up = false;
 		conn->suspicion = CAUSE_NONE;
-	} else if (!lacks_path(conn) || !punch_is_between_nats(mesh, conn))
+	} else if (!lacks_path(conn) || !punch_is_between_nats(paths, conn))
 		return;
-	mesh->ops->overlay_forget_path(mesh->overlay, conn->id, now);
+	paths->ops->overlay_forget_path(paths->overlay, conn->id, now);
 }
 
 static void
-succeed(struct mesh *mesh, struct connection *conn, uint64_t now)
+succeed(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	char buf[CONNECTION_STRLEN];
 	uint32_t suppressed;
 
@@ -346,39 +347,39 @@ succeed(struct mesh *mesh, struct connection *conn, uint64_t now)
 	punch->reports = punch->misses = 0;
 	punch->due = 0;
 	punch->missed = CAUSE_NONE;
-	if (log_limit_pass(&mesh->log_punches, now, &suppressed))
+	if (log_limit_pass(&paths->log_punches, now, &suppressed))
 		log_info("%s: frames take a direct path",
 		    connection_format(conn, buf));
 }
 
 /* The rate is limited, because a new path is tested with large packets. */
 static void
-use(struct mesh *mesh, struct connection *conn, struct punch_pair pair,
+use(struct paths *paths, struct connection *conn, struct punch_pair pair,
     uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 
 	if (!pace_take(
 		&punch->uses_paid, ATTEMPT_PAUSE / 2, ATTEMPT_CREDIT, now))
 		return;
-	succeed(mesh, conn, now);
+	succeed(paths, conn, now);
 	/* An even better pair may have come back during the survey. */
 	if (now < punch->surveyed + ATTEMPT_PAUSE)
 		punch->surveyed = 0;
 	punch->chosen = pair.remote;
-	mesh->ops->overlay_use_path(
-	    mesh->overlay, conn->id, pair.local, pair.remote, now);
+	paths->ops->overlay_use_path(
+	    paths->overlay, conn->id, pair.local, pair.remote, now);
 }
 
 static void
-begin(struct mesh *mesh, struct connection *conn, bool surveys, uint64_t now)
+begin(struct paths *paths, struct connection *conn, bool surveys, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	size_t most = punch_has_checks(conn) ? ADDRESSES_MAX : OLD_CANDIDATES;
-	struct addresses list = mesh->offer.own;
+	struct addresses list = paths->offer.own;
 
 	if (surveys && list.count > 0)
-		punch->survey = survey_new(mesh, conn, now);
+		punch->survey = survey_new(paths, conn, now);
 	if (punch->state == PUNCH_DIRECT && punch->survey == NULL)
 		punch->missed = CAUSE_PATH_BROKEN;
 	punch->before = punch->state;
@@ -389,26 +390,27 @@ begin(struct mesh *mesh, struct connection *conn, bool surveys, uint64_t now)
 	punch->sparing = punch_has_checks(conn) && punch->misses > 0 &&
 	    (now < punch->spoiled || punch->misses % SPARE_EVERY == 0 ||
 		(!conn->shortcut && punch->misses == 1 &&
-		    punch_is_between_nats(mesh, conn)));
+		    punch_is_between_nats(paths, conn)));
 	if (punch->survey != NULL) {
 		punch->sparing = now < punch->spoiled;
 		/* Ask again how NATs map the addresses that we avoid. */
-		mesh->offer.stale = mesh->urgent = true;
+		paths->offer.stale = true;
+		paths->calls->wake(paths->mesh);
 	}
 	if (list.count >= most)
-		list.count = most - (mesh->offer.outer.count > 0);
-	for (size_t i = 0; i < mesh->offer.outer.count && !punch->sparing; i++)
-		offer_add(&list, most, mesh->offer.outer.at[i]);
+		list.count = most - (paths->offer.outer.count > 0);
+	for (size_t i = 0; i < paths->offer.outer.count && !punch->sparing; i++)
+		offer_add(&list, most, paths->offer.outer.at[i]);
 	report(conn, punch->survey != NULL ? ROUND_SURVEY : 0, &list);
 	if (list.count == 0)
-		give_up(mesh, conn, CAUSE_PATH_OFF_HERE, now);
+		give_up(paths, conn, CAUSE_PATH_OFF_HERE, now);
 }
 
 static void
-take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+take_round(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 
 	if (len < MESSAGE_HEADER ||
 	    len != MESSAGE_HEADER + (size_t)body[1] * ENDPOINT_LEN)
@@ -422,14 +424,14 @@ take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 	if (body[0] == ROUND_FAILED && punch->state == PUNCH_QUIET) {
 		punch->reports = 0;
 	} else if (body[0] == ROUND_FAILED) {
-		give_up(mesh, conn,
+		give_up(paths, conn,
 		    punch->state == PUNCH_DIRECT ? CAUSE_PATH_BROKEN
-						 : diagnose(mesh, punch),
+						 : diagnose(paths, punch),
 		    now);
 	} else if (body[0] == 0 && body[1] == 0) {
 		if (punch->state != PUNCH_QUIET)
-			give_up(mesh, conn, CAUSE_PATH_OFF_THERE, now);
-		else if (mesh->conf.discovery)
+			give_up(paths, conn, CAUSE_PATH_OFF_THERE, now);
+		else if (paths->conf->discovery)
 			punch->missed = CAUSE_PATH_OFF_THERE;
 	} else if ((body[0] == 0 || body[0] == ROUND_SURVEY) &&
 	    punch->reports == 0) {
@@ -438,7 +440,7 @@ take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 			free(punch->survey);
 			punch->survey = NULL;
 		}
-		punch->reports = offer_read(mesh, &punch->targets,
+		punch->reports = offer_read(paths, &punch->targets,
 		    ADDRESSES_MAX, body + MESSAGE_HEADER, len - MESSAGE_HEADER);
 		/* The peer does not know a port that is forwarded to it. */
 		if (conn->outbound && !conn->shortcut)
@@ -448,22 +450,22 @@ take_round(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 }
 
 void
-punch_message(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
     size_t len, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 
 	if (body[0] == WIRE_PUNCH && (conn->shortcut || punch_has_checks(conn)))
-		take_round(mesh, conn, body + 1, len - 1, now);
+		take_round(paths, conn, body + 1, len - 1, now);
 	else if (body[0] == WIRE_CHOICE && !conn->outbound && len == 2 &&
 	    body[1] >= 1 && body[1] <= punch->npairs)
-		use(mesh, conn, punch->pairs[body[1] - 1], now);
+		use(paths, conn, punch->pairs[body[1] - 1], now);
 }
 
 void
 punch_afresh(struct connection *conn)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 
 	punch->misses = 0;
 	punch->improve = punch->surveyed = 0;
@@ -476,19 +478,19 @@ punch_afresh(struct connection *conn)
  * their own addresses. Surveys do this for a peer that answers pings.
  */
 static uint64_t
-improve(struct mesh *mesh, struct connection *conn, uint64_t now)
+improve(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct neighbour *peer = neighbour_of(conn);
+	struct path *peer = path_of(conn);
 
 	if (!conn->outbound || !punch_has_checks(conn) ||
-	    !punch_is_between_nats(mesh, conn))
+	    !punch_is_between_nats(paths, conn))
 		return UINT64_MAX;
 	if (now < peer->punch.improve)
 		return peer->punch.improve;
 	if (pace_take(
 		&peer->punch.paid, ATTEMPT_PAUSE / 5, ATTEMPT_CREDIT, now))
 		for (size_t i = 0; i < peer->addresses.count; i++)
-			send_checks(mesh, conn, peer->addresses.at[i], 0, now);
+			send_checks(paths, conn, peer->addresses.at[i], 0, now);
 	return peer->punch.improve = now + IMPROVE_PAUSE;
 }
 
@@ -498,40 +500,41 @@ improve(struct mesh *mesh, struct connection *conn, uint64_t now)
  * attempts take the place of its tests.
  */
 static bool
-is_needed(const struct mesh *mesh, struct connection *conn, uint64_t now)
+is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct punch *punch = &neighbour_of(conn)->punch;
+	const struct punch *punch = &path_of(conn)->punch;
 	bool wanted = punch->wanted != 0 && now < punch->wanted + QUIET;
 
 	if (conn->shortcut)
-		return neighbour_of(conn)->carries &&
+		return path_of(conn)->carries &&
 		    (wanted || punch->state == PUNCH_DIRECT);
-	return punch_has_checks(conn) && mesh->conf.discovery &&
-	    (wanted || punch->misses == 0 || punch_is_between_nats(mesh, conn));
+	return punch_has_checks(conn) && paths->conf->discovery &&
+	    (wanted || punch->misses == 0 ||
+		punch_is_between_nats(paths, conn));
 }
 
 /* Begins an attempt if the peer has begun one, or if we need a path. */
 static uint64_t
-begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
+begin_when_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	uint64_t due = now + pace_wait(punch->paid, ATTEMPT_CREDIT, now);
 
 	if (punch->reports == 0 && !lacks_path(conn)) {
 		punch->due = punch->misses = 0;
 		if (!conn->features.pings)
-			return improve(mesh, conn, now);
-		if ((due = survey_due(mesh, conn, now)) > now)
+			return improve(paths, conn, now);
+		if ((due = survey_due(paths, conn, now)) > now)
 			return due;
 	}
 	/* Surveys have their own limit, so that they delay no repair. */
 	if (!lacks_path(conn) && (punch->reports == 0 || punch->peer_surveys)) {
 		if (!pace_take(&punch->surveys_paid, ATTEMPT_PAUSE, 0, now))
 			return punch->surveys_paid;
-		begin(mesh, conn, true, now);
+		begin(paths, conn, true, now);
 		return UINT64_MAX;
 	}
-	if (punch->reports == 0 && !is_needed(mesh, conn, now))
+	if (punch->reports == 0 && !is_needed(paths, conn, now))
 		return UINT64_MAX;
 	if ((punch->reports == 0 || punch->peer_surveys) && !conn->shortcut &&
 	    !conn->established && due < conn->since + FIRST_WAIT)
@@ -542,7 +545,7 @@ begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (due > now)
 		return due;
 	pace_spend(&punch->paid, ATTEMPT_PAUSE, now);
-	begin(mesh, conn, false, now);
+	begin(paths, conn, false, now);
 	return UINT64_MAX;
 }
 
@@ -551,30 +554,30 @@ begin_when_due(struct mesh *mesh, struct connection *conn, uint64_t now)
  * ended.
  */
 static uint64_t
-tick_survey(struct mesh *mesh, struct connection *conn, uint64_t now)
+tick_survey(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	uint64_t due = punch->due;
 	struct punch_pair pair;
 	uint8_t number = 0;
 
 	if (conn->outbound)
-		due = survey_tick(mesh, conn, &pair, &number, now);
+		due = survey_tick(paths, conn, &pair, &number, now);
 	if (due > now)
 		return due;
 	report(conn, ROUND_SURVEYED, NULL);
 	end_survey(punch, now);
 	if (number != 0) {
 		connection_send(conn, WIRE_CHOICE, &number, 1);
-		use(mesh, conn, pair, now);
+		use(paths, conn, pair, now);
 	}
 	return now;
 }
 
 uint64_t
-punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
+punch_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct punch *punch = &neighbour_of(conn)->punch;
+	struct punch *punch = &path_of(conn)->punch;
 	enum cause why = CAUSE_NONE;
 	uint64_t due = UINT64_MAX;
 
@@ -585,15 +588,15 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 		end_survey(punch, now);
 	}
 	if (punch->state == PUNCH_MEASURING &&
-	    (due = tick_survey(mesh, conn, now)) > now)
+	    (due = tick_survey(paths, conn, now)) > now)
 		return due;
 	if (conn->shortcut && punch->state == PUNCH_DIRECT &&
 	    !punch_has_checks(conn) && lacks_path(conn))
 		why = CAUSE_PATH_BROKEN;
 	else if (!is_running(punch))
-		due = begin_when_due(mesh, conn, now);
+		due = begin_when_due(paths, conn, now);
 	while (punch->state == PUNCH_CLIMBING && punch->reports > punch->round)
-		send_round(mesh, conn, now);
+		send_round(paths, conn, now);
 	/*
 	 * Checks can overtake the peer's round 0. If we chose a pair before
 	 * that round arrived, we would mistake the round for a new attempt.
@@ -603,34 +606,34 @@ punch_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 		/* Late answers of an attempt must not undo its choice. */
 		if (is_running(punch) ||
 		    (!conn->features.pings &&
-			punch_is_between_nats(mesh, conn) &&
+			punch_is_between_nats(paths, conn) &&
 			!is_outer(conn, punch->pairs[0].remote))) {
 			connection_send(conn, WIRE_CHOICE, &punch->number, 1);
-			use(mesh, conn, punch->pairs[0], now);
+			use(paths, conn, punch->pairs[0], now);
 		}
 		punch->npairs = 0;
 	}
 	if (punch->state == PUNCH_REPEATING && !punch_has_checks(conn) &&
 	    conn->overlay_up)
-		succeed(mesh, conn, now);
+		succeed(paths, conn, now);
 	if (punch->state == PUNCH_CLIMBING && now >= punch->due)
-		why = diagnose(mesh, punch);
+		why = diagnose(paths, punch);
 	if (punch->state == PUNCH_REPEATING && now >= punch->due) {
 		if (punch->round < ROUNDS + REPEATS)
-			send_round(mesh, conn, now);
+			send_round(paths, conn, now);
 		else if (punch->survey == NULL)
-			why = diagnose(mesh, punch);
+			why = diagnose(paths, punch);
 		else {
 			punch->state = PUNCH_MEASURING;
 			punch->due = now + SURVEY_MAX;
 			return now;
 		}
 	}
-	if (punch->state != PUNCH_QUIET && !mesh->conf.discovery)
+	if (punch->state != PUNCH_QUIET && !paths->conf->discovery)
 		why = CAUSE_PATH_OFF_HERE;
 	if (why != CAUSE_NONE) {
 		report(conn, ROUND_FAILED, NULL);
-		give_up(mesh, conn, why, now);
+		give_up(paths, conn, why, now);
 		return punch->due;
 	}
 	return is_running(punch) ? punch->due : due;

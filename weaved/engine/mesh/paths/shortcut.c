@@ -4,7 +4,7 @@
 #include <sodium.h>
 
 #include "common/pace.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /*
  * After a failed handshake we wait RETRY_FIRST ms, and four times as long after
@@ -18,18 +18,18 @@
  */
 #define OPEN_PAUSE UINT64_C(20)
 #define OPEN_BURST 4
-#define OPEN_WAIT 2000 /* ms for which mesh_reach_all() waits for a peer */
+#define OPEN_WAIT 2000 /* ms for which shortcuts_reach_all() waits for a peer */
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
 #define MEET_LOOK 10000 /* ms between two searches for peers to meet */
 #define MEET_IDLE 20000 /* idle time of a shortcut that only meets a peer, ms */
 #define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
 
-static struct shortcut *shortcut_get(struct mesh *, uint64_t);
-static struct shortcut *shortcut_need(struct mesh *, uint64_t, uint64_t);
+static struct shortcut *shortcut_get(struct paths *, uint64_t);
+static struct shortcut *shortcut_need(struct paths *, uint64_t, uint64_t);
 static bool is_coming(const struct shortcut *, uint64_t);
 static void shortcut_open(
-    struct mesh *, struct shortcut *, bool, uint64_t, uint64_t);
-static void meet_distant(struct mesh *, uint64_t);
+    struct paths *, struct shortcut *, bool, uint64_t, uint64_t);
+static void meet_distant(struct paths *, uint64_t);
 static void shortcut_failed(struct shortcut *, uint64_t);
 
 RB_GENERATE(shortcut_tree, shortcut, entry, shortcut_compare)
@@ -41,9 +41,9 @@ shortcut_compare(const struct shortcut *a, const struct shortcut *b)
 }
 
 struct shortcut *
-shortcut_find(const struct mesh *mesh, uint64_t peer)
+shortcut_find(const struct paths *paths, uint64_t peer)
 {
-	struct shortcut *at = RB_ROOT(&mesh->shortcuts.tree);
+	struct shortcut *at = RB_ROOT(&paths->shortcuts.tree);
 
 	while (at != NULL && at->peer != peer)
 		at = peer < at->peer ? RB_LEFT(at, entry) : RB_RIGHT(at, entry);
@@ -51,38 +51,38 @@ shortcut_find(const struct mesh *mesh, uint64_t peer)
 }
 
 bool
-shortcuts_possible(const struct mesh *mesh)
+shortcuts_possible(const struct paths *paths)
 {
-	return mesh->conf.encrypted &&
-	    mesh->conf.version_max == WIRE_VERSION_NEW;
+	return paths->conf->encrypted &&
+	    paths->conf->version_max == WIRE_VERSION_NEW;
 }
 
 /* Returns NULL if we can have no shortcut to this peer. */
 static struct shortcut *
-shortcut_get(struct mesh *mesh, uint64_t peer)
+shortcut_get(struct paths *paths, uint64_t peer)
 {
 	const struct topology_peer *known;
 	struct shortcut *shortcut;
 
-	if (!shortcuts_possible(mesh) || peer == mesh->conf.name ||
-	    mesh_connection_to(mesh, peer) != NULL)
+	if (!shortcuts_possible(paths) || peer == paths->conf->name ||
+	    connection_to(paths->neighbours, peer) != NULL)
 		return NULL;
-	if ((shortcut = shortcut_find(mesh, peer)) != NULL)
+	if ((shortcut = shortcut_find(paths, peer)) != NULL)
 		return shortcut;
-	if ((known = topology_find(mesh->topology, peer)) == NULL ||
+	if ((known = topology_find(paths->topology, peer)) == NULL ||
 	    (shortcut = calloc(1, sizeof(*shortcut))) == NULL)
 		return NULL;
 	shortcut->peer = peer;
 	shortcut->uid = known->uid;
-	RB_INSERT(shortcut_tree, &mesh->shortcuts.tree, shortcut);
+	RB_INSERT(shortcut_tree, &paths->shortcuts.tree, shortcut);
 	return shortcut;
 }
 
 /* Keeps the shortcut to this peer open, or has shortcuts_tick() open it. */
 static struct shortcut *
-shortcut_need(struct mesh *mesh, uint64_t peer, uint64_t now)
+shortcut_need(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_get(mesh, peer);
+	struct shortcut *shortcut = shortcut_get(paths, peer);
 
 	if (shortcut == NULL)
 		return NULL;
@@ -90,28 +90,28 @@ shortcut_need(struct mesh *mesh, uint64_t peer, uint64_t now)
 	shortcut->brief = false;
 	if (shortcut->conn != NULL || shortcut->waits || now < shortcut->retry)
 		return shortcut;
-	if (mesh->shortcuts.open + mesh->shortcuts.waiting >= SHORTCUTS_MAX) {
+	if (paths->shortcuts.open + paths->shortcuts.waiting >= SHORTCUTS_MAX) {
 		shortcut->ended = CAUSE_PATH_LIMIT;
 		return shortcut;
 	}
 	shortcut->waits = true;
-	mesh->shortcuts.waiting++;
-	mesh->urgent = true;
+	paths->shortcuts.waiting++;
+	paths->calls->wake(paths->mesh);
 	return shortcut;
 }
 
 void
-mesh_overlay_want(struct mesh *mesh, uint64_t peer, uint64_t now)
+paths_want(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_need(mesh, peer, now);
-	struct connection *conn = mesh_connection_to(mesh, peer);
+	struct shortcut *shortcut = shortcut_need(paths, peer, now);
+	struct connection *conn = connection_to(paths->neighbours, peer);
 
 	if (shortcut != NULL) {
 		shortcut->frames = true;
 		conn = shortcut->conn;
 	}
 	if (conn != NULL)
-		path_used(mesh, conn, now);
+		path_used(paths, conn, now);
 }
 
 /* Returns true if the shortcut is not up, but is likely to be in a moment. */
@@ -128,25 +128,26 @@ is_coming(const struct shortcut *shortcut, uint64_t now)
 }
 
 bool
-mesh_reach_all(struct mesh *mesh, uint64_t now)
+shortcuts_reach_all(struct paths *paths, uint64_t now)
 {
 	const struct topology_peer *peer;
 	const struct shortcut *shortcut;
 	bool done = true;
 
-	if (topology_count(mesh->topology) - 1 - mesh_held(mesh) >
+	if (topology_count(paths->topology) - 1 -
+		topology_self(paths->topology)->nconns >
 	    SHORTCUTS_MAX)
 		return true;
-	for (peer = topology_first(mesh->topology); peer != NULL;
+	for (peer = topology_first(paths->topology); peer != NULL;
 	     peer = topology_next(peer)) {
-		shortcut = shortcut_need(mesh, peer->name, now);
+		shortcut = shortcut_need(paths, peer->name, now);
 		done &= shortcut == NULL || !is_coming(shortcut, now);
 	}
 	return done;
 }
 
 static void
-shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
+shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
     uint64_t stream, uint64_t now)
 {
 	/*
@@ -158,21 +159,21 @@ shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
 	struct connection *conn;
 
 	peername_put(shortcut->peer, remote.addr.bytes + 2);
-	conn = mesh_connection_new(
-	    mesh, -1, (struct endpoint){0}, remote, outbound, now);
+	conn = paths->calls->open(
+	    paths->mesh, -1, (struct endpoint){0}, remote, outbound, now);
 	if (conn == NULL)
 		return;
-	neighbour_of(conn)->shortcut = shortcut;
-	neighbour_of(conn)->punch.paid = shortcut->punch_paid;
-	neighbour_of(conn)->punch.wanted = shortcut->frames ? now : 0;
+	path_of(conn)->shortcut = shortcut;
+	path_of(conn)->punch.paid = shortcut->punch_paid;
+	path_of(conn)->punch.wanted = shortcut->frames ? now : 0;
 	conn->version_min = WIRE_VERSION_NEW;
-	conn->second = shortcut->second && mesh->passwords.version3[1] != 0;
+	conn->second = shortcut->second && paths->passwords->version3[1] != 0;
 	shortcut->conn = conn;
 	shortcut->stream = stream;
 	shortcut->sent = shortcut->received = 0;
 	shortcut->nudge = 0;
 	shortcut->opened = shortcut->wanted = now;
-	mesh->shortcuts.open++;
+	paths->shortcuts.open++;
 	connection_start(conn, now);
 }
 
@@ -182,36 +183,37 @@ shortcut_open(struct mesh *mesh, struct shortcut *shortcut, bool outbound,
  * password waits for the peer while it reboots.
  */
 static void
-meet_distant(struct mesh *mesh, uint64_t now)
+meet_distant(struct paths *paths, uint64_t now)
 {
 	const struct topology_peer *peer;
 	struct shortcut *shortcut;
 
-	mesh->shortcuts.look = now + MEET_LOOK;
-	if (topology_count(mesh->topology) - 1 - mesh_held(mesh) >
+	paths->shortcuts.look = now + MEET_LOOK;
+	if (topology_count(paths->topology) - 1 -
+		topology_self(paths->topology)->nconns >
 	    SHORTCUTS_MAX)
 		return;
-	for (peer = topology_first(mesh->topology); peer != NULL;
+	for (peer = topology_first(paths->topology); peer != NULL;
 	     peer = topology_next(peer))
-		if ((shortcut = shortcut_find(mesh, peer->name)) == NULL)
-			shortcut_get(mesh, peer->name);
+		if ((shortcut = shortcut_find(paths, peer->name)) == NULL)
+			shortcut_get(paths, peer->name);
 		else if (shortcut->conn == NULL && !shortcut->waits &&
 		    now >= shortcut->meet &&
-		    shortcut_need(mesh, peer->name, now) != NULL)
+		    shortcut_need(paths, peer->name, now) != NULL)
 			shortcut->brief = true;
 }
 
 uint64_t
-shortcuts_tick(struct mesh *mesh, uint64_t now)
+shortcuts_tick(struct paths *paths, uint64_t now)
 {
-	struct shortcuts *all = &mesh->shortcuts;
+	struct shortcuts *all = &paths->shortcuts;
 	struct shortcut *shortcut;
 	uint64_t stream;
 
-	if (!shortcuts_possible(mesh))
+	if (!shortcuts_possible(paths))
 		return UINT64_MAX;
 	if (now >= all->look)
-		meet_distant(mesh, now);
+		meet_distant(paths, now);
 	if (all->waiting == 0)
 		return all->look;
 	RB_FOREACH(shortcut, shortcut_tree, &all->tree) {
@@ -222,31 +224,32 @@ shortcuts_tick(struct mesh *mesh, uint64_t now)
 		shortcut->waits = false;
 		all->waiting--;
 		if (shortcut->conn != NULL || all->open == SHORTCUTS_MAX ||
-		    shortcut_get(mesh, shortcut->peer) == NULL)
+		    shortcut_get(paths, shortcut->peer) == NULL)
 			continue;
 		pace_spend(&all->paid, OPEN_PAUSE, now);
 		randombytes_buf(&stream, sizeof(stream));
-		shortcut_open(mesh, shortcut, true, stream, now);
+		shortcut_open(paths, shortcut, true, stream, now);
 	}
 	return all->look;
 }
 
 struct shortcut *
-shortcut_accept(struct mesh *mesh, uint64_t peer, uint64_t stream, uint64_t now)
+shortcut_accept(
+    struct paths *paths, uint64_t peer, uint64_t stream, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_get(mesh, peer);
+	struct shortcut *shortcut = shortcut_get(paths, peer);
 	struct connection *old = shortcut == NULL ? NULL : shortcut->conn;
 
 	if (old != NULL && old->outbound && connection_shaking(old) &&
-	    mesh->conf.name < peer)
+	    paths->conf->name < peer)
 		return NULL;
 	if (old != NULL)
 		connection_end(old, CAUSE_PATH_REPLACED, now);
-	if (shortcut != NULL && mesh->shortcuts.open < SHORTCUTS_MAX)
-		shortcut_open(mesh, shortcut, false, stream, now);
+	if (shortcut != NULL && paths->shortcuts.open < SHORTCUTS_MAX)
+		shortcut_open(paths, shortcut, false, stream, now);
 	if (shortcut != NULL && shortcut->conn != NULL)
 		return shortcut;
-	shortcut_send_close(mesh, peer, stream);
+	shortcut_send_close(paths, peer, stream);
 	return NULL;
 }
 
@@ -254,24 +257,24 @@ bool
 shortcut_join(
     void *arg, struct connection *conn, struct reason *reason, uint64_t now)
 {
-	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+	struct shortcut *shortcut = path_of(conn)->shortcut;
 	char buf[CONNECTION_STRLEN];
-	struct mesh *mesh = arg;
+	struct paths *paths = path_of(conn)->paths;
 	uint32_t suppressed;
 
 	reason_set(reason, CAUSE_NAME_CHANGED);
 	if (shortcut == NULL || conn->features.name != shortcut->peer ||
 	    !conn->features.answers ||
-	    !neighbour_prepare_overlay(mesh, conn, reason))
+	    !paths->calls->prepare(paths->mesh, conn, reason))
 		return false;
 	shortcut->failures = 0;
 	shortcut->meet = now + MEET_AGAIN;
 	shortcut->ended = CAUSE_NONE;
-	if (log_limit_pass(&mesh->log_shortcuts, now, &suppressed))
+	if (log_limit_pass(&paths->log_shortcuts, now, &suppressed))
 		log_info("%s: relays can no longer read our unicast frames",
 		    connection_format(conn, buf));
-	offer_tell(mesh, conn);
-	mesh->ops->overlay_confirm(mesh->overlay, conn->id, now);
+	offer_tell(paths, conn);
+	paths->ops->overlay_confirm(paths->overlay, conn->id, now);
 	return true;
 }
 
@@ -297,38 +300,38 @@ shortcut_failed(struct shortcut *shortcut, uint64_t now)
 void
 shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 {
-	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+	struct shortcut *shortcut = path_of(conn)->shortcut;
 	char buf[CONNECTION_STRLEN], why[CAUSE_TEXT_MAX];
-	struct mesh *mesh = arg;
+	struct paths *paths = path_of(conn)->paths;
 
 	log_debug("%s: ended: %s", connection_format(conn, buf),
 	    reason_text(&conn->reason, why));
 	if (conn->prepared)
-		mesh->ops->overlay_stop(mesh->overlay, conn->id);
+		paths->ops->overlay_stop(paths->overlay, conn->id);
 	conn->prepared = false;
-	home_save(mesh, conn);
-	mesh->shortcuts.open--;
+	home_save(paths, conn);
+	paths->shortcuts.open--;
 	if (shortcut == NULL)
 		return;
 	/* A refusal in the handshake tells the peer why it failed. */
 	if (connection_pending(conn) > 0)
-		buffer_consume(&conn->out, shortcut_write(mesh, conn));
+		buffer_consume(&conn->out, shortcut_write(paths, conn));
 	if (conn->reason.cause != CAUSE_PATH_CLOSED)
-		shortcut_send_close(mesh, shortcut->peer, shortcut->stream);
+		shortcut_send_close(paths, shortcut->peer, shortcut->stream);
 	if (!connection_shaking(conn))
 		shortcut->frames = false;
 	else if (conn->reason.cause != CAUSE_PATH_REPLACED)
 		shortcut_failed(shortcut, now);
-	shortcut->punch_paid = neighbour_of(conn)->punch.paid;
+	shortcut->punch_paid = path_of(conn)->punch.paid;
 	buffer_free(&shortcut->kept);
 	shortcut->conn = NULL;
-	neighbour_of(conn)->shortcut = NULL;
+	path_of(conn)->shortcut = NULL;
 }
 
 uint64_t
-shortcut_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
+shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+	struct shortcut *shortcut = path_of(conn)->shortcut;
 	uint64_t idle, due, again;
 
 	if (shortcut == NULL)
@@ -339,47 +342,48 @@ shortcut_tick(struct mesh *mesh, struct connection *conn, uint64_t now)
 		connection_end(conn, CAUSE_PATH_UNUSED, now);
 		return UINT64_MAX;
 	}
-	due = conn->state == CONNECTION_UP ? punch_tick(mesh, conn, now) : idle;
-	again = shortcut_nudge(mesh, shortcut, now);
+	due =
+	    conn->state == CONNECTION_UP ? punch_tick(paths, conn, now) : idle;
+	again = shortcut_nudge(paths, shortcut, now);
 	if (again < due)
 		due = again;
 	return due < idle ? due : idle;
 }
 
 void
-shortcut_replace(struct mesh *mesh, uint64_t peer, uint64_t now)
+shortcut_replace(struct paths *paths, uint64_t peer, uint64_t now)
 {
-	const struct shortcut *shortcut = shortcut_find(mesh, peer);
+	const struct shortcut *shortcut = shortcut_find(paths, peer);
 
 	if (shortcut != NULL && shortcut->conn != NULL)
 		connection_end(shortcut->conn, CAUSE_PATH_REPLACED, now);
 }
 
 void
-shortcut_forget(struct mesh *mesh, uint64_t peer)
+shortcut_forget(struct paths *paths, uint64_t peer)
 {
-	struct shortcut *shortcut = shortcut_find(mesh, peer);
+	struct shortcut *shortcut = shortcut_find(paths, peer);
 
 	if (shortcut == NULL)
 		return;
 	if (shortcut->conn != NULL) {
-		neighbour_of(shortcut->conn)->shortcut = NULL;
+		path_of(shortcut->conn)->shortcut = NULL;
 		connection_doom(shortcut->conn, CAUSE_PATH_STREAM);
 	}
-	mesh->shortcuts.waiting -= shortcut->waits;
-	RB_REMOVE(shortcut_tree, &mesh->shortcuts.tree, shortcut);
+	paths->shortcuts.waiting -= shortcut->waits;
+	RB_REMOVE(shortcut_tree, &paths->shortcuts.tree, shortcut);
 	buffer_free(&shortcut->kept);
 	free(shortcut);
 }
 
 void
-shortcuts_routed(struct mesh *mesh)
+shortcuts_routed(struct paths *paths)
 {
 	const struct topology_peer *known;
 	struct shortcut *shortcut;
 
-	RB_FOREACH(shortcut, shortcut_tree, &mesh->shortcuts.tree) {
-		known = topology_find(mesh->topology, shortcut->peer);
+	RB_FOREACH(shortcut, shortcut_tree, &paths->shortcuts.tree) {
+		known = topology_find(paths->topology, shortcut->peer);
 		if (known == NULL || known->uid == shortcut->uid)
 			continue;
 		shortcut->uid = known->uid;
@@ -391,12 +395,12 @@ shortcuts_routed(struct mesh *mesh)
 }
 
 void
-shortcuts_free(struct mesh *mesh)
+shortcuts_free(struct paths *paths)
 {
 	struct shortcut *shortcut;
 
-	while ((shortcut = RB_ROOT(&mesh->shortcuts.tree)) != NULL) {
-		RB_REMOVE(shortcut_tree, &mesh->shortcuts.tree, shortcut);
+	while ((shortcut = RB_ROOT(&paths->shortcuts.tree)) != NULL) {
+		RB_REMOVE(shortcut_tree, &paths->shortcuts.tree, shortcut);
 		buffer_free(&shortcut->kept);
 		free(shortcut);
 	}

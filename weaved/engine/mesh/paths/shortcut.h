@@ -14,7 +14,7 @@
 #define SHORTCUTS_MAX 256 /* the parent has room for 1024 sessions in all */
 #define SHORTCUT_IDLE 300000 /* ms after its last use that a shortcut ends */
 
-struct mesh;
+struct paths;
 
 /* What we know about the way to one peer. It outlives the connection. */
 struct shortcut {
@@ -54,21 +54,32 @@ struct shortcuts {
 };
 
 /* In shortcut.c. Returns NULL if the peer has not been distant. */
-struct shortcut *shortcut_find(const struct mesh *mesh, uint64_t peer);
+struct shortcut *shortcut_find(const struct paths *paths, uint64_t peer);
 /* Returns false if this host's settings allow no shortcuts. */
-bool shortcuts_possible(const struct mesh *mesh);
+bool shortcuts_possible(const struct paths *paths);
+/*
+ * Opens shortcuts to all peers that are not neighbours, unless they are too
+ * many. Returns false while some of them are likely to be up in a moment.
+ */
+bool shortcuts_reach_all(struct paths *paths, uint64_t now);
+/*
+ * Call this while frames pass between this host and a peer. If the peer is no
+ * neighbour, opens a shortcut to it or keeps that open. Also looks for a direct
+ * path, or a better one.
+ */
+void paths_want(struct paths *paths, uint64_t peer, uint64_t now);
 /* Ends the shortcut to a peer that has become a neighbour. */
-void shortcut_replace(struct mesh *mesh, uint64_t peer, uint64_t now);
+void shortcut_replace(struct paths *paths, uint64_t peer, uint64_t now);
 /* Forgets a peer that has left the topology. */
-void shortcut_forget(struct mesh *mesh, uint64_t peer);
+void shortcut_forget(struct paths *paths, uint64_t peer);
 /* Call this after the topology has changed; notices restarted peers. */
-void shortcuts_routed(struct mesh *mesh);
+void shortcuts_routed(struct paths *paths);
 /* These two do what is due, and return when to call them again. */
-uint64_t shortcuts_tick(struct mesh *mesh, uint64_t now);
+uint64_t shortcuts_tick(struct paths *paths, uint64_t now);
 uint64_t shortcut_tick(
-    struct mesh *mesh, struct connection *conn, uint64_t now);
+    struct paths *paths, struct connection *conn, uint64_t now);
 /* Call this after the connections have been deleted. */
-void shortcuts_free(struct mesh *mesh);
+void shortcuts_free(struct paths *paths);
 /* Functions of struct connection_ops. */
 bool shortcut_join(
     void *arg, struct connection *conn, struct reason *reason, uint64_t now);
@@ -78,18 +89,18 @@ void shortcut_ended(void *arg, struct connection *conn, uint64_t now);
  * at the same time, that of the lower name stays. Returns NULL if we refuse.
  */
 struct shortcut *shortcut_accept(
-    struct mesh *mesh, uint64_t peer, uint64_t stream, uint64_t now);
+    struct paths *paths, uint64_t peer, uint64_t stream, uint64_t now);
 
 /* In shortcut_stream.c. */
 /* Handles a unicast of SHORTCUT_CHANNEL; any member may have made it. */
-void shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
+void shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now);
 /* A function of struct connection_ops. */
 size_t shortcut_write(void *arg, struct connection *conn);
 /* Tells the peer that this stream has ended, or is unknown. */
-void shortcut_send_close(struct mesh *mesh, uint64_t peer, uint64_t stream);
+void shortcut_send_close(struct paths *paths, uint64_t peer, uint64_t stream);
 /* Asks for lost bytes if an answer is late. Returns when to call it again. */
 uint64_t shortcut_nudge(
-    struct mesh *mesh, struct shortcut *shortcut, uint64_t now);
+    struct paths *paths, struct shortcut *shortcut, uint64_t now);
 
 #endif

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "common/pace.h"
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /* A piece of a stream: kind(1) stream(8) offset(4) bytes */
 #define PIECE_HEADER 13
@@ -28,15 +28,15 @@ enum piece_kind {
 	PIECE_AGAIN /* asks for the bytes from this offset on */
 };
 
-static bool send_piece(struct mesh *, const struct shortcut *, enum piece_kind,
+static bool send_piece(struct paths *, const struct shortcut *, enum piece_kind,
     uint32_t, const uint8_t *, size_t);
-static bool send_last(struct mesh *, const struct shortcut *, size_t);
-static void take_bytes(struct mesh *, struct shortcut *, uint32_t,
+static bool send_last(struct paths *, const struct shortcut *, size_t);
+static void take_bytes(struct paths *, struct shortcut *, uint32_t,
     const uint8_t *, size_t, uint64_t);
-static void repeat_bytes(struct mesh *, struct shortcut *, uint32_t, uint64_t);
+static void repeat_bytes(struct paths *, struct shortcut *, uint32_t, uint64_t);
 
 static bool
-send_piece(struct mesh *mesh, const struct shortcut *shortcut,
+send_piece(struct paths *paths, const struct shortcut *shortcut,
     enum piece_kind kind, uint32_t offset, const uint8_t *data, size_t len)
 {
 	uint8_t piece[PIECE_HEADER + PIECE_MAX];
@@ -46,25 +46,25 @@ send_piece(struct mesh *mesh, const struct shortcut *shortcut,
 	be32enc(piece + 9, offset);
 	if (len > 0)
 		memcpy(piece + PIECE_HEADER, data, len);
-	return gossip_unicast(
-	    mesh, SHORTCUT_CHANNEL, shortcut->peer, piece, PIECE_HEADER + len);
+	return paths->calls->unicast(paths->mesh, SHORTCUT_CHANNEL,
+	    shortcut->peer, piece, PIECE_HEADER + len);
 }
 
 void
-shortcut_send_close(struct mesh *mesh, uint64_t peer, uint64_t stream)
+shortcut_send_close(struct paths *paths, uint64_t peer, uint64_t stream)
 {
 	const struct shortcut closed = {.peer = peer, .stream = stream};
 
-	send_piece(mesh, &closed, PIECE_CLOSE, 0, NULL, 0);
+	send_piece(paths, &closed, PIECE_CLOSE, 0, NULL, 0);
 }
 
 /* Sends the last "len" bytes of the stream, which must have been kept. */
 static bool
-send_last(struct mesh *mesh, const struct shortcut *shortcut, size_t len)
+send_last(struct paths *paths, const struct shortcut *shortcut, size_t len)
 {
 	const struct buffer *kept = &shortcut->kept;
 
-	return send_piece(mesh, shortcut,
+	return send_piece(paths, shortcut,
 	    shortcut->conn->outbound ? PIECE_OPENER : PIECE_OTHER,
 	    shortcut->sent - (uint32_t)len,
 	    len == 0 ? NULL : buffer_bytes(kept) + buffer_len(kept) - len, len);
@@ -73,7 +73,7 @@ send_last(struct mesh *mesh, const struct shortcut *shortcut, size_t len)
 size_t
 shortcut_write(void *arg, struct connection *conn)
 {
-	struct shortcut *shortcut = neighbour_of(conn)->shortcut;
+	struct shortcut *shortcut = path_of(conn)->shortcut;
 	size_t len = connection_pending(conn);
 	struct buffer *kept;
 
@@ -91,7 +91,8 @@ shortcut_write(void *arg, struct connection *conn)
 	memcpy(kept->data + kept->end, buffer_bytes(&conn->out), len);
 	kept->end += len;
 	shortcut->sent += (uint32_t)len;
-	if (!send_last(arg, shortcut, len) && !neighbour_of(conn)->tells)
+	if (!send_last(path_of(conn)->paths, shortcut, len) &&
+	    !path_of(conn)->tells)
 		connection_doom(conn, CAUSE_PATH_STREAM);
 	return len;
 }
@@ -101,7 +102,7 @@ shortcut_write(void *arg, struct connection *conn)
  * peer that does not tell its addresses is too old to repeat bytes.
  */
 static void
-take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
+take_bytes(struct paths *paths, struct shortcut *shortcut, uint32_t offset,
     const uint8_t *data, size_t len, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
@@ -112,30 +113,30 @@ take_bytes(struct mesh *mesh, struct shortcut *shortcut, uint32_t offset,
 		shortcut->nudge = 0;
 		connection_feed(conn, data + had, len - had, now);
 	} else if (had > INT32_MAX &&
-	    (neighbour_of(conn)->tells || connection_shaking(conn)))
+	    (path_of(conn)->tells || connection_shaking(conn)))
 		send_piece(
-		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
 	else if (had > INT32_MAX)
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 }
 
 static void
 repeat_bytes(
-    struct mesh *mesh, struct shortcut *shortcut, uint32_t len, uint64_t now)
+    struct paths *paths, struct shortcut *shortcut, uint32_t len, uint64_t now)
 {
 	if (len > buffer_len(&shortcut->kept))
 		connection_end(shortcut->conn, CAUSE_PATH_STREAM, now);
 	else if (len > 0 &&
 	    pace_take(
 		&shortcut->repeats_paid, REPEAT_PAUSE, REPEAT_CREDIT, now))
-		send_last(mesh, shortcut, len);
+		send_last(paths, shortcut, len);
 }
 
 void
-shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
+shortcut_receive(struct paths *paths, uint64_t peer, const uint8_t *data,
     size_t len, uint64_t now)
 {
-	struct shortcut *shortcut = shortcut_find(mesh, peer);
+	struct shortcut *shortcut = shortcut_find(paths, peer);
 	struct connection *conn;
 	uint64_t stream;
 	uint32_t offset;
@@ -149,22 +150,22 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
 	    shortcut->stream != stream) {
 		shortcut = NULL;
 		if (data[0] == PIECE_OPENER && offset == 0)
-			shortcut = shortcut_accept(mesh, peer, stream, now);
+			shortcut = shortcut_accept(paths, peer, stream, now);
 		else if (data[0] != PIECE_CLOSE)
-			shortcut_send_close(mesh, peer, stream);
+			shortcut_send_close(paths, peer, stream);
 		if (shortcut == NULL)
 			return;
 	}
 	conn = shortcut->conn;
-	mesh_connection_changed(mesh, conn);
+	paths->calls->changed(paths->mesh, conn);
 	if (data[0] == PIECE_CLOSE)
 		connection_end(conn, CAUSE_PATH_CLOSED, now);
 	else if (data[0] == PIECE_AGAIN)
-		repeat_bytes(mesh, shortcut, shortcut->sent - offset, now);
+		repeat_bytes(paths, shortcut, shortcut->sent - offset, now);
 	else if (conn->outbound != (data[0] == PIECE_OTHER))
 		connection_end(conn, CAUSE_PATH_STREAM, now);
 	else
-		take_bytes(mesh, shortcut, offset, data + PIECE_HEADER,
+		take_bytes(paths, shortcut, offset, data + PIECE_HEADER,
 		    len - PIECE_HEADER, now);
 }
 
@@ -173,10 +174,10 @@ shortcut_receive(struct mesh *mesh, uint64_t peer, const uint8_t *data,
  * empty piece shows the peer what it has missed.
  */
 uint64_t
-shortcut_nudge(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
+shortcut_nudge(struct paths *paths, struct shortcut *shortcut, uint64_t now)
 {
 	struct connection *conn = shortcut->conn;
-	const struct neighbour *peer = neighbour_of(conn);
+	const struct path *peer = path_of(conn);
 
 	if (!connection_shaking(conn) && conn->probed == 0 &&
 	    !(peer->tells && peer->punch.state == PUNCH_CLIMBING)) {
@@ -186,10 +187,10 @@ shortcut_nudge(struct mesh *mesh, struct shortcut *shortcut, uint64_t now)
 	if (now < shortcut->nudge)
 		return shortcut->nudge;
 	if (shortcut->nudge != 0) {
-		path_doubt(mesh, shortcut->peer, now);
-		send_last(mesh, shortcut, 0);
+		path_doubt(paths, shortcut->peer, now);
+		send_last(paths, shortcut, 0);
 		send_piece(
-		    mesh, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
+		    paths, shortcut, PIECE_AGAIN, shortcut->received, NULL, 0);
 	}
 	return shortcut->nudge = now + NUDGE_PAUSE;
 }

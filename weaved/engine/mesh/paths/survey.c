@@ -7,7 +7,7 @@
  */
 #include <stdlib.h>
 
-#include "weaved/engine/mesh/mesh_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
 
 /* Pauses between two surveys, ms. */
 #define PAUSE_AWAY 14000 /* while frames take a way that is not preferred */
@@ -47,48 +47,48 @@ struct survey {
 
 static struct candidate *find(struct survey *, struct punch_pair);
 static unsigned rank(
-    const struct mesh *, struct connection *, const struct candidate *);
+    const struct paths *, struct connection *, const struct candidate *);
 static unsigned loss_of(const struct candidate *);
 static bool is_better(const struct candidate *, const struct candidate *,
     const struct estimates *);
-static bool is_preferred(const struct mesh *, struct connection *,
+static bool is_preferred(const struct paths *, struct connection *,
     const struct candidate *, const struct candidate *, bool);
 static const struct candidate *choose(
-    const struct mesh *, struct connection *, const struct estimates *);
-static void send_round(struct mesh *, struct connection *, uint64_t);
+    const struct paths *, struct connection *, const struct estimates *);
+static void send_round(struct paths *, struct connection *, uint64_t);
 
 uint64_t
-survey_due(struct mesh *mesh, struct connection *conn, uint64_t now)
+survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	const struct neighbour *peer = neighbour_of(conn);
+	const struct path *peer = path_of(conn);
 	const struct punch *punch = &peer->punch;
 	bool wanted = punch->wanted != 0 && now < punch->wanted + FLOWING;
 	struct estimates path;
 	uint64_t pause;
 
-	if (!path_measure(mesh, conn, &path, now) || !conn->overlay_up ||
+	if (!path_measure(paths, conn, &path, now) || !conn->overlay_up ||
 	    conn->suspicion != CAUSE_NONE)
 		return UINT64_MAX;
-	home_note(mesh, conn, path.local);
-	if (!punch_has_checks(conn) || mesh->offer.own.count == 0 ||
+	home_note(paths, conn, path.local);
+	if (!punch_has_checks(conn) || paths->offer.own.count == 0 ||
 	    peer->addresses.count == 0)
 		return UINT64_MAX;
-	if (home_is_away(mesh, conn, path.local)) {
+	if (home_is_away(paths, conn, path.local)) {
 		/* We are not told of arriving frames, so check again. */
 		if (now >= punch->surveyed + PAUSE_AWAY &&
 		    now >= path.active + FLOWING &&
 		    now < punch->surveyed + PAUSE_LONG)
 			return now + PAUSE_AWAY;
 		pause = PAUSE_AWAY;
-	} else if (mesh->offer.own.count + peer->addresses.count == 2)
-		pause = conn->outbound && punch_is_between_nats(mesh, conn)
+	} else if (paths->offer.own.count + peer->addresses.count == 2)
+		pause = conn->outbound && punch_is_between_nats(paths, conn)
 		    ? PAUSE_LONG
 		    : UINT64_MAX;
 	else if (wanted &&
 	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
 		estimate_loss(&path.direct) >= LOSSY))
 		pause = PAUSE_POOR;
-	else if (conn->outbound && punch_is_between_nats(mesh, conn))
+	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
 	else
 		pause = wanted && punch->surveyed == 0 ? 0 : UINT64_MAX;
@@ -99,12 +99,12 @@ survey_due(struct mesh *mesh, struct connection *conn, uint64_t now)
 }
 
 struct survey *
-survey_new(struct mesh *mesh, struct connection *conn, uint64_t now)
+survey_new(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct estimates path;
 	struct survey *survey;
 
-	if (!path_measure(mesh, conn, &path, now) ||
+	if (!path_measure(paths, conn, &path, now) ||
 	    (survey = calloc(1, sizeof(*survey))) == NULL)
 		return NULL;
 	survey->pairs[survey->count++].pair =
@@ -132,19 +132,19 @@ survey_add(struct survey *survey, struct punch_pair pair, uint8_t number)
 }
 
 void
-survey_checked(struct mesh *mesh, struct connection *conn,
+survey_checked(struct paths *paths, struct connection *conn,
     struct punch_pair pair, uint8_t number, uint64_t now)
 {
-	struct survey *survey = neighbour_of(conn)->punch.survey;
+	struct survey *survey = path_of(conn)->punch.survey;
 	unsigned round = number % SURVEY_NUMBERS, age;
 	struct candidate *candidate;
 
 	if (survey == NULL)
 		return;
 	if (number < SURVEY_HOME) {
-		round += home_is_away(mesh, conn, pair.local) ? SURVEY_AWAY
-							      : SURVEY_HOME;
-		mesh->ops->overlay_punch(mesh->overlay, conn->id, pair.local,
+		round += home_is_away(paths, conn, pair.local) ? SURVEY_AWAY
+							       : SURVEY_HOME;
+		paths->ops->overlay_punch(paths->overlay, conn->id, pair.local,
 		    pair.remote, 0, (int)round, now);
 		return;
 	}
@@ -162,14 +162,14 @@ survey_checked(struct mesh *mesh, struct connection *conn,
  * cloud, may also reach each other at their own addresses, without NAT.
  */
 static unsigned
-rank(const struct mesh *mesh, struct connection *conn,
+rank(const struct paths *paths, struct connection *conn,
     const struct candidate *candidate)
 {
 	unsigned away = (unsigned)candidate->peer_away +
-	    home_is_away(mesh, conn, candidate->pair.local);
+	    home_is_away(paths, conn, candidate->pair.local);
 
 	return away > 0 ? 1 + away
-			: !offer_has(&neighbour_of(conn)->addresses,
+			: !offer_has(&path_of(conn)->addresses,
 			      candidate->pair.remote.addr);
 }
 
@@ -197,10 +197,10 @@ is_better(const struct candidate *other, const struct candidate *used,
 }
 
 static bool
-is_preferred(const struct mesh *mesh, struct connection *conn,
+is_preferred(const struct paths *paths, struct connection *conn,
     const struct candidate *other, const struct candidate *used, bool loaded)
 {
-	return rank(mesh, conn, other) < rank(mesh, conn, used) &&
+	return rank(paths, conn, other) < rank(paths, conn, used) &&
 	    estimate_rivals(&other->estimate, &used->estimate, loaded);
 }
 
@@ -209,10 +209,10 @@ is_preferred(const struct mesh *mesh, struct connection *conn,
  * may have just failed.
  */
 static const struct candidate *
-choose(const struct mesh *mesh, struct connection *conn,
+choose(const struct paths *paths, struct connection *conn,
     const struct estimates *path)
 {
-	struct survey *survey = neighbour_of(conn)->punch.survey;
+	struct survey *survey = path_of(conn)->punch.survey;
 	struct candidate *used = survey->pairs;
 	const struct candidate *best = NULL, *other;
 
@@ -226,20 +226,20 @@ choose(const struct mesh *mesh, struct connection *conn,
 		    estimate_missing(&other->estimate) > 0 ||
 		    loss_of(other) > loss_of(used) + LOSS_SLACK ||
 		    !(is_better(other, used, path) ||
-			is_preferred(mesh, conn, other, used, path->loaded)))
+			is_preferred(paths, conn, other, used, path->loaded)))
 			continue;
 		if (best == NULL ||
 		    estimate_beats(&other->estimate, &best->estimate, false) ||
-		    is_preferred(mesh, conn, other, best, false))
+		    is_preferred(paths, conn, other, best, false))
 			best = other;
 	}
 	return best;
 }
 
 static void
-send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
+send_round(struct paths *paths, struct connection *conn, uint64_t now)
 {
-	struct survey *survey = neighbour_of(conn)->punch.survey;
+	struct survey *survey = path_of(conn)->punch.survey;
 	unsigned round = survey->rounds++ % SURVEY_NUMBERS;
 	struct candidate *candidate;
 
@@ -250,7 +250,7 @@ send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
 		    candidate != survey->trial)
 			continue;
 		estimate_ping(&candidate->estimate, now);
-		mesh->ops->overlay_punch(mesh->overlay, conn->id,
+		paths->ops->overlay_punch(paths->overlay, conn->id,
 		    candidate->pair.local, candidate->pair.remote, 0,
 		    (int)(SURVEY_ASK + round), now);
 	}
@@ -261,10 +261,10 @@ send_round(struct mesh *mesh, struct connection *conn, uint64_t now)
 }
 
 uint64_t
-survey_tick(struct mesh *mesh, struct connection *conn, struct punch_pair *pair,
-    uint8_t *number, uint64_t now)
+survey_tick(struct paths *paths, struct connection *conn,
+    struct punch_pair *pair, uint8_t *number, uint64_t now)
 {
-	struct survey *survey = neighbour_of(conn)->punch.survey;
+	struct survey *survey = path_of(conn)->punch.survey;
 	const struct candidate *best;
 	struct estimates path;
 
@@ -276,8 +276,8 @@ survey_tick(struct mesh *mesh, struct connection *conn, struct punch_pair *pair,
 		estimate_missing(&survey->trial->estimate) >= TRIAL_MISSING))
 		return 0;
 	if (survey->rounds == survey->last) {
-		if (!path_measure(mesh, conn, &path, now) ||
-		    (best = choose(mesh, conn, &path)) == NULL)
+		if (!path_measure(paths, conn, &path, now) ||
+		    (best = choose(paths, conn, &path)) == NULL)
 			return 0;
 		if (survey->trial != NULL ||
 		    is_better(best, survey->pairs, &path)) {
@@ -288,6 +288,6 @@ survey_tick(struct mesh *mesh, struct connection *conn, struct punch_pair *pair,
 		survey->trial = best;
 		survey->last += TRIAL_ROUNDS;
 	}
-	send_round(mesh, conn, now);
+	send_round(paths, conn, now);
 	return survey->due;
 }

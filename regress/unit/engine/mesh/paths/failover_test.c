@@ -88,10 +88,10 @@ TEST(loses)
 		old[i]->features.answers = false;
 		old[i]->uid = 0;
 	}
-	failover_begin(net.nodes[1].mesh, old[1], net.now);
+	failover_begin(&net.nodes[1].mesh->paths, old[1], net.now);
 	/* The kernel never reports that a pair of sockets has stalled. */
 	for (int i = 0; i < 100; i++) {
-		neighbour_of(old[1])->stalled = net.now;
+		path_of(old[1])->stalled = net.now;
 		meshes_run(&net, 100);
 	}
 	ATF_CHECK_MSG(net.nodes[1].dials > 6, "%u", net.nodes[1].dials);
@@ -111,7 +111,7 @@ TEST(no_discovery)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
-	ATF_REQUIRE_EQ(2, neighbour_of(conn)->addresses.count);
+	ATF_REQUIRE_EQ(2, path_of(conn)->addresses.count);
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 100000);
@@ -132,7 +132,7 @@ static unsigned
 dials_for(
     uint32_t ours, uint32_t outer, uint32_t from, uint32_t own, bool reached)
 {
-	struct neighbour peer = {.conn.features.name = 9,
+	struct path peer = {.conn.features.name = 9,
 	    .conn.remote = {ipaddr_from_ipv4(from), 40000},
 	    .addresses = {1, {{ipaddr_from_ipv4(own), MESHES_PORT}}},
 	    .reached = reached};
@@ -144,8 +144,8 @@ dials_for(
 	NODE_HEAR(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{ipaddr_from_ipv4(ours)}});
 	meshes_run(&net, 100);
-	mesh->offer.outer.count = outer != 0;
-	failover_begin(mesh, &peer.conn, net.now);
+	mesh->paths.offer.outer.count = outer != 0;
+	failover_begin(&mesh->paths, &peer.conn, net.now);
 	dials = dials_in(300000);
 	meshes_free(&net);
 	return dials;
@@ -193,24 +193,24 @@ TEST(both_suspect)
 /* A member connects under ever new names, and lets each connection stall. */
 TEST(limit)
 {
-	struct neighbour peer = {0};
+	struct path peer = {0};
 	struct mesh *mesh;
 
 	meshes_start(&net, 1, "password");
 	mesh = net.nodes[0].mesh;
 	for (uint64_t name = 1; name <= FAILOVERS_MAX + 1; name++) {
 		peer.conn.features.name = name;
-		failover_begin(mesh, &peer.conn, ++net.now);
+		failover_begin(&mesh->paths, &peer.conn, ++net.now);
 	}
 	/* Only the oldest failover has ended, so only that one begins again. */
 	for (uint64_t name = FAILOVERS_MAX + 1; name > 1; name--) {
 		peer.conn.features.name = name;
-		failover_begin(mesh, &peer.conn, net.now);
+		failover_begin(&mesh->paths, &peer.conn, net.now);
 	}
-	ATF_CHECK_EQ(FAILOVERS_MAX + 1, mesh->failovers.last_id);
+	ATF_CHECK_EQ(FAILOVERS_MAX + 1, mesh->paths.failovers.last_id);
 	peer.conn.features.name = 1;
-	failover_begin(mesh, &peer.conn, net.now);
-	ATF_CHECK_EQ(FAILOVERS_MAX + 2, mesh->failovers.last_id);
+	failover_begin(&mesh->paths, &peer.conn, net.now);
+	ATF_CHECK_EQ(FAILOVERS_MAX + 2, mesh->paths.failovers.last_id);
 	meshes_free(&net);
 }
 
@@ -233,8 +233,8 @@ TEST(plain)
 	node_target(&net, 0, 1);
 	meshes_run(&net, 1000);
 	conn = mesh_connection_to(node->mesh, net.nodes[0].conf.name);
-	ATF_CHECK_EQ(0, neighbour_of(conn)->addresses.count);
-	offer_told(node->mesh, conn, body, offer_write(&told, body));
+	ATF_CHECK_EQ(0, path_of(conn)->addresses.count);
+	offer_told(&node->mesh->paths, conn, body, offer_write(&told, body));
 	mesh_address_lost(node->mesh, conn->local.addr, net.now);
 	node_stop(&net, 0);
 	meshes_run(&net, 3600000);

@@ -38,14 +38,15 @@ begin(void)
 	ATF_REQUIRE(node_reaches(&net, 1, 2) && node_reaches(&net, 1, 3));
 	for (size_t i = 1; i < 4; i++)
 		net.silent[i][0] = true;
-	mesh_overlay_want(net.nodes[1].mesh, net.nodes[2].conf.name, net.now);
+	paths_want(&net.nodes[1].mesh->paths, net.nodes[2].conf.name, net.now);
 	meshes_run(&net, 1);
 }
 
 static struct shortcut *
 shortcut(size_t from, size_t to)
 {
-	return shortcut_find(net.nodes[from].mesh, net.nodes[to].conf.name);
+	return shortcut_find(
+	    &net.nodes[from].mesh->paths, net.nodes[to].conf.name);
 }
 
 /* Gives node "to" all bytes that "sender" has sent, as if from node "as". */
@@ -59,8 +60,8 @@ carry(const struct shortcut *sender, uint8_t kind, size_t as, size_t to)
 		return;
 	be64enc(piece + 1, sender->stream);
 	memcpy(piece + HEADER, buffer_bytes(&sender->kept), len);
-	shortcut_receive(net.nodes[to].mesh, net.nodes[as].conf.name, piece,
-	    HEADER + len, net.now);
+	shortcut_receive(&net.nodes[to].mesh->paths, net.nodes[as].conf.name,
+	    piece, HEADER + len, net.now);
 	meshes_run(&net, 1);
 }
 
@@ -123,8 +124,8 @@ TEST(downgrade)
 	begin();
 	be64enc(piece + 1, shortcut(1, 2)->stream);
 	wire_header_put(piece + HEADER, WIRE_VERSION_OLD, WIRE_VERSION_OLD);
-	shortcut_receive(net.nodes[1].mesh, net.nodes[2].conf.name, piece,
-	    sizeof(piece), net.now);
+	shortcut_receive(&net.nodes[1].mesh->paths, net.nodes[2].conf.name,
+	    piece, sizeof(piece), net.now);
 	ATF_CHECK(shortcut(1, 2)->conn == NULL);
 	ATF_CHECK_EQ(CAUSE_VERSIONS_OURS, shortcut(1, 2)->ended);
 	meshes_free(&net);
@@ -135,8 +136,8 @@ TEST(long_piece)
 	static const uint8_t piece[HEADER + BYTES_MAX + 1] = {OPENER};
 
 	begin();
-	shortcut_receive(net.nodes[1].mesh, net.nodes[3].conf.name, piece,
-	    sizeof(piece), net.now);
+	shortcut_receive(&net.nodes[1].mesh->paths, net.nodes[3].conf.name,
+	    piece, sizeof(piece), net.now);
 	ATF_CHECK(shortcut(1, 3) == NULL || shortcut(1, 3)->opened == 0);
 	meshes_free(&net);
 }
@@ -163,12 +164,13 @@ TEST(seen_number)
 
 	begin();
 	mesh = net.nodes[1].mesh;
-	before = mesh->offer;
+	before = mesh->paths.offer;
 	memset(body, ADDRESSES_OWN, sizeof(body));
-	offer_seen(mesh, mesh_connection_to(mesh, net.nodes[0].conf.name), body,
+	offer_seen(&mesh->paths,
+	    mesh_connection_to(mesh, net.nodes[0].conf.name), body,
 	    sizeof(body));
-	ATF_CHECK_EQ(before.ask_due, mesh->offer.ask_due);
-	ATF_CHECK_EQ(before.paid, mesh->offer.paid);
+	ATF_CHECK_EQ(before.ask_due, mesh->paths.offer.ask_due);
+	ATF_CHECK_EQ(before.paid, mesh->paths.offer.paid);
 	meshes_free(&net);
 }
 
@@ -180,8 +182,8 @@ give_empty(uint8_t kind, uint32_t offset)
 
 	be64enc(piece + 1, shortcut(1, 2)->stream);
 	be32enc(piece + 9, offset);
-	shortcut_receive(net.nodes[1].mesh, net.nodes[2].conf.name, piece,
-	    sizeof(piece), net.now);
+	shortcut_receive(&net.nodes[1].mesh->paths, net.nodes[2].conf.name,
+	    piece, sizeof(piece), net.now);
 }
 
 /* A request for more bytes than a node has kept must not read before them. */
@@ -203,7 +205,7 @@ TEST(gap)
 	answer_by(2);
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
 	ATF_REQUIRE(shortcut(1, 2)->conn != NULL);
-	neighbour_of(shortcut(1, 2)->conn)->tells = false;
+	path_of(shortcut(1, 2)->conn)->tells = false;
 	give_empty(OTHER, shortcut(1, 2)->received + 1);
 	ATF_CHECK(shortcut(1, 2)->conn == NULL);
 	meshes_free(&net);
@@ -226,8 +228,8 @@ TEST(repeats)
 		kept = buffer_len(&shortcut(1, 2)->kept);
 		sent = connection_pending(relay);
 		for (int i = 0; i < 1000; i++)
-			shortcut_receive(mesh, net.nodes[2].conf.name, piece,
-			    sizeof(piece), net.now);
+			shortcut_receive(&mesh->paths, net.nodes[2].conf.name,
+			    piece, sizeof(piece), net.now);
 		sent = connection_pending(relay) - sent;
 		ATF_CHECK_MSG(sent > kept && sent < 10 * kept, "%zu", sent);
 		meshes_run(&net, 500);

@@ -35,20 +35,20 @@ static struct shortcut *
 shortcut(size_t from)
 {
 	return shortcut_find(
-	    net.nodes[from].mesh, net.nodes[3 - from].conf.name);
+	    &net.nodes[from].mesh->paths, net.nodes[3 - from].conf.name);
 }
 
-static struct neighbour *
+static struct path *
 end_of(size_t from)
 {
-	return neighbour_of(shortcut(from)->conn);
+	return path_of(shortcut(from)->conn);
 }
 
 static void
 want(size_t from)
 {
-	mesh_overlay_want(
-	    net.nodes[from].mesh, net.nodes[3 - from].conf.name, net.now);
+	paths_want(&net.nodes[from].mesh->paths, net.nodes[3 - from].conf.name,
+	    net.now);
 }
 
 static bool
@@ -67,7 +67,7 @@ inject(uint64_t peer, uint8_t kind, uint64_t stream, uint32_t offset)
 	be64enc(piece + 1, stream);
 	be32enc(piece + 9, offset);
 	shortcut_receive(
-	    net.nodes[1].mesh, peer, piece, sizeof(piece), net.now);
+	    &net.nodes[1].mesh->paths, peer, piece, sizeof(piece), net.now);
 }
 
 /* Distant hosts meet soon, and then every six hours, even without frames. */
@@ -99,7 +99,7 @@ TEST(on_demand)
 	ATF_CHECK(is_up(1) && is_up(2));
 	meshes_run(&net, 2000);
 	ATF_CHECK(!is_up(1) && !is_up(2));
-	ATF_CHECK_EQ(0, net.nodes[1].mesh->shortcuts.open);
+	ATF_CHECK_EQ(0, net.nodes[1].mesh->paths.shortcuts.open);
 	meshes_free(&net);
 }
 
@@ -236,13 +236,12 @@ TEST(spares_nats)
 
 	begin();
 	mesh = net.nodes[2].mesh;
-	neighbour_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->seen =
-	    outer;
-	mesh->offer.stale = mesh->urgent = true;
+	path_of(mesh_connection_to(mesh, net.nodes[0].conf.name))->seen = outer;
+	mesh->paths.offer.stale = mesh->urgent = true;
 	ATF_CHECK_EQ(1, next_attempt(outer));
-	mesh_overlay_refused(net.nodes[1].mesh, own, net.now);
+	punch_refused(&net.nodes[1].mesh->paths, own, net.now);
 	ATF_CHECK(next_attempt(outer) < 18);
-	mesh_overlay_refused(net.nodes[1].mesh, outer, net.now);
+	punch_refused(&net.nodes[1].mesh->paths, outer, net.now);
 	ATF_CHECK(next_attempt(outer) > 30);
 	for (int i = 0; i < 15; i++)
 		spared += next_attempt(outer) > 30;
@@ -262,21 +261,21 @@ TEST(choice)
 	talk(1);
 	b->punches = 0;
 	for (from.port = 1; from.port <= 100; from.port++)
-		mesh_overlay_checked(
-		    b->mesh, shortcut(2)->conn->id, local, from, 0, net.now);
+		punch_checked(&b->mesh->paths, shortcut(2)->conn->id, local,
+		    from, 0, net.now);
 	ATF_REQUIRE_EQ(PUNCH_PAIRS, b->punches);
 	ATF_CHECK_EQ(2, b->punched[1].number);
 
 	/* A check of the peer shows only one direction. */
-	mesh_overlay_checked(
-	    a->mesh, shortcut(1)->conn->id, local, from, 0, net.now);
+	punch_checked(
+	    &a->mesh->paths, shortcut(1)->conn->id, local, from, 0, net.now);
 	for (number = 0; number < 20; number += PUNCH_PAIRS + 1)
 		connection_send(shortcut(1)->conn, WIRE_CHOICE, &number, 1);
 	meshes_run(&net, 100);
 	ATF_CHECK_EQ(0, a->uses + b->uses);
 
-	mesh_overlay_checked(
-	    a->mesh, shortcut(1)->conn->id, local, from, 2, net.now);
+	punch_checked(
+	    &a->mesh->paths, shortcut(1)->conn->id, local, from, 2, net.now);
 	meshes_run(&net, 100);
 	ATF_CHECK(a->uses == 1 && a->used.port == from.port);
 	ATF_CHECK(b->uses == 1 && b->used.port == 2);
@@ -313,7 +312,7 @@ TEST(restless_peer)
 	talk(1);
 	for (int i = 0; i < 100; i++) {
 		connection_send(shortcut(2)->conn, WIRE_PUNCH, failed, 2);
-		offer_tell(net.nodes[2].mesh, shortcut(2)->conn);
+		offer_tell(&net.nodes[2].mesh->paths, shortcut(2)->conn);
 		end_of(2)->punch = (struct punch){0};
 		meshes_run(&net, 100);
 	}
@@ -364,7 +363,7 @@ passed_to(size_t node, const struct connection *from)
 	unsigned count = 0;
 
 	for (int i = 0; i < 1000; i++)
-		count += path_messenger(net.nodes[0].mesh,
+		count += path_messenger(&net.nodes[0].mesh->paths,
 			     net.nodes[3].conf.name, from) == link_to(node);
 	return count;
 }
@@ -432,10 +431,10 @@ TEST(forbidden)
 	peer = net.nodes[2].conf.name;
 	mesh_set_range(
 	    mesh, (struct subnet){0x0a200000, 12}, (struct ipnet){0});
-	ATF_CHECK(!mesh_reach_all(mesh, net.now));
+	ATF_CHECK(!shortcuts_reach_all(&mesh->paths, net.now));
 	meshes_run(&net, 100);
-	ATF_REQUIRE(mesh_reach_all(mesh, net.now) && is_up(2));
-	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, good));
+	ATF_REQUIRE(shortcuts_reach_all(&mesh->paths, net.now) && is_up(2));
+	ATF_CHECK(!punch_may_answer(&mesh->paths, peer, good));
 	end_of(2)->punch.paid = UINT64_MAX / 2;
 	for (size_t i = 0; i < BAD; i++)
 		endpoint_put(bad[i], body + 2 + i * ENDPOINT_LEN);
@@ -445,17 +444,17 @@ TEST(forbidden)
 	meshes_run(&net, 1000);
 	ATF_CHECK_EQ(PUNCH_REPEATING, end_of(1)->punch.state);
 	for (size_t i = 0; i < BAD; i++)
-		mesh_overlay_checked(
-		    mesh, shortcut(1)->conn->id, good.addr, bad[i], 0, net.now);
+		punch_checked(&mesh->paths, shortcut(1)->conn->id, good.addr,
+		    bad[i], 0, net.now);
 	ATF_CHECK_EQ(0, net.nodes[1].punches);
-	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, good));
+	ATF_CHECK(punch_may_answer(&mesh->paths, peer, good));
 	for (size_t i = 0; i < BAD; i++)
-		ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, bad[i]));
+		ATF_CHECK(!punch_may_answer(&mesh->paths, peer, bad[i]));
 	ATF_CHECK(endpoint_parse("[fd00:32::a20:1]:53", &six));
-	ATF_CHECK(mesh_overlay_may_answer(mesh, peer, six));
+	ATF_CHECK(punch_may_answer(&mesh->paths, peer, six));
 	ATF_REQUIRE(ipnet_parse("fd00:32::/64", &prefix));
 	mesh_set_range(mesh, (struct subnet){0x0a200000, 12}, prefix);
-	ATF_CHECK(!mesh_overlay_may_answer(mesh, peer, six));
+	ATF_CHECK(!punch_may_answer(&mesh->paths, peer, six));
 	meshes_free(&net);
 }
 
@@ -469,19 +468,19 @@ TEST(limit)
 	inject(STRANGERS, 0, 1, 0);
 	inject(net.nodes[0].conf.name, 0, 1, 0);
 	inject(net.nodes[1].conf.name, 0, 1, 0);
-	ATF_CHECK_EQ(0, mesh->shortcuts.open);
+	ATF_CHECK_EQ(0, mesh->paths.shortcuts.open);
 	for (uint64_t i = 0; i < 1000; i++) {
 		ATF_REQUIRE(topology_add(mesh->topology, STRANGERS + i, "", 1,
 				false, 0) != NULL);
 		inject(STRANGERS + i, 0, 1, 0);
 		inject(STRANGERS + i, 0, 2, 0);
 	}
-	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->shortcuts.open);
+	ATF_CHECK_EQ(SHORTCUTS_MAX, mesh->paths.shortcuts.open);
 	want(1);
 	ATF_CHECK_EQ(CAUSE_PATH_LIMIT, shortcut(1)->ended);
 	meshes_run(&net, 20000);
 	/* Only the shortcut by which nodes 1 and 2 meet may be left. */
-	ATF_CHECK_EQ(is_up(1), mesh->shortcuts.open);
+	ATF_CHECK_EQ(is_up(1), mesh->paths.shortcuts.open);
 	want(1);
 	meshes_run(&net, 100);
 	ATF_CHECK(is_up(1));

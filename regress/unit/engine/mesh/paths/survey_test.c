@@ -105,10 +105,10 @@ each_second(void)
 	if (link->loss == 0 || number % link->loss >= 2)
 		estimate_answer(&estimate, number, link->delay * 2000, net.now);
 	for (size_t i = 0; i < 2 && conn_of(0) != NULL; i++)
-		neighbour_of(conn_of(i))->carries = true;
+		path_of(conn_of(i))->carries = true;
 	if (flowing)
-		mesh_overlay_want(
-		    net.nodes[0].mesh, net.nodes[1].conf.name, net.now);
+		paths_want(
+		    &net.nodes[0].mesh->paths, net.nodes[1].conf.name, net.now);
 }
 
 static void
@@ -124,7 +124,7 @@ step(void)
 		if (check.due == 0 || check.due > net.now)
 			continue;
 		checks[i].due = 0;
-		mesh_overlay_checked(net.nodes[check.to].mesh,
+		punch_checked(&net.nodes[check.to].mesh->paths,
 		    conn_of(check.to)->id, check.local, check.from,
 		    check.number, net.now);
 	}
@@ -150,7 +150,7 @@ begin(size_t dialler)
 		ops.overlay_punch = op_punch;
 		ops.overlay_use_path = op_use_path;
 		ops.overlay_measure = op_measure;
-		net.nodes[i].mesh->ops = &ops;
+		net.nodes[i].mesh->paths.ops = &ops;
 	}
 	NODE_HEAR(&net, 1, IMSG_UPLINKS,
 	    (struct imsg_uplinks){{links[USUAL].addr, links[SPARE].addr}});
@@ -311,7 +311,7 @@ TEST(dies_meanwhile)
 	for (unsigned wait = 0; wait < 6; wait++) {
 		size_t before = used[0];
 
-		while (neighbour_of(conn_of(0))->punch.survey == NULL)
+		while (path_of(conn_of(0))->punch.survey == NULL)
 			run(1);
 		run(wait);
 		fail();
@@ -327,7 +327,7 @@ TEST(better_link_dies)
 	const struct punch *punch;
 
 	begin(0);
-	punch = &neighbour_of(conn_of(0))->punch;
+	punch = &path_of(conn_of(0))->punch;
 	links[USUAL].delay = 100;
 	for (int i = 0; punch->state != PUNCH_MEASURING; i++) {
 		ATF_REQUIRE(i < 20000);
@@ -348,8 +348,8 @@ TEST(peer_stays_out)
 	const struct punch *punch;
 
 	begin(0);
-	punch = &neighbour_of(conn_of(0))->punch;
-	neighbour_of(conn_of(1))->punch.surveys_paid = net.now + 600000;
+	punch = &path_of(conn_of(0))->punch;
+	path_of(conn_of(1))->punch.surveys_paid = net.now + 600000;
 	links[USUAL].delay = 100;
 	for (int i = 0; punch->survey == NULL; i++) {
 		ATF_REQUIRE(i < 100);

@@ -1,0 +1,48 @@
+#include "weaved/engine/connection/trees.h"
+
+RB_GENERATE(connection_tree, connection, entry, connection_compare)
+RB_GENERATE(due_tree, connection, by_due, due_compare)
+RB_GENERATE(neighbour_tree, connection, by_peer, neighbour_compare)
+
+int
+connection_compare(const struct connection *a, const struct connection *b)
+{
+	return (a->id > b->id) - (a->id < b->id);
+}
+
+int
+due_compare(const struct connection *a, const struct connection *b)
+{
+	if (a->due != b->due)
+		return a->due < b->due ? -1 : 1;
+	return connection_compare(a, b);
+}
+
+int
+neighbour_compare(const struct connection *a, const struct connection *b)
+{
+	return (a->features.name > b->features.name) -
+	    (a->features.name < b->features.name);
+}
+
+struct connection *
+connection_find(const struct connection_tree *tree, uint32_t id)
+{
+	struct connection *conn = RB_ROOT(tree);
+
+	while (conn != NULL && conn->id != id)
+		conn = id < conn->id ? RB_LEFT(conn, entry)
+				     : RB_RIGHT(conn, entry);
+	return conn;
+}
+
+struct connection *
+connection_to(const struct neighbour_tree *tree, uint64_t peer)
+{
+	struct connection *conn = RB_ROOT(tree);
+
+	while (conn != NULL && conn->features.name != peer)
+		conn = peer < conn->features.name ? RB_LEFT(conn, by_peer)
+						  : RB_RIGHT(conn, by_peer);
+	return conn;
+}
