@@ -168,6 +168,13 @@ $(OUT)/version.h: FORCE
 	line="#define VERSION \"$(VERSION)$${commit:++$$commit}\""; \
 	echo "$$line" | cmp -s - $@ || echo "$$line" >$@
 
+# Changes only with the numbers, so that a new wording compiles only cause.c.
+$(OUT)/cause_numbers.h: FORCE
+	@mkdir -p $(@D)
+	@lines=$$(sed -nE 's/^[A-Z]+\(([0-9]+), (\w+),.*/CAUSE_\2 = \1,/p' \
+	    common/cause_table.h); \
+	echo "$$lines" | cmp -s - $@ || echo "$$lines" >$@
+
 # The programs that run in the kernel. Only clang compiles for BPF, so
 # CC has no effect on them. They keep their debug information, so it must not
 # name this directory.
@@ -185,7 +192,7 @@ $(OUT)/fast_program.h: weaved/bpf/fast.c weaved/shared/fast.h
 
 $(OUT)/obj/weaved/parent/fast.o: $(OUT)/fast_program.h
 
-$(OUT)/obj/%.o: %.c | $(OUT)/version.h
+$(OUT)/obj/%.o: %.c | $(OUT)/version.h $(OUT)/cause_numbers.h
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
 	$Q$(CC) $(ALL_CFLAGS) -c -o $@ $<

@@ -9,10 +9,17 @@ struct row {
 	enum cause_topic topic;
 	const char *sentence;
 	const char *advice;
+	enum cause_finder finder;
+	enum {
+		WARNING,
+		NOTE
+	} severity;
 };
 
 #define ROW(number, name, word, topic, sentence, advice) \
 	[number] = {#word, TOPIC_##topic, sentence, advice},
+#define FINDING(number, name, severity, finder, topic, wrong, advice) \
+	[number] = {"other", TOPIC_##topic, wrong, advice, finder, severity},
 
 static const struct row rows[CAUSE_MAX] = {
     [CAUSE_NONE] = {"other", TOPIC_NONE, "", ""},
@@ -105,10 +112,35 @@ cause_print(const char *sentence, const char *detail, char buf[CAUSE_TEXT_MAX])
 }
 
 const char *
+reason_join(const struct reason *reason, const char *separator,
+    char buf[CAUSE_TEXT_MAX])
+{
+	const struct row *row = row_of(reason->cause);
+	char both[CAUSE_TEXT_MAX];
+
+	if (row->finder == BY_NOBODY || row->advice[0] == '\0')
+		return cause_print(row->sentence, reason->detail, buf);
+	snprintf(both, sizeof(both), "%s%s%s", row->sentence, separator,
+	    row->advice);
+	return cause_print(both, reason->detail, buf);
+}
+
+const char *
 reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX])
 {
-	return cause_print(
-	    row_of(reason->cause)->sentence, reason->detail, buf);
+	return reason_join(reason, "; ", buf);
+}
+
+enum cause_finder
+cause_finder(enum cause cause)
+{
+	return row_of(cause)->finder;
+}
+
+bool
+cause_is_note(enum cause cause)
+{
+	return row_of(cause)->severity == NOTE;
 }
 
 enum cause

@@ -11,11 +11,9 @@
 #include <stdint.h>
 
 /* clang-format off */
-#define ROW(number, name, ...) CAUSE_##name = number,
-
 enum cause {
 	CAUSE_NONE = 0,
-#include "common/cause_table.h"
+#include "cause_numbers.h"
 	CAUSE_MAX
 };
 /* clang-format on */
@@ -37,6 +35,16 @@ enum cause_topic {
 	TOPIC_KEYS,
 	TOPIC_IPAM,
 	TOPIC_LANES
+};
+
+/* Who reports a finding. Clients derive theirs from the rows of the status. */
+enum cause_finder {
+	BY_NOBODY, /* the cause is not a finding */
+	BY_PARENT,
+	BY_NETCFG,
+	BY_KUBE,
+	BY_ENGINE,
+	BY_CLIENT
 };
 
 #define CAUSE_TEXT_MAX 512
@@ -70,6 +78,12 @@ void reason_set_detail(struct reason *reason, enum cause cause, const char *fmt,
  * for CAUSE_NONE.
  */
 const char *reason_text(const struct reason *reason, char buf[CAUSE_TEXT_MAX]);
+/* The same, with "separator" instead of "; " before the advice of a finding. */
+const char *reason_join(const struct reason *reason, const char *separator,
+    char buf[CAUSE_TEXT_MAX]);
+enum cause_finder cause_finder(enum cause cause);
+/* Returns true for a finding from which pods do not suffer. */
+bool cause_is_note(enum cause cause);
 
 /*
  * Several causes can share one word in the metrics. Returns the first cause

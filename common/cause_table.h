@@ -1,12 +1,12 @@
 /*
- * All causes, refusals and warnings. A number is permanent, because it crosses
- * the control socket and weavectl -j prints it. So add a new row at the end of
- * its part of the table (causes, refusals, warnings or notes).
+ * All causes, refusals and findings. A number is permanent, because it crosses
+ * the control socket and weavectl -j prints it. The last row must have the
+ * highest number.
  *
  * ROW(number, name, metric word, line of weavectl doctor, sentence, advice)
- * REFUSAL(number, name, sentence), also for the daemon's warnings, whose advice
- *     follows the first "; "
- * FINDING(number, name, line of weavectl doctor, what is wrong, advice)
+ * REFUSAL(number, name, sentence)
+ * FINDING(number, name, severity, the only process that may report it,
+ *     line of weavectl doctor, what is wrong, advice)
  *
  * The metric words are permanent, too. Causes 1 to 19 have one each; later
  * causes reuse one of these words. There is a counter of failed handshakes for
@@ -16,27 +16,11 @@
  * A sentence may change, except for the few phrases that clients of control
  * protocol 1 search for; cause.c lists them.
  *
- * Included by cause.h and cause.c, each of which defines ROW.
+ * Only cause.c includes this file. The Makefile extracts enum cause from it.
  */
 /* clang-format off */
 #define REFUSAL(number, name, sentence) \
 	ROW(number, name, other, NONE, sentence, "")
-
-/* Says why the fast path is not used. This is a note, not a warning. */
-#define FAST(number, name, sentence) \
-	ROW(number, name, other, FAST, "fast path not usable: " sentence, "")
-
-/* A note about the cluster, which weavectl doctor shows, too. */
-#define CLUSTER(number, name, sentence) \
-	ROW(number, name, other, CLUSTER, sentence, "")
-
-/* A warning about the addresses of pods. */
-#define ADDRESSES(number, name, sentence) \
-	ROW(number, name, other, IPAM, sentence, "")
-
-/* The newline separates what is wrong from what to do. */
-#define FINDING(number, name, topic, wrong, advice) \
-	ROW(number, name, other, topic, wrong "\n" advice, "")
 
 #define RENAME \
 	"if one host is a copy of the other, stop weaved on the copy, empty " \
@@ -541,341 +525,376 @@ REFUSAL(391, ADDRESS_ATTACHED,
 REFUSAL(392, UNCHANGED,
     "nothing was changed, because weaved cannot write to its state-directory: "
     "%s")
-ADDRESSES(393, IPAM_LOST,
-    "new pods get no address, because this host has lost its record of who "
-    "owns which addresses; connect it to its mesh or, if no other host is "
-    "left, remove ipam.damaged from its state-directory and restart weaved")
-ADDRESSES(394, IPAM_RIVAL,
-    "new pods get no address, because this host's part of the mesh has "
-    "divided the addresses apart from that of %s; run weavectl reset on this "
-    "host, then start weaved and its containers again")
-ADDRESSES(395, ADDRESS_TWICE,
-    "the address %s is in use twice: here by %s, and by the MAC address %s on "
-    "%s; replace one of the two pods")
-ADDRESSES(396, ADDRESS_TWICE_HERE,
-    "the address %s is in use twice on this host; weavectl ps shows where, "
-    "replace one of the two pods")
-ADDRESSES(397, SUBNET_FULL,
-    "all addresses of the default subnet %s are in use; remove containers, or "
-    "set a larger ipalloc-default-subnet")
 
-/* Warnings about this host. */
-REFUSAL(400, NO_FORWARDING,
-    "%s is 0, so pods cannot reach other networks through this host; run: "
-    "sysctl -w net.ipv4.ip_forward=1")
-REFUSAL(401, NOT_BRIDGED,
-    "%s is not 1, so pods get no answers from services; run: modprobe "
-    "br_netfilter; sysctl -w net.bridge.bridge-nf-call-iptables=1")
-REFUSAL(402, FIREWALLD,
-    "firewalld rejects forwarded packets, including those of pods on %s; run: "
-    "firewall-cmd --permanent --zone=trusted --add-interface=%s && "
+/* Findings, and later refusals. */
+FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
+    "new pods get no address, because this host has lost its record of who "
+    "owns which addresses",
+    "connect it to its mesh or, if no other host is left, remove ipam.damaged "
+    "from its state-directory and restart weaved")
+FINDING(394, IPAM_RIVAL, WARNING, BY_ENGINE, IPAM,
+    "new pods get no address, because this host's part of the mesh has "
+    "divided the addresses apart from that of %s",
+    "run weavectl reset on this host, then start weaved and its containers "
+    "again")
+FINDING(395, ADDRESS_TWICE, WARNING, BY_ENGINE, IPAM,
+    "the address %s is in use twice: here by %s, and by the MAC address %s on "
+    "%s", "replace one of the two pods")
+FINDING(396, ADDRESS_TWICE_HERE, WARNING, BY_ENGINE, IPAM,
+    "the address %s is in use twice on this host",
+    "weavectl ps shows where, replace one of the two pods")
+FINDING(397, SUBNET_FULL, WARNING, BY_ENGINE, IPAM,
+    "all addresses of the default subnet %s are in use",
+    "remove containers, or set a larger ipalloc-default-subnet")
+
+FINDING(400, NO_FORWARDING, WARNING, BY_PARENT, NONE,
+    "%s is 0, so pods cannot reach other networks through this host",
+    "run: sysctl -w net.ipv4.ip_forward=1")
+FINDING(401, NOT_BRIDGED, WARNING, BY_PARENT, NONE,
+    "%s is not 1, so pods get no answers from services",
+    "run: modprobe br_netfilter; sysctl -w "
+    "net.bridge.bridge-nf-call-iptables=1")
+FINDING(402, FIREWALLD, WARNING, BY_NETCFG, NONE,
+    "firewalld rejects forwarded packets, including those of pods on %s",
+    "run: firewall-cmd --permanent --zone=trusted --add-interface=%s && "
     "firewall-cmd --reload")
-REFUSAL(403, CHAIN_DROPS,
-    "chain %s drops forwarded packets, including those of pods on %s; run: nft "
-    "'%s'")
-REFUSAL(404, WEAVE_FILTER,
-    "old rules of Weave Net remain and may drop packets for pods; to remove "
-    "them, run: %s")
-REFUSAL(405, WEAVE_NAT,
-    "old rules of Weave Net still masquerade packets of pods that weaved would "
-    "not masquerade; to remove them, run: %s")
-REFUSAL(406, NO_POLICIES,
+FINDING(403, CHAIN_DROPS, WARNING, BY_NETCFG, NONE,
+    "chain %s drops forwarded packets, including those of pods on %s",
+    "run: nft '%s'")
+FINDING(404, WEAVE_FILTER, WARNING, BY_NETCFG, NONE,
+    "old rules of Weave Net remain and may drop packets for pods",
+    "to remove them, run: %s")
+FINDING(405, WEAVE_NAT, WARNING, BY_NETCFG, NONE,
+    "old rules of Weave Net still masquerade packets of pods that weaved "
+    "would not masquerade", "to remove them, run: %s")
+FINDING(406, NO_POLICIES, WARNING, BY_PARENT, NONE,
     "expect-npc: network policies are enforced only with kubernetes: yes, so "
-    "all pods can reach each other; set that, or expect-npc: no")
-REFUSAL(407, WEAK_WEAVE,
+    "all pods can reach each other", "set that, or expect-npc: no")
+FINDING(407, WEAK_WEAVE, WARNING, BY_PARENT, NONE,
     "the password is weak: with protocol weave, anyone who can connect can "
-    "guess it offline; choose a longer one")
-REFUSAL(408, WEAK_MIXED,
-    "the password is weak: anyone who can connect to a Weave Net router of the "
-    "mesh can guess it offline; choose a longer one")
-REFUSAL(409, INPUT_DROPS,
-    "chain %s drops packets that pods on %s send to this host; run: nft '%s'")
-REFUSAL(410, OTHER_RANGE,
+    "guess it offline", "choose a longer one")
+FINDING(408, WEAK_MIXED, WARNING, BY_PARENT, NONE,
+    "the password is weak: anyone who can connect to a Weave Net router of "
+    "the mesh can guess it offline", "choose a longer one")
+FINDING(409, INPUT_DROPS, WARNING, BY_NETCFG, NONE,
+    "chain %s drops packets that pods on %s send to this host",
+    "run: nft '%s'")
+FINDING(410, OTHER_RANGE, WARNING, BY_ENGINE, NONE,
     "ipalloc-range is %s here, but %s on %s: these hosts cannot share "
-    "addresses; set the same range on all")
-REFUSAL(411, PASSWORD_STRAY, "%s")
-REFUSAL(412, PEERS_FULL,
+    "addresses", "set the same range on all")
+FINDING(411, PASSWORD_STRAY, WARNING, BY_PARENT, NONE,
+    "%s", "")
+FINDING(412, PEERS_FULL, WARNING, BY_PARENT, NONE,
     "the cluster's list of peers has room for about %s nodes and is nearly "
-    "full, and nodes beyond that will get no addresses for pods; remove nodes "
-    "that are gone")
-REFUSAL(413, POLICIES_BYPASSED,
+    "full, and nodes beyond that will get no addresses for pods",
+    "remove nodes that are gone")
+FINDING(413, POLICIES_BYPASSED, WARNING, BY_PARENT, NONE,
     "network policies are not in force, because packets between pods bypass "
-    "the firewall rules; run: modprobe br_netfilter; sysctl -w "
+    "the firewall rules",
+    "run: modprobe br_netfilter; sysctl -w "
     "net.bridge.bridge-nf-call-iptables=1 "
     "net.bridge.bridge-nf-call-ip6tables=1")
-REFUSAL(414, POLICIES_REFUSED,
-    "network policies are not in force: %s; weaved tries again")
-FAST(415, FAST_RIGHT, "no right to load BPF programs (CAP_BPF)")
-FAST(416, FAST_PROGRAM, "this kernel refuses the BPF program")
-FAST(417, FAST_DEVICE, "%s: %s")
-FAST(418, FAST_VXLAN, "no VXLAN in this kernel")
-FAST(419, FAST_PORT, "UDP port %s is in use")
-FAST(420, FAST_FILTER, "no tc-BPF in this kernel")
-FAST(421, FAST_IPSEC, "no IPsec in this kernel")
-FAST(422, FAST_SILENT, "UDP port %s is not open in both directions with %s")
-FAST(423, FAST_NARROW, "packets of %s bytes are too long for the path to %s")
-FAST(424, FAST_ESP, "no ESP in this kernel")
-FAST(425, FAST_AES_GCM, "no AES-GCM for ESP in this kernel")
-FAST(426, FAST_ID,
-    "it supports at most 4096 peers, and %s is not one of them")
-FAST(427, FAST_ESP_SILENT,
-    "IP protocol 50 (ESP) or UDP port %s is not open in both directions with "
-    "%s")
-REFUSAL(428, GUARD_FAILED,
-    "the guard is not in force: %s; it needs Linux 5.5 with nftables for "
-    "bridges, and weaved tries again; \"guard: no\" turns it off")
-REFUSAL(429, IPTABLES_DROPS,
-    "chain %s drops forwarded packets, including those of pods on %s; run: %s")
-REFUSAL(430, POLICIES_PARTLY,
+FINDING(414, POLICIES_REFUSED, WARNING, BY_NETCFG, NONE,
+    "network policies are not in force: %s", "weaved tries again")
+FINDING(415, FAST_RIGHT, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no right to load BPF programs (CAP_BPF)", "")
+FINDING(416, FAST_PROGRAM, NOTE, BY_PARENT, FAST,
+    "fast path not usable: this kernel refuses the BPF program", "")
+FINDING(417, FAST_DEVICE, NOTE, BY_PARENT, FAST,
+    "fast path not usable: %s: %s", "")
+FINDING(418, FAST_VXLAN, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no VXLAN in this kernel", "")
+FINDING(419, FAST_PORT, NOTE, BY_PARENT, FAST,
+    "fast path not usable: UDP port %s is in use", "")
+FINDING(420, FAST_FILTER, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no tc-BPF in this kernel", "")
+FINDING(421, FAST_IPSEC, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no IPsec in this kernel", "")
+FINDING(422, FAST_SILENT, NOTE, BY_ENGINE, FAST,
+    "fast path not usable: UDP port %s is not open in both directions with %s",
+    "")
+FINDING(423, FAST_NARROW, NOTE, BY_ENGINE, FAST,
+    "fast path not usable: packets of %s bytes are too long for the path to %s",
+    "")
+FINDING(424, FAST_ESP, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no ESP in this kernel", "")
+FINDING(425, FAST_AES_GCM, NOTE, BY_PARENT, FAST,
+    "fast path not usable: no AES-GCM for ESP in this kernel", "")
+FINDING(426, FAST_ID, NOTE, BY_ENGINE, FAST,
+    "fast path not usable: it supports at most 4096 peers, and %s is not one "
+    "of them", "")
+FINDING(427, FAST_ESP_SILENT, NOTE, BY_ENGINE, FAST,
+    "fast path not usable: IP protocol 50 (ESP) or UDP port %s is not open in "
+    "both directions with %s", "")
+FINDING(428, GUARD_FAILED, WARNING, BY_NETCFG, NONE,
+    "the guard is not in force: %s",
+    "it needs Linux 5.5 with nftables for bridges, and weaved tries again; "
+    "\"guard: no\" turns it off")
+FINDING(429, IPTABLES_DROPS, WARNING, BY_NETCFG, NONE,
+    "chain %s drops forwarded packets, including those of pods on %s",
+    "run: %s")
+FINDING(430, POLICIES_PARTLY, WARNING, BY_NETCFG, NONE,
     "broadcasts, multicasts, frames with a VLAN tag and further addresses of "
-    "pods get around network policies: %s; to stop them weaved needs "
-    "nftables for bridges (CONFIG_NF_TABLES_BRIDGE), and it tries again")
+    "pods get around network policies: %s",
+    "to stop them weaved needs nftables for bridges "
+    "(CONFIG_NF_TABLES_BRIDGE), and it tries again")
 REFUSAL(433, ENDPOINT_FAILED, "cannot make or remove the veth %s: %s")
 REFUSAL(434, NOT_DOCKERS, "the address or interface is not one of Docker's")
-REFUSAL(435, MTU_MIXED,
+FINDING(435, MTU_MIXED, WARNING, BY_NETCFG, NONE,
     "port %s has the MTU %s, so it loses the larger packets of others, which "
-    "have up to %s; replace the pods whose MTU differs from the setting mtu")
-REFUSAL(436, NO_FORWARDING6,
-    "IPv6 forwarding is off, so pods cannot reach other networks by IPv6; run: "
-    "sysctl -w net.ipv6.conf.all.forwarding=1; if routers advertise this "
+    "have up to %s", "replace the pods whose MTU differs from the setting mtu")
+FINDING(436, NO_FORWARDING6, WARNING, BY_PARENT, NONE,
+    "IPv6 forwarding is off, so pods cannot reach other networks by IPv6",
+    "run: sysctl -w net.ipv6.conf.all.forwarding=1; if routers advertise this "
     "host's routes, first set net.ipv6.conf.INTERFACE.accept_ra=2")
-REFUSAL(437, CLUSTER_FAMILY,
+FINDING(437, CLUSTER_FAMILY, WARNING, BY_KUBE, NONE,
     "this node has %s in Kubernetes, but pods get no such addresses, so "
-    "services of that family have no endpoints; on all nodes, set "
-    "ipalloc-range (IPALLOC_RANGE) to %s")
-REFUSAL(445, PROCESS_SILENT,
-    "weaved's %s process does not answer; if that lasts, restart weaved")
-REFUSAL(446, PROCESS_DYING, "weaved's %s process keeps dying; see the log")
-REFUSAL(447, WATCH_STUCK,
-    "weaved cannot read changes of the cluster's %s: %s; check the API server "
-    "and the way to it")
-REFUSAL(448, OBJECT_IGNORED,
+    "services of that family have no endpoints",
+    "on all nodes, set ipalloc-range (IPALLOC_RANGE) to %s")
+FINDING(445, PROCESS_SILENT, WARNING, BY_PARENT, NONE,
+    "weaved's %s process does not answer", "if that lasts, restart weaved")
+FINDING(446, PROCESS_DYING, WARNING, BY_PARENT, NONE,
+    "weaved's %s process keeps dying", "see the log")
+FINDING(447, WATCH_STUCK, WARNING, BY_KUBE, NONE,
+    "weaved cannot read changes of the cluster's %s: %s",
+    "check the API server and the way to it")
+FINDING(448, OBJECT_IGNORED, WARNING, BY_KUBE, NONE,
     "the list of %s is incomplete, because %s is invalid or too large, or "
-    "there are too many; %s")
-REFUSAL(449, POD_UNKNOWN,
-    "pod %s can have no connections, because its network policies are unknown: "
-    "the API server does not list it; if it is a static pod, see in the "
-    "kubelet's log why it has no mirror pod")
-REFUSAL(440, BY_TCP,
-    "frames to %s go by TCP, which is slow, because UDP packets do not pass; "
+    "there are too many", "%s")
+FINDING(449, POD_UNKNOWN, WARNING, BY_KUBE, NONE,
+    "pod %s can have no connections, because its network policies are "
+    "unknown: the API server does not list it",
+    "if it is a static pod, see in the kubelet's log why it has no mirror pod")
+FINDING(440, BY_TCP, WARNING, BY_ENGINE, NONE,
+    "frames to %s go by TCP, which is slow, because UDP packets do not pass",
     "open UDP port %s in both directions")
-REFUSAL(442, PORTS_SHORT,
+FINDING(442, PORTS_SHORT, WARNING, BY_NETCFG, NONE,
     "the bridge is close to the kernel's limit of %s ports, beyond which pods "
-    "cannot be attached on this host; move pods to other hosts")
-REFUSAL(443, NEIGHBOURS_SHORT,
+    "cannot be attached on this host", "move pods to other hosts")
+FINDING(443, NEIGHBOURS_SHORT, WARNING, BY_NETCFG, NONE,
     "the neighbour table, which all pods of this host share, is close to its "
-    "limit of %s entries, beyond which packets are lost; raise the sysctl "
-    "net.%s.neigh.default.gc_thresh3")
-REFUSAL(444, CONNTRACK_SHORT,
+    "limit of %s entries, beyond which packets are lost",
+    "raise the sysctl net.%s.neigh.default.gc_thresh3")
+FINDING(444, CONNTRACK_SHORT, WARNING, BY_NETCFG, NONE,
     "conntrack is close to its limit of %s connections, beyond which new "
-    "connections are dropped; raise the sysctl net.netfilter.nf_conntrack_max")
+    "connections are dropped",
+    "raise the sysctl net.netfilter.nf_conntrack_max")
 
-/* Notes about this host, which are no problems. */
-REFUSAL(450, MOVED,
-    "weaved took over from Weave Net here and removed its firewall rules")
-REFUSAL(451, RELAYED,
+FINDING(450, MOVED, NOTE, BY_NETCFG, NONE,
+    "weaved took over from Weave Net here and removed its firewall rules", "")
+FINDING(451, RELAYED, NOTE, BY_ENGINE, NONE,
     "this host is connected to %s of %s other hosts, and these relay traffic "
     "to the rest, because a host may have only %s connections "
-    "(connection-limit)")
-REFUSAL(452, NO_RANGE,
-    "other hosts assign addresses from %s, but this host has no ipalloc-range, "
-    "so its pods may get addresses that are in use; set the same range here")
+    "(connection-limit)", "")
+FINDING(452, NO_RANGE, NOTE, BY_ENGINE, NONE,
+    "other hosts assign addresses from %s, but this host has no "
+    "ipalloc-range, so its pods may get addresses that are in use",
+    "set the same range here")
 
-/* A warning of the engine. */
-REFUSAL(469, REAUTH_REFUSED,
+FINDING(469, REAUTH_REFUSED, WARNING, BY_ENGINE, NONE,
     "%s now has another password than this host, so their connection may end "
-    "within ten minutes; give both hosts the same password, and run weavectl "
-    "reload")
+    "within ten minutes",
+    "give both hosts the same password, and run weavectl reload")
 
 /* Findings that common/output/findings.c derives from the status. */
-FINDING(470, NO_STATUS, NONE, "the state of the mesh is unknown",
-    "see the log")
-FINDING(471, NO_TAP, NONE, "weaved has not created its TAP device yet",
-    "if that lasts, see the log")
-FINDING(472, PROCESS_STARTING, NONE, "the %s process is still starting",
-    "if that lasts, see the log")
-FINDING(473, GUARD_PENDING, NONE, "the guard is not in force", "see the log")
-FINDING(474, POLICIES_STATE, NONE, "network policies: %s",
-    "see weavectl policy")
-FINDING(475, NOT_ESTABLISHED, CONNECTION, "%s for %s", "%s")
-FINDING(476, NO_PATH, CONNECTION, "no path leads to %s",
-    "see weavectl status mesh")
-FINDING(477, PATH_NARROW, MTU,
+FINDING(470, NO_STATUS, WARNING, BY_CLIENT, NONE,
+    "the state of the mesh is unknown", "see the log")
+FINDING(471, NO_TAP, WARNING, BY_CLIENT, NONE,
+    "weaved has not created its TAP device yet", "if that lasts, see the log")
+FINDING(472, PROCESS_STARTING, WARNING, BY_CLIENT, NONE,
+    "the %s process is still starting", "if that lasts, see the log")
+FINDING(473, GUARD_PENDING, WARNING, BY_CLIENT, NONE,
+    "the guard is not in force", "see the log")
+FINDING(474, POLICIES_STATE, WARNING, BY_CLIENT, NONE,
+    "network policies: %s", "see weavectl policy")
+FINDING(475, NOT_ESTABLISHED, WARNING, BY_CLIENT, CONNECTION,
+    "%s for %s", "%s")
+FINDING(476, NO_PATH, WARNING, BY_CLIENT, CONNECTION,
+    "no path leads to %s", "see weavectl status mesh")
+FINDING(477, PATH_NARROW, WARNING, BY_CLIENT, MTU,
     "the path allows only %s, but pods use %s; larger packets are fragmented "
     "or refused",
     "raise the MTU of the network between the hosts, or set mtu: %s on all "
     "hosts")
-FINDING(478, PASSWORD_FORMER, PASSWORD,
+FINDING(478, PASSWORD_FORMER, WARNING, BY_CLIENT, PASSWORD,
     "the connection has a password that this host no longer accepts, so it "
     "ends within ten minutes",
     "give both hosts the same password, and run weavectl reload")
-FINDING(479, KEYS_OLD, KEYS, "the keys are %s old, which is too old to send with",
+FINDING(479, KEYS_OLD, WARNING, BY_CLIENT, KEYS,
+    "the keys are %s old, which is too old to send with",
     "%s does not renew the keys; see its log")
-FINDING(480, IPAM_UNSAVED, IPAM,
+FINDING(480, IPAM_UNSAVED, WARNING, BY_CLIENT, IPAM,
     "weaved cannot save which addresses are assigned: %s",
     "make room in the state-directory, or repair its file system")
-FINDING(481, RANGE_FULL, IPAM, "all addresses of %s are in use",
+FINDING(481, RANGE_FULL, WARNING, BY_CLIENT, IPAM,
+    "all addresses of %s are in use",
     "remove containers, or set a larger ipalloc-range on all hosts")
-FINDING(482, PODS_WAIT, IPAM, "new pods get no address: %s",
-    "see weavectl status ipam")
-FINDING(483, OWNERS_GONE, IPAM, "%s unreachable %s addresses",
-    "see weavectl status ipam")
-FINDING(484, IPAM_CONFLICT, IPAM, "hosts disagree about addresses: %s",
+FINDING(482, PODS_WAIT, WARNING, BY_CLIENT, IPAM,
+    "new pods get no address: %s", "see weavectl status ipam")
+FINDING(483, OWNERS_GONE, WARNING, BY_CLIENT, IPAM,
+    "%s unreachable %s addresses", "see weavectl status ipam")
+FINDING(484, IPAM_CONFLICT, WARNING, BY_CLIENT, IPAM,
+    "hosts disagree about addresses: %s",
     "weavectl(8) explains conflicts under status ipam")
-FINDING(485, LANE_BUSY, LANES,
+FINDING(485, LANE_BUSY, WARNING, BY_CLIENT, LANES,
     "lane %s is %s% busy, which limits throughput%s",
     "if a CPU quota (cgroup) or other programs hold weaved back, give it more "
     "cores%s; one flow uses only one lane")
-FINDING(486, LANES_SHARE, LANES,
+FINDING(486, LANES_SHARE, NOTE, BY_CLIENT, LANES,
     "lanes share port %s towards %s of %s peers, because tests from their own "
-    "ports, such as %s, get no answer; probably NAT or a firewall blocks them, "
-    "or they take a link with a smaller MTU",
+    "ports, such as %s, get no answer; probably NAT or a firewall blocks "
+    "them, or they take a link with a smaller MTU",
     "for more throughput, let the peers accept any source port")
-FINDING(487, MTU_DIFFERS, MTU,
+FINDING(487, MTU_DIFFERS, NOTE, BY_CLIENT, MTU,
     "pods use %s here, but %s on %s, so larger packets are fragmented or "
     "refused", "set mtu: %s on all hosts")
-FINDING(488, MTU_SMALL, MTU,
+FINDING(488, MTU_SMALL, NOTE, BY_CLIENT, MTU,
     "the paths to all peers allow %s, but pods use only %s",
     "for more throughput, set mtu: %s on all hosts")
 
-/* More warnings. The last row must have the highest number. */
-REFUSAL(500, PASSWORD_PUBLIC,
-    "ANYBODY CAN JOIN THIS MESH: the password in %s is a public text; %s")
-REFUSAL(501, PASSWORD_KEPT,
-    "weaved keeps the former password, because %s holds a public text; %s")
-REFUSAL(502, STATE_READ_ONLY,
+FINDING(500, PASSWORD_PUBLIC, WARNING, BY_PARENT, NONE,
+    "ANYBODY CAN JOIN THIS MESH: the password in %s is a public text", "%s")
+FINDING(501, PASSWORD_KEPT, WARNING, BY_PARENT, NONE,
+    "weaved keeps the former password, because %s holds a public text", "%s")
+FINDING(502, STATE_READ_ONLY, WARNING, BY_PARENT, NONE,
     "the state-directory %s is read-only, so new pods get no addresses and "
-    "changes are not saved; repair its file system")
-FAST(503, FAST_KERNEL, "it needs Linux 5.8 or later")
-FAST(504, FAST_MEMORY,
-    "before Linux 5.11 it needs more locked memory; raise that limit "
-    "(ulimit -l), or give weaved CAP_SYS_RESOURCE")
-REFUSAL(505, LISTEN_LOST,
-    "this host no longer has the address %s, so no peer can connect; restore "
-    "it, or change the setting listen and restart weaved")
-REFUSAL(506, SERVICES_INSIDE,
+    "changes are not saved", "repair its file system")
+FINDING(503, FAST_KERNEL, NOTE, BY_PARENT, FAST,
+    "fast path not usable: it needs Linux 5.8 or later", "")
+FINDING(504, FAST_MEMORY, NOTE, BY_PARENT, FAST,
+    "fast path not usable: before Linux 5.11 it needs more locked memory",
+    "raise that limit (ulimit -l), or give weaved CAP_SYS_RESOURCE")
+FINDING(505, LISTEN_LOST, WARNING, BY_PARENT, NONE,
+    "this host no longer has the address %s, so no peer can connect",
+    "restore it, or change the setting listen and restart weaved")
+FINDING(506, SERVICES_INSIDE, WARNING, BY_PARENT, NONE,
     "the Service address %s is inside ipalloc-range %s, so pods reach no "
-    "Service and no DNS; on all nodes, set the cluster's range for pods (in "
-    "k3s and RKE2: 10.42.0.0/16)")
-REFUSAL(507, NO_PLUGIN,
-    "this node is not Ready, because the kubelet finds no network plugin; see "
-    "the log of the container weave-cni, and check that it writes to the "
+    "Service and no DNS",
+    "on all nodes, set the cluster's range for pods (in k3s and RKE2: "
+    "10.42.0.0/16)")
+FINDING(507, NO_PLUGIN, WARNING, BY_KUBE, NONE,
+    "this node is not Ready, because the kubelet finds no network plugin",
+    "see the log of the container weave-cni, and check that it writes to the "
     "directories that the container runtime reads")
-REFUSAL(508, PODS_ELSEWHERE,
+FINDING(508, PODS_ELSEWHERE, WARNING, BY_KUBE, NONE,
     "pods are not on weaved's network, so they are neither encrypted nor "
-    "isolated: %s; remove any other network's file from the node's CNI "
-    "directory (/etc/cni/net.d), then delete these pods")
-CLUSTER(509, POD_CIDR,
-    "this node's podCIDR %s is outside ipalloc-range %s; if kube-proxy's "
-    "--cluster-cidr is outside, too, then it masquerades pods, and network "
-    "policies refuse allowed clients of Services; \"kubectl weave test\" tries "
-    "that")
-CLUSTER(510, PODS_UNCHECKED,
+    "isolated: %s",
+    "remove any other network's file from the node's CNI directory "
+    "(/etc/cni/net.d), then delete these pods")
+FINDING(509, POD_CIDR, NOTE, BY_KUBE, CLUSTER,
+    "this node's podCIDR %s is outside ipalloc-range %s",
+    "if kube-proxy's --cluster-cidr is outside, too, then it masquerades "
+    "pods, and network policies refuse allowed clients of Services; \"kubectl "
+    "weave test\" tries that")
+FINDING(510, PODS_UNCHECKED, NOTE, BY_KUBE, CLUSTER,
     "weaved cannot check that this node's pods have its network, because the "
-    "API server does not let it list pods")
-REFUSAL(511, DNS_PORT,
-    "names are not answered here, because weaved cannot listen on %s: %s; free "
-    "that port or change the setting dns, and restart weaved")
-REFUSAL(512, DNS_ADDRESS,
-    "no container can ask for names, because this host lacks the address %s; "
+    "API server does not let it list pods", "")
+FINDING(511, DNS_PORT, WARNING, BY_PARENT, NONE,
+    "names are not answered here, because weaved cannot listen on %s: %s",
+    "free that port or change the setting dns, and restart weaved")
+FINDING(512, DNS_ADDRESS, WARNING, BY_PARENT, NONE,
+    "no container can ask for names, because this host lacks the address %s",
     "start Docker if its bridge has it, or change the setting dns")
-REFUSAL(513, KEY_CHANGED,
-    "%s has %s, unlike before, so it may be an impostor; if it was reinstalled "
-    "or downgraded, run: weavectl hosts forget %s")
-REFUSAL(514, PASSWORD_STOLEN,
+FINDING(513, KEY_CHANGED, WARNING, BY_PARENT, NONE,
+    "%s has %s, unlike before, so it may be an impostor",
+    "if it was reinstalled or downgraded, run: weavectl hosts forget %s")
+FINDING(514, PASSWORD_STOLEN, WARNING, BY_PARENT, NONE,
     "the password is marked as stolen, so only hosts with a pinned key can "
-    "connect; if no eviction is running, repeat weavectl evict")
-REFUSAL(515, SEALED_ONLY,
-    "sealed-only drops the packets for %s, because relays could read them: %s; "
+    "connect", "if no eviction is running, repeat weavectl evict")
+FINDING(515, SEALED_ONLY, WARNING, BY_ENGINE, NONE,
+    "sealed-only drops the packets for %s, because relays could read them: %s",
     "run weavectl doctor with that peer")
-REFUSAL(516, TIERS_DOUBTED,
+FINDING(516, TIERS_DOUBTED, WARNING, BY_KUBE, NONE,
     "weaved does not understand all of the ClusterNetworkPolicy %s, such as "
-    "domainNames, and such a rule accepts nothing, or denies everything if its "
-    "action is Deny or Pass; remove such rules")
-CLUSTER(517, TIERS_FORBIDDEN,
-    "if the cluster has ClusterNetworkPolicies, they are not in force, because "
-    "the API server does not let weaved list them; apply the Kubernetes "
-    "manifest of this weaved version")
+    "domainNames, and such a rule accepts nothing, or denies everything if "
+    "its action is Deny or Pass", "remove such rules")
+FINDING(517, TIERS_FORBIDDEN, NOTE, BY_KUBE, CLUSTER,
+    "if the cluster has ClusterNetworkPolicies, they are not in force, "
+    "because the API server does not let weaved list them",
+    "apply the Kubernetes manifest of this weaved version")
 REFUSAL(518, NEEDS_PORT,
     "a ClusterNetworkPolicy decides by the port here; give one, as in "
     "shop/web:80")
-REFUSAL(519, RESTART_DUE,
-    "the setting %s has changed in %s, which takes effect only after a "
-    "restart; run: systemctl restart weaved")
-REFUSAL(520, RELOAD_DUE,
-    "the setting %s has changed in %s, but is not in force yet; run: weavectl "
-    "reload")
-REFUSAL(521, CONF_BROKEN,
-    "%s has an error now, so weaved would not start again; correct what "
-    "\"weaved -n\" names")
-REFUSAL(522, FORMER_RANGE,
+FINDING(519, RESTART_DUE, WARNING, BY_PARENT, NONE,
+    "the setting %s has changed in %s, which takes effect only after a restart",
+    "run: systemctl restart weaved")
+FINDING(520, RELOAD_DUE, WARNING, BY_PARENT, NONE,
+    "the setting %s has changed in %s, but is not in force yet",
+    "run: weavectl reload")
+FINDING(521, CONF_BROKEN, WARNING, BY_PARENT, NONE,
+    "%s has an error now, so weaved would not start again",
+    "correct what \"weaved -n\" names")
+FINDING(522, FORMER_RANGE, WARNING, BY_NETCFG, NONE,
     "pods still have addresses of the former ipalloc-range, so the bridge "
-    "keeps %s; replace these pods")
-REFUSAL(523, OWN_KEY_LOST,
+    "keeps %s", "replace these pods")
+FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
     "the file host-key in the state directory was damaged or missing, so this "
-    "host has a new key, and its peers take it for an impostor; restore that "
-    "file, or run \"weavectl hosts forget %s\" on the other hosts, and restart "
-    "weaved")
+    "host has a new key, and its peers take it for an impostor",
+    "restore that file, or run \"weavectl hosts forget %s\" on the other "
+    "hosts, and restart weaved")
 
 /* The setting host-ranges. */
-ADDRESSES(530, RANGES_UNREAD,
-    "the file of host-ranges cannot be read, so the former ranges stay: %s; "
+FINDING(530, RANGES_UNREAD, WARNING, BY_PARENT, IPAM,
+    "the file of host-ranges cannot be read, so the former ranges stay: %s",
     "correct that, and run: weavectl reload")
-ADDRESSES(531, RANGES_TOO_MANY,
-    "%s has more than %s ranges, so the former ones stay; use fewer and larger "
-    "subnets")
-ADDRESSES(532, RANGES_MALFORMED,
-    "line %s of %s is malformed, so its host lacks that range; write what "
-    "\"weavectl hosts range SUBNET\" prints on that host, and reload")
-ADDRESSES(533, RANGES_OVERLAP,
-    "the subnet in line %s of %s overlaps that of another line, so no host has "
-    "either; give each address to one host only")
-ADDRESSES(534, RANGES_NONE,
-    "host-ranges gives this host no range, so its pods get no addresses and no "
-    "packets; add what \"weavectl hosts range SUBNET\" prints to %s on all "
-    "hosts, and reload")
-ADDRESSES(535, RANGES_NO_POD_CIDR,
-    "this node has no podCIDR of its own within ipalloc-range, so its pods get "
-    "no addresses and no packets; kube-controller-manager needs "
-    "--allocate-node-cidrs, with a --cluster-cidr within that range")
-ADDRESSES(536, RANGES_OTHER_KEY,
+FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
+    "%s has more than %s ranges, so the former ones stay",
+    "use fewer and larger subnets")
+FINDING(532, RANGES_MALFORMED, WARNING, BY_ENGINE, IPAM,
+    "line %s of %s is malformed, so its host lacks that range",
+    "write what \"weavectl hosts range SUBNET\" prints on that host, and "
+    "reload")
+FINDING(533, RANGES_OVERLAP, WARNING, BY_ENGINE, IPAM,
+    "the subnet in line %s of %s overlaps that of another line, so no host "
+    "has either", "give each address to one host only")
+FINDING(534, RANGES_NONE, WARNING, BY_ENGINE, IPAM,
+    "host-ranges gives this host no range, so its pods get no addresses and "
+    "no packets",
+    "add what \"weavectl hosts range SUBNET\" prints to %s on all hosts, and "
+    "reload")
+FINDING(535, RANGES_NO_POD_CIDR, WARNING, BY_ENGINE, IPAM,
+    "this node has no podCIDR of its own within ipalloc-range, so its pods "
+    "get no addresses and no packets",
+    "kube-controller-manager needs --allocate-node-cidrs, with a "
+    "--cluster-cidr within that range")
+FINDING(536, RANGES_OTHER_KEY, WARNING, BY_ENGINE, IPAM,
     "%s does not have the key that host-ranges lists for it, so no packets "
-    "pass for its pods; if it was reinstalled, replace its lines on all hosts, "
-    "otherwise it is an impostor")
-ADDRESSES(537, RANGES_SOURCE,
+    "pass for its pods",
+    "if it was reinstalled, replace its lines on all hosts, otherwise it is "
+    "an impostor")
+FINDING(537, RANGES_SOURCE, WARNING, BY_ENGINE, IPAM,
     "packets from %s are dropped, because host-ranges does not give that "
-    "address to their sender %s; give both hosts the same ranges, and if they "
-    "have them, distrust that host")
-ADDRESSES(538, RANGES_OUTSIDE,
-    "the address %s is in use here, but outside the ranges of this host, so it "
-    "is cut off from other hosts; replace the pods that have such addresses")
-ADDRESSES(539, RANGES_FULL,
-    "all addresses in the ranges of this host are in use; remove pods, or give "
-    "this host a further range")
-ADDRESSES(540, RANGES_UNSAVED,
-    "the ranges of the nodes cannot be saved, so former ones would hold after "
-    "a restart: %s; make room in the state directory")
-/* Notes. */
-ADDRESSES(541, RANGES_UNLISTED,
-    "host-ranges gives %s no range, so that host can only relay")
-ADDRESSES(542, RANGES_NO_OWNER,
-    "packets for %s are dropped, because host-ranges gives that address to no "
+    "address to their sender %s",
+    "give both hosts the same ranges, and if they have them, distrust that "
     "host")
-ADDRESSES(543, RANGES_LOCAL_SOURCE,
-    "packets from %s do not leave this host, because host-ranges does not give "
-    "it that address")
-/* Refusals. */
+FINDING(538, RANGES_OUTSIDE, WARNING, BY_ENGINE, IPAM,
+    "the address %s is in use here, but outside the ranges of this host, so "
+    "it is cut off from other hosts",
+    "replace the pods that have such addresses")
+FINDING(539, RANGES_FULL, WARNING, BY_ENGINE, IPAM,
+    "all addresses in the ranges of this host are in use",
+    "remove pods, or give this host a further range")
+FINDING(540, RANGES_UNSAVED, WARNING, BY_KUBE, IPAM,
+    "the ranges of the nodes cannot be saved, so former ones would hold after "
+    "a restart: %s", "make room in the state directory")
+FINDING(541, RANGES_UNLISTED, NOTE, BY_ENGINE, IPAM,
+    "host-ranges gives %s no range, so that host can only relay", "")
+FINDING(542, RANGES_NO_OWNER, NOTE, BY_ENGINE, IPAM,
+    "packets for %s are dropped, because host-ranges gives that address to no "
+    "host", "")
+FINDING(543, RANGES_LOCAL_SOURCE, NOTE, BY_ENGINE, IPAM,
+    "packets from %s do not leave this host, because host-ranges does not "
+    "give it that address", "")
 REFUSAL(544, ADDRESS_NOT_ASSIGNED,
     "host-ranges does not give that address to this host")
 REFUSAL(545, IPAM_ASSIGNED,
     "host-ranges assigns the addresses; remove that host's lines, or delete "
     "its Node")
 
-#undef RENAME
-#undef COMPARE
-#undef ADDRESSES
-#undef FINDING
-#undef FAST
-#undef CLUSTER
-#undef REFUSAL
-#undef ROW
+/* Results, whatever their cause. */
+
+/* Paths and updates. */
+
+/* State and policies. */
+
+/* The host's kernel and firewall. */

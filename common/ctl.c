@@ -63,7 +63,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	CTL_BY_CONTROL},
     [CTL_LANE] = {sizeof(struct ctl_lane), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_WARNING] = {sizeof(struct ctl_warning), {STRING(ctl_warning, text)},
-	CTL_BY_ENGINE},
+	CTL_BY_CONTROL},
     [CTL_CAUSE] = {sizeof(struct ctl_cause), {STRING(ctl_cause, text)},
 	CTL_BY_ENGINE},
     [CTL_SUBNET] = {sizeof(struct ctl_subnet), {{0, 0}}, CTL_BY_CONTROL},

@@ -204,7 +204,7 @@ TSAN_OBJ := $(patsubst %.c,$(OUT)/obj/tsan/%.o,regress/tsan/unconfined.c \
 TSAN_CC	?= gcc
 TSAN_WRAP = $(foreach f,chroot dup2 setrlimit seccomp_load,-Wl,--wrap=$(f))
 
-$(OUT)/obj/tsan/%.o: %.c | $(OUT)/version.h
+$(OUT)/obj/tsan/%.o: %.c | $(OUT)/version.h $(OUT)/cause_numbers.h
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
 	$Q$(TSAN_CC) $(LANGUAGE) -fsanitize=thread -g1 -MMD -MP -c -o $@ $<

@@ -23,6 +23,7 @@ struct list {
 	/* connection being checked, or NULL */
 	const struct ctl_connection *row;
 	size_t warnings;
+	bool relayed; /* that connection's failure is only a note */
 };
 
 struct summary {
@@ -33,8 +34,8 @@ struct summary {
 };
 
 static void give(struct list *, enum cause, bool, const char *, const char *);
-static void tell(struct list *, bool, enum cause, const char *, ...)
-    __attribute__((format(printf, 4, 5)));
+static void tell(struct list *, enum cause, const char *, ...)
+    __attribute__((format(printf, 3, 4)));
 static void pass_on(struct list *, bool, const struct ctl_cause *);
 static void check_host(struct list *);
 static bool is_mistake(enum cause);
@@ -63,7 +64,7 @@ give(struct list *list, enum cause number, bool warning, const char *text,
 
 /* Adds a FINDING() of cause_table.h. Tabs separate the texts for its %s. */
 static void
-tell(struct list *list, bool warning, enum cause number, const char *fmt, ...)
+tell(struct list *list, enum cause number, const char *fmt, ...)
 {
 	struct reason reason = {.cause = number};
 	char text[CAUSE_TEXT_MAX], *advice = text;
@@ -72,9 +73,10 @@ tell(struct list *list, bool warning, enum cause number, const char *fmt, ...)
 	va_start(ap, fmt);
 	vsnprintf(reason.detail, sizeof(reason.detail), fmt, ap);
 	va_end(ap);
-	reason_text(&reason, text);
+	reason_join(&reason, "\n", text);
 	strsep(&advice, "\n");
-	give(list, number, warning, text, advice == NULL ? "" : advice);
+	give(list, number, !cause_is_note(number) && !list->relayed, text,
+	    advice == NULL ? "" : advice);
 }
 
 /* In the daemon's sentences, the advice follows the first semicolon. */
@@ -101,27 +103,27 @@ check_host(struct list *list)
 	const struct ctl_process *process;
 	const struct ctl_cause *row;
 
-	REPORT_FOREACH(row, report, CTL_CAUSE)
+	REPORT_FOREACH(row, report, REPORT_WARNINGS)
 		pass_on(list, true, row);
 	if (fault)
 		return;
 	if (!report->has_status)
-		tell(list, true, CAUSE_NO_STATUS, "%s", "");
+		tell(list, CAUSE_NO_STATUS, "%s", "");
 	else if (report->status.tap[0] == '\0')
-		tell(list, true, CAUSE_NO_TAP, "%s", "");
+		tell(list, CAUSE_NO_TAP, "%s", "");
 	REPORT_FOREACH(process, report, CTL_PROCESS)
 		if (strcmp(process->sandbox, CTL_STARTING) == 0)
-			tell(list, true, CAUSE_PROCESS_STARTING, "%s",
+			tell(list, CAUSE_PROCESS_STARTING, "%s",
 			    text_clean(process->name, clean));
 	if (guard != NULL && guard->on && !guard->in_force &&
 	    report_warning(report, CAUSE_GUARD_FAILED) == NULL)
-		tell(list, true, CAUSE_GUARD_PENDING, "%s", "");
+		tell(list, CAUSE_GUARD_PENDING, "%s", "");
 	if (policies != NULL &&
 	    (policies->state != CTL_NETPOL_ENFORCED ||
 		policies->outdated_since != 0) &&
 	    report_warning(report, CAUSE_POLICIES_BYPASSED) == NULL &&
 	    report_warning(report, CAUSE_POLICIES_REFUSED) == NULL)
-		tell(list, true, CAUSE_POLICIES_STATE, "%s",
+		tell(list, CAUSE_POLICIES_STATE, "%s",
 		    output_policies_sentence(policies, sentence));
 }
 
@@ -234,10 +236,12 @@ check_missing(struct list *list)
 		return;
 	if (findings_advice(report, cause, advice)[0] == '\0')
 		strlcpy(advice, "run weavectl doctor", sizeof(advice));
-	tell(list, !relayed, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
+	list->relayed = relayed;
+	tell(list, CAUSE_NOT_ESTABLISHED, "%s\t%s%s%.250s\t%s",
 	    text_state(row->state), text_age(row->age, age),
 	    row->cause[0] == '\0' ? "" : ": ", text_clean(row->cause, clean),
 	    advice);
+	list->relayed = false;
 }
 
 unsigned
@@ -261,13 +265,13 @@ check_connection(struct list *list)
 	}
 	if (row->mtu != 0 && row->mtu < pods && pods != MTU_WEAVE &&
 	    pods > least)
-		tell(list, true, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu,
-		    pods, MAX(row->mtu, least));
+		tell(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu, pods,
+		    MAX(row->mtu, least));
 	if (row->has_key && row->slot == CTL_SLOT_FORMER)
-		tell(list, true, CAUSE_PASSWORD_FORMER, "%s", "");
+		tell(list, CAUSE_PASSWORD_FORMER, "%s", "");
 	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
 	    row->key_age >= KEY_OLD)
-		tell(list, true, CAUSE_KEYS_OLD, "%s\t%s",
+		tell(list, CAUSE_KEYS_OLD, "%s\t%s",
 		    text_age(row->key_age, age),
 		    row->outbound ? "this host" : "the peer");
 }
@@ -293,8 +297,7 @@ check_mesh(struct list *list)
 		check_connection(list);
 	list->row = NULL;
 	if (n > 0 && list->warnings == before)
-		tell(list, true, CAUSE_NO_PATH, "%zu host%s", n,
-		    n == 1 ? "" : "s");
+		tell(list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
 }
 
 /*
@@ -318,27 +321,27 @@ check_ipam(struct list *list)
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		free += entry->free;
 	if (ipam->save_error[0] != '\0')
-		tell(list, true, CAUSE_IPAM_UNSAVED, "%.300s",
+		tell(list, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
 	else if (report->rows[CTL_RANGES].count > 0)
 		return; /* the daemon itself warns of its ranges */
 	else if (report->rows[CTL_RING_ENTRY].count > 0 && free <= NEVER_USED)
-		tell(list, true, CAUSE_RANGE_FULL, "%s",
+		tell(list, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
 			text));
 	else if (report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
 	    (ipam->state > CTL_IPAM_READY ||
 		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
-		tell(list, true, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
+		tell(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
 	REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
 		gone += !peer->self && !peer->reachable && peer->addresses > 0;
 	if (gone > 0)
-		tell(list, true, CAUSE_OWNERS_GONE, "%u\t%s", (unsigned)gone,
+		tell(list, CAUSE_OWNERS_GONE, "%u\t%s", (unsigned)gone,
 		    gone == 1 ? "host owns" : "hosts own");
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
 		if (conflict->last < CONFLICT_NEW)
-			tell(list, true, CAUSE_IPAM_CONFLICT, "%.400s",
+			tell(list, CAUSE_IPAM_CONFLICT, "%.400s",
 			    text_clean(conflict->text, text));
 }
 
@@ -365,10 +368,10 @@ check_lanes(struct list *list)
 		    "; if cores are idle, set workers above %zu and restart",
 		    lanes);
 	if (full > 0)
-		tell(list, true, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s",
-		    busiest->number, busiest->load, others, more);
+		tell(list, CAUSE_LANE_BUSY, "%u\t%u\t%s\t%s", busiest->number,
+		    busiest->load, others, more);
 	if (worst != NULL)
-		tell(list, false, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
+		tell(list, CAUSE_LANES_SHARE, "%u\t%u\t%u\t%u",
 		    list->report->status.port, worst->shared, worst->peers,
 		    worst->port);
 }
@@ -401,16 +404,15 @@ check_mtu(struct list *list)
 		least = (uint32_t)MIN(least, told->mtu);
 	}
 	if (other != NULL && pods != MTU_WEAVE)
-		tell(list, false, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u",
-		    pods, (unsigned)other->mtu,
+		tell(list, CAUSE_MTU_DIFFERS, "%u\t%u\t%.300s%s\t%u", pods,
+		    (unsigned)other->mtu,
 		    name_peer(list->report, other->peer, name),
 		    differ > 1 ? ", and more hosts differ" : "", least);
 	REPORT_FOREACH(row, list->report, CTL_CONNECTION)
 		if (row->state == CTL_ESTABLISHED)
 			fits = MIN(fits, row->mtu);
 	if (fits != UINT16_MAX && fits > pods && fits >= pods + pods / 4)
-		tell(list, false, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods,
-		    fits);
+		tell(list, CAUSE_MTU_SMALL, "%u\t%u\t%u", fits, pods, fits);
 }
 
 size_t
@@ -424,7 +426,7 @@ findings_list(const struct report *report, findings_take *take, void *arg)
 	check_ipam(&list);
 	check_lanes(&list);
 	check_mtu(&list);
-	REPORT_FOREACH(note, report, CTL_WARNING)
+	REPORT_FOREACH(note, report, REPORT_NOTES)
 		pass_on(&list, false, note);
 	return list.warnings;
 }

@@ -40,7 +40,8 @@ add_warning(struct report *report, const char *text)
 
 	strlcpy(warning.text, text, sizeof(warning.text));
 	return text[0] == '\0' ||
-		rows_add(&report->rows[CTL_CAUSE], &warning, sizeof(warning))
+		rows_add(
+		    &report->rows[REPORT_WARNINGS], &warning, sizeof(warning))
 	    ? NULL
 	    : "no memory";
 }
@@ -57,7 +58,7 @@ report_fault(const struct report *report)
 {
 	const struct ctl_cause *warning;
 
-	REPORT_FOREACH(warning, report, CTL_CAUSE)
+	REPORT_FOREACH(warning, report, REPORT_WARNINGS)
 		if (is_fault(warning))
 			return warning->text;
 	return NULL;
@@ -68,7 +69,7 @@ report_warning(const struct report *report, enum cause cause)
 {
 	const struct ctl_cause *warning;
 
-	REPORT_FOREACH(warning, report, CTL_CAUSE)
+	REPORT_FOREACH(warning, report, REPORT_WARNINGS)
 		if (warning->cause == cause)
 			return warning;
 	return NULL;
@@ -79,7 +80,7 @@ explain(struct report *report, const struct ctl_cause *cause)
 {
 	size_t n = report->causes.count;
 	struct ctl_connection *rows = report->rows[CTL_CONNECTION].data;
-	struct rows *warnings = &report->rows[CTL_CAUSE];
+	struct rows *warnings = &report->rows[REPORT_WARNINGS];
 	struct ctl_cause *last = warnings->data;
 
 	if (is_fault(cause))
@@ -93,7 +94,7 @@ explain(struct report *report, const struct ctl_cause *cause)
 	}
 	if (cause->of == CTL_NOTE)
 		return rows_add(
-			   &report->rows[CTL_WARNING], cause, sizeof(*cause))
+			   &report->rows[REPORT_NOTES], cause, sizeof(*cause))
 		    ? NULL
 		    : "no memory";
 	if (cause->of != CTL_CONNECTION)
@@ -306,7 +307,7 @@ report_keep_addresses(struct report *report, const char *id)
 void
 report_free(struct report *report)
 {
-	for (size_t i = 0; i < CTL_TYPE_MAX; i++)
+	for (size_t i = 0; i < REPORT_TYPES; i++)
 		free(report->rows[i].data);
 	free(report->first.data);
 	free(report->causes.data);

@@ -11,6 +11,13 @@
 #include "common/ctl.h"
 #include "common/twin.h"
 
+/* Further types of rows: the daemon's findings, as struct ctl_cause. */
+enum {
+	REPORT_WARNINGS = CTL_TYPE_MAX,
+	REPORT_NOTES,
+	REPORT_TYPES
+};
+
 #define REPORT_BYTES_MAX ((size_t)64 << 20)
 
 /* An array with the rows of one type. "count" is their number. */
@@ -27,13 +34,7 @@ struct report {
 	bool steady;
 	bool verbose; /* the status on a terminal has all details */
 	struct ctl_status status;
-	/*
-	 * The rows of each type, indexed by enum ctl_type. Two elements hold
-	 * something else than their index says: rows[CTL_CAUSE] holds all
-	 * warnings, and rows[CTL_WARNING] holds all notes (CTL_NOTE). The rows
-	 * of both are of type struct ctl_cause.
-	 */
-	struct rows rows[CTL_TYPE_MAX];
+	struct rows rows[REPORT_TYPES]; /* indexed by enum ctl_type */
 	/*
 	 * For each CTL_PEER, the index (size_t) of its first
 	 * CTL_PEER_CONNECTION.

@@ -206,7 +206,7 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	const struct foreign_needs needs = {"weave", true, size & 1};
-	struct reason found[HOST_WARNINGS] = {0};
+	struct reason found[FOREIGN_KINDS] = {0};
 	static bool opened;
 
 	log_set_level(LOGLEVEL_ERROR);

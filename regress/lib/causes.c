@@ -21,7 +21,8 @@ cause_words(enum cause cause)
 	const char *words = "";
 	char *rest, *part;
 
-	reason_text(&reason, text);
+	reason_join(
+	    &reason, cause_finder(cause) == BY_CLIENT ? "\n" : "; ", text);
 	for (rest = text; (part = strsep(&rest, "\n\t")) != NULL;)
 		if (strlen(part) > strlen(words))
 			words = part;

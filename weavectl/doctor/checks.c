@@ -165,7 +165,7 @@ relays_suffice(const struct doctor *doctor)
 {
 	const struct ctl_cause *note;
 
-	REPORT_FOREACH(note, doctor->report, CTL_WARNING)
+	REPORT_FOREACH(note, doctor->report, REPORT_NOTES)
 		if (note->cause == CAUSE_RELAYED)
 			return doctor->peer != NULL;
 	return false;

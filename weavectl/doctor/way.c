@@ -334,7 +334,7 @@ step_twice(struct way *way, struct doctor_check *check)
 	const struct ctl_cause *row;
 
 	snprintf(word, sizeof(word), " %s ", way->address);
-	REPORT_FOREACH(row, way->report, CTL_CAUSE)
+	REPORT_FOREACH(row, way->report, REPORT_WARNINGS)
 		if ((row->cause == CAUSE_ADDRESS_TWICE ||
 			row->cause == CAUSE_ADDRESS_TWICE_HERE) &&
 		    strstr(row->text, word) != NULL)

@@ -118,6 +118,8 @@ uint64_t clients_tick(struct clients *clients, uint64_t now);
  * client has gone is dropped. Return false if the message is malformed; its
  * sender must then no longer be trusted.
  */
+bool clients_finding(struct clients *clients, enum clients_server server,
+    uint32_t id, const struct reason *why, uint64_t now);
 bool clients_row(struct clients *clients, enum clients_server server,
     uint32_t id, const void *data, size_t len, uint64_t now);
 bool clients_mesh_status(struct clients *clients, uint32_t id,

@@ -22,7 +22,7 @@
 
 static dispatch_handler control_handle_pipe, control_handle_service,
     control_handle_socket, control_handle_row, control_handle_end,
-    control_handle_warning, control_handle_host, control_handle_kube,
+    control_handle_finding, control_handle_host, control_handle_kube,
     control_handle_mesh, control_handle_copy;
 static void control_malformed(enum clients_server);
 static void control_connect(enum clients_server, int);
@@ -55,6 +55,8 @@ static struct {
 	{IMSG_ROW, sizeof(uint32_t), IMSG_DATA_MAX, false, \
 	    control_handle_row},                           \
 	    DISPATCH(IMSG_END, struct reason, control_handle_end)
+#define FINDING_DISPATCH \
+	DISPATCH(IMSG_FINDING, struct reason, control_handle_finding)
 #define COPY_DISPATCH \
 	DISPATCH(IMSG_FLOWS_COPY, struct imsg_flows_copy, control_handle_copy)
 
@@ -64,16 +66,15 @@ static const struct dispatch_entry table[] = {
     DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, control_handle_pipe),
     DISPATCH_WITH_FD(IMSG_SERVICE, struct imsg_pipe, control_handle_service),
     DISPATCH_FD(IMSG_SOCKETS_CONTROL, control_handle_socket),
-    DISPATCH(
-	IMSG_HOST_WARNING, struct imsg_host_warning, control_handle_warning),
+    FINDING_DISPATCH,
     DISPATCH(IMSG_HOST_STATUS, struct imsg_host_status, control_handle_host),
 };
 
-static const struct dispatch_entry server_tables[CLIENTS_SERVERS][4] = {
-    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, COPY_DISPATCH,
+static const struct dispatch_entry server_tables[CLIENTS_SERVERS][5] = {
+    [CLIENTS_ENGINE] = {ANSWER_DISPATCH, COPY_DISPATCH, FINDING_DISPATCH,
 	DISPATCH(
 	    IMSG_MESH_STATUS, struct imsg_mesh_status, control_handle_mesh)},
-    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, COPY_DISPATCH,
+    [CLIENTS_POLICIES] = {ANSWER_DISPATCH, COPY_DISPATCH, FINDING_DISPATCH,
 	DISPATCH(IMSG_POLICIES, struct imsg_kube_status, control_handle_kube)},
     [CLIENTS_NETCFG] = {ANSWER_DISPATCH},
 };
@@ -82,8 +83,8 @@ static const struct {
 	enum proc_id proc;
 	size_t entries; /* number of entries in its row of server_tables */
 } servers[CLIENTS_SERVERS] = {
-    [CLIENTS_ENGINE] = {PROC_ENGINE, 4},
-    [CLIENTS_POLICIES] = {PROC_KUBE, 4},
+    [CLIENTS_ENGINE] = {PROC_ENGINE, 5},
+    [CLIENTS_POLICIES] = {PROC_KUBE, 5},
     [CLIENTS_NETCFG] = {PROC_NETCFG, 2},
 };
 
@@ -179,9 +180,13 @@ control_handle_end(void *arg, struct imsg *imsg)
 }
 
 static void
-control_handle_warning(void *arg, struct imsg *imsg)
+control_handle_finding(void *arg, struct imsg *imsg)
 {
-	status_set_warning(clients_status(control.clients), imsg->data);
+	enum clients_server server = (enum clients_server)(uintptr_t)arg;
+
+	if (!clients_finding(
+		control.clients, server, imsg->hdr.id, imsg->data, proc_now()))
+		control_malformed(server);
 }
 
 static void

@@ -18,11 +18,17 @@
 #define STATUS_PARTS (CTL_SHOW_STATUS | CTL_SHOW_SECURITY)
 #define STATUS_WAIT_MS 2000 /* longest wait for the parent and for kube */
 
+struct status_findings {
+	size_t n;
+	struct reason list[FINDINGS_MAX];
+};
+
 struct status {
 	struct imsg_host_status host;
-	struct reason warnings[HOST_WARNINGS];
-	/* the warnings of an answer that is not complete yet */
-	struct reason coming[HOST_WARNINGS];
+	struct {
+		struct status_findings shown;
+		struct status_findings coming; /* of an incomplete answer */
+	} of_host, of_kube;
 	struct imsg_kube_status kube;
 	/* end of the wait for each process, or 0 if it owes no answer */
 	uint64_t until[CLIENTS_SERVERS];
@@ -40,8 +46,8 @@ void status_ask(struct status *status, const struct clients_ops *ops, void *arg,
 uint64_t status_wait(const struct status *status);
 
 /* These take the answers. */
-void status_set_warning(
-    struct status *status, const struct imsg_host_warning *message);
+void status_add_finding(struct status *status, enum clients_server server,
+    const struct reason *why);
 void status_set_host(
     struct status *status, const struct imsg_host_status *host);
 /* Returns false if the message is malformed. */
@@ -50,6 +56,9 @@ bool status_set_kube(
 /* Call this when the kube process has ended or restarted. */
 void status_kube_gone(struct status *status);
 
+/* Emits the rows of a finding, unless its cause is CAUSE_NONE. */
+void status_show_finding(
+    const struct reason *why, status_emit *emit, void *arg);
 /*
  * Emits the rows of those of "parts" that are in STATUS_PARTS. "mesh" is NULL
  * if the engine has not answered.

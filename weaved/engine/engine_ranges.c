@@ -17,10 +17,10 @@ static struct {
 	uint32_t own; /* how many ranges this host has */
 	bool too_many; /* the last text was refused */
 	uint8_t told[CAUSE_MAX];
+	struct finding_slot found;
 } ranges;
 
 static bool is_ours(const struct range *);
-static void emit(const struct reason *, uint32_t);
 static overlay_ranges_tell tell;
 
 static bool
@@ -62,18 +62,6 @@ engine_ranges_load(struct evbuffer *file)
 }
 
 static void
-emit(const struct reason *reason, uint32_t of)
-{
-	struct ctl_cause row = {reason->cause, of};
-
-	reason_text(reason, row.text);
-	if (of == CTL_WARNING)
-		engine_emit(
-		    NULL, CTL_WARNING, row.text, sizeof(struct ctl_warning));
-	engine_emit(NULL, CTL_CAUSE, &row, sizeof(row));
-}
-
-static void
 tell(enum cause cause, uint64_t peer, uint32_t addr)
 {
 	const char *source = engine.message.set.host_ranges;
@@ -98,38 +86,44 @@ tell(enum cause cause, uint64_t peer, uint32_t addr)
 		    peer == engine.conf.name ? "this host" : host);
 	else
 		reason_set_detail(&why, cause, "%s\t%s", text, host);
-	emit(&why,
-	    cause == CAUSE_RANGES_UNLISTED || cause == CAUSE_RANGES_NO_OWNER ||
-		    cause == CAUSE_RANGES_LOCAL_SOURCE
-		? CTL_NOTE
-		: CTL_WARNING);
+	finding_add(&ranges.found, &why);
 }
 
 void
-engine_ranges_show(uint32_t parts, uint64_t now)
+engine_ranges_show(uint32_t parts)
 {
 	const struct settings *set = &engine.message.set;
 	struct ctl_ranges row = {(uint32_t)ranges.table.n, ranges.own};
-	struct reason why;
 
 	if (!settings_have_ranges(set) || (parts & CTL_SHOW_STATUS) == 0)
 		return;
 	strlcpy(row.source, set->host_ranges, sizeof(row.source));
 	engine_emit(NULL, CTL_RANGES, &row, sizeof(row));
+}
+
+void
+engine_ranges_look(uint64_t now)
+{
+	const char *source = engine.message.set.host_ranges;
+	struct reason why;
+
+	if (!settings_have_ranges(&engine.message.set))
+		return;
 	reason_set_detail(
-	    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", row.source, RANGES_MAX);
+	    &why, CAUSE_RANGES_TOO_MANY, "%s\t%d", source, RANGES_MAX);
 	if (ranges.too_many)
-		emit(&why, CTL_WARNING);
+		finding_add(&ranges.found, &why);
 	reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
-	    ranges.table.malformed, row.source);
+	    ranges.table.malformed, source);
 	if (ranges.table.malformed != 0)
-		emit(&why, CTL_WARNING);
+		finding_add(&ranges.found, &why);
 	reason_set_detail(&why, CAUSE_RANGES_OVERLAP, "%u\t%s",
 	    ranges.table.overlapping,
-	    row.source[0] == '/' ? row.source
-				 : "the file ranges in the state directory");
+	    source[0] == '/' ? source
+			     : "the file ranges in the state directory");
 	if (ranges.table.overlapping != 0)
-		emit(&why, CTL_WARNING);
+		finding_add(&ranges.found, &why);
 	memset(ranges.told, 0, sizeof(ranges.told));
 	overlay_ranges_problems(engine.overlay, tell, now);
+	finding_commit(&ranges.found);
 }

@@ -370,7 +370,7 @@ print_fast_path(const struct report *report, FILE *out)
 
 	family(out, "weaved_fast_path_unusable", "gauge",
 	    "Whether something keeps the fast path from being used, and what.");
-	REPORT_FOREACH(row, report, CTL_WARNING) {
+	REPORT_FOREACH(row, report, REPORT_NOTES) {
 		if (cause_topic((enum cause)row->cause) != TOPIC_FAST)
 			continue;
 		found = true;

@@ -10,12 +10,12 @@
 static struct {
 	struct local_pods *local_pods;
 	struct watcher *watcher;
-	struct reason found[KUBE_WARNINGS];
-} checkup;
+	struct finding_slot family, cidr, elsewhere, unchecked;
+	struct finding_slot no_plugin; /* as each new node for some seconds */
+} checkup = {.no_plugin.expected = true};
 
 static void find_family(const struct node_info *, struct reason *);
 static void find_pod_cidr(const struct node_info *, struct reason *);
-static void tell(enum kube_warning, const struct reason *);
 
 struct local_pods *
 checkup_start(const char *node, void (*settle)(void))
@@ -82,21 +82,6 @@ find_pod_cidr(const struct node_info *own, struct reason *why)
 	}
 }
 
-static void
-tell(enum kube_warning which, const struct reason *why)
-{
-	struct reason *known = &checkup.found[which];
-	char text[CAUSE_TEXT_MAX];
-
-	if (why->cause == CAUSE_NONE && known->cause != CAUSE_NONE)
-		log_info("resolved: %s", reason_text(known, text));
-	else if (why->cause != known->cause && which >= KUBE_NOTES)
-		log_info("%s", reason_text(why, text));
-	else if (why->cause != known->cause)
-		log_warn("%s", reason_text(why, text));
-	*known = *why;
-}
-
 void
 checkup_update(const struct node_info *own, bool up)
 {
@@ -108,22 +93,14 @@ checkup_update(const struct node_info *own, bool up)
 	}
 	if (checkup.local_pods != NULL)
 		local_pods_warn(checkup.local_pods, &pods);
-	tell(KUBE_FAMILY, &family);
-	tell(KUBE_POD_CIDR, &cidr);
-	tell(KUBE_ELSEWHERE, &pods);
-	tell(KUBE_UNCHECKED,
+	finding_set(&checkup.family, &family);
+	finding_set(&checkup.cidr, &cidr);
+	finding_set(&checkup.elsewhere, &pods);
+	finding_set(&checkup.unchecked,
 	    checkup.watcher != NULL && watcher_forbidden(checkup.watcher)
 		? REASON(PODS_UNCHECKED)
 		: REASON(NONE));
-	/* Not logged, because each new node is like this for some seconds. */
-	reason_set(&checkup.found[KUBE_NO_PLUGIN],
-	    up && own != NULL && own->no_plugin ? CAUSE_NO_PLUGIN : CAUSE_NONE);
-}
-
-void
-checkup_warn(struct reason *warnings)
-{
-	for (size_t i = 0; i < KUBE_WARNINGS; i++)
-		if (checkup.found[i].cause != CAUSE_NONE)
-			warnings[i] = checkup.found[i];
+	finding_set(&checkup.no_plugin,
+	    up && own != NULL && own->no_plugin ? REASON(NO_PLUGIN)
+						: REASON(NONE));
 }

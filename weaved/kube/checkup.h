@@ -19,7 +19,5 @@ struct local_pods *checkup_start(const char *node, void (*settle)(void));
  * whether this host has its overlay address.
  */
 void checkup_update(const struct node_info *own, bool up);
-/* Copies the findings to their places among the KUBE_WARNINGS warnings. */
-void checkup_warn(struct reason *warnings);
 
 #endif

@@ -27,7 +27,7 @@ static struct {
 	const struct nodes *nodes;
 	bool nodes_changed;
 	uint32_t denials; /* number of connections in the present answer */
-	void (*warn)(struct reason *);
+	void (*warn)(struct reason *, struct reason *);
 	struct event *timer;
 	bool connected; /* netcfg is connected and has reported its ports */
 	struct enforcer *enforcer; /* NULL if policies are off */
@@ -39,12 +39,16 @@ static struct {
 	 */
 	struct questions asked;
 	struct questions waiting; /* ids of questions not sent to netcfg yet */
+	struct ctl_tiers tiers;
+	bool has_tiers;
 } policies;
 
 static dispatch_handler handle_status, handle_explain, handle_pod,
     handle_denied;
 
 static void policies_settle(void);
+static void policies_look(void);
+static finding_take send_finding;
 static void policies_timer(evutil_socket_t, short, void *);
 static struct watcher *list_watch(
     void *, const struct watch_kind *, void *, watch_listener *, void *);
@@ -84,9 +88,10 @@ static const struct netcfgpipe_ops netcfgpipe_ops = {
 };
 
 void
-policies_init(void (*warn)(struct reason *))
+policies_init(void (*warn)(struct reason *, struct reason *))
 {
 	policies.warn = warn;
+	child_at_ping(policies_look);
 	policies.timer = timer_new(child_base(), policies_timer, NULL);
 	netcfgpipe_init(&netcfgpipe_ops);
 	recorder_init(&policies.service, policies_settle);
@@ -270,18 +275,14 @@ handle_status(void *arg, struct imsg *imsg)
 	    .blocked = netcfg->blocked,
 	}};
 	uint32_t *state = &status.policies.state;
-	struct reason *warnings = status.warnings;
 
 	policies_settle();
-	if (policies.enforcer != NULL) {
+	if (policies.enforcer != NULL)
 		enforcer_describe(policies.enforcer, netcfg, &status.policies);
-		status.has_tiers =
-		    enforcer_describe_tiers(policies.enforcer, &status.tiers,
-			&warnings[KUBE_NO_TIERS], &warnings[KUBE_DOUBTED]);
-		enforcer_warn(policies.enforcer, &warnings[KUBE_STUCK],
-		    &warnings[KUBE_IGNORED], &warnings[KUBE_UNKNOWN]);
-	}
-	policies.warn(warnings);
+	policies_look();
+	status.has_tiers = policies.has_tiers;
+	status.tiers = policies.tiers;
+	finding_each(send_finding, NULL);
 	if ((*state == CTL_NETPOL_ENFORCED || *state == CTL_NETPOL_INCOMPLETE ||
 		*state == CTL_NETPOL_NO_ROOM) &&
 	    netcfg->bypassed)
@@ -375,4 +376,31 @@ denied_end(const struct reason *why)
 	for (size_t i = 0; i < policies.waiting.n; i++)
 		service_end(policies.waiting.ids[i], why);
 	policies.waiting.n = 0;
+}
+
+static void
+policies_look(void)
+{
+	static struct finding_slot slot;
+	struct reason forbidden = {0}, doubted = {0};
+	struct reason stuck = {0}, ignored = {0}, unknown = {0};
+
+	if (policies.enforcer != NULL) {
+		policies.has_tiers = enforcer_describe_tiers(
+		    policies.enforcer, &policies.tiers, &forbidden, &doubted);
+		enforcer_warn(policies.enforcer, &stuck, &ignored, &unknown);
+	}
+	policies.warn(&stuck, &ignored);
+	finding_add(&slot, &stuck);
+	finding_add(&slot, &ignored);
+	finding_add(&slot, &unknown);
+	finding_add(&slot, &doubted);
+	finding_add(&slot, &forbidden);
+	finding_commit(&slot);
+}
+
+static void
+send_finding(void *arg, const struct reason *why)
+{
+	pipe_send(policies.service, IMSG_FINDING, 0, -1, why, sizeof(*why));
 }

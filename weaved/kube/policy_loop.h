@@ -12,9 +12,9 @@ struct settings;
 
 /*
  * Call this before child_run(), which receives the pipe to the netcfg process.
- * warn() adds to the KUBE_WARNINGS warnings of the status.
+ * warn() reports failures of the other watches, like feeds_warn().
  */
-void policies_init(void (*warn)(struct reason *warnings));
+void policies_init(void (*warn)(struct reason *stuck, struct reason *ignored));
 /*
  * Starts to enforce network policies as soon as netcfg is connected. "node" is
  * the name of our own node; that name and the range in "set" are copied.

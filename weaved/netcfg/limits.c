@@ -101,31 +101,26 @@ limits_read(struct usage usage[LIMITS])
 }
 
 void
-limits_warn(struct usage usage[LIMITS], struct reason found[HOST_WARNINGS])
+limits_warn(struct usage usage[LIMITS], struct reason found[LIMITS])
 {
 	static const struct {
-		enum host_warning which;
 		enum cause cause;
 		const char *family;
 	} warnings[LIMITS] = {
-	    [LIMIT_PORTS] = {HOST_PORTS, CAUSE_PORTS_SHORT, ""},
-	    [LIMIT_NEIGHBOURS] = {HOST_NEIGHBOURS, CAUSE_NEIGHBOURS_SHORT,
-		"\tipv4"},
-	    [LIMIT_NEIGHBOURS6] = {HOST_NEIGHBOURS, CAUSE_NEIGHBOURS_SHORT,
-		"\tipv6"},
-	    [LIMIT_CONNTRACK] = {HOST_CONNTRACK, CAUSE_CONNTRACK_SHORT, ""},
+	    [LIMIT_PORTS] = {CAUSE_PORTS_SHORT, ""},
+	    [LIMIT_NEIGHBOURS] = {CAUSE_NEIGHBOURS_SHORT, "\tipv4"},
+	    [LIMIT_NEIGHBOURS6] = {CAUSE_NEIGHBOURS_SHORT, "\tipv6"},
+	    [LIMIT_CONNTRACK] = {CAUSE_CONNTRACK_SHORT, ""},
 	};
 
-	for (size_t i = 0; i < LIMITS; i++)
-		reason_set(&found[warnings[i].which], CAUSE_NONE);
 	for (size_t i = 0; i < LIMITS; i++) {
 		uint64_t percent = usage[i].high ? END_PERCENT : BEGIN_PERCENT;
 
 		usage[i].high = usage[i].max != 0 &&
 		    usage[i].used * UINT64_C(100) >= usage[i].max * percent;
+		reason_set(&found[i], CAUSE_NONE);
 		if (usage[i].high)
-			reason_set_detail(&found[warnings[i].which],
-			    warnings[i].cause, "%u%s", usage[i].max,
-			    warnings[i].family);
+			reason_set_detail(&found[i], warnings[i].cause, "%u%s",
+			    usage[i].max, warnings[i].family);
 	}
 }

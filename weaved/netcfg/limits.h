@@ -34,10 +34,9 @@ void limits_open(void);
 /* Asks the kernel for "used" and "max" of all limits except LIMIT_PORTS. */
 void limits_read(struct usage usage[LIMITS]);
 /*
- * Writes the warnings HOST_PORTS, HOST_NEIGHBOURS and HOST_CONNTRACK. A warning
+ * Writes a warning or CAUSE_NONE for each limit. A warning
  * begins at 80 % of its limit and ends below 70 %, so that it does not flicker.
  */
-void limits_warn(
-    struct usage usage[LIMITS], struct reason found[HOST_WARNINGS]);
+void limits_warn(struct usage usage[LIMITS], struct reason found[LIMITS]);
 
 #endif

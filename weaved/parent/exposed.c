@@ -164,10 +164,9 @@ hide_former(void)
 }
 
 void
-exposed_note_former(const struct reason *warning)
+exposed_note_former(bool used)
 {
-	parent_warn_host(HOST_FORMER, warning);
-	host.former_unused = warning->cause == CAUSE_NONE;
+	host.former_unused = !used;
 	hide_former();
 }
 

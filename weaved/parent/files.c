@@ -80,6 +80,7 @@ set_ranges(uint8_t *data, size_t len)
 void
 files_read_ranges(void)
 {
+	static struct finding_slot unreadable;
 	const struct settings *set = &parent.conf->set;
 	struct reason why = {0};
 	char *data = NULL;
@@ -94,7 +95,7 @@ files_read_ranges(void)
 		why.cause = CAUSE_RANGES_UNREAD;
 	if (why.cause == CAUSE_NONE && data != NULL)
 		set_ranges((uint8_t *)data, len);
-	parent_warn_host(HOST_RANGES, &why);
+	finding_set(&unreadable, &why);
 }
 
 bool

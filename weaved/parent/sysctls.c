@@ -91,11 +91,12 @@ switch_on(const char *path)
 static void
 look_for_bypass(void)
 {
+	static struct finding_slot bypass;
 	bool wanted = settings_want_policies(&parent.conf->set);
 	bool bypassed = wanted && (!switch_on(BRIDGED) || !switch_on(BRIDGED6));
 
-	parent_warn_host(
-	    HOST_BYPASSED, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
+	finding_set(
+	    &bypass, bypassed ? REASON(POLICIES_BYPASSED) : REASON(NONE));
 	if (bypassed == sysctls.bypassed)
 		return;
 	sysctls.bypassed = bypassed;
@@ -136,6 +137,8 @@ look_for_legacy(void)
 static void
 look(evutil_socket_t fd, short what, void *arg)
 {
+	static struct finding_slot read_only, forwarding, forwarding6,
+	    not_bridged, drop;
 	const struct twins *twins = &parent.conf->set.twins;
 	const struct timeval later = {LOOK_S, 0};
 	struct reason warning = {0};
@@ -146,12 +149,12 @@ look(evutil_socket_t fd, short what, void *arg)
 	if (state_is_read_only(parent.state))
 		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
 		    parent.conf->state_directory);
-	parent_warn_host(HOST_STATE, &warning);
+	finding_set(&read_only, &warning);
 	reason_set(&warning, CAUSE_NONE);
 	if (sysctls.exposed && !twins->only && !is_on(FORWARDING, true))
 		reason_set_detail(&warning, CAUSE_NO_FORWARDING, FORWARDING);
-	parent_warn_host(HOST_FORWARDING, &warning);
-	parent_warn_host(HOST_FORWARDING6,
+	finding_set(&forwarding, &warning);
+	finding_set(&forwarding6,
 	    sysctls.exposed && twins->prefix.family != 0 &&
 		    !is_on(FORWARDING6, true)
 		? REASON(NO_FORWARDING6)
@@ -159,8 +162,8 @@ look(evutil_socket_t fd, short what, void *arg)
 	reason_set(&warning, CAUSE_NONE);
 	if (parent.conf->set.kubernetes && !is_on(BRIDGED, false))
 		reason_set_detail(&warning, CAUSE_NOT_BRIDGED, BRIDGED);
-	parent_warn_host(HOST_SERVICES, &warning);
-	parent_warn_host(HOST_DROP,
+	finding_set(&not_bridged, &warning);
+	finding_set(&drop,
 	    sysctls.exposed || is_on(BRIDGED, false) ? &sysctls.drop
 						     : REASON(NONE));
 }

@@ -19,6 +19,7 @@ static struct {
 	struct event_base *base;
 	struct pipe *pipe;
 	void (*last)(void);
+	void (*look)(void);
 	void (*prepare)(const struct imsg_start *);
 	const struct imsg_start *start; /* valid during child_start() */
 	bool started;
@@ -249,9 +250,17 @@ child_at_conf(void (*changed)(const struct imsg_conf *))
 }
 
 void
+child_at_ping(void (*look)(void))
+{
+	child.look = look;
+}
+
+void
 child_ping(void *arg, struct imsg *imsg)
 {
 	child_send(IMSG_PING, 0, NULL, 0);
+	if (child.look != NULL)
+		child.look();
 }
 
 void

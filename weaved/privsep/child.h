@@ -50,6 +50,8 @@ struct event_base *child_base(void);
 const struct settings *child_settings(void);
 /* Sets a function to be called after each IMSG_CONF. */
 void child_at_conf(void (*changed)(const struct imsg_conf *conf));
+/* Sets a function that looks for findings at each ping of the parent. */
+void child_at_ping(void (*look)(void));
 /*
  * Sets a function to be called when the parent has gone, before this process
  * exits.

@@ -463,9 +463,6 @@ count_row(void *arg, uint32_t type, const void *data)
 
 	if (type == CTL_IPAM)
 		memcpy(&count->status, data, sizeof(count->status));
-	else if (type == CTL_CAUSE)
-		count->warnings +=
-		    ((const struct ctl_cause *)data)->cause == count->cause;
 	else if (type == CTL_IPAM_PEER) {
 		const struct ctl_ipam_peer *row = data;
 
@@ -525,12 +522,20 @@ ipams_conflicts(struct ipams *ipams, size_t i, const char *text)
 	return ask(ipams, i, 0, text).conflicts;
 }
 
+static void
+count_finding(void *arg, const struct reason *why)
+{
+	struct count *count = arg;
+
+	count->warnings += why->cause == count->cause;
+}
+
 size_t
 ipams_warnings(struct ipams *ipams, size_t i, enum cause cause)
 {
 	struct count count = {.cause = cause};
 
-	ipam_show(ipams->nodes[i].ipam, CTL_SHOW_ALL, emit, &count, ipams->now);
+	ipam_findings(ipams->nodes[i].ipam, count_finding, &count, ipams->now);
 	return count.warnings;
 }
 

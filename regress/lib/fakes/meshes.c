@@ -853,6 +853,14 @@ search_row(void *arg, uint32_t type, const void *data, size_t len)
 		search->rows++;
 }
 
+static void
+search_finding(void *arg, const struct reason *why)
+{
+	struct search *search = arg;
+
+	search->found |= cause_fits(why->cause, search->cause);
+}
+
 bool
 node_has_cause(const struct meshes *meshes, size_t index, enum cause cause)
 {
@@ -860,6 +868,8 @@ node_has_cause(const struct meshes *meshes, size_t index, enum cause cause)
 
 	mesh_show(meshes->nodes[index].mesh, CTL_SHOW_ALL, search_row, &search,
 	    meshes->now);
+	mesh_findings(
+	    meshes->nodes[index].mesh, search_finding, &search, meshes->now);
 	return search.found;
 }
 

@@ -27,11 +27,11 @@ start(void)
 static enum cause
 warning(const struct foreign_needs *needs, const char *rules)
 {
-	struct reason found[HOST_WARNINGS];
+	struct reason found[FOREIGN_KINDS];
 
 	net_run(ns, "nft 'flush ruleset; %s'", rules);
 	foreign_rules_look(needs, found);
-	return found[HOST_DROP].cause;
+	return found[FOREIGN_DROP].cause;
 }
 
 TEST(chains)
@@ -103,12 +103,13 @@ TEST(names)
 	for (size_t i = 0; i < 2 * COUNT(names); i++) {
 		struct foreign_chain chain = {
 		    NFPROTO_IPV4, "t", "c", true, NF_INET_FORWARD};
-		struct reason found[HOST_WARNINGS] = {0};
+		struct reason found[FOREIGN_KINDS] = {0};
 
 		strlcpy(i % 2 ? chain.name : chain.table, names[i / 2],
 		    FOREIGN_NAME_MAX);
 		foreign_rules_warn(&needs, &chain, 0, NULL, found);
-		ATF_CHECK_EQ_MSG(CAUSE_NONE, found[HOST_DROP].cause, "%zu", i);
+		ATF_CHECK_EQ_MSG(
+		    CAUSE_NONE, found[FOREIGN_DROP].cause, "%zu", i);
 	}
 }
 

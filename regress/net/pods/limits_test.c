@@ -64,7 +64,7 @@ TEST(ports)
  */
 TEST(tables)
 {
-	static struct reason found[HOST_WARNINGS];
+	static struct reason found[LIMITS];
 	static const unsigned percents[] = {79, 81, 71, 69};
 	struct net *net = net_new(NET_PLAIN);
 	struct usage usage[LIMITS] = {0};
@@ -100,11 +100,11 @@ TEST(tables)
 			(uint64_t)percents[i] / 100);
 		limits_warn(usage, found);
 		ATF_CHECK_EQ(high,
-		    strstr(reason_text(&found[HOST_NEIGHBOURS], text),
+		    strstr(reason_text(&found[LIMIT_NEIGHBOURS], text),
 			"net.ipv4.neigh.default.gc_thresh3") != NULL);
-		ATF_CHECK_EQ(
-		    high, found[HOST_CONNTRACK].cause == CAUSE_CONNTRACK_SHORT);
-		ATF_CHECK_EQ(CAUSE_NONE, found[HOST_PORTS].cause);
+		ATF_CHECK_EQ(high,
+		    found[LIMIT_CONNTRACK].cause == CAUSE_CONNTRACK_SHORT);
+		ATF_CHECK_EQ(CAUSE_NONE, found[LIMIT_PORTS].cause);
 	}
 }
 

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/addr.h"
 #include "regress/lib/clients/web.h"
 #include "regress/lib/hosts/pair.h"
 #include "regress/lib/hosts/table_owner.h"

@@ -29,7 +29,6 @@
 #include "weaved/engine/connection/reauth.h"
 
 #define COUNT(array) (sizeof(array) / sizeof((array)[0]))
-#define FIRST CAUSE_IPAM_LOST /* lower numbers are no findings */
 
 /*
  * Faults that need more than a row.
@@ -810,9 +809,6 @@ static const struct fault faults[] = {
 
 /* The numbers that have no row, and why. */
 static const enum cause exempt[] = {
-    /* These are refusals of requests, not findings. */
-    CAUSE_ENDPOINT_FAILED, CAUSE_NOT_DOCKERS, CAUSE_NEEDS_PORT,
-    CAUSE_ADDRESS_NOT_ASSIGNED, CAUSE_IPAM_ASSIGNED,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,
@@ -841,6 +837,11 @@ comes_and_goes(const atf_tc_t *tc)
 	await(a, fault->cause, 0, 60);
 	change(fault, true);
 	await(a, fault->cause, fault->note ? NOTE : WARNING, 90);
+	/* The parent logs the faults of processes in its own words. */
+	if (cause_finder(fault->cause) != BY_CLIENT &&
+	    fault->cause != CAUSE_PROCESS_SILENT &&
+	    fault->cause != CAUSE_PROCESS_DYING)
+		NET_WAIT(host_log_has(a, cause_words(fault->cause)));
 	change(fault, false);
 	await(a, fault->cause, 0, 90);
 }
@@ -859,8 +860,8 @@ TEST(complete)
 		listed[faults[i].cause] = true;
 	for (size_t i = 0; i < COUNT(exempt); i++)
 		listed[exempt[i]] = true;
-	for (uint32_t i = FIRST; i < CAUSE_MAX; i++)
-		ATF_CHECK_MSG(listed[i] || !reason_valid(&(struct reason){i}),
+	for (uint32_t i = 0; i < CAUSE_MAX; i++)
+		ATF_CHECK_MSG(listed[i] || cause_finder(i) == BY_NOBODY,
 		    "no row makes finding %u happen and heal", i);
 }
 

@@ -21,7 +21,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
-#include "common/cause.h"
+#include "common/finding.h"
 #include "common/ctl.h"
 #include "weaved/engine/ipam/owners.h"
 #include "weaved/engine/ipam/space.h"
@@ -328,5 +328,7 @@ typedef void (*ipam_emit)(
     void *arg, uint32_t type, const void *row, size_t len);
 void ipam_show(const struct ipam *ipam, uint32_t parts, ipam_emit emit,
     void *arg, uint64_t now);
+void ipam_findings(
+    const struct ipam *ipam, finding_take *take, void *arg, uint64_t now);
 
 #endif

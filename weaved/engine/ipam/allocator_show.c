@@ -20,7 +20,6 @@ static size_t count_waiting(const struct ipam *, enum request_kind);
 static bool all_unreachable(const struct ipam *);
 static enum ctl_ipam_state state(const struct ipam *);
 static void show_ipam(const struct ipam *, ipam_emit, void *);
-static void show_warnings(const struct ipam *, ipam_emit, void *, uint64_t);
 static void show_peer(
     const struct ipam *, const struct share *, ipam_emit, void *);
 static void show_peers(const struct ipam *, ipam_emit, void *);
@@ -139,8 +138,9 @@ show_ipam(const struct ipam *ipam, ipam_emit emit, void *arg)
 	emit(arg, CTL_IPAM, &row, sizeof(row));
 }
 
-static void
-show_warnings(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
+void
+ipam_findings(
+    const struct ipam *ipam, finding_take *take, void *arg, uint64_t now)
 {
 	struct reason list[DUPLICATES_SHOWN + 3];
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
@@ -156,13 +156,8 @@ show_warnings(const struct ipam *ipam, ipam_emit emit, void *arg, uint64_t now)
 	    ipam_subnet_is_full(ipam))
 		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",
 		    subnet_format(ipam->conf.subnet, subnet));
-	for (size_t i = 0; i < n; i++) {
-		struct ctl_cause row = {list[i].cause, CTL_WARNING};
-
-		reason_text(&list[i], row.text);
-		emit(arg, CTL_WARNING, row.text, sizeof(struct ctl_warning));
-		emit(arg, CTL_CAUSE, &row, sizeof(row));
-	}
+	for (size_t i = 0; i < n; i++)
+		take(arg, &list[i]);
 }
 
 static void
@@ -319,8 +314,6 @@ ipam_show(const struct ipam *ipam, uint32_t parts, ipam_emit emit, void *arg,
 {
 	if (parts & (CTL_SHOW_STATUS | CTL_SHOW_IPAM))
 		show_ipam(ipam, emit, arg);
-	if (parts & CTL_SHOW_STATUS)
-		show_warnings(ipam, emit, arg, now);
 	if (parts & CTL_SHOW_IPAM) {
 		show_peers(ipam, emit, arg);
 		show_conflicts(ipam, emit, arg, now);

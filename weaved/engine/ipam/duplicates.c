@@ -103,19 +103,13 @@ describe(const struct ipam *ipam, const struct suspect *one, struct reason *why)
 static bool
 judge(struct ipam *ipam, struct suspect *one)
 {
-	char text[CAUSE_TEXT_MAX];
-	struct reason why;
-
 	if (!one->probed)
 		return true;
 	if (!one->here || !one->there)
 		return ++one->misses < MISSES;
 	one->misses = 0;
-	if (one->hits < HITS && ++one->hits == HITS) {
-		describe(ipam, one, &why);
-		log_warn("%s", reason_text(&why, text));
+	if (one->hits < HITS && ++one->hits == HITS)
 		ipam->counters.duplicates++;
-	}
 	return true;
 }
 

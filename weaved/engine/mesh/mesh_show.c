@@ -12,6 +12,7 @@ struct show {
 	mesh_emit emit;
 	void *arg;
 	uint64_t now;
+	finding_take *found;
 };
 
 struct counting {
@@ -26,13 +27,11 @@ static uint32_t age_of(const struct connection *, uint64_t, uint64_t);
 static enum ctl_slot slot_of(const struct mesh *, const struct connection *);
 static void describe_keys(
     const struct show *, const struct connection *, struct ctl_connection *);
-static void show_warning(const struct show *, const struct reason *);
 static void show_by_tcp(const struct show *);
 static void show_blocked(const struct show *);
 static bool has_other_password(
     const struct mesh *, const struct connection *, struct reason *);
 static void show_warnings(const struct show *);
-static void show_note(const struct show *, const struct reason *);
 static void show_relayed(const struct show *);
 static void show_no_range(const struct show *);
 static void show_connection(const struct show *, const struct connection *);
@@ -514,18 +513,6 @@ show_counters(const struct show *show)
 }
 
 static void
-show_warning(const struct show *show, const struct reason *warning)
-{
-	struct ctl_cause cause = {.cause = warning->cause, .of = CTL_WARNING};
-	struct ctl_warning row;
-
-	reason_text(warning, row.text);
-	reason_text(warning, cause.text);
-	show->emit(show->arg, CTL_WARNING, &row, sizeof(row));
-	show->emit(show->arg, CTL_CAUSE, &cause, sizeof(cause));
-}
-
-static void
 show_by_tcp(const struct show *show)
 {
 	struct neighbour_tree tree = show->mesh->neighbours;
@@ -544,7 +531,7 @@ show_by_tcp(const struct show *show)
 		reason_set_detail(&warning, CAUSE_BY_TCP, "%s(%s)\t%u",
 		    peername_format(path.peer, name), path.nickname,
 		    show->mesh->conf.port);
-		show_warning(show, &warning);
+		show->found(show->arg, &warning);
 		n++;
 	}
 }
@@ -569,7 +556,7 @@ show_blocked(const struct show *show)
 			continue;
 		reason_set_detail(&warning, CAUSE_SEALED_ONLY, "%s(%s)\t%s",
 		    peername_format(path.peer, name), path.nickname, path.why);
-		show_warning(show, &warning);
+		show->found(show->arg, &warning);
 		n++;
 	}
 }
@@ -606,18 +593,9 @@ show_warnings(const struct show *show)
 		if (n < WARNINGS_MAX &&
 		    (neighbour_has_other_range(show->mesh, conn, &warning) ||
 			has_other_password(show->mesh, conn, &warning))) {
-			show_warning(show, &warning);
+			show->found(show->arg, &warning);
 			n++;
 		}
-}
-
-static void
-show_note(const struct show *show, const struct reason *reason)
-{
-	struct ctl_cause note = {.cause = reason->cause, .of = CTL_NOTE};
-
-	reason_text(reason, note.text);
-	show->emit(show->arg, CTL_CAUSE, &note, sizeof(note));
 }
 
 /*
@@ -635,7 +613,7 @@ show_relayed(const struct show *show)
 	reason_set_detail(&reason, CAUSE_RELAYED, "%zu\t%zu\t%zu",
 	    mesh_held(mesh), topology_count(mesh->topology) - 1,
 	    discovery_limit(mesh));
-	show_note(show, &reason);
+	show->found(show->arg, &reason);
 }
 
 /*
@@ -656,9 +634,23 @@ show_no_range(const struct show *show)
 		if (conn->features.range.len != 0) {
 			reason_set_detail(&reason, CAUSE_NO_RANGE, "%s",
 			    subnet_format(conn->features.range, range));
-			show_note(show, &reason);
+			show->found(show->arg, &reason);
 			return;
 		}
+}
+
+void
+mesh_findings(
+    const struct mesh *mesh, finding_take *take, void *arg, uint64_t now)
+{
+	struct show show = {
+	    .mesh = mesh, .found = take, .arg = arg, .now = now};
+
+	show_warnings(&show);
+	show_blocked(&show);
+	show_by_tcp(&show);
+	show_relayed(&show);
+	show_no_range(&show);
 }
 
 void
@@ -667,13 +659,6 @@ mesh_show(const struct mesh *mesh, uint32_t parts, mesh_emit emit, void *arg,
 {
 	struct show show = {.mesh = mesh, .emit = emit, .arg = arg, .now = now};
 
-	if (parts & CTL_SHOW_STATUS) {
-		show_warnings(&show);
-		show_blocked(&show);
-		show_by_tcp(&show);
-		show_relayed(&show);
-		show_no_range(&show);
-	}
 	if (parts & CTL_SHOW_CONNECTIONS)
 		show_connections(&show);
 	if (parts & (CTL_SHOW_PEERS | CTL_SHOW_MESH))

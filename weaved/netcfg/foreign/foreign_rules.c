@@ -46,7 +46,7 @@ static bool survey(
 static void accept_in(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
 static void look_for_firewalld(const char *, struct reason *);
-static void look_for_weave(const char *, struct reason[HOST_WARNINGS]);
+static void look_for_weave(const char *, struct reason[FOREIGN_KINDS]);
 static void find_dropping(struct dropping *);
 static bool must_go(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
@@ -226,12 +226,12 @@ program_for(const struct foreign_chain *chain)
 void
 foreign_rules_warn(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes, const char *program,
-    struct reason found[HOST_WARNINGS])
+    struct reason found[FOREIGN_KINDS])
 {
 	const bool forward = chain->hook == NF_INET_FORWARD;
 	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
 	    (needs->exposed ? PASSES_OUTWARD : 0);
-	struct reason *warning = &found[forward ? HOST_DROP : HOST_INPUT];
+	struct reason *warning = &found[forward ? FOREIGN_DROP : FOREIGN_INPUT];
 	const char *bridge = needs->bridge;
 	const char *family = chain->family == NFPROTO_INET ? "inet"
 	    : chain->family == NFPROTO_IPV4                ? "ip"
@@ -287,16 +287,16 @@ look_for_firewalld(const char *bridge, struct reason *warning)
 }
 
 static void
-look_for_weave(const char *bridge, struct reason found[HOST_WARNINGS])
+look_for_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
 {
 	static const struct {
-		enum host_warning which;
+		enum foreign_kind which;
 		enum cause cause;
 		const char *table, *chain;
 	} places[] = {
-	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
-	    {HOST_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
-	    {HOST_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
+	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "FORWARD"},
+	    {FOREIGN_WEAVE_FILTER, CAUSE_WEAVE_FILTER, "filter", "INPUT"},
+	    {FOREIGN_WEAVE_NAT, CAUSE_WEAVE_NAT, "nat", "POSTROUTING"},
 	};
 	struct survey has;
 
@@ -339,13 +339,13 @@ find_dropping(struct dropping *dropping)
 /* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
 void
 foreign_rules_look(
-    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+    const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	struct dropping dropping = {needs};
 	struct survey has;
 
-	memset(found, 0, HOST_WARNINGS * sizeof(found[0]));
-	look_for_firewalld(needs->bridge, &found[HOST_DROP]);
+	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
+	look_for_firewalld(needs->bridge, &found[FOREIGN_DROP]);
 	find_dropping(&dropping);
 	for (size_t i = 0; i < dropping.n; i++) {
 		const struct foreign_chain *chain = &dropping.chains[i];

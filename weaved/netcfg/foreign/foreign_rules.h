@@ -22,6 +22,15 @@ struct foreign_needs {
 	bool ipv6; /* pods have IPv6 addresses */
 };
 
+/* Of each kind of harmful rules, only one is reported. */
+enum foreign_kind {
+	FOREIGN_DROP,
+	FOREIGN_INPUT,
+	FOREIGN_WEAVE_FILTER,
+	FOREIGN_WEAVE_NAT,
+	FOREIGN_KINDS
+};
+
 /* Bits for the packets from the bridge that a chain accepts. */
 enum {
 	PASSES_BRIDGED = 1, /* those to other pods */
@@ -35,11 +44,11 @@ enum {
 void foreign_rules_accept(const struct foreign_needs *needs);
 /*
  * Looks for other programs' rules that block what is needed. Fills the array
- * "found", whose index is an enum host_warning: each entry describes such a
+ * "found", whose index is an enum foreign_kind: each entry describes such a
  * rule, or is CAUSE_NONE if there is none.
  */
 void foreign_rules_look(
-    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS]);
+    const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS]);
 /*
  * Removes from the tables filter, nat and mangle Weave Net's chains, the rules
  * that jump to them, and the rules that log and drop what they did not accept.
@@ -57,7 +66,7 @@ unsigned foreign_rules_passes(const struct foreign_rule *rule);
  */
 void foreign_rules_warn(const struct foreign_needs *needs,
     const struct foreign_chain *chain, unsigned passes, const char *program,
-    struct reason found[HOST_WARNINGS]);
+    struct reason found[FOREIGN_KINDS]);
 /* Returns true if a chain with this name belongs to Weave Net. */
 bool foreign_rules_is_weave(const char *chain);
 

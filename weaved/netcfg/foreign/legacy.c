@@ -490,7 +490,7 @@ forward_passes(const struct table *table)
 
 bool
 legacy_look(
-    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS])
+    const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
 	static const struct foreign_chain chain = {
 	    NFPROTO_IPV4, "filter", "FORWARD", true, NF_INET_FORWARD};

@@ -33,6 +33,6 @@ bool legacy_remove_weave(const char *bridge, bool all);
  * true if the host has this chain; the kernel reports no changes of it.
  */
 bool legacy_look(
-    const struct foreign_needs *needs, struct reason found[HOST_WARNINGS]);
+    const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS]);
 
 #endif

@@ -277,6 +277,7 @@ known_hosts_read(FILE *file)
 void
 known_hosts_start(void)
 {
+	static struct finding_slot new_key;
 	FILE *file = state_read_hosts(parent.state);
 	char text[CTL_HOST_KEY_STRLEN];
 	uint8_t seed[KX3_KEY_LEN];
@@ -301,7 +302,7 @@ known_hosts_start(void)
 	if (lost)
 		reason_set_detail(&warning, CAUSE_OWN_KEY_LOST, "%s",
 		    peername_format(parent.name, text));
-	parent_warn_host(HOST_OWN_KEY, &warning);
+	finding_set(&new_key, &warning);
 }
 
 bool
@@ -367,6 +368,7 @@ known_hosts_listed(uint64_t serial)
 static void
 warn_of_keys(const struct ctl_host *host)
 {
+	static struct finding_slot changed;
 	char name[PEERNAME_STRLEN];
 	struct reason warning = {0};
 
@@ -378,7 +380,7 @@ warn_of_keys(const struct ctl_host *host)
 		    name, host->nickname,
 		    host->state == CTL_HOST_OTHER ? "another key" : "no key",
 		    name);
-	parent_warn_host(HOST_KEYS, &warning);
+	finding_set(&changed, &warning);
 }
 
 bool
@@ -564,6 +566,7 @@ known_hosts_is_stolen(size_t slot, const struct marks *marks)
 bool
 known_hosts_mark(const struct marks *marks)
 {
+	static struct finding_slot unfinished;
 	struct marks stolen = {0};
 	uint8_t mark[KX3_MARK_LEN];
 	bool news = false;
@@ -576,7 +579,7 @@ known_hosts_mark(const struct marks *marks)
 		}
 	hosts.stolen = stolen;
 	hosts.changed |= news;
-	parent_warn_host(HOST_STOLEN,
+	finding_set(&unfinished,
 	    known_hosts_closed() ? REASON(PASSWORD_STOLEN) : REASON(NONE));
 	return news;
 }

@@ -1,0 +1,147 @@
+#include <sys/queue.h>
+
+#include <string.h>
+
+#include "common/clock.h"
+#include "common/finding.h"
+#include "common/log.h"
+#include "common/pace.h"
+
+/* Peers can cause findings, so each number has a rate limit in the log. */
+#define LOG_EVERY_MS UINT64_C(60000)
+#define LOG_BURST 10
+
+struct entry {
+	TAILQ_ENTRY(entry) link;
+	const struct finding_slot *slot;
+	struct reason why;
+	enum {
+		COMMITTED,
+		NEW,
+		AGAIN
+	} state;
+	bool logged; /* with these details */
+	bool begun; /* logged with these or earlier details */
+};
+
+static TAILQ_HEAD(, entry) entries = TAILQ_HEAD_INITIALIZER(entries);
+static size_t count;
+static bool changed, muted;
+
+static void log_beginning(struct entry *);
+static void log_end(const struct entry *);
+
+void
+finding_add(void *slot, const struct reason *why)
+{
+	struct entry *entry;
+
+	if (why->cause == CAUSE_NONE)
+		return;
+	TAILQ_FOREACH(entry, &entries, link)
+		if (entry->slot == slot && entry->why.cause == why->cause &&
+		    strcmp(entry->why.detail, why->detail) == 0)
+			break;
+	if (entry != NULL) {
+		TAILQ_REMOVE(&entries, entry, link);
+		entry->state = AGAIN;
+	} else if (count < FINDINGS_MAX &&
+	    (entry = malloc(sizeof(*entry))) != NULL) {
+		*entry =
+		    (struct entry){.slot = slot, .why = *why, .state = NEW};
+		count++;
+		changed = true;
+	} else
+		return;
+	TAILQ_INSERT_TAIL(&entries, entry, link);
+}
+
+static void
+log_beginning(struct entry *entry)
+{
+	static uint64_t paid[CAUSE_MAX];
+	enum cause cause = entry->why.cause;
+	char text[CAUSE_TEXT_MAX];
+
+	if (muted || entry->logged ||
+	    !pace_take(&paid[cause], LOG_EVERY_MS,
+		(LOG_BURST - 1) * LOG_EVERY_MS, clock_ms(CLOCK_MONOTONIC)))
+		return;
+	log_line(cause_is_note(cause) || entry->slot->expected
+		? LOGLEVEL_INFO
+		: LOGLEVEL_WARNING,
+	    false, "%s", reason_text(&entry->why, text));
+	entry->logged = entry->begun = true;
+}
+
+/* A finding whose details have only changed is not resolved. */
+static void
+log_end(const struct entry *old)
+{
+	char text[CAUSE_TEXT_MAX];
+	struct entry *entry;
+
+	if (!old->begun)
+		return;
+	TAILQ_FOREACH(entry, &entries, link)
+		if (entry->slot == old->slot && entry->state == NEW &&
+		    entry->why.cause == old->why.cause && !entry->begun) {
+			entry->begun = true;
+			return;
+		}
+	log_info("resolved: %s", reason_text(&old->why, text));
+}
+
+/* Added entries are at the tail, so the ended ones come first. */
+void
+finding_commit(struct finding_slot *slot)
+{
+	struct entry *entry, *next;
+
+	TAILQ_FOREACH_SAFE(entry, &entries, link, next) {
+		if (entry->slot != slot)
+			continue;
+		if (entry->state != COMMITTED) {
+			entry->state = COMMITTED;
+			log_beginning(entry);
+			continue;
+		}
+		log_end(entry);
+		TAILQ_REMOVE(&entries, entry, link);
+		free(entry);
+		count--;
+		changed = true;
+	}
+}
+
+void
+finding_set(struct finding_slot *slot, const struct reason *why)
+{
+	finding_add(slot, why);
+	finding_commit(slot);
+}
+
+void
+finding_each(finding_take *take, void *arg)
+{
+	const struct entry *entry;
+
+	TAILQ_FOREACH(entry, &entries, link)
+		if (entry->state != NEW)
+			take(arg, &entry->why);
+}
+
+bool
+finding_changed(void)
+{
+	bool was = changed;
+
+	changed = false;
+	return was;
+}
+
+void
+finding_mute(void)
+{
+	muted = true;
+}

@@ -1,0 +1,36 @@
+/*
+ * The warnings and notes of this process, each a FINDING() of cause_table.h.
+ * The status shows them, and the log has the beginning and the end of each.
+ */
+#ifndef COMMON_FINDING_H
+#define COMMON_FINDING_H
+
+#include "common/cause.h"
+
+#define FINDINGS_MAX 128 /* of one process; further ones are left out */
+
+/* Each check has one slot, a static variable, for what it found last time. */
+struct finding_slot {
+	bool expected; /* log at the level "info", even a warning */
+};
+
+/* Takes a finding. Layers without a process list theirs to such a function. */
+typedef void finding_take(void *arg, const struct reason *why);
+
+/* Replaces what the slot holds. CAUSE_NONE empties it. */
+void finding_set(struct finding_slot *slot, const struct reason *why);
+/*
+ * The same for a check with several results: add each, with the slot as "arg",
+ * then commit. That ends the findings which were not added again.
+ */
+finding_take finding_add;
+void finding_commit(struct finding_slot *slot);
+
+/* Lists the findings of all slots. */
+void finding_each(finding_take *take, void *arg);
+/* Returns true if the list has changed since the last call. */
+bool finding_changed(void);
+/* Stops logging, in a process whose findings the parent logs. */
+void finding_mute(void);
+
+#endif
