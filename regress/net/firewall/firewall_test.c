@@ -52,7 +52,7 @@ unpack(struct host *host)
 
 	if (net_try(host->ns, "cp -a %s/firewalls/. %s",
 		getenv("WEAVED_BUILDDIR"), host->directory) != 0)
-		atf_tc_skip("make check unpacks ufw and firewalld");
+		atf_tc_skip("make check-slow unpacks ufw and firewalld");
 	ATF_REQUIRE(mount("tmpfs", "/run", "tmpfs", 0, NULL) == 0);
 	snprintf(text, sizeof(text), "%s/usr/bin:%s", host->directory,
 	    getenv("PATH"));
@@ -161,6 +161,8 @@ BESIDE(firewalld, 1)
 BESIDE(ufw, 1)
 BESIDE(docker, 0)
 BESIDE(docker_legacy, 1)
+BESIDE(rejecting, 2)
+BESIDE(rejecting_legacy, 1)
 BESIDE(proxy_iptables, 0)
 BESIDE(proxy_nftables, 0)
 BESIDE(expressions, 2)

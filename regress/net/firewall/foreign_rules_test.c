@@ -90,6 +90,48 @@ TEST(accepts)
 	}
 }
 
+/* The policy accepts. Chain "c" has the hook, and may jump to chain "d". */
+TEST(last_rule)
+{
+	static const struct {
+		const char *c, *d;
+		bool blocks;
+	} cases[] = {
+	    {"reject", "", true},
+	    {"counter log prefix x drop", "", true},
+	    {"reject with icmp type host-prohibited", "", true},
+	    {"ct state established accept; drop; iifname weave accept", "",
+		true},
+	    {"jump d; iifname weave accept", "reject", true},
+	    {"goto d", "iifname eth0 return; drop", true},
+	    {"iifname eth0 jump d; drop", "accept", true},
+	    {"jump d; drop", "return; accept", true},
+	    {"iifname weave accept; reject", ""},
+	    {"accept; drop", ""},
+	    {"tcp dport 25 reject; ct state invalid drop; iifname eth0 drop",
+		""},
+	    {"meta nfproto ipv6 drop", ""},
+	    {"jump d; reject", "iifname weave accept"},
+	    {"iifname weave jump d; reject", "tcp dport 80 accept; drop"},
+	    {"iifname weave accept; jump d", "reject"},
+	    {"jump d", "ip saddr 10.0.0.0/8 return; drop"},
+	    {"tcp dport 25 jump d; iifname weave udp dport 9 jump d", "drop"},
+	};
+	const struct foreign_needs needs = {"weave", true};
+	char text[256];
+
+	start();
+	for (size_t i = 0; i < COUNT(cases); i++) {
+		snprintf(text, sizeof(text),
+		    "table inet t { chain d { %s; }; chain c { "
+		    "type filter hook forward priority 0; %s; }; }",
+		    cases[i].d, cases[i].c);
+		ATF_CHECK_EQ_MSG(
+		    cases[i].blocks ? CAUSE_CHAIN_DROPS : CAUSE_NONE,
+		    warning(&needs, text), "%s", text);
+	}
+}
+
 /*
  * Operators paste the command in a warning into a shell. So there is no warning
  * about a chain whose names a shell would interpret.
@@ -116,9 +158,10 @@ TEST(names)
 #define ZONES(chain, rules)                                            \
 	"table inet firewalld { chain filter_FWD_public { }; "         \
 	"chain filter_FWD_trusted { }; chain filter_FWDI_public { }; " \
+	"chain filter_FWD_policy_docker { }; "                         \
 	"chain " chain " { " rules "; }; }"
 
-/* Rules as firewalld 1.3 and 0.9 write them. */
+/* Rules as firewalld 2.3, 1.3 and 0.9 write them. */
 TEST(firewalld)
 {
 	const struct foreign_needs needs = {"weave"};
@@ -141,6 +184,14 @@ TEST(firewalld)
 	ATF_CHECK_EQ(CAUSE_NONE,
 	    warning(&needs,
 		ZONES("filter_FORWARD_ZONES", "goto filter_FWD_trusted")));
+	ATF_CHECK_EQ(CAUSE_FIREWALLD,
+	    warning(&needs,
+		ZONES("filter_FORWARD_POLICIES",
+		    "jump filter_FWD_public; reject")));
+	ATF_CHECK_EQ(CAUSE_NONE,
+	    warning(&needs,
+		ZONES("filter_FORWARD_POLICIES",
+		    "jump filter_FWD_policy_docker; jump filter_FWD_trusted")));
 }
 
 static void

@@ -61,6 +61,29 @@ docker_legacy() {
 	docker iptables-legacy
 }
 
+# The policies accept, and the last rules reject, as on RHEL without firewalld.
+rejecting() {
+	iptables-nft-restore <<-'EOF'
+	*filter
+	-A INPUT -i u0 -j ACCEPT
+	-A INPUT -j REJECT --reject-with icmp-host-prohibited
+	-A FORWARD -j REJECT --reject-with icmp-host-prohibited
+	COMMIT
+	EOF
+}
+
+rejecting_legacy() {
+	iptables-legacy-restore <<-'EOF'
+	*filter
+	:REST - [0:0]
+	-A FORWARD -s 192.0.2.1 -j ACCEPT
+	-A FORWARD -j REST
+	-A FORWARD -i weave -j ACCEPT
+	-A REST -m comment --comment last -j REJECT
+	COMMIT
+	EOF
+}
+
 # The rules of this function and the next have the shape of kube-proxy's.
 proxy_iptables() {
 	iptables-nft-restore <<-'EOF'

@@ -28,6 +28,7 @@ static struct bytes get(struct bytes, uint16_t);
 static uint32_t number(struct bytes);
 static const char *text(struct bytes);
 static enum foreign_link read_link(struct bytes, const char *);
+static bool is_ipv4(struct bytes);
 static void read_verdict(struct bytes, struct foreign_rule *);
 static void read_states(const char *, struct bytes, struct foreign_rule *);
 static void read_other(const char *, struct bytes, struct foreign_rule *);
@@ -129,6 +130,16 @@ read_link(struct bytes cmp, const char *bridge)
 	return op == NFT_CMP_NEQ ? LINK_NOT_BRIDGE : LINK_OTHER;
 }
 
+static bool
+is_ipv4(struct bytes cmp)
+{
+	const struct bytes family =
+	    get(get(cmp, NFTA_CMP_DATA), NFTA_DATA_VALUE);
+
+	return number(get(cmp, NFTA_CMP_OP)) == NFT_CMP_EQ && family.len == 1 &&
+	    family.at[0] == NFPROTO_IPV4;
+}
+
 static void
 read_verdict(struct bytes immediate, struct foreign_rule *rule)
 {
@@ -144,6 +155,8 @@ read_verdict(struct bytes immediate, struct foreign_rule *rule)
 		rule->verdict = VERDICT_ACCEPT;
 	else if (code == NF_DROP)
 		rule->verdict = VERDICT_DROP;
+	else if (code == (uint32_t)NFT_RETURN)
+		rule->verdict = VERDICT_RETURN;
 	else
 		rule->more = true;
 }
@@ -175,16 +188,21 @@ read_other(const char *kind, struct bytes data, struct foreign_rule *rule)
 {
 	const char *match =
 	    strcmp(kind, "match") == 0 ? text(get(data, NFTA_MATCH_NAME)) : "";
+	const char *target = strcmp(kind, "target") == 0
+	    ? text(get(data, NFTA_TARGET_NAME))
+	    : "";
 
 	if (strcmp(kind, "immediate") == 0)
 		read_verdict(data, rule);
+	else if (strcmp(kind, "reject") == 0 || strcmp(target, "REJECT") == 0)
+		rule->verdict = VERDICT_REJECT;
 	else if (strcmp(match, "conntrack") == 0 || strcmp(match, "state") == 0)
 		read_states(match, data, rule);
-	else if (strcmp(kind, "counter") != 0 && strcmp(match, "comment") != 0)
+	else if (strcmp(kind, "counter") != 0 && strcmp(kind, "log") != 0 &&
+	    strcmp(match, "comment") != 0)
 		rule->more = true;
 	if ((strcmp(kind, "log") == 0 && get(data, NFTA_LOG_GROUP).len > 0) ||
-	    (strcmp(kind, "target") == 0 &&
-		strcmp(text(get(data, NFTA_TARGET_NAME)), "NFLOG") == 0))
+	    strcmp(target, "NFLOG") == 0)
 		rule->nflog = true;
 }
 
@@ -217,6 +235,11 @@ foreign_rule_parse(
 			loaded =
 			    key == NFT_META_IIFNAME ? &rule->in : &rule->out;
 			*loaded = LINK_OTHER;
+			continue;
+		}
+		/* nft(8) puts this test before "reject with icmp". */
+		if (key == NFT_META_NFPROTO && next(&exprs, &type, &expr)) {
+			rule->more |= !is_ipv4(get(expr, NFTA_EXPR_DATA));
 			continue;
 		}
 		if (loaded != NULL && strcmp(kind, "cmp") == 0)

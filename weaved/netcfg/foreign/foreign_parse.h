@@ -33,6 +33,8 @@ enum foreign_verdict {
 	VERDICT_OTHER,
 	VERDICT_ACCEPT,
 	VERDICT_DROP,
+	VERDICT_REJECT,
+	VERDICT_RETURN,
 	VERDICT_JUMP /* also "goto" */
 };
 

@@ -5,19 +5,18 @@
 #include "weaved/netcfg/foreign/foreign_rules.h"
 #include "weaved/netcfg/nft/nft.h"
 
-/* We look at this many chains that drop by default. A host has a few. */
-#define DROPPING_MAX 32
+/* We look at this many forward and input chains. A host has a few. */
+#define HOOKS_MAX 64
 
-struct dropping {
+struct hooks {
 	const struct foreign_needs *needs;
-	struct foreign_chain chains[DROPPING_MAX];
+	struct foreign_chain chains[HOOKS_MAX];
 	size_t n;
 };
 
 /* What the rules of one chain do with packets of the bridge. */
 struct survey {
 	const char *bridge;
-	unsigned passes;
 	/* a rule without further conditions accepts: */
 	bool from; /* all packets from the bridge */
 	bool to; /* all packets to the bridge */
@@ -27,6 +26,13 @@ struct survey {
 	/* firewalld: the chain of the bridge's zone, or of the default zone */
 	char zone[FOREIGN_NAME_MAX];
 	bool own_zone; /* the bridge was added to that zone */
+};
+
+/* Where foreign_walk() gets its rules from. */
+struct listing {
+	const struct foreign_chain *hook;
+	const char *bridge;
+	struct foreign_walk *walk;
 };
 
 /* The removal of Weave Net's rules from one table. */
@@ -39,15 +45,17 @@ struct removal {
 };
 
 static bool is_word(const char *);
-static void note_dropping(const struct nlmsghdr *, void *);
+static void note_hook(const struct nlmsghdr *, void *);
 static void note_rule(const struct nlmsghdr *, void *);
 static bool survey(
     struct survey *, const char *, uint8_t, const char *, const char *);
 static void accept_in(const struct foreign_needs *, uint8_t);
 static const char *program_for(const struct foreign_chain *);
-static void look_for_firewalld(const char *, struct reason *);
+static bool look_for_firewalld(const char *, struct reason *);
 static void look_for_weave(const char *, struct reason[FOREIGN_KINDS]);
-static void find_dropping(struct dropping *);
+static void find_hooks(struct hooks *);
+static void walk_rule(const struct nlmsghdr *, void *);
+static foreign_lister list_chain;
 static bool must_go(const struct foreign_rule *, bool);
 static void remove_rule(const struct nlmsghdr *, void *);
 static void remove_chain(const struct nlmsghdr *, void *);
@@ -70,41 +78,19 @@ foreign_rules_is_weave(const char *name)
 	    (name[5] == '\0' || name[5] == '-') && is_word(name);
 }
 
-/*
- * A rule for packets from the bridge counts also if it has further conditions,
- * because its author has then decided what pods may do.
- */
-unsigned
-foreign_rules_passes(const struct foreign_rule *rule)
-{
-	static const unsigned from_bridge[] = {
-	    [LINK_ANY] = PASSES_BRIDGED | PASSES_OUTWARD,
-	    [LINK_BRIDGE] = PASSES_BRIDGED,
-	    [LINK_NOT_BRIDGE] = PASSES_OUTWARD,
-	    [LINK_OTHER] = PASSES_OUTWARD};
-
-	if (rule->verdict != VERDICT_ACCEPT)
-		return 0;
-	if (rule->in == LINK_BRIDGE)
-		return from_bridge[rule->out];
-	return rule->in == LINK_ANY && rule->out == LINK_BRIDGE &&
-		!rule->state && !rule->more
-	    ? PASSES_BRIDGED
-	    : 0;
-}
-
 static void
-note_dropping(const struct nlmsghdr *hdr, void *arg)
+note_hook(const struct nlmsghdr *hdr, void *arg)
 {
-	struct dropping *dropping = arg;
+	struct hooks *hooks = arg;
 	struct foreign_chain chain;
 
-	if (foreign_chain_parse(hdr, &chain) && chain.drops &&
+	if (foreign_chain_parse(hdr, &chain) &&
+	    strncmp(chain.table, "weaved-", 7) != 0 &&
 	    (chain.hook == NF_INET_FORWARD || chain.hook == NF_INET_LOCAL_IN) &&
 	    (chain.family == NFPROTO_IPV4 || chain.family == NFPROTO_INET ||
-		(chain.family == NFPROTO_IPV6 && dropping->needs->ipv6)) &&
-	    dropping->n < DROPPING_MAX)
-		dropping->chains[dropping->n++] = chain;
+		(chain.family == NFPROTO_IPV6 && hooks->needs->ipv6)) &&
+	    hooks->n < HOOKS_MAX)
+		hooks->chains[hooks->n++] = chain;
 }
 
 /*
@@ -119,7 +105,6 @@ note_rule(const struct nlmsghdr *hdr, void *arg)
 
 	if (!foreign_rule_parse(hdr, survey->bridge, &rule))
 		return;
-	survey->passes |= foreign_rules_passes(&rule);
 	survey->to_weave |= foreign_rules_is_weave(rule.target);
 	if (rule.verdict == VERDICT_ACCEPT && !rule.more) {
 		if (rule.in == LINK_BRIDGE && rule.out == LINK_ANY)
@@ -131,6 +116,7 @@ note_rule(const struct nlmsghdr *hdr, void *arg)
 		}
 	}
 	if (strncmp(rule.target, "filter_FWD", 10) == 0 &&
+	    strncmp(rule.target, "filter_FWD_policy_", 18) != 0 &&
 	    survey->zone[0] == '\0' &&
 	    (rule.in == LINK_BRIDGE || (rule.in == LINK_ANY && !rule.more))) {
 		memcpy(survey->zone, rule.target, sizeof(survey->zone));
@@ -161,15 +147,15 @@ survey(struct survey *result, const char *bridge, uint8_t family,
 static void
 accept_in(const struct foreign_needs *needs, uint8_t family)
 {
-	struct dropping dropping = {needs};
+	struct hooks hooks = {needs};
 	char said[CAUSE_TEXT_MAX];
 	struct nft_batch batch;
 	struct survey has;
 	struct reason why;
 	bool to, replies, published;
 
-	nft_get_chain(family, "filter", "FORWARD", note_dropping, &dropping);
-	if (dropping.n == 0 ||
+	nft_get_chain(family, "filter", "FORWARD", note_hook, &hooks);
+	if (hooks.n == 0 || !hooks.chains[0].drops ||
 	    !survey(&has, needs->bridge, family, "filter", "FORWARD"))
 		return;
 	to = needs->inbound && !has.to;
@@ -229,6 +215,9 @@ foreign_rules_warn(const struct foreign_needs *needs,
     struct reason found[FOREIGN_KINDS])
 {
 	const bool forward = chain->hook == NF_INET_FORWARD;
+	const bool by_rule = passes & PASSES_NO_MORE;
+	/* An appended rule would come after the one that drops. */
+	const char *add = by_rule ? "-I" : "-A";
 	const unsigned needed = (forward ? PASSES_BRIDGED : 0) |
 	    (needs->exposed ? PASSES_OUTWARD : 0);
 	struct reason *warning = &found[forward ? FOREIGN_DROP : FOREIGN_INPUT];
@@ -238,8 +227,9 @@ foreign_rules_warn(const struct foreign_needs *needs,
 							   : "ip6";
 	char where[160], insert[160];
 
-	if ((passes & needed) == needed || warning->cause != CAUSE_NONE ||
-	    !is_word(chain->table) || !is_word(chain->name))
+	if (!(chain->drops || by_rule) || (passes & needed) == needed ||
+	    warning->cause != CAUSE_NONE || !is_word(chain->table) ||
+	    !is_word(chain->name))
 		return;
 	snprintf(where, sizeof(where), "%.64s of table %s %.64s", chain->name,
 	    family, chain->table);
@@ -258,10 +248,10 @@ foreign_rules_warn(const struct foreign_needs *needs,
 		    bridge);
 	else
 		reason_set_detail(warning, CAUSE_IPTABLES_DROPS,
-		    "%s of %s\t%s\t%s -t %s -A FORWARD -i %s -j ACCEPT && "
-		    "%s -t %s -A FORWARD -o %s %s-j ACCEPT",
-		    chain->name, program, bridge, program, chain->table, bridge,
-		    program, chain->table, bridge,
+		    "%s of %s\t%s\t%s -t %s %s FORWARD -i %s -j ACCEPT && "
+		    "%s -t %s %s FORWARD -o %s %s-j ACCEPT",
+		    chain->name, program, bridge, program, chain->table, add,
+		    bridge, program, chain->table, add, bridge,
 		    needs->inbound
 			? ""
 			: "-m conntrack --ctstate ESTABLISHED,RELATED,DNAT ");
@@ -269,21 +259,27 @@ foreign_rules_warn(const struct foreign_needs *needs,
 
 /*
  * firewalld rejects packets from the bridge if the bridge was not added to a
- * zone, and the default zone is not "trusted".
+ * zone, and the default zone is not "trusted". Returns false if there is no
+ * chain that chooses the zone as versions 1, 0 or 2 do.
  */
-static void
+static bool
 look_for_firewalld(const char *bridge, struct reason *warning)
 {
+	static const char *const chains[] = {"filter_FORWARD_ZONES",
+	    "filter_FORWARD_IN_ZONES", "filter_FORWARD_POLICIES"};
 	struct survey has;
 
-	survey(&has, bridge, NFPROTO_INET, "firewalld", "filter_FORWARD_ZONES");
-	if (has.zone[0] == '\0')
-		survey(&has, bridge, NFPROTO_INET, "firewalld",
-		    "filter_FORWARD_IN_ZONES");
-	if (has.zone[0] != '\0' && !has.own_zone &&
-	    strcmp(strrchr(has.zone, '_'), "_trusted") != 0)
-		reason_set_detail(
-		    warning, CAUSE_FIREWALLD, "%s\t%s", bridge, bridge);
+	for (size_t i = 0; i < sizeof(chains) / sizeof(chains[0]); i++) {
+		survey(&has, bridge, NFPROTO_INET, "firewalld", chains[i]);
+		if (has.zone[0] == '\0')
+			continue;
+		if (!has.own_zone &&
+		    strcmp(strrchr(has.zone, '_'), "_trusted") != 0)
+			reason_set_detail(
+			    warning, CAUSE_FIREWALLD, "%s\t%s", bridge, bridge);
+		return true;
+	}
+	return false;
 }
 
 static void
@@ -319,21 +315,41 @@ look_for_weave(const char *bridge, struct reason found[FOREIGN_KINDS])
  * look whether the known ones are still there.
  */
 static void
-find_dropping(struct dropping *dropping)
+find_hooks(struct hooks *hooks)
 {
-	static struct dropping known;
+	static struct hooks known;
 	static bool complete;
 
 	if (nft_same_hooks() && complete)
 		for (size_t i = 0; i < known.n; i++)
 			nft_get_chain(known.chains[i].family,
 			    known.chains[i].table, known.chains[i].name,
-			    note_dropping, dropping);
+			    note_hook, hooks);
 	else {
 		complete = nft_dump(NFT_MSG_GETCHAIN, NFPROTO_UNSPEC, NULL,
-		    NULL, note_dropping, dropping);
-		known = *dropping;
+		    NULL, note_hook, hooks);
+		known = *hooks;
 	}
+}
+
+static void
+walk_rule(const struct nlmsghdr *hdr, void *arg)
+{
+	const struct listing *listing = arg;
+	struct foreign_rule rule;
+
+	if (foreign_rule_parse(hdr, listing->bridge, &rule))
+		foreign_walk_rule(listing->walk, &rule);
+}
+
+static void
+list_chain(const void *table, const char *chain, struct foreign_walk *walk)
+{
+	struct listing listing = *(const struct listing *)table;
+
+	listing.walk = walk;
+	nft_dump(NFT_MSG_GETRULE, listing.hook->family, listing.hook->table,
+	    chain, walk_rule, &listing);
 }
 
 /* iptables-nft can read the rule that nft(8) makes for the chain INPUT. */
@@ -341,18 +357,20 @@ void
 foreign_rules_look(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
-	struct dropping dropping = {needs};
-	struct survey has;
+	struct hooks hooks = {needs};
+	bool zones;
 
 	memset(found, 0, FOREIGN_KINDS * sizeof(found[0]));
-	look_for_firewalld(needs->bridge, &found[FOREIGN_DROP]);
-	find_dropping(&dropping);
-	for (size_t i = 0; i < dropping.n; i++) {
-		const struct foreign_chain *chain = &dropping.chains[i];
+	zones = look_for_firewalld(needs->bridge, &found[FOREIGN_DROP]);
+	find_hooks(&hooks);
+	for (size_t i = 0; i < hooks.n; i++) {
+		const struct foreign_chain *chain = &hooks.chains[i];
+		const struct listing listing = {chain, needs->bridge};
 
-		survey(&has, needs->bridge, chain->family, chain->table,
-		    chain->name);
-		foreign_rules_warn(needs, chain, has.passes,
+		if (zones && strcmp(chain->table, "firewalld") == 0)
+			continue;
+		foreign_rules_warn(needs, chain,
+		    foreign_walk(list_chain, &listing, chain->name),
 		    chain->hook == NF_INET_FORWARD ? program_for(chain) : NULL,
 		    found);
 	}

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "weaved/netcfg/foreign/foreign_parse.h"
+#include "weaved/netcfg/foreign/foreign_walk.h"
 #include "weaved/weaved.h"
 
 /* What must be able to pass the host's firewall. */
@@ -31,12 +31,6 @@ enum foreign_kind {
 	FOREIGN_KINDS
 };
 
-/* Bits for the packets from the bridge that a chain accepts. */
-enum {
-	PASSES_BRIDGED = 1, /* those to other pods */
-	PASSES_OUTWARD = 2 /* all others */
-};
-
 /*
  * If the chain FORWARD of iptables-nft drops packets by default, as it does on
  * hosts with Docker, appends rules to it that accept what is needed.
@@ -57,11 +51,9 @@ void foreign_rules_look(
  */
 bool foreign_rules_remove_weave(const char *bridge, bool all);
 
-/* Returns the PASSES_ bits for what this rule accepts. */
-unsigned foreign_rules_passes(const struct foreign_rule *rule);
 /*
- * Describes a chain that drops by default, with the command that mends it,
- * unless "passes" says that the chain accepts what is needed. "program" is the
+ * Describes a chain that drops what is needed, by its policy or by a rule, with
+ * the command that fixes it. "passes" is from foreign_walk(). "program" is the
  * iptables(8) that manages the chain, or NULL for nft(8).
  */
 void foreign_rules_warn(const struct foreign_needs *needs,

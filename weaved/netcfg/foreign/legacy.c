@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <linux/netfilter_ipv4/ip_tables.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -70,7 +71,8 @@ static void restore_counters(const struct table *, struct xt_counters_info *);
 static bool write_table(struct table *);
 static int remove_from(const char *, const char *, bool);
 static enum foreign_link link_of(const char *, bool, const char *);
-static unsigned forward_passes(const struct table *);
+static void describe(const struct table *, unsigned, struct foreign_rule *);
+static foreign_lister list_chain;
 
 void
 legacy_open(void)
@@ -461,47 +463,78 @@ link_of(const char *name, bool negated, const char *bridge)
 	return negated ? LINK_NOT_BRIDGE : LINK_BRIDGE;
 }
 
-/* Returns the PASSES_ bits for what the rules of the chain FORWARD accept. */
-static unsigned
-forward_passes(const struct table *table)
+/* The chain to which a rule jumps is named by its offset. */
+static void
+describe(const struct table *table, unsigned offset, struct foreign_rule *rule)
 {
-	unsigned passes = 0;
+	struct ipt_entry *entry = entry_at(table, offset);
+	const struct xt_entry_match *match = (const void *)entry->elems;
+	const size_t matches = entry->target_offset - sizeof(*entry);
+	const struct ipt_ip *ip = &entry->ip;
+	const int *verdict = verdict_of(entry);
 
-	for (size_t i = 0; i < table->nrules; i++) {
-		struct ipt_entry *entry =
-		    entry_at(table, table->rules[i].offset);
-		const struct ipt_ip *ip = &entry->ip;
-		const int *verdict = verdict_of(entry);
-
-		if (!is_in(table, &table->rules[i], NF_INET_FORWARD) ||
-		    verdict == NULL || *verdict != -NF_ACCEPT - 1)
-			continue;
-		passes |= foreign_rules_passes(&(struct foreign_rule){
-		    .in = link_of(ip->iniface, ip->invflags & IPT_INV_VIA_IN,
-			table->bridge),
-		    .out = link_of(ip->outiface, ip->invflags & IPT_INV_VIA_OUT,
-			table->bridge),
-		    .more = !has_only_output(table, entry) ||
-			entry->target_offset != sizeof(*entry),
-		    .verdict = VERDICT_ACCEPT});
+	*rule = (struct foreign_rule){
+	    .in = link_of(
+		ip->iniface, ip->invflags & IPT_INV_VIA_IN, table->bridge),
+	    .out = link_of(
+		ip->outiface, ip->invflags & IPT_INV_VIA_OUT, table->bridge),
+	    .more = ip->smsk.s_addr != 0 || ip->dmsk.s_addr != 0 ||
+		ip->proto != 0 || (ip->flags & IPT_F_FRAG)};
+	if (matches > 0 &&
+	    (match->u.match_size != matches ||
+		strcmp(match->u.user.name, "comment") != 0))
+		rule->more = true;
+	if (verdict == NULL) {
+		if (strcmp(target_of(entry)->u.user.name, "REJECT") == 0)
+			rule->verdict = VERDICT_REJECT;
+	} else if (*verdict == -NF_ACCEPT - 1)
+		rule->verdict = VERDICT_ACCEPT;
+	else if (*verdict == -NF_DROP - 1)
+		rule->verdict = VERDICT_DROP;
+	else if (*verdict == XT_RETURN)
+		rule->verdict = VERDICT_RETURN;
+	else if (is_jump(table, entry, offset)) {
+		rule->verdict = VERDICT_JUMP;
+		snprintf(rule->target, sizeof(rule->target), "%d", *verdict);
 	}
-	return passes;
+}
+
+/* A chain ends at its policy, or where the next one begins. */
+static void
+list_chain(const void *arg, const char *chain, struct foreign_walk *walk)
+{
+	const struct table *table = arg;
+	const struct rule *at = find_rule(table,
+	    strcmp(chain, "FORWARD") == 0
+		? table->info.hook_entry[NF_INET_FORWARD]
+		: (unsigned)strtoul(chain, NULL, 10));
+	struct foreign_rule rule;
+
+	for (; at != NULL && at < table->rules + table->nrules; at++) {
+		if (at->offset == table->info.underflow[NF_INET_FORWARD] ||
+		    chain_of(entry_at(table, at->offset)) != NULL)
+			break;
+		describe(table, at->offset, &rule);
+		foreign_walk_rule(walk, &rule);
+	}
 }
 
 bool
 legacy_look(
     const struct foreign_needs *needs, struct reason found[FOREIGN_KINDS])
 {
-	static const struct foreign_chain chain = {
-	    NFPROTO_IPV4, "filter", "FORWARD", true, NF_INET_FORWARD};
+	struct foreign_chain chain = {
+	    NFPROTO_IPV4, "filter", "FORWARD", .hook = NF_INET_FORWARD};
 	struct table table = {.bridge = needs->bridge};
 
 	if (!legacy.has[0] || legacy.socket == -1)
 		return false;
-	if (read_table(&table, chain.table) && list_rules(&table) &&
-	    drops_by_default(&table, NF_INET_FORWARD))
-		foreign_rules_warn(needs, &chain, forward_passes(&table),
+	if (read_table(&table, chain.table) && list_rules(&table)) {
+		chain.drops = drops_by_default(&table, NF_INET_FORWARD);
+		foreign_rules_warn(needs, &chain,
+		    foreign_walk(list_chain, &table, chain.name),
 		    "iptables-legacy", found);
+	}
 	free(table.rules);
 	free(table.entries);
 	return true;

@@ -1,0 +1,115 @@
+#include <string.h>
+
+#include "weaved/netcfg/foreign/foreign_walk.h"
+
+/* Further jumps are not followed. ufw makes about ten. */
+#define JUMPS_MAX 32 /* from one chain */
+#define CHAINS_MAX 64 /* from one hook */
+
+/*
+ * One chain. Its jumps are followed afterwards, because the kernel lists only
+ * one chain at a time.
+ */
+struct foreign_walk {
+	bool from_bridge; /* the jump to this chain has tested for the bridge */
+	bool left; /* no packet gets to the next rule */
+	bool returns; /* some packets may have left the chain */
+	unsigned passes;
+	struct jump {
+		char chain[FOREIGN_NAME_MAX];
+		bool from_bridge;
+		bool always; /* all packets that were not accepted take it */
+		unsigned before; /* what the earlier rules accept */
+	} jumps[JUMPS_MAX];
+	size_t njumps;
+};
+
+static unsigned accepted(const struct foreign_rule *, bool);
+static unsigned follow(
+    foreign_lister *, const void *, const char *, bool, size_t *);
+
+/*
+ * A rule for packets from the bridge counts even if it has further conditions,
+ * because its author has then decided what pods may do.
+ */
+static unsigned
+accepted(const struct foreign_rule *rule, bool from_bridge)
+{
+	static const unsigned by_output[] = {
+	    [LINK_ANY] = PASSES_BRIDGED | PASSES_OUTWARD,
+	    [LINK_BRIDGE] = PASSES_BRIDGED,
+	    [LINK_NOT_BRIDGE] = PASSES_OUTWARD,
+	    [LINK_OTHER] = PASSES_OUTWARD};
+
+	return from_bridge ||
+		(rule->out != LINK_OTHER && !rule->state && !rule->more)
+	    ? by_output[rule->out]
+	    : 0;
+}
+
+void
+foreign_walk_rule(struct foreign_walk *walk, const struct foreign_rule *rule)
+{
+	const bool from_bridge = walk->from_bridge || rule->in == LINK_BRIDGE;
+	const bool always = rule->in == LINK_ANY && rule->out == LINK_ANY &&
+	    !rule->state && !rule->more;
+	struct jump *jump;
+
+	if (walk->left || rule->in == LINK_NOT_BRIDGE || rule->in == LINK_OTHER)
+		return;
+	switch (rule->verdict) {
+	case VERDICT_ACCEPT:
+		walk->passes |= accepted(rule, from_bridge);
+		break;
+	case VERDICT_DROP:
+	case VERDICT_REJECT:
+		if (always && !walk->returns)
+			walk->passes |= PASSES_NO_MORE;
+		break;
+	case VERDICT_RETURN:
+		walk->returns |= !rule->state;
+		break;
+	case VERDICT_JUMP:
+		if (!(always || from_bridge) || walk->njumps == JUMPS_MAX)
+			return;
+		jump = &walk->jumps[walk->njumps++];
+		*jump = (struct jump){.from_bridge = from_bridge,
+		    .always = always && !walk->returns,
+		    .before = walk->passes};
+		strlcpy(jump->chain, rule->target, sizeof(jump->chain));
+		return;
+	case VERDICT_OTHER:
+		return;
+	}
+	walk->left = always;
+}
+
+static unsigned
+follow(foreign_lister *list, const void *table, const char *chain,
+    bool from_bridge, size_t *chains)
+{
+	struct foreign_walk walk = {from_bridge};
+	unsigned below = 0;
+
+	if (++*chains > CHAINS_MAX)
+		return 0;
+	list(table, chain, &walk);
+	for (size_t i = 0; i < walk.njumps; i++) {
+		const struct jump *jump = &walk.jumps[i];
+
+		below |=
+		    follow(list, table, jump->chain, jump->from_bridge, chains);
+		if (jump->always && (below & PASSES_NO_MORE))
+			return jump->before | below;
+		below &= ~(unsigned)PASSES_NO_MORE;
+	}
+	return walk.passes | below;
+}
+
+unsigned
+foreign_walk(foreign_lister *list, const void *table, const char *chain)
+{
+	size_t chains = 0;
+
+	return follow(list, table, chain, false, &chains);
+}

@@ -1,0 +1,30 @@
+/*
+ * Follows the pods' packets through a chain of another program, and through the
+ * chains that it jumps to. The rules may be those of nftables or iptables-legacy.
+ */
+#ifndef NETCFG_FOREIGN_FOREIGN_WALK_H
+#define NETCFG_FOREIGN_FOREIGN_WALK_H
+
+#include "weaved/netcfg/foreign/foreign_parse.h"
+
+/* Bits for what a chain does with the packets from the bridge. */
+enum {
+	PASSES_BRIDGED = 1, /* it accepts those to other pods */
+	PASSES_OUTWARD = 2, /* it accepts all others */
+	/* a rule without conditions drops or rejects what was not accepted */
+	PASSES_NO_MORE = 4
+};
+
+struct foreign_walk;
+
+/* Calls foreign_walk_rule() for each rule of the chain, in order. */
+typedef void foreign_lister(
+    const void *table, const char *chain, struct foreign_walk *walk);
+
+/* Returns the PASSES_ bits of a chain. Its policy is not considered. */
+unsigned foreign_walk(
+    foreign_lister *list, const void *table, const char *chain);
+void foreign_walk_rule(
+    struct foreign_walk *walk, const struct foreign_rule *rule);
+
+#endif
