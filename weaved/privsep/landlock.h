@@ -10,6 +10,7 @@
 /* rights to files */
 #define LANDLOCK_EXECUTE 0x1
 #define LANDLOCK_WRITE 0x2
+#define LANDLOCK_READ_FILE 0x4
 #define LANDLOCK_READ 0xc /* files and directories */
 #define LANDLOCK_REMOVE_DIRECTORY 0x10
 #define LANDLOCK_REMOVE_FILE 0x20

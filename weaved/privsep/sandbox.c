@@ -8,12 +8,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <libgen.h>
+#include <limits.h>
 #include <linux/capability.h>
 #include <linux/tcp.h>
 #include <netinet/in.h>
 #include <seccomp.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -127,6 +130,11 @@ struct sandbox_profile {
 static const char *const resolver_paths[] = {"/etc", "/run/systemd/resolve",
     "/run/resolvconf", "/run/NetworkManager", NULL};
 
+/* These may be symbolic links to anywhere, as with WSL, SUSE and NixOS. */
+static const char *const resolver_files[] = {
+    "/etc/resolv.conf", "/etc/hosts", "/etc/nsswitch.conf", NULL};
+#define LINKS_MAX 8 /* longest chain of such links */
+
 static const char *const no_paths[] = {NULL};
 
 #define NO_CAPS "no capabilities"
@@ -159,6 +167,7 @@ static bool sandbox_caps_bounding(uint64_t);
 static bool sandbox_caps_set(uint64_t);
 static bool sandbox_caps_are(uint64_t);
 static bool sandbox_uid(uint32_t, uint32_t);
+static void sandbox_follow_link(int, const char *);
 static int sandbox_landlock(const struct sandbox_profile *);
 static bool sandbox_seccomp(const struct sandbox_profile *);
 static bool sandbox_add_calls(scmp_filter_ctx, const char *const *);
@@ -252,6 +261,33 @@ sandbox_uid(uint32_t uid, uint32_t gid)
 }
 
 /*
+ * Landlock judges a link by its target. Allows the target's whole directory,
+ * because the file may appear later or be replaced. In a top-level directory
+ * such as /run, which has much else, allows only the file.
+ */
+static void
+sandbox_follow_link(int rules, const char *file)
+{
+	char path[2 * PATH_MAX], target[PATH_MAX], directory[PATH_MAX];
+	ssize_t len;
+
+	strlcpy(path, file, sizeof(path));
+	for (int i = 0;; i++) {
+		len = readlink(path, target, sizeof(target));
+		if (i > LINKS_MAX || realpath(dirname(path), directory) == NULL)
+			return;
+		if (len <= 0)
+			break;
+		snprintf(path, sizeof(path), "%s/%.*s",
+		    target[0] == '/' ? "" : directory, (int)len, target);
+	}
+	if (strchr(directory + 1, '/') != NULL)
+		landlock_allow(rules, directory, LANDLOCK_READ_FILE);
+	else
+		landlock_allow(rules, file, LANDLOCK_READ_FILE);
+}
+
+/*
  * Applies Landlock as far as this kernel supports it. From then on, the process
  * can only read files, and only those below the profile's paths. From ABI 4 on,
  * TCP is blocked too, unless profile->connects is true. From ABI 6 on, the
@@ -273,6 +309,9 @@ sandbox_landlock(const struct sandbox_profile *profile)
 		return -1;
 	for (size_t i = 0; profile->readable[i] != NULL; i++)
 		landlock_allow(rules, profile->readable[i], LANDLOCK_READ);
+	if (profile->readable == resolver_paths)
+		for (size_t i = 0; resolver_files[i] != NULL; i++)
+			sandbox_follow_link(rules, resolver_files[i]);
 	return landlock_enforce(rules) == -1 ? -1 : version;
 }
 
