@@ -898,3 +898,6 @@ REFUSAL(545, IPAM_ASSIGNED,
 /* State and policies. */
 
 /* The host's kernel and firewall. */
+FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
+    "the firewall rules for pods could not be loaded: %s",
+    "fix that, then run weavectl reload")

@@ -137,9 +137,15 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 		    READY_WHY_MAX);
 		return false;
 	}
+	if (policies != NULL && policies->state == CTL_NETPOL_REFUSED) {
+		strlcpy(why,
+		    "the kernel refused the rules for network policies, so "
+		    "they are not in force",
+		    READY_WHY_MAX);
+		return false;
+	}
 	if (policies != NULL && policies->isolated > 0 &&
-	    (policies->state == CTL_NETPOL_REFUSED ||
-		policies->state == CTL_NETPOL_BYPASSED)) {
+	    policies->state == CTL_NETPOL_BYPASSED) {
 		strlcpy(why,
 		    "the network policies that isolate pods of this host are "
 		    "not in force",

@@ -120,6 +120,13 @@ we_undo_password(bool on)
 }
 
 static void
+reload_after(bool on)
+{
+	if (!on)
+		ATF_REQUIRE_EQ(0, host_ctl(a, out, sizeof(out), "reload"));
+}
+
+static void
 weak_password(bool on)
 {
 	strlcpy(a->password, on ? "abc" : "Zr4-kq8T/w1x+Lm9_vB2sYe7Hd",
@@ -664,6 +671,8 @@ static const struct fault faults[] = {
 	.options = {"fast-path=yes", "fast-path=no"}, .note = true},
     {"guard_failed", CAUSE_GUARD_FAILED, ALONE, "guard=yes",
 	.table = "bridge weaved-guard-weave"},
+    {"rules_refused", CAUSE_RULES_REFUSED, ALONE, .change = reload_after,
+	.table = "inet weaved-weave"},
     {"iptables_drops", CAUSE_IPTABLES_DROPS, ALONE,
 	.shell = {EXPOSE "iptables-nft -t mangle -P FORWARD DROP",
 	    "iptables-nft -t mangle -P FORWARD ACCEPT"}},

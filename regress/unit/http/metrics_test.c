@@ -414,6 +414,7 @@ TEST(network_policies)
 			report = report_new();
 			report_put(&report, CTL_NETPOL, &row, sizeof(row));
 			ATF_CHECK_EQ(row.state != CTL_NETPOL_UNCONFIRMED &&
+				row.state != CTL_NETPOL_REFUSED &&
 				(holds || row.isolated == 0),
 			    view_ready(&report, why));
 			text = report_metrics(&report);

@@ -24,6 +24,7 @@
  */
 #define MONITOR_SIZE (8 << 20)
 #define BATCH_MAX (64 << 20) /* maximum size of a transaction, bytes */
+#define FEATURES_MAX 128 /* room for the names of missing features, bytes */
 #define REQUEST_MAX 1024 /* room for a request with two names, bytes */
 
 typedef void visitor(const struct nlmsghdr *, void *);
@@ -50,6 +51,20 @@ struct element_visitor {
 	void *arg;
 };
 
+static const struct {
+	const char *words, *option;
+} features[NFT_FEATURES] = {
+    {"inet table", "NF_TABLES_INET"},
+    {"bridge table", "NF_TABLES_BRIDGE"},
+    {"nat hook", "NFT_NAT"},
+    {"ct ", "NFT_CT"},
+    {" notrack", "NFT_CT"},
+    {"fib ", "NFT_FIB_INET"},
+    {"limit rate ", "NFT_LIMIT"},
+    {"masquerade ", "NFT_MASQ"},
+    {"xt ct ", "NFT_COMPAT"},
+};
+
 static struct {
 	struct mnl_socket *socket, *monitor;
 	bool usable;
@@ -62,6 +77,8 @@ static bool receive(struct mnl_socket *, visitor *, void *);
 static void note_answer(const struct nlmsghdr *, void *);
 static void talk(const void *, size_t, struct answer *);
 static const char *table_of(const struct nlmsghdr *);
+static void name_features(
+    const struct nft_batch *, const struct answer *, char[FEATURES_MAX]);
 static void note_change(const struct nlmsghdr *, void *);
 static struct answer ask(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
@@ -209,8 +226,40 @@ table_of(const struct nlmsghdr *hdr)
 	return mnl_attr_get_str(attr);
 }
 
+void
+nft_note_features(struct nft_batch *batch, const char *text)
+{
+	for (size_t i = 0; i < NFT_FEATURES; i++)
+		if (batch->first_use[i] == 0 &&
+		    strstr(text, features[i].words) != NULL)
+			batch->first_use[i] = batch->last;
+}
+
+/*
+ * For a missing feature the kernel says only ENOENT or EOPNOTSUPP. It does have
+ * those that an earlier message has used.
+ */
+static void
+name_features(const struct nft_batch *batch, const struct answer *answer,
+    char text[FEATURES_MAX])
+{
+	text[0] = '\0';
+	if (answer->error != ENOENT && answer->error != EOPNOTSUPP)
+		return;
+	for (size_t i = 0; i < NFT_FEATURES; i++) {
+		if (batch->first_use[i] != answer->refused)
+			continue;
+		strlcat(text,
+		    text[0] == '\0' ? " (that needs CONFIG_" : " and CONFIG_",
+		    FEATURES_MAX);
+		strlcat(text, features[i].option, FEATURES_MAX);
+	}
+	if (text[0] != '\0')
+		strlcat(text, " in the kernel)", FEATURES_MAX);
+}
+
 bool
-nft_send(const char *messages, size_t len, struct reason *why)
+nft_send(const struct nft_batch *batch, size_t len, struct reason *why)
 {
 	static const char *const changes[] = {
 	    [NFT_MSG_NEWTABLE] = "making",
@@ -226,19 +275,21 @@ nft_send(const char *messages, size_t len, struct reason *why)
 	};
 	struct answer answer = {0};
 	const struct nlmsghdr *hdr;
+	char needs[FEATURES_MAX];
 
 	if (!nft.usable) {
 		reason_set(why, CAUSE_NO_NFTABLES);
 		return false;
 	}
-	talk(messages, len, &answer);
+	talk(batch->messages, len, &answer);
 	if (answer.ended)
 		return true;
-	hdr = (const void *)(messages + answer.refused);
+	hdr = (const void *)(batch->messages + answer.refused);
+	name_features(batch, &answer, needs);
 	if (answer.refused < len && table_of(hdr)[0] != '\0')
-		reason_set_detail(why, CAUSE_NFTABLES, "%s table %s: %s",
+		reason_set_detail(why, CAUSE_NFTABLES, "%s table %s: %s%s",
 		    changes[NFNL_MSG_TYPE(hdr->nlmsg_type)], table_of(hdr),
-		    strerror(answer.error));
+		    strerror(answer.error), needs);
 	else
 		reason_set_detail(why, CAUSE_NFTABLES, "%s",
 		    answer.error == 0 ? "no answer" : strerror(answer.error));

@@ -27,6 +27,8 @@
 
 struct nlmsghdr;
 
+#define NFT_FEATURES 9 /* parts of nftables that a kernel may lack */
+
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {
 	uint8_t family;
@@ -39,6 +41,8 @@ struct nft_batch {
 	uint16_t elements_type; /* NFT_MSG_NEWSETELEM or NFT_MSG_DELSETELEM */
 	uint32_t nelements;
 	uint32_t nsets; /* number of sets that the transaction makes */
+	/* offset of the first message that needs each feature, or 0 */
+	size_t first_use[NFT_FEATURES];
 	struct reason failure; /* why a change could not be written */
 };
 

@@ -168,8 +168,7 @@ nft_commit(struct nft_batch *batch, struct reason *why)
 		hdr = (void *)(batch->messages + batch->last);
 		hdr->nlmsg_flags |= NLM_F_ACK;
 		hdr = nftnl_batch_end(batch->messages + batch->len, 0);
-		done =
-		    nft_send(batch->messages, batch->len + hdr->nlmsg_len, why);
+		done = nft_send(batch, batch->len + hdr->nlmsg_len, why);
 	}
 	nft_cancel(batch);
 	return done;
@@ -198,6 +197,8 @@ void
 nft_remove_table(struct nft_batch *batch)
 {
 	put_named(batch, NFT_MSG_NEWTABLE, 0, NULL);
+	nft_note_features(batch,
+	    batch->family == NFPROTO_BRIDGE ? "bridge table" : "inet table");
 	put_named(batch, NFT_MSG_DELTABLE, 0, NULL);
 }
 
@@ -252,6 +253,8 @@ nft_add_hook(struct nft_batch *batch, const char *name, const char *type,
 		nftnl_chain_nlmsg_build_payload(
 		    (void *)(batch->messages + batch->last), chain);
 	nftnl_chain_free(chain);
+	if (strcmp(type, "nat") == 0)
+		nft_note_features(batch, "nat hook");
 }
 
 void

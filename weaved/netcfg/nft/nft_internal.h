@@ -15,7 +15,12 @@ struct nftnl_rule;
  * Sends a transaction, in which each message has its offset as its sequence
  * number. Returns true if the kernel has accepted it.
  */
-bool nft_send(const char *messages, size_t len, struct reason *why);
+bool nft_send(const struct nft_batch *batch, size_t len, struct reason *why);
+/*
+ * Notes the optional features that the last message needs. "text" is its rule,
+ * or its kind of table or hook.
+ */
+void nft_note_features(struct nft_batch *batch, const char *text);
 /* Makes the transaction fail, unless it has failed already. */
 void nft_fail(struct nft_batch *batch, const char *what, const char *text);
 /*

@@ -790,6 +790,7 @@ put_rule(struct nft_batch *batch, const char *chain, uint16_t flags,
 		nft_fail(batch, "cannot translate this rule", text);
 	nft_put_rule(
 	    batch, NFT_MSG_NEWRULE, NLM_F_CREATE | flags, chain, rule.made);
+	nft_note_features(batch, text);
 }
 
 void

@@ -60,6 +60,7 @@ static struct {
 	struct mirror *mirror; /* NULL before the first filter_replace() */
 	int live; /* number of the nft table in force, or -1 if there is none */
 	bool closed; /* the table in force blocks all pods */
+	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct place place;
 	bool restoring; /* another program's changes are not undone yet */
@@ -144,14 +145,13 @@ close_pods(void)
 
 	begin(&batch, 0);
 	script_closed(&batch, filter.conf.bridge);
-	if (nft_commit(&batch, &filter.problem)) {
-		filter.live = 0;
-		filter.closed = true;
-		filter.live_conf.owned = false;
+	filter.closed = nft_commit(&batch, &filter.problem);
+	filter.live = filter.closed ? 0 : -1;
+	filter.live_conf.owned = false;
+	if (filter.closed)
 		log_info(
 		    "new connections of pods are refused until the network "
 		    "policies are known");
-	}
 }
 
 /*
@@ -230,6 +230,12 @@ bool
 filter_close(uint32_t addr, bool closed, struct reason *why)
 {
 	filter_ports_changed();
+	/* Without any table, nothing would protect the new pod. */
+	if (closed && filter.live == -1 && !filter.forbidden &&
+	    filter.problem.cause != CAUSE_NONE) {
+		*why = filter.problem;
+		return false;
+	}
 	reason_set(why, CAUSE_NONE);
 	return POLICY_IS_PORT(addr) || set_waiting(addr, closed, why);
 }
@@ -425,6 +431,7 @@ filter_stop(const char *bridge)
 void
 filter_open(void)
 {
+	filter.forbidden = filter.mirror == NULL;
 	if (!filter.closed || !remove_table(filter.live))
 		return;
 	filter.live = -1;
@@ -642,6 +649,7 @@ filter_replace(struct mirror *mirror)
 {
 	mirror_free(filter.mirror);
 	filter.mirror = mirror;
+	filter.forbidden = false;
 	build_after(0);
 }
 
