@@ -1,4 +1,7 @@
+#include <sys/socket.h>
+
 #include <err.h>
+#include <unistd.h>
 
 #include "regress/lib/test.h"
 
@@ -17,6 +20,17 @@ test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
 	    .m_head = head,
 	    .m_body = body,
 	    .m_cleanup = cleanup};
+}
+
+void
+test_require_real_root(void)
+{
+	int s = socket(AF_UNIX, SOCK_DGRAM, 0), size = 1;
+
+	if (setsockopt(s, SOL_SOCKET, SO_RCVBUFFORCE, &size, sizeof(size)) ==
+	    -1)
+		atf_tc_skip("needs real root, not a user namespace");
+	close(s);
 }
 
 ATF_TP_ADD_TCS(tp)

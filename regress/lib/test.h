@@ -45,4 +45,10 @@
 void test_add(const char *name, atf_tc_head_t head, atf_tc_body_t body,
     atf_tc_cleanup_t cleanup);
 
+/*
+ * Skips the case in a user namespace, whose root cannot load BPF programs,
+ * force socket buffers, make devices or rewrite packets with nftables.
+ */
+void test_require_real_root(void);
+
 #endif

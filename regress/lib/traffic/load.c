@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/load.h"
 #include "regress/lib/traffic/traffic.h"
 #include "regress/lib/traffic/cleartext.h"
@@ -36,6 +37,7 @@ struct flow {
 /* Shared between the test and the load's process. */
 struct load {
 	pid_t pid;
+	struct net *net;
 	struct flow flows[2 * LOAD_FLOWS];
 	struct traffic_stream streams[2 * STREAMS];
 	_Atomic size_t received[2 * STREAMS];
@@ -154,6 +156,7 @@ load_start(struct pod *x, struct pod *y)
 	static uint16_t port = FIRST_PORT;
 	pid_t pid;
 
+	test_require_real_root();
 	ATF_REQUIRE(load != MAP_FAILED);
 	for (size_t i = 0; i < 2 * LOAD_FLOWS; i += 2, port++) {
 		load->flows[i].s = udp_between(x, y, port);
@@ -164,6 +167,7 @@ load_start(struct pod *x, struct pod *y)
 	if ((pid = net_fork()) == 0)
 		load_run(load);
 	load->pid = pid;
+	load->net = x->net;
 	return load;
 }
 
@@ -200,12 +204,28 @@ load_forgive(struct load *load)
 	load->lost = load->late = 0;
 }
 
+/*
+ * Weave Net's router keeps the default receive buffer, which our bursts overflow
+ * while it waits for a CPU.
+ */
+static bool
+router_overflowed(const struct net *net)
+{
+	for (size_t i = 0; i < net->nhosts; i++)
+		if (net->hosts[i].kind == HOST_WEAVER &&
+		    net_try(net->hosts[i].ns,
+			"nstat -as UdpRcvbufErrors | grep Udp") == 0)
+			return true;
+	return false;
+}
+
 void
 load_require_complete(struct load *load)
 {
 	NET_WAIT(load_passes(load));
 	NET_WAIT(load_passes(load));
-	ATF_REQUIRE_MSG(load->lost <= 0, "%d datagrams were lost", load->lost);
+	ATF_REQUIRE_MSG(load->lost <= 0 || router_overflowed(load->net),
+	    "%d datagrams were lost", load->lost);
 }
 
 void

@@ -202,9 +202,10 @@ fair_third(struct fair *fair)
 	for (int i = 0; i < PINGS; i++)
 		ATF_REQUIRE_MSG(
 		    pod_pings(fair->x, fair->z, SMALL), "ping %d is lost", i);
-	ATF_CHECK(pod_exchanges_tcp(fair->x, fair->z, EXCHANGED));
 	ATF_CHECK_EQ(there, fair_drops(fair->a, fair->c));
 	ATF_CHECK_EQ(back, fair_drops(fair->c, fair->a));
+	/* TCP can fill a queue by itself while the engine waits for a CPU. */
+	ATF_CHECK(pod_exchanges_tcp(fair->x, fair->z, EXCHANGED));
 }
 
 /*
