@@ -4,7 +4,6 @@
 #
 #   progress.sh LABEL UNIT COMMAND...
 set -uo pipefail
-shopt -s extglob
 
 label=$1 unit=$2
 shift 2
@@ -15,9 +14,10 @@ filter() {
 	[ ! -t 1 ] || erase=$'\r\e[K'
 	while IFS= read -r line || [ -n "$line" ]; do
 		case $line in
-		'  '@(CC|LINK|TIDY|BPF|JOIN)'  '* | *'  ->  '@(passed|skipped)*) ;;
+		'  CC  '* | '  LINK  '* | '  TIDY  '* | '  BPF  '* | '  JOIN  '*) ;;
+		*'  ->  passed'* | *'  ->  skipped'*) ;;
 		*'  ->  '*) echo "$erase$line" ;;
-		'' | 'Results '* | +([0-9])/+([0-9])' passed ('*) continue ;;
+		'' | 'Results '* | [0-9]*/*' passed ('*) continue ;;
 		*) echo "$erase$line"; continue ;;
 		esac
 		count=$((count + 1))

@@ -56,6 +56,7 @@ long_body() {
 
 example_head() {
 	atf_set descr "the example configuration is valid, commented or not"
+	atf_set require.user root
 }
 example_body() {
 	sed -n '/^#[a-z-]*: /s/^#//p' "$WEAVED_SRCDIR/etc/weaved.conf" >all

@@ -183,6 +183,7 @@ own_syslog(void)
 	FILE *file;
 	ssize_t n;
 
+	test_require_real_root();
 	ATF_REQUIRE(fd != -1 && unshare(CLONE_NEWNS) == 0);
 	ATF_REQUIRE(mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0);
 	ATF_REQUIRE(mkdir("dev", 0755) == 0 &&

@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "regress/lib/test.h"
 #include "regress/lib/traffic/capture.h"
 #include "regress/lib/traffic/traffic.h"
 
@@ -23,6 +24,7 @@ record_new(struct host *host)
 	struct record *record;
 	int size = 32 << 20;
 
+	test_require_real_root();
 	ATF_REQUIRE((record = calloc(1, sizeof(*record))) != NULL);
 	record->host = host;
 	record->s = traffic_socket(net, net->underlay, AF_PACKET, SOCK_RAW, 0);

@@ -42,7 +42,8 @@ vectors_load_standard(const char *file)
 	snprintf(
 	    name, sizeof(name), "../shared/spec/vectors/standards/%s", file);
 	if (access(vectors_path(name), R_OK) == -1)
-		atf_tc_skip("%s is not there: its cases were not tried", name);
+		atf_tc_skip(
+		    "the large vectors of ../shared/spec are not there");
 	root = json_load_file(vectors_path(name), 0, &error);
 	if (root == NULL)
 		errx(1, "%s:%d: %s", name, error.line, error.text);

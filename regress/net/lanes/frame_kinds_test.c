@@ -49,6 +49,7 @@ set_buffers(struct host *host, int size)
 	pid_t engine = host_process(host, "engine");
 	int next = 0, n = 0, s, protocol;
 
+	test_require_real_root();
 	while ((s = process_next_fd(engine, &next)) != -1) {
 		socklen_t len = sizeof(protocol);
 

@@ -104,6 +104,8 @@ TEST_WITH(
 	char command[4096] = "";
 	size_t len = 0;
 
+	if (net_try(net->home, "podman -v | grep -q 'version [34]'") != 0)
+		atf_tc_skip("podman has no CNI since version 5");
 	for (size_t i = 0; i < HOSTS; i++) {
 		struct host *host = net_host(net);
 

@@ -309,6 +309,7 @@ lengthen_queues(struct host *host)
 	int type, size = BUFFER, next = 0, fd, sockets = 0;
 	socklen_t len = sizeof(type);
 
+	test_require_real_root();
 	net_run(host->ns, "ip link set weave-tap txqueuelen %d", TAP_QUEUE);
 	while ((fd = process_next_fd(engine, &next)) != -1) {
 		if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) == 0 &&

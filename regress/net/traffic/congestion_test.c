@@ -43,6 +43,7 @@ arrives_with(struct pair *pair, int ecn)
 static void
 marks(struct pair pair, enum net_cipher cipher, const char *marking)
 {
+	test_require_real_root();
 	pair_start(&pair, PAIR_MTU);
 	if (cipher == NET_PLAIN) {
 		host_await_fast(pair.a);

@@ -305,6 +305,7 @@ TEST(port_in_use)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
+	test_require_real_root();
 	if (net_try(pair.a->ns,
 		"ip link add other type vxlan id 1 dstport 6784 && "
 		"ip link set other up") != 0)
@@ -320,6 +321,7 @@ TEST(weave_device)
 {
 	struct pair pair = pair_new(NET_PLAIN);
 
+	test_require_real_root();
 	if (net_try(pair.a->ns,
 		"ip link add vxlan-6784 type vxlan external dstport 6784 "
 		"udp6zerocsumrx && ip link set vxlan-6784 up") != 0)
@@ -361,6 +363,7 @@ TEST(without_esp)
 	struct reason why;
 	bool found;
 
+	test_require_real_root();
 	net_enter(pair.a->ns);
 	found = xfrm_open() && xfrm_test(&why);
 	net_leave(pair.net);

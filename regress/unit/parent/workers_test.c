@@ -78,7 +78,7 @@ stop_pretending(void)
 	ATF_REQUIRE(umount("/proc") == 0);
 }
 
-TEST(half_the_cores)
+TEST_WITH(half_the_cores, "require.user", "root")
 {
 	static const struct {
 		int cores;
@@ -96,7 +96,7 @@ TEST(half_the_cores)
 	stop_pretending();
 }
 
-TEST(real_affinity)
+TEST_WITH(real_affinity, "require.user", "root")
 {
 	cpu_set_t one;
 
@@ -109,7 +109,7 @@ TEST(real_affinity)
 	stop_pretending();
 }
 
-TEST(version2)
+TEST_WITH(version2, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/a.slice/b:c/d\n");
@@ -131,7 +131,7 @@ TEST(version2)
 	stop_pretending();
 }
 
-TEST(version1)
+TEST_WITH(version1, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup",
@@ -150,7 +150,7 @@ TEST(version1)
 	stop_pretending();
 }
 
-TEST(polling)
+TEST_WITH(polling, "require.user", "root")
 {
 	pretend();
 	put("/proc/self/cgroup", "0::/\n");
@@ -165,7 +165,7 @@ TEST(polling)
 }
 
 /* What cannot be understood is no quota. */
-TEST(nonsense)
+TEST_WITH(nonsense, "require.user", "root")
 {
 	static const char *const quotas[] = {"", "\n", "1000", "1000 0", "0 0",
 	    "x y", "9999999999999999999999 1"};

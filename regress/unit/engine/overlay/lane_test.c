@@ -12,6 +12,7 @@ OVERLAY_TEST(costly_broadcasts, "a frame for two takes as long as two")
 	uint64_t before, taken[2];
 	int size = 8 << 20;
 
+	test_require_real_root();
 	super_start(true, NULL);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(world.nodes[1].tap_far, SOL_SOCKET, SO_SNDBUFFORCE,
@@ -76,6 +77,7 @@ OVERLAY_TEST(tiny_frames_in, "many tiny frames are received in small steps")
 	uint64_t before, frames;
 	int size = 256 << 20;
 
+	test_require_real_root();
 	super_start(true, NULL);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(world.nodes[2].tap, SOL_SOCKET, SO_SNDBUFFORCE, &size,
@@ -129,6 +131,7 @@ OVERLAY_TEST(no_buffers_left, "frames are sent even if many others wait")
 	uint64_t before;
 	int size = 4 << 20;
 
+	test_require_real_root();
 	super_start(true, NULL);
 	ATF_REQUIRE_EQ(0,
 	    setsockopt(world.nodes[1].tap_far, SOL_SOCKET, SO_SNDBUFFORCE,
@@ -169,6 +172,7 @@ OVERLAY_TEST(brisk_turn, "turns are short while a sparse flow passes others")
 	uint8_t bulk[2000], sparse[2000];
 	size_t len, short_len, before;
 
+	test_require_real_root();
 	world_start();
 	world_connect(1, 2, true, NULL);
 	ATF_REQUIRE(run_until(both_established, 400));
@@ -263,6 +267,7 @@ OVERLAY_TEST(sparse_remote, "nor where the frames arrive")
 	uint8_t frame[2000];
 	size_t len;
 
+	test_require_real_root();
 	world.offloads = OFFLOAD_UDP_SEND | OFFLOAD_UDP_RECEIVE;
 	world_start();
 	ATF_REQUIRE_EQ(0,

@@ -417,7 +417,7 @@ TEST(flood)
  * An old password from before the daemon's restart is accepted only until its
  * time limit, even if a peer still uses it.
  */
-TEST(old_ends)
+TEST_WITH(old_ends, "require.user", "root")
 {
 	setup_after("the one of the last daemon", 500);
 	tell(parent_handle_session_up, session);
@@ -429,7 +429,7 @@ TEST(old_ends)
 }
 
 /* The old password is accepted until all peers have the new one. */
-TEST(old_is_needed)
+TEST_WITH(old_is_needed, "require.user", "root")
 {
 	struct session *second;
 
@@ -486,7 +486,7 @@ is_left(size_t i, const char *text)
  * may have (see former.h): the new password as soon as a peer has accepted it,
  * and the old one until the rotation is finished.
  */
-TEST(rotation_is_left)
+TEST_WITH(rotation_is_left, "require.user", "root")
 {
 	const char *old = "the password that all have now";
 	struct session_keys keys = {0};

@@ -86,7 +86,7 @@ finds(struct former *former)
 	return true;
 }
 
-TEST(kept)
+TEST_WITH(kept, "require.user", "root")
 {
 	const struct former_entry none[FORMER_MAX] = {{NULL, 0}};
 	struct former *former = setup(), *other;

@@ -125,7 +125,7 @@ write_file(const uint8_t *bytes, size_t len)
 	close(fd);
 }
 
-TEST(same_password)
+TEST_WITH(same_password, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];
@@ -146,7 +146,7 @@ TEST(same_password)
  * A stored key is found only with the same password, mesh name, number of
  * rounds and state directory.
  */
-TEST(anything_else)
+TEST_WITH(anything_else, "require.user", "root")
 {
 	struct keyfile *file = setup(), *other;
 	struct kdf_input input = input_of(PASSWORD, "mesh");
@@ -166,7 +166,7 @@ TEST(anything_else)
 }
 
 /* While the password is rotated, the file holds the keys of both passwords. */
-TEST(rotated)
+TEST_WITH(rotated, "require.user", "root")
 {
 	const struct keyfile_entry none[KEYFILE_BOXES] = {{NULL, NULL}};
 	struct keyfile *file = setup();
@@ -181,7 +181,7 @@ TEST(rotated)
 	ATF_CHECK(access(FILE_PATH, F_OK) == -1);
 }
 
-TEST(damaged)
+TEST_WITH(damaged, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	uint8_t bytes[512];
@@ -205,7 +205,7 @@ TEST(damaged)
  * The key file is ignored if another user owns it or can read it, or if it is a
  * link.
  */
-TEST(foreign)
+TEST_WITH(foreign, "require.user", "root")
 {
 	struct keyfile *file = setup();
 
@@ -231,7 +231,7 @@ TEST(foreign)
  * The key file must be on a file system in memory. If its directory is on a
  * disk, no key is stored.
  */
-TEST(disk)
+TEST_WITH(disk, "require.user", "root")
 {
 	struct keyfile *file = setup();
 	struct keyfile_entry entry;
@@ -247,7 +247,7 @@ TEST(disk)
 }
 
 /* If the keys have no room, no part of them stays behind. */
-TEST(no_room)
+TEST_WITH(no_room, "require.user", "root")
 {
 	const struct rlimit small = {10, RLIM_INFINITY};
 	struct keyfile *file = setup();

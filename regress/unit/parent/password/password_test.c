@@ -56,7 +56,7 @@ check_file(const void *bytes, size_t len, mode_t mode, const char *expected)
 	free(path);
 }
 
-TEST(files)
+TEST_WITH(files, "require.user", "root")
 {
 	static char longest[PASSWORD_MAX + 2];
 
