@@ -143,50 +143,59 @@ TEST(shortcut_returns)
 	uplink_returns(ACCESS_NAT_OPEN);
 }
 
-/* The only direct path is a slow VPN, until that becomes fast. */
+/* Returns true if the first host avoids a direct path for its loss. */
+static bool
+detours(struct host *from, const struct host *to)
+{
+	return path(from, to).cause == CAUSE_PATH_SLOW &&
+	    sites_delay(from, to) < 50;
+}
+
+/* The only direct path is a slow VPN. Frames leave it only while it is lossy. */
 static void
-relay_is_faster(bool connected)
+lossy_vpn(bool connected)
 {
 	struct uplink *relay = first_host();
 	struct host *a = dialling(relay, ACCESS_RANDOM)->host;
 	struct host *b = dialling(relay, ACCESS_RANDOM)->host;
 	struct wire_shape *vpn = sites_vpn(a, b, 1500);
 
-	vpn->delay = 150;
+	vpn->delay = 50;
 	sites_vpn_up(a, true);
 	sites_vpn_up(b, true);
 	if (connected)
 		host_peer(a, "100.64.0.3");
-	talk(a, b, "sealed");
-	NET_WAIT(path(a, b).cause == CAUSE_PATH_SLOW &&
-	    path(b, a).cause == CAUSE_PATH_SLOW && sites_delay(a, b) < 75 &&
-	    sites_delay(b, a) < 75);
+	else
+		net_run(a->ns,
+		    "nft 'table ip t { chain c { type filter hook output priority 0; "
+		    "oifname vpn meta l4proto tcp drop; }; }'");
+	talk(a, b, "direct");
+	vpn->loss = 30;
+	NET_WAIT_LONG(90, detours(a, b) && detours(b, a));
 	ATF_CHECK_EQ(connected, host_connected(a, b));
 	NET_WAIT(pod_exchanges_tcp(sites_pod(a), sites_pod(b), 100000));
 	if (connected) {
 		relay->faults[0] = FAULT_DEAD;
 		sites_apply();
-		sites_forgive(a, b);
-		NET_WAIT(sites_delay(a, b) >= 150);
-		ATF_CHECK(sites_silence(a, b) < 10000);
+		NET_WAIT(sites_delay(a, b) >= 50);
 	} else
-		vpn->delay = 0;
+		vpn->loss = 0;
 	NET_WAIT(sites_path_is(a, b, "direct"));
 }
 
 TEST(relay_beats_shortcut)
 {
-	relay_is_faster(false);
+	lossy_vpn(false);
 }
 
 TEST(relay_beats_connection)
 {
-	relay_is_faster(true);
+	lossy_vpn(true);
 }
 
 /*
- * Both relays are near the first host. Only the second relay has a fast link to
- * the other host, whose uplink is slow.
+ * Both relays are near the first host. Only the second relay has a clean link to
+ * the other host, whose uplink is lossy.
  */
 TEST(second_relay)
 {
@@ -196,18 +205,18 @@ TEST(second_relay)
 	a = dialling(first, ACCESS_PUBLIC);
 	sites->wired = true;
 	b = dialling(first, ACCESS_PUBLIC);
-	b->shape->delay = 150;
+	b->shape->delay = 50;
 	b->cut = 1u << second->number;
 	sites_apply();
 	sites_vpn(second->host, b->host, 1500);
 	sites_vpn_up(second->host, true);
 	sites_vpn_up(b->host, true);
 	host_peer(b->host, "100.64.0.2");
-	talk(a->host, b->host, "sealed");
-	NET_WAIT(path(a->host, b->host).cause == CAUSE_PATH_SLOW &&
-	    path(b->host, a->host).cause == CAUSE_PATH_SLOW &&
-	    sites_delay(a->host, b->host) < 75 &&
-	    sites_delay(b->host, a->host) < 75);
+	talk(a->host, b->host, "direct");
+	NET_WAIT(net_full_mesh(sites->net));
+	b->shape->loss = 30;
+	NET_WAIT_LONG(
+	    90, detours(a->host, b->host) && detours(b->host, a->host));
 }
 
 /* The round trip in the status follows a direct and a sealed path. */

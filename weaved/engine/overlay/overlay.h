@@ -89,7 +89,7 @@ struct overlay_ops {
 	void (*want)(struct paths *paths, uint64_t peer, uint64_t now);
 	bool (*may_answer)(
 	    const struct paths *paths, uint64_t peer, struct endpoint from);
-	/* See paths_relay(). May be NULL. */
+	/* See paths_relay(). */
 	uint64_t (*relay)(struct paths *paths, uint64_t peer, uint64_t after);
 	/* See punch_checked() and punch_refused(). Both may be NULL. */
 	void (*checked)(struct paths *paths, uint32_t conn, struct ipaddr local,

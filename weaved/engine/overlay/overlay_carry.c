@@ -1,8 +1,8 @@
 /*
  * Carries a connection's encrypted datagrams while UDP does not take them to
  * the peer (docs/protocol.md 14): inside a frame, which other peers relay, or
- * inside a message of the TCP connection. A relay also takes them if it is much
- * faster than UDP.
+ * inside a message of the TCP connection. A relay also takes them while UDP is
+ * very lossy.
  */
 #include "weaved/engine/overlay/overlay_internal.h"
 
@@ -15,11 +15,7 @@
 #define SEAL_COST (FRAME_ETHERNET + SLEEVE_SEALED_HEADER + SLEEVE_FRAME_HEADER)
 #define MTU_AT 10 /* offset of the sender's MTU in a carrier's header */
 #define WANT_PAUSE 1000 /* ms between two reports that frames pass */
-#define COMPARE_PAUSE 3000 /* ms between two pings through an unused relay */
-#define COMPARE_PINGS 8 /* most pings until we try the next relay */
-#define DETOUR_MISSING 3 /* unanswered pings in a row that end a detour */
 #define DETOUR_IDLE 60000 /* ms without frames that end a detour */
-#define DETOUR_LOSS 300 /* extra loss that a detour may have, per thousand */
 
 _Static_assert(FRAME_ETHERNET <= PACKET_HEADROOM, "room for the header");
 
@@ -32,9 +28,6 @@ static uint32_t sealed_mtu(
     const struct overlay_conn *, const struct overlay_conn *);
 static bool may_seal(const struct overlay_conn *);
 static struct overlay_conn *carrier_of(struct overlay_conn *);
-static void find_relay(struct overlay_conn *, struct estimates *, uint64_t);
-static bool is_detour_better(
-    const struct overlay_conn *, const struct estimates *);
 static void compare_ways(struct overlay_conn *, uint64_t);
 static void note_use(struct overlay_conn *, uint64_t);
 static void send_sealed(
@@ -108,76 +101,41 @@ carrier_of(struct overlay_conn *conn)
 }
 
 /*
- * Tries the relays in turn, because a near relay may be far from the peer. A
- * relay that has answered quickly gets more pings.
- */
-static void
-find_relay(struct overlay_conn *conn, struct estimates *ways, uint64_t now)
-{
-	struct overlay *overlay = conn->overlay;
-	uint64_t next;
-
-	if (conn->shortcut || conn->detour || now < conn->relay_due ||
-	    overlay->ops->relay == NULL)
-		return;
-	conn->relay_due = now + COMPARE_PAUSE;
-	if (ways->carried.samples > 0 && ways->carried.known < COMPARE_PINGS &&
-	    !estimate_rivals(&ways->direct, &ways->carried, false) &&
-	    carrier_of(conn) != conn)
-		return;
-	next =
-	    overlay->ops->relay(overlay->conf.paths, conn->peer, conn->relay);
-	if (next == conn->relay)
-		return;
-	conn->relay = next;
-	conn->ping_due = now;
-	sleeve_forget_carried(conn->sleeve);
-	sleeve_estimates(conn->sleeve, ways, now);
-}
-
-static bool
-is_detour_better(const struct overlay_conn *conn, const struct estimates *ways)
-{
-	if (estimate_missing(&ways->carried) >=
-	    (conn->detour ? DETOUR_MISSING : 1))
-		return false;
-	if (conn->detour)
-		return !estimate_rivals(
-		    &ways->direct, &ways->carried, ways->loaded);
-	return estimate_beats(&ways->carried, &ways->direct, ways->loaded) &&
-	    estimate_loss(&ways->carried) <=
-	    estimate_loss(&ways->direct) + DETOUR_LOSS;
-}
-
-/*
- * Measures the relayed path while frames take it, or while it could be faster
- * than UDP. Only pods' frames may cause these pings. A relayed ping is a frame
- * itself, so otherwise pings would cause each other for ever.
+ * Measures the relayed path while frames take it, and the relays in turn while
+ * UDP is lossy. Only pods' frames may cause these pings. A relayed ping is a
+ * frame itself, so otherwise pings would cause each other for ever.
  */
 static void
 compare_ways(struct overlay_conn *conn, uint64_t now)
 {
-	bool works = sleeve_works(conn->sleeve), slow;
+	bool works = sleeve_works(conn->sleeve), lossy;
+	struct overlay *overlay = conn->overlay;
 	struct estimates ways;
 	struct overlay_conn *hop;
 
 	if (!conn->carries || !sleeve_estimates(conn->sleeve, &ways, now))
 		return;
-	slow = works && conn->has_key && conn->fast_id == FAST_IDS &&
-	    estimate_floor(&ways.direct) > ESTIMATE_NEAR;
-	if (slow)
-		find_relay(conn, &ways, now);
-	hop = carrier_of(conn);
-	slow = slow && hop != NULL && hop != conn;
-	conn->detour = slow && is_detour_better(conn, &ways);
-	if (hop == NULL ||
-	    (works && !conn->detour && (!slow || now < conn->ping_due)))
-		return;
-	/* If only its loss speaks against the relay, measure that sooner. */
-	if (!estimate_beats(&ways.carried, &ways.direct, ways.loaded) ||
-	    estimate_missing(&ways.carried) >= DETOUR_MISSING)
-		conn->ping_due = now + COMPARE_PAUSE;
-	sleeve_ping_carried(conn->sleeve, now);
+	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
+	    estimate_lossy(&ways.direct, true);
+	conn->detour = lossy &&
+	    estimate_better(&ways.carried,
+		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &ways.direct,
+		ways.loaded);
+	if (works && !conn->detour &&
+	    (!lossy || carrier_of(conn) == conn ||
+		estimate_missing(&ways.carried) >= ESTIMATE_MISSING ||
+		estimate_loss(&ways.carried) >
+		    estimate_loss(&ways.direct) / 4)) {
+		sleeve_forget_carried(conn->sleeve);
+		if (!lossy)
+			return;
+		conn->relay = overlay->ops->relay(
+		    overlay->conf.paths, conn->peer, conn->relay);
+	}
+	if ((hop = carrier_of(conn)) != NULL && (!works || hop != conn))
+		sleeve_ping_carried(conn->sleeve, now);
+	else
+		conn->detour = false;
 }
 
 static void

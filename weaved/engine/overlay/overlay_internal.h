@@ -90,10 +90,8 @@ struct overlay_conn {
 	/* MTU of the peer's first hop, from its last carrier, or 0 */
 	uint32_t peer_mtu;
 	uint64_t want_due; /* when to tell the mesh again that frames use it */
-	bool detour; /* UDP works, but a relay is much faster */
+	bool detour; /* UDP works, but is so lossy that frames take a relay */
 	uint64_t relay; /* the relay for that, if the peer is a neighbour */
-	uint64_t relay_due; /* when to choose that relay again */
-	uint64_t ping_due; /* when to measure the way through it again */
 	struct endpoint told; /* the peer's address when we last reported it */
 	bool is_touched;
 	uint64_t due;

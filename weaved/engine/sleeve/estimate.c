@@ -10,23 +10,22 @@
  */
 #define STALE 10000
 /*
- * The loss is computed over the last PINGS_MANY pings, or over PINGS_FEW if
- * pings are rare. The divisor is never below PINGS_FEW, so that one early loss
+ * The loss is computed over the last PINGS_MANY pings, or over ESTIMATE_PINGS if
+ * pings are rare. The divisor is never below ESTIMATE_PINGS, so that one early loss
  * does not count as 50 %.
  */
 #define PINGS_MANY 64
-#define PINGS_FEW 16
 /* An outage counts as this many lost pings, so that it is soon forgotten. */
 #define OUTAGE 5
-#define SAMPLES_MIN 3 /* a path with fewer samples beats no other */
-
-static uint64_t trip_in_use(const struct estimate *, bool);
+#define LOSSY 300 /* a path with this loss is left, per thousand */
+#define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
+#define RECOVERED 24 /* answers in a row after which earlier loss is over */
 
 uint16_t
 estimate_ping(struct estimate *estimate, uint64_t now)
 {
 	estimate->known = (uint8_t)MIN(estimate->known + 1,
-	    now < estimate->sampled + STALE ? PINGS_MANY : PINGS_FEW);
+	    now < estimate->sampled + STALE ? PINGS_MANY : ESTIMATE_PINGS);
 	estimate->answered <<= 1;
 	return estimate->pings++;
 }
@@ -109,40 +108,48 @@ estimate_loss(const struct estimate *estimate)
 
 	for (unsigned i = first; i < estimate->known; i++)
 		lost += (estimate->answered >> i & 1) == 0;
-	return lost * 1000 / MAX(estimate->known - first, PINGS_FEW);
+	return lost * 1000 / MAX(estimate->known - first, ESTIMATE_PINGS);
 }
 
-static uint64_t
-trip_in_use(const struct estimate *used, bool loaded)
+bool
+estimate_congested(const struct estimate *estimate, bool loaded)
 {
-	return loaded ? used->lowest : estimate_floor(used);
+	return loaded &&
+	    estimate_floor(estimate) > estimate->lowest + ESTIMATE_NEAR / 2;
+}
+
+bool
+estimate_lossy(const struct estimate *estimate, bool left)
+{
+	return estimate_loss(estimate) >= (left ? LOSSY / 2 : LOSSY) &&
+	    (~estimate->answered >> 1) % (1u << RECOVERED) != 0;
 }
 
 /*
- * Both the smoothed and the latest round trip of the other path must beat the
- * best recent round trip of the path in use. So a queue that both paths share
- * does not decide.
+ * Pings see neither bandwidth nor a little loss, so latency never speaks for a
+ * relay. Under load, queues do not count, because our frames would fill those
+ * of the other path, too. Each limit for returning differs from that for
+ * leaving, so that no choice is undone immediately.
  */
 bool
-estimate_beats(
-    const struct estimate *other, const struct estimate *used, bool loaded)
+estimate_better(const struct estimate *other, enum standing standing,
+    const struct estimate *used, bool loaded)
 {
 	uint64_t latest = other->recent[(other->samples - 1) % ESTIMATE_RECENT];
+	uint64_t trip = loaded ? used->lowest : estimate_floor(used);
+	unsigned loss = estimate_loss(other), before = estimate_loss(used);
+	bool left = standing == OTHER_DETOUR;
 
-	return other->samples >= SAMPLES_MIN && used->samples >= SAMPLES_MIN &&
-	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR <
-	    trip_in_use(used, loaded);
-}
-
-/*
- * The limit is a tenth lower than in estimate_beats(), so that no choice is
- * undone at once.
- */
-bool
-estimate_rivals(
-    const struct estimate *other, const struct estimate *used, bool loaded)
-{
-	return other->samples > 0 &&
-	    estimate_floor(other) <=
-	    (2 * trip_in_use(used, loaded) + ESTIMATE_NEAR) * 9 / 10;
+	if (other->known < ESTIMATE_PINGS || used->samples == 0 ||
+	    estimate_missing(other) >= ESTIMATE_MISSING)
+		return false;
+	if (estimate_lossy(used, left) && loss <= before / (left ? 2 : 4) &&
+	    (left || !estimate_congested(used, loaded)))
+		return true;
+	if (standing == OTHER_PREFERRED)
+		return loss <= before + LOSS_SLACK &&
+		    estimate_floor(other) <=
+		    (2 * trip + ESTIMATE_NEAR) * 9 / 10;
+	return standing == OTHER_PAIR && loss <= before &&
+	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < trip;
 }

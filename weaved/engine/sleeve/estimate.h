@@ -12,6 +12,8 @@
 #include "common/addr.h"
 
 #define ESTIMATE_RECENT 8 /* round trips that count as recent */
+#define ESTIMATE_PINGS 16 /* fewest pings by which a path is judged */
+#define ESTIMATE_MISSING 3 /* unanswered pings in a row that rule a path out */
 /* Differences of round trips below this do not count, us. */
 #define ESTIMATE_NEAR 10000
 
@@ -56,15 +58,20 @@ unsigned estimate_missing(const struct estimate *estimate);
 /* Returns the recent loss of pings or their answers, per thousand. */
 unsigned estimate_loss(const struct estimate *estimate);
 
-/*
- * Compare another path with the one in use. estimate_beats() returns true if
- * the other path is much faster, estimate_rivals() if it is not much slower. If
- * "loaded" is true, the delay in the queues of the path in use does not count,
- * because our frames would fill those of the other path, too.
- */
-bool estimate_beats(
-    const struct estimate *other, const struct estimate *used, bool loaded);
-bool estimate_rivals(
-    const struct estimate *other, const struct estimate *used, bool loaded);
+/* Returns true if our own frames fill a queue, and so may cause the loss. */
+bool estimate_congested(const struct estimate *estimate, bool loaded);
+/* Returns true if a path loses too much to stay on it, or to return to it. */
+bool estimate_lossy(const struct estimate *estimate, bool left);
+
+/* What another path is, compared with the direct path in use. */
+enum standing {
+	OTHER_RELAY,
+	OTHER_DETOUR, /* a relay that frames take already */
+	OTHER_PAIR,
+	OTHER_PREFERRED /* a pair with preferred addresses */
+};
+/* Returns true if frames should take the other path. */
+bool estimate_better(const struct estimate *other, enum standing standing,
+    const struct estimate *used, bool loaded);
 
 #endif

@@ -33,3 +33,44 @@ TEST(heavy_loss)
 {
 	ATF_CHECK(loss_after(140, 7) > 800);
 }
+
+/* Adds pings with this round trip, ms. Every "each"-th is lost, with 0 none. */
+static void
+measure(struct estimate *path, unsigned pings, uint32_t trip, unsigned each)
+{
+	for (unsigned i = 0; i < pings; i++) {
+		uint16_t number = estimate_ping(path, now);
+
+		if (each == 0 || i % each != 0)
+			estimate_answer(path, number, trip * 1000, now);
+	}
+}
+
+TEST(relay_only_for_loss)
+{
+	struct estimate fast = {0}, slow = {0}, lossy = {0};
+
+	measure(&fast, 16, 2, 0);
+	measure(&slow, 15, 900, 0);
+	measure(&lossy, 16, 2, 4);
+	measure(&estimate, 64, 160, 10);
+	ATF_CHECK(estimate_better(&fast, OTHER_PAIR, &estimate, false));
+	ATF_CHECK(!estimate_better(&fast, OTHER_RELAY, &estimate, false));
+	measure(&estimate, 40, 160, 2);
+	ATF_CHECK(!estimate_better(&slow, OTHER_RELAY, &estimate, false));
+	measure(&slow, 1, 900, 0);
+	ATF_CHECK(estimate_better(&slow, OTHER_RELAY, &estimate, true));
+	ATF_CHECK(estimate_better(&slow, OTHER_PAIR, &estimate, true));
+	ATF_CHECK(!estimate_better(&lossy, OTHER_RELAY, &estimate, false));
+
+	/* Our own frames fill a queue. */
+	measure(&estimate, 20, 300, 2);
+	ATF_CHECK(!estimate_better(&fast, OTHER_RELAY, &estimate, true));
+
+	measure(&estimate, 20, 160, 0);
+	ATF_CHECK(estimate_better(&fast, OTHER_DETOUR, &estimate, false));
+	measure(&slow, 3, 0, 1);
+	ATF_CHECK(!estimate_better(&slow, OTHER_DETOUR, &estimate, false));
+	measure(&estimate, 5, 160, 0);
+	ATF_CHECK(!estimate_better(&fast, OTHER_DETOUR, &estimate, false));
+}

@@ -15,10 +15,8 @@
 #define PAUSE_LONG 300000 /* without frames, and between NATs */
 /* frames count as flowing until this many ms after the last one */
 #define FLOWING 10000
-#define LOSSY 300 /* a path with this loss is poor, per thousand */
 
-#define ROUNDS 12
-#define ROUND_PAUSE 200 /* ms */
+#define ROUND_PAUSE 150 /* ms */
 #define ANSWER_WAIT 1000 /* ms after the last round */
 /*
  * The preferred pair must also pass these rounds, so that frames do not flap.
@@ -26,7 +24,6 @@
 #define TRIAL_ROUNDS 36
 #define TRIAL_PAUSE 500
 #define TRIAL_MISSING 4 /* unanswered checks in a row that end the trial */
-#define LOSS_SLACK 130 /* extra loss that a new pair may have, per thousand */
 
 struct candidate {
 	struct punch_pair pair;
@@ -48,10 +45,7 @@ struct survey {
 static struct candidate *find(struct survey *, struct punch_pair);
 static unsigned rank(
     const struct paths *, struct connection *, const struct candidate *);
-static unsigned loss_of(const struct candidate *);
-static bool is_better(const struct candidate *, const struct candidate *,
-    const struct estimates *);
-static bool is_preferred(const struct paths *, struct connection *,
+static bool is_better(const struct paths *, struct connection *,
     const struct candidate *, const struct candidate *, bool);
 static const struct candidate *choose(
     const struct paths *, struct connection *, const struct estimates *);
@@ -86,7 +80,7 @@ survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 		    : UINT64_MAX;
 	else if (wanted &&
 	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
-		estimate_loss(&path.direct) >= LOSSY))
+		estimate_lossy(&path.direct, false)))
 		pause = PAUSE_POOR;
 	else if (conn->outbound && punch_is_between_nats(paths, conn))
 		pause = PAUSE_LONG;
@@ -109,7 +103,7 @@ survey_new(struct paths *paths, struct connection *conn, uint64_t now)
 		return NULL;
 	survey->pairs[survey->count++].pair =
 	    (struct punch_pair){path.local, path.remote};
-	survey->last = ROUNDS;
+	survey->last = ESTIMATE_PINGS;
 	return survey;
 }
 
@@ -173,35 +167,14 @@ rank(const struct paths *paths, struct connection *conn,
 			      candidate->pair.remote.addr);
 }
 
-/*
- * Unlike estimate_loss(), also counts the latest checks as lost if they have no
- * answer.
- */
-static unsigned
-loss_of(const struct candidate *candidate)
-{
-	const struct estimate *estimate = &candidate->estimate;
-
-	return (estimate->pings - estimate->samples) * 1000 / estimate->pings;
-}
-
 static bool
-is_better(const struct candidate *other, const struct candidate *used,
-    const struct estimates *path)
-{
-	return estimate_beats(
-		   &other->estimate, &used->estimate, path->loaded) ||
-	    (!path->loaded && estimate_loss(&path->direct) >= LOSSY &&
-		loss_of(used) > LOSS_SLACK && loss_of(other) == 0 &&
-		estimate_rivals(&other->estimate, &used->estimate, false));
-}
-
-static bool
-is_preferred(const struct paths *paths, struct connection *conn,
+is_better(const struct paths *paths, struct connection *conn,
     const struct candidate *other, const struct candidate *used, bool loaded)
 {
-	return rank(paths, conn, other) < rank(paths, conn, used) &&
-	    estimate_rivals(&other->estimate, &used->estimate, loaded);
+	return estimate_better(&other->estimate,
+	    rank(paths, conn, other) < rank(paths, conn, used) ? OTHER_PREFERRED
+							       : OTHER_PAIR,
+	    &used->estimate, loaded);
 }
 
 /*
@@ -216,23 +189,16 @@ choose(const struct paths *paths, struct connection *conn,
 	struct candidate *used = survey->pairs;
 	const struct candidate *best = NULL, *other;
 
-	if (used->estimate.samples == 0)
-		return NULL;
 	if (path->direct.samples > 0 &&
 	    path->direct.lowest < used->estimate.lowest)
 		used->estimate.lowest = path->direct.lowest;
-	for (other = used + 1; other < used + survey->count; other++) {
-		if ((survey->trial != NULL && other != survey->trial) ||
-		    estimate_missing(&other->estimate) > 0 ||
-		    loss_of(other) > loss_of(used) + LOSS_SLACK ||
-		    !(is_better(other, used, path) ||
-			is_preferred(paths, conn, other, used, path->loaded)))
-			continue;
-		if (best == NULL ||
-		    estimate_beats(&other->estimate, &best->estimate, false) ||
-		    is_preferred(paths, conn, other, best, false))
+	for (other = used + 1; other < used + survey->count; other++)
+		if ((survey->trial == NULL || other == survey->trial) &&
+		    estimate_missing(&other->estimate) == 0 &&
+		    is_better(paths, conn, other, used, path->loaded) &&
+		    (best == NULL ||
+			is_better(paths, conn, other, best, false)))
 			best = other;
-	}
 	return best;
 }
 
@@ -280,7 +246,8 @@ survey_tick(struct paths *paths, struct connection *conn,
 		    (best = choose(paths, conn, &path)) == NULL)
 			return 0;
 		if (survey->trial != NULL ||
-		    is_better(best, survey->pairs, &path)) {
+		    estimate_better(&best->estimate, OTHER_PAIR,
+			&survey->pairs[0].estimate, path.loaded)) {
 			*pair = best->pair;
 			*number = best->number;
 			return 0;

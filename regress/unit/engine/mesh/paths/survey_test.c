@@ -333,8 +333,8 @@ TEST(better_link_dies)
 		ATF_REQUIRE(i < 20000);
 		step();
 	}
-	/* Eleven of the twelve checks get an answer. */
-	for (links[SPARE].checks = 0; links[SPARE].checks < 21;)
+	/* Fifteen of the sixteen checks get an answer. */
+	for (links[SPARE].checks = 0; links[SPARE].checks < 29;)
 		step();
 	links[SPARE].loss = 1;
 	run(5);
