@@ -315,6 +315,23 @@ TEST(udp_by_ipv6)
 	    pod_exchanges_tcp(sites_pod(a->host), sites_pod(b->host), 200000));
 }
 
+/* By IPv4 only tiny packets pass, which include pings and checks. */
+TEST(only_tiny)
+{
+	struct sites *sites = sites_new(NET_ENCRYPTED);
+	struct uplink *a = sites_host(ACCESS_PUBLIC, ACCESS_PUBLIC);
+	struct uplink *b =
+	    dialling(a->address[0], ACCESS_PUBLIC, ACCESS_PUBLIC);
+
+	net_run(sites->core,
+	    "nft 'table ip u { chain f { type filter hook forward priority 0; "
+	    "meta l4proto udp meta length > 300 drop; }; }'");
+	talk(a->host, b->host, "direct");
+	NET_WAIT(says(a->host, "status connections", "mtu=1394"));
+	NET_WAIT(
+	    pod_exchanges_tcp(sites_pod(a->host), sites_pod(b->host), 200000));
+}
+
 static void
 forward(const struct uplink *uplink, const char *protocols)
 {

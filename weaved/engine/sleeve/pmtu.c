@@ -14,8 +14,6 @@
  * twice as long as before
  */
 #define FIRST_WAIT 10
-/* size of an IP packet that every host accepts, bytes (RFC 791, 3.1) */
-#define PATH_SURE 576
 /*
  * If our tests found that only packets smaller than the kernel's path MTU get
  * through, we test a larger packet again at this interval, ms. The path may

@@ -15,7 +15,8 @@
 #include <stdint.h>
 
 #define PMTU_UNLIMITED 65535 /* MTU in use before the first discovery */
-
+/* size of an IP packet that every host accepts, bytes (RFC 791, 3.1) */
+#define PATH_SURE 576
 #define PMTU_ESCORTS 3 /* see pmtu_try() */
 
 enum pmtu_state {

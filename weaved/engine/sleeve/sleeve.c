@@ -231,8 +231,12 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		sleeve_header(sleeve) + SLEEVE_FRAME_HEADER + frame->len) {
 		/* The datagram says nothing about the path in use. */
 		sleeve->stats.carried++;
-		sleeve->ops->checked(sleeve->arg, datagram->to, datagram->from,
-		    frame->data[FRAME_ETHERNET], now);
+		/* Checks are tiny, so they would revive a filtered path. */
+		if (sleeve->pings.tiny < SLEEVE_TINY ||
+		    !endpoint_equal(datagram->from, sleeve->conf.remote) ||
+		    !ipaddr_equal(datagram->to, sleeve->conf.local))
+			sleeve->ops->checked(sleeve->arg, datagram->to,
+			    datagram->from, frame->data[FRAME_ETHERNET], now);
 	} else if (frame->len == FRAGMENT_TEST_LEN) {
 		if (sodium_is_zero(frame->data, frame->len))
 			sleeve_answer(sleeve, SLEEVE_FRAGMENTED, NULL, 0, now);

@@ -21,6 +21,7 @@
 #define SLEEVE_CHECK_LEN (FRAME_ETHERNET + 1) /* see sleeve_punch() */
 #define SLEEVE_TEST_MAX 60000 /* longest frame of a test of the MTU */
 #define SLEEVE_HEARTBEAT 10000 /* ms between heartbeats once established */
+#define SLEEVE_TINY 16 /* value of pings.tiny at which the path is dead */
 
 enum sleeve_path {
 	PATH_NODF,
@@ -52,6 +53,8 @@ struct pings {
 	uint64_t probed;
 	uint64_t reached;
 	bool reaches, mute;
+	unsigned retries; /* of tests of the MTU, since one has passed */
+	unsigned tiny; /* small pings that have passed meanwhile */
 
 	uint64_t bulky; /* when a large packet with frames was last sent */
 	uint64_t widened; /* when the large tests last ran */

@@ -51,6 +51,7 @@ enum ping_purpose {
 #define LOST_UNTOLD 100
 /* after this many, an idle path is pinged as rarely as heartbeats are sent */
 #define LOST_LONG 120
+#define RETRIES 2 /* after more, a test of the least MTU precedes each ping */
 #define BACK 3 /* confirmed pings until the path counts as alive again */
 /*
  * Large tests run while large frames are sent: after WIDE_PAUSE, or with the
@@ -109,6 +110,7 @@ send_ping(struct sleeve *sleeve, bool carried, enum ping_purpose purpose,
 	    carried, head, MAX(len, PING_LEN), now);
 }
 
+/* After a path that passed only tiny packets, the next gets a single chance. */
 void
 sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 {
@@ -116,6 +118,8 @@ sleeve_ping_start(struct sleeve *sleeve, uint64_t now)
 
 	*pings = (struct pings){.carried = pings->carried,
 	    .active = pings->active,
+	    .retries = pings->retries,
+	    .tiny = MIN(pings->tiny, SLEEVE_TINY - 1),
 	    .began = now,
 	    .heard = now,
 	    .bulky = now,
@@ -160,7 +164,7 @@ confirm(struct sleeve *sleeve, uint64_t now)
 	struct pings *pings = &sleeve->pings;
 
 	if (sleeve->suspicion != CAUSE_NONE && pings->open > 0 &&
-	    ++pings->recovered == BACK) {
+	    pings->tiny < SLEEVE_TINY && ++pings->recovered == BACK) {
 		pings->direct.known = 0; /* the outage is not the path's loss */
 		sleeve_suspect(sleeve, CAUSE_NONE, now);
 	}
@@ -191,11 +195,21 @@ take_answer(
 	switch (answer[AT_PURPOSE]) {
 	case FOR_ESTIMATE:
 		estimate_answer(&pings->direct, number, trip, now);
+		if (pings->retries <= RETRIES ||
+		    estimate_congested(
+			&pings->direct, now < pings->loaded_until))
+			break;
+		pings->asked |= ++pings->tiny < SLEEVE_TINY;
+		if (pings->tiny >= SLEEVE_TINY) {
+			pings->recovered = 0;
+			sleeve_suspect(sleeve, CAUSE_UDP_SENT, now);
+		}
 		break;
 	case FOR_DOUBT:
 		estimate_sample(&pings->direct, trip, now);
 		break;
 	case FOR_MTU:
+		pings->retries = pings->tiny = 0;
 		if (pmtu_acknowledged(&sleeve->pmtu, number, now))
 			sleeve_mtu_changed(sleeve, now);
 		break;
@@ -339,6 +353,12 @@ ping_anew(struct sleeve *sleeve, uint64_t now)
 
 	note_load(sleeve, now);
 	pings->doubted = now;
+	if (pings->retries > RETRIES)
+		send_ping(sleeve, false, FOR_MTU, 0,
+		    FRAME_ETHERNET +
+			MIN(sleeve->pmtu.mtu,
+			    PATH_SURE - sleeve->pmtu.overhead),
+		    now);
 	send_ping(sleeve, false, FOR_ESTIMATE,
 	    estimate_ping(&pings->direct, now), 0, now);
 	if (wide || pings->asked_wide) {
@@ -378,7 +398,7 @@ ping_due(const struct sleeve *sleeve)
 
 	if (sleeve->suspicion != CAUSE_NONE)
 		return pings->pinged +
-		    (pings->open > LOST_LONG && !pings->asked &&
+		    (pings->open + pings->tiny > LOST_LONG && !pings->asked &&
 				pings->pinged > pings->active + SLEEVE_HEARTBEAT
 			    ? SLEEVE_HEARTBEAT
 			    : LOST_PAUSE);
@@ -422,6 +442,7 @@ tick_mtu(struct sleeve *sleeve, uint64_t now)
 		sleeve->counters->mtu_searches++;
 		sleeve->stack_fragments = false;
 	}
+	pings->retries += try.escort != 0;
 	if (try.ended)
 		sleeve_mtu_changed(sleeve, now);
 	if (try.mtu != 0)

@@ -542,3 +542,22 @@ TEST(stranger)
 	}
 	ATF_CHECK_EQ(2, counters.drop[DROP_BAD_SPECIAL]);
 }
+
+TEST(only_tiny)
+{
+	begin();
+	for (size_t hole = 150; hole < 576; hole += 140) {
+		talk(200, 560);
+		a->hole = b->hole = hole;
+		ATF_CHECK(await(true) < 16000);
+		a->suspicions = 0;
+		run(100000);
+		ATF_CHECK(a->suspicion == CAUSE_UDP_SENT && a->suspicions == 0);
+		sleeve_use_path(a->sleeve, address(a).addr, address(b), now);
+		ATF_CHECK(await(true) < 500);
+		a->hole = b->hole = 0;
+		ATF_CHECK(await(false) < 2500);
+		run(40000);
+		ATF_CHECK_EQ(WHOLE, sleeve_mtu(a->sleeve));
+	}
+}
