@@ -14,6 +14,7 @@
 #define ESTIMATE_RECENT 8 /* round trips that count as recent */
 #define ESTIMATE_PINGS 16 /* fewest pings by which a path is judged */
 #define ESTIMATE_MISSING 3 /* unanswered pings in a row that rule a path out */
+#define ESTIMATE_GAP 2500 /* frames that are further apart are no flow, ms */
 /* Differences of round trips below this do not count, us. */
 #define ESTIMATE_NEAR 10000
 
@@ -35,7 +36,7 @@ struct estimates {
 	struct ipaddr local;
 	struct endpoint remote;
 	struct estimate carried; /* through a relay, or by TCP */
-	uint64_t active; /* when a frame was last sent or received, or 0 */
+	uint64_t active; /* when frames last flowed, rather than came singly */
 	bool loaded; /* our own frames may fill the path's queues */
 	/* packets have just passed, and the path is not suspected */
 	bool lively;

@@ -38,6 +38,9 @@ struct pings {
 	uint64_t received; /* sleeve_received() at that time */
 	uint32_t reported; /* the peer's sleeve_received(), as last told */
 	uint64_t active; /* when a frame was last sent or received */
+	uint64_t burst; /* when frames began after a pause */
+	bool fed; /* a frame has been received since then */
+	uint64_t flowed; /* "active" of struct estimates */
 	bool asked; /* ping soon, even without frames */
 	bool asked_wide; /* also test the MTU and all ports */
 

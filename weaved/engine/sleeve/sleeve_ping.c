@@ -394,7 +394,7 @@ static uint64_t
 ping_due(const struct sleeve *sleeve)
 {
 	const struct pings *pings = &sleeve->pings;
-	uint64_t timeout;
+	uint64_t timeout = estimate_timeout(&pings->direct);
 
 	if (sleeve->suspicion != CAUSE_NONE)
 		return pings->pinged +
@@ -404,11 +404,13 @@ ping_due(const struct sleeve *sleeve)
 			    : LOST_PAUSE);
 	if (pings->open == 0 && (pings->asked || pings->asked_wide))
 		return pings->pinged + LOST_PAUSE;
+	if (pings->open == 0 && pings->flowed > pings->pinged)
+		return pings->pinged + BUSY_PAUSE;
+	/* A single frame needs a ping only if no frame comes back. */
 	if (pings->open == 0)
-		return pings->active > pings->pinged
-		    ? pings->pinged + BUSY_PAUSE
-		    : UINT64_MAX;
-	timeout = estimate_timeout(&pings->direct);
+		return pings->fed || pings->burst <= pings->pinged
+		    ? UINT64_MAX
+		    : pings->burst + MAX(timeout, RETRY_PAUSE);
 	return pings->pinged +
 	    (pings->open == 1 ? MAX(timeout, ANSWER_WAIT)
 			      : MAX(timeout / 4, RETRY_PAUSE));
@@ -462,8 +464,15 @@ sleeve_ping_tick(struct sleeve *sleeve, uint64_t now)
 
 	if (received != pings->received)
 		pings->heard = now;
-	if (sleeve->busy || sleeve->fed)
+	if (sleeve->busy || sleeve->fed) {
+		if (now >= pings->active + ESTIMATE_GAP) {
+			pings->burst = now;
+			pings->fed = false;
+		} else if (now >= pings->burst + BUSY_PAUSE * 3 / 4)
+			pings->flowed = now;
+		pings->fed |= sleeve->fed;
 		pings->active = now;
+	}
 	if (sleeve->bulky)
 		pings->bulky = now;
 	pings->received = received;
@@ -503,7 +512,7 @@ sleeve_estimates(
 	    .local = sleeve->conf.local,
 	    .remote = sleeve->conf.remote,
 	    .carried = pings->carried,
-	    .active = pings->active,
+	    .active = pings->flowed,
 	    .loaded = now < pings->loaded_until,
 	    .lively = sleeve_works(sleeve) && pings->denials < 2 &&
 		now < pings->heard + BUSY_PAUSE +

@@ -44,6 +44,10 @@ TEST(probes)
 	paths_want(&mesh->paths, conn->features.name, net.now);
 	ATF_CHECK_EQ(0, conn->probed);
 	meshes_run(&net, 6000);
+	/* A single frame causes none. */
+	paths_want(&mesh->paths, conn->features.name, net.now);
+	ATF_CHECK_EQ(0, conn->probed);
+	meshes_run(&net, 1000);
 	paths_want(&mesh->paths, conn->features.name, net.now);
 	ATF_CHECK(conn->probed != 0);
 	meshes_free(&net);

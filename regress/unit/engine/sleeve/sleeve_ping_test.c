@@ -561,3 +561,22 @@ TEST(only_tiny)
 		ATF_CHECK_EQ(WHOLE, sleeve_mtu(a->sleeve));
 	}
 }
+
+/* A request and its reply every 10 s cost no pings, but a lost request does. */
+TEST(rare_frames)
+{
+	uint64_t idle;
+
+	shape(20, 0, 0, 0);
+	begin();
+	a->bytes = 0;
+	run(600000);
+	idle = a->bytes;
+	a->bytes = 0;
+	talk(10000, 98);
+	run(600000);
+	ATF_CHECK_MSG(a->bytes <= idle + 60 * 200, "%u, %u", (unsigned)a->bytes,
+	    (unsigned)idle);
+	a->loss = b->loss = 100;
+	ATF_CHECK(await(true) < 2500);
+}

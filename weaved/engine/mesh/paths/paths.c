@@ -50,7 +50,7 @@ path_measure(const struct paths *paths, const struct connection *conn,
 }
 
 /*
- * Checks at intervals whether a survey is due. Also probes the connection,
+ * Checks at intervals whether a survey is due. While frames flow, also probes,
  * because pings go by UDP and would not show that only TCP has died.
  */
 void
@@ -58,11 +58,12 @@ path_used(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	struct path *peer = path_of(conn);
 	bool look = conn->features.pings && now >= peer->look_due;
+	bool flows = now < peer->punch.wanted + ESTIMATE_GAP;
 
 	peer->punch.wanted = now;
-	if (look)
+	if (look && flows)
 		peer->look_due = now + LOOK_PAUSE;
-	if (look && conn->added &&
+	if (look && flows && conn->added &&
 	    now + CONNECTION_SILENCE >= conn->deadline + LOOK_PAUSE)
 		connection_probe(conn, now);
 	if (look || !conn->overlay_up || conn->suspicion != CAUSE_NONE)

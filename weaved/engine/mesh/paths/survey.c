@@ -78,7 +78,7 @@ survey_due(struct paths *paths, struct connection *conn, uint64_t now)
 		pause = conn->outbound && punch_is_between_nats(paths, conn)
 		    ? PAUSE_LONG
 		    : UINT64_MAX;
-	else if (wanted &&
+	else if (wanted && now < path.active + FLOWING &&
 	    (estimate_floor(&path.direct) > ESTIMATE_NEAR ||
 		estimate_lossy(&path.direct, false)))
 		pause = PAUSE_POOR;
