@@ -12,6 +12,7 @@ const struct overlay_ops engine_overlay_ops = {
     .established = mesh_overlay_established,
     .suspect = mesh_overlay_suspect,
     .silent = mesh_overlay_silent,
+    .paused = mesh_overlay_paused,
     .failed = mesh_overlay_failed,
     .peer_known = mesh_carries,
     .next_hop = mesh_next_hop,

@@ -75,6 +75,15 @@ mesh_overlay_silent(
 	return connection_silent(found, now + CONNECTION_PROBE - SILENT);
 }
 
+bool
+mesh_overlay_paused(const struct mesh *mesh, uint32_t conn)
+{
+	struct connection *found = connection_find(&mesh->connections, conn);
+
+	return found != NULL && found->probed != 0 &&
+	    found->suspicion != CAUSE_UDP_SENT && !connection_repeats(found);
+}
+
 void
 mesh_overlay_failed(
     struct mesh *mesh, uint32_t conn, enum cause cause, uint64_t now)

@@ -97,6 +97,8 @@ struct overlay_ops {
 	void (*refused)(struct paths *paths, struct endpoint to, uint64_t now);
 	/* See clock_us(). If it is NULL, round trips are whole ms. */
 	uint64_t (*clock)(clockid_t clock);
+	/* See mesh_overlay_paused(). */
+	bool (*paused)(const struct mesh *mesh, uint32_t conn);
 	/* See mesh_trusts(). */
 	bool (*trusts)(const struct mesh *mesh, struct ipaddr addr);
 	/*

@@ -253,18 +253,23 @@ overlay_hear(
 
 /*
  * If the fast path to the peer is usable, lets the kernel exchange frames with
- * the peer. Otherwise makes the kernel stop that.
+ * the peer. Otherwise makes the kernel stop that. If only the peer's daemon
+ * is silent, the path stays, because every other path needs that daemon.
  */
 static void
 update_hop(struct overlay_conn *conn, uint64_t now)
 {
 	struct overlay *overlay = conn->overlay;
 	uint32_t id = FAST_IDS;
+	bool usable;
 
 	conn->fast_works = conn->fastdp.on && fastdp_works(&conn->fastdp, now);
-	if (conn->fast_works && overlay->fast->on &&
-	    overlay_conn_of_peer(overlay, conn->peer) == conn &&
-	    overlay->ops->next_hop(overlay->mesh, conn->peer) == conn->peer)
+	usable = conn->fast_works &&
+	    overlay_route_next_hop(overlay, conn->peer) == conn->peer;
+	conn->fast_kept = !usable && conn->fast_id != FAST_IDS && conn->pings &&
+	    overlay->ops->paused(overlay->mesh, conn->id);
+	if ((usable || conn->fast_kept) && overlay->fast->on &&
+	    overlay_conn_of_peer(overlay, conn->peer) == conn)
 		id = overlay->ops->short_id(overlay->mesh, conn->peer);
 	if (conn->fast_id != id)
 		overlay_fast_stop(conn);
@@ -318,6 +323,9 @@ send_heartbeat(struct overlay_conn *conn, uint64_t now)
 	    : overlay->conf.mtu;
 	size_t len = FRAME_ETHERNET + (size_t)mtu;
 
+	/* Find out in time whether the daemon or the path has failed. */
+	if (conn->fastdp.unreported == 2)
+		sleeve_doubt(conn->sleeve, now);
 	conn->fastdp.narrow = VXLAN_HEADER_LEN + len > UDP_DATA_MAX;
 	if (conn->fastdp.narrow || to >= FAST_IDS || from >= FAST_IDS ||
 	    !overlay->fast->on || (packet = packet_get(overlay->pool)) == NULL)
@@ -422,7 +430,8 @@ overlay_fast_tick(struct overlay_conn *conn, uint64_t now)
 		return UINT64_MAX;
 	if (fastdp_tick(&conn->fastdp, now, &due))
 		send_heartbeat(conn, now);
-	if (fastdp_works(&conn->fastdp, now) != conn->fast_works)
+	if (fastdp_works(&conn->fastdp, now) != conn->fast_works ||
+	    conn->fast_kept)
 		update_hop(conn, now);
 	log_state(conn, now);
 	renew_keys(conn, now);

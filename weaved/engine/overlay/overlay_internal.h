@@ -112,6 +112,7 @@ struct overlay_conn {
 	 */
 	bool fast_ready;
 	bool fast_works; /* what fastdp_works() returned last */
+	bool fast_kept; /* it is in use only because the peer's daemon pauses */
 	bool fast_failed; /* we have logged why the fast path does not work */
 	/*
 	 * how many packets the overlay "sleeve" had received when the fast path
