@@ -69,15 +69,30 @@ twins_subnet(const struct twins *twins)
 	return twin_of(twins, twins->range_addr, twins->range_len);
 }
 
+uint32_t
+twin_ipv4(const struct twins *twins, const uint8_t addr[16])
+{
+	const struct ipnet *prefix = &twins->prefix;
+	uint32_t first = twins->range_addr, low;
+
+	if (prefix->family == 0 || memcmp(addr, prefix->bytes, LOW_AT) != 0)
+		return 0;
+	if (prefix->len > TWIN_HIGH_BITS)
+		first &= UINT32_MAX >> (prefix->len - TWIN_HIGH_BITS);
+	memcpy(&low, addr + LOW_AT, sizeof(low));
+	low = be32toh(low) ^ (low_word(prefix) | first);
+	return low >> (32 - twins->range_len) == 0 ? twins->range_addr | low
+						   : 0;
+}
+
 bool
 twin_undo(const struct twins *twins, struct ipnet *net)
 {
-	const struct ipnet all = twins_subnet(twins);
+	uint32_t addr = twin_ipv4(twins, net->bytes);
 
-	if (all.family == 0 || !ipnet_contains(&all, net))
+	if (net->family != AF_INET6 || addr == 0)
 		return false;
-	*net = ipnet_from_ipv4(
-	    twins->range_addr | (low_word(net) ^ low_word(&all)),
+	*net = ipnet_from_ipv4(addr,
 	    net->len > TWIN_HIGH_BITS ? (uint8_t)(net->len - TWIN_HIGH_BITS)
 				      : twins->range_len);
 	return true;

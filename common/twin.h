@@ -38,6 +38,8 @@ const char *twins_format(const struct twins *twins, char buf[TWINS_STRLEN]);
 struct ipnet twin_of(const struct twins *twins, uint32_t addr, uint8_t len);
 /* Returns the subnet of all twins. Its family is 0 if there are none. */
 struct ipnet twins_subnet(const struct twins *twins);
+/* Returns the IPv4 address of a twin, or 0. Fast enough for each frame. */
+uint32_t twin_ipv4(const struct twins *twins, const uint8_t addr[16]);
 /*
  * If *net is a twin, replaces it by its IPv4 address and returns true.
  * Otherwise does not change it.

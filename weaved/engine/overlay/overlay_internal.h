@@ -245,7 +245,6 @@ struct overlay {
 	struct mactable *macs;
 	struct {
 		struct ranges table;
-		struct ipnet twins; /* see twins_subnet() */
 		struct range_holder own;
 		struct range_drop ownerless; /* a destination that nobody has */
 	} ranged;

@@ -39,7 +39,6 @@ struct ends {
 };
 
 static bool is_link_local(const uint8_t *);
-static uint32_t untwin(const struct overlay *, const uint8_t *);
 static enum aim read_ipv6(
     const struct overlay *, const uint8_t *, size_t, struct ends *);
 static enum aim read_ends(
@@ -55,19 +54,6 @@ is_link_local(const uint8_t *addr)
 	return be16dec(addr) == 0xfe80;
 }
 
-/* Does the same as twin_undo(), which is too slow for each frame. */
-static uint32_t
-untwin(const struct overlay *overlay, const uint8_t *addr)
-{
-	const struct ipnet *all = &overlay->ranged.twins;
-	uint32_t low = be32dec(addr + 12) ^ be32dec(all->bytes + 12);
-
-	return all->family != 0 && memcmp(addr, all->bytes, 12) == 0 &&
-		low >> (32 - overlay->conf.twins.range_len) == 0
-	    ? overlay->conf.twins.range_addr | low
-	    : 0;
-}
-
 static enum aim
 read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
     struct ends *ends)
@@ -76,8 +62,8 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 	enum aim aim = destination[0] == 0xff ? AIM_ALL : AIM_OWNER;
 	uint32_t target;
 
-	ends->from = untwin(overlay, source);
-	ends->to = untwin(overlay, destination);
+	ends->from = twin_ipv4(&overlay->conf.twins, source);
+	ends->to = twin_ipv4(&overlay->conf.twins, destination);
 	if (ip[7] != DISCOVERY_HOPS || ip[6] == IPPROTO_TCP ||
 	    ip[6] == IPPROTO_UDP)
 		return aim;
@@ -88,7 +74,7 @@ read_ipv6(const struct overlay *overlay, const uint8_t *ip, size_t len,
 		return aim;
 	if (len < INET_IPV6 + DISCOVERY_LEN)
 		return AIM_NOBODY;
-	target = untwin(overlay, icmp + 8);
+	target = twin_ipv4(&overlay->conf.twins, icmp + 8);
 	if (icmp[0] == ND_NEIGHBOR_SOLICIT) {
 		ends->sourceless = is_link_local(source);
 		ends->to = target;
@@ -164,7 +150,6 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
 
 	free(overlay->ranged.table.list);
 	overlay->ranged.table = *table;
-	overlay->ranged.twins = twins_subnet(&overlay->conf.twins);
 	overlay->ranged.own.name = overlay->conf.name;
 	memcpy(overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY);
 	ranged_bind(overlay, &overlay->ranged.own);
