@@ -236,8 +236,12 @@ ROW(114, PATH_UDP, other, NONE,
     "UDP packets do not pass between the hosts",
     "open weaved's UDP port in both directions")
 ROW(115, PATH_SLOW, other, NONE,
-    "the direct path works, but is much slower than the way through a relay",
+    "the direct path loses many more packets than the path through a relay",
     "")
+ROW(116, OTHER_NETWORK, other, CONNECTION,
+    "unencrypted frames would leave the network of the address given for %s",
+    "repair that network, or set a password; if the peer has moved, restart "
+    "weaved on this host")
 
 /* Refused requests. */
 REFUSAL(200, DENIED, "permission denied: only root may %s")

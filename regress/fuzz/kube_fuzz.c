@@ -222,7 +222,7 @@ announced(void)
 	announce_want(&announce, it.nodes);
 	while (announce_next(&announce, &addr, &add)) {
 		require(n++ <= ANNOUNCE_MAX + 1);
-		require(!add || nodes_has_addr(it.nodes, addr));
+		require(!add || ipaddr_is_unicast(addr));
 		announce_told(&announce, addr, add);
 	}
 }

@@ -1,15 +1,8 @@
-#include <errno.h>
 #include <string.h>
 
 #include "weaved/kube/announce.h"
 
-/*
- * An address counts as stuck after this many seconds of silence, or of
- * refusals. A host that refuses the connection is probably the right one, and
- * its daemon has not started yet.
- */
-#define SILENT_S 3
-#define REFUSED_S 120
+#define STUCK_S 3 /* seconds of dialling until an address counts as stuck */
 
 static size_t place(const struct ipaddr *, size_t, struct ipaddr);
 static bool *find_stuck(struct announce *, struct ipaddr);
@@ -67,7 +60,6 @@ void
 announce_row(struct announce *announce, struct nodes *nodes,
     const struct ctl_connection *row)
 {
-	bool refused = strcasestr(row->cause, strerror(ECONNREFUSED)) != NULL;
 	struct endpoint at;
 	bool *stuck;
 
@@ -75,15 +67,18 @@ announce_row(struct announce *announce, struct nodes *nodes,
 		return;
 	if (row->has_peer)
 		nodes_met(nodes, row->nickname, at.addr);
-	if (row->age >= (refused ? REFUSED_S : SILENT_S) &&
+	if (row->age >= STUCK_S &&
 	    (stuck = find_stuck(announce, at.addr)) != NULL)
 		*stuck = true;
 }
 
 void
-announce_choose(struct announce *announce, struct nodes *nodes)
+announce_choose(
+    struct announce *announce, struct nodes *nodes, struct nodes_view view)
 {
-	nodes_choose(nodes, is_stuck, announce);
+	view.stuck = is_stuck;
+	view.arg = announce;
+	nodes_choose(nodes, &view);
 	memset(announce->stuck, 0, sizeof(announce->stuck));
 	announce_want(announce, nodes);
 }

@@ -33,11 +33,12 @@ void announce_want(struct announce *announce, const struct nodes *nodes);
 /*
  * Give announce_row() each row of the daemon's connections. announce_choose()
  * then decides at which addresses to dial each node; see nodes_choose(). The
- * targets must not change between these calls.
+ * targets must not change between these calls. view.stuck need not be set.
  */
 void announce_row(struct announce *announce, struct nodes *nodes,
     const struct ctl_connection *row);
-void announce_choose(struct announce *announce, struct nodes *nodes);
+void announce_choose(
+    struct announce *announce, struct nodes *nodes, struct nodes_view view);
 /* Notes a target that the daemon already has, from any source. */
 void announce_found(struct announce *announce, struct ipaddr addr);
 /* Forgets which targets the daemon has. */

@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/tree.h>
 
@@ -7,10 +8,14 @@
 
 #include "common/addr.h"
 #include "weaved/kube/nodes.h"
+#include "weaved/shared/address_rank.h"
 
 #define ADDRESSES_MAX 64 /* maximum number of addresses read per node */
 #define DIAL_FIRST 1u /* values of "dialled" in struct node */
 #define DIAL_ALL ((1u << NODE_ADDRS_MAX) - 1)
+/* ms for which we wait for a first address that is probably the right one */
+#define PATIENCE 120000
+#define KNOCK_PAUSE_MAX 300000 /* ms */
 #define CONDITIONS_MAX 64
 #define LABELS_BYTES_MAX 16384 /* longest labels of a node, as JSON */
 #define PAGE_NODES 50 /* nodes in a page of the list; a node has up to 30 KB */
@@ -22,6 +27,9 @@ struct node {
 	uint32_t round;
 	unsigned dialled; /* a bit for each index of node_addr() */
 	bool met; /* connected since the last nodes_choose() */
+	bool shares; /* it has been connected at its first address */
+	uint64_t failed; /* since when that address has led nowhere, ms, or 0 */
+	uint64_t knock_due; /* when to test that address again, ms */
 };
 
 RB_HEAD(node_tree, node);
@@ -49,6 +57,9 @@ static char *node_detail(const json_t *);
 static void node_forget(struct nodes *, struct node *);
 static struct node *nodes_find(const struct nodes *, const char *);
 static int compare_addrs(const void *, const void *);
+static enum knock node_knock(struct node *, const struct nodes_view *);
+static bool node_is_elsewhere(
+    struct node *, const struct node_info *, const struct nodes_view *);
 static void store_begin(void *);
 static void store_end(void *);
 static enum watch_result store_put(void *, const json_t *);
@@ -404,6 +415,10 @@ nodes_put(struct nodes *nodes, const struct node_info *info)
 		RB_INSERT(node_tree, &nodes->tree, node);
 		nodes->count++;
 	}
+	if (!ipaddr_equal(node->info.addr, info->addr)) {
+		node->shares = false;
+		node->failed = node->knock_due = 0;
+	}
 	node->info = *info;
 	node->round = nodes->round;
 	if (!same_addrs)
@@ -489,19 +504,6 @@ nodes_own(const struct nodes *nodes)
 }
 
 bool
-nodes_has_addr(const struct nodes *nodes, struct ipaddr addr)
-{
-	struct node_tree tree = nodes->tree;
-	struct node *node;
-
-	RB_FOREACH(node, node_tree, &tree)
-		if (ipaddr_equal(node->info.addr, addr) &&
-		    strcmp(node->info.name, nodes->own) != 0)
-			return true;
-	return false;
-}
-
-bool
 nodes_own_available(const struct nodes *nodes)
 {
 	const struct node_info *own = nodes_own(nodes);
@@ -554,18 +556,67 @@ nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr)
 	index = node_index(&node->info, addr);
 	node->dialled = index < NODE_ADDRS_MAX ? 1u << index : DIAL_FIRST;
 	node->met = true;
+	if (index == 0) {
+		node->shares = true;
+		node->failed = node->knock_due = 0;
+	}
+}
+
+/* Tests the first address, ever more rarely so as not to look like a scan. */
+static enum knock
+node_knock(struct node *node, const struct nodes_view *view)
+{
+	enum knock result = KNOCK_PENDING;
+
+	if (node->failed == 0)
+		node->failed = view->now;
+	if (view->now >= node->knock_due)
+		result = view->knock(node->info.addr);
+	if (result != KNOCK_PENDING)
+		node->knock_due = view->now +
+		    MIN((view->now - node->failed) / 4, KNOCK_PAUSE_MAX);
+	return result;
+}
+
+/*
+ * Returns true if the node seems to be in another network, rather than booting.
+ * A host that refuses the connection has probably not started its daemon yet.
+ * After our own reboot, only the addresses suggest a shared network.
+ */
+static bool
+node_is_elsewhere(struct node *node, const struct node_info *own,
+    const struct nodes_view *view)
+{
+	enum knock result = node_knock(node, view);
+
+	if (view->now >= node->failed + PATIENCE)
+		return true;
+	if (node->shares ||
+	    (!view->encrypted && own != NULL &&
+		address_is_near(own->addr, node->info.addr)))
+		return false;
+	return result == KNOCK_SILENT || result == KNOCK_OPEN;
 }
 
 void
-nodes_choose(
-    struct nodes *nodes, bool (*stuck)(void *, struct ipaddr), void *arg)
+nodes_choose(struct nodes *nodes, const struct nodes_view *view)
 {
+	const struct node_info *own = nodes_own(nodes);
 	struct node *node;
 
 	RB_FOREACH(node, node_tree, &nodes->tree) {
-		if (!node->met)
+		if (!ipaddr_is_set(node->info.others[0]) ||
+		    address_rank(ADDRESS_FOUND, view->encrypted,
+			node->shares) == RANK_FORBIDDEN ||
+		    (node->met && node->dialled != DIAL_FIRST &&
+			node_knock(node, view) == KNOCK_OPEN))
+			node->dialled = DIAL_FIRST;
+		else if (!node->met && node->dialled != DIAL_ALL)
 			node->dialled |=
-			    stuck(arg, node->info.addr) ? DIAL_ALL : DIAL_FIRST;
+			    view->stuck(view->arg, node->info.addr) &&
+				node_is_elsewhere(node, own, view)
+			    ? DIAL_ALL
+			    : DIAL_FIRST;
 		node->met = false;
 	}
 }

@@ -14,6 +14,7 @@
 #include "common/addr.h"
 #include "common/ipnet.h"
 #include "weaved/kube/api/watch.h"
+#include "weaved/kube/knock.h"
 
 #define NODES_MAX 5000 /* maximum number of nodes that Kubernetes supports */
 #define NODE_NAME_MAX 254 /* size of a node's name with NUL, bytes */
@@ -94,8 +95,6 @@ void nodes_each(const struct nodes *nodes,
 bool nodes_listed(const struct nodes *nodes);
 /* Returns our own node, or NULL if nodes_put() has not added it yet. */
 const struct node_info *nodes_own(const struct nodes *nodes);
-/* Returns true if a node other than ours has this address. */
-bool nodes_has_addr(const struct nodes *nodes, struct ipaddr addr);
 /*
  * Returns true if the condition NetworkUnavailable of our own node is False, or
  * if nodes_put() has not added our own node yet.
@@ -107,17 +106,26 @@ bool nodes_own_available(const struct nodes *nodes);
  */
 size_t nodes_addrs(const struct nodes *nodes, struct ipaddr *addrs, size_t max);
 
+struct nodes_view {
+	uint64_t now; /* ms */
+	bool encrypted;
+	enum knock (*knock)(struct ipaddr addr);
+	/* Returns true if dialling this address leads nowhere. */
+	bool (*stuck)(void *arg, struct ipaddr addr);
+	void *arg;
+};
+
 /*
  * A node is dialled at its first address, because traffic between external
- * addresses often costs money. While that address leads nowhere, the node is
- * dialled at all its addresses; once it is connected, at the one that works.
+ * addresses can be read, and often costs money. While that address leads
+ * nowhere, the node is dialled at all addresses that address_rank() allows.
+ * Once connected, it is dialled at the one that works, until the first answers.
  *
  * Call nodes_met() for each connected peer, with its nickname and address. Then
- * call nodes_choose(); stuck() tells whether an address leads nowhere.
+ * call nodes_choose().
  */
 void nodes_met(struct nodes *nodes, const char *name, struct ipaddr addr);
-void nodes_choose(
-    struct nodes *nodes, bool (*stuck)(void *, struct ipaddr), void *arg);
+void nodes_choose(struct nodes *nodes, const struct nodes_view *view);
 /* Returns true if a node has been seen with more than one address. */
 bool nodes_have_choice(const struct nodes *nodes);
 

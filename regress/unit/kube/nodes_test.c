@@ -178,14 +178,11 @@ TEST(set)
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 1), ipaddr_ipv4(addrs[0]));
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
 	ATF_CHECK_EQ(1, nodes_addrs(nodes, addrs, 1));
-	/* node n1 has this address */
-	ATF_CHECK(nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 1))));
-	ATF_CHECK(!nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 9))));
 	nodes_delete(nodes, "n1");
 	nodes_delete(nodes, "n1");
 	ATF_CHECK(!nodes_has(nodes, "n1"));
 	/* now only our own node has the address, and that node is ignored */
-	ATF_CHECK(!nodes_has_addr(nodes, ipaddr_from_ipv4(ADDR(10, 0, 0, 1))));
+	ATF_CHECK_EQ(1, nodes_addrs(nodes, addrs, 2));
 	ATF_CHECK_EQ(4, nodes_count(nodes));
 	/*
 	 * A complete new list that contains only one of the nodes removes the
@@ -310,13 +307,25 @@ TEST(ipv6)
 	ATF_CHECK_STREQ("fd00::1", ipaddr_format(info.addr, text));
 }
 
+static enum knock answer;
+static unsigned knocks;
+
+static enum knock
+fake_knock(struct ipaddr addr)
+{
+	knocks++;
+	return answer;
+}
+
+static struct nodes_view view = {1000, true, fake_knock};
+
 /*
  * Shows kube a connection with this peer, or without a nickname a failed one.
- * Returns the daemon's targets after that.
+ * Returns the daemon's targets after that. "age" seconds pass first.
  */
 static const char *
 choose(struct nodes *nodes, const char *address, const char *nickname,
-    uint32_t age, const char *cause)
+    uint32_t age, enum knock result)
 {
 	static struct announce announce;
 	static char targets[256];
@@ -325,9 +334,10 @@ choose(struct nodes *nodes, const char *address, const char *nickname,
 
 	snprintf(row.address, sizeof(row.address), "%s:6783", address);
 	strlcpy(row.nickname, nickname, sizeof(row.nickname));
-	strlcpy(row.cause, cause, sizeof(row.cause));
+	answer = result;
+	view.now += age * UINT64_C(1000);
 	announce_row(&announce, nodes, &row);
-	announce_choose(&announce, nodes);
+	announce_choose(&announce, nodes, view);
 	tell(&announce, 100);
 	targets[0] = '\0';
 	for (size_t i = 0; i < announce.ntold; i++) {
@@ -356,26 +366,79 @@ TEST(choice)
 	ATF_CHECK(!nodes_have_choice(nodes));
 	nodes_put(nodes, &info);
 	ATF_CHECK(nodes_have_choice(nodes));
-	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 0, ""));
-	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 1, "timeout"));
+	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 0, KNOCK_SILENT));
+	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "", 1, KNOCK_SILENT));
 	ATF_CHECK_STREQ(
-	    first, choose(nodes, "10.0.0.1", "", 60, "connection refused"));
-	ATF_CHECK_STREQ(first, choose(nodes, "10.0.0.1", "a", 60, ""));
+	    first, choose(nodes, "10.0.0.1", "", 60, KNOCK_REFUSED));
+	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "", 600, KNOCK_REFUSED));
 	ATF_CHECK_STREQ(
-	    all, choose(nodes, "10.0.0.1", "", 600, "connection refused"));
-	ATF_CHECK_STREQ(" 192.0.2.1", choose(nodes, "192.0.2.1", "a", 0, ""));
+	    " 192.0.2.1", choose(nodes, "192.0.2.1", "a", 0, KNOCK_SILENT));
 	/* The address that has worked stays while the node is away. */
 	nodes_put(nodes, &info);
+	ATF_CHECK_STREQ(" 10.0.0.1 192.0.2.1",
+	    choose(nodes, "192.0.2.1", "", 0, KNOCK_SILENT));
 	ATF_CHECK_STREQ(
-	    " 10.0.0.1 192.0.2.1", choose(nodes, "192.0.2.1", "", 0, ""));
-	ATF_CHECK_STREQ(first, choose(nodes, "203.0.113.9", "a", 0, ""));
+	    first, choose(nodes, "203.0.113.9", "a", 0, KNOCK_SILENT));
 	/* In our network, another node has the same internal address. */
-	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "b", 9, ""));
+	ATF_CHECK_STREQ(all, choose(nodes, "10.0.0.1", "b", 9, KNOCK_SILENT));
 
 	/* Further addresses take no room from another node. */
 	info = info_of(1, ADDR(10, 0, 0, 2));
 	nodes_put(nodes, &info);
 	ATF_REQUIRE_EQ(2, nodes_addrs(nodes, addrs, 2));
 	ATF_CHECK_EQ(ADDR(10, 0, 0, 2), ipaddr_ipv4(addrs[1]));
+	nodes_free(nodes);
+}
+
+#define INNER "10.0.0.1"
+#define OUTER "192.0.2.1"
+
+/* Returns our own node with this address, and n1 with INNER and OUTER. */
+static struct nodes *
+two_nodes(uint32_t own, bool encrypted)
+{
+	struct nodes *nodes = nodes_new("n0");
+	struct node_info info = info_of(0, own);
+
+	view.encrypted = encrypted;
+	nodes_put(nodes, &info);
+	info = info_of(1, ADDR(10, 0, 0, 1));
+	ipaddr_parse(OUTER, &info.others[0]);
+	nodes_put(nodes, &info);
+	choose(nodes, INNER, "", 0, KNOCK_SILENT);
+	return nodes;
+}
+
+TEST(peer_reboots)
+{
+	for (int encrypted = 0; encrypted < 2; encrypted++) {
+		struct nodes *nodes = two_nodes(ADDR(10, 0, 7, 1), encrypted);
+
+		choose(nodes, INNER, "n1", 4, KNOCK_OPEN);
+		for (int i = 0; i < 25; i++)
+			ATF_REQUIRE_STREQ(" " INNER,
+			    choose(nodes, INNER, "", 4, KNOCK_SILENT));
+		ATF_CHECK_STREQ(encrypted ? " " INNER " " OUTER : " " INNER,
+		    choose(nodes, INNER, "", 3600, KNOCK_SILENT));
+		nodes_free(nodes);
+	}
+}
+
+/* The nodes may share a LAN that is late, or be in two LANs with one subnet. */
+TEST(waits_and_returns)
+{
+	struct nodes *nodes = two_nodes(ADDR(10, 0, 0, 2), false);
+
+	for (int i = 0; i < 25; i++)
+		ATF_REQUIRE_STREQ(
+		    " " INNER, choose(nodes, INNER, "", 4, KNOCK_SILENT));
+	ATF_CHECK_STREQ(
+	    " " INNER " " OUTER, choose(nodes, INNER, "", 30, KNOCK_SILENT));
+	knocks = 0;
+	for (int i = 0; i < 900; i++)
+		ATF_REQUIRE_STREQ(
+		    " " OUTER, choose(nodes, OUTER, "n1", 4, KNOCK_SILENT));
+	ATF_CHECK(knocks < 25);
+	ATF_CHECK_STREQ(" " INNER, choose(nodes, OUTER, "n1", 300, KNOCK_OPEN));
 	nodes_free(nodes);
 }

@@ -236,6 +236,8 @@ list_held(const struct mesh *mesh, size_t *count)
 		held[*count].outbound = conn->outbound;
 		if (conn->added)
 			held[*count].peer = conn->features.name;
+		if (conn->established)
+			held[*count].local = conn->local.addr;
 		(*count)++;
 	}
 	return held;

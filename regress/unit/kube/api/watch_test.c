@@ -582,6 +582,8 @@ odd_node(const char *name)
 
 TEST(odd_objects)
 {
+	struct ipaddr addrs[4];
+
 	begin();
 	wait_get();
 	repeat("{\"metadata\":{\"resourceVersion\":\"1\"},\"items\":[", 1);
@@ -595,7 +597,8 @@ TEST(odd_objects)
 	ATF_CHECK_EQ(0, it.cancels);
 	ATF_CHECK_EQ(4, nodes_count(it.nodes));
 	ATF_CHECK(watcher_complete(it.watcher));
-	ATF_CHECK(nodes_has_addr(it.nodes, ipaddr_from_ipv4(0x0a000009)));
+	ATF_CHECK_EQ(0x0a000009,
+	    ipaddr_ipv4(addrs[nodes_addrs(it.nodes, addrs, 4) - 1]));
 	end();
 }
 

@@ -553,10 +553,15 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 	for (size_t i = 0; i < view->nfound; i++)
 		want_found(dialer, &view->found[i], &attempt, now);
 	for (size_t i = 0; i < view->nheld; i++) {
-		attempt = dialer_attempt_at(dialer, view->held[i].remote);
-		if (attempt != NULL) {
-			attempt->wanted = false;
-			attempt->once = false;
+		held = &view->held[i];
+		if ((attempt = dialer_attempt_at(dialer, held->remote)) != NULL)
+			attempt->wanted = attempt->once = false;
+		else if (!held->outbound)
+			attempt = dialer_attempt_at(dialer,
+			    (struct endpoint){held->remote.addr, dialer->port});
+		if (attempt != NULL && ipaddr_is_set(held->local)) {
+			attempt->bound = held->peer;
+			attempt->local = held->local;
 		}
 	}
 	/*
@@ -767,4 +772,15 @@ dialer_knows(const struct dialer *dialer, struct ipaddr addr)
 {
 	return dialer_attempt_at(
 		   dialer, (struct endpoint){addr, dialer->port}) != NULL;
+}
+
+struct ipaddr
+dialer_bound(struct dialer *dialer, uint64_t peer)
+{
+	struct attempt *attempt;
+
+	RB_FOREACH(attempt, attempt_tree, &dialer->attempts)
+		if (attempt->targeted && attempt->bound == peer)
+			return attempt->local;
+	return (struct ipaddr){0};
 }

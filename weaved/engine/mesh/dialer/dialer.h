@@ -104,6 +104,7 @@ struct dialer_held {
 	 * name of the peer, or PEERNAME_UNKNOWN until its features have arrived
 	 */
 	uint64_t peer;
+	struct ipaddr local; /* unset until the connection is established */
 };
 
 /* the value of "wait" for an address that is not to be dialled */
@@ -270,6 +271,8 @@ uint64_t dialer_run(
  * dialer_target_add().
  */
 bool dialer_is_target(const struct dialer *dialer, struct endpoint at);
+/* Returns our address towards a target where this peer was, or an unset one. */
+struct ipaddr dialer_bound(struct dialer *dialer, uint64_t peer);
 void dialer_show(
     const struct dialer *dialer, dialer_emit emit, void *arg, uint64_t now);
 

@@ -65,6 +65,8 @@ struct attempt {
 	 */
 	uint64_t look_at;
 	uint64_t look_wait;
+	uint64_t bound; /* the last established peer, and our address then */
+	struct ipaddr local;
 	/* accept the peer that answers, even if the topology lacks it */
 	bool may_introduce;
 	/*

@@ -55,19 +55,43 @@ recall(struct paths *paths, struct connection *conn, struct ipaddr local)
 		    ipaddr_is_ipv4(theirs->addr) == ipaddr_is_ipv4(local) &&
 		    home_is_away(paths, other, local)) {
 			*home = *theirs;
+			home->remote = path_dial_address(paths, conn);
 			return true;
 		}
 	}
 	return false;
 }
 
+/*
+ * A peer whose address has changed still arrives at the same address of ours.
+ * So does a node that comes through a cloud's NAT; but in Kubernetes, the
+ * targets follow each change.
+ */
+enum address_rank
+home_rank(const struct paths *paths, const struct connection *conn)
+{
+	struct ipaddr local = dialer_bound(paths->dialer, conn->features.name);
+	bool given =
+	    dialer_is_target(paths->dialer, path_dial_address(paths, conn));
+
+	return address_rank(given ? ADDRESS_GIVEN : ADDRESS_FOUND,
+	    conn->encrypted,
+	    ipaddr_is_set(local) &&
+		(paths->conf->nodes || !ipaddr_equal(local, conn->local.addr)));
+}
+
+/* A connection at a target's address replaces a home that was only found. */
 void
 home_note(struct paths *paths, struct connection *conn, struct ipaddr local)
 {
 	struct home *home = &path_of(conn)->home;
 	struct ipaddr first = conn->shortcut ? local : conn->local.addr;
+	struct endpoint remote = path_dial_address(paths, conn);
 
-	if (home->peer == PEERNAME_UNKNOWN && !recall(paths, conn, first)) {
+	if ((home->peer == PEERNAME_UNKNOWN && !recall(paths, conn, first)) ||
+	    (dialer_is_target(paths->dialer, remote) &&
+		!dialer_is_target(paths->dialer, home->remote))) {
+		home->remote = remote;
 		home->addr = first;
 		home->usual = ipaddr_equal(first, usual_address(paths, first));
 	}
@@ -89,9 +113,8 @@ home_is_away(
 /*
  * If a connection ends without a fault, its home is not saved, so the next
  * connection chooses a new one. If a connection replaces a shortcut, it keeps
- * the shortcut's home, unless the operator gave the connection's address. Of
- * two connections between the same hosts, chance decides which one stays, so
- * that one keeps the other's home.
+ * the shortcut's home. Of two connections between the same hosts, chance
+ * decides which one stays, so that one keeps the other's home.
  */
 void
 home_save(struct paths *paths, struct connection *conn)
@@ -100,9 +123,6 @@ home_save(struct paths *paths, struct connection *conn)
 	const struct connection *next =
 	    connection_to(paths->neighbours, home->peer);
 
-	if (conn->shortcut && next != NULL && next->outbound &&
-	    dialer_is_target(paths->dialer, next->remote))
-		return;
 	if (home->peer != PEERNAME_UNKNOWN &&
 	    ((conn->shortcut && next != NULL) || conn->probed != 0 ||
 		conn->suspicion != CAUSE_NONE || conn->lost ||

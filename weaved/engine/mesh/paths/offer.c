@@ -22,7 +22,6 @@
 #define ASK_NEIGHBOURS 2
 
 static size_t count_of(const struct addresses *, struct ipaddr);
-static bool is_private(struct ipaddr);
 static bool is_behind_nat(struct connection *, struct ipaddr);
 static struct endpoint guess(const struct paths *, const struct connection *);
 static void list_own(struct paths *, struct addresses *);
@@ -34,15 +33,15 @@ static bool is_same(const struct addresses *, const struct addresses *);
 
 /*
  * A peer must not make us send where discovery would not dial. Packets to the
- * pods' range would go through the overlay itself. Without encryption, hosts
- * offer and take no address, because the operator may rely on frames staying in
- * a private network.
+ * pods' range would go through the overlay itself.
  */
 bool
 offer_allows(const struct paths *paths, struct endpoint at)
 {
-	return paths->conf->encrypted && paths->conf->discovery &&
-	    at.port != 0 && ipaddr_is_dialable(at.addr) &&
+	return address_rank(ADDRESS_OFFERED, paths->conf->encrypted, false) !=
+	    RANK_FORBIDDEN &&
+	    paths->conf->discovery && at.port != 0 &&
+	    ipaddr_is_dialable(at.addr) &&
 	    !ipnet_any_contains(paths->pods, 2, at.addr);
 }
 
@@ -62,20 +61,6 @@ offer_has(const struct addresses *list, struct ipaddr addr)
 	return count_of(list, addr) > 0;
 }
 
-static bool
-is_private(struct ipaddr addr)
-{
-	static const struct subnet blocks[] = {{0x0a000000, 8},
-	    {0x64400000, 10}, {0xac100000, 12}, {0xc0a80000, 16}};
-
-	if (!ipaddr_is_ipv4(addr))
-		return (addr.bytes[0] & 0xfe) == 0xfc;
-	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++)
-		if (subnet_contains(blocks[i], ipaddr_ipv4(addr)))
-			return true;
-	return false;
-}
-
 /* Returns true if addr is IPv4, and the peer is behind a NAT for IPv4. */
 static bool
 is_behind_nat(struct connection *conn, struct ipaddr addr)
@@ -90,7 +75,8 @@ offer_is_doubtful(
 {
 	const struct path *peer = path_of(conn);
 
-	if (!is_private(at.addr) || ipaddr_equal(at.addr, conn->remote.addr) ||
+	if (!address_is_private(at.addr) ||
+	    ipaddr_equal(at.addr, conn->remote.addr) ||
 	    dialer_is_target(paths->dialer, at))
 		return false;
 	for (size_t i = 0; i < peer->addresses.count; i++)
@@ -107,7 +93,7 @@ offer_is_hidden(
 	bool inside = false;
 
 	for (size_t i = 0; i < own->count; i++)
-		inside |= is_private(own->at[i].addr) &&
+		inside |= address_is_private(own->at[i].addr) &&
 		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
 	return offer_is_doubtful(paths, conn, at) &&
 	    paths->offer.outer.count == 0 &&

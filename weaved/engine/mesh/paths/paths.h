@@ -19,6 +19,7 @@
 #include "weaved/engine/mesh/paths/shortcut.h"
 #include "weaved/engine/sleeve/estimate.h"
 #include "weaved/engine/topology/routes.h"
+#include "weaved/shared/address_rank.h"
 
 #define ADDRESSES_OWN 8 /* most addresses of its own that a host announces */
 #define ADDRESSES_MAX 16 /* most addresses including those of NATs */
@@ -106,6 +107,7 @@ struct punch {
 struct home {
 	uint64_t peer; /* PEERNAME_UNKNOWN until a path has worked */
 	struct ipaddr addr; /* our address on the first path */
+	struct endpoint remote; /* where the peer could be dialled then */
 	bool usual; /* it was the address of the default route */
 	struct ipaddr used; /* our address on the latest path */
 };
@@ -279,6 +281,9 @@ uint64_t survey_tick(struct paths *paths, struct connection *conn,
 /* In home.c. Call this while a path from our address "local" works. */
 void home_note(
     struct paths *paths, struct connection *conn, struct ipaddr local);
+/* Ranks the addresses of a TCP connection whose peer has told its name. */
+enum address_rank home_rank(
+    const struct paths *paths, const struct connection *conn);
 /* Returns true if we have an address that we prefer to "local". */
 bool home_is_away(
     const struct paths *paths, struct connection *conn, struct ipaddr local);

@@ -1,0 +1,39 @@
+#include "weaved/shared/address_rank.h"
+
+#include <string.h>
+
+/*
+ * Without encryption, the operator may rely on frames staying in the network of
+ * the given addresses. The address itself cannot show that: a provider's shared
+ * network has private addresses, too.
+ */
+enum address_rank
+address_rank(enum address_source source, bool encrypted, bool leaves)
+{
+	if (source == ADDRESS_GIVEN)
+		return RANK_PREFERRED;
+	return encrypted || (source == ADDRESS_FOUND && !leaves)
+	    ? RANK_SPARE
+	    : RANK_FORBIDDEN;
+}
+
+bool
+address_is_private(struct ipaddr addr)
+{
+	static const struct subnet blocks[] = {{0x0a000000, 8},
+	    {0x64400000, 10}, {0xac100000, 12}, {0xc0a80000, 16}};
+
+	if (!ipaddr_is_ipv4(addr))
+		return (addr.bytes[0] & 0xfe) == 0xfc;
+	for (size_t i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++)
+		if (subnet_contains(blocks[i], ipaddr_ipv4(addr)))
+			return true;
+	return false;
+}
+
+bool
+address_is_near(struct ipaddr a, struct ipaddr b)
+{
+	return !ipaddr_equal(a, b) &&
+	    memcmp(a.bytes, b.bytes, ipaddr_is_ipv4(a) ? 15 : 8) == 0;
+}

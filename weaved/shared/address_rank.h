@@ -1,0 +1,30 @@
+/* Which of a peer's addresses may carry frames, and which is preferred. */
+#ifndef SHARED_ADDRESS_RANK_H
+#define SHARED_ADDRESS_RANK_H
+
+#include "common/addr.h"
+
+enum address_source {
+	ADDRESS_GIVEN, /* a target, or a Node's first address */
+	/* from discovery, an inbound connection, or a Node's other addresses */
+	ADDRESS_FOUND,
+	ADDRESS_OFFERED /* the peer has announced the address itself */
+};
+
+enum address_rank {
+	RANK_FORBIDDEN,
+	RANK_SPARE,
+	RANK_PREFERRED
+};
+
+/*
+ * "leaves" says that the peer has been reached at a given address, and that
+ * this address belongs to another network.
+ */
+enum address_rank address_rank(
+    enum address_source source, bool encrypted, bool leaves);
+bool address_is_private(struct ipaddr addr);
+/* Returns true for two addresses of one /24 or /64, which suggests one LAN. */
+bool address_is_near(struct ipaddr a, struct ipaddr b);
+
+#endif
