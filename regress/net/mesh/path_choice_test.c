@@ -244,6 +244,31 @@ TEST(nested)
 	talk(a->host, b->host, "direct");
 }
 
+/* Two hosts of a LAN know only a public host, and have not talked yet. */
+TEST(lan_without_uplink)
+{
+	struct sites *sites = sites_new(NET_ENCRYPTED);
+	struct uplink *hub = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
+	struct uplink *a = dialling(hub->address[0], ACCESS_NAT, ACCESS_NONE);
+	struct host *b = net_host(sites->net);
+
+	net_run(b->ns, "ip link delete u0");
+	net_run(a->gateway,
+	    "ip link add lan up type bridge && ip address flush dev d2 && "
+	    "ip link set d2 master lan && ip address add 192.168.2.1/24 dev lan && "
+	    "ip link add b up master lan type veth peer name u0 netns %s",
+	    net_path(b->ns));
+	net_run(b->ns,
+	    "ip address add 192.168.2.3/24 dev u0 && ip link set u0 up && "
+	    "ip route add default via 192.168.2.1");
+	host_peer(b, hub->address[0]);
+	sites_start();
+	NET_WAIT(host_connected(a->host, b));
+	host_stop(hub->host);
+	NET_WAIT(host_log_has(b, "Removed unreachable peer"));
+	await_path(a->host, b, "direct");
+}
+
 /* The hosts prefer temporary addresses (RFC 8981), but offer lasting ones. */
 static void
 temporary(const char *release)

@@ -158,6 +158,7 @@ path_of(struct connection *conn)
 struct paths_calls {
 	void (*wake)(struct mesh *); /* the paths or the dialer have work */
 	void (*changed)(void *, struct connection *);
+	bool (*crowded)(const struct mesh *);
 	void (*stalled)(void *);
 	struct connection *(*open)(struct mesh *, int, struct endpoint,
 	    struct endpoint, bool, uint64_t);

@@ -504,7 +504,15 @@ is_needed(const struct paths *paths, struct connection *conn, uint64_t now)
 {
 	const struct punch *punch = &path_of(conn)->punch;
 	bool wanted = punch->wanted != 0 && now < punch->wanted + QUIET;
+	const struct addresses *theirs = &path_of(conn)->addresses;
 
+	/* Hosts of one LAN must find each other before their uplink fails. */
+	for (size_t i = 0; i < paths->offer.own.count; i++)
+		for (size_t j = 0; j < theirs->count; j++)
+			wanted |= punch->misses == 0 &&
+			    paths->offer.outer.count > 0 &&
+			    address_is_near(paths->offer.own.at[i].addr,
+				theirs->at[j].addr);
 	if (conn->shortcut)
 		return path_of(conn)->carries &&
 		    (wanted || punch->state == PUNCH_DIRECT);

@@ -20,6 +20,8 @@
 #define OPEN_BURST 4
 #define OPEN_WAIT 2000 /* ms for which shortcuts_reach_all() waits for a peer */
 #define BUSY_TRIES 2 /* how often it waits again because a parent was busy */
+#define DIAL_AGAIN 60000 /* ms between two dials of a direct path */
+#define DIAL_YIELD 1000 /* ms by which the end that opened it dials first */
 #define MEET_LOOK 10000 /* ms between two searches for peers to meet */
 #define MEET_IDLE 20000 /* idle time of a shortcut that only meets a peer, ms */
 #define MEET_AGAIN 21600000 /* ms; the parent remembers a peer for a day */
@@ -31,6 +33,7 @@ static void shortcut_open(
     struct paths *, struct shortcut *, bool, uint64_t, uint64_t);
 static void meet_distant(struct paths *, uint64_t);
 static void shortcut_failed(struct shortcut *, uint64_t);
+static void dial_direct(struct paths *, struct path *, uint64_t);
 
 RB_GENERATE(shortcut_tree, shortcut, entry, shortcut_compare)
 
@@ -171,7 +174,7 @@ shortcut_open(struct paths *paths, struct shortcut *shortcut, bool outbound,
 	shortcut->conn = conn;
 	shortcut->stream = stream;
 	shortcut->sent = shortcut->received = 0;
-	shortcut->nudge = 0;
+	shortcut->nudge = shortcut->dial_due = 0;
 	shortcut->opened = shortcut->wanted = now;
 	paths->shortcuts.open++;
 	connection_start(conn, now);
@@ -328,6 +331,26 @@ shortcut_ended(void *arg, struct connection *conn, uint64_t now)
 	path_of(conn)->shortcut = NULL;
 }
 
+/*
+ * A shortcut ends with its last relay, so hosts that reach each other without
+ * NAT get a connection. Discovery knows only the addresses that others see. In
+ * a crowded mesh, only hosts behind NAT spend a connection on that.
+ */
+static void
+dial_direct(struct paths *paths, struct path *path, uint64_t now)
+{
+	if (path->punch.state != PUNCH_DIRECT ||
+	    now < path->shortcut->dial_due ||
+	    !offer_has(&path->addresses, path->punch.chosen.addr) ||
+	    (paths->offer.outer.count == 0 &&
+		paths->calls->crowded(paths->mesh)))
+		return;
+	path->shortcut->dial_due = now + DIAL_AGAIN;
+	dialer_redial(paths->dialer, path->punch.chosen, path->shortcut->peer,
+	    path->conn.outbound ? 0 : DIAL_YIELD, now);
+	paths->calls->wake(paths->mesh);
+}
+
 uint64_t
 shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
@@ -344,6 +367,7 @@ shortcut_tick(struct paths *paths, struct connection *conn, uint64_t now)
 	}
 	due =
 	    conn->state == CONNECTION_UP ? punch_tick(paths, conn, now) : idle;
+	dial_direct(paths, path_of(conn), now);
 	again = shortcut_nudge(paths, shortcut, now);
 	if (again < due)
 		due = again;

@@ -29,6 +29,7 @@ struct shortcut {
 	uint64_t nudge; /* when to ask for lost bytes; 0 if we await none */
 	uint64_t wanted; /* when the shortcut was last needed */
 	uint64_t meet; /* when the parent must see this peer again */
+	uint64_t dial_due; /* see dial_direct() */
 	bool brief; /* the shortcut is needed only to meet the peer */
 	bool waits; /* to be opened as soon as the limit on the rate allows */
 	bool frames; /* frames have used the connection, so punch for it */
