@@ -119,6 +119,7 @@ op_prepare(struct overlay *overlay, uint32_t conn, const struct mesh_link *link)
 	if (link->has_overlays && strstr(link->overlays, "sleeve") == NULL)
 		return CAUSE_NO_OVERLAY;
 	node->prepared++;
+	node->clear += !link->has_key;
 	node->aegis = link->aegis;
 	node->partial = link->partial;
 	memcpy(node->udp_keys, link->keys, sizeof(node->udp_keys));

@@ -50,6 +50,7 @@ struct node {
 	uint64_t now_up;
 	unsigned dials; /* connections that the node tried to dial */
 	unsigned prepared;
+	unsigned clear; /* how many of these connections had no key */
 	unsigned stopped;
 	unsigned controls;
 	/* how often these overlay operations were called */

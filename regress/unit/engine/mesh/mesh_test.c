@@ -498,6 +498,27 @@ TEST(trust_withdrawn)
 	meshes_free(&net);
 }
 
+/* Frames go in clear only if each end trusts the address of the other one. */
+TEST(trust_needs_both)
+{
+	for (uint32_t trusting = 0; trusting < 4; trusting++) {
+		meshes_init(&net);
+		for (uint32_t i = 0; i < 2; i++) {
+			net.nodes[i].password = "s3cr3t";
+			net.nodes[i].conf.trusted[0] = ipnet_from_ipv4(
+			    net.nodes[i ^ (trusting >> i & 1)].addr, 32);
+			net.nodes[i].conf.ntrusted = 1;
+			node_start(&net, i);
+		}
+		node_target(&net, 0, 1);
+		meshes_run(&net, 3000);
+		ATF_REQUIRE(meshes_full(&net, 2));
+		for (size_t i = 0; i < 2; i++)
+			ATF_CHECK_EQ(trusting == 3, net.nodes[i].clear > 0);
+		meshes_free(&net);
+	}
+}
+
 /* One node's end of the test channel, with counts of what it has received. */
 struct local {
 	struct node *node;

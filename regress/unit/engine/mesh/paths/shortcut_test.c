@@ -3,6 +3,7 @@
  * life, their limits, and what a hostile member can make them do.
  */
 #include <sys/endian.h>
+#include <sys/socket.h>
 
 #include <string.h>
 
@@ -484,5 +485,25 @@ TEST(limit)
 	want(1);
 	meshes_run(&net, 100);
 	ATF_CHECK(is_up(1));
+	meshes_free(&net);
+}
+
+/* Relays would read its frames. The subnet includes a shortcut's own address. */
+TEST(never_trusted)
+{
+	begin();
+	for (size_t i = 1; i <= 2; i++) {
+		struct node *node = &net.nodes[i];
+
+		node->conf.trusted[0] = (struct ipnet){.family = AF_INET6};
+		node->conf.ntrusted = 1;
+		mesh_offer(node->mesh, "fastdp sleeve");
+		mesh_reconfigure(node->mesh, &node->conf, net.now);
+	}
+	want(1);
+	meshes_run(&net, 100);
+	ATF_REQUIRE(is_up(1) && is_up(2));
+	ATF_CHECK_EQ(0, net.nodes[1].clear + net.nodes[2].clear);
+	ATF_CHECK_STREQ("sleeve", shortcut(1)->conn->offered);
 	meshes_free(&net);
 }
