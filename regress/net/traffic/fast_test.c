@@ -100,6 +100,23 @@ TEST(changes_over)
 	ATF_CHECK(!host_log_has(pair.a, "connection deleted"));
 }
 
+/* A third host offers a route, which would end in the stalled daemon. */
+TEST(peer_stalls)
+{
+	struct pair pair = fast_pair();
+	struct host *c = net_host(pair.net);
+	pid_t engine = host_process(pair.a, "engine");
+
+	host_peer(c, pair.a->address);
+	host_start(c);
+	NET_WAIT(net_full_mesh(pair.net) && pings_fast(&pair));
+	kill(engine, SIGSTOP);
+	NET_WAIT(pings_fast(&pair) && host_has_cause(pair.b, CAUSE_SILENT));
+	for (int i = 0; i < 20; i++)
+		ATF_CHECK(pings_fast(&pair));
+	kill(engine, SIGCONT);
+}
+
 /*
  * If a pod moves to another host, the others find it there, even if their
  * kernels still have its old host in the fast path's table.
