@@ -5,15 +5,17 @@
  *
  *  - while a path exists, no pod is silent for more than SILENCE,
  *  - the best kind of path is in use BEST after each change,
- *  - after SETTLED no path is much slower than the fastest, each has the right
- *    MTU, and hosts are back on the uplinks that they used before any fault,
+ *  - after SETTLED no direct path is much slower than the fastest, each has
+ *    the right MTU, and hosts are back on the uplinks that they used at first,
+ *  - where the direct path is clean, no other host gets the pods' packets,
  *  - a path that never failed is left only for a much faster one, and
  *  - status and doctor tell the truth.
  *
  * Hosts 1 and 2 are public, and the others know their addresses. The links of
  * the others may be slow or lossy, and two of them may join another VPN. The
  * test runs for SOAK_SECONDS with the seed SOAK_SEED. Without these it makes
- * two changes with a fixed seed, and allows for a busy machine.
+ * two changes with a fixed seed, and requires only recovery, because a busy
+ * machine distorts all times.
  */
 #include <sys/param.h>
 
@@ -86,6 +88,7 @@ static struct {
 	struct wire_shape *shape; /* NULL if there is no VPN */
 	bool up;
 } vpn;
+static bool timed;
 static char out[1 << 14];
 
 static unsigned
@@ -222,20 +225,16 @@ is_possible(size_t a, size_t b, bool udp)
 	return least_delay(a, b, udp) != NEVER;
 }
 
-/*
- * Returns the delay through the fastest or the slowest relay, or NEVER. The
- * fastest relay may have a hop by TCP.
- */
+/* Returns the delay through the slowest relay, or NEVER. */
 static unsigned
-relay_delay(size_t a, size_t b, bool fastest)
+relay_delay(size_t a, size_t b)
 {
 	unsigned found = NEVER, delay;
 
 	for (size_t via = 0; via < HOSTS; via++) {
-		delay = least_delay(a, via, !fastest) +
-		    least_delay(via, b, !fastest);
+		delay = least_delay(a, via, true) + least_delay(via, b, true);
 		if (via != a && via != b && delay < NEVER &&
-		    (found == NEVER || (delay < found) == fastest))
+		    (found == NEVER || delay > found))
 			found = delay;
 	}
 	return found;
@@ -289,6 +288,18 @@ find_paths(void)
 			}
 }
 
+/* Returns true if there is a direct path, and no uplink of its ends is lossy. */
+static bool
+is_clean(size_t a, size_t b)
+{
+	for (size_t i = 0; i < sites->count; i++)
+		if ((sites->uplinks[i].host == &hosts[a] ||
+			sites->uplinks[i].host == &hosts[b]) &&
+		    shape_of(sites->uplinks[i].number).loss > 0)
+			return false;
+	return is_possible(a, b, true);
+}
+
 static bool
 is_best(size_t a, size_t b)
 {
@@ -296,7 +307,7 @@ is_best(size_t a, size_t b)
 	bool relay = false;
 
 	if (paths[a][b].cause == CAUSE_PATH_SLOW)
-		return true; /* is_settled() judges that */
+		return !is_clean(a, b);
 	if (is_possible(a, b, true))
 		return strcmp(kind, "direct") == 0;
 	for (size_t seed = 0; seed < SEEDS; seed++)
@@ -355,7 +366,7 @@ check_silence(uint64_t *longest)
 				continue;
 			if (silence > *longest)
 				*longest = silence;
-			if (silence > patience * allowed_silence(a, b))
+			if (timed && silence > patience * allowed_silence(a, b))
 				atf_tc_fail(
 				    "%.1f s: host%zu has not heard host%zu for %u ms",
 				    seconds(), b + 1, a + 1, (unsigned)silence);
@@ -435,17 +446,16 @@ static const char *
 unsettled(size_t a, size_t b)
 {
 	unsigned direct = least_delay(a, b, true);
-	unsigned best = MIN(direct, 2 * relay_delay(a, b, false));
+	unsigned best = direct != NEVER && paths[a][b].cause != CAUSE_PATH_SLOW
+	    ? direct
+	    : 2 * relay_delay(a, b);
 	struct way way = way_of(a, b);
 
 	/* A busy machine delays some pair at most times, but none for long. */
 	if (sites_delay(&hosts[a], &hosts[b]) <= 2 * best + NOISE * patience)
 		histories[a][b].fast = net_now();
-	if (net_now() > histories[a][b].fast + RECENT)
+	if (timed && net_now() > histories[a][b].fast + RECENT)
 		return "is much slower than the best";
-	if (paths[a][b].cause == CAUSE_PATH_SLOW &&
-	    direct <= relay_delay(a, b, true))
-		return "has a relay that is no faster";
 	if (way.links[0] != 0 && paths[a][b].mtu != mtu_of(way))
 		return "has the wrong MTU";
 	if (way.links[0] != 0 && should_return(&histories[a][b], way))
@@ -576,7 +586,7 @@ judge_paths(bool settling)
 		for (size_t b = 0; b < HOSTS && limit != BEST; b++) {
 			if (!reaches[a][b])
 				continue;
-			if (!settling)
+			if (timed && !settling)
 				check_history(a, b);
 			if (!is_best(a, b) ||
 			    !is_true(a, b, paths[a][b].cause)) {
@@ -626,6 +636,28 @@ doctor_is_right(size_t a, size_t b)
 		!finds("problem", "mtu"));
 }
 
+/* Returns true if a ping of an unusual size passes, unseen by other hosts. */
+static bool
+pings_directly(size_t a, size_t b)
+{
+	bool direct;
+
+	for (size_t via = 0; via < HOSTS; via++)
+		if (via != a && via != b)
+			net_run(hosts[via].ns,
+			    "nft 'table inet seen; delete table inet seen; "
+			    "table inet seen { chain c { type filter hook input priority 0; "
+			    "udp length 780-880 counter; }; }'");
+	direct = pod_pings(sites_pod(&hosts[a]), sites_pod(&hosts[b]), 700);
+	for (size_t via = 0; via < HOSTS; via++)
+		if (via != a && via != b)
+			direct &=
+			    net_try(hosts[via].ns,
+				"nft list table inet seen | grep -q 'packets 0 '") ==
+			    0;
+	return direct;
+}
+
 /* Sends large packets between one pair, and asks doctor about it. */
 static void
 examine(size_t a, size_t b)
@@ -634,8 +666,11 @@ examine(size_t a, size_t b)
 		return;
 	NET_WAIT(pod_exchanges_tcp(
 	    sites_pod(&hosts[a]), sites_pod(&hosts[b]), 20000));
-	ATF_REQUIRE_MSG(
-	    doctor_is_right(a, b), "doctor on host%zu: %s", a + 1, out);
+	if (!timed)
+		NET_WAIT(doctor_is_right(a, b));
+	else
+		ATF_REQUIRE_MSG(
+		    doctor_is_right(a, b), "doctor on host%zu: %s", a + 1, out);
 }
 
 /* Watches the effects of a change. */
@@ -652,11 +687,16 @@ watch(uint64_t dwell)
 		/* At first the status may still show the earlier paths. */
 		if (limit == 0 && net_now() - changed >= dwell)
 			best = net_now();
-		if (limit != 0 && net_now() - changed > limit * patience)
+		if (limit != 0 &&
+		    net_now() - changed > (timed ? limit : SETTLED) * patience)
 			atf_tc_fail("%.1f s: %s", seconds(), out);
 	} while (best == 0);
 	printf("\tlongest silence %u ms, best paths within %u ms\n",
 	    (unsigned)longest, (unsigned)(best - changed));
+	for (size_t a = 0; a < HOSTS; a++)
+		for (size_t b = 0; b < a; b++)
+			if (reaches[a][b] && is_clean(a, b))
+				NET_WAIT(pings_directly(a, b));
 	examine(draw(HOSTS), draw(HOSTS));
 	check_silence(&longest);
 }
@@ -747,6 +787,7 @@ TEST(random)
 	setvbuf(stdout, NULL, _IOLBF, 0);
 	printf("SOAK_SEED=%u\n", seed);
 	memcpy(state + 1, &seed, sizeof(seed));
+	timed = length > 0;
 	patience = (length > 0 ? 1 : BUSY) * (uint64_t)net_slowness();
 	draw_network();
 	sites_start();

@@ -1,7 +1,7 @@
 /*
  * Hosts find the pair of addresses that works, and another one when it fails.
- * sites.h draws the network. The limits of time are those for a busy machine,
- * but far below the minute after which a silent connection ends by itself.
+ * sites.h draws the network. Tests with the fake clock check how long that
+ * takes.
  */
 #include <stdio.h>
 #include <string.h>
@@ -11,8 +11,6 @@
 #include "regress/lib/hosts/sites.h"
 #include "regress/lib/hosts/weaver.h"
 #include "regress/lib/test.h"
-
-#define BACK_MS 15000
 
 static char out[1 << 16];
 
@@ -40,7 +38,6 @@ await_path(struct host *a, struct host *b, const char *kind)
 
 	NET_WAIT(sites_path_is(a, b, kind));
 	printf("%s after %u ms\n", kind, (unsigned)(net_now() - begun));
-	ATF_CHECK(net_now() - begun < 2 * BACK_MS * (uint64_t)net_slowness());
 }
 
 /* Lets two hosts talk, and waits until they do so on this path. */
@@ -63,7 +60,6 @@ await_datagrams(struct host *a, struct host *b)
 	NET_WAIT(sites_heard(a, b) > fault && sites_heard(b, a) > fault);
 	silence = sites_silence(a, b);
 	printf("silent for %u ms\n", (unsigned)silence);
-	ATF_CHECK(silence < BACK_MS * (uint64_t)net_slowness());
 }
 
 static void
@@ -78,7 +74,6 @@ TEST(relay_dies)
 {
 	struct uplink *first, *second;
 	struct host *hosts[3];
-	uint64_t died;
 
 	sites_new(NET_ENCRYPTED);
 	first = sites_host(ACCESS_PUBLIC, ACCESS_NONE);
@@ -93,11 +88,9 @@ TEST(relay_dies)
 	for (size_t i = 0; i < 3; i++)
 		NET_WAIT(host_connections(hosts[i], "established", NULL) == 2);
 	kill_uplink(first);
-	died = net_now();
 	NET_WAIT(host_connections(hosts[0], "established", NULL) == 1);
 	await_path(hosts[0], hosts[2], "direct");
 	await_path(hosts[0], hosts[1], "direct");
-	ATF_CHECK(net_now() - died < 2 * BACK_MS * (uint64_t)net_slowness());
 	ATF_CHECK(!host_log_has(hosts[0], "(host4)]: ended"));
 }
 
@@ -256,7 +249,7 @@ TEST(lan_without_uplink)
 	net_run(a->gateway,
 	    "ip link add lan up type bridge && ip address flush dev d2 && "
 	    "ip link set d2 master lan && ip address add 192.168.2.1/24 dev lan && "
-	    "ip link add b up master lan type veth peer name u0 netns %s",
+	    "ip link add h3 up master lan type veth peer name u0 netns %s",
 	    net_path(b->ns));
 	net_run(b->ns,
 	    "ip address add 192.168.2.3/24 dev u0 && ip link set u0 up && "
