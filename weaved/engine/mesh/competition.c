@@ -40,7 +40,6 @@ static bool is_original(const struct mesh *, struct ipaddr, uint64_t);
 static void yield_name(
     struct mesh *, struct connection *, const struct reason *, uint64_t);
 static struct connection *find_silent(const struct mesh *, uint64_t);
-static size_t connections_of(const struct mesh *, uint64_t);
 static bool give_up_for(struct mesh *, const struct connection *, uint64_t);
 static bool any_probed(const struct mesh *);
 
@@ -247,7 +246,7 @@ find_silent(const struct mesh *mesh, uint64_t now)
 bool
 competition_full(const struct mesh *mesh, uint64_t now)
 {
-	size_t held = mesh_held(mesh), limit = discovery_limit(mesh);
+	size_t held = mesh->nneighbours, limit = discovery_limit(mesh);
 
 	return held >= limit &&
 	    (held > limit || find_silent(mesh, now) == NULL);
@@ -280,14 +279,6 @@ competition_spare(const struct mesh *mesh, size_t count)
 	return NULL;
 }
 
-static size_t
-connections_of(const struct mesh *mesh, uint64_t name)
-{
-	const struct topology_peer *peer = topology_find(mesh->topology, name);
-
-	return peer == NULL ? 0 : peer->nconns;
-}
-
 /*
  * Ends a connection that we can spare, to make room for "conn". Does so only if
  * the peer of "conn" is not in the mesh yet or has few connections. Returns
@@ -297,10 +288,12 @@ static bool
 give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 {
 	uint32_t limit = htobe32((uint32_t)discovery_limit(mesh));
-	size_t count = connections_of(mesh, conn->features.name);
+	const struct topology_peer *peer =
+	    topology_find(mesh->topology, conn->features.name);
+	size_t count = peer == NULL ? 0 : peer->nconns;
 	struct connection *spare;
 
-	if (mesh_held(mesh) > discovery_limit(mesh))
+	if (mesh->nneighbours > discovery_limit(mesh))
 		return false;
 	if (!topology_reaches(mesh->topology, conn->features.name))
 		count = 0;
@@ -316,7 +309,7 @@ give_up_for(struct mesh *mesh, const struct connection *conn, uint64_t now)
 }
 
 void
-competition_probe(struct mesh *mesh, uint64_t now)
+mesh_probe(struct mesh *mesh, uint64_t now)
 {
 	struct connection *conn;
 
@@ -340,7 +333,7 @@ bool
 competition_make_room(struct mesh *mesh, struct connection *conn,
     struct reason *reason, uint64_t now)
 {
-	size_t held = mesh_held(mesh), most = discovery_limit(mesh);
+	size_t held = mesh->nneighbours, most = discovery_limit(mesh);
 	uint32_t limit = htobe32((uint32_t)most);
 	bool waited = conn->state == CONNECTION_HELD;
 	struct connection *silent;
@@ -359,7 +352,7 @@ competition_make_room(struct mesh *mesh, struct connection *conn,
 	if (!waited) {
 		if (give_up_for(mesh, conn, now))
 			return true;
-		competition_probe(mesh, now);
+		mesh_probe(mesh, now);
 	}
 	if (any_probed(mesh) && must_wait(conn, now)) {
 		reason_set(reason, CAUSE_NONE);

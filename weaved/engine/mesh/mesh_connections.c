@@ -18,7 +18,6 @@ static bool on_shortcut_message(void *, struct connection *, const uint8_t *,
 static void on_rekeyed(void *);
 static void on_reauthenticated(
     void *, struct connection *, const char *, uint64_t);
-static void on_drained(void *, struct connection *);
 
 static const struct connection_ops connection_ops = {
     .changed = mesh_connection_changed,
@@ -30,7 +29,7 @@ static const struct connection_ops connection_ops = {
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
     .answered = competition_changed,
-    .drained = on_drained,
+    .drained = gossip_drain,
     .ended = neighbour_leave,
 };
 
@@ -44,7 +43,7 @@ static const struct connection_ops shortcut_ops = {
     .rekeyed = on_rekeyed,
     .reauthenticated = on_reauthenticated,
     .answered = competition_changed,
-    .drained = on_drained,
+    .drained = gossip_drain,
     .ended = shortcut_ended,
 };
 
@@ -155,9 +154,8 @@ mesh_readable(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
 
-	if (found == NULL)
-		return;
-	connection_readable(found, now);
+	if (found != NULL)
+		connection_readable(found, now);
 }
 
 void
@@ -165,9 +163,8 @@ mesh_writable(struct mesh *mesh, uint32_t conn, uint64_t now)
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
 
-	if (found == NULL)
-		return;
-	connection_writable(found, now);
+	if (found != NULL)
+		connection_writable(found, now);
 }
 
 /*
@@ -357,10 +354,4 @@ on_reauthenticated(
 		log_warn("%s: cannot authenticate again, so the previous keys "
 			 "remain in use: %s",
 		    buf, failure);
-}
-
-static void
-on_drained(void *arg, struct connection *conn)
-{
-	gossip_drain(arg, conn);
 }

@@ -90,9 +90,8 @@ mesh_overlay_failed(
 {
 	struct connection *found = mesh_connection_touch(mesh, conn);
 
-	if (found == NULL)
-		return;
-	connection_doom(found, cause);
+	if (found != NULL)
+		connection_doom(found, cause);
 }
 
 bool

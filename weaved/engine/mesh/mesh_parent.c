@@ -33,7 +33,6 @@ union heard {
 	struct imsg_reauth_finished refinished;
 };
 
-static void request(struct mesh *, struct connection *, uint64_t);
 static void tell_revoked(struct mesh *, struct connection *);
 static void hear_dialling(
     struct mesh *, uint32_t, const union heard *, uint64_t);
@@ -58,22 +57,14 @@ tell_revoked(struct mesh *mesh, struct connection *conn)
 	mesh->urgent = true;
 }
 
-static void
-request(struct mesh *mesh, struct connection *conn, uint64_t now)
-{
-	if (conn->state != CONNECTION_UP || conn->version != WIRE_VERSION_NEW)
-		return;
-	reauth_soon(&conn->reauth, connection_key_time(conn, now));
-	mesh_connection_changed(mesh, conn);
-}
-
 void
-mesh_reauth(struct mesh *mesh, uint32_t conn, uint64_t now)
+mesh_reauth(struct mesh *mesh, uint32_t id, uint64_t now)
 {
-	struct connection *found = connection_find(&mesh->connections, conn);
+	struct connection *conn = mesh_connection_touch(mesh, id);
 
-	if (found != NULL)
-		request(mesh, found, now);
+	if (conn != NULL && conn->state == CONNECTION_UP &&
+	    conn->version == WIRE_VERSION_NEW)
+		reauth_soon(&conn->reauth, connection_key_time(conn, now));
 }
 
 void
@@ -239,7 +230,7 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 		break;
 	case IMSG_REAUTH_ALL:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
-			request(mesh, conn, now);
+			mesh_reauth(mesh, conn->id, now);
 		break;
 	case IMSG_PARENT_MESSAGE:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)

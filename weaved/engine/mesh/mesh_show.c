@@ -611,7 +611,7 @@ show_relayed(const struct show *show)
 	if (!discovery_is_crowded(mesh))
 		return;
 	reason_set_detail(&reason, CAUSE_RELAYED, "%zu\t%zu\t%zu",
-	    mesh_held(mesh), topology_count(mesh->topology) - 1,
+	    mesh->nneighbours, topology_count(mesh->topology) - 1,
 	    discovery_limit(mesh));
 	show->found(show->arg, &reason);
 }

@@ -19,7 +19,6 @@ static uint64_t tick_collect(struct mesh *mesh, uint64_t now);
 static uint64_t tick_routes(struct mesh *mesh, uint64_t now);
 static uint64_t tick_update(struct mesh *mesh, uint64_t now);
 static uint64_t tick_dialer(struct mesh *mesh, uint64_t now);
-static void collect(struct mesh *mesh, uint64_t now);
 static struct dialer_held *list_held(const struct mesh *mesh, size_t *count);
 
 static uint64_t
@@ -137,12 +136,26 @@ tick_connections(struct mesh *mesh, uint64_t now)
 static uint64_t
 tick_collect(struct mesh *mesh, uint64_t now)
 {
+	char name[PEERNAME_STRLEN];
+	uint32_t suppressed;
+	uint64_t *removed;
+	size_t n;
+
 	if (mesh->gc_due == 0)
 		return UINT64_MAX;
 	if (now < mesh->gc_due)
 		return mesh->gc_due;
 	mesh->gc_due = 0;
-	collect(mesh, now);
+	if ((n = topology_collect(mesh->topology, &removed)) > 0) {
+		mesh_forget_peers(mesh, removed, n);
+		if (log_limit_pass(&mesh->log_removed, now, &suppressed))
+			log_info("Removed unreachable peer %s (and %zu others)",
+			    peername_format(removed[0], name), n - 1);
+		mesh_routes_changed(mesh, now);
+		if (topology_settle_short_id(mesh->topology))
+			mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+	}
+	free(removed);
 	return UINT64_MAX;
 }
 
@@ -155,26 +168,6 @@ mesh_forget_peers(struct mesh *mesh, const uint64_t *peers, size_t n)
 		shortcut_forget(&mesh->paths, peers[i]);
 	for (size_t i = 0; i < n && mesh->gossip.local.local; i++)
 		mesh->gossip.ops->peer_gone(mesh->gossip.arg, peers[i]);
-}
-
-static void
-collect(struct mesh *mesh, uint64_t now)
-{
-	char name[PEERNAME_STRLEN];
-	uint32_t suppressed;
-	uint64_t *removed;
-	size_t n = topology_collect(mesh->topology, &removed);
-
-	mesh_forget_peers(mesh, removed, n);
-	if (n > 0 && log_limit_pass(&mesh->log_removed, now, &suppressed))
-		log_info("Removed unreachable peer %s (and %zu others)",
-		    peername_format(removed[0], name), n - 1);
-	free(removed);
-	if (n == 0)
-		return;
-	mesh_routes_changed(mesh, now);
-	if (topology_settle_short_id(mesh->topology))
-		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
 }
 
 static uint64_t

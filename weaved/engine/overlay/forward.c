@@ -63,19 +63,15 @@ forward_guess(struct forward *forward, const struct frame *frame)
 {
 	const uint8_t *packet = frame->data + FRAME_ETHERNET;
 	uint16_t type = be16dec(packet - 2);
-	struct ipnet twin = {.family = AF_INET6, .len = 128};
-	uint32_t addr;
+	uint32_t addr = 0;
 
 	if (frame->class == FRAME_IPV4)
 		addr = be32dec(packet + 16);
 	else if (type == ETHERTYPE_ARP && frame->len >= FRAME_ETHERNET + 28)
 		addr = be32dec(packet + 24);
-	else if (type == ETHERTYPE_IPV6 && frame->len >= FRAME_ETHERNET + 40) {
-		memcpy(twin.bytes, packet + 24, 16);
-		if (!twin_undo(&forward->twins, &twin))
-			return PEERNAME_UNKNOWN;
-		addr = ipnet_ipv4(&twin);
-	} else
+	else if (type == ETHERTYPE_IPV6 && frame->len >= FRAME_ETHERNET + 40)
+		addr = twin_ipv4(&forward->twins, packet + 24);
+	if (addr == 0)
 		return PEERNAME_UNKNOWN;
 	return forward->ops->address_owner(forward->arg, addr);
 }

@@ -100,9 +100,8 @@ overlay_set_mtu(struct overlay *overlay, uint32_t mtu)
 	overlay_fast_changed(overlay);
 	/* The next tick tells the peers. */
 	overlay->due = 0;
-	for (int i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
-			conn->due = 0;
+	OVERLAY_FOREACH(conn, overlay, by_id)
+		conn->due = 0;
 }
 
 uint32_t
@@ -165,13 +164,11 @@ overlay_tick(struct overlay *overlay, uint64_t now)
 	overlay_fast_renew(overlay, now);
 	if (now >= overlay->due) {
 		overlay->due = UINT64_MAX;
-		for (int i = 0; i < OVERLAY_BUCKETS; i++) {
-			LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
-				if (conn->due <= now + SLEEVE_SLACK)
-					overlay_conn_touch(conn);
-				else if (conn->due < overlay->due)
-					overlay->due = conn->due;
-			}
+		OVERLAY_FOREACH(conn, overlay, by_id) {
+			if (conn->due <= now + SLEEVE_SLACK)
+				overlay_conn_touch(conn);
+			else if (conn->due < overlay->due)
+				overlay->due = conn->due;
 		}
 		overlay_end_turn(overlay, now);
 	}

@@ -117,7 +117,7 @@ compare_ways(struct overlay_conn *conn, uint64_t now)
 		return;
 	lossy = works && conn->has_key && conn->fast_id == FAST_IDS &&
 	    estimate_lossy(&ways.direct, true);
-	conn->detour = lossy &&
+	conn->detour = lossy && carrier_of(conn) != conn &&
 	    estimate_better(&ways.carried,
 		conn->detour ? OTHER_DETOUR : OTHER_RELAY, &ways.direct,
 		ways.loaded);
@@ -134,8 +134,6 @@ compare_ways(struct overlay_conn *conn, uint64_t now)
 	}
 	if ((hop = carrier_of(conn)) != NULL && (!works || hop != conn))
 		sleeve_ping_carried(conn->sleeve, now);
-	else
-		conn->detour = false;
 }
 
 static void

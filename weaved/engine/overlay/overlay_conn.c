@@ -265,11 +265,9 @@ overlay_test(struct overlay *overlay, uint64_t now)
 {
 	struct overlay_conn *conn;
 
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++) {
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
-			sleeve_test(conn->sleeve, now);
-			overlay_conn_touch(conn);
-		}
+	OVERLAY_FOREACH(conn, overlay, by_id) {
+		sleeve_test(conn->sleeve, now);
+		overlay_conn_touch(conn);
 	}
 	overlay_end_turn(overlay, now);
 }
@@ -294,11 +292,9 @@ overlay_tested(const struct overlay *overlay)
 {
 	const struct overlay_conn *conn;
 
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++) {
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
-			if (!sleeve_tested(conn->sleeve))
-				return false;
-	}
+	OVERLAY_FOREACH(conn, overlay, by_id)
+		if (!sleeve_tested(conn->sleeve))
+			return false;
 	return true;
 }
 

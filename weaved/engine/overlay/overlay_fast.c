@@ -154,9 +154,8 @@ renew(struct overlay *overlay, uint64_t now)
 		fast->table->self = FAST_IDS;
 		mactable_renew_mirror(overlay->macs);
 	}
-	for (int i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer)
-			update_hop(conn, now);
+	OVERLAY_FOREACH(conn, overlay, by_peer)
+		update_hop(conn, now);
 	fast->table->port = overlay->conf.port;
 	fast->table->mtu = overlay->conf.mtu;
 	fast->table->self = fast->on ? self : FAST_IDS;
@@ -370,12 +369,11 @@ overlay_fast_problem(
 	reason_set(why, CAUSE_NONE);
 	if (overlay->fast == NULL || !overlay->fast->on)
 		return;
-	for (int i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer)
-			if (fastdp_fails(&conn->fastdp, now)) {
-				explain(conn, why);
-				return;
-			}
+	OVERLAY_FOREACH(conn, overlay, by_peer)
+		if (fastdp_fails(&conn->fastdp, now)) {
+			explain(conn, why);
+			return;
+		}
 }
 
 /*
@@ -472,11 +470,10 @@ conn_at(struct overlay *overlay, uint32_t addr, uint64_t first)
 	if (conn != NULL && conn->fastdp.on &&
 	    ipaddr_ipv4(conn->fast_remote.addr) == addr)
 		return conn;
-	for (int i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer)
-			if (conn->fastdp.on &&
-			    ipaddr_ipv4(conn->fast_remote.addr) == addr)
-				return conn;
+	OVERLAY_FOREACH(conn, overlay, by_peer)
+		if (conn->fastdp.on &&
+		    ipaddr_ipv4(conn->fast_remote.addr) == addr)
+			return conn;
 	return NULL;
 }
 

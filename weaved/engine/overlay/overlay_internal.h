@@ -132,6 +132,11 @@ struct overlay_conn {
 
 struct overlay_fast;
 
+/* "list" is by_id or by_peer. "break" does not end this loop. */
+#define OVERLAY_FOREACH(conn, overlay, list)                        \
+	for (size_t bucket = 0; bucket < OVERLAY_BUCKETS; bucket++) \
+		LIST_FOREACH(conn, &(overlay)->list[bucket], list)
+
 LIST_HEAD(conn_list, overlay_conn);
 TAILQ_HEAD(conn_queue, overlay_conn);
 

@@ -153,9 +153,8 @@ overlay_set_ranges(struct overlay *overlay, const struct ranges *table)
 	overlay->ranged.own.name = overlay->conf.name;
 	memcpy(overlay->ranged.own.key, overlay->conf.host_key, CTL_HOST_KEY);
 	ranged_bind(overlay, &overlay->ranged.own);
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id)
-			ranged_bind(overlay, &conn->holder);
+	OVERLAY_FOREACH(conn, overlay, by_id)
+		ranged_bind(overlay, &conn->holder);
 }
 
 bool
@@ -208,14 +207,13 @@ send_to_all(struct overlay *overlay, struct frame *frame, uint64_t now)
 	size_t sent = 0;
 
 	frame->broadcast = true;
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer) {
-			if (conn->holder.range == NULL ||
-			    conn != overlay_conn_of_peer(overlay, conn->peer))
-				continue;
-			overlay->forward.copies += sent++ > 0;
-			send_to(conn, frame, now);
-		}
+	OVERLAY_FOREACH(conn, overlay, by_peer) {
+		if (conn->holder.range == NULL ||
+		    conn != overlay_conn_of_peer(overlay, conn->peer))
+			continue;
+		overlay->forward.copies += sent++ > 0;
+		send_to(conn, frame, now);
+	}
 }
 
 static void
@@ -286,16 +284,15 @@ overlay_ranges_problems(
 	else if (now < host->dropped.until &&
 	    !owns(overlay, host, host->dropped.addr))
 		tell(CAUSE_RANGES_LOCAL_SOURCE, host->name, host->dropped.addr);
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer) {
-			host = &conn->holder;
-			if (host->range == NULL && host->listed)
-				tell(CAUSE_RANGES_OTHER_KEY, host->name, 0);
-			else if (now < host->dropped.until &&
-			    !owns(overlay, host, host->dropped.addr))
-				tell(CAUSE_RANGES_SOURCE, host->name,
-				    host->dropped.addr);
-			else if (host->range == NULL)
-				tell(CAUSE_RANGES_UNLISTED, host->name, 0);
-		}
+	OVERLAY_FOREACH(conn, overlay, by_peer) {
+		host = &conn->holder;
+		if (host->range == NULL && host->listed)
+			tell(CAUSE_RANGES_OTHER_KEY, host->name, 0);
+		else if (now < host->dropped.until &&
+		    !owns(overlay, host, host->dropped.addr))
+			tell(CAUSE_RANGES_SOURCE, host->name,
+			    host->dropped.addr);
+		else if (host->range == NULL)
+			tell(CAUSE_RANGES_UNLISTED, host->name, 0);
+	}
 }

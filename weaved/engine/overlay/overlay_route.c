@@ -60,15 +60,13 @@ route_send_unrouted(void *arg, struct frame *frame, uint64_t now)
 	struct overlay *overlay = arg;
 	struct overlay_conn *conn;
 
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++) {
-		LIST_FOREACH(conn, &overlay->by_peer[i], by_peer) {
-			if (!sleeve_established(conn->sleeve) ||
-			    overlay->ops->next_hop(overlay->mesh, conn->peer) !=
-				PEERNAME_UNKNOWN)
-				continue;
-			frame->last = conn->peer;
-			overlay_route_send(overlay, conn->peer, frame, now);
-		}
+	OVERLAY_FOREACH(conn, overlay, by_peer) {
+		if (!sleeve_established(conn->sleeve) ||
+		    overlay->ops->next_hop(overlay->mesh, conn->peer) !=
+			PEERNAME_UNKNOWN)
+			continue;
+		frame->last = conn->peer;
+		overlay_route_send(overlay, conn->peer, frame, now);
 	}
 }
 

@@ -103,16 +103,14 @@ show_connections(const struct overlay *overlay, const struct show_arg *show)
 {
 	const struct overlay_conn *conn;
 
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
-			const struct ctl_peer_mtu row = {
-			    conn->peer, sleeve_peer_mtu(conn->sleeve)};
+	OVERLAY_FOREACH(conn, overlay, by_id) {
+		const struct ctl_peer_mtu row = {
+		    conn->peer, sleeve_peer_mtu(conn->sleeve)};
 
-			show_drops(conn, show);
-			if (row.mtu != 0)
-				show->emit(
-				    show->arg, CTL_PEER_MTU, &row, sizeof(row));
-		}
+		show_drops(conn, show);
+		if (row.mtu != 0)
+			show->emit(show->arg, CTL_PEER_MTU, &row, sizeof(row));
+	}
 }
 
 static void
@@ -132,14 +130,13 @@ show_lane(const struct lane *lane, const struct show_arg *show)
 		busy = lane->periods[period & 1].busy;
 	row.load =
 	    busy < LANE_PERIOD ? (uint32_t)(busy * 100 / LANE_PERIOD) : 100;
-	for (size_t i = 0; i < OVERLAY_BUCKETS; i++)
-		LIST_FOREACH(conn, &lane->overlay->by_peer[i], by_peer) {
-			if (!sleeve_established(conn->sleeve))
-				continue;
-			row.peers++;
-			row.shared += lane->number != 0 &&
-			    !sleeve_port_works(conn->sleeve, lane->number);
-		}
+	OVERLAY_FOREACH(conn, lane->overlay, by_peer) {
+		if (!sleeve_established(conn->sleeve))
+			continue;
+		row.peers++;
+		row.shared += lane->number != 0 &&
+		    !sleeve_port_works(conn->sleeve, lane->number);
+	}
 	show->emit(show->arg, CTL_LANE, &row, sizeof(row));
 }
 

@@ -163,14 +163,12 @@ socket_path_mtu(struct overlay *overlay, struct udp_error error, uint64_t now)
 {
 	struct overlay_conn *conn;
 
-	for (int i = 0; i < OVERLAY_BUCKETS; i++) {
-		LIST_FOREACH(conn, &overlay->by_id[i], by_id) {
-			if (!ipaddr_equal(sleeve_remote(conn->sleeve).addr,
-				error.to.addr))
-				continue;
-			sleeve_path_mtu(conn->sleeve, error.path_mtu, now);
-			overlay_conn_touch(conn);
-		}
+	OVERLAY_FOREACH(conn, overlay, by_id) {
+		if (!ipaddr_equal(
+			sleeve_remote(conn->sleeve).addr, error.to.addr))
+			continue;
+		sleeve_path_mtu(conn->sleeve, error.path_mtu, now);
+		overlay_conn_touch(conn);
 	}
 }
 

@@ -1,3 +1,5 @@
+#include <sys/endian.h>
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -108,9 +110,7 @@ sleeve_send_heartbeat(
 {
 	uint8_t frame[HEARTBEAT_LEN] = {0};
 
-	for (int i = 0; i < 8; i++)
-		frame[FRAME_ETHERNET + i] =
-		    (uint8_t)(sleeve->conf.uid >> (56 - 8 * i));
+	be64enc(frame + FRAME_ETHERNET, sleeve->conf.uid);
 	sleeve_send_special_to(
 	    sleeve, PATH_DF, to, ttl, frame, sizeof(frame), now);
 }
@@ -194,11 +194,7 @@ static void
 sleeve_heartbeat_heard(struct sleeve *sleeve, const struct sleeve_frame *frame,
     const struct sleeve_datagram *datagram, uint64_t now)
 {
-	uint64_t uid = 0;
-
-	for (int i = 0; i < 8; i++)
-		uid = uid << 8 | frame->data[FRAME_ETHERNET + i];
-	if (uid != sleeve->conf.uid ||
+	if (be64dec(frame->data + FRAME_ETHERNET) != sleeve->conf.uid ||
 	    !sleeve_follow(sleeve, datagram->to, datagram->from, now)) {
 		sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 		return;
@@ -243,8 +239,7 @@ sleeve_special(struct sleeve *sleeve, const struct sleeve_frame *frame,
 		else
 			sleeve_drop(sleeve, DROP_BAD_SPECIAL);
 	} else {
-		mtu[0] = (uint8_t)((frame->len - FRAME_ETHERNET) >> 8);
-		mtu[1] = (uint8_t)(frame->len - FRAME_ETHERNET);
+		inet_put16(mtu, (uint32_t)(frame->len - FRAME_ETHERNET));
 		/*
 		 * A peer sends a test of this small size when it doubts that
 		 * the path works. So test the path from this end soon, too.
@@ -440,8 +435,7 @@ sleeve_control(struct sleeve *sleeve, uint8_t tag, const uint8_t *body,
 	} else if (tag == SLEEVE_POD_MTU && len >= 2) {
 		sleeve->peer_mtu = inet_get16(body);
 	} else if (tag == SLEEVE_MTU_VERIFIED && len >= 2) {
-		sleeve_test_answered(
-		    sleeve, (uint32_t)body[0] << 8 | body[1], now);
+		sleeve_test_answered(sleeve, inet_get16(body), now);
 	} else {
 		sleeve_drop(sleeve, DROP_BAD_CONTROL);
 	}

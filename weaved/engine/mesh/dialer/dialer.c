@@ -39,15 +39,13 @@ static void want_found(struct dialer *dialer, const struct dialer_found *found,
     struct attempt **next, uint64_t now);
 static void find_wanted(
     struct dialer *dialer, const struct dialer_view *view, uint64_t now);
-static bool inbound_from(const struct dialer_view *view, struct ipaddr addr);
 static const struct dialer_held *peer_held(
     const struct dialer_view *view, uint64_t peer);
 static uint64_t dial_due(struct dialer *dialer, const struct dialer_view *view,
     bool targeted, uint64_t now);
 static void keep_trying(struct dialer *dialer, uint64_t now);
 static void settle_unwanted(struct dialer *dialer);
-static bool held_by_ipv4(
-    const struct dialer_target *target, const struct dialer_view *view);
+static bool is_held(const struct dialer_view *, struct ipaddr, bool);
 static void want_target(struct dialer *dialer, struct dialer_target *target,
     const struct dialer_view *view, uint64_t now);
 
@@ -403,18 +401,6 @@ dialer_is_second(const struct dialer *dialer, uint32_t dial)
 	return attempt != NULL && attempt->second;
 }
 
-static bool
-inbound_from(const struct dialer_view *view, struct ipaddr addr)
-{
-	for (size_t i = 0; i < view->nheld; i++) {
-		if (!view->held[i].outbound &&
-		    view->held[i].peer != PEERNAME_UNKNOWN &&
-		    ipaddr_equal(view->held[i].remote.addr, addr))
-			return true;
-	}
-	return false;
-}
-
 static const struct dialer_held *
 peer_held(const struct dialer_view *view, uint64_t peer)
 {
@@ -427,17 +413,15 @@ peer_held(const struct dialer_view *view, uint64_t peer)
 	return NULL;
 }
 
-/* Returns true if a peer is connected at an IPv4 address of this name. */
+/* Returns true if a peer is connected at this address. */
 static bool
-held_by_ipv4(const struct dialer_target *target, const struct dialer_view *view)
+is_held(const struct dialer_view *view, struct ipaddr addr, bool inbound)
 {
-	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
-		for (size_t j = 0;
-		     j < view->nheld && ipaddr_is_ipv4(target->addrs[i]); j++)
-			if (view->held[j].peer != PEERNAME_UNKNOWN &&
-			    ipaddr_equal(
-				view->held[j].remote.addr, target->addrs[i]))
-				return true;
+	for (size_t i = 0; i < view->nheld; i++)
+		if (!(inbound && view->held[i].outbound) &&
+		    view->held[i].peer != PEERNAME_UNKNOWN &&
+		    ipaddr_equal(view->held[i].remote.addr, addr))
+			return true;
 	return false;
 }
 
@@ -447,7 +431,11 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 {
 	struct attempt *attempt;
 	struct endpoint at;
+	bool by_ipv4 = false;
 
+	for (size_t i = 0; i < target->naddrs && target->has_ipv4; i++)
+		by_ipv4 |= ipaddr_is_ipv4(target->addrs[i]) &&
+		    is_held(view, target->addrs[i], false);
 	for (size_t i = 0; i < target->naddrs; i++) {
 		bool ipv6 = ipaddr_is_ipv6(target->addrs[i]);
 
@@ -461,8 +449,8 @@ want_target(struct dialer *dialer, struct dialer_target *target,
 			attempt->known = true;
 		else
 			attempt->owner = target;
-		if ((target->port != 0 || !inbound_from(view, at.addr)) &&
-		    !(ipv6 && held_by_ipv4(target, view)))
+		if ((target->port != 0 || !is_held(view, at.addr, true)) &&
+		    !(ipv6 && by_ipv4))
 			attempt->wanted = true;
 		if (target->restart && attempt->state != ATTEMPT_DIALLING &&
 		    attempt->state != ATTEMPT_CONNECTED)

@@ -602,7 +602,7 @@ gossip_learnt(
 	if (update->nfresh > 0) {
 		mesh_routes_changed(mesh, now);
 		mesh->dial_news |=
-		    mesh_held(mesh) + 1 < topology_count(mesh->topology);
+		    mesh->nneighbours + 1 < topology_count(mesh->topology);
 	}
 	if (topology_settle_short_id(mesh->topology) || update->self_raised)
 		mesh_announce(mesh, PEERNAME_UNKNOWN, now);
@@ -746,7 +746,7 @@ next_item(const struct connection *conn)
 }
 
 void
-gossip_drain(struct mesh *mesh, struct connection *conn)
+gossip_drain(void *mesh, struct connection *conn)
 {
 	struct gossip_item *item;
 	bool done;

@@ -196,7 +196,7 @@ void gossip_routed(struct mesh *mesh);
 /* Sends periodic gossip when it is due. Returns when the next is due. */
 uint64_t gossip_tick(struct mesh *mesh, uint64_t now);
 /* Encodes as much of the connection's queue as its output has room for. */
-void gossip_drain(struct mesh *mesh, struct connection *conn);
+void gossip_drain(void *mesh, struct connection *conn);
 void gossip_queue_free(struct connection *conn);
 
 /* In gossip_dns.c: the channel "nameserver", if this host serves names. */

@@ -95,7 +95,7 @@ TEST(on_demand)
 	meshes_run(&net, 100);
 	ATF_REQUIRE(is_up(1) && is_up(2));
 	ATF_CHECK(shortcut(1)->conn->outbound && !shortcut(2)->conn->outbound);
-	ATF_CHECK_EQ(1, mesh_held(net.nodes[1].mesh));
+	ATF_CHECK_EQ(1, net.nodes[1].mesh->nneighbours);
 	meshes_run(&net, SHORTCUT_IDLE - 1000);
 	ATF_CHECK(is_up(1) && is_up(2));
 	meshes_run(&net, 2000);
