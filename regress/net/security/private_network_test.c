@@ -105,6 +105,7 @@ TEST(discovery)
 {
 	struct pair pair = two_networks(NET_PLAIN);
 	struct host *third = net_host(pair.net);
+	char out[256];
 
 	host_peer(pair.b, "192.168.1.1");
 	pair_start(&pair, PAIR_MTU);
@@ -118,6 +119,17 @@ TEST(discovery)
 	NET_WAIT(host_has_cause(pair.b, CAUSE_OTHER_NETWORK));
 	net_run(lan, "nft delete table bridge cut");
 	NET_WAIT(is_private(pair.a));
+
+	/* After a restart, the host with the target remembers nothing. */
+	for (int i = 0; i < 3; i++) {
+		host_stop(pair.b);
+		cut();
+		host_start(pair.b);
+		host_ctl(third, out, sizeof(out), "connect 10.77.0.2");
+		NET_WAIT(host_connected(pair.b, pair.a));
+		net_run(lan, "nft delete table bridge cut");
+		NET_WAIT(is_private(pair.b));
+	}
 }
 
 /* The InternalIPs are so far apart that they suggest no common network. */

@@ -245,17 +245,15 @@ on_message(void *arg, struct connection *conn, const uint8_t *body, size_t len,
 	uint64_t received;
 
 	switch (body[0]) {
-	case WIRE_ESTABLISHED:
-	case WIRE_FRAGMENTATION:
-	case WIRE_PMTU:
-	case WIRE_OVERLAY:
-		mesh->ops->overlay_control(
-		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
-		return true;
 	case WIRE_DATAGRAM:
 		if (conn->version != WIRE_VERSION_NEW)
 			return true;
 		path_of(conn)->carries = true;
+		__attribute__((fallthrough));
+	case WIRE_ESTABLISHED:
+	case WIRE_FRAGMENTATION:
+	case WIRE_PMTU:
+	case WIRE_OVERLAY:
 		mesh->ops->overlay_control(
 		    mesh->overlay, conn->id, body[0], body + 1, len - 1, now);
 		return true;

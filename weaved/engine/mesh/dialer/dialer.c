@@ -560,6 +560,9 @@ find_wanted(struct dialer *dialer, const struct dialer_view *view, uint64_t now)
 		if (attempt->once &&
 		    peer_held(view, attempt->once_peer) != NULL)
 			attempt->once = false;
+		if ((held = peer_held(view, attempt->bound)) != NULL &&
+		    !ipaddr_equal(held->remote.addr, attempt->at.addr))
+			attempt->bound = PEERNAME_UNKNOWN; /* it has moved */
 		held = peer_held(view, attempt->peer);
 		if (held != NULL)
 			attempt_look(attempt, held, now);
