@@ -8,7 +8,7 @@
  *  - after SETTLED no direct path is much slower than the fastest, each has
  *    the right MTU, and hosts are back on the uplinks that they used at first,
  *  - where the direct path is clean, no other host gets the pods' packets,
- *  - a path that never failed is left only for a much faster one, and
+ *  - a clean path that never failed is left only for a much faster one, and
  *  - status and doctor tell the truth.
  *
  * Hosts 1 and 2 are public, and the others know their addresses. The links of
@@ -551,7 +551,7 @@ check_history(size_t a, size_t b)
 			host_connections(&hosts[a], "pending", &hosts[b]) >
 		    0;
 	if (!history->failed && last.links[0] != 0 &&
-	    paths[a][b].cause != CAUSE_PATH_SLOW &&
+	    shape_of(last.links[0]).loss + shape_of(last.links[1]).loss == 0 &&
 	    (way.links[0] == 0
 		    ? strcmp(paths[a][b].kind, "direct") != 0
 		    : (!same_links(way, last) || way.six != last.six) &&

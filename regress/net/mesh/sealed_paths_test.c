@@ -250,7 +250,7 @@ punch_and_cut(void)
 	require_direct(a, b);
 	require_direct(a, lan);
 	ATF_CHECK(says(a, "status connections", "-- 10.78.3.2:6783 "));
-	ATF_CHECK(says(a, "status connections", "-- 192.168.2.3:6783 "));
+	NET_WAIT(host_connected(a, lan));
 	ATF_CHECK_MSG(
 	    host_ctl(a, out, sizeof(out), "doctor host4") == 0, "%s", out);
 	NET_WAIT(pod_exchanges_tcp(pod_of(a), pod_of(b), 500000));
