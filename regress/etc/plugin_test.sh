@@ -39,9 +39,14 @@ cluster() {
 	*'create -f -') cat >>created ;;
 	*'get secret login'*) cat login.json ;;
 	*weave-test-*'get '*) echo '{"items": []}' ;;
-	*' -- pod '* | *' -- service '*) for name; do :; done
-		case $* in *' -- pod '*) kind=pod ;; *) kind=service ;; esac
+	*'-o json -- '*) for word; do kind=${name:-} name=$word; done
 		[ ! -e "$name.$kind" ] || cat "$name.$kind" ;;
+	*'get endpointslices -n kube-system'*) sed 's/5432/53/; s/TCP/UDP/' slices.json ;;
+	*'get services -n kube-system'*) cat dns.json 2>/dev/null || echo '{"items": []}' ;;
+	*'get services -A'*) cat ./*.service | jq -s '{items: .}' ;;
+	*'get pods -A'*) jq -s '{items: .}' ./*.pod ;;
+	*'get pods -l app='*) jq -s '{items: .}' "$(echo "$*" | sed 's/.*app=\([a-z]*\).*/\1/').pod" ;;
+	*'-j policy explain'*:53/UDP*) cat "$pod.dns" ;;
 	*'get endpointslices'*) cat slices.json ;;
 	*'-j policy explain'*) cat "$pod.explain" ;;
 	*'-c weavectl -j doctor '*) for script; do :; done
@@ -162,11 +167,27 @@ way_body() {
 	echo '{"items": [{"ports": [{"name": "other", "port": 7}, {"name": "sql", "port": 5432, "protocol": "TCP"}],
 	    "endpoints": [{"targetRef": {"kind": "Pod", "namespace": "shop", "name": "db"}}]}]}' >slices.json
 	weave_says 0 'ready pods of shop/store at port 1: 1' doctor shop/web shop/store
+	jq '{items: [.metadata.namespace = "kube-system" | .spec.ports[0] += {port: 53, protocol: "UDP"}]}' \
+	    store.service >dns.json
+	jq '.Client += {Verdict: "refused", Rule: 0}' a.explain >a.dns
+	weave_says 1 '^problem  dns        a: egress of shop/web is refused' doctor web store
+	cp a.explain a.dns
+	weave_says 0 '^ok       dns        a: ingress' doctor web store
+	rm dns.json
 	weave_says 1 'shop/store has no port 2' doctor shop/web svc/store:2
 	jq '.Checks[0] += {Check: "answer", Result: "problem"}' well >a.10.96.0.7:1
 	weave_says 1 '^problem  service    a: .* kube-proxy' doctor shop/web shop/store:1
 	cp "$golden/explain.json" b.explain
 	weave_says 1 'b: ingress of .* refused: no rule of shop/closed, shop/db allows it' doctor shop/web shop/store:1
+	# Each way to name the two ends has the same verdict.
+	jq '{metadata, spec: {template: {}, selector: {matchLabels: {app: "web"}}}}' web.pod >front.deployment
+	sed 's/web/db/' front.deployment >back.sts
+	jq '.spec += {clusterIP: "None", selector: {app: "web"}}' store.service >door.service
+	for ends in 'deployment/front sts/back:5432' 'shop/front store.shop' '10.32.0.1 10.32.0.2:5432' \
+	    'door.shop.svc.cluster.local 10.96.0.7:1'; do
+		# shellcheck disable=SC2086 # two words
+		weave_says 1 'b: ingress of .* refused' doctor $ends
+	done
 	jq '.Checks[0] += {Check: "guard", Result: "problem"}' well >b.10.32.0.2:5432
 	weave doctor shop/web shop/store:1 -o json >out
 	atf_check -o inline:'"b guard"\n' jq '.Checks[-1] | "\(.Node) \(.Check)"' out

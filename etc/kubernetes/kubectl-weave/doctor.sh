@@ -2,7 +2,7 @@
 # pod to another. Each step of that way adds objects to the file "lines", and
 # fails if it has found a problem.
 
-BACKENDS=3 # so many pods of a Service are examined
+BACKENDS=3 # so many pods of a Service or workload are examined
 
 # Prints whether a new kubelet may register this Node: true, false, or null if we
 # may not act as a kubelet. Nothing is stored.
@@ -37,21 +37,88 @@ judge() {		# function [option...]
 	    holds -s 'all(.Result != "problem")' "$work/lines"
 }
 
-# Writes the file that is named like the kind. It is empty if there is no object.
+# Writes the file "object". Fails if there is no such object.
 get_named() {		# kind [namespace/]name
 	case $2 in
+	*/*/*) return 1 ;;
 	*/*) set -- "$1" "${2#*/}" "${2%%/*}" ;;
 	*) set -- "$1" "$2" "$only" ;;
 	esac
-	kube ${3:+-n "$3"} get --ignore-not-found -o json -- "$1" "$2" >"$work/$1" || exit 1
+	kube ${3:+-n "$3"} get --ignore-not-found -o json -- "$1" "$2" >"$work/object" || exit 1
+	[ -s "$work/object" ]
+}
+
+# Runs a function of jq/doctor_find.jq.
+pick() {		# function file [option...]
+	function=$1 file=$2
+	shift 2
+	jq -r "$@" "$jq_doctor_find $function" "$work/$file"
+}
+
+# Writes the file "list". Adds a line if the user may not list these objects.
+get_list() {		# argument...
+	kube get "$@" -o json >"$work/list" 2>"$work/error" && return
+	judge 'line("unknown"; "cluster"; $error; "")' --arg error "$(last_error "$work/error")" </dev/null
+	return 1
+}
+
+get_at() {		# address kind [option]
+	get_list "$2" -A ${3:+"$3"} && pick 'having($address)' list --arg address "$1" >"$work/object" &&
+	    [ -s "$work/object" ]
+}
+
+# A name of the cluster's DNS: [POD.]SERVICE.NAMESPACE[.svc[.DOMAIN]]
+get_by_dns() {		# name
+	short=$(echo "$1" | sed -E 's/\.svc(\..*)?$//')
+	case $short in
+	*/* | *. | *.*.*.*) return 1 ;;
+	*.*.*) get_named pod "${short##*.}/${short%%.*}" ;;
+	*.*) get_named service "${short#*.}/${short%.*}" ;;
+	*) return 1 ;;
+	esac
+}
+
+# Writes the pod, Service or workload that the user means to the file "object".
+get_typed() {		# text
+	if is_address "$1"; then
+		set -- "$(echo "$1" | tr -d '[]')"
+		# The server can select only by a pod's first address.
+		get_at "$1" pods "--field-selector=status.podIP=$1" || get_at "$1" services ||
+		    get_at "$1" pods
+		return
+	fi
+	kind=${1%%/*}
+	case $kind/$1 in
+	po/*/* | pod/*/* | pods/*/*) kind=pod ;;
+	svc/*/* | service/*/* | services/*/*) kind=service ;;
+	*/*/*) echo "$kind" | grep -qxE 'deploy|sts|ds|rs|(deployment|(stateful|daemon|replica)set|job)s?(\.apps|\.batch)?' || kind= ;;
+	*) kind= ;;
+	esac
+	{ [ -n "$kind" ] && get_named "$kind" "${1#*/}"; } || get_named pod "$1" ||
+	    get_by_dns "$1" || get_named service "$1" || get_named deployment "$1" ||
+	    get_named statefulset "$1" || get_named daemonset "$1"
+}
+
+# Writes the names of the pods of "object" to the file "members".
+find_members() {	# text
+	if holds '.status.phase != null' "$work/object"; then
+		pick name object >"$work/members"
+		return
+	fi
+	selector=$(pick selector object)
+	if [ -n "$selector" ]; then
+		kube -n "$(pick .metadata.namespace object)" get pods -l "$selector" -o json || exit 1
+	fi >"$work/list"
+	pick 'members[:$n][]' list --argjson n $BACKENDS >"$work/members"
+	[ -s "$work/members" ] ||
+	    judge 'line("problem"; "pod"; "\($name) has no pod"; "see kubectl describe")' --arg name "$1" </dev/null
 }
 
 # Sets "pod_end" to the pod's name, address and node, and whether it is on weaved.
-find_pod() {		# [namespace/]name
-	get_named pod "$1"
-	judge "pod(\$name)" --arg name "$1" <"$work/pod" || return
-	pod_end=$(jq -r '"\(.metadata.namespace)/\(.metadata.name) \(.status.podIP) " +
-	    "\(.spec.nodeName) \(.spec.hostNetwork | not)"' "$work/pod")
+find_pod() {		# [namespace/]name [address]
+	get_named pod "$1" || : >"$work/object"
+	judge "pod(\$name)" --arg name "$1" <"$work/object" || return
+	pod_end=$(pick 'end_at($typed)' object --arg typed "${2:-}")
 }
 
 # Judges the answer of weavectl on a node.
@@ -86,20 +153,24 @@ is_address() {
 }
 
 # shellcheck disable=SC2086 # lists of words
-follow_target() {	# pod or address
+follow_target() {	# pod-or-address [address of the pod]
 	if is_address "$1"; then
 		follow $client "$1" "$(echo "$1" | tr -d '[]')" - false
 	else
-		find_pod "$1" && follow $client $pod_end
+		find_pod "$@" && follow $client $pod_end
 	fi
+}
+
+get_slices() {
+	get_list endpointslices -n "$(pick .metadata.namespace service)" \
+	    -l "kubernetes.io/service-name=$(pick .metadata.name service)"
 }
 
 # The node itself can try kube-proxy's rules only if no policy isolates the pods.
 follow_service() {
-	kube -n "$(jq -r .metadata.namespace "$work/service")" get endpointslices -o json \
-	    -l "kubernetes.io/service-name=$(jq -r .metadata.name "$work/service")" \
-	    >"$work/slices" || exit 1
-	cat "$work/service" "$work/slices" | judge service || return
+	mv "$work/object" "$work/service"
+	get_slices || give_up "$(last_error "$work/error")"
+	cat "$work/service" "$work/list" | judge service || return
 	jq -r -s 'last | .Address, .Backends[:$n][]' --argjson n $BACKENDS "$work/lines" \
 	    >"$work/backends"
 	{
@@ -114,21 +185,39 @@ follow_service() {
 	    on_node "$3" 'proxy($error)' doctor "'$front'"
 }
 
+# Asks whether the policies let the client reach a pod of the name server.
+# shellcheck disable=SC2086 # lists of words
+follow_dns() {
+	get_list services -n kube-system && pick name_server list >"$work/service" &&
+	    [ -s "$work/service" ] && get_slices || return 0
+	port=$(pick '"53/\([.spec.ports[] | select(.port == 53).protocol] | max)"' service)
+	cat "$work/service" "$work/list" | judge 'service | .Check = "dns"' || return
+	server=$(jq -r -s 'last.Backends[0] | sub(" "; ":")' "$work/lines")
+	there=$(pick 'node_of($server)' list --arg server "$server")
+	set -- $client
+	on_node "$3" 'dns("Client"; $error)' policy explain "$1" "'$server'" &&
+	    on_node "${there:-$3}" 'dns("Server"; $error)' policy explain "$1" "'$server'"
+}
+
 doctor_way() {		# client target[:port[/protocol]]
 	target=$2 port=
 	case $target in *\]) ;; *:*) port=${target##*:} target=${target%:*} ;; esac
 	printf '%s\n' "$1 $target $port" |
-	    grep -qxE '[a-z0-9][a-z0-9./-]* ([a-z0-9][a-z0-9./-]*|\[[0-9a-f:]+\]) ([0-9]+(/[A-Za-z]+)?)?' ||
+	    grep -qxE '(([a-z0-9][a-z0-9./-]*|\[[0-9a-f:]+\]) ){2}([0-9]+(/[A-Za-z]+)?)?' ||
 	    die "write doctor [NAMESPACE/]POD [NAMESPACE/]NAME[:PORT[/PROTOCOL]]"
-	find_pod "${1#pod/}" || return
-	client=$pod_end
-	case $target in
-	svc/* | service/*) get_named service "${target#*/}" ;;
-	pod/*) ;;
-	*) is_address "$target" ||
-		{ get_named pod "$target"; [ -s "$work/pod" ] || get_named service "$target"; } ;;
-	esac
-	if [ -s "$work/service" ]; then follow_service; else follow_target "${target#pod/}"; fi
+	get_typed "$1" || { judge 'pod($name)' --arg name "$1" </dev/null; return; }
+	find_members "$1" && find_pod "$(head -n 1 "$work/members")" "$1" || return
+	client=$pod_end resolves=$(pick uses_dns object)
+	# Like the client's resolver, also try the client's namespace.
+	if ! get_typed "$target" && { is_address "$target" || ! get_named service "${client%%/*}/$target"; }; then
+		follow_target "$target"
+	elif holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"; then
+		follow_service
+	else
+		find_members "$target" && while read -r member; do
+			follow_target "$member" "$target" </dev/null || return
+		done <"$work/members"
+	fi && $resolves && follow_dns
 }
 
 command_doctor() {	# [client target]

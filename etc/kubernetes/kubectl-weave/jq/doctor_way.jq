@@ -51,3 +51,6 @@ def service: .[0] as $service | ($service.metadata | "\(.namespace)/\(.name)") a
 			elif contains(":") then "[\(.)]:\($used.port)" else "\(.):\($used.port)" end)} end;
 def proxy($error): [steps($error) | select(.Check == "answer")][] | .Check = "service" |
 	if .Result == "problem" then .Advice = "its pods answer, so check kube-proxy on this node" else . end;
+def dns($side; $error): policy($side; $error) | select(.Result != "unknown") | .Check = "dns" |
+	if .Result == "problem" then .Advice = "the client cannot look up names; " +
+		"allow UDP and TCP port 53 to the name server's pods in kube-system" else . end;
