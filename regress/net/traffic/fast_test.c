@@ -111,7 +111,8 @@ TEST(peer_stalls)
 	host_start(c);
 	NET_WAIT(net_full_mesh(pair.net) && pings_fast(&pair));
 	kill(engine, SIGSTOP);
-	NET_WAIT(pings_fast(&pair) && host_has_cause(pair.b, CAUSE_SILENT));
+	NET_WAIT(
+	    pings_fast(&pair) && host_has_cause(pair.b, CAUSE_FAST_SILENT));
 	for (int i = 0; i < 20; i++)
 		ATF_CHECK(pings_fast(&pair));
 	kill(engine, SIGCONT);

@@ -242,3 +242,25 @@ TEST(plain)
 	ATF_CHECK_MSG(dials_in(60000) < 30, "%u", node->dials);
 	meshes_free(&net);
 }
+
+/* A connection at a target's address wins, although its UID would lose. */
+TEST(plain_returns)
+{
+	struct connection *conn;
+	struct mesh *mesh;
+
+	meshes_start(&net, 2, NULL);
+	mesh = net.nodes[1].mesh;
+	node_target(&net, 0, 1);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(mesh, net.nodes[0].conf.name);
+	conn->remote.addr = ipaddr_from_ipv4(0xcb007109);
+	conn->uid = 0;
+	mesh_connection_to(net.nodes[0].mesh, mesh->conf.name)->uid = 0;
+	node_target(&net, 1, 0);
+	meshes_run(&net, 1000);
+	conn = mesh_connection_to(mesh, net.nodes[0].conf.name);
+	ATF_CHECK(conn != NULL && conn->established &&
+	    ipaddr_ipv4(conn->remote.addr) == net.nodes[0].addr);
+	meshes_free(&net);
+}
