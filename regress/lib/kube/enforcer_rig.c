@@ -122,6 +122,13 @@ rig_tick(void)
 	for (size_t i = 0; i < rig.nwatchers; i++)
 		if ((due = watcher_tick(rig.watchers[i], rig.now)) < next)
 			next = due;
+	/* The server's version never goes back. */
+	for (size_t i = 0; i < rig.nwatchers; i++)
+		if (strcmp(strchrnul(rig.path[i], '?'), "?limit=1") == 0) {
+			rig_answer((enum enforcer_list)i, 200,
+			    "{\"metadata\":{\"resourceVersion\":\"9999\"}}");
+			next = rig.now;
+		}
 	rig.cancelled = false;
 	due = enforcer_tick(rig.enforcer, rig.now);
 	if (rig.cancelled || rig.nwatchers > before)

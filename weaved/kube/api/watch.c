@@ -10,6 +10,7 @@
 #define BACKOFF_MAX_MS 30000
 /* the same if nothing answers, because then a try costs the server nothing */
 #define BACKOFF_AWAY_MS 4000
+#define ABSENT_MS 180000 /* after this long without the server, list again */
 #define STEADY_MS 10000 /* a watch that lasts this long has worked */
 #define NAME_MAX_LEN 320 /* size of "NAMESPACE/NAME" with NUL, bytes */
 #define VERSION_MAX 64 /* size of a resource version with NUL, bytes */
@@ -48,6 +49,12 @@ struct watcher {
 	struct omission omitting; /* of the list that is being read */
 	bool freed; /* an object was deleted while the list was incomplete */
 	bool expired; /* the last failure was only an outdated version */
+	/*
+	 * The watch broke or was silent, so etcd may have been restored. The
+	 * server would accept a watch from a version in its future, and send
+	 * nothing. So a list of one item first asks for the server's version.
+	 */
+	bool doubted;
 	uint64_t begun; /* when the server accepted the present watch, or 0 */
 	/* HTTP status because of which the list counts as empty, or 0 */
 	unsigned lack;
@@ -87,6 +94,7 @@ static void object_name(const json_t *, char[NAME_MAX_LEN]);
 static void watcher_forgive(struct watcher *, const json_t *);
 static bool watcher_put(struct watcher *, const json_t *);
 static bool version_take(struct watcher *, const json_t *);
+static const char *version_check(struct watcher *, const json_t *);
 static bool continue_take(struct watcher *, const json_t *);
 static const char *list_take(
     struct watcher *, enum json_filter_result, const json_t *);
@@ -97,6 +105,8 @@ static const char *event_take(struct watcher *, const json_t *, uint64_t);
 static const char no_list[] = "the API server's answer is not a list";
 static const char other_kind[] = "another kind of object"; /* never shown */
 static const char no_event[] = "the API server sent a malformed change";
+static const char gone_back[] =
+    "the API server's version has gone back, as after a restore of etcd";
 static const char discarded[] =
     "the API server has discarded changes that weaved still needs";
 
@@ -154,12 +164,6 @@ bool
 watcher_synced(const struct watcher *watcher)
 {
 	return watcher->synced;
-}
-
-const char *
-watcher_error(const struct watcher *watcher)
-{
-	return watcher->error;
 }
 
 bool
@@ -229,8 +233,10 @@ watcher_tick(struct watcher *watcher, uint64_t now)
 	if (watcher->heard == 0)
 		watcher->heard = now;
 	if (watcher->state != WATCH_LISTING && watcher->retry_at <= now) {
-		if (watcher->state == WATCH_WATCHING)
+		if (watcher->state == WATCH_WATCHING) {
 			watcher->ops->cancel(watcher->arg);
+			watcher->doubted = true;
+		}
 		watcher_get(watcher, now);
 	}
 	/* watcher_get() may have failed at once and set a new time. */
@@ -244,9 +250,18 @@ watcher_get(struct watcher *watcher, uint64_t now)
 	bool list = watcher->version[0] == '\0' || watcher->next[0] != '\0';
 	unsigned seconds;
 
-	json_filter_begin(&watcher->filter, watcher->kind->fields, list);
+	watcher->doubted &= !list;
+	json_filter_begin(
+	    &watcher->filter, watcher->kind->fields, list || watcher->doubted);
 	watcher->paged = false;
 	watcher->begun = 0;
+	if (watcher->doubted) {
+		watcher->state = WATCH_LISTING;
+		watcher->listed = 0;
+		snprintf(path, sizeof(path), "%s?limit=1", watcher->kind->path);
+		watcher->ops->get(watcher->arg, path, GET_SECONDS);
+		return;
+	}
 	if (!list) {
 		watcher->state = WATCH_WATCHING;
 		watcher->retry_at = now + WATCH_QUIET_MS;
@@ -431,6 +446,19 @@ version_take(struct watcher *watcher, const json_t *object)
 	return true;
 }
 
+/* Returns NULL if the watch can continue from our version, or else why not. */
+static const char *
+version_check(struct watcher *watcher, const json_t *list)
+{
+	const char *text = json_string_value(json_object_get(
+	    json_object_get(list, "metadata"), "resourceVersion"));
+
+	if (text == NULL)
+		return no_list;
+	watcher->paged = true;
+	return strverscmp(text, watcher->version) < 0 ? gone_back : NULL;
+}
+
 /*
  * Stores the token that requests the next page of the list, escaped for use in
  * a URL. After the last page, the token is empty.
@@ -476,9 +504,12 @@ list_take(
 	if (++watcher->listed > 4 * watcher->kind->max)
 		return "the API server's list is far longer than weaved supports";
 	if (part == JSON_FILTER_ITEM) {
-		watcher_put(watcher, json);
+		if (!watcher->doubted)
+			watcher_put(watcher, json);
 		return NULL;
 	}
+	if (watcher->doubted)
+		return version_check(watcher, json);
 	if (watcher->kind->optional && !watcher->expected &&
 	    json_is_object(json) && items == NULL)
 		return other_kind;
@@ -494,7 +525,9 @@ list_done(struct watcher *watcher, uint64_t now)
 		watcher_refuse(watcher, no_list, now);
 		return;
 	}
-	if (watcher->next[0] == '\0') {
+	if (watcher->doubted)
+		watcher->doubted = false;
+	else if (watcher->next[0] == '\0') {
 		watcher->kind->end(watcher->store);
 		watcher->omitted = watcher->omitting;
 		watcher_hear(watcher, now);
@@ -563,7 +596,7 @@ watcher_data(
 		if (!listing && error == NULL)
 			watcher_hear(watcher, now);
 	}
-	if (error == discarded)
+	if (error == discarded || error == gone_back)
 		watcher_expire(watcher, error, now);
 	else if (error == other_kind) {
 		watcher->ops->cancel(watcher->arg);
@@ -656,8 +689,10 @@ watcher_done(
 		watcher_expire(watcher, error, now);
 		return;
 	}
-	if (listing)
+	/* During a long absence, a restored server may overtake our version. */
+	if ((listing && !watcher->doubted) || now - watcher->heard > ABSENT_MS)
 		watcher->version[0] = watcher->next[0] = '\0';
+	watcher->doubted = true;
 	watcher_fail(watcher, error,
 	    status == 0 && watcher->filter.seen == 0 ? BACKOFF_AWAY_MS
 						     : BACKOFF_MAX_MS,

@@ -156,8 +156,6 @@ bool watcher_complete(const struct watcher *watcher);
  * called.
  */
 uint64_t watcher_heard(const struct watcher *watcher);
-/* Returns the error of the last attempt, or an empty string if it had none. */
-const char *watcher_error(const struct watcher *watcher);
 /* Returns true if an optional list is empty because we may not read it. */
 bool watcher_forbidden(const struct watcher *watcher);
 /* Returns true if the last attempt failed, other than by routine. */

@@ -145,6 +145,52 @@ sync_one(void)
 	ATF_REQUIRE(strstr(it.path, "watch=1") != NULL);
 }
 
+/* Returns the error that the status shows, or an empty string. */
+static const char *
+why_stuck(void)
+{
+	static struct reason stuck, ignored;
+
+	reason_set(&stuck, CAUSE_NONE);
+	watcher_warn(it.watcher, &stuck, &ignored);
+	return stuck.detail + strlen("nodes\t");
+}
+
+/* After a restore of etcd, a watch from our version would stay silent. */
+TEST(version_goes_back)
+{
+	for (unsigned i = 0; i < 4; i++) {
+		const bool back = i & 1, silent = i & 2;
+
+		begin();
+		sync_one();
+		if (silent)
+			watcher_tick(it.watcher, it.now += WATCH_QUIET_MS);
+		else
+			done(0, "connection refused");
+		wait_get();
+		ATF_CHECK_STREQ("/api/v1/nodes?limit=1", it.path);
+		answer(back ? LIST("99", "x", ITEM("b"))
+			    : LIST("1000", "x", ITEM("b")));
+		ATF_CHECK(
+		    nodes_has(it.nodes, "a") && !nodes_has(it.nodes, "b"));
+		wait_get();
+		ATF_CHECK_STREQ(back ? "=50" : "=100", strrchr(it.path, '='));
+		end();
+	}
+}
+
+TEST(long_absence)
+{
+	begin();
+	sync_one();
+	it.now += 600000;
+	done(0, "connection refused");
+	wait_get();
+	ATF_CHECK_STREQ("/api/v1/nodes?limit=50", it.path);
+	end();
+}
+
 TEST(list_then_watch)
 {
 	static const char events[] = EVENT("ADDED", "101", "b")
@@ -182,7 +228,7 @@ TEST(list_then_watch)
 	done(200, NULL);
 	wait_get();
 	ATF_CHECK(strstr(it.path, "resourceVersion=152") != NULL);
-	ATF_CHECK_STREQ("", watcher_error(it.watcher));
+	ATF_CHECK_STREQ("", why_stuck());
 	end();
 }
 
@@ -239,8 +285,7 @@ TEST(no_events)
 	     "{\"resourceVersion\":\"11111111111111111111111111111111"
 	     "11111111111111111111111111111111\"}}}\n",
 		"the API server sent a change without a resourceVersion"},
-	    {"{\"type\":\"ERROR\",\"object\":{\"code\":410}}\n",
-		"the API server has discarded changes that weaved still needs"},
+	    {"{\"type\":\"ERROR\",\"object\":{\"code\":410}}\n", ""},
 	    {"{\"type\":\"ERROR\",\"object\":{\"code\":\"410\"}}\n",
 		"the API server reported an error instead of a change"},
 	    {EVENT("ADDED", "7", "b") "}" EVENT("ADDED", "8", "never"),
@@ -252,7 +297,7 @@ TEST(no_events)
 		sync_one();
 		data(lines[i].line, strlen(lines[i].line));
 		ATF_CHECK_EQ_MSG(1, it.cancels, "%s", lines[i].line);
-		ATF_CHECK_STREQ(lines[i].error, watcher_error(it.watcher));
+		ATF_CHECK_STREQ(lines[i].error, why_stuck());
 		ATF_CHECK(nodes_has(it.nodes, "a"));
 		ATF_CHECK(!nodes_has(it.nodes, "never"));
 		/* This line is ignored, because the watch has ended. */
@@ -273,14 +318,12 @@ TEST(deep)
 	memset(text, '[', sizeof(text));
 	text[sizeof(text) - 1] = '\n';
 	data(text, sizeof(text));
-	ATF_CHECK_STREQ("the API server sent a malformed change",
-	    watcher_error(it.watcher));
+	ATF_CHECK_STREQ("the API server sent a malformed change", why_stuck());
 	memset(text, '[', sizeof(text));
 	wait_get();
 	data(text, sizeof(text));
 	done(200, NULL);
-	ATF_CHECK_STREQ(
-	    "the API server's answer is not a list", watcher_error(it.watcher));
+	ATF_CHECK_STREQ("the API server's answer is not a list", why_stuck());
 	end();
 }
 
@@ -300,8 +343,8 @@ TEST(no_lists)
 		begin();
 		answer(lists[i]);
 		ATF_CHECK(!watcher_synced(it.watcher));
-		ATF_CHECK_STREQ("the API server's answer is not a list",
-		    watcher_error(it.watcher));
+		ATF_CHECK_STREQ(
+		    "the API server's answer is not a list", why_stuck());
 		end();
 	}
 	/* The "continue" token is too long for a request. */
@@ -428,6 +471,8 @@ TEST(backs_off)
 	wait_get();
 	done(0, "it is down");
 	ATF_CHECK(wait_get() <= 1000);
+	answer(LIST("2", "", ""));
+	wait_get();
 	/*
 	 * A new watch continues from the latest version, so nothing is missed.
 	 */
@@ -486,8 +531,7 @@ TEST(empty_watches)
 	 */
 	data("{\"type\"", 7);
 	done(200, NULL);
-	ATF_CHECK_STREQ("the API server sent a malformed change",
-	    watcher_error(it.watcher));
+	ATF_CHECK_STREQ("the API server sent a malformed change", why_stuck());
 	data("x", 1);
 	watcher_done(it.watcher, 200, NULL, it.now);
 	wait_get();
@@ -652,6 +696,8 @@ TEST(away)
 		ATF_CHECK(watcher_stuck(it.watcher));
 		ATF_CHECK(wait_get() <= 4000);
 	}
+	answer(LIST("200", "", ""));
+	wait_get();
 	data("", 0);
 	ATF_CHECK(!watcher_stuck(it.watcher));
 	repeat("{\"type\":\"ERROR\",\"object\":{\"code\":410}}\n", 1);
