@@ -1,5 +1,5 @@
 /*
- * For "host-ranges: kubernetes": makes the table (engine/overlay/ranges.h) from
+ * For "host-ranges: kubernetes": makes the table (shared/ranges.h) from
  * the nodes. A node's range is its podCIDR, and an annotation has its daemon's
  * peer ID and host key. The parent saves the table, and passes it to the
  * engine.

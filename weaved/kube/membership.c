@@ -24,6 +24,8 @@
 #define AGAIN_MS 30000
 /* delay of the next try if IPAM has not divided its range among peers yet */
 #define NOT_READY_MS 15000
+#define INHERIT_MS 60000 /* time for a former cluster's peers to connect */
+#define FORMER_NODE "former-cluster.invalid"
 
 enum {
 	HTTP_OK = 200,
@@ -38,7 +40,7 @@ enum membership_state {
 	MEMBERSHIP_CREATING,
 	/* the parent gives up our ranges if other peers have taken them */
 	MEMBERSHIP_CLEARING,
-	MEMBERSHIP_ADDING, /* adds this host to the cluster's list of peers */
+	MEMBERSHIP_ADDING, /* adds a peer to the cluster's list of peers */
 	MEMBERSHIP_SURVEYING,
 	MEMBERSHIP_NOTING, /* saves a note that we take another peer's ranges */
 	MEMBERSHIP_ASKING, /* asks if the node of the peer in "taking" exists */
@@ -75,6 +77,7 @@ struct membership {
 	 * must now remove that peer from the cluster's list
 	 */
 	bool taken;
+	uint64_t inherit_at; /* when list_leftovers() is due, or 0 */
 	size_t at; /* index in "peers" of the next peer to look at */
 	struct log_limit limit;
 };
@@ -85,6 +88,8 @@ static void read_map(struct membership *);
 static void put_map(struct membership *, enum membership_state, bool, uint64_t);
 static void handle_map(struct membership *, uint64_t);
 static bool is_gone(const struct membership *, const struct peers_entry *);
+static bool lists_all_nodes(const struct membership *);
+static bool list_leftovers(struct membership *, uint64_t);
 static void next_peer(struct membership *, uint64_t);
 static void take_peer(struct membership *, uint64_t);
 static bool is_noted(const struct peers *, uint64_t, uint64_t);
@@ -294,6 +299,55 @@ is_left_to_other(const struct membership *membership, uint64_t peer)
 	    peers_has_peer(&membership->peers, taker);
 }
 
+void
+membership_inherit(struct membership *membership, uint64_t now)
+{
+	membership->inherit_at = now + INHERIT_MS;
+}
+
+static bool
+lists_all_nodes(const struct membership *membership)
+{
+	struct peers_entry entry;
+	size_t n = 0;
+
+	for (size_t i = 0; i < peers_count(&membership->peers); i++)
+		n += peers_get(&membership->peers, i, &entry) &&
+		    nodes_has(membership->nodes, entry.node);
+	return membership->complete && n >= nodes_members(membership->nodes);
+}
+
+/*
+ * Lists a former cluster's peers under a node that does not exist, so that one
+ * host takes each over as usual. Returns true if it has made a request.
+ */
+static bool
+list_leftovers(struct membership *membership, uint64_t now)
+{
+	const struct membership_ops *ops = membership->ops;
+	struct peers *peers = &membership->peers;
+	uint64_t peer;
+
+	if (membership->inherit_at == 0 || now < membership->inherit_at ||
+	    !lists_all_nodes(membership))
+		return false;
+	if (!membership->surveyed) {
+		membership->state = MEMBERSHIP_SURVEYING;
+		ops->survey(membership->arg);
+		return true;
+	}
+	for (size_t i = 0;
+	     (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN; i++)
+		if (!peers_has_peer(peers, peer) &&
+		    !ops->alive(membership->arg, peer)) {
+			put_map(membership, MEMBERSHIP_ADDING,
+			    peers_add(peers, peer, FORMER_NODE), now);
+			return true;
+		}
+	membership->inherit_at = 0;
+	return false;
+}
+
 /*
  * Looks for the next peer that is gone. Does nothing if the list of nodes lacks
  * our own node, because that list must then be wrong.
@@ -332,7 +386,10 @@ next_peer(struct membership *membership, uint64_t now)
 		take_peer(membership, now);
 		return;
 	}
-	period = membership->later ? AGAIN_MS : PERIOD_MS;
+	if (list_leftovers(membership, now))
+		return;
+	period = membership->later || membership->inherit_at != 0 ? AGAIN_MS
+								  : PERIOD_MS;
 	wait_until(membership,
 	    now + period + membership->ops->random(membership->arg, period));
 }
@@ -506,6 +563,8 @@ membership_done(struct membership *membership, unsigned status,
 			next_peer(membership, now);
 		break;
 	case MEMBERSHIP_REMOVING:
+		/* The removed peer must not look like a leftover. */
+		membership->surveyed &= membership->inherit_at == 0;
 		membership->backoff = 0;
 		membership->at = 0;
 		next_peer(membership, now);

@@ -1,5 +1,6 @@
 #include <string.h>
 
+#include "common/addr.h"
 #include "common/ctl.h"
 #include "weaved/kube/survey.h"
 
@@ -75,4 +76,11 @@ bool
 survey_has_owner(void *arg, uint64_t peer)
 {
 	return names_have(&survey.owners, peer);
+}
+
+uint64_t
+survey_owner(void *arg, size_t index)
+{
+	return index < survey.owners.n ? survey.owners.list[index]
+				       : PEERNAME_UNKNOWN;
 }

@@ -6,6 +6,7 @@
 #define KUBE_SURVEY_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 void survey_begin(void);
@@ -19,5 +20,6 @@ bool survey_is_whole(const char *error);
 /* Functions of struct membership_ops. */
 bool survey_has_peer(void *arg, uint64_t peer);
 bool survey_has_owner(void *arg, uint64_t peer);
+uint64_t survey_owner(void *arg, size_t index);
 
 #endif

@@ -152,8 +152,17 @@ op_random(void *arg, uint32_t bound)
 	return bound == 0 ? 0 : dice(bound);
 }
 
-static const struct membership_ops ops = {
-    op_request, op_member, op_survey, op_alive, op_owns, op_take, op_random};
+static uint64_t
+op_owner(void *arg, size_t index)
+{
+	for (unsigned i = 0; i < NODES; i++)
+		if (w.owner[i] != NOBODY && index-- == 0)
+			return w.members[w.owner[i]].peer;
+	return PEERNAME_UNKNOWN;
+}
+
+static const struct membership_ops ops = {op_request, op_member, op_survey,
+    op_alive, op_owns, op_take, op_random, op_owner};
 
 static void
 member_forget(struct member *m)
@@ -604,4 +613,38 @@ TEST(server_asks_to_wait)
 	due = membership_tick(m->membership, true, w.now);
 	ATF_CHECK(due >= w.now + 20000 && due < w.now + 21000);
 	world_end();
+}
+
+static void
+world_run(void)
+{
+	for (unsigned i = 0; i < 2000; i++) {
+		w.now += dice(2000);
+		member_step(&w.members[dice(NODES)], false);
+	}
+}
+
+/* The members 3 and 4 own addresses, but were never in this cluster's list. */
+TEST(former_cluster)
+{
+	for (int inherited = 0; inherited < 2; inherited++) {
+		world_begin(1);
+		w.calm = true;
+		for (unsigned i = 2; i < NODES; i++) {
+			member_down(&w.members[i]);
+			w.members[i].in_cluster = i == 2;
+			w.owner[i] = i;
+		}
+		for (unsigned i = 0; i < NODES; i++)
+			member_sync(&w.members[i]);
+		for (unsigned i = 0; inherited && i < 2; i++)
+			membership_inherit(w.members[i].membership, w.now);
+		world_run();
+		ATF_CHECK_EQ_MSG(0, w.takes, "any of them may be node 2");
+		member_up(&w.members[2]);
+		world_run();
+		ATF_CHECK_EQ(inherited ? 2 : 0, w.takes);
+		ATF_CHECK_EQ(inherited, world_is_settled());
+		world_end();
+	}
 }
