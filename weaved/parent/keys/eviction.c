@@ -18,6 +18,7 @@
  */
 #define KEPT_MAX 16
 #define TOLD_MAX 4
+#define RELAY_MS 60000 /* see may_relay() */
 
 _Static_assert(
     EVICT_NAMES + CTL_EVICT_MAX * PEERNAME_LEN <= SESSION_PASSWORD_MAX &&
@@ -64,6 +65,7 @@ static void pass_on(const struct session_body *, enum evict_step);
 static void obey(const struct session_body *, bool);
 static bool has_other_password(void);
 static bool give_up_others(size_t, const struct marks *);
+static bool may_relay(void);
 static bool catch_up(const struct session_body *, size_t);
 static enum cause refusal(const struct ctl_evict *);
 static bool choose(const struct ctl_evict *);
@@ -262,6 +264,23 @@ give_up_others(size_t slot, const struct marks *marks)
 }
 
 /*
+ * An eviction that changes nothing here may matter to a host behind this one.
+ * But more than KEPT_MAX of them would be news for ever, and circulate. So pass
+ * on at most TOLD_MAX in RELAY_MS.
+ */
+static bool
+may_relay(void)
+{
+	static uint64_t until, count;
+
+	if (proc_now() >= until) {
+		until = proc_now() + RELAY_MS;
+		count = 0;
+	}
+	return count++ < TOLD_MAX;
+}
+
+/*
  * Handles the news of a finished eviction, from a peer that has proved the
  * password in this slot. If we have missed the eviction, the thief may know
  * every other password that we have had, also one that the leader never saw. A
@@ -294,11 +313,15 @@ catch_up(const struct session_body *body, size_t slot)
 	}
 	if (!news)
 		return true;
-	if (parent.conf->set.mesh_rotation &&
-	    known_hosts_pinned(body->password))
-		evict_names(body, false, true);
+	/* After a restore, even an eviction that this host has led is news. */
+	news = parent.conf->set.mesh_rotation &&
+	    (known_hosts_pinned(body->password) ||
+		memcmp(body->password, kx3_host_key(parent.kx3), KX3_KEY_LEN) ==
+		    0) &&
+	    evict_names(body, false, true);
 	keep(body);
-	pass_on(body, EVICT_OVER);
+	if (news || may_relay())
+		pass_on(body, EVICT_OVER);
 	return true;
 }
 

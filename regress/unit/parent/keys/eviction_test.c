@@ -50,6 +50,34 @@ take(enum ctl_rotate_action action)
 		event_base_loop(parent.base, EVLOOP_ONCE);
 }
 
+static int
+find_due(const struct event_base *base, const struct event *event, void *arg)
+{
+	struct event **due = arg;
+	struct timeval at, now;
+
+	gettimeofday(&now, NULL);
+	if (event_pending(event, EV_TIMEOUT, &at) &&
+	    at.tv_sec <= now.tv_sec + 16) {
+		while (*due != NULL)
+			due++;
+		*due = (struct event *)(uintptr_t)event;
+	}
+	return 0;
+}
+
+/* Fires the timers of the next 15 s, and of one more for rounding. */
+static void
+pass_grace(void)
+{
+	struct event *due[32] = {0};
+
+	event_base_foreach_event(parent.base, find_due, due);
+	for (size_t i = 0; due[i] != NULL; i++)
+		event_active(due[i], EV_TIMEOUT, 0);
+	event_base_loop(parent.base, EVLOOP_NONBLOCK);
+}
+
 TEST(forged)
 {
 	struct session *leader, *thief;
@@ -131,8 +159,10 @@ TEST(obeys)
 	ATF_CHECK(thief->id != 0 && !known_hosts_closed());
 	ATF_CHECK_EQ_MSG(1, thief->sent, "greeted, but nothing is passed on");
 	/* The sessions of the stolen password end long before ten minutes. */
-	while (late->id != 0)
-		event_base_loop(parent.base, EVLOOP_ONCE);
+	ATF_CHECK(late->id != 0);
+	pass_grace();
+	ATF_CHECK_EQ(0, late->id);
+	ATF_CHECK_MSG(admits(6, 6), "a later rotation must refuse nobody");
 	ATF_CHECK(thief->id != 0);
 	ATF_CHECK_EQ_MSG(2, thief->sent, "told again at the end");
 }
@@ -438,6 +468,26 @@ TEST(kept_damaged)
 	for (int i = 0; i < 40; i++)
 		say(member, foreign(2, 3));
 	ATF_CHECK_EQ(4, join(5, 5)->sent);
+}
+
+/* More evictions than a host remembers must not circulate for ever. */
+TEST(flood_ends)
+{
+	struct session_body bodies[20];
+	struct session *member;
+
+	setup();
+	member = join(2, 2);
+	ATF_REQUIRE(admits(4, 4));
+	for (size_t i = 0; i < 20; i++)
+		say(member, bodies[i] = foreign(9, 3));
+	ATF_CHECK(member->sent > 0);
+	member->sent = 0;
+	for (size_t i = 0; i < 20; i++)
+		say(member, bodies[i]);
+	ATF_CHECK_EQ(0, member->sent);
+	say(member, foreign(2, 4));
+	ATF_CHECK_EQ_MSG(1, member->sent, "a real one still passes");
 }
 
 static bool
