@@ -484,6 +484,11 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		    port->name, strerror(errno));
 	if ((guarded = ask_guard(pod, port->index, error)) == -1)
 		return -1;
+	/*
+	 * All networks are one Ethernet, so each of a pod's interfaces would
+	 * answer ARP for the addresses of the others.
+	 */
+	set_inside(pod, "ipv4", "arp_ignore", "1");
 	/* A pod that is not guarded could advertise itself as a router. */
 	if (guarded || pod->has_twins)
 		set_inside(pod, "ipv6", "accept_ra", "0");
