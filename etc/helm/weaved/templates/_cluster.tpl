@@ -14,7 +14,10 @@ no cluster, and then "service" is empty.
 {{- $installed := $daemonSet | empty | not }}
 {{- $httpProbe := false }}
 {{- range dig "metadata" "managedFields" list $daemonSet }}
-{{- if and (not (contains "helm" (toString .manager))) (dig "fieldsV1" "f:spec" "f:template" "f:spec"
+{{- /* A program that embeds Helm has its own name, but writes Helm's annotation. */}}
+{{- $helm := or (contains "helm" (toString .manager))
+  (dig "fieldsV1" "f:metadata" "f:annotations" "f:meta.helm.sh/release-name" "" . | kindIs "map") }}
+{{- if and (not $helm) (dig "fieldsV1" "f:spec" "f:template" "f:spec"
   "f:containers" `k:{"name":"weave"}` "f:readinessProbe" "f:httpGet" "" . | kindIs "map") }}
 {{- $httpProbe = true }}
 {{- end }}
