@@ -24,8 +24,9 @@
 
 #define RENAME \
 	"if one host is a copy of the other, stop weaved on the copy, empty " \
-	"its state-directory and start weaved again; otherwise set another " \
-	"name in weaved.conf on one of them"
+	"its state-directory, run \"ip link delete weave\", and start weaved " \
+	"and the containers again; otherwise set another name in weaved.conf " \
+	"on one of them"
 
 #define COMPARE \
 	"check that both hosts have the same password (source on this host: " \
@@ -535,12 +536,13 @@ FINDING(393, IPAM_LOST, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host has lost its record of who "
     "owns which addresses",
     "connect it to its mesh or, if no other host is left, remove ipam.damaged "
-    "from its state-directory and restart weaved")
+    "from its state-directory, set \"ipalloc-init: consensus=1\", and restart "
+    "weaved")
 FINDING(394, IPAM_RIVAL, WARNING, BY_ENGINE, IPAM,
     "new pods get no address, because this host's part of the mesh has "
     "divided the addresses apart from that of %s",
-    "run weavectl reset on this host, then start weaved and its containers "
-    "again")
+    "run weavectl reset on this host, set \"ipalloc-init: observer\", then "
+    "start weaved and its containers again")
 FINDING(395, ADDRESS_TWICE, WARNING, BY_ENGINE, IPAM,
     "the address %s is in use twice: here by %s, and by the MAC address %s on "
     "%s", "replace one of the two pods")
@@ -839,7 +841,7 @@ FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
 
 /* The setting host-ranges. */
 FINDING(530, RANGES_UNREAD, WARNING, BY_PARENT, IPAM,
-    "the file of host-ranges cannot be read, so the former ranges stay: %s",
+    "the file of host-ranges cannot be used, so the former ranges stay: %s",
     "correct that, and run: weavectl reload")
 FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
     "%s has more than %s ranges, so the former ones stay",
@@ -900,6 +902,17 @@ REFUSAL(545, IPAM_ASSIGNED,
 /* Paths and updates. */
 
 /* State and policies. */
+FINDING(580, STATE_ASIDE, WARNING, BY_PARENT, NONE,
+    "the machine's UUID has changed, so weaved took this host for a copy, and "
+    "set its former identity and addresses aside",
+    "on a clone, run \"rm -r %s/original\"; if this machine replaces the "
+    "original, run \"systemctl stop weaved && mv %s/original/* %s && "
+    "systemctl start weaved\"")
+FINDING(581, IPAM_SHUT_OUT, WARNING, BY_ENGINE, IPAM,
+    "new pods get no address, because a peer has another password, so this "
+    "host's saved addresses may be outdated",
+    "copy the mesh's password to this host, and run weavectl reload; if that "
+    "peer has left the mesh, remove it with weavectl forget")
 
 /* The host's kernel and firewall. */
 FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,

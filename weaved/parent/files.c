@@ -10,6 +10,7 @@
 #include "weaved/privsep/child.h"
 #include "weaved/parent/files.h"
 #include "weaved/parent/parent_internal.h"
+#include "weaved/shared/ranges.h"
 
 /*
  * Saves may follow each other without a pause until they have taken this many
@@ -44,6 +45,9 @@ static bool ipam_aside; /* IPAM's file was renamed, because it is damaged */
 static struct {
 	uint8_t *data;
 	size_t len;
+	char *next; /* the text that files_check_ranges() has read */
+	size_t next_len;
+	struct finding_slot unusable;
 } ranges;
 
 static void send_parts(
@@ -80,13 +84,12 @@ set_ranges(uint8_t *data, size_t len)
 void
 files_read_ranges(void)
 {
-	static struct finding_slot unreadable;
 	const struct settings *set = &parent.conf->set;
 	struct reason why = {0};
 	char *data = NULL;
 	size_t len = 0;
 
-	if (settings_have_pod_cidrs(set) && ranges.data == NULL)
+	if (settings_have_pod_cidrs(set))
 		data = (char *)state_load_file(
 		    parent.state, STATE_FILE_RANGES, STATE_FILE_MAX, &len);
 	else if (set->host_ranges[0] == '/' &&
@@ -95,7 +98,67 @@ files_read_ranges(void)
 		why.cause = CAUSE_RANGES_UNREAD;
 	if (why.cause == CAUSE_NONE && data != NULL)
 		set_ranges((uint8_t *)data, len);
-	finding_set(&unreadable, &why);
+	finding_set(&ranges.unusable, &why);
+}
+
+bool
+files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
+{
+	const char *file = conf->set.host_ranges;
+	struct ranges table, former;
+	char *text;
+
+	free(ranges.next);
+	ranges.next = NULL;
+	if (file[0] != '/')
+		return true;
+	if (conf_file_read(
+		file, RANGES_FILE_MAX, &text, &ranges.next_len, error) != 0)
+		return false;
+	ranges_parse(&former, (const char *)ranges.data, ranges.len);
+	if (!ranges_parse(&table, text, ranges.next_len))
+		snprintf(error, CONF_ERROR_MAX, "%s: more than %d ranges", file,
+		    RANGES_MAX);
+	else if (table.malformed != 0)
+		snprintf(error, CONF_ERROR_MAX,
+		    "%s: line %u is not \"SUBNET PEER-ID HOST-KEY\" in plain "
+		    "text, as weavectl hosts range prints it",
+		    file, table.malformed);
+	else if (table.overlapping != 0)
+		snprintf(error, CONF_ERROR_MAX,
+		    "%s: the subnet in line %u overlaps that of another line",
+		    file, table.overlapping);
+	else if (table.n == 0 && former.n > 0)
+		snprintf(error, CONF_ERROR_MAX,
+		    "%s: has no ranges, which would cut all pods off", file);
+	else
+		ranges.next = text;
+	if (ranges.next == NULL)
+		free(text);
+	free(former.list);
+	free(table.list);
+	return ranges.next != NULL;
+}
+
+bool
+files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
+{
+	struct reason why;
+
+	if (files_check_ranges(conf, error))
+		return true;
+	reason_set_detail(&why, CAUSE_RANGES_UNREAD, "%s", error);
+	finding_set(&ranges.unusable, &why);
+	return false;
+}
+
+void
+files_commit_ranges(void)
+{
+	if (ranges.next != NULL)
+		set_ranges((uint8_t *)ranges.next, ranges.next_len);
+	ranges.next = NULL;
+	finding_set(&ranges.unusable, REASON(NONE));
 }
 
 bool

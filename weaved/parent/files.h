@@ -5,6 +5,7 @@
 #ifndef PARENT_FILES_H
 #define PARENT_FILES_H
 
+#include "weaved/parent/conf/conf.h"
 #include "weaved/parent/spawn.h"
 
 /* The entries in the dispatch table of a child that saves files. */
@@ -20,8 +21,13 @@
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
 void files_start_engine(struct spawn *engine);
-/* Reads the table of host-ranges. If that fails, the former table stays. */
+/* Reads host-ranges at the start, when a bad line harms only its own host. */
 void files_read_ranges(void);
+/* Returns false unless the file of host-ranges, if any, is valid as a whole. */
+bool files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
+/* For a reload: checks the file and warns; then applies the checked text. */
+bool files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
+void files_commit_ranges(void);
 /* Drops the child's waiting saves, so that its successor gets no answer. */
 void files_child_gone(const struct spawn *child);
 /* Until the next files_load(), only pretends to save this file. */

@@ -3,6 +3,7 @@
  * the copy gets a new peer ID.
  */
 #include <ctype.h>
+#include <errno.h>
 #include <fcntl.h>
 #include <sodium.h>
 #include <string.h>
@@ -18,7 +19,6 @@
 static bool read_machine(uint8_t[STATE_MACHINE_LEN]);
 static bool is_copied(void);
 static uint64_t make_name(void);
-static void forget(uint64_t, uint64_t);
 
 /*
  * Hashes the machine's UUID, in lower case: older kernels print it in upper
@@ -67,32 +67,21 @@ make_name(void)
 	return peername_get(bytes);
 }
 
-/*
- * Removes the saved state of IPAM and the exposed addresses, because these
- * addresses belong to the host from which this one was copied. Must be called
- * before the new name is saved: if this daemon is killed between the two steps,
- * the next daemon repeats the removal.
- */
-static void
-forget(uint64_t old, uint64_t name)
+void
+parent_warn_aside(void)
 {
-	char before[PEERNAME_STRLEN], after[PEERNAME_STRLEN];
+	static struct finding_slot slot;
+	const char *dir = parent.conf->state_directory;
+	struct reason why = {0};
 
-	log_warn("%s has changed, so this machine is a copy of %s and gets a "
-		 "new peer name: %s",
-	    PRODUCT_UUID, peername_format(old, before),
-	    peername_format(name, after));
-	if (state_forget_addresses(parent.state) == -1)
-		log_warn_errno("cannot remove the copied addresses from %s",
-		    parent.conf->state_directory);
-	else
-		log_warn("removed the addresses copied from %s; if pods need "
-			 "an address of this host, run weavectl expose again",
-		    before);
+	if (state_has_aside(parent.state))
+		reason_set_detail(
+		    &why, CAUSE_STATE_ASIDE, "%s\t%s\t%s", dir, dir, dir);
+	finding_set(&slot, &why);
 }
 
-void
-parent_choose_name(void)
+bool
+parent_choose_name(char error[CONF_ERROR_MAX])
 {
 	uint64_t kept = state_load_name(parent.state), bridge;
 	uint8_t machine[STATE_MACHINE_LEN];
@@ -112,7 +101,15 @@ parent_choose_name(void)
 	if (parent.name == PEERNAME_UNKNOWN)
 		parent.name = make_name();
 	if (copied)
-		forget(kept, parent.name);
+		log_warn("%s has changed, so this machine is a copy of %s",
+		    PRODUCT_UUID, peername_format(kept, text));
+	if (copied && state_set_aside(parent.state) == -1) {
+		snprintf(error, CONF_ERROR_MAX,
+		    "state-directory %s: cannot set another machine's files aside: %s",
+		    parent.conf->state_directory, strerror(errno));
+		return false;
+	}
+	parent_warn_aside();
 	if (parent.name != kept &&
 	    state_save_name(parent.state, parent.name) == -1)
 		log_warn_errno("cannot save the peer name");
@@ -123,4 +120,5 @@ parent_choose_name(void)
 		    PRODUCT_UUID);
 	log_info("Our name is %s(%s)", peername_format(parent.name, text),
 	    parent.conf->set.nickname);
+	return true;
 }

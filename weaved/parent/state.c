@@ -38,6 +38,7 @@
 #define STATE_HOST_KEY "host-key"
 #define STATE_HOSTS "hosts"
 #define STATE_EVICTIONS "evictions"
+#define STATE_ORIGINAL "original" /* directory; see state_set_aside() */
 
 #define STATE_NO_MASQUERADE "no-masquerade"
 #define STATE_FROM_IPAM "ipam"
@@ -250,15 +251,32 @@ state_save_machine(
 	    state->dir, STATE_MACHINE, machine, STATE_MACHINE_LEN);
 }
 
-int
-state_forget_addresses(const struct state *state)
+bool
+state_has_aside(const struct state *state)
 {
-	static const char *const names[] = {
-	    STATE_IPAM, STATE_IPAM_ASIDE, STATE_LIST, STATE_NAMES};
+	return state_has(state, STATE_ORIGINAL "/" STATE_NAME);
+}
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (unlinkat(state->dir, names[i], 0) == -1 && errno != ENOENT)
+/* The name moves last, so that the next daemon completes an interrupted move. */
+int
+state_set_aside(const struct state *state)
+{
+	static const char *const names[] = {STATE_IPAM, STATE_IPAM_ASIDE,
+	    STATE_LIST, STATE_NAMES, STATE_EXPOSED, STATE_HOST_KEY, STATE_NAME};
+	const int dir = state->dir;
+	char path[64];
+
+	snprintf(path, sizeof(path), STATE_ORIGINAL ".%012llx",
+	    (unsigned long long)state_load_name(state));
+	if ((state_has_aside(state) &&
+		renameat(dir, STATE_ORIGINAL, dir, path) == -1) ||
+	    (mkdirat(dir, STATE_ORIGINAL, 0700) == -1 && errno != EEXIST))
+		return -1;
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		snprintf(path, sizeof(path), STATE_ORIGINAL "/%s", names[i]);
+		if (renameat(dir, names[i], dir, path) == -1 && errno != ENOENT)
 			return -1;
+	}
 	return state_save_exposed(state, NULL, 0);
 }
 
@@ -295,7 +313,6 @@ state_host_seed(const struct state *state, uint64_t name,
 	    state->dir, STATE_HOST_KEY, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	ssize_t len = fd == -1 ? -1 : read(fd, &file, sizeof(file));
 	int result = len == -1 && errno != ENOENT ? -1 : 0;
-	struct stat st;
 	bool whole;
 
 	if (fd != -1)
@@ -306,7 +323,8 @@ state_host_seed(const struct state *state, uint64_t name,
 	    ? peername_get(file.bytes) != 0
 	    : memcmp(check, file.check, sizeof(check)) == 0;
 	*lost = result == 0 && !whole &&
-	    (fd != -1 || fstatat(state->dir, STATE_HOSTS, &st, 0) == 0);
+	    (fd != -1 ||
+		(state_has(state, STATE_HOSTS) && !state_has_aside(state)));
 	if (result == 0 && (!whole || peername_get(file.bytes) != name)) {
 		randombytes_buf(file.bytes, sizeof(file.bytes));
 		peername_put(name, file.bytes);
@@ -707,7 +725,11 @@ state_erase(struct state *state, const char *directory)
 		snprintf(temporary, sizeof(temporary), "%s.new", names[i]);
 		unlinkat(state->dir, temporary, 0);
 		unlinkat(state->dir, names[i], 0);
+		snprintf(temporary, sizeof(temporary), STATE_ORIGINAL "/%s",
+		    names[i]);
+		unlinkat(state->dir, temporary, 0);
 	}
+	unlinkat(state->dir, STATE_ORIGINAL, AT_REMOVEDIR);
 	rmdir(directory);
 	close(state->dir);
 	state->dir = -1;

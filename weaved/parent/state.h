@@ -50,10 +50,11 @@ bool state_load_machine(
 int state_save_machine(
     const struct state *state, const uint8_t machine[STATE_MACHINE_LEN]);
 /*
- * Removes IPAM's state, the names, the exposed addresses, and the saved UID of
- * the cluster's list of peers. Returns 0, or -1 with errno.
+ * Moves the files with this host's identity and addresses into the directory
+ * "original", after renaming an earlier one. Returns 0, or -1 with errno.
  */
-int state_forget_addresses(const struct state *state);
+int state_set_aside(const struct state *state);
+bool state_has_aside(const struct state *state);
 /*
  * Gets random bytes that stay the same until the state is erased. Returns -1
  * with errno if they cannot be kept.

@@ -584,6 +584,9 @@ peer_sends(bool on)
 		"echo '" text "' >conf", ": >conf" \
 	}
 /* Only a reads the changed file of host-ranges. */
+/* A reload refuses such a file, so the daemon must start with it. */
+#define SPOIL(command) \
+	{"cp ../ranges good && " command, "cp good ../ranges"}, .stopped = true
 #define EDIT(command)                                                     \
 	{                                                                 \
 		"cp ../ranges good && " command " && { ctl reload; :; }", \
@@ -781,13 +784,13 @@ static const struct fault faults[] = {
 	    "cp -p key state/host-key"}, .stopped = true},
     {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
     {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
-	.shell = EDIT("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
+	.shell = SPOIL("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
 	    "print \"10.99.\" int(i / 256) \".\" i % 256 \"/32\", $2, $3 }' "
 	    "good >>../ranges")},
     {"ranges_malformed", CAUSE_RANGES_MALFORMED, RANGES,
-	.shell = EDIT("echo nonsense >>../ranges")},
+	.shell = SPOIL("echo nonsense >>../ranges")},
     {"ranges_overlap", CAUSE_RANGES_OVERLAP, RANGES,
-	.shell = EDIT("ctl hosts range 10.32.2.0/25 >>../ranges")},
+	.shell = SPOIL("echo 10.32.2.0/25 >>../ranges")},
     {"ranges_none", CAUSE_RANGES_NONE, RANGES,
 	.shell = EDIT("sed -i 1d ../ranges")},
     {"no_pod_cidr", CAUSE_RANGES_NO_POD_CIDR, NODE, "host-ranges=kubernetes",
@@ -818,6 +821,8 @@ static const struct fault faults[] = {
 
 /* The numbers that have no row, and why. */
 static const enum cause exempt[] = {
+    /* etc/guides_test.sh runs the advice of these. */
+    CAUSE_STATE_ASIDE, CAUSE_IPAM_SHUT_OUT,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

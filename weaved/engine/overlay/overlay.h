@@ -24,7 +24,7 @@
 #include "common/twin.h"
 #include "weaved/engine/mesh/mesh.h"
 #include "weaved/engine/overlay/fastdp.h"
-#include "weaved/engine/overlay/ranges.h"
+#include "weaved/shared/ranges.h"
 #include "weaved/shared/lanes.h"
 
 struct lane;

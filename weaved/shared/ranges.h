@@ -4,8 +4,8 @@
  * nobody has that range yet. Lines whose subnets overlap give no addresses to
  * anybody.
  */
-#ifndef ENGINE_OVERLAY_RANGES_H
-#define ENGINE_OVERLAY_RANGES_H
+#ifndef SHARED_RANGES_H
+#define SHARED_RANGES_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,4 +1,4 @@
-#include "weaved/engine/overlay/ranges.h"
+#include "weaved/shared/ranges.h"
 
 #include <sys/param.h>
 

@@ -5,7 +5,7 @@
 
 #include "common/addr.h"
 #include "regress/lib/test.h"
-#include "weaved/engine/overlay/ranges.h"
+#include "weaved/shared/ranges.h"
 
 #define KEY "EAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA" /* first byte 16 */
 #define ZERO "AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
