@@ -74,6 +74,7 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
 	CTL_BY_ENGINE},
     [CTL_PEER_MTU] = {sizeof(struct ctl_peer_mtu), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_TRIP] = {sizeof(struct ctl_trip), {{0, 0}}, CTL_BY_ENGINE},
+    [CTL_ABSENCE] = {sizeof(struct ctl_absence), {{0, 0}}, CTL_BY_ENGINE},
     [CTL_RANGES] = {sizeof(struct ctl_ranges), {STRING(ctl_ranges, source)},
 	CTL_BY_ENGINE},
     [CTL_DROP] = {sizeof(struct ctl_drop), {STRING(ctl_drop, reason)},

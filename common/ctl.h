@@ -129,6 +129,7 @@ enum ctl_type {
 	/* Rows of the types below need control protocol 5 or later. */
 	CTL_TRIP, /* struct ctl_trip: part of CTL_SHOW_CONNECTIONS */
 	CTL_RANGES, /* struct ctl_ranges: part of CTL_SHOW_STATUS */
+	CTL_ABSENCE, /* struct ctl_absence: part of CTL_SHOW_RING */
 	CTL_TYPE_MAX
 };
 
@@ -635,6 +636,13 @@ struct ctl_ipam_peer {
 	uint8_t pad[2];
 };
 
+/* How long ago a peer last left the mesh. */
+struct ctl_absence {
+	uint64_t
+	    peer; /* 0 in the first row: a minimum for peers without a row */
+	uint64_t seconds;
+};
+
 struct ctl_ipam_conflict {
 	uint64_t peer; /* peer that reported the conflict, or 0 if unknown */
 	uint32_t first; /* seconds since the first report */
@@ -656,7 +664,8 @@ struct ctl_address {
 	char id[CTL_IP_ID_MAX];
 	uint32_t addr;
 	uint8_t len;
-	uint8_t pad[3];
+	uint8_t kept; /* reserved by hand under the ID of a container */
+	uint8_t pad[2];
 };
 
 /* An unanswered request for an address. */

@@ -338,7 +338,7 @@ collect(void *arg, const struct ctl_address *row)
 	struct garbage *garbage = arg;
 	struct ctl_address *kept;
 
-	if (addresses_keep(garbage->call, row->id))
+	if (row->kept || addresses_keep(garbage->call, row->id))
 		return;
 	if ((kept = ARRAY_APPEND(garbage->rows, garbage->n, SIZE_MAX)) == NULL)
 		garbage->full = true;

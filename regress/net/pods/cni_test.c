@@ -585,6 +585,10 @@ TEST(garbage)
 	call.conf = conf_of("1.1.0", "\"cni.dev/attachments\": []");
 	require_ok(&call);
 	ATF_CHECK_EQ(2, addresses(host));
+	/* A reservation stays, even under an ID like a container's. */
+	host_ctl(host, out, sizeof(out), "ip allocate " ID64);
+	require_ok(&call);
+	ATF_CHECK_EQ(3, addresses(host));
 }
 
 /* On a full node, the daemon's next pod waits until a pod has been deleted. */

@@ -138,9 +138,22 @@ ipam_has_peers(const struct ipam *ipam)
 bool
 ipam_is_listening(const struct ipam *ipam, uint64_t now)
 {
-	return !ipam->heard && now < ipam->started + ipam->conf.listen &&
+	return !ipam->heard &&
+	    (ipam->refused || now < ipam->started + ipam->conf.listen) &&
 	    (ipam->conf.damaged ||
 		(ipam_has_ring(ipam) ? ipam_has_peers(ipam) : ipam->conf.met));
+}
+
+bool
+ipam_has_heard(const struct ipam *ipam)
+{
+	return ipam->heard;
+}
+
+void
+ipam_set_refused(struct ipam *ipam, bool refused)
+{
+	ipam->refused = refused;
 }
 
 static void

@@ -185,6 +185,7 @@ struct ipam {
 	uint64_t reclaim_at;
 	uint64_t changed_at; /* when the ring last changed, ms */
 	uint64_t started; /* ms */
+	bool refused; /* see ipam_set_refused() */
 	bool heard; /* a peer's ring has come since the start */
 	/*
 	 * this host was a member of a mesh, and has lost its copy of the ring

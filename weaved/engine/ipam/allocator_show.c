@@ -149,6 +149,8 @@ ipam_findings(
 	n += assigned_warnings(ipam, list + n);
 	if (ipam->lost)
 		reason_set(&list[n++], CAUSE_IPAM_LOST);
+	else if (ipam->refused && ipam_is_listening(ipam, now))
+		reason_set(&list[n++], CAUSE_IPAM_SHUT_OUT);
 	else if (!ipam->left && rival_wins(ipam, &list[n], now))
 		n++;
 	else if (!ipam->left && !ipam->conf.assigned &&
@@ -261,6 +263,7 @@ show_addresses(const struct ipam *ipam, ipam_emit emit, void *arg)
 		strlcpy(row.id, owner->id, sizeof(row.id));
 		row.addr = owner->addr;
 		row.len = owner->len;
+		row.kept = owner->kept;
 		emit(arg, CTL_ADDRESS, &row, sizeof(row));
 	}
 }

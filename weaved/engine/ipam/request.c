@@ -401,6 +401,7 @@ requests_retry(struct ipam *ipam, uint64_t now)
 		if (cause != CAUSE_ADDRESS_UNREACHABLE &&
 		    cause != CAUSE_IPAM_UNREACHABLE &&
 		    cause != CAUSE_IPAM_RECLAIM &&
+		    cause != CAUSE_IPAM_SHUT_OUT &&
 		    cause != CAUSE_IPAM_LISTENING)
 			continue;
 		if (ipam->retry_at == UINT64_MAX)
@@ -444,7 +445,8 @@ is_held(struct ipam *ipam, struct request *request, const struct owner *owner,
 	if (owner == NULL && rival_wins(ipam, &why, now))
 		request_fail(ipam, request, &why);
 	else if (!ipam->lost && ipam_is_listening(ipam, now))
-		reason_set(&request->reason, CAUSE_IPAM_LISTENING);
+		reason_set(&request->reason,
+		    ipam->refused ? CAUSE_IPAM_SHUT_OUT : CAUSE_IPAM_LISTENING);
 	else if (ipam->transfer.step > TRANSFER_ASKING)
 		reason_set(&request->reason, CAUSE_IPAM_TURN);
 	else

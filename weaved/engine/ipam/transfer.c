@@ -320,7 +320,9 @@ transfer_advance(struct ipam *ipam, uint64_t now)
 		 */
 		if (request->peer != ipam->conf.name &&
 		    ipam_is_listening(ipam, now)) {
-			reason_set(&request->reason, CAUSE_IPAM_LISTENING);
+			reason_set(&request->reason,
+			    ipam->refused ? CAUSE_IPAM_SHUT_OUT
+					  : CAUSE_IPAM_LISTENING);
 			continue;
 		}
 		transfer->request = request;

@@ -140,3 +140,59 @@ TEST(full_donor)
 	ATF_CHECK_EQ(1, ipams_counter(&net, 0, "ipam.donations"));
 	ipams_free(&net);
 }
+
+TEST(password_refused)
+{
+	roll_back();
+	ipam_set_refused(net.nodes[0].ipam, true);
+	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
+	ATF_CHECK_EQ(CAUSE_IPAM_SHUT_OUT, ipams_refusal(&net)->cause);
+	ATF_CHECK_EQ(1, ipams_warnings(&net, 0, CAUSE_IPAM_SHUT_OUT));
+	net.nodes[0].group = 0;
+	ipams_gossip(&net, 1);
+	ATF_CHECK_EQ(A(2), ipams_allocate(&net, 0, "y"));
+	ATF_CHECK_EQ(0, ipams_warnings(&net, 0, CAUSE_IPAM_SHUT_OUT));
+	ipams_free(&net);
+}
+
+/* Host 2 asks host 1 for addresses. Returns host 1's number of donations. */
+static uint64_t
+ask_for(uint32_t start, uint32_t end)
+{
+	const struct ipam_unicast request = {
+	    .kind = IPAM_SPACE_REQUEST, .range = {start, end}};
+	struct gob_encoder enc;
+
+	gob_encode_init(&enc, 1024);
+	ipam_unicast_encode(&enc, &request);
+	ipam_receive_unicast(net.nodes[0].ipam, net.nodes[1].conf.name,
+	    enc.data, enc.len, net.now);
+	gob_encode_free(&enc);
+	return ipams_counter(&net, 0, "ipam.donations");
+}
+
+TEST(no_donation_from_old_ring)
+{
+	roll_back();
+	/* A denial would make the claim of a single address fail. */
+	ATF_CHECK_EQ(0, ask_for(A(1), A(2)));
+	ATF_CHECK_EQ(0, ipams_counter(&net, 0, "ipam.denials_sent"));
+	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
+	ATF_CHECK_EQ(1, ipams_counter(&net, 0, "ipam.denials_sent"));
+	net.nodes[0].group = 0;
+	ipams_gossip(&net, 1);
+	ipams_settle(&net);
+	ATF_CHECK_EQ(1, ask_for(A(1), A(100)));
+	ipams_free(&net);
+}
+
+TEST(no_donation_during_rmpeer)
+{
+	ipams_start_seeded(&net, 2);
+	ipams_kill(&net, 1);
+	ipam_rmpeer(net.nodes[0].ipam, 1, "0a:00:00:00:00:02", net.now);
+	ATF_CHECK_EQ(0, ask_for(A(1), A(100)));
+	ATF_REQUIRE(ipams_wait(&net, 0, 1));
+	ATF_CHECK_EQ(1, ask_for(A(1), A(100)));
+	ipams_free(&net);
+}
