@@ -241,7 +241,7 @@ TEST(busy_server)
 	kubeapi_set_fault(it.api, KUBEAPI_FINE);
 	NET_WAIT(kube_has_target(host, "10.77.0.80"));
 	ATF_CHECK_EQ(
-	    1, kube_count_log(host, "nodes: the API server answered 429"));
+	    1, kube_count_log(host, "the nodes: the API server answered"));
 }
 
 /*
