@@ -40,7 +40,6 @@ struct plan {
 	struct ctl_evict request;
 };
 
-static bool parse_time(const char *, uint64_t *);
 static bool parse_options(char *const *, struct plan *);
 static bool name_hosts(char *const *, struct plan *);
 static void sort_hosts(struct plan *);
@@ -53,22 +52,6 @@ static void print_result(struct plan *, bool);
 static void forget_keyless(struct call *, const struct plan *);
 static bool carry_out(struct call *, struct plan *);
 
-/* Parses a time like "7d". */
-static bool
-parse_time(const char *text, uint64_t *seconds)
-{
-	static const char units[] = "smhd";
-	static const unsigned factors[] = {1, 60, 3600, 86400};
-	size_t digits = text == NULL ? 0 : strspn(text, "0123456789");
-	const char *unit;
-
-	if (digits == 0 || digits > 9 || strlen(text) != digits + 1 ||
-	    (unit = strchr(units, text[digits])) == NULL)
-		return false;
-	*seconds = strtoull(text, NULL, 10) * factors[unit - units];
-	return true;
-}
-
 static bool
 parse_options(char *const *arg, struct plan *plan)
 {
@@ -78,7 +61,7 @@ parse_options(char *const *arg, struct plan *plan)
 		if (strcmp(*arg, "--yes") == 0)
 			plan->yes = true;
 		else if (strcmp(*arg, "--known-for") == 0) {
-			if (parse_time(*++arg, &plan->known_for))
+			if (hosts_parse_time(*++arg, &plan->known_for))
 				continue;
 			complain("evict: --known-for needs a time such as 7d, "
 				 "12h, 30m or 90s");
@@ -187,7 +170,7 @@ print_group(const struct plan *plan, enum fate first, enum fate last, FILE *out,
 static bool
 confirm(const struct plan *plan, FILE *out)
 {
-	char answer[16], file[TEXT_CLEAN_MAX];
+	char file[TEXT_CLEAN_MAX];
 
 	print_group(
 	    plan, EVICTED, EVICTED, out, "These hosts lose access", NULL);
@@ -197,15 +180,7 @@ confirm(const struct plan *plan, FILE *out)
 	    "These hosts are cut off until you copy",
 	    text_clean(plan->report.status.password_source, file));
 	fflush(out);
-	if (plan->yes)
-		return true;
-	fputs("Go on? [y/N] ", stderr);
-	if (fgets(answer, sizeof(answer), stdin) != NULL &&
-	    (strcasecmp(answer, "y\n") == 0 ||
-		strcasecmp(answer, "yes\n") == 0))
-		return true;
-	complain("nothing was changed");
-	return false;
+	return plan->yes || hosts_confirm();
 }
 
 static const char *

@@ -271,3 +271,32 @@ hosts_forget(struct call *call)
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }
+
+bool
+hosts_parse_time(const char *text, uint64_t *seconds)
+{
+	static const char units[] = "smhd";
+	static const unsigned factors[] = {1, 60, 3600, 86400};
+	size_t digits = text == NULL ? 0 : strspn(text, "0123456789");
+	const char *unit;
+
+	if (digits == 0 || digits > 9 || strlen(text) != digits + 1 ||
+	    (unit = strchr(units, text[digits])) == NULL)
+		return false;
+	*seconds = strtoull(text, NULL, 10) * factors[unit - units];
+	return true;
+}
+
+bool
+hosts_confirm(void)
+{
+	char answer[16];
+
+	fputs("Go on? [y/N] ", stderr);
+	if (fgets(answer, sizeof(answer), stdin) != NULL &&
+	    (strcasecmp(answer, "y\n") == 0 ||
+		strcasecmp(answer, "yes\n") == 0))
+		return true;
+	complain("nothing was changed");
+	return false;
+}

@@ -26,5 +26,9 @@ void hosts_print(
     const struct report *report, const struct ctl_host *host, FILE *out);
 /* Returns for how many seconds the key has been pinned. */
 uint64_t hosts_age(const struct ctl_host *host);
+/* Parses a time like "7d". The text may be NULL. */
+bool hosts_parse_time(const char *text, uint64_t *seconds);
+/* Asks the operator whether to go on. Complains and returns false if not. */
+bool hosts_confirm(void);
 
 #endif

@@ -5,37 +5,217 @@
 
 #include "common/addr.h"
 #include "common/net/pod.h"
-#include "weavectl/command.h"
+#include "common/output/text.h"
 #include "weavectl/docker_networks.h"
+#include "weavectl/hosts.h"
 
 #define RESET_SECONDS 70
 #define ERASE_TRIES 30 /* one a second */
 
+static bool take_over(struct call *, const char *);
+static bool ask_absent(struct call *, struct report *);
+static uint64_t absence_of(const struct report *, uint64_t);
+static uint32_t addresses_of(const struct report *, uint64_t);
+static bool can_forget(const struct ctl_host *);
+static bool is_absent(const struct report *, const struct ctl_host *, uint64_t);
+static size_t list_absent(const struct report *, uint64_t, FILE *);
+static bool remove_absent(struct call *, const struct report *, uint64_t);
+static int prune(struct call *);
 static void count_pod(void *, const struct pod_row *);
 static int give_addresses(struct call *, const struct report *);
 static int erase(struct call *, bool);
 
+static bool
+take_over(struct call *call, const char *peer)
+{
+	struct ctl_target target = {0};
+	char name[PEERNAME_STRLEN];
+	struct ctl_ip_answer answer;
+
+	if (!call_copy_peer(peer, target.address, sizeof(target.address)) ||
+	    call_link(call, call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) ==
+		NULL ||
+	    !ip_ask(call, CTL_RMPEER, &target, sizeof(target), &answer))
+		return false;
+	if (!call->json)
+		printf("%u IPs taken over from %s\n", answer.count,
+		    peername_format(answer.peer, name));
+	return true;
+}
+
 int
 leave_rmpeer(struct call *call)
 {
-	char name[PEERNAME_STRLEN];
-	struct ctl_ip_answer answer;
 	int result = EXIT_DONE;
 
-	for (char *const *peer = call->arguments; *peer != NULL; peer++) {
-		struct ctl_target target = {0};
-
-		if (!call_copy_peer(
-			*peer, target.address, sizeof(target.address)) ||
-		    call_link(call,
-			call->seconds * 1000 + CTLCLIENT_TIMEOUT_MS) == NULL ||
-		    !ip_ask(call, CTL_RMPEER, &target, sizeof(target), &answer))
+	for (char *const *arg = call->arguments; *arg != NULL; arg++)
+		if (strncmp(*arg, "--", 2) == 0)
+			return prune(call);
+	for (char *const *peer = call->arguments; *peer != NULL; peer++)
+		if (!take_over(call, *peer))
 			result = EXIT_FAILED;
-		else if (!call->json)
-			printf("%u IPs taken over from %s\n", answer.count,
-			    peername_format(answer.peer, name));
-	}
 	return result;
+}
+
+/* Like hosts_ask(), with absences, and a CTL_HOST for each address owner. */
+static bool
+ask_absent(struct call *call, struct report *report)
+{
+	const struct ctl_show show = {CTL_SHOW_IPAM | CTL_SHOW_RING};
+	const struct ctl_ipam_peer *owner;
+	const struct ctl_host *host;
+	const char *error = NULL;
+
+	if (!hosts_ask(call, report) ||
+	    !call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+		return false;
+	if (report->rows[CTL_ABSENCE].count == 0)
+		error =
+		    "the running weaved is too old for that; name the peers";
+	REPORT_FOREACH(owner, report, CTL_IPAM_PEER) {
+		struct ctl_host row = {owner->peer, .state = CTL_HOST_KEYLESS};
+
+		REPORT_FOREACH(host, report, CTL_HOST)
+			if (host->name == owner->peer)
+				row.name = 0;
+		strlcpy(row.nickname, owner->nickname, sizeof(row.nickname));
+		if (row.name != 0 && error == NULL)
+			error = report_add(report, CTL_HOST, &row, sizeof(row));
+	}
+	if (error != NULL)
+		complain("%s", error);
+	return error == NULL;
+}
+
+static uint64_t
+absence_of(const struct report *report, uint64_t peer)
+{
+	const struct ctl_absence *row;
+	uint64_t seconds = 0;
+
+	REPORT_FOREACH(row, report, CTL_ABSENCE)
+		if (row->peer == 0 || row->peer == peer)
+			seconds = row->seconds;
+	return seconds;
+}
+
+/* Returns how many addresses rmpeer would take; none with host-ranges. */
+static uint32_t
+addresses_of(const struct report *report, uint64_t peer)
+{
+	const struct ctl_ipam_peer *owner;
+
+	REPORT_FOREACH(owner, report, CTL_IPAM_PEER)
+		if (owner->peer == peer && report->rows[CTL_RANGES].count == 0)
+			return owner->addresses;
+	return 0;
+}
+
+/* An evicted host stays on record. The daemon's records have a serial. */
+static bool
+can_forget(const struct ctl_host *host)
+{
+	return host->serial != 0 && host->state != CTL_HOST_EVICTED;
+}
+
+static bool
+is_absent(
+    const struct report *report, const struct ctl_host *host, uint64_t seconds)
+{
+	return host->state != CTL_HOST_OWN &&
+	    hosts_peer(report, host->name) == NULL &&
+	    absence_of(report, host->name) >= seconds &&
+	    (can_forget(host) || addresses_of(report, host->name) > 0);
+}
+
+/* Returns how many hosts are to be removed. */
+static size_t
+list_absent(const struct report *report, uint64_t seconds, FILE *out)
+{
+	char peer[TEXT_PEER_MAX], age[TEXT_AGE_MAX];
+	const struct ctl_host *host;
+	size_t n = 0;
+
+	REPORT_FOREACH(host, report, CTL_HOST) {
+		const bool goes = is_absent(report, host, seconds);
+
+		n += goes;
+		if (is_absent(report, host, 0))
+			fprintf(out,
+			    "%-6s %-30s %u IPs, unreachable for at least %s\n",
+			    goes ? "remove" : "keep",
+			    text_peer(host->name, host->nickname, peer),
+			    addresses_of(report, host->name),
+			    text_age(absence_of(report, host->name), age));
+	}
+	if (n == 0)
+		fputs(
+		    "No host is known to be unreachable for that long.\n", out);
+	else if (report->rows[CTL_PEER].count <= 1)
+		fputs(
+		    "This host reaches no other, so it may be the one that is cut off.\n",
+		    out);
+	fflush(out);
+	return n;
+}
+
+/* Spares hosts that have returned while the operator read the list. */
+static bool
+remove_absent(struct call *call, const struct report *listed, uint64_t seconds)
+{
+	char name[PEERNAME_STRLEN];
+	const struct ctl_host *host;
+	struct report now = {0};
+	bool asked, done;
+
+	/* The daemon may have closed the connection meanwhile. */
+	ctlclient_close(call->link);
+	call->link = NULL;
+	done = asked = ask_absent(call, &now);
+	REPORT_FOREACH(host, listed, CTL_HOST) {
+		const struct ctl_hosts key = {host->name};
+
+		if (!asked || !is_absent(listed, host, seconds))
+			continue;
+		peername_format(host->name, name);
+		if (!is_absent(&now, host, seconds))
+			complain("%s is skipped, because it may have returned",
+			    name);
+		else if ((addresses_of(&now, host->name) == 0 ||
+			     take_over(call, name)) &&
+		    (!can_forget(host) ||
+			call_ask(call, CTL_HOSTS, &key, sizeof(key), NULL)))
+			continue;
+		done = false;
+	}
+	report_free(&now);
+	return done;
+}
+
+static int
+prune(struct call *call)
+{
+	struct report report = {0};
+	bool yes = false, valid = true, done;
+	uint64_t seconds = UINT64_MAX;
+
+	for (char *const *arg = call->arguments; valid && *arg != NULL; arg++)
+		if (strcmp(*arg, "--yes") == 0)
+			yes = true;
+		else
+			valid = strcmp(*arg, "--unreachable-for") == 0 &&
+			    hosts_parse_time(*++arg, &seconds);
+	if (!valid || seconds == UINT64_MAX) {
+		complain("rmpeer: give either peers, or --unreachable-for with "
+			 "a time such as 7d, 12h, 30m or 90s");
+		return EXIT_USAGE;
+	}
+	done = ask_absent(call, &report) &&
+	    (list_absent(&report, seconds, call->json ? stderr : stdout) == 0 ||
+		((yes || hosts_confirm()) &&
+		    remove_absent(call, &report, seconds)));
+	report_free(&report);
+	return done ? EXIT_DONE : EXIT_FAILED;
 }
 
 static void
@@ -139,6 +319,11 @@ leave_reset(struct call *call)
 			       "pods, the TAP device %s, firewall rules and "
 			       "the state of weaved\n",
 			    report.status.bridge, pods, report.status.tap);
+		if (result == EXIT_DONE && !call->json && fflush(stdout) == 0)
+			complain(
+			    "this host rejoins the mesh when weaved starts "
+			    "again, as at the next boot; to prevent that, "
+			    "run: systemctl disable weaved");
 	}
 	report_free(&report);
 	return result;

@@ -51,7 +51,7 @@ struct membership_ops {
 	 */
 	void (*take)(void *arg, uint64_t peer);
 	uint32_t (*random)(void *arg, uint32_t bound);
-	/* Returns an owner of the survey, or PEERNAME_UNKNOWN after the last. */
+	/* Returns a surveyed owner, or PEERNAME_UNKNOWN after the last. */
 	uint64_t (*owner)(void *arg, size_t index);
 };
 
@@ -91,7 +91,7 @@ void membership_done(struct membership *membership, unsigned status,
     const char *data, size_t len, const char *error, uint64_t now);
 void membership_cleared(struct membership *membership, uint64_t now);
 /*
- * Call this if our ring comes from a former cluster. Its owners that are neither
+ * Call this if our ring is from a former cluster. Its owners that are neither
  * reachable nor listed are then taken over, once all nodes are in the list.
  */
 void membership_inherit(struct membership *membership, uint64_t now);

@@ -257,7 +257,7 @@ state_has_aside(const struct state *state)
 	return state_has(state, STATE_ORIGINAL "/" STATE_NAME);
 }
 
-/* The name moves last, so that the next daemon completes an interrupted move. */
+/* The name moves last, so that the next start ends an interrupted move. */
 int
 state_set_aside(const struct state *state)
 {

@@ -1,0 +1,42 @@
+/* Remembers when peers left the mesh, for "weavectl rmpeer --unreachable-for". */
+#include <sys/param.h>
+
+#include "weaved/engine/engine_internal.h"
+
+#define DEPARTURES_MAX 1024
+
+/* The first entry is for the peer 0: peers without an entry left earlier. */
+static struct departure {
+	uint64_t peer;
+	uint64_t at; /* ms; 0 if the entry is free */
+} departures[DEPARTURES_MAX];
+
+void
+engine_absence_note(uint64_t peer, uint64_t now)
+{
+	struct departure *oldest = &departures[1];
+
+	for (size_t i = 0; i < DEPARTURES_MAX; i++) {
+		if (departures[i].peer == peer) {
+			departures[i].at = now;
+			return;
+		}
+		if (i > 0 && departures[i].at < oldest->at)
+			oldest = &departures[i];
+	}
+	departures[0].at = MAX(departures[0].at, oldest->at);
+	*oldest = (struct departure){peer, now};
+}
+
+void
+engine_absence_show(uint32_t parts, uint64_t now)
+{
+	for (size_t i = 0; (parts & CTL_SHOW_RING) && i < DEPARTURES_MAX &&
+	     departures[i].at != 0;
+	     i++) {
+		const struct ctl_absence row = {
+		    departures[i].peer, (now - departures[i].at) / 1000};
+
+		engine_emit(NULL, CTL_ABSENCE, &row, sizeof(row));
+	}
+}
