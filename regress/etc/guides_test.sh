@@ -71,6 +71,9 @@ host() {		# name
 		mount -t overlay -o lowerdir=/etc,upperdir=/run/upper,workdir=/run/work overlay /etc
 		mkdir -p /etc/weaved
 		mount --bind etc/weaved /etc/weaved
+		mount -t tmpfs tmpfs /sys/class
+		mkdir -p /sys/class/dmi/id
+		cat /proc/sys/kernel/random/uuid >/sys/class/dmi/id/product_uuid
 		hostname $0
 		ip link set lo up
 		echo $pid >../$0.pid
@@ -123,8 +126,8 @@ section() {		# page title
 
 # Runs the commands of a section. One whose output the page shows is repeated
 # until it prints that; all others must succeed at once.
-follow() {		# page title
-	section "$1" "$2" | sed 's/^    //' >text
+follow() {		# page title [script of sed that selects lines]
+	section "$1" "$2" | sed "s/^    //; ${3:-}" >text
 	grep -nE '^(host[12]|router|both)# ' text >steps ||
 	    atf_fail "$1.md has no commands under $2"
 	while IFS= read -r step; do
@@ -169,6 +172,7 @@ hosts_head() {
 hosts_body() {
 	two_pods
 	holds host1 '! ip netns exec pod ping -c 1 198.51.100.1'
+	holds host1 'ip netns exec pod sh -c "grep -x 1 /proc/sys/net/ipv4/conf/eth*/arp_ignore"'
 	follow hosts 'Reach the Internet'
 	reaches host1 198.51.100.1
 	holds host1 'ping -c 1 10.32.0.2'
@@ -200,6 +204,15 @@ host_ranges_body() {
 	follow host-ranges 'On plain hosts'
 	connected
 	holds host2 'weavectl ip allocate x | grep 10.32.2.'
+	holds host1 'cp /etc/weaved/ranges good'
+	for edit in '2s,/24,/2.4,:line 2' '2s,2.0/24,0.0/16,:line 1 overlaps' 'd:no ranges'; do
+		holds host1 "sed '${edit%:*}' good >/etc/weaved/ranges &&
+		    ! weavectl reload 2>said && grep '${edit#*:}' said &&
+		    weavectl compliance | grep '2 in force'"
+	done
+	holds host1 'echo typo >/etc/weaved/ranges && ! weaved -n 2>said && grep "line 1" said'
+	holds host1 'cp good /etc/weaved/ranges && weaved -n && weavectl reload'
+	connected
 }
 host_ranges_cleanup() { end; }
 
@@ -244,12 +257,169 @@ clone_body() {
 	follow hosts 'Connect two hosts'
 	on host2 'weavectl -j status' | jq -e .Router.Name >before || atf_fail "no ID"
 	follow hosts 'Clone a host'
-	# A clone boots, and so has no bridge.
-	holds host2 'ip link delete weave && systemctl start weaved'
+	holds host2 'systemctl start weaved'
 	on host2 'weavectl -j status' | jq -e .Router.Name >after || atf_fail "no ID"
 	atf_check -s exit:1 cmp -s before after
 }
 clone_cleanup() { end; }
+
+new_machine() {		# host
+	holds "$1" 'systemctl stop weaved && ip link delete weave &&
+	    cat /proc/sys/kernel/random/uuid >/sys/class/dmi/id/product_uuid'
+}
+
+# Waits for a warning, and prints the first quoted text in it that begins so.
+advice() {		# host words beginning
+	await "$1 warns of $2" on "$1" "weavectl status | grep '$2'" >&2
+	grep -o "\"$3[^\"]*" awaited | sed 's/"//; q' | grep . || echo false
+}
+
+# Gives host1 something to lose, and backs it up.
+back_up() {
+	holds host1 'weavectl ip claim vm1 10.32.1.50/12 &&
+	    weavectl expose 10.32.1.100/12 && weavectl hosts range 10.32.1.0/24 >self'
+	holds host2 'weavectl expose 10.32.2.100/12'
+	follow hosts 'Back up and restore a host' '/^To restore/q'
+}
+
+is_restored() {
+	holds host1 'weavectl ip list vm1 | grep 10.32.1.50 &&
+	    weavectl hosts range 10.32.1.0/24 | cmp - self &&
+	    weavectl ip allocate new && weavectl ip release new'
+	await "the gateway answers" on host2 'ping -c 1 -W 1 10.32.1.100'
+}
+
+# Restores after each event, on the same machine and on a new one. The router is
+# the host that is evicted; it dials only host1.
+restores() {		# [script of sed]
+	holds router 'echo "peers: [192.168.5.2]" >>/etc/weaved/weaved.conf'
+	for event in status 'rotate-key --mesh --generate' 'evict --yes router'; do
+		if [ "${event%% *}" = evict ]; then
+			cp -p host1/etc/weaved/password router/etc/weaved/
+			holds router 'systemctl start weaved'
+			await "it joins" on host1 'grep router /var/lib/weaved/hosts'
+		fi
+		back_up
+		holds host1 "weavectl $event"
+		for change in : new_machine; do
+			$change host1
+			follow hosts 'Back up and restore a host' "1,/^To restore/d; ${1:-}"
+			is_restored
+		done
+	done
+	holds router 'systemctl restart weaved'
+	await "it is refused" on router 'weavectl status connections | grep "mismatch\|failed hand"'
+	holds host1 'weavectl hosts | grep "^evicted.*router"'
+}
+
+restore_head() {
+	atf_set descr "a backup survives a new machine, password and eviction"
+	requirements
+}
+restore_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	restores
+}
+restore_cleanup() { end; }
+
+restore_ranges_head() {
+	atf_set descr "the same with host ranges"
+	requirements
+}
+restore_ranges_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	follow host-ranges 'On plain hosts'
+	restores '/^host2# scp/{p; s/password/ranges/}'
+}
+restore_ranges_cleanup() { end; }
+
+restore_careless_head() {
+	atf_set descr "the status says how to fix a restore of all files"
+	requirements
+}
+restore_careless_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	back_up
+	holds host1 'weavectl rotate-key --mesh --generate'
+	new_machine host1
+	follow hosts 'Back up and restore a host' '1,/^To restore/d; s/--exclude.*//; /scp/d'
+	holds host1 '! weavectl ip list | grep vm1 && ! weavectl status | grep impostor'
+	holds host1 "$(advice host1 UUID systemctl)"
+	await "it is shut out" on host1 'weavectl status | grep "no address.*another password"'
+	holds host1 '! weavectl -w 1 ip allocate new'
+	cp -p host2/etc/weaved/password host1/etc/weaved/
+	holds host1 'weavectl reload'
+	is_restored
+	# Now it is a clone, and then the clone's clone.
+	for _ in 1 2; do
+		new_machine host1
+		holds host1 'systemctl start weaved'
+	done
+	holds host1 "$(advice host1 UUID rm)"
+	holds host1 '! weavectl status | grep UUID && grep vm1 /var/lib/weaved/original.*/ipam'
+}
+restore_careless_cleanup() { end; }
+
+remedies_head() {
+	atf_set descr "the advice for a collision, two rings and a lost ring works"
+	requirements
+}
+remedies_body() {
+	conf=/etc/weaved/weaved.conf
+	begin
+	follow hosts 'Connect two hosts'
+	holds host1 'cp /var/lib/weaved/name ..'
+	holds host2 'cp ../name /var/lib/weaved && systemctl restart weaved'
+	await "a collision" on host2 'weavectl doctor | grep "ip link delete weave"'
+	follow hosts 'Clone a host'
+	holds host2 "echo 'ipalloc-init: seed=02:00:00:00:00:01,02:00:00:00:00:02,02:00:00:00:00:03' >>$conf &&
+	    echo 'name: 02:00:00:00:00:01' >>$conf && systemctl start weaved"
+	holds host1 "systemctl stop weaved && rm -f /var/lib/weaved/ipam &&
+	    echo 'ipalloc-init: seed=$(cat name),02:00:00:00:00:04' >>$conf && systemctl start weaved"
+	setting=$(advice host1 'apart from' ipalloc)
+	holds host1 'weavectl reset 2>&1 | grep "systemctl disable weaved"'
+	holds host1 "sed -i 's/^ipalloc-init.*/$setting/' $conf && systemctl restart weaved"
+	holds host1 'weavectl ip allocate a'
+	holds host2 'systemctl stop weaved'
+	holds host1 "sed -i /^ipalloc-init/d $conf && systemctl stop weaved &&
+	    : >/var/lib/weaved/ipam && systemctl start weaved"
+	setting=$(advice host1 'lost its record' ipalloc)
+	holds host1 "rm /var/lib/weaved/ipam.damaged && echo '$setting' >>$conf &&
+	    systemctl restart weaved && weavectl ip allocate b"
+}
+remedies_cleanup() { end; }
+
+prune_head() {
+	atf_set descr "one command removes the hosts that were replaced"
+	requirements
+}
+prune_body() {
+	begin
+	follow hosts 'Connect two hosts'
+	for _ in 1 2 3; do
+		holds host2 'weavectl ip allocate a'
+		follow hosts 'Clone a host'
+		holds host2 'systemctl start weaved'
+	done
+	await "three are gone" on host1 'weavectl rmpeer --unreachable-for 1s </dev/null | grep -c ^remove | grep 3'
+	follow hosts 'Remove many hosts'
+	holds host1 'weavectl rmpeer --unreachable-for 1h --yes && ! weavectl rmpeer --unreachable-for 1s 1s'
+	holds host1 'weavectl status ipam | grep -c unreachable | grep 3'
+	holds host2 'weavectl ip allocate a'
+	holds host1 'echo y | weavectl rmpeer --unreachable-for 1s'
+	holds host1 '! weavectl status ipam | grep unreachable && weavectl hosts | wc -l | grep -x 2'
+	# The time counts from a host's departure, not from the daemon's start.
+	begun=$(date +%s)
+	holds host2 'systemctl stop weaved'
+	await "host2 is gone" on host1 'weavectl rmpeer --unreachable-for 1h | grep ^keep'
+	atf_check test "$(sed 's/.*least \([0-9]*\).*/\1/' awaited)" -le $(($(date +%s) - begun))
+	holds host1 'weavectl doctor host2 | grep -o "weavectl rmpeer .*" | sh -e'
+	holds host1 'weavectl status ipam | grep 100.0%'
+}
+prune_cleanup() { end; }
 
 headings_head() {
 	atf_set descr "the manual's samples of tables have the real columns"
