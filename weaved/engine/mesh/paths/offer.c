@@ -22,7 +22,6 @@
 #define ASK_NEIGHBOURS 2
 
 static size_t count_of(const struct addresses *, struct ipaddr);
-static bool is_behind_nat(struct connection *, struct ipaddr);
 static struct endpoint guess(const struct paths *, const struct connection *);
 static void list_own(struct paths *, struct addresses *);
 static void add_outer(struct paths *, struct endpoint, size_t);
@@ -61,14 +60,6 @@ offer_has(const struct addresses *list, struct ipaddr addr)
 	return count_of(list, addr) > 0;
 }
 
-/* Returns true if addr is IPv4, and the peer is behind a NAT for IPv4. */
-static bool
-is_behind_nat(struct connection *conn, struct ipaddr addr)
-{
-	return ipaddr_is_ipv4(addr) && ipaddr_is_ipv4(conn->remote.addr) &&
-	    !offer_has(&path_of(conn)->addresses, conn->remote.addr);
-}
-
 bool
 offer_is_doubtful(
     const struct paths *paths, struct connection *conn, struct endpoint at)
@@ -90,14 +81,16 @@ offer_is_hidden(
     const struct paths *paths, struct connection *conn, struct endpoint at)
 {
 	const struct addresses *own = &paths->offer.own;
+	bool behind_nat = ipaddr_is_ipv4(at.addr) &&
+	    ipaddr_is_ipv4(conn->remote.addr) &&
+	    !offer_has(&path_of(conn)->addresses, conn->remote.addr);
 	bool inside = false;
 
 	for (size_t i = 0; i < own->count; i++)
 		inside |= address_is_private(own->at[i].addr) &&
 		    ipaddr_is_ipv4(own->at[i].addr) == ipaddr_is_ipv4(at.addr);
 	return offer_is_doubtful(paths, conn, at) &&
-	    paths->offer.outer.count == 0 &&
-	    (!inside || is_behind_nat(conn, at.addr));
+	    paths->offer.outer.count == 0 && (!inside || behind_nat);
 }
 
 void

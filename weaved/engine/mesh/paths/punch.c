@@ -460,6 +460,12 @@ punch_message(struct paths *paths, struct connection *conn, const uint8_t *body,
 	else if (body[0] == WIRE_CHOICE && !conn->outbound && len == 2 &&
 	    body[1] >= 1 && body[1] <= punch->npairs)
 		use(paths, conn, punch->pairs[body[1] - 1], now);
+	else if (body[0] == WIRE_CHOICE && !conn->outbound &&
+	    is_running(punch) && punch->survey == NULL) {
+		/* The peer has ended this attempt with a stale number. */
+		punch->state = PUNCH_QUIET;
+		punch->due = punch->reports = 0;
+	}
 }
 
 void

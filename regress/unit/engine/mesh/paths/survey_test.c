@@ -379,3 +379,22 @@ TEST(duplicate_keeps_home)
 	ATF_CHECK(both_use(SPARE));
 	meshes_free(&net);
 }
+
+/* The peer has chosen by a late answer of the attempt before this one. */
+TEST(stale_choice)
+{
+	const uint8_t round[2 + ENDPOINT_LEN] = {0, 1}, number = PUNCH_PAIRS;
+	struct punch *punch;
+
+	begin(0);
+	punch = &path_of(conn_of(0))->punch;
+	punch->paid = net.now + 600000;
+	connection_send(conn_of(0), WIRE_PUNCH, round, sizeof(round));
+	run(1);
+	connection_send(conn_of(0), WIRE_CHOICE, &number, 1);
+	punch->paid = punch->reports = 0;
+	run(1);
+	fail();
+	ATF_CHECK(both_use(SPARE));
+	meshes_free(&net);
+}
