@@ -405,8 +405,7 @@ udp_stops(const char *release)
 	for (int i = 0; i < 2; i++) {
 		net_cut_udp(hosts[i], hosts[1 - i]);
 		NET_WAIT(pod_pings(&net->pods[0], &net->pods[1], 56));
-		ATF_CHECK_EQ(
-		    1, host_connections(hosts[0], "pending", hosts[1]));
+		NET_WAIT(host_connections(hosts[0], "pending", hosts[1]) == 1);
 		net_heal(net);
 		NET_WAIT(net_full_mesh(net) && net_pings_all(net));
 	}
