@@ -84,8 +84,9 @@ regress/lint_plugin.sh || failed=1
 {
 	clang-format --dry-run -Werror \
 	    $(sources common weaved weavectl weave-net regress) || failed=1
-	find man ./*.5 -name '*.[58]' -exec mandoc -Tlint {} + ||
-	    failed=1
+	# Which other manuals this machine has is no fault of ours.
+	! mandoc -Tlint man/*.8 ./*.5 2>&1 |
+	    grep -v 'referenced manual not found\|outdated mandoc.db' || failed=1
 	shellcheck .ci/run etc/*.init etc/debian/pre* etc/debian/post* \
 	    etc/completion/*.bash etc/no-services/* $(find etc regress -name '*.sh' \
 	    -not -name '*_test.sh' -not -path '*/kubectl-weave/*') \

@@ -7,13 +7,14 @@ cd "$(dirname "$0")/../etc/kubernetes/kubectl-weave" || exit 2
 failed=0
 
 # Without input, jq compiles a program but does not run it. query() in common.sh
-# puts findings.jq before the program, and so does this.
+# puts findings.jq before the program, and so does this. jq 1.7 wants an
+# expression after the last function.
 for file in jq/*.jq; do
 	variables=$(sed -n '/^# Variables:/{s///; s/ \([a-z_]*\)/ --arg \1 x/gp;}' "$file")
 	# shellcheck disable=SC2046,SC2086 # lists of words
 	jq $variables "$(cat jq/lib/findings.jq \
 	    $(sed -n 's|^include "\(.*\)";$|jq/lib/\1.jq|p' "$file") "$file" |
-	    grep -v '^include ')" </dev/null || { echo "$file does not compile"; failed=1; }
+	    grep -v '^include '; tail -n 1 "$file" | sed -n 's/.*;$/./p')" </dev/null || { echo "$file does not compile"; failed=1; }
 done
 if grep -nE '(jq|query) .*-e( |$)' ./*.sh; then
 	echo "jq -e succeeds on empty input; use holds() of common.sh"

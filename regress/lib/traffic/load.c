@@ -205,8 +205,8 @@ load_forgive(struct load *load)
 }
 
 /*
- * Weave Net's router keeps the default receive buffer, which our bursts overflow
- * while it waits for a CPU.
+ * Weave Net's router keeps the default receive buffer, which our bursts
+ * overflow while it waits for a CPU.
  */
 static bool
 router_overflowed(const struct net *net)

@@ -1,4 +1,4 @@
-/* The kernel lacks a part of nftables, or refuses a table for another reason. */
+/* The kernel lacks a part of nftables, or refuses a table otherwise. */
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
@@ -16,7 +16,7 @@
 
 static const char *lacking;
 
-/* Misspells one name in libmnl's requests, so that the kernel does not know it. */
+/* Misspells one name in libmnl's requests, so that the kernel lacks it. */
 ssize_t
 sendto(int fd, const void *data, size_t len, int flags, __CONST_SOCKADDR_ARG to,
     socklen_t size)

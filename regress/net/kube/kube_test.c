@@ -132,13 +132,14 @@ TEST(server_misbehaves)
 	static const struct {
 		enum kubeapi_fault fault;
 		const char *said;
+		const char *newer; /* the wording of a newer libcurl */
 	} faults[] = {
 	    {KUBEAPI_GONE, "the API server answered 410: too old"},
 	    {KUBEAPI_GONE_EVENT, "the API server has discarded changes"},
 	    {KUBEAPI_GARBAGE, "nodes: the API server's answer is not a"},
 	    {KUBEAPI_DEEP, "nodes: the API server's answer is not a"},
 	    {KUBEAPI_HUGE, "larger than 64 MiB"},
-	    {KUBEAPI_HANG_UP, "nodes: transfer closed"},
+	    {KUBEAPI_HANG_UP, "nodes: transfer closed", "unexpected eof"},
 	    {KUBEAPI_ERROR, "the API server answered 500: etcd is on fire"},
 	};
 	struct host *host = &it.net->hosts[1];
@@ -154,7 +155,9 @@ TEST(server_misbehaves)
 		/* The first two are routine, and so are only logged. */
 		NET_WAIT_LONG(90,
 		    i < 2 ? host_log_has(host, faults[i].said)
-			  : host_doctor_says(host, faults[i].said));
+			  : host_doctor_says(host, faults[i].said) ||
+			    (faults[i].newer != NULL &&
+				host_doctor_says(host, faults[i].newer)));
 		snprintf(address, sizeof(address), "10.77.0.%u", 100 + i);
 		kubeapi_node(it.api, "a", address);
 		kubeapi_set_fault(it.api, KUBEAPI_FINE);

@@ -1,6 +1,6 @@
 /*
  * Follows the pods' packets through a chain of another program, and through the
- * chains that it jumps to. The rules may be those of nftables or iptables-legacy.
+ * chains that it jumps to. The rules are from nftables or iptables-legacy.
  */
 #ifndef NETCFG_FOREIGN_FOREIGN_WALK_H
 #define NETCFG_FOREIGN_FOREIGN_WALK_H
