@@ -8,6 +8,7 @@
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 #include <net/if.h>
+#include <netinet/udp.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -405,6 +406,26 @@ TEST(budget)
 	ATF_CHECK(guarded_number(host, "shop/web", "Refused.broadcast") > 1000);
 	ATF_CHECK(pod_pings(web, db, 56));
 	ATF_CHECK(pod_sends_group(db, web, "10.32.0.255", 100));
+}
+
+/* With segmentation offload, a few frames carry far more than their budget. */
+TEST(budget_bytes)
+{
+	struct sockaddr_in all = {
+	    AF_INET, htons(TRAFFIC_PORT), {INADDR_BROADCAST}};
+	static const char data[60000];
+	int out, on = 1, segment = 1000;
+
+	begin("guard-broadcasts", "10");
+	out = traffic_udp(web, 0);
+	ATF_REQUIRE(
+	    setsockopt(out, SOL_SOCKET, SO_BROADCAST, &on, sizeof(on)) == 0);
+	ATF_REQUIRE(setsockopt(out, SOL_UDP, UDP_SEGMENT, &segment,
+			sizeof(segment)) == 0);
+	for (size_t i = 0; i < 20; i++)
+		ATF_REQUIRE(sendto(out, data, sizeof(data), 0, (void *)&all,
+				sizeof(all)) > 0);
+	ATF_CHECK(guarded_number(host, "shop/web", "Refused.broadcast") >= 10);
 }
 
 /* Pods reach a service at its address, also if they serve it themselves. */
