@@ -221,12 +221,12 @@ ROW(109, PATH_OFF_THERE, other, NONE,
     "discovery is off",
     "run weavectl doctor on the peer")
 ROW(110, PATH_NAT_HERE, other, NONE,
-    "the NAT in front of this host changes ports, so it probably lets no packet "
-    "of the peer in",
+    "the NAT in front of this host changes ports, and either that or a "
+    "firewall keeps the peer's packets out",
     "let that NAT forward weaved's TCP and UDP port to this host")
 ROW(111, PATH_NAT_THERE, other, NONE,
-    "the NAT in front of the peer changes ports, so it probably lets no packet "
-    "of this host in",
+    "the NAT in front of the peer changes ports, and either that or a "
+    "firewall keeps this host's packets out",
     "let that NAT forward weaved's TCP and UDP port to the peer")
 ROW(112, PATH_BLOCKED, other, NONE,
     "no UDP packet passes between the hosts, probably because of a firewall",
@@ -847,8 +847,8 @@ FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
     "%s has more than %s ranges, so the former ones stay",
     "use fewer and larger subnets")
 FINDING(532, RANGES_MALFORMED, WARNING, BY_ENGINE, IPAM,
-    "line %s of %s is malformed, so its host lacks that range",
-    "write what \"weavectl hosts range SUBNET\" prints on that host, and "
+    "line %s of %s is malformed, so it is not in force",
+    "write what \"weavectl hosts range SUBNET\" prints on its host, and "
     "reload")
 FINDING(533, RANGES_OVERLAP, WARNING, BY_ENGINE, IPAM,
     "the subnet in line %s of %s overlaps that of another line, so no host "
@@ -898,6 +898,33 @@ REFUSAL(545, IPAM_ASSIGNED,
     "its Node")
 
 /* Results, whatever their cause. */
+FINDING(550, NO_ADDRESS, WARNING, BY_ENGINE, IPAM,
+    "a pod got no address, and the next one would get none either: %s",
+    "see weavectl status ipam")
+FINDING(551, NOT_ATTACHED, WARNING, BY_NETCFG, NONE,
+    "the last new pod could not be attached: %s",
+    "fix that, and start a pod again")
+FINDING(552, PATH_LOSES, WARNING, BY_ENGINE, CONNECTION,
+    "the path to %s loses packets again and again",
+    "look for a faulty or overloaded link between the hosts")
+FINDING(553, PODS_UNREACHABLE, WARNING, BY_ENGINE, CONNECTION,
+    "%s had pods, and has become unreachable within the last hour",
+    "check that host, and the network to it")
+FINDING(554, PASSWORD_STALE, WARNING, BY_PARENT, PASSWORD,
+    "%s does not hold the password in use, so a restart may cut this host off",
+    "restore the file or, if all hosts get this password, run: weavectl reload")
+FINDING(555, IDENTITY_STALE, WARNING, BY_PARENT, NONE,
+    "%s was changed or removed, so peers may not recognise this host after a "
+    "restart", "restore that file")
+FINDING(556, PASSWORD_PROVING, NOTE, BY_ENGINE, PASSWORD,
+    "connections are changing to the new password", "")
+FINDING(557, DEPARTED, NOTE, BY_CLIENT, CONNECTION, "the host %s %s", "%s")
+FINDING(558, DEPARTED_OWNER, NOTE, BY_CLIENT, IPAM,
+    "%s %s, but still owns addresses", "%s")
+ROW(559, PATH_NAT_EITHER, other, NONE,
+    "both hosts are behind NAT that changes ports, and either NAT, or a "
+    "firewall, may keep the packets out",
+    "let one NAT forward weaved's TCP and UDP port to its host")
 
 /* Paths and updates. */
 

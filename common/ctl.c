@@ -154,6 +154,14 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_NAME_LIST] = NAME_FORMAT,
     [CTL_NAME] = {sizeof(struct ctl_name),
 	{STRING(ctl_name, id), STRING(ctl_name, name)}, CTL_BY_ENGINE},
+    [CTL_ATTACHED] = {sizeof(struct ctl_attached),
+	{STRING(ctl_attached, error)}},
+    [CTL_SETTINGS_TEXT] = {sizeof(struct ctl_settings_text),
+	{STRING(ctl_settings_text, text)}, CTL_BY_PARENT},
+    [CTL_DEPARTED] = {sizeof(struct ctl_departed),
+	{STRING(ctl_departed, nickname)}, CTL_BY_ENGINE},
+    [CTL_SOFTWARE] = {sizeof(struct ctl_software),
+	{STRING(ctl_software, version)}, CTL_BY_ENGINE},
     [CTL_FLOWS] = {sizeof(struct ctl_flows), {{0, 0}}},
     [CTL_FLOWS_TEXT] = {sizeof(struct ctl_flows_text),
 	{STRING(ctl_flows_text, text)}, CTL_BY_KUBE},
@@ -203,7 +211,8 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 	format = &formats[type];
 	if (len != format->len ||
 	    (len == 0 && type != CTL_RELOAD && type != CTL_RESET &&
-		type != CTL_ERASE && type != CTL_DENIED))
+		type != CTL_ERASE && type != CTL_DENIED &&
+		type != CTL_SETTINGS))
 		return false;
 	for (string = format->strings;
 	     string < format->strings + STRINGS_MAX && string->size > 0;

@@ -22,7 +22,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CTL_VERSION 5
+#define CTL_VERSION 6
+#define CTL_VERSION_SETTINGS 6 /* has CTL_SETTINGS and CTL_ATTACHED */
 #define CTL_VERSION_OLD 1 /* oldest version that weaved supports */
 #define CTL_SOCKET_PATH "/run/weaved/weaved.sock"
 
@@ -71,6 +72,8 @@ enum ctl_type {
 	CTL_EVICT, /* struct ctl_evict; root only; answered like CTL_ROTATE */
 	/* struct ctl_flows (ctl_flows.h); root only; answer: CTL_FLOWS_TEXT */
 	CTL_FLOWS,
+	CTL_SETTINGS, /* no data; root only; answer: CTL_SETTINGS_TEXT */
+	CTL_ATTACHED, /* struct ctl_attached; root only */
 
 	/* Answers of the daemon. Each comment names the data of the message. */
 	CTL_END = 64, /* struct ctl_end: end of the answer */
@@ -130,6 +133,10 @@ enum ctl_type {
 	CTL_TRIP, /* struct ctl_trip: part of CTL_SHOW_CONNECTIONS */
 	CTL_RANGES, /* struct ctl_ranges: part of CTL_SHOW_STATUS */
 	CTL_ABSENCE, /* struct ctl_absence: part of CTL_SHOW_RING */
+	CTL_SETTINGS_TEXT, /* struct ctl_settings_text */
+	/* These two are parts of CTL_SHOW_CONNECTIONS. */
+	CTL_DEPARTED, /* struct ctl_departed */
+	CTL_SOFTWARE, /* struct ctl_software */
 	CTL_TYPE_MAX
 };
 
@@ -422,6 +429,44 @@ struct ctl_trip {
 
 /* first two bytes of a MAC address whose other four are an IPv4 address */
 #define CTL_MAC_PREFIX 0x0277
+/* 198.19 (RFC 2544): the pods of "weavectl test" on hosts without IPAM */
+#define CTL_TEST_PREFIX 0xc613
+
+/*
+ * Returns the MAC address at which a peer's daemon answers pings, and from
+ * which it sends ARP probes. It must differ from the bridge's address, which is
+ * the peer ID, or the bridge would keep the frames for itself.
+ */
+#define CTL_MAC_LOCAL UINT64_C(0x020000000000)
+static inline uint64_t
+ctl_daemon_mac(uint64_t peer)
+{
+	return (peer ^ UINT64_C(0xfcffff000000)) | CTL_MAC_LOCAL;
+}
+
+/* Together these rows are the text of a configuration file. */
+struct ctl_settings_text {
+	char text[8000];
+};
+
+/* Tells the daemon how the attachment of a pod has ended. */
+struct ctl_attached {
+	char error[CTL_TEXT_MAX]; /* empty after a success */
+};
+
+/* A host that was evicted, or has said that it leaves the mesh. */
+struct ctl_departed {
+	uint64_t peer;
+	uint64_t evicted; /* 1 or 0 */
+	uint8_t addr[16]; /* struct ipaddr: where it was connected, or zeros */
+	char nickname[64];
+};
+
+/* The version of weaved at a neighbour; empty for Weave Net. */
+struct ctl_software {
+	uint64_t peer;
+	char version[64];
+};
 
 /* This row exists only with the setting host-ranges. */
 struct ctl_ranges {

@@ -414,6 +414,13 @@ net_add(struct call *call, json_t **output, struct cni_error *error)
 		if (call->conf.prev != NULL)
 			result_add_prev(*output, call->conf.prev);
 	}
+	/* The daemon knows its own refusals; other errors are the pod's. */
+	if (call->daemon != NULL &&
+	    (status == 0 || error->code == CNI_SETUP ||
+		(call->conf.ipam_type != NULL && error->code != CNI_EXISTS &&
+		    error->code != CNI_AGAIN)))
+		ctlip_attached(call->daemon, &call->status,
+		    status == 0 ? NULL : error->msg);
 	json_decref(held);
 	close(ns);
 	return status;

@@ -495,6 +495,7 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	struct owned owned = {.id = request->id};
 	struct ipnet all[2 * POD_ADDRESSES_MAX] = {{0}};
 	struct pod_links links;
+	int result;
 	size_t i;
 
 	if (pod_attached(request->id, request->pod.ns, request->pod.ifname)) {
@@ -523,7 +524,11 @@ add(struct request *request, const struct ipnet *list, size_t n, char *error)
 	pod->derive_mac = request->status.ranges;
 	if (pod->derive_mac)
 		pod_list(NULL, avoid_mac, pod, error);
-	return pod_attach(pod, &links, error);
+	result = pod_attach(pod, &links, error);
+	if (result == 0 || (errno != EEXIST && errno != EAGAIN))
+		ctlip_attached(request->client, &request->status,
+		    result == 0 ? NULL : error);
+	return result;
 }
 
 static void

@@ -39,6 +39,9 @@ take_status(void *arg, uint32_t type, const void *row, size_t len)
 		memcpy(&status->twins, row, len);
 	else if (type == CTL_NETPOL)
 		status->policies = true;
+	else if (type == CTL_CAUSE)
+		status->unattached |= ((const struct ctl_cause *)row)->cause ==
+		    CAUSE_NOT_ATTACHED;
 	else if (type == CTL_RANGES)
 		status->ranges = true;
 	else if (type == CTL_IPAM) {
@@ -240,4 +243,19 @@ ctlip_list(struct ctlclient *client,
 
 	return ctlclient_ask(
 	    client, CTL_SHOW, &show, sizeof(show), take_address, &list, error);
+}
+
+void
+ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
+    const char *why)
+{
+	char ignored[CTLCLIENT_ERROR_MAX];
+	struct ctl_attached message = {""};
+
+	if (why != NULL)
+		strlcpy(message.error, why, sizeof(message.error));
+	if ((why != NULL || status->unattached) &&
+	    ctlclient_version(client) >= CTL_VERSION_SETTINGS)
+		ctlclient_ask(client, CTL_ATTACHED, &message, sizeof(message),
+		    NULL, NULL, ignored);
 }

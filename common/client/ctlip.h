@@ -26,6 +26,7 @@ struct ctlip_status {
 	bool policies; /* weaved enforces network policies */
 	bool guard; /* the setting "guard" is on */
 	bool ranges; /* the setting "host-ranges" is on */
+	bool unattached; /* the daemon warns that an attachment has failed */
 };
 
 /*
@@ -59,6 +60,9 @@ int ctlip_claim(struct ctlclient *client, const char *id, enum ctl_ip_port port,
  */
 int ctlip_close(struct ctlclient *client, uint32_t addr, bool open,
     char error[CTLCLIENT_ERROR_MAX]);
+/* Reports why a pod could not be attached, or a success if "why" is NULL. */
+void ctlip_attached(struct ctlclient *client, const struct ctlip_status *status,
+    const char *why);
 /*
  * Has the guard apply the record of the bridge's port with this index. "client"
  * is a struct ctlclient. Returns 1 if the port is guarded, 0 if it is exempt.

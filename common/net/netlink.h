@@ -157,6 +157,9 @@ int netlink_list_neighbours(struct netlink *netlink, int index,
     void (*found)(void *arg, uint32_t addr, const uint8_t mac[6]), void *arg);
 int netlink_list_learnt(struct netlink *netlink, int bridge,
     void (*found)(void *arg, const uint8_t mac[6], int port), void *arg);
+/* Makes or replaces a permanent entry of the neighbour table. */
+int netlink_set_neighbour(struct netlink *netlink, int index,
+    const struct ipnet *address, const uint8_t mac[6]);
 int netlink_add_route(
     struct netlink *netlink, const struct netlink_route *route);
 /*

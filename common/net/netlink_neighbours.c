@@ -1,4 +1,4 @@
-/* Lists a link's neighbours, and the MAC addresses that a bridge has learnt. */
+/* A link's neighbours, and the MAC addresses that a bridge has learnt. */
 #include <sys/endian.h>
 #include <sys/socket.h>
 
@@ -79,4 +79,19 @@ netlink_list_learnt(struct netlink *netlink, int bridge,
 
 	NETLINK_PUT(msg, NDA_MASTER, uint32_t, bridge);
 	return netlink_dump(netlink, msg, parse_learnt, &list);
+}
+
+int
+netlink_set_neighbour(struct netlink *netlink, int index,
+    const struct ipnet *address, const uint8_t mac[6])
+{
+	const struct ndmsg head = {.ndm_family = address->family,
+	    .ndm_ifindex = index,
+	    .ndm_state = NUD_PERMANENT};
+	struct nl_msg *msg =
+	    NETLINK_MESSAGE(RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, head);
+
+	netlink_put(msg, NDA_DST, address->bytes, ipnet_size(address));
+	netlink_put(msg, NDA_LLADDR, mac, 6);
+	return netlink_request(netlink, msg);
 }

@@ -1,5 +1,6 @@
 #include <sys/param.h>
 
+#include <ctype.h>
 #include <stdarg.h>
 #include <string.h>
 
@@ -42,6 +43,8 @@ static bool is_mistake(enum cause);
 static bool has_healed(const struct report *, const struct ctl_connection *);
 static bool is_deleted_node(
     const struct report *, const struct ctl_connection *);
+static bool check_departed(struct list *);
+static void check_owners(struct list *);
 static void check_missing(struct list *);
 static void check_connection(struct list *);
 static void check_mesh(struct list *);
@@ -211,6 +214,75 @@ findings_advice(
 	    cause_advice(cause), source[0] == '\0' ? "none" : source, buf);
 }
 
+const char *
+findings_fate(const struct report *report, uint64_t peer)
+{
+	const struct ctl_departed *row;
+
+	REPORT_FOREACH(row, report, CTL_DEPARTED)
+		if (row->peer == peer)
+			return row->evicted ? "was evicted"
+					    : "has left the mesh";
+	return NULL;
+}
+
+const char *
+findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
+    char buf[TEXT_CLEAN_MAX])
+{
+	const struct ctl_ranges *ranges = report->rows[CTL_RANGES].data;
+	const char *word = owner->nickname;
+	const struct ctl_ipam_peer *other;
+	char name[PEERNAME_STRLEN];
+
+	if (ranges != NULL)
+		return ranges->source[0] == '/'
+		    ? "remove its lines from host-ranges on all hosts, and reload"
+		    : "delete its Node";
+	REPORT_FOREACH(other, report, CTL_IPAM_PEER)
+		if (other != owner && strcmp(other->nickname, word) == 0)
+			word = "";
+	/* The peer has chosen its nickname, and a shell will read the advice. */
+	if (!isalnum((unsigned char)word[0]) ||
+	    word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789.-")] !=
+		'\0')
+		word = peername_format(owner->peer, name);
+	snprintf(buf, TEXT_CLEAN_MAX, "run weavectl rmpeer %s", word);
+	return buf;
+}
+
+/*
+ * Returns true, with a note, if the connection is missing on purpose. An evicted
+ * host cannot prove its peer ID, so its address counts, too.
+ */
+static bool
+check_departed(struct list *list)
+{
+	const struct ctl_connection *row = list->row;
+	enum cause cause = report_cause(list->report, row);
+	const struct ctl_departed *gone;
+	char name[TEXT_PEER_MAX];
+	struct endpoint at;
+	bool nameless =
+	    row->peer == PEERNAME_UNKNOWN && endpoint_parse(row->address, &at);
+
+	REPORT_FOREACH(gone, list->report, CTL_DEPARTED) {
+		if ((nameless ? memcmp(gone->addr, at.addr.bytes,
+				    sizeof(gone->addr)) != 0
+			      : gone->peer != row->peer) ||
+		    (!gone->evicted && is_mistake(cause)))
+			continue;
+		tell(list, CAUSE_DEPARTED, "%.100s\t%s\t%s",
+		    text_peer(gone->peer, gone->nickname, name),
+		    findings_fate(list->report, gone->peer),
+		    row->direct
+			? "to stop dialling it, use weavectl forget, and remove it from the setting peers"
+			: "");
+		return true;
+	}
+	return false;
+}
+
 /* Judges a connection that is not established. */
 static void
 check_missing(struct list *list)
@@ -225,7 +297,7 @@ check_missing(struct list *list)
 	if (!row->has_peer &&
 	    (cause == CAUSE_OURSELF || cause == CAUSE_DUPLICATE ||
 		cause == CAUSE_NEIGHBOUR || has_healed(report, row) ||
-		is_deleted_node(report, row)))
+		is_deleted_node(report, row) || check_departed(list)))
 		return;
 	/* A stranger, or an idle peer behind NAT, needs no connection. */
 	if (!row->has_peer && !row->direct &&
@@ -267,7 +339,8 @@ check_connection(struct list *list)
 	    pods > least)
 		tell(list, CAUSE_PATH_NARROW, "%u\t%u\t%u", row->mtu, pods,
 		    MAX(row->mtu, least));
-	if (row->has_key && row->slot == CTL_SLOT_FORMER)
+	if (row->has_key && row->slot == CTL_SLOT_FORMER &&
+	    !report_has_note(list->report, CAUSE_PASSWORD_PROVING))
 		tell(list, CAUSE_PASSWORD_FORMER, "%s", "");
 	if (row->has_key && row->rekey_in != CTL_RETRY_NEVER &&
 	    row->key_age >= KEY_OLD)
@@ -300,6 +373,29 @@ check_mesh(struct list *list)
 		tell(list, CAUSE_NO_PATH, "%zu host%s", n, n == 1 ? "" : "s");
 }
 
+static void
+check_owners(struct list *list)
+{
+	char name[TEXT_PEER_MAX], advice[TEXT_CLEAN_MAX];
+	const struct ctl_ipam_peer *peer;
+	const char *fate;
+	unsigned gone = 0;
+
+	REPORT_FOREACH(peer, list->report, CTL_IPAM_PEER) {
+		if (peer->self || peer->reachable || peer->addresses == 0)
+			continue;
+		if ((fate = findings_fate(list->report, peer->peer)) == NULL)
+			gone++;
+		else
+			tell(list, CAUSE_DEPARTED_OWNER, "%.100s\t%s\t%.300s",
+			    text_peer(peer->peer, peer->nickname, name), fate,
+			    findings_removal(list->report, peer, advice));
+	}
+	if (gone > 0)
+		tell(list, CAUSE_OWNERS_GONE, "%u\t%s", gone,
+		    gone == 1 ? "host owns" : "hosts own");
+}
+
 /*
  * Reports nothing if the ring is lost or has a rival, because all other
  * findings would follow from that.
@@ -311,9 +407,10 @@ check_ipam(struct list *list)
 	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
 	const struct ctl_ipam_conflict *conflict;
 	const struct ctl_ring_entry *entry;
-	const struct ctl_ipam_peer *peer;
+	/* The daemon itself warns of its ranges. */
+	bool shared = report->rows[CTL_RANGES].count == 0;
 	char text[TEXT_CLEAN_MAX];
-	uint64_t gone = 0, free = 0;
+	uint64_t free = 0;
 
 	if (ipam == NULL || report_warning(report, CAUSE_IPAM_LOST) != NULL ||
 	    report_warning(report, CAUSE_IPAM_RIVAL) != NULL)
@@ -323,22 +420,17 @@ check_ipam(struct list *list)
 	if (ipam->save_error[0] != '\0')
 		tell(list, CAUSE_IPAM_UNSAVED, "%.300s",
 		    text_clean(ipam->save_error, text));
-	else if (report->rows[CTL_RANGES].count > 0)
-		return; /* the daemon itself warns of its ranges */
-	else if (report->rows[CTL_RING_ENTRY].count > 0 && free <= NEVER_USED)
+	else if (shared && report->rows[CTL_RING_ENTRY].count > 0 &&
+	    free <= NEVER_USED)
 		tell(list, CAUSE_RANGE_FULL, "%s",
 		    text_subnet(
 			&(struct ctl_subnet){ipam->range_addr, ipam->range_len},
 			text));
-	else if (report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
+	else if (shared && report_warning(report, CAUSE_SUBNET_FULL) == NULL &&
 	    (ipam->state > CTL_IPAM_READY ||
 		(ipam->state != CTL_IPAM_READY && ipam->pending_allocates > 0)))
 		tell(list, CAUSE_PODS_WAIT, "%s", text_ipam(ipam, text));
-	REPORT_FOREACH(peer, report, CTL_IPAM_PEER)
-		gone += !peer->self && !peer->reachable && peer->addresses > 0;
-	if (gone > 0)
-		tell(list, CAUSE_OWNERS_GONE, "%u\t%s", (unsigned)gone,
-		    gone == 1 ? "host owns" : "hosts own");
+	check_owners(list);
 	REPORT_FOREACH(conflict, report, CTL_IPAM_CONFLICT)
 		if (conflict->last < CONFLICT_NEW)
 			tell(list, CAUSE_IPAM_CONFLICT, "%.400s",

@@ -469,7 +469,7 @@ json_targets(const struct report *report)
 static json_t *
 json_report(const struct report *report)
 {
-	json_t *router = json_router(report);
+	json_t *root, *router = json_router(report);
 
 	json_object_update_new(router,
 	    json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "Peers",
@@ -482,7 +482,10 @@ json_report(const struct report *report)
 		json_connections(report), "Keys", json_keys(report), "Targets",
 		json_targets(report), "MACs",
 		json_list(report, CTL_MAC, json_mac)));
-	return json_root(report, router, json_counters(report));
+	root = json_root(report, router, json_counters(report));
+	if (report->settings != NULL)
+		json_object_set(root, "Settings", report->settings);
+	return root;
 }
 
 static json_t *

@@ -75,6 +75,17 @@ report_warning(const struct report *report, enum cause cause)
 	return NULL;
 }
 
+bool
+report_has_note(const struct report *report, enum cause cause)
+{
+	const struct ctl_cause *note;
+
+	REPORT_FOREACH(note, report, REPORT_NOTES)
+		if (note->cause == cause)
+			return true;
+	return false;
+}
+
 static const char *
 explain(struct report *report, const struct ctl_cause *cause)
 {

@@ -44,6 +44,8 @@ struct report {
 	/* bit i: the process of the i-th CTL_PROCESS is silent or dying */
 	uint32_t failing;
 	size_t bytes;
+	struct json_t
+	    *settings; /* the caller's, for the JSON report, or NULL */
 };
 
 /*
@@ -72,6 +74,7 @@ const char *report_fault(const struct report *report);
 /* Returns the daemon's first warning with this number, or NULL. */
 const struct ctl_cause *report_warning(
     const struct report *report, enum cause cause);
+bool report_has_note(const struct report *report, enum cause cause);
 /* Removes all addresses from the report except those of this id. */
 void report_keep_addresses(struct report *report, const char *id);
 void report_free(struct report *report);

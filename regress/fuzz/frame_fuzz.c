@@ -5,6 +5,7 @@
 
 #include "weaved/engine/frame/ecn.h"
 #include "weaved/engine/frame/frame.h"
+#include "weaved/engine/frame/ping.h"
 #include "weaved/engine/frame/ipv6.h"
 #include "weaved/engine/overlay/arp.h"
 
@@ -63,6 +64,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	frame.data = data + 2;
 	frame.len = len - 2;
 	frame_decode(&frame);
+	if (ping_is_request(&frame))
+		ping_answer(&frame, (uint8_t[PING_MAX]){0});
 	arp_decode(&frame, &(struct arp_request){0});
 	mark(&frame);
 	cut_ipv6(&frame, mtu);

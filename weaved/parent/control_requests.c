@@ -191,3 +191,27 @@ parent_handle_reload(void *arg, struct imsg *imsg)
 
 	parent_answer(imsg, parent_reload(&why) ? REASON(NONE) : &why);
 }
+
+/* No setting holds a secret; the passwords are given by their paths. */
+void
+parent_handle_settings(void *control, struct imsg *imsg)
+{
+	struct ctl_settings_text row = {""};
+	struct conf conf = *parent.conf;
+	char *text = NULL;
+	size_t len = 0;
+	FILE *out = open_memstream(&text, &len);
+	bool done;
+
+	conf.set.log = log_get_level();
+	done = out != NULL && conf_print(&conf, out) == 0;
+	for (size_t at = 0; done && at < len; at += sizeof(row.text) - 1) {
+		strlcpy(row.text, text + at, sizeof(row.text));
+		pipe_row(spawn_pipe(control), imsg->hdr.id, CTL_SETTINGS_TEXT,
+		    &row, sizeof(row));
+	}
+	if (out != NULL)
+		fclose(out);
+	free(text);
+	parent_answer(imsg, done ? REASON(NONE) : REASON(NO_MEMORY));
+}

@@ -47,6 +47,7 @@ static struct {
 	size_t len;
 	char *next; /* the text that files_check_ranges() has read */
 	size_t next_len;
+	unsigned malformed; /* its first bad line, or 0 */
 	struct finding_slot unusable;
 } ranges;
 
@@ -110,6 +111,7 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 
 	free(ranges.next);
 	ranges.next = NULL;
+	ranges.malformed = 0;
 	if (file[0] != '/')
 		return true;
 	if (conf_file_read(
@@ -119,7 +121,7 @@ files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 	if (!ranges_parse(&table, text, ranges.next_len))
 		snprintf(error, CONF_ERROR_MAX, "%s: more than %d ranges", file,
 		    RANGES_MAX);
-	else if (table.malformed != 0)
+	else if ((ranges.malformed = table.malformed) != 0)
 		snprintf(error, CONF_ERROR_MAX,
 		    "%s: line %u is not \"SUBNET PEER-ID HOST-KEY\" in plain "
 		    "text, as weavectl hosts range prints it",
@@ -147,6 +149,10 @@ files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX])
 
 	if (files_check_ranges(conf, error))
 		return true;
+	reason_set_detail(&why, CAUSE_RANGES_MALFORMED, "%u\t%s",
+	    ranges.malformed, conf->set.host_ranges);
+	if (ranges.malformed != 0)
+		finding_add(&ranges.unusable, &why);
 	reason_set_detail(&why, CAUSE_RANGES_UNREAD, "%s", error);
 	finding_set(&ranges.unusable, &why);
 	return false;
@@ -299,4 +305,20 @@ save(evutil_socket_t fd, short what, void *arg)
 		spawn_send(file->owner, IMSG_FILE_SAVED, i, -1, &message,
 		    sizeof(message));
 	}
+}
+
+bool
+files_ranges_differ(void)
+{
+	char error[CONF_ERROR_MAX], *text;
+	bool differs;
+	size_t len;
+
+	if (conf_file_read(parent.conf->set.host_ranges, RANGES_FILE_MAX, &text,
+		&len, error) != 0)
+		return ranges.len > 0;
+	differs = len != ranges.len ||
+	    (len > 0 && memcmp(text, ranges.data, len) != 0);
+	free(text);
+	return differs;
 }

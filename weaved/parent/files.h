@@ -36,5 +36,7 @@ dispatch_handler files_handle;
 /* For IMSG_IPAM_DAMAGED, which each engine may send once. */
 dispatch_handler files_handle_damaged;
 dispatch_handler files_handle_met;
+/* Returns true if the file of host-ranges is not the text in force. */
+bool files_ranges_differ(void);
 
 #endif

@@ -146,6 +146,8 @@ look(evutil_socket_t fd, short what, void *arg)
 	evtimer_add(sysctls.timer, &later);
 	look_for_bypass();
 	look_for_legacy();
+	if (parent.engine_started)
+		parent_warn_stale(false);
 	if (state_is_read_only(parent.state))
 		reason_set_detail(&warning, CAUSE_STATE_READ_ONLY, "%s",
 		    parent.conf->state_directory);

@@ -330,6 +330,8 @@ has_random_nat(size_t host)
 static bool
 is_true(size_t a, size_t b, enum cause cause)
 {
+	if (cause == CAUSE_PATH_NAT_EITHER)
+		return has_random_nat(a) || has_random_nat(b);
 	if (cause == CAUSE_PATH_NAT_HERE || cause == CAUSE_PATH_NAT_THERE)
 		return has_random_nat(cause == CAUSE_PATH_NAT_HERE ? a : b);
 	if (is_possible(a, b, true))

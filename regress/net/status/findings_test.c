@@ -565,6 +565,48 @@ peer_sends(bool on)
 			net_try(b->ns, "ping -qc 1 -W 1 10.32.1.1 >/dev/null");
 }
 
+static void
+link_loses(bool on)
+{
+	static struct pod *x, *y;
+
+	if (!on)
+		return;
+	x = net_pod(a, PAIR_MTU);
+	y = net_pod(b, PAIR_MTU);
+	if (net_fork() == 0)
+		for (;; net_pause())
+			pod_pings(x, y, 56);
+}
+
+static void
+host_with_pod_stops(bool on)
+{
+	static struct pod *x, *z;
+
+	if (!on) {
+		host_start(c);
+		return;
+	}
+	x = net_pod(a, PAIR_MTU);
+	z = net_pod(c, PAIR_MTU);
+	NET_WAIT(pod_pings(x, z, 56));
+	host_stop(c);
+}
+
+/* The kernel refuses a route through a gateway that is on no link. */
+static void
+attachment_fails(bool on)
+{
+	struct cni_call call = {a, .command = "ADD", .container = "x",
+	    .ifname = "eth0", .netns = cni_netns(net_namespace(net)),
+	    .conf = !on
+		? CNI_CONF
+		: "{\"cniVersion\":\"1.0.0\",\"name\":\"weave\",\"type\":\"weave-net\",\"ipam\":{\"routes\":[{\"dst\":\"10.9.0.0/16\",\"gw\":\"10.8.0.1\"}]}}"};
+
+	ATF_REQUIRE_EQ(on, cni_run(&call)->status != 0);
+}
+
 /*
  * The table.
  */
@@ -782,6 +824,28 @@ static const struct fault faults[] = {
     {"own_key_lost", CAUSE_OWN_KEY_LOST, ALONE,
 	.shell = {"cp -p state/host-key key && truncate -s 20 state/host-key",
 	    "cp -p key state/host-key"}, .stopped = true},
+    {"no_address", CAUSE_NO_ADDRESS, ALONE, RANGE,
+	.shell = {"ctl ip allocate x 10.32.7.0/30 && ctl ip allocate y 10.32.7.0/30 "
+	    "&& ! ctl -w 1 ip allocate z 10.32.7.0/30", "ctl ip release y"}},
+    {"no_address_in_ranges", CAUSE_NO_ADDRESS, RANGES,
+	.shell = {"! ctl -w 1 ip allocate x 10.32.7.0/24",
+	    "ctl hosts range 10.32.7.0/24 >>../ranges && ctl reload"}},
+    {"not_attached", CAUSE_NOT_ATTACHED, ALONE, RANGE,
+	.change = attachment_fails},
+    {"path_loses", CAUSE_PATH_LOSES, PAIR, .change = link_loses,
+	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
+	    "udp dport 6783 numgen random mod 3 0 drop; };")},
+    {"pods_unreachable", CAUSE_PODS_UNREACHABLE, LINE,
+	.change = host_with_pod_stops},
+    {"password_stale", CAUSE_PASSWORD_STALE, ALONE,
+	.shell = {"cp password good && echo Zr4-kq8T/w1x >password",
+	    "cp good password"}},
+    {"password_missing", CAUSE_CONF_BROKEN, ALONE,
+	.shell = {"mv password good", "mv good password"}},
+    {"identity_stale", CAUSE_IDENTITY_STALE, ALONE,
+	.shell = {"mv state/host-key key", "mv key state/host-key"}},
+    {"ranges_stale", CAUSE_RELOAD_DUE, RANGES,
+	.shell = {"ctl hosts range 10.32.7.0/24 >>../ranges", "ctl reload"}},
     {"ranges_unread", CAUSE_RANGES_UNREAD, RANGES, .shell = EDIT("rm ../ranges")},
     {"ranges_too_many", CAUSE_RANGES_TOO_MANY, RANGES,
 	.shell = SPOIL("awk 'NR == 1 { for (i = 0; i < 17000; i++) "
@@ -823,6 +887,8 @@ static const struct fault faults[] = {
 static const enum cause exempt[] = {
     /* etc/guides_test.sh runs the advice of these. */
     CAUSE_STATE_ASIDE, CAUSE_IPAM_SHUT_OUT,
+    /* results_test.c has these notes about operations that succeed. */
+    CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

@@ -168,8 +168,8 @@ TEST(version)
 	peer_send(&peer, CTL_HELLO, 3, other, sizeof(other));
 	world_run(&world);
 	peer_expect_end1(&peer,
-	    "the client speaks control protocol 6, but weaved " VERSION
-	    " speaks 5; upgrade the older program");
+	    "the client speaks control protocol 7, but weaved " VERSION
+	    " speaks 6; upgrade the older program");
 	ATF_CHECK(peer_closed(&peer));
 	ATF_CHECK_EQ(0, world_watched(&world));
 	imsgbuf_free(peer.buf);

@@ -175,6 +175,13 @@ struct ipam {
 		struct ip_range range;
 	} denials[DENIALS_MAX];
 	size_t ndenials;
+	/* the last request that got no address; see requests_would_fail() */
+	struct {
+		struct reason why;
+		struct subnet subnet;
+		uint64_t reachable; /* free addresses of peers at that time */
+		uint64_t deadline;
+	} failed;
 	uint64_t free_when_full; /* see ipam_subnet_is_full() */
 	uint64_t next_tick;
 	uint64_t settled_at; /* when conf.settle has passed */
@@ -349,6 +356,8 @@ void requests_saved(struct ipam *ipam);
 void requests_unsaved(struct ipam *ipam);
 uint64_t requests_tick(struct ipam *ipam, uint64_t now);
 void requests_free(struct ipam *ipam);
+/* Returns true if an allocation has failed, and nothing has improved since. */
+bool requests_would_fail(const struct ipam *ipam, uint64_t now);
 
 /* release.c */
 void release_try(struct ipam *ipam, struct request *request, uint64_t now);

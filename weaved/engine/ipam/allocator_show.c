@@ -144,7 +144,7 @@ ipam_findings(
 {
 	struct reason list[DUPLICATES_SHOWN + 3];
 	size_t n = duplicates_list(ipam, list, DUPLICATES_SHOWN);
-	char subnet[SUBNET_STRLEN];
+	char subnet[SUBNET_STRLEN], text[CAUSE_TEXT_MAX];
 
 	n += assigned_warnings(ipam, list + n);
 	if (ipam->lost)
@@ -158,6 +158,9 @@ ipam_findings(
 	    ipam_subnet_is_full(ipam))
 		reason_set_detail(&list[n++], CAUSE_SUBNET_FULL, "%s",
 		    subnet_format(ipam->conf.subnet, subnet));
+	if (n == 0 && requests_would_fail(ipam, now))
+		reason_set_detail(&list[n++], CAUSE_NO_ADDRESS, "%s",
+		    reason_text(&ipam->failed.why, text));
 	for (size_t i = 0; i < n; i++)
 		take(arg, &list[i]);
 }

@@ -25,6 +25,7 @@ struct asked {
 	struct reason reason;
 };
 #define ASKED_MAX 64
+#define FAILED_MS 600000 /* see requests_would_fail() */
 
 struct round {
 	uint64_t now;
@@ -46,6 +47,9 @@ static void try_allocate(struct ipam *, struct request *, struct round *);
 static void find_space(struct ipam *, struct request *, struct round *);
 static void ask_owners(struct ipam *, struct subnet, struct reason *);
 static bool covers(const struct ring *, size_t, struct ip_range);
+static uint64_t count_reachable(const struct ipam *, struct subnet);
+static void note_failure(
+    struct ipam *, const struct request *, const struct reason *);
 static uint64_t count_offered(const struct ipam *);
 static bool has_denied(const struct ipam *, uint64_t, struct ip_range);
 static size_t list_candidates(
@@ -136,6 +140,7 @@ void
 request_fail(
     struct ipam *ipam, struct request *request, const struct reason *why)
 {
+	note_failure(ipam, request, why);
 	request_refuse(ipam, request->id, why);
 	request_free(ipam, &ipam->waiting, request);
 }
@@ -300,8 +305,10 @@ ipam_cancel(struct ipam *ipam, uint32_t id, uint64_t now)
 	struct request *request, *next;
 
 	TAILQ_FOREACH_SAFE(request, &ipam->waiting, entry, next)
-		if (request->id == id)
+		if (request->id == id) {
+			note_failure(ipam, request, &request->reason);
 			request_free(ipam, &ipam->waiting, request);
+		}
 	TAILQ_FOREACH_SAFE(request, &ipam->decided, entry, next) {
 		if (request->id != id)
 			continue;
@@ -546,6 +553,8 @@ try_allocate(struct ipam *ipam, struct request *request, struct round *round)
 		request_fail(ipam, request, REASON(IPAM_ADDRESSES));
 	} else {
 		ipam->counters.allocations++;
+		if (subnet_contains(ipam->failed.subnet, addr))
+			ipam->failed.why.cause = CAUSE_NONE;
 		request_decide(
 		    ipam, request, addr, request->subnet.len, true, round->now);
 	}
@@ -622,6 +631,50 @@ ipam_subnet_is_full(const struct ipam *ipam)
 	    (offered == 0 || offered == ipam->free_when_full) &&
 	    space_count_free(
 		&ipam->space, ipam_host_addresses(ipam->conf.subnet)) == 0;
+}
+
+static uint64_t
+count_reachable(const struct ipam *ipam, struct subnet subnet)
+{
+	uint64_t sum = 0;
+
+	for (size_t i = 0; i < ipam->ring.nentries; i++) {
+		const struct ring_entry *entry = &ipam->ring.entries[i];
+
+		if (entry->peer != ipam->conf.name &&
+		    covers(&ipam->ring, i, subnet_range(subnet)) &&
+		    ipam->ops->known(ipam->arg, entry->peer))
+			sum += entry->free;
+	}
+	return sum;
+}
+
+static void
+note_failure(
+    struct ipam *ipam, const struct request *request, const struct reason *why)
+{
+	if (request->kind != REQUEST_ALLOCATE)
+		return;
+	ipam->failed.why = *why;
+	ipam->failed.subnet = request->subnet;
+	ipam->failed.reachable = count_reachable(ipam, request->subnet);
+	ipam->failed.deadline = request->deadline;
+}
+
+/* A subnet other than the default one may never be asked for again. */
+bool
+requests_would_fail(const struct ipam *ipam, uint64_t now)
+{
+	const struct subnet subnet = ipam->failed.subnet;
+
+	if (ipam->failed.why.cause == CAUSE_NONE ||
+	    ((subnet.addr != ipam->conf.subnet.addr ||
+		 subnet.len != ipam->conf.subnet.len) &&
+		now > ipam->failed.deadline + FAILED_MS))
+		return false;
+	return ipam->conf.await || ipam_is_listening(ipam, now) ||
+	    (space_count_free(&ipam->space, ipam_host_addresses(subnet)) == 0 &&
+		count_reachable(ipam, subnet) <= ipam->failed.reachable);
 }
 
 static bool

@@ -204,6 +204,8 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 		failover_alarm(&mesh->paths, now);
 		break;
 	case IMSG_PASSWORDS:
+		if (mesh->passwords.version3[1] != 0)
+			mesh->proofs_due = now + 2 * (uint64_t)REAUTH_JITTER;
 		mesh->passwords = heard->passwords;
 		RB_FOREACH(conn, connection_tree, &mesh->connections)
 			tell_revoked(mesh, conn);

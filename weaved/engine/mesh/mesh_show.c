@@ -5,6 +5,7 @@
 #include "weaved/engine/mesh/mesh_internal.h"
 
 #define WARNINGS_MAX 5 /* maximum number of warnings of one kind */
+#define IN_USE 30000 /* so long after its last frame a path is in use, ms */
 #define REDIAL_SLACK 15000 /* ms, see refusal_shown() */
 
 struct show {
@@ -28,6 +29,8 @@ static enum ctl_slot slot_of(const struct mesh *, const struct connection *);
 static void describe_keys(
     const struct show *, const struct connection *, struct ctl_connection *);
 static void show_by_tcp(const struct show *);
+static void show_losses(const struct show *);
+static void show_proving(const struct show *);
 static void show_blocked(const struct show *);
 static bool has_other_password(
     const struct mesh *, const struct connection *, struct reason *);
@@ -187,6 +190,7 @@ describe_keys(const struct show *show, const struct connection *conn,
 static void
 show_connection(const struct show *show, const struct connection *conn)
 {
+	struct ctl_software software = {conn->features.name};
 	struct ctl_connection row;
 	struct reason reason;
 
@@ -209,6 +213,9 @@ show_connection(const struct show *show, const struct connection *conn)
 	show->mesh->ops->overlay_describe(show->mesh->overlay, conn->id, &row);
 	reason_set(&reason, neighbour_suspicion(conn, show->now));
 	show_failure(show, &row, &reason);
+	connection_print(software.version, sizeof(software.version),
+	    conn->features.software);
+	show->emit(show->arg, CTL_SOFTWARE, &software, sizeof(software));
 }
 
 /* Shows a connection and, if it is not established, the reason. */
@@ -536,6 +543,57 @@ show_by_tcp(const struct show *show)
 	}
 }
 
+static void
+show_losses(const struct show *show)
+{
+	struct connection_tree tree = show->mesh->connections;
+	const struct paths *paths = &show->mesh->paths;
+	char name[PEERNAME_STRLEN];
+	struct connection *conn;
+	struct estimates both;
+	struct reason warning;
+	struct ctl_path path;
+	size_t n = 0;
+
+	RB_FOREACH(conn, connection_tree, &tree) {
+		if (!path_measure(paths, conn, &both, show->now) ||
+		    both.active == 0 || show->now > both.active + IN_USE)
+			continue;
+		path_describe(paths, conn->features.name, &path);
+		if (!estimate_keeps_losing(path.kind == CTL_PATH_DIRECT
+			    ? &both.direct
+			    : &both.carried) ||
+		    n++ >= WARNINGS_MAX)
+			continue;
+		reason_set_detail(&warning, CAUSE_PATH_LOSES, "%s(%s)",
+		    peername_format(path.peer, name), path.nickname);
+		show->found(show->arg, &warning);
+	}
+}
+
+/*
+ * A rotation ends sooner than all connections prove the new password. While this
+ * note lasts, clients do not warn of these connections.
+ */
+static void
+show_proving(const struct show *show)
+{
+	struct neighbour_tree tree = show->mesh->neighbours;
+	struct connection *conn;
+	bool waits = false;
+
+	RB_FOREACH(conn, neighbour_tree, &tree) {
+		if (slot_of(show->mesh, conn) != CTL_SLOT_FORMER)
+			continue;
+		if (conn->reauth.result == KX3_PASSWORD ||
+		    conn->version != WIRE_VERSION_NEW)
+			return;
+		waits = true;
+	}
+	if (waits && show->now < show->mesh->proofs_due)
+		show->found(show->arg, REASON(PASSWORD_PROVING));
+}
+
 /* With sealed-only, warns of peers with which no keys could be agreed. */
 static void
 show_blocked(const struct show *show)
@@ -569,11 +627,13 @@ static bool
 has_other_password(const struct mesh *mesh, const struct connection *conn,
     struct reason *warning)
 {
+	/* If we have a newer password, the peer may well accept that one. */
+	bool revoked = conn->reauth.revoked > 0 &&
+	    (slot_of(mesh, conn) == CTL_SLOT_PRIMARY ||
+		conn->reauth.result != KX3_DONE);
 	char nickname[64];
 
-	if (!conn->added ||
-	    (conn->reauth.result != KX3_PASSWORD &&
-		conn->reauth.revoked == 0) ||
+	if (!conn->added || (conn->reauth.result != KX3_PASSWORD && !revoked) ||
 	    slot_of(mesh, conn) == CTL_SLOT_FORMER)
 		return false;
 	connection_print(nickname, sizeof(nickname), conn->features.nickname);
@@ -649,6 +709,8 @@ mesh_findings(
 	show_warnings(&show);
 	show_blocked(&show);
 	show_by_tcp(&show);
+	show_losses(&show);
+	show_proving(&show);
 	show_relayed(&show);
 	show_no_range(&show);
 }

@@ -6,6 +6,8 @@
 #include <net/ethernet.h>
 #include <string.h>
 
+#include "common/ctl.h"
+#include "weaved/engine/frame/ping.h"
 #include "weaved/engine/overlay/bench.h"
 
 /* Bytes that tell frames apart: the headers of Ethernet, and of ARP or IP. */
@@ -24,7 +26,9 @@ static bool forward_may_flood(struct forward *, const struct frame *, uint64_t);
 static void forward_deliver(
     struct forward *, uint64_t, struct frame *, uint64_t);
 static bool forward_knows(struct forward *, uint64_t);
-static uint64_t forward_prober(const struct forward *);
+static bool forward_answer_ping(
+    struct forward *, const struct frame *, uint64_t);
+static uint64_t forward_pinged(struct forward *, const struct frame *);
 static bool forward_hear_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
 
@@ -201,16 +205,40 @@ forward_may_flood(
 		(count - 1) * (1000000 / FORWARD_UNKNOWN_RATE), now);
 }
 
-/*
- * Returns the source MAC address of our probes. It must differ from the
- * bridge's address, which is our peer ID, or the bridge would keep the answers
- * for itself.
- */
-static uint64_t
-forward_prober(const struct forward *forward)
+/* Returns true if the frame is a ping to this daemon, and answers it. */
+static bool
+forward_answer_ping(
+    struct forward *forward, const struct frame *frame, uint64_t now)
 {
-	return (forward->ours ^ UINT64_C(0xfcffff000000)) |
-	    UINT64_C(0x020000000000);
+	static uint8_t data[PING_MAX]; /* guarded by the engine's lock */
+	struct frame answer;
+
+	if (peername_get(frame->data) != ctl_daemon_mac(forward->ours) ||
+	    !ping_is_request(frame))
+		return false;
+	ping_answer(frame, data);
+	answer = (struct frame){data, frame->len, forward->ours, frame->first};
+	answer.partial = frame->partial;
+	frame_decode(&answer);
+	if (answer.last == forward->ours)
+		forward->ops->inject(forward->arg, &answer, now);
+	else
+		forward_towards(forward, PEERNAME_UNKNOWN, &answer, now);
+	return true;
+}
+
+/* Returns the peer whose daemon is pinged, or PEERNAME_UNKNOWN. */
+static uint64_t
+forward_pinged(struct forward *forward, const struct frame *frame)
+{
+	/* The function is its own inverse, except for one bit. */
+	uint64_t peer = ctl_daemon_mac(peername_get(frame->data));
+
+	if (!ping_is_request(frame))
+		return PEERNAME_UNKNOWN;
+	if (!forward_knows(forward, peer))
+		peer ^= CTL_MAC_LOCAL;
+	return forward_knows(forward, peer) ? peer : PEERNAME_UNKNOWN;
 }
 
 void
@@ -220,7 +248,7 @@ forward_probe(struct forward *forward, uint32_t addr, uint64_t now)
 	struct frame frame = {
 	    .data = data, .len = sizeof(data), .first = forward->ours};
 
-	arp_encode_probe(data, forward_prober(forward), addr);
+	arp_encode_probe(data, ctl_daemon_mac(forward->ours), addr);
 	frame_decode(&frame);
 	forward->ops->inject(forward->arg, &frame, now);
 	forward_flood(forward, PEERNAME_UNKNOWN, &frame, now);
@@ -235,7 +263,7 @@ forward_hear_arp(struct forward *forward, const struct frame *frame)
 
 	if (addr == 0 || forward->hear_arp == NULL)
 		return false;
-	answer = peername_get(frame->data) == forward_prober(forward);
+	answer = peername_get(frame->data) == ctl_daemon_mac(forward->ours);
 	if (answer || frame->first != forward->ours)
 		forward->hear_arp(addr, peername_get(frame->data + FRAME_MAC),
 		    frame->first, answer);
@@ -272,7 +300,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	}
 	frame->first = forward->ours;
 	forward_learn(forward, frame, now);
-	if (forward_hear_arp(forward, frame))
+	if (forward_hear_arp(forward, frame) ||
+	    forward_answer_ping(forward, frame, now))
 		return;
 	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0) {
 		forward_drop(forward, DROP_LOCAL_CONTROL);
@@ -284,6 +313,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 		return;
 	}
 	peer = mactable_lookup(forward->macs, dst, now);
+	if (peer == PEERNAME_UNKNOWN)
+		peer = forward_pinged(forward, frame);
 	if (peer == forward->ours) {
 		forward_drop(forward, DROP_LOCAL_LOCAL);
 	} else if (peer != PEERNAME_UNKNOWN) {
@@ -321,7 +352,8 @@ forward_deliver(
 		forward_drop(forward, DROP_MAC_OURS);
 		return;
 	}
-	if (forward_hear_arp(forward, frame))
+	if (forward_hear_arp(forward, frame) ||
+	    forward_answer_ping(forward, frame, now))
 		return;
 	if (!mac_is_group(src))
 		forward_learn(forward, frame, now);

@@ -117,6 +117,9 @@ route_inject(void *arg, const struct frame *frame, uint64_t now)
 	if (frame->len <= overlay->conf.mtu + FRAME_ETHERNET ||
 	    !overlay_too_large(overlay, frame, now))
 		lane_inject(overlay->lane, frame);
+	/* Our own frames are in no batch that would be flushed. */
+	if (frame->first == overlay->conf.name)
+		coalesce_flush(overlay->lane->coalesce);
 }
 
 static void

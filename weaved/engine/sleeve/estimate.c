@@ -17,6 +17,9 @@
 #define PINGS_MANY 64
 /* An outage counts as this many lost pings, so that it is soon forgotten. */
 #define OUTAGE 5
+/* A lasting loss has so many gaps, and one among the last LATELY pings. */
+#define GAPS 4
+#define LATELY 20
 #define LOSSY 300 /* a path with this loss is left, per thousand */
 #define LOSS_SLACK 130 /* extra loss that a preferred pair may have */
 #define RECOVERED 24 /* answers in a row after which earlier loss is over */
@@ -152,4 +155,15 @@ estimate_better(const struct estimate *other, enum standing standing,
 		    (2 * trip + ESTIMATE_NEAR) * 9 / 10;
 	return standing == OTHER_PAIR && loss <= before &&
 	    2 * MAX(other->smoothed, latest) + ESTIMATE_NEAR < trip;
+}
+
+bool
+estimate_keeps_losing(const struct estimate *estimate)
+{
+	unsigned gaps = 0;
+
+	for (unsigned i = 1; i < estimate->known && (gaps > 0 || i < LATELY);
+	     i++)
+		gaps += (estimate->answered >> (i - 1) & 3) == 1;
+	return gaps >= GAPS;
 }

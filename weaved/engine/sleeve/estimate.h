@@ -58,6 +58,8 @@ uint32_t estimate_floor(const struct estimate *estimate);
 unsigned estimate_missing(const struct estimate *estimate);
 /* Returns the recent loss of pings or their answers, per thousand. */
 unsigned estimate_loss(const struct estimate *estimate);
+/* Returns true if pings were lost on several occasions, the last one lately. */
+bool estimate_keeps_losing(const struct estimate *estimate);
 
 /* Returns true if our own frames fill a queue, and so may cause the loss. */
 bool estimate_congested(const struct estimate *estimate, bool loaded);

@@ -430,6 +430,8 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 	if (body->kind == ROTATE_MESH_LEAVE) {
 		members_left(from->peer);
 		known_hosts_left(from);
+		spawn_send(parent.procs[PROC_ENGINE], IMSG_LEFT, 0, -1,
+		    &from->peer, sizeof(from->peer));
 	} else if (body->kind == ROTATE_MESH_EVICT) {
 		if (!is_revoked(from))
 			eviction_receive(from, body);

@@ -392,7 +392,7 @@ TEST(version)
 	    "control protocol 1, weaved 9.0 speaks 3");
 	check_open(serve_other_hello, PATIENCE_MS,
 	    "weaved speaks control "
-	    "protocol 6, weavectl " VERSION " speaks 5; upgrade the older one");
+	    "protocol 7, weavectl " VERSION " speaks 6; upgrade the older one");
 }
 
 TEST(old_daemon)

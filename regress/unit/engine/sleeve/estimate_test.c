@@ -74,3 +74,25 @@ TEST(relay_only_for_loss)
 	measure(&estimate, 5, 160, 0);
 	ATF_CHECK(!estimate_better(&fast, OTHER_DETOUR, &estimate, false));
 }
+
+/* One ping a second; "x" is a lost one. */
+static bool
+keeps_losing(const char *pings)
+{
+	struct estimate path = {0};
+
+	for (; *pings != '\0'; now += 1000) {
+		uint16_t number = estimate_ping(&path, now);
+
+		if (*pings++ != 'x')
+			estimate_answer(&path, number, 1000, now);
+	}
+	return estimate_keeps_losing(&path);
+}
+
+TEST(lasting_loss)
+{
+	ATF_CHECK(keeps_losing("..x...x..xx.....x.."));
+	ATF_CHECK(!keeps_losing("....xxxxxxxx...."));
+	ATF_CHECK(!keeps_losing("..x.x.x.x...................."));
+}

@@ -5,6 +5,7 @@
  */
 #include "regress/lib/test.h"
 #include "regress/unit/parent/conf/conf_fixture.h"
+#include "weaved/parent/conf/key.h"
 
 #define TEXT_MAX (4 * CONF_FILE_MAX)
 
@@ -200,6 +201,54 @@ TEST(host_ranges)
 		ATF_CHECK_MSG(strstr(error, "host-ranges needs") != NULL &&
 			strstr(error, refused[i][1]) != NULL,
 		    "%s", error);
+	}
+}
+
+/* Loads one value. If that succeeds, it must survive printing and reading. */
+static bool
+takes(const struct conf_key *key, const char *value)
+{
+	struct conf *conf = text_load("nickname: x"), *again;
+	char cause[CONF_CAUSE_MAX], error[CONF_ERROR_MAX], *text;
+	bool taken = conf_key_set(key, conf, value, ",", cause);
+
+	text = conf_text(conf);
+	/* Some values need other settings. */
+	if ((again = conf_parse_buffer("f", text, strlen(text), error)) != NULL)
+		ATF_CHECK_MSG(conf_difference(conf, again, key->fixed) == NULL,
+		    "%s: %s", key->name, value);
+	free(text);
+	conf_free(again);
+	conf_free(conf);
+	return taken;
+}
+
+/* A new key of a present type needs no test of its own. */
+TEST(all_keys)
+{
+	char text[32];
+
+	for (const struct conf_key *key = conf_keys;
+	     key < conf_keys + conf_nkeys; key++) {
+		const long long edges[] = {
+		    key->min, key->max, key->min - 1LL, key->max + 1LL};
+
+		for (size_t i = 0; key->type == &conf_type_number && i < 4;
+		     i++) {
+			snprintf(text, sizeof(text), "%lld", edges[i]);
+			ATF_CHECK_MSG(takes(key, text) == (i < 2), "%s: %s",
+			    key->name, text);
+		}
+		for (size_t i = 0;
+		     key->words != NULL && key->words[i].word != NULL; i++)
+			ATF_CHECK(takes(key, key->words[i].word));
+		if (key->type == &conf_type_yesno)
+			ATF_CHECK(takes(key, "yes") && takes(key, "no"));
+		ATF_CHECK_MSG(!takes(key, "\1"), "%s", key->name);
+		for (const struct conf_key *other = conf_keys; other < key;
+		     other++)
+			ATF_CHECK_MSG(other->offset != key->offset,
+			    "%s and %s share a field", other->name, key->name);
 	}
 }
 

@@ -70,6 +70,7 @@ static void report(struct connection *, unsigned, const struct addresses *);
 static void send_checks(
     struct paths *, struct connection *, struct endpoint, uint8_t, uint64_t);
 static void send_round(struct paths *, struct connection *, uint64_t);
+static int rate_nat(const struct addresses *, uint16_t);
 static enum cause diagnose(const struct paths *, const struct punch *);
 static void end_survey(struct punch *, uint64_t);
 static void give_up(struct paths *, struct connection *, enum cause, uint64_t);
@@ -257,22 +258,39 @@ send_round(struct paths *paths, struct connection *conn, uint64_t now)
 	    (punch->round < ROUNDS + REPEATS ? REPEAT_PAUSE : RESULT_WAIT);
 }
 
+/*
+ * Returns 0 if all addresses have this port, 1 if not, as with the second host
+ * behind any NAT, and 2 if one address was seen with several ports.
+ */
+static int
+rate_nat(const struct addresses *seen, uint16_t port)
+{
+	int rating = 0;
+
+	for (size_t i = 0; i < seen->count; i++) {
+		rating |= seen->at[i].port != port;
+		for (size_t j = 0; j < i; j++)
+			if (ipaddr_equal(seen->at[i].addr, seen->at[j].addr) &&
+			    seen->at[i].port != seen->at[j].port)
+				return 2;
+	}
+	return rating;
+}
+
 /* Returns the likely reason why no packet has passed. */
 static enum cause
 diagnose(const struct paths *paths, const struct punch *punch)
 {
-	const struct addresses *outer = &paths->offer.outer;
+	int here = rate_nat(&paths->offer.outer, paths->conf->port);
+	int there = rate_nat(&punch->targets, punch->targets.at[0].port);
 
 	if (punch->sparing ||
 	    (punch->misses == 0 && punch->missed == CAUSE_PATH_BROKEN))
 		return punch->missed;
-	for (size_t i = 0; i < outer->count; i++)
-		if (outer->at[i].port != paths->conf->port)
-			return CAUSE_PATH_NAT_HERE;
-	for (size_t i = 1; i < punch->targets.count; i++)
-		if (punch->targets.at[i].port != punch->targets.at[0].port)
-			return CAUSE_PATH_NAT_THERE;
-	return CAUSE_PATH_BLOCKED;
+	if (here != there)
+		return here > there ? CAUSE_PATH_NAT_HERE
+				    : CAUSE_PATH_NAT_THERE;
+	return here > 0 ? CAUSE_PATH_NAT_EITHER : CAUSE_PATH_BLOCKED;
 }
 
 bool

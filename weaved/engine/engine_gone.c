@@ -1,0 +1,121 @@
+/*
+ * What the status says about hosts that are gone: they were evicted, have left,
+ * or had pods. With IPAM, the ring tells who had pods.
+ */
+#include "common/array.h"
+#include "weaved/privsep/child.h"
+#include "weaved/engine/engine_internal.h"
+#include "weaved/engine/mesh/paths/paths.h"
+
+#define MISSED_MS 3600000 /* so long a host with pods is reported as missing */
+#define MISSED_MAX 5
+#define LEAVING_MS 10000 /* a host that is in the mesh later has returned */
+
+struct other {
+	struct ctl_departed row;
+	uint64_t left; /* when it said so, ms, or 0 */
+	uint64_t present; /* when it was last in the mesh with pods, or 0 */
+};
+
+static struct other *others;
+static size_t nothers;
+
+/* Adds the peer if it is new. Returns NULL if there is no room. */
+static struct other *
+find(uint64_t peer)
+{
+	struct other *other;
+
+	for (size_t i = 0; i < nothers; i++)
+		if (others[i].row.peer == peer)
+			return &others[i];
+	if ((other = ARRAY_APPEND(others, nothers, MESH_PEERS_MAX)) == NULL)
+		return NULL;
+	*other = (struct other){{peer}};
+	path_print_nickname(mesh_paths(engine_mesh()), peer,
+	    other->row.nickname, sizeof(other->row.nickname));
+	return other;
+}
+
+static void
+note_address(void *arg, uint32_t type, const void *data, size_t len)
+{
+	const struct ctl_connection *row = data;
+	struct ctl_departed *departed = arg;
+	struct endpoint at;
+
+	if (type == CTL_CONNECTION && row->peer == departed->peer &&
+	    endpoint_parse(row->address, &at))
+		memcpy(departed->addr, at.addr.bytes, sizeof(departed->addr));
+}
+
+void
+engine_gone_evicted(void *arg, struct imsg *imsg)
+{
+	const struct imsg_evicted *message = imsg->data;
+	struct other *other = find(message->peer);
+
+	if (other != NULL) {
+		other->row.evicted = message->evicted;
+		other->present = 0;
+		mesh_show(engine.mesh, CTL_SHOW_CONNECTIONS, note_address,
+		    &other->row, proc_now());
+	}
+	engine_hear(arg, imsg);
+}
+
+void
+engine_gone_left(void *arg, struct imsg *imsg)
+{
+	struct other *other = find(*(const uint64_t *)imsg->data);
+
+	if (other != NULL)
+		other->left = proc_now();
+}
+
+void
+engine_gone_note_pod(uint64_t peer)
+{
+	struct other *other = find(peer);
+
+	if (other != NULL)
+		other->present = proc_now();
+}
+
+void
+engine_gone_look(uint64_t now)
+{
+	static struct finding_slot missing;
+	char name[PEERNAME_STRLEN];
+	struct reason why;
+
+	for (size_t i = nothers, n = 0; i-- > 0;) {
+		struct other *other = &others[i];
+		bool known = mesh_peer_known(engine.mesh, other->row.peer);
+
+		if (known && now > other->left + LEAVING_MS)
+			other->left = 0;
+		if (other->row.evicted || other->left != 0)
+			continue;
+		if (other->present == 0 || now > other->present + MISSED_MS)
+			*other = others[--nothers];
+		else if (known)
+			other->present = now;
+		else if (n++ < MISSED_MAX) {
+			reason_set_detail(&why, CAUSE_PODS_UNREACHABLE,
+			    "%s(%s)", peername_format(other->row.peer, name),
+			    other->row.nickname);
+			finding_add(&missing, &why);
+		}
+	}
+	finding_commit(&missing);
+}
+
+void
+engine_gone_show(uint32_t parts)
+{
+	for (size_t i = 0; (parts & CTL_SHOW_CONNECTIONS) && i < nothers; i++)
+		if (others[i].row.evicted || others[i].left != 0)
+			engine_emit(NULL, CTL_DEPARTED, &others[i].row,
+			    sizeof(others[i].row));
+}
