@@ -34,6 +34,7 @@ churn	net/soak/soak_test	churn	five nodes under random kills and restarts
 faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
 networks	net/mesh/networks_test	random	paths die and return in a random network of NATs and firewalls
 private	net/security/private_network_test	random	no cleartext leaves a private network that fails while hosts reboot
+verdicts	net/status/verdicts_test	random	weavectl test and doctor agree with real traffic after 100 random faults
 stalled-connected	net/security/attack_test	stalled_connected	2000 connections that say nothing
 stalled-header	net/security/attack_test	stalled_header	2000 that stop after the header
 stalled-hello	net/security/attack_test	stalled_hello	2000 that stop after HELLO

@@ -53,6 +53,14 @@ command_run show_run, show_status, show_doctor, show_bench;
 /* Commands that show_status() runs accept only this argument. */
 #define WATCH "--watch"
 
+/* settings.c: the settings in force */
+command_run settings_show;
+/* Returns NULL if the daemon is too old, or if the user is not root. */
+struct json_t *settings_json(struct call *call);
+
+/* doctor/selftest.c */
+command_run selftest_run;
+
 /* watch.c: prints the output of a command again whenever it changes */
 command_run refresh_run;
 

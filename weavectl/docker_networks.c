@@ -8,19 +8,20 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/names.h"
 #include "weavectl/command.h"
 #include "weavectl/docker_networks.h"
 
 #define SCHEME "unix://"
-#define REQUEST "GET /networks HTTP/1.0\r\nHost: docker\r\n\r\n"
+#define REQUEST "GET %s HTTP/1.0\r\nHost: docker\r\n\r\n"
 #define PATIENCE_S 5
 #define ANSWER_MAX (4u << 20) /* bytes */
 #define WHY \
 	"each start of Docker will wait a minute or more for weaved's driver"
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 
-static int open_docker(void);
-static json_t *read_networks(void);
+static int open_docker(const char *);
+static json_t *ask_docker(const char *);
 static bool is_ours(const json_t *);
 static const char *word_for(const json_t *);
 
@@ -30,13 +31,15 @@ static const char *word_for(const json_t *);
  * start Docker.
  */
 static int
-open_docker(void)
+open_docker(const char *path)
 {
 	const struct timeval patience = {PATIENCE_S};
 	struct sockaddr_un sun = {AF_UNIX, "/run/docker.sock"};
 	const char *host = getenv("DOCKER_HOST");
+	char request[128];
 	int fd;
 
+	snprintf(request, sizeof(request), REQUEST, path);
 	if (host != NULL && strncmp(host, SCHEME, strlen(SCHEME)) == 0)
 		strlcpy(
 		    sun.sun_path, host + strlen(SCHEME), sizeof(sun.sun_path));
@@ -47,7 +50,7 @@ open_docker(void)
 	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof(patience));
 	if (connect(fd, (const struct sockaddr *)&sun, sizeof(sun)) == 0 &&
-	    send(fd, REQUEST, strlen(REQUEST), MSG_NOSIGNAL) != -1)
+	    send(fd, request, strlen(request), MSG_NOSIGNAL) != -1)
 		return fd;
 	close(fd);
 	return -1;
@@ -55,10 +58,10 @@ open_docker(void)
 
 /* Returns Docker's answer, or NULL. */
 static json_t *
-read_networks(void)
+ask_docker(const char *path)
 {
 	static char answer[ANSWER_MAX];
-	int fd = open_docker();
+	int fd = open_docker(path);
 	const char *body;
 	ssize_t len;
 
@@ -103,7 +106,7 @@ word_for(const json_t *network)
 void
 docker_networks_warn(void)
 {
-	json_t *networks = read_networks(), *network;
+	json_t *networks = ask_docker("/networks"), *network;
 	size_t i, n = 0;
 
 	if (!json_is_array(networks))
@@ -125,4 +128,36 @@ docker_networks_warn(void)
 	if (n > 0)
 		fputc('\n', stderr);
 	json_decref(networks);
+}
+
+void
+docker_networks_name(struct report *report)
+{
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	json_t *list = NULL, *container, *networks, *network;
+	const struct ctl_process *process;
+	const char *id, *name, *address, *key;
+	struct ctl_name row = {.primary = 1};
+	size_t i;
+
+	REPORT_FOREACH(process, report, CTL_PROCESS)
+		if (ipam != NULL && strcmp(process->name, "docker") == 0)
+			list = ask_docker("/containers/json");
+	for (i = 0;
+	     list != NULL && (container = json_array_get(list, i)) != NULL;
+	     i++) {
+		if (json_unpack(container, "{s:s, s:[s], s:{s:o}}", "Id", &id,
+			"Names", &name, "NetworkSettings", "Networks",
+			&networks) == -1 ||
+		    !names_complete_label(name + (name[0] == '/'), row.name))
+			continue;
+		strlcpy(row.id, id, sizeof(row.id));
+		json_object_foreach(networks, key, network)
+			if (json_unpack(
+				network, "{s:s}", "IPAddress", &address) == 0 &&
+			    ipv4_parse(address, &row.addr) &&
+			    row.addr - ipam->range_addr < ipam->total)
+				report_add(report, CTL_NAME, &row, sizeof(row));
+	}
+	json_decref(list);
 }

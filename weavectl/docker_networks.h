@@ -9,4 +9,9 @@
  */
 void docker_networks_warn(void);
 
+struct report;
+
+/* Adds a row CTL_NAME for each address of Docker's containers in the mesh. */
+void docker_networks_name(struct report *report);
+
 #endif

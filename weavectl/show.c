@@ -1,6 +1,7 @@
 /* Commands that show what weaved knows or measures. */
 #include <sys/wait.h>
 
+#include <jansson.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,6 +10,7 @@
 
 #include "common/net/pod.h"
 #include "weavectl/command.h"
+#include "weavectl/docker_networks.h"
 #include "weavectl/doctor/doctor.h"
 #include "weavectl/names.h"
 
@@ -79,6 +81,8 @@ show_run(struct call *call)
 
 	if (done && call->arguments[0] != NULL)
 		report_keep_addresses(&report, call->arguments[0]);
+	if (done && call->command->view == OUTPUT_REPORT)
+		report.settings = settings_json(call);
 	/* A partial answer is no evidence that the mesh works. */
 	if (!done)
 		report.has_status = false;
@@ -88,6 +92,7 @@ show_run(struct call *call)
 		(call->command->view == OUTPUT_STATUS ||
 		    call->command->view == OUTPUT_POLICIES)))
 		call_print(call, &report, stdout);
+	json_decref(report.settings);
 	report_free(&report);
 	return done ? EXIT_DONE : EXIT_FAILED;
 }
@@ -120,9 +125,10 @@ show_doctor(struct call *call)
 	int result = EXIT_FAILED;
 
 	if (ask(call, &report)) {
-		if (call->arguments[0] != NULL)
-			names_ask(call->link, CTL_NAME_LIST,
-			    &(struct ctl_name){0}, &report, ignored);
+		if (call->arguments[0] != NULL &&
+		    names_ask(call->link, CTL_NAME_LIST, &(struct ctl_name){0},
+			&report, ignored) == -1)
+			docker_networks_name(&report);
 		report_sort(&report);
 		/* This host's pods can have another MTU than configured. */
 		report.status.mtu =

@@ -31,6 +31,7 @@ static examine examine_peer, examine_connection, examine_address, examine_tcp,
     examine_clock, examine_keys;
 static void examine_offered(
     const struct doctor *, const char *, struct doctor_check *);
+static bool is_cut_off(const struct doctor *);
 static bool relays_suffice(const struct doctor *);
 static bool lacks_family(const struct doctor *);
 static unsigned path_needed(const struct doctor *);
@@ -92,7 +93,8 @@ doctor_examine(const struct doctor *doctor, struct doctor_checks *checks)
 			    ", and the network drops them without an ICMP message",
 			    sizeof(check->text));
 		if (relayed && check->verdict == DOCTOR_PROBLEM &&
-		    examinations[i].run != examine_clock)
+		    examinations[i].run != examine_clock &&
+		    check->number != CAUSE_PATH_LOSES)
 			check->verdict = DOCTOR_NOTE;
 	}
 }
@@ -118,6 +120,24 @@ error_text(int error)
 	return error == ETIMEDOUT ? "no answer" : strerror(error);
 }
 
+/*
+ * Returns true if the absent peer may well be using its addresses: weaved
+ * answers there, or most owners of addresses are out of this host's reach.
+ */
+static bool
+is_cut_off(const struct doctor *doctor)
+{
+	const struct report *report = doctor->report;
+	const struct ctl_ipam_peer *row;
+	size_t absent = 0;
+
+	REPORT_FOREACH(row, report, CTL_IPAM_PEER)
+		absent +=
+		    !row->reachable && findings_fate(report, row->peer) == NULL;
+	return doctor->probe.has_header ||
+	    absent >= report->rows[CTL_PEER].count;
+}
+
 static void
 examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
@@ -133,13 +153,23 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 		    text_peer(doctor->peer->name, doctor->peer->nickname, peer),
 		    at);
 	else if (doctor->gone != NULL) {
+		const char *fate =
+		    findings_fate(doctor->report, doctor->gone->peer);
+
 		text_peer(doctor->gone->peer, doctor->gone->nickname, peer);
 		doctor_say(check, DOCTOR_PROBLEM,
-		    "%s at %s is gone, but still owns %u addresses", peer, at,
+		    "%s at %s %s, but still owns %u addresses", peer, at,
+		    fate != NULL             ? fate
+			: is_cut_off(doctor) ? "is unreachable"
+					     : "is gone",
 		    doctor->gone->addresses);
-		doctor_advise(check,
-		    "if it will never return, run weavectl rmpeer %s",
-		    text_clean(doctor->text, clean));
+		if (fate == NULL && is_cut_off(doctor))
+			doctor_advise(check,
+			    "either it is down, or this host is cut off from it; check the connection first");
+		else
+			doctor_advise(check, "if it will never return, %s",
+			    findings_removal(
+				doctor->report, doctor->gone, clean));
 	} else if (doctor->target)
 		doctor_say(check, DOCTOR_OK, "%s, which this host dials", at);
 	else if (ipaddr_is_set(doctor->at.addr)) {
@@ -163,12 +193,8 @@ examine_peer(const struct doctor *doctor, const struct ctl_connection *row,
 static bool
 relays_suffice(const struct doctor *doctor)
 {
-	const struct ctl_cause *note;
-
-	REPORT_FOREACH(note, doctor->report, REPORT_NOTES)
-		if (note->cause == CAUSE_RELAYED)
-			return doctor->peer != NULL;
-	return false;
+	return doctor->peer != NULL &&
+	    report_has_note(doctor->report, CAUSE_RELAYED);
 }
 
 /*
@@ -550,7 +576,7 @@ static void
 examine_path(const struct doctor *doctor, const struct ctl_connection *row,
     struct doctor_check *check)
 {
-	char overlay[TEXT_CLEAN_MAX];
+	char overlay[TEXT_CLEAN_MAX], way[OUTPUT_PATH_MAX];
 
 	if (doctor_punched(doctor))
 		doctor_say(check, DOCTOR_OK, "direct to %s, MTU %u",
@@ -561,10 +587,46 @@ examine_path(const struct doctor *doctor, const struct ctl_connection *row,
 		    check, DOCTOR_OK, "direct, but by TCP, which is slow");
 	else if (!doctor_established(doctor))
 		examine_relay(doctor, check);
+	else if (doctor->path != NULL && !path_is(doctor, CTL_PATH_DIRECT))
+		doctor_say(check,
+		    path_is(doctor, CTL_PATH_NONE) ||
+			    path_is(doctor, CTL_PATH_BLOCKED)
+			? DOCTOR_PROBLEM
+			: DOCTOR_OK,
+		    "%s; %s", output_path_way(doctor->path, way),
+		    text_clean(doctor->path->why, overlay));
 	else
 		doctor_say(check, DOCTOR_OK, "direct, overlay %s%s",
 		    text_clean(row->overlay, overlay),
 		    row->trusted ? ", not encrypted (trusted-subnets)" : "");
+	doctor_add_trip(doctor->report, doctor->path, check);
+}
+
+void
+doctor_add_trip(const struct report *report, const struct ctl_path *path,
+    struct doctor_check *check)
+{
+	char delay[TEXT_DELAY_MAX], name[PEERNAME_STRLEN];
+	size_t len = strlen(check->text);
+	const struct ctl_cause *warning;
+	const struct ctl_trip *trip;
+
+	if (path == NULL)
+		return;
+	REPORT_FOREACH(trip, report, CTL_TRIP)
+		if (trip->peer == path->peer)
+			snprintf(check->text + len, sizeof(check->text) - len,
+			    "; round trip %s, loss %u %%",
+			    text_delay(trip->rtt, delay), trip->loss / 10);
+	REPORT_FOREACH(warning, report, REPORT_WARNINGS)
+		if (warning->cause == CAUSE_PATH_LOSES &&
+		    strstr(warning->text, peername_format(path->peer, name)) !=
+			NULL) {
+			check->verdict = DOCTOR_PROBLEM;
+			check->number = CAUSE_PATH_LOSES;
+			doctor_advise(
+			    check, "%s", cause_advice(CAUSE_PATH_LOSES));
+		}
 }
 
 static void
@@ -576,10 +638,14 @@ examine_relay(const struct doctor *doctor, struct doctor_check *check)
 	uint64_t via = 0;
 	size_t len;
 
+	/* Older daemons report no paths. */
 	REPORT_FOREACH(route, doctor->report, CTL_ROUTE)
 		if (doctor->peer != NULL && route->kind == CTL_ROUTE_UNICAST &&
 		    route->peer == doctor->peer->name)
 			via = route->via;
+	if (doctor->path != NULL &&
+	    (doctor->path->via != 0 || path_is(doctor, CTL_PATH_NONE)))
+		via = doctor->path->via;
 	if (via == 0) {
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "there is none, so packets for the peer's pods are "

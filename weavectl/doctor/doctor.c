@@ -315,23 +315,14 @@ doctor_try(struct doctor *doctor)
 int
 doctor_run(struct report *report, char *const *targets, bool json)
 {
-	struct doctor doctor = {report, targets[0]};
+	struct doctor doctor = {report, targets[targets[1] != NULL]};
 	struct doctor_checks checks = {.count = 0};
 	char error[TEXT_CLEAN_MAX];
-	bool one = targets[1] == NULL;
 	struct reason why;
 
-	for (; *targets != NULL && !doctor_ill(&checks); targets++) {
-		doctor.text = *targets;
-		if (doctor_follow(report, *targets, one, &checks, &doctor.at))
-			continue;
-		if (!one) {
-			doctor_say(doctor_add(&checks, "address"),
-			    DOCTOR_PROBLEM,
-			    "%s is neither a known pod nor an address",
-			    text_clean(*targets, error));
-			break;
-		}
+	if (targets[1] != NULL)
+		doctor_follow_both(report, targets, &checks, &doctor.at);
+	else if (!doctor_follow(report, *targets, &checks, &doctor.at)) {
 		reason_set_detail(&why, doctor_find(report, *targets, &doctor),
 		    "%s", *targets);
 		if (why.cause != CAUSE_NONE) {

@@ -15,12 +15,15 @@
 
 #include "common/addr.h"
 #include "common/ipnet.h"
+#include "common/net/netlink.h"
 #include "common/output/findings.h"
 
 /* The parts of CTL_SHOW that doctor_find() needs. */
 #define DOCTOR_PARTS \
 	(FINDINGS_PARTS | CTL_SHOW_PEERS | CTL_SHOW_TARGETS | CTL_SHOW_ROUTES)
 #define DOCTOR_PROBE_MS 2000 /* time limit for all tests of one peer, ms */
+/* even a refusal at this port proves that a pod is there */
+#define DOCTOR_DISCARD 9
 #define DOCTOR_CHECKS_MAX 32
 #define DOCTOR_TEXT_MAX 1024
 
@@ -30,6 +33,7 @@
  */
 struct doctor_probe {
 	struct ipaddr from; /* source address for the tests; may be unset */
+	bool any_service; /* do not wait for the header of weaved */
 	bool tried_ports;
 	int tcp_error; /* errno of connecting by TCP, or 0 if that worked */
 	/*
@@ -48,6 +52,7 @@ struct doctor_probe {
 	int udp_error;
 	bool tried_icmp;
 	bool lacks_raw; /* run as root, but CAP_NET_RAW for pings is missing */
+	bool rejected; /* a firewall has refused the ping */
 	bool has_echo;
 	uint32_t echo; /* time until the ping was answered, us */
 	bool has_clock;
@@ -56,6 +61,17 @@ struct doctor_probe {
 	struct ipnet bridged;
 	bool no_route; /* this host has no route to the peer */
 	uint32_t path_mtu; /* path MTU that this host's kernel knows, or 0 */
+};
+
+/* The caller sets the addresses, and doctor_ping() the rest. */
+struct doctor_pings {
+	struct ipaddr to;
+	struct ipaddr from; /* may be unset */
+	bool answers;
+	int error; /* the last errno, or 0 */
+	unsigned lost; /* per cent */
+	unsigned size; /* of full packets, bytes */
+	bool only_small; /* no full packet was answered */
 };
 
 /* The peer to examine. The pointers point into the report. */
@@ -109,6 +125,17 @@ enum cause doctor_find(
  * known to work.
  */
 void doctor_probe(struct endpoint at, bool ports, struct doctor_probe *probe);
+/* Returns true if the probed machine itself has answered in some way. */
+bool doctor_answered(const struct doctor_probe *probe);
+void doctor_ping(struct doctor_pings *result);
+void doctor_judge_pings(const struct doctor_pings *pings, const char *whom,
+    struct doctor_check *check);
+/* Makes a socket of the family of "to". Binds it to "from", if that is set. */
+int doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol);
+/* Returns the namespace with this id, or -1. "hint" may be its name. */
+int doctor_open_ns(struct netlink *netlink, int nsid, const char *hint);
+uint16_t doctor_checksum(const uint8_t *data, size_t len);
+struct ipaddr doctor_address(const struct ipnet *net);
 /*
  * Returns the path MTU to this address, if this host's kernel knows it, or 0.
  */
@@ -129,10 +156,16 @@ void doctor_try(struct doctor *doctor);
 /*
  * Adds a line for each step on the way to a pod or an outside address, up to
  * the first problem, and sets *at. Returns false if "text" has no address, or
- * if "peers" is true and "text" names a peer.
+ * names a peer.
  */
-bool doctor_follow(const struct report *report, const char *text, bool peers,
+bool doctor_follow(const struct report *report, const char *text,
     struct doctor_checks *checks, struct endpoint *at);
+/* The same from a client to a target, with packets of the client if possible. */
+void doctor_follow_both(const struct report *report, char *const texts[2],
+    struct doctor_checks *checks, struct endpoint *at);
+/* Appends latency and loss to a line about this path, as the status has them. */
+void doctor_add_trip(const struct report *report, const struct ctl_path *path,
+    struct doctor_check *check);
 /*
  * Examines one peer, or one or two pods, and prints the result. Returns the
  * exit status of weavectl, after an error message if one is needed.

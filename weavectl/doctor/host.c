@@ -80,7 +80,7 @@ tell_connection(struct host *host, const struct ctl_connection *row,
 	    row->has_peer ? peername_format(row->peer, name) : row->address,
 	    &doctor);
 	strlcpy(peer, text_clean(row->address, address), sizeof(peer));
-	if (doctor.connection != row) {
+	if (doctor.connection != row || found->number == CAUSE_DEPARTED) {
 		tell(host, peer, found);
 		return;
 	}
@@ -131,6 +131,8 @@ tell_finding(void *arg, const struct finding *finding)
 
 	if (host->checks != NULL &&
 	    (!finding->warning || finding->row != NULL ||
+		finding->number == CAUSE_PATH_LOSES ||
+		finding->number == CAUSE_PODS_UNREACHABLE ||
 		finding->number == CAUSE_NO_PATH ||
 		finding->number == CAUSE_OWNERS_GONE))
 		return;

@@ -45,7 +45,6 @@ struct trial {
 	struct doctor_probe *probe;
 };
 
-static uint16_t checksum(const uint8_t *, size_t);
 static void over(struct trial *, int);
 static int open_socket(const struct trial *, int, int);
 static void begin_tcp(struct trial *);
@@ -60,8 +59,8 @@ static void on_icmp(struct trial *);
 static void take_stamp(struct doctor_probe *, const uint8_t *);
 static bool settled(const struct trial *);
 
-static uint16_t
-checksum(const uint8_t *data, size_t len)
+uint16_t
+doctor_checksum(const uint8_t *data, size_t len)
 {
 	uint32_t sum = 0;
 
@@ -80,20 +79,44 @@ over(struct trial *trial, int wait)
 	trial->waits[wait].fd = -1;
 }
 
-static int
-open_socket(const struct trial *trial, int type, int protocol)
+int
+doctor_socket(struct ipaddr from, struct ipaddr to, int type, int protocol)
 {
-	union sockaddr_ip from;
-	socklen_t len =
-	    sockaddr_put((struct endpoint){trial->probe->from}, &from);
-	int fd = socket(trial->to.sa.sa_family,
+	union sockaddr_ip source;
+	socklen_t len = sockaddr_put((struct endpoint){from}, &source);
+	int fd = socket(ipaddr_is_ipv4(to) ? AF_INET : AF_INET6,
 	    type | SOCK_NONBLOCK | SOCK_CLOEXEC, protocol);
 
-	if (fd == -1 || !ipaddr_is_set(trial->probe->from) ||
-	    bind(fd, &from.sa, len) == 0)
+	if (fd == -1 || !ipaddr_is_set(from) || bind(fd, &source.sa, len) == 0)
 		return fd;
 	close(fd);
 	return -1;
+}
+
+static int
+open_socket(const struct trial *trial, int type, int protocol)
+{
+	return doctor_socket(
+	    trial->probe->from, sockaddr_get(&trial->to).addr, type, protocol);
+}
+
+/* A firewall's "reject" looks like a closed port, but refuses pings, too. */
+bool
+doctor_answered(const struct doctor_probe *probe)
+{
+	return probe->has_echo ||
+	    (probe->tried_ports &&
+		(probe->tcp_error == 0 ||
+		    (probe->tcp_error == ECONNREFUSED && !probe->rejected)));
+}
+
+struct ipaddr
+doctor_address(const struct ipnet *net)
+{
+	struct ipaddr addr = {{0}};
+
+	ipaddr_parse(ipnet_format_address(net, (char[IPNET_STRLEN]){0}), &addr);
+	return addr;
 }
 
 static void
@@ -243,7 +266,7 @@ send_ping(int fd, uint8_t type, size_t len)
 {
 	uint8_t packet[STAMP_LEN] = {
 	    type, 0, 0, 0, IDENTIFIER >> 8, IDENTIFIER & 0xff};
-	uint16_t sum = checksum(packet, len);
+	uint16_t sum = doctor_checksum(packet, len);
 
 	packet[2] = (uint8_t)(sum >> 8);
 	packet[3] = (uint8_t)sum;
@@ -264,7 +287,7 @@ on_tcp(struct trial *trial)
 		trial->probe->tcp_error = error;
 		trial->connected = error == 0;
 		wait->events = POLLIN;
-		if (!trial->connected)
+		if (!trial->connected || trial->probe->any_service)
 			over(trial, WAIT_TCP);
 		return;
 	}
@@ -315,6 +338,7 @@ on_icmp(struct trial *trial)
 	ssize_t n;
 
 	n = recv(trial->waits[WAIT_ICMP].fd, packet, sizeof(packet), 0);
+	probe->rejected |= n == -1 && errno == ECONNREFUSED;
 	/* A raw socket of IPv6 does not return the IP header. */
 	header = n < ECHO_LEN || trial->ipv6 ? 0 : (packet[0] & 0xfu) * 4u;
 	if (n == -1 || (size_t)n < header + ECHO_LEN ||
@@ -330,7 +354,8 @@ on_icmp(struct trial *trial)
 	} else if (packet[header] == ICMP_TSTAMPREPLY &&
 	    (size_t)n >= header + STAMP_LEN)
 		take_stamp(probe, packet + header + STAMP_LEN - 4);
-	if (probe->has_echo && (probe->has_clock || trial->ipv6))
+	if (probe->has_echo &&
+	    (probe->has_clock || trial->ipv6 || probe->any_service))
 		over(trial, WAIT_ICMP);
 }
 

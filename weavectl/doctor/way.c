@@ -5,12 +5,16 @@
  *	a pod of this host:	address, link, mtu, guard, firewall, answer
  *	a pod of another host:	address, path, mtu, firewall, answer
  *	an outside address:	address, route, forwarding, answer, masquerade
+ *
+ * If the client is a pod of this host, its own packets decide, and the steps
+ * only explain a failure.
  */
 #include <sys/socket.h>
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "common/ctl_policy.h"
 #include "common/names.h"
@@ -22,12 +26,11 @@
 
 #define ID_SHORT 4 /* shortest prefix of a container's id that is accepted */
 #define ARP_TRIES 10
-/* even a refusal at this port proves that the pod is there */
-#define PORT_DISCARD 9
 
 struct way {
 	const struct report *report;
 	struct netlink *netlink;
+	struct netlink *client; /* in the client's namespace, or NULL */
 	struct netlink_link bridge;
 	char name[CTL_TEXT_MAX]; /* the argument without its port */
 	struct endpoint at; /* the port is 0 unless the user gave one */
@@ -50,14 +53,19 @@ typedef void step(struct way *, struct doctor_check *);
 
 static bool is_on(const char *);
 static void set_address(struct way *, const struct ipnet *);
+static bool is_settled(const struct way *);
 static bool is_named(const struct way *, const char *, const char *);
 static void match_pod(void *, const struct pod_row *);
 static void match_name(struct way *);
 static void find_owner(struct way *);
 static bool locate(struct way *, const char *, bool);
-static bool has_answered(const struct doctor_probe *);
 static void probe(struct way *, struct ipaddr, struct doctor_probe *);
 static int ask_pod(struct way *, uint8_t[6]);
+static const char *name_pod(const struct way *, char[TEXT_CLEAN_MAX]);
+static bool open_way(struct way *, const char *, bool);
+static void walk(
+    struct way *, const struct doctor_check *, struct doctor_checks *);
+static void try_from(const struct way *, struct way *, struct doctor_check *);
 static void say_port(const struct way *, struct doctor_check *);
 static bool is_meant_as_peer(struct way *);
 static step step_address, step_twice, step_link, step_path, step_mtu,
@@ -67,24 +75,27 @@ static step step_address, step_twice, step_link, step_path, step_mtu,
 #define HERE 1u /* for pods of this host */
 #define THERE 2u
 #define OUTSIDE 4u
+#define BY_HOST 8u /* sends from this host, in place of the client */
+#define EXPLAINS 16u /* no problem if the client's packets pass */
 
 static const struct {
 	const char *name;
 	step *run;
-	unsigned targets;
+	unsigned flags;
 } steps[] = {
-    {"address", step_address, HERE | THERE | OUTSIDE},
+    {"address", step_address, HERE | THERE | OUTSIDE | EXPLAINS},
     {"address", step_twice, HERE | THERE},
     {"link", step_link, HERE},
-    {"path", step_path, THERE},
-    {"mtu", step_mtu, HERE | THERE},
+    {"path", step_path, THERE | EXPLAINS},
+    {"mtu", step_mtu, HERE},
+    {"mtu", step_mtu, THERE | EXPLAINS},
     {"guard", step_guard, HERE},
-    {"route", step_route, OUTSIDE},
-    {"forwarding", step_forwarding, OUTSIDE},
-    {"firewall", step_firewall, HERE | THERE | OUTSIDE},
-    {"answer", step_answer, HERE | THERE},
-    {"answer", step_outside, OUTSIDE},
-    {"masquerade", step_masquerade, OUTSIDE},
+    {"route", step_route, OUTSIDE | EXPLAINS},
+    {"forwarding", step_forwarding, OUTSIDE | EXPLAINS},
+    {"firewall", step_firewall, HERE | THERE | OUTSIDE | EXPLAINS},
+    {"answer", step_answer, HERE | THERE | BY_HOST},
+    {"answer", step_outside, OUTSIDE | BY_HOST},
+    {"masquerade", step_masquerade, OUTSIDE | BY_HOST},
 };
 
 static bool
@@ -106,9 +117,20 @@ static void
 set_address(struct way *way, const struct ipnet *net)
 {
 	way->net = *net;
-	ipaddr_parse(
-	    ipnet_format_address(net, (char[IPNET_STRLEN]){0}), &way->at.addr);
+	way->at.addr = doctor_address(net);
 	ipaddr_format(way->at.addr, way->address);
+}
+
+/* Of a name's addresses, one in a subnet of the client is the best. */
+static bool
+is_settled(const struct way *way)
+{
+	struct netlink_route route;
+
+	return way->net.family != 0 &&
+	    (way->client == NULL ||
+		(netlink_lookup(way->client, way->at.addr, &route) == 0 &&
+		    route.dst.len > 0));
 }
 
 static bool
@@ -118,9 +140,10 @@ is_named(const struct way *way, const char *id, const char *name)
 
 	if (strrchr(id, '/') != NULL) /* see podid_make() */
 		id = strrchr(id, '/') + 1;
-	return way->net.family == 0 && len > 0 &&
+	return len > 0 &&
 	    (strcasecmp(name, way->name) == 0 ||
-		strncmp(id, way->name, len + (len < ID_SHORT)) == 0);
+		strncmp(id, way->name, len + (len < ID_SHORT)) == 0) &&
+	    !is_settled(way);
 }
 
 /*
@@ -142,9 +165,10 @@ match_pod(void *arg, const struct pod_row *pod)
 		n = note.naddresses;
 	}
 	snprintf(whole, sizeof(whole), "%s/%s", note.namespace, note.name);
-	if (n > 0 &&
-	    (is_named(way, pod->id, note.name) || is_named(way, "", whole)))
-		set_address(way, &nets[0]);
+	for (size_t i = 0; i < n; i++)
+		if (is_named(way, pod->id, note.name) ||
+		    is_named(way, "", whole))
+			set_address(way, &nets[i]);
 	for (size_t i = 0; i < n && way->net.family != 0; i++) {
 		way->inside |= ipnet_contains(&nets[i], &way->net);
 		if (!ipnet_equal_address(&nets[i], &way->net))
@@ -164,7 +188,7 @@ match_name(struct way *way)
 	names_complete(way->name, whole);
 	REPORT_FOREACH(row, way->report, CTL_NAME) {
 		if (!is_named(way, row->id, "") &&
-		    (way->net.family != 0 || strcasecmp(row->name, whole) != 0))
+		    (strcasecmp(row->name, whole) != 0 || is_settled(way)))
 			continue;
 		net = twin_shown(report_twins(way->report), row->addr, 32);
 		set_address(way, &net);
@@ -190,8 +214,7 @@ find_owner(struct way *way)
 	while (n-- > 0) {
 		way->inside |= ipnet_contains(&own[n], &net);
 		if (own[n].family == net.family)
-			ipaddr_parse(ipnet_format_address(&own[n], ignored),
-			    &way->gateway);
+			way->gateway = doctor_address(&own[n]);
 	}
 	twin_undo(report_twins(report), &net);
 	if (ipam == NULL || net.family != AF_INET ||
@@ -245,22 +268,16 @@ locate(struct way *way, const char *text, bool peers)
 			!is_meant_as_peer(way))));
 }
 
-static bool
-has_answered(const struct doctor_probe *found)
-{
-	return found->has_echo ||
-	    (found->tried_ports &&
-		(found->tcp_error == 0 || found->tcp_error == ECONNREFUSED));
-}
-
 static void
 probe(struct way *way, struct ipaddr from, struct doctor_probe *found)
 {
 	struct endpoint at = way->at;
 
 	if (at.port == 0)
-		at.port = way->inside ? PORT_DISCARD : way->report->status.port;
+		at.port =
+		    way->inside ? DOCTOR_DISCARD : way->report->status.port;
 	found->from = from;
+	found->any_service = way->inside || way->client != NULL;
 	doctor_probe(at, true, found);
 }
 
@@ -280,12 +297,36 @@ ask_pod(struct way *way, uint8_t mac[6])
 	    netlink_lookup(way->netlink, way->at.addr, &route) == 0 &&
 	    route.index == way->bridge.index)
 		probe(way, (struct ipaddr){0}, &way->probe);
-	if (has_answered(&way->probe))
+	if (doctor_answered(&way->probe))
 		return 1;
 	if (way->net.family == AF_INET)
 		found = duplicate_ask(
 		    status, ipnet_ipv4(&way->net), ARP_TRIES, mac);
 	return found == -1 && way->probe.tried_ports ? 0 : found;
+}
+
+/* Returns the best name that the pod has, or an empty string. */
+static const char *
+name_pod(const struct way *way, char buf[TEXT_CLEAN_MAX])
+{
+	const char *given = way->note.name;
+	const struct ctl_name *row, *best = NULL;
+	struct ipnet net = way->net;
+	char *domain;
+
+	twin_undo(report_twins(way->report), &net);
+	REPORT_FOREACH(row, way->report, CTL_NAME)
+		if (net.family == AF_INET && row->addr == ipnet_ipv4(&net) &&
+		    (best == NULL || row->primary))
+			best = row;
+	/* A namespace may have been attached by a pid, or by "_its_path". */
+	if (best == NULL ||
+	    (given[0] != '_' && given[strspn(given, "0123456789")] != '\0'))
+		return text_clean(given[0] != '\0' ? given : way->pod.id, buf);
+	text_clean(best->name, buf);
+	if ((domain = strstr(buf, "." NAMES_DOMAIN)) != NULL)
+		*domain = '\0';
+	return buf;
 }
 
 /*
@@ -307,10 +348,7 @@ step_address(struct way *way, struct doctor_check *check)
 		    way->address, way->report->status.port);
 	else if (way->pod.port.index != 0)
 		doctor_say(check, DOCTOR_OK, "%s is the pod %.64s on this host",
-		    way->address,
-		    text_clean(way->note.name[0] != '\0' ? way->note.name
-							 : way->pod.id,
-			clean));
+		    way->address, name_pod(way, clean));
 	else if (owner == NULL)
 		doctor_say(check, DOCTOR_UNKNOWN,
 		    "IPAM does not know which host has %s", way->address);
@@ -321,7 +359,9 @@ step_address(struct way *way, struct doctor_check *check)
 	} else {
 		text_label(owner->peer,
 		    report_nickname(way->report, owner->peer), way->label);
-		doctor_say(check, DOCTOR_OK, "%s belongs to %s", way->address,
+		name_pod(way, clean);
+		doctor_say(check, DOCTOR_OK, "%.64s%s%s belongs to %s", clean,
+		    clean[0] == '\0' ? "" : " at ", way->address,
 		    owner->self ? "this host" : way->label);
 	}
 }
@@ -385,6 +425,7 @@ step_path(struct way *way, struct doctor_check *check)
 		doctor_say(check, DOCTOR_OK, "to %s: %s", way->label,
 		    path == NULL ? "it is in the mesh"
 				 : output_path_way(path, text));
+		doctor_add_trip(way->report, path, check);
 		return;
 	}
 	if (path != NULL && path->kind == CTL_PATH_BLOCKED)
@@ -484,13 +525,13 @@ say_port(const struct way *way, struct doctor_check *check)
 		doctor_say(check, DOCTOR_PROBLEM, "%s refuses TCP port %u",
 		    way->address, way->at.port);
 		doctor_advise(check,
-		    "check that a program listens there, and not only on "
-		    "localhost");
+		    "check that a program listens there, and not only on localhost, and that no firewall rejects it");
 	} else {
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but not at TCP port %u", way->address,
 		    way->at.port);
-		doctor_advise(check, "open that port in its firewall");
+		doctor_advise(check,
+		    "open that port in its firewall, or in that of a host");
 	}
 }
 
@@ -504,23 +545,34 @@ step_answer(struct way *way, struct doctor_check *check)
 	uint8_t mac[6];
 	int found = ask_pod(way, mac);
 
-	if (has_answered(&way->probe))
+	if (doctor_answered(&way->probe))
 		say_port(way, check);
 	else if (found == 1 && !way->probe.tried_ports) {
 		doctor_say(check,
 		    way->at.port == 0 ? DOCTOR_OK : DOCTOR_UNKNOWN,
 		    "%s answers ARP, from %s", way->address,
 		    peername_format(peername_get(mac), text));
-		doctor_advise(check, "for more tests, run weavectl expose");
+		doctor_advise(check,
+		    "for more tests, name a pod of this host first: weavectl doctor POD TARGET");
 	} else if (found == -1) {
 		doctor_say(
 		    check, DOCTOR_UNKNOWN, "this host cannot ask the pod");
-		doctor_advise(check, "run as root, after weavectl expose");
+		doctor_advise(check, "run as root: weavectl doctor POD TARGET");
+	} else if (found == 1 && here && way->pod.naddresses > 0 &&
+	    ipaddr_is_set(way->gateway) &&
+	    !ipnet_any_contains(
+		way->pod.addresses, way->pod.naddresses, way->gateway)) {
+		doctor_say(check, DOCTOR_UNKNOWN,
+		    "%s answers ARP, but not this host, which is outside its subnet",
+		    way->address);
+		doctor_advise(check,
+		    "name a pod of that subnet first: weavectl doctor POD TARGET");
 	} else if (found == 1 || here) {
 		doctor_say(check, DOCTOR_PROBLEM, "%s %s", way->address,
 		    found == 1 ? "answers ARP, but neither a ping nor TCP"
 			       : "does not answer");
-		doctor_advise(check, "check the pod's routes and its firewall");
+		doctor_advise(check,
+		    "either the pod has no route back to this host, or a firewall drops the packets");
 	} else {
 		doctor_say(
 		    check, DOCTOR_PROBLEM, "%s does not answer", way->address);
@@ -545,7 +597,9 @@ step_route(struct way *way, struct doctor_check *check)
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "this host has no such address in the pods' network, so it "
 		    "cannot be their gateway");
-		doctor_advise(check, "run weavectl expose");
+		doctor_advise(check, "run weavectl expose%s",
+		    way->report->rows[CTL_IPAM].count > 0 ? ""
+							  : " ADDRESS/LENGTH");
 	} else if (netlink_lookup(way->netlink, way->at.addr, &route) == -1) {
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "this host has no route to %s", way->address);
@@ -577,7 +631,7 @@ step_outside(struct way *way, struct doctor_check *check)
 {
 	if (!way->probe.tried_ports)
 		probe(way, (struct ipaddr){0}, &way->probe);
-	if (has_answered(&way->probe)) {
+	if (doctor_answered(&way->probe)) {
 		say_port(way, check);
 		return;
 	}
@@ -593,7 +647,7 @@ step_masquerade(struct way *way, struct doctor_check *check)
 	struct doctor_probe found = {0};
 
 	probe(way, way->gateway, &found);
-	if (has_answered(&found)) {
+	if (doctor_answered(&found)) {
 		doctor_say(check, DOCTOR_OK,
 		    "%s answers an address of the pods' network, too",
 		    way->address);
@@ -623,31 +677,144 @@ is_meant_as_peer(struct way *way)
 	return way->probe.has_header;
 }
 
-bool
-doctor_follow(const struct report *report, const char *text, bool peers,
-    struct doctor_checks *checks, struct endpoint *at)
+/* Without the bridge, this is not the daemon's network namespace. */
+static bool
+open_way(struct way *way, const char *text, bool peers)
 {
-	struct way way = {report, netlink_open(-1)};
-	/* Without the bridge, this is not the daemon's network namespace. */
-	bool found = way.netlink != NULL &&
-	    netlink_get_link(way.netlink, report->status.bridge, &way.bridge) ==
-		0 &&
-	    locate(&way, text, peers);
-	unsigned target = !way.inside ? OUTSIDE
-	    : way.pod.port.index != 0 ? HERE
-				      : THERE;
+	return way->netlink != NULL &&
+	    netlink_get_link(
+		way->netlink, way->report->status.bridge, &way->bridge) == 0 &&
+	    locate(way, text, peers);
+}
 
-	for (size_t i = 0; found && i < sizeof(steps) / sizeof(steps[0]) &&
-	     !doctor_ill(checks);
-	     i++) {
+/* "result" is that of the client's packets, or NULL. */
+static void
+walk(struct way *way, const struct doctor_check *result,
+    struct doctor_checks *checks)
+{
+	unsigned target = !way->inside ? OUTSIDE
+	    : way->pod.port.index != 0 ? HERE
+				       : THERE;
+
+	for (size_t i = 0;
+	     i < sizeof(steps) / sizeof(steps[0]) && !doctor_ill(checks); i++) {
 		struct doctor_check check = {steps[i].name};
+		unsigned flags = steps[i].flags;
+		bool failed = result == NULL || result->verdict != DOCTOR_OK;
 
-		if (steps[i].targets & target)
-			steps[i].run(&way, &check);
+		/* If the client fails outside, this host's packets tell why. */
+		if ((flags & target) == 0 ||
+		    ((flags & BY_HOST) && result != NULL &&
+			(way->inside || !failed)))
+			continue;
+		steps[i].run(way, &check);
+		if (!failed &&
+		    ((flags & EXPLAINS) || check.number != CAUSE_NONE) &&
+		    check.verdict == DOCTOR_PROBLEM)
+			check.verdict = DOCTOR_NOTE;
 		if (check.text[0] != '\0')
 			*doctor_add(checks, check.name) = check;
 	}
+}
+
+bool
+doctor_follow(const struct report *report, const char *text,
+    struct doctor_checks *checks, struct endpoint *at)
+{
+	struct way way = {report, netlink_open(-1)};
+	bool found = open_way(&way, text, true);
+
+	if (found)
+		walk(&way, NULL, checks);
 	*at = way.at;
 	netlink_close(way.netlink);
 	return found;
+}
+
+/* Runs in the client's namespace. Strangers get no series of pings. */
+static void
+try_from(const struct way *client, struct way *way, struct doctor_check *check)
+{
+	struct doctor_pings pings = {way->at.addr};
+	struct doctor_probe *found = &way->probe;
+	struct netlink_route route;
+	char name[TEXT_CLEAN_MAX];
+
+	if (netlink_lookup(way->client, way->at.addr, &route) == -1) {
+		doctor_say(check, DOCTOR_PROBLEM, "%.64s has no route to %s",
+		    name_pod(client, name), way->address);
+		doctor_advise(check, "%s",
+		    way->inside
+			? "attach both to one subnet, or give both a route"
+			: "give it a default route");
+		return;
+	}
+	if (client->net.family == way->net.family &&
+	    strcmp(client->name, client->address) == 0)
+		pings.from = client->at.addr;
+	if (way->inside)
+		doctor_ping(&pings);
+	doctor_judge_pings(&pings, way->address, check);
+	if (pings.answers && check->verdict != DOCTOR_OK)
+		return;
+	found->has_echo = pings.answers;
+	found->rejected = pings.error == ECONNREFUSED;
+	probe(way, pings.from, found);
+	if (!doctor_answered(found)) {
+		doctor_advise(check,
+		    "either it is down, or it has no route back, or a firewall of a pod or host blocks the packets%s",
+		    way->inside ? "; weavectl test checks a host" : "");
+	} else if (way->at.port != 0 || !way->inside) {
+		check->advice[0] = '\0';
+		say_port(way, check);
+	} else if (!pings.answers ||
+	    (found->tcp_error != 0 && found->tcp_error != ECONNREFUSED)) {
+		doctor_say(check, DOCTOR_UNKNOWN, "%s answers %s", way->address,
+		    pings.answers ? "a ping, but not TCP" : "TCP, but no ping");
+		doctor_advise(check,
+		    "a firewall filters its packets; add the port that you need");
+	}
+}
+
+void
+doctor_follow_both(const struct report *report, char *const texts[2],
+    struct doctor_checks *checks, struct endpoint *at)
+{
+	struct way from = {report, netlink_open(-1)}, to = from;
+	bool known = open_way(&from, texts[0], false);
+	int home, ns = -1;
+	struct doctor_check result = {"answer"};
+	char name[TEXT_CLEAN_MAX];
+
+	if (from.pod.port.index != 0)
+		ns = doctor_open_ns(
+		    from.netlink, from.pod.port.nsid, from.note.name);
+	to.client = ns == -1 ? NULL : netlink_open(ns);
+	if (!known || !open_way(&to, texts[1], false))
+		doctor_say(doctor_add(checks, "address"), DOCTOR_PROBLEM,
+		    "%s is neither a known pod nor an address",
+		    text_clean(texts[known], name));
+	else if (to.client != NULL && (home = netlink_enter(ns)) != -1) {
+		try_from(&from, &to, &result);
+		netlink_leave(home);
+		to.probe = (struct doctor_probe){0};
+		walk(&from, &result, checks);
+		walk(&to, &result, checks);
+		*doctor_add(checks, result.name) = result;
+	} else {
+		walk(&from, NULL, checks);
+		if (!doctor_ill(checks))
+			doctor_say(doctor_add(checks, "client"), DOCTOR_UNKNOWN,
+			    "this host sends in place of %s, %s",
+			    text_clean(texts[0], name),
+			    from.pod.port.index == 0
+				? "which is no pod of this host"
+				: "whose namespace it cannot enter");
+		walk(&to, NULL, checks);
+	}
+	*at = to.at;
+	if (ns != -1)
+		close(ns);
+	netlink_close(to.client);
+	netlink_close(from.netlink);
 }

@@ -367,8 +367,9 @@ host_ctl(struct host *host, char *buf, size_t size, const char *command)
 
 	snprintf(line, sizeof(line), "exec %s -s %s/ctl %s 2>&1",
 	    net_program("weavectl"), host->directory, command);
-	/* doctor sends packets, which must stay in the network of the test. */
-	if (strstr(command, "doctor") != NULL) {
+	/* These send packets, which must stay in the network of the test. */
+	if (strstr(command, "doctor") != NULL ||
+	    strstr(command, "test") != NULL) {
 		back = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
 		ATF_REQUIRE(back != -1);
 		net_enter(host->ns);

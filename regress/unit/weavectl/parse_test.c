@@ -80,12 +80,12 @@ static const struct {
 	"ID ADDRESS/LENGTH"},
     {"status x", NULL,
 	"status x: use one of connections, peers, targets, keys, ipam, "
-	"dns or mesh"},
+	"dns, mesh or settings"},
     {"status --watch", "status", NULL},
     {"st m --watch", "status mesh", NULL},
     {"status --watch mesh", NULL,
 	"status --watch: use one of connections, peers, targets, keys, "
-	"ipam, dns or mesh"},
+	"ipam, dns, mesh or settings"},
     {"keys x", NULL,
 	"status keys: unexpected argument: x; usage: weavectl status "
 	"keys [--watch]"},

@@ -1,0 +1,161 @@
+/* Judges a path by a series of pings, half of them of the full size. */
+#include <sys/endian.h>
+#include <sys/param.h>
+
+#include <errno.h>
+#include <netinet/icmp6.h>
+#include <netinet/ip_icmp.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/clock.h"
+#include "common/sockaddr.h"
+#include "weavectl/doctor/doctor.h"
+
+#define ECHO_LEN 8
+#define ROUND 100 /* pings in one round, so a count is a percentage */
+#define LOSS_MIN 4 /* fewer lost pings in a round are no problem */
+#define ROUNDS 2 /* the first one may only teach the kernel the path MTU */
+#define PAUSE_MS 10 /* longest wait for an answer before the next ping */
+#define LATE_MS 1500 /* wait for the last answers of a round */
+#define FIRST_TRIES 30 /* ARP and a sealed path can take some seconds */
+#define FIRST_MS 100
+#define FULL_MAX 9000
+
+struct series {
+	int fd;
+	bool ipv6;
+	uint16_t id;
+	bool answered[ROUND];
+	unsigned answers;
+	struct doctor_pings *result;
+};
+
+static void begin_round(struct series *);
+static void send_echo(struct series *, unsigned, bool);
+static void receive(struct series *, unsigned, unsigned);
+
+static void
+begin_round(struct series *series)
+{
+	series->id++;
+	series->answers = 0;
+	memset(series->answered, 0, sizeof(series->answered));
+}
+
+/* Like TCP, a full packet follows the path MTU, and may not be fragmented. */
+static void
+send_echo(struct series *series, unsigned number, bool full)
+{
+	uint8_t packet[FULL_MAX] = {
+	    series->ipv6 ? ICMP6_ECHO_REQUEST : ICMP_ECHO};
+	struct doctor_pings *result = series->result;
+	size_t len = ECHO_LEN, header = series->ipv6 ? 40 : 20;
+
+	if (full) {
+		result->size =
+		    doctor_path_mtu((struct endpoint){result->to, 1});
+		result->size = MIN(result->size, FULL_MAX);
+		len = MAX(result->size, header + ECHO_LEN) - header;
+	}
+	be16enc(packet + 4, series->id);
+	be16enc(packet + 6, (uint16_t)number);
+	be16enc(packet + 2, doctor_checksum(packet, ECHO_LEN));
+	if (send(series->fd, packet, len, 0) == -1)
+		result->error = errno;
+}
+
+/* Waits until the round has so many answers, but at most "ms". */
+static void
+receive(struct series *series, unsigned wanted, unsigned ms)
+{
+	uint64_t now = clock_ms(CLOCK_MONOTONIC), end = now + ms;
+	struct pollfd wait = {series->fd, POLLIN};
+	uint8_t packet[128];
+
+	for (; series->answers < wanted && now < end &&
+	     poll(&wait, 1, (int)(end - now)) == 1;
+	     now = clock_ms(CLOCK_MONOTONIC)) {
+		ssize_t n = recv(series->fd, packet, sizeof(packet), 0);
+		const uint8_t *echo = packet;
+		unsigned number;
+
+		if (n == -1)
+			series->result->error = errno;
+		if (n > 0 && !series->ipv6)
+			echo += (size_t)(packet[0] & 0xf) * 4;
+		if (n < echo + ECHO_LEN - packet ||
+		    echo[0] !=
+			(series->ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) ||
+		    be16dec(echo + 4) != series->id ||
+		    (number = be16dec(echo + 6)) >= ROUND)
+			continue;
+		series->answers += !series->answered[number];
+		series->answered[number] = true;
+	}
+}
+
+void
+doctor_ping(struct doctor_pings *result)
+{
+	struct series series = {.ipv6 = !ipaddr_is_ipv4(result->to),
+	    .id = (uint16_t)arc4random(),
+	    .result = result};
+	union sockaddr_ip to;
+	socklen_t len = sockaddr_put((struct endpoint){result->to}, &to);
+
+	series.fd = doctor_socket(result->from, result->to, SOCK_RAW,
+	    series.ipv6 ? IPPROTO_ICMPV6 : IPPROTO_ICMP);
+	if (series.fd == -1 || connect(series.fd, &to.sa, len) == -1)
+		result->error = errno;
+	else
+		for (unsigned i = 0; i < FIRST_TRIES && series.answers == 0;
+		     i++) {
+			send_echo(&series, i, false);
+			receive(&series, 1, FIRST_MS);
+		}
+	result->answers = series.answers > 0;
+	for (unsigned round = 0; result->answers && round < ROUNDS; round++) {
+		begin_round(&series);
+		for (unsigned i = 0; i < ROUND; i++) {
+			send_echo(&series, i, i % 2 == 1);
+			receive(&series, i + 1, PAUSE_MS);
+		}
+		receive(&series, ROUND, LATE_MS);
+		result->lost = ROUND - series.answers;
+		result->only_small = true;
+		for (unsigned i = 1; i < ROUND; i += 2)
+			result->only_small &= !series.answered[i];
+		if (result->lost < LOSS_MIN)
+			break;
+	}
+	if (series.fd != -1)
+		close(series.fd);
+}
+
+void
+doctor_judge_pings(const struct doctor_pings *pings, const char *whom,
+    struct doctor_check *check)
+{
+	if (!pings->answers) {
+		doctor_say(check, DOCTOR_PROBLEM, "%s does not answer%s%s",
+		    whom, pings->error == 0 ? "" : ": ",
+		    pings->error == 0 ? "" : strerror(pings->error));
+		doctor_advise(check,
+		    "look for a firewall rule (nft list ruleset; iptables-save), or a link that is down");
+	} else if (pings->only_small) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "%s answers small packets, but none of %u bytes", whom,
+		    pings->size);
+		doctor_advise(check,
+		    "look for a link with a smaller MTU, or a firewall rule about sizes");
+	} else if (pings->lost >= LOSS_MIN) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "%u %% of the pings to %s are lost", pings->lost, whom);
+		doctor_advise(check,
+		    "look for a faulty or overloaded link, or a rate limit in a firewall");
+	} else
+		doctor_say(check, DOCTOR_OK,
+		    "%s answers a ping, also of %u bytes", whom, pings->size);
+}

@@ -1,0 +1,276 @@
+/* The pods of "weavectl test", and its verdict. */
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include <errno.h>
+#include <fcntl.h>
+#include <jansson.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "common/output/paths.h"
+#include "weavectl/doctor/selftest.h"
+#include "weavectl/names.h"
+#include "weavectl/pods.h"
+
+#define OWN_NS "/proc/self/ns/net"
+#define CONNECT_S 5 /* the test may directly follow "weavectl connect" */
+
+static bool make_namespace(struct selftest_pod *);
+static bool change(struct call *, command_local *, char **, char *);
+static bool detach(struct call *, struct selftest_pod *);
+static bool ask(struct call *, struct selftest *);
+static bool would_divide(const struct report *, const json_t *);
+static bool attach_both(struct call *, struct selftest *);
+static findings_take explain;
+static int run(struct call *, struct selftest *);
+
+bool
+selftest_tell(struct selftest *test, const struct doctor_check *check)
+{
+	test->problems += check->verdict == DOCTOR_PROBLEM;
+	if (check->text[0] == '\0')
+		return true;
+	if (test->lines != NULL)
+		json_array_append_new(
+		    test->lines, doctor_check_json(NULL, check));
+	else
+		doctor_line("", check, stdout);
+	fflush(stdout);
+	return check->verdict != DOCTOR_PROBLEM;
+}
+
+/* The namespace has no name, so it ends with us, even after SIGKILL. */
+static bool
+make_namespace(struct selftest_pod *pod)
+{
+	int home = open(OWN_NS, O_RDONLY | O_CLOEXEC);
+
+	if (home == -1 || unshare(CLONE_NEWNET) == -1)
+		return false;
+	pod->ns = open(OWN_NS, O_RDONLY | O_CLOEXEC);
+	snprintf(pod->path, sizeof(pod->path), "/proc/self/fd/%d", pod->ns);
+	netlink_leave(home);
+	return pod->ns != -1;
+}
+
+/* Runs "attach" or "detach". "text" gets its output or its error. */
+static bool
+change(struct call *call, command_local *command, char **arguments, char *text)
+{
+	char printed[CTLCLIENT_ERROR_MAX] = "";
+	FILE *out = fmemopen(printed, sizeof(printed), "w");
+	int result;
+
+	if (out == NULL)
+		return ctlclient_refuse(text, REASON(NO_MEMORY)) == 0;
+	result = command(call->link, arguments, false, out, text);
+	fclose(out);
+	if (result == 0)
+		strlcpy(text, printed, CTLCLIENT_ERROR_MAX);
+	return result == 0;
+}
+
+static bool
+detach(struct call *call, struct selftest_pod *pod)
+{
+	char text[CTLCLIENT_ERROR_MAX];
+
+	if (change(call, pods_detach, (char *[]){pod->path, NULL}, text))
+		return true;
+	complain("cannot release the address of a temporary pod: %s", text);
+	return false;
+}
+
+/* Renews the report, after the daemon has tested its connections. */
+static bool
+ask(struct call *call, struct selftest *test)
+{
+	const struct ctl_show show = {DOCTOR_PARTS | CTL_SHOW_TEST};
+	struct report *report = &test->report;
+	char ignored[CTLCLIENT_ERROR_MAX];
+
+	for (int i = 1;; i++) {
+		report_free(report);
+		*report = (struct report){.now = time(NULL)};
+		if (!call_ask(call, CTL_SHOW, &show, sizeof(show), report))
+			return false;
+		if (i == CONNECT_S ||
+		    report->status.connections[CTL_CONNECTING] +
+			    report->status.connections[CTL_PENDING] ==
+			0)
+			break;
+		sleep(1);
+	}
+	names_ask(
+	    call->link, CTL_NAME_LIST, &(struct ctl_name){0}, report, ignored);
+	report_sort(report);
+	return true;
+}
+
+/*
+ * The first address of a host without peers makes it the owner of the whole
+ * range. It could then no longer join another mesh.
+ */
+static bool
+would_divide(const struct report *report, const json_t *settings)
+{
+	const struct ctl_ipam *ipam = report->rows[CTL_IPAM].data;
+	const char *init =
+	    json_string_value(json_object_get(settings, "ipalloc-init"));
+
+	return ipam->state == CTL_IPAM_IDLE && report->status.peers == 1 &&
+	    report->status.targets == 0 &&
+	    report->rows[CTL_RANGES].count == 0 &&
+	    !report_twins(report)->only && init != NULL &&
+	    strcmp(init, "consensus") == 0;
+}
+
+static bool
+attach_both(struct call *call, struct selftest *test)
+{
+	char option[] = "--name", wanted[32] = "net:default",
+	     text[CTLCLIENT_ERROR_MAX];
+	json_t *settings = settings_json(call);
+	const char *dns = json_string_value(json_object_get(settings, "dns"));
+	const char *fixed = test->report.rows[CTL_IPAM].count == 0
+	    ? ", a fixed one, because there is no ipalloc-range"
+	    : would_divide(&test->report, settings)
+	    ? ", a fixed one, because this host has not joined a mesh yet"
+	    : "";
+	struct doctor_check check = {"address"};
+	uint32_t dice = arc4random();
+
+	if (dns == NULL || !endpoint_parse(dns, &test->dns))
+		test->dns.port = 0;
+	json_decref(settings);
+	snprintf(test->name, sizeof(test->name), "weavectl-test-%08x", dice);
+	for (unsigned i = 0; i < 2; i++) {
+		struct selftest_pod *pod = &test->pods[i];
+		char *words[] = {option, test->name, wanted, pod->path, NULL};
+		char *rest = text;
+
+		if (fixed[0] != '\0')
+			snprintf(wanted, sizeof(wanted), "%d.%d.%u.%u/30",
+			    CTL_TEST_PREFIX >> 8, CTL_TEST_PREFIX & 0xff,
+			    dice >> 24, (dice & 0xfc) + 1 + i);
+		if (!change(call, pods_attach,
+			i == 1 && test->dns.port != 0 ? words : words + 2,
+			text)) {
+			doctor_say(&check, DOCTOR_PROBLEM,
+			    "cannot attach a pod: %s", text);
+			break;
+		}
+		text[strcspn(text, "\n")] = '\0';
+		if (i == 0)
+			doctor_say(&check, DOCTOR_OK,
+			    "a new pod has got the address %s%s", text, fixed);
+		while (rest != NULL && pod->naddresses < 2 &&
+		    ipnet_parse(
+			strsep(&rest, " "), &pod->addresses[pod->naddresses]))
+			pod->naddresses++;
+	}
+	return selftest_tell(test, &check);
+}
+
+/*
+ * A host that is missing from the mesh is a failure. Other warnings only help to
+ * explain one.
+ */
+static void
+explain(void *arg, const struct finding *finding)
+{
+	const struct ctl_connection *row = finding->row;
+	struct doctor_check check = {finding->subject};
+	struct selftest *test = arg;
+	char clean[TEXT_CLEAN_MAX];
+	bool missing = finding->number == CAUSE_OWNERS_GONE ||
+	    finding->number == CAUSE_PODS_UNREACHABLE ||
+	    (finding->number == CAUSE_NOT_ESTABLISHED &&
+		output_path_find(&test->report, row->peer) == NULL);
+
+	if (!finding->warning)
+		return;
+	doctor_adopt(&check, finding);
+	doctor_say(&check, missing ? DOCTOR_PROBLEM : DOCTOR_NOTE, "%s%s%s",
+	    row == NULL ? "" : text_clean(row->address, clean),
+	    row == NULL ? "" : ": ", finding->text);
+	selftest_tell(test, &check);
+}
+
+static int
+run(struct call *call, struct selftest *test)
+{
+	bool well;
+
+	if (!ask(call, test))
+		return EXIT_FAILED;
+	test->lines = call->json ? json_array() : NULL;
+	well = attach_both(call, test);
+	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
+		well = selftest_here(test, i);
+	if (well && !detach(call, &test->pods[1]))
+		test->problems++;
+	for (size_t i = 0; well && i < test->pods[0].naddresses; i++)
+		selftest_hosts(test, i);
+	findings_list(&test->report, explain, test);
+	if (call->json)
+		output_json_print(json_pack("{s:s, s:o}", "Result",
+				      test->problems > 0 ? "problem" : "ok",
+				      "Checks", test->lines),
+		    stdout);
+	return fflush(stdout) == 0 && test->problems == 0 ? EXIT_DONE
+							  : EXIT_FAILED;
+}
+
+/* A child runs the test, so that we can clean up however it ends. */
+int
+selftest_run(struct call *call)
+{
+	static const int ends[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+	char error[CTLCLIENT_ERROR_MAX];
+	struct selftest test = {0};
+	int status = -1, got = SIGCHLD;
+	sigset_t signals;
+	pid_t child;
+
+	if (pods_check_root(error) == -1) {
+		complain("%s", error);
+		return EXIT_FAILED;
+	}
+	if (call_link(call, CTLCLIENT_TIMEOUT_MS) == NULL)
+		return EXIT_FAILED;
+	if (ctlclient_version(call->link) < CTL_VERSION_SETTINGS) {
+		complain(
+		    "the running weaved is too old for this test; restart it");
+		return EXIT_FAILED;
+	}
+	sigemptyset(&signals);
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++)
+		sigaddset(&signals, ends[i]);
+	sigprocmask(SIG_BLOCK, &signals, NULL);
+	signal(SIGCHLD, SIG_DFL);
+	if (!make_namespace(&test.pods[0]) || !make_namespace(&test.pods[1]) ||
+	    (child = fork()) == -1) {
+		complain(
+		    "cannot make a temporary pod: %s; in Kubernetes, run kubectl weave test",
+		    strerror(errno));
+		return EXIT_FAILED;
+	}
+	if (child == 0) {
+		prctl(PR_SET_PDEATHSIG, SIGKILL);
+		_exit(run(call, &test));
+	}
+	ctlclient_close(call->link);
+	call->link = NULL;
+	while (waitpid(child, &status, WNOHANG) == 0)
+		if (sigwait(&signals, &got) == 0 && got != SIGCHLD)
+			kill(child, SIGKILL);
+	return call_link(call, CTLCLIENT_TIMEOUT_MS) != NULL &&
+		detach(call, &test.pods[0]) && detach(call, &test.pods[1]) &&
+		status == 0
+	    ? EXIT_DONE
+	    : EXIT_FAILED;
+}

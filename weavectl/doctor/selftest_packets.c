@@ -1,0 +1,385 @@
+/* The packets of "weavectl test". All come from its first pod. */
+#include <err.h>
+#include <errno.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "common/names.h"
+#include "common/output/paths.h"
+#include "common/ping_port.h"
+#include "common/sockaddr.h"
+#include "weavectl/doctor/selftest.h"
+#include "weavectl/pods.h"
+
+#define TRIES 3 /* of a datagram, a second apart */
+#define CANDIDATES 4 /* addresses of another host that are tried for a pod */
+#define ARP_US 200000
+#define PROBLEMS_MAX 8 /* each failing host takes several seconds */
+
+/* The first pod, while we are in its namespace. */
+struct sender {
+	struct selftest *test;
+	const struct ipnet *own, *second;
+	int home;
+	struct netlink *netlink;
+	struct netlink_link link;
+};
+
+/* Addresses that pods of a peer may have. */
+struct candidates {
+	uint64_t peer;
+	uint32_t addrs[CANDIDATES];
+	bool present[CANDIDATES];
+	size_t n;
+};
+
+static struct sender
+enter(struct selftest *test, size_t family)
+{
+	struct sender pod = {test, &test->pods[0].addresses[family],
+	    &test->pods[1].addresses[family], netlink_enter(test->pods[0].ns)};
+
+	if (pod.home == -1 || (pod.netlink = netlink_open(-1)) == NULL ||
+	    netlink_get_link(pod.netlink, PODS_IFNAME, &pod.link) == -1)
+		err(1, "cannot use the temporary pod");
+	return pod;
+}
+
+static void
+leave(struct sender *pod)
+{
+	netlink_close(pod->netlink);
+	netlink_leave(pod->home);
+}
+
+/* Sends a datagram by "fd" until "receiver" can be read. */
+static bool
+deliver(int fd, struct endpoint at, const void *data, size_t len, int receiver)
+{
+	struct pollfd wait = {receiver, POLLIN};
+	union sockaddr_ip to;
+	socklen_t size = sockaddr_put(at, &to);
+
+	for (int i = 0; i < TRIES; i++)
+		if (sendto(fd, data, len, 0, &to.sa, size) != -1 &&
+		    poll(&wait, 1, 1000) == 1)
+			return true;
+	return false;
+}
+
+static int
+serve(int ns, struct endpoint at, int type)
+{
+	union sockaddr_ip own;
+	socklen_t len = sockaddr_put(at, &own);
+	int fd = netlink_socket(ns, own.sa.sa_family, type, 0);
+
+	if (fd == -1 || bind(fd, &own.sa, len) == -1 ||
+	    (type == SOCK_STREAM && listen(fd, 1) == -1))
+		err(1, "cannot listen in the temporary pod");
+	return fd;
+}
+
+/*
+ * Tries TCP and UDP, if pings pass. "receiver" gets the datagram; it is -1 for a
+ * daemon, which sends all back. For TCP that is a simultaneous open.
+ */
+static void
+try_ports(struct ipaddr to, int receiver, const char *whom,
+    struct doctor_check *check)
+{
+	const struct endpoint at = {to, PING_PORT};
+	struct doctor_probe probe = {.any_service = true};
+	int fd;
+
+	if (check->verdict != DOCTOR_OK)
+		return;
+	doctor_probe(at, true, &probe);
+	fd = doctor_socket((struct ipaddr){0}, to, SOCK_DGRAM, 0);
+	if (probe.tcp_error != 0 ||
+	    !deliver(fd, at, "", 1, receiver == -1 ? fd : receiver)) {
+		doctor_say(check, DOCTOR_PROBLEM,
+		    "%s answers a ping, but no %s passes at port %d", whom,
+		    probe.tcp_error != 0 ? "TCP" : "UDP", PING_PORT);
+		doctor_advise(check,
+		    "look for a firewall rule (nft list ruleset; iptables-save)");
+	}
+	close(fd);
+}
+
+static bool
+try_neighbour(struct sender *pod)
+{
+	static const char whom[] = "a second pod of this host";
+	const struct endpoint at = {doctor_address(pod->second), PING_PORT};
+	int tcp = serve(pod->test->pods[1].ns, at, SOCK_STREAM);
+	int udp = serve(pod->test->pods[1].ns, at, SOCK_DGRAM);
+	struct doctor_check check = {"neighbour"};
+	struct doctor_pings pings = {at.addr};
+
+	doctor_ping(&pings);
+	doctor_judge_pings(&pings, whom, &check);
+	try_ports(at.addr, udp, whom, &check);
+	close(tcp);
+	close(udp);
+	return selftest_tell(pod->test, &check);
+}
+
+static void
+try_gateway(struct sender *pod, const struct ipnet *gateway)
+{
+	struct doctor_check check = {"gateway", DOCTOR_NOTE,
+	    "this host has no address in the pods' subnet, so it routes none of their packets",
+	    "if they need that, see weavectl help expose"};
+
+	if (gateway != NULL) {
+		struct doctor_pings pings = {doctor_address(gateway)};
+		char name[IPADDR_STRLEN];
+
+		check.advice[0] = '\0';
+		doctor_ping(&pings);
+		doctor_judge_pings(
+		    &pings, ipaddr_format(pings.to, name), &check);
+		netlink_add_route(pod->netlink,
+		    &(struct netlink_route){
+			{gateway->family}, *gateway, pod->link.index, -1});
+	}
+	selftest_tell(pod->test, &check);
+}
+
+/* Containers without a gateway here reach the name server by another link. */
+static void
+try_dns(struct sender *pod, const struct ipnet *gateway)
+{
+	static const char rest[] = "\5weave\5local\0\0\1\0\1";
+	struct selftest *test = pod->test;
+	uint8_t packet[512] = {[5] = 1, [12] = (uint8_t)strlen(test->name)};
+	uint8_t *end = mempcpy(mempcpy(packet + 13, test->name, packet[12]),
+	    rest, sizeof(rest) - 1);
+	bool routed = gateway != NULL && gateway->family == AF_INET &&
+	    !ipaddr_is_loopback(test->dns.addr);
+	int fd =
+	    netlink_socket(routed ? -1 : pod->home, AF_INET, SOCK_DGRAM, 0);
+	struct doctor_check check = {"dns"};
+	struct endpoint at = test->dns;
+	char text[ENDPOINT_STRLEN];
+	bool found;
+
+	if (routed && ipaddr_ipv4(at.addr) == 0)
+		at.addr = doctor_address(gateway);
+	/* The low bits of the fourth byte are the error code. */
+	found = deliver(fd, at, packet, (size_t)(end - packet), fd) &&
+	    recv(fd, packet, sizeof(packet), MSG_DONTWAIT) >= 12 &&
+	    (packet[3] & 0xf) == 0;
+	doctor_say(&check, found ? DOCTOR_OK : DOCTOR_PROBLEM,
+	    "%s %s the second pod's name for %s", endpoint_format(at, text),
+	    found ? "resolves" : "does not resolve",
+	    routed ? "the first pod" : "this host");
+	if (!found)
+		doctor_advise(&check,
+		    "either weaved does not listen there, or a firewall blocks the port");
+	close(fd);
+	selftest_tell(test, &check);
+}
+
+bool
+selftest_here(struct selftest *test, size_t family)
+{
+	struct ipnet own[POD_ADDRESSES_MAX], *gateway = NULL;
+	char ignored[POD_ERROR_MAX];
+	int n = pod_bridge_addresses(test->report.status.bridge, own, ignored);
+	struct sender pod = enter(test, family);
+	bool well = try_neighbour(&pod);
+
+	while (n-- > 0)
+		if (ipnet_contains(pod.own, &own[n]))
+			gateway = &own[n];
+	if (well)
+		try_gateway(&pod, gateway);
+	if (well && family == 0 && test->dns.port != 0)
+		try_dns(&pod, gateway);
+	leave(&pod);
+	return well;
+}
+
+/*
+ * Pings the daemon of a host, which answers at its own MAC address for any IP
+ * address. With host-ranges that must be one of that host. Returns false if it
+ * has none.
+ */
+static bool
+ping_daemon(struct sender *pod, uint64_t peer, struct doctor_pings *pings)
+{
+	const struct report *report = &pod->test->report;
+	struct netlink_route route = {.index = pod->link.index, .scope = -1};
+	const struct ctl_ring_entry *entry;
+	uint8_t mac[PEERNAME_LEN];
+
+	if (report->rows[CTL_RANGES].count == 0 || peer == report->status.name)
+		route.dst = *pod->second;
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY) {
+		uint32_t addr = entry->token + entry->size / 2;
+
+		if (route.dst.family == 0 && entry->peer == peer)
+			route.dst = pod->own->family == AF_INET
+			    ? ipnet_from_ipv4(addr, 32)
+			    : twin_of(report_twins(report), addr, 32);
+	}
+	if (route.dst.family == 0)
+		return false;
+	route.dst.len = (uint8_t)(8 * ipnet_size(&route.dst));
+	peername_put(ctl_daemon_mac(peer), mac);
+	if (netlink_add_route(pod->netlink, &route) == -1 ||
+	    netlink_set_neighbour(pod->netlink, route.index, &route.dst, mac) ==
+		-1)
+		err(1, "cannot configure the temporary pod");
+	*pings = (struct doctor_pings){doctor_address(&route.dst)};
+	doctor_ping(pings);
+	return true;
+}
+
+/* The datagram makes the kernel ask for the address by ARP. */
+static void
+propose(struct sender *pod, struct candidates *list, uint32_t addr)
+{
+	const struct endpoint at = {ipaddr_from_ipv4(addr), DOCTOR_DISCARD};
+	union sockaddr_ip to;
+	socklen_t len = sockaddr_put(at, &to);
+	int fd;
+
+	if (list->n == CANDIDATES ||
+	    !ipnet_any_contains(pod->own, 1, at.addr) ||
+	    addr == ipnet_ipv4(pod->second) ||
+	    (fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0)) == -1)
+		return;
+	if (sendto(fd, "", 0, 0, &to.sa, len) == 0)
+		list->addrs[list->n++] = addr;
+	close(fd);
+}
+
+/* A host's bridge is no pod; its MAC address is the peer ID. */
+static void
+note_present(void *arg, uint32_t addr, const uint8_t mac[6])
+{
+	struct candidates *list = arg;
+
+	for (size_t i = 0; i < list->n; i++)
+		list->present[i] |= list->addrs[i] == addr &&
+		    peername_get(mac) != list->peer &&
+		    peername_get(mac) != ctl_daemon_mac(list->peer);
+}
+
+/*
+ * Only a pod's answer has passed the other host's bridge and firewall. Looks for
+ * one among the host's names and its lowest addresses.
+ */
+static void
+try_pods(struct sender *pod, uint64_t peer, const char *host)
+{
+	const struct report *report = &pod->test->report;
+	char name[DOCTOR_TEXT_MAX], text[IPV4_STRLEN];
+	struct doctor_check check = {"pods", DOCTOR_UNKNOWN};
+	const struct ctl_ring_entry *entry;
+	struct candidates list = {peer};
+	const struct ctl_name *row;
+
+	REPORT_FOREACH(row, report, CTL_NAME)
+		if (row->peer == peer && row->primary)
+			propose(pod, &list, row->addr);
+	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
+		for (uint32_t i = 0;
+		     entry->peer == peer && i < entry->size && i < CANDIDATES;
+		     i++)
+			propose(pod, &list, entry->token + i);
+	if (list.n > 0)
+		usleep(ARP_US);
+	netlink_list_neighbours(
+	    pod->netlink, pod->link.index, note_present, &list);
+	for (size_t i = 0; i < list.n && check.verdict != DOCTOR_OK; i++) {
+		struct doctor_pings pings = {ipaddr_from_ipv4(list.addrs[i])};
+		struct doctor_probe probe = {.any_service = true};
+
+		if (!list.present[i])
+			continue;
+		snprintf(name, sizeof(name), "the pod %s on %s",
+		    ipv4_format(list.addrs[i], text), host);
+		check.advice[0] = '\0';
+		doctor_ping(&pings);
+		doctor_judge_pings(&pings, name, &check);
+		if (pings.answers)
+			continue;
+		doctor_probe(
+		    (struct endpoint){pings.to, DOCTOR_DISCARD}, true, &probe);
+		probe.rejected |= pings.error == ECONNREFUSED;
+		if (doctor_answered(&probe))
+			doctor_say(&check, DOCTOR_UNKNOWN,
+			    "%s answers TCP, but no ping", name);
+		doctor_advise(&check,
+		    "either its host's firewall blocks pods, or its own firewall or routes; run weavectl test on %s",
+		    host);
+	}
+	selftest_tell(pod->test, &check);
+}
+
+/* Returns true if a path leads to the peer, which may not answer by design. */
+static bool
+may_be_older(const struct report *report, const struct ctl_path *path)
+{
+	const struct ctl_software *row;
+
+	REPORT_FOREACH(row, report, CTL_SOFTWARE)
+		if (row->peer == path->peer &&
+		    (strverscmp(row->version, "0.5") >= 0 ||
+			strcmp(row->version, report->status.version) == 0))
+			return false;
+	return path->kind != CTL_PATH_NONE && path->kind != CTL_PATH_BLOCKED;
+}
+
+static void
+try_host(struct sender *pod, const struct ctl_path *path)
+{
+	const struct report *report = &pod->test->report;
+	char host[TEXT_PEER_MAX], name[PEERNAME_STRLEN];
+	struct doctor_check check = {"peer"};
+	struct doctor_pings pings;
+
+	text_label(path->peer, path->nickname, host);
+	if (!ping_daemon(pod, path->peer, &pings))
+		return;
+	doctor_judge_pings(&pings, host, &check);
+	if (check.verdict != DOCTOR_OK)
+		doctor_advise(&check, "run weavectl doctor %s",
+		    peername_format(path->peer, name));
+	if (!pings.answers && may_be_older(report, path)) {
+		check.verdict = DOCTOR_UNKNOWN;
+		doctor_advise(&check,
+		    "either it runs Weave Net or a weaved before 0.5, or the packets are dropped");
+	}
+	try_ports(pings.to, -1, host, &check);
+	/* Network policies may refuse our pod. */
+	if (selftest_tell(pod->test, &check) &&
+	    report->rows[CTL_NETPOL].count == 0)
+		try_pods(pod, path->peer, host);
+}
+
+void
+selftest_hosts(struct selftest *test, size_t family)
+{
+	struct sender pod = enter(test, family);
+	struct doctor_check check = {"overlay"};
+	struct doctor_pings pings = {0};
+	const struct ctl_path *path;
+
+	ping_daemon(&pod, test->report.status.name, &pings);
+	doctor_judge_pings(&pings, "weaved on this host", &check);
+	try_ports(pings.to, -1, "weaved on this host", &check);
+	if (selftest_tell(test, &check))
+		REPORT_FOREACH(path, &test->report, CTL_PATH)
+			if (test->problems < PROBLEMS_MAX)
+				try_host(&pod, path);
+	if (test->report.rows[CTL_PATH].count == 0 && family == 0)
+		selftest_tell(test,
+		    &(struct doctor_check){"peer", DOCTOR_NOTE,
+			"there is no other host in the mesh"});
+	leave(&pod);
+}
