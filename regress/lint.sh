@@ -78,6 +78,8 @@ fi
 regress/lint_includes.sh || failed=1
 check_comments
 regress/lint_docs.sh || failed=1
+regress/manual/findings_page.py | diff docs/findings.md - ||
+    wrong 'docs/findings.md is not current; run "make manual"'
 regress/lint_plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words

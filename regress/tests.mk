@@ -147,10 +147,11 @@ $(OUT)/regress/manual/all_metrics: $(OUT)/obj/regress/manual/all_metrics.o $(LIB
 	@echo "  LINK  $@"
 	$Q$(CC) $(ALL_LDFLAGS) -o $@ $^ $(LIBS)
 
-# Writes the tables of metrics and alerts.
+# Writes the tables of metrics, alerts and findings.
 manual: $(OUT)/regress/manual/all_metrics
 	$Qregress/manual/metrics_page.sh $(OUT) >$(OUT)/metrics.md
 	$Qcp $(OUT)/metrics.md docs/
+	$Qregress/manual/findings_page.py >docs/findings.md
 
 programs: all $(TESTS_C) $(OUT)/regress/manual/all_metrics
 guest: all $(filter $(OUT)/regress/guest/%,$(TESTS_C))
