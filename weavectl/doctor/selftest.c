@@ -24,6 +24,7 @@ static bool detach(struct call *, struct selftest_pod *);
 static bool ask(struct call *, struct selftest *);
 static bool would_divide(const struct report *, const json_t *);
 static bool attach_both(struct call *, struct selftest *);
+static bool is_member(const struct report *, const struct ctl_connection *);
 static findings_take explain;
 static int run(struct call *, struct selftest *);
 
@@ -175,6 +176,23 @@ attach_both(struct call *call, struct selftest *test)
 	return selftest_tell(test, &check);
 }
 
+/* Returns true if the failed connection leads to a host of the mesh. */
+static bool
+is_member(const struct report *report, const struct ctl_connection *failed)
+{
+	const struct ctl_connection *row;
+	struct endpoint at, other;
+
+	if (failed->peer != PEERNAME_UNKNOWN)
+		return output_path_find(report, failed->peer) != NULL;
+	REPORT_FOREACH(row, report, CTL_CONNECTION)
+		if (row->has_peer && endpoint_parse(failed->address, &at) &&
+		    endpoint_parse(row->address, &other) &&
+		    ipaddr_equal(at.addr, other.addr))
+			return true;
+	return false;
+}
+
 /*
  * A host that is missing from the mesh is a failure. Other warnings only help to
  * explain one.
@@ -188,8 +206,8 @@ explain(void *arg, const struct finding *finding)
 	char clean[TEXT_CLEAN_MAX];
 	bool missing = finding->number == CAUSE_OWNERS_GONE ||
 	    finding->number == CAUSE_PODS_UNREACHABLE ||
-	    (finding->number == CAUSE_NOT_ESTABLISHED &&
-		output_path_find(&test->report, row->peer) == NULL);
+	    (finding->number == CAUSE_NOT_ESTABLISHED && row != NULL &&
+		!is_member(&test->report, row));
 
 	if (!finding->warning)
 		return;

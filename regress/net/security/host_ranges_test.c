@@ -113,10 +113,12 @@ TEST(through_relay)
 	REFUSES(one, "ip claim x 10.32.2.9/12", ADDRESS_NOT_ASSIGNED);
 	REFUSES(one, "rmpeer 5a:00:00:00:00:09", IPAM_ASSIGNED);
 	/* A new engine gets the table in force, not an unfinished one. */
+	net_run(one->ns, "cp %s %s.good", file, file);
 	net_write_file(file, "");
 	kill(host_process(one, "engine"), SIGKILL);
 	NET_WAIT(says(one, "ip allocate y", "10.32.1.2/12"));
 	NET_WAIT(pod_pings(a, c, 56));
+	net_run(one->ns, "cp %s.good %s", file, file);
 	NET_WAIT(is_well(two) && is_well(three));
 	net_run(three->ns,
 	    "%s -s %s/ctl reset 2>&1 | head -n 1 | grep ^removed",

@@ -2,8 +2,12 @@
  * "weavectl test", doctor with the client's own packets, the settings in force,
  * and the status after operations that succeed.
  */
+#include <sys/socket.h>
+#include <sys/un.h>
+
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "regress/lib/clients/cni.h"
 #include "regress/lib/hosts/releases.h"
@@ -180,6 +184,32 @@ TEST(client)
 	host_start(a);
 	SAYS(a, "doctor host2", 1, "cut off");
 	ATF_CHECK(strstr(out, "rmpeer") == NULL);
+}
+
+/* Without the setting "dns", only Docker knows the names. */
+TEST(docker_names)
+{
+	struct sockaddr_un at = {AF_UNIX};
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	begin(1, RANGE, "docker-directory", "/1");
+	host_stop(a);
+	host_option(a, "docker", "yes");
+	host_start(a);
+	attach(a, "10.32.0.7/16");
+	snprintf(at.sun_path, sizeof(at.sun_path), "%s/api", net->directory);
+	ATF_REQUIRE(bind(fd, (struct sockaddr *)&at, sizeof(at)) == 0 &&
+	    listen(fd, 1) == 0);
+	if (net_fork() == 0) {
+		fd = accept(fd, NULL, NULL);
+		_exit(read(fd, out, sizeof(out)) <= 0 ||
+		    dprintf(fd,
+			"HTTP/1.0 200 OK\r\n\r\n[7,{\"Id\":\"abc\",\"Names\":[\"/shop-web-1\"],\"NetworkSettings\":{\"Networks\":{\"w\":{\"IPAddress\":\"10.32.0.7\"}}}}]") <
+			0);
+	}
+	net_run(a->ns,
+	    "DOCKER_HOST=unix://%s %s -s %s/ctl doctor shop-web-1 | grep '10.32.0.7 is the pod shop-web-1 '",
+	    at.sun_path, net_program("weavectl"), a->directory);
 }
 
 TEST(rotation)
