@@ -311,6 +311,12 @@ output_opinions_text(const struct report *report, FILE *out)
 				fputc('\n', out);
 			}
 		print_selecting(report, row, out);
+		if (!row->ingress && row->addr == 0 &&
+		    strchr(row->object, '/') != NULL && !allowed(report))
+			fputs(
+			    "    no selector admits the pod until the kubelet reports "
+			    "its address, which is after its postStart hooks\n",
+			    out);
 	}
 }
 

@@ -177,6 +177,17 @@ TEST(own_node)
 	NET_WAIT(reaches_node(&pod, host->address));
 }
 
+TEST(start_hook)
+{
+	begin(true);
+	list_pod("hook");
+	objects_put(objects, "networkpolicies",
+	    json_pack("{s:{s:s, s:s}, s:{}}", "metadata", "namespace", "shop",
+		"name", "closed", "spec"));
+	NET_WAIT(says("policy explain shop/hook shop/db:80", "postStart"));
+	ATF_CHECK(!says("policy explain shop/web shop/db:80", "postStart"));
+}
+
 TEST(doctor)
 {
 	begin(true);
