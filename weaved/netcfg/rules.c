@@ -13,6 +13,8 @@
 /* a UDP packet to the given port that has the header of VXLAN */
 #define VXLAN "udp dport %u @th,64,32 0x08000000"
 
+static void write_exempt(struct nft_batch *, const struct rules *, const char *,
+    const char *, const char *);
 static void write_input(struct nft_batch *, const struct rules *);
 static void write_forward(struct nft_batch *, const struct rules *);
 static void write_sources(struct nft_batch *, const struct rules *);
@@ -39,6 +41,19 @@ rules_table(const char *bridge, char buf[RULES_TABLE_MAX])
 {
 	snprintf(buf, RULES_TABLE_MAX, "weaved-%s", bridge);
 	return buf;
+}
+
+/* Ends the chain if "field" is in no-masq-subnets, and the condition holds. */
+static void
+write_exempt(struct nft_batch *batch, const struct rules *rules,
+    const char *chain, const char *field, const char *condition)
+{
+	char net[IPNET_STRLEN];
+
+	for (size_t i = 0; i < rules->nno_masq; i++)
+		nft_add_rule(batch, chain, "%s %s %s %s return",
+		    rules->no_masq[i].family == AF_INET6 ? "ip6" : "ip", field,
+		    ipnet_format(&rules->no_masq[i], net), condition);
 }
 
 /*
@@ -88,6 +103,7 @@ write_sources(struct nft_batch *batch, const struct rules *rules)
 
 	nft_add_hook(
 	    batch, "sources", "filter", NF_INET_PRE_ROUTING, PRIORITY_SOURCES);
+	write_exempt(batch, rules, "sources", "daddr", "fib daddr type local");
 	for (size_t i = 0; i < n; i++) {
 		bool ipv6 = nets[i].family == AF_INET6;
 		bool hidden =
@@ -214,10 +230,18 @@ static void
 write_postrouting(struct nft_batch *batch, const struct rules *rules)
 {
 	const struct twins *twins = &rules->twins;
+	char outward[64], inward[64];
 
 	nft_add_hook(
 	    batch, "postrouting", "nat", NF_INET_POST_ROUTING, PRIORITY_SRCNAT);
 	write_bridged(batch, rules->bridge);
+	/* Replies may come by another host, so exempt both directions. */
+	snprintf(outward, sizeof(outward), "oifname != \"%s\"", rules->bridge);
+	snprintf(inward, sizeof(inward),
+	    "oifname \"%s\" fib saddr type != local", rules->bridge);
+	write_exempt(batch, rules, "forward", "daddr", "");
+	write_exempt(batch, rules, "postrouting", "daddr", outward);
+	write_exempt(batch, rules, "postrouting", "saddr", inward);
 	if (rules->local->on && !twins->only)
 		write_local(batch, rules, false);
 	if (rules->local->on && twins->prefix.family != 0)

@@ -17,6 +17,8 @@ struct rules {
 	const struct ctl_expose *exposed;
 	size_t nexposed;
 	const struct imsg_owned_ranges *local;
+	const struct ipnet *no_masq; /* subnets that are not masqueraded */
+	size_t nno_masq;
 	struct twins twins;
 	bool masquerade6; /* masquerade twins like their addresses */
 	/*

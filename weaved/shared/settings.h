@@ -131,6 +131,8 @@ struct settings {
 	struct ctl_expose expose;
 	/* connections to local pods keep the client's address */
 	bool no_masq_local;
+	struct ipnet no_masq[SUBNETS_MAX]; /* these see the pods' addresses */
+	size_t nno_masq;
 	/* the operator expects network policies to be enforced */
 	bool expect_npc;
 	bool flows; /* record who talks to whom */

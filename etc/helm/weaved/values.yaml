@@ -27,6 +27,8 @@ guard: true
 hostRanges: false
 # With hostRanges: the only labels that static pods may have.
 staticPodLabels: [component, tier]
+# Subnets that see the pods' own addresses. They need a route to the pods.
+noMasqSubnets: []
 # Let a pod reach itself through a Service.
 hairpin: true
 

@@ -695,3 +695,25 @@ TEST(first_division)
 	ATF_REQUIRE_EQ(0, host_ctl(pair.a, out, sizeof(out), "ip allocate x"));
 	ATF_CHECK_MSG(strstr(out, "10.32.0.3/24") != NULL, "%s", out);
 }
+
+/* The outside host accepts each address only from the expected source. */
+TEST(no_masq_subnets)
+{
+	struct pair pair = start();
+	struct host *outside = net_host(pair.net);
+
+	host_stop(pair.a);
+	host_option(pair.a, "no-masq-subnets",
+	    "10.77.0.200/32,10.32.0.0/12,fd00:7::/64");
+	host_start(pair.a);
+	ctl(pair.a, "expose " ADDRESS "/16");
+	net_run(outside->ns,
+	    "ip route add 10.32.0.0/16 via %s && "
+	    "ip address add 10.77.0.200/24 dev u0 && "
+	    "nft 'table ip t { chain c { type filter hook input priority 0; "
+	    "ip saddr . ip daddr != { %s . 10.77.0.200, %s . %s } drop; }; }'",
+	    pair.a->address, pair.x->address, pair.a->address,
+	    outside->address);
+	NET_WAIT(pings(pair.x->ns, "10.77.0.200"));
+	NET_WAIT(pings(pair.x->ns, outside->address));
+}

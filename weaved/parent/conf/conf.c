@@ -71,7 +71,7 @@ conf_free(struct conf *conf)
 {
 	if (conf == NULL)
 		return;
-	conf_type_peers.clear(conf);
+	conf_type_peers.clear(conf_key_find("peers"), conf);
 	free(conf->password_file);
 	free(conf->password_hardened);
 	free(conf->control_socket);
@@ -236,7 +236,7 @@ conf_key_set(const struct conf_key *key, struct conf *conf, const char *text,
 	if (key->type->commas)
 		good = conf_key_parse(key, conf, copy, cause);
 	else {
-		key->type->clear(conf);
+		key->type->clear(key, conf);
 		while (
 		    good && (item = conf_item_next(&rest, separators)) != NULL)
 			if (item[0] != '\0')
@@ -300,7 +300,7 @@ key_print(const struct conf_key *key, const struct conf *conf, FILE *out)
 		putc('\n', out);
 		return;
 	}
-	count = key->type->count(conf);
+	count = key->type->count(key, conf);
 	fprintf(out, "%s:%s\n", key->name, count == 0 ? " []" : "");
 	for (size_t i = 0; i < count; i++) {
 		fputs("  - ", out);

@@ -32,8 +32,8 @@ struct conf_type {
 	 * Used only if "list" is true: clear() removes all items, and count()
 	 * returns their number.
 	 */
-	void (*clear)(struct conf *conf);
-	size_t (*count)(const struct conf *conf);
+	void (*clear)(const struct conf_key *key, struct conf *conf);
+	size_t (*count)(const struct conf_key *key, const struct conf *conf);
 	/* Prints the value, or one item of a list, as YAML. */
 	void (*print)(const struct conf_key *key, const struct conf *conf,
 	    size_t item, FILE *out);
@@ -47,6 +47,7 @@ struct conf_word {
 struct conf_key {
 	const char *name;
 	const struct conf_type *type;
+	size_t count; /* for subnets: the offset of their number */
 	size_t offset; /* offset of the key's field in struct conf */
 	size_t size; /* size of the key's field in struct conf, bytes */
 	uint32_t min; /* smallest number, or least length of a text in bytes */

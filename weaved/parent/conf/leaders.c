@@ -8,8 +8,8 @@
 
 static bool leaders_parse(
     const struct conf_key *, struct conf *, const char *, char[CONF_CAUSE_MAX]);
-static void leaders_clear(struct conf *);
-static size_t leaders_count(const struct conf *);
+static void leaders_clear(const struct conf_key *, struct conf *);
+static size_t leaders_count(const struct conf_key *, const struct conf *);
 static void leaders_print(
     const struct conf_key *, const struct conf *, size_t, FILE *);
 
@@ -39,13 +39,13 @@ leaders_parse(const struct conf_key *key, struct conf *conf, const char *text,
 }
 
 static void
-leaders_clear(struct conf *conf)
+leaders_clear(const struct conf_key *key, struct conf *conf)
 {
 	conf->set.nleaders = 0;
 }
 
 static size_t
-leaders_count(const struct conf *conf)
+leaders_count(const struct conf_key *key, const struct conf *conf)
 {
 	return conf->set.nleaders;
 }

@@ -673,7 +673,7 @@ peers_parse(const struct conf_key *key, struct conf *conf, const char *text,
 }
 
 static void
-peers_clear(struct conf *conf)
+peers_clear(const struct conf_key *key, struct conf *conf)
 {
 	for (size_t i = 0; i < conf->npeers; i++)
 		free(conf->peers[i]);
@@ -683,7 +683,7 @@ peers_clear(struct conf *conf)
 }
 
 static size_t
-peers_count(const struct conf *conf)
+peers_count(const struct conf_key *key, const struct conf *conf)
 {
 	return conf->npeers;
 }
@@ -748,40 +748,42 @@ static bool
 subnets_parse(const struct conf_key *key, struct conf *conf, const char *text,
     char cause[CONF_CAUSE_MAX])
 {
-	struct ipnet net;
+	struct ipnet net, *list = (void *)((char *)conf + key->offset);
+	size_t *n = (void *)((char *)conf + key->count);
 
 	if (!conf_net_parse(text, &net, cause))
 		return false;
-	for (size_t i = 0; i < conf->set.ntrusted; i++)
-		if (memcmp(&conf->set.trusted[i], &net, sizeof(net)) == 0)
+	for (size_t i = 0; i < *n; i++)
+		if (memcmp(&list[i], &net, sizeof(net)) == 0)
 			return true;
-	if (conf->set.ntrusted == SUBNETS_MAX)
+	if (*n == SUBNETS_MAX)
 		return conf_cause(cause, "more than %u subnets", SUBNETS_MAX);
-	conf->set.trusted[conf->set.ntrusted++] = net;
+	list[(*n)++] = net;
 	return true;
 }
 
 static void
-subnets_clear(struct conf *conf)
+subnets_clear(const struct conf_key *key, struct conf *conf)
 {
-	conf->set.ntrusted = 0;
+	memset((char *)conf + key->count, 0, sizeof(size_t));
 }
 
 static size_t
-subnets_count(const struct conf *conf)
+subnets_count(const struct conf_key *key, const struct conf *conf)
 {
-	return conf->set.ntrusted;
+	return *(const size_t *)(const void *)((const char *)conf + key->count);
 }
 
 static void
 subnets_print(
     const struct conf_key *key, const struct conf *conf, size_t item, FILE *out)
 {
+	const struct ipnet *list =
+	    (const void *)((const char *)conf + key->offset);
 	char buf[IPNET_STRLEN];
 
-	fprintf(out,
-	    conf->set.trusted[item].family == AF_INET ? "%s" : "\"%s\"",
-	    ipnet_format(&conf->set.trusted[item], buf));
+	fprintf(out, list[item].family == AF_INET ? "%s" : "\"%s\"",
+	    ipnet_format(&list[item], buf));
 }
 
 const struct conf_type conf_type_subnets = {.list = true,

@@ -382,7 +382,7 @@ list_read(struct reader *r, const struct conf_key *key)
 	const char *item;
 
 	if (key->type->list)
-		key->type->clear(r->conf);
+		key->type->clear(key, r->conf);
 	for (;;) {
 		if (reader_next(r) == -1)
 			return -1;

@@ -21,6 +21,7 @@
 {{- if contains ":" (toString .Values.range) }}{{ $_ := set $all "listen" "::" }}{{ end }}
 {{- end }}
 {{- if .Values.fromWeaveNet }}{{ $_ := set $all "protocol" "mixed" }}{{ end }}
+{{- with .Values.noMasqSubnets }}{{ $_ := set $all "no-masq-subnets" . }}{{ end }}
 {{- if .Values.hostRanges }}{{ $_ := set $all "host-ranges" "kubernetes" }}{{ end }}
 {{- if ne (toString .Values.fastPath) "auto" }}
 {{- $_ := set $all "fast-path" .Values.fastPath }}
