@@ -161,47 +161,90 @@ def gaps: [findings(if .record then .record |
 	else .refusal // absence end) | grouped];
 '
 
+jq_runs='# Finds the workloads of the record that are runs of one batch job. They have the
+# same kind of owner and the same labels, apart from the values of some.
+
+# The labels by which Airflow, Argo, Tekton and Spark name a run.
+def names_run: test("run[-_]?(id|uid)$|/(workflow|taskrun|pipelinerun)$|^(try_number|map_index|" +
+	"airflow-worker|spark-app-selector|spark-exec-id)$"; "i");
+def family: [.Namespace, .Kind, (.Labels | keys, with_entries(select(.key | naming)))];
+# Takes a family. Words, as in role=primary, tell workloads apart.
+def run_keys: . as $family | [.[0].Labels | keys[] | . as $key | select(names_run or
+	($family | map(.Labels[$key]) | unique |
+		length > 1 and 2 * (map(select(test("[0-9]"))) | length) >= length))];
+def job_name($labels): if (.[0] | owned | not) and (map(.Name) | unique | length) == 1 then .[0].Name
+	else .[0] | "\(.Namespace)/\([($labels | to_entries[] | select(.key | naming).value),
+		(select(owned).Kind | ascii_downcase), $labels[], "runs"][0])" end;
+
+# Takes workloads, and returns the job for the identity of each run. Numbered
+# workloads that last, such as databases, stay apart if their flows differ.
+def jobs($flows): map(select(.Kind |
+		IN(null, "Deployment", "Rollout", "ReplicaSet", "StatefulSet", "DaemonSet", "CronJob") | not)) |
+	if . == [] then {} else
+	($context[0] | map(select(.kind == "Pod" and (.ended | not))) | by_labels) as $running |
+	([$flows[] | select(.Passed) | [.Client, .Server | identity] as [$client, $server] |
+		[$client, "to", $server, .Port], [$server, "from", $client, .Port]] |
+		index_by(.[0] | id)) as $talks |
+	def gone: . as $it | $context[0] != [] and
+		(any($running | having($it.Namespace; $it.Labels); true) | not);
+	[group_by(family)[] | run_keys as $keys | def steady: .Labels | delpaths($keys | map([.]));
+		group_by(steady)[] | (.[0] | steady) as $labels |
+		select(any($keys[]; names_run) or (length > 1 and .[0].Labels != {} and
+			((map(select(gone)) | length) > 1 or
+			(map($talks[identity | id] // [] | map(.[1:]) | unique) | unique | length) == 1))) |
+		{Name: job_name($labels), Namespace: .[0].Namespace, Labels: $labels, Runs: $keys,
+			Kind: (if .[0].Kind == "Job" then "Job" else "None" end)} as $job |
+		{(.[] | identity | id): $job}] | add // {} end;
+'
+
 jq_workloads='# Finds the selector for a workload of the record. $context[0] has the cluster'\''s
 # objects, as policy_context.jq leaves them.
 
+# Takes an identity. Nodes list the same labels in different orders.
+def id: [.Name, .Kind, .Runs, (.Labels // {} | to_entries | sort)] | tojson;
 def short_name: .Name | sub("^[^/]*/"; "");
-def objects_near: .Namespace as $in | $context[0][] | select(.namespace == $in);
+def index_by(keys): [.[] | {key: keys, value: .}] | group_by(.key) |
+	map({(.[0].key): map(.value)}) | add // {};
+# These two find objects by their labels, without a look at all of them.
+def by_labels: index_by(.namespace + ("", (.labels | to_entries[] | " \(.key)=\(.value)")));
+def having($in; $labels): . as $index |
+	[$in + ("", ($labels | to_entries[] | " \(.key)=\(.value)")) | $index[.] // []] |
+	min_by(length)[] | select(.labels as $theirs | $labels | contained_in($theirs));
+def naming: IN("app.kubernetes.io/name", "app.kubernetes.io/instance",
+	"app.kubernetes.io/component", "app", "k8s-app", "name", "run", "release");
 def volatile: test("version|revision|hash|chart|commit|build|checksum|sha$"; "i");
 def lasting: with_entries(select(.key | volatile | not));
 def is_job: .Kind == "CronJob" or .Kind == "Job";
-def is_sibling($workload): .kind == "Pod" and
-	.owner == {kind: $workload.Kind, name: $workload | short_name};
 
 # weaved 0.3 has recorded labels, but no controllers.
 def with_controller: . as $self | if .Kind then . else
-	[objects_near | select(.controller) | select(if .selector
+	[$context[0][] | select(.controller and .namespace == $self.Namespace) | select(if .selector
 		then .selector | selects($self.Labels)
 		elif $self.Labels == {} then .name == ($self | short_name)
 		else (.labels | lasting) == ($self.Labels | lasting) end)] |
 	max_by([(.labels | lasting) == ($self.Labels | lasting), (.selector.matchLabels | length)]) |
 	if . then $self + {Kind: .kind, Name: "\(.namespace)/\(.name)"} else $self end end;
 
-# Returns {Name, Kind, labels} for the other workloads of the namespace.
-def neighbours($recorded): . as $self |
-	[($recorded[] | select(.Namespace == $self.Namespace and identity != ($self | identity)) |
-		{Name, Kind, labels: .Labels}),
-	(objects_near | select(.controller and
-		(.kind != $self.Kind or .name != ($self | short_name))) |
-		{Name: "\(.namespace)/\(.name)", Kind: .kind, labels}),
-	(objects_near | select(.kind == "Pod" and (is_sibling($self) | not) and
-		(.owner.kind | IN("ReplicaSet", "StatefulSet", "DaemonSet", "Job") | not)) |
-		{Name: "\(.namespace)/\(.name)", labels})];
+def run_labels: [.Runs[]? | {(.): ""}] | add;
+# Returns the indexes for described(). "of" names a controller or an owner.
+def indexes($recorded): $context[0] | map(select(.controller or .kind == "Pod") |
+	.of = "\(.owner.kind // .kind) \(.namespace)/\(.owner.name // .name)") |
+	{members: map(select(.controller or .owner)) | index_by(.of),
+	pods: map(select(.kind == "Pod")) | by_labels,
+	neighbours: [($recorded[] | {Name, Kind, namespace: .Namespace,
+			labels: (.Labels + run_labels), identity: identity}),
+		(.[] | select(.controller) | {Name: "\(.namespace)/\(.name)", Kind: .kind, namespace, labels, of}),
+		(.[] | select(.kind == "Pod" and
+			(.owner.kind | IN("ReplicaSet", "StatefulSet", "DaemonSet", "Job") | not)) |
+			{Name: "\(.namespace)/\(.name)", namespace, labels, of})] | by_labels};
 
 # Takes the labels that name a workload, and further ones only to tell it from
 # its neighbours, because any of those may change with the next release.
-def fewest_labels($neighbours): (lasting | if . == {} then null else . end) // . |
+def fewest_labels(neighbours): (lasting | if . == {} then null else . end) // . |
 	(to_entries | sort_by([(.value | test("[0-9]")), .key])) as $all |
-	def matched: . as $labels | [$neighbours[] | select(.labels as $theirs |
-		$labels | contained_in($theirs))] | length;
-	reduce $all[] as $next (with_entries(select(.key | test(
-		"^(app\\.kubernetes\\.io/(name|instance|component)|app|k8s-app|name|run|release)$")));
-		(. + {($next.key): $next.value}) as $more |
-		if . == {} or ($more | matched) < matched then $more else . end);
+	reduce $all[] as $next (with_entries(select(.key | naming));
+		if . == {} or (.[$next.key] == null and any(neighbours; .labels[$next.key] != $next.value))
+		then . + {($next.key): $next.value} else . end);
 
 def requiring($key; $operator): .matchExpressions += [{key: $key, operator: $operator}];
 # Excludes the neighbours that have a label which the workload'\''s pods lack.
@@ -211,25 +254,30 @@ def without($neighbours; $own): reduce $neighbours[] as $other (.;
 	then requiring($key; "DoesNotExist") else . end);
 
 # Adds "selector", "pods" (templates and running ones) and "notes".
-def described($recorded): . as $self | neighbours($recorded) as $neighbours |
-	[objects_near | select(.controller and .kind == $self.Kind and
-		.name == ($self | short_name))][0] as $controller |
-	def overlapping: . as $selector | [$neighbours[] | . as $other | select($selector |
+def described($index): . as $self | identity as $identity | "\(.Kind) \(.Name)" as $of |
+	($index.members[$of] // []) as $members | ($members | map(select(.controller))[0]) as $controller |
+	def is_run: $self.Runs and .Kind == null and (.labels as $theirs |
+		all($self.Runs[]; $theirs[.]) and ($self.Labels | contained_in($theirs)));
+	# Takes labels, and returns the other workloads and pods that have them.
+	def neighbours: (. // {}) as $labels | $index.neighbours | having($self.Namespace; $labels) |
+		select(.identity != $identity and .of != $of and (is_run | not));
+	def overlapping: . as $selector | [.matchLabels | neighbours | . as $other | select($selector |
 		selects($other.labels +
 			if $other | is_job then {"job-name": ""} else {} end))];
 	(if $controller.selector then $controller.selector |
 		if any(overlapping[]; is_job) then requiring("job-name"; "DoesNotExist") else . end
-	else ([.Labels, ($controller.labels // empty),
-		(objects_near | select(is_sibling($self)).labels)] | shared) as $labels |
-		($labels | fewest_labels($neighbours) | if . == {} then . else {matchLabels: .} end) |
+	else ([.Labels, $members[].labels] | shared) as $labels |
+		($labels | fewest_labels(neighbours) | if . == {} then . else {matchLabels: .} end) |
 		if $self | is_job then requiring("job-name"; "Exists") else . end |
+		reduce ($self.Runs // [])[] as $key (.; requiring($key; "Exists")) |
 		if $controller or ($self | owned | not)
-		then without($neighbours; $controller.labels + $labels) else . end
+		then without([.matchLabels | neighbours]; $controller.labels + $labels + ($self | run_labels)) else . end
 	end) as $selector |
 	. + {selector: $selector,
-	pods: [$controller // empty, (objects_near | select(.kind == "Pod") | . as $pod |
+	pods: [$controller // empty, ($index.pods | having($self.Namespace; $selector.matchLabels // {}) | . as $pod |
 		select($selector | selects($pod.labels)))],
 	notes: [if $controller.selector then empty
+		elif .Runs then "\(.Name) stands for all runs of a batch job. Check that no other pods have its labels."
 		elif $selector.matchLabels then "\(.Name) has no controller with a selector. " +
 			"Check that the labels used for it stay the same in its next release."
 		else "\(.Name) has no lasting label, so it stands for all " +
@@ -434,6 +482,45 @@ def serves: .metadata.deletionTimestamp == null and
 .down = ([.nodes[] | select(.up and .running | not) | {(.node): true}] | add // {})
 '
 
+jq_policy_changes='# Compares the user'\''s files with the cluster. Returns the policies that stay the
+# same, and as "doubts" the changes of labels and ports that policies depend on.
+# The input has the present policies; $listed is false if it may lack some.
+# Variables: checked labelled listed present
+'"$jq_objects"'
+
+def title: .metadata | [.namespace // empty, .name] | join("/");
+def labels: (template // .).metadata.labels // {};
+def ports: [(template // .).spec | .containers[]?, .initContainers[]? | .ports[]? |
+	select(.name) | {name, containerPort, protocol: (.protocol // "TCP")}];
+# The labels of a present object that a file does not remove by lacking them.
+def kept: if template then {} else (.metadata.annotations // {}) as $notes | labels |
+	if $notes["meta.helm.sh/release-name"]
+	then with_entries(select(.key | IN("kubernetes.io/metadata.name", "app.kubernetes.io/managed-by")))
+	else delpaths($notes["kubectl.kubernetes.io/last-applied-configuration"] // "{}" |
+		fromjson | labels | keys | map([.])) end end;
+def selectors($object): (.metadata.namespace | IN(null, $object.metadata.namespace)) as $near |
+	.spec | .. | objects | if $object.kind == "Namespace" then .namespaceSelector, .namespaces
+	else select($near or .namespaceSelector).podSelector end | objects;
+def requirements: (.matchLabels // {} | to_entries[] | {key, operator: "In", values: [.value]}),
+	.matchExpressions[]?;
+
+[objects_of | select(.spec)] as $before | [$checked | objects_of] as $tried |
+($before | INDEX(title)) as $by_title | ($before + $tried) as $policies |
+($tried | group_by(title) | map(last)) as $tried |
+($tried | map(select($by_title[title] and $by_title[title].spec == .spec))) as $same |
+{same: $same | map(title), changed: ($tried - $same | map(.metadata.namespace)),
+doubts: [($labelled | objects_of) as $new | $present | objects_of |
+	select(.kind == $new.kind and .metadata.name == $new.metadata.name and
+		.metadata.namespace == ($new.metadata.namespace // .metadata.namespace)) |
+	. as $old | labels as $was | (kept + ($new | labels)) as $is |
+	((select($was != $is) | if $listed then $policies[] | selectors($old) | requirements |
+			select({matchExpressions: [.]} | selects($was) != selects($is)).key
+		else $was + $is | keys[] | select($was[.] != $is[.]) end | "label \(.)"),
+	((ports - ($new | ports))[].name | select(($listed | not) or
+		IN($policies[].spec | .. | objects | .port, .destinationNamedPort)) | "port \(.)")) |
+	"the file changes the \(.) of \($old.kind) \($old | title), which policies may depend on"] | unique}
+'
+
 jq_policy_context='# Keeps only those fields of the cluster'\''s objects that suggestions need.
 '"$jq_objects"'
 
@@ -444,7 +531,8 @@ def pod: {labels: (.metadata.labels // {}),
 		(.httpGet // .tcpSocket // .grpc).port // empty]};
 
 [objects_of | {kind, name: .metadata.name, namespace: .metadata.namespace} +
-if .kind == "Pod" then pod + {owner: ((.metadata.ownerReferences[]? | select(.controller) |
+if .kind == "Pod" then pod + {ended: (.status.phase | IN("Succeeded", "Failed")),
+	owner: ((.metadata.ownerReferences[]? | select(.controller) |
 	{kind, name}) // (.metadata.generateName // empty | {kind: "Pod", name: rtrimstr("-")}) // null)}
 elif .kind == "Service" then {spec}
 elif .kind == "NetworkPolicy" then {suggested: (.metadata.labels["weaved/suggested"] != null)}
@@ -474,12 +562,12 @@ group_by(.metadata) | map(last)}
 
 jq_policy_sort='# Sorts the objects of the user'\''s files. The policies of a namespace that the
 # files have yet to make are "early", because the API server would refuse them.
-# $present has those of the files'\'' namespaces that exist.
+# $present has those of the files'\'' namespaces and workloads that exist.
 # Variables: only present
 '"$jq_objects"'
 
 [objects_of] | (map(select(.kind == "Namespace").metadata.name) -
-	[$present | objects_of.metadata.name]) as $new |
+	[$present | objects_of | select(.kind == "Namespace").metadata.name]) as $new |
 map(select(is_policy)) as $policies |
 def early: .kind == "NetworkPolicy" and ((.metadata.namespace // $only) | IN($new[]));
 {others: map(select(is_policy | not).kind),
@@ -495,9 +583,15 @@ jq_policy_suggest='# Prints, as YAML, policies that allow the recorded flows of 
 '"$jq_objects"'
 '"$jq_blocks"'
 '"$jq_workloads"'
+'"$jq_runs"'
 
-def word: if type == "string" and test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and
-	(test("\\A(true|false|null|yes|no|on|off)\\z"; "i") | not) then . else tojson end;
+# Regular expressions are slow in jq, so the words of every policy skip them.
+def word: if type == "string" and ({"apiVersion": 1, "kind": 1, "metadata": 1, "name": 1, "namespace": 1,
+	"labels": 1, "spec": 1, "podSelector": 1, "namespaceSelector": 1, "matchLabels": 1, "ingress": 1,
+	"egress": 1, "from": 1, "to": 1, "ports": 1, "port": 1, "protocol": 1, "TCP": 1, "UDP": 1}[.] or
+	test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and (length > 5 or
+		(ascii_downcase | IN("true", "false", "null", "yes", "no", "on", "off") | not)))
+	then . else tojson end;
 def yaml: if type == "object" and . != {} then to_entries[] | (.key | word) as $key |
 		.value | if (type == "object" or type == "array") and length > 0
 		then "\($key):", "  " + yaml else "\($key): \(word)" end
@@ -508,14 +602,25 @@ def comment: "# " + gsub("[^ -~]"; " ");
 ([.[].record.PodRanges[]?] | unique) as $pod_ranges |
 flows as $all |
 ([.[].record.FromOwnNode[]?] | merged) as $from_own_node |
-([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique |
-	map({key: tojson, value: with_controller}) | from_entries) as $named |
+([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique_by(tojson) |
+	map({(tojson): with_controller}) | add // {}) as $named |
+([$named[]] | group_by(identity) | map(merged_end) | jobs($all)) as $jobs |
+($named | with_entries(.value |= ($jobs[identity | id] // .))) as $named |
 ([$named[]] | group_by(identity) | map(merged_end)) as $recorded |
-($recorded | map({key: identity | tojson, value: described($recorded)}) | from_entries) as $workloads |
-def resolved: (.Client, .Server) |= if .Namespace
-	then $workloads[$named[tojson] | identity | tojson] else . end;
+indexes($recorded) as $index |
+($recorded | map((identity | id) as $id | {($id): (described($index) + {$id})}) | add // {}) as $workloads |
+def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
+def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 ($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
-($from_own_node | map(resolved)) as $from_own_node |
+($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
+($flows | index_by(.Client.id // empty)) as $from |
+($flows | index_by(.Server.id // empty)) as $to |
+($context[0] | map(select(.namespace == $only))) as $near |
+($near | map(select(.kind == "Service" and .spec.selector)) |
+	index_by(.spec.selector | to_entries[] | tojson) as $sharing |
+	index_by([.spec.selector | to_entries[] | tojson] | min_by($sharing[.] | length) // empty)) as $by_rarest_label |
+($near | map(select(.kind == "NetworkPolicy" and (.suggested | not))) | index_by(.name)) as $taken |
+[$context[0][].calls[]?] as $calls |
 ([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
 	[networks_around]) as $node_networks |
 
@@ -547,12 +652,13 @@ def dns_ports: {port: 53, protocol: ("TCP", "UDP")};
 # These take a workload. A port of a Service or probe may be a name.
 def numbers($port): if $port | type == "number" then $port
 	else .pods[].ports[] | select(.name == $port).containerPort end;
-def service_ports: . as $self | objects_near | select(.kind == "Service" and .spec.selector) |
+def service_ports: . as $self | ([.Labels, .pods[].labels | to_entries[]] | unique[] | tojson) |
+	($by_rarest_label[.] // [])[] |
 	select(.spec.selector as $selector |
 		any($self.Labels, $self.pods[].labels; . as $labels | $selector | contained_in($labels))) |
 	. as $service | .spec.ports[]? | . as $port | $self | numbers($port.targetPort // $port.port) |
 	{service: $service, number: $port.port, port: {port: ., protocol: ($port.protocol // "TCP")}};
-def webhooks: service_ports | . as $it | select(any($context[0][].calls[]?;
+def webhooks: service_ports | . as $it | select(any($calls[];
 	.namespace == $only and .name == $it.service.name and (.port // 443) == $it.number)) |
 	{port} + (nodes(null), {note: "The API server calls the Service \(.service.name)."});
 def published($flow): [service_ports | select(.port == ($flow | port_of)).service |
@@ -565,11 +671,11 @@ def from_outside($flow): published($flow) as $services |
 		else outside($flow.IPv6; "The Service \(.name) is open to the outside") end),
 	(select($services == [] and ($flow.Client | .Node or .Unlisted | not)) | nodes($flow.IPv6),
 		{note: "Clients from outside can also come through another node."});
-def from_own_node: . as $self | $from_own_node[] | select(.Server == $self) | . as $flow |
+def from_own_node: . as $self | ($from_own_node[.id] // [])[] | . as $flow |
 	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
 	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
 def ingress: . as $self | webhooks, from_own_node,
-	($flows[] | select(.Server == $self) | . as $flow |
+	(($to[.id] // [])[] | . as $flow |
 		if .Port == 53 and .Client.Namespace and
 			($self.Labels["k8s-app"] == "kube-dns" or .Client.Namespace != $only)
 		then {port: dns_ports, peer: {namespaceSelector: {}},
@@ -581,7 +687,7 @@ def name_servers: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app":
 		select(.Namespace or (.Address // "" | startswith("169.254."))));
 def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
 def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + peers(false)),
-	($flows[] | select(.Client == $self and (.Port == 53 and (.Server | is_cluster_dns) | not)) |
+	(($from[.id] // [])[] | select(.Port == 53 and (.Server | is_cluster_dns) | not) |
 		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
 
 # Programs that choose their ports by chance will also hit the gaps between the
@@ -596,20 +702,19 @@ def rules($side): map(select(.peer)) | group_by(.peer) |
 	map({($side): map(.peer), ports: .[0].ports});
 def title: "suggested-\(if owned or is_job then .Kind else "pods" end)-\(short_name)" |
 	ascii_downcase | gsub("[^a-z0-9]+"; "-") | .[:200] | rtrimstr("-");
-def free_name: if . as $name | any($context[0][]; .kind == "NetworkPolicy" and
-	.namespace == $only and .name == $name and (.suggested | not))
-	then . + ".new" | free_name else . end;
+def free_name: if $taken[.] then . + ".new" | free_name else . end;
+def selectable: .selector.matchLabels or .pods[0].controller or is_job or .Runs;
 
 ([name_servers | select(is_cluster_dns | not)] | unique) as $name_servers |
-[$workloads[] | select(.Namespace == $only) | . as $self |
+[$workloads[] | select(.Namespace == $only) |
 	. + {ingress: [ingress], egress: [egress($name_servers)]} |
-	select(.ingress != [] or any($flows[]; .Client == $self))] as $subjects |
-($subjects[] | select(.selector.matchLabels == null and .pods[0].controller == null and (is_job | not)) |
+	select(.ingress != [] or $from[.id])] as $subjects |
+($subjects[] | select(selectable | not) |
 	"\(.Name) has no lasting label, so no policy can select it." | comment),
-([$context[0][] | select(.controller and .namespace == $only) | "\(.namespace)/\(.name)"] -
-	[$subjects[].Name] | select(. != [] and $subjects != []) |
+(($subjects | index_by(.Name)) as $covered |
+	[$near[] | select(.controller) | "\(.namespace)/\(.name)" | select($covered[.] | not)] | select(. != [] and $subjects != []) |
 	"Without recorded flows, and so without a policy: \(names)" | comment),
-($subjects | map(select(.selector.matchLabels or .pods[0].controller or is_job)) |
+($subjects | map(select(selectable)) |
 	group_by(.selector) | map(.[0] + {ingress: map(.ingress[]), egress: map(.egress[])}) |
 	group_by(title)[] | to_entries[] | .key as $number | .value |
 	"---",
@@ -627,20 +732,22 @@ def free_name: if . as $name | any($context[0][]; .kind == "NetworkPolicy" and
 
 jq_policy_try='# Prints the flows that would be refused. The exit status is 1 if there are any,
 # and otherwise 2 if the records do not suffice to tell. $others has the kinds
-# of the objects that were left out.
-# Variables: cluster others
+# of the objects that were left out, and $changes comes from policy_changes.jq.
+# Variables: changes cluster others
 '"$jq_records"'
 
 def by_key(f): [.[].record | f // {} | to_entries[]] | group_by(.key)[] |
 	{key: .[0].key, values: map(.value)};
 def selects: by_key(.Selects) | .values |= (add | unique);
-def unknown: gaps[],
+def unrecorded: gaps[],
 	(by_key(.Namespaces) | select(all(.values[]; . == 0)) |
+		select(.key | IN(($changes[0] | (.same | map(split("/")[0])) - (.changed // []))[]) | not) |
 		"no flow of the namespace \(.key) has been recorded"),
 	(map(.record // empty) | select(. != [] and all(.Passing == 0 and .Namespaces == {})) |
 		"no flow has been recorded"),
-	(selects | select(.values == []) |
+	(selects | select(.values == [] and (.key | IN($changes[0].same[]) | not)) |
 		"\(.key) selects no workload; check its labels and namespace");
+def unknown: $changes[0].doubts[], (select($changes[0].changed != []) | unrecorded);
 def reason: (.key | ascii_downcase) as $side | .value |
 	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
 	else "no \($side) rule allows it" +
@@ -655,7 +762,8 @@ flows as $flows |
 ($others[0] | select(. != []) |
 	"left out      \(length) objects that are no policies: \(names)" | clean),
 (unknown | "cannot tell   " + clean),
-(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+(if . == [] then "The file has no policy."
+elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
 else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)
@@ -1844,11 +1952,14 @@ CALLERS=validatingwebhookconfigurations,mutatingwebhookconfigurations,apiservice
 # no API server, so unknown kinds and missing rights do not matter.
 read_files() {		# option...
 	kube annotate --local -o json "$@" weaved- >"$work/files"
-	jq -s "$jq_objects"'{apiVersion: "v1", kind: "List",
-	    items: [objects_of | select(.kind == "Namespace")]}' "$work/files" >"$work/namespaces"
+	jq -s --arg only "$only" "$jq_objects"'{apiVersion: "v1", kind: "List", items: [objects_of |
+	    if .kind == "Namespace" then del(.metadata.namespace)
+	    else select(.kind == "Pod" or ((template.spec.containers)? // false)) |
+		if $only == "" then . else .metadata.namespace //= $only end end]}' \
+	    "$work/files" >"$work/labelled"
 	: >"$work/present"
-	holds '.items == []' "$work/namespaces" ||
-	    kube get --ignore-not-found -o json -f "$work/namespaces" >"$work/present"
+	holds '.items == []' "$work/labelled" ||
+	    kube get --ignore-not-found -o json -f "$work/labelled" >"$work/present"
 	jq -s --arg only "$only" --slurpfile present "$work/present" "$jq_policy_sort" \
 	    "$work/files" >"$work/sorted"
 	jq .others "$work/sorted" >"$work/others"
@@ -1867,6 +1978,17 @@ check_policies() {
 	fi
 	kube ${only:+-n "$only"} "$@" ${selector:+-l "$selector"} -o json \
 	    -f "$work/policies" >>"$work/checked"
+}
+
+# Writes the file "changes". Most clusters have no cluster policies.
+find_changes() {
+	listed=true
+	kube get -A -o json networkpolicies.networking.k8s.io >"$work/before" 2>/dev/null || listed=false
+	kube get -o json $CLUSTER_POLICIES >>"$work/before" 2>"$work/error" ||
+	    grep -q 'have a resource type' "$work/error" || listed=false
+	jq -s --argjson listed $listed --slurpfile checked "$work/checked" \
+	    --slurpfile labelled "$work/labelled" --slurpfile present "$work/present" \
+	    "$jq_policy_changes" "$work/before" >"$work/changes"
 }
 
 # Takes the options of kubectl apply or, with --delete, those of kubectl delete.
@@ -1901,11 +2023,18 @@ try_file() {
 		check_policies
 	fi
 	jq -c -s --argjson delete $delete "$jq_policy_objects" "$work/checked" >"$work/input"
-	holds '.items != []' "$work/input" ||
+	holds '.items != []' "$work/input" || { ! $delete && holds '. != []' "$work/others"; } ||
 	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
-	ask_records policy try -f -
+	echo '{"same": [], "doubts": []}' >"$work/changes"
+	$delete || find_changes
+	if holds '.items != []' "$work/input"; then
+		ask_records policy try -f -
+	else
+		touch "$work/answers.json" "$work/cluster.json"
+	fi
 	verdict=0
-	query "$jq_policy_try" --slurpfile others "$work/others" || verdict=$?
+	query "$jq_policy_try" --slurpfile others "$work/others" --slurpfile changes "$work/changes" ||
+	    verdict=$?
 	trap 'rm -rf "$work"' EXIT
 	exit $((verdict < 2 ? verdict : 2))
 }

@@ -14,6 +14,7 @@ for word; do
 	shift
 	case $last,$word in
 	*,--) break ;;
+	*,-A) namespace= ;;
 	-n,*) namespace=$word ;;
 	-f,* | *,-f=* | *,--filename=*) files="$files ${word#-*=}" ;;
 	-[oc],* | *,-*) ;;
@@ -37,7 +38,7 @@ for path in sys.argv[1:]:
 	select([.kind, .metadata.name] | IN($file[0].items[] | [.kind, .metadata.name]))' \
 	"$CLUSTER/objects.json" ;;
 *) jq --arg in "$namespace" --arg wanted "$name" '{items: map(
-	select((.metadata.namespace // $in) == $in) | (.kind | ascii_downcase) as $kind |
+	select($in == "" or (.metadata.namespace // $in) == $in) | (.kind | ascii_downcase) as $kind |
 	select("\($kind)/\(.metadata.name)" == $wanted or any($wanted | split(",")[];
 	    startswith($kind[:-1]) and (contains("/") | not))))}' "$CLUSTER/objects.json" ;;
 esac

@@ -232,3 +232,41 @@ placement_body() {
 	    'deployment-db from pods(app=web) 5432/TCP'
 	atf_check -o not-match:'8081|probed|10.32.0.9|local from 10' cat rules
 }
+
+# The status is 0 unless the file changes something that policies depend on.
+changes_body() {
+	cluster
+	change a.flows '.Flows = [] | .Selects = {"shop/p": []} | .Namespaces.shop = 0'
+	cp a.flows b.flows
+	change objects.json '. += [{kind: "Namespace", metadata: {name: "shop", labels: {team: "a"}}},
+	    object("NetworkPolicy"; "p") + {apiVersion: "networking.k8s.io/v1", spec: {ingress: [{
+		ports: [{port: "hook"}], from: [{podSelector: {matchLabels: {release: "1"}},
+		namespaceSelector: {matchLabels: {team: "a"}}}]}]}}]'
+	while read -r wanted pattern edit; do
+		jq "$edit | {items: .}" objects.json >new.json
+		weave_says "$wanted" "$pattern" policy try -f new.json </dev/null
+	done <<-END
+	0 ^0.flows .
+	0 no.policy .[0].spec.template.metadata.labels.other = "x" | del(.[3], .[2].metadata.labels)
+	2 label.release.of.Deployment.shop/web del(.[0].spec.template.metadata.labels.release, .[3])
+	2 label.team.of.Namespace .[2].metadata.labels.team = "b"
+	2 port.hook .[1].spec.template.spec.containers[0].ports[0].containerPort = 1
+	2 selects.no .[3].spec = {}
+	END
+}
+
+# Runs are one workload. Databases with their own clients are not.
+runs_body() {
+	cluster
+	change objects.json '. += [range(2) as $i | object("Pod"; "pg\($i)-1") |
+	    .metadata.labels = {cluster: "pg\($i)"}]'
+	change a.flows 'def of($kind; $name; $labels): app($name) + {Kind: $kind, Labels: $labels};
+	    .Flows += [(range(300) as $i | flow(of("None"; "ci"; {app: "ci", ticket: "t\($i)"}),
+		of("Pipe"; "r\($i)"; {pipe: "r\($i)"}); app("db"); 80 + $i % 2)),
+		flow(of("None"; "once"; {dag: "d", run_id: "x"}); app("db"); 80),
+		(range(2) as $i | flow(app(["web", "db"][$i]); of("Cluster"; "pg\($i)"; {cluster: "pg\($i)"}); 1))]'
+	suggest_rules
+	has_rules 'pods-ci is app=ci,ticket:Exists' 'pods-pipe is pipe:Exists' 'pods-once is dag=d,run_id:Exists' \
+	    'cluster-pg0 is cluster=pg0' 'pods-ci to pods(app=db) 81/TCP'
+	atf_check -o inline:'7\n' grep -c ' is ' rules
+}

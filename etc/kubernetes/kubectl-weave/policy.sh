@@ -7,11 +7,14 @@ CALLERS=validatingwebhookconfigurations,mutatingwebhookconfigurations,apiservice
 # no API server, so unknown kinds and missing rights do not matter.
 read_files() {		# option...
 	kube annotate --local -o json "$@" weaved- >"$work/files"
-	jq -s "$jq_objects"'{apiVersion: "v1", kind: "List",
-	    items: [objects_of | select(.kind == "Namespace")]}' "$work/files" >"$work/namespaces"
+	jq -s --arg only "$only" "$jq_objects"'{apiVersion: "v1", kind: "List", items: [objects_of |
+	    if .kind == "Namespace" then del(.metadata.namespace)
+	    else select(.kind == "Pod" or ((template.spec.containers)? // false)) |
+		if $only == "" then . else .metadata.namespace //= $only end end]}' \
+	    "$work/files" >"$work/labelled"
 	: >"$work/present"
-	holds '.items == []' "$work/namespaces" ||
-	    kube get --ignore-not-found -o json -f "$work/namespaces" >"$work/present"
+	holds '.items == []' "$work/labelled" ||
+	    kube get --ignore-not-found -o json -f "$work/labelled" >"$work/present"
 	jq -s --arg only "$only" --slurpfile present "$work/present" "$jq_policy_sort" \
 	    "$work/files" >"$work/sorted"
 	jq .others "$work/sorted" >"$work/others"
@@ -30,6 +33,17 @@ check_policies() {
 	fi
 	kube ${only:+-n "$only"} "$@" ${selector:+-l "$selector"} -o json \
 	    -f "$work/policies" >>"$work/checked"
+}
+
+# Writes the file "changes". Most clusters have no cluster policies.
+find_changes() {
+	listed=true
+	kube get -A -o json networkpolicies.networking.k8s.io >"$work/before" 2>/dev/null || listed=false
+	kube get -o json $CLUSTER_POLICIES >>"$work/before" 2>"$work/error" ||
+	    grep -q 'have a resource type' "$work/error" || listed=false
+	jq -s --argjson listed $listed --slurpfile checked "$work/checked" \
+	    --slurpfile labelled "$work/labelled" --slurpfile present "$work/present" \
+	    "$jq_policy_changes" "$work/before" >"$work/changes"
 }
 
 # Takes the options of kubectl apply or, with --delete, those of kubectl delete.
@@ -64,11 +78,18 @@ try_file() {
 		check_policies
 	fi
 	jq -c -s --argjson delete $delete "$jq_policy_objects" "$work/checked" >"$work/input"
-	holds '.items != []' "$work/input" ||
+	holds '.items != []' "$work/input" || { ! $delete && holds '. != []' "$work/others"; } ||
 	    die "found no NetworkPolicy or ClusterNetworkPolicy to try"
-	ask_records policy try -f -
+	echo '{"same": [], "doubts": []}' >"$work/changes"
+	$delete || find_changes
+	if holds '.items != []' "$work/input"; then
+		ask_records policy try -f -
+	else
+		touch "$work/answers.json" "$work/cluster.json"
+	fi
 	verdict=0
-	query "$jq_policy_try" --slurpfile others "$work/others" || verdict=$?
+	query "$jq_policy_try" --slurpfile others "$work/others" --slurpfile changes "$work/changes" ||
+	    verdict=$?
 	trap 'rm -rf "$work"' EXIT
 	exit $((verdict < 2 ? verdict : 2))
 }

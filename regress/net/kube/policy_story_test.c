@@ -38,11 +38,12 @@ enum kind {
 	STATEFUL_SET,
 	DAEMON_SET,
 	CRON_JOB,
+	RUNS, /* each pod has a label of its own, and perhaps an owner */
 	KINDS
 };
 
 static const char *const kinds[KINDS] = {
-    "Deployment", "StatefulSet", "DaemonSet", "CronJob"};
+    "Deployment", "StatefulSet", "DaemonSet", "CronJob", "pods"};
 
 /* Workloads with the same chart are releases of it. */
 static struct workload {
@@ -159,7 +160,13 @@ metadata_of(const struct workload *it, const char *name)
 	json_t *labels = labels_of(it), *owner = json_string(it->name);
 	const char *kind = kinds[it->kind];
 
-	if (it->kind == DEPLOYMENT) {
+	if (it->kind == RUNS) {
+		kind = "Workflow";
+		owner = json_string(name);
+		json_object_set(labels, "run_id", owner);
+		json_object_set_new(
+		    labels, "app.kubernetes.io/name", json_string(it->name));
+	} else if (it->kind == DEPLOYMENT) {
 		kind = "ReplicaSet";
 		owner = json_sprintf("%s-h%u", it->name, it->release);
 		json_object_set_new(labels, "pod-template-hash",
@@ -173,7 +180,8 @@ metadata_of(const struct workload *it, const char *name)
 		    "statefulset.kubernetes.io/pod-name", json_string(name));
 	return json_pack("{s:s, s:s, s:o, s:[{s:s, s:o, s:b}]}", "name", name,
 	    "namespace", it->namespace, "labels", labels, "ownerReferences",
-	    "kind", kind, "name", owner, "controller", true);
+	    "kind", kind, "name", owner, "controller",
+	    it->kind != RUNS || it->chart[1] == '0');
 }
 
 static const struct cni_answer *
@@ -339,7 +347,9 @@ run(const char *command)
 			it->name, "spec", "nodeName", it->name));
 	}
 	for (unsigned i = 0; i < WORKLOADS; i++)
-		json_array_append_new(objects, controller_of(&workloads[i]));
+		if (workloads[i].kind != RUNS)
+			json_array_append_new(
+			    objects, controller_of(&workloads[i]));
 	json_object_foreach(policies, key, policy)
 		json_array_append(objects, policy);
 	dump("nodes.json", json_pack("{s:o}", "items", nodes));

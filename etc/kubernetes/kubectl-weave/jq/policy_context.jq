@@ -8,7 +8,8 @@ def pod: {labels: (.metadata.labels // {}),
 		(.httpGet // .tcpSocket // .grpc).port // empty]};
 
 [objects_of | {kind, name: .metadata.name, namespace: .metadata.namespace} +
-if .kind == "Pod" then pod + {owner: ((.metadata.ownerReferences[]? | select(.controller) |
+if .kind == "Pod" then pod + {ended: (.status.phase | IN("Succeeded", "Failed")),
+	owner: ((.metadata.ownerReferences[]? | select(.controller) |
 	{kind, name}) // (.metadata.generateName // empty | {kind: "Pod", name: rtrimstr("-")}) // null)}
 elif .kind == "Service" then {spec}
 elif .kind == "NetworkPolicy" then {suggested: (.metadata.labels["weaved/suggested"] != null)}

@@ -6,9 +6,15 @@ include "records";
 include "objects";
 include "blocks";
 include "workloads";
+include "runs";
 
-def word: if type == "string" and test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and
-	(test("\\A(true|false|null|yes|no|on|off)\\z"; "i") | not) then . else tojson end;
+# Regular expressions are slow in jq, so the words of every policy skip them.
+def word: if type == "string" and ({"apiVersion": 1, "kind": 1, "metadata": 1, "name": 1, "namespace": 1,
+	"labels": 1, "spec": 1, "podSelector": 1, "namespaceSelector": 1, "matchLabels": 1, "ingress": 1,
+	"egress": 1, "from": 1, "to": 1, "ports": 1, "port": 1, "protocol": 1, "TCP": 1, "UDP": 1}[.] or
+	test("\\A[a-zA-Z][a-zA-Z0-9./_-]+\\z") and (length > 5 or
+		(ascii_downcase | IN("true", "false", "null", "yes", "no", "on", "off") | not)))
+	then . else tojson end;
 def yaml: if type == "object" and . != {} then to_entries[] | (.key | word) as $key |
 		.value | if (type == "object" or type == "array") and length > 0
 		then "\($key):", "  " + yaml else "\($key): \(word)" end
@@ -19,14 +25,25 @@ def comment: "# " + gsub("[^ -~]"; " ");
 ([.[].record.PodRanges[]?] | unique) as $pod_ranges |
 flows as $all |
 ([.[].record.FromOwnNode[]?] | merged) as $from_own_node |
-([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique |
-	map({key: tojson, value: with_controller}) | from_entries) as $named |
+([$all[], $from_own_node[] | .Client, .Server | select(.Namespace)] | unique_by(tojson) |
+	map({(tojson): with_controller}) | add // {}) as $named |
+([$named[]] | group_by(identity) | map(merged_end) | jobs($all)) as $jobs |
+($named | with_entries(.value |= ($jobs[identity | id] // .))) as $named |
 ([$named[]] | group_by(identity) | map(merged_end)) as $recorded |
-($recorded | map({key: identity | tojson, value: described($recorded)}) | from_entries) as $workloads |
-def resolved: (.Client, .Server) |= if .Namespace
-	then $workloads[$named[tojson] | identity | tojson] else . end;
+indexes($recorded) as $index |
+($recorded | map((identity | id) as $id | {($id): (described($index) + {$id})}) | add // {}) as $workloads |
+def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
+def resolved: . + {Client: .Client | workload, Server: .Server | workload};
 ($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
-($from_own_node | map(resolved)) as $from_own_node |
+($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
+($flows | index_by(.Client.id // empty)) as $from |
+($flows | index_by(.Server.id // empty)) as $to |
+($context[0] | map(select(.namespace == $only))) as $near |
+($near | map(select(.kind == "Service" and .spec.selector)) |
+	index_by(.spec.selector | to_entries[] | tojson) as $sharing |
+	index_by([.spec.selector | to_entries[] | tojson] | min_by($sharing[.] | length) // empty)) as $by_rarest_label |
+($near | map(select(.kind == "NetworkPolicy" and (.suggested | not))) | index_by(.name)) as $taken |
+[$context[0][].calls[]?] as $calls |
 ([$cluster[0].nodes[].internal[], ($flows[].Client | select(.Node).Address)] |
 	[networks_around]) as $node_networks |
 
@@ -58,12 +75,13 @@ def dns_ports: {port: 53, protocol: ("TCP", "UDP")};
 # These take a workload. A port of a Service or probe may be a name.
 def numbers($port): if $port | type == "number" then $port
 	else .pods[].ports[] | select(.name == $port).containerPort end;
-def service_ports: . as $self | objects_near | select(.kind == "Service" and .spec.selector) |
+def service_ports: . as $self | ([.Labels, .pods[].labels | to_entries[]] | unique[] | tojson) |
+	($by_rarest_label[.] // [])[] |
 	select(.spec.selector as $selector |
 		any($self.Labels, $self.pods[].labels; . as $labels | $selector | contained_in($labels))) |
 	. as $service | .spec.ports[]? | . as $port | $self | numbers($port.targetPort // $port.port) |
 	{service: $service, number: $port.port, port: {port: ., protocol: ($port.protocol // "TCP")}};
-def webhooks: service_ports | . as $it | select(any($context[0][].calls[]?;
+def webhooks: service_ports | . as $it | select(any($calls[];
 	.namespace == $only and .name == $it.service.name and (.port // 443) == $it.number)) |
 	{port} + (nodes(null), {note: "The API server calls the Service \(.service.name)."});
 def published($flow): [service_ports | select(.port == ($flow | port_of)).service |
@@ -76,11 +94,11 @@ def from_outside($flow): published($flow) as $services |
 		else outside($flow.IPv6; "The Service \(.name) is open to the outside") end),
 	(select($services == [] and ($flow.Client | .Node or .Unlisted | not)) | nodes($flow.IPv6),
 		{note: "Clients from outside can also come through another node."});
-def from_own_node: . as $self | $from_own_node[] | select(.Server == $self) | . as $flow |
+def from_own_node: . as $self | ($from_own_node[.id] // [])[] | . as $flow |
 	select($self.pods != [] and all($self | numbers(.pods[].probes[]); . != $flow.Port)) |
 	{port: port_of} + (nodes(.IPv6), ($self | select(published($flow) != []) | from_outside($flow)));
 def ingress: . as $self | webhooks, from_own_node,
-	($flows[] | select(.Server == $self) | . as $flow |
+	(($to[.id] // [])[] | . as $flow |
 		if .Port == 53 and .Client.Namespace and
 			($self.Labels["k8s-app"] == "kube-dns" or .Client.Namespace != $only)
 		then {port: dns_ports, peer: {namespaceSelector: {}},
@@ -92,7 +110,7 @@ def name_servers: {Namespace: "kube-system", selector: {matchLabels: {"k8s-app":
 		select(.Namespace or (.Address // "" | startswith("169.254."))));
 def is_cluster_dns: .Namespace == "kube-system" and .Labels["k8s-app"] == "kube-dns";
 def egress($name_servers): . as $self | ($name_servers[] | {port: dns_ports} + peers(false)),
-	($flows[] | select(.Client == $self and (.Port == 53 and (.Server | is_cluster_dns) | not)) |
+	(($from[.id] // [])[] | select(.Port == 53 and (.Server | is_cluster_dns) | not) |
 		. as $flow | {port: port_of} + (.Server | peers($flow.IPv6)));
 
 # Programs that choose their ports by chance will also hit the gaps between the
@@ -107,20 +125,19 @@ def rules($side): map(select(.peer)) | group_by(.peer) |
 	map({($side): map(.peer), ports: .[0].ports});
 def title: "suggested-\(if owned or is_job then .Kind else "pods" end)-\(short_name)" |
 	ascii_downcase | gsub("[^a-z0-9]+"; "-") | .[:200] | rtrimstr("-");
-def free_name: if . as $name | any($context[0][]; .kind == "NetworkPolicy" and
-	.namespace == $only and .name == $name and (.suggested | not))
-	then . + ".new" | free_name else . end;
+def free_name: if $taken[.] then . + ".new" | free_name else . end;
+def selectable: .selector.matchLabels or .pods[0].controller or is_job or .Runs;
 
 ([name_servers | select(is_cluster_dns | not)] | unique) as $name_servers |
-[$workloads[] | select(.Namespace == $only) | . as $self |
+[$workloads[] | select(.Namespace == $only) |
 	. + {ingress: [ingress], egress: [egress($name_servers)]} |
-	select(.ingress != [] or any($flows[]; .Client == $self))] as $subjects |
-($subjects[] | select(.selector.matchLabels == null and .pods[0].controller == null and (is_job | not)) |
+	select(.ingress != [] or $from[.id])] as $subjects |
+($subjects[] | select(selectable | not) |
 	"\(.Name) has no lasting label, so no policy can select it." | comment),
-([$context[0][] | select(.controller and .namespace == $only) | "\(.namespace)/\(.name)"] -
-	[$subjects[].Name] | select(. != [] and $subjects != []) |
+(($subjects | index_by(.Name)) as $covered |
+	[$near[] | select(.controller) | "\(.namespace)/\(.name)" | select($covered[.] | not)] | select(. != [] and $subjects != []) |
 	"Without recorded flows, and so without a policy: \(names)" | comment),
-($subjects | map(select(.selector.matchLabels or .pods[0].controller or is_job)) |
+($subjects | map(select(selectable)) |
 	group_by(.selector) | map(.[0] + {ingress: map(.ingress[]), egress: map(.egress[])}) |
 	group_by(title)[] | to_entries[] | .key as $number | .value |
 	"---",

@@ -1,19 +1,21 @@
 # Prints the flows that would be refused. The exit status is 1 if there are any,
 # and otherwise 2 if the records do not suffice to tell. $others has the kinds
-# of the objects that were left out.
-# Variables: cluster others
+# of the objects that were left out, and $changes comes from policy_changes.jq.
+# Variables: changes cluster others
 include "records";
 
 def by_key(f): [.[].record | f // {} | to_entries[]] | group_by(.key)[] |
 	{key: .[0].key, values: map(.value)};
 def selects: by_key(.Selects) | .values |= (add | unique);
-def unknown: gaps[],
+def unrecorded: gaps[],
 	(by_key(.Namespaces) | select(all(.values[]; . == 0)) |
+		select(.key | IN(($changes[0] | (.same | map(split("/")[0])) - (.changed // []))[]) | not) |
 		"no flow of the namespace \(.key) has been recorded"),
 	(map(.record // empty) | select(. != [] and all(.Passing == 0 and .Namespaces == {})) |
 		"no flow has been recorded"),
-	(selects | select(.values == []) |
+	(selects | select(.values == [] and (.key | IN($changes[0].same[]) | not)) |
 		"\(.key) selects no workload; check its labels and namespace");
+def unknown: $changes[0].doubts[], (select($changes[0].changed != []) | unrecorded);
 def reason: (.key | ascii_downcase) as $side | .value |
 	if .[0] // "" | startswith("rule ") then "denied by \($side) \(.[0])"
 	else "no \($side) rule allows it" +
@@ -28,7 +30,8 @@ flows as $flows |
 ($others[0] | select(. != []) |
 	"left out      \(length) objects that are no policies: \(names)" | clean),
 (unknown | "cannot tell   " + clean),
-(if $flows == [] and any(.record | not) then "Not all nodes have judged the file."
+(if . == [] then "The file has no policy."
+elif $flows == [] and any(.record | not) then "Not all nodes have judged the file."
 else "\($flows | length) flows would be refused. Recorded for \(recorded | age)." end +
 	" Nothing was changed."),
 exit(if $flows != [] then 1 elif [unknown] != [] then 2 else 0 end)

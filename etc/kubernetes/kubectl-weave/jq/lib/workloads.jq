@@ -1,44 +1,51 @@
 # Finds the selector for a workload of the record. $context[0] has the cluster's
 # objects, as policy_context.jq leaves them.
 
+# Takes an identity. Nodes list the same labels in different orders.
+def id: [.Name, .Kind, .Runs, (.Labels // {} | to_entries | sort)] | tojson;
 def short_name: .Name | sub("^[^/]*/"; "");
-def objects_near: .Namespace as $in | $context[0][] | select(.namespace == $in);
+def index_by(keys): [.[] | {key: keys, value: .}] | group_by(.key) |
+	map({(.[0].key): map(.value)}) | add // {};
+# These two find objects by their labels, without a look at all of them.
+def by_labels: index_by(.namespace + ("", (.labels | to_entries[] | " \(.key)=\(.value)")));
+def having($in; $labels): . as $index |
+	[$in + ("", ($labels | to_entries[] | " \(.key)=\(.value)")) | $index[.] // []] |
+	min_by(length)[] | select(.labels as $theirs | $labels | contained_in($theirs));
+def naming: IN("app.kubernetes.io/name", "app.kubernetes.io/instance",
+	"app.kubernetes.io/component", "app", "k8s-app", "name", "run", "release");
 def volatile: test("version|revision|hash|chart|commit|build|checksum|sha$"; "i");
 def lasting: with_entries(select(.key | volatile | not));
 def is_job: .Kind == "CronJob" or .Kind == "Job";
-def is_sibling($workload): .kind == "Pod" and
-	.owner == {kind: $workload.Kind, name: $workload | short_name};
 
 # weaved 0.3 has recorded labels, but no controllers.
 def with_controller: . as $self | if .Kind then . else
-	[objects_near | select(.controller) | select(if .selector
+	[$context[0][] | select(.controller and .namespace == $self.Namespace) | select(if .selector
 		then .selector | selects($self.Labels)
 		elif $self.Labels == {} then .name == ($self | short_name)
 		else (.labels | lasting) == ($self.Labels | lasting) end)] |
 	max_by([(.labels | lasting) == ($self.Labels | lasting), (.selector.matchLabels | length)]) |
 	if . then $self + {Kind: .kind, Name: "\(.namespace)/\(.name)"} else $self end end;
 
-# Returns {Name, Kind, labels} for the other workloads of the namespace.
-def neighbours($recorded): . as $self |
-	[($recorded[] | select(.Namespace == $self.Namespace and identity != ($self | identity)) |
-		{Name, Kind, labels: .Labels}),
-	(objects_near | select(.controller and
-		(.kind != $self.Kind or .name != ($self | short_name))) |
-		{Name: "\(.namespace)/\(.name)", Kind: .kind, labels}),
-	(objects_near | select(.kind == "Pod" and (is_sibling($self) | not) and
-		(.owner.kind | IN("ReplicaSet", "StatefulSet", "DaemonSet", "Job") | not)) |
-		{Name: "\(.namespace)/\(.name)", labels})];
+def run_labels: [.Runs[]? | {(.): ""}] | add;
+# Returns the indexes for described(). "of" names a controller or an owner.
+def indexes($recorded): $context[0] | map(select(.controller or .kind == "Pod") |
+	.of = "\(.owner.kind // .kind) \(.namespace)/\(.owner.name // .name)") |
+	{members: map(select(.controller or .owner)) | index_by(.of),
+	pods: map(select(.kind == "Pod")) | by_labels,
+	neighbours: [($recorded[] | {Name, Kind, namespace: .Namespace,
+			labels: (.Labels + run_labels), identity: identity}),
+		(.[] | select(.controller) | {Name: "\(.namespace)/\(.name)", Kind: .kind, namespace, labels, of}),
+		(.[] | select(.kind == "Pod" and
+			(.owner.kind | IN("ReplicaSet", "StatefulSet", "DaemonSet", "Job") | not)) |
+			{Name: "\(.namespace)/\(.name)", namespace, labels, of})] | by_labels};
 
 # Takes the labels that name a workload, and further ones only to tell it from
 # its neighbours, because any of those may change with the next release.
-def fewest_labels($neighbours): (lasting | if . == {} then null else . end) // . |
+def fewest_labels(neighbours): (lasting | if . == {} then null else . end) // . |
 	(to_entries | sort_by([(.value | test("[0-9]")), .key])) as $all |
-	def matched: . as $labels | [$neighbours[] | select(.labels as $theirs |
-		$labels | contained_in($theirs))] | length;
-	reduce $all[] as $next (with_entries(select(.key | test(
-		"^(app\\.kubernetes\\.io/(name|instance|component)|app|k8s-app|name|run|release)$")));
-		(. + {($next.key): $next.value}) as $more |
-		if . == {} or ($more | matched) < matched then $more else . end);
+	reduce $all[] as $next (with_entries(select(.key | naming));
+		if . == {} or (.[$next.key] == null and any(neighbours; .labels[$next.key] != $next.value))
+		then . + {($next.key): $next.value} else . end);
 
 def requiring($key; $operator): .matchExpressions += [{key: $key, operator: $operator}];
 # Excludes the neighbours that have a label which the workload's pods lack.
@@ -48,25 +55,30 @@ def without($neighbours; $own): reduce $neighbours[] as $other (.;
 	then requiring($key; "DoesNotExist") else . end);
 
 # Adds "selector", "pods" (templates and running ones) and "notes".
-def described($recorded): . as $self | neighbours($recorded) as $neighbours |
-	[objects_near | select(.controller and .kind == $self.Kind and
-		.name == ($self | short_name))][0] as $controller |
-	def overlapping: . as $selector | [$neighbours[] | . as $other | select($selector |
+def described($index): . as $self | identity as $identity | "\(.Kind) \(.Name)" as $of |
+	($index.members[$of] // []) as $members | ($members | map(select(.controller))[0]) as $controller |
+	def is_run: $self.Runs and .Kind == null and (.labels as $theirs |
+		all($self.Runs[]; $theirs[.]) and ($self.Labels | contained_in($theirs)));
+	# Takes labels, and returns the other workloads and pods that have them.
+	def neighbours: (. // {}) as $labels | $index.neighbours | having($self.Namespace; $labels) |
+		select(.identity != $identity and .of != $of and (is_run | not));
+	def overlapping: . as $selector | [.matchLabels | neighbours | . as $other | select($selector |
 		selects($other.labels +
 			if $other | is_job then {"job-name": ""} else {} end))];
 	(if $controller.selector then $controller.selector |
 		if any(overlapping[]; is_job) then requiring("job-name"; "DoesNotExist") else . end
-	else ([.Labels, ($controller.labels // empty),
-		(objects_near | select(is_sibling($self)).labels)] | shared) as $labels |
-		($labels | fewest_labels($neighbours) | if . == {} then . else {matchLabels: .} end) |
+	else ([.Labels, $members[].labels] | shared) as $labels |
+		($labels | fewest_labels(neighbours) | if . == {} then . else {matchLabels: .} end) |
 		if $self | is_job then requiring("job-name"; "Exists") else . end |
+		reduce ($self.Runs // [])[] as $key (.; requiring($key; "Exists")) |
 		if $controller or ($self | owned | not)
-		then without($neighbours; $controller.labels + $labels) else . end
+		then without([.matchLabels | neighbours]; $controller.labels + $labels + ($self | run_labels)) else . end
 	end) as $selector |
 	. + {selector: $selector,
-	pods: [$controller // empty, (objects_near | select(.kind == "Pod") | . as $pod |
+	pods: [$controller // empty, ($index.pods | having($self.Namespace; $selector.matchLabels // {}) | . as $pod |
 		select($selector | selects($pod.labels)))],
 	notes: [if $controller.selector then empty
+		elif .Runs then "\(.Name) stands for all runs of a batch job. Check that no other pods have its labels."
 		elif $selector.matchLabels then "\(.Name) has no controller with a selector. " +
 			"Check that the labels used for it stay the same in its next release."
 		else "\(.Name) has no lasting label, so it stands for all " +
