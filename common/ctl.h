@@ -870,4 +870,7 @@ bool ctl_valid(uint32_t type, const void *data, size_t len);
 /* Returns CTL_BY_NOBODY for a type that is no row. */
 enum ctl_sender ctl_sender(uint32_t type);
 
+/* At ctl_daemon_mac(), a daemon sends back TCP and UDP for this port. */
+#define CTL_PING_PORT 8080
+
 #endif

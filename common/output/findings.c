@@ -242,7 +242,7 @@ findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
 	REPORT_FOREACH(other, report, CTL_IPAM_PEER)
 		if (other != owner && strcmp(other->nickname, word) == 0)
 			word = "";
-	/* The peer has chosen its nickname, and a shell will read the advice. */
+	/* The peer has chosen its nickname, and a shell reads the advice. */
 	if (!isalnum((unsigned char)word[0]) ||
 	    word[strspn(word, "abcdefghijklmnopqrstuvwxyz0123456789.-")] !=
 		'\0')
@@ -252,8 +252,8 @@ findings_removal(const struct report *report, const struct ctl_ipam_peer *owner,
 }
 
 /*
- * Returns true, with a note, if the connection is missing on purpose. An evicted
- * host cannot prove its peer ID, so its address counts, too.
+ * Returns true, with a note, if the connection is missing on purpose. An
+ * evicted host cannot prove its peer ID, so its address counts, too.
  */
 static bool
 check_departed(struct list *list)

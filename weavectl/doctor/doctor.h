@@ -160,10 +160,10 @@ void doctor_try(struct doctor *doctor);
  */
 bool doctor_follow(const struct report *report, const char *text,
     struct doctor_checks *checks, struct endpoint *at);
-/* The same from a client to a target, with packets of the client if possible. */
+/* The same from a client to a target, with the client's packets if possible. */
 void doctor_follow_both(const struct report *report, char *const texts[2],
     struct doctor_checks *checks, struct endpoint *at);
-/* Appends latency and loss to a line about this path, as the status has them. */
+/* Appends latency and loss to the path's line, as the status has them. */
 void doctor_add_trip(const struct report *report, const struct ctl_path *path,
     struct doctor_check *check);
 /*

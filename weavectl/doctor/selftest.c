@@ -194,8 +194,8 @@ is_member(const struct report *report, const struct ctl_connection *failed)
 }
 
 /*
- * A host that is missing from the mesh is a failure. Other warnings only help to
- * explain one.
+ * A host that is missing from the mesh is a failure. Other warnings only help
+ * to explain one.
  */
 static void
 explain(void *arg, const struct finding *finding)

@@ -6,7 +6,6 @@
 
 #include "common/names.h"
 #include "common/output/paths.h"
-#include "common/ping_port.h"
 #include "common/sockaddr.h"
 #include "weavectl/doctor/selftest.h"
 #include "weavectl/pods.h"
@@ -81,14 +80,14 @@ serve(int ns, struct endpoint at, int type)
 }
 
 /*
- * Tries TCP and UDP, if pings pass. "receiver" gets the datagram; it is -1 for a
- * daemon, which sends all back. For TCP that is a simultaneous open.
+ * Tries TCP and UDP, if pings pass. "receiver" gets the datagram; it is -1 for
+ * a daemon, which sends all back. For TCP that is a simultaneous open.
  */
 static void
 try_ports(struct ipaddr to, int receiver, const char *whom,
     struct doctor_check *check)
 {
-	const struct endpoint at = {to, PING_PORT};
+	const struct endpoint at = {to, CTL_PING_PORT};
 	struct doctor_probe probe = {.any_service = true};
 	int fd;
 
@@ -100,7 +99,7 @@ try_ports(struct ipaddr to, int receiver, const char *whom,
 	    !deliver(fd, at, "", 1, receiver == -1 ? fd : receiver)) {
 		doctor_say(check, DOCTOR_PROBLEM,
 		    "%s answers a ping, but no %s passes at port %d", whom,
-		    probe.tcp_error != 0 ? "TCP" : "UDP", PING_PORT);
+		    probe.tcp_error != 0 ? "TCP" : "UDP", CTL_PING_PORT);
 		doctor_advise(check,
 		    "look for a firewall rule (nft list ruleset; iptables-save)");
 	}
@@ -111,7 +110,7 @@ static bool
 try_neighbour(struct sender *pod)
 {
 	static const char whom[] = "a second pod of this host";
-	const struct endpoint at = {doctor_address(pod->second), PING_PORT};
+	const struct endpoint at = {doctor_address(pod->second), CTL_PING_PORT};
 	int tcp = serve(pod->test->pods[1].ns, at, SOCK_STREAM);
 	int udp = serve(pod->test->pods[1].ns, at, SOCK_DGRAM);
 	struct doctor_check check = {"neighbour"};
@@ -270,8 +269,8 @@ note_present(void *arg, uint32_t addr, const uint8_t mac[6])
 }
 
 /*
- * Only a pod's answer has passed the other host's bridge and firewall. Looks for
- * one among the host's names and its lowest addresses.
+ * Only a pod's answer has passed the other host's bridge and firewall. Looks
+ * for one among the host's names and its lowest addresses.
  */
 static void
 try_pods(struct sender *pod, uint64_t peer, const char *host)

@@ -213,7 +213,7 @@ says_ok(struct host *host)
 	    strstr(text, "Warning:") == NULL;
 }
 
-/* weaved repairs much, so a verdict counts only if the traffic has not changed. */
+/* weaved repairs much, so a verdict counts only if the traffic is steady. */
 static void
 draw(unsigned seed, struct outcome *outcome)
 {

@@ -5,7 +5,7 @@
 #include <netinet/ip_icmp.h>
 #include <string.h>
 
-#include "common/ping_port.h"
+#include "common/ctl.h"
 #include "weaved/engine/frame/inet.h"
 #include "weaved/engine/frame/ping.h"
 
@@ -14,8 +14,8 @@ static bool
 asks(uint8_t protocol, const uint8_t *head, uint8_t icmp, uint8_t echo)
 {
 	if (protocol == IPPROTO_TCP || protocol == IPPROTO_UDP)
-		return be16dec(head + 2) == PING_PORT &&
-		    be16dec(head) != PING_PORT;
+		return be16dec(head + 2) == CTL_PING_PORT &&
+		    be16dec(head) != CTL_PING_PORT;
 	return protocol == icmp && head[0] == echo;
 }
 

@@ -1,4 +1,4 @@
-/* Answers the pings, by ICMP, TCP or UDP, that "weavectl test" sends to a daemon. */
+/* Answers the ICMP, TCP and UDP that "weavectl test" sends to a daemon. */
 #ifndef ENGINE_FRAME_PING_H
 #define ENGINE_FRAME_PING_H
 

@@ -572,8 +572,8 @@ show_losses(const struct show *show)
 }
 
 /*
- * A rotation ends sooner than all connections prove the new password. While this
- * note lasts, clients do not warn of these connections.
+ * A rotation ends sooner than all connections prove the new password. While
+ * this note lasts, clients do not warn of these connections.
  */
 static void
 show_proving(const struct show *show)
