@@ -811,8 +811,8 @@ FINDING(515, SEALED_ONLY, WARNING, BY_ENGINE, NONE,
     "sealed-only drops the packets for %s, because relays could read them: %s",
     "run weavectl doctor with that peer")
 FINDING(516, TIERS_DOUBTED, WARNING, BY_KUBE, NONE,
-    "weaved does not understand all of the ClusterNetworkPolicy %s, such as "
-    "domainNames, and such a rule accepts nothing, or denies everything if "
+    "weaved does not understand all of the ClusterNetworkPolicy %s, "
+    "and such a rule accepts nothing, or denies everything if "
     "its action is Deny or Pass", "remove such rules")
 FINDING(517, TIERS_FORBIDDEN, NOTE, BY_KUBE, CLUSTER,
     "if the cluster has ClusterNetworkPolicies, they are not in force, "
@@ -940,6 +940,22 @@ FINDING(581, IPAM_SHUT_OUT, WARNING, BY_ENGINE, IPAM,
     "host's saved addresses may be outdated",
     "copy the mesh's password to this host, and run weavectl reload; if that "
     "peer has left the mesh, remove it with weavectl forget")
+FINDING(585, DOMAINS_KERNEL, WARNING, BY_NETCFG, NONE,
+    "policies with domainNames refuse connections that they should allow: %s",
+    "fix that, and restart weaved")
+FINDING(586, DOMAINS_NO_SERVER, WARNING, BY_NETCFG, NONE,
+    "domainNames allow nothing, because weaved trusts no name server",
+    "set policy-dns to the address of the cluster's DNS Service, such as "
+    "10.96.0.10/32")
+FINDING(587, DOMAINS_UNGUARDED, WARNING, BY_NETCFG, NONE,
+    "pods can forge DNS answers, and so open any outside address for "
+    "domainNames", "set guard: yes on all nodes")
+FINDING(588, DOMAINS_FULL, WARNING, BY_NETCFG, NONE,
+    "a pattern of domainNames has no room for more addresses, so connections "
+    "to new ones are refused", "use narrower patterns, or networks")
+FINDING(589, DOMAINS_LOST, WARNING, BY_NETCFG, NONE,
+    "DNS answers came too fast for domainNames, so at least %s have opened "
+    "nothing", "let the pods cache their lookups")
 
 /* The host's kernel and firewall. */
 FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,

@@ -135,6 +135,8 @@ static const struct ctl_format formats[CTL_TYPE_MAX] = {
     [CTL_TIERS] = {sizeof(struct ctl_tiers), {{0, 0}}, CTL_BY_CONTROL},
     [CTL_DECIDER] = {sizeof(struct ctl_decider),
 	{STRING(ctl_decider, policy), STRING(ctl_decider, name)}, CTL_BY_KUBE},
+    [CTL_DOMAIN_RULE] = {sizeof(struct ctl_decider),
+	{STRING(ctl_decider, policy), STRING(ctl_decider, name)}, CTL_BY_KUBE},
     [CTL_TWINS] = {sizeof(struct twins), {{0, 0}}, CTL_BY_CONTROL},
     [CTL_GUARD] = {sizeof(struct ctl_guard_ask), {{0, 0}}},
     [CTL_ENDPOINT] = {sizeof(struct ctl_endpoint),

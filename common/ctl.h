@@ -137,6 +137,8 @@ enum ctl_type {
 	/* These two are parts of CTL_SHOW_CONNECTIONS. */
 	CTL_DEPARTED, /* struct ctl_departed */
 	CTL_SOFTWARE, /* struct ctl_software */
+	/* struct ctl_decider; "doubt" is 1 if DNS answers decide the verdict */
+	CTL_DOMAIN_RULE,
 	CTL_TYPE_MAX
 };
 

@@ -291,7 +291,7 @@ check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,arm64.sh conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
 check-cluster-%: INPUTS = $(PRODUCT) regress/cluster \
-	  $(shell grep -l 'name: start-closed' docs/*.md)
+	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,bench guest guest.sh)

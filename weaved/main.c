@@ -60,6 +60,8 @@ become_child(const char *name)
 		dns_main();
 	else if (strcmp(name, proc_name(PROC_DOCKER)) == 0)
 		docker_main();
+	else if (strcmp(name, proc_name(PROC_LEARNER)) == 0)
+		learner_main();
 	fprintf(stderr, "weaved: no process %s\n", name);
 	return 2;
 }

@@ -18,6 +18,9 @@ static void print_selecting(
     const struct report *, const struct ctl_opinion *, FILE *);
 static void print_decider(const struct ctl_decider *, FILE *);
 static json_t *json_deciders(const struct report *, uint32_t);
+static void print_named(
+    const struct report *, uint32_t, const char *, const char *, FILE *);
+static json_t *json_named(const struct report *, uint32_t);
 static json_t *json_names(const char *);
 static json_t *json_clean(const char *);
 static const char *protocol_name(uint8_t);
@@ -230,7 +233,7 @@ describe_end(const struct report *report, const struct ctl_opinion *row,
 	text_clean(row->object, clean);
 	/* Without policies, the address of another node's pod is unknown. */
 	if (strcmp(addr, NO_ADDRESS) == 0 &&
-	    row->verdict != CTL_VERDICT_NO_POLICY)
+	    row->verdict != CTL_VERDICT_NO_POLICY && strchr(clean, '/') != NULL)
 		snprintf(text, size, "%s (no address yet)", clean);
 	else if (strcmp(addr, NO_ADDRESS) == 0 || strcmp(addr, clean) == 0)
 		snprintf(text, size, "%s", clean);
@@ -273,6 +276,34 @@ print_decider(const struct ctl_decider *row, FILE *out)
 		       : "");
 }
 
+static void
+print_named(const struct report *report, uint32_t place, const char *before,
+    const char *after, FILE *out)
+{
+	const struct ctl_decider *row;
+	char clean[TEXT_CLEAN_MAX];
+
+	REPORT_FOREACH(row, report, CTL_DOMAIN_RULE)
+		if (row->place == place && row->doubt)
+			fprintf(out,
+			    "    %s the domainNames of the cluster policy %s%s\n",
+			    before, text_clean(row->policy, clean), after);
+}
+
+/* Returns NULL unless a rule with domainNames concerns this place. */
+static json_t *
+json_named(const struct report *report, uint32_t place)
+{
+	const struct ctl_decider *row;
+
+	REPORT_FOREACH(row, report, CTL_DOMAIN_RULE)
+		if (row->place == place)
+			return json_pack("{s:o, s:i, s:b}", "Policy",
+			    json_clean(row->policy), "Rule", (int)row->rule,
+			    "InDoubt", row->doubt);
+	return NULL;
+}
+
 void
 output_opinions_text(const struct report *report, FILE *out)
 {
@@ -289,7 +320,8 @@ output_opinions_text(const struct report *report, FILE *out)
 		if (row->verdict < CTL_VERDICT_MAX)
 			fputs(verdicts[row->verdict].sentence, out);
 		/* The address may be a service's; weaved knows only pods. */
-		if (row->verdict == CTL_VERDICT_NO_POD && row->ingress)
+		if (row->verdict == CTL_VERDICT_NO_POD && row->ingress &&
+		    report->rows[CTL_DOMAIN_RULE].count == 0)
 			fputs("; for a service, name one of its pods", out);
 		REPORT_FOREACH(decider, report, CTL_DECIDER)
 			if (decider->place == row->ingress &&
@@ -311,6 +343,9 @@ output_opinions_text(const struct report *report, FILE *out)
 				fputc('\n', out);
 			}
 		print_selecting(report, row, out);
+		print_named(report, row->ingress,
+		    "but allowed while DNS gives this address for",
+		    "; ask with the server's name", out);
 		if (!row->ingress && row->addr == 0 &&
 		    strchr(row->object, '/') != NULL && !allowed(report))
 			fputs(
@@ -365,14 +400,15 @@ json_opinion(const struct report *report, const struct ctl_opinion *opinion)
 		if (row->ingress == opinion->ingress)
 			json_array_append_new(
 			    selecting, json_clean(row->policy));
-	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*}", "Name",
+	return json_pack("{s:o, s:s, s:s, s:o, s:i, s:o, s:o*, s:o*}", "Name",
 	    json_clean(opinion->object), "Address",
 	    strcmp(addr, NO_ADDRESS) == 0 ? "" : addr, "Verdict",
 	    opinion->verdict < CTL_VERDICT_MAX ? verdicts[opinion->verdict].word
 					       : "refused",
 	    "Policy", json_clean(opinion->policy), "Rule", (int)opinion->rule,
 	    "IsolatedBy", selecting, "ClusterRules",
-	    json_deciders(report, opinion->ingress));
+	    json_deciders(report, opinion->ingress), "DomainRule",
+	    json_named(report, opinion->ingress));
 }
 
 json_t *
@@ -437,6 +473,10 @@ output_denials_text(const struct report *report, FILE *out)
 				print_decider(decider, out);
 				fputc('\n', out);
 			}
+		print_named(report, 2 * number,
+		    "no current answer of policy-dns had this address for",
+		    "; if the client caches addresses, raise policy-dns-grace",
+		    out);
 		number++;
 	}
 }
@@ -454,7 +494,7 @@ output_denials_json(const struct report *report)
 		address_of(report, place++, row->server_addr, server);
 		json_array_append_new(rows,
 		    json_pack(
-			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*}",
+			"{s:o, s:s, s:o, s:s, s:i, s:s, s:I, s:i, s:b, s:b, s:o*, s:o*, s:o*}",
 			"Client", json_clean(row->client), "ClientAddress",
 			client, "Server", json_clean(row->server),
 			"ServerAddress", server, "Port", (int)row->port,
@@ -465,8 +505,8 @@ output_denials_json(const struct report *report)
 			"RefusedByIngress",
 			row->refused_by & CTL_REFUSED_BY_INGRESS,
 			"EgressClusterRules", json_deciders(report, place - 2),
-			"IngressClusterRules",
-			json_deciders(report, place - 1)));
+			"IngressClusterRules", json_deciders(report, place - 1),
+			"DomainRule", json_named(report, place - 2)));
 	}
 	return rows;
 }

@@ -156,7 +156,7 @@ def gaps: [findings(if .record then .record |
 	(select(.Waiting > 0) |
 		"a pod has talked that the API server does not list yet; try again in a minute"),
 	(select(.Uncertain > 0) |
-		"some flows stand for several pods or addresses, which the file may tell apart" +
+		"some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames" +
 		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
 	else .refusal // absence end) | grouped];
 '
@@ -385,6 +385,8 @@ def steps($error): .[0] |
 	else .Checks[] end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
 	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")
+	elif .DomainRule.InDoubt then line("unknown"; "policy";
+		"egress of \(.Name) depends on the domainNames of \(.DomainRule.Policy)"; "give the server'\''s name")
 	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
 		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
 		line(if $refused then "problem" else "ok" end; "policy";
@@ -611,7 +613,8 @@ indexes($recorded) as $index |
 ($recorded | map((identity | id) as $id | {($id): (described($index) + {$id})}) | add // {}) as $workloads |
 def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
 def resolved: . + {Client: .Client | workload, Server: .Server | workload};
-($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
+($all | map(select(.Passed and .Allowed and
+	(.DecidedBy.Egress // "" | startswith("domainNames") | not)) | resolved)) as $flows |
 ($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
 ($flows | index_by(.Client.id // empty)) as $from |
 ($flows | index_by(.Server.id // empty)) as $to |
@@ -1400,6 +1403,13 @@ follow_target() {	# pod-or-address [address of the pod]
 	fi
 }
 
+# Succeeds if the target is a DNS name, and the client has rules for such names.
+has_domain_rule() {	# client address node
+	case $target in */*) return 1 ;; *.*[a-z]*) ;; *) return 1 ;; esac
+	on_node "$3" empty policy explain "$1" "$target${port:+:$port}" &&
+	    holds '.Client.DomainRule != null' "$work/said"
+}
+
 get_slices() {
 	get_list endpointslices -n "$(pick .metadata.namespace service)" \
 	    -l "kubernetes.io/service-name=$(pick .metadata.name service)"
@@ -1449,7 +1459,12 @@ doctor_way() {		# client target[:port[/protocol]]
 	client=$pod_end resolves=$(pick uses_dns object)
 	# Like the client's resolver, also try the client's namespace.
 	if ! get_typed "$target" && { is_address "$target" || ! get_named service "${client%%/*}/$target"; }; then
-		follow_target "$target"
+		# shellcheck disable=SC2086 # a list of words
+		if has_domain_rule $client; then
+			judge 'policy("Client"; "")' <"$work/said"
+		else
+			follow_target "$target"
+		fi
 	elif holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"; then
 		follow_service
 	else

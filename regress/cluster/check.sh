@@ -624,6 +624,8 @@ step_cluster_cidr() {
 . regress/cluster/installer.sh
 # shellcheck source=regress/cluster/members.sh
 . regress/cluster/members.sh
+# shellcheck source=regress/cluster/names.sh
+. regress/cluster/names.sh
 
 finish() {
 	local status=$?
@@ -646,7 +648,7 @@ finish() {
 case $*${HOST_RANGES:+,ranges} in
 use)
 	set -- start validation missing_secret install rights pod node_port way cluster_policy \
-	    flows new_node guides report leftover read_only ;;
+	    flows names new_node guides report leftover read_only ;;
 use,ranges) set -- start install kubelets rights pod node_port way cluster_policy flows new_node ;;
 updates)
 	set -- start network hand_over no_image crash_at_start crash_later staggered

@@ -32,6 +32,21 @@ spec:
         - -c
         - |
           printf '. {\n kubernetes cluster.local\n}\n' >/tmp/Corefile
+          cat >>/tmp/Corefile <<'END'
+          example.com example.org {
+            template IN A {
+              match ^h-(?P<a>[0-9]+)-(?P<b>[0-9]+)[.]
+              answer "{{ .Name }} 3600 IN A 198.18.{{ .Group.a }}.{{ .Group.b }}"
+              fallthrough
+            }
+            template IN A {
+              answer "{{ .Name }} 3 IN A 198.18.9.4"
+            }
+            template IN AAAA {
+              rcode NOERROR
+            }
+          }
+          END
           exec /coredns -conf /tmp/Corefile
       volumeMounts: [{name: program, mountPath: /coredns}]
   volumes: [{name: program, hostPath: {path: "@PROGRAM@", type: File}}]

@@ -172,6 +172,11 @@ TEST_WITH(dns_calls, "require.user", "root")
 	check_all_calls(PROC_DNS);
 }
 
+TEST_WITH(learner_calls, "require.user", "root")
+{
+	check_all_calls(PROC_LEARNER);
+}
+
 TEST_WITH(kube_calls, "require.user", "root")
 {
 	check_all_calls(PROC_KUBE);

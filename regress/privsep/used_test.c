@@ -83,6 +83,8 @@ static const struct {
      */
     {"resolver", NULL},
     {"kube", NULL},
+    /* has only the calls that all children have */
+    {"learner", NULL},
 };
 
 struct seen {

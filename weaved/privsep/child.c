@@ -46,6 +46,7 @@ static const char *const names[PROC_MAX] = {
     [PROC_KUBE] = "kube",
     [PROC_DNS] = "dns",
     [PROC_DOCKER] = "docker",
+    [PROC_LEARNER] = "learner",
 };
 
 const char *

@@ -117,6 +117,8 @@ static const char *const dns_calls[] = {CALLS_COMMON, CALLS_SANITIZE "accept4",
     "ioctl SIOCGIFINDEX", /* the interface of a link-local server */
     NULL};
 
+static const char *const learner_calls[] = {CALLS_COMMON, CALLS_SANITIZE NULL};
+
 struct sandbox_profile {
 	const char *const *calls;
 	bool empty_root;
@@ -147,6 +149,7 @@ static const struct sandbox_profile profiles[PROC_MAX] = {
 	"only CAP_NET_ADMIN"},
     [PROC_HTTP] = {http_calls, true, no_paths, 0, NO_CAPS},
     [PROC_DOCKER] = {http_calls, true, no_paths, 0, NO_CAPS},
+    [PROC_LEARNER] = {learner_calls, true, no_paths, 0, NO_CAPS},
     [PROC_KUBE] = {kube_calls, false, resolver_paths, 0, NO_CAPS, true},
     [PROC_DNS] = {dns_calls, false, resolver_paths, 0, NO_CAPS, true},
 };

@@ -92,8 +92,11 @@ rule_valid(const struct policy_rule *rule, bool tiered)
 	    rule->protocol == IPPROTO_UDP || rule->protocol == IPPROTO_SCTP;
 
 	if (rule->nports > POLICY_PORTS_MAX ||
-	    rule->action > (tiered ? POLICY_REFUSE : POLICY_ACCEPT) ||
-	    rule->lower > tiered || (!ports && rule->protocol != 0) ||
+	    rule->action > (tiered ? POLICY_LEARN : POLICY_ACCEPT) ||
+	    rule->lower > tiered ||
+	    (rule->domain != 0 &&
+		(!tiered || rule->except != 0 || rule->servers != 0)) ||
+	    (!ports && rule->protocol != 0) ||
 	    (!ports && (rule->nports > 0 || rule->servers != 0)))
 		return false;
 	for (size_t i = 0; i < rule->nports; i++)

@@ -32,6 +32,7 @@
 #include <stdint.h>
 
 #include "common/addr.h"
+#include "weaved/shared/domain.h"
 
 enum policy_type {
 	/* from the process kube to the process netcfg: parts of a change */
@@ -125,12 +126,14 @@ enum policy_kind {
 	POLICY_NETWORKS,
 	POLICY_ADDRESS_PORTS, /* pairs of an address and a port */
 	POLICY_NETWORKS6, /* like POLICY_NETWORKS, filled by POLICY_RANGES */
+	POLICY_DOMAIN, /* netcfg fills it, from DNS answers */
 	POLICY_KINDS
 };
 
 struct policy_set {
 	uint32_t set;
 	uint32_t kind; /* enum policy_kind */
+	struct domain_id domain; /* for POLICY_DOMAIN */
 };
 
 struct policy_member {
@@ -175,7 +178,8 @@ enum policy_action {
 	POLICY_ACCEPT,
 	POLICY_DENY,
 	POLICY_PASS, /* goes to the lower list; in that list, accepts */
-	POLICY_REFUSE /* denies, except to the pod itself and its node */
+	POLICY_REFUSE, /* denies, except to the pod itself and its node */
+	POLICY_LEARN /* decides nothing, but copies the pod's DNS answers */
 };
 
 /*
@@ -203,9 +207,11 @@ struct policy_rule {
 	 * may learn them late.
 	 */
 	uint32_t except;
+	/* set of kind POLICY_DOMAIN that must have the server, too, or 0 */
+	uint32_t domain;
 };
 
-#define POLICY_RULES_MAX 250
+#define POLICY_RULES_MAX 240
 
 struct policy_rules {
 	uint32_t chain;
@@ -317,7 +323,7 @@ struct policy_seen_end {
 
 _Static_assert(sizeof(struct policy_port) == 240, "no padding");
 _Static_assert(sizeof(struct policy_member) == 12, "no padding");
-_Static_assert(sizeof(struct policy_rule) == 64, "no padding");
+_Static_assert(sizeof(struct policy_rule) == 68, "no padding");
 _Static_assert(sizeof(struct policy_denied) == 48, "no padding");
 _Static_assert(sizeof(struct policy_state) == 32, "no padding");
 

@@ -135,6 +135,10 @@ struct settings {
 	size_t nno_masq;
 	/* the operator expects network policies to be enforced */
 	bool expect_npc;
+	/* the name servers whose answers count for domainNames */
+	struct ipnet policy_dns[SUBNETS_MAX];
+	size_t npolicy_dns;
+	uint32_t policy_dns_grace; /* added to their TTLs, s */
 	bool flows; /* record who talks to whom */
 	bool guard;
 	uint32_t guard_broadcasts; /* frames a second, or 0 for no limit */

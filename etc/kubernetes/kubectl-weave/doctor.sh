@@ -161,6 +161,13 @@ follow_target() {	# pod-or-address [address of the pod]
 	fi
 }
 
+# Succeeds if the target is a DNS name, and the client has rules for such names.
+has_domain_rule() {	# client address node
+	case $target in */*) return 1 ;; *.*[a-z]*) ;; *) return 1 ;; esac
+	on_node "$3" empty policy explain "$1" "$target${port:+:$port}" &&
+	    holds '.Client.DomainRule != null' "$work/said"
+}
+
 get_slices() {
 	get_list endpointslices -n "$(pick .metadata.namespace service)" \
 	    -l "kubernetes.io/service-name=$(pick .metadata.name service)"
@@ -210,7 +217,12 @@ doctor_way() {		# client target[:port[/protocol]]
 	client=$pod_end resolves=$(pick uses_dns object)
 	# Like the client's resolver, also try the client's namespace.
 	if ! get_typed "$target" && { is_address "$target" || ! get_named service "${client%%/*}/$target"; }; then
-		follow_target "$target"
+		# shellcheck disable=SC2086 # a list of words
+		if has_domain_rule $client; then
+			judge 'policy("Client"; "")' <"$work/said"
+		else
+			follow_target "$target"
+		fi
 	elif holds '.kind == "Service" or .spec.clusterIP != null' "$work/object"; then
 		follow_service
 	else

@@ -191,7 +191,7 @@ TEST(start_hook)
 TEST(doctor)
 {
 	begin(true);
-	put_fence("Accept", "{\"domainNames\":[\"example.org\"]}");
+	put_fence("Accept", "{\"domainNames\":[\"a.*.test\"]}");
 	NET_WAIT(host_doctor_says(host, "ClusterNetworkPolicy fence"));
 	objects_delete(objects, TIERS, NULL, "fence");
 	NET_WAIT(

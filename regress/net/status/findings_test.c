@@ -551,7 +551,7 @@ policy_has_domain(bool on)
 {
 	put(on, "clusternetworkpolicies", NULL,
 	    "{\"spec\":{\"tier\":\"Admin\",\"priority\":1,\"subject\":{\"namespaces\":{}},"
-	    "\"egress\":[{\"action\":\"Accept\",\"to\":[{\"domainNames\":[\"a.test\"]}]}]}}");
+	    "\"egress\":[{\"action\":\"Accept\",\"to\":[{\"domainNames\":[\"a.*.test\"]}]}]}}");
 }
 
 static void
@@ -889,6 +889,9 @@ static const enum cause exempt[] = {
     CAUSE_STATE_ASIDE, CAUSE_IPAM_SHUT_OUT,
     /* results_test.c has these notes about operations that succeed. */
     CAUSE_PASSWORD_PROVING, CAUSE_DEPARTED, CAUSE_DEPARTED_OWNER,
+    /* net/kube/policy_names_test has these. */
+    CAUSE_DOMAINS_KERNEL, CAUSE_DOMAINS_NO_SERVER, CAUSE_DOMAINS_UNGUARDED,
+    CAUSE_DOMAINS_FULL, CAUSE_DOMAINS_LOST,
     /* These need another kernel. */
     CAUSE_FAST_PROGRAM, CAUSE_FAST_VXLAN, CAUSE_FAST_FILTER, CAUSE_FAST_IPSEC,
     CAUSE_FAST_AES_GCM, CAUSE_FAST_ESP_SILENT, CAUSE_FAST_KERNEL,

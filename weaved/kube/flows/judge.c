@@ -22,8 +22,14 @@ struct sample {
 	uint16_t port;
 };
 
+enum passage {
+	REFUSED,
+	BY_NAME, /* depends on DNS answers, which the record lacks */
+	PASSES
+};
+
 struct tally {
-	size_t judged, passing, broken;
+	size_t judged, passing, broken, named;
 	json_t *reasons; /* why the first broken sample is refused */
 };
 
@@ -42,7 +48,8 @@ static void find_pods(const struct judge *, struct stand_in *);
 static json_t *name_decider(const struct opinion *);
 static void add_deciders(const struct connection *, bool, json_t *);
 static void add_reasons(const struct connection *, json_t *);
-static bool passes(const struct judge *, const struct sample *, bool, json_t *);
+static enum passage passes(
+    const struct judge *, const struct sample *, bool, json_t *);
 static void try_sample(
     const struct judge *, const struct sample *, struct tally *);
 static uint32_t next_port(const struct judge *, const struct sample *);
@@ -369,7 +376,7 @@ add_reasons(const struct connection *connection, json_t *reasons)
  * Judges a connection with or without the file's policies. "reasons" may be
  * NULL; it gets IsolatedBy with the file, and DecidedBy without the file.
  */
-static bool
+static enum passage
 passes(const struct judge *judge, const struct sample *sample, bool with_file,
     json_t *reasons)
 {
@@ -379,6 +386,7 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 	struct connection connection = {
 	    .protocol = flow->is.protocol, .port = sample->port};
 	struct pod pods[DIRECTIONS];
+	struct decider named = {0};
 	bool good;
 
 	for (enum direction i = 0; i < DIRECTIONS; i++) {
@@ -404,23 +412,40 @@ passes(const struct judge *judge, const struct sample *sample, bool with_file,
 		party->bridge = stand_in->addr;
 	}
 	good = verdict_passes(&connection);
+	if (!good && flow->is.passed)
+		named = verdict_side(&connection, EGRESS).named;
+	if (named.rule != NULL) {
+		if (!with_file && reasons != NULL)
+			json_object_set_new(reasons, "Egress",
+			    json_sprintf(
+				"domainNames of ClusterNetworkPolicy %s",
+				named.policy->name));
+		return BY_NAME;
+	}
 	if (!with_file && reasons != NULL)
 		add_deciders(&connection, good, reasons);
 	else if (!good && reasons != NULL)
 		add_reasons(&connection, reasons);
-	return good;
+	return good ? PASSES : REFUSED;
 }
 
 static void
 try_sample(
     const struct judge *judge, const struct sample *sample, struct tally *tally)
 {
+	const enum passage now = passes(judge, sample, false, NULL);
+	enum passage then;
+
 	tally->judged++;
-	if (!passes(judge, sample, false, NULL))
+	if (now == REFUSED)
 		return;
 	tally->passing++;
-	tally->broken += !passes(judge, sample, true,
+	then = passes(judge, sample, true,
 	    json_object_size(tally->reasons) == 0 ? tally->reasons : NULL);
+	tally->broken += then == REFUSED;
+	/* No NetworkPolicy can refuse what the tier Admin accepts. */
+	tally->named +=
+	    then == BY_NAME && (now == PASSES || judge->tried->has_tiers);
 }
 
 /* Returns the next higher port that a policy may treat differently. */
@@ -503,7 +528,7 @@ try_pods(const struct judge *judge, struct sample last, struct tally *tally)
 	const struct flow *flow = last.flow;
 	struct sample sample = last;
 
-	tally->passing = tally->broken = 0;
+	tally->passing = tally->broken = tally->named = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
 	     port = next_port(judge, &sample)) {
 		sample.port = (uint16_t)port;
@@ -514,6 +539,8 @@ try_pods(const struct judge *judge, struct sample last, struct tally *tally)
 			try_sample(judge, &sample, tally);
 		} while (next_addr(judge, &sample));
 	}
+	if (tally->broken == 0 && tally->named > 0)
+		return OUTCOME_UNCERTAIN;
 	if (tally->broken == 0)
 		return tally->passing > 0 ? OUTCOME_PASSES
 					  : OUTCOME_REFUSED_NOW;
@@ -558,7 +585,7 @@ judge_present(
 
 	for (size_t i = 0; choose_pods(&sample, i); i++) {
 		json_object_clear(deciders);
-		if (passes(judge, &sample, false, deciders))
+		if (passes(judge, &sample, false, deciders) != REFUSED)
 			return true;
 	}
 	return false;

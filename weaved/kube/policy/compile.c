@@ -26,11 +26,11 @@ static const uint32_t room[TABLES] = {
 
 /*
  * Our record of a set that the netcfg process has. The set is made from one
- * term: a TERM_PEERS, TERM_NAMED_PORT, TERM_NETWORKS, TERM_NETWORKS6 or
- * TERM_BRIDGES. The last stands for the bridges that are missing
- * (node_addresses.h) in the networks that are its only part. Its data is the
- * cluster's node_addresses_version, so that a change of the nodes leads to a
- * new set.
+ * term: a TERM_PEERS, TERM_NAMED_PORT, TERM_DOMAIN, TERM_NETWORKS,
+ * TERM_NETWORKS6 or TERM_BRIDGES. The last stands for the bridges that are
+ * missing (node_addresses.h) in the networks that are its only part. Its data
+ * is the cluster's node_addresses_version, so that a change of the nodes leads
+ * to a new set.
  */
 struct set {
 	TAILQ_ENTRY(set) entry;
@@ -57,6 +57,7 @@ struct set {
  * peers, a TERM_BRIDGES or of a kind that a TERM_PEER_LIST can contain, and a
  * term for the ports, of a kind that a TERM_PORT_LIST can contain. A row for
  * strangers has networks as its peers, and as a third part the pods to except.
+ * A row for domainNames has a TERM_DOMAIN there.
  *
  * The chain's data is its direction, and one more byte if it is tiered. In a
  * tiered chain the order of rows counts, and a row's data is its row_action.
@@ -128,6 +129,7 @@ static struct term *chain_term(
     struct compiler *, const struct pod *, enum direction);
 static void rules_flush(struct compiler *);
 static void rules_add(struct compiler *, const struct policy_rule *);
+static bool has_domains(const struct term *);
 static void row_send(struct compiler *, const struct term *);
 static struct chain *chain_get(
     struct compiler *, const struct pod *, enum direction);
@@ -423,6 +425,11 @@ set_fill(struct compiler *compiler, struct set *set)
 			send_networks(compiler, set, networks);
 		compiler->failed |= networks == NULL;
 		term_drop(cluster->terms, networks);
+	} else if (set->term->kind == TERM_DOMAIN) {
+		message.kind = POLICY_DOMAIN;
+		memcpy(&message.domain, term_data(set->term),
+		    sizeof(message.domain));
+		emit(compiler, POLICY_SET, &message, sizeof(message));
 	} else {
 		if (set->term->kind == TERM_NAMED_PORT)
 			message.kind = POLICY_ADDRESS_PORTS;
@@ -478,7 +485,7 @@ static bool
 is_set(const struct term *term)
 {
 	return term->kind == TERM_PEERS || term->kind == TERM_NAMED_PORT ||
-	    term_is_networks(term);
+	    term->kind == TERM_DOMAIN || term_is_networks(term);
 }
 
 static void
@@ -615,7 +622,10 @@ row_send(struct compiler *compiler, const struct term *row)
 	}
 	if (row->nparts > 2) {
 		set = row->parts[2]->made;
-		rule.except = set->number;
+		if (set->term->kind == TERM_DOMAIN)
+			rule.domain = set->number;
+		else
+			rule.except = set->number;
 	}
 	if (ports->kind != TERM_ANY_PORT)
 		rule.protocol = ports_protocol(ports);
@@ -635,6 +645,16 @@ row_send(struct compiler *compiler, const struct term *row)
 		rule.ports[rule.nports++].last = (uint16_t)ranges[i].last;
 	}
 	rules_add(compiler, &rule);
+}
+
+static bool
+has_domains(const struct term *chain)
+{
+	for (uint32_t i = 0; i < chain->nparts; i++)
+		if (chain->parts[i]->nparts > 2 &&
+		    chain->parts[i]->parts[2]->kind == TERM_DOMAIN)
+			return true;
+	return false;
 }
 
 /*
@@ -688,6 +708,9 @@ chain_get(
 	compiler->rules.egress = direction == EGRESS;
 	compiler->rules.tiered = term->len > 1;
 	rules = compiler->used[TABLE_RULES];
+	if (has_domains(term))
+		rules_add(
+		    compiler, &(struct policy_rule){.action = POLICY_LEARN});
 	for (uint32_t i = 0; i < term->nparts && !stopped(compiler); i++)
 		row_send(compiler, term->parts[i]);
 	chain->n = compiler->used[TABLE_RULES] - rules;
@@ -918,7 +941,8 @@ run(struct compiler *compiler)
 	}
 	compiler->removed.gone = 1;
 	TAILQ_FOREACH(set, &compiler->sets, entry) {
-		if (cluster->changed == NULL || term_is_networks(set->term))
+		if (cluster->changed == NULL || term_is_networks(set->term) ||
+		    set->term->kind == TERM_DOMAIN)
 			continue;
 		if (!set_grow(set, cluster->nslots)) {
 			compiler->failed = true;

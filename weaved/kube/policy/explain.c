@@ -16,6 +16,9 @@ static const struct pod *pod_of_node(
     const struct cluster *, uint32_t, const struct term *);
 static bool party_find(const struct cluster *, const char *, bool,
     struct party *, struct reason *);
+static bool party_name(const char *, bool, struct party *);
+static void send_named(const struct connection *, const struct opinion *,
+    uint32_t, explain_row *, void *);
 static void send_address(const struct party *, uint32_t, explain_row *, void *);
 static void send_deciders(
     const struct opinion *, uint32_t, explain_row *, void *);
@@ -132,6 +135,41 @@ party_find(const struct cluster *cluster, const char *text, bool ipv6,
 	return true;
 }
 
+/*
+ * Takes a DNS name for a server outside the cluster. Its address is unknown, so
+ * it gets one that only the widest networks have.
+ */
+static bool
+party_name(const char *text, bool ipv6, struct party *party)
+{
+	struct domain_id id;
+
+	*party = (struct party){.ipv6 = {{ipv6 ? 0x20 : 0}}, .name = text};
+	return strchr(text, '.') != NULL &&
+	    text[strspn(text, "0123456789.")] != '\0' &&
+	    domain_parse(text, &id);
+}
+
+static void
+send_named(const struct connection *connection, const struct opinion *opinion,
+    uint32_t place, explain_row *row, void *arg)
+{
+	const struct term *rule = opinion->named.rule;
+	struct ctl_decider decider = {place, .action = CTL_ACCEPT};
+
+	if (rule == NULL ||
+	    (connection->server.name == NULL &&
+		opinion->verdict < VERDICT_REFUSED))
+		return;
+	decider.rule = tier_rule(rule)->number;
+	decider.doubt = connection->server.name == NULL;
+	strlcpy(decider.policy, opinion->named.policy->name,
+	    sizeof(decider.policy));
+	strlcpy(
+	    decider.name, term_string(rule->parts[2]), sizeof(decider.name));
+	row(arg, CTL_DOMAIN_RULE, &decider, sizeof(decider));
+}
+
 /* "place" is explained in struct ctl_policy_address. */
 static void
 send_address(
@@ -140,7 +178,7 @@ send_address(
 	struct ctl_policy_address address = {place};
 
 	memcpy(address.addr, party->ipv6.bytes, sizeof(address.addr));
-	if (ipaddr_is_set(party->ipv6))
+	if (ipaddr_is_set(party->ipv6) && party->name == NULL)
 		row(arg, CTL_POLICY_ADDRESS, &address, sizeof(address));
 }
 
@@ -179,7 +217,9 @@ describe(const struct party *party, char text[CTL_OBJECT_MAX])
 {
 	const struct pod *pod = party->pod;
 
-	if (pod == NULL)
+	if (party->name != NULL)
+		strlcpy(text, party->name, CTL_OBJECT_MAX);
+	else if (pod == NULL)
 		ipaddr_format(party_address(party), text);
 	else
 		snprintf(text, CTL_OBJECT_MAX, "%s/%s",
@@ -262,6 +302,7 @@ explain_side(const struct cluster *cluster, const struct connection *connection,
 	}
 	row(arg, CTL_OPINION, &answer, sizeof(answer));
 	send_address(party, direction == INGRESS, row, arg);
+	send_named(connection, &opinion, 0, row, arg);
 	send_deciders(&opinion, direction == INGRESS, row, arg);
 	if (party->pod == NULL || opinion.verdict == VERDICT_NO_POD ||
 	    opinion.verdict == VERDICT_HOST_NETWORK)
@@ -292,8 +333,9 @@ explain(const struct cluster *cluster, const struct ctl_explain *question,
 	}
 	if (!party_find(
 		cluster, question->client, ipv6, &connection.client, why) ||
-	    !party_find(
-		cluster, question->server, ipv6, &connection.server, why))
+	    (!party_name(question->server, ipv6, &connection.server) &&
+		!party_find(
+		    cluster, question->server, ipv6, &connection.server, why)))
 		return;
 	if (verdict_side(&connection, EGRESS).needs_port ||
 	    verdict_side(&connection, INGRESS).needs_port) {
@@ -343,6 +385,7 @@ explain_denial(const struct cluster *cluster,
 	row(arg, CTL_DENIAL, &answer, sizeof(answer));
 	send_address(&connection.client, 2 * number, row, arg);
 	send_address(&connection.server, 2 * number + 1, row, arg);
+	send_named(&connection, &egress, 2 * number, row, arg);
 	if (egress.verdict == VERDICT_DENIED)
 		send_deciders(&egress, 2 * number, row, arg);
 	if (ingress.verdict == VERDICT_DENIED)

@@ -14,6 +14,8 @@ static void add_row(const struct term *, struct term *, struct term *,
     struct term *, struct draft *);
 static void add_strangers(const struct cluster *, const struct term *,
     const struct term *, struct term *, struct draft *);
+static void add_domains(const struct cluster *, const struct term *,
+    const struct term *, struct term *, struct draft *);
 
 bool
 term_is_networks(const struct term *term)
@@ -48,7 +50,7 @@ list_peers(const struct cluster *cluster, const struct term *list,
 	}
 }
 
-/* "except" may be NULL. */
+/* "except" may be NULL, or a TERM_DOMAIN. */
 static void
 add_row(const struct term *rule, struct term *peers, struct term *ports,
     struct term *except, struct draft *rows)
@@ -83,6 +85,19 @@ add_strangers(const struct cluster *cluster, const struct term *rule,
 	term_drop(cluster->terms, ports);
 }
 
+/* Only pods have named ports. */
+static void
+add_domains(const struct cluster *cluster, const struct term *rule,
+    const struct term *domains, struct term *ports, struct draft *rows)
+{
+	if (ports != NULL && ports->kind == TERM_NAMED_PORT)
+		return;
+	for (uint32_t i = 2; i < domains->nparts; i++)
+		for (int j = 0; j <= (cluster->twins.prefix.family != 0); j++)
+			add_row(rule, domains->parts[j], ports,
+			    domains->parts[i], rows);
+}
+
 bool
 rows_add(const struct cluster *cluster, const struct pod *pod,
     const struct term *rule, enum direction direction, struct draft *rows)
@@ -108,6 +123,9 @@ rows_add(const struct cluster *cluster, const struct pod *pod,
 		for (uint32_t j = 0; j < peers.nparts; j++)
 			if (peers.parts[j]->kind == TERM_STRANGERS)
 				add_strangers(
+				    cluster, rule, peers.parts[j], part, rows);
+			else if (peers.parts[j]->kind == TERM_DOMAINS)
+				add_domains(
 				    cluster, rule, peers.parts[j], part, rows);
 			else
 				add_row(rule, peers.parts[j], part, NULL, rows);

@@ -12,6 +12,9 @@
  *     TERM_NETWORKS, TERM_NETWORKS6: see networks.h
  *     TERM_STRANGERS: the addresses of the pods' range that no known pod or
  *       node has; its only part is a TERM_PEERS of all pods
+ *     TERM_DOMAINS: a TERM_NETWORKS and a TERM_NETWORKS6 with the addresses
+ *       outside the cluster, then a TERM_DOMAIN for each pattern, whose data is
+ *       a struct domain_id
  *   TERM_PORT_LIST, which has any number of these parts:
  *     TERM_ANY_PORT: all ports of all protocols, and protocols without ports
  *     TERM_PORTS: data is the protocol as a struct range with two equal values,

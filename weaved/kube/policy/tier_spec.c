@@ -1,3 +1,5 @@
+#include <sys/socket.h>
+
 #include <string.h>
 
 #include "weaved/kube/nodes.h"
@@ -27,6 +29,8 @@ static struct term *strangers_new(struct terms *);
 static void add_node(const struct node_info *, const char *, void *);
 static bool nodes_parse(struct cluster *, json_t *, struct peers *);
 static bool networks_list_parse(json_t *, struct peers *);
+static struct term *outside_new(struct cluster *, bool);
+static bool domains_parse(struct cluster *, const json_t *, struct draft *);
 static struct term *peer_list_parse(struct cluster *, const json_t *,
     enum direction, enum policy_action, struct tier_spec *, bool *);
 static bool protocol_translate(json_t *, json_t *);
@@ -205,6 +209,53 @@ networks_list_parse(json_t *list, struct peers *peers)
 }
 
 /*
+ * Returns the addresses of a family except those of nodes and pods. The owner
+ * of a name must not open these, because Accept overrides later rules.
+ */
+static struct term *
+outside_new(struct cluster *cluster, bool ipv6)
+{
+	struct terms *terms = cluster->terms;
+	const struct ipnet pods = ipv6
+	    ? twins_subnet(&cluster->twins)
+	    : ipnet_from_ipv4(cluster->range.addr, cluster->range.len);
+	struct peers nodes = {{terms}, {terms}, {terms}};
+	struct draft rest = {terms}, *inside = ipv6 ? &nodes.ipv6 : &nodes.ipv4;
+	json_t *all = json_object();
+
+	rest.failed = !nodes_parse(cluster, all, &nodes);
+	if (pods.family != 0 && cluster->range.len != 0)
+		networks_add_except(inside, &pods, &(struct draft){terms});
+	rest.failed |= nodes.ipv4.failed || nodes.ipv6.failed;
+	networks_add_except(
+	    &rest, &(struct ipnet){ipv6 ? AF_INET6 : AF_INET}, inside);
+	draft_discard(&nodes.ipv4);
+	draft_discard(&nodes.ipv6);
+	json_decref(all);
+	return networks_finish(&rest, ipv6 ? TERM_NETWORKS6 : TERM_NETWORKS);
+}
+
+/* Adds a TERM_DOMAINS. Returns false unless all patterns are understood. */
+static bool
+domains_parse(struct cluster *cluster, const json_t *list, struct draft *peers)
+{
+	struct draft domains = {cluster->terms}, one = {cluster->terms};
+	struct domain_id id;
+	size_t i;
+
+	draft_add(&domains, outside_new(cluster, false));
+	draft_add(&domains, outside_new(cluster, true));
+	for (i = 0;
+	     domain_parse(json_string_value(json_array_get(list, i)), &id);
+	     i++) {
+		draft_add_data(&one, &id, sizeof(id));
+		draft_add(&domains, draft_finish(&one, TERM_DOMAIN));
+	}
+	draft_add(peers, draft_finish(&domains, TERM_DOMAINS));
+	return i > 0 && i == json_array_size(list);
+}
+
+/*
  * Reads "from" or "to" for an Accept, a Deny, or the Deny that follows a Pass.
  * Clears *known unless all of it is understood. On ingress no later rule of the
  * tier can accept a stranger, so a Pass need not deny strangers there.
@@ -230,6 +281,11 @@ peer_list_parse(struct cluster *cluster, const json_t *list,
 		    (value = json_object_get(item, "nodes")) != NULL) {
 			spec->names_nodes = true;
 			*known &= nodes_parse(cluster, value, &peers);
+		} else if (addresses && action == POLICY_ACCEPT &&
+		    !spec->baseline &&
+		    (value = json_object_get(item, "domainNames")) != NULL) {
+			spec->names_nodes = true;
+			*known &= domains_parse(cluster, value, &all);
 		} else if (addresses &&
 		    (value = json_object_get(item, "networks")) != NULL)
 			*known &= networks_list_parse(value, &peers);
@@ -343,6 +399,8 @@ rule_parse(struct cluster *cluster, json_t *json, enum direction direction,
 	struct tier_rule data = {
 	    {POLICY_DENY, spec->baseline}, 1, !known || pass, number};
 
+	for (uint32_t i = 0; pass && peers != NULL && i < peers->nparts; i++)
+		known &= peers->parts[i]->kind != TERM_DOMAINS;
 	if (known && !deny) {
 		draft_add(rules,
 		    rule_new(terms, peers, term_keep(ports), json,

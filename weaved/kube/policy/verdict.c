@@ -8,6 +8,8 @@ static bool peer_selects(const struct term *, const struct namespace *, bool);
 static bool peer_is(const struct term *, const struct pod *, bool);
 static bool peer_list_has(
     const struct term *, const struct party *, enum direction);
+static bool domains_have(const struct term *, const char *);
+static bool may_name(const struct term *, const struct connection *);
 static bool has_stranger(
     const struct term *, const struct connection *, enum direction);
 static bool port_admits(const struct term *, const struct connection *, bool);
@@ -88,6 +90,19 @@ party_address(const struct party *party)
 }
 
 static bool
+domains_have(const struct term *domains, const char *name)
+{
+	struct domain_id ids[DOMAIN_IDS_MAX];
+
+	for (size_t n = domain_patterns(name, ids); n-- > 0;)
+		for (uint32_t i = 2; i < domains->nparts; i++)
+			if (memcmp(term_data(domains->parts[i]), &ids[n],
+				sizeof(*ids)) == 0)
+				return true;
+	return false;
+}
+
+static bool
 peer_list_has(const struct term *list, const struct party *party,
     enum direction direction)
 {
@@ -96,7 +111,10 @@ peer_list_has(const struct term *list, const struct party *party,
 
 		if (part->kind == TERM_EVERYBODY)
 			return true;
-		if (part->kind == TERM_STRANGERS)
+		if (part->kind == TERM_DOMAINS && party->name != NULL &&
+		    domains_have(part, party->name))
+			return true;
+		if (part->kind == TERM_STRANGERS || part->kind == TERM_DOMAINS)
 			continue;
 		if (part->kind == TERM_PEERS) {
 			if (party->pod != NULL && party->pod->address != NULL &&
@@ -185,6 +203,29 @@ rule_admits(const struct term *rule, const struct connection *connection,
 	return false;
 }
 
+/* Returns true if a DNS answer could make the rule match. */
+static bool
+may_name(const struct term *rule, const struct connection *connection)
+{
+	const struct term *peers = rule->parts[0], *ports = rule->parts[1];
+	const struct ipaddr addr = party_address(&connection->server);
+
+	for (uint32_t i = 0; i < peers->nparts; i++) {
+		if (peers->parts[i]->kind != TERM_DOMAINS)
+			continue;
+		if (connection->server.name != NULL)
+			return true;
+		for (uint32_t j = 0; j < ports->nparts; j++)
+			if (port_admits(ports->parts[j], connection, false))
+				return ipaddr_is_dialable(addr) &&
+				    networks_have(
+					peers->parts[i]
+					    ->parts[!ipaddr_is_ipv4(addr)],
+					addr);
+	}
+	return false;
+}
+
 /* Returns what the first matching rule of the tier does, or POLICY_PASS. */
 static enum policy_action
 judge_tier(const struct connection *connection, enum direction direction,
@@ -196,6 +237,8 @@ judge_tier(const struct connection *connection, enum direction direction,
 	const struct term *rule;
 
 	while ((rule = tiers_next(&walk)) != NULL) {
+		if (opinion->named.rule == NULL && may_name(rule, connection))
+			opinion->named = (struct decider){walk.policy, rule};
 		if (!rule_admits(rule, connection, direction))
 			continue;
 		opinion->tiers[baseline] = (struct decider){walk.policy, rule};

@@ -17,6 +17,7 @@ struct party {
 	uint32_t addr; /* its IPv4 address, or 0 */
 	struct ipaddr ipv6; /* its address if the connection uses IPv6 */
 	struct ipaddr bridge; /* if it is a node: the address of its bridge */
+	const char *name; /* the DNS name of an outside server, or NULL */
 };
 
 struct connection {
@@ -68,6 +69,8 @@ struct opinion {
 	struct decider tiers[2];
 	/* the connection has no port, but these rules need one */
 	bool needs_port;
+	/* the first rule that may accept the server by its domainNames */
+	struct decider named;
 };
 
 /* Returns the end whose policies for this direction judge the connection. */

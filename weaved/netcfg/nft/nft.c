@@ -63,6 +63,9 @@ static const struct {
     {"limit rate ", "NFT_LIMIT"},
     {"masquerade ", "NFT_MASQ"},
     {"xt ct ", "NFT_COMPAT"},
+    {"log group ", "NFT_LOG"},
+    {"ct label ", "NF_CONNTRACK_LABELS"},
+    {"queue num ", "NFT_QUEUE"},
 };
 
 static struct {
@@ -83,6 +86,7 @@ static void note_change(const struct nlmsghdr *, void *);
 static struct answer ask(uint16_t, uint16_t, uint8_t, const char *, uint16_t,
     const char *, visitor *, void *);
 static int report_element(struct nftnl_set_elem *, void *);
+static void note_time(const struct nft_element *, void *);
 static void report_elements(const struct nlmsghdr *, void *);
 
 /* In a user namespace only the option that obeys the host's limit works. */
@@ -434,4 +438,42 @@ nft_each_element(uint8_t family, const char *table, const char *set,
 	return ask(NFT_MSG_GETSETELEM, NLM_F_DUMP, family, table,
 	    NFTA_SET_ELEM_LIST_SET, set, report_elements, &visit)
 	    .ended;
+}
+
+bool
+nft_has_set(uint8_t family, const char *table, const char *set)
+{
+	return ask(NFT_MSG_GETSET, NLM_F_ACK, family, table, NFTA_SET_NAME, set,
+	    NULL, NULL)
+	    .ended;
+}
+
+static void
+note_time(const struct nft_element *element, void *left)
+{
+	*(uint64_t *)left = element->expires + 1;
+}
+
+uint64_t
+nft_time_left(uint8_t family, const char *table, const char *set,
+    const struct nft_key *key)
+{
+	static const uint16_t path[] = {
+	    NFTA_SET_ELEM_LIST_ELEMENTS, NFTA_LIST_ELEM, NFTA_SET_ELEM_KEY};
+	char buf[REQUEST_MAX] __attribute__((aligned(8))) = {0};
+	struct nlmsghdr *hdr =
+	    nftnl_nlmsg_build_hdr(buf, NFT_MSG_GETSETELEM, family, 0, 0);
+	uint64_t left = 0;
+	struct element_visitor visit = {note_time, &left};
+	struct nlattr *nests[3];
+
+	mnl_attr_put_strz(hdr, NFTA_SET_ELEM_LIST_TABLE, table);
+	mnl_attr_put_strz(hdr, NFTA_SET_ELEM_LIST_SET, set);
+	for (size_t i = 0; i < 3; i++)
+		nests[i] = mnl_attr_nest_start(hdr, path[i]);
+	mnl_attr_put(hdr, NFTA_DATA_VALUE, key->len, key->data);
+	for (size_t i = 0; i < 3; i++)
+		mnl_attr_nest_end(hdr, nests[i]);
+	talk(hdr, hdr->nlmsg_len, &(struct answer){report_elements, &visit});
+	return left;
 }

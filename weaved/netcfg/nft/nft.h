@@ -27,7 +27,7 @@
 
 struct nlmsghdr;
 
-#define NFT_FEATURES 9 /* parts of nftables that a kernel may lack */
+#define NFT_FEATURES 12 /* parts of nftables that a kernel may lack */
 
 /* The changes of one transaction. Only the functions below use the fields. */
 struct nft_batch {
@@ -60,6 +60,8 @@ struct nft_element {
 	/* The kernel sets these two, in sets that rules update. */
 	uint64_t packets;
 	uint64_t expires; /* ms */
+	/* of a new element, ms, or 0; "expires" says how much is left */
+	uint64_t timeout;
 };
 
 /*
@@ -131,6 +133,7 @@ void nft_delete_chain(struct nft_batch *batch, const char *chain);
  *	limit rate [over] N/second burst N packets
  *	limit rate [over] N bytes/second burst N bytes
  *	counter, notrack, masquerade fully-random
+ *	log group N, queue num N, xt queue num N
  *	accept, drop, return, jump CHAIN, goto CHAIN
  *	xt ct state established,related		for tables of iptables(8)
  *	xt ct status dnat			the same
@@ -175,6 +178,10 @@ void nft_add_range(struct nft_batch *batch, const char *set,
 void nft_delete_element(
     struct nft_batch *batch, const char *set, const struct nft_key *key);
 
+bool nft_has_set(uint8_t family, const char *table, const char *set);
+/* Returns the time that an element has left, ms, or 0 if it is missing. */
+uint64_t nft_time_left(uint8_t family, const char *table, const char *set,
+    const struct nft_key *key);
 bool nft_has_chain(uint8_t family, const char *table, const char *chain);
 /*
  * Calls "found" for each element of a set, but without "jump" and "value". In a

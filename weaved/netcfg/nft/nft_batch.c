@@ -474,6 +474,12 @@ nft_add_element(
 			nftnl_set_elem_set_str(
 			    elem, NFTNL_SET_ELEM_CHAIN, element->jump) == 0);
 	}
+	if (element->timeout != 0) {
+		nftnl_set_elem_set_u64(
+		    elem, NFTNL_SET_ELEM_TIMEOUT, element->timeout);
+		nftnl_set_elem_set_u64(
+		    elem, NFTNL_SET_ELEM_EXPIRATION, element->expires);
+	}
 	if (element->value != NULL)
 		nftnl_set_elem_set(elem, NFTNL_SET_ELEM_DATA, element->value,
 		    sizeof(*element->value));

@@ -132,7 +132,8 @@ copy_elements(struct copy *copy, const struct set *set)
 {
 	struct nft_batch *batch = &copy->batch;
 
-	if (set->flags & NFT_SET_EVAL)
+	if ((set->flags & NFT_SET_EVAL) &&
+	    strncmp(set->name, NFT_KEPT, strlen(NFT_KEPT)) != 0)
 		return true;
 	if ((set->flags & NFT_SET_INTERVAL) == 0)
 		return nft_dump(NFT_MSG_GETSETELEM, batch->family, batch->table,

@@ -3,11 +3,14 @@
 
 #include "weaved/netcfg/nft/nft.h"
 
+/* The name of a set begins with this if the copy must have its elements. */
+#define NFT_KEPT "kept_"
+
 /*
  * Makes a table that nft.h has written an owned one, or an ordinary one; see
  * nft_replace_owned_table(). The kernel cannot change that, so one transaction
- * replaces the table by a copy. Sets that rules fill begin empty. On failure,
- * leaves the table as it is and returns false with the reason in "why".
+ * replaces the table by a copy. Other sets that rules fill begin empty. On
+ * failure, changes nothing and returns false with the reason in "why".
  */
 bool nft_copy(
     uint8_t family, const char *table, bool owned, struct reason *why);

@@ -20,6 +20,7 @@
 #include <linux/netfilter/nf_conntrack_tuple_common.h>
 #include <linux/netfilter/nf_nat.h>
 #include <linux/netfilter/x_tables.h>
+#include <linux/netfilter/xt_NFQUEUE.h>
 #include <linux/netfilter/xt_conntrack.h>
 #include <linux/rtnetlink.h>
 
@@ -100,6 +101,11 @@ static const struct field fields[] = {
     {"th dport", TH, 2, 2, .type = "inet_service"},
     {"udp dport", TH, 2, 2, NUMBER, 0, IPPROTO_UDP, "inet_service"},
     {"ct state", CT, NFT_CT_STATE, 0, 4, FLAGS},
+    {"ct status", CT, NFT_CT_STATUS, 0, 4, FLAGS},
+    {"ct label", CT, NFT_CT_LABELS, 0, 16},
+    {"ct original ip daddr", CT, NFT_CT_DST_IP, ORIGINAL, 4, ADDRESS},
+    {"ct original ip6 daddr", CT, NFT_CT_DST_IP6, ORIGINAL, 16, ADDRESS},
+    {"ct original proto-dst", CT, NFT_CT_PROTO_DST, ORIGINAL, 2},
     {"ct direction", CT, NFT_CT_DIRECTION, 0, 1},
     {"ct original ip saddr", CT, NFT_CT_SRC_IP, ORIGINAL, 4, ADDRESS},
     {"ct original ip6 saddr", CT, NFT_CT_SRC_IP6, ORIGINAL, 16, ADDRESS},
@@ -137,6 +143,7 @@ static const struct {
     {"related", NF_CT_STATE_BIT(IP_CT_RELATED)},
     {"new", NF_CT_STATE_BIT(IP_CT_NEW)},
     {"untracked", NF_CT_STATE_UNTRACKED_BIT},
+    {"confirmed", IPS_CONFIRMED},
     {"original", IP_CT_DIR_ORIGINAL},
     {"local", RTN_LOCAL},
 };
@@ -185,6 +192,8 @@ static bool match(struct rule *);
 static struct nftnl_expr *take_stateful(struct rule *);
 static bool update(struct rule *);
 static bool match_states(struct rule *, uint16_t);
+static bool numbered(struct rule *, const char *, uint16_t);
+static bool xt_queue(struct rule *);
 static bool verdict(struct rule *, int, bool);
 static bool statement(struct rule *);
 static void put_rule(struct nft_batch *, const char *, uint16_t, const char *,
@@ -599,6 +608,12 @@ assign(struct rule *rule, const struct field *field)
 		    expr, NFTNL_EXPR_IMM_DATA, range.first.data, field->len);
 	} else
 		return false;
+	if (field->source == CT) {
+		expr = add(rule, "ct");
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_KEY, field->key);
+		nftnl_expr_set_u32(expr, NFTNL_EXPR_CT_SREG, REGISTER);
+		return field->key == NFT_CT_LABELS;
+	}
 	expr = add(rule, "meta");
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_KEY, field->key);
 	nftnl_expr_set_u32(expr, NFTNL_EXPR_META_SREG, REGISTER);
@@ -727,6 +742,36 @@ match_states(struct rule *rule, uint16_t states)
 	return true;
 }
 
+/* Takes a number, which is the only attribute of a new expression. */
+static bool
+numbered(struct rule *rule, const char *kind, uint16_t attribute)
+{
+	uint32_t number;
+
+	if (!take_number(rule, "", &number))
+		return false;
+	nftnl_expr_set_u16(add(rule, kind), attribute, (uint16_t)number);
+	return true;
+}
+
+/* Queues by the module for iptables(8), for kernels without NFT_QUEUE. */
+static bool
+xt_queue(struct rule *rule)
+{
+	struct nftnl_expr *expr = add(rule, "target");
+	const uint32_t size = XT_ALIGN(sizeof(struct xt_NFQ_info_v3));
+	struct xt_NFQ_info_v3 *info;
+	uint32_t number;
+
+	if (!take_number(rule, "", &number) || (info = calloc(1, size)) == NULL)
+		return false;
+	*info = (struct xt_NFQ_info_v3){(uint16_t)number, 1};
+	nftnl_expr_set_str(expr, NFTNL_EXPR_TG_NAME, "NFQUEUE");
+	nftnl_expr_set_u32(expr, NFTNL_EXPR_TG_REV, 3);
+	nftnl_expr_set(expr, NFTNL_EXPR_TG_INFO, info, size);
+	return true;
+}
+
 static bool
 verdict(struct rule *rule, int code, bool has_chain)
 {
@@ -763,6 +808,12 @@ statement(struct rule *rule)
 			XT_CONNTRACK_STATE_BIT(IP_CT_RELATED));
 	if (take(rule, "xt ct status dnat"))
 		return match_states(rule, XT_CONNTRACK_STATE_DNAT);
+	if (take(rule, "log group"))
+		return numbered(rule, "log", NFTNL_EXPR_LOG_GROUP);
+	if (take(rule, "queue num"))
+		return numbered(rule, "queue", NFTNL_EXPR_QUEUE_NUM);
+	if (take(rule, "xt queue num"))
+		return xt_queue(rule);
 	if (take(rule, "notrack"))
 		add(rule, "notrack");
 	else if (take(rule, "masquerade fully-random"))

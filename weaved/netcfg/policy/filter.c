@@ -8,6 +8,8 @@
 #include "weaved/privsep/child.h"
 #include "weaved/netcfg/nft/nft_copy.h"
 #include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/domain_rules.h"
+#include "weaved/netcfg/policy/domains.h"
 #include "weaved/netcfg/policy/filter.h"
 #include "weaved/netcfg/policy/ports.h"
 #include "weaved/netcfg/policy/seen.h"
@@ -63,6 +65,7 @@ static struct {
 	bool forbidden; /* we may not read policies, so pods are open */
 	bool building; /* a new table is being built beside the one in force */
 	struct place place;
+	bool named; /* the last table was begun for a mirror with domainNames */
 	bool restoring; /* another program's changes are not undone yet */
 	struct event *step; /* timer that calls step() */
 	uint64_t restored_at; /* ms */
@@ -86,6 +89,7 @@ static size_t find_waiting(uint32_t);
 static void build_after(uint64_t);
 static void write_set(struct nft_batch *, size_t *);
 static void write_chain(struct nft_batch *, size_t *);
+static void prepare_domains(bool);
 static void write_slice(struct nft_batch *);
 static void step(evutil_socket_t, short, void *);
 static void finish(int);
@@ -321,6 +325,7 @@ filter_start(const struct script_conf *conf, struct netlink *netlink)
 		close_pods();
 	else if (!(filter.closed = has_chain(filter.live, "closed")))
 		take_over();
+	domains_want(filter.live != -1 && has_chain(filter.live, DOMAIN_CHAIN));
 	filter_ports_changed();
 	if (filter.mirror != NULL)
 		build_after(0);
@@ -418,6 +423,8 @@ filter_stop(const char *bridge)
 			remove_table(i);
 	ports_remove(bridge);
 	seen_remove(bridge);
+	prepare_domains(false);
+	domains_want(false);
 	mirror_free(filter.mirror);
 	filter.mirror = NULL;
 	filter.conf.bridge[0] = '\0';
@@ -467,7 +474,7 @@ write_set(struct nft_batch *batch, size_t *left)
 {
 	struct place *place = &filter.place;
 	const struct mirror_set *set = &filter.mirror->sets[place->i];
-	const struct policy_set make = {set->number, set->kind};
+	const struct policy_set make = {set->number, set->kind, set->domain};
 	size_t n = set->n - place->j < *left ? set->n - place->j : *left;
 
 	if (place->j == 0)
@@ -503,6 +510,31 @@ write_chain(struct nft_batch *batch, size_t *left)
 	}
 }
 
+/* If the kernel lacks a feature, the table gets no rules for domainNames. */
+static void
+prepare_domains(bool named)
+{
+	static struct finding_slot slot;
+	struct reason why = {0}, warning = {0};
+	char text[CAUSE_TEXT_MAX];
+
+	filter.named = named;
+	filter.conf.queue = named ? domain_probe(&why) : NULL;
+	if (filter.conf.queue != NULL)
+		domains_want(true);
+	else if (named)
+		reason_set_detail(&warning, CAUSE_DOMAINS_KERNEL, "%.300s",
+		    reason_text(&why, text));
+	finding_set(&slot, &warning);
+}
+
+void
+filter_servers_changed(void)
+{
+	if (filter.named)
+		build_after(0);
+}
+
 /* Writes the next of the transactions that build the new table. */
 static void
 write_slice(struct nft_batch *batch)
@@ -512,7 +544,10 @@ write_slice(struct nft_batch *batch)
 	size_t left = SLICE_MAX;
 
 	if (place->at == PLACE_TABLE) {
+		prepare_domains(mirror->domains > 0);
 		script_table(batch, &filter.conf);
+		if (filter.conf.queue != NULL)
+			domain_frame(batch, &filter.conf);
 		if (mirror->tiered)
 			script_spare_node(batch);
 		place->at++;
@@ -546,6 +581,11 @@ write_slice(struct nft_batch *batch)
 	for (size_t i = 0; i < filter.nwaiting; i++)
 		script_waiting(
 		    batch, &filter.conf, filter.waiting[i], true, i > 0);
+	for (size_t i = 0; filter.conf.queue != NULL && i < mirror->nsets; i++)
+		if (mirror->sets[i].kind == POLICY_DOMAIN &&
+		    filter_table() != NULL)
+			domain_inherit(
+			    batch, filter_table(), &mirror->sets[i].domain);
 	script_enforce(batch, &filter.conf);
 	if (mirror->tiered)
 		script_enforce_node(batch, &filter.conf);
@@ -601,6 +641,7 @@ finish(int live)
 	filter.live = live;
 	filter.live_conf = filter.conf;
 	filter.closed = filter.building = false;
+	domains_want(filter.conf.queue != NULL);
 	write_ports(true);
 	/* While the former table stays, it refuses what the new one allows. */
 	if (!remove_table(!live)) {
@@ -664,7 +705,9 @@ filter_change(struct nft_batch *batch)
 {
 	char text[CAUSE_TEXT_MAX];
 
-	if (batch != NULL && filter.problem.cause != CAUSE_NONE)
+	if (batch != NULL &&
+	    (filter.problem.cause != CAUSE_NONE ||
+		filter.named != (filter.mirror->domains > 0)))
 		nft_cancel(batch);
 	else if (batch != NULL) {
 		if (nft_commit(batch, &filter.problem)) {

@@ -106,6 +106,8 @@ const struct script_conf *filter_conf(void);
  * messages about changes.
  */
 void filter_disturbed(bool seen);
+/* Call this when the setting policy-dns has changed. */
+void filter_servers_changed(void);
 /* Fills in all fields except "bypassed". */
 void filter_state(struct policy_state *state);
 /* Says why policies are not, or only partly, in force; else CAUSE_NONE. */

@@ -177,8 +177,10 @@ add_set(struct mirror *mirror, const struct policy_set *message)
 		return ENOMEM;
 	mirror->sets = sets;
 	memmove(&sets[i + 1], &sets[i], (mirror->nsets++ - i) * sizeof(*sets));
-	sets[i] =
-	    (struct mirror_set){.number = message->set, .kind = message->kind};
+	sets[i] = (struct mirror_set){.number = message->set,
+	    .kind = message->kind,
+	    .domain = message->domain};
+	mirror->domains += message->kind == POLICY_DOMAIN;
 	return 0;
 }
 
@@ -197,6 +199,7 @@ remove_set(struct mirror *mirror, uint32_t number)
 	if (sets[i].refs > 0)
 		return EINVAL;
 	mirror->members -= sets[i].n;
+	mirror->domains -= sets[i].kind == POLICY_DOMAIN;
 	free(sets[i].members);
 	free(sets[i].ranges);
 	memmove(&sets[i], &sets[i + 1], (--mirror->nsets - i) * sizeof(*sets));
@@ -272,7 +275,7 @@ change_members(struct mirror *mirror, const struct policy_members *message)
 	if (!find(mirror->sets, mirror->nsets, sizeof(*set), message->set, &i))
 		return EINVAL;
 	set = &mirror->sets[i];
-	if (set->kind == POLICY_NETWORKS6)
+	if (set->kind == POLICY_NETWORKS6 || set->kind == POLICY_DOMAIN)
 		return EINVAL;
 	for (i = 0; i < message->n; i++) {
 		const struct policy_member *member = &message->members[i];
@@ -320,12 +323,18 @@ rule_fits(const struct mirror *mirror, const struct policy_rule *rule)
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 	const struct mirror_set *servers = mirror_set(mirror, rule->servers);
 	const struct mirror_set *except = mirror_set(mirror, rule->except);
+	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
 
+	if (rule->domain != 0 &&
+	    (domain == NULL || domain->kind != POLICY_DOMAIN || peers == NULL ||
+		rule->action != POLICY_ACCEPT))
+		return false;
 	return (rule->except == 0 ||
 		   (peers != NULL && except != NULL &&
 		       except->kind == POLICY_ADDRESSES)) &&
 	    (rule->peers == 0 ||
-		(peers != NULL && peers->kind != POLICY_ADDRESS_PORTS)) &&
+		(peers != NULL && peers->kind != POLICY_ADDRESS_PORTS &&
+		    peers->kind != POLICY_DOMAIN)) &&
 	    (rule->servers == 0 ||
 		(servers != NULL && servers->kind == POLICY_ADDRESS_PORTS));
 }
@@ -334,10 +343,11 @@ rule_fits(const struct mirror *mirror, const struct policy_rule *rule)
 static void
 count_refs(struct mirror *mirror, const struct policy_rule *rule, int n)
 {
-	const uint32_t sets[] = {rule->peers, rule->servers, rule->except};
+	const uint32_t sets[] = {
+	    rule->peers, rule->servers, rule->except, rule->domain};
 	size_t at;
 
-	for (size_t i = 0; i < 3; i++)
+	for (size_t i = 0; i < 4; i++)
 		if (find(mirror->sets, mirror->nsets, sizeof(*mirror->sets),
 			sets[i], &at))
 			mirror->sets[at].refs += (size_t)n;

@@ -26,6 +26,7 @@ struct mirror_set {
 	 */
 	uint64_t *members;
 	struct policy_range *ranges; /* instead, for POLICY_NETWORKS6 */
+	struct domain_id domain; /* instead, for POLICY_DOMAIN */
 };
 
 struct mirror_chain {
@@ -47,6 +48,7 @@ struct mirror {
 	size_t npods;
 	size_t members; /* number of members in all sets together */
 	size_t rules; /* number of rules in all chains together */
+	size_t domains; /* number of sets of the kind POLICY_DOMAIN */
 	size_t sets_room, chains_room, pods_room;
 };
 

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "weaved/netcfg/policy/denied.h"
+#include "weaved/netcfg/policy/domain_rules.h"
 #include "weaved/netcfg/policy/script.h"
 
 #define WITH_PORTS "{ tcp, udp, sctp }"
@@ -53,8 +54,8 @@ static void write_member(struct nft_batch *, const struct script_conf *,
     const struct mirror_set *, enum form, struct policy_member, bool);
 static void write_range(struct nft_batch *, const struct script_conf *,
     uint32_t, const struct policy_range *);
-static void write_rule(struct nft_batch *, const struct mirror_chain *,
-    const struct policy_rule *, enum form);
+static void write_rule(struct nft_batch *, const struct mirror *,
+    const struct mirror_chain *, const struct policy_rule *, enum form);
 static bool rule_has_form(const struct script_conf *, const struct mirror *,
     const struct policy_rule *, enum form);
 static void write_element(
@@ -423,7 +424,7 @@ script_closed(struct nft_batch *batch, const char *bridge)
 static bool
 set_has_form(const struct script_conf *conf, uint32_t kind, enum form form)
 {
-	return has_form(conf, form) &&
+	return has_form(conf, form) && kind != POLICY_DOMAIN &&
 	    kind != (form == FORM_IPV4 ? POLICY_NETWORKS6 : POLICY_NETWORKS);
 }
 
@@ -435,6 +436,8 @@ script_set(struct nft_batch *batch, const struct script_conf *conf,
 	    set->kind == POLICY_NETWORKS || set->kind == POLICY_NETWORKS6;
 	char name[NAME_SIZE], type[32];
 
+	if (set->kind == POLICY_DOMAIN && conf->queue != NULL)
+		domain_sets(batch, &set->domain, true);
 	for (enum form form = 0; form < FAMILIES; form++) {
 		snprintf(type, sizeof(type), "%s%s", forms[form].type,
 		    set->kind == POLICY_ADDRESS_PORTS ? " . inet_service" : "");
@@ -499,13 +502,16 @@ script_members(struct nft_batch *batch, const struct script_conf *conf,
 }
 
 static void
-write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
-    const struct policy_rule *rule, enum form form)
+write_rule(struct nft_batch *batch, const struct mirror *mirror,
+    const struct mirror_chain *chain, const struct policy_rule *rule,
+    enum form form)
 {
 	char protocol[24] = "", peers[48] = "", servers[64] = "";
 	char except[128] = "";
 	char ports[32 + POLICY_PORTS_MAX * sizeof("65535-65535, ")] = "";
 	char name[NAME_SIZE], verdict[NAME_SIZE + 8] = "return";
+	const struct mirror_set *domain = mirror_set(mirror, rule->domain);
+	char match[512];
 	bool list = rule->nports > 1;
 
 	if (rule->protocol != 0)
@@ -538,10 +544,17 @@ write_rule(struct nft_batch *batch, const struct mirror_chain *chain,
 	else if (rule->action == POLICY_DENY || rule->action == POLICY_REFUSE)
 		snprintf(verdict, sizeof(verdict), "goto %s",
 		    rule->action == POLICY_DENY ? "deny" : "refuse");
-	(chain->tiered ? nft_add_rule : nft_insert_rule)(batch,
-	    (rule->lower ? lower_name : chain_name)(chain->number, name),
-	    "%s%s%s%s%s%s%s", protocol, peers, except, servers, ports,
-	    list ? "} " : "", verdict);
+	snprintf(match, sizeof(match), "%s%s%s%s%s%s", protocol, peers, except,
+	    servers, ports, list ? "} " : "");
+	(rule->lower ? lower_name : chain_name)(chain->number, name);
+	if (rule->action == POLICY_LEARN)
+		domain_learn(batch, name);
+	else if (domain != NULL)
+		domain_accept(
+		    batch, name, &domain->domain, form == FORM_TWIN, match);
+	else
+		(chain->tiered ? nft_add_rule : nft_insert_rule)(
+		    batch, name, "%s%s", match, verdict);
 }
 
 /* A rule without a set applies to both families, and is written only once. */
@@ -551,6 +564,9 @@ rule_has_form(const struct script_conf *conf, const struct mirror *mirror,
 {
 	const struct mirror_set *peers = mirror_set(mirror, rule->peers);
 
+	if (conf->queue == NULL &&
+	    (rule->domain != 0 || rule->action == POLICY_LEARN))
+		return false;
 	if (rule->peers == 0 && rule->servers == 0)
 		return form == FORM_IPV4;
 	return set_has_form(
@@ -575,18 +591,19 @@ script_rules(struct nft_batch *batch, const struct script_conf *conf,
 			for (enum form form = 0; form < FAMILIES; form++)
 				if (rule_has_form(
 					conf, mirror, &rules[i], form))
-					write_rule(
-					    batch, chain, &rules[i], form);
+					write_rule(batch, mirror, chain,
+					    &rules[i], form);
 		return;
 	}
 	for (enum form form = FAMILIES; form-- > 0;)
 		for (size_t i = from; i < end; i++)
 			if ((rules[i].peers != 0 || rules[i].servers != 0) &&
 			    rule_has_form(conf, mirror, &rules[i], form))
-				write_rule(batch, chain, &rules[i], form);
+				write_rule(
+				    batch, mirror, chain, &rules[i], form);
 	for (size_t i = from; i < end; i++)
 		if (rules[i].peers == 0 && rules[i].servers == 0)
-			write_rule(batch, chain, &rules[i], FORM_IPV4);
+			write_rule(batch, mirror, chain, &rules[i], FORM_IPV4);
 }
 
 /*
@@ -711,6 +728,9 @@ change_set(struct nft_batch *batch, const struct script_conf *conf,
 {
 	char name[NAME_SIZE];
 
+	if (set != NULL && set->kind == POLICY_DOMAIN && members == NULL &&
+	    conf->queue != NULL)
+		domain_sets(batch, &set->domain, false);
 	for (enum form form = 0; set != NULL && form < FAMILIES; form++) {
 		if (members == NULL && set_has_form(conf, set->kind, form))
 			nft_delete_set(

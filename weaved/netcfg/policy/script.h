@@ -41,6 +41,8 @@ struct script_conf {
 	bool owned; /* see nft_replace_owned_table() */
 	/* an older weaved made the table, which knows no ports */
 	bool older;
+	/* the statement that holds a packet; NULL leaves out domainNames */
+	const char *queue;
 };
 
 /*

@@ -23,6 +23,8 @@ def steps($error): .[0] |
 	else .Checks[] end;
 def policy($side; $error): .[0][$side] | (if $side == "Client" then "egress" else "ingress" end) as $way |
 	if . == null then line("unknown"; "policy"; $error | ltrimstr("weavectl: "); "")
+	elif .DomainRule.InDoubt then line("unknown"; "policy";
+		"egress of \(.Name) depends on the domainNames of \(.DomainRule.Policy)"; "give the server's name")
 	else (.Verdict | IN("refused", "no-room", "denied")) as $refused |
 		([.ClusterRules[]? | select(.Action != "Pass")][0] // .) as $rule |
 		line(if $refused then "problem" else "ok" end; "policy";

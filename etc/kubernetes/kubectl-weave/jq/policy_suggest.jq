@@ -34,7 +34,8 @@ indexes($recorded) as $index |
 ($recorded | map((identity | id) as $id | {($id): (described($index) + {$id})}) | add // {}) as $workloads |
 def workload: if .Namespace then $workloads[$named[tojson] | identity | id] else . end;
 def resolved: . + {Client: .Client | workload, Server: .Server | workload};
-($all | map(select(.Passed and .Allowed) | resolved)) as $flows |
+($all | map(select(.Passed and .Allowed and
+	(.DecidedBy.Egress // "" | startswith("domainNames") | not)) | resolved)) as $flows |
 ($from_own_node | map(resolved) | index_by(.Server.id // empty)) as $from_own_node |
 ($flows | index_by(.Client.id // empty)) as $from |
 ($flows | index_by(.Server.id // empty)) as $to |

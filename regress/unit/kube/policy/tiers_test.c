@@ -138,7 +138,7 @@ static const char *const unknown[] = {
     "'to':[]",
     "'to':7",
     "'from':[" ALL "]",
-    "'to':[" ALL ",{'domainNames':['example.org']}]",
+    "'to':[" ALL ",{'domainNames':['a.*.test']}]",
     "'to':[{'namespaces':{},'networks':['0.0.0.0/0']}]",
     "'to':[{'namespaces':null}]",
     "'to':[{'namespaces':{'matchNames':['y']}}]",
@@ -401,4 +401,21 @@ TEST(strangers)
 	    "p", "Admin", 1, ALL, RULE("Deny", "{'networks':['10.9.0.0/16']}"));
 	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("10.32.0.3", 80));
 	nodes_free(nodes);
+}
+
+/* Only an Accept in the tier Admin can have names. */
+TEST(domain_names)
+{
+#define NAMES "{'domainNames':['*.a.org']}"
+	begin();
+	put_policy("p", "Admin", 1, ALL, RULE("Accept", NAMES));
+	ATF_CHECK(tiers_doubted(cluster) == NULL);
+	ATF_CHECK_EQ(CTL_VERDICT_ADMITTED, ask("x.a.org", 80));
+	ATF_CHECK_EQ(CTL_VERDICT_NO_POLICY, ask("a.org", 80));
+	put_policy("p", "Baseline", 1, ALL, RULE("Accept", NAMES));
+	ATF_CHECK(tiers_doubted(cluster) != NULL);
+	put_policy("p", "Admin", 1, ALL, RULE("Pass", NAMES));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("x.a.org", 80));
+	put_policy("p", "Admin", 1, ALL, RULE("Deny", NAMES));
+	ATF_CHECK_EQ(CTL_VERDICT_DENIED, ask("b.org", 80));
 }

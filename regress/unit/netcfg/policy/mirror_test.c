@@ -154,14 +154,14 @@ TEST(tiers)
 
 	ATF_CHECK(!policy_valid(POLICY_BEGIN, &begin, sizeof(begin)));
 	ATF_CHECK(!rules_valid(&message));
-	for (unsigned i = 0; i < 2 * 3 * (POLICY_REFUSE + 2); i++) {
+	for (unsigned i = 0; i < 2 * 3 * (POLICY_LEARN + 2); i++) {
 		const uint8_t lower = i / 2 % 3, action = (uint8_t)(i / 6);
 
 		message.tiered = i % 2;
 		message.rules[0].lower = lower;
 		message.rules[0].action = action;
 		ATF_CHECK_EQ(message.tiered
-			? lower < 2 && action <= POLICY_REFUSE
+			? lower < 2 && action <= POLICY_LEARN
 			: lower == 0 && action == POLICY_ACCEPT,
 		    rules_valid(&message));
 	}

@@ -28,6 +28,6 @@ def gaps: [findings(if .record then .record |
 	(select(.Waiting > 0) |
 		"a pod has talked that the API server does not list yet; try again in a minute"),
 	(select(.Uncertain > 0) |
-		"some flows stand for several pods or addresses, which the file may tell apart" +
+		"some flows stand for several pods or addresses, which the file may tell apart, or depend on domainNames" +
 		([.Doubts[]? | flow] | if . == [] then "" else ": " + names end))
 	else .refusal // absence end) | grouped];

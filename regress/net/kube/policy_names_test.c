@@ -1,0 +1,450 @@
+/*
+ * domainNames, from a fake API server to the packet. The pod web may reach port
+ * 443 of *.good.test, and port 53 of everybody. The test itself answers as the
+ * pod dns, behind a Service. Host 1 has all outside addresses.
+ */
+#include <arpa/inet.h>
+#include <netdb.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "regress/lib/clients/cni.h"
+#include "regress/lib/hosts/table_owner.h"
+#include "regress/lib/kube/kubeapi.h"
+#include "regress/lib/test.h"
+#include "regress/lib/traffic/dns_answer.h"
+#include "regress/lib/traffic/traffic.h"
+
+#include <linux/netfilter/nfnetlink_queue.h>
+#include <linux/netlink.h>
+
+#define GOOD "www.good.test"
+#define TIERS "clusternetworkpolicies"
+#define SERVERS "10.96.0.10/31,fd00:96::10/127"
+#define SERVICE (six ? "fd00:96::10" : "10.96.0.10")
+#define CACHE (six ? "fd00:96::11" : "10.96.0.11")
+#define UNTRUSTED (six ? "fd00:96::12" : "10.96.0.12")
+
+static struct kubeapi *api;
+static struct objects *objects;
+static struct host *host, *outside;
+static struct pod *web, *dns;
+static struct dns_message message;
+static int sink, name_server;
+static bool six;
+static char output[65536];
+
+static bool
+says(const char *command, const char *text)
+{
+	host_ctl(host, output, sizeof(output), command);
+	return strstr(output, text) != NULL;
+}
+
+static const char *
+far(int n)
+{
+	static char text[40];
+
+	snprintf(text, sizeof(text), six ? "2001:db8::%d:%d" : "198.18.%d.%d",
+	    1 + n / 250, 1 + n % 250);
+	return text;
+}
+
+/* Sockets of web connect, all others listen. */
+static int
+open_at(int ns, int type, const char *address, const char *port)
+{
+	const struct timeval patience = {30};
+	struct addrinfo *at;
+	int s;
+
+	ATF_REQUIRE(getaddrinfo(address, port,
+			&(struct addrinfo){AI_NUMERICHOST}, &at) == 0);
+	s = traffic_socket(host->net, ns, at->ai_family, type, 0);
+	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+	ATF_REQUIRE((ns == web->ns ? connect : bind)(
+			s, at->ai_addr, at->ai_addrlen) == 0);
+	ATF_REQUIRE(ns == web->ns || type == SOCK_DGRAM || listen(s, 1) == 0);
+	freeaddrinfo(at);
+	return s;
+}
+
+/* Lets web ask this address, and get the message so many times. */
+static void
+deliver(int server, const char *address, int times)
+{
+	const int s = open_at(web->ns, SOCK_DGRAM, address, "53");
+	struct sockaddr_storage from;
+	socklen_t len = sizeof(from);
+
+	ATF_REQUIRE(send(s, "?", 1, 0) == 1 &&
+	    recvfrom(server, output, 1, 0, (struct sockaddr *)&from, &len) ==
+		1);
+	while (times-- > 0)
+		sendto(server, message.data, message.len, 0,
+		    (struct sockaddr *)&from, len);
+	ATF_REQUIRE(recv(s, output, 1, 0) == 1);
+	close(s);
+}
+
+static void
+compose(const char *name, uint16_t ttl, const char *address)
+{
+	message_begin(&message, name);
+	message_add(&message, name, ttl, address);
+}
+
+static void
+look_up(const char *name, uint16_t ttl, const char *address)
+{
+	compose(name, ttl, address);
+	deliver(name_server, SERVICE, 1);
+}
+
+static bool
+arrives(int ms)
+{
+	return poll(&(struct pollfd){sink, POLLIN}, 1, ms) == 1 &&
+	    recv(sink, output, 1, 0) == 1;
+}
+
+/* Sends a single datagram, and returns its socket. */
+static int
+knock(const char *address)
+{
+	const int s = open_at(web->ns, SOCK_DGRAM, address, "443");
+
+	ATF_REQUIRE(send(s, "x", 1, 0) == 1);
+	return s;
+}
+
+#define PASSES(address) (close(knock(address)), arrives(30000))
+#define REFUSED(address) (close(knock(address)), !arrives(400))
+#define WARNS(cause) says("status", cause_words(CAUSE_DOMAINS_##cause))
+
+static json_t *
+policy(const char *pattern)
+{
+	return json_pack(
+	    "{s:s, s:s, s:{s:s}, s:{s:s, s:i, s:{s:{s:{s:{s:s}}}}, s:["
+	    "{s:s, s:[{s:[s, s]}], s:[{s:{s:{s:i}}}]}, "
+	    "{s:s, s:[{s:[s, s]}], s:[{s:{s:{s:i}}}]}]}}",
+	    "apiVersion", "policy.networking.k8s.io/v1alpha2", "kind",
+	    "ClusterNetworkPolicy", "metadata", "name", "names", "spec", "tier",
+	    "Admin", "priority", 1, "subject", "pods", "podSelector",
+	    "matchLabels", "app", "web", "egress", "action", "Accept", "to",
+	    "domainNames", pattern, "other.test", "protocols", "udp",
+	    "destinationPort", "number", 443, "action", "Deny", "to",
+	    "networks", "0.0.0.0/0", "::/0", "protocols", "udp",
+	    "destinationPort", "number", 443);
+}
+
+static struct pod *
+add_pod(const char *name)
+{
+	objects_put(objects, "pods",
+	    json_pack("{s:{s:s, s:s, s:{s:s}}, s:{s:s}}", "metadata",
+		"namespace", "shop", "name", name, "labels", "app", name,
+		"spec", "nodeName", "host2"));
+	return cni_pod_named(host, name, name);
+}
+
+static bool
+is_learning(void)
+{
+	return says("policy", "Status: in force\n") &&
+	    host_process(host, "learner") > 0 &&
+	    net_try(host->ns,
+		"grep -q 6783 /proc/net/netfilter/nfnetlink_queue") == 0;
+}
+
+static void
+begin(bool ipv6)
+{
+	struct net *net = net_new(NET_PLAIN);
+
+	api = kubeapi_new(outside = net_host(net));
+	six = ipv6;
+	objects = kubeapi_objects(api);
+	objects_define_tiers(objects, true);
+	objects_put(objects, "namespaces",
+	    json_pack("{s:{s:s}}", "metadata", "name", "shop"));
+	kubeapi_option(api, host = net_host(net));
+	kubeapi_node(api, "host2", host->address);
+	host_option(host, "expect-npc", "yes");
+	host_option(host, "flows", "yes");
+	host_option(host, "ipalloc-range",
+	    six ? "10.32.0.0/24,fd00:32::/64" : "10.32.0.0/24");
+	host_option(host, "policy-dns", SERVERS);
+	host_option(host, "policy-dns-grace", "1");
+	for (int i = 1; i <= 2; i++)
+		net_run(net->hosts[i - 1].ns,
+		    "sysctl -qw net.ipv6.conf.all.disable_ipv6=0 net.ipv4.ip_forward=1 "
+		    "net.ipv6.conf.all.forwarding=1 && ip address add fd00:77::%d/64 dev u0 nodad",
+		    i);
+	net_run(outside->ns,
+	    "ip route add local 198.18.0.0/15 dev lo && ip route add local 2001:db8::/64 dev lo");
+	net_run(host->ns,
+	    "ip route add default via 10.77.0.1 && ip route add default via fd00:77::1");
+	host_start(host);
+	NET_WAIT(kubeapi_has_bridge(api, "host2"));
+	web = add_pod("web");
+	dns = add_pod("dns");
+	net_run(host->ns,
+	    "nft 'table inet proxy { chain c { type nat hook prerouting priority -100; "
+	    "ip daddr 10.96.0.0/24 dnat to %s; ip6 daddr fd00:96::/64 dnat to fd00:32::a20:%x; }; }'",
+	    dns->address, ntohl(inet_addr(dns->address)) & 0xff);
+	sink = open_at(outside->ns, SOCK_DGRAM, six ? "::" : "0.0.0.0", "443");
+	name_server =
+	    open_at(dns->ns, SOCK_DGRAM, six ? "::" : "0.0.0.0", "53");
+	NET_WAIT(
+	    net_try(web->ns,
+		"ping -qc1 -W1 %s >/dev/null && ping -qc1 -W1 %s >/dev/null",
+		far(0), SERVICE) == 0);
+	ATF_CHECK_EQ(0, host_process(host, "learner"));
+	objects_put(objects, TIERS, policy("*.good.test"));
+	NET_WAIT(is_learning());
+}
+
+static void
+by_tcp(void)
+{
+	const int listener =
+	    open_at(dns->ns, SOCK_STREAM, six ? "::" : "0.0.0.0", "53");
+	const int client = open_at(web->ns, SOCK_STREAM, SERVICE, "53");
+	const int server = accept(listener, NULL, NULL);
+
+	send(server, &(uint16_t){htons((uint16_t)message.len)}, 2, 0);
+	send(server, message.data, message.len, 0);
+	ATF_REQUIRE(recv(client, output, 2 + message.len, MSG_WAITALL) > 2);
+}
+
+static void
+answers(bool ipv6)
+{
+	struct dns_message second;
+
+	begin(ipv6);
+	for (int i = 1000; i < 1200; i++) {
+		look_up(GOOD, 600, far(i));
+		ATF_REQUIRE(PASSES(far(i)));
+	}
+	look_up("good.test", 600, far(1));
+	compose(GOOD, 600, far(1));
+	deliver(name_server, UNTRUSTED, 1);
+	ATF_CHECK(REFUSED(far(1)));
+	/* Two answers in one packet, the second by a CNAME. */
+	message_begin(&second, "alias.test");
+	message_add(&second, "alias.test", 600, GOOD);
+	message_add(&second, GOOD, 600, far(2));
+	memcpy(message.data + message.len, second.data, second.len);
+	message.len += second.len;
+	deliver(name_server, SERVICE, 1);
+	ATF_CHECK(PASSES(far(2)));
+	/* In fragments, and by TCP. */
+	for (int round = 1; round <= 2; round++) {
+		message_begin(&message, GOOD);
+		for (int i = 0; i < 250; i++)
+			message_add(&message, GOOD, 600, far(250 * round + i));
+		if (round == 1)
+			deliver(name_server, SERVICE, 1);
+		else
+			by_tcp();
+		ATF_CHECK(PASSES(far(250 * round + 249)));
+	}
+	net_run(host->ns,
+	    "ip address add %s dev lo && nft 'table inet cache { "
+	    "chain i { type filter hook prerouting priority -300; th dport 53 notrack; }; "
+	    "chain o { type filter hook output priority -300; th sport 53 notrack; }; }'",
+	    CACHE);
+	compose(GOOD, 600, far(3));
+	deliver(open_at(host->ns, SOCK_DGRAM, CACHE, "53"), CACHE, 1);
+	ATF_CHECK(PASSES(far(3)));
+}
+
+TEST(answers)
+{
+	answers(false);
+}
+
+TEST(answers6)
+{
+	answers(true);
+}
+
+/* A name opens no pod, node or link-local address. */
+TEST(inside)
+{
+	begin(false);
+	look_up(GOOD, 600, "169.254.7.7");
+	look_up(GOOD, 600, dns->address);
+	look_up(GOOD, 600, outside->address);
+	ATF_CHECK(PASSES(outside->address));
+	net_run(host->ns,
+	    "nft -j list ruleset >/dev/null && nft list ruleset >rules && "
+	    "grep -q '10.77.0.1 timeout' rules && ! grep -F 169.254.7.7 rules");
+	kubeapi_node(api, "host1", outside->address);
+	NET_WAIT(REFUSED(outside->address));
+	sink = open_at(dns->ns, SOCK_DGRAM, "0.0.0.0", "443");
+	ATF_CHECK(REFUSED(dns->address));
+}
+
+static void
+lifetimes(bool ipv6)
+{
+	pid_t learner;
+	int open;
+
+	begin(ipv6);
+	net_run(
+	    host->ns, "sysctl -qw net.netfilter.nf_conntrack_udp_timeout=600");
+	look_up(GOOD, 2, far(1));
+	look_up(GOOD, 600, far(1));
+	look_up(GOOD, 0, far(1));
+	look_up(GOOD, 2, far(2));
+	open = knock(far(2));
+	ATF_REQUIRE(arrives(30000));
+	NET_WAIT(REFUSED(far(2)));
+	for (int i = 0; i < 2; i++) {
+		host_stop(host);
+		look_up(GOOD, 600, far(3));
+		ATF_CHECK(REFUSED(far(3)));
+		host_start(host);
+		NET_WAIT(is_learning());
+		ATF_REQUIRE(PASSES(far(1)) && REFUSED(far(2)));
+		ATF_REQUIRE(send(open, "x", 1, 0) == 1 && arrives(30000));
+	}
+	/* Nothing is lost while the learner hangs, and then dies. */
+	ATF_REQUIRE((learner = host_process(host, "learner")) > 0);
+	kill(learner, SIGSTOP);
+	look_up(GOOD, 600, far(4));
+	ATF_CHECK(REFUSED(far(4)) && PASSES(far(1)));
+	kill(learner, SIGKILL);
+	ATF_CHECK(arrives(30000));
+	objects_put(objects, TIERS, policy("*.new.test"));
+	NET_WAIT(send(open, "x", 1, 0) == 1 && !arrives(400));
+	look_up("a.new.test", 600, far(5));
+	ATF_CHECK(PASSES(far(5)) && REFUSED(far(1)));
+	objects_put(objects, TIERS, policy("no pattern"));
+	NET_WAIT(host_process(host, "learner") == 0);
+	net_run(host->ns, "! nft list ruleset | grep -E 'kept_|log group'");
+	ATF_CHECK(!host_log_has(host, "kernel refused") &&
+	    !host_log_has(host, "other programs can remove"));
+}
+
+TEST(lifetimes)
+{
+	lifetimes(false);
+}
+
+TEST(lifetimes6)
+{
+	lifetimes(true);
+}
+
+TEST(diagnosis)
+{
+	begin(false);
+	look_up(GOOD, 600, far(1));
+	ATF_CHECK(PASSES(far(1)) && REFUSED(far(2)));
+	ATF_CHECK(says("policy explain shop/web " GOOD ":443/udp",
+	    "allowed by egress rule 1"));
+	ATF_CHECK(says("policy explain shop/web good.test:443/udp",
+	    "refused by egress rule 2"));
+	ATF_CHECK(says(
+	    "policy explain shop/web 198.18.0.9:443/udp", "while DNS gives"));
+	NET_WAIT(says("policy denied", "policy-dns-grace"));
+	NET_WAIT(says("-j flows", "domainNames of"));
+	ATF_REQUIRE(json_dump_file(policy("a.test"), "new.json", 0) == 0);
+	ATF_CHECK_MSG(says("-j policy try -f new.json", "\"Uncertain\": 1"),
+	    "%s", output);
+}
+
+/* Returns a socket that has weaved's queue. */
+static int
+take_queue(void)
+{
+	const struct {
+		struct nlmsghdr hdr;
+		struct nfgenmsg head;
+		struct nlattr attr;
+		struct nfqnl_msg_config_cmd command;
+	} request = {
+	    {sizeof(request), NFNL_SUBSYS_QUEUE << 8 | NFQNL_MSG_CONFIG,
+		NLM_F_REQUEST},
+	    {.res_id = htons(6783)}, {8, NFQA_CFG_CMD}, {NFQNL_CFG_CMD_BIND}};
+	const int s = traffic_socket(host->net, host->ns, AF_NETLINK,
+	    SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
+
+	ATF_REQUIRE(send(s, &request, sizeof(request), 0) > 0);
+	return s;
+}
+
+TEST(warnings)
+{
+	int queue;
+
+	begin(false);
+	NET_WAIT(WARNS(UNGUARDED));
+	host_stop(host);
+	queue = take_queue();
+	host_option(host, "policy-dns", "%s", "");
+	host_start(host);
+	NET_WAIT(WARNS(KERNEL) && WARNS(NO_SERVER));
+	close(queue);
+	NET_WAIT(!WARNS(KERNEL));
+	look_up(GOOD, 600, far(1));
+	ATF_CHECK(REFUSED(far(1)));
+}
+
+/* If the kernel refuses these rules, all others are still in force. */
+TEST(refused)
+{
+	begin(false);
+	host_stop(host);
+	table_own(host->net, host->ns, "inet weaved-test-of-names");
+	host_start(host);
+	NET_WAIT(WARNS(KERNEL) && says("policy", "Status: in force\n"));
+	look_up(GOOD, 600, far(1));
+	ATF_CHECK(REFUSED(far(1)));
+	NET_WAIT(host_process(host, "learner") == 0);
+}
+
+/* 0.4.0 takes over the table, and then allows nothing by name. */
+TEST(back_to_73c48ae5)
+{
+	begin(false);
+	look_up(GOOD, 600, far(1));
+	ATF_CHECK(PASSES(far(1)));
+	host_stop(host);
+	for (size_t i = host->noptions; i-- > 0;)
+		if (strncmp(host->options[i], "policy-dns", 10) == 0)
+			host->options[i] = host->options[--host->noptions];
+	host_start_release(host, "73c48ae5");
+	NET_WAIT(says("policy", "Status: in force\n") && REFUSED(far(1)));
+}
+
+/* A full set keeps what it has, also in a restart. */
+TEST(limits)
+{
+	test_require_real_root();
+	begin(true);
+	for (int i = 0; i < 263; i++) {
+		message_begin(&message, GOOD);
+		for (int j = 0; j < 250; j++)
+			message_add(&message, GOOD, 600, far(250 * i + j));
+		deliver(name_server, SERVICE, 1);
+		ATF_REQUIRE(i == 262 || PASSES(far(250 * i)));
+	}
+	NET_WAIT(WARNS(FULL));
+	compose("bad.test", 1, far(1));
+	NET_WAIT((deliver(name_server, SERVICE, 10000), WARNS(LOST)));
+	host_stop(host);
+	host_start(host);
+	NET_WAIT(is_learning());
+	ATF_CHECK(PASSES(far(7)) && REFUSED(far(65749)));
+}

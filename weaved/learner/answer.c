@@ -1,0 +1,165 @@
+#include <sys/param.h>
+
+#include <arpa/nameser.h>
+#include <string.h>
+#include <strings.h>
+
+#include "weaved/learner/answer.h"
+
+#define CHAIN_MAX 16 /* names from the question to the addresses */
+#define POINTERS_MAX 32 /* in one name */
+#define RECORDS_MAX 1024 /* further records of the answer section are ignored */
+#define FLAGS_MASK 0xf80f /* QR, opcode and response code */
+#define FLAGS_GOOD 0x8000
+
+struct cursor {
+	const uint8_t *data;
+	size_t len, at;
+};
+
+struct record {
+	char name[DOMAIN_SIZE];
+	uint16_t type; /* 0 unless the class is IN */
+	uint32_t ttl;
+	size_t at, len; /* of its data */
+};
+
+struct chain {
+	struct cursor first; /* at the answer section */
+	size_t records;
+	char name[DOMAIN_SIZE]; /* the last one so far */
+	uint32_t ttl; /* the least of its CNAMEs */
+	struct domain_id ids[CHAIN_MAX * DOMAIN_IDS_MAX];
+	size_t nids;
+};
+
+static bool read_name(struct cursor *, char[DOMAIN_SIZE]);
+static bool read_record(struct cursor *, struct record *);
+static void report(const struct chain *, struct learned *, answer_take *);
+static bool follow(struct chain *, answer_take *);
+
+/* Writes "?" for dots and NULs within labels, so that no pattern has those. */
+static bool
+read_name(struct cursor *in, char name[DOMAIN_SIZE])
+{
+	size_t at = in->at, n = 0, pointers = 0;
+
+	while (at < in->len) {
+		size_t label = in->data[at++];
+
+		if (pointers == 0)
+			in->at = at + (label >= NS_CMPRSFLGS);
+		if (label == 0) {
+			name[n] = '\0';
+			return true;
+		}
+		if (label >= NS_CMPRSFLGS && at < in->len &&
+		    pointers++ < POINTERS_MAX) {
+			at = wire16(in->data + at - 1) & 0x3fff;
+			continue;
+		}
+		if (label > NS_MAXLABEL || at + label > in->len ||
+		    n + label + 2 > NS_MAXCDNAME)
+			break;
+		while (label-- > 0) {
+			const uint8_t c = in->data[at++];
+
+			name[n++] = (char)(c == '.' || c == '\0' ? '?' : c);
+		}
+		name[n++] = '.';
+	}
+	return false;
+}
+
+static bool
+read_record(struct cursor *in, struct record *record)
+{
+	const uint8_t *fields;
+
+	if (!read_name(in, record->name) || in->at + NS_RRFIXEDSZ > in->len)
+		return false;
+	fields = in->data + in->at;
+	record->type = wire16(fields + 2) == ns_c_in ? wire16(fields) : 0;
+	/* RFC 2181 8 */
+	record->ttl = wire32(fields + 4) > INT32_MAX ? 0 : wire32(fields + 4);
+	record->len = wire16(fields + 8);
+	record->at = in->at + NS_RRFIXEDSZ;
+	in->at = record->at + record->len;
+	return in->at <= in->len;
+}
+
+static void
+report(const struct chain *chain, struct learned *found, answer_take *take)
+{
+	for (size_t i = 0; found->naddrs > 0 && i < chain->nids;
+	     i += found->nids) {
+		found->nids = (uint16_t)MIN(chain->nids - i, LEARNED_MAX);
+		memcpy(found->ids, chain->ids + i,
+		    found->nids * sizeof(*found->ids));
+		take(found);
+	}
+	found->naddrs = 0;
+}
+
+/*
+ * Reports the addresses of the chain's last name, or follows its CNAME and
+ * returns true. Some servers do not keep the records in order.
+ */
+static bool
+follow(struct chain *chain, answer_take *take)
+{
+	struct cursor in = chain->first;
+	struct learned found = {0};
+	struct record record;
+
+	chain->nids += domain_patterns(chain->name, chain->ids + chain->nids);
+	for (size_t i = 0; i < chain->records && read_record(&in, &record);
+	     i++) {
+		struct ipaddr *addr = &found.addrs[found.naddrs];
+
+		if (strcasecmp(record.name, chain->name) != 0)
+			continue;
+		if (record.type == ns_t_cname) {
+			chain->ttl = MIN(chain->ttl, record.ttl);
+			in.at = record.at;
+			return read_name(&in, chain->name) &&
+			    in.at == record.at + record.len;
+		}
+		if (record.type == ns_t_a && record.len == NS_INADDRSZ)
+			*addr = ipaddr_from_ipv4(wire32(in.data + record.at));
+		else if (record.type == ns_t_aaaa && record.len == NS_IN6ADDRSZ)
+			memcpy(addr, in.data + record.at, sizeof(*addr));
+		else
+			continue;
+		found.ttl = MAX(found.ttl, MIN(record.ttl, chain->ttl));
+		if (++found.naddrs == LEARNED_MAX)
+			report(chain, &found, take);
+	}
+	report(chain, &found, take);
+	return false;
+}
+
+size_t
+answer_read(const uint8_t *data, size_t len, answer_take *take)
+{
+	struct cursor in = {data, len, NS_HFIXEDSZ};
+	struct chain chain = {.ttl = UINT32_MAX};
+	struct record record;
+
+	if (len < NS_HFIXEDSZ)
+		return 0;
+	for (size_t n = wire16(data + 4); n > 0; n--)
+		if (!read_name(&in, chain.name) || (in.at += NS_QFIXEDSZ) > len)
+			return 0;
+	chain.first = in;
+	chain.records = MIN(wire16(data + 6), RECORDS_MAX);
+	for (int n = wire16(data + 6) + wire16(data + 8) + wire16(data + 10);
+	     n > 0; n--)
+		if (!read_record(&in, &record))
+			return 0;
+	if ((wire16(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&
+	    wire16(data + 4) == 1)
+		for (int i = 0; i < CHAIN_MAX && follow(&chain, take); i++)
+			continue;
+	return in.at;
+}

@@ -1,0 +1,27 @@
+/* Finds the addresses in a DNS answer (RFC 1035 4.1), and their names. */
+#ifndef ANSWER_H
+#define ANSWER_H
+
+#include "weaved/shared/domain.h"
+
+typedef void answer_take(const struct learned *learned);
+
+/*
+ * Reads the message at the start of the data. Returns its length, or 0 if it is
+ * malformed. Each name on the chain of CNAMEs from the question counts.
+ */
+size_t answer_read(const uint8_t *data, size_t len, answer_take *take);
+
+static inline uint16_t
+wire16(const uint8_t *at)
+{
+	return (uint16_t)(at[0] << 8 | at[1]);
+}
+
+static inline uint32_t
+wire32(const uint8_t *at)
+{
+	return (uint32_t)wire16(at) << 16 | wire16(at + 2);
+}
+
+#endif

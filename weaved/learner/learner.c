@@ -1,0 +1,137 @@
+/*
+ * The learner process reads the kernel's copies of DNS answers, for policies
+ * with domainNames. The same socket reports the packets that the kernel holds,
+ * so netcfg hears of each only after all earlier answers.
+ */
+#include <errno.h>
+#include <libmnl/libmnl.h>
+#include <unistd.h>
+
+#include "common/log.h"
+#include "common/net/netlink.h"
+#include "weaved/learner/replies.h"
+#include "weaved/privsep/child.h"
+
+#include <linux/netfilter/nfnetlink_log.h>
+#include <linux/netfilter/nfnetlink_queue.h>
+
+static struct pipe *netcfg;
+static struct event *readable;
+
+static void send_learned(const struct learned *);
+static void send_number(uint32_t, uint32_t);
+static void read_message(const struct nlmsghdr *);
+static void receive(evutil_socket_t, short, void *);
+static void resume(void *);
+static void netcfg_ended(void *, enum pipe_end);
+static void handle_socket(void *, struct imsg *);
+static void handle_pipe(void *, struct imsg *);
+
+static const struct dispatch_entry table[] = {
+    CHILD_DISPATCH,
+    DISPATCH_FD(IMSG_LEARN_SOCKET, handle_socket),
+    DISPATCH_WITH_FD(IMSG_PIPE, struct imsg_pipe, handle_pipe),
+};
+
+static void
+send_learned(const struct learned *learned)
+{
+	if (pipe_pending(netcfg) < IMSG_QUEUE_MAX / 2)
+		pipe_send(
+		    netcfg, IMSG_LEARNED, 0, -1, learned, sizeof(*learned));
+}
+
+static void
+send_number(uint32_t type, uint32_t number)
+{
+	pipe_send(netcfg, type, 0, -1, &number, sizeof(number));
+}
+
+static void
+read_message(const struct nlmsghdr *hdr)
+{
+	const struct nlmsgerr *error = mnl_nlmsg_get_payload(hdr);
+	const struct nlattr *attr;
+
+	switch (hdr->nlmsg_type) {
+	case NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_PACKET:
+		attr = netlink_attribute(
+		    hdr, sizeof(struct nfgenmsg), NFULA_PAYLOAD);
+		if (attr != NULL)
+			replies_read(mnl_attr_get_payload(attr),
+			    mnl_attr_get_payload_len(attr), send_learned);
+		break;
+	case NFNL_SUBSYS_QUEUE << 8 | NFQNL_MSG_PACKET:
+		attr = netlink_attribute(
+		    hdr, sizeof(struct nfgenmsg), NFQA_PACKET_HDR);
+		if (attr != NULL)
+			send_number(IMSG_LEARN_HELD,
+			    wire32(mnl_attr_get_payload(attr)));
+		break;
+	case NLMSG_ERROR:
+		if (hdr->nlmsg_seq == DOMAIN_BIND_SEQ)
+			send_number(IMSG_LEARN_BOUND, (uint32_t)-error->error);
+		break;
+	default:
+		break;
+	}
+}
+
+/* While netcfg is busy or absent, the copies wait in the socket. */
+static void
+receive(evutil_socket_t fd, short what, void *arg)
+{
+	static char buf[1 << 17] __attribute__((aligned(8)));
+	const struct nlmsghdr *hdr = (void *)buf;
+	int left;
+
+	if (netcfg == NULL || pipe_pending(netcfg) > 16) {
+		event_del(readable);
+		return;
+	}
+	left = (int)read(fd, buf, sizeof(buf));
+	if (left == -1 && errno == ENOBUFS)
+		pipe_send(netcfg, IMSG_LEARN_LOST, 0, -1, NULL, 0);
+	for (; mnl_nlmsg_ok(hdr, left); hdr = mnl_nlmsg_next(hdr, &left))
+		read_message(hdr);
+}
+
+static void
+resume(void *arg)
+{
+	if (readable != NULL)
+		event_add(readable, NULL);
+}
+
+static void
+netcfg_ended(void *arg, enum pipe_end end)
+{
+	pipe_free(netcfg);
+	netcfg = NULL;
+}
+
+static void
+handle_socket(void *arg, struct imsg *imsg)
+{
+	readable =
+	    watch_new(child_base(), imsg_take_fd(imsg), EV_READ, receive, NULL);
+}
+
+static void
+handle_pipe(void *arg, struct imsg *imsg)
+{
+	pipe_free(netcfg);
+	netcfg = pipe_new(
+	    child_base(), imsg_take_fd(imsg), NULL, 0, netcfg_ended, NULL);
+	if (netcfg == NULL)
+		fatal("cannot use the pipe to the netcfg process");
+	pipe_on_drain(netcfg, resume);
+	resume(NULL);
+}
+
+void
+learner_main(void)
+{
+	child_init(PROC_LEARNER, table, sizeof(table) / sizeof(table[0]), NULL);
+	child_run();
+}

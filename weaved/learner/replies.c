@@ -1,0 +1,173 @@
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "weaved/learner/replies.h"
+
+#define STREAMS_MAX 128
+#define STREAMS_EACH_MAX 32 /* of one client */
+#define WINDOW (96 << 10) /* unread bytes of a stream; a message has 64 KiB */
+
+struct ends {
+	uint8_t server[16], client[16], ports[4];
+};
+
+/*
+ * A stream is read only from its SYN on. If we guessed where a message begins,
+ * the text of anybody's TXT record could pass for an answer.
+ */
+static struct stream {
+	struct ends ends;
+	uint64_t used; /* higher if used later; 0 if the slot is free */
+	uint32_t seq; /* of data[0], where a message begins */
+	uint8_t *data, *arrived; /* arrived[i] is 1 if data[i] is known */
+	size_t len, whole; /* "whole" bytes have no gap */
+} streams[STREAMS_MAX];
+
+static void stream_clear(struct stream *);
+static struct stream *stream_find(const struct ends *);
+static bool grow(uint8_t **, size_t, size_t);
+static bool stream_add(struct stream *, uint32_t, const uint8_t *, size_t);
+static void stream_read(struct stream *, answer_take *);
+static void read_segment(struct ends *, const uint8_t *, size_t, answer_take *);
+
+static void
+stream_clear(struct stream *stream)
+{
+	free(stream->data);
+	free(stream->arrived);
+	*stream = (struct stream){0};
+}
+
+/* Returns the stream with these ends, or else the one to replace. */
+static struct stream *
+stream_find(const struct ends *ends)
+{
+	struct stream *oldest = streams, *own = NULL;
+	size_t n = 0;
+
+	for (struct stream *it = streams; it < streams + STREAMS_MAX; it++) {
+		if (memcmp(&it->ends, ends, sizeof(*ends)) == 0)
+			return it;
+		if (it->used < oldest->used)
+			oldest = it;
+		if (memcmp(it->ends.client, ends->client,
+			sizeof(ends->client)) == 0 &&
+		    (n++ == 0 || it->used < own->used))
+			own = it;
+	}
+	return n >= STREAMS_EACH_MAX ? own : oldest;
+}
+
+static bool
+grow(uint8_t **bytes, size_t had, size_t len)
+{
+	uint8_t *moved = realloc(*bytes, len);
+
+	if (moved == NULL)
+		return false;
+	memset(moved + had, 0, len - had);
+	*bytes = moved;
+	return true;
+}
+
+/* Segments may come twice, overlap, or overtake each other. */
+static bool
+stream_add(struct stream *stream, uint32_t seq, const uint8_t *data, size_t len)
+{
+	const size_t end = (uint32_t)(seq + len - stream->seq);
+
+	if (len == 0 || end == 0 || end > WINDOW)
+		return false;
+	if (len > end) {
+		data += len - end;
+		len = end;
+	}
+	if (end > stream->len) {
+		if (!grow(&stream->data, stream->len, end) ||
+		    !grow(&stream->arrived, stream->len, end))
+			return false;
+		stream->len = end;
+	}
+	memcpy(stream->data + end - len, data, len);
+	memset(stream->arrived + end - len, 1, len);
+	while (stream->whole < stream->len && stream->arrived[stream->whole])
+		stream->whole++;
+	return true;
+}
+
+static void
+stream_read(struct stream *stream, answer_take *take)
+{
+	size_t at = 0, len;
+
+	for (; at + 2 <= stream->whole; at += 2 + len) {
+		len = wire16(stream->data + at);
+		if (at + 2 + len > stream->whole)
+			break;
+		answer_read(stream->data + at + 2, len, take);
+	}
+	stream->seq += (uint32_t)at;
+	stream->whole -= at;
+	stream->len -= at;
+	memmove(stream->data, stream->data + at, stream->len);
+	memmove(stream->arrived, stream->arrived + at, stream->len);
+}
+
+static void
+read_segment(
+    struct ends *ends, const uint8_t *tcp, size_t len, answer_take *take)
+{
+	static uint64_t segments;
+	const size_t header = (size_t)(tcp[12] >> 4) * 4;
+	const uint8_t flags = tcp[13];
+	uint32_t seq = wire32(tcp + 4);
+	struct stream *stream;
+
+	if (header < sizeof(struct tcphdr) || header > len)
+		return;
+	len -= header;
+	memcpy(ends->ports, tcp, sizeof(ends->ports));
+	stream = stream_find(ends);
+	if (flags & TH_SYN) {
+		stream_clear(stream);
+		*stream = (struct stream){*ends, .seq = ++seq};
+	} else if (stream->used == 0 ||
+	    memcmp(&stream->ends, ends, sizeof(*ends)) != 0)
+		return;
+	stream->used = ++segments;
+	if (stream_add(stream, seq, tcp + header, len))
+		stream_read(stream, take);
+	if ((flags & TH_RST) ||
+	    ((flags & TH_FIN) && stream->seq == (uint32_t)(seq + len)))
+		stream_clear(stream);
+}
+
+void
+replies_read(const uint8_t *packet, size_t len, answer_take *take)
+{
+	struct ends ends = {0};
+	size_t at = 40, n;
+	uint8_t protocol;
+
+	if (len < at)
+		return;
+	if (packet[0] >> 4 == 6) {
+		protocol = packet[6];
+		memcpy(ends.server, packet + 8, 16);
+		memcpy(ends.client, packet + 24, 16);
+	} else {
+		/* Conntrack has joined fragments. */
+		protocol = (wire16(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
+		at = (size_t)(packet[0] & 0xf) * 4;
+		memcpy(ends.server, packet + 12, 4);
+		memcpy(ends.client, packet + 16, 4);
+	}
+	if (protocol == IPPROTO_TCP && at + sizeof(struct tcphdr) <= len)
+		read_segment(&ends, packet + at, len - at, take);
+	/* The engine joins datagrams, and a copy lacks their lengths. */
+	for (at += 8; protocol == IPPROTO_UDP && at < len; at += n)
+		if ((n = answer_read(packet + at, len - at, take)) == 0)
+			break;
+}

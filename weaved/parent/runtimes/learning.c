@@ -1,0 +1,93 @@
+/*
+ * Runs the learner while netcfg asks for it. The parent keeps the socket for
+ * copies of DNS answers, so that they outlast a child, but reads none of them.
+ */
+#include <sys/socket.h>
+
+#include <arpa/inet.h>
+#include <libmnl/libmnl.h>
+#include <unistd.h>
+
+#include "weaved/parent/parent_internal.h"
+#include "weaved/shared/domain.h"
+
+#include <linux/netfilter/nfnetlink_log.h>
+
+static int copies = -1;
+
+static bool bind_group(uint16_t);
+static void close_copies(void);
+
+static bool
+bind_group(uint16_t group)
+{
+	char buf[128] __attribute__((aligned(8))) = {0};
+	struct nlmsghdr *hdr = mnl_nlmsg_put_header(buf);
+	struct nfgenmsg *head = mnl_nlmsg_put_extra_header(hdr, sizeof(*head));
+	const struct nfulnl_msg_config_mode mode = {
+	    htonl(UINT16_MAX), NFULNL_COPY_PACKET};
+
+	hdr->nlmsg_type = NFNL_SUBSYS_ULOG << 8 | NFULNL_MSG_CONFIG;
+	hdr->nlmsg_flags = NLM_F_REQUEST;
+	head->res_id = htons(group);
+	mnl_attr_put_u8(hdr, NFULA_CFG_CMD, NFULNL_CFG_CMD_BIND);
+	mnl_attr_put(hdr, NFULA_CFG_MODE, sizeof(mode), &mode);
+	mnl_attr_put_u32(hdr, NFULA_CFG_QTHRESH, htonl(1));
+	return send(copies, hdr, hdr->nlmsg_len, 0) != -1 &&
+	    (recv(copies, hdr, sizeof(*hdr), MSG_PEEK) == -1 ||
+		hdr->nlmsg_type != NLMSG_ERROR);
+}
+
+static void
+close_copies(void)
+{
+	if (copies != -1)
+		close(copies);
+	copies = -1;
+}
+
+/* In a hand-over, the former daemon still has one of the two groups. */
+void
+learning_open(void)
+{
+	const int room = 8 << 20;
+
+	for (uint16_t i = 0; i < 2 && copies == -1; i++) {
+		copies = socket(AF_NETLINK,
+		    SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_NETFILTER);
+		if (copies == -1)
+			return;
+		if (setsockopt(copies, SOL_SOCKET, SO_RCVBUFFORCE, &room,
+			sizeof(room)) == -1)
+			setsockopt(
+			    copies, SOL_SOCKET, SO_RCVBUF, &room, sizeof(room));
+		if (!bind_group(DOMAIN_GROUP + i))
+			close_copies();
+	}
+}
+
+void
+learning_send_socket(struct spawn *child)
+{
+	spawn_send(child, IMSG_LEARN_SOCKET, 0, dup(copies), NULL, 0);
+}
+
+void
+learning_handle(void *arg, struct imsg *imsg)
+{
+	struct spawn *learner = parent.procs[PROC_LEARNER];
+	const uint32_t *wanted = imsg->data;
+
+	if (*wanted)
+		learning_open();
+	else
+		close_copies();
+	parent.learning = copies != -1;
+	if (parent.learning) {
+		learning_send_socket(arg);
+		spawn_start_or_retry(learner);
+	} else {
+		spawn_stop(learner);
+		spawn_kill(learner);
+	}
+}
