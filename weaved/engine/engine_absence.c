@@ -1,4 +1,4 @@
-/* Remembers when peers left the mesh, for "weavectl rmpeer --unreachable-for". */
+/* Remembers when peers left the mesh, for "rmpeer --unreachable-for". */
 #include <sys/param.h>
 
 #include "weaved/engine/engine_internal.h"

@@ -151,7 +151,7 @@ detours(struct host *from, const struct host *to)
 	    sites_delay(from, to) < 50;
 }
 
-/* The only direct path is a slow VPN. Frames leave it only while it is lossy. */
+/* The only direct path is a slow VPN. Frames leave it only while lossy. */
 static void
 lossy_vpn(bool connected)
 {
@@ -194,7 +194,7 @@ TEST(relay_beats_connection)
 }
 
 /*
- * Both relays are near the first host. Only the second relay has a clean link to
+ * Both relays are near the first host. Only the second has a clean link to
  * the other host, whose uplink is lossy.
  */
 TEST(second_relay)

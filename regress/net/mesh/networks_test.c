@@ -288,7 +288,7 @@ find_paths(void)
 			}
 }
 
-/* Returns true if there is a direct path, and no uplink of its ends is lossy. */
+/* Returns true if there is a direct path, and neither uplink is lossy. */
 static bool
 is_clean(size_t a, size_t b)
 {

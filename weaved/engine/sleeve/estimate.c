@@ -10,9 +10,9 @@
  */
 #define STALE 10000
 /*
- * The loss is computed over the last PINGS_MANY pings, or over ESTIMATE_PINGS if
- * pings are rare. The divisor is never below ESTIMATE_PINGS, so that one early loss
- * does not count as 50 %.
+ * The loss is computed over the last PINGS_MANY pings, or over ESTIMATE_PINGS
+ * if pings are rare. The divisor is never below ESTIMATE_PINGS, so that one
+ * early loss does not count as 50 %.
  */
 #define PINGS_MANY 64
 /* An outage counts as this many lost pings, so that it is soon forgotten. */

@@ -488,7 +488,7 @@ TEST(limit)
 	meshes_free(&net);
 }
 
-/* Relays would read its frames. The subnet includes a shortcut's own address. */
+/* Relays would read its frames. The subnet has a shortcut's own address. */
 TEST(never_trusted)
 {
 	begin();
