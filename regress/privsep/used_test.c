@@ -309,9 +309,6 @@ live(struct pair *pair)
 	snprintf(out, sizeof(out), "connect %s", stranger->address);
 	host_ctl(pair->a, out, sizeof(out), out);
 	NET_WAIT(host_has_cause(pair->a, CAUSE_PASSWORD));
-	/* Otherwise a new engine would assign no addresses. */
-	snprintf(out, sizeof(out), "forget %s", stranger->address);
-	host_ctl(pair->a, out, sizeof(out), out);
 }
 
 TEST_WITH(all, "require.progs", "strace")
