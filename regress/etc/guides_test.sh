@@ -416,7 +416,8 @@ prune_body() {
 	holds host2 'systemctl stop weaved'
 	await "host2 is gone" on host1 'weavectl rmpeer --unreachable-for 1h | grep ^keep'
 	atf_check test "$(sed 's/.*least \([0-9]*\).*/\1/' awaited)" -le $(($(date +%s) - begun))
-	holds host1 'weavectl doctor host2 | grep -o "weavectl rmpeer .*" | sh -e'
+	# Doctor does not advise this, because host1 may be the one that is cut off.
+	holds host1 'weavectl rmpeer host2'
 	holds host1 'weavectl status ipam | grep 100.0%'
 }
 prune_cleanup() { end; }
