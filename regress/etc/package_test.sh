@@ -41,6 +41,13 @@ installed() {
 make_package() {	# version
 	rm -rf package
 	installed package PREFIX=/usr
+	# The first release does not install these.
+	if [ "${EARLIER:-}" = yes ]; then
+		install -d package/usr/share/doc/weaved
+		install -D -m 644 -t package/usr/lib/weaved package/etc/weaved/weaved.conf
+		install -D -m 644 "$WEAVED_SRCDIR/etc/systemd/weaved.sysusers" \
+		    package/usr/lib/sysusers.d/weaved.conf
+	fi
 	strip package/usr/sbin/weaved package/usr/bin/weavectl \
 	    package/usr/lib/cni/weave-net
 	# This daemon accepts the configuration, and then does not start.
