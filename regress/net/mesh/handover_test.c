@@ -188,6 +188,25 @@ TEST(cannot_connect)
 	net_check(pair.net);
 }
 
+/* One of two former neighbours is not enough. */
+TEST(half_cannot_connect)
+{
+	struct host *third;
+
+	begin(NET_PLAIN);
+	third = net_host(pair.net);
+	host_peer(third, old->address);
+	host_start(third);
+	NET_WAIT(host_connected(old, third));
+	net_run(third->ns,
+	    "nft 'table inet t { chain c { type filter hook input priority 0; "
+	    "tcp flags & syn == syn drop; }; }'");
+	host_launch(new);
+	require_given_back();
+	ATF_CHECK(host_log_has(new, "fully established"));
+	ATF_CHECK(is(new, "failed"));
+}
+
 TEST(hangs)
 {
 	begin(NET_PLAIN);

@@ -21,6 +21,7 @@
 #define STOP_MS 2000 /* a parent that takes longer to end is killed */
 #define CHECK_MS 250 /* interval for asking a new daemon whether it works */
 #define TRIAL_MS 5000 /* how long a new daemon may go without working */
+#define CONNECT_MS 10000 /* added at its start, if peers accept it */
 /*
  * Pause before we ask to take over, ms. The container runtime is still starting
  * the rest of our pod, and would compete with the hand-over for the processors.
@@ -33,7 +34,7 @@ enum role {
 	ROLE_WAITING, /* waits for the end of a daemon that cannot step aside */
 	ROLE_ACTIVE,
 	ROLE_ASIDE,
-	/* an earlier keeper with this record has ended while it was active */
+	/* a keeper with this record has ended while it was active */
 	ROLE_FAILED,
 	ROLES
 };
@@ -177,6 +178,8 @@ stop(struct kept *kept)
 static void
 leave(int status)
 {
+	if (keeper.role == ROLE_ACTIVE)
+		set_role(ROLE_FAILED);
 	stop(&keeper.running);
 	if (keeper.spare.pid != 0)
 		kill(keeper.spare.pid, SIGKILL);
@@ -346,8 +349,10 @@ accept_request(void)
 static void
 serve(void)
 {
-	uint64_t worked = clock_ms(CLOCK_MONOTONIC);
-	int fd;
+	const uint64_t begun = clock_ms(CLOCK_MONOTONIC);
+	uint64_t now, worked = begun;
+	bool has_worked = false;
+	int fd, answer;
 
 	for (;;) {
 		fd = await(keeper.listener, keeper.former,
@@ -358,9 +363,17 @@ serve(void)
 			return;
 		if (keeper.former == -1)
 			continue;
-		while (hear(keeper.running.fd) == KEEPER_WORKS)
-			worked = clock_ms(CLOCK_MONOTONIC);
-		if (clock_ms(CLOCK_MONOTONIC) - worked > TRIAL_MS) {
+		/* The readiness probe counts from the record's last change. */
+		if (!has_worked)
+			set_role(ROLE_ACTIVE);
+		now = clock_ms(CLOCK_MONOTONIC);
+		while ((answer = hear(keeper.running.fd)) != -1) {
+			has_worked |= answer == KEEPER_WORKS;
+			if (answer == KEEPER_WORKS ||
+			    (!has_worked && now < begun + CONNECT_MS))
+				worked = now;
+		}
+		if (now - worked > TRIAL_MS) {
 			log_error("this weaved does not work, so it gives the "
 				  "host back to the one that ran before");
 			leave(1);

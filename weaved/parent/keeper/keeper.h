@@ -33,6 +33,8 @@ enum keeper_message {
 	/* from a keeper to its parent, which answers with the same byte */
 	KEEPER_PREPARE = 'p', /* do what is slow and needs no lock */
 	KEEPER_WORKS = 'w', /* is answered only while the daemon works */
+	/* answers KEEPER_WORKS while peers accept us, but too few so far */
+	KEEPER_CONNECTS = 'c',
 	KEEPER_START = 's' /* has no answer */
 };
 

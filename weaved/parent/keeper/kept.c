@@ -12,7 +12,8 @@
 
 static uint64_t started;
 
-static bool works(void);
+static bool is_healthy(void);
+static bool has_most_neighbours(void);
 static void answer(evutil_socket_t, short, void *);
 
 bool
@@ -30,9 +31,8 @@ kept_await_start(int keeper, bool (*prepare)(void))
 	return false;
 }
 
-/* A neighbour counts only when packets pass between the two hosts. */
 static bool
-works(void)
+is_healthy(void)
 {
 	for (int i = PROC_ENGINE; i < PROC_MAX; i++)
 		if (spawn_fault(parent.procs[i]) != CAUSE_NONE)
@@ -41,8 +41,20 @@ works(void)
 	    parent.conf->set.ipalloc_range.len != 0 &&
 	    proc_now() - started > API_MS)
 		return false;
-	return parent.started &&
-	    (parent.nneighbours > 0 || !parent.had_neighbours);
+	return parent.started;
+}
+
+/*
+ * One neighbour is not enough, because it may have the same faulty update. A
+ * neighbour counts only when packets pass between the two hosts.
+ */
+static bool
+has_most_neighbours(void)
+{
+	const size_t limit = parent.conf->set.connection_limit;
+
+	return parent.nformer == 0 || 2 * parent.nneighbours > parent.nformer ||
+	    (limit != 0 && 2 * parent.nneighbours > limit);
 }
 
 static void
@@ -53,7 +65,12 @@ answer(evutil_socket_t keeper, short what, void *arg)
 	if (recv(keeper, &byte, 1, MSG_DONTWAIT) != 1) {
 		event_del(event_base_get_running_event(parent.base));
 		parent_stop();
-	} else if (works())
+		return;
+	}
+	byte = has_most_neighbours() ? KEEPER_WORKS : KEEPER_CONNECTS;
+	if (is_healthy() &&
+	    (byte == KEEPER_WORKS || parent.had_session ||
+		parent.nneighbours > 0))
 		send(keeper, &byte, 1, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

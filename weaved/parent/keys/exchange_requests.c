@@ -153,6 +153,7 @@ parent_handle_session_up(void *arg, struct imsg *imsg)
 	struct session *session, *former;
 	const struct imsg_session *message = imsg->data;
 
+	parent.had_session = true;
 	session = sessions_find(parent.sessions, message->session);
 	if (session == NULL)
 		return;
