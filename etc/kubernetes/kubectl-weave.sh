@@ -91,8 +91,11 @@ def cleartext: select(.status) |
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
 def pods_network: select(.status) |
-	(.stuck // empty | "the update waits, because the new pod \(.) is not ready; " +
-		"the old one still runs; see kubectl -n kube-system describe pod \(.)"),
+	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
+		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
+		"after a minute it is stuck, so roll it back: helm rollback \(.release) -n kube-system " +
+		"(add the last good revision if helm history lists a failed one), " +
+		"or without Helm: kubectl -n kube-system rollout undo daemonset weave-net"),
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
@@ -473,6 +476,7 @@ def serves: .metadata.deletionTimestamp == null and
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
+	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),

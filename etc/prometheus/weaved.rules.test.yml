@@ -449,3 +449,29 @@ tests:
             exp_annotations:
               summary: "Network policies may be outdated on a"
               description: "It cannot read changes from the API server. weavectl policy says since when."
+  - name: WeavedUpdateStuck
+    interval: 1m
+    input_series:
+      - {series: 'weaved_ready{instance="b",pod="only"}', values: '1x60'}
+      - {series: 'weaved_ready{instance="a",pod="old"}', values: '1x60'}
+      - {series: 'weaved_ready{instance="a",pod="new"}', values: '1x60'}
+      - {series: 'weaved_connection_limit{instance="a",pod="old"}', values: '100x60'}
+      - {series: 'weaved_connection_limit{instance="a",pod="new"}', values: '100x60'}
+      - {series: 'weave_connections{state="established",instance="a",pod="old"}', values: '60x60'}
+      - {series: 'weave_connections{state="established",instance="a",pod="new"}', values: '60x60'}
+      - {series: 'weave_ips{instance="a",pod="old"}', values: '1x60'}
+      - {series: 'weave_ips{instance="a",pod="new"}', values: '1x60'}
+      - {series: 'weaved_ipam_owned_ips{instance="a",pod="old"}', values: '9x60'}
+      - {series: 'weaved_ipam_owned_ips{instance="a",pod="new"}', values: '9x60'}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: WeavedUpdateStuck
+      - eval_time: 30m
+        alertname: WeavedConnectionLimit
+      - eval_time: 30m
+        alertname: WeavedUpdateStuck
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: a}
+            exp_annotations:
+              summary: "An update of weaved is stuck at a"
+              description: "A node that reboots now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."

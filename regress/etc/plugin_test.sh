@@ -224,7 +224,7 @@ stuck_update_body() {
 	cluster
 	change pods.json '.items += [.items[0] | .metadata = {name: "new", creationTimestamp: "2"} |
 	    .status.containerStatuses[0] += {ready: false, state: {waiting: {}}}]'
-	weave_says 1 '^warning: a: the update waits, because the new pod new ' status
+	weave_says 1 '^warning: a: the update waits, because the new pod new .*helm rollback weaved ' status
 	atf_check -o match:'^a  *warning' cat out
 }
 

@@ -1,5 +1,6 @@
 # Alerts for operators of weaved. Check them with promtool check rules;
-# weaved.rules.test.yml tests them.
+# weaved.rules.test.yml tests them. During an update a node is two targets, which
+# differ in the label "pod"; sums and joins must count it once.
 groups:
   - name: weaved
     rules:
@@ -18,6 +19,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not ready"
           description: "It has no peer, a process fails, or policies are not in force. /readyz and weavectl doctor say why."
+
+      - alert: WeavedUpdateStuck
+        expr: count by (job, instance) (weaved_ready) > 1
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "An update of weaved is stuck at {{ $labels.instance }}"
+          description: "A node that reboots now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
 
       - alert: WeavedPeerDown
         expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
@@ -44,7 +53,7 @@ groups:
           description: "{{ $value | humanize }} connections ended in a quarter of an hour."
 
       - alert: WeavedConnectionLimit
-        expr: weaved_connection_limit > 0 and on (instance) sum by (instance) (weave_connections{state="established"}) >= on (instance) 0.9 * weaved_connection_limit
+        expr: max without (pod) (weaved_connection_limit) > 0 and on (instance) sum by (instance) (max without (pod) (weave_connections{state="established"})) >= on (instance) 0.9 * max without (pod) (weaved_connection_limit)
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -91,7 +100,7 @@ groups:
           description: "Both ends list each other in trusted-subnets."
 
       - alert: WeavedDrops
-        expr: sum by (instance, reason) (rate(weaved_drops_total{reason=~"no_route|no_connection|no_buffer|socket_full|send_error|tap_error"}[5m])) > 10
+        expr: sum by (instance, reason) (max without (pod) (rate(weaved_drops_total{reason=~"no_route|no_connection|no_buffer|socket_full|send_error|tap_error"}[5m]))) > 10
         for: 10m
         labels: {severity: warning}
         annotations:
@@ -146,7 +155,7 @@ groups:
           description: "weavectl status ipam shows who has them; weavectl rmpeer takes those of dead peers."
 
       - alert: WeavedAddressesUsedUp
-        expr: weave_max_ips > 0 and on (instance) weave_ips > on (instance) 0.9 * weaved_ipam_owned_ips and on (instance) weaved_ipam_owned_ips > 0
+        expr: max without (pod) (weave_max_ips) > 0 and on (instance) max without (pod) (weave_ips) > on (instance) 0.9 * max without (pod) (weaved_ipam_owned_ips) and on (instance) max without (pod) (weaved_ipam_owned_ips) > 0
         for: 15m
         labels: {severity: info}
         annotations:

@@ -31,6 +31,7 @@ def serves: .metadata.deletionTimestamp == null and
 	    waiting: ([($pod.status.conditions[]? | select(.type == "PodScheduled")),
 		$c.state.waiting | .message // empty][0] // ""),
 	    stuck: ($newest[$node].metadata.name | if . == $pod.metadata.name then null else . end),
+	    release: ($pod.metadata.labels["app.kubernetes.io/instance"] // "weaved"),
 	    image: [$pod.spec.containers[]? | select(.name == "weave")][0].image,
 	    ready: ($c.ready == true),
 	    running: ($c.ready or $c.state.running != null),

@@ -47,8 +47,11 @@ def cleartext: select(.status) |
 	else established[] | select(.Attrs.encrypted != true) |
 		"the connection to \(peer_node) is not encrypted" end;
 def pods_network: select(.status) |
-	(.stuck // empty | "the update waits, because the new pod \(.) is not ready; " +
-		"the old one still runs; see kubectl -n kube-system describe pod \(.)"),
+	(select(.stuck) | "the update waits, because the new pod \(.stuck) is not ready; " +
+		"the old one still runs; see kubectl -n kube-system describe pod \(.stuck); " +
+		"after a minute it is stuck, so roll it back: helm rollback \(.release) -n kube-system " +
+		"(add the last good revision if helm history lists a failed one), " +
+		"or without Helm: kubectl -n kube-system rollout undo daemonset weave-net"),
 	(.unready // empty | "the node is NotReady: " + .),
 	(select(.installer) | "the container weave-cni is not running (\(.installer))" +
 		(.installer_log // "" | if . == "" then "" else ": " + . end)),
