@@ -14,29 +14,52 @@
 # with WAIT_FOR_BRIDGE, the configuration appears only when that bridge has an
 # address. weaved gives it one when it has reached the API server and its peers,
 # and can assign addresses to pods.
+#
+# During an update a node has two pods. With WEAVED_HANDOVER, only the one whose
+# daemon is active changes the node's files.
 set -eu
 
 host=${HOST_ROOT:-/host}
 bin=$host/opt/cni/bin
 conf=$host/etc/cni/net.d
 ours=$conf/10-weave.conflist
-new=$conf/.10-weave.conflist.new
+# Not $$, which is 1 in both pods.
+unique=$(cat /proc/sys/kernel/random/uuid)
+new=$conf/.weave-$unique
+new_plugin=$bin/.weave-$unique
 from=${CNI_FROM:-/opt/cni/bin}
 others=${CNI_OTHERS:-/usr/lib/cni}
 conflist=${CNI_CONFLIST:-/usr/lib/weaved/10-weave.conflist}
 
 # As process 1 of a container the shell ignores SIGTERM unless it has a trap.
-[ "${1:-}" != stay ] || trap 'exit 0' TERM
+[ "${1:-}" != stay ] || trap 'kill ${!:-} 2>/dev/null || :; exit 0' TERM
+trap 'rm -f "$new" "$new_plugin"' EXIT
 
 # Replaces the file by renaming, because a runtime may be executing the old one.
 place() {
-	cp "$1" "$2.new"
-	chmod 755 "$2.new"
-	mv -f "$2.new" "$2"
+	cp "$1" "$new_plugin" && chmod 755 "$new_plugin" && mv -f "$new_plugin" "$2"
+}
+
+place_ours() {
+	place "$from/weave-net" "$bin/weave-net" && place "$from/weave-net" "$bin/weave-ipam"
+}
+
+is_active() {
+	[ -z "${WEAVED_HANDOVER:-}" ] || grep -qs active "$WEAVED_HANDOVER"
+}
+
+# Changes whenever this pod's daemon takes over.
+term() {
+	[ -z "${WEAVED_HANDOVER:-}" ] || stat -c %y "$WEAVED_HANDOVER"
+}
+
+watch_daemon() {
+	[ -z "${WATCH_NODE:-}" ] || "${0%/*}/watch-daemon" "$WATCH_NODE" &
+	WATCH_NODE=
 }
 
 network_is_up() {
-	ip -o address show dev "$WAIT_FOR_BRIDGE" scope global 2>/dev/null |
+	ip -o address show dev "${WAIT_FOR_BRIDGE:-weave}" scope global 2>/dev/null |
 	    grep -q .
 }
 
@@ -150,10 +173,16 @@ fit_chain() {
 	offer_status
 }
 
+# Without a network no other pod is at work, and the node must not become Ready.
+if ! is_active && network_is_up; then
+	echo "waiting until this pod's daemon has taken over"
+	watch_daemon
+	until is_active; do sleep 1; done
+fi
+placed=
+! is_active || placed=$(term)
 # Weave Net's plugins are links to weave-plugin-VERSION, which is removed.
-for name in weave-net weave-ipam; do
-	place "$from/weave-net" "$bin/$name"
-done
+place_ours
 rm -f "$bin"/weave-plugin-*
 for name in portmap loopback; do
 	[ -s "$bin/$name" ] || [ ! -e "$others/$name" ] ||
@@ -178,12 +207,14 @@ fit_chain
 name_first_configuration
 
 if [ "${1:-}" = stay ]; then
-	trap 'kill $!; exit 0' TERM
-	[ -z "${WATCH_NODE:-}" ] || "${0%/*}/watch-daemon" "$WATCH_NODE" &
+	watch_daemon
 	seen=
 	while :; do
 		sleep 3 &
 		wait $!
+		is_active || continue
+		now=$(term)
+		[ "$now" = "$placed" ] || ! place_ours || placed=$now
 		now=$(fingerprint)
 		[ "$now" = "$seen" ] || [ ! -s "$ours" ] || fit_chain || :
 		seen=$now

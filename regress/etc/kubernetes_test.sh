@@ -376,6 +376,38 @@ chained_bandwidth_body() {
 	limited_by weave-net
 }
 
+plugin_becomes() {	# contents
+	for _ in $(seq 600); do
+		! grep -qsx "$1" host/opt/cni/bin/weave-ipam || return 0
+		sleep 0.1
+	done
+	atf_fail "the plugin is not $1"
+}
+
+# An update, whose daemon takes over and then fails.
+two_pods_body() {
+	fake_host
+	echo 'inet 10.32.0.1/12' >address
+	mkdir next
+	echo newer >next/weave-net
+	echo active >old.role
+	WEAVED_HANDOVER=old.role sh "$install" stay &
+	old=$!
+	plugin_becomes plugin
+	WEAVED_HANDOVER=new.role CNI_FROM=next sh "$install" stay >said &
+	until grep -qsE 'waiting|newer' said host/opt/cni/bin/weave-net; do sleep 0.05; done
+	atf_check cmp from/weave-net host/opt/cni/bin/weave-net
+	echo aside >old.role
+	echo active >new.role
+	plugin_becomes newer
+	echo failed >new.role
+	echo active >old.role
+	plugin_becomes plugin
+	kill $old $!
+	wait
+	atf_check find host -name '.weave-*'
+}
+
 # The daemon is away for seven looks, answers once, and is then away for good.
 watch_daemon_body() {
 	mkdir bin
