@@ -264,15 +264,32 @@ spec:
                   #
                   #   ready.sh MAX-UNAVAILABLE
                   get() { wget -q --no-proxy -T 2 -t 1 --content-on-error -O - "127.0.0.1:6784/$1"; }
-                  role=active
-                  [ ! -e "$WEAVED_HANDOVER" ] || read -r role <"$WEAVED_HANDOVER"
+                  record=${WEAVED_HANDOVER:-/dev/shm/weaved-role}
+                  [ -e "$record" ] || record=$record.none
+                  [ -e "$record" ] || echo active >"$record"
+                  read -r role <"$record"
+                  # A new pod must keep its role for 15 s.
+                  on_trial() {
+                          [ -n "${WEAVED_HANDOVER:-}" ] && [ ! -e "$record.tried" ] &&
+                              [ $(($(date +%s) - $(stat -c %Y "$record"))) -le 15 ] && echo "weaved is on trial"
+                  }
+                  # During an update, Kubernetes immediately deletes each old pod that is not ready.
                   case $role in
-                  active) get readyz ;;
-                  # Kubernetes deletes an old pod at once if it is not ready.
+                  active)
+                          ! on_trial || exit 1
+                          if said=$(get readyz); then
+                                  touch "$record.tried" "$record.connected"
+                          else
+                                  # Peers count only until the pod has been ready once.
+                                  echo "$said"
+                                  [ -e "$record.connected" ] && echo "$said" | grep -q 'no peer is connected; number of configured peers'
+                          fi
+                          ;;
                   aside) ;;
                   # An older daemon ends only when its pod is deleted, and that needs this pod to
                   # be ready. Allow it while fewer nodes are cut off than maxUnavailable.
                   waiting)
+                          ! on_trial || exit 1
                           get metrics | awk -v most="$1" '
                               $1 == "weave_ipam_unreachable_count" { lost = $2 }
                               $1 == "weaved_known_peers" { known = $2 }
@@ -280,13 +297,12 @@ spec:
                                   if (most ~ /%/) most = most * (known + lost) / 100
                                   print lost + 0, "nodes are cut off"
                                   exit !known || lost >= most + 0
-                              }'
+                              }' && touch "$record.tried"
                           ;;
                   *) echo "weaved has not taken over: $role"; exit 1 ;;
                   esac
                 - ready.sh
                 - "1"
-            successThreshold: 4 # 15 s
             periodSeconds: 5
             timeoutSeconds: 3
           resources:
@@ -335,6 +351,8 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
+            - name: WEAVED_HANDOVER
+              value: /dev/shm/weaved-role
           resources:
             requests:
               cpu: 1m

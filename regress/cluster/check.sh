@@ -651,9 +651,10 @@ use)
 	    flows names new_node guides report leftover read_only ;;
 use,ranges) set -- start install kubelets rights pod node_port way cluster_policy flows new_node ;;
 updates)
-	set -- start network hand_over no_image crash_at_start crash_later staggered
+	set -- start network hand_over crash_later staggered
 	[ "$STACK" != 4 ] || set -- "$@" last_release ;;
 updates,ranges) set -- start network hand_over hand_over_password ;;
+stuck) set -- start network refused no_image crash_at_start outage ;;
 nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;
@@ -664,7 +665,7 @@ releases)
 distributions)
 	set -- k3s cluster_cidr kubeadm external_address chained_bandwidth start_closed
 	[ "$STACK" = 4 ] || set -- ;;
-nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
+stuck,ranges | nodes,ranges | passwords,ranges | releases,ranges | distributions,ranges) set -- ;;
 esac
 [ $# != 0 ] || { echo "this group has no steps for this kind of cluster"; exit; }
 steps=$*

@@ -63,8 +63,8 @@ stays_stuck() {		# old pods
 	sleep 30 # twice the time that a pod needs to become ready
 	has_pods 4 || fail "the update went on"
 	[ -z "$(comm -13 <(weaved_pods) <(echo "$1"))" ] || fail "an old pod was deleted"
-	complains 'the update waits' status
-	install_chart
+	complains 'the update waits.* helm rollback weaved -n kube-system' status
+	helm rollback weaved
 	rolled_out
 	eventually 60 has_pods 3
 	[ "$(weaved_pods)" = "$1" ] || fail "going back replaced the old pods"
@@ -98,11 +98,41 @@ step_staggered() {
 	has_pods 3 || fail "an old pod has stayed"
 }
 
+# The hook refuses these upgrades, and the next good one passes.
+step_refused() {
+	local before values
+	before=$(generation)$(password)
+	! install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 15s ||
+	    fail "Helm accepted a missing image"
+	for values in password.secret=missing \
+	    "settings.connection-limit=many,password.value=$(new_password)"; do
+		! install_chart --set "$values" || fail "Helm accepted ${values%%,*}"
+		prints '^weaved: ' system logs weave-net-check
+	done
+	install_chart
+	[ "$(generation)$(password)" = "$before" ] || fail "a refused upgrade changed something"
+}
+
+# The switch fails while an update waits.
+step_outage() {
+	local pods n
+	pods=$(weaved_pods)
+	start_traffic "$image"
+	install_chart --no-hooks --set image=weaved:missing,imagePullPolicy=Never
+	eventually 60 prints ErrImageNeverPull system get pods
+	for n in 1 2 3; do nodes on 0 ip link set "n$n" nomaster; done
+	sleep 60
+	for n in 1 2 3; do nodes on 0 ip link set "n$n" master br0; done
+	eventually 120 prints '^ready: node1 node2 node3\.$' ready_nodes
+	stays_stuck "$pods"
+	end_traffic
+}
+
 step_no_image() {
 	local pods
 	pods=$(weaved_pods)
 	start_probes "$image"
-	install_chart --set image=weaved:missing,imagePullPolicy=Never
+	install_chart --no-hooks --set image=weaved:missing,imagePullPolicy=Never
 	eventually 60 prints ErrImageNeverPull system get pods
 	stays_stuck "$pods"
 	end_probes
@@ -113,7 +143,7 @@ step_crash_at_start() {
 	local pods
 	pods=$(weaved_pods)
 	start_probes "$image"
-	install_chart --set settings.ipalloc-range=10.77.0.0/16
+	install_chart --no-hooks --set settings.ipalloc-range=10.77.0.0/16
 	eventually 90 prints 'CrashLoopBackOff|Error' system get pods
 	stays_stuck "$pods"
 	end_probes

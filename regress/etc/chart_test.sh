@@ -280,9 +280,23 @@ hand_over_body() {
 	done
 }
 
-# ready STATUS ROLE MAX-UNAVAILABLE
+# The hook gets the daemon's settings, and avoids nodes that are down.
+upgrade_check_body() {
+	find_helm
+	: >out.json
+	in_cluster '.installed = true | .down = ["b"]'
+	render --skip-tests
+	says null .Pod
+	render --skip-tests --is-upgrade --set image=new,settings.workers=3
+	says '["pre-upgrade",null,true,"new"]' '.Pod | [.metadata.annotations["helm.sh/hook"],
+	    .metadata.labels.name, .spec.hostNetwork, .spec.containers[0].image]'
+	says true '.Pod.spec.containers[0].command[1:] == ["-n"] + main.command[2:]'
+	says '[["NotIn","b"]]' '[.Pod.spec.affinity | .. | .matchFields?[]? | [.operator, .values[]]]'
+}
+
+# ready STATUS ROLE MAX-UNAVAILABLE [AGE]
 ready() {
-	[ "$2" = none ] || echo "$2  " >role
+	[ "$2" = none ] || { echo "$2  " >role; touch -d "${4:-16} seconds ago" role; }
 	atf_check -s "exit:$1" -o ignore env PATH="$PWD:$PATH" WEAVED_HANDOVER=role \
 	    sh -c "$probe" ready.sh "$3"
 }
@@ -293,14 +307,24 @@ readiness_body() {
 	render
 	probe=$(jq -r '.DaemonSet.spec.template.spec.containers[0].readinessProbe.exec.command[2]' \
 	    out.json)
-	printf '#!/bin/sh\nfor url; do :; done; cat "${url##*/}" 2>&1\n' >wget
+	printf '#!/bin/sh\nfor url; do :; done; cat why "${url##*/}" 2>&1\n' >wget
 	chmod +x wget
+	alone='no peer is connected; number of configured peers'
+	atf_check grep -q "$alone" "$WEAVED_SRCDIR/weaved/http/views.c"
+	echo "$alone" >why
 	ready 1 none 1
 	ready 1 active 1
 	ready 0 aside 1
 	ready 1 waiting 1
 	touch readyz
+	ready 1 active 1 0
 	ready 0 active 1
+	# A pod that has been ready needs neither peers nor a second trial.
+	rm readyz
+	ready 0 active 1 0
+	echo 'the kernel refused the rules' >why
+	ready 1 active 1
+	touch readyz
 	ready 1 starting 1
 	ready 1 failed 1
 	echo 'weaved_known_peers 18' >metrics
@@ -348,7 +372,8 @@ check_released() {	# commit
 	# Lists may grow at their end. The other changes are on purpose.
 	kept='{DaemonSet, Service, ServiceAccount, ServiceMonitor,
 	    password: .Secret.data["weave-passwd"]} | del(.DaemonSet.spec.template |
-	    .metadata.annotations["checksum/password"], .spec.dnsPolicy) |
+	    .metadata.annotations["checksum/password"], .spec.dnsPolicy,
+	    .spec.containers[0].readinessProbe.httpGet) |
 	    del(.[] | objects | .metadata.labels["app.kubernetes.io/version"])'
 	cp -r "$chart" reused
 	cp "$old/values.yaml" reused/

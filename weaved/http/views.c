@@ -184,6 +184,7 @@ view_ready(const struct report *report, char why[READY_WHY_MAX])
 	if (status->connections[CTL_ESTABLISHED] > 0 ||
 	    (status->targets <= ourself && others == 0))
 		return true;
+	/* The chart's ready.sh knows this text, and that it comes last. */
 	snprintf(why, READY_WHY_MAX,
 	    "no peer is connected; number of configured peers: %u",
 	    status->targets);

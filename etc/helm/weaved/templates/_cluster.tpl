@@ -5,8 +5,10 @@ no cluster, and then "service" is empty.
   service    the address of the Service "kubernetes"
   installed  whether the DaemonSet exists
   httpProbe  whether another program than Helm owns its readiness probe by HTTP
-  nodes      at a first installation or with hostRanges, the number of nodes
+  nodes      at a first installation, with hostRanges or with "listNodes" in the
+             argument, the number of nodes
   podCIDR    then also some node's part of the range for pods
+  down       then also the names of the nodes whose kubelet does not answer
   secret     the Secret that has the password
 */}}
 {{- define "weaved.cluster" -}}
@@ -24,13 +26,18 @@ no cluster, and then "service" is empty.
 {{- end }}
 {{- $podCIDR := "" }}
 {{- $nodes := 0 }}
-{{- if or .Values.hostRanges (not (or $installed .Values.range)) }}
+{{- $down := list }}
+{{- if or .listNodes .Values.hostRanges (not (or $installed .Values.range)) }}
 {{- range (lookup "v1" "Node" "" "").items }}
 {{- $nodes = add1 $nodes }}
+{{- $name := .metadata.name }}
+{{- range dig "status" "conditions" list . }}
+{{- if and (eq .type "Ready") (eq .status "Unknown") }}{{ $down = append $down $name }}{{ end }}
+{{- end }}
 {{- $podCIDR = $podCIDR | default (dig "spec" "podCIDR" "" .) }}
 {{- end }}
 {{- end }}
-{{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR
+{{- dict "installed" $installed "httpProbe" $httpProbe "nodes" $nodes "podCIDR" $podCIDR "down" $down
   "service" (lookup "v1" "Service" "default" "kubernetes" | dig "spec" "clusterIP" "")
   "secret" (lookup "v1" "Secret" "kube-system" (.Values.password.secret | default "weave-passwd"))
   | toJson }}

@@ -1,12 +1,11 @@
 {{- include "weaved.checkRange" . }}
-{{- $range := include "weaved.range" . }}
 {{- $settings := include "weaved.settings" . | fromJson }}
 {{- $password := include "weaved.password" . | fromJson }}
 {{- $most := .Values.maxUnavailable | default 1 | include "weaved.value" }}
 {{- /* "helm upgrade --reuse-values" from 0.3.0 lacks the default. maxSurge needs 1.22. */}}
 {{- /* Helm cannot remove the probe and the port that "kubectl apply" has made. */}}
-{{- $handOver := and (ne (toString .Values.handOver) "false")
-  (not (include "weaved.cluster" . | fromJson).httpProbe)
+{{- $httpProbe := (include "weaved.cluster" . | fromJson).httpProbe }}
+{{- $handOver := and (ne (toString .Values.handOver) "false") (not $httpProbe)
   (semverCompare ">=1.22.0-0" .Capabilities.KubeVersion.Version) }}
 {{- if hasKey (.Values.podLabels | default dict) "name" }}
 {{- fail "podLabels cannot have the label name, by which the DaemonSet selects its pods" }}
@@ -91,14 +90,7 @@ spec:
           command:
             - /usr/sbin/weaved
             - -d
-            {{- range $key, $value := $settings }}
-            - -o
-            - {{ print $key "=" (include "weaved.value" $value) | toJson }}
-            {{- end }}
-            {{- if and .Values.flows .Values.policies (not (hasKey $settings "flows")) }}
-            - -o
-            - "flows=yes"
-            {{- end }}
+            {{- include "weaved.options" . | trim | nindent 12 }}
           env:
             - name: HOSTNAME
               valueFrom:
@@ -112,24 +104,7 @@ spec:
                   key: {{ quote .Values.password.key }}
                   optional: true # the daemon reports a missing password
             {{- end }}
-            - name: IPALLOC_RANGE
-              value: {{ quote $range }}
-            {{- with .Values.mtu }}
-            - name: WEAVE_MTU
-              value: {{ include "weaved.value" . | quote }}
-            {{- end }}
-            {{- if .Values.metrics.enabled }}
-            - name: WEAVE_METRICS_ADDR
-              value: "{{ contains ":" $range | ternary "[::]" "0.0.0.0" }}:{{ .Values.metrics.port }}"
-            {{- end }}
-            - name: WEAVE_STATUS_ADDR
-              value: 127.0.0.1:6784
-            # On, as in Weave Net, where only 0 turns it off.
-            - name: NO_MASQ_LOCAL
-              value: "1"
-            # Enforce network policies.
-            - name: EXPECT_NPC
-              value: "{{ ternary 1 0 .Values.policies }}"
+            {{- include "weaved.variables" . | trim | nindent 12 }}
             - name: WEAVE_NET_CONFIG
               value: /etc/weave-net/weave-net-config
             {{- if $handOver }}
@@ -178,7 +153,7 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            {{- if $handOver }}
+            {{- if not $httpProbe }}
             exec:
               command:
                 - /bin/sh
@@ -187,7 +162,6 @@ spec:
                   {{- .Files.Get "files/ready.sh" | replace "\t" "        " | trim | nindent 18 }}
                 - ready.sh
                 - {{ eq $most "100%" | ternary "1" $most | quote }}
-            successThreshold: 4 # 15 s
             {{- else }}
             httpGet:
               host: 127.0.0.1
@@ -241,6 +215,10 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: spec.nodeName
+            {{- if $handOver }}
+            - name: WEAVED_HANDOVER
+              value: /dev/shm/weaved-role
+            {{- end }}
             {{- with get $settings "kubernetes-api" }}
             - name: KUBERNETES_API
               value: {{ quote . }}
