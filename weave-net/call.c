@@ -7,8 +7,9 @@
 
 /*
  * How long to wait for a daemon that is starting, ms. At a boot, podman leaves
- * a container down if ADD fails, and Nomad ends a job if CHECK fails. The other
- * commands wait only as long as a restart takes.
+ * a container down if ADD fails, and Nomad ends a job if CHECK fails.
+ * containerd makes the node NotReady if STATUS fails once. The other commands
+ * wait only as long as a restart takes.
  */
 #define START_MS 15000
 #define RESTART_MS 1000
@@ -21,8 +22,10 @@ connect_daemon(struct call *call, const char *path, char *why)
 {
 	const enum cni_command command = call->env.command;
 	const uint64_t end = clock_ms(CLOCK_MONOTONIC) +
-	    (command == COMMAND_ADD || command == COMMAND_CHECK ? START_MS
-								: RESTART_MS);
+	    (command == COMMAND_ADD || command == COMMAND_CHECK ||
+			command == COMMAND_STATUS
+		    ? START_MS
+		    : RESTART_MS);
 
 	for (;;) {
 		call->daemon = ctlclient_open(

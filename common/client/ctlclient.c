@@ -1,3 +1,4 @@
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 
@@ -15,6 +16,10 @@
 #include "common/encode.h"
 #include "common/imsg.h"
 
+/* How long after connecting we repeat requests to a starting daemon, ms. */
+#define START_MS 5000
+#define PAUSE_MS 50
+
 struct ctlclient {
 	struct imsgbuf *buf;
 	const char *software;
@@ -22,6 +27,8 @@ struct ctlclient {
 	uint32_t version; /* version of the control protocol */
 	uint32_t id; /* id of the current request */
 	enum cause refusal; /* why the daemon refused the request */
+	bool has_rows; /* the caller has got a part of the answer */
+	uint64_t repeat_until;
 };
 
 static int ctlclient_connect(const char *, int, char *);
@@ -35,6 +42,8 @@ static struct ctlclient *ctlclient_try(
     const char *, const char *, int, uint32_t, bool *, char *);
 static int ctlclient_failed(struct ctlclient *, const struct imsg *, char *);
 static bool ctlclient_explained(struct ctlclient *, const struct imsg *);
+static int ctlclient_ask_once(struct ctlclient *, uint32_t, const void *,
+    size_t, ctlclient_row, void *, char *);
 
 int
 ctlclient_fail(char error[CTLCLIENT_ERROR_MAX], const char *fmt, ...)
@@ -184,6 +193,7 @@ ctlclient_send(struct ctlclient *client, uint32_t type, const void *data,
     size_t len, char *error)
 {
 	client->id++;
+	client->has_rows = false;
 	client->refusal = CAUSE_NONE;
 	if (imsg_compose(client->buf, type, client->id, -1, data, len) == -1)
 		return ctlclient_fail(error,
@@ -268,6 +278,7 @@ ctlclient_try(const char *path, const char *software, int timeout_ms,
 	client->software = software;
 	client->timeout = timeout_ms;
 	client->version = version;
+	client->repeat_until = clock_ms(CLOCK_MONOTONIC) + START_MS;
 	if (ctlclient_hello(client, version, refused, error) == -1) {
 		ctlclient_close(client);
 		return NULL;
@@ -312,9 +323,9 @@ ctlclient_explained(struct ctlclient *client, const struct imsg *imsg)
 	return true;
 }
 
-int
-ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
-    size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])
+static int
+ctlclient_ask_once(struct ctlclient *client, uint32_t type, const void *data,
+    size_t len, ctlclient_row row, void *arg, char *error)
 {
 	uint64_t deadline =
 	    clock_ms(CLOCK_MONOTONIC) + (uint64_t)client->timeout;
@@ -336,13 +347,35 @@ ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
 		    row == NULL)
 			why = "weaved sent an unexpected answer; if it was "
 			      "upgraded, restart it";
-		else
+		else {
+			client->has_rows = true;
 			why = row(arg, imsg.hdr.type, imsg.data, imsg.len);
+		}
 		if (why != NULL)
 			result = ctlclient_fail(error, "%s", why);
 		imsg_free(&imsg);
 	}
 	return result;
+}
+
+/* A starting daemon has done nothing, so any request may be repeated. */
+int
+ctlclient_ask(struct ctlclient *client, uint32_t type, const void *data,
+    size_t len, ctlclient_row row, void *arg, char error[CTLCLIENT_ERROR_MAX])
+{
+	const uint64_t end =
+	    clock_ms(CLOCK_MONOTONIC) + (uint64_t)client->timeout;
+
+	while (ctlclient_ask_once(client, type, data, len, row, arg, error) ==
+	    -1) {
+		if ((client->refusal != CAUSE_ENGINE_BUSY &&
+			client->refusal != CAUSE_STARTING) ||
+		    client->has_rows ||
+		    clock_ms(CLOCK_MONOTONIC) >= MIN(end, client->repeat_until))
+			return -1;
+		poll(NULL, 0, PAUSE_MS);
+	}
+	return 0;
 }
 
 enum cause

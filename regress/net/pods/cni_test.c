@@ -627,10 +627,12 @@ TEST(status)
 	struct host *a = net_host(net), *b = net_host(net);
 	struct cni_call call = call_of(a, "STATUS", -1);
 	int ns = net_namespace(net);
+	const uint64_t begun = net_now();
 	char out[256];
 
 	call.conf = conf_of("1.1.0", "");
 	refused(&call, 51, "weaved is not running");
+	ATF_CHECK(net_now() - begun >= 15000); /* as long as ADD waits */
 	host_start(b);
 	call.host = b;
 	refused(&call, 50, cause_words(CAUSE_IPAM_OFF));

@@ -352,6 +352,24 @@ check_ask(serve function, int timeout, const char *text)
 	daemon_stop(pid);
 }
 
+static void
+serve_starting(int fd)
+{
+	const struct ctl_cause busy = {
+	    .of = CTL_END, .cause = CAUSE_ENGINE_BUSY};
+	const struct ctl_end first = {1, "first"}, second = {1, "second"};
+	uint32_t id = greet(fd);
+
+	put(fd, CTL_CAUSE, id, &busy, sizeof(busy));
+	put(fd, CTL_END, id, &first, sizeof(first));
+	put(fd, CTL_END, take(fd), &second, sizeof(second));
+}
+
+TEST(starting)
+{
+	check_ask(serve_starting, PATIENCE_MS, "second");
+}
+
 TEST(nobody)
 {
 	char error[CTLCLIENT_ERROR_MAX], path[200];
