@@ -494,10 +494,13 @@ make_port(struct netlink *host, const struct pod *pod, struct pod_links *links,
 		set_inside(pod, "ipv6", "accept_ra", "0");
 	/*
 	 * The guard allows only the link-local address that follows from the
-	 * MAC address.
+	 * MAC address. That is unique, so spare the mesh the broadcast of
+	 * duplicate address detection.
 	 */
-	if (guarded)
+	if (guarded) {
 		set_inside(pod, "ipv6", "addr_gen_mode", "0");
+		set_inside(pod, "ipv6", "dad_transmits", "0");
+	}
 	if (netlink_set_up(host, port->index) == -1)
 		return pod_fail(
 		    error, "cannot set %s up: %s", port->name, strerror(errno));

@@ -33,7 +33,7 @@ enum overlay_drop {
 	/* the frame is malformed, or looks like one that only peers may send */
 	DROP_LOCAL_BAD,
 	DROP_LOCAL_CONFLICT, /* a loop has returned a frame of a peer */
-	/* the destination is 01:80:c2:00:00:00, to which only bridges send */
+	/* spanning tree, or an MLD report that other hosts do not need */
 	DROP_LOCAL_CONTROL,
 	/* The queue was full, and this frame's flow filled most of it. */
 	DROP_LOCAL_FULL,

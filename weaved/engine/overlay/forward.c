@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include <net/ethernet.h>
+#include <netinet/in.h>
 #include <string.h>
 
 #include "common/ctl.h"
@@ -12,6 +13,7 @@
 
 /* Bytes that tell frames apart: the headers of Ethernet, and of ARP or IP. */
 #define DIGEST_LEN 54
+#define MLD2_REPORT 143 /* type in ICMPv6 */
 
 static void forward_drop(struct forward *, enum overlay_drop);
 static void forward_towards(
@@ -31,6 +33,7 @@ static bool forward_answer_ping(
 static uint64_t forward_pinged(struct forward *, const struct frame *);
 static bool forward_hear_arp(struct forward *, const struct frame *);
 static bool mac_is_group(const uint8_t *);
+static bool joins_solicited_node(const struct frame *);
 
 static void
 forward_drop(struct forward *forward, enum overlay_drop drop)
@@ -271,6 +274,41 @@ forward_hear_arp(struct forward *forward, const struct frame *frame)
 }
 
 /*
+ * Returns true for an MLDv2 report (RFC 3810, 5.2) that only joins
+ * solicited-node groups. Each new interface sends several. Other hosts do not
+ * need them, because their bridges flood and no router forwards these groups.
+ * Answers to a querier have another record type, and pass.
+ */
+static bool
+joins_solicited_node(const struct frame *frame)
+{
+	static const uint8_t routers[] = {0x33, 0x33, 0, 0, 0, 0x16};
+	/* CHANGE_TO_EXCLUDE_MODE, no sources, ff02::1:ff00:0/104 */
+	static const uint8_t join[] = {4, 0, 0, 0, 0xff, 2, [15] = 1, 0xff};
+	/* Offsets in the frame, and the size of a record. */
+	enum {
+		OPTIONS = FRAME_ETHERNET + 40,
+		REPORT = OPTIONS + 8,
+		RECORDS = REPORT + 8,
+		RECORD_LEN = 20
+	};
+	const uint8_t *data = frame->data;
+	size_t at = RECORDS;
+
+	if (frame->len <= RECORDS ||
+	    memcmp(data, routers, sizeof(routers)) != 0 ||
+	    be16dec(data + FRAME_ETHERNET - 2) != ETHERTYPE_IPV6 ||
+	    data[FRAME_ETHERNET + 6] != IPPROTO_HOPOPTS ||
+	    data[OPTIONS] != IPPROTO_ICMPV6 || data[OPTIONS + 1] != 0 ||
+	    data[REPORT] != MLD2_REPORT)
+		return false;
+	while (at + RECORD_LEN <= frame->len &&
+	    memcmp(data + at, join, sizeof(join)) == 0)
+		at += RECORD_LEN;
+	return at == frame->len;
+}
+
+/*
  * Weave Net drops a frame from the TAP as long as the MAC table assigns its
  * source MAC to another peer (docs/protocol-weave.md 9). This function accepts
  * the frame, because virtual machines and virtual routers move.
@@ -303,7 +341,8 @@ forward_local(struct forward *forward, struct frame *frame, uint64_t now)
 	if (forward_hear_arp(forward, frame) ||
 	    forward_answer_ping(forward, frame, now))
 		return;
-	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0) {
+	if (memcmp(dst, bridge_control, sizeof(bridge_control)) == 0 ||
+	    joins_solicited_node(frame)) {
 		forward_drop(forward, DROP_LOCAL_CONTROL);
 		return;
 	}
