@@ -85,7 +85,7 @@ exec setpriv --bounding-set=-all,$caps --inh-caps=-all --no-new-privs \
     "$WEAVED_BUILDDIR/weaved" $(query "' '.join(main['command'][1:])") \
     -o kubernetes=no -o control-socket="$PWD/ctl" -o state-directory="$PWD/state" $*
 END
-	environment | sed "s,=/etc/weave-net/,=$PWD/," >environment.txt
+	environment | sed "s,=/etc/weave-net/,=$PWD/,; s,=/dev/shm/,=$PWD/," >environment.txt
 	set --
 	while IFS= read -r line; do
 		set -- "$@" "$line"
