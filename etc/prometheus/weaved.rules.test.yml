@@ -474,4 +474,4 @@ tests:
           - exp_labels: {severity: critical, instance: a}
             exp_annotations:
               summary: "An update of weaved is stuck at a"
-              description: "A node that reboots now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
+              description: "A node that reboots or is cut off now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."

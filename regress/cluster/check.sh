@@ -654,7 +654,7 @@ updates)
 	set -- start network hand_over crash_later staggered
 	[ "$STACK" != 4 ] || set -- "$@" last_release ;;
 updates,ranges) set -- start network hand_over hand_over_password ;;
-stuck) set -- start network refused no_image crash_at_start outage ;;
+stuck) set -- start network refused no_image crash_at_start outage blackout ;;
 nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;

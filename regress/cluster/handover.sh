@@ -113,19 +113,40 @@ step_refused() {
 	[ "$(generation)$(password)" = "$before" ] || fail "a refused upgrade changed something"
 }
 
-# The switch fails while an update waits.
+set_ports() {
+	local n
+	for n in 1 2 3; do nodes on 0 ip link set "n$n" "$@"; done
+}
+
+# The nodes lose each other while an update is stuck. They keep the API server,
+# because otherwise Kubernetes marks their pods as not ready, whatever probes say.
 step_outage() {
-	local pods n
+	local pods
 	pods=$(weaved_pods)
 	start_traffic "$image"
 	install_chart --no-hooks --set image=weaved:missing,imagePullPolicy=Never
 	eventually 60 prints ErrImageNeverPull system get pods
-	for n in 1 2 3; do nodes on 0 ip link set "n$n" nomaster; done
-	sleep 60
-	for n in 1 2 3; do nodes on 0 ip link set "n$n" master br0; done
-	eventually 120 prints '^ready: node1 node2 node3\.$' ready_nodes
+	set_ports type bridge_slave isolated on
+	eventually 120 prints 'no peer is connected' \
+	    nodes on 1 curl -s --noproxy '*' 127.0.0.1:6784/readyz
+	sleep 30 # six probes
+	set_ports type bridge_slave isolated off
 	stays_stuck "$pods"
 	end_traffic
+}
+
+# The whole switch fails after an upgrade with a mistyped image.
+step_blackout() {
+	local pods
+	pods=$(weaved_pods)
+	install_chart --set image=weaved:missing,imagePullPolicy=Never --timeout 15s || true
+	set_ports nomaster
+	eventually 120 prints '^ready: \.$' ready_nodes
+	set_ports master br0
+	rolled_out
+	[ "$(weaved_pods)" = "$pods" ] || fail "an old pod was deleted"
+	eventually 120 kubectl weave status
+	install_chart
 }
 
 step_no_image() {

@@ -26,7 +26,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "An update of weaved is stuck at {{ $labels.instance }}"
-          description: "A node that reboots now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
+          description: "A node that reboots or is cut off now loses its working pod. Roll back: helm rollback weaved -n kube-system. kubectl weave status says more."
 
       - alert: WeavedPeerDown
         expr: weaved_targets > 0 and on (instance) sum by (instance) (weave_connections{state=~"failed|retrying"}) > 0
