@@ -29,6 +29,8 @@ none='offload-tap=no offload-udp-send=no offload-udp-receive=no coalesce=no'
 soaks="\
 large-star	net/mesh/large_test	star	many hosts that know one: its memory, and its time at rest
 large-full	net/mesh/large_test	full	the same with hosts that all know each other
+restarts-10	net/mesh/large_test	restarts	daemons restart in turn under traffic, among 10 hosts
+restarts-100	net/mesh/large_test	restarts	the same among 100 hosts
 fair	net/traffic/starvation_test	control	connections come and go under a flood of small packets
 churn	net/soak/soak_test	churn	five nodes under random kills and restarts
 faults	net/soak/faults_soak_test	unnoticed	faults of hosts and networks that pods must not notice
@@ -72,6 +74,8 @@ one() {			# program case; or "suite" options
 		# runs have lines of their own in the list.
 		env -u SOAK_SECONDS -u SOAK_OPERATIONS NET_OPTIONS="$2" \
 		    "$WEAVED_SRCDIR/regress/check.sh" "$build" net
+	elif [ "$2" = restarts ]; then
+		SOAK_HOSTS=${name#restarts-} "$build/regress/$1" "$2"
 	elif [ "$1" = net/mesh/large_test ]; then
 		SOAK_HOSTS=$hosts "$build/regress/$1" "$2"
 	else

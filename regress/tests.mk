@@ -107,6 +107,7 @@ $(OUT)/regress/fuzz/%: private ALL_LDFLAGS += $(foreach f,$(WRAP_$(patsubst \
 # regress/lib/fakes/streams.c replaces these functions of the kernel.
 STREAMS_WRAP = $(foreach f,send recv shutdown getsockopt close,-Wl,--wrap=$(f))
 $(OUT)/regress/unit/engine/mesh/mesh_growth_test $(OUT)/regress/unit/engine/mesh/mesh_large_test \
+$(OUT)/regress/unit/engine/mesh/restart_test \
 $(OUT)/regress/bench/mesh_bench: LDFLAGS += $(STREAMS_WRAP)
 
 $(OUT)/regress/bench/mesh_bench: $(OUT)/obj/regress/bench/mesh_bench.o \

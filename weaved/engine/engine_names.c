@@ -63,7 +63,8 @@ static const struct mesh_names channel = {channel_tell, channel_receive};
 static bool
 is_known(uint64_t peer)
 {
-	return mesh_peer_known(engine.mesh, peer);
+	return mesh_peer_known(engine.mesh, peer) ||
+	    mesh_awaits(engine.mesh, peer);
 }
 
 static void
@@ -212,8 +213,9 @@ engine_names_saved(const char *error)
 }
 
 static void
-emit_row(void *arg, const struct ctl_name *row)
+emit_row(void *found, const struct ctl_name *row)
 {
+	*(bool *)found = true;
 	engine_emit(NULL, CTL_NAME, row, sizeof(*row));
 }
 
@@ -222,6 +224,7 @@ carry_out(uint32_t type, struct ctl_name *request)
 {
 	uint64_t owner = engine_ipam_owner(request->asker);
 	char whole[NAMES_SIZE] = "";
+	bool found = false;
 
 	request->id[sizeof(request->id) - 1] = '\0';
 	if (request->name[0] != '\0' && !names_complete(request->name, whole))
@@ -238,12 +241,17 @@ carry_out(uint32_t type, struct ctl_name *request)
 	case IMSG_NAME_LOOKUP:
 		if (owner != PEERNAME_UNKNOWN && owner != engine.conf.name)
 			return CAUSE_NAME_ASKER;
-		names_lookup(state.table, whole, request->addr, emit_row, NULL);
+		names_lookup(
+		    state.table, whole, request->addr, emit_row, &found);
 		if (request->below && whole[0] != '\0')
-			names_lookup_below(state.table, whole, emit_row, NULL);
+			names_lookup_below(
+			    state.table, whole, emit_row, &found);
+		/* Do not deny a name that a peer is about to tell us. */
+		if (!found && mesh_is_rejoining(engine.mesh, proc_now()))
+			return CAUSE_STARTING;
 		break;
 	default:
-		names_list(state.table, request->local, emit_row, NULL);
+		names_list(state.table, request->local, emit_row, &found);
 	}
 	return engine.rows_lost ? CAUSE_ANSWER_SIZE : CAUSE_NONE;
 }

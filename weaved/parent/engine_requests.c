@@ -106,13 +106,20 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 {
 	const struct imsg_neighbour *message = imsg->data;
 	const struct endpoint at = message->at;
+	struct endpoint *list = parent.neighbours;
 	size_t i;
 
 	for (i = 0; i < parent.nneighbours; i++)
-		if (endpoint_equal(parent.neighbours[i], at))
+		if (endpoint_equal(list[i], at))
 			break;
-	if (message->up && i == parent.nneighbours && i < NEIGHBOURS_MAX)
-		parent.neighbours[parent.nneighbours++] = at;
-	if (!message->up && i < parent.nneighbours)
-		parent.neighbours[i] = parent.neighbours[--parent.nneighbours];
+	if (i == parent.nneighbours) {
+		if (message->up && i < NEIGHBOURS_MAX)
+			list[parent.nneighbours++] = at;
+	} else if (message->up) {
+		/* A repeated neighbour has traffic, so dial it first. */
+		memmove(list + 1, list, i * sizeof(*list));
+		list[0] = at;
+	} else
+		memmove(list + i, list + i + 1,
+		    (--parent.nneighbours - i) * sizeof(*list));
 }

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "regress/lib/hosts/net.h"
@@ -216,4 +217,79 @@ TEST(star)
 TEST(full)
 {
 	large_check(true);
+}
+
+/* Returns the bytes that the host has received. */
+static uint64_t
+large_received(struct host *host)
+{
+	char buf[4096] = "", *line;
+
+	process_file(host->pid, "net/dev", buf, sizeof(buf) - 1);
+	ATF_REQUIRE((line = strstr(buf, "u0:")) != NULL);
+	return strtoull(line + 3, NULL, 10);
+}
+
+/* Returns the longest time without an answer in the output of ping -D, ms. */
+static double
+large_gap(FILE *ping)
+{
+	double at, last = 0, gap = 0;
+	char line[256];
+
+	while (fgets(line, sizeof(line), ping) != NULL) {
+		if (strstr(line, " ttl=") == NULL && line[0] != '@')
+			continue;
+		at = strtod(line + 1, NULL);
+		if (last != 0 && at - last > gap)
+			gap = at - last;
+		last = at;
+	}
+	return gap * 1000;
+}
+
+/* Restarts the pod's daemon while "client" pings it, and prints the cost. */
+static void
+large_restart(struct pod *client, struct pod *pod, struct host *bystander)
+{
+	struct net *net = pod->net;
+	uint64_t received = large_received(bystander);
+	char path[160];
+	FILE *ping;
+
+	NET_WAIT(pod_pings(client, pod, 56));
+	snprintf(path, sizeof(path), "%s/ping", pod->host->directory);
+	net_run(client->ns,
+	    "{ ping -D -i 0.02 -w 10 %s; date +@%%s.%%N; } >%s &", pod->address,
+	    path);
+	NET_WAIT(
+	    net_try(client->ns, "[ $(grep -c ttl= %s) -ge 75 ]", path) == 0);
+	host_stop(pod->host);
+	host_start(pod->host);
+	NET_WAIT(net_try(client->ns, "grep -q @ %s", path) == 0);
+	ATF_REQUIRE((ping = fopen(path, "re")) != NULL);
+	printf("%zu hosts: another host received %" PRIu64
+	       " kB in 10 s; engine's CPU time %.2f s; longest gap %.0f ms\n",
+	    net->nhosts, (large_received(bystander) - received) / 1000,
+	    (double)large_time(pod->host) / 1e9, large_gap(ping));
+	fclose(ping);
+	NET_WAIT(host_connections(pod->host, "established", NULL) ==
+	    net->nhosts - 1);
+	NET_WAIT(pod_pings(client, pod, 56));
+}
+
+/* With SOAK_HOSTS, up to ten hosts restart in turn; otherwise one of six. */
+TEST(restarts)
+{
+	const bool soak = getenv("SOAK_HOSTS") != NULL;
+	const size_t hosts = soak ? large_hosts() : 6;
+	struct net *net = large_net();
+	struct pod *client;
+
+	large_start(net, hosts, true);
+	client = net_pod(&net->hosts[hosts - 1], 1376);
+	for (size_t i = 1; i <= (soak ? 10 : 1) && i < hosts - 1; i++)
+		large_restart(
+		    client, net_pod(&net->hosts[i], 1376), &net->hosts[0]);
+	net_check(net);
 }

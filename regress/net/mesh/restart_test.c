@@ -190,3 +190,32 @@ TEST(stretched_key)
 	ATF_CHECK_EQ(-1, access(path, F_OK));
 	net_check(pair.net);
 }
+
+static bool
+resolves(struct host *host)
+{
+	char out[256] = "";
+
+	host_ctl(host, out, sizeof(out), "dns-lookup db");
+	return strstr(out, "10.32.0.9") != NULL;
+}
+
+/* The names of a host outlast its daemon by 5 s. */
+TEST(names)
+{
+	struct pair pair = pair_new(NET_ENCRYPTED);
+	uint64_t stopped;
+	char out[256];
+
+	host_option(pair.a, "dns", "127.0.0.1:53");
+	host_option(pair.b, "dns", "127.0.0.1:53");
+	pair_start(&pair, PAIR_MTU);
+	ATF_REQUIRE_MSG(
+	    host_ctl(pair.a, out, sizeof(out), "dns-add 10.32.0.9 -h db") == 0,
+	    "%s", out);
+	NET_WAIT(resolves(pair.b));
+	stopped = net_now();
+	host_stop(pair.a);
+	NET_WAIT(!resolves(pair.b));
+	ATF_CHECK(net_now() - stopped >= 4900);
+}

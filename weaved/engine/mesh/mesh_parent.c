@@ -120,6 +120,7 @@ hear_dialling(
 			: (mesh->redials - REDIALS_FREE) * REDIALS_PAUSE,
 		    now);
 		mesh->redials++;
+		mesh->restarts.begun = now;
 		mesh->dial_last = 0; /* pods wait, so dial without a pause */
 	}
 }
@@ -229,6 +230,7 @@ mesh_hear(struct mesh *mesh, uint32_t type, const void *data, uint64_t now)
 		nameset_remove(&mesh->evicted_peers, heard->evicted.peer);
 		if (heard->evicted.evicted)
 			nameset_add(&mesh->evicted_peers, heard->evicted.peer);
+		mesh->urgent = true;
 		break;
 	case IMSG_REAUTH_ALL:
 		RB_FOREACH(conn, connection_tree, &mesh->connections)

@@ -39,7 +39,8 @@ static void show_relayed(const struct show *);
 static void show_no_range(const struct show *);
 static void show_connection(const struct show *, const struct connection *);
 static void show_dialer_row(void *, const struct dialer_row *);
-static bool refusal_shown(const struct refusal *, uint64_t);
+static bool refusal_shown(
+    const struct mesh *, const struct refusal *, uint64_t);
 static void show_refusals(const struct show *);
 static void show_paths(const struct show *);
 static void show_connections(const struct show *);
@@ -69,13 +70,19 @@ state_of(const struct connection *conn, uint64_t now)
 	    : CTL_PENDING;
 }
 
-/* Failed dials are of no interest if frames reach the peer directly. */
+/*
+ * Failed dials are of no interest while the peer restarts, or if frames reach
+ * it directly.
+ */
 static bool
 is_needless(const struct mesh *mesh, const struct dialer_row *row)
 {
 	const struct shortcut *shortcut =
 	    shortcut_find(&mesh->paths, row->expected);
 
+	if (restart_keeps(mesh, row->peer) ||
+	    restart_keeps(mesh, row->expected))
+		return true;
 	return !row->targeted && shortcut != NULL && shortcut->conn != NULL &&
 	    path_of(shortcut->conn)->punch.state == PUNCH_DIRECT;
 }
@@ -120,7 +127,7 @@ mesh_show_status(
 	    mesh->dialer, count_row, &(struct counting){mesh, status}, now);
 	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++)
 		status->connections[CTL_FAILED] +=
-		    refusal_shown(&mesh->refusals[i], now);
+		    refusal_shown(mesh, &mesh->refusals[i], now);
 	status->peers = (uint32_t)topology_count(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
 	     peer = topology_next(peer)) {
@@ -262,9 +269,11 @@ show_dialer_row(void *arg, const struct dialer_row *from)
  * stopped.
  */
 static bool
-refusal_shown(const struct refusal *refusal, uint64_t now)
+refusal_shown(
+    const struct mesh *mesh, const struct refusal *refusal, uint64_t now)
 {
 	return ipaddr_is_set(refusal->addr) &&
+	    !restart_keeps(mesh, refusal->peer) &&
 	    now <= refusal->at + MESH_REFUSAL_AGE &&
 	    (cause_topic(refusal->reason.cause) != TOPIC_PASSWORD ||
 		refusal->peer != PEERNAME_UNKNOWN ||
@@ -280,7 +289,7 @@ show_refusals(const struct show *show)
 	for (size_t i = 0; i < MESH_REFUSALS_MAX; i++) {
 		const struct refusal *refusal = &show->mesh->refusals[i];
 
-		if (!refusal_shown(refusal, show->now))
+		if (!refusal_shown(show->mesh, refusal, show->now))
 			continue;
 		memset(&row, 0, sizeof(row));
 		row.state = CTL_FAILED;

@@ -9,6 +9,7 @@
  * in groups
  */
 #define DIAL_PAUSE 50
+#define USED_PAUSE 30000 /* ms between reports that a neighbour has traffic */
 
 static uint64_t earlier(uint64_t a, uint64_t b);
 static void mark_due(struct mesh *, uint64_t);
@@ -48,6 +49,7 @@ mesh_tick(struct mesh *mesh, uint64_t now)
 	next = offer_tick(&mesh->paths, now);
 	next = earlier(next, tick_connections(mesh, now));
 	next = earlier(next, failovers_tick(&mesh->paths, now));
+	next = earlier(next, restart_tick(mesh, now));
 	next = earlier(next, tick_collect(mesh, now));
 	next = earlier(next, tick_routes(mesh, now));
 	next = earlier(next, tick_update(mesh, now));
@@ -93,6 +95,14 @@ tick_neighbour(struct mesh *mesh, struct connection *conn, uint64_t now)
 	if (conn->established &&
 	    (conn->suspicion != CAUSE_NONE || conn->suspended != CAUSE_NONE))
 		neighbour_suspend(mesh, conn, now);
+	/* After a restart, we dial the neighbours with traffic first. */
+	if (conn->added && conn->established &&
+	    path_of(conn)->punch.wanted > neighbour_of(conn)->used_due) {
+		neighbour_of(conn)->used_due = now + USED_PAUSE;
+		MESH_TELL(mesh, IMSG_NEIGHBOUR,
+		    (struct imsg_neighbour){
+			path_dial_address(&mesh->paths, conn), 1});
+	}
 	return due;
 }
 
@@ -198,7 +208,7 @@ tick_routes(struct mesh *mesh, uint64_t now)
 static uint64_t
 tick_update(struct mesh *mesh, uint64_t now)
 {
-	if (mesh->update_due == 0)
+	if (mesh->update_due == 0 || mesh->restarts.quiet)
 		return UINT64_MAX;
 	if (now < mesh->update_due)
 		return mesh->update_due;

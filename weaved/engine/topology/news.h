@@ -24,7 +24,9 @@ enum news_kind {
 	 * in its own records
 	 */
 	NEWS_ASK,
-	NEWS_ANSWER
+	NEWS_ANSWER,
+	NEWS_STOP, /* the sender stops, and may be back in a moment */
+	NEWS_WELCOME /* the sender has waited for the receiver */
 };
 
 /*

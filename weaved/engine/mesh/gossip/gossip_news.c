@@ -133,6 +133,11 @@ knows_more(struct mesh *mesh, struct connection *conn)
 {
 	if (conn->state != CONNECTION_UP || conn->doom != CAUSE_NONE)
 		return false;
+	/* In a restart, the lists differ by the record that is held back. */
+	if (restart_keeps(mesh, conn->features.name) ||
+	    (mesh->restarts.quiet && neighbour_of(conn)->kept_us &&
+		conn->record_of->nconns > 0))
+		neighbour_of(conn)->has_digest = false;
 	if (neighbour_of(conn)->has_digest && update_digest(mesh) &&
 	    memcmp(neighbour_of(conn)->digest, mesh->gossip.digest,
 		NEWS_DIGEST_LEN) == 0)
@@ -284,6 +289,10 @@ gossip_news(struct mesh *mesh, struct connection *conn, const uint8_t *body,
 		return answer(mesh, conn, body + 1, len - 1, now);
 	case NEWS_ANSWER:
 		return take_answer(mesh, conn, body + 1, len - 1, reason, now);
+	case NEWS_STOP:
+	case NEWS_WELCOME:
+		restart_hear(mesh, conn, body, len, now);
+		return true;
 	default:
 		return true;
 	}

@@ -173,7 +173,8 @@ uint64_t
 path_tick(struct paths *paths, struct connection *conn, uint64_t now)
 {
 	uint64_t due = conn->since +
-	    (conn->established || path_of(conn)->successor != 0
+	    (conn->established || path_of(conn)->successor != 0 ||
+			path_of(conn)->was_tcp
 		    ? TCP_WAIT_BROKEN
 		    : TCP_WAIT_NEW);
 	uint64_t hop = paths->calls->next_hop(paths->mesh, conn->features.name);

@@ -145,6 +145,7 @@ struct path {
 	uint64_t stalled;
 	/* the peer's ID if this connection is to replace another, or 0 */
 	uint64_t successor;
+	bool was_tcp; /* frames went by TCP before one end restarted */
 	struct shortcut *shortcut; /* NULL unless this is a live shortcut */
 };
 

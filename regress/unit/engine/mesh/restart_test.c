@@ -1,0 +1,128 @@
+/* Graceful restart of the last of some simulated hosts. */
+#include "common/log.h"
+#include "regress/lib/fakes/simulator.h"
+#include "regress/lib/test.h"
+#include "weaved/engine/mesh/mesh_internal.h"
+
+#define LAST 11
+
+static struct sim sim;
+static struct mesh *first;
+static uint64_t name, version;
+
+/* All hosts dial the last one. Without discovery it is their relay. */
+static void
+stop_last(bool discovery, bool announced)
+{
+	log_set_level(LOGLEVEL_ERROR);
+	sim_init(&sim, LAST + 1, 1);
+	sim_start(&sim, LAST);
+	for (size_t i = 0; i < LAST; i++) {
+		sim.hosts[i].conf.discovery = discovery;
+		sim_target(&sim, i, LAST);
+		sim_start(&sim, i);
+	}
+	sim_run(&sim, 20000);
+	first = sim.hosts[0].mesh;
+	name = sim.hosts[LAST].conf.name;
+	version = topology_self(first->topology)->version;
+	if (announced)
+		mesh_announce_stop(sim.hosts[LAST].mesh, sim.now);
+	sim_run(&sim, 2);
+	sim_stop(&sim, LAST);
+	sim_run(&sim, 500);
+}
+
+static void
+start_last(size_t redials)
+{
+	struct imsg_neighbour former = {.at.port = first->conf.port};
+
+	sim_start(&sim, LAST);
+	for (size_t i = 0; i < redials; i++) {
+		former.at.addr = ipaddr_from_ipv4(sim.hosts[i].addr);
+		mesh_hear(sim.hosts[LAST].mesh, IMSG_REDIAL, &former, sim.now);
+	}
+}
+
+static void
+check_back(void)
+{
+	ATF_CHECK(sim_is_formed(&sim));
+	for (size_t i = 0; i < LAST; i++) {
+		const struct topology_peer *peer =
+		    topology_find(sim.hosts[i].mesh->topology, name);
+
+		ATF_CHECK_EQ(sim.hosts[LAST].mesh->uid, peer->uid);
+		ATF_CHECK_EQ(1, peer->held);
+		ATF_CHECK_EQ(1, sim_hops(&sim, i, LAST));
+		ATF_CHECK_EQ(1, sim_hops(&sim, LAST, i));
+	}
+}
+
+TEST(returns)
+{
+	stop_last(true, true);
+	ATF_CHECK_EQ(name, mesh_next_hop(first, name));
+	start_last(LAST);
+	ATF_CHECK(mesh_is_rejoining(sim.hosts[LAST].mesh, sim.now));
+	sim_run(&sim, 1000);
+	ATF_CHECK(!mesh_is_rejoining(sim.hosts[LAST].mesh, sim.now));
+	check_back();
+	sim_run(&sim, 10000);
+	ATF_CHECK_EQ(version, topology_self(first->topology)->version);
+	sim_free(&sim);
+}
+
+/* As after a stop with a full disk. */
+TEST(without_neighbours)
+{
+	stop_last(true, true);
+	start_last(0);
+	sim_run(&sim, 10000);
+	check_back();
+	sim_free(&sim);
+}
+
+TEST(stays_away)
+{
+	stop_last(true, true);
+	sim_run(&sim, 4700);
+	ATF_CHECK(!mesh_awaits(first, name));
+	sim_run(&sim, 3000);
+	ATF_CHECK(!mesh_peer_known(first, name));
+	start_last(LAST);
+	sim_run(&sim, 3000);
+	check_back();
+	sim_free(&sim);
+}
+
+TEST(crashes)
+{
+	stop_last(true, false);
+	ATF_CHECK(!mesh_awaits(first, name));
+	ATF_CHECK_EQ(PEERNAME_UNKNOWN, mesh_next_hop(first, name));
+	sim_free(&sim);
+}
+
+/* Only its names are kept. */
+TEST(relay)
+{
+	stop_last(false, true);
+	ATF_CHECK(mesh_awaits(first, name));
+	ATF_CHECK_EQ(
+	    PEERNAME_UNKNOWN, mesh_next_hop(first, sim.hosts[1].conf.name));
+	sim_free(&sim);
+}
+
+TEST(evicted)
+{
+	stop_last(true, true);
+	mesh_hear(first, IMSG_EVICTED,
+	    &(struct imsg_evicted){.peer = name, .evicted = 1}, sim.now);
+	mesh_tick(first, sim.now);
+	ATF_CHECK(!mesh_awaits(first, name));
+	ATF_CHECK(
+	    topology_conn_find(topology_self(first->topology), name) == NULL);
+	sim_free(&sim);
+}

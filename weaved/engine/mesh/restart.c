@@ -1,0 +1,253 @@
+#include <sys/param.h>
+
+#include "weaved/engine/mesh/mesh_internal.h"
+
+/* Times in ms. discovery_spread() is added to the first two. */
+#define GRACE 5000 /* how long we wait for a neighbour that has stopped */
+#define QUIET 3000 /* longest time that we hold back our own record */
+#define REJOIN 2000 /* see mesh_is_rejoining() */
+
+/* flags in NEWS_WELCOME */
+#define WELCOME_KEPT 0x01
+#define WELCOME_TCP 0x02
+
+static size_t place_of(const struct mesh *, uint64_t);
+static struct awaited *find(struct mesh *, uint64_t);
+static bool may_keep(const struct mesh *, const struct connection *);
+static void withdraw(struct mesh *, struct awaited *, uint64_t);
+static void end_quiet(struct mesh *, uint64_t);
+static bool has_all_back(struct mesh *);
+
+/* Returns restarts.count if we do not wait for this peer. */
+static size_t
+place_of(const struct mesh *mesh, uint64_t peer)
+{
+	size_t i = 0;
+
+	while (
+	    i < mesh->restarts.count && mesh->restarts.awaited[i].peer != peer)
+		i++;
+	return i;
+}
+
+static struct awaited *
+find(struct mesh *mesh, uint64_t peer)
+{
+	return mesh_awaits(mesh, peer)
+	    ? &mesh->restarts.awaited[place_of(mesh, peer)]
+	    : NULL;
+}
+
+bool
+mesh_awaits(const struct mesh *mesh, uint64_t peer)
+{
+	return place_of(mesh, peer) < mesh->restarts.count;
+}
+
+bool
+restart_keeps(const struct mesh *mesh, uint64_t peer)
+{
+	return mesh_awaits(mesh, peer) &&
+	    mesh->restarts.awaited[place_of(mesh, peer)].kept;
+}
+
+bool
+mesh_is_rejoining(const struct mesh *mesh, uint64_t now)
+{
+	return mesh->redials > 0 && !mesh->restarts.joined &&
+	    now < mesh->restarts.begun + REJOIN;
+}
+
+void
+mesh_announce_stop(struct mesh *mesh, uint64_t now)
+{
+	struct connection *conn;
+
+	mesh->ticking = true;
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		if (conn->news)
+			connection_send(
+			    conn, WIRE_NEWS, &(uint8_t){NEWS_STOP}, 1);
+	mesh_write_output(mesh, now);
+	mesh->ticking = false;
+}
+
+void
+restart_hear(struct mesh *mesh, struct connection *conn, const uint8_t *body,
+    size_t len, uint64_t now)
+{
+	if (body[0] == NEWS_STOP) {
+		neighbour_of(conn)->stops_until =
+		    now + GRACE + discovery_spread(mesh);
+		return;
+	}
+	if (len < 2)
+		return;
+	path_of(conn)->was_tcp = (body[1] & WELCOME_TCP) != 0;
+	neighbour_of(conn)->kept_us = (body[1] & WELCOME_KEPT) != 0;
+	if (neighbour_of(conn)->kept_us && mesh->redials > 0 &&
+	    !mesh->restarts.over)
+		mesh->restarts.quiet = true;
+	mesh_connection_changed(mesh, conn);
+}
+
+/*
+ * Routes must leave a relay immediately. No shortest route passes from us
+ * through this peer if we reach all its neighbours directly. In a small mesh
+ * gossip costs little, so there we announce every change.
+ */
+static bool
+may_keep(const struct mesh *mesh, const struct connection *conn)
+{
+	const struct topology_peer *peer = conn->record_of;
+
+	if (discovery_spread(mesh) == 0 || conn->by_tcp ||
+	    conn->suspended != CAUSE_NONE ||
+	    mesh_next_hop(mesh, peer->name) != peer->name)
+		return false;
+	for (size_t i = 0; i < peer->nconns; i++) {
+		uint64_t far = peer->conns[i].peer;
+
+		if (far != mesh->conf.name && mesh_next_hop(mesh, far) != far)
+			return false;
+	}
+	return true;
+}
+
+bool
+restart_left(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	const uint64_t peer = conn->features.name;
+	const uint64_t until = neighbour_of(conn)->stops_until;
+	struct awaited *awaited = find(mesh, peer);
+	bool kept = restart_keeps(mesh, peer);
+
+	if (now >= until || !conn->established ||
+	    (awaited == NULL && mesh->restarts.count == RESTARTS_MAX))
+		return kept;
+	if (awaited == NULL)
+		awaited = &mesh->restarts.awaited[mesh->restarts.count++];
+	if (kept)
+		topology_release(mesh->topology, peer);
+	*awaited = (struct awaited){peer, conn->features.uid, until,
+	    path_dial_address(&mesh->paths, conn), may_keep(mesh, conn),
+	    conn->by_tcp};
+	if (awaited->kept)
+		topology_hold(mesh->topology, peer);
+	return awaited->kept;
+}
+
+/* Makes our record show the connection as it really is. */
+static void
+withdraw(struct mesh *mesh, struct awaited *awaited, uint64_t now)
+{
+	struct connection *conn = mesh_connection_to(mesh, awaited->peer);
+
+	if (!awaited->kept)
+		return;
+	awaited->kept = false;
+	topology_release(mesh->topology, awaited->peer);
+	if (conn == NULL) {
+		topology_disconnect(mesh->topology, awaited->peer);
+		mesh->gc_due = now;
+	} else {
+		/* The peer may have missed news while it was connecting. */
+		gossip_news_digest(mesh, conn);
+		if (conn->established)
+			return;
+		topology_establish(mesh->topology, awaited->peer, false);
+	}
+	mesh_routes_changed(mesh, now);
+	mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+	mesh_wake(mesh);
+}
+
+bool
+restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	struct awaited *awaited = find(mesh, conn->features.name);
+
+	if (awaited == NULL)
+		return false;
+	if (!conn->news ||
+	    !endpoint_equal(awaited->at, path_dial_address(&mesh->paths, conn)))
+		withdraw(mesh, awaited, now);
+	return awaited->kept;
+}
+
+void
+restart_welcome(struct mesh *mesh, struct connection *conn)
+{
+	const struct awaited *awaited = find(mesh, conn->features.name);
+	uint8_t body[2] = {NEWS_WELCOME};
+
+	if (awaited == NULL || !conn->news)
+		return;
+	path_of(conn)->was_tcp = awaited->by_tcp;
+	body[1] = (awaited->kept ? WELCOME_KEPT : 0) |
+	    (awaited->by_tcp ? WELCOME_TCP : 0);
+	connection_send(conn, WIRE_NEWS, body, sizeof(body));
+}
+
+/* Tells each neighbour directly, so that none has to ask for our record. */
+static void
+end_quiet(struct mesh *mesh, uint64_t now)
+{
+	struct connection *conn;
+
+	mesh->restarts.over = true;
+	if (!mesh->restarts.quiet)
+		return;
+	mesh->restarts.quiet = false;
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		gossip_send_self(mesh, conn);
+	mesh_announce(mesh, PEERNAME_UNKNOWN, now);
+}
+
+bool
+restart_established(struct mesh *mesh, struct connection *conn, uint64_t now)
+{
+	mesh->restarts.joined = true;
+	/* This neighbour has no route to us without our new record. */
+	if (!neighbour_of(conn)->kept_us)
+		end_quiet(mesh, now);
+	return restart_keeps(mesh, conn->features.name);
+}
+
+static bool
+has_all_back(struct mesh *mesh)
+{
+	struct connection *conn;
+	size_t count = 0;
+
+	RB_FOREACH(conn, neighbour_tree, &mesh->neighbours)
+		count += conn->established;
+	return count >= mesh->redials;
+}
+
+uint64_t
+restart_tick(struct mesh *mesh, uint64_t now)
+{
+	struct restarts *restarts = &mesh->restarts;
+	uint64_t next = restarts->begun + QUIET + discovery_spread(mesh);
+
+	if (restarts->quiet && (now >= next || has_all_back(mesh)))
+		end_quiet(mesh, now);
+	if (!restarts->quiet)
+		next = UINT64_MAX;
+	for (size_t i = restarts->count; i-- > 0;) {
+		struct awaited *awaited = &restarts->awaited[i];
+		const struct connection *conn =
+		    mesh_connection_to(mesh, awaited->peer);
+
+		if (now >= awaited->until ||
+		    nameset_has(&mesh->evicted_peers, awaited->peer) ||
+		    (conn != NULL && conn->established &&
+			conn->record_of->uid != awaited->uid)) {
+			withdraw(mesh, awaited, now);
+			*awaited = restarts->awaited[--restarts->count];
+		} else
+			next = MIN(next, awaited->until);
+	}
+	return next;
+}

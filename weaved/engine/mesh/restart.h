@@ -1,0 +1,51 @@
+/*
+ * Graceful restart (docs/protocol.md 10). The neighbours of a daemon that
+ * restarts leave the connection in their topology records. The new daemon
+ * announces its own record only when it has its neighbours back. So one record
+ * changes once, where otherwise every record would change three times.
+ */
+#ifndef ENGINE_MESH_RESTART_H
+#define ENGINE_MESH_RESTART_H
+
+#include "weaved/engine/mesh/paths/paths.h"
+
+#define RESTARTS_MAX 64 /* further neighbours that stop count as gone */
+
+/* A neighbour whose daemon has stopped. */
+struct awaited {
+	uint64_t peer;
+	uint64_t uid; /* of the daemon that has stopped */
+	uint64_t until;
+	struct endpoint at;
+	bool kept; /* our record still has the old connection */
+	bool by_tcp;
+};
+
+struct restarts {
+	struct awaited awaited[RESTARTS_MAX];
+	size_t count;
+	/* The other fields are about this host's own restart. */
+	uint64_t begun; /* when we dialled our former neighbours */
+	bool quiet; /* we hold back our record */
+	bool over; /* it is too late to become quiet */
+	bool joined; /* a connection has been established */
+};
+
+/* Handles NEWS_STOP or NEWS_WELCOME, whose kind is the first byte. */
+void restart_hear(struct mesh *mesh, struct connection *conn,
+    const uint8_t *body, size_t len, uint64_t now);
+/*
+ * Call these when a connection ends, is to be added, and is established. They
+ * return true if our record must stay as it is.
+ */
+bool restart_left(struct mesh *mesh, struct connection *conn, uint64_t now);
+bool restart_joins(struct mesh *mesh, struct connection *conn, uint64_t now);
+bool restart_established(
+    struct mesh *mesh, struct connection *conn, uint64_t now);
+/* Sends NEWS_WELCOME if we have waited for this neighbour. */
+void restart_welcome(struct mesh *mesh, struct connection *conn);
+/* Returns true if our record keeps the connection to a restarting peer. */
+bool restart_keeps(const struct mesh *mesh, uint64_t peer);
+uint64_t restart_tick(struct mesh *mesh, uint64_t now);
+
+#endif
