@@ -21,11 +21,8 @@ struct ctl_format {
 	enum ctl_sender sender; /* only rows have one, and each row needs one */
 };
 
-#define STRING(type, field)                           \
-	{                                             \
-		offsetof(struct type, field),         \
-		    sizeof(((struct type *)0)->field) \
-	}
+#define STRING(type, field) \
+	{offsetof(struct type, field), sizeof(((struct type *)0)->field)}
 
 #define NAME_FORMAT                                                  \
 	{                                                            \
@@ -217,8 +214,8 @@ ctl_valid(uint32_t type, const void *data, size_t len)
 		type != CTL_SETTINGS))
 		return false;
 	for (string = format->strings;
-	     string < format->strings + STRINGS_MAX && string->size > 0;
-	     string++)
+	    string < format->strings + STRINGS_MAX && string->size > 0;
+	    string++)
 		if (memchr((const char *)data + string->offset, '\0',
 			string->size) == NULL)
 			return false;

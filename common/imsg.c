@@ -106,7 +106,7 @@ imsgbuf_take_fds(struct imsgbuf *buf, struct msghdr *msg)
 	int error = 0;
 
 	for (struct cmsghdr *cmsg = CMSG_FIRSTHDR(msg); cmsg != NULL;
-	     cmsg = CMSG_NXTHDR(msg, cmsg)) {
+	    cmsg = CMSG_NXTHDR(msg, cmsg)) {
 		size_t n;
 
 		if (cmsg->cmsg_level != SOL_SOCKET ||
@@ -291,7 +291,7 @@ imsgbuf_send(struct imsgbuf *buf)
 		memcpy(CMSG_DATA(cmsg), &out->fd, sizeof(int));
 	}
 	for (next = out; next != NULL && n < IOV_BATCH;
-	     next = TAILQ_NEXT(next, entry)) {
+	    next = TAILQ_NEXT(next, entry)) {
 		if (next != out && next->fd != -1)
 			break;
 		iov[n].iov_base = next->bytes + next->sent;

@@ -118,7 +118,7 @@ void
 ipnet_clear_host_bits(struct ipnet *net)
 {
 	for (unsigned bit = net->len; bit < ipnet_size(net) * 8; bit++)
-		net->bytes[bit / 8] &= (uint8_t) ~(0x80 >> bit % 8);
+		net->bytes[bit / 8] &= (uint8_t)~(0x80 >> bit % 8);
 }
 
 bool

@@ -84,7 +84,8 @@ regress/lint_plugin.sh || failed=1
 
 # shellcheck disable=SC2046 # lists of words
 {
-	clang-format --dry-run -Werror \
+	# Versions disagree, and both Debian 12 and 13 have this one.
+	clang-format-19 --dry-run -Werror \
 	    $(sources common weaved weavectl weave-net regress) || failed=1
 	# Which other manuals this machine has is no fault of ours.
 	! mandoc -Tlint man/*.8 ./*.5 2>&1 |

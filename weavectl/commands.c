@@ -9,11 +9,9 @@
 
 #define NEW_PASSWORD "[--file FILE | --generate]"
 
-#define STATUS(words, phrase, parts, view)                                   \
-	{                                                                    \
-		(words), "[" WATCH "]", (phrase), "", show_status, CTL_SHOW, \
-		    (parts), (view)                                          \
-	}
+#define STATUS(words, phrase, parts, view)                                     \
+	{(words), "[" WATCH "]", (phrase), "", show_status, CTL_SHOW, (parts), \
+	    (view)}
 
 static const struct command commands[] = {
     {"status", "[" WATCH "]", "show the warnings and the peers", "",

@@ -144,8 +144,8 @@ docker_networks_name(struct report *report)
 		if (ipam != NULL && strcmp(process->name, "docker") == 0)
 			list = ask_docker("/containers/json");
 	for (i = 0;
-	     list != NULL && (container = json_array_get(list, i)) != NULL;
-	     i++) {
+	    list != NULL && (container = json_array_get(list, i)) != NULL;
+	    i++) {
 		if (json_unpack(container, "{s:s, s:[s], s:{s:o}}", "Id", &id,
 			"Names", &name, "NetworkSettings", "Networks",
 			&networks) == -1 ||

@@ -52,8 +52,8 @@ parse_answer(char *text)
 	const char *line;
 
 	for (bool first = true;
-	     (line = strsep(&text, "\n")) != NULL && *line != '\0';
-	     first = false) {
+	    (line = strsep(&text, "\n")) != NULL && *line != '\0';
+	    first = false) {
 		if (first)
 			json_decref(last);
 		else

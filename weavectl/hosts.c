@@ -43,7 +43,7 @@ hosts_ask(struct call *call, struct report *report)
 	if (!call_ask(call, CTL_SHOW, &show, sizeof(show), report))
 		return false;
 	for (struct ctl_hosts page = {0}; page.from < CTL_HOSTS_MAX;
-	     page.from += CTL_HOSTS_PAGE)
+	    page.from += CTL_HOSTS_PAGE)
 		if (!call_ask(call, CTL_HOSTS, &page, sizeof(page), report))
 			return false;
 	if (rows->count == 0) {

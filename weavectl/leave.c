@@ -261,7 +261,7 @@ erase(struct call *call, bool given)
 
 	for (int i = 1; ctlclient_ask(call->link, CTL_ERASE, NULL, 0, NULL,
 			    NULL, error) == -1;
-	     i++) {
+	    i++) {
 		cause = ctlclient_refusal(call->link);
 		if (i < ERASE_TRIES &&
 		    (cause == CAUSE_NETCFG_BUSY ||

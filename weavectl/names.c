@@ -67,7 +67,7 @@ parse_change(const struct call *call, struct change *change)
 	uint32_t addr;
 
 	for (char *const *word = call->arguments;
-	     *word != NULL && problem == NULL; word++) {
+	    *word != NULL && problem == NULL; word++) {
 		if (strcmp(*word, "-h") == 0 && word[1] != NULL)
 			change->name = *++word;
 		else if (ipv4_parse(*word, &addr) && addr != 0 &&

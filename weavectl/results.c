@@ -123,7 +123,7 @@ read_directory(
 		    error, "cannot read %s: %s", directory, strerror(errno));
 	}
 	for (errno = 0; n < FILES_MAX && (entry = readdir(dir)) != NULL;
-	     n++, errno = 0) {
+	    n++, errno = 0) {
 		if (result_read(dirfd(dir), entry->d_name, &root) == -1) {
 			ctlclient_fail(error, "cannot read %s/%s: %s",
 			    directory, entry->d_name, strerror(errno));
@@ -158,7 +158,7 @@ results_read(const char *directory, result_found *found, void *arg,
 	if (directory != NULL)
 		return read_directory(directory, found, arg, error);
 	for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]);
-	     i++) {
+	    i++) {
 		result = read_directory(directories[i], found, arg, error);
 		failed |= result == -1;
 		n += result == 1;

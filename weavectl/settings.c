@@ -51,8 +51,8 @@ convert(const char *text)
 	yaml_parser_set_input_string(
 	    &parser, (const unsigned char *)text, strlen(text));
 	for (; yaml_parser_parse(&parser, &event) &&
-	     event.type != YAML_STREAM_END_EVENT;
-	     yaml_event_delete(&event)) {
+	    event.type != YAML_STREAM_END_EVENT;
+	    yaml_event_delete(&event)) {
 		if (event.type == YAML_SEQUENCE_END_EVENT)
 			list = NULL;
 		if (event.type != YAML_SCALAR_EVENT &&

@@ -57,7 +57,7 @@ probe(int fd, const struct netlink_link *bridge, uint32_t addr, uint8_t *mac)
 		sizeof(all)) == -1)
 		return false;
 	for (; now < until && poll(&pfd, 1, (int)(until - now)) == 1;
-	     now = clock_ms(CLOCK_MONOTONIC))
+	    now = clock_ms(CLOCK_MONOTONIC))
 		if (recv(fd, &arp, sizeof(arp), MSG_DONTWAIT) == sizeof(arp) &&
 		    memcmp(arp.arp_spa, &addr, sizeof(addr)) == 0) {
 			memcpy(mac, arp.arp_sha, ETH_ALEN);

@@ -389,7 +389,7 @@ remove_ours(uint16_t type)
 
 		done = left == -1 && errno != EINTR;
 		for (struct nlmsghdr *hdr = (void *)buf; nlmsg_ok(hdr, left);
-		     hdr = nlmsg_next(hdr, &left)) {
+		    hdr = nlmsg_next(hdr, &left)) {
 			done |= hdr->nlmsg_type == NLMSG_DONE ||
 			    hdr->nlmsg_type == NLMSG_ERROR;
 			remove_if_ours(hdr);

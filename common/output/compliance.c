@@ -248,7 +248,7 @@ output_compliance_text(const struct report *report, FILE *out)
 	fprintf(out, "%18s%s\n", "", "(only for the pods of this host)");
 	text_ranges(report, out);
 	for (uint32_t version = status->protocol_max;
-	     version >= status->protocol_min && version > 0; version--)
+	    version >= status->protocol_min && version > 0; version--)
 		text_algorithms(report, version, out);
 	text_peers(report, out);
 }

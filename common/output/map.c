@@ -220,8 +220,8 @@ matrix_fill(
 		uint32_t host = find_host(map, row->peer);
 
 		for (uint32_t i = 0; host != MAP_NOBODY && i < row->count &&
-		     i < CTL_NEIGHBOURS_MAX;
-		     i++) {
+		    i < CTL_NEIGHBOURS_MAX;
+		    i++) {
 			uint32_t other = find_host(map, row->names[i]);
 
 			if (other != MAP_NOBODY && other != host)
@@ -372,7 +372,7 @@ find_any(const struct map *map, uint64_t name)
 
 	if (i == MAP_NOBODY)
 		for (i = map->known;
-		     i < map->count && map->hosts[i].name != name; i++)
+		    i < map->count && map->hosts[i].name != name; i++)
 			;
 	return i < map->count ? &map->hosts[i] : NULL;
 }
@@ -449,7 +449,7 @@ add_gaps_of(struct map *map, const struct matrix *matrix, uint32_t host,
 	size_t first = map->ngaps;
 
 	for (uint32_t i = 0; i < matrix->hosts && map->ngaps < MAP_GAPS_MAX;
-	     i++)
+	    i++)
 		if (map->hosts[i].way != MAP_GONE && !has_bit(listed, i) &&
 		    relays[i] != i)
 			map->gaps[map->ngaps++] =

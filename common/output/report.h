@@ -85,7 +85,7 @@ void report_free(struct report *report);
  */
 #define REPORT_FOREACH(row, report, type)         \
 	for ((row) = (report)->rows[(type)].data; \
-	     report_has((report), (type), (row)); (row)++)
+	    report_has((report), (type), (row)); (row)++)
 /* Returns false if "row" points past the last row. */
 bool report_has(const struct report *report, uint32_t type, const void *row);
 /* Returns a peer's nickname if the report lists the peer, otherwise "". */

@@ -51,7 +51,7 @@ text_nicknames(const char *text, char buf[TEXT_CLEAN_MAX])
 
 	strlcpy(buf, text, TEXT_CLEAN_MAX);
 	for (char *at = buf; strlcpy(name, at, sizeof(name)) > sizeof(name);
-	     at++) {
+	    at++) {
 		char *nickname = at + sizeof(name);
 
 		if (nickname[-1] != '(' || !peername_parse(name, &ignored) ||

@@ -20,7 +20,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (answer_read(data, len, take) > len)
 		abort();
 	for (size_t at = 0; at < len && data[at] > 0 && at + data[at] < len;
-	     at += 1u + data[at]) {
+	    at += 1u + data[at]) {
 		uint8_t *packet = malloc(data[at]);
 
 		if (packet == NULL)

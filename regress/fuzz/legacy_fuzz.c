@@ -134,7 +134,7 @@ make_table(const uint8_t *data, size_t size)
 	memset(table, 0, sizeof(table));
 	info = (struct ipt_getinfo){.valid_hooks = HOOKS};
 	for (; size >= 2 && info.num_entries + 2 < RULES_MAX;
-	     data += 2, size -= 2)
+	    data += 2, size -= 2)
 		if (data[0] < 200)
 			add_rule(data[0] % 30, data[1]);
 		else if (hook <= NF_INET_FORWARD)

@@ -132,7 +132,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	done.conn->outbound = size % 2 == 0;
 	path_of(done.conn)->shortcut = &done;
 	for (; size >= 2 && size - 2 >= data[1];
-	     size -= 2u + data[1], data += 2 + data[1]) {
+	    size -= 2u + data[1], data += 2 + data[1]) {
 		if (data[0] % 9 == 0)
 			shortcut_receive(
 			    &mesh->paths, PEER, data + 2, data[1], now);

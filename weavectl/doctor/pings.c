@@ -75,8 +75,8 @@ receive(struct series *series, unsigned wanted, unsigned ms)
 	uint8_t packet[128];
 
 	for (; series->answers < wanted && now < end &&
-	     poll(&wait, 1, (int)(end - now)) == 1;
-	     now = clock_ms(CLOCK_MONOTONIC)) {
+	    poll(&wait, 1, (int)(end - now)) == 1;
+	    now = clock_ms(CLOCK_MONOTONIC)) {
 		ssize_t n = recv(series->fd, packet, sizeof(packet), 0);
 		const uint8_t *echo = packet;
 		unsigned number;
@@ -111,7 +111,7 @@ doctor_ping(struct doctor_pings *result)
 		result->error = errno;
 	else
 		for (unsigned i = 0; i < FIRST_TRIES && series.answers == 0;
-		     i++) {
+		    i++) {
 			send_echo(&series, i, false);
 			receive(&series, 1, FIRST_MS);
 		}

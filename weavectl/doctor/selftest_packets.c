@@ -287,8 +287,8 @@ try_pods(struct sender *pod, uint64_t peer, const char *host)
 			propose(pod, &list, row->addr);
 	REPORT_FOREACH(entry, report, CTL_RING_ENTRY)
 		for (uint32_t i = 0;
-		     entry->peer == peer && i < entry->size && i < CANDIDATES;
-		     i++)
+		    entry->peer == peer && i < entry->size && i < CANDIDATES;
+		    i++)
 			propose(pod, &list, entry->token + i);
 	if (list.n > 0)
 		usleep(ARP_US);

@@ -697,7 +697,7 @@ walk(struct way *way, const struct doctor_check *result,
 				       : THERE;
 
 	for (size_t i = 0;
-	     i < sizeof(steps) / sizeof(steps[0]) && !doctor_ill(checks); i++) {
+	    i < sizeof(steps) / sizeof(steps[0]) && !doctor_ill(checks); i++) {
 		struct doctor_check check = {steps[i].name};
 		unsigned flags = steps[i].flags;
 		bool failed = result == NULL || result->verdict != DOCTOR_OK;

@@ -32,8 +32,8 @@ void
 engine_absence_show(uint32_t parts, uint64_t now)
 {
 	for (size_t i = 0; (parts & CTL_SHOW_RING) && i < DEPARTURES_MAX &&
-	     departures[i].at != 0;
-	     i++) {
+	    departures[i].at != 0;
+	    i++) {
 		const struct ctl_absence row = {
 		    departures[i].peer, (now - departures[i].at) / 1000};
 

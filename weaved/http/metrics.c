@@ -754,8 +754,8 @@ print_peer_drops(
 		uint64_t count = 0;
 
 		for (next = i; next < n && rows[next].peer == rows[i].peer &&
-		     strcmp(rows[next].reason, rows[i].reason) == 0;
-		     next++)
+		    strcmp(rows[next].reason, rows[i].reason) == 0;
+		    next++)
 			count += rows[next].count;
 		if (!peer_is_listed(peers, rows[i].peer))
 			continue;

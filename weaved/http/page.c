@@ -263,7 +263,7 @@ draw_lines(FILE *out, const struct map *map, const struct point *points)
 		end = map_group_end(map, i);
 		draw_arc(out, map, points[gap->host], points[gap->relay]);
 		for (size_t n = i;
-		     n < end && (end - i == 1 || gap->host == map->self); n++)
+		    n < end && (end - i == 1 || gap->host == map->self); n++)
 			draw_arc(out, map, points[gap->relay],
 			    points[map->gaps[n].other]);
 	}

@@ -337,7 +337,7 @@ list_leftovers(struct membership *membership, uint64_t now)
 		return true;
 	}
 	for (size_t i = 0;
-	     (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN; i++)
+	    (peer = ops->owner(membership->arg, i)) != PEERNAME_UNKNOWN; i++)
 		if (!peers_has_peer(peers, peer) &&
 		    !ops->alive(membership->arg, peer)) {
 			put_map(membership, MEMBERSHIP_ADDING,
@@ -362,9 +362,9 @@ next_peer(struct membership *membership, uint64_t now)
 	membership->taking = PEERNAME_UNKNOWN;
 	membership->taken = false;
 	for (; membership->complete &&
-	     nodes_has(membership->nodes, membership->node) &&
-	     membership->at < peers_count(peers);
-	     membership->at++) {
+	    nodes_has(membership->nodes, membership->node) &&
+	    membership->at < peers_count(peers);
+	    membership->at++) {
 		if (!peers_get(peers, membership->at, &entry) ||
 		    !is_gone(membership, &entry))
 			continue;

@@ -210,7 +210,7 @@ node_families(const json_t *object, struct node_info *info)
 	const json_t *status = json_object_get(object, "status");
 
 	for (size_t i = 0; i < json_array_size(list) && i < ADDRESSES_MAX;
-	     i++) {
+	    i++) {
 		const char *text = json_string_value(json_array_get(list, i));
 		struct ipnet net;
 
@@ -250,7 +250,7 @@ node_conditions(const json_t *status, struct node_info *info)
 	const json_t *list = json_object_get(status, "conditions");
 
 	for (size_t i = 0; i < json_array_size(list) && i < CONDITIONS_MAX;
-	     i++) {
+	    i++) {
 		const json_t *entry = json_array_get(list, i);
 		const char *type =
 		    json_string_value(json_object_get(entry, "type"));

@@ -357,7 +357,7 @@ static void
 denied_row(const struct policy_denied *denied)
 {
 	for (size_t i = 0; i < policies.asked.n && policies.service != NULL;
-	     i++)
+	    i++)
 		explain_denial(enforcer_cluster(policies.enforcer), denied,
 		    policies.denials, service_row, &policies.asked.ids[i]);
 	policies.denials++;

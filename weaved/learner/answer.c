@@ -92,7 +92,7 @@ static void
 report(const struct chain *chain, struct learned *found, answer_take *take)
 {
 	for (size_t i = 0; found->naddrs > 0 && i < chain->nids;
-	     i += found->nids) {
+	    i += found->nids) {
 		found->nids = (uint16_t)MIN(chain->nids - i, LEARNED_MAX);
 		memcpy(found->ids, chain->ids + i,
 		    found->nids * sizeof(*found->ids));
@@ -114,7 +114,7 @@ follow(struct chain *chain, answer_take *take)
 
 	chain->nids += domain_patterns(chain->name, chain->ids + chain->nids);
 	for (size_t i = 0; i < chain->records && read_record(&in, &record);
-	     i++) {
+	    i++) {
 		struct ipaddr *addr = &found.addrs[found.naddrs];
 
 		if (strcasecmp(record.name, chain->name) != 0)
@@ -154,7 +154,7 @@ answer_read(const uint8_t *data, size_t len, answer_take *take)
 	chain.first = in;
 	chain.records = MIN(wire16(data + 6), RECORDS_MAX);
 	for (int n = wire16(data + 6) + wire16(data + 8) + wire16(data + 10);
-	     n > 0; n--)
+	    n > 0; n--)
 		if (!read_record(&in, &record))
 			return 0;
 	if ((wire16(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&

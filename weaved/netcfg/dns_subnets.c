@@ -37,7 +37,7 @@ static struct {
 	struct {
 		uint32_t addr;
 		int nsid;
-	} * seen;
+	} *seen;
 	size_t nseen, size;
 	uint64_t paid;
 } askers;

@@ -297,7 +297,7 @@ set_route_mtu(void)
 
 	/* Of several addresses in a subnet, the first stays the source. */
 	for (size_t i = links.conf.nexposed;
-	     i > 0 && (needed || links.route_mtu); i--)
+	    i > 0 && (needed || links.route_mtu); i--)
 		bridge_set_route_mtu(links.netlink, links.bridge,
 		    &links.conf.exposed[i - 1], needed ? links.conf.mtu : 0);
 	links.route_mtu = needed;
@@ -665,7 +665,7 @@ links_hide(const struct ctl_expose *address, struct reason *why)
 	char text[IPV4_STRLEN];
 
 	for (; address->addr == 0 && links.conf.nexposed > 0;
-	     links.conf.nexposed--)
+	    links.conf.nexposed--)
 		if (!drop_address(
 			&links.conf.exposed[links.conf.nexposed - 1], why))
 			return false;

@@ -395,7 +395,7 @@ descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)
 		return -1;
 	for (uint32_t port =
 		 LANE_PORTS + (uint16_t)(at.port - LANE_PORTS) % CTL_LANES_MAX;
-	     port <= UINT16_MAX; port += CTL_LANES_MAX) {
+	    port <= UINT16_MAX; port += CTL_LANES_MAX) {
 		at.port = (uint16_t)port;
 		len = sockaddr_put(at, &name);
 		if (bind(df, &name.sa, len) == -1)

@@ -52,7 +52,7 @@ exposed_load(void)
 			 parent.state, host.now.exposed, &host.now.n) == -1;
 	host.saved = host.now;
 	for (struct ctl_expose *at = host.now.exposed;
-	     at < host.now.exposed + host.now.n; at++)
+	    at < host.now.exposed + host.now.n; at++)
 		if (at->origin == CTL_ORIGIN_IPAM && pods.len != 0 &&
 		    (at->len != pods.len || !subnet_contains(pods, at->addr)))
 			at->origin = CTL_ORIGIN_FORMER;

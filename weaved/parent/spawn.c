@@ -117,8 +117,8 @@ spawn_raise_files(void)
 static void
 spawn_exec(enum proc_id proc, int fd)
 {
-	char *const argv[] = {(char *)(uintptr_t) "weaved",
-	    (char *)(uintptr_t) "-P", (char *)(uintptr_t)proc_name(proc), NULL};
+	char *const argv[] = {(char *)(uintptr_t)"weaved",
+	    (char *)(uintptr_t)"-P", (char *)(uintptr_t)proc_name(proc), NULL};
 	char *const envp[] = {NULL};
 	sigset_t none;
 	int null;

@@ -74,7 +74,7 @@ state_make_directory(const char *directory)
 		return -1;
 	}
 	for (char *slash = path + 1; (slash = strchr(slash, '/')) != NULL;
-	     slash++) {
+	    slash++) {
 		*slash = '\0';
 		if (mkdir(path, 0755) == -1 && errno != EEXIST)
 			return -1;

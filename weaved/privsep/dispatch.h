@@ -23,22 +23,12 @@ struct dispatch_entry {
 	dispatch_handler *handler;
 };
 
-#define DISPATCH(type, payload, handler)                                   \
-	{                                                                  \
-		(type), sizeof(payload), sizeof(payload), false, (handler) \
-	}
-#define DISPATCH_EMPTY(type, handler)          \
-	{                                      \
-		(type), 0, 0, false, (handler) \
-	}
-#define DISPATCH_FD(type, handler)            \
-	{                                     \
-		(type), 0, 0, true, (handler) \
-	}
-#define DISPATCH_WITH_FD(type, payload, handler)                          \
-	{                                                                 \
-		(type), sizeof(payload), sizeof(payload), true, (handler) \
-	}
+#define DISPATCH(type, payload, handler) \
+	{(type), sizeof(payload), sizeof(payload), false, (handler)}
+#define DISPATCH_EMPTY(type, handler) {(type), 0, 0, false, (handler)}
+#define DISPATCH_FD(type, handler) {(type), 0, 0, true, (handler)}
+#define DISPATCH_WITH_FD(type, payload, handler) \
+	{(type), sizeof(payload), sizeof(payload), true, (handler)}
 
 enum pipe_end {
 	PIPE_EOF, /* the other process closed the pipe */

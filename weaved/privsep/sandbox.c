@@ -476,7 +476,7 @@ sandbox_limit_parent(void)
 	uint64_t keep = 0;
 
 	for (size_t i = 0; i < sizeof(parent_caps) / sizeof(parent_caps[0]);
-	     i++)
+	    i++)
 		keep |= UINT64_C(1) << parent_caps[i];
 	if (!sandbox_caps_bounding(keep) || !sandbox_caps_set(keep))
 		return -1;

@@ -225,7 +225,7 @@ struct policy_rules {
  * The key of the port with this interface index. As an address it would be a
  * multicast address, which no pod has.
  */
-#define POLICY_PORT_KEY(index) (0xe0000000u | ((uint32_t)(index)&0x07ffffff))
+#define POLICY_PORT_KEY(index) (0xe0000000u | ((uint32_t)(index) & 0x07ffffff))
 #define POLICY_IS_PORT(key) ((key) == POLICY_PORT_KEY(key))
 #define POLICY_ADDRESSES_MAX 16
 

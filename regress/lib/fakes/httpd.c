@@ -27,8 +27,8 @@ static void play_control(int, const struct report *) __attribute__((noreturn));
 static void
 run_http(struct host *host, int fd)
 {
-	char *const args[] = {(char *)(uintptr_t) "weaved",
-	    (char *)(uintptr_t) "-P", (char *)(uintptr_t) "http", NULL};
+	char *const args[] = {(char *)(uintptr_t)"weaved",
+	    (char *)(uintptr_t)"-P", (char *)(uintptr_t)"http", NULL};
 	char *const environment[] = {NULL};
 
 	if (setns(host->ns, CLONE_NEWNET) == 0 && fcntl(fd, F_SETFD, 0) == 0 &&

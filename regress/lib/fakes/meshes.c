@@ -39,7 +39,7 @@ op_watch(void *arg, uint32_t conn, int fd, bool read, bool write)
 	struct watch_fd *watch, *place = NULL;
 
 	for (watch = node->watches; watch < node->watches + MESHES_WATCHES_MAX;
-	     watch++) {
+	    watch++) {
 		if (watch->fd == -1) {
 			place = place == NULL ? watch : place;
 		} else if (watch->conn == conn) {
@@ -705,7 +705,7 @@ shut_between(struct meshes *meshes, struct node *node, uint32_t addr)
 	struct watch_fd *watch;
 
 	for (watch = node->watches; watch < node->watches + MESHES_WATCHES_MAX;
-	     watch++) {
+	    watch++) {
 		if (watch->fd != -1 && meshes->peer_of[watch->fd] == addr)
 			shutdown(watch->fd, SHUT_RDWR);
 	}

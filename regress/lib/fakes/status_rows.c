@@ -6,8 +6,8 @@
 
 /* Indices of 3 hosts: the first relays for the second, the third is gone. */
 #define RELAY(hosts) (2 + (hosts) / 20)
-#define RELAYED(hosts) (3 + ((hosts)-3) * 2 / 3)
-#define GONE(hosts) (4 + ((hosts)-3) / 3)
+#define RELAYED(hosts) (3 + ((hosts) - 3) * 2 / 3)
+#define GONE(hosts) (4 + ((hosts) - 3) / 3)
 
 static bool connected(size_t, size_t, size_t);
 static void add_peer(struct report *, size_t, size_t);

@@ -166,8 +166,8 @@ static void
 host_exec(struct host *host, const char **args)
 {
 	static char *environment[] = {
-	    (char *)(uintptr_t) "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
-	    (char *)(uintptr_t) "CHECKPOINT_DISABLE=1", NULL, NULL, NULL};
+	    (char *)(uintptr_t)"PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+	    (char *)(uintptr_t)"CHECKPOINT_DISABLE=1", NULL, NULL, NULL};
 	char password[128];
 	int log, null;
 
@@ -465,7 +465,7 @@ connected_to_all(struct host *host)
 	if (host->kind == HOST_WEAVED)
 		rows = host_show(host, "status connections");
 	for (struct host *other = net->hosts;
-	     all && other < net->hosts + net->nhosts; other++)
+	    all && other < net->hosts + net->nhosts; other++)
 		if (other != host)
 			all = rows == NULL
 			    ? host_connected(host, other)

@@ -186,7 +186,7 @@ process_scan(int fd, uint64_t from, uint64_t to, const void *bytes, size_t len)
 		kept += (size_t)n;
 		for (at = buf; (at = memmem(at, kept - (size_t)(at - buf),
 				    bytes, len)) != NULL;
-		     at++)
+		    at++)
 			found++;
 		if (kept >= len) {
 			memmove(buf, buf + kept - len + 1, len - 1);

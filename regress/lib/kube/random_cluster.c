@@ -42,7 +42,7 @@ static struct change {
 	const struct watch_kind *kind;
 	json_t *json;
 	bool removed;
-} * changes;
+} *changes;
 static size_t nchanges;
 
 static void apply(struct cluster *, struct change);

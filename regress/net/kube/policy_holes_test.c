@@ -186,7 +186,7 @@ send_frame(const struct station *pod, uint32_t to, const char *tags, size_t len)
 
 	for (int i = 0; i < 10; i++)
 		sum += ip[i];
-	ip[5] = (uint16_t) ~(sum % 0xffff);
+	ip[5] = (uint16_t)~(sum % 0xffff);
 	memcpy(frame + 12, tags, len);
 	frame[12 + len] = 0x08;
 	memcpy(frame + 14 + len, ip, sizeof(ip));

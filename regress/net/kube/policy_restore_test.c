@@ -370,7 +370,7 @@ TEST(largest)
 		node_set(it.one, 1, POLICY_ADDRESSES);
 		node_member(it.one, 1, it.b->addr, it.b->addr, 0, false);
 		for (uint32_t i = 0, n = 0; i < POLICY_TOTAL_RULES_MAX / 2;
-		     i++) {
+		    i++) {
 			const uint16_t port = (uint16_t)(i / 2 + 1);
 
 			rules[n++] = (struct policy_rule){.peers = 1,

@@ -608,7 +608,7 @@ try_file(void)
 		return 2;
 	ATF_REQUIRE(status < 2);
 	for (const char *line = output;
-	     (line = strstr(line, "would refuse  ")) != NULL; line++) {
+	    (line = strstr(line, "would refuse  ")) != NULL; line++) {
 		const long port = strtol(strchr(line, ':') + 1, NULL, 10);
 
 		if (port != MARK)
@@ -641,7 +641,7 @@ begin(void)
 	strlcpy(add_actor(OUTSIDE, first, first->ns, FAR)->name, FAR,
 	    sizeof(actors->name));
 	for (const char *const *name = (const char *const[]){"a", "b", NULL};
-	     *name != NULL; name++)
+	    *name != NULL; name++)
 		objects_put(kubeapi_objects(api), "namespaces",
 		    json_pack("{s:{s:s, s:{s:s}}}", "metadata", "name", *name,
 			"labels", "kubernetes.io/metadata.name", *name));

@@ -92,7 +92,7 @@ TEST(other_vpn)
 	sites_vpn_up(a->host, true);
 	sites_vpn_up(b->host, true);
 	for (begun = net_now(); net_now() < begun + 35000;
-	     net_pause_since(begun))
+	    net_pause_since(begun))
 		ATF_REQUIRE(sends_to(a->host, b->host, "10.78.3.2:"));
 
 	vpn->delay = 5;

@@ -295,7 +295,7 @@ TEST(due)
 	for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
 		net_write_file(reload_file, files[i].text);
 		for (enum cause c = CAUSE_RESTART_DUE; c <= CAUSE_CONF_BROKEN;
-		     c++)
+		    c++)
 			NET_WAIT(warns(pair.b, c) == (c == files[i].cause));
 	}
 	ATF_REQUIRE_EQ(0, host_ctl(pair.b, out, sizeof(out), "reload"));

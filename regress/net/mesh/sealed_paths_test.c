@@ -87,7 +87,7 @@ run_bad_line(struct pollfd ends[2])
 			    nrand48(seed) % 100 >= LOSS;
 		}
 		for (; head < tail && queue[head % QUEUE].due <= net_now();
-		     head++) {
+		    head++) {
 			next = &queue[head % QUEUE];
 			if (write(next->to, next->data, (size_t)next->len) ==
 			    -1)

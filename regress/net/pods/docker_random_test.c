@@ -297,10 +297,10 @@ TEST(two_hosts)
 	for (unsigned long n = 0; n < steps; n++) {
 		step();
 		for (size_t i = 0; i < CONTAINERS * (size_t)CONTAINER_NETWORKS;
-		     i++)
+		    i++)
 			ATF_REQUIRE(holders(world.containers[i % CONTAINERS]
-						.in[i / CONTAINERS]
-						.address) <= 1);
+					    .in[i / CONTAINERS]
+					    .address) <= 1);
 		NET_WAIT(agrees(&world.net->hosts[0]));
 		NET_WAIT(agrees(&world.net->hosts[1]));
 	}

@@ -282,7 +282,7 @@ crash(int victim, int step)
 	start_all();
 	pid = begin(&h[1], "evict --yes host4");
 	for (uint64_t end = net_now() + 120000; !has_reached(&h[victim], step);
-	     net_pause())
+	    net_pause())
 		ATF_REQUIRE(net_now() < end);
 	host_kill(&h[victim], SIGKILL);
 	password(&h[victim]);

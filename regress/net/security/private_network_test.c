@@ -160,7 +160,7 @@ static void
 keep_pinging(struct pair *pair)
 {
 	for (uint64_t begun = net_now(); net_now() < begun + 9000;
-	     net_pause_since(begun))
+	    net_pause_since(begun))
 		pod_pings(pair->x, pair->y, 100);
 }
 

@@ -58,8 +58,8 @@ flow_send(struct flow *flow)
 
 	watch_fill(packet, sizeof(packet));
 	for (int i = 0; i < BATCH && flow->sent < PACKETS_MAX &&
-	     flow->sent - flow->got < WINDOW;
-	     i++) {
+	    flow->sent - flow->got < WINDOW;
+	    i++) {
 		memcpy(packet + sizeof(packet) - sizeof(flow->sent),
 		    &flow->sent, sizeof(flow->sent));
 		if (sendto(flow->from, packet, sizeof(packet), 0,

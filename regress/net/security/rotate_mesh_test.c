@@ -253,7 +253,7 @@ TEST(under_traffic)
 	}
 	pid = begin(&net->hosts[2], arguments);
 	for (uint64_t end = net_now() + 200000;
-	     !ended(pid, &status) && net_now() < end; usleep(1000))
+	    !ended(pid, &status) && net_now() < end; usleep(1000))
 		flows_pass();
 	ATF_CHECK_EQ(0, status);
 	/*
@@ -261,7 +261,7 @@ TEST(under_traffic)
 	 * password.
 	 */
 	for (uint64_t end = net_now() + 60000;
-	     reauths < HOSTS * (HOSTS - 1) / 2 && net_now() < end;) {
+	    reauths < HOSTS * (HOSTS - 1) / 2 && net_now() < end;) {
 		uint64_t pause = net_now() + 500;
 
 		while (net_now() < pause) {
@@ -338,7 +338,7 @@ killed(unsigned seed)
 		bool old = true, new = true;
 
 		for (size_t i = 0; i < HOSTS; i++) {
-			new = new &&has_password(&net->hosts[i], NEW);
+			new = new && has_password(&net->hosts[i], NEW);
 			old = old && has_password(&net->hosts[i], NET_PASSWORD);
 		}
 		if (old || new)

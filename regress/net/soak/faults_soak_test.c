@@ -84,7 +84,7 @@ static struct shared {
 	/* the times when the sending process did not get the CPU */
 	struct gap late[GAPS_MAX];
 	size_t nlate;
-} * shared;
+} *shared;
 
 /*
  * A fault and its duration. The fault affects packets between the sites in "a"

@@ -136,8 +136,8 @@ set_options(struct host *host, const char *text)
 	int len;
 
 	for (; text != NULL &&
-	     sscanf(text, " %63[^=]=%63s%n", key, value, &len) == 2;
-	     text += len)
+	    sscanf(text, " %63[^=]=%63s%n", key, value, &len) == 2;
+	    text += len)
 		host_option(host, key, "%s", value);
 }
 

@@ -611,34 +611,22 @@ attachment_fails(bool on)
  * The table.
  */
 
-#define SYSCTL(name)                                             \
-	{                                                        \
-		"sysctl -qw " name "=0", "sysctl -qw " name "=1" \
-	}
+#define SYSCTL(name) {"sysctl -qw " name "=0", "sysctl -qw " name "=1"}
 #define EXPOSE "ctl expose 10.32.0.1/16 && "
-#define NFT(table, chains)                                     \
-	{                                                      \
-		EXPOSE "nft 'table " table " { " chains " }'", \
-		    "nft delete table " table                  \
-	}
-#define CONF(text)                                 \
-	{                                          \
-		"echo '" text "' >conf", ": >conf" \
-	}
+#define NFT(table, chains)                              \
+	{EXPOSE "nft 'table " table " { " chains " }'", \
+	    "nft delete table " table}
+#define CONF(text) {"echo '" text "' >conf", ": >conf"}
 /* Only a reads the changed file of host-ranges. */
 /* A reload refuses such a file, so the daemon must start with it. */
 #define SPOIL(command) \
 	{"cp ../ranges good && " command, "cp good ../ranges"}, .stopped = true
-#define EDIT(command)                                                     \
-	{                                                                 \
-		"cp ../ranges good && " command " && { ctl reload; :; }", \
-		    "cp good ../ranges && ctl reload"                     \
-	}
-#define STRAY(ping)                                                            \
-	{                                                                      \
-		"ctl expose 10.32.1.1/16 && " ping,                            \
-		    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload" \
-	}
+#define EDIT(command)                                              \
+	{"cp ../ranges good && " command " && { ctl reload; :; }", \
+	    "cp good ../ranges && ctl reload"}
+#define STRAY(ping)                          \
+	{"ctl expose 10.32.1.1/16 && " ping, \
+	    "ctl hosts range 192.168.5.0/24 >>../ranges && ctl reload"}
 #define CIDRS(list) "{\"spec\":{\"podCIDRs\":[" list "]}}"
 #define READY(status, message)                                                  \
 	"{\"status\":{\"conditions\":[{\"type\":\"Ready\",\"status\":\"" status \

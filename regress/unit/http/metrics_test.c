@@ -406,7 +406,7 @@ TEST(network_policies)
 	    strstr(text, "weaved_policies") == NULL);
 	free(text);
 	for (row.state = CTL_NETPOL_READING; row.state < CTL_NETPOL_STATES;
-	     row.state++)
+	    row.state++)
 		for (row.isolated = 0; row.isolated < 2; row.isolated++) {
 			bool holds = row.state != CTL_NETPOL_REFUSED &&
 			    row.state != CTL_NETPOL_BYPASSED;

@@ -18,7 +18,7 @@ split(char *line, char *args[ARGS_MAX])
 	size_t n = 0;
 
 	for (char *word = strtok(line, " \n"); word != NULL && n < ARGS_MAX - 1;
-	     word = strtok(NULL, " \n"))
+	    word = strtok(NULL, " \n"))
 		args[n++] = word;
 	args[n] = NULL;
 	return n;

@@ -93,7 +93,7 @@ sort(struct cipher_packet *packets, size_t n, struct cipher_packet **order)
 
 	for (size_t i = 0; i < n; i++) {
 		for (at = i; at > 0 && order[at - 1]->len < packets[i].len;
-		     at--)
+		    at--)
 			order[at] = order[at - 1];
 		order[at] = &packets[i];
 	}

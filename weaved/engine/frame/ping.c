@@ -67,7 +67,7 @@ ping_answer(const struct frame *frame, uint8_t out[PING_MAX])
 	head[0] = four ? ICMP_ECHOREPLY : ICMP6_ECHO_REPLY;
 	sum += be16dec(head);
 	sum = (sum & 0xffff) + (sum >> 16);
-	be16enc(head + 2, (uint16_t) ~(sum + (sum >> 16)));
+	be16enc(head + 2, (uint16_t)~(sum + (sum >> 16)));
 	if (four)
 		frame_clear_df(out, be16dec(head + 6));
 }

@@ -114,7 +114,7 @@ segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 
 	inet_put32(tcp + 4, seq);
 	if (i + 1 != segment_count(segments))
-		tcp[13] &= (uint8_t) ~(INET_FIN | INET_PSH);
+		tcp[13] &= (uint8_t)~(INET_FIN | INET_PSH);
 	if (i != 0)
 		tcp[13] &= (uint8_t)~INET_CWR;
 }

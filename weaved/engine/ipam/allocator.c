@@ -607,7 +607,7 @@ ipam_adopt(struct ipam *ipam)
 	ok = space_set_owned(&ipam->space, ranges, n);
 	free(ranges);
 	for (owner = owners_first(&ipam->owners, NULL); ok && owner != NULL;
-	     owner = owners_next(owner, NULL))
+	    owner = owners_next(owner, NULL))
 		space_claim(&ipam->space, owner->addr);
 	return ok;
 }

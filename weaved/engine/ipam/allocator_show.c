@@ -261,7 +261,7 @@ show_addresses(const struct ipam *ipam, ipam_emit emit, void *arg)
 	struct ctl_address row;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL)) {
+	    owner = owners_next(owner, NULL)) {
 		memset(&row, 0, sizeof(row));
 		strlcpy(row.id, owner->id, sizeof(row.id));
 		row.addr = owner->addr;

@@ -62,7 +62,7 @@ assigned_warnings(const struct ipam *ipam, struct reason list[2])
 	size_t n = 0;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL && n == 0;
-	     owner = owners_next(owner, NULL))
+	    owner = owners_next(owner, NULL))
 		if (assigned_is_outside(ipam, owner->addr))
 			reason_set_detail(&list[n++], CAUSE_RANGES_OUTSIDE,
 			    "%s", ipv4_format(owner->addr, addr));

@@ -287,7 +287,7 @@ conflict_reclaim(struct ipam *ipam)
 	struct owner *owner;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL), index++) {
+	    owner = owners_next(owner, NULL), index++) {
 		if (index < ipam->reclaim || !conflict_contested(ipam, owner))
 			continue;
 		if (asked++ == RECLAIMS_AT_ONCE) {
@@ -313,8 +313,8 @@ conflict_reclaim_new(struct ipam *ipam, uint64_t now)
 	if (owner != NULL && assigned_is_outside(ipam, owner->addr))
 		give_up(ipam, owner);
 	for (owner = owners_first(&ipam->owners, NULL);
-	     owner != NULL && asked < RECLAIMS_NEW;
-	     owner = owners_next(owner, NULL)) {
+	    owner != NULL && asked < RECLAIMS_NEW;
+	    owner = owners_next(owner, NULL)) {
 		if (!conflict_contested(ipam, owner)) {
 			owner->asked = PEERNAME_UNKNOWN;
 			continue;
@@ -377,7 +377,7 @@ conflict_judge(struct ipam *ipam, uint64_t from, uint64_t now)
 	struct owner *owner, *next;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = next) {
+	    owner = next) {
 		next = owners_next(owner, NULL);
 		if (!owner->denied || owner->asked != from)
 			continue;

@@ -42,7 +42,7 @@ duplicates_suspect_all(struct ipam *ipam)
 	struct owner *owner;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL))
+	    owner = owners_next(owner, NULL))
 		suspect(ipam, owner->addr);
 }
 
@@ -52,7 +52,7 @@ duplicates_looked(struct ipam *ipam)
 	struct owner *owner;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL)) {
+	    owner = owners_next(owner, NULL)) {
 		const bool has = ports_has(ipam, owner);
 
 		if (has && conflict_contested(ipam, owner))
@@ -154,7 +154,7 @@ duplicates_list(const struct ipam *ipam, struct reason *list, size_t max)
 		if (ipam->suspects[i].hits == HITS)
 			describe(ipam, &ipam->suspects[i], &list[n++]);
 	for (owner = owners_first(&ipam->owners, NULL);
-	     owner != NULL && n < max; owner = owners_next(owner, NULL))
+	    owner != NULL && n < max; owner = owners_next(owner, NULL))
 		if (owner->twice > 1)
 			reason_set_detail(&list[n++], CAUSE_ADDRESS_TWICE_HERE,
 			    "%s", ipv4_format(owner->addr, addr));

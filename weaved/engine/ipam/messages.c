@@ -6,11 +6,11 @@
 #include "weaved/engine/ipam/messages.h"
 
 #define NFIELDS(fields) (sizeof(fields) / sizeof((fields)[0]))
-#define SCHEMA_STRUCT(text, list)                                     \
-	{                                                             \
-		.kind = GOB_STRUCT, .name = (text), .fields = (list), \
-		.nfields = NFIELDS(list)                              \
-	}
+#define SCHEMA_STRUCT(text, list) \
+	{.kind = GOB_STRUCT,      \
+	    .name = (text),       \
+	    .fields = (list),     \
+	    .nfields = NFIELDS(list)}
 
 /*
  * Initialisers for a field that holds a number: where the field is, the highest

@@ -55,7 +55,7 @@ ports_start(struct ipam *ipam, uint64_t now)
 
 	ipam->ports.next = now + LOOK_MS;
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL)) {
+	    owner = owners_next(owner, NULL)) {
 		owner->until = now + GONE_MS;
 		if (owner->port == OWNER_PORT_UNKNOWN)
 			owner->until = now + ATTACH_MS;
@@ -193,7 +193,7 @@ mark(struct ipam *ipam, const struct ipam_in_use *row, uint32_t number)
 	struct owner *owner;
 
 	for (owner = owners_first(&ipam->owners, row->id); owner != NULL;
-	     owner = owners_next(owner, row->id)) {
+	    owner = owners_next(owner, row->id)) {
 		if (owner->port == OWNER_PORT_FOUND && !row->hidden &&
 		    owner->addr != row->addr)
 			continue;
@@ -326,7 +326,7 @@ free_gone(struct ipam *ipam, uint64_t now)
 	uint32_t count = 0;
 
 	for (owner = owners_first(&ipam->owners, NULL); owner != NULL;
-	     owner = next) {
+	    owner = next) {
 		next = owners_next(owner, NULL);
 		if (owner->attached == number || owner->listed == number) {
 			if (owner->port >= OWNER_PORT_SEEN)

@@ -34,8 +34,8 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 	struct reason why;
 
 	for (owner = owners_first(&ipam->owners, id);
-	     owner != NULL && request->asker == IPAM_BY_HAND;
-	     owner = owners_next(owner, id)) {
+	    owner != NULL && request->asker == IPAM_BY_HAND;
+	    owner = owners_next(owner, id)) {
 		if (request->addr != 0 && owner->addr != request->addr)
 			continue;
 		if (ports_await(ipam, request, now))
@@ -48,7 +48,7 @@ release_try(struct ipam *ipam, struct request *request, uint64_t now)
 		return;
 	}
 	for (owner = owners_first(&ipam->owners, id); owner != NULL;
-	     owner = next) {
+	    owner = next) {
 		next = owners_next(owner, id);
 		if (request->addr != 0 && owner->addr != request->addr)
 			continue;
@@ -75,7 +75,7 @@ release_undo(struct ipam *ipam, struct request *request)
 	struct owner *owner, *back;
 
 	for (owner = owners_first(&request->released, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL)) {
+	    owner = owners_next(owner, NULL)) {
 		if (ring_owner(&ipam->ring, owner->addr) == ipam->conf.name &&
 		    !space_claim(&ipam->space, owner->addr))
 			continue;
@@ -94,7 +94,7 @@ release_done(struct ipam *ipam, const struct request *request)
 	struct owner *owner;
 
 	for (owner = owners_first(&request->released, NULL); owner != NULL;
-	     owner = owners_next(owner, NULL))
+	    owner = owners_next(owner, NULL))
 		ipam->ops->released(ipam->arg, owner->id, owner->addr,
 		    ring_owner(&ipam->ring, owner->addr) == PEERNAME_UNKNOWN &&
 			owners_find_addr(&ipam->owners, owner->addr) != NULL);

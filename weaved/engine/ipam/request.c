@@ -495,7 +495,7 @@ owned_in(const struct ipam *ipam, const char *id, struct ip_range range)
 	struct owner *owner;
 
 	for (owner = owners_first(&ipam->owners, id); owner != NULL;
-	     owner = owners_next(owner, id))
+	    owner = owners_next(owner, id))
 		if (owner->addr >= range.start && owner->addr < range.end)
 			return owner;
 	return NULL;

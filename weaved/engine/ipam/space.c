@@ -237,11 +237,11 @@ space_allocate(struct space *space, struct ip_range range, const char *owner,
 	size_t oldest = space->nreleased;
 
 	for (size_t i = list_find(&space->free, range.start);
-	     i < space->free.n && space->free.items[i].start < range.end; i++) {
+	    i < space->free.n && space->free.items[i].start < range.end; i++) {
 		const struct ip_range *item = &space->free.items[i];
 
 		for (uint32_t next = MAX(item->start, range.start);
-		     next < MIN(item->end, range.end); next++) {
+		    next < MIN(item->end, range.end); next++) {
 			size_t at = find_released(space, next);
 
 			if (list_contains(&space->fixed, next))

@@ -60,12 +60,12 @@ put_owners(struct gob_encoder *enc, const struct store *store)
 		n += fixed->items[i].end - fixed->items[i].start;
 	put(enc, n, 4);
 	for (struct owner *owner = owners_first(&store->owners, NULL);
-	     owner != NULL; owner = owners_next(owner, NULL))
+	    owner != NULL; owner = owners_next(owner, NULL))
 		put_address(enc, owner->addr,
 		    owner->len | (owner->kept ? KEPT : 0), owner->id);
 	for (size_t i = 0; i < fixed->n; i++)
 		for (uint32_t addr = fixed->items[i].start;
-		     addr < fixed->items[i].end; addr++)
+		    addr < fixed->items[i].end; addr++)
 			put_address(enc, addr, 32, FIXED_ID);
 }
 
@@ -79,7 +79,7 @@ store_encode(const struct store *store, size_t *len)
 	gob_encode_init(&state, STORE_MAX);
 	ipam_state_encode(&state, &store->state);
 	for (struct owner *owner = owners_first(&store->owners, NULL);
-	     owner != NULL; owner = owners_next(owner, NULL))
+	    owner != NULL; owner = owners_next(owner, NULL))
 		put(&state, owner->port, 1);
 	gob_encode_raw(&state, PORTS_END, PORTS_END_LEN);
 	gob_encode_raw(&enc, MAGIC, MAGIC_LEN);
@@ -166,7 +166,7 @@ read_ports(struct store *store, const uint8_t *state, size_t len)
 		return;
 	state += len - PORTS_END_LEN - store->owners.n;
 	for (struct owner *owner = owners_first(&store->owners, NULL);
-	     owner != NULL; owner = owners_next(owner, NULL), state++)
+	    owner != NULL; owner = owners_next(owner, NULL), state++)
 		owner->port =
 		    *state < OWNER_PORTS ? *state : OWNER_PORT_UNKNOWN;
 }

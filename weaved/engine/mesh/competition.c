@@ -117,7 +117,7 @@ known_at(const struct mesh *mesh, const struct connection *conn)
 	size_t n = 0;
 
 	for (peer = topology_first(mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		const struct topology_conn *link =
 		    topology_conn_find(peer, conn->features.name);
 

@@ -77,7 +77,7 @@ mesh_each_peer(const struct mesh *mesh,
 	const struct connection *conn;
 
 	for (peer = topology_first(mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		if (peer->name == mesh->conf.name)
 			continue;
 		conn = mesh_connection_to(mesh, peer->name);

@@ -130,7 +130,7 @@ mesh_show_status(
 		    refusal_shown(mesh, &mesh->refusals[i], now);
 	status->peers = (uint32_t)topology_count(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		for (size_t i = 0; i < peer->nconns; i++) {
 			if (peer->conns[i].established)
 				status->peer_established++;
@@ -310,7 +310,7 @@ show_paths(const struct show *show)
 	struct ctl_trip trip;
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		if (peer->name == show->mesh->conf.name)
 			continue;
 		path_describe(&show->mesh->paths, peer->name, &row);
@@ -398,7 +398,7 @@ show_peers(const struct show *show, uint32_t parts)
 	const struct topology_peer *peer;
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		show_peer(show, peer);
 		if (parts & CTL_SHOW_PEERS)
 			show_peer_connections(show, peer);
@@ -414,7 +414,7 @@ show_targets(const struct show *show)
 	const char *text;
 
 	for (size_t i = 0;
-	     (text = dialer_target_text(show->mesh->dialer, i)) != NULL; i++) {
+	    (text = dialer_target_text(show->mesh->dialer, i)) != NULL; i++) {
 		memset(&row, 0, sizeof(row));
 		strlcpy(row.address, text, sizeof(row.address));
 		show->emit(show->arg, CTL_TARGET, &row, sizeof(row));
@@ -460,7 +460,7 @@ show_routes(const struct show *show)
 	const struct topology_peer *peer;
 
 	for (peer = topology_first(show->mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		show_unicast(
 		    show, peer->name, ROUTES_ESTABLISHED, CTL_ROUTE_UNICAST);
 		show_unicast(
@@ -613,8 +613,8 @@ show_blocked(const struct show *show)
 	struct ctl_path path;
 
 	for (size_t n = 0;
-	     show->mesh->conf.sealed_only && peer != NULL && n < WARNINGS_MAX;
-	     peer = topology_next(peer)) {
+	    show->mesh->conf.sealed_only && peer != NULL && n < WARNINGS_MAX;
+	    peer = topology_next(peer)) {
 		if (peer->name == show->mesh->conf.name)
 			continue;
 		path_describe(&show->mesh->paths, peer->name, &path);

@@ -74,7 +74,7 @@ mark_due(struct mesh *mesh, uint64_t now)
 	if (conn == NULL || now < conn->due)
 		return;
 	for (; conn != NULL && conn->due <= now + CONNECTION_SLACK;
-	     conn = RB_NEXT(due_tree, &mesh->due, conn))
+	    conn = RB_NEXT(due_tree, &mesh->due, conn))
 		mesh_connection_changed(mesh, conn);
 }
 

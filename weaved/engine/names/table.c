@@ -366,16 +366,16 @@ names_lookup(struct names *names, const char *name, uint32_t addr,
 	if (name[0] == '\0') {
 		key.entry.addr = addr;
 		for (node = RB_NFIND(addr_tree, &names->by_addr, &key);
-		     node != NULL && addr != 0 && node->entry.addr == addr &&
-		     n < NAMES_FOUND_MAX;
-		     node = RB_NEXT(addr_tree, &names->by_addr, node))
+		    node != NULL && addr != 0 && node->entry.addr == addr &&
+		    n < NAMES_FOUND_MAX;
+		    node = RB_NEXT(addr_tree, &names->by_addr, node))
 			n += show(names, node, row, arg);
 		return;
 	}
 	strlcpy(key.entry.name, name, sizeof(key.entry.name));
 	for (node = RB_NFIND(name_tree, &names->by_name, &key); node != NULL &&
-	     strcasecmp(node->entry.name, name) == 0 && n < NAMES_FOUND_MAX;
-	     node = RB_NEXT(name_tree, &names->by_name, node))
+	    strcasecmp(node->entry.name, name) == 0 && n < NAMES_FOUND_MAX;
+	    node = RB_NEXT(name_tree, &names->by_name, node))
 		n += show(names, node, row, arg);
 }
 
@@ -390,8 +390,8 @@ names_lookup_below(
 		return;
 	snprintf(key.entry.name, sizeof(key.entry.name), ".%s", name);
 	for (node = RB_NFIND(ending_tree, &names->by_ending, &key);
-	     node != NULL;
-	     node = RB_NEXT(ending_tree, &names->by_ending, node)) {
+	    node != NULL;
+	    node = RB_NEXT(ending_tree, &names->by_ending, node)) {
 		size_t whole = strlen(node->entry.name);
 
 		if (whole < len ||

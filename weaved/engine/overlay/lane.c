@@ -229,8 +229,8 @@ read_tap(struct lane *lane)
 	int more = 0;
 
 	for (int i = 0; i < TAP_READS && bytes < TAP_READ_BYTES &&
-	     packet_pool_left(lane->pool) >= PACKETS_LOCAL_LOW;
-	     i++) {
+	    packet_pool_left(lane->pool) >= PACKETS_LOCAL_LOW;
+	    i++) {
 		if (lane->reading == NULL)
 			lane->reading = packet_get(lane->pool);
 		if (lane->reading == NULL)
@@ -261,8 +261,8 @@ serve_local(struct lane *lane, uint64_t now)
 
 	now = lane_lock(lane, now);
 	for (int i = 0;
-	     i < TAP_BATCH && bytes < most && fair_next(lane->local, &frame);
-	     i++) {
+	    i < TAP_BATCH && bytes < most && fair_next(lane->local, &frame);
+	    i++) {
 		if (frame.overtakes)
 			lane->brisk_until = now + BRISK_TIME;
 		lane->tap_frames_in++;

@@ -74,8 +74,8 @@ lane_deliver(struct lane *lane)
 	if (fair_empty(lane->remote))
 		return;
 	for (int i = 0; i < REMOTE_BATCH && bytes < LANE_TURN_BYTES &&
-	     fair_next(lane->remote, &frame);
-	     i++) {
+	    fair_next(lane->remote, &frame);
+	    i++) {
 		bytes += frame.len;
 		coalesce_put(
 		    lane->coalesce, frame.data, frame.len, frame.partial);

@@ -180,7 +180,7 @@ overlay_read_errors(
 	uint32_t path_mtu = 0;
 
 	for (int i = 0; i < ERRORS_BATCH && udp_receive_error(fd, &error);
-	     i++) {
+	    i++) {
 		if (error.refused && overlay->ops->refused != NULL)
 			overlay->ops->refused(
 			    overlay->conf.paths, error.to, now);

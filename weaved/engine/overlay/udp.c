@@ -100,7 +100,7 @@ static void
 control_read(struct msghdr *msg, struct packet *packet)
 {
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(msg); c != NULL;
-	     c = CMSG_NXTHDR(msg, c)) {
+	    c = CMSG_NXTHDR(msg, c)) {
 		struct in_pktinfo four;
 		int value = 0;
 
@@ -192,7 +192,7 @@ udp_receive_error(int fd, struct udp_error *error)
 	error->refused = false;
 	least = ipaddr_is_ipv6(error->to.addr) ? ICMP6_PATH_MIN : ICMP_PATH_MIN;
 	for (struct cmsghdr *c = CMSG_FIRSTHDR(&msg); c != NULL;
-	     c = CMSG_NXTHDR(&msg, c)) {
+	    c = CMSG_NXTHDR(&msg, c)) {
 		if (c->cmsg_type !=
 			(c->cmsg_level == IPPROTO_IP ? IP_RECVERR
 						     : IPV6_RECVERR) ||

@@ -163,7 +163,7 @@ estimate_keeps_losing(const struct estimate *estimate)
 	unsigned gaps = 0;
 
 	for (unsigned i = 1; i < estimate->known && (gaps > 0 || i < LATELY);
-	     i++)
+	    i++)
 		gaps += (estimate->answered >> (i - 1) & 3) == 1;
 	return gaps >= GAPS;
 }

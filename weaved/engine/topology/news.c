@@ -514,7 +514,7 @@ merge_whole(
 	count = take_uint(in, 2);
 	if (in->error == NULL && conns_new(merging, record, count, 0))
 		for (; record->nconns < count && in->error == NULL;
-		     last = record->conns[record->nconns++].peer)
+		    last = record->conns[record->nconns++].peer)
 			take_conn(in, last, &record->conns[record->nconns]);
 	if (in->error == NULL)
 		add_record(merging, record);
@@ -693,7 +693,7 @@ news_list(struct topology *topo, struct gob_encoder *enc)
 	const struct topology_peer *peer;
 
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer))
+	    peer = topology_next(peer))
 		if (is_known(peer))
 			put_entry(topo, peer, enc);
 	return !enc->failed;
@@ -741,7 +741,7 @@ news_answer(struct topology *topo, const uint8_t *list, size_t len,
 
 	*after = 0;
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		while (more && entry.name < peer->name)
 			more = take_entry(&in, &entry);
 		if (peer->name <= last)

@@ -308,12 +308,12 @@ fill_established(struct table *table, uint32_t number, uint32_t first)
 	uint32_t far;
 
 	for (far = set_next(own, words, first); far != NOBODY;
-	     far = set_next(own, words, far + 1)) {
+	    far = set_next(own, words, far + 1)) {
 		set_remove(edges + far * words, number);
 		set_remove(own, far);
 	}
 	for (far = set_next(claims, words, first); far != NOBODY;
-	     far = set_next(claims, words, far + 1)) {
+	    far = set_next(claims, words, far + 1)) {
 		if (!set_has(table->claims + far * words, number))
 			continue;
 		set_add(own, far);
@@ -428,8 +428,8 @@ unicast_fill(const struct table *table, struct graph *graph)
 		graph->next[i] = NOBODY;
 	do {
 		for (peer = set_next(search.level, search.words, 0);
-		     peer != NOBODY;
-		     peer = set_next(search.level, search.words, peer + 1))
+		    peer != NOBODY;
+		    peer = set_next(search.level, search.words, peer + 1))
 			expand_unicast(table, graph, &search, peer);
 	} while (search_next_level(&search));
 	memcpy(graph->reached, search.seen, table->words * sizeof(uint64_t));
@@ -449,7 +449,7 @@ routes_prefer_near(
 	uint64_t both;
 
 	for (peer = set_next(own, table->words, 0); peer != NOBODY;
-	     peer = set_next(own, table->words, peer + 1))
+	    peer = set_next(own, table->words, peer + 1))
 		far[peer] = distance(arg, table->names[peer]);
 	for (peer = 0; peer < table->npeers; peer++) {
 		next = &graph->next[peer];
@@ -458,7 +458,7 @@ routes_prefer_near(
 		for (size_t i = 0; i < table->words; i++)
 			for (both =
 				 own[i] & graph->edges[peer * table->words + i];
-			     both != 0; both &= both - 1) {
+			    both != 0; both &= both - 1) {
 				relay = (uint32_t)(i * WORD_BITS) +
 				    (uint32_t)__builtin_ctzll(both);
 				if (far[relay] < far[*next])
@@ -493,8 +493,8 @@ search_until(struct search *search, uint32_t last)
 
 	do {
 		for (peer = set_next(search->level, search->words, 0);
-		     peer != NOBODY;
-		     peer = set_next(search->level, search->words, peer + 1)) {
+		    peer != NOBODY;
+		    peer = set_next(search->level, search->words, peer + 1)) {
 			if (peer == last)
 				return true;
 			search_expand(search, peer);
@@ -525,8 +525,8 @@ broadcast_fill(struct routes *routes, const struct graph *graph,
 		hops->known = hops->names != NULL;
 		hops->count = 0;
 		for (far = set_next(search.next, table->words, 0);
-		     far != NOBODY && hops->known;
-		     far = set_next(search.next, table->words, far + 1))
+		    far != NOBODY && hops->known;
+		    far = set_next(search.next, table->words, far + 1))
 			hops->names[hops->count++] = table->names[far];
 	}
 	routes->searched += search.scanned;
@@ -578,7 +578,7 @@ routes_detour(const struct routes *routes, uint64_t name,
 		return false;
 	search_expand(&search, table->self);
 	for (uint32_t i = set_next(search.next, table->words, 0); i != NOBODY;
-	     i = set_next(search.next, table->words, i + 1)) {
+	    i = set_next(search.next, table->words, i + 1)) {
 		if (i != peer && usable(arg, table->names[i]))
 			continue;
 		set_remove(search.seen, i);

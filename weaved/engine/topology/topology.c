@@ -462,7 +462,7 @@ topology_names(const struct topology *topo, size_t *count)
 	if ((names = calloc(topo->npeers, sizeof(*names))) == NULL)
 		return NULL;
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer))
+	    peer = topology_next(peer))
 		names[(*count)++] = peer->name;
 	return names;
 }

@@ -109,8 +109,8 @@ search_expand(struct search *search, const struct topology_peer *peer)
 	size_t n = 0;
 
 	for (size_t i = 0;
-	     i < peer->nconns && !search->met && search->left > peer->nconns;
-	     i++)
+	    i < peer->nconns && !search->met && search->left > peer->nconns;
+	    i++)
 		if ((far = topology_peer_find(
 			 search->topo, peer->conns[i].peer)) != NULL)
 			reach(search, peer, &peer->conns[i], far);

@@ -6,14 +6,8 @@
 
 #define LIBRARY "libcurl.so.4"
 
-#define FUNCTION(name)                                             \
-	{                                                          \
-		"curl_" #name, offsetof(struct curl_library, name) \
-	}
-#define OPENSSL(name)                                      \
-	{                                                  \
-#name, offsetof(struct curl_library, name) \
-	}
+#define FUNCTION(name) {"curl_" #name, offsetof(struct curl_library, name)}
+#define OPENSSL(name) {#name, offsetof(struct curl_library, name)}
 /* X509_V_FLAG_PARTIAL_CHAIN: an intermediate CA can be trusted, too */
 #define PARTIAL_CHAIN 0x80000
 

@@ -440,7 +440,7 @@ copies_load(struct copies *copies, const char *file, size_t len)
 	struct copy *copy;
 
 	for (at = at != NULL ? at + 4 : NULL; at != NULL &&
-	     (end = memchr(at, '\n', len - (size_t)(at - file))) != NULL;) {
+	    (end = memchr(at, '\n', len - (size_t)(at - file))) != NULL;) {
 		json_t *line = json_loadb(at, (size_t)(end++ - at), 0, NULL);
 
 		at = NULL;

@@ -450,10 +450,9 @@ flows_put(struct flows *flows, const struct flow *given, bool fold)
 		return;
 	if ((flow = RB_FIND(flow_tree, &flows->all, &like)) == NULL && fold)
 		for (flow = group_first(flows, &like); flow != NULL &&
-		     (flow->port > like.port ||
-			 flow->end_port < like.end_port ||
-			 span_length(span_join(flow->span, like.span)) <
-			     span_length(flow->span));)
+		    (flow->port > like.port || flow->end_port < like.end_port ||
+			span_length(span_join(flow->span, like.span)) <
+			    span_length(flow->span));)
 			flow = GROUP_NEXT(flow);
 	if (flow != NULL) {
 		widen(flows, flow, &like);

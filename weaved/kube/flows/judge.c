@@ -487,8 +487,8 @@ next_addr(const struct judge *judge, struct sample *sample)
 			high = middle;
 	}
 	for (; low < judge->naddrs &&
-	     ipaddr_compare(judge->addrs[low], flow->span.high) <= 0;
-	     low++) {
+	    ipaddr_compare(judge->addrs[low], flow->span.high) <= 0;
+	    low++) {
 		sample->addr = judge->addrs[low];
 		if (flow->is.zone == ZONE_ANY ||
 		    flow->is.zone ==
@@ -530,7 +530,7 @@ try_pods(const struct judge *judge, struct sample last, struct tally *tally)
 
 	tally->passing = tally->broken = tally->named = 0;
 	for (uint32_t port = flow->port; port <= flow->end_port;
-	     port = next_port(judge, &sample)) {
+	    port = next_port(judge, &sample)) {
 		sample.port = (uint16_t)port;
 		sample.addr = flow->span.low;
 		do {

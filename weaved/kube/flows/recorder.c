@@ -342,7 +342,7 @@ answer(struct question *question, const char *error)
 		    time(NULL), out);
 	good = good && fclose(out) == 0;
 	for (size_t at = 0; good && at < len;
-	     at += sizeof(struct ctl_flows_text) - 1) {
+	    at += sizeof(struct ctl_flows_text) - 1) {
 		struct ctl_flows_text row = {""};
 
 		memcpy(

@@ -15,7 +15,7 @@ span_around(struct ipaddr addr, int length)
 	struct span span = {addr, addr};
 
 	for (int i = length; i < SPAN_BITS; i++) {
-		span.low.bytes[i / 8] &= (uint8_t) ~(0x80 >> i % 8);
+		span.low.bytes[i / 8] &= (uint8_t)~(0x80 >> i % 8);
 		span.high.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
 	}
 	return span;

@@ -165,7 +165,7 @@ try_flow(struct trial *trial, const struct flow *flow)
 		outcome = OUTCOME_PASSES;
 	trial->passing += outcome != OUTCOME_REFUSED_NOW;
 	for (int i = strcmp(client, server) == 0;
-	     outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
+	    outcome != OUTCOME_REFUSED_NOW && i < 2; i++) {
 		count = json_object_get(
 		    trial->namespaces, i == 0 ? client : server);
 		json_integer_set(count, json_integer_value(count) + 1);
@@ -241,7 +241,7 @@ list_selected(struct trial *trial, const char *key, const json_t *object)
 		select_running(&it, namespace);
 	}
 	for (const struct stand_in *stand_in = trial->judge.stand_ins;
-	     stand_in != NULL; stand_in = stand_in->next)
+	    stand_in != NULL; stand_in = stand_in->next)
 		if (stand_in->pods[0] == &stand_in->last &&
 		    json_object_get(stand_in->shown, "Namespace") != NULL &&
 		    selects(&it, &stand_in->last))

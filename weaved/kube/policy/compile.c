@@ -811,7 +811,7 @@ namespace_shed(struct compiler *compiler, struct namespace *namespace)
 	const struct pod *pod;
 
 	for (struct address *key = cluster->changed; key != NULL;
-	     key = key->next_changed)
+	    key = key->next_changed)
 		if (attached_subject(cluster, key, &pod) && pod != NULL &&
 		    pod->namespace == namespace)
 			pod_update(compiler, key);
@@ -950,14 +950,14 @@ run(struct compiler *compiler)
 		}
 		compiler->added.set = compiler->removed.set = set->number;
 		for (address = cluster->changed; address != NULL;
-		     address = address->next_changed)
+		    address = address->next_changed)
 			set_update(compiler, set, address);
 		members_flush(compiler, &compiler->removed);
 		members_flush(compiler, &compiler->added);
 	}
 	for (address = cluster->changed;
-	     address != NULL && !compiler->failed && !compiler->full;
-	     address = address->next_changed)
+	    address != NULL && !compiler->failed && !compiler->full;
+	    address = address->next_changed)
 		pod_update(compiler, address);
 	if (compiler->failed || compiler->full)
 		return 0;

@@ -82,7 +82,7 @@ widen(struct policy_range *range, int len)
 {
 	range->last = range->first;
 	for (int i = len; i < BITS; i++) {
-		range->first.bytes[i / 8] &= (uint8_t) ~(0x80 >> i % 8);
+		range->first.bytes[i / 8] &= (uint8_t)~(0x80 >> i % 8);
 		range->last.bytes[i / 8] |= (uint8_t)(0x80 >> i % 8);
 	}
 }

@@ -162,9 +162,8 @@ node_addresses_are_missing(
 			high = middle;
 	}
 	for (; low < cluster->nbridges &&
-	     ipaddr_compare(cluster->bridges[low].addr, ranges[n - 1].last) <=
-		 0;
-	     low++)
+	    ipaddr_compare(cluster->bridges[low].addr, ranges[n - 1].last) <= 0;
+	    low++)
 		if (is_missing(&cluster->bridges[low], networks))
 			return true;
 	return false;

@@ -173,7 +173,7 @@ nodes_parse(struct cluster *cluster, json_t *json, struct peers *peers)
 	}
 	peers->ipv4.failed |= selector == NULL || cluster->node_peers == NULL;
 	for (uint32_t i = 0;
-	     !peers->ipv4.failed && i < cluster->node_peers->nparts; i++) {
+	    !peers->ipv4.failed && i < cluster->node_peers->nparts; i++) {
 		const struct term *node = cluster->node_peers->parts[i];
 		const struct ipaddr *addrs = term_data(node);
 
@@ -246,8 +246,8 @@ domains_parse(struct cluster *cluster, const json_t *list, struct draft *peers)
 	draft_add(&domains, outside_new(cluster, false));
 	draft_add(&domains, outside_new(cluster, true));
 	for (i = 0;
-	     domain_parse(json_string_value(json_array_get(list, i)), &id);
-	     i++) {
+	    domain_parse(json_string_value(json_array_get(list, i)), &id);
+	    i++) {
 		draft_add_data(&one, &id, sizeof(id));
 		draft_add(&domains, draft_finish(&one, TERM_DOMAIN));
 	}

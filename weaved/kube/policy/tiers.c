@@ -189,7 +189,7 @@ tiers_next(struct tier_walk *walk)
 	if (walk->policy == NULL)
 		walk->policy = TAILQ_FIRST(&walk->cluster->tiers);
 	for (; walk->policy != NULL;
-	     walk->policy = TAILQ_NEXT(walk->policy, entry), walk->next = 0) {
+	    walk->policy = TAILQ_NEXT(walk->policy, entry), walk->next = 0) {
 		const struct tier_spec *spec = &walk->policy->spec;
 
 		rules = spec->rules[walk->direction];

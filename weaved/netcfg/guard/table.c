@@ -182,7 +182,7 @@ add_ipv6(struct nft_batch *batch)
 	nft_add_chain(batch, chain);
 	/* Several extension headers can hide what a packet is (RFC 7113). */
 	for (size_t i = 0; i < sizeof(extensions) / sizeof(extensions[0]);
-	     i++) {
+	    i++) {
 		snprintf(second, sizeof(second),
 		    "ip6 nexthdr { 0, 43, 44, 60 } @nh,320,8 %d",
 		    extensions[i]);

@@ -173,7 +173,7 @@ receive(struct mnl_socket *socket, visitor *found, void *arg)
 		if (left == -1)
 			complete = false;
 		for (; mnl_nlmsg_ok(hdr, left);
-		     hdr = mnl_nlmsg_next(hdr, &left))
+		    hdr = mnl_nlmsg_next(hdr, &left))
 			found(hdr, arg);
 	}
 }

@@ -271,7 +271,7 @@ apply_staged(struct nft_batch *batch)
 	int error = 0;
 
 	for (size_t at = 0; at < kube.len && error == 0;
-	     at += sizeof(head) + (head.len + 7) / 8 * 8) {
+	    at += sizeof(head) + (head.len + 7) / 8 * 8) {
 		const void *data = kube.staged + at + sizeof(head);
 		const struct policy_number *known = data;
 

@@ -263,7 +263,7 @@ write_routed(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, "routed", "ct direction != original return");
 	nft_add_rule(batch, "routed", "meta priority set " SCRIPT_ROUTED);
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
-	     form++) {
+	    form++) {
 		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
 
 		nft_add_rule(batch, "routed",
@@ -304,7 +304,7 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	 */
 	nft_add_rule(batch, "stateless", "icmpv6 type 133-137 drop");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
-	     form++) {
+	    form++) {
 		write_refuse(batch, form);
 		write_stateless(batch, form);
 	}
@@ -387,7 +387,7 @@ script_enforce_node(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_rule(batch, SCRIPT_NODE, "ct direction != original accept");
 	write_neighbours(batch, SCRIPT_NODE, "accept");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
-	     form++) {
+	    form++) {
 		const char *ip = forms[form].ip, *suffix = forms[form].suffix;
 
 		nft_add_rule(batch, SCRIPT_NODE,
@@ -711,7 +711,7 @@ script_waiting(struct nft_batch *batch, const struct script_conf *conf,
 		return;
 	nft_flush_chain(batch, "wait");
 	for (enum form form = 0;
-	     closed && form < FAMILIES && has_form(conf, form); form++) {
+	    closed && form < FAMILIES && has_form(conf, form); form++) {
 		named("waiting", form, name);
 		nft_add_rule(batch, "wait",
 		    "ct original %s saddr @%s jump refuse", forms[form].ip,

@@ -93,7 +93,7 @@ conf_new(char error[CONF_ERROR_MAX])
 		return NULL;
 	}
 	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + conf_nkeys; key++) {
+	    key < conf_keys + conf_nkeys; key++) {
 		if (key->fallback == NULL ||
 		    key->type->parse(key, conf, key->fallback, cause))
 			continue;
@@ -313,7 +313,7 @@ const char *
 conf_difference(const struct conf *a, const struct conf *b, bool fixed)
 {
 	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + conf_nkeys; key++)
+	    key < conf_keys + conf_nkeys; key++)
 		if (key->fixed == fixed && !key_equal(key, a, b))
 			return key->name;
 	return NULL;

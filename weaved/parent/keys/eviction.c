@@ -133,8 +133,8 @@ eviction_start(void)
 	size_t n = 0;
 
 	for (size_t i = 0; file != NULL && i < KEPT_MAX &&
-	     fread(&eviction.kept[n], sizeof(struct kept), 1, file) == 1;
-	     i++) {
+	    fread(&eviction.kept[n], sizeof(struct kept), 1, file) == 1;
+	    i++) {
 		body = recall(n);
 		if (is_signed(&body))
 			n++;

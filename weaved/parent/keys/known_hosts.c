@@ -660,8 +660,8 @@ known_hosts_handle(void *control, struct imsg *imsg)
 	else if (request->from == 0)
 		pipe_row(pipe, imsg->hdr.id, CTL_HOST, &row, sizeof(row));
 	for (uint64_t i = request->from; request->forget == 0 &&
-	     i < CTL_HOSTS_MAX && i < request->from + CTL_HOSTS_PAGE;
-	     i++) {
+	    i < CTL_HOSTS_MAX && i < request->from + CTL_HOSTS_PAGE;
+	    i++) {
 		row = hosts.all[i];
 		row.slot = (uint32_t)i;
 		if (row.name != 0)

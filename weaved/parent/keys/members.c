@@ -254,7 +254,7 @@ members_tell(struct session *to)
 	time_t now = time(NULL);
 
 	for (size_t i = 0;
-	     i < members.nknown && body.len < sizeof(body.password); i++) {
+	    i < members.nknown && body.len < sizeof(body.password); i++) {
 		const struct known *known = &members.known[i];
 		uint8_t *entry = body.password + body.len;
 
@@ -279,8 +279,8 @@ void
 members_hear(const struct session_body *missing)
 {
 	for (size_t at = 0; at + MISSING_LEN <= missing->len &&
-	     members.nknown < ROTATION_PEERS_MAX;
-	     at += MISSING_LEN) {
+	    members.nknown < ROTATION_PEERS_MAX;
+	    at += MISSING_LEN) {
 		uint64_t name = peername_get(missing->password + at);
 		time_t age =
 		    60 * (time_t)be16dec(missing->password + at + PEERNAME_LEN);

@@ -41,7 +41,7 @@ password_public(const struct password *password)
 	    (text = password_of(password->bytes, password->len)) == NULL)
 		return NULL;
 	for (size_t i = 0;
-	     advice == NULL && i < sizeof(texts) / sizeof(texts[0]); i++)
+	    advice == NULL && i < sizeof(texts) / sizeof(texts[0]); i++)
 		if (fnmatch(texts[i].pattern, text->bytes,
 			FNM_EXTMATCH | FNM_CASEFOLD) == 0)
 			advice = texts[i].advice;

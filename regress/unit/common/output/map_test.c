@@ -23,7 +23,7 @@ report_topology(struct report *report, const struct topology *topo)
 
 	sample_add(report, CTL_STATUS, &status, sizeof(status));
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		struct ctl_peer row = {.name = peer->name};
 		struct ctl_neighbours far = {.peer = peer->name};
 

@@ -175,7 +175,7 @@ TEST(lengths)
 		 * still gets every possible length.
 		 */
 		for (size_t len = 0; len <= LENGTH_MAX;
-		     len += len < 600 ? 1 : 7) {
+		    len += len < 600 ? 1 : 7) {
 			size_t n = 1 + len % 5;
 
 			for (size_t i = 0; i < n; i++)

@@ -209,7 +209,7 @@ keys_read(struct capture *c)
 	char *text = (char *)read_file("encrypted-3peers.keys.txt", &len);
 
 	for (char *word = strtok(text, " \n"); word != NULL;
-	     word = strtok(NULL, " \n")) {
+	    word = strtok(NULL, " \n")) {
 		uint8_t *bytes = vectors_hex(word, NULL);
 
 		ATF_REQUIRE(c->nkeys / 2 < PAIRS_MAX && strlen(word) == 64);

@@ -136,7 +136,7 @@ static struct transition
 expected(enum handshake3_state from, enum handshake3_event event)
 {
 	for (size_t i = 0; i < sizeof(transitions) / sizeof(transitions[0]);
-	     i++)
+	    i++)
 		if (transitions[i].from == from &&
 		    transitions[i].event == event)
 			return transitions[i];

@@ -38,7 +38,7 @@ part_of(const struct inet_frame *whole, size_t size, size_t i, size_t count)
 	part.seq = whole->seq + (uint32_t)(i * size);
 	part.payload = i + 1 == count ? whole->payload - i * size : size;
 	if (i + 1 != count)
-		part.flags &= (uint8_t) ~(FIN | PSH);
+		part.flags &= (uint8_t)~(FIN | PSH);
 	if (i != 0)
 		part.flags &= (uint8_t)~CWR;
 	return part;

@@ -181,7 +181,7 @@ TEST(removed_alive)
 	net.nodes[1].group = 0;
 	ipams_run(&net, 90000);
 	ATF_CHECK(ipams_agree(&net));
-	log_init(keep_count, (void *)(uintptr_t) "is in use here by x");
+	log_init(keep_count, (void *)(uintptr_t)"is in use here by x");
 	ipams_run(&net, 60000);
 	ATF_CHECK_EQ(0, logged); /* this conflict was logged before */
 	/*

@@ -343,7 +343,7 @@ TEST(disk_first)
 	ipams_write(&net, 0);
 	ATF_CHECK_EQ(A(2), ipams_answer(&net, 0, 1)->addr);
 	net.nodes[0].disk_full = true;
-	log_init(keep_count, (void *)(uintptr_t) "cannot save");
+	log_init(keep_count, (void *)(uintptr_t)"cannot save");
 	ATF_CHECK_EQ(0, ipams_allocate(&net, 0, "y"));
 	ATF_CHECK_EQ(CAUSE_IPAM_DISK, ipams_refusal(&net)->cause);
 	ATF_CHECK_STREQ("No space left on device", ipams_refusal(&net)->detail);

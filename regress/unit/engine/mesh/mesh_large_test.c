@@ -146,10 +146,10 @@ looked_at(const struct sim_host *host)
 	size_t sum = 0;
 
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		ATF_CHECK(topology_reaches(topo, peer->name));
 		for (other = topology_first(topo); other != NULL;
-		     other = topology_next(other))
+		    other = topology_next(other))
 			sum += other->search == peer->search;
 	}
 	return (double)sum / (double)topology_count(topo);

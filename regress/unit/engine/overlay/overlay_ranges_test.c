@@ -105,7 +105,7 @@ read_ipv6(const uint8_t *ip, size_t len, struct reading *is)
 	is->source = is->claim = owner6(ip + 8);
 	is->to = owner6(ip + 24);
 	for (; at + 8 <= len && (next == 0 || next == 44 || next == 60);
-	     at += next == 44 ? 8 : 8 + 8 * (size_t)ip[at + 1])
+	    at += next == 44 ? 8 : 8 + 8 * (size_t)ip[at + 1])
 		if ((next = ip[at]) == IPPROTO_ICMPV6) {
 			at += 8;
 			break;

@@ -22,7 +22,7 @@ check_unicast(const struct routes *routes, enum routes_graph graph,
 		ATF_CHECK_EQ(routes_unicast(routes, graph, name), hop);
 	}
 	for (peer = topology_first(topo); peer != NULL;
-	     peer = topology_next(peer))
+	    peer = topology_next(peer))
 		reached += routes_reaches(routes, graph, peer->name);
 	ATF_CHECK_EQ(reached, json_object_size(want));
 }

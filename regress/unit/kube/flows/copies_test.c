@@ -128,7 +128,7 @@ record(struct member *it, unsigned n)
 	}
 }
 
-static void delete (struct member *gone)
+static void delete(struct member *gone)
 {
 	gone->mute = true;
 	for (struct member *it = members; it < members + NODES; it++)

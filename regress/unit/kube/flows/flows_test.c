@@ -608,7 +608,7 @@ TEST(too_large)
 	note(ADDR(4), ADDR(2), 1, true, NOW);
 	ATF_CHECK_EQ(1, count(NULL, "'Omitted':0,'Lost':1"));
 	for (struct flow flow = *RB_ROOT(&flows->all);
-	     (flow.end_port = ++flow.port) < TRIAL_BYTES_MAX / 6000;)
+	    (flow.end_port = ++flow.port) < TRIAL_BYTES_MAX / 6000;)
 		flows_put(flows, &flow, false);
 	ATF_CHECK_EQ(0, count(NULL, "'Omitted':0"));
 	end();

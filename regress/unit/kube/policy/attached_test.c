@@ -39,7 +39,7 @@ put(const struct watch_kind *kind, json_t *json)
 	json_decref(json);
 }
 
-static void delete (const struct watch_kind *kind, const char *name)
+static void delete(const struct watch_kind *kind, const char *name)
 {
 	json_t *json = json_pack(
 	    "{s:{s:s, s:s}}", "metadata", "namespace", "x", "name", name);

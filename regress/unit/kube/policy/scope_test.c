@@ -196,7 +196,7 @@ TEST(tiers_expected)
 
 		begin_tiers(true);
 		for (since = rig.now; rig.messages == 0;
-		     answer_tiers(status, ""))
+		    answer_tiers(status, ""))
 			ATF_REQUIRE(rig.now < since + 3 * WATCH_LACK_MS);
 		ATF_CHECK(rig.now >= since + WATCH_LACK_MS);
 		rig_end();

@@ -229,24 +229,24 @@ TEST(all_keys)
 	char text[32];
 
 	for (const struct conf_key *key = conf_keys;
-	     key < conf_keys + conf_nkeys; key++) {
+	    key < conf_keys + conf_nkeys; key++) {
 		const long long edges[] = {
 		    key->min, key->max, key->min - 1LL, key->max + 1LL};
 
 		for (size_t i = 0; key->type == &conf_type_number && i < 4;
-		     i++) {
+		    i++) {
 			snprintf(text, sizeof(text), "%lld", edges[i]);
 			ATF_CHECK_MSG(takes(key, text) == (i < 2), "%s: %s",
 			    key->name, text);
 		}
 		for (size_t i = 0;
-		     key->words != NULL && key->words[i].word != NULL; i++)
+		    key->words != NULL && key->words[i].word != NULL; i++)
 			ATF_CHECK(takes(key, key->words[i].word));
 		if (key->type == &conf_type_yesno)
 			ATF_CHECK(takes(key, "yes") && takes(key, "no"));
 		ATF_CHECK_MSG(!takes(key, "\1"), "%s", key->name);
 		for (const struct conf_key *other = conf_keys; other < key;
-		     other++)
+		    other++)
 			ATF_CHECK_MSG(other->offset != key->offset,
 			    "%s and %s share a field", other->name, key->name);
 	}

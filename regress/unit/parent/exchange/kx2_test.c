@@ -317,7 +317,7 @@ TEST(strangers_displace_no_friend)
 	penalty_take_back(
 	    &penalty, ipaddr_from_ipv4(1), ipaddr_from_ipv4(1), false, now);
 	for (uint32_t addr = 2; charged < 10 * PENALTY_SETS * PENALTY_WAYS;
-	     addr++) {
+	    addr++) {
 		now += 1000 / PENALTY_RATE;
 		charged +=
 		    penalty_charge(&penalty, ipaddr_from_ipv4(addr), false,

@@ -280,7 +280,7 @@ TEST(public_texts)
 		ATF_CHECK_MSG(!is_public(secret[i]), "%s", secret[i]);
 	/* A peer chooses the text in a rotation; none keeps the parent busy. */
 	for (strlcpy(text, "$", sizeof(text));
-	     strlcat(text, "pass", sizeof(text)) < PASSWORD_MAX - 1;) {
+	    strlcat(text, "pass", sizeof(text)) < PASSWORD_MAX - 1;) {
 		size_t len = strlen(text);
 
 		text[len] = '!';

@@ -425,7 +425,7 @@ static bool
 finish_leading(int i, uint64_t seed)
 {
 	for (int n = 0;
-	     n < 6000 && nodes[i].rotation != NULL && !nodes[i].ended; n++)
+	    n < 6000 && nodes[i].rotation != NULL && !nodes[i].ended; n++)
 		run_step(seed);
 	return nodes[i].rotation != NULL && nodes[i].ended && nodes[i].good;
 }

@@ -87,7 +87,7 @@ run_forced(void)
 	for (int n = 0; n < 6000 && !nodes[0].ended; n++) {
 		now += STEP;
 		for (struct message *m = messages; m < messages + MESSAGES;
-		     m++) {
+		    m++) {
 			struct message copy = *m;
 
 			if (m->from == -1 || m->at > now)
@@ -205,12 +205,12 @@ TEST(by_hand)
 
 	setup(1);
 	for (int step = CTL_ROTATION_STAGED; step <= CTL_ROTATION_COMMITTED;
-	     step++) {
+	    step++) {
 		node->files = node->live = step == CTL_ROTATION_STAGED
 		    ? (struct state){CTL_ROTATION_STAGED, 1, 99}
 		    : (struct state){CTL_ROTATION_COMMITTED, 99, 1};
 		for (int kind = ROTATE_MESH_ASK; kind <= ROTATE_MESH_UNSTAGE;
-		     kind++) {
+		    kind++) {
 			if (kind == ROTATE_MESH_STAGE)
 				continue;
 			say.kind = (uint8_t)kind;

@@ -247,7 +247,7 @@ any_far(struct mesh *mesh)
 
 	topology_measure(mesh->topology);
 	for (peer = topology_first(mesh->topology); peer != NULL;
-	     peer = topology_next(peer))
+	    peer = topology_next(peer))
 		if (is_far(mesh, peer))
 			return true;
 	return false;
@@ -292,7 +292,7 @@ discovery_list(struct mesh *mesh, uint64_t now)
 		dialer_target_count(mesh->dialer) == 0))
 		return UINT64_MAX;
 	for (peer = topology_first(mesh->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		if (peer->held > 0 &&
 		    topology_count(mesh->topology) == TOPOLOGY_PEERS_MAX)
 			add_unknown(mesh, peer);
@@ -304,8 +304,8 @@ discovery_list(struct mesh *mesh, uint64_t now)
 			add_peer(mesh, peer, true);
 	}
 	for (peer = topology_first(mesh->topology);
-	     peer != NULL && !discovery_is_crowded(mesh);
-	     peer = topology_next(peer))
+	    peer != NULL && !discovery_is_crowded(mesh);
+	    peer = topology_next(peer))
 		if (peer != self && peer->held == 0)
 			add_peer(mesh, peer, false);
 	return UINT64_MAX;

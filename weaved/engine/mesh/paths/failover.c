@@ -331,7 +331,7 @@ failovers_tick(struct paths *paths, uint64_t now)
 	uint64_t due = UINT64_MAX;
 
 	for (failover = TAILQ_FIRST(&all->list); failover != NULL;
-	     failover = next) {
+	    failover = next) {
 		next = TAILQ_NEXT(failover, entry);
 		if (is_over(paths, failover, now)) {
 			failover_free(paths, failover);
@@ -412,7 +412,7 @@ failover_avoids(const struct paths *paths, uint64_t peer, struct ipaddr addr)
 
 	TAILQ_FOREACH(failover, &paths->failovers.list, entry)
 		for (size_t i = 0;
-		     failover->peer == peer && i < failover->to.count; i++)
+		    failover->peer == peer && i < failover->to.count; i++)
 			if (failover->later[i] == UINT64_MAX &&
 			    ipaddr_equal(failover->to.at[i].addr, addr))
 				return true;
@@ -426,7 +426,7 @@ failovers_cancel(struct paths *paths)
 	struct failover *failover, *next;
 
 	for (failover = TAILQ_FIRST(&paths->failovers.list); failover != NULL;
-	     failover = next) {
+	    failover = next) {
 		next = TAILQ_NEXT(failover, entry);
 		if (RB_EMPTY(paths->connections) ||
 		    connection_to(paths->neighbours, failover->peer) == NULL)

@@ -142,7 +142,7 @@ shortcuts_reach_all(struct paths *paths, uint64_t now)
 	    SHORTCUTS_MAX)
 		return true;
 	for (peer = topology_first(paths->topology); peer != NULL;
-	     peer = topology_next(peer)) {
+	    peer = topology_next(peer)) {
 		shortcut = shortcut_need(paths, peer->name, now);
 		done &= shortcut == NULL || !is_coming(shortcut, now);
 	}
@@ -197,7 +197,7 @@ meet_distant(struct paths *paths, uint64_t now)
 	    SHORTCUTS_MAX)
 		return;
 	for (peer = topology_first(paths->topology); peer != NULL;
-	     peer = topology_next(peer))
+	    peer = topology_next(peer))
 		if ((shortcut = shortcut_find(paths, peer->name)) == NULL)
 			shortcut_get(paths, peer->name);
 		else if (shortcut->conn == NULL && !shortcut->waits &&
