@@ -477,7 +477,7 @@ upgraded(const char *commit)
 	host_stop(host);
 	net_run(host->ns, "nft delete table " TABLE);
 	host_start(host);
-	NET_WAIT(says("flows", "other addresses"));
+	NET_WAIT(says("flows", "1099/udp"));
 	net_run(host->ns, LASTING " | diff %s/before -",
 	    net_program("weavectl"), host->directory, host->directory);
 }

@@ -86,17 +86,22 @@ TEST(moves)
 
 	pair_start(&pair, PAIR_MTU);
 	net_run(router,
-	    "nft 'flush chain ip nat post; "
+	    "cd " NAT_SYSCTL " && echo 1 >nf_conntrack_udp_timeout"
+	    " && echo 1 >nf_conntrack_udp_timeout_stream");
+	/* One packet sets that timeout; further ones would keep the entry. */
+	NET_WAIT(pod_pings(pair.y, pair.x, 56));
+	net_run(router,
+	    "nft 'table ip pause { chain c { type filter hook prerouting "
+	    "priority -300; udp dport 6783 drop; }; }; '"
+	    "'flush chain ip nat post; "
 	    "add rule ip nat post oifname out snat to 10.77.0.201; "
 	    "table ip old { chain c { type filter hook prerouting "
 	    "priority -300; udp dport 6783 ip daddr 10.77.0.200 drop; }; }'");
-	net_run(router,
-	    "cd " NAT_SYSCTL " && echo 1 >nf_conntrack_udp_timeout"
-	    " && echo 1 >nf_conntrack_udp_timeout_stream");
 	NET_WAIT(!nat_knows(pair.net, router, " udp ", "dst=10.77.0.200 "));
 	net_run(router,
 	    "cd " NAT_SYSCTL " && echo 60 >nf_conntrack_udp_timeout"
 	    " && echo 60 >nf_conntrack_udp_timeout_stream");
+	net_run(router, "nft delete table ip pause");
 	NET_WAIT(pod_pings(pair.x, pair.y, 56));
 	NET_WAIT(pod_pings(pair.y, pair.x, 56));
 	/*

@@ -226,7 +226,9 @@ TEST(left)
 	begin(2, RANGE, NULL, NULL);
 	SAYS(a, "ip allocate x", 0, "");
 	SAYS(a, "reset", 0, "");
-	NET_WAIT(says(b, "status", 0, "(host1) has left the mesh"));
+	/* The topology may lose the nickname before the news is verified. */
+	NET_WAIT(says(b, "status", 0, " has left the mesh"));
+	ATF_CHECK(strstr(out, a->name) != NULL);
 	ATF_CHECK(strstr(out, "Warning") == NULL);
 }
 
