@@ -1,4 +1,5 @@
-# shellcheck shell=bash disable=SC2016,SC2154 # pods expand their own variables
+#!/bin/bash
+# shellcheck disable=SC2016,SC2154 # pods expand their own variables
 # The step "names" of check.sh: the policy of docs/egress-names.md, with CoreDNS
 # and kube-proxy. The name h-A-B.example.com has the address 198.18.A.B, and the
 # control plane has all these addresses.
