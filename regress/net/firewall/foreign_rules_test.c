@@ -44,6 +44,7 @@ TEST(chains)
 		"table ip a { chain c { type filter hook forward priority 0; }; "
 		"chain d { type filter hook input priority 0; policy drop; }; }; "
 		"table ip6 b { chain c { " DROPS "}; }; "
+		"table inet firewalld_policy_drop { chain c { " DROPS "}; }; "
 		"table bridge c { chain c { " DROPS "}; }"));
 	needs.ipv6 = true;
 	ATF_CHECK_EQ(CAUSE_CHAIN_DROPS,

@@ -367,7 +367,9 @@ foreign_rules_look(
 		const struct foreign_chain *chain = &hooks.chains[i];
 		const struct listing listing = {chain, needs->bridge};
 
-		if (zones && strcmp(chain->table, "firewalld") == 0)
+		/* firewalld has the second table only while it reloads. */
+		if ((zones && strcmp(chain->table, "firewalld") == 0) ||
+		    strcmp(chain->table, "firewalld_policy_drop") == 0)
 			continue;
 		foreign_rules_warn(needs, chain,
 		    foreign_walk(list_chain, &listing, chain->name),
