@@ -612,10 +612,11 @@ TEST(add_before_daemon)
 
 	host_stop(host);
 	early = cni_start(&call);
-	/* STATUS gives up sooner, so ADD has been waiting when it ends. */
+	/* GC gives up sooner, so ADD has been waiting when it ends. */
 	net_run(host->ns,
-	    "! echo '%s' | CNI_COMMAND=STATUS WEAVED_CONTROL=%s/ctl %s >/dev/null",
-	    conf_of("1.1.0", ""), host->directory, net_program("weave-net"));
+	    "! echo '%s' | CNI_COMMAND=GC CNI_PATH=/ WEAVED_CONTROL=%s/ctl %s",
+	    conf_of("1.1.0", ", \"cni.dev/valid-attachments\": []"),
+	    host->directory, net_program("weave-net"));
 	host_start(host);
 	ATF_CHECK_EQ(0, cni_wait(early)->status);
 	ATF_CHECK_EQ(1, ports(host));

@@ -107,6 +107,12 @@ TEST(peer_stalls)
 	struct host *c = net_host(pair.net);
 	pid_t engine = host_process(pair.a, "engine");
 
+	/* Until its second heartbeat, a silent path has a minute of grace. */
+	net_run(pair.b->ns,
+	    "nft 'table ip t { chain c { type filter hook output priority 0; "
+	    "udp dport 6784 udp length > 1000 counter; }; }'");
+	NET_WAIT(net_try(pair.b->ns,
+		     "nft list table ip t | grep -q 'packets [1-9]'") == 0);
 	host_peer(c, pair.a->address);
 	host_start(c);
 	NET_WAIT(net_full_mesh(pair.net) && pings_fast(&pair));
