@@ -322,6 +322,10 @@ TEST(undisturbed)
 	node_isolate(it.one, it.a->addr, 1, 0);
 	ATF_REQUIRE_EQ(0, node_commit(it.one));
 	flow = flow_open(&it, it.b, it.a, SOCK_DGRAM);
+	/* The default buffer holds the datagrams of only an eighth second. */
+	test_require_real_root();
+	ATF_REQUIRE(setsockopt(flow.server, SOL_SOCKET, SO_RCVBUFFORCE,
+			&(int){64 << 20}, sizeof(int)) == 0);
 	sender = stream_start(&flow);
 	for (uint32_t i = 0; i < 100; i++) {
 		disturb(&it, i);

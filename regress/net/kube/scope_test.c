@@ -115,6 +115,7 @@ TEST(ready_after_reading)
 	begin();
 	put_policy();
 	NET_WAIT(says("policy", "cluster of 3 pods"));
+	NET_WAIT(!pod_sends_udp(it.other, it.db, 100));
 	NET_WAIT(pod_sends_udp(it.web, it.db, 100));
 	asked = objects_asked(it.objects);
 	objects_hold(it.objects, true);
