@@ -89,6 +89,7 @@ net_new(enum net_cipher cipher)
 {
 	struct net *net = &the_net;
 	const char *tmp = getenv("TMPDIR");
+	char lock[sizeof(net->directory) + 16];
 
 	ATF_REQUIRE_MSG(net_owner == 0, "one network in a test");
 	net->cipher = cipher;
@@ -110,6 +111,9 @@ net_new(enum net_cipher cipher)
 	ATF_REQUIRE(
 	    mount("tmpfs", "/run/netns", "tmpfs", 0, "mode=0755") == 0 ||
 	    errno == ENOENT);
+	/* iptables-legacy fails while another test holds the machine's lock. */
+	snprintf(lock, sizeof(lock), "%s/xtables.lock", net->directory);
+	setenv("XTABLES_LOCKFILE", lock, 1);
 	net_owner = getpid();
 	on_exit(net_clean, net);
 	signal(SIGPIPE, SIG_IGN);
