@@ -87,11 +87,14 @@ wait_for_network() {
 	echo "the network is up"
 }
 
-# Changes the configuration with sed, which sees the whole file as one line.
+# Changes the configuration with sed, which sees the whole file as one line. If
+# somebody else changes the file meanwhile, that change stays.
 edit() {		# script
-	tr '\n' '\f' <"$ours" | sed "$1" | tr '\f' '\n' >"$new" &&
+	before=$(tr '\n' '\f' <"$ours")
+	printf %s "$before" | sed "$1" | tr '\f' '\n' >"$new" &&
 	    [ -s "$new" ] || return
-	cmp -s "$ours" "$new" || mv -f "$new" "$ours"
+	[ "$(tr '\n' '\f' <"$new")" = "$before" ] ||
+	    [ "$(tr '\n' '\f' <"$ours")" != "$before" ] || mv -f "$new" "$ours"
 	rm -f "$new"
 }
 
