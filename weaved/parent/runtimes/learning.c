@@ -46,7 +46,7 @@ close_copies(void)
 	copies = -1;
 }
 
-/* In a hand-over, the former daemon still has one of the two groups. */
+/* In a hand-over, the old daemon still holds one of the two nflog groups. */
 void
 learning_open(void)
 {
