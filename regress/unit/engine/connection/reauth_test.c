@@ -602,7 +602,8 @@ TEST(left_out)
 	meshes_run(&net, REAUTH_INTERVAL + REAUTH_OVERDUE - 2000);
 	ATF_CHECK_EQ(0, net.nodes[1].stopped);
 	meshes_run(&net, 2000);
-	ATF_CHECK_EQ(1, net.nodes[1].stopped);
+	/* Both hosts redial, so a duplicate connection may have ended, too. */
+	ATF_CHECK(net.nodes[1].stopped >= 1);
 	meshes_free(&net);
 }
 
