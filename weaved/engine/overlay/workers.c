@@ -251,6 +251,15 @@ workers_turn(int fd)
 }
 
 void
+workers_catch_up(void)
+{
+	if (self->lane == NULL)
+		return;
+	self->lane->at_rest = false;
+	workers_turn(self->lane->sockets[LANE_DF].fd);
+}
+
+void
 workers_watch_write(struct mesh *mesh, int fd, bool on)
 {
 	if (self->lane != NULL && fd == self->lane->sockets[LANE_DF].fd) {

@@ -35,6 +35,8 @@ bool workers_watch_miss(int fd);
  * otherwise -1. The lock is released meanwhile.
  */
 void workers_turn(int fd);
+/* Lets lane 0 do a turn in which it reads whole batches, even at rest. */
+void workers_catch_up(void);
 
 /* See overlay_ops.watch_write and .wake. */
 void workers_watch_write(struct mesh *mesh, int fd, bool on);
