@@ -100,7 +100,7 @@ op_wall(void *arg)
 }
 
 static const struct ipam_ops ops = {op_unicast, op_broadcast, op_known,
-    op_targets, op_save, op_answer, op_random, op_wall, op_look,
+    op_known, op_targets, op_save, op_answer, op_random, op_wall, op_look,
     .removed = op_removed, .probe = op_probe};
 
 static void

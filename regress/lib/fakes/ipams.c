@@ -207,6 +207,7 @@ static const struct ipam_ops ops = {
     .unicast = op_unicast,
     .broadcast = op_broadcast,
     .known = op_known,
+    .runs = op_known,
     .targets = op_targets,
     .save = op_save,
     .answer = op_answer,

@@ -293,3 +293,38 @@ TEST(restarts)
 		    client, net_pod(&net->hosts[i], 1376), &net->hosts[0]);
 	net_check(net);
 }
+
+/* Graceful restart must not delay the removal of a host. */
+TEST(removals)
+{
+	struct net *net = large_net();
+	struct host *first = &net->hosts[0];
+	char out[4096];
+
+	while (net->nhosts < 7) {
+		struct host *host = large_host(net, true);
+
+		host_option(host, "ipalloc-range", "10.32.0.0/12");
+		host_start(host);
+	}
+	for (size_t i = 0; i < 7; i++)
+		NET_WAIT(
+		    host_connections(&net->hosts[i], "established", NULL) == 6);
+	NET_WAIT(
+	    host_ctl(&net->hosts[5], out, sizeof(out), "ip allocate a") == 0);
+	NET_WAIT(host_ctl(first, out, sizeof(out), "ip allocate a") == 0);
+
+	ATF_REQUIRE_EQ(0, host_ctl(&net->hosts[6], out, sizeof(out), "reset"));
+	NET_WAIT(host_connections(first, "established", NULL) == 5);
+	ATF_CHECK_EQ(0,
+	    host_ctl(first, out, sizeof(out),
+		"report | jq -e '.Router.Peers[] | select(.NickName == \"host1\") | "
+		".Connections | length == 5'"));
+
+	NET_WAIT(host_ctl(first, out, sizeof(out), "status peers") == 0 &&
+	    strstr(out, "host7") == NULL);
+	host_stop(&net->hosts[5]);
+	NET_WAIT(host_connections(first, "established", NULL) == 4);
+	ATF_CHECK_MSG(
+	    host_ctl(first, out, sizeof(out), "rmpeer host6") == 0, "%s", out);
+}

@@ -115,6 +115,8 @@ struct ipam_ops {
 	void (*broadcast)(void *arg, uint64_t source);
 	/* Returns true if the peer is in the topology. */
 	bool (*known)(void *arg, uint64_t peer);
+	/* The same, but false if the peer is kept only for its restart. */
+	bool (*runs)(void *arg, uint64_t peer);
 	/*
 	 * Returns the number of peers that this host was told to dial, without
 	 * those that turned out to be this host itself.

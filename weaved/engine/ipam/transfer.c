@@ -67,7 +67,7 @@ check_removal(const struct ipam *ipam, uint64_t peer)
 {
 	if (peer == ipam->conf.name)
 		return CAUSE_IPAM_SELF;
-	if (ipam->ops->known(ipam->arg, peer))
+	if (ipam->ops->runs(ipam->arg, peer))
 		return CAUSE_IPAM_ALIVE;
 	return ring_count_owned(&ipam->ring, peer) == 0 ? CAUSE_IPAM_NOTHING
 							: CAUSE_NONE;
@@ -130,7 +130,7 @@ ask(struct ipam *ipam, uint64_t peer)
 		if (transfer->peers[i].name == peer)
 			return;
 	if (transfer->npeers == TRANSFER_PEERS_MAX || peer == ipam->conf.name ||
-	    !ipam->ops->known(ipam->arg, peer))
+	    !ipam->ops->runs(ipam->arg, peer))
 		return;
 	if (send_question(ipam, peer))
 		transfer->peers[transfer->npeers++] =
@@ -226,7 +226,7 @@ begin_saving(struct ipam *ipam)
 			: 0);
 	} else if (transfer->count == 0)
 		finish(ipam, transfer->from, 0);
-	else if (!leaves && ipam->ops->known(ipam->arg, transfer->from))
+	else if (!leaves && ipam->ops->runs(ipam->arg, transfer->from))
 		request_fail(ipam, transfer->request, REASON(IPAM_ALIVE));
 	else {
 		transfer->step = TRANSFER_SAVING;

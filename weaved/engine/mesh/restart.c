@@ -52,6 +52,14 @@ restart_keeps(const struct mesh *mesh, uint64_t peer)
 }
 
 bool
+mesh_peer_runs(struct mesh *mesh, uint64_t peer)
+{
+	return mesh_peer_known(mesh, peer) &&
+	    (!restart_keeps(mesh, peer) ||
+		mesh_connection_to(mesh, peer) != NULL);
+}
+
+bool
 mesh_is_rejoining(const struct mesh *mesh, uint64_t now)
 {
 	return mesh->redials > 0 && !mesh->restarts.joined &&
