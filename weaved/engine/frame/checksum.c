@@ -1,6 +1,5 @@
 #include "weaved/engine/frame/checksum.h"
 
-#include <arpa/inet.h>
 #include <string.h>
 
 /*
@@ -10,8 +9,7 @@
  */
 #define LANES 4
 #define IPV4_CHECKSUM 10
-#define IPV4_SOURCE 12
-#define IPV6_SOURCE 8
+#define IPV4_HEADER 20 /* without options */
 
 typedef uint32_t checksum_vector __attribute__((vector_size(4 * LANES)));
 
@@ -87,26 +85,6 @@ checksum_copy(uint64_t sum, uint8_t *to, const uint8_t *from, size_t len)
 	return add(sum, true, to, from, len);
 }
 
-uint16_t
-checksum_fold(uint64_t sum)
-{
-	sum = (sum & 0xffffffff) + (sum >> 32);
-	sum = (sum & 0xffff) + (sum >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t)sum;
-}
-
-uint64_t
-checksum_pseudo(const uint8_t *ip, bool ipv6, uint8_t protocol, size_t len)
-{
-	uint64_t sum = ipv6 ? checksum_add(0, ip + IPV6_SOURCE, 32)
-			    : checksum_add(0, ip + IPV4_SOURCE, 8);
-
-	return sum + htons(protocol) + htons((uint16_t)len) +
-	    htons((uint16_t)(len >> 16));
-}
-
 void
 checksum_put(uint8_t *p, uint64_t sum, bool udp)
 {
@@ -121,5 +99,8 @@ void
 checksum_ipv4(uint8_t *ip, size_t len)
 {
 	memset(ip + IPV4_CHECKSUM, 0, 2);
-	checksum_put(ip + IPV4_CHECKSUM, checksum_add(0, ip, len), false);
+	checksum_put(ip + IPV4_CHECKSUM,
+	    len == IPV4_HEADER ? checksum_words(ip, IPV4_HEADER)
+			       : checksum_add(0, ip, len),
+	    false);
 }

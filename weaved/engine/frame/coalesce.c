@@ -174,7 +174,7 @@ candidate_joins(const struct candidate *c)
 		return false;
 	}
 	if (!inet->ipv6 &&
-	    checksum_fold(checksum_add(0, ip, INET_IPV4)) != 0xffff)
+	    checksum_fold(checksum_words(ip, INET_IPV4)) != 0xffff)
 		return false;
 	if (c->partial)
 		return true;
@@ -201,11 +201,11 @@ static bool
 flow_same_hosts(
     const struct flow *flow, const uint8_t *data, const struct inet *inet)
 {
-	size_t addresses = ETHERNET + (inet->ipv6 ? 8 : 12);
+	const uint8_t *ip = data + ETHERNET, *first = flow->first + ETHERNET;
 
 	return flow->inet.ipv6 == inet->ipv6 &&
-	    memcmp(flow->first + addresses, data + addresses,
-		inet->ipv6 ? 32 : 8) == 0;
+	    (inet->ipv6 ? memcmp(first + 8, ip + 8, 32) == 0
+			: memcmp(first + 12, ip + 12, 8) == 0);
 }
 
 static bool

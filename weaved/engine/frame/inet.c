@@ -11,34 +11,10 @@
 #define VLAN_TAG 4
 #define VLAN_TAGS 2
 
-uint16_t
-inet_get16(const uint8_t *p)
-{
-	return (uint16_t)(p[0] << 8 | p[1]);
-}
+static bool find_ip(const uint8_t *, size_t, int, struct inet *);
 
-uint32_t
-inet_get32(const uint8_t *p)
-{
-	return (uint32_t)inet_get16(p) << 16 | inet_get16(p + 2);
-}
-
-void
-inet_put16(uint8_t *p, size_t value)
-{
-	p[0] = (uint8_t)(value >> 8);
-	p[1] = (uint8_t)value;
-}
-
-void
-inet_put32(uint8_t *p, uint32_t value)
-{
-	inet_put16(p, value >> 16);
-	inet_put16(p + 2, value);
-}
-
-bool
-inet_find_ip(const uint8_t *data, size_t len, struct inet *inet)
+static inline bool
+find_ip(const uint8_t *data, size_t len, int most_tags, struct inet *inet)
 {
 	size_t at = ETHERTYPE, header;
 	uint16_t type = 0;
@@ -46,7 +22,7 @@ inet_find_ip(const uint8_t *data, size_t len, struct inet *inet)
 	for (int tags = 0; at + 2 <= len; tags++, at += VLAN_TAG) {
 		type = inet_get16(data + at);
 		if ((type != ETHERTYPE_VLAN && type != ETHERTYPE_QINQ) ||
-		    tags == VLAN_TAGS)
+		    tags == most_tags)
 			break;
 	}
 	if (at + 2 > len || (type != ETHERTYPE_IPV4 && type != ETHERTYPE_IPV6))
@@ -59,12 +35,18 @@ inet_find_ip(const uint8_t *data, size_t len, struct inet *inet)
 }
 
 bool
+inet_find_ip(const uint8_t *data, size_t len, struct inet *inet)
+{
+	return find_ip(data, len, VLAN_TAGS, inet);
+}
+
+bool
 inet_find_whole(const uint8_t *data, size_t len, struct inet *inet)
 {
 	const uint8_t *ip = data + FRAME_ETHERNET;
 	bool whole;
 
-	if (!inet_find_ip(data, len, inet) || inet->ip != FRAME_ETHERNET)
+	if (!find_ip(data, len, 0, inet))
 		return false;
 	len -= FRAME_ETHERNET;
 	if (inet->ipv6)
@@ -107,10 +89,4 @@ inet_put_length(uint8_t *data, const struct inet *inet, size_t len)
 		inet_put16(ip + 2, header + len);
 		checksum_ipv4(ip, header);
 	}
-}
-
-size_t
-inet_checksum_offset(const struct inet *inet)
-{
-	return inet->protocol == INET_TCP ? 16 : 6;
 }

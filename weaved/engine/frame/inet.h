@@ -32,11 +32,6 @@ struct inet {
 	uint16_t payload;
 };
 
-uint16_t inet_get16(const uint8_t *p);
-uint32_t inet_get32(const uint8_t *p);
-void inet_put16(uint8_t *p, size_t value);
-void inet_put32(uint8_t *p, uint32_t value);
-
 /*
  * Finds the IP header, after up to two VLAN tags, and its version. Returns
  * false if the frame has another protocol or is too short for an IP header.
@@ -58,7 +53,38 @@ bool inet_find_payload(const uint8_t *data, size_t len, struct inet *inet);
  * the length of the transport header and the payload together.
  */
 void inet_put_length(uint8_t *data, const struct inet *inet, size_t len);
+
+static inline uint16_t
+inet_get16(const uint8_t *p)
+{
+	return (uint16_t)(p[0] << 8 | p[1]);
+}
+
+static inline uint32_t
+inet_get32(const uint8_t *p)
+{
+	return (uint32_t)inet_get16(p) << 16 | inet_get16(p + 2);
+}
+
+static inline void
+inet_put16(uint8_t *p, size_t value)
+{
+	p[0] = (uint8_t)(value >> 8);
+	p[1] = (uint8_t)value;
+}
+
+static inline void
+inet_put32(uint8_t *p, uint32_t value)
+{
+	inet_put16(p, value >> 16);
+	inet_put16(p + 2, value);
+}
+
 /* Returns the offset of the checksum in the transport header. */
-size_t inet_checksum_offset(const struct inet *inet);
+static inline size_t
+inet_checksum_offset(const struct inet *inet)
+{
+	return inet->protocol == INET_TCP ? 16 : 6;
+}
 
 #endif

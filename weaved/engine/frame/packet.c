@@ -87,48 +87,6 @@ packet_reset(struct packet *packet)
 	packet->segment = 0;
 }
 
-size_t
-packet_room(const struct packet *packet)
-{
-	return (size_t)(packet->buf + sizeof(packet->buf) - packet->data) -
-	    packet->len;
-}
-
-uint8_t *
-packet_append(struct packet *packet, size_t len)
-{
-	uint8_t *end = packet->data + packet->len;
-
-	if (packet_room(packet) < len)
-		return NULL;
-	packet->len += len;
-	return end;
-}
-
-uint8_t *
-packet_pull(struct packet *packet, size_t len)
-{
-	uint8_t *start = packet->data;
-
-	if (packet->len < len)
-		return NULL;
-	packet->data += len;
-	packet->len -= len;
-	return start;
-}
-
-bool
-packet_end_datagram(struct packet *packet)
-{
-	size_t len = packet->len - packet->ended;
-
-	if (len == 0 || packet->count == PACKET_DATAGRAMS)
-		return false;
-	packet->lens[packet->count++] = (uint16_t)len;
-	packet->ended += len;
-	return true;
-}
-
 unsigned
 packet_run(const struct packet *packet, unsigned max, size_t *len)
 {

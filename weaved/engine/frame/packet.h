@@ -77,22 +77,7 @@ void packet_put(struct packet_pool *pool, struct packet *packet);
 struct packet *packet_find(struct packet_pool *pool, const uint8_t *data);
 
 void packet_reset(struct packet *packet);
-/* Returns how many bytes can still be appended. */
-size_t packet_room(const struct packet *packet);
-/*
- * Add len bytes at the end, or remove them from the front. Each function
- * returns the address of these bytes. If the packet lacks the room or the
- * bytes, it returns NULL and changes nothing.
- */
-uint8_t *packet_append(struct packet *packet, size_t len);
-uint8_t *packet_pull(struct packet *packet, size_t len);
 
-/*
- * Ends a datagram, which consists of all bytes after the previous datagram.
- * Returns false if there are no such bytes, or if the packet already has
- * PACKET_DATAGRAMS datagrams.
- */
-bool packet_end_datagram(struct packet *packet);
 /*
  * Returns how many of the next datagrams, at most max, fit into one UDP_SEGMENT
  * send: all must have the same length, only the last may be shorter. *len is
@@ -101,5 +86,58 @@ bool packet_end_datagram(struct packet *packet);
 unsigned packet_run(const struct packet *packet, unsigned max, size_t *len);
 /* Removes the next "count" datagrams, which have been sent. */
 void packet_sent(struct packet *packet, unsigned count);
+
+/* Returns how many bytes can still be appended. */
+static inline size_t
+packet_room(const struct packet *packet)
+{
+	return (size_t)(packet->buf + sizeof(packet->buf) - packet->data) -
+	    packet->len;
+}
+
+/*
+ * Add len bytes at the end, or remove them from the front. Each function
+ * returns the address of these bytes. If the packet lacks the room or the
+ * bytes, it returns NULL and changes nothing.
+ */
+static inline uint8_t *
+packet_append(struct packet *packet, size_t len)
+{
+	uint8_t *end = packet->data + packet->len;
+
+	if (packet_room(packet) < len)
+		return NULL;
+	packet->len += len;
+	return end;
+}
+
+static inline uint8_t *
+packet_pull(struct packet *packet, size_t len)
+{
+	uint8_t *start = packet->data;
+
+	if (packet->len < len)
+		return NULL;
+	packet->data += len;
+	packet->len -= len;
+	return start;
+}
+
+/*
+ * Ends a datagram, which consists of all bytes after the previous datagram.
+ * Returns false if there are no such bytes, or if the packet already has
+ * PACKET_DATAGRAMS datagrams.
+ */
+static inline bool
+packet_end_datagram(struct packet *packet)
+{
+	size_t len = packet->len - packet->ended;
+
+	if (len == 0 || packet->count == PACKET_DATAGRAMS)
+		return false;
+	packet->lens[packet->count++] = (uint16_t)len;
+	packet->ended += len;
+	return true;
+}
 
 #endif

@@ -113,7 +113,7 @@ segment_tcp(const struct segments *segments, size_t i, uint8_t *tcp)
 	uint32_t seq = inet_get32(tcp + 4) + (uint32_t)(i * segments->size);
 
 	inet_put32(tcp + 4, seq);
-	if (i + 1 != segment_count(segments))
+	if (segments->inet.payload + (i + 1) * segments->size < segments->len)
 		tcp[13] &= (uint8_t)~(INET_FIN | INET_PSH);
 	if (i != 0)
 		tcp[13] &= (uint8_t)~INET_CWR;

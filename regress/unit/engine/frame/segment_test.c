@@ -337,6 +337,21 @@ TEST(complete)
  * vectors, with a plain sum, for all alignments and for lengths up to several
  * vectors.
  */
+/* A folded sum is the remainder by 0xffff, but is 0 only for 0. */
+TEST(checksum_carries)
+{
+	static const uint16_t edges[] = {0, 1, 0xfffe, 0xffff};
+
+	for (unsigned i = 0; i < 256; i++) {
+		uint64_t sum = 0;
+
+		for (unsigned j = 0; j < 8; j += 2)
+			sum = sum << 16 | edges[i >> j & 3];
+		ATF_REQUIRE_EQ(
+		    sum == 0 ? 0 : 1 + (sum - 1) % 0xffff, checksum_fold(sum));
+	}
+}
+
 TEST(checksum)
 {
 	static uint8_t data[300 + 64], copy[300 + 64];
