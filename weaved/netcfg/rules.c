@@ -59,14 +59,15 @@ write_exempt(struct nft_batch *batch, const struct rules *rules,
 /*
  * Drops router advertisements, because there must be no router in the overlay.
  * The parent also sets the bridge's accept_ra to 0, which makes the host ignore
- * them. But it does so only later, and on some hosts it cannot.
+ * them. But it does so only later, and on some hosts it cannot. Every packet
+ * of the mesh passes these rules, so their cheapest match comes first.
  */
 static void
 write_input(struct nft_batch *batch, const struct rules *rules)
 {
 	nft_add_hook(batch, "input", "filter", NF_INET_LOCAL_IN, 0);
 	nft_add_rule(batch, "input",
-	    "iifname \"%s\" icmpv6 type nd-router-advert drop", rules->bridge);
+	    "icmpv6 type nd-router-advert iifname \"%s\" drop", rules->bridge);
 	nft_add_rule(batch, "input", "udp dport %u iifname \"%s\" drop",
 	    rules->vxlan_port, rules->bridge);
 }

@@ -636,7 +636,7 @@ TEST(flushed)
 	for (i = 0; i < sizeof(ways) / sizeof(ways[0]); i++) {
 		net_run(pair.a->ns, "nft %s", ways[i]);
 		NET_WAIT(has_table(pair.a, "masquerade"));
-		NET_WAIT(has_table(pair.a, "nd-router-advert drop"));
+		NET_WAIT(has_table(pair.a, "nd-router-advert"));
 		NET_WAIT(pings(pair.x->ns, outside->address));
 	}
 	ATF_CHECK(

@@ -296,13 +296,16 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	write_neighbours(batch, "refuse", "return");
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
-	write_neighbours(batch, "stateless", "accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
+	/* Only IGMP and ICMPv6 need the next four rules. */
+	nft_add_chain(batch, "link");
+	nft_add_rule(batch, "stateless", "meta l4proto { 2, 58 } jump link");
+	write_neighbours(batch, "link", "accept");
 	/*
 	 * Drop neighbour discovery that a host has routed, because anybody may
 	 * have sent it.
 	 */
-	nft_add_rule(batch, "stateless", "icmpv6 type 133-137 drop");
+	nft_add_rule(batch, "link", "icmpv6 type 133-137 drop");
 	for (enum form form = 0; form < FAMILIES && has_form(conf, form);
 	    form++) {
 		write_refuse(batch, form);
