@@ -18,6 +18,7 @@
 #define HTML "text/html; charset=utf-8"
 #define JSON "application/json"
 
+static const char *view_local_fault(const struct report *);
 static int print_metrics(const struct report *, FILE *);
 static int print_healthz(const struct report *, FILE *);
 static int print_readyz(const struct report *, FILE *);
@@ -103,6 +104,42 @@ view_is_ourself(const struct report *report, const struct ctl_connection *row)
 	return report_cause(report, row) == CAUSE_OURSELF;
 }
 
+/* Returns why this host is not ready whatever its peers do, or NULL. */
+static const char *
+view_local_fault(const struct report *report)
+{
+	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
+
+	if (report_fault(report) != NULL)
+		return report_fault(report);
+	if (report->status.tap[0] == '\0')
+		return "weaved has not created its TAP device yet";
+	if (policies == NULL)
+		return NULL;
+	/*
+	 * Only the first reading of the policies counts, so that a later outage
+	 * of the API server leaves the node ready.
+	 */
+	if (policies->state == CTL_NETPOL_READING && policies->changed == 0)
+		return "weaved has not read the network policies yet";
+	if (policies->state == CTL_NETPOL_REFUSED)
+		return "the kernel refused the rules for network policies, so "
+		       "they are not in force";
+	if (policies->isolated > 0 && policies->state == CTL_NETPOL_BYPASSED)
+		return "the network policies that isolate pods of this host "
+		       "are not in force";
+	/*
+	 * The change may be the first one to isolate a pod of this host.
+	 * CTL_NETPOL_INCOMPLETE does not count: what is left out can only have
+	 * too few connections, and one such object must not make all hosts
+	 * unready.
+	 */
+	if (policies->state == CTL_NETPOL_UNCONFIRMED)
+		return "the kernel has not confirmed the last change of "
+		       "network policies";
+	return NULL;
+}
+
 /*
  * Returns true if this host is ready. Otherwise returns false, with the reason
  * in "why". If peers other than this host itself are configured, this host is
@@ -112,57 +149,13 @@ bool
 view_ready(const struct report *report, char why[READY_WHY_MAX])
 {
 	const struct ctl_status *status = &report->status;
-	const struct ctl_netpol *policies = report->rows[CTL_NETPOL].data;
+	const char *fault = view_local_fault(report);
 	const struct ctl_connection *row, *failed = NULL;
 	char clean[TEXT_CLEAN_MAX], address[TEXT_CLEAN_MAX];
 	size_t ourself = 0, others = 0;
 
-	if (report_fault(report) != NULL) {
-		strlcpy(why, text_clean(report_fault(report), clean),
-		    READY_WHY_MAX);
-		return false;
-	}
-	if (status->tap[0] == '\0') {
-		strlcpy(why, "weaved has not created its TAP device yet",
-		    READY_WHY_MAX);
-		return false;
-	}
-	/*
-	 * Only the first reading of the policies counts, so that a later outage
-	 * of the API server leaves the node ready.
-	 */
-	if (policies != NULL && policies->state == CTL_NETPOL_READING &&
-	    policies->changed == 0) {
-		strlcpy(why, "weaved has not read the network policies yet",
-		    READY_WHY_MAX);
-		return false;
-	}
-	if (policies != NULL && policies->state == CTL_NETPOL_REFUSED) {
-		strlcpy(why,
-		    "the kernel refused the rules for network policies, so "
-		    "they are not in force",
-		    READY_WHY_MAX);
-		return false;
-	}
-	if (policies != NULL && policies->isolated > 0 &&
-	    policies->state == CTL_NETPOL_BYPASSED) {
-		strlcpy(why,
-		    "the network policies that isolate pods of this host are "
-		    "not in force",
-		    READY_WHY_MAX);
-		return false;
-	}
-	/*
-	 * The change may be the first one to isolate a pod of this host.
-	 * CTL_NETPOL_INCOMPLETE does not count: what is left out can only have
-	 * too few connections, and one such object must not make all hosts
-	 * unready.
-	 */
-	if (policies != NULL && policies->state == CTL_NETPOL_UNCONFIRMED) {
-		strlcpy(why,
-		    "the kernel has not confirmed the last change of network "
-		    "policies",
-		    READY_WHY_MAX);
+	if (fault != NULL) {
+		strlcpy(why, text_clean(fault, clean), READY_WHY_MAX);
 		return false;
 	}
 	REPORT_FOREACH(row, report, CTL_CONNECTION) {
