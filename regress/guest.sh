@@ -1,14 +1,16 @@
 #!/bin/sh
-# Runs the tests of regress/guest under Debian's own kernel, in an emulated
-# machine, because the kernel of this host may lack ESP or Open vSwitch.
+# Runs a shell command under Debian's own kernel, in an emulated machine,
+# because the kernel of this host may lack ESP, WireGuard or Open vSwitch.
 #
-#   guest.sh BUILD [kyua filter...]
+#   guest.sh BUILD COMMAND
 #
 # The guest sees the files of this host, and keeps in memory what it writes. It
 # has no network card. WEAVER names the program of the original Weave router.
 # RELEASE takes the kernel of another release of Debian, such as bullseye.
 # GUEST_SECONDS (3600) limits the time of the whole run. GUEST_ACCEL=kvm makes
-# it faster, but on some machines with /dev/kvm no guest starts.
+# it faster, but on some machines with /dev/kvm no guest starts. With
+# GUEST_ACCEL=count, the guest's clock advances 1 ns for each instruction.
+# GUEST_CPUS is the number of its CPUs.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -47,7 +49,7 @@ make_initrd() {
 	done | awk '$1 == "insmod" && !seen[$2]++ { print $2 }' |
 	    while read -r file; do
 		number=$((number + 1))
-		cp "$file" "$guest/initrd/modules/$number.${file##*/}"
+		xz -dcf "$file" >"$guest/initrd/modules/$number.ko"
 	    done
 	cat >"$guest/initrd/init" <<-'END'
 		#!/busybox sh
@@ -84,7 +86,7 @@ write_run() {
 		cd $PWD
 		export PATH=$PATH HOME=/root LC_ALL=C TMPDIR=/run/tmp
 		export WEAVER=${WEAVER:-} NET_SLOW=5 AGAIN_MAX=0
-		SUITE=guest regress/check.sh $build $*
+		( $* )
 		echo \$? >/mnt/status
 		busybox poweroff -f
 	END
@@ -96,8 +98,13 @@ make_initrd
 write_run "$@"
 rm -rf "$guest/result"
 mkdir "$guest/result"
+set -- -accel "${GUEST_ACCEL:-tcg}" -cpu max
+# QEMU counts each step of "rep movs": 8 bytes, but only 1 with ERMS. VAES is
+# off because not every version emulates it correctly.
+[ "${GUEST_ACCEL:-}" != count ] ||
+    set -- -accel tcg -cpu max,-erms,-fsrm,-vaes -icount shift=0,sleep=off
 timeout --foreground "${GUEST_SECONDS:-3600}" qemu-system-x86_64 \
-    -accel "${GUEST_ACCEL:-tcg}" -cpu max -smp "$(nproc)" -m 3072 -nodefaults -no-user-config \
+    "$@" -smp "${GUEST_CPUS:-$(nproc)}" -m 3072 -nodefaults -no-user-config \
     -display none -no-reboot -serial stdio \
     -virtfs local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap \
     -virtfs "local,path=$guest/result,mount_tag=result,security_model=none" \

@@ -13,7 +13,7 @@ shift 2
 inputs() {
 	local name
 	echo "$@"
-	for name in ARCHITECTURES BARE_USER CC CFLAGS HOST_RANGES LOSS_MS PROXY RELEASE SANITIZE STACK STEPS; do
+	for name in ARCHITECTURES BARE_USER CC CFLAGS HOST_RANGES LOSS_MS ONLY PROXY RELEASE SANITIZE STACK STEPS; do
 		echo "$name=${!name:-}"
 	done
 	for name in PROVERIF WEAVER; do

@@ -20,7 +20,7 @@ DEPS_ARM64 = clang gcc-aarch64-linux-gnu kyua make mmdebstrap pkg-config \
 	  qemu-user-static
 DEPS_GUEST = $(DEPS) busybox-static cpio ethtool iproute2 kmod kyua libatf-dev \
 	  libssl-dev nftables procps qemu-system-x86 mmdebstrap iperf3 \
-	  iputils-ping jq wireguard-tools
+	  iputils-ping jq wireguard-tools xz-utils
 DEPS_CLUSTER = busybox-static conntrack containerd containernetworking-plugins \
 	  curl etcd-server git iproute2 \
 	  iptables jq kmod nftables openssl procps runc tcpdump
@@ -325,7 +325,7 @@ check-arm64-now:
 check-guest-now:
 	@etc/deps.sh $(DEPS_GUEST)
 	@+$(BUILDING) guest
-	@regress/guest.sh $(OUT)
+	@regress/guest.sh $(OUT) 'SUITE=guest regress/check.sh $(OUT) $(ONLY)'
 
 # Compiles with GCC 11 and the libraries and headers of Debian 11, which are
 # older than those of Ubuntu 22.04 and RHEL 9. Debian 13 begins with GCC 12.
@@ -378,6 +378,12 @@ bench:
 	    bench/attach_bench bench/wire net/kube/policy_size_test \
 	    net/kube/policy_cluster_test)
 	@regress/alone.sh regress/bench/bench.sh $(OUT)
+
+# Counts instructions in an emulator. Other work does not disturb that.
+bench-counted:
+	@etc/deps.sh $(DEPS_GUEST)
+	@+$(BUILDING) all $(OUT)/regress/bench/cost
+	@regress/bench/counted.sh $(OUT)
 
 # Runs the tests that call net_took() one at a time, and judges these times.
 TIMED	= $(patsubst regress/%.c,%,$(shell grep -l net_took regress/net/*/*_test.c))
@@ -440,7 +446,7 @@ check-strict-now:
 	@$(MAKE) --no-print-directory lint DEEP=yes
 	@AGAIN_MAX=0 $(MAKE) --no-print-directory check SLOW=yes SKIPS=regress/skips
 
-.PHONY: $(ONCE) bench bench-recovery check \
+.PHONY: $(ONCE) bench bench-counted bench-recovery check \
 	  check-bare check-cluster check-cluster-steps \
 	  check-slow corpora coverage demo deps-check deps-dev fuzz fuzzers guest lint \
 	  manual programs soak tests tests-slow tidy

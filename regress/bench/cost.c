@@ -5,10 +5,11 @@
  * not counted. One thread on one processor does all the work, so other programs
  * hardly change the result.
  *
- *   cost packet|kilobyte FROM TO ADDRESS
+ *   cost packet|kilobyte|elapsed FROM TO ADDRESS
  *
  * Prints "packet NS", for a UDP packet of 22 bytes, or "kilobyte NS", for 1024
- * bytes of a TCP stream: the median of many runs.
+ * bytes of a TCP stream: the median of many runs. "elapsed" is like "packet",
+ * but reads the wall clock, for a machine whose clock counts instructions.
  */
 #include <sys/socket.h>
 
@@ -29,14 +30,17 @@
 
 #define PORT 5203
 #define RUNS 201
+#define RUNS_ELAPSED 9 /* counts hardly vary, and emulation is slow */
 #define PACKETS 200 /* packets in a run */
 #define BURST 8 /* packets that are sent before the first one is read */
 #define PACKET_SIZE 22
 #define STREAM (4 << 20) /* bytes that a run sends by TCP */
 
 static char buf[1 << 18];
+static clockid_t clock_id = CLOCK_THREAD_CPUTIME_ID;
+static size_t runs = RUNS;
 
-static uint64_t thread_ns(void);
+static uint64_t now_ns(void);
 static int space_socket(const char *, int, const struct sockaddr_in *);
 static int compare(const void *, const void *);
 static uint64_t median(uint64_t (*)(int, int), int, int);
@@ -44,11 +48,11 @@ static uint64_t packets(int, int);
 static uint64_t stream(int, int);
 
 static uint64_t
-thread_ns(void)
+now_ns(void)
 {
 	struct timespec ts;
 
-	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &ts);
+	clock_gettime(clock_id, &ts);
 	return (uint64_t)ts.tv_sec * 1000000000 + (uint64_t)ts.tv_nsec;
 }
 
@@ -56,6 +60,7 @@ thread_ns(void)
 static int
 space_socket(const char *space, int type, const struct sockaddr_in *address)
 {
+	const struct timeval patience = {.tv_sec = 10};
 	char path[256];
 	int there, fd, on = 1;
 
@@ -66,6 +71,7 @@ space_socket(const char *space, int type, const struct sockaddr_in *address)
 		err(1, "socket in %s", space);
 	close(there);
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
 	if (address != NULL &&
 	    bind(fd, (const struct sockaddr *)address, sizeof(*address)) == -1)
 		err(1, "bind");
@@ -85,36 +91,32 @@ median(uint64_t (*run)(int, int), int from, int to)
 {
 	uint64_t results[RUNS];
 
-	for (int i = 0; i < RUNS; i++)
+	for (size_t i = 0; i < runs; i++)
 		results[i] = run(from, to);
-	qsort(results, RUNS, sizeof(results[0]), compare);
-	return results[RUNS / 2];
+	qsort(results, runs, sizeof(results[0]), compare);
+	return results[runs / 2];
 }
 
 static uint64_t
 packets(int from, int to)
 {
-	uint64_t start = thread_ns();
+	uint64_t start = now_ns();
 
 	for (int i = 0; i < PACKETS; i += BURST) {
-		int got = 0;
-
 		for (int j = 0; j < BURST; j++)
 			if (send(from, buf, PACKET_SIZE, 0) == -1)
 				err(1, "send");
-		while (got < BURST)
-			if (recv(to, buf, sizeof(buf), MSG_DONTWAIT) != -1)
-				got++;
-			else
-				sched_yield();
+		for (int j = 0; j < BURST; j++)
+			if (recv(to, buf, sizeof(buf), 0) == -1)
+				err(1, "recv");
 	}
-	return (thread_ns() - start) / PACKETS;
+	return (now_ns() - start) / PACKETS;
 }
 
 static uint64_t
 stream(int from, int to)
 {
-	uint64_t start = thread_ns();
+	uint64_t start = now_ns();
 	size_t got = 0;
 	ssize_t n;
 
@@ -125,7 +127,7 @@ stream(int from, int to)
 		while ((n = recv(to, buf, sizeof(buf), MSG_DONTWAIT)) > 0)
 			got += (size_t)n;
 	}
-	return (thread_ns() - start) * 1024 / got;
+	return (now_ns() - start) * 1024 / got;
 }
 
 int
@@ -138,8 +140,12 @@ main(int argc, char **argv)
 	bool tcp;
 
 	if (argc != 5 || inet_pton(AF_INET, argv[4], &sin.sin_addr) != 1)
-		errx(2, "usage: cost packet|kilobyte FROM TO ADDRESS");
+		errx(2, "usage: cost packet|kilobyte|elapsed FROM TO ADDRESS");
 	tcp = strcmp(argv[1], "kilobyte") == 0;
+	if (strcmp(argv[1], "elapsed") == 0) {
+		clock_id = CLOCK_MONOTONIC;
+		runs = RUNS_ELAPSED;
+	}
 	CPU_ZERO(&first);
 	CPU_SET(0, &first);
 	sched_setaffinity(0, sizeof(first), &first);

@@ -1,5 +1,6 @@
 # Reads measured values, lines "SUBJECT METRIC VALUE", and fills them into a
-# template. With summary=1 it lists them instead.
+# template. With summary=1 it lists them instead. With digits=N it rounds each
+# figure to N digits.
 #
 #   awk -f figures.awk RAW TEMPLATE
 #   awk -v summary=1 -f figures.awk RAW
@@ -47,6 +48,8 @@ function number(x) {
 		return x
 	if (x <= 0)
 		return 0
+	if (digits)
+		return sprintf("%." digits "g", x) + 0
 	if (rounded)
 		x = sprintf("%.2g", x) + 0
 	if (rounded && x >= 1 && x < 10)

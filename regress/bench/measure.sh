@@ -310,6 +310,32 @@ test_local() {
 	"$build/regress/bench/cost" packet "$from" "$id-p2" 10.91.1.2
 }
 
+# Prints how many packets pod a has sent, and how many pod b has received.
+pod_packets() {
+	echo "$(within "$from" cat /sys/class/net/eth0/statistics/tx_packets)" \
+	    "$(within "$to" cat /sys/class/net/eth0/statistics/rx_packets)"
+}
+
+# For counted.sh, where 1 ns is one instruction: the cost of a ping, of a small
+# UDP packet and of a byte of TCP. BBR would leave the CPU idle. "gso" and "gro"
+# are the bytes in a packet as the pods send and receive it.
+test_counted() {
+	within "$from" ping -c 41 -i 0.02 "$over_b" >"$work/ping.log" || return
+	sed -n 's/.* time=\([0-9.]*\) ms/\1/p' "$work/ping.log" | sort -n |
+	    awk 'NR == 21 { print "ping", $1 * 1e6 }'
+	# With a priority, the sender always completes its burst.
+	chrt -f 1 "$build/regress/bench/cost" elapsed "$from" "$to" "$over_b" &&
+	    before=$(pod_packets) &&
+	    within "$from" iperf3 -c "$over_b" -J -n 40M -C cubic \
+		>"$work/iperf3-client.log" || return
+	echo "$before $(pod_packets) $(sed -n '/"sum_received"/,/}/ {
+	    s/.*"bytes"://p; s/.*"bits_per_second"://p; }' \
+	    "$work/iperf3-client.log" | tr -d ',\n')" | awk '{
+		print "byte", 8e9 / $6
+		print "gso", $5 / ($3 - $1)
+		print "gro", $5 / ($4 - $2) }'
+}
+
 # Resident memory of the largest process, which is an engine, KiB.
 test_memory() {
 	processes status |

@@ -11,6 +11,8 @@ peer_start() {
 	shared-*) shared_hosts "${peer#*-}" ;;
 	guard-*) guard_hosts yes "${peer#*-}" ;;
 	unguarded-*) guard_hosts no "${peer#*-}" ;;
+	old-weaved*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
+	    "start_$(echo "${peer#old-}" | tr - _)" ;;
 	old-*) weaved=$(realpath "${BENCH_OLD:?}/weaved") \
 	    weaved_hosts required -o "workers=${peer#*-}" ;;
 	weaved-ipv4) start_weaved ;;
@@ -22,7 +24,7 @@ peer_start() {
 # Succeeds if the packets take the path that the peer's name promises.
 peer_is_ready() {
 	case $peer in
-	weaved-plain | weaved-esp) ctl a status connections | grep fastdp ;;
+	*weaved-plain | *weaved-esp) ctl a status connections | grep fastdp ;;
 	punched) ctl a status connections | grep '^-- .* direct .*(b)' ;;
 	ordinary) ctl a status connections | grep ' established .*(b)' ;;
 	esac
@@ -230,6 +232,30 @@ wireguard_hosts() {	# program, or "kernel"
 
 start_wireguard_kernel() {
 	wireguard_hosts kernel
+}
+
+# Routes between WireGuard and a bridge for pods, as Flannel does.
+wireguard_router() {	# namespace letter pod other-pod
+	ip -n "$1" address flush dev "$id$2" &&
+	    ip -n "$1" link add weave mtu 1420 up type bridge &&
+	    ip -n "$1" route add "$3" dev weave &&
+	    ip -n "$1" route add "$4" dev "$id$2" &&
+	    within "$1" sysctl -qw net.ipv4.ip_forward=1 \
+		net.ipv4.conf.weave.proxy_arp=1
+}
+
+start_wireguard_pods() {
+	wireguard_hosts kernel &&
+	    wireguard_router "$a" a "$over_a" "$over_b" &&
+	    wireguard_router "$b" b "$over_b" "$over_a" && pods
+}
+
+# On one CPU, WireGuard's GRO gets batches only if NAPI has a thread.
+start_wireguard_threaded() {
+	start_wireguard_pods && for letter in a b; do
+		within "$id-$letter" sh -c \
+		    "echo 1 >/sys/class/net/$id$letter/threaded" || return
+	done
 }
 
 start_wireguard_go() {
