@@ -961,3 +961,7 @@ FINDING(589, DOMAINS_LOST, WARNING, BY_NETCFG, NONE,
 FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
     "the firewall rules for pods could not be loaded: %s",
     "fix that, then run weavectl reload")
+
+/* The password. */
+FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
+    "the password is weak, so it may be guessed", "run: %s")

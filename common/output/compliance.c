@@ -17,6 +17,7 @@ static const char *why_clear(const struct ctl_connection *);
 static uint32_t count_relayed(const struct report *);
 static uint32_t count_readable(const struct report *);
 static void text_ranges(const struct report *, FILE *);
+static const struct ctl_cause *find_weak(const struct report *);
 static void text_passwords(const struct report *, FILE *);
 static void text_algorithms(const struct report *, uint32_t, FILE *);
 static void text_peer_line(
@@ -101,10 +102,27 @@ text_ranges(const struct report *report, FILE *out)
 	    "", "", "");
 }
 
+/* Returns the finding about a weak password, or NULL. */
+static const struct ctl_cause *
+find_weak(const struct report *report)
+{
+	const struct ctl_cause *row;
+
+	REPORT_FOREACH(row, report, REPORT_WARNINGS)
+		if (row->cause == CAUSE_WEAK_WEAVE ||
+		    row->cause == CAUSE_WEAK_MIXED)
+			return row;
+	REPORT_FOREACH(row, report, REPORT_NOTES)
+		if (row->cause == CAUSE_WEAK_PASSWORD)
+			return row;
+	return NULL;
+}
+
 static void
 text_passwords(const struct report *report, FILE *out)
 {
 	char clean[TEXT_CLEAN_MAX], when[TEXT_TIME_MAX], age[TEXT_AGE_MAX];
+	const struct ctl_cause *weak = find_weak(report);
 	const struct ctl_password *row;
 
 	REPORT_FOREACH(row, report, CTL_PASSWORD) {
@@ -118,6 +136,8 @@ text_passwords(const struct report *report, FILE *out)
 			    text_time((time_t)row->written, when),
 			    text_age(age_of(report, row->written), age));
 	}
+	if (weak != NULL)
+		line(out, "Note", text_clean(weak->text, clean));
 }
 
 static void
@@ -350,7 +370,7 @@ output_compliance_json(const struct report *report)
 		if (row->has_peer)
 			json_array_append_new(peers, json_peer(report, row));
 	return json_pack("{s:s, s:s, s:s, s:s, s:b, s:o, s:o, s:s, s:o, s:o, "
-			 "s:I, s:I, s:I, s:I, s:o, s:o*}",
+			 "s:I, s:I, s:I, s:I, s:o, s:o*, s:o*}",
 	    "Name", peername_format(status->name, name), "NickName",
 	    text_clean(status->nickname, nickname), "Version",
 	    text_clean(status->version, version), "Time",
@@ -368,5 +388,6 @@ output_compliance_json(const struct report *report)
 			   : json_pack("{s:s, s:I, s:I}", "Source",
 				 text_clean(ranges->source, source), "Ranges",
 				 (json_int_t)ranges->count, "Own",
-				 (json_int_t)ranges->own));
+				 (json_int_t)ranges->own),
+	    "WeakPassword", find_weak(report) == NULL ? NULL : json_true());
 }

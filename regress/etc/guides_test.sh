@@ -472,6 +472,22 @@ readme_body() {
 }
 readme_cleanup() { end; }
 
+weak_head() {
+	atf_set descr "a short password draws a note, and its advice works"
+	requirements
+}
+weak_body() {
+	begin
+	holds host1 'umask 077; echo Xk7#pq2 >/etc/weaved/password'
+	follow hosts 'Connect two hosts'
+	holds host1 'weavectl -j compliance | jq -e .WeakPassword'
+	holds host1 'weavectl compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
+	for name in host1 host2; do
+		holds $name '! { weavectl status; weavectl -j compliance; } | grep -i weak'
+	done
+}
+weak_cleanup() { end; }
+
 commands_head() {
 	atf_set descr "weavectl has each command that the manual names"
 }

@@ -673,6 +673,8 @@ static const struct fault faults[] = {
 	.options = {"protocol=weave", ""}},
     {"weak_mixed", CAUSE_WEAK_MIXED, ALONE, .change = weak_password,
 	.options = {"protocol=mixed", ""}},
+    {"weak", CAUSE_WEAK_PASSWORD, ALONE, .change = weak_password,
+	.options = {"protocol=hardened", ""}, .note = true},
     {"input_drops", CAUSE_INPUT_DROPS, ALONE,
 	.shell = NFT("ip t", "chain c { type filter hook input priority 0; "
 	    "policy drop; iifname lo accept; };")},
