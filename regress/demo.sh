@@ -97,7 +97,7 @@ daemon() {		# number peer...
 	    -o "control-socket=$work/$n.sock" \
 	    -o "state-directory=$work/state$n" \
 	    -o ipalloc-range=10.32.0.0/12 -o ipalloc-init=consensus=3 \
-	    -o guard=yes -o metrics=127.0.0.1:6782 "$@"
+	    -o guard=yes "$@"
 }
 
 # Calls the CNI plugin as a container runtime does: the command is in the
@@ -137,13 +137,22 @@ readable() {		# namespace
 	grep -q -a -F "$marker" "$work/$1.pcap"
 }
 
+# Shows a command of host1, and runs it as on a terminal.
+show() {		# argument...
+	echo "host1# weavectl $*"
+	NO_COLOR=1 SHELL=/bin/sh within host1 script -qec \
+	    "'$build/weavectl' -s '$work/1.sock' $*" /dev/null </dev/null \
+	    >"$work/shown" || die "$(cat "$work/shown")"
+	tr -d '\r' <"$work/shown"
+}
+
 established() {		# number count
-	"$build/weavectl" -s "$work/$1.sock" status connections |
+	within "host$1" "$build/weavectl" -s "$work/$1.sock" status connections |
 	    awk -v want="$2" '$3 == "established" { n++ }
 		END { exit n != want }'
 }
 
-say "Three hosts on one underlay, weaved on each; each is told of one other"
+say "Three hosts share a password. host2 knows host1, and host3 knows host2"
 space under
 ip -n "$id-under" link add under type bridge || die "no bridge"
 ip -n "$id-under" link set under up
@@ -158,64 +167,44 @@ daemon 3 10.77.0.2
 for n in 1 2 3; do
 	await 30 "mesh of host$n" established $n 2
 done
-echo "weaved $("$build/weaved" -V 2>&1 | sed 's/^weaved //'): all connected"
+show status
 
-say "weavectl status (on host1)"
-"$build/weavectl" -s "$work/1.sock" status || die "weavectl failed"
-say "weavectl status connections (on host1)"
-"$build/weavectl" -s "$work/1.sock" status connections
-
-say "A pod on each host by the CNI plugin; the result for the first"
+say "Each host starts a pod by the CNI plugin. No server assigns the addresses"
 for n in 1 2 3; do
 	pod $n
+	echo "pod$n on host$n: $(address $n)"
 done
-cat "$work/pod1.json"
-say "weavectl status ipam and ps (on host1)"
-"$build/weavectl" -s "$work/1.sock" status ipam || die "weavectl failed"
-within host1 "$build/weavectl" -s "$work/1.sock" ps || die "weavectl failed"
 
-say "Each pod pings the others through the mesh; the payload says: $marker"
+say "pod1 pings the others, with the payload \"$marker\""
 capture pod1 eth0
 capture under under
 pattern=$(printf %s "$marker" | od -An -tx1 | tr -d ' \n')
-for from in 1 2 3; do
-	for to in 1 2 3; do
-		[ $from = $to ] && continue
-		await 20 "pod$to from pod$from" \
-		    within pod$from ping -q -c 1 -W 1 "$(address $to)"
-		printf 'pod%s -> pod%s  ' $from $to
-		within pod$from ping -q -c 5 -i 0.01 -p "$pattern" \
-		    "$(address $to)" | tail -n 1
-	done
+for to in 2 3; do
+	await 20 "pod$to from pod1" within pod1 ping -q -c 1 -W 1 "$(address $to)"
+	printf 'pod%s: ' $to
+	within pod1 ping -q -c 15 -i 0.01 -p "$pattern" "$(address $to)" | grep transmitted
 done
 
-say "Where that payload can be read"
+say "Between the hosts, tcpdump sees only ciphertext"
 await 10 "capture" readable pod1
 await 10 "capture" enough under
 # shellcheck disable=SC2086 # a list of pids
 kill $captures
-echo "on eth0 of pod1:  $(packets pod1) packets, payload found"
+echo "inside pod1:        $(packets pod1) packets, payload found"
 readable under && die "payload in the clear on the underlay"
-echo "on the underlay:  $(packets under) packets, payload not found"
+echo "between the hosts:  $(packets under) packets, payload not found"
 
-say "pod1 poses as pod2; the guard refuses that, and weavectl guard tells"
+say "pod1 spoofs the source IP of pod2, and the guard drops its packets"
 within pod1 ip address add "$(address 2)/32" dev eth0
-within pod1 ping -q -c 3 -i 0.01 -W 0.2 -I "$(address 2)" "$(address 3)" |
-    grep transmitted
+within pod1 ping -q -c 3 -i 0.01 -W 0.2 -I "$(address 2)" "$(address 3)" >/dev/null
 within pod1 ip address delete "$(address 2)/32" dev eth0
-"$build/weavectl" -s "$work/1.sock" guard | grep -B 9 'posed as' ||
-    die "the guard refused nothing"
+show guard
+grep -q 'posed as' "$work/shown" || die "the guard refused nothing"
 
-say "TCP from pod1 to pod3 for 5 seconds (iperf3)"
+say "pod1 sends TCP to pod3 for 3 seconds"
 background pod3 iperf.log iperf3 -s -1 --forceflush
 await 10 "iperf3" grep -q listening "$work/iperf.log"
-within pod1 iperf3 -c "$(address 3)" -t 5 -f m | grep -E 'sender|receiver' ||
-    die "iperf3 failed"
+within pod1 iperf3 -c "$(address 3)" -t 3 -f m |
+    awk '/receiver/ { print $7, "Mbit/s, encrypted" }' | grep . || die "iperf3 failed"
 
-say "Some of what Prometheus would get from host1"
-within host1 curl -sf http://127.0.0.1:6782/metrics >"$work/metrics" ||
-    die "no metrics"
-grep -E '^weave_connections.* [1-9]|^weaved_(ready|peer_(up|sent_bytes_total|rtt_seconds|key_age_seconds))[ {]' \
-    "$work/metrics" || die "no metrics of peers"
-
-say "Done; everything is removed again"
+say "Done. The hosts and pods are removed"

@@ -6,11 +6,11 @@
 #
 # SOAKS="NAME..." selects what "make soak" runs.
 
-DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump curl uidmap
+DEPS_DEMO = $(DEPS) iproute2 iputils-ping procps iperf3 tcpdump uidmap
 # What the releases need beyond DEPS.
 DEPS_RELEASES = git libnftables-dev
 DEPS_CHECK = $(DEPS_DEMO) $(DEPS_RELEASES) atf-sh bind9-dnsutils busybox \
-	  containernetworking-plugins ethtool iptables jq kyua libatf-dev \
+	  containernetworking-plugins curl ethtool iptables jq kyua libatf-dev \
 	  libssl-dev mandoc nftables python3-yaml strace
 # What only the cases of regress/slow need.
 DEPS_SLOW = busybox-static crun dbus-daemon lintian mmdebstrap podman \
