@@ -118,6 +118,14 @@ set_ports() {
 	for n in 1 2 3; do nodes on 0 ip link set "n$n" "$@"; done
 }
 
+# Prints how many readiness probes node 1 has run, whatever their results.
+probes() {
+	kubectl get --raw /api/v1/nodes/node1/proxy/metrics/probes |
+	    awk '/^prober_probe_total.*"weave".*"Readiness"/ { n += $2 } END { print n + 0 }'
+}
+
+probes_beyond() { [ "$(probes)" -gt "$1" ]; }
+
 # The nodes lose each other while an update is stuck. They keep the API server,
 # because otherwise Kubernetes marks their pods as not ready, whatever probes say.
 step_outage() {
@@ -129,7 +137,7 @@ step_outage() {
 	set_ports type bridge_slave isolated on
 	eventually 120 prints 'no peer is connected' \
 	    nodes on 1 curl -s --noproxy '*' 127.0.0.1:6784/readyz
-	sleep 30 # six probes
+	eventually 120 probes_beyond $(($(probes) + 4))
 	set_ports type bridge_slave isolated off
 	stays_stuck "$pods"
 	end_traffic

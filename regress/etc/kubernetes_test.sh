@@ -363,7 +363,7 @@ chained_bandwidth_body() {
 	fake_host
 	sh "$install" stay &
 	limited_by weave-net
-	until grep -q cniVersions $conf; do sleep 0.1; done
+	atf_check timeout 60 sh -c "until grep -q cniVersions $conf; do sleep 0.1; done"
 	jq -c '.plugins += [{type: "bandwidth", capabilities: {bandwidth: true}}]' $conf >changed
 	mv changed $conf
 	limited_by bandwidth
