@@ -46,7 +46,7 @@ release() {		# directory [variable...]
 # shellcheck disable=SC2120 # "refuses" passes them
 publish() {		# [variable...]
 	run make -s -C "$one" publish REGISTRY=$registry KEY="$work/ours.key" \
-	    COSIGNFLAGS='--use-signing-config=false --tlog-upload=false' "$@"
+	    COSIGNFLAGS="--signing-config $work/no-log.json" "$@"
 }
 
 verify() {		# key command argument...
@@ -105,6 +105,7 @@ step_start() {
 	nodes on 0 setsid -f docker-registry serve "$CLUSTER/registry.yaml" >"$CLUSTER/registry.log" 2>&1
 	run curl -sSf --noproxy '*' --retry 20 --retry-all-errors --retry-delay 1 -o /dev/null \
 	    --cacert "$CLUSTER/ca.crt" "https://${registry%/*}/v2/"
+	run cosign signing-config create --out "$work/no-log.json"
 	for key in ours theirs; do
 		rm -f "$work/$key".*
 		run cosign generate-key-pair --output-key-prefix "$work/$key"
