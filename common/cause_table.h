@@ -841,10 +841,10 @@ FINDING(523, OWN_KEY_LOST, WARNING, BY_PARENT, NONE,
 
 /* The setting host-ranges. */
 FINDING(530, RANGES_UNREAD, WARNING, BY_PARENT, IPAM,
-    "the file of host-ranges cannot be used, so the former ranges stay: %s",
+    "the file of host-ranges cannot be used, so weaved keeps the previous ranges: %s",
     "correct that, and run: weavectl reload")
 FINDING(531, RANGES_TOO_MANY, WARNING, BY_ENGINE, IPAM,
-    "%s has more than %s ranges, so the former ones stay",
+    "%s has more than %s ranges, so weaved keeps the previous ones",
     "use fewer and larger subnets")
 FINDING(532, RANGES_MALFORMED, WARNING, BY_ENGINE, IPAM,
     "line %s of %s is malformed, so it is not in force",
@@ -879,7 +879,7 @@ FINDING(538, RANGES_OUTSIDE, WARNING, BY_ENGINE, IPAM,
     "replace the pods that have such addresses")
 FINDING(539, RANGES_FULL, WARNING, BY_ENGINE, IPAM,
     "all addresses in the ranges of this host are in use",
-    "remove pods, or give this host a further range")
+    "remove pods, or give this host another range")
 FINDING(540, RANGES_UNSAVED, WARNING, BY_KUBE, IPAM,
     "the ranges of the nodes cannot be saved, so former ones would hold after "
     "a restart: %s", "make room in the state directory")
@@ -931,7 +931,7 @@ ROW(559, PATH_NAT_EITHER, other, NONE,
 /* State and policies. */
 FINDING(580, STATE_ASIDE, WARNING, BY_PARENT, NONE,
     "the machine's UUID has changed, so weaved took this host for a copy, and "
-    "set its former identity and addresses aside",
+    "set its previous identity and addresses aside",
     "on a clone, run \"rm -r %s/original\"; if this machine replaces the "
     "original, run \"systemctl stop weaved && mv %s/original/* %s && "
     "systemctl start weaved\"")

@@ -47,7 +47,7 @@ hosts_ask(struct call *call, struct report *report)
 		if (!call_ask(call, CTL_HOSTS, &page, sizeof(page), report))
 			return false;
 	if (rows->count == 0) {
-		complain("weaved did not tell its key");
+		complain("weaved did not report its host key");
 		return false;
 	}
 	/* Peers with which this host has never had a handshake of version 3. */

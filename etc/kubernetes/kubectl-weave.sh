@@ -305,7 +305,7 @@ def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 def notes: told("note"), (select($kubelets | .other == null or .range == null) |
-    "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
+    "could not try whether kubelets can undo hostRanges, which needs permission to impersonate them");
 (findings(beside(told("problem")),
     (select(any(.connections[]?; wrong_password and peer_node)) |
 	"nodes have different passwords; run: kubectl weave rotate-key finish"),
@@ -2100,8 +2100,8 @@ usage() {
 
 	  status                  show a line for each node, warnings first
 	  doctor                  find out what is wrong, on all nodes
-	  doctor POD POD[:PORT]   follow the way from a pod to a pod or Service
-	  test                    start pods on all nodes and try the network
+	  doctor POD POD[:PORT]   trace the path from a pod to a pod or Service
+	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
 	  flows [-n NS | -A]      show which workloads have talked to each other
 	  policy try -f FILE      show which flows these policies would refuse

@@ -123,7 +123,7 @@ static const struct number_family peer_families[] = {
 	"Packets from the peer that could not be decrypted or parsed.",
 	NUMBER(bad_packets, 1)},
     {"weaved_peer_replays_total", "counter",
-	"Repeated packets from the peer, which were dropped.",
+	"Replayed packets from the peer, which were dropped.",
 	NUMBER(replays, 1)},
 };
 
@@ -143,7 +143,7 @@ static const struct number_family process_families[] = {
 
 static const struct number_family lane_families[] = {
     {"weaved_lane_busy_seconds_total", "counter",
-	"Time that the lane had work, including waits for a processor. At a "
+	"Time that the lane had work, including waits for a CPU. At a "
 	"rate near 1, the lane is at its limit.",
 	NUMBER_OF(ctl_lane, busy, 1e6)},
     {"weaved_lane_frames_in_total", "counter",
@@ -180,7 +180,7 @@ static const struct counter_family counter_families[] = {
     {"mesh.reauths.failed", "weaved_reauthentication_failures_total", "counter",
 	NULL, "Failed re-authentications of established connections."},
     {"mesh.accept.refused", "weaved_accepts_refused_total", "counter", NULL,
-	"Incoming connections that were closed at once, because there were too "
+	"Incoming connections that were closed immediately, because there were too "
 	"many."},
     {"overlay.drop.", "weaved_drops_total", "counter", "reason",
 	"Packets and frames dropped, by reason."},
@@ -778,12 +778,12 @@ print_paths(const struct report *report, FILE *out)
 	size_t n = 0;
 
 	family(out, "weaved_paths", "gauge",
-	    "Peers by the way that this host's frames take to them.");
+	    "Peers by the path that this host's frames take to them.");
 	for (enum ctl_path_kind kind = 0; kind < CTL_PATH_KINDS; kind++)
 		fprintf(out, "weaved_paths{path=\"%s\"} %zu\n",
 		    output_path_word(kind), output_path_count(report, kind));
 	family(out, "weaved_peer_path", "gauge",
-	    "The way that this host's frames take to the peer.");
+	    "The path that this host's frames take to the peer.");
 	REPORT_FOREACH(path, report, CTL_PATH) {
 		if (path->cause == CAUSE_PATH_UNUSED ||
 		    path->cause == CAUSE_PATH_PROTOCOL ||

@@ -582,7 +582,7 @@ put_address(const struct ctl_expose *address, struct reason *why)
 	if (netlink_get_link(links.netlink, links.conf.bridge, &bridge) == -1 ||
 	    netlink_announce(links.netlink, &bridge) == -1)
 		log_warn_errno(
-		    "other hosts may not find the address %s at once, "
+		    "other hosts may not find the address %s immediately, "
 		    "because weaved cannot send a gratuitous ARP packet",
 		    ipnet_format(nets, text));
 	return true;

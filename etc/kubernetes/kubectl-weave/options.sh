@@ -6,8 +6,8 @@ usage() {
 
 	  status                  show a line for each node, warnings first
 	  doctor                  find out what is wrong, on all nodes
-	  doctor POD POD[:PORT]   follow the way from a pod to a pod or Service
-	  test                    start pods on all nodes and try the network
+	  doctor POD POD[:PORT]   trace the path from a pod to a pod or Service
+	  test                    start pods on all nodes and test the network
 	  report [FILE]           write an archive for a bug report, without secrets
 	  flows [-n NS | -A]      show which workloads have talked to each other
 	  policy try -f FILE      show which flows these policies would refuse

@@ -40,7 +40,7 @@ feed_new(const struct watch_kind *kind, void *store, watch_listener *news,
 
 	if (feed == NULL ||
 	    (feed->watcher = watcher_new(kind, store, &ops, feed)) == NULL)
-		fatalx("no memory for watching the %s", kind->plural);
+		fatalx("cannot watch %s: out of memory", kind->plural);
 	watcher_listen(feed->watcher, news, arg);
 	feed->timer = timer_new(child_base(), feed_timer, feed);
 	feed->settle = settle;

@@ -334,7 +334,7 @@ answer(struct question *question, const char *error)
 	bool good = out != NULL;
 
 	if (control != NULL && pipe_pending(control) > IMSG_QUEUE_MAX / 4)
-		error = "weaved is busy with another answer; try again";
+		error = "weaved is busy with another request; try again";
 	if (good && error != NULL)
 		trial_fail(error, out);
 	else if (good)

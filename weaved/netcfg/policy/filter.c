@@ -717,7 +717,7 @@ filter_change(struct nft_batch *batch)
 		}
 		filter.refused++;
 		log_warn("the kernel refused a change of the rules for network "
-			 "policies (%s); weaved builds all these rules again",
+			 "policies (%s); rebuilding the ruleset",
 		    reason_text(&filter.problem, text));
 	}
 	build_after(0);

@@ -10,7 +10,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "weaved on {{ $labels.instance }} does not answer"
-          description: "The daemon, its http process or the way to it is down; pods may still reach each other."
+          description: "The daemon, its http process or the path to it is down; pods may still reach each other."
 
       - alert: WeavedNotReady
         expr: weaved_ready == 0
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} gets packets in the name of {{ $labels.peer }} that do not authenticate"
-          description: "Forged, or damaged on the way: {{ $value | humanize }} a second."
+          description: "Forged, or damaged in transit: {{ $value | humanize }} a second."
 
       - alert: WeavedReplays
         expr: rate(weaved_peer_replays_total[5m]) > 1

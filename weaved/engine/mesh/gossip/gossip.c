@@ -718,7 +718,7 @@ receive_unicast(struct mesh *mesh, struct connection *conn,
 		return;
 	} else if (next != NULL &&
 	    connection_pending(next) > GOSSIP_PASS_OUTPUT) {
-		why = "the next peer on the way reads too slowly";
+		why = "the next peer on the path reads too slowly";
 		mesh->gossip_dropped++;
 	} else if (next != NULL && next != conn) {
 		connection_send(next, env->tag, body + 1, len - 1);
