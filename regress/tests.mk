@@ -291,7 +291,7 @@ COMMITTED = $(firstword $(shell git ls-tree HEAD $(INPUTS) | sha256sum))
 check-arm64: INPUTS = $(PRODUCT) $(HARNESS) \
 	  $(addprefix regress/,arm64.sh conf golden unit vectors)
 check-bare-%: INPUTS = $(PRODUCT) $(MANUAL) regress
-check-cluster-%: INPUTS = $(PRODUCT) regress/cluster \
+check-cluster-%: INPUTS = $(PRODUCT) regress/cluster docs/kubernetes.md \
 	  $(shell grep -l 'kind: ClusterNetworkPolicy' docs/*.md)
 check-engines: INPUTS = $(PRODUCT) $(MANUAL) regress/engines
 check-guest: INPUTS = $(PRODUCT) $(HARNESS) \

@@ -50,7 +50,7 @@ With both hosts on {machine cores} cores, weaved carries **{~weaved tcp1 1000} G
 | software | {machine weaved}; {machine kernel}, TCP with {machine tcp}; {machine packages} |
 | other work | {machine busy} % of the machine, in the median before a round |
 == overlays
-| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | processor time, s/GB * |
+| overlay | TCP, Mbit/s | 8 streams | both ways | 64-byte packets, 1000/s | round trip, µs * | request, µs * | under load, 99 %, ms * | lost under load, % * | daemons' CPU time, s/GB * |
 |---|---|---|---|---|---|---|---|---|---|
 $(rows "$ours | $lost | {@ tcp1_cpu}" weaved=weaved
 rows "$theirs | $lost | -" 'vxlan=kernel VXLAN, not encrypted' \
@@ -99,11 +99,11 @@ $(across 'one TCP stream' '{@ tcp1 1000} Gbit/s' $paths
 across 'eight streams' '{@ tcp8 1000} Gbit/s' $paths
 across '64-byte packets, 1000/s' '{@ udp64_rate 1000}' $paths
 across 'round trip beside a TCP stream, median' '{@ load_p50 1000} ms' $paths
-across 'processor time of both hosts for a gigabyte of TCP' \
+across 'CPU time of both hosts, with kernel and pods, for a gigabyte of TCP' \
     '{@ tcp1_machine} s' $paths)
 
 Compared with a plain VXLAN device in the same bridge, the fast path needs {weaved-plain:vxlan kilobyte} times
-the processor time for a TCP stream, and {weaved-plain:vxlan packet} times for small packets (medians of {#vxlan packet} rounds).
+the CPU time for a TCP stream, and {weaved-plain:vxlan packet} times for small packets (medians of {#vxlan packet} rounds).
 == ciphers
 | | 74 bytes | 142 bytes | 1404 bytes |
 |---|---|---|---|
@@ -158,7 +158,7 @@ $(rows '{@ formed} s | {@ form} ms | {@ rest} % | {@ restart} ms | '\
 
 With \`connection-limit: 30\`:
 
-| hosts | mesh is formed after | forming | busiest host | at rest | memory | connections of a host | on the way to another host |
+| hosts | mesh is formed after | forming | busiest host | at rest | memory | connections of a host | hops |
 |---|---|---|---|---|---|---|---|
 $(rows '{@ formed} s | {@ form} ms | {@ busiest} ms | {@ rest} % | '\
 '{@ memory} MB | {@ links} | {@ hops}' limited-200=200)

@@ -648,13 +648,14 @@ finish() {
 case $*${HOST_RANGES:+,ranges} in
 use)
 	set -- start validation missing_secret install rights pod node_port way cluster_policy \
-	    flows names new_node guides report leftover read_only ;;
+	    flows names new_node guides report leftover read_only
+	[ "$STACK" != 4 ] || set -- "$@" outside ;;
 use,ranges) set -- start install kubelets rights pod node_port way cluster_policy flows new_node ;;
 updates)
-	set -- start network hand_over crash_later staggered
+	set -- start network hand_over outage staggered
 	[ "$STACK" != 4 ] || set -- "$@" last_release ;;
 updates,ranges) set -- start network hand_over hand_over_password ;;
-stuck) set -- start network refused no_image crash_at_start outage blackout ;;
+stuck) set -- start network refused no_image crash_at_start crash_later blackout ;;
 nodes)
 	set -- start network full_node node_down daemon_away udp_blocked settings wrong_password \
 	    reboot cleartext ;;

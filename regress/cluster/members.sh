@@ -22,6 +22,39 @@ step_node_port() {
 	kubectl delete pod/server service/server >/dev/null
 }
 
+# Runs those lines of docs/kubernetes.md on the control plane, which has no systemd.
+as_outside() {		# lines, as an address of sed
+	nodes on 0 env KUBECONFIG="$CLUSTER/admin.conf" KUBECACHEDIR="$CLUSTER/cache" sh -ec "$(
+	    sed -n 's/^    outside# //p' docs/kubernetes.md |
+	    sed -n "s/10.0.1.11/10.77.0.1/; s/systemctl restart //; $1p")"
+}
+
+step_outside() {
+	local address PATH=$PATH
+	PATH=$build/debian/$(dpkg --print-architecture):$PATH
+	pod server 2 "$image" 'touch /tmp/file; httpd -f -p 80 -h /tmp'
+	address=$(address_of server)
+	! fetch_on 0 "$address" 80 || fail "the pod answers without a route"
+	as_outside 1
+	eventually 60 fetch_on 0 "$address" 80
+
+	install_chart --set 'noMasqSubnets={10.77.0.100/32}' --set maxUnavailable=100%
+	rolled_out
+	# This is what kube-proxy's --conntrack-tcp-be-liberal does.
+	nodes on 1 sh -c 'sysctl -qw net.netfilter.nf_conntrack_tcp_be_liberal=1 && pkill -x kube-proxy'
+	nodes on 0 sh -c 'touch /run/file; setsid -f busybox httpd -fvv -p 81 -h /run >/run/clients 2>&1'
+	eventually 60 kubectl exec server -- timeout 3 wget -q --spider http://10.77.0.100:81/file
+	nodes on 0 grep -m 1 -wF "$address" /run/clients || fail "the LAN does not see the pod's address"
+
+	nodes on 0 ip route delete 10.32.0.0/12
+	as_outside '2,$'
+	eventually 60 fetch_on 0 "$address" 80
+	eventually 60 prints '^ok: 3 peers' nodes on 0 weavectl status
+	eventually 60 kubectl weave status
+	nodes on 0 weavectl reset
+	kubectl delete pod server >/dev/null
+}
+
 ranges_in_force() {	# number
 	[ -z "$HOST_RANGES" ] || eventually 60 prints "HostRanges: $1 in force" \
 	    system exec "$(daemon_on 1)" -- weavectl compliance

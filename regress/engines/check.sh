@@ -40,7 +40,7 @@ section() { sed -n "/^## $2\$/,/^## /p" "docs/$1.md"; }
 # commands PAGE TITLE: prints its indented lines, with our password.
 commands() {
 	# shellcheck disable=SC2016
-	section "$@" | sed -n '/^```/,/^```/d; s/PASSWORD/'"$password"'/; s/^    *\( \)//p'
+	section "$@" | sed -n '/^```/,/^```/d; s,PASSWORD,'"$password"',; s/^    *\( \)//p'
 }
 
 # follow TITLE: runs the lines of this section of hosts.md on the hosts that they
@@ -204,10 +204,13 @@ follow_readme() {
 	local n
 
 	for n in 1 2; do
-		on $n sh -ec "cd /share; export DEBIAN_FRONTEND=noninteractive; $(sed -n \
-		    "/^    apt install/,/^\$/{s/PASSWORD/$password/; s/apt install/apt-get -qq -y install/; s/_\*//; p}" \
-		    README.md)" >/dev/null
+		# The hosts have no sshd, so the password passes through /share.
+		on $n sh -ec "cd /share; export DEBIAN_FRONTEND=noninteractive; $(
+		    awk -v RS= -v n=$n '/^    apt install/ && ++i == n' README.md |
+		    sed 's/apt install/apt-get -qq -y install/; s/_\*//; s,scp -p [^ ]*/,cp -p ,')" >/dev/null
+		on $n cp -p /etc/weaved/password /share
 	done
+	password=$(on 1 cat /etc/weaved/password)
 	all_ok README
 }
 

@@ -46,11 +46,10 @@ programs() {
 			sleep 0.1
 		done
 	END
-	# scp -p FILE 10.0.1.1N:PATH; a host's folder is also its home.
+	# 10.0.1.1N:PATH is in the folder of host N. That folder is also its home.
 	cat >bin/scp <<-'END'
 		#!/bin/sh
-		host=${3%%:*}
-		cp -p "$2" "../host${host#10.0.1.1}/${3#*:}"
+		cp $(echo "$*" | sed 's,10\.0\.1\.1\(.\):,../host\1/,')
 	END
 	chmod +x bin/systemctl bin/scp
 	PATH=$PWD/bin:$PATH
@@ -194,6 +193,34 @@ hosts_body() {
 }
 hosts_cleanup() { end; }
 
+recipes_head() {
+	atf_set descr "a second mesh, an exit node, MSS clamping and a private link"
+	requirements
+}
+recipes_body() {
+	two_pods
+	follow hosts 'One host in two meshes'
+	holds host1 'weavectl -s /run/weaved-blue.sock test'
+	follow hosts 'Reach the Internet'
+	holds host2 'ip -n pod route add default via 10.32.0.100'
+	reaches host2 198.51.100.1
+
+	follow hosts 'Reach a LAN'
+	syn='curl -s --noproxy "*" 10.32.0.2'
+	holds host2 'ip netns exec pod tcpdump --immediate-mode -lni ethwe tcp >../syns &'
+	await "the LAN's MSS" on router "$syn; grep 'mss 1460' ../syns"
+	follow hosts 'Clamp the MSS between LANs'
+	await "a clamped MSS" on router "$syn; grep 'mss 1336' ../syns"
+
+	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
+	follow paths 'Prefer a private link'
+	holds host2 'ip netns exec pod ping -q -i 0.1 -s 1000 10.32.0.1 &'
+	holds host2 'tcpdump --immediate-mode -c 10 -ni eth2 udp and greater 1000 and less 1200'
+	holds host2 'ip link set eth2 down'
+	reaches host1 10.32.0.2
+}
+recipes_cleanup() { end; }
+
 host_ranges_head() {
 	atf_set descr "the commands of docs/host-ranges.md do what it says"
 	requirements
@@ -226,7 +253,7 @@ operate_body() {
 		follow $page '.*'
 	done
 	holds host1 'curl -sf http://127.0.0.1:6784/ | grep host2'
-	for title in 'On all hosts at once' 'Step by step'; do
+	for title in 'With one command' 'Step by step'; do
 		cp host1/etc/weaved/password before
 		follow password "$title"
 		atf_check cmp host1/etc/weaved/password host2/etc/weaved/password
@@ -464,10 +491,11 @@ readme_head() {
 }
 readme_body() {
 	begin
-	sed -n '/^    apt install/,/^$/{/apt install/d; s/PASSWORD/dPp2m9xQ4vLk7Rw1/; p}' \
-	    "$WEAVED_SRCDIR/README.md" >script
-	holds host1 'sh -e ../script'
-	holds host2 'sh -e ../script'
+	awk '/^    apt install/ { out = "host" ++n "/script"; next } /^$/ { out = "" }
+	    out { print >out }' "$WEAVED_SRCDIR/README.md"
+	holds host1 'sh -e script && ! weavectl status | grep weak'
+	holds host2 'sh -e script'
+	holds host1 '! sh -e script && cmp ../host?/etc/weaved/password'
 	connected
 }
 readme_cleanup() { end; }
