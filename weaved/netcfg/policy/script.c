@@ -297,9 +297,10 @@ script_table(struct nft_batch *batch, const struct script_conf *conf)
 	nft_add_chain(batch, "stateless");
 	nft_add_rule(batch, "stateless", "ct state related accept");
 	nft_add_rule(batch, "stateless", "fib saddr type local accept");
-	/* Only IGMP and ICMPv6 need the next four rules. */
+	/* UDP and TCP skip four rules. A set would cost as much as those. */
 	nft_add_chain(batch, "link");
-	nft_add_rule(batch, "stateless", "meta l4proto { 2, 58 } jump link");
+	nft_add_rule(batch, "stateless",
+	    "meta l4proto != 17 meta l4proto != 6 jump link");
 	write_neighbours(batch, "link", "accept");
 	/*
 	 * Drop neighbour discovery that a host has routed, because anybody may
