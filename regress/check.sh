@@ -111,7 +111,10 @@ awk -v skip="$unprivileged" '/^[^ ]/ { name = $1 }
 sed 's/$/ needs root or a user namespace/' "$state/privileged" >"$state/skipped"
 names=$(grep -vxFf "$state/privileged" "$state/names") ||
     { echo "0 passed, 0 failed, $(wc -l <"$state/skipped") skipped"; exit; }
-[ -n "${NET_TIMED:-}" ] && parallel=1 || parallel=$((5 * $(nproc)))
+parallel=$((5 * $(nproc)))
+# Two of the slow cases only count an idle connection's bytes, for minutes.
+[ "$part" = quick ] || parallel=$((parallel + 2))
+[ -z "${NET_TIMED:-}" ] || parallel=1
 # shellcheck disable=SC2086 # a list of names
 run $parallel $names
 [ -e "$results" ] || exit 1
