@@ -51,8 +51,8 @@ prose_head() {
 }
 prose_body() {
 	prepare
-	# Fenced text is an example of output.
-	prose before | sed '/^`\{3\}/,//d' >text
+	# Fenced text is an example of output. Other commands have blocks, too.
+	prose before | sed '/^`\{3\}/,//d; /^<!-- measured: /,/^<!-- end -->$/d' >text
 	atf_check -s exit:1 grep -E \
 	    '[0-9] (µs|ns|[GM]bit|times)|[0-9]\.[0-9]+ (s|ms|%|Mi?B)|EPYC|Xeon' text
 }
