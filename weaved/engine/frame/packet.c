@@ -87,6 +87,18 @@ packet_reset(struct packet *packet)
 	packet->segment = 0;
 }
 
+bool
+packet_end_datagram(struct packet *packet)
+{
+	size_t len = packet->len - packet->ended;
+
+	if (len == 0 || packet->count == PACKET_DATAGRAMS)
+		return false;
+	packet->lens[packet->count++] = (uint16_t)len;
+	packet->ended += len;
+	return true;
+}
+
 unsigned
 packet_run(const struct packet *packet, unsigned max, size_t *len)
 {

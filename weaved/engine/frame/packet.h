@@ -79,6 +79,12 @@ struct packet *packet_find(struct packet_pool *pool, const uint8_t *data);
 void packet_reset(struct packet *packet);
 
 /*
+ * Ends a datagram, which consists of all bytes after the previous datagram.
+ * Returns false if there are no such bytes, or if the packet already has
+ * PACKET_DATAGRAMS datagrams.
+ */
+bool packet_end_datagram(struct packet *packet);
+/*
  * Returns how many of the next datagrams, at most max, fit into one UDP_SEGMENT
  * send: all must have the same length, only the last may be shorter. *len is
  * the sum of their lengths.
@@ -121,23 +127,6 @@ packet_pull(struct packet *packet, size_t len)
 	packet->data += len;
 	packet->len -= len;
 	return start;
-}
-
-/*
- * Ends a datagram, which consists of all bytes after the previous datagram.
- * Returns false if there are no such bytes, or if the packet already has
- * PACKET_DATAGRAMS datagrams.
- */
-static inline bool
-packet_end_datagram(struct packet *packet)
-{
-	size_t len = packet->len - packet->ended;
-
-	if (len == 0 || packet->count == PACKET_DATAGRAMS)
-		return false;
-	packet->lens[packet->count++] = (uint16_t)len;
-	packet->ended += len;
-	return true;
 }
 
 #endif
