@@ -168,7 +168,6 @@ whole_blocks(struct state state[WAYS], const uint8_t *const from[WIDTH],
 {
 	vector text[WAYS], out[WAYS];
 
-#pragma GCC unroll 4
 	for (size_t at = 0; at < count * BLOCK; at += BLOCK) {
 #pragma GCC unroll 2
 		for (int w = 0; w < ways; w++)
