@@ -5,7 +5,7 @@ def wrong_password: .CauseNumber | IN(1, 24, 25, 26); # see common/cause_table.h
 def told($result): .doctor.Checks[]? | select(.Result == $result and (follows | not)) |
     sentence;
 def notes: told("note"), (select($kubelets | .other == null or .range == null) |
-    "could not try whether kubelets can undo hostRanges, which needs permission to impersonate them");
+    "could not try whether kubelets can undo hostRanges, which needs the right to impersonate them");
 (findings(beside(told("problem")),
     (select(any(.connections[]?; wrong_password and peer_node)) |
 	"nodes have different passwords; run: kubectl weave rotate-key finish"),
