@@ -19,11 +19,11 @@ tests:
           - exp_labels: {severity: critical, instance: a, job: weaved}
             exp_annotations:
               summary: "weaved on a does not answer"
-              description: "The daemon, its http process or the way to it is down; pods may still reach each other."
+              description: "The daemon, its http process or the path to it is down; pods may still reach each other."
           - exp_labels: {severity: critical, instance: b, job: weave-net-metrics}
             exp_annotations:
               summary: "weaved on b does not answer"
-              description: "The daemon, its http process or the way to it is down; pods may still reach each other."
+              description: "The daemon, its http process or the path to it is down; pods may still reach each other."
   - name: WeavedNotReady
     interval: 1m
     input_series:
@@ -135,7 +135,7 @@ tests:
           - exp_labels: {severity: warning, instance: a, peer: p}
             exp_annotations:
               summary: "a gets packets in the name of p that do not authenticate"
-              description: "Forged, or damaged on the way: 2 a second."
+              description: "Forged, or damaged in transit: 2 a second."
   - name: WeavedReplays
     interval: 1m
     input_series:
