@@ -1,3 +1,4 @@
+#include <sys/endian.h>
 #include <sys/param.h>
 
 #include <arpa/nameser.h>
@@ -55,7 +56,7 @@ read_name(struct cursor *in, char name[DOMAIN_SIZE])
 		}
 		if (label >= NS_CMPRSFLGS && at < in->len &&
 		    pointers++ < POINTERS_MAX) {
-			at = wire16(in->data + at - 1) & 0x3fff;
+			at = be16dec(in->data + at - 1) & 0x3fff;
 			continue;
 		}
 		if (label > NS_MAXLABEL || at + label > in->len ||
@@ -79,10 +80,10 @@ read_record(struct cursor *in, struct record *record)
 	if (!read_name(in, record->name) || in->at + NS_RRFIXEDSZ > in->len)
 		return false;
 	fields = in->data + in->at;
-	record->type = wire16(fields + 2) == ns_c_in ? wire16(fields) : 0;
+	record->type = be16dec(fields + 2) == ns_c_in ? be16dec(fields) : 0;
 	/* RFC 2181 8 */
-	record->ttl = wire32(fields + 4) > INT32_MAX ? 0 : wire32(fields + 4);
-	record->len = wire16(fields + 8);
+	record->ttl = be32dec(fields + 4) > INT32_MAX ? 0 : be32dec(fields + 4);
+	record->len = be16dec(fields + 8);
 	record->at = in->at + NS_RRFIXEDSZ;
 	in->at = record->at + record->len;
 	return in->at <= in->len;
@@ -126,7 +127,7 @@ follow(struct chain *chain, answer_take *take)
 			    in.at == record.at + record.len;
 		}
 		if (record.type == ns_t_a && record.len == NS_INADDRSZ)
-			*addr = ipaddr_from_ipv4(wire32(in.data + record.at));
+			*addr = ipaddr_from_ipv4(be32dec(in.data + record.at));
 		else if (record.type == ns_t_aaaa && record.len == NS_IN6ADDRSZ)
 			memcpy(addr, in.data + record.at, sizeof(*addr));
 		else
@@ -148,17 +149,17 @@ answer_read(const uint8_t *data, size_t len, answer_take *take)
 
 	if (len < NS_HFIXEDSZ)
 		return 0;
-	for (size_t n = wire16(data + 4); n > 0; n--)
+	for (size_t n = be16dec(data + 4); n > 0; n--)
 		if (!read_name(&in, chain.name) || (in.at += NS_QFIXEDSZ) > len)
 			return 0;
 	chain.first = in;
-	chain.records = MIN(wire16(data + 6), RECORDS_MAX);
-	for (int n = wire16(data + 6) + wire16(data + 8) + wire16(data + 10);
+	chain.records = MIN(be16dec(data + 6), RECORDS_MAX);
+	for (int n = be16dec(data + 6) + be16dec(data + 8) + be16dec(data + 10);
 	    n > 0; n--)
 		if (!read_record(&in, &record))
 			return 0;
-	if ((wire16(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&
-	    wire16(data + 4) == 1)
+	if ((be16dec(data + 2) & FLAGS_MASK) == FLAGS_GOOD &&
+	    be16dec(data + 4) == 1)
 		for (int i = 0; i < CHAIN_MAX && follow(&chain, take); i++)
 			continue;
 	return in.at;

@@ -12,16 +12,4 @@ typedef void answer_take(const struct learned *learned);
  */
 size_t answer_read(const uint8_t *data, size_t len, answer_take *take);
 
-static inline uint16_t
-wire16(const uint8_t *at)
-{
-	return (uint16_t)(at[0] << 8 | at[1]);
-}
-
-static inline uint32_t
-wire32(const uint8_t *at)
-{
-	return (uint32_t)wire16(at) << 16 | wire16(at + 2);
-}
-
 #endif

@@ -3,6 +3,8 @@
  * with domainNames. The same socket reports the packets that the kernel holds,
  * so netcfg hears of each only after all earlier answers.
  */
+#include <sys/endian.h>
+
 #include <errno.h>
 #include <libmnl/libmnl.h>
 #include <unistd.h>
@@ -66,7 +68,7 @@ read_message(const struct nlmsghdr *hdr)
 		    hdr, sizeof(struct nfgenmsg), NFQA_PACKET_HDR);
 		if (attr != NULL)
 			send_number(IMSG_LEARN_HELD,
-			    wire32(mnl_attr_get_payload(attr)));
+			    be32dec(mnl_attr_get_payload(attr)));
 		break;
 	case NLMSG_ERROR:
 		if (hdr->nlmsg_seq == DOMAIN_BIND_SEQ)

@@ -1,3 +1,5 @@
+#include <sys/endian.h>
+
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
@@ -103,7 +105,7 @@ stream_read(struct stream *stream, answer_take *take)
 	size_t at = 0, len;
 
 	for (; at + 2 <= stream->whole; at += 2 + len) {
-		len = wire16(stream->data + at);
+		len = be16dec(stream->data + at);
 		if (at + 2 + len > stream->whole)
 			break;
 		answer_read(stream->data + at + 2, len, take);
@@ -122,7 +124,7 @@ read_segment(
 	static uint64_t segments;
 	const size_t header = (size_t)(tcp[12] >> 4) * 4;
 	const uint8_t flags = tcp[13];
-	uint32_t seq = wire32(tcp + 4);
+	uint32_t seq = be32dec(tcp + 4);
 	struct stream *stream;
 
 	if (header < sizeof(struct tcphdr) || header > len)
@@ -159,7 +161,7 @@ replies_read(const uint8_t *packet, size_t len, answer_take *take)
 		memcpy(ends.client, packet + 24, 16);
 	} else {
 		/* Conntrack has joined fragments. */
-		protocol = (wire16(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
+		protocol = (be16dec(packet + 6) & 0x3fff) == 0 ? packet[9] : 0;
 		at = (size_t)(packet[0] & 0xf) * 4;
 		memcpy(ends.server, packet + 12, 4);
 		memcpy(ends.client, packet + 16, 4);
