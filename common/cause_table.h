@@ -964,4 +964,4 @@ FINDING(600, RULES_REFUSED, WARNING, BY_NETCFG, NONE,
 
 /* The password. */
 FINDING(601, WEAK_PASSWORD, NOTE, BY_PARENT, NONE,
-    "the password is weak, so it may be guessed", "run: %s")
+    "the password is weak, so it may be guessed", "%s")
