@@ -497,6 +497,17 @@ readme_body() {
 	holds host2 'sh -e script'
 	holds host1 '! sh -e script && cmp ../host?/etc/weaved/password'
 	connected
+
+	# These hosts have no line "peers". The last step rules out a fallback.
+	wire host1 eth2 172.20.0.11/24 host2 eth2 172.20.0.12/24
+	holds host2 'weavectl forget 10.0.1.11'
+	follow paths 'Prefer a private link'
+	for n in 1 2; do
+		holds host$n "echo 'listen: 172.20.0.1$n' >>/etc/weaved/weaved.conf && systemctl restart weaved"
+	done
+	connected
+	holds host2 'ip link delete eth2'
+	await "the status warns" on host1 'weavectl status | head -1 | grep -v ^ok'
 }
 readme_cleanup() { end; }
 
@@ -512,7 +523,16 @@ weak_body() {
 	holds host1 'weavectl compliance | sed -n "s/.*Note: .* weak.*run: //p" | grep . >advice && sh advice'
 	for name in host1 host2; do
 		holds $name '! { weavectl status; weavectl -j compliance; } | grep -i weak'
+		holds $name 'umask 077; echo Yk7#pq2 >/etc/weaved/second &&
+		    echo "password-hardened: /etc/weaved/second" >>/etc/weaved/weaved.conf &&
+		    systemctl restart weaved'
 	done
+	connected
+	holds host1 'weavectl status | sed -n "s/.* weak.*run: //p" | grep . >advice && sh advice'
+	holds host1 '! weavectl status | grep weak'
+	# No command can change a variable.
+	holds router 'WEAVE_PASSWORD=Xk7#pq2 systemctl start weaved &&
+	    weavectl status | grep "weak.*WEAVE_PASSWORD" | grep -v run:'
 }
 weak_cleanup() { end; }
 
