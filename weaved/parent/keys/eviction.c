@@ -1,3 +1,44 @@
+/*
+ * Eviction locks out hosts that know the password, and then replaces the
+ * password. eviction.h describes the message; known_hosts.c decides who may
+ * connect, and rotation_driver.c runs the rotations. Each host is in one of
+ * three states, and version 2 connections are refused in "stolen":
+ *
+ *    state    while                           who may connect (version 3)
+ *    normal   no password is marked           all with an accepted password
+ *    stolen   we accept a marked password     only with their pinned key
+ *             (known_hosts_closed(); saved)
+ *    grace    STOLEN_GRACE (15 s) after we    as in "normal", but a revoked
+ *             gave it up (hosts.closing)      password needs the pinned key
+ *
+ * In every state, strict-keys also refuses a peer that lacks its pinned key. At
+ * the end of "grace", all sessions with a revoked password are closed.
+ *
+ * A host handles EVICT by these rules (eviction_receive()):
+ *
+ *  1. Ignore it in Kubernetes, from a session with a revoked password, with a
+ *     bad signature, or if rotation-leaders excludes the signer.
+ *  2. EVICT_OVER from a peer that has proved an unmarked password: the
+ *     eviction is complete, so give up our other password (catch_up()).
+ *  3. Otherwise obey it only if mesh-rotation is on, the sender has proved
+ *     its pinned key, the signer's key is pinned, and we accept one of the
+ *     marked passwords. To obey: enter "stolen", unpin the named hosts, store
+ *     the message and, if anything changed, close the sessions that are no
+ *     longer admitted and flood the message.
+ *  4. If it is EVICT_LEADING from the signer itself, also stop leading any
+ *     rotation, and confirm with EVICT_DONE.
+ *
+ * The leader obeys its own EVICT, and then goes through these phases:
+ *
+ *    ABORTING    aborts any rotation in progress
+ *    FINISHING   only if that one cannot be aborted: finishes it
+ *    ROTATING    rotates to a new random password
+ *
+ * It sends rotation messages only to the keys that the operator chose, and
+ * ignores a host's state until that host has sent EVICT_DONE. If a phase fails,
+ * the hosts stay in "stolen" until the eviction is repeated.
+ */
+
 #include <sys/endian.h>
 
 #include <sodium.h>
@@ -13,8 +54,8 @@
 
 #define BUSY_MS 100 /* wait while a change of our password is not in use yet */
 /*
- * A host keeps more evictions than it tells its peers about. Otherwise it could
- * forget one that a peer still sends, and take that one for news.
+ * A host stores more evictions (KEPT_MAX) than it sends to peers (TOLD_MAX).
+ * Otherwise it could forget one that a peer still sends, and treat it as new.
  */
 #define KEPT_MAX 16
 #define TOLD_MAX 4
@@ -175,8 +216,9 @@ keep(const struct session_body *body)
 }
 
 /*
- * Returns true if a peer has lost its pinned key. With "late", spares connected
- * peers, because they have been given the new password since the eviction.
+ * Evicts the peers that the message names. Returns true if one of them had a
+ * pinned key. With "late", skips connected peers, because they have been given
+ * the new password since the eviction.
  */
 static bool
 evict_names(const struct session_body *body, bool own, bool late)
@@ -208,9 +250,9 @@ pass_on(const struct session_body *body, enum evict_step step)
 }
 
 /*
- * Passes the message on only if it has changed something, so that the flood
- * ends. The leader alone could not reach all hosts, because an evicted relay
- * can block its shortcuts.
+ * Applies an EVICT. Forwards it only if it has changed something, so that the
+ * flood ends. Flooding is needed because an evicted relay can block the
+ * leader's shortcuts to other hosts.
  */
 static void
 obey(const struct session_body *body, bool own)
@@ -264,9 +306,10 @@ give_up_others(size_t slot, const struct marks *marks)
 }
 
 /*
- * An eviction that changes nothing here may matter to a host behind this one.
- * But more than KEPT_MAX of them would be news for ever, and circulate. So pass
- * on at most TOLD_MAX in RELAY_MS.
+ * Rate limit for forwarding evictions that change nothing here, but may matter
+ * to a host behind this one. If more than KEPT_MAX of them circulated, they
+ * would always look new and never stop. So forward at most TOLD_MAX in
+ * RELAY_MS.
  */
 static bool
 may_relay(void)
@@ -281,12 +324,12 @@ may_relay(void)
 }
 
 /*
- * Handles the news of a finished eviction, from a peer that has proved the
- * password in this slot. If we have missed the eviction, the thief may know
- * every other password that we have had, also one that the leader never saw. A
- * host that has obeyed the eviction gives its honest peers their grace period,
- * because it has shut the thief out already. Returns false if the other
- * password stays; it is then marked.
+ * Handles EVICT_OVER from a peer that has proved the password in this slot, by
+ * giving up our other password. If we missed the eviction, the evicted host may
+ * know every other password that we have had, even one that the leader never
+ * saw, so their sessions end immediately. If we obeyed the eviction, that host
+ * is locked out already, and honest peers keep their grace period. Returns
+ * false if the other password cannot be given up; it is then marked as stolen.
  */
 static bool
 catch_up(const struct session_body *body, size_t slot)
@@ -313,7 +356,10 @@ catch_up(const struct session_body *body, size_t slot)
 	}
 	if (!news)
 		return true;
-	/* After a restore, even an eviction that this host has led is news. */
+	/*
+	 * After a restore from backup, even an eviction that we led is new to
+	 * us.
+	 */
 	news = parent.conf->set.mesh_rotation &&
 	    (known_hosts_pinned(body->password) ||
 		memcmp(body->password, kx3_host_key(parent.kx3), KX3_KEY_LEN) ==
@@ -358,7 +404,7 @@ eviction_receive(struct session *from, const struct session_body *body)
 	members_describe(from->peer, name);
 	reason_set_detail(&why, CAUSE_EVICT_OTHER, "%s", name);
 	rotation_driver_yield(from->peer, &why);
-	/* While our passwords change, one of them may be unmarked. */
+	/* Do not confirm while our passwords change: one may be unmarked. */
 	if (!has_other_password() && !passwords_changing())
 		send_as(from, body, EVICT_DONE);
 }
@@ -417,7 +463,10 @@ eviction_may_send(struct session *to, const struct session_body *body)
 	return true;
 }
 
-/* A host takes part only after it has shut the thief out. */
+/*
+ * Ignores a host's rotation state until it has confirmed that it obeyed our
+ * EVICT.
+ */
 bool
 eviction_may_take(const struct session *from, const struct session_body *body)
 {

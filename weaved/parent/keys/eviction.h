@@ -2,8 +2,9 @@
  * Evicts hosts (docs/protocol.md 7). The signed message EVICT makes each host
  * forget the evicted hosts' keys, and mark its own passwords as stolen. The
  * leader then ends any rotation that is under way, and runs a new one, only
- * with the keys that the operator has chosen. Hosts keep the message, and give
- * it to those that return with the new password.
+ * with the keys that the operator has chosen. Hosts store the message, and send
+ * it to those that return with the new password. eviction.c has the states and
+ * rules.
  */
 #ifndef PARENT_KEYS_EVICTION_H
 #define PARENT_KEYS_EVICTION_H
@@ -23,12 +24,12 @@ enum evict_step {
 	EVICT_OVER /* the sender has given up the stolen passwords */
 };
 
-/* Loads the evictions that this host has kept. */
+/* Loads the evictions that this host has stored. */
 void eviction_start(void);
 dispatch_handler eviction_handle; /* for IMSG_EVICT from control */
 /* Writes the hash that the signature of an EVICT covers. */
 void eviction_hash(const struct session_body *body, uint8_t hash[KX3_KEY_LEN]);
-/* Takes an EVICT, which may be forged or repeated. */
+/* Handles an EVICT, which may be forged or repeated. */
 void eviction_receive(struct session *from, const struct session_body *body);
 /* Sends the latest evictions to a peer that has just proved a password. */
 void eviction_greet(struct session *session);

@@ -1,4 +1,7 @@
-/* What each host does in a rotation of the mesh: it obeys a leader. */
+/*
+ * The follower's side of a mesh-wide password rotation, which runs on every
+ * host, including the leader. The tables are at the top of leader.c.
+ */
 #include <sodium.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,10 +145,10 @@ rotation_settle(struct rotation *rotation)
 }
 
 /*
- * Returns false if we must refuse the peer's message, because we still have
- * another leader. Otherwise returns true, and makes the peer our leader if it
- * is allowed to lead. If it is not, it cannot command us, but we still tell it
- * our state.
+ * Returns false if we must refuse the peer's message, because another leader's
+ * lease is still valid. Otherwise returns true, and grants or renews the peer's
+ * lease unless its password is revoked. Such a peer cannot command us, but
+ * still gets our state.
  */
 static bool
 follows(struct rotation *rotation, uint64_t peer, bool revoked, uint64_t now)
@@ -174,8 +177,8 @@ insists(const struct rotation *rotation, uint64_t peer)
 }
 
 /*
- * Adds the name of our leader to a refusal. If we lead and do not give way to
- * the peer, adds our own name, which tells the peer to stop trying to lead.
+ * Adds the name of our leader to a refusal. If we lead and do not yield to the
+ * peer, adds our own name, which makes the peer stop trying to lead.
  */
 static void
 name_leader(const struct rotation *rotation, uint64_t peer,
@@ -260,8 +263,8 @@ obey_stage(struct rotation *rotation, const struct session_body *body)
 }
 
 /*
- * Finishes the rotation. First notes on disk that it does so, because after a
- * crash, this host must know whether the rotation was finished or aborted.
+ * Finishes the rotation. Saves the intent first, because after a crash this
+ * host must know whether the rotation was finished or aborted.
  */
 static uint8_t
 obey_finish(struct rotation *rotation)
@@ -278,8 +281,8 @@ obey_finish(struct rotation *rotation)
 }
 
 /*
- * Obeys a command. A command that does not fit our present step changes
- * nothing, and our answer then tells the leader which step we are in.
+ * Obeys a command. A command that does not fit our current step changes
+ * nothing, and our answer then reports that step to the leader.
  */
 static uint8_t
 obey(struct rotation *rotation, const struct session_body *body)
@@ -383,14 +386,17 @@ rotation_receive(struct rotation *rotation, uint64_t peer, bool revoked,
 {
 	struct session_body out;
 
-	/* Ignore peers with our name, because rotation_serve() trusts it. */
+	/*
+	 * Ignore a peer with our own ID, because rotation_serve() trusts that
+	 * ID.
+	 */
 	if (peer == rotation->name)
 		return;
 	/*
-	 * With a revoked password nobody can begin a rotation. The other
-	 * commands are taken only outside a rotation. They change nothing then,
-	 * but need an answer: the last one may have revoked the session's
-	 * password, and the leader repeats it until we answer.
+	 * A peer with a revoked password cannot stage. Its other commands are
+	 * accepted only while we are in no rotation. They change nothing then,
+	 * but need an answer: the last command may have revoked the session's
+	 * own password, and the leader repeats it until we answer.
 	 */
 	if (revoked && body->kind >= ROTATE_MESH_STAGE &&
 	    body->kind <= ROTATE_MESH_UNSTAGE &&

@@ -32,8 +32,8 @@ struct member {
 	bool skipped; /* the rotation continues without this host (--force) */
 	uint8_t turns; /* how often the host has changed its answer */
 	/*
-	 * the host has told us its state and lets us lead; its last such answer
-	 * came at the time "answered_at"
+	 * the host has reported its state and accepts us as leader; its last
+	 * such answer came at the time "answered_at"
 	 */
 	bool answered;
 	uint64_t answered_at; /* 0 if it has never answered */
@@ -116,7 +116,7 @@ bool rotation_serve(struct rotation *rotation, uint64_t peer, bool revoked,
     const struct session_body *body, uint64_t now, struct session_body *out);
 
 /* In leader.c. */
-/* Notes what a host has answered. Does nothing if this host does not lead. */
+/* Records a host's answer. Does nothing if this host does not lead. */
 void rotation_take_answer(struct rotation *rotation, uint64_t peer,
     const struct session_body *body, uint64_t now);
 /* Sends what is due and, if all hosts have answered, begins the next step. */

@@ -1,4 +1,42 @@
-/* What the leader does in a rotation of the mesh: it commands all hosts. */
+/*
+ * The leader's side of a mesh-wide password rotation. rotation.h has the idea,
+ * the invariants and the message format, and keyring.h one host's steps.
+ * Message names below omit ROTATE_MESH_.
+ *
+ * The leader alternates between two phases until it reaches its goal:
+ *
+ *    phase    sends                    ends when
+ *    ASKING   ASK                      all hosts have a fresh STATE: decide()
+ *    ACTING   the command, own host    all hosts have reached its target
+ *             first                    step, or one refuses with LED: ASKING
+ *
+ * decide() picks the command by the lowest step of all hosts or, to abort, by
+ * the highest. A follower (follower.c) answers with STATE or REFUSE:
+ *
+ *    message    follower's step           effect
+ *    ASK        any                       grants or renews the lease
+ *    STAGE      before -> staged          OLD if the generation is too low
+ *    COMMIT     staged -> committed
+ *    FINISH     committed -> finished     sent only if all hosts can finish
+ *    UNCOMMIT   committed -> staged       no abort once a host has finished
+ *    UNSTAGE    staged -> before
+ *    RELEASE    any                       ends the lease; has no answer
+ *
+ *  1. A follower obeys only the holder of its lease, and refuses others with
+ *     LED. It refuses commands for another rotation with OTHER.
+ *  2. Commands are idempotent: in any other step they change nothing.
+ *  3. Of two new leaders, the lower peer ID wins, unless all hosts have
+ *     already accepted the other one.
+ *  4. The leader stops at the first fatal answer (fault()), or when a phase
+ *     times out. --force instead skips hosts that are down, silent, failing,
+ *     flapping or unable to finish, but never the leader's own host.
+ *
+ * Timers: an unanswered message is resent after ROTATION_RESEND (1 s). A STATE
+ * is requested again after REASK (5 s), and is fresh for ROTATION_FRESH (10 s).
+ * A phase times out after ROTATION_WAIT (60 s), or STATUS_WAIT (5 s) for a
+ * status query. Another leader can get the lease ROTATION_LEASE (45 s) after
+ * the holder's last message.
+ */
 #include <sodium.h>
 #include <stdio.h>
 #include <string.h>
@@ -7,9 +45,8 @@
 
 #define STATUS_WAIT 5000 /* longest wait for the state of all hosts, ms */
 /*
- * The leader repeats its question to a host this many ms after the host's last
- * answer, because a host that hears nothing for long would accept another
- * leader.
+ * The leader repeats its ASK this many ms after a host's last answer. That
+ * renews the lease; otherwise the host would eventually accept another leader.
  */
 #define REASK 5000
 /*
@@ -507,7 +544,10 @@ join_rotation(struct rotation *rotation)
 		return true;
 	for (size_t i = 0; i < rotation->nmembers; i++)
 		rotation->members[i].answered = false;
-	/* Late answers to the question without the id must not count. */
+	/*
+	 * Change the nonce, so that late answers to the ASK without the id do
+	 * not count.
+	 */
 	randombytes_buf(rotation->run, sizeof(rotation->run));
 	return false;
 }

@@ -73,7 +73,7 @@ enum rotation_kind {
 	 * rotation_refusal
 	 */
 	ROTATE_MESH_REFUSE,
-	ROTATE_MESH_LEAVE, /* the host leaves the mesh for good */
+	ROTATE_MESH_LEAVE, /* the host leaves the mesh permanently */
 	ROTATE_MESH_EVICT, /* see keys/eviction.h */
 	ROTATE_MESH_MISSING, /* see keys/members.h */
 };
@@ -179,8 +179,8 @@ bool rotation_lead(struct rotation *rotation, enum ctl_rotate_action goal,
     const uint8_t *password, size_t len, bool force, uint64_t now,
     struct reason *why);
 /*
- * Makes way for an eviction that "peer" leads: stops leading with this reason,
- * and ends the lease of any other leader.
+ * Yields to an eviction that "peer" leads: stops leading with this reason, and
+ * ends the lease of any other leader.
  */
 void rotation_yield(
     struct rotation *rotation, uint64_t peer, const struct reason *why);
@@ -192,7 +192,7 @@ bool rotation_leading(const struct rotation *rotation);
 void rotation_wait_view(struct rotation *rotation);
 /*
  * If this host leads a rotation, adds "peers" to the hosts that the rotation
- * has to reach, and notes which hosts are up.
+ * has to reach, and records which hosts are up.
  */
 void rotation_view(struct rotation *rotation, const struct rotation_peer *peers,
     size_t count, uint64_t now);
