@@ -1,3 +1,5 @@
+/* Parses weaved's command line, and runs the parent or, with -P, a child. */
+
 #include <getopt.h>
 #include <limits.h>
 #include <stdbool.h>

@@ -54,7 +54,7 @@ static bool limit_files(const struct conf *, const char *const *);
 static bool allow_calls(scmp_filter_ctx, const char *const *);
 static bool limit_calls(void);
 
-/* Allows rights in the directory that contains this path. */
+/* Grants Landlock access rights in the directory that contains this path. */
 static void
 allow_beside(int rules, const char *path, uint64_t rights)
 {
@@ -64,7 +64,10 @@ allow_beside(int rules, const char *path, uint64_t rights)
 	landlock_allow(rules, dirname(copy), rights);
 }
 
-/* Reading stays free, because a reload may name any file. */
+/*
+ * Restricts only writing and executing, because a reload may need to read any
+ * file.
+ */
 static bool
 limit_files(const struct conf *conf, const char *const *passwords)
 {
@@ -101,7 +104,9 @@ limit_files(const struct conf *conf, const char *const *passwords)
 	return landlock_enforce(rules) == 0;
 }
 
-/* Allows these calls with any arguments, if this processor has them. */
+/*
+ * Allows these system calls with any arguments, if this architecture has them.
+ */
 static bool
 allow_calls(scmp_filter_ctx filter, const char *const *list)
 {
@@ -119,8 +124,9 @@ allow_calls(scmp_filter_ctx filter, const char *const *list)
 }
 
 /*
- * Other calls fail with ENOSYS, so that a newer C library goes back to the
- * calls that it used before. Nobody would restart a parent that is killed.
+ * Other system calls fail with ENOSYS instead of killing the process: a newer C
+ * library then falls back to older calls, and nothing would restart a killed
+ * parent.
  */
 static bool
 limit_calls(void)
@@ -147,7 +153,7 @@ confine_parent(const struct conf *conf, const char *const *passwords)
 	char note[32] = "";
 	bool files, seccomp;
 
-	/* Both measures need this, and fail without it. */
+	/* Landlock and seccomp both need no_new_privs. */
 	prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
 	files = landlock == 0 || limit_files(conf, passwords);
 	seccomp = limit_calls();

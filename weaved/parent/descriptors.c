@@ -27,9 +27,9 @@
 #endif
 
 /*
- * A new IPv6 address cannot be bound while the kernel looks for duplicates,
- * which takes up to 2 s by default. At a boot, the address in the setting
- * "listen" may also come late.
+ * Attempts to bind the listening address. A new IPv6 address cannot be bound
+ * during duplicate address detection, which takes up to 2 s by default. At
+ * boot, the address in the setting "listen" may also appear late.
  */
 #define ADDRESS_TRIES 1000
 /* pause between tries to open a busy socket or device, ns */
@@ -41,25 +41,22 @@
  */
 #define TCP_SEGMENT (576 - 40)
 /*
- * Longest time between two attempts of TCP to send a segment, ms. Without a
- * limit it doubles with each attempt, and a connection recovers late after an
- * outage.
+ * Upper limit of TCP's retransmission timeout, ms. Without a limit it doubles
+ * with each attempt, and a connection recovers late after an outage.
  */
 #define TCP_RETRY 2000
 #ifndef TCP_RTO_MAX_MS
 #define TCP_RTO_MAX_MS 44 /* since Linux 6.15 */
 #endif
 /*
- * Time without an acknowledgement after which the kernel ends a connection, ms.
- * Without this limit, the kernel would give up after a fixed number of attempts
- * to send. That would be too soon, because TCP_RETRY makes the attempts more
- * frequent. The limit is so long that the engine ends a silent connection
- * first.
+ * TCP_USER_TIMEOUT, ms. Without it, the kernel would give up after a fixed
+ * number of retransmissions, which TCP_RETRY makes too soon. The value is large
+ * enough that the engine closes a silent connection first.
  */
 #define TCP_GIVE_UP 120000
 /* size of a UDP socket's buffer for each direction, bytes */
 #define UDP_BUFFER (8 * 1024 * 1024)
-/* The lanes' own ports begin above those that Linux gives to connections. */
+/* The lanes' source ports begin above Linux's ephemeral port range. */
 #define LANE_PORTS 61000
 
 static int descriptors_socket(struct endpoint, int);
@@ -92,7 +89,7 @@ descriptors_setup_stream(int fd)
 
 	/* Send small gossip messages at once. */
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-	/* Frames that go by TCP must not queue up in the kernel. */
+	/* Keep frames of the TCP fallback from queueing up in the kernel. */
 	setsockopt(
 	    fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){128 << 10}, sizeof(int));
 	/* This limits the size of the segments that both ends send. */
@@ -320,10 +317,10 @@ descriptors_await_udp(struct endpoint at, char *error)
 }
 
 /*
- * A socket of both families needs the options of both: those of IPv6 have no
- * effect on its IPv4 packets. The values of "discover" are equal in both. The
- * kernel gives an ICMP error to any socket of the port, so all sockets of the
- * mesh's port take errors.
+ * A dual-stack socket needs both the IPv4 and the IPv6 options, because the
+ * latter do not affect its IPv4 packets. The values of "discover" are the same
+ * for both. The kernel may deliver an ICMP error to any socket of the port, so
+ * all sockets of the mesh's port enable IP_RECVERR.
  */
 static int
 descriptors_make_udp(struct endpoint at, int discover, bool own, char *error)
@@ -375,10 +372,10 @@ descriptors_open_udp(struct endpoint at, int discover, char *error)
 }
 
 /*
- * Opens the sockets of a lane's own port: the first free one that equals
- * at.port modulo CTL_LANES_MAX. They drop all input. The first socket gets
- * SO_REUSEPORT only when it is bound, so that it cannot join another program's
- * socket.
+ * Opens the sockets of a lane's own source port: the first free port that
+ * equals at.port modulo CTL_LANES_MAX. They drop all input. The first socket
+ * gets SO_REUSEPORT only after bind(2), so that it cannot join another
+ * program's reuseport group.
  */
 static int
 descriptors_open_own(int fds[LANE_FDS], struct endpoint at, char *error)
@@ -436,7 +433,7 @@ descriptors_open_lanes(struct descriptors *fds, struct endpoint at, char *error)
 
 /*
  * Sets UDP_GRO on LANE_NODF, too, although it receives no packets. Before the
- * kernel joins packets, it checks the option on one socket of the reuseport
+ * kernel coalesces packets, it checks the option on one socket of the reuseport
  * group, which may be that one.
  */
 static void

@@ -38,8 +38,8 @@ struct descriptors {
 int descriptors_open_sockets(struct descriptors *fds, const struct conf *conf,
     char error[CONF_ERROR_MAX]);
 /*
- * Opens the responder's sockets. Their address need not exist yet. A failure
- * affects only DNS, so it is not fatal, but noted in fds->dns_error.
+ * Opens the DNS server's sockets. Their address need not exist yet. A failure
+ * affects only DNS, so it is not fatal, but recorded in fds->dns_error.
  */
 void descriptors_open_dns(struct descriptors *fds, struct endpoint at);
 /* Returns true if no interface of this host has the address. */

@@ -67,8 +67,8 @@ descriptors_offload_tap(struct descriptors *fds, const struct conf *conf)
 }
 
 /*
- * Makes the device's queue longer. Small packets fill the kernel's default of
- * 500 frames while the engine waits some milliseconds for a processor.
+ * Raises the device's txqueuelen. Small packets fill the kernel's default of
+ * 500 frames while the engine waits a few milliseconds for a CPU.
  */
 static void
 descriptors_set_queue(const char *name)
@@ -85,8 +85,8 @@ descriptors_set_queue(const char *name)
 }
 
 /*
- * The device of a dying daemon gives EBUSY, or EINVAL if it has another number
- * of queues.
+ * Retries while an exiting daemon still holds the device. TUNSETIFF then fails
+ * with EBUSY, or with EINVAL if the number of queues differs.
  */
 static int
 descriptors_open_queue(const char *name, int flags, char *error)
@@ -109,10 +109,10 @@ descriptors_open_queue(const char *name, int flags, char *error)
 }
 
 /*
- * A TAP with several queues would move each flow to the queue on which its last
- * answer was written, and so reorder it. So all lanes write to one more queue,
- * which is detached. Without IFF_TUN_EXCL, the first queue could join the
- * device of a dying daemon.
+ * A multiqueue TAP steers each flow to the queue on which its last reply was
+ * written, which would reorder the flow. So all lanes write to an extra,
+ * detached queue. IFF_TUN_EXCL keeps the first queue from joining the device of
+ * an exiting daemon.
  */
 int
 descriptors_open_tap(struct descriptors *fds, const struct conf *conf,

@@ -15,12 +15,12 @@
  */
 int detach_begin(void);
 /*
- * Tells the process that waits in detach_begin() that the daemon has started,
- * and detaches from standard input, output and error.
+ * Notifies the process that waits in detach_begin() that the daemon has
+ * started, and detaches from standard input, output and error.
  */
 void detach_done(void);
 /*
- * Tells systemd that the daemon has started, if systemd waits for that
+ * Notifies systemd that the daemon has started, if systemd waits for that
  * (sd_notify(3)). Returns -1 with errno on failure.
  */
 int detach_notify(void);

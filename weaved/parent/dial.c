@@ -94,7 +94,10 @@ dial_connect(const struct connector *connector, const struct imsg_dial *wish)
 	if (fd == -1)
 		return -1;
 	descriptors_setup_stream(fd);
-	/* Peers learn our address from this, so avoid temporary ones. */
+	/*
+	 * Peers learn our address from this connection, so avoid temporary
+	 * ones.
+	 */
 	if (name.sa.sa_family == AF_INET6)
 		setsockopt(fd, IPPROTO_IPV6, IPV6_ADDR_PREFERENCES, &lasting,
 		    sizeof(lasting));

@@ -83,7 +83,11 @@ parent_handle_resolved(void *arg, struct imsg *imsg)
 	struct imsg_resolved *message = imsg->data;
 	struct target *target;
 
-	spawn_handle_ping(arg, NULL); /* a ping may wait behind many look-ups */
+	/*
+	 * any answer proves that the resolver is alive; a ping may queue behind
+	 * many lookups
+	 */
+	spawn_handle_ping(arg, NULL);
 	if (message->naddrs > TARGETS_ADDRS_MAX) {
 		spawn_distrust(arg);
 		return;
@@ -116,7 +120,10 @@ parent_handle_neighbour(void *arg, struct imsg *imsg)
 		if (message->up && i < NEIGHBOURS_MAX)
 			list[parent.nneighbours++] = at;
 	} else if (message->up) {
-		/* A repeated neighbour has traffic, so dial it first. */
+		/*
+		 * A neighbour is reported again if it has traffic, so dial it
+		 * first.
+		 */
 		memmove(list + 1, list, i * sizeof(*list));
 		list[0] = at;
 	} else

@@ -22,14 +22,14 @@ static struct {
 	 */
 	bool adopt;
 	/*
-	 * remove this host's addresses in IPAM's range, because other peers own
-	 * them now
+	 * pending: remove this host's addresses in IPAM's range, which other
+	 * peers now own
 	 */
 	bool lost;
 	/* address from IPAM for this host; own.addr is 0 if there is none */
 	struct ctl_expose own;
 	bool hidden; /* the operator has removed the address in "own" */
-	bool former_unused; /* no pod needs an address of the former range */
+	bool former_unused; /* no pod needs an address of the old range */
 } host;
 
 static bool save(void);
@@ -60,7 +60,7 @@ exposed_load(void)
 		keep(&parent.conf->set.expose);
 }
 
-/* Returns false with errno. */
+/* Saves the list if it has changed. Returns false with errno on failure. */
 static bool
 save(void)
 {
@@ -146,7 +146,7 @@ expose_own(void)
 }
 
 /*
- * Removes the addresses of a former range. Waits until the host has its new
+ * Removes the addresses of a previous range. Waits until the host has its new
  * address, because that may be the same one.
  */
 static void
@@ -227,7 +227,7 @@ parent_handle_ipam_host(void *arg, struct imsg *imsg)
 }
 
 /*
- * Tells the kube process that this host no longer waits for its overlay
+ * Notifies the kube process that this host no longer waits for its overlay
  * address. Does nothing if the host still waits. If IPAM is off or the key
  * "expose" gives the address, the host waits until the bridge has been set up.
  * Otherwise it waits until the bridge has the address that IPAM assigned, or

@@ -39,7 +39,7 @@ static struct {
 	uint64_t paid; /* rate limit (pace.h): a save costs twice its time */
 } turn;
 
-static bool ipam_aside; /* IPAM's file was renamed, because it is damaged */
+static bool ipam_aside; /* IPAM's file was quarantined as damaged */
 
 /* The text of host-ranges that is in force, for each new engine. */
 static struct {
@@ -178,7 +178,10 @@ files_load(struct spawn *child, enum state_file which)
 	free(files[which].data);
 	files[which] = (struct file){.owner = child};
 	send_parts(child, which, data, len);
-	/* IPAM must not take an empty or unreadable file for a missing one. */
+	/*
+	 * Send one invalid byte, so that IPAM does not mistake an empty or
+	 * unreadable file for a missing one.
+	 */
 	if (which == STATE_FILE_IPAM && error != ENOENT &&
 	    (data == NULL || len == 0))
 		spawn_send(child, IMSG_FILE_PART, which, -1, "", 1);

@@ -14,14 +14,18 @@
 	    DISPATCH_EMPTY(IMSG_FILE_END, files_handle)
 
 /*
- * Sends a file to a new child, which alone may save it from now on. If the file
- * exists but cannot be read, returns false with errno, and sends an empty file;
- * IPAM gets a damaged one instead.
+ * Sends a file to a new child, which becomes the only one that may save it. If
+ * the file exists but cannot be read, returns false with errno and sends an
+ * empty file. For IPAM it sends an invalid file instead, which is treated as
+ * damaged.
  */
 bool files_load(struct spawn *child, enum state_file which);
 /* Sends a new engine what IPAM and the names need. Call it after IMSG_CONF. */
 void files_start_engine(struct spawn *engine);
-/* Reads host-ranges at the start, when a bad line harms only its own host. */
+/*
+ * Reads the host-ranges file at startup. Unlike in a reload, a bad line then
+ * affects only the host that it names.
+ */
 void files_read_ranges(void);
 /* Returns false unless the file of host-ranges, if any, is valid as a whole. */
 bool files_check_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
@@ -30,13 +34,13 @@ bool files_prepare_ranges(const struct conf *conf, char error[CONF_ERROR_MAX]);
 void files_commit_ranges(void);
 /* Drops the child's waiting saves, so that its successor gets no answer. */
 void files_child_gone(const struct spawn *child);
-/* Until the next files_load(), only pretends to save this file. */
+/* Silently discards saves of this file until the next files_load(). */
 void files_discard(enum state_file which);
 dispatch_handler files_handle;
 /* For IMSG_IPAM_DAMAGED, which each engine may send once. */
 dispatch_handler files_handle_damaged;
 dispatch_handler files_handle_met;
-/* Returns true if the file of host-ranges is not the text in force. */
+/* Returns true if the host-ranges file differs from the text in force. */
 bool files_ranges_differ(void);
 
 #endif

@@ -29,8 +29,7 @@ bool http_sockets_commit(void);
  */
 bool http_sockets_wanted(void);
 /*
- * Sends the http process the sockets that are configured, and tells it to close
- * all others.
+ * Sends the http process the configured sockets, and makes it close all others.
  */
 void http_sockets_send(struct spawn *spawn);
 

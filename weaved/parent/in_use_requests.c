@@ -1,10 +1,10 @@
 /*
- * Tells the engine which addresses are in use on this host: once for each new
- * engine, and whenever the engine asks again. IPAM
- * begins only when the netcfg process has sent the addresses in use behind the
- * bridge, because they must not be given out again. Our saved state may lack
- * them if pods were started under Weave Net, or if the state is lost or old. If
- * the netcfg process ends before it has answered, the next one is asked.
+ * Sends the engine the addresses in use on this host: once for each new engine,
+ * and whenever the engine requests them. IPAM starts only after netcfg has
+ * listed the addresses in use behind the bridge, because they must not be
+ * allocated again. Our saved state may lack them if pods were started under
+ * Weave Net, or if the state is lost or old. If the netcfg process exits before
+ * it has answered, its successor is asked.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -26,7 +26,7 @@ static struct {
 	 * is used
 	 */
 	unsigned asked;
-	/* the engine's numbers of the running request and of the next, or 0 */
+	/* the engine's ids of the current and the next request, or 0 */
 	uint32_t number, next;
 	struct imsg_in_use *list;
 	size_t n;

@@ -1,7 +1,7 @@
 /*
  * The parent process. It holds the passwords, opens all sockets and devices,
- * and starts and supervises the children. Of what a peer or client wrote it
- * reads only fields of fixed size.
+ * and starts and supervises the children. From data that a peer or client
+ * wrote, it reads only fixed-size fields.
  */
 #ifndef PARENT_PARENT_H
 #define PARENT_PARENT_H

@@ -19,9 +19,12 @@
 #define SPAWN_BACKOFF_MAX_MS 10000
 #define SPAWN_PING_MS 2000
 #define SPAWN_SILENT_TICKS 3 /* ticks without an answer that count as silence */
-/* the same for the resolver, because a look-up blocks it for long */
+/* the same for the resolver, which a lookup can block for a long time */
 #define SPAWN_LOOKUP_TICKS 90
-/* A child keeps dying if this many in a row lived less than SPAWN_YOUNG_MS. */
+/*
+ * A child is in a crash loop if this many instances in a row lived less than
+ * SPAWN_YOUNG_MS.
+ */
 #define SPAWN_DEATHS 3
 #define SPAWN_YOUNG_MS 120000
 #define SPAWN_FILES_MAX 8192 /* maximum number of descriptors in a child */
@@ -52,12 +55,12 @@ struct spawn {
 	bool distrusted;
 	uint32_t restarts;
 	/*
-	 * Ticks of "ping" since the child last answered. They are counted, not
-	 * timed, so that a pause of the parent is not blamed on the child.
+	 * Ticks of "ping" since the child last answered. Counting ticks instead
+	 * of time keeps a stall of the parent from looking like a hung child.
 	 */
 	uint32_t ticks;
 	bool silent;
-	uint32_t deaths; /* children in a row that died young */
+	uint32_t deaths; /* consecutive short-lived instances */
 	uint64_t lived; /* how long the last child lived, ms */
 	uint64_t started; /* time of the last start or attempt, ms */
 	uint64_t backoff; /* delay before the next restart, ms */
@@ -377,7 +380,10 @@ spawn_handle_ping(void *arg, struct imsg *imsg)
 	spawn->ticks = 0;
 }
 
-/* A child has recovered once it has clearly outlived the one before it. */
+/*
+ * A crash loop is over once the child has run much longer than its previous
+ * instance.
+ */
 enum cause
 spawn_fault(const struct spawn *spawn)
 {

@@ -66,7 +66,7 @@ void spawn_stop(struct spawn *spawn);
 /* Kills a child that sent an invalid message. A new one is started. */
 void spawn_distrust(struct spawn *spawn);
 void spawn_kill(struct spawn *spawn);
-/* Replaces a child that has done nothing wrong by a new one. */
+/* Restarts a child deliberately, not because of a fault. */
 void spawn_renew(struct spawn *spawn);
 bool spawn_running(const struct spawn *spawn);
 /*
@@ -87,7 +87,7 @@ void spawn_describe(const struct spawn *spawn, struct ctl_process *row);
 /* Returns CAUSE_PROCESS_SILENT, CAUSE_PROCESS_DYING or CAUSE_NONE. */
 enum cause spawn_fault(const struct spawn *spawn);
 
-/* spawn_handle_ping() notes that the child has answered. */
+/* spawn_handle_ping() records that the child has answered. */
 dispatch_handler spawn_handle_log, spawn_handle_ready, spawn_handle_ping;
 
 #endif

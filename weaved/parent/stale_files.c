@@ -80,7 +80,7 @@ check_ranges(bool reloaded)
 	finding_set(&file.stale, &why);
 }
 
-/* During a rotation the file may hold either password. */
+/* Checks a password file. During a rotation it may hold either password. */
 static void
 check_password(enum password_kind kind, bool reloaded)
 {

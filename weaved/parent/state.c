@@ -100,8 +100,9 @@ state_is_private(int dir)
 }
 
 /*
- * Running pods need the daemon even if the disk has become read-only or full.
- * Then locks the file without writing, or else the directory.
+ * Opens the lock file. Running pods need the daemon even if the disk is
+ * read-only or full, so fall back to opening the file read-only, and then to
+ * locking the directory itself.
  */
 static int
 state_open_lock(int dir)
@@ -257,7 +258,10 @@ state_has_aside(const struct state *state)
 	return state_has(state, STATE_ORIGINAL "/" STATE_NAME);
 }
 
-/* The name moves last, so that the next start ends an interrupted move. */
+/*
+ * The name file is moved last, so that the next start completes an interrupted
+ * move.
+ */
 int
 state_set_aside(const struct state *state)
 {

@@ -29,8 +29,8 @@ struct rotation_saved;
  */
 struct state *state_open(const char *directory, char error[CONF_ERROR_MAX]);
 /*
- * The same in two steps, for the keeper, whose parents inherit the lock.
- * state_lock() returns false if another daemon has the lock.
+ * Like state_open() in two steps, for the supervisor, whose parent processes
+ * inherit the lock. state_lock() returns false if another daemon has the lock.
  */
 struct state *state_open_unlocked(
     const char *directory, char error[CONF_ERROR_MAX]);
@@ -50,8 +50,9 @@ bool state_load_machine(
 int state_save_machine(
     const struct state *state, const uint8_t machine[STATE_MACHINE_LEN]);
 /*
- * Moves the files with this host's identity and addresses into the directory
- * "original", after renaming an earlier one. Returns 0, or -1 with errno.
+ * Quarantines the files with this host's identity and addresses: moves them
+ * into the directory "original", after renaming an earlier such directory.
+ * Returns 0, or -1 with errno.
  */
 int state_set_aside(const struct state *state);
 bool state_has_aside(const struct state *state);
@@ -146,7 +147,7 @@ uint8_t *state_load_file(
 bool state_has_ipam(const struct state *state);
 /* Sets the fields rebooted, copied, damaged and met. */
 void state_describe_ipam(const struct state *state, struct imsg_conf *conf);
-/* Notes that this host has had peers. Returns 0, or -1 with errno. */
+/* Records that this host has had peers. Returns 0, or -1 with errno. */
 int state_save_met(const struct state *state);
 /*
  * Returns 0 when the state is on disk, or -1 with errno; in that case, the old

@@ -37,8 +37,8 @@ static struct {
 	struct reason drop;
 	bool exposed;
 	/*
-	 * whether packets between pods bypass the firewall rules, as we last
-	 * told the netcfg process
+	 * whether packets between pods bypass the firewall rules, as last sent
+	 * to the netcfg process
 	 */
 	bool bypassed;
 	struct event *timer;
@@ -113,8 +113,9 @@ parent_send_bypassed(void)
 }
 
 /*
- * netcfg cannot notice by itself when iptables-legacy is first used, as by a
- * Docker that starts later: asking the kernel for the table would create it.
+ * Notifies netcfg when the "filter" table of iptables-legacy appears, for
+ * example because Docker starts later. netcfg cannot check this itself, because
+ * querying the table would create it.
  */
 static void
 look_for_legacy(void)
@@ -208,8 +209,8 @@ parent_handle_netcfg_no_ra(void *arg, struct imsg *imsg)
 	if (fd == -1 && errno == ENOENT)
 		return;
 	/*
-	 * This is usual in a container, and the rule is enough. Log it only
-	 * once, because the reason is the same for all links.
+	 * Failure is usual in a container, and the filter rule is enough. Log
+	 * it only once, because the reason is the same for all links.
 	 */
 	if ((fd == -1 || write(fd, "0", 1) != 1) && !logged) {
 		log_info("cannot write to %s: %s; a packet filter rule drops "

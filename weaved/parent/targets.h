@@ -1,9 +1,9 @@
 /*
- * The targets: those of the configuration, those that the operator added
- * while the daemon was running, and the nodes of Kubernetes. The parent keeps
- * them, so that it can tell each new engine about them. It also keeps the IP
- * addresses to which their names resolve. The parent may dial all of these
- * addresses, but any other address only if ipaddr_is_dialable() accepts it.
+ * The targets: those of the configuration, those that the operator added while
+ * the daemon was running, and the nodes of Kubernetes. The parent keeps them,
+ * so that it can send them to each new engine. It also keeps the IP addresses
+ * to which their names resolve. The parent may dial all of these addresses, but
+ * any other address only if ipaddr_is_dialable() accepts it.
  */
 #ifndef PARENT_TARGETS_H
 #define PARENT_TARGETS_H

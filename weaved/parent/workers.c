@@ -34,9 +34,10 @@ read_number(const char *mount, const char *group, const char *name, int word)
 }
 
 /*
- * Lowers "cores" to the quota of the control group and of each ancestor, in
- * version 2 or 1. A container may see only its own group, at the mount point,
- * although "group" is the path on the host. The last step finds it there.
+ * Limits "cores" to the CPU quota of the cgroup (v2 or v1) and of each
+ * ancestor. A container may see only its own cgroup, at the mount point,
+ * although "group" is the path on the host. The last iteration covers that
+ * case.
  */
 static unsigned long
 quota_cores(const char *mount, char *group, unsigned long cores)
@@ -72,7 +73,9 @@ count_cores(void)
 	if (sched_getaffinity(0, sizeof(allowed), allowed) == -1)
 		return 1;
 	cores = (unsigned long)CPU_COUNT_S(sizeof(allowed), allowed);
-	/* Lines are "ID:CONTROLLER,...:GROUP". Version 2 names none. */
+	/*
+	 * Lines are "ID:CONTROLLER,...:GROUP". cgroup v2 names no controller.
+	 */
 	if ((file = fopen("/proc/self/cgroup", "re")) != NULL) {
 		while (fgets(line, sizeof(line), file) != NULL) {
 			char *group = line, *list, *name;

@@ -9,8 +9,9 @@
 /* Returns 1 to CTL_LANES_MAX. */
 unsigned workers_count(const struct conf *conf);
 /*
- * Returns true if this many lanes may poll: even if all of them polled without
- * a pause, they would use at most half of the cores and of the quota.
+ * Returns true if this many lanes may busy-poll: even if all of them polled
+ * without a pause, they would use at most half of the cores and of the CPU
+ * quota.
  */
 bool workers_may_poll(unsigned lanes);
 

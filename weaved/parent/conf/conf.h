@@ -39,7 +39,7 @@ struct conf {
 	char *state_directory; /* absolute path */
 	/* directory of the Kubernetes service account, an absolute path */
 	char *kubernetes_account;
-	char *docker_directory; /* has docker.sock and docker/plugins */
+	char *docker_directory; /* contains docker.sock and docker/plugins */
 };
 
 /* Where the configuration comes from. The strings belong to the caller. */

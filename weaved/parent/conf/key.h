@@ -19,8 +19,8 @@ struct conf_key;
 
 struct conf_type {
 	bool list; /* the value is a list, to which parse() adds one item */
-	bool
-	    commas; /* one value with commas, which a file may give as a list */
+	/* a comma-separated value, which a file may give as a YAML list */
+	bool commas;
 	/*
 	 * Parses a value and stores it in "conf". If that fails, returns false,
 	 * does not change "conf", and writes the reason to "cause", without the
@@ -47,7 +47,7 @@ struct conf_word {
 struct conf_key {
 	const char *name;
 	const struct conf_type *type;
-	size_t count; /* for subnets: the offset of their number */
+	size_t count; /* subnet lists: offset of their count field */
 	size_t offset; /* offset of the key's field in struct conf */
 	size_t size; /* size of the key's field in struct conf, bytes */
 	uint32_t min; /* smallest number, or least length of a text in bytes */
@@ -167,7 +167,10 @@ int conf_ipalloc_check(const struct conf *conf, char error[CONF_ERROR_MAX]);
 int conf_kubernetes_check(struct conf *conf, const struct conf_source *source,
     char error[CONF_ERROR_MAX]);
 bool conf_text_check_server(const char *text, char cause[CONF_CAUSE_MAX]);
-/* Sets what follows from host-ranges, and refuses what contradicts it. */
+/*
+ * Derives the settings that host-ranges implies, and refuses those that
+ * conflict with it.
+ */
 int conf_ranges_check(struct conf *conf, char error[CONF_ERROR_MAX]);
 
 /* Returns true if text is valid UTF-8 without control characters. */

@@ -1,6 +1,6 @@
 /*
  * Values with a syntax of their own: the host's address, IPAM's ranges and
- * first division, and the address of Kubernetes' API server.
+ * initial division (ipalloc-init), and the address of Kubernetes' API server.
  */
 #include <arpa/inet.h>
 #include <inttypes.h>
@@ -14,7 +14,10 @@
 /* shortest prefix length; leaves 2^24 addresses, so 32-bit counts suffice */
 #define RANGE_MIN 8
 #define RANGE_MAX 30 /* longest prefix length, which leaves four addresses */
-/* With IPv6 alone, IPAM assigns numbers from this IPv4 range or its start. */
+/*
+ * In an IPv6-only network, IPAM internally allocates from this IPv4 range, or
+ * from its first part.
+ */
 #define NUMBERS_ADDR 0x0a200000
 #define NUMBERS_LEN 12
 #define COUNT_MAX 1024
@@ -126,7 +129,10 @@ subnet_print(
 	fputs(subnet.len == 0 ? "\"\"" : subnet_format(subnet, buf), out);
 }
 
-/* Completes *twins, which has the IPv4 range already if there is one. */
+/*
+ * Parses the IPv6 prefix into *twins, which already has the IPv4 range if there
+ * is one.
+ */
 static bool
 prefix_read(struct twins *twins, const char *text, char cause[CONF_CAUSE_MAX])
 {

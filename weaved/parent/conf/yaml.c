@@ -11,7 +11,7 @@
 
 #include "weaved/parent/conf/key.h"
 
-/* room for the items of a list with commas between them, bytes */
+/* buffer size for the items of a list, joined by commas, bytes */
 #define JOINED_MAX ((CONF_SEEDS_MAX + 1) * PEERNAME_STRLEN)
 
 struct reader {

@@ -1,7 +1,7 @@
 /*
  * The parent's part of ESP on the fast path (docs/protocol-weave.md 8.4). For
  * each connection, each peer chooses nonce and SPI of the packets that it
- * receives. netcfg gets the keys, and the engine only carries the messages
+ * receives. netcfg gets the keys, and the engine only relays the messages
  * between the peers.
  *
  *	 engine                 parent                     netcfg
@@ -33,7 +33,6 @@ struct esp_peers_ops {
 /* "name" is our own peer name. Returns NULL if there is no memory. */
 struct esp_peers *esp_peers_new(
     const struct esp_peers_ops *ops, uint64_t name, struct sessions *sessions);
-/* Wipes everything. peers may be NULL. */
 
 /*
  * Sets whether netcfg can install keys. While it cannot, ESP does not begin on

@@ -83,10 +83,9 @@ handles_unfinished(const struct handles *handles, struct ipaddr addr)
 }
 
 /*
- * Returns a free place for an exchange. If there is none and we dialled the
- * peer, returns NULL. If there is none and the peer dialled us, drops a random
- * exchange and returns its place. Strangers displace only strangers, and known
- * peers displace only known peers.
+ * Returns a free slot for an exchange. If there is none, returns NULL for an
+ * outbound exchange, and evicts a random exchange for an inbound one. Unknown
+ * sources evict only unknown sources, and known ones only known ones.
  */
 static struct handle *
 handles_place(struct handles *handles, const struct handle *run)

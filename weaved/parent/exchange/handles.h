@@ -17,9 +17,9 @@
 #define HANDLE_MS 5000
 #define HANDLES_MAX 1024
 /*
- * The HANDLES_MAX places for exchanges are divided among three groups: peers
- * that we dial, known peers that dial us, and strangers that dial us. So no
- * group can use up the places of another.
+ * The HANDLES_MAX slots for exchanges are divided among three groups: peers
+ * that we dial, known sources that dial us, and unknown sources that dial us
+ * (penalty_is_stranger()). So no group can use up the slots of another.
  */
 #define HANDLES_OUTBOUND_MAX (HANDLES_MAX / 4)
 #define HANDLES_INBOUND_MAX (HANDLES_MAX - HANDLES_OUTBOUND_MAX)
@@ -36,9 +36,9 @@ struct kx_remote {
 
 /* First member of the structure in which a key exchange keeps its data. */
 struct handle {
-	uint32_t id; /* id of the exchange, or 0 if the place is free */
+	uint32_t id; /* id of the exchange, or 0 if the slot is free */
 	struct ipaddr addr;
-	struct ipaddr source; /* under which the limits count the exchange */
+	struct ipaddr source; /* address to which the limits charge it */
 	bool outbound;
 	bool stranger;
 	bool charged; /* the exchange counts as failed until it succeeds */
@@ -75,9 +75,9 @@ void *handles_find(struct handles *handles, uint32_t id, uint64_t now);
 enum penalty_verdict handles_charge(
     struct handles *handles, struct handle *handle, uint64_t now);
 /*
- * Ends an exchange and frees its place. If "succeeded" is true, and
- * handles_start() or handles_charge() has counted the exchange as failed, takes
- * that back.
+ * Ends an exchange and frees its slot. If "succeeded" is true, and
+ * handles_start() or handles_charge() has counted the exchange as failed,
+ * refunds that failure.
  */
 void handles_end(struct handles *handles, struct handle *handle, bool succeeded,
     uint64_t now);

@@ -59,7 +59,7 @@ enum cause kx2_finish(struct kx2 *keys, uint64_t now, uint32_t handle,
     const struct kx2_peer *peer, uint8_t session[KX2_LEN], uint32_t *serial);
 /*
  * Frees the handle. If the exchange has already been counted as a failure
- * (penalty.h), this does not take the failure back.
+ * (penalty.h), it stays counted.
  */
 void kx2_cancel(struct kx2 *keys, uint32_t handle);
 size_t kx2_handles(const struct kx2 *keys);

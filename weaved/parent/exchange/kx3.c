@@ -582,8 +582,8 @@ kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish, uint64_t now,
 
 /*
  * The peer's answer has one slot for each password that the peer accepts.
- * Computes the tags of all slots even after one has matched, so that the time
- * taken does not tell which slot matched.
+ * Computes the tags of all slots even after one has matched, so that timing
+ * does not reveal which slot matched.
  */
 static enum kx3_result
 finish_outbound(struct exchange *exchange, const struct imsg_kx3_finish *finish,

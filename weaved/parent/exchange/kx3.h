@@ -74,8 +74,8 @@ void kx3_finish(struct kx3 *kx3, const struct imsg_kx3_finish *finish,
     uint64_t now, struct imsg_kx3_finished *finished);
 /*
  * Cancels the key exchange that has this handle, if there is one, and frees the
- * handle. A key exchange that was counted as failed when it began stays counted
- * as failed, because only a success takes that back (penalty.h).
+ * handle. A key exchange that was counted as failed when it began stays
+ * counted, because only a success refunds that (penalty.h).
  */
 void kx3_cancel(struct kx3 *kx3, uint32_t handle);
 

@@ -34,7 +34,7 @@ source_used(const struct penalty_source *source)
 						: source->success;
 }
 
-/* Returns the PENALTY_WAYS entries of which one may be that of this address. */
+/* Returns the cache set (PENALTY_WAYS entries) to which this address hashes. */
 static struct penalty_source *
 source_set(struct penalty *penalty, struct ipaddr addr, bool outbound)
 {
@@ -67,9 +67,9 @@ source_is_friend(const struct penalty_source *source, uint64_t now)
 }
 
 /*
- * Returns true if a new address should rather replace entry a than b: any
- * stranger before a friend, and then the one that has been idle for longer. A
- * flood from many addresses thus cannot make us forget our friends.
+ * Returns true if entry a should be evicted before entry b: unauthenticated
+ * sources first, then the one that has been idle for longer. A flood from many
+ * addresses thus cannot evict authenticated sources.
  */
 static bool
 source_is_older(const struct penalty_source *a, const struct penalty_source *b,
@@ -155,8 +155,8 @@ penalty_charge(struct penalty *penalty, struct ipaddr addr, bool outbound,
 	if (source->failures > 0 && now - source->failed > PENALTY_FORGET)
 		source->failures = 0;
 	/*
-	 * Strangers that fail again and again must leave a part of
-	 * PENALTY_RATE to newcomers.
+	 * Unknown sources that keep failing must leave part of PENALTY_RATE to
+	 * new ones.
 	 */
 	if (stranger)
 		most = source->failures > 0 ? BURST / 4 : BURST / 2;

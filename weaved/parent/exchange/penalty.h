@@ -6,22 +6,23 @@
  * have 20 failures a second.
  *
  * An exchange is counted as failed until it succeeds, so that nobody can test a
- * guess of the password and leave before it counts. Success also takes back the
+ * guess of the password and leave before it counts. Success also clears the
  * earlier failures of the address, because a bad link may have caused them. But
  * while two passwords are accepted, an address that dials us keeps its earlier
  * failures, because it may know one password and be guessing the other. If we
- * dialled the address, success takes back its earlier failures even then,
- * because it gets only one guess each time that we dial it.
+ * dialled the address, success clears its earlier failures even then, because
+ * it gets only one guess each time that we dial it.
  *
- * A stranger that dials us by IPv6 counts by its /64, see ipaddr_site(). Its
- * success is noted under its whole address, and takes back only its own
+ * A source is known if it is a target or has authenticated recently. An unknown
+ * source that dials us by IPv6 is counted by its /64, see ipaddr_site(). Its
+ * success is recorded under its whole address, and refunds only its own
  * failure. So one host with a wrong password cannot lock out the known hosts of
  * its network, and they do not earn it new guesses.
  *
  * Each protocol version has its own struct penalty. Otherwise, a host that has
- * guessed version 2's password offline could succeed with it, and so take back
- * the failures of its guesses at version 3's password. Times are milliseconds
- * of CLOCK_MONOTONIC.
+ * guessed version 2's password offline could succeed with it, and so clear the
+ * failures of its guesses at version 3's password. Times are milliseconds of
+ * CLOCK_MONOTONIC.
  */
 #ifndef PARENT_EXCHANGE_PENALTY_H
 #define PARENT_EXCHANGE_PENALTY_H
@@ -42,13 +43,13 @@
 /* an address's failures are forgotten this many ms after the last failure */
 #define PENALTY_FORGET 3600000
 /*
- * time after a successful key exchange in which an address does not count as a
- * stranger, ms
+ * how long an address counts as a known source after a successful key exchange,
+ * ms
  */
 #define PENALTY_FRIEND 86400000
 /*
  * how many key exchanges may begin in a second; at most half of them may be
- * with strangers
+ * with unknown sources
  */
 #define PENALTY_STARTS 200
 /*
@@ -74,7 +75,7 @@ struct penalty {
 	/*
 	 * "starts" is the number of key exchanges that have begun since the
 	 * time "window". "stranger_starts" is how many of them were with
-	 * strangers. After a second, both begin again at 0.
+	 * unknown sources. Both are reset after a second.
 	 */
 	uint64_t window;
 	uint32_t starts;
@@ -90,7 +91,7 @@ struct penalty {
 		bool outbound;
 		uint32_t failures;
 		uint64_t failed; /* time of the last failure */
-		uint64_t before; /* what "failed" was until then */
+		uint64_t before; /* previous value of "failed" */
 		uint64_t success; /* time of the last success, or 0 */
 	} sources[PENALTY_SETS][PENALTY_WAYS];
 };
@@ -103,10 +104,10 @@ enum penalty_verdict {
 
 void penalty_init(struct penalty *penalty, uint64_t seed);
 /*
- * Returns true if addr is not one of our targets ("known" is false) and has
- * completed no key exchange within the last PENALTY_FRIEND ms. If "outbound" is
- * true, only key exchanges for which we dialled addr count, otherwise only
- * those for which addr dialled us.
+ * Returns true if addr is an unknown source: not one of our targets ("known" is
+ * false), and without a successful key exchange in the last PENALTY_FRIEND ms.
+ * If "outbound" is true, only key exchanges for which we dialled addr count,
+ * otherwise only those for which addr dialled us.
  */
 bool penalty_is_stranger(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool known, uint64_t now);
@@ -117,16 +118,16 @@ bool penalty_is_stranger(struct penalty *penalty, struct ipaddr addr,
 bool penalty_may_start(struct penalty *penalty, bool stranger, uint64_t now);
 /*
  * If the address need not wait, returns PENALTY_NONE. From then on, the key
- * exchange with this address counts as failed until it succeeds. A stranger has
- * to wait as soon as the failures of all addresses together use up half of
- * PENALTY_RATE, or a quarter of it if the stranger has failed before.
+ * exchange with this address counts as failed until it succeeds. An unknown
+ * source has to wait as soon as the failures of all addresses together use up
+ * half of PENALTY_RATE, or a quarter of it if that source has failed before.
  */
 enum penalty_verdict penalty_charge(struct penalty *penalty, struct ipaddr addr,
     bool outbound, bool stranger, uint64_t now);
 /*
- * Call this when a key exchange with addr has succeeded. Takes back the failure
- * that penalty_charge() counted for "charged" when the exchange began, and the
- * wait that this failure started.
+ * Call this when a key exchange with addr has succeeded. Refunds the failure
+ * that penalty_charge() counted for "charged" when the exchange began, and
+ * cancels the wait that this failure started.
  */
 void penalty_take_back(struct penalty *penalty, struct ipaddr charged,
     struct ipaddr addr, bool outbound, uint64_t now);

@@ -301,8 +301,8 @@ session_open(struct session *session, const uint8_t *message, size_t len,
 	if (ok) {
 		*expected = counter + 1;
 		/*
-		 * The former key is no longer needed: messages arrive in order,
-		 * and this one used a newer key.
+		 * The previous key is no longer needed: messages arrive in
+		 * order, and this one used a newer key.
 		 */
 		if (key != session->former) {
 			session->has_former = false;

@@ -84,8 +84,8 @@ struct session {
 	uint32_t reauths;
 	struct session_keys keys;
 	/*
-	 * The former key, for messages that were on their way when the keys
-	 * were replaced.
+	 * The previous key, for messages that were in flight when the keys were
+	 * replaced.
 	 */
 	bool has_former;
 	uint32_t former_count;

@@ -17,24 +17,25 @@
 #include "weaved/parent/keeper/keeper.h"
 
 #define LOCK_MS 5 /* interval between attempts to get the lock */
-#define ANSWER_MS 2000 /* longest wait for another keeper's next byte */
+#define ANSWER_MS 2000 /* timeout for the other supervisor's next byte */
 #define STOP_MS 2000 /* a parent that takes longer to end is killed */
-#define CHECK_MS 250 /* interval for asking a new daemon whether it works */
-#define TRIAL_MS 5000 /* how long a new daemon may go without working */
-#define CONNECT_MS 10000 /* added at its start, if peers accept it */
+#define CHECK_MS 250 /* interval of a new daemon's health checks */
+#define TRIAL_MS 5000 /* how long a new daemon may be unhealthy */
+#define CONNECT_MS 10000 /* extra time at its start while peers connect */
 /*
- * Pause before we ask to take over, ms. The container runtime is still starting
- * the rest of our pod, and would compete with the hand-over for the processors.
+ * Delay before we request the hand-over, ms. The container runtime is still
+ * starting the rest of our pod, and would compete with the hand-over for CPU
+ * time.
  */
 #define QUIET_MS 2000
 #define ROLE_LEN 9 /* bytes in the record, with the newline */
 
 enum role {
 	ROLE_STARTING,
-	ROLE_WAITING, /* waits for the end of a daemon that cannot step aside */
+	ROLE_WAITING, /* waits for the exit of a daemon that cannot hand over */
 	ROLE_ACTIVE,
 	ROLE_ASIDE,
-	/* a keeper with this record has ended while it was active */
+	/* a supervisor with this record has exited while it was active */
 	ROLE_FAILED,
 	ROLES
 };
@@ -56,8 +57,8 @@ static struct {
 	int record;
 	int signals;
 	int listener;
-	int former; /* connection to the keeper that we took over from */
-	int next; /* connection from the keeper that takes over from us */
+	int former; /* connection to the previous supervisor */
+	int next; /* connection from the supervisor that succeeds us */
 	struct kept running, spare;
 } keeper = {
     .listener = -1, .former = -1, .next = -1, .running.fd = -1, .spare.fd = -1};
@@ -115,8 +116,8 @@ set_role(enum role role)
 }
 
 /*
- * Returns the role to begin with. The record outlives a container's restart, so
- * a daemon that keeps crashing takes the host from a working one only once.
+ * Returns the initial role. The record survives a restart of the container, so
+ * a daemon that keeps crashing takes over from a working one only once.
  */
 static enum role
 open_record(const char *path)
@@ -147,7 +148,10 @@ note_end(struct kept *kept, pid_t pid, int status)
 	shut(&kept->fd);
 }
 
-/* As process 1 of a container, the keeper also gets orphans. */
+/*
+ * Reaps children. As PID 1 of a container, the supervisor also inherits
+ * orphans.
+ */
 static void
 reap(void)
 {
@@ -160,7 +164,10 @@ reap(void)
 	}
 }
 
-/* Closes the socket to a parent, so that it ends, and waits for its end. */
+/*
+ * Closes the socket to a parent process, which makes it exit, and waits for
+ * that.
+ */
 static void
 stop(struct kept *kept)
 {
@@ -174,7 +181,7 @@ stop(struct kept *kept)
 	}
 }
 
-/* Stops the parents and exits. That frees the lock. */
+/* Stops the parent processes and exits, which releases the lock. */
 static void
 leave(int status)
 {
@@ -205,7 +212,8 @@ handle_signal(void)
 
 /*
  * Waits until one of two descriptors is readable, and returns it. Returns -1
- * after "ms" or a signal. Ends the keeper if the parent that it needs is gone.
+ * after "ms" or a signal. Exits if the parent process that the current role
+ * needs has died.
  */
 static int
 await(int a, int b, int ms)
@@ -252,7 +260,7 @@ fork_spare(void)
 	exit(keeper.run(pair[1]));
 }
 
-/* Returns when the spare parent is prepared, or has ended. */
+/* Returns when the backup parent is prepared, or has exited. */
 static void
 prepare_spare(void)
 {
@@ -319,7 +327,10 @@ start(void)
 		log_warn("no other weaved can take over: %s", error);
 }
 
-/* Returns true if root asks us to step aside; then "next" is the connection. */
+/*
+ * Accepts a connection. Returns true if it is a hand-over request from root;
+ * "next" is then the connection.
+ */
 static bool
 accept_request(void)
 {
@@ -334,7 +345,7 @@ accept_request(void)
 		if (keeper.spare.pid == 0)
 			fork_spare();
 		prepare_spare();
-		/* The other keeper may have ended meanwhile. */
+		/* The other supervisor may have exited meanwhile. */
 		if (await(keeper.next, -1, 0) == -1)
 			return true;
 	}
@@ -343,8 +354,9 @@ accept_request(void)
 }
 
 /*
- * Returns when another keeper wants to take over. The daemon is on trial as
- * long as the former keeper waits.
+ * Supervises the running daemon, and returns when another supervisor wants to
+ * take over. While the previous supervisor is on standby, checks the daemon's
+ * health, and exits if it fails.
  */
 static void
 serve(void)
@@ -363,7 +375,10 @@ serve(void)
 			return;
 		if (keeper.former == -1)
 			continue;
-		/* The readiness probe counts from the record's last change. */
+		/*
+		 * The readiness probe measures from the record's last change,
+		 * so rewrite it until the daemon works.
+		 */
 		if (!has_worked)
 			set_role(ROLE_ACTIVE);
 		now = clock_ms(CLOCK_MONOTONIC);
@@ -383,8 +398,9 @@ serve(void)
 }
 
 /*
- * If the other keeper does not take the lock, closes the connection to it, so
- * that it asks again, and then reaches the keeper that has the lock.
+ * Stops our daemon, releases the lock and goes on standby. If the requesting
+ * supervisor does not get the lock, closes its connection, so that it retries
+ * and reaches the supervisor that has the lock.
  */
 static void
 step_aside(void)

@@ -1,22 +1,23 @@
 /*
- * Lets a new daemon take over from the one that runs on this host, and gives
- * the host back if the new one fails. With WEAVED_HANDOVER in the environment,
- * the first process is a keeper, and the parent is the keeper's child. A parent
- * cannot start again by itself, because it has given up the rights for that.
+ * Hand-over: lets a new daemon take over from the one that runs on this host,
+ * and restores the old one if the new one fails. With WEAVED_HANDOVER in the
+ * environment, the first process is a supervisor, and the parent process is its
+ * child. A parent cannot restart itself, because it has dropped the necessary
+ * privileges.
  *
- *	old keeper                          new keeper
+ *	old supervisor                      new supervisor
  *	                                    prepares a parent
  *	                   <-- KEEPER_ASK --
- *	prepares a spare parent
+ *	prepares a backup parent
  *	stops its running parent
  *	unlocks the state directory         locks the state directory
  *	                   <-- KEEPER_TOOK --
- *	waits for the lock,                 starts its parent; ends if that does
- *	and then starts the spare parent    not work while the old keeper waits
+ *	waits for the lock,                 starts its parent; exits if that
+ *	and then starts the backup parent   fails while the old one waits
  *
- * The lock alone decides who runs, so either side may die at any step. Nothing
- * but these two bytes passes between the keepers. Keepers of different versions
- * meet, so the bytes and the socket's name must never change.
+ * The lock alone decides who runs, so either side may die at any step. Only
+ * these two bytes pass between the supervisors. They may be of different
+ * releases, so the bytes and the socket's name must never change.
  */
 #ifndef PARENT_KEEPER_KEEPER_H
 #define PARENT_KEEPER_KEEPER_H
@@ -24,24 +25,27 @@
 #include "weaved/parent/conf/conf.h"
 #include "weaved/parent/state.h"
 
-#define KEEPER_SOCKET ".handover" /* follows the control socket's path */
+#define KEEPER_SOCKET ".handover" /* suffix of the control socket's path */
 
 enum keeper_message {
-	/* from the new keeper to the old one */
+	/* from the new supervisor to the old one */
 	KEEPER_ASK = 'a',
 	KEEPER_TOOK = 't',
-	/* from a keeper to its parent, which answers with the same byte */
-	KEEPER_PREPARE = 'p', /* do what is slow and needs no lock */
-	KEEPER_WORKS = 'w', /* is answered only while the daemon works */
-	/* answers KEEPER_WORKS while peers accept us, but too few so far */
+	/* from a supervisor to its parent process, which echoes the byte */
+	KEEPER_PREPARE = 'p', /* do the slow setup that needs no lock */
+	KEEPER_WORKS = 'w', /* health check; echoed only if healthy */
+	/*
+	 * answer to KEEPER_WORKS: healthy, but too few peers are connected yet
+	 */
 	KEEPER_CONNECTS = 'c',
 	KEEPER_START = 's' /* has no answer */
 };
 
 /*
- * Becomes the keeper. "record" is a file that always names the keeper's role;
- * see "Hand-over" in weaved(8). "state" is not locked yet. Each parent begins
- * in run(), which gets its socket to the keeper and returns the exit status.
+ * Runs the supervisor. "record" is a file that always holds the supervisor's
+ * current role; see "Hand-over" in weaved(8). "state" is not locked yet. Each
+ * parent process begins in run(), which gets its socket to the supervisor and
+ * returns the exit status.
  */
 void keeper_run(const char *record, const struct conf *conf,
     struct state *state, int (*run)(int)) __attribute__((noreturn));

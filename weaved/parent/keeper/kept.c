@@ -1,4 +1,4 @@
-/* What a parent does for its keeper; see keeper.h. */
+/* The parent process's side of the supervisor protocol; see keeper.h. */
 #include <sys/socket.h>
 
 #include <unistd.h>
@@ -45,8 +45,9 @@ is_healthy(void)
 }
 
 /*
- * One neighbour is not enough, because it may have the same faulty update. A
- * neighbour counts only when packets pass between the two hosts.
+ * Returns true if most of the previous daemon's neighbours are back. One is not
+ * enough, because it may have the same faulty update. A neighbour counts only
+ * when packets pass between the two hosts.
  */
 static bool
 has_most_neighbours(void)

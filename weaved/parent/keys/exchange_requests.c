@@ -15,7 +15,7 @@
 static void report_refusals(void);
 static void renewed(const struct session *);
 
-/* Logs now and then how many key exchanges were refused as too many. */
+/* Logs, rate-limited, how many key exchanges were throttled. */
 static void
 report_refusals(void)
 {
@@ -79,7 +79,10 @@ parent_handle_kx2_finish(void *arg, struct imsg *imsg)
 	answer.conn = message->conn;
 	answer.refusal = kx2_finish(parent.kx2, proc_now(), message->handle,
 	    &peer, answer.key, &answer.serial);
-	/* Version 2 proves no key. */
+	/*
+	 * Protocol version 2 cannot prove a host key, so refuse it during an
+	 * eviction.
+	 */
 	if (known_hosts_closed())
 		answer = (struct imsg_kx2_finished){
 		    .conn = message->conn, .refusal = CAUSE_HOST_KEY};

@@ -16,14 +16,14 @@
 #include "weaved/parent/parent_internal.h"
 #include "weaved/parent/password/former.h"
 
-#define SAVE_MS 1000 /* new pins share one save, ms */
+#define SAVE_MS 1000 /* delay that batches saves of new pins, ms */
 /*
  * Sessions of a stolen password end this many ms after we have given it up.
  * Honest peers have proved the new one by then.
  */
 #define STOLEN_GRACE 15000
 #define CLOCK_MS 10000 /* time between two checks of the clock, ms */
-#define CLOCK_STEP 3 /* a smaller change of the clock may be rounding, s */
+#define CLOCK_STEP 3 /* smaller clock changes may be rounding, s */
 #define EARLIEST 1735689600 /* 2025-01-01; weaved pinned no key before that */
 
 static struct {
@@ -71,8 +71,8 @@ find(uint64_t name)
 }
 
 /*
- * If the host is listed as evicted, tells the engine that the eviction begins
- * or ends.
+ * If the host is listed as evicted, notifies the engine that the eviction
+ * begins or ends.
  */
 static void
 announce(const struct ctl_host *host, bool begins)
@@ -92,9 +92,10 @@ known_hosts_announce(void)
 }
 
 /*
- * If the table is full, replaces the oldest host that is no member. With
- * strict-keys it replaces no host that has a pinned key, because any member can
- * fill the table. Returns NULL if there is no room.
+ * Adds a host. If the table is full, replaces the oldest host that is not a
+ * member. With strict-keys it never replaces a host that has a pinned key,
+ * because any member can fill the table. Returns NULL if no entry can be
+ * replaced.
  */
 static struct ctl_host *
 add(uint64_t name)
@@ -115,9 +116,10 @@ add(uint64_t name)
 }
 
 /*
- * A host often boots with a wrong clock. When the clock is set, the keys that
- * this run has pinned keep their age, or "evict --known-for" would take them
- * for old ones. The age of a key with an impossible date begins now.
+ * Adjusts the dates of pins when the wall clock is stepped, because a host
+ * often boots with a wrong clock. Keys pinned in this run keep their age;
+ * otherwise "evict --known-for" would treat them as old. A key with an
+ * impossible date is dated now.
  */
 static void
 follow_clock(void)
@@ -177,7 +179,7 @@ save_soon(void)
 		event_after(hosts.save, SAVE_MS);
 }
 
-/* For both timers; "grace" is not NULL at the end of STOLEN_GRACE. */
+/* Callback of the save and grace timers; "grace" is not NULL for the latter. */
 static void
 on_timer(evutil_socket_t fd, short what, void *grace)
 {
@@ -190,7 +192,7 @@ on_timer(evutil_socket_t fd, short what, void *grace)
 	refuse_revoked();
 	/*
 	 * A host that was left out may have connected before the eviction
-	 * ended, so tell all peers.
+	 * ended, so resend the evictions to all peers.
 	 */
 	while ((session = sessions_next(parent.sessions, session)) != NULL)
 		eviction_greet(session);
@@ -215,7 +217,10 @@ refuse_revoked(void)
 			refuse(session);
 }
 
-/* Begins a grace period only for the handshakes that are under way. */
+/*
+ * The grace period begun here only serves to refuse handshakes that are still
+ * in progress.
+ */
 void
 known_hosts_end_revoked(void)
 {
@@ -238,7 +243,7 @@ known_hosts_read(FILE *file)
 	struct marks stolen = {0};
 	long long since;
 
-	/* Slots that were never written take no memory. */
+	/* Clear only used slots, so that untouched pages stay unallocated. */
 	for (size_t i = 0; i < CTL_HOSTS_MAX; i++)
 		if (hosts.all[i].name != 0)
 			hosts.all[i] = (struct ctl_host){0};
@@ -362,8 +367,8 @@ known_hosts_listed(uint64_t serial)
 }
 
 /*
- * Warns about this host if it lacks its pinned key, or else about any other
- * host that lacks its key.
+ * Updates the warning about a changed or missing host key. It names this host
+ * if affected, otherwise any other affected host.
  */
 static void
 warn_of_keys(const struct ctl_host *host)
@@ -440,7 +445,10 @@ known_hosts_admit(const struct session *session, const char *nickname)
 	return true;
 }
 
-/* NULL stands for all connections of version 2, which prove no key. */
+/*
+ * Ends a session. NULL stands for all connections of version 2, which prove no
+ * key.
+ */
 static void
 refuse(struct session *session)
 {
@@ -506,8 +514,8 @@ known_hosts_left(const struct session *session)
 	struct ctl_host *host = find(session->peer);
 
 	/*
-	 * If its pin were removed, the peer could stay connected and escape the
-	 * eviction.
+	 * Keep the pin during an eviction. Otherwise the peer could stay
+	 * connected and escape it.
 	 */
 	if (host == NULL || known_hosts_closed() ||
 	    (has_pin(host) && !known_hosts_proved(session)))
@@ -607,8 +615,9 @@ known_hosts_passwords_changed(void)
 }
 
 /*
- * If the peer is connected, pins the key that it has now. Otherwise rotations
- * no longer wait for it. Changes nothing if that cannot be saved.
+ * Forgets a peer's key. If the peer is connected, pins its current key instead.
+ * Otherwise rotations no longer wait for it. Changes nothing if that cannot be
+ * saved.
  */
 static void
 forget(uint64_t name, struct reason *why)

@@ -22,11 +22,14 @@ void known_hosts_start(void);
 void known_hosts_read(FILE *file);
 /* Saves pins and marks if they have changed. Returns false with errno. */
 bool known_hosts_save(void);
-/* Tells a new engine which peers are evicted. */
+/* Sends a new engine the evicted peers. */
 void known_hosts_announce(void);
 /* Returns the host in this slot. Its "name" is 0 if the slot is free. */
 const struct ctl_host *known_hosts_at(size_t slot);
-/* Returns false if this serial (struct ctl_host) is not of this run. */
+/*
+ * Returns false if this serial (struct ctl_host) is from an earlier run of the
+ * daemon.
+ */
 bool known_hosts_listed(uint64_t serial);
 
 /*
@@ -45,11 +48,11 @@ bool known_hosts_pinned(const uint8_t key[KX3_KEY_LEN]);
 /* Returns false if the setting rotation-leaders excludes this key. */
 bool known_hosts_may_lead(const uint8_t key[KX3_KEY_LEN]);
 /*
- * Lists a peer of which we have only heard, so that an eviction names it as cut
- * off. Returns false if that peer is evicted.
+ * Records a peer that we know only from other hosts' reports, so that an
+ * eviction lists it as cut off. Returns false if that peer is evicted.
  */
 bool known_hosts_note(uint64_t name);
-/* Forgets a peer that has said that it leaves the mesh for good. */
+/* Forgets a peer that has announced that it leaves the mesh permanently. */
 void known_hosts_left(const struct session *session);
 /*
  * Removes a peer's pin, and returns true if it had one. With "note", also lists

@@ -36,8 +36,8 @@ struct known {
 	time_t met;
 	bool up; /* the peer is a neighbour now */
 	/*
-	 * the peer has said that it leaves the mesh for good; reset when the
-	 * engine's list no longer has it, because it may come back
+	 * the peer has announced that it leaves the mesh permanently; reset
+	 * when the engine's list no longer has it, because it may come back
 	 */
 	bool left;
 	bool parted; /* like "left", but only the peer's return resets it */
@@ -237,7 +237,9 @@ members_left(uint64_t name)
 	known->listed = false;
 }
 
-/* The engine gives a shortcut an address in 100::/16. */
+/*
+ * Recognises a shortcut by its address, which the engine takes from 100::/16.
+ */
 void
 members_greet(struct session *session)
 {
@@ -246,7 +248,10 @@ members_greet(struct session *session)
 	members_tell(session);
 }
 
-/* Ages are rounded up, so that peers cannot keep each other's memory alive. */
+/*
+ * Ages are rounded up, so that peers cannot keep an entry alive by echoing it
+ * to each other.
+ */
 void
 members_tell(struct session *to)
 {
@@ -272,8 +277,8 @@ members_tell(struct session *to)
 }
 
 /*
- * A peer's list replaces none of our entries, and brings back no host that has
- * left.
+ * Merges a peer's MISSING message. It never evicts one of our entries, and
+ * never restores a host that has left.
  */
 void
 members_hear(const struct session_body *missing)

@@ -1,8 +1,8 @@
 /*
  * The peers that a rotation must reach: those in the mesh, and those that were
  * connected in the last 24 hours, also before a restart of the daemon. Hosts
- * tell each other which neighbours are absent, because a new host has never met
- * those.
+ * exchange lists of their absent neighbours, because a new host has never been
+ * connected to those.
  */
 #ifndef PARENT_KEYS_MEMBERS_H
 #define PARENT_KEYS_MEMBERS_H
@@ -16,9 +16,9 @@ void members_free(void);
 dispatch_handler members_handle_part;
 void members_end_list(void);
 void members_engine_gone(void);
-/* Notes that a session with the peer is up, or has ended. */
+/* Records that a session with the peer is up, or has ended. */
 void members_meet(uint64_t name, bool up);
-/* Notes that the peer has said that it leaves the mesh for good. */
+/* Records that the peer has announced that it leaves the mesh permanently. */
 void members_left(uint64_t name);
 /* Call this when a session has come up; it calls members_tell(). */
 void members_greet(struct session *session);

@@ -122,8 +122,8 @@ note_stray(const struct password *password, const struct password_place *place,
 }
 
 /*
- * Returns true, with a warning, if the password that was just read is a public
- * text and would replace one that is secret.
+ * Returns true, with a warning, if the password that was just read is a
+ * well-known placeholder and would replace a secret one.
  */
 static bool
 is_refused(const struct passwords_read *read, size_t kind,

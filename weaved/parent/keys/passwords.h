@@ -36,9 +36,10 @@ struct passwords_read {
 bool passwords_read(const struct conf *conf, struct passwords_read *read,
     char error[CONF_ERROR_MAX]);
 /*
- * Sets *warning if a password looks like a mistake: it is a public text, or
- * begins or ends with what an editor left. passwords_read_stray() looks at
- * those that were just read, passwords_stray() at those in use.
+ * Sets *warning if a password looks like a mistake: it is a well-known
+ * placeholder, or begins or ends with whitespace that an editor left.
+ * passwords_read_stray() checks those that were just read, passwords_stray()
+ * those in use.
  */
 void passwords_read_stray(
     const struct passwords_read *read, struct reason *warning);
@@ -78,7 +79,7 @@ void passwords_files(const char *paths[PASSWORD_KINDS + 1]);
 const char *passwords_source(void);
 /* Leaves row->source empty if there is no password of this kind. */
 void passwords_describe(enum password_kind kind, struct ctl_password *row);
-/* Tells the engine the passwords' serials, if it has started. */
+/* Sends the engine the passwords' serials, if it has started. */
 void passwords_announce(void);
 
 /* Call this when a peer has proved to have the password with this serial. */

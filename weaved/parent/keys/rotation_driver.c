@@ -12,7 +12,7 @@
 /* bit in the "kind" of messages that rotate PASSWORD_HARDENED */
 #define HARDENED_BIT 0x40
 #define LIST_MS 1000 /* time between requests for the engine's list of peers */
-#define RENEW_MS 20000 /* least time between re-authentications */
+#define RENEW_MS 20000 /* minimum time between re-authentications */
 /* time between checks whether an old password can be given up, ms */
 #define OLD_EVERY 10000
 /*
@@ -27,11 +27,11 @@ static struct {
 	struct event *old; /* timer for giving up an old password */
 	uint64_t listed; /* when the engine was last asked for its peers */
 	bool waiting; /* the engine's first list of peers is not complete yet */
-	uint64_t renewed; /* when sessions were last told to re-authenticate */
+	uint64_t renewed; /* time of our last IMSG_REAUTH_ALL */
 	/*
-	 * The control process's requests, or 0, and their passwords: one for
-	 * the whole mesh, and one for this host that waits until its change is
-	 * in use.
+	 * IDs of the pending control requests, or 0, and the kinds of their
+	 * passwords. One request is for the whole mesh; the local one waits
+	 * until its change is in use.
 	 */
 	uint32_t request, local_request;
 	enum password_kind leading, local;
@@ -308,7 +308,10 @@ rotation_driver_step(enum ctl_rotate_action action)
 	return false;
 }
 
-/* While an earlier change is not in use yet, leaves it to the next on_old(). */
+/*
+ * Revokes the previous daemon's password. While an earlier change is not in use
+ * yet, this is left to the next on_old().
+ */
 static void
 give_up_old(enum password_kind kind)
 {
@@ -400,7 +403,7 @@ rotation_driver_handle_peers_end(void *arg, struct imsg *imsg)
 	view();
 }
 
-/* Sends the messages of a rotation that this host leads, again and again. */
+/* Timer of a rotation that this host leads: retransmits its messages. */
 static void
 tick(evutil_socket_t fd, short what, void *arg)
 {
@@ -444,8 +447,8 @@ rotation_driver_receive(struct session *from, struct session_body *body)
 		rotation_driver_send(from, &no);
 	else if (eviction_may_take(from, body)) {
 		/*
-		 * Send the absent hosts first; the leader must know them before
-		 * it has our state.
+		 * Send our list of absent hosts first; the leader must know
+		 * them before it has our state.
 		 */
 		if (body->kind == ROTATE_MESH_ASK)
 			members_tell(from);
@@ -497,7 +500,10 @@ refusal(const struct ctl_rotate *message)
 	return CAUSE_NONE;
 }
 
-/* Begins to lead the mesh. Without a password, continues its rotation. */
+/*
+ * Starts a mesh-wide rotation as its leader. If "password" is NULL, resumes the
+ * one in progress.
+ */
 static bool
 lead(uint32_t request, const struct ctl_rotate *message,
     const struct password *password, struct reason *why)
@@ -524,7 +530,10 @@ lead(uint32_t request, const struct ctl_rotate *message,
 	return true;
 }
 
-/* A daemon that finishes rotations by itself may have done so already. */
+/*
+ * Returns true for a "finish" request that is moot, because this daemon
+ * finishes rotations automatically and none is in progress.
+ */
 static bool
 has_finished(const struct ctl_rotate *message)
 {

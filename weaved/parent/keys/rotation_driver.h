@@ -19,27 +19,31 @@ void rotation_driver_engine_gone(void);
 void rotation_driver_control_gone(void);
 /* Called when a session has come up, was re-authenticated, or is to end. */
 void rotation_driver_meet(const struct session *session);
-/* Takes a message from the peer's parent. */
+/* Handles a message from the peer's parent. */
 void rotation_driver_receive(struct session *from, struct session_body *body);
 /*
- * Tells the neighbours that this host leaves the mesh for good, so that later
- * rotations do not wait for it. Call this before the engine is stopped.
+ * Notifies the neighbours that this host leaves the mesh permanently, so that
+ * later rotations do not wait for it. Call this before the engine is stopped.
  */
 void rotation_driver_leave(void);
-/* Seals a message for the peer's parent, and lets the engine carry it. */
+/* Encrypts a message for the peer's parent, and sends it through the engine. */
 void rotation_driver_send(
     struct session *session, const struct session_body *body);
 /*
- * For evictions. rotation_driver_yield() makes way for one that a peer leads,
- * and rotation_driver_take_over() for one that answers this request of control.
- * rotation_driver_evict() leads one of its rotations.
+ * For evictions. rotation_driver_yield() stops leading in favour of a peer's
+ * eviction. rotation_driver_take_over() does so for our own eviction, whose
+ * result answers this control request. rotation_driver_evict() leads one of the
+ * eviction's rotations.
  */
 void rotation_driver_yield(uint64_t peer, const struct reason *why);
 void rotation_driver_take_over(uint32_t request);
 void rotation_driver_evict(enum ctl_rotate_action goal, bool generate);
 /* Takes a step on this host alone. Logs a failure, and returns false. */
 bool rotation_driver_step(enum ctl_rotate_action action);
-/* Notes that another daemon with the same password file has finished. */
+/*
+ * Records that another daemon with the same password file has finished the
+ * rotation.
+ */
 void rotation_driver_finishing(enum password_kind kind);
 /* A client that has changed a password waits until the change is applied. */
 bool rotation_driver_waits(void);

@@ -9,12 +9,13 @@
 
 /*
  * From now on, saves the keys in a file (keyfile.h), and uses those that an
- * earlier daemon saved there. stretch_forget() deletes the file for good.
+ * earlier daemon saved there. stretch_forget() deletes the file and stops
+ * saving.
  */
 void stretch_keep(const char *control_socket, const uint8_t *secret);
 void stretch_forget(void);
 /*
- * Sets the passwords for new key exchanges. The former ones stay in use until
+ * Sets the passwords for new key exchanges. The previous ones stay in use until
  * the new ones have been stretched. Then done() is called, unless this function
  * was called again in the meantime. Before there is an event loop, returns only
  * when the new passwords are in use.

@@ -57,10 +57,10 @@ const char *former_path(const struct former *former);
 
 uint64_t former_now(void);
 /*
- * The daemon was started with the password "first". Returns the former password
- * that the daemon accepts as well, and sets *ends to the time when the daemon
- * must stop accepting it. Returns NULL if there is no such password. Sets
- * *known to true if peers have accepted "first" before.
+ * The daemon was started with the password "first". Returns the previous
+ * password that the daemon accepts as well, and sets *ends to the time when the
+ * daemon must stop accepting it. Returns NULL if there is no such password.
+ * Sets *known to true if peers have accepted "first" before.
  */
 const struct password *former_choose(
     const struct former_entry entries[FORMER_MAX], const struct password *first,

@@ -54,7 +54,7 @@ kdf_new(const struct kdf_input *input)
 void
 kdf_free(struct kdf *kdf)
 {
-	sodium_free(kdf); /* wipes */
+	sodium_free(kdf); /* also wipes it */
 }
 
 /* Computes the first value U (RFC 8018) of the next block. */

@@ -34,7 +34,7 @@ next_serial(void)
 }
 
 /*
- * Makes a hash that tells passwords apart. Its key is random, so the hash is
+ * Makes a hash that identifies a password. Its key is random, so the hash is
  * useless outside this process.
  */
 static void

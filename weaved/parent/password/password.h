@@ -1,5 +1,5 @@
 /*
- * The password of the mesh. It comes from the first of these places that has
+ * The password of the mesh. It comes from the first of these sources that has
  * one: -o password-file, WEAVE_PASSWORD, $CREDENTIALS_DIRECTORY/password,
  * password-file of the configuration, /etc/weaved/password.
  */
@@ -15,7 +15,7 @@
 
 #define PASSWORD_PATH "/etc/weaved/password"
 #define PASSWORD_MAX 1024
-/* room for two paths, because a warning names the file twice */
+/* fits two paths, because a warning names the file twice */
 #define PASSWORD_WARNING_MAX (PATH_MAX * 2 + 256)
 
 /* A password, in locked memory. */

@@ -190,7 +190,10 @@ is_paired(const struct password_files *files, enum password_file which)
 	    memmem(pair->bytes, pair->len, text, DIGEST_LEN) != NULL;
 }
 
-/* An older release, or the operator, writes a second file without FILE.pair. */
+/*
+ * Accepts a second file without FILE.pair, as an older release or the operator
+ * writes it.
+ */
 const struct password *
 password_files_second(
     const struct password_files *files, enum password_file which)

@@ -1,9 +1,10 @@
 /*
  * A password file FILE and, during a rotation, a second file beside it
  * (docs/protocol.md 7): either FILE.next, with the next password, or FILE.prev,
- * with the former one. Each step ends with a rename, so that after a crash the
- * files are as before the step or as after it. A function that reports success
- * has written its change to disk. Several daemons may use the same files.
+ * with the previous one. Each step ends with a rename, so that after a crash
+ * the files are as before the step or as after it. A function that reports
+ * success has written its change to disk. Several daemons may use the same
+ * files.
  *
  * FILE.pair has short hashes of the two passwords of the rotation. It shows
  * when the operator has replaced FILE since, for example after an eviction. The

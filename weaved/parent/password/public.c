@@ -24,18 +24,18 @@ static const struct {
     {"your" WORDS "@(password|secret)?([_ -])?(here)", MAKE_ONE},
     {WORDS "password?([_ -])here", MAKE_ONE},
     {"@(change|replace)?([_ -])me", MAKE_ONE},
-    /* examples of guides */
+    /* example passwords from guides */
     {"@(s3cr3tp4ssw0rd|wfvAwt7sj)", MAKE_ONE},
 };
 
-/* Longer passwords are not matched, because patterns take their time. */
+/* Longer passwords are not checked, because pattern matching is slow. */
 #define PUBLIC_MAX 200
 
 const char *
 password_public(const struct password *password)
 {
 	const char *advice = NULL;
-	struct password *text; /* ends with NUL */
+	struct password *text; /* NUL-terminated copy */
 
 	if (password->len > PUBLIC_MAX ||
 	    (text = password_of(password->bytes, password->len)) == NULL)

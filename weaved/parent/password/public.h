@@ -1,14 +1,17 @@
 /*
- * Recognises texts that everybody can read, and that get into the place of a
- * password by mistake: placeholders of guides, and what a shell or Kubernetes
- * should have replaced.
+ * Recognises well-known strings that are used as a password by mistake:
+ * placeholders from guides, and expressions that a shell or Kubernetes should
+ * have expanded.
  */
 #ifndef PARENT_PASSWORD_PUBLIC_H
 #define PARENT_PASSWORD_PUBLIC_H
 
 #include "weaved/parent/password/password.h"
 
-/* Returns what the operator should do, or NULL if the password is none such. */
+/*
+ * Returns advice for the operator, or NULL if the password is not such a
+ * string.
+ */
 const char *password_public(const struct password *password);
 
 #endif

@@ -13,10 +13,13 @@
 
 #include "weaved/parent/parent_internal.h"
 
-/* A child that lets more messages wait would use up our descriptors. */
+/*
+ * Limit of queued messages to the docker process. Each may hold a descriptor,
+ * so a child that does not read could exhaust ours.
+ */
 #define PENDING_MAX 64
 
-/* The second is the driver of the network that Weave Net made. */
+/* "weavemesh" is the driver name in networks that Weave Net created. */
 static const char *const drivers[] = {"weave", "weavemesh"};
 #define DRIVERS (sizeof(drivers) / sizeof(drivers[0]))
 
@@ -57,8 +60,9 @@ docker_open(char error[CONF_ERROR_MAX])
 }
 
 /*
- * A connection would make systemd start Docker, so the child makes its first
- * one only if Docker has a process id.
+ * Sends the docker process its listening sockets. Reports that Docker runs only
+ * if docker.pid exists, because connecting would otherwise make systemd start
+ * Docker.
  */
 void
 docker_start(struct spawn *docker)
@@ -75,8 +79,9 @@ docker_start(struct spawn *docker)
 }
 
 /*
- * Docker's socket is as good as root. With HTTP/1.0, Docker ignores whatever
- * the child writes after our request.
+ * Sends a request to Docker, and returns the socket for the child to read.
+ * Access to Docker's socket is equivalent to root, so use HTTP/1.0: Docker then
+ * ignores whatever the child writes after our request.
  */
 static int
 ask(const struct imsg_docker_ask *message)
@@ -118,7 +123,7 @@ parent_handle_docker_ask(void *arg, struct imsg *imsg)
 		spawn_distrust(arg);
 		return;
 	}
-	/* Without names, the child need not see what Docker knows. */
+	/* If DNS names are off, the child needs no data from Docker. */
 	errno = 0;
 	if (parent.conf->set.dns.port != 0 && (fd = ask(message)) != -1) {
 		spawn_send(arg, IMSG_DOCKER_ANSWER, imsg->hdr.id, fd, NULL, 0);

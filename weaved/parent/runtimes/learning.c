@@ -1,6 +1,7 @@
 /*
- * Runs the learner while netcfg asks for it. The parent keeps the socket for
- * copies of DNS answers, so that they outlast a child, but reads none of them.
+ * Runs the learner while netcfg needs it. The parent holds the nflog socket
+ * that receives copies of DNS answers, so that none are lost when a child
+ * restarts, but never reads from it.
  */
 #include <sys/socket.h>
 

@@ -1,8 +1,8 @@
 /*
  * Keeps the state of the mesh among the last lines of the log, because "kubectl
  * logs" with a selector shows only ten lines of each pod. The engine logs the
- * state, and repeats it when several other lines have followed. This file tells
- * the engine how many lines the log has.
+ * state, and repeats it when several other lines have followed. This file
+ * reports the number of log lines to the engine.
  */
 #include "common/log.h"
 #include "weaved/parent/parent_internal.h"
